@@ -85,9 +85,6 @@ func TestRooms(t *testing.T) {
 			t.Errorf("%s is in no room; the top level is fixed", path)
 		}
 		for _, other := range imported {
-			if path == "internal/storage/anywhere" && other == "internal/raster" {
-				continue // for the extensions and folders of formats
-			}
 			_, ours := all[other]
 			if ours && !mayImport(room, roomOf(other)) {
 				t.Errorf("%s imports %s: a room imports only rooms below it", path, other)

@@ -97,7 +97,7 @@ func (o *runOptions) manyObjects(ctx context.Context, mayAsk bool) (bool, error)
 			return false, &raster.InputError{Name: o.Input, Err: err}
 		}
 	}
-	root, err := o.Store.Root(ctx, o.Input)
+	root, err := o.Store.Root(ctx, o.Input, raster.ShapeOf)
 	if errors.As(err, new(*web.Error)) {
 		return false, &raster.InputError{Name: o.Input, Err: err}
 	}
@@ -133,7 +133,7 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 	isStack := planes || o.joinsPages(pages)
 	if isStack && (!pages || o.Read.Project != "") && o.Read.Page == 0 && !many && o.Input != "-" {
 		// Channels and times stay as a stack. All ranks share the rows of a single result.
-		if f, err := o.Store.OpenInput(c.Context, o.Input); err == nil {
+		if f, err := o.Store.OpenInput(c.Context, o.Input, raster.ShapeOf); err == nil {
 			count := folder.PagesIn
 			if planes {
 				count = stack.Pages

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/storage"
+	"halorun/internal/storage/local"
 	"halorun/internal/testscene"
 	"halorun/launcher/job"
 	"halorun/launcher/jobs"
@@ -136,10 +138,10 @@ func TestIndexKilled(t *testing.T) {
 	old := l.read("x")
 	l.draw("photos/2.ppm", 2)
 	id := l.kill()
-	other, err := jobs.OpenWork(l.hidden()[0])
+	other, err := local.OpenWork(storage.WorkFolder{Path: l.hidden()[0]})
 	l.check(err)
 	l.run(exitUsage, "index photos x")
-	jobs.RemoveTemporary(l.hidden()[0]) // must spare a folder that is in use
+	local.Discard(l.hidden()[0]) // must spare a folder that is in use
 	other.Close()
 	l.run(exitFailed, "index --checkpoint off --inject diskfull:at=write photos x")
 	if !bytes.Equal(l.read("x"), old) {

@@ -15,6 +15,7 @@ import (
 	"halorun/internal/storage"
 	"halorun/kernels"
 	"halorun/launcher/engine"
+	"halorun/launcher/job"
 	"halorun/launcher/jobs"
 )
 
@@ -157,7 +158,7 @@ func flagNames(c *cli.Context) (names []string) {
 // jobsPlace returns the folder of resumable jobs that the command line selects.
 func jobsPlace(c *cli.Context) (p jobs.Place, err error) {
 	stores := storesOf(cmp.Or(contextWith(c, "login"), c))
-	p.Store = stores.Store
+	p = job.Place("", stores.Store)
 	if given(c, "checkpoint-dir") && value(c, "checkpoint-dir") != "" {
 		p.Root, err = checkpointRoot(value(c, "checkpoint-dir"), stores.Admit)
 	} else {

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"fmt"
 	"path"
 	"path/filepath"
 	"strings"
@@ -66,6 +67,36 @@ func Abs(name string) (string, error) {
 		return name, nil
 	}
 	return filepath.Abs(name)
+}
+
+// AbsFolder is Abs, which gives a prefix one name, with or without its final slash.
+func AbsFolder(name string) (string, error) {
+	if IsAddress(name) && !IsWeb(name) && !strings.HasSuffix(name, "//") {
+		name = strings.TrimSuffix(name, "/")
+	}
+	return Abs(name)
+}
+
+// Clean is filepath.Clean, but leaves an address as it is.
+func Clean(name string) string {
+	if IsAddress(name) {
+		return name
+	}
+	return filepath.Clean(name)
+}
+
+// IsAbs reports whether a name does not depend on the working directory.
+func IsAbs(name string) bool { return IsAddress(name) || filepath.IsAbs(name) }
+
+// Rel is filepath.Rel, but an address must lie in the folder.
+func Rel(folder, name string) (string, error) {
+	switch {
+	case !IsAddress(folder):
+		return filepath.Rel(folder, name)
+	case !IsBelow(name, folder):
+		return "", fmt.Errorf("%s is not in %s", name, folder)
+	}
+	return strings.TrimPrefix(name, Join(folder, "")), nil
 }
 
 // Join is filepath.Join, but does not clean an address.

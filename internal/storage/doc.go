@@ -6,6 +6,11 @@
 //	       ├─ Write ◄──────┘──► Writer: WriteAt      by any processes, in any order
 //	       └─ List
 //
+//	Backend: a Store, and ─┬─ Finder:  Describe, Find
+//	                       ├─ Keeper:  Save, Remove, folders, real names, syncing
+//	                       ├─ Drafter: drafts by their names, work folders
+//	                       └─ Locker:  one owner for a folder
+//
 // Package local has the files of this host. Package storagetest has a store in memory, and tests these
 // laws on any store:
 //
@@ -19,6 +24,15 @@
 //   - A listing is sorted. Drafts have hidden names in it, or are left out.
 //   - After its context has ended, a call fails and changes nothing. Only Abort still works.
 //
+// A Backend also has these laws:
+//
+//   - What Save has written is an object like any other. After Remove it is missing, and nothing else is.
+//   - An object has one real name, which leads to itself.
+//   - Discard leaves as little as Abort, can be repeated, and ignores names that are not those of drafts.
+//   - An isolated draft can be resumed like its original.
+//   - Each attempt on a machine gets the same hidden work folder for a name, and other names get other folders.
+//   - A folder never has two owners. After Release another process can lock it at once, and after Retire none can.
+//
 // Package remote has the objects at addresses. Object stores cannot rename or change an object, so these laws differ:
 //
 //   - Of the draft of a file, only whole parts outlast the process that created it; PartWriter.Parts lists them.
@@ -28,4 +42,5 @@
 //   - The draft of a folder lies in its final place, without its roots. Create refuses a second job, and with
 //     Folder.Replace the former version is lost at the start. MarkFile is the claim, which writers cannot change.
 //   - A listing sorts a folder as if its name ended with a slash.
+//   - A lock is a lease; see package lease. Another process takes it from an owner that has become silent.
 package storage

@@ -73,3 +73,13 @@ func Annotated(name, entry, attribute string) error {
 func Foreign(name, entry string) error {
 	return &KeptError{name, fmt.Sprintf("is not replaced: it holds %q, which Halorun would not write; move that away, or choose another name", entry)}
 }
+
+// Shape says where the root file of an object lies, as far as its name tells. Stores know no formats, so callers say it.
+type Shape int
+
+// The shapes of objects.
+const (
+	AnyShape   Shape = iota
+	OwnRoot          // the name is that of a file
+	RootInside       // the name is that of a folder with a root file
+)

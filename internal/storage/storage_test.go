@@ -13,16 +13,19 @@ import (
 
 func TestMemory(t *testing.T) {
 	storagetest.Laws(t, new(storagetest.Memory), func(name string) string { return name })
+	storagetest.BackendLaws(t, new(storagetest.Memory), func(name string) string { return name })
 }
 
 func TestLocal(t *testing.T) {
 	dir := t.TempDir()
-	storagetest.Laws(t, local.Store{}, func(name string) string {
+	folder := func(name string) string {
 		if err := os.Mkdir(filepath.Join(dir, name), 0o777); err != nil {
 			t.Error(err)
 		}
 		return filepath.Join(dir, name)
-	})
+	}
+	storagetest.Laws(t, local.Store{}, folder)
+	storagetest.BackendLaws(t, local.Store{}, folder)
 }
 
 // A mark tells a draft from one with the same zeros, and from one with another mark.

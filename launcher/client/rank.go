@@ -18,8 +18,8 @@ import (
 
 	"halorun/internal/machine"
 	"halorun/internal/storage"
+	"halorun/internal/storage/local"
 	"halorun/launcher/control"
-	"halorun/launcher/jobs"
 	"halorun/launcher/process"
 )
 
@@ -264,7 +264,7 @@ func removeTemporary(files []string, keep string) {
 	for _, path := range files {
 		// Another rank may have removed it first.
 		if !storage.IsAddress(path) && os.Remove(path) != nil {
-			jobs.RemoveTemporary(path) // path may be a folder of temporary files
+			local.Discard(path) // path may be a folder of temporary files
 		}
 	}
 }

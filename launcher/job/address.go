@@ -36,7 +36,7 @@ func (r *run) openInput(ctx context.Context, p *picture) (err error) {
 		in.Store = r.Store
 		return err
 	}
-	root, err := r.Store.Root(ctx, r.Input)
+	root, err := r.Store.Root(ctx, r.Input, raster.ShapeOf)
 	if err == nil {
 		p.remote, err = r.Store.Open(ctx, root)
 	}

@@ -12,8 +12,10 @@ import (
 	"sync"
 
 	"halorun/internal/files"
+	"halorun/internal/raster"
 	"halorun/internal/raster/links"
 	"halorun/internal/storage"
+	"halorun/internal/storage/local"
 	"halorun/launcher/jobs"
 )
 
@@ -119,7 +121,7 @@ func (d *drafts) upload(ctx context.Context, address, key string, o storage.Opti
 		if err := d.confirm(ctx); err != nil {
 			return nil, err
 		}
-		if err := d.Store.Discard(ctx, earlier.Draft); err != nil {
+		if err := d.Store.Discard(ctx, earlier.Draft, raster.Layouts()); err != nil {
 			return nil, err
 		}
 	}
@@ -147,14 +149,14 @@ func (d *drafts) remove() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, path := range d.paths {
-		jobs.RemoveTemporary(path)
+		local.Discard(path)
 	}
 	d.paths = nil
 	if d.record != nil && d.record.aborted {
 		return
 	}
 	for address, u := range d.uploads {
-		if err := d.Store.Discard(context.Background(), u.Draft); err != nil {
+		if err := d.Store.Discard(context.Background(), u.Draft, raster.Layouts()); err != nil {
 			d.Log.Warn(fmt.Sprintf("cannot abort the upload of %s: %v", address, err))
 		}
 	}

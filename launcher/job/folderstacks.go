@@ -13,6 +13,7 @@ import (
 	"halorun/internal/files"
 	"halorun/internal/raster"
 	"halorun/internal/storage"
+	"halorun/internal/storage/local"
 	"halorun/launcher/job/stack"
 	"halorun/launcher/jobs"
 	"halorun/ranks"
@@ -28,7 +29,7 @@ type folderStacks struct {
 	address string
 
 	mu      sync.Mutex
-	work    *jobs.Work
+	work    *local.Work
 	all     []*folderStack
 	byInput map[string]*folderStack
 	planes  int
@@ -99,7 +100,7 @@ func (f *manyRun) openStacks(ctx context.Context) error {
 	if s.work != nil {
 		return nil
 	}
-	work, err := openWork(s.path, s.address != "")
+	work, err := local.OpenWork(storage.WorkFolder{Path: s.path, Personal: s.address != ""})
 	if errors.Is(err, jobs.ErrRuns) {
 		return errors.New("another job is writing its output; wait until that ends")
 	} else if err != nil {

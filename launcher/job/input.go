@@ -110,7 +110,7 @@ func (in Input) Describe(ctx context.Context) (*raster.Description, error) {
 // Open opens a file, a stream or an admitted address for random access, as a job opens INPUT.
 func Open(ctx context.Context, store anywhere.Store, name string, stdin *os.File) (Input, error) {
 	if store.IsRemote(name) {
-		root, err := store.Root(ctx, name)
+		root, err := store.Root(ctx, name, raster.ShapeOf)
 		var far storage.Object
 		if _, key := storage.Split(root); err == nil && strings.HasSuffix("/"+key, "/") && !storage.IsWeb(root) {
 			err = errors.New("is a folder, not a picture")

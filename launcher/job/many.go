@@ -15,6 +15,7 @@ import (
 
 	"halorun/internal/machine"
 	"halorun/internal/storage"
+	"halorun/internal/storage/local"
 	"halorun/internal/version"
 	"halorun/kernels"
 	"halorun/launcher"
@@ -37,7 +38,7 @@ type manyRun struct {
 	into           string          // the folder for the outputs of pictures: output, or the work folder
 	index          *indexing       // nil unless Many.Index
 	one            oneFile         // nil if OUTPUT is a folder
-	work           *jobs.Work      // of one
+	work           *local.Work     // of one
 	over           bool            // with one: resuming the job would be useless, even if it fails
 	stdin          io.Reader       // has the list, if its name is -
 	names          *folder.Pattern // the pattern for names of outputs
@@ -267,7 +268,7 @@ func (f *manyRun) open(ctx context.Context) (err error) {
 	var remove []string
 	if !f.Store.IsRemote(f.into) {
 		f.temp = filepath.Join(f.into, folder.TempName(f.record.ownID(f.report.Job)))
-		jobs.RemoveTemporary(f.temp)
+		local.Discard(f.temp)
 		f.temp = cmp.Or(f.ownTemporary("", func(id [4]byte) string {
 			return filepath.Join(f.into, folder.TempName(hex.EncodeToString(id[:])))
 		}), f.temp)
@@ -355,7 +356,7 @@ func (f *manyRun) close() {
 		}
 	}
 	if f.temp != "" {
-		jobs.RemoveTemporary(f.temp)
+		local.Discard(f.temp)
 	}
 	f.mirrored.close()
 	if f.journal != nil {

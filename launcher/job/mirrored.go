@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"halorun/internal/storage/lease"
 	"halorun/launcher/observe/messages"
 	"halorun/ranks"
 	"halorun/ranks/checkpoint/journal"
@@ -44,12 +45,12 @@ func journalFileError(err error) error {
 }
 
 // mirrorJournal downloads the journal of a lease into f.journal, and uploads what is added until f.mirrored is closed.
-func (f *manyRun) mirrorJournal(ctx context.Context, lease *mirror.Lease, compact func() error) (err error) {
+func (f *manyRun) mirrorJournal(ctx context.Context, lease *lease.Lease, compact func() error) (err error) {
 	if f.journal, err = newJournalFile(); err != nil {
 		return err
 	}
 	m := &mirrored{waits: f.Store.Remote.Client().Waits}
-	if m.Journal, err = lease.OpenJournal(ctx, f.journal, compact); err != nil {
+	if m.Journal, err = mirror.OpenJournal(ctx, lease, f.journal, compact); err != nil {
 		return err
 	}
 	var once sync.Once
@@ -82,7 +83,7 @@ func (m *mirrored) follow(every time.Duration) {
 }
 
 func (m *mirrored) push() {
-	if err := m.Push(m.ctx); err != nil && m.ctx.Err() == nil && !errors.Is(err, mirror.ErrLost) {
+	if err := m.Push(m.ctx); err != nil && m.ctx.Err() == nil && !errors.Is(err, lease.ErrLost) {
 		m.warn(err)
 	}
 }

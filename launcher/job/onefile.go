@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"halorun/internal/files"
+	"halorun/internal/storage"
+	"halorun/internal/storage/local"
 	"halorun/internal/storage/remote"
 	"halorun/launcher/jobs"
 	"halorun/ranks"
@@ -58,7 +60,7 @@ func (f *manyRun) lock(ctx context.Context) (err error) {
 			return cmp.Or(context.Cause(ctx), f.outputError(err))
 		}
 	}
-	f.work, err = openWork(f.into, inStore)
+	f.work, err = local.OpenWork(storage.WorkFolder{Path: f.into, Personal: inStore})
 	switch {
 	case errors.Is(err, jobs.ErrRuns):
 		return mistake("", "another job is writing %s; wait until it ends", f.Output)
@@ -70,18 +72,6 @@ func (f *manyRun) lock(ctx context.Context) (err error) {
 		f.warnNoLocks()
 	}
 	return nil
-}
-
-// openWork is jobs.OpenWork, also for a scratchFolder.
-func openWork(path string, inScratch bool) (*jobs.Work, error) {
-	w, err := jobs.OpenWork(path)
-	if err == nil && inScratch {
-		if err = makePrivate(path); err != nil {
-			w.Close()
-			return nil, err
-		}
-	}
-	return w, err
 }
 
 // unlock removes the work folder, unless this job or an earlier one can be resumed with it.

@@ -14,10 +14,9 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/raster/links"
 	"halorun/internal/storage"
+	"halorun/internal/storage/lease"
 	"halorun/internal/storage/local"
-	"halorun/launcher/jobs"
 	"halorun/ranks"
-	"halorun/ranks/checkpoint/mirror"
 	"halorun/ranks/folder"
 )
 
@@ -107,7 +106,7 @@ func (r *run) createOutput(ctx context.Context, path string, o storage.Options) 
 	}
 	if errors.Is(err, storage.ErrNoDraft) {
 		if !r.Store.IsRemote(path) {
-			jobs.RemoveTemporary(o.Resume)
+			local.Discard(o.Resume)
 		}
 		o.Resume = ""
 		if target, err = r.Store.Create(ctx, path, o); err == nil && r.Store.IsRemote(path) {
@@ -148,7 +147,7 @@ func (t *ownTarget) Commit(ctx context.Context, durable bool) error {
 
 // Abort does not wait for a store that fails. The draft then stays in the job's description.
 func (t *ownTarget) Abort(ctx context.Context) {
-	if t.committed || !slices.ContainsFunc(t.run.leases, func(l *mirror.Lease) bool { return l.Confirm() != nil }) {
+	if t.committed || !slices.ContainsFunc(t.run.leases, func(l *lease.Lease) bool { return l.Confirm() != nil }) {
 		t.Target.Abort(ctx)
 	}
 }

@@ -2,16 +2,13 @@ package job
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -19,6 +16,8 @@ import (
 
 	"halorun/internal/files"
 	"halorun/internal/storage"
+	"halorun/internal/storage/lease"
+	"halorun/internal/storage/local"
 	"halorun/launcher/jobs"
 	"halorun/ranks/checkpoint/mirror"
 )
@@ -65,24 +64,24 @@ func (h whileOwner) Enabled(ctx context.Context, level slog.Level) bool {
 }
 
 // takeLease takes a lease whose loss ends the job. what names it for the user.
-func (r *run) takeLease(ctx context.Context, address, what string, initial json.RawMessage) (*mirror.Lease, error) {
-	lease, err := mirror.Take(ctx, r.Store.Remote, address, mirror.Options{Initial: initial, Lost: func(why error) {
-		if errors.Is(why, mirror.ErrLost) {
+func (r *run) takeLease(ctx context.Context, address, what string, initial json.RawMessage) (*lease.Lease, error) {
+	held, err := lease.Take(ctx, r.Store.Remote, address, storage.LockOptions{Initial: initial, Owns: mirror.IsChunk, Lost: func(why error) {
+		if errors.Is(why, lease.ErrLost) {
 			r.stop(&TakenOver{what})
 		} else {
 			r.stop(&cutOff{what, why})
 		}
 	}})
 	if err == nil {
-		r.leases = append(r.leases, lease)
+		r.leases = append(r.leases, held)
 	}
-	return lease, err
+	return held, err
 }
 
 // owns reports whether the job may go on. It sends nothing, but waits for overdue renewals.
 func (r *run) owns(ctx context.Context) error {
-	for _, lease := range r.leases {
-		if err := lease.Check(ctx); err != nil {
+	for _, held := range r.leases {
+		if err := held.Check(ctx); err != nil {
 			return err
 		}
 	}
@@ -93,7 +92,7 @@ func (r *run) owns(ctx context.Context) error {
 func (r *run) isReplaced() bool {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	return errors.Is(r.owns(ctx), mirror.ErrLost)
+	return errors.Is(r.owns(ctx), lease.ErrLost)
 }
 
 // answer answers a rank's question about a store.
@@ -106,8 +105,8 @@ func (r *run) answer(ctx context.Context, question []byte) []byte {
 
 // confirm proves that the job may change OUTPUT and its drafts. It waits while the store of a lease fails.
 func (r *run) confirm(ctx context.Context) error {
-	for _, lease := range r.leases {
-		if err := lease.Insist(ctx); err != nil {
+	for _, held := range r.leases {
+		if err := held.Insist(ctx); err != nil {
 			return err
 		}
 	}
@@ -124,26 +123,26 @@ func (r *run) lockRecord(ctx context.Context, k *jobRecord) error {
 		initial, _ = json.Marshal(k.job) // a description can be marshalled
 	}
 	id, address := k.job.ID, k.place().Folder(k.job.ID)
-	lease, err := r.takeLease(ctx, address, "job "+id, initial)
+	held, err := r.takeLease(ctx, address, "job "+id, initial)
 	switch {
 	case k.found && errors.Is(err, fs.ErrNotExist):
-		return mistake("", "job %s: %w", id, mirror.ErrOver)
+		return mistake("", "job %s: %w", id, lease.ErrOver)
 	case errors.Is(err, jobs.ErrRuns):
 		return mistake("", "job %s: %w: its head still renews the record; wait for it, or stop it", id, err)
-	case errors.Is(err, mirror.ErrOver):
+	case errors.Is(err, lease.ErrOver):
 		return mistake("", "job %s: %w", id, err)
 	case err != nil:
 		return k.storeError(err)
 	}
 	// The former head may have begun drafts since the description was read.
-	if latest, err := jobs.Parse(lease.Content(), address, id); err == nil {
+	if latest, err := jobs.Parse(held.Content(), address, id); err == nil {
 		k.job.Remove, k.job.Uploads, k.job.Takeovers = latest.Remove, latest.Uploads, latest.Takeovers
 	}
 	r.Store.Remote.AllowWrites(address)
-	k.lease, k.free, k.recorded = lease, func() {}, k.job.Remove
+	k.lease, k.free, k.recorded = held, func() {}, k.job.Remove
 	k.phase.Store(upToDate)
-	k.disk.save = saveIn(lease)
-	if lease.Contested {
+	k.disk.save = saveIn(held)
+	if held.Contested {
 		k.job.Takeovers++
 		k.leaveLocalDrafts()
 	}
@@ -152,7 +151,7 @@ func (r *run) lockRecord(ctx context.Context, k *jobRecord) error {
 
 // saveIn returns the disk.save of a job in a store. Mere progress waits for the next renewal, since stores limit the
 // writes of one object. So does a description that the store fails to take.
-func saveIn(lease *mirror.Lease) func(*jobs.Job, string) error {
+func saveIn(held *lease.Lease) func(*jobs.Job, string) error {
 	var saved []byte // without the progress
 	return func(j *jobs.Job, _ string) error {
 		rest := *j
@@ -160,11 +159,11 @@ func saveIn(lease *mirror.Lease) func(*jobs.Job, string) error {
 		whole, _ := json.Marshal(j) // a description can be marshalled
 		essence, _ := json.Marshal(&rest)
 		if bytes.Equal(essence, saved) {
-			lease.Note(whole)
+			held.Note(whole)
 			return nil
 		}
 		saved = essence
-		if err := lease.Set(whole); errors.Is(err, mirror.ErrLost) || errors.Is(err, mirror.ErrGivenUp) {
+		if err := held.Set(whole); errors.Is(err, lease.ErrLost) || errors.Is(err, lease.ErrGivenUp) {
 			return err
 		}
 		return nil
@@ -178,38 +177,13 @@ func (k *jobRecord) leaveLocalDrafts() {
 	old := k.job.Remove
 	if draft := k.leftover(); k.Many == nil && draft != "" && !storage.IsAddress(draft) {
 		k.job.Remove = nil
-		if copied, err := copyDraft(k.Output, draft); err == nil { // otherwise its tiles are computed again
+		if copied, err := k.Store.Isolate(k.Output, draft); err == nil { // otherwise its tiles are computed again
 			k.job.Remove = []string{copied}
 		}
 	}
 	for _, draft := range old {
-		jobs.RemoveTemporary(draft)
+		local.Discard(draft)
 	}
-}
-
-// copyDraft copies the unfinished file of an output, and returns the path of the copy.
-func copyDraft(output, draft string) (string, error) {
-	if _, err := files.ResumePending(output, draft); err != nil {
-		return "", err
-	}
-	from, st, err := files.OpenRegular(draft, os.O_RDONLY)
-	if err != nil {
-		return "", err
-	}
-	defer from.Close()
-	path, err := files.Temporary(output, files.ID(NewID()))
-	if err != nil {
-		return "", err
-	}
-	to, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, st.Mode().Perm())
-	if err != nil {
-		return "", err
-	}
-	_, err = io.Copy(to, from)
-	if err = cmp.Or(err, to.Close()); err != nil {
-		_ = os.Remove(path) // err says more
-	}
-	return path, err
 }
 
 // ownID turns the ID of a local draft into one that no replaced head has used. k may be nil.
@@ -250,7 +224,7 @@ func (k *jobRecord) endLease(failure error, resumable bool) bool {
 	}
 	k.left = err != nil && failure != nil
 	switch {
-	case errors.Is(err, mirror.ErrLost):
+	case errors.Is(err, lease.ErrLost):
 		// No successor knows of drafts that this head has begun after the takeover.
 		if failure != nil {
 			_ = place.RemoveDrafts(ctx, slices.DeleteFunc(slices.Clone(drafts), func(d string) bool { return slices.Contains(recorded, d) }))

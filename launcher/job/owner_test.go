@@ -14,14 +14,14 @@ import (
 
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
+	"halorun/internal/storage/lease"
 	"halorun/internal/storage/remote/remotetest"
 	"halorun/launcher"
 	"halorun/ranks"
-	"halorun/ranks/checkpoint/mirror"
 	"halorun/ranks/folder"
 )
 
-func init() { mirror.Period = 8 * time.Millisecond }
+func init() { lease.Period = 8 * time.Millisecond }
 
 // A replaced head neither empties, commits nor aborts anything.
 func TestFormerHead(t *testing.T) {
@@ -38,9 +38,9 @@ func TestFormerHead(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	next, err := mirror.Take(ctx, s.Launcher(), s.Address("job"), mirror.Options{AtOnce: true})
-	for errors.Is(err, mirror.ErrHeld) { // a renewal came between its read and its write
-		next, err = mirror.Take(ctx, s.Launcher(), s.Address("job"), mirror.Options{AtOnce: true})
+	next, err := lease.Take(ctx, s.Launcher(), s.Address("job"), storage.LockOptions{AtOnce: true})
+	for errors.Is(err, storage.ErrLocked) { // a renewal came between its read and its write
+		next, err = lease.Take(ctx, s.Launcher(), s.Address("job"), storage.LockOptions{AtOnce: true})
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -53,7 +53,7 @@ func TestFormerHead(t *testing.T) {
 	_, changed := f.drafts.Draft(ctx, s.Address("a.tif"), [32]byte{2}, storage.Options{Most: 1 << 20})
 	stack, _ := f.newFolderStack(ctx, &folder.Entry{In: filepath.Join(f.into, "missing.tif"), Out: "b.tif"}, "tiff")
 	for i, err := range []error{replaced, changed, upload.Commit(ctx, false), stack.commit(ctx)} {
-		if !errors.Is(err, mirror.ErrLost) {
+		if !errors.Is(err, lease.ErrLost) {
 			t.Errorf("step %d: %v", i, err)
 		}
 	}
@@ -74,7 +74,7 @@ func TestCutOffHead(t *testing.T) {
 	allowed.Store(1)
 	jobs.Wrap(func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.Method == http.MethodPut && strings.HasSuffix(r.URL.Path, mirror.Suffix) && writes.Add(1) > allowed.Load() {
+			if r.Method == http.MethodPut && strings.HasSuffix(r.URL.Path, lease.Suffix) && writes.Add(1) > allowed.Load() {
 				w.WriteHeader(http.StatusForbidden)
 			} else {
 				next.ServeHTTP(w, r)

@@ -16,7 +16,7 @@ func (r *run) startPruning(ctx context.Context) {
 	}
 	id, places := r.report.Job, []jobs.Place{r.place()}
 	if r.place().InStore() {
-		places = append(places, jobs.Place{Root: jobs.HostRoot(), Store: r.Store})
+		places = append(places, Place(jobs.HostRoot(), r.Store))
 	}
 	tell := func(line string) { r.Log.Warn(messages.OneLine(line)) }
 	r.pruned = make(chan struct{})

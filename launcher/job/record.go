@@ -13,13 +13,16 @@ import (
 	"sync/atomic"
 	"time"
 
+	"halorun/internal/raster"
 	"halorun/internal/storage"
+	"halorun/internal/storage/anywhere"
+	"halorun/internal/storage/lease"
+	"halorun/internal/storage/local"
 	"halorun/launcher/jobs"
 	"halorun/launcher/observe"
 	"halorun/launcher/observe/messages"
 	"halorun/ranks"
 	"halorun/ranks/checkpoint/ledger"
-	"halorun/ranks/checkpoint/mirror"
 )
 
 // jobRecord is what a running job stores so that it can be resumed: its description, in a folder
@@ -35,7 +38,7 @@ type jobRecord struct {
 	runsCode bool                      // of python or exec, whose work is always worth keeping
 	change   func(old *jobs.Job) error // says how the files of INPUT differ; nil unless it is one picture of many files
 	inputTag string                    // the version of an INPUT that is one object
-	lease    *mirror.Lease             // replaces the lock in a store
+	lease    *lease.Lease              // replaces the lock in a store
 	left     bool                      // see leavesDrafts
 	aborted  bool                      // end has aborted the uploads
 
@@ -99,7 +102,12 @@ func (o *Options) newRecord() *jobRecord {
 	}
 }
 
-func (o *Options) place() jobs.Place { return jobs.Place{Root: o.Checkpoint.Root, Store: o.Store} }
+// Place returns the place of the jobs in a folder, from which they can be removed with their drafts.
+func Place(root string, store anywhere.Store) jobs.Place {
+	return jobs.Place{Root: root, Store: store, Layouts: raster.Layouts()}
+}
+
+func (o *Options) place() jobs.Place { return Place(o.Checkpoint.Root, o.Store) }
 
 // do runs a step, and waits a limited time for its end.
 func (k *jobRecord) do(step func() (more bool)) {
@@ -168,7 +176,7 @@ func (k *jobRecord) lock() error {
 // takeLock locks the job's folder, or says that this is impossible. Only steps may call it.
 func (k *jobRecord) takeLock() (free func(), err error) {
 	root := k.Checkpoint.Root
-	if free, err = k.disk.lock(root, k.job.ID); err == nil && jobs.LacksLock(root, k.job.ID) {
+	if free, err = k.disk.lock(root, k.job.ID); err == nil && local.LacksLock(filepath.Join(root, k.job.ID)) {
 		k.warnf("%s has no file locks: checkpoints work, but nothing prevents resuming or removing this job while it runs", root)
 	}
 	return free, err

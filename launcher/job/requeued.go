@@ -6,7 +6,7 @@ import (
 
 	"halorun/internal/files"
 	"halorun/internal/storage"
-	"halorun/launcher/jobs"
+	"halorun/internal/storage/local"
 )
 
 // Requeued names a job of an engine that may be started again, on a head that cannot see the earlier
@@ -33,7 +33,7 @@ func (r *run) ownTemporary(keep string, path func(id [4]byte) string) string {
 	}
 	for start := max(0, r.Requeued.Restarts-mostRestarts); start < r.Requeued.Restarts; start++ {
 		if left := of(start); left != keep {
-			jobs.RemoveTemporary(left)
+			local.Discard(left)
 		}
 	}
 	own := of(r.Requeued.Restarts)

@@ -20,13 +20,13 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/readable"
 	"halorun/internal/storage"
+	"halorun/internal/storage/lease"
 	"halorun/internal/version"
 	"halorun/kernels"
 	"halorun/launcher/jobs"
 	"halorun/launcher/observe/messages"
 	"halorun/ranks"
 	"halorun/ranks/checkpoint/ledger"
-	"halorun/ranks/checkpoint/mirror"
 )
 
 // openRecord creates the job's record, or continues that of an earlier job. It returns nil if the
@@ -155,7 +155,7 @@ func (k *jobRecord) resumeEarlier(ctx context.Context) error {
 		return err
 	}
 	if old.Over && k.Checkpoint.ID != "" {
-		return mistake("", "job %s: %w; finish that with '%s'", old.ID, mirror.ErrOver, k.removeCommand(old.ID))
+		return mistake("", "job %s: %w; finish that with '%s'", old.ID, lease.ErrOver, k.removeCommand(old.ID))
 	} else if old.Over {
 		return k.restart(ctx, old)
 	}

@@ -12,12 +12,12 @@ import (
 	"syscall"
 
 	"halorun/internal/raster"
+	"halorun/internal/storage/lease"
 	"halorun/kernels"
 	"halorun/launcher"
 	"halorun/launcher/member"
 	"halorun/launcher/observe"
 	"halorun/ranks"
-	"halorun/ranks/checkpoint/mirror"
 )
 
 // Run does a job and returns its report, however the job ends. Status returns the exit status for
@@ -68,7 +68,7 @@ type run struct {
 	ranksBegin func()
 
 	stop   context.CancelCauseFunc
-	leases []*mirror.Lease // all are taken before ranks start
+	leases []*lease.Lease // all are taken before ranks start
 
 	endWaiting context.CancelFunc // nil before awaitStores
 	pruned     chan struct{}      // closed when old jobs are removed; nil if this job removes none

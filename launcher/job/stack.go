@@ -40,7 +40,7 @@ func (f *manyRun) newStacking() (_ *stacking, err error) {
 
 // prepare checks the options against the first page, so that a mistake is refused before ranks start.
 func (s *stacking) prepare(ctx context.Context) error {
-	root, err := s.Store.Root(ctx, s.Input)
+	root, err := s.Store.Root(ctx, s.Input, raster.ShapeOf)
 	if err != nil {
 		return &raster.InputError{Name: s.Input, Err: err}
 	}
@@ -50,7 +50,7 @@ func (s *stacking) prepare(ctx context.Context) error {
 	if err := s.checkFolder(ctx, s.folder()); err != nil {
 		return err
 	}
-	in, err := s.Store.OpenInput(ctx, s.Input)
+	in, err := s.Store.OpenInput(ctx, s.Input, raster.ShapeOf)
 	if err == nil {
 		defer in.Close()
 		s.input, err = ranks.IdentifyInput(in)
@@ -120,7 +120,7 @@ func (s *stacking) complete(ctx context.Context) error {
 		}
 		return err
 	}
-	in, err := s.Store.OpenInput(ctx, s.Input)
+	in, err := s.Store.OpenInput(ctx, s.Input, raster.ShapeOf)
 	if err == nil {
 		defer in.Close()
 		err = cmp.Or(s.input.Check(in), s.links.Check(ctx, s.Store))

@@ -35,18 +35,6 @@ func (o *Options) scratchFolder(address string) (string, error) {
 	return filepath.Abs(filepath.Join(scratch.Folder(o.Scratch), folder.TempName(hashedName(fmt.Sprint(os.Getuid(), address))[:8])))
 }
 
-// makePrivate keeps other users out of a scratchFolder, whose name they can guess.
-func makePrivate(path string) error {
-	st, err := os.Lstat(path)
-	if err != nil {
-		return err
-	}
-	if int(st.Sys().(*syscall.Stat_t).Uid) != os.Getuid() {
-		return fmt.Errorf("the work folder %s belongs to another user; name another scratch folder", path)
-	}
-	return os.Chmod(path, 0o700)
-}
-
 // checkRoom returns an error if the head's scratch folder is too small for a stack at an address whose pages are
 // like the first. The size of compressed pages is unknown, so those cause only a warning.
 func (s *stacking) checkRoom(first raster.Output, pages int) error {

@@ -26,11 +26,9 @@ import (
 	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"halorun/internal/files"
 	"halorun/internal/storage"
-	"halorun/ranks/checkpoint/mirror"
+	"halorun/internal/storage/local"
 )
 
 // Job describes a job that can be resumed.
@@ -200,62 +198,21 @@ func Load(root, id string) (*Job, error) {
 const maxFile = 4 << 20
 
 // ErrRuns says that a job is running.
-var ErrRuns = mirror.ErrHeld
-
-const lockFile = "lock"
+var ErrRuns = storage.ErrLocked
 
 // Lock prevents other processes from running or removing a job, until unlock is called or this
 // process ends. If another process holds the lock, the error is ErrRuns.
 func Lock(root, id string) (unlock func(), err error) {
-	dir := filepath.Join(root, id)
-	for {
-		if err := os.MkdirAll(dir, 0o700); err != nil {
-			return nil, err
-		}
-		f, err := os.OpenFile(filepath.Join(dir, lockFile), os.O_RDWR|os.O_CREATE, 0o600)
-		if errors.Is(err, fs.ErrNotExist) {
-			continue // another process has just removed the job
-		}
-		if err != nil {
-			return nil, err
-		}
-		err = files.Lock(f)
-		if errors.Is(err, files.ErrLocked) {
-			err = ErrRuns
-		}
-		if err == nil && !inPlace(f) {
-			f.Close()
-			continue // another process has just removed the job and its lock file
-		}
-		if err != nil {
-			f.Close()
-			return nil, err
-		}
-		return func() { files.Unlock(f) }, nil
-	}
-}
-
-// LacksLock reports whether a successful Lock had no effect, because the file system has no locks.
-func LacksLock(root, id string) bool { return files.LacksLocks(filepath.Join(root, id, lockFile)) }
-
-// inPlace reports whether an open file is still the one at its path.
-func inPlace(f *os.File) bool {
-	mine, err := f.Stat()
+	lock, err := local.Store{}.Lock(context.Background(), filepath.Join(root, id), storage.LockOptions{})
 	if err != nil {
-		return false
+		return nil, err
 	}
-	named, err := os.Lstat(f.Name())
-	return err == nil && os.SameFile(mine, named)
+	return func() { _ = lock.Release() }, nil // a local one never fails
 }
 
 // Runs reports whether a process holds the lock of a job. It changes nothing.
 func Runs(root, id string) bool {
-	f, err := os.OpenFile(filepath.Join(root, id, lockFile), os.O_RDONLY|unix.O_NONBLOCK, 0)
-	if err != nil {
-		return false
-	}
-	defer f.Close()
-	return files.IsLocked(f)
+	return local.Store{}.IsLocked(context.Background(), filepath.Join(root, id))
 }
 
 // List returns the jobs that can be resumed, the latest first. It leaves out unreadable
@@ -280,42 +237,6 @@ func latestFirst(a, b *Job) int { return b.Begun.Compare(a.Begun) }
 // Remove removes a job: its description, its temporary files and its ledger on this host.
 func Remove(root, id string) error {
 	return Place{Root: root}.removeLocked(context.Background(), id, nil)
-}
-
-// RemoveTemporary removes the draft of OUTPUT, or a folder with temporary files. The path
-// may come from a damaged or forged description, so only names that match our own pattern are
-// removed.
-func RemoveTemporary(path string) {
-	if storage.IsAddress(path) {
-		return // see Place.AbortUploads
-	}
-	path = strings.TrimSuffix(path, files.SwapSuffix)
-	if ours, _ := filepath.Match(".*.halorun-????????", filepath.Base(path)); ours {
-		files.RemoveDraft(path)
-		_ = os.Remove(path) // a file, unless it is already gone
-	}
-	if ours, _ := filepath.Match(".halorun-????????", filepath.Base(path)); !ours {
-		return
-	}
-	st, err := os.Lstat(path)
-	if err != nil || !st.IsDir() {
-		return
-	}
-	if isWork(path) {
-		if w, err := OpenWork(path); err == nil {
-			w.Remove()
-		}
-		return
-	}
-	entries, _ := os.ReadDir(path)
-	for _, e := range entries {
-		if e.Type().IsRegular() {
-			_ = os.Remove(filepath.Join(path, e.Name()))
-		} else {
-			RemoveTemporary(filepath.Join(path, e.Name()))
-		}
-	}
-	_ = os.Remove(path) // fails if the folder contains anything else, which stays
 }
 
 // Sweep removes the files of this package and of the ledger from a job's folder, and then the
@@ -344,7 +265,7 @@ func Sweep(dir string) error {
 
 // isOurs reports whether this package or the ledger has written an entry of a job's folder.
 func isOurs(e fs.DirEntry) bool {
-	return !e.IsDir() && (e.Name() == lockFile || strings.HasPrefix(strings.TrimPrefix(e.Name(), "."), file) || strings.HasSuffix(e.Name(), ".seg"))
+	return !e.IsDir() && (e.Name() == local.LockFile || strings.HasPrefix(strings.TrimPrefix(e.Name(), "."), file) || strings.HasSuffix(e.Name(), ".seg"))
 }
 
 // isID reports whether name is a job's ID: eight hexadecimal digits.

@@ -16,14 +16,18 @@ import (
 
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
+	"halorun/internal/storage/lease"
+	"halorun/internal/storage/local"
 	"halorun/ranks/checkpoint/mirror"
 )
 
 // Place is where jobs are kept: a local folder, or one in a store. There, a job's description is the content of
-// the mirror.Lease of ROOT/JOB.
+// the lease.Lease of ROOT/JOB.
 type Place struct {
 	Root  string
 	Store anywhere.Store // leads to Root, and to the uploads of jobs
+	// Layouts is as for storage.Drafter.Discard. It must be set if Store leads to addresses.
+	Layouts []*storage.Folder
 }
 
 // atOnce is the number of jobs in a store that are read at the same time.
@@ -42,7 +46,7 @@ func (p Place) Load(ctx context.Context, id string) (*Job, error) {
 	} else if !isID(id) {
 		return nil, fmt.Errorf("%q is %w", id, errNoID)
 	}
-	st, err := mirror.Read(ctx, p.Store.Remote, p.Folder(id))
+	st, err := lease.Read(ctx, p.Store.Remote, p.Folder(id))
 	if err != nil {
 		return nil, err
 	}
@@ -60,7 +64,7 @@ func (p Place) stored(ctx context.Context) (map[string]storage.Info, error) {
 		if err != nil {
 			return nil, err
 		}
-		if id, ok := strings.CutSuffix(strings.TrimPrefix(info.Name, p.Folder("")), mirror.Suffix); ok && isID(id) {
+		if id, ok := strings.CutSuffix(strings.TrimPrefix(info.Name, p.Folder("")), lease.Suffix); ok && isID(id) {
 			all[id] = info
 		}
 	}
@@ -79,7 +83,7 @@ func (p Place) List(ctx context.Context) (all []*Job, err error) {
 	for id := range ids {
 		g.Go(func() error {
 			j, err := p.Load(ctx, id)
-			if errors.Is(err, fs.ErrNotExist) || errors.Is(err, mirror.ErrDamaged) || err == nil && j.Over && len(j.Remove) == 0 {
+			if errors.Is(err, fs.ErrNotExist) || errors.Is(err, lease.ErrDamaged) || err == nil && j.Over && len(j.Remove) == 0 {
 				return nil
 			} else if err != nil {
 				return err // otherwise a job would start again although it has checkpoints
@@ -104,11 +108,7 @@ func (p Place) Running(ctx context.Context, all []*Job) map[string]bool {
 	g.SetLimit(atOnce)
 	for i, j := range all {
 		g.Go(func() error {
-			if p.InStore() {
-				runs[i] = mirror.Held(ctx, p.Store.Remote, p.Folder(j.ID))
-			} else {
-				runs[i] = Runs(p.Root, j.ID)
-			}
+			runs[i] = p.Store.IsLocked(ctx, p.Folder(j.ID))
 			return nil
 		})
 	}
@@ -138,11 +138,11 @@ func (p Place) remove(ctx context.Context, id string, announce func(*Job)) error
 	if err != nil { // objects of other programs stay
 		return err
 	}
-	lease, err := mirror.Take(ctx, p.Store.Remote, p.Folder(id), mirror.Options{AtOnce: announce != nil})
+	lock, err := p.Store.Lock(ctx, p.Folder(id), storage.LockOptions{AtOnce: announce != nil, Owns: mirror.IsChunk})
 	if err == nil {
-		err = lease.End(lease.Content())
+		err = lock.Retire()
 	}
-	if err != nil && !errors.Is(err, mirror.ErrOver) {
+	if err != nil && !errors.Is(err, lease.ErrOver) {
 		return err
 	} else if err == nil && announce != nil {
 		announce(j)
@@ -173,7 +173,7 @@ func (p Place) removeLocked(ctx context.Context, id string, announce func(*Job))
 		announce(j)
 	}
 	for _, draft := range drafts {
-		RemoveTemporary(draft)
+		local.Discard(draft)
 	}
 	return Sweep(p.Folder(id))
 }
@@ -181,32 +181,24 @@ func (p Place) removeLocked(ctx context.Context, id string, announce func(*Job))
 // Sweep removes the description and the checkpoints of a job in a store. The job must be Over.
 func (p Place) Sweep(ctx context.Context, id string) error {
 	_ = Sweep(filepath.Join(HostRoot(), id)) // Prune removes what is left
-	return mirror.Sweep(ctx, p.Store.Remote, p.Folder(id))
+	return lease.Sweep(ctx, p.Store.Remote, p.Folder(id), mirror.IsChunk)
 }
 
-// RemoveDrafts aborts uploads, and then removes the temporary files of RemoveTemporary.
+// RemoveDrafts aborts uploads, and then removes the temporary files of local.Discard.
 func (p Place) RemoveDrafts(ctx context.Context, drafts []string) error {
 	if err := p.AbortUploads(ctx, drafts); err != nil {
 		return err
 	}
 	for _, draft := range drafts {
-		RemoveTemporary(draft)
+		local.Discard(draft)
 	}
 	return nil
 }
 
 // AbortUploads discards those of the drafts that are in a store.
 func (p Place) AbortUploads(ctx context.Context, drafts []string) error {
-	for _, draft := range drafts {
-		var err error
-		if p.Store.IsRemote(draft) {
-			err = p.Store.Discard(ctx, draft)
-		} else if storage.IsAddress(draft) {
-			err = errors.New("this process has no credentials")
-		}
-		if err != nil {
-			return fmt.Errorf("%w: %w", ErrUploadStays, err)
-		}
+	if err := p.Store.AbortUploads(ctx, drafts, p.Layouts); err != nil {
+		return fmt.Errorf("%w: %w", ErrUploadStays, err)
 	}
 	return nil
 }
@@ -218,10 +210,10 @@ var ErrUploadStays = errors.New("is kept, because its upload cannot be aborted")
 func Parse(b []byte, name, id string) (*Job, error) {
 	j := new(Job)
 	if err := json.Unmarshal(b, j); err != nil {
-		return nil, fmt.Errorf("%s %w: %w", name, mirror.ErrDamaged, err)
+		return nil, fmt.Errorf("%s %w: %w", name, lease.ErrDamaged, err)
 	}
 	if j.ID != id {
-		return nil, fmt.Errorf("%s %w: it belongs to job %q", name, mirror.ErrDamaged, j.ID)
+		return nil, fmt.Errorf("%s %w: it belongs to job %q", name, lease.ErrDamaged, j.ID)
 	}
 	return j, nil
 }

@@ -12,7 +12,6 @@ import (
 	"halorun/internal/storage/remote/remotetest"
 	"halorun/internal/testfacts"
 	"halorun/launcher/jobs"
-	"halorun/ranks/checkpoint/mirror"
 )
 
 // An old job is removed only together with its upload, wherever it is kept. Objects of other programs stay.
@@ -32,9 +31,9 @@ func TestUploadsGoWithTheirJob(t *testing.T) {
 		j := &jobs.Job{ID: "0123abcd", Remove: []string{target.Draft()}}
 		if place.InStore() {
 			b, _ := json.Marshal(j)
-			var lease *mirror.Lease
-			if lease, err = mirror.Take(ctx, store.Remote, place.Folder(j.ID), mirror.Options{Initial: b}); err == nil {
-				err = lease.Release()
+			var lock storage.Lock
+			if lock, err = store.Lock(ctx, place.Folder(j.ID), storage.LockOptions{Initial: b}); err == nil {
+				err = lock.Release()
 			}
 		} else {
 			err = j.Save(root)

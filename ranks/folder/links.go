@@ -40,12 +40,12 @@ func isZarr(path, root string) bool { return strings.HasPrefix(root, strings.Tri
 
 // Open opens a picture as a job on many pictures does.
 func Open(ctx context.Context, s anywhere.Store, path string) (storage.File, error) {
-	root, err := s.Root(ctx, path)
+	root, err := s.Root(ctx, path, raster.ShapeOf)
 	if err != nil {
 		return storage.File{}, err
 	}
 	if follows(ctx, s, path, root) {
-		return s.OpenInput(ctx, path)
+		return s.OpenInput(ctx, path, raster.ShapeOf)
 	}
 	return storage.Open(ctx, s, path)
 }
@@ -55,7 +55,7 @@ func Open(ctx context.Context, s anywhere.Store, path string) (storage.File, err
 func (e *Entry) survey(ctx context.Context, only bool) (err error) {
 	root := e.In
 	if e.Tag == "" { // otherwise it is an object, and so not a Zarr
-		if root, err = e.Store.Root(ctx, e.In); err != nil {
+		if root, err = e.Store.Root(ctx, e.In, raster.ShapeOf); err != nil {
 			return &raster.InputError{Err: err}
 		}
 	}

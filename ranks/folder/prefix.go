@@ -210,7 +210,7 @@ func (s *scan) zarrAbove(name string, isFolder bool) (string, error) {
 			is = true
 		} else if !known {
 			folder := s.base + name[:i+1]
-			root, err := s.Store.Root(s.ctx, folder)
+			root, err := s.Store.Root(s.ctx, folder, raster.ShapeOf)
 			if err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return "", err
 			}

@@ -128,7 +128,7 @@ func newWeb(t *testing.T, files map[string][]byte, before func(http.ResponseWrit
 }
 
 func surveyAt(ctx context.Context, from anywhere.Store, name string) (*Set, error) {
-	root, err := from.Root(ctx, name)
+	root, err := from.Root(ctx, name, raster.ShapeOf)
 	if err != nil {
 		return nil, err
 	}
@@ -214,7 +214,7 @@ func TestPicturesOnTheWeb(t *testing.T) {
 		}
 	}
 	forbidden.Store(true)
-	if readPicture(from.OpenInput(t.Context(), url+"plain")) == nil {
+	if readPicture(from.OpenInput(t.Context(), url+"plain", raster.ShapeOf)) == nil {
 		t.Error("a chunk with status 403 counts as empty")
 	}
 }
@@ -320,7 +320,7 @@ func TestMosaicsStayInTheirOrigin(t *testing.T) {
 		write(t, dir+"outer.vrt", mosaicOf(func(int, int) string { return inner }), then)
 		for _, root := range []string{inner, dir + "outer.vrt"} {
 			_, surveying := Survey(t.Context(), from, root)
-			for _, err := range []error{surveying, readPicture(from.OpenInput(t.Context(), root))} {
+			for _, err := range []error{surveying, readPicture(from.OpenInput(t.Context(), root, raster.ShapeOf))} {
 				if err == nil || strings.Contains(err.Error(), "SECRET") || name != "moved.pgm" && !errors.Is(err, storage.ErrForeign) {
 					t.Errorf("%s in %s: %v", name, root, err)
 				}

@@ -8,6 +8,7 @@ import (
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
 	"halorun/internal/storage/remote/remotetest"
+	"halorun/internal/storage/storagetest"
 )
 
 func TestDiscardKnowsThePyramids(t *testing.T) {
@@ -24,8 +25,24 @@ func TestDiscardKnowsThePyramids(t *testing.T) {
 		}
 		server.Set(server.Address(c.own), nil)
 		server.Set(server.Address(c.added), nil)
-		if err := s.Discard(t.Context(), target.Draft()); err != nil || !slices.Equal(server.Names(), []string{server.Address(c.added)}) {
+		if err := s.Discard(t.Context(), target.Draft(), raster.Layouts()); err != nil || !slices.Equal(server.Names(), []string{server.Address(c.added)}) {
 			t.Errorf("%s: %q, %v", format, server.Names(), err)
 		}
+	}
+}
+
+// One Store passes the laws for paths and for addresses.
+func TestBackendLaws(t *testing.T) {
+	for _, flavour := range remotetest.Flavours {
+		t.Run(string(flavour), func(t *testing.T) {
+			t.Parallel()
+			server := remotetest.New(t, flavour)
+			s := anywhere.Store{Remote: server.Launcher()}
+			storagetest.BackendLaws(t, s, server.Address)
+			storagetest.BackendLaws(t, s, func(string) string { return t.TempDir() })
+			if n := server.Uploads(); n > 0 {
+				t.Errorf("%d uploads are left", n)
+			}
+		})
 	}
 }

@@ -15,7 +15,7 @@ import (
 	"halorun/internal/storage"
 )
 
-// Store implements storage.Store.
+// Store implements storage.Backend.
 type Store struct{}
 
 // ErrStream means that a name is that of a device or FIFO, which can only be written as a Stream.

@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"halorun/internal/storage"
+	"halorun/internal/storage/lease"
 	"halorun/internal/storage/remote"
 	"halorun/internal/storage/remote/remotetest"
 	"halorun/internal/storage/web"
-	"halorun/ranks/checkpoint/mirror"
 )
 
 // route is a way to a store without a network, so that synctest can skip the waiting.
@@ -118,13 +118,13 @@ func (j *begunJob) use(ctx context.Context, stores ...*remote.Store) (errs []err
 // The signatures expire meanwhile. The user gets one line at each end of the outage.
 func TestOutageIsOutlasted(t *testing.T) {
 	eachFault(t, func(t *testing.T, j *begunJob) {
-		lease, err := mirror.Take(t.Context(), j.head, j.Address("job"), mirror.Options{Initial: []byte("{}")})
+		held, err := lease.Take(t.Context(), j.head, j.Address("job"), storage.LockOptions{Initial: []byte("{}")})
 		if err != nil {
 			t.Fatal(err)
 		}
 		j.breakFor(10*time.Minute, everything)
 		err = errors.Join(j.use(t.Context(), j.head, j.rank)...)
-		if err = errors.Join(err, lease.Check(t.Context()), lease.Release()); err != nil || j.notices.Load() != 2 {
+		if err = errors.Join(err, held.Check(t.Context()), held.Release()); err != nil || j.notices.Load() != 2 {
 			t.Errorf("%v, %d notices", err, j.notices.Load())
 		}
 	})
@@ -204,22 +204,22 @@ func TestBadObjectIsNoOutage(t *testing.T) {
 // A head that was replaced while it waited does not repeat its write.
 func TestWaitingWriteNeedsTheLease(t *testing.T) {
 	eachFault(t, func(t *testing.T, j *begunJob) {
-		lease, err := mirror.Take(t.Context(), j.head, j.Address("job"), mirror.Options{Initial: []byte("{}")})
+		held, err := lease.Take(t.Context(), j.head, j.Address("job"), storage.LockOptions{Initial: []byte("{}")})
 		if err != nil {
 			t.Fatal(err)
 		}
-		j.head.Wait(t.Context(), lease.Check, false)
+		j.head.Wait(t.Context(), held.Check, false)
 		j.breakFor(5*time.Minute, func(onHead bool, _ *http.Request) bool { return onHead })
 		successor := j.Launcher()
 		successor.Client().Transport = routeTo(j.Server)
 		time.AfterFunc(time.Minute, func() {
-			next, err := mirror.Take(t.Context(), successor, j.Address("job"), mirror.Options{})
+			next, err := lease.Take(t.Context(), successor, j.Address("job"), storage.LockOptions{})
 			if err != nil || next.Release() != nil {
 				t.Error("the successor failed:", err)
 			}
 		})
 		err = j.use(t.Context(), j.head)[1]
-		if _, _, written := j.Object(j.Address("out")); written || !errors.Is(err, mirror.ErrLost) {
+		if _, _, written := j.Object(j.Address("out")); written || !errors.Is(err, lease.ErrLost) {
 			t.Error(written, err)
 		}
 	})
@@ -231,7 +231,7 @@ func TestLeaseKeepsItsPace(t *testing.T) {
 		last := time.Now()
 		var refused, taken atomic.Int32
 		j.breakFor(time.Hour, func(_ bool, r *http.Request) bool {
-			if r.Method != http.MethodPut || !strings.HasSuffix(r.URL.Path, mirror.Suffix) {
+			if r.Method != http.MethodPut || !strings.HasSuffix(r.URL.Path, lease.Suffix) {
 				return false
 			}
 			if time.Since(last) < time.Second {
@@ -242,14 +242,14 @@ func TestLeaseKeepsItsPace(t *testing.T) {
 			taken.Add(1)
 			return false
 		})
-		lease, err := mirror.Take(t.Context(), j.head, j.Address("job"), mirror.Options{Initial: []byte("{}")})
+		held, err := lease.Take(t.Context(), j.head, j.Address("job"), storage.LockOptions{Initial: []byte("{}")})
 		if err != nil {
 			t.Fatal(err)
 		}
 		first := refused.Load()
-		lease.Note([]byte("1"))
+		held.Note([]byte("1"))
 		time.Sleep(30*time.Second + 100*time.Millisecond) // on the clock of synctest
-		if err = lease.Release(); err != nil || refused.Load() != first || taken.Load() < 30 || string(lease.Content()) != "1" {
+		if err = held.Release(); err != nil || refused.Load() != first || taken.Load() < 30 || string(held.Content()) != "1" {
 			t.Errorf("%v, %d writes were refused and %d taken", err, refused.Load(), taken.Load())
 		}
 	})

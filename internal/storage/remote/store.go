@@ -25,9 +25,11 @@ import (
 	"halorun/internal/storage/web"
 )
 
-// Store implements storage.Store and storage.Finder. All methods work in the launcher and in ranks, unless they say
+// Store implements storage.Backend except for locks. All methods work in the launcher and in ranks, unless they say
 // otherwise. In a rank, Create works only for a Private draft, or a folder.
 type Store struct {
+	storage.Flat
+
 	// Admit is that of storage.Admitter, in the launcher. It must be set before the first use.
 	Admit func(name string) (string, error)
 	// Grace is how long a job waits after it has taken a folder from another, whose writers must notice that first.
@@ -42,6 +44,8 @@ type Store struct {
 	many    atomic.Bool // as given to Wait
 	probing singleflight.Group
 	traits  sync.Map // by origin
+
+	lastRoot atomic.Pointer[foundRoot] // saves round trips, since several steps of a job ask for the root of INPUT
 
 	spools    spools
 	headers   headers

@@ -18,6 +18,9 @@ import (
 
 // Memory is a store in memory. The zero value is empty.
 type Memory struct {
+	storage.Flat
+	locks sync.Map // by folder
+
 	mu      sync.Mutex
 	objects map[string]*object
 	made    uint64

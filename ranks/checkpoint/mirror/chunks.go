@@ -38,6 +38,12 @@ func parseChunk(name string) (file string, c Chunk, ok bool) {
 	return file, c, ours && c.name(file) == name && !strings.ContainsAny(file, "/\x00") && c.At < c.End && c.End-c.At <= chunkBytes
 }
 
+// IsChunk reports whether a name in a folder is one that this package writes.
+func IsChunk(name string) bool {
+	_, _, ok := parseChunk(name)
+	return ok
+}
+
 // Listing has the chunks of files, by name and in ascending order. They may overlap.
 type Listing map[string][]Chunk
 

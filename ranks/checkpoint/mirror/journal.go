@@ -8,24 +8,19 @@ import (
 	"slices"
 	"sync"
 
+	"halorun/internal/storage/lease"
 	"halorun/internal/storage/remote"
 )
 
 const journalPrefix = "journal-"
-
-// piece says which holder has written a journal from a byte on, up to the next piece. What a former holder uploads
-// beyond that is ignored.
-type piece struct {
-	Holder string `json:"holder"`
-	From   int64  `json:"from"`
-}
 
 // A journal is written again as a whole when it has more pieces or small chunks than this, or has doubled.
 const maxPieces, maxSmallChunks = 8, 32
 
 // Journal mirrors a file to which the holders of a lease append, one after the other.
 type Journal struct {
-	lease *Lease
+	folder
+	lease *lease.Lease
 	name  string
 	file  *os.File
 
@@ -35,7 +30,7 @@ type Journal struct {
 
 // ReadJournal downloads a folder's journal into an empty file, without taking its lease. There may be none.
 func ReadJournal(ctx context.Context, s *remote.Store, address string, file *os.File) error {
-	st, err := Read(ctx, s, address)
+	st, err := lease.Read(ctx, s, address)
 	if err == nil {
 		_, _, _, err = folder{s, address}.readJournal(ctx, st.Journal, file)
 	}
@@ -46,7 +41,7 @@ func ReadJournal(ctx context.Context, s *remote.Store, address string, file *os.
 }
 
 // readJournal returns all chunks in the store, the pieces before the first gap, and their size.
-func (f folder) readJournal(ctx context.Context, pieces []piece, file *os.File) (all Listing, read []piece, size int64, err error) {
+func (f folder) readJournal(ctx context.Context, pieces []lease.Piece, file *os.File) (all Listing, read []lease.Piece, size int64, err error) {
 	all, err = f.list(ctx, journalPrefix)
 	for i := 0; err == nil && i < len(pieces) && pieces[i].From == size; i++ {
 		name, limit := journalPrefix+pieces[i].Holder, int64(noEnd)
@@ -62,15 +57,15 @@ func (f folder) readJournal(ctx context.Context, pieces []piece, file *os.File) 
 
 // OpenJournal downloads the journal into an empty file, to which the caller then appends. From time to time it calls
 // compact, which may replace the file's content by a shorter one. compact may be nil.
-func (l *Lease) OpenJournal(ctx context.Context, file *os.File, compact func() error) (*Journal, error) {
-	l.writing.Lock()
-	holder, pieces := l.state.Holder, l.state.Journal
-	l.writing.Unlock()
-	all, pieces, size, err := l.readJournal(ctx, pieces, file)
+func OpenJournal(ctx context.Context, l *lease.Lease, file *os.File, compact func() error) (*Journal, error) {
+	store, address := l.Folder()
+	f := folder{store, address}
+	holder, pieces := l.Journal()
+	all, pieces, size, err := f.readJournal(ctx, pieces, file)
 	if err != nil {
 		return nil, err
 	}
-	j := &Journal{lease: l, name: journalPrefix + holder, file: file, sent: size}
+	j := &Journal{folder: f, lease: l, name: journalPrefix + holder, file: file, sent: size}
 	chunks := 0
 	for _, p := range pieces {
 		chunks += len(all[journalPrefix+p.Holder])
@@ -81,12 +76,12 @@ func (l *Lease) OpenJournal(ctx context.Context, file *os.File, compact func() e
 			err = compact()
 		}
 	}
-	pieces = append(slices.Clip(pieces), piece{holder, j.sent})
+	pieces = append(slices.Clip(pieces), lease.Piece{Holder: holder, From: j.sent})
 	if err == nil {
 		err = j.Push(ctx)
 	}
 	if err == nil {
-		err = l.write(true, func(st *State) { st.Journal = pieces })
+		err = l.SetJournal(pieces)
 	}
 	if err != nil {
 		return nil, err
@@ -95,7 +90,7 @@ func (l *Lease) OpenJournal(ctx context.Context, file *os.File, compact func() e
 	for _, p := range pieces {
 		delete(all, journalPrefix+p.Holder)
 	}
-	_ = l.remove(ctx, all) // the next holder tries again
+	_ = f.remove(ctx, all) // the next holder tries again
 	return j, nil
 }
 
@@ -110,7 +105,7 @@ func (j *Journal) Push(ctx context.Context) error {
 	if err := j.lease.Check(ctx); err != nil {
 		return err
 	}
-	sent, err := j.lease.upload(ctx, j.name, j.file, j.sent, st.Size())
+	sent, err := j.upload(ctx, j.name, j.file, j.sent, st.Size())
 	_, j.sent = covering(sent, j.sent, noEnd)
 	return err
 }

@@ -5,21 +5,16 @@ import (
 	"errors"
 	"io"
 	"math/rand/v2"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
-	"time"
 
+	"halorun/internal/storage"
+	"halorun/internal/storage/lease"
 	"halorun/internal/storage/remote/remotetest"
 )
-
-func init() { Period = 4 * time.Millisecond }
 
 func eachFlavour(t *testing.T, test func(t *testing.T, s *remotetest.Server, address string)) {
 	t.Parallel()
@@ -32,15 +27,17 @@ func eachFlavour(t *testing.T, test func(t *testing.T, s *remotetest.Server, add
 	}
 }
 
-// silent takes a lease and does not renew it, like a head that was stopped.
-func silent(t *testing.T, s *remotetest.Server, address string) *Lease {
+// takeOver takes a lease from its holder, who may still be renewing it.
+func takeOver(t *testing.T, s *remotetest.Server, address string) *lease.Lease {
 	t.Helper()
-	l, err := Take(t.Context(), s.Launcher(), address, Options{Initial: []byte(`"first"`), AtOnce: true})
-	must(t, err)
-	l.stop()
-	l.writing.Lock() // a renewal may be under way
-	defer l.writing.Unlock()
-	return l
+	for {
+		l, err := lease.Take(t.Context(), s.Launcher(), address, storage.LockOptions{Initial: []byte("1"), AtOnce: true})
+		if err != storage.ErrLocked { // otherwise a renewal came between its read and its write
+			must(t, err)
+			t.Cleanup(func() { _ = l.Release() }) // most have been taken over
+			return l
+		}
+	}
 }
 
 func must(t *testing.T, err error) {
@@ -48,104 +45,6 @@ func must(t *testing.T, err error) {
 	if err != nil {
 		t.Fatal(err)
 	}
-}
-
-// However many processes try to take over, exactly one can write afterwards.
-func TestOneOwner(t *testing.T) {
-	eachFlavour(t, func(t *testing.T, s *remotetest.Server, address string) {
-		all := make([]*Lease, 5)
-		all[0] = silent(t, s, address)
-		var wg sync.WaitGroup
-		for i := 1; i < len(all); i++ {
-			wg.Go(func() {
-				var err error
-				if all[i], err = Take(t.Context(), s.Launcher(), address, Options{}); err != nil && err != ErrHeld {
-					t.Error(err)
-				}
-			})
-		}
-		wg.Wait()
-		owners := slices.DeleteFunc(all, func(l *Lease) bool { return l == nil || errors.Is(l.Confirm(), ErrLost) })
-		if len(owners) != 1 || !owners[0].Contested || string(owners[0].Content()) != `"first"` {
-			t.Fatalf("the owners are %+v", owners)
-		}
-		must(t, owners[0].Release())
-		next, err := Take(t.Context(), s.Launcher(), address, Options{})
-		if err != nil || next.Contested {
-			t.Fatalf("after a release: %+v, %v", next, err)
-		}
-		must(t, next.End(nil))
-		if _, err := Take(t.Context(), s.Launcher(), address, Options{}); err != ErrOver {
-			t.Errorf("after the end: %v", err)
-		}
-	})
-}
-
-func TestLivingHolderStays(t *testing.T) {
-	eachFlavour(t, func(t *testing.T, s *remotetest.Server, address string) {
-		l := silent(t, s, address)
-		s.Wrap(func(next http.Handler) http.Handler {
-			return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				if r.Method == http.MethodGet && strings.HasSuffix(r.URL.Path, Suffix) {
-					_ = l.Confirm() // renews between any two reads; the test checks the result
-				}
-				next.ServeHTTP(w, r)
-			})
-		})
-		if _, err := Take(t.Context(), s.Launcher(), address, Options{}); err != ErrHeld || !Held(t.Context(), s.Launcher(), address) {
-			t.Errorf("took the lease of a running process: %v", err)
-		}
-		must(t, l.Confirm())
-	})
-}
-
-// A holder that wakes up after its successor has finished neither owns nor leaves anything, even if the store
-// ignores If-Match for a missing object.
-func TestWakingAfterTheEnd(t *testing.T) {
-	eachFlavour(t, func(t *testing.T, s *remotetest.Server, address string) {
-		foreign := address + "/notes.seg"
-		s.Set(foreign, nil)
-		for _, age := range []time.Duration{time.Hour, -time.Hour} { // the second one has not noticed its sleep
-			old, next := silent(t, s, address), silent(t, s, address)
-			must(t, errors.Join(next.End(nil), Sweep(t.Context(), s.Launcher(), address)))
-			var lax atomic.Bool
-			lax.Store(true)
-			s.Wrap(func(next http.Handler) http.Handler {
-				return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-					if lax.Load() {
-						r.Header.Del("If-Match")
-					}
-					next.ServeHTTP(w, r)
-				})
-			})
-			old.written = time.Now().Add(-age)
-			if err := old.Confirm(); err != ErrLost || old.Check(t.Context()) != ErrLost || old.End(nil) != ErrLost {
-				t.Errorf("the former holder got %v", err)
-			}
-			lax.Store(false)
-			if !slices.Equal(s.Names(), []string{foreign}) {
-				t.Errorf("left are %q", s.Names())
-			}
-		}
-	})
-}
-
-func TestLostAnswerKeepsTheLease(t *testing.T) {
-	eachFlavour(t, func(t *testing.T, s *remotetest.Server, address string) {
-		var puts atomic.Int32
-		s.Wrap(func(next http.Handler) http.Handler {
-			return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				if r.Method == http.MethodPut && strings.HasSuffix(r.URL.Path, Suffix) && puts.Add(1)%2 == 1 {
-					next.ServeHTTP(httptest.NewRecorder(), r)
-					w.WriteHeader(http.StatusServiceUnavailable)
-					return
-				}
-				next.ServeHTTP(w, r)
-			})
-		})
-		l := silent(t, s, address)
-		must(t, errors.Join(l.Set([]byte("2")), l.Confirm(), l.Release()))
-	})
 }
 
 func tempFile(t *testing.T) *os.File {
@@ -169,8 +68,8 @@ func TestJournal(t *testing.T) {
 		var former *Journal
 		compactions := 0
 		for i := range maxPieces + 4 {
-			l, f := silent(t, s, address), tempFile(t)
-			j, err := l.OpenJournal(t.Context(), f, func() error {
+			l, f := takeOver(t, s, address), tempFile(t)
+			j, err := OpenJournal(t.Context(), l, f, func() error {
 				compactions, want = compactions+1, want[:len(want)/2]
 				return f.Truncate(int64(len(want)))
 			})
@@ -179,7 +78,7 @@ func TestJournal(t *testing.T) {
 				t.Fatalf("holder %d reads %q, not %q", i, contentOf(t, f), want)
 			}
 			if former != nil {
-				_, err := l.upload(t.Context(), former.name, strings.NewReader(strings.Repeat("!", 999)), former.sent, former.sent+9)
+				_, err := j.upload(t.Context(), former.name, strings.NewReader(strings.Repeat("!", 999)), former.sent, former.sent+9)
 				must(t, err)
 			}
 			for range rng.IntN(3) {
@@ -231,7 +130,7 @@ func TestLedger(t *testing.T) {
 
 // No name in a store leads out of the local folder, or to a large allocation.
 func FuzzParse(f *testing.F) {
-	for _, seed := range []string{"a.seg.0-12", "../a.seg.0-1", "journal-x.5-3", "a.seg.0-99999999999", `{"halorun_lease":1,"holder":"../x"}`} {
+	for _, seed := range []string{"a.seg.0-12", "../a.seg.0-1", "journal-x.5-3", "a.seg.0-99999999999"} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
@@ -239,8 +138,19 @@ func FuzzParse(f *testing.F) {
 		if ok && (!filepath.IsLocal(file) || file != filepath.Base(file) || c.At < 0 || c.End <= c.At || c.End-c.At > chunkBytes) {
 			t.Errorf("accepted %q, %+v", file, c)
 		}
-		if st := parseState([]byte(text)); st != nil && strings.ContainsAny(st.Holder, "/.") {
-			t.Errorf("accepted %+v", st)
+	})
+}
+
+// The lease's sweep removes chunks, and spares the objects of other programs.
+func TestSweep(t *testing.T) {
+	eachFlavour(t, func(t *testing.T, s *remotetest.Server, address string) {
+		foreign := address + "/notes.seg"
+		for _, name := range []string{foreign, address + "/a.seg.0-1", address + "/journal-x.0-1"} {
+			s.Set(name, []byte("1"))
+		}
+		must(t, errors.Join(takeOver(t, s, address).Retire(), lease.Sweep(t.Context(), s.Launcher(), address, IsChunk)))
+		if !slices.Equal(s.Names(), []string{foreign}) {
+			t.Errorf("left are %q", s.Names())
 		}
 	})
 }

@@ -1,4 +1,4 @@
-package mirror
+package lease
 
 import (
 	"crypto/md5"
@@ -81,7 +81,7 @@ func TestKindsOfStores(t *testing.T) {
 			if err := old.Confirm(); err != ErrLost {
 				t.Errorf("the former holder got %v", err)
 			}
-			must(t, errors.Join(next.Confirm(), next.End(nil), Sweep(t.Context(), s.Launcher(), address)))
+			must(t, errors.Join(next.Confirm(), next.End(nil), Sweep(t.Context(), s.Launcher(), address, nil)))
 			if left := s.Names(); len(left) > 0 {
 				t.Errorf("left are %q", left)
 			}
@@ -110,7 +110,7 @@ func TestRaceWithoutConditions(t *testing.T) {
 	leases := make([]*Lease, 2)
 	for i := range leases {
 		both.Go(func() {
-			leases[i], _ = Take(t.Context(), s.Launcher(), s.Address("job"), Options{Initial: []byte("1")})
+			leases[i], _ = Take(t.Context(), s.Launcher(), s.Address("job"), storage.LockOptions{Initial: []byte("1")})
 		})
 	}
 	both.Wait()

@@ -1,4 +1,4 @@
-package mirror
+package lease
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"halorun/internal/machine"
+	"halorun/internal/storage"
 	"halorun/internal/storage/remote"
 )
 
@@ -36,10 +37,17 @@ type State struct {
 	Released bool `json:"released,omitempty"`
 	// Over is final. Nobody owns the folder again, so anybody may remove it at any time.
 	Over    bool            `json:"over,omitempty"`
-	Journal []piece         `json:"journal,omitempty"`
+	Journal []Piece         `json:"journal,omitempty"`
 	Content json.RawMessage `json:"content,omitempty"`
 
 	tag string
+}
+
+// Piece says which holder has written a journal from a byte on, up to the next piece. What a former holder uploads
+// beyond that is ignored.
+type Piece struct {
+	Holder string `json:"holder"`
+	From   int64  `json:"from"`
 }
 
 // ErrDamaged means that an object is not what its name says.
@@ -88,11 +96,8 @@ func (st *State) ended() bool {
 	return st.Released || st.Over || st.Processes != "" && st.Processes == processes() && st.PID > 0 && syscall.Kill(st.PID, 0) == syscall.ESRCH
 }
 
-// ErrHeld means that another process renews the lease.
-var ErrHeld = errors.New("it is running")
-
 // watch returns the state when its holder has ended, or has been silent for so many periods. Otherwise the error is
-// ErrHeld. It counts its own reads instead of comparing clocks. The first late writes may be those of a holder that
+// storage.ErrLocked. It counts its own reads instead of comparing clocks. The first late writes may be those of a holder that
 // has just been stopped.
 func watch(ctx context.Context, s *remote.Store, address string, st *State, periods, late int) (*State, error) {
 	const readsPerPeriod = 4
@@ -104,27 +109,18 @@ func watch(ctx context.Context, s *remote.Store, address string, st *State, peri
 		}
 		next, err := Read(ctx, s, address)
 		if errors.Is(err, fs.ErrNotExist) {
-			return nil, ErrHeld // its holder has just finished
+			return nil, storage.ErrLocked // its holder has just finished
 		} else if err != nil {
 			return nil, err
 		}
 		if next.tag != st.tag && !next.Released {
 			late--
 			if late < 0 || next.Holder != st.Holder || next.Over {
-				return nil, ErrHeld
+				return nil, storage.ErrLocked
 			}
 			silent = 0
 		}
 		st = next
 	}
 	return st, nil
-}
-
-// Held reports whether a process renews a lease. That may take two periods.
-func Held(ctx context.Context, s *remote.Store, address string) bool {
-	st, err := Read(ctx, s, address)
-	if err == nil {
-		_, err = watch(ctx, s, address, st, 2, 0)
-	}
-	return err == ErrHeld
 }

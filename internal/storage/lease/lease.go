@@ -1,4 +1,4 @@
-package mirror
+package lease
 
 import (
 	"context"
@@ -49,19 +49,13 @@ var (
 	ErrOver = errors.New("it has ended, or is being removed")
 )
 
-// Options are those of Take.
-type Options struct {
-	// Initial is the content of a lease that does not exist yet. If it is nil, a missing lease is an fs.ErrNotExist.
-	Initial json.RawMessage
-	AtOnce  bool // do not wait for the holder's silence
-	// Lost is called once, with ErrLost or with the store's error that has led to ErrGivenUp. It may be nil.
-	Lost func(error)
-}
-
 // Lease makes this process the only owner of a folder in a store, as a lock does for a local one. A goroutine
 // renews it until Release or End. It is safe for concurrent use.
 type Lease struct {
-	folder
+	store   *remote.Store
+	address string
+	owns    func(name string) bool
+
 	// Contested says that the former holder was only silent, so it may wake up.
 	Contested bool
 	onLost    func(error)
@@ -80,8 +74,8 @@ type Lease struct {
 	changed chan struct{} // closed after each write
 }
 
-// Take returns the lease of the folder at an address, or ErrHeld. Of several callers, at most one succeeds.
-func Take(ctx context.Context, s *remote.Store, address string, o Options) (*Lease, error) {
+// Take returns the lease of the folder at an address, or storage.ErrLocked. Of several callers, at most one succeeds.
+func Take(ctx context.Context, s *remote.Store, address string, o storage.LockOptions) (*Lease, error) {
 	st, err := Read(ctx, s, address)
 	if errors.Is(err, fs.ErrNotExist) && o.Initial != nil {
 		st, err = &State{Format: format, Released: true, Content: o.Initial}, nil
@@ -96,7 +90,7 @@ func Take(ctx context.Context, s *remote.Store, address string, o Options) (*Lea
 	}
 	id := make([]byte, holderBytes)
 	rand.Read(id) // never fails
-	l := &Lease{folder: folder{s, address}, Contested: !st.ended(), state: *st, changed: make(chan struct{})}
+	l := &Lease{store: s, address: address, owns: o.Owns, Contested: !st.ended(), state: *st, changed: make(chan struct{})}
 	l.state.Holder, l.state.Released, l.state.Processes, l.state.PID = hex.EncodeToString(id), false, processes(), os.Getpid()
 	l.state.Host, _ = os.Hostname()
 	if _, err := s.Put(ctx, l.witness(), int64(len(l.state.Holder)), storage.Bytes([]byte(l.state.Holder)), remote.Condition{}); err != nil {
@@ -105,7 +99,7 @@ func Take(ctx context.Context, s *remote.Store, address string, o Options) (*Lea
 	if err := l.acquire(ctx); err != nil {
 		l.removeWitness(l.state.Holder)
 		if err == ErrLost {
-			err = ErrHeld
+			err = storage.ErrLocked
 		}
 		return nil, err
 	}
@@ -143,12 +137,12 @@ func (l *Lease) acquire(ctx context.Context) error {
 	return err
 }
 
-func (l *Lease) witness() string { return l.object(witnessPrefix + l.state.Holder) }
+func (l *Lease) witness() string { return storage.Join(l.address, witnessPrefix+l.state.Holder) }
 
 func (l *Lease) removeWitness(holder string) {
 	ctx, cancel := context.WithTimeout(context.Background(), shortPatience)
 	defer cancel()
-	_ = l.store.Remove(ctx, l.object(witnessPrefix+holder)) // it holds no lease by itself, and Sweep removes it
+	_ = l.store.Remove(ctx, storage.Join(l.address, witnessPrefix+holder)) // it holds no lease by itself, and Sweep removes it
 }
 
 // renew writes the lease a period after the start of the last write.
@@ -176,7 +170,7 @@ func (l *Lease) purge(ctx context.Context, every time.Duration) {
 		case <-ctx.Done():
 			return
 		case <-time.After(every):
-			purge(l.store, l.address, Suffix)
+			purge(l.store, l.address, Suffix, l.owns)
 		}
 	}
 }
@@ -355,6 +349,21 @@ func (l *Lease) Set(content json.RawMessage) error {
 	return l.write(false, func(*State) {})
 }
 
+// Folder returns the leased folder.
+func (l *Lease) Folder() (*remote.Store, string) { return l.store, l.address }
+
+// Journal returns the name of this holder, and State.Journal.
+func (l *Lease) Journal() (holder string, pieces []Piece) {
+	l.writing.Lock()
+	defer l.writing.Unlock()
+	return l.state.Holder, l.state.Journal
+}
+
+// SetJournal replaces State.Journal, and proves as much as Confirm.
+func (l *Lease) SetJournal(pieces []Piece) error {
+	return l.write(true, func(st *State) { st.Journal = pieces })
+}
+
 // Confirm proves that no other process holds the lease: by a conditional write, or because this one has ended it.
 func (l *Lease) Confirm() error {
 	l.writing.Lock()
@@ -417,7 +426,7 @@ func (l *Lease) Release() error {
 	err := l.write(true, func(st *State) { st.Released = true })
 	if err == nil {
 		l.removeWitness(l.state.Holder)
-		purge(l.store, l.address, "")
+		purge(l.store, l.address, "", l.owns)
 	}
 	return err
 }
@@ -435,8 +444,12 @@ func (l *Lease) End(content json.RawMessage) error {
 	}
 }
 
-// Sweep removes a folder whose lease is over or gone, and then the lease. Objects of others stay.
-func Sweep(ctx context.Context, s *remote.Store, address string) error {
+// Retire is End with the present content.
+func (l *Lease) Retire() error { return l.End(l.Content()) }
+
+// Sweep removes a folder whose lease is over or gone, and then the lease. Objects of others stay; owns is as in
+// storage.LockOptions.
+func Sweep(ctx context.Context, s *remote.Store, address string, owns func(name string) bool) error {
 	// Uploads that were under way may arrive after a listing.
 	for range 3 {
 		var names []string
@@ -444,7 +457,7 @@ func Sweep(ctx context.Context, s *remote.Store, address string) error {
 			if err != nil {
 				return err
 			}
-			if isInFolder(address, info.Name) {
+			if isInFolder(address, info.Name, owns) {
 				names = append(names, info.Name)
 			}
 		}
@@ -457,22 +470,21 @@ func Sweep(ctx context.Context, s *remote.Store, address string) error {
 	}
 	err := s.Remove(ctx, address+Suffix)
 	if err == nil {
-		purge(s, address, "")
+		purge(s, address, "", owns)
 	}
 	return err
 }
 
-// isInFolder reports whether an object is a chunk or a witness in the folder at an address.
-func isInFolder(address, object string) bool {
+// isInFolder reports whether an object is a witness or an owner's file in the folder at an address.
+func isInFolder(address, object string, owns func(string) bool) bool {
 	name, inside := strings.CutPrefix(object, address+"/")
 	holder, isWitness := strings.CutPrefix(name, witnessPrefix)
-	_, _, isChunk := parseChunk(name)
-	return inside && (isChunk || isWitness && isHolder(holder))
+	return inside && (owns != nil && owns(name) || isWitness && isHolder(holder))
 }
 
 // purge removes the old versions of a lease and its folder, as far as their names continue the address with start.
-func purge(s *remote.Store, address, start string) {
+func purge(s *remote.Store, address, start string, owns func(string) bool) {
 	ctx, cancel := context.WithTimeout(web.Impatient(context.Background()), purgeTime)
 	defer cancel()
-	s.Purge(ctx, address+start, func(name string) bool { return name == address+Suffix || isInFolder(address, name) })
+	s.Purge(ctx, address+start, func(name string) bool { return name == address+Suffix || isInFolder(address, name, owns) })
 }

@@ -1,0 +1,17 @@
+package raster
+
+import "halorun/internal/storage"
+
+// ShapeOf returns what the extension of a name says about where the root file of its picture lies.
+func ShapeOf(name string) storage.Shape {
+	switch ByExtension(name).Name {
+	case "":
+		return storage.AnyShape
+	case "ome-zarr":
+		return storage.RootInside
+	}
+	return storage.OwnRoot
+}
+
+// Layouts returns FolderOf of all formats that have many files.
+func Layouts() []*storage.Folder { return []*storage.Folder{FolderOf("ome-zarr"), FolderOf("dzi")} }

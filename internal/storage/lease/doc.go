@@ -1,0 +1,8 @@
+// Package lease is the lock of a folder in an object store.
+//
+//	FOLDER.json           Lease: who owns FOLDER, and the owner's description of it
+//	FOLDER/owner-HOLDER   proves that the lease was not removed meanwhile
+//
+// FOLDER.json changes only by conditional writes. A holder that is silent for some periods loses the lease, and
+// learns that from its next write.
+package lease

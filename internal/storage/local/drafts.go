@@ -1,0 +1,104 @@
+package local
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"halorun/internal/files"
+	"halorun/internal/storage"
+)
+
+// CheckWrite implements storage.Drafter. Create itself finds all errors of a single file.
+func (Store) CheckWrite(_ context.Context, path string, f *storage.Folder) error {
+	if f == nil {
+		return nil
+	}
+	return CheckFolder(path, f)
+}
+
+// DraftName implements storage.Drafter.
+func (Store) DraftName(path string, id [4]byte) (string, error) { return files.Temporary(path, id) }
+
+// FitsPrivate implements storage.Drafter.
+func (Store) FitsPrivate(string, int64) bool { return true }
+
+// HasParts implements storage.Drafter.
+func (Store) HasParts(context.Context, string) bool { return false }
+
+// Isolate implements storage.Drafter. It copies the draft of a file, which other processes may still have open.
+func (Store) Isolate(name, draft string) (string, error) {
+	if _, err := files.ResumePending(name, draft); err != nil {
+		return "", err
+	}
+	from, st, err := files.OpenRegular(draft, os.O_RDONLY)
+	if err != nil {
+		return "", err
+	}
+	defer from.Close()
+	path, err := files.Temporary(name, files.ID(rand.Text()))
+	if err != nil {
+		return "", err
+	}
+	to, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, st.Mode().Perm())
+	if err != nil {
+		return "", err
+	}
+	_, err = io.Copy(to, from)
+	if err = cmp.Or(err, to.Close()); err != nil {
+		_ = os.Remove(path) // err says more
+	}
+	return path, err
+}
+
+// Discard implements storage.Drafter. It never fails; a later call removes what stays.
+func (Store) Discard(_ context.Context, draft string, _ []*storage.Folder) error {
+	Discard(draft)
+	return nil
+}
+
+// Discard removes a draft, or a folder with temporary files. The path may come from a damaged or forged description of
+// a job, so only names that match our own pattern are removed. It ignores an address.
+func Discard(path string) {
+	if storage.IsAddress(path) {
+		return
+	}
+	path = strings.TrimSuffix(path, files.SwapSuffix)
+	if ours, _ := filepath.Match(".*.halorun-????????", filepath.Base(path)); ours {
+		files.RemoveDraft(path)
+		_ = os.Remove(path) // a file, unless it is already gone
+	}
+	if ours, _ := filepath.Match(".halorun-????????", filepath.Base(path)); !ours {
+		return
+	}
+	st, err := os.Lstat(path)
+	if err != nil || !st.IsDir() {
+		return
+	}
+	if isWork(path) {
+		if w, err := OpenWork(storage.WorkFolder{Path: path}); err == nil {
+			w.Remove()
+		}
+		return
+	}
+	entries, _ := os.ReadDir(path)
+	for _, e := range entries {
+		if e.Type().IsRegular() {
+			_ = os.Remove(filepath.Join(path, e.Name()))
+		} else {
+			Discard(filepath.Join(path, e.Name()))
+		}
+	}
+	_ = os.Remove(path) // fails if the folder contains anything else, which stays
+}
+
+// DiscardOwn is Discard for a path that this job has chosen, which may have any name.
+func DiscardOwn(path string) {
+	if !storage.IsAddress(path) && os.Remove(path) != nil {
+		Discard(path)
+	}
+}

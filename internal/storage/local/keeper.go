@@ -1,0 +1,103 @@
+package local
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"iter"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"golang.org/x/sys/unix"
+
+	"halorun/internal/files"
+	"halorun/internal/storage"
+)
+
+// Save implements storage.Keeper.
+func (Store) Save(ctx context.Context, path string, content []byte, o storage.SaveOptions) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	if !o.Personal {
+		p, err := files.NewPending(path)
+		if err != nil {
+			return err
+		}
+		return p.Put(content)
+	}
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return err
+	}
+	if o.Durable {
+		return files.Write(path, content, 0o600)
+	}
+	return os.WriteFile(path, content, 0o600)
+}
+
+// Remove implements storage.Keeper. It removes only regular files.
+func (Store) Remove(ctx context.Context, paths ...string) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	for _, path := range paths {
+		if st, err := os.Lstat(path); err != nil || !st.Mode().IsRegular() {
+			continue
+		}
+		if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}
+
+// IsMissing implements storage.Keeper.
+func (Store) IsMissing(_ context.Context, path string) bool {
+	_, err := os.Stat(path)
+	return errors.Is(err, fs.ErrNotExist)
+}
+
+// Objects implements storage.Keeper.
+func (s Store) Objects(ctx context.Context, folder string) iter.Seq2[storage.Info, error] {
+	return s.Find(ctx, strings.TrimSuffix(folder, "/")+"/", func(_ string, isFolder bool) bool { return !isFolder })
+}
+
+// MakeFolder implements storage.Keeper.
+func (Store) MakeFolder(path string, parents bool) error {
+	if parents {
+		return os.MkdirAll(path, 0o777)
+	}
+	if err := os.Mkdir(path, 0o777); !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	return nil
+}
+
+// RealName implements storage.Keeper.
+func (Store) RealName(path string) (string, error) { return files.Target(path) }
+
+// SameFolder implements storage.Keeper. The folder must exist.
+func (Store) SameFolder(a, b string) bool {
+	first, errA := os.Stat(a)
+	second, errB := os.Stat(b)
+	return errA == nil && errB == nil && os.SameFile(first, second)
+}
+
+// Sync implements storage.Keeper.
+func (Store) Sync(path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Sync(), f.Close())
+}
+
+// SyncAll implements storage.Keeper.
+func (Store) SyncAll(path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(unix.Syncfs(int(f.Fd())), f.Close())
+}

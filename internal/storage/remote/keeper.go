@@ -1,0 +1,63 @@
+package remote
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"iter"
+	"strings"
+
+	"halorun/internal/storage"
+)
+
+// Save implements storage.Keeper, with one request.
+func (s *Store) Save(ctx context.Context, name string, content []byte, _ storage.SaveOptions) error {
+	_, err := s.Put(ctx, name, int64(len(content)), storage.Bytes(content), Condition{})
+	return err
+}
+
+// IsMissing implements storage.Keeper. The web cannot be listed, so all its folders count as missing.
+func (s *Store) IsMissing(ctx context.Context, name string) bool {
+	if _, err := s.Describe(ctx, name); !errors.Is(err, fs.ErrNotExist) {
+		return false
+	}
+	if !storage.IsWeb(name) {
+		for range s.Scan(ctx, storage.Join(name, ""), true) {
+			return false
+		}
+	}
+	return true
+}
+
+// Objects implements storage.Keeper.
+func (s *Store) Objects(ctx context.Context, folder string) iter.Seq2[storage.Info, error] {
+	return func(yield func(storage.Info, error) bool) {
+		for info, err := range s.Scan(ctx, storage.Join(folder, ""), true) {
+			if !strings.HasSuffix(info.Name, "/") && !yield(info, err) {
+				return
+			}
+		}
+	}
+}
+
+// smallUpload limits a Private draft, which is sent with one request.
+const smallUpload = 128 << 20
+
+// FitsPrivate implements storage.Drafter.
+func (s *Store) FitsPrivate(_ string, most int64) bool { return most < smallUpload }
+
+// HasParts implements storage.Drafter. If the store does not answer, an upload may have some.
+func (s *Store) HasParts(ctx context.Context, draft string) bool {
+	w, err := s.Write(ctx, draft)
+	if err != nil {
+		return false
+	}
+	defer w.Close()
+	upload, ok := w.(storage.PartWriter)
+	if !ok {
+		return false
+	}
+	parts, err := upload.Parts(ctx)
+	isGone := errors.Is(err, fs.ErrNotExist) || errors.Is(err, storage.ErrPartsLost) || errors.Is(err, storage.ErrNoDraft)
+	return len(parts) > 0 || err != nil && !isGone
+}

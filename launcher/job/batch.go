@@ -10,6 +10,7 @@ import (
 
 	"halorun/internal/raster"
 	"halorun/internal/storage"
+	"halorun/internal/storage/local"
 	"halorun/internal/version"
 	"halorun/kernels"
 	"halorun/launcher"
@@ -157,7 +158,7 @@ func (b *batch) chooseTemp() []string {
 		return nil
 	}
 	b.temp = filepath.Join(b.into, folder.TempName(b.record.ownID(b.report.Job)))
-	jobs.RemoveTemporary(b.temp)
+	local.Discard(b.temp)
 	b.temp = cmp.Or(b.ownTemporary("", func(id [4]byte) string {
 		return filepath.Join(b.into, folder.TempName(hex.EncodeToString(id[:])))
 	}), b.temp)
@@ -314,7 +315,7 @@ func (b *batch) close() {
 		case <-time.After(patience): // a disk hangs
 		}
 	}
-	jobs.RemoveTemporary(b.temp)
+	local.Discard(b.temp)
 	if b.journal != nil {
 		b.journal.close()
 	}

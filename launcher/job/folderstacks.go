@@ -17,6 +17,7 @@ import (
 	"halorun/internal/files"
 	"halorun/internal/raster"
 	"halorun/internal/storage"
+	"halorun/internal/storage/local"
 	"halorun/internal/storage/remote"
 	"halorun/launcher/job/stack"
 	"halorun/launcher/jobs"
@@ -34,7 +35,7 @@ type folderStacks struct {
 	table   *folderTable
 
 	mu      sync.Mutex
-	work    *jobs.Work
+	work    *local.Work
 	all     []*folderStack
 	byInput map[string]*folderStack
 	planes  int
@@ -136,7 +137,7 @@ func (f *folderJob) openStacks(ctx context.Context) error {
 	if s.work != nil {
 		return nil
 	}
-	work, err := openWork(s.path, s.address != "")
+	work, err := local.OpenWork(storage.WorkFolder{Path: s.path, Personal: s.address != ""})
 	if errors.Is(err, jobs.ErrRuns) {
 		return errors.New("another job is writing its output; wait until that ends")
 	} else if err != nil {

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"halorun/internal/storage/lease"
 	"halorun/launcher/observe/messages"
 	"halorun/ranks"
 	"halorun/ranks/checkpoint/journal"
@@ -26,12 +27,12 @@ type mirrored struct {
 }
 
 // mirrorJournal downloads the journal of a lease into j, and uploads what is added until j is closed.
-func (r *run) mirrorJournal(ctx context.Context, j *pictureJournal, lease *mirror.Lease, compact func() error) (err error) {
+func (r *run) mirrorJournal(ctx context.Context, j *pictureJournal, held *lease.Lease, compact func() error) (err error) {
 	if j.file, err = newJournalFile(); err != nil {
 		return err
 	}
 	m := &mirrored{waits: r.Store.Remote.Client().Waits}
-	if m.Journal, err = lease.OpenJournal(ctx, j.file, compact); err != nil {
+	if m.Journal, err = mirror.OpenJournal(ctx, held, j.file, compact); err != nil {
 		return err
 	}
 	var once sync.Once
@@ -64,7 +65,7 @@ func (m *mirrored) follow(every time.Duration) {
 }
 
 func (m *mirrored) push() {
-	if err := m.Push(m.ctx); err != nil && m.ctx.Err() == nil && !errors.Is(err, mirror.ErrLost) {
+	if err := m.Push(m.ctx); err != nil && m.ctx.Err() == nil && !errors.Is(err, lease.ErrLost) {
 		m.warn(err)
 	}
 }

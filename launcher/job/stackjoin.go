@@ -39,7 +39,7 @@ type joiner struct {
 
 // prepare checks the options against the first page, so that a mistake is refused before ranks start.
 func (s *joiner) prepare(ctx context.Context) error {
-	root, err := s.Store.Root(ctx, s.Input)
+	root, err := s.Store.Root(ctx, s.Input, raster.ShapeOf)
 	if err != nil {
 		return &raster.InputError{Name: s.Input, Err: err}
 	}
@@ -49,7 +49,7 @@ func (s *joiner) prepare(ctx context.Context) error {
 	if err := s.checkFolder(ctx, s.folder()); err != nil {
 		return err
 	}
-	in, err := s.Store.OpenInput(ctx, s.Input)
+	in, err := s.Store.OpenInput(ctx, s.Input, raster.ShapeOf)
 	if err == nil {
 		defer in.Close()
 		s.input, err = ranks.IdentifyInput(in)
@@ -130,7 +130,7 @@ func (s *joiner) collect(r *folder.Record) {
 
 // complete writes OUTPUT after all pages are done.
 func (s *joiner) complete(ctx context.Context) error {
-	in, err := s.Store.OpenInput(ctx, s.Input)
+	in, err := s.Store.OpenInput(ctx, s.Input, raster.ShapeOf)
 	if err == nil {
 		defer in.Close()
 		err = cmp.Or(s.input.Check(in), s.links.Check(ctx, s.Store))
@@ -222,7 +222,7 @@ func (s *joiner) writeFolder(ctx context.Context) error {
 	var target storage.Target
 	draft, err := "", error(nil) // no draft in a store can get hard links
 	if s.Store.IsRemote(s.Output) {
-		target, err = s.createUpload(ctx, s.batch.drafts, storage.Options{Folder: s.folder()})
+		target, err = s.batch.drafts.newUpload(ctx, s.Output, storage.Options{Folder: s.folder()})
 	} else if draft, err = s.batch.drafts.localDraft(strings.TrimRight(s.Output, "/"), s.batch.id); err == nil {
 		target, err = s.createOutput(ctx, s.Output, storage.Options{Draft: draft, Folder: s.folder()})
 	}

@@ -10,7 +10,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"syscall"
 
 	"golang.org/x/sync/errgroup"
 
@@ -32,21 +31,9 @@ func (o *Options) scratchFolder(address string) (string, error) {
 	return filepath.Abs(filepath.Join(scratch.Folder(o.Scratch), folder.TempName(hashedName(fmt.Sprint(os.Getuid(), address))[:8])))
 }
 
-// makePrivate keeps other users out of a scratchFolder, whose name they can guess.
-func makePrivate(path string) error {
-	st, err := os.Lstat(path)
-	if err != nil {
-		return err
-	}
-	if int(st.Sys().(*syscall.Stat_t).Uid) != os.Getuid() {
-		return fmt.Errorf("the work folder %s belongs to another user; name another scratch folder", path)
-	}
-	return os.Chmod(path, 0o700)
-}
-
-// createUpload begins OUTPUT in its store, and aborts an upload of an earlier attempt.
-func (f *oneFile) createUpload(ctx context.Context, d *drafts, o storage.Options) (storage.Target, error) {
-	return d.Draft(ctx, f.Output, sha256.Sum256([]byte(NewID())), o)
+// newUpload begins an object in its store, and aborts an upload of an earlier attempt.
+func (d *drafts) newUpload(ctx context.Context, address string, o storage.Options) (storage.Target, error) {
+	return d.Draft(ctx, address, sha256.Sum256([]byte(NewID())), o)
 }
 
 // upload is write for an OUTPUT in a store.
@@ -75,7 +62,7 @@ func (f *oneFile) upload(ctx context.Context, d *drafts, mediaType string, c rem
 }
 
 func (f *oneFile) uploadParts(ctx context.Context, d *drafts, file *os.File, o storage.Options, c remote.Condition) error {
-	target, err := f.createUpload(ctx, d, o)
+	target, err := d.newUpload(ctx, f.Output, o)
 	if err != nil {
 		return err
 	}

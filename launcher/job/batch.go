@@ -4,12 +4,9 @@ import (
 	"cmp"
 	"context"
 	"encoding/hex"
-	"path/filepath"
-	"strings"
 	"time"
 
 	"halorun/internal/raster"
-	"halorun/internal/storage"
 	"halorun/internal/storage/local"
 	"halorun/internal/version"
 	"halorun/kernels"
@@ -37,7 +34,7 @@ type batch struct {
 	id         journal.ID
 	record     *jobRecord // nil if checkpoints are off
 	drafts     *drafts
-	temp       string // folder for temporary files
+	temp       string // folder for temporary files, or ""
 	journal    *pictureJournal
 	tally      *tally
 	dispatcher *folder.Dispatcher
@@ -75,14 +72,6 @@ func (r *run) pictures(ctx context.Context) error {
 // newBatch changes nothing on any disk, so a plan can use it, too.
 func (r *run) newBatch(output string, c *conversion) *batch {
 	return &batch{run: r, conversion: c, inputs: r.newInputList(c), output: output, pieces: wholePictures{}}
-}
-
-// absFolder is storage.Abs, which gives a prefix one name, with or without its final slash.
-func absFolder(name string) (string, error) {
-	if storage.IsAddress(name) && !storage.IsWeb(name) && !strings.HasSuffix(name, "//") {
-		name = strings.TrimSuffix(name, "/")
-	}
-	return storage.Abs(name)
 }
 
 // identify sets the job's ID, which depends on INPUT, the operations, the settings and the folder for the outputs. It
@@ -154,14 +143,13 @@ func (b *batch) begin(ctx context.Context, c collector, workFolders ...string) (
 
 // chooseTemp sets b.temp, and removes what earlier attempts have left there. It returns the folders to be removed.
 func (b *batch) chooseTemp() []string {
-	if b.Store.IsRemote(b.into) {
+	of := func(id string) string { return b.Store.DraftFolder(b.into, folder.TempName(id)) }
+	usual := of(b.record.ownID(b.report.Job))
+	if usual == "" {
 		return nil
 	}
-	b.temp = filepath.Join(b.into, folder.TempName(b.record.ownID(b.report.Job)))
-	local.Discard(b.temp)
-	b.temp = cmp.Or(b.ownTemporary("", func(id [4]byte) string {
-		return filepath.Join(b.into, folder.TempName(hex.EncodeToString(id[:])))
-	}), b.temp)
+	local.Discard(usual)
+	b.temp = cmp.Or(b.ownTemporary("", func(id [4]byte) string { return of(hex.EncodeToString(id[:])) }), usual)
 	return []string{b.temp}
 }
 

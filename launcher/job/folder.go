@@ -2,9 +2,7 @@ package job
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"strings"
 
@@ -56,7 +54,7 @@ func (r *run) makeFolder(ctx context.Context) (err error) {
 	}
 	err = f.compute(ctx, func(c *launcher.Config) {
 		if !f.record.isSaved() { // no later attempt would use the planes
-			c.Remove = append(c.Remove, f.stacks.path)
+			c.Remove = append(c.Remove, f.stacks.dir.Path)
 		}
 		c.Commit = func() error { return f.commit(ctx, nil) }
 	})
@@ -83,7 +81,7 @@ func (r *run) planFolder(ctx context.Context) (*ManyPlan, error) {
 
 // newFolderJob checks the Options, without opening any picture.
 func (r *run) newFolderJob() (*folderJob, error) {
-	output, err := absFolder(r.Output)
+	output, err := storage.AbsFolder(r.Output)
 	if err != nil {
 		return nil, err
 	}
@@ -193,10 +191,7 @@ func (f *folderJob) createFolder() error {
 			f.Log.Info(fmt.Sprintf("OUTPUT %s will be a folder with a result for each picture, not one %s; if that is meant, end its name with /", f.Output, format.Title))
 		}
 	}
-	if f.Store.IsRemote(f.into) {
-		return nil
-	}
-	if err := os.Mkdir(f.into, 0o777); err != nil && !errors.Is(err, fs.ErrExist) {
+	if err := f.Store.MakeFolder(f.into, false); err != nil {
 		return &ranks.OutputError{Name: f.Output, Err: err}
 	}
 	return nil

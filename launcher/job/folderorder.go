@@ -2,9 +2,8 @@ package job
 
 import (
 	"context"
-	"strings"
+	"slices"
 
-	"halorun/internal/storage"
 	"halorun/ranks/folder"
 )
 
@@ -18,7 +17,7 @@ func (f *folderJob) each(ctx context.Context, l *listing, found folder.Find, unr
 		return l.catalog.Ahead(ctx, find, found)
 	}
 	l.keepNames()
-	if f.followsListing() {
+	if f.names.IsOrderFree() && l.allowsEarlyStart() {
 		return eachListed(ctx, l, find, found)
 	}
 	all, err := l.all(find)
@@ -27,21 +26,9 @@ func (f *folderJob) each(ctx context.Context, l *listing, found folder.Find, unr
 	}
 	l.claim(all)
 	// That a local output is also a local input shows only when both have been added.
-	l.startsEarly = l.addresses > 0 && (l.addresses == len(all) || f.Store.IsRemote(f.into))
+	mayClash := func(p foundPicture) bool { return f.Store.MayLink(p.path, f.into) }
+	l.startsEarly = l.addresses > 0 && !slices.ContainsFunc(all, mayClash)
 	return l.passAll(ctx, all, found)
-}
-
-// followsListing reports whether work can begin while a store lists INPUT. No output may then be able to replace
-// an input that is listed later.
-func (f *folderJob) followsListing() bool {
-	if !f.Store.IsRemote(f.Input) || f.Many.File || !f.names.IsOrderFree() {
-		return false
-	}
-	in, out := storage.Join(f.Input, ""), storage.Join(f.into, "")
-	if wild := strings.IndexAny(in, `*?[\`); wild >= 0 {
-		return !strings.HasPrefix(in[:wild], out) && !strings.HasPrefix(out, in[:wild])
-	}
-	return !strings.HasPrefix(in, out)
 }
 
 // eachListed is each for a listing in the order of keys. A picture waits only for those with the same stem.

@@ -5,10 +5,7 @@ import (
 	"os"
 	"path"
 
-	"golang.org/x/sys/unix"
-
 	"halorun/internal/raster"
-	"halorun/internal/storage"
 	"halorun/internal/version"
 	"halorun/launcher/jobs"
 	"halorun/ranks/folder"
@@ -41,12 +38,7 @@ func (c *receipt) addEntry(ctx context.Context, e *folder.Entry) {
 	if c == nil {
 		return
 	}
-	var changed [2]int64 // at an address, the Tag or the Links show a change
-	if !c.Store.IsRemote(e.In) {
-		info, _ := c.Store.Describe(ctx, e.In) // a missing picture fails later
-		changed = [2]int64{e.ModTime, info.ChangeTime}
-	}
-	c.addInput(e.Links, e.In, e.Page, e.Out, e.Size, e.Tag, changed)
+	c.addInput(e.Links, e.In, e.Page, e.Out, e.Size, e.Tag, c.Store.ChangeTimes(ctx, e.In))
 	if c.outputs == nil {
 		return
 	}
@@ -118,19 +110,5 @@ func (f *folderJob) saveReceipt(ctx context.Context) {
 
 // syncOutputs reports whether all outputs and the table are on the disk. One call is quicker than one for each picture.
 func (f *folderJob) syncOutputs() bool {
-	for _, name := range []string{f.output, f.Table} {
-		if name == "" || f.Fsync || storage.IsAddress(name) {
-			continue
-		}
-		file, err := os.Open(name)
-		if err != nil {
-			return false
-		}
-		err = unix.Syncfs(int(file.Fd()))
-		file.Close()
-		if err != nil {
-			return false
-		}
-	}
-	return true
+	return f.Fsync || f.Store.SyncAll(f.output) == nil && (f.Table == "" || f.Store.SyncAll(f.Table) == nil)
 }

@@ -3,10 +3,8 @@ package job
 import (
 	"context"
 	"errors"
-	"path/filepath"
 	"strings"
 
-	"halorun/internal/files"
 	"halorun/internal/storage"
 	"halorun/ranks/folder"
 )
@@ -25,11 +23,8 @@ func (f *folderJob) checkEntry(ctx context.Context, l *listing, e *folder.Entry)
 		return nil
 	}
 	how.Again = f.again || f.record != nil && f.record.found
-	place := how.Place(path)
-	if !f.Store.IsRemote(place) {
-		place, _ = filepath.EvalSymlinks(place) // a missing folder holds no input
-	}
-	if input := l.folders.in(place); input != "" {
+	place, _ := f.Store.RealName(how.Place(path)) // a missing folder holds no input
+	if input := l.folders.in(f.Store, place); input != "" {
 		how.Inputs = folder.Inputs(f.Store, input, nil)
 	}
 	if kept, ok := errors.AsType[*storage.KeptError](f.Store.CheckWrite(ctx, path, how)); ok {
@@ -47,15 +42,12 @@ type inputFolders struct {
 func (f *inputFolders) add(path string) { f.added = append(f.added, path) }
 
 // in returns an input that lies in a folder or is that folder, or "".
-func (f *inputFolders) in(folder string) string {
+func (f *inputFolders) in(store storage.Keeper, folder string) string {
 	if f.one == nil {
 		f.one = make(map[string]string)
 	}
 	for _, input := range f.added {
-		path, err := strings.TrimRight(input, "/"), error(nil)
-		if !storage.IsAddress(path) {
-			path, err = files.Target(path)
-		}
+		path, err := store.RealName(strings.TrimRight(input, "/"))
 		for ; err == nil && f.one[path] == ""; path = storage.Dir(path) {
 			f.one[path] = input
 		}

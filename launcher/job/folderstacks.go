@@ -28,7 +28,7 @@ import (
 // folderStacks are those pictures of a folder job that have several planes, and whose outputs keep all. Ranks get
 // each plane as a picture with an output in a work folder. The planes are joined after the ranks have ended.
 type folderStacks struct {
-	path string // of the work folder, which is created for the first stack
+	dir storage.WorkFolder // is created for the first stack
 	// address is the folder in which ranks put the planes if OUTPUT is in a store. The launcher then downloads one
 	// stack at a time to the work folder.
 	address string
@@ -57,11 +57,12 @@ const firstPlane = 1 << 30
 
 // expectStacks chooses the work folder for the planes of stacks.
 func (f *folderJob) expectStacks() (err error) {
-	s := &folderStacks{path: storage.Join(f.into, folder.TempName(hashedName(string(f.id[:]))[:8])), table: f.table}
+	name := storage.Join(f.into, storage.WorkName(string(f.id[:])))
+	s := &folderStacks{dir: storage.WorkFolder{Path: name}, table: f.table}
 	f.stacks, f.pieces = s, s
 	if f.Store.IsRemote(f.into) {
-		s.address = s.path
-		s.path, err = f.scratchFolder(s.address)
+		s.address = name
+		s.dir, err = f.Store.WorkFolder(name, f.Scratch)
 	}
 	return err
 }
@@ -108,7 +109,7 @@ func (f *folderJob) planesOf(ctx context.Context, l *listing, e *folder.Entry) (
 	for i := range planes {
 		p := *e
 		p.N, p.Page, p.Recipe, p.Replace = first+i, i+1, s.recipe, true
-		p.Out = fmt.Sprintf("%s/%s-%d.%s", filepath.Base(cmp.Or(f.stacks.address, s.dir)), hashedName(e.Out), p.Page, raster.Named(format).Extension())
+		p.Out = fmt.Sprintf("%s/%s-%d.%s", filepath.Base(cmp.Or(f.stacks.address, s.dir.Path)), hashedName(e.Out), p.Page, raster.Named(format).Extension())
 		planes[i] = &p
 	}
 	return planes, nil
@@ -117,14 +118,13 @@ func (f *folderJob) planesOf(ctx context.Context, l *listing, e *folder.Entry) (
 func (f *folderJob) newFolderStack(ctx context.Context, e *folder.Entry, format string) (*folderStack, error) {
 	o := *f.Options
 	o.Input, o.Output, o.Overwrite, o.Inject = e.In, storage.Join(f.into, e.Out), e.Replace, nil
-	file := &oneFile{run: &run{Options: &o, leases: f.leases}, dir: f.stacks.path, durable: o.Fsync}
+	own := &run{Options: &o, leases: f.leases}
+	file := own.newOneFile(o.Fsync)
+	file.dir = f.stacks.dir
 	recipe := f.recipe
 	recipe.Format, recipe.Read = format, stack.Reading(recipe.Read)
 	s := &joiner{oneFile: file, batch: f.batch, recipe: &recipe}
-	var err error
-	if f.stacks.address == "" {
-		err = os.MkdirAll(filepath.Dir(o.Output), 0o777)
-	}
+	err := f.Store.MakeFolder(storage.Dir(o.Output), true)
 	if err == nil {
 		err = s.prepare(ctx)
 	}
@@ -137,7 +137,7 @@ func (f *folderJob) openStacks(ctx context.Context) error {
 	if s.work != nil {
 		return nil
 	}
-	work, err := local.OpenWork(storage.WorkFolder{Path: s.path, Personal: s.address != ""})
+	work, err := local.OpenWork(s.dir)
 	if errors.Is(err, jobs.ErrRuns) {
 		return errors.New("another job is writing its output; wait until that ends")
 	} else if err != nil {
@@ -151,7 +151,7 @@ func (f *folderJob) openStacks(ctx context.Context) error {
 			return err
 		}
 	}
-	f.drafts.list(s.path)
+	f.drafts.list(s.dir.Path)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.work, s.byInput = work, make(map[string]*folderStack)
@@ -256,7 +256,7 @@ func (f *folderJob) joinStacks(ctx context.Context) error {
 		if len(s.failures) > 0 {
 			err = errors.New(s.failures[0].reason)
 		} else if f.stacks.address != "" {
-			downloaded, err = download(ctx, f.Store.Remote, f.stacks.address, hashedName(s.entry.Out), s.dir)
+			downloaded, err = download(ctx, f.Store.Remote, f.stacks.address, hashedName(s.entry.Out), s.dir.Path)
 		}
 		if err == nil {
 			err = s.complete(ctx)

@@ -182,8 +182,8 @@ func (f *folderJob) writeTable(ctx context.Context, first func() error) error {
 // draftTable returns the complete draft of the table. There may be a draft in spite of an error.
 func (f *folderJob) draftTable(ctx context.Context) (storage.Target, error) {
 	sections, err := f.table.sections(f.journal.earlier)
-	if err == nil && f.table.inOutput && !f.Store.IsRemote(f.Table) {
-		err = os.MkdirAll(filepath.Dir(f.table.path), 0o777)
+	if err == nil && f.table.inOutput {
+		err = f.Store.MakeFolder(storage.Dir(f.table.path), true)
 	}
 	if err != nil {
 		return nil, err
@@ -192,8 +192,7 @@ func (f *folderJob) draftTable(ctx context.Context) (storage.Target, error) {
 	for _, s := range sections {
 		size += s.rows.Bytes
 	}
-	// A private draft vanishes with a killed job, but a store takes it in one request, whose size is limited.
-	private := !f.Store.IsRemote(f.Table) || size < smallUpload
+	private := f.Store.FitsPrivate(f.Table, size) // such a draft vanishes with a killed job
 	target, err := f.createOutput(ctx, f.Table, storage.Options{Type: "text/csv", Private: private})
 	if err != nil {
 		return nil, err

@@ -54,7 +54,7 @@ func (r *run) makeIndex(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { x.end(ctx, x.file.worthResuming(err)) }()
-	if ctx, err = x.begin(ctx, x, x.file.dir); err != nil {
+	if ctx, err = x.begin(ctx, x, x.file.dir.Path); err != nil {
 		return err
 	}
 	if err := x.list(ctx, x); err != nil {
@@ -86,16 +86,16 @@ func (r *run) planIndex(ctx context.Context) (*ManyPlan, error) {
 
 // newIndexJob makes the features the outputs of the pictures.
 func (r *run) newIndexJob() (*indexJob, error) {
-	output, err := absFolder(r.Output)
+	output, err := storage.AbsFolder(r.Output)
 	if err != nil {
 		return nil, err
 	}
-	file, err := r.newOneFile(output, true)
-	if err != nil {
+	file := r.newOneFile(true)
+	if err := file.place.chooseWork(output); err != nil {
 		return nil, err
 	}
 	// The checksums of outputs choose the sample for the model.
-	c := &conversion{recipe: ranks.FeatureJob(r.Read).Recipe, into: file.dir, features: true, checksums: true}
+	c := &conversion{recipe: ranks.FeatureJob(r.Read).Recipe, into: file.dir.Path, features: true, checksums: true}
 	if c.chain, err = kernels.Parse(c.recipe.Ops); err != nil {
 		return nil, err
 	}
@@ -179,13 +179,13 @@ func (x *indexJob) each(ctx context.Context, l *listing, found folder.Find, unre
 func (x *indexJob) survey(ctx context.Context, all []foundPicture) (err error) {
 	dir := ""
 	for i, p := range all {
-		if p.path, err = absFolder(p.path); err != nil {
+		if p.path, err = storage.AbsFolder(p.path); err != nil {
 			return err
 		}
 		if i == 0 {
 			dir = storage.Dir(p.path)
 			if x.Many.List == "" {
-				dir, _ = absFolder(strings.TrimSuffix(p.path, p.name)) // it is absolute
+				dir, _ = storage.AbsFolder(strings.TrimSuffix(p.path, p.name)) // it is absolute
 			}
 		}
 		for !storage.IsBelow(p.path, dir) {
@@ -288,7 +288,7 @@ func (x *indexJob) write(ctx context.Context) error {
 	if x.update != nil {
 		unchanged.Tag = x.update.old.Tag
 	}
-	err := x.file.write(ctx, x.drafts, "", unchanged, func(f *os.File) error { return x.content.Write(ctx, f, x.Output) })
+	err := x.file.place.write(ctx, x.drafts, "", unchanged, func(f *os.File) error { return x.content.Write(ctx, f, x.Output) })
 	if errors.Is(err, remote.ErrCondition) {
 		return mistake("", "another job has written %s meanwhile; update it again", x.Output)
 	} else if err != nil {

@@ -3,11 +3,8 @@ package job
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
-	"os"
 	"slices"
 
 	"halorun/internal/raster"
@@ -90,27 +87,9 @@ func (u *indexUpdate) match(ctx context.Context, all []foundPicture) error {
 	return nil
 }
 
-// hasMoved reports whether the folder of the old index may now have another name. A folder on the web looks missing
-// even if it has pictures.
+// hasMoved reports whether the folder of the old index may now have another name.
 func (u *indexUpdate) hasMoved(folder string) bool {
-	return folder != "" && !storage.IsWeb(folder) && u.isGone(folder)
-}
-
-// isGone reports whether a picture or a folder is known to be missing.
-func (u *indexUpdate) isGone(path string) bool {
-	if !u.Store.IsRemote(path) {
-		_, err := os.Stat(path)
-		return errors.Is(err, fs.ErrNotExist)
-	}
-	if _, err := u.Store.Describe(u.ctx, path); !errors.Is(err, fs.ErrNotExist) {
-		return false
-	}
-	if !storage.IsWeb(path) {
-		for range u.Store.Remote.Scan(u.ctx, storage.Join(path, ""), true) {
-			return false
-		}
-	}
-	return true
+	return folder != "" && u.Store.LacksFolder(u.ctx, folder)
 }
 
 // current returns a record without an output if the old index has the picture as it is now. Otherwise
@@ -149,7 +128,7 @@ func (u *indexUpdate) note(r *folder.Record) {
 		}
 	case !known:
 	case failed:
-		if r.Kind != folder.BadData && !u.isGone(r.In) {
+		if r.Kind != folder.BadData && !u.Store.IsMissing(u.ctx, r.In) {
 			u.fates[n] = unavailable
 		}
 	case r.Out == "":

@@ -2,15 +2,13 @@ package job
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
-	"path"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"halorun/internal/raster"
@@ -21,6 +19,7 @@ import (
 // inputList reads the names of the pictures of INPUT: a folder, a pattern, a prefix, a list or one file.
 type inputList struct {
 	*Options
+	source  inputSource
 	catalog *folder.Catalog
 	skip    string // the folder for the outputs, which may lie in INPUT
 	tiles   bool   // the tiles of Deep Zooms count as pictures
@@ -38,10 +37,14 @@ type foundPicture struct{ path, name string }
 type onUnreadable = func(path string, err error) error
 
 func (o *Options) newInputList(c *conversion) *inputList {
-	return &inputList{
-		Options: o, skip: c.into, tiles: !c.writesPyramids(), stdin: o.Stdin, streams: o.Many.List == "-",
-		catalog: &folder.Catalog{Store: o.Store, Admit: o.Admit, Only: o.Many.File, RemoteList: o.Store.IsRemote(o.Many.List)},
+	in := &inputList{
+		Options: o, source: diskInputs{}, catalog: &folder.Catalog{Store: o.Store, Admit: o.Admit, Only: o.Many.File},
+		skip: c.into, tiles: !c.writesPyramids(), stdin: o.Stdin, streams: o.Many.List == "-",
 	}
+	if o.Store.IsRemote(cmp.Or(o.Many.List, o.Input)) {
+		in.source, in.catalog.RemoteList = storedInputs{}, true
+	}
+	return in
 }
 
 // absolute returns INPUT with an absolute path.
@@ -50,9 +53,9 @@ func (in *inputList) absolute() (string, error) {
 	case "-":
 		return in.Input, nil
 	case "":
-		return absFolder(in.Input)
+		return storage.AbsFolder(in.Input)
 	}
-	list, err := absFolder(in.Many.List)
+	list, err := storage.AbsFolder(in.Many.List)
 	return "@" + list, err
 }
 
@@ -81,103 +84,46 @@ func (in *inputList) all(find func(folder.Find) error) (all []foundPicture, _ er
 		all = append(all, foundPicture{path, name})
 		return nil
 	})
-	if in.Store.IsRemote(in.Input) && !folder.IsGlob(in.Input) { // {n} counts as in a folder
-		slices.SortFunc(all, func(a, b foundPicture) int { return folder.Compare(a.name, b.name) })
+	if in.Many.List == "" {
+		in.source.sort(in, all)
 	}
 	return all, err
 }
 
+// allowsEarlyStart reports whether work can begin while INPUT is searched.
+func (in *inputList) allowsEarlyStart() bool {
+	return !in.Many.File && in.Many.List == "" && in.source.allowsEarlyStart(in)
+}
+
 // find calls found for each picture of INPUT.
 func (in *inputList) find(ctx context.Context, found folder.Find, unreadable onUnreadable) error {
-	wrong := func(err error) error {
-		var path *fs.PathError
-		if errors.As(err, &path) {
-			return &raster.InputError{Name: path.Path, Err: err}
-		}
-		return err
-	}
 	m := in.Many
 	switch {
 	case m.File:
 		return found(in.Input, filepath.Base(in.Input))
+	case m.List == "":
+		return in.source.search(ctx, in, found, unreadable)
 	case m.List == "-":
-		return wrong(in.catalog.Read(in.stdin, m.End, m.Dir, correct, found))
-	case m.List != "":
-		list, err := in.openList(ctx)
-		if err != nil {
-			return wrong(err)
-		}
-		defer list.Close()
-		if err := in.catalog.Read(list, m.End, m.Dir, correct, found); err != nil && !isA[*folder.Clash](err) {
-			return &raster.InputError{Name: m.List, Err: err}
-		} else if err != nil {
-			return err
-		}
-		return nil
-	case in.Store.IsRemote(in.Input):
-		return in.findInPrefix(ctx, found)
-	case folder.IsGlob(in.Input):
-		if st, err := os.Stat(in.Input); err != nil || !st.IsDir() {
-			var err error
-			in.foreign, err = folder.Glob(ctx, in.Input, in.skip, found, unreadable)
-			if errors.Is(err, filepath.ErrBadPattern) {
-				return &OptionError{Err: err}
-			}
-			return wrong(err)
-		}
+		return asInputError(in.catalog.Read(in.stdin, m.End, m.Dir, correct, found))
 	}
-	if !in.tiles {
-		found = withoutTiles(found)
-	}
-	var err error
-	in.foreign, err = folder.Walk(ctx, in.Input, in.skip, found, unreadable)
-	return wrong(err)
-}
-
-// withoutTiles leaves out the tiles of Deep Zooms, which may be results of earlier jobs. Jobs that write no
-// pyramids take them as pictures.
-func withoutTiles(found folder.Find) folder.Find {
-	return func(path, name string) error {
-		if stem, ok := strings.CutSuffix(filepath.Dir(filepath.Dir(path)), "_files"); ok {
-			if _, err := os.Stat(stem + ".dzi"); err == nil {
-				return nil
-			}
-		}
-		return found(path, name)
-	}
-}
-
-// findInPrefix is find for an INPUT at an address.
-func (in *inputList) findInPrefix(ctx context.Context, found folder.Find) (err error) {
-	var own error // of found, and not of the listing
-	in.foreign, err = in.catalog.Prefix(ctx, in.Input, in.skip, in.tiles, func(path, name string) error {
-		own = found(path, name)
-		return own
-	})
-	switch {
-	case err == nil || own != nil || ctx.Err() != nil:
-		return err
-	case errors.Is(err, path.ErrBadPattern):
-		return &OptionError{Err: err}
-	}
-	if strings.HasPrefix(err.Error(), storage.Origin(in.Input)) { // it names the prefix
-		return &raster.InputError{Err: err}
-	}
-	return &raster.InputError{Name: in.Input, Err: err}
-}
-
-// maxList is the largest size of a list at an address, in bytes.
-const maxList = 256 << 20
-
-func (in *inputList) openList(ctx context.Context) (io.ReadCloser, error) {
-	if !in.Store.IsRemote(in.Many.List) {
-		return os.Open(in.Many.List)
-	}
-	list, _, err := in.Store.Remote.Get(ctx, in.Many.List, maxList)
+	list, err := in.source.openList(ctx, in)
 	if err != nil {
-		return nil, &raster.InputError{Name: in.Many.List, Err: err}
+		return asInputError(err)
 	}
-	return io.NopCloser(bytes.NewReader(list)), nil
+	defer list.Close()
+	err = in.catalog.Read(list, m.End, m.Dir, correct, found)
+	if err != nil && !isA[*folder.Clash](err) {
+		return &raster.InputError{Name: m.List, Err: err}
+	}
+	return err
+}
+
+// asInputError names the file if err is about one.
+func asInputError(err error) error {
+	if path, ok := errors.AsType[*fs.PathError](err); ok {
+		return &raster.InputError{Name: path.Path, Err: err}
+	}
+	return err
 }
 
 // tellForeign says which files of the folder INPUT are left out.

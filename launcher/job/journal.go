@@ -32,10 +32,8 @@ func (b *batch) openJournal(ctx context.Context) (err error) {
 	j := &pictureJournal{id: b.id, attempt: NewID()}
 	b.journal = j
 	switch {
-	case b.Many.Update && b.Store.IsRemote(b.into):
-		return b.openStoredUpdates(ctx)
 	case b.Many.Update:
-		return b.openUpdates()
+		return b.updatesPlace().open(ctx)
 	case b.record.isSaved() && b.record.lease != nil:
 		if err := b.mirrorJournal(ctx, j, b.record.lease, nil); err != nil {
 			return b.record.storeError(err)

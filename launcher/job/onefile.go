@@ -6,10 +6,8 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"halorun/internal/files"
 	"halorun/internal/storage"
@@ -17,32 +15,39 @@ import (
 	"halorun/internal/storage/remote"
 	"halorun/launcher/jobs"
 	"halorun/ranks"
-	"halorun/ranks/folder"
 )
 
 // oneFile is an OUTPUT that the launcher makes from the results of all pictures, which ranks write to a work folder.
-// That lies beside OUTPUT, or in the scratch folder if OUTPUT is an address.
 type oneFile struct {
 	*run
-	dir     string // the work folder
-	key     string // stands for the work folder in the job's ID, and is the same on all machines
+	place   filePlace
+	dir     storage.WorkFolder
+	key     string // stands for OUTPUT in the job's ID
 	work    *local.Work
-	durable bool // write waits until OUTPUT is on the disk
+	durable bool // writing waits until OUTPUT is on the disk
 	over    bool // resuming the job would be useless, even if it fails
 }
 
-// newOneFile chooses the work folder. output is OUTPUT as absFolder returns it.
-func (r *run) newOneFile(output string, durable bool) (*oneFile, error) {
+// filePlace is where a oneFile goes: to a disk or to a store.
+type filePlace interface {
+	// chooseWork sets dir and key. output is OUTPUT as storage.AbsFolder returns it.
+	chooseWork(output string) error
+	// workError returns the job's error if the work folder cannot be opened.
+	workError(error) error
+	// write replaces OUTPUT atomically. The media type and the condition are for a store.
+	write(ctx context.Context, d *drafts, mediaType string, c remote.Condition, content func(*os.File) error) error
+	// createFolder begins an OUTPUT of many files. draft is "" unless it can get hard links.
+	createFolder(ctx context.Context, b *batch, how *storage.Folder) (target storage.Target, draft string, err error)
+}
+
+// newOneFile returns a oneFile that has no work folder yet.
+func (r *run) newOneFile(durable bool) *oneFile {
+	f := &oneFile{run: r, durable: durable}
+	f.place = diskFile{f}
 	if r.Store.IsRemote(r.Output) {
-		dir, err := r.scratchFolder(output)
-		return &oneFile{run: r, dir: dir, key: output}, err
+		f.place = storedFile{f}
 	}
-	target, err := files.Target(strings.TrimRight(r.Output, "/"))
-	if err != nil {
-		return nil, &ranks.OutputError{Name: r.Output, Err: err}
-	}
-	dir := filepath.Join(filepath.Dir(target), folder.TempName(hashedName(filepath.Base(target))[:8]))
-	return &oneFile{run: r, dir: dir, key: dir, durable: durable}, nil
+	return f
 }
 
 // hashedName returns a short file name that stands for a path.
@@ -54,20 +59,17 @@ func hashedName(path string) string {
 // lock keeps other jobs from writing OUTPUT, until unlock is called. At an address, that holds only for the jobs
 // of this user on this machine.
 func (f *oneFile) lock(ctx context.Context) (err error) {
-	inStore := f.Store.IsRemote(f.Output)
-	if inStore && f.FolderFormat() == "" { // prepare checks a folder
+	if f.FolderFormat() == "" { // prepare checks a folder
 		if err := f.Store.CheckWrite(ctx, f.Output, nil); err != nil {
 			return cmp.Or(context.Cause(ctx), f.outputError(err))
 		}
 	}
-	f.work, err = local.OpenWork(storage.WorkFolder{Path: f.dir, Personal: inStore})
+	f.work, err = local.OpenWork(f.dir)
 	switch {
 	case errors.Is(err, jobs.ErrRuns):
 		return mistake("", "another job is writing %s; wait until it ends", f.Output)
-	case err != nil && inStore:
-		return fmt.Errorf("%s needs a work folder on this machine: %w", f.Output, err)
 	case err != nil:
-		return &ranks.OutputError{Name: f.Output, Err: err}
+		return f.place.workError(err)
 	case f.work.LacksLocks:
 		f.warnNoLocks()
 	}
@@ -106,12 +108,21 @@ func (f *oneFile) plan(ctx context.Context, b *batch, s selector) (*ManyPlan, er
 	return p, nil
 }
 
-// write replaces OUTPUT atomically. The media type and the condition are for an address.
-func (f *oneFile) write(ctx context.Context, d *drafts, mediaType string, c remote.Condition, content func(*os.File) error) error {
-	if f.Store.IsRemote(f.Output) {
-		return f.upload(ctx, d, mediaType, c, content)
+// diskFile is the filePlace of a path. The work folder lies beside it.
+type diskFile struct{ *oneFile }
+
+func (f diskFile) chooseWork(string) (err error) {
+	if f.dir, err = f.Store.WorkFolder(f.Output, f.Scratch); err != nil {
+		return f.workError(err)
 	}
-	temp := filepath.Join(f.dir, "whole")
+	f.key = f.dir.Path
+	return nil
+}
+
+func (f diskFile) workError(err error) error { return &ranks.OutputError{Name: f.Output, Err: err} }
+
+func (f diskFile) write(ctx context.Context, _ *drafts, _ string, _ remote.Condition, content func(*os.File) error) error {
+	temp := filepath.Join(f.dir.Path, "whole")
 	_ = os.Remove(temp) // of a job that was killed
 	pending, err := files.NewPendingAt(f.Output, temp)
 	if err != nil {

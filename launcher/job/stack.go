@@ -38,7 +38,7 @@ func (r *run) makeStack(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { s.end(ctx, file.worthResuming(err)) }()
-	if ctx, err = s.begin(ctx, s, file.dir); err != nil {
+	if ctx, err = s.begin(ctx, s, file.dir.Path); err != nil {
 		return err
 	}
 	s.tally.notices.only = s.Input
@@ -82,11 +82,11 @@ func (r *run) newStackJob() (*stackJob, error) {
 	if f.names, err = folder.ParsePattern("{page}."+raster.Named(f.recipe.Format).Extension(), f.recipe.Format); err != nil {
 		return nil, err
 	}
-	file, err := r.newOneFile(f.output, r.Fsync)
-	if err != nil {
+	file := r.newOneFile(r.Fsync)
+	if err := file.place.chooseWork(f.output); err != nil {
 		return nil, err
 	}
-	f.into, f.replaces = file.dir, true
+	f.into, f.replaces = file.dir.Path, true
 	return &stackJob{f, &joiner{oneFile: file, batch: f.batch, recipe: &f.recipe}}, nil
 }
 

@@ -97,7 +97,7 @@ func (s *joiner) prepare(ctx context.Context) error {
 func (s *joiner) checkRoom(first raster.Output, pages int) error {
 	dir := scratch.Folder(s.Scratch)
 	var disk syscall.Statfs_t
-	if !s.Store.IsRemote(s.Output) || syscall.Statfs(dir, &disk) != nil || disk.Blocks == 0 {
+	if !s.dir.Personal || syscall.Statfs(dir, &disk) != nil || disk.Blocks == 0 {
 		return nil
 	}
 	need := float64(first.Width) * float64(first.Height) * float64(first.PixelBytes()) * float64(pages)
@@ -121,7 +121,7 @@ func (s *joiner) collect(r *folder.Record) {
 	page := max(1, r.Page)
 	s.pages = append(s.pages, make([]string, max(0, page-len(s.pages)))...)
 	s.trials = append(s.trials, make([]*folder.Trial, len(s.pages)-len(s.trials))...)
-	s.pages[page-1], s.trials[page-1] = filepath.Join(s.dir, r.Out), r.Trial
+	s.pages[page-1], s.trials[page-1] = filepath.Join(s.dir.Path, r.Out), r.Trial
 	r.Notices = s.stack.Notices(r.Notices)
 	if r.State == folder.Failed && r.Kind == folder.BadData {
 		s.over = true
@@ -146,7 +146,7 @@ func (s *joiner) complete(ctx context.Context) error {
 	if s.folder() != nil {
 		err = s.writeFolder(ctx)
 	} else {
-		err = s.write(ctx, s.batch.drafts, raster.Named(s.recipe.Format).MediaType, remote.Condition{}, func(f *os.File) (err error) {
+		err = s.place.write(ctx, s.batch.drafts, raster.Named(s.recipe.Format).MediaType, remote.Condition{}, func(f *os.File) (err error) {
 			notices, err = s.stack.Join(ctx, io.NewSectionReader(in, 0, s.input.Size), s.pages, f)
 			return err
 		})
@@ -217,15 +217,9 @@ func (s *joiner) folder() *storage.Folder {
 	return s.outputFolder(s.recipe.Format, s.links, s.batch.record)
 }
 
-// writeFolder is like write, for an OME-Zarr.
+// writeFolder is filePlace.write, for an OME-Zarr.
 func (s *joiner) writeFolder(ctx context.Context) error {
-	var target storage.Target
-	draft, err := "", error(nil) // no draft in a store can get hard links
-	if s.Store.IsRemote(s.Output) {
-		target, err = s.batch.drafts.newUpload(ctx, s.Output, storage.Options{Folder: s.folder()})
-	} else if draft, err = s.batch.drafts.localDraft(strings.TrimRight(s.Output, "/"), s.batch.id); err == nil {
-		target, err = s.createOutput(ctx, s.Output, storage.Options{Draft: draft, Folder: s.folder()})
-	}
+	target, draft, err := s.place.createFolder(ctx, s.batch, s.folder())
 	if err != nil {
 		return err
 	}
@@ -245,4 +239,18 @@ func (s *joiner) writeFolder(ctx context.Context) error {
 	}
 	s.over = err == nil
 	return err
+}
+
+func (f diskFile) createFolder(ctx context.Context, b *batch, how *storage.Folder) (storage.Target, string, error) {
+	draft, err := b.drafts.localDraft(strings.TrimRight(f.Output, "/"), b.id)
+	if err != nil {
+		return nil, "", err
+	}
+	target, err := f.createOutput(ctx, f.Output, storage.Options{Draft: draft, Folder: how})
+	return target, draft, err
+}
+
+func (f storedFile) createFolder(ctx context.Context, b *batch, how *storage.Folder) (storage.Target, string, error) {
+	target, err := b.drafts.newUpload(ctx, f.Output, storage.Options{Folder: how})
+	return target, "", err
 }

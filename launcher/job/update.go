@@ -28,9 +28,24 @@ func (b *batch) updates() string {
 	return storage.Join(b.into, updatesName+hex.EncodeToString(b.id[:8]))
 }
 
+// updatesPlace has the journal of updates.
+type updatesPlace interface {
+	// open opens the batch's journal. No other job can open it meanwhile.
+	open(context.Context) error
+	// fetch returns the journal only for reading.
+	fetch(context.Context) (*os.File, error)
+}
+
+func (b *batch) updatesPlace() updatesPlace {
+	if b.Store.IsRemote(b.into) {
+		return storedUpdates{b}
+	}
+	return diskUpdates{b}
+}
+
 // readUpdates returns what earlier jobs with Many.Update have recorded, without changing anything.
 func (b *batch) readUpdates(ctx context.Context) (folder.Earlier, error) {
-	file, err := b.fetchUpdates(ctx)
+	file, err := b.updatesPlace().fetch(ctx)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil // this would be the first job
 	} else if err != nil {
@@ -40,21 +55,24 @@ func (b *batch) readUpdates(ctx context.Context) (folder.Earlier, error) {
 	return folder.ReadEarlier(file, b.id, machine.Boot(), version.Exact())
 }
 
-func (b *batch) fetchUpdates(ctx context.Context) (*os.File, error) {
-	if !b.Store.IsRemote(b.into) {
-		return os.Open(b.updates())
-	}
-	journal, err := newJournalFile()
-	if err == nil {
-		if err = mirror.ReadJournal(ctx, b.Store.Remote, b.updates(), journal); err != nil {
-			journal.Close()
-		}
-	}
-	return journal, err
+func (b *batch) updatesRun() error {
+	return mistake("update", "another job updates %s: %w", b.Output, jobs.ErrRuns)
 }
 
-// openStoredUpdates is openUpdates for an OUTPUT in a store.
-func (b *batch) openStoredUpdates(ctx context.Context) error {
+// storedUpdates is a journal in a store, with a lease.
+type storedUpdates struct{ *batch }
+
+func (b storedUpdates) fetch(ctx context.Context) (*os.File, error) {
+	file, err := newJournalFile()
+	if err == nil {
+		if err = mirror.ReadJournal(ctx, b.Store.Remote, b.updates(), file); err != nil {
+			file.Close()
+		}
+	}
+	return file, err
+}
+
+func (b storedUpdates) open(ctx context.Context) error {
 	lease, err := b.takeLease(ctx, b.updates(), "the update of "+b.Output, []byte("{}"))
 	if errors.Is(err, jobs.ErrRuns) {
 		return b.updatesRun()
@@ -69,13 +87,13 @@ func (b *batch) openStoredUpdates(ctx context.Context) error {
 	return journalFileError(b.journal.read())
 }
 
-func (b *batch) updatesRun() error {
-	return mistake("update", "another job updates %s: %w", b.Output, jobs.ErrRuns)
-}
+// diskUpdates is a journal in a file, with a lock.
+type diskUpdates struct{ *batch }
 
-// openUpdates opens the journal, and creates OUTPUT for it. No other job can open it meanwhile.
-func (b *batch) openUpdates() (err error) {
-	if err := os.Mkdir(b.into, 0o777); err != nil && !errors.Is(err, fs.ErrExist) {
+func (b diskUpdates) fetch(context.Context) (*os.File, error) { return os.Open(b.updates()) }
+
+func (b diskUpdates) open(context.Context) (err error) {
+	if err := b.Store.MakeFolder(b.into, false); err != nil {
 		return &ranks.OutputError{Name: b.Output, Err: err}
 	}
 	j, name := b.journal, b.updates()
@@ -95,7 +113,7 @@ func (b *batch) openUpdates() (err error) {
 }
 
 // dropOldRows compacts the journal if most of it is outdated. A picture leaves its old rows there each time it changes.
-func (b *batch) dropOldRows() error {
+func (b diskUpdates) dropOldRows() error {
 	j := b.journal
 	st, err := j.file.Stat()
 	if err != nil || st.Size() <= 2*j.earlier.Bytes()+4<<10 {

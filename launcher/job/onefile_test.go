@@ -16,7 +16,11 @@ func TestRoomForAStack(t *testing.T) {
 	var log strings.Builder
 	o := Options{Output: server.Address("a.tif"), Store: anywhere.Store{Remote: server.Launcher()}, Scratch: t.TempDir(), Log: slog.New(slog.NewTextHandler(&log, nil))}
 	o.setDefaults()
-	s := &joiner{oneFile: &oneFile{run: &run{Options: &o}}, batch: new(batch), recipe: new(ranks.Recipe)}
+	r := &run{Options: &o}
+	s := &joiner{oneFile: r.newOneFile(false), batch: new(batch), recipe: new(ranks.Recipe)}
+	if err := s.place.chooseWork(o.Output); err != nil {
+		t.Fatal(err)
+	}
 	page := raster.Output{Format: "ppm"}
 	page.Width, page.Height, page.Channels = 1, 1, 3
 	if err := s.checkRoom(page, 2); err != nil {
@@ -34,7 +38,7 @@ func TestRoomForAStack(t *testing.T) {
 
 // The common folder of a list of URLs changes with the list, and not because pictures have moved.
 func TestWebFolderHasNotMoved(t *testing.T) {
-	u := &indexUpdate{indexJob: &indexJob{batch: &batch{run: &run{Options: new(Options)}}}}
+	u := &indexUpdate{ctx: t.Context(), indexJob: &indexJob{batch: &batch{run: &run{Options: new(Options)}}}}
 	if u.hasMoved("http://127.0.0.1:1/photos") || !u.hasMoved(t.TempDir()+"/gone") {
 		t.Error("only the local folder has moved")
 	}

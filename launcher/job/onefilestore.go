@@ -9,26 +9,30 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path/filepath"
 
 	"golang.org/x/sync/errgroup"
 
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
 	"halorun/internal/storage/remote"
-	"halorun/ranks/folder"
 )
-
-// An index or a stack is joined on the head. If it belongs in a store, the head then uploads it.
 
 const (
 	transfers = 8       // requests at a time
 	mostPut   = 4 << 30 // bytes that all stores take with one request
 )
 
-// scratchFolder returns the path of the work folder for an address. Each attempt on this machine gets the same.
-func (o *Options) scratchFolder(address string) (string, error) {
-	return filepath.Abs(filepath.Join(scratch.Folder(o.Scratch), folder.TempName(hashedName(fmt.Sprint(os.Getuid(), address))[:8])))
+// storedFile is the filePlace of an address. The head makes the file in its scratch folder, and then uploads it.
+type storedFile struct{ *oneFile }
+
+func (f storedFile) chooseWork(output string) (err error) {
+	f.dir, err = f.Store.WorkFolder(output, f.Scratch)
+	f.key = output // the work folder depends on the machine
+	return err
+}
+
+func (f storedFile) workError(err error) error {
+	return fmt.Errorf("%s needs a work folder on this machine: %w", f.Output, err)
 }
 
 // newUpload begins an object in its store, and aborts an upload of an earlier attempt.
@@ -36,9 +40,8 @@ func (d *drafts) newUpload(ctx context.Context, address string, o storage.Option
 	return d.Draft(ctx, address, sha256.Sum256([]byte(NewID())), o)
 }
 
-// upload is write for an OUTPUT in a store.
-func (f *oneFile) upload(ctx context.Context, d *drafts, mediaType string, c remote.Condition, content func(*os.File) error) error {
-	file, err := scratch.In(f.dir)()
+func (f storedFile) write(ctx context.Context, d *drafts, mediaType string, c remote.Condition, content func(*os.File) error) error {
+	file, err := scratch.In(f.dir.Path)()
 	if err != nil {
 		return err
 	}
@@ -61,7 +64,7 @@ func (f *oneFile) upload(ctx context.Context, d *drafts, mediaType string, c rem
 	return err
 }
 
-func (f *oneFile) uploadParts(ctx context.Context, d *drafts, file *os.File, o storage.Options, c remote.Condition) error {
+func (f storedFile) uploadParts(ctx context.Context, d *drafts, file *os.File, o storage.Options, c remote.Condition) error {
 	target, err := d.newUpload(ctx, f.Output, o)
 	if err != nil {
 		return err

@@ -1,0 +1,116 @@
+package job
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"halorun/internal/raster"
+	"halorun/internal/storage"
+	"halorun/ranks/folder"
+)
+
+// inputSource has the folder, the pattern or the list that INPUT names.
+type inputSource interface {
+	openList(ctx context.Context, in *inputList) (io.ReadCloser, error)
+	// search calls found for each picture of a folder or a pattern.
+	search(ctx context.Context, in *inputList, found folder.Find, unreadable onUnreadable) error
+	// sort gives all pictures of a search the order that they would have on a disk.
+	sort(in *inputList, all []foundPicture)
+	// allowsEarlyStart reports whether work can begin during a search. Names must then come in the order of their
+	// bytes, and no output may be able to replace an input that is found later.
+	allowsEarlyStart(in *inputList) bool
+}
+
+// diskInputs is the inputSource of a path.
+type diskInputs struct{}
+
+func (diskInputs) openList(_ context.Context, in *inputList) (io.ReadCloser, error) {
+	return os.Open(in.Many.List)
+}
+
+func (diskInputs) search(ctx context.Context, in *inputList, found folder.Find, unreadable onUnreadable) (err error) {
+	if folder.IsGlob(in.Input) {
+		if st, missing := os.Stat(in.Input); missing != nil || !st.IsDir() {
+			in.foreign, err = folder.Glob(ctx, in.Input, in.skip, found, unreadable)
+			if errors.Is(err, filepath.ErrBadPattern) {
+				return &OptionError{Err: err}
+			}
+			return asInputError(err)
+		}
+	}
+	if !in.tiles {
+		found = withoutTiles(found)
+	}
+	in.foreign, err = folder.Walk(ctx, in.Input, in.skip, found, unreadable)
+	return asInputError(err)
+}
+
+func (diskInputs) sort(*inputList, []foundPicture) {}
+
+func (diskInputs) allowsEarlyStart(*inputList) bool { return false }
+
+// withoutTiles leaves out the tiles of Deep Zooms, which may be results of earlier jobs. Jobs that write no
+// pyramids take them as pictures.
+func withoutTiles(found folder.Find) folder.Find {
+	return func(path, name string) error {
+		if stem, ok := strings.CutSuffix(filepath.Dir(filepath.Dir(path)), "_files"); ok {
+			if _, err := os.Stat(stem + ".dzi"); err == nil {
+				return nil
+			}
+		}
+		return found(path, name)
+	}
+}
+
+// storedInputs is the inputSource of an address.
+type storedInputs struct{}
+
+// maxList is the largest size of a list at an address, in bytes.
+const maxList = 256 << 20
+
+func (storedInputs) openList(ctx context.Context, in *inputList) (io.ReadCloser, error) {
+	list, _, err := in.Store.Remote.Get(ctx, in.Many.List, maxList)
+	if err != nil {
+		return nil, &raster.InputError{Name: in.Many.List, Err: err}
+	}
+	return io.NopCloser(bytes.NewReader(list)), nil
+}
+
+func (storedInputs) search(ctx context.Context, in *inputList, found folder.Find, _ onUnreadable) (err error) {
+	var own error // of found, and not of the listing
+	in.foreign, err = in.catalog.Prefix(ctx, in.Input, in.skip, in.tiles, func(path, name string) error {
+		own = found(path, name)
+		return own
+	})
+	switch {
+	case err == nil || own != nil || ctx.Err() != nil:
+		return err
+	case errors.Is(err, path.ErrBadPattern):
+		return &OptionError{Err: err}
+	}
+	if strings.HasPrefix(err.Error(), storage.Origin(in.Input)) { // it names the prefix
+		return &raster.InputError{Err: err}
+	}
+	return &raster.InputError{Name: in.Input, Err: err}
+}
+
+func (storedInputs) sort(in *inputList, all []foundPicture) {
+	if !folder.IsGlob(in.Input) {
+		slices.SortFunc(all, func(a, b foundPicture) int { return folder.Compare(a.name, b.name) })
+	}
+}
+
+func (storedInputs) allowsEarlyStart(in *inputList) bool {
+	from, to := storage.Join(in.Input, ""), storage.Join(in.skip, "")
+	if wild := strings.IndexAny(from, `*?[\`); wild >= 0 {
+		return !strings.HasPrefix(from[:wild], to) && !strings.HasPrefix(to, from[:wild])
+	}
+	return !strings.HasPrefix(from, to)
+}

@@ -2,7 +2,6 @@ package main
 
 import (
 	"maps"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
@@ -36,10 +35,12 @@ func checkpointRoot(dir string, admit func(string) (string, error)) (string, err
 	dir, err := admit(dir)
 	if err != nil {
 		return "", usage("--checkpoint-dir: %v", err)
-	} else if storage.IsAddress(dir) {
-		return strings.TrimRight(dir, "/"), nil
 	}
-	return filepath.Abs(dir)
+	dir, err = storage.Abs(dir)
+	if dir == "/" {
+		return dir, err
+	}
+	return strings.TrimRight(dir, "/"), err
 }
 
 // parseCheckpoint parses checkpointFlags.
@@ -75,7 +76,8 @@ func parseCheckpoint(c *cli.Context, hosts []hostfiles.Host) (o job.Checkpoint, 
 	}
 	if o.Root = c.String("checkpoint-dir"); o.Root != "" {
 		o.Shared = true
-		if o.Root, err = checkpointRoot(o.Root, storesOf(c).Admit); storage.IsAddress(o.Root) {
+		o.Root, err = checkpointRoot(o.Root, storesOf(c).Admit)
+		if storage.IsAddress(o.Root) {
 			login := o.Flags["login"]
 			o.Flags, o.Hosts = flagsForStore(o.Flags), nil
 			if login != nil {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -9,19 +10,24 @@ import (
 	"time"
 	"unicode"
 
+	"halorun/internal/storage"
 	"halorun/launcher/observe/history"
 	"halorun/launcher/observe/progress"
 	"halorun/ranks"
 )
 
+var errOutputExists = errors.New("OUTPUT exists")
+
+// outputExists is usage for an OUTPUT that is in the way.
+func outputExists(format string, a ...any) error {
+	return usageError{storage.Errorf(errOutputExists, format, a...)}
+}
+
 // unlessFinished leaves an error of checkExisting to a job with --resume, which may find that OUTPUT is its own result.
 func (o *runOptions) unlessFinished(err error) error {
 	readsReceipts := o.Checkpoint.Resume && o.Checkpoint.Mode != ranks.CheckpointOff && !o.dryRun
-	if !readsReceipts || !isA[usageError](err) {
+	if !readsReceipts || !errors.Is(err, errOutputExists) {
 		return err
-	}
-	if _, missing := os.Stat(o.Output); missing != nil && !o.Store.IsRemote(o.Output) {
-		return err // OUTPUT is the name of an operation
 	}
 	o.Existing = err
 	return nil

@@ -2,8 +2,6 @@ package main
 
 import (
 	"cmp"
-	"context"
-	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -17,8 +15,6 @@ import (
 	"halorun/cmd/halorun/cmdline"
 	"halorun/internal/raster"
 	"halorun/internal/storage"
-	"halorun/internal/storage/local"
-	"halorun/internal/storage/web"
 	"halorun/launcher/job"
 	"halorun/launcher/job/stack"
 	"halorun/ranks"
@@ -67,46 +63,7 @@ func (o *runOptions) manyPictures(c *cli.Context) (bool, error) {
 	if strings.HasPrefix(o.Input, "@") {
 		return true, nil
 	}
-	if o.Store.IsRemote(o.Input) {
-		return o.manyObjects(c.Context, !c.Bool("print-job"))
-	}
-	st, err := os.Stat(local.Root(o.Input))
-	return err == nil && st.IsDir() || err != nil && folder.IsGlob(o.Input), nil
-}
-
-// manyObjects is manyPictures for an address. It asks the store only if it may, and the name leaves a doubt.
-func (o *runOptions) manyObjects(ctx context.Context, mayAsk bool) (bool, error) {
-	_, key := storage.Split(o.Input)
-	isPrefix, isGlob := key == "" || strings.HasSuffix(key, "/"), folder.IsGlob(key)
-	format := raster.ByExtension(strings.TrimSuffix(key, "/"))
-	if storage.IsWeb(o.Input) || !isGlob && format.Name != "" && (!isPrefix || format.Name == "ome-zarr") {
-		return false, nil
-	}
-	if !mayAsk {
-		return isPrefix || isGlob, nil
-	}
-	missing := false
-	if !isPrefix {
-		// Some stores have an empty object for each folder, and some hide a missing key behind a refusal.
-		switch info, err := o.Store.Describe(ctx, o.Input); {
-		case err == nil && info.Size > 0:
-			return false, nil
-		case errors.Is(err, fs.ErrNotExist):
-			missing = !isGlob
-		case errors.As(err, new(*web.Error)):
-			return false, &raster.InputError{Name: o.Input, Err: err}
-		}
-	}
-	root, err := o.Store.Root(ctx, o.Input, raster.ShapeOf)
-	if errors.As(err, new(*web.Error)) {
-		return false, &raster.InputError{Name: o.Input, Err: err}
-	}
-	if missing && root == o.Input {
-		if has, err := o.Store.HasKeys(ctx, o.Input+"/"); !has && err == nil {
-			return false, &raster.InputError{Name: o.Input, Err: errors.New("no object or folder has this name")}
-		}
-	}
-	return root == o.Input, nil // the listing reports other errors
+	return rulesOf(o.Input).isMany(c.Context, o, !c.Bool("print-job"))
 }
 
 // parseFolder parses the flags for a folder or list of pictures.
@@ -227,8 +184,8 @@ func (o *runOptions) checkFolders() error {
 	if err := o.checkNoStreams(); err != nil {
 		return err
 	}
-	st, err := os.Stat(o.Output)
 	if o.Many.File {
+		st, _ := os.Stat(o.Output) // checkOutputFolder reports errors
 		if err := o.checkPages(st); err != nil {
 			return err
 		}
@@ -236,26 +193,7 @@ func (o *runOptions) checkFolders() error {
 	if o.Many.Stack {
 		return o.checkPaths()
 	}
-	switch {
-	case o.Store.IsRemote(o.Output):
-		if storage.Join(o.Input, "") == storage.Join(o.Output, "") {
-			return usage("OUTPUT %s is the same folder as INPUT; name another folder, which may be inside it", o.Output)
-		}
-		return nil
-	case errors.Is(err, fs.ErrNotExist):
-		if _, err := os.Stat(filepath.Dir(filepath.Clean(o.Output))); errors.Is(err, fs.ErrNotExist) {
-			return usage("OUTPUT %s: its folder is missing", o.Output)
-		}
-		return nil
-	case err != nil:
-		return &ranks.OutputError{Name: o.Output, Err: err}
-	case !st.IsDir():
-		return usage("OUTPUT %s is a file; for many pictures, name a folder", o.Output)
-	}
-	if in, err := os.Stat(o.Input); err == nil && os.SameFile(in, st) {
-		return usage("OUTPUT %s is the same folder as INPUT; name another folder, which may be inside it", o.Output)
-	}
-	return nil
+	return rulesOf(o.Output).checkOutputFolder(o)
 }
 
 // checkNoStreams returns an error if INPUT or OUTPUT is a stream where only files or folders work.
@@ -272,12 +210,8 @@ func (o *runOptions) checkNoStreams() error {
 // checkPages returns an error if the paths are wrong for --page all with a single INPUT. out
 // describes OUTPUT, or is nil if there is none yet.
 func (o *runOptions) checkPages(out fs.FileInfo) error {
-	switch st, err := os.Stat(local.Root(o.Input)); {
-	case o.Store.IsRemote(o.Input): // the job opens it
-	case err != nil:
-		return &raster.InputError{Name: o.Input, Err: err}
-	case !st.Mode().IsRegular():
-		return usage("--page all: INPUT %s is not a regular file", o.Input)
+	if err := rulesOf(o.Input).checkPages(o.Input); err != nil {
+		return err
 	}
 	if o.Many.Stack {
 		return nil

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"halorun/internal/storage"
 	"halorun/ranks"
 
 	"github.com/urfave/cli/v2"
@@ -65,11 +64,5 @@ func (o *runOptions) checkIndexArgs(c *cli.Context) error {
 	} else if !many {
 		return usage("INPUT %s is a single file; name a folder, a quoted pattern such as '*.jpg', or @FILE for a list", o.Input)
 	}
-	if storage.IsAddress(o.Output) {
-		if _, key := storage.Split(o.Output); key == "" {
-			return usage("INDEX %s is not a file; name one, such as %[1]s/photos.index", o.Output)
-		}
-		return nil
-	}
-	return checkFolder("INDEX", o.Output)
+	return rulesOf(o.Output).checkIndex(o.Output)
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"io/fs"
 	"os"
@@ -13,11 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"halorun/internal/files"
-	"halorun/internal/raster"
-	"halorun/internal/storage"
 	"halorun/kernels"
-	"halorun/launcher/observe/progress"
-	"halorun/ranks/folder"
 )
 
 // logPathFlags lists the flags that name a report or log.
@@ -113,33 +108,10 @@ func (o *runOptions) checkWritten(c *cli.Context, flags, otherFlags []string) er
 // mistakes.
 func (o *runOptions) checkInput() error {
 	name, isList := strings.CutPrefix(o.Input, "@")
-	if name == "-" || name == "" || storage.IsAddress(name) {
+	if name == "-" || name == "" {
 		return nil
 	}
-	st, err := os.Stat(name)
-	switch {
-	case err != nil && (isList || !folder.IsGlob(name)):
-		return &raster.InputError{Name: name, Err: err}
-	case err == nil && isList && st.IsDir():
-		return &raster.InputError{Name: name, Err: errors.New("this is a folder, not a list of pictures")}
-	}
-	return nil
-}
-
-// checkMatches returns an error if INPUT is a pattern that matches no file.
-func (o *runOptions) checkMatches() error {
-	if _, err := os.Stat(o.Input); err == nil || o.Many == nil || o.Many.List != "" || !folder.IsGlob(o.Input) || storage.IsAddress(o.Input) {
-		return nil
-	}
-	matches := 0
-	left, err := folder.Glob(context.Background(), o.Input, "", func(string, string) error {
-		matches++
-		return nil
-	}, func(string, error) error { return nil })
-	if err == nil && matches == 0 && len(left.Lines()) == 0 {
-		return &raster.InputError{Name: o.Input, Err: errors.New("no files match")}
-	}
-	return nil
+	return rulesOf(name).checkInput(name, isList)
 }
 
 // checkPaths returns an error for other wrong paths, before anything is read or written.
@@ -147,46 +119,7 @@ func (o *runOptions) checkPaths() error {
 	if locate(o.Input, os.Stdin).same(locate(o.Output, os.Stdout)) {
 		return usage("OUTPUT %s is the same file as INPUT %s", o.Output, o.Input)
 	}
-	if storage.IsAddress(o.Output) {
-		return o.checkAddress()
-	}
-	if o.FolderFormat() != "" { // the job checks what exists there
-		if _, err := os.Stat(filepath.Dir(filepath.Clean(o.Output))); errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ENOTDIR) {
-			return usage("OUTPUT %s: its folder is missing", o.Output)
-		}
-		return nil
-	}
-	if o.Output != "-" {
-		if st, err := os.Stat(o.Output); err == nil && st.IsDir() || strings.HasSuffix(o.Output, "/") {
-			if storage.IsWeb(o.Input) && (strings.HasSuffix(o.Input, "/") || strings.Contains(o.Input, "*")) {
-				return usage("INPUT %s: a folder on the web cannot be listed; name its pictures in a list (@FILE), or use az:// or s3://", o.Input)
-			}
-			file := filepath.Join(o.Output, filepath.Base(o.Input))
-			if _, err := raster.FormatOf(file); err != nil || file == filepath.Clean(o.Input) {
-				file = filepath.Join(o.Output, "picture.png")
-			}
-			return usage("OUTPUT %s is a folder, but INPUT is one picture; name a file, such as %s", o.Output, file)
-		}
-		return checkFolder("OUTPUT", o.Output)
-	}
-	if progress.IsTerminal(os.Stdout) {
-		return usage("OUTPUT is stdout, which is a terminal: redirect it to a file or a program")
-	}
-	if isClosed() {
-		return usage("OUTPUT is stdout, which is %v", errClosed)
-	}
-	return nil
-}
-
-// checkAddress is checkPaths for an OUTPUT in a store.
-func (o *runOptions) checkAddress() error {
-	switch _, key := storage.Split(o.Output); {
-	case strings.TrimSuffix(o.Input, "/") == strings.TrimSuffix(o.Output, "/"):
-		return usage("OUTPUT %s is the same object as INPUT", o.Output)
-	case key == "" || strings.HasSuffix(key, "/") && o.FolderFormat() == "":
-		return usage("OUTPUT %s is a folder, but INPUT is one picture; name an object, such as %s", o.Output, storage.Join(o.Output, "picture.tif"))
-	}
-	return nil
+	return rulesOf(o.Output).checkOutput(o)
 }
 
 // location is the file that a name refers to.

@@ -2,9 +2,7 @@ package main
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"os"
 	"slices"
@@ -37,7 +35,7 @@ func resumeCommand() *cli.Command {
 				return err
 			}
 			j, err := place.Load(c.Context, c.Args().First())
-			if err != nil && place.InStore() && !errors.Is(err, fs.ErrNotExist) {
+			if isA[*jobs.StoreError](err) {
 				return fmt.Errorf("--checkpoint-dir: %w", err)
 			} else if err != nil {
 				return usageError{loadError(place.Root, c.Args().First(), err)}
@@ -47,7 +45,7 @@ func resumeCommand() *cli.Command {
 			given := flagsOf(c)
 			private, _ := jobs.Root()
 			shared, python := place.Root != private, j.Flags["python"]
-			if place.InStore() || shared && j.Foreign {
+			if shared && j.Foreign {
 				var omitted string
 				j.Hosts = nil
 				if j.Flags, omitted = flagsFromStore(j.Flags, given, flagNames(c)); omitted != "" && !c.Bool("quiet") {

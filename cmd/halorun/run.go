@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -218,7 +217,7 @@ func (o *runOptions) check(c *cli.Context) error {
 		return nil // the job checks INDEX when it has the lock
 	}
 	if err := o.checkOutput(c.Context); err != nil {
-		return cmp.Or(o.checkMatches(), err)
+		return cmp.Or(rulesOf(o.Input).checkMatches(o), err)
 	}
 	return o.checkTable(c)
 }
@@ -287,26 +286,7 @@ func kindOfPath(op string) string {
 // checkExisting returns an error if OUTPUT exists. Without operations, it is replaced only with
 // --overwrite: a shell may have expanded a pattern, so that OUTPUT is a second input.
 func (o *runOptions) checkExisting(ctx context.Context) error {
-	if o.Store.IsRemote(o.Output) {
-		if o.Many != nil && !o.Many.Stack || storage.IsWeb(o.Output) || strings.HasSuffix(o.Output, "/") {
-			return nil
-		}
-		// Keys that may only write are refused, and so is a missing object in S3 without the right to list.
-		if _, err := o.Store.Describe(ctx, o.Output); errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {
-			return nil
-		} else if err != nil {
-			return cmp.Or[error](context.Cause(ctx), &ranks.OutputError{Name: o.Output, Err: err})
-		}
-		return usage("OUTPUT %s exists; replace it with --overwrite", o.Output)
-	}
-	if st, err := os.Stat(o.Output); err == nil && st.Mode().IsRegular() && o.Many == nil && o.FolderFormat() != "" {
-		return usage("OUTPUT %s exists; replace it with --overwrite or --update", o.Output)
-	} else if err == nil && st.Mode().IsRegular() {
-		return usage("OUTPUT %s exists; replace it with --overwrite, or name an operation; if the shell has expanded a pattern, quote the pattern", o.Output)
-	} else if _, opErr := kernels.Parse([]string{o.Output}); err != nil && opErr == nil {
-		return usage("OUTPUT is missing: halorun run [flags] INPUT OUTPUT %s", o.Output)
-	}
-	return nil
+	return rulesOf(o.Output).checkExisting(ctx, o)
 }
 
 // parseJob parses the flags that describe how a job runs. 'halorun bench scaling' has these flags,

@@ -42,7 +42,7 @@ func (o *runOptions) admit(stores *cloud.Access) (mistake error) {
 			mistake = usageError{err}
 		}
 		if name == &o.Input {
-			o.InputQuery = storage.IsWeb(rest) && strings.ContainsAny(rest, "?@") && !strings.EqualFold(public, rest)
+			o.InputQuery = cloud.HasSecret(rest, public)
 		}
 		*name = public
 		if isList {

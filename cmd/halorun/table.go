@@ -1,9 +1,6 @@
 package main
 
 import (
-	"errors"
-	"io/fs"
-	"os"
 	"path"
 	"strings"
 	"unicode/utf8"
@@ -32,16 +29,8 @@ func (o *runOptions) checkTable(c *cli.Context) error {
 		return usage("--table %s is also INPUT or OUTPUT; name another file", o.Table)
 	case (o.Many == nil || o.Many.Stack) && (isInside(o.Table, o.Output) || isInside(o.Table, o.Input)):
 		return usage("--table %s is inside INPUT or OUTPUT; name a file beside it", o.Table)
-	case storage.IsAddress(o.Table):
-		if _, key := storage.Split(o.Table); key == "" || storage.IsWeb(o.Table) {
-			return usage("--table %s cannot be written; name a file, or an object such as s3://BUCKET/objects.csv", o.Table)
-		}
-		return nil
 	}
-	if _, err := os.Stat(path.Dir(o.Table)); err != nil && o.Many != nil && isInside(o.Table, o.Output) {
-		return nil // the job creates the folder
-	}
-	return o.checkWritten(c, []string{"table"}, append([]string{"log-db", "metrics-file"}, logPathFlags...))
+	return rulesOf(o.Table).checkTable(c, o)
 }
 
 // isInside reports whether a name begins with that of a folder.
@@ -55,12 +44,7 @@ func isInside(name, folder string) bool {
 // a new CSV file, or one in a store beside OUTPUT.
 func checkStoredTable(id, output string, table []string) error {
 	for _, name := range table {
-		_, err := os.Lstat(name)
-		harmless := errors.Is(err, fs.ErrNotExist)
-		if storage.IsAddress(name) {
-			harmless = path.Dir(name) == path.Dir(strings.TrimSuffix(output, "/")) || isInside(name, output)
-		}
-		if name != "" && !(harmless && strings.EqualFold(path.Ext(name), ".csv")) {
+		if name != "" && !(rulesOf(name).isHarmless(name, output) && strings.EqualFold(path.Ext(name), ".csv")) {
 			return usage("job %s writes the table %q, but other users can change its record; confirm or change that name with --table FILE", id, name)
 		}
 	}

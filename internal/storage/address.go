@@ -39,6 +39,12 @@ func Split(address string) (bucket, key string) {
 	return bucket, key
 }
 
+// IsPrefix reports whether a name is that of a bucket or container, or of a folder in one with its final slash.
+func IsPrefix(name string) bool {
+	_, key := Split(name)
+	return IsAddress(name) && !IsWeb(name) && strings.HasSuffix("/"+key, "/")
+}
+
 // Origin returns an address without its key, and "" for a path.
 func Origin(name string) string {
 	if !IsAddress(name) {

@@ -55,6 +55,8 @@ type Drafter interface {
 	DraftName(name string, id [4]byte) (string, error)
 	// FitsPrivate reports whether the draft of an object with so many bytes, or UnknownSize, should be Private.
 	FitsPrivate(name string, most int64) bool
+	// CheckSize returns an error if a draft that was begun with Options.Most cannot grow to a size.
+	CheckSize(name string, most, size int64) error
 	// HasParts reports whether a draft may have whole parts, which spare a resumed job their upload.
 	HasParts(ctx context.Context, draft string) bool
 	// Isolate returns a draft of name with the content of another one, which a process that has lost its Lock cannot

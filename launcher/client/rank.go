@@ -17,7 +17,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"halorun/internal/machine"
-	"halorun/internal/storage"
 	"halorun/internal/storage/local"
 	"halorun/launcher/control"
 	"halorun/launcher/process"
@@ -262,9 +261,6 @@ func removeTemporary(files []string, keep string) {
 		return
 	}
 	for _, path := range files {
-		// Another rank may have removed it first.
-		if !storage.IsAddress(path) && os.Remove(path) != nil {
-			local.Discard(path) // path may be a folder of temporary files
-		}
+		local.DiscardOwn(path) // another rank may have removed it first
 	}
 }

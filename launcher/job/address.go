@@ -8,6 +8,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
+	"halorun/internal/storage/local"
 	"halorun/ranks"
 )
 
@@ -33,33 +34,36 @@ func (r *run) openInput(ctx context.Context, p *picture) (err error) {
 		if *in, err = p.files.input(ctx, r.Input, r.Stdin); err == nil {
 			err = p.files.open(*in)
 		}
+		if err == nil {
+			p.object = local.Of(p.files.source)
+		}
 		in.Store = r.Store
 		return err
 	}
 	root, err := r.Store.Root(ctx, r.Input, raster.ShapeOf)
 	if err == nil {
-		p.remote, err = r.Store.Open(ctx, root)
+		p.object, err = r.Store.Open(ctx, root)
 	}
 	if err != nil {
-		p.remote = nil
 		return &raster.InputError{Name: r.Input, Err: err}
 	}
-	*in = ranks.File{Name: r.Input, Path: root, Store: &pinned{r.Store, root, p.remote}}
-	if raster.Walks(storage.File{Context: ctx, Object: p.remote}, r.Read) { // each look at its header would download it
-		err = r.Store.Remote.Spool(ctx, p.remote)
+	p.files.owned = append(p.files.owned, p.object)
+	*in = ranks.File{Name: r.Input, Path: root, Store: &pinned{r.Store, root, p.object}}
+	if raster.Walks(storage.File{Context: ctx, Object: p.object}, r.Read) { // each look at its header would download it
+		err = r.Store.Remote.Spool(ctx, p.object)
 	}
-	if storage.Failure(p.remote) != nil {
-		return &raster.InputError{Name: r.Input, Err: storage.Failure(p.remote)}
+	if storage.Failure(p.object) != nil {
+		return &raster.InputError{Name: r.Input, Err: storage.Failure(p.object)}
 	}
 	return err
 }
 
 // passSpool lets ranks inherit the copy of an INPUT that had to be downloaded.
 func (r *run) passSpool(p *picture) {
-	if p.remote == nil || p.job.Input.Links != nil {
+	if p.job.Input.Links != nil {
 		return
 	}
-	if f := r.Store.Remote.Spooled(p.remote); f != nil {
+	if f := r.Store.Remote.Spooled(p.object); f != nil {
 		p.job.Input.FD = p.files.add(f)
 	}
 }
@@ -67,7 +71,7 @@ func (r *run) passSpool(p *picture) {
 // checkInput returns an error if INPUT has changed since it was opened.
 func (r *run) checkInput(ctx context.Context, p *picture) error {
 	in := p.job.Input
-	if p.remote == nil {
+	if p.job.InputID.Tag == "" { // only the store can say whether a Tag is still the latest
 		if err := p.job.InputID.Check(p.source(context.WithoutCancel(ctx))); err != nil {
 			return err
 		}

@@ -21,9 +21,6 @@ import (
 // Options.Alone allows it, this process does such a job itself.
 const smallWork = 1 << 31
 
-// smallUpload limits raster.Output.Most for such a job with an OUTPUT in a store, which it sends with one request.
-const smallUpload = 128 << 20
-
 // stopTime is how long a cancelled job may take to end. Its threads may then still finish their
 // tiles, but nobody uses them.
 const stopTime = 200 * time.Millisecond

@@ -35,10 +35,12 @@ type drafts struct {
 func (r *run) newDrafts(record *jobRecord, folders []string) *drafts {
 	d := &drafts{run: r, record: record, folders: folders, uploads: make(map[string]jobs.Upload)}
 	if record != nil {
-		d.paths = slices.DeleteFunc(slices.Clone(record.job.Remove), func(path string) bool {
-			return slices.Contains(folders, path) || storage.IsAddress(path)
-		})
 		maps.Copy(d.uploads, record.job.Uploads)
+		others := slices.Clone(folders)
+		for _, u := range d.uploads {
+			others = append(others, u.Draft)
+		}
+		d.paths = slices.DeleteFunc(slices.Clone(record.job.Remove), func(path string) bool { return slices.Contains(others, path) })
 	}
 	d.list()
 	return d
@@ -82,12 +84,11 @@ func (d *drafts) Sum(input storage.File, size int64, set *links.Set) (string, er
 }
 
 func (d *drafts) Draft(ctx context.Context, path string, key [32]byte, o storage.Options) (storage.Target, error) {
-	if d.Store.IsRemote(path) {
-		return d.upload(ctx, path, hex.EncodeToString(key[:]), o)
-	}
 	draft, err := d.localDraft(path, key)
 	if err != nil {
 		return nil, err
+	} else if draft == "" {
+		return d.upload(ctx, path, hex.EncodeToString(key[:]), o)
 	}
 	o.Draft = draft
 	if hasDraft(draft) {
@@ -100,11 +101,12 @@ func (d *drafts) Draft(ctx context.Context, path string, key [32]byte, o storage
 	return target, nil
 }
 
-// localDraft lists and returns a path for the draft of a local output. No replaced head has used that path.
+// localDraft lists and returns a path for the draft of an output, or "" if its store names drafts. No replaced head
+// has used that path.
 func (d *drafts) localDraft(path string, key [32]byte) (string, error) {
 	id, _ := hex.DecodeString(d.record.ownID(hex.EncodeToString(key[:4]))) // the digits are valid
-	draft, err := files.Temporary(path, [4]byte(id))
-	if err == nil {
+	draft, err := d.Store.DraftName(path, [4]byte(id))
+	if err == nil && draft != "" {
 		d.list(draft)
 	}
 	return draft, err

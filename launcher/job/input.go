@@ -26,8 +26,8 @@ const firstFD = 4
 // inherited holds the open files that ranks inherit.
 type inherited struct {
 	files  []*os.File
-	owned  []*os.File // closed by close
-	source *os.File   // INPUT
+	owned  []io.Closer // closed by close
+	source *os.File    // INPUT
 }
 
 func (in *inherited) add(f *os.File) (fd int) {
@@ -112,7 +112,7 @@ func Open(ctx context.Context, store anywhere.Store, name string, stdin *os.File
 	if store.IsRemote(name) {
 		root, err := store.Root(ctx, name, raster.ShapeOf)
 		var far storage.Object
-		if _, key := storage.Split(root); err == nil && strings.HasSuffix("/"+key, "/") && !storage.IsWeb(root) {
+		if err == nil && storage.IsPrefix(root) {
 			err = errors.New("is a folder, not a picture")
 		} else if err == nil {
 			far, err = store.Open(ctx, root)
@@ -133,7 +133,7 @@ func Open(ctx context.Context, store anywhere.Store, name string, stdin *os.File
 	if err == nil {
 		err = in.open(file)
 	}
-	in.owned = slices.DeleteFunc(in.owned, func(f *os.File) bool { return f == in.source })
+	in.owned = slices.DeleteFunc(in.owned, func(f io.Closer) bool { return f == in.source })
 	return Input{File: in.source, Name: file.Name, path: file.Path, store: store}, err
 }
 

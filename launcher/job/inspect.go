@@ -10,7 +10,6 @@ import (
 	"halorun/internal/machine"
 	"halorun/internal/raster"
 	"halorun/internal/storage"
-	"halorun/internal/storage/local"
 	"halorun/launcher/job/stack"
 	"halorun/ranks"
 )
@@ -20,23 +19,15 @@ type picture struct {
 	*ranks.Picture
 	job    ranks.Job
 	files  inherited
-	remote storage.Object // INPUT, if it is at an address
+	object storage.Object // INPUT, or its root file; closing files closes it
 	alone  bool           // done by this process, without ranks
 }
 
-func (p *picture) close() {
-	p.files.close()
-	if p.remote != nil {
-		p.remote.Close()
-	}
-}
+func (p *picture) close() { p.files.close() }
 
 // source returns the open INPUT, or its root file.
 func (p *picture) source(ctx context.Context) storage.File {
-	if p.remote != nil {
-		return storage.File{Context: ctx, Object: p.remote}
-	}
-	return local.Read(ctx, p.files.source)
+	return storage.File{Context: ctx, Object: p.object}
 }
 
 // inspect opens INPUT, reads its header, and checks the Options against it.
@@ -113,14 +104,14 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	p.Input.Notices = append(p.Input.Notices, p.Output.NameNotices(storage.Public(r.Output))...)
 	r.report.describe(p.Picture)
 	r.tellNotices(p.Input.Notices)
-	if r.Input != "-" && p.remote == nil {
+	if r.Input != "-" {
 		r.tellNotices(sidecars{read: r.Read}.notices(r.Input))
 	}
 	for _, notice := range p.GridNotices(n) {
 		r.Log.Info(notice)
 	}
 	// A folder cannot vanish with a killed process, so it needs ranks that remove it.
-	small := p.Work() < smallWork && (!r.Store.IsRemote(r.Output) || p.Output.Most() < smallUpload)
+	small := p.Work() < smallWork && r.Store.FitsPrivate(r.Output, p.Output.Most())
 	p.alone = r.Alone && small && !limited && r.code == nil && r.FolderFormat() == ""
 	if p.alone {
 		r.Launch.Placement, r.report.Size = r.Launch.Placement[:1], 1

@@ -3,7 +3,6 @@ package job
 import (
 	"errors"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"syscall"
 
@@ -44,15 +43,10 @@ func (k *jobRecord) sync() {
 		return nil
 	})
 	for _, path := range k.job.Remove {
-		if !storage.IsAddress(path) {
-			paths = append(paths, filepath.Dir(path), path)
-		}
+		paths = append(paths, storage.Dir(path), path)
 	}
 	for _, path := range paths {
-		f, err := os.Open(path)
-		if err == nil {
-			err = errors.Join(f.Sync(), f.Close())
-		}
+		err := k.Store.Sync(path)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			k.warnUnsynced(err)
 		}

@@ -29,7 +29,7 @@ func (r *run) launch(ctx context.Context, spec member.Spec, configure func(*laun
 	c.Events = r.event
 	c.Measure = measureRows
 	c.KeepSlots = r.code != nil // user code chooses its GPU by its slot
-	if r.Store.Remote != nil {
+	if spec.Addresses {
 		c.Answer = r.answer
 	}
 	if c.Fleet != nil {

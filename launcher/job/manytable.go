@@ -195,7 +195,7 @@ func (f *manyRun) draftTable(ctx context.Context) (storage.Target, error) {
 		size += s.rows.Bytes
 	}
 	// A private draft vanishes with a killed job, but a store takes it in one request, whose size is limited.
-	private := !f.Store.IsRemote(f.Table) || size < smallUpload
+	private := f.Store.FitsPrivate(f.Table, size)
 	target, err := f.createOutput(ctx, f.Table, storage.Options{Type: "text/csv", Private: private})
 	if err != nil {
 		return nil, err

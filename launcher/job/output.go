@@ -36,12 +36,8 @@ func (r *run) openOutput(ctx context.Context, p *picture, record *jobRecord) (*o
 	o := storage.Options{Resume: record.leftover(), Private: p.alone, Folder: r.outputFolder(r.FolderFormat(), p.job.Input.Links, record)}
 	o.Size, o.Most = p.draftSize()
 	o.Type = p.Output.MediaType()
-	if !r.Store.IsRemote(r.Output) {
-		o.Draft = r.ownTemporary(o.Resume, func(id [4]byte) string {
-			path, _ := files.Temporary(strings.TrimRight(r.Output, "/"), id) // creating OUTPUT reports the error
-			return path
-		})
-	} else if o.Private { // such a draft asks the store only at the end
+	o.Draft = r.ownDraft(o.Resume, strings.TrimRight(r.Output, "/"))
+	if o.Private { // such a draft may ask the store only at the end
 		if err := r.Store.CheckWrite(ctx, r.Output, nil); err != nil {
 			return nil, cmp.Or(context.Cause(ctx), r.outputError(err))
 		}
@@ -105,9 +101,7 @@ func (r *run) createOutput(ctx context.Context, path string, o storage.Options) 
 		target, err = r.Store.Create(ctx, path, o)
 	}
 	if errors.Is(err, storage.ErrNoDraft) {
-		if !r.Store.IsRemote(path) {
-			local.Discard(o.Resume)
-		}
+		local.Discard(o.Resume)
 		o.Resume = ""
 		if target, err = r.Store.Create(ctx, path, o); err == nil && r.Store.IsRemote(path) {
 			r.Log.Warn(fmt.Sprintf("the store no longer has the unfinished %s; uploading it again", path))

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"time"
@@ -19,6 +18,7 @@ import (
 	"halorun/internal/storage/lease"
 	"halorun/internal/storage/local"
 	"halorun/launcher/jobs"
+	"halorun/ranks"
 	"halorun/ranks/checkpoint/mirror"
 )
 
@@ -115,9 +115,17 @@ func (r *run) confirm(ctx context.Context) error {
 
 // lockRecord prevents other processes from running the job.
 func (r *run) lockRecord(ctx context.Context, k *jobRecord) error {
-	if !k.place().InStore() {
-		return k.lock()
+	switch {
+	case r.Store.IsRemote(r.Checkpoint.Root):
+		return r.leaseRecord(ctx, k)
+	case k.Many == nil && !k.found && r.Checkpoint.Mode == ranks.CheckpointAuto:
+		return nil // the job may end too soon to need a record, so its first save takes the lock
 	}
+	return k.lock()
+}
+
+// leaseRecord is lockRecord for a job in a store.
+func (r *run) leaseRecord(ctx context.Context, k *jobRecord) error {
 	var initial json.RawMessage
 	if !k.found {
 		initial, _ = json.Marshal(k.job) // a description can be marshalled
@@ -175,10 +183,11 @@ func (k *jobRecord) storeError(err error) error { return fmt.Errorf("option chec
 // leaveLocalDrafts removes the local drafts of a head that may wake up. A single picture continues in a copy.
 func (k *jobRecord) leaveLocalDrafts() {
 	old := k.job.Remove
-	if draft := k.leftover(); k.Many == nil && draft != "" && !storage.IsAddress(draft) {
-		k.job.Remove = nil
-		if copied, err := k.Store.Isolate(k.Output, draft); err == nil { // otherwise its tiles are computed again
-			k.job.Remove = []string{copied}
+	if draft := k.leftover(); k.Many == nil && draft != "" {
+		if own, err := k.Store.Isolate(k.Output, draft); err != nil {
+			k.job.Remove = nil // its tiles are computed again
+		} else if own != draft {
+			k.job.Remove = []string{own}
 		}
 	}
 	for _, draft := range old {
@@ -259,9 +268,4 @@ func (k *jobRecord) completeLedger(failure error) {
 }
 
 // localFolder returns the job's folder on this machine.
-func (k *jobRecord) localFolder() string {
-	if k.place().InStore() {
-		return filepath.Join(jobs.HostRoot(), k.job.ID)
-	}
-	return k.place().Folder(k.job.ID)
-}
+func (k *jobRecord) localFolder() string { return k.place().OnHost().Folder(k.job.ID) }

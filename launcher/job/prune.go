@@ -2,6 +2,7 @@ package job
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"halorun/launcher/jobs"
@@ -14,10 +15,8 @@ func (r *run) startPruning(ctx context.Context) {
 	if r.Checkpoint.Root == "" || r.Checkpoint.Mode == ranks.CheckpointOff {
 		return
 	}
-	id, places := r.report.Job, []jobs.Place{r.place()}
-	if r.place().InStore() {
-		places = append(places, Place(jobs.HostRoot(), r.Store))
-	}
+	id := r.report.Job
+	places := slices.CompactFunc([]jobs.Place{r.place(), r.place().OnHost()}, func(a, b jobs.Place) bool { return a.Root == b.Root })
 	tell := func(line string) { r.Log.Warn(messages.OneLine(line)) }
 	r.pruned = make(chan struct{})
 	go func() {

@@ -139,8 +139,8 @@ func (c *receipt) beforeCommit(ctx context.Context, draft string) {
 
 // afterCommit records the finished files.
 func (c *receipt) afterCommit(ctx context.Context) {
-	// The files in a local folder are those of its draft. A single file may have been copied.
-	if c != nil && (c.Many != nil || c.FolderFormat() == "" || c.Store.IsRemote(c.output)) {
+	// A folder has the files that its draft has shown. A single file may have been copied.
+	if c != nil && (c.Many != nil || c.FolderFormat() == "" || c.saved == "") {
 		c.save(ctx, c.result(ctx, ""))
 	}
 }

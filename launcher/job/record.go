@@ -37,7 +37,7 @@ type jobRecord struct {
 	found    bool                      // this job continues an earlier one
 	runsCode bool                      // of python or exec, whose work is always worth keeping
 	change   func(old *jobs.Job) error // says how the files of INPUT differ; nil unless it is one picture of many files
-	inputTag string                    // the version of an INPUT that is one object
+	inputTag string                    // the version of INPUT or of its root file, if its store has versions
 	lease    *lease.Lease              // replaces the lock in a store
 	left     bool                      // see leavesDrafts
 	aborted  bool                      // end has aborted the uploads

@@ -42,3 +42,11 @@ func (r *run) ownTemporary(keep string, path func(id [4]byte) string) string {
 	}
 	return own
 }
+
+// ownDraft is ownTemporary for the draft of an output.
+func (r *run) ownDraft(keep, name string) string {
+	return r.ownTemporary(keep, func(id [4]byte) string {
+		draft, _ := r.Store.DraftName(name, id) // creating the output reports the error
+		return draft
+	})
+}

@@ -51,12 +51,11 @@ func (r *run) openRecord(ctx context.Context, p *picture) (*jobRecord, error) {
 		if err := r.recordLinks(ctx, k, set); err != nil {
 			return nil, err
 		}
-	} else {
-		k.inputTag = p.job.InputID.Tag
 	}
+	k.inputTag = p.job.InputID.Tag
 	r.receipt = r.newReceipt(k.job)
 	r.receipt.addInput(p.job.Input.Links, k.job.Full)
-	if p.remote == nil { // at an address, the ledger's identity has the ETag
+	if k.inputTag == "" { // otherwise the ledger's identity has it
 		r.receipt.addInput(nil, k.job.ModTime.UnixNano())
 	}
 	if err := r.checkReceipts(ctx, r.receipt, r.receipt.earlier(ctx)); err != nil {
@@ -68,11 +67,7 @@ func (r *run) openRecord(ctx context.Context, p *picture) (*jobRecord, error) {
 	if set := p.job.Input.Links; set != nil && k.job.Links.Began > 0 {
 		set.Began = k.job.Links.Began // of the first attempt
 	}
-	// A new job may end too soon to need a record, so it gets its lock later.
-	if k.found || r.Checkpoint.Mode != ranks.CheckpointAuto || k.place().InStore() {
-		err = r.lockRecord(ctx, k)
-	}
-	return k, err
+	return k, r.lockRecord(ctx, k)
 }
 
 // initRecord completes the record of a new job, or replaces it by that of the earlier job that this
@@ -123,7 +118,7 @@ func (r *run) describe(ctx context.Context, p *picture) (*jobs.Job, error) {
 	if j.Output, err = storage.Abs(r.Output); err != nil {
 		return nil, err
 	}
-	if set == nil && p.remote == nil {
+	if set == nil && input.Tag == "" { // otherwise the store has summed it
 		j.Full, err = r.fullSum(p.source(ctx), j.Size)
 	}
 	if err != nil {
@@ -167,7 +162,7 @@ func (k *jobRecord) resumeEarlier(ctx context.Context) error {
 		return changed("it had %d bytes, now it has %d", old.Size, k.job.Size)
 	case !slices.Equal(old.Sample, k.job.Sample), old.Full != "" && k.job.Full != "" && old.Full != k.job.Full:
 		return changed("its content is different")
-	case !old.ModTime.Equal(k.job.ModTime) && !storage.IsAddress(old.Input): // there, Sample has the ETag
+	case !old.ModTime.Equal(k.job.ModTime) && k.inputTag == "": // otherwise Sample has the Tag
 		return changed("it was modified at %s", k.job.ModTime.Format(time.DateTime))
 	}
 	if changes := changes(k.settingsOf(old), k.Settings()); len(changes) > 0 {
@@ -235,7 +230,7 @@ func (k *jobRecord) earlierJob(ctx context.Context) (*jobs.Job, error) {
 		return old, nil
 	}
 	all, err := k.place().List(ctx)
-	if err != nil && k.place().InStore() {
+	if isA[*jobs.StoreError](err) {
 		return nil, k.storeError(err)
 	} else if err != nil {
 		return nil, err
@@ -281,13 +276,11 @@ func normalised(ops []string) []string {
 	return kernels.WithoutTimeouts(chain.Open())
 }
 
-// restart removes a job's stored results, so that it starts from the beginning. It keeps its ID, except in a store,
-// where a former head may still remove objects with that ID.
+// restart removes a job's stored results, so that it starts from the beginning.
 func (k *jobRecord) restart(ctx context.Context, old *jobs.Job) error {
-	if !k.place().InStore() {
-		k.job.ID = old.ID
-	}
-	switch err := k.place().Remove(ctx, old.ID); {
+	id, err := k.place().Restart(ctx, old.ID, k.job.ID)
+	k.job.ID = id
+	switch {
 	case errors.Is(err, jobs.ErrUploadStays):
 		return fmt.Errorf("job %s %w", old.ID, err)
 	case err != nil:

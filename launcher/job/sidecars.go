@@ -24,18 +24,13 @@ type sidecars struct {
 // notices returns a notice for each sidecar of a picture. They name only extensions, so that a folder's
 // pictures share them.
 func (s sidecars) notices(path string) (notices []string) {
-	if isAddress := storage.IsAddress(path); isAddress && s.listed == nil || !isAddress && !s.possible(filepath.Dir(path)) {
+	exists := s.lookup(path)
+	if exists == nil {
 		return nil
 	}
 	look := func(what, advice, base string, extensions ...string) {
 		for _, ext := range extensions {
-			if slices.ContainsFunc([]string{base + ext, base + strings.ToUpper(ext)}, func(name string) bool {
-				if storage.IsAddress(name) {
-					return name != path && s.listed(name)
-				}
-				st, err := os.Stat(name)
-				return err == nil && !st.IsDir() && name != path
-			}) {
+			if slices.ContainsFunc([]string{base + ext, base + strings.ToUpper(ext)}, func(name string) bool { return name != path && exists(name) }) {
 				notices = append(notices, fmt.Sprintf("%s (%s) dropped: files beside a picture are not read; %s", what, ext, advice))
 			}
 		}
@@ -55,6 +50,20 @@ func (s sidecars) notices(path string) (notices []string) {
 	look("georeferencing", embed, stem, ".tab", ".rpb", "_rpc.txt")
 	look("GDAL's metadata", embed, path, ".aux.xml")
 	return notices
+}
+
+// lookup returns a function that reports whether a file beside a picture exists, or nil if no sidecar can be found.
+func (s sidecars) lookup(path string) func(name string) bool {
+	switch {
+	case storage.IsAddress(path):
+		return s.listed
+	case !s.possible(filepath.Dir(path)):
+		return nil
+	}
+	return func(name string) bool {
+		st, err := os.Stat(name)
+		return err == nil && !st.IsDir()
+	}
 }
 
 // sidecarEnds has the ends of all names that notices looks for.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 
-	"halorun/internal/files"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
 	"halorun/ranks"
@@ -22,13 +21,7 @@ func (r *run) openTable(ctx context.Context, p *picture, record *jobRecord) (*ou
 	if r.Table == "" {
 		return new(output), nil
 	}
-	o := storage.Options{Type: "text/csv"}
-	if !r.Store.IsRemote(r.Table) { // a store takes a private draft in one request, whose size is limited
-		o.Private, o.Draft = p.alone, r.ownTemporary("", func(id [4]byte) string {
-			path, _ := files.Temporary(r.Table, id) // creating the table reports the error
-			return path
-		})
-	}
+	o := storage.Options{Type: "text/csv", Private: p.alone && r.Store.FitsPrivate(r.Table, storage.UnknownSize), Draft: r.ownDraft("", r.Table)}
 	target, err := r.createOutput(ctx, r.Table, o)
 	if errors.Is(err, local.ErrStream) {
 		return new(output), mistake("table", "%s is not a regular file; name a file such as objects.csv", r.Table)

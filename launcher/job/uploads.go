@@ -2,12 +2,8 @@ package job
 
 import (
 	"context"
-	"errors"
-	"io/fs"
 	"slices"
 	"time"
-
-	"halorun/internal/storage"
 )
 
 // askTime limits what a failed job asks of stores in order to decide whether it can be resumed.
@@ -21,30 +17,12 @@ func (k *jobRecord) canResume(err error, hasResults bool, drafts []string) bool 
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), askTime)
 	defer cancel()
-	if k.inputTag != "" && Status(err) == StatusInput {
+	if k.inputTag != "" && k.change == nil && Status(err) == StatusInput {
 		if info, err := k.Store.Describe(ctx, k.Input); err == nil && info.Tag != k.inputTag {
 			return false
 		}
 	}
-	return hasResults || k.found || isA[interrupted](err) || slices.ContainsFunc(drafts, func(d string) bool { return k.hasParts(ctx, d) })
-}
-
-// hasParts reports whether a draft is an upload with parts. If the store does not answer, it may be one.
-func (k *jobRecord) hasParts(ctx context.Context, draft string) bool {
-	if !k.Store.IsRemote(draft) {
-		return false
-	}
-	w, err := k.Store.Write(ctx, draft)
-	if err != nil {
-		return false
-	}
-	defer w.Close()
-	upload, ok := w.(storage.PartWriter)
-	if !ok {
-		return false
-	}
-	parts, err := upload.Parts(ctx)
-	return len(parts) > 0 || err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, storage.ErrPartsLost) && !errors.Is(err, storage.ErrNoDraft)
+	return hasResults || k.found || isA[interrupted](err) || slices.ContainsFunc(drafts, func(d string) bool { return k.Store.HasParts(ctx, d) })
 }
 
 // warnKept says why a job that cannot be resumed is still listed.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 
-	"halorun/internal/storage"
 	"halorun/internal/worker"
 	"halorun/kernels"
 	"halorun/launcher/member"
@@ -63,9 +62,9 @@ func (r *run) followTrial(p *picture, record *jobRecord) func(result []byte) {
 		r.tried.Store(tried)
 		record.setRows(tried.Output.Height)
 		_, most := p.draftSize()
-		if size, _ := tried.Output.Size(); size > most && storage.IsAddress(r.Output) {
-			r.stop(&ranks.OutputError{Name: r.Output, Err: fmt.Errorf(
-				"the upload was begun for at most %d bytes, but the result has %d; give type and bands of python or exec, or choose Zarr", most, size)})
+		size, _ := tried.Output.Size()
+		if err := r.Store.CheckSize(r.Output, most, size); err != nil {
+			r.stop(&ranks.OutputError{Name: r.Output, Err: fmt.Errorf("%w; give type and bands of python or exec, or choose Zarr", err)})
 		}
 	}
 }

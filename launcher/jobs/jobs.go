@@ -236,7 +236,7 @@ func latestFirst(a, b *Job) int { return b.Begun.Compare(a.Begun) }
 
 // Remove removes a job: its description, its temporary files and its ledger on this host.
 func Remove(root, id string) error {
-	return Place{Root: root}.removeLocked(context.Background(), id, nil)
+	return inFolders{Place{Root: root}}.removeLocked(context.Background(), id, nil)
 }
 
 // Sweep removes the files of this package and of the ledger from a job's folder, and then the

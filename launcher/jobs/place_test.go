@@ -29,7 +29,7 @@ func TestUploadsGoWithTheirJob(t *testing.T) {
 			t.Fatal(err)
 		}
 		j := &jobs.Job{ID: "0123abcd", Remove: []string{target.Draft()}}
-		if place.InStore() {
+		if storage.IsAddress(root) {
 			b, _ := json.Marshal(j)
 			var lock storage.Lock
 			if lock, err = store.Lock(ctx, place.Folder(j.ID), storage.LockOptions{Initial: b}); err == nil {

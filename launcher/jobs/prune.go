@@ -32,23 +32,13 @@ const (
 // It returns a line for each job that stays because of its upload.
 func (p Place) Prune(ctx context.Context, keep string, now time.Time, tell func(line string)) (kept []string) {
 	remove := func(id, why string) bool {
-		err := p.remove(ctx, id, func(j *Job) { tell(fmt.Sprintf("removing %s from %s: %s", j.title(id), p.Root, why)) })
+		err := p.keeper().remove(ctx, id, func(j *Job) { tell(fmt.Sprintf("removing %s from %s: %s", j.title(id), p.Root, why)) })
 		if errors.Is(err, ErrUploadStays) {
 			kept = append(kept, fmt.Sprintf("old job %s %v", id, err))
 		}
 		return err == nil
 	}
-	if !p.InStore() {
-		free, size := room(p.Root)
-		pruneFolders(p.Root, keep, now, free, size, remove)
-		return kept
-	}
-	all, _ := p.stored(ctx) // the next call tries again
-	for id, info := range all {
-		if id != keep && isOld(info.ModTime, now) {
-			remove(id, tooOld)
-		}
-	}
+	p.keeper().prune(ctx, keep, now, remove)
 	return kept
 }
 

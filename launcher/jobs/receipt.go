@@ -3,14 +3,11 @@ package jobs
 import (
 	"context"
 	"encoding/json"
-	"os"
 	"path/filepath"
 	"strings"
 	"time"
 
-	"halorun/internal/files"
 	"halorun/internal/storage"
-	"halorun/internal/storage/remote"
 )
 
 // Receipt is what stays of a finished job, so that the same command can find its work done.
@@ -55,36 +52,14 @@ func (p Place) Receipt(ctx context.Context, name string) *Receipt {
 // SaveReceipt replaces the receipt with a name. It waits for the disk only if the job's files are on the disk.
 func (p Place) SaveReceipt(ctx context.Context, name string, r Receipt) error {
 	b, _ := json.Marshal(r) // a receipt can be marshalled
-	path := p.Folder(ReceiptPrefix + name)
-	if p.InStore() {
-		_, err := p.Store.Remote.Put(ctx, path, int64(len(b)), storage.Bytes(b), remote.Condition{})
-		return err
-	}
-	if err := os.MkdirAll(p.Root, 0o700); err != nil {
-		return err
-	}
-	if r.Boot != "" {
-		return os.WriteFile(path, b, 0o600)
-	}
-	return files.Write(path, b, 0o600)
+	return p.Store.Save(ctx, p.Folder(ReceiptPrefix+name), b, storage.SaveOptions{Personal: true, Durable: r.Boot == ""})
 }
 
 // PruneReceipts removes the receipts that are older than MaxAge. The next call tries again after an error.
 func (p Place) PruneReceipts(ctx context.Context, now time.Time) {
-	isReceipt := func(name string, folder bool) bool {
-		return !folder && strings.HasPrefix(filepath.Base(name), ReceiptPrefix)
-	}
-	all := p.Store.Find(ctx, p.Root+"/", isReceipt)
-	if p.InStore() {
-		all = p.Store.Scan(ctx, p.Folder(""), true) // Find would list all checkpoints
-	}
-	for info, err := range all {
-		switch {
-		case err != nil || !isReceipt(info.Name, false) || !isOld(info.ModTime, now):
-		case p.InStore():
-			_ = p.Store.Remote.Remove(ctx, info.Name)
-		default:
-			_ = os.Remove(info.Name)
+	for info, err := range p.Store.Objects(ctx, p.Root) {
+		if err == nil && strings.HasPrefix(filepath.Base(info.Name), ReceiptPrefix) && isOld(info.ModTime, now) {
+			_ = p.Store.Remove(ctx, info.Name)
 		}
 	}
 }

@@ -102,6 +102,11 @@ func (s Store) FitsPrivate(name string, most int64) bool {
 	return s.of(name).FitsPrivate(name, most)
 }
 
+// CheckSize implements storage.Drafter.
+func (s Store) CheckSize(name string, most, size int64) error {
+	return s.of(name).CheckSize(name, most, size)
+}
+
 // HasParts implements storage.Drafter.
 func (s Store) HasParts(ctx context.Context, draft string) bool {
 	return s.of(draft).HasParts(ctx, draft)

@@ -56,6 +56,11 @@ func (a *Access) Admit(name string) (string, error) {
 	return name, fmt.Errorf("%s: %w", shown, err)
 }
 
+// HasSecret reports whether Admit has taken a query or a password out of a name.
+func HasSecret(given, admitted string) bool {
+	return storage.IsWeb(given) && strings.ContainsAny(given, "?@") && !strings.EqualFold(admitted, given)
+}
+
 // shortest gives a blob one name, since jobs compare names to protect their inputs.
 func (a *Access) shortest(address string) string {
 	if bucket, _ := storage.Split(address); strings.Contains(bucket, "/") {

@@ -27,6 +27,9 @@ func (Store) DraftName(path string, id [4]byte) (string, error) { return files.T
 // FitsPrivate implements storage.Drafter.
 func (Store) FitsPrivate(string, int64) bool { return true }
 
+// CheckSize implements storage.Drafter.
+func (Store) CheckSize(string, int64, int64) error { return nil }
+
 // HasParts implements storage.Drafter.
 func (Store) HasParts(context.Context, string) bool { return false }
 

@@ -3,6 +3,7 @@ package remote
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"iter"
 	"strings"
@@ -45,6 +46,14 @@ const smallUpload = 128 << 20
 
 // FitsPrivate implements storage.Drafter.
 func (s *Store) FitsPrivate(_ string, most int64) bool { return most < smallUpload }
+
+// CheckSize implements storage.Drafter. The size of an upload's parts is chosen at its start.
+func (s *Store) CheckSize(_ string, most, size int64) error {
+	if size > most {
+		return fmt.Errorf("the upload was begun for at most %d bytes, but the result has %d", most, size)
+	}
+	return nil
+}
 
 // HasParts implements storage.Drafter. If the store does not answer, an upload may have some.
 func (s *Store) HasParts(ctx context.Context, draft string) bool {

@@ -21,8 +21,11 @@ const (
 )
 
 // Wait lets the requests of this launcher and its ranks wait for stores, until job ends. allow is as in web.Waiter.
-// many says that an object which cannot be read fails only one of many pictures.
+// many says that an object which cannot be read fails only one of many pictures. s may be nil.
 func (s *Store) Wait(job context.Context, allow func(context.Context) error, many bool) {
+	if s == nil {
+		return
+	}
 	s.many.Store(many)
 	s.client.Wait(web.Waiter{Job: job, Judge: s.judge, Resume: s.resume, Allow: allow})
 }

@@ -80,7 +80,7 @@ func discard(t *testing.T, s storage.Backend, dir string) {
 	ctx, name := t.Context(), dir+"/a.tif"
 	Put(t, s, name, []byte("old"))
 	proposed, err := s.DraftName(name, [4]byte{1})
-	must(t, errors.Join(err, s.CheckWrite(ctx, name, nil)))
+	must(t, errors.Join(err, s.CheckWrite(ctx, name, nil), s.CheckSize(name, 3, 3)))
 	target, w := begin(t, s, name, storage.Options{Draft: proposed})
 	if proposed != "" && target.Draft() != proposed || s.HasParts(ctx, target.Draft()) || !s.FitsPrivate(name, 1) {
 		t.Errorf("the new draft is %s; proposed was %q", target.Draft(), proposed)

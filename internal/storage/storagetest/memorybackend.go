@@ -94,6 +94,9 @@ func (m *Memory) CheckWrite(ctx context.Context, name string, f *storage.Folder)
 // FitsPrivate implements storage.Drafter.
 func (m *Memory) FitsPrivate(string, int64) bool { return true }
 
+// CheckSize implements storage.Drafter.
+func (m *Memory) CheckSize(string, int64, int64) error { return nil }
+
 // HasParts implements storage.Drafter.
 func (m *Memory) HasParts(context.Context, string) bool { return false }
 

@@ -2,6 +2,7 @@ package index
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,7 +10,6 @@ import (
 	"io"
 	"os"
 
-	"halorun/internal/files"
 	"halorun/internal/raster"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
@@ -50,22 +50,18 @@ type file interface {
 
 // open returns ErrNotIndex for anything but a regular file or an object.
 func open(ctx context.Context, s anywhere.Store, path string) (file, storage.Info, error) {
-	if s.IsRemote(path) {
-		f, err := storage.Open(ctx, s, path)
-		if err != nil {
-			return nil, storage.Info{}, err
-		}
-		info, err := f.Stat()
-		return f, info, err
-	}
-	f, st, err := files.OpenRegular(path, os.O_RDONLY)
+	f, err := storage.Open(ctx, s, path)
 	if err != nil {
-		if st, _ := os.Stat(path); st != nil && !st.Mode().IsRegular() {
+		st, missing := os.Stat(path)
+		if st != nil && !st.Mode().IsRegular() {
 			err = ErrNotIndex
+		} else if errors.As(err, new(storage.BrokenLink)) { // its advice is for pictures
+			err = cmp.Or(missing, err)
 		}
 		return nil, storage.Info{}, err
 	}
-	return f, storage.Info{Size: st.Size()}, nil
+	info, err := f.Stat()
+	return f, info, err
 }
 
 // Open is OpenIn for a local file.

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"halorun/internal/storage/anywhere"
 	"halorun/kernels/features"
 	"halorun/ranks/find"
 )
@@ -123,7 +124,7 @@ func (c *Content) front(path string, model []byte, learned int) (front []byte, c
 		Pictures: int64(len(c.Pictures)), Folder: c.Folder, ModelBytes: int64(len(model)), NameBytes: int64(len(names)),
 		Skipped: c.Skipped, Samples: c.Samples, Grounds: true,
 	}
-	if h.Relative, err = relative(path, c.Folder); err != nil {
+	if h.Relative, err = anywhere.Way(path, c.Folder); err != nil {
 		return nil, nil, err
 	}
 	line, err := json.Marshal(h)

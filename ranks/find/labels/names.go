@@ -1,17 +1,16 @@
 package labels
 
 import (
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
-	"golang.org/x/sys/unix"
 	"golang.org/x/text/unicode/norm"
 
 	"halorun/internal/storage"
+	"halorun/internal/storage/anywhere"
 )
 
 // Pictures are the pictures of an index.
@@ -36,39 +35,17 @@ const indexedFolder = ""
 
 // names finds pictures by the names that people give them.
 type names struct {
-	positions map[string]int    // by real path and by name
-	folders   []string          // in which relative names are tried
-	resolved  map[string]string // folders without symbolic links
+	positions map[string]int       // by real path and by name
+	folders   []string             // in which relative names are tried
+	real      anywhere.RealFolders // a link to a picture is indexed under its own name
 }
 
 func newNames(pictures Pictures, folder string) *names {
-	s := &names{positions: map[string]int{}, folders: []string{".", folder, indexedFolder}, resolved: map[string]string{}}
+	s := &names{positions: map[string]int{}, folders: []string{".", folder, indexedFolder}, real: anywhere.RealFolders{}}
 	for n := range pictures.Len() {
-		s.positions[pictures.Name(n)], s.positions[s.realPath(pictures.Path(n))] = n, n
+		s.positions[pictures.Name(n)], s.positions[s.real.Name(pictures.Path(n))] = n, n
 	}
 	return s
-}
-
-// realPath returns an absolute path without links to folders. A link to a picture stays, since it is
-// indexed under its own name.
-func (s *names) realPath(path string) string {
-	if storage.IsAddress(path) {
-		return path
-	}
-	folder, file := filepath.Split(path)
-	resolved, ok := s.resolved[folder]
-	if !ok {
-		resolved = folder
-		if !filepath.IsAbs(folder) {
-			working, _ := unix.Getwd() // without one, relative paths name no picture
-			resolved = working + "/" + folder
-		}
-		if target, err := filepath.EvalSymlinks(resolved); err == nil {
-			resolved = target
-		}
-		s.resolved[folder] = resolved
-	}
-	return filepath.Join(resolved, file)
 }
 
 // preferFolderOf settles names that exist in several folders: the folder that explains most rows wins.
@@ -105,15 +82,13 @@ func (s *names) findIn(folder, name string) (n int, ok bool) {
 	tidy := strings.ReplaceAll(strings.TrimSpace(name), `\`, "/")
 	for _, path := range slices.Compact([]string{name, unescaped, tidy, norm.NFC.String(tidy), norm.NFD.String(tidy)}) {
 		switch {
-		case storage.IsAddress(path):
-			path = storage.Public(path)
-		case filepath.IsAbs(path):
-			path = s.realPath(path)
+		case storage.IsAbs(path):
+			path = s.real.Name(storage.Public(path))
 		case folder != indexedFolder:
-			path = s.realPath(folder + "/" + path)
+			path = s.real.Name(folder + "/" + path)
 		}
-		if _, exact := s.positions[path]; !exact && !storage.IsAddress(path) {
-			path = filepath.Clean(path)
+		if _, exact := s.positions[path]; !exact {
+			path = storage.Clean(path)
 		}
 		if n, ok = s.positions[path]; ok {
 			break

@@ -1,0 +1,120 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"path"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"halorun/internal/raster"
+	"halorun/internal/storage"
+	"halorun/internal/storage/web"
+	"halorun/ranks"
+	"halorun/ranks/folder"
+)
+
+// addressRules are the rules for the objects in stores.
+type addressRules struct{}
+
+// isMany asks the store only if the name leaves a doubt.
+func (addressRules) isMany(ctx context.Context, o *runOptions, mayAsk bool) (bool, error) {
+	_, key := storage.Split(o.Input)
+	isPrefix, isGlob := key == "" || strings.HasSuffix(key, "/"), folder.IsGlob(key)
+	format := raster.ByExtension(strings.TrimSuffix(key, "/"))
+	if !isGlob && format.Name != "" && (!isPrefix || format.Name == "ome-zarr") {
+		return false, nil
+	}
+	if !mayAsk {
+		return isPrefix || isGlob, nil
+	}
+	missing := false
+	if !isPrefix {
+		// Some stores have an empty object for each folder, and some hide a missing key behind a refusal.
+		switch info, err := o.Store.Describe(ctx, o.Input); {
+		case err == nil && info.Size > 0:
+			return false, nil
+		case errors.Is(err, fs.ErrNotExist):
+			missing = !isGlob
+		case errors.As(err, new(*web.Error)):
+			return false, &raster.InputError{Name: o.Input, Err: err}
+		}
+	}
+	root, err := o.Store.Root(ctx, o.Input, raster.ShapeOf)
+	if errors.As(err, new(*web.Error)) {
+		return false, &raster.InputError{Name: o.Input, Err: err}
+	}
+	if missing && root == o.Input {
+		if has, err := o.Store.HasKeys(ctx, o.Input+"/"); !has && err == nil {
+			return false, &raster.InputError{Name: o.Input, Err: errors.New("no object or folder has this name")}
+		}
+	}
+	return root == o.Input, nil // the listing reports other errors
+}
+
+// Only the job opens INPUT, which saves requests.
+func (addressRules) checkInput(string, bool) error  { return nil }
+func (addressRules) checkMatches(*runOptions) error { return nil }
+func (addressRules) checkPages(string) error        { return nil }
+
+func (addressRules) checkOutput(o *runOptions) error {
+	switch _, key := storage.Split(o.Output); {
+	case strings.TrimSuffix(o.Input, "/") == strings.TrimSuffix(o.Output, "/"):
+		return usage("OUTPUT %s is the same object as INPUT", o.Output)
+	case key == "" || strings.HasSuffix(key, "/") && o.FolderFormat() == "":
+		return usage("OUTPUT %s is a folder, but INPUT is one picture; name an object, such as %s", o.Output, storage.Join(o.Output, "picture.tif"))
+	}
+	return nil
+}
+
+func (addressRules) checkOutputFolder(o *runOptions) error {
+	if storage.Join(o.Input, "") == storage.Join(o.Output, "") {
+		return usage("OUTPUT %s is the same folder as INPUT; name another folder, which may be inside it", o.Output)
+	}
+	return nil
+}
+
+func (addressRules) checkExisting(ctx context.Context, o *runOptions) error {
+	if o.Many != nil && !o.Many.Stack || strings.HasSuffix(o.Output, "/") {
+		return nil
+	}
+	// Keys that may only write are refused, and so is a missing object in S3 without the right to list.
+	if _, err := o.Store.Describe(ctx, o.Output); errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {
+		return nil
+	} else if err != nil {
+		return cmp.Or[error](context.Cause(ctx), &ranks.OutputError{Name: o.Output, Err: err})
+	}
+	return outputExists("OUTPUT %s exists; replace it with --overwrite", o.Output)
+}
+
+func (addressRules) checkIndex(name string) error {
+	if _, key := storage.Split(name); key == "" {
+		return usage("INDEX %s is not a file; name one, such as %[1]s/photos.index", name)
+	}
+	return nil
+}
+
+func (addressRules) checkTable(_ *cli.Context, o *runOptions) error {
+	if _, key := storage.Split(o.Table); key == "" {
+		return unwritableTable(o.Table)
+	}
+	return nil
+}
+
+func unwritableTable(name string) error {
+	return usage("--table %s cannot be written; name a file, or an object such as s3://BUCKET/objects.csv", name)
+}
+
+func (addressRules) isHarmless(table, output string) bool {
+	return path.Dir(table) == path.Dir(strings.TrimSuffix(output, "/")) || isInside(table, output)
+}
+
+// urlRules are the rules for the web, which can be neither listed nor written.
+type urlRules struct{ addressRules }
+
+func (urlRules) isMany(context.Context, *runOptions, bool) (bool, error) { return false, nil }
+func (urlRules) checkExisting(context.Context, *runOptions) error        { return nil }
+func (urlRules) checkTable(_ *cli.Context, o *runOptions) error          { return unwritableTable(o.Table) }

@@ -1,0 +1,139 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+	"golang.org/x/sys/unix"
+
+	"halorun/internal/raster"
+	"halorun/internal/storage"
+	"halorun/internal/storage/local"
+	"halorun/kernels"
+	"halorun/launcher/observe/progress"
+	"halorun/ranks"
+	"halorun/ranks/folder"
+)
+
+// pathRules are the rules for the files of this machine.
+type pathRules struct{}
+
+func (pathRules) isMany(_ context.Context, o *runOptions, _ bool) (bool, error) {
+	st, err := os.Stat(local.Root(o.Input))
+	return err == nil && st.IsDir() || err != nil && folder.IsGlob(o.Input), nil
+}
+
+func (pathRules) checkInput(name string, isList bool) error {
+	st, err := os.Stat(name)
+	switch {
+	case err != nil && (isList || !folder.IsGlob(name)):
+		return &raster.InputError{Name: name, Err: err}
+	case err == nil && isList && st.IsDir():
+		return &raster.InputError{Name: name, Err: errors.New("this is a folder, not a list of pictures")}
+	}
+	return nil
+}
+
+func (pathRules) checkMatches(o *runOptions) error {
+	if _, err := os.Stat(o.Input); err == nil || o.Many == nil || o.Many.List != "" || !folder.IsGlob(o.Input) {
+		return nil
+	}
+	matches := 0
+	left, err := folder.Glob(context.Background(), o.Input, "", func(string, string) error {
+		matches++
+		return nil
+	}, func(string, error) error { return nil })
+	if err == nil && matches == 0 && len(left.Lines()) == 0 {
+		return &raster.InputError{Name: o.Input, Err: errors.New("no files match")}
+	}
+	return nil
+}
+
+func (pathRules) checkPages(input string) error {
+	switch st, err := os.Stat(local.Root(input)); {
+	case err != nil:
+		return &raster.InputError{Name: input, Err: err}
+	case !st.Mode().IsRegular():
+		return usage("--page all: INPUT %s is not a regular file", input)
+	}
+	return nil
+}
+
+func (pathRules) checkOutput(o *runOptions) error {
+	if o.FolderFormat() != "" { // the job checks what exists there
+		if _, err := os.Stat(filepath.Dir(filepath.Clean(o.Output))); errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ENOTDIR) {
+			return usage("OUTPUT %s: its folder is missing", o.Output)
+		}
+		return nil
+	}
+	if o.Output != "-" {
+		if st, err := os.Stat(o.Output); err == nil && st.IsDir() || strings.HasSuffix(o.Output, "/") {
+			if storage.IsWeb(o.Input) && (strings.HasSuffix(o.Input, "/") || strings.Contains(o.Input, "*")) {
+				return usage("INPUT %s: a folder on the web cannot be listed; name its pictures in a list (@FILE), or use az:// or s3://", o.Input)
+			}
+			file := filepath.Join(o.Output, filepath.Base(o.Input))
+			if _, err := raster.FormatOf(file); err != nil || file == filepath.Clean(o.Input) {
+				file = filepath.Join(o.Output, "picture.png")
+			}
+			return usage("OUTPUT %s is a folder, but INPUT is one picture; name a file, such as %s", o.Output, file)
+		}
+		return checkFolder("OUTPUT", o.Output)
+	}
+	if progress.IsTerminal(os.Stdout) {
+		return usage("OUTPUT is stdout, which is a terminal: redirect it to a file or a program")
+	}
+	if isClosed() {
+		return usage("OUTPUT is stdout, which is %v", errClosed)
+	}
+	return nil
+}
+
+func (pathRules) checkOutputFolder(o *runOptions) error {
+	st, err := os.Stat(o.Output)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		if _, err := os.Stat(filepath.Dir(filepath.Clean(o.Output))); errors.Is(err, fs.ErrNotExist) {
+			return usage("OUTPUT %s: its folder is missing", o.Output)
+		}
+		return nil
+	case err != nil:
+		return &ranks.OutputError{Name: o.Output, Err: err}
+	case !st.IsDir():
+		return usage("OUTPUT %s is a file; for many pictures, name a folder", o.Output)
+	}
+	if in, err := os.Stat(o.Input); err == nil && os.SameFile(in, st) {
+		return usage("OUTPUT %s is the same folder as INPUT; name another folder, which may be inside it", o.Output)
+	}
+	return nil
+}
+
+func (pathRules) checkExisting(_ context.Context, o *runOptions) error {
+	if st, err := os.Stat(o.Output); err == nil && st.Mode().IsRegular() && o.Many == nil && o.FolderFormat() != "" {
+		return outputExists("OUTPUT %s exists; replace it with --overwrite or --update", o.Output)
+	} else if err == nil && st.Mode().IsRegular() {
+		return outputExists("OUTPUT %s exists; replace it with --overwrite, or name an operation; if the shell has expanded a pattern, quote the pattern", o.Output)
+	} else if _, opErr := kernels.Parse([]string{o.Output}); err != nil && opErr == nil {
+		return usage("OUTPUT is missing: halorun run [flags] INPUT OUTPUT %s", o.Output)
+	}
+	return nil
+}
+
+func (pathRules) checkIndex(name string) error { return checkFolder("INDEX", name) }
+
+func (pathRules) checkTable(c *cli.Context, o *runOptions) error {
+	if _, err := os.Stat(path.Dir(o.Table)); err != nil && o.Many != nil && isInside(o.Table, o.Output) {
+		return nil // the job creates the folder
+	}
+	return o.checkWritten(c, []string{"table"}, append([]string{"log-db", "metrics-file"}, logPathFlags...))
+}
+
+func (pathRules) isHarmless(table, _ string) bool {
+	_, err := os.Lstat(table)
+	return errors.Is(err, fs.ErrNotExist)
+}

@@ -1,0 +1,45 @@
+package main
+
+import (
+	"context"
+
+	"github.com/urfave/cli/v2"
+
+	"halorun/internal/storage"
+)
+
+// rules say what an argument means, and what is refused in it. Users see other rules for paths, for addresses in
+// stores, and for URLs. All checks come before anything is read or written.
+type rules interface {
+	// isMany reports whether INPUT means many pictures. It asks a store only if it may.
+	isMany(ctx context.Context, o *runOptions, mayAsk bool) (bool, error)
+	// checkInput returns an error if INPUT or its list is missing, unless only the job can find that out.
+	checkInput(name string, isList bool) error
+	// checkMatches returns an error if INPUT is a pattern that matches no file.
+	checkMatches(o *runOptions) error
+	// checkPages checks a single INPUT for --page all.
+	checkPages(input string) error
+
+	// checkOutput checks the OUTPUT of one picture.
+	checkOutput(o *runOptions) error
+	// checkOutputFolder checks the OUTPUT of many pictures.
+	checkOutputFolder(o *runOptions) error
+	// checkExisting returns an error of outputExists if OUTPUT exists.
+	checkExisting(ctx context.Context, o *runOptions) error
+	// checkIndex checks the name of an index that will be written.
+	checkIndex(name string) error
+	// checkTable checks the value of --table.
+	checkTable(c *cli.Context, o *runOptions) error
+	// isHarmless reports whether a record that other users can write may name a table for an OUTPUT.
+	isHarmless(table, output string) bool
+}
+
+func rulesOf(name string) rules {
+	switch {
+	case storage.IsWeb(name):
+		return urlRules{}
+	case storage.IsAddress(name):
+		return addressRules{}
+	}
+	return pathRules{}
+}

@@ -192,7 +192,8 @@ func (f *folderJob) draftTable(ctx context.Context) (storage.Target, error) {
 	for _, s := range sections {
 		size += s.rows.Bytes
 	}
-	private := f.Store.FitsPrivate(f.Table, size) // such a draft vanishes with a killed job
+	// A private draft vanishes with a killed job, but a store takes it in one request, whose size is limited.
+	private := f.Store.FitsPrivate(f.Table, size)
 	target, err := f.createOutput(ctx, f.Table, storage.Options{Type: "text/csv", Private: private})
 	if err != nil {
 		return nil, err

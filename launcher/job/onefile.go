@@ -36,8 +36,6 @@ type filePlace interface {
 	workError(error) error
 	// write replaces OUTPUT atomically. The media type and the condition are for a store.
 	write(ctx context.Context, d *drafts, mediaType string, c remote.Condition, content func(*os.File) error) error
-	// createFolder begins an OUTPUT of many files. draft is "" unless it can get hard links.
-	createFolder(ctx context.Context, b *batch, how *storage.Folder) (target storage.Target, draft string, err error)
 }
 
 // newOneFile returns a oneFile that has no work folder yet.

@@ -219,7 +219,16 @@ func (s *joiner) folder() *storage.Folder {
 
 // writeFolder is filePlace.write, for an OME-Zarr.
 func (s *joiner) writeFolder(ctx context.Context) error {
-	target, draft, err := s.place.createFolder(ctx, s.batch, s.folder())
+	draft, err := s.batch.drafts.localDraft(strings.TrimRight(s.Output, "/"), s.batch.id)
+	if err != nil {
+		return err
+	}
+	var target storage.Target
+	if draft == "" { // no draft in a store can get hard links
+		target, err = s.batch.drafts.newUpload(ctx, s.Output, storage.Options{Folder: s.folder()})
+	} else {
+		target, err = s.createOutput(ctx, s.Output, storage.Options{Draft: draft, Folder: s.folder()})
+	}
 	if err != nil {
 		return err
 	}
@@ -239,18 +248,4 @@ func (s *joiner) writeFolder(ctx context.Context) error {
 	}
 	s.over = err == nil
 	return err
-}
-
-func (f diskFile) createFolder(ctx context.Context, b *batch, how *storage.Folder) (storage.Target, string, error) {
-	draft, err := b.drafts.localDraft(strings.TrimRight(f.Output, "/"), b.id)
-	if err != nil {
-		return nil, "", err
-	}
-	target, err := f.createOutput(ctx, f.Output, storage.Options{Draft: draft, Folder: how})
-	return target, draft, err
-}
-
-func (f storedFile) createFolder(ctx context.Context, b *batch, how *storage.Folder) (storage.Target, string, error) {
-	target, err := b.drafts.newUpload(ctx, f.Output, storage.Options{Folder: how})
-	return target, "", err
 }

@@ -2,9 +2,7 @@ package main
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"os"
 	"slices"
@@ -15,6 +13,7 @@ import (
 	"halorun/internal/storage"
 	"halorun/kernels"
 	"halorun/launcher/engine"
+	"halorun/launcher/job"
 	"halorun/launcher/jobs"
 )
 
@@ -36,7 +35,7 @@ func resumeCommand() *cli.Command {
 				return err
 			}
 			j, err := place.Load(c.Context, c.Args().First())
-			if err != nil && place.InStore() && !errors.Is(err, fs.ErrNotExist) {
+			if isA[*jobs.StoreError](err) {
 				return fmt.Errorf("--checkpoint-dir: %w", err)
 			} else if err != nil {
 				return usageError{loadError(place.Root, c.Args().First(), err)}
@@ -46,7 +45,7 @@ func resumeCommand() *cli.Command {
 			given := flagsOf(c)
 			private, _ := jobs.Root()
 			shared, python := place.Root != private, j.Flags["python"]
-			if place.InStore() || shared && j.Foreign {
+			if shared && j.Foreign {
 				var omitted string
 				j.Hosts = nil
 				if j.Flags, omitted = flagsFromStore(j.Flags, given, flagNames(c)); omitted != "" && !c.Bool("quiet") {
@@ -157,7 +156,7 @@ func flagNames(c *cli.Context) (names []string) {
 // jobsPlace returns the folder of resumable jobs that the command line selects.
 func jobsPlace(c *cli.Context) (p jobs.Place, err error) {
 	stores := storesOf(cmp.Or(contextWith(c, "login"), c))
-	p.Store = stores.Store
+	p = job.Place("", stores.Store)
 	if given(c, "checkpoint-dir") && value(c, "checkpoint-dir") != "" {
 		p.Root, err = checkpointRoot(value(c, "checkpoint-dir"), stores.Admit)
 	} else {

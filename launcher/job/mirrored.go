@@ -3,11 +3,10 @@ package job
 import (
 	"context"
 	"errors"
-	"fmt"
-	"os"
 	"sync"
 	"time"
 
+	"halorun/internal/storage/lease"
 	"halorun/launcher/observe/messages"
 	"halorun/ranks/checkpoint"
 	"halorun/ranks/checkpoint/journal"
@@ -27,44 +26,28 @@ type mirrored struct {
 	release func() error // of a lease that serves only the journal; may be nil
 }
 
-// newJournalFile returns a file that vanishes when it is closed.
-func newJournalFile() (*os.File, error) {
-	f, err := os.CreateTemp("", "halorun-")
-	if err == nil {
-		err = os.Remove(f.Name())
-	}
-	if err != nil {
-		return nil, journalFileError(err)
-	}
-	return f, nil
-}
-
-func journalFileError(err error) error {
-	return fmt.Errorf("write the list of pictures to %s (TMPDIR): %w", os.TempDir(), err)
-}
-
-// mirrorJournal downloads the journal of a lease into f.journal, and uploads what is added until f.mirrored is closed.
-func (f *manyRun) mirrorJournal(ctx context.Context, lease *mirror.Lease, compact func() error) (err error) {
-	if f.journal, err = newJournalFile(); err != nil {
+// mirrorJournal downloads the journal of a lease into j, and uploads what is added until j is closed.
+func (r *run) mirrorJournal(ctx context.Context, j *pictureJournal, held *lease.Lease, compact func() error) (err error) {
+	if j.file, err = newJournalFile(); err != nil {
 		return err
 	}
-	m := &mirrored{waits: f.Store.Remote.Client().Waits}
-	if m.Journal, err = lease.OpenJournal(ctx, f.journal, compact); err != nil {
+	m := &mirrored{waits: r.Store.Remote.Client().Waits}
+	if m.Journal, err = mirror.OpenJournal(ctx, held, j.file, compact); err != nil {
 		return err
 	}
 	var once sync.Once
 	m.warn = func(err error) {
 		once.Do(func() {
-			f.Log.Warn(messages.OneLine("finished pictures may be computed again by a later job: " + err.Error()))
+			r.Log.Warn(messages.OneLine("finished pictures may be computed again by a later job: " + err.Error()))
 		})
 	}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	every := journalEvery
-	if f.Checkpoint.Mode == checkpoint.Every {
-		every = min(every, max(f.Checkpoint.Every, shortestEvery))
+	if r.Checkpoint.Mode == checkpoint.Every {
+		every = min(every, max(r.Checkpoint.Every, shortestEvery))
 	}
 	go m.follow(every)
-	f.mirrored = m
+	j.mirrored = m
 	return nil
 }
 
@@ -82,7 +65,7 @@ func (m *mirrored) follow(every time.Duration) {
 }
 
 func (m *mirrored) push() {
-	if err := m.Push(m.ctx); err != nil && m.ctx.Err() == nil && !errors.Is(err, mirror.ErrLost) {
+	if err := m.Push(m.ctx); err != nil && m.ctx.Err() == nil && !errors.Is(err, lease.ErrLost) {
 		m.warn(err)
 	}
 }

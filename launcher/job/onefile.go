@@ -6,41 +6,46 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"halorun/internal/files"
+	"halorun/internal/storage"
+	"halorun/internal/storage/local"
 	"halorun/internal/storage/remote"
 	"halorun/launcher/jobs"
-	"halorun/ranks/folder"
 	"halorun/ranks/sink"
 )
 
-// oneFile makes OUTPUT from the results of all pictures, which ranks write to a work folder. That lies beside
-// OUTPUT, or in the scratch folder if OUTPUT is an address.
-type oneFile interface {
-	// prepare is called before the pictures are listed.
-	prepare(context.Context) error
-	// collect takes the record of a picture that has ended.
-	collect(*folder.Record)
-	// complete writes OUTPUT after all pictures have ended, and returns the job's error.
-	complete(context.Context) error
+// oneFile is an OUTPUT that the launcher makes from the results of all pictures, which ranks write to a work folder.
+type oneFile struct {
+	*run
+	place   filePlace
+	dir     storage.WorkFolder
+	key     string // stands for OUTPUT in the job's ID
+	work    *local.Work
+	durable bool // writing waits until OUTPUT is on the disk
+	over    bool // resuming the job would be useless, even if it fails
 }
 
-// useWorkFolder directs the outputs of pictures to the work folder.
-func (f *manyRun) useWorkFolder() (err error) {
-	if f.Store.IsRemote(f.Output) {
-		f.into, err = f.scratchFolder(f.output)
-		return err
+// filePlace is where a oneFile goes: to a disk or to a store.
+type filePlace interface {
+	// chooseWork sets dir and key. output is OUTPUT as storage.AbsFolder returns it.
+	chooseWork(output string) error
+	// workError returns the job's error if the work folder cannot be opened.
+	workError(error) error
+	// write replaces OUTPUT atomically. The media type and the condition are for a store.
+	write(ctx context.Context, d *drafts, mediaType string, c remote.Condition, content func(*os.File) error) error
+}
+
+// newOneFile returns a oneFile that has no work folder yet.
+func (r *run) newOneFile(durable bool) *oneFile {
+	f := &oneFile{run: r, durable: durable}
+	f.place = diskFile{f}
+	if r.Store.IsRemote(r.Output) {
+		f.place = storedFile{f}
 	}
-	target, err := files.Target(strings.TrimRight(f.Output, "/"))
-	if err != nil {
-		return &sink.Error{Name: f.Output, Err: err}
-	}
-	f.into = filepath.Join(filepath.Dir(target), folder.TempName(hashedName(filepath.Base(target))[:8]))
-	return nil
+	return f
 }
 
 // hashedName returns a short file name that stands for a path.
@@ -51,41 +56,26 @@ func hashedName(path string) string {
 
 // lock keeps other jobs from writing OUTPUT, until unlock is called. At an address, that holds only for the jobs
 // of this user on this machine.
-func (f *manyRun) lock(ctx context.Context) (err error) {
-	inStore := f.Store.IsRemote(f.Output)
-	if inStore && f.FolderFormat() == "" { // prepare checks a folder
+func (f *oneFile) lock(ctx context.Context) (err error) {
+	if f.FolderFormat() == "" { // prepare checks a folder
 		if err := f.Store.CheckWrite(ctx, f.Output, nil); err != nil {
 			return cmp.Or(context.Cause(ctx), f.outputError(err))
 		}
 	}
-	f.work, err = openWork(f.into, inStore)
+	f.work, err = local.OpenWork(f.dir)
 	switch {
 	case errors.Is(err, jobs.ErrRuns):
 		return mistake("", "another job is writing %s; wait until it ends", f.Output)
-	case err != nil && inStore:
-		return fmt.Errorf("%s needs a work folder on this machine: %w", f.Output, err)
 	case err != nil:
-		return &sink.Error{Name: f.Output, Err: err}
+		return f.place.workError(err)
 	case f.work.LacksLocks:
 		f.warnNoLocks()
 	}
 	return nil
 }
 
-// openWork is jobs.OpenWork, also for a scratchFolder.
-func openWork(path string, inScratch bool) (*jobs.Work, error) {
-	w, err := jobs.OpenWork(path)
-	if err == nil && inScratch {
-		if err = makePrivate(path); err != nil {
-			w.Close()
-			return nil, err
-		}
-	}
-	return w, err
-}
-
 // unlock removes the work folder, unless this job or an earlier one can be resumed with it.
-func (f *manyRun) unlock() {
+func (f *oneFile) unlock() {
 	if f.over || f.work.Fresh && !f.report.Resumable {
 		f.work.Remove()
 	} else {
@@ -93,13 +83,44 @@ func (f *manyRun) unlock() {
 	}
 }
 
-// write replaces OUTPUT atomically. The media type and the condition are for an address.
-func (f *manyRun) write(ctx context.Context, mediaType string, c remote.Condition, content func(*os.File) error) error {
-	if f.Store.IsRemote(f.Output) {
-		return f.upload(ctx, mediaType, c, content)
+// worthResuming returns the error for batch.end: err, or nil if the job is over.
+func (f *oneFile) worthResuming(err error) error {
+	if f.over {
+		return nil
 	}
-	durable := f.Fsync || f.Many.Index
-	temp := filepath.Join(f.into, "whole")
+	return err
+}
+
+// name returns the output that the user sees for each picture.
+func (f *oneFile) name() string { return filepath.Base(f.Output) }
+
+// plan is batch.plan for pictures that become parts of f.
+func (f *oneFile) plan(ctx context.Context, b *batch, s selector) (*ManyPlan, error) {
+	p, err := b.plan(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	for i := range p.Outputs {
+		p.Outputs[i].Output = f.name()
+	}
+	return p, nil
+}
+
+// diskFile is the filePlace of a path. The work folder lies beside it.
+type diskFile struct{ *oneFile }
+
+func (f diskFile) chooseWork(string) (err error) {
+	if f.dir, err = f.Store.WorkFolder(f.Output, f.Scratch); err != nil {
+		return f.workError(err)
+	}
+	f.key = f.dir.Path
+	return nil
+}
+
+func (f diskFile) workError(err error) error { return &sink.Error{Name: f.Output, Err: err} }
+
+func (f diskFile) write(ctx context.Context, _ *drafts, _ string, _ remote.Condition, content func(*os.File) error) error {
+	temp := filepath.Join(f.dir.Path, "whole")
 	_ = os.Remove(temp) // of a job that was killed
 	pending, err := files.NewPendingAt(f.Output, temp)
 	if err != nil {
@@ -110,20 +131,20 @@ func (f *manyRun) write(ctx context.Context, mediaType string, c remote.Conditio
 	if err != nil {
 		return err
 	}
-	if err = content(file); err == nil && durable {
+	if err = content(file); err == nil && f.durable {
 		err = file.Sync()
 	}
 	if err := cmp.Or(err, file.Close()); err != nil {
 		return err
 	}
-	if err := f.commit(ctx); err != nil {
+	if err := f.commit(ctx, f.receipt); err != nil {
 		return err
 	}
 	if err := f.replaceOutput(pending.Commit); err != nil {
 		return err
 	}
 	f.over = true
-	if !durable {
+	if !f.durable {
 		return nil
 	}
 	return pending.Sync()

@@ -14,10 +14,9 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/raster/links"
 	"halorun/internal/storage"
+	"halorun/internal/storage/lease"
 	"halorun/internal/storage/local"
-	"halorun/launcher/jobs"
 	"halorun/ranks"
-	"halorun/ranks/checkpoint/mirror"
 	"halorun/ranks/folder"
 	"halorun/ranks/sink"
 )
@@ -38,12 +37,8 @@ func (r *run) openOutput(ctx context.Context, p *picture, record *jobRecord) (*o
 	o := storage.Options{Resume: record.leftover(), Private: p.alone, Folder: r.outputFolder(r.FolderFormat(), p.job.Input.Links, record)}
 	o.Size, o.Most = p.draftSize()
 	o.Type = p.Output.MediaType()
-	if !r.Store.IsRemote(r.Output) {
-		o.Draft = r.ownTemporary(o.Resume, func(id [4]byte) string {
-			path, _ := files.Temporary(strings.TrimRight(r.Output, "/"), id) // creating OUTPUT reports the error
-			return path
-		})
-	} else if o.Private { // such a draft asks the store only at the end
+	o.Draft = r.ownDraft(o.Resume, strings.TrimRight(r.Output, "/"))
+	if o.Private { // such a draft may ask the store only at the end
 		if err := r.Store.CheckWrite(ctx, r.Output, nil); err != nil {
 			return nil, cmp.Or(context.Cause(ctx), r.outputError(err))
 		}
@@ -107,9 +102,7 @@ func (r *run) createOutput(ctx context.Context, path string, o storage.Options) 
 		target, err = r.Store.Create(ctx, path, o)
 	}
 	if errors.Is(err, storage.ErrNoDraft) {
-		if !r.Store.IsRemote(path) {
-			jobs.RemoveTemporary(o.Resume)
-		}
+		local.Discard(o.Resume)
 		o.Resume = ""
 		if target, err = r.Store.Create(ctx, path, o); err == nil && r.Store.IsRemote(path) {
 			r.Log.Warn(fmt.Sprintf("the store no longer has the unfinished %s; uploading it again", path))
@@ -149,7 +142,7 @@ func (t *ownTarget) Commit(ctx context.Context, durable bool) error {
 
 // Abort does not wait for a store that fails. The draft then stays in the job's description.
 func (t *ownTarget) Abort(ctx context.Context) {
-	if t.committed || !slices.ContainsFunc(t.run.leases, func(l *mirror.Lease) bool { return l.Confirm() != nil }) {
+	if t.committed || !slices.ContainsFunc(t.run.leases, func(l *lease.Lease) bool { return l.Confirm() != nil }) {
 		t.Target.Abort(ctx)
 	}
 }

@@ -24,80 +24,111 @@ import (
 const updatesName = ".halorun-update-"
 
 // updates returns the journal's path.
-func (f *manyRun) updates() string {
-	return storage.Join(f.into, updatesName+hex.EncodeToString(f.id[:8]))
+func (b *batch) updates() string {
+	return storage.Join(b.into, updatesName+hex.EncodeToString(b.id[:8]))
 }
 
-// readUpdates reads what earlier jobs have recorded there, without changing anything.
-func (f *manyRun) readUpdates(ctx context.Context) error {
-	if _, err := f.identify(); err != nil {
-		return err
+// updatesPlace has the journal of updates.
+type updatesPlace interface {
+	// open opens the batch's journal. No other job can open it meanwhile.
+	open(context.Context) error
+	// fetch returns the journal only for reading.
+	fetch(context.Context) (*os.File, error)
+}
+
+func (b *batch) updatesPlace() updatesPlace {
+	if b.Store.IsRemote(b.into) {
+		return storedUpdates{b}
 	}
-	journal, err := f.fetchUpdates(ctx)
+	return diskUpdates{b}
+}
+
+// readUpdates returns what earlier jobs with Many.Update have recorded, without changing anything.
+func (b *batch) readUpdates(ctx context.Context) (folder.Earlier, error) {
+	file, err := b.updatesPlace().fetch(ctx)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil // this would be the first job
+		return nil, nil // this would be the first job
 	} else if err != nil {
-		return &sink.Error{Name: f.updates(), Err: err}
+		return nil, &sink.Error{Name: b.updates(), Err: err}
 	}
-	defer journal.Close()
-	f.earlier, err = folder.ReadEarlier(journal, f.id, machine.Boot(), version.Exact())
-	return err
+	defer file.Close()
+	return folder.ReadEarlier(file, b.id, machine.Boot(), version.Exact())
 }
 
-func (f *manyRun) fetchUpdates(ctx context.Context) (*os.File, error) {
-	if !f.Store.IsRemote(f.into) {
-		return os.Open(f.updates())
-	}
-	journal, err := newJournalFile()
+func (b *batch) updatesRun() error {
+	return mistake("update", "another job updates %s: %w", b.Output, jobs.ErrRuns)
+}
+
+// storedUpdates is a journal in a store, with a lease.
+type storedUpdates struct{ *batch }
+
+func (b storedUpdates) fetch(ctx context.Context) (*os.File, error) {
+	file, err := newJournalFile()
 	if err == nil {
-		if err = mirror.ReadJournal(ctx, f.Store.Remote, f.updates(), journal); err != nil {
-			journal.Close()
+		if err = mirror.ReadJournal(ctx, b.Store.Remote, b.updates(), file); err != nil {
+			file.Close()
 		}
 	}
-	return journal, err
+	return file, err
 }
 
-// openStoredUpdates is openUpdates for an OUTPUT in a store.
-func (f *manyRun) openStoredUpdates(ctx context.Context) error {
-	lease, err := f.takeLease(ctx, f.updates(), "the update of "+f.Output, []byte("{}"))
+func (b storedUpdates) open(ctx context.Context) error {
+	lease, err := b.takeLease(ctx, b.updates(), "the update of "+b.Output, []byte("{}"))
 	if errors.Is(err, jobs.ErrRuns) {
-		return f.updatesRun()
+		return b.updatesRun()
 	} else if err != nil {
-		return &sink.Error{Name: f.Output, Err: err}
+		return &sink.Error{Name: b.Output, Err: err}
 	}
-	if err := f.mirrorJournal(ctx, lease, f.compactJournal); err != nil {
+	if err := b.mirrorJournal(ctx, b.journal, lease, b.journal.compact); err != nil {
 		_ = lease.Release() // the next job then waits a few seconds
-		return &sink.Error{Name: f.Output, Err: err}
+		return &sink.Error{Name: b.Output, Err: err}
 	}
-	f.mirrored.release = lease.Release
+	b.journal.mirrored.release = lease.Release
+	return journalFileError(b.journal.read())
+}
+
+// diskUpdates is a journal in a file, with a lock.
+type diskUpdates struct{ *batch }
+
+func (b diskUpdates) fetch(context.Context) (*os.File, error) { return os.Open(b.updates()) }
+
+func (b diskUpdates) open(context.Context) (err error) {
+	if err := b.Store.MakeFolder(b.into, false); err != nil {
+		return &sink.Error{Name: b.Output, Err: err}
+	}
+	j, name := b.journal, b.updates()
+	if j.file, err = os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o666); err != nil {
+		return &sink.Error{Name: name, Err: err}
+	}
+	if errors.Is(files.Lock(j.file), files.ErrLocked) {
+		return b.updatesRun()
+	}
+	if files.LacksLocks(name) {
+		b.warnNoLocks()
+	}
+	if err := j.read(); err != nil || !b.rows {
+		return journalFileError(err)
+	}
+	return b.dropOldRows()
+}
+
+// dropOldRows compacts the journal if most of it is outdated. A picture leaves its old rows there each time it changes.
+func (b diskUpdates) dropOldRows() error {
+	j := b.journal
+	st, err := j.file.Stat()
+	if err != nil || st.Size() <= 2*j.earlier.Bytes()+4<<10 {
+		return err
+	}
+	if err = j.compact(); err == nil {
+		err = j.read()
+	}
+	if err != nil {
+		return &sink.Error{Name: b.updates(), Err: err}
+	}
+	j.compacted = true
 	return nil
 }
 
-func (f *manyRun) updatesRun() error {
-	return mistake("update", "another job updates %s: %w", f.Output, jobs.ErrRuns)
-}
-
-// openUpdates opens the journal, and creates OUTPUT for it. No other job can open it meanwhile.
-func (f *manyRun) openUpdates() (*os.File, error) {
-	failed := func(name string, err error) error { return &sink.Error{Name: name, Err: err} }
-	if err := os.Mkdir(f.into, 0o777); err != nil && !errors.Is(err, fs.ErrExist) {
-		return nil, failed(f.Output, err)
-	}
-	name := f.updates()
-	journal, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o666)
-	if err != nil {
-		return nil, failed(name, err)
-	}
-	if err := files.Lock(journal); errors.Is(err, files.ErrLocked) {
-		journal.Close()
-		return nil, f.updatesRun()
-	}
-	if files.LacksLocks(name) {
-		f.warnNoLocks()
-	}
-	return journal, nil
-}
-
-func (f *manyRun) warnNoLocks() {
-	f.Log.Warn(messages.OneLine(f.Output + " has no file locks: nothing prevents another job from updating it at the same time"))
+func (r *run) warnNoLocks() {
+	r.Log.Warn(messages.OneLine(r.Output + " has no file locks: nothing prevents another job from updating it at the same time"))
 }

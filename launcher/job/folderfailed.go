@@ -1,0 +1,44 @@
+package job
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"halorun/internal/storage"
+	"halorun/ranks/sink"
+)
+
+// failedName is the name of the list of failed pictures, in the output folder.
+const failedName = "failed.tsv"
+
+// writeFailed writes the list of failed pictures, or removes an old list. It returns its name. A job that has
+// failed does not wait long for a store, which may be the cause.
+func (f *folderJob) writeFailed(ctx context.Context, hasFailed bool) (string, error) {
+	t := f.tally
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	var list []byte
+	for _, p := range t.failures {
+		list = fmt.Appendf(list, "%s\t%s\n", tsv.Replace(p.in), tsv.Replace(p.reason))
+	}
+	if hasFailed || ctx.Err() != nil { // it is too late to stop the job
+		var cancel func()
+		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), patience)
+		defer cancel()
+	}
+	name := storage.Join(f.into, failedName)
+	var err error
+	if list != nil {
+		err = f.Store.Save(ctx, name, list, storage.SaveOptions{})
+	} else if _, missing := f.Store.Describe(ctx, name); missing == nil { // most jobs then need no right to delete
+		err = f.Store.Remove(ctx, name)
+	}
+	if err != nil {
+		return name, &sink.Error{Name: name, Err: err}
+	}
+	return name, nil
+}
+
+// tsv escapes a text so that it is one field.
+var tsv = strings.NewReplacer("\\", `\\`, "\t", `\t`, "\n", `\n`, "\r", `\r`)

@@ -1,0 +1,114 @@
+package job
+
+import (
+	"context"
+	"os"
+	"path"
+
+	"halorun/internal/raster"
+	"halorun/internal/version"
+	"halorun/launcher/jobs"
+	"halorun/ranks/folder"
+)
+
+// newFolderReceipt is newManyReceipt for a folderJob, whose pictures must be such that they can be listed again.
+func (f *folderJob) newFolderReceipt(j *jobs.Job) *receipt {
+	if f.Many.Update || !f.Checkpoint.repeated() {
+		return nil
+	}
+	if st, err := os.Stat(f.Many.List); f.Many.List == "-" || err == nil && !st.Mode().IsRegular() {
+		return nil
+	}
+	c := f.newManyReceipt(j)
+	if c != nil {
+		c.outputs = make(map[string]bool)
+	}
+	return c
+}
+
+// newManyReceipt is newReceipt for many pictures. Their listing completes it.
+func (r *run) newManyReceipt(j *jobs.Job) *receipt {
+	c := r.newReceipt(j)
+	c.addInput(nil, version.Build(), r.Many.Allowed) // the revisions would need each picture's header
+	return c
+}
+
+// addEntry adds a listed picture and the name of its output.
+func (c *receipt) addEntry(ctx context.Context, e *folder.Entry) {
+	if c == nil {
+		return
+	}
+	c.addInput(e.Links, e.In, e.Page, e.Out, e.Size, e.Tag, c.Store.ChangeTimes(ctx, e.In))
+	if c.outputs == nil {
+		return
+	}
+	c.outputs[e.Out] = true
+	if how := raster.FolderOf(c.FolderFormat()); how != nil {
+		c.outputs[how.Place(e.Out)] = true
+	}
+}
+
+// isOutput reports whether a name in OUTPUT belongs to one of the pictures.
+func (c *receipt) isOutput(name string) bool {
+	for ; name != "." && name != "/"; name = path.Dir(name) {
+		if c.outputs[name] {
+			return true
+		}
+	}
+	return false
+}
+
+// openReceipt begins the job's receipt. It returns errFinished if an earlier job has done the same.
+func (f *folderJob) openReceipt(ctx context.Context, newReceipt func() *receipt) error {
+	if err := f.checkFinished(ctx, newReceipt()); err != nil {
+		return err
+	}
+	f.receipt = newReceipt()
+	return nil
+}
+
+// checkFinished is checkReceipts for many pictures. If there is a receipt, it lists the pictures, which an unfinished
+// job then does a second time.
+func (f *folderJob) checkFinished(ctx context.Context, c *receipt) error {
+	earlier := c.earlier(ctx)
+	if len(earlier) == 0 {
+		return f.Existing
+	}
+	l := newListing(ctx, f.newInputList(f.conversion), f.conversion, nil)
+	defer l.close()
+	add := func(path, name string) error {
+		entries, err := l.lister.Add(path, name)
+		if err != nil {
+			return nil // the job reports it, and its receipt then has no result
+		}
+		for _, e := range entries {
+			c.addEntry(ctx, e)
+		}
+		return nil
+	}
+	if f.each(ctx, l, add, func(_ string, err error) error { return err }) != nil {
+		return f.Existing
+	}
+	err := f.checkReceipts(ctx, c, earlier)
+	if err == errFinished {
+		f.report.Pictures = &PicturesReport{Resumed: l.lister.Listed()}
+	}
+	return err
+}
+
+// saveReceipt is called when the job has succeeded.
+func (f *folderJob) saveReceipt(ctx context.Context) {
+	if f.receipt == nil {
+		return
+	}
+	if len(f.tally.failures) > 0 || !f.syncOutputs() {
+		f.receipt.save(ctx, "")
+	} else {
+		f.receipt.afterCommit(ctx)
+	}
+}
+
+// syncOutputs reports whether all outputs and the table are on the disk. One call is quicker than one for each picture.
+func (f *folderJob) syncOutputs() bool {
+	return f.Fsync || f.Store.SyncAll(f.output) == nil && (f.Table == "" || f.Store.SyncAll(f.Table) == nil)
+}

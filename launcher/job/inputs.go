@@ -1,0 +1,159 @@
+package job
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path/filepath"
+	"strings"
+
+	"halorun/internal/raster"
+	"halorun/internal/storage"
+	"halorun/ranks/folder"
+)
+
+// inputList reads the names of the pictures of INPUT: a folder, a pattern, a prefix, a list or one file.
+type inputList struct {
+	*Options
+	source  inputSource
+	catalog *folder.Catalog
+	skip    string // the folder for the outputs, which may lie in INPUT
+	tiles   bool   // the tiles of Deep Zooms count as pictures
+	stdin   io.Reader
+	streams bool // the list is still being read while ranks work
+
+	foreign   folder.Foreign // the files that were left out
+	addresses int            // among the pictures, if the whole list was read at once
+}
+
+// foundPicture has the arguments of a folder.Find.
+type foundPicture struct{ path, name string }
+
+// onUnreadable is called for each subfolder that cannot be read. The search goes on if it returns nil.
+type onUnreadable = func(path string, err error) error
+
+func (o *Options) newInputList(c *conversion) *inputList {
+	in := &inputList{
+		Options: o, source: diskInputs{}, catalog: &folder.Catalog{Store: o.Store, Admit: o.Admit, Only: o.Many.File},
+		skip: c.into, tiles: !c.writesPyramids(), stdin: o.Stdin, streams: o.Many.List == "-",
+	}
+	if o.Store.IsRemote(cmp.Or(o.Many.List, o.Input)) {
+		in.source, in.catalog.RemoteList = storedInputs{}, true
+	}
+	return in
+}
+
+// absolute returns INPUT with an absolute path.
+func (in *inputList) absolute() (string, error) {
+	switch in.Many.List {
+	case "-":
+		return in.Input, nil
+	case "":
+		return storage.AbsFolder(in.Input)
+	}
+	list, err := storage.AbsFolder(in.Many.List)
+	return "@" + list, err
+}
+
+// awaitStdin waits for the end of a list on stdin, which then does not stream.
+func (in *inputList) awaitStdin(ctx context.Context) error {
+	if !in.streams {
+		return nil
+	}
+	list, read := new(bytes.Buffer), make(chan error, 1)
+	go func() {
+		_, err := io.Copy(list, in.Stdin)
+		read <- err
+	}()
+	select {
+	case err := <-read:
+		in.stdin, in.streams = list, false
+		return err
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// all returns the pictures that find passes on, in the order that {n} counts.
+func (in *inputList) all(find func(folder.Find) error) (all []foundPicture, _ error) {
+	err := find(func(path, name string) error {
+		all = append(all, foundPicture{path, name})
+		return nil
+	})
+	if in.Many.List == "" {
+		in.source.sort(in, all)
+	}
+	return all, err
+}
+
+// allowsEarlyStart reports whether work can begin while INPUT is searched.
+func (in *inputList) allowsEarlyStart() bool {
+	return !in.Many.File && in.Many.List == "" && in.source.allowsEarlyStart(in)
+}
+
+// find calls found for each picture of INPUT.
+func (in *inputList) find(ctx context.Context, found folder.Find, unreadable onUnreadable) error {
+	m := in.Many
+	switch {
+	case m.File:
+		return found(in.Input, filepath.Base(in.Input))
+	case m.List == "":
+		return in.source.search(ctx, in, found, unreadable)
+	case m.List == "-":
+		return asInputError(in.catalog.Read(in.stdin, m.End, m.Dir, correct, found))
+	}
+	list, err := in.source.openList(ctx, in)
+	if err != nil {
+		return asInputError(err)
+	}
+	defer list.Close()
+	err = in.catalog.Read(list, m.End, m.Dir, correct, found)
+	if err != nil && !isA[*folder.Clash](err) {
+		return &raster.InputError{Name: m.List, Err: err}
+	}
+	return err
+}
+
+// asInputError names the file if err is about one.
+func asInputError(err error) error {
+	if path, ok := errors.AsType[*fs.PathError](err); ok {
+		return &raster.InputError{Name: path.Path, Err: err}
+	}
+	return err
+}
+
+// tellForeign says which files of the folder INPUT are left out.
+func (in *inputList) tellForeign() {
+	for _, line := range in.foreign.Lines() {
+		in.Log.Info(line)
+	}
+}
+
+// errNoPictures returns the error for an INPUT without pictures.
+func (in *inputList) errNoPictures() error {
+	err := errors.New("no pictures found (by names such as .png, .jpg, .tif or .ppm, or by content)")
+	switch {
+	case len(in.foreign.Lines()) > 0:
+		err = fmt.Errorf("no pictures found; %s", strings.Join(in.foreign.Lines(), "; "))
+	case in.Many.List != "":
+		err = errors.New("the list is empty")
+	case folder.IsGlob(in.Input):
+		err = errors.New("no files match")
+	}
+	name := strings.TrimPrefix(in.Input, "@")
+	if name == "-" {
+		name = "stdin"
+	}
+	return &raster.InputError{Name: name, Err: err}
+}
+
+func whyUnreadable(err error) string {
+	if path, ok := errors.AsType[*fs.PathError](err); ok {
+		err = path.Err
+	}
+	return fmt.Sprintf("cannot read the folder: %v", err)
+}

@@ -1,0 +1,80 @@
+package head
+
+import "context"
+
+// Conn carries whole messages in order. Send does not keep its buffers. A message over the limit is an error.
+type Conn interface {
+	Send(ctx context.Context, bufs ...[]byte) error
+	Receive(ctx context.Context, limit int) ([]byte, error)
+}
+
+// Filler is a Conn that receives straight into buffers. It returns the length of the message.
+type Filler interface {
+	ReceiveInto(ctx context.Context, bufs ...[]byte) (int, error)
+}
+
+// Lender is a Conn that shows a message in its own memory, until use returns.
+type Lender interface {
+	Lend(ctx context.Context, use func(message []byte)) error
+}
+
+// Narrow is a Conn whose messages should have fewer bytes of a file than 1 MiB, since others wait behind them.
+type Narrow interface {
+	PieceBytes() int
+}
+
+// pieceOf returns the most bytes of a file in one message.
+func pieceOf(c Conn) int {
+	if n, ok := c.(Narrow); ok {
+		return min(n.PieceBytes(), mostPiece)
+	}
+	return mostPiece
+}
+
+// lend passes the next message to use, without a copy if the connection allows that.
+func lend(ctx context.Context, c Conn, use func(message []byte)) error {
+	if l, ok := c.(Lender); ok {
+		return l.Lend(ctx, use)
+	}
+	b, err := c.Receive(ctx, mostMessage)
+	if err == nil {
+		use(b)
+	}
+	return err
+}
+
+// fill receives the next message into buffers, and returns its length.
+func fill(ctx context.Context, c Conn, bufs [][]byte) (n int, err error) {
+	if f, ok := c.(Filler); ok {
+		return f.ReceiveInto(ctx, bufs...)
+	}
+	left := 0
+	err = lend(ctx, c, func(message []byte) {
+		for _, b := range bufs {
+			n += copy(b, message[n:])
+		}
+		left = len(message) - n
+	})
+	if left > 0 {
+		return n, errAnswer
+	}
+	return n, err
+}
+
+// cut divides buffers after n bytes. It does not change its argument.
+func cut(bufs [][]byte, n int) (first, rest [][]byte) {
+	for i, b := range bufs {
+		if len(b) > n {
+			return append(bufs[:i:i], b[:n]), append([][]byte{b[n:]}, bufs[i+1:]...)
+		}
+		n -= len(b)
+	}
+	return bufs, nil
+}
+
+func length(bufs [][]byte) (n int) {
+	for _, b := range bufs {
+		n += len(b)
+	}
+	return n
+}

@@ -2,12 +2,10 @@ package ranks
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -17,6 +15,8 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/raster/links"
 	"halorun/internal/storage"
+	"halorun/internal/storage/head"
+	"halorun/ranks/group"
 )
 
 // fetchBytes is the memory of each lane for bytes of INPUT that were fetched without advice.
@@ -32,14 +32,12 @@ func (r *Rank) withInput(ctx context.Context, work func(context.Context) error) 
 	tag := r.tag()
 	if r.isHead() {
 		g, ctx := errgroup.WithContext(ctx)
-		buffers := new(rowBuffers)
 		for _, rank := range r.plan.Fetchers {
-			g.Go(func() error {
-				if r.job.Input.Links != nil {
-					return r.serveLinks(ctx, rank, tag)
-				}
-				return r.serveInput(ctx, rank, tag, buffers)
-			})
+			c := &answering{Conn: group.Conn(r.world, rank, tag), stop: func() {}, begin: func() func() {
+				r.probe.at("scatter", 0)
+				return r.meter.time(read)
+			}}
+			g.Go(func() error { return serveInput(ctx, c, r.job.Input, r.source.file, r.inputBytes) })
 		}
 		return waitWith(g, func() error { return work(ctx) })
 	}
@@ -48,7 +46,12 @@ func (r *Rank) withInput(ctx context.Context, work func(context.Context) error) 
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	s, err := r.fetchSource(ctx, tag, cancel)
+	from := fetcher{in: r.job.Input, room: r.plan.Lanes * fetchBytes, waited: &r.fetched, fail: cancel}
+	var s *source
+	f, err := from.open(ctx, group.Conn(r.world, r.job.Head, tag), r.inputBytes)
+	if err == nil {
+		s, err = r.job.readFrom(f)
+	}
 	if err == nil {
 		r.setSource(s)
 		err = work(ctx)
@@ -57,53 +60,7 @@ func (r *Rank) withInput(ctx context.Context, work func(context.Context) error) 
 	if err = rootCause(context.Cause(ctx), err); err != nil {
 		return err
 	}
-	return r.world.Send(ctx, r.job.Head, tag) // ends serveInput
-}
-
-// fetchSource opens INPUT through the head. A failed read calls fail.
-func (r *Rank) fetchSource(ctx context.Context, tag comm.Tag, fail func(error)) (*source, error) {
-	in, room := r.job.Input, r.plan.Lanes*fetchBytes
-	if in.Links == nil {
-		o := storage.ReadAhead(ctx, &headFile{r: r, tag: tag, fail: fail}, r.inputBytes, int64(room))
-		return r.job.readFrom(storage.File{Context: ctx, Object: timed{o, &r.fetched}})
-	}
-	f, err := in.Links.Fetch(ctx, in.store(), links.Head{
-		Room: room,
-		Ask: func(ctx context.Context, question []byte) ([]byte, error) {
-			defer func(began time.Time) { r.fetched.Add(int64(time.Since(began))) }(time.Now())
-			if err := r.world.Send(ctx, r.job.Head, tag, question); err != nil {
-				return nil, err
-			}
-			return r.world.RecvBytes(ctx, r.job.Head, tag, links.MaxMessage)
-		},
-		Fail: func(err error) {
-			if errors.As(err, new(*links.ReadError)) {
-				fail(&raster.InputError{Name: in.Name, Err: err})
-			}
-			fail(fmt.Errorf("fetch a file of %s: %w", in.Name, err)) // only the first cause counts
-		},
-	})
-	if err != nil {
-		return nil, &raster.InputError{Name: in.Name, Err: err}
-	}
-	return r.job.readFrom(f)
-}
-
-// serveLinks answers a rank's questions about the files of INPUT.
-func (r *Rank) serveLinks(ctx context.Context, rank int, tag comm.Tag) error {
-	for in := r.job.Input; ; {
-		question, err := r.world.RecvBytes(ctx, rank, tag, links.MaxMessage)
-		if err != nil || len(question) == 0 {
-			return err
-		}
-		r.probe.at("scatter", 0)
-		stop := r.meter.time(read)
-		answer := in.Links.Answer(r.life, in.store(), question)
-		stop()
-		if err := r.world.Send(ctx, rank, tag, answer...); err != nil {
-			return err
-		}
-	}
+	return from.store.Close(ctx)
 }
 
 // waitWith runs work in a group that serves it, and waits for the group.
@@ -124,60 +81,115 @@ func rootCause(first, work error) error {
 	return first
 }
 
-// serveInput answers the requests of a rank's headFile.
-func (r *Rank) serveInput(ctx context.Context, rank int, tag comm.Tag, buffers *rowBuffers) error {
-	for request := make([]byte, 12); ; {
-		if n, err := r.world.Recv(ctx, rank, tag, request); err != nil || n == 0 {
-			return err
-		}
-		r.probe.at("scatter", 0)
-		answer := buffers.get(1, int(binary.LittleEndian.Uint32(request[8:])))
-		stop := r.meter.time(read)
-		_, err := r.source.file.ReadAt(answer[0], int64(binary.LittleEndian.Uint64(request)))
-		stop()
+// serveInput offers a rank the files of INPUT, and no others. file is the open INPUT.
+func serveInput(ctx context.Context, c head.Conn, in File, file storage.File, size int64) error {
+	if in.Links != nil {
+		return head.Serve(ctx, c, in.Links.Offer(in.store()))
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	o := watched{offered{file, size}, func(_ int, err error) {
 		if err == io.EOF {
 			err = ErrInputChanged
 		}
-		if err != nil {
-			return &raster.InputError{Name: r.job.Input.Name, Err: err}
+		cancel(&raster.InputError{Name: in.Name, Err: err})
+	}}
+	return head.Serve(ctx, c, head.Inputs(func(context.Context, string) (storage.Object, error) { return o, nil }))
+}
+
+// offered is the head's open INPUT. Its reads keep the file's context, and it stays open.
+type offered struct {
+	file storage.File
+	size int64
+}
+
+func (o offered) Stat(context.Context) (storage.Info, error) { return storage.Info{Size: o.size}, nil }
+func (o offered) Close() error                               { return nil }
+
+func (o offered) ReadAt(_ context.Context, at int64, bufs ...[]byte) (int, error) {
+	return o.file.Object.ReadAt(o.file.Context, at, bufs...)
+}
+
+// answering is a connection that marks the time from each request to its answer.
+type answering struct {
+	head.Conn
+	begin func() (stop func())
+	stop  func()
+}
+
+func (a *answering) Receive(ctx context.Context, limit int) ([]byte, error) {
+	request, err := a.Conn.Receive(ctx, limit)
+	if len(request) > 0 {
+		a.stop = a.begin()
+	}
+	return request, err
+}
+
+func (a *answering) Send(ctx context.Context, bufs ...[]byte) error {
+	a.stop()
+	a.stop = func() {}
+	return a.Conn.Send(ctx, bufs...)
+}
+
+// fetcher opens INPUT in the head's store.
+type fetcher struct {
+	in     File
+	room   int           // bytes for reading ahead
+	waited *atomic.Int64 // gets the time of waiting for the head
+	fail   func(error)   // ends the work, since a decoder may take a failed read for damage that it can forgive
+	store  *head.Store   // set by open
+}
+
+func (f *fetcher) open(ctx context.Context, c head.Conn, size int64) (storage.File, error) {
+	in := f.in
+	if in.Links == nil {
+		f.store = head.Dial(c)
+		o := watched{f.store.OpenKnown(storage.Info{Size: size}), func(n int, err error) {
+			f.fail(fmt.Errorf("fetch %d bytes of %s: %w", n, in.Name, err))
+		}}
+		return storage.File{Context: ctx, Object: timed{storage.ReadAhead(ctx, o, size, int64(f.room)), f.waited}}, nil
+	}
+	f.store = head.Dial(timedConn{c, f.waited})
+	file, err := in.Links.Fetch(ctx, in.store(), links.Head{Store: f.store, Room: f.room, Fail: func(err error) {
+		if errors.As(err, new(*links.ReadError)) {
+			f.fail(&raster.InputError{Name: in.Name, Err: err})
 		}
-		if err := r.world.Send(ctx, rank, tag, answer...); err != nil {
-			return err
-		}
-		buffers.put(answer)
-	}
-}
-
-// headFile is the head's INPUT as a storage.Object, for ranges within the file.
-type headFile struct {
-	r    *Rank
-	tag  comm.Tag
-	fail func(error) // ends the work, since a decoder may take a failed read for damage that it can forgive
-	mu   sync.Mutex  // held from a request to its answer
-}
-
-func (f *headFile) Stat(context.Context) (storage.Info, error) {
-	return storage.Info{Size: f.r.inputBytes}, nil
-}
-
-func (f *headFile) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (n int, err error) {
-	size := 0
-	for _, b := range bufs {
-		size += len(b)
-	}
-	request := binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint64(nil, uint64(at)), uint32(size))
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if err = f.r.world.Send(ctx, f.r.job.Head, f.tag, request); err == nil {
-		n, err = f.r.world.Recv(ctx, f.r.job.Head, f.tag, bufs...)
-	}
+		f.fail(fmt.Errorf("fetch a file of %s: %w", in.Name, err)) // only the first cause counts
+	}})
 	if err != nil {
-		f.fail(fmt.Errorf("fetch %d bytes of %s: %w", size, f.r.job.Input.Name, err))
+		return file, &raster.InputError{Name: in.Name, Err: err}
+	}
+	return file, nil
+}
+
+// watched reports each failed read of an object, with its size.
+type watched struct {
+	storage.Object
+	failed func(size int, err error)
+}
+
+func (w watched) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (int, error) {
+	n, err := w.Object.ReadAt(ctx, at, bufs...)
+	if err != nil {
+		size := 0
+		for _, b := range bufs {
+			size += len(b)
+		}
+		w.failed(size, err)
 	}
 	return n, err
 }
 
-func (f *headFile) Close() error { return nil }
+// timedConn adds up the time of waiting for messages.
+type timedConn struct {
+	head.Conn
+	sum *atomic.Int64
+}
+
+func (t timedConn) Receive(ctx context.Context, limit int) ([]byte, error) {
+	defer func(began time.Time) { t.sum.Add(int64(time.Since(began))) }(time.Now())
+	return t.Conn.Receive(ctx, limit)
+}
 
 // timed adds up the time of an object's reads.
 type timed struct {

@@ -96,12 +96,6 @@ func (r *Rank) hasRemoteMembers() bool {
 	return false
 }
 
-// hasLinks reports whether this member sees the very files to which the head's INPUT refers.
-func (r *Rank) hasLinks() bool {
-	in := r.job.Input
-	return in.Links == nil || r.world.Host(r.world.Rank()) == r.world.Host(r.job.Head) || in.Links.IsHere(r.life, in.store())
-}
-
 // storedBytes returns the size of all files of INPUT.
 func (r *Rank) storedBytes() int64 {
 	if set := r.job.Input.Links; set != nil {
@@ -118,7 +112,12 @@ func (r *Rank) joinSource(o inputOffer, key []byte) bool {
 	}
 	same := func(f storage.File) bool {
 		id, err := storage.Identify(f, key)
-		return err == nil && id.Same(o.File) && r.hasLinks()
+		if err != nil || !id.Same(o.File) {
+			return false
+		}
+		// The files to which INPUT refers must be the head's, too.
+		in, withHead := r.job.Input, r.world.Host(r.world.Rank()) == r.world.Host(r.job.Head)
+		return in.Links == nil || withHead || in.Links.IsHere(r.life, in.store())
 	}
 	if r.source != nil {
 		return same(r.source.file)

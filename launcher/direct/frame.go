@@ -50,12 +50,22 @@ func (f frame) free() {
 	}
 }
 
-func newFrame(kind byte, number uint64, body []byte) frame {
-	f := allocate(len(body))
+func length(parts [][]byte) (n int) {
+	for _, part := range parts {
+		n += len(part)
+	}
+	return n
+}
+
+func newFrame(kind byte, number uint64, body ...[]byte) frame {
+	f := allocate(length(body))
 	f[0] = kind
 	binary.BigEndian.PutUint64(f[1:], number)
-	binary.BigEndian.PutUint32(f[9:], uint32(len(body)))
-	copy(f.body(), body)
+	binary.BigEndian.PutUint32(f[9:], uint32(len(f.body())))
+	rest := f.body()
+	for _, part := range body {
+		rest = rest[copy(rest, part):]
+	}
 	return f
 }
 

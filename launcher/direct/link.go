@@ -80,12 +80,13 @@ func newLink(c Control) *Link {
 	return l
 }
 
-// Send sends a copy of a message. It blocks while the window is full.
-func (l *Link) Send(ctx context.Context, message []byte) error {
-	if len(message) > maxBody {
-		return fmt.Errorf("a message between the launcher and a rank has %d bytes; the limit is %d", len(message), maxBody)
+// Send sends a copy of the parts as one message. It blocks while the window is full.
+func (l *Link) Send(ctx context.Context, parts ...[]byte) error {
+	size := length(parts)
+	if size > maxBody {
+		return fmt.Errorf("a message between the launcher and a rank has %d bytes; the limit is %d", size, maxBody)
 	}
-	if len(message) >= bulk {
+	if size >= bulk {
 		<-l.starting.Done()
 	}
 	select {
@@ -99,7 +100,7 @@ func (l *Link) Send(ctx context.Context, message []byte) error {
 			return err
 		}
 	}
-	f := newFrame(kindData, l.sent, message)
+	f := newFrame(kindData, l.sent, parts...)
 	l.sent = f.end()
 	l.inviteIfDue(time.Now())
 	l.write(f)

@@ -48,9 +48,9 @@ func newLink() (a, b end) {
 	return end{x, y, c}, end{y, x, c}
 }
 
-func (e end) Send(ctx context.Context, b []byte) error {
+func (e end) Send(ctx context.Context, parts ...[]byte) error {
 	select {
-	case e.out <- bytes.Clone(b):
+	case e.out <- bytes.Join(parts, nil):
 		return nil
 	case <-ctx.Done():
 		return context.Cause(ctx)

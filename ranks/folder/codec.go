@@ -9,10 +9,12 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"strings"
 
 	"halorun/internal/raster"
 	"halorun/internal/raster/codec"
 	"halorun/internal/storage"
+	"halorun/internal/storage/local"
 )
 
 // fetchCodec makes sure that this host has the program which some formats need. If it is missing, the
@@ -26,9 +28,9 @@ func (l *lane) fetchCodec(ctx context.Context, w *work) error {
 	if _, err := codec.Find(); !errors.Is(err, codec.ErrMissing) {
 		return err
 	}
-	sent, err := l.fetchFile(ctx, &report{Kind: askCodec, Entry: w.Entry, Arch: runtime.GOARCH})
+	sent, err := l.fetchFile(ctx, w, codecPrefix+runtime.GOARCH)
 	if err != nil {
-		return err
+		return ioError{err}
 	}
 	defer sent.Close()
 	if err := installCodec(storage.File{Context: ctx, Object: sent}); err != nil {
@@ -56,19 +58,20 @@ func installCodec(from io.ReaderAt) error {
 	return os.Rename(f.Name(), path)
 }
 
-// sendCodec sends the program for a member's processor.
-func (s *service) sendCodec(r *report) {
-	path, err := codec.Path(r.Arch)
+// codecPrefix and a processor's name are the program's name in the Dispatcher's store. No path has a zero byte.
+const codecPrefix = "\x00codec "
+
+// openCodec opens the program for a member's processor.
+func openCodec(ctx context.Context, arch string) (storage.Object, error) {
+	path, err := codec.Path(arch)
 	if err == nil {
 		_, err = os.Stat(path)
 	}
-	if err != nil {
-		why := codec.ErrMissing.Error()
-		if r.Arch != runtime.GOARCH {
-			why = fmt.Sprintf("this format needs %s for %s; 'make dist' builds it", path, r.Arch)
-		}
-		s.post(order{Kind: orderAnswer, Lane: r.Lane, File: announcement{Error: why, Kind: IOError}})
-		return
+	switch {
+	case err == nil && !strings.Contains(arch, "/"):
+		return local.Store{}.Open(ctx, path)
+	case arch != runtime.GOARCH:
+		return nil, fmt.Errorf("this format needs %s for %s; 'make dist' builds it", path, arch)
 	}
-	s.sendBytes(r.Lane, r.Entry, path)
+	return nil, codec.ErrMissing
 }

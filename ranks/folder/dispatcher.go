@@ -218,7 +218,7 @@ func without(list []*ticket, t *ticket) []*ticket {
 func (d *Dispatcher) Serve(member uint32, link Link) {
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &service{
-		Dispatcher: d, ctx: ctx, member: member, link: link, files: make(map[int]*incoming), outbox: backlog.New[order](),
+		Dispatcher: d, ctx: ctx, member: member, link: link, files: make(map[int]*offer), outbox: backlog.New[order](),
 		has: make(map[int]*ticket), perLane: make(map[int]int), freed: make(map[int]time.Time),
 	}
 	s.sending.Go(s.sendOrders)

@@ -29,11 +29,12 @@ var transient = []error{
 // errChanged means that a file's bytes differ from what the Dispatcher had announced.
 var errChanged = errors.New("file changed while it was read")
 
+// ioError marks an error whose Kind is IOError, although it has no cause that says so.
+type ioError struct{ error }
+
+func (e ioError) Unwrap() error { return e.error }
+
 func isTransient(err error) bool {
-	var remote *remoteError
-	if errors.As(err, &remote) {
-		return remote.Transient
-	}
 	if errors.As(err, new(*storeError)) {
 		return false
 	}
@@ -89,6 +90,9 @@ func failed(e *Entry, err error) *Record {
 	if errors.Is(err, codec.ErrMissing) || errors.Is(err, codec.ErrVersion) || errors.As(err, new(*links.ReadError)) || errors.Is(err, storage.ErrChanged) {
 		r.Kind = IOError
 	}
+	if errors.As(err, new(ioError)) {
+		r.Kind = IOError
+	}
 	if store, ok := errors.AsType[*storeError](err); ok {
 		r.Kind, r.Outage = IOError, store.weight
 	} else if errors.As(err, new(*web.Error)) { // from the sources of a picture, or the ranks of a large one
@@ -96,10 +100,6 @@ func failed(e *Entry, err error) *Record {
 	}
 	if stopsAllOutputs(err) {
 		r.Kind = DiskFull
-	}
-	var remote *remoteError
-	if errors.As(err, &remote) {
-		r.Kind = remote.Kind
 	}
 	if errors.As(err, new(*memoryError)) {
 		r.Kind = RankLost // it may succeed with more memory

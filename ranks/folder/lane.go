@@ -28,9 +28,7 @@ type lane struct {
 	first   sync.Mutex // held for the one picture that is opened ahead
 	opening sync.Mutex // compute also opens pictures, when it tries them again
 	proofs  map[*work]*storage.Identity
-	asking  sync.Mutex             // compute asks for the files of a picture that has many
-	answers chan *order            // to questions about a picture
-	input   atomic.Pointer[copied] // that the Dispatcher sends, or nil
+	checked chan string // answers askCheck
 }
 
 // fetch asks for pictures and opens them, one ahead of compute.
@@ -94,31 +92,6 @@ func (l *lane) next(ctx context.Context) ([]*work, error) {
 		return nil, nil
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
-	}
-}
-
-// ask sends a question about a picture and returns the answer.
-func (l *lane) ask(ctx context.Context, question *report) (*order, error) {
-	return l.askInto(ctx, question, nil)
-}
-
-// askInto is ask for a question whose answer follows a file. c gets that file.
-func (l *lane) askInto(ctx context.Context, question *report, c *copied) (*order, error) {
-	l.asking.Lock()
-	defer l.asking.Unlock()
-	defer since(&l.meter.asking, time.Now())
-	l.input.Store(c)
-	defer l.input.Store(nil)
-	question.Lane = l.number
-	if err := send(ctx, l.link, question); err != nil {
-		return nil, err
-	}
-	// A cancelled picture waits as well: the answer must not be taken for that to the next question.
-	select {
-	case o := <-l.answers:
-		return o, nil
-	case <-l.quit:
-		return nil, context.Canceled
 	}
 }
 
@@ -273,8 +246,8 @@ func (l *lane) putOne(ctx context.Context, w *work) (*Record, error) {
 	if w.err == nil {
 		began := time.Now()
 		l.at("write")
-		if w.out.remote {
-			err := l.sendOutput(ctx, w.out, r)
+		if w.out.parcel != nil {
+			err := l.sendOutput(ctx, w, r)
 			since(&l.meter.write, began)
 			return nil, err
 		}

@@ -1,13 +1,12 @@
 package folder
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"halorun/internal/raster"
 	"halorun/internal/raster/links"
@@ -111,11 +110,7 @@ func (l *lane) openLinked(w *work) (err error) {
 	if w.Store.IsRemote(w.In) || w.Links.IsHere(w.ctx, w.Store) {
 		w.file, err = w.Entry.Open(w.ctx)
 	} else {
-		w.file, err = w.Links.Fetch(w.ctx, w.Store, links.Head{Room: linksRoom, Fail: w.cancel, Ask: func(ctx context.Context, question []byte) ([]byte, error) {
-			answer := new(bytes.Buffer)
-			err := l.askFile(ctx, &report{Kind: askLinks, N: w.N, Question: question}, answer)
-			return answer.Bytes(), err
-		}})
+		w.file, err = w.Links.Fetch(w.ctx, w.Store, links.Head{Store: l.dial(w), Room: linksRoom, Fail: w.cancel})
 	}
 	if err != nil {
 		return &raster.InputError{Name: w.In, Err: err}
@@ -134,31 +129,35 @@ func (l *lane) checkLinks(ctx context.Context, w *work) error {
 		}
 		return nil
 	}
-	return l.askFile(ctx, &report{Kind: askLinks, N: w.N}, io.Discard)
+	defer since(&l.meter.asking, time.Now())
+	if err := send(ctx, l.link, &report{Kind: askCheck, Lane: l.number, N: w.N}); err != nil {
+		return err
+	}
+	// A cancelled picture waits as well: the answer must not be taken for that to the next question.
+	select {
+	case reason := <-l.checked:
+		if reason != "" {
+			return &raster.InputError{Err: ioError{errors.New(reason)}}
+		}
+		return nil
+	case <-l.quit:
+		return context.Canceled
+	}
 }
 
 // checksLinks reports whether all files are listed again before the commit. For each page that would take
 // too long; a stack is checked at its end.
 func (e *Entry) checksLinks() bool { return e.Links != nil && e.Page <= 1 }
 
-// sendLinks answers askLinks, only for a picture that the member has. Without a question it checks the files.
-func (s *service) sendLinks(r *report) {
-	s.mu.Lock()
-	t := s.has[r.N]
-	s.mu.Unlock()
-	var a announcement
-	switch {
-	case t == nil || t.Links == nil:
-		a = announcement{Error: "the picture is not assigned to this rank", Kind: IOError}
-	case len(r.Question) == 0:
-		if err := t.Links.Check(s.ctx, t.Store); err != nil {
-			a = announcement{Error: err.Error(), Kind: IOError}
-		}
-	default:
-		b := slices.Concat(t.Links.Answer(s.ctx, t.Store, r.Question)...)
-		if a.Size = int64(len(b)); sendFile(s.ctx, s.link, r.Lane, bytes.NewReader(b), a.Size) != nil {
-			return // run learns why the link has ended
-		}
+// check answers askCheck.
+func (s *service) check(r *report) {
+	err := errUnassigned
+	if t := s.ticket(r.N); t != nil && t.Links != nil {
+		err = t.Links.Check(s.ctx, t.Store)
 	}
-	s.post(order{Kind: orderAnswer, Lane: r.Lane, File: a})
+	o := order{Kind: orderAnswer, Lane: r.Lane}
+	if err != nil {
+		o.Reason = err.Error()
+	}
+	s.post(o)
 }

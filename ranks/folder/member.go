@@ -141,7 +141,7 @@ func (m *Member) meet(ctx context.Context, lanes bool) error {
 		r.Lanes = m.job.lanes()
 	}
 	for number := range r.Lanes {
-		m.lanes = append(m.lanes, &lane{Member: m, number: number, opened: make(chan *work), computed: make(chan *work), dealt: make(chan []*work, 1), answers: make(chan *order, 1)})
+		m.lanes = append(m.lanes, &lane{Member: m, number: number, opened: make(chan *work), computed: make(chan *work), dealt: make(chan []*work, 1), checked: make(chan string, 1)})
 	}
 	return send(ctx, m.link, r)
 }
@@ -156,20 +156,15 @@ func (m *Member) listen(ctx context.Context) error {
 			return cause(ctx, err)
 		}
 		var o order
-		number, piece, err := parse(b, &o)
-		if piece != nil {
-			o.Lane = number
-		}
-		if err == nil && (o.Lane < 0 || o.Lane >= len(m.lanes)) && (piece != nil || o.Kind == orderAnswer) {
+		picture, inner, err := parse(b, &o)
+		if err == nil && o.Kind == orderAnswer && (o.Lane < 0 || o.Lane >= len(m.lanes)) {
 			err = fmt.Errorf("message for lane %d", o.Lane)
 		}
 		if err != nil {
 			return err
 		}
-		if piece != nil {
-			if to := m.lanes[o.Lane].input.Load(); to != nil {
-				to.write(piece)
-			}
+		if inner != nil {
+			m.deliver(picture, inner)
 			continue
 		}
 		switch o.Kind {
@@ -179,7 +174,7 @@ func (m *Member) listen(ctx context.Context) error {
 			if len(o.Entries) > 0 {
 				l.dealt <- m.begin(ctx, o.Entries)
 			} else {
-				l.answers <- &o
+				l.checked <- o.Reason
 			}
 		case orderCancel:
 			m.cancel(o.N)
@@ -211,7 +206,7 @@ func (m *Member) begin(ctx context.Context, entries []*Entry) (all []*work) {
 	defer m.mu.Unlock()
 	for _, e := range entries {
 		e.Store = m.job.Store
-		w := &work{Entry: e, size: e.Size, modTime: e.ModTime}
+		w := &work{Entry: e, size: e.Size, modTime: e.ModTime, answers: make(chan []byte)}
 		w.ctx, w.cancel = context.WithCancelCause(ctx)
 		m.working[e.N] = w
 		all = append(all, w)
@@ -239,7 +234,9 @@ func (m *Member) forget(w *work) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	w.cancel(nil)
-	delete(m.working, w.N)
+	if m.working[w.N] == w { // it may have been dealt out again
+		delete(m.working, w.N)
+	}
 }
 
 func (m *Member) at(step string) {
@@ -306,9 +303,11 @@ type metered struct {
 	*meter
 }
 
-func (l metered) Send(ctx context.Context, b []byte) error {
-	l.sent.Add(int64(len(b)))
-	return l.Link.Send(ctx, b)
+func (l metered) Send(ctx context.Context, parts ...[]byte) error {
+	for _, b := range parts {
+		l.sent.Add(int64(len(b)))
+	}
+	return l.Link.Send(ctx, parts...)
 }
 
 func (l metered) Recv(ctx context.Context) ([]byte, error) {

@@ -10,7 +10,7 @@ import (
 
 	"halorun/internal/raster"
 	"halorun/internal/storage"
-	"halorun/internal/storage/local"
+	"halorun/internal/storage/head"
 )
 
 // peek reports whether a picture that only the Dispatcher can open is large. It reads only the header, so
@@ -21,7 +21,8 @@ func (l *lane) peek(ctx context.Context, w *work) bool {
 		return false
 	}
 	open := func() *distant {
-		far := &distant{lane: l, entry: w.Entry, left: w.Size / 2}
+		info := storage.Info{Name: w.In, Size: w.Size, Version: storage.Version{ModTime: w.ModTime}}
+		far := &distant{Object: l.dial(w).OpenKnown(info), left: w.Size / 2}
 		w.file = storage.File{Context: w.ctx, Object: far}
 		return far
 	}
@@ -61,8 +62,7 @@ const pageBytes = 8 << 10
 
 // distant is a file of the Dispatcher, which a lane reads page by page.
 type distant struct {
-	lane  *lane
-	entry *Entry
+	*head.Object
 
 	mu   sync.Mutex
 	left int64 // bytes that may still be asked for
@@ -73,16 +73,12 @@ type distant struct {
 
 var errDistant = errors.New("the file cannot be read in parts")
 
-func (d *distant) Stat(context.Context) (storage.Info, error) {
-	return storage.Info{Name: d.entry.In, Size: d.entry.Size}, nil
-}
-
 func (d *distant) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (n int, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, b := range bufs {
 		for len(b) > 0 {
-			if at < 0 || at >= d.entry.Size {
+			if at < 0 || at >= d.Info.Size {
 				return n, io.EOF
 			}
 			if d.err == nil {
@@ -102,12 +98,14 @@ func (d *distant) turnTo(ctx context.Context, at int64) error {
 	if d.page != nil && d.at == at {
 		return nil
 	}
-	o, err := d.lane.ask(ctx, &report{Kind: askPage, Entry: d.entry, At: at})
 	d.left -= pageBytes
-	if err != nil || d.left < 0 || int64(len(o.Page)) != min(pageBytes, d.entry.Size-at) {
+	if d.left < 0 {
 		return errDistant
 	}
-	d.at, d.page = at, o.Page
+	d.at, d.page = at, make([]byte, min(pageBytes, d.Info.Size-at))
+	if _, err := d.Object.ReadAt(ctx, at, d.page); err != nil {
+		return errDistant
+	}
 	return nil
 }
 
@@ -118,19 +116,4 @@ func (d *distant) Close() error {
 	err := d.err
 	d.err = cmp.Or(err, fs.ErrClosed)
 	return err
-}
-
-// page answers askPage. It returns nil after an error, or if the file's size has changed.
-func (s *service) page(r *report) []byte {
-	f, err := local.Open(s.ctx, r.Entry.In)
-	if err != nil {
-		return nil
-	}
-	defer f.Close()
-	if st, err := f.Stat(); err != nil || st.Size != r.Entry.Size {
-		return nil
-	}
-	b := make([]byte, pageBytes)
-	n, _ := f.ReadAt(b, r.At) // the lane checks the length
-	return b[:n]
 }

@@ -22,6 +22,7 @@ type work struct {
 	*Entry
 	ctx     context.Context // ends with the picture
 	cancel  context.CancelCauseFunc
+	answers chan []byte   // from the Dispatcher's store; see toHead
 	later   []*work       // the rest of its batch
 	took    time.Duration // as far as Entry.Time counts
 	began   time.Time

@@ -1,13 +1,18 @@
 package folder
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+	"time"
 
 	"halorun/internal/raster"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
+	"halorun/internal/storage/head"
 	"halorun/internal/storage/local"
 )
 
@@ -29,7 +34,7 @@ func (l *lane) openInput(ctx context.Context, w *work) (err error) {
 	if l.peek(ctx, w) {
 		return nil
 	}
-	w.file.Object, err = l.fetchFile(ctx, &report{Kind: askBytes, Entry: w.Entry})
+	w.file.Object, err = l.fetchFile(ctx, w, w.In)
 	w.remote = err == nil
 	return err
 }
@@ -53,17 +58,18 @@ func (l *lane) openShared(ctx context.Context, w *work) storage.Object {
 // isSame reports whether an open file is the Dispatcher's. One question serves the rest of a batch.
 func (l *lane) isSame(ctx context.Context, f storage.File, w *work) bool {
 	if l.proofs[w] == nil {
-		batch, question := append([]*work{w}, w.later...), &report{Kind: askProof}
+		batch := append([]*work{w}, w.later...)
+		var names []string
 		for _, w := range batch {
-			question.Inputs = append(question.Inputs, w.In)
+			names = append(names, w.In)
 		}
-		o, err := l.ask(ctx, question)
-		if err != nil || len(o.Proofs) != len(batch) {
+		proofs, err := l.dial(w).Identify(ctx, l.key, names)
+		if err != nil {
 			return false
 		}
 		l.proofs = make(map[*work]*storage.Identity)
 		for i, w := range batch {
-			l.proofs[w] = o.Proofs[i]
+			l.proofs[w] = proofs[i]
 		}
 	}
 	theirs := l.proofs[w]
@@ -72,65 +78,87 @@ func (l *lane) isSame(ctx context.Context, f storage.File, w *work) bool {
 	return err == nil && theirs != nil && mine.Same(*theirs)
 }
 
-// copied receives a file that the Dispatcher sends.
-type copied struct {
-	to   io.Writer
-	size int64
-	err  error
-}
-
-func (c *copied) write(piece []byte) {
-	if c.err == nil {
-		_, c.err = c.to.Write(piece)
-	}
-	c.size += int64(len(piece))
-}
-
-// fetchFile copies the file that a question asks for from the Dispatcher into a file in memory.
-func (l *lane) fetchFile(ctx context.Context, question *report) (storage.Object, error) {
-	f, err := scratch.NamedInMemory(question.Entry.In)
+// fetchFile copies a file of the Dispatcher into a file in memory. The record of the picture names the input.
+func (l *lane) fetchFile(ctx context.Context, w *work, name string) (storage.Object, error) {
+	f, err := scratch.NamedInMemory(w.In)
 	if err != nil {
 		return nil, err
 	}
-	if err := l.askFile(ctx, question, io.NewOffsetWriter(f, 0)); err != nil {
-		f.Close()
-		return nil, err
-	}
-	return local.Of(f), nil
-}
-
-// askFile sends a question, and writes the file that answers it. The record of the picture names the input.
-func (l *lane) askFile(ctx context.Context, question *report, to io.Writer) error {
-	c := &copied{to: to}
-	o, err := l.askInto(ctx, question, c)
+	err = l.dial(w).Copy(ctx, name, io.NewOffsetWriter(f, 0))
 	switch {
-	case err != nil:
-	case o.File.Error != "":
-		err = &raster.InputError{Err: &remoteError{o.File}}
-	case c.err != nil:
-		err = fmt.Errorf("copy a file into memory: %w", c.err)
-	case c.size != o.File.Size:
+	case err == nil:
+		return local.Of(f), nil
+	case errors.Is(err, storage.ErrChanged):
 		err = &raster.InputError{Err: errChanged}
+	case errors.As(err, new(*head.Error)):
+		err = &raster.InputError{Err: err}
+	case errors.As(err, new(*fs.PathError)):
+		err = fmt.Errorf("copy a file into memory: %w", err)
 	}
-	return err
+	f.Close()
+	return nil, err
 }
 
-// remoteError is an error that the Dispatcher sent as text.
-type remoteError struct{ announcement }
-
-func (e *remoteError) Error() string { return e.announcement.Error }
-
-// sendOutput sends an output to the Dispatcher, which commits and records it.
-func (l *lane) sendOutput(ctx context.Context, out *pending, r *Record) error {
-	st, err := out.file.Stat(ctx)
-	if err != nil {
-		return err
-	}
-	r.Bytes, r.Rank = st.Size, l.rank()
+// sendOutput writes an output to the Dispatcher's store. The Dispatcher then commits and records it.
+func (l *lane) sendOutput(ctx context.Context, w *work, r *Record) error {
+	r.Rank = l.rank()
 	l.at("gather")
-	if err := send(ctx, l.link, &report{Kind: tellPut, Lane: l.number, Record: r}); err != nil {
+	to, err := l.dial(w).Write(ctx, "")
+	if err == nil {
+		err = w.out.parcel.copyTo(ctx, to)
+	}
+	if err != nil {
 		return err
 	}
 	l.meter.pictures.Add(1)
-	return sendFile(ctx, l.link, l.number, storage.File{Context: ctx, Object: out.file.(storage.Object)}, st.Size)
+	return send(ctx, l.link, &report{Kind: tellPut, Lane: l.number, Record: r})
+}
+
+// dial returns the Dispatcher's store for a picture (offer.go). A picture uses one at a time. It needs no Close,
+// since the Dispatcher serves it for as long as the member has the picture.
+func (m *Member) dial(w *work) *head.Store { return head.Dial(toHead{m, w}) }
+
+// toHead is the part of a member's link that is about the files of one picture.
+type toHead struct {
+	member *Member
+	work   *work
+}
+
+func (toHead) PieceBytes() int { return pieceBytes }
+
+func (c toHead) Send(ctx context.Context, bufs ...[]byte) error {
+	return sendAbout(ctx, c.member.link, c.work.N, bufs)
+}
+
+// Lend implements head.Lender. A cancelled picture waits as well, since deliver waits for it.
+func (c toHead) Lend(_ context.Context, use func([]byte)) error {
+	defer since(&c.member.meter.asking, time.Now())
+	select {
+	case message := <-c.work.answers:
+		use(message)
+		c.work.answers <- nil
+		return nil
+	case <-c.member.quit:
+		return context.Canceled
+	}
+}
+
+func (c toHead) Receive(ctx context.Context, _ int) (message []byte, err error) {
+	err = c.Lend(ctx, func(b []byte) { message = bytes.Clone(b) })
+	return message, err
+}
+
+// deliver lends a message to the picture that has asked for it, and returns when the message is used.
+func (m *Member) deliver(picture int, message []byte) {
+	m.mu.Lock()
+	w := m.working[picture]
+	m.mu.Unlock()
+	if w == nil {
+		return
+	}
+	select {
+	case w.answers <- message:
+		<-w.answers
+	case <-m.quit:
+	}
 }

@@ -2,21 +2,13 @@ package folder
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"maps"
-	"os"
 	"slices"
 	"sync"
 	"time"
 
 	"halorun/internal/backlog"
-	"halorun/internal/files"
-	"halorun/internal/raster"
-	"halorun/internal/storage"
-	"halorun/internal/storage/local"
-	"halorun/ranks"
 )
 
 // service is the Dispatcher's work for one member.
@@ -25,7 +17,7 @@ type service struct {
 	ctx    context.Context // ends with the link
 	member uint32
 	link   Link
-	files  map[int]*incoming // outputs that are being received, by lane
+	files  map[int]*offer // of pictures whose outputs are being received, by number
 
 	// Guarded by Dispatcher.mu:
 	lanes   int // how many ask for pictures
@@ -49,6 +41,13 @@ type service struct {
 // tickets returns the member's pictures in their order.
 func (s *service) tickets() []*ticket {
 	return slices.SortedFunc(maps.Values(s.has), func(a, b *ticket) int { return a.N - b.N })
+}
+
+// ticket returns a picture that the member has, or nil.
+func (s *service) ticket(n int) *ticket {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.has[n]
 }
 
 // post sends an order without waiting for the member.
@@ -81,9 +80,9 @@ func (s *service) run() error {
 			continue
 		}
 		var r report
-		lane, piece, err := parse(b, &r)
-		if err == nil && piece != nil {
-			err = s.receive(lane, piece)
+		picture, inner, err := parse(b, &r)
+		if err == nil && inner != nil {
+			err = s.serve(picture, inner)
 		} else if err == nil {
 			err = s.handle(&r)
 		}
@@ -96,29 +95,14 @@ func (s *service) run() error {
 
 func (s *service) handle(r *report) error {
 	switch r.Kind {
-	case askProof:
-		s.sending.Go(func() {
-			o := order{Kind: orderAnswer, Lane: r.Lane}
-			for _, path := range r.Inputs {
-				o.Proofs = append(o.Proofs, s.identify(path))
-			}
-			s.post(o)
-		})
-		return nil
-	case askBytes:
-		s.sending.Go(func() { s.sendBytes(r.Lane, r.Entry, r.Entry.In) })
-		return nil
-	case askPage:
-		s.sending.Go(func() { s.post(order{Kind: orderAnswer, Lane: r.Lane, Page: s.page(r)}) })
-		return nil
-	case askLinks:
-		s.sending.Go(func() { s.sendLinks(r) })
-		return nil
-	case askCodec:
-		s.sending.Go(func() { s.sendCodec(r) })
+	case askCheck:
+		s.sending.Go(func() { s.check(r) })
 		return nil
 	case tellPut:
-		return s.beginFile(r.Lane, r.Record)
+		o := s.offerOf(r.Record.N)
+		delete(s.files, r.Record.N)
+		s.sending.Go(func() { o.commit(r.Record) })
+		return nil
 	case tellEnd:
 		s.finish(r.Ends...)
 		return nil
@@ -189,139 +173,4 @@ func (s *service) finish(ends ...*Record) {
 		}
 	}
 	s.deal()
-}
-
-// identify returns the identity of an input, or nil if it cannot be read.
-func (s *service) identify(path string) *storage.Identity {
-	f, err := local.Open(s.ctx, path)
-	if err != nil {
-		return nil
-	}
-	defer f.Close()
-	id, err := storage.Identify(f, s.key)
-	if err != nil {
-		return nil
-	}
-	return &id
-}
-
-// sendBytes sends the bytes of an input, or of a file that it needs, and then an announcement or the
-// error.
-func (s *service) sendBytes(lane int, e *Entry, path string) {
-	answer := func(a announcement) { s.post(order{Kind: orderAnswer, Lane: lane, File: a}) }
-	failure := func(err error) announcement {
-		return announcement{Error: reason(&raster.InputError{Err: err}), Kind: failed(e, err).Kind, Transient: isTransient(err)}
-	}
-	f, st, err := files.OpenRegular(path, os.O_RDONLY)
-	if err != nil {
-		answer(failure(err))
-		return
-	}
-	defer f.Close()
-	if err := sendFile(s.ctx, s.link, lane, f, st.Size()); err != nil {
-		answer(failure(err))
-		return
-	}
-	answer(announcement{Size: st.Size()})
-}
-
-var pieces = sync.Pool{New: func() any { return new([pieceHead + pieceBytes]byte) }}
-
-// sendFile sends the first size bytes of a file in pieces.
-func sendFile(ctx context.Context, to Link, lane int, f io.ReaderAt, size int64) error {
-	buffer := pieces.Get().(*[pieceHead + pieceBytes]byte)
-	defer pieces.Put(buffer)
-	b := appendPiece(buffer[:0], lane)
-	for at := int64(0); at < size; at += pieceBytes {
-		b = b[:pieceHead+min(pieceBytes, size-at)]
-		if _, err := f.ReadAt(b[pieceHead:], at); errors.Is(err, io.EOF) {
-			return errChanged
-		} else if err != nil {
-			return err
-		}
-		if err := to.Send(ctx, b); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// incoming is an output that a member sends because it cannot write the output folder.
-type incoming struct {
-	record *Record
-	out    *pending
-	parcel *parcel // takes the pieces of an output of many files; otherwise nil
-	at     int64
-	err    error // of the disk
-}
-
-// abort removes the output, unless it is committed.
-func (f *incoming) abort() {
-	f.out.abort()
-	if f.parcel != nil {
-		f.parcel.Close()
-	}
-}
-
-// beginFile prepares to receive an output.
-func (s *service) beginFile(lane int, r *Record) error {
-	if s.files[lane] != nil {
-		return fmt.Errorf("lane %d sends two outputs at a time", lane)
-	}
-	f := &incoming{record: r}
-	e := &Entry{N: r.N, Out: r.Out}
-	s.mu.Lock()
-	if t := s.has[r.N]; t != nil {
-		e = t.Entry
-	}
-	s.mu.Unlock()
-	if f.out, f.err = s.store.create(e, ""); f.err == nil && f.out.format != "" {
-		f.parcel, f.err = newParcel()
-	}
-	s.files[lane] = f
-	return s.receive(lane, nil)
-}
-
-// receive writes a piece of an output. After the last one it commits and records the output.
-func (s *service) receive(lane int, piece []byte) error {
-	f := s.files[lane]
-	if f == nil {
-		return fmt.Errorf("lane %d sends a piece of no output", lane)
-	}
-	if f.err == nil && f.parcel != nil {
-		f.err = f.parcel.WriteAt(s.store.ctx, f.at, piece)
-	} else if f.err == nil {
-		f.err = f.out.file.WriteAt(s.store.ctx, f.at, piece)
-	}
-	f.at += int64(len(piece))
-	if f.at < f.record.Bytes {
-		return nil
-	}
-	delete(s.files, lane)
-	s.sending.Go(func() { s.commit(f) })
-	return nil
-}
-
-// commit gives an output its name and records it, or why it cannot be written.
-func (s *service) commit(f *incoming) {
-	defer f.abort()
-	r := f.record
-	if f.err == nil && f.parcel != nil {
-		f.err = f.parcel.unpack(s.store.ctx, r.Bytes, f.out.file)
-	}
-	if f.err == nil {
-		f.err = retry(s.ctx, func() error { return f.out.commit(r) })
-	}
-	if f.err == nil {
-		s.finish(r)
-		return
-	}
-	err := &ranks.OutputError{Name: r.Out, Err: f.err}
-	if fatal := s.job.fatal(err); fatal != nil {
-		s.Fail(fatal)
-		return
-	}
-	end := failed(&Entry{N: r.N, In: r.In, Page: r.Page, Out: r.Out, Size: r.Size, ModTime: r.ModTime, Tag: r.Tag}, err)
-	end.Sample, end.Rank = r.Sample, r.Rank
-	s.finish(end)
 }

@@ -62,9 +62,9 @@ func (s *store) clear() {
 
 // pending is an incomplete output.
 type pending struct {
-	storage.Target // nil if remote
+	storage.Target // nil if there is a parcel
 	file           storage.Writer
-	remote         bool // the file is in memory
+	parcel         *parcel // the file, if that is in memory
 	store          *store
 	size           int64  // set before the commit of one object at an address
 	format         string // set if it consists of many files
@@ -77,7 +77,7 @@ func (s *store) create(e *Entry, mediaType string) (*pending, error) {
 		if err != nil {
 			return nil, err
 		}
-		return &pending{file: f, remote: true, store: s}, nil
+		return &pending{file: f, parcel: f, store: s}, nil
 	}
 	p, err := s.prepare(e, storage.Options{Type: mediaType, Private: s.job.inStore()})
 	if err != nil {

@@ -8,17 +8,16 @@ import (
 	"fmt"
 
 	"halorun/internal/raster"
-	"halorun/internal/storage"
 	"halorun/kernels"
 	"halorun/ranks"
 )
 
 // Link carries messages between the Dispatcher and a member, in order and without loss while the
 // member lives. Send may block until the other end has received earlier messages. The error of Recv
-// says how the member was lost; it wraps context.Canceled if the work just ends. Send does not keep
-// its message, and that of Recv is valid until the next call.
+// says how the member was lost; it wraps context.Canceled if the work just ends. Send joins its parts
+// and does not keep them. The message of Recv is valid until the next call.
 type Link interface {
-	Send(ctx context.Context, message []byte) error
+	Send(ctx context.Context, parts ...[]byte) error
 	Recv(ctx context.Context) ([]byte, error)
 }
 
@@ -27,12 +26,8 @@ const (
 	tellReady   = "ready"   // the member has prepared for work
 	tellEpoch   = "epoch"   // the member belongs to an epoch
 	askNext     = "next"    // asks for the next pictures
-	askProof    = "proof"   // asks for the identities of inputs
-	askBytes    = "bytes"   // asks for the bytes of an input
-	askPage     = "page"    // asks for some of them
-	askLinks    = "links"   // asks about the files of an input that has many
-	askCodec    = "codec"   // asks for the program that the picture needs
-	tellPut     = "put"     // announces the bytes of an output
+	askCheck    = "check"   // asks whether the files of an input that has many are unchanged
+	tellPut     = "put"     // says that an output is written to the Dispatcher's store
 	tellEnd     = "end"     // says how pictures ended
 	tellLarge   = "large"   // returns a large picture
 	tellVerdict = "verdict" // says how this member's part of a large picture ended
@@ -45,24 +40,19 @@ const (
 type report struct {
 	Kind    string    `json:"kind"`
 	Lane    int       `json:"lane,omitempty"`
-	N       int       `json:"n,omitempty"`     // with tellPong: as in orderPing; otherwise the picture
-	Part    float64   `json:"part,omitempty"`  // with tellPart: from 0 to 1
-	Pixels  int64     `json:"area,omitempty"`  // with tellPart: of the input
-	Lanes   int       `json:"lanes,omitempty"` // with tellReady: how many ask for pictures
-	Entry   *Entry    `json:"entry,omitempty"`
-	At      int64     `json:"at,omitempty"`     // with askPage
-	Arch    string    `json:"arch,omitempty"`   // with askCodec: the member's processor
+	N       int       `json:"n,omitempty"`      // with tellPong: as in orderPing; otherwise the picture
+	Part    float64   `json:"part,omitempty"`   // with tellPart: from 0 to 1
+	Pixels  int64     `json:"area,omitempty"`   // with tellPart: of the input
+	Lanes   int       `json:"lanes,omitempty"`  // with tellReady: how many ask for pictures
 	Record  *Record   `json:"record,omitempty"` // with tellPut
 	Ends    []*Record `json:"ends,omitempty"`   // with tellEnd
 	Large   *largeJob `json:"large,omitempty"`
 	Epoch   *place    `json:"epoch,omitempty"`
 	Verdict *verdict  `json:"verdict,omitempty"`
 
-	Head      bool     `json:"head,omitempty"`       // with tellReady: the member is Epoch.Head
-	BatchSize int      `json:"batch_size,omitempty"` // with askNext: the most pictures that the lane wants
-	Effort    effort   `json:"effort,omitzero"`      // with askNext
-	Inputs    []string `json:"inputs,omitempty"`     // with askProof
-	Question  []byte   `json:"question,omitempty"`   // with askLinks
+	Head      bool   `json:"head,omitempty"`       // with tellReady: the member is Epoch.Head
+	BatchSize int    `json:"batch_size,omitempty"` // with askNext: the most pictures that the lane wants
+	Effort    effort `json:"effort,omitzero"`      // with askNext
 }
 
 // Kinds of orders, which the Dispatcher sends to members.
@@ -86,22 +76,11 @@ type order struct {
 	Key  []byte `json:"key,omitempty"` // with orderWelcome: for storage.Identify
 	Mark *mark  `json:"mark,omitempty"`
 
-	Page    []byte              `json:"page,omitempty"`    // answers askPage
-	Entries []*Entry            `json:"entries,omitempty"` // answers askNext
-	Proofs  []*storage.Identity `json:"proofs,omitempty"`  // answers askProof
-	File    announcement        `json:"file,omitzero"`     // answers askBytes, askLinks and askCodec
+	Entries []*Entry `json:"entries,omitempty"` // answers askNext
 
 	Large  *largeJob `json:"large,omitempty"`
 	Keep   bool      `json:"keep,omitempty"`   // with orderForget: the large picture is done
-	Reason string    `json:"reason,omitempty"` // with orderFail
-}
-
-// announcement answers askBytes, askLinks and askCodec: the size of the file that follows, or an error.
-type announcement struct {
-	Size      int64  `json:"size"`
-	Error     string `json:"error"`
-	Kind      string `json:"kind"`
-	Transient bool   `json:"passes"`
+	Reason string    `json:"reason,omitempty"` // with orderFail, or why the answer to askCheck is no
 }
 
 // place is a member's place in an epoch.
@@ -146,21 +125,23 @@ type verdict struct {
 // pieceBytes is the size of the messages that carry a file.
 const pieceBytes = 128 << 10
 
-// A message is a JSON object, a piece of a table (rows.go), or a piece of a lane's file: a zero byte, the lane in
-// 4 bytes, and data.
-const pieceHead = 5
+// A message is a JSON object, a piece of a table (rows.go), or one of package head about the files of a picture: a
+// zero byte, the picture's number in 8 bytes, and that message.
+const filesHead = 9
 
-func appendPiece(b []byte, lane int) []byte {
-	return binary.BigEndian.AppendUint32(append(b, 0), uint32(lane))
+// sendAbout sends a message of package head about the files of a picture.
+func sendAbout(ctx context.Context, to Link, picture int, bufs [][]byte) error {
+	header := binary.BigEndian.AppendUint64(make([]byte, 1, filesHead), uint64(picture))
+	return to.Send(ctx, append([][]byte{header}, bufs...)...)
 }
 
-// parse decodes a message into v, unless it is a piece of a file.
-func parse(b []byte, v any) (lane int, piece []byte, err error) {
+// parse decodes a message into v, unless it is about the files of a picture. Only then is inner not nil.
+func parse(b []byte, v any) (picture int, inner []byte, err error) {
 	if len(b) > 0 && b[0] == 0 {
-		if len(b) < pieceHead {
-			return 0, nil, errors.New("invalid message: a piece of a file without a lane")
+		if len(b) < filesHead {
+			return 0, nil, errors.New("invalid message: a piece of a file without a picture")
 		}
-		return int(binary.BigEndian.Uint32(b[1:])), b[pieceHead:], nil
+		return int(binary.BigEndian.Uint64(b[1:])), b[filesHead:], nil
 	}
 	if err := json.Unmarshal(b, v); err != nil {
 		return 0, nil, fmt.Errorf("invalid message: %w", err)

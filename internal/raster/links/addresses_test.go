@@ -26,6 +26,8 @@ import (
 	"halorun/internal/raster/bands"
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
+	"halorun/internal/storage/head"
+	"halorun/internal/storage/head/headtest"
 	"halorun/internal/storage/remote"
 	"halorun/internal/storage/remote/remotetest"
 	"halorun/internal/storage/web/webtest"
@@ -277,13 +279,9 @@ func TestHostsReadAddressesThemselves(t *testing.T) {
 	if before := server.Counts(); !set.IsHere(t.Context(), from) || server.Counts() != before || set.Files != 1+across*across {
 		t.Errorf("%+v; counts rose from %+v to %+v", set, before, server.Counts())
 	}
-	sent := 0
-	must(t, readPicture(set.Fetch(t.Context(), withoutPaths{from}, Head{Room: 1 << 20, Fail: func(err error) { t.Error(err) },
-		Ask: func(ctx context.Context, question []byte) ([]byte, error) {
-			answer := slices.Concat(set.Answer(ctx, from, question)...)
-			sent += len(answer)
-			return answer, nil
-		}})))
+	client, served := headtest.Serve(t, set.Offer(from))
+	must(t, readPicture(set.Fetch(t.Context(), withoutPaths{from}, Head{Store: head.Dial(client), Room: 1 << 20, Fail: func(err error) { t.Error(err) }})))
+	sent := served.Bytes.Load()
 	if sent > 3*tile*tile {
 		t.Errorf("the head sent %d bytes", sent)
 	}

@@ -1,11 +1,9 @@
 package links
 
 import (
-	"context"
 	"fmt"
 	"math"
 	"os"
-	"slices"
 	"testing"
 
 	"halorun/internal/codec/zarr"
@@ -87,11 +85,8 @@ func TestBrokenLinksAreNotMissingChunks(t *testing.T) {
 		}
 		must(t, os.Symlink("nowhere", dir+link))
 		set := survey(t, dir+".zarray")
-		head := Head{Fail: func(err error) { t.Error(err) }, Ask: func(ctx context.Context, question []byte) ([]byte, error) {
-			return slices.Concat(set.Answer(ctx, local.Store{}, question)...), nil
-		}}
 		_, _, here := readRow(set.Open(t.Context(), local.Store{}))
-		_, _, elsewhere := readRow(set.Fetch(t.Context(), otherHost{head: dir, own: "/nowhere/"}, head))
+		_, _, elsewhere := readRow(set.Fetch(t.Context(), otherHost{head: dir, own: "/nowhere/"}, headOf(t, set)))
 		if !testfacts.States(here, dir+link) || !testfacts.States(elsewhere, dir+link) {
 			t.Errorf("%s: %v, and on another host %v", link, here, elsewhere)
 		}

@@ -1,7 +1,7 @@
 // Package links handles pictures that consist of many files: a root file, and those to which it refers.
 //
 //	Survey ──► Set ─┬─ Open                 on the head, and where IsHere proves the same files
-//	 the launcher   ├─ Fetch ◄──► Answer    elsewhere; the head passes on what a host lacks
+//	 the launcher   ├─ Fetch ◄──► Offer     elsewhere; the head passes on what a host lacks
 //	                └─ Check                before the commit
 //
 // References are followed only for a picture that has a Set. A server surveys nothing, so an upload cannot

@@ -2,21 +2,19 @@ package links
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"io"
 	"io/fs"
 	"strconv"
 	"strings"
 	"sync"
 
 	"halorun/internal/storage"
+	"halorun/internal/storage/head"
 )
 
 // Head is the way to the process that has a picture's files.
 type Head struct {
-	// Ask returns the result of Set.Answer there. It gets one question at a time.
-	Ask func(ctx context.Context, question []byte) ([]byte, error)
+	Store *head.Store // whose server has Set.Offer
 	// Fail is told why a read has failed, since a decoder may take that for damage that it can forgive.
 	Fail func(error)
 	Room int // for small files that were fetched, in bytes
@@ -25,11 +23,20 @@ type Head struct {
 // aheadBytes is the memory of each open large file, for bytes that were fetched ahead.
 const aheadBytes = 1 << 20
 
+// Offer returns the store that the head serves to Fetch. It has only the files of the picture.
+func (s *Set) Offer(from storage.Store) storage.Store {
+	return head.Inputs(confined{pinned{s, from}}.Open)
+}
+
+// key chooses the blocks in which copies are compared.
+func (s *Set) key() []byte { return []byte(s.Exact) }
+
 // Fetch is Open for a host that may lack files, or have others with their names. It uses a file of its own store
 // only after the head has compared it. The head says which files are missing. After the root file is closed,
-// no question is open, and none follows.
-func (s *Set) Fetch(ctx context.Context, own storage.Store, head Head) (storage.File, error) {
-	f := &fetcher{Head: head, ctx: ctx, own: own, set: s, known: make(map[string]reply), runs: make(map[string]int)}
+// no request is open, and none follows.
+func (s *Set) Fetch(ctx context.Context, own storage.Store, from Head) (storage.File, error) {
+	f := &fetcher{Head: from, ctx: ctx, own: own, set: s}
+	f.known, f.runs = make(map[string]head.Opened), make(map[string]int)
 	o, err := f.Open(ctx, s.Root)
 	if err != nil {
 		return storage.File{}, err
@@ -58,9 +65,9 @@ type fetcher struct {
 	own storage.Store
 	set *Set
 
-	mu     sync.Mutex // held from a question to its answer
+	mu     sync.Mutex // held from a request to its answer
 	closed bool
-	known  map[string]reply
+	known  map[string]head.Opened
 	order  []string       // of known, the oldest first
 	runs   map[string]int // by the tile that follows a batch: the batch's length
 }
@@ -73,55 +80,57 @@ func (f *fetcher) Open(ctx context.Context, name string) (storage.Object, error)
 	switch {
 	case err != nil:
 		return nil, err
-	case r.Broken != "":
-		return nil, storage.BrokenLink{Name: r.Broken}
-	case r.Missing:
+	case r.Err != nil && r.Err.Broken != "":
+		return nil, storage.BrokenLink{Name: r.Err.Broken}
+	case r.Err != nil && r.Err.Missing:
 		return nil, &fs.PathError{Op: "open", Path: name, Err: fs.ErrNotExist}
-	case r.Error != "":
-		return nil, errors.New(r.Error)
+	case r.Err != nil:
+		return nil, errors.New(r.Err.Text)
 	case r.Same:
 		if o, err := f.own.Open(ctx, name); err == nil {
-			if info, err := o.Stat(ctx); err == nil && info.Size == r.Size && info.ModTime == r.ModTime {
+			if info, err := o.Stat(ctx); err == nil && info.Size == r.Info.Size && info.ModTime == r.Info.ModTime {
 				return o, nil
 			}
 			o.Close() // the copy has changed since
 		}
 	}
-	o := &distant{f, name, r}
-	if int64(r.Bytes) == r.Size {
-		return o, nil
+	if int64(len(r.Start)) == r.Info.Size {
+		return &r.Object, nil
 	}
-	return storage.ReadAhead(f.ctx, o, r.Size, aheadBytes), nil
+	return storage.ReadAhead(f.ctx, large{&r.Object, f}, r.Info.Size, aheadBytes), nil
 }
 
 // describe returns the head's reply about a file. If the tiles to its left were opened, it also asks for those
 // to its right, which lie under the same rows.
-func (f *fetcher) describe(ctx context.Context, name string) (reply, error) {
+func (f *fetcher) describe(ctx context.Context, name string) (head.Opened, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if r, ok := f.known[name]; ok {
 		return r, nil
 	}
-	q, most := question{Open: []wanted{f.want(ctx, name)}}, 1
+	if f.closed {
+		return head.Opened{}, fs.ErrClosed
+	}
+	wanted, most := []head.Wanted{f.want(ctx, name)}, 1
 	if before := f.runs[name]; before > 0 {
-		most = min(2*before+2, batchFiles)
+		most = min(2*before+2, head.MostFiles)
 		delete(f.runs, name)
 	}
-	for next := rightOf(name); len(q.Open) < most; next = rightOf(next) {
+	for next := rightOf(name); len(wanted) < most; next = rightOf(next) {
 		if _, ok := f.known[next]; ok {
 			break
 		}
-		q.Open = append(q.Open, f.want(ctx, next))
+		wanted = append(wanted, f.want(ctx, next))
 	}
-	replies, err := f.ask(ctx, q)
+	replies, err := f.Store.OpenAll(ctx, f.set.key(), wanted...)
 	if err != nil {
-		return reply{}, err
+		f.Fail(err)
+		return head.Opened{}, err
 	}
-	replies = replies[:min(len(replies), len(q.Open))]
-	for i, r := range replies {
-		f.keep(string(q.Open[i].Name), r)
+	for _, r := range replies {
+		f.keep(r)
 	}
-	if next := rightOf(string(q.Open[len(replies)-1].Name)); f.set.Tiles && next != "" {
+	if next := rightOf(wanted[len(replies)-1].Name); f.set.Tiles && next != "" {
 		if len(f.runs) >= mostRuns {
 			clear(f.runs)
 		}
@@ -133,8 +142,8 @@ func (f *fetcher) describe(ctx context.Context, name string) (reply, error) {
 // mostRuns is more rows of tiles than are read at a time.
 const mostRuns = 4096
 
-func (f *fetcher) want(ctx context.Context, name string) wanted {
-	w := wanted{Name: []byte(name)}
+func (f *fetcher) want(ctx context.Context, name string) head.Wanted {
+	w := head.Wanted{Name: name}
 	if file, err := storage.Open(ctx, f.own, name); err == nil {
 		defer file.Close()
 		if id, err := storage.Identify(file, f.set.key()); err == nil {
@@ -145,31 +154,13 @@ func (f *fetcher) want(ctx context.Context, name string) wanted {
 }
 
 // keep remembers a reply, and forgets the oldest ones that exceed the room.
-func (f *fetcher) keep(name string, r reply) {
+func (f *fetcher) keep(r head.Opened) {
 	const entryBytes = 512
-	f.known[name], f.order = r, append(f.order, name)
-	for f.Room -= r.Bytes + entryBytes; f.Room < 0 && len(f.order) > 0; f.order = f.order[1:] {
-		f.Room += f.known[f.order[0]].Bytes + entryBytes
+	f.known[r.Info.Name], f.order = r, append(f.order, r.Info.Name)
+	for f.Room -= len(r.Start) + entryBytes; f.Room < 0 && len(f.order) > 0; f.order = f.order[1:] {
+		f.Room += len(f.known[f.order[0]].Start) + entryBytes
 		delete(f.known, f.order[0])
 	}
-}
-
-// ask sends a question. f.mu must be held.
-func (f *fetcher) ask(ctx context.Context, q question) (replies []reply, err error) {
-	if f.closed {
-		return nil, fs.ErrClosed
-	}
-	b, err := json.Marshal(q)
-	if err == nil {
-		b, err = f.Ask(ctx, b)
-	}
-	if err == nil {
-		replies, err = parseAnswer(b)
-	}
-	if err != nil {
-		f.Fail(err)
-	}
-	return replies, err
 }
 
 // rightOf returns the name of the next tile in a row, or "" if name is not that of a tile. Its column is
@@ -187,51 +178,27 @@ func rightOf(name string) string {
 	return name[:from] + strconv.FormatUint(column+1, 10) + name[to:]
 }
 
-// distant is a file of the head.
-type distant struct {
+// large is a file of the head that needs requests to be read.
+type large struct {
+	*head.Object
 	from *fetcher
-	name string
-	reply
 }
 
-func (d *distant) Stat(context.Context) (storage.Info, error) {
-	return storage.Info{Name: d.name, Size: d.Size, Version: storage.Version{ModTime: d.ModTime}}, nil
-}
-
-func (d *distant) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (done int, err error) {
-	for _, b := range bufs {
-		for len(b) > 0 {
-			if at < 0 || at >= d.Size {
-				return done, io.EOF
-			}
-			part := d.bytes[min(at, int64(len(d.bytes))):]
-			if len(part) == 0 {
-				if part, err = d.fetch(ctx, at, int(min(int64(len(b)), d.Size-at, batchBytes))); err != nil {
-					return done, err
-				}
-			}
-			n := copy(b, part)
-			b, at, done = b[n:], at+int64(n), done+n
-		}
+func (l large) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (int, error) {
+	l.from.mu.Lock()
+	defer l.from.mu.Unlock()
+	if l.from.closed {
+		return 0, fs.ErrClosed
 	}
-	return done, nil
-}
-
-func (d *distant) fetch(ctx context.Context, at int64, n int) ([]byte, error) {
-	d.from.mu.Lock()
-	defer d.from.mu.Unlock()
-	replies, err := d.from.ask(ctx, question{Name: []byte(d.name), ModTime: d.ModTime, At: at, Bytes: n})
-	if err != nil {
-		return nil, err
+	n, err := l.Object.ReadAt(ctx, at, bufs...)
+	if answered, ok := errors.AsType[*head.Error](err); ok {
+		err = &ReadError{l.Info.Name, answered.Text}
 	}
-	if r := replies[0]; r.Bytes != n {
-		err = &ReadError{d.name, r.Error}
-		d.from.Fail(err)
+	if err != nil && at >= 0 { // the Ahead reads nothing beyond the end
+		l.from.Fail(err)
 	}
-	return replies[0].bytes, err
+	return n, err
 }
-
-func (d *distant) Close() error { return nil }
 
 // ReadError says why the head cannot read a file that it has opened before.
 type ReadError struct{ Name, Reason string }

@@ -10,12 +10,13 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"halorun/internal/storage"
+	"halorun/internal/storage/head"
+	"halorun/internal/storage/head/headtest"
 	"halorun/internal/storage/local"
 	"halorun/internal/testfacts"
 )
@@ -47,7 +48,7 @@ func newZarr(t testing.TB, columns int) (dir string, chunks map[string][]byte) {
 	for i := range rows * columns {
 		name, b := fmt.Sprintf("%d/%d", i/columns, i%columns), make([]byte, i%50)
 		if i == 1 {
-			b = make([]byte, 3*batchBytes/2)
+			b = make([]byte, 3<<19)
 		}
 		random.Read(b)
 		if i%7 != 6 {
@@ -65,6 +66,12 @@ func survey(t testing.TB, root string) *Set {
 		t.Fatal("no references: ", err)
 	}
 	return s
+}
+
+// headOf serves the files of a picture on this host. It keeps none of them.
+func headOf(t *testing.T, s *Set) Head {
+	client, _ := headtest.Serve(t, s.Offer(local.Store{}))
+	return Head{Store: head.Dial(client), Fail: func(err error) { t.Error(err) }}
 }
 
 // otherHost has the folder own under the name of the head's folder. Its files are of another machine.
@@ -138,6 +145,19 @@ func readAll(ctx context.Context, root storage.File, name string) ([]byte, error
 	return io.ReadAll(io.NewSectionReader(storage.File{Context: ctx, Object: o}, 0, 1<<40))
 }
 
+// counted counts the requests that open files.
+type counted struct {
+	head.Conn
+	questions int
+}
+
+func (c *counted) Send(ctx context.Context, bufs ...[]byte) error {
+	if bytes.Contains(bytes.Join(bufs, nil), []byte(`"Files"`)) {
+		c.questions++
+	}
+	return c.Conn.Send(ctx, bufs...)
+}
+
 // Whatever a host has under their names, it reads the head's files, with few questions. Good copies are not sent.
 func TestFetchGivesTheHeadsFiles(t *testing.T) {
 	t.Parallel()
@@ -148,21 +168,9 @@ func TestFetchGivesTheHeadsFiles(t *testing.T) {
 	write(t, copies+"0/6", []byte("old"), then) // the head lacks it
 	must(t, os.Remove(copies+"0/3"))
 	for _, own := range []string{"/nowhere/", copies} {
-		questions, sent := 0, 0
-		root, err := s.Fetch(t.Context(), otherHost{head: dir, own: own}, Head{
-			Room: 64 << 10, Fail: func(err error) { t.Error(err) },
-			Ask: func(ctx context.Context, question []byte) ([]byte, error) {
-				answer := slices.Concat(s.Answer(ctx, local.Store{}, question)...)
-				sent += len(answer)
-				if bytes.Contains(question, []byte("Open")) {
-					questions++
-				}
-				if len(answer) > MaxMessage {
-					t.Errorf("an answer of %d bytes", len(answer))
-				}
-				return answer, nil
-			},
-		})
+		client, server := headtest.Serve(t, s.Offer(local.Store{}))
+		opens := &counted{Conn: client}
+		root, err := s.Fetch(t.Context(), otherHost{head: dir, own: own}, Head{Store: head.Dial(opens), Room: 64 << 10, Fail: func(err error) { t.Error(err) }})
 		must(t, err)
 		for i := range rows * columns {
 			name := fmt.Sprintf("%d/%d", i/columns, i%columns)
@@ -171,7 +179,8 @@ func TestFetchGivesTheHeadsFiles(t *testing.T) {
 				t.Fatalf("with %s: chunk %s has %d bytes, want %d; %v", own, name, len(got), len(want), err)
 			}
 		}
-		if questions > rows*columns/20 || own == copies && sent > batchBytes/8 {
+		questions, sent := opens.questions, server.Bytes.Load()
+		if questions > rows*columns/20 || own == copies && sent > 128<<10 {
 			t.Errorf("with %s: %d questions, and %d bytes in answers", own, questions, sent)
 		}
 	}
@@ -187,9 +196,7 @@ func TestOnlyThePicturesFiles(t *testing.T) {
 	here, err := s.Open(t.Context(), local.Store{})
 	must(t, err)
 	defer here.Close()
-	far, err := s.Fetch(t.Context(), otherHost{own: "/nowhere"}, Head{Ask: func(ctx context.Context, question []byte) ([]byte, error) {
-		return slices.Concat(s.Answer(ctx, local.Store{}, question)...), nil
-	}})
+	far, err := s.Fetch(t.Context(), otherHost{own: "/nowhere"}, headOf(t, s))
 	must(t, err)
 	for _, root := range []storage.File{here, far} {
 		for _, name := range []string{"../7", "0/../../7", filepath.Clean(dir + "../7"), "notes.txt", ""} {
@@ -216,17 +223,18 @@ func TestRightOf(t *testing.T) {
 	}
 }
 
-func FuzzMessages(f *testing.F) {
+func FuzzNames(f *testing.F) {
 	dir, _ := newZarr(f, 1)
 	s := survey(f, dir+".zarray")
-	f.Add([]byte(`{"Open": [{"Name": "Lw=="}]}`))
-	f.Add([]byte(`{"Name": "Lw==", "At": 3, "Bytes": 5}`))
-	f.Add([]byte("\x0d\x00\x00\x00[{\"Bytes\":1}]x"))
-	f.Fuzz(func(t *testing.T, b []byte) {
-		_, _ = parseAnswer(b)
-		rightOf(string(b))
-		if _, err := parseAnswer(slices.Concat(s.Answer(t.Context(), local.Store{}, b)...)); err != nil {
-			t.Error(err)
+	f.Add("0/0")
+	f.Add("0/../../9_4.jpeg")
+	f.Fuzz(func(t *testing.T, name string) {
+		rightOf(name)
+		if o, err := s.Offer(local.Store{}).Open(t.Context(), dir+name); err == nil {
+			o.Close()
+			if !strings.HasPrefix(filepath.Clean(dir+name), dir) {
+				t.Errorf("%q is offered", name)
+			}
 		}
 	})
 }

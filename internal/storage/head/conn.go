@@ -2,10 +2,17 @@ package head
 
 import "context"
 
-// Conn carries whole messages in order. Send does not keep its buffers. A message over the limit is an error.
+// Conn carries whole messages in order.
 type Conn interface {
-	Send(ctx context.Context, bufs ...[]byte) error
+	Sender
+	// Receive fails for a message over the limit.
 	Receive(ctx context.Context, limit int) ([]byte, error)
+}
+
+// Sender is the part of a Conn that a Server needs.
+type Sender interface {
+	// Send sends the buffers as one message, and does not keep them.
+	Send(ctx context.Context, bufs ...[]byte) error
 }
 
 // Filler is a Conn that receives straight into buffers. It returns the length of the message.
@@ -24,7 +31,7 @@ type Narrow interface {
 }
 
 // pieceOf returns the most bytes of a file in one message.
-func pieceOf(c Conn) int {
+func pieceOf(c Sender) int {
 	if n, ok := c.(Narrow); ok {
 		return min(n.PieceBytes(), mostPiece)
 	}

@@ -26,7 +26,7 @@ func (s *Store) Open(ctx context.Context, name string) (storage.Object, error) {
 	if all[0].Err != nil {
 		return nil, all[0].Err
 	}
-	return all[0].Object, nil
+	return &all[0].Object, nil
 }
 
 // Wanted is a file for OpenAll.
@@ -37,7 +37,7 @@ type Wanted struct {
 
 // Opened is a result of OpenAll.
 type Opened struct {
-	*Object
+	Object
 	Same bool // the copy is as good, so Start is empty
 	Err  *Error
 }
@@ -60,7 +60,7 @@ func (s *Store) OpenAll(ctx context.Context, key []byte, files ...Wanted) (opene
 				return errAnswer
 			}
 			starts = append(starts, make([]byte, r.Bytes))
-			opened = append(opened, Opened{&Object{r.info(files[i].Name), starts[i], s}, r.Same, r.Error})
+			opened = append(opened, Opened{Object{r.info(files[i].Name), starts[i], s}, r.Same, r.Error})
 		}
 		return s.receive(ctx, starts...)
 	})

@@ -26,7 +26,7 @@ func Serve(ctx context.Context, c Conn, files storage.Store) (err error) {
 		}
 		answer, err := s.Handle(ctx, buffer[:n])
 		if answer != nil {
-			err = answer()
+			err = answer(ctx)
 		}
 		if err != nil {
 			return err
@@ -38,14 +38,14 @@ var buffers = sync.Pool{New: func() any { return new([mostMessage]byte) }}
 
 // Server is Serve for a caller that receives the messages itself, because other traffic shares the connection.
 type Server struct {
-	conn    Conn
+	conn    Sender
 	files   storage.Store
 	drafts  map[string]storage.Writer
 	content []byte // of a Put that takes several messages
 }
 
-// NewServer returns a server that only sends on c.
-func NewServer(c Conn, files storage.Store) *Server {
+// NewServer returns a server that answers on c.
+func NewServer(c Sender, files storage.Store) *Server {
 	return &Server{conn: c, files: files, drafts: make(map[string]storage.Writer)}
 }
 
@@ -60,7 +60,7 @@ func (s *Server) Close() (err error) {
 
 // Handle takes the next message, and does not keep it. It does a write at once. For another request it returns a
 // function that sends the answer, and may run in any goroutine.
-func (s *Server) Handle(ctx context.Context, message []byte) (answer func() error, err error) {
+func (s *Server) Handle(ctx context.Context, message []byte) (answer func(context.Context) error, err error) {
 	r, err := parseRequest(message)
 	if err != nil {
 		return nil, err
@@ -72,13 +72,13 @@ func (s *Server) Handle(ctx context.Context, message []byte) (answer func() erro
 			return nil, errRequest
 		}
 		if r.verb == verbOpen {
-			return func() error { return s.open(ctx, q) }, nil
+			return func(ctx context.Context) error { return s.open(ctx, q) }, nil
 		}
-		return func() error { return s.identify(ctx, q) }, nil
+		return func(ctx context.Context) error { return s.identify(ctx, q) }, nil
 	case verbLoad:
-		return func() error { return s.load(ctx, r.name) }, nil
+		return func(ctx context.Context) error { return s.load(ctx, r.name) }, nil
 	case verbRead:
-		return func() error { return s.read(ctx, r) }, nil
+		return func(ctx context.Context) error { return s.read(ctx, r) }, nil
 	}
 	w, err := s.draft(ctx, r)
 	switch {
@@ -89,7 +89,7 @@ func (s *Server) Handle(ctx context.Context, message []byte) (answer func() erro
 	case r.verb == verbPut:
 		return nil, s.put(ctx, w.(storage.FolderWriter), r)
 	}
-	return func() error { return s.answerFor(ctx, w, r) }, nil
+	return func(ctx context.Context) error { return s.answerFor(ctx, w, r) }, nil
 }
 
 // draft returns the writer for a request. It is a storage.FolderWriter if the verb needs one.

@@ -1,0 +1,153 @@
+package folder
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"halorun/internal/storage"
+	"halorun/internal/storage/head"
+	"halorun/internal/storage/local"
+	"halorun/ranks"
+)
+
+// offer is the store that the Dispatcher serves for one picture of a member. It has the inputs of the member's
+// pictures, the program for some formats, and the draft of this picture's output.
+type offer struct {
+	storage.Store // for reading
+	service       *service
+	picture       int
+	server        *head.Server
+
+	out    *pending // nil until it is written
+	parcel *parcel  // takes an output of many files, so that the link does not wait for the disk; otherwise nil
+	err    error    // of the disk
+}
+
+var errUnassigned = errors.New("the picture is not assigned to this rank")
+
+// offerOf returns the offer for a picture. The service keeps it only while it has a draft.
+func (s *service) offerOf(picture int) *offer {
+	o := s.files[picture]
+	if o == nil {
+		o = &offer{service: s, picture: picture}
+		o.Store = head.Inputs(o.open)
+		o.server = head.NewServer(toMember{s.link, picture}, o)
+	}
+	return o
+}
+
+// serve handles a request about the files of a picture.
+func (s *service) serve(picture int, request []byte) error {
+	o := s.offerOf(picture)
+	if o.err != nil {
+		return nil // commit reports it
+	}
+	answer, err := o.server.Handle(s.store.ctx, request)
+	if answer != nil {
+		s.sending.Go(func() { _ = answer(s.ctx) }) // run learns why the link has ended
+	}
+	if s.files[picture] == nil {
+		return err
+	}
+	o.err = err
+	return nil
+}
+
+// toMember is the part of a link on which the Dispatcher answers for one picture.
+type toMember struct {
+	link    Link
+	picture int
+}
+
+func (toMember) PieceBytes() int { return pieceBytes }
+
+func (c toMember) Send(ctx context.Context, bufs ...[]byte) error {
+	return sendAbout(ctx, c.link, c.picture, bufs)
+}
+
+func (o *offer) open(ctx context.Context, name string) (storage.Object, error) {
+	t := o.service.ticket(o.picture)
+	arch, isCodec := strings.CutPrefix(name, codecPrefix)
+	switch {
+	case t == nil:
+	case isCodec:
+		return openCodec(ctx, arch)
+	case t.Links != nil:
+		return t.Links.Offer(t.Store).Open(ctx, name)
+	case t.In == name || o.service.hasInput(name): // one request proves the inputs of a batch
+		return local.Store{}.Open(ctx, name)
+	}
+	return nil, errUnassigned
+}
+
+// hasInput reports whether a path is the input of one of the member's pictures.
+func (s *service) hasInput(path string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, t := range s.has {
+		if t.In == path {
+			return true
+		}
+	}
+	return false
+}
+
+// Write creates the draft of the picture's output, whatever name the member gives it.
+func (o *offer) Write(context.Context, string) (storage.Writer, error) {
+	if o.out != nil {
+		return nil, errors.New("a picture has only one output")
+	}
+	o.service.files[o.picture] = o
+	return o.create()
+}
+
+func (o *offer) create() (_ storage.Writer, err error) {
+	t := o.service.ticket(o.picture)
+	if t == nil {
+		return nil, errUnassigned
+	}
+	if o.out, err = o.service.store.create(t.Entry, ""); err != nil {
+		return nil, err
+	}
+	if o.out.format == "" {
+		return o.out.file, nil
+	}
+	o.parcel, err = newParcel()
+	return o.parcel, err
+}
+
+// abort removes the output, unless it is committed.
+func (o *offer) abort() {
+	o.out.abort()
+	if o.parcel != nil {
+		o.parcel.Close()
+	}
+}
+
+// commit gives the output its name and records it, or why it cannot be written.
+func (o *offer) commit(r *Record) {
+	defer o.abort()
+	s := o.service
+	if o.err == nil && o.out == nil { // it is empty
+		_, o.err = o.create()
+	}
+	if o.err == nil && o.parcel != nil {
+		o.err = o.parcel.copyTo(s.store.ctx, o.out.file)
+	}
+	if o.err == nil {
+		o.err = retry(s.ctx, func() error { return o.out.commit(r) })
+	}
+	if o.err == nil {
+		s.finish(r)
+		return
+	}
+	err := &ranks.OutputError{Name: r.Out, Err: o.err}
+	if fatal := s.job.fatal(err); fatal != nil {
+		s.Fail(fatal)
+		return
+	}
+	end := failed(&Entry{N: r.N, In: r.In, Page: r.Page, Out: r.Out, Size: r.Size, ModTime: r.ModTime, Tag: r.Tag}, err)
+	end.Sample, end.Rank = r.Sample, r.Rank
+	s.finish(end)
+}

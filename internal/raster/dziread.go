@@ -8,7 +8,6 @@ import (
 	"io"
 	"io/fs"
 	"math"
-	"net/url"
 	"path"
 	"slices"
 	"strings"
@@ -57,10 +56,7 @@ func openDeepZoom(src *io.SectionReader) (*deepZoom, error) {
 // tileFolder returns "NAME_files/" for NAME.dzi.
 func tileFolder(dzi storage.File) (string, error) {
 	info, err := dzi.Stat()
-	name := path.Base(info.Name)
-	if plain, err := url.PathUnescape(name); err == nil && storage.IsWeb(info.Name) {
-		name = plain
-	}
+	name := storage.Unescape(info.Name, path.Base(info.Name))
 	return strings.TrimSuffix(name, path.Ext(name)) + "_files/", err
 }
 
@@ -107,7 +103,7 @@ func parseDeepZoom(src *io.SectionReader, o Options) (*header, error) {
 		z.step = s
 		side := z.Block.Width + 2*z.Overlap
 		b := &blocks{read: z.read, work: tileWork(min(side, h.Width), min(side, h.Height)), packed: true}
-		if storage.IsAddress(o.name()) {
+		if o.prefetches("") {
 			b.advise = z.advise
 		}
 		b.Width, b.Height = min(z.Block.Width, h.Width), min(z.Block.Height, h.Height)

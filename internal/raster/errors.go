@@ -22,21 +22,11 @@ func (e *InputError) Error() string {
 	var path *fs.PathError
 	switch {
 	case errors.Is(e.Err, fs.ErrNotExist):
-		return messagePrefix(e.Name) + whyMissing(e.Name)
+		return messagePrefix(e.Name) + storage.WhyMissing(e.Name)
 	case errors.As(e.Err, &path):
 		return fmt.Sprintf("%scannot %s the file: %v", messagePrefix(e.Name), path.Op, path.Err)
 	}
 	return messagePrefix(e.Name) + strings.TrimPrefix(fmt.Sprint(e.Err), messagePrefix(e.Name)) // stores name the object, too
-}
-
-func whyMissing(name string) string {
-	switch isWeb := storage.IsWeb(name); {
-	case isWeb && (strings.HasSuffix(name, "/") || strings.Contains(name, "*")):
-		return "not found; a URL cannot be a folder or a pattern, so name its pictures in a list (@FILE)"
-	case !isWeb && storage.IsAddress(name):
-		return "the object does not exist"
-	}
-	return "the file does not exist"
 }
 
 // messagePrefix returns the start of a message about a picture: its name, unless that is empty.

@@ -27,6 +27,9 @@ func (o Options) expect(e storage.Expected, v *storage.Advice) {
 	}
 }
 
+// prefetches is storage.Prefetches.
+func (o Options) prefetches(link string) bool { return storage.Prefetches(o.file.Object, link) }
+
 // name returns the path or address of the picture's file.
 func (o Options) name() string {
 	info, _ := o.file.Stat() // the format was recognised, so this has worked
@@ -36,7 +39,7 @@ func (o Options) name() string {
 // Scope has all files to which a picture can refer, by their names for storage.Linker. They need not exist.
 type Scope struct {
 	Names    []string
-	URLs     []string        // as the files have them, with their secrets; see storage.Admit
+	Given    []string        // as the files have them, with their secrets; see storage.Admit
 	Confined map[string]bool // those of Names that a file on the web has given; see storage.WithinOrigin
 	// The files below Folder count too, unless Takes is nil. Both are as for storage.Finder.
 	Folder string

@@ -29,9 +29,7 @@ func parseVRT(src *io.SectionReader, o Options) (*header, error) {
 	if err != nil {
 		return nil, err
 	}
-	if storage.IsWeb(o.name()) {
-		o.file.Context = storage.WithinOrigin(o.file.Context)
-	}
+	o.file.Context = storage.Following(o.file.Context, o.name())
 	h := &header{orientation: 1, compression: "of its sources"}
 	h.Info = Info{Width: d.Width, Height: d.Height, Notices: slices.Clone(d.Notices)}
 	h.describeVRT(d, o)
@@ -42,7 +40,7 @@ func parseVRT(src *io.SectionReader, o Options) (*header, error) {
 			h.Notices = append(h.Notices, fmt.Sprintf("alpha got the type of the other bands, %s: 255 became %v", d.Type, d.Type.White()))
 		}
 		b := &blocks{Grid: m.grid, read: m.read, work: m.work(), keeps: m.shelf.memory, packed: true}
-		if m.hasAddresses() {
+		if m.takesAdvice() {
 			b.advise = m.advise
 		}
 		h.setBlocks(b)

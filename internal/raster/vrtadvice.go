@@ -8,9 +8,9 @@ import (
 	"halorun/internal/storage"
 )
 
-// hasAddresses reports whether any source is at an address.
-func (m *mosaic) hasAddresses() bool {
-	return storage.IsAddress(m.options.name()) || slices.ContainsFunc(m.Files, func(f *vrt.File) bool { return storage.IsAddress(f.Name) })
+// takesAdvice reports whether any source gains by being opened ahead.
+func (m *mosaic) takesAdvice() bool {
+	return slices.ContainsFunc(m.Files, func(f *vrt.File) bool { return m.options.prefetches(f.Name) })
 }
 
 // advise implements blocks.advise. It opens new sources in the background.
@@ -19,7 +19,7 @@ func (m *mosaic) advise(area image.Rectangle, v *storage.Advice) {
 	for _, l := range slices.Backward(visible) {
 		s := l.source
 		name, err := m.options.sourceName(s.File)
-		if err != nil || !storage.IsAddress(name) && !storage.IsAddress(m.options.name()) {
+		if err != nil || !m.options.prefetches(name) {
 			continue
 		}
 		m.options.expect(storage.Expected{Name: name}, v) // keeps the file open, whatever happens to its decoders

@@ -47,15 +47,14 @@ func (s *Scope) addVRT(o Options, src *io.SectionReader, name string, depth int,
 		return nil, err
 	}
 	outermost := o.name()
-	onWeb := storage.IsWeb(outermost) || storage.IsWeb(name)
-	if onWeb {
-		o.file.Context = storage.WithinOrigin(o.file.Context)
-	}
+	o.file.Context = storage.Following(storage.Following(o.file.Context, outermost), name)
+	confined := storage.IsWithinOrigin(o.file.Context)
 	var inner []*vrt.File
 	whole := map[*vrt.File]string{}
 	for _, l := range d.Layers {
 		linked, err := o.sourceName(l.File)
 		if err == nil {
+			s.Given = append(s.Given, linked)
 			linked, err = storage.Resolve(name, linked)
 		}
 		if err == nil {
@@ -63,9 +62,6 @@ func (s *Scope) addVRT(o Options, src *io.SectionReader, name string, depth int,
 		}
 		if err != nil {
 			return nil, blame(l.File, err)
-		}
-		if storage.IsWeb(l.File.Name) {
-			s.URLs = append(s.URLs, linked)
 		}
 		first := len(s.Names)
 		s.Names = append(s.Names, plainName(l.File, linked))
@@ -75,7 +71,7 @@ func (s *Scope) addVRT(o Options, src *io.SectionReader, name string, depth int,
 		if slices.ContainsFunc(l.Picks, func(p vrt.Pick) bool { return p.Mask || p.UseMask }) && l.File.Secret == "" {
 			s.Names = append(s.Names, linked+maskEnding)
 		}
-		for i := first; onWeb && i < len(s.Names); i++ {
+		for i := first; confined && i < len(s.Names); i++ {
 			s.Confined[s.Names[i]] = true
 		}
 		if len(s.Names) > mostNames {

@@ -102,8 +102,8 @@ func (s *source) open(ending string, level int, choose func(*header, storage.Fil
 		return nil, fs.ErrNotExist
 	}
 	f, err := outer.link(name + ending)
-	if ending != "" && errors.Is(err, fs.ErrPermission) && (storage.IsWeb(name) || storage.IsWeb(outer.name())) {
-		return nil, fs.ErrNotExist // some servers hide what is missing
+	if ending != "" && err != nil && storage.MayBeHidden(err, name, outer.name()) {
+		return nil, fs.ErrNotExist
 	} else if err != nil {
 		return nil, err
 	}

@@ -69,7 +69,7 @@ func openZarr(src *io.SectionReader) (*zarr.Image, error) {
 		return file, nil
 	}
 	var distant *zarr.Distant
-	if root, err := o.file.Stat(); err == nil && storage.IsAddress(root.Name) {
+	if root, err := o.file.Stat(); err == nil && o.prefetches("") {
 		distant = &zarr.Distant{Version: root, Expect: func(name string) { o.expect(storage.Expected{Name: name}, nil) }}
 	}
 	return zarr.Open(src, open, distant)
@@ -148,7 +148,7 @@ func parseZarr(src *io.SectionReader, o Options) (_ *header, err error) {
 		each, shared := p.Memory()
 		b := &blocks{read: p.ReadArea, work: each, packed: p.Compression != "none"}
 		b.Width, b.Height = p.Block()
-		if storage.IsAddress(o.name()) {
+		if o.prefetches("") {
 			b.Width, b.Height = p.Joined()
 			b.advise = func(area image.Rectangle, v *storage.Advice) { adviseZarr(p, o, area, v) }
 		}

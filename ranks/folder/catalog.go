@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net/url"
 	"path"
 	"strings"
 	"sync"
@@ -44,18 +43,24 @@ type described struct {
 
 // Entry describes a picture, which may have many files. A *raster.InputError says why that picture cannot be
 // computed. A missing file is reported again when it is opened.
-func (c *Catalog) Entry(ctx context.Context, path string) (e Entry, err error) {
-	if !c.Store.IsRemote(path) {
-		if e, err = NewEntry(path); err == nil {
-			e.Store = c.Store
-			err = e.survey(ctx, c.Only)
-		}
-		return e, err
+func (c *Catalog) Entry(ctx context.Context, path string) (Entry, error) {
+	return originOf(c.Store, path).describe(ctx, c, path)
+}
+
+func (fromHead) describe(ctx context.Context, c *Catalog, path string) (Entry, error) {
+	e, err := NewEntry(path)
+	if err == nil {
+		e.Store = c.Store
+		err = e.survey(ctx, c.Only)
 	}
+	return e, err
+}
+
+func (fromStore) describe(ctx context.Context, c *Catalog, path string) (Entry, error) {
 	if d, ok := c.ready.LoadAndDelete(path); ok {
 		return d.(described).Entry, d.(described).err
 	}
-	e = Entry{In: path, Store: c.Store}
+	e := Entry{In: path, Store: c.Store}
 	info, err := c.describe(ctx, path)
 	if err == nil {
 		e.pin(info)
@@ -86,7 +91,8 @@ func (c *Catalog) Ahead(ctx context.Context, each func(Find) error, found Find) 
 	o := newSequence(ctx)
 	var describing sync.RWMutex
 	return o.wait(each(func(path, name string) error {
-		if !c.Store.IsRemote(path) || !c.Only && c.Pages == nil && c.isPlain(path) {
+		from := originOf(c.Store, path)
+		if from.isListed(c, path) {
 			return o.then(func() error { return found(path, name) })
 		}
 		var d described
@@ -105,7 +111,7 @@ func (c *Catalog) Ahead(ctx context.Context, each func(Find) error, found Find) 
 				}
 				describing.Unlock()
 			}
-			if w >= fullOutage || w == 0 && refusesAll(ctx, c.Store, path, d.err) {
+			if w >= fullOutage || w == 0 && from.refusesAll(ctx, c.Store, path, d.err) {
 				return d.err
 			}
 			c.ready.Store(path, d)
@@ -125,10 +131,9 @@ func (c *Catalog) Saw(address string) bool {
 	return ok
 }
 
-// isPlain reports whether a listing has said all about a picture.
-func (c *Catalog) isPlain(address string) bool {
+func (fromStore) isListed(c *Catalog, address string) bool {
 	_, listed := c.listed.Load(address)
-	return listed && !raster.ByExtension(address).Links()
+	return listed && !c.Only && c.Pages == nil && !raster.ByExtension(address).Links()
 }
 
 // address returns the address that a line of a list names, and its name for Find. Both are "" for a path.
@@ -139,9 +144,8 @@ func (c *Catalog) address(line string, end byte, dir string) (address, name stri
 	if err := c.checkForeign(line, dir); err != nil {
 		return "", "", err
 	}
-	if c.Store.IsRemote(dir) && !storage.IsAddress(line) && !path.IsAbs(line) {
-		line = storage.Join(dir, line)
-	}
+	prefix := strings.TrimSuffix(dir, "/") + "/"
+	line = storage.Beside(prefix, line)
 	if !c.Store.IsRemote(line) {
 		return "", "", nil
 	}
@@ -151,12 +155,12 @@ func (c *Catalog) address(line string, end byte, dir string) (address, name stri
 			return "", "", err
 		}
 	}
-	name, inside := strings.CutPrefix(address, storage.Join(dir, ""))
+	name, inside := strings.CutPrefix(address, prefix)
 	name = strings.TrimSuffix(name, "/")
-	if !inside || !storage.IsAddress(dir) {
+	if !inside {
 		name = path.Base(address)
 	}
-	if plain, err := url.PathUnescape(name); err == nil && storage.IsWeb(address) && strings.Count(plain, "/") == strings.Count(name, "/") {
+	if plain := storage.Unescape(address, name); strings.Count(plain, "/") == strings.Count(name, "/") {
 		name = plain
 	}
 	return address, name, nil

@@ -50,12 +50,12 @@ func (d *Dispatcher) openLarge(ctx context.Context, l *largeJob) (out *pending, 
 	o := storage.Options{Size: l.Bytes, Most: l.Most, Type: l.Type, Folder: d.job.FolderOf(e)}
 	if d.Keeper == nil {
 		out, err = d.store.prepare(e, o)
-	} else if _, err = d.store.makeFolder(storage.Dir(path)); err == nil {
+	} else if err = d.job.destination().prepare(&d.store, e, &o); err == nil {
 		out, o.Draft = d.store.pendingOf(e, nil), d.job.ID
 		out.Target, err = d.Keeper.Draft(ctx, path, c.ID, o)
 	}
 	if err != nil {
-		return nil, &ranks.OutputError{Name: e.Out, Err: ofStore(path, err, true)}
+		return nil, &ranks.OutputError{Name: e.Out, Err: d.job.outputFailure(err)}
 	}
 	j.Checkpoint, j.Output.Path = c, out.Draft()
 	return out, nil

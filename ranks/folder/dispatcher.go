@@ -353,9 +353,8 @@ func (d *Dispatcher) Close() {
 // prepare lets members write the output folder, once.
 func (d *Dispatcher) prepare() error {
 	d.begin.Do(func() {
-		if d.job.inStore() {
-			d.job.Store.Remote.AllowWrites(d.job.Output)
-		} else if d.mark, d.beginErr = makeMark(d.job); d.beginErr != nil {
+		d.mark, d.beginErr = d.job.destination().share(d.job)
+		if d.beginErr != nil {
 			d.beginErr = &ranks.OutputError{Name: d.job.Output, Err: d.beginErr}
 			return
 		}

@@ -55,6 +55,7 @@
 //
 // # Addresses
 //
+// An origin (origin.go) and a destination (destination.go) have what differs between paths and addresses.
 // A Catalog lists a prefix (prefix.go) or describes the addresses of a list (catalog.go), while ranks already
 // work. An Entry then has the ETag of its object. Every member fetches and puts objects itself, with several
 // requests under way for each lane (transit.go). One listing of the output folder shows which recorded outputs

@@ -98,7 +98,7 @@ func (r *Record) Counts(ctx context.Context, e *Entry, outputs *Outputs) bool {
 	if r == nil || r.In != e.In || r.Page != e.Page || r.Out != e.Out || r.Size != e.Size || r.Tag != e.Tag || r.State == Failed && r.Kind != BadData {
 		return false
 	}
-	if r.ModTime != e.ModTime && !e.Store.IsRemote(e.In) || r.State == Done && !outputs.has(ctx, r) {
+	if !r.hasTime(e.ModTime) || r.State == Done && !outputs.has(ctx, r) {
 		return false
 	}
 	if e.Tag != "" {

@@ -47,12 +47,7 @@ func (l *lane) fetch(ctx context.Context) error {
 			return err
 		}
 		for _, w := range all {
-			if w.Store.IsRemote(w.In) {
-				err = l.download(ctx, w, d)
-			} else {
-				err = l.fetchOne(ctx, w)
-			}
-			if err != nil {
+			if err := w.origin().fetch(ctx, l, w, d); err != nil {
 				return err
 			}
 		}
@@ -104,7 +99,7 @@ func (l *lane) open(ctx context.Context, w *work) error {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		if err := l.openInput(ctx, w); err != nil || w.large != nil {
+		if err := w.origin().open(ctx, l, w); err != nil || w.large != nil {
 			return err
 		}
 		if f, ok := w.file.Object.(*local.File); ok {
@@ -145,8 +140,8 @@ func (l *lane) compute(ctx context.Context) error {
 					w.err = w.within(l.Member.compute)
 				}
 			}
-			if w.err == nil {
-				w.err = l.checkLinks(w.ctx, w)
+			if w.err == nil && w.checksLinks() {
+				w.err = w.origin().checkLinks(w.ctx, l, w)
 			}
 		}
 		w.close()
@@ -195,6 +190,22 @@ func (l *lane) put(ctx context.Context) (err error) {
 		ends = nil
 		return send(ctx, l.link, &report{Kind: tellEnd, Lane: l.number, Ends: all})
 	}
+	putNow := func(w *work) error {
+		end, err := l.putOne(ctx, w)
+		if err != nil {
+			return err
+		}
+		if end != nil {
+			ends = append(ends, end)
+		}
+		if len(w.later) == 0 || w.err != nil || late != nil && cpuTime()-held > unreportedCPU {
+			return flush()
+		}
+		if late == nil {
+			late, held = time.After(l.job.batchTime()), cpuTime()
+		}
+		return nil
+	}
 	defer func() { err = cmp.Or(err, flush()) }()
 	for {
 		select {
@@ -202,25 +213,7 @@ func (l *lane) put(ctx context.Context) (err error) {
 			if !more {
 				return nil
 			}
-			if w.err == nil && w.large == nil && l.job.inStore() {
-				if err := l.upload(ctx, w); err != nil {
-					return err
-				}
-				continue
-			}
-			end, err := l.putOne(ctx, w)
-			if err != nil {
-				return err
-			}
-			if end != nil {
-				ends = append(ends, end)
-			}
-			if len(w.later) == 0 || w.err != nil || late != nil && cpuTime()-held > unreportedCPU {
-				err = flush()
-			} else if late == nil {
-				late, held = time.After(l.job.batchTime()), cpuTime()
-			}
-			if err != nil {
+			if err := l.job.destination().put(ctx, l, w, putNow); err != nil {
 				return err
 			}
 		case <-late:
@@ -253,7 +246,7 @@ func (l *lane) putOne(ctx context.Context, w *work) (*Record, error) {
 		}
 		w.err = retry(ctx, func() (err error) {
 			if err = l.fault("write"); err == nil {
-				err = ofStore(l.job.Output, w.out.commit(r), true)
+				err = l.job.outputFailure(w.out.commit(r))
 			}
 			if err != nil {
 				err = &ranks.OutputError{Name: w.Out, Err: err}
@@ -273,7 +266,7 @@ func (l *lane) putOne(ctx context.Context, w *work) (*Record, error) {
 		l.meter.pictures.Add(1)
 	} else {
 		r = failed(w.Entry, w.err)
-		if r.Kind == IOError && r.Outage == 0 && refusesAll(ctx, w.Store, w.In, w.err) {
+		if r.Kind == IOError && r.Outage == 0 && w.origin().refusesAll(ctx, w.Store, w.In, w.err) {
 			r.Outage = fullOutage
 		}
 		r.Sample, r.Size, r.Borrowed, r.Seconds = w.sample, w.size, w.borrowed, time.Since(w.began).Seconds()

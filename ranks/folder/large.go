@@ -21,9 +21,7 @@ func (m *Member) newLargeJob(w *work) (*largeJob, error) {
 		Input: ranks.File{Path: w.In, Links: w.Links}, Output: ranks.File{Name: w.Out}, Table: j.tableFile(), Recipe: r,
 		TileRows: j.TileRows, Threads: j.lanes(), Fsync: j.durable(), Memory: j.Limit, Scratch: j.Scratch,
 	}}
-	if j.inStore() { // FitMemory needs to know; the draft replaces it
-		l.Job.Output.Path = j.Output
-	}
+	l.Job.Output.Path = j.Output // FitMemory needs to know its store; the draft replaces it
 	l.Record.Rank, l.Job.Caller = m.rank(), j.caller(w.Entry)
 	l.Bytes, _ = out.Size()
 	l.Most, l.Type = out.Most(), out.MediaType()
@@ -232,7 +230,7 @@ func (j *Job) verdict(e *Entry, err error) verdict {
 	if errors.Is(err, ranks.ErrInputChanged) {
 		err = errChanged // a later attempt begins again
 	} else if errors.As(err, new(*ranks.OutputError)) && !errors.As(err, new(*storeError)) {
-		err = ofStore(j.Output, err, true)
+		err = j.outputFailure(err)
 	}
 	return verdict{Failed: failed(e, err), Fatal: j.fatal(err) != nil}
 }

@@ -26,7 +26,7 @@ func follows(ctx context.Context, s anywhere.Store, path, root string) bool {
 	}
 	f, err := storage.Open(ctx, s, root)
 	if err != nil {
-		return s.IsRemote(root) // the survey reports the error
+		return originOf(s, root).unopened(err) != nil // the survey reports the error
 	}
 	defer f.Close()
 	f.Object = storage.Linked(f.Object, s, root)
@@ -105,30 +105,23 @@ func (e *Entry) withLinks(sample []byte) []byte {
 // linksRoom is a lane's memory for the small files of a picture that the Dispatcher sends.
 const linksRoom = 4 << 20
 
-// openLinked opens a picture of many files. The Dispatcher sends those that this host lacks while they are read.
-func (l *lane) openLinked(w *work) (err error) {
-	if w.Store.IsRemote(w.In) || w.Links.IsHere(w.ctx, w.Store) {
-		w.file, err = w.Entry.Open(w.ctx)
-	} else {
-		w.file, err = w.Links.Fetch(w.ctx, w.Store, links.Head{Store: l.dial(w), Room: linksRoom, Fail: w.cancel})
-	}
+// opened takes the result of opening a picture of many files.
+func (w *work) opened(f storage.File, err error) error {
+	w.file = f
 	if err != nil {
 		return &raster.InputError{Name: w.In, Err: err}
 	}
 	return nil
 }
 
-// checkLinks returns an error if the files of a computed picture have changed since they were listed.
-func (l *lane) checkLinks(ctx context.Context, w *work) error {
-	if !w.checksLinks() {
-		return nil
+func (fromStore) checkLinks(ctx context.Context, _ *lane, w *work) error {
+	if err := w.Links.Check(ctx, w.Store); err != nil {
+		return &storeError{err, outageWeight(w.In, err, false)}
 	}
-	if w.Store.IsRemote(w.In) {
-		if err := w.Links.Check(ctx, w.Store); err != nil {
-			return &storeError{err, outageWeight(w.In, err, false)}
-		}
-		return nil
-	}
+	return nil
+}
+
+func (fromHead) checkLinks(ctx context.Context, l *lane, w *work) error {
 	defer since(&l.meter.asking, time.Now())
 	if err := send(ctx, l.link, &report{Kind: askCheck, Lane: l.number, N: w.N}); err != nil {
 		return err

@@ -260,11 +260,11 @@ type Lister struct {
 // file identifies a file.
 type file struct {
 	device, inode uint64
-	address       string // "" for a path
+	address       string // "" if it has an inode
 }
 
 func fileOf(name string, device, inode uint64) file {
-	if storage.IsAddress(name) {
+	if device == 0 && inode == 0 {
 		return file{address: name}
 	}
 	return file{device: device, inode: inode}

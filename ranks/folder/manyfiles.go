@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"iter"
 	"os"
-	"path/filepath"
 
 	"github.com/zeebo/xxh3"
 
@@ -78,18 +77,16 @@ func (j *Job) measure(ctx context.Context, path string, isDraft bool, r *Record)
 	return err
 }
 
+func (toDisk) describe(ctx context.Context, j *Job, r *Record) error {
+	return j.measure(ctx, storage.Join(j.Output, r.Out), false, r)
+}
+
 // Joined records a picture whose output the caller has made of those of its pages. page is the record of one.
 func (d *Dispatcher) Joined(ctx context.Context, e *Entry, page *Record, pages int) error {
 	r := *page
 	r.Table, r.Planes = nil, pages
 	r.N, r.Page, r.Out, r.Durable = e.N, e.Page, e.Out, d.job.Fsync
-	var err error
-	if d.job.inStore() {
-		err = d.job.describeOutput(ctx, &r)
-	} else {
-		err = d.job.measure(ctx, filepath.Join(d.job.Output, e.Out), false, &r)
-	}
-	if err != nil {
+	if err := d.job.destination().describe(ctx, d.job, &r); err != nil {
 		return err
 	}
 	d.mu.Lock()

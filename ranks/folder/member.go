@@ -133,7 +133,7 @@ func (m *Member) meet(ctx context.Context, lanes bool) error {
 		return errors.New(o.Reason)
 	}
 	m.key, m.here = o.Key, o.Mark.Boot == m.boot
-	m.store.begin(ctx, m.job, fmt.Sprintf("m%d", m.epochs.get().Member), m.job.inStore() || m.canWrite(*o.Mark))
+	m.store.begin(ctx, m.job, fmt.Sprintf("m%d", m.epochs.get().Member), m.job.destination().admits(m, *o.Mark))
 	m.ready, m.cpuBefore = time.Now(), cpuTime()
 	e := m.epochs.get()
 	r := &report{Kind: tellReady, Head: e.Rank == e.Head}

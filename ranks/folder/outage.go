@@ -1,12 +1,10 @@
 package folder
 
 import (
-	"context"
 	"errors"
 	"io/fs"
 
 	"halorun/internal/storage"
-	"halorun/internal/storage/anywhere"
 	"halorun/internal/storage/remote"
 	"halorun/internal/storage/web"
 )
@@ -15,13 +13,18 @@ import (
 // when the weights add up to fullOutage while no picture is done. It can then be resumed.
 const fullOutage = 16
 
-// outageWeight returns the weight of an error in reading or writing an address. URLs have none, since a list may
-// name many servers.
+// mayFailAll reports whether an error at an address says anything about other pictures. A list of URLs may name many
+// servers, and other hosts may reach a store from which this one is cut off.
+func mayFailAll(address string, err error) bool {
+	return !storage.IsWeb(address) && !errors.Is(err, storage.ErrCutOff)
+}
+
+// outageWeight returns the weight of an error in reading or writing an address.
 func outageWeight(address string, err error, writes bool) int {
 	failed, unanswered := errors.AsType[*web.Error](err)
 	refused := errors.Is(err, fs.ErrPermission)
 	switch {
-	case storage.IsWeb(address), errors.Is(err, storage.ErrCutOff):
+	case !mayFailAll(address, err):
 	case unanswered && failed.Status == 0, refused && writes:
 		return fullOutage
 	case unanswered:
@@ -32,16 +35,6 @@ func outageWeight(address string, err error, writes bool) int {
 	return 0
 }
 
-// refusesAll reports whether an error without a weight is not about the object at an address, but about its
-// bucket or the credentials. The store then does not even say that an object beside it is missing.
-func refusesAll(ctx context.Context, s anywhere.Store, address string, err error) bool {
-	if err == nil || !s.IsRemote(address) || storage.IsWeb(address) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, storage.ErrCutOff) {
-		return false
-	}
-	_, err = s.Describe(ctx, storage.Origin(address)+"/"+tempPrefix+"missing")
-	return err != nil && ctx.Err() == nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission)
-}
-
 // storeError is an error of a store. Package web has already made all retries.
 type storeError struct {
 	error
@@ -50,15 +43,15 @@ type storeError struct {
 
 func (e *storeError) Unwrap() error { return e.error }
 
-// ofStore marks an error in reading or writing a name, if that is an address.
-func ofStore(name string, err error, writes bool) error {
+// ofStore marks an error in reading or writing an address.
+func ofStore(address string, err error, writes bool) error {
 	switch {
-	case err == nil || !storage.IsAddress(name):
-		return err
+	case err == nil:
+		return nil
 	case errors.Is(err, storage.ErrChanged):
 		return errChanged
 	}
-	return &storeError{err, outageWeight(name, err, writes)}
+	return &storeError{err, outageWeight(address, err, writes)}
 }
 
 // isOutage adds a record to the evidence, and reports whether the job must end. Objects that an earlier attempt

@@ -14,35 +14,61 @@ import (
 	"halorun/internal/storage/anywhere"
 )
 
-// Outputs says what the output folder has. At an address it reads one listing, only as far as it is asked. It is
-// not safe for concurrent use.
-type Outputs struct {
+// Outputs says what the output folder has. It is not safe for concurrent use.
+type Outputs struct{ inventory }
+
+type inventory interface {
+	// MayHave reports whether something may be in the way of an output of many files.
+	MayHave(name string, f *storage.Folder) bool
+	// has reports whether the output of a picture that is done is still as recorded.
+	has(ctx context.Context, r *Record) bool
+	// Err returns the error of a listing. Outputs seem to be missing after that.
+	Err() error
+	Close()
+}
+
+// NewOutputs returns the Outputs of a folder, whose path must be absolute. Close must be called.
+func NewOutputs(ctx context.Context, s anywhere.Store, folder string) *Outputs {
+	return &Outputs{destinationOf(s, folder).inventory(ctx, s, folder)}
+}
+
+// diskFolder is an inventory that looks at each output.
+type diskFolder string
+
+func (toDisk) inventory(_ context.Context, _ anywhere.Store, folder string) inventory {
+	return diskFolder(folder)
+}
+
+func (diskFolder) MayHave(string, *storage.Folder) bool { return true }
+func (diskFolder) Err() error                           { return nil }
+func (diskFolder) Close()                               {}
+
+func (d diskFolder) has(ctx context.Context, r *Record) bool {
+	return r.isAt(ctx, storage.Join(string(d), r.Out), raster.FolderOf(r.Folder))
+}
+
+// listing is an inventory that reads one listing, only as far as it is asked.
+type listing struct {
 	folder string
-	next   func() (storage.Info, error, bool) // nil unless folder is an address
+	next   func() (storage.Info, error, bool)
 	stop   func()
 	listed []storage.Info // sorted
 	err    error
 }
 
-// NewOutputs returns the Outputs of a folder, whose path must be absolute. Close must be called.
-func NewOutputs(ctx context.Context, s anywhere.Store, folder string) *Outputs {
-	o := &Outputs{folder: folder, stop: func() {}}
-	if s.IsRemote(folder) {
-		o.next, o.stop = iter.Pull2(func(yield func(storage.Info, error) bool) {
-			s.Remote.Scan(ctx, storage.Join(folder, ""), false)(yield)
-		})
-	}
+func (toStore) inventory(ctx context.Context, s anywhere.Store, folder string) inventory {
+	o := &listing{folder: folder}
+	o.next, o.stop = iter.Pull2(func(yield func(storage.Info, error) bool) {
+		s.Remote.Scan(ctx, storage.Join(folder, ""), false)(yield)
+	})
 	return o
 }
 
-// Err returns the error of the listing. Outputs seem to be missing after that.
-func (o *Outputs) Err() error { return o.err }
-
-// Close ends the listing.
-func (o *Outputs) Close() { o.stop() }
+func (o *listing) Err() error { return o.err }
+func (o *listing) Close()     { o.stop() }
 
 // between returns the objects from one address up to another, without that.
-func (o *Outputs) between(from, to string) []storage.Info {
+func (o *listing) between(from, to string) []storage.Info {
 	for o.err == nil && (len(o.listed) == 0 || o.listed[len(o.listed)-1].Name < to) {
 		info, err, more := o.next()
 		o.err = err
@@ -59,7 +85,7 @@ func (o *Outputs) between(from, to string) []storage.Info {
 }
 
 // objects returns the objects of the output at an address. f is nil unless it has many.
-func (o *Outputs) objects(address string, f *storage.Folder) (all []storage.Info) {
+func (o *listing) objects(address string, f *storage.Folder) (all []storage.Info) {
 	if f == nil || f.Files != "" {
 		all = o.between(address, address+"\x00")
 	}
@@ -69,17 +95,10 @@ func (o *Outputs) objects(address string, f *storage.Folder) (all []storage.Info
 	return all
 }
 
-// MayHave reports whether something may be in the way of an output of many files.
-func (o *Outputs) MayHave(name string, f *storage.Folder) bool {
-	return o.next == nil || len(o.objects(name, f)) > 0
-}
+func (o *listing) MayHave(name string, f *storage.Folder) bool { return len(o.objects(name, f)) > 0 }
 
-// has reports whether the output of a picture that is done is still as recorded.
-func (o *Outputs) has(ctx context.Context, r *Record) bool {
+func (o *listing) has(_ context.Context, r *Record) bool {
 	name, f := storage.Join(o.folder, r.Out), raster.FolderOf(r.Folder)
-	if o.next == nil {
-		return r.isAt(ctx, name, f)
-	}
 	size, tag := measureObjects(name, f, o.objects(name, f))
 	return tag != "" && size == r.Bytes && tag == r.OutputTag
 }
@@ -103,8 +122,7 @@ func measureObjects(address string, f *storage.Folder, all []storage.Info) (size
 	return size, fmt.Sprintf("%x", h.Sum(nil))
 }
 
-// describeOutput sets the size and the tag in the record of an output at an address. It asks the store.
-func (j *Job) describeOutput(ctx context.Context, r *Record) error {
+func (toStore) describe(ctx context.Context, j *Job, r *Record) error {
 	name, f := storage.Join(j.Output, r.Out), raster.FolderOf(r.Folder)
 	var all []storage.Info
 	if f == nil || f.Files != "" {

@@ -94,9 +94,7 @@ func (w *work) record(state string) *Record {
 		r.Notices = slices.Concat(w.picture.Input.Notices, raster.DamageNotices(w.damage), w.watcher.Findings().Notices())
 		r.Trial, r.Borrowed = w.trial, w.borrowed
 		r.Revisions, r.Build, r.Chain = w.picture.Revisions(), Build(), w.chain
-		if w.Store.IsRemote(w.In) {
-			r.Format = w.picture.Input.Format
-		}
+		w.origin().note(w, r)
 	}
 	return r
 }
@@ -119,8 +117,8 @@ func (e *Entry) Pages(ctx context.Context, o raster.Options) (int, error) {
 // Count is Pages with another way to count. It returns 0 for a file that cannot be opened, which a lane reports.
 func (e *Entry) Count(ctx context.Context, o raster.Options, count func(storage.File, raster.Options) (int, error)) (int, error) {
 	f, err := e.Open(ctx)
-	if err != nil && e.Store.IsRemote(e.In) && e.Links != nil { // the lane might succeed, and drop pages
-		return 0, &storeError{error: err}
+	if err != nil && e.Links != nil { // the lane might succeed, and drop pages
+		return 0, e.origin().unopened(err)
 	} else if err != nil {
 		return 0, nil
 	}
@@ -347,7 +345,7 @@ func (m *Member) compute(ctx context.Context, w *work) (err error) {
 	w.picture.Watcher = &w.watcher
 	m.atPicture(w.Entry)
 	if w.out, err = m.store.create(w.Entry, w.picture.Output.MediaType()); err != nil {
-		return &ranks.OutputError{Name: w.Out, Err: ofStore(m.job.Output, err, true)}
+		return &ranks.OutputError{Name: w.Out, Err: m.job.outputFailure(err)}
 	}
 	to := m.job.writer(m.store.ctx, w.out.file, w.picture.Output)
 	defer to.Abort()
@@ -360,7 +358,7 @@ func (m *Member) compute(ctx context.Context, w *work) (err error) {
 			err = do()
 		}
 		if err != nil {
-			return &ranks.OutputError{Name: w.Out, Err: ofStore(m.job.Output, err, true)}
+			return &ranks.OutputError{Name: w.Out, Err: m.job.outputFailure(err)}
 		}
 		return nil
 	}

@@ -2,14 +2,10 @@ package folder
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
-
-	"golang.org/x/sys/unix"
 
 	"halorun/ranks"
 	"halorun/ranks/checkpoint/journal"
@@ -85,7 +81,7 @@ func (c *recorder) failed() error {
 // hosts are durable only if their file system syncs files when they are closed.
 func (c *recorder) syncAll() error {
 	upTo := c.log.Bytes()
-	if err := c.job.syncOutputs(); err != nil {
+	if err := c.job.destination().sync(c.job); err != nil {
 		return fmt.Errorf("sync the outputs: %w", err)
 	}
 	b, err := json.Marshal(Record{Synced: true, Bytes: upTo})
@@ -96,17 +92,6 @@ func (c *recorder) syncAll() error {
 		err = c.log.Sync()
 	}
 	return err
-}
-
-func (j *Job) syncOutputs() error {
-	if j.Store.IsRemote(j.Output) {
-		return nil // an object is durable when it appears
-	}
-	f, err := os.Open(j.Output)
-	if err != nil {
-		return err
-	}
-	return errors.Join(unix.Syncfs(int(f.Fd())), f.Close())
 }
 
 // close waits for running commits.

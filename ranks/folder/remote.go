@@ -10,19 +10,24 @@ import (
 	"time"
 
 	"halorun/internal/raster"
+	"halorun/internal/raster/links"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
 	"halorun/internal/storage/head"
 	"halorun/internal/storage/local"
 )
 
-// openInput opens a picture's file, or a copy of it from the Dispatcher.
-func (l *lane) openInput(ctx context.Context, w *work) (err error) {
-	if w.Links != nil {
-		return l.openLinked(w)
+func (fromHead) fetch(ctx context.Context, l *lane, w *work, _ *downloads) error {
+	return l.fetchOne(ctx, w)
+}
+
+// open opens a picture's file, or a copy of it from the Dispatcher.
+func (fromHead) open(ctx context.Context, l *lane, w *work) (err error) {
+	if w.Links != nil && w.Links.IsHere(w.ctx, w.Store) {
+		return w.opened(w.Entry.Open(w.ctx))
 	}
-	if w.Store.IsRemote(w.In) {
-		return l.openAddress(w)
+	if w.Links != nil { // the Dispatcher sends the files that this host lacks while they are read
+		return w.opened(w.Links.Fetch(w.ctx, w.Store, links.Head{Store: l.dial(w), Room: linksRoom, Fail: w.cancel}))
 	}
 	w.file.Context = w.ctx
 	if w.file.Object = l.openShared(ctx, w); w.file.Object != nil {

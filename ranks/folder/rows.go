@@ -186,6 +186,8 @@ func readPiece(from *journal.Reader, at int64) ([]byte, error) {
 
 // HasSameInput reports whether two records are of the same version of an input.
 func (r *Record) HasSameInput(other *Record) bool {
-	return r.Size == other.Size && r.Tag == other.Tag && bytes.Equal(r.Sample, other.Sample) &&
-		(r.ModTime == other.ModTime || storage.IsAddress(r.In))
+	return r.Size == other.Size && r.Tag == other.Tag && bytes.Equal(r.Sample, other.Sample) && r.hasTime(other.ModTime)
 }
+
+// hasTime reports whether a modification time is that of the recorded input. At an address only tags count.
+func (r *Record) hasTime(modTime int64) bool { return r.ModTime == modTime || storage.IsAddress(r.In) }

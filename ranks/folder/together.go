@@ -176,7 +176,7 @@ func (g *together) commit() {
 	err := g.job.checkInput(d.store.ctx)
 	if err == nil {
 		if err = g.out.commit(&r); err != nil {
-			err = &ranks.OutputError{Name: g.Out, Err: ofStore(d.job.Output, err, true)}
+			err = &ranks.OutputError{Name: g.Out, Err: d.job.outputFailure(err)}
 		}
 	}
 	d.mu.Lock()

@@ -31,8 +31,8 @@ type downloads struct {
 	ended chan struct{} // gets a value for each
 }
 
-// download starts to fetch a picture at an address, and returns when the lane wants another.
-func (l *lane) download(ctx context.Context, w *work, d *downloads) error {
+// fetch starts to fetch a picture at an address, and returns when the lane wants another.
+func (fromStore) fetch(ctx context.Context, l *lane, w *work, d *downloads) error {
 	room := w.Size
 	if room > min(mostWhole, l.job.Transit/2) || w.Page > 0 && room > mostWholePaged || w.Tag == "" {
 		room = 0
@@ -78,9 +78,11 @@ func (l *lane) fetchWhole(w *work) *fetched {
 	return &fetched{anywhere.InMemory(content, info), err}
 }
 
-// openAddress opens a picture of one object. A second call, or one for an object that the launcher has not found,
-// takes the object as it is now.
-func (l *lane) openAddress(w *work) (err error) {
+// open takes a picture of one object as it is now if this is a second call, or if the launcher has not found it.
+func (fromStore) open(_ context.Context, _ *lane, w *work) (err error) {
+	if w.Links != nil {
+		return w.opened(w.Entry.Open(w.ctx))
+	}
 	whole, again := w.fetched, w.tried
 	w.fetched, w.tried, w.remote = nil, true, whole != nil
 	var o storage.Object
@@ -109,8 +111,11 @@ func (w *work) readFailure(err error) error {
 	return err
 }
 
-// upload starts to commit and report an output at an address. It returns when there is room for that.
-func (l *lane) upload(ctx context.Context, w *work) error {
+// put starts to commit and report an output. It returns when there is room for that.
+func (toStore) put(ctx context.Context, l *lane, w *work, now func(*work) error) error {
+	if w.err != nil || w.large != nil {
+		return now(w)
+	}
 	half := l.job.Transit / 2
 	st, _ := w.out.file.Stat(ctx) // the commit reports an error
 	w.out.size = st.Size

@@ -188,7 +188,7 @@ func TestFilesAreFetchedTogetherAndOnce(t *testing.T) {
 			})
 		})
 		before, rank := server.Counts(), anywhere.Store{Remote: remotetest.Rank(launcher.Remote)}
-		sent := &Set{Root: set.Root, Files: set.Files}
+		sent := &Set{Root: set.Root, Files: set.Files, Exact: set.Exact}
 		if err := readPicture(sent.Open(t.Context(), rank)); err != nil || !sent.IsHere(t.Context(), rank) {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -252,7 +252,7 @@ func TestTimesPinWhatIsNotListed(t *testing.T) {
 	server.PageSize = 4
 	set, err := Glance(t.Context(), from, server.Address("plain/.zarray"))
 	must(t, err)
-	if set, err = set.Extend(t.Context(), from, describeCost); err != nil || !set.Partial || set.Files != 1 {
+	if set, err = set.Extend(t.Context(), from, storage.DescribeCost); err != nil || !set.Partial || set.Files != 1 {
 		t.Fatalf("%+v, %v", set, err)
 	}
 	must(t, errors.Join(readPicture(set.Open(t.Context(), from)), set.Check(t.Context(), from)))

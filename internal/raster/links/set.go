@@ -78,9 +78,6 @@ var verdicts sync.Map
 // root file. Copies do not count, since their content may differ; Fetch compares them one by one. An address is the
 // same for all hosts.
 func (s *Set) IsHere(ctx context.Context, from storage.Store) bool {
-	if storage.IsAddress(s.Root) {
-		return true
-	}
 	key := [3]any{from, s.Root, s.Exact}
 	if same, ok := verdicts.Load(key); ok {
 		return same.(bool)
@@ -148,11 +145,11 @@ const clockSlack = 2 * time.Second
 
 func (p pinned) check(ctx context.Context, name string, o storage.Object, err error) (storage.Object, error) {
 	s := p.set
-	if err != nil || !s.Partial || isPath(name) || s.timeless.Load() {
+	if err != nil || !s.Partial || s.timeless.Load() {
 		return o, err
 	}
 	limit := max(s.Began, s.ModTime) + int64(clockSlack)
-	if info, err := o.Stat(ctx); err != nil || info.ModTime <= limit {
+	if info, err := o.Stat(ctx); err != nil || info.Tag == "" || info.ModTime <= limit { // Sum has all without a Tag
 		return o, nil
 	}
 	if storage.IsWeb(name) { // some servers say that each file was modified just now, and then the root was, too

@@ -13,6 +13,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"halorun/internal/raster"
@@ -38,11 +39,11 @@ func Glance(ctx context.Context, from storage.Store, root string) (*Set, error) 
 	if scope == nil {
 		return nil, err
 	}
-	now, err := s.summarise(s.files(ctx, from, isPath))
+	now, err := s.summarise(s.Local(ctx, from))
 	if err != nil {
 		return nil, err
 	}
-	if storage.IsAddress(root) {
+	if scope.root.Tag != "" { // which pins the root without a request
 		now, _ = s.summarise(func(yield func(storage.Info, error) bool) { yield(scope.root, nil) })
 	}
 	if now.Partial = slices.ContainsFunc(scope.Names, storage.IsAddress); now.Partial {
@@ -51,9 +52,6 @@ func Glance(ctx context.Context, from storage.Store, root string) (*Set, error) 
 	return now, nil
 }
 
-// describeCost is how many files of a listing are worth a request for one file.
-const describeCost = 10
-
 // Extend returns a Set of all files, unless that takes a listing of more than most files, or one that is impossible.
 // s may be nil.
 func (s *Set) Extend(ctx context.Context, from storage.Store, most int) (*Set, error) {
@@ -61,7 +59,7 @@ func (s *Set) Extend(ctx context.Context, from storage.Store, most int) (*Set, e
 		return s, nil
 	}
 	scope, err := s.scopeIn(ctx, from)
-	if err != nil || len(scope.Names) > most/describeCost {
+	if err != nil || len(scope.Names) > most/storage.DescribeCost {
 		return s, err
 	}
 	seen, changed := 0, false
@@ -123,8 +121,8 @@ func (s *Set) readScope(ctx context.Context, from storage.Store, root storage.Ob
 		return nil, err
 	}
 	whole := &scope{Scope: raster.Scope{Names: []string{s.Root}, Takes: found.Takes, Confined: map[string]bool{}}}
-	for _, url := range found.URLs {
-		if err := storage.Admit(from, url); err != nil {
+	for _, name := range found.Given {
+		if err := storage.Admit(from, name); err != nil {
 			return nil, err
 		}
 	}
@@ -177,28 +175,19 @@ func (s *Set) files(ctx context.Context, from storage.Store, wanted func(name st
 			return
 		}
 		names := slices.DeleteFunc(slices.Clone(scope.Names), func(name string) bool { return !wanted(name) })
-		remote, err := describeAddresses(ctx, finder, names, scope.Confined)
-		if err != nil {
-			yield(storage.Info{}, err)
-			return
-		}
-		for _, name := range names {
-			info, exists := remote[name]
-			if isPath(name) {
-				info, err = finder.Describe(ctx, name)
-				exists = err == nil // reading reports a source that is unavailable, if the job needs it
-			}
-			if exists && !yield(info, nil) {
-				return
-			} else if ctx.Err() != nil {
-				yield(storage.Info{}, context.Cause(ctx))
+		// Reading reports a source that is unavailable, if the job needs it.
+		for info, err := range storage.Existing(ctx, finder, names, scope.Confined) {
+			if !yield(info, err) || err != nil {
 				return
 			}
 		}
-		if scope.Takes == nil || !wanted(scope.Folder) || storage.IsWeb(scope.Folder) {
+		if scope.Takes == nil || !wanted(scope.Folder) {
 			return
 		}
 		for info, err := range finder.Find(ctx, scope.Folder, scope.Takes) {
+			if errors.Is(err, errors.ErrUnsupported) && !errors.As(err, new(syscall.Errno)) { // this store never lists
+				return
+			}
 			if info.Name != s.Root && !yield(info, err) {
 				return
 			}

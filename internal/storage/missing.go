@@ -1,0 +1,25 @@
+package storage
+
+import (
+	"errors"
+	"io/fs"
+	"slices"
+	"strings"
+)
+
+// WhyMissing words fs.ErrNotExist for a name.
+func WhyMissing(name string) string {
+	switch {
+	case IsWeb(name) && (strings.HasSuffix(name, "/") || strings.Contains(name, "*")):
+		return "not found; a URL cannot be a folder or a pattern, so name its pictures in a list (@FILE)"
+	case !IsWeb(name) && IsAddress(name):
+		return "the object does not exist"
+	}
+	return "the file does not exist"
+}
+
+// MayBeHidden reports whether an error may only mean that an object is missing, since some web servers hide that. The
+// names are those of the object, and of the one that links to it.
+func MayBeHidden(err error, names ...string) bool {
+	return errors.Is(err, fs.ErrPermission) && slices.ContainsFunc(names, IsWeb)
+}

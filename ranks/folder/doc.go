@@ -43,10 +43,10 @@
 //
 // A member on the Dispatcher's host opens the input itself: device and inode prove that it is the
 // same file. On other hosts, storage.Identity does. In the same way, a member that can write the
-// output folder writes there; a mark in the folder proves that it is the same one. For the remaining members, the
-// Dispatcher's files are a store of package head on their links (remote.go, offer.go). It has only the files of a
-// member's own pictures. In both cases the output is written under a temporary name in
-// Job.Temp, a folder within the output folder, and then renamed.
+// output folder writes there; a mark in the folder proves that it is the same one. For the remaining
+// members, the Dispatcher's files are a store of package head on their links (remote.go). It has only
+// the files of a member's own pictures (offer.go). In both cases the output is written under a
+// temporary name in Job.Temp, a folder within the output folder, and then renamed (store.go, disk.go).
 //
 // # Tables
 //

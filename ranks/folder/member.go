@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"halorun/internal/machine"
+	"halorun/internal/storage/head"
 	"halorun/ranks"
 )
 
@@ -208,6 +209,7 @@ func (m *Member) begin(ctx context.Context, entries []*Entry) (all []*work) {
 		e.Store = m.job.Store
 		w := &work{Entry: e, size: e.Size, modTime: e.ModTime, answers: make(chan []byte)}
 		w.ctx, w.cancel = context.WithCancelCause(ctx)
+		w.head = head.Dial(toHead{m, w})
 		m.working[e.N] = w
 		all = append(all, w)
 	}

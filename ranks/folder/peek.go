@@ -22,7 +22,7 @@ func (l *lane) peek(ctx context.Context, w *work) bool {
 	}
 	open := func() *distant {
 		info := storage.Info{Name: w.In, Size: w.Size, Version: storage.Version{ModTime: w.ModTime}}
-		far := &distant{Object: l.dial(w).OpenKnown(info), left: w.Size / 2}
+		far := &distant{Object: w.head.OpenKnown(info), left: w.Size / 2}
 		w.file = storage.File{Context: w.ctx, Object: far}
 		return far
 	}

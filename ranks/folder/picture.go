@@ -10,6 +10,7 @@ import (
 
 	"halorun/internal/raster"
 	"halorun/internal/storage"
+	"halorun/internal/storage/head"
 	"halorun/internal/storage/local"
 	"halorun/kernels"
 	"halorun/ranks"
@@ -22,7 +23,8 @@ type work struct {
 	*Entry
 	ctx     context.Context // ends with the picture
 	cancel  context.CancelCauseFunc
-	answers chan []byte   // from the Dispatcher's store; see toHead
+	head    *head.Store   // the Dispatcher's files
+	answers chan []byte   // to its requests; see toHead
 	later   []*work       // the rest of its batch
 	took    time.Duration // as far as Entry.Time counts
 	began   time.Time

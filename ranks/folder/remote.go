@@ -27,7 +27,7 @@ func (fromHead) open(ctx context.Context, l *lane, w *work) (err error) {
 		return w.opened(w.Entry.Open(w.ctx))
 	}
 	if w.Links != nil { // the Dispatcher sends the files that this host lacks while they are read
-		return w.opened(w.Links.Fetch(w.ctx, w.Store, links.Head{Store: l.dial(w), Room: linksRoom, Fail: w.cancel}))
+		return w.opened(w.Links.Fetch(w.ctx, w.Store, links.Head{Store: w.head, Room: linksRoom, Fail: w.cancel}))
 	}
 	w.file.Context = w.ctx
 	if w.file.Object = l.openShared(ctx, w); w.file.Object != nil {
@@ -68,7 +68,7 @@ func (l *lane) isSame(ctx context.Context, f storage.File, w *work) bool {
 		for _, w := range batch {
 			names = append(names, w.In)
 		}
-		proofs, err := l.dial(w).Identify(ctx, l.key, names)
+		proofs, err := w.head.Identify(ctx, l.key, names)
 		if err != nil {
 			return false
 		}
@@ -89,7 +89,7 @@ func (l *lane) fetchFile(ctx context.Context, w *work, name string) (storage.Obj
 	if err != nil {
 		return nil, err
 	}
-	err = l.dial(w).Copy(ctx, name, io.NewOffsetWriter(f, 0))
+	err = w.head.Copy(ctx, name, io.NewOffsetWriter(f, 0))
 	switch {
 	case err == nil:
 		return local.Of(f), nil
@@ -108,7 +108,8 @@ func (l *lane) fetchFile(ctx context.Context, w *work, name string) (storage.Obj
 func (l *lane) sendOutput(ctx context.Context, w *work, r *Record) error {
 	r.Rank = l.rank()
 	l.at("gather")
-	to, err := l.dial(w).Write(ctx, "")
+	// w.head may have failed in reading ahead, after the picture was computed. Writes take no answers from it.
+	to, err := head.Dial(toHead{l.Member, w}).Write(ctx, "")
 	if err == nil {
 		err = w.out.parcel.copyTo(ctx, to)
 	}
@@ -119,11 +120,8 @@ func (l *lane) sendOutput(ctx context.Context, w *work, r *Record) error {
 	return send(ctx, l.link, &report{Kind: tellPut, Lane: l.number, Record: r})
 }
 
-// dial returns the Dispatcher's store for a picture (offer.go). A picture uses one at a time. It needs no Close,
-// since the Dispatcher serves it for as long as the member has the picture.
-func (m *Member) dial(w *work) *head.Store { return head.Dial(toHead{m, w}) }
-
-// toHead is the part of a member's link that is about the files of one picture.
+// toHead is the part of a member's link that is about the files of one picture. Its store needs no Close, since
+// the Dispatcher serves it for as long as the member has the picture (offer.go).
 type toHead struct {
 	member *Member
 	work   *work

@@ -218,7 +218,7 @@ func without(list []*ticket, t *ticket) []*ticket {
 func (d *Dispatcher) Serve(member uint32, link Link) {
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &service{
-		Dispatcher: d, ctx: ctx, member: member, link: link, files: make(map[int]*incoming), outbox: backlog.New[order](),
+		Dispatcher: d, ctx: ctx, member: member, link: link, files: make(map[int]*offer), outbox: backlog.New[order](),
 		has: make(map[int]*ticket), perLane: make(map[int]int), freed: make(map[int]time.Time),
 	}
 	s.sending.Go(s.sendOrders)
@@ -353,9 +353,8 @@ func (d *Dispatcher) Close() {
 // prepare lets members write the output folder, once.
 func (d *Dispatcher) prepare() error {
 	d.begin.Do(func() {
-		if d.job.inStore() {
-			d.job.Store.Remote.AllowWrites(d.job.Output)
-		} else if d.mark, d.beginErr = makeMark(d.job); d.beginErr != nil {
+		d.mark, d.beginErr = d.job.destination().share(d.job)
+		if d.beginErr != nil {
 			d.beginErr = &sink.Error{Name: d.job.Output, Err: d.beginErr}
 			return
 		}

@@ -42,11 +42,11 @@
 // # Files
 //
 // A member on the Dispatcher's host opens the input itself: device and inode prove that it is the
-// same file. On other hosts, storage.Identity does. The remaining members get the file's bytes over
-// their links. In the same way, a member that can write the output folder writes there; a mark in
-// the folder proves that it is the same one. The remaining members send their outputs to the
-// Dispatcher (remote.go, store.go). In both cases the output is written under a temporary name in
-// Job.Temp, a folder within the output folder, and then renamed.
+// same file. On other hosts, storage.Identity does. In the same way, a member that can write the
+// output folder writes there; a mark in the folder proves that it is the same one. For the remaining
+// members, the Dispatcher's files are a store of package head on their links (remote.go). It has only
+// the files of a member's own pictures (offer.go). In both cases the output is written under a
+// temporary name in Job.Temp, a folder within the output folder, and then renamed (store.go, disk.go).
 //
 // # Tables
 //
@@ -55,6 +55,7 @@
 //
 // # Addresses
 //
+// An origin (origin.go) and a destination (destination.go) have what differs between paths and addresses.
 // A Catalog lists a prefix (prefix.go) or describes the addresses of a list (catalog.go), while ranks already
 // work. An Entry then has the ETag of its object. Every member fetches and puts objects itself, with several
 // requests under way for each lane (transit.go). One listing of the output folder shows which recorded outputs

@@ -28,9 +28,7 @@ type lane struct {
 	first   sync.Mutex // held for the one picture that is opened ahead
 	opening sync.Mutex // compute also opens pictures, when it tries them again
 	proofs  map[*work]*storage.Identity
-	asking  sync.Mutex             // compute asks for the files of a picture that has many
-	answers chan *order            // to questions about a picture
-	input   atomic.Pointer[copied] // that the Dispatcher sends, or nil
+	checked chan string // answers askCheck
 }
 
 // fetch asks for pictures and opens them, one ahead of compute.
@@ -49,12 +47,7 @@ func (l *lane) fetch(ctx context.Context) error {
 			return err
 		}
 		for _, w := range all {
-			if w.Store.IsRemote(w.In) {
-				err = l.download(ctx, w, d)
-			} else {
-				err = l.fetchOne(ctx, w)
-			}
-			if err != nil {
+			if err := w.origin().fetch(ctx, l, w, d); err != nil {
 				return err
 			}
 		}
@@ -97,31 +90,6 @@ func (l *lane) next(ctx context.Context) ([]*work, error) {
 	}
 }
 
-// ask sends a question about a picture and returns the answer.
-func (l *lane) ask(ctx context.Context, question *report) (*order, error) {
-	return l.askInto(ctx, question, nil)
-}
-
-// askInto is ask for a question whose answer follows a file. c gets that file.
-func (l *lane) askInto(ctx context.Context, question *report, c *copied) (*order, error) {
-	l.asking.Lock()
-	defer l.asking.Unlock()
-	defer since(&l.meter.asking, time.Now())
-	l.input.Store(c)
-	defer l.input.Store(nil)
-	question.Lane = l.number
-	if err := send(ctx, l.link, question); err != nil {
-		return nil, err
-	}
-	// A cancelled picture waits as well: the answer must not be taken for that to the next question.
-	select {
-	case o := <-l.answers:
-		return o, nil
-	case <-l.quit:
-		return nil, context.Canceled
-	}
-}
-
 // open opens a picture, reads its header and asks the kernel to read the rest ahead.
 func (l *lane) open(ctx context.Context, w *work) error {
 	return retry(ctx, func() error {
@@ -131,7 +99,7 @@ func (l *lane) open(ctx context.Context, w *work) error {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		if err := l.openInput(ctx, w); err != nil || w.large != nil {
+		if err := w.origin().open(ctx, l, w); err != nil || w.large != nil {
 			return err
 		}
 		if f, ok := w.file.Object.(*local.File); ok {
@@ -172,8 +140,8 @@ func (l *lane) compute(ctx context.Context) error {
 					w.err = w.within(l.Member.compute)
 				}
 			}
-			if w.err == nil {
-				w.err = l.checkLinks(w.ctx, w)
+			if w.err == nil && w.checksLinks() {
+				w.err = w.origin().checkLinks(w.ctx, l, w)
 			}
 		}
 		w.close()
@@ -222,6 +190,22 @@ func (l *lane) put(ctx context.Context) (err error) {
 		ends = nil
 		return send(ctx, l.link, &report{Kind: tellEnd, Lane: l.number, Ends: all})
 	}
+	putNow := func(w *work) error {
+		end, err := l.putOne(ctx, w)
+		if err != nil {
+			return err
+		}
+		if end != nil {
+			ends = append(ends, end)
+		}
+		if len(w.later) == 0 || w.err != nil || late != nil && cpuTime()-held > unreportedCPU {
+			return flush()
+		}
+		if late == nil {
+			late, held = time.After(l.job.batchTime()), cpuTime()
+		}
+		return nil
+	}
 	defer func() { err = cmp.Or(err, flush()) }()
 	for {
 		select {
@@ -229,25 +213,7 @@ func (l *lane) put(ctx context.Context) (err error) {
 			if !more {
 				return nil
 			}
-			if w.err == nil && w.large == nil && l.job.inStore() {
-				if err := l.upload(ctx, w); err != nil {
-					return err
-				}
-				continue
-			}
-			end, err := l.putOne(ctx, w)
-			if err != nil {
-				return err
-			}
-			if end != nil {
-				ends = append(ends, end)
-			}
-			if len(w.later) == 0 || w.err != nil || late != nil && cpuTime()-held > unreportedCPU {
-				err = flush()
-			} else if late == nil {
-				late, held = time.After(l.job.batchTime()), cpuTime()
-			}
-			if err != nil {
+			if err := l.job.destination().put(ctx, l, w, putNow); err != nil {
 				return err
 			}
 		case <-late:
@@ -273,14 +239,14 @@ func (l *lane) putOne(ctx context.Context, w *work) (*Record, error) {
 	if w.err == nil {
 		began := time.Now()
 		l.at("write")
-		if w.out.remote {
-			err := l.sendOutput(ctx, w.out, r)
+		if w.out.parcel != nil {
+			err := l.sendOutput(ctx, w, r)
 			since(&l.meter.write, began)
 			return nil, err
 		}
 		w.err = retry(ctx, func() (err error) {
 			if err = l.fault("write"); err == nil {
-				err = ofStore(l.job.Output, w.out.commit(r), true)
+				err = l.job.outputFailure(w.out.commit(r))
 			}
 			if err != nil {
 				err = &sink.Error{Name: w.Out, Err: err}
@@ -300,7 +266,7 @@ func (l *lane) putOne(ctx context.Context, w *work) (*Record, error) {
 		l.meter.pictures.Add(1)
 	} else {
 		r = failed(w.Entry, w.err)
-		if r.Kind == IOError && r.Outage == 0 && refusesAll(ctx, w.Store, w.In, w.err) {
+		if r.Kind == IOError && r.Outage == 0 && w.origin().refusesAll(ctx, w.Store, w.In, w.err) {
 			r.Outage = fullOutage
 		}
 		r.Sample, r.Size, r.Borrowed, r.Seconds = w.sample, w.size, w.borrowed, time.Since(w.began).Seconds()

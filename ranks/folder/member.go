@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"halorun/internal/machine"
+	"halorun/internal/storage/head"
 	"halorun/ranks"
 	"halorun/ranks/meter"
 )
@@ -134,7 +135,7 @@ func (m *Member) meet(ctx context.Context, lanes bool) error {
 		return errors.New(o.Reason)
 	}
 	m.key, m.here = o.Key, o.Mark.Boot == m.boot
-	m.store.begin(ctx, m.job, fmt.Sprintf("m%d", m.epochs.get().Member), m.job.inStore() || m.canWrite(*o.Mark))
+	m.store.begin(ctx, m.job, fmt.Sprintf("m%d", m.epochs.get().Member), m.job.destination().admits(m, *o.Mark))
 	m.ready, m.cpuBefore = time.Now(), cpuTime()
 	e := m.epochs.get()
 	r := &report{Kind: tellReady, Head: e.Rank == e.Head}
@@ -142,7 +143,7 @@ func (m *Member) meet(ctx context.Context, lanes bool) error {
 		r.Lanes = m.job.lanes()
 	}
 	for number := range r.Lanes {
-		m.lanes = append(m.lanes, &lane{Member: m, number: number, opened: make(chan *work), computed: make(chan *work), dealt: make(chan []*work, 1), answers: make(chan *order, 1)})
+		m.lanes = append(m.lanes, &lane{Member: m, number: number, opened: make(chan *work), computed: make(chan *work), dealt: make(chan []*work, 1), checked: make(chan string, 1)})
 	}
 	return send(ctx, m.link, r)
 }
@@ -157,20 +158,15 @@ func (m *Member) listen(ctx context.Context) error {
 			return cause(ctx, err)
 		}
 		var o order
-		number, piece, err := parse(b, &o)
-		if piece != nil {
-			o.Lane = number
-		}
-		if err == nil && (o.Lane < 0 || o.Lane >= len(m.lanes)) && (piece != nil || o.Kind == orderAnswer) {
+		picture, inner, err := parse(b, &o)
+		if err == nil && o.Kind == orderAnswer && (o.Lane < 0 || o.Lane >= len(m.lanes)) {
 			err = fmt.Errorf("message for lane %d", o.Lane)
 		}
 		if err != nil {
 			return err
 		}
-		if piece != nil {
-			if to := m.lanes[o.Lane].input.Load(); to != nil {
-				to.write(piece)
-			}
+		if inner != nil {
+			m.deliver(picture, inner)
 			continue
 		}
 		switch o.Kind {
@@ -180,7 +176,7 @@ func (m *Member) listen(ctx context.Context) error {
 			if len(o.Entries) > 0 {
 				l.dealt <- m.begin(ctx, o.Entries)
 			} else {
-				l.answers <- &o
+				l.checked <- o.Reason
 			}
 		case orderCancel:
 			m.cancel(o.N)
@@ -212,8 +208,9 @@ func (m *Member) begin(ctx context.Context, entries []*Entry) (all []*work) {
 	defer m.mu.Unlock()
 	for _, e := range entries {
 		e.Store = m.job.Store
-		w := &work{Entry: e, size: e.Size, modTime: e.ModTime}
+		w := &work{Entry: e, size: e.Size, modTime: e.ModTime, answers: make(chan []byte)}
 		w.ctx, w.cancel = context.WithCancelCause(ctx)
+		w.head = head.Dial(toHead{m, w})
 		m.working[e.N] = w
 		all = append(all, w)
 	}
@@ -240,7 +237,9 @@ func (m *Member) forget(w *work) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	w.cancel(nil)
-	delete(m.working, w.N)
+	if m.working[w.N] == w { // it may have been dealt out again
+		delete(m.working, w.N)
+	}
 }
 
 func (m *Member) at(step string) {
@@ -307,9 +306,11 @@ type metered struct {
 	*tally
 }
 
-func (l metered) Send(ctx context.Context, b []byte) error {
-	l.sent.Add(int64(len(b)))
-	return l.Link.Send(ctx, b)
+func (l metered) Send(ctx context.Context, parts ...[]byte) error {
+	for _, b := range parts {
+		l.sent.Add(int64(len(b)))
+	}
+	return l.Link.Send(ctx, parts...)
 }
 
 func (l metered) Recv(ctx context.Context) ([]byte, error) {

@@ -176,7 +176,7 @@ func (g *together) commit() {
 	err := g.job.checkInput(d.store.ctx)
 	if err == nil {
 		if err = g.out.commit(&r); err != nil {
-			err = &sink.Error{Name: g.Out, Err: ofStore(d.job.Output, err, true)}
+			err = &sink.Error{Name: g.Out, Err: d.job.outputFailure(err)}
 		}
 	}
 	d.mu.Lock()

@@ -26,6 +26,8 @@ import (
 	"halorun/internal/raster/bands"
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
+	"halorun/internal/storage/head"
+	"halorun/internal/storage/head/headtest"
 	"halorun/internal/storage/remote"
 	"halorun/internal/storage/remote/remotetest"
 	"halorun/internal/storage/web/webtest"
@@ -186,7 +188,7 @@ func TestFilesAreFetchedTogetherAndOnce(t *testing.T) {
 			})
 		})
 		before, rank := server.Counts(), anywhere.Store{Remote: remotetest.Rank(launcher.Remote)}
-		sent := &Set{Root: set.Root, Files: set.Files}
+		sent := &Set{Root: set.Root, Files: set.Files, Exact: set.Exact}
 		if err := readPicture(sent.Open(t.Context(), rank)); err != nil || !sent.IsHere(t.Context(), rank) {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -250,7 +252,7 @@ func TestTimesPinWhatIsNotListed(t *testing.T) {
 	server.PageSize = 4
 	set, err := Glance(t.Context(), from, server.Address("plain/.zarray"))
 	must(t, err)
-	if set, err = set.Extend(t.Context(), from, describeCost); err != nil || !set.Partial || set.Files != 1 {
+	if set, err = set.Extend(t.Context(), from, storage.DescribeCost); err != nil || !set.Partial || set.Files != 1 {
 		t.Fatalf("%+v, %v", set, err)
 	}
 	must(t, errors.Join(readPicture(set.Open(t.Context(), from)), set.Check(t.Context(), from)))
@@ -277,13 +279,9 @@ func TestHostsReadAddressesThemselves(t *testing.T) {
 	if before := server.Counts(); !set.IsHere(t.Context(), from) || server.Counts() != before || set.Files != 1+across*across {
 		t.Errorf("%+v; counts rose from %+v to %+v", set, before, server.Counts())
 	}
-	sent := 0
-	must(t, readPicture(set.Fetch(t.Context(), withoutPaths{from}, Head{Room: 1 << 20, Fail: func(err error) { t.Error(err) },
-		Ask: func(ctx context.Context, question []byte) ([]byte, error) {
-			answer := slices.Concat(set.Answer(ctx, from, question)...)
-			sent += len(answer)
-			return answer, nil
-		}})))
+	client, served := headtest.Serve(t, set.Offer(from))
+	must(t, readPicture(set.Fetch(t.Context(), withoutPaths{from}, Head{Store: head.Dial(client), Room: 1 << 20, Fail: func(err error) { t.Error(err) }})))
+	sent := served.Bytes.Load()
 	if sent > 3*tile*tile {
 		t.Errorf("the head sent %d bytes", sent)
 	}

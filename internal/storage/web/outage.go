@@ -127,8 +127,12 @@ func (w *wait) allow(ctx context.Context, r *Request) error {
 	return w.waiter.Allow(ctx)
 }
 
-// Insist calls renew until it succeeds, for as long as a request would wait. It is for credentials that have worked.
-func (c *Client) Insist(ctx context.Context, renew func(context.Context) error) error {
+// Renew gets credentials. If they have worked before, it calls renew until that succeeds, for as long as a request would
+// wait. Otherwise a failure is likely the user's mistake, and it calls renew once. So does a nil Client.
+func (c *Client) Renew(ctx context.Context, worked bool, renew func(context.Context) error) error {
+	if c == nil || !worked {
+		return renew(ctx)
+	}
 	w := c.newWait()
 	defer func() { w.release() }()
 	var spent time.Duration

@@ -37,7 +37,7 @@ const parallel = 16
 type service struct {
 	options azcore.ClientOptions
 	login   *login
-	insist  insister
+	waiter  *web.Client // waits for a delegation key; may be nil
 	now     func() time.Time
 
 	mu       sync.Mutex
@@ -59,20 +59,15 @@ func New(client *web.Client, login string, getenv func(string) string) (remote.S
 	if err != nil {
 		return nil, err
 	}
-	s.insist = client.Insist
+	s.waiter = client
 	if t, ok := s.login.token.(*tokens); ok {
-		t.insist = client.Insist
+		t.waiter = client
 	}
 	return s, nil
 }
 
-// insister is web.Client.Insist.
-type insister func(context.Context, func(context.Context) error) error
-
-func once(ctx context.Context, try func(context.Context) error) error { return try(ctx) }
-
 func newService(transport http.RoundTripper, source string, getenv func(string) string) (*service, error) {
-	s := &service{insist: once, now: time.Now, accounts: map[string]*account{}}
+	s := &service{now: time.Now, accounts: map[string]*account{}}
 	s.options = azcore.ClientOptions{Transport: sender{transport}, Retry: policy.RetryOptions{MaxRetries: 1, RetryDelay: -1, ShouldRetry: web.IsStale}}
 	var err error
 	s.login, err = findLogin(source, getenv, s.options)

@@ -110,7 +110,7 @@ type delegation struct {
 
 // delegate returns a key that is valid until the given time. It asks for a new one twice a day.
 func (s *service) delegate(ctx context.Context, p place, now, until time.Time) (delegation, error) {
-	a, insist := p.account, s.insist
+	a := p.account
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.delegation.SignedExpiry.After(until) {
@@ -121,10 +121,7 @@ func (s *service) delegate(ctx context.Context, p place, now, until time.Time) (
 	}
 	var answer *http.Response
 	period := azservice.KeyInfo{Start: new(stamp(now.Add(-skew))), Expiry: new(stamp(now.Add(keyLife)))}
-	if a.delegation.secret == nil {
-		insist = once
-	}
-	err := insist(ctx, func(ctx context.Context) error {
+	err := s.waiter.Renew(ctx, a.delegation.secret != nil, func(ctx context.Context) error {
 		_, err := a.client.GetUserDelegationCredential(policy.WithCaptureResponse(web.Impatient(ctx), &answer), period, nil)
 		return s.failure(p, "sign", err)
 	})

@@ -13,6 +13,8 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
 	"github.com/Azure/azure-sdk-for-go/sdk/azidentity"
+
+	"halorun/internal/storage/web"
 )
 
 // askedToken returns the source of tokens that --login names, and its name in messages.
@@ -84,12 +86,12 @@ func (t fixedToken) GetToken(context.Context, policy.TokenRequestOptions) (azcor
 type tokens struct {
 	source               azcore.TokenCredential
 	name, advice, secret string
-	insist               insister
+	waiter               *web.Client // waits for a source that fails; may be nil
 	worked               atomic.Bool
 }
 
 func explained(name, advice, secret string, c azcore.TokenCredential, err error) (string, azcore.TokenCredential, error) {
-	t := &tokens{source: c, name: name, advice: advice, secret: secret, insist: once}
+	t := &tokens{source: c, name: name, advice: advice, secret: secret}
 	if err != nil {
 		return name, nil, t.failure(err)
 	}
@@ -97,11 +99,7 @@ func explained(name, advice, secret string, c azcore.TokenCredential, err error)
 }
 
 func (t *tokens) GetToken(ctx context.Context, o policy.TokenRequestOptions) (token azcore.AccessToken, err error) {
-	insist := once
-	if t.worked.Load() {
-		insist = t.insist
-	}
-	err = insist(ctx, func(ctx context.Context) (err error) {
+	err = t.waiter.Renew(ctx, t.worked.Load(), func(ctx context.Context) (err error) {
 		token, err = t.fetch(ctx, o)
 		return err
 	})

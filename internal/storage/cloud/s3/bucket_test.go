@@ -242,7 +242,7 @@ func TestKeysExpireDuringOutage(t *testing.T) {
 				accept(w, r)
 			}
 		})
-		s.keys = &keyring{insist: store.Client().Insist, fetch: func(context.Context) (keys, error) {
+		s.keys = &keyring{waiter: store.Client(), fetch: func(context.Context) (keys, error) {
 			if time.Now().Before(downUntil) {
 				return keys{}, errors.New("no answer")
 			}

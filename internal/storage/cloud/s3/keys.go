@@ -41,8 +41,8 @@ type keys struct {
 type keyring struct {
 	source string // for messages
 	fetch  func(context.Context) (keys, error)
-	fixed  bool                                                     // fetch always returns the same keys
-	insist func(context.Context, func(context.Context) error) error // web.Client.Insist; nil for fixed keys
+	fixed  bool        // fetch always returns the same keys
+	waiter *web.Client // waits for a source that fails; nil for fixed keys
 
 	mutex   sync.Mutex
 	current keys
@@ -59,18 +59,13 @@ func (r *keyring) get(ctx context.Context) (keys, error) {
 	if r.current.AccessKeyID != "" && (r.current.Expiration.IsZero() || time.Now().Before(r.renewAt)) {
 		return r.current, nil
 	}
-	var err error
-	if r.current.AccessKeyID == "" || r.insist == nil {
-		err = r.renew(web.Impatient(ctx))
-	} else {
-		err = r.insist(ctx, r.renew)
-	}
+	err := r.waiter.Renew(ctx, r.current.AccessKeyID != "", r.renew)
 	return r.current, err
 }
 
 // renew fails only if no valid keys are left.
 func (r *keyring) renew(ctx context.Context) error {
-	k, err := r.fetch(ctx)
+	k, err := r.fetch(web.Impatient(ctx))
 	switch {
 	case err == nil && (k.AccessKeyID == "" || k.SecretAccessKey == ""):
 		err = fmt.Errorf("the credentials for S3 from %s lack the key's ID or its secret; give both", r.source)

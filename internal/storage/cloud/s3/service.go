@@ -64,7 +64,7 @@ func New(client *web.Client, login string, getenv func(string) string) (remote.S
 	switch {
 	case s.keys == nil:
 	case !s.keys.fixed:
-		s.keys.insist = client.Insist
+		s.keys.waiter = client
 	case !s.keys.current.Expiration.IsZero():
 		s.warn("the exported keys for S3 expire in %v, and the job with them; for a longer job, unset them and set AWS_PROFILE, whose keys are renewed",
 			time.Until(s.keys.current.Expiration).Round(time.Minute))

@@ -60,6 +60,9 @@ func (addressRules) checkInput(string, bool) error  { return nil }
 func (addressRules) checkMatches(*runOptions) error { return nil }
 func (addressRules) checkPages(string) error        { return nil }
 
+func (addressRules) checkSingle(string) error   { return nil }
+func (addressRules) listDir(list string) string { return storage.Dir(list) }
+
 func (addressRules) checkOutput(o *runOptions) error {
 	switch _, key := storage.Split(o.Output); {
 	case strings.TrimSuffix(o.Input, "/") == strings.TrimSuffix(o.Output, "/"):
@@ -112,9 +115,28 @@ func (addressRules) isHarmless(table, output string) bool {
 	return path.Dir(table) == path.Dir(strings.TrimSuffix(output, "/")) || isInside(table, output)
 }
 
+func (addressRules) checkpointRoot(dir string, admit func(string) (string, error)) (string, error) {
+	dir, err := admit(dir)
+	if err != nil {
+		return "", usage("--checkpoint-dir: %v", err)
+	}
+	return strings.TrimRight(dir, "/"), nil
+}
+
 // urlRules are the rules for the web, which can be neither listed nor written.
 type urlRules struct{ addressRules }
 
 func (urlRules) isMany(context.Context, *runOptions, bool) (bool, error) { return false, nil }
 func (urlRules) checkExisting(context.Context, *runOptions) error        { return nil }
 func (urlRules) checkTable(_ *cli.Context, o *runOptions) error          { return unwritableTable(o.Table) }
+
+func (urlRules) checkSingle(input string) error {
+	if strings.HasSuffix(input, "/") || strings.Contains(input, "*") {
+		return usage("INPUT %s: a folder on the web cannot be listed; name its pictures in a list (@FILE), or use az:// or s3://", input)
+	}
+	return nil
+}
+
+func (urlRules) checkpointRoot(dir string, _ func(string) (string, error)) (string, error) {
+	return "", usage("--checkpoint-dir %s: a URL cannot be written; use a folder, az://CONTAINER/PATH or s3://BUCKET/KEY", storage.Public(dir))
+}

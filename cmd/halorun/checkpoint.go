@@ -27,22 +27,6 @@ func checkpointFlags() []cli.Flag {
 	}
 }
 
-// checkpointRoot returns the value of --checkpoint-dir as an absolute path, or an address without a slash at its end.
-func checkpointRoot(dir string, admit func(string) (string, error)) (string, error) {
-	if storage.IsWeb(dir) {
-		return "", usage("--checkpoint-dir %s: a URL cannot be written; use a folder, az://CONTAINER/PATH or s3://BUCKET/KEY", storage.Public(dir))
-	}
-	dir, err := admit(dir)
-	if err != nil {
-		return "", usage("--checkpoint-dir: %v", err)
-	}
-	dir, err = storage.Abs(dir)
-	if dir == "/" {
-		return dir, err
-	}
-	return strings.TrimRight(dir, "/"), err
-}
-
 // parseCheckpoint parses checkpointFlags.
 func parseCheckpoint(c *cli.Context, hosts []hostfiles.Host) (o job.Checkpoint, err error) {
 	switch mode := c.String("checkpoint"); mode {
@@ -76,12 +60,12 @@ func parseCheckpoint(c *cli.Context, hosts []hostfiles.Host) (o job.Checkpoint, 
 	}
 	if o.Root = c.String("checkpoint-dir"); o.Root != "" {
 		o.Shared = true
-		o.Root, err = checkpointRoot(o.Root, storesOf(c).Admit)
+		o.Root, err = rulesOf(o.Root).checkpointRoot(o.Root, storesOf(c).Admit)
 		if storage.IsAddress(o.Root) {
 			login := o.Flags["login"]
 			o.Flags, o.Hosts = flagsForStore(o.Flags), nil
-			if login != nil {
-				o.Flags["login"] = login // for messages; resume does not take it
+			if len(login) > 0 {
+				o.Flags["login"], o.Login = login, login[0] // for messages; resume does not take it
 			}
 		}
 		return o, err

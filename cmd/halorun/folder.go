@@ -140,8 +140,8 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 	if m.Dir, err = o.Admit(c.String("list-dir")); err != nil {
 		return usage("--list-dir: %v", err)
 	}
-	if o.Store.IsRemote(m.List) && !c.IsSet("list-dir") {
-		m.Dir = storage.Dir(m.List)
+	if !c.IsSet("list-dir") {
+		m.Dir = cmp.Or(rulesOf(m.List).listDir(m.List), m.Dir)
 	}
 	if m.Dir, err = storage.Abs(m.Dir); err != nil && !c.IsSet("list-dir") {
 		m.Dir, _ = unix.Getwd() // the working folder may not be readable, or may be gone

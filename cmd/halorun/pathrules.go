@@ -13,7 +13,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"halorun/internal/raster"
-	"halorun/internal/storage"
 	"halorun/internal/storage/local"
 	"halorun/kernels"
 	"halorun/launcher/observe/progress"
@@ -55,6 +54,9 @@ func (pathRules) checkMatches(o *runOptions) error {
 	return nil
 }
 
+func (pathRules) checkSingle(string) error { return nil }
+func (pathRules) listDir(string) string    { return "" }
+
 func (pathRules) checkPages(input string) error {
 	switch st, err := os.Stat(local.Root(input)); {
 	case err != nil:
@@ -74,8 +76,8 @@ func (pathRules) checkOutput(o *runOptions) error {
 	}
 	if o.Output != "-" {
 		if st, err := os.Stat(o.Output); err == nil && st.IsDir() || strings.HasSuffix(o.Output, "/") {
-			if storage.IsWeb(o.Input) && (strings.HasSuffix(o.Input, "/") || strings.Contains(o.Input, "*")) {
-				return usage("INPUT %s: a folder on the web cannot be listed; name its pictures in a list (@FILE), or use az:// or s3://", o.Input)
+			if err := rulesOf(o.Input).checkSingle(o.Input); err != nil {
+				return err
 			}
 			file := filepath.Join(o.Output, filepath.Base(o.Input))
 			if _, err := raster.FormatOf(file); err != nil || file == filepath.Clean(o.Input) {
@@ -136,4 +138,12 @@ func (pathRules) checkTable(c *cli.Context, o *runOptions) error {
 func (pathRules) isHarmless(table, _ string) bool {
 	_, err := os.Lstat(table)
 	return errors.Is(err, fs.ErrNotExist)
+}
+
+func (pathRules) checkpointRoot(dir string, admit func(string) (string, error)) (string, error) {
+	dir, err := admit(dir)
+	if err != nil {
+		return "", usage("--checkpoint-dir: %v", err)
+	}
+	return filepath.Abs(dir)
 }

@@ -158,7 +158,8 @@ func jobsPlace(c *cli.Context) (p jobs.Place, err error) {
 	stores := storesOf(cmp.Or(contextWith(c, "login"), c))
 	p = job.Place("", stores.Store)
 	if given(c, "checkpoint-dir") && value(c, "checkpoint-dir") != "" {
-		p.Root, err = checkpointRoot(value(c, "checkpoint-dir"), stores.Admit)
+		dir := value(c, "checkpoint-dir")
+		p.Root, err = rulesOf(dir).checkpointRoot(dir, stores.Admit)
 	} else {
 		p.Root, err = jobs.Root()
 	}

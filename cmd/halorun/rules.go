@@ -17,6 +17,10 @@ type rules interface {
 	checkInput(name string, isList bool) error
 	// checkMatches returns an error if INPUT is a pattern that matches no file.
 	checkMatches(o *runOptions) error
+	// checkSingle returns an error if an INPUT that was taken for one picture looks like many.
+	checkSingle(input string) error
+	// listDir returns the default of --list-dir, or "" for the working directory.
+	listDir(list string) string
 	// checkPages checks a single INPUT for --page all.
 	checkPages(input string) error
 
@@ -32,6 +36,8 @@ type rules interface {
 	checkTable(c *cli.Context, o *runOptions) error
 	// isHarmless reports whether a record that other users can write may name a table for an OUTPUT.
 	isHarmless(table, output string) bool
+	// checkpointRoot returns the value of --checkpoint-dir as an absolute name without a slash at its end.
+	checkpointRoot(dir string, admit func(string) (string, error)) (string, error)
 }
 
 func rulesOf(name string) rules {

@@ -22,7 +22,6 @@ import (
 	"halorun/internal/machine"
 	"halorun/internal/raster"
 	"halorun/internal/readable"
-	"halorun/internal/storage"
 	"halorun/kernels"
 	"halorun/launcher/job"
 	"halorun/launcher/jobs"
@@ -501,8 +500,8 @@ func (o *runOptions) resumption(r *job.Report) string {
 	if o.Checkpoint.Shared && os.Getenv(cmdline.Variable("checkpoint-dir")) == "" {
 		where = "--checkpoint-dir " + readable.Shell(o.Checkpoint.Root) + " "
 	}
-	if login := o.Checkpoint.Flags["login"]; len(login) > 0 && storage.IsAddress(o.Checkpoint.Root) {
-		where += "--login " + login[0] + " "
+	if o.Checkpoint.Login != "" {
+		where += "--login " + o.Checkpoint.Login + " "
 	}
 	return "halorun resume " + where + r.Job
 }

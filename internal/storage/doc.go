@@ -29,6 +29,7 @@
 //   - What Save has written is an object like any other. After Remove it is missing, and nothing else is.
 //   - An object has one real name, which leads to itself.
 //   - Discard leaves as little as Abort, can be repeated, and ignores names that are not those of drafts.
+//   - If a draft can be described, its commit keeps its size and time.
 //   - An isolated draft can be resumed like its original.
 //   - Each attempt on a machine gets the same hidden work folder for a name, and other names get other folders.
 //   - A folder never has two owners. After Release another process can lock it at once, and after Retire none can.
@@ -42,5 +43,6 @@
 //   - The draft of a folder lies in its final place, without its roots. Create refuses a second job, and with
 //     Folder.Replace the former version is lost at the start. MarkFile is the claim, which writers cannot change.
 //   - A listing sorts a folder as if its name ended with a slash.
+//   - A draft cannot be described. If one cannot be resumed, the error is also an ErrPartsLost.
 //   - A lock is a lease; see package lease. Another process takes it from an owner that has become silent.
 package storage

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"os"
 
 	"halorun/internal/raster"
 	"halorun/internal/storage"
@@ -27,28 +28,34 @@ func (p *pinned) Open(ctx context.Context, name string) (storage.Object, error) 
 	return p.Store.Open(ctx, name)
 }
 
-// openInput opens INPUT, or the root file of a picture that has many.
-func (r *run) openInput(ctx context.Context, p *picture) (err error) {
-	in := &p.job.Input
-	if !r.Store.IsRemote(r.Input) {
-		if *in, err = p.files.input(ctx, r.Input, r.Stdin); err == nil {
-			err = p.files.open(*in)
+// openRoot opens INPUT at its root, which is the result of anywhere.Store.Root. in owns the object.
+func (in *inherited) openRoot(ctx context.Context, store anywhere.Store, name, root string, stdin *os.File) (ranks.File, storage.Object, error) {
+	if store.IsRemote(name) {
+		object, err := store.Open(ctx, root)
+		if err != nil {
+			return ranks.File{}, nil, &raster.InputError{Name: name, Err: err}
 		}
-		if err == nil {
-			p.object = local.Of(p.files.source)
-		}
-		in.Store = r.Store
-		return err
+		in.owned = append(in.owned, object)
+		return ranks.File{Name: name, Path: root, Store: &pinned{store, root, object}}, object, nil
 	}
-	root, err := r.Store.Root(ctx, r.Input, raster.ShapeOf)
+	file, err := in.input(ctx, name, root, stdin)
 	if err == nil {
-		p.object, err = r.Store.Open(ctx, root)
+		err = in.open(file)
 	}
+	file.Store = store
+	return file, local.Of(in.source), err
+}
+
+// openInput opens INPUT, or the root file of a picture that has many.
+func (r *run) openInput(ctx context.Context, p *picture) error {
+	root, err := r.Store.Root(ctx, r.Input, raster.ShapeOf)
 	if err != nil {
 		return &raster.InputError{Name: r.Input, Err: err}
 	}
-	p.files.owned = append(p.files.owned, p.object)
-	*in = ranks.File{Name: r.Input, Path: root, Store: &pinned{r.Store, root, p.object}}
+	p.job.Input, p.object, err = p.files.openRoot(ctx, r.Store, r.Input, root, r.Stdin)
+	if err != nil || !storage.IsDistant(p.object) {
+		return err
+	}
 	if raster.Walks(storage.File{Context: ctx, Object: p.object}, r.Read) { // each look at its header would download it
 		err = r.Store.Remote.Spool(ctx, p.object)
 	}

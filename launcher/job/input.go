@@ -16,7 +16,6 @@ import (
 	"halorun/internal/raster/links"
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
-	"halorun/internal/storage/local"
 	"halorun/ranks"
 )
 
@@ -55,27 +54,19 @@ func (in *inherited) close() {
 
 // Input is an open file, the copy of a stream, or an object at an address. For a Zarr folder it is the root file.
 type Input struct {
-	File  *os.File // nil at an address
-	Name  string   // for messages
-	path  string   // "" for a stream, which has no folder
-	store anywhere.Store
-	far   storage.Object // if File is nil
+	File   *os.File // nil at an address
+	Name   string   // for messages
+	path   string   // "" for a stream, which has no folder
+	store  storage.Store
+	object storage.Object
 }
 
 // Close closes the Input.
-func (in Input) Close() error {
-	if in.far != nil {
-		return in.far.Close()
-	}
-	return in.File.Close()
-}
+func (in Input) Close() error { return in.object.Close() }
 
 // Picture returns the file as one that may refer to others. Closing one closes the other.
 func (in Input) Picture(ctx context.Context) storage.File {
-	f := storage.File{Context: ctx, Object: in.far}
-	if in.far == nil {
-		f = local.Read(ctx, in.File)
-	}
+	f := storage.File{Context: ctx, Object: in.object}
 	if in.path != "" {
 		f.Object = storage.Linked(f.Object, in.store, in.path)
 	}
@@ -91,13 +82,9 @@ func (in Input) Describe(ctx context.Context) (*raster.Description, error) {
 	if err != nil || !raster.Named(d.Format).Links() {
 		return d, err
 	}
-	var from storage.Store = in.store
-	if in.far != nil {
-		from = &pinned{in.store, in.path, in.far}
-	}
-	set, err := links.Glance(ctx, from, in.path)
+	set, err := links.Glance(ctx, in.store, in.path)
 	if err == nil {
-		set, err = set.Extend(ctx, from, mostListed)
+		set, err = set.Extend(ctx, in.store, mostListed)
 	}
 	if err != nil {
 		return nil, &raster.InputError{Name: in.Name, Err: err}
@@ -109,32 +96,29 @@ func (in Input) Describe(ctx context.Context) (*raster.Description, error) {
 
 // Open opens a file, a stream or an admitted address for random access, as a job opens INPUT.
 func Open(ctx context.Context, store anywhere.Store, name string, stdin *os.File) (Input, error) {
-	if store.IsRemote(name) {
-		root, err := store.Root(ctx, name, raster.ShapeOf)
-		var far storage.Object
-		if err == nil && storage.IsPrefix(root) {
-			err = errors.New("is a folder, not a picture")
-		} else if err == nil {
-			far, err = store.Open(ctx, root)
-		}
-		if errors.Is(err, fs.ErrNotExist) {
-			if isFolder, _ := store.HasKeys(ctx, storage.Join(name, "")); isFolder {
-				err = errors.New("is a folder, not a picture")
-			}
-		}
-		if err != nil {
-			return Input{}, &raster.InputError{Name: name, Err: err}
-		}
-		return Input{Name: name, path: root, store: store, far: far}, nil
+	errFolder := &raster.InputError{Name: name, Err: errors.New("is a folder, not a picture")}
+	root, err := store.Root(ctx, name, raster.ShapeOf)
+	if err != nil {
+		return Input{}, &raster.InputError{Name: name, Err: err}
+	} else if storage.IsPrefix(root) {
+		return Input{}, errFolder
 	}
 	var in inherited
 	defer in.close()
-	file, err := in.input(ctx, name, stdin)
-	if err == nil {
-		err = in.open(file)
+	file, object, err := in.openRoot(ctx, store, name, root, stdin)
+	if errors.Is(err, fs.ErrNotExist) {
+		if isFolder, _ := store.HasKeys(ctx, storage.Join(name, "")); isFolder {
+			err = errFolder
+		}
 	}
-	in.owned = slices.DeleteFunc(in.owned, func(f io.Closer) bool { return f == in.source })
-	return Input{File: in.source, Name: file.Name, path: file.Path, store: store}, err
+	if err != nil {
+		return Input{}, err
+	}
+	in.owned = slices.DeleteFunc(in.owned, func(c io.Closer) bool { // only the stream of a copy is closed now
+		f, isFile := c.(*os.File)
+		return !isFile || f == in.source
+	})
+	return Input{File: in.source, Name: file.Name, path: file.Path, store: file.Store, object: object}, nil
 }
 
 // ownFile reports whether a path may name an open file of this process, such as /dev/stdin.
@@ -144,9 +128,8 @@ func ownFile(path string) bool {
 
 // input opens INPUT. A stream is first copied to a temporary file, because ranks need random
 // access.
-func (in *inherited) input(ctx context.Context, name string, stdin *os.File) (ranks.File, error) {
+func (in *inherited) input(ctx context.Context, name, root string, stdin *os.File) (ranks.File, error) {
 	if name != "-" {
-		root := local.Root(name)
 		st, err := os.Stat(root)
 		switch {
 		case err != nil:

@@ -88,6 +88,7 @@ type Checkpoint struct {
 
 	Flags map[string][]string // stored with the job for 'halorun resume'
 	Hosts []string            // as in jobs.Job
+	Login string              // the --login that 'halorun resume' needs in order to read Flags
 	// Settings returns the settings for Flags. It is needed for jobs of an earlier version, which
 	// stored only Flags.
 	Settings func(flags map[string][]string) map[string]string

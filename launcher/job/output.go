@@ -102,8 +102,10 @@ func (r *run) createOutput(ctx context.Context, path string, o storage.Options) 
 	}
 	if errors.Is(err, storage.ErrNoDraft) {
 		local.Discard(o.Resume)
+		partsLost := errors.Is(err, storage.ErrPartsLost)
 		o.Resume = ""
-		if target, err = r.Store.Create(ctx, path, o); err == nil && r.Store.IsRemote(path) {
+		target, err = r.Store.Create(ctx, path, o)
+		if err == nil && partsLost {
 			r.Log.Warn(fmt.Sprintf("the store no longer has the unfinished %s; uploading it again", path))
 		}
 	}

@@ -131,7 +131,7 @@ func (c *receipt) beforeCommit(ctx context.Context, draft string) {
 		return
 	}
 	result := ""
-	if draft != "" && !c.Store.IsRemote(draft) { // a rename keeps sizes and times
+	if _, err := c.Store.Describe(ctx, draft); err == nil { // then its commit keeps sizes and times
 		result = c.result(ctx, draft)
 	}
 	c.save(ctx, result)

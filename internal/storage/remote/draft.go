@@ -129,6 +129,14 @@ func (s *Store) disown(o owner) {
 // Create implements storage.Store. Options.Draft counts only for a folder: Create takes over a claim that was made
 // with the same value, and begins that folder again.
 func (s *Store) Create(ctx context.Context, name string, o storage.Options) (storage.Target, error) {
+	target, err := s.create(ctx, name, o)
+	if errors.Is(err, storage.ErrNoDraft) {
+		err = storage.Errorf(errors.Join(err, storage.ErrPartsLost), "%v", err)
+	}
+	return target, err
+}
+
+func (s *Store) create(ctx context.Context, name string, o storage.Options) (storage.Target, error) {
 	switch err := checkName(ctx, name, o.Folder); {
 	case err != nil:
 		return nil, err

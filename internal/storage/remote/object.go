@@ -77,6 +77,9 @@ func (s *Store) OpenKnown(info storage.Info) storage.Object { return s.cached(s.
 
 // Describe implements storage.Finder, with one request. For a spooled object without an ETag, it describes the spool.
 func (s *Store) Describe(ctx context.Context, name string) (storage.Info, error) {
+	if isDraft(name) {
+		return storage.Info{}, fmt.Errorf("%s: a draft has no version yet: %w", name, errors.ErrUnsupported)
+	}
 	o := s.newObject(storage.Info{Name: name})
 	defer o.Close()
 	var copied storage.Info

@@ -113,7 +113,13 @@ func isolate(t *testing.T, s storage.Backend, dir string) {
 	if _, ok := w.(storage.PartWriter); ok { // only whole parts last
 		must(t, w.WriteAt(ctx, 2, []byte("cd")))
 	}
-	must(t, errors.Join(w.WriteAt(ctx, 0, []byte("ab")), w.Close(), second.Commit(ctx, false)))
+	must(t, errors.Join(w.WriteAt(ctx, 0, []byte("ab")), w.Close()))
+	before, unknown := s.Describe(ctx, second.Draft())
+	must(t, second.Commit(ctx, false))
+	after, err := s.Describe(ctx, name)
+	if err != nil || unknown == nil && (after.Size != before.Size || after.ModTime != before.ModTime) {
+		t.Errorf("the draft %+v has become %+v, %v", before, after, err)
+	}
 	if got, left := Get(t, s, name), list(t, s, dir); string(got) != "abcd" || len(left) != 1 {
 		t.Errorf("%q, %+v", got, left)
 	}

@@ -18,6 +18,7 @@ import (
 
 	"halorun/internal/storage"
 	"halorun/internal/storage/cloud/cloudtest"
+	"halorun/internal/storage/lease"
 	"halorun/internal/storage/remote"
 	"halorun/internal/storage/remote/remotetest"
 	"halorun/internal/storage/storagetest"
@@ -95,6 +96,7 @@ func TestServiceLaws(t *testing.T) {
 			launcher := remote.New(client, func(context.Context, string) (remote.Service, error) { return s, nil })
 			launcher.Grace = 0
 			storagetest.LawsWith(t, launcher, remotetest.Rank(launcher), folder.Address)
+			storagetest.BackendLaws(t, lease.Store{Store: launcher}, folder.Address)
 		})
 	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"halorun/internal/storage"
 	"halorun/internal/storage/cloud/cloudtest"
+	"halorun/internal/storage/lease"
 	"halorun/internal/storage/remote"
 	"halorun/internal/storage/remote/remotetest"
 	"halorun/internal/storage/storagetest"
@@ -39,6 +40,7 @@ func TestServiceLaws(t *testing.T) {
 			s := connect(t, folder, "")
 			launcher := remote.New(webtest.Client(), func(context.Context, string) (remote.Service, error) { return s, nil })
 			storagetest.LawsWith(t, launcher, remotetest.Rank(launcher), folder.Address)
+			storagetest.BackendLaws(t, lease.Store{Store: launcher}, folder.Address)
 			if left := folder.Unfinished(); left != nil {
 				t.Errorf("uploads are left: %q", left)
 			}

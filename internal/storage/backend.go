@@ -31,8 +31,6 @@ type Keeper interface {
 	MakeFolder(name string, parents bool) error
 	// RealName returns the absolute name to which symbolic links lead. The object need not exist, but its folder must.
 	RealName(name string) (string, error)
-	// SameFolder reports whether two names lead to the same folder.
-	SameFolder(a, b string) bool
 	// Sync makes a draft or an object survive a crash, or the names in a folder.
 	Sync(name string) error
 	// SyncAll is Sync for everything on the disk of a name, which takes less time than many calls.

@@ -19,9 +19,6 @@ func (Flat) MakeFolder(string, bool) error { return nil }
 // RealName implements Keeper.
 func (Flat) RealName(name string) (string, error) { return name, nil }
 
-// SameFolder implements Keeper.
-func (Flat) SameFolder(a, b string) bool { return a == b }
-
 // Sync implements Keeper.
 func (Flat) Sync(string) error { return nil }
 

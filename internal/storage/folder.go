@@ -74,7 +74,7 @@ func Foreign(name, entry string) error {
 	return &KeptError{name, fmt.Sprintf("is not replaced: it holds %q, which Halorun would not write; move that away, or choose another name", entry)}
 }
 
-// Shape says where the root file of an object lies, as far as its name tells. Stores know no formats, so callers say it.
+// Shape says where the root file of an object lies, as far as its name tells. Only callers know formats.
 type Shape int
 
 // The shapes of objects.

@@ -10,15 +10,16 @@ import (
 
 	"halorun/internal/files"
 	"halorun/internal/storage"
-	"halorun/internal/storage/local"
 )
 
-// SameFolder is Store.SameFolder without a store, which no name needs for it.
+// SameFolder reports whether two paths lead to the same existing folder. Addresses and empty names must be equal.
 func SameFolder(a, b string) bool {
-	if storage.IsAddress(a) {
-		return storage.Flat{}.SameFolder(a, b)
+	if a == "" || storage.IsAddress(a) {
+		return a == b
 	}
-	return local.Store{}.SameFolder(a, b)
+	first, errA := os.Stat(a)
+	second, errB := os.Stat(b)
+	return errA == nil && errB == nil && os.SameFile(first, second)
 }
 
 // Has reports whether a name is that of an object, or of a symbolic link, which may be broken.

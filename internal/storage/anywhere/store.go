@@ -78,9 +78,6 @@ func (s Store) MakeFolder(name string, parents bool) error {
 // RealName implements storage.Keeper.
 func (s Store) RealName(name string) (string, error) { return s.of(name).RealName(name) }
 
-// SameFolder implements storage.Keeper.
-func (s Store) SameFolder(a, b string) bool { return s.of(a).SameFolder(a, b) }
-
 // Sync implements storage.Keeper.
 func (s Store) Sync(name string) error { return s.of(name).Sync(name) }
 

@@ -97,8 +97,8 @@ func (st *State) ended() bool {
 }
 
 // watch returns the state when its holder has ended, or has been silent for so many periods. Otherwise the error is
-// storage.ErrLocked. It counts its own reads instead of comparing clocks. The first late writes may be those of a holder that
-// has just been stopped.
+// storage.ErrLocked. It counts its own reads instead of comparing clocks. The first late writes may be those of a
+// holder that has just been stopped.
 func watch(ctx context.Context, s *remote.Store, address string, st *State, periods, late int) (*State, error) {
 	const readsPerPeriod = 4
 	for silent := 0; !st.ended() && silent < periods*readsPerPeriod; silent++ {

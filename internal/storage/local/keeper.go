@@ -77,13 +77,6 @@ func (Store) MakeFolder(path string, parents bool) error {
 // RealName implements storage.Keeper.
 func (Store) RealName(path string) (string, error) { return files.Target(path) }
 
-// SameFolder implements storage.Keeper. The folder must exist.
-func (Store) SameFolder(a, b string) bool {
-	first, errA := os.Stat(a)
-	second, errB := os.Stat(b)
-	return errA == nil && errB == nil && os.SameFile(first, second)
-}
-
 // Sync implements storage.Keeper.
 func (Store) Sync(path string) error {
 	f, err := os.Open(path)

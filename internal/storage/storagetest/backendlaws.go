@@ -64,15 +64,11 @@ func removal(t *testing.T, s storage.Backend, dir string) {
 }
 
 func names(t *testing.T, s storage.Backend, dir string) {
-	must(t, s.MakeFolder(dir+"/sub", false))
 	name, err := s.RealName(dir + "/a")
 	must(t, err)
 	Put(t, s, name, []byte("a"))
 	if again, err := s.RealName(name); err != nil || again != name || string(Get(t, s, dir+"/a")) != "a" {
 		t.Errorf("%s leads to %s, %v", name, again, err)
-	}
-	if !s.SameFolder(dir, storage.Dir(name)) || s.SameFolder(dir, dir+"/sub") {
-		t.Error("SameFolder is wrong")
 	}
 }
 

@@ -127,8 +127,8 @@ func (w *wait) allow(ctx context.Context, r *Request) error {
 	return w.waiter.Allow(ctx)
 }
 
-// Renew gets credentials. If they have worked before, it calls renew until that succeeds, for as long as a request would
-// wait. Otherwise a failure is likely the user's mistake, and it calls renew once. So does a nil Client.
+// Renew gets credentials. If they have worked before, it calls renew until that succeeds, for as long as a request
+// would wait. Otherwise a failure is likely the user's mistake, and it calls renew once. So does a nil Client.
 func (c *Client) Renew(ctx context.Context, worked bool, renew func(context.Context) error) error {
 	if c == nil || !worked {
 		return renew(ctx)

@@ -34,6 +34,4 @@ func nameIn(folder, path string) (string, error) {
 }
 
 // SameFolder reports whether two paths lead to the same existing folder. Addresses must be equal.
-func SameFolder(a, b string) bool {
-	return a == "" && b == "" || anywhere.SameFolder(a, b)
-}
+func SameFolder(a, b string) bool { return anywhere.SameFolder(a, b) }

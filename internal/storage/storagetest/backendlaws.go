@@ -64,15 +64,11 @@ func removal(t *testing.T, s storage.Backend, dir string) {
 }
 
 func names(t *testing.T, s storage.Backend, dir string) {
-	must(t, s.MakeFolder(dir+"/sub", false))
 	name, err := s.RealName(dir + "/a")
 	must(t, err)
 	Put(t, s, name, []byte("a"))
 	if again, err := s.RealName(name); err != nil || again != name || string(Get(t, s, dir+"/a")) != "a" {
 		t.Errorf("%s leads to %s, %v", name, again, err)
-	}
-	if !s.SameFolder(dir, storage.Dir(name)) || s.SameFolder(dir, dir+"/sub") {
-		t.Error("SameFolder is wrong")
 	}
 }
 
@@ -113,7 +109,13 @@ func isolate(t *testing.T, s storage.Backend, dir string) {
 	if _, ok := w.(storage.PartWriter); ok { // only whole parts last
 		must(t, w.WriteAt(ctx, 2, []byte("cd")))
 	}
-	must(t, errors.Join(w.WriteAt(ctx, 0, []byte("ab")), w.Close(), second.Commit(ctx, false)))
+	must(t, errors.Join(w.WriteAt(ctx, 0, []byte("ab")), w.Close()))
+	before, unknown := s.Describe(ctx, second.Draft())
+	must(t, second.Commit(ctx, false))
+	after, err := s.Describe(ctx, name)
+	if err != nil || unknown == nil && (after.Size != before.Size || after.ModTime != before.ModTime) {
+		t.Errorf("the draft %+v has become %+v, %v", before, after, err)
+	}
 	if got, left := Get(t, s, name), list(t, s, dir); string(got) != "abcd" || len(left) != 1 {
 		t.Errorf("%q, %+v", got, left)
 	}

@@ -211,7 +211,7 @@ func (r *Rank) judge(ctx context.Context, heard <-chan rankPace, began time.Time
 		Least: cmp.Or(r.probe.Gain, plan.LeastGain(r.planning)), Weights: r.weights, Repeated: r.repeated,
 	}
 	if j.Stage == 0 {
-		j.RemoteBytes = r.picture.Distant
+		j.RemoteBytes = r.picture.RemoteBytes
 	}
 	for {
 		select {

@@ -3,14 +3,14 @@ package ranks
 import (
 	"slices"
 
-	"halorun/internal/raster/bands"
+	"halorun/internal/raster/chunkrows"
 	"halorun/internal/recipe"
 	"halorun/internal/rowbuf"
 	"halorun/internal/rowset"
 	"halorun/kernels"
 )
 
-// If a chain begins with a quarter turn of a tiled INPUT, a column of blocks holds whole rows of the turned
+// If a chain begins with a quarter turn of a tiled INPUT, a column of chunks holds whole rows of the turned
 // picture. Lanes then decode their own columns, and ranks neither keep nor exchange the picture.
 
 // firstStage returns the first stage that ranks compute in this epoch.
@@ -21,16 +21,16 @@ func (r *Rank) firstStage() int {
 	return r.picture.First
 }
 
-// readsColumns reports whether lanes decode columns of blocks. Neighbouring runs may both decode one. That
-// must cost at most a row of blocks for each border between ranks, and a tenth in all. In a distant file, it would
-// take a request for each block.
+// readsColumns reports whether lanes decode columns of chunks. Neighbouring runs may both decode one. That
+// must cost at most a chunk row for each border between ranks, and a tenth in all. In a remote file, it would
+// take a request for each chunk.
 func (r *Rank) readsColumns() bool {
 	p := r.picture
-	if !p.Blocks.Any() || p.Narrowed || p.Distant > 0 || len(r.plan.Fetchers) > 0 || r.job.Memory > 0 || !p.Stages[0].OnlyKeeps() || len(rowset.Union(r.plan.Stages[0].Held...)) > 0 {
+	if !p.Chunks.Any() || p.Narrowed || p.RemoteBytes > 0 || len(r.plan.Fetchers) > 0 || r.job.Memory > 0 || !p.Stages[0].OnlyKeeps() || len(rowset.Union(r.plan.Stages[0].Held...)) > 0 {
 		return false
 	}
 	in, turned := p.Stages[0].In, p.Stages[1]
-	if transposes, _, _ := turned.Turn(); !transposes || turned.Grid() != nil || p.Blocks.Width >= in.Width {
+	if transposes, _, _ := turned.Turn(); !transposes || turned.Grid() != nil || p.Chunks.Width >= in.Width {
 		return false
 	}
 	repeated, ranks := -in.Width, make(map[int]bool) // columns of pixels
@@ -44,19 +44,19 @@ func (r *Rank) readsColumns() bool {
 			repeated += turnedChunks(p, turned.InRows(run)).Len()
 		}
 	}
-	return 10*repeated <= in.Width && repeated*in.Height <= (len(ranks)-1)*p.Blocks.Height*in.Width
+	return 10*repeated <= in.Width && repeated*in.Height <= (len(ranks)-1)*p.Chunks.Height*in.Width
 }
 
-// turnedChunks extends rows of the turned picture to whole columns of INPUT's blocks.
+// turnedChunks extends rows of the turned picture to whole columns of INPUT's chunks.
 func turnedChunks(p *recipe.Picture, rows kernels.Rows) kernels.Rows {
-	g, height := bands.Grid{Height: p.Blocks.Width, Top: p.Blocks.Left}, p.Stages[1].In.Height
+	g, height := chunkrows.Grid{Height: p.Chunks.Width, Top: p.Chunks.Left}, p.Stages[1].In.Height
 	if _, _, flips := p.Stages[1].Turn(); flips {
 		g.Top = (g.Height - (g.Top+height)%g.Height) % g.Height
 	}
 	return kernels.Rows(g.Around(rows)).Clamp(height)
 }
 
-// columnReader returns a lane's reader for the turned picture. It holds one column of blocks.
+// columnReader returns a lane's reader for the turned picture. It holds one column of chunks.
 func (r *Rank) columnReader() kernels.Reader {
 	p := r.picture
 	var held kernels.Rows
@@ -65,7 +65,7 @@ func (r *Rank) columnReader() kernels.Reader {
 	return func(y int, dst [][]byte) error {
 		if rows == nil {
 			in := p.Stages[1].In
-			rows, block = rowbuf.New(p.Blocks.Width, in.RowBytes()), make([]byte, p.Blocks.Width*min(p.Blocks.Height, in.Width)*in.Channels)
+			rows, block = rowbuf.New(p.Chunks.Width, in.RowBytes()), make([]byte, p.Chunks.Width*min(p.Chunks.Height, in.Width)*in.Channels)
 		}
 		for _, row := range dst {
 			if y < held.Lo || y >= held.Hi {
@@ -81,14 +81,14 @@ func (r *Rank) columnReader() kernels.Reader {
 	}
 }
 
-// readColumn fills dst with the rows out of the turned picture. block is memory for one block.
+// readColumn fills dst with the rows out of the turned picture. chunk is memory for one chunk.
 func (r *Rank) readColumn(out kernels.Rows, dst [][]byte, block []byte) error {
 	st := r.picture.Stages[1]
 	op, in := st.Rearrange.Op.(kernels.Rearranged), st.Rearrange.In
 	_, mirrors, _ := st.Turn()
 	b, parts := op.Blocks(out)[0], slices.Clone(dst)
 	for y := 0; y < in.Height; y = b.In.Rows.Hi {
-		b.In.Rows = kernels.Rows(r.picture.Blocks.Around(kernels.Rows{Lo: y, Hi: y + 1})).Clamp(in.Height)
+		b.In.Rows = kernels.Rows(r.picture.Chunks.Around(kernels.Rows{Lo: y, Hi: y + 1})).Clamp(in.Height)
 		b.Out.Columns = b.In.Rows
 		if mirrors {
 			b.Out.Columns = kernels.Rows{Lo: in.Height - b.In.Rows.Hi, Hi: in.Height - y}

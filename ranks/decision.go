@@ -18,8 +18,8 @@ type stageDecision struct {
 	plan int // for which it was made; see Rank.plans
 }
 
-func newStageDecision(st kernels.Stage, rows rowset.Set, room kernels.Room) (*stageDecision, error) {
-	d, err := st.Global().Decide(st.Out, rows, room)
+func newStageDecision(st kernels.Stage, rows rowset.Set, budget kernels.Room) (*stageDecision, error) {
+	d, err := st.Global().Decide(st.Out, rows, budget)
 	return &stageDecision{Decision: d}, err
 }
 
@@ -89,7 +89,7 @@ func (r *Rank) prepareDecision(stage int) (*stageDecision, error) {
 	if before != nil && before.plan == r.plans {
 		return before, nil
 	}
-	d, err := newStageDecision(st, plan.RowsOf(r.world.Rank(), r.plan.Lanes), r.room(stage, before.bytes()))
+	d, err := newStageDecision(st, plan.RowsOf(r.world.Rank(), r.plan.Lanes), r.budget(stage, before.bytes()))
 	if err != nil {
 		return nil, fmt.Errorf("stage %d: %w", stage, err)
 	}

@@ -19,7 +19,7 @@ import (
 	"halorun/ranks/meter"
 )
 
-// fetchBytes is the memory of each lane for bytes of INPUT that were fetched without advice.
+// fetchBytes is the memory of each lane for bytes of INPUT that were fetched without a prefetch.
 const fetchBytes = 4 << 20
 
 // fetches reports whether ranks that cannot open INPUT get its bytes from the head, instead of rows.
@@ -46,7 +46,7 @@ func (r *Rank) withInput(ctx context.Context, work func(context.Context) error) 
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	from := fetcher{in: r.job.Input, room: r.plan.Lanes * fetchBytes, waited: &r.fetched, fail: cancel}
+	from := fetcher{in: r.job.Input, budget: r.plan.Lanes * fetchBytes, waited: &r.fetched, fail: cancel}
 	var s *source
 	f, err := from.open(ctx, group.Conn(r.world.World, r.job.Head, tag), r.inputBytes)
 	if err == nil {
@@ -116,7 +116,7 @@ func (a *answering) Send(ctx context.Context, bufs ...[]byte) error {
 // fetcher opens INPUT in the head's store.
 type fetcher struct {
 	in     File
-	room   int           // bytes for reading ahead
+	budget int           // bytes for reading ahead
 	waited *atomic.Int64 // gets the time of waiting for the head
 	fail   func(error)   // ends the work, since a decoder may take a failed read for damage that it can forgive
 	store  *head.Store   // set by open
@@ -129,10 +129,10 @@ func (f *fetcher) open(ctx context.Context, c head.Conn, size int64) (storage.Fi
 		o := watched{f.store.OpenKnown(storage.Info{Size: size}), func(n int, err error) {
 			f.fail(fmt.Errorf("fetch %d bytes of %s: %w", n, in.Name, err))
 		}}
-		return storage.File{Context: ctx, Object: timed{storage.ReadAhead(ctx, o, size, int64(f.room)), f.waited}}, nil
+		return storage.File{Context: ctx, Object: timed{storage.ReadAhead(ctx, o, size, int64(f.budget)), f.waited}}, nil
 	}
 	f.store = head.Dial(timedConn{c, f.waited})
-	file, err := in.Links.Fetch(ctx, in.store(), links.Head{Store: f.store, Room: f.room, Fail: func(err error) {
+	file, err := in.Links.Fetch(ctx, in.store(), links.Head{Store: f.store, Room: f.budget, Fail: func(err error) {
 		if errors.As(err, new(*links.ReadError)) {
 			f.fail(&raster.InputError{Name: in.Name, Err: err})
 		}

@@ -45,11 +45,11 @@ type Job struct {
 	Threads  int `json:"threads"`   // lanes per rank
 	Shrink   int `json:"shrink"`    // number of times to halve the tile height, to save memory
 	// Memory is the number of bytes that a process may use; 0 means as much as its host can spare.
-	Memory  int64  `json:"memory"`
-	Decoder int64  `json:"decoder"`         // minimum for decoding INPUT, within Memory; see FitMemory
-	Bands   int64  `json:"bands,omitempty"` // for the rows of blocks that lanes collect, within Memory; see FitMemory
-	Scratch string `json:"scratch"`         // folder for data beyond memory; "" for the host's default
-	Fsync   bool   `json:"fsync"`           // sync OUTPUT before the ranks finish
+	Memory    int64  `json:"memory"`
+	Decoder   int64  `json:"decoder"`              // minimum for decoding INPUT, within Memory; see FitMemory
+	ChunkRows int64  `json:"chunk_rows,omitempty"` // for the chunk rows that lanes collect, within Memory; see FitMemory
+	Scratch   string `json:"scratch"`              // folder for data beyond memory; "" for the host's default
+	Fsync     bool   `json:"fsync"`                // sync OUTPUT before the ranks finish
 
 	Checkpoint checkpoint.Options `json:"checkpoint"`
 	// Sink, unless nil, replaces sink.New.

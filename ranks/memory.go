@@ -34,8 +34,8 @@ const (
 	metadataCopies = 6
 	// aheadBytes is the largest size of the rows of INPUT that are decoded ahead.
 	aheadBytes = 64 << 20
-	// largestBlock is the largest strip or tile of INPUT that any rank may decode. Larger ones are streams.
-	largestBlock = 256 << 20
+	// largestChunk is the largest strip or tile of INPUT that any rank may decode. Larger ones are streams.
+	largestChunk = 256 << 20
 	// leastDecision is the minimum memory for the decision of a large picture. With less, it would
 	// spend too much time on its scratch file.
 	leastDecision = 4 << 20
@@ -65,15 +65,15 @@ func (j Job) writesToStore() bool {
 // working returns the memory needed to compute a stage with tiles of the given height, in a world
 // of the given size.
 func (j Job) working(s kernels.Stage, encodes bool, size, tileRows int) int64 {
-	// The three chunks are the buffers of fetch and of lend.
-	chunk := int64(chunkBytes)
+	// The three batches are the buffers of fetch and of lend.
+	batch := int64(batchBytes)
 	if s.Rearrange != nil {
-		chunk = j.rearrangedBytes()
+		batch = j.rearrangedBytes()
 	}
 	if s.Grid() != nil {
 		j.Threads = 1 // see gridPlan
 	}
-	lane := s.Memory() + 3*max(chunk, int64(s.In.RowBytes()))
+	lane := s.Memory() + 3*max(batch, int64(s.In.RowBytes()))
 	return ProgramBytes + int64(size)*messageBytes + int64(j.lanes())*lane + int64(tileRows)*j.tileRowBytes(s, encodes, size)
 }
 
@@ -87,18 +87,18 @@ func (j Job) tileRowBytes(s kernels.Stage, encodes bool, size int) int64 {
 	return (tiles + int64(size)) * int64(s.Out.RowBytes())
 }
 
-// writing returns the least memory for the table, and for encoding blocks or for another program that encodes.
+// writing returns the least memory for the table, and for encoding chunks or for another program that encodes.
 func (j Job) writing(p *recipe.Picture) int64 {
-	if p.Output.InBlocks() {
-		return p.TableBytes(j.lanes()) + int64(j.lanes()+1)*p.Output.Blocks().LaneBytes()
+	if p.Output.InChunks() {
+		return p.TableBytes(j.lanes()) + int64(j.lanes()+1)*p.Output.Chunks().LaneBytes()
 	}
 	return p.TableBytes(j.lanes()) + p.Output.Beside()
 }
 
 // available returns the part of Job.Memory that is left after metadata, decoder, rows decoded ahead,
-// writing, bytes of a distant INPUT or OUTPUT, and the garbage collector's reserve.
+// writing, bytes of a remote INPUT or OUTPUT, and the garbage collector's reserve.
 func (j Job) available(p *recipe.Picture) int64 {
-	n := j.Memory - metadataCopies*p.Input.Meta.Bytes() - j.writing(p) - p.Fetching(j.lanes()) - j.Bands
+	n := j.Memory - metadataCopies*p.Input.Meta.Bytes() - j.writing(p) - p.Fetching(j.lanes()) - j.ChunkRows
 	decoder, ahead := j.decoding()
 	if p.Least > 0 {
 		n -= decoder
@@ -159,7 +159,7 @@ func (j Job) ownMemory(p *recipe.Picture, size int) int64 {
 	return n
 }
 
-// FitMemory sets Decoder and Bands, and returns an error if Memory or 'ulimit -v' is too small for a world of the
+// FitMemory sets Decoder and ChunkRows, and returns an error if Memory or 'ulimit -v' is too small for a world of the
 // given size.
 func (j *Job) FitMemory(p *recipe.Picture, size int) error {
 	j.Decoder = p.Least
@@ -168,13 +168,13 @@ func (j *Job) FitMemory(p *recipe.Picture, size int) error {
 		return err
 	}
 	if j.Memory >= least {
-		// Rows of blocks that fit into two thirds of the spare memory need not go through the scratch file.
-		band := int64(p.Blocks.Height) * int64(p.Stages[0].In.RowBytes())
-		each, spare := band+band/8+p.Least, (j.Memory-least)*2/3
-		if band > 0 {
+		// Chunk rows that fit into two thirds of the spare memory need not go through the scratch file.
+		chunkRow := int64(p.Chunks.Height) * int64(p.Stages[0].In.RowBytes())
+		each, spare := chunkRow+chunkRow/8+p.Least, (j.Memory-least)*2/3
+		if chunkRow > 0 {
 			j.Decoder += min(spare/each, int64(2*j.lanes())) * each
 		}
-		j.fitBands(p, size)
+		j.fitChunkRows(p, size)
 		return nil
 	}
 	mib := (least + 1<<20 - 1) >> 20
@@ -185,18 +185,18 @@ func (j *Job) FitMemory(p *recipe.Picture, size int) error {
 		mib, j.Memory>>20, j.lanes(), p.Stages[0].In.RowBytes(), mib)
 }
 
-// fitBands gives the rows of blocks of OUTPUT most of the memory that is left, or half if decisions need some, too.
+// fitChunkRows gives the chunk rows of OUTPUT most of the memory that is left, or half if decisions need some, too.
 // What does not fit goes through the scratch file.
-func (j *Job) fitBands(p *recipe.Picture, size int) {
-	j.Bands = 0
-	if !p.Output.InBlocks() {
+func (j *Job) fitChunkRows(p *recipe.Picture, size int) {
+	j.ChunkRows = 0
+	if !p.Output.InChunks() {
 		return
 	}
 	left := j.available(p)
 	for _, s := range p.Stages {
 		left = min(left, j.available(p)-j.working(s, false, size, 2*max(j.TileRows, tilesize.Rows(s))))
 	}
-	j.Bands = max(1, min(left*7/8/int64(min(2, len(p.Stages))), int64(j.lanes())*p.Output.Blocks().BandBytes()))
+	j.ChunkRows = max(1, min(left*7/8/int64(min(2, len(p.Stages))), int64(j.lanes())*p.Output.Chunks().ChunkRowBytes()))
 }
 
 // mostTileRows returns the largest tile height of a stage for which there is memory.
@@ -211,7 +211,7 @@ func (j Job) mostTileRows(p *recipe.Picture, s kernels.Stage, encodes bool, size
 
 // room returns the memory for a stage's decision. before is the number of bytes that the previous
 // decision still uses.
-func (r *Rank) room(stage int, before int64) kernels.Room {
+func (r *Rank) budget(stage int, before int64) kernels.Room {
 	bytes, stages := r.waitingBytes(), int64(0)
 	for i, s := range r.picture.Stages {
 		if r.job.Memory > 0 {
@@ -242,15 +242,15 @@ func (r *Rank) cacheBytes(st kernels.Stage, plan plan.Stage) int64 {
 	for _, runs := range plan.Runs {
 		if len(runs) > 0 {
 			tile := kernels.Rows{Hi: plan.MaxHeight(runs)}
-			wanted += 2 * (int64(st.InRows(tile).Len())*int64(st.In.RowBytes()) + 2*max(chunkBytes, int64(st.In.RowBytes())))
+			wanted += 2 * (int64(st.InRows(tile).Len())*int64(st.In.RowBytes()) + 2*max(batchBytes, int64(st.In.RowBytes())))
 		}
 	}
 	return max(1, min(ahead, max(leastAhead, wanted)))
 }
 
-// shelfBytes returns the memory for segments that wait for their place. It is part of the garbage
+// spillBytes returns the memory for segments that wait for their place. It is part of the garbage
 // collector's reserve.
-func (r *Rank) shelfBytes() int64 { return r.waitingBytes() / 32 }
+func (r *Rank) spillBytes() int64 { return r.waitingBytes() / 32 }
 
 // waitingBytes returns the memory from which data that only waits gets its shares. Beside user code, a scratch file
 // costs little, and a model may need all the memory.

@@ -91,7 +91,7 @@ func (r *Rank) makePlan(known plan.Job) plan.Plan {
 func (j Job) forPlanner(p *recipe.Picture, known plan.Job, spread bool) plan.Job {
 	size := len(known.Input.Readers)
 	known.Stages, known.First, known.Spread = p.Stages, p.First, spread
-	known.Input.Sequential, known.Input.Chunks = !p.Direct, p.Blocks
+	known.Input.Sequential, known.Input.Chunks = !p.Direct, p.Chunks
 	known.Ranks, known.Leaving, known.Lanes = j.ranks(size)-j.Leaving, j.Leaving, j.lanes()
 	known.TileRows, known.Shrink = j.TileRows, j.Shrink
 	for i, s := range p.Stages {
@@ -161,8 +161,8 @@ func (r *Rank) openStages() {
 	r.openGrids()
 	c := r.job.forSink(p)
 	c.Life, c.Ledger, c.CutOff, c.Meter, c.Probe = r.life, r.ledger, &r.cutOff, r.meter, r.probe
-	c.SpillBytes, c.ChunkRowBytes = r.shelfBytes(), r.job.Bands
-	if c.ChunkRowBytes == 0 && p.Output.InBlocks() {
+	c.SpillBytes, c.ChunkRowBytes = r.spillBytes(), r.job.ChunkRows
+	if c.ChunkRowBytes == 0 && p.Output.InChunks() {
 		c.ChunkRowBytes = r.memory() / 2
 	}
 	if r.job.Sink != nil {

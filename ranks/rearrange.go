@@ -50,15 +50,15 @@ func (r *Rank) openRearranged(ctx context.Context, g *errgroup.Group, st kernels
 			readers[lane] = laneReader{supply: s, sent: s.turned()}
 			continue
 		}
-		chunksOf := func(rank int) []kernels.Rows {
-			return chunks(st, plan.Runs[rank*r.plan.Lanes+lane], nil, r.job.rearrangedRows(st.In))
+		batchesOf := func(rank int) []kernels.Rows {
+			return batches(st, plan.Runs[rank*r.plan.Lanes+lane], nil, r.job.rearrangedRows(st.In))
 		}
 		flow := comm.Flow{Have: s.have}
 		for to := range r.world.Size() {
 			if s.owned[to].Len() == source.Height {
 				continue
 			}
-			for _, c := range chunksOf(to) {
+			for _, c := range batchesOf(to) {
 				for _, b := range op.Blocks(c) {
 					if !b.In.Empty() && !has(to, b.In) {
 						flow.Need = append(flow.Need, comm.Placed{Rank: to, Rect: comm.Rect{
@@ -80,8 +80,8 @@ func (r *Rank) openRearranged(ctx context.Context, g *errgroup.Group, st kernels
 			fetched++
 			return mover.Fetch(ctx, fetched-1, dst)
 		}
-		read, mine := st.Rearranged(area), chunksOf(r.world.Rank())
-		readers[lane] = laneReader{supply: s, sent: fetchChunks(ctx, g, mine, st.In.RowBytes(), true, func(i int, rows [][]byte) error {
+		read, mine := st.Rearranged(area), batchesOf(r.world.Rank())
+		readers[lane] = laneReader{supply: s, sent: fetchBatches(ctx, g, mine, st.In.RowBytes(), true, func(i int, rows [][]byte) error {
 			return read(mine[i].Lo, rows)
 		})}
 	}

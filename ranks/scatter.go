@@ -9,7 +9,7 @@ import (
 
 	"halorun/comm"
 	"halorun/internal/raster"
-	"halorun/internal/raster/bands"
+	"halorun/internal/raster/chunkrows"
 	"halorun/internal/rowset"
 	"halorun/kernels"
 	"halorun/ranks/checkpoint"
@@ -19,7 +19,7 @@ import (
 )
 
 // scatter is the supplier of the first stage. Ranks that can read INPUT do so, and the source sends
-// the other ranks their rows. If INPUT has blocks, one member decodes each row of blocks, and sends its
+// the other ranks their rows. If INPUT has chunks, one member decodes each chunk row, and sends its
 // neighbours their halo. Otherwise each rank reads or receives its halo with its tiles.
 func (r *Rank) scatter(ctx context.Context, use func(context.Context, supply) error) error {
 	return r.withInput(ctx, func(ctx context.Context) error {
@@ -35,8 +35,8 @@ func (r *Rank) scatterFor(st kernels.Stage, plan plan.Stage) supply {
 	p, in := r.picture, st.In
 	all := kernels.Rows{Hi: in.Height}
 	s := supply{owned: make([]rowset.Set, r.world.Size()), kind: meter.Scatter, step: "scatter"}
-	if p.Blocks.Any() {
-		s.owned, s.asks = r.plan.Decoders(st, plan, p.Blocks, r.job.Head), r.plan.Readers
+	if p.Chunks.Any() {
+		s.owned, s.asks = r.plan.Decoders(st, plan, p.Chunks, r.job.Head), r.plan.Readers
 		for m, runs := range s.owned {
 			for _, rows := range runs {
 				s.have = append(s.have, comm.Placed{Rank: m, Rect: group.Rect(rows, in.RowBytes())})
@@ -56,7 +56,7 @@ func (r *Rank) scatterFor(st kernels.Stage, plan plan.Stage) supply {
 	s.kind, s.step = meter.Read, "read"
 	take := func(y int, dst [][]byte) error { return r.source.ReadPart(p.Columns.Lo, y, dst) }
 	s.read = func(int) kernels.Reader { return r.checked(take) }
-	if p.Blocks.Any() || !p.Direct {
+	if p.Chunks.Any() || !p.Direct {
 		take = r.cache(st, plan, &s).Take
 	}
 	if p.Areas {
@@ -77,11 +77,11 @@ func (r *Rank) readArea(a kernels.Area, dst [][]byte) error {
 
 // cache makes the lanes read through a cache, which keeps each row that this member decodes until all lanes
 // of all ranks have taken it.
-func (r *Rank) cache(st kernels.Stage, plan plan.Stage, s *supply) *bands.Cache {
+func (r *Rank) cache(st kernels.Stage, plan plan.Stage, s *supply) *chunkrows.Cache {
 	self := r.world.Rank()
-	wanted := make([][]bands.Span, len(plan.Runs))
+	wanted := make([][]chunkrows.Span, len(plan.Runs))
 	for l, runs := range plan.Runs {
-		for _, rows := range rowset.Set(chunks(st, runs, nil, st.In.Height)).And(s.owned[self]) {
+		for _, rows := range rowset.Set(batches(st, runs, nil, st.In.Height)).And(s.owned[self]) {
 			wanted[l] = append(wanted[l], rows)
 		}
 	}

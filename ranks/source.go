@@ -24,8 +24,8 @@ func (j Job) readOptions() raster.Options {
 	if j.Table.Name != "" {
 		o.Needs = nil // the table has all bands
 	}
-	// A decoder needs up to eight times a block's size.
-	o.Block = min(largestBlock, cmp.Or(j.Memory/4, o.Memory/int64(runtime.NumCPU()))/8)
+	// A decoder needs up to eight times a chunk's size.
+	o.Block = min(largestChunk, cmp.Or(j.Memory/4, o.Memory/int64(runtime.NumCPU()))/8)
 	o.Scratch = scratch.In(j.Scratch)
 	return o
 }

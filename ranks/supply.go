@@ -28,7 +28,7 @@ type supply struct {
 	owned []rowset.Set                  // by rank: the rows that it gets with read
 	read  func(lane int) kernels.Reader // nil if this rank owns no rows
 	// asks says by rank that it fetches rows only when it needs them. Lending a row may decode a whole row
-	// of blocks, which would then fill the lender's memory. It is nil if lending is cheap.
+	// of chunks, which would then fill the lender's memory. It is nil if lending is cheap.
 	asks  []bool
 	begin func(context.Context, *errgroup.Group) // called first, unless nil
 	kind  meter.Activity                         // category of the waiting time
@@ -38,11 +38,11 @@ type supply struct {
 // supplier calls use with the supply of a stage for the present plan.
 type supplier func(ctx context.Context, use func(context.Context, supply) error) error
 
-// chunkBytes is the size of the messages that carry rows to a lane. Very short rows may make
+// batchBytes is the size of the messages that carry rows to a lane. Very short rows may make
 // smaller messages.
 const (
-	chunkBytes    = 1 << 20
-	mostChunkRows = 4096
+	batchBytes    = 1 << 20
+	mostBatchRows = 4096
 )
 
 // openReaders starts sending and receiving the rows of a stage's input. It returns a reader for
@@ -55,7 +55,7 @@ func (r *Rank) openReaders(ctx context.Context, g *errgroup.Group, st kernels.St
 		return r.openRearranged(ctx, g, st, plan, s)
 	}
 	rowBytes := st.In.RowBytes()
-	chunkRows := min(max(1, chunkBytes/rowBytes), mostChunkRows, st.In.Height)
+	batchRows := min(max(1, batchBytes/rowBytes), mostBatchRows, st.In.Height)
 	var lent rowbuf.Pool
 	lend := func(_ context.Context, q comm.Rect) ([][]byte, error) {
 		dst := lent.Get(int(q.Y1-q.Y0), rowBytes)
@@ -67,7 +67,7 @@ func (r *Rank) openReaders(ctx context.Context, g *errgroup.Group, st kernels.St
 		flow := comm.Flow{Have: s.have}
 		var mine []kernels.Rows
 		for to := range r.world.Size() {
-			for _, c := range chunks(st, plan.Runs[to*r.plan.Lanes+lane], own[to], chunkRows) {
+			for _, c := range batches(st, plan.Runs[to*r.plan.Lanes+lane], own[to], batchRows) {
 				flow.Need = append(flow.Need, comm.Placed{Rank: to, Rect: group.Rect(c, rowBytes)})
 				if to == self {
 					mine = append(mine, c)
@@ -77,7 +77,7 @@ func (r *Rank) openReaders(ctx context.Context, g *errgroup.Group, st kernels.St
 		mover := r.world.NewMover(r.world.Tag(), flow, lend)
 		mover.Done, mover.Ask = lent.Put, s.asks != nil
 		g.Go(func() error { return mover.Serve(ctx) })
-		readers[lane] = laneReader{supply: s, own: own[self], sent: fetchChunks(ctx, g, mine, rowBytes, !mover.Ask || !s.asks[self], func(i int, rows [][]byte) error {
+		readers[lane] = laneReader{supply: s, own: own[self], sent: fetchBatches(ctx, g, mine, rowBytes, !mover.Ask || !s.asks[self], func(i int, rows [][]byte) error {
 			return mover.Fetch(ctx, i, rows)
 		})}
 		if s.read != nil {
@@ -122,40 +122,40 @@ func (l *laneReader) rows(y int, dst [][]byte) error {
 	return nil
 }
 
-// chunks returns the input rows of the runs, without the rank's own rows, in pieces of at most n
+// batches returns the input rows of the runs, without the rank's own rows, in pieces of at most n
 // rows. Rows that two successive runs share occur once, because the lane's pipeline still has them.
-func chunks(s kernels.Stage, runs []kernels.Rows, own rowset.Set, n int) []kernels.Rows {
-	var cs []kernels.Rows
+func batches(s kernels.Stage, runs []kernels.Rows, own rowset.Set, n int) []kernels.Rows {
+	var all []kernels.Rows
 	seen := 0
 	for _, run := range runs {
 		need := s.InRows(run)
 		first := max(need.Lo, seen)
 		seen = max(need.Hi, seen)
-		cs = append(cs, rowset.Cut(rowset.Set{{Lo: first, Hi: max(first, need.Hi)}}.Without(own), n)...)
+		all = append(all, rowset.Cut(rowset.Set{{Lo: first, Hi: max(first, need.Hi)}}.Without(own), n)...)
 	}
-	return cs
+	return all
 }
 
-// fetchChunks gets the chunks for the lane that reads them, one ahead of it or on demand. fetch fills the
-// rows of chunk i.
-func fetchChunks(ctx context.Context, g *errgroup.Group, cs []kernels.Rows, rowBytes int, ahead bool, fetch func(i int, rows [][]byte) error) kernels.Reader {
-	type chunk struct {
+// fetchBatches gets the batches for the lane that reads them, one ahead of it or on demand. fetch fills the
+// rows of batch i.
+func fetchBatches(ctx context.Context, g *errgroup.Group, all []kernels.Rows, rowBytes int, ahead bool, fetch func(i int, rows [][]byte) error) kernels.Reader {
+	type batch struct {
 		at   kernels.Rows
 		rows [][]byte
 	}
-	ready, free := make(chan chunk), make(chan [][]byte, 2)
+	ready, free := make(chan batch), make(chan [][]byte, 2)
 	highest := 0
-	for _, c := range cs {
+	for _, c := range all {
 		highest = max(highest, c.Len())
 	}
-	current := chunk{rows: rowbuf.New(highest, rowBytes)}
+	current := batch{rows: rowbuf.New(highest, rowBytes)}
 	if ahead {
 		free <- rowbuf.New(highest, rowBytes)
 	}
 	var failed error // written before ready is closed
 	g.Go(func() error {
 		defer close(ready)
-		for i, c := range cs {
+		for i, c := range all {
 			var rows [][]byte
 			select {
 			case rows = <-free:
@@ -166,7 +166,7 @@ func fetchChunks(ctx context.Context, g *errgroup.Group, cs []kernels.Rows, rowB
 				return failed
 			}
 			select {
-			case ready <- chunk{c, rows}:
+			case ready <- batch{c, rows}:
 			case <-ctx.Done():
 				return context.Cause(ctx)
 			}

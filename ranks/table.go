@@ -24,7 +24,7 @@ func (r *Rank) measure(ctx context.Context, stage int) error {
 		return nil
 	}
 	labels, layout := r.decisions[stage].Decision.(kernels.Labelled), r.picture.TableLayout()
-	pages := layout.NewPages(r.shelfBytes(), scratch.In(r.job.Scratch))
+	pages := layout.NewPages(r.spillBytes(), scratch.In(r.job.Scratch))
 	defer pages.Close()
 	st, tileRows := r.picture.Measuring()
 	plan := plan.Stage{TileRows: tileRows, Runs: r.plan.Stages[stage].RunsWithHeld(r.plan.Lanes)}

@@ -13,7 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"halorun/internal/raster/bands"
+	"halorun/internal/raster/chunkrows"
 	"halorun/internal/storage"
 	"halorun/internal/testsample"
 )
@@ -46,11 +46,11 @@ func (s *slow) Close() error { return nil }
 // file returns the object as a store opens it, but with only the given number of its first bytes.
 func (s *slow) file(first int) storage.File {
 	known := storage.Piece{Bytes: s.content[:min(first, len(s.content))]}
-	return storage.File{Context: context.Background(), Object: storage.Distant(s, int64(len(s.content)), known)}
+	return storage.File{Context: context.Background(), Object: storage.Remote(s, int64(len(s.content)), known)}
 }
 
 // readRegion reads as one lane of a job does. An empty span means all.
-func readRegion(f storage.File, columns, rows bands.Span) ([]byte, error) {
+func readRegion(f storage.File, columns, rows chunkrows.Span) ([]byte, error) {
 	defer f.Close()
 	r, err := Open(f, "picture", Options{MaxPixels: 1 << 30, Page: 1})
 	if err != nil {
@@ -59,13 +59,13 @@ func readRegion(f storage.File, columns, rows bands.Span) ([]byte, error) {
 	defer r.Close()
 	in, how := r.Info(), r.Reading()
 	if columns.Hi == 0 {
-		columns, rows = bands.Span{Hi: in.Width}, bands.Span{Hi: in.Height}
+		columns, rows = chunkrows.Span{Hi: in.Width}, chunkrows.Span{Hi: in.Height}
 	}
 	read := r.ReadRows
-	if how.Blocks.Any() {
-		c := r.Cache([]bands.Span{rows}, columns, 0)
+	if how.Chunks.Any() {
+		c := r.Cache([]chunkrows.Span{rows}, columns, 0)
 		defer c.Close(fs.ErrClosed)
-		read = c.Reader([]bands.Span{rows})
+		read = c.Reader([]chunkrows.Span{rows})
 	}
 	size := (columns.Hi - columns.Lo) * in.PixelBytes()
 	all := make([]byte, size*(rows.Hi-rows.Lo))
@@ -77,7 +77,7 @@ func readRegion(f storage.File, columns, rows bands.Span) ([]byte, error) {
 	return all, nil
 }
 
-// A distant file gives the pixels of a local one, and a failed read is never taken for damage.
+// A remote file gives the pixels of a local one, and a failed read is never taken for damage.
 func TestDistantFiles(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testsample.Seed(t), 0))
 	for _, f := range fixtures(t) {
@@ -91,11 +91,11 @@ func TestDistantFiles(t *testing.T) {
 		want := readAll(t, openFile(t, f.path())).data
 		synctest.Test(t, func(t *testing.T) {
 			s := &slow{content: content}
-			if got, err := readRegion(s.file(64<<10), bands.Span{}, bands.Span{}); err != nil || !bytes.Equal(got, want) || s.requests.Load() > 2 {
+			if got, err := readRegion(s.file(64<<10), chunkrows.Span{}, chunkrows.Span{}); err != nil || !bytes.Equal(got, want) || s.requests.Load() > 2 {
 				t.Errorf("%s: same pixels: %v, %d requests, %v", f.Picture, bytes.Equal(got, want), s.requests.Load(), err)
 			}
 			s = &slow{content: content, bad: 1 + rng.Int64N(int64(len(content)-1))}
-			got, err := readRegion(s.file(int(s.bad)), bands.Span{}, bands.Span{})
+			got, err := readRegion(s.file(int(s.bad)), chunkrows.Span{}, chunkrows.Span{})
 			if err == nil && !bytes.Equal(got, want) || err != nil && !errors.Is(err, storage.ErrChanged) {
 				t.Errorf("%s with a failure at byte %d: %v", f.Picture, s.bad, err)
 			}
@@ -120,7 +120,7 @@ func TestRoundTrips(t *testing.T) {
 		content := written(t, c.Output, noise)
 		synctest.Test(t, func(t *testing.T) {
 			s, began := &slow{content: content}, time.Now()
-			got, err := readRegion(s.file(64<<10), bands.Span{}, bands.Span{})
+			got, err := readRegion(s.file(64<<10), chunkrows.Span{}, chunkrows.Span{})
 			trips := time.Since(began) / time.Second
 			if err != nil || !bytes.Equal(got, noise) || s.bytes.Load() > int64(len(content)) || trips > 7 || s.requests.Load() > 20 {
 				t.Errorf("%s: %d requests in %d round trips, for %d of %d bytes: %v", name, s.requests.Load(), trips, s.bytes.Load(), len(content), err)
@@ -129,7 +129,7 @@ func TestRoundTrips(t *testing.T) {
 				return
 			}
 			s = &slow{content: content}
-			got, err = readRegion(s.file(64<<10), bands.Span{Lo: 16000, Hi: 16500}, bands.Span{Lo: 200, Hi: 300})
+			got, err = readRegion(s.file(64<<10), chunkrows.Span{Lo: 16000, Hi: 16500}, chunkrows.Span{Lo: 200, Hi: 300})
 			if err != nil || !bytes.Equal(got[:500], noise[200*width+16000:][:500]) || s.requests.Load() > 4 || s.bytes.Load() > 100*width {
 				t.Errorf("crop of %s: %d requests for %d bytes: %v", name, s.requests.Load(), s.bytes.Load(), err)
 			}

@@ -11,7 +11,7 @@ import (
 
 	"halorun/internal/machine"
 	"halorun/internal/option"
-	"halorun/internal/raster/bands"
+	"halorun/internal/raster/chunkrows"
 	"halorun/internal/storage"
 	"halorun/kernels/stats"
 )
@@ -124,9 +124,9 @@ func (r *Reader) EachRow(do func(row []byte)) error {
 	if err := machine.CheckAddresses(2 * int64(in.Width) * int64(in.PixelBytes())); err != nil {
 		return err
 	}
-	if r.Reading().Blocks.Any() {
-		all := []bands.Span{{Hi: in.Height}}
-		cache := r.Cache(all, bands.Span{Hi: in.Width}, 0)
+	if r.Reading().Chunks.Any() {
+		all := []chunkrows.Span{{Hi: in.Height}}
+		cache := r.Cache(all, chunkrows.Span{Hi: in.Width}, 0)
 		defer cache.Close(fs.ErrClosed)
 		read = cache.Reader(all)
 	}

@@ -69,8 +69,8 @@ func mebibytes(n int64, up bool) string {
 	return fmt.Sprintf("%d MiB", n>>20)
 }
 
-// mostForBlock returns the most memory for one block whose size no file vouches for.
-func (o Options) mostForBlock() int64 {
+// mostForChunk returns the most memory for one chunk whose size no file vouches for.
+func (o Options) mostForChunk() int64 {
 	const most = 16 << 30
 	return min(max(o.budget().memory, o.Spare, uncheckedBytes), most)
 }

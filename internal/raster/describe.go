@@ -31,7 +31,7 @@ type Description struct {
 	meta metadata.Metadata
 }
 
-// Level describes a picture or a reduced copy of it. Without strips or tiles, the size of a block is 0.
+// Level describes a picture or a reduced copy of it. Without strips or tiles, the size of a chunk is 0.
 type Level = tiff.Level
 
 // Samples describes a pixel as the file stores it.

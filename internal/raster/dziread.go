@@ -68,7 +68,7 @@ func deepZoomScope(_ *io.SectionReader, o Options) (*Scope, error) {
 // readFirst chooses the level.
 func (z *deepZoom) readFirst(level int) error {
 	z.level = level
-	b := pyramid.Block{Level: level}
+	b := pyramid.Chunk{Level: level}
 	h, err := z.parseTile(b, new(tileBuffers))
 	if err == nil {
 		z.first = h.Info
@@ -101,14 +101,14 @@ func parseDeepZoom(src *io.SectionReader, o Options) (*header, error) {
 	h.stored.Type, h.stored.Bits, h.stored.Manner = z.first.Type, 8*z.first.Type.Bytes(), samples.Libpng
 	h.deliver = func(s *samples.Step) error {
 		z.step = s
-		side := z.Block.Width + 2*z.Overlap
-		b := &blocks{read: z.read, work: tileWork(min(side, h.Width), min(side, h.Height)), packed: true}
+		side := z.Chunk.Width + 2*z.Overlap
+		b := &chunks{read: z.read, work: tileWork(min(side, h.Width), min(side, h.Height)), packed: true}
 		if o.prefetches("") {
-			b.advise = z.advise
+			b.prefetch = z.prefetch
 		}
-		b.Width, b.Height = min(z.Block.Width, h.Width), min(z.Block.Height, h.Height)
-		h.setBlocks(b)
-		return need{memory: b.work}.check(budget{memory: o.mostForBlock()}, b.Width, b.Height)
+		b.Width, b.Height = min(z.Chunk.Width, h.Width), min(z.Chunk.Height, h.Height)
+		h.setChunks(b)
+		return need{memory: b.work}.check(budget{memory: o.mostForChunk()}, b.Width, b.Height)
 	}
 	return h, nil
 }
@@ -122,7 +122,7 @@ func describeDeepZoom(src *io.SectionReader, d *Description) error {
 		return err
 	}
 	for _, l := range z.Levels {
-		d.Levels = append(d.Levels, Level{Width: l.Width, Height: l.Height, Tiled: true, BlockWidth: z.Block.Width, BlockHeight: z.Block.Height, Compression: z.first.Format})
+		d.Levels = append(d.Levels, Level{Width: l.Width, Height: l.Height, Tiled: true, BlockWidth: z.Chunk.Width, BlockHeight: z.Chunk.Height, Compression: z.first.Format})
 	}
 	d.Samples = Samples{Type: z.first.Type.String(), Bands: z.first.Channels, Alpha: z.first.Alpha}
 	return nil
@@ -141,7 +141,7 @@ var tilePool = sync.Pool{New: func() any { return new(tileBuffers) }}
 
 // inTile names a tile in an error. Errors of the file system are not wrapped, since InputError would take them
 // to be about the .dzi.
-func (z *deepZoom) inTile(b pyramid.Block, err error) error {
+func (z *deepZoom) inTile(b pyramid.Chunk, err error) error {
 	var system *fs.PathError
 	switch {
 	case err == nil:
@@ -155,7 +155,7 @@ func (z *deepZoom) inTile(b pyramid.Block, err error) error {
 }
 
 // parseTile loads a tile into t.file, and reads its header. Viewers ignore the orientation of tiles, and so does this.
-func (z *deepZoom) parseTile(b pyramid.Block, t *tileBuffers) (*header, error) {
+func (z *deepZoom) parseTile(b pyramid.Chunk, t *tileBuffers) (*header, error) {
 	in, err := z.options.link(z.folder + z.Tile(b))
 	if err != nil {
 		return nil, err
@@ -186,26 +186,26 @@ func (z *deepZoom) parseTile(b pyramid.Block, t *tileBuffers) (*header, error) {
 	return h, err
 }
 
-// advise implements blocks.advise.
-func (z *deepZoom) advise(area image.Rectangle, v *storage.Advice) {
-	side := z.Block.Width
+// prefetch implements chunks.prefetch.
+func (z *deepZoom) prefetch(area image.Rectangle, v *storage.Prefetch) {
+	side := z.Chunk.Width
 	for tile := range cellsOf(area, image.Pt(side, side)) {
-		b := pyramid.Block{Level: z.level, Row: tile.Min.Y / side, Column: tile.Min.X / side}
+		b := pyramid.Chunk{Level: z.level, Row: tile.Min.Y / side, Column: tile.Min.X / side}
 		width, height := z.Columns(b.Level, b.Column).Len(), z.Rows(b.Level, b.Row).Len()
 		z.options.expect(storage.Expected{Name: z.folder + z.Tile(b), Most: tileFileBytes(width, height), Raw: int64(width * height * z.first.PixelBytes())}, v)
 	}
 }
 
-// read implements blocks.read.
+// read implements chunks.read.
 func (z *deepZoom) read(x, y int, dst [][]byte) error {
 	t := tilePool.Get().(*tileBuffers)
 	defer tilePool.Put(t)
-	side, size := z.Block.Width, z.step.PixelBytes()
+	side, size := z.Chunk.Width, z.step.PixelBytes()
 	for len(dst) > 0 {
 		rows := dst[:min(len(dst), side-y%side)]
 		for left, end, width := x, x+len(dst[0])/size, 0; left < end; left += width {
 			width = min(end-left, side-left%side)
-			b := pyramid.Block{Level: z.level, Row: y / side, Column: left / side}
+			b := pyramid.Chunk{Level: z.level, Row: y / side, Column: left / side}
 			if err := z.readTile(b, t, left, y, rows, (left-x)*size, width*size); err != nil {
 				return z.inTile(b, err)
 			}
@@ -216,7 +216,7 @@ func (z *deepZoom) read(x, y int, dst [][]byte) error {
 }
 
 // readTile fills n bytes of each row, from byte at on, with the pixels of a tile from x and y on.
-func (z *deepZoom) readTile(b pyramid.Block, t *tileBuffers, x, y int, rows [][]byte, at, n int) error {
+func (z *deepZoom) readTile(b pyramid.Chunk, t *tileBuffers, x, y int, rows [][]byte, at, n int) error {
 	h, err := z.parseTile(b, t)
 	if err != nil {
 		return err
@@ -226,7 +226,7 @@ func (z *deepZoom) readTile(b pyramid.Block, t *tileBuffers, x, y int, rows [][]
 		return err
 	}
 	defer s.Close()
-	own, side := z.Levels[b.Level], z.Block.Width
+	own, side := z.Levels[b.Level], z.Chunk.Width
 	z.decoded.Add(int64(min(side, own.Width-b.Column*side)) * int64(min(side, own.Height-b.Row*side)))
 	t.row = resized(t.row, h.Width*h.PixelBytes())
 	left, top, decoded, stored := x-z.Columns(b.Level, b.Column).Lo, y-z.Rows(b.Level, b.Row).Lo, [][]byte{t.row}, [][]byte{t.row}

@@ -89,7 +89,7 @@ type Encoding struct {
 	header  func(Output) (b []byte, ok bool)
 	encoder func(Output) Encoder
 	joiner  func(o Output, e Encoder, to destination) joiner
-	// container replaces all three for pictures InBlocks. Its error says why the format cannot hold the picture.
+	// container replaces all three for pictures InChunks. Its error says why the format cannot hold the picture.
 	container func(Output) (pyramid.Container, error)
 }
 

@@ -6,7 +6,7 @@ import (
 	"halorun/internal/storage"
 )
 
-// Frame is what a file has before and after its segments or blocks.
+// Frame is what a file has before and after its segments or chunks.
 type Frame struct{ Header, Trailer []byte }
 
 // Frame returns the Frame of a format with Encoding.Parts. sizes and notes are those of all segments, as for Skip.

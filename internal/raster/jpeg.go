@@ -62,7 +62,7 @@ func parseJPEG(src *io.SectionReader, o Options) (*header, error) {
 	}
 	h.takes = need{m.Memory(), m.Least()}
 	// To find its rows, each process reads all bytes before them.
-	if !storage.IsDistant(o.file.Object) && (m.Random() || o.Apart && m.Sequential()) {
+	if !storage.IsRemote(o.file.Object) && (m.Random() || o.Apart && m.Sequential()) {
 		h.random = m.ReadRows
 	}
 	h.need = needOf(m)

@@ -21,7 +21,7 @@ func (o Options) link(name string) (storage.File, error) {
 }
 
 // expect is storage.Linker.Expect.
-func (o Options) expect(e storage.Expected, v *storage.Advice) {
+func (o Options) expect(e storage.Expected, v *storage.Prefetch) {
 	if l, ok := o.file.Object.(storage.Linker); ok {
 		l.Expect(o.file.Context, e, v)
 	}

@@ -25,11 +25,11 @@ func extension(name string) string {
 }
 
 // SplitName splits the name of a file before its extension. ".ome" belongs to the extension of a Zarr, and to
-// that of a TIFF if the result is written in blocks. Older outputs keep it in their names.
-func SplitName(name string, inBlocks bool) (stem, ext string) {
+// that of a TIFF if the result is written in chunks. Older outputs keep it in their names.
+func SplitName(name string, inChunks bool) (stem, ext string) {
 	ext = filepath.Ext(name)
 	stem = strings.TrimSuffix(name, ext)
-	if f := ByExtension(name); strings.EqualFold(filepath.Ext(stem), ".ome") && (f.Folder || inBlocks && f.Name == "tiff") {
+	if f := ByExtension(name); strings.EqualFold(filepath.Ext(stem), ".ome") && (f.Folder || inChunks && f.Name == "tiff") {
 		stem = stem[:len(stem)-len(".ome")]
 	}
 	return stem, name[len(stem):]
@@ -118,7 +118,7 @@ func (o Output) NameNotices(name string) []string {
 // or the extension of its name.
 func DefaultFormat(in string) string { return Tiling{}.DefaultFormat(in) }
 
-// DefaultFormat is like the function of that name, but returns a format with blocks if they are Asked for.
+// DefaultFormat is like the function of that name, but returns a format with chunks if they are Asked for.
 func (t Tiling) DefaultFormat(in string) string {
 	own, _ := FormatOf("x." + in)
 	if Named(in).Folder {

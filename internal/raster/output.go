@@ -34,7 +34,7 @@ type Output struct {
 	Tiling
 	FromCode    bool          `json:"-"` // user code has chosen the type and the bands, and its rows are costly
 	Corrections []string      `json:"-"` // of Meta; see recipe.Revisions. Carry sets them.
-	Scratch     scratch.Maker `json:"-"` // for blocks, and compressed TIFFs written to a stream; may be nil if there is no stream
+	Scratch     scratch.Maker `json:"-"` // for chunks, and compressed TIFFs written to a stream; may be nil if there is no stream
 }
 
 // PixelBytes returns the size of a pixel in the rows of WriteRows.
@@ -62,8 +62,8 @@ func (o Output) Check() error {
 		return fmt.Errorf("unsupported compression for %s: %q, level %d", o.Format, o.Compression, o.Level)
 	case w.Channels == 1 && o.Channels != 1:
 		return fmt.Errorf(".%s files hold only grey pictures; add gray to the chain or write another format", o.Format)
-	case o.InBlocks():
-		return o.checkBlocks()
+	case o.InChunks():
+		return o.checkChunks()
 	case w.check != nil && w.check(o) != nil:
 		return w.check(o)
 	case o.layout() != nil && o.Height > (math.MaxInt64-1<<10)/(max(3, o.Channels)*o.Type.Bytes())/o.Width:
@@ -92,9 +92,9 @@ func (o Output) Beside() int64 {
 }
 
 // Encoder returns the encoder of a compressed format. It returns nil for uncompressed formats,
-// which have no segments, and for pictures InBlocks.
+// which have no segments, and for pictures InChunks.
 func (o Output) Encoder() Encoder {
-	if o.layout() != nil || o.InBlocks() {
+	if o.layout() != nil || o.InChunks() {
 		return nil
 	}
 	return o.writes().encoder(o)
@@ -142,7 +142,7 @@ type layout struct {
 
 // layout returns nil for compressed formats.
 func (o Output) layout() *layout {
-	if w := o.writes(); w.header != nil && !o.InBlocks() {
+	if w := o.writes(); w.header != nil && !o.InChunks() {
 		if header, ok := w.header(o); ok {
 			return &layout{header, o.Width * cmp.Or(w.Channels, o.Channels) * o.Type.Bytes()}
 		}

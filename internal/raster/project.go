@@ -9,7 +9,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/tiff"
 	"halorun/internal/option"
-	"halorun/internal/raster/bands"
+	"halorun/internal/raster/chunkrows"
 	"halorun/internal/storage"
 	"halorun/kernels/dtype"
 )
@@ -153,7 +153,7 @@ func (f file) parseProjected(in storage.File, o Options) (*header, error) {
 		return worst
 	}
 	h.access, h.decoded = access{}, nil
-	h.setBlocks(p.blocks(o))
+	h.setChunks(p.chunks(o))
 	return h, nil
 }
 
@@ -169,31 +169,31 @@ type projection struct {
 	out    Info
 	gain   float64 // from the samples of the pages to those of the result
 
-	width, height int // of a piece, which consists of whole blocks of the first page
+	width, height int // of a piece, which consists of whole chunks of the first page
 	gathered      int // most bytes of all pages that a median keeps in memory
 	budget        budget
 }
 
-// blocks chooses the size of pieces, and returns the access to the projection.
-func (p *projection) blocks(o Options) *blocks {
+// chunks chooses the size of pieces, and returns the access to the projection.
+func (p *projection) chunks(o Options) *chunks {
 	const cached, leastGathered = 256 << 10, 8 << 20
-	b, in := &blocks{read: p.read}, p.pages[0].info
-	if first := p.pages[0].access.blocks; first != nil {
+	b, in := &chunks{read: p.read}, p.pages[0].info
+	if first := p.pages[0].access.chunks; first != nil {
 		b.Grid = first.Grid
 	}
-	if p.pages[0].adviser() != nil {
-		b.advise = func(area image.Rectangle, v *storage.Advice) {
+	if p.pages[0].prefetcher() != nil {
+		b.prefetch = func(area image.Rectangle, v *storage.Prefetch) {
 			for _, page := range p.pages {
 				// More pages would not fit into a window, and read requests them piece by piece.
-				if advise := page.adviser(); advise != nil && (len(p.pages) <= fewPages || b.inOrder) {
-					advise(area, v)
+				if prefetch := page.prefetcher(); prefetch != nil && (len(p.pages) <= fewPages || b.inOrder) {
+					prefetch(area, v)
 				}
 			}
 		}
 	}
 	var cursors int64
 	for _, page := range p.pages {
-		if own := page.access.blocks; own != nil && own.inOrder {
+		if own := page.access.chunks; own != nil && own.inOrder {
 			b.inOrder, cursors = true, cursors+own.work
 		} else if own != nil {
 			b.work = max(b.work, own.work)
@@ -222,7 +222,7 @@ func (p *projection) blocks(o Options) *blocks {
 	return b
 }
 
-// read implements blocks.read.
+// read implements chunks.read.
 func (p *projection) read(x, y int, dst [][]byte) error {
 	w := workspaces.Get().(*workspace)
 	defer workspaces.Put(w)
@@ -263,7 +263,7 @@ const fewPages = 4
 type pagesAhead struct {
 	pages       []*Reader
 	pieces      []image.Rectangle
-	now, next   storage.Advice
+	now, next   storage.Prefetch
 	border, far int // the first step of next, and the step after its last
 }
 
@@ -271,8 +271,8 @@ type pagesAhead struct {
 func (a *pagesAhead) reach(step int) {
 	for steps := len(a.pages) * len(a.pieces); step >= a.border && a.border < steps; {
 		a.now.End()
-		a.now, a.next, a.border = a.next, storage.Advice{}, a.far
-		for ; a.far < steps && a.next.Bytes() < bands.WindowBytes/2; a.far++ {
+		a.now, a.next, a.border = a.next, storage.Prefetch{}, a.far
+		for ; a.far < steps && a.next.Bytes() < chunkrows.WindowBytes/2; a.far++ {
 			a.pages[a.far%len(a.pages)].Advise(a.pieces[a.far/len(a.pages)], &a.next)
 		}
 		a.next.Start()

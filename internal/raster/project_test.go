@@ -34,9 +34,9 @@ func TestProjectionEqualsSorting(t *testing.T) {
 				}
 				return nil
 			}
-			pages[n], p.pages = page, append(p.pages, &Reader{info: in, access: access{blocks: &blocks{read: read}}})
+			pages[n], p.pages = page, append(p.pages, &Reader{info: in, access: access{chunks: &chunks{read: read}}})
 		}
-		p.blocks(Options{Scratch: scratch.InMemory})
+		p.chunks(Options{Scratch: scratch.InMemory})
 		p.width, p.height, p.gathered = 1+rng.IntN(14), 1+rng.IntN(10), 1+rng.IntN(2*p.gathered+1)>>rng.IntN(6)
 		x, y := rng.IntN(in.Width), rng.IntN(in.Height)
 		width := in.Width - x

@@ -117,7 +117,7 @@ func (r *reduction[T]) mean() error {
 }
 
 // median needs the samples of all pages at once. A piece that is too large for that goes through a scratch file,
-// so that no block is decoded twice.
+// so that no chunk is decoded twice.
 func (r *reduction[T]) median() (err error) {
 	pages, size := len(r.pages), len(r.page)/len(r.samples)
 	part := min(len(r.samples), max(1, r.projection.gathered/pages/size))

@@ -10,40 +10,40 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// InBlocks reports whether the picture is written by a Container.
-func (o Output) InBlocks() bool {
+// InChunks reports whether the picture is written by a Container.
+func (o Output) InChunks() bool {
 	w := o.writes()
 	return w.container != nil && (w.encoder == nil || o.Block > 0 || o.Pyramid || o.lossyTiles())
 }
 
-// Blocks describes a picture that is written InBlocks. Check must have accepted it.
-func (o Output) Blocks() cascade.Pyramid {
+// Chunks describes a picture that is written InChunks. Check must have accepted it.
+func (o Output) Chunks() cascade.Pyramid {
 	c, err := o.writes().container(o)
 	if err != nil {
 		panic(err)
 	}
 	filter := cmp.Or(o.Filter, UsualFilter(o.Type, o.Palette != nil))
-	return cascade.Pyramid{Container: c, Shape: cascade.Shape{Layout: c.Layout(), Disjoint: o.FromCode}, Samples: o.blockSamples(), Filter: filter}
+	return cascade.Pyramid{Container: c, Shape: cascade.Shape{Layout: c.Layout(), Disjoint: o.FromCode}, Samples: o.chunkSamples(), Filter: filter}
 }
 
-func (o Output) blockSamples() pyramid.Samples {
+func (o Output) chunkSamples() pyramid.Samples {
 	return pyramid.Samples{Type: o.Type, Channels: o.Channels, Alpha: o.Alpha, Nodata: o.Nodata}
 }
 
-// The limits keep a block, and the sizes of all blocks, within the memory of a process.
-const mostBlockBytes, mostPieces = 128 << 20, 1 << 24
+// The limits keep a chunk, and the sizes of all chunks, within the memory of a process.
+const mostChunkBytes, mostPieces = 128 << 20, 1 << 24
 
-func (o Output) checkBlocks() error {
+func (o Output) checkChunks() error {
 	if _, err := ParseBlock(strconv.Itoa(cmp.Or(o.Block, DefaultBlock))); err != nil {
 		return err
 	}
 	if _, err := o.writes().container(o); err != nil {
 		return err
 	}
-	switch p := o.Blocks(); {
-	case p.BlockBytes() > mostBlockBytes:
-		return option.Errorf("block", ": a block of this picture would have %d MiB, and the limit is %d MiB; choose a smaller one", p.BlockBytes()>>20, mostBlockBytes>>20)
-	case p.Bands(0) > mostPieces/p.Pieces/p.Across(0):
+	switch p := o.Chunks(); {
+	case p.ChunkBytes() > mostChunkBytes:
+		return option.Errorf("block", ": a block of this picture would have %d MiB, and the limit is %d MiB; choose a smaller one", p.ChunkBytes()>>20, mostChunkBytes>>20)
+	case p.ChunkRows(0) > mostPieces/p.Pieces/p.Across(0):
 		return option.Errorf("block", ": the picture would have more than %d million blocks; choose larger ones", mostPieces/1_000_000)
 	}
 	return nil

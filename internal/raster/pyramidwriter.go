@@ -10,31 +10,31 @@ import (
 	"halorun/internal/storage"
 )
 
-// BlocksRoom is the memory in which the Writer of a picture InBlocks keeps encoded blocks and fragments.
-const BlocksRoom = 32 << 20
+// ChunksBudget is the memory in which the Writer of a picture InChunks keeps encoded chunks and fragments.
+const ChunksBudget = 32 << 20
 
-// blockWriter is the Writer of a picture InBlocks. It writes everything at the end, from the first byte on.
-type blockWriter struct {
+// chunkWriter is the Writer of a picture InChunks. It writes everything at the end, from the first byte on.
+type chunkWriter struct {
 	to    *storage.Cursor
 	all   *cascade.Cascade
 	lane  *cascade.Lane
 	order inOrder
 }
 
-func newBlockWriter(o Output, to *storage.Cursor) *blockWriter {
+func newChunkWriter(o Output, to *storage.Cursor) *chunkWriter {
 	if o.Scratch == nil {
 		o.Scratch = scratch.In("")
 	}
-	c := cascade.New(o.Blocks(), BlocksRoom, o.Scratch)
+	c := cascade.New(o.Chunks(), ChunksBudget, o.Scratch)
 	c.Follow(c.Missing(nil))
-	return &blockWriter{to, c, c.NewLane(c.BandBytes()), inOrder{height: o.Height}}
+	return &chunkWriter{to, c, c.NewLane(c.ChunkRowBytes()), inOrder{height: o.Height}}
 }
 
-func (w *blockWriter) Direct() bool { return false }
-func (w *blockWriter) Begin() error { return nil }
-func (w *blockWriter) Abort()       { w.all.Close() }
+func (w *chunkWriter) Direct() bool { return false }
+func (w *chunkWriter) Begin() error { return nil }
+func (w *chunkWriter) Abort()       { w.all.Close() }
 
-func (w *blockWriter) WriteRows(y int, rows [][]byte) error {
+func (w *chunkWriter) WriteRows(y int, rows [][]byte) error {
 	err := w.order.accept(y, len(rows))
 	if err == nil {
 		_, err = w.lane.Put(w.to.Context, y, rows)
@@ -42,7 +42,7 @@ func (w *blockWriter) WriteRows(y int, rows [][]byte) error {
 	return err
 }
 
-func (w *blockWriter) Finish() error {
+func (w *chunkWriter) Finish() error {
 	defer w.all.Close()
 	if err := w.order.complete(); err != nil {
 		return err
@@ -59,12 +59,12 @@ func (w *blockWriter) Finish() error {
 		err = write(header)
 	}
 	for i := 0; err == nil && i < len(bands); i++ {
-		err = w.all.Bytes(bands[i].Band, write)
+		err = w.all.Bytes(bands[i].ChunkRow, write)
 	}
 	return err
 }
 
-func (w *blockWriter) writeFolder(f pyramid.Folder) error {
+func (w *chunkWriter) writeFolder(f pyramid.Folder) error {
 	put := func(name string, content []byte) error { return Put(w.to.Context, w.to.Writer, name, content) }
 	for b := range w.all.All() {
 		if err := w.all.Files(b, put); err != nil {
@@ -76,7 +76,7 @@ func (w *blockWriter) writeFolder(f pyramid.Folder) error {
 
 var errNoFolder = errors.New("the result is a folder, which cannot be written to a stream or a file")
 
-// PutMetadata completes a picture that is a folder, after all its blocks were Put.
+// PutMetadata completes a picture that is a folder, after all its chunks were Put.
 func PutMetadata(ctx context.Context, w storage.Writer, f pyramid.Folder) error {
 	folder, ok := w.(storage.FolderWriter)
 	if !ok {

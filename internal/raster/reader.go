@@ -18,7 +18,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
 	"halorun/internal/machine"
-	"halorun/internal/raster/bands"
+	"halorun/internal/raster/chunkrows"
 	"halorun/internal/raster/codec"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
@@ -98,7 +98,7 @@ type Reader struct {
 	pixels, spent atomic.Int64    // of all calls of ReadPart; nanoseconds
 	colour        *icc.Conversion // to sRGB; nil: none
 
-	streamed sync.Once // for adviseStream
+	streamed sync.Once // for prefetchStream
 
 	mu     sync.Mutex // protects the fields below, which only streams use
 	stream Stream     // nil before the first read
@@ -108,16 +108,16 @@ type Reader struct {
 
 // access holds the ways to read the rows of a picture. The first one that is set is used.
 type access struct {
-	place  *storedRows // rows are stored uncompressed
-	blocks *blocks
-	random func(y int, dst [][]byte) error // decodes any rows, in several goroutines
-	stream func(budget) (Stream, error)    // decodes from top to bottom
-	advise adviser                         // for random; may be nil
+	place    *storedRows // rows are stored uncompressed
+	chunks   *chunks
+	random   func(y int, dst [][]byte) error // decodes any rows, in several goroutines
+	stream   func(budget) (Stream, error)    // decodes from top to bottom
+	prefetch prefetcher                      // for random; may be nil
 }
 
 // direct reports whether rows can be read in any order.
 func (a access) direct() bool {
-	return a.place != nil || a.random != nil || a.blocks != nil && !a.blocks.inOrder
+	return a.place != nil || a.random != nil || a.chunks != nil && !a.chunks.inOrder
 }
 
 // header is the result of parsing the header of a file. A format sets stored, and header.convert then sets
@@ -262,19 +262,19 @@ func (r *Reader) Memory() int64 { return r.memory.memory + r.Reading().Fetching(
 
 // Reading describes how the rows of a picture are read, for planning.
 type Reading struct {
-	Direct bool       // same as Reader.Direct
-	Areas  bool       // ReadArea works
-	Parts  bool       // ReadPart works for any columns
-	Blocks bands.Grid // if there are any, rows should be read through a Cache
-	Packed bool       // Blocks are compressed
-	Least  int64      // about how many bytes decoding takes with a scratch file; 0 if nothing is decoded
-	// Distant is the size of a file that storage.IsDistant, and otherwise 0.
-	Distant int64 `json:",omitempty"`
+	Direct bool           // same as Reader.Direct
+	Areas  bool           // ReadArea works
+	Parts  bool           // ReadPart works for any columns
+	Chunks chunkrows.Grid // if there are any, rows should be read through a Cache
+	Packed bool           // Chunks are compressed
+	Least  int64          // about how many bytes decoding takes with a scratch file; 0 if nothing is decoded
+	// RemoteBytes is the size of a file that storage.IsRemote, and otherwise 0.
+	RemoteBytes int64 `json:",omitempty"`
 }
 
-// Fetching returns the most memory for the bytes of a distant file, with a number of readers of a Cache.
+// Fetching returns the most memory for the bytes of a remote file, with a number of readers of a Cache.
 func (how Reading) Fetching(readers int) int64 {
-	return min(how.Distant, storage.KeptBytes+int64(readers)*bands.WindowBytes)
+	return min(how.RemoteBytes, storage.KeptBytes+int64(readers)*chunkrows.WindowBytes)
 }
 
 // Reading returns how the rows are read.
@@ -284,16 +284,16 @@ func (r *Reader) Reading() Reading {
 		_, maps := r.file.Object.(storage.Mapper)
 		how.Areas = maps && p.convert == nil && r.colour == nil
 		how.Parts = p.rowBytes >= wideRow && (p.convert == nil || p.convert.pixels == 1)
-	} else if b := r.access.blocks; b != nil {
-		how.Parts, how.Blocks, how.Packed = true, b.Grid, b.packed && b.Any()
+	} else if b := r.access.chunks; b != nil {
+		how.Parts, how.Chunks, how.Packed = true, b.Grid, b.packed && b.Any()
 	}
-	if storage.IsDistant(r.file.Object) {
-		if how.Distant, how.Blocks = r.size, r.grid(); how.Blocks.Any() {
-			how.Least = max(how.Least, 2*int64(r.info.Width*r.info.PixelBytes())+storedBand)
+	if storage.IsRemote(r.file.Object) {
+		if how.RemoteBytes, how.Chunks = r.size, r.grid(); how.Chunks.Any() {
+			how.Least = max(how.Least, 2*int64(r.info.Width*r.info.PixelBytes())+storedChunkRow)
 		}
 	}
-	if Named(r.info.Format).Links() && r.adviser() != nil {
-		how.Distant = math.MaxInt64 // the size of all its files is unknown
+	if Named(r.info.Format).Links() && r.prefetcher() != nil {
+		how.RemoteBytes = math.MaxInt64 // the size of all its files is unknown
 	}
 	return how
 }
@@ -328,11 +328,11 @@ func (r *Reader) ReadPart(x, y int, dst [][]byte) error {
 	}
 	defer func(began time.Time) { r.spent.Add(int64(time.Since(began))) }(time.Now())
 	if !r.Direct() {
-		r.streamed.Do(r.adviseStream)
-	} else if advise := r.adviser(); advise != nil { // finds all bytes in memory if a Cache has requested them
+		r.streamed.Do(r.prefetchStream)
+	} else if prefetch := r.prefetcher(); prefetch != nil { // finds all bytes in memory if a Cache has requested them
 		columns := len(dst[0]) / r.info.PixelBytes()
-		v := &storage.Advice{Gap: r.gap(columns)}
-		advise(image.Rect(x, y, x+columns, y+len(dst)), v)
+		v := &storage.Prefetch{Gap: r.gap(columns)}
+		prefetch(image.Rect(x, y, x+columns, y+len(dst)), v)
 		v.Start()
 		v.Settle()
 		defer v.End()
@@ -374,8 +374,8 @@ func (r *Reader) readPart(x, y int, dst [][]byte) (err error) {
 	switch {
 	case r.access.place != nil:
 		return r.access.place.columns(x, len(dst[0])/r.info.PixelBytes(), r.info.Width).read(r.file, y, dst)
-	case r.access.blocks != nil:
-		return r.access.blocks.read(x, y, dst)
+	case r.access.chunks != nil:
+		return r.access.chunks.read(x, y, dst)
 	case r.access.random != nil:
 		return r.access.random(y, dst)
 	}

@@ -52,7 +52,7 @@ func recognise(in storage.File, o Options) (file, error) {
 		return file{}, &FormatError{Kind: f.Title, Links: true}
 	}
 	if f.Reads.walks {
-		var v storage.Advice
+		var v storage.Prefetch
 		v.Add(in.Object, 0, info.Size)
 		v.Stream()
 	}

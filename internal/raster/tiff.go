@@ -40,7 +40,7 @@ const tiffExpansion = 8 * 65536
 // parseTIFF reads the directory of a page.
 func parseTIFF(src *io.SectionReader, o Options) (*header, error) {
 	options, object := tiff.Options{Page: o.Page, At: o.pageAt, Strict: o.Strict, Level: o.level, Whole: 2 * o.Block}, o.file.Object
-	if storage.IsDistant(object) {
+	if storage.IsRemote(object) {
 		options.Expect = func(at, n int64) { storage.Expect(object, at, n) }
 	}
 	m, err := tiff.Parse(src, src.Size(), options)
@@ -65,14 +65,14 @@ func parseTIFF(src *io.SectionReader, o Options) (*header, error) {
 			h.place = &storedRows{rowBytes: rowBytes, offset: offset}
 			return nil
 		}
-		b := &blocks{read: m.ReadArea, work: m.Memory(), packed: m.Compression != string(tiff.None), inOrder: !m.Random()}
+		b := &chunks{read: m.ReadArea, work: m.Memory(), packed: m.Compression != string(tiff.None), inOrder: !m.Random()}
 		b.Width, b.Height = m.Block()
-		if storage.TakesAdvice(object) {
-			b.advise = func(area image.Rectangle, v *storage.Advice) {
+		if storage.TakesPrefetch(object) {
+			b.prefetch = func(area image.Rectangle, v *storage.Prefetch) {
 				m.Locate(area, func(at, n int64) { v.Add(object, at, n) })
 			}
 		}
-		h.setBlocks(b)
+		h.setChunks(b)
 		h.decoded = m.Decoded
 		return nil
 	}

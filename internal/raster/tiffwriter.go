@@ -74,7 +74,7 @@ func (o Output) alphaAsMask() bool {
 	return o.Alpha && (o.Format == "cog" && o.lossyTiles() || o.AlphaFromMask && (o.Format == "cog" || o.Format == "tiff"))
 }
 
-// tiles returns the container of a TIFF InBlocks.
+// tiles returns the container of a TIFF InChunks.
 func (o Output) tiles(f tiff.Flavour) (pyramid.Container, error) {
 	if o.lossyTiles() && o.Nodata != "" && !o.Masked && f != tiff.OME { // JPEG changes the value at its borders
 		o.Masked, o.Tagged = true, true

@@ -46,7 +46,7 @@ func slope(o Output, seed int) []byte {
 
 // levelsOf returns the samples of each level.
 func levelsOf(o Output, samples []byte) [][]byte {
-	p, all := o.Blocks(), [][]byte{samples}
+	p, all := o.Chunks(), [][]byte{samples}
 	for i, size := range p.Levels[1:] {
 		from, reducer := p.Levels[i], pyramid.NewReducer(p.Samples, p.Filter, p.Rounding, p.Levels[i])
 		rows, next := slices.Collect(slices.Chunk(all[i], from.Width*o.PixelBytes())), make([]byte, size.Width*size.Height*o.PixelBytes())
@@ -72,10 +72,10 @@ func readLevels(t *testing.T, path string, o Output, pages ...[]byte) tiledCase 
 	t.Helper()
 	apart := 1
 	if o.Format == "ome-tiff" {
-		apart = o.Blocks().Pieces
+		apart = o.Chunks().Pieces
 	}
 	c := tiledCase{Path: path, Format: o.Format, Type: o.Type.String(), Pages: apart * len(pages), Masked: o.Masked && o.Format != "ome-tiff"}
-	for level, size := range o.Blocks().Levels {
+	for level, size := range o.Chunks().Levels {
 		var all []byte
 		for page := range c.Pages {
 			want, read := levelsOf(o, pages[page/apart])[level], Options{MaxPixels: 1 << 20, Page: page + 1, Level: level, Depth: DepthKeep, Indexes: true}

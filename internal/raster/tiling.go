@@ -8,12 +8,12 @@ import (
 	"halorun/internal/option"
 )
 
-// DefaultBlock is the side of a block, unless option block or the format says otherwise.
+// DefaultBlock is the side of a chunk, unless option block or the format says otherwise.
 const DefaultBlock = 512
 
-// Tiling says how an output is cut into blocks and levels.
+// Tiling says how an output is cut into chunks and levels.
 type Tiling struct {
-	Block   int            `json:"block,omitempty"`          // the side of a block; 0: the format's default, which may be strips
+	Block   int            `json:"block,omitempty"`          // the side of a chunk; 0: the format's default, which may be strips
 	Pyramid bool           `json:"pyramid,omitempty"`        // asks for levels in a format that does not always have them
 	Filter  pyramid.Filter `json:"pyramid_filter,omitempty"` // "": by the samples
 }
@@ -24,7 +24,7 @@ const MinBlock, MaxBlock = 16, 8192
 // Filters lists the values of Tiling.Filter.
 var Filters = []string{string(pyramid.Average), string(pyramid.Nearest), string(pyramid.Mode)}
 
-// ParseBlock parses the side of a block.
+// ParseBlock parses the side of a chunk.
 func ParseBlock(s string) (int, error) {
 	n, err := strconv.Atoi(s)
 	if err != nil || n < MinBlock || n > MaxBlock || n%2 != 0 {
@@ -33,7 +33,7 @@ func ParseBlock(s string) (int, error) {
 	return n, nil
 }
 
-// Asked reports whether the user asks for blocks.
+// Asked reports whether the user asks for chunks.
 func (t Tiling) Asked() bool { return t.Block > 0 || t.Pyramid }
 
 // SetFilter parses the value of option pyramid-filter.

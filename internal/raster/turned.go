@@ -33,16 +33,16 @@ func (h *header) orient(from *Reader) (access, need) {
 	switch a := from.access; {
 	case orientation <= 1:
 		return a, stream
-	case transposes(orientation) && a.blocks != nil && a.blocks.Any() && a.blocks.Width < h.Width:
-		b := a.blocks.transposed(from, orientation)
+	case transposes(orientation) && a.chunks != nil && a.chunks.Any() && a.chunks.Width < h.Width:
+		b := a.chunks.transposed(from, orientation)
 		src := b.source(Info{Width: h.Height, Channels: h.Channels, Type: h.Type})
-		return access{blocks: b}, need{src.Least() + src.BandBytes(), src.Least()}
+		return access{chunks: b}, need{src.Least() + src.ChunkRowBytes(), src.Least()}
 	case transposes(orientation):
-	case a.direct() && a.blocks != nil:
-		return access{blocks: a.blocks.mirrored(from, orientation)}, need{}
+	case a.direct() && a.chunks != nil:
+		return access{chunks: a.chunks.mirrored(from, orientation)}, need{}
 	case a.direct():
 		read := func(y int, dst [][]byte) error { return from.readMirrored(orientation, 0, y, dst) }
-		return access{random: read, advise: from.adviseMirrored(orientation)}, need{}
+		return access{random: read, prefetch: from.prefetchMirrored(orientation)}, need{}
 	case orientation == 2:
 		return access{stream: func(r budget) (Stream, error) {
 			s, err := a.stream(r)

@@ -10,7 +10,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
 	"halorun/internal/codec/vrt"
-	"halorun/internal/raster/bands"
+	"halorun/internal/raster/chunkrows"
 	"halorun/internal/storage"
 	"halorun/kernels/dtype"
 )
@@ -39,16 +39,16 @@ func parseVRT(src *io.SectionReader, o Options) (*header, error) {
 		if a := h.stored.Alpha; a > 0 && s.Alpha && m.gain(a-1) != 1 {
 			h.Notices = append(h.Notices, fmt.Sprintf("alpha got the type of the other bands, %s: 255 became %v", d.Type, d.Type.White()))
 		}
-		b := &blocks{Grid: m.grid, read: m.read, work: m.work(), keeps: m.shelf.memory, packed: true}
+		b := &chunks{Grid: m.grid, read: m.read, work: m.work(), keeps: m.spill.memory, packed: true}
 		if m.takesAdvice() {
-			b.advise = m.advise
+			b.prefetch = m.prefetch
 		}
-		h.setBlocks(b)
-		h.decoded = m.shelf.decoded.Load
+		h.setChunks(b)
+		h.decoded = m.spill.decoded.Load
 		if o.nest == nil {
-			h.close = m.shelf.close
+			h.close = m.spill.close
 		}
-		h.damage = func() Damage { return Damage(m.shelf.damage.Load()) }
+		h.damage = func() Damage { return Damage(m.spill.damage.Load()) }
 		return nil
 	}
 	return h, nil
@@ -121,11 +121,11 @@ func (h *header) describeVRT(d *vrt.Dataset, o Options) {
 	h.samples = Samples{Type: t.String(), Bands: n, Palette: l.Palette != nil}
 }
 
-// vrtGrid returns the blocks in which a mosaic is best read: those of its first source, as far as they suit
-// a cache. It reports whether the rows of blocks of all sources line up with them.
-func vrtGrid(d *vrt.Dataset, pixelBytes int) (g bands.Grid, aligned bool) {
-	const least, most, bandBytes = 32, 512, 8 << 20
-	g = bands.Grid{Width: 256, Height: 256}
+// vrtGrid returns the chunks in which a mosaic is best read: those of its first source, as far as they suit
+// a cache. It reports whether the chunk rows of all sources line up with them.
+func vrtGrid(d *vrt.Dataset, pixelBytes int) (g chunkrows.Grid, aligned bool) {
+	const least, most, chunkRowBytes = 32, 512, 8 << 20
+	g = chunkrows.Grid{Width: 256, Height: 256}
 	if len(d.Layers) == 0 {
 		return g, true
 	}
@@ -140,8 +140,8 @@ func vrtGrid(d *vrt.Dataset, pixelBytes int) (g bands.Grid, aligned bool) {
 		return !l.Area.Empty() && (ByExtension(l.File.Name).Name != "tiff" || g.Height%cmp.Or(l.File.BlockHeight, most+1) != 0 ||
 			y.Step() != 1 || (y.Lo-y.At(y.Lo))%l.File.BlockHeight != 0)
 	})
-	// The shelf then keeps a row of the sources' blocks anyway, so the cache need not keep a second one.
-	for !aligned && g.Height >= 2*least && g.Height*d.Width > bandBytes/pixelBytes {
+	// The spill buffer then keeps a row of the sources' chunks anyway, so the cache need not keep a second one.
+	for !aligned && g.Height >= 2*least && g.Height*d.Width > chunkRowBytes/pixelBytes {
 		g.Height /= 2
 	}
 	return g, aligned

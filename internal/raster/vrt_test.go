@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"halorun/internal/codec/metadata"
-	"halorun/internal/raster/bands"
+	"halorun/internal/raster/chunkrows"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
@@ -80,7 +80,7 @@ func readInLanes(r *Reader, lanes int) ([]byte, error) {
 	in := r.Info()
 	all := make([]byte, in.Height*in.Width*in.PixelBytes())
 	rows, errs := slices.Collect(slices.Chunk(all, len(all)/in.Height)), make([]error, lanes)
-	cache := r.Cache([]bands.Span{{Hi: in.Height}}, bands.Span{Hi: in.Width}, 0)
+	cache := r.Cache([]chunkrows.Span{{Hi: in.Height}}, chunkrows.Span{Hi: in.Width}, 0)
 	defer cache.Close(os.ErrClosed)
 	var wg sync.WaitGroup
 	for i := range lanes {
@@ -211,7 +211,7 @@ func TestVRTDecodesOnce(t *testing.T) {
 	}
 }
 
-// The shelf keeps no rows of streams, so a mosaic of them needs no temporary file.
+// The spill buffer keeps no rows of streams, so a mosaic of them needs no temporary file.
 func TestVRTOfStreamsKeepsFewRows(t *testing.T) {
 	const width, height = 1024, 600
 	dir, o := t.TempDir(), Output{Width: width, Height: height, Channels: 1, Format: "png"}
@@ -221,7 +221,7 @@ func TestVRTOfStreamsKeepsFewRows(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rows := r.Reading().Blocks.Height
+	rows := r.Reading().Chunks.Height
 	if err := r.ReadRows(0, slices.Collect(slices.Chunk(make([]byte, rows*width), width))); err != nil || r.Decoded() > 32*width {
 		t.Errorf("%v; decoded %d rows", err, r.Decoded()/width)
 	}

@@ -58,7 +58,7 @@ func (d *decoder) close() {
 
 // decoderFor returns a decoder that reaches row y soon. The caller must park or close it.
 func (s *source) decoderFor(y int) (*decoder, error) {
-	if d := s.mosaic.shelf.unpark(s, y); d != nil {
+	if d := s.mosaic.spill.unpark(s, y); d != nil {
 		return d, nil
 	}
 	return s.newDecoder()
@@ -72,7 +72,7 @@ func (s *source) decode(area image.Rectangle, dst [][]byte) (err error) {
 			err = fmt.Errorf("%v", e)
 		}
 	}()
-	shelf := s.mosaic.shelf
+	spill := s.mosaic.spill
 	d, err := s.decoderFor(area.Min.Y)
 	if err != nil {
 		return err
@@ -86,10 +86,10 @@ func (s *source) decode(area image.Rectangle, dst [][]byte) (err error) {
 		return err
 	}
 	if d.info.Format != "vrt" { // whose sources are counted
-		shelf.decoded.Add(d.Decoded() - before)
+		spill.decoded.Add(d.Decoded() - before)
 	}
 	d.next = area.Max.Y
-	shelf.park(d, s)
+	spill.park(d, s)
 	return nil
 }
 
@@ -125,7 +125,7 @@ type parked struct {
 const maxParked = 100
 
 // park keeps a decoder for later reads, and closes others if there are too many.
-func (s *shelf) park(d *decoder, of *source) {
+func (s *spill) park(d *decoder, of *source) {
 	p := parked{decoder: d}
 	if of.inOrder || d.info.Format == "vrt" {
 		p.memory = max(1, d.Memory())
@@ -149,7 +149,7 @@ func (s *shelf) park(d *decoder, of *source) {
 }
 
 // surplus returns the index of a parked decoder that must be closed, or -1. s.mu must be held.
-func (s *shelf) surplus() int {
+func (s *spill) surplus() int {
 	var memory int64
 	costly := 0
 	for _, p := range s.parked {
@@ -165,7 +165,7 @@ func (s *shelf) surplus() int {
 }
 
 // unpark returns the decoder that reaches row y of a source soonest, or nil if that is a new one.
-func (s *shelf) unpark(of *source, y int) *decoder {
+func (s *spill) unpark(of *source, y int) *decoder {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	best := -1

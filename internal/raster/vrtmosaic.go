@@ -9,13 +9,13 @@ import (
 
 	"halorun/internal/codec/samples"
 	"halorun/internal/codec/vrt"
-	"halorun/internal/raster/bands"
+	"halorun/internal/raster/chunkrows"
 	"halorun/kernels/dtype"
 )
 
 // mosaic paints areas of a VRT from its sources. It is safe for concurrent use.
 //
-//	file ─► cells, on the shelf until all their pixels are used ─► brushes ─► planes ─► step
+//	file ─► cells, in the spill buffer until all their pixels are used ─► brushes ─► planes ─► step
 //
 // A cell that an area covers whole is decoded straight into its plane, and a plane that needs no step is the
 // caller's rows.
@@ -24,8 +24,8 @@ type mosaic struct {
 	stored  samples.Layout
 	step    *samples.Step
 	options Options
-	grid    bands.Grid
-	shelf   *shelf
+	grid    chunkrows.Grid
+	spill   *spill
 	planes  []plane  // of stored, then that of the mask
 	layers  []*layer // by index; nil if none of its bands is read
 }
@@ -54,9 +54,9 @@ func newMosaic(d *vrt.Dataset, stored samples.Layout, step *samples.Step, o Opti
 	var aligned bool
 	m.grid, aligned = vrtGrid(d, step.PixelBytes())
 	if o.nest == nil {
-		m.options.nest = &nest{shelf: newShelf(o.budget(), d.Width, aligned)}
+		m.options.nest = &nest{spill: newSpill(o.budget(), d.Width, aligned)}
 	}
-	m.shelf = m.options.nest.shelf
+	m.spill = m.options.nest.spill
 	type identity struct {
 		file      *vrt.File
 		reduction float64 // which chooses the level
@@ -142,12 +142,12 @@ func (m *mosaic) work() int64 {
 	cell := int64(partBytes)
 	for _, f := range m.Files {
 		block := float64(f.BlockWidth) * float64(f.BlockHeight) * float64(min(len(m.Bands), 4)*m.Type.Bytes())
-		cell = max(cell, int64(min(block, 8*partBytes))) // larger blocks are decoded row by row
+		cell = max(cell, int64(min(block, 8*partBytes))) // larger chunks are decoded row by row
 	}
 	return partBytes + 2*cell
 }
 
-// read implements blocks.read.
+// read implements chunks.read.
 func (m *mosaic) read(x, y int, dst [][]byte) error {
 	size, planeBytes := m.step.PixelBytes(), 0
 	area := image.Rect(x, y, x+len(dst[0])/size, y+len(dst))
@@ -314,7 +314,7 @@ func (m *mosaic) paintCell(l *layer, part cellPart, rows [][][]byte) error {
 	if i := l.onlyCopies(); i >= 0 && rows[i] != nil && inRow && consecutive(ys) && cell == from && len(s.layers) == 1 {
 		return s.decode(from, within(rows[i], to, s.pixelBytes))
 	}
-	src, done, err := m.shelf.take(s, cell, from, len(xs)*len(ys))
+	src, done, err := m.spill.take(s, cell, from, len(xs)*len(ys))
 	if err != nil {
 		return err
 	}

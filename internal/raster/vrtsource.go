@@ -21,7 +21,7 @@ import (
 
 // nest is what a VRT tells those among its sources.
 type nest struct {
-	shelf *shelf // of the outermost VRT, so that its limits hold for all
+	spill *spill // of the outermost VRT, so that its limits hold for all
 	key   string // of the source that the inner VRT is
 	depth int
 }
@@ -39,7 +39,7 @@ type source struct {
 	mosaic    *mosaic
 	layers    []*layer
 	reduction float64
-	key       string // on the shelf; the same whenever an inner VRT is opened again
+	key       string // in the spill buffer; the same whenever an inner VRT is opened again
 
 	mu       sync.Mutex // protects the preparation, which sets the fields below
 	prepared bool
@@ -115,7 +115,7 @@ func (s *source) open(ending string, level int, choose func(*header, storage.Fil
 	o := Options{
 		MaxPixels: outer.MaxPixels, Memory: outer.Memory / 2, Spare: max(outer.Memory, outer.Spare), Scratch: outer.Scratch, Strict: outer.Strict,
 		Page: 1, Level: level, Depth: DepthKeep, Measures: true, Strip: true, Alpha: AlphaKeep,
-		nest: &nest{outer.nest.shelf, s.key + ending, outer.nest.depth + 1},
+		nest: &nest{outer.nest.spill, s.key + ending, outer.nest.depth + 1},
 	}
 	if level < 0 {
 		o.Level, o.Shrink = 0, func(int, int) int { return 1 << -level }
@@ -189,10 +189,10 @@ func (s *source) prepare() error {
 		l.x, l.y, l.brushes = l.x.In(s.size.X), l.y.In(s.size.Y), s.brushes(l, first.stored)
 	}
 	s.prepared = true
-	if s.inOrder && d.size <= smallStream && storage.IsDistant(d.file.Object) {
+	if s.inOrder && d.size <= smallStream && storage.IsRemote(d.file.Object) {
 		storage.Expect(d.file.Object, 0, d.size)
 	}
-	s.mosaic.shelf.park(d, s)
+	s.mosaic.spill.park(d, s)
 	return nil
 }
 
@@ -311,15 +311,15 @@ func (s *source) chooseCells(d *decoder) {
 	switch a := d.access; {
 	case a.place != nil:
 		s.anyArea = a.place.convert == nil || a.place.convert.pixels == 1
-	case a.blocks == nil || a.blocks.inOrder:
+	case a.chunks == nil || a.chunks.inOrder:
 		s.inOrder = true
 		if s.staysOpen(d) {
 			s.cell.Y = min(s.cell.Y, s.mosaic.grid.Height)
 		}
-	case !a.blocks.Any() || d.info.Format == "vrt": // which keeps its own cells
+	case !a.chunks.Any() || d.info.Format == "vrt": // which keeps its own cells
 		s.anyArea = true
 	default:
-		for s.cell = image.Pt(a.blocks.Width, a.blocks.Height); s.cell.X*s.cell.Y*s.pixelBytes < leastBytes; {
+		for s.cell = image.Pt(a.chunks.Width, a.chunks.Height); s.cell.X*s.cell.Y*s.pixelBytes < leastBytes; {
 			if s.cell.X < s.size.X {
 				s.cell.X *= 2
 			} else if 2*s.cell.Y <= s.mosaic.grid.Height {
@@ -329,20 +329,20 @@ func (s *source) chooseCells(d *decoder) {
 			}
 		}
 	}
-	if s.anyArea && s.size.X*s.pixelBytes > partBytes/s.mosaic.grid.Height { // flat cells would cut an inner VRT's blocks
+	if s.anyArea && s.size.X*s.pixelBytes > partBytes/s.mosaic.grid.Height { // flat cells would cut an inner VRT's chunks
 		s.cell.Y = s.mosaic.grid.Height
 		s.cell.X = 1 << bits.Len(uint(partBytes/s.pixelBytes/s.cell.Y/2))
 	}
 	s.anyArea = s.anyArea && d.mask == nil
 }
 
-// staysOpen reports whether the shelf has room for decoders like d of all sources beside this one, for each
+// staysOpen reports whether the spill buffer has room for decoders like d of all sources beside this one, for each
 // goroutine. Otherwise a stream may have to begin again at its top for each cell, so cells should be few.
 func (s *source) staysOpen(d *decoder) bool {
 	m, area := s.mosaic, s.layers[0].Area
 	y := (area.Min.Y + area.Max.Y) / 2
 	n := len(m.Under(image.Rect(0, y, m.Width, y+1))) * runtime.GOMAXPROCS(0)
-	return m.options.nest.depth == 0 && n <= maxParked && int64(n)*d.Memory() <= m.shelf.memory/2
+	return m.options.nest.depth == 0 && n <= maxParked && int64(n)*d.Memory() <= m.spill.memory/2
 }
 
 // cellAround returns what is decoded for an area within one cell.

@@ -41,8 +41,8 @@ type destination struct {
 // the same bytes in order.
 func NewWriter(ctx context.Context, f storage.Writer, o Output, stream bool) Writer {
 	to := destination{&storage.Cursor{Context: ctx, Writer: f}, stream}
-	if o.InBlocks() {
-		return newBlockWriter(o, to.Cursor)
+	if o.InChunks() {
+		return newChunkWriter(o, to.Cursor)
 	}
 	if l := o.layout(); l != nil {
 		return &plainWriter{file: to, out: o, layout: l, place: l.rows(), direct: !stream, order: inOrder{height: o.Height}}

@@ -36,7 +36,7 @@ func zarrEncoding(doc, usual string, compressions ...Compression) Encoding {
 func (o Output) Zarr() zarr.Output {
 	z := zarr.Output{
 		Size:    pyramid.Size{Width: o.Width, Height: o.Height},
-		Samples: o.blockSamples(),
+		Samples: o.chunkSamples(),
 		Zarr2:   o.Format == "ome-zarr-0.4", Block: o.Block, Compression: o.Compression, Level: o.Level,
 	}
 	if o.Meta.Axes != nil {

@@ -68,21 +68,21 @@ func openZarr(src *io.SectionReader) (*zarr.Image, error) {
 		}
 		return file, nil
 	}
-	var distant *zarr.Distant
+	var remote *zarr.Distant
 	if root, err := o.file.Stat(); err == nil && o.prefetches("") {
-		distant = &zarr.Distant{Version: root, Expect: func(name string) { o.expect(storage.Expected{Name: name}, nil) }}
+		remote = &zarr.Distant{Version: root, Expect: func(name string) { o.expect(storage.Expected{Name: name}, nil) }}
 	}
-	return zarr.Open(src, open, distant)
+	return zarr.Open(src, open, remote)
 }
 
-// adviseZarr implements blocks.advise.
-func adviseZarr(p *zarr.Plane, o Options, area image.Rectangle, v *storage.Advice) {
+// prefetchZarr implements chunks.prefetch.
+func prefetchZarr(p *zarr.Plane, o Options, area image.Rectangle, v *storage.Prefetch) {
 	for _, needed := range p.Locate(area) {
 		if needed.Ranges == nil {
 			o.expect(storage.Expected{Name: needed.Name, Most: needed.Most, Raw: needed.Raw}, v)
 			continue
 		}
-		v.Later(needed.Raw, func(v *storage.Advice) {
+		v.Later(needed.Raw, func(v *storage.Prefetch) {
 			f, err := o.link(needed.Name)
 			if err != nil {
 				return // reading reports it
@@ -146,15 +146,15 @@ func parseZarr(src *io.SectionReader, o Options) (_ *header, err error) {
 		}
 		p.Deliver(s, int(cache))
 		each, shared := p.Memory()
-		b := &blocks{read: p.ReadArea, work: each, packed: p.Compression != "none"}
+		b := &chunks{read: p.ReadArea, work: each, packed: p.Compression != "none"}
 		b.Width, b.Height = p.Block()
 		if o.prefetches("") {
 			b.Width, b.Height = p.Joined()
-			b.advise = func(area image.Rectangle, v *storage.Advice) { adviseZarr(p, o, area, v) }
+			b.prefetch = func(area image.Rectangle, v *storage.Prefetch) { prefetchZarr(p, o, area, v) }
 		}
-		h.setBlocks(b)
+		h.setChunks(b)
 		h.takes.memory, h.decoded = h.takes.memory+shared, p.Decoded
-		if most := o.mostForBlock(); each > most {
+		if most := o.mostForChunk(); each > most {
 			return fmt.Errorf("decoding a chunk of this Zarr takes %s of memory, more than the limit of %s; raise option memory, or save the array with smaller chunks",
 				mebibytes(each, true), mebibytes(most, false))
 		}

@@ -131,12 +131,12 @@ func BenchmarkZarrBlock(b *testing.B) {
 			if err := o.SetCompression(compression); err != nil {
 				b.Fatal(err)
 			}
-			c, rows, sizes := o.Blocks().Container, p.rows(0, p.height), make([]uint32, 3)
+			c, rows, sizes := o.Chunks().Container, p.rows(0, p.height), make([]uint32, 3)
 			var dst []byte
 			b.ReportAllocs()
 			b.SetBytes(int64(len(p.data)))
 			for b.Loop() {
-				dst, _ = c.Encode(dst[:0], sizes, pyramid.Block{}, rows)
+				dst, _ = c.Encode(dst[:0], sizes, pyramid.Chunk{}, rows)
 			}
 		})
 	}

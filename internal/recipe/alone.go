@@ -7,7 +7,7 @@ import (
 	"io/fs"
 
 	"halorun/internal/raster"
-	"halorun/internal/raster/bands"
+	"halorun/internal/raster/chunkrows"
 	"halorun/internal/rowbuf"
 	"halorun/internal/tilesize"
 	"halorun/kernels"
@@ -23,10 +23,10 @@ func (p *Picture) Alone(ctx context.Context, in *raster.Reader, put func(y int, 
 
 // reader returns a reader for some rows of the input, from top to bottom.
 func (p *Picture) reader(in *raster.Reader, rows kernels.Rows) (read kernels.Reader, done func()) {
-	if !p.Blocks.Any() {
+	if !p.Chunks.Any() {
 		return func(y int, dst [][]byte) error { return in.ReadPart(p.Columns.Lo, y, dst) }, func() {}
 	}
-	wanted := []bands.Span{rows}
+	wanted := []chunkrows.Span{rows}
 	cache := in.Cache(wanted, p.Columns, 0)
 	return cache.Reader(wanted), func() { cache.Close(fs.ErrClosed) }
 }
@@ -138,12 +138,12 @@ func (p *Picture) AloneMemory() int64 {
 	if e := p.Output.Encoder(); e != nil {
 		most += int64(e.SegmentRows())*int64(p.Output.Width)*int64(p.Output.PixelBytes()) + 2*int64(e.Bound())
 	}
-	if p.Output.InBlocks() {
-		b := p.Output.Blocks()
-		most += b.BandBytes() + b.LaneBytes() + min(raster.BlocksRoom, 2*int64(p.Output.Height)*int64(p.Output.Width)*int64(b.PixelBytes()))
+	if p.Output.InChunks() {
+		b := p.Output.Chunks()
+		most += b.ChunkRowBytes() + b.LaneBytes() + min(raster.ChunksBudget, 2*int64(p.Output.Height)*int64(p.Output.Width)*int64(b.PixelBytes()))
 	}
 	if p.table != nil {
-		most += p.TableBytes(1) + aloneRoom
+		most += p.TableBytes(1) + aloneBudget
 	}
 	return most + kept + p.Output.Beside()
 }

@@ -70,12 +70,12 @@ func (p *Picture) placement(stages []kernels.Stage) metadata.Placement {
 }
 
 // Counts reports whether the rows of a stage count as work. Those of a stage that only copies do if they become
-// blocks, or if the job has no other work. Beside user code, nothing counts.
+// chunks, or if the job has no other work. Beside user code, nothing counts.
 func (p *Picture) Counts(stage int) bool {
 	if p.RunsCode() {
 		return p.Stages[stage].Grid() != nil
 	}
-	return p.Stages[stage].Computes() || stage == len(p.Stages)-1 && (stage == 0 || p.Output.InBlocks())
+	return p.Stages[stage].Computes() || stage == len(p.Stages)-1 && (stage == 0 || p.Output.InChunks())
 }
 
 // StageOps returns the operations by the stage in which they end.

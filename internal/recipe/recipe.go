@@ -62,11 +62,11 @@ func (r Recipe) alphaHolder() string {
 	return r.holder()
 }
 
-// InBlocks reports whether the result, in the chosen Format, is written in blocks.
-func (r Recipe) InBlocks() bool { return raster.Output{Format: r.Format, Tiling: r.Tiling}.InBlocks() }
+// InChunks reports whether the result, in the chosen Format, is written in chunks.
+func (r Recipe) InChunks() bool { return raster.Output{Format: r.Format, Tiling: r.Tiling}.InChunks() }
 
 // keepsAll reports whether the result keeps all that the input has, unless settings say otherwise. Outputs that
-// are older than blocks have other defaults. Labels are the same for all outputs.
+// are older than option block have other defaults. Labels are the same for all outputs.
 func (r Recipe) keepsAll() bool {
 	if objects, masks, _ := r.labelling(); objects {
 		return masks
@@ -74,7 +74,7 @@ func (r Recipe) keepsAll() bool {
 	if r.Format == "" {
 		return r.Asked() && r.holder() == ""
 	}
-	return r.InBlocks() && raster.Named(r.alphaHolder()).Writes.AnyBands
+	return r.InChunks() && raster.Named(r.alphaHolder()).Writes.AnyBands
 }
 
 // labelling reports whether the chain has components, whether the input's alpha and nodata reach it by default, and

@@ -67,13 +67,13 @@ func (p *Picture) TableBytes(lanes int) int64 {
 	return p.TableLayout().Memory(lanes)
 }
 
-// aloneRoom is the memory for the finished lines of measureAlone.
-const aloneRoom = 4 << 20
+// aloneBudget is the memory for the finished lines of measureAlone.
+const aloneBudget = 4 << 20
 
 // measureAlone writes the table of objects in the calling goroutine.
 func (p *Picture) measureAlone(ctx context.Context, in *raster.Reader, labels kernels.Labelled, table io.Writer) error {
 	layout := p.TableLayout()
-	pages, all := layout.NewPages(aloneRoom, p.Output.Scratch), kernels.Rows{Hi: layout.Height}
+	pages, all := layout.NewPages(aloneBudget, p.Output.Scratch), kernels.Rows{Hi: layout.Height}
 	defer pages.Close()
 	var read kernels.Reader
 	if layout.Bands > 0 {

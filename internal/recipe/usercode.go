@@ -84,13 +84,13 @@ func (p *Picture) InOrder() *Picture {
 
 // takes reports whether OUTPUT can be written a row of g's blocks at a time, in any order.
 func (p *Picture) takes(g *kernels.Grid, stream bool) bool {
-	if !p.Output.InBlocks() {
+	if !p.Output.InChunks() {
 		_, plain := p.Output.Size()
 		return plain && !stream
 	}
-	blocks := p.Output.Blocks()
-	for row := range blocks.Bands(0) {
-		if rows := blocks.Needs(cascade.Band{Row: row}); rows.Lo/g.Height != (rows.Hi-1)/g.Height {
+	blocks := p.Output.Chunks()
+	for row := range blocks.ChunkRows(0) {
+		if rows := blocks.Needs(cascade.ChunkRow{Row: row}); rows.Lo/g.Height != (rows.Hi-1)/g.Height {
 			return false
 		}
 	}

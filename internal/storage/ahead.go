@@ -10,7 +10,7 @@ import (
 )
 
 // Ahead is an Object for many small reads of another one, whose requests take long. It requests ranges before they
-// are read: those of an Advice, and otherwise those that it guesses.
+// are read: those of a Prefetch, and otherwise those that it guesses.
 //
 // A failed read is final, and fails all later ones. So Failure finds it even if a decoder has forgiven it.
 type Ahead struct {
@@ -35,7 +35,7 @@ type Ahead struct {
 // chunk is a range that one request fetches. It stays while it is held or kept.
 type chunk struct {
 	Range
-	holds  int   // by advice and by running reads
+	holds  int   // by a prefetch and by running reads
 	kept   bool  // until its room is needed
 	used   int64 // when it was last read or made
 	begun  bool  // a read has used it
@@ -49,7 +49,7 @@ type chunk struct {
 	err    error
 }
 
-// KeptBytes is the most memory of a Distant object, apart from advice.
+// KeptBytes is the most memory of a Remote object, apart from a prefetch.
 const KeptBytes = 16 << 20
 
 const (
@@ -65,8 +65,8 @@ func ReadAhead(ctx context.Context, o Object, size, room int64) *Ahead {
 	return &Ahead{Object: o, life: ctx, size: size, capacity: room, room: room}
 }
 
-// Distant returns an Ahead for an object in a store at an address. known has bytes of the same version.
-func Distant(o Object, size int64, known ...Piece) *Ahead {
+// Remote returns an Ahead for an object in a store at an address. known has bytes of the same version.
+func Remote(o Object, size int64, known ...Piece) *Ahead {
 	a := &Ahead{Object: o, life: context.Background(), size: size, capacity: KeptBytes, room: KeptBytes, distant: true}
 	a.credit = size / creditShare / int64(max(1, len(known)*len(known))) // each page of a stack opens it again
 	arrived := make(chan struct{})
@@ -114,12 +114,12 @@ func aheadOf(o Object) *Ahead {
 
 func (a *Ahead) ahead() *Ahead { return a }
 
-// TakesAdvice reports whether an Advice has any effect on an object.
-func TakesAdvice(o Object) bool { return aheadOf(o) != nil }
+// TakesPrefetch reports whether a Prefetch has any effect on an object.
+func TakesPrefetch(o Object) bool { return aheadOf(o) != nil }
 
-// IsDistant reports whether each request of an object takes long and is paid for, so that no byte should be
+// IsRemote reports whether each request of an object takes long and is paid for, so that no byte should be
 // read twice.
-func IsDistant(o Object) bool {
+func IsRemote(o Object) bool {
 	a := aheadOf(o)
 	return a != nil && a.distant
 }

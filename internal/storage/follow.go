@@ -22,7 +22,7 @@ func Unescape(object, part string) string {
 	return part
 }
 
-// Prefetches is TakesAdvice for a link: it reports whether o's Expect has any effect on it, because each of its
+// Prefetches is TakesPrefetch for a link: it reports whether o's Expect has any effect on it, because each of its
 // requests takes long. The link "" stands for the files in o's folder.
 func Prefetches(o Object, link string) bool {
 	l, ok := o.(interface{ prefetches(link string) bool })

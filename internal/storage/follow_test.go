@@ -49,7 +49,7 @@ func TestPrefetchesSaysWhatExpectDoes(t *testing.T) {
 	for _, root := range roots {
 		for _, link := range []string{"b.tif", storage.Beside(root, "b.tif")} {
 			var store absent
-			var advice storage.Advice
+			var advice storage.Prefetch
 			o := storage.Linked(storage.Lend(nil), &store, root)
 			o.(storage.Linker).Expect(t.Context(), storage.Expected{Name: link}, &advice)
 			if expected := advice.Bytes() > 0; storage.Prefetches(o, link) != expected {

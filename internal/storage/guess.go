@@ -2,7 +2,7 @@ package storage
 
 import "slices"
 
-// guesses is what an Ahead knows about the reads that no Advice has announced. Several processes may read the
+// guesses is what an Ahead knows about the reads that no Prefetch has announced. Several processes may read the
 // same object, so a guess costs only a small share of what they need. Only a stream has one reader.
 type guesses struct {
 	stream Range   // is read in sequence

@@ -33,13 +33,13 @@ func Load(ctx context.Context, s Opener, name string, most int64) (Object, error
 const (
 	leastBytes   = 8 << 10 // counted for each object, which limits their number
 	mostOpening  = 64      // requests at a time
-	mostExpected = 8192    // objects of one Advice
+	mostExpected = 8192    // objects of one Prefetch
 	// Until its size is known, an object counts for at least this share of its raw bytes. So the first large chunks
 	// after many empty ones take at most so many times the planned memory.
 	leastShare = 8
 )
 
-// linkCache opens the files of one picture. An object at an address is shared while a reader or an Advice holds it.
+// linkCache opens the files of one picture. An object at an address is shared while a reader or a Prefetch holds it.
 // Unless it was loaded whole, it then stays while there is room, since readers return to metadata, shards and sources.
 // So does the knowledge that it is missing.
 type linkCache struct {
@@ -181,7 +181,7 @@ func (c *linkCache) releaser(e *linkEntry) func() {
 	})
 }
 
-func (c *linkCache) expect(ctx context.Context, want Expected, v *Advice) {
+func (c *linkCache) expect(ctx context.Context, want Expected, v *Prefetch) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed || want.Name == c.name || v != nil && len(v.awaited) >= mostExpected {

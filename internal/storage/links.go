@@ -16,9 +16,9 @@ import (
 type Linker interface {
 	// Link opens an object. Its name is absolute, or relative to the folder of this one. It is a Linker, too.
 	Link(ctx context.Context, name string) (Object, error)
-	// Expect opens an object in the background, and keeps it until an advice ends. Without one, it is kept while there
+	// Expect opens an object in the background, and keeps it until a prefetch ends. Without one, it is kept while there
 	// is room.
-	Expect(ctx context.Context, e Expected, v *Advice)
+	Expect(ctx context.Context, e Expected, v *Prefetch)
 }
 
 // Opener is the part of a Store that a Linker needs.
@@ -124,7 +124,7 @@ func (l linked) Link(ctx context.Context, link string) (_ Object, err error) {
 	return l.mapped(), nil
 }
 
-func (l linked) Expect(ctx context.Context, e Expected, v *Advice) {
+func (l linked) Expect(ctx context.Context, e Expected, v *Prefetch) {
 	var err error
 	if e.Name, err = l.resolve(e.Name); err == nil && IsAddress(e.Name) { // Link reports the error
 		l.cache.expect(ctx, e, v)

@@ -53,7 +53,7 @@ func (r *run) openInput(ctx context.Context, p *picture) error {
 		return &raster.InputError{Name: r.Input, Err: err}
 	}
 	p.job.Input, p.object, err = p.files.openRoot(ctx, r.Store, r.Input, root, r.Stdin)
-	if err != nil || !storage.IsDistant(p.object) {
+	if err != nil || !storage.IsRemote(p.object) {
 		return err
 	}
 	if raster.Walks(storage.File{Context: ctx, Object: p.object}, r.Read) { // each look at its header would download it

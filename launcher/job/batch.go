@@ -57,7 +57,7 @@ type conversion struct {
 }
 
 func (c *conversion) writesPyramids() bool {
-	return (raster.Output{Format: c.recipe.Format}).InBlocks() || c.recipe.Asked()
+	return (raster.Output{Format: c.recipe.Format}).InChunks() || c.recipe.Asked()
 }
 
 // pictures does a job with many pictures.

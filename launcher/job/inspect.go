@@ -135,7 +135,7 @@ func (r *run) withPageAdvice(err error, format string) error {
 	switch {
 	case !ok:
 		return err
-	case (raster.Output{Format: format}).InBlocks() && !stack.Holds(format):
+	case (raster.Output{Format: format}).InChunks() && !stack.Holds(format):
 		err = fmt.Errorf("%s, but %s holds one; choose it with option page=N, or write OME-Zarr or OME-TIFF", pages.Count(), raster.Named(format).Title)
 	case format == "tiff" && pages.Format != "" && r.Output != "-":
 		err = fmt.Errorf("%s; keep all planes and channels with option pyramid, or choose one with option page=N", pages.Count())

@@ -200,7 +200,7 @@ func (o *output) commit(ctx context.Context, durable bool) error {
 }
 
 // isDamaged reports whether a sample of a file cannot be read. A disk that loses writes may lose the list
-// of a file's blocks, too.
+// of a file's chunks, too.
 func isDamaged(ctx context.Context, path string) bool {
 	f, err := local.Open(ctx, path)
 	if err == nil {

@@ -55,7 +55,7 @@ func (l *Ledger) SaveItems(urgent bool) {
 	c, s := l.items.of.Load(), &l.items
 	l.member.Probe.Step("checkpoint", l.last)
 	stop := l.member.Meter.Time(meter.Checkpoint)
-	l.record(func(*ledger.Writer) error { return c.SaveBlocks(l.saveItem) }) // the writer creates the folder
+	l.record(func(*ledger.Writer) error { return c.SaveChunks(l.saveItem) }) // the writer creates the folder
 	began := time.Now()
 	s.mu.Lock()
 	due := urgent || l.costly || !l.thrifty() || began.After(s.next)

@@ -168,7 +168,7 @@ func (p *Pattern) clean(text string) (string, error) {
 // split returns the stem of an input's name, and its extension without the dot.
 func (p *Pattern) split(name string) (stem, ext string) {
 	format, _ := p.Tiling.FormatFor(p.format, p.parts[len(p.parts)-1].text) // "" if each input decides
-	stem, ext = raster.SplitName(name, p.Tiling.Asked() || raster.Output{Format: format}.InBlocks())
+	stem, ext = raster.SplitName(name, p.Tiling.Asked() || raster.Output{Format: format}.InChunks())
 	if stem == "" {
 		return name, ""
 	}

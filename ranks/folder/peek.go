@@ -57,10 +57,10 @@ func (l *lane) looksLarge(w *work) bool {
 	return int64(r.Info().Width)*int64(r.Info().Height) > l.job.Large
 }
 
-// pageBytes is the unit in which a distant file is read.
+// pageBytes is the unit in which a remote file is read.
 const pageBytes = 8 << 10
 
-// distant is a file of the Dispatcher, which a lane reads page by page.
+// remote is a file of the Dispatcher, which a lane reads page by page.
 type distant struct {
 	*head.Object
 

@@ -1,7 +1,7 @@
 package plan
 
 import (
-	"halorun/internal/raster/bands"
+	"halorun/internal/raster/chunkrows"
 	"halorun/internal/rowset"
 	"halorun/kernels"
 )
@@ -31,10 +31,10 @@ type Job struct {
 
 // Input is what the planner knows about INPUT.
 type Input struct {
-	Readers    []bool     // by member: it can open INPUT. There are as many members.
-	Fetched    bool       // the other members can read it through the head
-	Sequential bool       // it is decoded from top to bottom
-	Chunks     bands.Grid // its compressed strips or tiles
+	Readers    []bool         // by member: it can open INPUT. There are as many members.
+	Fetched    bool           // the other members can read it through the head
+	Sequential bool           // it is decoded from top to bottom
+	Chunks     chunkrows.Grid // its compressed strips or tiles
 }
 
 // Output is what a sink tells the planner. The zero value takes any tiles in any order, and has none yet.

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"halorun/internal/raster/bands"
+	"halorun/internal/raster/chunkrows"
 	"halorun/internal/rowset"
 	"halorun/internal/tilesize"
 	"halorun/kernels"
@@ -140,7 +140,7 @@ func assign(claims [][]kernels.Rows, need rowset.Set) (held [][]kernels.Rows, la
 // Decoders returns by member the rows of INPUT that it decodes: whole chunk rows. If several runs need
 // a chunk row, the lowest one gets it, because that run begins with it while the others end with it.
 // The head decodes what no reader needs.
-func (p Plan) Decoders(st kernels.Stage, plan Stage, chunks bands.Grid, head int) []rowset.Set {
+func (p Plan) Decoders(st kernels.Stage, plan Stage, chunks chunkrows.Grid, head int) []rowset.Set {
 	of, end := make([]rowset.Set, len(p.Readers)), st.In.Height
 	for _, run := range slices.Backward(plan.SortedRuns(p.Lanes)) {
 		need := st.InRows(run.Rows)

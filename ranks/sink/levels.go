@@ -31,26 +31,26 @@ type levels struct {
 	cascade *cascade.Cascade
 	lanes   []*cascade.Lane // one more than the rank has, for seams that are closed while it computes
 	to      placer
-	order   []cascade.Band // by key
-	keys    map[cascade.Band]int
+	order   []cascade.ChunkRow // by key
+	keys    map[cascade.ChunkRow]int
 
-	todo    cascade.Todo          // for all members together
-	left    map[cascade.Band]bool // chunk rows of reduced levels that no member has reported as made
-	adopted map[cascade.Band]int  // those of level 0 from the ledger, and their writers as in checkpoint.Placed
+	todo    cascade.Todo              // for all members together
+	left    map[cascade.ChunkRow]bool // chunk rows of reduced levels that no member has reported as made
+	adopted map[cascade.ChunkRow]int  // those of level 0 from the ledger, and their writers as in checkpoint.Placed
 }
 
 func newLevels(m *member) *levels {
 	// Fragments take less than a chunk row for each lane. Encoded chunks only wait for a disk, so few need memory.
-	shape := m.Output.Blocks()
-	c := cascade.New(shape, min(m.SpillBytes, int64(m.Lanes)*shape.BandBytes()+raster.BlocksRoom), m.Output.Scratch)
-	s := &levels{member: m, cascade: c, order: c.InFileOrder(), keys: make(map[cascade.Band]int), adopted: make(map[cascade.Band]int)}
+	shape := m.Output.Chunks()
+	c := cascade.New(shape, min(m.SpillBytes, int64(m.Lanes)*shape.ChunkRowBytes()+raster.ChunksBudget), m.Output.Scratch)
+	s := &levels{member: m, cascade: c, order: c.InFileOrder(), keys: make(map[cascade.ChunkRow]int), adopted: make(map[cascade.ChunkRow]int)}
 	for key, row := range s.order {
 		s.keys[row] = key
 	}
 	for range m.Lanes {
 		s.lanes = append(s.lanes, c.NewLane(m.ChunkRowBytes/int64(m.Lanes)))
 	}
-	s.lanes = append(s.lanes, c.NewLane(min(m.SpillBytes, c.BandBytes()/2)))
+	s.lanes = append(s.lanes, c.NewLane(min(m.SpillBytes, c.ChunkRowBytes()/2)))
 	if s.isFolder() {
 		s.to = folderPlacer(m, s)
 	} else {
@@ -67,7 +67,7 @@ func (s *levels) isFolder() bool {
 
 // Open implements Sink.
 func (s *levels) Open(ctx context.Context, g *group.Group, resumed bool) (o plan.Output, err error) {
-	s.group, o = g, plan.Output{ChunkHeight: s.cascade.Block.Height}
+	s.group, o = g, plan.Output{ChunkHeight: s.cascade.Chunk.Height}
 	have := make(map[cascade.Key]bool)
 	if resumed {
 		if err := s.survey(ctx, have); err != nil {
@@ -79,8 +79,8 @@ func (s *levels) Open(ctx context.Context, g *group.Group, resumed bool) (o plan
 		return o, nil
 	}
 	s.todo = s.cascade.Missing(have)
-	for row := range s.cascade.Bands(0) {
-		if !s.todo.Wants(cascade.Band{Row: row}) {
+	for row := range s.cascade.ChunkRows(0) {
+		if !s.todo.Wants(cascade.ChunkRow{Row: row}) {
 			o.Done = o.Done.With(kernels.Rows{Lo: row * o.ChunkHeight, Hi: (row + 1) * o.ChunkHeight}.Clamp(s.Output.Height))
 		}
 	}
@@ -114,7 +114,7 @@ func (s *levels) survey(ctx context.Context, have map[cascade.Key]bool) error {
 	}
 	for k, writer := range writers {
 		if k.Level == 0 {
-			s.adopted[k.Band] = writer
+			s.adopted[k.ChunkRow] = writer
 		}
 	}
 	found, err := group.Allgather(ctx, s.group, slices.Collect(maps.Keys(writers)))
@@ -132,14 +132,14 @@ func (s *levels) Follow(ctx context.Context, p *plan.Plan) error {
 	if !s.complete {
 		s.cascade.Follow(s.todo)
 		s.countAdopted(p.Last().TileRows)
-		s.left = make(map[cascade.Band]bool)
+		s.left = make(map[cascade.ChunkRow]bool)
 		for b := range s.cascade.All() {
 			if b.Level > 0 && s.todo.Wants(b) {
 				s.left[b] = true
 			}
 		}
-		p.Last().Widen(s.group.Rank(), p.Lanes, s.cascade.Block.Height, func(row int) kernels.Rows {
-			return kernels.Rows(s.cascade.Needs(cascade.Band{Row: row}))
+		p.Last().Widen(s.group.Rank(), p.Lanes, s.cascade.Chunk.Height, func(row int) kernels.Rows {
+			return kernels.Rows(s.cascade.Needs(cascade.ChunkRow{Row: row}))
 		})
 	}
 	s.plan = *p
@@ -159,7 +159,7 @@ func (s *levels) Follow(ctx context.Context, p *plan.Plan) error {
 
 // countAdopted counts the chunk rows from the ledger as restored tiles.
 func (s *levels) countAdopted(tileRows int) {
-	height := s.cascade.Block.Height
+	height := s.cascade.Chunk.Height
 	for b, writer := range s.adopted {
 		if s.todo.Wants(b) {
 			continue
@@ -255,16 +255,16 @@ func (s *levels) Close() {
 // items returns the keys of this member's items, sorted.
 func (s *levels) items() []cascade.Key {
 	keys := s.cascade.Keys()
-	slices.SortFunc(keys, func(a, b cascade.Key) int { return cmp.Or(compareRows(a.Band, b.Band), a.From-b.From) })
+	slices.SortFunc(keys, func(a, b cascade.Key) int { return cmp.Or(compareRows(a.ChunkRow, b.ChunkRow), a.From-b.From) })
 	return keys
 }
 
-func compareRows(a, b cascade.Band) int { return cmp.Or(a.Level-b.Level, a.Row-b.Row) }
+func compareRows(a, b cascade.ChunkRow) int { return cmp.Or(a.Level-b.Level, a.Row-b.Row) }
 
 // ownKeys yields the pieces that this member has.
 func (s *levels) ownKeys(yield func(int) bool) {
 	for _, k := range s.items() {
-		if !k.IsFragment() && !yield(s.keys[k.Band]) {
+		if !k.IsFragment() && !yield(s.keys[k.ChunkRow]) {
 			return
 		}
 	}
@@ -283,7 +283,7 @@ func (s *levels) describe(key int) (p piece, err error) {
 func (s *levels) content(key int) storage.Content { return s.cascade.Encoded(s.order[key]) }
 
 func (s *levels) frame(all []piece) (*raster.Frame, error) {
-	header, _, err := s.cascade.Place(func(b cascade.Band) ([]uint32, error) { return all[s.keys[b]].Sizes, nil })
+	header, _, err := s.cascade.Place(func(b cascade.ChunkRow) ([]uint32, error) { return all[s.keys[b]].Sizes, nil })
 	return &raster.Frame{Header: header}, s.File.failure(err)
 }
 

@@ -149,7 +149,7 @@ func (p *toObject) planParts(ctx context.Context, all []piece, f *raster.Frame) 
 // the same order, so the first part that is left can always go on.
 func (p *toObject) sendParts(ctx context.Context, parts []upload.Part, f *raster.Frame) error {
 	tag, self := p.group.Tag(), p.group.Rank()
-	received := scratch.NewShelf(p.SpillBytes, p.Output.Scratch)
+	received := scratch.NewSpill(p.SpillBytes, p.Output.Scratch)
 	defer received.Close()
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(uploadsAtOnce + 1)
@@ -212,7 +212,7 @@ func (p *toObject) sendPages(ctx context.Context, tag comm.Tag, to int, content 
 	return nil
 }
 
-func pageOn(s *scratch.Shelf, number int) storage.Content {
+func pageOn(s *scratch.Spill, number int) storage.Content {
 	return func(yield func([]byte, error) bool) { yield(s.Read(nil, number, 0)) }
 }
 

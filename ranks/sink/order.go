@@ -14,7 +14,7 @@ type order struct {
 	mu     sync.Mutex
 	next   int                  // the first row that is not written
 	early  map[int]kernels.Rows // by first row
-	spill  *scratch.Shelf       // has their segments
+	spill  *scratch.Spill       // has their segments
 	buffer []byte
 
 	ahead   int           // as in StagePlan

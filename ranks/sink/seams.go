@@ -21,7 +21,7 @@ import (
 
 // holding is what a member says in a round.
 type holding struct {
-	Made      []cascade.Band // since the last round
+	Made      []cascade.ChunkRow // since the last round
 	Fragments []cascade.Key
 	Busy      bool // its lanes still compute
 }
@@ -94,14 +94,14 @@ func (s *levels) reportHolding(ctx context.Context, busy bool) ([]holding, error
 }
 
 // seams returns the member that makes each chunk row whose fragments exist, and the moves for that.
-func (s *levels) seams(all []holding) (moves []itemMove, makers map[cascade.Band]int) {
-	holders, begun := make(map[cascade.Key][]int), make(map[cascade.Band]bool)
+func (s *levels) seams(all []holding) (moves []itemMove, makers map[cascade.ChunkRow]int) {
+	holders, begun := make(map[cascade.Key][]int), make(map[cascade.ChunkRow]bool)
 	for m, h := range all {
 		for _, k := range h.Fragments {
-			holders[k], begun[k.Band] = append(holders[k], m), true
+			holders[k], begun[k.ChunkRow] = append(holders[k], m), true
 		}
 	}
-	makers, load := make(map[cascade.Band]int), make([]int, len(all))
+	makers, load := make(map[cascade.ChunkRow]int), make([]int, len(all))
 	for _, b := range slices.SortedFunc(maps.Keys(begun), compareRows) {
 		keys, rows, maker := s.cascade.Fragments(b), make([]int, len(all)), 0
 		if !s.left[b] || slices.ContainsFunc(keys, func(k cascade.Key) bool { return holders[k] == nil }) {
@@ -129,12 +129,12 @@ func (s *levels) seams(all []holding) (moves []itemMove, makers map[cascade.Band
 }
 
 // makeSeams does this member's part of a round.
-func (s *levels) makeSeams(ctx context.Context, tag comm.Tag, moves []itemMove, makers map[cascade.Band]int, lanes []*cascade.Lane) error {
+func (s *levels) makeSeams(ctx context.Context, tag comm.Tag, moves []itemMove, makers map[cascade.ChunkRow]int, lanes []*cascade.Lane) error {
 	if err := s.moveItems(ctx, tag, moves); err != nil {
 		return err
 	}
-	mine := slices.DeleteFunc(slices.Collect(maps.Keys(makers)), func(b cascade.Band) bool { return makers[b] != s.group.Rank() })
-	err := inLanes(ctx, len(lanes), mine, func(ctx context.Context, lane int, b cascade.Band) error {
+	mine := slices.DeleteFunc(slices.Collect(maps.Keys(makers)), func(b cascade.ChunkRow) bool { return makers[b] != s.group.Rank() })
+	err := inLanes(ctx, len(lanes), mine, func(ctx context.Context, lane int, b cascade.ChunkRow) error {
 		s.step("gather")
 		defer s.Meter.Time(meter.Write)()
 		return lanes[lane].Make(ctx, b)

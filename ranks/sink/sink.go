@@ -72,7 +72,7 @@ type CutOff interface {
 func New(c Config) Sink {
 	m := newMember(c)
 	switch {
-	case c.Output.InBlocks():
+	case c.Output.InChunks():
 		return newLevels(m)
 	case m.inPieces(true):
 		return newSegments(m)
@@ -115,8 +115,8 @@ func (m *member) inPieces(spread bool) bool {
 
 func (m *member) demands(spread bool) plan.Output {
 	switch {
-	case m.Output.InBlocks():
-		return plan.Output{ChunkHeight: m.Output.Blocks().Block.Height}
+	case m.Output.InChunks():
+		return plan.Output{ChunkHeight: m.Output.Chunks().Chunk.Height}
 	case m.encoder != nil:
 		return plan.Output{Segment: m.encoder.SegmentRows(), Sequential: !m.inPieces(spread)}
 	}

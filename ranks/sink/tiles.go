@@ -28,13 +28,13 @@ type tiles struct {
 
 	kept    map[kernels.Rows]func() ([][]byte, error) // tiles that may not have reached the head
 	aside   *scratch.File                             // has those of them that other members have handed over
-	spill   *scratch.Shelf                            // has segments, by their first row
+	spill   *scratch.Spill                            // has segments, by their first row
 	spilled rowset.Set                                // the rows of those that wait for their place
 }
 
 func newTiles(m *member) *tiles {
 	return &tiles{
-		member: m, kept: make(map[kernels.Rows]func() ([][]byte, error)), spill: scratch.NewShelf(m.SpillBytes, m.Output.Scratch),
+		member: m, kept: make(map[kernels.Rows]func() ([][]byte, error)), spill: scratch.NewSpill(m.SpillBytes, m.Output.Scratch),
 	}
 }
 

@@ -89,7 +89,7 @@ func (s *Server) sendAs(w http.ResponseWriter, r *http.Request, f *os.File, name
 // resultName returns a picture's name with the extension of the result's format.
 func resultName(name, format string) string {
 	f := raster.Named(format)
-	stem, end := raster.SplitName(name, raster.Output{Format: format}.InBlocks())
+	stem, end := raster.SplitName(name, raster.Output{Format: format}.InChunks())
 	if f.Fits(strings.TrimPrefix(end, ".")) {
 		return name
 	}

@@ -46,7 +46,7 @@ func NewWriter(o Output) *Writer {
 func (w *Writer) Layout() pyramid.Layout { return w.image.Layout }
 
 // Name implements pyramid.Folder.
-func (w *Writer) Name(b pyramid.Block, _ int) string { return TileFolder + "/" + w.image.Tile(b) }
+func (w *Writer) Name(b pyramid.Chunk, _ int) string { return TileFolder + "/" + w.image.Tile(b) }
 
 // Metadata implements pyramid.Folder.
 func (w *Writer) Metadata(pyramid.ReadFile) ([]pyramid.Entry, error) {
@@ -60,11 +60,11 @@ func (w *Writer) Metadata(pyramid.ReadFile) ([]pyramid.Entry, error) {
     Width="%d"
   />
 </Image>
-`, w.image.Format, w.image.Overlap, w.image.Block.Width, "\n", w.Height, w.Width)}}, nil
+`, w.image.Format, w.image.Overlap, w.image.Chunk.Width, "\n", w.Height, w.Width)}}, nil
 }
 
 // Encode implements pyramid.Container.
-func (w *Writer) Encode(dst []byte, sizes []uint32, _ pyramid.Block, rows [][]byte) ([]byte, error) {
+func (w *Writer) Encode(dst []byte, sizes []uint32, _ pyramid.Chunk, rows [][]byte) ([]byte, error) {
 	encode, err := w.encoder(pyramid.Size{Width: len(rows[0]) / w.Channels, Height: len(rows)})
 	if err != nil {
 		return nil, err

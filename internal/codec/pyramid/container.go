@@ -4,13 +4,13 @@ package pyramid
 // for concurrent use. Every rank makes one, so making it must be cheap.
 type Container interface {
 	Layout() Layout
-	// Encode appends the pieces of a block to dst, and sets their sizes; there are Layout.Pieces. rows has the
-	// block's interleaved pixels, as far as Layout.Rows and Layout.Columns reach. They must not be modified.
-	Encode(dst []byte, sizes []uint32, b Block, rows [][]byte) ([]byte, error)
+	// Encode appends the pieces of a chunk to dst, and sets their sizes; there are Layout.Pieces. rows has the
+	// chunk's interleaved pixels, as far as Layout.Rows and Layout.Columns reach. They must not be modified.
+	Encode(dst []byte, sizes []uint32, b Chunk, rows [][]byte) ([]byte, error)
 }
 
 // File is a Container of one file: a header, and then the levels, the smallest first, without gaps. A level consists
-// of the pieces of its blocks, row by row.
+// of the pieces of its chunks, row by row.
 type File interface {
 	Container
 	// Header gets the sizes of all pieces by level. It returns the start of the file.
@@ -20,7 +20,7 @@ type File interface {
 // Folder is a Container with a file for each piece that is not empty. Names have slashes between folders.
 type Folder interface {
 	Container
-	Name(b Block, piece int) string
+	Name(b Chunk, piece int) string
 	// Metadata returns the other files. They are written last, in this order. Without the very last one, no
 	// reader takes the folder for a picture.
 	Metadata(ReadFile) ([]Entry, error)

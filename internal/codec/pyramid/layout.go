@@ -44,32 +44,32 @@ func (r Rounding) Sources(rows Span, height int) Span {
 	return Span{2 * rows.Lo, min(2*rows.Hi, height)}
 }
 
-// Layout divides a picture into levels and blocks.
+// Layout divides a picture into levels and chunks.
 type Layout struct {
 	Levels   []Size // from Rounding.Levels, or only the full size
 	Rounding Rounding
-	// Block is what is encoded at once, such as a tile or a shard of chunks. Its height is even, and at least 4.
-	// Blocks at the right and at the bottom are smaller.
-	Block   Size
-	Overlap int // 0 or 1: pixels that a block also has of each neighbour
-	Pieces  int // into which each block is encoded, such as a tile and its mask, or one for each channel
+	// Chunk is what is encoded at once, such as a tile or a shard of chunks. Its height is even, and at least 4.
+	// Chunks at the right and at the bottom are smaller.
+	Chunk   Size
+	Overlap int // 0 or 1: pixels that a chunk also has of each neighbour
+	Pieces  int // into which each chunk is encoded, such as a tile and its mask, or one for each channel
 }
 
-// Block is the place of a block.
-type Block struct{ Level, Row, Column int }
+// Chunk is the place of a chunk.
+type Chunk struct{ Level, Row, Column int }
 
-// Bands returns the number of rows of blocks in a level.
-func (l Layout) Bands(level int) int { return (l.Levels[level].Height-1)/l.Block.Height + 1 }
+// ChunkRows returns the number of chunk rows in a level.
+func (l Layout) ChunkRows(level int) int { return (l.Levels[level].Height-1)/l.Chunk.Height + 1 }
 
-// Across returns the number of blocks in a band of a level.
-func (l Layout) Across(level int) int { return (l.Levels[level].Width-1)/l.Block.Width + 1 }
+// Across returns the number of chunks in a chunk row of a level.
+func (l Layout) Across(level int) int { return (l.Levels[level].Width-1)/l.Chunk.Width + 1 }
 
-// Rows returns the rows of a band, with its overlap.
+// Rows returns the rows of a chunk row, with its overlap.
 func (l Layout) Rows(level, row int) Span {
-	return Span{row*l.Block.Height - l.Overlap, (row+1)*l.Block.Height + l.Overlap}.Intersect(Span{0, l.Levels[level].Height})
+	return Span{row*l.Chunk.Height - l.Overlap, (row+1)*l.Chunk.Height + l.Overlap}.Intersect(Span{0, l.Levels[level].Height})
 }
 
-// Columns returns the columns of a block, with its overlap.
+// Columns returns the columns of a chunk, with its overlap.
 func (l Layout) Columns(level, column int) Span {
-	return Span{column*l.Block.Width - l.Overlap, (column+1)*l.Block.Width + l.Overlap}.Intersect(Span{0, l.Levels[level].Width})
+	return Span{column*l.Chunk.Width - l.Overlap, (column+1)*l.Chunk.Width + l.Overlap}.Intersect(Span{0, l.Levels[level].Width})
 }

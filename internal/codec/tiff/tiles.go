@@ -82,7 +82,7 @@ func NewTiles(o Tiled) (*Tiles, error) {
 		return nil, err
 	}
 	full := grid.Size{Width: o.Width, Height: o.Height}
-	t.layout = grid.Layout{Levels: []grid.Size{full}, Block: grid.Size{Width: o.Side, Height: o.Side}, Pieces: t.planes}
+	t.layout = grid.Layout{Levels: []grid.Size{full}, Chunk: grid.Size{Width: o.Side, Height: o.Side}, Pieces: t.planes}
 	if o.Pyramid {
 		t.layout.Levels = grid.Down.Levels(full, o.Side)
 	}
@@ -119,7 +119,7 @@ func (t *Tiles) prepare(tile Output) (err error) {
 func (t *Tiles) Layout() grid.Layout { return t.layout }
 
 // Encode implements pyramid.Container.
-func (t *Tiles) Encode(dst []byte, sizes []uint32, _ grid.Block, rows [][]byte) (_ []byte, err error) {
+func (t *Tiles) Encode(dst []byte, sizes []uint32, _ grid.Chunk, rows [][]byte) (_ []byte, err error) {
 	b := t.buffers.Get().(*tileBuffer)
 	defer t.buffers.Put(b)
 	le := binary.LittleEndian

@@ -46,7 +46,7 @@ func TestTilesDependOnlyOnTheirRows(t *testing.T) {
 			for y := range rows {
 				rows[y] = bytes.Repeat([]byte{byte(y), 9, 200}, side)
 			}
-			b, err := tiles.Encode(nil, make([]uint32, 2), grid.Block{}, rows)
+			b, err := tiles.Encode(nil, make([]uint32, 2), grid.Chunk{}, rows)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -74,7 +74,7 @@ func BenchmarkTile(b *testing.B) {
 			b.ReportAllocs()
 			b.SetBytes(3 * 512 * 512)
 			for b.Loop() {
-				dst, _ = tiles.Encode(dst[:0], sizes, grid.Block{}, rows)
+				dst, _ = tiles.Encode(dst[:0], sizes, grid.Chunk{}, rows)
 			}
 		})
 	}

@@ -43,9 +43,9 @@ func NewWriter(o Output) *Writer {
 	}
 	o.Axes.Channels = append(slices.Clip(o.Axes.Channels), make([]metadata.Channel, max(0, o.Channels-len(o.Axes.Channels)))...)
 	w := &Writer{Output: o, fill: make([]byte, o.Type.Bytes())}
-	w.layout = pyramid.Layout{Levels: pyramid.Down.Levels(o.Size, o.Block), Block: pyramid.Size{Width: o.Block, Height: o.Block}, Pieces: o.Channels}
+	w.layout = pyramid.Layout{Levels: pyramid.Down.Levels(o.Size, o.Block), Chunk: pyramid.Size{Width: o.Block, Height: o.Block}, Pieces: o.Channels}
 	if !o.Zarr2 {
-		w.layout.Block.Width *= (shardBytes-1)/(o.Block*o.Block*o.PixelBytes()) + 1
+		w.layout.Chunk.Width *= (shardBytes-1)/(o.Block*o.Block*o.PixelBytes()) + 1
 	}
 	if v, ok := o.Nodata.In(o.Type); ok {
 		o.Type.Set(w.fill, 0, v)
@@ -60,11 +60,11 @@ func (w *Writer) Layout() pyramid.Layout { return w.layout }
 // larger than the level.
 func (w *Writer) chunks(level int) (size pyramid.Size, perBlock int) {
 	l := w.layout.Levels[level]
-	return pyramid.Size{Width: min(w.Block, l.Width), Height: min(w.Block, l.Height)}, (min(w.layout.Block.Width, l.Width)-1)/w.Block + 1
+	return pyramid.Size{Width: min(w.Block, l.Width), Height: min(w.Block, l.Height)}, (min(w.layout.Chunk.Width, l.Width)-1)/w.Block + 1
 }
 
 // Encode implements pyramid.Container. Chunks that have only the fill value are left out.
-func (w *Writer) Encode(dst []byte, sizes []uint32, b pyramid.Block, rows [][]byte) ([]byte, error) {
+func (w *Writer) Encode(dst []byte, sizes []uint32, b pyramid.Chunk, rows [][]byte) ([]byte, error) {
 	c, err := w.chunkWriter()
 	if err != nil {
 		return nil, err
@@ -95,7 +95,7 @@ func (w *Writer) Encode(dst []byte, sizes []uint32, b pyramid.Block, rows [][]by
 }
 
 // Name implements pyramid.Folder.
-func (w *Writer) Name(b pyramid.Block, piece int) string {
+func (w *Writer) Name(b pyramid.Chunk, piece int) string {
 	return w.folder(b.Level, 0, piece, 0) + "/" + strconv.Itoa(b.Row) + "/" + strconv.Itoa(b.Column)
 }
 

@@ -64,7 +64,7 @@ func (w *Writer) window(samples []byte) [2]float64 {
 func (w *Writer) smallest(read pyramid.ReadFile, channel int) ([]byte, error) {
 	const indexBytes = indexEntryBytes + crc32.Size
 	last := len(w.layout.Levels) - 1
-	file, err := read(w.Name(pyramid.Block{Level: last}, channel))
+	file, err := read(w.Name(pyramid.Chunk{Level: last}, channel))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	} else if err != nil {

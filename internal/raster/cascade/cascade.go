@@ -18,20 +18,20 @@ type Pyramid struct {
 
 func (p Pyramid) rowBytes(level int) int { return p.Levels[level].Width * p.PixelBytes() }
 
-// BandBytes returns the memory with which a Lane needs no scratch file.
-func (p Pyramid) BandBytes() int64 {
-	return int64(min(p.Block.Height+2, p.Levels[0].Height)) * int64(p.rowBytes(0))
+// ChunkRowBytes returns the memory with which a Lane needs no scratch file.
+func (p Pyramid) ChunkRowBytes() int64 {
+	return int64(min(p.Chunk.Height+2, p.Levels[0].Height)) * int64(p.rowBytes(0))
 }
 
-// BlockBytes returns the size of the largest block before it is encoded.
-func (p Pyramid) BlockBytes() int64 {
-	return int64(min(p.Block.Height+2, p.Levels[0].Height)) * int64(min(p.Block.Width+2, p.Levels[0].Width)) * int64(p.PixelBytes())
+// ChunkBytes returns the size of the largest chunk before it is encoded.
+func (p Pyramid) ChunkBytes() int64 {
+	return int64(min(p.Chunk.Height+2, p.Levels[0].Height)) * int64(min(p.Chunk.Width+2, p.Levels[0].Width)) * int64(p.PixelBytes())
 }
 
-// LaneBytes returns about how much memory a Lane takes besides its band: blocks before, while and after they are
-// encoded, pages on their way, and rows that are reduced or kept for the next band.
+// LaneBytes returns about how much memory a Lane takes besides its chunk row: chunks before, while and after they are
+// encoded, pages on their way, and rows that are reduced or kept for the next chunk row.
 func (p Pyramid) LaneBytes() int64 {
-	return min(windowBytes, p.BandBytes()) + 4*p.BlockBytes() + min(4*pageBytes, p.BandBytes()) + 12*int64(p.rowBytes(0))
+	return min(windowBytes, p.ChunkRowBytes()) + 4*p.ChunkBytes() + min(4*pageBytes, p.ChunkRowBytes()) + 12*int64(p.rowBytes(0))
 }
 
 // Cascade is one process's part of a pyramid. It is safe for concurrent use.
@@ -41,14 +41,14 @@ type Cascade struct {
 	create scratch.Maker
 
 	mu    sync.Mutex
-	todo  Todo   // without the bands that a Lane has begun
-	made  []Band // since the last call of Made
+	todo  Todo       // without the chunk rows that a Lane has begun
+	made  []ChunkRow // since the last call of Made
 	lanes []*Lane
 }
 
-// New returns a Cascade with nothing to do. Items take at most room bytes of memory.
-func New(p Pyramid, room int64, create scratch.Maker) *Cascade {
-	return &Cascade{Pyramid: p, create: create, Items: Items{shelf: scratch.NewShelf(room, create), all: make(map[Key]*item), unsaved: make(map[Key]*item)}}
+// New returns a Cascade with nothing to do. Items take at most budget bytes of memory.
+func New(p Pyramid, budget int64, create scratch.Maker) *Cascade {
+	return &Cascade{Pyramid: p, create: create, Items: Items{spill: scratch.NewSpill(budget, create), all: make(map[Key]*item), unsaved: make(map[Key]*item)}}
 }
 
 // Follow sets what is left to do for all processes together, and drops fragments that are not needed for it. No
@@ -62,23 +62,23 @@ func (c *Cascade) Follow(todo Todo) {
 		l.next = -1
 	}
 	for _, k := range c.Keys() {
-		if k.IsFragment() && !todo.Wants(k.Band) {
+		if k.IsFragment() && !todo.Wants(k.ChunkRow) {
 			c.Drop(k)
 		}
 	}
 }
 
-// Made returns the bands that were made since it was last called.
-func (c *Cascade) Made() (made []Band) {
+// Made returns the chunk rows that were made since it was last called.
+func (c *Cascade) Made() (made []ChunkRow) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	made, c.made = c.made, nil
 	return made
 }
 
-// claim returns what the caller must do for a band: nothing if another has begun it, or if a fragment is
+// claim returns what the caller must do for a chunk row: nothing if another has begun it, or if a fragment is
 // missing here.
-func (c *Cascade) claim(b Band) (t task) {
+func (c *Cascade) claim(b ChunkRow) (t task) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !slices.ContainsFunc(c.Fragments(b), func(k Key) bool { return c.find(k) == nil }) {
@@ -87,14 +87,14 @@ func (c *Cascade) claim(b Band) (t task) {
 	return t
 }
 
-func (c *Cascade) wants(b Band) bool {
+func (c *Cascade) wants(b ChunkRow) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.todo.Wants(b)
 }
 
-// Forgo drops the fragments of a band that another process has made, unless a Lane has begun it, too.
-func (c *Cascade) Forgo(b Band) {
+// Forgo drops the fragments of a chunk row that another process has made, unless a Lane has begun it, too.
+func (c *Cascade) Forgo(b ChunkRow) {
 	c.mu.Lock()
 	wanted := c.todo.Wants(b)
 	c.todo[b.Level][b.Row] = nothing
@@ -104,7 +104,7 @@ func (c *Cascade) Forgo(b Band) {
 	}
 }
 
-func (c *Cascade) release(b Band) {
+func (c *Cascade) release(b ChunkRow) {
 	for _, k := range c.Fragments(b) {
 		c.Drop(k)
 	}
@@ -112,7 +112,7 @@ func (c *Cascade) release(b Band) {
 
 // Close removes the scratch files.
 func (c *Cascade) Close() {
-	c.shelf.Close()
+	c.spill.Close()
 	for _, l := range c.lanes {
 		l.sheet.file.Close()
 	}

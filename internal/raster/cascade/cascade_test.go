@@ -13,14 +13,14 @@ import (
 	"halorun/internal/scratch"
 )
 
-// plain is a folder whose files have the pixels of the blocks.
+// plain is a folder whose files have the pixels of the chunks.
 type plain struct{ layout pyramid.Layout }
 
 func (p plain) Layout() pyramid.Layout                           { return p.layout }
-func (plain) Name(b pyramid.Block, piece int) string             { return fmt.Sprint(b, piece) }
+func (plain) Name(b pyramid.Chunk, piece int) string             { return fmt.Sprint(b, piece) }
 func (plain) Metadata(pyramid.ReadFile) ([]pyramid.Entry, error) { return nil, nil }
 
-func (plain) Encode(dst []byte, sizes []uint32, _ pyramid.Block, rows [][]byte) ([]byte, error) {
+func (plain) Encode(dst []byte, sizes []uint32, _ pyramid.Chunk, rows [][]byte) ([]byte, error) {
 	sizes[0], sizes[1] = 0, uint32(len(rows)*len(rows[0]))
 	return append(dst, slices.Concat(rows...)...), nil
 }
@@ -37,9 +37,9 @@ func wholeLevels(p Pyramid, rows [][]byte) map[string][]byte {
 				reducer.Row(row, y, above[from.Lo:from.Hi])
 			}
 		}
-		for y := range p.Bands(level) {
+		for y := range p.ChunkRows(level) {
 			for x := range p.Across(level) {
-				name, down, across := plain{}.Name(pyramid.Block{Level: level, Row: y, Column: x}, 1), p.Rows(level, y), p.Columns(level, x)
+				name, down, across := plain{}.Name(pyramid.Chunk{Level: level, Row: y, Column: x}, 1), p.Rows(level, y), p.Columns(level, x)
 				for _, row := range rows[down.Lo:down.Hi] {
 					files[name] = append(files[name], row[across.Lo*p.Channels:across.Hi*p.Channels]...)
 				}
@@ -49,12 +49,12 @@ func wholeLevels(p Pyramid, rows [][]byte) map[string][]byte {
 	return files
 }
 
-// TestLaws checks that any items and the bands that are then missing give the pyramid of whole levels.
+// TestLaws checks that any items and the chunk rows that are then missing give the pyramid of whole levels.
 func TestLaws(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		draw := func(least, most int) int { return rapid.IntRange(least, most).Draw(t, "n") }
 		full, rng := pyramid.Size{Width: draw(1, 30), Height: draw(1, 150)}, rand.NewChaCha8([32]byte{byte(draw(0, 255))})
-		l := pyramid.Layout{Rounding: pyramid.Rounding(draw(0, 1)), Block: pyramid.Size{Width: draw(3, 9), Height: 2 * draw(2, 5)}, Overlap: draw(0, 1), Pieces: 2}
+		l := pyramid.Layout{Rounding: pyramid.Rounding(draw(0, 1)), Chunk: pyramid.Size{Width: draw(3, 9), Height: 2 * draw(2, 5)}, Overlap: draw(0, 1), Pieces: 2}
 		l.Levels = l.Rounding.Levels(full, []int{1, 8, 200}[draw(0, 2)])
 		p := Pyramid{plain{l}, Shape{l, draw(0, 1) == 0}, pyramid.Samples{Channels: draw(1, 3)}, pyramid.Average}
 		pixels := make([]byte, full.Height*p.rowBytes(0))
@@ -63,7 +63,7 @@ func TestLaws(t *testing.T) {
 
 		c := New(p, int64(draw(0, 2000)), scratch.InMemory)
 		defer c.Close()
-		lane := c.NewLane(int64(draw(0, int(p.BandBytes()))))
+		lane := c.NewLane(int64(draw(0, int(p.ChunkRowBytes()))))
 		for round := draw(0, 3); round >= 0; round-- {
 			have := make(map[Key]bool)
 			for _, k := range c.Keys() {
@@ -78,7 +78,7 @@ func TestLaws(t *testing.T) {
 				case b.Level > 0:
 					err = lane.Make(t.Context(), b)
 				default:
-					if lane.band == b && lane.next > need.Lo && lane.next <= need.Hi {
+					if lane.chunkRow == b && lane.next > need.Lo && lane.next <= need.Hi {
 						need.Lo = lane.next
 					}
 					for y, step := need.Lo, draw(1, 12); y < need.Hi && err == nil; y += step {
@@ -115,13 +115,13 @@ func TestLaws(t *testing.T) {
 	})
 }
 
-// A lane that goes down a picture holds at most one more band in fragments.
+// A lane that goes down a picture holds at most one more chunk row in fragments.
 func TestFragmentsAreFew(t *testing.T) {
-	l := pyramid.Layout{Block: pyramid.Size{Width: 64, Height: 64}, Overlap: 1, Pieces: 2}
+	l := pyramid.Layout{Chunk: pyramid.Size{Width: 64, Height: 64}, Overlap: 1, Pieces: 2}
 	l.Levels = l.Rounding.Levels(pyramid.Size{Width: 255, Height: 8191}, 1)
 	c := New(Pyramid{plain{l}, Shape{Layout: l}, pyramid.Samples{Channels: 1}, pyramid.Nearest}, 1<<30, nil)
 	c.Follow(c.Missing(nil))
-	lane := c.NewLane(c.BandBytes())
+	lane := c.NewLane(c.ChunkRowBytes())
 	for y := range l.Levels[0].Height {
 		if made, err := lane.Put(t.Context(), y, [][]byte{make([]byte, 255)}); err != nil {
 			t.Fatal(err)
@@ -132,8 +132,8 @@ func TestFragmentsAreFew(t *testing.T) {
 		for _, k := range slices.DeleteFunc(c.Keys(), func(k Key) bool { return !k.IsFragment() }) {
 			held += int64(c.RowsOf(k).Len() * c.rowBytes(k.Level))
 		}
-		if held > c.BandBytes() {
-			t.Fatalf("after row %d, fragments have %d bytes, and a band %d", y, held, c.BandBytes())
+		if held > c.ChunkRowBytes() {
+			t.Fatalf("after row %d, fragments have %d bytes, and a band %d", y, held, c.ChunkRowBytes())
 		}
 	}
 }
@@ -151,7 +151,7 @@ func (f file) Remove()      { delete(f.all, f.Key) }
 func TestSaveKeepsWork(t *testing.T) {
 	c, checkpoint := New(Pyramid{}, 1<<10, nil), make(map[Key]bool)
 	put := func(row int) Key {
-		k := Key{Band{1, row}, 0}
+		k := Key{ChunkRow{1, row}, 0}
 		if err := c.Put(k, func(yield func([]byte, error) bool) { yield([]byte{1}, nil) }); err != nil {
 			t.Fatal(err)
 		}

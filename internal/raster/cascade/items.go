@@ -13,7 +13,7 @@ import (
 // Pages yields the content of an item in parts. Each is valid until the next, and an error is the last value.
 type Pages = iter.Seq2[[]byte, error]
 
-// pageBytes is the usual size of a page. A page has whole rows or whole blocks.
+// pageBytes is the usual size of a page. A page has whole rows or whole chunks.
 const pageBytes = 1 << 20
 
 // Saved is an item in a checkpoint.
@@ -28,18 +28,18 @@ var ErrGone = errors.New("a part of the pyramid was not kept")
 // Items keeps items, each in one place: in memory, in a scratch file, or in a checkpoint. It is safe for
 // concurrent use.
 type Items struct {
-	shelf *scratch.Shelf
+	spill *scratch.Spill
 
 	mu       sync.Mutex
 	all      map[Key]*item
 	unsaved  map[Key]*item // some of all
-	pages    int           // how many were ever put on the shelf
+	pages    int           // how many were ever put in the spill buffer
 	obsolete []Saved       // removed by the next Save, which has what was made from them
 }
 
 type item struct {
 	mu    sync.Mutex // held while it is read, saved or dropped
-	pages []int      // on the shelf
+	pages []int      // in the spill buffer
 	saved Saved      // replaces pages
 }
 
@@ -81,7 +81,7 @@ func (s *Items) grow(it *item, page []byte) error {
 	s.pages++
 	it.pages = append(it.pages, s.pages)
 	s.mu.Unlock()
-	return s.shelf.Put(it.pages[len(it.pages)-1], page)
+	return s.spill.Put(it.pages[len(it.pages)-1], page)
 }
 
 // add lets an item appear, unless it is there already.
@@ -113,7 +113,7 @@ func (s *Items) free(it *item) {
 	}
 	it.mu.Lock()
 	defer it.mu.Unlock()
-	s.unshelve(it)
+	s.unspill(it)
 	if it.saved != nil {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -121,9 +121,9 @@ func (s *Items) free(it *item) {
 	}
 }
 
-func (s *Items) unshelve(it *item) {
+func (s *Items) unspill(it *item) {
 	for _, page := range it.pages {
-		s.shelf.Drop(page)
+		s.spill.Drop(page)
 	}
 	it.pages = nil
 }
@@ -155,15 +155,15 @@ func (s *Items) read(it *item) Pages {
 		defer buffers.Put(b)
 		for _, page := range it.pages {
 			var err error
-			if *b, err = s.shelf.Read((*b)[:0], page, 0); !yield(*b, err) || err != nil {
+			if *b, err = s.spill.Read((*b)[:0], page, 0); !yield(*b, err) || err != nil {
 				return
 			}
 		}
 	}
 }
 
-// SaveBlocks moves the encoded blocks to a checkpoint.
-func (s *Items) SaveBlocks(write func(Key, Pages) (Saved, error)) (err error) {
+// SaveChunks moves the encoded chunks to a checkpoint.
+func (s *Items) SaveChunks(write func(Key, Pages) (Saved, error)) (err error) {
 	for k, it := range s.toSave() {
 		if err == nil && !k.IsFragment() {
 			_, err = s.save(k, it, write)
@@ -213,7 +213,7 @@ func (s *Items) save(k Key, it *item, write func(Key, Pages) (Saved, error)) (bo
 	if err != nil {
 		return false, err
 	}
-	s.unshelve(it)
+	s.unspill(it)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	it.saved = saved

@@ -8,41 +8,41 @@ import (
 	"halorun/internal/codec/pyramid"
 )
 
-// windowBytes is how much of a band is read from the scratch file at a time. It takes a call for each row.
+// windowBytes is how much of a chunk row is read from the scratch file at a time. It takes a call for each row.
 const windowBytes = 8 << 20
 
-// Lane makes bands, for one goroutine.
+// Lane makes chunk rows, for one goroutine.
 type Lane struct {
 	c        *Cascade
 	sheet    sheet
-	band     Band // of level 0, whose rows are being collected
-	next     int  // the row that continues it, or -1
+	chunkRow ChunkRow // of level 0, whose rows are being collected
+	next     int      // the row that continues it, or -1
 	reducers []*pyramid.Reducer
 	page     []byte
-	carried  []byte // rows that the next band also needs
+	carried  []byte // rows that the next chunk row also needs
 }
 
-// NewLane returns a Lane that takes at most room bytes of memory for a band.
-func (c *Cascade) NewLane(room int64) *Lane {
-	l := &Lane{c: c, sheet: sheet{room: int(min(room, c.BandBytes())), create: c.create}, next: -1, reducers: make([]*pyramid.Reducer, len(c.Levels))}
+// NewLane returns a Lane that takes at most budget bytes of memory for a chunk row.
+func (c *Cascade) NewLane(budget int64) *Lane {
+	l := &Lane{c: c, sheet: sheet{budget: int(min(budget, c.ChunkRowBytes())), create: c.create}, next: -1, reducers: make([]*pyramid.Reducer, len(c.Levels))}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.lanes = append(c.lanes, l)
 	return l
 }
 
-// Put takes rows of level 0, and makes the bands that they complete. It reports whether there were any. The rows
-// either continue those of the last call, or begin with the first that a band Needs.
+// Put takes rows of level 0, and makes the chunk rows that they complete. It reports whether there were any. The rows
+// either continue those of the last call, or begin with the first that a chunk row Needs.
 func (l *Lane) Put(ctx context.Context, y int, rows [][]byte) (made bool, err error) {
 	if y != l.next {
-		l.band = Band{0, (y + l.c.Overlap) / l.c.Block.Height}
-		l.begin(l.band)
+		l.chunkRow = ChunkRow{0, (y + l.c.Overlap) / l.c.Chunk.Height}
+		l.begin(l.chunkRow)
 	}
 	for _, row := range rows {
 		if err := l.sheet.put(y, row); err != nil {
 			return made, err
 		}
-		for y++; l.band.Row < l.c.Bands(0) && y == l.c.Needs(l.band).Hi; made = true {
+		for y++; l.chunkRow.Row < l.c.ChunkRows(0) && y == l.c.Needs(l.chunkRow).Hi; made = true {
 			if err := l.advance(ctx, y); err != nil {
 				return made, err
 			}
@@ -52,13 +52,13 @@ func (l *Lane) Put(ctx context.Context, y int, rows [][]byte) (made bool, err er
 	return made, nil
 }
 
-func (l *Lane) begin(b Band) { l.sheet.begin(l.c.Needs(b), l.c.rowBytes(b.Level)) }
+func (l *Lane) begin(b ChunkRow) { l.sheet.begin(l.c.Needs(b), l.c.rowBytes(b.Level)) }
 
-// advance makes the band of level 0, which ends before row end, and begins the next one.
+// advance makes the chunk row of level 0, which ends before row end, and begins the next one.
 func (l *Lane) advance(ctx context.Context, end int) error {
-	b := l.band
-	l.band.Row++
-	both := pyramid.Span{Lo: min(end, l.c.Needs(l.band).Lo), Hi: end}
+	b := l.chunkRow
+	l.chunkRow.Row++
+	both := pyramid.Span{Lo: min(end, l.c.Needs(l.chunkRow).Lo), Hi: end}
 	rows, err := l.sheet.area(both, 0, l.c.rowBytes(0))
 	if err != nil {
 		return err
@@ -67,16 +67,16 @@ func (l *Lane) advance(ctx context.Context, end int) error {
 	for _, row := range rows {
 		l.carried = append(l.carried, row...)
 	}
-	if err := l.Make(ctx, b); err != nil || l.band.Row == l.c.Bands(0) {
+	if err := l.Make(ctx, b); err != nil || l.chunkRow.Row == l.c.ChunkRows(0) {
 		return err
 	}
-	l.begin(l.band)
+	l.begin(l.chunkRow)
 	return l.sheet.put(both.Lo, l.carried)
 }
 
-// Make makes a band of a reduced level if it is wanted and its fragments are here, and then the bands that this
-// completes. It must not be called between the rows of a band of level 0.
-func (l *Lane) Make(ctx context.Context, b Band) error {
+// Make makes a chunk row of a reduced level if it is wanted and its fragments are here, and then the chunk rows that this
+// completes. It must not be called between the rows of a chunk row of level 0.
+func (l *Lane) Make(ctx context.Context, b ChunkRow) error {
 	c := l.c
 	t := c.claim(b)
 	if t == nothing {
@@ -86,7 +86,7 @@ func (l *Lane) Make(ctx context.Context, b Band) error {
 	if err == nil && t == encode {
 		err = l.encode(ctx, b)
 	}
-	products := slices.DeleteFunc(c.products(b), func(k Key) bool { return !c.wants(k.Band) })
+	products := slices.DeleteFunc(c.products(b), func(k Key) bool { return !c.wants(k.ChunkRow) })
 	for i := 0; err == nil && i < len(products); i++ {
 		err = c.Put(products[i], l.reduced(products[i]))
 	}
@@ -98,13 +98,13 @@ func (l *Lane) Make(ctx context.Context, b Band) error {
 	c.mu.Unlock()
 	c.release(b)
 	for i := 0; err == nil && i < len(products); i++ {
-		err = l.Make(ctx, products[i].Band)
+		err = l.Make(ctx, products[i].ChunkRow)
 	}
 	return err
 }
 
-// load copies the fragments of a band to the sheet.
-func (l *Lane) load(b Band) error {
+// load copies the fragments of a chunk row to the sheet.
+func (l *Lane) load(b ChunkRow) error {
 	l.begin(b)
 	var rims [][]byte
 	for _, k := range l.c.Fragments(b) {
@@ -149,7 +149,7 @@ func (l *Lane) rim(rows pyramid.Span, yield func([]byte, error) bool) bool {
 	return err == nil && !slices.ContainsFunc(all, func(row []byte) bool { return !yield(row, nil) })
 }
 
-// reduced yields a fragment of the band on the sheet.
+// reduced yields a fragment of the chunk row on the sheet.
 func (l *Lane) reduced(k Key) Pages {
 	c, from := l.c, k.Level-1
 	return func(yield func([]byte, error) bool) {
@@ -178,8 +178,8 @@ func (l *Lane) reduced(k Key) Pages {
 	}
 }
 
-// encode keeps the blocks of the band on the sheet. The item's first page has the sizes of their pieces.
-func (l *Lane) encode(ctx context.Context, b Band) (err error) {
+// encode keeps the chunks of the chunk row on the sheet. The item's first page has the sizes of their pieces.
+func (l *Lane) encode(ctx context.Context, b ChunkRow) (err error) {
 	c, it := l.c, new(item)
 	defer func() {
 		if err != nil {
@@ -187,14 +187,14 @@ func (l *Lane) encode(ctx context.Context, b Band) (err error) {
 		}
 	}()
 	rows, across, n := c.Rows(b.Level, b.Row), c.Across(b.Level), c.PixelBytes()
-	sizes, block := make([]uint32, across*c.Pieces), make([][]byte, rows.Len())
+	sizes, chunk := make([]uint32, across*c.Pieces), make([][]byte, rows.Len())
 	var window [][]byte
 	var held pyramid.Span // columns of the window
 	l.page = l.page[:0]
 	for x := range across {
 		columns := c.Columns(b.Level, x)
 		if columns.Hi > held.Hi {
-			last := min(x+max(1, windowBytes/int(c.BlockBytes())), across) - 1
+			last := min(x+max(1, windowBytes/int(c.ChunkBytes())), across) - 1
 			held = pyramid.Span{Lo: columns.Lo, Hi: c.Columns(b.Level, last).Hi}
 			if window, err = l.sheet.area(rows, held.Lo*n, held.Hi*n); err != nil {
 				return err
@@ -204,9 +204,9 @@ func (l *Lane) encode(ctx context.Context, b Band) (err error) {
 			return context.Cause(ctx)
 		}
 		for i, row := range window {
-			block[i] = row[(columns.Lo-held.Lo)*n : (columns.Hi-held.Lo)*n]
+			chunk[i] = row[(columns.Lo-held.Lo)*n : (columns.Hi-held.Lo)*n]
 		}
-		if l.page, err = c.Encode(l.page, sizes[x*c.Pieces:][:c.Pieces], pyramid.Block{Level: b.Level, Row: b.Row, Column: x}, block); err != nil {
+		if l.page, err = c.Encode(l.page, sizes[x*c.Pieces:][:c.Pieces], pyramid.Chunk{Level: b.Level, Row: b.Row, Column: x}, chunk); err != nil {
 			return err
 		}
 		if len(l.page) >= pageBytes || len(l.page) > 0 && x == across-1 {
@@ -222,6 +222,6 @@ func (l *Lane) encode(ctx context.Context, b Band) (err error) {
 	}
 	last := len(it.pages) - 1
 	it.pages = append([]int{it.pages[last]}, it.pages[:last]...)
-	c.add(b.Blocks(), it)
+	c.add(b.Chunks(), it)
 	return nil
 }

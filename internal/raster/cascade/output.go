@@ -7,10 +7,10 @@ import (
 	"halorun/internal/codec/pyramid"
 )
 
-// Sizes returns those of the pieces of a band's encoded blocks.
-func (c *Cascade) Sizes(b Band) (sizes []uint32, err error) {
+// Sizes returns those of the pieces of a chunk row's encoded chunks.
+func (c *Cascade) Sizes(b ChunkRow) (sizes []uint32, err error) {
 	sizes = make([]uint32, c.Across(b.Level)*c.Pieces)
-	for table, err := range c.Pages(b.Blocks()) {
+	for table, err := range c.Pages(b.Chunks()) {
 		if err == nil {
 			_, err = binary.Decode(table, binary.LittleEndian, sizes)
 		}
@@ -19,11 +19,11 @@ func (c *Cascade) Sizes(b Band) (sizes []uint32, err error) {
 	return nil, ErrGone
 }
 
-// Encoded yields a band's encoded blocks, several at a time.
-func (c *Cascade) Encoded(b Band) Pages {
+// Encoded yields a chunk row's encoded chunks, several at a time.
+func (c *Cascade) Encoded(b ChunkRow) Pages {
 	return func(yield func([]byte, error) bool) {
 		table := true
-		for page, err := range c.Pages(b.Blocks()) {
+		for page, err := range c.Pages(b.Chunks()) {
 			if (err != nil || !table) && !yield(page, err) {
 				return
 			}
@@ -32,8 +32,8 @@ func (c *Cascade) Encoded(b Band) Pages {
 	}
 }
 
-// Bytes passes a band's encoded blocks to write.
-func (c *Cascade) Bytes(b Band, write func([]byte) error) error {
+// Bytes passes a chunk row's encoded chunks to write.
+func (c *Cascade) Bytes(b ChunkRow, write func([]byte) error) error {
 	for page, err := range c.Encoded(b) {
 		if err == nil {
 			err = write(page)
@@ -45,8 +45,8 @@ func (c *Cascade) Bytes(b Band, write func([]byte) error) error {
 	return nil
 }
 
-// Files passes the files of a band in a pyramid.Folder to put.
-func (c *Cascade) Files(b Band, put func(name string, content []byte) error) error {
+// Files passes the files of a chunk row in a pyramid.Folder to put.
+func (c *Cascade) Files(b ChunkRow, put func(name string, content []byte) error) error {
 	sizes, err := c.Sizes(b)
 	if err != nil {
 		return err
@@ -55,7 +55,7 @@ func (c *Cascade) Files(b Band, put func(name string, content []byte) error) err
 	return c.Bytes(b, func(page []byte) (err error) {
 		for ; len(page) > 0 && err == nil; i++ {
 			if n := sizes[i]; n > 0 {
-				err = put(folder.Name(pyramid.Block{Level: b.Level, Row: b.Row, Column: i / c.Pieces}, i%c.Pieces), page[:n])
+				err = put(folder.Name(pyramid.Chunk{Level: b.Level, Row: b.Row, Column: i / c.Pieces}, i%c.Pieces), page[:n])
 				page = page[n:]
 			}
 		}
@@ -63,13 +63,13 @@ func (c *Cascade) Files(b Band, put func(name string, content []byte) error) err
 	})
 }
 
-// Placed is the place of a band in a pyramid.File.
+// Placed is the place of a chunk row in a pyramid.File.
 type Placed struct {
-	Band
+	ChunkRow
 	At, Size int64
 }
 
-// Sum returns the size of a band with the given pieces.
+// Sum returns the size of a chunk row with the given pieces.
 func Sum(sizes []uint32) (sum int64) {
 	for _, n := range sizes {
 		sum += int64(n)
@@ -77,25 +77,25 @@ func Sum(sizes []uint32) (sum int64) {
 	return sum
 }
 
-// InFileOrder returns the bands in the order in which they follow the header of a pyramid.File.
-func (p Pyramid) InFileOrder() []Band {
-	return slices.SortedStableFunc(p.All(), func(a, b Band) int { return b.Level - a.Level })
+// InFileOrder returns the chunk rows in the order in which they follow the header of a pyramid.File.
+func (p Pyramid) InFileOrder() []ChunkRow {
+	return slices.SortedStableFunc(p.All(), func(a, b ChunkRow) int { return b.Level - a.Level })
 }
 
-// Place returns the header of a pyramid.File, and the bands InFileOrder.
-func (p Pyramid) Place(sizesOf func(Band) ([]uint32, error)) (header []byte, bands []Placed, err error) {
+// Place returns the header of a pyramid.File, and the chunk rows InFileOrder.
+func (p Pyramid) Place(sizesOf func(ChunkRow) ([]uint32, error)) (header []byte, chunkRows []Placed, err error) {
 	sizes := make([][]uint32, len(p.Levels))
 	for _, b := range p.InFileOrder() {
 		pieces, err := sizesOf(b)
 		if err != nil {
 			return nil, nil, err
 		}
-		sizes[b.Level], bands = append(sizes[b.Level], pieces...), append(bands, Placed{Band: b, Size: Sum(pieces)})
+		sizes[b.Level], chunkRows = append(sizes[b.Level], pieces...), append(chunkRows, Placed{ChunkRow: b, Size: Sum(pieces)})
 	}
 	header, err = p.Container.(pyramid.File).Header(sizes)
 	at := int64(len(header))
-	for i := range bands {
-		bands[i].At, at = at, at+bands[i].Size
+	for i := range chunkRows {
+		chunkRows[i].At, at = at, at+chunkRows[i].Size
 	}
-	return header, bands, err
+	return header, chunkRows, err
 }

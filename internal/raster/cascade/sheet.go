@@ -8,10 +8,10 @@ import (
 	"halorun/internal/scratch"
 )
 
-// sheet holds the rows of the band that is being made. Those that do not fit into its memory are in a scratch
+// sheet holds the rows of the chunk row that is being made. Those that do not fit into its memory are in a scratch
 // file.
 type sheet struct {
-	room   int // bytes of memory
+	budget int // bytes of memory
 	create scratch.Maker
 	memory []byte
 	file   *scratch.File
@@ -24,9 +24,9 @@ type sheet struct {
 // begin prepares for other rows.
 func (s *sheet) begin(rows pyramid.Span, rowBytes int) {
 	if s.memory == nil {
-		s.memory = machine.Large(s.room)
+		s.memory = machine.Large(s.budget)
 	}
-	s.top, s.rowBytes, s.fit = rows.Lo, rowBytes, s.room/rowBytes
+	s.top, s.rowBytes, s.fit = rows.Lo, rowBytes, s.budget/rowBytes
 }
 
 // put copies whole rows, from y on.

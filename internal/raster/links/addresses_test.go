@@ -23,7 +23,7 @@ import (
 
 	"halorun/internal/codec/zarr"
 	"halorun/internal/raster"
-	"halorun/internal/raster/bands"
+	"halorun/internal/raster/chunkrows"
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
 	"halorun/internal/storage/head"
@@ -148,7 +148,7 @@ func readPicture(f storage.File, err error) error {
 		return err
 	}
 	defer r.Close()
-	all, pixels := []bands.Span{{Hi: side}}, make([]byte, side*side)
+	all, pixels := []chunkrows.Span{{Hi: side}}, make([]byte, side*side)
 	cache := r.Cache(all, all[0], 0)
 	defer cache.Close(fs.ErrClosed)
 	if err = cache.Reader(all)(0, slices.Collect(slices.Chunk(pixels, side))); err == nil && !bytes.Equal(pixels, grey().Pix) {

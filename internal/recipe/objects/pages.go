@@ -16,7 +16,7 @@ import (
 // Pages has what the lanes of a process have measured. A page is a range of labels, and consists of pieces.
 type Pages struct {
 	layout *Layout
-	shelf  *scratch.Shelf
+	shelf  *scratch.Spill
 
 	mu     sync.Mutex
 	pieces map[uint32][]int // by page: numbers on the shelf
@@ -25,7 +25,7 @@ type Pages struct {
 
 // NewPages returns empty Pages that use a scratch file beyond room bytes.
 func (l *Layout) NewPages(room int64, create scratch.Maker) *Pages {
-	return &Pages{layout: l, shelf: scratch.NewShelf(room, create), pieces: make(map[uint32][]int)}
+	return &Pages{layout: l, shelf: scratch.NewSpill(room, create), pieces: make(map[uint32][]int)}
 }
 
 // Close removes the scratch file.

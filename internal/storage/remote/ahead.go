@@ -15,7 +15,7 @@ type cached struct {
 
 func (s *Store) cached(o *object) storage.Object {
 	known := append([]storage.Piece{{Bytes: o.first}}, s.headers.find(o.info)...)
-	return cached{storage.Distant(o, o.info.Size, known...), o}
+	return cached{storage.Remote(o, o.info.Size, known...), o}
 }
 
 func (c cached) Close() error {

@@ -150,7 +150,7 @@ func (s *Store) Spool(ctx context.Context, o storage.Object) error {
 	if !ok || s.Spooled(o) != nil {
 		return nil
 	}
-	var all storage.Advice
+	var all storage.Prefetch
 	all.Add(c, 0, c.plain.info.Size)
 	all.Stream()
 	p, err := s.download(io.NewSectionReader(storage.File{Context: ctx, Object: c}, 0, c.plain.info.Size), c.plain.info)

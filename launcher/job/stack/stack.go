@@ -29,7 +29,7 @@ func Holds(format string) bool {
 // than blocks ask for a page instead.
 func ByDefault(r recipe.Recipe, format string) bool {
 	compression, _, _ := strings.Cut(r.Compression, ":")
-	return Holds(format) && raster.Output{Format: format, Tiling: r.Tiling, Compression: compression}.InBlocks()
+	return Holds(format) && raster.Output{Format: format, Tiling: r.Tiling, Compression: compression}.InChunks()
 }
 
 // Pages returns how many pages at the start of a file an output gets ByDefault. An error means that planes would
@@ -85,7 +85,7 @@ func New(in storage.File, all bool, o raster.Options, chain kernels.Chain, first
 		s.file.Moved = s.file.Moved || c.Def.Content // trim may cut any page, even if it spares the first
 		s.file.Revalued = s.file.Revalued || c.Def.Decodes
 	}
-	leading, err := s.checkPages(in, all, o, out.InBlocks())
+	leading, err := s.checkPages(in, all, o, out.InChunks())
 	if err != nil {
 		return nil, err
 	}

@@ -29,7 +29,7 @@
 // proves that the record belongs to this job and stands where it was written. Readers skip all
 // bytes between sealed records, so a damaged record does not hide later ones.
 //
-// The blocks and fragments of a pyramid are not records: each is a PageFile in the same folder.
+// The chunks and fragments of a pyramid are not records: each is a PageFile in the same folder.
 //
 // An added record survives the end of its process; after a Sync it also survives a crash of the
 // host. Open returns each record exactly as it was written, or not at all, however the segment was

@@ -1,7 +1,7 @@
 // Package upload decides of which parts a compressed file in an object store consists. It sends nothing.
 //
 // The file is a row of pieces, whose order is known from the start, but whose sizes are not: the header, segments or
-// rows of blocks, and the trailer. A part is a run of cells, and has the number of its first one. A cell is one piece,
+// chunk rows, and the trailer. A part is a run of cells, and has the number of its first one. A cell is one piece,
 // or as many as the store's highest number demands.
 //
 //	pieces   h │ a a a a a a a a a a a a │ b b │ c c c c c c c c c │ t     by members a, b and c

@@ -12,7 +12,7 @@ import (
 // expect returns the size of the result's file. For a large result in a compressed format it is an
 // estimate from a sample. shown are rows that must do if a sample takes too long.
 func (p *Picture) expect(ctx context.Context, plan *plan, o raster.Output, shown [][]byte) (int64, error) {
-	if o.InBlocks() {
+	if o.InChunks() {
 		plain, times := withoutBlocks(o)
 		size, err := p.expect(ctx, plan, plain, shown)
 		return int64(times * float64(size)), err
@@ -61,10 +61,10 @@ func withoutBlocks(o raster.Output) (plain raster.Output, times float64) {
 	} else if o.Compression == "" {
 		_ = plain.SetCompression(raster.Named(o.Format).Writes.Usual) // all TIFFs have the same ones
 	}
-	blocks := o.Blocks()
+	blocks := o.Chunks()
 	for level, size := range blocks.Levels {
 		if plain.Compression == "none" {
-			size.Width, size.Height = blocks.Across(level)*blocks.Block.Width, blocks.Bands(level)*blocks.Block.Height
+			size.Width, size.Height = blocks.Across(level)*blocks.Chunk.Width, blocks.ChunkRows(level)*blocks.Chunk.Height
 		}
 		times += float64(size.Width) * float64(size.Height)
 	}
@@ -129,7 +129,7 @@ func (p *Picture) quickPatches(stages []kernels.Stage, areas []kernels.Area, exc
 
 // patches returns areas of one size that are spread evenly over a result, or all of a small result.
 // They keep the grid of blocks, because a picture from a JPEG compresses better on its own grid.
-// Formats without blocks get wide bands, because they gain from repetitions along a row.
+// Formats without blocks get wide strips, because they gain from repetitions along a row.
 func patches(out kernels.Shape, blocks bool) (all []kernels.Area) {
 	if pixels(whole(out)) <= fewPixels {
 		return []kernels.Area{whole(out)}

@@ -52,8 +52,8 @@ func (l *layer) stages(chain kernels.Chain) ([]kernels.Stage, error) {
 	return stages, nil
 }
 
-// bandBytes is how much of a layer is computed at a time.
-const bandBytes = 2 << 20
+// stripBytes is how much of a layer is computed at a time.
+const stripBytes = 2 << 20
 
 // half returns a new layer with half the sides, rounded down. Its file is created at path.
 func (l *layer) half(ctx context.Context, path string, threads int) (*layer, error) {
@@ -86,10 +86,10 @@ func (l *layer) half(ctx context.Context, path string, threads int) (*layer, err
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(threads)
-	band := max(1, bandBytes/h.shape.RowBytes())
-	for y := 0; y < height; y += band {
+	strip := max(1, stripBytes/h.shape.RowBytes())
+	for y := 0; y < height; y += strip {
 		g.Go(func() error {
-			rows := kernels.Rows{Lo: y, Hi: min(y+band, height)}
+			rows := kernels.Rows{Lo: y, Hi: min(y+strip, height)}
 			part, err := kernels.NewExcerpt(stages, kernels.Area{Rows: rows, Columns: kernels.Rows{Hi: width}}).Compute(ctx, l.read, 1)
 			for i := 0; err == nil && i < len(part); i++ {
 				_, err = f.WriteAt(part[i], int64(y+i)*int64(h.shape.RowBytes()))

@@ -123,7 +123,7 @@ func TestFiles(t *testing.T) {
 }
 
 // TestHeavyWork checks views that would take too long: they are approximate, but stay as sharp as they
-// are if only distant pixels matter.
+// are if only remote pixels matter.
 func TestHeavyWork(t *testing.T) {
 	p, _ := testPicture(t, kernels.Shape{Width: 1600, Height: 1200, Channels: 3})
 	for _, c := range []struct {

@@ -48,8 +48,8 @@ const (
 func (pl *plane) storedLevel(r *raster.Reader, number int) *level {
 	in, how := r.Info(), r.Reading()
 	l := &level{Level: Level{in.Width, in.Height, r.Stored().Downsample}, plane: pl, reader: r, number: number}
-	block := image.Pt(how.Blocks.Width, how.Blocks.Height)
-	if !how.Blocks.Any() {
+	block := image.Pt(how.Chunks.Width, how.Chunks.Height)
+	if !how.Chunks.Any() {
 		block = image.Pt(1, 1)
 		if !how.Parts || how.Least > 0 { // only bare rows are read in parts
 			block.X = in.Width

@@ -186,7 +186,7 @@ func (s *Server) draw(_ int, r *http.Request) Fault {
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	e := &exchange{ResponseWriter: w, server: s, ctx: r.Context(), entry: s.admit(r), body: r.Body}
 	r.Body = e
-	time.Sleep(s.Delay) // stands for the latency of a distant store
+	time.Sleep(s.Delay) // stands for the latency of a remote store
 	complain := func(status int, code string) {
 		io.Copy(io.Discard, r.Body)
 		e.Header().Set("Content-Type", "application/xml")

@@ -33,7 +33,7 @@ func (s *distantStore) Open(ctx context.Context, name string) (storage.Object, e
 		return nil, err
 	}
 	info, err := o.Stat(ctx)
-	return storage.Distant(countedObject{o, &s.bytes}, info.Size), err
+	return storage.Remote(countedObject{o, &s.bytes}, info.Size), err
 }
 
 func (o countedObject) Stat(ctx context.Context) (storage.Info, error) {
@@ -48,7 +48,7 @@ func (o countedObject) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (in
 	return n, err
 }
 
-// All ranks together request each byte of a distant file once, apart from its header.
+// All ranks together request each byte of a remote file once, apart from its header.
 func TestDistantBytesOnce(t *testing.T) {
 	t.Parallel()
 	const header = 80 << 10

@@ -6,32 +6,32 @@ import (
 	"sync"
 )
 
-// Shelf keeps bytes under a number, in memory or in a scratch file. It is safe for concurrent use.
-type Shelf struct {
+// Spill keeps bytes under a number, in memory or in a scratch file. It is safe for concurrent use.
+type Spill struct {
 	mu      sync.Mutex
-	entries map[int]shelved
-	room    int64 // bytes of memory that are left
+	entries map[int]spilled
+	budget  int64 // bytes of memory that are left
 	// spare has the memory of dropped entries, which still counts as used. As garbage it would double the heap.
 	spare [][]byte
 	heap  Heap
 }
 
-type shelved struct {
+type spilled struct {
 	bytes    []byte // nil if they are in the scratch file
 	at, size int64
 }
 
-// NewShelf returns a Shelf that uses at most room bytes of memory.
-func NewShelf(room int64, create Maker) *Shelf {
-	return &Shelf{entries: make(map[int]shelved), room: room, heap: Heap{Make: create}}
+// NewSpill returns a Spill that uses at most budget bytes of memory.
+func NewSpill(budget int64, create Maker) *Spill {
+	return &Spill{entries: make(map[int]spilled), budget: budget, heap: Heap{Make: create}}
 }
 
 // Put keeps a copy of b.
-func (s *Shelf) Put(number int, b []byte) (err error) {
+func (s *Spill) Put(number int, b []byte) (err error) {
 	s.Drop(number)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	e := shelved{size: int64(len(b))}
+	e := spilled{size: int64(len(b))}
 	if e.bytes = s.take(len(b)); e.bytes != nil {
 		copy(e.bytes, b)
 	} else if e.at, err = s.heap.Alloc(e.size); err == nil {
@@ -47,36 +47,36 @@ func (s *Shelf) Put(number int, b []byte) (err error) {
 const mostSpares = 256
 
 // take returns n bytes of memory, or nil if there is no room.
-func (s *Shelf) take(n int) []byte {
+func (s *Spill) take(n int) []byte {
 	if i := slices.IndexFunc(s.spare, func(b []byte) bool { return n <= cap(b) && cap(b) <= n+n/2 }); i >= 0 {
 		b := s.spare[i]
 		s.spare = slices.Delete(s.spare, i, i+1)
 		return b[:n]
 	}
-	for int64(n) > s.room && len(s.spare) > 0 {
+	for int64(n) > s.budget && len(s.spare) > 0 {
 		s.discardSpare()
 	}
-	if int64(n) > s.room {
+	if int64(n) > s.budget {
 		return nil
 	}
-	s.room -= int64(n)
+	s.budget -= int64(n)
 	return make([]byte, n)
 }
 
-func (s *Shelf) discardSpare() {
-	s.room += int64(cap(s.spare[0]))
+func (s *Spill) discardSpare() {
+	s.budget += int64(cap(s.spare[0]))
 	s.spare = slices.Delete(s.spare, 0, 1)
 }
 
 // Size returns the number of bytes of an entry.
-func (s *Shelf) Size(number int) int {
+func (s *Spill) Size(number int) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return int(s.entries[number].size)
 }
 
 // Read appends an entry to dst, without its first skip bytes.
-func (s *Shelf) Read(dst []byte, number, skip int) ([]byte, error) {
+func (s *Spill) Read(dst []byte, number, skip int) ([]byte, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	e, ok := s.entries[number]
@@ -93,7 +93,7 @@ func (s *Shelf) Read(dst []byte, number, skip int) ([]byte, error) {
 }
 
 // Drop frees an entry, if there is one.
-func (s *Shelf) Drop(number int) {
+func (s *Spill) Drop(number int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if e, ok := s.entries[number]; ok && e.bytes == nil {
@@ -108,7 +108,7 @@ func (s *Shelf) Drop(number int) {
 }
 
 // Close removes the scratch file. s may be nil.
-func (s *Shelf) Close() {
+func (s *Spill) Close() {
 	if s != nil {
 		s.heap.Close()
 	}

@@ -8,13 +8,13 @@ import (
 	"halorun/internal/storage"
 )
 
-// takesAdvice reports whether any source gains by being opened ahead.
+// takesPrefetch reports whether any source gains by being opened ahead.
 func (m *mosaic) takesAdvice() bool {
 	return slices.ContainsFunc(m.Files, func(f *vrt.File) bool { return m.options.prefetches(f.Name) })
 }
 
-// advise implements blocks.advise. It opens new sources in the background.
-func (m *mosaic) advise(area image.Rectangle, v *storage.Advice) {
+// prefetch implements chunks.prefetch. It opens new sources in the background.
+func (m *mosaic) prefetch(area image.Rectangle, v *storage.Prefetch) {
 	visible, _ := m.visible(area)
 	for _, l := range slices.Backward(visible) {
 		s := l.source
@@ -24,11 +24,11 @@ func (m *mosaic) advise(area image.Rectangle, v *storage.Advice) {
 		}
 		m.options.expect(storage.Expected{Name: name}, v) // keeps the file open, whatever happens to its decoders
 		if s.isPrepared() {
-			s.advise(l, area, v)
+			s.prefetch(l, area, v)
 			continue
 		}
 		shown, shrinks := area.Intersect(l.Area), max(1, s.reduction)
-		v.Later(int64(float64(shown.Dx()*shown.Dy()*len(l.picks)*m.Type.Bytes())*shrinks), func(v *storage.Advice) { s.advise(l, area, v) })
+		v.Later(int64(float64(shown.Dx()*shown.Dy()*len(l.picks)*m.Type.Bytes())*shrinks), func(v *storage.Prefetch) { s.prefetch(l, area, v) })
 	}
 }
 
@@ -41,17 +41,17 @@ func (s *source) isPrepared() bool {
 	return s.prepared
 }
 
-// advise adds the cells of a layer that an area of the mosaic needs, and that are not on the shelf. Reading reports
+// prefetch adds the cells of a layer that an area of the mosaic needs, and that are not in the spill buffer. Reading reports
 // any errors.
-func (s *source) advise(l *layer, area image.Rectangle, v *storage.Advice) {
+func (s *source) prefetch(l *layer, area image.Rectangle, v *storage.Prefetch) {
 	defer func() { _ = recover() }() // as in decode
 	if s.prepare() != nil || s.inOrder {
 		return
 	}
-	shelf := s.mosaic.shelf
+	spill := s.mosaic.spill
 	var cells []image.Rectangle
 	for part := range l.parts(area) {
-		if cell := s.cellAround(part.from()); !shelf.has(s, cell) {
+		if cell := s.cellAround(part.from()); !spill.has(s, cell) {
 			cells = append(cells, cell)
 		}
 	}
@@ -62,7 +62,7 @@ func (s *source) advise(l *layer, area image.Rectangle, v *storage.Advice) {
 	if err != nil {
 		return
 	}
-	defer shelf.park(d, s)
+	defer spill.park(d, s)
 	for _, cell := range cells {
 		d.Advise(cell, v)
 		if d.mask != nil {

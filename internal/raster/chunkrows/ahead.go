@@ -1,4 +1,4 @@
-package bands
+package chunkrows
 
 import (
 	"image"
@@ -8,7 +8,7 @@ import (
 	"halorun/internal/storage"
 )
 
-// If the source takes Advice, each Reader keeps a window of requests ahead of the piece that it decodes:
+// If the source takes Prefetch, each Reader keeps a window of requests ahead of the piece that it decodes:
 //
 //	decoded │ batch │ batch │ batch │ batch │ not yet requested │ rows of other readers
 //
@@ -25,28 +25,28 @@ const (
 	memoryShare   = 8 // of the Cache, for windows beyond WindowBytes
 )
 
-// batch is successive pieces of a Reader, which are requested together. Its advice ends when all are decoded.
+// batch is successive pieces of a Reader, which are requested together. Its prefetch ends when all are decoded.
 type batch struct {
-	advice  storage.Advice
+	advice  storage.Prefetch
 	bytes   int64
 	left    int // pieces that are not decoded
-	last    int // index of its last band
+	last    int // index of its last chunk row
 	started bool
 	window  *window // nil once it has had the chance to grow
 }
 
 type window struct {
 	wanted     []Span // from the next piece on
-	band       int    // index of the next piece's band
+	chunkRow   int    // index of the next piece's chunk row
 	batches    []*batch
 	size, done int64
 }
 
 // advance ends the batches that a reader has left behind, and starts new ones. The reader is at row y.
 func (c *Cache) advance(w *window, y int) {
-	here := sort.Search(len(c.bands), func(i int) bool { return c.bands[i].Hi > y })
+	here := sort.Search(len(c.chunkRows), func(i int) bool { return c.chunkRows[i].Hi > y })
 	var held int64
-	w.band, w.batches = max(w.band, here), slices.DeleteFunc(w.batches, func(t *batch) bool {
+	w.chunkRow, w.batches = max(w.chunkRow, here), slices.DeleteFunc(w.batches, func(t *batch) bool {
 		if t.left > 0 && t.last >= here {
 			held += t.bytes
 			return false
@@ -73,16 +73,16 @@ const mostPieces = 256
 
 // newBatch requests the next pieces of a window, with about the given bytes. It returns nil if there are none.
 func (c *Cache) newBatch(w *window, target int64) *batch {
-	t := &batch{advice: storage.Advice{Gap: c.src.Gap}}
+	t := &batch{advice: storage.Prefetch{Gap: c.src.Gap}}
 	for ; t.bytes < target && t.left < mostPieces && c.err == nil; t.left++ {
 		b := c.unrequested(w)
 		if b == nil {
 			break
 		}
 		piece := c.pieces[len(b.batches)]
-		b.batches, t.last = append(b.batches, t), w.band
+		b.batches, t.last = append(b.batches, t), w.chunkRow
 		c.unlocked(func() error {
-			c.src.Advise(image.Rect(piece.Lo, b.Lo, piece.Hi, b.Hi), &t.advice)
+			c.src.Prefetch(image.Rect(piece.Lo, b.Lo, piece.Hi, b.Hi), &t.advice)
 			return nil
 		})
 		t.bytes = t.advice.Bytes()
@@ -99,10 +99,10 @@ func (c *Cache) newBatch(w *window, target int64) *batch {
 	return t
 }
 
-// unrequested returns the first band of a window with a piece that is neither requested nor begun, or nil.
-func (c *Cache) unrequested(w *window) *band {
-	for w.band < len(c.bands) && len(w.wanted) > 0 {
-		b := &c.bands[w.band]
+// unrequested returns the first chunk row of a window with a piece that is neither requested nor begun, or nil.
+func (c *Cache) unrequested(w *window) *chunkRow {
+	for w.chunkRow < len(c.chunkRows) && len(w.wanted) > 0 {
+		b := &c.chunkRows[w.chunkRow]
 		for len(b.batches) < b.begun {
 			b.batches = append(b.batches, nil)
 		}
@@ -110,7 +110,7 @@ func (c *Cache) unrequested(w *window) *band {
 		case w.wanted[0].Hi <= b.Lo:
 			w.wanted = w.wanted[1:]
 		case b.Hi <= w.wanted[0].Lo || len(b.batches) == len(c.pieces) || b.wanted == 0:
-			w.band++
+			w.chunkRow++
 		default:
 			return b
 		}
@@ -119,7 +119,7 @@ func (c *Cache) unrequested(w *window) *band {
 }
 
 // batch returns the batch of a piece, or nil.
-func (b *band) batch(piece int) *batch {
+func (b *chunkRow) batch(piece int) *batch {
 	if piece < len(b.batches) {
 		return b.batches[piece]
 	}

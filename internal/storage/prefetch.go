@@ -13,9 +13,9 @@ func (r Range) Len() int64 { return r.To - r.From }
 
 func (r Range) has(at int64) bool { return r.From <= at && at < r.To }
 
-// Advice is ranges of objects that will soon be read, in any order. Objects without an Ahead ignore it, and it never
+// Prefetch is ranges of objects that will soon be read, in any order. Objects without an Ahead ignore it, and it never
 // changes what a read returns. The zero value is empty. One goroutine uses it at a time.
-type Advice struct {
+type Prefetch struct {
 	// Gap is the most bytes between two ranges that are always fetched with them. Other gaps are
 	// fetched only if they are small beside the ranges.
 	Gap int64
@@ -28,9 +28,9 @@ type Advice struct {
 	later   []*later
 }
 
-// later is advice that a goroutine fills and starts.
+// later is a prefetch that a goroutine fills and starts.
 type later struct {
-	Advice
+	Prefetch
 	started chan struct{}
 }
 
@@ -41,7 +41,7 @@ type advised struct {
 }
 
 // Add adds n bytes of an object, before Start.
-func (v *Advice) Add(o Object, at, n int64) {
+func (v *Prefetch) Add(o Object, at, n int64) {
 	a := aheadOf(o)
 	if a == nil || at < 0 || at >= a.size || n <= 0 {
 		return
@@ -64,26 +64,26 @@ func (v *Advice) Add(o Object, at, n int64) {
 	p.ranges = append(p.ranges, r)
 }
 
-// Bytes returns about how much memory the advice takes from Start to End.
-func (v *Advice) Bytes() int64 { return v.bytes }
+// Bytes returns about how much memory the prefetch takes from Start to End.
+func (v *Prefetch) Bytes() int64 { return v.bytes }
 
 // AtEnd makes End call a function, such as one that closes an object.
-func (v *Advice) AtEnd(do func()) { v.ends = append(v.ends, do) }
+func (v *Prefetch) AtEnd(do func()) { v.ends = append(v.ends, do) }
 
-// Later adds about n bytes whose places are known only after a request. fill adds them to another advice, in a
+// Later adds about n bytes whose places are known only after a request. fill adds them to another prefetch, in a
 // goroutine of its own.
-func (v *Advice) Later(n int64, fill func(*Advice)) {
-	l := &later{Advice{Gap: v.Gap}, make(chan struct{})}
+func (v *Prefetch) Later(n int64, fill func(*Prefetch)) {
+	l := &later{Prefetch{Gap: v.Gap}, make(chan struct{})}
 	v.bytes, v.later = v.bytes+n, append(v.later, l)
 	go func() {
 		defer close(l.started)
-		fill(&l.Advice)
+		fill(&l.Prefetch)
 		l.Start()
 	}()
 }
 
 // Settle waits until all of Later is requested. Reads before that would request their bytes one by one.
-func (v *Advice) Settle() {
+func (v *Prefetch) Settle() {
 	for _, l := range v.later {
 		<-l.started
 		l.Settle()
@@ -99,13 +99,13 @@ func isOpen(c chan struct{}) bool {
 	}
 }
 
-// mostAdvised is the most bytes that one advice fetches of an object, whatever a file's tables say.
-const mostAdvised = 64 << 20
+// mostPrefetched is the most bytes that one prefetch fetches of an object, whatever a file's tables say.
+const mostPrefetched = 64 << 20
 
 // Start joins neighbouring ranges, and requests those that are missing. They stay in memory until End.
-func (v *Advice) Start() {
+func (v *Prefetch) Start() {
 	for i := range v.parts {
-		p, left := &v.parts[i], int64(mostAdvised)
+		p, left := &v.parts[i], int64(mostPrefetched)
 		ranges := joined(p.ranges, v.Gap)
 		p.mu.Lock()
 		for _, r := range ranges {
@@ -151,8 +151,8 @@ func joined(ranges []Range, gap int64) (all []Range) {
 	return all
 }
 
-// Late reports whether a reader would have to wait now, and starting advice earlier could have avoided that.
-func (v *Advice) Late() bool {
+// Late reports whether a reader would have to wait now, and starting a prefetch earlier could have avoided that.
+func (v *Prefetch) Late() bool {
 	if slices.ContainsFunc(v.awaited, isOpen) || slices.ContainsFunc(v.later, func(l *later) bool { return isOpen(l.started) || l.Late() }) {
 		return true
 	}
@@ -161,8 +161,8 @@ func (v *Advice) Late() bool {
 	})
 }
 
-// End frees the ranges and cancels their requests, unless other advice or a read needs them. The advice is then empty.
-func (v *Advice) End() {
+// End frees the ranges and cancels their requests, unless another prefetch or a read needs them. The prefetch is then empty.
+func (v *Prefetch) End() {
 	for _, p := range v.parts {
 		p.mu.Lock()
 		for _, c := range p.held {
@@ -180,12 +180,12 @@ func (v *Advice) End() {
 	for _, do := range v.ends {
 		do()
 	}
-	*v = Advice{Gap: v.Gap}
+	*v = Prefetch{Gap: v.Gap}
 }
 
 // Stream replaces Start and End for ranges of any size that one reader reads in sequence, with all that lies
 // between them. A few large requests then stay ahead of the reader.
-func (v *Advice) Stream() {
+func (v *Prefetch) Stream() {
 	for _, p := range v.parts {
 		all := joined(p.ranges, p.size)[0]
 		p.mu.Lock()

@@ -1,4 +1,4 @@
-package bands
+package chunkrows
 
 import (
 	"image"
@@ -10,16 +10,16 @@ import (
 // Span is the rows or columns from Lo to Hi-1.
 type Span = struct{ Lo, Hi int }
 
-// Grid says where the blocks of a picture lie. The zero value means that there are none.
+// Grid says where the chunks of a picture lie. The zero value means that there are none.
 type Grid struct {
-	Width, Height int // of a block
-	Left, Top     int // how far the first blocks reach out of the picture
+	Width, Height int // of a chunk
+	Left, Top     int // how far the first chunks reach out of the picture
 }
 
-// Any reports whether there are blocks.
+// Any reports whether there are chunks.
 func (g Grid) Any() bool { return g.Height > 0 }
 
-// Around extends rows to whole rows of blocks, which may reach out of the picture.
+// Around extends rows to whole chunk rows, which may reach out of the picture.
 func (g Grid) Around(rows Span) Span {
 	h := max(1, g.Height)
 	return Span{rows.Lo - (rows.Lo+g.Top)%h, rows.Hi + (h-(rows.Hi+g.Top)%h)%h}
@@ -31,12 +31,12 @@ type Source struct {
 	Columns    Span // that are read
 	PixelBytes int
 	// Read decodes the area whose top left pixel is at x and y, with Work bytes of memory. If there are
-	// blocks, several goroutines call it.
+	// chunks, several goroutines call it.
 	Read func(x, y int, dst [][]byte) error
 	Work int64
-	// Advise, unless nil, adds the bytes that Read needs for an area to an advice with the given Gap.
-	Advise func(area image.Rectangle, v *storage.Advice)
-	Gap    int64
+	// Prefetch, unless nil, adds the bytes that Read needs for an area to a prefetch with the given Gap.
+	Prefetch func(area image.Rectangle, v *storage.Prefetch)
+	Gap      int64
 }
 
 const (
@@ -46,30 +46,32 @@ const (
 
 func (s Source) rowBytes() int { return (s.Columns.Hi - s.Columns.Lo) * s.PixelBytes }
 
-func (s Source) bandRows() int {
+func (s Source) chunkRowHeight() int {
 	h := max(1, s.Height)
-	if s.Gap > 0 { // a row of blocks may take much more than its pixels
+	if s.Gap > 0 { // a chunk row may take much more than its pixels
 		return h
 	}
 	return max(1, slabBytes/s.rowBytes()/h) * h
 }
 
-func (s Source) slabRows() int { return min(max(1, slabBytes/s.rowBytes()), s.bandRows()) }
+func (s Source) slabRows() int { return min(max(1, slabBytes/s.rowBytes()), s.chunkRowHeight()) }
 
 // pieceWidth returns the most columns of a piece.
 func (s Source) pieceWidth() int {
 	if !s.Any() {
 		return s.Columns.Hi
 	}
-	return max(1, pieceBytes/s.PixelBytes/s.bandRows()/s.Width) * s.Width
+	return max(1, pieceBytes/s.PixelBytes/s.chunkRowHeight()/s.Width) * s.Width
 }
 
-// BandBytes returns the memory that a band takes.
-func (s Source) BandBytes() int64 { return int64(s.bandRows()+s.slabRows()-1) * int64(s.rowBytes()) }
+// ChunkRowBytes returns the memory that a chunk row takes.
+func (s Source) ChunkRowBytes() int64 {
+	return int64(s.chunkRowHeight()+s.slabRows()-1) * int64(s.rowBytes())
+}
 
 // Least returns the memory with which one goroutine decodes into the scratch file.
 func (s Source) Least() int64 {
-	return s.Work + int64(s.bandRows())*int64(min(s.pieceWidth()*s.PixelBytes, s.rowBytes()))
+	return s.Work + int64(s.chunkRowHeight())*int64(min(s.pieceWidth()*s.PixelBytes, s.rowBytes()))
 }
 
 // cut cuts a span wherever the position plus shift is a multiple of n.
@@ -81,8 +83,8 @@ func cut(s Span, n, shift int) (parts []Span) {
 	return parts
 }
 
-// bands returns the bands that cover the wanted rows, from top to bottom. No two share a block.
-func (s Source) bands(wanted []Span) (all []band) {
+// chunk rows returns the chunk rows that cover the wanted rows, from top to bottom. No two share a chunk.
+func (s Source) chunkRows(wanted []Span) (all []chunkRow) {
 	wanted = slices.DeleteFunc(slices.Clone(wanted), func(w Span) bool { return w.Lo >= w.Hi })
 	slices.SortFunc(wanted, func(a, b Span) int { return a.Lo - b.Lo })
 	for len(wanted) > 0 {
@@ -90,8 +92,8 @@ func (s Source) bands(wanted []Span) (all []band) {
 		for ; len(wanted) > 0 && wanted[0].Lo <= s.Around(run).Hi; wanted = wanted[1:] {
 			run.Hi = max(run.Hi, wanted[0].Hi)
 		}
-		for _, rows := range cut(run, s.bandRows(), s.Top) {
-			all = append(all, band{Span: rows, slabs: make([]slab, (rows.Hi-rows.Lo-1)/s.slabRows()+1)})
+		for _, rows := range cut(run, s.chunkRowHeight(), s.Top) {
+			all = append(all, chunkRow{Span: rows, slabs: make([]slab, (rows.Hi-rows.Lo-1)/s.slabRows()+1)})
 		}
 	}
 	return all

@@ -1,4 +1,4 @@
-package bands
+package chunkrows
 
 import (
 	"cmp"
@@ -29,7 +29,7 @@ func TestLaws(t *testing.T) {
 			src.Grid = Grid{Width: draw(1, 9), Height: draw(1, 12)}
 			src.Left, src.Top = draw(0, src.Width-1), draw(0, src.Height-1)
 		}
-		block := func(x, y int) [2]int {
+		chunk := func(x, y int) [2]int {
 			return [2]int{(x + src.Left) / max(1, src.Width), (y + src.Top) / max(1, src.Height)}
 		}
 		readers, needed := make([][]Span, draw(1, 3)), make(map[int]bool)
@@ -37,7 +37,7 @@ func TestLaws(t *testing.T) {
 			for y := draw(0, 9); y < 20; y += draw(0, 14) {
 				rows := Span{y, y + draw(1, 6)}
 				for readers[i] = append(readers[i], rows); y < rows.Hi; y++ {
-					needed[block(0, y)[1]] = true
+					needed[chunk(0, y)[1]] = true
 				}
 			}
 		}
@@ -49,7 +49,7 @@ func TestLaws(t *testing.T) {
 			calls++
 			for y, row := range dst {
 				for x := range len(row) / src.PixelBytes {
-					b := block(left+x, top+y)
+					b := chunk(left+x, top+y)
 					if cmp.Or(decoded[b], calls) != calls || !needed[b[1]] || !src.Any() && top < next {
 						return fmt.Errorf("block %v is decoded again, out of order or without need", b)
 					}
@@ -59,7 +59,7 @@ func TestLaws(t *testing.T) {
 			next = top + len(dst)
 			return nil
 		}
-		c := New(src, slices.Concat(readers...), int64(draw(0, 4))*src.BandBytes(), func() (*os.File, error) {
+		c := New(src, slices.Concat(readers...), int64(draw(0, 4))*src.ChunkRowBytes(), func() (*os.File, error) {
 			f, err := os.CreateTemp(dir, "")
 			if err == nil {
 				err = os.Remove(f.Name())
@@ -67,7 +67,7 @@ func TestLaws(t *testing.T) {
 			return f, err
 		})
 		defer c.Close(os.ErrClosed)
-		room, step := c.room, draw(1, 3)
+		budget, step := c.budget, draw(1, 3)
 		var g errgroup.Group
 		if !src.Any() {
 			g.Go(c.Ahead())
@@ -95,8 +95,8 @@ func TestLaws(t *testing.T) {
 		if err := g.Wait(); err != nil {
 			t.Fatal(err)
 		}
-		if c.room < 0 || len(c.free)+c.room != room || slices.ContainsFunc(c.bands, func(b band) bool { return b.spilled }) {
-			t.Errorf("%d of %d slabs were allocated, %d were freed, or a band is still in the file", room-c.room, room, len(c.free))
+		if c.budget < 0 || len(c.free)+c.budget != budget || slices.ContainsFunc(c.chunkRows, func(b chunkRow) bool { return b.spilled }) {
+			t.Errorf("%d of %d slabs were allocated, %d were freed, or a band is still in the file", budget-c.budget, budget, len(c.free))
 		}
 		if c.Take(readers[0][0].Lo, [][]byte{nil}) == nil {
 			t.Error("a row was given more often than planned")
@@ -122,7 +122,7 @@ func TestWaitingEnds(t *testing.T) {
 	}
 }
 
-// A band that stays in the scratch file for one row does not keep the space of the others.
+// A chunk row that stays in the scratch file for one row does not keep the space of the others.
 func TestSpaceOfHalo(t *testing.T) {
 	const side = 2048
 	src := Source{Grid: Grid{Width: side, Height: side}, PixelBytes: 1, Columns: Span{0, 2 * side}}
@@ -140,7 +140,7 @@ func TestSpaceOfHalo(t *testing.T) {
 		err = c.Take(y, row)
 	}
 	var st syscall.Stat_t
-	if err = errors.Join(err, syscall.Fstat(int(file.Fd()), &st), c.Take(1, row)); err != nil || row[0][0] != pixel(0, 1) || st.Blocks*512 > src.BandBytes()*3/2 {
-		t.Errorf("%d bytes for bands of %d; %v", st.Blocks*512, src.BandBytes(), err)
+	if err = errors.Join(err, syscall.Fstat(int(file.Fd()), &st), c.Take(1, row)); err != nil || row[0][0] != pixel(0, 1) || st.Blocks*512 > src.ChunkRowBytes()*3/2 {
+		t.Errorf("%d bytes for bands of %d; %v", st.Blocks*512, src.ChunkRowBytes(), err)
 	}
 }

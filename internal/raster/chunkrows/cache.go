@@ -1,4 +1,4 @@
-package bands
+package chunkrows
 
 import (
 	"fmt"
@@ -11,27 +11,27 @@ import (
 	"halorun/internal/scratch"
 )
 
-// Cache decodes bands and keeps their rows. It is safe for concurrent use.
+// Cache decodes chunk rows and keeps their rows. It is safe for concurrent use.
 type Cache struct {
 	src                Source
 	rowBytes, slabRows int
 	pieces             []Span // columns
 
-	mu      sync.Mutex
-	changed sync.Cond
-	bands   []band
-	idle    []*worker
-	free    [][]byte // memory of slabs
-	room    int      // how many more slabs may be allocated
-	heap    scratch.Heap
-	ahead   bool // only Ahead decodes
-	urgent  int  // the row before which readers wait for Ahead
-	windows []*window
-	spare   int64 // memory for windows
-	err     error
+	mu        sync.Mutex
+	changed   sync.Cond
+	chunkRows []chunkRow
+	idle      []*worker
+	free      [][]byte // memory of slabs
+	budget    int      // how many more slabs may be allocated
+	heap      scratch.Heap
+	ahead     bool // only Ahead decodes
+	urgent    int  // the row before which readers wait for Ahead
+	windows   []*window
+	spare     int64 // memory for windows
+	err       error
 }
 
-type band struct {
+type chunkRow struct {
 	Span
 	slabs        []slab
 	wanted       int // sum of its slabs
@@ -53,11 +53,11 @@ type worker struct {
 }
 
 // New returns a Cache that uses about the given memory, and at least src.Least. A row can be taken as
-// many times as it occurs in wanted. If create is nil, all bands stay in memory.
+// many times as it occurs in wanted. If create is nil, all chunk rows stay in memory.
 func New(src Source, wanted []Span, memory int64, create scratch.Maker) *Cache {
-	c := &Cache{src: src, rowBytes: src.rowBytes(), slabRows: src.slabRows(), bands: src.bands(wanted), heap: scratch.Heap{Make: create}}
+	c := &Cache{src: src, rowBytes: src.rowBytes(), slabRows: src.slabRows(), chunkRows: src.chunkRows(wanted), heap: scratch.Heap{Make: create}}
 	c.changed.L, c.pieces = &c.mu, cut(src.Columns, src.pieceWidth(), src.Left)
-	if src.Advise != nil {
+	if src.Prefetch != nil {
 		c.spare, memory = memory/memoryShare, memory-memory/memoryShare
 		if src.Columns.Hi-src.Columns.Lo <= src.pieceWidth() {
 			c.pieces = []Span{src.Columns} // and so one request
@@ -66,21 +66,21 @@ func New(src Source, wanted []Span, memory int64, create scratch.Maker) *Cache {
 	for range max(1, min(int64(runtime.GOMAXPROCS(0)), memory/2/src.Least())) {
 		c.idle, memory = append(c.idle, new(worker)), memory-src.Least()
 	}
-	c.room = int(max(1, memory/int64(c.slabRows*c.rowBytes)))
+	c.budget = int(max(1, memory/int64(c.slabRows*c.rowBytes)))
 	for _, rows := range wanted {
 		c.want(rows, 1)
 	}
 	return c
 }
 
-// locate returns the band and the slab of the first of some rows, and where the rows leave that slab. The
-// band is nil if the row was never wanted.
-func (c *Cache) locate(rows Span) (b *band, s *slab, end int) {
-	i := sort.Search(len(c.bands), func(i int) bool { return c.bands[i].Hi > rows.Lo })
-	if i == len(c.bands) || c.bands[i].Lo > rows.Lo {
+// locate returns the chunk row and the slab of the first of some rows, and where the rows leave that slab. The
+// chunk row is nil if the row was never wanted.
+func (c *Cache) locate(rows Span) (b *chunkRow, s *slab, end int) {
+	i := sort.Search(len(c.chunkRows), func(i int) bool { return c.chunkRows[i].Hi > rows.Lo })
+	if i == len(c.chunkRows) || c.chunkRows[i].Lo > rows.Lo {
 		return nil, nil, rows.Hi
 	}
-	b = &c.bands[i]
+	b = &c.chunkRows[i]
 	k := (rows.Lo - b.Lo) / c.slabRows
 	return b, &b.slabs[k], min(rows.Hi, b.Hi, b.Lo+(k+1)*c.slabRows)
 }
@@ -95,17 +95,17 @@ func (c *Cache) want(rows Span, times int) {
 	}
 }
 
-func (c *Cache) decoded(b *band) bool { return b.ended == len(c.pieces) }
+func (c *Cache) decoded(b *chunkRow) bool { return b.ended == len(c.pieces) }
 
-// release frees a slab and its band if they are no longer wanted.
-func (c *Cache) release(b *band, s *slab) {
+// release frees a slab and its chunk row if they are no longer wanted.
+func (c *Cache) release(b *chunkRow, s *slab) {
 	switch {
 	case !c.decoded(b):
 	case s.wanted == 0 && s.bytes != nil:
 		c.free, s.bytes = append(c.free, s.bytes), nil
 		c.changed.Broadcast()
 	case b.wanted == 0 && b.spilled:
-		c.heap.Free(b.at, c.src.BandBytes())
+		c.heap.Free(b.at, c.src.ChunkRowBytes())
 		b.spilled = false
 	}
 }
@@ -151,7 +151,7 @@ func (c *Cache) take(w *window, y int, dst [][]byte) error {
 func (c *Cache) Reader(wanted []Span) func(y int, dst [][]byte) error {
 	next := 0
 	var w *window
-	if c.src.Advise != nil && len(wanted) > 0 {
+	if c.src.Prefetch != nil && len(wanted) > 0 {
 		w = &window{wanted: wanted}
 		c.mu.Lock()
 		c.windows = append(c.windows, w)
@@ -172,14 +172,14 @@ func (c *Cache) Reader(wanted []Span) func(y int, dst [][]byte) error {
 }
 
 // Ahead is for a source that can only be read from top to bottom. It must be called before Take. The
-// function that it returns decodes all bands in order, as far ahead of the readers as there is room.
+// function that it returns decodes all chunk rows in order, as far ahead of the readers as there is room.
 func (c *Cache) Ahead() func() error {
 	c.ahead = true
 	return func() error {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		for i := range c.bands {
-			for b := &c.bands[i]; c.err == nil && !c.decoded(b); {
+		for i := range c.chunkRows {
+			for b := &c.chunkRows[i]; c.err == nil && !c.decoded(b); {
 				if c.fits(b) || b.Lo < c.urgent {
 					c.decodePiece(b)
 				} else {
@@ -222,18 +222,18 @@ func (c *Cache) unlocked(do func() error) {
 	err = do()
 }
 
-func (c *Cache) fits(b *band) bool { return len(b.slabs) <= len(c.free)+c.room }
+func (c *Cache) fits(b *chunkRow) bool { return len(b.slabs) <= len(c.free)+c.budget }
 
-// place gives a band memory, or room in the scratch file.
-func (c *Cache) place(b *band) (err error) {
+// place gives a chunk row memory, or room in the scratch file.
+func (c *Cache) place(b *chunkRow) (err error) {
 	if b.spilled = !c.fits(b) && c.heap.Make != nil; b.spilled {
 		c.trim()
-		b.at, err = c.heap.Alloc(c.src.BandBytes())
+		b.at, err = c.heap.Alloc(c.src.ChunkRowBytes())
 		return err
 	}
 	if n := len(b.slabs) - len(c.free); n > 0 {
 		size := c.slabRows * c.rowBytes
-		c.free, c.room = slices.AppendSeq(c.free, slices.Chunk(machine.Large(n*size), size)), c.room-n
+		c.free, c.budget = slices.AppendSeq(c.free, slices.Chunk(machine.Large(n*size), size)), c.budget-n
 	}
 	rest := len(c.free) - len(b.slabs)
 	for i := range b.slabs {
@@ -243,11 +243,11 @@ func (c *Cache) place(b *band) (err error) {
 	return nil
 }
 
-// trim discards the slabs of the scratch file that all readers have taken. A band may stay
+// trim discards the slabs of the scratch file that all readers have taken. A chunk row may stay
 // there for a long time, because another rank needs a few of its rows as a halo.
 func (c *Cache) trim() {
-	for i := range c.bands {
-		b := &c.bands[i]
+	for i := range c.chunkRows {
+		b := &c.chunkRows[i]
 		if !b.spilled || !c.decoded(b) {
 			continue
 		}
@@ -266,8 +266,8 @@ func (c *Cache) trim() {
 	}
 }
 
-// decodePiece decodes the next piece of a band. A worker must be idle.
-func (c *Cache) decodePiece(b *band) {
+// decodePiece decodes the next piece of a chunk row. A worker must be idle.
+func (c *Cache) decodePiece(b *chunkRow) {
 	if b.begun == 0 {
 		c.fail(c.place(b))
 		if c.err != nil {
@@ -293,7 +293,7 @@ func (c *Cache) inRow(piece Span) (at, n int) {
 }
 
 // decode runs unlocked.
-func (c *Cache) decode(w *worker, b *band, piece Span) error {
+func (c *Cache) decode(w *worker, b *chunkRow, piece Span) error {
 	at, n := c.inRow(piece)
 	height := b.Hi - b.Lo
 	if b.spilled {
@@ -314,8 +314,8 @@ func (c *Cache) decode(w *worker, b *band, piece Span) error {
 	return err
 }
 
-// copyRows copies rows of one slab, from row y of its band on. It runs unlocked.
-func (c *Cache) copyRows(b *band, s *slab, y int, dst [][]byte) error {
+// copyRows copies rows of one slab, from row y of its chunk row on. It runs unlocked.
+func (c *Cache) copyRows(b *chunkRow, s *slab, y int, dst [][]byte) error {
 	if !b.spilled {
 		c.split(dst, s.bytes[y%c.slabRows*c.rowBytes:])
 		return nil

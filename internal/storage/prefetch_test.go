@@ -35,11 +35,11 @@ func (s *slow) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (int, error
 
 func (s *slow) Close() error { return nil }
 
-// inTime runs a test with a Distant object, and a function that checks a read.
+// inTime runs a test with a Remote object, and a function that checks a read.
 func inTime(t *testing.T, content []byte, test func(t *testing.T, s *slow, o storage.Object, read func(at, n int64))) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &slow{content: content}
-		o := storage.Linked(storage.Distant(s, int64(len(content))), nil, "a")
+		o := storage.Linked(storage.Remote(s, int64(len(content))), nil, "a")
 		defer o.Close()
 		test(t, s, o, func(at, n int64) {
 			b := make([]byte, n)
@@ -55,13 +55,13 @@ func TestAdvice(t *testing.T) {
 	content, seed := make([]byte, size), testsample.Seed(t)
 	rand.NewChaCha8([32]byte{}).Read(content)
 
-	// No advice changes what readers get.
+	// No prefetch changes what readers get.
 	inTime(t, content, func(t *testing.T, _ *slow, o storage.Object, read func(at, n int64)) {
 		const readers = 4
 		done := make(chan bool)
 		for i := range readers {
 			go func() {
-				rng, v := rand.New(rand.NewPCG(seed, uint64(i))), storage.Advice{Gap: int64(i) << 16}
+				rng, v := rand.New(rand.NewPCG(seed, uint64(i))), storage.Prefetch{Gap: int64(i) << 16}
 				for range 100 {
 					at, n := rng.Int64N(size-longest), 1+rng.Int64N(longest>>rng.IntN(16))
 					switch rng.IntN(8) {
@@ -88,9 +88,9 @@ func TestAdvice(t *testing.T) {
 		}
 	})
 
-	// Two planes of tiles take two requests and one round trip. Ended advice cancels its requests.
+	// Two planes of tiles take two requests and one round trip. Ended prefetch cancels its requests.
 	inTime(t, content, func(t *testing.T, s *slow, o storage.Object, read func(at, n int64)) {
-		var v storage.Advice
+		var v storage.Prefetch
 		tile, began := func(i int64) int64 { return i%2*size/2 + i/2*5000 }, time.Now()
 		for i := range int64(400) {
 			v.Add(o, tile(i), 4992)

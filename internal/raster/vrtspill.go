@@ -13,12 +13,12 @@ import (
 	"halorun/internal/scratch"
 )
 
-// shelf keeps open sources of a mosaic, and decoded cells until all their pixels are used. Cells that
+// spill buffer keeps open sources of a mosaic, and decoded cells until all their pixels are used. Cells that
 // do not fit into memory go through a scratch file. It is safe for concurrent use.
 //
 // Some cells are never used up, because other ranks compute their last rows, or other layers hide them. Such a
 // cell goes when the readers have moved on. All that goes can be decoded again.
-type shelf struct {
+type spill struct {
 	memory   int64 // half for cells, half for decoders
 	patience int64 // pixels that are painted before an unused cell goes
 	decoded  atomic.Int64
@@ -41,9 +41,9 @@ type cellKey struct {
 
 type cell struct {
 	key     cellKey
-	place   *list.Element // nil once it has left the shelf
+	place   *list.Element // nil once it has left the spill buffer
 	left    int           // uses
-	used    int64         // shelf.painted at the last use
+	used    int64         // spill buffer.painted at the last use
 	readers int
 	size    int64
 	spills  bool
@@ -54,10 +54,10 @@ type cell struct {
 	err   error
 }
 
-func newShelf(b budget, width int, aligned bool) *shelf {
-	// Each goroutine reads its own rows, and may pause for a row of OUTPUT's blocks.
+func newSpill(b budget, width int, aligned bool) *spill {
+	// Each goroutine reads its own rows, and may pause for a row of OUTPUT's chunks.
 	patience := int64(runtime.GOMAXPROCS(0)+1) * max(512*int64(width), 4<<20)
-	s := &shelf{memory: b.memory / 2, patience: patience, cells: map[cellKey]*cell{}, heap: scratch.Heap{Make: b.scratch}}
+	s := &spill{memory: b.memory / 2, patience: patience, cells: map[cellKey]*cell{}, heap: scratch.Heap{Make: b.scratch}}
 	if aligned { // only cells at the sides of an area stay
 		s.memory = b.memory / 8
 	}
@@ -66,7 +66,7 @@ func newShelf(b budget, width int, aligned bool) *shelf {
 
 // take returns the rows of an area in a cell, for that many of the cell's uses. They are valid until done is
 // called.
-func (s *shelf) take(from *source, whole, area image.Rectangle, uses int) (rows [][]byte, done func(), err error) {
+func (s *spill) take(from *source, whole, area image.Rectangle, uses int) (rows [][]byte, done func(), err error) {
 	stride := whole.Dx() * from.pixelBytes
 	area = area.Sub(whole.Min)
 	c, fresh := s.reserve(from, whole, uses)
@@ -106,14 +106,14 @@ func (s *shelf) take(from *source, whole, area image.Rectangle, uses int) (rows 
 }
 
 // has reports whether a cell is decoded, or being decoded.
-func (s *shelf) has(from *source, whole image.Rectangle) bool {
+func (s *spill) has(from *source, whole image.Rectangle) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.cells[cellKey{from.key, whole.Min}] != nil
 }
 
 // reserve returns a cell, which the caller must release. If it is fresh, the caller must decode it.
-func (s *shelf) reserve(from *source, whole image.Rectangle, uses int) (c *cell, fresh bool) {
+func (s *spill) reserve(from *source, whole image.Rectangle, uses int) (c *cell, fresh bool) {
 	key := cellKey{from.key, whole.Min}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -142,7 +142,7 @@ func (s *shelf) reserve(from *source, whole image.Rectangle, uses int) (c *cell,
 	return c, fresh
 }
 
-func (s *shelf) release(c *cell) {
+func (s *spill) release(c *cell) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c.readers--
@@ -151,8 +151,8 @@ func (s *shelf) release(c *cell) {
 	}
 }
 
-// remove takes a cell from the shelf, and frees it unless it is being read. s.mu must be held.
-func (s *shelf) remove(c *cell) {
+// remove takes a cell from the spill buffer, and frees it unless it is being read. s.mu must be held.
+func (s *spill) remove(c *cell) {
 	if c.place != nil {
 		delete(s.cells, c.key)
 		s.recent.Remove(c.place)
@@ -168,7 +168,7 @@ func (s *shelf) remove(c *cell) {
 	}
 }
 
-func (s *shelf) spill(c *cell, b []byte) (err error) {
+func (s *spill) spill(c *cell, b []byte) (err error) {
 	s.mu.Lock()
 	at, err := int64(0), fs.ErrClosed
 	if !s.closed {
@@ -199,7 +199,7 @@ func recycleCell(b []byte) {
 	}
 }
 
-func (s *shelf) close() {
+func (s *spill) close() {
 	s.mu.Lock()
 	all := s.parked
 	s.parked, s.closed = nil, true

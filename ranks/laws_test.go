@@ -223,9 +223,13 @@ func TestSameBytes(t *testing.T) {
 			}
 		}
 	}
-	if testing.Short() {
+	if !long {
 		outputs = testsample.Cover(t, outputs, func(o output) []string {
-			return []string{fmt.Sprint("picture ", o.picture), fmt.Sprint("chain ", o.chain), o.format}
+			picture, chain := fmt.Sprint("picture ", o.picture), fmt.Sprint("chain ", o.chain)
+			if testing.Short() {
+				return []string{picture, chain, o.format}
+			}
+			return []string{picture + chain, picture + o.format, chain + o.format}
 		})
 	}
 	for _, o := range outputs {

@@ -39,7 +39,7 @@ func allPinned() (all []pinned) {
 		"cog":      {"block=32", "block=32 compression=jpeg"},
 	}
 	for _, f := range raster.Formats() {
-		if f.Writes.Doc == "" || f.Name == "webp" { // it needs the program halorun-codec
+		if f.Writes.Doc == "" || f.Name == "webp" { // it needs halorun-codec, so cmd/halorun pins it
 			continue
 		}
 		settings := variants[f.Name]

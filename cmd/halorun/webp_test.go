@@ -1,0 +1,39 @@
+package main
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+)
+
+// TestPinnedWebP adds to launcher/job's TestPinnedOutputs the format that needs halorun-codec.
+func TestPinnedWebP(t *testing.T) {
+	t.Parallel()
+	program, err := builtProgram()
+	if err != nil {
+		t.Fatal(err)
+	}
+	in, file := filepath.Join(sourceDir, "../../testdata/coffee.png"), filepath.Join(t.TempDir(), "out.webp")
+	for _, c := range []struct {
+		flags     []string
+		out, want string
+	}{
+		{[]string{"-n", "1"}, file, "6d75f9c9caa7ce77"},
+		{[]string{"-n", "2", "--compression", "lossless"}, "-", "31b25ba89e26e145"},
+	} {
+		run := exec.Command(program, append(append([]string{"run", "--format", "webp"}, c.flags...), in, c.out, "invert")...)
+		var said bytes.Buffer
+		run.Stderr = &said
+		written, err := run.Output()
+		if err == nil && c.out == file {
+			written, err = os.ReadFile(file)
+		}
+		if got := fmt.Sprintf("%.16s", fmt.Sprintf("%x", sha256.Sum256(written))); err != nil || got != c.want {
+			t.Errorf("%v: checksum %s, want %s; %v: %s", c.flags, got, c.want, err, &said)
+		}
+	}
+}

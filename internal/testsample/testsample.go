@@ -47,3 +47,25 @@ func Cover[Case any](t testing.TB, all []Case, features func(Case) []string) []C
 	}
 	return drawn
 }
+
+// Some is Cover, except that long tests get all cases.
+func Some[Case any](t testing.TB, all []Case, features func(Case) []string) []Case {
+	t.Helper()
+	if Long() {
+		return all
+	}
+	return Cover(t, all, features)
+}
+
+// Places returns one random number of each run of step numbers below n, in order. Long tests get all numbers.
+func Places(t testing.TB, n, step int) (places []int) {
+	t.Helper()
+	if Long() {
+		step = 1
+	}
+	random := rand.New(rand.NewPCG(Seed(t), 0))
+	for first := 0; first < n; first += step {
+		places = append(places, first+random.IntN(min(step, n-first)))
+	}
+	return places
+}

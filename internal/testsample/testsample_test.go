@@ -36,3 +36,18 @@ func TestCover(t *testing.T) {
 		t.Errorf("another seed draws the same sample, %v", other)
 	}
 }
+
+func TestLongTestsGetAll(t *testing.T) {
+	all := []int{0, 1, 2, 3, 4, 5, 6}
+	alike := func(int) []string { return []string{"a"} }
+	t.Setenv("HALORUN_TEST_LONG", "")
+	some, places := Some(t, all, alike), Places(t, len(all), 3)
+	if len(some) != 1 || len(places) != 3 || places[0] > 2 || places[1]/3 != 1 || places[2] != 6 {
+		t.Errorf("samples: %v and %v", some, places)
+	}
+	t.Setenv("HALORUN_TEST_LONG", "1")
+	some, places = Some(t, all, alike), Places(t, len(all), 3)
+	if !slices.Equal(some, all) || !slices.Equal(places, all) {
+		t.Errorf("long: %v and %v", some, places)
+	}
+}

@@ -16,8 +16,8 @@ import (
 func TestLevelsLieWhereGDALSays(t *testing.T) {
 	plain, path := writeFile(t, "plain.tif", linkedParts(inStrip(301, 203))), filepath.Join(t.TempDir(), "cog.tif")
 	for _, c := range []struct{ crs, unit, raster string }{{"EPSG:32633", "m", "Area"}, {"EPSG:4326", "degree", "Point"}} {
-		args := fmt.Sprintf("gdal_translate -q -of COG -co BLOCKSIZE=128 -a_ullr 10 50 13 48 -a_nodata 7 -a_srs %s -mo AREA_OR_POINT=%s", c.crs, c.raster)
-		tool(t, append(strings.Fields(args), plain, path)...)
+		args := fmt.Sprintf("-of COG -co BLOCKSIZE=128 -a_ullr 10 50 13 48 -a_nodata 7 -a_srs %s -mo AREA_OR_POINT=%s", c.crs, c.raster)
+		gdalTranslate(t, append(strings.Fields(args), plain, path)...)
 		var want struct {
 			Size         [2]int
 			GeoTransform []float64

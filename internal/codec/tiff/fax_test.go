@@ -34,7 +34,7 @@ func TestReadsFax(t *testing.T) {
 				equalFax(t, fmt.Sprint(width, how, more), out, p)
 			}
 		}
-		tool(t, "gdal_translate", "-q", "-co", "COMPRESS=CCITTRLE", "-co", "NBITS=1", "-co", "BLOCKYSIZE=31", source, out)
+		gdalTranslate(t, "-co", "COMPRESS=CCITTRLE", "-co", "NBITS=1", "-co", "BLOCKYSIZE=31", source, out)
 		equalFax(t, fmt.Sprint(width, " RLE"), out, p)
 	}
 }

@@ -494,7 +494,7 @@ func FuzzRead(f *testing.F) {
 	tool(f, "tiffcp", "-c", "lzma", plain, packed)
 	f.Add(readFile(f, packed), 0, 0, 0.)
 	for _, kind := range []string{"Byte", "UInt16", "Float32"} {
-		tool(f, "gdal_translate", "-q", "-ot", kind, "-co", "COMPRESS=LERC", plain, packed)
+		gdalTranslate(f, "-ot", kind, "-co", "COMPRESS=LERC", plain, packed)
 		f.Add(readFile(f, packed), 0, 1, 255.)
 	}
 	f.Add(chain(3, 1), 1, 0, 0.)

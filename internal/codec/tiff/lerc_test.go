@@ -50,8 +50,8 @@ func TestReadsLERC(t *testing.T) {
 		around := []string{"LERC", "LERC_DEFLATE", "LERC_ZSTD -co TILED=YES -co BLOCKXSIZE=48 -co BLOCKYSIZE=32"}
 		for _, compression := range []string{around[0], around[1+i%2]} {
 			args := strings.Fields(test.options + " -co COMPRESS=" + compression)
-			tool(t, append(append([]string{"gdal_translate", "-q"}, args...), test.source, packed)...)
-			tool(t, "gdal_translate", "-q", packed, plain)
+			gdalTranslate(t, append(args, test.source, packed)...)
+			gdalTranslate(t, packed, plain)
 			for _, o := range []samples.Options{{Bands: []int{1, 2, 3}, Scale: &samples.Scale{Min: 0, Max: 255}}, {Bands: []int{3}, Scale: &samples.Scale{Min: -10, Max: 60000}}} {
 				_, got := readPath(t, packed, Options{}, o)
 				_, want := readPath(t, plain, Options{}, o)

@@ -152,7 +152,11 @@ func TestReadsDitheredAndRaw(t *testing.T) {
 func opened(t *testing.T, path string, channels int, program ...string) [][]byte {
 	t.Helper()
 	plain := filepath.Join(t.TempDir(), "plain.tif")
-	tool(t, append(program, path, plain)...)
+	if program[0] == "gdal_translate" {
+		gdalTranslate(t, path, plain)
+	} else {
+		tool(t, append(program, path, plain)...)
+	}
 	m, rows := readPath(t, plain, Options{})
 	if m.Channels > channels { // tiff2rgba always writes three channels
 		for y, row := range rows {
@@ -206,12 +210,12 @@ func TestReadsJPEG(t *testing.T) {
 			if p.samples == 1 {
 				how = strings.TrimPrefix(how, "PHOTOMETRIC=YCBCR ")
 			}
-			args := []string{"gdal_translate", "-q", "-co", "COMPRESS=JPEG"}
+			args := []string{"-co", "COMPRESS=JPEG"}
 			for o := range strings.FieldsSeq(how) {
 				args = append(args, "-co", o)
 			}
-			tool(t, append(args, source, out)...)
-			equalJPEG(t, fmt.Sprint(name, how), out, "gdal_translate", "-q")
+			gdalTranslate(t, append(args, source, out)...)
+			equalJPEG(t, fmt.Sprint(name, how), out, "gdal_translate")
 		}
 		for _, how := range []string{"tile,tile-width=32,tile-height=16,Q=80", "Q=92"} {
 			tool(t, "vips", "copy", source, out+"[compression=jpeg,"+how+"]")
@@ -258,7 +262,7 @@ func TestReadsGDAL(t *testing.T) {
 	dir := t.TempDir()
 	out := filepath.Join(dir, "out.tif")
 	translate := func(args ...string) {
-		tool(t, append(append([]string{"gdal_translate", "-q"}, args...), out)...)
+		gdalTranslate(t, append(args, out)...)
 	}
 	for _, name := range []string{"rgb", "grey16"} {
 		p := kinds()[name]
@@ -295,7 +299,7 @@ func TestReadsGDAL(t *testing.T) {
 		}
 	}
 	// Overviews and masks are not pages.
-	translate("-mask", "2", "-b", "1", "--config", "GDAL_TIFF_INTERNAL_MASK", "YES", source)
+	translate("-mask", "2", "-b", "1", source)
 	tool(t, "gdaladdo", "-q", out, "2", "4")
 	if n, err := Pages(bytes.NewReader(readFile(t, out)), 1<<40); err != nil || n != 1 {
 		t.Errorf("%d pages, %v", n, err)
@@ -405,7 +409,7 @@ func TestOthersRead(t *testing.T) {
 				t.Errorf("%s: tiffcp: %v", what, err)
 			}
 			out := filepath.Join(dir, map[int]string{1: "out.pgm", 3: "out.ppm"}[channels])
-			tool(t, "gdal_translate", "-q", "-of", "PNM", path, out)
+			gdalTranslate(t, "-of", "PNM", path, out)
 			if err := equalRows(pnm(t, out), rows); err != nil {
 				t.Errorf("%s: GDAL: %v", what, err)
 			}
@@ -431,7 +435,7 @@ func TestOthersRead(t *testing.T) {
 func TestGeoTIFF(t *testing.T) {
 	p := kinds()["rgb"]
 	geo := filepath.Join(t.TempDir(), "geo.tif")
-	tool(t, "gdal_translate", "-q", "-a_srs", "EPSG:32633", "-a_ullr", "500000", "5000000", "507100", "4994700", "-a_nodata", "7", "-mo", "WHAT=this",
+	gdalTranslate(t, "-a_srs", "EPSG:32633", "-a_ullr", "500000", "5000000", "507100", "4994700", "-a_nodata", "7", "-mo", "WHAT=this",
 		"-co", "ENDIANNESS=BIG", writeFile(t, "p.tif", p.file()), geo)
 	m, rows := readPath(t, geo, Options{})
 	o := Output{Width: m.Width, Height: m.Height, Channels: 3, Compression: Deflate, Meta: m.Meta}
@@ -460,7 +464,7 @@ func TestReadsPackedSamples(t *testing.T) {
 		p := kinds()["rgb"]
 		p.bits, p.order = bits, order
 		packed, wide := writeFile(t, "packed.tif", p.file()), filepath.Join(t.TempDir(), "wide.tif")
-		tool(t, "gdal_translate", "-q", "-co", "NBITS=16", packed, wide)
+		gdalTranslate(t, "-co", "NBITS=16", packed, wide)
 		o := samples.Options{Scale: &samples.Scale{Min: 100, Max: 900}}
 		_, got := readPath(t, packed, Options{}, o)
 		m, want := readPath(t, wide, Options{}, o)

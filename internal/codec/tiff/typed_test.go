@@ -80,7 +80,7 @@ func TestMaskEqualsAlpha(t *testing.T) {
 	keep := samples.Options{KeepAlpha: true, MaskIsAlpha: true}
 	_, want := readPath(t, plain, Options{}, keep)
 	for _, layout := range []string{"-co BLOCKYSIZE=16", "-co TILED=YES -co BLOCKXSIZE=32 -co BLOCKYSIZE=16 -co COMPRESS=LZW -co SPARSE_OK=YES -a_nodata 200"} {
-		tool(t, append(strings.Fields("gdal_translate -q --config GDAL_TIFF_INTERNAL_MASK YES -b 1 -b 2 -b 3 -mask 4 "+layout), plain, masked)...)
+		gdalTranslate(t, append(strings.Fields("-b 1 -b 2 -b 3 -mask 4 "+layout), plain, masked)...)
 		tool(t, "gdaladdo", "-q", masked, "2")
 		m, got := readPath(t, masked, Options{}, keep)
 		if err := equalRows(got, want); err != nil || len(m.Notices) > 0 {

@@ -46,8 +46,8 @@ func TestSparseFilesEqualFilledOnes(t *testing.T) {
 		"-a_nodata -3 -ot Int16 -co ENDIANNESS=BIG",
 		"-a_nodata 2 -ot Float32 -co INTERLEAVE=BAND -co COMPRESS=LZW -co TILED=YES -co BLOCKXSIZE=16",
 	} {
-		tool(t, append(strings.Fields("gdal_translate -q -srcwin -32 -32 99 99 -co SPARSE_OK=YES -co BLOCKYSIZE=16 "+kind), plain, sparse)...)
-		tool(t, "gdal_translate", "-q", sparse, filled)
+		gdalTranslate(t, append(strings.Fields("-srcwin -32 -32 99 99 -co SPARSE_OK=YES -co BLOCKYSIZE=16 "+kind), plain, sparse)...)
+		gdalTranslate(t, sparse, filled)
 		o := samples.Options{Bands: []int{1, 2, 3}, Scale: &samples.Scale{Min: -5, Max: 5}}
 		m, got := readPath(t, sparse, Options{}, o)
 		_, want := readPath(t, filled, Options{}, o)

@@ -24,12 +24,12 @@ func TestReadsWebP(t *testing.T) {
 		}
 		source := writeFile(t, fmt.Sprintf("%d.tif", samples), p.file())
 		for _, options := range [][]string{{"WEBP_LOSSLESS=YES"}, {"WEBP_LEVEL=80"}, {"WEBP_LEVEL=80", "TILED=YES", "BLOCKXSIZE=48", "BLOCKYSIZE=48"}} {
-			args := []string{"gdal_translate", "-q", "-co", "COMPRESS=WEBP"}
+			args := []string{"-co", "COMPRESS=WEBP"}
 			for _, o := range options {
 				args = append(args, "-co", o)
 			}
-			tool(t, append(args, source, packed)...)
-			tool(t, "gdal_translate", "-q", packed, plain)
+			gdalTranslate(t, append(args, source, packed)...)
+			gdalTranslate(t, packed, plain)
 			_, got := readPath(t, packed, Options{})
 			_, want := readPath(t, plain, Options{})
 			if err := equalRows(got, want); err != nil {

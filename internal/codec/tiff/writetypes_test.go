@@ -19,7 +19,7 @@ import (
 // byGDAL returns the samples that GDAL reads, interleaved.
 func byGDAL(t *testing.T, path string, options ...string) []byte {
 	raw := filepath.Join(t.TempDir(), "samples")
-	tool(t, append(append([]string{"gdal_translate", "-q", "-of", "ENVI", "-co", "INTERLEAVE=BIP"}, options...), path, raw)...)
+	gdalTranslate(t, append(append([]string{"-of", "ENVI", "-co", "INTERLEAVE=BIP"}, options...), path, raw)...)
 	return readFile(t, raw)
 }
 

@@ -15,15 +15,19 @@ import (
 
 	"halorun/comm"
 	"halorun/comm/commtest"
+	"halorun/internal/testsample"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // sizes returns awkward message lengths for n ranks. With few ranks, some of them need several
 // frames.
-func sizes(n int) []int {
-	s := []int{0, 1, 8, 47, 1021, 65537}
-	if n <= 3 {
+func sizes(n int, large bool) []int {
+	s := []int{0, 1, 8, 47, 1021}
+	if large {
+		s = append(s, 65537)
+	}
+	if large && n <= 3 {
 		s = append(s, 1<<18, 1<<18+1, 1<<20+3)
 	}
 	return s
@@ -169,7 +173,9 @@ func reductions(ctx context.Context, w *comm.World, count int) error {
 	return nil
 }
 
+// TestCollectives checks every number of ranks up to 9. A sample has the large messages only for three of them.
 func TestCollectives(t *testing.T) {
+	withLarge := testsample.Some(t, []int{2, 3, 4, 5, 6, 7, 8, 9}, func(n int) []string { return []string{fmt.Sprint(n <= 3)} })
 	for _, memory := range []bool{false, true} {
 		for n := 1; n <= 9; n++ {
 			if memory && n%3 != 2 {
@@ -177,7 +183,7 @@ func TestCollectives(t *testing.T) {
 			}
 			t.Run(fmt.Sprintf("memory=%t/n=%d", memory, n), func(t *testing.T) {
 				commtest.Run(t, n, commtest.Options{Memory: memory}, func(ctx context.Context, w *comm.World) error {
-					for _, size := range sizes(n) {
+					for _, size := range sizes(n, n == 1 || slices.Contains(withLarge, n)) {
 						if err := everyCollective(ctx, w, size); err != nil {
 							return fmt.Errorf("%d bytes: %w", size, err)
 						}

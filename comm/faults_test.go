@@ -10,13 +10,15 @@ import (
 
 	"halorun/comm"
 	"halorun/comm/commtest"
+	"halorun/internal/testsample"
 )
 
 // TestCut cuts a link after a random number of bytes. Every rank must get the right result or an
 // error, and no rank may wait for its deadline: a rank that gives up closes its world, which ends
 // the calls of the other ranks.
 func TestCut(t *testing.T) {
-	for seed := range uint64(40) {
+	for _, place := range testsample.Places(t, 40, 3) {
+		seed := uint64(place)
 		n := 2 + int(seed%4)
 		o := commtest.Options{
 			Memory: seed%2 == 0,

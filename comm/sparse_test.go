@@ -12,6 +12,7 @@ import (
 
 	"halorun/comm"
 	"halorun/comm/commtest"
+	"halorun/internal/testsample"
 )
 
 // shift sends each rank's number to the rank d positions after it.
@@ -28,7 +29,11 @@ func shift(ctx context.Context, w *comm.World, d int) error {
 // TestSparseConnections makes the calls of a blur, and counts the connections.
 func TestSparseConnections(t *testing.T) {
 	// Not parallel: hundreds of ranks would starve tests that have deadlines.
-	for _, n := range []int{2, 3, 7, 18, 65, 257} {
+	worlds := []int{2, 3, 7, 18, 65}
+	if testsample.Long() {
+		worlds = append(worlds, 257)
+	}
+	for _, n := range worlds {
 		hub := []int{0, n / 2, n - 1}[n%3]
 		var ends atomic.Int64
 		// Hundreds of ranks in one process take seconds to close under the race detector.

@@ -8,13 +8,16 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
+	"halorun/internal/testsample"
 	"halorun/kernels/dtype"
 )
 
-// TestGoldenTypes compares results with those of OpenCV 4.6, for all types of samples.
+// TestGoldenTypes compares results with those of OpenCV 4.6, for all types of samples. With -short it checks a
+// sample that contains every picture and every operation.
 func TestGoldenTypes(t *testing.T) {
 	for folder, least := range map[string]int{"geometry": 376, "samples": 655} {
 		dir := filepath.Join("../testdata", folder)
@@ -22,21 +25,26 @@ func TestGoldenTypes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		var manifest struct {
-			Cases []struct {
-				Input, Expected string
-				Ops             []string
-				Tolerance       *float64 // nil: OpenCV's result follows no law
-				Reproducible    bool
-			}
+		type golden struct {
+			Input, Expected string
+			Ops             []string
+			Tolerance       *float64 // nil: OpenCV's result follows no law
+			Reproducible    bool
 		}
+		var manifest struct{ Cases []golden }
 		if err := json.Unmarshal(b, &manifest); err != nil || len(manifest.Cases) < least {
 			t.Fatalf("%d cases, %v", len(manifest.Cases), err)
 		}
-		for _, c := range manifest.Cases {
-			if c.Tolerance == nil || filepath.Ext(c.Input) == ".tif" { // those are about files
-				continue
-			}
+		cases := slices.DeleteFunc(manifest.Cases, func(c golden) bool {
+			return c.Tolerance == nil || filepath.Ext(c.Input) == ".tif" // those are about files
+		})
+		if testing.Short() {
+			cases = testsample.Cover(t, cases, func(c golden) []string {
+				name, _, _ := strings.Cut(strings.Join(c.Ops, " "), ":")
+				return []string{c.Input, name}
+			})
+		}
+		for _, c := range cases {
 			t.Run(strings.Join(c.Ops, " ")+"/"+c.Input, func(t *testing.T) {
 				in, want := readSamples(t, filepath.Join(dir, "inputs", c.Input)), readSamples(t, filepath.Join(dir, "expected", c.Expected))
 				stages, err := in.stages(t, c.Ops...)

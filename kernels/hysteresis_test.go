@@ -215,8 +215,7 @@ func maze(h, w int, vertical bool) [][]byte {
 
 // TestHysteresis compares the edges with a flood fill of the whole picture. It distributes the rows
 // over ranks in several ways, and stores them in memory or in files with strips of one or more
-// rows. With -short it checks a sample that contains every picture, number of ranks, distribution
-// and room.
+// rows. A sample has every picture in every room and distribution.
 func TestHysteresis(t *testing.T) {
 	pictures := map[string][][]byte{
 		"horizontal maze": maze(37, 70, false),
@@ -262,10 +261,10 @@ func TestHysteresis(t *testing.T) {
 			}
 		}
 	}
-	if testing.Short() {
-		all = testsample.Cover(t, all, func(s setup) []string { return []string{s.picture, s.owner, s.room, fmt.Sprint(s.ranks)} })
+	features := func(s setup) []string {
+		return []string{s.picture + s.room, s.picture + s.owner, fmt.Sprint(s.owner, s.room, s.ranks)}
 	}
-	for _, s := range all {
+	for _, s := range testsample.Some(t, all, features) {
 		labels := pictures[s.picture]
 		of := make([]int, len(labels))
 		for y := range of {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/testsample"
 	"halorun/kernels/dtype"
 	"halorun/kernels/simd"
 	"halorun/kernels/simd/simdtest"
@@ -45,7 +46,8 @@ func kernelText(size int, entry func(i, j int) float64) string {
 	return "conv:kernel=" + b.String()[1:]
 }
 
-// Rows of several strips, and hundreds of bands, give the reference's result on every path.
+// Rows of several strips, and hundreds of bands, give the reference's result on every path. With -short it checks
+// each operation with one type and one shape.
 func TestFiltersOfLongRows(t *testing.T) {
 	ops := []string{
 		"blur:size=3", "blur:size=9", "blur:size=13", "box:size=5", "box:size=9", "box:size=35", "emboss", "unsharp:threshold=3",
@@ -53,11 +55,16 @@ func TestFiltersOfLongRows(t *testing.T) {
 		kernelText(13, func(i, j int) float64 { return float64(i*j%2 - oneIf(i == 6 && j == 6)*30) }),
 	}
 	defer func(before isa) { path = before }(path)
+	turn := int(testsample.Seed(t) % 24)
 	for i, op := range ops {
 		for kind := range dtype.Float32 + 1 {
 			shapes := [][2]int{{4200, 1}, {2100, 2}, {1100, 4}, {700, 7}, {150, 33}, {19, 300}}
 			for j, s := range shapes {
-				if (i+j+int(kind))%3 != 0 && (kind != dtype.Uint8 || j == 0) {
+				drawn := (i+j+int(kind))%3 == 0 || kind == dtype.Uint8 && j > 0
+				if testing.Short() {
+					drawn = int(kind) == (i+turn)%4 && j == (i+turn/4)%len(shapes)
+				}
+				if !drawn {
 					continue
 				}
 				in := noiseOf(kind, s[0], 3-oneIf(len(op) > 100), s[1])

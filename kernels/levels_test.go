@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"halorun/internal/testsample"
 	"halorun/kernels/dtype"
 	"halorun/kernels/simd/simdtest"
 )
@@ -21,11 +22,15 @@ func histogramOf(t *tally) *histogram {
 	return h
 }
 
-// TestTally counts rows of all lengths and types, and finds their extremes.
+// TestTally counts rows of all lengths and types, and finds their extremes. With -short it draws a fifth.
 func TestTally(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 3))
 	memory := simdtest.Fenced(t, 4*150, false)
-	for n := range 150 {
+	step := 1
+	if testing.Short() {
+		step = 5
+	}
+	for _, n := range testsample.Places(t, 150, step) {
 		p := Pixel{Type: dtype.Type(n % 4), Nodata: [...]dtype.Nodata{"", "0", "255"}[n%3]}
 		var want *histogram
 		op := levels{Op: identity, pixel: p, mapping: func(h *histogram) pointwise { want = h; return identity }}

@@ -68,6 +68,9 @@ func TestOrderBits(t *testing.T) {
 	defer func(p isa) { path = p }(path)
 	rng := rand.New(rand.NewPCG(11, 11))
 	for _, c := range testsample.Cover(t, all, func(c test) []string {
+		if testing.Short() {
+			return []string{c.op, fmt.Sprint(c.op[:4], c.pixel.Type), fmt.Sprint(c.shape), string(c.pixel.Nodata)}
+		}
 		return []string{fmt.Sprint(c.op, c.pixel.Type, c.pixel.Nodata == ""), fmt.Sprint(c.op[:4], c.shape), fmt.Sprint(c.op[:4], c.pixel.Nodata)}
 	}) {
 		in := awkwardPicture(rng, Shape{c.shape.Width, c.shape.Height, c.shape.Channels * c.pixel.Type.Bytes()}, c.pixel)

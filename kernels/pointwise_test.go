@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"halorun/internal/testsample"
 	"halorun/kernels/dtype"
 	"halorun/kernels/simd/simdtest"
 )
@@ -94,13 +95,18 @@ func TestRows(t *testing.T) {
 	}
 }
 
-// TestEveryColour converts all 2^24 colours.
+// TestEveryColour converts all 2^24 colours. With -short it draws one of 32 pairs of red and green.
 func TestEveryColour(t *testing.T) {
 	const n = 256
 	src, got, want := make([]byte, 3*n), make([]byte, 3*n), make([]byte, 3*n)
 	gotGray, wantGray := make([]byte, n), make([]byte, n)
 	byValue, byRange := hsvDivide(255), hsvDivide(30)
-	for colour := 0; colour < 1<<24; colour += n {
+	step := 1
+	if testing.Short() {
+		step = 32
+	}
+	for _, redGreen := range testsample.Places(t, 1<<16, step) {
+		colour := redGreen * n
 		for i := range n {
 			src[3*i], src[3*i+1], src[3*i+2] = byte(colour>>16), byte(colour>>8), byte(i)
 		}
@@ -121,7 +127,11 @@ func TestBrightness(t *testing.T) {
 	for i := range src {
 		src[i] = byte(i)
 	}
-	for i := range 20000 {
+	cases := 20000
+	if testing.Short() {
+		cases = 400
+	}
+	for i := range cases {
 		alpha, beta := rng.Float64()*6-3, rng.Float64()*600-300
 		switch i % 4 {
 		case 0:

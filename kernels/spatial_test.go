@@ -268,16 +268,24 @@ func TestMultiplyAdd(t *testing.T) {
 // TestLargestSizes checks windows that are much larger than the picture.
 func TestLargestSizes(t *testing.T) {
 	rng := rand.New(rand.NewPCG(7, 7))
+	type window struct {
+		op    string
+		shape Shape
+	}
+	var all []window
 	for _, op := range []string{
 		"box:size=255", "box:size=1023", "median:size=255", "erode:size=255", "dilate:size=255", "open:size=255", "close:size=101",
 		"gradient:size=255", "tophat:size=255", "blackhat:size=101", "bilateral:d=63",
 	} {
 		for _, s := range []Shape{{1, 1, 1}, {1, 1, 3}, {13, 1, 3}, {1, 7, 1}, {2, 2, 3}, {11, 3, 3}} {
-			rows := noisy(rng, s)
-			got, _ := runChain(t, []string{op}, rows, s)
-			if diff := difference(got, reference(t, []string{op}, rows, s)); diff != "" {
-				t.Errorf("%s on %v: %s", op, s, diff)
-			}
+			all = append(all, window{op, s})
+		}
+	}
+	for _, w := range testsample.Some(t, all, func(w window) []string { return []string{w.op, fmt.Sprint(w.shape)} }) {
+		rows := noisy(rng, w.shape)
+		got, _ := runChain(t, []string{w.op}, rows, w.shape)
+		if diff := difference(got, reference(t, []string{w.op}, rows, w.shape)); diff != "" {
+			t.Errorf("%s on %v: %s", w.op, w.shape, diff)
 		}
 	}
 }

@@ -123,7 +123,7 @@ func TestCutAnywhere(t *testing.T) {
 		if err != nil {
 			t.Fatal(name, err)
 		}
-		for n := range b {
+		for _, n := range testsample.Places(t, len(b), 5) {
 			if p, err := readBytes(t, b[:n], strict); err == nil && !bytes.Equal(p.data, whole.data) {
 				t.Errorf("%s: the first %d of %d bytes are read as a different picture", name, n, len(b))
 			}

@@ -74,17 +74,21 @@ func TestDeathsDoNotMatter(t *testing.T) {
 }
 
 // TestPoison checks the law of blame: a picture that ends its rank fails for this reason, and no
-// other picture fails.
+// other picture fails. With -short it checks a third of the cases.
 func TestPoison(t *testing.T) {
 	t.Parallel()
 	p := newPhotos(t, "blur:size=3")
 	poisons := []map[string]int64{{"a.ppm": 67 * 90}, {"a.ppm": 67 * 90, "sub/deep er/f.ppm": 300 * 200}, {"sub/b.ppm": 64 * 5, "sub/deep er/f.ppm": 300 * 200}}
+	turn := int(testsample.Seed(t) % 3)
 	for n := 1; n <= 3; n++ {
-		for _, s := range []setup{
+		for k, s := range []setup{
 			{size: n, head: 0, threads: 3, large: folder.DefaultLarge}, {size: n, head: n, threads: 1, large: 3000, hosts: 2, onlyHeadReads: true},
 			{size: n, head: n - 1, threads: 2, large: 3000},
 		} {
 			for i, poison := range poisons {
+				if testing.Short() && (n+k+i+turn)%3 != 0 {
+					continue
+				}
 				t.Run(fmt.Sprintf("%+v %d", s, i), func(t *testing.T) {
 					t.Parallel()
 					p := p.poisoned(poison)

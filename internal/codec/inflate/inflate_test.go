@@ -147,10 +147,14 @@ func comparer(t testing.TB) func(t *testing.T, packed []byte) {
 
 func TestLongAndDamaged(t *testing.T) {
 	rng, compare := rand.New(rand.NewPCG(1, 2)), comparer(t)
+	damages := 300
+	if testing.Short() {
+		damages = 30
+	}
 	for _, level := range []int{-2, 0, 1, 6} {
 		compare(t, sample(rng, 3*outBytes, level))
 		packed := sample(rng, 4000, level)
-		for range 300 {
+		for range damages {
 			b := bytes.Clone(packed)
 			b[rng.IntN(len(b))] ^= 1 << rng.IntN(8)
 			compare(t, b)

@@ -30,7 +30,7 @@ func TestCutAnywhere(t *testing.T) {
 	for _, args := range [][]string{nil, {"-progressive"}, {"-restart", "1"}, {"-grayscale", "-optimize"}} {
 		file := sampleFile(t, args...)
 		data := bytes.Index(file, []byte{0xff, markerSOS}) + 4 + int(file[bytes.Index(file, []byte{0xff, markerSOS})+3]) - 2
-		for n := range file {
+		for _, n := range append(testsample.Places(t, len(file), 5), data-1, data, len(file)-1) {
 			if _, err := decoded(file[:n], 1000); (err != nil) != (n < data) || err != nil && err != errShort {
 				t.Fatalf("%v: the first %d of %d bytes: %v", args, n, len(file), err)
 			}

@@ -79,12 +79,16 @@ func TestVectors(t *testing.T) {
 			}
 		}
 	}
+	cases := 10000
+	if testing.Short() {
+		cases = 500
+	}
 	type transform func(dst []byte, stride int, blocks []int16, two bool, q *[64]int16)
 	for side, both := range map[int][2]transform{8: {idctPair, idctPairGo}, 4: {idct4Pair, idct4PairGo}, 2: {idct2Pair, idct2PairGo}} {
 		for _, stride := range []int{16, 17, 40} {
 			size := (side-1)*stride + 2*side
 			dst, want := simdtest.Fenced(t, size, true), make([]byte, size)
-			for range 10000 {
+			for range cases {
 				b := noisyBlocks(rng)
 				q := noisyBlocks(rng)
 				quant := (*[64]int16)(q[:])
@@ -98,7 +102,7 @@ func TestVectors(t *testing.T) {
 	}
 	for _, stride := range []int{16, 17, 40} {
 		src := simdtest.Fenced(t, 7*stride+16, false)
-		for range 10000 {
+		for range cases {
 			simdtest.Fill(rng, src)
 			var quant [64]uint16
 			for i := range quant {

@@ -85,8 +85,8 @@ func TestEqualsStandardLibrary(t *testing.T) {
 	}
 }
 
-// TestBlocks reads pictures of several blocks, and pictures whose rows are longer than a block.
-func TestBlocks(t *testing.T) {
+// TestBlockSizes reads pictures of several blocks, and pictures whose rows are longer than a block.
+func TestBlockSizes(t *testing.T) {
 	t.Parallel()
 	rng := rand.New(rand.NewPCG(3, 4))
 	for _, k := range []kind{{rgb, 8, false}, {rgb, 8, true}, {grey, 1, false}, {rgbAlpha, 16, false}} {

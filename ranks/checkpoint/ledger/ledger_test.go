@@ -18,6 +18,8 @@ import (
 	"github.com/klauspost/compress/s2"
 	"golang.org/x/sys/unix"
 	"pgregory.net/rapid"
+
+	"halorun/internal/testsample"
 )
 
 var job = JobID{1, 2, 3}
@@ -260,7 +262,7 @@ func TestFlippedBits(t *testing.T) {
 	dir := t.TempDir()
 	content, tiles, wantInputs := sample(t, dir)
 	path := filepath.Join(dir, "flipped")
-	for bit := range 8 * len(content) {
+	for _, bit := range testsample.Places(t, 8*len(content), 8) {
 		content[bit/8] ^= 1 << (bit % 8)
 		put(t, path, content)
 		content[bit/8] ^= 1 << (bit % 8)

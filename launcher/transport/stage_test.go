@@ -1,8 +1,12 @@
 package transport
 
 import (
+	"bufio"
+	"errors"
 	"io"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -90,5 +94,96 @@ func TestMissingLibraryIsNamed(t *testing.T) {
 		if strings.Contains(e.Error(), "make build") != want {
 			t.Error(e)
 		}
+	}
+}
+
+// scriptHost is a home folder with its own PATH. The program that it is sent only prints "ran".
+type scriptHost struct {
+	*testing.T
+	home     string
+	binaries *binaries
+}
+
+func newScriptHost(t *testing.T, unpackers ...string) *scriptHost {
+	home := t.TempDir()
+	program := filepath.Join(home, "program")
+	err := errors.Join(os.Mkdir(home+"/bin", 0o777), os.WriteFile(program, []byte("#!/bin/sh\necho ran\n"), 0o666))
+	for _, tool := range append(strings.Fields("cat chmod head mkdir mktemp mv rm sha256sum uname"), unpackers...) {
+		path, missing := exec.LookPath(tool)
+		err = errors.Join(err, missing, os.Symlink(path, filepath.Join(home, "bin", tool)))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &scriptHost{t, home, findBinaries(program)}
+}
+
+// start runs the agent's script and answers as the head does. It returns the compression in which the program was
+// sent, if any, the last line of stdout, and stderr.
+func (h *scriptHost) start(verify bool) (sent, last, stderr string) {
+	h.Helper()
+	script, err := h.binaries.agentScript(nil, verify)
+	cmd := exec.Command("/bin/sh", "-c", script)
+	var said strings.Builder
+	cmd.Env, cmd.Stderr = []string{"HOME=" + h.home, "PATH=" + h.home + "/bin"}, &said
+	stdin, inErr := cmd.StdinPipe()
+	stdout, outErr := cmd.StdoutPipe()
+	if err := errors.Join(err, inErr, outErr, cmd.Start()); err != nil {
+		h.Fatal(err)
+	}
+	for lines := bufio.NewScanner(stdout); lines.Scan(); {
+		last = lines.Text()
+		if words := strings.Fields(last); len(words) == 5 && words[1] == "staging" {
+			sent = words[3]
+			_, _ = h.binaries.list[0].send(stdin, sent, func() {}) // a host that has failed reads no more
+		}
+	}
+	_ = cmd.Wait() // the last line has the result
+	return sent, last, said.String()
+}
+
+// A host gets the program once, in the best compression that it can unpack.
+func TestProgramIsSentOnce(t *testing.T) {
+	for want, unpackers := range map[string][]string{"zstd": {"gzip", "zstd"}, "gzip": {"gzip"}, "cat": nil} {
+		h := newScriptHost(t, unpackers...)
+		for i, want := range []string{want, "", ""} {
+			sent, last, stderr := h.start(i == 2)
+			if sent != want || last != "ran" {
+				t.Errorf("with %q, start %d: sent as %q, want %q; %s %s", unpackers, i, sent, want, last, stderr)
+			}
+		}
+	}
+}
+
+func TestDamagedProgramIsSentAgain(t *testing.T) {
+	h := newScriptHost(t)
+	h.start(false)
+	for _, damage := range []string{
+		"truncate -s 15 ", "truncate -s 0 ", "echo echo hi >", "chmod 600 ", "head -c 19 /dev/urandom >",
+		"dd if=/dev/zero bs=1 seek=10 count=4 conv=notrunc status=none of=",
+	} {
+		cached, _ := filepath.Glob(h.home + "/.cache/halorun/*/*")
+		if len(cached) != 1 {
+			t.Fatalf("the cache has %q", cached)
+		}
+		out, err := exec.Command("sh", "-c", damage+cached[0]).CombinedOutput()
+		if err != nil {
+			t.Fatalf("%s: %v: %s", damage, err, out)
+		}
+		sent, last, stderr := h.start(true)
+		if sent == "" || last != "ran" {
+			t.Errorf("%s: sent as %q; %s %s", damage, sent, last, stderr)
+		}
+	}
+}
+
+func TestCacheIsNoFolder(t *testing.T) {
+	h := newScriptHost(t)
+	if err := os.WriteFile(h.home+"/.cache", nil, 0o666); err != nil {
+		t.Fatal(err)
+	}
+	_, last, stderr := h.start(false)
+	if last != "halorun staging failed" || !strings.Contains(stderr, "Not a directory") { // the system's message
+		t.Errorf("%s: %s", last, stderr)
 	}
 }

@@ -13,7 +13,7 @@ import (
 // that host has the picture. Unreachable hosts are reported.
 func TestClusterScaling(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, 3)
+	l := newInstalledLab(t, 3)
 	l.write(l.shared("in.ppm"), picture(401, 303, 3), 0o644)
 	l.Run("h1", "cp", l.shared("in.ppm"), "/tmp/in.ppm")
 	for hosts, ranks := range map[string]string{"h1:1,h2:2,h3:1": "1,4", "h2:2,h3:2": "4"} {

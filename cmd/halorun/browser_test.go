@@ -44,7 +44,7 @@ func browse(t testing.TB, url string, width, height int64) *browser {
 	t.Cleanup(stop)
 	ctx, closeTab := chromedp.NewContext(ctx)
 	t.Cleanup(closeTab)
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
+	ctx, cancel := context.WithTimeout(ctx, hangTime)
 	t.Cleanup(cancel)
 	b := &browser{t, ctx, t.TempDir()}
 	b.do(chromedp.EmulateViewport(width, height))

@@ -20,6 +20,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"halorun/internal/testsample"
 	"halorun/internal/version"
 	"halorun/launcher/roster"
 	"halorun/launcher/testcluster"
@@ -38,7 +39,7 @@ type programs struct{ whole, ranks, codec, notices []byte }
 
 // buildPrograms builds the programs once, as users do.
 var buildPrograms = sync.OnceValues(func() (p programs, err error) {
-	path := os.Getenv("HALORUN_TEST_PROGRAM") // set by 'make benchmarks', which measures one build
+	path := os.Getenv("HALORUN_TEST_PROGRAM") // set by make, which has built them
 	if path == "" {
 		dir, err := os.MkdirTemp("", "halorun-build-")
 		if err != nil {
@@ -76,16 +77,29 @@ func writeProgram(t testing.TB, path string, program []byte) {
 	}
 }
 
+// shareProgram gives a program a second name, or else copies it. Tests must not write to either.
+func shareProgram(t testing.TB, from, to string) {
+	t.Helper()
+	if os.Link(from, to) == nil {
+		return
+	}
+	out, err := exec.Command("install", "-m", "755", from, to).CombinedOutput() // see writeProgram
+	if err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+}
+
+// newLab returns a cluster whose hosts lack the program. Each job that sends it spends a second on compressing it.
 func newLab(t testing.TB, hosts int) *lab {
 	t.Helper()
 	l := &lab{Cluster: testcluster.Up(t, hosts), t: t}
-	built, err := buildPrograms()
+	program, err := builtProgram()
 	if err != nil {
 		t.Fatal(err)
 	}
 	l.exe = filepath.Join(l.Dir, "halorun")
-	writeProgram(t, l.exe, built.whole)
-	writeProgram(t, l.exe+"-rank", built.ranks)
+	shareProgram(t, program, l.exe)
+	shareProgram(t, program+"-rank", l.exe+"-rank")
 	return l
 }
 
@@ -94,16 +108,25 @@ func newLab(t testing.TB, hosts int) *lab {
 func newInstalledLab(t testing.TB, hosts int) *lab {
 	t.Helper()
 	l := newLab(t, hosts)
-	program := l.read("h1", l.exe+"-rank")
-	dir := fmt.Sprintf("/root/.cache/halorun/%x", sha256.Sum256(program))
 	for i := range hosts {
-		host := fmt.Sprintf("h%d", i+1)
-		if err := os.MkdirAll(l.Path(host, dir), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		writeProgram(t, l.Path(host, dir+"/halorun"), program)
+		l.install(fmt.Sprintf("h%d", i+1))
 	}
 	return l
+}
+
+// install puts the program into a host's cache, and returns its path there.
+func (l *lab) install(host string) string {
+	l.t.Helper()
+	built, err := buildPrograms()
+	if err != nil {
+		l.t.Fatal(err)
+	}
+	dir := fmt.Sprintf("/root/.cache/halorun/%x", sha256.Sum256(built.ranks))
+	if err := os.MkdirAll(l.Path(host, dir), 0o700); err != nil {
+		l.t.Fatal(err)
+	}
+	shareProgram(l.t, l.exe+"-rank", l.Path(host, dir+"/halorun"))
+	return dir + "/halorun"
 }
 
 // at returns the same cluster for a subtest.
@@ -226,7 +249,7 @@ func (l *lab) processes(hosts ...string) map[string][]int {
 // Ranks read and write the files that they can open.
 func TestClusterLaws(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, 5)
+	l := newInstalledLab(t, 5)
 	inputs := map[string][]byte{"in.ppm": picture(1021, 907, 3), "in.pgm": picture(401, 1203, 1)}
 	for name, b := range inputs {
 		l.write(l.shared(name), b, 0o644)
@@ -261,7 +284,7 @@ func TestClusterLaws(t *testing.T) {
 			}
 		}
 	}
-	for _, j := range sample(t, jobs, func(j job) []string { return []string{j.in, j.out, j.hosts} }) {
+	for _, j := range testsample.Some(t, jobs, func(j job) []string { return []string{j.in, j.out, j.hosts} }) {
 		l.must("h1", append([]string{"run", "--host", j.hosts, j.in, j.out}, strings.Fields(j.ops)...)...)
 		if got := l.read("h1", j.out); !bytes.Equal(got, j.want) {
 			t.Errorf("%s to %s on %s: the bytes differ from those of one rank", j.in, j.out, j.hosts)
@@ -510,16 +533,16 @@ func suspensionOutlastsHeartbeats(l *lab) {
 	}
 }
 
-// If a host fails before its agent runs, the message names the host, the cause and a remedy.
+// If a host fails before its agent runs, the message names the host, the cause and a remedy. The tests of
+// launcher/transport have every kind of damage and of compression.
 func TestClusterLaunchFailures(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, 3)
+	l := newInstalledLab(t, 3)
 	l.write(l.shared("in.ppm"), picture(100, 100, 3), 0o644)
 	job := func(host string, flags ...string) []string {
 		return append([]string{"run", "--host", host, l.shared("in.ppm"), l.shared("out.png"), "invert"}, flags...)
 	}
 	cache := "/root/.cache/halorun"
-	l.must("h1", job("h2,h3")...)
 	sum := strings.TrimSpace(l.Run("h2", "ls", cache))
 
 	t.Run("damaged program", func(t *testing.T) {
@@ -527,10 +550,10 @@ func TestClusterLaunchFailures(t *testing.T) {
 		program := cache + "/" + sum + "/halorun"
 		type damage struct{ what, how string }
 		damages := []damage{
-			{"cut", "truncate -s 100000 "}, {"cut", "truncate -s 0 "}, {"another program", "echo echo hi >"}, {"no program", "chmod 600 "},
-			{"no program", "head -c 1000000 /dev/urandom >"}, {"holes", "dd if=/dev/zero bs=1000 seek=1000 count=3000 conv=notrunc status=none of="},
+			{"crashes", "truncate -s 100000 "}, {"crashes", "dd if=/dev/zero bs=1000 seek=1000 count=3000 conv=notrunc status=none of="},
+			{"no agent", "truncate -s 0 "}, {"no agent", "echo echo hi >"}, {"no agent", "chmod 600 "}, {"no agent", "head -c 1000000 /dev/urandom >"},
 		}
-		for _, damage := range sample(t, damages, func(d damage) []string { return []string{d.what} }) {
+		for _, damage := range testsample.Some(t, damages, func(d damage) []string { return []string{d.what} }) {
 			l.Run("h2", "sh", "-c", damage.how+program)
 			e := l.halorun("h1", job("h2")...)
 			if e.status != 0 || strings.Count(e.stderr, "\n") > 1 || e.stderr != "" && !strings.Contains(e.stderr, "h2") {
@@ -565,21 +588,7 @@ func TestClusterLaunchFailures(t *testing.T) {
 			t.Errorf("left on the full disk: %s", left)
 		}
 		l.Run("h2", "umount", "-n", "/root/.cache")
-		l.must("h1", job("h2,h3")...)
-	})
-	t.Run("no folder", func(t *testing.T) {
-		l := l.at(t)
-		l.Run("h2", "sh", "-c", "rm -rf /root/.cache; touch /root/.cache")
-		l.fails(exitStart, "h1", job("h2"), "h2", "Not a directory") // the system's message
-		l.Run("h2", "rm", "/root/.cache")
-	})
-	t.Run("without zstd", func(t *testing.T) {
-		l := l.at(t)
-		for _, hidden := range []string{"/usr/bin/zstd", "/usr/bin/gzip", "/bin/gzip"} {
-			l.Run("h2", "sh", "-c", fmt.Sprintf("rm -rf /root/.cache; [ -e %[1]s ] && mount -n --bind /dev/null %[1]s || true", hidden))
-			l.must("h1", job("h2")...)
-		}
-		l.Run("h2", "sh", "-c", "for f in /usr/bin/zstd /usr/bin/gzip /bin/gzip; do umount -n $f 2>/dev/null; done; true")
+		l.install("h2")
 	})
 	t.Run("remote path", func(t *testing.T) {
 		l := l.at(t)

@@ -73,11 +73,7 @@ func TestCodec(t *testing.T) {
 
 	// Without halorun-codec, the message says how to get it.
 	alone := filepath.Join(dir, "halorun")
-	whole, err := os.ReadFile(program)
-	if err != nil {
-		t.Fatal(err)
-	}
-	writeProgram(t, alone, whole)
+	shareProgram(t, program, alone)
 	for _, args := range [][]string{{"in/a.heic", "x.png", "invert"}, {"plain/a.png", "x.webp", "invert"}, {"in", "missing", "invert"}} {
 		if said, err := run(alone, args...); err == nil || !strings.Contains(said, "halorun-codec") || !strings.Contains(said, "make install") {
 			t.Errorf("%v: %v: %s", args, err, said)

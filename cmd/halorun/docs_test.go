@@ -116,7 +116,7 @@ func TestPrints(t *testing.T) {
 // TestPages runs the commands of all pages on a cluster.
 func TestPages(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, 3)
+	l := newInstalledLab(t, 3)
 	files := fixtures(t)
 	pages, err := filepath.Glob("../../docs/*.md")
 	if err != nil || pages == nil {
@@ -172,7 +172,7 @@ func follow(t *testing.T, l *lab, s session, files string) {
 			continue
 		}
 		script := fmt.Sprintf("set -e; export "+unhurried+" HALORUN_REPEAT=1; export PATH=%s:$PATH; cd %s; exec 2>&1; %s", filepath.Dir(l.exe), dir, other.Replace(step.command))
-		out, err := l.Command("h1", "timeout", "-k", "1", "60", "bash", "-c", script).Output()
+		out, err := l.Command("h1", "timeout", "-k", "1", fmt.Sprint(hangTime.Seconds()), "bash", "-c", script).Output()
 		var want []string
 		for _, line := range step.want {
 			want = append(want, other.Replace(line))

@@ -279,7 +279,7 @@ func TestIndexNotices(t *testing.T) {
 
 func TestClusterIndex(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, 2)
+	l := newInstalledLab(t, 2)
 	for n := range 4 {
 		l.write(l.Path("h1", fmt.Sprintf("/tmp/%d.ppm", n)), testscene.New(n, n).PPM(), 0o644)
 	}

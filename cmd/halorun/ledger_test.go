@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"halorun/internal/testsample"
 	"halorun/launcher/jobs"
 	"halorun/launcher/member"
 )
@@ -113,7 +114,7 @@ func TestResume(t *testing.T) {
 			all = append(all, resumed{format, d})
 		}
 	}
-	for _, c := range sample(t, all, func(c resumed) []string { return []string{c.format, c.damage.name} }) {
+	for _, c := range testsample.Some(t, all, func(c resumed) []string { return []string{c.format, c.damage.name} }) {
 		t.Run(c.format+"/"+c.damage.name, func(t *testing.T) {
 			t.Parallel()
 			f := newFaultyJob(t, c.format)

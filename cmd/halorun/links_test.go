@@ -31,7 +31,7 @@ func mosaic(ppm []byte, width, height int, prefix string) (vrt []byte, sources m
 // Hosts that see the head's root file, but other or no files behind it, change no byte.
 func TestClusterLinks(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, 3)
+	l := newInstalledLab(t, 3)
 	in := picture(120, 160, 3)
 	l.write(l.shared("in.ppm"), in, 0o644)
 	l.must("h1", "run", l.shared("in.ppm"), l.shared("want.ppm"), "blur:size=3")

@@ -98,13 +98,9 @@ func TestMemory(t *testing.T) {
 		if peak > 52<<20 {
 			t.Errorf("%s: a process took %d KiB", kind, peak>>10)
 		}
-		one, err := os.ReadFile(filepath.Join(dir, kind+"1.pgm"))
+		out, err := exec.Command("cmp", filepath.Join(dir, kind+"1.pgm"), filepath.Join(dir, kind+"2.pgm")).CombinedOutput()
 		if err != nil {
-			t.Fatal(err)
-		}
-		two, err := os.ReadFile(filepath.Join(dir, kind+"2.pgm"))
-		if err != nil || !bytes.Equal(one, two) {
-			t.Errorf("%s: other bytes, %v", kind, err)
+			t.Errorf("%s: other bytes: %v: %s", kind, err, out)
 		}
 	}
 	if left, _ := filepath.Glob(filepath.Join(dir, "halorun-*")); left != nil {

@@ -30,11 +30,14 @@ func eventually(t testing.TB, what string, holds func() bool) {
 // within reports whether the condition holds within the limit. It polls, because conditions concern
 // other processes, which cannot notify the test.
 func within(limit time.Duration, holds func() bool) bool {
-	const pause = 5 * time.Millisecond // leaves CPU time to the processes that are watched
-	for deadline := time.Now().Add(limit); !holds(); time.Sleep(pause) {
-		if time.Now().After(deadline) {
+	// Many conditions read all of /proc. Growing pauses leave CPU time to the processes that are watched.
+	const least, most = 5 * time.Millisecond, 25 * time.Millisecond
+	for began := time.Now(); !holds(); {
+		waited := time.Since(began)
+		if waited > limit {
 			return false
 		}
+		time.Sleep(min(least+waited/10, most))
 	}
 	return true
 }

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"halorun/internal/testsample"
 	"halorun/launcher/roster"
 	"halorun/ranks/checkpoint/ledger"
 )
@@ -187,7 +188,7 @@ func TestClusterRecovery(t *testing.T) {
 	for _, f := range faults {
 		cases = append(cases, disturbed{f, false}, disturbed{f, true})
 	}
-	for _, c := range sample(t, cases, func(c disturbed) []string { return []string{c.name, strconv.FormatBool(c.private)} }) {
+	for _, c := range testsample.Some(t, cases, func(c disturbed) []string { return []string{c.name, strconv.FormatBool(c.private)} }) {
 		t.Run(fmt.Sprintf("%s/private=%t", c.name, c.private), func(t *testing.T) {
 			out := s.shared("out.ppm")
 			if c.private {

@@ -9,11 +9,12 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/testsample"
 	"halorun/kernels"
 )
 
 // TestShapesMemory applies every operation that changes a picture's shape to 140 megapixels, of
-// which no process may hold more than 64 MiB.
+// which no process may hold more than 64 MiB. A sample has one operation for each way of reading INPUT.
 func TestShapesMemory(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -38,13 +39,28 @@ func TestShapesMemory(t *testing.T) {
 	if _, err := f.WriteAt([]byte{200}, int64(len(header))+1000*width+2000); err != nil {
 		t.Fatal(err)
 	}
-	for op, want := range map[string][2]int{
-		"resize:width=10%": {1400, 1000}, "thumbnail:fit=400x400": {400, 286},
-		"crop:x=100,y=-500": {13_900, 500}, "trim": {1, 1}, "border:all=10,type=reflect": {14_020, 10_020}, "border:all=10,value=9": {14_020, 10_020},
-		"flip:axis=x": {width, height}, "flip:axis=y": {width, height}, "transpose": {height, width}, "rotate:angle=90": {height, width},
-		"rotate:angle=3": {width, height}, "affine:matrix=0.1 0 0;0 0.1 0,width=1400,height=1000": {1400, 1000}, "pyrdown pyrup": {width, height},
-		"overlay:picture=@../../testdata/rocket.jpg,at=centre": {width, height},
-	} {
+	type change struct {
+		reads, op string
+		want      [2]int
+	}
+	changes := []change{
+		{"shrunk rows", "resize:width=10%", [2]int{1400, 1000}},
+		{"shrunk rows", "thumbnail:fit=400x400", [2]int{400, 286}},
+		{"shrunk rows", "pyrdown pyrup", [2]int{width, height}},
+		{"rows in order", "crop:x=100,y=-500", [2]int{13_900, 500}},
+		{"rows in order", "border:all=10,type=reflect", [2]int{14_020, 10_020}},
+		{"rows in order", "border:all=10,value=9", [2]int{14_020, 10_020}},
+		{"rows in order", "flip:axis=x", [2]int{width, height}},
+		{"rows in order", "overlay:picture=@../../testdata/rocket.jpg,at=centre", [2]int{width, height}},
+		{"all rows twice", "trim", [2]int{1, 1}},
+		{"areas", "flip:axis=y", [2]int{width, height}},
+		{"areas", "transpose", [2]int{height, width}},
+		{"areas", "rotate:angle=90", [2]int{height, width}},
+		{"areas", "rotate:angle=3", [2]int{width, height}},
+		{"areas", "affine:matrix=0.1 0 0;0 0.1 0,width=1400,height=1000", [2]int{1400, 1000}},
+	}
+	for _, c := range testsample.Some(t, changes, func(c change) []string { return []string{c.reads} }) {
+		op, want := c.op, c.want
 		report := filepath.Join(dir, "report.json")
 		args := []string{"run", "-n", "2", "--memory", "64MiB", "--checkpoint", "off", "--scratch-dir", dir, "--report", report, "--format", "pgm", in, "-"}
 		cmd := exec.Command(exe, append(args, kernels.SplitChain(op)...)...)

@@ -37,6 +37,9 @@ var hostScript string
 // patience is how long a host may take to start.
 const patience = time.Minute
 
+// pause lies between two polls. A poll takes milliseconds: it reads all of /proc, or the kernel's table of sockets.
+const pause = 10 * time.Millisecond
+
 // Cluster is a set of hosts, called h1, h2 and so on.
 type Cluster struct {
 	Dir string // a folder that all hosts see
@@ -134,7 +137,7 @@ func (c *Cluster) await(what string, holds func() bool) {
 		if time.Now().After(deadline) {
 			c.t.Fatalf("timed out after %v waiting for %s", patience, what)
 		}
-		time.Sleep(2 * time.Millisecond) // polling, because other processes cannot notify us
+		time.Sleep(pause) // polling, because other processes cannot notify us
 	}
 }
 
@@ -282,7 +285,7 @@ func (c *Cluster) sshdUp(h *host) error {
 			text, _ := os.ReadFile(c.path(h.name, "init.log"))
 			return fmt.Errorf("%s does not start: %s", h.name, text)
 		}
-		time.Sleep(2 * time.Millisecond) // polling, because other processes cannot notify us
+		time.Sleep(pause) // polling, because other processes cannot notify us
 	}
 }
 
@@ -469,7 +472,7 @@ func (c *Cluster) down() {
 		// --kill-child ends PID 1. The kernel then kills all others, which takes a moment.
 		end(h.init)
 		for deadline := time.Now().Add(patience); h.init != nil && len(c.Pids(h.name)) > 0 && time.Now().Before(deadline); {
-			time.Sleep(time.Millisecond) // polling, because these are not our children
+			time.Sleep(pause) // polling, because these are not our children
 		}
 		end(h.holder)
 	}

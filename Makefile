@@ -47,7 +47,7 @@ CONDA = ls "$(1)"/$(2) >/dev/null 2>&1 || { command -v micromamba >/dev/null || 
 
 .PHONY: build install uninstall dist packages image test-kubernetes lint generated tools cross clean \
 	test test-program test-packages test-kernels test-nlp test-services test-long soak bench bench-peers bench-pyramids bench-stores bench-kernels \
-	bench-functions benchmarks benchmark-tools store-tools test-in-turn test-vectors
+	bench-functions benchmarks benchmark-tools store-tools test-in-turn test-pixels test-racing test-others test-vectors
 
 # A command that prints a checksum of the sources. It needs neither Go nor git, which root often lacks.
 SOURCES := find Makefile go.mod go.sum cmd internal $(sort $(dir $(wildcard */*.go))) \
@@ -146,26 +146,34 @@ TEST     := $(GO) test -vet=off -count=1 -timeout $(TIMEOUT)
 RACING   := $(addprefix halorun/,comm launcher launcher/agent launcher/client launcher/control launcher/testcluster launcher/jobs \
 	launcher/member launcher/tasks launcher/observe launcher/observe/messages launcher/observe/monitor \
 	launcher/observe/progress ranks ranks/folder ranks/checkpoint/journal ranks/checkpoint/ledger)
-VECTORS  := $(addprefix halorun/,kernels kernels/dtype kernels/features kernels/formula kernels/orient internal/codec/hevc internal/codec/inflate internal/codec/jpeg internal/codec/png internal/codec/pyramid)
+RACE     := CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(TEST) -race -short
+# Whole jobs also run without the detector. The tests in BULKY run only there: they vary sizes and formats, and
+# smaller tests start the same goroutines.
 JOBS     := $(addprefix halorun/,ranks ranks/folder)
-# Slow packages come first, so that no processor waits for them at the end.
-OTHERS    = $(JOBS) $(VECTORS) $(filter-out halorun/cmd/halorun $(RACING) $(VECTORS),$(shell $(GO) list ./...))
-SAMPLES  := $(addprefix sample-,neon nehalem purego go avx2)
+BULKY    := AnyChain|DistantBytes|EqualSciPy|Formats|Outline|OwnUsage|PassesOnCompressed|QuarterTurns|RealBlock
+VECTORS  := $(addprefix halorun/,kernels kernels/dtype kernels/features kernels/formula kernels/orient internal/codec/hevc internal/codec/inflate internal/codec/jpeg internal/codec/png internal/codec/pyramid)
+ALL       = $(shell $(GO) list ./...)
+# Operations and codecs only compute. Tests of the other packages also wait for processes and sockets.
+PIXELS    = $(filter halorun/kernels% halorun/internal/codec/% halorun/internal/raster%,$(filter-out $(RACING),$(ALL)))
+OTHERS    = $(filter-out halorun/cmd/halorun $(RACING) $(PIXELS),$(ALL))
+# Without AVX-512, the tests with the best instruction set already use AVX2.
+SAMPLES  := $(addprefix sample-,neon nehalem purego go $(if $(shell grep -ls avx512_vbmi2 /proc/cpuinfo),avx2))
 .PHONY: $(SAMPLES)
 
-# The samples only compute. They run at a low priority while the other tests wait for processes and sockets.
+# Tests that only compute run at a low priority while the other tests wait for processes and sockets.
 # At an even lower one, they would starve beside other programs.
 test: export NICE = nice -n 5
 test: export HALORUN_TEST_SKIPPED = $(CURDIR)/bin/skipped
-test: tools lint generated cross
+test: tools lint
 	@: > bin/skipped
-	$(MAKE) --no-print-directory --jobs=3 --output-sync=line test-in-turn $(SAMPLES)
+	$(MAKE) --no-print-directory --jobs=3 --output-sync=line test-in-turn test-pixels $(SAMPLES) generated cross
 	@echo "$$(sort -u bin/skipped | wc -l) tests were skipped for this machine or user."; sort -u bin/skipped | sed 's/^/    /'
 	@echo "Not run: make test-services (real servers), make test-kubernetes (real pods), make test-long (every case), make soak."
 
-# Together, these two would overload the machine, and their deadlines would pass.
+# Together, these would overload the machine, and their deadlines would pass. The tests of the program wait
+# most, so they come first, while there is something else to compute.
 test-in-turn:
-	MAKEFLAGS='$(filter-out -j% --jobserver% -O%,$(MAKEFLAGS))' $(MAKE) test-packages test-program
+	MAKEFLAGS='$(filter-out -j% --jobserver% -O%,$(MAKEFLAGS))' $(MAKE) test-program test-racing test-others test-nlp
 
 # Tests against real servers, which micromamba and npm install into folders that begin with SERVICES,
 # and under real engines, which need root. Debian starts the DAEMONS that it installs. The tests
@@ -174,7 +182,7 @@ SERVICES ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/halorun/services
 SERVED   := -tags=$(TAGS),services ./launcher/observe/history ./internal/storage/cloud/... ./cmd/halorun
 DAEMONS  := slurmctld:slurmctld slurmd:slurmd munged:munge
 ENGINES  := $(DAEMONS) srun:slurm-client mpirun.openmpi:openmpi-bin mpirun.mpich:mpich strace:strace
-test-services: store-tools
+test-services: store-tools build
 	@test "$$(id -u)" = 0 || exit 0; PATH="$$PATH:/usr/sbin:/sbin"; new=; \
 	for d in $(DAEMONS); do command -v $${d%%:*} >/dev/null || new="$$new $${d#*:}"; done; \
 	$(MAKE) --no-print-directory tools NEEDS='$(NEEDS) $(ENGINES)' || exit 1; \
@@ -195,13 +203,23 @@ store-tools:
 		npm install --loglevel=error --ignore-scripts --no-audit --no-fund --prefix "$(SERVICES)-azurite-$(AZURITE)" azurite@$(AZURITE)
 
 # The tests of the program often wait for real processes, so more of them run than there are processors.
-test-program:
-	$(TEST) -parallel $$(($$(nproc) + 1)) ./cmd/halorun
+test-program test-services: export HALORUN_TEST_PROGRAM = $(abspath $(BIN))
+test-program: build
+	$(TEST) -parallel $$(($$(nproc) + 2)) ./cmd/halorun
 
-test-packages:
-	CGO_ENABLED=1 $(TEST) -race -short $(RACING)
-	$(TEST) $(OTHERS)
-	$(MAKE) test-nlp
+test-packages: test-pixels test-racing test-others test-nlp
+
+# These packages have hundreds of properties, so each draws fewer cases than rapid's 100.
+test-pixels:
+	RAPID_CHECKS=$${RAPID_CHECKS:-30} $(NICE) $(TEST) $(PIXELS)
+
+# One package more than there are processors runs, because many wait. Slow packages come first, so that no
+# processor waits for them at the end.
+test-racing:
+	$(RACE) -p $$(($$(nproc) + 1)) $(filter-out $(JOBS),$(RACING))
+	$(RACE) -skip '$(BULKY)' $(JOBS)
+test-others:
+	$(TEST) -p $$(($$(nproc) + 1)) $(JOBS) $(OTHERS)
 
 # The adapter is a module of its own. A workspace replaces the package that it adapts by a stand-in.
 test-nlp:
@@ -210,26 +228,32 @@ test-nlp:
 # The operations and the codecs: all tests with this machine's best instruction set; a sample with
 # each other set, on an old processor and on arm64. The sample has only tests that depend on the
 # instruction set.
+# With -short, rapid draws a fifth of the checks, rounded down: fewer than 5 would be none.
 SHORT  ?= -short
 CHECKS ?= 10
-FEW    ?= 3
-ALIKE  := Bombs|Bounded|Cost|Cut|Definitions|Flipped|Hysteresis$$|InPieces|Memory|Netpbm|Parse|Reduced|Size|Text
-SAMPLE  = $(NICE) $(TEST) $(SHORT) -skip '$(ALIKE)' $(VECTORS)
+FEW    ?= 5
+ALIKE  := ^TestAlpha$$|Bombs|Bounded|Cost|Cut|Definitions|Flipped|Hysteresis$$|InPieces|Memory|Netpbm|Parse|Reduced|Size|StreamUse|Text
+# These tests run the portable code beside the assembly, so a sample of the portable code would repeat them.
+BOTH   ?= |DeepRows|FilterRoundTrip|FloatRow|LongRows|OrderBits|RowTable
+SAMPLE  = $(NICE) $(TEST) $(SHORT) $(VECTORS)
 test-kernels: tools
 	$(MAKE) --no-print-directory --jobs=2 --output-sync=line test-vectors $(SAMPLES)
 test-vectors:
 	$(TEST) $(VECTORS)
-sample-go sample-avx2: sample-%:
-	HALORUN_KERNELS=$* $(SAMPLE) -rapid.checks=$(CHECKS)
+sample-avx2:
+	HALORUN_KERNELS=avx2 $(SAMPLE) -rapid.checks=$(CHECKS) -skip '$(ALIKE)'
+sample-go:
+	HALORUN_KERNELS=go $(SAMPLE) -rapid.checks=$(CHECKS) -skip '$(ALIKE)$(BOTH)'
 sample-purego:
-	$(SAMPLE) -rapid.checks=$(CHECKS) -tags purego
+	$(SAMPLE) -rapid.checks=$(CHECKS) -skip '$(ALIKE)$(BOTH)' -tags purego
 # With GLib before 2.76, a process that qemu forks can wait forever for a lock of GLib's slice
 # allocator (https://gitlab.com/qemu-project/qemu/-/issues/285). Tests fork to run cjpeg and djpeg.
 sample-nehalem sample-neon: export G_SLICE = always-malloc
 sample-nehalem:
-	GOARCH=amd64 $(SAMPLE) -rapid.checks=$(FEW) -skip '$(ALIKE)|FloatRow|LongRows|OrderBits|Tally' -exec 'qemu-x86_64 -cpu Nehalem'
+	GOARCH=amd64 $(SAMPLE) -rapid.checks=$(FEW) -skip '$(ALIKE)$(BOTH)|FloatRow|LongRows|OrderBits|Tally' -exec 'qemu-x86_64 -cpu Nehalem'
+# PNG has no assembly for arm64, so its filters are the same integer code there.
 sample-neon:
-	HALORUN_KERNELS=neon GOARCH=arm64 $(SAMPLE) -rapid.checks=$(FEW) -exec qemu-aarch64
+	HALORUN_KERNELS=neon GOARCH=arm64 $(SAMPLE) -rapid.checks=$(FEW) -skip '$(ALIKE)|FilterRoundTrip' -exec qemu-aarch64
 
 # The manifests in real pods. micromamba installs Kubernetes from conda-forge into the folder KUBERNETES.
 KUBERNETES ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/halorun/kubernetes
@@ -248,7 +272,7 @@ test-long: export HALORUN_TEST_LONG = 1
 test-long: tools
 	CGO_ENABLED=1 $(GO) test -race -timeout 0 ./...
 	CGO_ENABLED=1 $(GO) test -race -timeout 0 ./kernels -rapid.checks=2000
-	$(MAKE) test-kernels TIMEOUT=0 SHORT= CHECKS=2000 FEW=10
+	$(MAKE) test-kernels TIMEOUT=0 SHORT= BOTH= CHECKS=2000 FEW=10
 
 # Random faults on a cluster of namespaces, and outages of MinIO and Azurite; SEED repeats the order of the faults.
 SECONDS ?= 600

@@ -32,7 +32,7 @@ type void = chromedp.Action[chromedp.Void]
 // browse opens a page in a window of the given size. The test fails if the page reports an error.
 func browse(t testing.TB, url string, width, height int64) *browser {
 	t.Helper()
-	path, err := exec.LookPath("chromium")
+	path, err := exec.LookPath("chromium-headless-shell") // it takes half the processor time of the whole browser
 	if err != nil {
 		t.Fatalf("%v; run 'make tools'", err)
 	}

@@ -150,7 +150,7 @@ RACE     := CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(TEST) -race -short
 # Whole jobs also run without the detector. The tests in BULKY run only there: they vary sizes and formats, and
 # smaller tests start the same goroutines.
 JOBS     := $(addprefix halorun/,ranks ranks/folder)
-BULKY    := AnyChain|DistantBytes|EqualSciPy|Formats|Outline|OwnUsage|PassesOnCompressed|QuarterTurns|RealBlock
+BULKY    := AnyChain|DistantBytes|EqualSciPy|Formats|Outline|OwnUsage|PassesOnCompressed|QuarterTurns|RealBlock|SameBytes
 VECTORS  := $(addprefix halorun/,kernels kernels/dtype kernels/features kernels/formula kernels/orient internal/codec/hevc internal/codec/inflate internal/codec/jpeg internal/codec/png internal/codec/pyramid)
 ALL       = $(shell $(GO) list ./...)
 # Operations and codecs only compute. Tests of the other packages also wait for processes and sockets.

@@ -16,7 +16,6 @@ import (
 	"halorun/comm"
 	"halorun/comm/commtest"
 	"halorun/internal/raster"
-	"halorun/internal/testsample"
 	"halorun/ranks"
 	"halorun/ranks/checkpoint/journal"
 	"halorun/ranks/folder"
@@ -207,17 +206,13 @@ func journalFile(t testing.TB) *os.File {
 }
 
 // TestSameBytes checks the law of folders: a picture's output is the same as that of a job for this
-// picture alone, whichever rank computes it. With -short it checks a third of the setups.
+// picture alone, whichever rank computes it.
 func TestSameBytes(t *testing.T) {
 	t.Parallel()
 	p := newPhotos(t, "blur:size=5", "edges:low=20,high=60")
-	turn := int(testsample.Seed(t) % 3)
 	for n := 1; n <= 4; n++ {
 		for head := range n + 1 {
 			for i, large := range []int64{folder.DefaultLarge, 1000, 0} {
-				if testing.Short() && (n+head+i+turn)%3 != 0 {
-					continue
-				}
 				s := setup{size: n, head: head, threads: 1 + (n+head)%3, hosts: 1 + (head+i)%3, large: large, onlyHeadReads: (n+head+i)%2 == 0}
 				t.Run(fmt.Sprintf("%+v", s), func(t *testing.T) {
 					t.Parallel()

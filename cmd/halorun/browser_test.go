@@ -32,7 +32,7 @@ type void = chromedp.Action[chromedp.Void]
 // browse opens a page in a window of the given size. The test fails if the page reports an error.
 func browse(t testing.TB, url string, width, height int64) *browser {
 	t.Helper()
-	path, err := exec.LookPath("chromium")
+	path, err := exec.LookPath("chromium-headless-shell") // it takes half the processor time of the whole browser
 	if err != nil {
 		t.Fatalf("%v; run 'make tools'", err)
 	}
@@ -44,7 +44,7 @@ func browse(t testing.TB, url string, width, height int64) *browser {
 	t.Cleanup(stop)
 	ctx, closeTab := chromedp.NewContext(ctx)
 	t.Cleanup(closeTab)
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
+	ctx, cancel := context.WithTimeout(ctx, hangTime)
 	t.Cleanup(cancel)
 	b := &browser{t, ctx, t.TempDir()}
 	b.do(chromedp.EmulateViewport(width, height))

@@ -145,12 +145,12 @@ TEST     := $(GO) test -vet=off -count=1 -timeout $(TIMEOUT)
 # share memory, and for a sample of whole jobs. test-long uses it everywhere.
 RACING   := $(addprefix halorun/,comm launcher launcher/agent launcher/client launcher/control launcher/testcluster launcher/jobs \
 	launcher/member launcher/tasks launcher/observe launcher/observe/messages launcher/observe/monitor \
-	launcher/observe/progress ranks ranks/folder ranks/checkpoint/journal ranks/checkpoint/ledger)
+	launcher/observe/progress internal/storage/head ranks ranks/folder ranks/checkpoint/journal ranks/checkpoint/ledger)
 RACE     := CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(TEST) -race -short
 # Whole jobs also run without the detector. The tests in BULKY run only there: they vary sizes and formats, and
 # smaller tests start the same goroutines.
 JOBS     := $(addprefix halorun/,ranks ranks/folder)
-BULKY    := AnyChain|DistantBytes|EqualSciPy|Formats|Outline|OwnUsage|PassesOnCompressed|QuarterTurns|RealBlock|SameBytes
+BULKY    := AnyChain|RemoteBytes|EqualSciPy|Formats|Outline|OwnUsage|PassesOnCompressed|QuarterTurns|RealUnit|SameBytes
 VECTORS  := $(addprefix halorun/,kernels kernels/dtype kernels/features kernels/formula kernels/orient internal/codec/hevc internal/codec/inflate internal/codec/jpeg internal/codec/png internal/codec/pyramid)
 ALL       = $(shell $(GO) list ./...)
 # Operations and codecs only compute. Tests of the other packages also wait for processes and sockets.

@@ -33,7 +33,7 @@ func inBlocks(t testing.TB, ppm, layout string) string {
 }
 
 // The law of reading: all ranks together decode each block that the job needs once, and no other block.
-func TestEachBlockOnce(t *testing.T) {
+func TestEachChunkIsDecodedOnce(t *testing.T) {
 	t.Parallel()
 	const width, height = 150, 1300
 	ppm := filepath.Join(t.TempDir(), "in.ppm")

@@ -16,8 +16,8 @@ import (
 	"halorun/ranks"
 )
 
-// distantStore opens local files as a store at an address does, and counts their bytes.
-type distantStore struct {
+// remoteStore opens local files as a store at an address does, and counts their bytes.
+type remoteStore struct {
 	local.Store
 	bytes atomic.Int64
 }
@@ -27,7 +27,7 @@ type countedObject struct {
 	bytes *atomic.Int64
 }
 
-func (s *distantStore) Open(ctx context.Context, name string) (storage.Object, error) {
+func (s *remoteStore) Open(ctx context.Context, name string) (storage.Object, error) {
 	o, err := s.Store.Open(ctx, name)
 	if err != nil {
 		return nil, err
@@ -49,7 +49,7 @@ func (o countedObject) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (in
 }
 
 // All ranks together request each byte of a remote file once, apart from its header.
-func TestDistantBytesOnce(t *testing.T) {
+func TestRemoteBytesOnce(t *testing.T) {
 	t.Parallel()
 	const header = 80 << 10
 	ppm := filepath.Join(t.TempDir(), "in.ppm")
@@ -66,7 +66,7 @@ func TestDistantBytesOnce(t *testing.T) {
 		for range cases {
 			job := ranks.Job{Input: ranks.File{Path: in}, Recipe: recipe.Recipe{Format: []string{"jpeg", "ppm"}[rng.IntN(2)]}}
 			job.Ops = [][]string{{"blur"}, {"rotate:angle=90"}, {"rotate:angle=180"}}[rng.IntN(3)]
-			want, store := run(t, job, setup{size: 1}), new(distantStore)
+			want, store := run(t, job, setup{size: 1}), new(remoteStore)
 			job.Input.Store = store
 			s := setup{size: 1 + rng.IntN(5), threads: 1 + rng.IntN(3), hosts: rng.IntN(2), tight: rng.IntN(3) == 0, stream: rng.IntN(3) == 0}
 			if got := run(t, job, s); !bytes.Equal(got, want) || store.bytes.Load() > st.Size()+int64(s.size+1)*header {

@@ -108,9 +108,9 @@ func checkWrites(job ranks.Job, l layout, size int, writes []write, decided plan
 	return nil
 }
 
-// TestOneWriterABlock checks the law of shared file systems: no two members write to the same
+// TestOneWriterAUnit checks the law of shared file systems: no two members write to the same
 // block.
-func TestOneWriterABlock(t *testing.T) {
+func TestOneWriterAUnit(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	rapid.Check(t, func(rt *rapid.T) {
@@ -144,7 +144,7 @@ func TestOneWriterABlock(t *testing.T) {
 }
 
 // With blocks of the real size, most ranks' parts are smaller than a block.
-func TestOneWriterARealBlock(t *testing.T) {
+func TestOneWriterARealUnit(t *testing.T) {
 	t.Parallel()
 	in := filepath.Join(t.TempDir(), "in.ppm")
 	picture(t, in, 1501, 1107, 3, 1)

@@ -13,6 +13,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/storage"
 	"halorun/internal/storage/web"
+	"halorun/launcher/job"
 	"halorun/ranks/folder"
 	"halorun/ranks/sink"
 )
@@ -61,6 +62,7 @@ func (addressRules) checkMatches(*runOptions) error { return nil }
 func (addressRules) checkPages(string) error        { return nil }
 
 func (addressRules) checkSingle(string) error   { return nil }
+func (addressRules) mayExist(string) bool       { return true }
 func (addressRules) listDir(list string) string { return storage.Dir(list) }
 
 func (addressRules) checkOutput(o *runOptions) error {
@@ -121,6 +123,14 @@ func (addressRules) checkpointRoot(dir string, admit func(string) (string, error
 		return "", usage("--checkpoint-dir: %v", err)
 	}
 	return strings.TrimRight(dir, "/"), nil
+}
+
+func (addressRules) restrictRecord(o *job.Checkpoint) {
+	login := o.Flags["login"]
+	o.Flags, o.Hosts = flagsForStore(o.Flags), nil
+	if len(login) > 0 {
+		o.Flags["login"], o.Login = login, login[0] // for messages; resume does not take it
+	}
 }
 
 // urlRules are the rules for the web, which can be neither listed nor written.

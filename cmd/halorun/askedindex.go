@@ -15,7 +15,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"halorun/internal/raster"
-	"halorun/internal/storage"
 	"halorun/internal/storage/cloud"
 	"halorun/internal/storage/local"
 	"halorun/launcher/job"
@@ -68,15 +67,8 @@ func (x *askedIndex) shown(n int) string {
 	return path
 }
 
-// exists reports whether picture n may still be where the index has it. No store is asked, so that a search needs
-// no credentials for the pictures.
-func (x *askedIndex) exists(n int) bool {
-	if storage.IsAddress(x.Path(n)) {
-		return true
-	}
-	_, err := os.Stat(x.Path(n))
-	return !errors.Is(err, os.ErrNotExist)
-}
+// exists reports whether picture n may still be where the index has it.
+func (x *askedIndex) exists(n int) bool { return rulesOf(x.Path(n)).mayExist(x.Path(n)) }
 
 func (x *askedIndex) warnMoved() {
 	x.log.Warn(oneLine("warning: all results are missing from " + cmp.Or(x.Folder, "their folders") + "; run 'halorun index --update FOLDER INDEX' with their present folder"))

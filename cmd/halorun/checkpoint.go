@@ -10,7 +10,6 @@ import (
 
 	"halorun/cmd/halorun/cmdline"
 	"halorun/hostfiles"
-	"halorun/internal/storage"
 	"halorun/launcher/job"
 	"halorun/launcher/jobs"
 	"halorun/ranks/checkpoint"
@@ -61,13 +60,7 @@ func parseCheckpoint(c *cli.Context, hosts []hostfiles.Host) (o job.Checkpoint, 
 	if o.Root = c.String("checkpoint-dir"); o.Root != "" {
 		o.Shared = true
 		o.Root, err = rulesOf(o.Root).checkpointRoot(o.Root, storesOf(c).Admit)
-		if storage.IsAddress(o.Root) {
-			login := o.Flags["login"]
-			o.Flags, o.Hosts = flagsForStore(o.Flags), nil
-			if len(login) > 0 {
-				o.Flags["login"], o.Login = login, login[0] // for messages; resume does not take it
-			}
-		}
+		rulesOf(o.Root).restrictRecord(&o)
 		return o, err
 	}
 	root, err := jobs.Root()

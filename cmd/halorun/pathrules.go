@@ -15,6 +15,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/storage/local"
 	"halorun/kernels"
+	"halorun/launcher/job"
 	"halorun/launcher/observe/progress"
 	"halorun/ranks/folder"
 	"halorun/ranks/sink"
@@ -56,6 +57,11 @@ func (pathRules) checkMatches(o *runOptions) error {
 
 func (pathRules) checkSingle(string) error { return nil }
 func (pathRules) listDir(string) string    { return "" }
+
+func (pathRules) mayExist(path string) bool {
+	_, err := os.Stat(path)
+	return !errors.Is(err, fs.ErrNotExist)
+}
 
 func (pathRules) checkPages(input string) error {
 	switch st, err := os.Stat(local.Root(input)); {
@@ -147,3 +153,5 @@ func (pathRules) checkpointRoot(dir string, admit func(string) (string, error)) 
 	}
 	return filepath.Abs(dir)
 }
+
+func (pathRules) restrictRecord(*job.Checkpoint) {}

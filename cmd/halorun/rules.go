@@ -6,6 +6,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"halorun/internal/storage"
+	"halorun/launcher/job"
 )
 
 // rules say what an argument means, and what is refused in it. Users see other rules for paths, for addresses in
@@ -23,6 +24,8 @@ type rules interface {
 	listDir(list string) string
 	// checkPages checks a single INPUT for --page all.
 	checkPages(input string) error
+	// mayExist reports whether a picture may exist. It asks no store, and so needs no credentials.
+	mayExist(name string) bool
 
 	// checkOutput checks the OUTPUT of one picture.
 	checkOutput(o *runOptions) error
@@ -38,6 +41,8 @@ type rules interface {
 	isHarmless(table, output string) bool
 	// checkpointRoot returns the value of --checkpoint-dir as an absolute name without a slash at its end.
 	checkpointRoot(dir string, admit func(string) (string, error)) (string, error)
+	// restrictRecord drops what the record of a job must not have in --checkpoint-dir.
+	restrictRecord(o *job.Checkpoint)
 }
 
 func rulesOf(name string) rules {

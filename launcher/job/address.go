@@ -28,16 +28,16 @@ func (p *pinned) Open(ctx context.Context, name string) (storage.Object, error) 
 	return p.Store.Open(ctx, name)
 }
 
-// openRoot opens INPUT at its root, which is the result of anywhere.Store.Root. in owns the object.
-func (in *inherited) openRoot(ctx context.Context, store anywhere.Store, name, root string, stdin *os.File) (ranks.File, storage.Object, error) {
-	if store.IsRemote(name) {
-		object, err := store.Open(ctx, root)
-		if err != nil {
-			return ranks.File{}, nil, &raster.InputError{Name: name, Err: err}
-		}
-		in.owned = append(in.owned, object)
-		return ranks.File{Name: name, Path: root, Store: &pinned{store, root, object}}, object, nil
+func (storedInputs) openRoot(ctx context.Context, in *inherited, store anywhere.Store, name, root string, _ *os.File) (ranks.File, storage.Object, error) {
+	object, err := store.Open(ctx, root)
+	if err != nil {
+		return ranks.File{}, nil, &raster.InputError{Name: name, Err: err}
 	}
+	in.owned = append(in.owned, object)
+	return ranks.File{Name: name, Path: root, Store: &pinned{store, root, object}}, object, nil
+}
+
+func (diskInputs) openRoot(ctx context.Context, in *inherited, store anywhere.Store, name, root string, stdin *os.File) (ranks.File, storage.Object, error) {
 	file, err := in.input(ctx, name, root, stdin)
 	if err == nil {
 		err = in.open(file)
@@ -52,13 +52,12 @@ func (r *run) openInput(ctx context.Context, p *picture) error {
 	if err != nil {
 		return &raster.InputError{Name: r.Input, Err: err}
 	}
-	p.job.Input, p.object, err = p.files.openRoot(ctx, r.Store, r.Input, root, r.Stdin)
-	if err != nil || !storage.IsRemote(p.object) {
+	p.job.Input, p.object, err = sourceOf(r.Store, r.Input).openRoot(ctx, &p.files, r.Store, r.Input, root, r.Stdin)
+	if err != nil {
 		return err
 	}
-	if raster.Walks(storage.File{Context: ctx, Object: p.object}, r.Read) { // each look at its header would download it
-		err = r.Store.Remote.Spool(ctx, p.object)
-	}
+	// Each look at the header of such a file would download it.
+	err = r.Store.Remote.Spool(ctx, p.object, func(f storage.File) bool { return raster.Walks(f, r.Read) })
 	if storage.Failure(p.object) != nil {
 		return &raster.InputError{Name: r.Input, Err: storage.Failure(p.object)}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/hex"
+	"path/filepath"
 	"time"
 
 	"halorun/internal/raster"
@@ -119,7 +120,7 @@ func (b *batch) openRecord(ctx context.Context, j *jobs.Job, open []string, chec
 // steps take the context that begin returns, which also ends if the listing fails.
 func (b *batch) begin(ctx context.Context, c collector, workFolders ...string) (context.Context, error) {
 	b.Board.Describe(b.report.Job, observe.Picture{}, kernels.Record(b.report.Ops))
-	b.drafts = b.newDrafts(b.record, append(b.chooseTemp(), workFolders...))
+	b.drafts = b.newDrafts(b.record, append(b.placeOf(b.into).chooseTemp(b), workFolders...))
 	if err := b.openJournal(ctx); err != nil {
 		return ctx, err
 	}
@@ -143,15 +144,14 @@ func (b *batch) begin(ctx context.Context, c collector, workFolders ...string) (
 	return ctx, nil
 }
 
-// chooseTemp sets b.temp, and removes what earlier attempts have left there. It returns the folders to be removed.
-func (b *batch) chooseTemp() []string {
-	of := func(id string) string { return b.Store.DraftFolder(b.into, folder.TempName(id)) }
+func (storedOutput) chooseTemp(*batch) []string { return nil }
+
+func (diskOutput) chooseTemp(b *batch) []string {
+	of := func(id string) string { return filepath.Join(b.into, folder.TempName(id)) }
 	usual := of(b.record.ownID(b.report.Job))
-	if usual == "" {
-		return nil
-	}
 	local.Discard(usual)
-	b.temp = cmp.Or(b.ownTemporary("", func(id [4]byte) string { return of(hex.EncodeToString(id[:])) }), usual)
+	requeued := b.placeOf(b.Output).ownTemporary("", func(id [4]byte) string { return of(hex.EncodeToString(id[:])) })
+	b.temp = cmp.Or(requeued, usual)
 	return []string{b.temp}
 }
 

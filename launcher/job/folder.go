@@ -107,7 +107,7 @@ func (r *run) newFolderJob() (*folderJob, error) {
 		return nil, err
 	}
 	f := &folderJob{batch: r.newBatch(output, c), table: table, replaces: r.Overwrite || r.Many.Update}
-	f.sidecars = sidecars{read: r.Read, listed: f.inputs.catalog.Saw}
+	f.sidecars = sidecars{store: r.Store, read: r.Read, listed: f.inputs.catalog.Saw}
 	if !f.inputs.streams { // files that stdin names may arrive after a listing
 		f.sidecars.folders = make(map[string]bool)
 	}

@@ -22,16 +22,17 @@ func (f *folderJob) writeFailed(ctx context.Context, hasFailed bool) (string, er
 	for _, p := range t.failures {
 		list = fmt.Appendf(list, "%s\t%s\n", tsv.Replace(p.in), tsv.Replace(p.reason))
 	}
-	if hasFailed || ctx.Err() != nil { // it is too late to stop the job
+	if hasFailed {
 		var cancel func()
 		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), patience)
 		defer cancel()
 	}
+	ctx = f.placeOf(f.into).lastWrite(ctx)
 	name := storage.Join(f.into, failedName)
 	var err error
 	if list != nil {
 		err = f.Store.Save(ctx, name, list, storage.SaveOptions{})
-	} else if _, missing := f.Store.Describe(ctx, name); missing == nil { // most jobs then need no right to delete
+	} else if f.Store.Has(ctx, name) { // most jobs then need no right to delete
 		err = f.Store.Remove(ctx, name)
 	}
 	if err != nil {

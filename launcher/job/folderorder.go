@@ -2,7 +2,6 @@ package job
 
 import (
 	"context"
-	"slices"
 
 	"halorun/ranks/folder"
 )
@@ -26,8 +25,7 @@ func (f *folderJob) each(ctx context.Context, l *listing, found folder.Find, unr
 	}
 	l.claim(all)
 	// That a local output is also a local input shows only when both have been added.
-	mayClash := func(p foundPicture) bool { return f.Store.MayLink(p.path, f.into) }
-	l.startsEarly = l.addresses > 0 && !slices.ContainsFunc(all, mayClash)
+	l.startsEarly = l.addresses > 0 && (l.addresses == len(all) || f.names.Keys)
 	return l.passAll(ctx, all, found)
 }
 

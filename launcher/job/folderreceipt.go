@@ -38,7 +38,7 @@ func (c *receipt) addEntry(ctx context.Context, e *folder.Entry) {
 	if c == nil {
 		return
 	}
-	c.addInput(e.Links, e.In, e.Page, e.Out, e.Size, e.Tag, c.Store.ChangeTimes(ctx, e.In))
+	c.addInput(e.Links, e.In, e.Page, e.Out, e.Size, e.Tag, sourceOf(c.Store, e.In).changeTimes(ctx, e))
 	if c.outputs == nil {
 		return
 	}

@@ -57,14 +57,19 @@ const firstPlane = 1 << 30
 
 // expectStacks chooses the work folder for the planes of stacks.
 func (f *folderJob) expectStacks() (err error) {
-	name := storage.Join(f.into, storage.WorkName(string(f.id[:])))
-	s := &folderStacks{dir: storage.WorkFolder{Path: name}, table: f.table}
+	s := &folderStacks{table: f.table}
 	f.stacks, f.pieces = s, s
-	if f.Store.IsRemote(f.into) {
-		s.address = name
-		s.dir, err = f.Store.WorkFolder(name, f.Scratch)
-	}
+	s.dir, s.address, err = f.placeOf(f.into).planesFolder(storage.Join(f.into, storage.WorkName(string(f.id[:]))))
 	return err
+}
+
+func (diskOutput) planesFolder(name string) (storage.WorkFolder, string, error) {
+	return storage.WorkFolder{Path: name}, "", nil
+}
+
+func (r storedOutput) planesFolder(name string) (storage.WorkFolder, string, error) {
+	dir, err := r.Store.WorkFolder(name, r.Scratch)
+	return dir, name, err
 }
 
 // addPlanes gives the ranks a picture, or those of its planes that no earlier attempt has finished.

@@ -93,7 +93,7 @@ func (r *run) newIndexJob() (*indexJob, error) {
 		return nil, err
 	}
 	file := r.newOneFile(true)
-	if err := file.place.chooseWork(output); err != nil {
+	if err := file.place.chooseWork(file, output); err != nil {
 		return nil, err
 	}
 	// The checksums of outputs choose the sample for the model.
@@ -290,7 +290,7 @@ func (x *indexJob) write(ctx context.Context) error {
 	if x.update != nil {
 		unchanged.Tag = x.update.old.Tag
 	}
-	err := x.file.place.write(ctx, x.drafts, "", unchanged, func(f *os.File) error { return x.content.Write(ctx, f, x.Output) })
+	err := x.file.place.write(ctx, x.file, x.drafts, "", unchanged, func(f *os.File) error { return x.content.Write(ctx, f, x.Output) })
 	if errors.Is(err, remote.ErrCondition) {
 		return mistake("", "another job has written %s meanwhile; update it again", x.Output)
 	} else if err != nil {

@@ -10,6 +10,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
+	"halorun/internal/storage/anywhere"
 	"halorun/ranks/find"
 	"halorun/ranks/find/index"
 	"halorun/ranks/folder"
@@ -65,7 +66,7 @@ func (u *indexUpdate) adoptSamples() error {
 // which would be dropped.
 func (u *indexUpdate) match(ctx context.Context, all []foundPicture) error {
 	was, is := u.old.Folder, u.content.Folder
-	same := index.SameFolder(was, is)
+	same := anywhere.SameFolder(was, is)
 	if same || is != "" && u.hasMoved(was) {
 		u.old.Folder = is
 	}

@@ -105,7 +105,7 @@ func Open(ctx context.Context, store anywhere.Store, name string, stdin *os.File
 	}
 	var in inherited
 	defer in.close()
-	file, object, err := in.openRoot(ctx, store, name, root, stdin)
+	file, object, err := sourceOf(store, name).openRoot(ctx, &in, store, name, root, stdin)
 	if errors.Is(err, fs.ErrNotExist) {
 		if isFolder, _ := store.HasKeys(ctx, storage.Join(name, "")); isFolder {
 			err = errFolder

@@ -37,14 +37,11 @@ type foundPicture struct{ path, name string }
 type onUnreadable = func(path string, err error) error
 
 func (o *Options) newInputList(c *conversion) *inputList {
-	in := &inputList{
-		Options: o, source: diskInputs{}, catalog: &folder.Catalog{Store: o.Store, Admit: o.Admit, Only: o.Many.File},
-		skip: c.into, tiles: !c.writesPyramids(), stdin: o.Stdin, streams: o.Many.List == "-",
+	return &inputList{
+		Options: o, source: sourceOf(o.Store, cmp.Or(o.Many.List, o.Input)),
+		catalog: &folder.Catalog{Store: o.Store, Admit: o.Admit, Only: o.Many.File},
+		skip:    c.into, tiles: !c.writesPyramids(), stdin: o.Stdin, streams: o.Many.List == "-",
 	}
-	if o.Store.IsRemote(cmp.Or(o.Many.List, o.Input)) {
-		in.source, in.catalog.RemoteList = storedInputs{}, true
-	}
-	return in
 }
 
 // absolute returns INPUT with an absolute path.

@@ -13,11 +13,23 @@ import (
 
 	"halorun/internal/raster"
 	"halorun/internal/storage"
+	"halorun/internal/storage/anywhere"
+	"halorun/internal/storage/local"
+	"halorun/ranks"
 	"halorun/ranks/folder"
 )
 
-// inputSource has the folder, the pattern or the list that INPUT names.
+// inputSource has the steps of a job that differ between inputs on a disk and inputs at addresses.
 type inputSource interface {
+	// openRoot opens INPUT at its root, which is the result of anywhere.Store.Root. in owns the object.
+	openRoot(ctx context.Context, in *inherited, store anywhere.Store, name, root string, stdin *os.File) (ranks.File, storage.Object, error)
+	// sidecarLookup returns a function that reports whether a file beside a picture exists, or nil if none can be found.
+	sidecarLookup(s sidecars, path string) func(name string) bool
+	// changeTimes returns the times that show a change of a picture, unless its Tag or its Links do.
+	changeTimes(ctx context.Context, e *folder.Entry) [2]int64
+	// claim tells a listing of a picture that will be added.
+	claim(l *listing, path string)
+
 	openList(ctx context.Context, in *inputList) (io.ReadCloser, error)
 	// search calls found for each picture of a folder or a pattern.
 	search(ctx context.Context, in *inputList, found folder.Find, unreadable onUnreadable) error
@@ -28,8 +40,22 @@ type inputSource interface {
 	allowsEarlyStart(in *inputList) bool
 }
 
+func sourceOf(store anywhere.Store, name string) inputSource {
+	if store.IsRemote(name) {
+		return storedInputs{}
+	}
+	return diskInputs{}
+}
+
 // diskInputs is the inputSource of a path.
 type diskInputs struct{}
+
+func (diskInputs) changeTimes(ctx context.Context, e *folder.Entry) [2]int64 {
+	info, _ := local.Store{}.Describe(ctx, e.In) // a missing picture fails later
+	return [2]int64{e.ModTime, info.ChangeTime}
+}
+
+func (diskInputs) claim(*listing, string) {}
 
 func (diskInputs) openList(_ context.Context, in *inputList) (io.ReadCloser, error) {
 	return os.Open(in.Many.List)
@@ -72,6 +98,13 @@ func withoutTiles(found folder.Find) folder.Find {
 // storedInputs is the inputSource of an address.
 type storedInputs struct{}
 
+func (storedInputs) changeTimes(context.Context, *folder.Entry) [2]int64 { return [2]int64{} }
+
+func (storedInputs) claim(l *listing, address string) {
+	l.lister.Protect(address)
+	l.addresses++
+}
+
 // maxList is the largest size of a list at an address, in bytes.
 const maxList = 256 << 20
 
@@ -80,6 +113,7 @@ func (storedInputs) openList(ctx context.Context, in *inputList) (io.ReadCloser,
 	if err != nil {
 		return nil, &raster.InputError{Name: in.Many.List, Err: err}
 	}
+	in.catalog.RemoteList = true
 	return io.NopCloser(bytes.NewReader(list)), nil
 }
 

@@ -106,7 +106,7 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	r.report.describe(p.Picture)
 	r.tellNotices(p.Input.Notices)
 	if r.Input != "-" {
-		r.tellNotices(sidecars{read: r.Read}.notices(r.Input))
+		r.tellNotices(sidecars{store: r.Store, read: r.Read}.notices(r.Input))
 	}
 	for _, notice := range p.GridNotices(n) {
 		r.Log.Info(notice)

@@ -31,25 +31,27 @@ type pictureJournal struct {
 func (b *batch) openJournal(ctx context.Context) (err error) {
 	j := &pictureJournal{id: b.id, attempt: NewID()}
 	b.journal = j
-	switch {
-	case b.Many.Update:
-		return b.updatesPlace().open(ctx)
-	case b.record.isSaved() && b.record.lease != nil:
-		if err := b.mirrorJournal(ctx, j, b.record.lease, nil); err != nil {
-			return b.record.storeError(err)
-		}
-		return journalFileError(j.read())
-	case b.record.isSaved():
-		j.file, err = os.OpenFile(filepath.Join(b.Checkpoint.Root, b.report.Job, journalName), os.O_RDWR|os.O_CREATE, 0o600)
-		if err == nil {
-			return journalFileError(j.read())
-		}
-		b.record.giveUp(err)
+	if b.Many.Update {
+		return b.placeOf(b.into).openUpdates(ctx, b)
 	}
-	if j.file, err = newJournalFile(); err != nil {
+	if b.record.isSaved() {
+		err = b.record.holder.openJournal(ctx, j)
+	}
+	if err == nil && j.file == nil {
+		j.file, err = newJournalFile()
+	}
+	if err != nil {
 		return err
 	}
 	return journalFileError(j.read())
+}
+
+func (k lockedFolder) openJournal(_ context.Context, j *pictureJournal) (err error) {
+	j.file, err = os.OpenFile(filepath.Join(k.localFolder(), journalName), os.O_RDWR|os.O_CREATE, 0o600)
+	if err != nil {
+		k.giveUp(err)
+	}
+	return nil
 }
 
 // newJournalFile returns a file that vanishes when it is closed.

@@ -36,7 +36,7 @@ func (r *run) glance(ctx context.Context, from storage.Store, root string) (*lin
 		return nil, &raster.InputError{Name: r.Input, Err: err}
 	}
 	if set != nil && r.Output != "-" {
-		if name := r.replaced(ctx, set); name != "" {
+		if name := r.placeOf(r.Output).replaced(ctx, set); name != "" {
 			return nil, mistake("", "OUTPUT %s would replace %s, which is a file of INPUT %s; name another OUTPUT", r.Output, name, r.Input)
 		}
 	}
@@ -58,18 +58,18 @@ func (r *run) pin(ctx context.Context, set *links.Set, read, whole int64) (*link
 	return set, nil
 }
 
-// replaced returns a file of a picture that is OUTPUT or lies in it, or "" if there is none.
-func (r *run) replaced(ctx context.Context, set *links.Set) string {
-	output := r.Output
-	if r.Store.IsRemote(output) {
-		folder := ""
-		if format := raster.ByExtension(output); format.Name == "dzi" {
-			folder = strings.TrimSuffix(output, filepath.Ext(output)) + "_files/"
-		} else if r.FolderFormat() != "" {
-			folder = storage.Join(output, "")
-		}
-		return set.Names(ctx, r.Store, output, folder)
+func (r storedOutput) replaced(ctx context.Context, set *links.Set) string {
+	folder := ""
+	if format := raster.ByExtension(r.Output); format.Name == "dzi" {
+		folder = strings.TrimSuffix(r.Output, filepath.Ext(r.Output)) + "_files/"
+	} else if r.FolderFormat() != "" {
+		folder = storage.Join(r.Output, "")
 	}
+	return set.Names(ctx, r.Store, r.Output, folder)
+}
+
+func (r diskOutput) replaced(ctx context.Context, set *links.Set) string {
+	output := r.Output
 	out, err := os.Stat(output)
 	if err != nil {
 		return ""

@@ -81,10 +81,7 @@ func (l *listing) claim(all []foundPicture) {
 	for _, p := range all {
 		l.lister.Claim(p.path, p.name)
 		l.folders.add(p.path)
-		if l.Store.IsRemote(p.path) {
-			l.lister.Protect(p.path)
-			l.addresses++
-		}
+		sourceOf(l.Store, p.path).claim(l, p.path)
 	}
 }
 

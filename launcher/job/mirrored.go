@@ -27,24 +27,24 @@ type mirrored struct {
 }
 
 // mirrorJournal downloads the journal of a lease into j, and uploads what is added until j is closed.
-func (r *run) mirrorJournal(ctx context.Context, j *pictureJournal, held *lease.Lease, compact func() error) (err error) {
+func (o *Options) mirrorJournal(ctx context.Context, j *pictureJournal, held *lease.Lease, compact func() error) (err error) {
 	if j.file, err = newJournalFile(); err != nil {
 		return err
 	}
-	m := &mirrored{waits: r.Store.Remote.Client().Waits}
+	m := &mirrored{waits: o.Store.Remote.Client().Waits}
 	if m.Journal, err = mirror.OpenJournal(ctx, held, j.file, compact); err != nil {
 		return err
 	}
 	var once sync.Once
 	m.warn = func(err error) {
 		once.Do(func() {
-			r.Log.Warn(messages.OneLine("finished pictures may be computed again by a later job: " + err.Error()))
+			o.Log.Warn(messages.OneLine("finished pictures may be computed again by a later job: " + err.Error()))
 		})
 	}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	every := journalEvery
-	if r.Checkpoint.Mode == checkpoint.Every {
-		every = min(every, max(r.Checkpoint.Every, shortestEvery))
+	if o.Checkpoint.Mode == checkpoint.Every {
+		every = min(every, max(o.Checkpoint.Every, shortestEvery))
 	}
 	go m.follow(every)
 	j.mirrored = m

@@ -20,7 +20,7 @@ import (
 // oneFile is an OUTPUT that the launcher makes from the results of all pictures, which ranks write to a work folder.
 type oneFile struct {
 	*run
-	place   filePlace
+	place   outputPlace
 	dir     storage.WorkFolder
 	key     string // stands for OUTPUT in the job's ID
 	work    *local.Work
@@ -28,24 +28,9 @@ type oneFile struct {
 	over    bool // resuming the job would be useless, even if it fails
 }
 
-// filePlace is where a oneFile goes: to a disk or to a store.
-type filePlace interface {
-	// chooseWork sets dir and key. output is OUTPUT as storage.AbsFolder returns it.
-	chooseWork(output string) error
-	// workError returns the job's error if the work folder cannot be opened.
-	workError(error) error
-	// write replaces OUTPUT atomically. The media type and the condition are for a store.
-	write(ctx context.Context, d *drafts, mediaType string, c remote.Condition, content func(*os.File) error) error
-}
-
 // newOneFile returns a oneFile that has no work folder yet.
 func (r *run) newOneFile(durable bool) *oneFile {
-	f := &oneFile{run: r, durable: durable}
-	f.place = diskFile{f}
-	if r.Store.IsRemote(r.Output) {
-		f.place = storedFile{f}
-	}
-	return f
+	return &oneFile{run: r, place: r.placeOf(r.Output), durable: durable}
 }
 
 // hashedName returns a short file name that stands for a path.
@@ -106,20 +91,18 @@ func (f *oneFile) plan(ctx context.Context, b *batch, s selector) (*ManyPlan, er
 	return p, nil
 }
 
-// diskFile is the filePlace of a path. The work folder lies beside it.
-type diskFile struct{ *oneFile }
-
-func (f diskFile) chooseWork(string) (err error) {
+// chooseWork puts the work folder beside OUTPUT.
+func (r diskOutput) chooseWork(f *oneFile, _ string) (err error) {
 	if f.dir, err = f.Store.WorkFolder(f.Output, f.Scratch); err != nil {
-		return f.workError(err)
+		return r.workError(err)
 	}
 	f.key = f.dir.Path
 	return nil
 }
 
-func (f diskFile) workError(err error) error { return &sink.Error{Name: f.Output, Err: err} }
+func (r diskOutput) workError(err error) error { return &sink.Error{Name: r.Output, Err: err} }
 
-func (f diskFile) write(ctx context.Context, _ *drafts, _ string, _ remote.Condition, content func(*os.File) error) error {
+func (diskOutput) write(ctx context.Context, f *oneFile, _ *drafts, _ string, _ remote.Condition, content func(*os.File) error) error {
 	temp := filepath.Join(f.dir.Path, "whole")
 	_ = os.Remove(temp) // of a job that was killed
 	pending, err := files.NewPendingAt(f.Output, temp)

@@ -18,7 +18,7 @@ func TestRoomForAStack(t *testing.T) {
 	o.setDefaults()
 	r := &run{Options: &o}
 	s := &joiner{oneFile: r.newOneFile(false), batch: new(batch), recipe: new(recipe.Recipe)}
-	if err := s.place.chooseWork(o.Output); err != nil {
+	if err := s.place.chooseWork(s.oneFile, o.Output); err != nil {
 		t.Fatal(err)
 	}
 	page := raster.Output{Format: "ppm"}

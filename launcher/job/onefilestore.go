@@ -22,17 +22,15 @@ const (
 	mostPut   = 4 << 30 // bytes that all stores take with one request
 )
 
-// storedFile is the filePlace of an address. The head makes the file in its scratch folder, and then uploads it.
-type storedFile struct{ *oneFile }
-
-func (f storedFile) chooseWork(output string) (err error) {
+// chooseWork chooses the scratch folder, in which the head makes the file before it uploads it.
+func (storedOutput) chooseWork(f *oneFile, output string) (err error) {
 	f.dir, err = f.Store.WorkFolder(output, f.Scratch)
 	f.key = output // the work folder depends on the machine
 	return err
 }
 
-func (f storedFile) workError(err error) error {
-	return fmt.Errorf("%s needs a work folder on this machine: %w", f.Output, err)
+func (r storedOutput) workError(err error) error {
+	return fmt.Errorf("%s needs a work folder on this machine: %w", r.Output, err)
 }
 
 // newUpload begins an object in its store, and aborts an upload of an earlier attempt.
@@ -40,7 +38,7 @@ func (d *drafts) newUpload(ctx context.Context, address string, o storage.Option
 	return d.Draft(ctx, address, sha256.Sum256([]byte(NewID())), o)
 }
 
-func (f storedFile) write(ctx context.Context, d *drafts, mediaType string, c remote.Condition, content func(*os.File) error) error {
+func (storedOutput) write(ctx context.Context, f *oneFile, d *drafts, mediaType string, c remote.Condition, content func(*os.File) error) error {
 	file, err := scratch.In(f.dir.Path)()
 	if err != nil {
 		return err
@@ -64,7 +62,7 @@ func (f storedFile) write(ctx context.Context, d *drafts, mediaType string, c re
 	return err
 }
 
-func (f storedFile) uploadParts(ctx context.Context, d *drafts, file *os.File, o storage.Options, c remote.Condition) error {
+func (f *oneFile) uploadParts(ctx context.Context, d *drafts, file *os.File, o storage.Options, c remote.Condition) error {
 	target, err := d.newUpload(ctx, f.Output, o)
 	if err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"os"
 	"slices"
 	"strconv"
 	"time"
@@ -147,7 +148,7 @@ func (r *run) leaseRecord(ctx context.Context, k *jobRecord) error {
 		k.job.Remove, k.job.Uploads, k.job.Takeovers = latest.Remove, latest.Uploads, latest.Takeovers
 	}
 	r.Store.Remote.AllowWrites(address)
-	k.lease, k.free, k.recorded = held, func() {}, k.job.Remove
+	k.holder, k.free, k.recorded = heldLease{k, held}, func() {}, k.job.Remove
 	k.phase.Store(upToDate)
 	k.disk.save = saveIn(held)
 	if held.Contested {
@@ -207,8 +208,29 @@ func (k *jobRecord) ownID(id string) string {
 // lastUpload limits how long a failed job uploads this machine's latest checkpoints.
 const lastUpload = 10 * time.Second
 
-// endLease is the part of end for a job in a store. It reports whether the job can still be resumed by this user.
-func (k *jobRecord) endLease(failure error, resumable bool) bool {
+// heldLease is the holder of a job whose checkpoints are in a store.
+type heldLease struct {
+	*jobRecord
+	lease *lease.Lease
+}
+
+func (k heldLease) locate(c *checkpoint.Options) {
+	c.Mirror, c.Store = k.place().Folder(k.job.ID), k.Store
+}
+
+// proof returns a file that always exists, since the store has had the description from the start.
+func (heldLease) proof() string { return os.DevNull }
+
+func (k heldLease) openJournal(ctx context.Context, j *pictureJournal) error {
+	if err := k.mirrorJournal(ctx, j, k.lease, nil); err != nil {
+		return k.storeError(err)
+	}
+	return nil
+}
+
+// finish reports whether the job can still be resumed by this user.
+func (k heldLease) finish(failure error, failedSaved bool) bool {
+	resumable := failedSaved && (k.lease.GivenUp() || k.canResume(failure)) // a lease that is given up stays in the store
 	ctx, place := context.Background(), k.place()
 	k.do(func() bool { return false })
 	k.mu.Lock()
@@ -252,7 +274,7 @@ func (k *jobRecord) endLease(failure error, resumable bool) bool {
 }
 
 // completeLedger uploads what this machine's ranks have recorded last.
-func (k *jobRecord) completeLedger(failure error) {
+func (k heldLease) completeLedger(failure error) {
 	ctx := context.Background()
 	if !isA[interrupted](failure) { // otherwise the end of the machine is the deadline
 		var cancel context.CancelFunc

@@ -162,7 +162,7 @@ func (c *receipt) save(ctx context.Context, result string) {
 	if !c.Fsync && !c.Checkpoint.repeated() && (!c.Store.IsRemote(c.output) || c.Table != "") {
 		r.Boot = machine.Boot()
 	}
-	ctx, cancel := context.WithTimeout(ctx, askTime)
+	ctx, cancel := context.WithTimeout(c.placeOf(places[0].Root).lastWrite(ctx), askTime)
 	defer cancel()
 	if err := places[0].SaveReceipt(ctx, c.name, r); err != nil {
 		c.Log.Debug("the end of the job is not recorded for --resume", "error", err)

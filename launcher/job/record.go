@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -16,7 +15,6 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
-	"halorun/internal/storage/lease"
 	"halorun/internal/storage/local"
 	"halorun/launcher/jobs"
 	"halorun/launcher/observe"
@@ -39,7 +37,7 @@ type jobRecord struct {
 	runsCode bool                      // of python or exec, whose work is always worth keeping
 	change   func(old *jobs.Job) error // says how the files of INPUT differ; nil unless it is one picture of many files
 	inputTag string                    // the version of INPUT or of its root file, if its store has versions
-	lease    *lease.Lease              // replaces the lock in a store
+	holder   holder                    // keeps other processes out
 	left     bool                      // see leavesDrafts
 	aborted  bool                      // end has aborted the uploads
 
@@ -63,6 +61,21 @@ type jobRecord struct {
 	drafts       []string                // of this attempt
 	recorded     []string                // drafts that the saved description has, or has had
 }
+
+// holder has the record of a job for one process at a time: a lockedFolder, or a heldLease in a store.
+type holder interface {
+	// locate sets where ranks keep their checkpoints.
+	locate(c *checkpoint.Options)
+	// proof returns a file that exists as long as the job can be resumed.
+	proof() string
+	// openJournal sets the file of j, unless it cannot be kept.
+	openJournal(ctx context.Context, j *pictureJournal) error
+	// finish is the rest of jobRecord.end. failedSaved says that the job has failed, and has a description.
+	finish(failure error, failedSaved bool) (resumable bool)
+}
+
+// lockedFolder is the holder of a job whose checkpoints are on a disk.
+type lockedFolder struct{ *jobRecord }
 
 // The phases of a record.
 const (
@@ -97,10 +110,12 @@ const (
 )
 
 func (o *Options) newRecord() *jobRecord {
-	return &jobRecord{
+	k := &jobRecord{
 		Options: o, disk: theDisk, stepTime: stepTime, steps: make(chan func() bool, maxSteps), advanced: make(chan struct{}, 1),
 		rows: make(map[uint32]int64), parts: make(map[uint32]observe.Part),
 	}
+	k.holder = lockedFolder{k}
+	return k
 }
 
 // Place returns the place of the jobs in a folder, from which they can be removed with their drafts.
@@ -243,12 +258,14 @@ func (k *jobRecord) checkpoint(attempt string) checkpoint.Options {
 	}
 	copy(c.ID[:], k.job.Ledger)
 	c.Dir = k.job.ID
-	if k.lease != nil {
-		c.Mirror, c.Store = k.place().Folder(k.job.ID), k.Store
-	} else if k.Checkpoint.Shared {
-		c.Dir = filepath.Join(k.Checkpoint.Root, k.job.ID)
-	}
+	k.holder.locate(&c)
 	return c
+}
+
+func (k lockedFolder) locate(c *checkpoint.Options) {
+	if k.Checkpoint.Shared {
+		c.Dir = k.localFolder()
+	}
 }
 
 // isSaved reports whether the job's description is on the disk.
@@ -266,11 +283,11 @@ func (k *jobRecord) giveUp(err error) {
 func (k *jobRecord) file() string {
 	if k == nil {
 		return ""
-	} else if k.lease != nil {
-		return os.DevNull // the store has had the description from the start
 	}
-	return jobs.File(k.Checkpoint.Root, k.job.ID)
+	return k.holder.proof()
 }
+
+func (k lockedFolder) proof() string { return jobs.File(k.Checkpoint.Root, k.job.ID) }
 
 // leftover returns the draft of OUTPUT from an earlier attempt, or "". That of a table follows it in the list.
 func (k *jobRecord) leftover() string {
@@ -291,7 +308,7 @@ func (k *jobRecord) begin(remove []string) {
 	k.mu.Unlock()
 	k.do(func() bool {
 		k.job.Remove = remove
-		if k.Checkpoint.Mode != checkpoint.Auto || k.found || k.Many != nil || k.lease != nil || k.runsCode || slices.ContainsFunc(remove, storage.IsAddress) {
+		if k.Checkpoint.Mode != checkpoint.Auto || k.isSaved() || k.Many != nil || k.runsCode || slices.ContainsFunc(remove, storage.IsAddress) {
 			k.save()
 		}
 		return true
@@ -376,27 +393,29 @@ func (k *jobRecord) end(err error) (resumable bool) {
 		}
 		return true
 	})
+	phase := k.phase.Load()
+	return k.holder.finish(err, err != nil && (phase == upToDate || phase == stale))
+}
+
+func (k lockedFolder) finish(failure error, failedSaved bool) (resumable bool) {
 	k.mu.Lock()
-	saved, hasResults, drafts := k.phase.Load() == upToDate || k.phase.Load() == stale, k.hasResults, k.drafts
+	drafts := k.drafts
 	k.mu.Unlock()
-	resumable = err != nil && saved && k.canResume(err, hasResults, drafts)
-	if k.lease != nil {
-		return k.endLease(err, resumable)
-	}
-	if err != nil && saved && !resumable {
+	resumable = failedSaved && k.canResume(failure)
+	if failedSaved && !resumable {
 		k.aborted = true
 		if err := k.place().AbortUploads(context.Background(), drafts); err != nil {
 			k.left = true
 			k.warnKept(err)
 		}
 	}
-	if resumable && isA[interrupted](err) {
+	if resumable && isA[interrupted](failure) {
 		k.sync()
 	}
 	k.do(func() bool {
 		if !resumable && !k.left {
 			// After an error, jobs.Prune removes the rest later.
-			_ = k.disk.sweep(filepath.Join(k.Checkpoint.Root, k.job.ID))
+			_ = k.disk.sweep(k.localFolder())
 		}
 		if k.free != nil {
 			k.free()

@@ -19,12 +19,11 @@ type Requeued struct {
 // mostRestarts is how many earlier starts a job looks back.
 const mostRestarts = 1000
 
-// ownTemporary removes what earlier starts of a requeued job have left, except keep. It returns a path by
-// which the next start finds the temporary file of this one, or "" if any name will do.
-//
-// Each start has its own name, since a head that was only cut off must not commit its successor's file.
-func (r *run) ownTemporary(keep string, path func(id [4]byte) string) string {
-	if r.Requeued.Job == "" || r.Store.IsRemote(r.Output) {
+func (storedOutput) ownTemporary(string, func([4]byte) string) string { return "" }
+
+// ownTemporary gives each start its own name, since a head that was only cut off must not commit its successor's file.
+func (r diskOutput) ownTemporary(keep string, path func(id [4]byte) string) string {
+	if r.Requeued.Job == "" {
 		return ""
 	}
 	input, _ := storage.Abs(r.Input)
@@ -45,7 +44,7 @@ func (r *run) ownTemporary(keep string, path func(id [4]byte) string) string {
 
 // ownDraft is ownTemporary for the draft of an output.
 func (r *run) ownDraft(keep, name string) string {
-	return r.ownTemporary(keep, func(id [4]byte) string {
+	return r.placeOf(r.Output).ownTemporary(keep, func(id [4]byte) string {
 		draft, _ := r.Store.DraftName(name, id) // creating the output reports the error
 		return draft
 	})

@@ -8,13 +8,14 @@ import (
 	"strings"
 
 	"halorun/internal/raster"
-	"halorun/internal/storage"
+	"halorun/internal/storage/anywhere"
 )
 
 // sidecars finds the files beside pictures in which GIS programs keep positions and masks. No job reads
 // or writes them. The launcher looks for them, because ranks may see only a copy of a picture.
 type sidecars struct {
-	read raster.Options
+	store anywhere.Store
+	read  raster.Options
 	// folders says for each folder whether it may have sidecars, which spares most pictures the search.
 	// If it is nil, no folder is listed.
 	folders map[string]bool
@@ -24,7 +25,7 @@ type sidecars struct {
 // notices returns a notice for each sidecar of a picture. They name only extensions, so that a folder's
 // pictures share them.
 func (s sidecars) notices(path string) (notices []string) {
-	exists := s.lookup(path)
+	exists := sourceOf(s.store, path).sidecarLookup(s, path)
 	if exists == nil {
 		return nil
 	}
@@ -52,12 +53,10 @@ func (s sidecars) notices(path string) (notices []string) {
 	return notices
 }
 
-// lookup returns a function that reports whether a file beside a picture exists, or nil if no sidecar can be found.
-func (s sidecars) lookup(path string) func(name string) bool {
-	switch {
-	case storage.IsAddress(path):
-		return s.listed
-	case !s.possible(filepath.Dir(path)):
+func (storedInputs) sidecarLookup(s sidecars, _ string) func(string) bool { return s.listed }
+
+func (diskInputs) sidecarLookup(s sidecars, path string) func(string) bool {
+	if !s.possible(filepath.Dir(path)) {
 		return nil
 	}
 	return func(name string) bool {

@@ -83,7 +83,7 @@ func (r *run) newStackJob() (*stackJob, error) {
 		return nil, err
 	}
 	file := r.newOneFile(r.Fsync)
-	if err := file.place.chooseWork(f.output); err != nil {
+	if err := file.place.chooseWork(file, f.output); err != nil {
 		return nil, err
 	}
 	f.into, f.replaces = file.dir.Path, true

@@ -147,7 +147,7 @@ func (s *joiner) complete(ctx context.Context) error {
 	if s.folder() != nil {
 		err = s.writeFolder(ctx)
 	} else {
-		err = s.place.write(ctx, s.batch.drafts, raster.Named(s.recipe.Format).MediaType, remote.Condition{}, func(f *os.File) (err error) {
+		err = s.place.write(ctx, s.oneFile, s.batch.drafts, raster.Named(s.recipe.Format).MediaType, remote.Condition{}, func(f *os.File) (err error) {
 			notices, err = s.stack.Join(ctx, io.NewSectionReader(in, 0, s.input.Size), s.pages, f)
 			return err
 		})
@@ -218,7 +218,7 @@ func (s *joiner) folder() *storage.Folder {
 	return s.outputFolder(s.recipe.Format, s.links, s.batch.record)
 }
 
-// writeFolder is filePlace.write, for an OME-Zarr.
+// writeFolder is outputPlace.write, for an OME-Zarr.
 func (s *joiner) writeFolder(ctx context.Context) error {
 	draft, err := s.batch.drafts.localDraft(strings.TrimRight(s.Output, "/"), s.batch.id)
 	if err != nil {

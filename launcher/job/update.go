@@ -28,24 +28,9 @@ func (b *batch) updates() string {
 	return storage.Join(b.into, updatesName+hex.EncodeToString(b.id[:8]))
 }
 
-// updatesPlace has the journal of updates.
-type updatesPlace interface {
-	// open opens the batch's journal. No other job can open it meanwhile.
-	open(context.Context) error
-	// fetch returns the journal only for reading.
-	fetch(context.Context) (*os.File, error)
-}
-
-func (b *batch) updatesPlace() updatesPlace {
-	if b.Store.IsRemote(b.into) {
-		return storedUpdates{b}
-	}
-	return diskUpdates{b}
-}
-
 // readUpdates returns what earlier jobs with Many.Update have recorded, without changing anything.
 func (b *batch) readUpdates(ctx context.Context) (folder.Earlier, error) {
-	file, err := b.updatesPlace().fetch(ctx)
+	file, err := b.placeOf(b.into).fetchUpdates(ctx, b.updates())
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil // this would be the first job
 	} else if err != nil {
@@ -59,20 +44,17 @@ func (b *batch) updatesRun() error {
 	return mistake("update", "another job updates %s: %w", b.Output, jobs.ErrRuns)
 }
 
-// storedUpdates is a journal in a store, with a lease.
-type storedUpdates struct{ *batch }
-
-func (b storedUpdates) fetch(ctx context.Context) (*os.File, error) {
+func (r storedOutput) fetchUpdates(ctx context.Context, name string) (*os.File, error) {
 	file, err := newJournalFile()
 	if err == nil {
-		if err = mirror.ReadJournal(ctx, b.Store.Remote, b.updates(), file); err != nil {
+		if err = mirror.ReadJournal(ctx, r.Store.Remote, name, file); err != nil {
 			file.Close()
 		}
 	}
 	return file, err
 }
 
-func (b storedUpdates) open(ctx context.Context) error {
+func (storedOutput) openUpdates(ctx context.Context, b *batch) error {
 	lease, err := b.takeLease(ctx, b.updates(), "the update of "+b.Output, []byte("{}"))
 	if errors.Is(err, jobs.ErrRuns) {
 		return b.updatesRun()
@@ -87,12 +69,11 @@ func (b storedUpdates) open(ctx context.Context) error {
 	return journalFileError(b.journal.read())
 }
 
-// diskUpdates is a journal in a file, with a lock.
-type diskUpdates struct{ *batch }
+func (diskOutput) fetchUpdates(_ context.Context, name string) (*os.File, error) {
+	return os.Open(name)
+}
 
-func (b diskUpdates) fetch(context.Context) (*os.File, error) { return os.Open(b.updates()) }
-
-func (b diskUpdates) open(context.Context) (err error) {
+func (diskOutput) openUpdates(_ context.Context, b *batch) (err error) {
 	if err := b.Store.MakeFolder(b.into, false); err != nil {
 		return &sink.Error{Name: b.Output, Err: err}
 	}
@@ -113,7 +94,7 @@ func (b diskUpdates) open(context.Context) (err error) {
 }
 
 // dropOldRows compacts the journal if most of it is outdated. A picture leaves its old rows there each time it changes.
-func (b diskUpdates) dropOldRows() error {
+func (b *batch) dropOldRows() error {
 	j := b.journal
 	st, err := j.file.Stat()
 	if err != nil || st.Size() <= 2*j.earlier.Bytes()+4<<10 {

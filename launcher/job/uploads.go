@@ -9,12 +9,12 @@ import (
 // askTime limits what a failed job asks of stores in order to decide whether it can be resumed.
 const askTime = 10 * time.Second
 
-// canResume reports whether a job that has failed with err is worth keeping. hasResults says that it has checkpoints.
-// The answer depends on the error only for a changed object, because users may remove all other causes.
-func (k *jobRecord) canResume(err error, hasResults bool, drafts []string) bool {
-	if k.lease != nil && k.lease.GivenUp() { // its description stays in the store
-		return true
-	}
+// canResume reports whether a job that has failed with err is worth keeping. The answer depends on the error only for
+// a changed object, because users may remove all other causes.
+func (k *jobRecord) canResume(err error) bool {
+	k.mu.Lock()
+	hasResults, drafts := k.hasResults, k.drafts
+	k.mu.Unlock()
 	ctx, cancel := context.WithTimeout(context.Background(), askTime)
 	defer cancel()
 	if k.inputTag != "" && k.change == nil && Status(err) == StatusInput {

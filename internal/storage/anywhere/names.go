@@ -32,6 +32,11 @@ func (s Store) Has(ctx context.Context, name string) bool {
 	return err == nil
 }
 
+// LacksFolder is IsMissing for a folder. The web cannot be listed, so none of its folders is known to be missing.
+func (s Store) LacksFolder(ctx context.Context, folder string) bool {
+	return !storage.IsWeb(folder) && s.IsMissing(ctx, folder)
+}
+
 // Way returns the relative way from an object to a folder, or "" if there is none. If the folder is a symbolic link,
 // the way ends at the link, which may be moved with the object.
 func Way(path, folder string) (string, error) {

@@ -178,7 +178,7 @@ func TestDescribeSeesPastASpool(t *testing.T) {
 		s.put(100_000)
 		store := s.store()
 		o, err := store.Open(t.Context(), siteFile)
-		if err != nil || store.Spool(t.Context(), o) != nil {
+		if err != nil || store.Spool(t.Context(), o, func(storage.File) bool { return true }) != nil {
 			t.Fatal(name, err)
 		}
 		old, _ := o.Stat(t.Context())

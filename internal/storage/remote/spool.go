@@ -144,10 +144,10 @@ func (o *object) spooled(ctx context.Context) (*scratch.File, error) {
 }
 
 // Spool downloads an object that Open has returned into a scratch file, which then serves its reads. It is for files
-// that would otherwise be read several times. See Spooled.
-func (s *Store) Spool(ctx context.Context, o storage.Object) error {
+// that would otherwise be read several times, which needed reports. It ignores objects of other stores. See Spooled.
+func (s *Store) Spool(ctx context.Context, o storage.Object, needed func(storage.File) bool) error {
 	c, ok := o.(cached)
-	if !ok || s.Spooled(o) != nil {
+	if !ok || !needed(storage.File{Context: ctx, Object: o}) || s.Spooled(o) != nil {
 		return nil
 	}
 	var all storage.Prefetch

@@ -14,7 +14,7 @@ const probes = 16
 // together, or the folder has stayed.
 func (x *Index) locate(ctx context.Context, s anywhere.Store, h *header) string {
 	moved := s.Follow(x.path, h.Relative)
-	if moved == "" || h.Relative == "" || SameFolder(moved, h.Folder) {
+	if moved == "" || h.Relative == "" || anywhere.SameFolder(moved, h.Folder) {
 		return h.Folder
 	}
 	for n := 0; n < x.Len(); n += 1 + x.Len()/probes {
@@ -32,6 +32,3 @@ func nameIn(folder, path string) (string, error) {
 	}
 	return storage.Rel(folder, path)
 }
-
-// SameFolder reports whether two paths lead to the same existing folder. Addresses must be equal.
-func SameFolder(a, b string) bool { return anywhere.SameFolder(a, b) }

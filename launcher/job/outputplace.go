@@ -1,0 +1,54 @@
+package job
+
+import (
+	"context"
+	"os"
+
+	"halorun/internal/raster/links"
+	"halorun/internal/storage"
+	"halorun/internal/storage/remote"
+)
+
+// outputPlace has the steps of a job that differ between outputs on a disk and outputs in a store.
+type outputPlace interface {
+	// replaced returns a file of a picture that is OUTPUT or lies in it, or "" if there is none.
+	replaced(ctx context.Context, set *links.Set) string
+	// ownTemporary removes what earlier starts of a requeued job have left, except keep. It returns a path by
+	// which the next start finds the temporary file of this one, or "" if any name will do.
+	ownTemporary(keep string, path func(id [4]byte) string) string
+
+	// chooseTemp sets b.temp, and removes what earlier attempts have left there. It returns the folders to be removed.
+	chooseTemp(b *batch) []string
+	// planesFolder returns the fields dir and address of folderStacks, for the folder in which ranks put planes.
+	planesFolder(name string) (dir storage.WorkFolder, address string, err error)
+	// openUpdates opens the journal of updates as that of b. No other job can open it meanwhile.
+	openUpdates(ctx context.Context, b *batch) error
+	// fetchUpdates returns a journal of updates only for reading.
+	fetchUpdates(ctx context.Context, name string) (*os.File, error)
+	// lastWrite returns the context for a small write at the end of a job. A disk takes it even if the job has been
+	// stopped meanwhile. A store might keep that job waiting.
+	lastWrite(ctx context.Context) context.Context
+
+	// chooseWork sets f.dir and f.key. output is OUTPUT as storage.AbsFolder returns it.
+	chooseWork(f *oneFile, output string) error
+	// workError returns the job's error if the work folder cannot be opened.
+	workError(error) error
+	// write replaces OUTPUT atomically. The media type and the condition are for a store.
+	write(ctx context.Context, f *oneFile, d *drafts, mediaType string, c remote.Condition, content func(*os.File) error) error
+}
+
+type (
+	diskOutput   struct{ *run }
+	storedOutput struct{ *run }
+)
+
+// placeOf returns the place of OUTPUT, or of another name that the job writes.
+func (r *run) placeOf(name string) outputPlace {
+	if r.Store.IsRemote(name) {
+		return storedOutput{r}
+	}
+	return diskOutput{r}
+}
+
+func (diskOutput) lastWrite(ctx context.Context) context.Context   { return context.WithoutCancel(ctx) }
+func (storedOutput) lastWrite(ctx context.Context) context.Context { return ctx }

@@ -52,7 +52,7 @@ type conversion struct {
 	names  *folder.Pattern // of the outputs
 	into   string          // the folder for the outputs
 
-	features, rows, checksums bool // Features, Table and Update of folder.Job
+	features, checksums bool // Features and Update of folder.Job
 
 	reviser folder.Reviser
 }
@@ -159,7 +159,7 @@ func (diskOutput) chooseTemp(b *batch) []string {
 func (b *batch) ranksJob() folder.Job {
 	j := folder.Job{
 		ID: b.report.Job, Store: b.Store, Output: b.into, Temp: b.temp,
-		Recipe: b.recipe, Features: b.features, Table: b.rows, Update: b.checksums,
+		Recipe: b.recipe, Features: b.features, Table: b.Table != "", Update: b.checksums,
 		TileRows: b.TileRows, Threads: b.Threads, Fsync: b.Fsync, Large: b.Many.Split,
 		Memory: b.pictureMemory(), Limit: b.Memory, Scratch: b.Scratch,
 		FailFast: b.Many.FailFast, Patience: folder.DefaultPatience, Checkpoint: b.record.checkpoint(b.journal.attempt),

@@ -85,7 +85,7 @@ func (r *run) newFolderJob() (*folderJob, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &conversion{into: output, rows: r.Table != "", checksums: r.Many.Update}
+	c := &conversion{into: output, checksums: r.Many.Update}
 	if len(r.Ops) > 0 {
 		if c.chain, err = kernels.Parse(r.Ops); err != nil {
 			return nil, &OptionError{Err: err}

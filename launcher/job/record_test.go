@@ -41,7 +41,7 @@ func TestDiskHangs(t *testing.T) {
 		if got := k.end(c.err); got != c.resumable {
 			t.Errorf("%v: resumable: %v", c.err, got)
 		}
-		if !jobs.Runs(k.Checkpoint.Root, k.job.ID) {
+		if !k.Store.IsLocked(t.Context(), k.localFolder()) {
 			t.Errorf("%v: the lock is free while the disk hangs", c.err)
 		}
 		close(hangs)
@@ -49,9 +49,9 @@ func TestDiskHangs(t *testing.T) {
 			_, err := os.Stat(filepath.Join(k.Checkpoint.Root, k.job.ID))
 			return err == nil
 		}
-		for began := time.Now(); jobs.Runs(k.Checkpoint.Root, k.job.ID) || folderLeft() != c.resumable; time.Sleep(time.Millisecond) { // both end in the background
+		for began := time.Now(); k.Store.IsLocked(t.Context(), k.localFolder()) || folderLeft() != c.resumable; time.Sleep(time.Millisecond) { // both end in the background
 			if time.Since(began) > time.Minute {
-				t.Fatalf("%v: the lock is held: %v; the folder is left: %v", c.err, jobs.Runs(k.Checkpoint.Root, k.job.ID), folderLeft())
+				t.Fatalf("%v: the lock is held: %v; the folder is left: %v", c.err, k.Store.IsLocked(t.Context(), k.localFolder()), folderLeft())
 			}
 		}
 	}

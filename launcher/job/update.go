@@ -87,7 +87,7 @@ func (diskOutput) openUpdates(_ context.Context, b *batch) (err error) {
 	if files.LacksLocks(name) {
 		b.warnNoLocks()
 	}
-	if err := j.read(); err != nil || !b.rows {
+	if err := j.read(); err != nil || b.Table == "" {
 		return journalFileError(err)
 	}
 	return b.dropOldRows()

@@ -210,11 +210,6 @@ func Lock(root, id string) (unlock func(), err error) {
 	return func() { _ = lock.Release() }, nil // a local one never fails
 }
 
-// Runs reports whether a process holds the lock of a job. It changes nothing.
-func Runs(root, id string) bool {
-	return local.Store{}.IsLocked(context.Background(), filepath.Join(root, id))
-}
-
 // List returns the jobs that can be resumed, the latest first. It leaves out unreadable
 // descriptions.
 func List(root string) ([]*Job, error) {

@@ -130,11 +130,12 @@ func TestLock(t *testing.T) {
 	if _, err := jobs.Lock(root, "00000001"); err != jobs.ErrRuns {
 		t.Errorf("locked twice: %v", err)
 	}
-	if !jobs.Runs(root, "00000001") || jobs.Runs(root, "00000002") {
+	runs := func(id string) bool { return jobs.Place{Root: root}.Running(t.Context(), []*jobs.Job{{ID: id}})[id] }
+	if !runs("00000001") || runs("00000002") {
 		t.Error("Runs is wrong about a running job or another job")
 	}
 	unlock()
-	if jobs.Runs(root, "00000001") {
+	if runs("00000001") {
 		t.Error("Runs reports a job that has ended")
 	}
 	if exists(filepath.Join(root, "00000002")) {

@@ -85,7 +85,7 @@ func (r *run) newFolderJob() (*folderJob, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &conversion{into: output, rows: r.Table != "", checksums: r.Many.Update}
+	c := &conversion{into: output, checksums: r.Many.Update}
 	if len(r.Ops) > 0 {
 		if c.chain, err = kernels.Parse(r.Ops); err != nil {
 			return nil, &OptionError{Err: err}
@@ -107,7 +107,7 @@ func (r *run) newFolderJob() (*folderJob, error) {
 		return nil, err
 	}
 	f := &folderJob{batch: r.newBatch(output, c), table: table, replaces: r.Overwrite || r.Many.Update}
-	f.sidecars = sidecars{read: r.Read, listed: f.inputs.catalog.Saw}
+	f.sidecars = sidecars{store: r.Store, read: r.Read, listed: f.inputs.catalog.Saw}
 	if !f.inputs.streams { // files that stdin names may arrive after a listing
 		f.sidecars.folders = make(map[string]bool)
 	}

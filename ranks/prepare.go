@@ -58,11 +58,11 @@ func (r *Rank) prepare(ctx context.Context) error {
 			return err
 		}
 	}
+	reads := r.world.IsHead() || r.joinSource(input)
 	if known.Output, err = r.sink.Open(ctx, r.world, resumed); err != nil {
 		return err
 	}
-	known.Input.Readers, err = group.Gather(ctx, r.world, r.world.IsHead() || r.joinSource(input, r.world.Key))
-	if err != nil {
+	if known.Input.Readers, err = group.Gather(ctx, r.world, reads); err != nil {
 		return fmt.Errorf("collect the file access of all ranks: %w", err)
 	}
 	if r.world.IsHead() {
@@ -120,7 +120,7 @@ func (r *Rank) follow(ctx context.Context) error {
 // prepareInput gives all ranks the description of INPUT.
 func (r *Rank) prepareInput(ctx context.Context) (o inputOffer, err error) {
 	if r.world.IsHead() {
-		if o, err = r.openSource(r.world.Key); err != nil {
+		if o, err = r.openSource(); err != nil {
 			return o, err
 		}
 	}

@@ -27,7 +27,7 @@ type Rank struct {
 	meter  *meter.Meter
 	tally  tally
 	probe  meter.Probe
-	cutOff cutOff
+	cutOff group.CutOff
 
 	picture    *recipe.Picture
 	source     *source
@@ -70,14 +70,14 @@ func (r *Rank) enter(w *comm.World, key []byte, job Job) {
 	r.tally.enter(w)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.world = &group.Group{World: w, Key: key, Head: job.Head, Ranks: job.ranks(w.Size()), Leaving: job.Leaving}
-	r.job, r.round, r.weights = job, nil, nil
-	r.cutOff.tell.Store(&job.CutOff)
-	if r.ledger == nil {
+	if r.world == nil {
+		r.cutOff.Tell = job.CutOff
 		r.ledger = checkpoint.Open(job.Checkpoint, checkpoint.Member{
 			ID: w.Member(), Lanes: job.lanes(), Began: r.began, Meter: r.meter, Probe: r.probe, Stopped: r.cutOff.Note,
 		})
 	}
+	r.world = &group.Group{World: w, Key: key, Head: job.Head, Ranks: job.ranks(w.Size()), Leaving: job.Leaving}
+	r.job, r.round, r.weights = job, nil, nil
 }
 
 // Save writes this rank's checkpoints to the disk, and records all further tiles, whatever they cost. It

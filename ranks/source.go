@@ -63,7 +63,7 @@ func (r *Rank) setSource(s *source) {
 }
 
 // openSource opens INPUT on the head.
-func (r *Rank) openSource(key []byte) (o inputOffer, err error) {
+func (r *Rank) openSource() (o inputOffer, err error) {
 	defer r.meter.Time(meter.Read)()
 	if r.source == nil {
 		s, err := r.job.openSource(r.life)
@@ -79,7 +79,7 @@ func (r *Rank) openSource(key []byte) (o inputOffer, err error) {
 	}
 	o.Info, o.Reading = r.source.Info(), r.source.Reading()
 	if o.Direct {
-		if o.File, err = storage.Identify(r.source.file, key); err != nil {
+		if o.File, err = storage.Identify(r.source.file, r.world.Key); err != nil {
 			return o, &raster.InputError{Name: r.job.Input.Name, Err: err}
 		}
 	}
@@ -96,12 +96,12 @@ func (r *Rank) storedBytes() int64 {
 
 // joinSource opens INPUT if this rank can access the same file as the head, and reports whether it
 // can.
-func (r *Rank) joinSource(o inputOffer, key []byte) bool {
+func (r *Rank) joinSource(o inputOffer) bool {
 	if !o.Direct || r.source == nil && r.cutOff.Known() && r.job.Input.inStore() {
 		return false
 	}
 	same := func(f storage.File) bool {
-		id, err := storage.Identify(f, key)
+		id, err := storage.Identify(f, r.world.Key)
 		if err != nil || !id.Same(o.File) {
 			return false
 		}

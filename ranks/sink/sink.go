@@ -57,15 +57,9 @@ type Config struct {
 
 	Life   context.Context // of the file, which outlasts epochs
 	Ledger *checkpoint.Ledger
-	CutOff CutOff
+	CutOff *group.CutOff
 	Meter  *meter.Meter
 	Probe  meter.Probe
-}
-
-// CutOff remembers that this member's host cannot reach a store.
-type CutOff interface {
-	Note(error) // takes an error that the member can work around
-	Known() bool
 }
 
 // New returns the sink for an OUTPUT.

@@ -2,7 +2,6 @@ package sink
 
 import (
 	"context"
-	"errors"
 	"runtime"
 	"slices"
 
@@ -118,9 +117,7 @@ func (o objectSite) join(offer) bool {
 		return false // no rank would have a whole part, or the store is out of reach
 	}
 	err := s.open()
-	if failed, ok := errors.AsType[*Error](err); ok {
-		s.CutOff.Note(failed.Err)
-	}
+	s.CutOff.Note(err)
 	return err == nil
 }
 

@@ -1,0 +1,25 @@
+package group
+
+import (
+	"errors"
+	"sync/atomic"
+
+	"halorun/internal/storage"
+)
+
+// CutOff remembers that this member's host cannot reach a store. The head then reads and writes for the member, which
+// must not stall each later plan with another attempt.
+type CutOff struct {
+	Tell  func(error) // gets the first storage.ErrCutOff; may be nil
+	known atomic.Bool
+}
+
+// Note takes an error that the member can work around.
+func (c *CutOff) Note(err error) {
+	if errors.Is(err, storage.ErrCutOff) && !c.known.Swap(true) && c.Tell != nil {
+		c.Tell(err)
+	}
+}
+
+// Known reports whether the member need not try to open a file in a store.
+func (c *CutOff) Known() bool { return c.known.Load() }

@@ -18,11 +18,6 @@ type stageDecision struct {
 	plan int // for which it was made; see Rank.plans
 }
 
-func newStageDecision(st kernels.Stage, rows rowset.Set, budget kernels.Room) (*stageDecision, error) {
-	d, err := st.Global().Decide(st.Out, rows, budget)
-	return &stageDecision{Decision: d}, err
-}
-
 // bytes returns the memory of the decision, or 0 for nil.
 func (s *stageDecision) bytes() int64 {
 	if s == nil {
@@ -89,11 +84,11 @@ func (r *Rank) prepareDecision(stage int) (*stageDecision, error) {
 	if before != nil && before.plan == r.plans {
 		return before, nil
 	}
-	d, err := newStageDecision(st, plan.RowsOf(r.world.Rank(), r.plan.Lanes), r.budget(stage, before.bytes()))
+	empty, err := st.Global().Decide(st.Out, plan.RowsOf(r.world.Rank(), r.plan.Lanes), r.budget(stage, before.bytes()))
 	if err != nil {
 		return nil, fmt.Errorf("stage %d: %w", stage, err)
 	}
-	d.plan = r.plans
+	d := &stageDecision{Decision: empty, plan: r.plans}
 	var moved rowset.Set
 	for _, m := range plan.Moves {
 		moved = moved.With(m.Rows)

@@ -33,11 +33,7 @@ func (r *Rank) withInput(ctx context.Context, work func(context.Context) error) 
 	if r.world.IsHead() {
 		g, ctx := errgroup.WithContext(ctx)
 		for _, rank := range r.plan.Fetchers {
-			c := &answering{Conn: group.Conn(r.world.World, rank, tag), stop: func() {}, begin: func() func() {
-				r.probe.Step("scatter", 0)
-				return r.meter.Time(meter.Read)
-			}}
-			g.Go(func() error { return serveInput(ctx, c, r.job.Input, r.source.file, r.inputBytes) })
+			g.Go(func() error { return r.serveInput(ctx, r.world.Conn(rank, tag)) })
 		}
 		return group.WaitWith(g, func() error { return work(ctx) })
 	}
@@ -46,9 +42,8 @@ func (r *Rank) withInput(ctx context.Context, work func(context.Context) error) 
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	from := fetcher{in: r.job.Input, budget: r.plan.Lanes * fetchBytes, waited: &r.fetched, fail: cancel}
 	var s *source
-	f, err := from.open(ctx, group.Conn(r.world.World, r.job.Head, tag), r.inputBytes)
+	store, f, err := r.fetchInput(ctx, r.world.Conn(r.job.Head, tag), cancel)
 	if err == nil {
 		s, err = r.job.readFrom(f)
 	}
@@ -60,105 +55,89 @@ func (r *Rank) withInput(ctx context.Context, work func(context.Context) error) 
 	if err = group.RootCause(context.Cause(ctx), err); err != nil {
 		return err
 	}
-	return from.store.Close(ctx)
+	return store.Close(ctx)
 }
 
-// serveInput offers a rank the files of INPUT, and no others. file is the open INPUT.
-func serveInput(ctx context.Context, c head.Conn, in File, file storage.File, size int64) error {
-	if in.Links != nil {
-		return head.Serve(ctx, c, in.Links.Offer(in.store()))
-	}
+// serveInput offers a rank the files of INPUT, and no others.
+func (r *Rank) serveInput(ctx context.Context, c head.Conn) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	o := watched{offered{file, size}, func(_ int, err error) {
-		if err == io.EOF {
-			err = ErrInputChanged
+	in := r.job.Input
+	return head.Serve(ctx, c, head.Inputs(func(ctx context.Context, name string) (o storage.Object, err error) {
+		r.probe.Step("scatter", 0)
+		defer r.meter.Time(meter.Read)()
+		o = offered{r.source.file, r.inputBytes, func(err error) { cancel(&raster.InputError{Name: in.Name, Err: err}) }}
+		if in.Links != nil {
+			o, err = in.Links.Offer(in.store()).Open(ctx, name)
 		}
-		cancel(&raster.InputError{Name: in.Name, Err: err})
-	}}
-	return head.Serve(ctx, c, head.Inputs(func(context.Context, string) (storage.Object, error) { return o, nil }))
+		return observed{o, func(_ int, took time.Duration, _ error) { r.meter.Add(meter.Read, took) }}, err
+	}))
 }
 
 // offered is the head's open INPUT. Its reads keep the file's context, and it stays open.
 type offered struct {
 	file storage.File
 	size int64
+	fail func(error)
 }
 
 func (o offered) Stat(context.Context) (storage.Info, error) { return storage.Info{Size: o.size}, nil }
 func (o offered) Close() error                               { return nil }
 
 func (o offered) ReadAt(_ context.Context, at int64, bufs ...[]byte) (int, error) {
-	return o.file.Object.ReadAt(o.file.Context, at, bufs...)
-}
-
-// answering is a connection that marks the time from each request to its answer.
-type answering struct {
-	head.Conn
-	begin func() (stop func())
-	stop  func()
-}
-
-func (a *answering) Receive(ctx context.Context, limit int) ([]byte, error) {
-	request, err := a.Conn.Receive(ctx, limit)
-	if len(request) > 0 {
-		a.stop = a.begin()
+	n, err := o.file.Object.ReadAt(o.file.Context, at, bufs...)
+	if err == io.EOF {
+		err = ErrInputChanged
 	}
-	return request, err
+	if err != nil {
+		o.fail(err)
+	}
+	return n, err
 }
 
-func (a *answering) Send(ctx context.Context, bufs ...[]byte) error {
-	a.stop()
-	a.stop = func() {}
-	return a.Conn.Send(ctx, bufs...)
-}
-
-// fetcher opens INPUT in the head's store.
-type fetcher struct {
-	in     File
-	budget int           // bytes for reading ahead
-	waited *atomic.Int64 // gets the time of waiting for the head
-	fail   func(error)   // ends the work, since a decoder may take a failed read for damage that it can forgive
-	store  *head.Store   // set by open
-}
-
-func (f *fetcher) open(ctx context.Context, c head.Conn, size int64) (storage.File, error) {
-	in := f.in
+// fetchInput opens INPUT in the head's store. A failed read calls fail, since a decoder may take it for damage that it
+// can forgive.
+func (r *Rank) fetchInput(ctx context.Context, c head.Conn, fail func(error)) (*head.Store, storage.File, error) {
+	in, budget := r.job.Input, r.plan.Lanes*fetchBytes
 	if in.Links == nil {
-		f.store = head.Dial(c)
-		o := watched{f.store.OpenKnown(storage.Info{Size: size}), func(n int, err error) {
-			f.fail(fmt.Errorf("fetch %d bytes of %s: %w", n, in.Name, err))
+		store := head.Dial(c)
+		requests := observed{store.OpenKnown(storage.Info{Size: r.inputBytes}), func(size int, _ time.Duration, err error) {
+			if err != nil {
+				fail(fmt.Errorf("fetch %d bytes of %s: %w", size, in.Name, err))
+			}
 		}}
-		return storage.File{Context: ctx, Object: timed{storage.ReadAhead(ctx, o, size, int64(f.budget)), f.waited}}, nil
+		ahead := storage.ReadAhead(ctx, requests, r.inputBytes, int64(budget))
+		reads := observed{ahead, func(_ int, took time.Duration, _ error) { r.fetched.Add(int64(took)) }}
+		return store, storage.File{Context: ctx, Object: reads}, nil
 	}
-	f.store = head.Dial(timedConn{c, f.waited})
-	file, err := in.Links.Fetch(ctx, in.store(), links.Head{Store: f.store, Room: f.budget, Fail: func(err error) {
+	store := head.Dial(timedConn{c, &r.fetched})
+	f, err := in.Links.Fetch(ctx, in.store(), links.Head{Store: store, Room: budget, Fail: func(err error) {
 		if errors.As(err, new(*links.ReadError)) {
-			f.fail(&raster.InputError{Name: in.Name, Err: err})
+			fail(&raster.InputError{Name: in.Name, Err: err})
 		}
-		f.fail(fmt.Errorf("fetch a file of %s: %w", in.Name, err)) // only the first cause counts
+		fail(fmt.Errorf("fetch a file of %s: %w", in.Name, err)) // only the first cause counts
 	}})
 	if err != nil {
-		return file, &raster.InputError{Name: in.Name, Err: err}
+		err = &raster.InputError{Name: in.Name, Err: err}
 	}
-	return file, nil
+	return store, f, err
 }
 
-// watched reports each failed read of an object, with its size.
-type watched struct {
+// observed reports each read of an object.
+type observed struct {
 	storage.Object
-	failed func(size int, err error)
+	report func(size int, took time.Duration, err error)
 }
 
-func (w watched) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (int, error) {
-	n, err := w.Object.ReadAt(ctx, at, bufs...)
-	if err != nil {
-		size := 0
-		for _, b := range bufs {
-			size += len(b)
-		}
-		w.failed(size, err)
+func (o observed) Unwrap() storage.Object { return o.Object }
+
+func (o observed) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (int, error) {
+	began, size := time.Now(), 0
+	for _, b := range bufs {
+		size += len(b)
 	}
+	n, err := o.Object.ReadAt(ctx, at, bufs...)
+	o.report(size, time.Since(began), err)
 	return n, err
 }
 
@@ -168,20 +147,7 @@ type timedConn struct {
 	sum *atomic.Int64
 }
 
-func (t timedConn) Receive(ctx context.Context, limit int) ([]byte, error) {
+func (t timedConn) Receive(ctx context.Context, use func([]byte)) error {
 	defer func(began time.Time) { t.sum.Add(int64(time.Since(began))) }(time.Now())
-	return t.Conn.Receive(ctx, limit)
-}
-
-// timed adds up the time of an object's reads.
-type timed struct {
-	storage.Object
-	sum *atomic.Int64
-}
-
-func (t timed) Unwrap() storage.Object { return t.Object }
-
-func (t timed) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (int, error) {
-	defer func(began time.Time) { t.sum.Add(int64(time.Since(began))) }(time.Now())
-	return t.Object.ReadAt(ctx, at, bufs...)
+	return t.Conn.Receive(ctx, use)
 }

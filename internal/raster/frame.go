@@ -9,19 +9,29 @@ import (
 // Frame is what a file has before and after its segments or chunks.
 type Frame struct{ Header, Trailer []byte }
 
-// Frame returns the Frame of a format with Encoding.Parts. sizes and notes are those of all segments, as for Skip.
+// skipper is a joiner that must know of the segments that others have written.
+type skipper interface {
+	Skip(size int, note []byte) error
+}
+
+// Frame returns the Frame of a format with Encoding.Parts. sizes and notes are those of all segments. A size does not
+// include the note.
 func (o Output) Frame(ctx context.Context, sizes []int, notes []byte) (*Frame, error) {
-	f := new(framer)
+	f, n := new(framer), o.writes().Note
 	w := NewWriter(ctx, f, o, false).(*SegmentWriter)
-	err := w.Begin()
-	if err == nil {
-		err = w.Skip(0, sizes, notes)
+	if err := w.Begin(); err != nil {
+		return nil, err
 	}
-	f.end = w.Offset()
-	if err == nil {
-		err = w.Finish()
+	for i, size := range sizes {
+		if s, ok := w.joiner.(skipper); ok {
+			if err := s.Skip(size, notes[i*n:][:n]); err != nil {
+				return nil, err
+			}
+		}
+		w.to.At += int64(size)
 	}
-	return &f.Frame, err
+	f.end = w.to.At
+	return &f.Frame, w.joiner.Finish()
 }
 
 // framer collects a Frame. Joiners only write.

@@ -54,12 +54,14 @@ func (w *chunkWriter) Finish() error {
 		_, err := w.to.Write(b)
 		return err
 	}
-	header, bands, err := w.all.Place(w.all.Sizes)
+	header, err := w.all.Header(w.all.Sizes)
 	if err == nil {
 		err = write(header)
 	}
-	for i := 0; err == nil && i < len(bands); i++ {
-		err = w.all.Bytes(bands[i].ChunkRow, write)
+	for _, row := range w.all.InFileOrder() {
+		if err == nil {
+			err = w.all.Bytes(row, write)
+		}
 	}
 	return err
 }

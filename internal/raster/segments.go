@@ -64,28 +64,6 @@ func (w *SegmentWriter) WriteSegment(y int, segment []byte) error {
 	return w.join(segment)
 }
 
-// Offset returns where the next segment belongs, in a format with Encoding.Parts.
-func (w *SegmentWriter) Offset() int64 { return w.to.At }
-
-// skipper is a joiner that must know of the segments that others have written.
-type skipper interface {
-	Skip(size int, note []byte) error
-}
-
-// Skip continues after segments that others have written at Offset. The first one begins at row y, which
-// must be the next row. Their sizes do not include their notes.
-func (w *SegmentWriter) Skip(y int, sizes []int, notes []byte) error {
-	n := w.out.writes().Note
-	for i := 0; i < len(sizes) && w.err == nil; i++ {
-		w.err = w.order.accept(y, w.out.SegmentAt(w, y))
-		if s, ok := w.joiner.(skipper); ok && w.err == nil {
-			w.err = s.Skip(sizes[i], notes[i*n:][:n])
-		}
-		y, w.to.At = w.order.next, w.to.At+int64(sizes[i])
-	}
-	return w.err
-}
-
 // WriteRows implements Writer.
 func (w *SegmentWriter) WriteRows(y int, rows [][]byte) error {
 	if w.err != nil {

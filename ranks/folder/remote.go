@@ -1,7 +1,6 @@
 package folder
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -133,8 +132,8 @@ func (c toHead) Send(ctx context.Context, bufs ...[]byte) error {
 	return sendAbout(ctx, c.member.link, c.work.N, bufs)
 }
 
-// Lend implements head.Lender. A cancelled picture waits as well, since deliver waits for it.
-func (c toHead) Lend(_ context.Context, use func([]byte)) error {
+// Receive implements head.Conn. A cancelled picture waits as well, since deliver waits for it.
+func (c toHead) Receive(_ context.Context, use func([]byte)) error {
 	defer since(&c.member.meter.asking, time.Now())
 	select {
 	case message := <-c.work.answers:
@@ -144,11 +143,6 @@ func (c toHead) Lend(_ context.Context, use func([]byte)) error {
 	case <-c.member.quit:
 		return context.Canceled
 	}
-}
-
-func (c toHead) Receive(ctx context.Context, _ int) (message []byte, err error) {
-	err = c.Lend(ctx, func(b []byte) { message = bytes.Clone(b) })
-	return message, err
 }
 
 // deliver lends a message to the picture that has asked for it, and returns when the message is used.

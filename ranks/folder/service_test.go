@@ -42,10 +42,15 @@ func (p picturePipe) Send(ctx context.Context, bufs ...[]byte) error {
 	return sendAbout(ctx, p.pipe, p.picture, bufs)
 }
 
-func (p picturePipe) Receive(context.Context, int) ([]byte, error) {
+func (p picturePipe) Receive(_ context.Context, use func([]byte)) error {
 	for {
-		if _, inner, err := parse(<-p.in, new(order)); err != nil || inner != nil {
-			return inner, err
+		_, inner, err := parse(<-p.in, new(order))
+		if err != nil {
+			return err
+		}
+		if inner != nil {
+			use(inner)
+			return nil
 		}
 	}
 }

@@ -7,8 +7,8 @@ import (
 	"halorun/internal/storage/head"
 )
 
-// Conn returns the messages with one tag between this rank and a peer.
-func Conn(w *comm.World, peer int, tag comm.Tag) head.Conn { return conn{w, peer, tag} }
+// Conn returns the messages with one tag between this member and a peer.
+func (g *Group) Conn(peer int, tag comm.Tag) head.Conn { return conn{g.World, peer, tag} }
 
 type conn struct {
 	world *comm.World
@@ -22,8 +22,12 @@ func (c conn) Send(ctx context.Context, bufs ...[]byte) error {
 	return c.world.Send(ctx, c.peer, c.tag, bufs...)
 }
 
-func (c conn) Receive(ctx context.Context, limit int) ([]byte, error) {
-	return c.world.RecvBytes(ctx, c.peer, c.tag, limit)
+func (c conn) Receive(ctx context.Context, use func([]byte)) error {
+	message, err := c.world.RecvBytes(ctx, c.peer, c.tag, head.MostMessage)
+	if err == nil {
+		use(message)
+	}
+	return err
 }
 
 func (c conn) ReceiveInto(ctx context.Context, bufs ...[]byte) (int, error) {

@@ -283,14 +283,11 @@ func (s *levels) describe(key int) (p piece, err error) {
 func (s *levels) content(key int) storage.Content { return s.cascade.Encoded(s.order[key]) }
 
 func (s *levels) frame(all []piece) (*raster.Frame, error) {
-	header, _, err := s.cascade.Place(func(b cascade.ChunkRow) ([]uint32, error) { return all[s.keys[b]].Sizes, nil })
+	header, err := s.cascade.Header(func(b cascade.ChunkRow) ([]uint32, error) { return all[s.keys[b]].Sizes, nil })
 	return &raster.Frame{Header: header}, s.File.failure(err)
 }
 
-func (s *levels) files(key int, put func(name string, content []byte) error) error {
-	return s.cascade.Files(s.order[key], put)
-}
-
+// putMetadata completes a folder, after the files of all pieces.
 func (s *levels) putMetadata(ctx context.Context, w storage.Writer) error {
 	return raster.PutMetadata(ctx, w, s.cascade.Container.(pyramid.Folder))
 }

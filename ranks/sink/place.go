@@ -23,18 +23,11 @@ func filePlacer(m *member, from source) placer {
 }
 
 // folderPlacer returns the placer for pieces that are files of a folder.
-func folderPlacer(m *member, from folderSource) placer {
+func folderPlacer(m *member, from *levels) placer {
 	if m.uploads() {
 		return &toPrefix{uploads: newUploads(m), from: from, noticed: make(map[int]bool)}
 	}
 	return toFolder{atEnd{m}, from}
-}
-
-// folderSource has pieces that consist of files.
-type folderSource interface {
-	files(key int, put func(name string, content []byte) error) error
-	// putMetadata completes the folder, after the files of all pieces.
-	putMetadata(context.Context, storage.Writer) error
 }
 
 // atEnd is the part of a placer that does nothing before place, except that the head begins the draft.
@@ -179,7 +172,7 @@ func (p *toStream) append(at int64, b []byte) error {
 // toFolder writes the files of all members, and then the metadata.
 type toFolder struct {
 	atEnd
-	from folderSource
+	from *levels
 }
 
 func (p toFolder) place(ctx context.Context, all []piece) (err error) {
@@ -206,7 +199,7 @@ func (p toFolder) place(ctx context.Context, all []piece) (err error) {
 			if ctx.Err() != nil {
 				return context.Cause(ctx)
 			}
-			return p.from.files(key, func(name string, content []byte) error { return own.Put(ctx, name, content) })
+			return p.from.cascade.Files(p.from.order[key], func(name string, content []byte) error { return own.Put(ctx, name, content) })
 		})
 	})
 	if err != nil || !p.group.IsHead() {

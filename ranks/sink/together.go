@@ -25,12 +25,12 @@ func (m *member) together(ctx context.Context, to *places, write func(_ context.
 		g, ctx := errgroup.WithContext(ctx)
 		for other := range m.group.Size() {
 			if other != m.group.Head {
-				g.Go(func() error { return head.Serve(ctx, group.Conn(m.group.World, other, tag), head.Draft(own)) })
+				g.Go(func() error { return head.Serve(ctx, m.group.Conn(other, tag), head.Draft(own)) })
 			}
 		}
 		return group.WaitWith(g, func() error { return write(ctx, own, own) })
 	}
-	store := head.Dial(sending{group.Conn(m.group.World, m.group.Head, tag), m.Meter})
+	store := head.Dial(sending{m.group.Conn(m.group.Head, tag), m.Meter})
 	viaHead, err := store.Write(ctx, m.File.Path)
 	if err != nil {
 		return err

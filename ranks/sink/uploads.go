@@ -99,7 +99,7 @@ func (u *uploads) close() {
 // toPrefix places pieces that are files in a store. They need no places, so each is sent as soon as it is encoded.
 type toPrefix struct {
 	*uploads
-	from    folderSource
+	from    *levels
 	noticed map[int]bool // keys that are sent, being sent or waiting
 	waiting []int
 }
@@ -137,7 +137,7 @@ func (p *toPrefix) nextFiles() (send func() error) {
 		if err := p.beforeUpload(); err != nil {
 			return err
 		}
-		return p.from.files(key, func(name string, content []byte) error {
+		return p.from.cascade.Files(p.from.order[key], func(name string, content []byte) error {
 			return p.File.failure(raster.Put(p.Life, p.to, name, content))
 		})
 	}

@@ -63,12 +63,6 @@ func (c *Cascade) Files(b ChunkRow, put func(name string, content []byte) error)
 	})
 }
 
-// Placed is the place of a chunk row in a pyramid.File.
-type Placed struct {
-	ChunkRow
-	At, Size int64
-}
-
 // Sum returns the size of a chunk row with the given pieces.
 func Sum(sizes []uint32) (sum int64) {
 	for _, n := range sizes {
@@ -82,20 +76,15 @@ func (p Pyramid) InFileOrder() []ChunkRow {
 	return slices.SortedStableFunc(p.All(), func(a, b ChunkRow) int { return b.Level - a.Level })
 }
 
-// Place returns the header of a pyramid.File, and the chunk rows InFileOrder.
-func (p Pyramid) Place(sizesOf func(ChunkRow) ([]uint32, error)) (header []byte, chunkRows []Placed, err error) {
+// Header returns that of a pyramid.File. The chunk rows follow it InFileOrder, without gaps.
+func (p Pyramid) Header(sizesOf func(ChunkRow) ([]uint32, error)) ([]byte, error) {
 	sizes := make([][]uint32, len(p.Levels))
-	for _, b := range p.InFileOrder() {
+	for b := range p.All() {
 		pieces, err := sizesOf(b)
 		if err != nil {
-			return nil, nil, err
+			return nil, err
 		}
-		sizes[b.Level], chunkRows = append(sizes[b.Level], pieces...), append(chunkRows, Placed{ChunkRow: b, Size: Sum(pieces)})
+		sizes[b.Level] = append(sizes[b.Level], pieces...)
 	}
-	header, err = p.Container.(pyramid.File).Header(sizes)
-	at := int64(len(header))
-	for i := range chunkRows {
-		chunkRows[i].At, at = at, at+chunkRows[i].Size
-	}
-	return header, chunkRows, err
+	return p.Container.(pyramid.File).Header(sizes)
 }

@@ -5,8 +5,8 @@ import "context"
 // Conn carries whole messages in order.
 type Conn interface {
 	Sender
-	// Receive fails for a message over the limit.
-	Receive(ctx context.Context, limit int) ([]byte, error)
+	// Receive lends the next message to use. It may fail for one of more than MostMessage bytes.
+	Receive(ctx context.Context, use func(message []byte)) error
 }
 
 // Sender is the part of a Conn that a Server needs.
@@ -18,11 +18,6 @@ type Sender interface {
 // Filler is a Conn that receives straight into buffers. It returns the length of the message.
 type Filler interface {
 	ReceiveInto(ctx context.Context, bufs ...[]byte) (int, error)
-}
-
-// Lender is a Conn that shows a message in its own memory, until use returns.
-type Lender interface {
-	Lend(ctx context.Context, use func(message []byte)) error
 }
 
 // Narrow is a Conn whose messages should have fewer bytes of a file than 1 MiB, since others wait behind them.
@@ -38,25 +33,13 @@ func pieceOf(c Sender) int {
 	return mostPiece
 }
 
-// lend passes the next message to use, without a copy if the connection allows that.
-func lend(ctx context.Context, c Conn, use func(message []byte)) error {
-	if l, ok := c.(Lender); ok {
-		return l.Lend(ctx, use)
-	}
-	b, err := c.Receive(ctx, mostMessage)
-	if err == nil {
-		use(b)
-	}
-	return err
-}
-
 // fill receives the next message into buffers, and returns its length.
 func fill(ctx context.Context, c Conn, bufs [][]byte) (n int, err error) {
 	if f, ok := c.(Filler); ok {
 		return f.ReceiveInto(ctx, bufs...)
 	}
 	left := 0
-	err = lend(ctx, c, func(message []byte) {
+	err = c.Receive(ctx, func(message []byte) {
 		for _, b := range bufs {
 			n += copy(b, message[n:])
 		}

@@ -131,7 +131,7 @@ func TestEachReadIsOneRequest(t *testing.T) {
 	must(t, s.Copy(ctx, "small", io.Discard))
 }
 
-type full struct{ storage.Writer }
+type full struct{ storage.FolderWriter }
 
 func (full) Write([]byte) (int, error)                       { return 0, syscall.ENOSPC }
 func (full) WriteAt(context.Context, int64, ...[]byte) error { return syscall.ENOSPC }
@@ -157,7 +157,7 @@ func TestWritesArePipelined(t *testing.T) {
 	must(t, err)
 	w, err := files.Write(ctx, target.Draft())
 	must(t, err)
-	answers, err := write(t, head.Draft(w), func(ctx context.Context, w storage.FolderWriter) error {
+	answers, err := write(t, head.Draft(w.(storage.FolderWriter)), func(ctx context.Context, w storage.FolderWriter) error {
 		return errors.Join(w.WriteAt(ctx, 0, want[:7], want[7:]), w.Put(ctx, "0/a", want), w.Put(ctx, "empty", nil), w.Close())
 	})
 	got := storagetest.Tree(t, files, target.Draft())
@@ -169,7 +169,7 @@ func TestWritesArePipelined(t *testing.T) {
 		t.Errorf("a full disk: %v", err)
 	}
 	for _, name := range []string{"../a", "/a", "0/../../a", ""} {
-		if _, err := write(t, head.Draft(w), func(ctx context.Context, w storage.FolderWriter) error { return w.Put(ctx, name, nil) }); err == nil {
+		if _, err := write(t, head.Draft(w.(storage.FolderWriter)), func(ctx context.Context, w storage.FolderWriter) error { return w.Put(ctx, name, nil) }); err == nil {
 			t.Errorf("%q was written", name)
 		}
 	}
@@ -190,12 +190,13 @@ type script struct{ messages [][]byte }
 
 func (s *script) Send(context.Context, ...[]byte) error { return nil }
 
-func (s *script) Receive(context.Context, int) (b []byte, err error) {
+func (s *script) Receive(_ context.Context, use func([]byte)) error {
 	if len(s.messages) == 0 {
-		return nil, io.ErrUnexpectedEOF
+		return io.ErrUnexpectedEOF
 	}
-	b, s.messages = s.messages[0], s.messages[1:]
-	return b, nil
+	use(s.messages[0])
+	s.messages = s.messages[1:]
+	return nil
 }
 
 // unwritten is a draft that keeps no bytes, so that any offset is harmless.

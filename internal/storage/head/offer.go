@@ -9,27 +9,18 @@ import (
 )
 
 // Draft returns a store whose Write returns w for any name. It never closes w, and offers nothing else.
-func Draft(w storage.Writer) storage.Store {
-	if folder, ok := w.(storage.FolderWriter); ok {
-		return draft{writer: lentFolder{folder}}
-	}
-	return draft{writer: lentFile{w}}
-}
+func Draft(w storage.FolderWriter) storage.Store { return draft{writer: lent{w}} }
 
 type draft struct {
 	refusing
-	writer storage.Writer
+	writer lent
 }
 
 func (d draft) Write(context.Context, string) (storage.Writer, error) { return d.writer, nil }
 
-type lentFile struct{ storage.Writer }
+type lent struct{ storage.FolderWriter }
 
-func (lentFile) Close() error { return nil }
-
-type lentFolder struct{ storage.FolderWriter }
-
-func (lentFolder) Close() error { return nil }
+func (lent) Close() error { return nil }
 
 // Inputs returns a store that offers only what open opens.
 func Inputs(open func(ctx context.Context, name string) (storage.Object, error)) storage.Store {

@@ -119,7 +119,7 @@ func (s *Server) read(ctx context.Context, r request) (err error) {
 
 // stream sends a range of a file in pieces. It returns only errors of the connection.
 func (s *Server) stream(ctx context.Context, f storage.File, at, end int64) error {
-	buffer := buffers.Get().(*[mostMessage]byte)
+	buffer := buffers.Get().(*[MostMessage]byte)
 	defer buffers.Put(buffer)
 	for at < end {
 		piece := buffer[:min(end-at, int64(pieceOf(s.conn)))]

@@ -17,7 +17,7 @@ import (
 func Serve(ctx context.Context, c Conn, files storage.Store) (err error) {
 	s := NewServer(c, files)
 	defer func() { err = cmp.Or(err, s.Close()) }()
-	buffer := buffers.Get().(*[mostMessage]byte)
+	buffer := buffers.Get().(*[MostMessage]byte)
 	defer buffers.Put(buffer)
 	for {
 		n, err := fill(ctx, c, [][]byte{buffer[:]})
@@ -34,7 +34,7 @@ func Serve(ctx context.Context, c Conn, files storage.Store) (err error) {
 	}
 }
 
-var buffers = sync.Pool{New: func() any { return new([mostMessage]byte) }}
+var buffers = sync.Pool{New: func() any { return new([MostMessage]byte) }}
 
 // Server is Serve for a caller that receives the messages itself, because other traffic shares the connection.
 type Server struct {

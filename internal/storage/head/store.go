@@ -60,7 +60,7 @@ func (s *Store) ask(ctx context.Context, r request) ([]reply, error) {
 
 func (s *Store) replies(ctx context.Context) (all []reply, err error) {
 	valid := false
-	err = lend(ctx, s.conn, func(b []byte) { valid = json.Unmarshal(b, &all) == nil && len(all) > 0 })
+	err = s.conn.Receive(ctx, func(b []byte) { valid = json.Unmarshal(b, &all) == nil && len(all) > 0 })
 	if err == nil && !valid {
 		err = errAnswer
 	}
@@ -108,7 +108,7 @@ func (s *Store) call(ctx context.Context, r request, to io.Writer) (one reply, e
 		}
 		for left := one.Bytes; left > 0 && err == nil; {
 			n := int64(0)
-			err = lend(ctx, s.conn, func(piece []byte) {
+			err = s.conn.Receive(ctx, func(piece []byte) {
 				n = int64(len(piece))
 				if unwritten == nil {
 					_, unwritten = to.Write(piece)

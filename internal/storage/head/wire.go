@@ -11,14 +11,15 @@ import (
 )
 
 const (
-	mostPiece   = 1 << 20            // bytes of a file in a message
-	mostMessage = mostPiece + 64<<10 // with the names before them
-	mostFile    = math.MaxInt32      // bytes of Put and Get
-	mostDrafts  = 64                 // of a connection
+	mostPiece  = 1 << 20       // bytes of a file in a message
+	mostFile   = math.MaxInt32 // bytes of Put and Get
+	mostDrafts = 64            // of a connection
 
 	wholeBytes = 128 << 10 // a file up to this size is sent when it is opened
 	startBytes = 16 << 10  // of a larger file, for its header
 
+	// MostMessage is the size of a piece with the names before it.
+	MostMessage = mostPiece + 64<<10
 	// MostFiles is the most files of one call of OpenAll.
 	MostFiles = 64
 )
@@ -64,7 +65,7 @@ func (r request) header() []byte {
 
 // parseRequest returns a request whose body lies in b.
 func parseRequest(b []byte) (r request, err error) {
-	if len(b) == 0 || len(b) > mostMessage || b[0] >= verbs {
+	if len(b) == 0 || len(b) > MostMessage || b[0] >= verbs {
 		return r, errRequest
 	}
 	r.verb, b = b[0], b[1:]
@@ -76,7 +77,7 @@ func parseRequest(b []byte) (r request, err error) {
 		}
 		*field, b = int64(value), b[n:]
 	}
-	if min(r.at, r.size, name, file) < 0 || name > int64(len(b))-file || max(r.size, mostMessage) > math.MaxInt64-r.at {
+	if min(r.at, r.size, name, file) < 0 || name > int64(len(b))-file || max(r.size, MostMessage) > math.MaxInt64-r.at {
 		return r, errRequest
 	}
 	r.name, r.file, r.body = string(b[:name]), string(b[name:name+file]), b[name+file:]

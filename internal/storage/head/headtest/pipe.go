@@ -38,15 +38,16 @@ func (e *End) Send(ctx context.Context, bufs ...[]byte) error {
 }
 
 // Receive implements head.Conn.
-func (e *End) Receive(ctx context.Context, limit int) ([]byte, error) {
+func (e *End) Receive(ctx context.Context, use func([]byte)) error {
 	select {
 	case b := <-e.in:
-		if len(b) > limit {
-			return nil, fmt.Errorf("a message of %d bytes", len(b))
+		if len(b) > head.MostMessage {
+			return fmt.Errorf("a message of %d bytes", len(b))
 		}
-		return b, nil
+		use(b)
+		return nil
 	case <-ctx.Done():
-		return nil, context.Cause(ctx)
+		return context.Cause(ctx)
 	}
 }
 

@@ -29,9 +29,6 @@ type File struct {
 
 const notInherited = -1
 
-// inStore reports whether the file is at an address.
-func (f File) inStore() bool { return storage.IsAddress(f.Path) }
-
 func (f File) store() storage.Store { return cmp.Or[storage.Store](f.Store, local.Store{}) }
 
 // errNotInherited is the error of a member that cannot open an inherited file.

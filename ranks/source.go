@@ -72,7 +72,7 @@ func (r *Rank) openSource() (o inputOffer, err error) {
 		}
 		r.setSource(s)
 		// The launcher checks the original of a copy that it has downloaded.
-		isCopy := r.job.Input.FD > 0 && r.job.Input.inStore()
+		isCopy := r.job.Input.FD > 0 && storage.IsAddress(r.job.Input.Path)
 		if err := r.job.InputID.Check(r.source.file); err != nil && !isCopy {
 			return o, &raster.InputError{Name: r.job.Input.Name, Err: err}
 		}
@@ -97,7 +97,7 @@ func (r *Rank) storedBytes() int64 {
 // joinSource opens INPUT if this rank can access the same file as the head, and reports whether it
 // can.
 func (r *Rank) joinSource(o inputOffer) bool {
-	if !o.Direct || r.source == nil && r.cutOff.Known() && r.job.Input.inStore() {
+	if !o.Direct || r.source == nil && r.cutOff.Known() && storage.IsAddress(r.job.Input.Path) {
 		return false
 	}
 	same := func(f storage.File) bool {

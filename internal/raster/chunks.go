@@ -114,7 +114,7 @@ func (r *Reader) Cache(wanted []chunkrows.Span, columns chunkrows.Span, memory i
 	memory = cmp.Or(memory, r.budget.memory)
 	if b := r.access.chunks; b != nil && b.Any() {
 		src, memory = b.source(r.info), memory-min(b.keeps, memory/2)
-	} else if grid := r.grid(); grid.Any() {
+	} else if grid := r.Reading().Chunks; grid.Any() {
 		src.Grid, src.Prefetch = grid, r.prefetcher()
 	}
 	src.Columns, src.Read, src.Gap = columns, r.ReadPart, r.gap(columns.Hi-columns.Lo)

@@ -65,27 +65,25 @@ func (r *Reader) prefetchStream() {
 const (
 	// thinChunk is the height below which a request for each chunk row would make too many requests.
 	thinChunk = 200
-	// thinGap is the most bytes between two such rows that are fetched to save a request.
-	thinGap = 1 << 20
 	// storedChunkRow is the size of the chunk rows in which uncompressed rows of a remote file are read.
 	storedChunkRow = 1 << 20
 )
 
 // gap returns the Prefetch.Gap for reading a number of columns.
 func (r *Reader) gap(columns int) int64 {
-	if b := r.access.chunks; columns == r.info.Width || !storage.IsRemote(r.file.Object) || b != nil && b.Height >= thinChunk {
+	if b := r.access.chunks; columns == r.info.Width || b != nil && b.Height >= thinChunk {
 		return 0
 	}
-	return thinGap
+	return storage.Gap(r.file.Object)
 }
 
-// grid returns the chunks in which the picture should be read. Rows of a remote file count as chunks, so that
-// ranks and lanes share their halos instead of requesting them again.
-func (r *Reader) grid() chunkrows.Grid {
+// remoteGrid returns the chunks in which a remote file should be read. Its rows count as chunks, so that ranks and
+// lanes share their halos instead of requesting them again.
+func (r *Reader) remoteGrid() chunkrows.Grid {
 	if b := r.access.chunks; b != nil && b.Any() {
 		return b.Grid
 	}
-	if !storage.IsRemote(r.file.Object) || !r.Direct() || Named(r.info.Format).Links() {
+	if !r.Direct() || Named(r.info.Format).Links() {
 		return chunkrows.Grid{}
 	}
 	rowBytes := r.info.Width * max(r.info.PixelBytes(), r.stored.Bands*r.info.Depth/8)

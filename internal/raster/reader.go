@@ -288,7 +288,8 @@ func (r *Reader) Reading() Reading {
 		how.Parts, how.Chunks, how.Packed = true, b.Grid, b.packed && b.Any()
 	}
 	if storage.IsRemote(r.file.Object) {
-		if how.RemoteBytes, how.Chunks = r.size, r.grid(); how.Chunks.Any() {
+		how.RemoteBytes, how.Chunks = r.size, r.remoteGrid()
+		if how.Chunks.Any() {
 			how.Least = max(how.Least, 2*int64(r.info.Width*r.info.PixelBytes())+storedChunkRow)
 		}
 	}

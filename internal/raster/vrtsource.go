@@ -189,7 +189,7 @@ func (s *source) prepare() error {
 		l.x, l.y, l.brushes = l.x.In(s.size.X), l.y.In(s.size.Y), s.brushes(l, first.stored)
 	}
 	s.prepared = true
-	if s.inOrder && d.size <= smallStream && storage.IsRemote(d.file.Object) {
+	if s.inOrder && d.size <= smallStream {
 		storage.Expect(d.file.Object, 0, d.size)
 	}
 	s.mosaic.spill.park(d, s)

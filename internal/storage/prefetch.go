@@ -195,9 +195,18 @@ func (v *Prefetch) Stream() {
 	v.End()
 }
 
+// Gap returns the largest Prefetch.Gap that is worth saving a request for an object.
+func Gap(o Object) int64 {
+	if IsRemote(o) {
+		return 1 << 20
+	}
+	return 0
+}
+
 // Expect requests n bytes that will be read often, such as a table or a small file, and keeps them while there is room.
+// It does nothing unless the object IsRemote.
 func Expect(o Object, at, n int64) {
-	if a := aheadOf(o); a != nil && at >= 0 && at < a.size {
+	if a := aheadOf(o); IsRemote(o) && at >= 0 && at < a.size {
 		a.mu.Lock()
 		defer a.mu.Unlock()
 		a.cover(Range{at, at + min(n, a.size-at, a.capacity/2)}, true, func(*chunk) {})

@@ -10,6 +10,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/rowbuf"
 	"halorun/internal/rowset"
+	"halorun/internal/storage"
 	"halorun/internal/storage/local"
 	"halorun/kernels"
 	"halorun/ranks/group"
@@ -35,7 +36,7 @@ type inPlace struct {
 func newInPlace(m *member) *inPlace {
 	s := &inPlace{tiles: newTiles(m)}
 	s.site = fileSite{s}
-	if m.object {
+	if storage.IsAddress(m.File.Path) {
 		s.site = objectSite{s}
 	}
 	return s

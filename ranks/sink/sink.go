@@ -84,7 +84,6 @@ func Demands(c Config, spread bool) plan.Output { return newMember(c).demands(sp
 type member struct {
 	Config
 	encoder raster.Encoder // of OUTPUT's segments, or nil
-	object  bool           // OUTPUT is in an object store
 	file    storage.Writer // the draft; nil while it is closed
 	group   *group.Group   // of the present epoch
 	plan    plan.Plan
@@ -94,12 +93,10 @@ type member struct {
 	complete bool // the head had finished it before the present plan
 }
 
-func newMember(c Config) *member {
-	return &member{Config: c, encoder: c.Output.Encoder(), object: storage.IsAddress(c.File.Path)}
-}
+func newMember(c Config) *member { return &member{Config: c, encoder: c.Output.Encoder()} }
 
 // uploads reports whether members send their pieces to a store while they compute.
-func (m *member) uploads() bool { return m.object && !m.File.Private }
+func (m *member) uploads() bool { return storage.IsAddress(m.File.Path) && !m.File.Private }
 
 // inPieces reports whether segments wait for their places, so that no rank waits for the rows above its own.
 func (m *member) inPieces(spread bool) bool {

@@ -61,16 +61,16 @@ func (r *Rank) columnReader() kernels.Reader {
 	p := r.picture
 	var held kernels.Rows
 	var rows [][]byte
-	var block []byte
+	var chunk []byte
 	return func(y int, dst [][]byte) error {
 		if rows == nil {
 			in := p.Stages[1].In
-			rows, block = rowbuf.New(p.Chunks.Width, in.RowBytes()), make([]byte, p.Chunks.Width*min(p.Chunks.Height, in.Width)*in.Channels)
+			rows, chunk = rowbuf.New(p.Chunks.Width, in.RowBytes()), make([]byte, p.Chunks.Width*min(p.Chunks.Height, in.Width)*in.Channels)
 		}
 		for _, row := range dst {
 			if y < held.Lo || y >= held.Hi {
 				held = turnedChunks(p, kernels.Rows{Lo: y, Hi: y + 1})
-				if err := r.readColumn(held, rows[:held.Len()], block); err != nil {
+				if err := r.readColumn(held, rows[:held.Len()], chunk); err != nil {
 					return err
 				}
 			}
@@ -82,7 +82,7 @@ func (r *Rank) columnReader() kernels.Reader {
 }
 
 // readColumn fills dst with the rows out of the turned picture. chunk is memory for one chunk.
-func (r *Rank) readColumn(out kernels.Rows, dst [][]byte, block []byte) error {
+func (r *Rank) readColumn(out kernels.Rows, dst [][]byte, chunk []byte) error {
 	st := r.picture.Stages[1]
 	op, in := st.Rearrange.Op.(kernels.Rearranged), st.Rearrange.In
 	_, mirrors, _ := st.Turn()
@@ -93,7 +93,7 @@ func (r *Rank) readColumn(out kernels.Rows, dst [][]byte, block []byte) error {
 		if mirrors {
 			b.Out.Columns = kernels.Rows{Lo: in.Height - b.In.Rows.Hi, Hi: in.Height - y}
 		}
-		src := rowbuf.In(block, b.In.Rows.Len(), out.Len()*in.Channels)
+		src := rowbuf.In(chunk, b.In.Rows.Len(), out.Len()*in.Channels)
 		if err := r.source.ReadPart(b.In.Columns.Lo, y, src); err != nil {
 			return err
 		}

@@ -19,7 +19,7 @@ import (
 	"halorun/ranks/meter"
 )
 
-// fetchBytes is the memory of each lane for bytes of INPUT that were fetched without a prefetch.
+// fetchBytes is the memory of each lane for bytes of INPUT that no storage.Prefetch holds.
 const fetchBytes = 4 << 20
 
 // fetches reports whether ranks that cannot open INPUT get its bytes from the head, instead of rows.

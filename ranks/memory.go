@@ -71,7 +71,7 @@ func (j Job) working(s kernels.Stage, encodes bool, size, tileRows int) int64 {
 		batch = j.rearrangedBytes()
 	}
 	if s.Grid() != nil {
-		j.Threads = 1 // see gridPlan
+		j.Threads = 1 // a rank has one process for the code
 	}
 	lane := s.Memory() + 3*max(batch, int64(s.In.RowBytes()))
 	return ProgramBytes + int64(size)*messageBytes + int64(j.lanes())*lane + int64(tileRows)*j.tileRowBytes(s, encodes, size)
@@ -209,7 +209,7 @@ func (j Job) mostTileRows(p *recipe.Picture, s kernels.Stage, encodes bool, size
 	return int(max(1, spare/j.tileRowBytes(s, encodes, size)))
 }
 
-// room returns the memory for a stage's decision. before is the number of bytes that the previous
+// budget returns the memory for a stage's decision. before is the number of bytes that the previous
 // decision still uses.
 func (r *Rank) budget(stage int, before int64) kernels.Room {
 	bytes, stages := r.waitingBytes(), int64(0)

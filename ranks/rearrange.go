@@ -31,7 +31,7 @@ func (j Job) rearrangedRows(in kernels.Shape) int {
 	return min(max(1, int(j.rearrangedBytes())/in.RowBytes()), most, in.Height)
 }
 
-// openRearranged is openReaders for a stage that rearranges its source. A rank reads the blocks
+// openRearranged is openReaders for a stage that rearranges its source. A rank reads the areas
 // whose rows it has, and receives the others.
 func (r *Rank) openRearranged(ctx context.Context, g *errgroup.Group, st kernels.Stage, plan plan.Stage, s supply) []laneReader {
 	op, source := st.Rearrange.Op.(kernels.Rearranged), st.Rearrange.In

@@ -18,7 +18,7 @@ import (
 	"halorun/ranks/plan"
 )
 
-// scatter is the supplier of the first stage. Ranks that can read INPUT do so, and the source sends
+// scatter is the supplier of the first stage. Ranks that can read INPUT do so, and the head sends
 // the other ranks their rows. If INPUT has chunks, one member decodes each chunk row, and sends its
 // neighbours their halo. Otherwise each rank reads or receives its halo with its tiles.
 func (r *Rank) scatter(ctx context.Context, use func(context.Context, supply) error) error {

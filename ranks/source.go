@@ -115,7 +115,7 @@ func (r *Rank) joinSource(o inputOffer) bool {
 	f, err := r.job.Input.open(r.life)
 	if err != nil {
 		r.cutOff.Note(err)
-		return false // the source sends its rows
+		return false // the head sends its rows
 	}
 	if !same(f) {
 		f.Close()

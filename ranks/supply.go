@@ -27,8 +27,8 @@ type supply struct {
 	area  kernels.AreaReader
 	owned []rowset.Set                  // by rank: the rows that it gets with read
 	read  func(lane int) kernels.Reader // nil if this rank owns no rows
-	// asks says by rank that it fetches rows only when it needs them. Lending a row may decode a whole row
-	// of chunks, which would then fill the lender's memory. It is nil if lending is cheap.
+	// asks says by rank that it fetches rows only when it needs them. Lending a row may decode a whole
+	// chunk row, which would then fill the lender's memory. It is nil if lending is cheap.
 	asks  []bool
 	begin func(context.Context, *errgroup.Group) // called first, unless nil
 	kind  meter.Activity                         // category of the waiting time

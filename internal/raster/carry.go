@@ -62,9 +62,9 @@ func (in *Info) picture(k metadata.Picture, s *samples.Step) metadata.Picture {
 	return k.Scaled(s.Gain, s.Offset)
 }
 
-// Carry copies the fineness of a JPEG, and the metadata that the format of o can hold, and returns notices for the user about
-// the rest. Places and scales become those of the result, which lies on the input as p says. changed
-// says that it has other samples.
+// Carry copies the fineness of a JPEG, and the metadata that the format of o can hold, and returns notices for the user
+// about the rest. Places and scales become those of the result, which lies on the input as p says. changed says that it
+// has other samples.
 func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []string) {
 	o.Fineness, o.Corrections, o.Masked = in.Fineness, nil, in.Masked && o.Nodata != ""
 	o.Tagged, o.AlphaFromMask = o.Masked && in.Tagged, o.Alpha && in.AlphaFromMask

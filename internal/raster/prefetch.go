@@ -8,11 +8,11 @@ import (
 	"halorun/internal/storage"
 )
 
-// prefetcher adds the bytes that reading an area needs to a prefetch.
+// prefetcher adds to v the bytes that reading an area needs.
 type prefetcher = func(area image.Rectangle, v *storage.Prefetch)
 
-// Prefetch adds the bytes that ReadPart needs for an area to a prefetch. It adds nothing unless the Reader is Direct.
-func (r *Reader) Advise(area image.Rectangle, v *storage.Prefetch) {
+// Prefetch adds to v the bytes that ReadPart needs for an area. It adds nothing unless the Reader is Direct.
+func (r *Reader) Prefetch(area image.Rectangle, v *storage.Prefetch) {
 	if prefetch := r.prefetcher(); prefetch != nil && r.Direct() {
 		prefetch(area, v)
 	}
@@ -34,7 +34,7 @@ func (r *Reader) prefetcher() prefetcher {
 	return r.access.prefetch
 }
 
-// prefetchMirrored returns an prefetcher for the upright picture of orientation 1 to 4, or nil.
+// prefetchMirrored returns a prefetcher for the upright picture of orientation 1 to 4, or nil.
 func (r *Reader) prefetchMirrored(orientation int) prefetcher {
 	stored := r.prefetcher()
 	if stored == nil {

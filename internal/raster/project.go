@@ -273,7 +273,7 @@ func (a *pagesAhead) reach(step int) {
 		a.now.End()
 		a.now, a.next, a.border = a.next, storage.Prefetch{}, a.far
 		for ; a.far < steps && a.next.Bytes() < chunkrows.WindowBytes/2; a.far++ {
-			a.pages[a.far%len(a.pages)].Advise(a.pieces[a.far/len(a.pages)], &a.next)
+			a.pages[a.far%len(a.pages)].Prefetch(a.pieces[a.far/len(a.pages)], &a.next)
 		}
 		a.next.Start()
 	}

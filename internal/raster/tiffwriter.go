@@ -40,7 +40,8 @@ func (o Output) tiff() tiff.Output {
 	return t
 }
 
-// storedNodata returns Nodata as the samples have it. The float64 for the greatest integer of 64 bits is too large by 1.
+// storedNodata returns Nodata as the samples have it. The float64 for the greatest integer of 64 bits is too large by
+// 1.
 func (o Output) storedNodata() dtype.Nodata {
 	switch v, _ := o.Nodata.Value(); {
 	case o.Type == dtype.Int64 && v == math.MaxInt64:

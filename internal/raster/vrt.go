@@ -40,7 +40,7 @@ func parseVRT(src *io.SectionReader, o Options) (*header, error) {
 			h.Notices = append(h.Notices, fmt.Sprintf("alpha got the type of the other bands, %s: 255 became %v", d.Type, d.Type.White()))
 		}
 		b := &chunks{Grid: m.grid, read: m.read, work: m.work(), keeps: m.spill.memory, packed: true}
-		if m.takesAdvice() {
+		if m.takesPrefetch() {
 			b.prefetch = m.prefetch
 		}
 		h.setChunks(b)

@@ -9,7 +9,7 @@ import (
 )
 
 // takesPrefetch reports whether any source gains by being opened ahead.
-func (m *mosaic) takesAdvice() bool {
+func (m *mosaic) takesPrefetch() bool {
 	return slices.ContainsFunc(m.Files, func(f *vrt.File) bool { return m.options.prefetches(f.Name) })
 }
 
@@ -41,8 +41,8 @@ func (s *source) isPrepared() bool {
 	return s.prepared
 }
 
-// prefetch adds the cells of a layer that an area of the mosaic needs, and that are not in the spill buffer. Reading reports
-// any errors.
+// prefetch adds the cells of a layer that an area of the mosaic needs, and that are not in the spill buffer. Reading
+// reports any errors.
 func (s *source) prefetch(l *layer, area image.Rectangle, v *storage.Prefetch) {
 	defer func() { _ = recover() }() // as in decode
 	if s.prepare() != nil || s.inOrder {
@@ -64,9 +64,9 @@ func (s *source) prefetch(l *layer, area image.Rectangle, v *storage.Prefetch) {
 	}
 	defer spill.park(d, s)
 	for _, cell := range cells {
-		d.Advise(cell, v)
+		d.Prefetch(cell, v)
 		if d.mask != nil {
-			d.mask.Advise(cell, v)
+			d.mask.Prefetch(cell, v)
 		}
 	}
 }

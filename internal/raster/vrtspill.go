@@ -13,7 +13,7 @@ import (
 	"halorun/internal/scratch"
 )
 
-// spill buffer keeps open sources of a mosaic, and decoded cells until all their pixels are used. Cells that
+// spill keeps open sources of a mosaic, and decoded cells until all their pixels are used. Cells that
 // do not fit into memory go through a scratch file. It is safe for concurrent use.
 //
 // Some cells are never used up, because other ranks compute their last rows, or other layers hide them. Such a
@@ -43,7 +43,7 @@ type cell struct {
 	key     cellKey
 	place   *list.Element // nil once it has left the spill buffer
 	left    int           // uses
-	used    int64         // spill buffer.painted at the last use
+	used    int64         // spill.painted at the last use
 	readers int
 	size    int64
 	spills  bool

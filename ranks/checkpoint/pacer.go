@@ -26,8 +26,7 @@ type Pacer struct {
 	pause time.Duration // until the next sync
 }
 
-// NewPacer returns a Pacer for a mode of Options. every is the interval for mode
-// Every.
+// NewPacer returns a Pacer for a mode of Options. every is the interval for mode Every.
 func NewPacer(mode string, every time.Duration) *Pacer {
 	p := &Pacer{auto: mode == Auto, least: syncEvery, factor: syncPause, last: time.Now(), pause: syncEvery}
 	if mode == Every {

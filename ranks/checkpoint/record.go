@@ -69,8 +69,7 @@ func (l *Ledger) InPlace(stage int, tile kernels.Rows, rows [][]byte) {
 	l.record(func(w *ledger.Writer) error { return w.Add(e, nil) })
 }
 
-// Keep stores a tile in the ledger. In mode Auto it does so only if that is cheap
-// enough, or if always is set.
+// Keep stores a tile in the ledger. In mode Auto it does so only if that is cheap enough, or if always is set.
 func (l *Ledger) Keep(stage int, tile kernels.Rows, rows [][]byte, always bool) {
 	if !l.Active() {
 		return

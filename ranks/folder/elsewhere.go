@@ -45,8 +45,8 @@ func (s *service) retryElsewhere(t *ticket, r *Record) bool {
 	return true
 }
 
-// deservesOtherHost reports whether a picture has ended enough ranks to fail, but only on one host, and another host can
-// try it. It then notes that attempt. d.mu must be held.
+// deservesOtherHost reports whether a picture has ended enough ranks to fail, but only on one host, and another host
+// can try it. It then notes that attempt. d.mu must be held.
 func (d *Dispatcher) deservesOtherHost(t *ticket) bool {
 	if t.job != nil || t.first != nil || t.spread || d.stopped != nil || !t.guilty(d.job) || d.retriers(t.last)[0].place.Host == t.last.place.Host {
 		return false

@@ -36,7 +36,7 @@ type Job struct {
 	code    kernels.Chain  // of Recipe, if it has python or exec; otherwise nil
 
 	recipe.Recipe // of each picture without its own; without a Format, the name of the output decides
-	// Features says that outputs have the features of the results; see ranks.FeatureJob. One lane computes
+	// Features says that outputs have the features of the results; see recipe.ForFeatures. One lane computes
 	// such a picture, however large it is.
 	Features bool `json:"features,omitempty"`
 	// Table says that the journal gets each picture's table of objects.

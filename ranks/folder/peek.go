@@ -20,9 +20,9 @@ func (l *lane) peek(ctx context.Context, w *work) bool {
 	if l.job.Features || l.job.callsWhole() && w.Size < l.job.Memory || w.Size < max(minPeek, min(l.job.Large/16, l.job.Memory)) {
 		return false
 	}
-	open := func() *distant {
+	open := func() *peeked {
 		info := storage.Info{Name: w.In, Size: w.Size, Version: storage.Version{ModTime: w.ModTime}}
-		far := &distant{Object: w.head.OpenKnown(info), left: w.Size / 2}
+		far := &peeked{Object: w.head.OpenKnown(info), left: w.Size / 2}
 		w.file = storage.File{Context: w.ctx, Object: far}
 		return far
 	}
@@ -57,11 +57,11 @@ func (l *lane) looksLarge(w *work) bool {
 	return int64(r.Info().Width)*int64(r.Info().Height) > l.job.Large
 }
 
-// pageBytes is the unit in which a remote file is read.
+// pageBytes is the unit in which a peeked file is read.
 const pageBytes = 8 << 10
 
-// remote is a file of the Dispatcher, which a lane reads page by page.
-type distant struct {
+// peeked is a file of the Dispatcher, which a lane reads page by page.
+type peeked struct {
 	*head.Object
 
 	mu   sync.Mutex
@@ -71,9 +71,9 @@ type distant struct {
 	err  error
 }
 
-var errDistant = errors.New("the file cannot be read in parts")
+var errPeek = errors.New("the file cannot be read in parts")
 
-func (d *distant) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (n int, err error) {
+func (d *peeked) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (n int, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, b := range bufs {
@@ -94,23 +94,23 @@ func (d *distant) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (n int, 
 	return n, nil
 }
 
-func (d *distant) turnTo(ctx context.Context, at int64) error {
+func (d *peeked) turnTo(ctx context.Context, at int64) error {
 	if d.page != nil && d.at == at {
 		return nil
 	}
 	d.left -= pageBytes
 	if d.left < 0 {
-		return errDistant
+		return errPeek
 	}
 	d.at, d.page = at, make([]byte, min(pageBytes, d.Info.Size-at))
 	if _, err := d.Object.ReadAt(ctx, at, d.page); err != nil {
-		return errDistant
+		return errPeek
 	}
 	return nil
 }
 
 // Close returns the error of any read, which a decoder may have taken for damage.
-func (d *distant) Close() error {
+func (d *peeked) Close() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	err := d.err

@@ -176,27 +176,27 @@ func (m *Member) inspect(ctx context.Context, w *work) error {
 	if w.reader, err = raster.Open(w.file, "", m.job.reading(w.Entry)); err != nil {
 		return err
 	}
-	asked := m.job.recipe(w.Entry)
-	ops, notices, err := recipe.Trimmed(ctx, asked.Ops, w.reader)
+	r := m.job.recipe(w.Entry)
+	ops, notices, err := recipe.Trimmed(ctx, r.Ops, w.reader)
 	if err != nil {
 		return err
 	}
 	if m.job.code.Untried() >= 0 {
-		return m.planTried(ctx, w, asked, ops, notices)
+		return m.planTried(ctx, w, r, ops, notices)
 	}
-	return m.plan(w, asked, ops, notices...)
+	return m.plan(w, r, ops, notices...)
 }
 
 // plan describes the picture with the operations that are computed, and decides whether it is large.
-func (m *Member) plan(w *work, asked recipe.Recipe, ops []string, notices ...string) error {
-	chain, err := m.pictures.describe(asked, ops, w.Out, w.reader)
+func (m *Member) plan(w *work, r recipe.Recipe, ops []string, notices ...string) error {
+	chain, err := m.pictures.describe(r, ops, w.Out, w.reader)
 	if err != nil {
 		return err
 	}
 	w.picture, w.need = chain.Picture, chain.memory+w.reader.Memory()
 	w.picture.Input.Notices, w.picture.Caller = append(w.picture.Input.Notices, notices...), m.job.caller(w.Entry)
 	if !w.picture.Input.IsPlain() {
-		w.chain = ChainSum(asked.Ops)
+		w.chain = ChainSum(r.Ops)
 	}
 	if w.remote {
 		w.need += w.size

@@ -21,12 +21,12 @@ type Reviser struct{ pictures pictures }
 
 // Corrections returns the corrections that apply to a picture: see recipe.Revisions. It fails if the
 // picture cannot be read.
-func (v *Reviser) Corrections(ctx context.Context, asked recipe.Recipe, e *Entry) ([]string, error) {
+func (v *Reviser) Corrections(ctx context.Context, r recipe.Recipe, e *Entry) ([]string, error) {
 	f, err := e.Open(ctx)
 	if err != nil {
 		return nil, err
 	}
-	j := Job{Recipe: asked, Memory: math.MaxInt64}
+	j := Job{Recipe: r, Memory: math.MaxInt64}
 	in, err := raster.Open(f, "", j.reading(e).Unmeasured())
 	if err != nil {
 		f.Close()
@@ -34,9 +34,9 @@ func (v *Reviser) Corrections(ctx context.Context, asked recipe.Recipe, e *Entry
 	}
 	defer in.Close()
 	// Trimming reads all pixels, and what remains matters only for descriptions.
-	ops := slices.DeleteFunc(slices.Clone(asked.Ops), func(op string) bool { return kernels.NewRemains(op) != nil })
+	ops := slices.DeleteFunc(slices.Clone(r.Ops), func(op string) bool { return kernels.NewRemains(op) != nil })
 	if in.Info().Meta.HasDescriptions() {
-		if ops, _, err = recipe.Trimmed(ctx, asked.Ops, in); err != nil {
+		if ops, _, err = recipe.Trimmed(ctx, r.Ops, in); err != nil {
 			return nil, err
 		}
 	}

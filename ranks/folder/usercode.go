@@ -70,9 +70,9 @@ type trialKey struct {
 
 // planTried is plan for operations that need a Trial. Later pictures borrow it, unless its results have made
 // this one fail.
-func (m *Member) planTried(ctx context.Context, w *work, asked recipe.Recipe, ops, notices []string) error {
+func (m *Member) planTried(ctx context.Context, w *work, r recipe.Recipe, ops, notices []string) error {
 	in, all := w.reader.Info(), &m.trials
-	key := trialKey{recipe.Kind{Type: in.Type, Bands: in.Channels}, in.Alpha, in.Nodata != "", in.Narrowed, asked.Format}
+	key := trialKey{recipe.Kind{Type: in.Type, Bands: in.Channels}, in.Alpha, in.Nodata != "", in.Narrowed, r.Format}
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	if w.trialErr != nil {
@@ -83,13 +83,13 @@ func (m *Member) planTried(ctx context.Context, w *work, asked recipe.Recipe, op
 		w.borrowed = w.trial != nil
 	}
 	if w.trial == nil {
-		results, err := m.try(ctx, w, asked, ops)
+		results, err := m.try(ctx, w, r, ops)
 		if err != nil {
 			return err
 		}
 		w.trial = &Trial{key.Kind, results}
 	}
-	err := m.plan(w, asked, recipe.WithResults(ops, w.trial.Results), notices...)
+	err := m.plan(w, r, recipe.WithResults(ops, w.trial.Results), notices...)
 	switch {
 	case err == nil && all.known[key] == nil:
 		all.known[key] = w.trial
@@ -100,9 +100,9 @@ func (m *Member) planTried(ctx context.Context, w *work, asked recipe.Recipe, op
 }
 
 // try makes the trial calls for a picture.
-func (m *Member) try(ctx context.Context, w *work, recipe recipe.Recipe, ops []string) ([]recipe.Kind, error) {
+func (m *Member) try(ctx context.Context, w *work, r recipe.Recipe, ops []string) ([]recipe.Kind, error) {
 	// An assumed result shows whether the blocks fit into the memory. Other errors may not hold for the real one.
-	if err := m.plan(w, recipe, ops); errors.As(err, new(*memoryError)) {
+	if err := m.plan(w, r, ops); errors.As(err, new(*memoryError)) {
 		return nil, err
 	}
 	w.picture, w.large = nil, nil

@@ -83,7 +83,7 @@ func weights(paces []Pace) []float64 {
 	return all
 }
 
-// worthStealing reports whether a rank has chunk rows that have not begun, and that cost more than least and
+// worthStealing reports whether a rank has rows of blocks that have not begun, and that cost more than least and
 // more than a new plan. That plan makes every rank read, and perhaps encode, its present row again. Later rows may
 // cost more than earlier ones, so the time for which another rank has been idle counts, too.
 func worthStealing(paces []Pace, height int64, idle, least time.Duration) bool {

@@ -17,7 +17,7 @@ type order struct {
 	spill  *scratch.Spill       // has their segments
 	buffer []byte
 
-	ahead   int           // as in StagePlan
+	ahead   int           // as in plan.Stage
 	waiting []waitingTile // from top to bottom
 }
 

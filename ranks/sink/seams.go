@@ -146,7 +146,7 @@ func (s *levels) makeSeams(ctx context.Context, tag comm.Tag, moves []itemMove, 
 }
 
 // inLanes calls do for all values, in at most the given number of goroutines.
-func inLanes[T any](ctx context.Context, lanes int, all []T, do func(_ context.Context, lane int, b T) error) error {
+func inLanes[T any](ctx context.Context, lanes int, all []T, do func(_ context.Context, lane int, value T) error) error {
 	next := make(chan T, len(all))
 	for _, b := range all {
 		next <- b

@@ -74,8 +74,8 @@ func (l *Lane) advance(ctx context.Context, end int) error {
 	return l.sheet.put(both.Lo, l.carried)
 }
 
-// Make makes a chunk row of a reduced level if it is wanted and its fragments are here, and then the chunk rows that this
-// completes. It must not be called between the rows of a chunk row of level 0.
+// Make makes a chunk row of a reduced level if it is wanted and its fragments are here, and then the chunk rows that
+// this completes. It must not be called between the rows of a chunk row of level 0.
 func (l *Lane) Make(ctx context.Context, b ChunkRow) error {
 	c := l.c
 	t := c.claim(b)

@@ -8,7 +8,7 @@ import (
 	"halorun/internal/storage"
 )
 
-// If the source takes Prefetch, each Reader keeps a window of requests ahead of the piece that it decodes:
+// If the source has Prefetch, each Reader keeps a window of requests ahead of the piece that it decodes:
 //
 //	decoded │ batch │ batch │ batch │ batch │ not yet requested │ rows of other readers
 //
@@ -27,12 +27,12 @@ const (
 
 // batch is successive pieces of a Reader, which are requested together. Its prefetch ends when all are decoded.
 type batch struct {
-	advice  storage.Prefetch
-	bytes   int64
-	left    int // pieces that are not decoded
-	last    int // index of its last chunk row
-	started bool
-	window  *window // nil once it has had the chance to grow
+	prefetch storage.Prefetch
+	bytes    int64
+	left     int // pieces that are not decoded
+	last     int // index of its last chunk row
+	started  bool
+	window   *window // nil once it has had the chance to grow
 }
 
 type window struct {
@@ -52,7 +52,7 @@ func (c *Cache) advance(w *window, y int) {
 			return false
 		}
 		w.done += t.bytes
-		t.advice.End()
+		t.prefetch.End()
 		return true
 	})
 	w.size = min(max(w.size, leastWindow, w.done/windowShare), mostWindow, WindowBytes+c.spare/int64(len(c.windows)))
@@ -73,7 +73,7 @@ const mostPieces = 256
 
 // newBatch requests the next pieces of a window, with about the given bytes. It returns nil if there are none.
 func (c *Cache) newBatch(w *window, target int64) *batch {
-	t := &batch{advice: storage.Prefetch{Gap: c.src.Gap}}
+	t := &batch{prefetch: storage.Prefetch{Gap: c.src.Gap}}
 	for ; t.bytes < target && t.left < mostPieces && c.err == nil; t.left++ {
 		b := c.unrequested(w)
 		if b == nil {
@@ -82,18 +82,18 @@ func (c *Cache) newBatch(w *window, target int64) *batch {
 		piece := c.pieces[len(b.batches)]
 		b.batches, t.last = append(b.batches, t), w.chunkRow
 		c.unlocked(func() error {
-			c.src.Prefetch(image.Rect(piece.Lo, b.Lo, piece.Hi, b.Hi), &t.advice)
+			c.src.Prefetch(image.Rect(piece.Lo, b.Lo, piece.Hi, b.Hi), &t.prefetch)
 			return nil
 		})
-		t.bytes = t.advice.Bytes()
+		t.bytes = t.prefetch.Bytes()
 	}
 	if t.left == 0 {
 		return nil
 	}
-	t.advice.Start()
+	t.prefetch.Start()
 	t.started = true
 	if c.err != nil {
-		t.advice.End()
+		t.prefetch.End()
 	}
 	c.changed.Broadcast()
 	return t
@@ -129,7 +129,7 @@ func (b *chunkRow) batch(piece int) *batch {
 // enter is called before a piece of the batch is decoded, and leave afterwards. t may be nil.
 func (t *batch) enter() {
 	if t != nil && t.window != nil {
-		if t.advice.Late() {
+		if t.prefetch.Late() {
 			t.window.size = min(2*t.window.size, mostWindow)
 		}
 		t.window = nil
@@ -140,7 +140,7 @@ func (t *batch) leave() {
 	if t != nil {
 		t.left--
 		if t.left == 0 {
-			t.advice.End()
+			t.prefetch.End()
 		}
 	}
 }

@@ -199,7 +199,7 @@ func (c *Cache) Close(why error) {
 	c.heap.Close()
 	for _, w := range c.windows {
 		for _, t := range w.batches {
-			t.advice.End()
+			t.prefetch.End()
 		}
 	}
 }

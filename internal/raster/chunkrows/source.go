@@ -83,7 +83,7 @@ func cut(s Span, n, shift int) (parts []Span) {
 	return parts
 }
 
-// chunk rows returns the chunk rows that cover the wanted rows, from top to bottom. No two share a chunk.
+// chunkRows returns the chunk rows that cover the wanted rows, from top to bottom. No two share a chunk.
 func (s Source) chunkRows(wanted []Span) (all []chunkRow) {
 	wanted = slices.DeleteFunc(slices.Clone(wanted), func(w Span) bool { return w.Lo >= w.Hi })
 	slices.SortFunc(wanted, func(a, b Span) int { return a.Lo - b.Lo })

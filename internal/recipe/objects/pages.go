@@ -16,20 +16,20 @@ import (
 // Pages has what the lanes of a process have measured. A page is a range of labels, and consists of pieces.
 type Pages struct {
 	layout *Layout
-	shelf  *scratch.Spill
+	spill  *scratch.Spill
 
 	mu     sync.Mutex
-	pieces map[uint32][]int // by page: numbers on the shelf
+	pieces map[uint32][]int // by page: numbers in the spill buffer
 	count  int
 }
 
 // NewPages returns empty Pages that use a scratch file beyond room bytes.
 func (l *Layout) NewPages(room int64, create scratch.Maker) *Pages {
-	return &Pages{layout: l, shelf: scratch.NewSpill(room, create), pieces: make(map[uint32][]int)}
+	return &Pages{layout: l, spill: scratch.NewSpill(room, create), pieces: make(map[uint32][]int)}
 }
 
 // Close removes the scratch file.
-func (p *Pages) Close() { p.shelf.Close() }
+func (p *Pages) Close() { p.spill.Close() }
 
 func (p *Pages) put(page uint32, piece []byte) error {
 	if len(piece) == 0 {
@@ -39,7 +39,7 @@ func (p *Pages) put(page uint32, piece []byte) error {
 	defer p.mu.Unlock()
 	p.count++
 	p.pieces[page] = append(p.pieces[page], p.count)
-	return p.shelf.Put(p.count, piece)
+	return p.spill.Put(p.count, piece)
 }
 
 // Source returns the pieces, after all lanes have finished.
@@ -54,8 +54,8 @@ func (p *Pages) Source() Source {
 func (p *Pages) take(dst []byte, page uint32) ([]byte, error) {
 	number := p.pieces[page][0]
 	p.pieces[page] = p.pieces[page][1:]
-	defer p.shelf.Drop(number)
-	return p.shelf.Read(dst, number, 0)
+	defer p.spill.Drop(number)
+	return p.spill.Read(dst, number, 0)
 }
 
 // Source is the Pages of any process.

@@ -48,16 +48,6 @@ func (p Stage) SortedRuns(lanes int) []Owned {
 	return runs
 }
 
-// sortedTiles returns the tiles of several lanes from top to bottom.
-func (p Stage) sortedTiles(lanes [][]kernels.Rows) []kernels.Rows {
-	var tiles []kernels.Rows
-	for _, runs := range lanes {
-		tiles = append(tiles, rowset.Cut(runs, p.TileRows)...)
-	}
-	slices.SortFunc(tiles, func(a, b kernels.Rows) int { return a.Lo - b.Lo })
-	return tiles
-}
-
 // LaneTile is a tile and the lane that computes it, or HeldLane.
 type LaneTile struct {
 	Tile kernels.Rows
@@ -74,7 +64,7 @@ func (p Stage) TilesInTurn(rank, count int) []LaneTile {
 	lanes := p.LanesOf(rank, count)
 	of := make([][]kernels.Rows, len(lanes))
 	for l, runs := range lanes {
-		of[l] = p.sortedTiles([][]kernels.Rows{runs})
+		of[l] = rowset.Cut(runs, p.TileRows)
 	}
 	var tiles []LaneTile
 	for _, t := range p.HeldBy(rank) {

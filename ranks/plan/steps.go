@@ -17,7 +17,7 @@ func (p Stage) StepsOf(lane int) (steps []Step) {
 	if p.steps != nil {
 		return p.steps[lane]
 	}
-	for _, tile := range p.sortedTiles(p.Runs[lane : lane+1]) {
+	for _, tile := range rowset.Cut(p.Runs[lane], p.TileRows) {
 		steps = append(steps, Step{tile, tile, true})
 	}
 	return steps

@@ -4,7 +4,6 @@ import (
 	"context"
 	"iter"
 	"math"
-	"slices"
 
 	"golang.org/x/sync/errgroup"
 
@@ -84,13 +83,16 @@ func (p *toObject) putPart(ctx context.Context, part storage.Part, content stora
 
 // content yields a run of this member's pieces. Only the head has a frame.
 func (p *toObject) content(run upload.Run, f *raster.Frame) storage.Content {
-	trailer := p.layout.Pieces - 1
-	all := []storage.Content{contentOf(p.from, max(run.From, 1)-1, min(run.To, trailer)-1)}
-	if run.From == 0 {
-		all = slices.Insert(all, 0, storage.Bytes(f.Header))
-	}
-	if run.To > trailer {
-		all = append(all, storage.Bytes(f.Trailer))
+	var all []storage.Content
+	for i := run.From; i < run.To; i++ {
+		switch i {
+		case 0:
+			all = append(all, storage.Bytes(f.Header))
+		case p.layout.Pieces - 1:
+			all = append(all, storage.Bytes(f.Trailer))
+		default:
+			all = append(all, p.from.content(i-1))
+		}
 	}
 	if p.layout.Equal {
 		return run.Cut(joined(all))

@@ -112,16 +112,3 @@ func runsOf(all []piece, at int64) (runs []run, end int64) {
 	}
 	return runs, at
 }
-
-// contentOf yields the bytes of the pieces from key from to end-1. An error is its last value.
-func contentOf(s source, from, end int) storage.Content {
-	return func(yield func([]byte, error) bool) {
-		for key := from; key < end; key++ {
-			for page, err := range s.content(key) {
-				if !yield(page, err) || err != nil {
-					return
-				}
-			}
-		}
-	}
-}

@@ -63,7 +63,7 @@ func (r *Rank) setSource(s *source) {
 }
 
 // openSource opens INPUT on the head.
-func (r *Rank) openSource(key []byte) (o inputOffer, err error) {
+func (r *Rank) openSource() (o inputOffer, err error) {
 	defer r.meter.Time(meter.Read)()
 	if r.source == nil {
 		s, err := r.job.openSource(r.life)
@@ -72,14 +72,14 @@ func (r *Rank) openSource(key []byte) (o inputOffer, err error) {
 		}
 		r.setSource(s)
 		// The launcher checks the original of a copy that it has downloaded.
-		isCopy := r.job.Input.FD > 0 && r.job.Input.inStore()
+		isCopy := r.job.Input.FD > 0 && storage.IsAddress(r.job.Input.Path)
 		if err := r.job.InputID.Check(r.source.file); err != nil && !isCopy {
 			return o, &raster.InputError{Name: r.job.Input.Name, Err: err}
 		}
 	}
 	o.Info, o.Reading = r.source.Info(), r.source.Reading()
 	if o.Direct {
-		if o.File, err = storage.Identify(r.source.file, key); err != nil {
+		if o.File, err = storage.Identify(r.source.file, r.world.Key); err != nil {
 			return o, &raster.InputError{Name: r.job.Input.Name, Err: err}
 		}
 	}
@@ -96,12 +96,12 @@ func (r *Rank) storedBytes() int64 {
 
 // joinSource opens INPUT if this rank can access the same file as the head, and reports whether it
 // can.
-func (r *Rank) joinSource(o inputOffer, key []byte) bool {
-	if !o.Direct || r.source == nil && r.cutOff.Known() && r.job.Input.inStore() {
+func (r *Rank) joinSource(o inputOffer) bool {
+	if !o.Direct || r.source == nil && r.cutOff.Known() && storage.IsAddress(r.job.Input.Path) {
 		return false
 	}
 	same := func(f storage.File) bool {
-		id, err := storage.Identify(f, key)
+		id, err := storage.Identify(f, r.world.Key)
 		if err != nil || !id.Same(o.File) {
 			return false
 		}
@@ -115,7 +115,7 @@ func (r *Rank) joinSource(o inputOffer, key []byte) bool {
 	f, err := r.job.Input.open(r.life)
 	if err != nil {
 		r.cutOff.Note(err)
-		return false // the source sends its rows
+		return false // the head sends its rows
 	}
 	if !same(f) {
 		f.Close()

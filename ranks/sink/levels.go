@@ -43,18 +43,18 @@ func newLevels(m *member) *levels {
 	// Fragments take less than a chunk row for each lane. Encoded chunks only wait for a disk, so few need memory.
 	shape := m.Output.Chunks()
 	c := cascade.New(shape, min(m.SpillBytes, int64(m.Lanes)*shape.ChunkRowBytes()+raster.ChunksBudget), m.Output.Scratch)
-	s := &levels{member: m, cascade: c, order: c.InFileOrder(), keys: make(map[cascade.ChunkRow]int), adopted: make(map[cascade.ChunkRow]int)}
-	for key, row := range s.order {
-		s.keys[row] = key
-	}
+	s := &levels{member: m, cascade: c, keys: make(map[cascade.ChunkRow]int), adopted: make(map[cascade.ChunkRow]int)}
 	for range m.Lanes {
 		s.lanes = append(s.lanes, c.NewLane(m.ChunkRowBytes/int64(m.Lanes)))
 	}
 	s.lanes = append(s.lanes, c.NewLane(min(m.SpillBytes, c.ChunkRowBytes()/2)))
 	if s.isFolder() {
-		s.to = folderPlacer(m, s)
+		s.to, s.order = folderPlacer(m, s), slices.Collect(c.All())
 	} else {
-		s.to = filePlacer(m, s)
+		s.to, s.order = filePlacer(m, s), c.InFileOrder()
+	}
+	for key, row := range s.order {
+		s.keys[row] = key
 	}
 	m.Ledger.KeepItemsOf(c)
 	return s

@@ -42,12 +42,12 @@ type averager struct {
 	vectors
 }
 
-// vectors is what the assembly needs to know of the channels. A chunk is the pixels of one vector of results. Its
+// vectors is what the assembly needs to know of the channels. A block is the pixels of one vector of results. Its
 // sources are blended from two vectors, with the even pixels of the first and the odd pixels of the second.
 type vectors struct {
-	pixels  int        // in a chunk: 1, or an even number
+	pixels  int        // in a block: 1, or an even number
 	odd     [8]int64   // -1 in the lanes of odd pixels
-	place   [8]float64 // of each lane's pixel in the chunk, after blending
+	place   [8]float64 // of each lane's pixel in the block, after blending
 	order   [16]int32  // puts the halves of blended lanes in order
 	toAlpha [16]int32  // gives each lane its pixel's alpha
 	colour  [8]int64   // -1 in the lanes that are not alpha
@@ -100,7 +100,7 @@ func vectorsFor(lanes, channels int) vectors {
 	return v
 }
 
-// part returns the number of pixels in a part, which has whole chunks.
+// part returns the number of pixels in a part, which has whole blocks.
 func (a *averager) part() int { return max(8, partSamples/a.Channels&^7) }
 
 // three returns the places and weights of three terms for c. It repeats a place instead of giving a weight of 0,
@@ -236,7 +236,7 @@ func (a *averager) alphaInVectors() bool {
 	return a.lanes%a.Channels == 0 && !a.Type.IsSigned() && a.missing != a.missing
 }
 
-// addColumnVectors does what addColumns does, for whole chunks whose vectors fit into dst. It returns the number of
+// addColumnVectors does what addColumns does, for whole blocks whose vectors fit into dst. It returns the number of
 // their pixels.
 func (a *averager) addColumnVectors(dst []byte, x, pixels int, scale float64) int {
 	size, step := a.Type.Bytes(), a.pixels*a.Channels

@@ -9,13 +9,13 @@ package pyramid
 //go:noescape
 func addRowsAVX2(sums *float64, weights *float64, a *byte, b *byte, c *byte, vectors int, routine int, w0 float64, w1 float64, w2 float64, missing float64, toAlpha *[16]int32, colour *[8]int64)
 
-// addColumnsAVX2 is addColumns for at least one chunk of step results. It writes a whole vector for each.
+// addColumnsAVX2 is addColumns for at least one block of step results. It writes a whole vector for each.
 // second, third and toOdd are distances between sums: to the other columns, and to the vector with the odd pixels.
 //
 //go:noescape
 func addColumnsAVX2(dst *byte, sums *float64, weights *float64, blocks int, routine int, step int, second int, third int, toOdd int, w0 float64, w1 float64, w2 float64, slope float64, blockSlope float64, scale float64, missing float64, empty float64, other float64, odd *[8]int64, place *[8]float64, order *[16]int32)
 
-// averageBytesAVX2 averages three rows in at least one chunk.
+// averageBytesAVX2 averages three rows in at least one block.
 //
 //go:noescape
 func averageBytesAVX2(dst *byte, a *byte, b *byte, c *byte, last *uint16, shuffle *[3][64]byte, step int, blocks int, middle int, w0 int, w1 int, w2 int)
@@ -25,13 +25,13 @@ func averageBytesAVX2(dst *byte, a *byte, b *byte, c *byte, last *uint16, shuffl
 //go:noescape
 func addRowsAVX512(sums *float64, weights *float64, a *byte, b *byte, c *byte, vectors int, routine int, w0 float64, w1 float64, w2 float64, missing float64, toAlpha *[16]int32, colour *[8]int64)
 
-// addColumnsAVX512 is addColumns for at least one chunk of step results. It writes a whole vector for each.
+// addColumnsAVX512 is addColumns for at least one block of step results. It writes a whole vector for each.
 // second, third and toOdd are distances between sums: to the other columns, and to the vector with the odd pixels.
 //
 //go:noescape
 func addColumnsAVX512(dst *byte, sums *float64, weights *float64, blocks int, routine int, step int, second int, third int, toOdd int, w0 float64, w1 float64, w2 float64, slope float64, blockSlope float64, scale float64, missing float64, empty float64, other float64, odd *[8]int64, place *[8]float64, order *[16]int32)
 
-// averageBytesAVX512 averages three rows in at least one chunk.
+// averageBytesAVX512 averages three rows in at least one block.
 //
 //go:noescape
 func averageBytesAVX512(dst *byte, a *byte, b *byte, c *byte, last *uint16, shuffle *[3][64]byte, step int, blocks int, middle int, w0 int, w1 int, w2 int)

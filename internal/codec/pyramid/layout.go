@@ -48,7 +48,7 @@ func (r Rounding) Sources(rows Span, height int) Span {
 type Layout struct {
 	Levels   []Size // from Rounding.Levels, or only the full size
 	Rounding Rounding
-	// Chunk is what is encoded at once, such as a tile or a shard of chunks. Its height is even, and at least 4.
+	// Chunk is what is encoded at once, such as a tile or a Zarr shard. Its height is even, and at least 4.
 	// Chunks at the right and at the bottom are smaller.
 	Chunk   Size
 	Overlap int // 0 or 1: pixels that a chunk also has of each neighbour

@@ -7,11 +7,14 @@ import "halorun/internal/codec/jpeg"
 type Damage = jpeg.Damage
 
 // Damage returns the worst damage in what has been read so far. Only that of JPEG data is accepted.
-func (r *Reader) Damage() Damage {
-	if r.damage == nil {
-		return jpeg.Undamaged
+func (r *Reader) Damage() (worst Damage) {
+	if r.stack != nil {
+		worst = Damage(r.stack.damage.Load())
 	}
-	return r.damage()
+	if r.damage == nil {
+		return worst
+	}
+	return max(worst, r.damage())
 }
 
 // DamageNotices returns the notice for the user about damage, if there is any.

@@ -55,6 +55,8 @@ type Decoding struct {
 	pages     func(*io.SectionReader) (int, error) // nil: there is always one
 	// planes is for formats with pages other than TIFF. Pages that differ only along z follow each other.
 	planes func(*io.SectionReader) (metadata.Planes, error)
+	// stack returns the stored planes of a format with pages.
+	stack func(file, Options) (planeSource, error)
 	// describe is for files that parse refuses or does not describe fully. It may be nil.
 	describe func(*io.SectionReader, *Description) error
 	scope    func(*io.SectionReader, Options) (*Scope, error) // nil: a picture is one file

@@ -3,11 +3,12 @@ package raster
 import (
 	"context"
 
+	"halorun/internal/codec/pyramid"
 	"halorun/internal/storage"
 )
 
 // Frame is what a file has before and after its segments or chunks.
-type Frame struct{ Header, Trailer []byte }
+type Frame = pyramid.Frame
 
 // skipper is a joiner that must know of the segments that others have written.
 type skipper interface {

@@ -52,6 +52,21 @@ type Options struct {
 	// KeepProfile exempts the colour profile, and what a PNG has instead, from Strip.
 	KeepProfile bool `json:"keep_profile,omitempty"`
 
+	// Planes is MainPlanes or AllPlanes for a stack, which Page and LastPage may limit. "" reads one plane.
+	Planes   string `json:"planes,omitempty"`
+	LastPage int    `json:"last_page,omitempty"`
+	// Axes names the dimensions of an array or of a TIFF's pages, such as zyx.
+	Axes string `json:"axes,omitempty"`
+	// Along is the axis along which the files of INPUT lie: z, t or c. "" means that INPUT is one picture.
+	Along string `json:"along,omitempty"`
+	// Series is 1 more than the number of the one image to read, which counts from 0 as in Bio-Formats. 0 reads all.
+	Series int `json:"series,omitempty"`
+	// Whole refuses a stack that lacks planes in any way.
+	Whole bool `json:"-"`
+	// Known is Info.Stack of another opening with the same options, and Index is its Arrangement.Index. Both may be nil.
+	Known *StackInfo `json:"-"`
+	Index []byte     `json:"-"`
+
 	// MeasuredPages is the number of pages, from Page on, that give the range of a Scale that is Auto; 0 is 1.
 	MeasuredPages int `json:"measured_pages,omitempty"`
 

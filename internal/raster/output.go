@@ -32,6 +32,12 @@ type Output struct {
 	Palette       metadata.Palette `json:",omitempty"` // the colours for which the samples stand; may be nil
 	Meta          metadata.Metadata
 	Tiling
+	// Stack is nil unless the picture is the first plane of a stack. Stacked says that it is any plane of one.
+	Stack   *OutputStack `json:"-"`
+	Stacked bool         `json:"-"`
+	// Axes is the order of the dimensions of an array, as in Options.
+	Axes string `json:",omitempty"`
+
 	FromCode    bool          `json:"-"` // user code has chosen the type and the bands, and its rows are costly
 	Corrections []string      `json:"-"` // of Meta; see recipe.Revisions. Carry sets them.
 	Scratch     scratch.Maker `json:"-"` // for chunks, and compressed TIFFs written to a stream; may be nil if there is no stream

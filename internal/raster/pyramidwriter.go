@@ -15,71 +15,78 @@ const ChunksBudget = 32 << 20
 
 // chunkWriter is the Writer of a picture InChunks. It writes everything at the end, from the first byte on.
 type chunkWriter struct {
-	to    *storage.Cursor
-	all   *cascade.Cascade
-	lane  *cascade.Lane
-	order inOrder
+	to      *storage.Cursor
+	all     *cascade.Cascade
+	lane    *cascade.Lane
+	notices []string // of the Frame
 }
 
 func newChunkWriter(o Output, to *storage.Cursor) *chunkWriter {
 	if o.Scratch == nil {
 		o.Scratch = scratch.In("")
 	}
-	c := cascade.New(o.Chunks(), ChunksBudget, o.Scratch)
+	c := cascade.New(o.Planes(), ChunksBudget, o.Scratch)
 	c.Follow(c.Missing(nil))
-	return &chunkWriter{to, c, c.NewLane(c.ChunkRowBytes()), inOrder{height: o.Height}}
+	return &chunkWriter{to, c, c.NewLane(c.ChunkRowBytes()), nil}
 }
 
 func (w *chunkWriter) Direct() bool { return false }
 func (w *chunkWriter) Begin() error { return nil }
 func (w *chunkWriter) Abort()       { w.all.Close() }
 
+// WriteRows takes rows of one plane, numbered through all planes, as cascade.Lane.Put does.
 func (w *chunkWriter) WriteRows(y int, rows [][]byte) error {
-	err := w.order.accept(y, len(rows))
-	if err == nil {
-		_, err = w.lane.Put(w.to.Context, y, rows)
-	}
+	plane := w.all.PlaneAt(y)
+	_, err := w.lane.Put(w.to.Context, plane, y-w.all.Top(plane), rows)
 	return err
 }
 
 func (w *chunkWriter) Finish() error {
 	defer w.all.Close()
-	if err := w.order.complete(); err != nil {
-		return err
-	}
-	if folder, ok := w.all.Container.(pyramid.Folder); ok {
-		return w.writeFolder(folder)
+	if w.all.Folder != nil {
+		return w.writeFolder()
 	}
 	write := func(b []byte) error {
 		_, err := w.to.Write(b)
 		return err
 	}
-	header, err := w.all.Header(w.all.Sizes)
+	frame, err := w.all.Frame(w.all.Sizes)
 	if err == nil {
-		err = write(header)
+		w.notices, err = frame.Notices, write(frame.Header)
 	}
-	for _, row := range w.all.InFileOrder() {
+	for row := range w.all.All() {
 		if err == nil {
 			err = w.all.Bytes(row, write)
 		}
 	}
-	return err
+	if err != nil || len(frame.Trailer) == 0 {
+		return err
+	}
+	return write(frame.Trailer)
 }
 
-func (w *chunkWriter) writeFolder(f pyramid.Folder) error {
+// Notices returns what a Writer has for the user after Finish.
+func Notices(w Writer) []string {
+	if chunks, ok := w.(*chunkWriter); ok {
+		return chunks.notices
+	}
+	return nil
+}
+
+func (w *chunkWriter) writeFolder() error {
 	put := func(name string, content []byte) error { return Put(w.to.Context, w.to.Writer, name, content) }
 	for b := range w.all.All() {
 		if err := w.all.Files(b, put); err != nil {
 			return err
 		}
 	}
-	return PutMetadata(w.to.Context, w.to.Writer, f)
+	return PutMetadata(w.to.Context, w.to.Writer, w.all.Folder)
 }
 
 var errNoFolder = errors.New("the result is a folder, which cannot be written to a stream or a file")
 
 // PutMetadata completes a picture that is a folder, after all its chunks were Put.
-func PutMetadata(ctx context.Context, w storage.Writer, f pyramid.Folder) error {
+func PutMetadata(ctx context.Context, w storage.Writer, f pyramid.Files) error {
 	folder, ok := w.(storage.FolderWriter)
 	if !ok {
 		return errNoFolder

@@ -59,6 +59,9 @@ type Info struct {
 	Measured *Scale `json:",omitempty"`
 	Chunks   Chunks `json:",omitempty"` // of a Zarr; for Options.Chunks
 
+	// Stack is nil unless the picture is the first plane of a stack.
+	Stack *StackInfo `json:",omitempty"`
+
 	Recoloured bool `json:",omitempty"` // options of reading give other samples than the file has
 
 	srgb bool // the colours were converted
@@ -97,6 +100,9 @@ type Reader struct {
 	close         func()          // as in header
 	pixels, spent atomic.Int64    // of all calls of ReadPart; nanoseconds
 	colour        *icc.Conversion // to sRGB; nil: none
+
+	stack  *Stack // of which it reads the first plane, or nil
+	lender *Stack // to which the file belongs, or nil
 
 	streamed sync.Once // for prefetchStream
 
@@ -152,7 +158,7 @@ func Open(f storage.File, name string, o Options) (*Reader, error) {
 	if o.Scale != nil && o.Scale.Auto {
 		return openMeasured(f, name, o)
 	}
-	r, err := open(f, o)
+	r, err := open(f, name, o)
 	if err = unlessFailed(f, err); err != nil {
 		return nil, &InputError{name, err}
 	}
@@ -160,15 +166,24 @@ func Open(f storage.File, name string, o Options) (*Reader, error) {
 	return r, nil
 }
 
-func open(f storage.File, o Options) (*Reader, error) {
+func open(f storage.File, name string, o Options) (*Reader, error) {
 	known, err := recognise(f, o)
 	if err != nil {
 		return nil, err
+	}
+	if o.Planes != "" {
+		return known.openStack(name, o)
 	}
 	h, err := known.parseProjected(f, o)
 	if err != nil {
 		return nil, err
 	}
+	return known.reader(h, o)
+}
+
+// reader returns the Reader of a parsed plane.
+func (known file) reader(h *header, o Options) (_ *Reader, err error) {
+	f := known.in
 	if known.Reads.NeedsProgram() {
 		if _, err := codec.Find(); err != nil {
 			return nil, fmt.Errorf("%s: %w", known.Title, err)
@@ -300,11 +315,14 @@ func (r *Reader) Reading() Reading {
 }
 
 // Decoded returns how many pixels have been decoded or read so far, including repetitions.
-func (r *Reader) Decoded() int64 {
-	if r.decoded != nil {
-		return r.decoded()
+func (r *Reader) Decoded() (pixels int64) {
+	if r.stack != nil {
+		pixels = r.stack.decoded.Load()
 	}
-	return r.pixels.Load()
+	if r.decoded != nil {
+		return pixels + r.decoded()
+	}
+	return pixels + r.pixels.Load()
 }
 
 // Spent returns the time that reading has taken so far, summed over all goroutines.
@@ -421,13 +439,22 @@ func (r *Reader) rewind() {
 
 // Close closes the file.
 func (r *Reader) Close() error {
+	r.release()
+	if r.lender != nil {
+		r.lender.takeBack(r)
+		return nil
+	}
+	return r.file.Close()
+}
+
+// release frees what reading has kept.
+func (r *Reader) release() {
 	r.mu.Lock()
 	r.rewind()
 	r.mu.Unlock()
 	if r.close != nil {
 		r.close()
 	}
-	return r.file.Close()
 }
 
 // IsPlain reports whether samples have 8 bits and none is missing, so that all defaults are those of the reference.

@@ -18,7 +18,7 @@ var _ = register(Format{
 			"grey, RGB, RGBA, palette, CMYK, YCbCr, CIE Lab, up to 1,024 bands; masks; strips, tiles, planes; " +
 			"uncompressed, LZW, deflate, zstd, PackBits, LZMA, LERC, WebP, JPEG (also old-style), " +
 			"SGI LogL and LogLuv (not of 24 bits), fax (RLE, Group 3 and 4); pages (--page) and levels (--input-level)"},
-		Bands: true, Scale: true, recognise: isTIFF, parse: parseTIFF, describe: describeTIFF, explains: true,
+		Bands: true, Scale: true, recognise: isTIFF, parse: parseTIFF, describe: describeTIFF, stack: tiffPlanes, explains: true,
 		pages: func(src *io.SectionReader) (int, error) { return tiff.Pages(src, src.Size()) },
 	},
 	Writes: Encoding{

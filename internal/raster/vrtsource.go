@@ -138,7 +138,7 @@ func (s *source) open(ending string, level int, choose func(*header, storage.Fil
 		l.Palette, l.ClearPalette, l.Alpha, l.Associated, l.Nodata = nil, false, 0, false, ""
 		return err
 	}
-	r, err = open(f, o)
+	r, err = open(f, "", o)
 	if storage.Failure(f.Object) != nil {
 		return nil, storage.Failure(f.Object)
 	}

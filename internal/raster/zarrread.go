@@ -24,6 +24,7 @@ var zarrDecoding = Decoding{
 	Code: Code{Codec: "halorun/zarr", Doc: "versions 0.1 to 0.5, and plain arrays of Zarr 2 and 3; bool, all integers and floating point; shards; " +
 		"uncompressed, Blosc, gzip, LZ4, zlib, zstd; planes as pages (--page) and levels (--input-level)"},
 	Bands: true, Scale: true, explains: true, recognise: isZarr, names: zarr.RootFiles, parse: parseZarr, describe: describeZarr, scope: zarrScope,
+	stack: zarrPlanes,
 	pages: func(src *io.SectionReader) (int, error) {
 		m, err := openZarr(src)
 		if err != nil {

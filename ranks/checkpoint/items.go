@@ -34,10 +34,11 @@ type items struct {
 	unsynced []ledger.PageFile // its files that are not durable yet
 }
 
-// itemName follows the member's name in that of a file: level, row, origin and a serial number.
+// itemName follows the member's name in that of a file: level, row, origin, a serial number and the plane. Earlier
+// releases left out the plane, which is then 0.
 const (
 	itemMark = ".item_"
-	itemName = itemMark + "%d_%d_%d_%d"
+	itemName = itemMark + "%d_%d_%d_%d_%d"
 )
 
 // KeepItemsOf names the cascade whose items SaveItems saves and Adopt adds to.
@@ -80,7 +81,7 @@ func (l *Ledger) saveItem(k cascade.Key, pages cascade.Pages) (cascade.Saved, er
 	s := &l.items
 	s.mu.Lock()
 	s.files++
-	f := ledger.NewPageFile(l.options.Dir, l.name+fmt.Sprintf(itemName, k.Level, k.Row, k.From, s.files), l.options.ID)
+	f := ledger.NewPageFile(l.options.Dir, l.name+fmt.Sprintf(itemName, k.Level, k.Row, k.From, s.files, k.Plane), l.options.ID)
 	s.mu.Unlock()
 	size, err := f.Write(pages)
 	if err != nil {
@@ -107,12 +108,12 @@ func (l *Ledger) syncItems() error {
 
 // Adopt takes over the items of lost members in this member's share of the ledger, unless they are damaged or in have.
 // It returns their writers, as in Placed. Found must be true.
-func (l *Ledger) Adopt(ctx context.Context, have map[cascade.Key]bool) (writers map[cascade.Key]int, err error) {
+func (l *Ledger) Adopt(ctx context.Context, have func(cascade.Key) bool) (writers map[cascade.Key]int, err error) {
 	defer l.member.Meter.Time(meter.Checkpoint)()
 	c := l.items.of.Load()
 	names := slices.DeleteFunc(l.loaded.itemFiles, func(name string) bool {
 		k, ok := itemKey(name)
-		return !ok || !c.Has(k) || have[k] || l.items.tried[name] || strings.HasPrefix(name, l.name+".")
+		return !ok || !c.Has(k) || have(k) || l.items.tried[name] || strings.HasPrefix(name, l.name+".")
 	})
 	l.loaded.itemFiles = nil
 	if err := l.fetch(ctx, names); err != nil {
@@ -141,8 +142,8 @@ func isWhole(f ledger.PageFile) bool {
 
 // itemKey returns the key of the item in a file.
 func itemKey(name string) (k cascade.Key, ok bool) {
-	_, err := fmt.Sscanf(name[max(0, strings.LastIndex(name, itemMark)):], itemName, &k.Level, &k.Row, &k.From, new(int))
-	return k, err == nil
+	n, _ := fmt.Sscanf(name[max(0, strings.LastIndex(name, itemMark)):], itemName, &k.Level, &k.Row, &k.From, new(int), &k.Plane)
+	return k, n >= 4
 }
 
 // Unrestored turns the error of a damaged item into one that lets a new process make the item again.

@@ -9,7 +9,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"halorun/internal/codec/pyramid"
 	"halorun/internal/raster"
 	"halorun/internal/raster/cascade"
 	"halorun/internal/rowset"
@@ -31,8 +30,6 @@ type levels struct {
 	cascade *cascade.Cascade
 	lanes   []*cascade.Lane // one more than the rank has, for seams that are closed while it computes
 	to      placer
-	order   []cascade.ChunkRow // by key
-	keys    map[cascade.ChunkRow]int
 
 	todo    cascade.Todo              // for all members together
 	left    map[cascade.ChunkRow]bool // chunk rows of reduced levels that no member has reported as made
@@ -41,47 +38,42 @@ type levels struct {
 
 func newLevels(m *member) *levels {
 	// Fragments take less than a chunk row for each lane. Encoded chunks only wait for a disk, so few need memory.
-	shape := m.Output.Chunks()
+	shape := m.Output.Planes()
 	c := cascade.New(shape, min(m.SpillBytes, int64(m.Lanes)*shape.ChunkRowBytes()+raster.ChunksBudget), m.Output.Scratch)
-	s := &levels{member: m, cascade: c, keys: make(map[cascade.ChunkRow]int), adopted: make(map[cascade.ChunkRow]int)}
+	s := &levels{member: m, cascade: c, adopted: make(map[cascade.ChunkRow]int)}
 	for range m.Lanes {
 		s.lanes = append(s.lanes, c.NewLane(m.ChunkRowBytes/int64(m.Lanes)))
 	}
 	s.lanes = append(s.lanes, c.NewLane(min(m.SpillBytes, c.ChunkRowBytes()/2)))
-	if s.isFolder() {
-		s.to, s.order = folderPlacer(m, s), slices.Collect(c.All())
+	if c.Folder != nil {
+		s.to = folderPlacer(m, s)
 	} else {
-		s.to, s.order = filePlacer(m, s), c.InFileOrder()
-	}
-	for key, row := range s.order {
-		s.keys[row] = key
+		s.to = filePlacer(m, s)
 	}
 	m.Ledger.KeepItemsOf(c)
 	return s
 }
 
-func (s *levels) isFolder() bool {
-	_, ok := s.cascade.Container.(pyramid.Folder)
-	return ok
-}
-
 // Open implements Sink.
 func (s *levels) Open(ctx context.Context, g *group.Group, resumed bool) (o plan.Output, err error) {
-	s.group, o = g, plan.Output{ChunkHeight: s.cascade.Chunk.Height}
-	have := make(map[cascade.Key]bool)
+	s.group, o = g, plan.Output{ChunkHeight: s.cascade.Forms[0].Chunk.Height}
+	var have func(cascade.Key) bool
 	if resumed {
-		if err := s.survey(ctx, have); err != nil {
+		if have, err = s.survey(ctx); err != nil {
 			return o, err
 		}
 	}
 	if s.complete {
-		o.Done = rowset.Set{{Hi: s.Output.Height}}
+		o.Done = rowset.Set{{Hi: s.cascade.Top(s.cascade.Count())}}
 		return o, nil
 	}
 	s.todo = s.cascade.Missing(have)
-	for row := range s.cascade.ChunkRows(0) {
-		if !s.todo.Wants(cascade.ChunkRow{Row: row}) {
-			o.Done = o.Done.With(kernels.Rows{Lo: row * o.ChunkHeight, Hi: (row + 1) * o.ChunkHeight}.Clamp(s.Output.Height))
+	for plane := 0; resumed && plane < s.cascade.Count(); plane++ {
+		p, top := s.cascade.Of(plane), s.cascade.Top(plane)
+		for row := range p.ChunkRows(0) {
+			if !s.todo.Wants(cascade.ChunkRow{Plane: plane, Row: row}) {
+				o.Done = o.Done.With(kernels.Rows{Lo: top + row*p.Chunk.Height, Hi: top + min((row+1)*p.Chunk.Height, p.Levels[0].Height)})
+			}
 		}
 	}
 	return o, s.to.open(resumed)
@@ -89,42 +81,67 @@ func (s *levels) Open(ctx context.Context, g *group.Group, resumed bool) (o plan
 
 // itemClaim is what a member has before a plan.
 type itemClaim struct {
-	Items    []cascade.Key
-	Complete bool
+	Chunks    rowset.Set // the numbers of chunk rows
+	Fragments []cascade.Key
+	Complete  bool
 }
 
-// survey adds the items of all members to have, and then those that they find in the ledger.
-func (s *levels) survey(ctx context.Context, have map[cascade.Key]bool) error {
-	claims, err := group.Allgather(ctx, s.group, itemClaim{s.items(), s.finished})
-	if err != nil {
-		return fmt.Errorf("collect the results of all ranks: %w", err)
-	}
-	for _, c := range claims {
-		for _, k := range c.Items {
-			have[k] = true
+func (s *levels) claim(keys []cascade.Key) (c itemClaim) {
+	var numbers []kernels.Rows
+	for _, k := range keys {
+		if n := s.cascade.Number(k.ChunkRow); k.IsFragment() {
+			c.Fragments = append(c.Fragments, k)
+		} else {
+			numbers = append(numbers, kernels.Rows{Lo: n, Hi: n + 1})
 		}
 	}
-	s.complete = claims[s.group.Head].Complete
-	if s.complete || !s.Ledger.Found() {
+	c.Chunks, c.Complete = rowset.Union(numbers), s.finished
+	return c
+}
+
+// survey returns a function that reports whether any member has an item, or finds it in the ledger.
+func (s *levels) survey(ctx context.Context) (have func(cascade.Key) bool, _ error) {
+	chunks, fragments := make([]bool, s.cascade.Len()), make(map[cascade.Key]bool)
+	have = func(k cascade.Key) bool {
+		return fragments[k] || !k.IsFragment() && chunks[s.cascade.Number(k.ChunkRow)]
+	}
+	add := func(own []cascade.Key) error {
+		claims, err := group.Allgather(ctx, s.group, s.claim(own))
+		if err != nil {
+			return err
+		}
+		for _, c := range claims {
+			for _, k := range c.Fragments {
+				fragments[k] = true
+			}
+			for _, run := range c.Chunks {
+				for n := run.Lo; n < run.Hi; n++ {
+					chunks[n] = true
+				}
+			}
+		}
+		s.complete = claims[s.group.Head].Complete
 		return nil
+	}
+	if err := add(s.cascade.Keys()); err != nil {
+		return nil, fmt.Errorf("collect the results of all ranks: %w", err)
+	}
+	if s.complete || !s.Ledger.Found() {
+		return have, nil
 	}
 	writers, err := s.Ledger.Adopt(ctx, have)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	for k, writer := range writers {
 		if k.Level == 0 {
 			s.adopted[k.ChunkRow] = writer
 		}
 	}
-	found, err := group.Allgather(ctx, s.group, slices.Collect(maps.Keys(writers)))
-	if err != nil {
-		return fmt.Errorf("collect the contents of the ledger from all ranks: %w", err)
+	if err := add(slices.Collect(maps.Keys(writers))); err != nil {
+		return nil, fmt.Errorf("collect the contents of the ledger from all ranks: %w", err)
 	}
-	for _, k := range slices.Concat(found...) {
-		have[k] = true
-	}
-	return nil
+	return have, nil
 }
 
 // Follow implements Sink.
@@ -138,8 +155,9 @@ func (s *levels) Follow(ctx context.Context, p *plan.Plan) error {
 				s.left[b] = true
 			}
 		}
-		p.Last().Widen(s.group.Rank(), p.Lanes, s.cascade.Chunk.Height, func(row int) kernels.Rows {
-			return kernels.Rows(s.cascade.Needs(cascade.ChunkRow{Row: row}))
+		shape := s.cascade.Of(0)
+		p.Last().Widen(s.group.Rank(), p.Lanes, shape.Chunk.Height, func(row int) kernels.Rows {
+			return kernels.Rows(shape.Needs(cascade.ChunkRow{Row: row}))
 		})
 	}
 	s.plan = *p
@@ -159,11 +177,12 @@ func (s *levels) Follow(ctx context.Context, p *plan.Plan) error {
 
 // countAdopted counts the chunk rows from the ledger as restored tiles.
 func (s *levels) countAdopted(tileRows int) {
-	height := s.cascade.Chunk.Height
 	for b, writer := range s.adopted {
 		if s.todo.Wants(b) {
 			continue
 		}
+		p := s.cascade.Of(b.Plane)
+		height := min(p.Chunk.Height, p.Levels[0].Height)
 		s.Meter.Rows.Add(int64(height))
 		for range (height-1)/tileRows + 1 {
 			s.Meter.CountRestored(writer)
@@ -199,6 +218,9 @@ func (s *levels) handOver(ctx context.Context) error {
 
 // Write implements Sink.
 func (s *levels) Write(ctx context.Context, start Lanes) error {
+	if err := s.to.encoded(s.ownKeys); err != nil {
+		return err
+	}
 	tag, made := s.group.Tag(), make(chan struct{}, 1)
 	seams, ctx := errgroup.WithContext(ctx)
 	if s.plan.Last().InTurn && s.group.Size() > 1 {
@@ -208,11 +230,12 @@ func (s *levels) Write(ctx context.Context, start Lanes) error {
 	lanes, working := errgroup.WithContext(ctx)
 	start(working, lanes, func(lane int, tile kernels.Rows, rows [][]byte) ([][]byte, error) {
 		stop := s.Meter.Time(meter.Write)
-		madeOne, err := s.lanes[lane].Put(working, tile.Lo, rows[:tile.Len()])
+		plane := s.cascade.PlaneAt(tile.Lo)
+		madeOne, err := s.lanes[lane].Put(working, plane, tile.Lo-s.cascade.Top(plane), rows[:tile.Len()])
 		stop()
 		if madeOne && err == nil {
 			s.Ledger.SaveItems(false)
-			err = s.to.encoded(s.ownKeys)
+			err = s.to.encoded(s.freshKeys)
 			s.step("gather")
 			select {
 			case made <- struct{}{}:
@@ -259,35 +282,46 @@ func (s *levels) items() []cascade.Key {
 	return keys
 }
 
-func compareRows(a, b cascade.ChunkRow) int { return cmp.Or(a.Level-b.Level, a.Row-b.Row) }
+func compareRows(a, b cascade.ChunkRow) int {
+	return cmp.Or(a.Plane-b.Plane, a.Level-b.Level, a.Row-b.Row)
+}
 
 // ownKeys yields the pieces that this member has.
 func (s *levels) ownKeys(yield func(int) bool) {
 	for _, k := range s.items() {
-		if !k.IsFragment() && !yield(s.keys[k.ChunkRow]) {
+		if !k.IsFragment() && !yield(s.cascade.Number(k.ChunkRow)) {
 			return
 		}
 	}
 }
 
-func (s *levels) count() int { return len(s.order) }
+// freshKeys yields those of ownKeys that it has not yielded before.
+func (s *levels) freshKeys(yield func(int) bool) {
+	for _, b := range s.cascade.Fresh() {
+		if !yield(s.cascade.Number(b)) {
+			return
+		}
+	}
+}
+
+func (s *levels) count() int { return s.cascade.Len() }
 
 func (s *levels) describe(key int) (p piece, err error) {
 	p.Key = key
-	if !s.isFolder() {
-		p.Sizes, err = s.cascade.Sizes(s.order[key])
+	if s.cascade.Folder == nil {
+		p.Sizes, err = s.cascade.Sizes(s.cascade.At(key))
 	}
 	return p, err
 }
 
-func (s *levels) content(key int) storage.Content { return s.cascade.Encoded(s.order[key]) }
+func (s *levels) content(key int) storage.Content { return s.cascade.Encoded(s.cascade.At(key)) }
 
 func (s *levels) frame(all []piece) (*raster.Frame, error) {
-	header, err := s.cascade.Header(func(b cascade.ChunkRow) ([]uint32, error) { return all[s.keys[b]].Sizes, nil })
-	return &raster.Frame{Header: header}, s.File.failure(err)
+	frame, err := s.cascade.Frame(func(b cascade.ChunkRow) ([]uint32, error) { return all[s.cascade.Number(b)].Sizes, nil })
+	return &frame, s.File.failure(err)
 }
 
 // putMetadata completes a folder, after the files of all pieces.
 func (s *levels) putMetadata(ctx context.Context, w storage.Writer) error {
-	return raster.PutMetadata(ctx, w, s.cascade.Container.(pyramid.Folder))
+	return raster.PutMetadata(ctx, w, s.cascade.Folder)
 }

@@ -199,7 +199,7 @@ func (p toFolder) place(ctx context.Context, all []piece) (err error) {
 			if ctx.Err() != nil {
 				return context.Cause(ctx)
 			}
-			return p.from.cascade.Files(p.from.order[key], func(name string, content []byte) error { return own.Put(ctx, name, content) })
+			return p.from.cascade.Files(p.from.cascade.At(key), func(name string, content []byte) error { return own.Put(ctx, name, content) })
 		})
 	})
 	if err != nil || !p.group.IsHead() {

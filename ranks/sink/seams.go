@@ -66,9 +66,7 @@ func (s *levels) closeSeamsMeanwhile(ctx context.Context, tag comm.Tag, made <-c
 		}
 		for _, h := range all {
 			for _, b := range h.Made {
-				if b.Level > 0 {
-					s.cascade.Forgo(b)
-				}
+				s.cascade.Forgo(b)
 			}
 		}
 		moves, makers := s.seams(all)
@@ -103,13 +101,14 @@ func (s *levels) seams(all []holding) (moves []itemMove, makers map[cascade.Chun
 	}
 	makers, load := make(map[cascade.ChunkRow]int), make([]int, len(all))
 	for _, b := range slices.SortedFunc(maps.Keys(begun), compareRows) {
-		keys, rows, maker := s.cascade.Fragments(b), make([]int, len(all)), 0
+		shape := s.cascade.Of(b.Plane)
+		keys, rows, maker := shape.Fragments(b), make([]int, len(all)), 0
 		if !s.left[b] || slices.ContainsFunc(keys, func(k cascade.Key) bool { return holders[k] == nil }) {
 			continue
 		}
 		for _, k := range keys {
 			for _, m := range holders[k] {
-				rows[m] += s.cascade.RowsOf(k).Len()
+				rows[m] += shape.RowsOf(k).Len()
 			}
 		}
 		for m := range all {
@@ -118,7 +117,7 @@ func (s *levels) seams(all []holding) (moves []itemMove, makers map[cascade.Chun
 			}
 		}
 		makers[b] = maker
-		load[maker] += s.cascade.Levels[b.Level].Width
+		load[maker] += shape.Levels[b.Level].Width
 		for _, k := range keys {
 			if !slices.Contains(holders[k], maker) {
 				moves = append(moves, itemMove{k, holders[k][0], maker})

@@ -137,7 +137,7 @@ func (p *toPrefix) nextFiles() (send func() error) {
 		if err := p.beforeUpload(); err != nil {
 			return err
 		}
-		return p.from.cascade.Files(p.from.order[key], func(name string, content []byte) error {
+		return p.from.cascade.Files(p.from.cascade.At(key), func(name string, content []byte) error {
 			return p.File.failure(raster.Put(p.Life, p.to, name, content))
 		})
 	}

@@ -12,7 +12,7 @@ import (
 // Planes says where the pages of a stack lie, whatever its format. Each place has exactly one page.
 type Planes struct {
 	Z, T    Axis
-	Places  []Place  // of each page
+	Places  Places   // of each page
 	Names   []string // of the channels, if the pages do not know them; may be nil
 	Colours []string // likewise, as in Channel
 	Guessed bool     // the file does not say that pages lie along z

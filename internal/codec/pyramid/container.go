@@ -17,9 +17,27 @@ type File interface {
 	Header(sizes [][]uint32) ([]byte, error)
 }
 
-// Folder is a Container with a file for each piece that is not empty. Names have slashes between folders.
+// Framer completes the file of a stack. Between its header and its trailer lie the full size of all planes, and then the
+// other levels of each plane, the smallest first, without gaps.
+type Framer interface {
+	// Frame can get the sizes of any plane's pieces, by level.
+	Frame(sizes func(plane int) [][]uint32) (Frame, error)
+}
+
+// Frame is what a file has before and after its pieces.
+type Frame struct {
+	Header, Trailer []byte
+	Notices         []string // for the user
+}
+
+// Folder is a Container that consists of Files.
 type Folder interface {
 	Container
+	Files
+}
+
+// Files has a file for each piece that is not empty. Names have slashes between folders.
+type Files interface {
 	Name(b Chunk, piece int) string
 	// Metadata returns the other files. They are written last, in this order. Without the very last one, no
 	// reader takes the folder for a picture.

@@ -56,7 +56,7 @@ type Layout struct {
 }
 
 // Chunk is the place of a chunk.
-type Chunk struct{ Level, Row, Column int }
+type Chunk struct{ Plane, Level, Row, Column int }
 
 // ChunkRows returns the number of chunk rows in a level.
 func (l Layout) ChunkRows(level int) int { return (l.Levels[level].Height-1)/l.Chunk.Height + 1 }

@@ -8,7 +8,7 @@ import (
 	"halorun/internal/scratch"
 )
 
-// Pyramid is what a Cascade makes.
+// Pyramid is what a Cascade makes of a plane.
 type Pyramid struct {
 	pyramid.Container
 	Shape
@@ -34,30 +34,28 @@ func (p Pyramid) LaneBytes() int64 {
 	return min(windowBytes, p.ChunkRowBytes()) + 4*p.ChunkBytes() + min(4*pageBytes, p.ChunkRowBytes()) + 12*int64(p.rowBytes(0))
 }
 
-// Cascade is one process's part of a pyramid. It is safe for concurrent use.
+// Cascade is one process's part of the pyramids of all planes. It is safe for concurrent use.
 type Cascade struct {
-	Pyramid
+	*Planes
 	Items
 	create scratch.Maker
 
 	mu    sync.Mutex
 	todo  Todo       // without the chunk rows that a Lane has begun
 	made  []ChunkRow // since the last call of Made
+	fresh []ChunkRow // since the last call of Fresh
 	lanes []*Lane
 }
 
 // New returns a Cascade with nothing to do. Items take at most budget bytes of memory.
-func New(p Pyramid, budget int64, create scratch.Maker) *Cascade {
-	return &Cascade{Pyramid: p, create: create, Items: Items{spill: scratch.NewSpill(budget, create), all: make(map[Key]*item), unsaved: make(map[Key]*item)}}
+func New(p *Planes, budget int64, create scratch.Maker) *Cascade {
+	return &Cascade{Planes: p, create: create, Items: Items{spill: scratch.NewSpill(budget, create), all: make(map[Key]*item), unsaved: make(map[Key]*item)}}
 }
 
 // Follow sets what is left to do for all processes together, and drops fragments that are not needed for it. No
 // Lane may be at work.
 func (c *Cascade) Follow(todo Todo) {
-	c.todo, c.made = nil, nil
-	for _, level := range todo {
-		c.todo = append(c.todo, slices.Clone(level))
-	}
+	c.todo, c.made, c.fresh = Todo{todo.of, slices.Clone(todo.tasks)}, nil, nil
 	for _, l := range c.lanes {
 		l.next = -1
 	}
@@ -68,7 +66,7 @@ func (c *Cascade) Follow(todo Todo) {
 	}
 }
 
-// Made returns the chunk rows that were made since it was last called.
+// Made returns the chunk rows of reduced levels that were made since it was last called.
 func (c *Cascade) Made() (made []ChunkRow) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -76,13 +74,21 @@ func (c *Cascade) Made() (made []ChunkRow) {
 	return made
 }
 
+// Fresh returns the chunk rows that were encoded since it was last called.
+func (c *Cascade) Fresh() (fresh []ChunkRow) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	fresh, c.fresh = c.fresh, nil
+	return fresh
+}
+
 // claim returns what the caller must do for a chunk row: nothing if another has begun it, or if a fragment is
 // missing here.
 func (c *Cascade) claim(b ChunkRow) (t task) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !slices.ContainsFunc(c.Fragments(b), func(k Key) bool { return c.find(k) == nil }) {
-		t, c.todo[b.Level][b.Row] = c.todo[b.Level][b.Row], nothing
+	if !slices.ContainsFunc(c.Of(b.Plane).Fragments(b), func(k Key) bool { return c.find(k) == nil }) {
+		t, *c.todo.task(b) = *c.todo.task(b), nothing
 	}
 	return t
 }
@@ -97,7 +103,7 @@ func (c *Cascade) wants(b ChunkRow) bool {
 func (c *Cascade) Forgo(b ChunkRow) {
 	c.mu.Lock()
 	wanted := c.todo.Wants(b)
-	c.todo[b.Level][b.Row] = nothing
+	*c.todo.task(b) = nothing
 	c.mu.Unlock()
 	if wanted {
 		c.release(b)
@@ -105,7 +111,7 @@ func (c *Cascade) Forgo(b ChunkRow) {
 }
 
 func (c *Cascade) release(b ChunkRow) {
-	for _, k := range c.Fragments(b) {
+	for _, k := range c.Of(b.Plane).Fragments(b) {
 		c.Drop(k)
 	}
 }

@@ -61,7 +61,7 @@ func TestLaws(t *testing.T) {
 		rng.Read(pixels)
 		rows := slices.Collect(slices.Chunk(pixels, p.rowBytes(0)))
 
-		c := New(p, int64(draw(0, 2000)), scratch.InMemory)
+		c := New(One(p), int64(draw(0, 2000)), scratch.InMemory)
 		defer c.Close()
 		lane := c.NewLane(int64(draw(0, int(p.ChunkRowBytes()))))
 		for round := draw(0, 3); round >= 0; round-- {
@@ -69,11 +69,11 @@ func TestLaws(t *testing.T) {
 			for _, k := range c.Keys() {
 				have[k] = true
 			}
-			todo := c.Missing(have)
+			todo := c.Missing(func(k Key) bool { return have[k] })
 			c.Follow(todo)
 			for b := range c.All() {
 				var err error
-				switch need := c.Needs(b); {
+				switch need := p.Needs(b); {
 				case !todo.Wants(b) || round > 0 && draw(0, 4) == 0:
 				case b.Level > 0:
 					err = lane.Make(t.Context(), b)
@@ -82,7 +82,7 @@ func TestLaws(t *testing.T) {
 						need.Lo = lane.next
 					}
 					for y, step := need.Lo, draw(1, 12); y < need.Hi && err == nil; y += step {
-						_, err = lane.Put(t.Context(), y, rows[y:min(y+step, need.Hi)])
+						_, err = lane.Put(t.Context(), 0, y, rows[y:min(y+step, need.Hi)])
 					}
 				}
 				if err != nil {
@@ -119,18 +119,18 @@ func TestLaws(t *testing.T) {
 func TestFragmentsAreFew(t *testing.T) {
 	l := pyramid.Layout{Chunk: pyramid.Size{Width: 64, Height: 64}, Overlap: 1, Pieces: 2}
 	l.Levels = l.Rounding.Levels(pyramid.Size{Width: 255, Height: 8191}, 1)
-	c := New(Pyramid{plain{l}, Shape{Layout: l}, pyramid.Samples{Channels: 1}, pyramid.Nearest}, 1<<30, nil)
+	c := New(One(Pyramid{plain{l}, Shape{Layout: l}, pyramid.Samples{Channels: 1}, pyramid.Nearest}), 1<<30, nil)
 	c.Follow(c.Missing(nil))
 	lane := c.NewLane(c.ChunkRowBytes())
 	for y := range l.Levels[0].Height {
-		if made, err := lane.Put(t.Context(), y, [][]byte{make([]byte, 255)}); err != nil {
+		if made, err := lane.Put(t.Context(), 0, y, [][]byte{make([]byte, 255)}); err != nil {
 			t.Fatal(err)
 		} else if !made {
 			continue
 		}
 		var held int64
 		for _, k := range slices.DeleteFunc(c.Keys(), func(k Key) bool { return !k.IsFragment() }) {
-			held += int64(c.RowsOf(k).Len() * c.rowBytes(k.Level))
+			held += int64(c.Of(0).RowsOf(k).Len() * c.Of(0).rowBytes(k.Level))
 		}
 		if held > c.ChunkRowBytes() {
 			t.Fatalf("after row %d, fragments have %d bytes, and a band %d", y, held, c.ChunkRowBytes())
@@ -149,9 +149,9 @@ func (f file) Remove()      { delete(f.all, f.Key) }
 
 // A checkpoint loses a fragment only after it has what was made from it, even if that is used up during Save.
 func TestSaveKeepsWork(t *testing.T) {
-	c, checkpoint := New(Pyramid{}, 1<<10, nil), make(map[Key]bool)
+	c, checkpoint := New(new(Planes), 1<<10, nil), make(map[Key]bool)
 	put := func(row int) Key {
-		k := Key{ChunkRow{1, row}, 0}
+		k := Key{ChunkRow{0, 1, row}, 0}
 		if err := c.Put(k, func(yield func([]byte, error) bool) { yield([]byte{1}, nil) }); err != nil {
 			t.Fatal(err)
 		}

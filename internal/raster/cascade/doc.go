@@ -1,4 +1,4 @@
-// Package cascade makes the chunks of all levels of a pyramid from the rows of a picture. It knows no
+// Package cascade makes the chunks of all levels of a pyramid from the rows of each plane. It knows no
 // network, and no format: a pyramid.Container encodes the chunks.
 //
 //	rows ──► chunk row 0 ──┬─► chunks

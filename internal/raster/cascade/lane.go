@@ -14,6 +14,7 @@ const windowBytes = 8 << 20
 // Lane makes chunk rows, for one goroutine.
 type Lane struct {
 	c        *Cascade
+	p        *Pyramid // of the plane that is on the sheet
 	sheet    sheet
 	chunkRow ChunkRow // of level 0, whose rows are being collected
 	next     int      // the row that continues it, or -1
@@ -22,27 +23,35 @@ type Lane struct {
 	carried  []byte // rows that the next chunk row also needs
 }
 
+// turnTo makes the lane work on a plane.
+func (l *Lane) turnTo(plane int) {
+	if p := l.c.Of(plane); p != l.p {
+		l.p, l.reducers = p, make([]*pyramid.Reducer, len(p.Levels))
+	}
+}
+
 // NewLane returns a Lane that takes at most budget bytes of memory for a chunk row.
 func (c *Cascade) NewLane(budget int64) *Lane {
-	l := &Lane{c: c, sheet: sheet{budget: int(min(budget, c.ChunkRowBytes())), create: c.create}, next: -1, reducers: make([]*pyramid.Reducer, len(c.Levels))}
+	l := &Lane{c: c, sheet: sheet{budget: int(min(budget, c.ChunkRowBytes())), create: c.create}, next: -1}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.lanes = append(c.lanes, l)
 	return l
 }
 
-// Put takes rows of level 0, and makes the chunk rows that they complete. It reports whether there were any. The rows
+// Put takes rows of a plane's level 0, and makes the chunk rows that they complete. It reports whether there were any. The rows
 // either continue those of the last call, or begin with the first that a chunk row Needs.
-func (l *Lane) Put(ctx context.Context, y int, rows [][]byte) (made bool, err error) {
-	if y != l.next {
-		l.chunkRow = ChunkRow{0, (y + l.c.Overlap) / l.c.Chunk.Height}
+func (l *Lane) Put(ctx context.Context, plane, y int, rows [][]byte) (made bool, err error) {
+	if y != l.next || plane != l.chunkRow.Plane {
+		l.turnTo(plane)
+		l.chunkRow = ChunkRow{plane, 0, (y + l.p.Overlap) / l.p.Chunk.Height}
 		l.begin(l.chunkRow)
 	}
 	for _, row := range rows {
 		if err := l.sheet.put(y, row); err != nil {
 			return made, err
 		}
-		for y++; l.chunkRow.Row < l.c.ChunkRows(0) && y == l.c.Needs(l.chunkRow).Hi; made = true {
+		for y++; l.chunkRow.Row < l.p.ChunkRows(0) && y == l.p.Needs(l.chunkRow).Hi; made = true {
 			if err := l.advance(ctx, y); err != nil {
 				return made, err
 			}
@@ -52,14 +61,14 @@ func (l *Lane) Put(ctx context.Context, y int, rows [][]byte) (made bool, err er
 	return made, nil
 }
 
-func (l *Lane) begin(b ChunkRow) { l.sheet.begin(l.c.Needs(b), l.c.rowBytes(b.Level)) }
+func (l *Lane) begin(b ChunkRow) { l.sheet.begin(l.p.Needs(b), l.p.rowBytes(b.Level)) }
 
 // advance makes the chunk row of level 0, which ends before row end, and begins the next one.
 func (l *Lane) advance(ctx context.Context, end int) error {
 	b := l.chunkRow
 	l.chunkRow.Row++
-	both := pyramid.Span{Lo: min(end, l.c.Needs(l.chunkRow).Lo), Hi: end}
-	rows, err := l.sheet.area(both, 0, l.c.rowBytes(0))
+	both := pyramid.Span{Lo: min(end, l.p.Needs(l.chunkRow).Lo), Hi: end}
+	rows, err := l.sheet.area(both, 0, l.p.rowBytes(0))
 	if err != nil {
 		return err
 	}
@@ -67,7 +76,7 @@ func (l *Lane) advance(ctx context.Context, end int) error {
 	for _, row := range rows {
 		l.carried = append(l.carried, row...)
 	}
-	if err := l.Make(ctx, b); err != nil || l.chunkRow.Row == l.c.ChunkRows(0) {
+	if err := l.Make(ctx, b); err != nil || l.chunkRow.Row == l.p.ChunkRows(0) {
 		return err
 	}
 	l.begin(l.chunkRow)
@@ -82,11 +91,12 @@ func (l *Lane) Make(ctx context.Context, b ChunkRow) error {
 	if t == nothing {
 		return nil
 	}
+	l.turnTo(b.Plane)
 	err := l.load(b)
 	if err == nil && t == encode {
 		err = l.encode(ctx, b)
 	}
-	products := slices.DeleteFunc(c.products(b), func(k Key) bool { return !c.wants(k.ChunkRow) })
+	products := slices.DeleteFunc(l.p.products(b), func(k Key) bool { return !c.wants(k.ChunkRow) })
 	for i := 0; err == nil && i < len(products); i++ {
 		err = c.Put(products[i], l.reduced(products[i]))
 	}
@@ -94,7 +104,12 @@ func (l *Lane) Make(ctx context.Context, b ChunkRow) error {
 		return err
 	}
 	c.mu.Lock()
-	c.made = append(c.made, b)
+	if b.Level > 0 {
+		c.made = append(c.made, b)
+	}
+	if t == encode {
+		c.fresh = append(c.fresh, b)
+	}
 	c.mu.Unlock()
 	c.release(b)
 	for i := 0; err == nil && i < len(products); i++ {
@@ -107,9 +122,9 @@ func (l *Lane) Make(ctx context.Context, b ChunkRow) error {
 func (l *Lane) load(b ChunkRow) error {
 	l.begin(b)
 	var rims [][]byte
-	for _, k := range l.c.Fragments(b) {
-		rows := l.c.RowsOf(k)
-		before, _ := l.c.rims(k)
+	for _, k := range l.p.Fragments(b) {
+		rows := l.p.RowsOf(k)
+		before, _ := l.p.rims(k)
 		for page, err := range l.c.Pages(k) {
 			switch {
 			case err != nil:
@@ -133,9 +148,9 @@ func (l *Lane) load(b ChunkRow) error {
 
 // reducer returns the one that makes the next level from the given one.
 func (l *Lane) reducer(from int) *pyramid.Reducer {
-	c := l.c
+	p := l.p
 	if l.reducers[from] == nil {
-		l.reducers[from] = pyramid.NewReducer(c.Samples, c.Filter, c.Rounding, c.Levels[from])
+		l.reducers[from] = pyramid.NewReducer(p.Samples, p.Filter, p.Rounding, p.Levels[from])
 	}
 	return l.reducers[from]
 }
@@ -151,10 +166,10 @@ func (l *Lane) rim(rows pyramid.Span, yield func([]byte, error) bool) bool {
 
 // reduced yields a fragment of the chunk row on the sheet.
 func (l *Lane) reduced(k Key) Pages {
-	c, from := l.c, k.Level-1
+	p, from := l.p, k.Level-1
 	return func(yield func([]byte, error) bool) {
-		rows, n := c.RowsOf(k), c.rowBytes(k.Level)
-		before, after := c.rims(k)
+		rows, n := p.RowsOf(k), p.rowBytes(k.Level)
+		before, after := p.rims(k)
 		if !l.rim(before, yield) {
 			return
 		}
@@ -162,7 +177,7 @@ func (l *Lane) reduced(k Key) Pages {
 			count := min(max(1, pageBytes/n), rows.Hi-y)
 			l.page = slices.Grow(l.page[:0], count*n)[:count*n]
 			for dst := range slices.Chunk(l.page, n) {
-				src, err := l.sheet.area(c.Rounding.Sources(pyramid.Span{Lo: y, Hi: y + 1}, c.Levels[from].Height), 0, l.sheet.rowBytes)
+				src, err := l.sheet.area(p.Rounding.Sources(pyramid.Span{Lo: y, Hi: y + 1}, p.Levels[from].Height), 0, l.sheet.rowBytes)
 				if err != nil {
 					yield(nil, err)
 					return
@@ -180,22 +195,22 @@ func (l *Lane) reduced(k Key) Pages {
 
 // encode keeps the chunks of the chunk row on the sheet. The item's first page has the sizes of their pieces.
 func (l *Lane) encode(ctx context.Context, b ChunkRow) (err error) {
-	c, it := l.c, new(item)
+	p, it := l.p, new(item)
 	defer func() {
 		if err != nil {
-			c.free(it)
+			l.c.free(it)
 		}
 	}()
-	rows, across, n := c.Rows(b.Level, b.Row), c.Across(b.Level), c.PixelBytes()
-	sizes, chunk := make([]uint32, across*c.Pieces), make([][]byte, rows.Len())
+	rows, across, n := p.Rows(b.Level, b.Row), p.Across(b.Level), p.PixelBytes()
+	sizes, chunk := make([]uint32, across*p.Pieces), make([][]byte, rows.Len())
 	var window [][]byte
 	var held pyramid.Span // columns of the window
 	l.page = l.page[:0]
 	for x := range across {
-		columns := c.Columns(b.Level, x)
+		columns := p.Columns(b.Level, x)
 		if columns.Hi > held.Hi {
-			last := min(x+max(1, windowBytes/int(c.ChunkBytes())), across) - 1
-			held = pyramid.Span{Lo: columns.Lo, Hi: c.Columns(b.Level, last).Hi}
+			last := min(x+max(1, windowBytes/int(p.ChunkBytes())), across) - 1
+			held = pyramid.Span{Lo: columns.Lo, Hi: p.Columns(b.Level, last).Hi}
 			if window, err = l.sheet.area(rows, held.Lo*n, held.Hi*n); err != nil {
 				return err
 			}
@@ -206,22 +221,22 @@ func (l *Lane) encode(ctx context.Context, b ChunkRow) (err error) {
 		for i, row := range window {
 			chunk[i] = row[(columns.Lo-held.Lo)*n : (columns.Hi-held.Lo)*n]
 		}
-		if l.page, err = c.Encode(l.page, sizes[x*c.Pieces:][:c.Pieces], pyramid.Chunk{Level: b.Level, Row: b.Row, Column: x}, chunk); err != nil {
+		if l.page, err = p.Encode(l.page, sizes[x*p.Pieces:][:p.Pieces], pyramid.Chunk{Plane: b.Plane, Level: b.Level, Row: b.Row, Column: x}, chunk); err != nil {
 			return err
 		}
 		if len(l.page) >= pageBytes || len(l.page) > 0 && x == across-1 {
-			if err = c.grow(it, l.page); err != nil {
+			if err = l.c.grow(it, l.page); err != nil {
 				return err
 			}
 			l.page = l.page[:0]
 		}
 	}
 	table, _ := binary.Append(nil, binary.LittleEndian, sizes) // numbers have a fixed size
-	if err = c.grow(it, table); err != nil {
+	if err = l.c.grow(it, table); err != nil {
 		return err
 	}
 	last := len(it.pages) - 1
 	it.pages = append([]int{it.pages[last]}, it.pages[:last]...)
-	c.add(b.Chunks(), it)
+	l.c.add(b.Chunks(), it)
 	return nil
 }

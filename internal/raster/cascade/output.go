@@ -2,14 +2,14 @@ package cascade
 
 import (
 	"encoding/binary"
-	"slices"
 
 	"halorun/internal/codec/pyramid"
 )
 
 // Sizes returns those of the pieces of a chunk row's encoded chunks.
 func (c *Cascade) Sizes(b ChunkRow) (sizes []uint32, err error) {
-	sizes = make([]uint32, c.Across(b.Level)*c.Pieces)
+	p := c.Of(b.Plane)
+	sizes = make([]uint32, p.Across(b.Level)*p.Pieces)
 	for table, err := range c.Pages(b.Chunks()) {
 		if err == nil {
 			_, err = binary.Decode(table, binary.LittleEndian, sizes)
@@ -45,17 +45,17 @@ func (c *Cascade) Bytes(b ChunkRow, write func([]byte) error) error {
 	return nil
 }
 
-// Files passes the files of a chunk row in a pyramid.Folder to put.
+// Files passes the files of a chunk row in the Folder to put.
 func (c *Cascade) Files(b ChunkRow, put func(name string, content []byte) error) error {
 	sizes, err := c.Sizes(b)
 	if err != nil {
 		return err
 	}
-	folder, i := c.Container.(pyramid.Folder), 0
+	pieces, i := c.Of(b.Plane).Pieces, 0
 	return c.Bytes(b, func(page []byte) (err error) {
 		for ; len(page) > 0 && err == nil; i++ {
 			if n := sizes[i]; n > 0 {
-				err = put(folder.Name(pyramid.Chunk{Level: b.Level, Row: b.Row, Column: i / c.Pieces}, i%c.Pieces), page[:n])
+				err = put(c.Folder.Name(pyramid.Chunk{Plane: b.Plane, Level: b.Level, Row: b.Row, Column: i / pieces}, i%pieces), page[:n])
 				page = page[n:]
 			}
 		}
@@ -69,22 +69,4 @@ func Sum(sizes []uint32) (sum int64) {
 		sum += int64(n)
 	}
 	return sum
-}
-
-// InFileOrder returns the chunk rows in the order in which they follow the header of a pyramid.File.
-func (p Pyramid) InFileOrder() []ChunkRow {
-	return slices.SortedStableFunc(p.All(), func(a, b ChunkRow) int { return b.Level - a.Level })
-}
-
-// Header returns that of a pyramid.File. The chunk rows follow it InFileOrder, without gaps.
-func (p Pyramid) Header(sizesOf func(ChunkRow) ([]uint32, error)) ([]byte, error) {
-	sizes := make([][]uint32, len(p.Levels))
-	for b := range p.All() {
-		pieces, err := sizesOf(b)
-		if err != nil {
-			return nil, err
-		}
-		sizes[b.Level] = append(sizes[b.Level], pieces...)
-	}
-	return p.Container.(pyramid.File).Header(sizes)
 }

@@ -1,13 +1,13 @@
 package cascade
 
 import (
-	"iter"
+	"slices"
 
 	"halorun/internal/codec/pyramid"
 )
 
-// ChunkRow is the chunks side by side in a level.
-type ChunkRow struct{ Level, Row int }
+// ChunkRow is the chunks side by side in a level of a plane.
+type ChunkRow struct{ Plane, Level, Row int }
 
 // Key names an item: the encoded chunks of a chunk row, or the fragment for it that chunk row From of the level above
 // makes.
@@ -68,7 +68,7 @@ func (s Shape) rims(k Key) (before, after pyramid.Span) {
 
 // RowsOf returns the rows of a fragment, without its rims.
 func (s Shape) RowsOf(k Key) pyramid.Span {
-	rows := s.Needs(k.ChunkRow).Intersect(s.reduced(ChunkRow{k.Level - 1, k.From}))
+	rows := s.Needs(k.ChunkRow).Intersect(s.reduced(ChunkRow{k.Plane, k.Level - 1, k.From}))
 	if _, after := s.rims(k); after.Len() > 0 {
 		rows.Hi--
 	}
@@ -83,8 +83,11 @@ func (s Shape) hasFragment(k Key) bool {
 
 // Fragments returns those from which a chunk row is made, from top to bottom. Level 0 has none.
 func (s Shape) Fragments(b ChunkRow) (keys []Key) {
+	if b.Level == 0 {
+		return nil
+	}
 	rows, half := s.Needs(b), s.Chunk.Height/2
-	for from := rows.Lo / half; b.Level > 0 && from*half <= rows.Hi; from++ {
+	for from := rows.Lo / half; from*half <= rows.Hi; from++ {
 		if k := (Key{b, from}); s.hasFragment(k) {
 			keys = append(keys, k)
 		}
@@ -95,34 +98,24 @@ func (s Shape) Fragments(b ChunkRow) (keys []Key) {
 // products returns the fragments that a chunk row makes.
 func (s Shape) products(b ChunkRow) (keys []Key) {
 	for row := max(0, b.Row/2-1); b.Level+1 < len(s.Levels) && row < min(b.Row/2+2, s.ChunkRows(b.Level+1)); row++ {
-		if k := (Key{ChunkRow{b.Level + 1, row}, b.Row}); s.hasFragment(k) {
+		if k := (Key{ChunkRow{b.Plane, b.Level + 1, row}, b.Row}); s.hasFragment(k) {
 			keys = append(keys, k)
 		}
 	}
 	return keys
 }
 
-// Has reports whether the pyramid has such an item.
-func (s Shape) Has(k Key) bool {
+// has reports whether the pyramid has such an item.
+func (s Shape) has(k Key) bool {
 	return 0 <= k.Level && k.Level < len(s.Levels) && 0 <= k.Row && k.Row < s.ChunkRows(k.Level) &&
 		(!k.IsFragment() || k.Level > 0 && k.From >= 0 && s.hasFragment(k))
 }
 
-// All yields the chunk rows of all levels.
-func (s Shape) All() iter.Seq[ChunkRow] {
-	return func(yield func(ChunkRow) bool) {
-		for level := range s.Levels {
-			for row := range s.ChunkRows(level) {
-				if !yield(ChunkRow{level, row}) {
-					return
-				}
-			}
-		}
-	}
+// Todo says what is left to do for each chunk row.
+type Todo struct {
+	of    *Planes
+	tasks []task // by number
 }
-
-// Todo says by level and row what is left to do for each chunk row.
-type Todo [][]task
 
 type task = uint8
 
@@ -132,23 +125,27 @@ const (
 	encode
 )
 
-// Wants reports whether a chunk row must be made.
-func (t Todo) Wants(b ChunkRow) bool { return t[b.Level][b.Row] != nothing }
+func (t Todo) task(b ChunkRow) *task { return &t.tasks[t.of.Number(b)] }
 
-// Missing returns what is left to do, given the items that any process has.
-func (s Shape) Missing(have map[Key]bool) Todo {
-	todo := make(Todo, len(s.Levels))
-	for level := len(s.Levels) - 1; level >= 0; level-- {
-		todo[level] = make([]task, s.ChunkRows(level))
-		for row := range todo[level] {
-			b := ChunkRow{level, row}
-			for _, k := range s.products(b) {
-				if todo.Wants(k.ChunkRow) && !have[k] {
-					todo[level][row] = reduce
+// Wants reports whether a chunk row must be made.
+func (t Todo) Wants(b ChunkRow) bool { return *t.task(b) != nothing }
+
+// Missing returns what is left to do, given the items that any process has. have may be nil.
+func (s *Planes) Missing(have func(Key) bool) Todo {
+	todo := Todo{s, slices.Repeat([]task{encode}, s.Len())}
+	for plane := 0; have != nil && plane < s.Count(); plane++ {
+		p := s.Of(plane)
+		for level := len(p.Levels) - 1; level >= 0; level-- {
+			for row := range p.ChunkRows(level) {
+				b := ChunkRow{plane, level, row}
+				lacks := func(k Key) bool { return todo.Wants(k.ChunkRow) && !have(k) }
+				switch {
+				case !have(b.Chunks()):
+				case slices.ContainsFunc(p.products(b), lacks):
+					*todo.task(b) = reduce
+				default:
+					*todo.task(b) = nothing
 				}
-			}
-			if !have[b.Chunks()] {
-				todo[level][row] = encode
 			}
 		}
 	}

@@ -1,0 +1,127 @@
+package raster
+
+import (
+	"image"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/raster/chunkrows"
+	"halorun/internal/storage"
+)
+
+// A stack is read through a source of planes. A format is such a source, and a view is a source over another:
+//
+//	TIFF, Zarr, .npy, files ──► series ──► projection ──► range of pages ──► Stack
+
+// planeSource gives the planes of an image. It is safe for concurrent use.
+type planeSource interface {
+	// arrangement returns the same value in every process. The caller must not change it.
+	arrangement() *Arrangement
+	// parse returns the header of a plane, from 0. Its cost does not grow with the number of planes. A bare header gives
+	// the same samples, but may lack notices, and metadata that no operation uses.
+	parse(plane int, o Options, bare bool) (*header, error)
+}
+
+// layerSource is a planeSource whose Arrangement has layers.
+type layerSource interface {
+	planeSource
+	// layer returns the reader of some planes of one layer, in ascending order.
+	layer(planes []int, o Options) (*layerReader, error)
+}
+
+// layerReader reads planes that share their chunks. Its functions are safe for concurrent use.
+type layerReader struct {
+	chunkrows.Grid
+	// read decodes each chunk under an area once. dst has the rows of each plane, all of the same number and length, as
+	// the access of its header delivers them. The rows of a plane that is not wanted are nil.
+	read     func(x, y int, dst [][][]byte) error
+	prefetch func(area image.Rectangle, v *storage.Prefetch) // may be nil
+	work     int64                                           // memory of a call of read
+	decoded  func() int64                                    // pixels of all planes so far
+}
+
+// Arrangement says which planes an image has, and where they lie.
+type Arrangement struct {
+	Count int
+	// Series has the images with their axes; usually there is one. It is nil if the planes fit no axes, and NoAxes
+	// then says why.
+	Series []metadata.Series `json:",omitempty"`
+	NoAxes string            `json:",omitempty"`
+	// Groups has the plate and the wells around the series, if there are any.
+	Groups []metadata.Group `json:",omitempty"`
+	// Alike says that all planes of a series have the same size, samples and chunks, so one header stands for all.
+	Alike bool `json:",omitempty"`
+	// Layer has the layer of each plane, numbered from 0 in the order of their first planes. The planes of a layer share
+	// their chunks. It is nil if no planes do, or if single planes of a chunk should be read by themselves.
+	Layer metadata.Numbers `json:",omitempty"`
+	// Pages has the page of the TIFF, from 1, from which each plane comes. It is nil unless INPUT is a TIFF whose own
+	// description holds for these planes. With Projected, each stands for all pages along z.
+	Pages     metadata.Numbers `json:",omitempty"`
+	Projected bool             `json:",omitempty"`
+	// First is Options.Page for the first plane alone, less 1.
+	First   int      `json:",omitempty"`
+	Notices []string `json:",omitempty"`
+	// Index is what spares other processes the search for the planes; see Options.Index.
+	Index []byte `json:",omitempty"`
+}
+
+// planes returns the source of the planes that the options choose.
+func (f file) planes(o Options) (planeSource, error) {
+	var stored planeSource = onePlane{f}
+	if f.Reads.stack != nil && o.Geometry == nil {
+		var err error
+		if stored, err = f.Reads.stack(f, o); err != nil {
+			return nil, err
+		}
+	}
+	if o.Project != "" {
+		return f.projected(stored)
+	}
+	return stored, nil
+}
+
+// onePlane is the source of a format without pages.
+type onePlane struct{ file }
+
+func (onePlane) arrangement() *Arrangement {
+	return &Arrangement{Count: 1, Series: []metadata.Series{{Planes: metadata.Planes{Places: make(metadata.Places, 1)}}}}
+}
+
+func (p onePlane) parse(_ int, o Options, _ bool) (*header, error) { return p.file.parse(o) }
+
+// pages is the source of a format that parses each page by itself.
+type pages struct {
+	file
+	Arrangement
+}
+
+func (p *pages) arrangement() *Arrangement { return &p.Arrangement }
+
+func (p *pages) parse(plane int, o Options, _ bool) (*header, error) {
+	o.Page = plane + 1
+	return p.parseProjected(p.in, o)
+}
+
+func (a *Arrangement) setPlanes(planes metadata.Planes, err error) {
+	if err != nil {
+		a.NoAxes = err.Error()
+	} else {
+		a.Series = []metadata.Series{{Planes: planes}}
+	}
+}
+
+// projected returns the view of Options.Project.
+func (f file) projected(stored planeSource) (planeSource, error) {
+	first, err := FirstPages(f.in)
+	if err != nil {
+		return nil, err
+	}
+	all := stored.arrangement()
+	p := &pages{f, Arrangement{Count: len(first), NoAxes: all.NoAxes, Alike: all.Alike, Projected: true}}
+	if all.Pages != nil {
+		p.Pages = first
+	}
+	if all.Series != nil {
+		p.setPlanes(all.Series[0].Projected(first))
+	}
+	return p, nil
+}

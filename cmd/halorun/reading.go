@@ -1,6 +1,8 @@
 package main
 
 import (
+	"strings"
+
 	"github.com/urfave/cli/v2"
 
 	"halorun/cmd/halorun/cmdline"
@@ -13,10 +15,13 @@ import (
 func readFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringFlag{Name: "geometry", Usage: "size of a raw 8-bit INPUT: `G` is WIDTHxHEIGHTxCHANNELS[:OFFSET], OFFSET in bytes"},
-		cmdline.AnyOf(&cli.StringFlag{Name: "page", DefaultText: "the only page", Usage: "read page `N` of a TIFF, from 1; all: write each page to the folder OUTPUT, or all to one TIFF or OME-Zarr"}, allPages).
-			Matching(pageForm, `^(`+allPages+`|0*[1-9][0-9]*)$`),
-		cmdline.OneOf(&cli.StringFlag{Name: "project", Usage: "reduce the z axis of a TIFF or Zarr stack, or all pages if it has no axes, to their `max`, mean or median; --page then counts the results"},
-			raster.ProjectMax, raster.ProjectMean, raster.ProjectMedian),
+		cmdline.OneOf(&cli.StringFlag{Name: "stack", Usage: "the files of the folder, pattern or list INPUT are the planes of one image along `z`, t or c, in natural order: 2 before 10"}, "z", "t", "c"),
+		&cli.StringFlag{Name: "axes", DefaultText: "as the file says", Usage: "the dimensions of a .npy, a plain Zarr or a TIFF's pages have this `ORDER` of t, c, z, y and x, such as zyx"},
+		cmdline.Matching(&cli.StringFlag{Name: "series", DefaultText: "all", Usage: "read only image `N` of a file with several positions or fields, from 0"}, "the number of a series, counted from 0", `^[0-9]+$`),
+		cmdline.AnyOf(&cli.StringFlag{Name: "page", DefaultText: "the only page", Usage: "read page `N` of a stack, from 1; all, or a range such as 10-20: write each page to the folder OUTPUT, or all to one TIFF, OME-Zarr or .npy"}, allPages).
+			Matching(pageForm, `^(`+allPages+`|0*[1-9][0-9]*(-0*[1-9][0-9]*)?)$`),
+		cmdline.AnyOf(&cli.StringFlag{Name: "project", Usage: "reduce the z axis of a stack, or all pages if it has no axes, by `METHOD`: max, min, mean, median, sum or std; t:METHOD reduces time; --page then counts the results"}, raster.ProjectMethods()...).
+			Matching("a method such as max, or an axis and a method such as t:median", `^([zt]:)?(`+strings.Join(raster.ProjectMethods(), "|")+`)$`),
 		cmdline.AnyOf(&cli.StringFlag{Name: "input-level", DefaultText: "0", Usage: "read the reduced copy `N` of INPUT; 0: the full size; auto: the smallest that is twice the result of a leading thumbnail or resize"}, "auto").
 			Matching("the number of a level, or auto", `^(auto|[0-9]+)$`),
 		&cli.StringFlag{Name: "bands", DefaultText: "all but alpha", Usage: "use only the bands in `LIST`, from 1: 2 as grey, 4,3,2 as red, green, blue, or any number of them"},
@@ -54,4 +59,4 @@ func parseRecipe(c *cli.Context, r *recipe.Recipe) error {
 // allPages is the value of --page that writes each page to a picture of its own.
 const allPages = "all"
 
-const pageForm = "the number of a page, counted from 1, or all"
+const pageForm = "the number of a page, counted from 1, a range such as 10-20, or all"

@@ -44,7 +44,7 @@ type Options struct {
 	Scale    *Scale    `json:"scale,omitempty"`    // the samples that become black and white
 	Depth    string    `json:"depth,omitempty"`    // DepthKeep, Depth8, Depth16 or DepthFloat; "": see Keeps
 	Nodata   string    `json:"nodata,omitempty"`   // NodataFile, or a dtype.Nodata
-	Project  string    `json:"project,omitempty"`  // ProjectMax, ProjectMean or ProjectMedian; Page then counts the projections
+	Project  string    `json:"project,omitempty"`  // as ParseProject returns it; Page then counts the projections
 	Strip    bool      `json:"strip,omitempty"`    // drops all metadata
 	Strict   bool      `json:"strict,omitempty"`   // refuses damaged JPEGs that could be read in part
 	NoPlace  bool      `json:"no_place,omitempty"` // drops where the picture was taken
@@ -221,6 +221,29 @@ func ParseBands(s string) ([]int, error) {
 		return nil, option.Errorf("bands", ": use at most %d bands, not %d", MaxBands, len(bands))
 	}
 	return bands, nil
+}
+
+// ParseAxes checks a value of Options.Axes, and returns it in lower case.
+func ParseAxes(s string) (string, error) {
+	axes, known := strings.ToLower(s), 0
+	for _, letter := range "tczyx" {
+		if strings.ContainsRune(axes, letter) {
+			known++
+		}
+	}
+	if known < len(axes) || !strings.Contains(axes, "y") || !strings.Contains(axes, "x") {
+		return "", option.Errorf("axes", " %.20q: use y, x and any of t, c and z, each once, in the order of the dimensions, such as zyx", s)
+	}
+	return axes, nil
+}
+
+// ParseAlong checks a value of Options.Along.
+func ParseAlong(s string) (string, error) {
+	axis := strings.ToLower(s)
+	if axis != "z" && axis != "t" && axis != "c" {
+		return "", option.Errorf("stack", " %.20q: use z, t or c", s)
+	}
+	return axis, nil
 }
 
 // ParseDepth checks a value of Options.Depth.

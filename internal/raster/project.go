@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"image"
 	"slices"
+	"strings"
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/tiff"
@@ -14,15 +15,31 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// Values of Options.Project.
-const ProjectMax, ProjectMean, ProjectMedian = "max", "mean", "median"
+// Methods of Options.Project.
+const (
+	ProjectMax, ProjectMin, ProjectMean   = "max", "min", "mean"
+	ProjectMedian, ProjectSum, ProjectStd = "median", "sum", "std"
+)
 
-// ParseProject checks a value of Options.Project.
+// ProjectMethods lists the methods of Options.Project.
+func ProjectMethods() []string {
+	return []string{ProjectMax, ProjectMin, ProjectMean, ProjectMedian, ProjectSum, ProjectStd}
+}
+
+// ParseProject checks a value of Options.Project, which is [AXIS:]METHOD.
 func ParseProject(s string) (string, error) {
-	if s != ProjectMax && s != ProjectMean && s != ProjectMedian {
-		return "", option.Errorf("project", " %.20q: use max, mean or median", s)
+	if _, method := splitProject(s); !slices.Contains(ProjectMethods(), method) {
+		return "", option.Errorf("project", " %.20q: use %s; z: or t: before it names the axis", s, enumerate(ProjectMethods(), "or"))
 	}
 	return s, nil
+}
+
+// splitProject returns the parts of Options.Project. The axis may be "".
+func splitProject(s string) (axis, method string) {
+	if strings.HasPrefix(s, "z:") || strings.HasPrefix(s, "t:") {
+		return s[:1], s[2:]
+	}
+	return "", s
 }
 
 // zStacks returns the stored pages of each page that Options.Project leaves.

@@ -59,7 +59,10 @@ var Settings = []Setting{
 	field("geometry", func(r *Recipe) **raster.Geometry { return &r.Read.Geometry }, raster.ParseGeometry, func(g *raster.Geometry) string {
 		return fmt.Sprintf("%dx%dx%d:%d", g.Width, g.Height, g.Channels, g.Offset)
 	}),
-	field("page", func(r *Recipe) *int { return &r.Read.Page }, parsePage, strconv.Itoa),
+	field("stack", func(r *Recipe) *string { return &r.Read.Along }, raster.ParseAlong, strings.Clone),
+	field("axes", func(r *Recipe) *string { return &r.Read.Axes }, raster.ParseAxes, strings.Clone),
+	field("series", func(r *Recipe) *int { return &r.Read.Series }, parseSeries, func(n int) string { return strconv.Itoa(n - 1) }),
+	{"page", parsePages, pagesText},
 	field("project", func(r *Recipe) *string { return &r.Read.Project }, raster.ParseProject, strings.Clone),
 	field("input-level", func(r *Recipe) *int { return &r.Read.Level }, raster.ParseLevel, raster.FormatLevel),
 	{
@@ -116,13 +119,38 @@ func parseFormat(s string) (string, error) {
 	return format, nil
 }
 
-func parsePage(s string) (int, error) {
-	const most = 1 << 24 // more pages than any TIFF is expected to have
+// mostPlanes is more than any file is expected to have.
+const mostPlanes = 1 << 24
+
+func parseSeries(s string) (int, error) {
 	n, err := strconv.Atoi(s)
-	if err != nil || n < 1 || n > most {
-		return 0, option.Errorf("page", " %.20q: use the number of a page, counted from 1", s)
+	if err != nil || n < 0 || n > mostPlanes {
+		return 0, option.Errorf("series", " %.20q: use the number of a series, counted from 0", s)
 	}
-	return n, nil
+	return n + 1, nil
+}
+
+func parsePages(r *Recipe, s string) error {
+	var pages [2]int
+	for i, text := range strings.SplitN(s, "-", 2) {
+		n, err := strconv.Atoi(text)
+		if err != nil || n < max(1, pages[0]) || n > mostPlanes {
+			return option.Errorf("page", " %.20q: use the number of a page, counted from 1, or a range such as 10-20", s)
+		}
+		pages[i] = n
+	}
+	r.Read.Page, r.Read.LastPage = pages[0], pages[1]
+	return nil
+}
+
+func pagesText(r *Recipe) string {
+	switch {
+	case r.Read.LastPage > 0:
+		return fmt.Sprintf("%d-%d", r.Read.Page, r.Read.LastPage)
+	case r.Read.Page > 0:
+		return strconv.Itoa(r.Read.Page)
+	}
+	return ""
 }
 
 func parseStrip(r *Recipe, s string) error {

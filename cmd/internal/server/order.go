@@ -33,7 +33,7 @@ func parseOrder(v url.Values, limits Limits) (o order, err error) {
 			err = o.parseOps(values, limits)
 		case name == "page" && values[0] == "all":
 			o.AllPages = true
-		case s != nil:
+		case s != nil && name != "stack": // a request has one file
 			err = s.Parse(&o.Recipe, values[0])
 			o.Mean(name)
 		default:

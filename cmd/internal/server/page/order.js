@@ -81,7 +81,7 @@ export function showOutput(changed) {
 
 const readingFields = {
   page: { type: "number", min: 1, placeholder: "page or frame, from 1" },
-  project: { type: "text", placeholder: "max, mean or median along z" },
+  project: { type: "text", placeholder: "such as max along z, or t:median" },
   bands: { type: "text", placeholder: "such as 1, or 4,3,2" },
   scale: { type: "text", placeholder: "black,white such as 0,4095, or auto" },
   depth: { type: "text", placeholder: "keep, 8, 16 or float" },

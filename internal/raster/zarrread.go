@@ -102,12 +102,33 @@ type Chunks = zarr.Found
 // zarrCacheBytes is the most memory for chunks that have several pages.
 const zarrCacheBytes = 256 << 20
 
-func parseZarr(src *io.SectionReader, o Options) (_ *header, err error) {
-	m, _ := o.parsed.(*zarr.Image)
-	if m == nil {
-		if m, err = openZarr(src); err != nil {
+// zarrImage is an image whose metadata has been read, with what all its pages have in common.
+type zarrImage struct {
+	*zarr.Image
+	first metadata.Metadata // of page 0 of level 0
+	rgb   bool
+}
+
+func newZarrImage(m *zarr.Image) *zarrImage {
+	first := m.Metadata(0, 0)
+	return &zarrImage{m, first, metadata.AreRGB(first.Channels(m.Bands))}
+}
+
+// zarrPage is Options.parsed for a Zarr.
+type zarrPage struct {
+	*zarrImage
+	bare    bool // as for planeSource.parse
+	layered bool // other pages are read through layers, so no chunk is kept for them
+}
+
+func parseZarr(src *io.SectionReader, o Options) (*header, error) {
+	m, ok := o.parsed.(zarrPage)
+	if !ok {
+		image, err := openZarr(src)
+		if err != nil {
 			return nil, err
 		}
+		m.zarrImage = newZarrImage(image)
 	}
 	switch pages := m.Pages(); {
 	case o.Page == 0 && pages > 1:
@@ -115,10 +136,7 @@ func parseZarr(src *io.SectionReader, o Options) (_ *header, err error) {
 	case o.Page > pages:
 		return nil, option.Errorf("page", " %d: the Zarr has the pages 1 to %d", o.Page, pages)
 	}
-	h := &header{orientation: 1, parsed: m, damage: func() (none Damage) { return none }}
-	for _, l := range m.Levels {
-		h.levels = append(h.levels, [2]int{l.Width, l.Height})
-	}
+	h := &header{orientation: 1, parsed: m, levels: m.sizes(), damage: func() (none Damage) { return none }}
 	level, err := o.level(h.levels, h.orientation)
 	if err != nil {
 		return nil, err
@@ -126,7 +144,10 @@ func parseZarr(src *io.SectionReader, o Options) (_ *header, err error) {
 	found := m.Search(level, o.listZarr, o.Chunks)
 	page := max(1, o.Page) - 1
 	p := m.Plane(level, page)
-	h.Info = Info{Width: p.Width, Height: p.Height, Meta: m.Metadata(max(0, o.Level), page), Labels: m.Labels, Chunks: found, Notices: slices.Clone(m.Notices)}
+	h.Info = Info{Width: p.Width, Height: p.Height, Meta: m.first, Labels: m.Labels, Chunks: found, Notices: slices.Clone(m.Notices)}
+	if o.Level > 0 || page > 0 && !m.bare {
+		h.Meta = m.Metadata(max(0, o.Level), page)
+	}
 	switch {
 	case found == zarr.NoChunk:
 		h.Notices = append(h.Notices, "no chunk was found, so all samples are the fill value; unless the picture is empty, check that the Zarr is complete")
@@ -136,24 +157,18 @@ func parseZarr(src *io.SectionReader, o Options) (_ *header, err error) {
 	case found == zarr.NestedChunk && m.Plain:
 		h.Corrections = append(h.Corrections, "nested chunks of Zarr")
 	}
-	h.stored, h.downsample = zarrLayout(m, p), p.Downsample
+	h.stored, h.downsample = m.layout(p), p.Downsample
 	if o.Level == AutoLevel {
 		h.Full = h.levels[0]
 	}
 	h.deliver = func(s *samples.Step) error {
 		cache := min(o.budget().memory/4, zarrCacheBytes)
-		if o.Memory == math.MaxInt64 { // the caller wants to know the least memory, and sets the limit later
+		if m.layered || o.asksLeast() {
 			cache = 0
 		}
 		p.Deliver(s, int(cache))
 		each, shared := p.Memory()
-		b := &chunks{read: p.ReadArea, work: each, packed: p.Compression != "none"}
-		b.Width, b.Height = p.Block()
-		if o.prefetches("") {
-			b.Width, b.Height = p.Joined()
-			b.prefetch = func(area image.Rectangle, v *storage.Prefetch) { prefetchZarr(p, o, area, v) }
-		}
-		h.setChunks(b)
+		h.setChunks(zarrChunks(p, o))
 		h.takes.memory, h.decoded = h.takes.memory+shared, p.Decoded
 		if most := o.mostForChunk(); each > most {
 			return fmt.Errorf("decoding a chunk of this Zarr takes %s of memory, more than the limit of %s; raise option memory, or save the array with smaller chunks",
@@ -164,8 +179,31 @@ func parseZarr(src *io.SectionReader, o Options) (_ *header, err error) {
 	return h, nil
 }
 
-// zarrLayout treats samples as those of a .npy.
-func zarrLayout(m *zarr.Image, p *zarr.Plane) samples.Layout {
+// asksLeast reports whether the caller wants to know the least memory, and sets the limit later.
+func (o Options) asksLeast() bool { return o.Memory == math.MaxInt64 }
+
+// zarrChunks returns the access to a plane that has its step.
+func zarrChunks(p *zarr.Plane, o Options) *chunks {
+	b := &chunks{read: p.ReadArea, packed: p.Compression != "none"}
+	b.work, _ = p.Memory()
+	b.Width, b.Height = p.Block()
+	if o.prefetches("") {
+		b.Width, b.Height = p.Joined()
+		b.prefetch = func(area image.Rectangle, v *storage.Prefetch) { prefetchZarr(p, o, area, v) }
+	}
+	return b
+}
+
+// sizes returns header.levels.
+func (m *zarrImage) sizes() (levels [][2]int) {
+	for _, l := range m.Levels {
+		levels = append(levels, [2]int{l.Width, l.Height})
+	}
+	return levels
+}
+
+// layout treats samples as those of a .npy.
+func (m *zarrImage) layout(p *zarr.Plane) samples.Layout {
 	l := bandsOf(m.Bands, 8*m.Size)
 	if m.Alpha {
 		l = bandsOf(m.Bands-1, 8*m.Size)
@@ -175,7 +213,7 @@ func zarrLayout(m *zarr.Image, p *zarr.Plane) samples.Layout {
 	if m.Name == "bool" {
 		l.White, l.Stretched = 1, true
 	}
-	l.NotRGB = l.NotRGB || !metadata.AreRGB(m.Metadata(0, 0).Channels(m.Bands))
+	l.NotRGB = l.NotRGB || !m.rgb
 	if m.Type != dtype.Uint8 {
 		l.NoRange = fmt.Errorf("a Zarr of type %s needs option scale=MIN,MAX: MIN becomes black and MAX white", m.Name)
 	}

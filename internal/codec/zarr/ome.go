@@ -217,8 +217,15 @@ func (m *Image) Planes() (p metadata.Planes, err error) {
 		return p, unsupportedf("Zarr stack with further axes besides z, channels and time; choose a plane with option page")
 	}
 	p.Z.Size, p.T.Size = depth, times
-	for page := range m.Pages() {
-		p.Places = append(p.Places, metadata.Place{Z: page % depth, T: page / depth})
-	}
+	p.Places = Places(depth, times)
 	return p, nil
+}
+
+// Places returns those of the pages of an image with the given sizes along z and time.
+func Places(depth, times int) metadata.Places {
+	places := make(metadata.Places, depth*times)
+	for page := range places {
+		places[page] = metadata.Place{Z: page % depth, T: page / depth}
+	}
+	return places
 }

@@ -11,7 +11,8 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// Plane reads one page of one level. After Deliver, its methods are safe for concurrent use.
+// Plane reads one page of one level, or several that share their chunks. After Deliver, its methods are safe for
+// concurrent use.
 type Plane struct {
 	Level
 	// Interleaved says that a Step gets whole pixels, and not a row for each band.
@@ -19,7 +20,9 @@ type Plane struct {
 
 	image      *Image
 	chunkAt    []int // the first chunk that has the page
-	offset     int   // of the page in its chunks
+	offset     int   // of the first page in its chunks
+	offsets    []int // of each page, from offset on
+	layer      bool  // chunks are decoded for all their pages
 	x, y, band chunkAxis
 	pages      int // in a chunk
 
@@ -33,8 +36,8 @@ type Plane struct {
 // chunkAxis is an axis of a chunk.
 type chunkAxis struct{ size, stride int }
 
-// sharedChunks holds chunks of several pages. All pictures of a process share it, since a stack opens its input
-// again for each page.
+// sharedChunks holds chunks of several pages. All pictures of a process share it, since the input is opened again
+// for each page that becomes a file of its own.
 var sharedChunks cache[chunkKey]
 
 type chunkKey struct {
@@ -53,7 +56,7 @@ const (
 
 // Plane returns a page of a level. Both count from 0.
 func (m *Image) Plane(level, page int) *Plane {
-	p := &Plane{Level: m.Levels[level], image: m, band: chunkAxis{size: 1}, pages: 1}
+	p := &Plane{Level: m.Levels[level], image: m, band: chunkAxis{size: 1}, pages: 1, offsets: []int{0}}
 	a := p.files.array
 	along := func(axis int) chunkAxis { return chunkAxis{a.chunk[axis], a.strides[axis]} }
 	p.x, p.y = along(m.x), along(m.y)
@@ -91,6 +94,7 @@ func (p *Plane) Deliver(step *samples.Step, cacheBytes int) {
 	packing, chunk, span := p.files.packing, p.files.chunkBytes(), p.span(p.x.size, p.y.size)
 	fits, apart := p.pages > 1 && chunk <= cacheBytes/2, p.band.size == 1 || p.band.stride >= span
 	switch {
+	case p.layer:
 	case fits && p.image.distant != nil && (packing.compressor != nil || span < 2*sliceBytes): // a part takes several requests
 	case packing.slices() && packing.compressor == nil:
 		p.inParts = true
@@ -126,12 +130,12 @@ func (p *Plane) extent(group []int, width, height int) int {
 	if !p.inParts {
 		return p.files.chunkBytes()
 	}
-	return p.span(width, height) + (group[len(group)-1]-group[0])*p.band.stride
+	return p.span(width, height) + (group[len(group)-1]-group[0])*p.band.stride + slices.Max(p.offsets)
 }
 
 // inPlace reports whether the step can read rows where they were decoded, without much memory for other values.
 func (p *Plane) inPlace() bool {
-	return p.x.stride == p.valueBytes() && (p.pages == 1 || len(p.groups) == 1)
+	return p.x.stride == p.valueBytes() && (p.pages < 2*len(p.offsets) || len(p.groups) == 1)
 }
 
 // Memory returns about how many bytes a call of ReadArea takes, and how many all calls share.
@@ -142,7 +146,7 @@ func (p *Plane) Memory() (each, shared int64) {
 		n := p.extent(group, width, height)
 		largest = max(largest, n)
 		if !p.inPlace() {
-			n = len(group) * width * height * p.valueBytes()
+			n = len(p.offsets) * len(group) * width * height * p.valueBytes()
 		}
 		kept += n
 	}
@@ -158,7 +162,7 @@ func (p *Plane) Memory() (each, shared int64) {
 	return int64(kept), int64(min(float64(p.cacheBytes), whole))
 }
 
-// Decoded returns how many pixels of the page have been decoded, including repetitions.
+// Decoded returns how many pixels of the pages have been decoded, including repetitions.
 func (p *Plane) Decoded() int64 { return p.decoded.Load() }
 
 // reading holds the buffers of one goroutine.
@@ -172,23 +176,36 @@ type reading struct {
 	rows    [][]byte
 }
 
-// view is an area of a band, beginning with its top left pixel.
+// view is an area of a band in all pages, beginning with its top left pixel.
 type view struct {
-	bytes  []byte
-	stride int
+	bytes   []byte
+	stride  int
+	offsets []int // of the pages; if it is nil, they are apart by the same distance
+	apart   int
+}
+
+func (v *view) page(i int) []byte {
+	if v.offsets != nil {
+		return v.bytes[v.offsets[i]:]
+	}
+	return v.bytes[i*v.apart:]
 }
 
 var readings = sync.Pool{New: func() any { return new(reading) }}
 
 // ReadArea reads the area whose top left pixel is at x and y. The rows of dst have the same length.
-func (p *Plane) ReadArea(x, y int, dst [][]byte) error {
-	if len(dst) == 0 {
+func (p *Plane) ReadArea(x, y int, dst [][]byte) error { return p.ReadAreas(x, y, [][][]byte{dst}) }
+
+// ReadAreas is ReadArea for each page. The rows of a page that is not wanted are nil.
+func (p *Plane) ReadAreas(x, y int, dst [][][]byte) error {
+	wanted := slices.IndexFunc(dst, func(rows [][]byte) bool { return len(rows) > 0 })
+	if wanted < 0 {
 		return nil
 	}
 	size := p.step.PixelBytes()
-	end := x + len(dst[0])/size
-	if y < 0 || len(dst) > p.Height-y || x < 0 || end > p.Width {
-		return fmt.Errorf("%d×%d pixels at %d,%d lie outside the Zarr, which has %d×%d", end-x, len(dst), x, y, p.Width, p.Height)
+	right, bottom := x+len(dst[wanted][0])/size, y+len(dst[wanted])
+	if y < 0 || bottom > p.Height || x < 0 || right > p.Width {
+		return fmt.Errorf("%d×%d pixels at %d,%d lie outside the Zarr, which has %d×%d", right-x, bottom-y, x, y, p.Width, p.Height)
 	}
 	r := readings.Get().(*reading)
 	defer func() {
@@ -201,36 +218,57 @@ func (p *Plane) ReadArea(x, y int, dst [][]byte) error {
 		r.buffers, r.views, r.rows = make([][]byte, n), make([]view, n), make([][]byte, n)
 	}
 	r.chunk = append(r.chunk[:0], p.chunkAt...)
-	for _, most := p.Block(); len(dst) > 0; {
-		rows := dst[:min(len(dst), most, p.y.size-y%p.y.size)]
-		for left, width := x, 0; left < end; left += width {
-			width = min(end-left, p.x.size-left%p.x.size)
-			if err := p.decode(r, left, y, width, len(rows)); err != nil {
+	_, most := p.Block()
+	for top, height := y, 0; top < bottom; top += height {
+		height = min(bottom-top, most, p.y.size-top%p.y.size)
+		for left, width := x, 0; left < right; left += width {
+			width = min(right-left, p.x.size-left%p.x.size)
+			if err := p.decode(r, left, top, width, height); err != nil {
 				return err
 			}
-			for i, row := range rows {
-				for _, group := range p.groups {
-					for _, band := range group {
-						r.rows[band] = r.views[band].bytes[i*r.views[band].stride:]
-					}
+			for page, rows := range dst {
+				if len(rows) > 0 {
+					p.convert(r, page, rows[top-y:][:height], (left-x)*size, width*size)
 				}
-				p.step.Row(row[(left-x)*size:][:width*size], r.rows, 0, nil)
 			}
 		}
-		y, dst = y+len(rows), dst[len(rows):]
 	}
 	return nil
+}
+
+// convert passes the views of a page through the step, into n bytes of each row from at on.
+func (p *Plane) convert(r *reading, page int, rows [][]byte, at, n int) {
+	if p.step.Copies() { // rows of chunks are so short that a call of the step would take longer than the copy
+		v := &r.views[p.groups[0][0]]
+		src := v.page(page)
+		for i, row := range rows {
+			copy(row[at:][:n], src[i*v.stride:])
+		}
+		return
+	}
+	for i, row := range rows {
+		for _, group := range p.groups {
+			for _, band := range group {
+				v := &r.views[band]
+				r.rows[band] = v.page(page)[i*v.stride:]
+			}
+		}
+		p.step.Row(row[at:][:n], r.rows, 0, nil)
+	}
 }
 
 // decode sets the views of an area that lies within one chunk of each band.
 func (p *Plane) decode(r *reading, x, y, width, height int) error {
 	m, rowBytes := p.image, width*p.valueBytes()
 	r.chunk[m.x], r.chunk[m.y] = x/p.x.size, y/p.y.size
-	if p.inParts {
-		p.decoded.Add(int64(width * height))
-	} else {
-		p.decoded.Add(int64(min(p.x.size, p.Width-x+x%p.x.size) * min(p.y.size, p.Height-y+y%p.y.size)))
+	pixels := width * height
+	if !p.inParts {
+		pixels = min(p.x.size, p.Width-x+x%p.x.size) * min(p.y.size, p.Height-y+y%p.y.size)
 	}
+	if p.layer {
+		pixels *= p.pages
+	}
+	p.decoded.Add(int64(pixels))
 	for _, group := range p.groups {
 		first := group[0]
 		if m.band >= 0 {
@@ -245,17 +283,20 @@ func (p *Plane) decode(r *reading, x, y, width, height int) error {
 			return err
 		}
 		for _, band := range group {
-			switch own := &r.buffers[band]; {
+			switch own, at := &r.buffers[band], (band-first)*p.band.stride; {
 			case values == nil:
 				*own = resized(*own, rowBytes)
 				samples.Repeat(*own, p.files.fill)
-				r.views[band] = view{*own, 0}
+				r.views[band] = view{bytes: *own}
 			case p.inPlace():
-				r.views[band] = view{values[(band-first)*p.band.stride:], p.y.stride}
+				r.views[band] = view{bytes: values[at:], stride: p.y.stride, offsets: p.offsets}
 			default:
-				*own = resized(*own, height*rowBytes)
-				p.gather(*own, values[(band-first)*p.band.stride:], width)
-				r.views[band] = view{*own, rowBytes}
+				area := height * rowBytes
+				*own = resized(*own, len(p.offsets)*area)
+				for page, offset := range p.offsets {
+					p.gather((*own)[page*area:][:area], values[at+offset:], width)
+				}
+				r.views[band] = view{bytes: *own, stride: rowBytes, apart: area}
 			}
 		}
 	}
@@ -323,9 +364,10 @@ func (p *Plane) gather(dst, src []byte, width int) {
 		}
 		return
 	}
-	map[int]func(dst, src []byte, width, across, down int){1: gather[uint8], 2: gather[uint16], 4: gather[uint32], 8: gather[uint64]}[size](
-		dst, src, width, p.x.stride/size, p.y.stride/size)
+	gatherers[size](dst, src, width, p.x.stride/size, p.y.stride/size)
 }
+
+var gatherers = [...]func(dst, src []byte, width, across, down int){1: gather[uint8], 2: gather[uint16], 4: gather[uint32], 8: gather[uint64]}
 
 func gather[T any](dst, src []byte, width, across, down int) {
 	const columns = 32 // at a time, so that their lines stay in the processor's cache if they are far apart

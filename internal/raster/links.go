@@ -44,6 +44,8 @@ type Scope struct {
 	// The files below Folder count too, unless Takes is nil. Both are as for storage.Finder.
 	Folder string
 	Takes  func(name string, folder bool) bool
+	// Folders replaces Folder if it is not nil.
+	Folders []string
 }
 
 // Links reports whether the format's pictures refer to other files.

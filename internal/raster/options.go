@@ -106,6 +106,7 @@ type Options struct {
 	Background *colour.RGB `json:"background,omitempty"`
 
 	file         storage.File                  // that is being read
+	pool         *filePool                     // of a list; may be nil
 	nest         *nest                         // nil unless the file is a source of a VRT
 	adapt        func(*header, *Options) error // changes a parsed header before its samples are chosen; may be nil
 	pageAt       uint64                        // as tiff.Options.At

@@ -1,9 +1,11 @@
 package raster
 
 import (
+	"fmt"
 	"image"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/option"
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/storage"
 )
@@ -64,19 +66,78 @@ type Arrangement struct {
 	Index []byte `json:",omitempty"`
 }
 
+// Arrange returns the planes that the options give, before Page and LastPage choose among them.
+func Arrange(in storage.File, o Options) (_ *Arrangement, err error) {
+	defer func() { err = unlessFailed(in, err) }()
+	f, err := recognise(in, Options{Bands: []int{1}, Geometry: o.Geometry}) // as in Pages
+	if err != nil {
+		return nil, err
+	}
+	o.Page, o.LastPage = 0, 0
+	source, err := f.views(o)
+	if err != nil {
+		return nil, err
+	}
+	return source.arrangement(), nil
+}
+
+// HasViews reports whether the options give other planes than the pages of a file.
+func (o Options) HasViews() bool {
+	return o.Project != "" || o.Axes != "" || o.Along != "" || o.Series > 0
+}
+
 // planes returns the source of the planes that the options choose.
 func (f file) planes(o Options) (planeSource, error) {
-	var stored planeSource = onePlane{f}
-	if f.Reads.stack != nil && o.Geometry == nil {
-		var err error
-		if stored, err = f.Reads.stack(f, o); err != nil {
-			return nil, err
-		}
+	source, err := f.views(o)
+	if err != nil {
+		return nil, err
 	}
-	if o.Project != "" {
-		return f.projected(stored)
+	count := source.arrangement().Count
+	if source, err = pageRange(source, o); err != nil || o.Planes != "" || source.arrangement().Count == 1 {
+		return source, err
 	}
-	return stored, nil
+	several := &PagesError{Pages: count}
+	if f.Name != "tiff" {
+		several.Format = f.Title
+	}
+	switch {
+	case o.LastPage > 0:
+		return nil, fmt.Errorf("option page=%s is a range, but the result holds one page: %w", o.PagesText(), several)
+	case o.Project != "":
+		return nil, option.Errorf("project", " leaves %d pages, one for each %s; choose one with option page=N, or all with option page=all",
+			count, map[bool]string{true: "channel and time", false: "channel and depth"}[source.arrangement().Projected])
+	}
+	return nil, several
+}
+
+// views is planes for all pages.
+func (f file) views(o Options) (planeSource, error) {
+	if o.Along != "" && !f.isList() {
+		return nil, option.Errorf("stack", " needs a folder, a pattern or a list of files as INPUT")
+	}
+	if o.Page > 0 && o.Planes == MainPlanes { // the user has counted the pages, which may include a label
+		o.Planes = AllPlanes
+	}
+	source, err := f.stored(o)
+	if err == nil && !f.isList() { // whose files each have the series
+		source, err = oneSeries(source, o)
+	}
+	if err == nil && o.Project != "" {
+		return f.projected(source, o)
+	}
+	return source, err
+}
+
+// stored returns the planes of a file without any view.
+func (f file) stored(o Options) (planeSource, error) {
+	switch {
+	case f.Reads.stack != nil:
+		o.Page, o.LastPage = 0, 0
+		return f.Reads.stack(f, o)
+	case o.Axes != "":
+		return nil, option.Errorf("axes", " works only with a .npy, a Zarr or a TIFF, not with %s", f.Title)
+	}
+	return onePlane{f}, nil
 }
 
 // onePlane is the source of a format without pages.
@@ -98,7 +159,7 @@ func (p *pages) arrangement() *Arrangement { return &p.Arrangement }
 
 func (p *pages) parse(plane int, o Options, _ bool) (*header, error) {
 	o.Page = plane + 1
-	return p.parseProjected(p.in, o)
+	return p.file.parse(o)
 }
 
 func (a *Arrangement) setPlanes(planes metadata.Planes, err error) {
@@ -107,21 +168,4 @@ func (a *Arrangement) setPlanes(planes metadata.Planes, err error) {
 	} else {
 		a.Series = []metadata.Series{{Planes: planes}}
 	}
-}
-
-// projected returns the view of Options.Project.
-func (f file) projected(stored planeSource) (planeSource, error) {
-	first, err := FirstPages(f.in)
-	if err != nil {
-		return nil, err
-	}
-	all := stored.arrangement()
-	p := &pages{f, Arrangement{Count: len(first), NoAxes: all.NoAxes, Alike: all.Alike, Projected: true}}
-	if all.Pages != nil {
-		p.Pages = first
-	}
-	if all.Series != nil {
-		p.setPlanes(all.Series[0].Projected(first))
-	}
-	return p, nil
 }

@@ -12,9 +12,9 @@ import (
 
 // workspace holds the buffers of one goroutine for a piece of a projection.
 type workspace struct {
-	page, result, gathered []byte
-	sums                   []float64
-	counts                 []int32
+	pages, result, gathered []byte
+	sums, squares           []float64
+	counts                  []int32
 }
 
 var workspaces = sync.Pool{New: func() any { return new(workspace) }}
@@ -30,10 +30,10 @@ type number interface {
 type reduction[T number] struct {
 	*projection
 	*workspace
-	samples []T // of the page that read has read
-	read    func(page int) error
-	skips   bool
-	nodata  T
+	count, size int // of the pages, and of the samples of each
+	page        pageReader
+	skips       bool
+	nodata      T
 }
 
 // missing reports whether a value of sample i is left out.
@@ -43,127 +43,180 @@ func (r *reduction[T]) missing(i int, v T) bool {
 
 func (r *reduction[T]) isAlpha(i int) bool { return r.out.Alpha && (i+1)%r.out.Channels == 0 }
 
-// reduce fills w.result. read fills w.page.
-func reduce[T number](p *projection, w *workspace, read func(page int) error) error {
-	in := p.pages[0].info
-	r := &reduction[T]{projection: p, workspace: w, samples: dtype.View[T](w.page), read: read}
-	if v, ok := in.Nodata.In(in.Type); ok {
-		in.Type.Set(w.page, 0, v)
-		r.skips, r.nodata = true, r.samples[0]
+// reduce fills w.result.
+func reduce[T number](p *projection, w *workspace, read pageReader) error {
+	r := &reduction[T]{projection: p, workspace: w, count: len(p.stacks[0]), size: len(w.result) / p.out.Type.Bytes(), page: read}
+	if v, ok := p.in.Nodata.In(p.in.Type); ok {
+		p.in.Type.Set(w.pages, 0, v)
+		r.skips, r.nodata = true, dtype.View[T](w.pages)[0]
 	}
 	switch p.method {
-	case ProjectMax:
-		return r.max()
-	case ProjectMean:
-		return r.mean()
+	case ProjectMax, ProjectMin:
+		return r.extreme(p.method == ProjectMax)
+	case ProjectMean, ProjectSum:
+		return r.sum(p.method == ProjectMean)
+	case ProjectStd:
+		return r.deviation()
 	}
 	return r.median()
 }
 
-func (r *reduction[T]) max() error {
-	most := dtype.View[T](r.result)[:len(r.samples)]
-	for page := range r.pages {
-		switch err := r.read(page); {
-		case err != nil:
+// eachPage calls do with the samples of all pages, in their order.
+func (r *reduction[T]) eachPage(do func(page int, samples []T)) error {
+	for page := range r.count {
+		samples, err := r.page(page)
+		if err != nil {
 			return err
-		case page == 0:
-			copy(most, r.samples)
-		case !r.skips:
-			for i, v := range r.samples {
-				most[i] = max(most[i], v)
-			}
-		default:
-			for i, v := range r.samples {
-				if r.missing(i, most[i]) {
-					most[i] = v
-				} else if !r.missing(i, v) {
-					most[i] = max(most[i], v)
-				}
-			}
 		}
-	}
-	put := r.putter()
-	for i, v := range most {
-		if v != v {
-			put(i, math.NaN())
-		}
+		do(page, dtype.View[T](samples))
 	}
 	return nil
 }
 
-// mean adds in the order of pages.
-func (r *reduction[T]) mean() error {
-	r.sums, r.counts = resized(r.sums, len(r.samples)), resized(r.counts, len(r.samples))
-	sums, gaps := r.sums[:len(r.samples)], r.counts
-	clear(sums)
-	clear(gaps)
-	for page := range r.pages {
-		if err := r.read(page); err != nil {
-			return err
+func (r *reduction[T]) extreme(greatest bool) error {
+	result := dtype.View[T](r.result)
+	err := r.eachPage(func(page int, samples []T) {
+		best := result[:len(samples)]
+		switch {
+		case page == 0:
+			copy(best, samples)
+		case r.skips:
+			for i, v := range samples {
+				switch {
+				case r.missing(i, best[i]):
+					best[i] = v
+				case r.missing(i, v):
+				case greatest:
+					best[i] = max(best[i], v)
+				default:
+					best[i] = min(best[i], v)
+				}
+			}
+		case greatest:
+			for i, v := range samples {
+				best[i] = max(best[i], v)
+			}
+		default:
+			for i, v := range samples {
+				best[i] = min(best[i], v)
+			}
 		}
-		for i, v := range r.samples {
+	})
+	put := r.putter()
+	for i, v := range result {
+		if v != v {
+			put(i, math.NaN())
+		}
+	}
+	return err
+}
+
+// zeroed returns n zeros, in the memory of s if they fit.
+func zeroed[T any](s []T, n int) []T {
+	s = resized(s, n)
+	clear(s)
+	return s
+}
+
+// sum adds in the order of pages.
+func (r *reduction[T]) sum(averages bool) error {
+	r.sums, r.counts = zeroed(r.sums, r.size), zeroed(r.counts, r.size)
+	err := r.eachPage(func(_ int, samples []T) {
+		sums, gaps := r.sums[:len(samples)], r.counts
+		for i, v := range samples {
 			if r.missing(i, v) {
 				gaps[i]++
 			} else {
 				sums[i] += float64(v)
 			}
 		}
-	}
+	})
 	put := r.putter()
-	for i, sum := range sums {
-		put(i, sum/float64(len(r.pages)-int(gaps[i])))
+	for i, sum := range r.sums {
+		if valid := r.count - int(r.counts[i]); averages || valid == 0 {
+			sum /= float64(valid)
+		}
+		put(i, sum)
 	}
-	return nil
+	return err
+}
+
+// deviation is that of the population, by the method of Welford (1962).
+func (r *reduction[T]) deviation() error {
+	r.sums, r.squares, r.counts = zeroed(r.sums, r.size), zeroed(r.squares, r.size), zeroed(r.counts, r.size)
+	err := r.eachPage(func(_ int, samples []T) {
+		means, squares, counts := r.sums[:len(samples)], r.squares[:len(samples)], r.counts[:len(samples)]
+		for i, v := range samples {
+			if r.missing(i, v) {
+				continue
+			}
+			counts[i]++
+			before := float64(v) - means[i]
+			means[i] += before / float64(counts[i])
+			squares[i] += float64(before * (float64(v) - means[i]))
+		}
+	})
+	put := r.putter()
+	for i, squares := range r.squares {
+		put(i, math.Sqrt(squares/float64(r.counts[i])))
+	}
+	return err
 }
 
 // median needs the samples of all pages at once. A piece that is too large for that goes through a scratch file,
 // so that no chunk is decoded twice.
 func (r *reduction[T]) median() (err error) {
-	pages, size := len(r.pages), len(r.page)/len(r.samples)
-	part := min(len(r.samples), max(1, r.projection.gathered/pages/size))
+	size := r.in.Type.Bytes()
+	part := min(r.size, max(1, r.projection.gathered/r.count/size))
 	stride := part | 32 // not a power of 2, with which all pages would share a few lines of the cache
-	r.workspace.gathered = resized(r.workspace.gathered, pages*stride*size)
+	r.workspace.gathered = resized(r.workspace.gathered, r.count*stride*size)
 	all := r.workspace.gathered
 	var file *scratch.File
-	if part < len(r.samples) {
-		if file, err = scratch.New(r.budget.scratch); err != nil {
+	if part < r.size {
+		if file, err = scratch.New(r.options.Scratch); err != nil {
 			return err
 		}
 		defer file.Close()
 	}
-	for page := range pages {
-		if err = r.read(page); err == nil && file != nil {
-			_, err = file.WriteAt(r.page, int64(page)*int64(len(r.page)))
+	for page := range r.count {
+		samples, err := r.page(page)
+		if err == nil && file != nil {
+			_, err = file.WriteAt(samples, int64(page)*int64(len(samples)))
 		} else {
-			copy(all[page*stride*size:], r.page[:part*size])
+			copy(all[page*stride*size:], samples)
 		}
 		if err != nil {
 			return err
 		}
 	}
-	samples, column, put := dtype.View[T](all), make([]T, pages), r.putter()
-	for first := 0; first < len(r.samples); first += part {
-		n := min(part, len(r.samples)-first)
-		for page := 0; file != nil && page < pages; page++ {
-			if _, err := file.ReadAt(all[page*stride*size:][:n*size], int64(page)*int64(len(r.page))+int64(first*size)); err != nil {
+	for first := 0; first < r.size; first += part {
+		n := min(part, r.size-first)
+		for page := 0; file != nil && page < r.count; page++ {
+			if _, err := file.ReadAt(all[page*stride*size:][:n*size], (int64(page)*int64(r.size)+int64(first))*int64(size)); err != nil {
 				return err
 			}
 		}
-		for i := range n {
-			valid, spreads := column[:0], false
-			for at := i; at < len(samples); at += stride {
-				if v := samples[at]; !r.missing(first+i, v) {
-					valid, spreads = append(valid, v), spreads || v != v
-				}
-			}
-			if spreads || len(valid) == 0 {
-				put(first+i, math.NaN())
-			} else {
-				put(first+i, middle(valid))
-			}
-		}
+		r.selectMiddles(dtype.View[T](all), stride, first, n)
 	}
 	return nil
+}
+
+// selectMiddles sets n medians from first on. The samples of neighbouring pages lie stride apart.
+func (r *reduction[T]) selectMiddles(samples []T, stride, first, n int) {
+	column, put := make([]T, r.count), r.putter()
+	for i := range n {
+		valid, spreads := column[:0], false
+		for at := i; at < len(samples); at += stride {
+			if v := samples[at]; !r.missing(first+i, v) {
+				valid, spreads = append(valid, v), spreads || v != v
+			}
+		}
+		if spreads || len(valid) == 0 {
+			put(first+i, math.NaN())
+		} else {
+			put(first+i, middle(valid))
+		}
+	}
 }
 
 // middle returns the median of values without NaN, and changes their order. The result does not depend on the

@@ -88,7 +88,10 @@ type Stream interface {
 // Reader reads the rows of a picture. ReadRows may be called by several goroutines.
 type Reader struct {
 	name          string
-	file          storage.File
+	part          string       // as header.name
+	file          storage.File // that has the samples
+	root          io.Closer    // the file that was opened
+	manyFiles     bool
 	size          int64 // of the file
 	info          Info
 	stored        Stored
@@ -144,11 +147,24 @@ type header struct {
 	samples     Samples       // for Describe; zero: as in stored
 	compression string        // for Describe
 	parsed      any           // what the headers of all pages have in common; may be nil
+	file        *file         // that has the plane, if that is not the one that was opened
+	name        string        // of that file, for messages; may be ""
 	// expansion is the largest number of pixels that one byte of the file can hold; 0 if the codec
 	// has already compared the size of the picture with that of the file.
 	expansion int64
 	need           // of the stream; zero if it is small
 	takes     need // about all memory that decoding takes, also if it is small
+}
+
+// onClose adds to what close does.
+func (h *header) onClose(do func()) {
+	before := h.close
+	h.close = func() {
+		if before != nil {
+			before()
+		}
+		do()
+	}
 }
 
 // Open reads the header of the picture in f. Error messages call the picture name.
@@ -171,10 +187,13 @@ func open(f storage.File, name string, o Options) (*Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	if o.Planes != "" {
+	switch {
+	case known.isList():
+		return known.openList(name, o)
+	case o.Planes != "" || o.LastPage > 0 || o.HasViews():
 		return known.openStack(name, o)
 	}
-	h, err := known.parseProjected(f, o)
+	h, err := known.parse(o)
 	if err != nil {
 		return nil, err
 	}
@@ -183,6 +202,10 @@ func open(f storage.File, name string, o Options) (*Reader, error) {
 
 // reader returns the Reader of a parsed plane.
 func (known file) reader(h *header, o Options) (_ *Reader, err error) {
+	root := known.in
+	if h.file != nil {
+		known = *h.file
+	}
 	f := known.in
 	if known.Reads.NeedsProgram() {
 		if _, err := codec.Find(); err != nil {
@@ -195,7 +218,8 @@ func (known file) reader(h *header, o Options) (_ *Reader, err error) {
 	}
 	o.explainAlpha(h.Notices)
 	h.Notices = append(h.Notices, known.appendedNotices(h)...)
-	r := &Reader{file: f, size: known.src.Size(), info: h.Info, budget: o.budget(), damage: h.damage, decoded: h.decoded, close: h.close}
+	r := &Reader{file: f, root: root, part: h.name, size: known.src.Size(), info: h.Info, budget: o.budget(), damage: h.damage, decoded: h.decoded, close: h.close}
+	r.manyFiles = h.file != nil || Named(h.Format).Links()
 	var takes need
 	r.access, takes = h.orient(&Reader{file: f, info: h.Info, access: h.access})
 	if takes.leastMemory > r.budget.memory {
@@ -308,7 +332,7 @@ func (r *Reader) Reading() Reading {
 			how.Least = max(how.Least, 2*int64(r.info.Width*r.info.PixelBytes())+storedChunkRow)
 		}
 	}
-	if Named(r.info.Format).Links() && r.prefetcher() != nil {
+	if r.manyFiles && r.prefetcher() != nil {
 		how.RemoteBytes = math.MaxInt64 // the size of all its files is unknown
 	}
 	return how
@@ -358,7 +382,7 @@ func (r *Reader) ReadPart(x, y int, dst [][]byte) error {
 	}
 	err := r.readPart(x, y, dst)
 	if failed := storage.Failure(r.file.Object); failed != nil {
-		return cmp.Or(context.Cause(r.file.Context), error(&InputError{r.name, failed}))
+		return cmp.Or(context.Cause(r.file.Context), error(&InputError{r.name, inFile(r.part, failed)}))
 	}
 	if err == nil {
 		r.count(dst)
@@ -376,7 +400,7 @@ func (r *Reader) ReadPart(x, y int, dst [][]byte) error {
 	if r.access.place == nil {
 		err = damaged(r.info.Format, err)
 	}
-	return &InputError{r.name, err}
+	return &InputError{r.name, inFile(r.part, err)}
 }
 
 func (r *Reader) count(rows [][]byte) {
@@ -444,7 +468,7 @@ func (r *Reader) Close() error {
 		r.lender.takeBack(r)
 		return nil
 	}
-	return r.file.Close()
+	return r.root.Close()
 }
 
 // release frees what reading has kept.

@@ -31,6 +31,9 @@ func recognise(in storage.File, o Options) (file, error) {
 		return file{}, errors.New("the file is empty")
 	}
 	src := io.NewSectionReader(in, 0, info.Size)
+	if info.Name == ListName {
+		return file{listFormat(), src, in}, nil
+	}
 	if o.Geometry != nil {
 		return file{Named("raw"), src, in}, nil
 	}

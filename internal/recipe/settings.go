@@ -62,7 +62,7 @@ var Settings = []Setting{
 	field("stack", func(r *Recipe) *string { return &r.Read.Along }, raster.ParseAlong, strings.Clone),
 	field("axes", func(r *Recipe) *string { return &r.Read.Axes }, raster.ParseAxes, strings.Clone),
 	field("series", func(r *Recipe) *int { return &r.Read.Series }, parseSeries, func(n int) string { return strconv.Itoa(n - 1) }),
-	{"page", parsePages, pagesText},
+	{"page", parsePages, func(r *Recipe) string { return r.Read.PagesText() }},
 	field("project", func(r *Recipe) *string { return &r.Read.Project }, raster.ParseProject, strings.Clone),
 	field("input-level", func(r *Recipe) *int { return &r.Read.Level }, raster.ParseLevel, raster.FormatLevel),
 	{
@@ -141,16 +141,6 @@ func parsePages(r *Recipe, s string) error {
 	}
 	r.Read.Page, r.Read.LastPage = pages[0], pages[1]
 	return nil
-}
-
-func pagesText(r *Recipe) string {
-	switch {
-	case r.Read.LastPage > 0:
-		return fmt.Sprintf("%d-%d", r.Read.Page, r.Read.LastPage)
-	case r.Read.Page > 0:
-		return strconv.Itoa(r.Read.Page)
-	}
-	return ""
 }
 
 func parseStrip(r *Recipe, s string) error {

@@ -1,0 +1,77 @@
+package metadata
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"html"
+	"math"
+	"slices"
+	"strings"
+)
+
+// ComparePlace reports whether two pictures of a size lie in the same place, within a hundredth of a pixel. If they do
+// not, it describes how.
+func (m Metadata) ComparePlace(other Metadata, width, height int) (own, others string, same bool) {
+	const tagGeoDoubles, tolerance = 34736, 0.01
+	a, b := cmp.Or(m.Georeferencing(), new(Georeferencing)), cmp.Or(other.Georeferencing(), new(Georeferencing))
+	differs := func(tag uint16) bool { return !bytes.Equal(m.geoTag(tag).Data, other.geoTag(tag).Data) }
+	switch {
+	case a.CRS != b.CRS:
+		return "the CRS " + cmp.Or(a.CRS, "none"), cmp.Or(b.CRS, "none"), false
+	case a.CRS == "user-defined" && (differs(tagGeoKeys) || differs(tagGeoDoubles)):
+		return "one user-defined CRS", "another", false
+	case a.ControlPoints+b.ControlPoints > 0 && differs(tagTiepoints):
+		return "its own control points", "the same", false
+	}
+	s, t := a.Transform, b.Transform
+	same = len(s) == len(t)
+	for i := 0; same && i < len(s); i += 3 { // x, then y
+		shift := math.Abs(s[i]-t[i]) + math.Abs(s[i+1]-t[i+1])*float64(width) + math.Abs(s[i+2]-t[i+2])*float64(height)
+		same = shift <= tolerance*math.Hypot(t[i+1], t[i+2])
+	}
+	return fmt.Sprintf("the geotransform %.12g", s), fmt.Sprintf("%.12g", t), same
+}
+
+// BandItems returns GDAL's items for the scale, the offset and the unit of the first band, with ? as its number.
+func (m Metadata) BandItems() string {
+	var all strings.Builder
+	for _, item := range gdalItems().FindAll(m.geoTag(tagGDALMetadata).Data, -1) {
+		n := parseTree(item)
+		if n != nil && n.count("sample", -1) == 0 && slices.Contains([]string{"scale", "offset", "unittype"}, n.get("role")) {
+			all.WriteString(bandItem(n.get("role"), html.UnescapeString(n.content())))
+		}
+	}
+	return all.String()
+}
+
+func bandItem(role, value string) string {
+	return fmt.Sprintf(`  <Item name="%s" sample="?" role="%s">%s</Item>`+"\n", strings.ToUpper(role), role, html.EscapeString(value))
+}
+
+// WithBands returns the metadata of a picture whose bands are files, from that of the first. Each has a name, and its
+// BandItems.
+func (m Metadata) WithBands(names, items []string) Metadata {
+	m.Picture = Stored(len(names))
+	m.Geo = slices.DeleteFunc(slices.Clone(m.Geo), func(t Tag) bool { return t.Number == tagGDALMetadata })
+	if m.Axes != nil {
+		axes := *m.Axes
+		axes.Channels, m.Axes = nil, &axes
+	}
+	isMap, text := slices.ContainsFunc(m.Geo, isGeoTIFF), ""
+	for i, name := range names {
+		own := items[i]
+		if isMap {
+			own += bandItem("description", html.EscapeString(name)) // GDAL escapes twice
+		} else {
+			m.Picture.Channels = append(m.Picture.Channels, Channel{Name: name, Apart: true})
+		}
+		text += strings.ReplaceAll(own, `sample="?"`, fmt.Sprintf(`sample="%d"`, i))
+	}
+	if text != "" {
+		text = "<GDALMetadata>\n" + text + "</GDALMetadata>\n\x00"
+		m.Geo = append(m.Geo, Tag{Number: tagGDALMetadata, Type: 2, Count: uint64(len(text)), Data: []byte(text)})
+		slices.SortFunc(m.Geo, func(a, b Tag) int { return int(a.Number) - int(b.Number) })
+	}
+	return m
+}

@@ -1,0 +1,229 @@
+package raster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/bits"
+	"slices"
+	"strings"
+
+	"golang.org/x/sync/errgroup"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/samples"
+	"halorun/internal/storage"
+)
+
+// fileFacts is what the header of a file says about its place in a stack.
+type fileFacts struct {
+	root   string
+	err    error
+	inner  *metadata.Planes // as in fileList
+	alike  bool             // its planes are
+	size   [2]int
+	turned int // its orientation
+	stored samples.Layout
+	geo    metadata.Metadata
+	key    formKey
+	format string
+}
+
+// ListFiles checks that files fit together as the planes of one image, along Options.Along. It returns the content of
+// the image's root, which Open reads from a storage.Linker named ListName. open returns a file, or the root file of a
+// Zarr, as a storage.Linker.
+func ListFiles(ctx context.Context, files []string, open func(ctx context.Context, name string) (storage.File, error), o Options) ([]byte, error) {
+	const together = 32 // hides the latency of stores
+	all := make([]fileFacts, len(files))
+	var g errgroup.Group
+	g.SetLimit(together)
+	for i := 0; i < len(files) && ctx.Err() == nil; i++ {
+		g.Go(func() error {
+			in, err := open(ctx, files[i])
+			if err == nil {
+				defer in.Close()
+				err = unlessFailed(in, all[i].read(in, o))
+			}
+			all[i].err = err
+			return nil
+		})
+	}
+	_ = g.Wait() // none fails
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	names, first := shortNames(files), &all[0]
+	if err := checkFiles(all, names, o); err != nil {
+		return nil, err
+	}
+	l := &fileList{Inner: first.inner, Alike: true}
+	asBands := o.Along == "c" && first.stored.Bands == 1
+	for i := range all {
+		f := &all[i]
+		l.Files, l.Inner = append(l.Files, f.root), cmp.Or(l.Inner, f.inner)
+		l.Alike = l.Alike && f.alike && f.key == first.key && f.format == first.format
+		if asBands {
+			l.Bands = append(l.Bands, f.geo.BandItems())
+		} else if l.Notices == nil && f.geo.BandItems() != first.geo.BandItems() {
+			l.Notices = []string{fmt.Sprintf("%s and %s have different scales or offsets, which are not applied to the samples", names[0], names[i])}
+		}
+	}
+	return l.encode()
+}
+
+func (f *fileFacts) read(in storage.File, asked Options) (err error) {
+	defer func() {
+		if e := recover(); e != nil { // a library's parser may panic on a hostile file
+			err = fmt.Errorf("%v", e)
+		}
+	}()
+	info, err := in.Stat()
+	if err != nil {
+		return err
+	}
+	o := Options{
+		MaxPixels: asked.MaxPixels, Geometry: asked.Geometry, Axes: asked.Axes, Series: asked.Series, Level: max(0, asked.Level), Strict: asked.Strict,
+		Depth: DepthKeep, Bands: asked.Bands, Indexes: true, KeepsAll: true,
+	}
+	if asked.Along == "c" && o.Bands != nil { // they may count the files
+		o.Bands = []int{1}
+	}
+	known, err := recogniseListed(in, info.Name, o)
+	if err != nil {
+		return err
+	}
+	f.root, f.format, f.alike = info.Name, known.Name, true
+	var h *header
+	if !o.HasViews() {
+		h, err = known.parse(o)
+	}
+	if o.HasViews() || errors.As(err, new(*PagesError)) {
+		h, err = f.readStack(known, o, asked.Along)
+	}
+	if err != nil {
+		return err
+	}
+	r, err := known.reader(h, o)
+	if err != nil {
+		return err
+	}
+	defer r.release()
+	f.size, f.turned, f.stored, f.geo = [2]int{r.info.Width, r.info.Height}, max(1, h.orientation), h.stored, metadata.Metadata{Geo: h.Meta.Geo}
+	f.key = r.formKey()
+	f.key.reading.RemoteBytes, f.key.reading.Least = 0, int64(bits.Len64(uint64(f.key.reading.Least)))
+	return nil
+}
+
+// readStack returns the header of the first plane of a file that may have several.
+func (f *fileFacts) readStack(known file, o Options, along string) (*header, error) {
+	source, err := known.listedPlanes(o)
+	if err != nil {
+		return nil, err
+	}
+	a := source.arrangement()
+	switch {
+	case a.Series == nil:
+		return nil, fmt.Errorf("it has %d planes without axes: %s", a.Count, a.NoAxes)
+	case len(a.Series) > 1:
+		return nil, fmt.Errorf("it has %d series; choose one with option series", len(a.Series))
+	}
+	f.inner, f.alike = &a.Series[0].Planes, a.Alike || a.Count == 1
+	if n := map[string]int{"z": f.inner.Z.Size, "c": f.inner.Channels(), "t": f.inner.T.Size}[along]; n > 1 {
+		return nil, fmt.Errorf("it already has %d planes along %s; choose another axis with option stack", n, along)
+	}
+	return source.parse(0, o, false)
+}
+
+// checkFiles returns an error that names the files which cannot be read, or differ from the first.
+func checkFiles(all []fileFacts, names []string, o Options) error {
+	const mostNamed = 5
+	if all[0].err != nil {
+		return inFile(names[0], all[0].err)
+	}
+	var first error
+	var others []string
+	for i := range all {
+		err := inFile(names[i], all[i].err)
+		if err == nil {
+			err = all[i].compare(&all[0], names[i], names[0], o)
+		}
+		if err != nil && first != nil {
+			others = append(others, names[i])
+		}
+		first = cmp.Or(first, err)
+	}
+	if len(others) > mostNamed {
+		others = append(others[:mostNamed], fmt.Sprintf("%d more", len(others)-mostNamed))
+	}
+	if others != nil {
+		return fmt.Errorf("%w (also refused: %s)", first, strings.Join(others, ", "))
+	}
+	return first
+}
+
+// compare returns an error unless a file can be in one stack with the first.
+func (f *fileFacts) compare(first *fileFacts, name, firstName string, o Options) error {
+	const same, align = "the files of a stack must agree", "bring the files onto one grid, as with gdalwarp"
+	differs := func(describe func(*fileFacts) string, advice string) error {
+		if own, other := describe(f), describe(first); own != other {
+			return fmt.Errorf("%s has %s, but %s has %s; %s", name, own, firstName, other, advice)
+		}
+		return nil
+	}
+	err := cmp.Or(
+		differs(func(f *fileFacts) string { return fmt.Sprintf("%d×%d pixels", f.size[0], f.size[1]) }, same),
+		differs((*fileFacts).describeSamples, same),
+		differs(func(f *fileFacts) string { return fmt.Sprint("orientation ", f.turned) }, same),
+		differs((*fileFacts).describePlanes, same),
+	)
+	switch {
+	case err != nil:
+		return err
+	case f.inner != nil && first.inner != nil && !slices.Equal(f.inner.Places, first.inner.Places):
+		return fmt.Errorf("%s has its planes in another order than %s; %s", name, firstName, same)
+	}
+	if own, other, ok := f.geo.ComparePlace(first.geo, f.size[0], f.size[1]); !ok {
+		return fmt.Errorf("%s lies in another place than %s: it has %s instead of %s; %s", name, firstName, own, other, align)
+	}
+	if o.Nodata != "" && o.Nodata != NodataFile {
+		return nil
+	}
+	return differs((*fileFacts).describeNodata, "give one value for all with option nodata")
+}
+
+func (f *fileFacts) describeSamples() string {
+	l := f.stored
+	text := fmt.Sprintf("%d bands of %v", l.Bands, l.Type)
+	if l.Bands == 1 {
+		text = fmt.Sprint("1 band of ", l.Type)
+	}
+	if l.Bits != 8*l.Type.Bytes() {
+		text += fmt.Sprintf(" (%d bits)", l.Bits)
+	}
+	if l.Alpha > 0 {
+		text += " with alpha"
+	}
+	if l.Palette != nil && !l.Intensities {
+		text += " with a palette"
+	}
+	return text
+}
+
+func (f *fileFacts) describePlanes() string {
+	if p := f.inner; p != nil && len(p.Places) > 1 {
+		return fmt.Sprintf("%d planes (t, c, z: %d, %d, %d)", len(p.Places), max(1, p.T.Size), p.Channels(), max(1, p.Z.Size))
+	}
+	return "1 plane"
+}
+
+func (f *fileFacts) describeNodata() string {
+	text := "no nodata"
+	if v, ok := f.stored.Nodata.Value(); ok {
+		text = fmt.Sprint("nodata ", v)
+	}
+	if f.stored.Masked {
+		text += " and a mask"
+	}
+	return text
+}

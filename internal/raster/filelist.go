@@ -1,0 +1,124 @@
+package raster
+
+import (
+	"bytes"
+	"cmp"
+	"compress/flate"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/zarr"
+	"halorun/internal/storage"
+)
+
+// ListName is the name of the root of an image whose planes are files; see ListFiles. No store can have such a file.
+const ListName = "/dev/null/list"
+
+// fileList is the content of that root. It has all that ListFiles has found out, so that other processes open only the
+// files whose planes they read.
+type fileList struct {
+	Files []string // absolute paths or addresses; of a Zarr, that of its root file
+	// Inner says where the planes of each file lie. It is nil if the pages of the files need no source.
+	Inner *metadata.Planes `json:",omitempty"`
+	Alike bool             // as in Arrangement
+	// Bands has metadata.BandItems for each file if the files are the bands of their planes, and is nil otherwise.
+	Bands   []string `json:",omitempty"`
+	Notices []string `json:",omitempty"`
+}
+
+// listFormat is not registered, since no user can name a file of it.
+func listFormat() *Format {
+	return &Format{Name: "list", Title: "stack", Reads: Decoding{stack: listPlanes, scope: listScope}}
+}
+
+func (f file) isList() bool { return f.Name == "list" }
+
+// encode compresses the list, since each rank gets it with its job.
+func (l *fileList) encode() ([]byte, error) {
+	var b bytes.Buffer
+	w, _ := flate.NewWriter(&b, flate.BestSpeed) // the level is valid
+	err := cmp.Or(json.NewEncoder(w).Encode(l), w.Close())
+	return b.Bytes(), err
+}
+
+func readList(src *io.SectionReader) (*fileList, error) {
+	l := new(fileList)
+	return l, json.NewDecoder(flate.NewReader(io.NewSectionReader(src, 0, src.Size()))).Decode(l)
+}
+
+// isZarrRoot reports whether a name is that of the root file of a Zarr.
+func isZarrRoot(name string) bool { return slices.Contains(zarr.RootFiles, path.Base(name)) }
+
+// recogniseListed is recognise for a file of a list. As in a folder job, only its name can allow references to others.
+func recogniseListed(in storage.File, name string, o Options) (file, error) {
+	if !isZarrRoot(name) && ByExtension(name).Name != "vrt" {
+		in.Object = storage.Lend(in.Object)
+	}
+	return recognise(in, o)
+}
+
+// listScope has the files, and those of the Zarrs and VRTs among them.
+func listScope(src *io.SectionReader, o Options) (*Scope, error) {
+	l, err := readList(src)
+	if err != nil {
+		return nil, err
+	}
+	scope, listed := &Scope{Names: slices.Clone(l.Files), Confined: map[string]bool{}}, map[string]nestedVRT{}
+	for _, name := range l.Files {
+		if isZarrRoot(name) {
+			scope.Folders, scope.Takes = append(scope.Folders, strings.TrimSuffix(name, path.Base(name))), belongsToZarr
+		}
+		if ByExtension(name).Name != "vrt" {
+			continue
+		}
+		in, err := o.link(name)
+		if err != nil {
+			return nil, inFile(name, err)
+		}
+		f, err := recognise(in, Options{})
+		if err == nil && f.Name == "vrt" {
+			_, err = scope.addVRT(o, f.src, name, 1, listed)
+		}
+		in.Close()
+		if err != nil {
+			return nil, inFile(name, err)
+		}
+	}
+	return scope, nil
+}
+
+// shortNames returns the names of files for messages, without the folder that all share.
+func shortNames(files []string) []string {
+	names := slices.Clone(files)
+	shared, _ := path.Split(files[0])
+	for i, name := range files {
+		if isZarrRoot(name) {
+			names[i] = strings.TrimSuffix(name, "/"+path.Base(name))
+		}
+		for !strings.HasPrefix(names[i], shared) {
+			shared, _ = path.Split(strings.TrimSuffix(shared, "/"))
+		}
+	}
+	for i, name := range names {
+		names[i] = name[len(shared):]
+	}
+	return names
+}
+
+// inFile makes an error name a file of the image, unless that name is "". err may be nil.
+func inFile(name string, err error) error {
+	switch {
+	case name == "" || err == nil:
+		return err
+	case errors.Is(err, fs.ErrNotExist), errors.As(err, new(*fs.PathError)): // InputError would take these for errors of the root
+		return errors.New((&InputError{name, err}).Error())
+	}
+	return fmt.Errorf("%s: %w", name, err)
+}

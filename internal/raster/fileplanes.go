@@ -1,0 +1,279 @@
+package raster
+
+import (
+	"fmt"
+	"image"
+	"io"
+	"math"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/samples"
+	"halorun/internal/storage"
+	"halorun/kernels/dtype"
+)
+
+// filePlanes is the source of the planes in the files of a list, one file after the other.
+type filePlanes struct {
+	Arrangement
+	list  *fileList
+	root  Options // opens the files
+	names []string
+	each  int // planes of a file
+}
+
+// openList is open for a list.
+func (f file) openList(name string, o Options) (*Reader, error) {
+	o.pool = &filePool{open: make(map[int]*listedFile)}
+	r, err := f.openStack(name, o)
+	if err != nil {
+		o.pool.Close()
+		return nil, err
+	}
+	r.root, o.pool.root = o.pool, r.root
+	return r, nil
+}
+
+// listPlanes implements Decoding.stack.
+func listPlanes(f file, o Options) (planeSource, error) {
+	l, err := readList(f.src)
+	if err != nil {
+		return nil, err
+	}
+	inner := metadata.Planes{Places: make(metadata.Places, 1)}
+	if l.Inner != nil {
+		inner = *l.Inner
+	}
+	inner.Z.Size, inner.T.Size = max(1, inner.Z.Size), max(1, inner.T.Size)
+	files := &filePlanes{list: l, root: Options{file: f.in}, names: shortNames(l.Files), each: len(inner.Places)}
+	all := inner
+	all.Places = make(metadata.Places, 0, len(l.Files)*files.each)
+	for i := range l.Files {
+		for _, at := range inner.Places {
+			*placeAlong(&at, o.Along) = i
+			all.Places = append(all.Places, at)
+		}
+	}
+	switch o.Along {
+	case "z":
+		all.Z = metadata.Axis{Size: len(l.Files)}
+	case "t":
+		all.T = metadata.Axis{Size: len(l.Files)}
+	default:
+		all.Names, all.Colours = files.stems(), nil
+	}
+	files.Arrangement = Arrangement{Count: len(all.Places), Series: []metadata.Series{{Planes: all}}, Alike: l.Alike, Notices: l.Notices}
+	if l.Bands == nil {
+		return files, nil
+	}
+	inner.Names, inner.Colours = nil, nil
+	return &fileBands{Arrangement{Count: files.each, Series: []metadata.Series{{Planes: inner}}, Alike: l.Alike, Notices: l.Notices}, files}, nil
+}
+
+// stems returns the names of the files as those of channels.
+func (p *filePlanes) stems() (stems []string) {
+	for _, name := range p.names {
+		stems = append(stems, strings.TrimSuffix(strings.TrimSuffix(name, path.Ext(name)), ".ome"))
+	}
+	return stems
+}
+
+func (p *filePlanes) arrangement() *Arrangement { return &p.Arrangement }
+
+func (p *filePlanes) parse(plane int, o Options, bare bool) (*header, error) {
+	n := plane / p.each
+	o.Along, o.Page, o.LastPage, o.Known, o.Index, o.Whole, o.Apart, o.Chunks = "", 0, 0, nil, nil, false, false, *new(Chunks)
+	f, err := o.pool.take(n, func(f *listedFile) error { return p.open(f, n, o) })
+	if err != nil {
+		return nil, inFile(p.names[n], err)
+	}
+	h, err := f.source.parse(plane%p.each, o, bare)
+	if err = unlessFailed(f.in, err); err != nil {
+		o.pool.giveBack(n)
+		return nil, inFile(p.names[n], err)
+	}
+	h.file, h.name = &f.file, p.names[n]
+	h.onClose(sync.OnceFunc(func() { o.pool.giveBack(n) }))
+	return h, nil
+}
+
+func (p *filePlanes) open(f *listedFile, n int, o Options) error {
+	in, err := p.root.link(p.list.Files[n])
+	if err != nil {
+		return err
+	}
+	f.closer = in
+	if f.file, err = recogniseListed(in, p.list.Files[n], o); err != nil || p.list.Inner == nil {
+		f.source = onePlane{f.file}
+		return unlessFailed(in, err)
+	}
+	if f.source, err = f.listedPlanes(o); err == nil && f.source.arrangement().Count != p.each {
+		err = storage.ErrChanged
+	}
+	return unlessFailed(in, err)
+}
+
+// listedPlanes returns the planes that a file adds to a list.
+func (f file) listedPlanes(o Options) (planeSource, error) {
+	o.Planes, o.Project = AllPlanes, ""
+	return f.views(o)
+}
+
+// filePool has the files of a list that are open: those in use, and the last few that were.
+type filePool struct {
+	root io.Closer // may be nil
+
+	mu   sync.Mutex
+	open map[int]*listedFile
+	idle []int // the oldest first
+}
+
+// listedFile is an open file of a list.
+type listedFile struct {
+	file
+	source planeSource
+	closer io.Closer // nil unless it was opened
+
+	users  int
+	opened sync.Once
+	err    error
+}
+
+// take returns file n, which it opens if need be. The caller must give it back, unless there is an error.
+func (p *filePool) take(n int, open func(*listedFile) error) (*listedFile, error) {
+	p.mu.Lock()
+	if p.open[n] == nil {
+		p.open[n] = new(listedFile)
+	}
+	f := p.open[n]
+	f.users++
+	p.idle = slices.DeleteFunc(p.idle, func(i int) bool { return i == n })
+	p.mu.Unlock()
+	f.opened.Do(func() { f.err = open(f) })
+	if f.err != nil {
+		p.giveBack(n)
+	}
+	return f, f.err
+}
+
+func (p *filePool) giveBack(n int) {
+	const mostIdle = 4
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	f := p.open[n]
+	if f == nil { // the pool was closed
+		return
+	}
+	f.users--
+	switch {
+	case f.users > 0:
+	case f.err != nil || storage.Failure(f.in.Object) != nil: // the next user tries again
+		p.drop(n)
+	case len(p.idle) < mostIdle:
+		p.idle = append(p.idle, n)
+	default:
+		p.drop(p.idle[0])
+		p.idle = append(p.idle[1:], n)
+	}
+}
+
+// drop closes a file. p.mu must be held.
+func (p *filePool) drop(n int) {
+	if f := p.open[n]; f.closer != nil {
+		_ = f.closer.Close() // nothing was written
+	}
+	delete(p.open, n)
+}
+
+// Close closes all files, and the root.
+func (p *filePool) Close() error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for n := range p.open {
+		p.drop(n)
+	}
+	p.idle = nil
+	if p.root == nil {
+		return nil
+	}
+	return p.root.Close()
+}
+
+// fileBands is the view whose bands are the files of a list, which have one band each.
+type fileBands struct {
+	Arrangement
+	files *filePlanes
+}
+
+func (b *fileBands) arrangement() *Arrangement { return &b.Arrangement }
+
+// parse gives the plane the metadata of the first file.
+func (b *fileBands) parse(plane int, o Options, bare bool) (*header, error) {
+	whole := Options{
+		MaxPixels: o.MaxPixels, Memory: o.Memory, Block: o.Block, Scratch: o.Scratch, Geometry: o.Geometry, Axes: o.Axes, Series: o.Series, Level: o.Level,
+		Strict: o.Strict, Result: o.Result, Bands: []int{1}, Depth: DepthKeep, KeepsAll: true,
+		file: b.files.root.file, pool: o.pool, adapt: heedMask,
+	}
+	if o.Nodata != NodataFile {
+		whole.Nodata = o.Nodata
+	}
+	h, err := b.files.parse(plane, whole, bare)
+	if err != nil {
+		return nil, err
+	}
+	masked, l := h.Masked, bandsOf(len(b.files.names), 8*h.Type.Bytes())
+	l.Type, l.Planar, l.NotRGB, l.Nodata = h.Type, true, true, h.stored.Nodata
+	if masked {
+		l.Nodata = h.Nodata
+	}
+	if l.Type != dtype.Uint8 && l.Type != dtype.Uint16 {
+		l.NoRange = fmt.Errorf("samples of type %v need option scale=MIN,MAX: MIN becomes black and MAX white", l.Type)
+	}
+	h.stored, h.Meta = l, h.Meta.WithBands(b.files.stems(), b.files.list.Bands)
+	h.deliver = func(s *samples.Step) error {
+		var planes []int
+		for _, band := range s.Planes() {
+			planes = append(planes, band*b.files.each+plane)
+		}
+		g, err := newPlaneGroup(b.files, [][]int{planes}, whole)
+		if err != nil {
+			return err
+		}
+		c := g.chunks(math.MaxInt, len(planes)*l.Type.Bytes())
+		c.read = func(x, y int, dst [][]byte) error { return readBands(g, s, l.Bands, x, y, dst) }
+		c.packed = true
+		g.attach(h, c)
+		return nil
+	}
+	err = h.convert(o)
+	h.Masked = masked && h.Nodata != ""
+	return h, err
+}
+
+// readBands implements chunks.read for a group that has the planes of a step, among a number of stored bands.
+func readBands(g *planeGroup, s *samples.Step, bands, x, y int, dst [][]byte) error {
+	w := workspaces.Get().(*workspace)
+	defer workspaces.Put(w)
+	size, used, stored := s.PixelBytes(), s.Planes(), make([][]byte, bands)
+	return g.eachPiece(image.Rect(x, y, x+len(dst[0])/size, y+len(dst)), &w.pages, func(piece image.Rectangle, read pageReader) error {
+		rowBytes := piece.Dx() * g.in.PixelBytes()
+		w.gathered = resized(w.gathered, len(used)*piece.Dy()*rowBytes)
+		for page := range used {
+			band, err := read(page)
+			if err != nil {
+				return err
+			}
+			copy(w.gathered[page*len(band):], band)
+		}
+		for i := range piece.Dy() {
+			for page, band := range used {
+				stored[band] = w.gathered[(page*piece.Dy()+i)*rowBytes:][:rowBytes]
+			}
+			s.Row(dst[piece.Min.Y-y+i][(piece.Min.X-x)*size:][:piece.Dx()*size], stored, 0, nil)
+		}
+		return nil
+	})
+}

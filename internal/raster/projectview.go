@@ -1,0 +1,257 @@
+package raster
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/tiff"
+	"halorun/internal/option"
+)
+
+// Methods of Options.Project.
+const (
+	ProjectMax, ProjectMin, ProjectMean   = "max", "min", "mean"
+	ProjectMedian, ProjectSum, ProjectStd = "median", "sum", "std"
+)
+
+// ProjectMethods lists the methods of Options.Project.
+func ProjectMethods() []string {
+	return []string{ProjectMax, ProjectMin, ProjectMean, ProjectMedian, ProjectSum, ProjectStd}
+}
+
+// ParseProject checks a value of Options.Project, which is [AXIS:]METHOD.
+func ParseProject(s string) (string, error) {
+	if _, method := splitProject(s); !slices.Contains(ProjectMethods(), method) {
+		return "", option.Errorf("project", " %.20q: use %s; z: or t: before it names the axis", s, enumerate(ProjectMethods(), "or"))
+	}
+	return s, nil
+}
+
+// splitProject returns the parts of Options.Project. The axis may be "".
+func splitProject(s string) (axis, method string) {
+	if strings.HasPrefix(s, "z:") || strings.HasPrefix(s, "t:") {
+		return s[:1], s[2:]
+	}
+	return "", s
+}
+
+// projected is the view of Options.Project. Each plane has the metadata of the first one that it reduces.
+type projected struct {
+	Arrangement
+	source       planeSource
+	file         file
+	axis, method string
+	stacks       [][]int // the planes of the source for each plane, in the order of their first ones
+	guessed      bool    // the file names no axes
+}
+
+func (f file) projected(source planeSource, o Options) (planeSource, error) {
+	all := source.arrangement()
+	p := &projected{Arrangement: Arrangement{Alike: all.Alike, Notices: all.Notices, Index: all.Index}, source: source, file: f}
+	p.axis, p.method = splitProject(o.Project)
+	p.axis = cmp.Or(p.axis, o.usualAxis(all))
+	p.guessed = len(all.Series) == 1 && all.Series[0].Guessed
+	if all.Count == 1 && f.Reads.pages == nil && o.Axes == "" && o.Along == "" {
+		return nil, option.Errorf("project", " works only with the pages of a TIFF or Zarr, not with %s; "+
+			"option axes names the planes of an array, and option stack joins files", f.Title)
+	}
+	if p.axis == "z" && all.Pages != nil && o.Axes == "" {
+		if err := p.followDescription(o); err != nil {
+			return nil, err
+		}
+	}
+	switch {
+	case p.stacks != nil:
+	case all.Series == nil:
+		return nil, option.Errorf("project", ": %s; name the axes with option axes", all.NoAxes)
+	case p.axis == "t" && p.guessed && all.Series[0].T.Size <= 1 && all.Count > 1:
+		return nil, option.Errorf("project", " %s: the file names no axis t; name it with option axes, such as option axes=tyx", o.Project)
+	default:
+		p.followAxes()
+	}
+	p.Count = len(p.stacks)
+	p.setLayers()
+	p.Projected = p.axis == "z"
+	for i := 0; i < p.Count && p.Projected && all.Pages != nil; i++ {
+		p.Pages = append(p.Pages, all.Pages[p.stacks[i][0]])
+	}
+	return p, nil
+}
+
+// usualAxis returns the axis of a projection that names none.
+func (o Options) usualAxis(a *Arrangement) string {
+	named := o.Along + o.Axes
+	if named == "" || strings.Contains(named, "z") || slices.ContainsFunc(a.Series, func(s metadata.Series) bool { return s.Z.Size > 1 }) {
+		return "z"
+	}
+	return "t"
+}
+
+// followDescription refuses a TIFF that lacks planes along z. It also finds the stacks of a TIFF that has other axes than
+// z, c and t, or nothing but series of one plane, which count as pages without axes.
+func (p *projected) followDescription(o Options) error {
+	all := p.source.arrangement()
+	unclear := all.Series == nil || p.guessed || len(all.Series) == all.Count
+	if !unclear && o.Known != nil {
+		return nil
+	}
+	stacks, axes, err := tiff.ZStacks(p.file.src)
+	if err != nil {
+		return option.Errorf("project", ": %v", err)
+	}
+	if !unclear {
+		return nil
+	}
+	var first []int
+	for _, stack := range stacks {
+		var planes []int
+		for _, page := range stack {
+			if page.Number <= all.Count {
+				planes = append(planes, page.Number-1)
+			}
+		}
+		if planes != nil {
+			p.stacks, first = append(p.stacks, planes), append(first, planes[0]+1)
+		}
+	}
+	p.guessed = !axes
+	switch {
+	case len(all.Series) == 1:
+		p.setPlanes(all.Series[0].Projected(first))
+	case len(first) == 1:
+		p.setPlanes(metadata.Planes{Places: make(metadata.Places, 1)}, nil)
+	default:
+		p.NoAxes = all.NoAxes
+	}
+	return nil
+}
+
+// followAxes finds the stacks of each series.
+func (p *projected) followAxes() {
+	type stack struct {
+		series int
+		at     metadata.Place
+		planes []int
+	}
+	var stacks []stack
+	all := p.source.arrangement()
+	for n, series := range all.Series {
+		found := make(map[metadata.Place]int)
+		for i, at := range series.Places {
+			*placeAlong(&at, p.axis) = 0
+			k, ok := found[at]
+			if !ok {
+				k, found[at] = len(stacks), len(stacks)
+				stacks = append(stacks, stack{series: n, at: at})
+			}
+			stacks[k].planes = append(stacks[k].planes, series.Plane(i))
+		}
+		if p.axis == "z" {
+			series.Z, series.Guessed = metadata.Axis{Size: 1}, false
+		} else {
+			series.T = metadata.Axis{Size: 1}
+		}
+		series.Places, series.Of = nil, nil
+		p.Series = append(p.Series, series)
+	}
+	for _, s := range stacks {
+		slices.Sort(s.planes)
+	}
+	slices.SortFunc(stacks, func(a, b stack) int { return a.planes[0] - b.planes[0] })
+	for plane, s := range stacks {
+		series := &p.Series[s.series]
+		p.stacks, series.Places = append(p.stacks, s.planes), append(series.Places, s.at)
+		if len(p.Series) > 1 {
+			series.Of = append(series.Of, plane)
+		}
+	}
+	p.Groups = all.Groups
+}
+
+// placeAlong returns the coordinate for an axis: z, c or t.
+func placeAlong(at *metadata.Place, axis string) *int {
+	switch axis {
+	case "c":
+		return &at.C
+	case "t":
+		return &at.T
+	}
+	return &at.Z
+}
+
+// setLayers puts planes into one layer if their stacks pass through the same layers of the source.
+func (p *projected) setLayers() {
+	all, first := p.source.arrangement(), make([]int, p.Count)
+	for i, stack := range p.stacks {
+		first[i] = stack[0]
+	}
+	var models [][]int // the first stack of each layer
+	layers := all.layersOf(first)
+	for plane, layer := range layers {
+		if layer == len(models) {
+			models = append(models, p.stacks[plane])
+		}
+		if !slices.EqualFunc(models[layer], p.stacks[plane], func(a, b int) bool { return all.Layer[a] == all.Layer[b] }) {
+			return
+		}
+	}
+	p.Layer = layers
+}
+
+func (p *projected) arrangement() *Arrangement { return &p.Arrangement }
+
+func (p *projected) parse(plane int, o Options, bare bool) (*header, error) {
+	stack := p.stacks[plane]
+	if len(stack) > 1 {
+		h, _, err := p.reduce([][]int{stack}, o, bare)
+		return h, err
+	}
+	notice := "there is only one plane along " + p.axis
+	if p.axis == "z" {
+		notice += fmt.Sprintf("; option project=t:%s reduces time", p.method)
+	}
+	if p.method == ProjectStd {
+		return nil, option.Errorf("project", " %s: %s", o.Project, notice)
+	}
+	h, err := p.source.parse(stack[0], o, bare)
+	if err != nil {
+		return nil, err
+	}
+	h.Projected, h.Notices = 1, append(h.Notices, "option project changes nothing: "+notice)
+	return h, nil
+}
+
+func (p *projected) layer(planes []int, o Options) (*layerReader, error) {
+	var stacks [][]int
+	var first []int
+	for _, plane := range planes {
+		stacks, first = append(stacks, p.stacks[plane]), append(first, p.stacks[plane][0])
+	}
+	if len(stacks[0]) == 1 {
+		return p.source.(layerSource).layer(first, o)
+	}
+	h, all, err := p.reduce(stacks, o, true)
+	if err != nil {
+		return nil, err
+	}
+	return &layerReader{Grid: h.chunks.Grid, read: all.read, prefetch: h.chunks.prefetch, work: h.chunks.work, decoded: all.pixels.Load}, nil
+}
+
+// reduce returns the projection of stacks that have the same layers, and the header of the first.
+func (p *projected) reduce(stacks [][]int, o Options, bare bool) (*header, *projection, error) {
+	o.file = p.file.in
+	h, all, err := newProjection(p.source, stacks, p.method, o, bare)
+	if err != nil {
+		return nil, nil, err
+	}
+	h.Projected = len(stacks[0])
+	if p.guessed && p.axis == "z" {
+		h.Notices = append(h.Notices, fmt.Sprintf("%s of all %d pages, since the file names no axes", p.method, h.Projected))
+	} else {
+		h.Notices = append(h.Notices, fmt.Sprintf("%s of %d planes along %s", p.method, h.Projected, p.axis))
+	}
+	return h, all, nil
+}

@@ -60,8 +60,10 @@ type Decoding struct {
 	// describe is for files that parse refuses or does not describe fully. It may be nil.
 	describe func(*io.SectionReader, *Description) error
 	scope    func(*io.SectionReader, Options) (*Scope, error) // nil: a picture is one file
-	walks    bool                                             // parse visits all parts of the file
-	explains bool                                             // the decoder's errors already say that the file is damaged
+	// seldomLinks says that nearly all pictures are one file despite scope, and that all can be read as such.
+	seldomLinks bool
+	walks       bool // parse visits all parts of the file
+	explains    bool // the decoder's errors already say that the file is damaged
 }
 
 // Encoding says what a format can hold, and how it is written.

@@ -47,12 +47,12 @@ type Scope struct {
 }
 
 // Links reports whether the format's pictures refer to other files.
-func (f *Format) Links() bool { return f.Reads.scope != nil }
+func (f *Format) Links() bool { return f.Reads.scope != nil && !f.Reads.seldomLinks }
 
-// ScopeOf returns the scope of the picture in a storage.Linker, or nil if its format has no references.
+// ScopeOf returns the scope of the picture in a storage.Linker, or nil if it has no references.
 func ScopeOf(in storage.File) (*Scope, error) {
 	f, err := recognise(in, Options{})
-	if err != nil || !f.Links() {
+	if err != nil || f.Reads.scope == nil {
 		return nil, nil // Open reports the error
 	}
 	return f.Reads.scope(f.src, Options{file: in})

@@ -19,6 +19,7 @@ var _ = register(Format{
 			"uncompressed, LZW, deflate, zstd, PackBits, LZMA, LERC, WebP, JPEG (also old-style), " +
 			"SGI LogL and LogLuv (not of 24 bits), fax (RLE, Group 3 and 4); pages (--page) and levels (--input-level)"},
 		Bands: true, Scale: true, recognise: isTIFF, parse: parseTIFF, describe: describeTIFF, stack: tiffPlanes, explains: true,
+		scope: tiffScope, seldomLinks: true,
 		pages: func(src *io.SectionReader) (int, error) { return tiff.Pages(src, src.Size()) },
 	},
 	Writes: Encoding{
@@ -39,14 +40,25 @@ const tiffExpansion = 8 * 65536
 
 // parseTIFF reads the directory of a page.
 func parseTIFF(src *io.SectionReader, o Options) (*header, error) {
-	options, object := tiff.Options{Page: o.Page, At: o.pageAt, Strict: o.Strict, Level: o.level, Whole: 2 * o.Block}, o.file.Object
-	if storage.IsRemote(object) {
-		options.Expect = func(at, n int64) { storage.Expect(object, at, n) }
-	}
-	m, err := tiff.Parse(src, src.Size(), options)
+	m, err := tiff.Parse(src, src.Size(), o.tiff(o.file.Object))
 	if err != nil {
 		return nil, err
 	}
+	return tiffImageHeader(m, o, nil), nil
+}
+
+// tiff returns the options for a page in the given file.
+func (o Options) tiff(object storage.Object) tiff.Options {
+	options := tiff.Options{Page: o.Page, At: o.pageAt, Strict: o.Strict, Level: o.level, Whole: 2 * o.Block}
+	if storage.IsRemote(object) {
+		options.Expect = func(at, n int64) { storage.Expect(object, at, n) }
+	}
+	return options
+}
+
+// tiffImageHeader returns the header of a page. member is nil unless the planes are in several files.
+func tiffImageHeader(m *tiff.Image, o Options, member *tiffMember) *header {
+	object := o.file.Object
 	h := &header{stored: m.Stored, orientation: m.Orientation, expansion: tiffExpansion, damage: m.Damage}
 	h.Info = Info{Width: m.Width, Height: m.Height, Meta: m.Meta, Corrections: m.Corrections}
 	if m.Sparse() {
@@ -61,13 +73,15 @@ func parseTIFF(src *io.SectionReader, o Options) (*header, error) {
 			return err
 		}
 		h.Notices = slices.Concat(m.Notices, h.Notices)
-		if rowBytes, offset, open := m.Place(); open {
+		if rowBytes, offset, open := m.Place(); open && member == nil {
 			h.place = &storedRows{rowBytes: rowBytes, offset: offset}
 			return nil
 		}
 		b := &chunks{read: m.ReadArea, work: m.Memory(), packed: m.Compression != string(tiff.None), inOrder: !m.Random()}
 		b.Width, b.Height = m.Block()
-		if storage.TakesPrefetch(object) {
+		if member != nil {
+			member.deliver(m, b)
+		} else if storage.TakesPrefetch(object) {
 			b.prefetch = func(area image.Rectangle, v *storage.Prefetch) {
 				m.Locate(area, func(at, n int64) { v.Add(object, at, n) })
 			}
@@ -76,7 +90,7 @@ func parseTIFF(src *io.SectionReader, o Options) (*header, error) {
 		h.decoded = m.Decoded
 		return nil
 	}
-	return h, nil
+	return h
 }
 
 // isTIFF reports whether a file begins like a TIFF or BigTIFF.
@@ -88,6 +102,7 @@ func describeTIFF(src *io.SectionReader, d *Description) error {
 		return err
 	}
 	d.Kind, d.Pages, d.Levels, d.Orientation, d.meta = t.Kind, t.Pages, t.Levels, t.Orientation, t.Meta
+	d.Pages = max(d.Pages, joinedPlanes(src))
 	d.Samples = Samples{Type: t.Sample, Bands: t.Bands, Alpha: t.Alpha, Palette: t.Palette, Planar: t.Planar}
 	return nil
 }

@@ -1,41 +1,223 @@
 package raster
 
 import (
+	"bytes"
+	"compress/flate"
+	"encoding/json"
 	"fmt"
+	"io"
+	"slices"
+	"strings"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/tiff"
+	"halorun/internal/option"
+	"halorun/internal/storage"
 )
+
+// tiffSource is the planeSource of a TIFF.
+type tiffSource struct {
+	tiffIndex
+	file    file
+	pages   *tiff.Source
+	members *tiffMembers // nil unless the planes are in several files
+}
+
+// tiffIndex is all that another process needs of a tiffSource. Arrangement.Index has it as compressed JSON.
+type tiffIndex struct {
+	Arrangement Arrangement
+	Pages       tiff.Index
+	Files       *tiffFiles `json:",omitempty"`
+	Split       int        `json:",omitempty"` // as in metadata.NamedAxes
+}
 
 // tiffPlanes implements Decoding.stack.
 func tiffPlanes(f file, o Options) (planeSource, error) {
-	p := &pages{file: f}
+	s := &tiffSource{file: f}
+	if o.Index != nil {
+		return s, s.restore(o.Index)
+	}
 	var err error
-	switch {
-	case o.Planes == MainPlanes && o.Project == "":
-		var notice string
-		if p.Count, notice, err = tiff.MainPages(f.src); notice != "" {
-			p.Notices = []string{notice}
+	if s.pages, err = tiff.List(f.src); err != nil {
+		if o.Planes == MainPlanes {
+			return onePlane{f}, nil // parsing reports the damage, if it matters
 		}
-	case o.Whole:
-		err = tiff.CheckWhole(f.src)
-	case o.Project == "":
-		if err := tiff.CheckPlanes(f.src); err != nil {
-			return nil, fmt.Errorf("%w; what is left can be read page by page", err)
+		return nil, err
+	}
+	s.Pages = s.pages.Index
+	a := &s.Arrangement
+	if s.joins(o) {
+		err = s.join(o)
+	} else {
+		err = s.arrangePages(o)
+	}
+	if err == nil && o.Axes != "" {
+		err = s.nameAxes(o)
+	}
+	switch {
+	case err != nil:
+		return nil, err
+	case a.Count == 1 && o.Planes == MainPlanes && o.Project == "" && o.Series == 0 && s.members == nil:
+		return onePlane{f}, nil
+	case a.Count > 1:
+		a.Index = s.encode()
+	}
+	return s, nil
+}
+
+func (s *tiffSource) arrangement() *Arrangement { return &s.Arrangement }
+
+func (s *tiffSource) encode() []byte {
+	var b bytes.Buffer
+	w, _ := flate.NewWriter(&b, flate.BestSpeed) // the level is valid
+	_ = json.NewEncoder(w).Encode(s.tiffIndex)   // its numbers are finite, and a Buffer does not fail
+	_ = w.Close()
+	return b.Bytes()
+}
+
+func (s *tiffSource) restore(index []byte) (err error) {
+	if err := json.NewDecoder(flate.NewReader(bytes.NewReader(index))).Decode(&s.tiffIndex); err != nil {
+		return fmt.Errorf("read the index of the pages: %w", err)
+	}
+	s.Arrangement.Index = index
+	if s.pages, err = tiff.Indexed(s.file.src, s.Pages); err == nil && s.Files != nil {
+		s.members = newTIFFMembers(s.file, s.pages, s.Files)
+	}
+	return err
+}
+
+// needsWhole reports whether the options refuse a stack that lacks planes in any way.
+func needsWhole(o Options) bool { return o.Whole || o.Planes == MainPlanes && o.Project == "" }
+
+// projectsOwnZ reports whether Options.Project reduces the z axis that the file itself has.
+func projectsOwnZ(o Options) bool {
+	return o.Project != "" && !strings.HasPrefix(o.Project, "t:") && o.Axes == ""
+}
+
+func (f file) follows() bool {
+	_, ok := f.in.Object.(storage.Linker)
+	return ok
+}
+
+// joins reports whether the planes of other files are read, too.
+func (s *tiffSource) joins(o Options) bool {
+	c := s.pages.Contents()
+	switch {
+	case !s.file.follows():
+		return false
+	case c.CheckOneFile() == nil: // the images of other files are read only on request
+		return o.Series > 0 && len(c.Files()) > 1
+	case needsWhole(o) || o.Series > 0:
+		return true
+	case projectsOwnZ(o):
+		_, _, err := s.pages.ZStacks()
+		return err != nil
+	}
+	return o.Project != ""
+}
+
+// arrangePages arranges the pages of this file.
+func (s *tiffSource) arrangePages(o Options) (err error) {
+	a := &s.Arrangement
+	a.Count, a.Notices = s.pages.Pages(), s.pages.Notices()
+	switch {
+	case o.Planes == MainPlanes && o.Project == "" && o.Series == 0:
+		var notice string
+		if a.Count, notice, err = s.pages.MainPages(); notice != "" {
+			a.Notices = append(a.Notices, notice)
+		}
+	case needsWhole(o):
+		err = s.pages.CheckWhole()
+	case !projectsOwnZ(o):
+		if err := s.pages.CheckPlanes(); err != nil {
+			return fmt.Errorf("%w; what is left can be read page by page", err)
 		}
 	}
 	if err != nil {
-		return nil, lacking(err)
+		return lacking(err)
 	}
-	if p.Count == 0 {
-		if p.Count, err = tiff.Pages(f.src, f.src.Size()); err != nil {
-			return nil, err
+	a.Pages = make(metadata.Numbers, a.Count)
+	for page := range a.Pages {
+		a.Pages[page] = page + 1
+	}
+	a.setSeries(s.pages.Series(a.Count))
+	if projectsOwnZ(o) {
+		if err := s.arrangeForProjection(o); err != nil {
+			return option.Errorf("project", ": %v", err)
 		}
 	}
-	for page := range p.Count {
-		p.Pages = append(p.Pages, page+1)
+	if needsWhole(o) && s.file.follows() && len(s.pages.Contents().Files()) > 1 {
+		a.Notices = append(a.Notices, "the OME-XML lists further images in other files; option series=N reads one of them, from 0")
 	}
-	p.setPlanes(tiff.Planes(f.src, p.Count))
-	return p, nil
+	a.Alike = a.Series != nil && !slices.ContainsFunc(a.Series, func(series metadata.Series) bool { return !s.pages.Alike(series) })
+	return nil
+}
+
+func (a *Arrangement) setSeries(series []metadata.Series, err error) {
+	a.Series, a.NoAxes = series, ""
+	if err != nil {
+		a.Series, a.NoAxes = nil, err.Error()
+	}
+}
+
+// arrangeForProjection needs less than whole axes: it is enough to know which pages differ only along z. If the series
+// do not say the same, each such stack becomes one.
+func (s *tiffSource) arrangeForProjection(o Options) error {
+	stacks, axes, err := s.pages.ZStacks()
+	if err != nil {
+		return err
+	}
+	a, columns := &s.Arrangement, 0
+	for _, series := range a.Series {
+		columns += len(series.Places) / series.Z.Size
+	}
+	if columns == len(stacks) || a.Series != nil && o.Series > 0 {
+		return nil
+	}
+	all := make([]metadata.Series, len(stacks))
+	for i, pages := range stacks {
+		all[i] = metadata.Series{Planes: metadata.AlongZ(len(pages)), Of: pages}
+		all[i].Guessed = !axes
+	}
+	a.setSeries(all, nil)
+	return nil
+}
+
+// nameAxes applies Options.Axes.
+func (s *tiffSource) nameAxes(o Options) error {
+	a, c := &s.Arrangement, s.pages.Contents()
+	named, err := c.NameAxes(o.Axes, a.Series, a.Count)
+	switch {
+	case err != nil:
+		return option.Errorf("axes", " %s: %v", o.Axes, err)
+	case named.Same:
+		return nil
+	case named.Split > 0 && len(o.Bands) > 0 && !slices.Equal(o.Bands, []int{1}):
+		return option.Errorf("bands", ": with option axes=%s, the picture has one band", o.Axes)
+	}
+	a.Alike = a.Alike && len(named.Series) == len(a.Series)
+	a.Pages, a.Count, s.Split = nil, a.Count*max(1, named.Split), named.Split
+	a.setSeries(named.Series, nil)
+	return nil
+}
+
+func (s *tiffSource) parse(plane int, o Options, bare bool) (*header, error) {
+	if s.Split > 0 {
+		plane, o.Bands, o.Needs = plane/s.Split, []int{plane%s.Split + 1}, nil
+	}
+	f, format := s.file, *s.file.Format
+	format.Reads.parse = func(_ *io.SectionReader, o Options) (*header, error) {
+		if s.members != nil {
+			return s.members.parse(plane, o, bare)
+		}
+		m, err := s.pages.Parse(plane, o.tiff(o.file.Object), bare, nil)
+		if err != nil {
+			return nil, err
+		}
+		return tiffImageHeader(m, o, nil), nil
+	}
+	f.Format = &format
+	return f.parse(o)
 }
 
 // lacking adds advice to an error about missing planes.

@@ -1,26 +1,26 @@
 package metadata
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
+	"fmt"
+	"html"
+	"math"
 	"slices"
 	"strings"
 	"unicode"
 )
 
-// CheckOneFile returns an error if a description is OME-XML by which an image of this file has planes in others.
-func CheckOneFile(description []byte) error {
-	if !isOME(description) {
+// CheckOneFile returns an error if OME-XML says that an image of this file has planes in others.
+func (c *Contents) CheckOneFile() error {
+	if c.ome == nil {
 		return nil
 	}
-	root := parseTree(description)
-	if root == nil {
-		return nil
-	}
-	if len(root.all("BinaryOnly")) > 0 {
+	if _, ok := c.MetadataFile(); ok {
 		return errors.New("this OME-TIFF is one of several files, and its axes are in another")
 	}
-	own, images := root.get("UUID"), omeImages(root, 1)
+	own, images := c.ome.root.get("UUID"), c.ome.images
 	// A file of a plate also lists the images of the others.
 	if here := slices.DeleteFunc(slices.Clone(images), func(m omeImage) bool { return len(m.blocks(own)) == 0 }); len(here) > 0 {
 		images = here
@@ -28,14 +28,11 @@ func CheckOneFile(description []byte) error {
 	for _, m := range images {
 		ids, names := make(map[string]bool), make(map[string]bool)
 		for _, b := range m.pixels.all("TiffData") {
-			id := own
-			for _, file := range b.all("UUID") {
-				id = cmp.Or(file.content(), own)
-				if file.get("FileName") != "" {
-					names[file.get("FileName")] = true
-				}
+			file := fileOf(b)
+			ids[cmp.Or(file.UUID, own)] = true
+			if file.Name != "" {
+				names[file.Name] = true
 			}
-			ids[id] = true
 		}
 		if len(ids) > 1 || len(names) > 1 {
 			return errors.New("this OME-TIFF has planes in other files, which Halorun does not read")
@@ -44,34 +41,194 @@ func CheckOneFile(description []byte) error {
 	return nil
 }
 
-// FirstImage returns how many pages at the start belong to the image of the first, by OME-XML. The result is 0 if
-// later pages do too. labelled says that all other images are named like a slide's label, macro picture or
-// thumbnail. The arguments are those of ReadPlanes.
-func FirstImage(description []byte, stored []int, bands int) (pages int, labelled bool) {
-	if !isOME(description) {
-		return 0, false
+// OMEFile is a file to which OME-XML refers. Either field may be "". A Name is not checked in any way.
+type OMEFile struct{ Name, UUID string }
+
+// fileOf returns the file of an element TiffData. It is zero for the file that holds the XML.
+func fileOf(block *node) OMEFile {
+	for _, n := range block.all("UUID") {
+		return OMEFile{html.UnescapeString(n.get("FileName")), n.content()}
 	}
-	root := parseTree(description)
-	images := omeImages(root, bands)
-	if len(images) < 2 {
-		return 0, false
+	return OMEFile{}
+}
+
+// UUIDOf returns the UUID that OME-XML gives to its own file, or "". It needs only the start of the text.
+func UUIDOf(text []byte) string {
+	head := text[:min(len(text), 4<<10)]
+	for e := range elements(head) {
+		if e.name.Local != "OME" {
+			break
+		}
+		return (&node{source: head, attributes: e.attributes}).get("UUID")
 	}
-	held := make(map[int]bool)
-	for _, b := range images[0].blocks(root.get("UUID")) {
-		for directory := b.count("IFD", 0); directory <= stored[len(stored)-1] && !held[directory]; directory++ {
-			if _, ok := images[0].planeOf(b, directory); !ok {
-				break
-			}
-			held[directory] = true
+	return ""
+}
+
+// MayNameFiles reports whether a description may refer to files other than its own. It is much faster than parsing.
+func MayNameFiles(description []byte) bool {
+	names := bytes.Count(description, []byte("FileName"))
+	if own := UUIDOf(description); own != "" {
+		names -= bytes.Count(description, []byte(">"+own+"<"))
+	}
+	return names > 0 || bytes.Contains(description, []byte("BinaryOnly"))
+}
+
+// MetadataFile returns the file that has the OME-XML, if this one has only an element BinaryOnly.
+func (c *Contents) MetadataFile() (_ OMEFile, ok bool) {
+	if c.ome != nil {
+		for _, n := range c.ome.root.all("BinaryOnly") {
+			return OMEFile{html.UnescapeString(n.get("MetadataFile")), n.get("UUID")}, true
 		}
 	}
-	for pages < len(stored) && held[stored[pages]] {
-		pages++
+	return OMEFile{}, false
+}
+
+// Files returns the files that hold planes, each once, in the order of the XML. One without a Name holds the XML,
+// unless it has another UUID.
+func (c *Contents) Files() []OMEFile {
+	files, _ := c.files()
+	return files
+}
+
+// files also returns the index of the file of each element TiffData.
+func (c *Contents) files() (files []OMEFile, of map[*node]int) {
+	if c.ome == nil {
+		return nil, nil
 	}
-	if slices.ContainsFunc(stored[pages:], func(directory int) bool { return held[directory] }) {
-		return 0, false
+	var blocks []*node
+	names := make(map[string]string) // by UUID, since only one element needs to give the name
+	for _, m := range c.ome.images {
+		for _, b := range m.pixels.all("TiffData") {
+			blocks = append(blocks, b)
+			if file := fileOf(b); file.UUID != "" && file.Name != "" {
+				names[file.UUID] = file.Name
+			}
+		}
 	}
-	return pages, !slices.ContainsFunc(images[1:], func(m omeImage) bool { return !m.accompanies() })
+	own, numbers := c.ome.root.get("UUID"), make(map[OMEFile]int)
+	of = make(map[*node]int, len(blocks))
+	for _, b := range blocks {
+		file := fileOf(b)
+		if file.Name == "" {
+			file.UUID = cmp.Or(file.UUID, own)
+			file.Name = names[file.UUID]
+		}
+		if _, known := numbers[file]; !known {
+			numbers[file], files = len(files), append(files, file)
+		}
+		of[b] = numbers[file]
+	}
+	return files, of
+}
+
+// OMEMembers describes the files of Contents.Files, by their indexes.
+type OMEMembers interface {
+	Directories(file int) int
+	Bands(file, directory int) int
+}
+
+// Joined has the planes of an OME-TIFF in several files: image by image, each in its DimensionOrder.
+type Joined struct {
+	File, Directory Numbers // File is an index in Contents.Files
+	Image           Numbers // for Contents.Listed
+	Places          Places  // as the XML has them
+}
+
+// maxJoined is the most planes of an OME-TIFF in several files.
+const maxJoined = 1 << 22
+
+// Join returns the planes of all files. Unless all is set, it leaves out the labels and thumbnails of a slide.
+func (c *Contents) Join(members OMEMembers, all bool) (j Joined, err error) {
+	if c.ome == nil {
+		return j, errDamagedOME
+	}
+	files, fileOf := c.files()
+	for i, m := range c.ome.images {
+		blocks := m.pixels.all("TiffData")
+		if len(blocks) == 0 || !all && len(j.File) > 0 && m.accompanies() {
+			continue
+		}
+		if m.sizes[1] > 1 {
+			m = m.withBands(members.Bands(fileOf[blocks[0]], blocks[0].count("IFD", 0)))
+		}
+		type plane struct {
+			file, directory int
+			at              [3]int
+		}
+		var planes []plane
+		short := -1 // a file that ends before the image does
+		for _, b := range blocks {
+			run, file := m.run(b), fileOf[b]
+			for directory := run.directory; ; directory++ {
+				at, ok := run.plane(directory)
+				if !ok {
+					break
+				}
+				if directory >= members.Directories(file) {
+					if run.count < math.MaxInt { // otherwise the element stands for as many as there are
+						return j, lacksListed(files[file])
+					}
+					short = file
+					break
+				}
+				if planes = append(planes, plane{file, directory, at}); len(j.File)+len(planes) > maxJoined {
+					return j, fmt.Errorf("the OME-XML lists more than %d planes", maxJoined)
+				}
+			}
+		}
+		if short >= 0 && len(planes) < m.sizes[0]*m.sizes[1]*m.sizes[2] {
+			return j, lacksListed(files[short])
+		}
+		axes := m.run(blocks[0]).axes
+		slices.SortStableFunc(planes, func(a, b plane) (order int) {
+			for _, axis := range axes {
+				order = cmp.Or(a.at[axis]-b.at[axis], order)
+			}
+			return order
+		})
+		for _, p := range planes {
+			j.File, j.Directory, j.Image = append(j.File, p.file), append(j.Directory, p.directory), append(j.Image, i)
+			j.Places = append(j.Places, Place{p.at[0], p.at[1], p.at[2]})
+		}
+	}
+	if len(j.File) == 0 {
+		return j, errors.New("the OME-XML lists no planes")
+	}
+	return j, nil
+}
+
+func lacksListed(file OMEFile) error {
+	return fmt.Errorf("the OME-XML lists more planes in %s than can be read", cmp.Or(file.Name, "its own file"))
+}
+
+// JoinedSeries returns the images of the planes, with the names and colours of their channels.
+func (c *Contents) JoinedSeries(j Joined) ([]Series, error) {
+	all, images, err := c.ome.series(len(j.Image), func(plane int) (int, Place) { return j.Image[plane], j.Places[plane] })
+	for i := range all {
+		s, channels := &all[i], images[i].channels()
+		if len(channels) == s.Channels() {
+			for _, channel := range channels {
+				s.Names, s.Colours = append(s.Names, channel.Name), append(s.Colours, channel.Colour)
+			}
+		}
+	}
+	return all, err
+}
+
+// Listed is Plane for a plane of Joined. It returns nil if the XML is not the one that was joined.
+func (c *Contents) Listed(j Joined, plane, bands int) []byte {
+	if c.ome == nil || j.Image[plane] >= len(c.ome.images) {
+		return nil
+	}
+	at := j.Places[plane]
+	return c.ome.alone(omeClaim{plane: [3]int{at.Z, at.C, at.T}, image: int32(j.Image[plane] + 1)}, bands, true)
+}
+
+// channels returns what fill says about the bands.
+func (m omeImage) channels() []Channel {
+	var a Axes
+	m.fill(&a)
+	return a.Channels
 }
 
 // accompanies reports whether the name is one such as "label image" or "slide.vsi - overview".

@@ -1,13 +1,11 @@
 package metadata
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"math"
 	"slices"
 	"strings"
-	"sync/atomic"
 
 	"halorun/kernels/dtype"
 )
@@ -28,22 +26,28 @@ func omeImages(root *node, bands int) (images []omeImage) {
 	}
 	for _, image := range root.all("Image") {
 		for _, pixels := range image.all("Pixels") {
-			m := omeImage{root: root, image: image, pixels: pixels, bands: max(1, bands)}
+			m := omeImage{root: root, image: image, pixels: pixels, bands: 1}
 			if c := pixels.all("Channel"); len(c) > 0 {
-				m.bands = max(m.bands, c[0].count("SamplesPerPixel", 1))
+				m.bands = c[0].count("SamplesPerPixel", 1)
 			}
-			m.sizes = [3]int{max(1, pixels.count("SizeZ", 1)), max(1, pixels.count("SizeC", 1)/m.bands), max(1, pixels.count("SizeT", 1))}
-			images = append(images, m)
+			images = append(images, m.withBands(bands))
 		}
 	}
 	return images
+}
+
+// withBands returns the image if its planes have at least so many bands.
+func (m omeImage) withBands(bands int) omeImage {
+	m.bands = max(1, m.bands, bands)
+	m.sizes = [3]int{max(1, m.pixels.count("SizeZ", 1)), max(1, m.pixels.count("SizeC", 1)/m.bands), max(1, m.pixels.count("SizeT", 1))}
+	return m
 }
 
 // planesIn returns the places along omeAxes of the planes that a directory may hold. There are several
 // if the image has several files, and the XML does not say which one it is in. own is the UUID of this file.
 func (m omeImage) planesIn(directory int, own string) (planes [][3]int) {
 	for _, b := range m.blocks(own) {
-		if plane, ok := m.planeOf(b, directory); ok {
+		if plane, ok := m.run(b).plane(directory); ok {
 			planes = append(planes, plane)
 		}
 	}
@@ -62,85 +66,40 @@ func (m omeImage) blocks(own string) []*node {
 	})
 }
 
-// planeOf returns the place along omeAxes that an element TiffData gives to a directory, if it gives one.
-func (m omeImage) planeOf(b *node, directory int) (plane [3]int, ok bool) {
-	count := 1
+// omeRun is an element TiffData: planes that follow each other in the file and in DimensionOrder.
+type omeRun struct {
+	directory, count int
+	axes             []int // indexes in omeAxes, the fastest first
+	first, sizes     [3]int
+}
+
+func (m omeImage) run(b *node) omeRun {
+	r := omeRun{directory: b.count("IFD", 0), count: 1, sizes: m.sizes}
 	if b.get("IFD") == "" {
-		count = math.MaxInt
+		r.count = math.MaxInt
 	}
-	step := directory - b.count("IFD", 0)
-	if step < 0 || step >= cmp.Or(b.count("PlaneCount", 0), b.count("NumPlanes", 0), count) {
-		return plane, false
-	}
+	r.count = cmp.Or(b.count("PlaneCount", 0), b.count("NumPlanes", 0), r.count)
+	r.first = [3]int{b.count("FirstZ", 0), b.count("FirstC", 0), b.count("FirstT", 0)}
 	order := cmp.Or(m.pixels.get("DimensionOrder"), omeAxes)
 	for _, axis := range order[:min(len(order), 5)] {
 		if i := strings.IndexRune(omeAxes, axis); i >= 0 {
-			step += b.count("First"+string(axis), 0)
-			plane[i], step = step%m.sizes[i], step/m.sizes[i]
+			r.axes = append(r.axes, i)
 		}
+	}
+	return r
+}
+
+// plane returns the place along omeAxes that the element gives to a directory, if it gives one.
+func (r omeRun) plane(directory int) (plane [3]int, ok bool) {
+	step := directory - r.directory
+	if step < 0 || step >= r.count {
+		return plane, false
+	}
+	for _, i := range r.axes {
+		step += r.first[i]
+		plane[i], step = step%r.sizes[i], step/r.sizes[i]
 	}
 	return plane, step == 0
-}
-
-// lastStack saves parsing the XML of a stack again for each of its pages.
-var lastStack atomic.Pointer[node]
-
-// omePlane returns OME-XML that describes one directory alone, or nil if the XML does not list it.
-func omePlane(text []byte, directory, bands int) []byte {
-	root := lastStack.Load()
-	if root == nil || !bytes.Equal(root.source, text) {
-		root = parseTree(bytes.Clone(text))
-		if directory > 0 {
-			lastStack.Store(root)
-		}
-	}
-	if root == nil {
-		return nil
-	}
-	images, own := omeImages(root, bands), root.get("UUID")
-	for _, m := range images {
-		planes := m.planesIn(directory, own)
-		if len(planes) == 0 {
-			continue
-		}
-		var edits []edit
-		stack, blocks := m.sizes != [3]int{1, 1, 1}, m.pixels.all("TiffData")
-		if stack {
-			edits = m.only(planes)
-		}
-		if len(images) > 1 {
-			edits = append(edits, remove(root.all("Image", "Plate", "Screen", "Project", "Dataset", "Folder"), m.image)...)
-		}
-		if stack || len(images) > 1 {
-			edits = append(edits, m.withoutRegions()...)
-		}
-		if len(blocks) > 0 && (len(edits) > 0 || directory > 0 || len(blocks[0].children) > 0) {
-			edits = slices.Concat(edits, root.unset("UUID"), blocks[0].replace(`IFD="0" PlaneCount="1"`), remove(blocks[1:]))
-		}
-		return edited(text, append(edits, m.withoutAnnotations(omeModulo, omePyramid)...))
-	}
-	return nil
-}
-
-// only leaves what is true of a single plane, which is one of the given ones.
-func (m omeImage) only(planes [][3]int) []edit {
-	edits := slices.Concat(m.pixels.set("SizeZ", 1), m.pixels.set("SizeC", m.bands), m.pixels.set("SizeT", 1))
-	switch channels, c := m.pixels.all("Channel"), planes[0][1]; {
-	case c >= len(channels) || slices.ContainsFunc(planes, func(p [3]int) bool { return p[1] != c }):
-		edits = append(edits, m.unnamedChannel(m.bands)...)
-	case len(channels) == m.sizes[1]*m.bands:
-		edits = slices.Concat(edits, remove(channels[:c*m.bands]), remove(channels[(c+1)*m.bands:]))
-	default:
-		edits = append(edits, remove(channels, channels[c])...)
-	}
-	for _, p := range m.pixels.all("Plane") {
-		if len(planes) == 1 && planes[0] == [3]int{p.count("TheZ", 0), p.count("TheC", 0), p.count("TheT", 0)} {
-			edits = append(edits, slices.Concat(p.set("TheZ", 0), p.set("TheC", 0), p.set("TheT", 0))...)
-		} else {
-			edits = append(edits, edit{p.outer, ""})
-		}
-	}
-	return edits
 }
 
 func (m omeImage) unnamedChannel(bands int) []edit {
@@ -148,7 +107,11 @@ func (m omeImage) unnamedChannel(bands int) []edit {
 	if len(channels) == 0 {
 		return nil
 	}
-	return append(remove(channels[1:]), channels[0].replace(fmt.Sprintf(`ID="Channel:0:0" SamplesPerPixel="%d"`, bands))...)
+	return append(remove(channels[1:]), unnamed(channels[0], bands)...)
+}
+
+func unnamed(channel *node, bands int) []edit {
+	return channel.replace(fmt.Sprintf(`ID="Channel:0:0" SamplesPerPixel="%d"`, bands))
 }
 
 func (m omeImage) withoutRegions() []edit {
@@ -159,17 +122,27 @@ func (m omeImage) withoutRegions() []edit {
 const omeModulo, omePyramid = "/modulo", "/PyramidResolution"
 
 // withoutAnnotations removes the annotations of some namespaces.
-func (m omeImage) withoutAnnotations(spaces ...string) (edits []edit) {
-	gone := make(map[string]bool)
-	for _, list := range m.root.all("StructuredAnnotations") {
+func (m omeImage) withoutAnnotations(spaces ...string) []edit {
+	annotations, gone := omeAnnotations(m.root, spaces...)
+	return append(remove(annotations), m.withoutReferences(gone)...)
+}
+
+// omeAnnotations returns the annotations of some namespaces, and their IDs.
+func omeAnnotations(root *node, spaces ...string) (found []*node, ids map[string]bool) {
+	ids = make(map[string]bool)
+	for _, list := range root.all("StructuredAnnotations") {
 		for _, n := range list.children {
 			if slices.ContainsFunc(spaces, func(end string) bool { return strings.HasSuffix(n.get("Namespace"), end) }) {
-				edits, gone[n.get("ID")] = append(edits, edit{n.outer, ""}), true
+				found, ids[n.get("ID")] = append(found, n), true
 			}
 		}
 	}
+	return found, ids
+}
+
+func (m omeImage) withoutReferences(gone map[string]bool) []edit {
 	references := append(m.image.all("AnnotationRef"), m.pixels.all("AnnotationRef")...)
-	return append(edits, remove(slices.DeleteFunc(references, func(n *node) bool { return !gone[n.get("ID")] }))...)
+	return remove(slices.DeleteFunc(references, func(n *node) bool { return !gone[n.get("ID")] }))
 }
 
 func omeType(t dtype.Type) string {

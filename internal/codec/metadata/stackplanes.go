@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"html"
 	"slices"
 	"strings"
 )
@@ -21,81 +22,121 @@ type Planes struct {
 // Place is that of a plane, from 0. C counts planes, each of which may have several bands.
 type Place struct{ Z, C, T int }
 
-// ReadPlanes returns the Planes of a TIFF by its description. stored has the directory or slice of each page, from
-// 0, and bands are those of the first.
-func ReadPlanes(description []byte, stored []int, bands int) (Planes, error) {
+// Series returns the images of a file. stored has the directory of each page.
+func (c *Contents) Series(stored []int) ([]Series, error) {
+	if c.isOME {
+		return c.ome.storedSeries(stored)
+	}
 	var a Axes
 	var order shape
 	switch {
-	case isOME(description):
-		return omePlanes(parseTree(description), stored, bands)
-	case isImageJ(description):
-		d := readImageJ(description)
+	case isImageJ(c.text):
+		d := readImageJ(c.text)
 		d.fill(&a)
 		if cmp.Or(strings.ToLower(d.value("order")), "czt") != "czt" {
-			return Planes{}, errors.New("ImageJ's description has an unsupported order of axes")
+			return nil, errors.New("ImageJ's description has an unsupported order of axes")
 		}
 		order = shape{[]int{d.count("frames"), d.count("slices"), d.count("channels")}, "TZC"}
-	case bytes.Contains(description, []byte("<PerkinElmer-QPI-ImageDescription")):
+	case bytes.Contains(c.text, []byte("<PerkinElmer-QPI-ImageDescription")):
 		order = shape{[]int{len(stored)}, "C"}
 	default:
-		order = readShape(description, bands)
+		order = readShape(c.text, c.bands(stored[0]))
 	}
-	p := Planes{Z: a.Z, T: a.T, Places: make([]Place, len(stored))}
 	if order.planes() == 1 {
 		order = shape{[]int{len(stored)}, "Q"}
 	} else if order.planes() != len(stored) {
-		return p, fmt.Errorf("the description lists %d planes, but the file has %d pages", order.planes(), len(stored))
+		return nil, fmt.Errorf("the description lists %d planes, but the file has %d pages", order.planes(), len(stored))
 	}
-	for page := range p.Places {
-		at, step := &p.Places[page], len(stored)
-		for i, size := range order.Shape {
-			along := cmp.Or(map[byte]*int{'C': &at.C, 'T': &at.T}[order.Axes[i]], &at.Z)
-			if size > 1 && !strings.Contains("ZCT", order.Axes[i:i+1]) {
-				p.Guessed = true
-				if strings.Contains(order.Axes, "Z") {
-					return p, fmt.Errorf("the stack has the axis %s besides z, channels and time", order.Axes[i:i+1])
-				}
+	p := Planes{Z: a.Z, T: a.T, Places: order.places()}
+	for i, size := range order.Shape {
+		if size > 1 && !strings.Contains("ZCT", order.Axes[i:i+1]) {
+			p.Guessed = true
+			if strings.Contains(order.Axes, "Z") {
+				return nil, fmt.Errorf("the stack has the axis %s besides z, channels and time", order.Axes[i:i+1])
 			}
-			step /= size
+		}
+	}
+	p, err := p.renumbered()
+	if err != nil {
+		return nil, err
+	}
+	return []Series{{Planes: p}}, nil
+}
+
+// places returns the place of each page. Unknown axes count as z.
+func (s shape) places() Places {
+	all := make(Places, s.planes())
+	step := len(all)
+	for i, size := range s.Shape {
+		step /= size
+		for page := 0; size > 1 && page < len(all); page++ {
+			along := all[page].along(s.Axes[i])
 			*along = *along*size + page/step%size
 		}
 	}
-	return p.renumbered()
+	return all
 }
 
-func omePlanes(root *node, stored []int, bands int) (p Planes, err error) {
-	if root == nil {
-		return p, errors.New("the OME-XML is damaged or too large, so the axes are unknown")
+// along returns the coordinate for a capital letter.
+func (at *Place) along(axis byte) *int {
+	switch axis {
+	case 'C':
+		return &at.C
+	case 'T':
+		return &at.T
 	}
-	images := omeImages(root, bands)
-	if len(images) == 0 {
-		return p, errors.New("the axes are in the OME-XML of another file")
+	return &at.Z
+}
+
+func (x *omeIndex) storedSeries(stored []int) ([]Series, error) {
+	switch {
+	case x == nil:
+		return nil, errDamagedOME
+	case len(x.images) == 0:
+		return nil, errAxesAway
 	}
-	var a Axes
-	var m omeImage
-	own := root.get("UUID")
-	// With several files, the others' images are listed too.
-	if i := slices.IndexFunc(images, func(m omeImage) bool { return len(m.planesIn(stored[0], own)) > 0 }); i >= 0 {
-		m = images[i]
-	} else {
-		return p, errors.New("the OME-XML does not list the first page")
+	first := x.claims[stored[0]].image
+	if first == 0 {
+		return nil, errors.New("the OME-XML does not list the first page")
 	}
-	m.fill(&a)
-	p.Z, p.T = a.Z, a.T
-	p.Z.Size, p.T.Size = m.sizes[0], m.sizes[2]
-	blocks := m.blocks(own)
 	for page, directory := range stored {
-		for _, b := range blocks {
-			if at, ok := m.planeOf(b, directory); ok {
-				p.Places = append(p.Places, Place{at[0], at[1], at[2]})
-			}
-		}
-		if len(p.Places) != page+1 {
-			return p, fmt.Errorf("by the OME-XML, page %d is not a plane of the same image as page 1", page+1)
+		if claim := x.claims[directory]; claim.image == 0 || claim.several || x.shared && claim.image != first {
+			return nil, fmt.Errorf("by the OME-XML, page %d is not a plane of exactly one image", page+1)
 		}
 	}
-	return p.renumbered()
+	all, _, err := x.series(len(stored), func(page int) (int, Place) {
+		claim := x.claims[stored[page]]
+		return int(claim.image - 1), Place{claim.plane[0], claim.plane[1], claim.plane[2]}
+	})
+	return all, err
+}
+
+// series returns the images that have any of so many planes, in the order of the XML.
+func (x *omeIndex) series(planes int, find func(plane int) (image int, at Place)) (all []Series, images []omeImage, err error) {
+	listed := make([]Series, len(x.images))
+	for plane := range planes {
+		image, at := find(plane)
+		s := &listed[image]
+		s.Places, s.Of = append(s.Places, at), append(s.Of, plane)
+	}
+	for i, s := range listed {
+		if s.Of == nil {
+			continue
+		}
+		var a Axes
+		m := x.images[i]
+		m.fill(&a)
+		s.Name, s.Z, s.T = html.UnescapeString(m.image.get("Name")), a.Z, a.T
+		s.Z.Size, s.T.Size = m.sizes[0], m.sizes[2]
+		if s.Planes, err = s.renumbered(); err != nil {
+			return nil, nil, err
+		}
+		all, images = append(all, s), append(images, m)
+	}
+	if len(all) == 1 {
+		all[0].Of = nil
+	}
+	return all, images, nil
 }
 
 // Projected returns the planes that are left if each of the given pages, from 1, stands for all along z.
@@ -112,16 +153,15 @@ func (p Planes) Projected(pages []int) (Planes, error) {
 func (p Planes) renumbered() (Planes, error) {
 	var c Axis
 	all := 1
-	for axis, of := range map[*Axis]func(*Place) *int{
-		&p.Z: func(at *Place) *int { return &at.Z }, &c: func(at *Place) *int { return &at.C }, &p.T: func(at *Place) *int { return &at.T },
-	} {
-		var used []int
-		for i := range p.Places {
-			used = append(used, *of(&p.Places[i]))
+	for i, axis := range []*Axis{&p.Z, &c, &p.T} {
+		used := make([]int, len(p.Places))
+		for j := range p.Places {
+			used[j] = *p.Places[j].along(omeAxes[i])
 		}
-		used = slices.Compact(slices.Sorted(slices.Values(used)))
-		for i := range p.Places {
-			at := of(&p.Places[i])
+		slices.Sort(used)
+		used = slices.Compact(used)
+		for j := 0; j < len(p.Places) && used[len(used)-1] >= len(used); j++ {
+			at := p.Places[j].along(omeAxes[i])
 			*at, _ = slices.BinarySearch(used, *at)
 		}
 		if axis.Size > len(used) {
@@ -129,11 +169,13 @@ func (p Planes) renumbered() (Planes, error) {
 		}
 		axis.Size, all = len(used), all*len(used)
 	}
-	taken := make(map[Place]bool)
-	for _, at := range p.Places {
-		taken[at] = true
+	fills, taken := all == len(p.Places), make([]bool, len(p.Places))
+	for j := 0; fills && j < len(p.Places); j++ {
+		at := p.Places[j]
+		i := (at.T*c.Size+at.C)*p.Z.Size + at.Z
+		fills, taken[i] = !taken[i], true
 	}
-	if len(taken) != len(p.Places) || all != len(p.Places) {
+	if !fills {
 		return p, fmt.Errorf("the %d pages do not fill a stack of %d depths, %d channels and %d times", len(p.Places), p.Z.Size, c.Size, p.T.Size)
 	}
 	return p, nil

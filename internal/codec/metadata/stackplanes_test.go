@@ -16,18 +16,29 @@ var describedPlanes = map[string]string{
 	`{"shape":[2,2,5,5],"axes":"EZYX"}`:  "",
 	"<PerkinElmer-QPI-ImageDescription>": "[{0 0 0} {0 1 0} {0 2 0} {0 3 0}]",
 
-	`<OME><Image><Pixels DimensionOrder="XYTZC" SizeZ="2" SizeT="2"/></Image></OME>`:                                      "[{0 0 0} {0 0 1} {1 0 0} {1 0 1}]",
-	`<OME><Image><Pixels SizeZ="2"><TiffData/></Pixels></Image><Image><Pixels><TiffData IFD="2"/></Pixels></Image></OME>`: "",
+	`<OME><Image><Pixels DimensionOrder="XYTZC" SizeZ="2" SizeT="2"/></Image></OME>`:                                                             "[{0 0 0} {0 0 1} {1 0 0} {1 0 1}]",
+	`<OME><Image><Pixels SizeZ="2"><TiffData/></Pixels></Image><Image><Pixels><TiffData IFD="2"/></Pixels></Image></OME>`:                        "",
+	`<OME><Image><Pixels SizeC="3"><TiffData IFD="1" PlaneCount="3"/></Pixels></Image><Image><Pixels><TiffData IFD="0"/></Pixels></Image></OME>`: "[{0 0 0} {0 1 0} {0 2 0}][{0 0 0}]",
+	`<OME><Image><Pixels SizeZ="2"/></Image><Image><Pixels SizeZ="4"/></Image></OME>`:                                                            "",
 }
 
 func TestReadPlanes(t *testing.T) {
 	for text, want := range describedPlanes {
-		p, err := ReadPlanes([]byte(text), []int{0, 1, 2, 3}, 1)
-		if (err != nil) != (want == "") || err == nil && fmt.Sprint(p.Places) != want {
-			t.Errorf("%s: %v, %v", text, p.Places, err)
+		all, err := contentsOf(text, 4, 1).Series([]int{0, 1, 2, 3})
+		got := ""
+		for _, s := range all {
+			got += fmt.Sprint(s.Places)
+		}
+		if (err != nil) != (want == "") || got != want {
+			t.Errorf("%s: %v, %v", text, got, err)
 		}
 	}
 }
+
+type twoPagesEach struct{}
+
+func (twoPagesEach) Directories(int) int { return 2 }
+func (twoPagesEach) Bands(int, int) int  { return 1 }
 
 // Whatever a description says, pages fill their stack, and axes have only numbers that JSON can hold.
 func FuzzPlanes(f *testing.F) {
@@ -36,9 +47,23 @@ func FuzzPlanes(f *testing.F) {
 	}
 	f.Add([]byte(`<OME><Image><Pixels PhysicalSizeX="1e308" PhysicalSizeY="2"><Channel Color="-1"/><Plane PositionX="1e308"/></Pixels></Image></OME>`))
 	f.Fuzz(func(t *testing.T, text []byte) {
-		p, err := ReadPlanes(text, []int{0, 1, 2, 3}, 1)
-		if err == nil && p.Z.Size*p.Channels()*p.T.Size != 4 {
+		c, planes := contentsOf(string(text), 4, 1), 0
+		p, err := c.Series([]int{0, 1, 2, 3})
+		for _, s := range p {
+			planes += s.Z.Size * s.Channels() * s.T.Size
+		}
+		if err == nil && planes != 4 {
 			t.Errorf("%+v", p)
+		}
+		for directory := range 4 {
+			c.Plane(directory, 1+directory%3)
+		}
+		for _, letters := range []string{"yx", "tyx", "czyx", "tzyxc"} {
+			_, _ = c.NameAxes(letters, p, 4)
+		}
+		if j, err := c.Join(twoPagesEach{}, true); err == nil {
+			_, _ = c.JoinedSeries(j)
+			c.Listed(j, 0, 1)
 		}
 		m := FromAxes(Axes{Channels: make([]Channel, 1)}, 1, 1, 0)
 		m.setDescription(text)

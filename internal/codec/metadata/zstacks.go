@@ -5,44 +5,32 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"strings"
 )
 
-// ZStacks sorts planes into those that differ only along the z axis, in the order of their first planes.
-// Planes are directories or slices, from 0, of which the file has n. The result is nil if the description
-// names no axes. bands are those of the first plane.
-func ZStacks(description []byte, n, bands int) ([][]int, error) {
+// ZStacks sorts directories into those that differ only along the z axis, in the order of their first ones. The result
+// is nil if the description names no axes.
+func (c *Contents) ZStacks() ([][]int, error) {
 	switch {
-	case isImageJ(description):
-		return readImageJ(description).zStacks(n)
-	case isOME(description):
-		return omeZStacks(parseTree(description), n, bands)
+	case isImageJ(c.text):
+		return readImageJ(c.text).zStacks(c.stored)
+	case c.isOME:
+		return c.ome.zStacks()
 	}
-	return readShape(description, bands).zStacks(n)
+	return readShape(c.text, c.bands(0)).zStacks(c.stored)
 }
 
-// CheckPlanes returns an error if a description lists more planes in its own file than n. The arguments are
-// those of ZStacks.
-func CheckPlanes(description []byte, n, bands int) error {
+// CheckPlanes returns an error if the description lists more planes in its own file than that has.
+func (c *Contents) CheckPlanes() error {
 	switch {
-	case isImageJ(description):
-		return lacksPlanes("ImageJ", readImageJ(description).planes(), n)
-	case !isOME(description):
-		return lacksPlanes("tifffile", readShape(description, bands).planes(), n)
-	}
-	root := parseTree(description)
-	if root == nil {
-		return nil
-	}
-	for _, m := range omeImages(root, bands) {
-		for _, b := range m.blocks(root.get("UUID")) {
-			if _, ok := m.planeOf(b, max(n, b.count("IFD", 0))); ok {
-				return fmt.Errorf("the OME-XML lists more planes in this file than the %d that can be read", n)
-			}
-		}
+	case isImageJ(c.text):
+		return lacksPlanes("ImageJ", readImageJ(c.text).planes(), c.stored)
+	case !c.isOME:
+		return lacksPlanes("tifffile", readShape(c.text, c.bands(0)).planes(), c.stored)
+	case c.ome != nil && c.ome.beyond:
+		return fmt.Errorf("the OME-XML lists more planes in this file than the %d that can be read", c.stored)
 	}
 	return nil
 }
@@ -125,43 +113,36 @@ func (d imageJ) zStacks(n int) (stacks [][]int, err error) {
 	return alongZ(n, depth, channels), nil
 }
 
-func omeZStacks(root *node, n, bands int) (stacks [][]int, err error) {
-	if root == nil {
-		return nil, errors.New("the OME-XML is damaged or too large, so the axes are unknown")
-	}
-	if len(root.all("BinaryOnly")) > 0 {
-		return nil, errors.New("the axes are in the OME-XML of another file")
-	}
-	taken, images := make([]bool, n), omeImages(root, bands)
-	if !slices.ContainsFunc(images, func(m omeImage) bool { return m.sizes != [3]int{1, 1, 1} }) {
+func (x *omeIndex) zStacks() (stacks [][]int, err error) {
+	switch {
+	case x == nil:
+		return nil, errDamagedOME
+	case len(x.root.all("BinaryOnly")) > 0:
+		return nil, errAxesAway
+	case !slices.ContainsFunc(x.images, func(m omeImage) bool { return m.sizes != [3]int{1, 1, 1} }):
 		return nil, nil
+	case x.shared:
+		return nil, errors.New("the OME-XML lists several planes for one page; some may be in other files")
 	}
-	for _, m := range images {
-		found := make(map[[2]int]map[int]int) // by channel and time, then by z
-		for _, b := range m.blocks(root.get("UUID")) {
-			for directory := b.count("IFD", 0); directory < n; directory++ {
-				at, ok := m.planeOf(b, directory)
-				if !ok {
-					break
-				}
-				if taken[directory] {
-					return nil, errors.New("the OME-XML lists several planes for one page; some may be in other files")
-				}
-				key := [2]int(at[1:])
-				taken[directory] = true
-				if found[key] == nil {
-					found[key] = make(map[int]int)
-				}
-				found[key][at[0]] = directory
-			}
+	last := make(map[omeClaim]int) // a plane may be listed twice
+	for directory, claim := range x.claims {
+		last[claim] = directory
+	}
+	numbers := make(map[omeClaim]int) // of the stacks, by their planes at z 0
+	for directory, claim := range x.claims {
+		if claim.image == 0 || last[claim] != directory {
+			continue
 		}
-		for _, planes := range found {
-			if len(planes) < m.sizes[0] {
-				return nil, fmt.Errorf("the OME-XML lists %d planes along z, but this file lacks some", m.sizes[0])
-			}
-			stacks = append(stacks, slices.Sorted(maps.Values(planes)))
+		claim.plane[0] = 0
+		if _, known := numbers[claim]; !known {
+			numbers[claim], stacks = len(stacks), append(stacks, nil)
+		}
+		stacks[numbers[claim]] = append(stacks[numbers[claim]], directory)
+	}
+	for _, stack := range stacks {
+		if depth := x.images[x.claims[stack[0]].image-1].sizes[0]; len(stack) < depth {
+			return nil, fmt.Errorf("the OME-XML lists %d planes along z, but this file lacks some", depth)
 		}
 	}
-	slices.SortFunc(stacks, func(a, b []int) int { return a[0] - b[0] })
 	return stacks, nil
 }

@@ -5,6 +5,10 @@ import (
 	"testing"
 )
 
+func contentsOf(description string, directories, bands int) *Contents {
+	return ReadContents([]byte(description), directories, func(int) int { return bands })
+}
+
 func TestZStacks(t *testing.T) {
 	ome := func(pixels, data string) string {
 		return `<OME UUID="a"><Image><Pixels ` + pixels + `>` + data + `</Pixels></Image></OME>`
@@ -21,7 +25,7 @@ func TestZStacks(t *testing.T) {
 		ome(`SizeZ="2" SizeC="2"`, `<TiffData IFD="4" PlaneCount="2"/><TiffData IFD="0" FirstC="1" PlaneCount="2"/>`): "[[0 1] [4 5]]",
 		ome(`SizeZ="2"`, `<TiffData IFD="0"/><TiffData IFD="0" FirstZ="1"><UUID>b</UUID></TiffData>`):                 "error",
 	} {
-		stacks, err := ZStacks([]byte(description), 6, 1)
+		stacks, err := contentsOf(description, 6, 1).ZStacks()
 		if (err != nil) != (want == "error") || err == nil && fmt.Sprint(stacks) != want {
 			t.Errorf("%q: %v, %v; want %s", description, stacks, err, want)
 		}
@@ -39,7 +43,7 @@ func TestAxesOfTifffile(t *testing.T) {
 		`{"axes": "ZYX", "shape": [4, 9, 9]}`:         "[] true",
 		`{"axes": "ZYX", "shape": [9, 9, 9]}`:         "[] true",
 	} {
-		stacks, err := ZStacks([]byte(description), 8, 3)
+		stacks, err := contentsOf(description, 8, 3).ZStacks()
 		if got := fmt.Sprint(stacks, err != nil); got != want {
 			t.Errorf("%s: %v, %v; want %s", description, stacks, err, want)
 		}
@@ -53,7 +57,7 @@ func TestMissingPlanesAreFound(t *testing.T) {
 		fmt.Sprintf(ome, "<TiffData/>"): 4,
 		fmt.Sprintf(ome, `<TiffData IFD="0" PlaneCount="2"/><TiffData IFD="2" FirstZ="2"><UUID>b</UUID></TiffData>`): 2,
 	} {
-		if all, cut := CheckPlanes([]byte(description), planes, 1), CheckPlanes([]byte(description), planes-1, 1); all != nil || cut == nil {
+		if all, cut := contentsOf(description, planes, 1).CheckPlanes(), contentsOf(description, planes-1, 1).CheckPlanes(); all != nil || cut == nil {
 			t.Errorf("%s: %v with all planes, %v without the last", description, all, cut)
 		}
 	}

@@ -26,11 +26,15 @@ const maxChannels = 256
 // pixels have them anyway.
 func (p *pyramid) channelNotices(l layout, bands []int) []string {
 	page := p.levels[0].directory
-	declared := page.channelColours()
-	if declared == nil && page.at != page.first {
-		if first, err := page.directoryAt(page.first); err == nil {
-			declared = first.channelColours()
-		}
+	if page.bare() {
+		return nil
+	}
+	var declared []string
+	if page.at != page.first {
+		declared = page.channelColours()
+	}
+	if declared == nil {
+		declared = page.common.colours()
 	}
 	if declared == nil && l.photometric == blackIsZero {
 		declared = page.unusedPalette()
@@ -52,7 +56,7 @@ func (p *pyramid) channelNotices(l layout, bands []int) []string {
 		}
 	}
 	if len(declared) > 8 {
-		declared = append(declared[:8], "…")
+		declared = append(declared[:8:8], "…")
 	}
 	return []string{fmt.Sprintf(ColoursNotApplied+"the file declares %s; %s", strings.Join(declared, ", "), advice)}
 }

@@ -18,7 +18,10 @@ type file struct {
 	big   bool
 	wide  bool   // an NDPI whose offsets have 64 bits
 	first uint64 // offset of the first directory
-	known uint64 // Options.At
+	known uint64 // the offset of the page that is being parsed, or 0
+
+	common *common
+	listed *listed // nil unless a Source parses the page
 }
 
 // maxEntries is the most entries of a directory. It is the limit of TIFF; BigTIFF has none.
@@ -52,7 +55,9 @@ func openFile(src io.ReaderAt, size int64) (*file, error) {
 	default:
 		f.big, f.first = true, f.order.Uint64(b[8:])
 	}
-	return f.widened(b[:]), nil
+	f = f.widened(b[:])
+	f.common = f.readCommon()
+	return f, nil
 }
 
 // shortRead returns the error of a read that returned too few bytes.

@@ -85,6 +85,10 @@ func Parse(src io.ReaderAt, size int64, o Options) (*Image, error) {
 	if err != nil {
 		return nil, err
 	}
+	return p.parse(o)
+}
+
+func (p *pyramid) parse(o Options) (*Image, error) {
 	var notices []string
 	meta, orientation := p.metadata(&notices)
 	m, err := p.image(o, orientation)
@@ -92,7 +96,11 @@ func Parse(src io.ReaderAt, size int64, o Options) (*Image, error) {
 		return nil, err
 	}
 	m.Meta, m.Orientation, m.Notices = meta, orientation, append(m.Notices, notices...)
-	if notice := f.endNotice(p.levels[0].at); notice != "" {
+	page := p.levels[0]
+	if page.bare() {
+		return m, nil
+	}
+	if notice := page.endNotice(page.at); notice != "" {
 		m.Notices = append(m.Notices, notice)
 	}
 	return m, nil
@@ -110,10 +118,7 @@ func (p *pyramid) image(o Options, orientation int) (*Image, error) {
 	m.Levels, m.Notices = sizes, slices.Concat(p.notices, p.levels[0].volume().notices(o.Page))
 	m.Stored.Masked = p.maskOf(d) != nil
 	m.Stored.Nodata = respelled(p.nodata())
-	if m.Stored.Palette != nil {
-		first, err := d.directoryAt(d.first)
-		m.Stored.Intensities = err == nil && metadata.DescribesStack(first.text(tagDescription, headBytes))
-	}
+	m.Stored.Intensities = m.Stored.Palette != nil && d.common.stacked()
 	return m, nil
 }
 

@@ -43,7 +43,7 @@ func (f *file) pyramid(number int) (*pyramid, error) {
 		if n := f.slicesAsPages(); number <= n {
 			p, err := f.pyramid(1)
 			if err == nil {
-				p.slice, p.levels = int64(number-1), p.levels[:1] // reduced copies show the first slice
+				p.chooseSlice(number - 1)
 			}
 			return p, err
 		} else if n > 0 {
@@ -60,10 +60,8 @@ func (f *file) pyramid(number int) (*pyramid, error) {
 	p := &pyramid{}
 	var all []*directory
 	var page *directory
-	if first, err := f.directoryAt(f.first); err == nil {
-		if p.scanner = first.scanner(); p.scanner != "" || first.tiled() && number <= 1 {
-			all = f.directories(f.linked(f.first, false))
-		}
+	if p.scanner = f.common.scanner(); p.scanner != "" || number <= 1 && ofFirst(f, (*directory).tiled)() {
+		all = f.directories(f.linked(f.first, false))
 	}
 	if len(all) == 0 {
 		p.scanner = ""
@@ -86,7 +84,9 @@ func (f *file) pyramid(number int) (*pyramid, error) {
 		if page, err = f.directoryAt(at); err != nil {
 			return nil, damaged(err)
 		}
-		if p.scanner == "" {
+		if p.scanner == "" && f.listed != nil && f.listed.alone {
+			all = nil
+		} else if p.scanner == "" {
 			all = f.overviews(at)
 		}
 	}
@@ -98,6 +98,13 @@ func (f *file) pyramid(number int) (*pyramid, error) {
 	p.masks = masksAmong(page, slices.Concat(all, below))
 	p.notices = append(p.notices, p.unreadNotices(below)...)
 	return p, nil
+}
+
+// chooseSlice chooses a slice of the page, from 0. Reduced copies show the first.
+func (p *pyramid) chooseSlice(slice int) {
+	if slice > 0 {
+		p.slice, p.levels = int64(slice), p.levels[:1]
+	}
 }
 
 // labels returns the label and macro pictures of a slide that marks them as reduced copies. Their numbers

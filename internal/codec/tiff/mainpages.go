@@ -5,51 +5,53 @@ import (
 	"fmt"
 	"io"
 	"slices"
-
-	"halorun/internal/codec/metadata"
 )
 
 // MainPages returns how many pages at the start are planes of the file's picture: all, except in a slide. The
 // notice about the other pages may be "". It returns an error if the picture lacks planes.
-func MainPages(src *io.SectionReader) (pages int, notice string, err error) {
-	count, err := Pages(src, src.Size())
-	s := readStackSource(src)
-	if err != nil || len(s.pages) == 0 {
-		return 1, "", nil // Parse reports the damage
-	}
+func (s *Source) MainPages() (pages int, notice string, err error) {
 	if pages, err = s.slidePlanes(); err != nil {
 		return 0, "", err
 	} else if pages == 0 {
-		return count, "", s.checkWhole()
+		return s.Pages(), "", s.CheckWhole()
 	}
-	if s.first.scanner() == "" {
-		notice = slideNotice(&PagesError{Pages: count})
+	if s.file.common.scanner() == "" {
+		notice = slideNotice(&PagesError{Pages: s.Pages()})
 	}
-	return pages, notice, metadata.CheckOneFile(s.description)
+	return pages, notice, s.contents().CheckOneFile()
 }
 
 // CheckWhole is like CheckPlanes. It also refuses planes in other files, and a damaged link between pages.
-func CheckWhole(src *io.SectionReader) error {
-	if s := readStackSource(src); len(s.pages) > 0 {
-		return s.checkWhole()
-	}
-	return nil // Parse reports the damage
-}
-
-func (s stackSource) checkWhole() error {
-	if err := metadata.CheckOneFile(s.description); err != nil {
+func (s *Source) CheckWhole() error {
+	if err := s.contents().CheckOneFile(); err != nil {
 		return err
 	}
 	// Bio-Formats counts the bands of a page as ImageJ's planes.
-	if bands := s.page(1).StoredBands; bands == 1 || s.first.declaredSlices() != int64(bands) {
-		if err := s.checkPlanes(); err != nil {
+	if bands := s.Bands(s.Stored(0)); bands == 1 || s.file.common.volume().slices != int64(bands) {
+		if err := s.CheckPlanes(); err != nil {
 			return err
 		}
 	}
-	if s.first.walk(func(uint64, bool) bool { return true }) != nil {
-		return fmt.Errorf("the file is cut off or damaged after page %d, so later pages may be missing", len(s.pages))
+	if s.cut {
+		return fmt.Errorf("the file is cut off or damaged after page %d, so later pages may be missing", len(s.At))
 	}
 	return nil
+}
+
+// MainPages is Source.MainPages for a file.
+func MainPages(src *io.SectionReader) (pages int, notice string, err error) {
+	if s, _ := List(src); s != nil {
+		return s.MainPages()
+	}
+	return 1, "", nil // Parse reports the damage
+}
+
+// CheckWhole is Source.CheckWhole for a file.
+func CheckWhole(src *io.SectionReader) error {
+	if s, _ := List(src); s != nil {
+		return s.CheckWhole()
+	}
+	return nil // Parse reports the damage
 }
 
 func slideNotice(e *PagesError) string {
@@ -58,13 +60,17 @@ func slideNotice(e *PagesError) string {
 
 // slidePlanes returns how many pages at the start are the channels or focal planes of a slide. It returns 0 unless
 // other pages follow, and all of them are levels, labels and the like.
-func (s stackSource) slidePlanes() (int, error) {
-	if len(s.pages) < 2 {
+func (s *Source) slidePlanes() (int, error) {
+	if len(s.At) < 2 {
 		return 0, nil
 	}
-	first, scanner := s.first, s.first.scanner()
+	first, err := s.file.directoryAt(s.file.first)
+	if err != nil {
+		return 0, nil // Parse reports the damage
+	}
+	scanner := s.file.common.scanner()
 	if scanner == "" {
-		if planes := s.omeSlidePlanes(); planes > 0 || !first.tiled() {
+		if planes := s.omeSlidePlanes(first); planes > 0 || !first.tiled() {
 			return planes, nil
 		}
 	}
@@ -85,23 +91,19 @@ func (s stackSource) slidePlanes() (int, error) {
 }
 
 // omeSlidePlanes is slidePlanes for a file whose OME-XML has several images.
-func (s stackSource) omeSlidePlanes() int {
-	stored := make([]int, len(s.pages))
-	for i, p := range s.pages {
-		stored[i] = p.number
-	}
-	planes, labelled := metadata.FirstImage(s.description, stored, s.page(1).StoredBands)
-	if planes == 0 || planes == len(s.pages) {
+func (s *Source) omeSlidePlanes(first *directory) int {
+	planes, labelled := s.contents().FirstImage(s.Number)
+	if planes == 0 || planes == len(s.At) {
 		return 0
 	}
-	full := s.first.pixels()
-	for _, p := range s.pages[planes:] {
-		d, err := s.first.directoryAt(p.at)
+	full := first.pixels()
+	for _, at := range s.At[planes:] {
+		d, err := first.directoryAt(uint64(at))
 		if err != nil || d.pixels() == full { // a "label" of the full size is a segmentation
 			return 0
 		}
 		// Without names, the rule is that of isPyramid.
-		if !labelled && (!s.first.tiled() || !s.first.has(tagSubIFDs) || d.tiled() || d.pixels()[0] >= full[0] || d.pixels()[1] >= full[1]) {
+		if !labelled && (!first.tiled() || !first.has(tagSubIFDs) || d.tiled() || d.pixels()[0] >= full[0] || d.pixels()[1] >= full[1]) {
 			return 0
 		}
 	}
@@ -110,6 +112,10 @@ func (s stackSource) omeSlidePlanes() int {
 
 // hasOnePlane reports whether the file is a slide whose first page is its only plane.
 func (f *file) hasOnePlane() bool {
-	planes, _ := readStackSource(io.NewSectionReader(f.src, 0, f.size)).slidePlanes()
+	s, err := List(io.NewSectionReader(f.src, 0, f.size))
+	if err != nil {
+		return false
+	}
+	planes, _ := s.slidePlanes()
 	return planes == 1
 }

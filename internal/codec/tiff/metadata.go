@@ -39,29 +39,17 @@ func (p *pyramid) metadata(notices *[]string) (m metadata.Metadata, orientation 
 		m.IPTC = metadata.IPTCIn(t.Data)
 	}
 	for _, number := range geoTags {
+		if !d.has(number) {
+			continue
+		}
 		if t, ok := tag(number, fmt.Sprintf("GeoTIFF tag %d", number)); ok {
 			m.Geo = append(m.Geo, t)
 		}
 	}
-	m.Resolution = d.resolution()
-	m.Microscopic = (d.tiled() || len(p.levels) > 1) && microscopic(m.Resolution)
 	m.Picture = d.picture()
-	description := p.planeDescription(&m, notices)
-	if p.scanner != "" {
-		description, m.Resolution = p.slide.Description(), p.slide.Resolution()
-	}
 	root := node{}
-	if description != nil {
-		text := append(description, 0)
-		root.tags = []metadata.Tag{{Number: tagDescription, Type: typeASCII, Count: uint64(len(text)), Data: text}}
-	}
-	for _, number := range describing {
-		if number == tagDescription && description != nil || p.misleading(number, m.Microscopic) {
-			continue
-		}
-		if t, ok := tag(number, fmt.Sprintf("tag %d", number)); ok {
-			root.tags = append(root.tags, t)
-		}
+	if !d.bare() {
+		root.tags = p.describingTags(&m, notices, tag)
 	}
 	for _, number := range []uint16{tagEXIF, tagGPS} {
 		if e, ok := d.entries[number]; ok {
@@ -80,6 +68,30 @@ func (p *pyramid) metadata(notices *[]string) (m metadata.Metadata, orientation 
 		return m, metadata.ValidOrientation(int(d.peek(tagOrientation, 1)))
 	}
 	return m, m.Orientation()
+}
+
+// describingTags returns the tags that EXIF also has, and sets the resolution. tag reads one.
+func (p *pyramid) describingTags(m *metadata.Metadata, notices *[]string, tag func(uint16, string) (metadata.Tag, bool)) (tags []metadata.Tag) {
+	d := p.levels[0]
+	m.Resolution = d.resolution()
+	m.Microscopic = (d.tiled() || len(p.levels) > 1) && microscopic(m.Resolution)
+	description := p.planeDescription(m, notices)
+	if p.scanner != "" {
+		description, m.Resolution = p.slide.Description(), p.slide.Resolution()
+	}
+	if description != nil {
+		text := append(description, 0)
+		tags = []metadata.Tag{{Number: tagDescription, Type: typeASCII, Count: uint64(len(text)), Data: text}}
+	}
+	for _, number := range describing {
+		if number == tagDescription && description != nil || p.misleading(number, m.Microscopic) {
+			continue
+		}
+		if t, ok := tag(number, fmt.Sprintf("tag %d", number)); ok {
+			tags = append(tags, t)
+		}
+	}
+	return tags
 }
 
 func damagedTag(err error) error {

@@ -17,7 +17,11 @@ const maxDirectories = 1 << 22
 // and 2 of NewSubfileType). Overviews and masks of GDAL and pyramids of libvips are therefore not
 // pages. SubIFDs are not linked in this way.
 func (f *file) walk(visit func(at uint64, page bool) bool) error {
-	near := &window{src: f.src}
+	return f.walkWith(&window{src: f.src}, visit)
+}
+
+// walkWith is walk through a window that visit may use, too.
+func (f *file) walkWith(near *window, visit func(at uint64, page bool) bool) error {
 	head, size, tail := f.shape()
 	// Brent's algorithm finds loops: it remembers a directory after 1, 2, 4, … steps, and stops if
 	// it meets that directory again.

@@ -1,33 +1,23 @@
 package tiff
 
 import (
+	"errors"
 	"io"
 	"strings"
 
 	"halorun/internal/codec/metadata"
 )
 
-// Planes returns where the pages lie, as ImageJ, OME-XML or tifffile describe them. If leading is not 0,
-// it describes only that many pages.
-func Planes(src *io.SectionReader, leading int) (metadata.Planes, error) {
-	count, err := Pages(src, src.Size())
+// Series returns the images of so many pages at the start, as ImageJ, OME-XML or tifffile describe them.
+func (s *Source) Series(pages int) ([]metadata.Series, error) {
+	all, err := s.contents().Series(s.stored(pages))
 	if err != nil {
-		return metadata.Planes{}, err
+		return nil, err
 	}
-	s, stored := readStackSource(src), make([]int, count)
-	for i := range stored {
-		stored[i] = i
-		if len(s.pages) == count {
-			stored[i] = s.pages[i].number
-		}
-	}
-	if leading > 0 {
-		stored = stored[:min(leading, count)]
-	}
-	p, err := metadata.ReadPlanes(s.description, stored, s.page(1).StoredBands)
-	if err == nil && s.first != nil && s.first.has(tagImageJ) {
-		p.Names = s.imageJNames(p.Channels())
-		for _, name := range s.first.imageJColours() {
+	if first, err := s.file.directoryAt(s.file.first); err == nil && first.has(tagImageJ) && len(all) == 1 {
+		p := &all[0]
+		p.Names = stackSource{first: first, description: s.file.common.description()}.imageJNames(p.Channels())
+		for _, name := range first.imageJColours() {
 			hex, ok := strings.CutPrefix(name, "#")
 			if !ok {
 				hex = colourCodes[name]
@@ -35,5 +25,49 @@ func Planes(src *io.SectionReader, leading int) (metadata.Planes, error) {
 			p.Colours = append(p.Colours, strings.ToUpper(hex))
 		}
 	}
-	return p, err
+	return all, nil
 }
+
+// Planes is Source.Series for a file of one image. If leading is not 0, it describes only that many pages.
+func Planes(src *io.SectionReader, leading int) (metadata.Planes, error) {
+	s, err := List(src)
+	if err != nil {
+		return metadata.Planes{}, err
+	}
+	if leading == 0 || leading > s.Pages() {
+		leading = s.Pages()
+	}
+	all, err := s.Series(leading)
+	if err != nil {
+		return metadata.Planes{}, err
+	}
+	if len(all) > 1 {
+		return metadata.Planes{}, errors.New("by the OME-XML, the pages are planes of several images")
+	}
+	return all[0].Planes, nil
+}
+
+// ForeignDescription returns the description of a file if it may be OME-XML that refers to other files, or else nil.
+func ForeignDescription(src *io.SectionReader) []byte {
+	f, err := openFile(src, src.Size())
+	if err != nil || !f.common.stacked() || !metadata.MayNameFiles(f.common.description()) {
+		return nil
+	}
+	return f.common.description()
+}
+
+// OMEXML returns the description of a TIFF, or all of another file.
+func OMEXML(src *io.SectionReader) ([]byte, error) {
+	if f, err := openFile(src, src.Size()); err == nil {
+		return f.common.description(), nil
+	}
+	return io.ReadAll(io.LimitReader(src, maxStackDescription))
+}
+
+// UUID returns the UUID that the file's OME-XML gives to it, or "".
+func (s *Source) UUID() string {
+	return ofFirst(s.file, func(d *directory) string { return metadata.UUIDOf(d.text(tagDescription, headBytes)) })()
+}
+
+// TakeColours makes the notices about the colours of channels those of another file of the same image.
+func (s *Source) TakeColours(from *Source) { s.file.common.colours = from.file.common.colours }

@@ -2,6 +2,7 @@ package tiff
 
 import (
 	"bytes"
+	"fmt"
 
 	"halorun/internal/codec/metadata"
 )
@@ -23,32 +24,47 @@ func (d directory) picture() metadata.Picture {
 // be used. They describe all pages in the first directory. It also sets a missing resolution of m.
 func (p *pyramid) planeDescription(m *metadata.Metadata, notices *[]string) []byte {
 	d := p.levels[0]
-	own := d.text(tagDescription, headBytes)
-	first, err := d.directoryAt(d.first)
-	if err != nil || d.known != 0 || len(own) > 0 && !metadata.DescribesStack(own) || !metadata.DescribesStack(first.text(tagDescription, headBytes)) {
+	own, describe := d.text(tagDescription, headBytes), p.describeAlone
+	if d.listed != nil {
+		describe = d.listed.describe
+	}
+	switch {
+	case d.listed != nil && d.listed.member:
+	case d.listed == nil && d.known != 0, len(own) > 0 && !metadata.DescribesStack(own), !d.common.stacked():
 		return nil
 	}
-	index := int(p.slice)
+	switch text := describe(m.Picture.StoredBands); {
+	case text == nil && len(own) == 0 && len(d.common.description()) == maxStackDescription:
+		*notices = append(*notices, "description of the stack dropped: "+errLarge.Error())
+	case text != nil && !bytes.Equal(text, d.text(tagDescription, int64(len(text))+1)):
+		if first, err := d.directoryAt(d.first); err == nil && m.Resolution == nil && d.pixels() == first.pixels() {
+			m.Resolution = first.resolution()
+		}
+		m.Picture.Corrected = true
+		return text
+	}
+	return nil
+}
+
+// describeAlone is listed.describe for a page that is parsed by itself.
+func (p *pyramid) describeAlone(bands int) []byte {
+	d, index := p.levels[0], int(p.slice)
 	_ = d.walk(func(at uint64, _ bool) bool { // the links up to d were read before
 		if at != d.at {
 			index++
 		}
 		return at != d.at
 	})
-	all := first.text(tagDescription, maxStackDescription)
-	text := m.Picture.OfPlane(all, index)
-	switch {
-	case text == nil && len(own) == 0 && len(all) == maxStackDescription:
-		*notices = append(*notices, "description of the stack dropped: "+errLarge.Error())
-		return nil
-	case text == nil, bytes.Equal(text, d.text(tagDescription, int64(len(text))+1)):
-		return nil
-	case m.Resolution == nil && d.pixels() == first.pixels():
-		m.Resolution = first.resolution()
-	}
-	m.Picture.Corrected = true
-	return text
+	return metadata.Picture{StoredBands: bands}.OfPlane(d.common.description(), index)
 }
 
-// maxStackDescription is enough for OME-XML of about 30,000 planes.
-const maxStackDescription = 8 << 20
+// maxStackDescription is enough for OME-XML with elements for about 250,000 planes. Its tree takes ten times as much.
+const maxStackDescription = 64 << 20
+
+// Notices tells of a description that is too large to be read.
+func (s *Source) Notices() []string {
+	if len(s.file.common.description()) < maxStackDescription {
+		return nil
+	}
+	return []string{fmt.Sprintf("the stack's axes dropped: its description is larger than the limit of %d MiB", maxStackDescription>>20)}
+}

@@ -25,8 +25,17 @@ type volume struct {
 	chosen             int64 // from 0
 }
 
-// volume finds the slices of a directory.
+// volume returns the slices of a directory.
 func (d *directory) volume() volume {
+	if d.at == d.first {
+		if v := d.common.volume(); v.slices > 0 {
+			return v
+		}
+	}
+	return d.findVolume()
+}
+
+func (d *directory) findVolume() volume {
 	s := volume{slices: d.declaredSlices(), layers: 1, deep: 1}
 	if s.slices == 1 {
 		return s
@@ -96,9 +105,12 @@ func (d *directory) declaredSlices() int64 {
 
 // onlyPage reports whether d comes first in its file, and no other page follows.
 func (d *directory) onlyPage() bool {
-	only := d.at == d.first
+	if d.at != d.first {
+		return false
+	}
+	only := true
 	_ = d.walk(func(at uint64, page bool) bool { // endNotice reports a damaged link
-		only = only && (!page || at == d.at)
+		only = !page || at == d.at
 		return only
 	})
 	return only
@@ -106,10 +118,8 @@ func (d *directory) onlyPage() bool {
 
 // slicesAsPages returns the number of slices that Options.Page can choose, or 0.
 func (f *file) slicesAsPages() int {
-	if d, err := f.directoryAt(f.first); err == nil {
-		if s := d.volume(); s.readable {
-			return int(s.slices)
-		}
+	if s := f.common.volume(); s.readable {
+		return int(s.slices)
 	}
 	return 0
 }

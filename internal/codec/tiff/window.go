@@ -16,7 +16,7 @@ func (w *window) bytes(at int64, n int) ([]byte, error) {
 	if at < 0 {
 		return nil, io.ErrUnexpectedEOF
 	}
-	if at < w.at || at-w.at > int64(len(w.held)-n) {
+	if !w.holds(at, n) {
 		b := w.buf[:]
 		if at-w.at > 2*int64(len(b)) { // pixels lie between the directories
 			b = b[:max(n, len(b)/8)]
@@ -29,3 +29,5 @@ func (w *window) bytes(at int64, n int) ([]byte, error) {
 	}
 	return w.held[at-w.at:][:n], nil
 }
+
+func (w *window) holds(at int64, n int) bool { return at >= w.at && at-w.at <= int64(len(w.held)-n) }

@@ -3,41 +3,19 @@ package tiff
 import (
 	"fmt"
 	"io"
-
-	"halorun/internal/codec/metadata"
 )
 
-// Page locates a page for Options.
-type Page struct {
-	Number int    // from 1
-	At     uint64 // 0 for a slice
-}
-
-// ZStacks returns the pages that differ only along the z axis, as ImageJ, OME-XML or tifffile describe them.
+// ZStacks returns the pages, from 0, that differ only along the z axis, as ImageJ, OME-XML or tifffile describe them.
 // If the file has no axes, all pages are one stack.
-func ZStacks(src *io.SectionReader) (stacks [][]Page, axes bool, err error) {
-	count, err := Pages(src, src.Size())
-	if err != nil {
-		return nil, false, err
-	}
-	s := readStackSource(src)
-	all, byPlane, planes := make([]Page, count), make(map[int]Page), 0
-	for i := range all {
-		plane := i
-		all[i].Number = i + 1
-		if len(s.pages) == count {
-			plane, all[i].At = s.pages[i].number, s.pages[i].at
-		}
-		byPlane[plane], planes = all[i], plane+1
-	}
-	lists, err := metadata.ZStacks(s.description, planes, s.page(1).StoredBands)
+func (s *Source) ZStacks() (stacks [][]int, axes bool, err error) {
+	lists, err := s.contents().ZStacks()
 	if err == nil {
 		err = s.checkSlices()
 	}
 	for _, list := range lists {
-		var stack []Page
-		for _, plane := range list {
-			if page, ok := byPlane[plane]; ok { // others are reduced copies
+		var stack []int
+		for _, stored := range list {
+			if page, ok := s.Page(stored); ok { // others are reduced copies
 				stack = append(stack, page)
 			}
 		}
@@ -45,35 +23,62 @@ func ZStacks(src *io.SectionReader) (stacks [][]Page, axes bool, err error) {
 			stacks = append(stacks, stack)
 		}
 	}
-	if stacks == nil {
-		return [][]Page{all}, false, err
+	if stacks != nil {
+		return stacks, true, err
 	}
-	return stacks, true, err
+	all := make([]int, s.Pages())
+	for page := range all {
+		all[page] = page
+	}
+	return [][]int{all}, false, err
 }
 
 // CheckPlanes returns an error if the file lacks planes that it announces.
-func CheckPlanes(src *io.SectionReader) error {
-	s := readStackSource(src)
-	if len(s.pages) == 0 {
-		return nil // Parse reports the damage
-	}
-	return s.checkPlanes()
-}
-
-func (s stackSource) checkPlanes() error {
+func (s *Source) CheckPlanes() error {
 	if err := s.checkSlices(); err != nil {
 		return err
 	}
-	planes := max(s.pages[len(s.pages)-1].number+1, s.first.slicesAsPages())
-	return metadata.CheckPlanes(s.description, planes, s.page(1).StoredBands)
+	return s.contents().CheckPlanes()
 }
 
 // checkSlices returns an error if the first directory has slices that cannot be read.
-func (s stackSource) checkSlices() error {
-	if s.first != nil {
-		if v := s.first.volume(); v.slices > 1 && !v.readable {
-			return fmt.Errorf("the file lists %d planes, but only the first can be read", v.slices)
-		}
+func (s *Source) checkSlices() error {
+	if v := s.file.common.volume(); v.slices > 1 && !v.readable {
+		return fmt.Errorf("the file lists %d planes, but only the first can be read", v.slices)
 	}
 	return nil
+}
+
+// Page locates a page for Options.
+type Page struct {
+	Number int    // from 1
+	At     uint64 // 0 for a slice
+}
+
+// ZStacks is Source.ZStacks for a file.
+func ZStacks(src *io.SectionReader) (stacks [][]Page, axes bool, err error) {
+	s, err := List(src)
+	if err != nil {
+		return nil, false, err
+	}
+	lists, axes, err := s.ZStacks()
+	stacks = make([][]Page, len(lists))
+	for i, list := range lists {
+		for _, page := range list {
+			p := Page{Number: page + 1}
+			if s.Slices == 0 {
+				p.At = uint64(s.At[page])
+			}
+			stacks[i] = append(stacks[i], p)
+		}
+	}
+	return stacks, axes, err
+}
+
+// CheckPlanes is Source.CheckPlanes for a file.
+func CheckPlanes(src *io.SectionReader) error {
+	if s, _ := List(src); s != nil {
+		return s.CheckPlanes()
+	}
+	return nil // Parse reports the damage
 }

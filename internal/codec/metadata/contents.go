@@ -1,0 +1,144 @@
+package metadata
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+)
+
+// Contents is what the description in the first directory of a TIFF says about all its planes. It is parsed once, and
+// is safe for concurrent use. Directories count from 0; the slices of a single directory take their place.
+type Contents struct {
+	text   []byte
+	stored int                     // number of directories
+	bands  func(directory int) int // of a pixel
+	ome    *omeIndex               // nil unless the text is well-formed OME-XML
+	isOME  bool
+}
+
+// ReadContents parses the description of a file of so many directories. bands is asked about few of them.
+func ReadContents(description []byte, directories int, bands func(directory int) int) *Contents {
+	c := &Contents{text: description, stored: directories, bands: bands, isOME: isOME(description)}
+	if c.isOME {
+		c.ome = indexOME(parseTree(description), directories, bands)
+	}
+	return c
+}
+
+var (
+	errDamagedOME = errors.New("the OME-XML is damaged or too large, so the axes are unknown")
+	errAxesAway   = errors.New("the axes are in the OME-XML of another file")
+)
+
+// Plane returns the description of one directory alone, or nil if the description does not list it. Its cost does not
+// grow with the number of planes or images.
+func (c *Contents) Plane(directory, bands int) []byte {
+	if isImageJ(c.text) {
+		return readImageJ(c.text).plane(directory)
+	}
+	return c.ome.describe(directory, bands)
+}
+
+// lastStack saves parsing the XML of a stack again for each of its pages, where each is a picture of its own.
+var lastStack atomic.Pointer[node]
+
+// omePlane is Contents.Plane for a single call.
+func omePlane(text []byte, directory, bands int) []byte {
+	root := lastStack.Load()
+	if root == nil || !bytes.Equal(root.source, text) {
+		root = parseTree(bytes.Clone(text))
+		if directory > 0 {
+			lastStack.Store(root)
+		}
+	}
+	x := indexOME(root, directory+1, func(int) int { return bands })
+	if x != nil {
+		x.keepsSpace = true
+	}
+	return x.describe(directory, bands)
+}
+
+// omeIndex finds the plane in each directory of a file.
+type omeIndex struct {
+	root   *node
+	images []omeImage
+	claims []omeClaim // by directory
+	beyond bool       // planes are listed after the last directory
+	shared bool       // a directory is listed more than once
+
+	keepsSpace bool // descriptions of planes keep all white space, whatever that costs
+	around     func() *omeSurroundings
+	within     []func() *omeParts // by image
+}
+
+// omeClaim is what the first image that lists a directory says about it.
+type omeClaim struct {
+	plane    [3]int // along omeAxes
+	image    int32  // from 1; 0 if there is none
+	several  bool   // the image lists further planes, since the XML does not say in which of its files it is
+	channels bool   // those are of several channels
+}
+
+// maxRepeats limits the work for XML that lists the same directories again and again.
+const maxRepeats = 1 << 24
+
+// indexOME returns nil for XML that is damaged.
+func indexOME(root *node, directories int, bands func(directory int) int) *omeIndex {
+	if root == nil {
+		return nil
+	}
+	x := &omeIndex{root: root, images: omeImages(root, 1), claims: make([]omeClaim, directories)}
+	x.around = sync.OnceValue(x.surroundings)
+	own, repeats := root.get("UUID"), 0
+	for i := range x.images {
+		m := &x.images[i]
+		x.within = append(x.within, sync.OnceValue(func() *omeParts { return x.parts(*m) }))
+		blocks := m.blocks(own)
+		if len(blocks) > 0 && m.sizes[1] > 1 {
+			*m = m.withBands(bands(blocks[0].count("IFD", 0)))
+		}
+		for _, b := range blocks {
+			run := m.run(b)
+			for directory := run.directory; ; directory++ {
+				plane, ok := run.plane(directory)
+				if !ok || directory >= directories {
+					x.beyond = x.beyond || ok
+					break
+				}
+				claim := &x.claims[directory]
+				if claim.image == 0 {
+					*claim = omeClaim{plane: plane, image: int32(i + 1)}
+					continue
+				}
+				if int(claim.image) == i+1 {
+					claim.several, claim.channels = true, claim.channels || plane[1] != claim.plane[1]
+				}
+				x.shared = true
+				repeats++
+				if repeats > maxRepeats {
+					return nil
+				}
+			}
+		}
+	}
+	return x
+}
+
+// FirstImage returns how many pages at the start belong to the first image of OME-XML. The result is 0 if later pages
+// do too. labelled says that all other images are named like a slide's label, macro picture or thumbnail. stored has
+// the directory of each page.
+func (c *Contents) FirstImage(stored []int) (pages int, labelled bool) {
+	if c.ome == nil || len(c.ome.images) < 2 {
+		return 0, false
+	}
+	held := func(directory int) bool { return c.ome.claims[directory].image == 1 }
+	for pages < len(stored) && held(stored[pages]) {
+		pages++
+	}
+	if slices.ContainsFunc(stored[pages:], held) {
+		return 0, false
+	}
+	return pages, !slices.ContainsFunc(c.ome.images[1:], func(m omeImage) bool { return !m.accompanies() })
+}

@@ -1,0 +1,36 @@
+package tiff
+
+import (
+	"sync"
+
+	"halorun/internal/codec/metadata"
+)
+
+// common is what all pages of a file take from its first directory. Each part is read once, when it is needed.
+type common struct {
+	scanner     func() string
+	stacked     func() bool   // the description may be about later pages
+	description func() []byte // at most maxStackDescription bytes
+	volume      func() volume
+	colours     func() []string
+}
+
+func (f *file) readCommon() *common {
+	return &common{
+		scanner:     ofFirst(f, (*directory).scanner),
+		stacked:     ofFirst(f, func(d *directory) bool { return metadata.DescribesStack(d.text(tagDescription, headBytes)) }),
+		description: ofFirst(f, func(d *directory) []byte { return d.text(tagDescription, maxStackDescription) }),
+		volume:      ofFirst(f, (*directory).findVolume),
+		colours:     ofFirst(f, (*directory).channelColours),
+	}
+}
+
+// ofFirst gives the zero value if the first directory is damaged. It shares no directory, since that notes its errors.
+func ofFirst[T any](f *file, read func(*directory) T) func() T {
+	return sync.OnceValue(func() (value T) {
+		if d, err := f.directoryAt(f.first); err == nil {
+			value = read(d)
+		}
+		return value
+	})
+}

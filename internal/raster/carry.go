@@ -68,12 +68,12 @@ func (in *Info) picture(k metadata.Picture, s *samples.Step) metadata.Picture {
 func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []string) {
 	o.Fineness, o.Corrections, o.Masked = in.Fineness, nil, in.Masked && o.Nodata != ""
 	o.Tagged, o.AlphaFromMask = o.Masked && in.Tagged, o.Alpha && in.AlphaFromMask
-	if in.Labels && o.Filter == "" && o.InChunks() {
+	if in.Labels && o.Filter == "" && o.tiled() {
 		o.Filter = pyramid.Nearest
 	}
 	m := in.Meta
 	unmixed := !changed || len(m.Picture.Bands) > 0 && m.Picture.Bands[0].From >= 0
-	o.NotRGB = in.NotRGB && (o.colours() > 3 || unmixed && o.Channels == in.Channels) && o.InChunks()
+	o.NotRGB = in.NotRGB && (o.colours() > 3 || unmixed && o.Channels == in.Channels) && o.tiled()
 	m.Picture.Type = o.Type
 	if o.Nodata != "" { // the writer marks these samples
 		m = m.WithoutNoData()
@@ -119,7 +119,7 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []s
 	} else if in.Palette != nil && o.writes().HoldsPalette(o.Type, bands) {
 		o.Palette, colours = in.Palette, 3
 	} else if in.Palette != nil {
-		if o.InChunks() { // the average of two indexes would be a third one
+		if o.tiled() { // the average of two indexes would be a third one
 			o.Filter = cmp.Or(o.Filter, pyramid.Nearest)
 		}
 		what := "it"

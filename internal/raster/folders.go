@@ -9,9 +9,16 @@ import (
 	"halorun/internal/storage"
 )
 
+// The names in an OME-Zarr. Words in lower case, such as labels, are not taken for the rows of a plate.
+const (
+	zarrGroup = `(zarr\.json|\.zattrs|\.zgroup)`
+	zarrImage = `(` + zarrGroup + `|\d+/(zarr\.json|\.zattrs|\.zarray|(c/)?(\d+/)*\d*))`
+	zarrPlate = `([A-Z\d]\w*|[a-z]{1,2}|[a-z]+\d+)/(` + zarrGroup + `|\w+/(` + zarrGroup + `|[\w.-]+/` + zarrImage + `?)?)?`
+)
+
 // Halorun writes these names with some settings. Either version of Zarr may replace the other.
 var (
-	ownsInZarr     = matcher(`^((\d+/)?(zarr\.json|\.zattrs)|\.zgroup|\d+/(\.zarray|(c/)?(\d+/)*\d*))$`)
+	ownsInZarr     = matcher(`^(` + zarrImage + `|\d+/` + zarrImage + `|OME/METADATA\.ome\.xml|` + zarrPlate + `)$`)
 	ownsInDeepZoom = matcher(`^\d+/(\d+_\d+\.(jpeg|jpg|png))?$`)
 )
 

@@ -7,6 +7,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/raster/cascade"
 	"halorun/internal/raster/codec"
 	"halorun/kernels/dtype"
 )
@@ -79,6 +80,7 @@ type Encoding struct {
 	Compressions []Compression
 	Usual        string // describes the default compression
 	Meta         metadata.Capacity
+	Stacks       bool // a file or folder holds all planes of a stack
 	// Parts means that segments lie in the file as they are, one after the other, so that any process can
 	// write them. Only their last Note bytes do not: these are for the joiner.
 	Parts bool
@@ -93,6 +95,10 @@ type Encoding struct {
 	joiner  func(o Output, e Encoder, to destination) joiner
 	// container replaces all three for pictures InChunks. Its error says why the format cannot hold the picture.
 	container func(Output) (pyramid.Container, error)
+	// plane is like container, for a plane of a stack that is not tiled.
+	plane func(Output) (pyramid.Container, error)
+	// stack sets File or Folder, for an Output with a Stack. Its error says why the format cannot hold the stack.
+	stack func(Output, *cascade.Planes) error
 }
 
 // formats is sorted, and does not change after the package is initialised.

@@ -70,8 +70,11 @@ func (o Output) checkSamples() error {
 	return nil
 }
 
-// Notices tells the user if the format cannot mark missing samples. NaN needs no mark.
-func (o Output) Notices() []string {
+// Notices tells the user what the format cannot hold.
+func (o Output) Notices() []string { return append(o.stackNotices(), o.nodataNotices()...) }
+
+// nodataNotices tells the user if the format cannot mark missing samples. NaN needs no mark.
+func (o Output) nodataNotices() []string {
 	if o.Nodata == "" || o.Nodata == "nan" || o.writes().Meta.Geo > 0 || o.writes().Meta.Axes {
 		return o.tileNotices()
 	}

@@ -21,7 +21,7 @@ var _ = register(Format{
 	},
 	Writes: Encoding{
 		Code:  Code{Codec: "halorun/npy", Doc: "all types, any number of bands; byte for byte as numpy.save writes it"},
-		Types: allTypes, AnyBands: true, Alpha: true, header: beginNPY,
+		Types: allTypes, AnyBands: true, Alpha: true, Stacks: true, header: beginNPY,
 	},
 })
 

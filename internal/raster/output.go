@@ -50,6 +50,13 @@ func (o Output) writes() *Encoding { return &Named(o.Format).Writes }
 
 // Check returns an error if the format cannot hold the picture.
 func (o Output) Check() error {
+	if err := o.checkPlane(); err != nil || o.Stack == nil {
+		return err
+	}
+	return o.checkStack()
+}
+
+func (o Output) checkPlane() error {
 	w, title := o.writes(), Named(o.Format).Title
 	switch {
 	case w.Codec == "":
@@ -118,6 +125,9 @@ func (o Output) Size() (size int64, known bool) {
 func (o Output) Most() int64 {
 	if size, known := o.Size(); known {
 		return size
+	}
+	if o.Stack != nil {
+		return o.Stack.most()
 	}
 	return int64(min(2*float64(o.Width)*float64(o.Height)*float64(o.PixelBytes()), 1<<62)) + o.Meta.Bytes() + 1<<20
 }

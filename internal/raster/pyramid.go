@@ -11,14 +11,24 @@ import (
 )
 
 // InChunks reports whether the picture is written by a Container.
-func (o Output) InChunks() bool {
+func (o Output) InChunks() bool { return o.tiled() || o.Stacked && o.writes().plane != nil }
+
+// tiled reports whether the picture alone would be written InChunks, too.
+func (o Output) tiled() bool {
 	w := o.writes()
 	return w.container != nil && (w.encoder == nil || o.Block > 0 || o.Pyramid || o.lossyTiles())
 }
 
+func (o Output) container() (pyramid.Container, error) {
+	if o.tiled() {
+		return o.writes().container(o)
+	}
+	return o.writes().plane(o)
+}
+
 // Chunks describes a picture that is written InChunks. Check must have accepted it.
 func (o Output) Chunks() cascade.Pyramid {
-	c, err := o.writes().container(o)
+	c, err := o.container()
 	if err != nil {
 		panic(err)
 	}
@@ -37,7 +47,7 @@ func (o Output) checkChunks() error {
 	if _, err := ParseBlock(strconv.Itoa(cmp.Or(o.Block, DefaultBlock))); err != nil {
 		return err
 	}
-	if _, err := o.writes().container(o); err != nil {
+	if _, err := o.container(); err != nil || !o.tiled() {
 		return err
 	}
 	switch p := o.Chunks(); {

@@ -2,6 +2,8 @@ package raster
 
 import (
 	"errors"
+	"fmt"
+	"slices"
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/raster/cascade"
@@ -35,7 +37,117 @@ func (o Output) Planes() *cascade.Planes {
 	return planes
 }
 
+// ErrStack matches the errors of Check that say why the format cannot hold the planes of INPUT together.
+var ErrStack = errors.New("the format cannot hold the stack")
+
+// stackError is an ErrStack with its own message.
+type stackError struct{ error }
+
+func (stackError) Is(target error) bool { return target == ErrStack }
+func (e stackError) Unwrap() error      { return e.error }
+
+func (o Output) checkStack() error {
+	if o.writes().stack == nil {
+		return stackError{fmt.Errorf("%s cannot hold a stack; choose one plane with option page=N", Named(o.Format).Title)}
+	}
+	for _, form := range o.Stack.Forms {
+		if err := form.checkPlane(); err != nil {
+			return err
+		}
+	}
+	if _, err := o.stackPlanes(); err != nil {
+		return stackError{err}
+	}
+	return nil
+}
+
 // stackPlanes returns an error if the format cannot hold the stack.
 func (o Output) stackPlanes() (*cascade.Planes, error) {
-	return nil, errors.New("stacks cannot be written yet")
+	forms := make([]cascade.Pyramid, len(o.Stack.Forms))
+	for i, form := range o.Stack.Forms {
+		forms[i] = form.Chunks()
+	}
+	planes := cascade.NewPlanes(forms, o.Stack.Form, o.Stack.Count)
+	return planes, o.writes().stack(o, planes)
+}
+
+// formOf returns the index in Forms for a plane.
+func (s *OutputStack) formOf(plane int) int {
+	if s.Form == nil {
+		return 0
+	}
+	return s.Form[plane]
+}
+
+// most is Output.Most for all planes.
+func (s *OutputStack) most() int64 {
+	const directoryBytes = 16 << 10 // of a TIFF, with its levels
+	sizes, sum := make([]float64, len(s.Forms)), 0.0
+	for i, o := range s.Forms {
+		padded := func(side int) float64 { return float64(side + o.Chunks().Chunk.Height) }
+		sizes[i] = 2*padded(o.Width)*padded(o.Height)*float64(o.PixelBytes()) + float64(o.Meta.Bytes()) + directoryBytes
+	}
+	for plane := range s.Count {
+		sum += sizes[s.formOf(plane)]
+	}
+	return int64(min(sum, 1<<62)) + 1<<20
+}
+
+// meta is Meta, or returns that of the form if there is no such function.
+func (s *OutputStack) meta(plane int) (metadata.Metadata, error) {
+	if s.Meta == nil {
+		return s.Forms[s.formOf(plane)].Meta, nil
+	}
+	return s.Meta(plane)
+}
+
+// series returns Series, without steps and names if Strip says so.
+func (s *OutputStack) series() []metadata.Series {
+	if !s.Strip {
+		return s.Series
+	}
+	all := slices.Clone(s.Series)
+	for i, one := range all {
+		all[i].Name = ""
+		all[i].Planes = metadata.Planes{Z: metadata.Axis{Size: one.Z.Size}, T: metadata.Axis{Size: one.T.Size}, Places: one.Places}
+	}
+	return all
+}
+
+// checkArrays returns an error unless each series can be an array. same compares the samples of two Forms, and differ
+// says what planes must have in common.
+func (s *OutputStack) checkArrays(same func(a, b int) bool, differ error) error {
+	const advice = "write OME-TIFF, or choose one with option page"
+	if s.Series == nil {
+		return lacking(errors.New(s.NoAxes))
+	}
+	for _, series := range s.Series {
+		first := series.Plane(0)
+		for i := 1; s.Form != nil && i < len(series.Places); i++ {
+			plane := series.Plane(i)
+			switch a, b := &s.Forms[s.Form[plane]], &s.Forms[s.Form[first]]; {
+			case !same(s.Form[plane], s.Form[first]):
+				return fmt.Errorf("page %d: %w; %s", s.Page(plane), differ, advice)
+			case a.Width != b.Width || a.Height != b.Height:
+				return fmt.Errorf("page %d has %d×%d pixels, and page %d has %d×%d: %w; %s",
+					s.Page(plane), a.Width, a.Height, s.Page(first), b.Width, b.Height, differ, advice)
+			}
+		}
+	}
+	return nil
+}
+
+// stackNotices says what becomes of the axes of a stack.
+func (o Output) stackNotices() []string {
+	s := o.Stack
+	if s == nil || s.Pages != nil && o.isTIFF() && !(o.Format == "ome-tiff" && s.Strip) {
+		return nil // from TIFF to TIFF, the description has more than axes
+	}
+	if s.Series == nil {
+		return []string{"the stack's axes dropped: TIFF holds only z, channels and time"}
+	}
+	if first := s.Series[0]; first.Guessed && first.Z.Size > 1 && o.Format != "tiff" && o.Format != "npy" {
+		return []string{fmt.Sprintf("the file names no axes, so its %d pages lie along z", first.Z.Size)}
+	}
+	return nil
 }

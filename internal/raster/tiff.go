@@ -24,7 +24,7 @@ var _ = register(Format{
 	Writes: Encoding{
 		Code:    Code{Codec: "halorun/tiff", Revision: 1, Doc: "all types, any number of bands, or a palette; stacks; tiles with --block, overviews with --pyramid; BigTIFF from 4 GiB on"},
 		Purpose: "for other programs", Types: allTypes, AnyBands: true, Palette: true, Alpha: true, Usual: "none",
-		Compressions: tiffCompressions, Meta: tiffCapacity,
+		Compressions: tiffCompressions, Meta: tiffCapacity, Stacks: true,
 		check:   func(o Output) error { return o.tiff().Check() },
 		Parts:   true,
 		encoder: func(o Output) Encoder { return checked(tiff.NewEncoder(o.tiff())) },

@@ -4,6 +4,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/codec/zarr"
+	"halorun/internal/raster/cascade"
 )
 
 var _ = register(Format{
@@ -25,7 +26,7 @@ func zarrEncoding(doc, usual string, compressions ...Compression) Encoding {
 	return Encoding{
 		Code:  Code{Codec: "halorun/zarr", Doc: doc + "; all types, any number of bands; stacks"},
 		Types: allTypes, AnyBands: true, Alpha: true, Compressions: append(compressions, Compression{Name: "none"}), Usual: usual,
-		Meta: metadata.Capacity{Axes: true},
+		Meta: metadata.Capacity{Axes: true}, Stacks: true, stack: zarrStack,
 		container: func(o Output) (pyramid.Container, error) {
 			return zarr.NewWriter(o.Zarr()), nil
 		},
@@ -47,4 +48,25 @@ func (o Output) Zarr() zarr.Output {
 		z.Compression, z.Level = usual.Name, usual.Usual
 	}
 	return z
+}
+
+// zarrStack implements Encoding.stack.
+func zarrStack(o Output, planes *cascade.Planes) (err error) {
+	s := o.Stack
+	writer := func(form int) *zarr.Writer { return planes.Forms[form].Container.(*zarr.Writer) }
+	if err := s.checkArrays(func(a, b int) bool { return writer(a).SameArray(writer(b)) }, zarr.ErrPagesDiffer); err != nil {
+		return err
+	}
+	planes.Folder, err = zarr.NewStackWriter(zarr.Stack{
+		Series: s.series(), Groups: s.Groups,
+		Writer: func(plane int) *zarr.Writer { return writer(s.formOf(plane)) },
+		Axes: func(plane int) (metadata.Axes, error) {
+			m, err := s.meta(plane)
+			if m.Axes == nil {
+				return metadata.Axes{}, err
+			}
+			return *m.Axes, err
+		},
+	}, s.Count)
+	return err
 }

@@ -87,8 +87,6 @@ func (m Metadata) tiffDescription() []byte {
 func (m Metadata) translated(a Axes) omeImage {
 	text, pixels, plane := m.tiffDescription(), node{name: xml.Name{Local: "Pixels"}}, node{name: xml.Name{Local: "Plane"}}
 	var instrument, inImage, inPixels string
-	scale := slices.Concat(measure("PhysicalSizeX", a.X.Step, a.X.Unit), measure("PhysicalSizeY", a.Y.Step, a.Y.Unit),
-		measure("PhysicalSizeZ", a.Z.Step, a.Z.Unit), measure("TimeIncrement", a.T.Step, a.T.Unit))
 	position := slices.Concat(measure("PositionX", a.X.Origin, a.X.Unit), measure("PositionY", a.Y.Origin, a.Y.Unit),
 		measure("PositionZ", a.Z.Origin, a.Z.Unit), measure("DeltaT", a.T.Origin, a.T.Unit))
 	if len(position) > 0 && m.Georeferencing() == nil { // GeoTIFF's tags stay
@@ -110,7 +108,7 @@ func (m Metadata) translated(a Axes) omeImage {
 	if len(text) > 0 {
 		inImage = "<Description>" + escaped(string(text)) + "</Description>" + inImage
 	}
-	all := omeBegin + instrument + `<Image ID="Image:0">` + inImage + pixels.start(scale...) + inPixels + "</Pixels></Image>" + omeEnd
+	all := omeBegin + instrument + `<Image ID="Image:0">` + inImage + pixels.start(a.steps()...) + inPixels + "</Pixels></Image>" + omeEnd
 	return omeImages(parseTree([]byte(all)), 1)[0]
 }
 

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"strings"
 )
 
 // ForeignAttribute returns the name of an attribute that Writer would not put into a file of a Zarr, or "". It
@@ -18,15 +19,24 @@ func ForeignAttribute(name string, read func() []byte) string {
 	var attributes object
 	switch path.Base(name) {
 	case "zarr.json":
-		attributes = inside(inside(read())["attributes"])
+		node := inside(read())
+		if string(node["node_type"]) == `"array"` && !isLevel(path.Dir(name)) {
+			return "node_type"
+		}
+		attributes = inside(node["attributes"])
 	case ".zattrs":
 		attributes = inside(read())
 	}
 	keys := slices.Concat(slices.Sorted(maps.Keys(attributes)), slices.Sorted(maps.Keys(inside(attributes["ome"]))))
 	for _, key := range keys {
-		if !slices.Contains([]string{"ome", "version", "multiscales", "omero", "nodata"}, key) {
+		if !slices.Contains([]string{"ome", "version", "multiscales", "omero", "nodata", "plate", "well", "series", layoutKey}, key) {
 			return key
 		}
 	}
 	return ""
+}
+
+// isLevel reports whether an array may have the given path: it is a level of an image, a series or a field.
+func isLevel(folder string) bool {
+	return folder == "." || strings.Trim(folder, "0123456789/") == "" || strings.Count(folder, "/") == 3
 }

@@ -43,18 +43,18 @@ func (w *Writer) axes(level int) (axes []writtenAxis) {
 
 // Metadata implements pyramid.Folder.
 func (w *Writer) Metadata(read pyramid.ReadFile) ([]pyramid.Entry, error) {
-	channels, err := w.withWindows(read)
+	channels, err := w.withWindows(func(b pyramid.Chunk, channel int) ([]byte, error) { return read(w.Name(b, channel)) })
 	if err != nil {
 		return nil, err
 	}
-	return w.describe(channels), nil
+	return w.describe("image", channels), nil
 }
 
-func (w *Writer) describe(channels []metadata.Channel) (files []pyramid.Entry) {
+func (w *Writer) describe(name string, channels []metadata.Channel) (files []pyramid.Entry) {
 	for level := range w.layout.Levels {
 		files = append(files, w.arrayFile(level))
 	}
-	levels, shown := w.multiscale(), w.omero(channels)
+	levels, shown := w.multiscale(name), w.omero(channels)
 	attributes := jsonObject{}
 	if _, ok := w.Nodata.In(w.Type); ok { // every array has a fill value, so that alone does not mark samples as missing
 		attributes["nodata"] = w.fillValue()
@@ -62,12 +62,9 @@ func (w *Writer) describe(channels []metadata.Channel) (files []pyramid.Entry) {
 		attributes["nodata"] = json.Number(w.Axes.NoData)
 	}
 	if w.Zarr2 {
-		attributes["multiscales"], attributes["omero"] = []any{levels}, shown
 		levels["version"], shown["version"] = "0.4", "0.4"
-		return append(files, jsonFile(".zgroup", jsonObject{"zarr_format": 2}), jsonFile(".zattrs", attributes))
 	}
-	attributes["ome"] = jsonObject{"version": "0.5", "multiscales": []any{levels}, "omero": shown}
-	return append(files, jsonFile("zarr.json", jsonObject{"zarr_format": 3, "node_type": "group", "attributes": attributes}))
+	return append(files, w.groupFiles("", jsonObject{"multiscales": []any{levels}, "omero": shown}, attributes)...)
 }
 
 func jsonFile(name string, content jsonObject) pyramid.Entry {
@@ -152,7 +149,7 @@ func (w *Writer) fillValue() any {
 	}
 }
 
-func (w *Writer) multiscale() jsonObject {
+func (w *Writer) multiscale(name string) jsonObject {
 	var axes, datasets []any
 	for _, a := range w.axes(0) {
 		axis := jsonObject{"name": a.name, "type": a.kind}
@@ -170,7 +167,7 @@ func (w *Writer) multiscale() jsonObject {
 			jsonObject{"type": "scale", "scale": scale}, jsonObject{"type": "translation", "translation": translation},
 		}})
 	}
-	return jsonObject{"name": "image", "axes": axes, "datasets": datasets}
+	return jsonObject{"name": name, "axes": axes, "datasets": datasets}
 }
 
 // bounded returns the nearest number that JSON has.
@@ -196,14 +193,12 @@ func (w *Writer) isRGB() bool {
 	return w.colours() == 3 && w.Channels >= 3 && !w.Axes.Channels[0].Named() && metadata.AreRGB(w.Axes.Channels)
 }
 
-// omero tells viewers how to show the channels.
-func (w *Writer) omero(channels []metadata.Channel) jsonObject {
-	const mostMixed = 6 // by the viewers in browsers
+// labelled returns the channels, each with a name and a colour.
+func (w *Writer) labelled(channels []metadata.Channel) (all []metadata.Channel) {
 	colours := []string{"FF0000", "00FF00", "0000FF", "FF00FF", "00FFFF", "FFFF00"}
 	if w.colours() == 1 {
 		colours = []string{white}
 	}
-	var all []any
 	for i, c := range channels {
 		label := unnamed(i)
 		if w.isAlpha(i) {
@@ -211,12 +206,23 @@ func (w *Writer) omero(channels []metadata.Channel) jsonObject {
 		} else if w.isRGB() {
 			label = [...]string{"Red", "Green", "Blue"}[i]
 		}
+		c.Name, c.Colour = cmp.Or(c.Name, label), cmp.Or(c.Colour, colours[i%len(colours)])
+		all = append(all, c)
+	}
+	return all
+}
+
+// omero tells viewers how to show the channels.
+func (w *Writer) omero(channels []metadata.Channel) jsonObject {
+	const mostMixed = 6 // by the viewers in browsers
+	var all []any
+	for i, c := range w.labelled(channels) {
 		least, most := w.Type.Range()
 		if w.Type.IsFloat() {
 			least, most = c.Window[0], c.Window[1]
 		}
 		all = append(all, jsonObject{
-			"label": cmp.Or(c.Name, label), "color": cmp.Or(c.Colour, colours[i%len(colours)]), "active": !w.isAlpha(i) && i < mostMixed,
+			"label": c.Name, "color": c.Colour, "active": !w.isAlpha(i) && i < mostMixed,
 			"window": jsonObject{"min": least, "max": most, "start": c.Window[0], "end": c.Window[1]},
 		})
 	}

@@ -3,10 +3,12 @@ package zarr
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
+
+	"golang.org/x/sync/errgroup"
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
@@ -15,113 +17,178 @@ import (
 // ErrPagesDiffer says that pages cannot be the planes of one array.
 var ErrPagesDiffer = errors.New("the planes of an OME-Zarr must have the same size, bands, type and nodata")
 
-// Stack makes one picture of pages that Writers have written.
+// Stack describes an OME-Zarr of several planes.
 type Stack struct {
-	page, whole *Writer
-	planes      metadata.Planes
+	Series []metadata.Series
+	Groups []metadata.Group // of a plate; without them, several series get the layout of bioformats2raw
+	// Writer returns what encodes a plane.
+	Writer func(plane int) *Writer
+	// Axes returns what Output.Axes would be for a plane alone. Only Metadata calls it.
+	Axes func(plane int) (metadata.Axes, error)
 }
 
-// NewStack returns the Stack of pages that were written as o says, except that their metadata gives their size
-// and axes: operations such as trim decide these late. read returns a file of a page, from 0.
-func NewStack(o Output, planes metadata.Planes, read func(page int) pyramid.ReadFile) (*Stack, error) {
-	s := &Stack{planes: planes}
-	axes := metadata.Axes{Z: planes.Z, T: planes.T, Channels: make([]metadata.Channel, planes.Channels()*o.Channels), NoData: o.Axes.NoData}
-	for i, at := range planes.Places {
-		one, err := o.readBack(read(i))
+// StackWriter is the pyramid.Files of a Stack.
+type StackWriter struct {
+	Stack
+	images []stackImage // for each series
+	places []planePlace // for each plane; nil if the only series has them in order
+}
+
+// stackImage is a series, with a Writer that has its axes.
+type stackImage struct {
+	*Writer
+	folder string // with a slash, or ""
+}
+
+// planePlace has the indexes of a plane in Series and in Places.
+type planePlace struct{ series, place int32 }
+
+// NewStackWriter returns an error if the format cannot hold the stack.
+func NewStackWriter(s Stack, planes int) (*StackWriter, error) {
+	w := &StackWriter{Stack: s}
+	if s.Series[0].Of != nil {
+		w.places = make([]planePlace, planes)
+	}
+	for i, series := range s.Series {
+		whole := *s.Writer(series.Plane(0))
+		whole.Axes = metadata.Axes{Z: series.Z, T: series.T, Channels: make([]metadata.Channel, series.Channels()*whole.Channels)}
+		folder, err := s.folderOf(i)
 		if err != nil {
-			return nil, fmt.Errorf("page %d: %w", i+1, err)
+			return nil, err
 		}
-		if i == 0 {
-			s.page, axes.X, axes.Y = one, one.Axes.X, one.Axes.Y
-		} else if one.Size != s.page.Size {
-			return nil, fmt.Errorf("page %d has %d×%d pixels, and page 1 has %d×%d: %w", i+1, one.Width, one.Height, s.page.Width, s.page.Height, ErrPagesDiffer)
+		w.images = append(w.images, stackImage{&whole, folder})
+		for place, plane := range series.Of {
+			w.places[plane] = planePlace{int32(i), int32(place)}
 		}
-		for band, c := range one.Axes.Channels {
-			all := &axes.Channels[at.C*o.Channels+band]
-			if all.Window != [2]float64{} {
-				c.Window = widest(c.Window, all.Window)
-			}
-			if c.Name == unnamed(band) {
-				c.Name = ""
-			}
-			if o.Channels == 1 && len(planes.Names) == len(axes.Channels) {
-				c.Name = cmp.Or(c.Name, planes.Names[at.C])
-			}
-			if o.Channels == 1 && len(planes.Colours) == len(axes.Channels) {
-				c.Colour = cmp.Or(planes.Colours[at.C], c.Colour)
-			}
-			*all = c
-		}
-	}
-	if !slices.ContainsFunc(axes.Channels, func(c metadata.Channel) bool { return c.Colour != white }) {
-		for i := range axes.Channels {
-			axes.Channels[i].Colour = "" // each was alone in its page
-		}
-	}
-	o.Size, o.Axes = s.page.Size, axes
-	s.whole = NewWriter(o)
-	return s, nil
-}
-
-// readBack returns the Writer of a page.
-func (o Output) readBack(read pyramid.ReadFile) (*Writer, error) {
-	type attributes struct {
-		Multiscales [1]struct {
-			Axes     []struct{ Unit string }
-			Datasets [1]struct {
-				CoordinateTransformations [2]struct{ Scale, Translation []float64 }
-			}
-		}
-		Omero struct {
-			Channels []struct {
-				Label, Color string
-				Window       struct{ Start, End float64 }
-			}
-		}
-	}
-	var group struct{ Attributes struct{ OME attributes } }
-	var array struct{ Shape []int }
-	ome := &group.Attributes.OME
-	groupName, arrayName, into := "zarr.json", "0/zarr.json", any(&group)
-	if o.Zarr2 {
-		groupName, arrayName, into = ".zattrs", "0/.zarray", ome
-	}
-	groupText, groupErr := read(groupName)
-	arrayText, arrayErr := read(arrayName)
-	if err := cmp.Or(groupErr, arrayErr, json.Unmarshal(groupText, into), json.Unmarshal(arrayText, &array)); err != nil {
-		return nil, err
-	}
-	axes, place, n := ome.Multiscales[0].Axes, ome.Multiscales[0].Datasets[0].CoordinateTransformations, len(array.Shape)
-	if n < 2 || len(axes) != n || len(place[0].Scale) != n || len(place[1].Translation) != n || min(array.Shape[n-2], array.Shape[n-1]) < 1 {
-		return nil, errors.New("its result is damaged")
-	}
-	axis := func(i int) metadata.Axis {
-		return metadata.Axis{Step: place[0].Scale[i], Origin: place[1].Translation[i], Unit: unitSymbol(axes[i].Unit)}
-	}
-	o.Height, o.Width, o.Axes = array.Shape[n-2], array.Shape[n-1], metadata.Axes{Y: axis(n - 2), X: axis(n - 1)}
-	for _, c := range ome.Omero.Channels {
-		o.Axes.Channels = append(o.Axes.Channels, metadata.Channel{Name: c.Label, Colour: c.Color, Window: [2]float64{c.Window.Start, c.Window.End}})
-	}
-	w := NewWriter(o)
-	if len(o.Axes.Channels) != o.Channels || !bytes.Equal(w.arrayFile(0).Content, arrayText) {
-		return nil, ErrPagesDiffer
 	}
 	return w, nil
 }
 
-// Folders calls move with the name of each folder of chunks in a page, from 0, and with its name in the stack. A
-// folder is missing if it would be empty. Its files are named ROW/COLUMN.
-func (s *Stack) Folders(page int, move func(from, to string) error) error {
-	at, bands := s.planes.Places[page], s.page.Channels
-	for level := range s.page.layout.Levels {
-		for band := range bands {
-			if err := move(s.page.folder(level, 0, band, 0), s.whole.folder(level, at.T, at.C*bands+band, at.Z)); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
+// SameArray reports whether the planes of two Writers have the same samples.
+func (w *Writer) SameArray(other *Writer) bool {
+	return w.Channels == other.Channels && w.Type == other.Type && bytes.Equal(w.fill, other.fill)
 }
 
-// Metadata is like that of a pyramid.Folder.
-func (s *Stack) Metadata() []pyramid.Entry { return s.whole.describe(s.whole.Axes.Channels) }
+// Name implements pyramid.Files.
+func (w *StackWriter) Name(b pyramid.Chunk, piece int) string {
+	p := planePlace{0, int32(b.Plane)}
+	if w.places != nil {
+		p = w.places[b.Plane]
+	}
+	image, at := w.images[p.series], w.Series[p.series].Places[p.place]
+	return image.folder + image.Writer.folder(b.Level, at.T, at.C*image.Channels+piece, at.Z) + "/" + strconv.Itoa(b.Row) + "/" + strconv.Itoa(b.Column)
+}
+
+// Metadata implements pyramid.Files.
+func (w *StackWriter) Metadata(read pyramid.ReadFile) (files []pyramid.Entry, err error) {
+	described := make([]*Writer, len(w.images))
+	shown := make([]sampledPlanes, len(w.images))
+	var readers errgroup.Group
+	readers.SetLimit(windowReaders)
+	for i := 0; err == nil && i < len(described); i++ {
+		described[i], shown[i], err = w.sample(i, read, &readers)
+	}
+	if err = cmp.Or(readers.Wait(), err); err != nil {
+		return nil, err
+	}
+	for i, whole := range described {
+		whole.Axes.Channels = shown[i].channels(w.Series[i].Planes)
+		name := "image"
+		if len(w.Series) > 1 {
+			name = cmp.Or(w.Series[i].Name, name)
+		}
+		for _, f := range whole.describe(name, whole.Axes.Channels) {
+			files = append(files, pyramid.Entry{Name: w.images[i].folder + f.Name, Content: f.Content})
+		}
+	}
+	return append(files, w.around(described)...), nil
+}
+
+// Windows come from some planes of each channel, so that the work of the head does not grow with the stack.
+const (
+	mostSampled      = 32   // planes of a channel
+	mostSampledFiles = 4096 // unless there are more channels
+	windowReaders    = 16   // in a store, each file takes a request
+)
+
+// sampledPlanes has the bands of some planes of each channel, as they would be shown alone.
+type sampledPlanes [][][]metadata.Channel
+
+// sample returns the Writer of a series with its pixel size and origin. The readers fill in the sampled planes.
+func (w *StackWriter) sample(i int, read pyramid.ReadFile, readers *errgroup.Group) (*Writer, sampledPlanes, error) {
+	series, whole := w.Series[i], *w.images[i].Writer
+	planes := make([][]int, series.Channels())
+	for place, at := range series.Places {
+		planes[at.C] = append(planes[at.C], series.Plane(place))
+	}
+	most := max(1, min(mostSampled, mostSampledFiles/len(w.Series)/len(whole.Axes.Channels)))
+	shown := make(sampledPlanes, len(planes))
+	for c, all := range planes {
+		one := w.Writer(all[0]).Output
+		var err error
+		if one.Axes, err = w.Axes(all[0]); err != nil {
+			return nil, nil, err
+		}
+		if all[0] == series.Plane(0) {
+			whole.Axes.X, whole.Axes.Y, whole.Axes.NoData = one.Axes.X, one.Axes.Y, one.Axes.NoData
+		}
+		alone, n := NewWriter(one), min(most, len(all))
+		shown[c] = make([][]metadata.Channel, n)
+		for k := range n {
+			plane := all[len(all)/2]
+			if n > 1 {
+				plane = all[k*(len(all)-1)/(n-1)]
+			}
+			readers.Go(func() error {
+				bands, err := alone.withWindows(func(b pyramid.Chunk, band int) ([]byte, error) {
+					b.Plane = plane
+					return read(w.Name(b, band))
+				})
+				shown[c][k] = alone.labelled(bands[:min(len(bands), alone.Channels)])
+				return err
+			})
+		}
+	}
+	return &whole, shown, nil
+}
+
+// channels returns those of the array.
+func (shown sampledPlanes) channels(p metadata.Planes) (all []metadata.Channel) {
+	for c, planes := range shown {
+		for band, first := range planes[0] {
+			channel, alone := metadata.Channel{Name: first.Name, Colour: first.Colour, Window: first.Window}, len(planes[0]) == 1
+			for _, other := range planes[1:] {
+				channel.Window = widest(channel.Window, other[band].Window)
+			}
+			if channel.Name == unnamed(band) {
+				channel.Name = ""
+			}
+			if alone && len(p.Names) == len(shown) {
+				channel.Name = cmp.Or(channel.Name, p.Names[c])
+			}
+			if alone && len(p.Colours) == len(shown) {
+				channel.Colour = cmp.Or(p.Colours[c], channel.Colour)
+			}
+			all = append(all, channel)
+		}
+	}
+	if !slices.ContainsFunc(all, func(c metadata.Channel) bool { return c.Colour != white }) {
+		for i := range all {
+			all[i].Colour = "" // each was alone in its plane
+		}
+	}
+	return all
+}
+
+// folderOf returns that of a series, with a slash, or "" for the root.
+func (s Stack) folderOf(i int) (string, error) {
+	switch path := s.Series[i].Path; {
+	case s.Groups != nil && !plainPath(path):
+		return "", fmt.Errorf("cannot write a field with the path %.80q; choose one field with option series=N", path)
+	case s.Groups != nil:
+		return path + "/", nil
+	case len(s.Series) > 1:
+		return strconv.Itoa(i) + "/", nil
+	}
+	return "", nil
+}

@@ -15,9 +15,12 @@ import (
 	"halorun/kernels/dtype"
 )
 
+// readPiece returns the file of a chunk's channel, or fs.ErrNotExist.
+type readPiece func(b pyramid.Chunk, channel int) ([]byte, error)
+
 // withWindows returns the channels, each with a window. Few pictures of more than 8 bits fill their type, and would
 // look black in its range. So they get the range of the smallest level, which is one chunk.
-func (w *Writer) withWindows(read pyramid.ReadFile) ([]metadata.Channel, error) {
+func (w *Writer) withWindows(read readPiece) ([]metadata.Channel, error) {
 	channels := slices.Clone(w.Axes.Channels)
 	for i := range channels {
 		switch c := &channels[i]; {
@@ -61,10 +64,10 @@ func (w *Writer) window(samples []byte) [2]float64 {
 }
 
 // smallest returns the samples of a channel in the last level, or none if all are the fill value.
-func (w *Writer) smallest(read pyramid.ReadFile, channel int) ([]byte, error) {
+func (w *Writer) smallest(read readPiece, channel int) ([]byte, error) {
 	const indexBytes = indexEntryBytes + crc32.Size
 	last := len(w.layout.Levels) - 1
-	file, err := read(w.Name(pyramid.Chunk{Level: last}, channel))
+	file, err := read(pyramid.Chunk{Level: last}, channel)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	} else if err != nil {

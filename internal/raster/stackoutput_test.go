@@ -125,7 +125,7 @@ func checkOwned(t *testing.T, folder string, how *storage.Folder) {
 		if e.IsDir() {
 			name += "/"
 		}
-		if name != "./" && (!how.Owns(name) || how.Added(name, func() []byte { return content }) != "") {
+		if name != "./" && name != storage.MarkFile && (!how.Owns(name) || how.Added(name, func() []byte { return content }) != "") {
 			t.Errorf("%s is taken for another program's", name)
 		}
 		return nil

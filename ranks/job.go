@@ -41,6 +41,9 @@ type Job struct {
 	// head fills from its beginning, in any epoch. It is complete when Run succeeds on the head.
 	Table File `json:"table,omitzero"`
 
+	// Large is the number of pixels beyond which all ranks may share a plane of a stack that needs a decision.
+	Large int64 `json:"large,omitempty"`
+
 	TileRows int `json:"tile_rows"` // 0: chosen by the head
 	Threads  int `json:"threads"`   // lanes per rank
 	Shrink   int `json:"shrink"`    // number of times to halve the tile height, to save memory
@@ -117,8 +120,8 @@ func (id *InputID) Check(f storage.File) error {
 
 // Inspect reads the header of the job's input from f and returns the job's Picture. It checks
 // everything that can be checked before a rank starts. A *raster.InputError means that the input is
-// wrong, any other error that the options are.
-func (j Job) Inspect(ctx context.Context, f storage.File) (*recipe.Picture, error) {
+// wrong, any other error that the options are. It replaces the operation trim, as recipe.Recipe.Trim does.
+func (j *Job) Inspect(ctx context.Context, f storage.File) (*recipe.Picture, error) {
 	o := j.readOptions()
 	if j.Memory > 0 {
 		o.Memory = math.MaxInt64 // FitMemory checks the limit later
@@ -128,8 +131,8 @@ func (j Job) Inspect(ctx context.Context, f storage.File) (*recipe.Picture, erro
 		return nil, err
 	}
 	info := in.Info()
-	var notices []string
-	if j.Ops, notices, err = recipe.Trimmed(ctx, j.Ops, in); err != nil {
+	notices, err := j.Trim(ctx, in)
+	if err != nil {
 		return nil, err
 	}
 	info.Notices = append(info.Notices, notices...)

@@ -100,7 +100,7 @@ func convert(t *testing.T, path, op, format, compression string) []byte {
 	}
 	defer in.Close()
 	job := ranks.Job{Recipe: recipe.Recipe{Ops: []string{op}, Format: format, Compression: compression}, Output: ranks.File{Name: "out"}}
-	if job.Ops, _, err = recipe.Trimmed(t.Context(), job.Ops, in); err != nil {
+	if _, err = job.Trim(t.Context(), in); err != nil {
 		t.Fatal(err)
 	}
 	p, err := job.Describe(in.Info(), in.Reading())

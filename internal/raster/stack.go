@@ -25,6 +25,7 @@ type StackInfo struct {
 	*Arrangement
 	Forms []Form           // the first is that of plane 0
 	Form  metadata.Numbers `json:",omitempty"` // of each plane; nil if there is only one
+	Strip *Strip           `json:",omitempty"` // nil if each plane must be read by itself
 }
 
 // Form describes the planes whose samples the same stages can compute, by the first of them.
@@ -49,6 +50,8 @@ type Stack struct {
 	file    file
 	source  planeSource
 	options Options
+
+	prefetches bool // has an effect
 
 	decoded atomic.Int64 // pixels, of closed planes and of layers
 	damage  atomic.Int64 // the worst, of closed planes
@@ -76,7 +79,7 @@ func (f file) openStack(name string, o Options) (*Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.options.Chunks = first.info.Chunks
+	s.options.Chunks, s.prefetches = first.info.Chunks, first.prefetcher() != nil
 	if !single && s.StackInfo == nil {
 		if err := s.survey(first); err != nil {
 			return nil, err
@@ -128,7 +131,7 @@ func (r *Reader) formKey() formKey {
 }
 
 // survey finds the forms of all planes.
-func (s *Stack) survey(first *Reader) error {
+func (s *Stack) survey(first *Reader) (err error) {
 	a := s.source.arrangement()
 	s.StackInfo = &StackInfo{Arrangement: a, Forms: []Form{{0, first.info, first.Reading()}}}
 	forms, known := make(metadata.Numbers, a.Count), map[formKey]int{first.formKey(): 0}
@@ -176,7 +179,8 @@ func (s *Stack) survey(first *Reader) error {
 	if len(s.Forms) > 1 {
 		s.Form = forms
 	}
-	return nil
+	s.Strip, err = s.findStrip(first)
+	return err
 }
 
 // Page returns the number by which users know a plane.

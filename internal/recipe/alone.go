@@ -15,94 +15,139 @@ import (
 
 // Alone computes the picture's result in the calling goroutine, without other ranks. in is
 // the input. put receives the rows of the result, tile by tile from top to bottom, and
-// must not keep them. progress often gets the part that is done, from 0 to 1; it may be nil. Several
-// goroutines may use a Picture at the same time.
+// must not keep them. The rows of a stack are numbered through all planes, and come as Stack.Order says. progress
+// often gets the part that is done, from 0 to 1; it may be nil. Several goroutines may use a Picture at the same time.
 func (p *Picture) Alone(ctx context.Context, in *raster.Reader, put func(y int, rows [][]byte) error, progress func(part float64)) error {
 	return p.AloneWithTable(ctx, in, put, progress, nil)
-}
-
-// reader returns a reader for some rows of the input, from top to bottom.
-func (p *Picture) reader(in *raster.Reader, rows kernels.Rows) (read kernels.Reader, done func()) {
-	if !p.Chunks.Any() {
-		return func(y int, dst [][]byte) error { return in.ReadPart(p.Columns.Lo, y, dst) }, func() {}
-	}
-	wanted := []chunkrows.Span{rows}
-	cache := in.Cache(wanted, p.Columns, 0)
-	return cache.Reader(wanted), func() { cache.Close(fs.ErrClosed) }
 }
 
 // AloneWithTable is Alone that also writes the table of objects, unless table is nil. The Request must
 // then have a Table.
 func (p *Picture) AloneWithTable(ctx context.Context, in *raster.Reader, put func(y int, rows [][]byte) error, progress func(part float64), table io.Writer) error {
-	read, release := p.reader(in, p.Stages[0].InRows(kernels.Rows{Hi: p.Stages[0].Out.Height}))
-	defer release()
-	var area kernels.AreaReader
-	done, all := 0, RowsOf(p.Stages)
+	l := &Lane{Caller: p.Caller, Watcher: p.Watcher, Table: table}
+	if p.Stack != nil {
+		return p.Stack.alone(ctx, l, in.Stack(), put, progress)
+	}
+	l.Input, l.Put, l.Progress = p.inputFrom(in, 0), put, progress
+	last := p.Stages[len(p.Stages)-1]
+	return p.Compute(ctx, l, rowset.Cut([]kernels.Rows{{Hi: last.Out.Height}}, tilesize.Rows(last)))
+}
+
+// Lane is what one goroutine needs to compute pictures without other ranks.
+type Lane struct {
+	Caller  Caller
+	Watcher *kernels.Watcher // may be nil
+	Room    kernels.Room     // of each decision
+	// Input returns a reader for some rows of the input, from top to bottom.
+	Input func(kernels.Rows) (read kernels.Reader, done func() error)
+	// Put gets the rows of each tile of the result, and must not keep them.
+	Put      func(y int, rows [][]byte) error
+	Progress func(part float64) // may be nil
+	Table    io.Writer          // gets the table of objects, if the picture has one
+
+	tile []byte
+}
+
+// inputFrom returns a Lane.Input for an open picture. memory is as for raster.Reader.Cache.
+func (p *Picture) inputFrom(in *raster.Reader, memory int64) func(kernels.Rows) (kernels.Reader, func() error) {
+	return func(rows kernels.Rows) (kernels.Reader, func() error) {
+		if !p.Chunks.Any() {
+			return func(y int, dst [][]byte) error { return in.ReadPart(p.Columns.Lo, y, dst) }, func() error { return nil }
+		}
+		wanted := []chunkrows.Span{rows}
+		cache := in.Cache(wanted, p.Columns, memory)
+		return cache.Reader(wanted), func() error {
+			cache.Close(fs.ErrClosed)
+			return nil
+		}
+	}
+}
+
+// read calls use with a reader for some rows of the input.
+func (l *Lane) read(rows kernels.Rows, use func(kernels.Reader) error) error {
+	read, done := l.Input(rows)
+	return cmp.Or(use(read), done())
+}
+
+// Compute computes successive tiles of the result. Stages before the last one are computed whole.
+func (p *Picture) Compute(ctx context.Context, l *Lane, tiles []kernels.Rows) error {
+	var before kernels.Decision
 	for i, stage := range p.Stages {
-		take := put
 		var decision kernels.Decision
+		var err error
+		mine, take := tiles, l.Put
 		if g := stage.Global(); g != nil {
-			var err error
-			if decision, err = g.Decide(stage.Out, []kernels.Rows{{Hi: stage.Out.Height}}, kernels.Room{}); err != nil {
+			all := []kernels.Rows{{Hi: stage.Out.Height}}
+			if decision, err = g.Decide(stage.Out, all, l.Room); err != nil {
 				return err
 			}
-			take = func(y int, rows [][]byte) error {
-				for i, row := range rows {
-					if err := decision.Put(y+i, row); err != nil {
-						return err
-					}
-				}
-				return nil
-			}
+			defer decision.Close()
+			mine, take = rowset.Cut(all, tilesize.Rows(stage)), func(y int, rows [][]byte) error { return EachRow(y, rows, decision.Put) }
 		}
-		if stage.Rearrange != nil {
-			read = stage.Rearranged(area)
+		run := func(read kernels.Reader) error { return p.computeStage(ctx, l, i, read, mine, take) }
+		switch {
+		case i == 0:
+			err = l.read(stage.InRows(kernels.Rows{Lo: mine[0].Lo, Hi: mine[len(mine)-1].Hi}), run)
+		case stage.Rearrange != nil:
+			err = run(stage.Rearranged(AreaOf(before)))
+		default:
+			err = run(func(y int, dst [][]byte) error { return EachRow(y, dst, before.Row) })
 		}
-		blocks := p.Caller.NewGrid(ctx, stage)
-		advanced := func() {
-			if progress != nil {
-				progress(float64(done+blocks.Ahead()) / float64(all))
-			}
-		}
-		pipeline := p.NewPipeline(ctx, p.Watcher, stage, read, blocks, advanced)
-		height, most := min(tilesize.Rows(stage), stage.Out.Height), stepRows(stage)
-		rows := rowbuf.New(height, stage.Out.RowBytes())
-		for y := 0; y < stage.Out.Height; y += height {
-			tile := kernels.Rows{Lo: y, Hi: min(y+height, stage.Out.Height)}
-			for lo := tile.Lo; lo < tile.Hi; lo += most {
-				if ctx.Err() != nil {
-					return context.Cause(ctx)
-				}
-				step := kernels.Rows{Lo: lo, Hi: min(lo+most, tile.Hi)}
-				if err := pipeline.Run(step, rows[lo-y:step.Hi-y]); err != nil {
-					return fmt.Errorf("compute rows %v of stage %d: %w", step, i, err)
-				}
-				done += step.Len()
-				advanced()
-			}
-			if err := take(y, rows[:tile.Len()]); err != nil {
-				return err
-			}
-		}
-		if decision == nil {
-			continue // the last stage has no decision
+		if err != nil || decision == nil { // the last stage has no decision
+			return err
 		}
 		if err := decision.Resolve(kernels.Alone{}); err != nil {
 			return fmt.Errorf("resolve stage %d: %w", i, err)
 		}
-		if table != nil && i == p.LabelStages()-1 {
-			if err := p.measureAlone(ctx, in, decision.(kernels.Labelled), table); err != nil {
+		if l.Table != nil && i == p.LabelStages()-1 {
+			if err := p.measureAlone(ctx, l, decision.(kernels.Labelled)); err != nil {
 				return err
 			}
 		}
-		area = AreaOf(decision)
-		read = func(y int, dst [][]byte) error {
-			for i, row := range dst {
-				if err := decision.Row(y+i, row); err != nil {
-					return err
-				}
+		before = decision
+	}
+	return nil
+}
+
+// computeStage passes some tiles of stage i to take.
+func (p *Picture) computeStage(ctx context.Context, l *Lane, i int, read kernels.Reader, tiles []kernels.Rows, take func(y int, rows [][]byte) error) error {
+	stage, done, all := p.Stages[i], RowsOf(p.Stages[:i]), RowsOf(p.Stages)
+	blocks := l.Caller.NewGrid(ctx, stage)
+	advanced := func() {
+		if l.Progress != nil {
+			l.Progress(float64(done+blocks.Ahead()) / float64(all))
+		}
+	}
+	pipeline := p.NewPipeline(ctx, l.Watcher, stage, read, blocks, advanced)
+	height, most := slices.MaxFunc(tiles, func(a, b kernels.Rows) int { return a.Len() - b.Len() }).Len(), stepRows(stage)
+	if n := height * stage.Out.RowBytes(); len(l.tile) < n {
+		l.tile = make([]byte, n)
+	}
+	rows := rowbuf.In(l.tile, height, stage.Out.RowBytes())
+	for _, tile := range tiles {
+		for lo := tile.Lo; lo < tile.Hi; lo += most {
+			if ctx.Err() != nil {
+				return context.Cause(ctx)
 			}
-			return nil
+			step := kernels.Rows{Lo: lo, Hi: min(lo+most, tile.Hi)}
+			if err := pipeline.Run(step, rows[lo-tile.Lo:step.Hi-tile.Lo]); err != nil {
+				return fmt.Errorf("compute rows %v of stage %d: %w", step, i, err)
+			}
+			done += step.Len()
+			advanced()
+		}
+		if err := take(tile.Lo, rows[:tile.Len()]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// EachRow calls do for the rows from y on.
+func EachRow(y int, rows [][]byte, do func(y int, row []byte) error) error {
+	for i, row := range rows {
+		if err := do(y+i, row); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -125,10 +170,19 @@ func RowsOf(stages []kernels.Stage) (n int) {
 	return n
 }
 
+// mostHeld is about how much of Stack.HeldBytes Alone keeps in memory.
+const mostHeld = 128 << 20
+
 // AloneMemory returns the approximate number of bytes that Alone needs, including an encoder for
 // the result, also if that is another program.
 func (p *Picture) AloneMemory() int64 {
 	var most, kept int64
+	if p.Stack != nil {
+		for _, form := range p.Stack.Forms {
+			most = max(most, form.InOrder().AloneMemory())
+		}
+		return most + raster.ChunksBudget + p.Stack.Forms[0].Least + min(p.Stack.HeldBytes(), mostHeld)
+	}
 	for _, s := range p.Stages {
 		most = max(most, s.Memory()+max(tilesize.Bytes, int64(min(tilesize.Rows(s), s.Out.Height)*s.Out.RowBytes())))
 		if g := s.Global(); g != nil {

@@ -29,6 +29,6 @@ func (q Request) assume(chain kernels.Chain, info raster.Info, reading raster.Re
 // DescribeAgain describes p's input with the results of the trial calls, if any. If p is Untried, its notices stay
 // the first ones.
 func (q Request) DescribeAgain(p *Picture, results []Kind) (*Picture, error) {
-	q.Ops = WithResults(p.Ops, results)
+	q.Ops, q.Results = p.Ops, results
 	return q.Describe(p.header, p.Reading)
 }

@@ -23,6 +23,8 @@ type Request struct {
 	Table   bool   // a table of objects is written, too
 	Scratch string // the folder for data beyond memory; "" for the host's default
 	Limited bool   // the user has limited the memory
+
+	stacked bool // the picture is a form of a stack
 }
 
 // Describe returns the Picture for an input with the given header. An error means that the
@@ -32,6 +34,10 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	if err := kernels.PathError(); err != nil {
 		return nil, err
 	}
+	if info.Stack != nil {
+		return q.describeStack(info)
+	}
+	q.Ops, q.Results = WithResults(q.Ops, q.Results), nil
 	header := info
 	in := kernels.Shape{Width: info.Width, Height: info.Height, Channels: info.PixelBytes()}
 	pixel := kernels.Pixel{Type: info.Type, Alpha: info.Alpha, Nodata: info.Nodata}
@@ -100,6 +106,7 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 		return nil, err
 	}
 	out.Width, out.Height, out.Channels, out.Scratch = last.Out.Width, last.Out.Height, last.Out.Channels/last.OutPixel.Type.Bytes(), scratch.In(q.Scratch)
+	out.Stacked, out.Axes = q.stacked, q.Read.Axes
 	out.Type, out.Alpha, out.Nodata = last.OutPixel.Type, last.OutPixel.Alpha, last.OutPixel.Nodata
 	p := &Picture{header: header, Input: info, Reduced: full != in, Canvas: canvas, Caller: q.Caller, Stages: stages, Reading: reading, Output: out}
 	if info.Alpha && q.isForFeatures() {

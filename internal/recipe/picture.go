@@ -17,6 +17,7 @@ type Picture struct {
 	// be wrong, and the picture cannot be computed.
 	Untried bool
 	Caller  Caller
+	Stack   *Stack // nil unless the picture is the first plane of a stack
 	// Watcher gets the findings of Alone. It may be nil.
 	Watcher *kernels.Watcher
 	assumed []string    // the operations of stages, if Untried
@@ -130,15 +131,18 @@ func (p *Picture) StageOps() [][]string {
 // Work estimates the work of a job: the samples of all its operations, times the samples that each
 // result depends on.
 func (p *Picture) Work() int64 {
-	var work int64
-	for _, s := range p.Stages {
-		work += s.Work()
-	}
-	return work
+	return p.sum(func(p *Picture) (work int64) {
+		for _, s := range p.Stages {
+			work += s.Work()
+		}
+		return work
+	})
 }
 
 // PixelsRead returns how many pixels of INPUT a job reads.
 func (p *Picture) PixelsRead() int64 {
-	first := p.Stages[0]
-	return int64(first.InRows(kernels.Rows{Hi: first.Out.Height}).Len()) * int64(p.Columns.Len())
+	return p.sum(func(p *Picture) int64 {
+		first := p.Stages[0]
+		return int64(first.InRows(kernels.Rows{Hi: first.Out.Height}).Len()) * int64(p.Columns.Len())
+	})
 }

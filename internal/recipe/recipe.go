@@ -29,6 +29,12 @@ type Recipe struct {
 	// Meant lists what the user has spelled out, where only notices depend on that: the calls of
 	// kernels.Chain.Meant, and the settings of Mean. It is in no key.
 	Meant []string `json:"meant,omitempty"`
+
+	// The rest is found out for one input, and is in no key.
+	// Crops has for each plane of a stack the crops that replace the operations trim.
+	Crops [][]string `json:"crops,omitempty"`
+	// Results are those of TryAll.
+	Results []Kind `json:"results,omitempty"`
 }
 
 // Check returns an error if a format is chosen and the other settings do not suit it.
@@ -74,7 +80,22 @@ func (r Recipe) keepsAll() bool {
 	if r.Format == "" {
 		return r.Asked() && r.holder() == ""
 	}
-	return r.InChunks() && raster.Named(r.alphaHolder()).Writes.AnyBands
+	return (r.InChunks() || r.namesAxes()) && raster.Named(r.alphaHolder()).Writes.AnyBands
+}
+
+// namesAxes reports whether the user has said where planes lie, which makes their samples data.
+func (r Recipe) namesAxes() bool { return r.Read.Axes != "" || r.Read.Along != "" }
+
+// planes returns raster.Options.Planes. A TIFF in strips, which is older than stacks, gets them only on request.
+func (r Recipe) planes() (planes string, whole bool) {
+	o := r.Read
+	compression, _, _ := strings.Cut(r.Compression, ":")
+	whole = raster.Output{Format: r.Format, Tiling: r.Tiling, Compression: compression}.InChunks() || r.Format != "tiff"
+	asked := o.Project != "" || o.LastPage > 0 || o.Series > 0 || r.namesAxes()
+	if o.Planes == "" && (whole || asked) && raster.Named(r.Format).Writes.Stacks && o.Geometry == nil && (o.Page == 0 || o.LastPage > 0) {
+		return raster.MainPlanes, whole
+	}
+	return o.Planes, whole
 }
 
 // labelling reports whether the chain has components, whether the input's alpha and nodata reach it by default, and
@@ -107,6 +128,10 @@ func (r Recipe) Reading() raster.Options {
 		o = o.WithAlpha(func(dtype.Type) bool { return true })
 	}
 	o.KeepsAll, o.Objects, o.Classes = r.keepsAll(), objects, values
+	o.Planes, o.Whole = r.planes()
+	if r.namesAxes() && !o.KeepsAll && r.holder() != "jpeg" {
+		o.Nodata = cmp.Or(o.Nodata, raster.NodataFile)
+	}
 	o.Keeps = o.Keeps || o.KeepsAll && r.holder() != "jpeg" || o.Nodata != "" || o.Project != "" || kernels.KeepsDepth(r.Ops)
 	o.Indexes = o.Indexes || o.Classes || (o.Keeps || o.Depth == raster.DepthKeep) && r.keepsIndexes()
 	o.Measures, o.Averages = r.Stats, r.Filter == pyramid.Average

@@ -71,21 +71,23 @@ func (p *Picture) TableBytes(lanes int) int64 {
 const aloneBudget = 4 << 20
 
 // measureAlone writes the table of objects in the calling goroutine.
-func (p *Picture) measureAlone(ctx context.Context, in *raster.Reader, labels kernels.Labelled, table io.Writer) error {
+func (p *Picture) measureAlone(ctx context.Context, l *Lane, labels kernels.Labelled) (err error) {
 	layout := p.TableLayout()
 	pages, all := layout.NewPages(aloneBudget, p.Output.Scratch), kernels.Rows{Hi: layout.Height}
 	defer pages.Close()
-	var read kernels.Reader
-	if layout.Bands > 0 {
-		var done func()
-		read, done = p.reader(in, all)
-		defer done()
-	}
 	st, tileRows := p.Measuring()
-	if err := MeasureTiles(ctx, pages.NewLane(), labels, st.In, rowset.Cut(rowset.Set{all}, tileRows), read, func() {}); err != nil {
+	measure := func(read kernels.Reader) error {
+		return MeasureTiles(ctx, pages.NewLane(), labels, st.In, rowset.Cut(rowset.Set{all}, tileRows), read, func() {})
+	}
+	if layout.Bands > 0 {
+		err = l.read(all, measure)
+	} else {
+		err = measure(nil)
+	}
+	if err != nil {
 		return err
 	}
-	return layout.Write(table, labels.Count(), pages.Source())
+	return layout.Write(l.Table, labels.Count(), pages.Source())
 }
 
 // MeasureTiles measures the objects in sorted tiles, and calls step before each. read is nil unless it reads INPUT,

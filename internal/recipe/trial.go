@@ -51,12 +51,12 @@ func WithResults(ops []string, results []Kind) []string {
 }
 
 // Try makes a trial call for each python and exec without type and bands.
-func (c Caller) Try(ctx context.Context, ops []string, in *raster.Reader) ([]Kind, error) {
-	return TryAll(ctx, ops, in, c.TryBlock)
+func (c Caller) Try(ctx context.Context, r Recipe, in *raster.Reader) ([]Kind, error) {
+	return r.TryAll(ctx, in, c.TryBlock)
 }
 
 func (c Caller) TryBlock(ctx context.Context, t Trial) (found Kind, err error) {
-	t.Block.Name, t.Block.Page = c.Name, c.Page
+	t.Block.Name, t.Block.Page = c.Name, cmp.Or(t.Block.Page, c.Page)
 	found.Type, found.Bands, err = c.Workers.Try(ctx, t.Code, t.Block)
 	if e, ok := errors.AsType[*worker.Error](err); ok && !slices.ContainsFunc(t.Block.Samples, func(b byte) bool { return b != 0 }) {
 		line, _, _ := strings.Cut(e.Text, "\n")
@@ -65,7 +65,47 @@ func (c Caller) TryBlock(ctx context.Context, t Trial) (found Kind, err error) {
 	return found, err
 }
 
-func TryAll(ctx context.Context, ops []string, in *raster.Reader, try func(context.Context, Trial) (Kind, error)) (results []Kind, err error) {
+func kindOf(in raster.Info) Kind { return Kind{in.Type, in.Channels} }
+
+// kindsOf returns the different kinds of a stack's planes.
+func kindsOf(s *raster.StackInfo) (kinds []Kind) {
+	for _, f := range s.Forms {
+		if !slices.Contains(kinds, kindOf(f.Info)) {
+			kinds = append(kinds, kindOf(f.Info))
+		}
+	}
+	return kinds
+}
+
+// TryAll is Caller.Try with any function for the calls. For a stack it returns the results for each kind of plane in turn.
+func (r Recipe) TryAll(ctx context.Context, in *raster.Reader, try func(context.Context, Trial) (Kind, error)) (all []Kind, err error) {
+	stack := in.Stack()
+	if stack == nil {
+		return tryPlane(ctx, r.Ops, in, try)
+	}
+	for _, kind := range kindsOf(stack.StackInfo) {
+		plane, ops := stack.Forms[slices.IndexFunc(stack.Forms, func(f raster.Form) bool { return kindOf(f.Info) == kind })].Plane, r.Ops
+		if r.Crops != nil {
+			ops = withCrops(ops, r.Crops[plane])
+		}
+		first, err := stack.Plane(plane)
+		if err != nil {
+			return nil, err
+		}
+		results, err := tryPlane(ctx, ops, first, func(ctx context.Context, t Trial) (Kind, error) {
+			t.Block.Page = stack.Page(plane)
+			return try(ctx, t)
+		})
+		first.Close()
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, results...)
+	}
+	return all, nil
+}
+
+func tryPlane(ctx context.Context, ops []string, in *raster.Reader, try func(context.Context, Trial) (Kind, error)) (results []Kind, err error) {
 	chain, _ := kernels.Parse(ops) // Describe reports the error
 	for i := range chain {
 		if chain[i:].Untried() != 0 {
@@ -88,7 +128,7 @@ func TryAll(ctx context.Context, ops []string, in *raster.Reader, try func(conte
 // trialBlock returns the first block after the given operations. If they need the whole picture or run code,
 // its samples are 0.
 func trialBlock(ctx context.Context, ops []string, code kernels.UserCode, in *raster.Reader) (worker.Block, error) {
-	p, err := describePart(ops, in)
+	p, err := describePart(ops, nil, in)
 	if err != nil {
 		return worker.Block{}, &UsageError{err}
 	}
@@ -97,7 +137,7 @@ func trialBlock(ctx context.Context, ops []string, code kernels.UserCode, in *ra
 	corner := kernels.Shape{Width: min(g.Width+code.Halo, g.In.Width), Height: min(g.Height+code.Halo, g.In.Height), Channels: g.In.Channels}
 	rows := rowbuf.New(corner.Height, corner.RowBytes())
 	if len(p.Stages) == 1 && !p.RunsCode() {
-		if p, err = describePart(append(slices.Clip(ops), fmt.Sprintf("crop:width=%d,height=%d", corner.Width, corner.Height)), in); err == nil {
+		if p, err = describePart(append(slices.Clip(ops), fmt.Sprintf("crop:width=%d,height=%d", corner.Width, corner.Height)), nil, in); err == nil {
 			err = p.Alone(ctx, in, func(y int, part [][]byte) error { return copyRows(rows[y:], part) }, nil)
 		}
 		if err != nil {

@@ -9,43 +9,89 @@ import (
 	"halorun/kernels"
 )
 
-// Trimmed returns the operations with a crop instead of each trim. The size of a result must be known
-// before ranks can share the work, so this reads the picture once for each trim and computes the
+// Trim puts a crop in the place of each trim, or sets Crops for a stack. The size of a result must be known
+// before ranks can share the work, so this reads the input once for each trim and computes the
 // operations before it.
-func Trimmed(ctx context.Context, ops []string, in *raster.Reader) (trimmed, notices []string, err error) {
-	trimmed = slices.Clone(ops)
-	for i, op := range ops {
-		remains := kernels.NewRemains(op)
-		if remains == nil {
+func (r *Recipe) Trim(ctx context.Context, in *raster.Reader) (notices []string, err error) {
+	var crops [][]string
+	for i, op := range r.Ops {
+		if kernels.NewRemains(op) == nil {
 			continue
 		}
-		before, err := describePart(trimmed[:i], in)
-		if err == nil {
-			err = remains.SetPixel(before.Stages[len(before.Stages)-1].OutPixel)
-		}
-		if err == nil {
-			err = machine.CheckAddresses(before.AloneMemory())
-		}
+		before, err := describePart(r.Ops[:i], crops, in)
 		if err != nil {
-			return nil, nil, err
+			return nil, err
 		}
-		if err := before.Alone(ctx, in, func(y int, rows [][]byte) error {
-			remains.Add(y, rows, before.Output.PixelBytes(), before.Output.Alpha)
-			return nil
-		}, nil); err != nil {
-			return nil, nil, err
+		found, err := before.crops(ctx, in, op)
+		if err != nil {
+			return nil, err
 		}
-		var ok bool
-		if trimmed[i], ok = remains.Crop(); !ok {
-			trimmed[i] = "crop"
+		crops = append(crops, make([][]string, len(found)-len(crops))...)
+		for plane, crop := range found {
+			crops[plane] = append(crops[plane], crop)
+		}
+		if slices.Contains(found, "crop") {
 			notices = append(notices, "the whole picture is like its top left pixel, so nothing was trimmed")
 		}
 	}
-	return trimmed, notices, nil
+	if in.Stack() != nil {
+		r.Crops = crops
+	} else if crops != nil {
+		r.Ops = withCrops(r.Ops, crops[0])
+	}
+	return notices, nil
 }
 
-// describePart describes the result of the first operations of a chain.
-func describePart(ops []string, in *raster.Reader) (*Picture, error) {
+// crops returns for each plane of the result the crop that a trim makes of it.
+func (p *Picture) crops(ctx context.Context, in *raster.Reader, trim string) ([]string, error) {
+	if err := machine.CheckAddresses(p.AloneMemory()); err != nil {
+		return nil, err
+	}
+	crops, begun := make([]string, 1), make(map[int]*kernels.Remains)
+	if p.Stack != nil {
+		crops = make([]string, p.Stack.Input.Count)
+	}
+	return crops, p.Alone(ctx, in, func(y int, rows [][]byte) error {
+		plane, of := 0, p
+		if s := p.Stack; s != nil {
+			plane = s.Out.PlaneAt(y)
+			y, of = y-s.Out.Top(plane), s.Plane(plane)
+		}
+		if y == 0 {
+			begun[plane] = kernels.NewRemains(trim)
+			if err := begun[plane].SetPixel(of.Stages[len(of.Stages)-1].OutPixel); err != nil {
+				return err
+			}
+		}
+		begun[plane].Add(y, rows, of.Output.PixelBytes(), of.Output.Alpha)
+		if y+len(rows) == of.Output.Height {
+			crops[plane] = "crop"
+			if crop, ok := begun[plane].Crop(); ok {
+				crops[plane] = crop
+			}
+			delete(begun, plane)
+		}
+		return nil
+	}, nil)
+}
+
+// withCrops returns the operations in which each trim is the next of crops, as far as there are any.
+func withCrops(ops, crops []string) []string {
+	ops = slices.Clone(ops)
+	for i, op := range ops {
+		if len(crops) > 0 && kernels.NewRemains(op) != nil {
+			ops[i], crops = crops[0], crops[1:]
+		}
+	}
+	return ops
+}
+
+// describePart describes the result of the first operations of a chain. crops are those of each plane, or nil.
+func describePart(ops []string, crops [][]string, in *raster.Reader) (*Picture, error) {
 	// TIFF holds all samples. Without metadata, added colours are those of sRGB.
-	return Request{Recipe: Recipe{Ops: ops, Format: "tiff", Read: raster.Options{Strip: true}}}.Describe(in.Info(), in.Reading())
+	r := Recipe{Ops: ops, Format: "tiff", Read: raster.Options{Strip: true}, Crops: crops}
+	if in.Stack() == nil && crops != nil {
+		r.Ops = withCrops(ops, crops[0])
+	}
+	return Request{Recipe: r}.Describe(in.Info(), in.Reading())
 }

@@ -177,7 +177,9 @@ func (m *Member) inspect(ctx context.Context, w *work) error {
 		return err
 	}
 	r := m.job.recipe(w.Entry)
-	ops, notices, err := recipe.Trimmed(ctx, r.Ops, w.reader)
+	trimmed := r
+	notices, err := trimmed.Trim(ctx, w.reader)
+	ops := trimmed.Ops
 	if err != nil {
 		return err
 	}

@@ -36,7 +36,9 @@ func (v *Reviser) Corrections(ctx context.Context, r recipe.Recipe, e *Entry) ([
 	// Trimming reads all pixels, and what remains matters only for descriptions.
 	ops := slices.DeleteFunc(slices.Clone(r.Ops), func(op string) bool { return kernels.NewRemains(op) != nil })
 	if in.Info().Meta.HasDescriptions() {
-		if ops, _, err = recipe.Trimmed(ctx, r.Ops, in); err != nil {
+		trimmed := r
+_, err = trimmed.Trim(ctx, in)
+if ops = trimmed.Ops; err != nil {
 			return nil, err
 		}
 	}

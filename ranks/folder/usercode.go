@@ -111,7 +111,7 @@ func (m *Member) try(ctx context.Context, w *work, r recipe.Recipe, ops []string
 		return nil, err
 	}
 	defer release()
-	results, err := m.job.caller(w.Entry).Try(ctx, ops, w.reader)
+	results, err := m.job.caller(w.Entry).Try(ctx, recipe.Recipe{Ops: ops}, w.reader)
 	if errors.As(err, new(*worker.Error)) {
 		w.trialErr = err
 	}

@@ -149,14 +149,7 @@ func (c *Cache) take(w *window, y int, dst [][]byte) error {
 // Reader returns Take for a reader that wants the given sorted rows, reads from top to bottom, and may
 // leave some out.
 func (c *Cache) Reader(wanted []Span) func(y int, dst [][]byte) error {
-	next := 0
-	var w *window
-	if c.src.Prefetch != nil && len(wanted) > 0 {
-		w = &window{wanted: wanted}
-		c.mu.Lock()
-		c.windows = append(c.windows, w)
-		c.mu.Unlock()
-	}
+	next, take := 0, c.Ranger(wanted)
 	return func(y int, dst [][]byte) error {
 		c.mu.Lock()
 		for ; len(wanted) > 0; wanted = wanted[1:] {
@@ -167,8 +160,21 @@ func (c *Cache) Reader(wanted []Span) func(y int, dst [][]byte) error {
 		}
 		c.mu.Unlock()
 		next = y + len(dst)
-		return c.take(w, y, dst)
+		return take(y, dst)
 	}
+}
+
+// Ranger returns Take for a reader that reaches the given sorted rows from top to bottom. It may go back, and must
+// take all that it wants.
+func (c *Cache) Ranger(wanted []Span) func(y int, dst [][]byte) error {
+	var w *window
+	if c.src.Prefetch != nil && len(wanted) > 0 {
+		w = &window{wanted: wanted}
+		c.mu.Lock()
+		c.windows = append(c.windows, w)
+		c.mu.Unlock()
+	}
+	return func(y int, dst [][]byte) error { return c.take(w, y, dst) }
 }
 
 // Ahead is for a source that can only be read from top to bottom. It must be called before Take. The
@@ -320,22 +326,26 @@ func (c *Cache) copyRows(b *chunkRow, s *slab, y int, dst [][]byte) error {
 		c.split(dst, s.bytes[y%c.slabRows*c.rowBytes:])
 		return nil
 	}
-	if len(c.pieces) == 1 && len(dst) > 1 { // short rows are not worth a system call each
-		from := make([]byte, len(dst)*c.rowBytes)
-		_, err := c.heap.ReadAt(from, b.at+int64(y)*int64(c.rowBytes))
-		c.split(dst, from)
-		return err
-	}
+	buffer := buffers.Get().(*[]byte)
+	defer buffers.Put(buffer)
 	for _, piece := range c.pieces {
 		at, n := c.inRow(piece)
-		for i, row := range dst {
-			if _, err := c.heap.ReadAt(row[at:at+n], b.at+int64(at)*int64(b.Hi-b.Lo)+int64(y+i)*int64(n)); err != nil {
-				return err
-			}
+		from := dst[0][at : at+n]
+		if len(dst) > 1 { // short rows are not worth a system call each
+			*buffer = slices.Grow((*buffer)[:0], len(dst)*n)[:len(dst)*n]
+			from = *buffer
+		}
+		if _, err := c.heap.ReadAt(from, b.at+int64(at)*int64(b.Hi-b.Lo)+int64(y)*int64(n)); err != nil {
+			return err
+		}
+		for i := 0; len(dst) > 1 && i < len(dst); i++ {
+			copy(dst[i][at:at+n], from[i*n:])
 		}
 	}
 	return nil
 }
+
+var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
 func (c *Cache) split(dst [][]byte, from []byte) {
 	for i, row := range dst {

@@ -1,0 +1,193 @@
+package recipe
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io/fs"
+	"iter"
+
+	"halorun/internal/raster"
+	"halorun/internal/raster/cascade"
+	"halorun/internal/raster/chunkrows"
+	"halorun/internal/regions"
+	"halorun/internal/rowset"
+	"halorun/internal/tilesize"
+	"halorun/kernels"
+)
+
+// Computed returns the rows that are computed for a region: all that its chunk rows are made from.
+func (s *Stack) Computed(r regions.Region) kernels.Rows {
+	shape := s.Out.Of(r.Plane)
+	needs := func(y int) kernels.Rows { return kernels.Rows(shape.Needs(cascade.ChunkRow{Row: y / shape.Chunk.Height})) }
+	return kernels.Rows{Lo: needs(r.Lo).Lo, Hi: needs(r.Hi - 1).Hi}
+}
+
+// passes returns the rows of its plane that a region reads, once for each time.
+func (s *Stack) passes(r regions.Region) []kernels.Rows {
+	p := s.Plane(r.Plane).InOrder()
+	first, rows := p.Stages[0], s.Computed(r)
+	if len(p.Stages) > 1 {
+		rows = kernels.Rows{Hi: first.Out.Height}
+	}
+	if p.HasTable() && p.TableLayout().Bands > 0 {
+		return []kernels.Rows{first.InRows(rows), {Hi: first.In.Height}}
+	}
+	return []kernels.Rows{first.InRows(rows)}
+}
+
+// Reads returns the numbers of Strip that a lane reads for its runs, in the order in which it does. They may repeat.
+func (s *Stack) Reads(runs []kernels.Rows) (all []kernels.Rows) {
+	for r := range s.Regions(runs) {
+		for _, rows := range s.passes(r) {
+			for run := range s.Strip.Runs(r.Plane, rows) {
+				if n := len(all) - 1; n >= 0 && all[n].Hi == run.Lo {
+					all[n].Hi = run.Hi
+				} else if run.Lo < run.Hi {
+					all = append(all, run)
+				}
+			}
+		}
+	}
+	return all
+}
+
+// HeldBytes returns about how much decoded input waits for one lane, since the planes of a layer take turns.
+func (s *Stack) HeldBytes() int64 {
+	if s.Strip == nil {
+		return 0
+	}
+	rows, in := s.Strip.Height, s.Forms[0].Stages[0].In
+	for r := range s.Order.Regions(kernels.Rows{Hi: s.Order.Len()}) {
+		if s.Strip.Depth > 1 {
+			rows = min(s.passes(r)[0].Len()+2*rows, s.Strip.Down*rows)
+		}
+		break
+	}
+	return int64(rows) * int64(s.Strip.Depth) * int64(in.RowBytes())
+}
+
+// Regions yields those of some runs.
+func (s *Stack) Regions(runs []kernels.Rows) iter.Seq[regions.Region] {
+	return func(yield func(regions.Region) bool) {
+		for _, run := range runs {
+			for r := range s.Order.Regions(run) {
+				if !yield(r) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// Feed gives a lane the input of its regions.
+type Feed struct {
+	Planes *raster.Stack
+	Memory int64 // for decoding a plane by itself; 0 is raster.Options.Memory
+	// Tall reads by the numbers of Stack.Strip, and gets exactly those of Stack.Reads. It is nil if there is no Strip.
+	Tall kernels.Reader
+
+	skipped [][]byte
+}
+
+// Compute computes tiles that make up Computed(r), without other ranks. It sets Input and Caller.Page of the lane.
+func (s *Stack) Compute(ctx context.Context, l *Lane, f *Feed, r regions.Region, tiles []kernels.Rows) error {
+	p := s.Plane(r.Plane).InOrder()
+	l.Caller.Page = s.Input.Page(r.Plane)
+	if f.Tall != nil {
+		l.Input = func(rows kernels.Rows) (kernels.Reader, func() error) { return s.stripReader(f, r.Plane, rows) }
+	} else {
+		in, err := f.Planes.Plane(r.Plane)
+		if err != nil {
+			return err
+		}
+		defer in.Close()
+		l.Input = p.inputFrom(in, f.Memory)
+	}
+	err := p.Compute(ctx, l, tiles)
+	if err != nil && ctx.Err() == nil {
+		return &PlaneError{l.Caller.Page, err}
+	}
+	return err
+}
+
+// PlaneError is an error in one plane of a stack.
+type PlaneError struct {
+	Page int
+	Err  error
+}
+
+func (e *PlaneError) Error() string { return fmt.Sprintf("page %d: %v", e.Page, e.Err) }
+func (e *PlaneError) Unwrap() error { return e.Err }
+
+// stripReader implements Lane.Input. Rows that the stages leave out are read, too, since others count on that.
+func (s *Stack) stripReader(f *Feed, plane int, rows kernels.Rows) (_ kernels.Reader, done func() error) {
+	next := rows.Lo
+	read := func(dst [][]byte) error {
+		for run := range s.Strip.Runs(plane, chunkrows.Span{Lo: next, Hi: next + len(dst)}) {
+			n := run.Hi - run.Lo
+			if err := f.Tall(run.Lo, dst[:n]); err != nil {
+				return err
+			}
+			next, dst = next+n, dst[n:]
+		}
+		return nil
+	}
+	skipTo := func(y int) (err error) {
+		const atOnce = 64
+		if next < y && f.skipped == nil {
+			row := make([]byte, s.Forms[0].Stages[0].In.RowBytes())
+			for range atOnce {
+				f.skipped = append(f.skipped, row)
+			}
+		}
+		for next < y && err == nil {
+			err = read(f.skipped[:min(atOnce, y-next)])
+		}
+		return err
+	}
+	return func(y int, dst [][]byte) error {
+		if y < next {
+			return fmt.Errorf("row %d was requested again", y)
+		}
+		if err := skipTo(y); err != nil {
+			return err
+		}
+		return read(dst)
+	}, func() error { return skipTo(rows.Hi) }
+}
+
+// alone is Picture.Alone for all planes. l has the rest but Input and Put.
+func (s *Stack) alone(ctx context.Context, l *Lane, in *raster.Stack, put func(y int, rows [][]byte) error, progress func(part float64)) error {
+	all, f := []kernels.Rows{{Hi: s.Order.Len()}}, &Feed{Planes: in}
+	if s.Strip != nil {
+		reads := s.Reads(all)
+		cache, done := in.Cache(s.Strip, Spans(reads), s.Forms[0].Columns, 2*s.Forms[0].Least+mostHeld)
+		defer done()
+		defer cache.Close(fs.ErrClosed)
+		f.Tall = cache.Ranger(Spans(rowset.Union(reads)))
+	}
+	before := 0
+	for r := range s.Regions(all) {
+		top, stages := s.Out.Top(r.Plane), s.Plane(r.Plane).Stages
+		l.Put = func(y int, rows [][]byte) error { return put(top+y, rows) }
+		if progress != nil {
+			l.Progress = func(part float64) { progress((float64(before) + part*float64(r.Len())) / float64(s.Order.Len())) }
+		}
+		tiles := rowset.Cut([]kernels.Rows{s.Computed(r)}, tilesize.Rows(stages[len(stages)-1]))
+		if err := cmp.Or(context.Cause(ctx), s.Compute(ctx, l, f, r, tiles)); err != nil {
+			return err
+		}
+		before += r.Len()
+	}
+	return nil
+}
+
+// Spans converts rows for package chunkrows.
+func Spans(runs []kernels.Rows) []chunkrows.Span {
+	all := make([]chunkrows.Span, len(runs))
+	for i, run := range runs {
+		all[i] = run
+	}
+	return all
+}

@@ -1,0 +1,218 @@
+package recipe
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/tiff"
+	"halorun/internal/raster"
+	"halorun/internal/raster/cascade"
+	"halorun/internal/regions"
+	"halorun/internal/tilesize"
+	"halorun/kernels"
+)
+
+// Stack is what a job makes of all planes of its input.
+type Stack struct {
+	Input *raster.StackInfo
+	// Forms has a Picture without a Stack for each kind of plane. The first is that of plane 0.
+	Forms []*Picture
+	Order *regions.Order
+	Strip *raster.Numbering // nil if each plane is read by itself
+	Out   *cascade.Planes
+
+	form []int // by plane; nil if there is one
+}
+
+// Plane returns the Picture of a plane. Its metadata may be those of another one.
+func (s *Stack) Plane(plane int) *Picture {
+	if s.form == nil {
+		return s.Forms[0]
+	}
+	return s.Forms[s.form[plane]]
+}
+
+// Forms returns the pictures that a job computes: p itself, or the forms of its stack.
+func (p *Picture) Forms() []*Picture {
+	if p.Stack == nil {
+		return []*Picture{p}
+	}
+	return p.Stack.Forms
+}
+
+// sum adds up a figure for all planes.
+func (p *Picture) sum(of func(*Picture) int64) (all int64) {
+	if p.Stack == nil {
+		return of(p)
+	}
+	if p.Stack.form == nil {
+		return of(p.Stack.Forms[0]) * int64(p.Stack.Input.Count)
+	}
+	for plane := range p.Stack.form {
+		all += of(p.Stack.Plane(plane))
+	}
+	return all
+}
+
+// Rows returns the number of rows in all planes of the result.
+func (p *Picture) Rows() int64 {
+	return p.sum(func(p *Picture) int64 { return int64(p.Output.Height) })
+}
+
+// Pixels returns the number of pixels in all planes of the input, at its full size.
+func (p *Picture) Pixels() int64 {
+	return p.sum(func(p *Picture) int64 { return int64(p.Input.Width) * int64(p.Input.Height) })
+}
+
+// describeStack is Describe for the first plane of a stack.
+func (q Request) describeStack(info raster.Info) (*Picture, error) {
+	s, err := q.describeForms(info.Stack)
+	if err != nil {
+		return nil, err
+	}
+	p := *s.Forms[0]
+	p.header, p.Stack, p.Input.Stack = info, s, info.Stack
+	chain, _ := kernels.Parse(q.Ops) // each form has accepted it
+	p.Ops = chain.Open()             // defaults depend on the type of each plane
+	out := &raster.OutputStack{Arrangement: s.Input.Arrangement, Form: s.form, Name: q.Output, Strip: q.Read.Strip}
+	out.Changes, out.Changes.Projected = p.Changes(), s.Input.Projected
+	for _, c := range chain {
+		out.Moved = out.Moved || c.Def.Content // trim may cut any page, even if it spares the first
+		out.Revalued = out.Revalued || c.Def.Decodes
+	}
+	// What the reader says about the whole stack is not in the first form.
+	notices := slices.Clone(info.Notices)
+	for _, f := range s.Forms {
+		out.Forms, notices, p.Untried = append(out.Forms, f.Output), append(notices, f.Input.Notices...), p.Untried || f.Untried
+	}
+	p.Output.Stack = out
+	if err := p.Output.Check(); err != nil {
+		return nil, err
+	}
+	p.Input.Notices = p.stackNotices(slices.Concat(notices, p.Output.Notices(), volumeNotices(chain, s.Input.Series)))
+	s.Out, s.Strip = p.Output.Planes(), s.Input.Numbering()
+	s.order()
+	return &p, nil
+}
+
+// describeForms describes each form of the input, once for each way in which it is trimmed.
+func (q Request) describeForms(in *raster.StackInfo) (*Stack, error) {
+	s, kinds := &Stack{Input: in}, kindsOf(in)
+	type variant struct {
+		form  int
+		crops string
+	}
+	known := make(map[variant]int)
+	for plane := 0; plane < in.Count && (plane == 0 || in.Form != nil || q.Crops != nil); plane++ {
+		v, one := variant{form: in.FormOf(plane)}, q
+		form := in.Forms[v.form]
+		if q.Crops != nil {
+			v.crops, one.Ops = strings.Join(q.Crops[plane], " "), withCrops(q.Ops, q.Crops[plane])
+			form.Reading.Parts = false // all planes must be read with the same columns
+		}
+		if _, ok := known[v]; !ok {
+			one.stacked, one.Results = true, q.Results[slices.Index(kinds, kindOf(form.Info))*len(q.Results)/len(kinds):]
+			p, err := one.Describe(form.Info, form.Reading)
+			if err != nil && plane > 0 {
+				err = fmt.Errorf("page %d: %w", in.Page(plane), err)
+			}
+			if err != nil {
+				return nil, err
+			}
+			if in.Strip != nil {
+				p.Least = max(p.Least, in.Strip.Least(p.Columns, form.Info.PixelBytes()))
+			}
+			known[v], s.Forms = len(s.Forms), append(s.Forms, p)
+		}
+		s.form = append(s.form, known[v])
+	}
+	if len(s.Forms) == 1 {
+		s.form = nil
+	}
+	return s, nil
+}
+
+// stackNotices returns each notice once, without those that hold only for a plane by itself.
+func (p *Picture) stackNotices(all []string) []string {
+	seen, keepsColours := make(map[string]bool), p.Input.Meta.IsPlane() && p.Input.Channels == 1
+	return slices.DeleteFunc(all, func(n string) (again bool) {
+		again, seen[n] = seen[n], true
+		return again || keepsColours && strings.HasPrefix(n, tiff.ColoursNotApplied)
+	})
+}
+
+// volumeNotices returns a notice if people may expect operations to see a volume.
+func volumeNotices(chain kernels.Chain, series []metadata.Series) []string {
+	var names []string
+	for _, c := range chain {
+		if name := c.Def.Name; slices.Contains([]string{"autocontrast", "components", "equalize", "otsu"}, name) && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	if names == nil || !slices.ContainsFunc(series, func(s metadata.Series) bool { return s.Z.Size > 1 }) {
+		return nil
+	}
+	return []string{strings.Join(names, ", ") + ": each plane along z is computed by itself, with its own levels and objects, not the volume as a whole"}
+}
+
+// order sets s.Order.
+func (s *Stack) order() {
+	forms := make(map[*Picture]regions.Form)
+	for i, p := range s.Forms {
+		f := regions.Form{Height: p.Output.Height, RowBytes: p.Output.Width * p.Output.PixelBytes(), Step: p.Output.Height}
+		if chunk := s.Out.Forms[i].Chunk.Height; p.Streams() {
+			// Each turn computes its halo again.
+			f.Step = min(f.Step, (max(leastTurn, 8*tilesize.Halo(p.Stages[0]))+chunk-1)/chunk*chunk)
+		}
+		forms[p] = f
+	}
+	layers := s.Input.Layer
+	if s.Strip == nil || s.Strip.Depth == 1 || s.form != nil {
+		layers = nil
+	}
+	first := forms[s.Forms[0]]
+	s.Order = regions.New(s.Input.Count, layers, func(plane int) regions.Form {
+		if s.form == nil {
+			return first
+		}
+		return forms[s.Plane(plane)]
+	})
+}
+
+// leastTurn is the least number of rows for which a pipeline is worth making.
+const leastTurn = 64
+
+// Streams reports whether some rows of the result cost only their share of the whole.
+func (p *Picture) Streams() bool { return len(p.Stages) == 1 && p.Direct && !p.RunsCode() }
+
+// OutputFrom returns Output for the process that completes it. in is the open input.
+func (p *Picture) OutputFrom(in *raster.Reader) raster.Output {
+	out := p.Output
+	if p.Stack == nil {
+		return out
+	}
+	whole := *out.Stack
+	whole.Input = in.Stack()
+	whole.Meta = func(plane int) (metadata.Metadata, error) {
+		r, err := whole.Input.Described(plane)
+		if err != nil {
+			return metadata.Metadata{}, err
+		}
+		defer r.Close()
+		own, info := *p.Stack.Plane(plane), r.Info()
+		info.Width, info.Height = info.FullSize()
+		own.Carry(info)
+		return own.Output.Meta, nil
+	}
+	out.Stack = &whole
+	return out
+}
+
+// Tall returns a picture of one stage that has the rows of all planes, as Order numbers them. It can only be planned.
+func (p *Picture) Tall() *Picture {
+	tall, shape := *p, kernels.Shape{Width: p.Output.Width, Height: p.Stack.Order.Len(), Channels: p.Output.PixelBytes()}
+	tall.Stages, tall.First, tall.table = []kernels.Stage{{In: shape, Out: shape}}, 0, nil
+	return &tall
+}

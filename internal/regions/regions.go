@@ -1,0 +1,142 @@
+// Package regions numbers the rows of a stack's result in the order of work.
+//
+// A region is a run of rows of one plane. Planes that share chunks form a layer, and take turns: the same rows of all
+// its planes follow each other, so that a chunk is used up soon after it is decoded.
+//
+//	          plane 0   plane 1   plane 2         plane 3
+//	         ┌───────┐ ┌───────┐ ┌───────┐       ┌───────┐
+//	turn 0   │   0   │ │   1   │ │   2   │       │   6   │
+//	turn 1   │   3   │ │   4   │ │   5   │       │   7   │
+//	         └───────┘ └───────┘ └───────┘       └───────┘
+//	          a layer of three planes             of one
+//
+// So a run of numbers stands for many regions, and a plan stays one-dimensional and short.
+//
+// # Laws
+//
+// Each row of each plane has one number, and the numbers have no gaps. Without layers, they go plane by plane.
+package regions
+
+import (
+	"iter"
+	"slices"
+	"sort"
+
+	"halorun/internal/rowset"
+	"halorun/kernels"
+)
+
+// Region is a run of rows of a plane.
+type Region struct {
+	Plane int
+	kernels.Rows
+}
+
+// Form describes the result of a plane.
+type Form struct {
+	Height, RowBytes int
+	Step             int // runs may begin at its multiples; it is also the height of a turn
+}
+
+// Order numbers the rows of all planes. It does not change.
+type Order struct {
+	form   func(plane int) Form
+	planes []int // layer by layer
+	firsts []int // by layer: its first index in planes. The last is their number.
+	tops   []int // by layer: the number of its first row. The last is the number of all rows.
+	index  []int // by plane: its index in planes
+}
+
+// New returns the Order of some planes. layers has the layer of each, or is nil. Planes of a layer must have one Form.
+func New(count int, layers []int, form func(plane int) Form) *Order {
+	o := &Order{form: form, planes: make([]int, count), index: make([]int, count), tops: []int{0}}
+	for plane := range count {
+		o.planes[plane] = plane
+	}
+	if layers != nil {
+		slices.SortStableFunc(o.planes, func(a, b int) int { return layers[a] - layers[b] })
+	}
+	rows := 0
+	for i, plane := range o.planes {
+		if i == 0 || layers == nil || layers[plane] != layers[o.planes[i-1]] {
+			o.firsts, o.tops = append(o.firsts, i), append(o.tops, rows)
+		}
+		rows += form(plane).Height
+		o.index[plane], o.tops[len(o.tops)-1] = i, rows
+	}
+	o.firsts = append(o.firsts, count)
+	return o
+}
+
+// Len returns the number of all rows.
+func (o *Order) Len() int { return o.tops[len(o.tops)-1] }
+
+func (o *Order) layer(i int) []int { return o.planes[o.firsts[i]:o.firsts[i+1]] }
+
+// Regions yields those that a run of numbers stands for.
+func (o *Order) Regions(run kernels.Rows) iter.Seq[Region] {
+	return func(yield func(Region) bool) {
+		for n := run.Lo; n < run.Hi; {
+			r := o.at(n)
+			r.Hi = min(r.Hi, r.Lo+run.Hi-n)
+			if n += r.Len(); !yield(r) {
+				return
+			}
+		}
+	}
+}
+
+// at returns the longest region that begins with a number.
+func (o *Order) at(n int) Region {
+	i := sort.SearchInts(o.tops, n+1) - 1
+	planes := o.layer(i)
+	f := o.form(planes[0])
+	if n -= o.tops[i]; len(planes) == 1 {
+		return Region{planes[0], kernels.Rows{Lo: n, Hi: f.Height}}
+	}
+	top := n / (f.Step * len(planes)) * f.Step
+	height := min(f.Step, f.Height-top)
+	n -= top * len(planes)
+	return Region{planes[n/height], kernels.Rows{Lo: top + n%height, Hi: top + height}}
+}
+
+// Numbers returns those of some regions, which may come in any order.
+func (o *Order) Numbers(all iter.Seq[Region]) rowset.Set {
+	var runs []kernels.Rows
+	for r := range all {
+		i := sort.SearchInts(o.firsts, o.index[r.Plane]+1) - 1
+		f, depth, place := o.form(r.Plane), len(o.layer(i)), o.index[r.Plane]-o.firsts[i]
+		for y := r.Lo; y < r.Hi; {
+			top := y - y%f.Step
+			height := min(f.Step, f.Height-top)
+			n, rows := o.tops[i]+top*depth+place*height+y-top, min(r.Hi, top+height)-y
+			runs, y = append(runs, kernels.Rows{Lo: n, Hi: n + rows}), y+rows
+		}
+	}
+	return rowset.Union(runs)
+}
+
+// Unit is a run of numbers that should not be divided.
+type Unit struct {
+	kernels.Rows
+	Bytes int64 // of its result
+	// Opens says that it shares no chunk of INPUT with the unit before it, halos aside.
+	Opens bool
+}
+
+// Units cuts a set of numbers wherever a run may begin.
+func (o *Order) Units(numbers rowset.Set) (all []Unit) {
+	for _, run := range numbers {
+		n := run.Lo
+		for r := range o.Regions(run) {
+			f := o.form(r.Plane)
+			i := sort.SearchInts(o.firsts, o.index[r.Plane]+1) - 1
+			for y := r.Lo; y < r.Hi; {
+				rows := min(r.Hi, y-y%f.Step+f.Step) - y
+				all = append(all, Unit{kernels.Rows{Lo: n, Hi: n + rows}, int64(rows) * int64(f.RowBytes), o.firsts[i] == o.index[r.Plane]})
+				n, y = n+rows, y+rows
+			}
+		}
+	}
+	return all
+}

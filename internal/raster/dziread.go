@@ -62,7 +62,7 @@ func tileFolder(dzi storage.File) (string, error) {
 
 func deepZoomScope(_ *io.SectionReader, o Options) (*Scope, error) {
 	folder, err := tileFolder(o.file)
-	return &Scope{Folder: folder, Takes: func(name string, _ bool) bool { return !strings.HasPrefix(name, ".") }}, err
+	return &Scope{Folders: []string{folder}, Takes: func(name string, _ bool) bool { return !strings.HasPrefix(name, ".") }}, err
 }
 
 // readFirst chooses the level.

@@ -41,11 +41,9 @@ type Scope struct {
 	Names    []string
 	Given    []string        // as the files have them, with their secrets; see storage.Admit
 	Confined map[string]bool // those of Names that a file on the web has given; see storage.WithinOrigin
-	// The files below Folder count too, unless Takes is nil. Both are as for storage.Finder.
-	Folder string
-	Takes  func(name string, folder bool) bool
-	// Folders replaces Folder if it is not nil.
+	// The files below Folders count too, as far as Takes says so. Both are as for storage.Finder.
 	Folders []string
+	Takes   func(name string, folder bool) bool
 }
 
 // Links reports whether the format's pictures refer to other files.

@@ -59,7 +59,7 @@ type runReader struct {
 	close func()
 }
 
-// newPlaneGroup checks that the planes of the stacks have the same form.
+// newPlaneGroup checks that the planes of the stacks, which are of one series, have the same form.
 func newPlaneGroup(source planeSource, stacks [][]int, o Options) (*planeGroup, error) {
 	a, pages := source.arrangement(), stacks[0]
 	g := &planeGroup{source: source, options: o, stacks: stacks}
@@ -69,7 +69,7 @@ func newPlaneGroup(source planeSource, stacks [][]int, o Options) (*planeGroup, 
 		}
 		g.depth = max(g.depth, page+1-g.runs[len(g.runs)-1].first)
 	}
-	if a.Alike && !a.mixesSeries(pages) {
+	if a.Alike {
 		pages = pages[:1]
 	}
 	var cursors, widest int64
@@ -117,11 +117,6 @@ func newPlaneGroup(source planeSource, stacks [][]int, o Options) (*planeGroup, 
 		r.close()
 	}
 	return g, nil
-}
-
-// mixesSeries reports whether the planes may belong to several series.
-func (a *Arrangement) mixesSeries(planes []int) bool {
-	return len(a.Series) > 1 && len(planes) == a.Count
 }
 
 func (g *planeGroup) checkForm(in Info, plane int) error {

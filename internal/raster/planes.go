@@ -149,19 +149,6 @@ func (onePlane) arrangement() *Arrangement {
 
 func (p onePlane) parse(_ int, o Options, _ bool) (*header, error) { return p.file.parse(o) }
 
-// pages is the source of a format that parses each page by itself.
-type pages struct {
-	file
-	Arrangement
-}
-
-func (p *pages) arrangement() *Arrangement { return &p.Arrangement }
-
-func (p *pages) parse(plane int, o Options, _ bool) (*header, error) {
-	o.Page = plane + 1
-	return p.file.parse(o)
-}
-
 func (a *Arrangement) setPlanes(planes metadata.Planes, err error) {
 	if err != nil {
 		a.NoAxes = err.Error()

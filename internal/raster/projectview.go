@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/tiff"
 	"halorun/internal/option"
 )
 
@@ -53,25 +52,18 @@ func (f file) projected(source planeSource, o Options) (planeSource, error) {
 	p := &projected{Arrangement: Arrangement{Alike: all.Alike, Notices: all.Notices, Index: all.Index}, source: source, file: f}
 	p.axis, p.method = splitProject(o.Project)
 	p.axis = cmp.Or(p.axis, o.usualAxis(all))
-	p.guessed = len(all.Series) == 1 && all.Series[0].Guessed
+	p.guessed = len(all.Series) > 0 && all.Series[0].Guessed
 	if all.Count == 1 && f.Reads.pages == nil && o.Axes == "" && o.Along == "" {
 		return nil, option.Errorf("project", " works only with the pages of a TIFF or Zarr, not with %s; "+
 			"option axes names the planes of an array, and option stack joins files", f.Title)
 	}
-	if p.axis == "z" && all.Pages != nil && o.Axes == "" {
-		if err := p.followDescription(o); err != nil {
-			return nil, err
-		}
-	}
 	switch {
-	case p.stacks != nil:
 	case all.Series == nil:
 		return nil, option.Errorf("project", ": %s; name the axes with option axes", all.NoAxes)
 	case p.axis == "t" && p.guessed && all.Series[0].T.Size <= 1 && all.Count > 1:
 		return nil, option.Errorf("project", " %s: the file names no axis t; name it with option axes, such as option axes=tyx", o.Project)
-	default:
-		p.followAxes()
 	}
+	p.findStacks()
 	p.Count = len(p.stacks)
 	p.setLayers()
 	p.Projected = p.axis == "z"
@@ -90,47 +82,8 @@ func (o Options) usualAxis(a *Arrangement) string {
 	return "t"
 }
 
-// followDescription refuses a TIFF that lacks planes along z. It also finds the stacks of a TIFF that has other axes than
-// z, c and t, or nothing but series of one plane, which count as pages without axes.
-func (p *projected) followDescription(o Options) error {
-	all := p.source.arrangement()
-	unclear := all.Series == nil || p.guessed || len(all.Series) == all.Count
-	if !unclear && o.Known != nil {
-		return nil
-	}
-	stacks, axes, err := tiff.ZStacks(p.file.src)
-	if err != nil {
-		return option.Errorf("project", ": %v", err)
-	}
-	if !unclear {
-		return nil
-	}
-	var first []int
-	for _, stack := range stacks {
-		var planes []int
-		for _, page := range stack {
-			if page.Number <= all.Count {
-				planes = append(planes, page.Number-1)
-			}
-		}
-		if planes != nil {
-			p.stacks, first = append(p.stacks, planes), append(first, planes[0]+1)
-		}
-	}
-	p.guessed = !axes
-	switch {
-	case len(all.Series) == 1:
-		p.setPlanes(all.Series[0].Projected(first))
-	case len(first) == 1:
-		p.setPlanes(metadata.Planes{Places: make(metadata.Places, 1)}, nil)
-	default:
-		p.NoAxes = all.NoAxes
-	}
-	return nil
-}
-
-// followAxes finds the stacks of each series.
-func (p *projected) followAxes() {
+// findStacks sets stacks and the series.
+func (p *projected) findStacks() {
 	type stack struct {
 		series int
 		at     metadata.Place

@@ -236,7 +236,7 @@ func describeZarr(src *io.SectionReader, d *Description) error {
 
 // zarrScope has only metadata and chunks, so that a log or a draft within the folder does not change the picture.
 func zarrScope(*io.SectionReader, Options) (*Scope, error) {
-	return &Scope{Takes: belongsToZarr}, nil
+	return &Scope{Folders: []string{""}, Takes: belongsToZarr}, nil
 }
 
 func belongsToZarr(name string, folder bool) bool {

@@ -13,5 +13,7 @@
 // Every host reads files at addresses itself. Listings pin them by their ETags. Where that would take longer than the
 // job, or on the web, the Set stays Partial, and modification times take their place.
 //
+// The root of an image whose planes are files lies in no store: the Set itself has that list.
+//
 // The format says which files a picture can refer to (raster.Scope). No others are opened or passed on.
 package links

@@ -37,7 +37,7 @@ func (s *Set) key() []byte { return []byte(s.Exact) }
 func (s *Set) Fetch(ctx context.Context, own storage.Store, from Head) (storage.File, error) {
 	f := &fetcher{Head: from, ctx: ctx, own: own, set: s}
 	f.known, f.runs = make(map[string]head.Opened), make(map[string]int)
-	o, err := f.Open(ctx, s.Root)
+	o, err := s.openRoot(ctx, f)
 	if err != nil {
 		return storage.File{}, err
 	}

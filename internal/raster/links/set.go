@@ -13,7 +13,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"halorun/internal/raster"
 	"halorun/internal/storage"
+	"halorun/internal/storage/anywhere"
 )
 
 // Set describes all files of a picture, including the root file, as they were when the job began.
@@ -31,6 +33,9 @@ type Set struct {
 	// Devices is a checksum of the files' devices, which is valid only within Boot.
 	Boot    string `json:"boot"`
 	Devices uint64 `json:"devices"`
+
+	// List is the content of a root that no store has; see raster.ListFiles. Root is then raster.ListName.
+	List []byte `json:"list,omitempty"`
 
 	// Partial says that the files at addresses were not listed: Sum and Bytes leave out all of them but the root.
 	// An object then counts as changed if it was modified after Began, a Unix time in nanoseconds.
@@ -92,7 +97,7 @@ func (s *Set) IsHere(ctx context.Context, from storage.Store) bool {
 
 // Open opens the root file as a storage.Linker.
 func (s *Set) Open(ctx context.Context, from storage.Store) (storage.File, error) {
-	o, err := from.Open(ctx, s.Root)
+	o, err := s.openRoot(ctx, from)
 	if err != nil {
 		return storage.File{}, err
 	}
@@ -107,6 +112,18 @@ func (s *Set) Open(ctx context.Context, from storage.Store) (storage.File, error
 	return storage.File{Context: ctx, Object: storage.LinkedIn(s.Dir, o, confined{pinned{s, from}}, s.Root)}, nil
 }
 
+func (s *Set) openRoot(ctx context.Context, from storage.Opener) (storage.Object, error) {
+	if s.List != nil {
+		return ListRoot(s.List), nil
+	}
+	return from.Open(ctx, s.Root)
+}
+
+// ListRoot returns the root with the content of Set.List.
+func ListRoot(list []byte) storage.Object {
+	return anywhere.InMemory(list, storage.Info{Name: raster.ListName, Size: int64(len(list))})
+}
+
 // Names returns a name of the picture that is the given one, or lies in the given folder, or "" if there is none.
 // It sends no request, so it is for addresses, which have no other names. folder is "" or ends with a slash.
 func (s *Set) Names(ctx context.Context, from storage.Store, name, folder string) string {
@@ -116,7 +133,7 @@ func (s *Set) Names(ctx context.Context, from storage.Store, name, folder string
 	} else if within(scope, name) {
 		return name
 	}
-	for _, own := range append(slices.Clip(scope.Names), scope.Folder) {
+	for _, own := range slices.Concat(scope.Names, scope.Folders) {
 		if folder != "" && strings.HasPrefix(own, folder) {
 			return own
 		}
@@ -176,11 +193,23 @@ func (c confined) Open(ctx context.Context, name string) (storage.Object, error)
 	o, err := c.pinned.Open(ctx, name)
 	if finder, ok := c.store.(storage.Finder); ok && errors.Is(err, fs.ErrNotExist) && name != c.set.Root && isPath(name) {
 		// Without this, a host that has lost its mount would take all chunks for empty.
-		if _, err := finder.Describe(ctx, c.set.Root); err != nil && ctx.Err() == nil {
-			return nil, fmt.Errorf("%s has disappeared: %w", c.set.Root, ErrChanged)
+		root := c.set.rootOf(ctx, c.store, name)
+		if _, err := finder.Describe(ctx, root); err != nil && ctx.Err() == nil {
+			return nil, fmt.Errorf("%s has disappeared: %w", root, ErrChanged)
 		}
 	}
 	return o, err
+}
+
+// rootOf returns a name that must exist if a file of the picture is missing: the root, or in a list the file's folder.
+func (s *Set) rootOf(ctx context.Context, from storage.Store, name string) string {
+	if s.List == nil {
+		return s.Root
+	}
+	if scope, err := s.scopeIn(ctx, from); err == nil && scope.folderOf(name) >= 0 {
+		return scope.Folders[scope.folderOf(name)]
+	}
+	return path.Dir(name)
 }
 
 func (c confined) Load(ctx context.Context, name string, most int64) (storage.Object, error) {
@@ -211,10 +240,11 @@ func within(scope *scope, name string) bool {
 	if _, listed := slices.BinarySearch(scope.Names, name); listed {
 		return true
 	}
-	below, ok := strings.CutPrefix(name, scope.Folder)
-	if !ok || scope.Takes == nil {
+	i := scope.folderOf(name)
+	if i < 0 {
 		return false
 	}
+	below := name[len(scope.Folders[i]):]
 	parts := strings.Split(path.Clean(below), "/")
 	for i, part := range parts {
 		if part == "" || !scope.Takes(part, i < len(parts)-1) {

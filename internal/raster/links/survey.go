@@ -32,7 +32,15 @@ func Survey(ctx context.Context, from storage.Store, root string) (*Set, error) 
 
 // Glance is Survey without a request for any address but the root's. If there are others, the Set is Partial.
 func Glance(ctx context.Context, from storage.Store, root string) (*Set, error) {
-	s := &Set{Root: root, Partial: true}
+	return (&Set{Root: root, Partial: true}).glance(ctx, from)
+}
+
+// GlanceAtList is Glance for the result of raster.ListFiles.
+func GlanceAtList(ctx context.Context, from storage.Store, list []byte) (*Set, error) {
+	return (&Set{Root: raster.ListName, List: list, Partial: true}).glance(ctx, from)
+}
+
+func (s *Set) glance(ctx context.Context, from storage.Store) (*Set, error) {
 	s.Dir, _ = os.Getwd() // only a name that needs it reports the error
 	began := time.Now()
 	scope, err := s.scopeIn(ctx, from)
@@ -94,6 +102,18 @@ type scope struct {
 	root storage.Info // as it was read
 }
 
+// folderOf returns the index of the folder in which a name lies, or -1.
+func (s *scope) folderOf(name string) int {
+	i, found := slices.BinarySearch(s.Folders, name)
+	if !found {
+		i--
+	}
+	if i < 0 || !strings.HasPrefix(name, s.Folders[i]) {
+		return -1
+	}
+	return i
+}
+
 // scopeIn returns the picture's scope, or nil if it has none.
 func (s *Set) scopeIn(ctx context.Context, from storage.Store) (*scope, error) {
 	s.mu.Lock()
@@ -101,7 +121,7 @@ func (s *Set) scopeIn(ctx context.Context, from storage.Store) (*scope, error) {
 	if s.scope != nil {
 		return s.scope, nil
 	}
-	o, err := from.Open(ctx, s.Root)
+	o, err := s.openRoot(ctx, from)
 	if err != nil {
 		return nil, err
 	}
@@ -137,9 +157,14 @@ func (s *Set) readScope(ctx context.Context, from storage.Store, root storage.Ob
 		}
 	}
 	whole.Names = slices.Compact(slices.Sorted(slices.Values(whole.Names)))
-	if whole.Folder, err = storage.Resolve(s.Root, found.Folder); err != nil {
-		return nil, err
+	for _, link := range found.Folders {
+		folder, err := storage.Resolve(s.Root, link)
+		if err != nil {
+			return nil, err
+		}
+		whole.Folders = append(whole.Folders, folder)
 	}
+	whole.Folders = slices.Compact(slices.Sorted(slices.Values(whole.Folders)))
 	if whole.root, err = root.Stat(ctx); err != nil {
 		return nil, err
 	}
@@ -181,15 +206,17 @@ func (s *Set) files(ctx context.Context, from storage.Store, wanted func(name st
 				return
 			}
 		}
-		if scope.Takes == nil || !wanted(scope.Folder) {
-			return
-		}
-		for info, err := range finder.Find(ctx, scope.Folder, scope.Takes) {
-			if errors.Is(err, errors.ErrUnsupported) && !errors.As(err, new(syscall.Errno)) { // this store never lists
-				return
+		for _, folder := range scope.Folders {
+			if !wanted(folder) {
+				continue
 			}
-			if info.Name != s.Root && !yield(info, err) {
-				return
+			for info, err := range finder.Find(ctx, folder, scope.Takes) {
+				if errors.Is(err, errors.ErrUnsupported) && !errors.As(err, new(syscall.Errno)) { // this store never lists
+					break
+				}
+				if info.Name != s.Root && !yield(info, err) || err != nil {
+					return
+				}
 			}
 		}
 	}
@@ -197,7 +224,7 @@ func (s *Set) files(ctx context.Context, from storage.Store, wanted func(name st
 
 // summarise returns a Set of the given files. The scope must be known unless they begin with an error.
 func (s *Set) summarise(files iter.Seq2[storage.Info, error]) (*Set, error) {
-	now, sum, exact := &Set{Root: s.Root, Dir: s.Dir}, sha256.New(), sha256.New()
+	now, sum, exact := &Set{Root: s.Root, Dir: s.Dir, List: s.List}, sha256.New(), sha256.New()
 	folder, _ := path.Split(s.Root)
 	var b []byte
 	for f, err := range files {

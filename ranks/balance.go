@@ -13,7 +13,6 @@ import (
 
 	"halorun/comm"
 	"halorun/internal/recipe"
-	"halorun/kernels"
 	"halorun/ranks/group"
 	"halorun/ranks/meter"
 	"halorun/ranks/plan"
@@ -73,7 +72,7 @@ func (r *Rank) balanced(ctx context.Context, stage int, rows supplier, work func
 			again, err = r.runRound(ctx, began, part)
 		}
 		if err == nil && again {
-			err = r.prepare(ctx)
+			err = r.prepare(ctx, true)
 		}
 		if err != nil {
 			return err
@@ -232,14 +231,14 @@ func (r *Rank) judge(ctx context.Context, heard <-chan rankPace, began time.Time
 func servingWeights(p *recipe.Picture, readers []bool, head, lanes int, inputBytes int64) []float64 {
 	const watching = 0.03 // of a lane, for each other member: ssh, progress and pace
 	const worked, decoded, encoded, sent, compression = 1.0 / 32, 1, 4, 1, 8
-	in := float64(p.Stages[0].In.RowBytes()) * float64(p.Stages[0].InRows(kernels.Rows{Hi: p.Stages[0].Out.Height}).Len())
-	out := float64(p.Output.Width) * float64(p.Output.Height) * float64(p.Output.PixelBytes())
+	in := float64(p.PixelsRead()) * float64(p.Stages[0].In.Channels)
+	out := float64(p.Output.Width) * float64(p.Rows()) * float64(p.Output.PixelBytes())
 	work := worked*float64(p.Work()) + decoded*in
 	if _, plain := p.Output.Size(); !plain {
 		work, out = work+encoded*out, out/compression
 	}
 	if p.Packed {
-		in *= float64(inputBytes) / (float64(p.Input.Width) * float64(p.Input.Height) * float64(p.Input.PixelBytes()))
+		in *= float64(inputBytes) / (float64(p.Pixels()) * float64(p.Input.PixelBytes()))
 	}
 	weights := slices.Repeat([]float64{1}, len(readers))
 	weights[head] = max(0.5, 1-watching*float64(len(readers)-1)/float64(lanes))

@@ -10,6 +10,7 @@ import (
 	"halorun/internal/rowbuf"
 	"halorun/kernels"
 	"halorun/ranks/meter"
+	"halorun/ranks/plan"
 	"halorun/ranks/sink"
 )
 
@@ -17,66 +18,117 @@ import (
 func (r *Rank) compute(ctx context.Context, g *errgroup.Group, stage int, from supply, take sink.Consumer) {
 	readers := r.openReaders(ctx, g, r.picture.Stages[stage], r.plan.Stages[stage], from)
 	for lane, runs := range r.plan.Stages[stage].LanesOf(r.world.Rank(), r.plan.Lanes) {
-		if len(runs) > 0 {
-			g.Go(func() error { return r.runLane(ctx, stage, lane, &readers[lane], take) })
+		if len(runs) == 0 {
+			continue
 		}
+		g.Go(func() error {
+			w := &laneWork{Rank: r, lane: lane, stage: stage, reader: &readers[lane], take: take}
+			defer w.end()
+			if r.plane == plan.AllPlanes {
+				return w.runRegions(ctx, runs)
+			}
+			return w.run(ctx)
+		})
 	}
 }
 
-// runLane computes a lane's runs of the stage's result from top to bottom, and passes every tile to take.
-func (r *Rank) runLane(ctx context.Context, stage, lane int, reader *laneReader, take sink.Consumer) error {
-	st, plan, number := r.picture.Stages[stage], r.plan.Stages[stage], r.world.Rank()*r.plan.Lanes+lane
-	pipeline, rows := r.picture.NewPipeline(ctx, &r.tally.watcher, st, reader.rows, r.grids[stage], func() {}), rowbuf.New(plan.MaxHeight(plan.Runs[number]), st.Out.RowBytes())
-	inside, unfinished := false, 0 // the gate; rows of a chunk row that would be lost
-	leave := func() {
-		if inside {
-			inside = false
-			r.job.Gate.leave()
-		}
+// laneWork is a lane's part of a stage.
+type laneWork struct {
+	*Rank
+	lane, stage int
+	reader      *laneReader
+	take        sink.Consumer
+
+	inside     bool      // the gate
+	unfinished int       // rows of a chunk row that would be lost
+	since      time.Time // when the present tile began
+}
+
+// run computes the lane's runs of the stage's result from top to bottom, and passes every tile to take.
+func (w *laneWork) run(ctx context.Context) (err error) {
+	st, plan, number := w.picture.Stages[w.stage], w.plan.Stages[w.stage], w.world.Rank()*w.plan.Lanes+w.lane
+	pipeline := w.picture.NewPipeline(ctx, &w.tally.watcher, st, w.reader.rows, w.grids[w.stage], func() {})
+	rows, top := rowbuf.New(plan.MaxHeight(plan.Runs[number]), st.Out.RowBytes()), 0
+	if w.stage == len(w.plan.Stages)-1 {
+		top = w.top()
 	}
-	defer func() {
-		leave()
-		r.meter.Rows.Add(-int64(unfinished))
-		if r.picture.Counts(stage) {
-			r.tally.takeBack(unfinished)
-		}
-	}()
 	for _, s := range plan.StepsOf(number) {
-		err := context.Cause(ctx)
-		if !inside {
-			err = r.job.Gate.enter(ctx)
-		}
-		if err != nil {
+		if err := w.begin(ctx); err != nil {
 			return err
 		}
-		inside = true
-		r.probe.Step(reader.step, stage)
-		began := time.Now()
-		reader.waited = 0
 		if err := pipeline.Run(s.Tile, rows[:s.Tile.Len()]); err != nil {
-			return fmt.Errorf("compute rows %v of stage %d: %w", s.Tile, stage, err)
+			return fmt.Errorf("compute rows %v of stage %d: %w", s.Tile, w.stage, err)
 		}
-		fetched := min(time.Duration(r.fetched.Swap(0)), reader.waited)
-		r.meter.Add(meter.Scatter, fetched)
-		r.meter.Add(reader.kind, reader.waited-fetched)
-		r.meter.Add(meter.Compute, time.Since(began)-reader.waited)
-		r.countTile(stage, s.Counted)
+		w.countTile(w.stage, s.Counted)
 		if !plan.Widened() {
-			leave() // take may wait for the sink, which the end of an epoch interrupts without loss
-		} else {
-			unfinished += s.Counted.Len()
+			w.leave() // take may wait for the sink, which the end of an epoch interrupts without loss
 		}
-		r.probe.Step("compute", stage)
-		if rows, err = take(lane, s.Tile, rows); err != nil {
+		if rows, err = w.finish(s, top, rows); err != nil {
 			return err
 		}
-		if s.Ends {
-			unfinished = 0
-			leave()
-		}
-		r.round.advance(s.Counted.Len(), fetched/time.Duration(r.plan.Lanes))
 	}
 	return nil
+}
+
+// begin begins a tile.
+func (w *laneWork) begin(ctx context.Context) error {
+	err := context.Cause(ctx)
+	if !w.inside {
+		err = w.job.Gate.enter(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	w.inside = true
+	w.probe.Step(w.reader.step, w.stage)
+	w.since, w.reader.waited = time.Now(), 0
+	return nil
+}
+
+// finish passes a computed tile to take. top is the number that take has for row 0.
+func (w *laneWork) finish(s plan.Step, top int, rows [][]byte) (next [][]byte, err error) {
+	waited := w.reader.waited
+	fetched := min(time.Duration(w.fetched.Swap(0)), waited)
+	w.meter.Add(meter.Scatter, fetched)
+	w.meter.Add(w.reader.kind, waited-fetched)
+	w.meter.Add(meter.Compute, time.Since(w.since)-waited)
+	if w.inside {
+		w.unfinished += s.Counted.Len()
+	}
+	w.probe.Step("compute", w.stage)
+	if next, err = w.take(w.lane, kernels.Rows{Lo: top + s.Tile.Lo, Hi: top + s.Tile.Hi}, rows); err != nil {
+		return nil, err
+	}
+	if s.Ends {
+		w.unfinished = 0
+		w.leave()
+	}
+	w.round.advance(s.Counted.Len(), fetched/time.Duration(w.plan.Lanes))
+	return next, nil
+}
+
+func (w *laneWork) leave() {
+	if w.inside {
+		w.inside = false
+		w.job.Gate.leave()
+	}
+}
+
+// end takes back the rows that were computed in vain.
+func (w *laneWork) end() {
+	w.leave()
+	w.meter.Rows.Add(-int64(w.unfinished))
+	if w.counts(w.stage) {
+		w.tally.takeBack(w.unfinished)
+	}
+}
+
+// counts reports whether the rows of a stage count as progress. In a stack, only those of OUTPUT do.
+func (r *Rank) counts(stage int) bool {
+	if r.image.Stack != nil {
+		return stage == len(r.picture.Stages)-1
+	}
+	return r.picture.Counts(stage)
 }
 
 func (r *Rank) countTile(stage int, tile kernels.Rows) {
@@ -84,8 +136,10 @@ func (r *Rank) countTile(stage int, tile kernels.Rows) {
 		return
 	}
 	r.tally.tiles.Add(1)
-	r.tally.passed.Add(int64(tile.Len()))
-	if r.picture.Counts(stage) {
+	if r.image.Stack == nil || r.counts(stage) {
+		r.tally.passed.Add(int64(tile.Len()))
+	}
+	if r.counts(stage) {
 		r.tally.computed.Add(int64(tile.Len()))
 	}
 	if stage == len(r.plan.Stages)-1 {
@@ -93,5 +147,5 @@ func (r *Rank) countTile(stage int, tile kernels.Rows) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.computed[stage] = r.computed[stage].With(tile)
+	r.computed[r.recorded(stage)] = r.computed[r.recorded(stage)].With(tile)
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"halorun/internal/recipe"
 	"halorun/internal/rowset"
 	"halorun/kernels"
 	"halorun/ranks/meter"
@@ -48,7 +49,7 @@ func (r *Rank) resolve(ctx context.Context, stage int) error {
 // putTile adds a tile to a decision and to the ledger.
 func (r *Rank) putTile(d *stageDecision, stage int, tile kernels.Rows, rows [][]byte) error {
 	stop := r.meter.Time(meter.Compute)
-	err := putRows(tile.Lo, rows, d.Put)
+	err := recipe.EachRow(tile.Lo, rows, d.Put)
 	stop()
 	if err != nil || r.picture.Stages[stage].Forgets() {
 		return err
@@ -62,17 +63,8 @@ func (r *Rank) putTile(d *stageDecision, stage int, tile kernels.Rows, rows [][]
 			rows[i] = rows[i][:n]
 		}
 	}
-	r.ledger.Keep(stage, tile, rows, r.picture.Stages[stage].Grid() != nil)
+	r.ledger.Keep(r.recorded(stage), tile, rows, r.picture.Stages[stage].Grid() != nil)
 	r.ledger.Commit(nil)
-	return nil
-}
-
-func putRows(y int, rows [][]byte, put func(y int, row []byte) error) error {
-	for i, row := range rows {
-		if err := put(y+i, row); err != nil {
-			return err
-		}
-	}
 	return nil
 }
 
@@ -119,9 +111,9 @@ func (r *Rank) readHeld(stage int, run kernels.Rows, put func(y int, row []byte)
 		}
 		return nil
 	}
-	rows, err := r.ledger.Restore(stage, run)
+	rows, err := r.ledger.Restore(r.recorded(stage), run)
 	if err != nil {
 		return err
 	}
-	return putRows(run.Lo, rows, put)
+	return recipe.EachRow(run.Lo, rows, put)
 }

@@ -24,12 +24,12 @@ const fetchBytes = 4 << 20
 
 // fetches reports whether ranks that cannot open INPUT get its bytes from the head, instead of rows.
 func (r *Rank) fetches() bool {
-	return r.picture.Packed || r.picture.Direct && r.job.Input.Links != nil
+	return r.image.Stack != nil || r.picture.Packed || r.picture.Direct && r.job.Input.Links != nil
 }
 
 // withInput runs work while the ranks that cannot open INPUT fetch its compressed bytes from the head.
 func (r *Rank) withInput(ctx context.Context, work func(context.Context) error) error {
-	tag := r.world.Tag()
+	tag, work := r.world.Tag(), r.onPlane(work)
 	if r.world.IsHead() {
 		g, ctx := errgroup.WithContext(ctx)
 		for _, rank := range r.plan.Fetchers {

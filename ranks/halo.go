@@ -19,14 +19,7 @@ import (
 func (r *Rank) halo(stage int) supplier {
 	d := r.decisions[stage].Decision
 	plan, rowBytes := r.plan.Stages[stage], r.picture.Stages[stage].Out.RowBytes()
-	read := func(y int, dst [][]byte) error {
-		for i, row := range dst {
-			if err := d.Row(y+i, row); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
+	read := func(y int, dst [][]byte) error { return recipe.EachRow(y, dst, d.Row) }
 	owned := make([]rowset.Set, r.world.Size())
 	for rank := range owned {
 		owned[rank] = plan.RowsOf(rank, r.plan.Lanes)

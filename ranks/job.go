@@ -40,6 +40,10 @@ type Job struct {
 	// Table, if it has a Name, gets the table of objects with its header. Its Path is an existing file, which the
 	// head fills from its beginning, in any epoch. It is complete when Run succeeds on the head.
 	Table File `json:"table,omitzero"`
+	// TableKey is the name of a stack in the column picture of its table; "" leaves that column out.
+	TableKey string `json:"table_key,omitempty"`
+	// TimesPlanes asks for Result.PlaneSeconds.
+	TimesPlanes bool `json:"times_planes,omitempty"`
 
 	// Large is the number of pixels beyond which all ranks may share a plane of a stack that needs a decision.
 	Large int64 `json:"large,omitempty"`

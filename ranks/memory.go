@@ -114,6 +114,9 @@ func (j Job) available(p *recipe.Picture) int64 {
 
 // MinMemory returns the smallest Job.Memory for this job in a world of the given size.
 func (j Job) MinMemory(p *recipe.Picture, size int) int64 {
+	if p.Stack != nil {
+		return j.MinMemory(j.largest(p), size) + stackBytes(p)
+	}
 	encoder := p.Output.Encoder()
 	var most, decisions int64
 	for i, s := range p.Stages {
@@ -127,6 +130,9 @@ func (j Job) MinMemory(p *recipe.Picture, size int) int64 {
 		if s.Global() != nil {
 			decisions += min(s.Global().DecisionBytes(s.Out), leastDecision)
 		}
+	}
+	if p.Output.Stacked { // each lane may have a plane of its own
+		decisions *= int64(j.lanes())
 	}
 	n := (most+decisions)*10/9 + metadataCopies*p.Input.Meta.Bytes() + j.writing(p) + p.Fetching(j.lanes())
 	eighths := int64(0) // for rows decoded ahead, and for unsent bytes
@@ -147,6 +153,23 @@ func (j Job) MinMemory(p *recipe.Picture, size int) int64 {
 	return n + 1<<10 // compensates for rounding
 }
 
+// largest returns the form of a picture that needs most memory.
+func (j Job) largest(p *recipe.Picture) (largest *recipe.Picture) {
+	var most int64
+	for _, form := range p.Forms() {
+		if n := j.MinMemory(form, 1); n > most {
+			largest, most = form, n
+		}
+	}
+	return largest
+}
+
+// stackBytes returns about how much memory the lists of a stack's planes and chunk rows take.
+func stackBytes(p *recipe.Picture) int64 {
+	const eachPlane, eachChunkRow = 128, 256
+	return eachPlane*int64(p.Stack.Input.Count) + eachChunkRow*int64(p.Stack.Out.Len())
+}
+
 // ownMemory is MinMemory without halorun-codec, which is another process, and without rounding the decoder's memory up
 // to its usual share.
 func (j Job) ownMemory(p *recipe.Picture, size int) int64 {
@@ -162,8 +185,9 @@ func (j Job) ownMemory(p *recipe.Picture, size int) int64 {
 // FitMemory sets Decoder and ChunkRows, and returns an error if Memory or 'ulimit -v' is too small for a world of the
 // given size.
 func (j *Job) FitMemory(p *recipe.Picture, size int) error {
+	least, stack := j.MinMemory(p, size), p.Stack
+	p = j.largest(p)
 	j.Decoder = p.Least
-	least := j.MinMemory(p, size)
 	if err := machine.CheckAddresses(j.ownMemory(p, size)); err != nil || j.Memory == 0 {
 		return err
 	}
@@ -171,7 +195,9 @@ func (j *Job) FitMemory(p *recipe.Picture, size int) error {
 		// Chunk rows that fit into two thirds of the spare memory need not go through the scratch file.
 		chunkRow := int64(p.Chunks.Height) * int64(p.Stages[0].In.RowBytes())
 		each, spare := chunkRow+chunkRow/8+p.Least, (j.Memory-least)*2/3
-		if chunkRow > 0 {
+		if stack != nil && stack.Strip != nil {
+			j.Decoder += min(spare, int64(j.lanes())*(stack.HeldBytes()*9/8+2*p.Least))
+		} else if chunkRow > 0 {
 			j.Decoder += min(spare/each, int64(2*j.lanes())) * each
 		}
 		j.fitChunkRows(p, size)
@@ -223,8 +249,34 @@ func (r *Rank) budget(stage int, before int64) kernels.Room {
 			stages++
 		}
 	}
-	share := max(0, bytes/max(1, stages)-before) >> min(r.job.Shrink, 30)
+	return r.room(bytes/max(1, stages) - before)
+}
+
+// laneRoom returns the memory for each decision of a lane that computes a plane of a stack by itself.
+func (r *Rank) laneRoom() kernels.Room {
+	p, bytes := r.job.largest(r.image), r.waitingBytes()
+	for _, s := range p.Stages {
+		if r.job.Memory > 0 {
+			bytes = min(bytes, r.job.available(p)-stackBytes(r.image)-r.job.working(s, false, r.world.Size(), tilesize.Rows(s)))
+		}
+	}
+	return r.room(bytes / int64(r.plan.Lanes*max(1, len(p.Stages)-1)))
+}
+
+func (r *Rank) room(bytes int64) kernels.Room {
+	share := max(0, bytes) >> min(r.job.Shrink, 30)
 	return kernels.Room{Bytes: share, Scratch: func() (kernels.Scratch, error) { return scratch.New(scratch.In(r.job.Scratch)) }}
+}
+
+// heldBytes returns the memory for decoded rows of a stack. Without a limit, more would take longer to get from the
+// system than a scratch file takes.
+func (r *Rank) heldBytes() int64 {
+	const plenty = 512 << 20 // for each lane
+	if r.job.Memory == 0 {
+		return min(r.memory(), int64(r.plan.Lanes)*plenty) >> min(r.job.Shrink, 8)
+	}
+	decoder, _ := r.job.decoding()
+	return decoder
 }
 
 // cacheBytes returns the memory for decoded rows of INPUT.
@@ -255,7 +307,7 @@ func (r *Rank) spillBytes() int64 { return r.waitingBytes() / 32 }
 // waitingBytes returns the memory from which data that only waits gets its shares. Beside user code, a scratch file
 // costs little, and a model may need all the memory.
 func (r *Rank) waitingBytes() int64 {
-	if r.picture.RunsCode() {
+	if r.image.RunsCode() {
 		return min(r.memory(), besideCode)
 	}
 	return r.memory()

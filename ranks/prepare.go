@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"halorun/internal/raster"
+	"halorun/internal/raster/chunkrows"
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
 	"halorun/ranks/group"
@@ -18,9 +19,12 @@ import (
 type inputOffer struct {
 	Info raster.Info
 	raster.Reading
-	File  storage.Identity // identifies INPUT, if Direct
+	File  storage.Identity // identifies INPUT, if isShared
 	Tried []recipe.Kind    // the results of the trial calls; nil if the job needs none
 }
+
+// isShared reports whether several members can read INPUT at the same time.
+func (o inputOffer) isShared() bool { return o.Direct || o.Info.Stack != nil }
 
 // firstEpoch is the number of a job's first epoch.
 const firstEpoch = 1
@@ -31,12 +35,12 @@ func (r *Rank) begin(ctx context.Context) error {
 	if err := r.job.check(r.world.Size()); err != nil {
 		return err
 	}
-	if err := r.prepare(ctx); err != nil {
+	if err := r.prepare(ctx, false); err != nil {
 		return err
 	}
 	if r.plans == 1 {
 		r.meter.Add(meter.Start, time.Since(r.began))
-		if r.picture.RunsCode() { // this plan has waited for the code to load, which says nothing about the next one
+		if r.image.RunsCode() { // this plan has waited for the code to load, which says nothing about the next one
 			r.planning = 0
 		}
 	}
@@ -44,8 +48,9 @@ func (r *Rank) begin(ctx context.Context) error {
 }
 
 // prepare opens the files and gives all ranks the picture, and the plan for what is missing. A rank that can open the
-// same files as the head reads and writes its own rows. The files' identity proves this, not their names.
-func (r *Rank) prepare(ctx context.Context) error {
+// same files as the head reads and writes its own rows. The files' identity proves this, not their names. again
+// says that the plan replaces one for the same subject.
+func (r *Rank) prepare(ctx context.Context, again bool) error {
 	defer func(began time.Time) { r.planning = time.Since(began) }(time.Now())
 	input, err := r.prepareInput(ctx)
 	if err != nil {
@@ -53,14 +58,23 @@ func (r *Rank) prepare(ctx context.Context) error {
 	}
 	var known plan.Job // by the head
 	resumed := r.world.Epoch() != firstEpoch || r.plans > 0 || r.job.Checkpoint.Resume
+	var claims []claim
 	if resumed {
-		if known.Held, known.Former, err = r.collectProgress(ctx); err != nil {
+		if claims, err = r.collectClaims(ctx); err != nil {
 			return err
 		}
 	}
 	reads := r.world.IsHead() || r.joinSource(input)
 	if known.Output, err = r.sink.Open(ctx, r.world, resumed); err != nil {
 		return err
+	}
+	if r.image.Stack != nil {
+		r.chooseSubject(&known.Output, again)
+	}
+	if resumed {
+		if known.Held, known.Former, err = r.progress(ctx, claims); err != nil {
+			return err
+		}
 	}
 	if known.Input.Readers, err = group.Gather(ctx, r.world, reads); err != nil {
 		return fmt.Errorf("collect the file access of all ranks: %w", err)
@@ -77,9 +91,14 @@ func (r *Rank) prepare(ctx context.Context) error {
 // makePlan decides the plan on the head. known has what the members have reported.
 func (r *Rank) makePlan(known plan.Job) plan.Plan {
 	j := r.job.forPlanner(r.picture, known, r.world.Spread())
-	j.Input.Fetched, j.Turn, j.Weights = r.fetches(), r.probe.Turn, r.weights
+	j.Input.Fetched, j.Turn, j.Weights, j.Plane = r.fetches(), r.probe.Turn, r.weights, r.plane
+	if r.plane == plan.AllPlanes {
+		largest := r.job.largest(r.image)
+		j.Regions, j.Costly, j.Input.Chunks = r.image.Stack.Order, r.image.RunsCode(), chunkrows.Grid{}
+		j.MostRows[0] = r.job.mostTileRows(largest, largest.Stages[len(largest.Stages)-1], false, r.world.Size())
+	}
 	if j.Weights == nil && j.Spread {
-		j.Weights = servingWeights(r.picture, j.Input.Readers, r.job.Head, j.Lanes, r.storedBytes())
+		j.Weights = servingWeights(r.image, j.Input.Readers, r.job.Head, j.Lanes, r.storedBytes())
 	}
 	if r.picture.HasTable() && !r.measured {
 		j.ForTable = r.picture.LabelStages()
@@ -119,6 +138,7 @@ func (r *Rank) follow(ctx context.Context) error {
 
 // prepareInput gives all ranks the description of INPUT.
 func (r *Rank) prepareInput(ctx context.Context) (o inputOffer, err error) {
+	r.shareIndex()
 	if r.world.IsHead() {
 		if o, err = r.openSource(); err != nil {
 			return o, err
@@ -132,34 +152,52 @@ func (r *Rank) prepareInput(ctx context.Context) (o inputOffer, err error) {
 	}
 	if o.Tried != nil {
 		err = r.describeTried(o)
-	} else if r.picture == nil {
+	} else if r.image == nil {
 		err = r.describe(o)
 	}
 	if err == nil && r.world.Rank() < r.world.Ranks {
-		err = r.picture.CheckGridMemory()
+		err = r.image.CheckGridMemory()
 	}
 	if err == nil && r.sink == nil {
-		r.openStages()
+		r.openSink()
 	}
+	r.shareIndex()
 	r.inputBytes = o.File.Size
 	return o, err
+}
+
+// shareIndex spares this member the search for the planes of a stack, once it has their description.
+func (r *Rank) shareIndex() {
+	if r.image != nil {
+		r.job.Read.Known = r.image.Input.Stack
+	}
 }
 
 func (r *Rank) describe(o inputOffer) error {
 	p, err := r.job.Describe(o.Info, o.Reading)
 	if err == nil {
-		r.picture = p
+		r.image = p
 	}
 	return err
 }
 
-// openStages makes what keeps the results of the picture's stages.
-func (r *Rank) openStages() {
-	p := r.picture
-	r.decisions = make([]*stageDecision, len(p.Stages))
+// openSink makes what keeps the results.
+func (r *Rank) openSink() {
+	p := r.image
 	r.ledger.Expect(p.Stages)
-	r.openGrids()
 	c := r.job.forSink(p)
+	if p.Stack == nil {
+		r.turnTo(subject{picture: p})
+	} else if p.HasTable() {
+		c.Table = r.joinTables
+	}
+	if r.world.IsHead() {
+		c.Output = p.OutputFrom(r.source.Reader)
+	}
+	c.Notify = r.tally.notify
+	if r.job.TimesPlanes {
+		c.Weigh = r.tally.weigh
+	}
 	c.Life, c.Ledger, c.CutOff, c.Meter, c.Probe = r.life, r.ledger, &r.cutOff, r.meter, r.probe
 	c.SpillBytes, c.ChunkRowBytes = r.spillBytes(), r.job.ChunkRows
 	if c.ChunkRowBytes == 0 && p.Output.InChunks() {

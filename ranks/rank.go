@@ -29,7 +29,8 @@ type Rank struct {
 	probe  meter.Probe
 	cutOff group.CutOff
 
-	picture    *recipe.Picture
+	image      *recipe.Picture // all of the job
+	subject                    // of the present plan
 	source     *source
 	inputBytes int64
 	fetched    atomic.Int64     // nanoseconds for which lanes have waited for bytes of INPUT, until the meter has them
@@ -41,18 +42,19 @@ type Rank struct {
 	ledger   *checkpoint.Ledger // nil without checkpoints
 	tried    []recipe.Kind      // as in Result
 	grids    []*grid.Grid       // by stage; nil where it runs no code
-	computed map[int]rowset.Set // by stage
+	computed map[int]rowset.Set // by subject.recorded
 
 	// For the present epoch:
-	world    *group.Group
-	job      Job
-	plan     plan.Plan
-	plans    int                // how many this rank has had, in all epochs
-	runs     [][][]kernels.Rows // of this rank, by stage and lane, in the latest plan
-	round    *round
-	planning time.Duration // of the latest plan
-	repeated float64       // on the head: as in plan.Judge, like weights
-	weights  []float64
+	world       *group.Group
+	job         Job
+	plan        plan.Plan
+	plans       int                // how many this rank has had, in all epochs
+	runs        [][][]kernels.Rows // of this rank, by stage and lane, in the latest plan
+	round       *round
+	lackingRows int           // of a stack, before the present plan
+	planning    time.Duration // of the latest plan
+	repeated    float64       // on the head: as in plan.Judge, like weights
+	weights     []float64
 }
 
 // New returns a new Rank. The process started at began.
@@ -63,11 +65,11 @@ func New(began time.Time, p meter.Probe) *Rank {
 
 // Reuse gives the rank the Picture of a job that this process has inspected. Otherwise the rank would
 // compute it again, with the weights of resized pictures.
-func (r *Rank) Reuse(p *recipe.Picture) { r.picture = p }
+func (r *Rank) Reuse(p *recipe.Picture) { r.image = p }
 
 // enter begins an epoch.
 func (r *Rank) enter(w *comm.World, key []byte, job Job) {
-	r.tally.enter(w)
+	r.tally.enter(w, job.TimesPlanes)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.world == nil {

@@ -7,6 +7,7 @@ import (
 
 	"halorun/comm"
 	"halorun/internal/rowbuf"
+	"halorun/internal/rowset"
 	"halorun/kernels"
 	"halorun/ranks/meter"
 	"halorun/ranks/plan"
@@ -51,7 +52,7 @@ func (r *Rank) openRearranged(ctx context.Context, g *errgroup.Group, st kernels
 			continue
 		}
 		batchesOf := func(rank int) []kernels.Rows {
-			return batches(st, plan.Runs[rank*r.plan.Lanes+lane], nil, r.job.rearrangedRows(st.In))
+			return rowset.Cut(inputOf(st, plan.Runs[rank*r.plan.Lanes+lane]), r.job.rearrangedRows(st.In))
 		}
 		flow := comm.Flow{Have: s.have}
 		for to := range r.world.Size() {

@@ -1,8 +1,12 @@
 package ranks
 
 import (
+	"maps"
+	"slices"
+
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
+	"halorun/internal/rowset"
 	"halorun/internal/storage/web"
 	"halorun/kernels"
 	"halorun/ranks/meter"
@@ -65,6 +69,17 @@ type Result struct {
 	Tried []recipe.Kind `json:"tried,omitempty"`
 	// Damage is the worst damage in the parts of INPUT that this rank has read.
 	Damage raster.Damage `json:"damage,omitempty"`
+	// Resumed has the planes of a stack that earlier attempts have finished, from 0. Only the first head knows them.
+	// Finished has those whose last rows this rank has computed, and PlaneSeconds its time for each plane.
+	Resumed      rowset.Set      `json:"resumed,omitempty"`
+	Finished     rowset.Set      `json:"finished,omitempty"`
+	PlaneSeconds map[int]float64 `json:"plane_seconds,omitempty"`
+	// PlaneBytes has the size of each plane's chunks, on the head and with Job.TimesPlanes.
+	PlaneBytes []int64 `json:"plane_bytes,omitempty"`
+	// Pictures counts Finished.
+	Pictures int64 `json:"pictures,omitempty"`
+	// Notices are those about the description of a stack, which the head has written.
+	Notices []string `json:"notices,omitempty"`
 	// Findings are those of the rows that this rank has computed.
 	Findings kernels.Findings `json:"findings,omitempty"`
 }
@@ -85,6 +100,8 @@ func (r *Rank) Result() *Result {
 	_, res.Damage = m.reading()
 	res.Planned, res.TileRows, res.Computed = m.planned, m.tileRows, m.computed.Load()
 	res.All, res.Epoch, res.Left, res.Since = m.all, m.epoch, m.left, res.Computed-m.before+ahead
+	res.Resumed, res.Finished, res.PlaneSeconds, res.Notices = m.resumed, slices.Clone(m.finished), maps.Clone(m.seconds), m.notices
+	res.Pictures, res.PlaneBytes = int64(m.finished.Len()), m.bytes
 	res.RestoredOf, res.Taken = r.meter.Tiles()
 	return res
 }

@@ -21,13 +21,24 @@ func (r *Rank) Run(ctx context.Context, w *comm.World, key []byte, job Job) erro
 	return checkpoint.Unrestored(r.run(ctx))
 }
 
-// run is the line that the data follows:
-//
-//	source → scatter → [ halo → kernels → ledger ] per stage → sink
+// run computes a picture, or the subjects of a stack one after the other.
 func (r *Rank) run(ctx context.Context) error {
-	if err := r.begin(ctx); err != nil {
+	err := r.begin(ctx)
+	for more := true; more && err == nil; {
+		if err = r.line(ctx); err == nil {
+			more, err = r.nextSubject(ctx)
+		}
+	}
+	if err != nil {
 		return err
 	}
+	return r.sink.Finish(ctx)
+}
+
+// line is the line that the data follows:
+//
+//	source → scatter → [ halo → kernels → ledger ] per stage → sink
+func (r *Rank) line(ctx context.Context) error {
 	rows, last := r.scatter, len(r.picture.Stages)-1
 	for stage := r.firstStage(); stage < last && r.plan.Needs(stage); stage++ {
 		if err := r.balanced(ctx, stage, rows, r.collect); err != nil {
@@ -41,10 +52,7 @@ func (r *Rank) run(ctx context.Context) error {
 		}
 		rows = r.halo(stage)
 	}
-	if err := r.balanced(ctx, last, rows, r.deliver); err != nil {
-		return err
-	}
-	return r.sink.Finish(ctx)
+	return r.balanced(ctx, last, rows, r.deliver)
 }
 
 // collect computes a stage that ends in a global operation. Its rows go to the decision, and to the ledger.

@@ -23,6 +23,9 @@ import (
 // neighbours their halo. Otherwise each rank reads or receives its halo with its tiles.
 func (r *Rank) scatter(ctx context.Context, use func(context.Context, supply) error) error {
 	return r.withInput(ctx, func(ctx context.Context) error {
+		if r.plane == plan.AllPlanes {
+			return r.scatterRegions(ctx, use)
+		}
 		if r.readsColumns() {
 			return use(ctx, supply{turned: r.columnReader, kind: meter.Read, step: "read"})
 		}
@@ -81,23 +84,31 @@ func (r *Rank) cache(st kernels.Stage, plan plan.Stage, s *supply) *chunkrows.Ca
 	self := r.world.Rank()
 	wanted := make([][]chunkrows.Span, len(plan.Runs))
 	for l, runs := range plan.Runs {
-		for _, rows := range rowset.Set(batches(st, runs, nil, st.In.Height)).And(s.owned[self]) {
+		for _, rows := range rowset.Set(inputOf(st, runs)).And(s.owned[self]) {
 			wanted[l] = append(wanted[l], rows)
 		}
 	}
 	c := r.source.Cache(slices.Concat(wanted...), r.picture.Columns, r.cacheBytes(st, plan))
-	s.begin = func(ctx context.Context, g *errgroup.Group) {
+	s.begin = r.using(c)
+	s.read = func(lane int) kernels.Reader { return r.checked(c.Reader(wanted[self*r.plan.Lanes+lane])) }
+	return c
+}
+
+// using returns the supply.begin for a cache.
+func (r *Rank) using(c *chunkrows.Cache) func(context.Context, *errgroup.Group) {
+	return func(ctx context.Context, g *errgroup.Group) {
 		context.AfterFunc(ctx, func() { c.Close(context.Cause(ctx)) })
 		if !r.picture.Direct {
 			g.Go(c.Ahead())
 		}
 	}
-	s.read = func(lane int) kernels.Reader { return r.checked(c.Reader(wanted[self*r.plan.Lanes+lane])) }
-	return c
 }
 
 // checked returns a reader of INPUT that fails if rows differ from an earlier read.
 func (r *Rank) checked(read kernels.Reader) kernels.Reader {
+	if r.image.Stack != nil { // the ledger has the checksums of one plane
+		return read
+	}
 	in := checkpoint.Input{Shape: r.picture.Stages[0].In, Narrowed: r.picture.Narrowed, ForTable: r.job.Table.Name != "", Recorded: r.source.Direct()}
 	return func(y int, dst [][]byte) error {
 		if err := read(y, dst); err != nil {

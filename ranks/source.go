@@ -30,11 +30,6 @@ func (j Job) readOptions() raster.Options {
 	return o
 }
 
-// Measure calls raster.Measure for the job's INPUT.
-func (j Job) Measure(f storage.File, pages int) (scale *raster.Scale, notice string, err error) {
-	return raster.Measure(f, j.Input.Name, j.readOptions(), pages)
-}
-
 func (j Job) openSource(ctx context.Context) (*source, error) {
 	f, err := j.Input.open(ctx)
 	if err != nil {
@@ -78,7 +73,7 @@ func (r *Rank) openSource() (o inputOffer, err error) {
 		}
 	}
 	o.Info, o.Reading = r.source.Info(), r.source.Reading()
-	if o.Direct {
+	if o.isShared() {
 		if o.File, err = storage.Identify(r.source.file, r.world.Key); err != nil {
 			return o, &raster.InputError{Name: r.job.Input.Name, Err: err}
 		}
@@ -97,7 +92,7 @@ func (r *Rank) storedBytes() int64 {
 // joinSource opens INPUT if this rank can access the same file as the head, and reports whether it
 // can.
 func (r *Rank) joinSource(o inputOffer) bool {
-	if !o.Direct || r.source == nil && r.cutOff.Known() && storage.IsAddress(r.job.Input.Path) {
+	if !o.isShared() || r.source == nil && r.cutOff.Known() && storage.IsAddress(r.job.Input.Path) {
 		return false
 	}
 	same := func(f storage.File) bool {

@@ -24,9 +24,12 @@ type supply struct {
 	// turned, unless nil, returns a lane's reader for rows that are rearranged already.
 	turned func() kernels.Reader
 	// area reads part of the rows, for any rank. It is nil unless the stage rearranges its input.
-	area  kernels.AreaReader
-	owned []rowset.Set                  // by rank: the rows that it gets with read
-	read  func(lane int) kernels.Reader // nil if this rank owns no rows
+	area kernels.AreaReader
+	// reads has by lane the rows that it reads, in that order, and rowBytes their size. nil means those of its runs.
+	reads    [][]kernels.Rows
+	rowBytes int
+	owned    []rowset.Set                  // by rank: the rows that it gets with read
+	read     func(lane int) kernels.Reader // nil if this rank owns no rows
 	// asks says by rank that it fetches rows only when it needs them. Lending a row may decode a whole
 	// chunk row, which would then fill the lender's memory. It is nil if lending is cheap.
 	asks  []bool
@@ -54,8 +57,14 @@ func (r *Rank) openReaders(ctx context.Context, g *errgroup.Group, st kernels.St
 	if st.Rearrange != nil {
 		return r.openRearranged(ctx, g, st, plan, s)
 	}
-	rowBytes := st.In.RowBytes()
-	batchRows := min(max(1, batchBytes/rowBytes), mostBatchRows, st.In.Height)
+	if s.reads == nil {
+		s.rowBytes = st.In.RowBytes()
+		for _, runs := range plan.Runs {
+			s.reads = append(s.reads, inputOf(st, runs))
+		}
+	}
+	rowBytes := s.rowBytes
+	batchRows := min(max(1, batchBytes/rowBytes), mostBatchRows)
 	var lent rowbuf.Pool
 	lend := func(_ context.Context, q comm.Rect) ([][]byte, error) {
 		dst := lent.Get(int(q.Y1-q.Y0), rowBytes)
@@ -67,7 +76,7 @@ func (r *Rank) openReaders(ctx context.Context, g *errgroup.Group, st kernels.St
 		flow := comm.Flow{Have: s.have}
 		var mine []kernels.Rows
 		for to := range r.world.Size() {
-			for _, c := range batches(st, plan.Runs[to*r.plan.Lanes+lane], own[to], batchRows) {
+			for _, c := range rowset.Cut(rowset.Set(s.reads[to*r.plan.Lanes+lane]).Without(own[to]), batchRows) {
 				flow.Need = append(flow.Need, comm.Placed{Rank: to, Rect: group.Rect(c, rowBytes)})
 				if to == self {
 					mine = append(mine, c)
@@ -122,16 +131,17 @@ func (l *laneReader) rows(y int, dst [][]byte) error {
 	return nil
 }
 
-// batches returns the input rows of the runs, without the rank's own rows, in pieces of at most n
-// rows. Rows that two successive runs share occur once, because the lane's pipeline still has them.
-func batches(s kernels.Stage, runs []kernels.Rows, own rowset.Set, n int) []kernels.Rows {
-	var all []kernels.Rows
+// inputOf returns the input rows of the runs. Rows that two successive runs share occur once, because the lane's
+// pipeline still has them.
+func inputOf(s kernels.Stage, runs []kernels.Rows) (all []kernels.Rows) {
 	seen := 0
 	for _, run := range runs {
 		need := s.InRows(run)
 		first := max(need.Lo, seen)
 		seen = max(need.Hi, seen)
-		all = append(all, rowset.Cut(rowset.Set{{Lo: first, Hi: max(first, need.Hi)}}.Without(own), n)...)
+		if first < need.Hi {
+			all = append(all, kernels.Rows{Lo: first, Hi: need.Hi})
+		}
 	}
 	return all
 }
@@ -173,9 +183,10 @@ func fetchBatches(ctx context.Context, g *errgroup.Group, all []kernels.Rows, ro
 		}
 		return nil
 	})
+	next := 0 // the first row of current that is left; a later batch may have earlier ones again
 	return func(y int, dst [][]byte) error {
 		for len(dst) > 0 {
-			if y >= current.at.Hi || y < current.at.Lo {
+			if y >= current.at.Hi || y < next {
 				if current.rows != nil {
 					free <- current.rows
 				}
@@ -186,13 +197,14 @@ func fetchBatches(ctx context.Context, g *errgroup.Group, all []kernels.Rows, ro
 					// like success.
 					return cmp.Or(failed, context.Cause(ctx), fmt.Errorf("row %d was not sent", y))
 				}
+				next = current.at.Lo
 				continue
 			}
 			n := min(len(dst), current.at.Hi-y)
 			for i, row := range dst[:n] {
 				copy(row, current.rows[y+i-current.at.Lo])
 			}
-			y, dst = y+n, dst[n:]
+			y, next, dst = y+n, y+n, dst[n:]
 		}
 		return nil
 	}

@@ -1,10 +1,14 @@
 package ranks
 
 import (
+	"bufio"
+	"cmp"
 	"context"
+	"io"
 
 	"golang.org/x/sync/errgroup"
 
+	"halorun/internal/raster/cascade"
 	"halorun/internal/recipe"
 	"halorun/internal/rowset"
 	"halorun/internal/scratch"
@@ -56,11 +60,48 @@ func (r *Rank) measure(ctx context.Context, stage int) error {
 		return err
 	}
 	defer r.meter.Time(meter.Gather)()
-	table := sink.Table{File: r.job.Table.draft(), Stage: stage, Fsync: r.job.Fsync, Life: r.life, Probe: r.probe}
-	if err := table.Write(ctx, r.world, layout, pages, labels.Count()); err != nil || !r.world.IsHead() {
+	fill, err := r.table().Merge(ctx, r.world, layout, pages, labels.Count())
+	switch {
+	case err != nil || !r.world.IsHead():
 		return err
+	case r.image.Stack != nil:
+		err = r.keepTable(r.plane, fill)
+	default:
+		err = r.table().Replace(ctx, fill)
+		r.tally.objects.Store(int64(labels.Count()))
 	}
-	r.measured = true
-	r.tally.objects.Store(int64(labels.Count()))
-	return nil
+	r.measured = err == nil
+	return err
+}
+
+func (r *Rank) table() sink.Table {
+	return sink.Table{File: r.job.Table.draft(), Stage: r.image.LabelStages() - 1, Fsync: r.job.Fsync, Life: r.life, Probe: r.probe}
+}
+
+// keepTable gives the sink the table of one plane of a stack.
+func (r *Rank) keepTable(plane int, fill func(io.Writer) error) error {
+	return r.sink.(sink.Tables).KeepTable(plane, fill)
+}
+
+// joinTables implements sink.Config.Table.
+func (r *Rank) joinTables(ctx context.Context, of func(plane int) cascade.Pages) error {
+	return r.table().Replace(ctx, func(to io.Writer) error {
+		table, w := r.image.Stack.Table(r.job.TableKey), bufio.NewWriterSize(to, 1<<20)
+		err := table.Begin(w)
+		var rows int64
+		for plane := 0; plane < r.image.Stack.Input.Count && err == nil; plane++ {
+			section := table.Section(w, plane)
+			for page, failed := range of(plane) {
+				if err = failed; err == nil {
+					_, err = section.Write(page)
+				}
+				if err != nil {
+					break
+				}
+			}
+			rows += section.Rows
+		}
+		r.tally.objects.Store(rows)
+		return cmp.Or(err, w.Flush())
+	})
 }

@@ -3,6 +3,7 @@ package ranks
 import (
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"halorun/comm"
 	"halorun/internal/raster"
@@ -27,6 +28,11 @@ type tally struct {
 	input   *raster.Reader // nil unless this rank has INPUT open
 	decoded int64          // pixels, of earlier readers
 	damage  raster.Damage  // that they found
+
+	resumed, finished rowset.Set // planes of a stack, as in Result
+	seconds           map[int]float64
+	bytes             []int64
+	notices           []string
 
 	planned  int64
 	tileRows int
@@ -61,6 +67,47 @@ func (t *tally) plan(picture *recipe.Picture, first int, p plan.Plan, epoch uint
 	}
 }
 
+// planStack is plan for a stack, which has so many rows.
+func (t *tally) planStack(all, left, tileRows int, epoch uint32) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.epoch, t.all, t.whole, t.left, t.before = epoch, int64(all), all, int64(left), t.computed.Load()
+	if t.tileRows == 0 {
+		t.planned, t.tileRows = t.left, tileRows
+	}
+}
+
+// resume notes the planes that earlier attempts have finished.
+func (t *tally) resume(planes rowset.Set) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.resumed = planes
+}
+
+// work notes work on a plane. ends says that it had the plane's last rows.
+func (t *tally) work(plane int, took time.Duration, ends bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if ends {
+		t.finished = t.finished.With(kernels.Rows{Lo: plane, Hi: plane + 1})
+	}
+	if t.seconds != nil {
+		t.seconds[plane] += took.Seconds()
+	}
+}
+
+func (t *tally) weigh(bytes []int64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.bytes = bytes
+}
+
+func (t *tally) notify(notices []string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.notices = notices
+}
+
 // reading returns the decoded pixels and the worst damage so far. t.mu must be held.
 func (t *tally) reading() (int64, raster.Damage) {
 	if t.input == nil {
@@ -78,9 +125,12 @@ func (t *tally) read(in *raster.Reader) {
 }
 
 // enter continues with the traffic of another world.
-func (t *tally) enter(w *comm.World) {
+func (t *tally) enter(w *comm.World, timesPlanes bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if timesPlanes && t.seconds == nil {
+		t.seconds = make(map[int]float64)
+	}
 	t.traffic.Enter(w)
 }
 

@@ -23,7 +23,7 @@ func (r *Rank) prepareCode(ctx context.Context) (results []recipe.Kind, err erro
 	if r.world.Rank() < ranks && r.world.Epoch() == firstEpoch && r.plans == 0 {
 		err = r.job.Caller.Workers.Start(ctx, chain.UserCode())
 	}
-	if err != nil || chain.Untried() < 0 {
+	if err != nil || chain.Untried() < 0 || r.job.Results != nil {
 		return nil, err
 	}
 	tag, try := r.world.Tag(), r.job.Caller.TryBlock
@@ -33,7 +33,7 @@ func (r *Rank) prepareCode(ctx context.Context) (results []recipe.Kind, err erro
 		try = func(ctx context.Context, t recipe.Trial) (recipe.Kind, error) { return r.requestTrial(ctx, tag, t) }
 	}
 	if results = r.tried; r.world.IsHead() && results == nil {
-		results, err = recipe.TryAll(ctx, r.job.Ops, r.source.Reader, try)
+		results, err = r.job.TryAll(ctx, r.source.Reader, try)
 	}
 	if err == nil && r.world.Rank() == ranks {
 		err = r.world.Send(ctx, 0, tag)
@@ -84,8 +84,8 @@ func (r *Rank) serveTrials(ctx context.Context, tag comm.Tag) error {
 
 // describeTried describes the picture after the trial calls, and checks what the launcher could only assume.
 func (r *Rank) describeTried(o inputOffer) (err error) {
-	r.job.Ops = recipe.WithResults(r.job.Ops, o.Tried)
-	if r.picture == nil {
+	r.job.Results = o.Tried
+	if r.image == nil {
 		if err := r.describe(o); err != nil {
 			return &recipe.UsageError{Err: err}
 		}
@@ -94,7 +94,7 @@ func (r *Rank) describeTried(o inputOffer) (err error) {
 		r.mu.Unlock()
 	}
 	// More ranks need a little more memory, which must not end a job that has begun.
-	if err := r.job.FitMemory(r.picture, r.world.Ranks); err != nil && r.world.Epoch() == firstEpoch {
+	if err := r.job.FitMemory(r.image, r.world.Ranks); err != nil && r.world.Epoch() == firstEpoch {
 		return &recipe.UsageError{Err: err}
 	}
 	return nil

@@ -18,7 +18,7 @@ import (
 func (r *Rank) openGrids() {
 	grids := make([]*grid.Grid, len(r.picture.Stages))
 	for i, s := range r.picture.Stages {
-		grids[i] = r.job.Caller.NewGrid(r.life, s)
+		grids[i] = r.caller().NewGrid(r.life, s)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -39,7 +39,7 @@ func (r *Rank) dropBlocks() {
 func (r *Rank) closeGrid(stage int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.grids[stage] = r.job.Caller.NewGrid(r.life, r.picture.Stages[stage])
+	r.grids[stage] = r.caller().NewGrid(r.life, r.picture.Stages[stage])
 }
 
 // rowsAhead returns the progress within the rows of blocks that are being computed. It may be called at any time.

@@ -83,7 +83,7 @@ func (addressRules) checkOutputFolder(o *runOptions) error {
 }
 
 func (addressRules) checkExisting(ctx context.Context, o *runOptions) error {
-	if o.Many != nil && !o.Many.Stack || strings.HasSuffix(o.Output, "/") {
+	if o.Many != nil || strings.HasSuffix(o.Output, "/") {
 		return nil
 	}
 	// Keys that may only write are refused, and so is a missing object in S3 without the right to list.

@@ -16,7 +16,6 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/storage"
 	"halorun/launcher/job"
-	"halorun/launcher/job/stack"
 	"halorun/ranks"
 	"halorun/ranks/folder"
 )
@@ -60,6 +59,9 @@ func parseAllowance(text string) (a job.Allowance, err error) {
 // manyPictures reports whether INPUT means many pictures: a folder other than a Zarr, a list, or a
 // pattern such as *.jpg, unless a file has that name.
 func (o *runOptions) manyPictures(c *cli.Context) (bool, error) {
+	if o.Read.Along != "" {
+		return false, nil
+	}
 	if strings.HasPrefix(o.Input, "@") {
 		return true, nil
 	}
@@ -86,42 +88,18 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 		return err
 	}
 	many = many || o.Input == "" && some // --print-job may lack INPUT
-	planes := o.joinsPlanes(pages)
-	isStack := planes || o.joinsPages(pages)
-	if isStack && (!pages || o.Read.Project != "") && o.Read.Page == 0 && !many && o.Input != "-" {
-		// Channels and times stay as a stack. All ranks share the rows of a single result.
-		if f, err := o.Store.OpenInput(c.Context, o.Input, raster.ShapeOf); err == nil {
-			count := folder.PagesIn
-			if planes {
-				count = stack.Pages
-			}
-			left, _ := count(f, o.Read) // the job reports the error
-			f.Close()
-			pages = left > 1 || pages && given != ""
-		}
-	}
-	if !many && !pages {
-		if given != "" {
-			return usage("--%s works only with a folder or list of pictures; INPUT %s is a single picture", given, o.Input)
-		}
-		return nil
+	o.PicturesLog, o.Split = c.String("pictures-log"), c.Int64("split-pixels")
+	if !many && (!pages || o.namesStack()) {
+		return o.parseOne(c, pages, given)
 	}
 	m := &job.Many{
-		End: '\n', Pages: pages, File: !many, Name: c.String("output-name"), Update: c.Bool("update"), FailFast: c.Bool("fail-fast"), Log: c.String("pictures-log"), Split: c.Int64("split-pixels"),
+		End: '\n', Pages: pages, File: !many, Name: c.String("output-name"), Update: c.Bool("update"), FailFast: c.Bool("fail-fast"),
 		Index: o.index,
 	}
 	if o.index && c.Bool("quiet") { // an index has no failed.tsv
 		m.Skipped = func(line string) { o.reporter.notices.Error(line) }
 	}
 	o.Many = m
-	if m.Stack = m.File && !o.index && isStack; m.Stack {
-		for _, name := range []string{"output-name", "update", "allow-failures"} {
-			if has(name) && !fromVariable(c, name) && !(name == "update" && replaces) {
-				return usage("--%s works only with a folder as OUTPUT; %s is one file with all pages", name, o.Output)
-			}
-		}
-		m.Name, m.Update, m.Planes = "", false, planes
-	}
 	if m.Allowed, err = parseAllowance(c.String("allow-failures")); err != nil {
 		return err
 	}
@@ -151,27 +129,39 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 	return err
 }
 
-// joinsPlanes reports whether OUTPUT gets all planes by default, if INPUT is one file that has several. all stands
-// for --page all.
-func (o *runOptions) joinsPlanes(all bool) bool {
-	format, _ := o.FormatFor(o.Format, o.Output) // CheckOutput reports the error
-	return !all && !o.index && o.Read.Geometry == nil && stack.ByDefault(o.Recipe, format) &&
-		o.Output != "-" && (raster.Named(format).Folder || isFileOrMissing(o.Output))
+// parseOne is parseFolder for one picture, which may be a stack. all stands for --page all, and given is a flag for many
+// pictures that the user has given, or "".
+func (o *runOptions) parseOne(c *cli.Context, all bool, given string) error {
+	if all {
+		o.Read.Planes = raster.AllPlanes
+	}
+	if given == "" {
+		return nil
+	}
+	o.NeedsPlanes = usage("--%s works only with a folder or list of pictures; INPUT %s is a single picture", given, o.Input)
+	for _, name := range []string{"output-name", "update", "allow-failures"} {
+		switch {
+		case !cmdline.Typed(c)(name) || fromVariable(c, name) || name == "update" && o.FolderFormat() != "":
+		case all:
+			return usage("--%s works only with a folder as OUTPUT; %s is one file with all pages", name, o.Output)
+		default:
+			return usage("--%s works only with a folder or list of pictures; INPUT %s is a single picture", name, o.Input)
+		}
+	}
+	return nil
 }
 
-// joinsPages is like joinsPlanes, for the flags that ask for a stack.
-func (o *runOptions) joinsPages(all bool) bool {
-	return (all || o.Read.Project != "") && o.namesStack()
-}
-
-// namesStack reports whether OUTPUT has the name of a TIFF or OME-Zarr, which can hold all pages of INPUT.
+// namesStack reports whether OUTPUT is a stream, or has the name of a file that can hold all pages of INPUT.
 func (o *runOptions) namesStack() bool {
 	byName, _ := raster.FormatOf(o.Output)
-	chosen := cmp.Or(o.Format, byName)
-	if !stack.Holds(byName) || !stack.Holds(chosen) || raster.Named(chosen).Folder != raster.Named(byName).Folder {
+	named, chosen := raster.Named(byName), raster.Named(cmp.Or(o.Format, byName))
+	switch {
+	case o.index || !chosen.Writes.Stacks:
 		return false
+	case o.Output == "-":
+		return true
 	}
-	return raster.Named(chosen).Folder || isFileOrMissing(o.Output)
+	return named.Writes.Stacks && chosen.Folder == named.Folder && (chosen.Folder || isFileOrMissing(o.Output))
 }
 
 func isFileOrMissing(path string) bool {
@@ -190,9 +180,6 @@ func (o *runOptions) checkFolders() error {
 			return err
 		}
 	}
-	if o.Many.Stack {
-		return o.checkPaths()
-	}
 	return rulesOf(o.Output).checkOutputFolder(o)
 }
 
@@ -202,7 +189,7 @@ func (o *runOptions) checkNoStreams() error {
 	case o.Output == "-":
 		return usage("many pictures cannot be written to stdout; name a folder as OUTPUT")
 	case o.Input == "-":
-		return usage("--page all cannot read stdin; name a file, a folder or a list as INPUT")
+		return usage("--page all cannot write the pages of stdin to a folder; name a file as INPUT, or a TIFF, OME-Zarr or .npy as OUTPUT")
 	}
 	return nil
 }
@@ -212,9 +199,6 @@ func (o *runOptions) checkNoStreams() error {
 func (o *runOptions) checkPages(out fs.FileInfo) error {
 	if err := rulesOf(o.Input).checkPages(o.Input); err != nil {
 		return err
-	}
-	if o.Many.Stack {
-		return nil
 	}
 	_, err := raster.FormatOf(o.Output)
 	if out != nil && !out.IsDir() || out == nil && err == nil && !strings.HasSuffix(o.Output, "/") {

@@ -27,7 +27,7 @@ func (o *runOptions) checkTable(c *cli.Context) error {
 		return usage("--table %s is not a regular file; name a file such as objects.csv", o.Table)
 	case o.Table == o.Input || o.Table == strings.TrimSuffix(o.Output, "/"):
 		return usage("--table %s is also INPUT or OUTPUT; name another file", o.Table)
-	case (o.Many == nil || o.Many.Stack) && (isInside(o.Table, o.Output) || isInside(o.Table, o.Input)):
+	case o.Many == nil && (isInside(o.Table, o.Output) || isInside(o.Table, o.Input)):
 		return usage("--table %s is inside INPUT or OUTPUT; name a file beside it", o.Table)
 	}
 	return rulesOf(o.Table).checkTable(c, o)

@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"math"
 	"slices"
-	"strings"
 
 	"halorun/internal/machine"
 	"halorun/internal/option"
@@ -29,7 +28,7 @@ func openMeasured(f storage.File, name string, o Options) (*Reader, error) {
 	if _, err := Open(f, name, o.Unmeasured()); err != nil { // before the long part
 		return nil, err
 	}
-	scale, notice, err := Measure(f, name, o, max(1, o.MeasuredPages))
+	scale, notice, err := measure(f, name, o)
 	if err != nil {
 		return nil, err
 	}
@@ -41,10 +40,10 @@ func openMeasured(f storage.File, name string, o Options) (*Reader, error) {
 	return r, err
 }
 
-// Measure returns the range for a Scale that is Auto, from all bands of a number of pages, of which the first is
-// that of the options. The notice names the range.
-func Measure(f storage.File, name string, o Options, pages int) (_ *Scale, notice string, _ error) {
-	o.Scale, o.Depth, o.Nodata, o.Measures = nil, DepthKeep, cmp.Or(o.Nodata, NodataFile), true
+// measure returns the range for a Scale that is Auto, from all bands of all planes, so that these can be compared. The
+// notice names the range.
+func measure(f storage.File, name string, o Options) (_ *Scale, notice string, _ error) {
+	o.Known, o.Scale, o.Depth, o.Nodata, o.Measures = nil, nil, DepthKeep, cmp.Or(o.Nodata, NodataFile), true
 	o.GreyOrRGB, o.Indexes, o.Needs = false, false, nil
 	o.Alpha, o.Background, o.Shrink, o.SRGB, o.Apart, o.flattensLast = "", nil, nil, false, false, nil
 	r, err := Open(f, name, o)
@@ -52,43 +51,25 @@ func Measure(f storage.File, name string, o Options, pages int) (_ *Scale, notic
 		return nil, "", err
 	}
 	first := r.info
+	for i := 0; first.Stack != nil && i < len(first.Stack.Forms); i++ {
+		if f := first.Stack.Forms[i]; f.Info.Type != first.Type || f.Info.Nodata != first.Nodata && f.Info.Nodata != "" {
+			return nil, "", &InputError{name, option.Errorf("scale", " auto: pages %d and %d differ in type or nodata; use MIN,MAX", r.stack.Page(0), r.stack.Page(f.Plane))}
+		}
+	}
+	eachRow := r.EachRow
+	if r.stack != nil {
+		eachRow = r.stack.eachRow
+	}
 	survey := stats.New(first.Type, 1, first.Nodata)
 	for !survey.Done() {
 		tally := survey.NewTally()
-		for i := range pages {
-			page := o
-			page.Page += i
-			if pages > 1 {
-				r, err = Open(f, name, page)
-			}
-			if err == nil && (r.info.Type != first.Type || r.info.Nodata != first.Nodata && r.info.Nodata != "") {
-				err = &InputError{name, option.Errorf("scale", " auto: pages %d and %d differ in type or nodata; use MIN,MAX", o.Page, page.Page)}
-			}
-			if err == nil {
-				err = r.EachRow(func(row []byte) { survey.Count(tally, row) })
-			}
-			if err != nil {
-				return nil, "", err
-			}
+		if err := eachRow(func(row []byte) { survey.Count(tally, row) }); err != nil {
+			return nil, "", err
 		}
 		survey.Finish(tally)
 	}
 	scale, why := scaleOf(survey.Bands()[0])
-	return &scale, fmt.Sprintf("%s%v: %s", chose, &scale, why), nil
-}
-
-const chose = "option scale=auto chose "
-
-// ChosenScale returns the range that the notice of Measure names, or nil if it is not among the notices.
-func ChosenScale(notices []string) *Scale {
-	for _, notice := range notices {
-		if rest, ok := strings.CutPrefix(notice, chose); ok {
-			text, _, _ := strings.Cut(rest, ":")
-			scale, _ := ParseScale(text)
-			return scale
-		}
-	}
-	return nil
+	return &scale, fmt.Sprintf("option scale=auto chose %v: %s", &scale, why), nil
 }
 
 // scaleOf returns the range for the statistics of all samples, and its reason.
@@ -143,6 +124,41 @@ func (r *Reader) EachRow(do func(row []byte)) error {
 		}
 		for _, row := range rows {
 			do(row)
+		}
+	}
+	return nil
+}
+
+// eachRow calls do for all rows of all planes, in any order.
+func (s *Stack) eachRow(do func(row []byte)) error {
+	n, in := s.Numbering(), s.Forms[0].Info
+	if n == nil || n.Depth == 1 {
+		for plane := range s.Count {
+			r, err := s.Plane(plane)
+			if err == nil {
+				err = cmp.Or(r.EachRow(do), r.Close())
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	var wanted []chunkrows.Span
+	for plane := range s.Count {
+		wanted = slices.AppendSeq(wanted, n.Runs(plane, chunkrows.Span{Hi: in.Height}))
+	}
+	slices.SortFunc(wanted, func(a, b chunkrows.Span) int { return a.Lo - b.Lo })
+	cache, done := s.Cache(n, wanted, chunkrows.Span{Hi: in.Width}, 0)
+	defer done()
+	defer cache.Close(fs.ErrClosed)
+	read, rows := cache.Reader(wanted), [][]byte{make([]byte, in.Width*in.PixelBytes())}
+	for _, run := range wanted {
+		for y := run.Lo; y < run.Hi; y++ {
+			if err := cmp.Or(s.file.in.Context.Err(), read(y, rows)); err != nil {
+				return cmp.Or(context.Cause(s.file.in.Context), err)
+			}
+			do(rows[0])
 		}
 	}
 	return nil

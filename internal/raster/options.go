@@ -67,9 +67,6 @@ type Options struct {
 	Known *StackInfo `json:"-"`
 	Index []byte     `json:"-"`
 
-	// MeasuredPages is the number of pages, from Page on, that give the range of a Scale that is Auto; 0 is 1.
-	MeasuredPages int `json:"measured_pages,omitempty"`
-
 	// Keeps makes DepthKeep the default for all pictures. Otherwise it is that only for pictures which
 	// cannot become grey or RGB of 8 bits without further options.
 	Keeps bool `json:"-"`

@@ -1,14 +1,17 @@
 package recipe
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"io/fs"
+	"slices"
 
 	"halorun/internal/raster"
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/rowbuf"
+	"halorun/internal/rowset"
 	"halorun/internal/tilesize"
 	"halorun/kernels"
 )
@@ -24,9 +27,12 @@ func (p *Picture) Alone(ctx context.Context, in *raster.Reader, put func(y int, 
 // AloneWithTable is Alone that also writes the table of objects, unless table is nil. The Request must
 // then have a Table.
 func (p *Picture) AloneWithTable(ctx context.Context, in *raster.Reader, put func(y int, rows [][]byte) error, progress func(part float64), table io.Writer) error {
-	l := &Lane{Caller: p.Caller, Watcher: p.Watcher, Table: table}
+	l := &Lane{Caller: p.Caller, Watcher: p.Watcher}
 	if p.Stack != nil {
-		return p.Stack.alone(ctx, l, in.Stack(), put, progress)
+		return p.Stack.alone(ctx, l, in.Stack(), put, progress, table)
+	}
+	if table != nil {
+		l.Table = func(fill func(io.Writer) error) error { return fill(table) }
 	}
 	l.Input, l.Put, l.Progress = p.inputFrom(in, 0), put, progress
 	last := p.Stages[len(p.Stages)-1]
@@ -43,7 +49,8 @@ type Lane struct {
 	// Put gets the rows of each tile of the result, and must not keep them.
 	Put      func(y int, rows [][]byte) error
 	Progress func(part float64) // may be nil
-	Table    io.Writer          // gets the table of objects, if the picture has one
+	// Table, unless nil, calls fill with the writer for the table of objects.
+	Table func(fill func(io.Writer) error) error
 
 	tile []byte
 }

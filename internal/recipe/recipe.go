@@ -95,6 +95,9 @@ func (r Recipe) planes() (planes string, whole bool) {
 	if o.Planes == "" && (whole || asked) && raster.Named(r.Format).Writes.Stacks && o.Geometry == nil && (o.Page == 0 || o.LastPage > 0) {
 		return raster.MainPlanes, whole
 	}
+	if o.Planes != "" && o.Project != "" { // a single result is an ordinary picture
+		return raster.MainPlanes, whole
+	}
 	return o.Planes, whole
 }
 

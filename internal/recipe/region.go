@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"io/fs"
 	"iter"
 
@@ -19,7 +20,9 @@ import (
 // Computed returns the rows that are computed for a region: all that its chunk rows are made from.
 func (s *Stack) Computed(r regions.Region) kernels.Rows {
 	shape := s.Out.Of(r.Plane)
-	needs := func(y int) kernels.Rows { return kernels.Rows(shape.Needs(cascade.ChunkRow{Row: y / shape.Chunk.Height})) }
+	needs := func(y int) kernels.Rows {
+		return kernels.Rows(shape.Needs(cascade.ChunkRow{Row: y / shape.Chunk.Height}))
+	}
 	return kernels.Rows{Lo: needs(r.Lo).Lo, Hi: needs(r.Hi - 1).Hi}
 }
 
@@ -157,8 +160,8 @@ func (s *Stack) stripReader(f *Feed, plane int, rows kernels.Rows) (_ kernels.Re
 	}, func() error { return skipTo(rows.Hi) }
 }
 
-// alone is Picture.Alone for all planes. l has the rest but Input and Put.
-func (s *Stack) alone(ctx context.Context, l *Lane, in *raster.Stack, put func(y int, rows [][]byte) error, progress func(part float64)) error {
+// alone is Picture.AloneWithTable for all planes.
+func (s *Stack) alone(ctx context.Context, l *Lane, in *raster.Stack, put func(y int, rows [][]byte) error, progress func(part float64), table io.Writer) error {
 	all, f := []kernels.Rows{{Hi: s.Order.Len()}}, &Feed{Planes: in}
 	if s.Strip != nil {
 		reads := s.Reads(all)
@@ -167,10 +170,20 @@ func (s *Stack) alone(ctx context.Context, l *Lane, in *raster.Stack, put func(y
 		defer cache.Close(fs.ErrClosed)
 		f.Tall = cache.Ranger(Spans(rowset.Union(reads)))
 	}
+	var joined *StackTable
+	if table != nil {
+		joined = s.Table("")
+		if err := joined.Begin(table); err != nil {
+			return err
+		}
+	}
 	before := 0
 	for r := range s.Regions(all) {
 		top, stages := s.Out.Top(r.Plane), s.Plane(r.Plane).Stages
 		l.Put = func(y int, rows [][]byte) error { return put(top+y, rows) }
+		if table != nil {
+			l.Table = func(fill func(io.Writer) error) error { return fill(joined.Section(table, r.Plane)) }
+		}
 		if progress != nil {
 			l.Progress = func(part float64) { progress((float64(before) + part*float64(r.Len())) / float64(s.Order.Len())) }
 		}

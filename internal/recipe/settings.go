@@ -145,6 +145,8 @@ func parsePages(r *Recipe, s string) error {
 
 func pagesText(r *Recipe) string {
 	switch {
+	case r.Read.Planes == raster.AllPlanes:
+		return "all"
 	case r.Read.LastPage > 0:
 		return fmt.Sprintf("%d-%d", r.Read.Page, r.Read.LastPage)
 	case r.Read.Page > 0:

@@ -66,6 +66,15 @@ func (p *Picture) Pixels() int64 {
 	return p.sum(func(p *Picture) int64 { return int64(p.Input.Width) * int64(p.Input.Height) })
 }
 
+// ResultPixels returns the number of pixels in all planes of the result, and ResultBytes their size.
+func (p *Picture) ResultPixels() int64 {
+	return p.sum(func(p *Picture) int64 { return int64(p.Output.Width) * int64(p.Output.Height) })
+}
+
+func (p *Picture) ResultBytes() int64 {
+	return p.sum(func(p *Picture) int64 { return p.ResultPixels() * int64(p.Output.PixelBytes()) })
+}
+
 // describeStack is Describe for the first plane of a stack.
 func (q Request) describeStack(info raster.Info) (*Picture, error) {
 	s, err := q.describeForms(info.Stack)
@@ -213,6 +222,6 @@ func (p *Picture) OutputFrom(in *raster.Reader) raster.Output {
 // Tall returns a picture of one stage that has the rows of all planes, as Order numbers them. It can only be planned.
 func (p *Picture) Tall() *Picture {
 	tall, shape := *p, kernels.Shape{Width: p.Output.Width, Height: p.Stack.Order.Len(), Channels: p.Output.PixelBytes()}
-	tall.Stages, tall.First, tall.table = []kernels.Stage{{In: shape, Out: shape}}, 0, nil
+	tall.Stages, tall.First, tall.table, tall.Direct = []kernels.Stage{{In: shape, Out: shape}}, 0, nil, true
 	return &tall
 }

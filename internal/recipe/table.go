@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"halorun/internal/codec/metadata"
-	"halorun/internal/raster"
 	"halorun/internal/recipe/objects"
 	"halorun/internal/rowbuf"
 	"halorun/internal/rowset"
@@ -87,7 +86,7 @@ func (p *Picture) measureAlone(ctx context.Context, l *Lane, labels kernels.Labe
 	if err != nil {
 		return err
 	}
-	return layout.Write(l.Table, labels.Count(), pages.Source())
+	return l.Table(func(to io.Writer) error { return layout.Write(to, labels.Count(), pages.Source()) })
 }
 
 // MeasureTiles measures the objects in sorted tiles, and calls step before each. read is nil unless it reads INPUT,

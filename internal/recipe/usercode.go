@@ -116,7 +116,7 @@ func (p *Picture) GridNotices(ranks int) (notices []string) {
 	const small, least = 64, 8 // pixels; smaller blocks cost many calls, so they are only for ranks that get none
 	for _, s := range p.Stages {
 		g := s.Grid()
-		if g == nil || g.Code.Block == 0 {
+		if g == nil || g.Code.Block == 0 || p.Stack != nil {
 			continue
 		}
 		rounds, block := (g.Down()+ranks-1)/ranks, g.Code.Block

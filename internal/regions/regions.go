@@ -100,10 +100,13 @@ func (o *Order) at(n int) Region {
 	return Region{planes[n/height], kernels.Rows{Lo: top + n%height, Hi: top + height}}
 }
 
+// Turn returns the number of rows in the first turn of the first layer.
+func (o *Order) Turn() int { return o.form(0).Step * len(o.layer(0)) }
+
 // Numbers returns those of some regions, which may come in any order.
-func (o *Order) Numbers(all iter.Seq[Region]) rowset.Set {
+func (o *Order) Numbers(all []Region) rowset.Set {
 	var runs []kernels.Rows
-	for r := range all {
+	for _, r := range all {
 		i := sort.SearchInts(o.firsts, o.index[r.Plane]+1) - 1
 		f, depth, place := o.form(r.Plane), len(o.layer(i)), o.index[r.Plane]-o.firsts[i]
 		for y := r.Lo; y < r.Hi; {

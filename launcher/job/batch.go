@@ -32,7 +32,6 @@ type batch struct {
 	*conversion
 	inputs *inputList
 	output string // OUTPUT, as an absolute path or an address, without a final slash
-	pieces pieces
 
 	id         journal.ID
 	record     *jobRecord // nil if checkpoints are off
@@ -63,18 +62,15 @@ func (c *conversion) writesPyramids() bool {
 
 // pictures does a job with many pictures.
 func (r *run) pictures(ctx context.Context) error {
-	switch {
-	case r.Many.Index:
+	if r.Many.Index {
 		return r.makeIndex(ctx)
-	case r.Many.Stack:
-		return r.makeStack(ctx)
 	}
 	return r.makeFolder(ctx)
 }
 
 // newBatch changes nothing on any disk, so a plan can use it, too.
 func (r *run) newBatch(output string, c *conversion) *batch {
-	return &batch{run: r, conversion: c, inputs: r.newInputList(c), output: output, pieces: wholePictures{}}
+	return &batch{run: r, conversion: c, inputs: r.newInputList(c), output: output}
 }
 
 // identify sets the job's ID, which depends on INPUT, the operations, the settings and the folder for the outputs. It
@@ -128,7 +124,7 @@ func (b *batch) begin(ctx context.Context, c collector, workFolders ...string) (
 	if err != nil {
 		return ctx, journalFileError(err)
 	}
-	if b.tally, err = b.newTally(ctx, c, b.pieces); err != nil {
+	if b.tally, err = b.newTally(ctx, c); err != nil {
 		return ctx, err
 	}
 	b.dispatcher = folder.NewDispatcher(b.ranksJob(), log)
@@ -160,7 +156,7 @@ func (b *batch) ranksJob() folder.Job {
 	j := folder.Job{
 		ID: b.report.Job, Store: b.Store, Output: b.into, Temp: b.temp,
 		Recipe: b.recipe, Features: b.features, Table: b.Table != "", Update: b.checksums,
-		TileRows: b.TileRows, Threads: b.Threads, Fsync: b.Fsync, Large: b.Many.Split,
+		TileRows: b.TileRows, Threads: b.Threads, Fsync: b.Fsync, Large: b.Split,
 		Memory: b.pictureMemory(), Limit: b.Memory, Scratch: b.Scratch,
 		FailFast: b.Many.FailFast, Patience: folder.DefaultPatience, Checkpoint: b.record.checkpoint(b.journal.attempt),
 		Restarts: b.Launch.MaxRestarts, RestartsInRow: b.Launch.RestartsInRow,
@@ -248,7 +244,10 @@ func (b *batch) begun() (pictures float64) {
 			parts[w.Entry] = w.Part
 		}
 	}
-	return b.pieces.begun(parts)
+	for _, part := range parts {
+		pictures += part
+	}
+	return pictures
 }
 
 func (b *batch) countPictures(begun float64) {
@@ -283,7 +282,6 @@ func (b *batch) end(ctx context.Context, err error) {
 	}
 	b.report.Resumable = b.record.end(err)
 	keep := b.report.Resumable && !finished || b.record.leavesDrafts() || hasLostLease(ctx)
-	b.pieces.close(keep)
 	if !keep {
 		b.drafts.remove()
 	}

@@ -14,7 +14,7 @@
 //
 // With many pictures, each rank does whole pictures. Three jobs use one batch for that:
 //
-//	folder.go   index.go   stack.go     what each picture becomes, and what follows the last one
+//	folder.go   index.go                what each picture becomes, and what follows the last one
 //	     └─────────┼──────────┘
 //	               ▼
 //	           batch.go                 the record, the journal (journal.go) and the ranks

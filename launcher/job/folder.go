@@ -21,7 +21,6 @@ type folderJob struct {
 	table    *folderTable // nil without Options.Table
 	sidecars sidecars
 	replaces bool // outputs that are folders may be replaced
-	stacks   *folderStacks
 }
 
 // makeFolder does a folderJob.
@@ -40,9 +39,6 @@ func (r *run) makeFolder(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { f.end(ctx, err) }()
-	if err := f.expectStacks(); err != nil {
-		return err
-	}
 	if ctx, err = f.begin(ctx, f); err != nil {
 		return err
 	}
@@ -53,12 +49,8 @@ func (r *run) makeFolder(ctx context.Context) (err error) {
 		return err
 	}
 	err = f.compute(ctx, func(c *launcher.Config) {
-		if !f.record.isSaved() { // no later attempt would use the planes
-			c.Remove = append(c.Remove, f.stacks.dir.Path)
-		}
 		c.Commit = func() error { return f.commit(ctx, nil) }
 	})
-	err = f.finishStacks(ctx, err)
 	if err := f.finish(ctx, f.summarize(ctx, err)); err != nil {
 		return err
 	}
@@ -148,7 +140,7 @@ func (f *folderJob) take(ctx context.Context, q *queue, e *folder.Entry, name st
 	}
 	err := f.checkEntry(ctx, q.listing, e)
 	if err == nil {
-		err = f.addPlanes(ctx, q, e)
+		q.add(e)
 	}
 	if err != nil && f.Many.FailFast && !q.streams {
 		return &folder.Clash{In: e.In, Why: f.whyNot(err)}

@@ -21,7 +21,7 @@ func (o *Options) FolderFormat() string {
 	name := o.Output
 	if o.Many != nil && o.Many.Index {
 		return ""
-	} else if o.Many != nil && !o.Many.Stack {
+	} else if o.Many != nil {
 		name = o.Many.Name
 	}
 	if format, _ := o.FormatFor(o.Format, name); raster.Named(format).Folder {
@@ -33,7 +33,7 @@ func (o *Options) FolderFormat() string {
 // withFormat returns the checked Recipe with the format of OUTPUT, as chosen or by its name. For many
 // pictures the format stays "" if each output's name decides.
 func (o *Options) withFormat() (r recipe.Recipe, err error) {
-	one := o.Many == nil || o.Many.Stack
+	one := o.Many == nil
 	switch r = o.Recipe; {
 	case r.Format != "":
 		err = recipe.SettingNamed("format").Parse(&r, r.Format)

@@ -11,7 +11,6 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
-	"halorun/launcher/job/stack"
 	"halorun/ranks"
 )
 
@@ -62,11 +61,6 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	if err := r.checkFolder(ctx, r.outputFolder(r.FolderFormat(), p.job.Input.Links, nil)); err != nil {
 		return p, err
 	}
-	if r.Read.Page == 0 && r.Read.Geometry == nil && stack.ByDefault(asked, asked.Format) {
-		if _, err := stack.Pages(in, r.Read); err != nil {
-			return p, &raster.InputError{Name: r.Input, Err: err}
-		}
-	}
 	limited := r.lacksAddresses()
 	if limited {
 		p.job.Memory = machine.AddressRoom()
@@ -77,8 +71,12 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 		return p, context.Cause(ctx)
 	case isA[*raster.InputError](err):
 		return p, r.withPageAdvice(err, asked.Format)
+	case errors.Is(err, raster.ErrStack):
+		return p, &raster.InputError{Name: r.Input, Err: err}
 	case err != nil:
 		return p, &OptionError{Err: err}
+	case p.Stack == nil && r.NeedsPlanes != nil:
+		return p, r.NeedsPlanes
 	}
 	if limited {
 		p.job.Memory = r.memoryWithinAddresses(p, n)
@@ -86,8 +84,7 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	if err := p.job.FitMemory(p.Picture, n); err != nil {
 		return p, &OptionError{Err: err}
 	}
-	width, height := p.Input.FullSize()
-	if p.job.Input.Links, err = r.pin(ctx, p.job.Input.Links, p.PixelsRead(), int64(width)*int64(height)); err != nil {
+	if p.job.Input.Links, err = r.pin(ctx, p.job.Input.Links, p.PixelsRead(), p.Pixels()); err != nil {
 		return p, err
 	}
 	p.job.Ops = p.Ops // now with the contents of files that other hosts lack
@@ -104,6 +101,10 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	}
 	p.Input.Notices = append(p.Input.Notices, p.Output.NameNotices(storage.Public(r.Output))...)
 	r.report.describe(p.Picture)
+	if p.Stack != nil {
+		r.report.Ops = r.shownOps(p.Picture)
+		p.job.Large, p.job.TableKey, p.job.TimesPlanes = r.Split, path.Base(storage.Public(r.Input)), r.PicturesLog != ""
+	}
 	r.tellNotices(p.Input.Notices)
 	if r.Input != "-" {
 		r.tellNotices(sidecars{store: r.Store, read: r.Read}.notices(r.Input))
@@ -135,9 +136,9 @@ func (r *run) withPageAdvice(err error, format string) error {
 	switch {
 	case !ok:
 		return err
-	case (raster.Output{Format: format}).InChunks() && !stack.Holds(format):
+	case (raster.Output{Format: format}).InChunks() && !raster.Named(format).Writes.Stacks:
 		err = fmt.Errorf("%s, but %s holds one; choose it with option page=N, or write OME-Zarr or OME-TIFF", pages.Count(), raster.Named(format).Title)
-	case format == "tiff" && pages.Format != "" && r.Output != "-":
+	case format == "tiff" && pages.Format != "":
 		err = fmt.Errorf("%s; keep all planes and channels with option pyramid, or choose one with option page=N", pages.Count())
 	default:
 		return err

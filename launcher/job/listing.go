@@ -9,7 +9,6 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
-	"halorun/launcher/job/stack"
 	"halorun/ranks/folder"
 	"halorun/ranks/sink"
 )
@@ -152,10 +151,8 @@ func (l *listing) pages(ctx context.Context, e *folder.Entry) (int, error) {
 		return e.PageCount, nil
 	case l.Read.Geometry != nil:
 		return 1, nil
-	case l.Many.allPages():
-		return e.Pages(ctx, l.Read)
 	}
-	return e.Count(ctx, l.Read, stack.Pages)
+	return e.Pages(ctx, l.Read)
 }
 
 // pagesAhead is folder.Catalog.Pages. It does not read an object whose pages an earlier attempt has counted.
@@ -171,9 +168,6 @@ func (l *listing) pagesAhead(ctx context.Context, e *folder.Entry) int {
 	}
 	return pages
 }
-
-// allPages reports whether the user has asked for all pages, including the labels of a slide.
-func (m *Many) allPages() bool { return m.Pages && !m.Planes }
 
 // whyNot returns why a picture fails in this process, without the name of its input.
 func (o *Options) whyNot(err error) string {

@@ -30,6 +30,7 @@ type Load struct {
 // process is a member of a job, with its last result.
 type process struct {
 	ranks.Result
+	rank    int
 	host    string
 	threads int // 0 for a head that is not a rank
 }
@@ -50,7 +51,7 @@ func processesOf(l *launcher.Result) (all []process) {
 	}
 	for _, rank := range slices.Concat(l.Ranks, headOf(l)) {
 		add := func(host string, result []byte) {
-			p := process{host: host, threads: rank.Threads}
+			p := process{rank: rank.Rank, host: host, threads: rank.Threads}
 			if json.Unmarshal(result, &p.Result) == nil { // a rank that failed early has no result
 				all = append(all, p)
 			}

@@ -28,6 +28,12 @@ type Options struct {
 	Stdin, Stdout *os.File
 	Table         string // file or address for the table of objects; "" if none is wanted
 	Many          *Many  // set if INPUT is many pictures or pages
+	// PicturesLog is a file that gets a line of JSON for each of many pictures, or for each plane of a stack. All ranks
+	// may share one of them that has more pixels than Split.
+	PicturesLog string
+	Split       int64
+	// NeedsPlanes, if set, is the error of a job with one picture that is not a stack.
+	NeedsPlanes error
 	// InputQuery says that Input was a URL with more than its public part.
 	InputQuery bool
 	// Store has the files. Without its Remote, every name is a path.
@@ -153,16 +159,10 @@ type Many struct {
 	Update bool
 	// Index makes OUTPUT one file, an index of the pictures. The job has no operations.
 	Index bool
-	// Stack makes OUTPUT one TIFF or OME-Zarr with a page for each page of INPUT. It needs File and Pages.
-	Stack bool
-	// Planes says that a Stack was not asked for, so it lacks the labels and thumbnails of a slide.
-	Planes bool
 
 	Name     string // pattern for names of outputs; see folder.ParsePattern
 	FailFast bool   // end the job when the first picture fails
 	Allowed  Allowance
-	Log      string // file that gets a line of JSON for each picture
-	Split    int64  // all ranks share a picture with more pixels than this
 
 	// Skipped, if set, gets a line about each failed picture of an index whose job succeeds.
 	Skipped func(line string)

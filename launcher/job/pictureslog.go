@@ -11,7 +11,7 @@ import (
 	"halorun/ranks/sink"
 )
 
-// PictureLine is a line of Many.Log. Scripts rely on its names.
+// PictureLine is a line of Options.PicturesLog. Scripts rely on its names.
 type PictureLine struct {
 	Input   string  `json:"input"`
 	Page    int     `json:"page,omitempty"` // if each page is a picture
@@ -28,7 +28,7 @@ type PictureLine struct {
 	Notices []string `json:"notices,omitempty"`
 }
 
-// picturesLog is the file Many.Log. A nil picturesLog does nothing.
+// picturesLog is the file Options.PicturesLog. A nil picturesLog does nothing.
 type picturesLog struct {
 	file io.WriteCloser
 	stop func() // closes file even if a write blocks

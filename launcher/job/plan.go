@@ -21,7 +21,7 @@ type Plan struct {
 
 	Alone bool `json:"-"` // this process computes the picture itself, without ranks
 
-	Many *ManyPlan `json:"-"` // set instead of the other fields for many pictures
+	Many *ManyPlan `json:"-"` // set instead of the other fields for many pictures, or a stack
 }
 
 // ManyPlan describes what Run would do with many pictures.
@@ -58,6 +58,9 @@ func MakePlan(ctx context.Context, o Options) (*Plan, error) {
 		return nil, err
 	}
 	size := len(r.Launch.Placement)
+	if p.Stack != nil {
+		return &Plan{Ops: r.report.Ops, Size: size, Many: r.planPlanes(p)}, nil
+	}
 	p.job.Output, p.job.Ranks = ranks.File{Name: o.Output, Path: o.Output}, size
 	if st, err := os.Stat(o.Output); o.Output == "-" || err == nil && !st.Mode().IsRegular() && !st.IsDir() {
 		p.job.Output.FD = firstFD // a stream
@@ -72,11 +75,8 @@ func MakePlan(ctx context.Context, o Options) (*Plan, error) {
 
 // planPictures returns what pictures would do.
 func (r *run) planPictures(ctx context.Context) (*ManyPlan, error) {
-	switch {
-	case r.Many.Index:
+	if r.Many.Index {
 		return r.planIndex(ctx)
-	case r.Many.Stack:
-		return r.planStack(ctx)
 	}
 	return r.planFolder(ctx)
 }

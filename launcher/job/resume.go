@@ -96,7 +96,7 @@ func (r *run) describe(ctx context.Context, p *picture) (*jobs.Job, error) {
 	input := p.job.InputID
 	j := &jobs.Job{
 		ID: r.report.Job, Begun: time.Now(), Version: version.Build(), Ops: p.Ops,
-		Size: input.Size, ModTime: time.Unix(0, input.ModTime), Sample: input.Sample, Rows: int64(p.Picture.Output.Height),
+		Size: input.Size, ModTime: time.Unix(0, input.ModTime), Sample: input.Sample, Rows: p.Rows(),
 		Revisions: p.Revisions(),
 	}
 	j.Revisions["checkpoints"] = ledger.Version - 1 // jobs without this entry have version 1

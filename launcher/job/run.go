@@ -34,7 +34,7 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 		do = r.pictures
 	}
 	r.ranksBegin = r.suspendable()
-	if o.Checkpoint.repeated() && (o.Many == nil || o.Many.Stack) {
+	if o.Checkpoint.repeated() && o.Many == nil {
 		o.Fsync = true // the receipt must not outlast OUTPUT in a power cut
 	}
 	usage := watchUsage(ctx)
@@ -98,7 +98,7 @@ func (r *run) picture(ctx context.Context) error {
 		record.runsCode = r.code != nil
 	}
 	in := p.Input
-	r.Board.Describe(r.report.Job, observe.Picture{Width: in.Width, Height: in.Height, Channels: in.Channels}, kernels.Record(p.Ops))
+	r.Board.Describe(r.report.Job, observe.Picture{Width: in.Width, Height: in.Height, Channels: in.Channels}, kernels.Record(r.report.Ops))
 	p.job.Checkpoint = record.checkpoint(NewID())
 	return r.make(ctx, p, record)
 }
@@ -112,6 +112,14 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 			out.abort()
 		}
 	}()
+	if p.Stack != nil {
+		log, failed := createPicturesLog(ctx, r.PicturesLog)
+		if failed != nil {
+			return failed
+		}
+		defer log.close()
+		defer func() { err = cmp.Or(err, r.reportPlanes(p.Stack, log, err)) }()
+	}
 	if out, err = r.openOutput(ctx, p, record); err != nil {
 		out = new(output)
 		return err
@@ -185,7 +193,7 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 	for _, n := range raster.DamageNotices(damageIn(result)) {
 		r.Log.Info(fmt.Sprintf("%s: %s", r.Input, r.Words(n)))
 	}
-	r.tellNotices(findingsIn(result).Notices())
+	r.tellNotices(append(findingsIn(result).Notices(), r.report.stackNotices()...))
 	if notice := staleSidecars(r.Output); notice != "" {
 		r.Log.Warn(notice)
 	}

@@ -19,8 +19,7 @@ type tally struct {
 	log      *slog.Logger
 	words    func(string) string
 	job      collector
-	pieces   pieces
-	details  *picturesLog // nil without Many.Log
+	details  *picturesLog // nil without Options.PicturesLog
 	listed   atomic.Int64 // how many pictures so far
 	complete atomic.Bool  // the list is complete
 
@@ -28,9 +27,8 @@ type tally struct {
 	done     int
 	resumed  int
 	failures []failure
-	final    int             // failures that only a job with other options avoids
-	told     map[string]bool // reasons of failures; nil unless pages share chunks, and so their damage
-	traced   bool            // a traceback has been logged
+	final    int  // failures that only a job with other options avoids
+	traced   bool // a traceback has been logged
 	notices  notices
 }
 
@@ -39,29 +37,6 @@ type collector interface {
 	// collect takes the record of a picture that has ended, and may change its notices. It returns the name that the
 	// picture's output has for the user. The tally makes one call at a time.
 	collect(*folder.Record) (output string)
-}
-
-// pieces lets a job give the dispatcher pieces of a picture, which do not count as pictures.
-type pieces interface {
-	// take reports whether a record is that of a piece, and keeps it if so.
-	take(*folder.Record) bool
-	// begun returns how many pictures the finished parts of the entries at work amount to.
-	begun(parts map[*folder.Entry]float64) float64
-	// close removes the results of pieces, unless a later attempt needs them.
-	close(keep bool)
-}
-
-// wholePictures is the pieces of a job without any.
-type wholePictures struct{}
-
-func (wholePictures) take(*folder.Record) bool { return false }
-func (wholePictures) close(bool)               {}
-
-func (wholePictures) begun(parts map[*folder.Entry]float64) (pictures float64) {
-	for _, part := range parts {
-		pictures += part
-	}
-	return pictures
 }
 
 // failure is a picture that failed.
@@ -83,12 +58,12 @@ type PicturesReport struct {
 	Resumed int `json:"resumed"` // done by earlier attempts
 }
 
-func (o *Options) newTally(ctx context.Context, job collector, p pieces) (*tally, error) {
-	details, err := createPicturesLog(ctx, o.Many.Log)
+func (o *Options) newTally(ctx context.Context, job collector) (*tally, error) {
+	details, err := createPicturesLog(ctx, o.PicturesLog)
 	if err != nil {
 		return nil, err
 	}
-	return &tally{log: o.Log, words: o.Words, job: job, pieces: p, details: details}, nil
+	return &tally{log: o.Log, words: o.Words, job: job, details: details}, nil
 }
 
 // follow counts the new records of the dispatcher.
@@ -96,9 +71,6 @@ func (t *tally) follow(d *folder.Dispatcher) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, r := range d.Recorded() {
-		if t.pieces.take(r) {
-			continue
-		}
 		t.translate(r)
 		switch r.State {
 		case folder.Done:
@@ -129,11 +101,6 @@ func (t *tally) failed(r *folder.Record) {
 	t.failures = append(t.failures, f)
 	if r.Paged {
 		t.final++
-	}
-	if t.told[r.Reason] {
-		return
-	} else if t.told != nil {
-		t.told[r.Reason] = true
 	}
 	t.log.Error(f.line())
 	t.logTraceback(r.Traceback)
@@ -181,7 +148,7 @@ func (t *tally) resume(r *folder.Record) {
 	t.detail(&line)
 }
 
-// detail hands a picture's record to the job, the notices and Many.Log. The caller holds the lock.
+// detail hands a picture's record to the job, the notices and the log. The caller holds the lock.
 func (t *tally) detail(r *folder.Record) {
 	output := t.job.collect(r)
 	t.notices.add(r)

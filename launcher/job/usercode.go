@@ -39,7 +39,7 @@ const freeUpload = 48 << 30
 func (p *picture) draftSize() (size, most int64) {
 	o := p.Output
 	if p.Untried {
-		return 0, int64(min(max(freeUpload, 4*float64(o.Most()), 17*float64(o.Width)*float64(o.Height)), 1<<62))
+		return 0, int64(min(max(freeUpload, 4*float64(o.Most()), 17*float64(o.Width)*float64(p.Rows())), 1<<62))
 	}
 	size, _ = p.Output.Size()
 	return size, p.Output.Most()
@@ -61,7 +61,7 @@ func (r *run) followTrial(p *picture, record *jobRecord) func(result []byte) {
 		}
 		r.tellNotices(tried.Input.Notices[len(p.Input.Notices):])
 		r.tried.Store(tried)
-		record.setRows(tried.Output.Height)
+		record.setRows(int(tried.Rows()))
 		_, most := p.draftSize()
 		size, _ := tried.Output.Size()
 		if err := r.Store.CheckSize(r.Output, most, size); err != nil {

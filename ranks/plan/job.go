@@ -2,6 +2,7 @@ package plan
 
 import (
 	"halorun/internal/raster/chunkrows"
+	"halorun/internal/regions"
 	"halorun/internal/rowset"
 	"halorun/kernels"
 )
@@ -13,6 +14,10 @@ type Job struct {
 	ForTable int // as in Plan
 	Input    Input
 	Output   Output
+	Plane    int // as in Plan
+	// Regions says what the rows of the only stage stand for if Plane is AllPlanes. Costly says that they run user code.
+	Regions *regions.Order
+	Costly  bool
 
 	Ranks, Lanes int
 	Leaving      int       // members after the ranks that hand over their rows

@@ -24,7 +24,12 @@ type Plan struct {
 	Complete bool `json:"complete"`
 	// ForTable is the number of stages that the table of objects needs, or 0 if none is left to write.
 	ForTable int `json:"for_table,omitempty"`
+	// Plane is the plane of a stack whose rows these are, or AllPlanes. It is 0 for a picture.
+	Plane int `json:"plane,omitempty"`
 }
+
+// AllPlanes means that rows are those of all planes, as a regions.Order numbers them.
+const AllPlanes = -1
 
 // Needs reports whether ranks must have the result of a stage.
 func (p Plan) Needs(stage int) bool { return !p.Complete || stage < p.ForTable }
@@ -37,7 +42,7 @@ func Decide(j Job) Plan {
 	all := rowset.Set{{Hi: j.Stages[len(j.Stages)-1].Out.Height}}
 	p := Plan{
 		Readers: slices.Clone(j.Input.Readers), Writers: j.Output.Writers, Lanes: j.Lanes,
-		Done: j.Output.Done, Complete: all.Without(j.Output.Done).Len() == 0, ForTable: j.ForTable,
+		Done: j.Output.Done, Complete: all.Without(j.Output.Done).Len() == 0, ForTable: j.ForTable, Plane: j.Plane,
 	}
 	for i := range j.Stages {
 		p.Stages = append(p.Stages, j.nextStage(p, i))
@@ -62,7 +67,7 @@ func (j Job) nextStage(p Plan, i int) Stage {
 	}
 	held, need := assign(j.claims(i), need)
 	inChunks := last && j.Output.ChunkHeight > 0
-	balanced := (j.Spread || s.Grid() != nil) && j.Ranks > 1 && j.Leaving == 0 && !j.inTurn(i) && p.Needs(i) && !j.Stages[0].Forgets()
+	balanced := (j.Spread || j.Costly || s.Grid() != nil) && j.Ranks > 1 && j.Leaving == 0 && !j.inTurn(i) && p.Needs(i) && !j.Stages[0].Forgets()
 	onlyCopies := i > 0 && !inChunks && !s.Computes() && j.Stages[i-1].Grid() == nil
 	if onlyCopies && held == nil && p.Stages[i-1].Held == nil && len(p.Done) == 0 {
 		same := p.Stages[i-1] // rows stay on their ranks
@@ -99,6 +104,8 @@ func (j Job) former(p Plan, i int) (runs [][]kernels.Rows) {
 func (j Job) divide(i int, need rowset.Set, former [][]kernels.Rows) Stage {
 	s, last := j.Stages[i], len(j.Stages)-1
 	switch {
+	case j.Plane == AllPlanes:
+		return regionPlan(s, j, need)
 	case s.Grid() != nil:
 		return gridPlan(i, s, j, need, former)
 	case i == last && j.Output.ChunkHeight > 0:

@@ -136,14 +136,7 @@ func (j Job) chunkStarts(stage int, s kernels.Stage, tiles []kernels.Rows) (star
 // eight chunk rows a lane, all runs consist of whole ones; with fewer, all lanes still have work, and more
 // rows are sent.
 func (j Job) shares(first, end, all int, starts []int) []int {
-	n := j.Ranks * j.Lanes
-	before := make([]float64, n+1) // the weight of the lanes before each border
-	for l := range n {
-		before[l+1] = before[l] + 1
-		if j.Weights != nil {
-			before[l+1] = before[l] + j.Weights[l/j.Lanes]
-		}
-	}
+	n, before := j.Ranks*j.Lanes, j.weightsBefore()
 	borders := make([]int, n+1)
 	for i := range borders {
 		at := first + int(before[i]/before[n]*float64(end-first)+1e-6)
@@ -157,6 +150,18 @@ func (j Job) shares(first, end, all int, starts []int) []int {
 		}
 	}
 	return borders
+}
+
+// weightsBefore returns the weight of the lanes before each lane, and then that of all.
+func (j Job) weightsBefore() []float64 {
+	before := make([]float64, j.Ranks*j.Lanes+1)
+	for l := range len(before) - 1 {
+		before[l+1] = before[l] + 1
+		if j.Weights != nil {
+			before[l+1] = before[l] + j.Weights[l/j.Lanes]
+		}
+	}
+	return before
 }
 
 // pyramidPlan is the plan of the last stage for an OUTPUT in chunks. Lanes get whole chunk rows.

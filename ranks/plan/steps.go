@@ -1,6 +1,8 @@
 package plan
 
 import (
+	"halorun/internal/codec/pyramid"
+	"halorun/internal/raster/cascade"
 	"halorun/internal/rowset"
 	"halorun/kernels"
 )
@@ -36,14 +38,14 @@ func (p Stage) RowsToCount(rank, lanes int) (n int) {
 // Widened reports whether Widen was called. The work of several tiles is then lost together.
 func (p Stage) Widened() bool { return p.steps != nil }
 
-// Widen extends runs that consist of chunk rows of the given height by the rows that these need of their neighbours.
-// needs returns all rows from which a chunk row is made. Afterwards, StepsOf knows only the lanes of member.
-func (p *Stage) Widen(member, lanes, height int, needs func(chunkRow int) kernels.Rows) {
+// Widen extends runs that consist of chunk rows by the rows that these need of their neighbours. Afterwards, StepsOf knows
+// only the lanes of member.
+func (p *Stage) Widen(member, lanes int, shape cascade.Shape) {
 	runs := p.Runs
 	p.Runs, p.steps = make([][]kernels.Rows, len(runs)), make([][]Step, len(runs))
 	for l := range runs {
 		for _, run := range rowset.Union(runs[l]) {
-			steps := p.stepsIn(run, height, needs)
+			steps := StepsIn(run, p.TileRows, shape)
 			p.Runs[l] = append(p.Runs[l], kernels.Rows{Lo: steps[0].Tile.Lo, Hi: steps[len(steps)-1].Tile.Hi})
 			if l/lanes == member {
 				p.steps[l] = append(p.steps[l], steps...)
@@ -52,12 +54,14 @@ func (p *Stage) Widen(member, lanes, height int, needs func(chunkRow int) kernel
 	}
 }
 
-// stepsIn cuts a run of whole chunk rows into tiles. The last tile of each ends with the last row that it needs.
-func (p Stage) stepsIn(run kernels.Rows, height int, needs func(chunkRow int) kernels.Rows) (steps []Step) {
+// StepsIn cuts a run of whole chunk rows into tiles. The last tile of each ends with the last row that it needs.
+func StepsIn(run kernels.Rows, tileRows int, shape cascade.Shape) (steps []Step) {
+	height := shape.Chunk.Height
+	needs := func(row int) pyramid.Span { return shape.Needs(cascade.ChunkRow{Row: row}) }
 	next, counted := needs(run.Lo/height).Lo, run.Lo
 	for _, chunkRow := range rowset.Cut(rowset.Set{run}, height) {
 		end := needs(chunkRow.Lo / height).Hi
-		for _, tile := range rowset.Cut(rowset.Set{{Lo: next, Hi: end}}, p.TileRows) {
+		for _, tile := range rowset.Cut(rowset.Set{{Lo: next, Hi: end}}, tileRows) {
 			steps = append(steps, Step{tile, kernels.Rows{Lo: counted, Hi: min(tile.Hi, chunkRow.Hi)}, tile.Hi == end})
 			counted = steps[len(steps)-1].Counted.Hi
 		}

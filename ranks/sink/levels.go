@@ -69,6 +69,9 @@ func (s *levels) Open(ctx context.Context, g *group.Group, resumed bool) (o plan
 	}
 	s.todo = s.cascade.Missing(have)
 	for plane := 0; resumed && plane < s.cascade.Count(); plane++ {
+		if s.Table != nil && !have(cascade.TableOf(plane)) {
+			continue
+		}
 		p, top := s.cascade.Of(plane), s.cascade.Top(plane)
 		for row := range p.ChunkRows(0) {
 			if !s.todo.Wants(cascade.ChunkRow{Plane: plane, Row: row}) {
@@ -82,28 +85,31 @@ func (s *levels) Open(ctx context.Context, g *group.Group, resumed bool) (o plan
 // itemClaim is what a member has before a plan.
 type itemClaim struct {
 	Chunks    rowset.Set // the numbers of chunk rows
+	Tables    rowset.Set // planes
 	Fragments []cascade.Key
 	Complete  bool
 }
 
 func (s *levels) claim(keys []cascade.Key) (c itemClaim) {
-	var numbers []kernels.Rows
 	for _, k := range keys {
-		if n := s.cascade.Number(k.ChunkRow); k.IsFragment() {
+		switch n := s.cascade.Number(k.ChunkRow); {
+		case k.IsFragment():
 			c.Fragments = append(c.Fragments, k)
-		} else {
-			numbers = append(numbers, kernels.Rows{Lo: n, Hi: n + 1})
+		case k.IsChunks():
+			c.Chunks = append(c.Chunks, kernels.Rows{Lo: n, Hi: n + 1})
+		default:
+			c.Tables = append(c.Tables, kernels.Rows{Lo: k.Plane, Hi: k.Plane + 1})
 		}
 	}
-	c.Chunks, c.Complete = rowset.Union(numbers), s.finished
+	c.Chunks, c.Tables, c.Complete = rowset.Union(c.Chunks), rowset.Union(c.Tables), s.finished
 	return c
 }
 
 // survey returns a function that reports whether any member has an item, or finds it in the ledger.
 func (s *levels) survey(ctx context.Context) (have func(cascade.Key) bool, _ error) {
-	chunks, fragments := make([]bool, s.cascade.Len()), make(map[cascade.Key]bool)
+	chunks, others := make([]bool, s.cascade.Len()), make(map[cascade.Key]bool)
 	have = func(k cascade.Key) bool {
-		return fragments[k] || !k.IsFragment() && chunks[s.cascade.Number(k.ChunkRow)]
+		return others[k] || k.IsChunks() && chunks[s.cascade.Number(k.ChunkRow)]
 	}
 	add := func(own []cascade.Key) error {
 		claims, err := group.Allgather(ctx, s.group, s.claim(own))
@@ -112,7 +118,10 @@ func (s *levels) survey(ctx context.Context) (have func(cascade.Key) bool, _ err
 		}
 		for _, c := range claims {
 			for _, k := range c.Fragments {
-				fragments[k] = true
+				others[k] = true
+			}
+			for _, plane := range rowset.Cut(c.Tables, 1) {
+				others[cascade.TableOf(plane.Lo)] = true
 			}
 			for _, run := range c.Chunks {
 				for n := run.Lo; n < run.Hi; n++ {
@@ -134,7 +143,7 @@ func (s *levels) survey(ctx context.Context) (have func(cascade.Key) bool, _ err
 		return nil, err
 	}
 	for k, writer := range writers {
-		if k.Level == 0 {
+		if k.Level == 0 && k.IsChunks() {
 			s.adopted[k.ChunkRow] = writer
 		}
 	}
@@ -155,10 +164,9 @@ func (s *levels) Follow(ctx context.Context, p *plan.Plan) error {
 				s.left[b] = true
 			}
 		}
-		shape := s.cascade.Of(0)
-		p.Last().Widen(s.group.Rank(), p.Lanes, shape.Chunk.Height, func(row int) kernels.Rows {
-			return kernels.Rows(shape.Needs(cascade.ChunkRow{Row: row}))
-		})
+		if p.Plane != plan.AllPlanes {
+			p.Last().Widen(s.group.Rank(), p.Lanes, s.cascade.Of(p.Plane).Shape)
+		}
 	}
 	s.plan = *p
 	if s.group.Leaving == 0 {
@@ -259,13 +267,32 @@ func (s *levels) Finish(ctx context.Context) error {
 		if err := s.closeSeams(ctx); err != nil {
 			return err
 		}
-		if err := s.placePieces(ctx, s, s.to, slices.Collect(s.ownKeys), nil); err != nil {
+		if s.Table != nil {
+			if err := s.joinTables(ctx); err != nil {
+				return err
+			}
+		}
+		all, err := s.placePieces(ctx, s, s.to, slices.Collect(s.ownKeys), nil)
+		if err != nil {
 			return err
 		}
+		s.weigh(all)
 		s.finished = s.group.IsHead()
 	}
 	s.step("finish")
 	return s.end()
+}
+
+// weigh calls Config.Weigh.
+func (s *levels) weigh(all []piece) {
+	if s.Weigh == nil || !s.group.IsHead() {
+		return
+	}
+	bytes := make([]int64, s.cascade.Count())
+	for _, p := range all {
+		bytes[s.cascade.At(p.Key).Plane] += p.size()
+	}
+	s.Weigh(bytes)
 }
 
 // Close implements Sink.
@@ -289,7 +316,7 @@ func compareRows(a, b cascade.ChunkRow) int {
 // ownKeys yields the pieces that this member has.
 func (s *levels) ownKeys(yield func(int) bool) {
 	for _, k := range s.items() {
-		if !k.IsFragment() && !yield(s.cascade.Number(k.ChunkRow)) {
+		if k.IsChunks() && !yield(s.cascade.Number(k.ChunkRow)) {
 			return
 		}
 	}
@@ -308,7 +335,7 @@ func (s *levels) count() int { return s.cascade.Len() }
 
 func (s *levels) describe(key int) (p piece, err error) {
 	p.Key = key
-	if s.cascade.Folder == nil {
+	if s.cascade.Folder == nil || s.Weigh != nil {
 		p.Sizes, err = s.cascade.Sizes(s.cascade.At(key))
 	}
 	return p, err
@@ -318,6 +345,7 @@ func (s *levels) content(key int) storage.Content { return s.cascade.Encoded(s.c
 
 func (s *levels) frame(all []piece) (*raster.Frame, error) {
 	frame, err := s.cascade.Frame(func(b cascade.ChunkRow) ([]uint32, error) { return all[s.cascade.Number(b)].Sizes, nil })
+	s.Notify(frame.Notices)
 	return &frame, s.File.failure(err)
 }
 

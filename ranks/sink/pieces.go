@@ -51,24 +51,25 @@ type placer interface {
 }
 
 // placePieces completes OUTPUT. Until the head has done so, members keep their pieces, and a loss repeats these steps.
-// keys are those that this member has, and written describes those that it has put into OUTPUT earlier.
-func (m *member) placePieces(ctx context.Context, from source, to placer, keys []int, written []piece) error {
+// keys are those that this member has, and written describes those that it has put into OUTPUT earlier. The head
+// gets all pieces.
+func (m *member) placePieces(ctx context.Context, from source, to placer, keys []int, written []piece) ([]piece, error) {
 	if err := to.settle(ctx, keys); err != nil {
-		return err
+		return nil, err
 	}
 	mine := slices.Clone(written)
 	for _, key := range keys {
 		p, err := from.describe(key)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		mine = append(mine, p)
 	}
 	all, err := m.collect(ctx, mine, from.count())
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return to.place(ctx, all)
+	return all, to.place(ctx, all)
 }
 
 // collect gives the head all pieces by key, each with one member that has it.

@@ -210,7 +210,15 @@ func (s *levels) sendItem(ctx context.Context, tag comm.Tag, m itemMove) error {
 }
 
 func (s *levels) receiveItem(ctx context.Context, tag comm.Tag, m itemMove) error {
-	err := s.cascade.Put(m.Key, func(yield func([]byte, error) bool) {
+	if err := s.cascade.Put(m.Key, s.received(ctx, tag, m)); !errors.Is(err, cascade.ErrGone) {
+		return err
+	}
+	return nil
+}
+
+// received yields the pages that sendItem sends.
+func (s *levels) received(ctx context.Context, tag comm.Tag, m itemMove) cascade.Pages {
+	return func(yield func([]byte, error) bool) {
 		for {
 			b, err := s.group.RecvBytes(ctx, m.from, tag, math.MaxInt)
 			switch {
@@ -223,9 +231,5 @@ func (s *levels) receiveItem(ctx context.Context, tag comm.Tag, m itemMove) erro
 			}
 			return
 		}
-	})
-	if errors.Is(err, cascade.ErrGone) {
-		return nil
 	}
-	return err
 }

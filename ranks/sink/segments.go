@@ -86,7 +86,7 @@ func (s *segments) Finish(ctx context.Context) error {
 	if !s.inOrder && !s.complete {
 		keys, err := s.ownKeys()
 		if err == nil {
-			err = s.placePieces(ctx, s, s.to, keys, s.joined)
+			_, err = s.placePieces(ctx, s, s.to, keys, s.joined)
 		}
 		if err != nil {
 			return err

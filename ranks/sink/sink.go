@@ -6,6 +6,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"halorun/internal/raster"
+	"halorun/internal/raster/cascade"
 	"halorun/internal/storage"
 	"halorun/kernels"
 	"halorun/ranks/checkpoint"
@@ -35,7 +36,7 @@ type Sink interface {
 type Lanes func(ctx context.Context, g *errgroup.Group, take Consumer)
 
 // Consumer receives a computed tile from a lane, and returns memory for the rows of its next tile. rows may be more
-// than the tile has.
+// than the tile has. The rows of a stack are numbered plane by plane.
 type Consumer func(lane int, tile kernels.Rows, rows [][]byte) (next [][]byte, err error)
 
 // Config describes OUTPUT, and the process that writes it.
@@ -54,6 +55,14 @@ type Config struct {
 
 	SpillBytes    int64 // memory for what waits for its place; the rest goes to a scratch file
 	ChunkRowBytes int64 // memory in which all lanes together collect their chunk rows
+
+	// Table is nil unless each plane of a stack has a table. The head calls it before it completes OUTPUT, and it must
+	// take the tables in the order of their planes.
+	Table func(_ context.Context, of func(plane int) cascade.Pages) error
+	// Notify gets what the head has for the user about a stack's description.
+	Notify func(notices []string)
+	// Weigh, unless nil, gets the encoded size of each plane, on the head.
+	Weigh func(bytes []int64)
 
 	Life   context.Context // of the file, which outlasts epochs
 	Ledger *checkpoint.Ledger

@@ -21,15 +21,16 @@ type Table struct {
 	Probe meter.Probe
 }
 
-// Write is called by all members, each with the pages of its rows. count is the number of all objects.
-func (t Table) Write(ctx context.Context, g *group.Group, layout *objects.Layout, pages *objects.Pages, count uint32) error {
+// Merge is called by all members, each with the pages of its rows. count is the number of all objects. The head gets a
+// function that writes their table.
+func (t Table) Merge(ctx context.Context, g *group.Group, layout *objects.Layout, pages *objects.Pages, count uint32) (fill func(io.Writer) error, _ error) {
 	tag, mine := g.Tag(), pages.Source()
 	counts, err := group.Gather(ctx, g, mine.Counts)
 	if err != nil {
-		return fmt.Errorf("collect the measurements of all ranks: %w", err)
+		return nil, fmt.Errorf("collect the measurements of all ranks: %w", err)
 	}
 	if !g.IsHead() {
-		return mine.Each(func(piece []byte) error {
+		return nil, mine.Each(func(piece []byte) error {
 			t.Probe.Step("table", t.Stage)
 			return g.Send(ctx, g.Head, tag, piece)
 		})
@@ -41,11 +42,11 @@ func (t Table) Write(ctx context.Context, g *group.Group, layout *objects.Layout
 		}}
 	}
 	sources[g.Head] = mine
-	return t.replace(ctx, func(to io.Writer) error { return layout.Write(to, count, sources...) })
+	return func(to io.Writer) error { return layout.Write(to, count, sources...) }, nil
 }
 
-// replace replaces the content of the file by what fill writes.
-func (t Table) replace(ctx context.Context, fill func(io.Writer) error) error {
+// Replace replaces the content of the file by what fill writes.
+func (t Table) Replace(ctx context.Context, fill func(io.Writer) error) error {
 	failure := func(err error) error {
 		if err == nil {
 			return nil

@@ -87,7 +87,7 @@ func (s *Server) computeNow(w http.ResponseWriter, r *http.Request, p Picture, e
 		return nil, ErrLater
 	}
 	defer s.feeder.leave()
-	if err := s.room(e.onDisk(e.least)); err != nil {
+	if err := s.room(e.least); err != nil {
 		return nil, err
 	}
 	ctx, stop := s.watchDisk(r.Context(), e, 0)

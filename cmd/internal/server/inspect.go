@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -32,8 +33,7 @@ type estimate struct {
 	work, memory int64
 	// Bytes of the result without compression, and the bytes that its file has at least.
 	samples, least int64
-	pixels         int64     // that are read
-	stack          *stacking // nil unless the result is a stack
+	pixels         int64 // that are read
 
 	picture       *recipe.Picture
 	input, result size // result is that before trim
@@ -49,6 +49,30 @@ type size struct {
 // whole file. The error is a problem if the client is to blame.
 func (o *order) inspect(ctx context.Context, path, name string, sum []byte) (estimate, error) {
 	return o.inspectOps(ctx, path, name, sum, light)
+}
+
+// inspectAll is inspect within the limit for the pixels of all planes.
+func (o *order) inspectAll(ctx context.Context, path, name string, sum []byte) (estimate, error) {
+	e, err := o.forName(name).inspect(ctx, path, name, sum)
+	if err == nil && max(e.pixels, e.picture.ResultPixels()) > o.Read.MaxPixels {
+		err = tooManyPixels(name, o.Read.MaxPixels)
+	}
+	return e, err
+}
+
+// firstPage returns the order for the first page of the result of the file at path. pages is 0 unless the
+// result is a stack.
+func (o *order) firstPage(ctx context.Context, path, name string) (first order, pages int, err error) {
+	first = order{Recipe: o.Recipe}
+	e, err := o.inspect(ctx, path, name, nil)
+	if err != nil || e.picture.Stack == nil {
+		return first, 0, err
+	}
+	if first.Read.Scale == nil {
+		first.Read.Depth = cmp.Or(first.Read.Depth, raster.DepthKeep)
+	}
+	first.Read.Page, first.Read.LastPage = e.picture.Stack.Input.Page(0), 0
+	return first, e.picture.Stack.Input.Count, nil
 }
 
 // inspectOps is like inspect for the operations that ops makes of the chain.
@@ -71,25 +95,28 @@ func (o *order) inspectOps(ctx context.Context, path, name string, sum []byte, o
 		return e, err
 	}
 	job := ranks.Job{
-		Input: ranks.File{Name: name}, Output: ranks.File{Name: "a " + e.format}, Recipe: o.Recipe,
+		Input: ranks.File{Name: name}, Output: ranks.File{Name: "a " + e.format}, Recipe: o.recipe(),
 		Memory: math.MaxInt64, // only a rank knows how much it has
 	}
-	job.Ops, job.Format, job.Read = ops(chain), e.format, o.Read.Unmeasured()
+	job.Ops, job.Format, job.Read = ops(chain), e.format, job.Read.Unmeasured()
+	if o.AllPages && !raster.Named(e.format).Writes.Stacks {
+		return e, problemf(http.StatusBadRequest, "parameter page=all needs a result that holds many pages; use parameter format=tif, or choose one with parameter page=N")
+	}
 	p, err := job.Inspect(ctx, f)
 	if large, wrong := new(raster.SizeError), new(option.Error); errors.As(err, &large) || errors.As(err, &wrong) && wrong.Name == "max-pixels" {
 		return e, tooManyPixels(name, o.Read.MaxPixels)
 	}
 	if err != nil {
-		if wrong := new(raster.InputError); errors.As(err, &wrong) {
+		if wrong := new(raster.InputError); errors.As(err, &wrong) || errors.Is(err, raster.ErrStack) {
 			reason := strings.ReplaceAll(strings.TrimPrefix(err.Error(), name+": "), path, "the picture")
 			return e, problemf(http.StatusUnprocessableEntity, "%s: %s", name, forClient(reason))
 		}
 		return e, mistake(err)
 	}
 	e.input, e.result = size{p.Input.Width, p.Input.Height}, size{p.Output.Width, p.Output.Height}
-	e.pixels = int64(p.Input.Width) * int64(p.Input.Height) * int64(max(1, p.Input.Projected))
+	e.pixels = p.Pixels() * int64(max(1, p.Input.Projected))
 	e.work, e.memory, e.picture = p.Work(), p.AloneMemory(), p
-	e.samples = int64(p.Output.Width) * int64(p.Output.Height) * int64(p.Output.PixelBytes())
+	e.samples = p.ResultBytes()
 	if size, known := p.Output.Size(); known && len(job.Ops) == len(chain) {
 		e.least = size
 	}
@@ -106,7 +133,7 @@ func tooManyPixels(name string, limit int64) error {
 
 // picture returns the order for the ranks.
 func (o *order) picture(e estimate) Picture {
-	p := Picture{Recipe: o.Recipe, pixels: e.pixels, stack: e.stack}
+	p := Picture{Recipe: o.recipe(), pixels: e.pixels}
 	p.Format = e.format
 	return p
 }

@@ -106,7 +106,7 @@ func (s *Server) fill(ctx context.Context, j *store.Job, o *order, pictures []re
 		case err != nil:
 			return err
 		default:
-			deep = deep || e.stack != nil || !e.picture.Input.IsPlain()
+			deep = deep || e.picture.Stack != nil || !e.picture.Input.IsPlain()
 		}
 		j.Pictures = append(j.Pictures, p)
 	}

@@ -18,7 +18,16 @@ import (
 // Format, results have that of their input.
 type order struct {
 	recipe.Recipe
-	AllPages bool `json:"all_pages,omitempty"` // page=all; only firstPage and inspectAll heed it
+	AllPages bool `json:"all_pages,omitempty"` // page=all
+}
+
+// recipe returns what ranks get.
+func (o *order) recipe() recipe.Recipe {
+	r := o.Recipe
+	if o.AllPages {
+		r.Read.Planes = raster.AllPlanes
+	}
+	return r
 }
 
 // parseOrder reads the parameters of a request. They are named like the flags of 'halorun run'.

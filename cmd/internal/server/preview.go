@@ -46,7 +46,7 @@ func (s *Server) viewed(r *http.Request, v url.Values) (*viewed, error) {
 	if u.order, err = parseOrder(v, s.Limits); err != nil {
 		return nil, err
 	}
-	if u.order, u.pages, err = u.order.firstPage(r.Context(), u.path); err != nil {
+	if u.order, u.pages, err = u.order.firstPage(r.Context(), u.path, u.name); err != nil {
 		return nil, err
 	}
 	if u.chain, err = u.order.chain(); err != nil {

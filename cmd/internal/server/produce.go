@@ -59,7 +59,7 @@ func (s *Server) computeResult(ctx context.Context, j *store.Job, p Picture, e e
 	}
 	release()
 	freed := occupied(p.Input) // the result replaces the input
-	if release, err = s.promiseDisk(ctx, j, p.Number, max(*need, e.onDisk(e.least), 1)-freed); err != nil {
+	if release, err = s.promiseDisk(ctx, j, p.Number, max(*need, e.least, 1)-freed); err != nil {
 		return nil, err
 	}
 	defer release()
@@ -70,7 +70,7 @@ func (s *Server) computeResult(ctx context.Context, j *store.Job, p Picture, e e
 	if size := occupied(p.Output); err == nil && size > freed {
 		*need, err = size, s.room(-freed)
 	} else if isDiskFull(err) {
-		*need = min(e.onDisk(e.samples), max(0, spare)+freed+1)
+		*need = min(e.samples, max(0, spare)+freed+1)
 	}
 	return notices, err
 }
@@ -82,11 +82,7 @@ func (s *Server) compute(ctx context.Context, p Picture) (notices []string, err 
 	defer cancel(nil)
 	defer context.AfterFunc(s.ctx, func() { cancel(context.Cause(s.ctx)) })()
 	end := s.volume.begin(p.pixels)
-	if p.stack != nil {
-		notices, err = s.doStack(ctx, p)
-	} else {
-		notices, err = s.do(ctx, p)
-	}
+	notices, err = s.do(ctx, p)
 	end(err)
 	if errors.As(err, new(*problem)) {
 		return nil, err

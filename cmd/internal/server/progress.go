@@ -30,9 +30,6 @@ func (p *progress) look(ranks []Rank) {
 	p.now = make(map[int]float64)
 	for _, r := range ranks {
 		for _, w := range r.Pictures {
-			if w.stack != nil {
-				w.Part = float64(w.stack.done.Load()) / float64(w.stack.pages)
-			}
 			if w.Job == p.job {
 				p.now[w.Number] = math.Round(1000*w.Part) / 1000
 			}

@@ -60,8 +60,7 @@ type Picture struct {
 
 	Time time.Duration // most time for computing it
 
-	pixels int64     // of the input
-	stack  *stacking // that this is, or is a page of; or nil
+	pixels int64 // of the input
 }
 
 // PictureError says why a picture cannot be computed. Clients see it.

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"math"
 	"net/http"
 	"sync"
@@ -115,7 +116,7 @@ func (s *Server) promiseStored(ctx context.Context, j *store.Job, picture int, s
 // spare. The size of a compressed result is not known before it is written.
 func (s *Server) watchDisk(ctx context.Context, e estimate, floor int64) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	if e.onDisk(e.samples) > s.spare()/window { // otherwise all pictures under way fit
+	if e.samples > s.spare()/window { // otherwise all pictures under way fit
 		go func() {
 			for tick := time.Tick(100 * time.Millisecond); ctx.Err() == nil; <-tick {
 				if s.spare() < floor {

@@ -34,7 +34,7 @@ func (s *Server) uploadThumbnail(w http.ResponseWriter, r *http.Request) error {
 	}
 	path := info.Storage[filestore.StorageKeyPath]
 	o.Format = "tiff" // which holds a stack
-	if o, _, err = o.firstPage(r.Context(), path); err != nil {
+	if o, _, err = o.firstPage(r.Context(), path, info.MetaData[nameKey]); err != nil {
 		return err
 	}
 	w.Header().Set("Cache-Control", unchanging)

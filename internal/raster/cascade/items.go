@@ -1,7 +1,10 @@
 package cascade
 
 import (
+	"bufio"
+	"cmp"
 	"errors"
+	"io"
 	"iter"
 	"maps"
 	"slices"
@@ -70,6 +73,28 @@ func (s *Items) Put(k Key, pages Pages) error {
 	}
 	s.add(k, it)
 	return nil
+}
+
+// Fill keeps what fill writes, which must not be empty, as an item.
+func (s *Items) Fill(k Key, fill func(io.Writer) error) error {
+	return s.Put(k, func(yield func([]byte, error) bool) {
+		w := bufio.NewWriterSize(pageWriter(yield), 64<<10)
+		if err := cmp.Or(fill(w), w.Flush()); err != nil && !errors.Is(err, errEnough) {
+			yield(nil, err)
+		}
+	})
+}
+
+// pageWriter yields what is written.
+type pageWriter func([]byte, error) bool
+
+var errEnough = errors.New("no more pages are wanted")
+
+func (yield pageWriter) Write(b []byte) (int, error) {
+	if !yield(b, nil) {
+		return 0, errEnough
+	}
+	return len(b), nil
 }
 
 // Adopt keeps an item of a checkpoint.

@@ -231,8 +231,8 @@ func (l *Lane) encode(ctx context.Context, b ChunkRow) (err error) {
 			l.page = l.page[:0]
 		}
 	}
-	table, _ := binary.Append(nil, binary.LittleEndian, sizes) // numbers have a fixed size
-	if err = l.c.grow(it, table); err != nil {
+	first, _ := binary.Append(nil, binary.LittleEndian, sizes) // numbers have a fixed size
+	if err = l.c.grow(it, first); err != nil {
 		return err
 	}
 	last := len(it.pages) - 1

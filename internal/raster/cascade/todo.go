@@ -16,13 +16,20 @@ type Key struct {
 	From int
 }
 
-const encoded = -1
+// Values of Key.From for items that are not fragments.
+const encoded, table = -1, -2
+
+// TableOf returns the key of a plane's table of objects, which a Cascade only keeps.
+func TableOf(plane int) Key { return Key{ChunkRow{Plane: plane}, table} }
+
+// IsChunks reports whether the item has encoded chunks.
+func (k Key) IsChunks() bool { return k.From == encoded }
 
 // Chunks returns the key of the chunk row's encoded chunks.
 func (b ChunkRow) Chunks() Key { return Key{b, encoded} }
 
 // IsFragment reports whether the item has pixels.
-func (k Key) IsFragment() bool { return k.From != encoded }
+func (k Key) IsFragment() bool { return k.From >= 0 }
 
 // Shape is the arithmetic of a pyramid.
 type Shape struct {
@@ -108,7 +115,7 @@ func (s Shape) products(b ChunkRow) (keys []Key) {
 // has reports whether the pyramid has such an item.
 func (s Shape) has(k Key) bool {
 	return 0 <= k.Level && k.Level < len(s.Levels) && 0 <= k.Row && k.Row < s.ChunkRows(k.Level) &&
-		(!k.IsFragment() || k.Level > 0 && k.From >= 0 && s.hasFragment(k))
+		(k.IsChunks() || k == TableOf(k.Plane) || k.IsFragment() && k.Level > 0 && s.hasFragment(k))
 }
 
 // Todo says what is left to do for each chunk row.

@@ -1,0 +1,114 @@
+package job
+
+import (
+	"cmp"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"sync"
+
+	"halorun/internal/raster"
+	"halorun/internal/recipe"
+	"halorun/internal/rowset"
+	"halorun/internal/storage"
+	"halorun/kernels"
+	"halorun/ranks/folder"
+)
+
+// Reports, logs and plans count each plane of a stack as a picture.
+
+// shownOps returns the operations of a stack as users see them.
+func (o *Options) shownOps(p *recipe.Picture) []string {
+	r := o.Recipe
+	if r.Ops, r.Format = p.Ops, p.Output.Format; r.Read.Scale == nil {
+		r.Read.Depth = cmp.Or(r.Read.Depth, raster.DepthKeep)
+	}
+	return r.Shown()
+}
+
+// planPlanes returns what Run would do with the planes of a stack.
+func (r *run) planPlanes(p *picture) *ManyPlan {
+	plan := &ManyPlan{Pictures: p.Stack.Input.Count, Bytes: p.job.InputID.Size, Ops: r.report.Ops, Size: len(r.Launch.Placement)}
+	if set := p.job.Input.Links; set != nil {
+		plan.Bytes = set.Bytes
+	}
+	input := r.absoluteInput()
+	for plane := range plan.Pictures {
+		plan.Outputs = append(plan.Outputs, PlannedPicture{input, p.Stack.Input.Page(plane), filepath.Base(r.Output), plan.Bytes})
+	}
+	return plan
+}
+
+func (o *Options) absoluteInput() string {
+	if input, err := storage.Abs(o.Input); err == nil && o.Input != "-" {
+		return input
+	}
+	return o.Input
+}
+
+// reportPlanes adds to the report and the log what the ranks have done with the planes. failure is the job's error.
+func (r *run) reportPlanes(s *recipe.Stack, log *picturesLog, failure error) error {
+	var resumed, finished rowset.Set
+	for _, p := range r.report.processes {
+		resumed, finished = rowset.Union(resumed, p.Resumed), rowset.Union(finished, p.Finished)
+	}
+	if failure == nil {
+		finished = rowset.Set{{Hi: s.Input.Count}}
+	}
+	failed := failedPage(failure)
+	r.report.Pictures = &PicturesReport{Done: finished.Without(resumed).Len(), Resumed: resumed.Len(), Failed: min(failed, 1)}
+	input := r.absoluteInput()
+	for plane := 0; log != nil && plane < s.Input.Count; plane++ {
+		one, in := kernels.Rows{Lo: plane, Hi: plane + 1}, s.Plane(plane).Input
+		line := &folder.Record{In: input, Page: s.Input.Page(plane), State: folder.Done, Width: in.Width, Height: in.Height}
+		for _, p := range r.report.processes {
+			line.Seconds += p.PlaneSeconds[plane]
+			line.Bytes = max(line.Bytes, p.PlaneBytes[plane])
+			if p.Finished.Has(one) {
+				line.Rank = p.rank
+			}
+		}
+		for _, n := range s.Plane(plane).Input.Notices {
+			line.Notices = append(line.Notices, r.Words(n))
+		}
+		switch {
+		case line.Page == failed:
+			line.State, line.Kind, line.Reason = folder.Failed, failureKind(failure), r.Words(Message(failure))
+		case resumed.Has(one):
+			line.State = "resumed"
+		case !finished.Has(one):
+			continue
+		}
+		log.write(line, filepath.Base(r.Output))
+	}
+	return log.failure()
+}
+
+var pageInError = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?:^|: )page (\d+): `) })
+
+// failedPage returns the page that an error is about, or 0. The errors of ranks arrive as text.
+func failedPage(err error) (page int) {
+	if err == nil {
+		return 0
+	}
+	if found := pageInError().FindStringSubmatch(Message(err)); found != nil {
+		page, _ = strconv.Atoi(found[1]) // 0 if it is too long for a page
+	}
+	return page
+}
+
+func failureKind(err error) string {
+	if InUserCode(err) {
+		return folder.CodeFailed
+	}
+	return folder.BadData
+}
+
+// stackNotices returns what the head has found while it described a stack.
+func (r *Report) stackNotices() (all []string) {
+	for _, p := range r.processes {
+		all = append(all, slices.DeleteFunc(p.Notices, func(n string) bool { return slices.Contains(all, n) })...)
+	}
+	return all
+}

@@ -1,0 +1,107 @@
+package plan
+
+import (
+	"math"
+	"slices"
+	"sort"
+
+	"halorun/internal/rowset"
+	"halorun/internal/tilesize"
+	"halorun/kernels"
+)
+
+// regionPlan gives each lane one share of a stack's rows, by their bytes. A border moves to where a turn of a layer
+// begins if that costs a lane at most a sixteenth of its share. Otherwise ranks send each other decoded rows.
+func regionPlan(s kernels.Stage, j Job, need rowset.Set) Stage {
+	lanes, units := j.Ranks*j.Lanes, j.Regions.Units(need)
+	p := Stage{TileRows: j.rows(0, tilesize.Rows(s)), Runs: make([][]kernels.Rows, lanes)}
+	before, opening := make([]float64, len(units)+1), []int{len(units)}
+	for i, u := range slices.Backward(units) {
+		if u.Opens {
+			opening = append(opening, i)
+		}
+	}
+	slices.Reverse(opening)
+	for i, u := range units {
+		before[i+1] = before[i] + float64(u.Bytes)
+	}
+	weights, all, first := j.weightsBefore(), before[len(units)], 0
+	for l := range lanes {
+		want := weights[l+1] / weights[lanes] * all
+		off := func(i int) float64 { return math.Abs(before[i] - want) }
+		end := nearest(len(before), off, sort.SearchFloat64s(before, want))
+		open := opening[nearest(len(opening), func(i int) float64 { return off(opening[i]) }, sort.SearchInts(opening, end))]
+		if off(open) <= all/float64(lanes)/16 {
+			end = open
+		}
+		for ; first < end; first++ {
+			p.Runs[l] = rowset.Set(p.Runs[l]).With(units[first].Rows)
+		}
+	}
+	return p
+}
+
+// nearest returns i or i-1, whichever is below n and less far off.
+func nearest(n int, off func(int) float64, i int) int {
+	if i == n || i > 0 && off(i-1) < off(i) {
+		return i - 1
+	}
+	return i
+}
+
+// ShareChunkRows returns by member the chunk rows of INPUT that it decodes, given the rows that each reads. Members
+// share those that several read, in proportion to how much of them they read.
+func ShareChunkRows(reads []rowset.Set, height int) []rowset.Set {
+	touched, borders := make([]rowset.Set, len(reads)), []int{}
+	for m, rows := range reads {
+		for _, run := range rows {
+			touched[m] = touched[m].With(kernels.Rows{Lo: run.Lo / height * height, Hi: (run.Hi + height - 1) / height * height})
+		}
+		for _, run := range touched[m] {
+			borders = append(borders, run.Lo, run.Hi)
+		}
+	}
+	borders = slices.Compact(slices.Sorted(slices.Values(borders)))
+	of := make([]rowset.Set, len(reads))
+	for i := 1; i < len(borders); i++ {
+		var readers []int
+		part := kernels.Rows{Lo: borders[i-1], Hi: borders[i]}
+		for m := range reads {
+			if touched[m].Has(part) {
+				readers = append(readers, m)
+			}
+		}
+		if len(readers) == 1 {
+			of[readers[0]] = of[readers[0]].With(part)
+		} else if len(readers) > 1 {
+			for _, row := range rowset.Cut(rowset.Set{part}, height) {
+				m := decoder(reads, readers, row)
+				of[m] = of[m].With(row)
+			}
+		}
+	}
+	return of
+}
+
+// decoder chooses one of the readers of a chunk row. One that reads only a halo of it is not chosen.
+func decoder(reads []rowset.Set, readers []int, row kernels.Rows) int {
+	counts, sum := make([]int, len(readers)), 0
+	for i, m := range readers {
+		counts[i] = reads[m].Within(row).Len()
+	}
+	most := slices.Max(counts)
+	for i, n := range counts {
+		if 4*n < most {
+			counts[i] = 0
+		}
+		sum += counts[i]
+	}
+	_, place := math.Modf(float64(float64(row.Lo/row.Len()) * math.Phi)) // spreads successive chunk rows evenly
+	at := int(place * float64(sum))
+	for i, n := range counts {
+		if at -= n; at < 0 {
+			return readers[i]
+		}
+	}
+	return readers[len(readers)-1]
+}

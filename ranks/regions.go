@@ -1,0 +1,119 @@
+package ranks
+
+import (
+	"context"
+	"io"
+	"io/fs"
+	"slices"
+	"time"
+
+	"halorun/comm"
+	"halorun/internal/recipe"
+	"halorun/internal/regions"
+	"halorun/internal/rowset"
+	"halorun/internal/tilesize"
+	"halorun/kernels"
+	"halorun/ranks/group"
+	"halorun/ranks/meter"
+	"halorun/ranks/plan"
+)
+
+// scatterRegions is scatter for the regions of a stack. One member decodes each chunk row, for all planes that share it,
+// and sends others what they need of it. Planes that differ in size or chunks are read by themselves.
+func (r *Rank) scatterRegions(ctx context.Context, use func(context.Context, supply) error) error {
+	stack, lanes := r.image.Stack, r.plan.Lanes
+	s := supply{kind: meter.Read, step: "read", owned: make([]rowset.Set, r.world.Size()), asks: r.plan.Readers}
+	s.reads, s.rowBytes = make([][]kernels.Rows, len(r.plan.Stages[0].Runs)), stack.Forms[0].Stages[0].In.RowBytes()
+	if stack.Strip == nil {
+		return use(ctx, s)
+	}
+	byMember := make([]rowset.Set, r.world.Size())
+	for l, runs := range r.plan.Stages[0].Runs {
+		s.reads[l] = stack.Reads(runs)
+		byMember[l/lanes] = rowset.Union(byMember[l/lanes], s.reads[l])
+	}
+	s.owned = plan.ShareChunkRows(byMember, stack.Strip.Tall().Height)
+	for m, runs := range s.owned {
+		for _, rows := range runs {
+			s.have = append(s.have, comm.Placed{Rank: m, Rect: group.Rect(rows, s.rowBytes)})
+		}
+	}
+	self := r.world.Rank()
+	if !r.plan.Stages[0].Computes(self, lanes) {
+		return use(ctx, s)
+	}
+	wanted := make([][]kernels.Rows, len(s.reads))
+	for l, reads := range s.reads {
+		wanted[l] = rowset.Set(reads).And(s.owned[self])
+	}
+	cache, done := r.source.Stack().Cache(stack.Strip, recipe.Spans(slices.Concat(wanted...)), stack.Forms[0].Columns, r.heldBytes())
+	defer done()
+	defer cache.Close(fs.ErrClosed)
+	s.begin = r.using(cache)
+	s.read = func(lane int) kernels.Reader {
+		return cache.Ranger(recipe.Spans(rowset.Union(wanted[self*lanes+lane])))
+	}
+	s.lend = func(y int, dst [][]byte) error {
+		r.probe.Step("scatter", 0)
+		defer r.meter.Time(meter.Read)()
+		return cache.Take(y, dst)
+	}
+	return use(ctx, s)
+}
+
+// runRegions is run for the regions of a stack.
+func (w *laneWork) runRegions(ctx context.Context, runs []kernels.Rows) error {
+	stack := w.image.Stack
+	l := &recipe.Lane{Caller: w.job.Caller, Watcher: &w.tally.watcher, Room: w.laneRoom()}
+	feed := &recipe.Feed{Planes: w.source.Stack(), Memory: max(1, w.heldBytes()/int64(w.plan.Lanes))}
+	if stack.Strip != nil {
+		feed.Tall = w.reader.rows
+	}
+	for _, run := range runs {
+		number := run.Lo
+		for region := range stack.Order.Regions(run) {
+			if err := w.computeRegion(ctx, l, feed, region, number); err != nil {
+				return err
+			}
+			number += region.Len()
+		}
+	}
+	return nil
+}
+
+// computeRegion computes a region whose first row has the given number in the plan.
+func (w *laneWork) computeRegion(ctx context.Context, l *recipe.Lane, feed *recipe.Feed, region regions.Region, number int) error {
+	stack := w.image.Stack
+	p, tileRows := stack.Plane(region.Plane), w.plan.Stages[0].TileRows
+	if w.job.TileRows == 0 { // planes may differ in width
+		tileRows = min(tileRows, tilesize.Rows(p.Stages[len(p.Stages)-1]))
+	}
+	steps := plan.StepsIn(region.Rows, tileRows, stack.Out.Of(region.Plane).Shape)
+	tiles := make([]kernels.Rows, len(steps))
+	for i, s := range steps {
+		tiles[i] = s.Tile
+	}
+	l.Put = func(_ int, rows [][]byte) error {
+		s := steps[0]
+		steps = steps[1:]
+		s.Ends = s.Ends && (p.Streams() || len(steps) == 0) // the rest of a plane would cost as much as all of it
+		w.countTile(0, kernels.Rows{Lo: number, Hi: number + s.Counted.Len()})
+		number += s.Counted.Len()
+		if _, err := w.finish(s, stack.Out.Top(region.Plane), rows); err != nil || len(steps) == 0 {
+			return err
+		}
+		return w.begin(ctx)
+	}
+	if p.HasTable() {
+		l.Table = func(fill func(io.Writer) error) error { return w.keepTable(region.Plane, fill) }
+	}
+	if err := w.begin(ctx); err != nil {
+		return err
+	}
+	began := time.Now()
+	if err := stack.Compute(ctx, l, feed, region, tiles); err != nil {
+		return err
+	}
+	w.tally.work(region.Plane, time.Since(began), region.Hi == p.Output.Height)
+	return nil
+}

@@ -1,0 +1,158 @@
+package ranks
+
+import (
+	"context"
+	"time"
+
+	"halorun/internal/recipe"
+	"halorun/internal/regions"
+	"halorun/internal/rowset"
+	"halorun/kernels"
+	"halorun/ranks/plan"
+)
+
+// A plan for a stack has one of two subjects:
+//
+//   - The regions of all planes, as the rows of one tall picture (regions.go). A plane that needs a decision or user code
+//     is one region, which one lane resolves without messages.
+//   - One such plane, if it is large and too few are left to keep all lanes busy. Ranks share it like any picture.
+//
+// The sink always has the whole stack, and what it lacks decides the next subject. All members know that, so they agree.
+
+// subject is what a plan computes.
+type subject struct {
+	picture *recipe.Picture
+	plane   int       // of a stack, or plan.AllPlanes; 0 for a picture
+	turned  time.Time // when it began
+}
+
+// planeStages separates the stages of different planes in the ledger.
+const planeStages = 1 << 10
+
+// recorded returns the number under which the results of a stage are recorded.
+func (s subject) recorded(stage int) int { return s.plane*planeStages + stage }
+
+// top returns the sink's number for the first row of a plane that ranks share.
+func (r *Rank) top() int {
+	if r.image.Stack == nil {
+		return 0
+	}
+	return r.image.Stack.Out.Top(r.plane)
+}
+
+// lacking returns the regions that OUTPUT lacks. done is as in plan.Output.
+func lacking(s *recipe.Stack, done rowset.Set) (all []regions.Region) {
+	for _, run := range (rowset.Set{{Hi: s.Order.Len()}}).Without(done) {
+		for plane := s.Out.PlaneAt(run.Lo); s.Out.Top(plane) < run.Hi; plane++ {
+			top := s.Out.Top(plane)
+			all = append(all, regions.Region{Plane: plane, Rows: kernels.Rows{Lo: run.Lo - top, Hi: run.Hi - top}.Clamp(s.Out.Top(plane+1) - top)})
+		}
+	}
+	return all
+}
+
+// chooseSubject decides what the next plan of a stack computes, unless keep is set. It translates what the sink has
+// reported into the rows of that subject.
+func (r *Rank) chooseSubject(out *plan.Output, keep bool) {
+	s := r.image.Stack
+	left := lacking(s, out.Done)
+	var planes rowset.Set
+	for _, region := range left {
+		planes = planes.With(kernels.Rows{Lo: region.Plane, Hi: region.Plane + 1})
+	}
+	r.lackingRows = s.Order.Len() - out.Done.Len()
+	if r.plans == 0 && r.world.Epoch() == firstEpoch && r.world.IsHead() {
+		r.tally.resume(rowset.Set{{Hi: s.Input.Count}}.Without(planes))
+	}
+	switch {
+	case keep:
+	case len(left) > 0 && r.sharesPlane(s.Plane(left[0].Plane), planes.Len()):
+		r.turnTo(subject{picture: s.Plane(left[0].Plane), plane: left[0].Plane})
+	default:
+		r.turnTo(subject{picture: r.image.Tall(), plane: plan.AllPlanes})
+	}
+	if r.plane == plan.AllPlanes {
+		out.Done = rowset.Set{{Hi: s.Order.Len()}}.Without(s.Order.Numbers(left))
+		out.ChunkHeight = s.Order.Turn()
+		return
+	}
+	top, done := r.top(), out.Done
+	out.Done, out.ChunkHeight = nil, s.Out.Of(r.plane).Chunk.Height
+	for _, run := range done.Within(kernels.Rows{Lo: top, Hi: s.Out.Top(r.plane + 1)}) {
+		out.Done = append(out.Done, kernels.Rows{Lo: run.Lo - top, Hi: run.Hi - top})
+	}
+}
+
+// sharesPlane reports whether all ranks should compute a plane together, which is the first of some that are left.
+func (r *Rank) sharesPlane(p *recipe.Picture, left int) bool {
+	if strip := r.image.Stack.Strip; p.Streams() || !p.Direct || strip != nil && strip.Depth > 1 {
+		return false
+	}
+	workers := r.world.Staying() * r.job.lanes()
+	large := int64(p.Input.Width)*int64(p.Input.Height) > r.job.Large
+	for _, s := range p.Stages {
+		if g := s.Grid(); g != nil {
+			workers, large = r.world.Staying(), g.Down() > 1
+		}
+	}
+	rounds := (left + workers - 1) / workers
+	return large && 5*left <= 4*rounds*workers // whole planes would leave a fifth of the time unused
+}
+
+// turnTo begins another subject. The results of the same one stay.
+func (r *Rank) turnTo(s subject) {
+	if r.picture != nil && s.plane == r.plane {
+		return
+	}
+	for _, d := range r.decisions {
+		d.close()
+	}
+	r.subject, r.decisions, r.runs, r.measured = s, make([]*stageDecision, len(s.picture.Stages)), nil, false
+	r.turned = time.Now()
+	r.openGrids()
+}
+
+// caller returns the job's Caller for the subject.
+func (r *Rank) caller() recipe.Caller {
+	c := r.job.Caller
+	if s := r.image.Stack; s != nil {
+		c.Page = s.Input.Page(r.plane)
+	}
+	return c
+}
+
+// nextSubject plans what is left of a stack after one of its planes, and reports whether it did.
+func (r *Rank) nextSubject(ctx context.Context) (bool, error) {
+	if r.image.Stack == nil || r.plane == plan.AllPlanes {
+		return false, nil
+	}
+	r.tally.work(r.plane, time.Since(r.turned), r.world.Rank() == 0)
+	if err := r.job.Gate.enter(ctx); err != nil {
+		return false, err
+	}
+	defer r.job.Gate.leave()
+	return true, r.prepare(ctx, false)
+}
+
+// onPlane returns work with the source turned to the plane that ranks share, if there is one.
+func (r *Rank) onPlane(work func(context.Context) error) func(context.Context) error {
+	if r.image.Stack == nil || r.plane == plan.AllPlanes {
+		return work
+	}
+	return func(ctx context.Context) error {
+		if r.source == nil {
+			return work(ctx)
+		}
+		first := r.source.Reader
+		plane, err := first.Stack().Plane(r.plane)
+		if err != nil {
+			return err
+		}
+		r.source.Reader = plane
+		defer func() {
+			r.source.Reader = first
+			plane.Close()
+		}()
+		return work(ctx)
+	}
+}

@@ -54,8 +54,6 @@ type Decoding struct {
 	names     []string                // of files that have the format whatever they begin with
 	parse     func(*io.SectionReader, Options) (*header, error)
 	pages     func(*io.SectionReader) (int, error) // nil: there is always one
-	// planes is for formats with pages other than TIFF. Pages that differ only along z follow each other.
-	planes func(*io.SectionReader) (metadata.Planes, error)
 	// stack returns the stored planes of a format with pages.
 	stack func(file, Options) (planeSource, error)
 	// describe is for files that parse refuses or does not describe fully. It may be nil.

@@ -67,9 +67,6 @@ type Options struct {
 	Known *StackInfo `json:"-"`
 	Index []byte     `json:"-"`
 
-	// MeasuredPages is the number of pages, from Page on, that give the range of a Scale that is Auto; 0 is 1.
-	MeasuredPages int `json:"measured_pages,omitempty"`
-
 	// Keeps makes DepthKeep the default for all pictures. Otherwise it is that only for pictures which
 	// cannot become grey or RGB of 8 bits without further options.
 	Keeps bool `json:"-"`
@@ -109,7 +106,6 @@ type Options struct {
 	pool         *filePool                     // of a list; may be nil
 	nest         *nest                         // nil unless the file is a source of a VRT
 	adapt        func(*header, *Options) error // changes a parsed header before its samples are chosen; may be nil
-	pageAt       uint64                        // as tiff.Options.At
 	parsed       any                           // header.parsed of another page of the file; may be nil
 	flattensLast func(dtype.Type) bool         // whether the caller puts Background behind the result
 	format       string                        // of the output, if it is known; for notices about alpha

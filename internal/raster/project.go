@@ -1,85 +1,210 @@
 package raster
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
+	"strings"
 
 	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/tiff"
 	"halorun/internal/option"
-	"halorun/internal/storage"
 )
 
-// zStacks returns the stored pages of each page that Options.Project leaves.
-func (f file) zStacks() (stacks [][]tiff.Page, axes bool, err error) {
-	if f.Reads.pages == nil {
-		return nil, false, option.Errorf("project", " works only with the pages of a TIFF or Zarr, not with %s", f.Title)
-	}
-	if f.Reads.planes != nil {
-		planes, err := f.Reads.planes(f.src)
-		pages := make([]tiff.Page, len(planes.Places))
-		for i := range pages {
-			pages[i].Number = i + 1
-		}
-		return slices.Collect(slices.Chunk(pages, max(1, planes.Z.Size))), !planes.Guessed, err
-	}
-	if stacks, axes, err = tiff.ZStacks(f.src); err != nil {
-		err = option.Errorf("project", ": %v", err)
-	}
-	return stacks, axes, err
+// Methods of Options.Project.
+const (
+	ProjectMax, ProjectMin, ProjectMean   = "max", "min", "mean"
+	ProjectMedian, ProjectSum, ProjectStd = "median", "sum", "std"
+)
+
+// ProjectMethods lists the methods of Options.Project.
+func ProjectMethods() []string {
+	return []string{ProjectMax, ProjectMin, ProjectMean, ProjectMedian, ProjectSum, ProjectStd}
 }
 
-// FirstPages returns the first stored page, from 1, of each page that Options.Project leaves.
-func FirstPages(in storage.File) (pages []int, err error) {
-	f, err := recognise(in, Options{Bands: []int{1}}) // as in Pages
+// ParseProject checks a value of Options.Project, which is [AXIS:]METHOD.
+func ParseProject(s string) (string, error) {
+	if _, method := splitProject(s); !slices.Contains(ProjectMethods(), method) {
+		return "", option.Errorf("project", " %.20q: use %s; z: or t: before it names the axis", s, enumerate(ProjectMethods(), "or"))
+	}
+	return s, nil
+}
+
+// splitProject returns the parts of Options.Project. The axis may be "".
+func splitProject(s string) (axis, method string) {
+	if strings.HasPrefix(s, "z:") || strings.HasPrefix(s, "t:") {
+		return s[:1], s[2:]
+	}
+	return "", s
+}
+
+// projected is the view of Options.Project. Each plane has the metadata of the first one that it reduces.
+type projected struct {
+	Arrangement
+	source       planeSource
+	file         file
+	axis, method string
+	stacks       [][]int // the planes of the source for each plane, in the order of their first ones
+	guessed      bool    // the file names no axes
+}
+
+func (f file) projected(source planeSource, o Options) (planeSource, error) {
+	all := source.arrangement()
+	p := &projected{Arrangement: Arrangement{Alike: all.Alike, Notices: all.Notices, Index: all.Index}, source: source, file: f}
+	p.axis, p.method = splitProject(o.Project)
+	p.axis = cmp.Or(p.axis, o.usualAxis(all))
+	p.guessed = len(all.Series) > 0 && all.Series[0].Guessed
+	if all.Count == 1 && f.Reads.pages == nil && o.Axes == "" && o.Along == "" {
+		return nil, option.Errorf("project", " works only with the pages of a TIFF or Zarr, not with %s; "+
+			"option axes names the planes of an array, and option stack joins files", f.Title)
+	}
+	switch {
+	case all.Series == nil:
+		return nil, option.Errorf("project", ": %s; name the axes with option axes", all.NoAxes)
+	case p.axis == "t" && p.guessed && all.Series[0].T.Size <= 1 && all.Count > 1:
+		return nil, option.Errorf("project", " %s: the file names no axis t; name it with option axes, such as option axes=tyx", o.Project)
+	}
+	p.findStacks()
+	p.Count = len(p.stacks)
+	p.setLayers()
+	p.Projected = p.axis == "z"
+	for i := 0; i < p.Count && p.Projected && all.Pages != nil; i++ {
+		p.Pages = append(p.Pages, all.Pages[p.stacks[i][0]])
+	}
+	return p, nil
+}
+
+// usualAxis returns the axis of a projection that names none.
+func (o Options) usualAxis(a *Arrangement) string {
+	named := o.Along + o.Axes
+	if named == "" || strings.Contains(named, "z") || slices.ContainsFunc(a.Series, func(s metadata.Series) bool { return s.Z.Size > 1 }) {
+		return "z"
+	}
+	return "t"
+}
+
+// findStacks sets stacks and the series.
+func (p *projected) findStacks() {
+	type stack struct {
+		series int
+		at     metadata.Place
+		planes []int
+	}
+	var stacks []stack
+	all := p.source.arrangement()
+	for n, series := range all.Series {
+		found := make(map[metadata.Place]int)
+		for i, at := range series.Places {
+			*placeAlong(&at, p.axis) = 0
+			k, ok := found[at]
+			if !ok {
+				k, found[at] = len(stacks), len(stacks)
+				stacks = append(stacks, stack{series: n, at: at})
+			}
+			stacks[k].planes = append(stacks[k].planes, series.Plane(i))
+		}
+		if p.axis == "z" {
+			series.Z, series.Guessed = metadata.Axis{Size: 1}, false
+		} else {
+			series.T = metadata.Axis{Size: 1}
+		}
+		series.Places, series.Of = nil, nil
+		p.Series = append(p.Series, series)
+	}
+	for _, s := range stacks {
+		slices.Sort(s.planes)
+	}
+	slices.SortFunc(stacks, func(a, b stack) int { return a.planes[0] - b.planes[0] })
+	for plane, s := range stacks {
+		series := &p.Series[s.series]
+		p.stacks, series.Places = append(p.stacks, s.planes), append(series.Places, s.at)
+		if len(p.Series) > 1 {
+			series.Of = append(series.Of, plane)
+		}
+	}
+	p.Groups = all.Groups
+}
+
+// placeAlong returns the coordinate for an axis: z, c or t.
+func placeAlong(at *metadata.Place, axis string) *int {
+	switch axis {
+	case "c":
+		return &at.C
+	case "t":
+		return &at.T
+	}
+	return &at.Z
+}
+
+// setLayers puts planes into one layer if their stacks pass through the same layers of the source.
+func (p *projected) setLayers() {
+	all, first := p.source.arrangement(), make([]int, p.Count)
+	for i, stack := range p.stacks {
+		first[i] = stack[0]
+	}
+	var models [][]int // the first stack of each layer
+	layers := all.layersOf(first)
+	for plane, layer := range layers {
+		if layer == len(models) {
+			models = append(models, p.stacks[plane])
+		}
+		if !slices.EqualFunc(models[layer], p.stacks[plane], func(a, b int) bool { return all.Layer[a] == all.Layer[b] }) {
+			return
+		}
+	}
+	p.Layer = layers
+}
+
+func (p *projected) arrangement() *Arrangement { return &p.Arrangement }
+
+func (p *projected) parse(plane int, o Options, bare bool) (*header, error) {
+	stack := p.stacks[plane]
+	if len(stack) > 1 {
+		h, _, err := p.reduce([][]int{stack}, o, bare)
+		return h, err
+	}
+	notice := "there is only one plane along " + p.axis
+	if p.axis == "z" {
+		notice += fmt.Sprintf("; option project=t:%s reduces time", p.method)
+	}
+	if p.method == ProjectStd {
+		return nil, option.Errorf("project", " %s: %s", o.Project, notice)
+	}
+	h, err := p.source.parse(stack[0], o, bare)
 	if err != nil {
 		return nil, err
 	}
-	stacks, _, err := f.zStacks()
-	for _, stack := range stacks {
-		pages = append(pages, stack[0].Number)
-	}
-	return pages, unlessFailed(in, err)
+	h.Projected, h.Notices = 1, append(h.Notices, "option project changes nothing: "+notice)
+	return h, nil
 }
 
-// Planes returns where the stored pages of a file lie.
-func Planes(in storage.File, o Options) (metadata.Planes, error) { return LeadingPlanes(in, o, 0) }
-
-// LeadingPlanes is Planes for as many pages as MainPages gives, or with 0 for all.
-func LeadingPlanes(in storage.File, o Options, pages int) (_ metadata.Planes, err error) {
-	defer func() { err = unlessFailed(in, err) }()
-	switch f, err := recognise(in, Options{Bands: []int{1}, Geometry: o.Geometry}); { // as in Pages
-	case err != nil:
-		return metadata.Planes{}, err
-	case f.Reads.planes != nil:
-		return f.Reads.planes(f.src)
-	case f.Reads.pages != nil:
-		return tiff.Planes(f.src, pages)
+func (p *projected) layer(planes []int, o Options) (*layerReader, error) {
+	var stacks [][]int
+	var first []int
+	for _, plane := range planes {
+		stacks, first = append(stacks, p.stacks[plane]), append(first, p.stacks[plane][0])
 	}
-	return metadata.Planes{Places: make([]metadata.Place, 1)}, nil
+	if len(stacks[0]) == 1 {
+		return p.source.(layerSource).layer(first, o)
+	}
+	h, all, err := p.reduce(stacks, o, true)
+	if err != nil {
+		return nil, err
+	}
+	return &layerReader{Grid: h.chunks.Grid, read: all.read, prefetch: h.chunks.prefetch, work: h.chunks.work, decoded: all.pixels.Load}, nil
 }
 
-// CheckPlanes returns an error if the description of a TIFF lists planes that cannot be read from it.
-// With whole, it also refuses planes in other files, and a damaged link between pages.
-func CheckPlanes(in storage.File, whole bool) (err error) {
-	defer func() { err = unlessFailed(in, err) }()
-	f, err := recognise(in, Options{Bands: []int{1}}) // as in Pages
-	if err != nil || f.Reads.pages == nil || f.Reads.planes != nil {
-		return nil // raw pictures are not recognised, and Open reports all else
+// reduce returns the projection of stacks that have the same layers, and the header of the first.
+func (p *projected) reduce(stacks [][]int, o Options, bare bool) (*header, *projection, error) {
+	o.file = p.file.in
+	h, all, err := newProjection(p.source, stacks, p.method, o, bare)
+	if err != nil {
+		return nil, nil, err
 	}
-	if whole {
-		return tiff.CheckWhole(f.src)
+	h.Projected = len(stacks[0])
+	if p.guessed && p.axis == "z" {
+		h.Notices = append(h.Notices, fmt.Sprintf("%s of all %d pages, since the file names no axes", p.method, h.Projected))
+	} else {
+		h.Notices = append(h.Notices, fmt.Sprintf("%s of %d planes along %s", p.method, h.Projected, p.axis))
 	}
-	return tiff.CheckPlanes(f.src)
-}
-
-// MainPages is like Pages, without the labels and other small pictures of a slide. The notice about those may be
-// "". It returns an error only if the picture lacks planes or a read fails; Open reports all else.
-func MainPages(in storage.File) (pages int, notice string, err error) {
-	defer func() { err = unlessFailed(in, err) }()
-	f, err := recognise(in, Options{Bands: []int{1}}) // as in Pages
-	if err == nil && f.Reads.pages != nil && f.Reads.planes == nil {
-		return tiff.MainPages(f.src)
-	}
-	pages, _ = Pages(in)
-	return pages, "", nil
+	return h, all, nil
 }

@@ -128,6 +128,8 @@ func (o Options) PagesOf(count int) (first, last int, err error) {
 // PagesText returns the value of option page, or "" if no page is chosen.
 func (o Options) PagesText() string {
 	switch {
+	case o.Planes == AllPlanes && o.Page == 0:
+		return "all"
 	case o.LastPage > 0:
 		return fmt.Sprintf("%d-%d", o.Page, o.LastPage)
 	case o.Page > 0:

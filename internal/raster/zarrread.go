@@ -32,13 +32,6 @@ var zarrDecoding = Decoding{
 		}
 		return m.Pages(), nil
 	},
-	planes: func(src *io.SectionReader) (metadata.Planes, error) {
-		m, err := openZarr(src)
-		if err != nil {
-			return metadata.Planes{}, err
-		}
-		return m.Planes()
-	},
 }
 
 var zarrKey = sync.OnceValue(func() *regexp.Regexp {

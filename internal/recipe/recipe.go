@@ -92,7 +92,10 @@ func (r Recipe) planes() (planes string, whole bool) {
 	compression, _, _ := strings.Cut(r.Compression, ":")
 	whole = raster.Output{Format: r.Format, Tiling: r.Tiling, Compression: compression}.InChunks() || r.Format != "tiff"
 	asked := o.Project != "" || o.LastPage > 0 || o.Series > 0 || r.namesAxes()
-	if o.Planes == "" && (whole || asked) && raster.Named(r.Format).Writes.Stacks && o.Geometry == nil && (o.Page == 0 || o.LastPage > 0) {
+	if o.Planes == "" && (whole || asked) && raster.Named(r.Format).Writes.Stacks && (o.Geometry == nil || o.Along != "") && (o.Page == 0 || o.LastPage > 0) {
+		return raster.MainPlanes, whole
+	}
+	if o.Planes != "" && o.Project != "" { // a single result is an ordinary picture
 		return raster.MainPlanes, whole
 	}
 	return o.Planes, whole

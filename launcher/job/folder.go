@@ -21,7 +21,6 @@ type folderJob struct {
 	table    *folderTable // nil without Options.Table
 	sidecars sidecars
 	replaces bool // outputs that are folders may be replaced
-	stacks   *folderStacks
 }
 
 // makeFolder does a folderJob.
@@ -40,9 +39,6 @@ func (r *run) makeFolder(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { f.end(ctx, err) }()
-	if err := f.expectStacks(); err != nil {
-		return err
-	}
 	if ctx, err = f.begin(ctx, f); err != nil {
 		return err
 	}
@@ -53,12 +49,8 @@ func (r *run) makeFolder(ctx context.Context) (err error) {
 		return err
 	}
 	err = f.compute(ctx, func(c *launcher.Config) {
-		if !f.record.isSaved() { // no later attempt would use the planes
-			c.Remove = append(c.Remove, f.stacks.dir.Path)
-		}
 		c.Commit = func() error { return f.commit(ctx, nil) }
 	})
-	err = f.finishStacks(ctx, err)
 	if err := f.finish(ctx, f.summarize(ctx, err)); err != nil {
 		return err
 	}
@@ -148,7 +140,7 @@ func (f *folderJob) take(ctx context.Context, q *queue, e *folder.Entry, name st
 	}
 	err := f.checkEntry(ctx, q.listing, e)
 	if err == nil {
-		err = f.addPlanes(ctx, q, e)
+		q.add(e)
 	}
 	if err != nil && f.Many.FailFast && !q.streams {
 		return &folder.Clash{In: e.In, Why: f.whyNot(err)}
@@ -188,7 +180,11 @@ func (f *folderJob) collect(r *folder.Record) (output string) {
 func (f *folderJob) createFolder() error {
 	if format := raster.ByExtension(f.Output); format.Name != "" && !strings.HasSuffix(f.Output, "/") {
 		if _, err := os.Stat(f.into); err != nil {
-			f.Log.Info(fmt.Sprintf("OUTPUT %s will be a folder with a result for each picture, not one %s; if that is meant, end its name with /", f.Output, format.Title))
+			notice := fmt.Sprintf("OUTPUT %s will be a folder with a result for each picture, not one %s; if that is meant, end its name with /", f.Output, format.Title)
+			if format.Writes.Stacks && !f.Many.File {
+				notice += f.Words("; option stack=z, t or c makes the pictures the planes of one image")
+			}
+			f.Log.Info(notice)
 		}
 	}
 	if err := f.Store.MakeFolder(f.into, false); err != nil {

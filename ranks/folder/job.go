@@ -107,6 +107,9 @@ func (j *Job) durable() bool { return j.Fsync || j.Checkpoint.Mode == checkpoint
 func (j *Job) recipe(e *Entry) recipe.Recipe {
 	r := *cmp.Or(e.Recipe, &j.Recipe)
 	r.Format, _ = r.FormatFor(r.Format, e.Out) // describe reports an error
+	if e.Page > 0 && r.Read.LastPage > 0 {
+		r.Read.Page, r.Read.LastPage = e.Page, 0
+	}
 	return r
 }
 

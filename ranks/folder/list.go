@@ -243,6 +243,8 @@ type Lister struct {
 	// Pages returns the number of pages of an input; each page becomes a picture. If Pages is nil,
 	// each input is one picture.
 	Pages func(*Entry) (int, error)
+	// Among chooses among that number of pages, like raster.Options.PagesOf. It may be nil.
+	Among func(count int) (first, last int, err error)
 	// Describe is NewEntry, unless the caller chooses Catalog.Entry.
 	Describe func(path string) (Entry, error)
 
@@ -355,6 +357,13 @@ func (l *Lister) Add(path, name string) ([]*Entry, error) {
 			return bad(Clash{Why: err.Error(), Alone: true})
 		} else if err != nil || pages < 1 {
 			pages, first.Page = 1, 0 // the error is reported when the file is opened
+		}
+		if first.Page > 0 && l.Among != nil {
+			from, last, err := l.Among(pages)
+			if err != nil {
+				return bad(Clash{Why: err.Error(), Alone: true})
+			}
+			first.Page, pages = from, last-from+1
 		}
 		if err := CheckPages(pages); err != nil {
 			return bad(Clash{Why: err.Error(), Alone: true})

@@ -4,20 +4,23 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"image"
 	"io"
 	"slices"
 
 	"halorun/internal/codec/npy"
 	"halorun/internal/codec/samples"
+	"halorun/internal/codec/zarr"
+	"halorun/internal/storage"
 	"halorun/kernels/dtype"
 )
 
 var _ = register(Format{
 	Name: "npy", Title: ".npy", Extensions: []string{"npy"}, Data: true, order: 90,
 	Reads: Decoding{
-		Code: Code{Codec: "halorun/npy", Doc: "versions 1 to 3; shape (H, W) or (H, W, bands), also after dimensions of 1; " +
+		Code: Code{Codec: "halorun/npy", Doc: "versions 1 to 3; shape (H, W) or (H, W, bands), also after dimensions of 1, or any other with --axes; " +
 			"bool, all integers and floating point, in either byte order"},
-		Bands: true, Scale: true, recognise: beginsWith(npyMagic), parse: parseNPY, describe: describeNPY,
+		Bands: true, Scale: true, recognise: beginsWith(npyMagic), parse: parseNPY, describe: describeNPY, stack: npyPlanes,
 	},
 	Writes: Encoding{
 		Code:  Code{Codec: "halorun/npy", Doc: "all types, any number of bands; byte for byte as numpy.save writes it"},
@@ -28,11 +31,74 @@ var _ = register(Format{
 const npyMagic = npy.Magic
 
 func parseNPY(src *io.SectionReader, o Options) (*header, error) {
+	if page, ok := o.parsed.(zarrPage); ok {
+		return page.header(o)
+	}
 	a, err := readArray(src)
 	if err != nil {
 		return nil, err
 	}
-	return a.header(src, o, a.Body)
+	if o.Axes == "" {
+		return a.header(src, o, a.Body)
+	}
+	m, err := a.image(src, o.Axes)
+	if err != nil {
+		return nil, err
+	}
+	return zarrPage{zarrImage: m}.header(o)
+}
+
+// npyPlanes implements Decoding.stack.
+func npyPlanes(f file, o Options) (planeSource, error) {
+	if o.Axes == "" {
+		return onePlane{f}, nil
+	}
+	a, err := readArray(f.src)
+	if err != nil {
+		return nil, err
+	}
+	m, err := a.image(f.src, o.Axes)
+	if err != nil {
+		return nil, err
+	}
+	s := &arraySource{file: f, images: []func() (*zarrImage, error){func() (*zarrImage, error) { return m, nil }}}
+	return s, s.arrange(o, zarr.Store{}.Each)
+}
+
+// image returns an array with named axes, which is read as a Zarr is.
+func (a *array) image(src *io.SectionReader, axes string) (*zarrImage, error) {
+	l, err := a.layout(1)
+	if err != nil {
+		return nil, err
+	}
+	e := zarr.Element{Type: l.Type, Size: l.Bits / 8, Big: l.Big}
+	e.Name, _ = npy.TypeName(a.Descr)
+	values := (src.Size() - a.Body) / int64(e.Size)
+	for _, size := range a.Shape {
+		if size < 1 {
+			return nil, fmt.Errorf(".npy shape %s has no pixels", npy.ShapeText(a.Shape))
+		}
+		values /= int64(size)
+	}
+	if values < 1 {
+		return nil, damaged("npy", fmt.Errorf("the file is too short: its %d bytes do not hold the shape %s", src.Size(), npy.ShapeText(a.Shape)))
+	}
+	flat, err := zarr.Flat(src, a.Body, e, a.Shape, a.Fortran, axes)
+	if err != nil {
+		return nil, err
+	}
+	m := newZarrImage(flat)
+	m.npy = true
+	return m, nil
+}
+
+// prefetchNPY implements chunks.prefetch.
+func prefetchNPY(p *zarr.Plane, o Options, area image.Rectangle, v *storage.Prefetch) {
+	for _, needed := range p.Locate(area) {
+		for at, n := range needed.Ranges {
+			v.Add(o.file.Object, at, n)
+		}
+	}
 }
 
 func describeNPY(src *io.SectionReader, d *Description) error {
@@ -64,17 +130,25 @@ func (a *array) header(src *io.SectionReader, o Options, body int64) (*header, e
 	h := new(header)
 	var bands int
 	var err error
+	dimensions := len(a.Shape)
 	h.Height, h.Width, bands, err = a.picture(len(o.Bands) > 0)
+	misread := misreading(a.Shape, dimensions)
 	switch {
 	case err != nil:
 		return nil, err
 	case h.Height < 1 || h.Width < 1 || bands < 1:
 		return nil, fmt.Errorf(".npy shape %s has no pixels", npy.ShapeText(a.Shape))
+	case misread != "" && bands > MaxBands && len(o.Bands)+len(o.Needs) == 0:
+		return nil, fmt.Errorf("a picture can have at most %d bands, and %s", MaxBands, misread)
 	case bands > maxSamples:
 		return nil, fmt.Errorf("unsupported .npy shape %s; a pixel can have at most %d bands", npy.ShapeText(a.Shape), maxSamples)
 	}
 	if h.stored, err = a.layout(bands); err != nil {
 		return nil, err
+	}
+	if misread != "" {
+		h.Notices = []string{misread}
+		h.stored.NoColours = fmt.Errorf("%w; %s", h.stored.NoColours, misread)
 	}
 	// Columns need as many bytes as rows.
 	if err := h.setRows(body, src.Size()); err != nil {
@@ -86,14 +160,40 @@ func (a *array) header(src *io.SectionReader, o Options, body int64) (*header, e
 	return h, nil
 }
 
+// misreading says how a shape was read if it is more probably that of a stack, or has its bands first. The array had
+// the given number of dimensions before dropOnes.
+func misreading(shape []int, dimensions int) string {
+	const fewBands, smallPlane = 4, 16
+	if len(shape) != 3 || shape[0] < 2 || min(shape[1], shape[2]) <= fewBands {
+		return ""
+	}
+	height, width, bands := shape[0], shape[1], shape[2]
+	oblong := func(a, b int) float64 { return float64(max(a, b)) / float64(min(a, b)) }
+	flat := height <= min(width, bands)/2 && oblong(width, bands) < oblong(height, width)
+	square := width == bands && width >= smallPlane
+	if !flat && !square {
+		return ""
+	}
+	advice := "for bands first, use option axes=cyx, and for a stack option axes=zyx"
+	if dimensions > len(shape) {
+		advice = fmt.Sprintf("option axes names its %d dimensions in another way, such as option axes=%s", dimensions, "tzcyx"[max(0, 5-dimensions):])
+	}
+	return fmt.Sprintf("the .npy shape %s was read as (height, width, bands); %s", npy.ShapeText(shape), advice)
+}
+
 // picture returns the shape as that of a picture. bands is as for dropOnes.
 func (a *array) picture(bands bool) (height, width, samples int, err error) {
+	dimensions, text := len(a.Shape), npy.ShapeText(a.Shape)
 	a.dropOnes(bands)
 	s := append(slices.Clip(a.Shape), 1)
 	if len(a.Shape) == 2 || len(a.Shape) == 3 {
 		return s[0], s[1], s[2], nil
 	}
-	return 0, 0, 0, fmt.Errorf("unsupported .npy shape %s; supported: (height, width) and (height, width, bands); change the shape with numpy.reshape", npy.ShapeText(a.Shape))
+	advice := "change the shape with numpy.reshape"
+	if example := map[int]string{4: "zyxc", 5: "tzyxc"}[dimensions]; example != "" {
+		advice = "name its dimensions with option axes, such as option axes=" + example
+	}
+	return 0, 0, 0, fmt.Errorf("unsupported .npy shape %s; supported: (height, width) and (height, width, bands); %s", text, advice)
 }
 
 // dropOnes drops leading dimensions of 1, such as those of a batch, as long as the rest is a picture.

@@ -63,7 +63,7 @@ func recognisable(f *Format) bool { return f.Reads.recognise != nil }
 
 // appendedNotices tells of a picture that follows the rows of the first, as netpbm and NumPy allow.
 func (f file) appendedNotices(h *header) []string {
-	if h.place == nil || f.Reads.pages != nil || !recognisable(f.Format) {
+	if h.place == nil || f.Reads.pages != nil || h.parsed != nil || !recognisable(f.Format) {
 		return nil
 	}
 	next := make([]byte, 16)

@@ -1,57 +1,206 @@
 package raster
 
 import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"sort"
+	"strings"
+	"sync"
+
 	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/zarr"
 )
 
-// zarrSource is the layerSource of a Zarr.
-type zarrSource struct {
+// arraySource is the layerSource of a Zarr, and of a .npy with Options.Axes.
+type arraySource struct {
 	file
 	Arrangement
-	image *zarrImage
+	index  arrayIndex
+	images []func() (*zarrImage, error) // each reads the metadata of a series once
+	starts []int                        // the first plane of each series
 }
+
+// arrayIndex is Arrangement.Index: all that the Arrangement needs. So a rank reads the metadata of its own series only,
+// and has the same layers although its memory may differ.
+type arrayIndex struct {
+	zarr.Contents
+	Series  []arraySeries
+	Notices []string `json:",omitempty"`
+}
+
+type arraySeries struct {
+	zarr.Layers
+	Pages   int
+	Z, T    metadata.Axis
+	Guessed bool   `json:",omitempty"`
+	Name    string `json:",omitempty"`
+	NoAxes  string `json:",omitempty"`
+}
+
+// maxArrayPlanes limits the planes of all series, which take memory in every process.
+const maxArrayPlanes = 1 << 22
 
 // zarrPlanes implements Decoding.stack.
 func zarrPlanes(f file, o Options) (planeSource, error) {
-	m, err := openZarr(f.src)
+	s, store := &arraySource{file: f}, zarrStore(f.src, o.Axes)
+	var err error
+	switch {
+	case o.Known != nil && o.Index != nil:
+		err = json.Unmarshal(o.Index, &s.index)
+	case o.Planes == "" && o.Series == 0:
+		s.index.Folders = []string{""}
+	default:
+		s.index.Contents, err = store.Contents()
+	}
 	if err != nil {
 		return nil, err
 	}
-	s := &zarrSource{f, Arrangement{Count: m.Pages(), Alike: true}, newZarrImage(m)}
-	s.setPlanes(m.Planes())
-	level, err := o.level(s.image.sizes(), 1)
+	contents := s.index.Contents
+	for i := range contents.Folders {
+		s.images = append(s.images, sync.OnceValues(func() (*zarrImage, error) {
+			m, err := store.Image(contents, i)
+			if err != nil && len(contents.Folders) > 1 {
+				return nil, fmt.Errorf("series %d: %w", i, err)
+			} else if err != nil {
+				return nil, err
+			}
+			return newZarrImage(m), nil
+		}))
+	}
+	return s, s.arrange(o, store.Each)
+}
+
+// arrange sets the Arrangement. each is as zarr.Store.Each.
+func (s *arraySource) arrange(o Options, each func(int, func(int) error) error) (err error) {
+	if s.index.Series == nil {
+		s.index.Series = make([]arraySeries, len(s.images))
+		if err := each(len(s.images), func(i int) error { return s.survey(i, o) }); err != nil {
+			return err
+		}
+		if o.Planes == MainPlanes && o.Series == 0 {
+			s.index.dropSmallPictures()
+		}
+	}
+	all := s.index.Series
+	for _, series := range all {
+		s.starts, s.Count = append(s.starts, s.Count), s.Count+series.Pages
+	}
+	if s.Count > maxArrayPlanes {
+		return fmt.Errorf("the Zarr has %d planes, more than the limit of %d; choose a part with option series=N", s.Count, maxArrayPlanes)
+	}
+	s.Groups, s.Notices = s.index.Groups, s.index.Notices
+	s.setSeries()
+	s.Alike = len(all) == 1 || s.Series != nil
+	if slices.ContainsFunc(all, func(series arraySeries) bool { return series.Depths != nil }) {
+		s.setLayers()
+	}
+	s.Index, err = json.Marshal(s.index)
+	return err
+}
+
+// survey fills in the index for a series.
+func (s *arraySource) survey(i int, o Options) error {
+	series := &s.index.Series[i]
+	if o.Series > 0 && o.Series != i+1 { // it only keeps the numbers of the others, so it need not be readable
+		series.Pages = 1
+		return nil
+	}
+	m, err := s.images[i]()
 	if err != nil {
-		return nil, err
+		return err
+	}
+	planes, err := m.Planes()
+	*series = arraySeries{Pages: m.Pages(), Z: planes.Z, T: planes.T, Guessed: planes.Guessed, Name: m.Title}
+	if err != nil {
+		series.NoAxes = err.Error()
 	}
 	memory := min(o.budget().memory, o.mostForChunk())
 	if o.asksLeast() {
 		memory = 0
 	}
-	if layers := m.Layers(level, memory); layers.Depths != nil {
-		s.Layer = make(metadata.Numbers, s.Count)
-		for page := range s.Layer {
-			s.Layer[page] = layers.Of(page)
-		}
+	if level, err := o.level(m.sizes(), 1); err == nil { // parse reports the error
+		series.Layers = m.Layers(level, memory)
 	}
-	return s, nil
+	return nil
 }
 
-func (s *zarrSource) arrangement() *Arrangement { return &s.Arrangement }
+// dropSmallPictures leaves out the last series if Bio-Formats has named them as the label or overview of a slide.
+func (x *arrayIndex) dropSmallPictures() {
+	names, n := []string{"label image", "macro image", "thumbnail image", "label", "macro", "overview", "thumbnail"}, len(x.Series)
+	for n > 1 && x.Groups == nil && slices.Contains(names, strings.ToLower(x.Series[n-1].Name)) {
+		n--
+	}
+	if n < len(x.Series) {
+		x.Series = x.Series[:n]
+		x.Notices = []string{fmt.Sprintf("other pictures dropped: the label or overview of the slide; read them from option series=%d on", n)}
+	}
+}
 
-func (s *zarrSource) parse(plane int, o Options, bare bool) (*header, error) {
-	o.Page, o.parsed = plane+1, zarrPage{s.image, bare, s.Layer != nil}
+func (s *arraySource) setSeries() {
+	for i, from := range s.index.Series {
+		if from.NoAxes != "" {
+			s.Series, s.NoAxes = nil, from.NoAxes
+			return
+		}
+		places := zarr.Places(max(1, from.Z.Size), max(1, from.T.Size))
+		series := metadata.Series{Planes: metadata.Planes{Z: from.Z, T: from.T, Places: places, Guessed: from.Guessed}}
+		if len(s.index.Series) > 1 {
+			series.Name, series.Of = from.Name, make(metadata.Numbers, len(places))
+			for page := range series.Of {
+				series.Of[page] = s.starts[i] + page
+			}
+		}
+		if s.Groups != nil {
+			series.Name, series.Path = from.Name, s.index.Folders[i]
+		}
+		s.Series = append(s.Series, series)
+	}
+}
+
+func (s *arraySource) setLayers() {
+	s.Layer = make(metadata.Numbers, 0, s.Count)
+	first := 0
+	for _, series := range s.index.Series {
+		for page := range series.Pages {
+			s.Layer = append(s.Layer, first+series.Of(page))
+		}
+		first = s.Layer[len(s.Layer)-1] + 1
+	}
+}
+
+func (s *arraySource) arrangement() *Arrangement { return &s.Arrangement }
+
+// seriesOf returns the number of the series that has a plane.
+func (s *arraySource) seriesOf(plane int) int { return sort.SearchInts(s.starts, plane+1) - 1 }
+
+func (s *arraySource) parse(plane int, o Options, bare bool) (*header, error) {
+	i := s.seriesOf(plane)
+	m, err := s.images[i]()
+	if err != nil {
+		return nil, err
+	}
+	o.Page, o.parsed = plane-s.starts[i]+1, zarrPage{m, bare, s.index.Series[i].Depths != nil}
 	return s.file.parse(o)
 }
 
-func (s *zarrSource) layer(planes []int, o Options) (*layerReader, error) {
+func (s *arraySource) layer(planes []int, o Options) (*layerReader, error) {
 	h, err := s.parse(planes[0], o, true)
 	if err != nil {
 		return nil, err
 	}
-	level, _ := o.level(h.levels, h.orientation) // parse has checked it
-	p := s.image.Layer(level, planes)
+	i, pages := s.seriesOf(planes[0]), slices.Clone(planes)
+	for k := range pages {
+		pages[k] -= s.starts[i]
+	}
+	m, _ := s.images[i]() // parse has checked both
+	level, _ := o.level(h.levels, h.orientation)
+	p := m.Plane(level, pages[0])
+	if s.index.Series[i].Depths != nil { // otherwise the page is a layer only because other series have some
+		p = m.Layer(level, pages)
+	}
 	p.Deliver(h.step, 0)
 	o.file = s.in
-	b := zarrChunks(p, o)
+	b := m.chunks(p, o)
 	return &layerReader{Grid: b.Grid, read: p.ReadAreas, prefetch: b.prefetch, work: b.work, decoded: p.Decoded}, nil
 }

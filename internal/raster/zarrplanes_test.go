@@ -2,9 +2,14 @@ package raster
 
 import (
 	"bytes"
+	"cmp"
+	"encoding/binary"
+	"fmt"
 	"maps"
 	"math/rand/v2"
+	"reflect"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -88,4 +93,181 @@ func TestLayersOfZarrs(t *testing.T) {
 	if n := s.open.Load(); n != 0 || layered < 10 {
 		t.Errorf("%d files are still open, and %d Zarrs have layers", n, layered)
 	}
+}
+
+// arrayFiles returns the same array of uint16 as a.npy and as the Zarr a, with one chunk.
+func arrayFiles(axes string, sizes map[rune]int, fortran bool, sample func(plane, band, y, x int) float64) *linkedFiles {
+	var shape []string
+	count, fastest := 1, []rune(axes)
+	for _, axis := range axes {
+		shape, count = append(shape, fmt.Sprint(sizes[axis])), count*sizes[axis]
+	}
+	order, python := "F", "True"
+	if !fortran {
+		order, python = "C", "False"
+		slices.Reverse(fastest)
+	}
+	depth := 1
+	if strings.Contains(axes, "z") {
+		depth = sizes['z']
+	}
+	var body []byte
+	for i := range count {
+		var at ['z' + 1]int
+		for _, axis := range fastest {
+			at[axis], i = i%sizes[axis], i/sizes[axis]
+		}
+		body = binary.LittleEndian.AppendUint16(body, uint16(sample(at['t']*depth+at['z'], at['c'], at['y'], at['x'])))
+	}
+	list := strings.Join(shape, ", ")
+	s := plainZarr(fmt.Sprintf(`"shape": [%s], "chunks": [%[1]s], "dtype": "<u2", "order": %q`, list, order))
+	s.files["a/0"+strings.Repeat(".0", len(axes)-1)] = body
+	head := fmt.Sprintf("{'descr': '<u2', 'fortran_order': %s, 'shape': (%s), }\n", python, list)
+	s.files["a.npy"] = slices.Concat([]byte(npyMagic+"\x01\x00"), []byte{byte(len(head)), 0}, []byte(head), body)
+	return s
+}
+
+// Any order of axes gives the same planes, alone and in layers.
+func TestAxesOfArrays(t *testing.T) {
+	t.Parallel()
+	sample := func(plane, band, y, x int) float64 { return float64(uint16(plane*4001 + band*997 + y*31 + x)) }
+	rng := rand.New(rand.NewPCG(5, 6))
+	for i := range 80 {
+		letters := []byte([]string{"yx", "cyx", "zyx", "zcyx", "tzyx", "tczyx"}[i%6])
+		rng.Shuffle(len(letters), func(a, b int) { letters[a], letters[b] = letters[b], letters[a] })
+		axes, sizes := string(letters), map[rune]int{'t': 2, 'c': 1 + rng.IntN(3), 'z': 1 + rng.IntN(4), 'y': 1 + rng.IntN(6), 'x': 1 + rng.IntN(7)}
+		if i == 0 { // a .npy of several chunks
+			axes, sizes = "yxz", map[rune]int{'y': 301, 'x': 600, 'z': 3}
+		}
+		s := arrayFiles(axes, sizes, i%12 >= 6, sample)
+		for _, name := range []string{"a.npy", "a"} {
+			o, title := Options{MaxPixels: 1 << 30, Keeps: true, Axes: axes}, fmt.Sprint(name, " ", axes, " ", i)
+			source := sourceOf(t, s, name, o)
+			checkLayers(t, title, source, o, sample)
+			o.Page = 1 + rng.IntN(source.arrangement().Count)
+			in, got, err := s.read(name, o)
+			if err != nil || in.Width != sizes['x'] || in.Height != sizes['y'] {
+				t.Fatalf("%s: %d×%d, %v", title, in.Width, in.Height, err)
+			}
+			for k := range len(got) / 2 {
+				if in.Type.At(got, k) != sample(o.Page-1, k%in.Channels, k/in.Channels/in.Width, k/in.Channels%in.Width) {
+					t.Fatalf("%s: sample %d of page %d is wrong", title, k, o.Page)
+				}
+			}
+		}
+	}
+}
+
+func TestMessagesAboutAxes(t *testing.T) {
+	t.Parallel()
+	zero := func(_, _, _, _ int) float64 { return 0 }
+	for _, c := range []struct {
+		shape      []int
+		axes, want string
+	}{
+		{[]int{3, 40, 60}, "", "axes=cyx"}, {[]int{5, 30, 40}, "", "axes=zyx"}, {[]int{30, 16, 16}, "", "axes=zyx"}, {[]int{2, 1025, 1025}, "", "axes=cyx"},
+		{[]int{20, 30, 224}, "", ""}, {[]int{2, 30, 3}, "", ""}, {[]int{1, 30, 40}, "", ""}, {[]int{3, 40, 60}, "cyx", ""},
+		{[]int{2, 3, 5, 6}, "", "option axes"}, {[]int{2, 3, 5, 6, 7}, "zyx", "(2, 3, 5, 6, 7)"},
+	} {
+		names, sizes := "tczyx"[:len(c.shape)], make(map[rune]int)
+		for i, axis := range names {
+			sizes[axis] = c.shape[i]
+		}
+		in, _, err := arrayFiles(names, sizes, false, zero).read("a.npy", Options{Axes: c.axes})
+		if err != nil {
+			in.Notices = []string{err.Error()}
+		}
+		if got := strings.Join(in.Notices, ""); !strings.Contains(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("%v as %q: %q", c.shape, c.axes, got)
+		}
+	}
+	s, _ := goldenZarrs(t)
+	for axes, agrees := range map[string]bool{"tczyx": true, "zctyx": false, "zyx": false} {
+		if _, _, err := s.read("ome4", Options{Page: 1, Axes: axes}); agrees != (err == nil) {
+			t.Errorf("an OME-Zarr as %s: %v", axes, err)
+		}
+	}
+}
+
+// plateFiles returns a plate of Zarr 2 or 3 whose fields are copies of an image of goldenZarrs.
+func plateFiles(golden *linkedFiles, image string) *linkedFiles {
+	s := &linkedFiles{files: make(map[string][]byte)}
+	for folder, attributes := range map[string]string{
+		"p": `{"plate": {"wells": [{"path": "A/1"}, {"path": "B/2"}]}, "bioformats2raw.layout": 3}`, "p/A/1": `{"well": {"images": [{"path": "0"}, {"path": "1"}]}}`,
+		"p/B/2": `{"well": {"images": [{"path": "f"}]}}`, "s": `{"bioformats2raw.layout": 3}`,
+	} {
+		if image == "ome4" {
+			s.files[folder+"/.zattrs"] = []byte(attributes)
+		} else {
+			s.files[folder+"/zarr.json"] = fmt.Appendf(nil, `{"zarr_format": 3, "node_type": "group", "attributes": {"ome": %s}}`, attributes)
+		}
+	}
+	for name, file := range golden.files {
+		if rest, ok := strings.CutPrefix(name, image+"/"); ok {
+			for _, folder := range []string{"p/A/1/0/", "p/A/1/1/", "p/B/2/f/", "s/0/", "s/1/", "s/2/", "s/3/"} {
+				s.files[folder+rest] = file
+			}
+		}
+	}
+	return s
+}
+
+func TestSeriesOfZarrs(t *testing.T) {
+	t.Parallel()
+	golden, cases := goldenZarrs(t)
+	for _, image := range []string{"ome4", "ome5"} {
+		s, pages := plateFiles(golden, image), cases[image].size("t")*cases[image].size("z")
+		for name, want := range map[string]string{"p": "A/1/0,A/1/1,B/2/f, in ,A,A/1,B,B/2,", "p/A/1": "0,1, in ,", "s": ",,,, in "} {
+			o := Options{MaxPixels: 1 << 30, Keeps: true, Planes: MainPlanes}
+			a, got := sourceOf(t, s, name, o).arrangement(), ""
+			for _, series := range a.Series {
+				got += series.Path + ","
+			}
+			got += " in "
+			for _, group := range a.Groups {
+				got += group.Path + ","
+			}
+			if got != want || a.Count != pages*len(a.Series) || a.Series[1].Plane(1) != pages+1 {
+				t.Errorf("%s of %s: %d planes, %s", name, image, a.Count, got)
+			}
+			o.Known, o.Index = &StackInfo{Arrangement: a}, a.Index
+			s.opened.Store(0)
+			known := sourceOf(t, s, name, o)
+			if s.opened.Load() > 0 || !reflect.DeepEqual(known.arrangement().Layer, a.Layer) || !bytes.Equal(known.arrangement().Index, a.Index) {
+				t.Errorf("%s of %s differs with its index, or opens %d files", name, image, s.opened.Load())
+			}
+			checkLayers(t, name, known, o, func(plane, band, y, x int) float64 { return cases[image].zarrSample(plane%pages, band, y, x) })
+			if d, err := Describe(s.root(name), name); err != nil || d.Pages != pages || !strings.Contains(d.Kind, fmt.Sprint(" ", len(a.Series))) {
+				t.Errorf("%s of %s: described as %+v, %v", name, image, d, err)
+			}
+		}
+	}
+}
+
+func TestRefusedPlates(t *testing.T) {
+	t.Parallel()
+	golden, _ := goldenZarrs(t)
+	for fields, want := range map[string]string{`"../1/0"`: "", `"/0"`: "", `"."`: "", `"0"}, {"path": "./0"`: "of its own", `"0"}, {"path": "0/0"`: "0/0", `"gone"`: "A/1/gone"} {
+		s := plateFiles(golden, "ome4")
+		s.files["p/A/1/.zattrs"] = fmt.Appendf(nil, `{"well": {"images": [{"path": %s}]}}`, fields)
+		if _, _, err := s.read("p", Options{Planes: MainPlanes}); err == nil || !strings.Contains(err.Error(), cmp.Or(want, fields)) {
+			t.Errorf("%s: %v", fields, err)
+		}
+	}
+}
+
+// FuzzPlate replaces the attributes of a plate or of a well.
+func FuzzPlate(f *testing.F) {
+	golden, _ := goldenZarrs(f)
+	whole, names := plateFiles(golden, "ome4"), []string{"p/.zattrs", "p/A/1/.zattrs"}
+	for i, name := range names {
+		f.Add(uint8(i), whole.files[name])
+	}
+	f.Fuzz(func(t *testing.T, i uint8, content []byte) {
+		s := &linkedFiles{files: maps.Clone(whole.files)}
+		s.files[names[i%2]] = content
+		if _, _, err := s.read("p", Options{Planes: MainPlanes, MaxPixels: 1 << 12}); err != nil && strings.Contains(err.Error(), "runtime error") {
+			t.Error(err)
+		}
+	})
 }

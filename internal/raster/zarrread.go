@@ -1,6 +1,7 @@
 package raster
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"image"
@@ -26,14 +27,14 @@ var zarrDecoding = Decoding{
 	Bands: true, Scale: true, explains: true, recognise: isZarr, names: zarr.RootFiles, parse: parseZarr, describe: describeZarr, scope: zarrScope,
 	stack: zarrPlanes,
 	pages: func(src *io.SectionReader) (int, error) {
-		m, err := openZarr(src)
+		m, err := zarrStore(src, "").First()
 		if err != nil {
 			return 0, err
 		}
 		return m.Pages(), nil
 	},
 	planes: func(src *io.SectionReader) (metadata.Planes, error) {
-		m, err := openZarr(src)
+		m, err := zarrStore(src, "").First()
 		if err != nil {
 			return metadata.Planes{}, err
 		}
@@ -47,10 +48,13 @@ var zarrKey = sync.OnceValue(func() *regexp.Regexp {
 
 func isZarr(begin []byte) bool { return hasPrefix(begin, "{") && zarrKey().Match(begin) }
 
-// openZarr reads the metadata. src is that of a file.
-func openZarr(src *io.SectionReader) (*zarr.Image, error) {
+// zarrStore returns the Zarr that a file describes. axes is Options.Axes.
+func zarrStore(src *io.SectionReader, axes string) zarr.Store {
 	o := linksOf(src)
 	open := func(name string) (zarr.File, error) {
+		if ctx := o.file.Context; ctx != nil && ctx.Err() != nil { // a plate has thousands of files of metadata
+			return zarr.File{}, context.Cause(ctx)
+		}
 		f, err := o.link(name)
 		if broken, ok := errors.AsType[storage.BrokenLink](err); ok { // it is not missing, so it must not get the fill value
 			err = errors.New(broken.Error())
@@ -73,7 +77,7 @@ func openZarr(src *io.SectionReader) (*zarr.Image, error) {
 	if root, err := o.file.Stat(); err == nil && o.prefetches("") {
 		remote = &zarr.Distant{Version: root, Expect: func(name string) { o.expect(storage.Expected{Name: name}, nil) }}
 	}
-	return zarr.Open(src, open, remote)
+	return zarr.Store{Root: src, Open: open, Distant: remote, Axes: axes}
 }
 
 // prefetchZarr implements chunks.prefetch.
@@ -107,11 +111,19 @@ type zarrImage struct {
 	*zarr.Image
 	first metadata.Metadata // of page 0 of level 0
 	rgb   bool
+	npy   bool // it is a zarr.Flat
 }
 
 func newZarrImage(m *zarr.Image) *zarrImage {
 	first := m.Metadata(0, 0)
-	return &zarrImage{m, first, metadata.AreRGB(first.Channels(m.Bands))}
+	return &zarrImage{Image: m, first: first, rgb: metadata.AreRGB(first.Channels(m.Bands))}
+}
+
+func (m *zarrImage) title() string {
+	if m.npy {
+		return ".npy"
+	}
+	return "Zarr"
 }
 
 // zarrPage is Options.parsed for a Zarr.
@@ -124,17 +136,22 @@ type zarrPage struct {
 func parseZarr(src *io.SectionReader, o Options) (*header, error) {
 	m, ok := o.parsed.(zarrPage)
 	if !ok {
-		image, err := openZarr(src)
+		first, err := zarrStore(src, o.Axes).First()
 		if err != nil {
 			return nil, err
 		}
-		m.zarrImage = newZarrImage(image)
+		m.zarrImage = newZarrImage(first)
 	}
+	return m.header(o)
+}
+
+// header describes Options.Page.
+func (m zarrPage) header(o Options) (*header, error) {
 	switch pages := m.Pages(); {
 	case o.Page == 0 && pages > 1:
-		return nil, &PagesError{Pages: pages, Format: "Zarr"}
+		return nil, &PagesError{Pages: pages, Format: m.title()}
 	case o.Page > pages:
-		return nil, option.Errorf("page", " %d: the Zarr has the pages 1 to %d", o.Page, pages)
+		return nil, option.Errorf("page", " %d: the %s has the pages 1 to %d", o.Page, m.title(), pages)
 	}
 	h := &header{orientation: 1, parsed: m, levels: m.sizes(), damage: func() (none Damage) { return none }}
 	level, err := o.level(h.levels, h.orientation)
@@ -161,6 +178,12 @@ func parseZarr(src *io.SectionReader, o Options) (*header, error) {
 	if o.Level == AutoLevel {
 		h.Full = h.levels[0]
 	}
+	if at, ok := p.Contiguous(); ok {
+		rowBytes := p.Width * m.Bands * m.Size
+		h.stored.Planar = false
+		h.setPlace(rowBytes, func(y int) int64 { return at + int64(y)*int64(rowBytes) })
+		return h, nil
+	}
 	h.deliver = func(s *samples.Step) error {
 		cache := min(o.budget().memory/4, zarrCacheBytes)
 		if m.layered || o.asksLeast() {
@@ -168,7 +191,7 @@ func parseZarr(src *io.SectionReader, o Options) (*header, error) {
 		}
 		p.Deliver(s, int(cache))
 		each, shared := p.Memory()
-		h.setChunks(zarrChunks(p, o))
+		h.setChunks(m.chunks(p, o))
 		h.takes.memory, h.decoded = h.takes.memory+shared, p.Decoded
 		if most := o.mostForChunk(); each > most {
 			return fmt.Errorf("decoding a chunk of this Zarr takes %s of memory, more than the limit of %s; raise option memory, or save the array with smaller chunks",
@@ -182,12 +205,15 @@ func parseZarr(src *io.SectionReader, o Options) (*header, error) {
 // asksLeast reports whether the caller wants to know the least memory, and sets the limit later.
 func (o Options) asksLeast() bool { return o.Memory == math.MaxInt64 }
 
-// zarrChunks returns the access to a plane that has its step.
-func zarrChunks(p *zarr.Plane, o Options) *chunks {
+// chunks returns the access to a plane that has its step.
+func (m *zarrImage) chunks(p *zarr.Plane, o Options) *chunks {
 	b := &chunks{read: p.ReadArea, packed: p.Compression != "none"}
 	b.work, _ = p.Memory()
 	b.Width, b.Height = p.Block()
-	if o.prefetches("") {
+	switch {
+	case m.npy && storage.TakesPrefetch(o.file.Object):
+		b.prefetch = func(area image.Rectangle, v *storage.Prefetch) { prefetchNPY(p, o, area, v) }
+	case !m.npy && o.prefetches(""):
 		b.Width, b.Height = p.Joined()
 		b.prefetch = func(area image.Rectangle, v *storage.Prefetch) { prefetchZarr(p, o, area, v) }
 	}
@@ -215,13 +241,20 @@ func (m *zarrImage) layout(p *zarr.Plane) samples.Layout {
 	}
 	l.NotRGB = l.NotRGB || !m.rgb
 	if m.Type != dtype.Uint8 {
-		l.NoRange = fmt.Errorf("a Zarr of type %s needs option scale=MIN,MAX: MIN becomes black and MAX white", m.Name)
+		l.NoRange = fmt.Errorf("a %s of type %s needs option scale=MIN,MAX: MIN becomes black and MAX white", m.title(), m.Name)
 	}
 	return l
 }
 
 func describeZarr(src *io.SectionReader, d *Description) error {
-	m, err := openZarr(src)
+	store := zarrStore(src, "")
+	contents, err := store.Contents()
+	var m *zarr.Image
+	if contents.Groups != nil && err == nil {
+		m, err = store.Image(contents, 0)
+	} else if first, refused := store.First(); refused == nil || err == nil {
+		m, err = first, refused
+	}
 	if err != nil {
 		return err
 	}
@@ -229,6 +262,9 @@ func describeZarr(src *io.SectionReader, d *Description) error {
 		d.Levels = append(d.Levels, Level{Width: l.Width, Height: l.Height, Tiled: true, BlockWidth: l.ChunkWidth, BlockHeight: l.ChunkHeight, Compression: l.Compression})
 	}
 	d.Kind, d.Pages, d.meta = m.Kind, m.Pages(), m.Metadata(0, 0)
+	if len(contents.Folders) > 1 || contents.Groups != nil {
+		d.Kind = strings.TrimPrefix(d.Kind+", "+contents.String(), ", ")
+	}
 	d.Axes = slices.DeleteFunc(slices.Clone(m.Axes), func(a zarr.Axis) bool { return a.Size == 1 })
 	d.Samples = Samples{Type: m.Name, Bands: m.Bands, Alpha: m.Alpha, Planar: m.Bands > 1 && !m.Plane(0, 0).Interleaved}
 	return nil

@@ -51,9 +51,15 @@ func (f linkedFile) Stat(context.Context) (storage.Info, error) {
 	return storage.Info{Name: f.name, Size: int64(len(f.from.files[f.name]))}, nil
 }
 
-func (f linkedFile) ReadAt(_ context.Context, at int64, bufs ...[]byte) (int, error) {
-	f.from.bytes.Add(int64(len(bufs[0])))
-	return bytes.NewReader(f.from.files[f.name]).ReadAt(bufs[0], at)
+func (f linkedFile) ReadAt(_ context.Context, at int64, bufs ...[]byte) (all int, _ error) {
+	for _, b := range bufs {
+		f.from.bytes.Add(int64(len(b)))
+		n, err := bytes.NewReader(f.from.files[f.name]).ReadAt(b, at+int64(all))
+		if all += n; err != nil {
+			return all, err
+		}
+	}
+	return all, nil
 }
 
 func (f linkedFile) Close() error {

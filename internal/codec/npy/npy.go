@@ -80,13 +80,13 @@ func TypeName(descr string) (name string, bits int) {
 	return cmp.Or(name, map[string]string{"b1": "bool"}[descr[1:]], "unknown"), 8 * int(size)
 }
 
-// ShapeText returns a shape as Python prints it, with at most four numbers.
+// ShapeText returns a shape as Python prints it, with at most five numbers.
 func ShapeText(shape []int) string {
-	text := make([]string, 0, 4)
-	for _, n := range shape[:min(len(shape), 4)] {
+	text := make([]string, 0, 5)
+	for _, n := range shape[:min(len(shape), 5)] {
 		text = append(text, strconv.Itoa(n))
 	}
-	if len(shape) > 4 {
+	if len(shape) > 5 {
 		text = append(text, "…")
 	}
 	if len(shape) == 1 {

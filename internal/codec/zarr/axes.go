@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"halorun/internal/codec/samples"
+	"halorun/internal/option"
 )
 
 // Axis is an axis along which pages lie.
@@ -54,6 +55,59 @@ func (a axisName) role() role {
 		return otherRole
 	}
 	return cmp.Or(map[string]role{"time": timeRole, "channel": bandRole}[a.Type], role(max(0, named)))
+}
+
+// assignGiven is assign with Store.Axes. These replace the names of a plain array, and must agree with OME's.
+func (m *Image) assignGiven(shape []int, names []axisName) error {
+	switch {
+	case m.given == "":
+		return m.assign(shape, names)
+	case !m.Plain && names != nil:
+		if err := m.assign(shape, names); err != nil {
+			return err
+		}
+		return m.checkGiven(shape)
+	case len(m.given) != len(shape):
+		return option.Errorf("axes", " %s names %d dimensions, but the array has %d: its shape is %s", m.given, len(m.given), len(shape), shapeText(shape))
+	}
+	names = nil
+	for _, letter := range m.given {
+		names = append(names, axisName{Name: string(letter)})
+	}
+	return m.assign(shape, names)
+}
+
+// checkGiven compares Store.Axes with the assigned axes. It may leave out those of length 1.
+func (m *Image) checkGiven(shape []int) error {
+	own, needed := m.letters(len(shape)), ""
+	for i, letter := range own {
+		if shape[i] > 1 || strings.ContainsRune(m.given, letter) {
+			needed += string(letter)
+		}
+	}
+	if needed != m.given {
+		return option.Errorf("axes", " %s: this OME-Zarr names its own axes, %s; leave the option out", m.given, own)
+	}
+	return nil
+}
+
+// letters returns the assigned axes as Store.Axes would name them. An axis of unknown meaning counts as z, or as t
+// before another one.
+func (m *Image) letters(axes int) string {
+	letters := slices.Repeat([]byte{'?'}, axes)
+	for i, a := range m.Axes {
+		switch last := len(m.Axes) - 1; {
+		case a.role == timeRole, a.role == otherRole && i == last-1 && m.Axes[last].role != timeRole:
+			letters[a.index] = 't'
+		case a.role == depthRole, i == last:
+			letters[a.index] = 'z'
+		}
+	}
+	letters[m.x], letters[m.y] = 'x', 'y'
+	if m.band >= 0 {
+		letters[m.band] = 'c'
+	}
+	return string(letters)
 }
 
 // assign decides which axes are columns, rows, bands and pages.
@@ -112,10 +166,11 @@ func (m *Image) assign(shape []int, names []axisName) error {
 		m.Bands = shape[m.band]
 	}
 	if m.Bands > maxBands || m.Pages() > maxPages {
-		return unsupportedf("Zarr of shape %s: the maximum is %d bands and %d pages", shapeText(shape), maxBands, maxPages)
+		return unsupportedf("array of shape %s: the maximum is %d bands and %d pages", shapeText(shape), maxBands, maxPages)
 	}
 	if !m.named && (m.Pages() > 1 || m.Bands > 1 && (m.band < m.x || m.Bands > usualBands)) {
-		m.Notices = append(m.Notices, fmt.Sprintf("the array names no axes, so its shape %s was read as %s; dimension_names or _ARRAY_DIMENSIONS can name them",
+		m.Notices = append(m.Notices, fmt.Sprintf("the array names no axes, so its shape %s was read as %s; "+
+			"option axes, dimension_names or _ARRAY_DIMENSIONS can name them",
 			shapeText(shape), m.roleText(len(shape))))
 	}
 	return nil

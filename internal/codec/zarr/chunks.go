@@ -16,6 +16,7 @@ import (
 type chunkFiles struct {
 	*array
 	open Opener
+	flat *flat // replaces open, if it is not nil
 	// otherSeparator is tried for missing files, if it is not "".
 	otherSeparator string
 	indexes        cache[string]
@@ -69,6 +70,9 @@ func (o *openFiles) keep(n int) {
 
 // find returns the stored bytes of a chunk, or nil if it is missing. They can be read until the next call.
 func (c *chunkFiles) find(chunk []int, open *openFiles) (f chunkFile, stored *io.SectionReader, err error) {
+	if c.flat != nil {
+		return f, c.flat.find(c.array, chunk), nil
+	}
 	name, entry := c.locate(chunk, c.separator)
 	i := slices.IndexFunc(*open, func(f chunkFile) bool { return f.wanted == name })
 	if i >= 0 {

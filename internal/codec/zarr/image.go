@@ -18,6 +18,8 @@ import (
 // Image is a picture or stack: an OME-Zarr, or a plain array.
 type Image struct {
 	Kind string // such as "0.4" or "plain array of Zarr 3"
+	// Title is the name of an OME-Zarr's multiscales, or "".
+	Title string
 	Element
 	Levels  []Level // the largest first
 	Bands   int
@@ -30,7 +32,8 @@ type Image struct {
 
 	x, y, band int // indexes of axes; band is -1 if there is none
 	named      bool
-	rgb        bool // a Writer has written the bands as RGB
+	given      string // Store.Axes
+	rgb        bool   // a Writer has written the bands as RGB
 	units      []string
 	channels   []metadata.Channel
 	distant    *Distant
@@ -60,21 +63,32 @@ const (
 	maxBands  = 1<<16 - 1
 )
 
-// Open reads the metadata of the Zarr that root, one of RootFiles, describes. It reads no chunk. distant may
-// be nil.
-func Open(root *io.SectionReader, open Opener, distant *Distant) (*Image, error) {
-	n, err := openRoot(root, open)
+// Store is a Zarr, and how to read it. No method reads a chunk.
+type Store struct {
+	Root    *io.SectionReader // one of RootFiles
+	Open    Opener
+	Distant *Distant // may be nil
+	Axes    string   // a letter of tczyx for each dimension, or ""
+}
+
+// First reads the metadata of the one image of a Zarr, or of its first series.
+func (s Store) First() (*Image, error) {
+	n, err := openRoot(s.Root, s.Open)
 	if err != nil {
 		return nil, err
 	}
-	m := &Image{distant: distant}
-	if n, err = m.choose(n, open); err != nil {
+	return s.first(n)
+}
+
+func (s Store) first(n *node) (m *Image, err error) {
+	m = &Image{distant: s.Distant, given: s.Axes}
+	if n, err = m.choose(n, s.Open); err != nil {
 		return nil, err
 	}
 	if n.isArray() {
-		err = m.readPlain(n, open)
+		err = m.readPlain(n, s.Open)
 	} else {
-		err = m.readOME(n, open)
+		err = m.readOME(n, s.Open)
 	}
 	if err != nil {
 		return nil, err
@@ -109,21 +123,20 @@ func (n *node) ome() (o object) {
 
 // choose returns the array or OME-Zarr that a node stands for.
 func (m *Image) choose(n *node, open Opener) (*node, error) {
-	var parts struct{ Wells, Images []struct{ Path string } }
-	switch ome := n.ome(); {
-	case n.isArray() || ome["multiscales"] != nil:
+	switch kind, paths := n.parts(); {
+	case n.isImage():
 		return n, nil
-	case ome.get("plate", &parts) && len(parts.Wells) > 0:
-		return nil, severalError("a plate", parts.Wells[0].Path+"/0")
-	case ome.get("well", &parts) && len(parts.Images) > 0:
-		return nil, severalError("a well of a plate", parts.Images[0].Path)
-	case ome["bioformats2raw.layout"] != nil:
+	case kind == plate:
+		return nil, fieldsError("a plate", paths[0]+"/0")
+	case kind == well:
+		return nil, fieldsError("a well of a plate", paths[0])
+	case kind == bioformats:
 		first, err := open.node("0", n.Format, true)
 		if first == nil {
 			return nil, cmp.Or(err, errors.New("damaged Zarr: its first picture, the folder 0, is missing"))
 		}
 		if second, _ := open.node("1", n.Format, true); second != nil {
-			m.Notices = append(m.Notices, "other pictures dropped: only the first series was read; for another one, add its number to the path, such as /1")
+			m.Notices = append(m.Notices, "other pictures dropped: only the first series was read; choose another one with option series=N")
 		}
 		return first, nil
 	}
@@ -132,6 +145,11 @@ func (m *Image) choose(n *node, open Opener) (*node, error) {
 		return nil, severalError("a group of label pictures", labels[0])
 	}
 	return onlyArray(n, open)
+}
+
+func fieldsError(what, example string) error {
+	return fmt.Errorf("the Zarr is %s, not one picture; write all fields to an OME-Zarr, choose one with option series=N, "+
+		"or add its folder to the path, such as %.80q", what, example)
 }
 
 func severalError(what, example string) error {
@@ -198,7 +216,7 @@ func (n *node) axisNames() (axes []axisName) {
 // setFirst adds level 0.
 func (m *Image) setFirst(files *chunkFiles, names []axisName, t transform) error {
 	m.Element = files.Element
-	if err := m.assign(files.shape, names); err != nil {
+	if err := m.assignGiven(files.shape, names); err != nil {
 		return err
 	}
 	m.add(files, t)

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// Needed is a file that reading an area needs. It may be missing.
+// Needed is a file that reading an area needs. It may be missing. A Flat image has only Ranges, of its one file.
 type Needed struct {
 	Name string
 	Raw  int64 // the needed bytes, once they are decoded
@@ -72,7 +72,7 @@ func (p *Plane) Locate(area image.Rectangle) (needed []Needed) {
 	total := int64(c.chunkBytes())
 	for i := range needed {
 		n, parts := &needed[i], parts[needed[i].Name]
-		if c.shards == nil && (!p.inParts || p.pages == 1 && total <= largeChunk/4) { // then a Block is the whole chunk
+		if c.shards == nil && c.flat == nil && (!p.inParts || p.pages == 1 && total <= largeChunk/4) { // then a Block is the whole chunk
 			n.Raw, n.Most = total, mostStored(total)
 			continue
 		}

@@ -16,6 +16,7 @@ import (
 // multiscale is a pyramid of OME-Zarr.
 type multiscale struct {
 	Version  string
+	Name     any // not always a string
 	Axes     []axisName
 	Datasets []struct {
 		Path                      string
@@ -69,6 +70,7 @@ func (m *Image) readOME(n *node, open Opener) error {
 	if s.Version != "" {
 		m.Kind = fmt.Sprintf("version %.20s", s.Version)
 	}
+	m.Title, _ = s.Name.(string)
 	m.Labels = ome["image-label"] != nil
 	levels := s.Datasets[:min(len(s.Datasets), maxLevels)]
 	for _, d := range levels {

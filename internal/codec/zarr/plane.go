@@ -95,6 +95,7 @@ func (p *Plane) Deliver(step *samples.Step, cacheBytes int) {
 	fits, apart := p.pages > 1 && chunk <= cacheBytes/2, p.band.size == 1 || p.band.stride >= span
 	switch {
 	case p.layer:
+		p.inParts = p.files.flat != nil
 	case fits && p.image.distant != nil && (packing.compressor != nil || span < 2*sliceBytes): // a part takes several requests
 	case packing.slices() && packing.compressor == nil:
 		p.inParts = true
@@ -349,7 +350,10 @@ func (p *Plane) values(r *reading, buffer *[]byte, at, n int) (values []byte, er
 			}
 		}
 	}
-	if err != nil {
+	switch {
+	case err != nil && p.files.flat != nil:
+		return nil, err
+	case err != nil:
 		return nil, inFile(f.name, err)
 	}
 	return values[at-from:], nil

@@ -57,6 +57,10 @@ func describeFiles(c *cli.Context) (failure error) {
 		return err
 	}
 	defer stop()
+	var axes string
+	if surveyor != nil {
+		axes = surveyor.Read.Axes
+	}
 	var all []describedFile
 	stores := storesOf(c)
 	for _, name := range c.Args().Slice() {
@@ -66,7 +70,7 @@ func describeFiles(c *cli.Context) (failure error) {
 		f, err := openPicture(c.Context, stores, &name)
 		d := describedFile{File: name}
 		if err == nil {
-			d.Description, err = f.Describe(c.Context)
+			d.Description, err = f.Describe(c.Context, axes)
 			if err == nil && surveyor != nil {
 				d.Stats, err = surveyor.measure(stores, name, f.File, d.Description)
 			}

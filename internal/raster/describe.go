@@ -28,7 +28,8 @@ type Description struct {
 	PixelSize      *metadata.PixelSize      `json:"pixel_size"`
 	Georeferencing *metadata.Georeferencing `json:"georeferencing"`
 
-	meta metadata.Metadata
+	meta  metadata.Metadata
+	named string // Options.Axes
 }
 
 // Level describes a picture or a reduced copy of it. Without strips or tiles, the size of a chunk is 0.
@@ -46,8 +47,11 @@ type Samples struct {
 func unsigned(bits int) string { return fmt.Sprint("uint", bits) }
 
 // Describe reads only headers. It also describes samples that Open refuses. Errors are of type *InputError.
-func Describe(in storage.File, name string) (*Description, error) {
-	d := &Description{Pages: 1}
+func Describe(in storage.File, name string) (*Description, error) { return DescribeAs(in, name, "") }
+
+// DescribeAs is Describe with Options.Axes for an array.
+func DescribeAs(in storage.File, name, axes string) (*Description, error) {
+	d := &Description{Pages: 1, named: axes}
 	f, err := recognise(in, Options{})
 	switch {
 	case err != nil:

@@ -107,6 +107,14 @@ func describeNPY(src *io.SectionReader, d *Description) error {
 		return err
 	}
 	d.Type, d.Planar, d.Compression = a.Descr, a.Fortran, "none"
+	if d.named != "" {
+		m, err := a.image(src, d.named)
+		if err == nil {
+			d.Width, d.Height = m.Levels[0].Width, m.Levels[0].Height
+			d.setArray(m.Image)
+		}
+		return err
+	}
 	if name, _ := npy.TypeName(a.Descr); name != "" {
 		d.Type = name
 	}

@@ -247,27 +247,31 @@ func (m *zarrImage) layout(p *zarr.Plane) samples.Layout {
 }
 
 func describeZarr(src *io.SectionReader, d *Description) error {
-	store := zarrStore(src, "")
+	store := zarrStore(src, d.named)
 	contents, err := store.Contents()
-	var m *zarr.Image
-	if contents.Groups != nil && err == nil {
-		m, err = store.Image(contents, 0)
-	} else if first, refused := store.First(); refused == nil || err == nil {
-		m, err = first, refused
+	if err != nil {
+		return err
 	}
+	m, err := store.Image(contents, 0)
 	if err != nil {
 		return err
 	}
 	for _, l := range m.Levels {
 		d.Levels = append(d.Levels, Level{Width: l.Width, Height: l.Height, Tiled: true, BlockWidth: l.ChunkWidth, BlockHeight: l.ChunkHeight, Compression: l.Compression})
 	}
-	d.Kind, d.Pages, d.meta = m.Kind, m.Pages(), m.Metadata(0, 0)
+	d.setArray(m)
+	d.Kind = m.Kind
 	if len(contents.Folders) > 1 || contents.Groups != nil {
 		d.Kind = strings.TrimPrefix(d.Kind+", "+contents.String(), ", ")
 	}
+	return nil
+}
+
+// setArray describes the pages and samples of an array.
+func (d *Description) setArray(m *zarr.Image) {
+	d.Pages, d.meta = m.Pages(), m.Metadata(0, 0)
 	d.Axes = slices.DeleteFunc(slices.Clone(m.Axes), func(a zarr.Axis) bool { return a.Size == 1 })
 	d.Samples = Samples{Type: m.Name, Bands: m.Bands, Alpha: m.Alpha, Planar: m.Bands > 1 && !m.Plane(0, 0).Interleaved}
-	return nil
 }
 
 // zarrScope has only metadata and chunks, so that a log or a draft within the folder does not change the picture.

@@ -76,9 +76,9 @@ func (in Input) Picture(ctx context.Context) storage.File {
 // mostListed is how many objects are listed for a Description.
 const mostListed = 20_000
 
-// Describe is raster.Describe with the bytes of all files of the picture.
-func (in Input) Describe(ctx context.Context) (*raster.Description, error) {
-	d, err := raster.Describe(in.Picture(ctx), in.Name)
+// Describe is raster.DescribeAs with the bytes of all files of the picture.
+func (in Input) Describe(ctx context.Context, axes string) (*raster.Description, error) {
+	d, err := raster.DescribeAs(in.Picture(ctx), in.Name, axes)
 	if err != nil || !raster.Named(d.Format).Links() {
 		return d, err
 	}

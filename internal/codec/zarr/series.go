@@ -5,7 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"path"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -24,6 +26,8 @@ type Contents struct {
 	Format  int
 	Folders []string         // of each image; "" stands for what Store.First reads
 	Groups  []metadata.Group // nil unless the images are fields of a plate or well
+
+	root *node // saves requests, if it is not nil
 }
 
 // String says which of several images the first one is.
@@ -64,7 +68,7 @@ func (s Store) Contents() (c Contents, err error) {
 	if err != nil {
 		return c, err
 	}
-	c.Format = n.Format
+	c.Format, c.root = n.Format, n
 	switch kind, paths := n.parts(); kind {
 	case plate:
 		err = s.listPlate(&c, n, paths)
@@ -73,6 +77,9 @@ func (s Store) Contents() (c Contents, err error) {
 		c.Folders, err = n.allBelow(paths)
 	case bioformats:
 		c.Folders, err = s.listSeries(n)
+		if slices.Equal(c.Folders, []string{"0"}) {
+			c.Folders[0] = ""
+		}
 	default:
 		c.Folders = []string{""}
 	}
@@ -168,6 +175,9 @@ func (s Store) listSeries(n *node) (folders []string, err error) {
 		found := make([]*node, batch)
 		err := s.Each(batch, func(i int) (err error) {
 			found[i], err = s.Open.optionalGroup(strconv.Itoa(len(folders)+i), n.Format)
+			if errors.Is(err, fs.ErrPermission) { // some servers hide what is missing
+				return nil
+			}
 			return err
 		})
 		if err != nil {
@@ -205,7 +215,10 @@ func (open Opener) group(folder string, format int) (*node, error) {
 
 // Image reads the metadata of one of the Contents.
 func (s Store) Image(c Contents, i int) (*Image, error) {
-	if c.Folders[i] == "" || c.Groups == nil && len(c.Folders) == 1 && c.Folders[i] == "0" {
+	switch isFirst := c.Folders[i] == ""; {
+	case isFirst && c.root != nil:
+		return s.first(c.root)
+	case isFirst:
 		return s.First()
 	}
 	n, err := s.Open.group(c.Folders[i], c.Format)

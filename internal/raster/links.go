@@ -41,18 +41,18 @@ type Scope struct {
 	Names    []string
 	Given    []string        // as the files have them, with their secrets; see storage.Admit
 	Confined map[string]bool // those of Names that a file on the web has given; see storage.WithinOrigin
-	// The files below Folder count too, unless Takes is nil. Both are as for storage.Finder.
-	Folder string
-	Takes  func(name string, folder bool) bool
+	// The files below Folders count too, as far as Takes says so. Both are as for storage.Finder.
+	Folders []string
+	Takes   func(name string, folder bool) bool
 }
 
 // Links reports whether the format's pictures refer to other files.
-func (f *Format) Links() bool { return f.Reads.scope != nil }
+func (f *Format) Links() bool { return f.Reads.scope != nil && !f.Reads.seldomLinks }
 
-// ScopeOf returns the scope of the picture in a storage.Linker, or nil if its format has no references.
+// ScopeOf returns the scope of the picture in a storage.Linker, or nil if it has no references.
 func ScopeOf(in storage.File) (*Scope, error) {
 	f, err := recognise(in, Options{})
-	if err != nil || !f.Links() {
+	if err != nil || f.Reads.scope == nil {
 		return nil, nil // Open reports the error
 	}
 	return f.Reads.scope(f.src, Options{file: in})

@@ -5,7 +5,6 @@ import (
 	"os"
 
 	"halorun/internal/raster/links"
-	"halorun/internal/storage"
 	"halorun/internal/storage/remote"
 )
 
@@ -19,8 +18,6 @@ type outputPlace interface {
 
 	// chooseTemp sets b.temp, and removes what earlier attempts have left there. It returns the folders to be removed.
 	chooseTemp(b *batch) []string
-	// planesFolder returns the fields dir and address of folderStacks, for the folder in which ranks put planes.
-	planesFolder(name string) (dir storage.WorkFolder, address string, err error)
 	// openUpdates opens the journal of updates as that of b. No other job can open it meanwhile.
 	openUpdates(ctx context.Context, b *batch) error
 	// fetchUpdates returns a journal of updates only for reading.

@@ -64,8 +64,8 @@ func (r *run) openFiles(ctx context.Context, p *picture) error {
 	return r.checkSpared(ctx, set)
 }
 
-// absoluteInput returns INPUT for a record, from which a job can resume in any folder.
-func (r *run) absoluteInput() (string, error) {
+// recordedInput returns INPUT for a record, from which a job can resume in any folder.
+func (r *run) recordedInput() (string, error) {
 	if r.Read.Along != "" {
 		return r.stackedInputs().absolute()
 	}

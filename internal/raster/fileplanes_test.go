@@ -1,0 +1,90 @@
+package raster
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"halorun/internal/scratch"
+	"halorun/internal/storage"
+)
+
+// stackOf opens files as one image.
+func (s *linkedFiles) stackOf(names []string, o Options) (*Reader, error) {
+	o.MaxPixels, o.Keeps, o.Planes, o.Scratch = 1<<20, true, MainPlanes, scratch.InMemory
+	list, err := ListFiles(context.Background(), names, func(_ context.Context, name string) (storage.File, error) {
+		s.open.Add(1)
+		return s.root(name), nil
+	}, o)
+	if err != nil {
+		return nil, err
+	}
+	s.files[ListName] = list
+	s.open.Add(1)
+	return Open(s.root(ListName), "in", o)
+}
+
+// Files give the same samples as planes, as bands and in a projection, and few of them are open at a time.
+func TestFilesAsPlanes(t *testing.T) {
+	t.Parallel()
+	for _, count := range []int{3, mostOpenFiles + 2} {
+		s := &linkedFiles{files: map[string][]byte{}}
+		var names []string
+		var planes [][]byte
+		most, bands := make([]byte, 7*5), make([]byte, 7*5*count)
+		for n := range count {
+			p, format := draw(7, 5, 1, uint64(n)), []string{"tiff", "png", "pgm"}[n%3]
+			names, planes = append(names, fmt.Sprintf("/in/%d.%s", n, format)), append(planes, slices.Concat(p.rows(0, 5)...))
+			s.files[names[n]] = write(t, p, format, false, atOnce(p))
+			for i, v := range planes[n] {
+				most[i], bands[i*count+n] = max(most[i], v), v
+			}
+		}
+		check := func(r *Reader, err error, want []byte) {
+			t.Helper()
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer r.Close()
+			var got []byte
+			if err := r.EachRow(func(row []byte) { got = append(got, row...) }); err != nil || !bytes.Equal(got, want) {
+				t.Errorf("%d files: %v, or wrong samples", count, err)
+			}
+			if n := s.open.Load(); n > 10 {
+				t.Errorf("%d of %d files are open", n, count)
+			}
+		}
+		r, err := s.stackOf(names, Options{Along: "t", Project: ProjectMax})
+		check(r, err, most)
+		r, err = s.stackOf(names, Options{Along: "c"})
+		check(r, err, bands)
+		if r, err = s.stackOf(names, Options{Along: "z"}); err != nil {
+			t.Fatal(err)
+		}
+		for n, want := range planes {
+			plane, err := r.Stack().Plane(n)
+			check(plane, err, want)
+		}
+		r.Close()
+		before := s.opened.Load()
+		r, err = s.stackOf(names, Options{Along: "z", Known: r.Info().Stack})
+		check(r, err, planes[0])
+		if opened, open := s.opened.Load()-before, s.open.Load(); opened != 1 || open != 0 {
+			t.Errorf("%d files were opened for one plane, and %d are still open", opened, open)
+		}
+	}
+}
+
+func TestOtherFilesAreNamed(t *testing.T) {
+	s := &linkedFiles{files: map[string][]byte{"/in/text.png": []byte("text")}}
+	for name, p := range map[string]*pixels{"a": draw(7, 5, 1, 1), "wide": draw(8, 5, 1, 1), "rgb": draw(7, 5, 3, 1)} {
+		s.files["/in/"+name+".png"] = write(t, p, "png", false, atOnce(p))
+	}
+	_, err := s.stackOf([]string{"/in/a.png", "/in/wide.png", "/in/a.png", "/in/rgb.png", "/in/text.png"}, Options{Along: "z"})
+	if text := fmt.Sprint(err); !strings.HasPrefix(text, "wide.png has 8×5 pixels, but a.png has 7×5") || !strings.HasSuffix(text, "rgb.png, text.png)") {
+		t.Error(err)
+	}
+}

@@ -71,6 +71,9 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []s
 	if in.Labels && o.Filter == "" && o.tiled() {
 		o.Filter = pyramid.Nearest
 	}
+	if o.tiled() && o.isTIFF() && o.tileSide() != cmp.Or(o.Block, DefaultBlock) {
+		o.Corrections = append(o.Corrections, "default block")
+	}
 	m := in.Meta
 	unmixed := !changed || len(m.Picture.Bands) > 0 && m.Picture.Bands[0].From >= 0
 	o.NotRGB = in.NotRGB && (o.colours() > 3 || unmixed && o.Channels == in.Channels) && o.tiled()

@@ -11,14 +11,14 @@ import (
 
 // The names in an OME-Zarr. Words in lower case, such as labels, are not taken for the rows of a plate.
 const (
-	zarrGroup = `(zarr\.json|\.zattrs|\.zgroup)`
-	zarrImage = `(` + zarrGroup + `|\d+/(zarr\.json|\.zattrs|\.zarray|(c/)?(\d+/)*\d*))`
-	zarrPlate = `([A-Z\d]\w*|[a-z]{1,2}|[a-z]+\d+)/(` + zarrGroup + `|\w+/(` + zarrGroup + `|[\w.-]+/` + zarrImage + `?)?)?`
+	zarrGroupNames = `(zarr\.json|\.zattrs|\.zgroup)`
+	zarrImageNames = `(` + zarrGroupNames + `|\d+/(zarr\.json|\.zattrs|\.zarray|(c/)?(\d+/)*\d*))`
+	zarrPlateNames = `([A-Z\d]\w*|[a-z]{1,2}|[a-z]+\d+)/(` + zarrGroupNames + `|\w+/(` + zarrGroupNames + `|[\w.-]+/` + zarrImageNames + `?)?)?`
 )
 
 // Halorun writes these names with some settings. Either version of Zarr may replace the other.
 var (
-	ownsInZarr     = matcher(`^(` + zarrImage + `|\d+/` + zarrImage + `|OME/METADATA\.ome\.xml|` + zarrPlate + `)$`)
+	ownsInZarr     = matcher(`^(` + zarrImageNames + `|\d+/` + zarrImageNames + `|OME/METADATA\.ome\.xml|` + zarrPlateNames + `)$`)
 	ownsInDeepZoom = matcher(`^\d+/(\d+_\d+\.(jpeg|jpg|png))?$`)
 )
 

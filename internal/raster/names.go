@@ -106,7 +106,7 @@ func (o Output) NameNotices(name string) []string {
 	case named != ByExtension("x."+own.Extension()) && !own.Fits(extension(base)):
 		return []string{fmt.Sprintf("%s is written as %s, although its name says %s; end the name with .%s, or change option format", base, own.Title, named.Title, own.Extension())}
 	case named.Name != "tiff":
-	case kind == ".ome" && o.Format != "ome-tiff" && !o.Meta.IsOME():
+	case kind == ".ome" && o.Format != "ome-tiff" && !o.Meta.IsOME() && o.Stack == nil: // the Frame of a stack knows
 		return []string{"the result has no OME-XML, although its name ends in .ome" + filepath.Ext(base) + "; option format=ome-tiff writes it"}
 	case kind == ".cog" && o.Format != "cog":
 		return []string{"the result is not a COG, although its name ends in .cog" + filepath.Ext(base) + "; option format=cog writes one"}

@@ -20,8 +20,8 @@ var _ = register(Format{
 		Bands: true, Scale: true, recognise: beginsWith(npyMagic), parse: parseNPY, describe: describeNPY,
 	},
 	Writes: Encoding{
-		Code:  Code{Codec: "halorun/npy", Doc: "all types, any number of bands; byte for byte as numpy.save writes it"},
-		Types: allTypes, AnyBands: true, Alpha: true, Stacks: true, header: beginNPY,
+		Code:  Code{Codec: "halorun/npy", Doc: "all types, any number of bands; stacks; byte for byte as numpy.save writes it"},
+		Types: allTypes, AnyBands: true, Alpha: true, Stacks: true, header: beginNPY, plane: npyPlane, stack: npyStack,
 	},
 })
 
@@ -155,5 +155,3 @@ func (a *array) layout(bands int) (l samples.Layout, err error) {
 	}
 	return l, nil
 }
-
-func beginNPY(o Output) ([]byte, bool) { return npy.Begin(o.Type, o.Height, o.Width, o.Channels), true }

@@ -11,7 +11,9 @@ import (
 )
 
 // InChunks reports whether the picture is written by a Container.
-func (o Output) InChunks() bool { return o.tiled() || o.Stacked && o.writes().plane != nil }
+func (o Output) InChunks() bool {
+	return o.tiled() || (o.Stacked || o.Stack != nil) && o.writes().Stacks || o.Reorders()
+}
 
 // tiled reports whether the picture alone would be written InChunks, too.
 func (o Output) tiled() bool {

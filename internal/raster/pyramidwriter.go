@@ -3,6 +3,7 @@ package raster
 import (
 	"context"
 	"errors"
+	"io"
 
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/raster/cascade"
@@ -15,6 +16,7 @@ const ChunksBudget = 32 << 20
 
 // chunkWriter is the Writer of a picture InChunks. It writes everything at the end, from the first byte on.
 type chunkWriter struct {
+	out     Output
 	to      *storage.Cursor
 	all     *cascade.Cascade
 	lane    *cascade.Lane
@@ -27,7 +29,7 @@ func newChunkWriter(o Output, to *storage.Cursor) *chunkWriter {
 	}
 	c := cascade.New(o.Planes(), ChunksBudget, o.Scratch)
 	c.Follow(c.Missing(nil))
-	return &chunkWriter{to, c, c.NewLane(c.ChunkRowBytes()), nil}
+	return &chunkWriter{out: o, to: to, all: c, lane: c.NewLane(c.ChunkRowBytes())}
 }
 
 func (w *chunkWriter) Direct() bool { return false }
@@ -46,8 +48,19 @@ func (w *chunkWriter) Finish() error {
 	if w.all.Folder != nil {
 		return w.writeFolder()
 	}
-	write := func(b []byte) error {
+	if !w.out.Reorders() {
+		return w.writeFile(w.to)
+	}
+	collect := func(to io.WriterAt) error { return w.writeFile(io.NewOffsetWriter(to, 0)) }
+	return w.out.Reorder(collect, func(b []byte) error {
 		_, err := w.to.Write(b)
+		return err
+	})
+}
+
+func (w *chunkWriter) writeFile(to io.Writer) error {
+	write := func(b []byte) error {
+		_, err := to.Write(b)
 		return err
 	}
 	frame, err := w.all.Frame(w.all.Sizes)

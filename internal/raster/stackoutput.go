@@ -47,7 +47,7 @@ func (stackError) Is(target error) bool { return target == ErrStack }
 func (e stackError) Unwrap() error      { return e.error }
 
 func (o Output) checkStack() error {
-	if o.writes().stack == nil {
+	if !o.writes().Stacks {
 		return stackError{fmt.Errorf("%s cannot hold a stack; choose one plane with option page=N", Named(o.Format).Title)}
 	}
 	for _, form := range o.Stack.Forms {
@@ -65,6 +65,7 @@ func (o Output) checkStack() error {
 func (o Output) stackPlanes() (*cascade.Planes, error) {
 	forms := make([]cascade.Pyramid, len(o.Stack.Forms))
 	for i, form := range o.Stack.Forms {
+		form.Axes = o.Axes
 		forms[i] = form.Chunks()
 	}
 	planes := cascade.NewPlanes(forms, o.Stack.Form, o.Stack.Count)
@@ -84,8 +85,10 @@ func (s *OutputStack) most() int64 {
 	const directoryBytes = 16 << 10 // of a TIFF, with its levels
 	sizes, sum := make([]float64, len(s.Forms)), 0.0
 	for i, o := range s.Forms {
-		padded := func(side int) float64 { return float64(side + o.Chunks().Chunk.Height) }
-		sizes[i] = 2*padded(o.Width)*padded(o.Height)*float64(o.PixelBytes()) + float64(o.Meta.Bytes()) + directoryBytes
+		if p := o.Chunks(); p.Padded {
+			o.Width, o.Height = p.Across(0)*p.Chunk.Width, p.ChunkRows(0)*p.Chunk.Height
+		}
+		sizes[i] = 2*float64(o.Width)*float64(o.Height)*float64(o.PixelBytes()) + float64(o.Meta.Bytes()) + directoryBytes
 	}
 	for plane := range s.Count {
 		sum += sizes[s.formOf(plane)]
@@ -146,7 +149,7 @@ func (o Output) stackNotices() []string {
 	if s.Series == nil {
 		return []string{"the stack's axes dropped: TIFF holds only z, channels and time"}
 	}
-	if first := s.Series[0]; first.Guessed && first.Z.Size > 1 && o.Format != "tiff" && o.Format != "npy" {
+	if first := s.Series[0]; first.Guessed && first.Z.Size > 1 && o.Format != "tiff" {
 		return []string{fmt.Sprintf("the file names no axes, so its %d pages lie along z", first.Z.Size)}
 	}
 	return nil

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/npy"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
 	"halorun/kernels/dtype"
@@ -78,6 +79,62 @@ func stackFolder(t *testing.T, o Output) (string, [][]byte) {
 	return folder, writeStack(t, o, to)
 }
 
+// stackFile returns the bytes of a stack, and its planes.
+func stackFile(t *testing.T, o Output) ([]byte, [][]byte) {
+	t.Helper()
+	path := save(t, t.TempDir()+"/stack", nil)
+	to, err := local.Store{}.Write(t.Context(), path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer to.Close()
+	planes := writeStack(t, o, to)
+	file, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return file, planes
+}
+
+// Series of different kinds become the images of OME-XML, and keep their samples in strips and in tiles.
+func TestTIFFSeries(t *testing.T) {
+	t.Parallel()
+	for _, o := range []Output{{Format: "tiff"}, {Format: "tiff", Compression: "lzw", Nodata: "0", Masked: true}, {Format: "ome-tiff"}} {
+		o.Width, o.Height, o.Channels = 50, 9, 1
+		other := o
+		other.Width, other.Type = 40_000, dtype.Uint16
+		whole := stackOf([]Output{o, other}, along(2, 1, 1), along(1, 1, 2))
+		file, planes := stackFile(t, whole)
+		path := save(t, t.TempDir()+"/a.tif", file)
+		for plane, want := range planes {
+			r := openFileWith(t, path, Options{MaxPixels: 1 << 20, Depth: DepthKeep, Page: plane + 1})
+			if !bytes.Equal(readAll(t, r).data, want) {
+				t.Errorf("%+v: page %d has other samples", o, plane+1)
+			}
+		}
+		if bytes.Count(file, []byte("<Image ")) != 2 || !bytes.Contains(file, []byte(`SizeT="2"`)) || !bytes.Contains(file, []byte(`SizeZ="2"`)) {
+			t.Errorf("%+v: the description lacks a series", o)
+		}
+	}
+}
+
+func TestNPYInAnotherOrder(t *testing.T) {
+	t.Parallel()
+	o := stackOf([]Output{{Width: 2, Height: 1, Channels: 1, Format: "npy"}}, along(1, 2, 1))
+	file, planes := stackFile(t, o)
+	if want := []byte{planes[0][0], planes[1][0], planes[0][1], planes[1][1]}; !bytes.Equal(file, append(npy.Begin(o.Type, 1, 2, 2), want...)) {
+		t.Errorf("channels as planes: %q", file)
+	}
+	o = Output{Width: 2, Height: 1, Channels: 3, Format: "npy", Axes: "cyx", Scratch: temporary}
+	if file = written(t, o, []byte("abcABC")); !bytes.Equal(file, append(npy.Begin(o.Type, 3, 1, 2), "aAbBcC"...)) {
+		t.Errorf("cyx: %q", file)
+	}
+	o.Axes = "zyxc"
+	if o.InChunks() {
+		t.Error("the usual order is not written in place")
+	}
+}
+
 // Each plane lies where its series says, and a later job takes the folder for Halorun's own.
 func TestZarrStacks(t *testing.T) {
 	t.Parallel()
@@ -134,7 +191,7 @@ func checkOwned(t *testing.T, folder string, how *storage.Folder) {
 
 func TestStacksThatAreNoArrays(t *testing.T) {
 	t.Parallel()
-	for _, format := range []string{"ome-zarr"} {
+	for _, format := range []string{"ome-zarr", "npy"} {
 		form := Output{Width: 4, Height: 3, Channels: 1, Format: format}
 		for want, change := range map[string]func(*OutputStack){
 			"page 2 has 5×3 pixels, and page 1 has 4×3": func(s *OutputStack) { s.Forms[1].Width++ },

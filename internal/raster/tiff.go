@@ -30,6 +30,8 @@ var _ = register(Format{
 		encoder: func(o Output) Encoder { return checked(tiff.NewEncoder(o.tiff())) },
 		header:  tiffHeader, joiner: tiffJoiner,
 		container: func(o Output) (pyramid.Container, error) { return o.tiles(tiff.Plain) },
+		plane:     func(o Output) (pyramid.Container, error) { return tiff.NewStrips(o.tiff()) },
+		stack:     tiffStack,
 	},
 })
 

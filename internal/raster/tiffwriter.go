@@ -1,13 +1,14 @@
 package raster
 
 import (
-	"cmp"
+	"errors"
 	"math"
 	"strconv"
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/codec/tiff"
+	"halorun/internal/raster/cascade"
 	"halorun/kernels/dtype"
 )
 
@@ -24,6 +25,11 @@ var tiffCapacity = metadata.Capacity{
 
 // tiff returns the picture's description for package tiff.
 func (o Output) tiff() tiff.Output {
+	if o.Format == "ome-tiff" { // OME knows no masks, so the value marks missing samples
+		o.Masked = false
+	} else if o.lossyTiles() && o.Nodata != "" && !o.Masked { // JPEG changes the value at its borders
+		o.Masked, o.Tagged = true, true
+	}
 	t := tiff.Output{
 		Width: o.Width, Height: o.Height, Channels: o.Channels, Type: o.Type, Alpha: o.Alpha, Palette: o.Palette, NotRGB: o.NotRGB,
 		Compression: tiff.None, Predictor: o.Predictor, Meta: o.Meta,
@@ -77,12 +83,50 @@ func (o Output) alphaAsMask() bool {
 
 // tiles returns the container of a TIFF InChunks.
 func (o Output) tiles(f tiff.Flavour) (pyramid.Container, error) {
-	if o.lossyTiles() && o.Nodata != "" && !o.Masked && f != tiff.OME { // JPEG changes the value at its borders
-		o.Masked, o.Tagged = true, true
-	}
-	t := tiff.Tiled{Output: o.tiff(), Flavour: f, Side: cmp.Or(o.Block, DefaultBlock), Pyramid: o.Pyramid, AlphaAsMask: o.alphaAsMask()}
+	t := tiff.Tiled{Output: o.tiff(), Flavour: f, Side: o.tileSide(), Pyramid: o.Pyramid, AlphaAsMask: o.alphaAsMask()}
 	t.Quality, t.Fineness = o.JPEG()
 	return tiff.NewTiles(t)
+}
+
+// mostDefaultTileBytes is the limit for all bands of a tile, unless the user chooses its side.
+const mostDefaultTileBytes = 16 << 20
+
+// tileSide returns the side of a TIFF's tiles. They are padded, so the default shrinks to the least that holds a small
+// picture in one.
+func (o Output) tileSide() int {
+	if o.Block > 0 {
+		return o.Block
+	}
+	side := min(DefaultBlock, (max(o.Width, o.Height)+MinBlock-1)/MinBlock*MinBlock)
+	for smaller := DefaultBlock / 2; smaller >= MinBlock && side*side*o.PixelBytes() > mostDefaultTileBytes; smaller /= 2 {
+		side = min(side, smaller)
+	}
+	return side
+}
+
+// tiffStack implements Encoding.stack.
+func tiffStack(o Output, planes *cascade.Planes) error {
+	s := o.Stack
+	f := tiff.Framer{
+		Name: s.Name, Count: s.Count, Stored: s.Pages, Changes: s.Changes, OME: o.Format == "ome-tiff", Series: s.series(),
+		Page: func(plane int) tiff.PageWriter { return planes.Of(plane).Container.(tiff.PageWriter) },
+		Meta: func(plane int) (_ metadata.Metadata, err error) {
+			form := s.Forms[s.formOf(plane)]
+			form.Meta, err = s.meta(plane)
+			return form.tiff().Meta, err
+		},
+	}
+	f.Projected = f.Projected || s.Arrangement.Projected
+	switch {
+	case f.OME && s.Series == nil && (s.Pages == nil || s.Strip):
+		return lacking(errors.New(s.NoAxes))
+	case s.Strip && !f.OME:
+		f.Series = nil
+	case !s.Strip && s.Input != nil:
+		f.Source = s.Input.Source()
+	}
+	planes.File = f
+	return nil
 }
 
 // tileNotices says what JPEG in a TIFF does to transparent and missing pixels.

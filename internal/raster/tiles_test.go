@@ -3,11 +3,9 @@ package raster
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"math"
 	"math/rand/v2"
 	"os"
@@ -18,7 +16,6 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
-	"halorun/internal/codec/tiff"
 	"halorun/internal/option"
 	"halorun/kernels/dtype"
 )
@@ -111,30 +108,25 @@ func described(t *testing.T, description string, pages int) string {
 	return dir + "/all.tif"
 }
 
-// joined writes a result for each page of a source, and joins them.
-func joined(t *testing.T, path string, o Output, source string, s tiff.Stack) tiledCase {
-	from := openOS(t, source)
-	st, _ := from.Stat()
-	count, _ := tiff.Pages(from, st.Size())
-	var pages [][]byte
-	for page := range count {
-		o.Carry(openFileWith(t, source, Options{MaxPixels: 1 << 20, Page: page + 1}).Info(), metadata.Identity, false)
-		pages = append(pages, slope(o, page))
-		s.Pages = append(s.Pages, save(t, fmt.Sprint(path, "-", page), written(t, o, pages[page])))
+// restacked writes a result for each page of a source. With series, the source's description is not used.
+func restacked(t *testing.T, path string, o Output, source string, series []metadata.Series) tiledCase {
+	in := openFileWith(t, source, Options{MaxPixels: 1 << 20, Planes: AllPlanes}).Stack()
+	o.Stacked, o.Scratch = true, temporary
+	carried := func(plane int) Output {
+		form := o
+		form.Carry(openFileWith(t, source, Options{MaxPixels: 1 << 20, Page: plane + 1}).Info(), metadata.Identity, false)
+		return form
 	}
-	s.OME, s.Stored = o.Format == "ome-tiff", func(page int) int { return page }
-	if s.Planes.Places == nil {
-		s.Source = io.NewSectionReader(from, 0, st.Size())
+	whole := carried(0)
+	whole.Stack = &OutputStack{
+		Arrangement: in.Arrangement, Forms: []Output{whole}, Input: in,
+		Meta: func(plane int) (metadata.Metadata, error) { return carried(plane).Meta, nil },
 	}
-	to, err := os.Create(path)
-	if err == nil {
-		defer to.Close()
-		_, err = s.Write(context.Background(), to)
+	if series != nil {
+		whole.Stack.Arrangement, whole.Stack.Input = &Arrangement{Count: in.Count, Series: series}, nil
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	return readLevels(t, path, o, pages...)
+	file, pages := stackFile(t, whole)
+	return readLevels(t, save(t, path, file), o, pages...)
 }
 
 // Halorun reads every level as it was made, and GDAL, tifffile and OpenSlide read the same.
@@ -174,25 +166,28 @@ func TestReadersAgreeOnTiles(t *testing.T) {
 		o.Carry(openFileWith(t, described(t, text, 2), Options{MaxPixels: 1 << 20, Page: 1}).Info(), metadata.Identity, false)
 		cases = append(cases, readLevels(t, save(t, path(), written(t, o, slope(o, 0))), o, slope(o, 0)))
 	}
+	timed := []metadata.Series{along(2, 1, 1)}
+	timed[0].T.Step, timed[0].T.Unit = 3, "ms"
 	for _, s := range []struct {
 		format, description string
 		pages, bands        int
-		stack               tiff.Stack
+		series              []metadata.Series
 		axes                string
 		facts               []string
 	}{
-		{"ome-tiff", imageJ, 12, 1, tiff.Stack{}, "TZCYX", []string{"PhysicalSizeX=0.25", "PhysicalSizeZ=1.5", "TimeIncrement=7", "SizeZ=3"}},
-		{"ome-tiff", ome, 6, 1, tiff.Stack{Big: true}, "CZYX", []string{"PhysicalSizeX=2", "Name=DAPI", "Name=a & b"}},
-		{"ome-tiff", "a < b", 3, 3, tiff.Stack{}, "ZYXS", nil},
-		{"ome-tiff", `{"shape": [3, 41, 70], "axes": "TYX"}`, 3, 2, tiff.Stack{}, "TCYX", nil},
-		{"ome-tiff", "", 2, 1, tiff.Stack{Planes: metadata.Planes{Places: []metadata.Place{{}, {T: 1}}, T: metadata.Axis{Step: 3, Unit: "ms"}}}, "TYX", []string{"TimeIncrementUnit=ms"}},
-		{"tiff", imageJ, 12, 1, tiff.Stack{}, "TZCYX", nil},
-		{"tiff", ome, 6, 1, tiff.Stack{}, "CZYX", nil},
-		{"tiff", `{"shape": [3, 41, 70], "axes": "TYX"}`, 3, 1, tiff.Stack{}, "TYX", nil},
-		{"tiff", `{"shape": [41, 70]}`, 1, 1, tiff.Stack{}, "YX", nil},
+		{"ome-tiff", imageJ, 12, 1, nil, "TZCYX", []string{"PhysicalSizeX=0.25", "PhysicalSizeZ=1.5", "TimeIncrement=7", "SizeZ=3"}},
+		{"ome-tiff", ome, 6, 1, nil, "CZYX", []string{"PhysicalSizeX=2", "Name=DAPI", "Name=a & b"}},
+		{"ome-tiff", "a < b", 3, 3, nil, "ZYXS", nil},
+		{"ome-tiff", `{"shape": [3, 41, 70], "axes": "TYX"}`, 3, 2, nil, "TCYX", nil},
+		{"ome-tiff", "", 2, 1, timed, "TYX", []string{"TimeIncrementUnit=ms"}},
+		{"tiff", "", 2, 1, timed, "TYX", nil},
+		{"tiff", imageJ, 12, 1, nil, "TZCYX", nil},
+		{"tiff", ome, 6, 1, nil, "CZYX", nil},
+		{"tiff", `{"shape": [3, 41, 70], "axes": "TYX"}`, 3, 1, nil, "TYX", nil},
+		{"tiff", `{"shape": [41, 70]}`, 1, 1, nil, "YX", nil},
 	} {
 		o := Output{Width: 70, Height: 41, Channels: s.bands, Format: s.format, Tiling: Tiling{Block: 32, Pyramid: true}}
-		c := joined(t, path(), o, described(t, s.description, s.pages), s.stack)
+		c := restacked(t, path(), o, described(t, s.description, s.pages), s.series)
 		c.Axes, c.Facts = s.axes, s.facts
 		cases = append(cases, c)
 	}
@@ -229,6 +224,28 @@ func TestTilesRefuse(t *testing.T) {
 			if e, ok := errors.AsType[*option.Error](o.Check()); !ok || e.Name != name {
 				t.Errorf("%+v: %v", o, o.Check())
 			}
+		}
+	}
+}
+
+// The default block holds a small picture without a further level, and has a limited size with many bands.
+func TestDefaultBlock(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ width, height, bands, block, side, levels int }{
+		{64, 50, 1, 0, 64, 1}, {3, 65, 1, 0, 80, 1}, {497, 9, 1, 0, 512, 1}, {513, 9, 16, 0, 512, 2}, {64, 64, 1, 512, 512, 1},
+		{30, 20, 224, 0, 32, 1}, {131, 101, 100, 0, 144, 1}, {513, 9, 17, 0, 256, 2}, {512, 9, 224, 0, 128, 3},
+	} {
+		o := Output{Width: c.width, Height: c.height, Channels: c.bands, Type: dtype.Float32, Format: "cog", Tiling: Tiling{Block: c.block}}
+		o.Carry(Info{}, metadata.Identity, false)
+		if err := o.Check(); err != nil {
+			t.Fatal(err)
+		}
+		p := o.Chunks()
+		if p.Chunk.Width != c.side || len(p.Levels) != c.levels || slices.Contains(o.Corrections, "default block") != (c.side != DefaultBlock) {
+			t.Errorf("%+v: %+v with the corrections %q", c, p.Shape, o.Corrections)
+		}
+		if p.LaneBytes() < int64(2*c.side*c.side*o.PixelBytes()) {
+			t.Errorf("%+v: %d bytes do not hold a padded tile and its result", c, p.LaneBytes())
 		}
 	}
 }

@@ -14,6 +14,8 @@ import (
 // filePlacer returns the placer for pieces that make up one file.
 func filePlacer(m *member, from source) placer {
 	switch {
+	case m.Output.Reorders():
+		return &toReordered{toStream{atEnd: atEnd{m}, from: from}}
 	case m.uploads():
 		return &toObject{uploads: newUploads(m), from: from}
 	case m.File.Stream:
@@ -133,7 +135,10 @@ type toStream struct {
 	sent int64 // bytes that the stream has got, also in earlier epochs
 }
 
-func (p *toStream) place(ctx context.Context, all []piece) error {
+func (p *toStream) place(ctx context.Context, all []piece) error { return p.gather(ctx, all, p.append) }
+
+// gather passes the frame and all pieces to take, on the head and in their order.
+func (p *toStream) gather(ctx context.Context, all []piece, take func(at int64, b []byte) error) error {
 	g, tag := p.group, p.group.Tag()
 	to, err := p.placeIn(p.from, all)
 	if err == nil {
@@ -141,7 +146,7 @@ func (p *toStream) place(ctx context.Context, all []piece) error {
 	}
 	write := func(_ int64, b []byte) error { return g.SendAsked(ctx, g.Head, tag, b) }
 	if err == nil && g.IsHead() {
-		write = p.append
+		write = take
 		err = write(0, to.frame.Header)
 	}
 	for _, r := range to.Runs {

@@ -102,7 +102,7 @@ func (m Metadata) translated(a Axes) omeImage {
 		}
 		// Later jobs do not update this text, so it must not depend on the scale.
 		text = []byte(strings.Join(s.Moved([2]float64{}).Properties, "|"))
-	case describesAxes(text):
+	case DescribesAxes(text):
 		text = nil
 	}
 	if len(text) > 0 {

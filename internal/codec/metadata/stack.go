@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"halorun/kernels/dtype"
 )
 
 // Stack makes the description of a file of several pages, each of which is the result of a job on one page of
@@ -18,11 +20,10 @@ type Stack struct {
 	Changes
 
 	// OME says that the pages are OME-TIFFs, and that the description must be OME-XML. If that of the source does
-	// not list them all, Planes gives the axes. It also does if the source is not a TIFF.
+	// not list them all, Series gives the axes. It also does if the source is not a TIFF.
 	OME    bool
-	Planes Planes
+	Series []Series
 
-	first []byte // the description of the first page
 	pages []StackPage
 }
 
@@ -40,25 +41,27 @@ type StackPage struct {
 	Form        PageForm
 	Apart       bool // each band has a directory of its own
 
-	pixels *node // the element of its OME-XML
+	description []byte
+	pixels      *node // the element of its OME-XML
 }
 
 // PageForm is what all pages along the axes of a stack must have in common.
-type PageForm struct{ Width, Height, Bands, Bits, Format int }
+type PageForm struct {
+	Width, Height, Bands int
+	Type                 dtype.Type
+}
 
-// Add adds the next page. It reports whether its description may stay in its directory, which is not so for
-// those that programs take to be about the whole file.
-func (s *Stack) Add(p StackPage, description []byte) (stays bool) {
-	if len(s.pages) == 0 {
-		s.first = withoutOverviewNote(description)
-	}
-	if isOME(description) {
+// Add adds the next page. Its description must not change later.
+func (s *Stack) Add(p StackPage, description []byte) {
+	p.description = withoutOverviewNote(description)
+	if last := len(s.pages) - 1; last >= 0 && bytes.Equal(p.description, s.pages[last].description) {
+		p.description, p.pixels = s.pages[last].description, s.pages[last].pixels
+	} else if isOME(description) {
 		if images := omeImages(parseTree(description), 1); len(images) == 1 {
-			p.pixels = parseTree(bytes.Clone(images[0].pixels.outer.in(description)))
+			p.pixels = images[0].pixels
 		}
 	}
 	s.pages = append(s.pages, p)
-	return !describesAxes(description)
 }
 
 // NameNotices returns a notice if the name of a file promises OME-XML, but its description is none.
@@ -72,23 +75,24 @@ func NameNotices(name string, description []byte) []string {
 // IsPlane reports whether the description is that of a plane, by OME or ImageJ.
 func (m Metadata) IsPlane() bool { return DescribesStack(m.description()) }
 
-func describesAxes(text []byte) bool {
+// DescribesAxes reports whether programs take a description to be about the whole file.
+func DescribesAxes(text []byte) bool {
 	return DescribesStack(text) || bytes.HasPrefix(text, []byte("shape=(")) || bytes.HasPrefix(text, []byte("{")) && bytes.Contains(text, []byte(`"shape":`))
 }
 
 // Description returns the description for the first directory, or nil, and notices for the user.
 func (s *Stack) Description() (text []byte, notices []string) {
 	s.Source = withoutOverviewNote(s.Source)
-	if s.OME = s.OME || (len(s.Planes.Places) > 0 || isImageJ(s.Source)) && isOME(s.first); !describesAxes(s.Source) && !s.OME {
+	if s.OME = s.OME || (len(s.Series) > 0 || isImageJ(s.Source)) && isOME(s.first()); !DescribesAxes(s.Source) && !s.OME {
 		return nil, nil
 	}
 	a := new(account)
-	switch alike := s.alike(); {
+	switch alike := alike(s.pages); {
 	case s.OME:
 		text = s.omeTIFF(a)
 	case isOME(s.Source):
 		text, _ = s.ome(a)
-	case alike && isImageJ(s.Source) && isImageJ(s.first):
+	case alike && isImageJ(s.Source) && isImageJ(s.first()):
 		text = s.imageJ()
 	case alike:
 		text = s.shaped()
@@ -102,13 +106,15 @@ func (s *Stack) Description() (text []byte, notices []string) {
 	return text, notices
 }
 
-func (s *Stack) alike() bool {
-	return !slices.ContainsFunc(s.pages, func(p StackPage) bool { return p.Form != s.pages[0].Form })
+func (s *Stack) first() []byte { return s.pages[0].description }
+
+func alike(pages []StackPage) bool {
+	return !slices.ContainsFunc(pages, func(p StackPage) bool { return p.Form != pages[0].Form })
 }
 
 // imageJ returns ImageJ's description, or nil if its counts are not those of the pages.
 func (s *Stack) imageJ() []byte {
-	source, d := readImageJ(s.Source), readImageJ(s.first).without("images")
+	source, d := readImageJ(s.Source), readImageJ(s.first()).without("images")
 	lines, along := []string{fmt.Sprintf("images=%d\n", len(s.pages))}, 1
 	for _, name := range []string{"channels", "slices", "frames"} {
 		if n := countOr(source.value(name), 1); n > 1 && (name != "slices" || !s.Projected) {
@@ -134,7 +140,7 @@ func (s *Stack) imageJ() []byte {
 func (s *Stack) shaped() []byte {
 	var source shape
 	var object map[string]json.RawMessage
-	if json.Unmarshal(s.Source, &source) != nil || json.Unmarshal(s.first, &object) != nil || object == nil {
+	if json.Unmarshal(s.Source, &source) != nil || json.Unmarshal(s.first(), &object) != nil || object == nil {
 		return nil
 	}
 	named := len(source.Axes) == len(source.Shape)

@@ -13,6 +13,7 @@ type omeSeries struct {
 	omeImage
 	pages  []StackPage
 	planes [][3]int // of the pages, along omeAxes
+	known  Planes   // adds to what the pages say
 }
 
 // ome returns the source's OME-XML with new elements Pixels, or nil if no image is left, and the number of
@@ -28,6 +29,9 @@ func (s *Stack) ome(a *account) (_ []byte, listed int) {
 		m, text := found[image], ""
 		if m != nil {
 			complete := m.renumber()
+			if len(s.Series) == 1 {
+				m.known = s.Series[0].Planes
+			}
 			if text = m.newPixels(i, s); text == "" {
 				a.lose("OME-XML of an image whose pages differ")
 			}
@@ -44,15 +48,18 @@ func (s *Stack) ome(a *account) (_ []byte, listed int) {
 		a.lost = nil // the caller says that all is lost
 		return nil, 0
 	}
+	all := omeImage{root: root, image: new(node), pixels: new(node)} // as one, so that the root is searched once
 	for _, m := range found {
-		if regions := m.withoutRegions(); (s.Moved || !whole) && len(regions) > 0 {
-			a.lose("OME's regions")
-			edits = append(edits, regions...)
-		}
-		edits = append(edits, m.withoutAnnotations(omePyramid)...)
-		if !whole {
-			edits = append(edits, m.withoutAnnotations(omeModulo)...)
-		}
+		all.image.children = append(all.image.children, m.image.children...)
+		all.pixels.children = append(all.pixels.children, m.pixels.children...)
+	}
+	if regions := all.withoutRegions(); (s.Moved || !whole) && len(regions) > 0 {
+		a.lose("OME's regions")
+		edits = append(edits, regions...)
+	}
+	edits = append(edits, all.withoutAnnotations(omePyramid)...)
+	if !whole {
+		edits = append(edits, all.withoutAnnotations(omeModulo)...)
 	}
 	if kept < len(root.all("Image")) {
 		edits = append(edits, remove(root.all("Plate", "Screen", "Project", "Dataset", "Folder"))...)
@@ -62,23 +69,52 @@ func (s *Stack) ome(a *account) (_ []byte, listed int) {
 
 // series assigns the pages to the elements Image. Pages whose plane is not certain belong to none.
 func (s *Stack) series(root *node) map[*node]*omeSeries {
-	found, images := make(map[*node]*omeSeries), make(map[int][]omeImage)
+	directories := 0
 	for _, p := range s.pages {
-		if images[p.StoredBands] == nil {
-			images[p.StoredBands] = omeImages(root, p.StoredBands)
+		directories = max(directories, p.Stored+1)
+	}
+	found, byBands := make(map[*node]*omeSeries), make(map[int][]omeClaim)
+	for _, p := range s.pages {
+		if byBands[p.StoredBands] == nil {
+			byBands[p.StoredBands] = omeClaims(root, p.StoredBands, directories)
 		}
-		for _, m := range images[p.StoredBands] {
-			planes := m.planesIn(p.Stored, root.get("UUID"))
-			if len(planes) == 1 {
-				one := cmp.Or(found[m.image], &omeSeries{omeImage: m})
-				one.pages, one.planes, found[m.image] = append(one.pages, p), append(one.planes, planes[0]), one
-			}
-			if len(planes) > 0 {
-				break
+		c := byBands[p.StoredBands][p.Stored]
+		if c.planes != 1 {
+			continue
+		}
+		if found[c.by.image] == nil {
+			found[c.by.image] = &omeSeries{omeImage: *c.by}
+		}
+		one := found[c.by.image]
+		one.pages, one.planes = append(one.pages, p), append(one.planes, c.plane)
+	}
+	return found
+}
+
+// omeClaim is the first image that lists a directory, and how often it does.
+type omeClaim struct {
+	by     *omeImage
+	planes int
+	plane  [3]int
+}
+
+// omeClaims returns the claims to the first directories of a file.
+func omeClaims(root *node, bands, directories int) []omeClaim {
+	claims, own := make([]omeClaim, directories), root.get("UUID")
+	for _, m := range omeImages(root, bands) {
+		for _, b := range m.blocks(own) {
+			for directory := b.count("IFD", 0); directory < directories; directory++ {
+				plane, ok := m.planeOf(b, directory)
+				if !ok {
+					break
+				}
+				if c := &claims[directory]; c.by == nil || c.by == &m {
+					*c = omeClaim{&m, c.planes + 1, plane}
+				}
 			}
 		}
 	}
-	return found
+	return claims
 }
 
 // renumber shrinks the axes to the planes that the file has, and reports whether these are all. The others
@@ -101,7 +137,7 @@ func (m *omeSeries) renumber() (complete bool) {
 
 // newPixels returns the element Pixels of image i, made from those of its pages, or "" if the pages differ.
 func (m *omeSeries) newPixels(i int, s *Stack) string {
-	first, projected := m.pages[0], s.Projected
+	first, projected := m.pages[0], s.Projected && m.known.Z.Size <= 1
 	if slices.ContainsFunc(m.pages, func(p StackPage) bool { return p.pixels == nil || p.Form != first.Form }) {
 		return ""
 	}
@@ -111,20 +147,23 @@ func (m *omeSeries) newPixels(i int, s *Stack) string {
 		edits = append(edits, p.unset("PhysicalSizeZ", "PhysicalSizeZUnit")...)
 	}
 	var b strings.Builder
-	start, order := append(bytes.TrimRight(edited(p.source[:p.inner.from], edits), "/>"), '>'), cmp.Or(m.pixels.get("DimensionOrder"), omeAxes)
+	tag := &node{source: p.source, outer: extent{p.outer.from, p.inner.from}}
+	start, order := append(bytes.TrimRight(tag.with(edits), "/>"), '>'), cmp.Or(m.pixels.get("DimensionOrder"), omeAxes)
 	if s.OME {
 		order = m.order()
 		n := parseTree(append(start, "</Pixels>"...))
-		start = []byte(n.start(append([]any{"ID", fmt.Sprint("Pixels:", i), "DimensionOrder", order}, s.steps(n)...)...))
+		start = []byte(n.start(append([]any{"ID", fmt.Sprint("Pixels:", i), "DimensionOrder", order}, m.steps(n, projected)...)...))
 	}
 	b.Write(start)
-	channels := 0
-	for c := range m.sizes[1] {
-		page := m.pages[slices.IndexFunc(m.planes, func(p [3]int) bool { return p[1] == c })]
-		for _, n := range page.pixels.all("Channel") {
+	channels, firsts := 0, make([]*node, m.sizes[1])
+	for j, at := range m.planes {
+		firsts[at[1]] = cmp.Or(firsts[at[1]], m.pages[j].pixels)
+	}
+	for c, pixels := range firsts {
+		for _, n := range pixels.all("Channel") {
 			id := fmt.Sprintf("Channel:%d:%d", i, channels)
 			if s.OME && first.Form.Bands == 1 {
-				b.WriteString(n.rewritten(append([]any{"ID", id}, s.channel(c, n)...)...))
+				b.WriteString(n.rewritten(append([]any{"ID", id}, m.channel(c, n)...)...))
 			} else {
 				b.Write(n.with(n.set("ID", id)))
 			}

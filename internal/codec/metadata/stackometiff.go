@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // omeTIFF returns OME-XML that lists every page. Each page has the description that Metadata.OMEXML gives.
@@ -16,33 +17,76 @@ func (s *Stack) omeTIFF(a *account) []byte {
 			return text
 		}
 	}
-	images := omeImages(parseTree(s.first), 1)
-	if len(images) != 1 || slices.ContainsFunc(s.pages, func(p StackPage) bool { return p.pixels == nil }) {
+	if slices.ContainsFunc(s.pages, func(p StackPage) bool { return p.pixels == nil }) {
 		return nil
 	}
-	known := len(s.Planes.Places) == len(s.pages)
-	if describesAxes(s.Source) && !(known && s.alike()) {
+	all, known := s.arranged()
+	arrays := !slices.ContainsFunc(all, func(m *omeSeries) bool { return !alike(m.pages) })
+	if DescribesAxes(s.Source) && !(known && arrays) {
 		a.lose("the stack's axes")
 	}
-	if !s.alike() {
-		text := omeBegin
+	if !arrays {
+		return s.pagesApart(all)
+	}
+	first := all[0]
+	if len(all) == 1 {
+		return edited(first.root.source, []edit{{first.pixels.outer, first.newPixels(0, s)}})
+	}
+	var b strings.Builder
+	for i, m := range all {
+		// The rest of the XML is that of the first page, which may lack the annotations and regions of the others.
+		edits := append(remove(m.image.all("AnnotationRef", "ROIRef")), edit{m.pixels.outer, m.newPixels(i, s)})
+		start := m.image.start("ID", fmt.Sprint("Image:", i), "Name", cmp.Or(m.image.get("Name"), escaped(s.Series[i].Name)))
+		b.Write(m.image.with(append(edits, edit{extent{m.image.outer.from, m.image.inner.from}, start})))
+	}
+	groups := remove(first.root.all("Plate", "Screen", "Project", "Dataset", "Folder"))
+	return edited(first.root.source, append(groups, edit{first.image.outer, b.String()}))
+}
+
+// arranged returns the pages by their Series, and reports whether these are known. Otherwise all lie along z, as a
+// projection takes pages without axes.
+func (s *Stack) arranged() (all []*omeSeries, known bool) {
+	series, listed := s.Series, 0
+	for _, one := range series {
+		listed += len(one.Places)
+	}
+	known = listed == len(s.pages)
+	if !known {
+		series = []Series{{Planes: Planes{Places: make(Places, len(s.pages))}}}
 		for i := range s.pages {
-			m := omeSeries{omeImage: images[0], pages: s.pages[i : i+1], planes: make([][3]int, 1)}
-			m.renumber()
-			text += fmt.Sprintf(`<Image ID="Image:%d">%s</Image>`, i, m.newPixels(i, &Stack{OME: true}))
+			series[0].Places[i].Z = i
 		}
-		return []byte(text + omeEnd)
 	}
-	m := omeSeries{omeImage: images[0], pages: s.pages}
-	for i := range s.pages {
-		at := Place{Z: i} // as a projection takes pages without axes
-		if known {
-			at = s.Planes.Places[i]
+	for _, one := range series {
+		m := &omeSeries{omeImage: omeImages(parseTree(s.pages[one.Plane(0)].description), 1)[0], known: one.Planes}
+		for i, at := range one.Places {
+			m.pages, m.planes = append(m.pages, s.pages[one.Plane(i)]), append(m.planes, [3]int{at.Z, at.C, at.T})
 		}
-		m.planes = append(m.planes, [3]int{at.Z, at.C, at.T})
+		m.renumber()
+		all = append(all, m)
 	}
-	m.renumber()
-	return edited(s.first, []edit{{m.pixels.outer, m.newPixels(0, s)}})
+	return all, known
+}
+
+// pagesApart returns OME-XML in which each page of a series is an image, if they differ.
+func (s *Stack) pagesApart(all []*omeSeries) []byte {
+	text, images := []byte(omeBegin), 0
+	add := func(m *omeSeries, s *Stack) {
+		text = fmt.Appendf(text, `<Image ID="Image:%d">%s</Image>`, images, m.newPixels(images, s))
+		images++
+	}
+	for _, m := range all {
+		if alike(m.pages) {
+			add(m, s)
+			continue
+		}
+		for i := range m.pages {
+			one := &omeSeries{omeImage: m.omeImage, pages: m.pages[i : i+1], planes: make([][3]int, 1)}
+			one.renumber()
+			add(one, &Stack{OME: true})
+		}
+	}
+	return append(text, omeEnd...)
 }
 
 // order returns the value of DimensionOrder that suits the pages: the axis that changes first is the fastest.
@@ -58,24 +102,24 @@ func (m *omeSeries) order() string {
 	return "XY" + string([]byte{omeAxes[axes[0]], omeAxes[axes[1]], omeAxes[axes[2]]})
 }
 
-// steps returns what Planes adds to the attributes of a page's element Pixels, for node.start.
-func (s *Stack) steps(pixels *node) (pairs []any) {
-	if pixels.get("PhysicalSizeZ") == "" && !s.Projected {
-		pairs = measure("PhysicalSizeZ", s.Planes.Z.Step, s.Planes.Z.Unit)
+// steps returns what known adds to the attributes of a page's element Pixels, for node.start.
+func (m *omeSeries) steps(pixels *node, projected bool) (pairs []any) {
+	if pixels.get("PhysicalSizeZ") == "" && !projected {
+		pairs = measure("PhysicalSizeZ", m.known.Z.Step, m.known.Z.Unit)
 	}
 	if pixels.get("TimeIncrement") == "" {
-		pairs = append(pairs, measure("TimeIncrement", s.Planes.T.Step, s.Planes.T.Unit)...)
+		pairs = append(pairs, measure("TimeIncrement", m.known.T.Step, m.known.T.Unit)...)
 	}
 	return pairs
 }
 
 // channel is like steps, for the element of channel c.
-func (s *Stack) channel(c int, n *node) (pairs []any) {
-	if c < len(s.Planes.Names) && n.get("Name") == "" {
-		pairs = []any{"Name", escaped(s.Planes.Names[c])}
+func (m *omeSeries) channel(c int, n *node) (pairs []any) {
+	if c < len(m.known.Names) && n.get("Name") == "" {
+		pairs = []any{"Name", escaped(m.known.Names[c])}
 	}
-	if c < len(s.Planes.Colours) && n.get("Color") == "" {
-		pairs = append(pairs, "Color", omeColour(s.Planes.Colours[c]))
+	if c < len(m.known.Colours) && n.get("Color") == "" {
+		pairs = append(pairs, "Color", omeColour(m.known.Colours[c]))
 	}
 	return pairs
 }

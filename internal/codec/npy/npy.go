@@ -189,17 +189,26 @@ func (p *literal) tuple() (ns []int, ok bool) {
 
 // Begin returns the same header as numpy.save: version 1, padded to a multiple of 64 bytes.
 func Begin(t dtype.Type, height, width, bands int) []byte {
-	shape := fmt.Sprintf("(%d, %d)", height, width)
 	if bands > 1 {
-		shape = fmt.Sprintf("(%d, %d, %d)", height, width, bands)
+		return begin(t, []int{height, width, bands})
 	}
+	return begin(t, []int{height, width})
+}
+
+// begin is Begin for two or more dimensions.
+func begin(t dtype.Type, lengths []int) []byte {
+	var texts []string
+	for _, n := range lengths {
+		texts = append(texts, strconv.Itoa(n))
+	}
+	shape := "(" + strings.Join(texts, ", ") + ")"
 	order := '<'
 	if t.Bytes() == 1 {
 		order = '|'
 	}
 	text := fmt.Sprintf("{'descr': '%c%c%d', 'fortran_order': False, 'shape': %s, }", order, t.String()[0], t.Bytes(), shape)
 	// NumPy reserves 21 digits for the length of the first axis, so that arrays can grow in place.
-	text += strings.Repeat(" ", 21-len(strconv.Itoa(height)))
+	text += strings.Repeat(" ", 21-len(texts[0]))
 	const before, align = len(Magic) + 4, 64
 	total := (before+len(text)+1)/align*align + align // NumPy adds 64 spaces if no padding is needed
 	header := append([]byte(Magic), 1, 0)

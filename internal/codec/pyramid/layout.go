@@ -51,8 +51,9 @@ type Layout struct {
 	// Chunk is what is encoded at once, such as a tile or a Zarr shard. Its height is even, and at least 4.
 	// Chunks at the right and at the bottom are smaller.
 	Chunk   Size
-	Overlap int // 0 or 1: pixels that a chunk also has of each neighbour
-	Pieces  int // into which each chunk is encoded, such as a tile and its mask, or one for each channel
+	Padded  bool // they are filled up to this size before they are encoded
+	Overlap int  // 0 or 1: pixels that a chunk also has of each neighbour
+	Pieces  int  // into which each chunk is encoded, such as a tile and its mask, or one for each channel
 }
 
 // Chunk is the place of a chunk.

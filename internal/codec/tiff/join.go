@@ -9,6 +9,7 @@ import (
 	"os"
 
 	"halorun/internal/codec/metadata"
+	"halorun/kernels/dtype"
 )
 
 // Stack is a file of several pages, made from files of one page that this package has written.
@@ -35,10 +36,14 @@ type Stack struct {
 // Write writes the stack to an empty file, and returns notices for the user.
 func (s Stack) Write(ctx context.Context, to *os.File) (notices []string, err error) {
 	source := readStackSource(s.Source)
-	described := metadata.Stack{Source: source.description, Changes: s.Changes, OME: s.OME, Planes: s.Planes}
+	described := metadata.Stack{Source: source.description, Changes: s.Changes, OME: s.OME}
 	if source.first != nil && (s.OME || source.isImageJ()) { // pages with levels have OME-XML instead of ImageJ's description
-		described.Planes = s.sourcePlanes()
+		s.Planes = s.sourcePlanes()
 	}
+	if len(s.Planes.Places) > 0 {
+		described.Series = []metadata.Series{{Planes: s.Planes}}
+	}
+	var stored []int
 	moves, stays := make([]struct{ full, reduced int64 }, len(s.Pages)), make([]bool, len(s.Pages))
 	at, directories, room, levels := int64(pageBytes), 0, int64(0), false
 	if _, err := to.Seek(at, io.SeekStart); err != nil {
@@ -50,7 +55,9 @@ func (s Stack) Write(ctx context.Context, to *os.File) (notices []string, err er
 		if s.OME {
 			page.Apart, page.Form.Bands = len(p.chain) > 1, page.Form.Bands*len(p.chain)
 		}
-		moves[i].full, stays[i] = at-p.full, described.Add(page, p.chain[0].text(tagDescription, maxTag))
+		own := p.chain[0].text(tagDescription, maxTag)
+		described.Add(page, own)
+		moves[i].full, stays[i], stored = at-p.full, !metadata.DescribesAxes(own), append(stored, s.Stored(i+1))
 		at, directories, room, s.Big = at+p.size-p.full, directories+len(p.chain), room+p.start, s.Big || p.big
 		levels = levels || p.start < p.full
 		return p.copySamples(ctx, to, p.full, p.size)
@@ -68,7 +75,7 @@ func (s Stack) Write(ctx context.Context, to *os.File) (notices []string, err er
 	text, notices := described.Description()
 	notices = append(notices, metadata.NameNotices(s.Name, text)...)
 	if text != nil && !described.OME {
-		tags = source.imageJTags(s)
+		tags = source.imageJTags(stored, s.Changes)
 	}
 	if text != nil {
 		room += int64(len(text)) + 33
@@ -201,7 +208,7 @@ func (d *directory) tables() [2]uint16 {
 func (p *pageFile) form() metadata.PageForm {
 	d := p.chain[0]
 	l := d.layout()
-	return metadata.PageForm{Width: d.pixels()[0], Height: d.pixels()[1], Bands: l.samples, Bits: l.bits, Format: int(l.format)}
+	return metadata.PageForm{Width: d.pixels()[0], Height: d.pixels()[1], Bands: l.samples, Type: dtype.Type(l.bits + int(l.format))}
 }
 
 // copySamples lets the kernel copy them, in parts so that the job can be stopped.

@@ -131,11 +131,11 @@ func (s stackSource) imageJNames(channels int) []string {
 }
 
 // imageJTags returns ImageJ's own tags with the items that hold for the stack.
-func (s stackSource) imageJTags(stack Stack) []metadata.Tag {
+func (s stackSource) imageJTags(stored []int, changes metadata.Changes) []metadata.Tag {
 	d, le, header := s.first, binary.LittleEndian, []byte("JIJI")
 	var sizes, data []byte
 	for kind, items := range s.imageJGroups {
-		kept, numberBytes := stack.imageJItems(kind, items)
+		kept, numberBytes := imageJItems(kind, items, stored, changes)
 		if len(kept) > 0 {
 			header = le.AppendUint32(le.AppendUint32(header, binary.BigEndian.Uint32([]byte(kind))), uint32(len(kept)))
 		}
@@ -157,12 +157,12 @@ func (s stackSource) imageJTags(stack Stack) []metadata.Tag {
 }
 
 // imageJItems returns the items of a type that hold for the stack, and the size of the numbers in them.
-func (s Stack) imageJItems(kind string, items [][]byte) (kept [][]byte, numberBytes int) {
+func imageJItems(kind string, items [][]byte, stored []int, s metadata.Changes) (kept [][]byte, numberBytes int) {
 	switch {
 	case kind == "labl":
-		for page := range s.Pages {
-			if i := s.Stored(page+1) - 1; i < len(items) {
-				kept = append(kept, items[i])
+		for _, page := range stored {
+			if page <= len(items) {
+				kept = append(kept, items[page-1])
 			}
 		}
 		return kept, 2

@@ -153,7 +153,7 @@ func (n *node) linkAt(big bool) int {
 	return head + entry*(len(n.tags)+len(n.subs)+min(len(n.below), 1))
 }
 
-// appendAt is like append, for a b that begins at the aligned offset base of the file.
+// appendAt is like append, for a b that begins at the offset base of the file, and ends at an aligned one.
 func (n *node) appendAt(b []byte, base int, big bool, values func(number uint16, at int)) []byte {
 	le := binary.LittleEndian
 	head, entry, tail, inline := sizes(big)

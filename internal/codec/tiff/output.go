@@ -218,12 +218,17 @@ func putTable(b []byte, big bool, i int, v int64) {
 	}
 }
 
+// plainStripRows returns the rows of a strip of an uncompressed file.
+func (o Output) plainStripRows() int {
+	return min(max(1, openStripBytes/(o.Width*o.pixelBytes()), (o.Height-1)/openStrips+1), o.Height)
+}
+
 // Layout returns the layout of an uncompressed file: a header, followed by Height rows of rowBytes
 // bytes each. It ignores Compression.
 func (o Output) Layout() (header []byte, rowBytes int) {
 	o.Compression = None
 	rowBytes = o.Width * o.pixelBytes()
-	perStrip := min(max(1, openStripBytes/rowBytes, (o.Height-1)/openStrips+1), o.Height)
+	perStrip := o.plainStripRows()
 	strips := (o.Height-1)/perStrip + 1
 	data := int64(o.Height) * int64(rowBytes)
 	big := o.Big

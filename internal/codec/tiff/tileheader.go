@@ -11,19 +11,61 @@ import (
 // Header implements pyramid.File. Every flavour has the order of a COG: all directories, their tables, and the
 // levels from the smallest on. So a viewer finds its first picture at the start of the file.
 func (t *Tiles) Header(pieces [][]uint32) ([]byte, error) {
-	h := tileHeader{Tiles: t, pieces: pieces, starts: make([]int64, len(pieces)), big: t.Big}
-	form := metadata.OMEForm{Width: t.Width, Height: t.Height, Bands: t.tile.out.Channels * t.planes, Type: t.Type, Alpha: t.Alpha, Apart: t.planes > 1}
-	h.meta = t.Meta
-	if t.Flavour == OME {
-		h.description, h.meta.Resolution = t.Meta.OMEXML(form), t.Meta.OMEResolution()
-	} else if len(pieces) > 1 {
-		h.description, h.meta.Resolution = t.Meta.BeforeOverviews(form)
-	}
+	h := t.headerFor(t.Meta, t.Big)
+	h.pieces, h.starts = pieces, make([]int64, len(pieces))
 	if h.place() > math.MaxUint32 && !h.big {
 		h.big = true
 		h.place()
 	}
-	return append(h.directories(), h.tables...), nil
+	return append(h.front(), h.rear...), nil
+}
+
+// headerFor returns a tileHeader without pieces.
+func (t *Tiles) headerFor(m metadata.Metadata, big bool) *tileHeader {
+	h := &tileHeader{Tiles: t, meta: m, big: big}
+	if t.Flavour == OME {
+		h.description, h.meta.Resolution = m.OMEXML(t.omeForm()), m.OMEResolution()
+	} else if len(t.layout.Levels) > 1 {
+		h.description, h.meta.Resolution = m.BeforeOverviews(t.omeForm())
+	}
+	return h
+}
+
+func (t *Tiles) omeForm() metadata.OMEForm {
+	return metadata.OMEForm{Width: t.Width, Height: t.Height, Bands: t.tile.out.Channels * t.planes, Type: t.Type, Alpha: t.Alpha, Apart: t.planes > 1}
+}
+
+func (t *Tiles) directories(m metadata.Metadata, big bool) [][]*node {
+	h, all := t.headerFor(m, big), make([][]*node, t.layout.Pieces)
+	for piece := range all {
+		for level := range t.layout.Levels {
+			all[piece] = append(all[piece], h.directory(level, piece))
+		}
+	}
+	return all
+}
+
+func (t *Tiles) tables(pieces []uint32, at int64, big bool) [][]metadata.Tag {
+	return t.tileTables(pieces, at, big, big)
+}
+
+// tileTables is tables, whose sizes have 64 bits only if bigSizes.
+func (t *Tiles) tileTables(pieces []uint32, at int64, big, bigSizes bool) [][]metadata.Tag {
+	all, frame := make([][]metadata.Tag, t.layout.Pieces), int64(0)
+	if t.Flavour == COG {
+		frame = frameBytes
+	}
+	tiles := len(pieces) / len(all)
+	for piece := range all {
+		all[piece] = []metadata.Tag{emptyTable(tagTileOffsets, tiles, big), emptyTable(tagTileByteCounts, tiles, bigSizes)}
+	}
+	for i, n := range pieces {
+		tags := all[i%len(all)]
+		putTable(tags[0].Data, big, i/len(all), at+frame)
+		putTable(tags[1].Data, bigSizes, i/len(all), int64(n)-2*frame)
+		at += int64(n)
+	}
+	return all
 }
 
 // tileHeader makes the header of Tiles. Its size does not depend on the offsets in it, so a first version
@@ -35,27 +77,25 @@ type tileHeader struct {
 	description []byte // replaces that of meta, unless nil
 	big         bool
 
-	starts   []int64 // of the levels
-	tablesAt int64
-	tables   []byte
+	starts []int64 // of the levels
+	rearAt int64
+	rear   []byte // the tables
 }
 
 // place sets the offsets, and returns the size of the file.
 func (h *tileHeader) place() int64 {
-	h.tablesAt = int64(len(h.directories()))
-	at := h.tablesAt + int64(len(h.tables))
+	h.rearAt = int64(len(h.front()))
+	at := h.rearAt + int64(len(h.rear))
 	for level, pieces := range slices.Backward(h.pieces) {
 		h.starts[level] = at
-		for _, n := range pieces {
-			at += int64(n)
-		}
+		at += sum(pieces)
 	}
 	return at
 }
 
-// directories returns the file up to the tables, and makes these.
-func (h *tileHeader) directories() []byte {
-	h.tables = h.tables[:0]
+// front returns the file up to the tables, and makes these.
+func (h *tileHeader) front() []byte {
+	h.rear = h.rear[:0]
 	all := make([][]*node, h.layout.Pieces) // by piece and level
 	for level := range h.pieces {
 		for piece, tables := range h.tablesOf(level) {
@@ -99,27 +139,14 @@ func (t *Tiles) ghost() string {
 
 // tablesOf returns the tags with the offsets and sizes of a level's tiles, for each piece.
 func (h *tileHeader) tablesOf(level int) [][]metadata.Tag {
-	all, frame := make([][]metadata.Tag, h.layout.Pieces), int64(0)
-	if h.Flavour == COG {
-		frame = frameBytes
-	}
-	tiles, at := len(h.pieces[level])/len(all), h.starts[level]
-	for piece := range all {
-		all[piece] = []metadata.Tag{emptyTable(tagTileOffsets, tiles, h.big), emptyTable(tagTileByteCounts, tiles, false)}
-	}
-	for i, n := range h.pieces[level] {
-		tags := all[i%len(all)]
-		putTable(tags[0].Data, h.big, i/len(all), at+frame)
-		putTable(tags[1].Data, false, i/len(all), int64(n)-2*frame)
-		at += int64(n)
-	}
+	all := h.tileTables(h.pieces[level], h.starts[level], h.big, false)
 	_, _, _, inline := sizes(h.big)
 	for _, tags := range all {
 		for i, t := range tags {
 			if len(t.Data) > inline { // the entry holds the table's offset instead
 				tags[i].Data = make([]byte, inline)
-				putTable(tags[i].Data, h.big, 0, h.tablesAt+int64(len(h.tables)))
-				h.tables = pad(append(h.tables, t.Data...), aligned(len(h.tables)+len(t.Data)))
+				putTable(tags[i].Data, h.big, 0, h.rearAt+int64(len(h.rear)))
+				h.rear = pad(append(h.rear, t.Data...), aligned(len(h.rear)+len(t.Data)))
 			}
 		}
 	}

@@ -37,7 +37,7 @@ type Tiled struct {
 	Fineness    *jpeg.Fineness
 }
 
-// Tiles is the pyramid.File of a TIFF. The pieces of a block are its tiles, one for each plane, and then its mask.
+// Tiles is the pyramid.File of a TIFF, or a PageWriter. The pieces of a block are its tiles, one for each plane, and then its mask.
 type Tiles struct {
 	Tiled
 	layout  grid.Layout
@@ -82,7 +82,7 @@ func NewTiles(o Tiled) (*Tiles, error) {
 		return nil, err
 	}
 	full := grid.Size{Width: o.Width, Height: o.Height}
-	t.layout = grid.Layout{Levels: []grid.Size{full}, Chunk: grid.Size{Width: o.Side, Height: o.Side}, Pieces: t.planes}
+	t.layout = grid.Layout{Levels: []grid.Size{full}, Chunk: grid.Size{Width: o.Side, Height: o.Side}, Padded: true, Pieces: t.planes}
 	if o.Pyramid {
 		t.layout.Levels = grid.Down.Levels(full, o.Side)
 	}
@@ -117,6 +117,8 @@ func (t *Tiles) prepare(tile Output) (err error) {
 
 // Layout implements pyramid.Container.
 func (t *Tiles) Layout() grid.Layout { return t.layout }
+
+func (*Tiles) mayNeedBig() bool { return false }
 
 // Encode implements pyramid.Container.
 func (t *Tiles) Encode(dst []byte, sizes []uint32, _ grid.Chunk, rows [][]byte) (_ []byte, err error) {

@@ -2,16 +2,18 @@ package tiff
 
 import (
 	"bytes"
-	"context"
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"unicode/utf16"
 
 	"halorun/internal/codec/metadata"
+	grid "halorun/internal/codec/pyramid"
 	"halorun/internal/testfacts"
 	"halorun/kernels/dtype"
 )
@@ -76,36 +78,49 @@ func TestGDALReadsPalette(t *testing.T) {
 	}
 }
 
-// stacked returns the first directory of a stack, and its path.
-func stacked(t *testing.T, s Stack) (*directory, string) {
-	path := filepath.Join(t.TempDir(), "stack.tif")
-	to, err := os.Create(path)
-	if err != nil {
+// stacked returns the first directory of a stack of pages in strips, and its path.
+func stacked(t *testing.T, f Framer, pages []Output, rows ...[][]byte) (*directory, string) {
+	var writers []*Strips
+	var body []byte
+	sizes := make([][]uint32, len(pages))
+	for i, o := range pages {
+		s, err := NewStrips(o)
+		for row := 0; err == nil && row < s.layout.ChunkRows(0); row++ {
+			span := s.layout.Rows(0, row)
+			sizes[i] = append(sizes[i], 0)
+			body, err = s.Encode(body, sizes[i][row:], grid.Chunk{Row: row}, rows[i][span.Lo:span.Hi])
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		writers, f.Stored = append(writers, s), append(f.Stored, i+1)
+	}
+	f.Count, f.Page = len(pages), func(i int) PageWriter { return writers[i] }
+	f.Meta = func(i int) (metadata.Metadata, error) { return pages[i].Meta, nil }
+	frame, err := f.Frame(func(i int) [][]uint32 { return sizes[i : i+1] })
+	b, path := slices.Concat(frame.Header, body, frame.Trailer), filepath.Join(t.TempDir(), "stack.tif")
+	if err = cmp.Or(err, os.WriteFile(path, b, 0o644)); err != nil {
 		t.Fatal(err)
 	}
-	defer to.Close()
-	s.Stored = func(page int) int { return page }
-	if _, err := s.Write(context.Background(), to); err != nil {
-		t.Fatal(err)
-	}
-	b := readFile(t, path)
 	return readStackSource(io.NewSectionReader(bytes.NewReader(b), 0, int64(len(b)))).first, path
 }
 
 // Pages may differ in everything, and keep their samples and metadata.
-func TestJoin(t *testing.T) {
+func TestStack(t *testing.T) {
 	t.Parallel()
-	var s Stack
+	var s Framer
+	var all [][][]byte
 	var want [][]byte
-	for _, o := range []Output{
+	pages := []Output{
 		{Width: 3, Height: 5, Channels: 3, Meta: someMetadata()}, {Width: 100_001, Height: 7, Channels: 1, Type: dtype.Uint16, Compression: LZW, Masked: "0"},
 		{Width: 3, Height: 1, Channels: 1},
-	} {
+	}
+	for _, o := range pages {
 		rows := noisyRows(o.Width, o.Height, o.pixelBytes())
-		s.Pages, want = append(s.Pages, encodedFile(t, o, rows)), append(want, bytes.Join(rows, nil))
+		all, want = append(all, rows), append(want, bytes.Join(rows, nil))
 	}
 	for _, s.Big = range []bool{false, true} {
-		d, path := stacked(t, s)
+		d, path := stacked(t, s, pages, all...)
 		if m, err := Parse(d.src, d.size, Options{Page: 1}); err != nil || d.big != s.Big || !bytes.Equal(m.Meta.EXIF, someMetadata().EXIF) {
 			t.Errorf("big %v: %v, or other EXIF", s.Big, err)
 		}
@@ -118,7 +133,7 @@ func TestJoin(t *testing.T) {
 }
 
 // ImageJ's labels stay, and its ranges only if the values do.
-func TestJoinKeepsLabels(t *testing.T) {
+func TestStackKeepsLabels(t *testing.T) {
 	const description = "ImageJ=1\nimages=2\nchannels=2\n"
 	var labels []byte
 	for _, c := range utf16.Encode([]rune("DAPIGFP")) {
@@ -130,8 +145,8 @@ func TestJoinKeepsLabels(t *testing.T) {
 	}}
 	source.put(tagImageJCounts, typeLong, 20, 8, 8, 6)
 	b := source.file(false)
-	page := encodedFile(t, Output{Width: 1, Height: 1, Channels: 1, Meta: metadata.Metadata{Texts: []metadata.Text{{Keyword: metadata.Comment, Text: "ImageJ=1\n"}}}}, [][]byte{{0}})
-	d, _ := stacked(t, Stack{Pages: []string{page, page}, Source: io.NewSectionReader(bytes.NewReader(b), 0, int64(len(b))), Changes: metadata.Changes{Revalued: true}})
+	page, rows := Output{Width: 1, Height: 1, Channels: 1, Meta: metadata.Metadata{Texts: []metadata.Text{{Keyword: metadata.Comment, Text: "ImageJ=1\n"}}}}, [][]byte{{0}}
+	d, _ := stacked(t, Framer{Source: io.NewSectionReader(bytes.NewReader(b), 0, int64(len(b))), Changes: metadata.Changes{Revalued: true}}, []Output{page, page}, rows, rows)
 	got, err := d.bytes(d.entries[tagImageJ], 100)
 	if want := append([]byte("JIJIlbal\x02\x00\x00\x00"), labels...); !bytes.Equal(got, want) || string(d.text(tagDescription, 100)) != description {
 		t.Errorf("%q, %q, %v", got, d.text(tagDescription, 100), err)

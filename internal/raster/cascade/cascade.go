@@ -31,7 +31,11 @@ func (p Pyramid) ChunkBytes() int64 {
 // LaneBytes returns about how much memory a Lane takes besides its chunk row: chunks before, while and after they are
 // encoded, pages on their way, and rows that are reduced or kept for the next chunk row.
 func (p Pyramid) LaneBytes() int64 {
-	return min(windowBytes, p.ChunkRowBytes()) + 4*p.ChunkBytes() + min(4*pageBytes, p.ChunkRowBytes()) + 12*int64(p.rowBytes(0))
+	chunk := p.ChunkBytes()
+	if p.Padded {
+		chunk = max(chunk, int64(p.Chunk.Width)*int64(p.Chunk.Height)*int64(p.PixelBytes()))
+	}
+	return min(windowBytes, p.ChunkRowBytes()) + 4*chunk + min(4*pageBytes, p.ChunkRowBytes()) + 12*int64(p.rowBytes(0))
 }
 
 // Cascade is one process's part of the pyramids of all planes. It is safe for concurrent use.

@@ -1,0 +1,231 @@
+package tiff
+
+import (
+	"bytes"
+	"io"
+	"math"
+	"reflect"
+	"slices"
+
+	"halorun/internal/codec/metadata"
+	grid "halorun/internal/codec/pyramid"
+)
+
+// PageWriter is the container of a page of a stack: Tiles or Strips.
+type PageWriter interface {
+	grid.Container
+	omeForm() metadata.OMEForm
+	// mayNeedBig reports whether the page alone would be a BigTIFF, whatever its pieces.
+	mayNeedBig() bool
+	// directories returns them without tables, by level: those of the picture or of each band, then those of the mask.
+	// The metadata has no effect on what they say about the samples.
+	directories(m metadata.Metadata, big bool) [][]*node
+	// tables returns the offsets and sizes for each directory of a level, whose pieces begin at the given offset.
+	tables(pieces []uint32, at int64, big bool) [][]metadata.Tag
+}
+
+// Framer is the pyramid.Framer of a file of several pages.
+//
+// The samples of all pages come first and follow each other without gaps, which is how ImageJ reads them.
+// Their levels and the directories follow. Levels are in SubIFDs, because readers cannot tell to which of
+// several pages an overview in the chain belongs.
+type Framer struct {
+	Name  string // of the file, for notices
+	Count int
+	Page  func(plane int) PageWriter
+	Meta  func(plane int) (metadata.Metadata, error)
+	// Source is the TIFF of whose pages these are the results, and gives the axes. It may be nil.
+	Source *io.SectionReader
+	Stored []int // the page of Source, from 1, for each plane
+	metadata.Changes
+	Big bool // as in Output
+
+	// OME says that the pages have the Flavour OME. The file then always gets OME-XML.
+	OME bool
+	// Series says where the planes lie. Without Source, a plain file gets OME-XML, too.
+	Series []metadata.Series
+}
+
+// framing is the state of a call of Frame.
+type framing struct {
+	Framer
+	sizes func(plane int) [][]uint32
+	pages []framedPage
+	end   int64          // of the last piece
+	text  []byte         // the description of the file
+	tags  []metadata.Tag // further ones for the first directory
+}
+
+type framedPage struct {
+	meta          *metadata.Metadata // neighbours share it if they can
+	full, reduced int64              // the offsets of the full size, and of the other levels
+	stays         bool               // its own description
+}
+
+// Frame implements pyramid.Framer.
+func (f Framer) Frame(pieces func(plane int) [][]uint32) (frame grid.Frame, err error) {
+	s := &framing{Framer: f, sizes: pieces, pages: make([]framedPage, f.Count)}
+	s.place()
+	if frame.Notices, err = s.describe(); err != nil {
+		return frame, err
+	}
+	big := s.Big || s.end > math.MaxUint32
+	frame.Trailer = s.trailer(big)
+	if !big && s.end+int64(len(frame.Trailer)) > math.MaxUint32 {
+		big = true
+		frame.Trailer = s.trailer(big)
+	}
+	_, _, link, _ := sizes(big)
+	frame.Header = pad(begin(big), pageBytes)
+	putTable(frame.Header[link:], big, 0, int64(aligned(int(s.end))))
+	return frame, nil
+}
+
+func sum(pieces []uint32) (n int64) {
+	for _, size := range pieces {
+		n += int64(size)
+	}
+	return n
+}
+
+// place finds the offsets of all pages.
+func (s *framing) place() {
+	full, reduced := int64(pageBytes), int64(0)
+	for i := range s.pages {
+		s.pages[i].full, s.pages[i].reduced, s.Big = full, reduced, s.Big || s.Page(i).mayNeedBig()
+		levels := s.sizes(i)
+		full += sum(levels[0])
+		for _, pieces := range levels[1:] {
+			reduced += sum(pieces)
+		}
+	}
+	for i := range s.pages {
+		s.pages[i].reduced += full
+	}
+	s.end = full + reduced
+}
+
+// describe gets the metadata of all pages, and makes the description of the file.
+func (s *framing) describe() (notices []string, err error) {
+	source := readStackSource(s.Source)
+	described := metadata.Stack{Source: source.description, Changes: s.Changes, OME: s.OME}
+	if s.Source == nil || len(s.Series) == 1 && (s.OME || source.isImageJ()) { // pages with levels have OME-XML instead of ImageJ's
+		described.Series = s.Series
+	}
+	var given, meta *metadata.Metadata
+	var own, listed []byte // the description that the page has, and that for the file
+	chain, directories, getsOME := 0, 0, false
+	for i := range s.pages {
+		m, err := s.Meta(i)
+		if err != nil {
+			return nil, err
+		}
+		if i == 0 { // axes that nobody has named are not worth a new description
+			getsOME = s.Source == nil && s.Series != nil && s.Count > 1 && !s.OME && (!s.Series[0].Guessed || m.IsPlane())
+		}
+		p := s.Page(i)
+		if i == 0 || p != s.Page(i-1) || !reflect.DeepEqual(m, *given) {
+			copied := m
+			given, meta = &m, &copied
+			translate := getsOME && !m.IsOME()
+			if translate {
+				meta.Resolution = m.OMEResolution()
+			}
+			all := p.directories(*meta, false)
+			own, chain = all[0][0].description(), len(all)
+			listed = own
+			if translate {
+				listed = m.OMEXML(p.omeForm())
+			}
+		}
+		page := metadata.StackPage{Stored: i}
+		if s.Source != nil {
+			page = source.page(s.Stored[i])
+		}
+		form := p.omeForm()
+		page.Directory, page.Apart = directories, form.Apart
+		page.Form = metadata.PageForm{Width: form.Width, Height: form.Height, Bands: form.Bands, Type: form.Type}
+		described.Add(page, listed)
+		s.pages[i].meta, s.pages[i].stays, directories = meta, !metadata.DescribesAxes(own), directories+chain
+	}
+	s.text, notices = described.Description()
+	if s.text != nil && !described.OME {
+		s.tags = source.imageJTags(s.Stored, s.Changes)
+	}
+	return append(notices, metadata.NameNotices(s.Name, s.text)...), nil
+}
+
+// description returns nil if the directory has none.
+func (n *node) description() []byte {
+	if i := slices.IndexFunc(n.tags, func(t metadata.Tag) bool { return t.Number == tagDescription }); i >= 0 {
+		return bytes.TrimRight(n.tags[i].Data, "\x00")
+	}
+	return nil
+}
+
+// trailer returns all directories, each linked to the one before.
+func (s *framing) trailer(big bool) []byte {
+	b, link := make([]byte, aligned(int(s.end))-int(s.end)), -1
+	var bare [][]*node
+	for i, page := range s.pages {
+		if i == 0 || page.meta != s.pages[i-1].meta {
+			bare = s.Page(i).directories(*page.meta, big)
+		}
+		for _, n := range s.chain(i, bare, big) {
+			if link >= 0 {
+				putTable(b[link:], big, 0, s.end+int64(len(b)))
+			}
+			link = len(b) + n.linkAt(big)
+			b = n.appendAt(b, int(s.end), big, nil)
+		}
+	}
+	return b
+}
+
+// chain returns those directories of a page that are in the file's chain, with the others below them. bare is what
+// PageWriter.directories has returned.
+func (s *framing) chain(i int, bare [][]*node, big bool) (chain []*node) {
+	p, page, pieces := s.Page(i), s.pages[i], s.sizes(i)
+	all := make([][]*node, len(bare))
+	for j := range all {
+		all[j] = make([]*node, len(pieces))
+	}
+	at := page.reduced
+	for level := range slices.Backward(pieces) {
+		if level == 0 {
+			at = page.full
+		}
+		for j, tables := range p.tables(pieces[level], at, big) {
+			all[j][level] = &node{tags: slices.Concat(bare[j][level].tags, tables), subs: bare[j][level].subs}
+		}
+		at += sum(pieces[level])
+	}
+	var overviews []*node
+	for _, levels := range all {
+		chain = append(chain, levels[0])
+		if !page.stays {
+			levels[0].dropDescription()
+		}
+		if s.OME {
+			levels[0].below = levels[1:]
+		} else {
+			overviews = append(overviews, levels[1:]...)
+		}
+	}
+	if i == 0 {
+		chain[0].describe(s.text)
+		chain[0].tags = append(chain[0].tags, s.tags...)
+	}
+	if s.Count == 1 || s.OME {
+		return append(chain, overviews...)
+	}
+	sizes := p.Layout().Levels
+	for level, n := range all[0][1:] {
+		n.dropDescription()
+		if i == 0 {
+			n.describe(metadata.OfLevel(s.text, [2]int{sizes[0].Width, sizes[0].Height}, [2]int{sizes[level+1].Width, sizes[level+1].Height}))
+		}
+	}
+	chain[0].below = overviews
+	return chain
+}

@@ -1,0 +1,78 @@
+package raster
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"math"
+
+	"halorun/internal/codec/npy"
+	"halorun/internal/codec/pyramid"
+	"halorun/internal/raster/cascade"
+	"halorun/internal/scratch"
+)
+
+var errNPYDiffers = errors.New("the planes of a .npy must have the same size, bands and type")
+
+func (o Output) npyPlane() npy.Plane {
+	return npy.Plane{Size: pyramid.Size{Width: o.Width, Height: o.Height}, Bands: o.Channels, Type: o.Type, Axes: o.Axes}
+}
+
+// array describes a .npy with all its planes.
+func (o Output) array() *npy.Array {
+	if o.Stack == nil {
+		return o.npyPlane().Alone()
+	}
+	return npy.NewArray(o.npyPlane(), o.Stack.Series[0].Planes)
+}
+
+func beginNPY(o Output) ([]byte, bool) { return o.array().Header(), true }
+
+// npyPlane implements Encoding.plane.
+func npyPlane(o Output) (pyramid.Container, error) {
+	if o.Width > math.MaxInt32/o.PixelBytes() {
+		return nil, fmt.Errorf("the rows of %d pixels are too long for a .npy with further axes; the limit is 2 GiB", o.Width)
+	}
+	return o.npyPlane(), nil
+}
+
+// npyStack implements Encoding.stack.
+func npyStack(o Output, planes *cascade.Planes) error {
+	s := o.Stack
+	if len(s.Series) > 1 {
+		return fmt.Errorf("a .npy holds one image, and the file has %d series; choose one with option series=N, or write OME-TIFF or OME-Zarr", len(s.Series))
+	}
+	same := func(a, b int) bool {
+		return s.Forms[a].Channels == s.Forms[b].Channels && s.Forms[a].Type == s.Forms[b].Type
+	}
+	if err := s.checkArrays(same, errNPYDiffers); err != nil {
+		return err
+	}
+	planes.File = o.array()
+	return nil
+}
+
+// Reorders reports whether the file has the samples in another order than its pieces. It is then written InChunks, and
+// through Reorder.
+func (o Output) Reorders() bool {
+	return o.Format == "npy" && (o.Stack != nil || o.Axes != "") && !o.array().InOrder()
+}
+
+// Reorder lets collect write the frame and the pieces to a scratch file, and then passes the file to write, from its
+// first byte to its last.
+func (o Output) Reorder(collect func(io.WriterAt) error, write func([]byte) error) error {
+	pieces, err := scratch.New(o.Scratch)
+	if err != nil {
+		return err
+	}
+	defer pieces.Close()
+	if err := collect(pieces); err != nil {
+		return err
+	}
+	a := o.array()
+	header := a.Header()
+	if err := write(header); err != nil {
+		return err
+	}
+	return a.Reorder(io.NewSectionReader(pieces, int64(len(header)), math.MaxInt64), write)
+}

@@ -1,0 +1,31 @@
+package sink
+
+import (
+	"context"
+	"io"
+)
+
+// toReordered places the pieces of an OUTPUT that Reorders. The head collects them, and then writes any kind of draft
+// as it would write a stream.
+type toReordered struct{ toStream }
+
+func (p *toReordered) place(ctx context.Context, all []piece) error {
+	if !p.group.IsHead() {
+		return p.toStream.place(ctx, all)
+	}
+	collect := func(to io.WriterAt) error {
+		return p.gather(ctx, all, func(at int64, b []byte) error {
+			_, err := to.WriteAt(b, at)
+			return err
+		})
+	}
+	end := int64(0)
+	return p.Output.Reorder(collect, func(b []byte) error {
+		p.step("write")
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		end += int64(len(b))
+		return p.append(end-int64(len(b)), b)
+	})
+}

@@ -67,9 +67,6 @@ type Options struct {
 	Known *StackInfo `json:"-"`
 	Index []byte     `json:"-"`
 
-	// MeasuredPages is the number of pages, from Page on, that give the range of a Scale that is Auto; 0 is 1.
-	MeasuredPages int `json:"measured_pages,omitempty"`
-
 	// Keeps makes DepthKeep the default for all pictures. Otherwise it is that only for pictures which
 	// cannot become grey or RGB of 8 bits without further options.
 	Keeps bool `json:"-"`
@@ -291,7 +288,7 @@ func (o Options) check(f *Format) error {
 		return option.Errorf("bands", " does not work with %s; it works with %s", f.Title, Titles("and", func(f *Format) bool { return f.Reads.Bands }))
 	case o.GreyOrRGB && o.Scale != nil && !f.Reads.Scale:
 		return option.Errorf("scale", " does not work with %s; it works with %s", f.Title, Titles("and", func(f *Format) bool { return f.Reads.Scale }))
-	case o.Page > 1 && f.Reads.pages == nil:
+	case o.Page > 1 && f.Reads.pages == nil && (f.Reads.stack == nil || o.Axes == ""):
 		return option.Errorf("page", " %d: only one page of %s files can be read", o.Page, f.Title)
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"strings"
 
 	"halorun/internal/codec/npy"
 	"halorun/internal/codec/pyramid"
@@ -13,6 +14,21 @@ import (
 )
 
 var errNPYDiffers = errors.New("the planes of a .npy must have the same size, bands and type")
+
+// ResultAxes returns the value for Output.Axes: Axes, without the one that a projection removes.
+func (o Options) ResultAxes() string {
+	axis, _, named := strings.Cut(o.Project, ":")
+	switch {
+	case o.Project == "":
+		return o.Axes
+	case named:
+	case strings.Contains(o.Along+o.Axes, "z"):
+		axis = "z"
+	default:
+		axis = "t"
+	}
+	return strings.Replace(o.Axes, axis, "", 1)
+}
 
 func (o Output) npyPlane() npy.Plane {
 	return npy.Plane{Size: pyramid.Size{Width: o.Width, Height: o.Height}, Bands: o.Channels, Type: o.Type, Axes: o.Axes}

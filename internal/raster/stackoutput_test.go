@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"halorun/internal/codec/metadata"
@@ -171,6 +172,31 @@ func TestZarrStacks(t *testing.T) {
 				}
 			}
 			checkOwned(t, folder, FolderOf(format))
+		}
+	}
+}
+
+// The head reads few planes back, however many there are.
+func TestWindowsOfALongStack(t *testing.T) {
+	t.Parallel()
+	var reads atomic.Int64
+	o := stackOf([]Output{{Width: 2, Height: 2, Channels: 1, Type: dtype.Uint16, Format: "ome-zarr"}}, along(100, 2, 100))
+	_, err := o.Planes().Folder.Metadata(func(string) ([]byte, error) {
+		reads.Add(1)
+		return nil, fs.ErrNotExist
+	})
+	if err != nil || reads.Load() != 2*32 {
+		t.Errorf("%d files were read: %v", reads.Load(), err)
+	}
+}
+
+// Arrays that other programs have added to a Zarr are not taken for a plate or a series.
+func TestAddedArraysAreForeign(t *testing.T) {
+	t.Parallel()
+	how, array := FolderOf("ome-zarr"), func() []byte { return []byte(`{"node_type": "array"}`) }
+	for _, name := range []string{"labels/", "Mask/.zarray", "Mask/zarr.json", "A/1/.zarray", "A/1/0/labels/", "0/labels/", "OME/notes.txt"} {
+		if how.Owns(name) && how.Added(name, array) == "" {
+			t.Errorf("%s would be replaced", name)
 		}
 	}
 }

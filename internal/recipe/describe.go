@@ -106,7 +106,7 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 		return nil, err
 	}
 	out.Width, out.Height, out.Channels, out.Scratch = last.Out.Width, last.Out.Height, last.Out.Channels/last.OutPixel.Type.Bytes(), scratch.In(q.Scratch)
-	out.Stacked, out.Axes = q.stacked, q.Read.Axes
+	out.Stacked, out.Axes = q.stacked, q.Read.ResultAxes()
 	out.Type, out.Alpha, out.Nodata = last.OutPixel.Type, last.OutPixel.Alpha, last.OutPixel.Nodata
 	p := &Picture{header: header, Input: info, Reduced: full != in, Canvas: canvas, Caller: q.Caller, Stages: stages, Reading: reading, Output: out}
 	if info.Alpha && q.isForFeatures() {

@@ -9,7 +9,7 @@
 //	           NewEncoder Encode: encodes a segment (a strip) anywhere
 //	                      NewWriter: writes the segments in order
 //	Tiled  ──► NewTiles   encodes tiles anywhere, and makes the header from their sizes
-//	Stack                 joins such files as pages
+//	Framer                completes a stack of Tiles or Strips, with its directories at the end
 //
 // The package reads both byte orders; strips and tiles; samples stored together or in planes; the
 // compressions none, LZW, deflate, zstd, PackBits, LZMA, LERC, WebP, JPEG, old JPEG, LogLuv, fax;

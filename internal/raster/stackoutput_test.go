@@ -194,7 +194,7 @@ func TestWindowsOfALongStack(t *testing.T) {
 func TestAddedArraysAreForeign(t *testing.T) {
 	t.Parallel()
 	how, array := FolderOf("ome-zarr"), func() []byte { return []byte(`{"node_type": "array"}`) }
-	for _, name := range []string{"labels/", "Mask/.zarray", "Mask/zarr.json", "A/1/.zarray", "A/1/0/labels/", "0/labels/", "OME/notes.txt"} {
+	for _, name := range []string{"labels/", "Mask/.zarray", "Mask/zarr.json", "A/1/.zarray", "A/1/0/labels/", "0/labels/.zarray", "OME/notes.txt"} {
 		if how.Owns(name) && how.Added(name, array) == "" {
 			t.Errorf("%s would be replaced", name)
 		}

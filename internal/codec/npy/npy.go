@@ -1,4 +1,5 @@
-// Package npy reads and writes the headers of NumPy's arrays (numpy.lib.format, versions 1 to 3).
+// Package npy reads and writes the headers of NumPy's arrays (numpy.lib.format, versions 1 to 3), and writes
+// the planes of a stack in any order of axes.
 package npy
 
 import (

@@ -10,6 +10,6 @@
 //	0/c/CHANNEL/Y/X    a shard: one row of chunks, and their index
 //
 // OME-Zarr 0.4 has .zgroup, .zattrs and .zarray instead, and a file for each chunk. Axes of size 1 are left
-// out, except y and x. No chunk spans planes or channels, so the files of planes that were written apart
-// make a stack under other names.
+// out, except y and x. No chunk spans planes or channels, so a StackWriter only gives the files of planes other
+// names. It puts several series into the groups 0, 1, …, as bioformats2raw does, or into the wells of a plate.
 package zarr

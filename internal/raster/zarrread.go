@@ -276,7 +276,7 @@ func (d *Description) setArray(m *zarr.Image) {
 
 // zarrScope has only metadata and chunks, so that a log or a draft within the folder does not change the picture.
 func zarrScope(*io.SectionReader, Options) (*Scope, error) {
-	return &Scope{Takes: belongsToZarr}, nil
+	return &Scope{Folders: []string{""}, Takes: belongsToZarr}, nil
 }
 
 func belongsToZarr(name string, folder bool) bool {

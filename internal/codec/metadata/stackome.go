@@ -69,52 +69,25 @@ func (s *Stack) ome(a *account) (_ []byte, listed int) {
 
 // series assigns the pages to the elements Image. Pages whose plane is not certain belong to none.
 func (s *Stack) series(root *node) map[*node]*omeSeries {
-	directories := 0
+	directories, bands := 0, make(map[int]int)
 	for _, p := range s.pages {
-		directories = max(directories, p.Stored+1)
+		directories, bands[p.Stored] = max(directories, p.Stored+1), p.StoredBands
 	}
-	found, byBands := make(map[*node]*omeSeries), make(map[int][]omeClaim)
-	for _, p := range s.pages {
-		if byBands[p.StoredBands] == nil {
-			byBands[p.StoredBands] = omeClaims(root, p.StoredBands, directories)
-		}
-		c := byBands[p.StoredBands][p.Stored]
-		if c.planes != 1 {
+	found := make(map[*node]*omeSeries)
+	x := indexOME(root, directories, func(directory int) int { return cmp.Or(bands[directory], s.pages[0].StoredBands) })
+	for i := 0; x != nil && i < len(s.pages); i++ {
+		c := x.claims[s.pages[i].Stored]
+		if c.image == 0 || c.several {
 			continue
 		}
-		if found[c.by.image] == nil {
-			found[c.by.image] = &omeSeries{omeImage: *c.by}
+		m := x.images[c.image-1]
+		if found[m.image] == nil {
+			found[m.image] = &omeSeries{omeImage: m}
 		}
-		one := found[c.by.image]
-		one.pages, one.planes = append(one.pages, p), append(one.planes, c.plane)
+		one := found[m.image]
+		one.pages, one.planes = append(one.pages, s.pages[i]), append(one.planes, c.plane)
 	}
 	return found
-}
-
-// omeClaim is the first image that lists a directory, and how often it does.
-type omeClaim struct {
-	by     *omeImage
-	planes int
-	plane  [3]int
-}
-
-// omeClaims returns the claims to the first directories of a file.
-func omeClaims(root *node, bands, directories int) []omeClaim {
-	claims, own := make([]omeClaim, directories), root.get("UUID")
-	for _, m := range omeImages(root, bands) {
-		for _, b := range m.blocks(own) {
-			for directory := b.count("IFD", 0); directory < directories; directory++ {
-				plane, ok := m.planeOf(b, directory)
-				if !ok {
-					break
-				}
-				if c := &claims[directory]; c.by == nil || c.by == &m {
-					*c = omeClaim{&m, c.planes + 1, plane}
-				}
-			}
-		}
-	}
-	return claims
 }
 
 // renumber shrinks the axes to the planes that the file has, and reports whether these are all. The others
@@ -185,16 +158,19 @@ func (m *omeSeries) newPixels(i int, s *Stack) string {
 	return b.String() + "</" + fullName(p.name) + ">"
 }
 
+// position returns the number of a page's plane, if the planes have the given DimensionOrder.
+func (m *omeSeries) position(page int, order string) (n int) {
+	for _, axis := range slices.Backward([]byte(order)) {
+		if i := strings.IndexByte(omeAxes, axis); i >= 0 {
+			n = n*m.sizes[i] + m.planes[page][i]
+		}
+	}
+	return n
+}
+
 // writeTiffData writes an element for each run of planes that follow each other in DimensionOrder.
 func (m *omeSeries) writeTiffData(b *strings.Builder, prefix, order string) {
-	position := func(page int) (n int) {
-		for _, axis := range slices.Backward([]byte(order)) {
-			if i := strings.IndexByte(omeAxes, axis); i >= 0 {
-				n = n*m.sizes[i] + m.planes[page][i]
-			}
-		}
-		return n
-	}
+	position := func(page int) int { return m.position(page, order) }
 	for i, n := 0, 0; i < len(m.pages); i += n {
 		for n = 1; i+n < len(m.pages) && position(i+n) == position(i)+n && m.pages[i+n].Directory == m.pages[i].Directory+n; {
 			n++

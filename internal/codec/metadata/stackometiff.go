@@ -2,10 +2,13 @@ package metadata
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
+
+	"halorun/kernels/dtype"
 )
 
 // omeTIFF returns OME-XML that lists every page. Each page has the description that Metadata.OMEXML gives.
@@ -29,6 +32,9 @@ func (s *Stack) omeTIFF(a *account) []byte {
 		return s.pagesApart(all)
 	}
 	first := all[0]
+	if t := first.pages[0].Form.Type; (t == dtype.Int64 || t == dtype.Uint64) && len(all) == 1 { // OME lacks these types
+		return first.shaped()
+	}
 	if len(all) == 1 {
 		return edited(first.root.source, []edit{{first.pixels.outer, first.newPixels(0, s)}})
 	}
@@ -87,6 +93,25 @@ func (s *Stack) pagesApart(all []*omeSeries) []byte {
 		}
 	}
 	return append(text, omeEnd...)
+}
+
+// shaped returns tifffile's description, or nil if the directories are not the planes of an array in their order.
+func (m *omeSeries) shaped() []byte {
+	var s shape
+	order, form := m.order(), m.pages[0].Form
+	for i, p := range m.pages {
+		if p.Directory != m.position(i, order) {
+			return nil
+		}
+	}
+	sizes := map[rune]int{'Z': m.sizes[0], 'C': m.sizes[1], 'T': m.sizes[2], 'Y': form.Height, 'X': form.Width, 'S': form.Bands}
+	for _, axis := range slices.Backward([]rune("S" + order)) {
+		if sizes[axis] > 1 || axis == 'X' || axis == 'Y' {
+			s.Shape, s.Axes = append(s.Shape, sizes[axis]), s.Axes+string(axis)
+		}
+	}
+	lengths, _ := json.Marshal(s.Shape) // numbers cannot fail
+	return fmt.Appendf(nil, `{"shape": %s, "axes": %q}`, lengths, s.Axes)
 }
 
 // order returns the value of DimensionOrder that suits the pages: the axis that changes first is the fastest.

@@ -88,7 +88,7 @@ func TestHostsComeAndGo(t *testing.T) {
 				Input: in, TileRows: 16, Threads: 1 + rng.IntN(2), Recipe: recipe.Recipe{Format: []string{"ppm", "jpg"}[i%2], Ops: [][]string{{"blur:size=9"}, {"blur:size=5", "edges", "dilate"}, {"equalize", "flip", "sharpen"}}[rng.IntN(3)]}, Launch: launcher.Config{Size: 1},
 			}
 			if i >= 2 {
-				o.Input, o.Many = filepath.Dir(in), &job.Many{Split: 10000}
+				o.Input, o.Many, o.Split = filepath.Dir(in), new(job.Many), 10000
 			}
 			want, wantTiles := outcome(t, o)
 			fleet := pretend(t, &o)

@@ -58,7 +58,7 @@ func (c manyCode) run(in, out, format string, size int, many *job.Many) (string,
 	var log bytes.Buffer
 	op := "python:file=@" + c.dir + "/model.py,function=f,block=64,halo=3,args=" + c.dir + "/calls"
 	_, err := job.Run(c.Context(), job.Options{
-		Input: filepath.Join(c.dir, in), Output: filepath.Join(c.dir, out), Recipe: recipe.Recipe{Ops: []string{op}, Format: format}, Many: many,
+		Input: filepath.Join(c.dir, in), Output: filepath.Join(c.dir, out), Recipe: recipe.Recipe{Ops: []string{op}, Format: format}, Many: many, Split: 9000,
 		Python: "/usr/bin/python3", Threads: 2, Launch: launcher.Config{Size: size}, Log: slog.New(messages.Text(&log, slog.LevelInfo)),
 	})
 	return log.String(), err
@@ -72,7 +72,7 @@ func TestFolderWithCode(t *testing.T) {
 		b, _ := os.ReadFile(picture(t, side, side+1))
 		c.write("in/"+name+".ppm", b)
 	}
-	log, err := c.run("in", "out", "npy", 2, &job.Many{Split: 9000, Allowed: job.Allowance{Number: 2}})
+	log, err := c.run("in", "out", "npy", 2, &job.Many{Allowed: job.Allowance{Number: 2}})
 	if err != nil || strings.Count(log, "Traceback") != 1 || strings.Count(c.read("out/failed.tsv"), "\n") != 2 {
 		t.Fatalf("%v\n%s%s", err, log, c.read("out/failed.tsv"))
 	}
@@ -87,7 +87,7 @@ func TestFolderWithCode(t *testing.T) {
 		os.Remove(filepath.Join(c.dir, "alone.npy"))
 	}
 	c.write("model.py", []byte("import missing_module"))
-	if log, err := c.run("in", "none", "npy", 1, &job.Many{Split: 9000}); job.Status(err) != job.StatusStart || strings.Contains(log, "missing_module") {
+	if log, err := c.run("in", "none", "npy", 1, new(job.Many)); job.Status(err) != job.StatusStart || strings.Contains(log, "missing_module") {
 		t.Errorf("a missing module: %v\n%s", err, log)
 	}
 }
@@ -98,12 +98,11 @@ func TestStackWithCode(t *testing.T) {
 	if out, err := exec.Command("/usr/bin/python3", "-c", write, c.dir+"/in.tif").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	stack := func() *job.Many { return &job.Many{File: true, Pages: true, Stack: true, Split: 9000} }
-	if log, err := c.run("in.tif", "out.ome.zarr", "", 1, stack()); err != nil || !strings.Contains(c.read("out.ome.zarr/0/zarr.json"), "float32") {
+	if log, err := c.run("in.tif", "out.ome.zarr", "", 1, nil); err != nil || !strings.Contains(c.read("out.ome.zarr/0/zarr.json"), "float32") {
 		t.Errorf("the stack lacks the type of the function: %v\n%s", err, log)
 	}
 	c.write("odd.tif", []byte(c.read("in.tif")))
-	if _, err := c.run("odd.tif", "out.tif", "", 1, stack()); job.Status(err) != job.StatusInput || c.read("out.tif") != "" {
+	if _, err := c.run("odd.tif", "out.tif", "", 1, nil); job.Status(err) != job.StatusInput || c.read("out.tif") != "" {
 		t.Errorf("pages of different types: %v", err)
 	}
 }

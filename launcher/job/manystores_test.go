@@ -60,7 +60,7 @@ func (a *album) add(name string, side int) {
 
 func (a *album) run(in, out string, change func(*job.Options)) (*job.Report, error) {
 	o := job.Options{
-		Input: in, Output: out, Store: anywhere.Store{Remote: a.Launcher()}, Many: &job.Many{End: '\n', Dir: a.dir, Split: 10_000},
+		Input: in, Output: out, Store: anywhere.Store{Remote: a.Launcher()}, Many: &job.Many{End: '\n', Dir: a.dir}, Split: 10_000,
 		Recipe: recipe.Recipe{Ops: []string{"invert"}}, Launch: launcher.Config{Size: 1},
 		Checkpoint: job.Checkpoint{Mode: checkpoint.All, Root: filepath.Join(a.dir, "jobs")},
 	}

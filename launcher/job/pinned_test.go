@@ -17,7 +17,6 @@ import (
 	"halorun/internal/storage/remote/remotetest"
 	"halorun/launcher"
 	"halorun/launcher/job"
-	"halorun/launcher/job/stack"
 	"halorun/ranks/checkpoint"
 )
 
@@ -50,7 +49,7 @@ func allPinned() (all []pinned) {
 		}
 		for _, s := range settings {
 			all = append(all, pinned{format: f.Name, settings: s})
-			if stack.Holds(f.Name) {
+			if f.Writes.Stacks {
 				all = append(all, pinned{format: f.Name, settings: s, stack: true})
 			}
 		}
@@ -101,7 +100,7 @@ func (a *album) checksum(p pinned, folder string, asStream bool, size int) (stri
 		o.Many, o.Stdout, o.Format, o.Launch = nil, stdout, p.format, launcher.Config{Size: size}
 		o.Checkpoint.Mode, o.TileRows = checkpoint.Off, 16
 		if p.stack {
-			o.Many = &job.Many{File: true, Pages: true, Stack: true}
+			o.Read.Planes = raster.AllPlanes
 		}
 		switch p.format {
 		case "pgm", "gray":
@@ -144,7 +143,7 @@ func TestPinnedOutputs(t *testing.T) {
 		if got, err := a.checksum(p, a.Address(fmt.Sprint("out", i)), false, 2); err != nil || got != want {
 			t.Errorf("%v, in a store: %s instead of %s; %v", p, got, want, err)
 		}
-		if p.stack || raster.Named(p.format).Folder {
+		if raster.Named(p.format).Folder {
 			continue
 		}
 		if got, err := a.checksum(p, t.TempDir(), true, 2); err != nil || got != want {

@@ -48,8 +48,12 @@ func TestServiceManyFiles(t *testing.T) {
 				t.Errorf("%s has other pixels; %v", name, err)
 			}
 		}
+		err := d.run(faults, "--stack", "t", "--project", "median", d.Address("p/a.[pz]*"), out+"stack.pgm")
+		if got, _ := os.ReadFile(out + "stack.pgm"); err != nil || !bytes.HasSuffix(got, pixels[len(pixels)-side*side:]) {
+			t.Errorf("the stack has other pixels; %v", err)
+		}
 		change := sync.OnceFunc(func() { d.Put("p/a_files/0/0_0.png", []byte("another")) })
-		err := d.run(d.through(func(_ http.ResponseWriter, r *http.Request) bool {
+		err = d.run(d.through(func(_ http.ResponseWriter, r *http.Request) bool {
 			if strings.HasSuffix(r.URL.Path, "/1_1.png") {
 				change()
 			}

@@ -49,8 +49,9 @@ func TestClusterLinks(t *testing.T) {
 		l.write(l.Path("h1", "/tmp/"+name), b, 0o644)
 		l.write(l.Path("h3", "/tmp/"+name), sources["0.ppm"], 0o644)
 	}
+	l.write(l.shared("list"), []byte(zarr+"\n"+vrt+"\n"), 0o644)
 	for _, args := range [][]string{
-		{zarr, "/tmp/a.ppm"}, {vrt, "/tmp/a.ppm"},
+		{zarr, "/tmp/a.ppm"}, {vrt, "/tmp/a.ppm"}, {"--stack", "t", "--project", "min", "@" + l.shared("list"), "/tmp/a.ppm"},
 		{"--format", "ppm", l.shared("many"), "/tmp"}, {"--format", "ppm", "--split-pixels", "100", l.shared("*.vrt"), "/tmp"},
 	} {
 		if e := l.halorun("h1", append(append([]string{"run", "--report", l.shared("r.json"), "--host", "h2,h3"}, args...), "blur:size=3")...); e.status != 0 {

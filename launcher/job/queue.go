@@ -95,7 +95,7 @@ func (q *queue) addFile(ctx context.Context, s selector, path, name string) erro
 		if !ok || !q.streams && (!clash.Alone || q.Many.FailFast) {
 			return err
 		}
-		q.tally.fail(entries[0], clash.Why)
+		q.tally.fail(entries[0], q.Words(clash.Why))
 		return nil
 	}
 	for _, e := range entries {

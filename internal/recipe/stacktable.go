@@ -22,8 +22,18 @@ type StackTable struct {
 
 var axisNames = [...]string{"series", "t", "c", "z"}
 
-// IsAxis reports whether a column of a table is an axis of a stack.
-func IsAxis(column string) bool { return slices.Contains(axisNames[:], column) }
+// PageColumn is the name of the column with the page.
+const PageColumn = "page"
+
+// CutAxes separates the axes from the other columns. It returns each axis once, in the order of a StackTable.
+func CutAxes(columns []string) (others, axes []string) {
+	for _, name := range axisNames {
+		if slices.Contains(columns, name) {
+			axes = append(axes, name)
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(columns), func(name string) bool { return slices.Contains(axes, name) }), axes
+}
 
 // Table returns the table of a stack whose job has one. If picture is not "", a first column has that name.
 func (s *Stack) Table(picture string) *StackTable {
@@ -51,7 +61,7 @@ func placeOf(series int, at metadata.Place) [4]int { return [4]int{series, at.T,
 
 // Begin writes the header.
 func (t *StackTable) Begin(to io.Writer) error {
-	names := slices.Concat([]string{"page"}, t.columns, t.axes)
+	names := slices.Concat([]string{PageColumn}, t.columns, t.axes)
 	if t.picture != "" {
 		names = slices.Insert(names, 0, "picture")
 	}

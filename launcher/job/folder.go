@@ -164,7 +164,7 @@ func (f *folderJob) wants(ctx context.Context, l *listing, e *folder.Entry) bool
 
 // finished returns the record of a picture that need not be computed again, or nil.
 func (f *folderJob) finished(ctx context.Context, l *listing, e *folder.Entry) *folder.Record {
-	return l.finished(ctx, e, func(r *folder.Record) bool { return f.table.lacks(r, l.earlier) })
+	return l.finished(ctx, e, f.table.lacks)
 }
 
 // collect implements collector.
@@ -172,7 +172,7 @@ func (f *folderJob) collect(r *folder.Record) (output string) {
 	if r.State == folder.Done {
 		r.Notices = append(r.Notices, f.sidecars.notices(r.In)...)
 	}
-	f.table.collect(r, false)
+	f.table.collect(r)
 	return r.Out
 }
 

@@ -21,10 +21,9 @@ type folderTable struct {
 	path     string // absolute
 	inOutput bool
 
-	mu     sync.Mutex
-	names  map[string]string // of inputs, by path
-	done   []*folder.Record
-	planes folder.Earlier // of stacks in a folder, from this attempt
+	mu    sync.Mutex
+	names map[string]string // of inputs, by path
+	done  []*folder.Record
 }
 
 // newFolderTable returns the job's table, or nil if it has none.
@@ -41,7 +40,7 @@ func (o *Options) newFolderTable(output string) (*folderTable, error) {
 	}
 	return &folderTable{
 		path: path, inOutput: strings.HasPrefix(path, strings.TrimSuffix(output, "/")+"/"),
-		names: make(map[string]string), planes: make(folder.Earlier),
+		names: make(map[string]string),
 	}, nil
 }
 
@@ -85,62 +84,36 @@ func (t *folderTable) list(e *folder.Entry, name, into string) error {
 	return nil
 }
 
-// collect takes the record of a picture or a plane that has ended.
-func (t *folderTable) collect(r *folder.Record, isPlane bool) {
+// collect takes the record of a picture that has ended.
+func (t *folderTable) collect(r *folder.Record) {
 	if t == nil || r.State == folder.Failed {
 		return
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if isPlane {
-		t.planes[folder.Source{In: r.In, Page: r.Page}] = r
-	} else {
-		t.done = append(t.done, r)
-	}
-}
-
-// parts returns the records with the rows of a finished picture: its own, or those of its planes. It returns
-// nil if rows are missing.
-func (t *folderTable) parts(r *folder.Record, earlier folder.Earlier) []*folder.Record {
-	if r.Table != nil {
-		return []*folder.Record{r}
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	var all []*folder.Record
-	for page := 1; page <= r.Planes; page++ {
-		source := folder.Source{In: r.In, Page: page}
-		plane := cmp.Or(t.planes[source], earlier[source])
-		if plane == nil || plane.Table == nil || !plane.HasSameInput(r) {
-			return nil
-		}
-		all = append(all, plane)
-	}
-	return all
+	t.done = append(t.done, r)
 }
 
 // lacks reports whether a picture that an earlier attempt has finished must be computed again for its rows.
-func (t *folderTable) lacks(r *folder.Record, earlier folder.Earlier) bool {
-	return t != nil && r.State == folder.Done && t.parts(r, earlier) == nil
+func (t *folderTable) lacks(r *folder.Record) bool {
+	return t != nil && r.State == folder.Done && r.Table == nil
 }
 
 // sections returns the rows of all finished pictures, sorted by name and page.
-func (t *folderTable) sections(earlier folder.Earlier) (all []section, _ error) {
+func (t *folderTable) sections() (all []section, _ error) {
 	uses := make(map[string]int)
 	for _, name := range t.names {
 		uses[name]++
 	}
 	for _, r := range t.done {
-		name, parts := t.names[r.In], t.parts(r, earlier)
-		if parts == nil {
+		if r.Table == nil {
 			return nil, fmt.Errorf("the rows of %s are missing; resume or repeat the job", r.In)
 		}
+		name := t.names[r.In]
 		if uses[name] > 1 { // a list may name files of several folders
 			name = storage.Public(r.In)
 		}
-		for _, p := range parts {
-			all = append(all, section{name, p.Page, p.Table})
-		}
+		all = append(all, section{name, r.Page, r.Table})
 	}
 	slices.SortFunc(all, func(a, b section) int { return cmp.Or(folder.Compare(a.picture, b.picture), a.page-b.page) })
 	return all, nil
@@ -181,7 +154,7 @@ func (f *folderJob) writeTable(ctx context.Context, first func() error) error {
 
 // draftTable returns the complete draft of the table. There may be a draft in spite of an error.
 func (f *folderJob) draftTable(ctx context.Context) (storage.Target, error) {
-	sections, err := f.table.sections(f.journal.earlier)
+	sections, err := f.table.sections()
 	if err == nil && f.table.inOutput {
 		err = f.Store.MakeFolder(storage.Dir(f.table.path), true)
 	}

@@ -158,7 +158,7 @@ func (l *listing) pages(ctx context.Context, e *folder.Entry) (int, error) {
 
 // pagesAhead is folder.Catalog.Pages. It does not read an object whose pages an earlier attempt has counted.
 func (l *listing) pagesAhead(ctx context.Context, e *folder.Entry) int {
-	for page := range 2 {
+	for _, page := range []int{0, max(1, l.Read.Page)} {
 		if r := l.earlier[folder.Source{In: e.In, Page: page}]; r != nil && r.Tag != "" && r.Tag == e.Tag && r.Build == folder.Build() {
 			return r.PageCount
 		}

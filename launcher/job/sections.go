@@ -2,15 +2,12 @@ package job
 
 import (
 	"bufio"
-	"bytes"
-	"cmp"
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
-	"unicode"
 
+	"halorun/internal/recipe"
 	"halorun/internal/recipe/objects"
 	"halorun/ranks/folder"
 )
@@ -22,118 +19,56 @@ type section struct {
 	rows    *folder.Rows
 }
 
-// longestRow limits a line of a picture's table, in bytes.
-const longestRow = 16 << 20
-
 // joinSections writes one CSV table with the columns of all sections, and returns the number of rows. paged
-// asks for the column page, even if no section has one.
+// asks for the column page, even if no section is a stack.
 func joinSections(to io.Writer, from *folder.RowsReader, all []section, paged bool) (count int64, _ error) {
-	buffer := make([]byte, 64<<10)
-	open := func(s section) (header string, rows *bufio.Scanner) {
-		from.Start(s.rows)
-		rows = bufio.NewScanner(from)
-		rows.Buffer(buffer, longestRow)
-		rows.Scan() // Err reports a failure
-		return rows.Text(), rows
+	columns, stacks, err := columnsOf(from, all)
+	if err != nil {
+		return 0, err
 	}
-	columns := new(objects.Layout).Columns()
-	places := make(map[string][]int) // see placesIn; by header
-	for _, s := range all {
-		header, rows := open(s)
-		if err := rows.Err(); err != nil {
-			return 0, err
-		}
-		if _, known := places[header]; !known {
-			columns, places[header] = union(columns, strings.Split(header, ",")), nil
-		}
-		paged = paged || s.page > 0
-	}
-	for header := range places {
-		places[header] = placesIn(strings.Split(header, ","), columns)
-	}
-	w := bufio.NewWriterSize(to, 1<<20)
-	keys := []string{"picture"}
+	withPage := slices.Concat([]string{recipe.PageColumn}, columns)
+	paged = paged || slices.Contains(stacks, true)
+	header := columns
 	if paged {
-		keys = append(keys, "page")
+		header = withPage
 	}
-	whole := strings.Join(columns, ",")
-	fmt.Fprintf(w, "%s,%s\n", strings.Join(keys, ","), whole) // later writes return an error again
-	var line []byte
-	var cells [][]byte
-	for _, s := range all {
-		line = append(line[:0], textCell(s.picture)...)
-		if paged {
-			line = fmt.Appendf(line, ",%d", max(1, s.page))
+	w, buffer := bufio.NewWriterSize(to, 1<<20), make([]byte, 64<<10)
+	fmt.Fprintf(w, "picture,%s\n", strings.Join(header, ",")) // later writes return an error again
+	for i, s := range all {
+		rows := &objects.Section{To: w, Columns: columns, Before: objects.TextCell(s.picture) + ","}
+		if stacks[i] {
+			rows.Columns = withPage
+		} else if paged {
+			rows.Before += fmt.Sprint(max(1, s.page), ",")
 		}
-		header, rows := open(s)
-		for start, isWhole, places := len(line), header == whole, places[header]; rows.Scan(); count++ {
-			line = line[:start]
-			if isWhole {
-				line = append(append(line, ','), rows.Bytes()...)
-			} else {
-				cells = slices.AppendSeq(cells[:0], bytes.SplitSeq(rows.Bytes(), []byte(",")))
-				line = appendCells(line, cells, places)
-			}
-			line = append(line, '\n')
-			if _, err := w.Write(line); err != nil {
-				return 0, err
-			}
-		}
-		if err := rows.Err(); err != nil {
+		from.Start(s.rows)
+		if _, err := io.CopyBuffer(rows, from, buffer); err != nil {
 			return 0, err
 		}
+		count += rows.Rows
 	}
 	return count, w.Flush()
 }
 
-// union adds the columns of more that are new. Those of bands come before those of units, as for one picture.
-func union(columns, more []string) []string {
-	for _, name := range more {
-		if slices.Contains(columns, name) {
-			continue
+// columnsOf returns the columns of all sections without the page, and for each section whether it is a stack's.
+func columnsOf(from *folder.RowsReader, all []section) (columns []string, stacks []bool, _ error) {
+	columns = new(objects.Layout).Columns()
+	var axes []string
+	lines, known := bufio.NewReader(from), make(map[string]bool)
+	for _, s := range all {
+		from.Start(s.rows)
+		lines.Reset(from)
+		header, err := lines.ReadString('\n')
+		if err != nil {
+			return nil, nil, err
 		}
-		at := len(columns)
-		for isOfBand(name) && !isOfBand(columns[at-1]) && columns[at-1] != "centroid_y" {
-			at--
-		}
-		columns = slices.Insert(columns, at, name)
-	}
-	return columns
-}
-
-func isOfBand(column string) bool {
-	kind, _, _ := strings.Cut(column, "_")
-	return kind == "mean" || kind == "min" || kind == "max"
-}
-
-// placesIn returns the index of each column in a header, or -1.
-func placesIn(header, columns []string) (places []int) {
-	for _, name := range columns {
-		places = append(places, slices.Index(header, name))
-	}
-	return places
-}
-
-func appendCells(line []byte, cells [][]byte, places []int) []byte {
-	for _, i := range places {
-		line = append(line, ',')
-		if 0 <= i && i < len(cells) {
-			line = append(line, cells[i]...)
+		header, isStack := strings.CutPrefix(strings.TrimSuffix(header, "\n"), recipe.PageColumn+",")
+		stacks = append(stacks, isStack)
+		if !known[header] {
+			own, ownAxes := recipe.CutAxes(strings.Split(header, ","))
+			columns, axes, known[header] = objects.Union(columns, own), append(axes, ownAxes...), true
 		}
 	}
-	return line
-}
-
-// textCell returns a CSV cell that spreadsheets show as text. An apostrophe comes before what they would take for
-// a formula, a number or a date. Some of them also end a cell at a semicolon or a tab.
-func textCell(text string) string {
-	start := cmp.Or(strings.TrimLeft(text, " "), " ")[0]
-	_, notNumber := strconv.ParseFloat(text, 64)
-	if strings.IndexByte("=+-@\t\r\n", start) >= 0 || notNumber == nil || !strings.ContainsFunc(text, unicode.IsLetter) {
-		text = "'" + text
-	}
-	if strings.ContainsAny(text, ",;\"\t\r\n") {
-		return `"` + strings.ReplaceAll(text, `"`, `""`) + `"`
-	}
-	return text
+	_, axes = recipe.CutAxes(axes)
+	return append(columns, axes...), stacks, nil
 }

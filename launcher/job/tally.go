@@ -121,10 +121,7 @@ func (f failure) line() string { return messages.OneLine(f.in + ": " + f.reason)
 
 // fail adds the failure of a picture that no rank will get.
 func (t *tally) fail(e *folder.Entry, reason string) {
-	t.failAs(&folder.Record{In: e.In, Page: e.Page, State: folder.Failed, Kind: folder.BadData, Reason: reason})
-}
-
-func (t *tally) failAs(r *folder.Record) {
+	r := &folder.Record{In: e.In, Page: e.Page, State: folder.Failed, Kind: folder.BadData, Reason: reason}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.failed(r)

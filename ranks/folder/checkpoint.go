@@ -40,12 +40,16 @@ func (d *Dispatcher) openLarge(ctx context.Context, l *largeJob) (out *pending, 
 		return nil, &raster.InputError{Name: e.In, Err: err}
 	}
 	c := d.job.Checkpoint
-	c.ID = j.Key(map[string]string{
+	facts := map[string]string{
 		"job":       fmt.Sprint(filepath.Base(c.Dir), c.ID),
 		"picture":   fmt.Sprintf("%q %d %q", e.In, e.Page, e.Out),
 		"content":   fmt.Sprint(j.InputID.Size, j.InputID.ModTime, e.withLinks(j.InputID.Sample), sum),
 		"revisions": fmt.Sprint(l.Record.Revisions, ledger.Version),
-	})
+	}
+	if j.Results != nil {
+		facts["results"] = fmt.Sprint(j.Results)
+	}
+	c.ID = j.Key(facts)
 	c.Prefix = ledgerPrefix + hex.EncodeToString(c.ID[:8]) + "-"
 	c.Name = c.Prefix + c.Name
 	path := storage.Join(d.job.Output, e.Out)

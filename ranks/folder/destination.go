@@ -28,8 +28,6 @@ type destination interface {
 	// sync makes all committed outputs durable.
 	sync(j *Job) error
 
-	// describe describes a committed output in its record.
-	describe(ctx context.Context, j *Job, r *Record) error
 	inventory(ctx context.Context, s anywhere.Store, folder string) inventory
 }
 

@@ -13,6 +13,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/raster/codec"
 	"halorun/internal/raster/links"
+	"halorun/internal/recipe"
 	"halorun/internal/storage"
 	"halorun/internal/storage/web"
 	"halorun/internal/worker"
@@ -107,7 +108,22 @@ func failed(e *Entry, err error) *Record {
 	if code, ok := errors.AsType[*worker.Error](err); ok {
 		r.blameCode(code)
 	}
+	if page := pageOf(err); !strings.HasPrefix(r.Reason, page) {
+		r.Reason = page + r.Reason
+	}
 	return r
+}
+
+// pageOf returns how the reason for an error in a plane of a stack begins, or "".
+func pageOf(err error) string {
+	// The plane that cannot be read may be ahead of the one that is computed.
+	if in, ok := errors.AsType[*raster.InputError](err); ok && strings.HasPrefix(in.Name, "page ") {
+		return in.Name + ": "
+	}
+	if plane, ok := errors.AsType[*recipe.PlaneError](err); ok {
+		return fmt.Sprintf("page %d: ", plane.Page)
+	}
+	return ""
 }
 
 // reason returns the error on one line, without the picture's name.

@@ -42,7 +42,7 @@ type Job struct {
 	// Table says that the journal gets each picture's table of objects.
 	Table bool `json:"table,omitempty"`
 
-	Large  int64 `json:"large"`  // pixels above which all ranks share a picture
+	Large  int64 `json:"large"`  // pixels, of all planes, above which all ranks share a picture
 	Memory int64 `json:"memory"` // bytes that all current pictures of a rank may use
 	// Transit is the number of bytes, beside Memory, that a rank may hold on their way from and to stores.
 	Transit int64 `json:"transit,omitempty"`
@@ -107,24 +107,22 @@ func (j *Job) durable() bool { return j.Fsync || j.Checkpoint.Mode == checkpoint
 func (j *Job) recipe(e *Entry) recipe.Recipe {
 	r := *cmp.Or(e.Recipe, &j.Recipe)
 	r.Format, _ = r.FormatFor(r.Format, e.Out) // describe reports an error
-	if e.Page > 0 && r.Read.LastPage > 0 {
-		r.Read.Page, r.Read.LastPage = e.Page, 0
-	}
 	return r
 }
 
 // reading returns the options for reading a picture.
 func (j *Job) reading(e *Entry) raster.Options {
-	o := j.recipe(e).Reading()
+	r := j.recipe(e)
+	if e.Page > 0 {
+		r.Read.Page, r.Read.LastPage = e.Page, 0
+	}
+	o := r.Reading()
 	o.Memory, o.Scratch = j.Memory, scratch.In(j.Scratch)
 	if j.Limit == 0 {
 		o.Spare = SpareMemory()
 	}
 	if j.Table {
 		o.Needs = nil // the table has all bands
-	}
-	if e.Page > 0 {
-		o.Page = e.Page
 	}
 	return o
 }
@@ -251,7 +249,7 @@ type Record struct {
 	Chain string `json:"chain,omitempty"`
 
 	Table  *Rows `json:"table,omitempty"`  // nil unless the journal has all rows of the picture's table
-	Planes int   `json:"planes,omitempty"` // of a stack in a folder; their records have the tables
+	Planes int   `json:"planes,omitempty"` // of a stack; Width and Height are those of the first
 
 	Notices []string `json:"notices,omitempty"` // metadata lost in the output, for the user
 	Seconds float64  `json:"seconds,omitempty"` // from opening the input to committing the output

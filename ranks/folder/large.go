@@ -15,11 +15,14 @@ import (
 
 // newLargeJob returns the job in which all members compute a large picture.
 func (m *Member) newLargeJob(w *work) (*largeJob, error) {
-	j, r, out, size := m.job, m.job.recipe(w.Entry), w.picture.Output, m.epochs.get().Size
+	j, r, out, size := m.job, w.recipe, w.picture.Output, m.epochs.get().Size
 	r.Read, r.Ops = j.reading(w.Entry), w.picture.Ops
 	r.Read.Scale = cmp.Or(w.reader.Info().Measured, r.Read.Scale)
+	if w.picture.Stack == nil {
+		r.Results = nil // its operations have them
+	}
 	l := &largeJob{Entry: w.Entry, Record: w.record(Done), Job: ranks.Job{
-		Input: ranks.File{Path: w.In, Links: w.Links}, Output: ranks.File{Name: w.Out}, Table: j.tableFile(), Recipe: r,
+		Input: ranks.File{Path: w.In, Links: w.Links}, Output: ranks.File{Name: w.Out}, Table: j.tableFile(), Recipe: r, Large: j.Large,
 		TileRows: j.TileRows, Threads: j.lanes(), Fsync: j.durable(), Memory: j.Limit, Scratch: j.Scratch,
 	}}
 	l.Job.Output.Path = j.Output // FitMemory needs to know its store; the draft replaces it
@@ -112,7 +115,7 @@ func (s *sharing) turn(p *portion, l *largeJob) {
 		}
 		result := p.Result()
 		v.N, v.Epoch = l.Entry.N, l.Epoch
-		v.Left, v.Damage, v.Findings = result.Left, result.Damage, result.Findings
+		v.Left, v.Damage, v.Findings, v.Notices = result.Left, result.Damage, result.Findings, result.Notices
 		tell(report{Kind: tellVerdict, Verdict: &v})
 	}
 	joining, joined := either(e.Latest, s.ctx)

@@ -139,7 +139,7 @@ func (fromHead) checkLinks(ctx context.Context, l *lane, w *work) error {
 }
 
 // checksLinks reports whether all files are listed again before the commit. For each page that would take
-// too long; a stack is checked at its end.
+// too long.
 func (e *Entry) checksLinks() bool { return e.Links != nil && e.Page <= 1 }
 
 // check answers askCheck.

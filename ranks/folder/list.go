@@ -295,14 +295,6 @@ func NewLister(output string, p *Pattern) *Lister {
 // pages as it has bytes.
 const maxPages = 1 << 20
 
-// CheckPages returns an error if a file has too many pages to list.
-func CheckPages(pages int) error {
-	if pages > maxPages {
-		return fmt.Errorf("%d pages exceed the limit of %d pages per file", pages, maxPages)
-	}
-	return nil
-}
-
 // Clash means that a picture cannot be computed because of its name or the name of its output.
 type Clash struct {
 	In, Why string
@@ -365,8 +357,8 @@ func (l *Lister) Add(path, name string) ([]*Entry, error) {
 			}
 			first.Page, pages = from, last-from+1
 		}
-		if err := CheckPages(pages); err != nil {
-			return bad(Clash{Why: err.Error(), Alone: true})
+		if pages > maxPages {
+			return bad(Clash{Why: fmt.Sprintf("%d pages exceed the limit of %d pages per file", pages, maxPages), Alone: true})
 		}
 	}
 	all := make([]*Entry, pages)

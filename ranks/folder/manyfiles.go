@@ -76,21 +76,3 @@ func (j *Job) measure(ctx context.Context, path string, isDraft bool, r *Record)
 	}
 	return err
 }
-
-func (toDisk) describe(ctx context.Context, j *Job, r *Record) error {
-	return j.measure(ctx, storage.Join(j.Output, r.Out), false, r)
-}
-
-// Joined records a picture whose output the caller has made of those of its pages. page is the record of one.
-func (d *Dispatcher) Joined(ctx context.Context, e *Entry, page *Record, pages int) error {
-	r := *page
-	r.Table, r.Planes = nil, pages
-	r.N, r.Page, r.Out, r.Durable = e.N, e.Page, e.Out, d.job.Fsync
-	if err := d.job.destination().describe(ctx, d.job, &r); err != nil {
-		return err
-	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.record.add(&r)
-	return nil
-}

@@ -54,7 +54,13 @@ func (l *lane) looksLarge(w *work) bool {
 		return false
 	}
 	defer r.Close()
-	return int64(r.Info().Width)*int64(r.Info().Height) > l.job.Large
+	in := r.Info()
+	pixels := int64(in.Width) * int64(in.Height)
+	for plane := 1; in.Stack != nil && plane < in.Stack.Count; plane++ {
+		form := &in.Stack.Forms[in.Stack.FormOf(plane)].Info
+		pixels += int64(form.Width) * int64(form.Height)
+	}
+	return pixels*int64(max(1, in.Projected)) > l.job.Large
 }
 
 // pageBytes is the unit in which a peeked file is read.

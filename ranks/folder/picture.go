@@ -32,6 +32,7 @@ type work struct {
 	began   time.Time
 	file    storage.File
 	reader  *raster.Reader
+	recipe  recipe.Recipe // with what was found out about the input
 	picture *recipe.Picture
 	chain   string // as in Record
 	size    int64  // of the input when it was opened
@@ -39,6 +40,7 @@ type work struct {
 	sample  []byte
 	damage  raster.Damage // of the input, as far as it was read
 	watcher kernels.Watcher
+	notices []string  // of the writer
 	err     error     // the reason why the picture fails
 	need    int64     // estimated bytes of memory
 	spare   bool      // its codecs take the memory from Job.spare
@@ -95,7 +97,10 @@ func (w *work) record(state string) *Record {
 	}
 	if w.picture != nil {
 		r.Width, r.Height = w.picture.Input.Width, w.picture.Input.Height
-		r.Notices = slices.Concat(w.picture.Input.Notices, raster.DamageNotices(w.damage), w.watcher.Findings().Notices())
+		r.Notices = slices.Concat(w.picture.Input.Notices, raster.DamageNotices(w.damage), w.watcher.Findings().Notices(), w.notices)
+		if s := w.picture.Stack; s != nil {
+			r.Planes = s.Input.Count
+		}
 		r.Trial, r.Borrowed = w.trial, w.borrowed
 		r.Revisions, r.Build, r.Chain = w.picture.Revisions(), Build(), w.chain
 		w.origin().note(w, r)
@@ -103,51 +108,29 @@ func (w *work) record(state string) *Record {
 	return r
 }
 
-// Pages returns the number of pages in a picture's file, after a projection if the options have one.
-func Pages(ctx context.Context, path string, o raster.Options) (int, error) {
-	return (&Entry{In: path}).Pages(ctx, o)
-}
-
-// Pages is the function Pages for a picture that may have many files.
+// Pages returns the number of pages that the options give of a picture.
 func (e *Entry) Pages(ctx context.Context, o raster.Options) (int, error) {
 	f, err := e.Open(ctx)
 	if err != nil {
 		return 0, err
 	}
 	defer f.Close()
-	return countPages(f, o, PagesIn)
-}
-
-// Count is Pages with another way to count. It returns 0 for a file that cannot be opened, which a lane reports.
-func (e *Entry) Count(ctx context.Context, o raster.Options, count func(storage.File, raster.Options) (int, error)) (int, error) {
-	f, err := e.Open(ctx)
-	if err != nil && e.Links != nil { // the lane might succeed, and drop pages
-		return 0, e.origin().unopened(err)
-	} else if err != nil {
-		return 0, nil
-	}
-	defer f.Close()
-	return countPages(f, o, count)
-}
-
-func countPages(f storage.File, o raster.Options, count func(storage.File, raster.Options) (int, error)) (int, error) {
-	pages, err := count(f, o)
+	pages, err := countPages(f, o)
 	if failed := storage.Failure(f.Object); failed != nil { // the pages after it would be missing
 		return 0, &storeError{error: failed}
 	}
 	return pages, err
 }
 
-// PagesIn is Pages for an open file.
-func PagesIn(f storage.File, o raster.Options) (int, error) {
-	if o.HasViews() {
-		a, err := raster.Arrange(f, o)
-		if err != nil {
-			return 0, err
-		}
-		return a.Count, nil
+func countPages(f storage.File, o raster.Options) (int, error) {
+	if !o.HasViews() {
+		return raster.Pages(f)
 	}
-	return raster.Pages(f)
+	a, err := raster.Arrange(f, o)
+	if err != nil {
+		return 0, err
+	}
+	return a.Count, nil
 }
 
 // FormatIn calls raster.FormatIn for a picture's file.
@@ -179,34 +162,32 @@ func (m *Member) inspect(ctx context.Context, w *work) error {
 	if w.reader, err = raster.Open(w.file, "", m.job.reading(w.Entry)); err != nil {
 		return err
 	}
-	r := m.job.recipe(w.Entry)
-	trimmed := r
-	notices, err := trimmed.Trim(ctx, w.reader)
-	ops := trimmed.Ops
+	w.recipe = m.job.recipe(w.Entry)
+	notices, err := w.recipe.Trim(ctx, w.reader)
 	if err != nil {
 		return err
 	}
 	if m.job.code.Untried() >= 0 {
-		return m.planTried(ctx, w, r, ops, notices)
+		return m.planTried(ctx, w, notices)
 	}
-	return m.plan(w, r, ops, notices...)
+	return m.plan(w, notices...)
 }
 
-// plan describes the picture with the operations that are computed, and decides whether it is large.
-func (m *Member) plan(w *work, r recipe.Recipe, ops []string, notices ...string) error {
-	chain, err := m.pictures.describe(r, ops, w.Out, w.reader)
+// plan describes the picture, and decides whether it is large.
+func (m *Member) plan(w *work, notices ...string) error {
+	chain, err := m.pictures.describe(w.recipe, w.Out, w.reader)
 	if err != nil {
 		return err
 	}
 	w.picture, w.need = chain.Picture, chain.memory+w.reader.Memory()
 	w.picture.Input.Notices, w.picture.Caller = append(w.picture.Input.Notices, notices...), m.job.caller(w.Entry)
-	if !w.picture.Input.IsPlain() {
-		w.chain = ChainSum(r.Ops)
+	if slices.ContainsFunc(w.picture.Forms(), func(p *recipe.Picture) bool { return !p.Input.IsPlain() }) {
+		w.chain = ChainSum(m.job.recipe(w.Entry).Ops)
 	}
 	if w.remote {
 		w.need += w.size
 	}
-	pixels := w.pixels() * int64(max(1, w.picture.Input.Projected))
+	pixels := w.picture.Pixels() * int64(max(1, w.picture.Input.Projected))
 	// Sharing a picture does not help a codec or a function that needs all of it in one place.
 	codecs, whole := w.picture.Least+w.picture.Output.Beside(), m.job.callsWhole()
 	w.spare = w.need > m.job.Memory && w.need <= m.spareBytes && (whole || codecs > m.job.Memory/2)
@@ -217,7 +198,7 @@ func (m *Member) plan(w *work, r recipe.Recipe, ops []string, notices ...string)
 		}
 	} else if w.need > m.job.Memory && !w.spare {
 		w.large, err = m.newLargeJob(w)
-	} else if !whole && (pixels > m.job.Large || m.gainsBySharing(w)) {
+	} else if (!whole || w.picture.Stack != nil) && (pixels > m.job.Large || m.gainsBySharing(w)) {
 		w.large, _ = m.newLargeJob(w) // if sharing it takes too much memory, this lane computes it
 	}
 	return err
@@ -247,7 +228,9 @@ func sampleOf(ctx context.Context, path string) ([]byte, error) {
 type pictures struct {
 	mu    sync.Mutex
 	known map[shape]*description
-	table ranks.File // from Job.tableFile
+
+	table   ranks.File // from Job.tableFile
+	scratch string     // as in Job
 }
 
 // description describes the chain for pictures of one shape.
@@ -275,9 +258,8 @@ type shape struct {
 // maxShapes limits the size of the cache.
 const maxShapes = 64
 
-// describe returns the description of a recipe for a picture. ops are its operations after
-// recipe.Trimmed.
-func (p *pictures) describe(r recipe.Recipe, ops []string, out string, in *raster.Reader) (*description, error) {
+// describe returns the description of a recipe for a picture. Recipe.Trim must have been called.
+func (p *pictures) describe(r recipe.Recipe, out string, in *raster.Reader) (*description, error) {
 	if r.Format == "" {
 		_, err := raster.FormatOf(out)
 		return nil, err
@@ -285,8 +267,12 @@ func (p *pictures) describe(r recipe.Recipe, ops []string, out string, in *raste
 	if err := r.CheckFor(r.Format); err != nil { // the name may have chosen the format
 		return nil, err
 	}
-	r.Ops = nil
 	info := in.Info()
+	if info.Stack != nil {
+		return p.describeStack(r, out, in)
+	}
+	ops := recipe.WithResults(r.Ops, r.Results)
+	r.Ops, r.Results = nil, nil
 	key := shape{
 		width: info.Width, height: info.Height, channels: info.Channels, depth: info.Depth, full: info.Full, narrowed: info.Narrowed, codec: info.Codec, reading: in.Reading(),
 		ops: strings.Join(ops, "\x00"), meant: strings.Join(r.Meant, "\x00"), settings: r.Key(nil), maxPixels: r.Read.MaxPixels, space: info.Space.Key(),
@@ -297,7 +283,7 @@ func (p *pictures) describe(r recipe.Recipe, ops []string, out string, in *raste
 	p.mu.Unlock()
 	if one == nil {
 		r.Ops = ops
-		job := ranks.Job{Recipe: r, Output: ranks.File{Name: "a " + r.Format}, Table: p.table}
+		job := ranks.Job{Recipe: r, Output: ranks.File{Name: "a " + r.Format}, Table: p.table, Scratch: p.scratch}
 		bare := info
 		bare.Notices, bare.Meta, bare.Palette = nil, raster.Info{}.Meta, nil
 		made, err := job.Describe(bare, in.Reading())
@@ -319,6 +305,17 @@ func (p *pictures) describe(r recipe.Recipe, ops []string, out string, in *raste
 	own.Input.Notices = slices.Concat(info.Notices, one.notices, own.Carry(info))
 	own.Input.Notices = append(own.Input.Notices, own.Output.NameNotices(out)...)
 	return &description{&own, nil, one.memory}, nil
+}
+
+// describeStack is describe without the cache, since the first plane says too little about a stack.
+func (p *pictures) describeStack(r recipe.Recipe, out string, in *raster.Reader) (*description, error) {
+	job := ranks.Job{Recipe: r, Output: ranks.File{Name: out}, Table: p.table, Scratch: p.scratch}
+	made, err := job.Describe(in.Info(), in.Reading())
+	if err != nil {
+		return nil, err
+	}
+	made.Input.Notices = append(made.Input.Notices, made.Output.NameNotices(out)...)
+	return &description{Picture: made, memory: made.AloneMemory()}, nil
 }
 
 // reserve waits for the memory that a picture needs.
@@ -356,7 +353,7 @@ func (m *Member) compute(ctx context.Context, w *work) (err error) {
 	if w.out, err = m.store.create(w.Entry, w.picture.Output.MediaType()); err != nil {
 		return &sink.Error{Name: w.Out, Err: m.job.outputFailure(err)}
 	}
-	to := m.job.writer(m.store.ctx, w.out.file, w.picture.Output)
+	to := m.job.writer(m.store.ctx, w.out.file, w.picture.OutputFrom(w.reader))
 	defer to.Abort()
 	began := time.Now()
 	var writing time.Duration
@@ -382,6 +379,7 @@ func (m *Member) compute(ctx context.Context, w *work) (err error) {
 	w.damage = w.reader.Damage()
 	if err == nil {
 		err = written(to.Finish)
+		w.notices = raster.Notices(to)
 	}
 	reading := w.reader.Spent() - before
 	m.meter.decoded.Add(w.reader.Decoded())

@@ -15,9 +15,7 @@ func (v *volume) end(e *Entry, r *Record) {
 	}
 }
 
-func (r *Record) pixels() int64 { return int64(r.Width) * int64(r.Height) }
-
-func (w *work) pixels() int64 { return int64(w.picture.Input.Width) * int64(w.picture.Input.Height) }
+func (r *Record) pixels() int64 { return int64(r.Width) * int64(r.Height) * int64(max(1, r.Planes)) }
 
 // Pixels returns how many pixels of the pictures of Add are done, and how many wait. Files whose
 // headers are unread count with the pixels per byte of the others.

@@ -34,15 +34,14 @@ func (v *Reviser) Corrections(ctx context.Context, r recipe.Recipe, e *Entry) ([
 	}
 	defer in.Close()
 	// Trimming reads all pixels, and what remains matters only for descriptions.
-	ops := slices.DeleteFunc(slices.Clone(r.Ops), func(op string) bool { return kernels.NewRemains(op) != nil })
-	if in.Info().Meta.HasDescriptions() {
-		trimmed := r
-_, err = trimmed.Trim(ctx, in)
-if ops = trimmed.Ops; err != nil {
-			return nil, err
-		}
+	r = j.recipe(e)
+	if !in.Info().Meta.HasDescriptions() {
+		r.Ops = slices.DeleteFunc(slices.Clone(r.Ops), func(op string) bool { return kernels.NewRemains(op) != nil })
 	}
-	d, err := v.pictures.describe(j.recipe(e), ops, e.Out, in)
+	if _, err := r.Trim(ctx, in); err != nil {
+		return nil, err
+	}
+	d, err := v.pictures.describe(r, e.Out, in)
 	if err != nil {
 		return nil, err
 	}

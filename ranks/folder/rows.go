@@ -1,7 +1,6 @@
 package folder
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -115,7 +114,7 @@ func (j *Job) tableFile() ranks.File {
 
 // alone is recipe.Picture.Alone, with the table if the job has one.
 func (m *Member) alone(ctx context.Context, w *work, put func(y int, rows [][]byte) error) (err error) {
-	progress := m.progress(ctx, w.Entry, w.pixels())
+	progress := m.progress(ctx, w.Entry, w.picture.Pixels())
 	if !m.job.Table {
 		return w.picture.Alone(ctx, w.reader, put, progress)
 	}
@@ -182,11 +181,6 @@ func readPiece(from *journal.Reader, at int64) ([]byte, error) {
 		err = errRowsDamaged
 	}
 	return piece, err
-}
-
-// HasSameInput reports whether two records are of the same version of an input.
-func (r *Record) HasSameInput(other *Record) bool {
-	return r.Size == other.Size && r.Tag == other.Tag && bytes.Equal(r.Sample, other.Sample) && r.hasTime(other.ModTime)
 }
 
 // hasTime reports whether a modification time is that of the recorded input. At an address only tags count.

@@ -1,6 +1,7 @@
 package folder
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -70,16 +71,26 @@ func (m *Member) returnSlow() {
 	}
 }
 
+// manyPlanes is the number of planes for each rank with which hardly any rank waits for the last planes of a stack.
+const manyPlanes = 8
+
 // gainsBySharing reports whether a few pictures like this one are done sooner if all ranks share the rows of
-// blocks of each, than if some ranks get none.
+// blocks of each, than if some ranks get none. A stack of many planes gains checkpoints.
 func (m *Member) gainsBySharing(w *work) bool {
-	if w.Among == 0 || m.job.Large != DefaultLarge {
+	if m.job.code == nil || m.job.Large != DefaultLarge {
 		return false
 	}
 	rows, ranks := min(w.picture.Input.Height, w.picture.Output.Height), max(1, m.epochs.get().Ranks)
 	down := rows
 	for _, code := range m.job.code.UserCode() {
-		down = min(down, (rows+code.Block-1)/code.Block)
+		block := cmp.Or(code.Block, rows)
+		down = min(down, (rows+block-1)/block)
 	}
-	return w.Among*((down+ranks-1)/ranks) < down
+	if s := w.picture.Stack; s != nil {
+		if s.Input.Count >= manyPlanes*ranks {
+			return true
+		}
+		down *= s.Input.Count
+	}
+	return w.Among > 0 && w.Among*((down+ranks-1)/ranks) < down
 }

@@ -20,8 +20,9 @@ type together struct {
 	parts      map[*service]float64 // what each member has done of the picture
 	damage     raster.Damage        // of the input
 	findings   kernels.Findings
-	busy       bool    // the output is being opened or committed
-	failure    *Record // the first one
+	notices    []string // of the writer
+	busy       bool     // the output is being opened or committed
+	failure    *Record  // the first one
 	table      *Rows
 	left       int64 // the fewest rows that were left at the start of an epoch, or 0
 
@@ -123,6 +124,9 @@ func (g *together) hear(s *service, v *verdict) {
 	}
 	g.findings = g.findings.With(v.Findings)
 	g.damage = max(g.damage, v.Damage)
+	if v.Notices != nil {
+		g.notices = v.Notices
+	}
 	if v.Failed != nil {
 		g.fail(*v)
 	}
@@ -185,7 +189,7 @@ func (g *together) commit() {
 	if err != nil {
 		g.fail(d.job.verdict(g.Entry, err))
 	} else {
-		r.Notices, r.Table = slices.Concat(r.Notices, raster.DamageNotices(g.damage), g.findings.Notices()), g.table
+		r.Notices, r.Table = slices.Concat(r.Notices, raster.DamageNotices(g.damage), g.findings.Notices(), g.notices), g.table
 		g.conclude(&r)
 		d.forgetLarge(true)
 	}

@@ -70,28 +70,30 @@ type trialKey struct {
 
 // planTried is plan for operations that need a Trial. Later pictures borrow it, unless its results have made
 // this one fail.
-func (m *Member) planTried(ctx context.Context, w *work, r recipe.Recipe, ops, notices []string) error {
+func (m *Member) planTried(ctx context.Context, w *work, notices []string) error {
 	in, all := w.reader.Info(), &m.trials
-	key := trialKey{recipe.Kind{Type: in.Type, Bands: in.Channels}, in.Alpha, in.Nodata != "", in.Narrowed, r.Format}
+	key := trialKey{recipe.Kind{Type: in.Type, Bands: in.Channels}, in.Alpha, in.Nodata != "", in.Narrowed, w.recipe.Format}
+	typical := in.Stack == nil || len(in.Stack.Forms) == 1 // the key holds for all planes
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	if w.trialErr != nil {
 		return w.trialErr
 	}
-	if w.trial == nil && !w.OwnTrial {
+	if w.trial == nil && !w.OwnTrial && typical {
 		w.trial = all.known[key]
 		w.borrowed = w.trial != nil
 	}
 	if w.trial == nil {
-		results, err := m.try(ctx, w, r, ops)
+		results, err := m.try(ctx, w)
 		if err != nil {
 			return err
 		}
 		w.trial = &Trial{key.Kind, results}
 	}
-	err := m.plan(w, r, recipe.WithResults(ops, w.trial.Results), notices...)
+	w.recipe.Results = w.trial.Results
+	err := m.plan(w, notices...)
 	switch {
-	case err == nil && all.known[key] == nil:
+	case err == nil && typical && all.known[key] == nil:
 		all.known[key] = w.trial
 	case err != nil && !errors.As(err, new(*memoryError)):
 		err = &worker.Error{Text: err.Error()} // other code may return what OUTPUT can hold
@@ -100,9 +102,9 @@ func (m *Member) planTried(ctx context.Context, w *work, r recipe.Recipe, ops, n
 }
 
 // try makes the trial calls for a picture.
-func (m *Member) try(ctx context.Context, w *work, r recipe.Recipe, ops []string) ([]recipe.Kind, error) {
+func (m *Member) try(ctx context.Context, w *work) ([]recipe.Kind, error) {
 	// An assumed result shows whether the blocks fit into the memory. Other errors may not hold for the real one.
-	if err := m.plan(w, r, ops); errors.As(err, new(*memoryError)) {
+	if err := m.plan(w); errors.As(err, new(*memoryError)) {
 		return nil, err
 	}
 	w.picture, w.large = nil, nil
@@ -111,7 +113,7 @@ func (m *Member) try(ctx context.Context, w *work, r recipe.Recipe, ops []string
 		return nil, err
 	}
 	defer release()
-	results, err := m.job.caller(w.Entry).Try(ctx, recipe.Recipe{Ops: ops}, w.reader)
+	results, err := m.job.caller(w.Entry).Try(ctx, w.recipe, w.reader)
 	if errors.As(err, new(*worker.Error)) {
 		w.trialErr = err
 	}

@@ -119,7 +119,8 @@ type verdict struct {
 	Left     int64            `json:"left,omitempty"`   // as in ranks.Result; 0 if the member has had no plan
 	Damage   raster.Damage    `json:"damage,omitempty"` // the worst in what the member has read
 	Findings kernels.Findings `json:"findings,omitempty"`
-	Table    *Rows            `json:"table,omitempty"` // from the head, if it is done
+	Table    *Rows            `json:"table,omitempty"`   // from the head, if it is done
+	Notices  []string         `json:"notices,omitempty"` // as in ranks.Result
 }
 
 // pieceBytes is the size of the messages that carry a file.

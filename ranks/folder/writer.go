@@ -9,15 +9,7 @@ import (
 	"halorun/internal/storage"
 )
 
-// writer writes the rows of a result to its output.
-type writer interface {
-	Begin() error
-	WriteRows(y int, rows [][]byte) error
-	Finish() error
-	Abort()
-}
-
-func (j *Job) writer(ctx context.Context, f storage.Writer, out raster.Output) writer {
+func (j *Job) writer(ctx context.Context, f storage.Writer, out raster.Output) raster.Writer {
 	if j.Features {
 		return featureWriter{recipe.NewReduced(out), &storage.Cursor{Context: ctx, Writer: f}}
 	}
@@ -32,6 +24,7 @@ type featureWriter struct {
 
 func (featureWriter) Begin() error { return nil }
 func (featureWriter) Abort()       {}
+func (featureWriter) Direct() bool { return false }
 
 func (w featureWriter) Finish() error {
 	_, err := w.to.Write(w.Features().Encode())

@@ -13,6 +13,7 @@ import (
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/regions"
 	"halorun/internal/rowset"
+	"halorun/internal/scratch"
 	"halorun/internal/tilesize"
 	"halorun/kernels"
 )
@@ -171,6 +172,8 @@ func (s *Stack) alone(ctx context.Context, l *Lane, in *raster.Stack, put func(y
 		f.Tall = cache.Ranger(Spans(rowset.Union(reads)))
 	}
 	var joined *StackTable
+	sorted := &sortedRows{to: table, spill: scratch.NewSpill(aloneBudget, s.Forms[0].Output.Scratch), early: make(map[int][2]int)}
+	defer sorted.spill.Close()
 	if table != nil {
 		joined = s.Table("")
 		if err := joined.Begin(table); err != nil {
@@ -182,7 +185,9 @@ func (s *Stack) alone(ctx context.Context, l *Lane, in *raster.Stack, put func(y
 		top, stages := s.Out.Top(r.Plane), s.Plane(r.Plane).Stages
 		l.Put = func(y int, rows [][]byte) error { return put(top+y, rows) }
 		if table != nil {
-			l.Table = func(fill func(io.Writer) error) error { return fill(joined.Section(table, r.Plane)) }
+			l.Table = func(fill func(io.Writer) error) error {
+				return sorted.add(r.Plane, func(to io.Writer) error { return fill(joined.Section(to, r.Plane)) })
+			}
 		}
 		if progress != nil {
 			l.Progress = func(part float64) { progress((float64(before) + part*float64(r.Len())) / float64(s.Order.Len())) }

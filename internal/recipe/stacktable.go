@@ -8,6 +8,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/recipe/objects"
+	"halorun/internal/scratch"
 )
 
 // StackTable joins the tables of a stack's planes. Its columns are the page, those of the objects, and the axes that have
@@ -78,4 +79,48 @@ func (t *StackTable) Section(to io.Writer, plane int) *objects.Section {
 		}
 	}
 	return s
+}
+
+// sortedRows writes the rows of planes in the order of their pages, although the planes come layer by layer.
+type sortedRows struct {
+	to    io.Writer
+	next  int            // the first plane whose rows are not written
+	spill *scratch.Spill // has pieces of the rows of later planes
+	count int            // of pieces so far
+	early map[int][2]int // the first piece of such a plane, and the one after its last
+}
+
+// add calls fill with the writer for the rows of a plane.
+func (s *sortedRows) add(plane int, fill func(io.Writer) error) error {
+	if first := s.count; plane != s.next {
+		err := fill(s)
+		s.early[plane] = [2]int{first, s.count}
+		return err
+	}
+	if err := fill(s.to); err != nil {
+		return err
+	}
+	for s.next++; ; s.next++ {
+		pieces, ok := s.early[s.next]
+		if !ok {
+			return nil
+		}
+		delete(s.early, s.next)
+		for n := pieces[0]; n < pieces[1]; n++ {
+			piece, err := s.spill.Read(nil, n, 0)
+			if err == nil {
+				_, err = s.to.Write(piece)
+			}
+			if err != nil {
+				return err
+			}
+			s.spill.Drop(n)
+		}
+	}
+}
+
+// Write keeps a piece.
+func (s *sortedRows) Write(piece []byte) (int, error) {
+	s.count++
+	return len(piece), s.spill.Put(s.count-1, piece)
 }

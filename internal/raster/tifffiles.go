@@ -146,6 +146,16 @@ func tiffScope(src *io.SectionReader, o Options) (*Scope, error) {
 	return &Scope{Names: names}, nil
 }
 
+// JoinsFiles reports whether the options read other files of an OME-TIFF, too. in must be a storage.Linker.
+func JoinsFiles(in storage.File, o Options) bool {
+	f, err := recognise(in, o)
+	if err != nil || f.Name != "tiff" || tiff.ForeignDescription(f.src) == nil {
+		return false
+	}
+	pages, err := tiff.List(f.src)
+	return err == nil && (&tiffSource{file: f, pages: pages}).joins(o)
+}
+
 // join arranges the planes of all files.
 func (s *tiffSource) join(o Options) error {
 	o.file = s.file.in

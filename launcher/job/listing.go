@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 
 	"halorun/internal/raster"
@@ -52,8 +53,16 @@ func newListing(ctx context.Context, in *inputList, c *conversion, earlier folde
 		l.lister.Pages = func(e *folder.Entry) (int, error) { return l.pages(ctx, e) }
 		l.lister.Among = in.Read.PagesOf
 		in.catalog.Pages = l.pagesAhead
+	} else if !c.features {
+		in.catalog.Reading = c.reading
 	}
 	return l
+}
+
+// reading is folder.Catalog.Reading. The name of the output may choose its format.
+func (c *conversion) reading(path string) raster.Options {
+	out, _ := c.names.Name(filepath.Base(storage.Public(path)), 1, 1) // the lister reports an error
+	return (&folder.Job{Recipe: c.recipe}).Reading(&folder.Entry{Out: out})
 }
 
 func (l *listing) close() { l.outputs.Close() }

@@ -29,10 +29,13 @@ type Catalog struct {
 	// Pages returns Entry.PageCount, or 0 if it is not needed. Ahead calls it for several addresses at a time. It
 	// may be nil.
 	Pages func(context.Context, *Entry) int
+	// Reading returns the options for reading a picture. If it is nil, no picture Joins other files.
+	Reading func(path string) raster.Options
 
 	others   sync.Map // has the listed addresses without the names of pictures
 	listed   sync.Map // storage.Info by address
 	ready    sync.Map // described by address, from Ahead until Entry takes it
+	joined   sync.Map // has the members of the pictures that Ahead has passed on, which Lister.Add leaves out
 	answered sync.Map // has the origins that have described an object
 }
 
@@ -51,7 +54,7 @@ func (fromHead) describe(ctx context.Context, c *Catalog, path string) (Entry, e
 	e, err := NewEntry(path)
 	if err == nil {
 		e.Store = c.Store
-		err = e.survey(ctx, c.Only)
+		err = c.survey(ctx, &e)
 	}
 	return e, err
 }
@@ -66,7 +69,7 @@ func (fromStore) describe(ctx context.Context, c *Catalog, path string) (Entry, 
 		e.pin(info)
 	}
 	if err == nil || errors.Is(err, fs.ErrNotExist) { // a Zarr is not an object
-		if unlinked := e.survey(ctx, c.Only); unlinked != nil || e.Links != nil {
+		if unlinked := c.survey(ctx, &e); unlinked != nil || e.Links != nil {
 			err = unlinked
 		}
 	}
@@ -92,7 +95,8 @@ func (c *Catalog) Ahead(ctx context.Context, each func(Find) error, found Find) 
 	var describing sync.RWMutex
 	return o.wait(each(func(path, name string) error {
 		from := originOf(c.Store, path)
-		if from.isListed(c, path) {
+		_, joined := c.joined.Load(path)
+		if joined || from.isListed(c, path) {
 			return o.then(func() error { return found(path, name) })
 		}
 		var d described
@@ -115,6 +119,9 @@ func (c *Catalog) Ahead(ctx context.Context, each func(Find) error, found Find) 
 				return d.err
 			}
 			c.ready.Store(path, d)
+			for _, member := range d.members() {
+				c.joined.Store(member, true)
+			}
 			return found(path, name)
 		})
 	}))
@@ -133,7 +140,7 @@ func (c *Catalog) Saw(address string) bool {
 
 func (fromStore) isListed(c *Catalog, address string) bool {
 	_, listed := c.listed.Load(address)
-	return listed && !c.Only && c.Pages == nil && !raster.ByExtension(address).Links()
+	return listed && !c.Only && c.Pages == nil && !raster.ByExtension(address).Links() && !c.mayJoin(address)
 }
 
 // address returns the address that a line of a list names, and its name for Find. Both are "" for a path.

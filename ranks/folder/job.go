@@ -110,8 +110,8 @@ func (j *Job) recipe(e *Entry) recipe.Recipe {
 	return r
 }
 
-// reading returns the options for reading a picture.
-func (j *Job) reading(e *Entry) raster.Options {
+// Reading returns the options for reading a picture.
+func (j *Job) Reading(e *Entry) raster.Options {
 	r := j.recipe(e)
 	if e.Page > 0 {
 		r.Read.Page, r.Read.LastPage = e.Page, 0
@@ -147,6 +147,8 @@ type Entry struct {
 	// Links has the files of a picture that has many; Size and ModTime then cover all. Without it, no reference
 	// is followed.
 	Links *links.Set `json:"links,omitempty"`
+	// Joins says that the input is one file of an OME-TIFF in several, and stands for all of them.
+	Joins bool `json:"joins,omitempty"`
 
 	Replace bool `json:"replace,omitempty"` // as in storage.Folder
 

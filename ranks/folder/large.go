@@ -16,7 +16,7 @@ import (
 // newLargeJob returns the job in which all members compute a large picture.
 func (m *Member) newLargeJob(w *work) (*largeJob, error) {
 	j, r, out, size := m.job, w.recipe, w.picture.Output, m.epochs.get().Size
-	r.Read, r.Ops = j.reading(w.Entry), w.picture.Ops
+	r.Read, r.Ops = j.Reading(w.Entry), w.picture.Ops
 	r.Read.Scale = cmp.Or(w.reader.Info().Measured, r.Read.Scale)
 	if w.picture.Stack == nil {
 		r.Results = nil // its operations have them

@@ -49,16 +49,45 @@ func Open(ctx context.Context, s anywhere.Store, path string) (storage.File, err
 	return storage.Open(ctx, s, path)
 }
 
-// survey completes the entry of a picture that has many files. If it is the only INPUT, its name does not
-// matter. A *raster.InputError says why the files cannot be listed.
-func (e *Entry) survey(ctx context.Context, only bool) (err error) {
+// mayJoin reports whether the name of a picture is that of an OME-TIFF, and its output may need further files.
+func (c *Catalog) mayJoin(path string) bool {
+	_, ext := raster.SplitName(path, true)
+	return c.Reading != nil && raster.Named("ome-tiff").Fits(strings.TrimPrefix(ext, ".")) && c.Reading(path).Planes != ""
+}
+
+// joins returns Entry.Joins.
+func (c *Catalog) joins(ctx context.Context, e *Entry) bool {
+	if !c.mayJoin(e.In) {
+		return false
+	}
+	f, err := e.Open(ctx)
+	if err != nil {
+		return false // a lane reports it
+	}
+	defer f.Close()
+	f.Object = storage.Linked(f.Object, e.Store, e.In)
+	return raster.JoinsFiles(f, c.Reading(e.In))
+}
+
+// members returns the paths of all files that the picture Joins.
+func (e *Entry) members() map[file]string {
+	if !e.Joins {
+		return nil
+	}
+	return e.files()
+}
+
+// survey completes the entry of a picture that has many files. A *raster.InputError says why the files cannot be
+// listed.
+func (c *Catalog) survey(ctx context.Context, e *Entry) (err error) {
 	root := e.In
 	if e.Tag == "" { // otherwise it is an object, and so not a Zarr
 		if root, err = e.Store.Root(ctx, e.In, raster.ShapeOf); err != nil {
 			return &raster.InputError{Err: err}
 		}
 	}
-	if !only && !follows(ctx, e.Store, e.In, root) {
+	e.Joins = c.joins(ctx, e)
+	if !e.Joins && !c.Only && !follows(ctx, e.Store, e.In, root) {
 		return nil
 	}
 	if e.Links, err = links.Survey(ctx, e.Store, root); err != nil {

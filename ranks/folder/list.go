@@ -304,7 +304,8 @@ type Clash struct {
 func (e *Clash) Error() string { return e.In + ": " + e.Why }
 
 // Add returns the entries of a file: one for each page, or one for the whole file. It returns none
-// if the file was listed before. If the error is a *Clash, there is one entry, without an output.
+// if the file was listed before, or if an earlier picture Joins it. If the error is a *Clash, there is one entry,
+// without an output.
 func (l *Lister) Add(path, name string) ([]*Entry, error) {
 	path, err := storage.Abs(path)
 	if err != nil {
@@ -315,6 +316,9 @@ func (l *Lister) Add(path, name string) ([]*Entry, error) {
 	}
 	l.inputs[path] = true
 	first, statErr := l.Describe(path) // a missing file is reported when it is opened
+	for _, member := range first.members() {
+		l.inputs[member] = true
+	}
 	bad := func(clash Clash) ([]*Entry, error) {
 		l.n++
 		first.N, first.Out = l.n, ""

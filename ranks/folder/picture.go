@@ -159,13 +159,16 @@ func (m *Member) inspect(ctx context.Context, w *work) error {
 	if w.Links != nil {
 		w.size = w.Size
 	}
-	if w.reader, err = raster.Open(w.file, "", m.job.reading(w.Entry)); err != nil {
+	if w.reader, err = raster.Open(w.file, "", m.job.Reading(w.Entry)); err != nil {
 		return err
 	}
 	w.recipe = m.job.recipe(w.Entry)
 	notices, err := w.recipe.Trim(ctx, w.reader)
 	if err != nil {
 		return err
+	}
+	if w.Joins {
+		notices = append(notices, "its output has the planes of all files of this OME-TIFF, so the other files get no outputs")
 	}
 	if m.job.code.Untried() >= 0 {
 		return m.planTried(ctx, w, notices)

@@ -27,7 +27,7 @@ func (v *Reviser) Corrections(ctx context.Context, r recipe.Recipe, e *Entry) ([
 		return nil, err
 	}
 	j := Job{Recipe: r, Memory: math.MaxInt64}
-	in, err := raster.Open(f, "", j.reading(e).Unmeasured())
+	in, err := raster.Open(f, "", j.Reading(e).Unmeasured())
 	if err != nil {
 		f.Close()
 		return nil, err

@@ -31,7 +31,7 @@ func (j *Job) caller(e *Entry) recipe.Caller {
 	if j.code == nil {
 		return recipe.Caller{}
 	}
-	return recipe.Caller{Workers: j.Workers, Name: path.Base(storage.Public(e.In)), Page: j.reading(e).Page}
+	return recipe.Caller{Workers: j.Workers, Name: path.Base(storage.Public(e.In)), Page: j.Reading(e).Page}
 }
 
 // startCode waits until this rank has loaded the user's code, or the other ranks have finished all pictures.

@@ -19,15 +19,20 @@ func (d *Dispatcher) deal() {
 		return
 	}
 	d.drain()
-	for len(d.requests) > 0 && (d.dealAlone() || d.dealRetry() || d.dealNext()) {
-	}
+	d.dealSmall()
 	d.dealLarge()
+	d.dealSmall() // a large picture that has failed may wait again, for a trial of its own
 	if d.failure == nil && d.complete && d.settled() && len(d.large) == 0 && d.together == nil {
 		d.ended = true
 		d.requests = nil
 		for _, s := range d.services {
 			s.post(order{Kind: orderEnd})
 		}
+	}
+}
+
+func (d *Dispatcher) dealSmall() {
+	for d.failure == nil && len(d.requests) > 0 && (d.dealAlone() || d.dealRetry() || d.dealNext()) {
 	}
 }
 

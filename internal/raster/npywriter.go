@@ -42,6 +42,14 @@ func (o Output) array() *npy.Array {
 	return npy.NewArray(o.npyPlane(), o.Stack.Series[0].Planes)
 }
 
+// ArrayAxes returns Options.Axes for reading the file, or "" if it needs none.
+func (o Output) ArrayAxes() string {
+	if o.Format != "npy" || o.Stack == nil && o.Axes == "" {
+		return ""
+	}
+	return o.array().Order()
+}
+
 func beginNPY(o Output) ([]byte, bool) { return o.array().Header(), true }
 
 // npyPlane implements Encoding.plane.

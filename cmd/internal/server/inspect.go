@@ -16,6 +16,7 @@ import (
 	"halorun/internal/option"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
+	"halorun/internal/storage"
 	"halorun/internal/storage/local"
 	"halorun/kernels"
 	"halorun/ranks"
@@ -60,21 +61,6 @@ func (o *order) inspectAll(ctx context.Context, path, name string, sum []byte) (
 	return e, err
 }
 
-// firstPage returns the order for the first page of the result of the file at path. pages is 0 unless the
-// result is a stack.
-func (o *order) firstPage(ctx context.Context, path, name string) (first order, pages int, err error) {
-	first = order{Recipe: o.Recipe}
-	e, err := o.inspect(ctx, path, name, nil)
-	if err != nil || e.picture.Stack == nil {
-		return first, 0, err
-	}
-	if first.Read.Scale == nil {
-		first.Read.Depth = cmp.Or(first.Read.Depth, raster.DepthKeep)
-	}
-	first.Read.Page, first.Read.LastPage = e.picture.Stack.Input.Page(0), 0
-	return first, e.picture.Stack.Input.Count, nil
-}
-
 // inspectOps is like inspect for the operations that ops makes of the chain.
 func (o *order) inspectOps(ctx context.Context, path, name string, sum []byte, ops func(kernels.Chain) []string) (e estimate, err error) {
 	f, err := local.Open(ctx, path)
@@ -82,13 +68,8 @@ func (o *order) inspectOps(ctx context.Context, path, name string, sum []byte, o
 		return e, err
 	}
 	defer f.Close()
-	in := raster.FormatIn(f, o.Read)
-	e.from, e.format = in, o.Format
-	if e.format == "" {
-		e.format = o.DefaultFormat(in)
-	}
-	if err := o.CheckFor(e.format); err != nil {
-		return e, mistake(err)
+	if e.from, e.format, err = o.formats(f); err != nil {
+		return e, err
 	}
 	chain, err := o.chain()
 	if err != nil {
@@ -99,32 +80,61 @@ func (o *order) inspectOps(ctx context.Context, path, name string, sum []byte, o
 		Memory: math.MaxInt64, // only a rank knows how much it has
 	}
 	job.Ops, job.Format, job.Read = ops(chain), e.format, job.Read.Unmeasured()
-	if o.AllPages && !raster.Named(e.format).Writes.Stacks {
-		return e, problemf(http.StatusBadRequest, "parameter page=all needs a result that holds many pages; use parameter format=tif, or choose one with parameter page=N")
-	}
 	p, err := job.Inspect(ctx, f)
-	if large, wrong := new(raster.SizeError), new(option.Error); errors.As(err, &large) || errors.As(err, &wrong) && wrong.Name == "max-pixels" {
-		return e, tooManyPixels(name, o.Read.MaxPixels)
-	}
 	if err != nil {
-		if wrong := new(raster.InputError); errors.As(err, &wrong) || errors.Is(err, raster.ErrStack) {
-			reason := strings.ReplaceAll(strings.TrimPrefix(err.Error(), name+": "), path, "the picture")
-			return e, problemf(http.StatusUnprocessableEntity, "%s: %s", name, forClient(reason))
-		}
-		return e, mistake(err)
+		return e, o.refusal(err, path, name)
 	}
 	e.input, e.result = size{p.Input.Width, p.Input.Height}, size{p.Output.Width, p.Output.Height}
 	e.pixels = p.Pixels() * int64(max(1, p.Input.Projected))
 	e.work, e.memory, e.picture = p.Work(), p.AloneMemory(), p
 	e.samples = p.ResultBytes()
-	if size, known := p.Output.Size(); known && len(job.Ops) == len(chain) {
-		e.least = size
+	if len(job.Ops) == len(chain) {
+		e.least = leastBytes(p)
 	}
 	e.meant = meantSum(chain.Meaning(o.Meant), p)
 	same := *o
-	same.Ops = chain.StringsFor(p.Input.Type, p.Input.Nodata)
-	e.etag, err = same.etag(sum, e.format, recipe.RevisionsOf(in, o.Read, chain, e.format).With(p.Corrections()))
+	if len(p.Forms()) == 1 { // otherwise a default may have several values
+		same.Ops = chain.StringsFor(p.Input.Type, p.Input.Nodata)
+	}
+	revisions := recipe.RevisionsOf(e.from, o.Read, chain, e.format)
+	for _, form := range p.Forms() {
+		revisions = revisions.With(form.Corrections())
+	}
+	e.etag, err = same.etag(sum, e.format, revisions)
 	return e, err
+}
+
+// formats returns the format of an input and that of its result. The error is a problem.
+func (o *order) formats(f storage.File) (from, to string, err error) {
+	from = raster.FormatIn(f, o.Read)
+	to = cmp.Or(o.Format, o.DefaultFormat(from))
+	if (o.AllPages || o.Read.LastPage > 0) && !raster.Named(to).Writes.Stacks {
+		return from, to, problemf(http.StatusBadRequest, "parameter page=%s needs a result that holds many pages; use parameter format=tif, or choose one with parameter page=N", o.recipe().Read.PagesText())
+	}
+	return from, to, mistake(o.CheckFor(to))
+}
+
+// refusal returns the problem for an error in describing the file at path.
+func (o *order) refusal(err error, path, name string) error {
+	if wrong := new(option.Error); errors.As(err, new(*raster.SizeError)) || errors.As(err, &wrong) && wrong.Name == "max-pixels" {
+		return tooManyPixels(name, o.Read.MaxPixels)
+	}
+	if errors.As(err, new(*raster.InputError)) || errors.Is(err, raster.ErrStack) {
+		reason := strings.ReplaceAll(strings.TrimPrefix(err.Error(), name+": "), path, "the picture")
+		return problemf(http.StatusUnprocessableEntity, "%s: %s", name, forClient(reason))
+	}
+	return mistake(err)
+}
+
+// leastBytes returns the size that the file of a result has at least.
+func leastBytes(p *recipe.Picture) int64 {
+	plane := p.Output
+	plane.Stack, plane.Stacked, plane.Axes = nil, false, ""
+	size, known := plane.Size()
+	if known && p.Stack != nil {
+		return p.ResultBytes()
+	}
+	return size
 }
 
 func tooManyPixels(name string, limit int64) error {
@@ -135,6 +145,9 @@ func tooManyPixels(name string, limit int64) error {
 func (o *order) picture(e estimate) Picture {
 	p := Picture{Recipe: o.recipe(), pixels: e.pixels}
 	p.Format = e.format
+	if s := e.picture.Stack; s != nil {
+		p.pages = s.Input.Count
+	}
 	return p
 }
 

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"math"
 	"net/http"
 	"sync"
 	"time"
@@ -31,7 +32,7 @@ type Limits struct {
 	Free           int64 // bytes of the disk that stay free
 	Previews       int64 // bytes of decoded pictures for previews that are not in use
 
-	Time time.Duration // for computing a picture
+	Time time.Duration // for computing a picture, or a page of a stack
 	Keep time.Duration // how long results are kept after the last picture of a job has ended
 	// A client must send and read at least Rate bytes a second on average, except for the first
 	// Patience, and must never pause for longer than Patience.
@@ -47,6 +48,12 @@ func DefaultLimits() Limits {
 		ClientPictures: 100_000, ClientBytes: 1 << 40, Queue: 1_000_000, Free: 1 << 30, Previews: 4 << 30,
 		Time: time.Hour, Keep: 24 * time.Hour, Rate: 4 << 10, Patience: 30 * time.Second,
 	}
+}
+
+// timeFor returns the time limit for a picture with a number of pages.
+func (l Limits) timeFor(pages int) time.Duration {
+	n := time.Duration(max(1, pages))
+	return n * min(l.Time, math.MaxInt64/n)
 }
 
 // amount is what requests take while they are answered.

@@ -47,7 +47,7 @@ func (s *Server) produce(ctx context.Context, j *store.Job, picture int, need *i
 	if err != nil {
 		return end, err
 	}
-	return store.End{Result: name, Bytes: st.Size(), ETag: e.etag, Remarks: remarks}, nil
+	return store.End{Result: name, Bytes: st.Size(), ETag: e.etag, Axes: e.picture.Output.ArrayAxes(), Remarks: remarks}, nil
 }
 
 // computeResult computes a picture of a job without taking the space of Limits.Free. need is the size of
@@ -77,7 +77,7 @@ func (s *Server) computeResult(ctx context.Context, j *store.Job, p Picture, e e
 
 // compute has ranks compute a picture. The error is a problem if the picture is to blame.
 func (s *Server) compute(ctx context.Context, p Picture) (notices []string, err error) {
-	p.Time = s.Limits.Time
+	p.Time = s.Limits.timeFor(p.pages)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(s.ctx, func() { cancel(context.Cause(s.ctx)) })()

@@ -61,6 +61,7 @@ type Picture struct {
 	Time time.Duration // most time for computing it
 
 	pixels int64 // of the input
+	pages  int   // of a stack, or 0
 }
 
 // PictureError says why a picture cannot be computed. Clients see it.

@@ -49,7 +49,7 @@ func (s *Server) resultThumbnail(w http.ResponseWriter, r *http.Request) error {
 	}
 	p := j.Pictures[i]
 	w.Header().Set("Cache-Control", unchanging)
-	return s.thumbnail(w, r, s.Store.Result(p.End.Result), p.Name, raster.Options{Page: 1, Depth: raster.DepthKeep})
+	return s.thumbnail(w, r, s.Store.Result(p.End.Result), p.Name, raster.Options{Page: 1, Axes: p.End.Axes, Depth: raster.DepthKeep})
 }
 
 // thumbnail answers with a small copy of the picture at path. read chooses its page and samples.

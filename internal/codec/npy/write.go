@@ -104,6 +104,14 @@ func NewArray(p Plane, planes metadata.Planes) *Array {
 	return a
 }
 
+// Order returns the letters of the dimensions, the slowest first.
+func (a *Array) Order() (axes string) {
+	for _, d := range a.order {
+		axes += letters[d : d+1]
+	}
+	return axes
+}
+
 // Header returns the start of the file.
 func (a *Array) Header() []byte {
 	var shape []int

@@ -44,7 +44,7 @@ type Options struct {
 	Scale    *Scale    `json:"scale,omitempty"`    // the samples that become black and white
 	Depth    string    `json:"depth,omitempty"`    // DepthKeep, Depth8, Depth16 or DepthFloat; "": see Keeps
 	Nodata   string    `json:"nodata,omitempty"`   // NodataFile, or a dtype.Nodata
-	Project  string    `json:"project,omitempty"`  // ProjectMax, ProjectMean or ProjectMedian; Page then counts the projections
+	Project  string    `json:"project,omitempty"`  // as ParseProject returns it; Page then counts the projections
 	Strip    bool      `json:"strip,omitempty"`    // drops all metadata
 	Strict   bool      `json:"strict,omitempty"`   // refuses damaged JPEGs that could be read in part
 	NoPlace  bool      `json:"no_place,omitempty"` // drops where the picture was taken
@@ -66,9 +66,6 @@ type Options struct {
 	// Known is Info.Stack of another opening with the same options, and Index is its Arrangement.Index. Both may be nil.
 	Known *StackInfo `json:"-"`
 	Index []byte     `json:"-"`
-
-	// MeasuredPages is the number of pages, from Page on, that give the range of a Scale that is Auto; 0 is 1.
-	MeasuredPages int `json:"measured_pages,omitempty"`
 
 	// Keeps makes DepthKeep the default for all pictures. Otherwise it is that only for pictures which
 	// cannot become grey or RGB of 8 bits without further options.
@@ -106,6 +103,7 @@ type Options struct {
 	Background *colour.RGB `json:"background,omitempty"`
 
 	file         storage.File                  // that is being read
+	pool         *filePool                     // of a list; may be nil
 	nest         *nest                         // nil unless the file is a source of a VRT
 	adapt        func(*header, *Options) error // changes a parsed header before its samples are chosen; may be nil
 	pageAt       uint64                        // as tiff.Options.At
@@ -223,6 +221,29 @@ func ParseBands(s string) ([]int, error) {
 	return bands, nil
 }
 
+// ParseAxes checks a value of Options.Axes, and returns it in lower case.
+func ParseAxes(s string) (string, error) {
+	axes, known := strings.ToLower(s), 0
+	for _, letter := range "tczyx" {
+		if strings.ContainsRune(axes, letter) {
+			known++
+		}
+	}
+	if known < len(axes) || !strings.Contains(axes, "y") || !strings.Contains(axes, "x") {
+		return "", option.Errorf("axes", " %.20q: use y, x and any of t, c and z, each once, in the order of the dimensions, such as zyx", s)
+	}
+	return axes, nil
+}
+
+// ParseAlong checks a value of Options.Along.
+func ParseAlong(s string) (string, error) {
+	axis := strings.ToLower(s)
+	if axis != "z" && axis != "t" && axis != "c" {
+		return "", option.Errorf("stack", " %.20q: use z, t or c", s)
+	}
+	return axis, nil
+}
+
 // ParseDepth checks a value of Options.Depth.
 func ParseDepth(s string) (string, error) {
 	if !slices.Contains([]string{DepthKeep, Depth8, Depth16, DepthFloat}, s) {
@@ -268,7 +289,7 @@ func (o Options) check(f *Format) error {
 		return option.Errorf("bands", " does not work with %s; it works with %s", f.Title, Titles("and", func(f *Format) bool { return f.Reads.Bands }))
 	case o.GreyOrRGB && o.Scale != nil && !f.Reads.Scale:
 		return option.Errorf("scale", " does not work with %s; it works with %s", f.Title, Titles("and", func(f *Format) bool { return f.Reads.Scale }))
-	case o.Page > 1 && f.Reads.pages == nil:
+	case o.Page > 1 && f.Reads.pages == nil && (f.Reads.stack == nil || o.Axes == ""):
 		return option.Errorf("page", " %d: only one page of %s files can be read", o.Page, f.Title)
 	}
 	return nil

@@ -31,6 +31,9 @@ func recognise(in storage.File, o Options) (file, error) {
 		return file{}, errors.New("the file is empty")
 	}
 	src := io.NewSectionReader(in, 0, info.Size)
+	if info.Name == ListName {
+		return file{listFormat(), src, in}, nil
+	}
 	if o.Geometry != nil {
 		return file{Named("raw"), src, in}, nil
 	}
@@ -63,7 +66,7 @@ func recognisable(f *Format) bool { return f.Reads.recognise != nil }
 
 // appendedNotices tells of a picture that follows the rows of the first, as netpbm and NumPy allow.
 func (f file) appendedNotices(h *header) []string {
-	if h.place == nil || f.Reads.pages != nil || !recognisable(f.Format) {
+	if h.place == nil || f.Reads.pages != nil || h.parsed != nil || !recognisable(f.Format) {
 		return nil
 	}
 	next := make([]byte, 16)

@@ -49,7 +49,7 @@ func parseTIFF(src *io.SectionReader, o Options) (*header, error) {
 
 // tiff returns the options for a page in the given file.
 func (o Options) tiff(object storage.Object) tiff.Options {
-	options := tiff.Options{Page: o.Page, At: o.pageAt, Strict: o.Strict, Level: o.level, Whole: 2 * o.Block}
+	options := tiff.Options{Page: o.Page, Strict: o.Strict, Level: o.level, Whole: 2 * o.Block}
 	if storage.IsRemote(object) {
 		options.Expect = func(at, n int64) { storage.Expect(object, at, n) }
 	}

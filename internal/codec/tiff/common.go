@@ -6,13 +6,14 @@ import (
 	"halorun/internal/codec/metadata"
 )
 
-// common is what all pages of a file take from its first directory. Each part is read once, when it is needed.
+// common is what all pages of a file take from its start. Each part is read once, when it is needed.
 type common struct {
 	scanner     func() string
 	stacked     func() bool   // the description may be about later pages
 	description func() []byte // at most maxStackDescription bytes
 	volume      func() volume
 	colours     func() []string
+	cog         func() bool
 }
 
 func (f *file) readCommon() *common {
@@ -22,6 +23,7 @@ func (f *file) readCommon() *common {
 		description: ofFirst(f, func(d *directory) []byte { return d.text(tagDescription, maxStackDescription) }),
 		volume:      ofFirst(f, (*directory).findVolume),
 		colours:     ofFirst(f, (*directory).channelColours),
+		cog:         sync.OnceValue(f.isCOG),
 	}
 }
 

@@ -18,7 +18,6 @@ type file struct {
 	big   bool
 	wide  bool   // an NDPI whose offsets have 64 bits
 	first uint64 // offset of the first directory
-	known uint64 // the offset of the page that is being parsed, or 0
 
 	common *common
 	listed *listed // nil unless a Source parses the page

@@ -80,7 +80,6 @@ func Parse(src io.ReaderAt, size int64, o Options) (*Image, error) {
 	if err != nil {
 		return nil, damaged(err)
 	}
-	f.known = o.At
 	p, err := f.pyramid(o.Page)
 	if err != nil {
 		return nil, err

@@ -8,8 +8,6 @@ type Options struct {
 	// Page is the number of the page, from 1. 0 means that the file must be a slide or have only
 	// one page.
 	Page int
-	// At is Page.At, or 0. It saves the search for the page and its part of the description of a stack.
-	At uint64
 	// Level chooses among the page and its reduced copies. It gets Image.Levels and returns an index.
 	// nil chooses the page itself.
 	Level func(sizes [][2]int, orientation int) (int, error)

@@ -110,8 +110,8 @@ func (f *file) endNotice(page uint64) string {
 // only one page.
 func (f *file) page(number int) (at uint64, err error) {
 	const enough = 1000 // pages to count for an error message
-	if f.known != 0 {
-		return f.known, nil
+	if f.listed != nil {
+		return f.listed.at, nil
 	}
 	first, pages, all := uint64(0), 0, 0
 	err = f.walk(func(here uint64, page bool) bool {

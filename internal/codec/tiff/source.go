@@ -129,7 +129,8 @@ func (s *Source) Alike(series metadata.Series) bool {
 
 // listed is what a Source knows about the page that is being parsed.
 type listed struct {
-	alone    bool // no masks or reduced copies follow it
+	at       uint64 // the offset of its directory
+	alone    bool   // no masks or reduced copies follow it
 	bare     bool
 	describe func(bands int) []byte
 	member   bool // describe is right, whatever the file says
@@ -142,12 +143,12 @@ func (s *Source) Parse(page int, o Options, bare bool, describe func(bands int) 
 	if directory+1 < len(s.At) {
 		next = s.Number[directory+1]
 	}
-	l := &listed{alone: next == s.Number[directory]+1, bare: bare, describe: describe, member: describe != nil}
+	l := &listed{at: uint64(s.At[directory]), alone: next == s.Number[directory]+1, bare: bare, describe: describe, member: describe != nil}
 	if describe == nil {
 		l.describe = func(bands int) []byte { return s.contents().Plane(s.Stored(page), bands) }
 	}
 	f := *s.file
-	f.known, f.listed, o.Page = uint64(s.At[directory]), l, page+1
+	f.listed, o.Page = l, page+1
 	p, err := f.pyramid(directory + 1)
 	if err != nil {
 		return nil, err

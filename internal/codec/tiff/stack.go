@@ -30,7 +30,7 @@ func (p *pyramid) planeDescription(m *metadata.Metadata, notices *[]string) []by
 	}
 	switch {
 	case d.listed != nil && d.listed.member:
-	case d.listed == nil && d.known != 0, len(own) > 0 && !metadata.DescribesStack(own), !d.common.stacked():
+	case len(own) > 0 && !metadata.DescribesStack(own), !d.common.stacked():
 		return nil
 	}
 	switch text := describe(m.Picture.StoredBands); {

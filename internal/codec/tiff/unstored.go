@@ -23,7 +23,7 @@ func (p *pyramid) background(d *directory, l layout, nodata string) []uint64 {
 	switch {
 	case slices.Contains(p.masks, d):
 		return all(0)
-	case page.geo() || page.isCOG():
+	case page.geo() || page.common.cog():
 		pixel = all(l.sample(nodata))
 	case !page.tiled() || l.format != sampleUnsigned:
 		return nil

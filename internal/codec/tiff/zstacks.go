@@ -49,10 +49,9 @@ func (s *Source) checkSlices() error {
 	return nil
 }
 
-// Page locates a page for Options.
+// Page is a page of a file.
 type Page struct {
-	Number int    // from 1
-	At     uint64 // 0 for a slice
+	Number int // from 1
 }
 
 // ZStacks is Source.ZStacks for a file.
@@ -65,11 +64,7 @@ func ZStacks(src *io.SectionReader) (stacks [][]Page, axes bool, err error) {
 	stacks = make([][]Page, len(lists))
 	for i, list := range lists {
 		for _, page := range list {
-			p := Page{Number: page + 1}
-			if s.Slices == 0 {
-				p.At = uint64(s.At[page])
-			}
-			stacks[i] = append(stacks[i], p)
+			stacks[i] = append(stacks[i], Page{page + 1})
 		}
 	}
 	return stacks, axes, err

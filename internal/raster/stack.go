@@ -71,7 +71,7 @@ func (f file) openStack(name string, o Options) (*Reader, error) {
 	}
 	s := &Stack{StackInfo: o.Known, name: name, file: f, source: source, options: o}
 	a := source.arrangement()
-	single := a.Count == 1 && o.Planes != AllPlanes
+	single := a.Count == 1 && o.Planes != AllPlanes && a.Groups == nil // a plate of one field stays a plate
 	if !single && o.Scale == nil {
 		s.options.Depth = cmp.Or(o.Depth, DepthKeep)
 	}

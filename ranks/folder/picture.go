@@ -140,11 +140,14 @@ func countPages(f storage.File, o raster.Options, count func(storage.File, raste
 
 // PagesIn is Pages for an open file.
 func PagesIn(f storage.File, o raster.Options) (int, error) {
-	if o.Project != "" {
-		pages, err := raster.FirstPages(f)
-		return len(pages), err
+	if !o.HasViews() {
+		return raster.Pages(f)
 	}
-	return raster.Pages(f)
+	a, err := raster.Arrange(f, o)
+	if err != nil {
+		return 0, err
+	}
+	return a.Count, nil
 }
 
 // FormatIn calls raster.FormatIn for a picture's file.

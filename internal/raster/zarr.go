@@ -28,13 +28,13 @@ func zarrEncoding(doc, usual string, compressions ...Compression) Encoding {
 		Types: allTypes, AnyBands: true, Alpha: true, Compressions: append(compressions, Compression{Name: "none"}), Usual: usual,
 		Meta: metadata.Capacity{Axes: true}, Stacks: true, stack: zarrStack,
 		container: func(o Output) (pyramid.Container, error) {
-			return zarr.NewWriter(o.Zarr()), nil
+			return zarr.NewWriter(o.zarr()), nil
 		},
 	}
 }
 
-// Zarr returns the description of an OME-Zarr for package zarr.
-func (o Output) Zarr() zarr.Output {
+// zarr returns the description of an OME-Zarr for package zarr.
+func (o Output) zarr() zarr.Output {
 	z := zarr.Output{
 		Size:    pyramid.Size{Width: o.Width, Height: o.Height},
 		Samples: o.chunkSamples(),

@@ -89,26 +89,6 @@ func (s stackSource) imageJGroups(yield func(kind string, items [][]byte) bool) 
 	}
 }
 
-// sourcePlanes returns where the pages lie by their source, or no places if it does not say.
-func (s Stack) sourcePlanes() metadata.Planes {
-	leading := len(s.Pages)
-	if s.Projected {
-		leading = 0
-	}
-	planes, err := Planes(s.Source, leading)
-	if err == nil && s.Projected {
-		first := make([]int, len(s.Pages))
-		for i := range first {
-			first[i] = s.Stored(i + 1)
-		}
-		planes, err = planes.Projected(first)
-	}
-	if err != nil {
-		return metadata.Planes{}
-	}
-	return planes
-}
-
 // imageJNames returns the label of each channel whose pages all have the same one.
 func (s stackSource) imageJNames(channels int) []string {
 	names := make([]string, channels)

@@ -180,7 +180,11 @@ func (f *folderJob) collect(r *folder.Record) (output string) {
 func (f *folderJob) createFolder() error {
 	if format := raster.ByExtension(f.Output); format.Name != "" && !strings.HasSuffix(f.Output, "/") {
 		if _, err := os.Stat(f.into); err != nil {
-			f.Log.Info(fmt.Sprintf("OUTPUT %s will be a folder with a result for each picture, not one %s; if that is meant, end its name with /", f.Output, format.Title))
+			notice := fmt.Sprintf("OUTPUT %s will be a folder with a result for each picture, not one %s; if that is meant, end its name with /", f.Output, format.Title)
+			if format.Writes.Stacks && !f.Many.File {
+				notice += f.Words("; option stack=z, t or c makes the pictures the planes of one image")
+			}
+			f.Log.Info(notice)
 		}
 	}
 	if err := f.Store.MakeFolder(f.into, false); err != nil {

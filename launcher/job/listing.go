@@ -50,6 +50,7 @@ func newListing(ctx context.Context, in *inputList, c *conversion, earlier folde
 	l.lister.Describe = func(path string) (folder.Entry, error) { return in.catalog.Entry(ctx, path) }
 	if in.Many.Pages {
 		l.lister.Pages = func(e *folder.Entry) (int, error) { return l.pages(ctx, e) }
+		l.lister.Among = in.Read.PagesOf
 		in.catalog.Pages = l.pagesAhead
 	}
 	return l

@@ -28,6 +28,9 @@ type Options struct {
 	Stdin, Stdout *os.File
 	Table         string // file or address for the table of objects; "" if none is wanted
 	Many          *Many  // set if INPUT is many pictures or pages
+	// Stacked says how INPUT names its files, if Read.Along makes them one picture. Only List, End, Dir and File count.
+	// nil stands for a folder or a pattern.
+	Stacked *Many
 	// PicturesLog is a file that gets a line of JSON for each of many pictures, or for each plane of a stack. All ranks
 	// may share one of them that has more pixels than Split.
 	PicturesLog string
@@ -139,7 +142,7 @@ func (o *Options) setDefaults() {
 // can only be resumed with the same settings.
 func (o *Options) Settings() map[string]string {
 	settings := o.Recipe.Settings()
-	if o.Many != nil && o.Many.Pages {
+	if o.Many != nil && o.Many.Pages && o.Read.LastPage == 0 {
 		settings["page"] = "all"
 	}
 	if o.Many != nil && o.Many.Name != "" {

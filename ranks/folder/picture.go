@@ -140,14 +140,14 @@ func countPages(f storage.File, o raster.Options, count func(storage.File, raste
 
 // PagesIn is Pages for an open file.
 func PagesIn(f storage.File, o raster.Options) (int, error) {
-	if !o.HasViews() {
-		return raster.Pages(f)
+	if o.HasViews() {
+		a, err := raster.Arrange(f, o)
+		if err != nil {
+			return 0, err
+		}
+		return a.Count, nil
 	}
-	a, err := raster.Arrange(f, o)
-	if err != nil {
-		return 0, err
-	}
-	return a.Count, nil
+	return raster.Pages(f)
 }
 
 // FormatIn calls raster.FormatIn for a picture's file.

@@ -40,5 +40,6 @@ func (r *Rank) handOver(ctx context.Context) error {
 		}
 		clear(r.decisions) // so that no later plan relies on this member
 		r.job.Drained()
+		r.job.Drained = func() {} // an epoch of a stack may have further plans
 	})
 }

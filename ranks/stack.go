@@ -127,10 +127,7 @@ func (r *Rank) nextSubject(ctx context.Context) (bool, error) {
 		return false, nil
 	}
 	r.tally.work(r.plane, time.Since(r.turned), r.world.Rank() == 0)
-	if err := r.job.Gate.enter(ctx); err != nil {
-		return false, err
-	}
-	defer r.job.Gate.leave()
+	// Planning stays outside the gate: inside, it would wait for members whose gates are closed.
 	return true, r.prepare(ctx, false)
 }
 

@@ -39,6 +39,7 @@ func (o Output) zarr() zarr.Output {
 		Size:    pyramid.Size{Width: o.Width, Height: o.Height},
 		Samples: o.chunkSamples(),
 		Zarr2:   o.Format == "ome-zarr-0.4", Block: o.Block, Compression: o.Compression, Level: o.Level,
+		Hasty: o.Stacked, // single pictures keep the bytes of their checkpoints
 	}
 	if o.Meta.Axes != nil {
 		z.Axes = *o.Meta.Axes

@@ -75,6 +75,12 @@ func (p *Picture) ResultBytes() int64 {
 	return p.sum(func(p *Picture) int64 { return p.ResultPixels() * int64(p.Output.PixelBytes()) })
 }
 
+// HasSmallPlanes reports whether the picture is a stack that a lane computes in little memory.
+func (p *Picture) HasSmallPlanes() bool {
+	const small = 4 << 20
+	return p.Stack != nil && p.Stack.HeldBytes() <= 2*small && p.Stack.Out.ChunkRowBytes() <= small
+}
+
 // describeStack is Describe for the first plane of a stack.
 func (q Request) describeStack(info raster.Info) (*Picture, error) {
 	s, err := q.describeForms(info.Stack)

@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"log/slog"
+	"os"
 	"slices"
 	"sync/atomic"
 	"syscall"
@@ -169,6 +170,10 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 			if p.Work() < smallWork && r.Threads == 1 && r.code == nil {
 				// For little work, more threads would take longer to start than they save.
 				c.Env = append([]string{"GOMAXPROCS=1"}, c.Env...)
+			}
+			if p.HasSmallPlanes() && os.Getenv("GOGC") == "" {
+				// Ranks collect garbage early if OUTPUT has chunks. With so small a heap they would do little else.
+				c.Env = append([]string{"GOGC=200"}, c.Env...)
 			}
 			c.Remove, c.Files, c.Keep = slices.Concat(drafts, c.Remove), p.files.files, record.file()
 			c.HeadLost, c.Commit, c.Saving = out.pump.restart, commit, r.saving(record, func() {})

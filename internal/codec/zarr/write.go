@@ -21,6 +21,7 @@ type Output struct {
 	Block       int    // the side of a chunk; 0 for the default
 	Compression string // none, zstd, gzip, or zlib if Zarr2
 	Level       int
+	Hasty       bool // as in zstdblock.Encoder
 }
 
 // shardBytes is the least size of the shards of all channels together, before compression. Larger ones would
@@ -70,6 +71,9 @@ func (w *Writer) Encode(dst []byte, sizes []uint32, b pyramid.Chunk, rows [][]by
 		return nil, err
 	}
 	defer c.release()
+	if c.zstd != nil {
+		c.zstd.Hasty = w.Hasty
+	}
 	size, perBlock := w.chunks(b.Level)
 	le := binary.LittleEndian
 	for channel := range sizes {

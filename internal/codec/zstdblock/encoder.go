@@ -22,8 +22,12 @@ const (
 // The types of a frame's blocks.
 const rawBlock, compressedBlock = 0, 2
 
-// Encoder is for one goroutine. Its bytes depend only on the level and the samples.
+// Encoder is for one goroutine. Its bytes depend only on the level, Hasty and the samples.
 type Encoder struct {
+	// Hasty gives the library its turn only for blocks that shrink to a sixteenth. Smooth samples, which shrink to a
+	// fifth, then take half the time.
+	Hasty bool
+
 	level   zstd.EncoderLevel
 	library *zstd.Encoder
 	other   []byte // the library's frame
@@ -47,8 +51,11 @@ func NewEncoder(level int) *Encoder {
 func (e *Encoder) Append(dst, src []byte, sampleBytes int) ([]byte, error) {
 	start := len(dst)
 	dst = e.appendFrame(dst, src, sampleBytes)
-	size := len(dst) - start
-	if len(src) <= zstd.MinWindowSize || e.level < zstd.SpeedBestCompression && size > len(src)/5 {
+	size, share := len(dst)-start, 5
+	if e.Hasty {
+		share = 16
+	}
+	if len(src) <= zstd.MinWindowSize || e.level < zstd.SpeedBestCompression && size > len(src)/share {
 		return dst, nil
 	}
 	if e.library == nil {

@@ -29,6 +29,8 @@
 // The operations python and exec give ranks whole rows of blocks (usercode.go). Ranks measure labelled objects, and the
 // head writes their table (table.go).
 //
+// A stack takes the same line. Its plans have the regions of all planes, or one large plane (stack.go, regions.go).
+//
 // When a member is lost, the others keep their results, and a new member reads what the lost one has recorded (package
 // checkpoint). All members report their results (progress.go), and the plan for the next epoch covers the missing rows.
 //

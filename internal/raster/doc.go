@@ -3,6 +3,8 @@
 //	Open ──► Reader: Info, ReadRows in any order
 //	Output, NewWriter ──► Writer: Begin, WriteRows, Finish
 //
+// With Options.Planes, a Reader may also have a Stack, which reads all planes of an image (planes.go, layers.go).
+//
 // Each format is one Format value, which its own file registers. Files are objects of package storage.
 //
 // A format describes the samples that its files store. One step, the same for all formats (samples.go),

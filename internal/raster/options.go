@@ -63,6 +63,8 @@ type Options struct {
 	Series int `json:"series,omitempty"`
 	// Whole refuses a stack that lacks planes in any way.
 	Whole bool `json:"-"`
+	// OneSeries says that the result cannot hold several series. A Zarr whose first one is a plane then gives that.
+	OneSeries bool `json:"-"`
 	// Known is Info.Stack of another opening with the same options, and Index is its Arrangement.Index. Both may be nil.
 	Known *StackInfo `json:"-"`
 	Index []byte     `json:"-"`

@@ -71,6 +71,10 @@ func (f file) openStack(name string, o Options) (*Reader, error) {
 	}
 	s := &Stack{StackInfo: o.Known, name: name, file: f, source: source, options: o}
 	a := source.arrangement()
+	if o.OneSeries && o.Planes == MainPlanes && f.Folder && len(a.Series) > 1 && len(a.Series[0].Places) == 1 && a.Groups == nil {
+		o.Planes = ""
+		return open(f.in, name, o)
+	}
 	single := a.Count == 1 && o.Planes != AllPlanes && a.Groups == nil // a plate of one field stays a plate
 	if !single && o.Scale == nil {
 		s.options.Depth = cmp.Or(o.Depth, DepthKeep)

@@ -132,6 +132,7 @@ func (r Recipe) Reading() raster.Options {
 	}
 	o.KeepsAll, o.Objects, o.Classes = r.keepsAll(), objects, values
 	o.Planes, o.Whole = r.planes()
+	o.OneSeries = r.Format == "npy"
 	if r.namesAxes() && !o.KeepsAll && r.holder() != "jpeg" {
 		o.Nodata = cmp.Or(o.Nodata, raster.NodataFile)
 	}

@@ -35,6 +35,7 @@ type jobRecord struct {
 	job      *jobs.Job                 // owned by the steps once there are any
 	found    bool                      // this job continues an earlier one
 	runsCode bool                      // of python or exec, whose work is always worth keeping
+	eager    bool                      // the job is a stack, which keeps each finished plane from the start
 	change   func(old *jobs.Job) error // says how the files of INPUT differ; nil unless it is one picture of many files
 	inputTag string                    // the version of INPUT or of its root file, if its store has versions
 	holder   holder                    // keeps other processes out
@@ -252,7 +253,7 @@ func (k *jobRecord) checkpoint(attempt string) checkpoint.Options {
 	if k == nil {
 		return checkpoint.Options{}
 	}
-	c := checkpoint.Options{Mode: k.Checkpoint.Mode, Every: k.Checkpoint.Every, Name: attempt, Resume: k.found}
+	c := checkpoint.Options{Mode: k.Checkpoint.Mode, Every: k.Checkpoint.Every, Name: attempt, Resume: k.found, Eager: k.eager}
 	if phase := k.phase.Load(); phase == stale || phase == abandoned {
 		c.Mode = checkpoint.Off
 	}
@@ -308,7 +309,7 @@ func (k *jobRecord) begin(remove []string) {
 	k.mu.Unlock()
 	k.do(func() bool {
 		k.job.Remove = remove
-		if k.Checkpoint.Mode != checkpoint.Auto || k.isSaved() || k.Many != nil || k.runsCode || slices.ContainsFunc(remove, storage.IsAddress) {
+		if k.Checkpoint.Mode != checkpoint.Auto || k.isSaved() || k.Many != nil || k.runsCode || k.eager || slices.ContainsFunc(remove, storage.IsAddress) {
 			k.save()
 		}
 		return true

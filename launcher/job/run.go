@@ -96,7 +96,7 @@ func (r *run) picture(ctx context.Context) error {
 		}
 	}
 	if record != nil {
-		record.runsCode = r.code != nil
+		record.runsCode, record.eager = r.code != nil, p.Stack != nil
 	}
 	in := p.Input
 	r.Board.Describe(r.report.Job, observe.Picture{Width: in.Width, Height: in.Height, Channels: in.Channels}, kernels.Record(r.report.Ops))

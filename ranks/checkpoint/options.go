@@ -18,6 +18,8 @@ type Options struct {
 	Name  string        `json:"name"` // unique name of this attempt at the job
 	// Prefix begins Name in all attempts, if Dir also has the segments of other pictures.
 	Prefix string `json:"prefix,omitempty"`
+	// Eager makes mode Auto record the first seconds, too.
+	Eager bool `json:"eager,omitempty"`
 	// Resume means that the job uses the results of earlier attempts.
 	Resume bool `json:"resume"`
 

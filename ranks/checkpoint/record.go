@@ -35,7 +35,7 @@ func (l *Ledger) Active() bool {
 	if l == nil || l.failed.Load() != nil {
 		return false
 	}
-	return !l.thrifty() || l.costly || time.Since(l.member.Began) >= autoAfter
+	return !l.thrifty() || l.costly || l.options.Eager || time.Since(l.member.Began) >= autoAfter
 }
 
 // stop ends recording. The job continues.

@@ -10,14 +10,22 @@ import (
 // SurveyStages returns the stages whose result is one row of bytes: a stats.Band for each band of the
 // picture, with alpha, in little-endian order.
 func SurveyStages(in Shape, p Pixel) []Stage {
-	bands := in.Channels / p.Type.Bytes()
-	first := stats.New(p.Type, bands, p.Nodata)
-	s := survey{in: in, pixel: p, results: bands * binary.Size(stats.Band{}), forgets: first.Last(), tallyBytes: first.TallyBytes()}
+	return SurveyGroups(in, p, 1, func(int) (group, width int) { return 0, in.Width })
+}
+
+// SurveyGroups is SurveyStages for groups of rows that are measured apart. of returns the group of a row, and how many
+// of its pixels count. The rows of the result have the bands of one group after the other, and may end with empty ones.
+func SurveyGroups(in Shape, p Pixel, groups int, of func(y int) (group, width int)) []Stage {
+	// Kept rows are as wide as those of the result, so these have as few groups as possible.
+	perRow := (groups-1)/in.Height + 1
+	height, bands := (groups-1)/perRow+1, perRow*in.Channels/p.Type.Bytes()
+	first := stats.New(p.Type, height*bands, p.Nodata)
+	s := survey{in: in, pixel: p, of: of, bands: height * bands, results: bands * binary.Size(stats.Band{}), forgets: first.Last(), tallyBytes: first.TallyBytes()}
 	rows := s.OutShape(in)
-	out := Shape{s.results, 1, 1}
+	out := Shape{s.results, height, 1}
 	return []Stage{
 		{Steps: []Step{{s, in, rows}}, In: in, Out: rows, InPixel: p},
-		{Steps: []Step{{firstBytes{n: s.results}, rows, out}}, In: rows, Out: out},
+		{Steps: []Step{{firstBytes{out: out}, rows, out}}, In: rows, Out: out},
 	}
 }
 
@@ -28,13 +36,15 @@ func (s Stage) Forgets() bool {
 	return ok && g.forgets
 }
 
-// survey is a Global whose final rows begin with the statistics of the picture. It has no Reference; package
+// survey is a Global whose first final rows begin with the statistics of the picture. It has no Reference; package
 // stats is tested by itself.
 type survey struct {
 	Op
 	in         Shape
 	pixel      Pixel
-	results    int  // bytes
+	of         func(y int) (group, width int)
+	bands      int  // of all groups
+	results    int  // bytes in a row
 	forgets    bool // one pass is enough
 	tallyBytes int
 }
@@ -68,7 +78,7 @@ func (s survey) Decide(in Shape, runs []Rows, room Room) (Decision, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &surveyDecision{Kept: rows.(*Kept), op: s, state: stats.New(s.pixel.Type, s.in.Channels/s.pixel.Type.Bytes(), s.pixel.Nodata)}, nil
+	return &surveyDecision{Kept: rows.(*Kept), op: s, state: stats.New(s.pixel.Type, s.bands, s.pixel.Nodata)}, nil
 }
 
 // surveyDecision makes the first pass while rows arrive, and any others over the rows that it has kept.
@@ -92,10 +102,16 @@ func (d *surveyDecision) take() stats.Tally {
 	return t
 }
 
+func (d *surveyDecision) count(t stats.Tally, y int, row []byte) {
+	group, width := d.op.of(y)
+	bands := d.op.in.Channels / d.op.pixel.Type.Bytes()
+	d.state.CountBands(t, group*bands, bands, row[:width*d.op.in.Channels])
+}
+
 // Put implements Decision.
 func (d *surveyDecision) Put(y int, row []byte) error {
 	t := d.take()
-	d.state.Count(t, row[:d.op.in.RowBytes()])
+	d.count(t, y, row)
 	d.mu.Lock()
 	d.free = append(d.free, t)
 	d.mu.Unlock()
@@ -129,25 +145,26 @@ func (d *surveyDecision) Resolve(peers Peers) error {
 				if err := d.Area(Area{Rows{y, y + 1}, Rows{0, len(row)}}, [][]byte{row}); err != nil {
 					return err
 				}
-				d.state.Count(sum, row)
+				d.count(sum, y, row)
 			}
 		}
 	}
 }
 
 // Row implements Decision.
-func (d *surveyDecision) Row(_ int, dst []byte) error {
-	_, err := binary.Encode(dst, binary.LittleEndian, d.state.Bands())
+func (d *surveyDecision) Row(y int, dst []byte) error {
+	n := d.op.results / binary.Size(stats.Band{})
+	_, err := binary.Encode(dst, binary.LittleEndian, d.state.Bands()[y*n:][:n])
 	return err
 }
 
-// firstBytes is the op whose result is the first n bytes of a picture.
+// firstBytes is the op whose result is the top left bytes of a picture.
 type firstBytes struct {
 	Op
-	n int
+	out Shape
 }
 
-func (f firstBytes) OutShape(Shape) Shape { return Shape{f.n, 1, 1} }
+func (f firstBytes) OutShape(Shape) Shape { return f.out }
 func (firstBytes) InRows(out Rows) Rows   { return out }
 func (firstBytes) Border() Border         { return BorderNone }
 func (firstBytes) Bind(Shape) Applier     { return keep{} }

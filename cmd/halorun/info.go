@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -15,6 +16,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/readable"
 	"halorun/internal/storage"
+	"halorun/internal/storage/cloud"
 )
 
 func infoCommand() *cli.Command {
@@ -23,7 +25,8 @@ func infoCommand() *cli.Command {
 		Description: "Prints format, size, sample type, bands, pages, levels, blocks, compression, pixel size and georeferencing, " +
 			"also of samples that 'halorun run' refuses. Of several pages, the first is described. - is stdin. " +
 			"FILE may be an address: az://, s3://, http:// or https://.\n\n" +
-			"--stats reads all samples as they are stored, and leaves out nodata, NaN and infinities. The flags after it work as with 'halorun run'.",
+			"--stats reads all samples as they are stored, and leaves out nodata, NaN and infinities. " +
+			"With --page all or a range, it measures those planes together, and each channel as a band. The flags after it work as with 'halorun run'.",
 		Flags: append([]cli.Flag{
 			&cli.BoolFlag{Name: "json", Usage: "print JSON: a list with an object for each FILE"},
 			&cli.BoolFlag{Name: "stats", Usage: "also print minimum, maximum, mean, deviation and percentiles of each band"},
@@ -39,7 +42,8 @@ func infoCommand() *cli.Command {
 	}
 }
 
-// describedFile has a Description, an Error, or both if only measuring has failed.
+// describedFile has a Description, an Error, or both if only measuring has failed. With --stack, it has
+// no Description.
 type describedFile struct {
 	File string `json:"file"`
 	*raster.Description
@@ -57,25 +61,14 @@ func describeFiles(c *cli.Context) (failure error) {
 		return err
 	}
 	defer stop()
-	var axes string
-	if surveyor != nil {
-		axes = surveyor.Read.Axes
-	}
 	var all []describedFile
 	stores := storesOf(c)
 	for _, name := range c.Args().Slice() {
 		if storage.IsWeb(name) { // URLs may differ only in their queries
 			stores = storesOf(c)
 		}
-		f, err := openPicture(c.Context, stores, &name)
 		d := describedFile{File: name}
-		if err == nil {
-			d.Description, err = f.Describe(c.Context, axes)
-			if err == nil && surveyor != nil {
-				d.Stats, err = surveyor.measure(stores, name, f.File, d.Description)
-			}
-			f.Close()
-		}
+		err := d.describe(c.Context, stores, surveyor)
 		if err != nil && c.Context.Err() != nil {
 			return err
 		}
@@ -96,12 +89,40 @@ func describeFiles(c *cli.Context) (failure error) {
 	return failure
 }
 
+// describe completes d. s is nil without --stats.
+func (d *describedFile) describe(ctx context.Context, stores *cloud.Access, s *surveyor) (err error) {
+	var read raster.Options
+	if s != nil {
+		read = s.Read
+	}
+	if read.Along != "" { // many files have no header
+		if d.File, err = stores.Admit(d.File); err != nil {
+			return usageError{err}
+		}
+		d.Stats, err = s.measure(stores, d.File, nil, new(raster.Description))
+		return err
+	}
+	f, err := openPicture(ctx, stores, &d.File)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	d.Description, err = f.Describe(ctx, read.Axes)
+	if err == nil && s != nil {
+		d.Stats, err = s.measure(stores, d.File, f.File, d.Description)
+	}
+	return err
+}
+
 func (d describedFile) print(w io.Writer) {
 	line := func(name string, parts ...string) {
 		parts = slices.DeleteFunc(parts, func(s string) bool { return s == "" })
 		fmt.Fprintf(w, "  %-15s %s\n", name, oneLine(cmp.Or(strings.Join(parts, ", "), "none")))
 	}
 	fmt.Fprintln(w, oneLine(d.File))
+	if d.Description == nil {
+		return
+	}
 	line("format", raster.Named(d.Format).Title, d.Kind, when(d.MoreBytes, "at least ")+readable.Bytes(float64(d.Bytes)))
 	line("size", fmt.Sprintf("%d × %d", d.Width, d.Height), when(d.Orientation > 1, fmt.Sprint("after orientation ", d.Orientation)))
 	line("sample type", d.Type)

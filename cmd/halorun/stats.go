@@ -49,9 +49,6 @@ func newSurveyor(c *cli.Context) (s *surveyor, stop func(), err error) {
 		}
 		return nil, func() {}, nil
 	}
-	if c.String("page") == allPages {
-		return nil, nil, usage("--page all: --stats measures one page; use its number, or --project")
-	}
 	s = new(surveyor)
 	s.Stats, s.Format, s.Output, s.Words = true, "raw", "-", nameFlags
 	if s.reporter, s.Log, err = newReporter(c, true); err == nil {
@@ -62,7 +59,12 @@ func newSurveyor(c *cli.Context) (s *surveyor, stop func(), err error) {
 	}
 	s.hostOptions.printNotice(s.Log)
 	s.Read.Depth, s.Read.Nodata, s.Read.Strip = raster.DepthKeep, cmp.Or(s.Read.Nodata, raster.NodataFile), true
-	s.Read.Page = max(1, s.Read.Page)
+	namesStack := s.Read.Along != "" || s.Read.Axes != "" || s.Read.Series > 0
+	if c.String("page") == allPages || s.Read.LastPage > 0 || namesStack && s.Read.Page == 0 {
+		s.Read.Planes = raster.AllPlanes
+	} else {
+		s.Read.Page = max(1, s.Read.Page)
+	}
 	s.ctx, s.signals, stop = watchSignals(c.Context, c.Duration("timeout"), s.Log, s.reporter.console)
 	c.Context, s.Suspend = s.ctx, s.signals.suspend
 	return s, stop, nil
@@ -113,15 +115,19 @@ func (s *surveyor) measure(stores *cloud.Access, name string, f *os.File, d *ras
 	if _, err := binary.Decode(b, binary.LittleEndian, bands); err != nil {
 		return nil, err
 	}
-	all := make([]bandStats, len(bands))
+	var all []bandStats
 	for i, b := range bands {
-		all[i] = bandStats{i + 1, figure(b.Min), figure(b.Max), figure(b.Mean), figure(b.Deviation), map[string]figure{}, b.Valid, b.Nodata, b.NaN, b.Infinite}
-		if i < len(o.Read.Bands) {
-			all[i].Band = o.Read.Bands[i]
+		if b.Valid+b.Nodata+b.NaN+b.Infinite == 0 { // a channel without planes in the range of pages
+			continue
+		}
+		line := bandStats{i + 1, figure(b.Min), figure(b.Max), figure(b.Mean), figure(b.Deviation), map[string]figure{}, b.Valid, b.Nodata, b.NaN, b.Infinite}
+		if n := len(o.Read.Bands); n > 0 { // the bands of a channel follow those of the channel before it
+			line.Band = i/n*max(d.Bands, slices.Max(o.Read.Bands)) + o.Read.Bands[i%n]
 		}
 		for j, p := range stats.Percents {
-			all[i].Percentiles[fmt.Sprint(p)] = figure(b.Percentiles[j])
+			line.Percentiles[fmt.Sprint(p)] = figure(b.Percentiles[j])
 		}
+		all = append(all, line)
 	}
 	return all, nil
 }

@@ -65,6 +65,36 @@ func TestStats(t *testing.T) {
 	}
 }
 
+// The planes of each channel are measured together, whatever their chunks and the ranks.
+func TestStatsOfStacks(t *testing.T) {
+	t.Chdir(t.TempDir())
+	writeHyperstack(t, "in.tif", 3, 67)
+	outputOf(t, "run --block 16 in.tif tiles.ome.tif")
+	type line struct {
+		band             int
+		minimum, maximum figure
+		valid            int64
+	}
+	for args, want := range map[string][]line{
+		"--page all in.tif":                           {{1, 0, 600, 603}, {2, 1000, 1600, 603}},
+		"--page all -n 2 --tile-rows 5 tiles.ome.tif": {{1, 0, 600, 603}, {2, 1000, 1600, 603}},
+		"--page 4-4 in.tif":                           {{2, 1100, 1300, 201}},
+		"--page 4-5 tiles.ome.tif":                    {{1, 400, 600, 201}, {2, 1100, 1300, 201}},
+	} {
+		var files []describedFile
+		if err := json.Unmarshal(outputOf(t, "info --stats --json "+args), &files); err != nil {
+			t.Fatal(err)
+		}
+		var got []line
+		for _, b := range files[0].Stats {
+			got = append(got, line{b.Band, b.Minimum, b.Maximum, b.Valid})
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%s: %v, want %v", args, got, want)
+		}
+	}
+}
+
 func TestProject(t *testing.T) {
 	t.Chdir(t.TempDir())
 	writeHyperstack(t, "in.tif", 3, 67)

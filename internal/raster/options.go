@@ -83,6 +83,8 @@ type Options struct {
 	GreyOrRGB bool `json:"grey_or_rgb,omitempty"`
 	// Measures delivers samples with their stored values: none is stretched or inverted.
 	Measures bool `json:"-"`
+	// Joins reads a stack as one picture; see Info.Joined.
+	Joins bool `json:"-"`
 	// Needs lists the only bands that the caller uses, if it is not empty; see Info.Narrowed.
 	Needs []int `json:"-"`
 	// Indexes delivers the indexes of a palette with Info.Palette, if the depth is kept.

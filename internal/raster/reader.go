@@ -61,6 +61,8 @@ type Info struct {
 
 	// Stack is nil unless the picture is the first plane of a stack.
 	Stack *StackInfo `json:",omitempty"`
+	// Joined is nil unless the picture has the rows of all planes of a stack.
+	Joined *Joined `json:",omitempty"`
 
 	Recoloured bool `json:",omitempty"` // options of reading give other samples than the file has
 
@@ -175,6 +177,9 @@ func Open(f storage.File, name string, o Options) (*Reader, error) {
 		return openMeasured(f, name, o)
 	}
 	r, err := open(f, name, o)
+	if err == nil && o.Joins && r.stack != nil {
+		r, err = r.join()
+	}
 	if err = unlessFailed(f, err); err != nil {
 		return nil, &InputError{name, err}
 	}

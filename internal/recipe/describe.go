@@ -66,6 +66,9 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	stages := []kernels.Stage{{In: in, Out: in, InPixel: pixel, OutPixel: pixel}} // without operations one stage copies the rows
 	if q.Stats {
 		stages = kernels.SurveyStages(in, pixel)
+		if j := info.Joined; j != nil {
+			stages = kernels.SurveyGroups(in, pixel, j.Channels, j.Rows())
+		}
 		info.Notices = slices.DeleteFunc(slices.Clone(info.Notices), func(text string) bool {
 			return text == samples.NoneMissing || strings.HasPrefix(text, samples.MaskApplied)
 		})

@@ -137,7 +137,7 @@ func (r Recipe) Reading() raster.Options {
 	}
 	o.Keeps = o.Keeps || o.KeepsAll && r.holder() != "jpeg" || o.Nodata != "" || o.Project != "" || kernels.KeepsDepth(r.Ops)
 	o.Indexes = o.Indexes || o.Classes || (o.Keeps || o.Depth == raster.DepthKeep || o.Planes != "") && r.keepsIndexes()
-	o.Measures, o.Averages = r.Stats, r.Filter == pyramid.Average
+	o.Measures, o.Joins, o.Averages = r.Stats, r.Stats, r.Filter == pyramid.Average
 	chain, _ := kernels.Parse(r.Ops) // Describe reports the error
 	o.Picks = chain.KeepsIndexes() || o.Classes
 	o.Apart = o.Apart && chain.UserCode() == nil // the stages, and so the checkpoints, must suit any number of ranks

@@ -26,18 +26,22 @@ const (
 func (s *Survey) NewTally() Tally { return make(Tally, s.size) }
 
 // Count adds a row to t.
-func (s *Survey) Count(t Tally, row []byte) {
+func (s *Survey) Count(t Tally, row []byte) { s.CountBands(t, 0, len(s.bands), row) }
+
+// CountBands is Count for a row whose pixels have only n bands, from first on.
+func (s *Survey) CountBands(t Tally, first, n int, row []byte) {
 	const cached, leastPixels = 32 << 10, 64
 	count := counters[s.kind]
-	pixel := len(s.bands) * s.kind.Bytes()
+	pixel := n * s.kind.Bytes()
 	for strip := max(leastPixels, cached/pixel) * pixel; len(row) > 0; row = row[min(strip, len(row)):] {
-		for i := range s.bands {
-			count(s, &s.bands[i], t[s.bands[i].start:], row[i*s.kind.Bytes():min(strip, len(row))])
+		for i := range n {
+			b := &s.bands[first+i]
+			count(s, b, t[b.start:], row[i*s.kind.Bytes():min(strip, len(row))], n)
 		}
 	}
 }
 
-var counters = [...]func(s *Survey, b *band, own Tally, strip []byte){
+var counters = [...]func(s *Survey, b *band, own Tally, strip []byte, stride int){
 	dtype.Uint8: count[uint8, uint8], dtype.Int8: count[int8, uint8], dtype.Uint16: count[uint16, uint16], dtype.Int16: count[int16, uint16],
 	dtype.Uint32: count[uint32, uint32], dtype.Int32: count[int32, uint32], dtype.Float32: count[float32, uint32],
 	dtype.Uint64: count[uint64, uint64], dtype.Int64: count[int64, uint64], dtype.Float64: count[float64, uint64],
@@ -49,11 +53,11 @@ type unsigned interface {
 
 // count counts the band with which a strip begins. U has the size of T. The sums of a strip are exact for up
 // to 16 bits; otherwise they depend only on the strip.
-func count[T unsigned | int8 | int16 | int32 | int64 | float32 | float64, U unsigned](s *Survey, b *band, own Tally, strip []byte) {
+func count[T unsigned | int8 | int16 | int32 | int64 | float32 | float64, U unsigned](s *Survey, b *band, own Tally, strip []byte, stride int) {
 	samples, bins := dtype.View[T](strip), own[firstBin:]
 	width := 8 * uint(unsafe.Sizeof(U(0)))
 	always, negative := flips(s.kind)
-	stride, nodata, centre := len(s.bands), s.nodata, b.centre
+	nodata, centre := s.nodata, b.centre
 	first, step, rest := s.known == 0, uint(s.step), width-uint(s.known+s.step)
 	var sum, squares float64
 	for i := 0; i < len(samples); i += stride {

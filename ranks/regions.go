@@ -114,6 +114,9 @@ func (w *laneWork) computeRegion(ctx context.Context, l *recipe.Lane, feed *reci
 	if err := stack.Compute(ctx, l, feed, region, tiles); err != nil {
 		return err
 	}
+	if feed.Copied {
+		w.tally.resume(rowset.Set{{Lo: region.Plane, Hi: region.Plane + 1}})
+	}
 	w.tally.work(region.Plane, time.Since(began), region.Hi == p.Output.Height)
 	return nil
 }

@@ -66,7 +66,7 @@ func (r *Rank) chooseSubject(out *plan.Output, keep bool) {
 	}
 	switch {
 	case keep:
-	case len(left) > 0 && r.sharesPlane(s.Plane(left[0].Plane), planes.Len()):
+	case len(left) > 0 && !s.HasPageFile(left[0].Plane) && r.sharesPlane(s.Plane(left[0].Plane), planes.Len()):
 		r.turnTo(subject{picture: s.Plane(left[0].Plane), plane: left[0].Plane})
 	default:
 		r.turnTo(subject{picture: r.image.Tall(), plane: plan.AllPlanes})

@@ -81,7 +81,7 @@ func (t *tally) planStack(all, left, tileRows int, epoch uint32) {
 func (t *tally) resume(planes rowset.Set) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.resumed = planes
+	t.resumed = rowset.Union(t.resumed, planes)
 }
 
 // work notes work on a plane. ends says that it had the plane's last rows.

@@ -35,6 +35,8 @@ type Recipe struct {
 	Crops [][]string `json:"crops,omitempty"`
 	// Results are those of TryAll.
 	Results []Kind `json:"results,omitempty"`
+	// PageFiles is nil unless the job continues a stack of version 1327e39.
+	PageFiles *PageFiles `json:"page_files,omitempty"`
 }
 
 // Check returns an error if a format is chosen and the other settings do not suit it.

@@ -89,12 +89,19 @@ type Feed struct {
 	Memory int64 // for decoding a plane by itself; 0 is raster.Options.Memory
 	// Tall reads by the numbers of Stack.Strip, and gets exactly those of Stack.Reads. It is nil if there is no Strip.
 	Tall kernels.Reader
+	// Copied says that the latest region was not computed, but came from PageFiles.
+	Copied bool
 
 	skipped [][]byte
 }
 
 // Compute computes tiles that make up Computed(r), without other ranks. It sets Input and Caller.Page of the lane.
 func (s *Stack) Compute(ctx context.Context, l *Lane, f *Feed, r regions.Region, tiles []kernels.Rows) error {
+	finished := s.openPageFile(ctx, r.Plane)
+	f.Copied = finished != nil
+	if f.Copied {
+		return s.copyPageFile(ctx, l, f, r, tiles, finished)
+	}
 	p := s.Plane(r.Plane).InOrder()
 	l.Caller.Page = s.Input.Page(r.Plane)
 	if f.Tall != nil {

@@ -23,7 +23,8 @@ type Stack struct {
 	Strip *raster.Numbering // nil if each plane is read by itself
 	Out   *cascade.Planes
 
-	form []int // by plane; nil if there is one
+	form      []int      // by plane; nil if there is one
+	pageFiles *PageFiles // may be nil
 }
 
 // Plane returns the Picture of a plane. Its metadata may be those of another one.
@@ -108,7 +109,7 @@ func (q Request) describeStack(info raster.Info) (*Picture, error) {
 
 // describeForms describes each form of the input, once for each way in which it is trimmed.
 func (q Request) describeForms(in *raster.StackInfo) (*Stack, error) {
-	s, kinds := &Stack{Input: in}, kindsOf(in)
+	s, kinds := &Stack{Input: in, pageFiles: q.PageFiles}, kindsOf(in)
 	type variant struct {
 		form  int
 		crops string

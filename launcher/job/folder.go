@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"sync"
 
 	"halorun/internal/raster"
 	"halorun/internal/storage"
@@ -20,7 +21,8 @@ type folderJob struct {
 	*batch
 	table    *folderTable // nil without Options.Table
 	sidecars sidecars
-	replaces bool // outputs that are folders may be replaced
+	replaces bool                               // outputs that are folders may be replaced
+	oldPages func() map[string][]*folder.Record // the result of pagesByStack
 }
 
 // makeFolder does a folderJob.
@@ -99,6 +101,7 @@ func (r *run) newFolderJob() (*folderJob, error) {
 		return nil, err
 	}
 	f := &folderJob{batch: r.newBatch(output, c), table: table, replaces: r.Overwrite || r.Many.Update}
+	f.oldPages = sync.OnceValue(f.pagesByStack)
 	f.sidecars = sidecars{store: r.Store, read: r.Read, listed: f.inputs.catalog.Saw}
 	if !f.inputs.streams { // files that stdin names may arrive after a listing
 		f.sidecars.folders = make(map[string]bool)
@@ -140,6 +143,7 @@ func (f *folderJob) take(ctx context.Context, q *queue, e *folder.Entry, name st
 	}
 	err := f.checkEntry(ctx, q.listing, e)
 	if err == nil {
+		f.adoptPages(ctx, q.listing, e)
 		q.add(e)
 	}
 	if err != nil && f.Many.FailFast && !q.streams {

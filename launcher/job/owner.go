@@ -183,7 +183,7 @@ func (k *jobRecord) storeError(err error) error { return fmt.Errorf("option chec
 
 // leaveLocalDrafts removes the local drafts of a head that may wake up. A single picture continues in a copy.
 func (k *jobRecord) leaveLocalDrafts() {
-	old := k.job.Remove
+	old := k.oldDrafts()
 	if draft := k.leftover(); k.Many == nil && draft != "" {
 		if own, err := k.Store.Isolate(k.Output, draft); err != nil {
 			k.job.Remove = nil // its tiles are computed again

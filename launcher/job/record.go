@@ -8,6 +8,7 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -39,6 +40,7 @@ type jobRecord struct {
 	inputTag string                    // the version of INPUT or of its root file, if its store has versions
 	holder   holder                    // keeps other processes out
 	left     bool                      // see leavesDrafts
+	pages    string                    // the work folder of a stack that version 1327e39 began, or ""
 	aborted  bool                      // end has aborted the uploads
 
 	environments *environments // nil without python and exec
@@ -291,7 +293,7 @@ func (k lockedFolder) proof() string { return jobs.File(k.Checkpoint.Root, k.job
 
 // leftover returns the draft of OUTPUT from an earlier attempt, or "". That of a table follows it in the list.
 func (k *jobRecord) leftover() string {
-	if k == nil || !k.found || len(k.job.Remove) == 0 {
+	if k == nil || !k.found || len(k.job.Remove) == 0 || k.pages != "" && strings.HasPrefix(k.job.Remove[0], k.pages) {
 		return ""
 	}
 	return k.job.Remove[0]
@@ -302,6 +304,9 @@ func (k *jobRecord) leftover() string {
 func (k *jobRecord) begin(remove []string) {
 	if k == nil {
 		return
+	}
+	if k.pages != "" {
+		remove = append(slices.Clip(remove), k.pages)
 	}
 	k.mu.Lock()
 	k.drafts = remove
@@ -393,6 +398,9 @@ func (k *jobRecord) end(err error) (resumable bool) {
 		}
 		return true
 	})
+	if err == nil {
+		local.Discard(k.pages)
+	}
 	phase := k.phase.Load()
 	return k.holder.finish(err, err != nil && (phase == upToDate || phase == stale))
 }

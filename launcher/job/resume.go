@@ -179,7 +179,7 @@ func (k *jobRecord) resumeEarlier(ctx context.Context) error {
 	if kernels.RunsCode(old.Ops) {
 		old.Ops = k.job.Ops // with the new timeouts
 	}
-	k.job, k.found = old, true
+	k.job, k.found, k.pages = old, true, k.pagesFolder(old)
 	k.phase.Store(upToDate)
 	return nil
 }
@@ -225,7 +225,9 @@ func (k *jobRecord) earlierJob(ctx context.Context) (*jobs.Job, error) {
 			return nil, mistake("", "no job %q in %s", id, root)
 		case err != nil:
 			return nil, &OptionError{Err: err}
-		case !same(old):
+		}
+		k.migrate(old)
+		if !same(old) {
 			return nil, mistake("", "job %s was started with a different INPUT, OUTPUT or operations", old.ID)
 		}
 		return old, nil
@@ -235,6 +237,9 @@ func (k *jobRecord) earlierJob(ctx context.Context) (*jobs.Job, error) {
 		return nil, k.storeError(err)
 	} else if err != nil {
 		return nil, err
+	}
+	for _, old := range all {
+		k.migrate(old)
 	}
 	// Prefer a job that was started with the same settings.
 	i := slices.IndexFunc(all, func(j *jobs.Job) bool { return same(j) && len(changes(k.settingsOf(j), k.Settings())) == 0 })

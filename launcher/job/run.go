@@ -120,6 +120,9 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 		defer log.close()
 		defer func() { err = cmp.Or(err, r.reportPlanes(p.Stack, log, err)) }()
 	}
+	if err := r.adoptPages(ctx, p, record); err != nil {
+		return err
+	}
 	if out, err = r.openOutput(ctx, p, record); err != nil {
 		out = new(output)
 		return err

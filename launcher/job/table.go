@@ -15,7 +15,7 @@ import (
 // writes the whole table, so the draft of an earlier one is removed.
 func (r *run) openTable(ctx context.Context, p *picture, record *jobRecord) (*output, error) {
 	if record.leftover() != "" {
-		if err := record.place().RemoveDrafts(ctx, record.job.Remove[1:]); err != nil {
+		if err := record.place().RemoveDrafts(ctx, record.oldDrafts()[1:]); err != nil {
 			r.Log.Warn("the unfinished table " + err.Error())
 		}
 	}

@@ -59,9 +59,6 @@ func parseAllowance(text string) (a job.Allowance, err error) {
 // manyPictures reports whether INPUT means many pictures: a folder other than a Zarr, a list, or a
 // pattern such as *.jpg, unless a file has that name.
 func (o *runOptions) manyPictures(c *cli.Context) (bool, error) {
-	if o.Read.Along != "" {
-		return false, nil
-	}
 	if strings.HasPrefix(o.Input, "@") {
 		return true, nil
 	}
@@ -75,25 +72,33 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 	replaces := c.Bool("update") && !fromVariable(c, "update") && o.FolderFormat() != ""
 	o.Overwrite = o.Overwrite || replaces
 	for _, f := range folderFlags() {
-		if name := f.Names()[0]; has(name) && isBatchFlag(name) {
+		if name := f.Names()[0]; has(name) && isBatchFlag(name) && (name != "null" || o.Read.Along == "") {
 			some = true
 			if !fromVariable(c, name) && !(name == "update" && replaces) {
 				given = name
 			}
 		}
 	}
-	pages := c.String("page") == allPages
+	all := c.String("page") == allPages
+	pages := all || o.Read.LastPage > 0
 	many, err := o.manyPictures(c)
 	if err != nil {
 		return err
 	}
 	many = many || o.Input == "" && some // --print-job may lack INPUT
 	o.PicturesLog, o.Split = c.String("pictures-log"), c.Int64("split-pixels")
+	if o.Read.Along != "" {
+		o.Stacked = &job.Many{File: !many}
+		if pages && !o.namesStack() && !c.Bool("print-job") {
+			return usage("--page %s with --stack needs one TIFF, OME-Zarr or .npy as OUTPUT, not %s", c.String("page"), o.Output)
+		}
+		return cmp.Or(o.parseList(c, o.Stacked), o.parseOne(c, all, given))
+	}
 	if !many && (!pages || o.namesStack()) {
-		return o.parseOne(c, pages, given)
+		return o.parseOne(c, all, given)
 	}
 	m := &job.Many{
-		End: '\n', Pages: pages, File: !many, Name: c.String("output-name"), Update: c.Bool("update"), FailFast: c.Bool("fail-fast"),
+		Pages: pages, File: !many, Name: c.String("output-name"), Update: c.Bool("update"), FailFast: c.Bool("fail-fast"),
 		Index: o.index,
 	}
 	if o.index && c.Bool("quiet") { // an index has no failed.tsv
@@ -103,11 +108,16 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 	if m.Allowed, err = parseAllowance(c.String("allow-failures")); err != nil {
 		return err
 	}
-	if c.Bool("null") {
-		m.End = 0
-	}
 	if o.Memory > 0 && o.Memory < ranks.ProgramBytes+folder.MinMemory {
 		return usage("--memory: for a folder or list of pictures, a rank needs at least %d MiB", (ranks.ProgramBytes+folder.MinMemory)>>20)
+	}
+	return o.parseList(c, m)
+}
+
+// parseList parses how a list names its pictures.
+func (o *runOptions) parseList(c *cli.Context, m *job.Many) (err error) {
+	if !c.Bool("null") {
+		m.End = '\n'
 	}
 	if list, ok := strings.CutPrefix(o.Input, "@"); ok {
 		m.List = list
@@ -202,8 +212,8 @@ func (o *runOptions) checkPages(out fs.FileInfo) error {
 	}
 	_, err := raster.FormatOf(o.Output)
 	if out != nil && !out.IsDir() || out == nil && err == nil && !strings.HasSuffix(o.Output, "/") {
-		return usage("--page all writes each page to its own file, but OUTPUT %s is a file; name a folder, such as %[2]s/, or a TIFF for all pages, such as %[2]s.tif",
-			o.Output, strings.TrimSuffix(o.Output, filepath.Ext(o.Output)))
+		return usage("--page %s writes each page to its own file, but OUTPUT %s is a file; name a folder, such as %[3]s/, or a TIFF for all pages, such as %[3]s.tif",
+			cmp.Or(o.Read.PagesText(), allPages), o.Output, strings.TrimSuffix(o.Output, filepath.Ext(o.Output)))
 	}
 	return nil
 }

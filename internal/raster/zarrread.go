@@ -33,13 +33,6 @@ var zarrDecoding = Decoding{
 		}
 		return m.Pages(), nil
 	},
-	planes: func(src *io.SectionReader) (metadata.Planes, error) {
-		m, err := zarrStore(src, "").First()
-		if err != nil {
-			return metadata.Planes{}, err
-		}
-		return m.Planes()
-	},
 }
 
 var zarrKey = sync.OnceValue(func() *regexp.Regexp {

@@ -35,12 +35,18 @@ func (r *run) glance(ctx context.Context, from storage.Store, root string) (*lin
 	if err != nil {
 		return nil, &raster.InputError{Name: r.Input, Err: err}
 	}
-	if set != nil && r.Output != "-" {
-		if name := r.placeOf(r.Output).replaced(ctx, set); name != "" {
-			return nil, mistake("", "OUTPUT %s would replace %s, which is a file of INPUT %s; name another OUTPUT", r.Output, name, r.Input)
-		}
+	return set, r.checkSpared(ctx, set)
+}
+
+// checkSpared returns an error if OUTPUT would replace a file of INPUT. set may be nil.
+func (r *run) checkSpared(ctx context.Context, set *links.Set) error {
+	if set == nil || r.Output == "-" {
+		return nil
 	}
-	return set, nil
+	if name := r.placeOf(r.Output).replaced(ctx, set); name != "" {
+		return mistake("", "OUTPUT %s would replace %s, which is a file of INPUT %s; name another OUTPUT", r.Output, name, r.Input)
+	}
+	return nil
 }
 
 // pin adds the files at addresses to a Set, unless listing them would take longer than the job. A job reads so many

@@ -42,7 +42,7 @@ type Job struct {
 	// Table says that the journal gets each picture's table of objects.
 	Table bool `json:"table,omitempty"`
 
-	Large  int64 `json:"large"`  // pixels above which all ranks share a picture
+	Large  int64 `json:"large"`  // pixels, of all planes, above which all ranks share a picture
 	Memory int64 `json:"memory"` // bytes that all current pictures of a rank may use
 	// Transit is the number of bytes, beside Memory, that a rank may hold on their way from and to stores.
 	Transit int64 `json:"transit,omitempty"`
@@ -110,18 +110,19 @@ func (j *Job) recipe(e *Entry) recipe.Recipe {
 	return r
 }
 
-// reading returns the options for reading a picture.
-func (j *Job) reading(e *Entry) raster.Options {
-	o := j.recipe(e).Reading()
+// Reading returns the options for reading a picture.
+func (j *Job) Reading(e *Entry) raster.Options {
+	r := j.recipe(e)
+	if e.Page > 0 {
+		r.Read.Page, r.Read.LastPage = e.Page, 0
+	}
+	o := r.Reading()
 	o.Memory, o.Scratch = j.Memory, scratch.In(j.Scratch)
 	if j.Limit == 0 {
 		o.Spare = SpareMemory()
 	}
 	if j.Table {
 		o.Needs = nil // the table has all bands
-	}
-	if e.Page > 0 {
-		o.Page = e.Page
 	}
 	return o
 }
@@ -146,6 +147,8 @@ type Entry struct {
 	// Links has the files of a picture that has many; Size and ModTime then cover all. Without it, no reference
 	// is followed.
 	Links *links.Set `json:"links,omitempty"`
+	// Joins says that the input is one file of an OME-TIFF in several, and stands for all of them.
+	Joins bool `json:"joins,omitempty"`
 
 	Replace bool `json:"replace,omitempty"` // as in storage.Folder
 
@@ -248,7 +251,7 @@ type Record struct {
 	Chain string `json:"chain,omitempty"`
 
 	Table  *Rows `json:"table,omitempty"`  // nil unless the journal has all rows of the picture's table
-	Planes int   `json:"planes,omitempty"` // of a stack in a folder; their records have the tables
+	Planes int   `json:"planes,omitempty"` // of a stack; Width and Height are those of the first
 
 	Notices []string `json:"notices,omitempty"` // metadata lost in the output, for the user
 	Seconds float64  `json:"seconds,omitempty"` // from opening the input to committing the output

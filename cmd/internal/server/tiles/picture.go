@@ -124,19 +124,19 @@ func (p *Picture) countPages() (err error) {
 	var planes metadata.Planes // if they are unknown, pages are chosen by their number
 	switch p.Pages, p.firstPage = 1, 1; {
 	case p.Read.Geometry != nil:
-	case p.Read.Project != "":
-		var first []int
-		first, err = raster.FirstPages(file)
-		p.Pages = len(first)
-		if all, err := raster.Planes(file, raster.Options{}); err == nil && p.Pages > 1 && slices.Max(first) <= len(all.Places) {
-			if all, err = all.Projected(first); err == nil {
-				planes = all
-			}
+	case p.Read.HasViews():
+		var a *raster.Arrangement
+		if a, err = raster.Arrange(file, p.Read); err != nil {
+			break
+		}
+		p.Pages = a.Count
+		if a.Count > 1 && len(a.Series) == 1 {
+			planes = a.Series[0].Planes
 		}
 	default:
 		if p.Pages, err = raster.Pages(file); p.Pages > 1 {
-			if all, err := raster.Planes(file, raster.Options{}); err == nil {
-				planes = all
+			if a, err := raster.Arrange(file, raster.Options{}); err == nil && len(a.Series) == 1 {
+				planes = a.Series[0].Planes
 			}
 		}
 		if p.Read.Page == 0 {

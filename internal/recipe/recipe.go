@@ -35,6 +35,8 @@ type Recipe struct {
 	Crops [][]string `json:"crops,omitempty"`
 	// Results are those of TryAll.
 	Results []Kind `json:"results,omitempty"`
+	// PageFiles is nil unless the job continues a stack of version 1327e39.
+	PageFiles *PageFiles `json:"page_files,omitempty"`
 }
 
 // Check returns an error if a format is chosen and the other settings do not suit it.
@@ -137,8 +139,8 @@ func (r Recipe) Reading() raster.Options {
 		o.Nodata = cmp.Or(o.Nodata, raster.NodataFile)
 	}
 	o.Keeps = o.Keeps || o.KeepsAll && r.holder() != "jpeg" || o.Nodata != "" || o.Project != "" || kernels.KeepsDepth(r.Ops)
-	o.Indexes = o.Indexes || o.Classes || (o.Keeps || o.Depth == raster.DepthKeep) && r.keepsIndexes()
-	o.Measures, o.Averages = r.Stats, r.Filter == pyramid.Average
+	o.Indexes = o.Indexes || o.Classes || (o.Keeps || o.Depth == raster.DepthKeep || o.Planes != "") && r.keepsIndexes()
+	o.Measures, o.Joins, o.Averages = r.Stats, r.Stats, r.Filter == pyramid.Average
 	chain, _ := kernels.Parse(r.Ops) // Describe reports the error
 	o.Picks = chain.KeepsIndexes() || o.Classes
 	o.Apart = o.Apart && chain.UserCode() == nil // the stages, and so the checkpoints, must suit any number of ranks

@@ -132,6 +132,10 @@ func TestChangesCostNothing(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 78))
 			in := inputs[seed%2]
 			job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: anyRecipe(rng)}
+			stack := seed%3 == 0
+			if stack {
+				job = anyStack(t, rng, job.Ops)
+			}
 			want := run(t, job, setup{size: 1})
 			job.TileRows, job.Threads, job.Memory = []int{0, 1, 2, 7}[rng.IntN(4)], 1+rng.IntN(2), int64(rng.IntN(2))
 			job.Checkpoint = checkpoint.Options{Mode: []string{checkpoint.Off, checkpoint.Every}[rng.IntN(2)], Every: time.Hour, Dir: t.TempDir(), Name: "a"}
@@ -151,7 +155,7 @@ func TestChangesCostNothing(t *testing.T) {
 				computed, redone = computed+r.Result().Computed, redone+r.Report().TilesRedone
 			}
 			got := c.bucket.content(t, c.job.Output.Path)
-			exact := !c.eager || job.Block == 0 // when idle ranks take over rows, the others lose the band that they collect
+			exact := !c.eager || job.Block == 0 && !stack // when idle ranks take over rows, the others lose the band that they collect
 			if rows := c.all[0].Result().All; !bytes.Equal(got, want) || exact && (computed != rows || redone > 0) {
 				t.Errorf("%+v: same bytes: %v; %d rows computed, want %d; %d tiles redone", job, bytes.Equal(got, want), computed, rows, redone)
 			}

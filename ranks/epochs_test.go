@@ -190,6 +190,10 @@ func TestDeathsDoNotMatter(t *testing.T) {
 			job := ranks.Job{
 				Input: ranks.File{Name: path, Path: path}, Recipe: anyRecipe(rng),
 			}
+			if seed%3 == 0 {
+				job = anyStack(t, rng, job.Ops)
+				path = job.Input.Name
+			}
 			key := fmt.Sprint(path, job.Ops, job.Format)
 			mu.Lock()
 			want := wants[key]

@@ -56,6 +56,9 @@ func TestSameTable(t *testing.T) {
 			if job.Format == "cog" {
 				job.Block = 16
 			}
+			if seed%3 == 0 {
+				job = anyStack(t, rng, job.Ops)
+			}
 			alone := withTable(t, job)
 			output := run(t, alone, setup{size: 1})
 			want := content(t, alone.Table.Path)

@@ -1,0 +1,54 @@
+package ranks_test
+
+import (
+	"math/rand/v2"
+	"testing"
+
+	"halorun/internal/raster"
+	"halorun/internal/raster/links"
+	"halorun/internal/recipe"
+	"halorun/internal/storage/local"
+	"halorun/internal/teststack"
+	"halorun/ranks"
+)
+
+func stackFile(t *testing.T, z teststack.Zarr) ranks.File {
+	dir := z.Write(t, t.TempDir())
+	set, err := links.Survey(t.Context(), local.Store{}, local.Root(dir))
+	must(t, err)
+	return ranks.File{Name: dir, Path: set.Root, Links: set}
+}
+
+// anyStack returns a job on a new stack, with a format of each kind. In half of the jobs, ranks may share a plane.
+func anyStack(t *testing.T, rng *rand.Rand, ops []string) ranks.Job {
+	z := teststack.Any(rng, 19+rng.IntN(20), []int{13, 41, 139}[rng.IntN(3)])
+	r := []recipe.Recipe{
+		{Format: "ome-zarr", Tiling: raster.Tiling{Block: 16}},
+		{Format: "ome-tiff", Tiling: raster.Tiling{Block: 16, Pyramid: true}},
+		{Format: "tiff", Read: raster.Options{Planes: raster.AllPlanes}},
+		{Format: "npy"},
+	}[rng.IntN(4)]
+	r.Ops = ops
+	job := ranks.Job{Input: stackFile(t, z), Recipe: r, Large: rng.Int64N(2) << 40}
+	t.Logf("%+v to %s, %+v: %s; large: %d", z, r.Format, r.Tiling, ops, job.Large)
+	return job
+}
+
+// Three ranks share each of two planes, and two ranks would take one each. A plane that has begun stays shared.
+func TestSharedPlaneKeepsItsStages(t *testing.T) {
+	t.Parallel()
+	const planes, height, stages = 2, 90, 2
+	in := stackFile(t, teststack.Zarr{Shape: [4]int{1, planes, height, 20}, Chunk: [4]int{1, 1, 10, 20}})
+	c := newChanging(t, ranks.Job{Input: in, Recipe: recipe.Recipe{Ops: []string{"otsu"}, Format: "npy"}, TileRows: 1})
+	c.join(3)
+	c.runEpoch(t, 20, 0)
+	c.runEpoch(t, 1, 1)
+	c.runEpoch(t, 0, 0)
+	var tiles int64
+	for _, r := range c.all {
+		tiles += r.Report().Tiles
+	}
+	if want := int64(planes * height * stages); tiles != want {
+		t.Errorf("%d tiles were computed, want %d", tiles, want)
+	}
+}

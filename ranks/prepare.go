@@ -69,7 +69,7 @@ func (r *Rank) prepare(ctx context.Context, again bool) error {
 		return err
 	}
 	if r.image.Stack != nil {
-		r.chooseSubject(&known.Output, again)
+		r.chooseSubject(&known.Output, claims, again)
 	}
 	if resumed {
 		if known.Held, known.Former, err = r.progress(ctx, claims); err != nil {

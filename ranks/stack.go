@@ -2,6 +2,7 @@ package ranks
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"halorun/internal/recipe"
@@ -17,7 +18,8 @@ import (
 //     is one region, which one lane resolves without messages.
 //   - One such plane, if it is large and too few are left to keep all lanes busy. Ranks share it like any picture.
 //
-// The sink always has the whole stack, and what it lacks decides the next subject. All members know that, so they agree.
+// The sink always has the whole stack, and what it lacks decides the next subject. All members know that and each
+// other's claims, so they agree.
 
 // subject is what a plan computes.
 type subject struct {
@@ -53,7 +55,7 @@ func lacking(s *recipe.Stack, done rowset.Set) (all []regions.Region) {
 
 // chooseSubject decides what the next plan of a stack computes, unless keep is set. It translates what the sink has
 // reported into the rows of that subject.
-func (r *Rank) chooseSubject(out *plan.Output, keep bool) {
+func (r *Rank) chooseSubject(out *plan.Output, claims []claim, keep bool) {
 	s := r.image.Stack
 	left := lacking(s, out.Done)
 	var planes rowset.Set
@@ -64,8 +66,14 @@ func (r *Rank) chooseSubject(out *plan.Output, keep bool) {
 	if r.plans == 0 && r.world.Epoch() == firstEpoch && r.world.IsHead() {
 		r.tally.resume(rowset.Set{{Hi: s.Input.Count}}.Without(planes))
 	}
+	// A plane that ranks have begun to share is finished that way, since its stages would be lost.
+	begun := slices.IndexFunc(claims, func(c claim) bool {
+		return c.Runs != nil && planes.Has(kernels.Rows{Lo: c.Plane, Hi: c.Plane + 1})
+	})
 	switch {
 	case keep:
+	case begun >= 0:
+		r.turnTo(subject{picture: s.Plane(claims[begun].Plane), plane: claims[begun].Plane})
 	case len(left) > 0 && r.sharesPlane(s.Plane(left[0].Plane), planes.Len()):
 		r.turnTo(subject{picture: s.Plane(left[0].Plane), plane: left[0].Plane})
 	default:

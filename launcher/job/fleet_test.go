@@ -14,6 +14,7 @@ import (
 	"halorun/hostfiles"
 	"halorun/internal/recipe"
 	"halorun/internal/testsample"
+	"halorun/internal/teststack"
 	"halorun/launcher"
 	"halorun/launcher/job"
 	"halorun/launcher/member"
@@ -58,15 +59,7 @@ func outcome(t *testing.T, o job.Options) (all []byte, tiles int64) {
 			t.Errorf("tiles were computed again: %+v", r)
 		}
 	}
-	names, _ := filepath.Glob(dir + "/*")
-	for _, name := range names {
-		b, err := os.ReadFile(name)
-		all = append(all, b...)
-		if err != nil {
-			t.Error(err)
-		}
-	}
-	return all, tiles
+	return teststack.Content(t, dir), tiles
 }
 
 // The bytes are the same and no tile is computed twice, whichever hosts join and leave. No restart is
@@ -87,7 +80,12 @@ func TestHostsComeAndGo(t *testing.T) {
 			o := job.Options{
 				Input: in, TileRows: 16, Threads: 1 + rng.IntN(2), Recipe: recipe.Recipe{Format: []string{"ppm", "jpg"}[i%2], Ops: [][]string{{"blur:size=9"}, {"blur:size=5", "edges", "dilate"}, {"equalize", "flip", "sharpen"}}[rng.IntN(3)]}, Launch: launcher.Config{Size: 1},
 			}
-			if i >= 2 {
+			stack := i == seed%2
+			if stack {
+				z := teststack.Any(rng, 33, 99)
+				o.Input, o.Split = z.Write(t, filepath.Join(t.TempDir(), "in.zarr")), 1+rng.Int64N(2)*10000
+				o.Format, o.Block = []string{"ome-tiff", "ome-zarr"}[rng.IntN(2)], 16
+			} else if i >= 2 {
 				o.Input, o.Many, o.Split = filepath.Dir(in), new(job.Many), 10000
 			}
 			want, wantTiles := outcome(t, o)
@@ -110,7 +108,7 @@ func TestHostsComeAndGo(t *testing.T) {
 			got, tiles := outcome(t, o)
 			fleet.Close()
 			changing.Wait()
-			if !bytes.Equal(got, want) || tiles != wantTiles {
+			if !bytes.Equal(got, want) || tiles != wantTiles && !stack { // the stages of a plane count only if ranks share it
 				t.Errorf("%v: same bytes: %v; %d tiles, want %d", o.Ops, bytes.Equal(got, want), tiles, wantTiles)
 			}
 		})

@@ -63,6 +63,8 @@ type Options struct {
 	Series int `json:"series,omitempty"`
 	// Whole refuses a stack that lacks planes in any way.
 	Whole bool `json:"-"`
+	// OneSeries says that the result cannot hold several series. A Zarr whose first one is a plane then gives that.
+	OneSeries bool `json:"-"`
 	// Known is Info.Stack of another opening with the same options, and Index is its Arrangement.Index. Both may be nil.
 	Known *StackInfo `json:"-"`
 	Index []byte     `json:"-"`
@@ -106,7 +108,6 @@ type Options struct {
 	pool         *filePool                     // of a list; may be nil
 	nest         *nest                         // nil unless the file is a source of a VRT
 	adapt        func(*header, *Options) error // changes a parsed header before its samples are chosen; may be nil
-	pageAt       uint64                        // as tiff.Options.At
 	parsed       any                           // header.parsed of another page of the file; may be nil
 	flattensLast func(dtype.Type) bool         // whether the caller puts Background behind the result
 	format       string                        // of the output, if it is known; for notices about alpha

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"halorun/internal/scratch"
+	"halorun/kernels"
 	"halorun/kernels/dtype"
 )
 
@@ -196,7 +197,11 @@ func (r *reduction[T]) median() (err error) {
 				return err
 			}
 		}
-		r.selectMiddles(dtype.View[T](all), stride, first, n)
+		if kernels.SortsAcross(r.in.Type, r.count) && !(r.skips && r.in.Alpha) {
+			r.sortMiddles(all, stride, first, n)
+		} else {
+			r.selectMiddles(dtype.View[T](all), stride, first, n)
+		}
 	}
 	return nil
 }
@@ -217,6 +222,58 @@ func (r *reduction[T]) selectMiddles(samples []T, stride, first, n int) {
 			put(first+i, middle(valid))
 		}
 	}
+}
+
+// sortMiddles is selectMiddles for many columns at once. Missing samples are sorted to the end.
+func (r *reduction[T]) sortMiddles(all []byte, stride, first, n int) {
+	const blockBytes = 1024 // of each page, so that all stay in the processor's cache
+	kind, size, put := r.in.Type, r.in.Type.Bytes(), r.putter()
+	rows, sorted := make([][]byte, r.count), make([][]T, r.count)
+	spare, gaps := make([]byte, blockBytes), make([]int32, blockBytes)
+	kind.Set(spare, 0, math.Inf(1))
+	last := dtype.View[T](spare)[0]
+	for at := 0; at < n; at += blockBytes / size {
+		columns := min(n-at, blockBytes/size)
+		clear(gaps)
+		for page := range rows {
+			rows[page] = all[(page*stride+at)*size:][:columns*size]
+			if r.skips {
+				replaceMissing(dtype.View[T](rows[page]), gaps, r.nodata, last)
+			}
+		}
+		kernels.SortAcross(kind, rows, spare[:columns*size])
+		for page, row := range rows {
+			sorted[page] = dtype.View[T](row)
+		}
+		for i, missing := range gaps[:columns] {
+			v := math.NaN()
+			if valid := r.count - int(missing); valid > 0 {
+				v = between(sorted[(valid-1)/2][i], sorted[valid/2][i])
+			}
+			put(first+at+i, v)
+		}
+	}
+}
+
+// replaceMissing also counts the missing samples in gaps.
+func replaceMissing[T number](samples []T, gaps []int32, nodata, by T) {
+	gaps = gaps[:len(samples)]
+	for i, v := range samples {
+		missing := one(v == nodata) | one(v != v)
+		samples[i] = [2]T{v, by}[missing&1]
+		gaps[i] += int32(missing)
+	}
+}
+
+// between returns the mean of the two middle values, which may be the same.
+func between[T number](lower, upper T) float64 {
+	switch {
+	case lower != lower:
+		return math.NaN()
+	case lower == upper:
+		return float64(upper) + 0 // which of -0 and 0 came first must not matter
+	}
+	return float64(float64(upper)/2) + float64(float64(lower)/2)
 }
 
 // middle returns the median of values without NaN, and changes their order. The result does not depend on the
@@ -247,11 +304,10 @@ func middle[T number](all []T) float64 {
 		}
 	}
 	slices.Sort(all[lo:hi])
-	upper := float64(all[k]) + 0 // which of -0 and 0 came first must not matter
 	if len(all)%2 == 1 {
-		return upper
+		return between(all[k], all[k])
 	}
-	return float64(upper/2) + float64(float64(slices.Max(all[:k]))/2)
+	return between(slices.Max(all[:k]), all[k])
 }
 
 func one(b bool) int {

@@ -92,7 +92,7 @@ func (r Recipe) planes() (planes string, whole bool) {
 	compression, _, _ := strings.Cut(r.Compression, ":")
 	whole = raster.Output{Format: r.Format, Tiling: r.Tiling, Compression: compression}.InChunks() || r.Format != "tiff"
 	asked := o.Project != "" || o.LastPage > 0 || o.Series > 0 || r.namesAxes()
-	if o.Planes == "" && (whole || asked) && raster.Named(r.Format).Writes.Stacks && o.Geometry == nil && (o.Page == 0 || o.LastPage > 0) {
+	if o.Planes == "" && (whole || asked) && raster.Named(r.Format).Writes.Stacks && (o.Geometry == nil || o.Along != "") && (o.Page == 0 || o.LastPage > 0) {
 		return raster.MainPlanes, whole
 	}
 	if o.Planes != "" && o.Project != "" { // a single result is an ordinary picture
@@ -132,6 +132,7 @@ func (r Recipe) Reading() raster.Options {
 	}
 	o.KeepsAll, o.Objects, o.Classes = r.keepsAll(), objects, values
 	o.Planes, o.Whole = r.planes()
+	o.OneSeries = r.Format == "npy"
 	if r.namesAxes() && !o.KeepsAll && r.holder() != "jpeg" {
 		o.Nodata = cmp.Or(o.Nodata, raster.NodataFile)
 	}

@@ -48,6 +48,9 @@ func (diskInputs) openRoot(ctx context.Context, in *inherited, store anywhere.St
 
 // openInput opens INPUT, or the root file of a picture that has many.
 func (r *run) openInput(ctx context.Context, p *picture) error {
+	if r.Read.Along != "" {
+		return r.openFiles(ctx, p)
+	}
 	root, err := r.Store.Root(ctx, r.Input, raster.ShapeOf)
 	if err != nil {
 		return &raster.InputError{Name: r.Input, Err: err}

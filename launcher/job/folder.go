@@ -164,7 +164,7 @@ func (f *folderJob) wants(ctx context.Context, l *listing, e *folder.Entry) bool
 
 // finished returns the record of a picture that need not be computed again, or nil.
 func (f *folderJob) finished(ctx context.Context, l *listing, e *folder.Entry) *folder.Record {
-	return l.finished(ctx, e, func(r *folder.Record) bool { return f.table.lacks(r, l.earlier) })
+	return l.finished(ctx, e, f.table.lacks)
 }
 
 // collect implements collector.
@@ -172,7 +172,7 @@ func (f *folderJob) collect(r *folder.Record) (output string) {
 	if r.State == folder.Done {
 		r.Notices = append(r.Notices, f.sidecars.notices(r.In)...)
 	}
-	f.table.collect(r, false)
+	f.table.collect(r)
 	return r.Out
 }
 
@@ -180,7 +180,11 @@ func (f *folderJob) collect(r *folder.Record) (output string) {
 func (f *folderJob) createFolder() error {
 	if format := raster.ByExtension(f.Output); format.Name != "" && !strings.HasSuffix(f.Output, "/") {
 		if _, err := os.Stat(f.into); err != nil {
-			f.Log.Info(fmt.Sprintf("OUTPUT %s will be a folder with a result for each picture, not one %s; if that is meant, end its name with /", f.Output, format.Title))
+			notice := fmt.Sprintf("OUTPUT %s will be a folder with a result for each picture, not one %s; if that is meant, end its name with /", f.Output, format.Title)
+			if format.Writes.Stacks && !f.Many.File {
+				notice += f.Words("; option stack=z, t or c makes the pictures the planes of one image")
+			}
+			f.Log.Info(notice)
 		}
 	}
 	if err := f.Store.MakeFolder(f.into, false); err != nil {

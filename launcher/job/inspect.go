@@ -20,7 +20,9 @@ type picture struct {
 	job    ranks.Job
 	files  inherited
 	object storage.Object // INPUT, or its root file; closing files closes it
-	alone  bool           // done by this process, without ranks
+	// firstFile is that of an INPUT with option stack.
+	firstFile string
+	alone     bool // done by this process, without ranks
 }
 
 func (p *picture) close() { p.files.close() }
@@ -46,16 +48,17 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	}
 	p.job.Output.Name, p.job.Table.Name = r.Output, r.Table
 	in := p.source(ctx)
-	if input := &p.job.Input; input.FD == 0 {
+	input := &p.job.Input
+	if input.FD == 0 && input.Links == nil {
 		if input.Links, err = r.glance(ctx, input.Store, input.Path); err != nil {
 			return p, cmp.Or(context.Cause(ctx), err)
 		}
-		if input.Links != nil {
-			if in, err = input.Links.Open(ctx, input.Store); err != nil {
-				return p, &raster.InputError{Name: r.Input, Err: err}
-			}
-			defer in.Close()
+	}
+	if input.Links != nil {
+		if in, err = input.Links.Open(ctx, input.Store); err != nil {
+			return p, &raster.InputError{Name: r.Input, Err: err}
 		}
+		defer in.Close()
 	}
 	r.passSpool(p)
 	if err := r.checkFolder(ctx, r.outputFolder(r.FolderFormat(), p.job.Input.Links, nil)); err != nil {
@@ -107,7 +110,7 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	}
 	r.tellNotices(p.Input.Notices)
 	if r.Input != "-" {
-		r.tellNotices(sidecars{store: r.Store, read: r.Read}.notices(r.Input))
+		r.tellNotices(sidecars{store: r.Store, read: r.Read}.notices(cmp.Or(p.firstFile, r.Input)))
 	}
 	for _, notice := range p.GridNotices(n) {
 		r.Log.Info(notice)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 
 	"halorun/internal/raster"
@@ -50,9 +51,18 @@ func newListing(ctx context.Context, in *inputList, c *conversion, earlier folde
 	l.lister.Describe = func(path string) (folder.Entry, error) { return in.catalog.Entry(ctx, path) }
 	if in.Many.Pages {
 		l.lister.Pages = func(e *folder.Entry) (int, error) { return l.pages(ctx, e) }
+		l.lister.Among = in.Read.PagesOf
 		in.catalog.Pages = l.pagesAhead
+	} else if !c.features {
+		in.catalog.Reading = c.reading
 	}
 	return l
+}
+
+// reading is folder.Catalog.Reading. The name of the output may choose its format.
+func (c *conversion) reading(path string) raster.Options {
+	out, _ := c.names.Name(filepath.Base(storage.Public(path)), 1, 1) // the lister reports an error
+	return (&folder.Job{Recipe: c.recipe}).Reading(&folder.Entry{Out: out})
 }
 
 func (l *listing) close() { l.outputs.Close() }
@@ -157,7 +167,7 @@ func (l *listing) pages(ctx context.Context, e *folder.Entry) (int, error) {
 
 // pagesAhead is folder.Catalog.Pages. It does not read an object whose pages an earlier attempt has counted.
 func (l *listing) pagesAhead(ctx context.Context, e *folder.Entry) int {
-	for page := range 2 {
+	for _, page := range []int{0, max(1, l.Read.Page)} {
 		if r := l.earlier[folder.Source{In: e.In, Page: page}]; r != nil && r.Tag != "" && r.Tag == e.Tag && r.Build == folder.Build() {
 			return r.PageCount
 		}

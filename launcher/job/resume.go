@@ -113,7 +113,7 @@ func (r *run) describe(ctx context.Context, p *picture) (*jobs.Job, error) {
 	identity := recipe.Key(facts)
 	j.Ledger = identity[:]
 	var err error
-	if j.Input, err = storage.Abs(r.Input); err != nil {
+	if j.Input, err = r.recordedInput(); err != nil {
 		return nil, err
 	}
 	if j.Output, err = storage.Abs(r.Output); err != nil {

@@ -243,6 +243,8 @@ type Lister struct {
 	// Pages returns the number of pages of an input; each page becomes a picture. If Pages is nil,
 	// each input is one picture.
 	Pages func(*Entry) (int, error)
+	// Among chooses among that number of pages, like raster.Options.PagesOf. It may be nil.
+	Among func(count int) (first, last int, err error)
 	// Describe is NewEntry, unless the caller chooses Catalog.Entry.
 	Describe func(path string) (Entry, error)
 
@@ -293,14 +295,6 @@ func NewLister(output string, p *Pattern) *Lister {
 // pages as it has bytes.
 const maxPages = 1 << 20
 
-// CheckPages returns an error if a file has too many pages to list.
-func CheckPages(pages int) error {
-	if pages > maxPages {
-		return fmt.Errorf("%d pages exceed the limit of %d pages per file", pages, maxPages)
-	}
-	return nil
-}
-
 // Clash means that a picture cannot be computed because of its name or the name of its output.
 type Clash struct {
 	In, Why string
@@ -310,7 +304,8 @@ type Clash struct {
 func (e *Clash) Error() string { return e.In + ": " + e.Why }
 
 // Add returns the entries of a file: one for each page, or one for the whole file. It returns none
-// if the file was listed before. If the error is a *Clash, there is one entry, without an output.
+// if the file was listed before, or if an earlier picture Joins it. If the error is a *Clash, there is one entry,
+// without an output.
 func (l *Lister) Add(path, name string) ([]*Entry, error) {
 	path, err := storage.Abs(path)
 	if err != nil {
@@ -321,6 +316,9 @@ func (l *Lister) Add(path, name string) ([]*Entry, error) {
 	}
 	l.inputs[path] = true
 	first, statErr := l.Describe(path) // a missing file is reported when it is opened
+	for _, member := range first.members() {
+		l.inputs[member] = true
+	}
 	bad := func(clash Clash) ([]*Entry, error) {
 		l.n++
 		first.N, first.Out = l.n, ""
@@ -356,8 +354,15 @@ func (l *Lister) Add(path, name string) ([]*Entry, error) {
 		} else if err != nil || pages < 1 {
 			pages, first.Page = 1, 0 // the error is reported when the file is opened
 		}
-		if err := CheckPages(pages); err != nil {
-			return bad(Clash{Why: err.Error(), Alone: true})
+		if first.Page > 0 && l.Among != nil {
+			from, last, err := l.Among(pages)
+			if err != nil {
+				return bad(Clash{Why: err.Error(), Alone: true})
+			}
+			first.Page, pages = from, last-from+1
+		}
+		if pages > maxPages {
+			return bad(Clash{Why: fmt.Sprintf("%d pages exceed the limit of %d pages per file", pages, maxPages), Alone: true})
 		}
 	}
 	all := make([]*Entry, pages)

@@ -42,7 +42,7 @@ const minPeek = 1 << 20
 
 // looksLarge checks only the number of pixels, which takes fewer requests than inspect.
 func (l *lane) looksLarge(w *work) bool {
-	o := l.job.reading(w.Entry)
+	o := l.job.Reading(w.Entry)
 	if o.Scale != nil && o.Scale.Auto {
 		return false // measuring reads all of the file
 	}
@@ -54,7 +54,13 @@ func (l *lane) looksLarge(w *work) bool {
 		return false
 	}
 	defer r.Close()
-	return int64(r.Info().Width)*int64(r.Info().Height) > l.job.Large
+	in := r.Info()
+	pixels := int64(in.Width) * int64(in.Height)
+	for plane := 1; in.Stack != nil && plane < in.Stack.Count; plane++ {
+		form := &in.Stack.Forms[in.Stack.FormOf(plane)].Info
+		pixels += int64(form.Width) * int64(form.Height)
+	}
+	return pixels*int64(max(1, in.Projected)) > l.job.Large
 }
 
 // pageBytes is the unit in which a peeked file is read.

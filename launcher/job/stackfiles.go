@@ -1,0 +1,94 @@
+package job
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"halorun/internal/raster"
+	"halorun/internal/raster/links"
+	"halorun/internal/storage"
+	"halorun/ranks"
+	"halorun/ranks/folder"
+)
+
+// stackedInputs returns the files of an INPUT with option stack.
+func (r *run) stackedInputs() *inputList {
+	o := *r.Options
+	o.Many = cmp.Or(o.Stacked, new(Many))
+	return &inputList{
+		Options: &o, source: sourceOf(o.Store, cmp.Or(o.Many.List, o.Input)), catalog: &folder.Catalog{Store: o.Store, Admit: o.Admit},
+		skip: o.Output, stdin: o.Stdin, streams: o.Many.List == "-",
+	}
+}
+
+// openFiles is openInput for option stack. The root is a list of the files, which a folder job would take, too.
+func (r *run) openFiles(ctx context.Context, p *picture) error {
+	if r.Input == "-" {
+		return mistake("stack", "INPUT must be a folder, a pattern or a list, such as @- for names on stdin")
+	}
+	in := r.stackedInputs()
+	if err := in.awaitStdin(ctx); err != nil {
+		return err
+	}
+	var names []string
+	err := in.find(ctx, func(path, _ string) error {
+		name, err := storage.Abs(path)
+		names = append(names, name)
+		return err
+	}, func(path string, err error) error {
+		return &raster.InputError{Name: path, Err: errors.New(whyUnreadable(err))}
+	})
+	switch {
+	case err != nil:
+		return err
+	case names == nil:
+		return in.errNoPictures()
+	}
+	in.tellForeign()
+	slices.SortFunc(names, compareNaturally)
+	list, err := raster.ListFiles(ctx, names, func(ctx context.Context, name string) (storage.File, error) {
+		return r.Store.OpenInput(ctx, name, raster.ShapeOf)
+	}, r.Read)
+	var set *links.Set
+	if err == nil {
+		set, err = links.GlanceAtList(ctx, r.Store, list)
+	}
+	if err != nil {
+		return &raster.InputError{Name: r.Input, Err: err}
+	}
+	p.job.Input, p.object = ranks.File{Name: r.Input, Path: set.Root, Store: r.Store, Links: set}, links.ListRoot(list)
+	p.firstFile = names[0]
+	return r.checkSpared(ctx, set)
+}
+
+// recordedInput returns INPUT for a record, from which a job can resume in any folder.
+func (r *run) recordedInput() (string, error) {
+	if r.Read.Along != "" {
+		return r.stackedInputs().absolute()
+	}
+	return storage.Abs(r.Input)
+}
+
+// compareNaturally sorts names like folder.Compare, but numbers in them by their values: 2 before 10.
+func compareNaturally(a, b string) int {
+	const digits = "0123456789"
+	x, y := a, b
+	for x != "" && y != "" {
+		restX, restY := strings.TrimLeft(x, digits), strings.TrimLeft(y, digits)
+		order := 0
+		if len(restX) < len(x) && len(restY) < len(y) {
+			m, n := strings.TrimLeft(x[:len(x)-len(restX)], "0"), strings.TrimLeft(y[:len(y)-len(restY)], "0")
+			order = cmp.Or(len(m)-len(n), strings.Compare(m, n))
+		} else {
+			restX, restY, order = x[1:], y[1:], folder.Compare(x[:1], y[:1])
+		}
+		if order != 0 {
+			return order
+		}
+		x, y = restX, restY
+	}
+	return cmp.Or(len(x)-len(y), strings.Compare(a, b))
+}

@@ -63,6 +63,8 @@ type Options struct {
 	Series int `json:"series,omitempty"`
 	// Whole refuses a stack that lacks planes in any way.
 	Whole bool `json:"-"`
+	// OneSeries says that the result cannot hold several series. A Zarr whose first one is a plane then gives that.
+	OneSeries bool `json:"-"`
 	// Known is Info.Stack of another opening with the same options, and Index is its Arrangement.Index. Both may be nil.
 	Known *StackInfo `json:"-"`
 	Index []byte     `json:"-"`
@@ -83,6 +85,8 @@ type Options struct {
 	GreyOrRGB bool `json:"grey_or_rgb,omitempty"`
 	// Measures delivers samples with their stored values: none is stretched or inverted.
 	Measures bool `json:"-"`
+	// Joins reads a stack as one picture; see Info.Joined.
+	Joins bool `json:"-"`
 	// Needs lists the only bands that the caller uses, if it is not empty; see Info.Narrowed.
 	Needs []int `json:"-"`
 	// Indexes delivers the indexes of a palette with Info.Palette, if the depth is kept.

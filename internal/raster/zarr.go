@@ -28,17 +28,18 @@ func zarrEncoding(doc, usual string, compressions ...Compression) Encoding {
 		Types: allTypes, AnyBands: true, Alpha: true, Compressions: append(compressions, Compression{Name: "none"}), Usual: usual,
 		Meta: metadata.Capacity{Axes: true}, Stacks: true, stack: zarrStack,
 		container: func(o Output) (pyramid.Container, error) {
-			return zarr.NewWriter(o.Zarr()), nil
+			return zarr.NewWriter(o.zarr()), nil
 		},
 	}
 }
 
-// Zarr returns the description of an OME-Zarr for package zarr.
-func (o Output) Zarr() zarr.Output {
+// zarr returns the description of an OME-Zarr for package zarr.
+func (o Output) zarr() zarr.Output {
 	z := zarr.Output{
 		Size:    pyramid.Size{Width: o.Width, Height: o.Height},
 		Samples: o.chunkSamples(),
 		Zarr2:   o.Format == "ome-zarr-0.4", Block: o.Block, Compression: o.Compression, Level: o.Level,
+		Hasty: o.Stacked, // single pictures keep the bytes of their checkpoints
 	}
 	if o.Meta.Axes != nil {
 		z.Axes = *o.Meta.Axes

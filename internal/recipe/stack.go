@@ -23,7 +23,8 @@ type Stack struct {
 	Strip *raster.Numbering // nil if each plane is read by itself
 	Out   *cascade.Planes
 
-	form []int // by plane; nil if there is one
+	form      []int      // by plane; nil if there is one
+	pageFiles *PageFiles // may be nil
 }
 
 // Plane returns the Picture of a plane. Its metadata may be those of another one.
@@ -75,6 +76,12 @@ func (p *Picture) ResultBytes() int64 {
 	return p.sum(func(p *Picture) int64 { return p.ResultPixels() * int64(p.Output.PixelBytes()) })
 }
 
+// HasSmallPlanes reports whether the picture is a stack that a lane computes in little memory.
+func (p *Picture) HasSmallPlanes() bool {
+	const small = 4 << 20
+	return p.Stack != nil && p.Stack.HeldBytes() <= 2*small && p.Stack.Out.ChunkRowBytes() <= small
+}
+
 // describeStack is Describe for the first plane of a stack.
 func (q Request) describeStack(info raster.Info) (*Picture, error) {
 	s, err := q.describeForms(info.Stack)
@@ -108,7 +115,7 @@ func (q Request) describeStack(info raster.Info) (*Picture, error) {
 
 // describeForms describes each form of the input, once for each way in which it is trimmed.
 func (q Request) describeForms(in *raster.StackInfo) (*Stack, error) {
-	s, kinds := &Stack{Input: in}, kindsOf(in)
+	s, kinds := &Stack{Input: in, pageFiles: q.PageFiles}, kindsOf(in)
 	type variant struct {
 		form  int
 		crops string

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -35,10 +36,12 @@ type jobRecord struct {
 	job      *jobs.Job                 // owned by the steps once there are any
 	found    bool                      // this job continues an earlier one
 	runsCode bool                      // of python or exec, whose work is always worth keeping
+	eager    bool                      // the job is a stack, which keeps each finished plane from the start
 	change   func(old *jobs.Job) error // says how the files of INPUT differ; nil unless it is one picture of many files
 	inputTag string                    // the version of INPUT or of its root file, if its store has versions
 	holder   holder                    // keeps other processes out
 	left     bool                      // see leavesDrafts
+	pages    string                    // the work folder of a stack that version 1327e39 began, or ""
 	aborted  bool                      // end has aborted the uploads
 
 	environments *environments // nil without python and exec
@@ -252,7 +255,7 @@ func (k *jobRecord) checkpoint(attempt string) checkpoint.Options {
 	if k == nil {
 		return checkpoint.Options{}
 	}
-	c := checkpoint.Options{Mode: k.Checkpoint.Mode, Every: k.Checkpoint.Every, Name: attempt, Resume: k.found}
+	c := checkpoint.Options{Mode: k.Checkpoint.Mode, Every: k.Checkpoint.Every, Name: attempt, Resume: k.found, Eager: k.eager}
 	if phase := k.phase.Load(); phase == stale || phase == abandoned {
 		c.Mode = checkpoint.Off
 	}
@@ -291,7 +294,7 @@ func (k lockedFolder) proof() string { return jobs.File(k.Checkpoint.Root, k.job
 
 // leftover returns the draft of OUTPUT from an earlier attempt, or "". That of a table follows it in the list.
 func (k *jobRecord) leftover() string {
-	if k == nil || !k.found || len(k.job.Remove) == 0 {
+	if k == nil || !k.found || len(k.job.Remove) == 0 || k.pages != "" && strings.HasPrefix(k.job.Remove[0], k.pages) {
 		return ""
 	}
 	return k.job.Remove[0]
@@ -303,12 +306,15 @@ func (k *jobRecord) begin(remove []string) {
 	if k == nil {
 		return
 	}
+	if k.pages != "" {
+		remove = append(slices.Clip(remove), k.pages)
+	}
 	k.mu.Lock()
 	k.drafts = remove
 	k.mu.Unlock()
 	k.do(func() bool {
 		k.job.Remove = remove
-		if k.Checkpoint.Mode != checkpoint.Auto || k.isSaved() || k.Many != nil || k.runsCode || slices.ContainsFunc(remove, storage.IsAddress) {
+		if k.Checkpoint.Mode != checkpoint.Auto || k.isSaved() || k.Many != nil || k.runsCode || k.eager || slices.ContainsFunc(remove, storage.IsAddress) {
 			k.save()
 		}
 		return true
@@ -393,6 +399,9 @@ func (k *jobRecord) end(err error) (resumable bool) {
 		}
 		return true
 	})
+	if err == nil {
+		local.Discard(k.pages)
+	}
 	phase := k.phase.Load()
 	return k.holder.finish(err, err != nil && (phase == upToDate || phase == stale))
 }

@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"log/slog"
+	"os"
 	"slices"
 	"sync/atomic"
 	"syscall"
@@ -95,7 +96,7 @@ func (r *run) picture(ctx context.Context) error {
 		}
 	}
 	if record != nil {
-		record.runsCode = r.code != nil
+		record.runsCode, record.eager = r.code != nil, p.Stack != nil
 	}
 	in := p.Input
 	r.Board.Describe(r.report.Job, observe.Picture{Width: in.Width, Height: in.Height, Channels: in.Channels}, kernels.Record(r.report.Ops))
@@ -119,6 +120,9 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 		}
 		defer log.close()
 		defer func() { err = cmp.Or(err, r.reportPlanes(p.Stack, log, err)) }()
+	}
+	if err := r.adoptPages(ctx, p, record); err != nil {
+		return err
 	}
 	if out, err = r.openOutput(ctx, p, record); err != nil {
 		out = new(output)
@@ -169,6 +173,10 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 			if p.Work() < smallWork && r.Threads == 1 && r.code == nil {
 				// For little work, more threads would take longer to start than they save.
 				c.Env = append([]string{"GOMAXPROCS=1"}, c.Env...)
+			}
+			if p.HasSmallPlanes() && os.Getenv("GOGC") == "" {
+				// Ranks collect garbage early if OUTPUT has chunks. With so small a heap they would do little else.
+				c.Env = append([]string{"GOGC=200"}, c.Env...)
 			}
 			c.Remove, c.Files, c.Keep = slices.Concat(drafts, c.Remove), p.files.files, record.file()
 			c.HeadLost, c.Commit, c.Saving = out.pump.restart, commit, r.saving(record, func() {})

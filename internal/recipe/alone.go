@@ -188,7 +188,7 @@ func (p *Picture) AloneMemory() int64 {
 		for _, form := range p.Stack.Forms {
 			most = max(most, form.InOrder().AloneMemory())
 		}
-		return most + raster.ChunksBudget + p.Stack.Forms[0].Least + min(p.Stack.HeldBytes(), mostHeld)
+		return most + min(raster.ChunksBudget, 2*p.ResultBytes()) + p.Stack.Forms[0].Least + min(p.Stack.HeldBytes(), mostHeld)
 	}
 	for _, s := range p.Stages {
 		most = max(most, s.Memory()+max(tilesize.Bytes, int64(min(tilesize.Rows(s), s.Out.Height)*s.Out.RowBytes())))

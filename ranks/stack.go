@@ -96,6 +96,9 @@ func (r *Rank) sharesPlane(p *recipe.Picture, left int) bool {
 	if strip := r.image.Stack.Strip; p.Streams() || !p.Direct || strip != nil && strip.Depth > 1 {
 		return false
 	}
+	if series := r.image.Stack.Input.Series; p.HasTable() && (len(series) != 1 || series[0].Guessed) {
+		return false // planes may have scales of their own, which only their lane reads
+	}
 	workers := r.world.Staying() * r.job.lanes()
 	large := int64(p.Input.Width)*int64(p.Input.Height) > r.job.Large
 	for _, s := range p.Stages {
@@ -124,7 +127,7 @@ func (r *Rank) turnTo(s subject) {
 func (r *Rank) caller() recipe.Caller {
 	c := r.job.Caller
 	if s := r.image.Stack; s != nil {
-		c.Page = s.Input.Page(r.plane)
+		c.Page, c.InStack = s.Input.Page(r.plane), true
 	}
 	return c
 }

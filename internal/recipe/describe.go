@@ -34,6 +34,9 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	if err := kernels.PathError(); err != nil {
 		return nil, err
 	}
+	if q.namesAxes() && q.Read.Nodata == "" {
+		info.Notices = slices.DeleteFunc(slices.Clone(info.Notices), func(text string) bool { return text == samples.NoneMissing })
+	}
 	if info.Stack != nil {
 		return q.describeStack(info)
 	}

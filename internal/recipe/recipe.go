@@ -136,7 +136,7 @@ func (r Recipe) Reading() raster.Options {
 	o.Planes, o.Whole = r.planes()
 	o.OneSeries = r.Format == "npy"
 	if r.namesAxes() && !o.KeepsAll && r.holder() != "jpeg" {
-		o.Nodata = cmp.Or(o.Nodata, raster.NodataFile)
+		o.Nodata = cmp.Or(o.Nodata, raster.NodataFile) // Describe drops the notice if the file has none
 	}
 	o.Keeps = o.Keeps || o.KeepsAll && r.holder() != "jpeg" || o.Nodata != "" || o.Project != "" || kernels.KeepsDepth(r.Ops)
 	o.Indexes = o.Indexes || o.Classes || (o.Keeps || o.Depth == raster.DepthKeep || o.Planes != "") && r.keepsIndexes()

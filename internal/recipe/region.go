@@ -104,7 +104,16 @@ func (s *Stack) Compute(ctx context.Context, l *Lane, f *Feed, r regions.Region,
 		return s.copyPageFile(ctx, l, f, r, tiles, finished)
 	}
 	p := s.Plane(r.Plane).InOrder()
-	l.Caller.Page = s.Input.Page(r.Plane)
+	l.Caller.Page, l.Caller.InStack = s.Input.Page(r.Plane), true
+	if l.Table != nil { // the table has the plane's own scale and place
+		described, err := f.Planes.Described(r.Plane)
+		if err != nil {
+			return err
+		}
+		own := *p
+		p, own.Input.Meta = &own, described.Info().Meta
+		described.Close()
+	}
 	if f.Tall != nil {
 		l.Input = func(rows kernels.Rows) (kernels.Reader, func() error) { return s.stripReader(f, r.Plane, rows) }
 	} else {
@@ -115,21 +124,8 @@ func (s *Stack) Compute(ctx context.Context, l *Lane, f *Feed, r regions.Region,
 		defer in.Close()
 		l.Input = p.inputFrom(in, f.Memory)
 	}
-	err := p.Compute(ctx, l, tiles)
-	if err != nil && ctx.Err() == nil {
-		return &PlaneError{l.Caller.Page, err}
-	}
-	return err
+	return p.Compute(ctx, l, tiles)
 }
-
-// PlaneError is an error in one plane of a stack.
-type PlaneError struct {
-	Page int
-	Err  error
-}
-
-func (e *PlaneError) Error() string { return fmt.Sprintf("page %d: %v", e.Page, e.Err) }
-func (e *PlaneError) Unwrap() error { return e.Err }
 
 // stripReader implements Lane.Input. Rows that the stages leave out are read, too, since others count on that.
 func (s *Stack) stripReader(f *Feed, plane int, rows kernels.Rows) (_ kernels.Reader, done func() error) {

@@ -2,10 +2,13 @@ package recipe
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"halorun/internal/machine"
+	"halorun/internal/raster"
 	"halorun/internal/raster/cascade"
 	"halorun/internal/readable"
 	"halorun/internal/worker"
@@ -19,6 +22,20 @@ type Caller struct {
 	Workers Workers `json:"-"`              // of this process
 	Name    string  `json:"name,omitempty"` // as in worker.Info, like Page
 	Page    int     `json:"page,omitempty"`
+	InStack bool    `json:"-"` // the page is a plane of a stack
+}
+
+// blame adds the page of a stack to an error of the code. One type for all planes is a demand on INPUT.
+func (c Caller) blame(err error) error {
+	e, ok := errors.AsType[*worker.Error](err)
+	if !ok || !c.InStack {
+		return err
+	}
+	e.Text = fmt.Sprintf("page %d: %s", c.Page, e.Text)
+	if line, _, _ := strings.Cut(e.Text, "\n"); e.Differs {
+		return &raster.InputError{Name: c.Name, Err: errors.New(line)}
+	}
+	return err
 }
 
 // Workers is a *worker.Pool, except in tests.
@@ -35,7 +52,7 @@ func (c Caller) NewGrid(life context.Context, s kernels.Stage) *grid.Grid {
 	}
 	return grid.New(life, s.Grid(), func(ctx context.Context, code kernels.UserCode, b worker.Block, result []byte) error {
 		b.Name, b.Page = c.Name, c.Page
-		return c.Workers.Call(ctx, code, b, result)
+		return c.blame(c.Workers.Call(ctx, code, b, result))
 	})
 }
 

@@ -64,7 +64,9 @@ func (r *run) reportPlanes(s *recipe.Stack, log *picturesLog, failure error) err
 		line := &folder.Record{In: input, Page: s.Input.Page(plane), State: folder.Done, Width: in.Width, Height: in.Height}
 		for _, p := range r.report.processes {
 			line.Seconds += p.PlaneSeconds[plane]
-			line.Bytes = max(line.Bytes, p.PlaneBytes[plane])
+			if plane < len(p.PlaneBytes) { // only a head has them
+				line.Bytes = p.PlaneBytes[plane]
+			}
 			if p.Finished.Has(one) {
 				line.Rank = p.rank
 			}

@@ -99,6 +99,7 @@ func (r *run) picture(ctx context.Context) error {
 		record.runsCode, record.eager = r.code != nil, p.Stack != nil
 	}
 	in := p.Input
+	in.Height = int(p.Pixels() / int64(in.Width)) // of all planes
 	r.Board.Describe(r.report.Job, observe.Picture{Width: in.Width, Height: in.Height, Channels: in.Channels}, kernels.Record(r.report.Ops))
 	p.job.Checkpoint = record.checkpoint(NewID())
 	return r.make(ctx, p, record)

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"slices"
 
 	"halorun/internal/worker"
 	"halorun/kernels"
@@ -59,7 +60,8 @@ func (r *run) followTrial(p *picture, record *jobRecord) func(result []byte) {
 		if err != nil {
 			return // the ranks report it
 		}
-		r.tellNotices(tried.Input.Notices[len(p.Input.Notices):])
+		told := func(n string) bool { return slices.Contains(p.Input.Notices, n) }
+		r.tellNotices(slices.DeleteFunc(slices.Clone(tried.Input.Notices), told))
 		r.tried.Store(tried)
 		record.setRows(int(tried.Rows()))
 		_, most := p.draftSize()

@@ -13,7 +13,6 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/raster/codec"
 	"halorun/internal/raster/links"
-	"halorun/internal/recipe"
 	"halorun/internal/storage"
 	"halorun/internal/storage/web"
 	"halorun/internal/worker"
@@ -114,14 +113,10 @@ func failed(e *Entry, err error) *Record {
 	return r
 }
 
-// pageOf returns how the reason for an error in a plane of a stack begins, or "".
+// pageOf returns how the reason for an unreadable plane of a stack begins, or "".
 func pageOf(err error) string {
-	// The plane that cannot be read may be ahead of the one that is computed.
 	if in, ok := errors.AsType[*raster.InputError](err); ok && strings.HasPrefix(in.Name, "page ") {
 		return in.Name + ": "
-	}
-	if plane, ok := errors.AsType[*recipe.PlaneError](err); ok {
-		return fmt.Sprintf("page %d: ", plane.Page)
 	}
 	return ""
 }

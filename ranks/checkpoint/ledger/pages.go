@@ -13,6 +13,7 @@ import (
 	"sync"
 
 	"github.com/cespare/xxhash/v2"
+	"golang.org/x/sys/unix"
 
 	"halorun/internal/files"
 )
@@ -104,8 +105,23 @@ func (f PageFile) Pages() iter.Seq2[[]byte, error] {
 // Remove removes the file. One that cannot be removed stays until the job's folder is.
 func (f PageFile) Remove() { _ = os.Remove(f.Path) }
 
+// manyFiles is the number of files beyond which a sync of their whole file system takes less time than one for each.
+const manyFiles = 512
+
+func syncDisk(dir string) error {
+	folder, err := os.Open(dir)
+	if err != nil {
+		return err
+	}
+	defer folder.Close()
+	return os.NewSyscallError("syncfs", unix.Syncfs(int(folder.Fd())))
+}
+
 // SyncPageFiles makes files of one folder survive a crash of the host. It skips those that were removed.
 func SyncPageFiles(all []PageFile) error {
+	if len(all) > manyFiles {
+		return syncDisk(filepath.Dir(all[0].Path))
+	}
 	for _, f := range all {
 		file, err := os.Open(f.Path)
 		if err == nil {

@@ -115,10 +115,7 @@ func (o Output) NameNotices(name string) []string {
 }
 
 // DefaultFormat returns the output format for an input if the user chose none. in is the input's format
-// or the extension of its name.
-func DefaultFormat(in string) string { return Tiling{}.DefaultFormat(in) }
-
-// DefaultFormat is like the function of that name, but returns a format with chunks if they are Asked for.
+// or the extension of its name. The result has chunks if they are Asked for.
 func (t Tiling) DefaultFormat(in string) string {
 	own, _ := FormatOf("x." + in)
 	if Named(in).Folder {

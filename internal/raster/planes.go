@@ -148,11 +148,3 @@ func (onePlane) arrangement() *Arrangement {
 }
 
 func (p onePlane) parse(_ int, o Options, _ bool) (*header, error) { return p.file.parse(o) }
-
-func (a *Arrangement) setPlanes(planes metadata.Planes, err error) {
-	if err != nil {
-		a.NoAxes = err.Error()
-	} else {
-		a.Series = []metadata.Series{{Planes: planes}}
-	}
-}

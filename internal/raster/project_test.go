@@ -32,7 +32,7 @@ func newCube(in Info, times, depths, deepT, deepZ int) *cube {
 		}
 		c.planes[plane] = make([]byte, in.Width*in.Height*in.PixelBytes())
 	}
-	c.setPlanes(p, nil)
+	c.Series = []metadata.Series{{Planes: p}}
 	return c
 }
 

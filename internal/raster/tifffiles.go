@@ -32,6 +32,11 @@ type omeSet struct {
 	files []metadata.OMEFile // with names for storage.Linker; "" for INPUT
 }
 
+// contentsOfXML parses OME-XML without the directories of its file.
+func contentsOfXML(text []byte) *metadata.Contents {
+	return metadata.ReadContents(text, 0, func(int) int { return 1 })
+}
+
 // readOMESet follows the OME-XML of INPUT to the file that describes all planes.
 func readOMESet(own *metadata.Contents, uuid string, o Options) (set omeSet, err error) {
 	set.Contents = own
@@ -44,7 +49,7 @@ func readOMESet(own *metadata.Contents, uuid string, o Options) (set omeSet, err
 		if err != nil {
 			return set, err
 		}
-		set.Contents, holder = metadata.ReadContents(text, 0, func(int) int { return 1 }), metadata.UUIDOf(text)
+		set.Contents, holder = contentsOfXML(text), metadata.UUIDOf(text)
 		if err := checkUUID(set.xml, holder, file.UUID); err != nil {
 			return set, err
 		}
@@ -121,7 +126,7 @@ func ownOMESet(src *io.SectionReader, o Options) (omeSet, error) {
 	if text == nil {
 		return omeSet{}, nil
 	}
-	own := metadata.ReadContents(text, 0, func(int) int { return 1 })
+	own := contentsOfXML(text)
 	if own.CheckOneFile() == nil && len(own.Files()) < 2 {
 		return omeSet{}, nil
 	}

@@ -52,7 +52,7 @@ func newTIFFMembers(f file, root *tiff.Source, files *tiffFiles) *tiffMembers {
 			return root.Contents(), nil
 		}
 		text, err := readOMEXML(files.XML, m.options)
-		return metadata.ReadContents(text, 0, func(int) int { return 1 }), err
+		return contentsOfXML(text), err
 	})
 	return m
 }

@@ -43,17 +43,6 @@ func (m omeImage) withBands(bands int) omeImage {
 	return m
 }
 
-// planesIn returns the places along omeAxes of the planes that a directory may hold. There are several
-// if the image has several files, and the XML does not say which one it is in. own is the UUID of this file.
-func (m omeImage) planesIn(directory int, own string) (planes [][3]int) {
-	for _, b := range m.blocks(own) {
-		if plane, ok := m.run(b).plane(directory); ok {
-			planes = append(planes, plane)
-		}
-	}
-	return planes
-}
-
 // blocks returns the elements TiffData that may be about the file with the given UUID.
 func (m omeImage) blocks(own string) []*node {
 	blocks := m.pixels.all("TiffData")

@@ -31,7 +31,11 @@ func FuzzOMEXML(f *testing.F) {
 			for directory := range pages * planes {
 				listed := 0
 				for _, m := range images {
-					listed += len(m.planesIn(directory, ""))
+					for _, b := range m.blocks("") {
+						if _, ok := m.run(b).plane(directory); ok {
+							listed++
+						}
+					}
 				}
 				if listed != 1 || !bytes.Contains(xml, []byte(`Type="uint16"`)) {
 					t.Fatalf("directory %d is listed %d times in %s", directory, listed, xml)

@@ -139,16 +139,6 @@ func (x *omeIndex) series(planes int, find func(plane int) (image int, at Place)
 	return all, images, nil
 }
 
-// Projected returns the planes that are left if each of the given pages, from 1, stands for all along z.
-func (p Planes) Projected(pages []int) (Planes, error) {
-	all := p.Places
-	p.Z, p.Places = Axis{}, nil
-	for _, page := range pages {
-		p.Places = append(p.Places, Place{C: all[page-1].C, T: all[page-1].T})
-	}
-	return p.renumbered()
-}
-
 // renumbered shrinks the axes to the places that have pages. The other planes are in other files.
 func (p Planes) renumbered() (Planes, error) {
 	var c Axis

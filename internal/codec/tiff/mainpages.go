@@ -38,22 +38,6 @@ func (s *Source) CheckWhole() error {
 	return nil
 }
 
-// MainPages is Source.MainPages for a file.
-func MainPages(src *io.SectionReader) (pages int, notice string, err error) {
-	if s, _ := List(src); s != nil {
-		return s.MainPages()
-	}
-	return 1, "", nil // Parse reports the damage
-}
-
-// CheckWhole is Source.CheckWhole for a file.
-func CheckWhole(src *io.SectionReader) error {
-	if s, _ := List(src); s != nil {
-		return s.CheckWhole()
-	}
-	return nil // Parse reports the damage
-}
-
 func slideNotice(e *PagesError) string {
 	return e.Count() + "; the smaller ones were taken for parts of a slide; option page=N reads them"
 }

@@ -7,6 +7,15 @@ import (
 	"testing"
 )
 
+func sourceOf(t *testing.T, file []byte) *Source {
+	t.Helper()
+	s, err := List(io.NewSectionReader(bytes.NewReader(file), 0, int64(len(file))))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
 func TestMainPages(t *testing.T) {
 	ome := func(images string) field { return ascii(tagDescription, `<OME UUID="a">`+images+`</OME>`) }
 	const (
@@ -40,7 +49,7 @@ func TestMainPages(t *testing.T) {
 		"bands as images":  {linkedParts(inTiles(64, 48, ascii(tagDescription, "ImageJ=\nimages=3\nchannels=3\n"))), 1},
 		"cut chain":        {cut, 0},
 	} {
-		pages, _, err := MainPages(io.NewSectionReader(bytes.NewReader(c.file), 0, int64(len(c.file))))
+		pages, _, err := sourceOf(t, c.file).MainPages()
 		if (err != nil) != (c.pages == 0) || err == nil && pages != c.pages {
 			t.Errorf("%s: %d pages, %v", name, pages, err)
 		}

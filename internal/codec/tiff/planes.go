@@ -1,7 +1,6 @@
 package tiff
 
 import (
-	"errors"
 	"io"
 	"strings"
 
@@ -26,25 +25,6 @@ func (s *Source) Series(pages int) ([]metadata.Series, error) {
 		}
 	}
 	return all, nil
-}
-
-// Planes is Source.Series for a file of one image. If leading is not 0, it describes only that many pages.
-func Planes(src *io.SectionReader, leading int) (metadata.Planes, error) {
-	s, err := List(src)
-	if err != nil {
-		return metadata.Planes{}, err
-	}
-	if leading == 0 || leading > s.Pages() {
-		leading = s.Pages()
-	}
-	all, err := s.Series(leading)
-	if err != nil {
-		return metadata.Planes{}, err
-	}
-	if len(all) > 1 {
-		return metadata.Planes{}, errors.New("by the OME-XML, the pages are planes of several images")
-	}
-	return all[0].Planes, nil
 }
 
 // ForeignDescription returns the description of a file if it may be OME-XML that refers to other files, or else nil.

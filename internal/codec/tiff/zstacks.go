@@ -1,9 +1,6 @@
 package tiff
 
-import (
-	"fmt"
-	"io"
-)
+import "fmt"
 
 // ZStacks returns the pages, from 0, that differ only along the z axis, as ImageJ, OME-XML or tifffile describe them.
 // If the file has no axes, all pages are one stack.
@@ -47,33 +44,4 @@ func (s *Source) checkSlices() error {
 		return fmt.Errorf("the file lists %d planes, but only the first can be read", v.slices)
 	}
 	return nil
-}
-
-// Page is a page of a file.
-type Page struct {
-	Number int // from 1
-}
-
-// ZStacks is Source.ZStacks for a file.
-func ZStacks(src *io.SectionReader) (stacks [][]Page, axes bool, err error) {
-	s, err := List(src)
-	if err != nil {
-		return nil, false, err
-	}
-	lists, axes, err := s.ZStacks()
-	stacks = make([][]Page, len(lists))
-	for i, list := range lists {
-		for _, page := range list {
-			stacks[i] = append(stacks[i], Page{page + 1})
-		}
-	}
-	return stacks, axes, err
-}
-
-// CheckPlanes is Source.CheckPlanes for a file.
-func CheckPlanes(src *io.SectionReader) error {
-	if s, _ := List(src); s != nil {
-		return s.CheckPlanes()
-	}
-	return nil // Parse reports the damage
 }

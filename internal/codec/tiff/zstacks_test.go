@@ -1,15 +1,11 @@
 package tiff
 
-import (
-	"bytes"
-	"io"
-	"testing"
-)
+import "testing"
 
 func TestStackWithoutItsPlanesIsRefused(t *testing.T) {
 	for description, whole := range map[string]bool{"ImageJ=1\nimages=1\n": true, "ImageJ=1\nimages=24\n": false} {
 		file := linkedParts(inTiles(32, 16, ascii(tagDescription, description)))
-		if err := CheckPlanes(io.NewSectionReader(bytes.NewReader(file), 0, int64(len(file)))); (err == nil) != whole {
+		if err := sourceOf(t, file).CheckPlanes(); (err == nil) != whole {
 			t.Errorf("%q: %v", description, err)
 		}
 	}

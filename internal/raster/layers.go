@@ -56,14 +56,16 @@ func (s *StackInfo) Numbering() *Numbering {
 // Runs yields the numbers of some rows of a plane, from top to bottom.
 func (n *Numbering) Runs(plane int, rows chunkrows.Span) iter.Seq[chunkrows.Span] {
 	return func(yield func(chunkrows.Span) bool) {
-		if top := plane * n.Down * n.Height; n.layers == nil {
+		if n.layers == nil {
+			top := plane * n.Down * n.Height
 			yield(chunkrows.Span{Lo: top + rows.Lo, Hi: top + rows.Hi})
 			return
 		}
 		for y := rows.Lo; y < rows.Hi; {
 			first := ((n.layer[plane]*n.Down+y/n.Height)*n.Depth+n.place[plane])*n.Height + y%n.Height
 			count := min(rows.Hi-y, n.Height-y%n.Height)
-			if y += count; !yield(chunkrows.Span{Lo: first, Hi: first + count}) {
+			y += count
+			if !yield(chunkrows.Span{Lo: first, Hi: first + count}) {
 				return
 			}
 		}
@@ -81,7 +83,8 @@ func (s *Stack) findStrip(first *Reader) (*Strip, error) {
 		depths := make([]int, s.Count)
 		var planes []int
 		for plane, layer := range s.Layer {
-			if depths[layer]++; layer == 0 {
+			depths[layer]++
+			if layer == 0 {
 				planes = append(planes, plane)
 			}
 		}
@@ -157,7 +160,7 @@ func (t *tall) with(plane int, do func(*Reader) error) error {
 	return err
 }
 
-// closeUnused closes the oldest planes, until a number is left. t.mu must be held.
+// closeUnused closes the oldest unused planes until keep are left. t.mu must be held.
 func (t *tall) closeUnused(keep int) {
 	excess := len(t.open) - keep
 	t.open = slices.DeleteFunc(t.open, func(p *openPlane) bool {
@@ -178,7 +181,7 @@ func (t *tall) close() {
 	t.closeUnused(0)
 }
 
-// parts yields for some numbers each layer, and the rows that they have of its planes.
+// parts yields each layer that the numbers touch, with the rows of its planes that they cover.
 func (t *tall) parts(numbers chunkrows.Span) iter.Seq2[int, chunkrows.Span] {
 	return func(yield func(int, chunkrows.Span) bool) {
 		each, height := t.Down*t.Height*t.Depth, t.form.Info.Height

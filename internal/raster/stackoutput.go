@@ -96,7 +96,7 @@ func (s *OutputStack) most() int64 {
 	return int64(min(sum, 1<<62)) + 1<<20
 }
 
-// meta is Meta, or returns that of the form if there is no such function.
+// meta calls Meta. If Meta is nil, it returns the metadata of the plane's form.
 func (s *OutputStack) meta(plane int) (metadata.Metadata, error) {
 	if s.Meta == nil {
 		return s.Forms[s.formOf(plane)].Meta, nil

@@ -103,7 +103,7 @@ func (m *tiffMembers) use() (done func()) {
 	})
 }
 
-// trim closes the files that are too many. m.mu must be held.
+// trim closes the least recently used files beyond the limit. m.mu must be held.
 func (m *tiffMembers) trim() {
 	excess := len(m.open)
 	if m.users > 0 {

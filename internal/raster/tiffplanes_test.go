@@ -198,7 +198,8 @@ func TestCostOfTIFFPlaneDoesNotGrow(t *testing.T) {
 		if s, err = tiffPlanes(f, Options{Planes: MainPlanes, Index: s.arrangement().Index}); err != nil {
 			t.Fatal(err)
 		}
-		if planeOfSource(t, f, s, 901, true); read.Load() > 16<<10 {
+		planeOfSource(t, f, s, 901, true)
+		if read.Load() > 16<<10 {
 			t.Errorf("%v: a bare plane reads %d bytes", size, read.Load())
 		}
 	}
@@ -282,7 +283,8 @@ func TestOMETIFFInSeveralFiles(t *testing.T) {
 			}
 		}
 		held := len(members.open)
-		if done(); held > mostMembers || len(members.open) > 0 {
+		done()
+		if held > mostMembers || len(members.open) > 0 {
 			t.Errorf("%d files were open, and %d still are", held, len(members.open))
 		}
 		if scope, err := ScopeOf(f.in); err != nil || !slices.Contains(scope.Names, "c3") || slices.Contains(scope.Names, "xml") != (c == 2) {

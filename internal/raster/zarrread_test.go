@@ -55,7 +55,8 @@ func (f linkedFile) ReadAt(_ context.Context, at int64, bufs ...[]byte) (all int
 	for _, b := range bufs {
 		f.from.bytes.Add(int64(len(b)))
 		n, err := bytes.NewReader(f.from.files[f.name]).ReadAt(b, at+int64(all))
-		if all += n; err != nil {
+		all += n
+		if err != nil {
 			return all, err
 		}
 	}

@@ -41,7 +41,7 @@ func (c *Contents) Plane(directory, bands int) []byte {
 	return c.ome.describe(directory, bands)
 }
 
-// lastStack saves parsing the XML of a stack again for each of its pages, where each is a picture of its own.
+// lastStack keeps the parsed XML of a stack for jobs that write each page to a file of its own.
 var lastStack atomic.Pointer[node]
 
 // omePlane is Contents.Plane for a single call.

@@ -117,7 +117,8 @@ func (p Planes) dimensions() (s shape) {
 	for _, axis := range axes {
 		s.Shape = append(s.Shape, sizes[axis])
 	}
-	if s.Axes = string(axes); p.Guessed {
+	s.Axes = string(axes)
+	if p.Guessed {
 		s.Axes = strings.Replace(s.Axes, "Z", "Q", 1)
 	}
 	return s

@@ -17,8 +17,8 @@ type PageWriter interface {
 	omeForm() metadata.OMEForm
 	// mayNeedBig reports whether the page alone would be a BigTIFF, whatever its pieces.
 	mayNeedBig() bool
-	// directories returns them without tables, by level: those of the picture or of each band, then those of the mask.
-	// The metadata has no effect on what they say about the samples.
+	// directories returns the directories without tables, by level: those of the picture or of each band,
+	// then those of the mask. The metadata has no effect on what they say about the samples.
 	directories(m metadata.Metadata, big bool) [][]*node
 	// tables returns the offsets and sizes for each directory of a level, whose pieces begin at the given offset.
 	tables(pieces []uint32, at int64, big bool) [][]metadata.Tag

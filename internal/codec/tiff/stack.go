@@ -61,7 +61,7 @@ func (p *pyramid) describeAlone(bands int) []byte {
 // maxStackDescription is enough for OME-XML with elements for about 250,000 planes. Its tree takes ten times as much.
 const maxStackDescription = 64 << 20
 
-// Notices tells of a description that is too large to be read.
+// Notices returns a notice if the description is too large to be read.
 func (s *Source) Notices() []string {
 	if len(s.file.common.description()) < maxStackDescription {
 		return nil

@@ -10,7 +10,7 @@ import (
 	"halorun/internal/codec/metadata"
 )
 
-// stackSource is what the results of a file's pages need from it to become a stack again.
+// stackSource is what a Framer takes from the source TIFF: its description and ImageJ's tags.
 type stackSource struct {
 	first       *directory // nil unless the file is a TIFF
 	description []byte

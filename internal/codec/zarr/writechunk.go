@@ -27,8 +27,8 @@ type chunkWriter struct {
 	deflated appender
 }
 
-// chunkWriters has a pool for each compression and level. All Writers share them, since each page of a stack has
-// a Writer of its own.
+// chunkWriters has a pool for each compression and level. All Writers share them, since a job may have
+// many Writers.
 var chunkWriters sync.Map
 
 func (w *Writer) chunkWriter() (c *chunkWriter, err error) {

@@ -42,7 +42,7 @@ func (f onePlane) Frame(sizes func(plane int) [][]uint32) (frame pyramid.Frame, 
 	return frame, err
 }
 
-// NewPlanes returns those of a stack, without File and Folder. form has the index in forms for each plane, or is nil.
+// NewPlanes returns the Planes of a stack, without File and Folder. form has the index in forms for each plane, or is nil.
 func NewPlanes(forms []Pyramid, form []int, count int) *Planes {
 	s := &Planes{Forms: forms, form: form, full: make([]int, count), reduced: make([]int, count), tops: make([]int, count+1)}
 	for plane := range count {
@@ -91,7 +91,7 @@ func lastAtMost(sorted []int, n int) int {
 // Len returns the number of chunk rows in all levels of all planes.
 func (s *Planes) Len() int { return s.rows }
 
-// Number returns that of a chunk row.
+// Number returns the number of a chunk row.
 func (s *Planes) Number(b ChunkRow) int {
 	if b.Level == 0 {
 		return s.full[b.Plane] + b.Row

@@ -191,7 +191,8 @@ func (t *tall) parts(numbers chunkrows.Span) iter.Seq2[int, chunkrows.Span] {
 				rows = t.Tall().Around(rows)
 				rows = chunkrows.Span{Lo: rows.Lo / t.Depth, Hi: rows.Hi / t.Depth}
 			}
-			if rows.Hi = min(rows.Hi, height); rows.Lo < rows.Hi && !yield(layer, rows) {
+			rows.Hi = min(rows.Hi, height)
+			if rows.Lo < rows.Hi && !yield(layer, rows) {
 				return
 			}
 		}

@@ -76,7 +76,7 @@ func (f file) openStack(name string, o Options) (*Reader, error) {
 		return open(f.in, name, o)
 	}
 	single := a.Count == 1 && o.Planes != AllPlanes && a.Groups == nil // a plate of one field stays a plate
-	if !single && o.Scale == nil {
+	if (!single || o.LastPage > 0) && o.Scale == nil {
 		s.options.Depth = cmp.Or(o.Depth, DepthKeep)
 	}
 	first, err := s.open(0, o.Known != nil)
@@ -86,6 +86,9 @@ func (f file) openStack(name string, o Options) (*Reader, error) {
 	s.options.Chunks, s.prefetches = first.info.Chunks, first.prefetcher() != nil
 	if !single && s.StackInfo == nil {
 		if err := s.survey(first); err != nil {
+			return nil, err
+		}
+		if err := s.noteLast(first); err != nil {
 			return nil, err
 		}
 	}
@@ -185,6 +188,20 @@ func (s *Stack) survey(first *Reader) (err error) {
 	}
 	s.Strip, err = s.findStrip(first)
 	return err
+}
+
+// noteLast adds the notices of the last plane to those of the first. Only its header shows that a TIFF is cut off.
+func (s *Stack) noteLast(first *Reader) error {
+	if s.Count == 1 || s.Alike {
+		return nil
+	}
+	last, err := s.open(s.Count-1, false)
+	if err != nil {
+		return fmt.Errorf("page %d: %w", s.Page(s.Count-1), err)
+	}
+	defer last.release()
+	first.info.Notices = slices.Concat(first.info.Notices, last.info.Notices)
+	return nil
 }
 
 // Page returns the number by which users know a plane.

@@ -178,7 +178,8 @@ func (s *Stack) order() {
 	forms := make(map[*Picture]regions.Form)
 	for i, p := range s.Forms {
 		f := regions.Form{Height: p.Output.Height, RowBytes: p.Output.Width * p.Output.PixelBytes(), Step: p.Output.Height}
-		if chunk := s.Out.Forms[i].Chunk.Height; p.Streams() {
+		if p.Streams() {
+			chunk := s.Out.Forms[i].Chunk.Height
 			// Each turn computes its halo again.
 			f.Step = min(f.Step, (max(leastTurn, 8*tilesize.Halo(p.Stages[0]))+chunk-1)/chunk*chunk)
 		}

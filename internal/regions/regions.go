@@ -79,7 +79,8 @@ func (o *Order) Regions(run kernels.Rows) iter.Seq[Region] {
 		for n := run.Lo; n < run.Hi; {
 			r := o.at(n)
 			r.Hi = min(r.Hi, r.Lo+run.Hi-n)
-			if n += r.Len(); !yield(r) {
+			n += r.Len()
+			if !yield(r) {
 				return
 			}
 		}
@@ -91,7 +92,8 @@ func (o *Order) at(n int) Region {
 	i := sort.SearchInts(o.tops, n+1) - 1
 	planes := o.layer(i)
 	f := o.form(planes[0])
-	if n -= o.tops[i]; len(planes) == 1 {
+	n -= o.tops[i]
+	if len(planes) == 1 {
 		return Region{planes[0], kernels.Rows{Lo: n, Hi: f.Height}}
 	}
 	top := n / (f.Step * len(planes)) * f.Step

@@ -20,16 +20,8 @@ import (
 	"halorun/launcher/jobs"
 )
 
-// survey describes the files of INPUT, which has the given root file. The Set is nil for a picture of one file.
-func (r *run) survey(ctx context.Context, from storage.Store, root string) (*links.Set, error) {
-	set, err := r.glance(ctx, from, root)
-	if err != nil {
-		return nil, err
-	}
-	return r.pin(ctx, set, math.MaxInt64, 0)
-}
-
-// glance is survey without the files at addresses, which it leaves to pin.
+// glance describes the files of INPUT, which has the given root file, and leaves those at addresses to pin. The Set is
+// nil for a picture of one file.
 func (r *run) glance(ctx context.Context, from storage.Store, root string) (*links.Set, error) {
 	set, err := links.Glance(ctx, from, root)
 	if err != nil {

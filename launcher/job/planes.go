@@ -21,7 +21,8 @@ import (
 // shownOps returns the operations of a stack as users see them.
 func (o *Options) shownOps(p *recipe.Picture) []string {
 	r := o.Recipe
-	if r.Ops, r.Format = p.Ops, p.Output.Format; r.Read.Scale == nil {
+	r.Ops, r.Format = p.Ops, p.Output.Format
+	if r.Read.Scale == nil {
 		r.Read.Depth = cmp.Or(r.Read.Depth, raster.DepthKeep)
 	}
 	return r.Shown()
@@ -110,7 +111,7 @@ func failureKind(err error) string {
 // stackNotices returns what the head has found while it described a stack.
 func (r *Report) stackNotices() (all []string) {
 	for _, p := range r.processes {
-		all = append(all, slices.DeleteFunc(p.Notices, func(n string) bool { return slices.Contains(all, n) })...)
+		all = append(all, slices.DeleteFunc(slices.Clone(p.Notices), func(n string) bool { return slices.Contains(all, n) })...)
 	}
 	return all
 }

@@ -99,6 +99,9 @@ func (q *queue) addFile(ctx context.Context, s selector, path, name string) erro
 		return nil
 	}
 	for _, e := range entries {
+		if ctx.Err() != nil { // a file may have a million pages
+			return context.Cause(ctx)
+		}
 		if r := q.earlier.Of(e); r != nil {
 			e.Refused = r.Outage > 0
 		}

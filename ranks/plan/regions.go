@@ -99,7 +99,8 @@ func decoder(reads []rowset.Set, readers []int, row kernels.Rows) int {
 	_, place := math.Modf(float64(float64(row.Lo/row.Len()) * math.Phi)) // spreads successive chunk rows evenly
 	at := int(place * float64(sum))
 	for i, n := range counts {
-		if at -= n; at < 0 {
+		at -= n
+		if at < 0 {
 			return readers[i]
 		}
 	}

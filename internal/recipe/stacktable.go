@@ -92,7 +92,8 @@ type sortedRows struct {
 
 // add calls fill with the writer for the rows of a plane.
 func (s *sortedRows) add(plane int, fill func(io.Writer) error) error {
-	if first := s.count; plane != s.next {
+	if plane != s.next {
+		first := s.count
 		err := fill(s)
 		s.early[plane] = [2]int{first, s.count}
 		return err

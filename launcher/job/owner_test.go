@@ -19,7 +19,6 @@ import (
 	"halorun/internal/storage/remote/remotetest"
 	"halorun/launcher"
 	"halorun/ranks/checkpoint"
-	"halorun/ranks/folder"
 )
 
 func init() { lease.Period = 8 * time.Millisecond }
@@ -31,7 +30,7 @@ func TestFormerHead(t *testing.T) {
 	o := Options{Output: s.Address("out.zarr"), Store: anywhere.Store{Remote: s.Launcher()}, Many: &Many{}}
 	o.setDefaults()
 	r := &run{Options: &o, stop: func(error) {}}
-	f := &folderJob{batch: r.newBatch(o.Output, &conversion{into: t.TempDir()}), stacks: new(folderStacks)}
+	f := &folderJob{batch: r.newBatch(o.Output, &conversion{into: t.TempDir()})}
 	f.drafts = f.newDrafts(nil, nil)
 	if _, err := f.takeLease(ctx, s.Address("job"), "the job", []byte("{}")); err != nil {
 		t.Fatal(err)
@@ -53,8 +52,7 @@ func TestFormerHead(t *testing.T) {
 	how := &storage.Folder{Roots: []string{"root"}, Owns: func(string) bool { return true }, Replace: true}
 	_, replaced := f.drafts.newUpload(ctx, o.Output, storage.Options{Folder: how})
 	_, changed := f.drafts.Draft(ctx, s.Address("a.tif"), [32]byte{2}, storage.Options{Most: 1 << 20})
-	stack, _ := f.newFolderStack(ctx, &folder.Entry{In: filepath.Join(f.into, "missing.tif"), Out: "b.tif"}, "tiff")
-	for i, err := range []error{replaced, changed, upload.Commit(ctx, false), stack.commit(ctx, nil)} {
+	for i, err := range []error{replaced, changed, upload.Commit(ctx, false), f.commit(ctx, nil)} {
 		if !errors.Is(err, lease.ErrLost) {
 			t.Errorf("step %d: %v", i, err)
 		}

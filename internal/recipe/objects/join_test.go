@@ -1,4 +1,4 @@
-package job
+package objects
 
 import (
 	"strings"
@@ -8,7 +8,7 @@ import (
 // The columns of bands stay together, whichever picture comes first.
 func TestUnionOfColumns(t *testing.T) {
 	grey, colour := strings.Fields("centroid_y max_1 map_x"), strings.Fields("centroid_y max_1 mean_2 max_2")
-	for _, got := range [][]string{union(union([]string{"centroid_y"}, grey), colour), union(union([]string{"centroid_y"}, colour), grey)} {
+	for _, got := range [][]string{Union(Union([]string{"centroid_y"}, grey), colour), Union(Union([]string{"centroid_y"}, colour), grey)} {
 		if text := strings.Join(got, " "); text != "centroid_y max_1 mean_2 max_2 map_x" {
 			t.Error(text)
 		}

@@ -24,7 +24,7 @@ import (
 
 // statsFlags returns the flags of run that info has for --stats.
 func statsFlags() (flags []cli.Flag) {
-	names := []string{"threads", "tile-rows", "axes", "series", "page", "input-level", "bands", "nodata", "project", "max-pixels", "timeout", "progress", "quiet", "verbose", "log-format",
+	names := []string{"threads", "tile-rows", "stack", "axes", "series", "page", "input-level", "bands", "nodata", "project", "max-pixels", "timeout", "progress", "quiet", "verbose", "log-format",
 		"skip-unreachable", "heartbeat-timeout", "max-restarts", "on-failure", "spare", "inject", "bind-to", "x", "wdir"}
 	for _, f := range slices.Concat(hostFlags(), clusterFlags(), memoryFlags(), connectFlags(), podFlags()) {
 		names = append(names, f.Names()[0])

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"halorun/internal/testsample"
+	"halorun/internal/teststack"
 )
 
 // runningJob is a job on the head h1.
@@ -151,12 +152,19 @@ func TestClusterChanges(t *testing.T) {
 			l.remove("h1", in)
 			in = dir + "/in/a.tif"
 		}
-		l.must("h1", append([]string{"run", in, l.shared("want." + format)}, faultyOps...)...)
-		args := []string{in, out}
-		if rng.IntN(2) == 0 {
+		want, args, chain := l.shared("want."+format), []string{in, out}, faultyOps
+		switch {
+		case job != tiled && rng.IntN(3) > 0:
+			// Only the last stage of a plane is slow, so a stack needs twice the rows.
+			z := teststack.Zarr{Shape: [4]int{tiles / 40, 5, 123, 99}, Chunk: [4]int{2, 3, 50, 64}}
+			in, out, want = dir+"/a.zarr", dir+"/out/a.ome.tif", l.shared("want.ome.tif")
+			z.Write(t, l.Path("h1", in))
+			args, chain = []string{in, out}, append([]string{"--pyramid", "--block", "32"}, chain...)
+		case rng.IntN(2) == 0:
 			args = []string{"--split-pixels", "1", "--format", format, filepath.Dir(in), filepath.Dir(out)}
 		}
-		c := &churn{rng: rng, evicted: &evicted, faulty: faulty, counts: make(map[string]int), runningJob: l.begin(slices.Concat(args, faultyOps, []string{
+		l.must("h1", append([]string{"run", in, want}, chain...)...)
+		c := &churn{rng: rng, evicted: &evicted, faulty: faulty, counts: make(map[string]int), runningJob: l.begin(slices.Concat(args, chain, []string{
 			"--host", "h1", "--tile-rows", "8", "--inject", "slow:at=compute", "--max-restarts", "100", "--notice-url", "http://127.0.0.1:8000/events",
 			"--on-failure", []string{"replace", "shrink"}[rng.IntN(2)], "--checkpoint", []string{"off", "auto", "1"}[rng.IntN(3)],
 		})...)}
@@ -173,7 +181,7 @@ func TestClusterChanges(t *testing.T) {
 			}
 		}
 		t.Logf("%v: %v in %d epochs; %d restarts, %d tiles redone", args, c.counts, r.Epochs, r.Restarts, redone)
-		if !bytes.Equal(l.read("h1", out), l.read("h1", l.shared("want."+format))) || c.total() == 0 {
+		if !bytes.Equal(l.read("h1", out), l.read("h1", want)) || c.total() == 0 {
 			t.Errorf("other bytes, or no change: %s", &c.stderr)
 		}
 		l.remove("h1", out)

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"halorun/internal/testsample"
+	"halorun/internal/teststack"
 )
 
 // soak is a cluster with random faults.
@@ -24,6 +26,7 @@ type soak struct {
 	cut, off map[string]bool
 	dropped  map[string]bool // hosts that drop packets
 	outage   atomic.Bool     // of the server that has INPUT
+	wants    map[string][]byte
 	counts   map[string]int
 	total    int       // sum of counts
 	most     int       // number of faults, or 0 for no limit
@@ -40,14 +43,14 @@ func (s *soak) over() bool {
 
 // TestSoak runs jobs while random ranks, agents, hosts and launchers are killed, stopped, cut off
 // and powered off. In some jobs, INPUT is on a server that is down now and then, or a host fails every block.
-// Each job must end with the right bytes, at the latest after it is resumed. The
+// About half of the jobs are stacks. Each job must end with the right bytes, at the latest after it is resumed. The
 // test ends after a number of faults, or after HALORUN_SOAK_SECONDS. HALORUN_TEST_SEED repeats the
 // order of faults, but not their exact times.
 func TestSoak(t *testing.T) {
 	t.Parallel()
 	s := &soak{
 		lab: newInstalledLab(t, 5), rng: rand.New(rand.NewPCG(testsample.Seed(t), 0)), cut: make(map[string]bool), off: make(map[string]bool),
-		dropped: make(map[string]bool), counts: make(map[string]int), most: 15,
+		dropped: make(map[string]bool), counts: make(map[string]int), wants: make(map[string][]byte), most: 15,
 	}
 	side, places := 500, []string{"h1,h2,h3:2", "h2,h3,h4", "h1:2,h2:2,h4"}
 	if text := os.Getenv("HALORUN_SOAK_SECONDS"); text != "" {
@@ -63,29 +66,23 @@ func TestSoak(t *testing.T) {
 	s.tile(s.shared("in.ppm"), "/tmp/in.tif")
 	address := s.serve(s.shared("in.ppm"))
 	s.write(s.Path("h2", "/tmp/broken-gpu"), nil, 0o644)
-	chains := [][]string{
-		{"blur:size=1023", "edges:low=20,high=60", "blur:size=1023"},
-		{"blur:size=501", "blur:size=1023", "sharpen"},
+	for name, depth := range map[string]int{"deep.zarr": 2, "flat.zarr": 1} {
+		z := teststack.Zarr{Shape: [4]int{3, 3, side/3 | 1, side/4 | 1}, Chunk: [4]int{depth, depth, side / 16, side / 7}}
+		z.Write(t, s.shared(name))
+		z.Write(t, s.Path("h1", "/tmp/"+name))
 	}
-	wants := make(map[string][]byte)
-	for i, chain := range chains {
-		for _, ext := range []string{"ppm", "png", "tif"} {
-			out := s.shared("want." + ext)
-			s.must("h1", append([]string{"run", "-n", "2", "--checkpoint", "off", s.shared("in.ppm"), out}, chain...)...)
-			wants[fmt.Sprint(i, ext)] = s.read("h1", out)
-		}
-	}
-	jobs, resumed, refused, broken := 0, 0, 0, 0
+	jobs, stacks, resumed, refused, broken := 0, 0, 0, 0, 0
 	for ; !s.over() && !t.Failed(); jobs++ {
-		chain, ext := s.rng.IntN(len(chains)), []string{"ppm", "png", "tif"}[s.rng.IntN(3)]
-		in := []string{s.shared("in.ppm"), "/tmp/in.ppm", "/tmp/in.tif", address}[s.rng.IntN(4)]
-		out := []string{s.shared("out." + ext), "/tmp/out." + ext}[s.rng.IntN(2)]
+		j := s.anyPicture(address)
 		if jobs == 0 { // every soak has compressed files that only the head can open
-			in, out, ext = "/tmp/in.tif", "/tmp/out.png", "png"
+			j.in, j.dir, j.out = "/tmp/in.tif", "/tmp/out", "a.png"
+		} else if s.rng.IntN(2) == 0 {
+			j = s.anyStack()
+			stacks++
 		}
-		ops, hosts := chains[chain], places[s.rng.IntN(len(places))]
+		want, hosts := s.want(j), places[s.rng.IntN(len(places))]
 		if jobs%4 == 1 && strings.Contains(hosts, "h1") { // no fault takes away this healthy host
-			ops = append(slices.Clip(ops), "exec:command=test ! -e /tmp/broken-gpu && exec cat,block=128")
+			j.ops = append(j.ops, "exec:command=test ! -e /tmp/broken-gpu && exec cat,block=128")
 			broken++
 		}
 		mode := []string{"auto", "off", "1", "all"}[s.rng.IntN(4)]
@@ -99,7 +96,8 @@ func TestSoak(t *testing.T) {
 		if s.rng.IntN(4) == 0 {
 			flags = append(flags, "--on-failure", "shrink")
 		}
-		args := append(append([]string{"run"}, flags...), append([]string{in, out}, ops...)...)
+		s.Run("h1", "mkdir", j.dir)
+		args := slices.Concat([]string{"run"}, flags, j.args())
 		for attempt := 0; ; attempt++ {
 			faults := 20 * time.Second
 			if attempt >= 10 { // on a busy machine, hosts may be unreachable for most of the time between faults
@@ -119,28 +117,88 @@ func TestSoak(t *testing.T) {
 			}
 			if mode != "off" {
 				resumed++
-				args = append(append([]string{"run", "--resume"}, flags...), append([]string{in, out}, ops...)...)
+				args = slices.Concat([]string{"run", "--resume"}, flags, j.args())
 			}
 			if attempt == 20 {
 				t.Fatalf("%v: %+v: not even the %dth time", args, e, attempt)
 			}
 		}
-		if !bytes.Equal(s.read("h1", out), wants[fmt.Sprint(chain, ext)]) {
+		if !bytes.Equal(s.results(j), want) {
 			t.Errorf("%v: other bytes", args)
 		}
 		s.calm()
-		s.remove("h1", out)
 		s.mustBeClean("h1", "h2", "h3", "h4", "h5")
 	}
 	var list []string
 	for what, n := range s.counts {
 		list = append(list, fmt.Sprintf("%d × %s", n, what))
 	}
-	t.Logf("%d jobs, %d of them resumed, %d not started at once, %d with a broken host, under %d faults: %s",
-		jobs, resumed, refused, broken, s.total, strings.Join(list, ", "))
+	t.Logf("%d jobs, %d of them stacks, %d resumed, %d not started at once, %d with a broken host, under %d faults: %s",
+		jobs, stacks, resumed, refused, broken, s.total, strings.Join(list, ", "))
 	if s.total == 0 {
 		t.Error("nothing happened")
 	}
+}
+
+// soakJob is what a job of the soak computes.
+type soakJob struct {
+	in, original string // original has the same samples, and all hosts can read it
+	dir, out     string // OUTPUT, and the folder that has it
+	flags, ops   []string
+	table        bool
+}
+
+func (j soakJob) args() []string {
+	args := slices.Concat(j.flags, []string{j.in, filepath.Join(j.dir, j.out)}, j.ops)
+	if j.table {
+		args = append(args, "--table", filepath.Join(j.dir, "a.csv"))
+	}
+	return args
+}
+
+func (s *soak) pick(all ...string) string { return all[s.rng.IntN(len(all))] }
+
+var soakChains = []string{"blur:size=1023 edges:low=20,high=60 blur:size=1023", "blur:size=501 blur:size=1023 sharpen"}
+
+// anyPicture returns a job on one plane, which is also at the address.
+func (s *soak) anyPicture(address string) soakJob {
+	return soakJob{
+		in: s.pick(s.shared("in.ppm"), "/tmp/in.ppm", "/tmp/in.tif", address), original: s.shared("in.ppm"),
+		dir: s.pick(s.shared("out"), "/tmp/out"), out: s.pick("a.ppm", "a.png", "a.tif"), ops: strings.Fields(s.pick(soakChains...)),
+	}
+}
+
+// anyStack returns a job on a stack. Ranks share some planes of one with flat chunks.
+func (s *soak) anyStack() soakJob {
+	name := s.pick("deep.zarr", "deep.zarr", "flat.zarr")
+	chain := s.pick(soakChains[0], soakChains[1], "blur:size=9 sharpen", "rotate:angle=90 blur:size=1023", "median:size=15 otsu components")
+	written := strings.Fields(s.pick("a.ome.zarr --block 64", "a.ome.tif --block 64 --pyramid", "a.tif --page all", "a.npy"))
+	return soakJob{
+		in: s.pick(s.shared(name), "/tmp/"+name), original: s.shared(name), dir: s.pick(s.shared("out"), "/tmp/out"), out: written[0],
+		flags: append(written[1:], "--split-pixels", "1000"), ops: strings.Fields(chain), table: strings.HasSuffix(chain, "components"),
+	}
+}
+
+// want returns the results of a job without faults.
+func (s *soak) want(j soakJob) []byte {
+	j.in, j.dir = j.original, s.shared("want")
+	key := fmt.Sprint(j)
+	if s.wants[key] == nil {
+		s.Run("h1", "mkdir", j.dir)
+		s.must("h1", append([]string{"run", "--quiet", "-n", "1", "--threads", "2", "--checkpoint", "off"}, j.args()...)...)
+		s.wants[key] = s.results(j)
+	}
+	return s.wants[key]
+}
+
+// results returns the bytes of OUTPUT and the table, and removes them.
+func (s *soak) results(j soakJob) []byte {
+	all := teststack.Content(s.t, s.Path("h1", filepath.Join(j.dir, j.out)))
+	if j.table {
+		all = append(all, s.read("h1", filepath.Join(j.dir, "a.csv"))...)
+	}
+	s.Run("h1", "rm", "-r", j.dir)
+	return all
 }
 
 // serve serves a file from the head, except during an outage, and returns its URL.

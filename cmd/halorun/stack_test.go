@@ -29,8 +29,11 @@ func TestStackInOneFile(t *testing.T) {
 		status, _, _, stderr := e.run(append(append([]string{"run", "-n", ranks, "--page", "all"}, flags...), "in.tif", output, "resize:width=50%")...)
 		return status, stderr
 	}
-	if status, stderr := run("1", "one.tif"); status != 0 {
+	if status, stderr := run("2", "one.tif", "--pictures-log", "log"); status != 0 {
 		t.Fatal(stderr)
+	}
+	if log, _ := os.ReadFile(filepath.Join(e.dir, "log")); bytes.Count(log, []byte(`"state":"done"`)) != 2 || !bytes.Contains(log, []byte(`"page":2`)) {
+		t.Errorf("the log lacks a page: %s", log)
 	}
 	want, _ := os.ReadFile(filepath.Join(e.dir, "one.tif"))
 	if d, err := tiff.Describe(bytes.NewReader(want), int64(len(want))); err != nil || d.Pages != 2 || d.Meta.PixelSize().X != 1 || !bytes.Contains(want, []byte(`SizeZ="2"`)) {

@@ -131,6 +131,9 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []s
 		}
 		notices = append(notices, "palette dropped: "+Named(o.Format).Title+" cannot hold "+what+"; the samples are its indexes; option depth=8 gives the colours")
 	}
+	if in.Format == "npy" && o.Format == "npy" { // its only description is made from option axes
+		m.EXIF = nil
+	}
 	o.Meta, lost = o.writes().Meta.Carried(Named(o.Format).Title, colours, m)
 	return append(notices, lost...)
 }

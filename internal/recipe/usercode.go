@@ -32,7 +32,8 @@ func (c Caller) blame(err error) error {
 		return err
 	}
 	e.Text = fmt.Sprintf("page %d: %s", c.Page, e.Text)
-	if line, _, _ := strings.Cut(e.Text, "\n"); e.Differs {
+	if e.Differs {
+		line, _, _ := strings.Cut(e.Text, "\n")
 		return &raster.InputError{Name: c.Name, Err: errors.New(line)}
 	}
 	return err

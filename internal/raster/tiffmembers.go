@@ -52,7 +52,7 @@ func newTIFFMembers(f file, root *tiff.Source, files *tiffFiles) *tiffMembers {
 			return root.Contents(), nil
 		}
 		text, err := readOMEXML(files.XML, m.options)
-		return metadata.ReadContents(text, 0, func(int) int { return 1 }), err
+		return contentsOfXML(text), err
 	})
 	return m
 }
@@ -103,7 +103,7 @@ func (m *tiffMembers) use() (done func()) {
 	})
 }
 
-// trim closes the files that are too many. m.mu must be held.
+// trim closes the least recently used files beyond the limit. m.mu must be held.
 func (m *tiffMembers) trim() {
 	excess := len(m.open)
 	if m.users > 0 {

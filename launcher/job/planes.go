@@ -21,7 +21,8 @@ import (
 // shownOps returns the operations of a stack as users see them.
 func (o *Options) shownOps(p *recipe.Picture) []string {
 	r := o.Recipe
-	if r.Ops, r.Format = p.Ops, p.Output.Format; r.Read.Scale == nil {
+	r.Ops, r.Format = p.Ops, p.Output.Format
+	if r.Read.Scale == nil {
 		r.Read.Depth = cmp.Or(r.Read.Depth, raster.DepthKeep)
 	}
 	return r.Shown()
@@ -64,7 +65,9 @@ func (r *run) reportPlanes(s *recipe.Stack, log *picturesLog, failure error) err
 		line := &folder.Record{In: input, Page: s.Input.Page(plane), State: folder.Done, Width: in.Width, Height: in.Height}
 		for _, p := range r.report.processes {
 			line.Seconds += p.PlaneSeconds[plane]
-			line.Bytes = max(line.Bytes, p.PlaneBytes[plane])
+			if plane < len(p.PlaneBytes) { // only a head has them
+				line.Bytes = p.PlaneBytes[plane]
+			}
 			if p.Finished.Has(one) {
 				line.Rank = p.rank
 			}
@@ -108,7 +111,7 @@ func failureKind(err error) string {
 // stackNotices returns what the head has found while it described a stack.
 func (r *Report) stackNotices() (all []string) {
 	for _, p := range r.processes {
-		all = append(all, slices.DeleteFunc(p.Notices, func(n string) bool { return slices.Contains(all, n) })...)
+		all = append(all, slices.DeleteFunc(slices.Clone(p.Notices), func(n string) bool { return slices.Contains(all, n) })...)
 	}
 	return all
 }

@@ -92,7 +92,8 @@ func (r Recipe) namesAxes() bool { return r.Read.Axes != "" || r.Read.Along != "
 func (r Recipe) planes() (planes string, whole bool) {
 	o := r.Read
 	compression, _, _ := strings.Cut(r.Compression, ":")
-	whole = raster.Output{Format: r.Format, Tiling: r.Tiling, Compression: compression}.InChunks() || r.Format != "tiff"
+	whole = raster.Output{Format: r.Format, Tiling: r.Tiling, Compression: compression}.InChunks() || r.Format != "tiff" && o.Project == ""
+	whole = whole && raster.Named(r.Format).Writes.Stacks
 	asked := o.Project != "" || o.LastPage > 0 || o.Series > 0 || r.namesAxes()
 	if o.Planes == "" && (whole || asked) && raster.Named(r.Format).Writes.Stacks && (o.Geometry == nil || o.Along != "") && (o.Page == 0 || o.LastPage > 0) {
 		return raster.MainPlanes, whole

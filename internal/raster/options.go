@@ -65,6 +65,8 @@ type Options struct {
 	Whole bool `json:"-"`
 	// OneSeries says that the result cannot hold several series. A Zarr whose first one is a plane then gives that.
 	OneSeries bool `json:"-"`
+	// MaxForms limits the length of StackInfo.Forms, each of which costs time and memory; 0 is no limit.
+	MaxForms int `json:"-"`
 	// Known is Info.Stack of another opening with the same options, and Index is its Arrangement.Index. Both may be nil.
 	Known *StackInfo `json:"-"`
 	Index []byte     `json:"-"`

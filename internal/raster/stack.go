@@ -3,6 +3,7 @@ package raster
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -137,6 +138,9 @@ func (r *Reader) formKey() formKey {
 	return key
 }
 
+// ErrForms says that a stack exceeds Options.MaxForms.
+var ErrForms = errors.New("the pages have too many different sizes or types")
+
 // survey finds the forms of all planes.
 func (s *Stack) survey(first *Reader) (err error) {
 	a := s.source.arrangement()
@@ -153,6 +157,9 @@ func (s *Stack) survey(first *Reader) (err error) {
 		defer r.release()
 		key := r.formKey()
 		form, ok := known[key]
+		if !ok && len(s.Forms) == s.options.MaxForms {
+			return ErrForms
+		}
 		if !ok {
 			if r, err = s.open(plane, false); err != nil {
 				return fmt.Errorf("page %d: %w", s.Page(plane), err)

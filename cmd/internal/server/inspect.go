@@ -61,6 +61,9 @@ func (o *order) inspectAll(ctx context.Context, path, name string, sum []byte) (
 	return e, err
 }
 
+// maxForms limits the different pages of a stack. A small file could have millions, and each takes kilobytes to describe.
+const maxForms = 4096
+
 // inspectOps is like inspect for the operations that ops makes of the chain.
 func (o *order) inspectOps(ctx context.Context, path, name string, sum []byte, ops func(kernels.Chain) []string) (e estimate, err error) {
 	f, err := local.Open(ctx, path)
@@ -80,6 +83,7 @@ func (o *order) inspectOps(ctx context.Context, path, name string, sum []byte, o
 		Memory: math.MaxInt64, // only a rank knows how much it has
 	}
 	job.Ops, job.Format, job.Read = ops(chain), e.format, job.Read.Unmeasured()
+	job.Read.MaxForms = maxForms
 	p, err := job.Inspect(ctx, f)
 	if err != nil {
 		return e, o.refusal(err, path, name)
@@ -118,6 +122,9 @@ func (o *order) formats(f storage.File) (from, to string, err error) {
 func (o *order) refusal(err error, path, name string) error {
 	if wrong := new(option.Error); errors.As(err, new(*raster.SizeError)) || errors.As(err, &wrong) && wrong.Name == "max-pixels" {
 		return tooManyPixels(name, o.Read.MaxPixels)
+	}
+	if errors.Is(err, raster.ErrForms) {
+		return exceeded(http.StatusRequestEntityTooLarge, "pages", 0, "%s: the pages have more than %d different sizes or types; choose some with parameter page=N-M", name, maxForms)
 	}
 	if errors.As(err, new(*raster.InputError)) || errors.Is(err, raster.ErrStack) {
 		reason := strings.ReplaceAll(strings.TrimPrefix(err.Error(), name+": "), path, "the picture")

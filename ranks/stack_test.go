@@ -1,6 +1,7 @@
 package ranks_test
 
 import (
+	"bytes"
 	"math/rand/v2"
 	"testing"
 
@@ -8,6 +9,7 @@ import (
 	"halorun/internal/raster/links"
 	"halorun/internal/recipe"
 	"halorun/internal/storage/local"
+	"halorun/internal/testsample"
 	"halorun/internal/teststack"
 	"halorun/ranks"
 )
@@ -50,5 +52,21 @@ func TestSharedPlaneKeepsItsStages(t *testing.T) {
 	}
 	if want := int64(planes * height * stages); tiles != want {
 		t.Errorf("%d tiles were computed, want %d", tiles, want)
+	}
+}
+
+// Each chunk is decoded once, whatever its depth and the ranks.
+func TestEachChunkOfAStackIsDecodedOnce(t *testing.T) {
+	t.Parallel()
+	rng := rand.New(rand.NewPCG(uint64(testsample.Seed(t)), 49))
+	for _, ops := range [][]string{nil, {"blur:size=9"}, {"otsu"}, {"rotate:angle=90", "median"}} {
+		z := teststack.Any(rng, 30, 139)
+		job := ranks.Job{Input: stackFile(t, z), Recipe: recipe.Recipe{Ops: ops, Format: "ome-tiff", Tiling: raster.Tiling{Block: 16}}, Large: 1 << 40}
+		s := setup{size: 2 + rng.IntN(3), threads: 1 + rng.IntN(2), hosts: rng.IntN(2), private: rng.IntN(2) == 0}
+		s.reports = make([]*ranks.Report, s.members())
+		got, all := run(t, job, s), int64(z.Shape[0]*z.Shape[1]*z.Shape[2]*z.Shape[3])
+		if same := bytes.Equal(got, run(t, job, setup{size: 1})); !same || s.decoded() != all {
+			t.Errorf("%+v, %s, %+v: same bytes: %v; %d pixels decoded, want %d", z, ops, s, same, s.decoded(), all)
+		}
 	}
 }

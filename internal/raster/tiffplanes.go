@@ -126,7 +126,7 @@ func (s *tiffSource) arrangePages(o Options) (err error) {
 		if a.Count, notice, err = s.pages.MainPages(); notice != "" {
 			a.Notices = append(a.Notices, notice)
 		}
-	case needsWhole(o):
+	case needsWhole(o), o.Series > 0, o.Project != "" && !projectsOwnZ(o): // as in joins
 		err = s.pages.CheckWhole()
 	case !projectsOwnZ(o):
 		if err := s.pages.CheckPlanes(); err != nil {

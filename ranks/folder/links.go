@@ -52,7 +52,11 @@ func Open(ctx context.Context, s anywhere.Store, path string) (storage.File, err
 // mayJoin reports whether the name of a picture is that of an OME-TIFF, and its output may need further files.
 func (c *Catalog) mayJoin(path string) bool {
 	_, ext := raster.SplitName(path, true)
-	return c.Reading != nil && raster.Named("ome-tiff").Fits(strings.TrimPrefix(ext, ".")) && c.Reading(path).Planes != ""
+	if c.Reading == nil || !raster.Named("ome-tiff").Fits(strings.TrimPrefix(ext, ".")) {
+		return false
+	}
+	o := c.Reading(path)
+	return o.Planes != "" || o.HasViews()
 }
 
 // joins returns Entry.Joins.

@@ -83,7 +83,14 @@ func (r *run) planIndex(ctx context.Context) (*ManyPlan, error) {
 	if _, err := x.prepare(ctx); err != nil {
 		return nil, err
 	}
-	return x.file.plan(ctx, x.batch, x)
+	p, err := x.plan(ctx, x)
+	if err != nil {
+		return nil, err
+	}
+	for i := range p.Outputs {
+		p.Outputs[i].Output = x.file.name()
+	}
+	return p, nil
 }
 
 // newIndexJob makes the features the outputs of the pictures.
@@ -92,7 +99,7 @@ func (r *run) newIndexJob() (*indexJob, error) {
 	if err != nil {
 		return nil, err
 	}
-	file := r.newOneFile(true)
+	file := &oneFile{run: r, place: r.placeOf(r.Output)}
 	if err := file.place.chooseWork(file, output); err != nil {
 		return nil, err
 	}
@@ -290,7 +297,7 @@ func (x *indexJob) write(ctx context.Context) error {
 	if x.update != nil {
 		unchanged.Tag = x.update.old.Tag
 	}
-	err := x.file.place.write(ctx, x.file, x.drafts, "", unchanged, func(f *os.File) error { return x.content.Write(ctx, f, x.Output) })
+	err := x.file.place.write(ctx, x.file, x.drafts, unchanged, func(f *os.File) error { return x.content.Write(ctx, f, x.Output) })
 	if errors.Is(err, remote.ErrCondition) {
 		return mistake("", "another job has written %s meanwhile; update it again", x.Output)
 	} else if err != nil {

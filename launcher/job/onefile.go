@@ -17,20 +17,14 @@ import (
 	"halorun/ranks/sink"
 )
 
-// oneFile is an OUTPUT that the launcher makes from the results of all pictures, which ranks write to a work folder.
+// oneFile is the OUTPUT of an index. The launcher makes it from the results that ranks write to a work folder.
 type oneFile struct {
 	*run
-	place   outputPlace
-	dir     storage.WorkFolder
-	key     string // stands for OUTPUT in the job's ID
-	work    *local.Work
-	durable bool // writing waits until OUTPUT is on the disk
-	over    bool // resuming the job would be useless, even if it fails
-}
-
-// newOneFile returns a oneFile that has no work folder yet.
-func (r *run) newOneFile(durable bool) *oneFile {
-	return &oneFile{run: r, place: r.placeOf(r.Output), durable: durable}
+	place outputPlace
+	dir   storage.WorkFolder
+	key   string // stands for OUTPUT in the job's ID
+	work  *local.Work
+	over  bool // resuming the job would be useless, even if it fails
 }
 
 // hashedName returns a short file name that stands for a path.
@@ -42,10 +36,8 @@ func hashedName(path string) string {
 // lock keeps other jobs from writing OUTPUT, until unlock is called. At an address, that holds only for the jobs
 // of this user on this machine.
 func (f *oneFile) lock(ctx context.Context) (err error) {
-	if f.FolderFormat() == "" { // prepare checks a folder
-		if err := f.Store.CheckWrite(ctx, f.Output, nil); err != nil {
-			return cmp.Or(context.Cause(ctx), f.outputError(err))
-		}
+	if err := f.Store.CheckWrite(ctx, f.Output, nil); err != nil {
+		return cmp.Or(context.Cause(ctx), f.outputError(err))
 	}
 	f.work, err = local.OpenWork(f.dir)
 	switch {
@@ -79,18 +71,6 @@ func (f *oneFile) worthResuming(err error) error {
 // name returns the output that the user sees for each picture.
 func (f *oneFile) name() string { return filepath.Base(f.Output) }
 
-// plan is batch.plan for pictures that become parts of f.
-func (f *oneFile) plan(ctx context.Context, b *batch, s selector) (*ManyPlan, error) {
-	p, err := b.plan(ctx, s)
-	if err != nil {
-		return nil, err
-	}
-	for i := range p.Outputs {
-		p.Outputs[i].Output = f.name()
-	}
-	return p, nil
-}
-
 // chooseWork puts the work folder beside OUTPUT.
 func (r diskOutput) chooseWork(f *oneFile, _ string) (err error) {
 	if f.dir, err = f.Store.WorkFolder(f.Output, f.Scratch); err != nil {
@@ -102,7 +82,7 @@ func (r diskOutput) chooseWork(f *oneFile, _ string) (err error) {
 
 func (r diskOutput) workError(err error) error { return &sink.Error{Name: r.Output, Err: err} }
 
-func (diskOutput) write(ctx context.Context, f *oneFile, _ *drafts, _ string, _ remote.Condition, content func(*os.File) error) error {
+func (diskOutput) write(ctx context.Context, f *oneFile, _ *drafts, _ remote.Condition, content func(*os.File) error) error {
 	temp := filepath.Join(f.dir.Path, "whole")
 	_ = os.Remove(temp) // of a job that was killed
 	pending, err := files.NewPendingAt(f.Output, temp)
@@ -114,7 +94,7 @@ func (diskOutput) write(ctx context.Context, f *oneFile, _ *drafts, _ string, _ 
 	if err != nil {
 		return err
 	}
-	if err = content(file); err == nil && f.durable {
+	if err = content(file); err == nil {
 		err = file.Sync()
 	}
 	if err := cmp.Or(err, file.Close()); err != nil {
@@ -127,8 +107,5 @@ func (diskOutput) write(ctx context.Context, f *oneFile, _ *drafts, _ string, _ 
 		return err
 	}
 	f.over = true
-	if !f.durable {
-		return nil
-	}
 	return pending.Sync()
 }

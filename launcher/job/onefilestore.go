@@ -38,7 +38,7 @@ func (d *drafts) newUpload(ctx context.Context, address string, o storage.Option
 	return d.Draft(ctx, address, sha256.Sum256([]byte(NewID())), o)
 }
 
-func (storedOutput) write(ctx context.Context, f *oneFile, d *drafts, mediaType string, c remote.Condition, content func(*os.File) error) error {
+func (storedOutput) write(ctx context.Context, f *oneFile, d *drafts, c remote.Condition, content func(*os.File) error) error {
 	file, err := scratch.In(f.dir.Path)()
 	if err != nil {
 		return err
@@ -56,7 +56,7 @@ func (storedOutput) write(ctx context.Context, f *oneFile, d *drafts, mediaType 
 			_, err = f.Store.Remote.Put(ctx, f.Output, size, storage.Section(file, 0, size), c)
 		}
 	} else {
-		err = f.uploadParts(ctx, d, file, storage.Options{Size: size, Most: size + 1, Type: mediaType}, c)
+		err = f.uploadParts(ctx, d, file, storage.Options{Size: size, Most: size + 1}, c)
 	}
 	f.over = err == nil
 	return err

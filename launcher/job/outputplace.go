@@ -30,8 +30,8 @@ type outputPlace interface {
 	chooseWork(f *oneFile, output string) error
 	// workError returns the job's error if the work folder cannot be opened.
 	workError(error) error
-	// write replaces OUTPUT atomically. The media type and the condition are for a store.
-	write(ctx context.Context, f *oneFile, d *drafts, mediaType string, c remote.Condition, content func(*os.File) error) error
+	// write replaces OUTPUT atomically. The condition is for a store.
+	write(ctx context.Context, f *oneFile, d *drafts, c remote.Condition, content func(*os.File) error) error
 }
 
 type (

@@ -1,0 +1,95 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"halorun/internal/teststack"
+)
+
+// hostUsage is what a job takes of its hosts.
+type hostUsage struct {
+	cpu  []float64 // seconds of all processes, by host
+	sent float64   // bytes of the head's network card
+}
+
+// addUsage adds to u what the hosts have used so far, times a factor.
+func (l *lab) addUsage(u *hostUsage, factor float64) {
+	add := func(to *float64, text string, unit float64) {
+		n, err := strconv.ParseFloat(text, 64)
+		if err != nil {
+			l.t.Fatal(err)
+		}
+		*to += factor * n * unit
+	}
+	for i := range u.cpu {
+		host := fmt.Sprint("h", i+1)
+		l.mustBeClean(host)
+		for _, pid := range l.Pids(host) {
+			stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+			if err != nil {
+				continue // its parent has its time
+			}
+			for _, ticks := range strings.Fields(string(stat[bytes.LastIndexByte(stat, ')'):]))[12:16] { // utime to cstime
+				add(&u.cpu[i], ticks, 0.01)
+			}
+		}
+	}
+	_, card, _ := strings.Cut(l.Run("h1", "cat", "/proc/net/dev"), "eth0:")
+	add(&u.sent, strings.Fields(card)[8], 1)
+}
+
+// usageOf runs a job on the first hosts. It leaves out what a tiny job takes.
+func (l *lab) usageOf(hosts int, args ...string) hostUsage {
+	names := make([]string, hosts)
+	for i := range names {
+		names[i] = fmt.Sprint("h", i+1)
+	}
+	u := hostUsage{cpu: make([]float64, hosts)}
+	run := func(factor float64, args ...string) {
+		l.addUsage(&u, -factor)
+		cmd := l.Command("h1", l.exe, append([]string{"run", "--quiet", "--threads", "1", "--host", strings.Join(names, ",")}, args...)...)
+		if out, err := cmd.CombinedOutput(); err != nil {
+			l.t.Fatalf("%v: %s", err, out)
+		}
+		u.cpu[0] += factor * (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds()
+		l.addUsage(&u, factor)
+	}
+	l.write(l.shared("tiny.ppm"), picture(64, 64, 3), 0o644)
+	run(-1, l.shared("tiny.ppm"), l.shared("tiny-out.ppm"), "invert")
+	run(1, args...)
+	return u
+}
+
+// BenchmarkStackHosts blurs the Zarr HALORUN_BENCH_STACK on 4 hosts of which only the head has the files, and on 8 hosts
+// that share them. The ceiling is the CPU time of one host, divided by that of the busiest one.
+func BenchmarkStackHosts(b *testing.B) {
+	in := os.Getenv("HALORUN_BENCH_STACK")
+	if in == "" {
+		b.Skip("only 'make benchmarks' sets HALORUN_BENCH_STACK")
+	}
+	l := newInstalledLab(b, 8)
+	for hosts, dir := range map[int]string{4: "/tmp", 8: l.Dir} {
+		if err := os.CopyFS(l.Path("h1", dir+"/in.zarr"), os.DirFS(in)); err != nil {
+			b.Fatal(err)
+		}
+		job := func(hosts int) (hostUsage, []byte) {
+			u := l.usageOf(hosts, "--compression", "zstd:3", dir+"/in.zarr", dir+"/out.zarr", "blur:size=5,sigma=1")
+			defer l.Run("h1", "rm", "-r", dir+"/out.zarr")
+			return u, teststack.Content(b, l.Path("h1", dir+"/out.zarr"))
+		}
+		one, want := job(1)
+		all, got := job(hosts)
+		if !bytes.Equal(got, want) {
+			b.Errorf("%d hosts give other bytes than one", hosts)
+		}
+		b.Logf("CPU seconds of one host: %.2f; of %d: %.2f", one.cpu, hosts, all.cpu)
+		b.ReportMetric(one.cpu[0]/slices.Max(all.cpu), fmt.Sprint("ceiling/", hosts))
+		b.ReportMetric(all.sent/float64(len(teststack.Content(b, in))), fmt.Sprint("sent/", hosts))
+	}
+}

@@ -74,7 +74,7 @@ func (r *Rank) chooseSubject(out *plan.Output, claims []claim, keep bool) {
 	case keep:
 	case begun >= 0:
 		r.turnTo(subject{picture: s.Plane(claims[begun].Plane), plane: claims[begun].Plane})
-	case len(left) > 0 && r.sharesPlane(s.Plane(left[0].Plane), planes.Len()):
+	case len(left) > 0 && !s.HasPageFile(left[0].Plane) && r.sharesPlane(s.Plane(left[0].Plane), planes.Len()):
 		r.turnTo(subject{picture: s.Plane(left[0].Plane), plane: left[0].Plane})
 	default:
 		r.turnTo(subject{picture: r.image.Tall(), plane: plan.AllPlanes})
@@ -95,6 +95,9 @@ func (r *Rank) chooseSubject(out *plan.Output, claims []claim, keep bool) {
 func (r *Rank) sharesPlane(p *recipe.Picture, left int) bool {
 	if strip := r.image.Stack.Strip; p.Streams() || !p.Direct || strip != nil && strip.Depth > 1 {
 		return false
+	}
+	if series := r.image.Stack.Input.Series; p.HasTable() && (len(series) != 1 || series[0].Guessed) {
+		return false // planes may have scales of their own, which only their lane reads
 	}
 	workers := r.world.Staying() * r.job.lanes()
 	large := int64(p.Input.Width)*int64(p.Input.Height) > r.job.Large
@@ -124,7 +127,7 @@ func (r *Rank) turnTo(s subject) {
 func (r *Rank) caller() recipe.Caller {
 	c := r.job.Caller
 	if s := r.image.Stack; s != nil {
-		c.Page = s.Input.Page(r.plane)
+		c.Page, c.InStack = s.Input.Page(r.plane), true
 	}
 	return c
 }

@@ -34,6 +34,9 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	if err := kernels.PathError(); err != nil {
 		return nil, err
 	}
+	if q.namesAxes() && q.Read.Nodata == "" {
+		info.Notices = slices.DeleteFunc(slices.Clone(info.Notices), func(text string) bool { return text == samples.NoneMissing })
+	}
 	if info.Stack != nil {
 		return q.describeStack(info)
 	}
@@ -66,6 +69,9 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	stages := []kernels.Stage{{In: in, Out: in, InPixel: pixel, OutPixel: pixel}} // without operations one stage copies the rows
 	if q.Stats {
 		stages = kernels.SurveyStages(in, pixel)
+		if j := info.Joined; j != nil {
+			stages = kernels.SurveyGroups(in, pixel, j.Channels, j.Rows())
+		}
 		info.Notices = slices.DeleteFunc(slices.Clone(info.Notices), func(text string) bool {
 			return text == samples.NoneMissing || strings.HasPrefix(text, samples.MaskApplied)
 		})

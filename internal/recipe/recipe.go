@@ -35,6 +35,8 @@ type Recipe struct {
 	Crops [][]string `json:"crops,omitempty"`
 	// Results are those of TryAll.
 	Results []Kind `json:"results,omitempty"`
+	// PageFiles is nil unless the job continues a stack of version 1327e39.
+	PageFiles *PageFiles `json:"page_files,omitempty"`
 }
 
 // Check returns an error if a format is chosen and the other settings do not suit it.
@@ -90,7 +92,8 @@ func (r Recipe) namesAxes() bool { return r.Read.Axes != "" || r.Read.Along != "
 func (r Recipe) planes() (planes string, whole bool) {
 	o := r.Read
 	compression, _, _ := strings.Cut(r.Compression, ":")
-	whole = raster.Output{Format: r.Format, Tiling: r.Tiling, Compression: compression}.InChunks() || r.Format != "tiff"
+	whole = raster.Output{Format: r.Format, Tiling: r.Tiling, Compression: compression}.InChunks() || r.Format != "tiff" && o.Project == ""
+	whole = whole && raster.Named(r.Format).Writes.Stacks
 	asked := o.Project != "" || o.LastPage > 0 || o.Series > 0 || r.namesAxes()
 	if o.Planes == "" && (whole || asked) && raster.Named(r.Format).Writes.Stacks && (o.Geometry == nil || o.Along != "") && (o.Page == 0 || o.LastPage > 0) {
 		return raster.MainPlanes, whole
@@ -134,11 +137,11 @@ func (r Recipe) Reading() raster.Options {
 	o.Planes, o.Whole = r.planes()
 	o.OneSeries = r.Format == "npy"
 	if r.namesAxes() && !o.KeepsAll && r.holder() != "jpeg" {
-		o.Nodata = cmp.Or(o.Nodata, raster.NodataFile)
+		o.Nodata = cmp.Or(o.Nodata, raster.NodataFile) // Describe drops the notice if the file has none
 	}
 	o.Keeps = o.Keeps || o.KeepsAll && r.holder() != "jpeg" || o.Nodata != "" || o.Project != "" || kernels.KeepsDepth(r.Ops)
-	o.Indexes = o.Indexes || o.Classes || (o.Keeps || o.Depth == raster.DepthKeep) && r.keepsIndexes()
-	o.Measures, o.Averages = r.Stats, r.Filter == pyramid.Average
+	o.Indexes = o.Indexes || o.Classes || (o.Keeps || o.Depth == raster.DepthKeep || o.Planes != "") && r.keepsIndexes()
+	o.Measures, o.Joins, o.Averages = r.Stats, r.Stats, r.Filter == pyramid.Average
 	chain, _ := kernels.Parse(r.Ops) // Describe reports the error
 	o.Picks = chain.KeepsIndexes() || o.Classes
 	o.Apart = o.Apart && chain.UserCode() == nil // the stages, and so the checkpoints, must suit any number of ranks

@@ -23,7 +23,8 @@ type Stack struct {
 	Strip *raster.Numbering // nil if each plane is read by itself
 	Out   *cascade.Planes
 
-	form []int // by plane; nil if there is one
+	form      []int      // by plane; nil if there is one
+	pageFiles *PageFiles // may be nil
 }
 
 // Plane returns the Picture of a plane. Its metadata may be those of another one.
@@ -114,7 +115,7 @@ func (q Request) describeStack(info raster.Info) (*Picture, error) {
 
 // describeForms describes each form of the input, once for each way in which it is trimmed.
 func (q Request) describeForms(in *raster.StackInfo) (*Stack, error) {
-	s, kinds := &Stack{Input: in}, kindsOf(in)
+	s, kinds := &Stack{Input: in, pageFiles: q.PageFiles}, kindsOf(in)
 	type variant struct {
 		form  int
 		crops string
@@ -177,7 +178,8 @@ func (s *Stack) order() {
 	forms := make(map[*Picture]regions.Form)
 	for i, p := range s.Forms {
 		f := regions.Form{Height: p.Output.Height, RowBytes: p.Output.Width * p.Output.PixelBytes(), Step: p.Output.Height}
-		if chunk := s.Out.Forms[i].Chunk.Height; p.Streams() {
+		if p.Streams() {
+			chunk := s.Out.Forms[i].Chunk.Height
 			// Each turn computes its halo again.
 			f.Step = min(f.Step, (max(leastTurn, 8*tilesize.Halo(p.Stages[0]))+chunk-1)/chunk*chunk)
 		}

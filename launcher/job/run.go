@@ -96,9 +96,10 @@ func (r *run) picture(ctx context.Context) error {
 		}
 	}
 	if record != nil {
-		record.runsCode = r.code != nil
+		record.runsCode, record.eager = r.code != nil, p.Stack != nil
 	}
 	in := p.Input
+	in.Height = int(p.Pixels() / int64(in.Width)) // of all planes
 	r.Board.Describe(r.report.Job, observe.Picture{Width: in.Width, Height: in.Height, Channels: in.Channels}, kernels.Record(r.report.Ops))
 	p.job.Checkpoint = record.checkpoint(NewID())
 	return r.make(ctx, p, record)
@@ -120,6 +121,9 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 		}
 		defer log.close()
 		defer func() { err = cmp.Or(err, r.reportPlanes(p.Stack, log, err)) }()
+	}
+	if err := r.adoptPages(ctx, p, record); err != nil {
+		return err
 	}
 	if out, err = r.openOutput(ctx, p, record); err != nil {
 		out = new(output)

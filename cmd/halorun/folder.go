@@ -143,7 +143,7 @@ func (o *runOptions) parseList(c *cli.Context, m *job.Many) (err error) {
 // pictures that the user has given, or "".
 func (o *runOptions) parseOne(c *cli.Context, all bool, given string) error {
 	if all {
-		o.Read.Planes = raster.AllPlanes
+		o.Read.Planes, o.AlwaysStack = raster.AllPlanes, given != ""
 	}
 	if given == "" {
 		return nil

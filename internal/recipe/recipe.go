@@ -30,6 +30,9 @@ type Recipe struct {
 	// kernels.Chain.Meant, and the settings of Mean. It is in no key.
 	Meant []string `json:"meant,omitempty"`
 
+	// AlwaysStack makes a projection of raster.AllPlanes a stack even if one plane is left, so that it is counted.
+	AlwaysStack bool `json:"always_stack,omitempty"`
+
 	// The rest is found out for one input, and is in no key.
 	// Crops has for each plane of a stack the crops that replace the operations trim.
 	Crops [][]string `json:"crops,omitempty"`
@@ -98,7 +101,7 @@ func (r Recipe) planes() (planes string, whole bool) {
 	if o.Planes == "" && (whole || asked) && raster.Named(r.Format).Writes.Stacks && (o.Geometry == nil || o.Along != "") && (o.Page == 0 || o.LastPage > 0) {
 		return raster.MainPlanes, whole
 	}
-	if o.Planes != "" && o.Project != "" { // a single result is an ordinary picture
+	if o.Planes != "" && o.Project != "" && !r.AlwaysStack { // a single result is an ordinary picture
 		return raster.MainPlanes, whole
 	}
 	return o.Planes, whole

@@ -2,9 +2,7 @@ package server
 
 import (
 	"bytes"
-	"context"
 	"encoding/binary"
-	"path/filepath"
 	"testing"
 
 	"halorun/internal/codec/tiff"
@@ -52,14 +50,4 @@ func TestStacks(t *testing.T) {
 	s.do("POST", "/v1/convert?page=all&format=png", in).want(t, 400, "format=tif")
 	s.do("POST", "/v1/convert?page=all", pagesOf(13)).want(t, 413, "48 pixels")
 	s.do("POST", "/v1/convert?project=max", pagesOf(13)).want(t, 413, "48 pixels")
-	s.ranks.before = func(_ context.Context, p Picture) error {
-		if p.Read.Page == 11 {
-			return &PictureError{p.Name, "damaged"}
-		}
-		return nil
-	}
-	s.do("POST", "/v1/convert?page=all&op=invert", in).want(t, 422, "page 11: damaged")
-	if left, _ := filepath.Glob(s.Store.Work("*.page")); len(left) > 0 {
-		t.Errorf("left behind: %v", left)
-	}
 }

@@ -68,7 +68,7 @@ func (c manyCode) run(in, out, format string, size int, many *job.Many) (string,
 // ones stop no other.
 func TestFolderWithCode(t *testing.T) {
 	c := newManyCode(t)
-	for name, side := range map[string]int{"a": 40, "b": 41, "c": 42, "large": 100, "odd": 10, "bad1": 30, "bad2": 101} {
+	for name, side := range map[string]int{"a": 40, "b": 41, "c": 42, "large": 100, "odd": 10, "odd2": 99, "bad1": 30, "bad2": 101} {
 		b, _ := os.ReadFile(picture(t, side, side+1))
 		c.write("in/"+name+".ppm", b)
 	}

@@ -39,6 +39,11 @@
 // half of Job.Memory; small pictures keep the other lane and half. A rank with one lane computes
 // both at a time.
 //
+// # Stacks
+//
+// A stack is one picture, small or large by the pixels of all its planes. An OME-TIFF in several files is one
+// picture, too: the first of its files in the list stands for all (links.go).
+//
 // # Files
 //
 // A member on the Dispatcher's host opens the input itself: device and inode prove that it is the

@@ -17,6 +17,7 @@ import (
 	"halorun/comm/commtest"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
+	"halorun/internal/storage/local"
 	"halorun/ranks"
 	"halorun/ranks/checkpoint/journal"
 	"halorun/ranks/folder"
@@ -48,12 +49,23 @@ var key = []byte("a key for all ranks of the test.")
 // alone runs a job for one picture on one rank and returns its output.
 func alone(t testing.TB, in, format string, ops []string) []byte {
 	t.Helper()
+	return aloneWith(t, in, recipe.Recipe{Ops: ops, Format: format, Quality: 90, Read: raster.Options{MaxPixels: 1 << 30}})
+}
+
+func aloneWith(t testing.TB, in string, r recipe.Recipe) []byte {
+	t.Helper()
 	out := filepath.Join(t.TempDir(), "out")
 	if err := os.WriteFile(out, nil, 0o666); err != nil {
 		t.Fatal(err)
 	}
-	job := ranks.Job{
-		Input: ranks.File{Name: in, Path: in}, Output: ranks.File{Name: out, Path: out}, Recipe: recipe.Recipe{Ops: ops, Format: format, Quality: 90, Read: raster.Options{MaxPixels: 1 << 30}},
+	job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Output: ranks.File{Name: out, Path: out}, Recipe: r}
+	f, err := local.Open(t.Context(), in)
+	if err == nil {
+		defer f.Close()
+		_, err = job.Inspect(t.Context(), f) // for trim
+	}
+	if err != nil {
+		t.Fatal(err)
 	}
 	commtest.Run(t, 1, commtest.Options{Memory: true}, func(ctx context.Context, w *comm.World) error {
 		r := ranks.New(time.Now(), meter.Probe{})

@@ -2,20 +2,23 @@ package server
 
 import (
 	"bytes"
-	"context"
 	"encoding/binary"
-	"path/filepath"
+	"image/jpeg"
 	"testing"
 
 	"halorun/internal/codec/tiff"
 )
 
 // pagesOf returns a TIFF with pages of 2 × 2 pixels.
-func pagesOf(pages int) []byte {
-	le := binary.LittleEndian
-	b := []byte("II*\x00\x0c\x00\x00\x00abcd")
-	for range pages {
-		entries := [][2]uint32{{256, 2}, {257, 2}, {258, 8}, {262, 1}, {273, 8}, {279, 4}}
+func pagesOf(pages int) []byte { return growingPages(pages, 0) }
+
+// growingPages returns a TIFF in which each page is wider than the one before it.
+func growingPages(pages, by int) []byte {
+	le, samples := binary.LittleEndian, 4+2*pages*by
+	b := append(le.AppendUint32([]byte("II*\x00"), uint32(8+samples)), bytes.Repeat([]byte("ab"), samples/2)...)
+	for page := range pages {
+		width := uint32(2 + page*by)
+		entries := [][2]uint32{{256, width}, {257, 2}, {258, 8}, {262, 1}, {273, 8}, {279, 2 * width}}
 		b = le.AppendUint16(b, uint16(len(entries)))
 		for _, e := range entries {
 			b = le.AppendUint32(le.AppendUint32(le.AppendUint32(b, e[0]|4<<16), 1), e[1])
@@ -52,14 +55,28 @@ func TestStacks(t *testing.T) {
 	s.do("POST", "/v1/convert?page=all&format=png", in).want(t, 400, "format=tif")
 	s.do("POST", "/v1/convert?page=all", pagesOf(13)).want(t, 413, "48 pixels")
 	s.do("POST", "/v1/convert?project=max", pagesOf(13)).want(t, 413, "48 pixels")
-	s.ranks.before = func(_ context.Context, p Picture) error {
-		if p.Read.Page == 11 {
-			return &PictureError{p.Name, "damaged"}
+	s.do("POST", "/v1/convert?page=2-3&format=png", in).want(t, 400, "page=2-3")
+	for _, p := range s.ranks.did {
+		if p.Job != "" && p.Time != 12*s.Limits.Time {
+			t.Errorf("12 pages have the time limit %v", p.Time)
 		}
-		return nil
 	}
-	s.do("POST", "/v1/convert?page=all&op=invert", in).want(t, 422, "page 11: damaged")
-	if left, _ := filepath.Glob(s.Store.Work("*.page")); len(left) > 0 {
-		t.Errorf("left behind: %v", left)
+}
+
+func TestStacksOfOtherKinds(t *testing.T) {
+	s := start(t, t.TempDir(), nil)
+	var j jobView
+	s.do("POST", "/v1/jobs?page=2-5&format=npy", pagesOf(12)).want(t, 202).json(t, &j)
+	j = s.waitFor(j.ID)
+	array := s.do("GET", j.Pictures[0].Result, nil).want(t, 200, "(4, 2, 2)").body
+	small := s.do("GET", j.Pictures[0].Result+"/thumbnail", nil).want(t, 200).body
+	if c, err := jpeg.DecodeConfig(bytes.NewReader(small)); err != nil || c.Width != c.Height {
+		t.Errorf("the thumbnail does not show a plane: %+v, %v", c, err)
 	}
+	s.do("POST", "/v1/convert?axes=tyx&project=t:median", array).want(t, 200, "(2, 2)")
+
+	odd := growingPages(maxForms+1, 1)
+	s.do("POST", "/v1/convert?page=all", odd).want(t, 413, "different sizes")
+	s.do("POST", "/v1/convert?page=1-3&format=npy", odd).want(t, 422, "page 2")
+	s.do("GET", "/v1/uploads/"+s.upload("a.tif", odd, len(odd))+"/size?page=all&format=npy", nil).want(t, 200)
 }

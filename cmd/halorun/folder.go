@@ -94,7 +94,7 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 		}
 		return cmp.Or(o.parseList(c, o.Stacked), o.parseOne(c, all, given))
 	}
-	if !many && (!pages || o.namesStack()) {
+	if !many && (!pages || o.namesStack() || !all && o.namesPicture()) {
 		return o.parseOne(c, all, given)
 	}
 	m := &job.Many{
@@ -172,6 +172,12 @@ func (o *runOptions) namesStack() bool {
 		return true
 	}
 	return named.Writes.Stacks && chosen.Folder == named.Folder && (chosen.Folder || isFileOrMissing(o.Output))
+}
+
+// namesPicture reports whether OUTPUT is a stream, or has the name of a picture and is not a folder.
+func (o *runOptions) namesPicture() bool {
+	_, err := raster.FormatOf(o.Output)
+	return o.Output == "-" || err == nil && isFileOrMissing(o.Output)
 }
 
 func isFileOrMissing(path string) bool {

@@ -91,6 +91,9 @@ func (r *run) picture(ctx context.Context) error {
 		r.startPruning(ctx)
 	} else {
 		record, err = r.openRecord(ctx, p)
+		if err == errFinished && p.Stack != nil {
+			r.report.Pictures = &PicturesReport{Resumed: p.Stack.Input.Count}
+		}
 		if err != nil {
 			return err
 		}

@@ -3,6 +3,7 @@ package ranks_test
 import (
 	"bytes"
 	"math/rand/v2"
+	"os"
 	"testing"
 
 	"halorun/internal/raster"
@@ -22,6 +23,7 @@ func stackFile(t *testing.T, z teststack.Zarr) ranks.File {
 }
 
 // anyStack returns a job on a new stack, with a format of each kind. In half of the jobs, ranks may share a plane.
+// Some read it through a view, or as a TIFF.
 func anyStack(t *testing.T, rng *rand.Rand, ops []string) ranks.Job {
 	z := teststack.Any(rng, 19+rng.IntN(20), []int{13, 41, 139}[rng.IntN(3)])
 	r := []recipe.Recipe{
@@ -32,7 +34,17 @@ func anyStack(t *testing.T, rng *rand.Rand, ops []string) ranks.Job {
 	}[rng.IntN(4)]
 	r.Ops = ops
 	job := ranks.Job{Input: stackFile(t, z), Recipe: r, Large: rng.Int64N(2) << 40}
-	t.Logf("%+v to %s, %+v: %s; large: %d", z, r.Format, r.Tiling, ops, job.Large)
+	switch kind := rng.IntN(8); {
+	case kind == 0 && z.Shape[0] > 1:
+		job.Read.Project = "median"
+	case kind == 1 && z.Shape[0] == 1 && z.Shape[1] > 2:
+		job.Read.Page, job.Read.LastPage = 2, z.Shape[1]
+	case kind == 2:
+		tiled := ranks.Job{Input: job.Input, Recipe: recipe.Recipe{Format: "ome-tiff", Tiling: raster.Tiling{Block: 16}}}
+		job.Input = emptyOutput(t, "tif")
+		must(t, os.WriteFile(job.Input.Path, run(t, tiled, setup{size: 1}), 0o666))
+	}
+	t.Logf("%+v to %s: %s; large: %d", z, r.Format, ops, job.Large)
 	return job
 }
 

@@ -29,6 +29,7 @@ func readFlags() []cli.Flag {
 			raster.DepthKeep, raster.Depth8, raster.Depth16, raster.DepthFloat),
 		cmdline.AnyOf(&cli.StringFlag{Name: "scale", DefaultText: "the range of the type", Usage: "`MIN,MAX` become black and white, of 8 bits or of --depth; auto: the 0.5 and 99.5 percentiles"}, raster.ScaleAuto),
 		cmdline.AnyOf(&cli.StringFlag{Name: "nodata", DefaultText: "file for floats, signed samples, many bands and an OUTPUT with blocks", Usage: "treat samples of the value `V` as missing: a number, nan, or file for GDAL's tag or mask"}, raster.NodataFile, "nan"),
+		&cli.BoolFlag{Name: "keep-all", Usage: "keep all that OUTPUT can hold: depth, alpha, masks, nodata, palettes and planes, with channels as bands; other flags override it"},
 		&cli.BoolFlag{Name: "keep-alpha", Usage: "keep alpha, which " + raster.Titles("and", func(f *raster.Format) bool { return f.Writes.Alpha }) + " can hold"},
 		&cli.StringFlag{Name: "background", DefaultText: "drop alpha", Usage: "show `COLOUR` behind transparent parts, unless alpha is kept: white, ff8000 or 255,128,0"},
 		&cli.BoolFlag{Name: "strict", Usage: "refuse a damaged JPEG instead of reading what is left of it"},

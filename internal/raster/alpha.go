@@ -12,7 +12,7 @@ import (
 // AlphaKeep is the value of Options.Alpha that delivers alpha as the last sample of each pixel.
 const AlphaKeep = "keep"
 
-// AlphaDrop is the value of Options.Alpha that overrides Options.KeepsAll.
+// AlphaDrop is the value of Options.Alpha that overrides Options.Heeds.
 const AlphaDrop = "drop"
 
 // withAlpha lists the output formats that hold alpha.
@@ -46,7 +46,7 @@ func (o Options) WithAlpha(wanted func(dtype.Type) bool) Options {
 
 // keepsAlpha reports whether alpha may be delivered.
 func (o Options) keepsAlpha() bool {
-	byDefault := o.KeepsAll && o.Alpha == "" && o.Background == nil && len(o.Bands) == 0
+	byDefault := o.Heeds && o.Alpha == "" && o.Background == nil && len(o.Bands) == 0
 	return (o.Alpha == AlphaKeep || byDefault) && (o.flattensLast != nil || o.format == "" || HoldsAlpha(o.format))
 }
 

@@ -11,15 +11,7 @@ import (
 
 // takeMeta keeps the metadata that still holds after the picture was turned upright.
 func (in *Info) takeMeta(m metadata.Metadata, orientation int, s *samples.Step, o Options) {
-	in.Meta = metadata.Metadata{}
-	if o.Strip && o.KeepProfile {
-		var beyond []string
-		in.Meta, beyond = metadata.Metadata{ICC: m.ICC, Colours: m.Colours}.Limited()
-		in.Notices = slices.Concat(in.Notices, beyond)
-	}
-	if o.Strip {
-		return
-	}
+	profile := metadata.Metadata{ICC: m.ICC, Colours: m.Colours}
 	m.Picture = in.picture(m.Picture, s)
 	m.Resolution = m.ExactResolution()
 	m, beyond := m.Limited()
@@ -28,6 +20,14 @@ func (in *Info) takeMeta(m metadata.Metadata, orientation int, s *samples.Step, 
 		m = m.Sized(width, height, transposes(orientation))
 	}
 	m, turned := m.Alone().Upright(orientation)
+	in.Image, in.Meta = m.Image(in.Image.Kind, Output{Channels: in.Channels, Alpha: in.Alpha}.colours()), metadata.Metadata{}
+	if o.Strip && o.KeepProfile {
+		in.Meta, beyond = profile.Limited()
+		in.Notices = slices.Concat(in.Notices, beyond)
+	}
+	if o.Strip {
+		return
+	}
 	var damaged []string
 	if o.NoPlace {
 		m, damaged = m.WithoutPlace()
@@ -68,7 +68,7 @@ func (in *Info) picture(k metadata.Picture, s *samples.Step) metadata.Picture {
 func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []string) {
 	o.Fineness, o.Corrections, o.Masked = in.Fineness, nil, in.Masked && o.Nodata != ""
 	o.Tagged, o.AlphaFromMask = o.Masked && in.Tagged, o.Alpha && in.AlphaFromMask
-	if in.Labels && o.Filter == "" && o.tiled() {
+	if in.HasLabels() && o.Filter == "" && o.tiled() {
 		o.Filter = pyramid.Nearest
 	}
 	if o.tiled() && o.isTIFF() && o.tileSide() != cmp.Or(o.Block, DefaultBlock) {
@@ -96,6 +96,7 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []s
 		notices = append(notices, beyond...)
 	}
 	m.Picture = m.Picture.Computed(metadata.KeepsUnits, o.Channels)
+	o.Image = m.Image(in.Image.Kind, o.colours())
 	if o.writes().Meta.Axes {
 		var lost []string
 		m, lost = m.WithAxes(Named(o.Format).Title, in.Meta, p)

@@ -84,7 +84,7 @@ func (f *fileFacts) read(in storage.File, asked Options) (err error) {
 	}
 	o := Options{
 		MaxPixels: asked.MaxPixels, Geometry: asked.Geometry, Axes: asked.Axes, Series: asked.Series, Level: max(0, asked.Level), Strict: asked.Strict,
-		Depth: DepthKeep, Bands: asked.Bands, Indexes: true, KeepsAll: true,
+		Depth: DepthKeep, Bands: asked.Bands, Indexes: true, Heeds: true,
 	}
 	if asked.Along == "c" && o.Bands != nil { // they may count the files
 		o.Bands = []int{1}

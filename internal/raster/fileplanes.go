@@ -214,7 +214,7 @@ func (b *fileBands) arrangement() *Arrangement { return &b.Arrangement }
 func (b *fileBands) parse(plane int, o Options, bare bool) (*header, error) {
 	whole := Options{
 		MaxPixels: o.MaxPixels, Memory: o.Memory, Block: o.Block, Scratch: o.Scratch, Geometry: o.Geometry, Axes: o.Axes, Series: o.Series, Level: o.Level,
-		Strict: o.Strict, Result: o.Result, Bands: []int{1}, Depth: DepthKeep, KeepsAll: true,
+		Strict: o.Strict, Result: o.Result, Bands: []int{1}, Depth: DepthKeep, Heeds: true,
 		file: b.files.root.file, pool: o.pool, adapt: heedMask,
 	}
 	if o.Nodata != NodataFile {

@@ -11,8 +11,8 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// keepsAll are the options for a conversion to an output in blocks.
-var keepsAll = Options{MaxPixels: 1 << 20, KeepsAll: true, Keeps: true, Indexes: true, Picks: true}
+// heeds are the options for a conversion to an output in blocks.
+var heeds = Options{MaxPixels: 1 << 20, Heeds: true, Keeps: true, Indexes: true, Picks: true}
 
 // asCOG converts a file, and returns the path of the result.
 func asCOG(t *testing.T, path string, read Options) string {
@@ -32,7 +32,7 @@ func TestMaskChangesNoSample(t *testing.T) {
 		{Output{Channels: 2, Palette: metadata.Palette{{R: 1 << 15}}}, nil}, {Output{Channels: 4}, []int{1, 2, 3}}, {Output{Channels: 6}, nil},
 		{Output{Channels: 5, Type: dtype.Uint16}, nil}, {Output{Channels: 2, Type: dtype.Int16}, nil}, {Output{Channels: 3, Type: dtype.Int64}, nil},
 	} {
-		o, read := c.Output, keepsAll
+		o, read := c.Output, heeds
 		o.Width, o.Height, o.Format, o.Alpha, o.AlphaFromMask, read.Bands = 3, 2, "cog", true, true, c.bands
 		want, least, most := make([]byte, 6*o.PixelBytes()), 0., o.Type.White()
 		if o.Type.IsSigned() {
@@ -44,7 +44,7 @@ func TestMaskChangesNoSample(t *testing.T) {
 				o.Type.Set(want, i, []float64{most, 0}[i/o.Channels/3])
 			}
 		}
-		r := openFileWith(t, asCOG(t, fileWith(t, string(written(t, o, want))), read), keepsAll)
+		r := openFileWith(t, asCOG(t, fileWith(t, string(written(t, o, want))), read), heeds)
 		if in, got := r.Info(), readAll(t, r).data; !bytes.Equal(got, want) || !in.AlphaFromMask || (in.Palette == nil) != (o.Palette == nil) {
 			t.Errorf("%d bands of %s: %v, not %v; %v", o.Channels-1, o.Type, got, want, in.Notices)
 		}
@@ -52,7 +52,7 @@ func TestMaskChangesNoSample(t *testing.T) {
 }
 
 func TestIndexesAreNotAveraged(t *testing.T) {
-	o, read := Output{Width: 1, Height: 1, Channels: 1, Format: "cog", Palette: metadata.Palette{{R: 1 << 15}}}, keepsAll
+	o, read := Output{Width: 1, Height: 1, Channels: 1, Format: "cog", Palette: metadata.Palette{{R: 1 << 15}}}, heeds
 	read.Averages = true
 	if _, _, err := openMosaic(t, fileWith(t, string(written(t, o, []byte{0}))), read); err == nil || !strings.Contains(err.Error(), "nearest or mode") {
 		t.Error(err)
@@ -68,8 +68,8 @@ func TestMapsKeepWhatGDALSees(t *testing.T) {
 		three + "-co PHOTOMETRIC=MINISBLACK": "\x00\x00\x00\x01\x01\x01", three + "-co PHOTOMETRIC=RGB": "\x00\x00\x00\x01\x01\x01",
 	} {
 		gdalTool(t, dir, strings.Fields("gdal_translate "+flags+" a.pgm a.tif")...)
-		f := openOS(t, asCOG(t, filepath.Join(dir, "a.tif"), keepsAll))
-		r := openFileWith(t, f.Name(), keepsAll)
+		f := openOS(t, asCOG(t, filepath.Join(dir, "a.tif"), heeds))
+		r := openFileWith(t, f.Name(), heeds)
 		st, _ := f.Stat()
 		m, err := tiff.Parse(f, st.Size(), tiff.Options{})
 		if got := string(readAll(t, r).data); err != nil || got != want || m.Stored.NotRGB == strings.HasSuffix(flags, "RGB") {
@@ -82,7 +82,7 @@ func TestLongNodataKeepsItsDigits(t *testing.T) {
 	const value = "-9223372036854775807"
 	o := Output{Width: 1, Height: 1, Channels: 1, Type: dtype.Int64, Format: "cog"}
 	o.Meta.Geo = []metadata.Tag{{Number: 42113, Type: 2, Count: uint64(len(value) + 1), Data: []byte(value + "\x00")}}
-	r := openFileWith(t, asCOG(t, fileWith(t, string(written(t, o, make([]byte, 8)))), keepsAll), keepsAll)
+	r := openFileWith(t, asCOG(t, fileWith(t, string(written(t, o, make([]byte, 8)))), heeds), heeds)
 	if notices := strings.Join(r.Info().Notices, ""); !strings.Contains(notices, value) {
 		t.Errorf("%q", notices)
 	}

@@ -74,9 +74,11 @@ type Options struct {
 	// Keeps makes DepthKeep the default for all pictures. Otherwise it is that only for pictures which
 	// cannot become grey or RGB of 8 bits without further options.
 	Keeps bool `json:"-"`
-	// KeepsAll also makes the file's missing samples and its alpha count by default. Background and AlphaDrop
-	// leave out alpha and the mask, and Bands only alpha.
+	// KeepsAll says that the job keeps all that its result can hold; see recipe.Recipe.KeepAll.
 	KeepsAll bool `json:"-"`
+	// Heeds also makes the file's missing samples and its alpha count by default. Background and AlphaDrop
+	// leave out alpha and the mask, and Bands only alpha.
+	Heeds bool `json:"-"`
 	// Objects adds notices about what changes which pixels are objects.
 	Objects bool `json:"-"`
 	// Picks says that the caller only moves or repeats pixels. Averages says that it averages them nevertheless

@@ -7,6 +7,7 @@ import (
 	"math"
 	"sync/atomic"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
 	"halorun/kernels/dtype"
 )
@@ -53,7 +54,7 @@ func newProjection(source planeSource, stacks [][]int, method string, o Options,
 
 // heedMask makes masked pixels missing where they would be transparent.
 func heedMask(h *header, o *Options) error {
-	if h.stored.Masked && o.KeepsAll {
+	if h.stored.Masked && o.Heeds {
 		o.Nodata = cmp.Or(o.Nodata, NodataFile)
 	}
 	return nil
@@ -88,7 +89,10 @@ func (p *projection) widen(h *header, n int, o Options) (err error) {
 	told := *h.step
 	told.Converted, told.Gain, told.Offset = true, 0, 0
 	h.step, h.Type, h.Nodata, h.Notices = &told, p.step.Type, p.step.Nodata, append(h.Notices, p.step.Notices...)
-	h.Palette, h.Intensities, h.Labels = nil, false, false
+	h.Palette, h.Intensities = nil, false
+	if h.HasLabels() {
+		h.Image.Kind = metadata.Colours
+	}
 	return nil
 }
 

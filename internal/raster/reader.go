@@ -39,14 +39,14 @@ type Info struct {
 	Unheeded      bool             `json:",omitempty"` // that value does not count, but would with NodataFile
 	Palette       metadata.Palette `json:",omitempty"` // the colours for which the samples stand; may be nil
 	Intensities   bool             `json:",omitempty"` // Palette is only for the screen, so operations compute with the indexes
-	Labels        bool             `json:",omitempty"` // the file says that the samples number objects
 	Uninverted    bool             `json:",omitempty"` // for Options.Classes, 0 is delivered for white
-	NotRGB        bool             `json:",omitempty"` // three or more bands that are not colours; only set with Options.KeepsAll
+	NotRGB        bool             `json:",omitempty"` // three or more bands that are not colours; only set with Options.Heeds
 	Alpha         bool             // the last sample of each pixel is alpha; colours are not multiplied by it
 	Depth         int              // bits per sample in the file
 	Format        string           // the name of a Format
 	Codec         string           // names the code that reads the file
 	Notices       []string         // for the user: what was changed or dropped
+	Image         metadata.Image   `json:",omitzero"` // a format sets only its Kind
 	Meta          metadata.Metadata
 	Space         icc.Space      `json:",omitzero"`  // of the samples as they are delivered, even if Meta is stripped
 	Fineness      *jpeg.Fineness `json:",omitempty"` // of a JPEG
@@ -68,6 +68,9 @@ type Info struct {
 
 	srgb bool // the colours were converted
 }
+
+// HasLabels reports whether the samples number objects or classes.
+func (in Info) HasLabels() bool { return in.Image.Kind == metadata.Labels }
 
 // PixelBytes returns the size of a pixel in the rows of ReadRows.
 func (in Info) PixelBytes() int { return in.Channels * in.Type.Bytes() }

@@ -6,6 +6,7 @@ import (
 	"image/color"
 	"slices"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
 	"halorun/internal/option"
 )
@@ -13,7 +14,7 @@ import (
 // samples returns the options of the step between stored and delivered samples.
 func (o Options) samples() samples.Options {
 	s := samples.Options{
-		Bands: o.Bands, Depth: o.Depth, Nodata: o.Nodata, Keeps: o.Keeps, Heeds: o.KeepsAll, GreyOrRGB: o.GreyOrRGB,
+		Bands: o.Bands, Depth: o.Depth, Nodata: o.Nodata, Keeps: o.Keeps, Heeds: o.Heeds, GreyOrRGB: o.GreyOrRGB,
 		Needs: o.Needs, Indexes: o.Indexes && !o.SRGB && o.Project == "", Unchanged: o.Measures, Clear: o.format == "png" || o.Classes,
 		KeepAlpha: o.keepsAlpha(), OnlyFor: o.flattensLast, Background: o.Background, MaskIsAlpha: o.Alpha == AlphaKeep && !o.GreyOrRGB,
 		KeepsMask: o.Alpha == "" && o.Background == nil, Picks: o.Picks && o.Project == "",
@@ -43,7 +44,7 @@ func (h *header) convert(o Options) error {
 	h.Channels, h.Type, h.Alpha, h.Palette, h.Nodata, h.Masked = s.Bands, s.Type, s.Alpha, s.Palette, s.Nodata, s.FromMask
 	h.AlphaFromMask = s.AlphaFromMask
 	h.Corrections = append(h.Corrections, s.Corrections...)
-	h.NotRGB = o.KeepsAll && h.stored.NotRGB && len(s.Picked) >= 3 && len(o.Bands) != 3
+	h.NotRGB = o.Heeds && h.stored.NotRGB && len(s.Picked) >= 3 && len(o.Bands) != 3
 	h.Tagged, h.Intensities = h.stored.Nodata != "", h.stored.Intensities && s.Palette != nil
 	if h.Unheeded = h.Tagged && s.Unheeded; h.Unheeded && o.Objects && o.Nodata == "" {
 		h.Notices = append(h.Notices, "the file's nodata value counts as an ordinary sample; option nodata=file keeps such samples out of the objects")
@@ -72,13 +73,13 @@ func (h *header) withClasses(o Options) samples.Layout {
 	if o.Objects && l.Bits == 1 && l.Inverted && l.Manner == samples.Libtiff {
 		h.Notices = append(h.Notices, "the pixels stored as 1 became 0, because this file calls them black; if it is a mask from tifffile, put invert first")
 	}
-	keeps := o.KeepsAll && o.Scale == nil && !o.SRGB && (o.Depth == DepthKeep || o.Depth == "" && o.Keeps)
+	keeps := o.Heeds && o.Scale == nil && !o.SRGB && (o.Depth == DepthKeep || o.Depth == "" && o.Keeps)
 	if !keeps || len(h.Meta.Geo) == 0 || l.Bits >= 8 || l.Colours > 1 || l.Palette != nil || l.Alpha > 0 {
 		return l
 	}
 	switch white := 1<<l.Bits - 1; {
 	case !l.Inverted:
-		l.White, h.Labels = 255, true
+		l.White, h.Image.Kind = 255, metadata.Labels
 	case o.Indexes && l.Bands == 1:
 		l.Inverted, l.GreyPalette = false, true
 		for v := range white + 1 {

@@ -119,7 +119,8 @@ type formKey struct {
 	channels, depth int
 	sample          dtype.Type
 	nodata          dtype.Nodata
-	flags           [8]bool
+	kind            metadata.Kind
+	flags           [7]bool
 	space           [32]byte
 	palette         string
 	reading         Reading
@@ -129,8 +130,8 @@ func (r *Reader) formKey() formKey {
 	in := r.info
 	key := formKey{
 		size: [2]int{in.Width, in.Height}, full: in.Full, channels: in.Channels, depth: in.Depth, sample: in.Type, nodata: in.Nodata,
-		flags: [...]bool{in.Alpha, in.Masked, in.AlphaFromMask, in.Tagged, in.Intensities, in.Labels, in.NotRGB, in.Narrowed},
-		space: in.Space.Key(), reading: r.Reading(),
+		flags: [...]bool{in.Alpha, in.Masked, in.AlphaFromMask, in.Tagged, in.Intensities, in.NotRGB, in.Narrowed},
+		kind:  in.Image.Kind, space: in.Space.Key(), reading: r.Reading(),
 	}
 	if in.Palette != nil {
 		key.palette = fmt.Sprint(in.Palette)

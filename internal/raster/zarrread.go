@@ -154,7 +154,10 @@ func (m zarrPage) header(o Options) (*header, error) {
 	found := m.Search(level, o.listZarr, o.Chunks)
 	page := max(1, o.Page) - 1
 	p := m.Plane(level, page)
-	h.Info = Info{Width: p.Width, Height: p.Height, Meta: m.first, Labels: m.Labels, Chunks: found, Notices: slices.Clone(m.Notices)}
+	h.Info = Info{Width: p.Width, Height: p.Height, Meta: m.first, Chunks: found, Notices: slices.Clone(m.Notices)}
+	if m.Labels {
+		h.Image.Kind = metadata.Labels
+	}
 	if o.Level > 0 || page > 0 && !m.bare {
 		h.Meta = m.Metadata(max(0, o.Level), page)
 	}

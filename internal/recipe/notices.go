@@ -64,7 +64,7 @@ func isMap(in raster.Info) bool { return metadata.Metadata{Geo: in.Meta.Geo}.Has
 func (p *Picture) watched(w *kernels.Watcher, s kernels.Stage, read kernels.Reader) *kernels.Pipeline {
 	pipeline := kernels.NewPipeline(s, read)
 	if w != nil {
-		w.Watch(pipeline, p.Input.Labels)
+		w.Watch(pipeline, p.Input.HasLabels())
 	}
 	return pipeline
 }

@@ -50,7 +50,10 @@ func (p *Picture) Carry(info raster.Info) (notices []string) {
 	info.Meta.Picture.Copied = p.picks
 	if p.findsObjects { // nothing that describes the values of the input holds for labels or their colours
 		info.Meta = info.Meta.InSRGB().WithoutNoData()
-		info.Meta.Colours, info.Palette, info.Intensities, info.NotRGB, info.Labels = nil, nil, false, false, p.givesLabels
+		info.Meta.Colours, info.Palette, info.Intensities, info.NotRGB, info.Image.Kind = nil, nil, false, false, metadata.Colours
+		if p.givesLabels {
+			info.Image.Kind = metadata.Labels
+		}
 	}
 	notices = p.Output.Carry(info, p.place, !p.moves)
 	if p.mapNotices != nil && isMap(info) {

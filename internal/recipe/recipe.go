@@ -23,7 +23,9 @@ type Recipe struct {
 	Subsampling string         `json:"subsampling,omitempty"` // as in raster.Output
 	Compression string         `json:"compression,omitempty"` // as raster.Output.SetCompression takes it
 	raster.Tiling
-	NoLevels bool `json:"-"` // the user has said pyramid=false; only Check uses it
+	// KeepAll is "true" or "false" if the user has said whether to keep all that the result can hold.
+	KeepAll  string `json:"keep_all,omitempty"`
+	NoLevels bool   `json:"-"` // the user has said pyramid=false; only Check uses it
 	// Stats replaces the chain by kernels.SurveyStages. Format must be raw, and the job can have no checkpoints.
 	Stats bool `json:"stats,omitempty"`
 	// Meant lists what the user has spelled out, where only notices depend on that: the calls of
@@ -76,9 +78,21 @@ func (r Recipe) alphaHolder() string {
 // InChunks reports whether the result, in the chosen Format, is written in chunks.
 func (r Recipe) InChunks() bool { return raster.Output{Format: r.Format, Tiling: r.Tiling}.InChunks() }
 
-// keepsAll reports whether the result keeps all that the input has, unless settings say otherwise. Outputs that
+// KeepsAll reports whether the job keeps all that its result can hold, unless other settings say otherwise. That is the
+// default for settings and parameters that no job of an earlier release can have.
+func (r Recipe) KeepsAll() bool {
+	if r.KeepAll != "" {
+		return r.KeepAll == "true"
+	}
+	return r.namesAxes() || r.Read.Series > 0
+}
+
+// heeds reports whether the input's missing samples and alpha count, unless settings say otherwise. Outputs that
 // are older than option block have other defaults. Labels are the same for all outputs.
-func (r Recipe) keepsAll() bool {
+func (r Recipe) heeds() bool {
+	if r.KeepsAll() {
+		return true
+	}
 	if objects, masks, _ := r.labelling(); objects {
 		return masks
 	}
@@ -123,7 +137,7 @@ func (r Recipe) labelling() (objects, masks, values bool) {
 func (r *Recipe) DropAlpha(output string) {
 	named := *r
 	named.Format, _ = r.FormatFor(r.Format, output)
-	if named.keepsAll() {
+	if named.heeds() {
 		r.Read.Alpha = raster.AlphaDrop
 	}
 }
@@ -136,13 +150,13 @@ func (r Recipe) Reading() raster.Options {
 	if masks && o.Background == nil { // the result has no alpha, so any format will do
 		o = o.WithAlpha(func(dtype.Type) bool { return true })
 	}
-	o.KeepsAll, o.Objects, o.Classes = r.keepsAll(), objects, values
+	o.KeepsAll, o.Heeds, o.Objects, o.Classes = r.KeepsAll(), r.heeds(), objects, values
 	o.Planes, o.Whole = r.planes()
 	o.OneSeries = r.Format == "npy"
-	if r.namesAxes() && !o.KeepsAll && r.holder() != "jpeg" {
+	if r.namesAxes() && !o.Heeds && r.holder() != "jpeg" {
 		o.Nodata = cmp.Or(o.Nodata, raster.NodataFile) // Describe drops the notice if the file has none
 	}
-	o.Keeps = o.Keeps || o.KeepsAll && r.holder() != "jpeg" || o.Nodata != "" || o.Project != "" || kernels.KeepsDepth(r.Ops)
+	o.Keeps = o.Keeps || o.Heeds && r.holder() != "jpeg" || o.Nodata != "" || o.Project != "" || kernels.KeepsDepth(r.Ops)
 	o.Indexes = o.Indexes || o.Classes || (o.Keeps || o.Depth == raster.DepthKeep || o.Planes != "") && r.keepsIndexes()
 	o.Measures, o.Joins, o.Averages = r.Stats, r.Stats, r.Filter == pyramid.Average
 	chain, _ := kernels.Parse(r.Ops) // Describe reports the error

@@ -77,7 +77,7 @@ func TestDefaultsOfOutputsInBlocks(t *testing.T) {
 		}
 		key, o := r.Key(nil), r.Reading()
 		r.DropAlpha("")
-		if o.Keeps != want || o.KeepsAll != want || (r.Key(nil) != key) != want {
+		if o.Keeps != want || o.Heeds != want || (r.Key(nil) != key) != want {
 			t.Errorf("%s: %+v", settings, o)
 		}
 	}

@@ -72,6 +72,7 @@ var Settings = []Setting{
 			return strings.ReplaceAll(strings.Trim(fmt.Sprint(r.Read.Bands), "[]"), " ", ",")
 		},
 	},
+	field("keep-all", func(r *Recipe) *string { return &r.KeepAll }, parseKeepAll, strings.Clone),
 	field("depth", func(r *Recipe) *string { return &r.Read.Depth }, raster.ParseDepth, strings.Clone),
 	field("scale", func(r *Recipe) **raster.Scale { return &r.Read.Scale }, raster.ParseScale, (*raster.Scale).String),
 	field("nodata", func(r *Recipe) *string { return &r.Read.Nodata }, raster.ParseNodata, strings.Clone),
@@ -141,6 +142,11 @@ func parsePages(r *Recipe, s string) error {
 	}
 	r.Read.Page, r.Read.LastPage = pages[0], pages[1]
 	return nil
+}
+
+func parseKeepAll(s string) (string, error) {
+	on, err := option.ParseBool("keep-all", s)
+	return strconv.FormatBool(on), err
 }
 
 func parseStrip(r *Recipe, s string) error {

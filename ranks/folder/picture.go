@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
@@ -248,6 +249,8 @@ type shape struct {
 	full                           [2]int
 	pixel                          kernels.Pixel
 	narrowed                       bool
+	kind                           metadata.Kind
+	names                          string // of the bands
 	codec                          string
 	space                          [32]byte // overlays are converted to it
 	reading                        raster.Reading
@@ -280,6 +283,7 @@ func (p *pictures) describe(r recipe.Recipe, out string, in *raster.Reader) (*de
 		width: info.Width, height: info.Height, channels: info.Channels, depth: info.Depth, full: info.Full, narrowed: info.Narrowed, codec: info.Codec, reading: in.Reading(),
 		ops: strings.Join(ops, "\x00"), meant: strings.Join(r.Meant, "\x00"), settings: r.Key(nil), maxPixels: r.Read.MaxPixels, space: info.Space.Key(),
 		pixel: kernels.Pixel{Type: info.Type, Alpha: info.Alpha, Nodata: info.Nodata},
+		kind:  info.Image.Kind, names: fmt.Sprintf("%q", info.Image.Names()),
 	}
 	p.mu.Lock()
 	one := p.known[key]

@@ -99,7 +99,7 @@ func (s *Server) open(ctx context.Context, u *viewed) (p *preview.Picture, relea
 		read.Alpha = ""
 	}
 	in := u.picture.Input
-	if u.order.Reading().KeepsAll { // the format of the copy has other defaults
+	if u.order.Reading().Heeds { // the format of the copy has other defaults
 		if in.Alpha {
 			read.Alpha = raster.AlphaKeep
 		}

@@ -2,6 +2,8 @@ package metadata
 
 import (
 	"bytes"
+	"cmp"
+	"html"
 	"regexp"
 	"slices"
 	"strconv"
@@ -84,4 +86,29 @@ func (k Picture) gdalItem(n *node, factors map[[2]string]float64, a *account) (i
 		items = append(items, edited(n.source, edits)...)
 	}
 	return items
+}
+
+// gdalMeasures returns the scale, offset and unit of the stored bands that have any.
+func (m Metadata) gdalMeasures() map[int]Meaning {
+	all := make(map[int]Meaning)
+	for _, item := range gdalItems().FindAll(m.geoTag(tagGDALMetadata).Data, -1) {
+		n := parseTree(item)
+		if n == nil || n.count("sample", -1) < 0 {
+			continue
+		}
+		band := n.count("sample", -1)
+		measure := cmp.Or(all[band], Meaning{Scale: 1})
+		switch n.get("role") {
+		case "scale":
+			measure.Scale = signed(n.content())
+		case "offset":
+			measure.Offset = signed(n.content())
+		case "unittype":
+			measure.Unit = html.UnescapeString(html.UnescapeString(n.content())) // GDAL escapes twice
+		default:
+			continue
+		}
+		all[band] = measure
+	}
+	return all
 }

@@ -123,7 +123,7 @@ func (pl *plane) reopen(old *raster.Reader) (*raster.Reader, error) {
 	}
 	in := r.Info()
 	pl.stored, pl.samples, pl.meta = r.Stored(), samplesOf(in), in.Meta
-	pl.filter = raster.UsualFilter(in.Type, in.Labels || pl.stored.Palette && len(pl.read.Bands) > 0)
+	pl.filter = raster.UsualFilter(in.Type, in.HasLabels() || pl.stored.Palette && len(pl.read.Bands) > 0)
 	if pl.channels == nil {
 		pl.channels = in.Meta.Channels(pl.stored.Bands)
 	}

@@ -1,0 +1,59 @@
+package metadata
+
+import "slices"
+
+// Image says what the samples of a picture mean and where they lie, in no format's words. Reading fills it for every
+// format, even if the metadata is stripped, and operations update it.
+type Image struct {
+	Kind      Kind            `json:",omitempty"`
+	Bands     []Meaning       `json:",omitempty"` // without alpha
+	Map       *Georeferencing `json:",omitempty"`
+	PixelSize *PixelSize      `json:",omitempty"`
+}
+
+// Kind says what the bands of an Image are.
+type Kind int
+
+// The kinds.
+const (
+	Colours      Kind = iota // grey, or red, green and blue
+	Measurements             // bands that are never mixed as colours
+	Labels                   // numbers of objects or classes
+)
+
+// Meaning describes a band of an Image.
+type Meaning struct {
+	Name   string `json:",omitempty"`
+	Colour string `json:",omitempty"` // as in Channel
+	// The sample v measures Scale·v + Offset of Unit. Scale is 0 if that is not known.
+	Scale  float64 `json:",omitempty"`
+	Offset float64 `json:",omitempty"`
+	Unit   string  `json:",omitempty"`
+}
+
+// Names returns the name of each band, or nil if none has one.
+func (m Image) Names() []string {
+	names := make([]string, len(m.Bands))
+	for i, b := range m.Bands {
+		names[i] = b.Name
+	}
+	if !slices.ContainsFunc(names, func(name string) bool { return name != "" }) {
+		return nil
+	}
+	return names
+}
+
+// Image describes the first bands of m.Picture.
+func (m Metadata) Image(kind Kind, bands int) Image {
+	image := Image{Kind: kind, Bands: make([]Meaning, bands), Map: m.Georeferencing(), PixelSize: m.PixelSize()}
+	k := m.Picture
+	channels, measures := k.follow(m.planeAxes().Channels), m.gdalMeasures()
+	for i, b := range k.Bands[:min(bands, len(k.Bands))] {
+		band := Meaning{Name: channels[i].Name, Colour: channels[i].Colour}
+		if stored, ok := measures[b.From]; ok && b.Gain != 0 {
+			band.Scale, band.Offset, band.Unit = stored.Scale*b.Gain, float64(stored.Scale*b.Offset)+stored.Offset, stored.Unit
+		}
+		image.Bands[i] = band
+	}
+	return image
+}

@@ -47,7 +47,12 @@ func (o Options) WithAlpha(wanted func(dtype.Type) bool) Options {
 // keepsAlpha reports whether alpha may be delivered.
 func (o Options) keepsAlpha() bool {
 	byDefault := o.Heeds && o.Alpha == "" && o.Background == nil && len(o.Bands) == 0
-	return (o.Alpha == AlphaKeep || byDefault) && (o.flattensLast != nil || o.format == "" || HoldsAlpha(o.format))
+	return (o.Alpha == AlphaKeep || byDefault) && o.mayKeepAlpha()
+}
+
+// mayKeepAlpha reports whether the caller has a use for alpha.
+func (o Options) mayKeepAlpha() bool {
+	return o.flattensLast != nil || o.format == "" || HoldsAlpha(o.format)
 }
 
 // needsAlpha reports whether a decoder must not skip alpha.
@@ -58,6 +63,8 @@ func (o Options) explainAlpha(notices []string) {
 	for i, n := range notices {
 		switch {
 		case !strings.HasPrefix(n, metadata.AlphaDropped):
+		case (o.format == "" || HoldsAlpha(o.format)) && o.Alpha == "" && !o.GreyOrRGB:
+			notices[i] += "; option background=white fills them" + metadata.Keeps("keep-alpha", "them transparent")
 		case o.format == "" || HoldsAlpha(o.format):
 			notices[i] += "; use option keep-alpha, or fill them with option background=white"
 		default:

@@ -87,7 +87,7 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []s
 			o.Corrections = append(o.Corrections, "nodata")
 		}
 		if m, notices = m.Changed(); len(notices) > 0 && in.Unheeded {
-			notices[0] += "; option nodata=file keeps such samples missing"
+			notices[0] += metadata.Keeps("nodata=file", "such samples missing")
 		}
 	}
 	if p != metadata.Identity || o.Width != in.Width || o.Height != in.Height {
@@ -136,5 +136,21 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []s
 		m.EXIF = nil
 	}
 	o.Meta, lost = o.writes().Meta.Carried(Named(o.Format).Title, colours, m)
-	return append(notices, lost...)
+	return slices.Concat(notices, lost, o.markLabels())
+}
+
+// markLabels puts the mark of labels into Meta, or returns a notice.
+func (o *Output) markLabels() (notices []string) {
+	if o.Image.Kind != metadata.Labels {
+		return nil
+	}
+	var marked bool
+	o.Meta, marked = o.Meta.WithLabelMark(o.writes().Meta)
+	switch {
+	case marked && o.Meta.MarksLabels():
+		o.Corrections = append(o.Corrections, "mark of labels")
+	case !marked && o.KeepsAll:
+		return []string{"the mark of labels dropped: " + Named(o.Format).Title + " cannot hold it, so later jobs may average them"}
+	}
+	return nil
 }

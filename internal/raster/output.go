@@ -39,6 +39,8 @@ type Output struct {
 	// Axes is the order of the dimensions of an array, as in Options.
 	Axes string `json:",omitempty"`
 
+	KeepsAll bool `json:",omitempty"` // as in Options
+
 	FromCode    bool          `json:"-"` // user code has chosen the type and the bands, and its rows are costly
 	Corrections []string      `json:"-"` // of Meta; see recipe.Revisions. Carry sets them.
 	Scratch     scratch.Maker `json:"-"` // for chunks, and compressed TIFFs written to a stream; may be nil if there is no stream

@@ -279,6 +279,9 @@ func (f file) parse(o Options) (*header, error) {
 		return nil, err
 	}
 	h.Format, h.Codec = f.Name, f.Reads.Codec
+	if h.Meta.MarksLabels() && h.stored.Bands == 1 && !h.stored.Type.IsFloat() {
+		h.Meta, h.Image.Kind = h.Meta.WithoutLabelMark(), metadata.Labels
+	}
 	if o.adapt != nil {
 		if err := o.adapt(h, &o); err != nil {
 			return nil, err

@@ -9,6 +9,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
 	"halorun/internal/option"
+	"halorun/kernels/dtype"
 )
 
 // samples returns the options of the step between stored and delivered samples.
@@ -17,7 +18,8 @@ func (o Options) samples() samples.Options {
 		Bands: o.Bands, Depth: o.Depth, Nodata: o.Nodata, Keeps: o.Keeps, Heeds: o.Heeds, GreyOrRGB: o.GreyOrRGB,
 		Needs: o.Needs, Indexes: o.Indexes && !o.SRGB && o.Project == "", Unchanged: o.Measures, Clear: o.format == "png" || o.Classes,
 		KeepAlpha: o.keepsAlpha(), OnlyFor: o.flattensLast, Background: o.Background, MaskIsAlpha: o.Alpha == AlphaKeep && !o.GreyOrRGB,
-		KeepsMask: o.Alpha == "" && o.Background == nil, Picks: o.Picks && o.Project == "",
+		KeepsMask: o.Alpha == "" && o.Background == nil && o.mayKeepAlpha(), Picks: o.Picks && o.Project == "",
+		OnlyBytes: OnlyBytes(o.format), AnyBands: Named(o.format).Writes.AnyBands,
 	}
 	s.Copies = s.Picks && !o.Classes && !o.Measures && o.Background == nil
 	if o.Scale != nil {
@@ -33,6 +35,9 @@ func (h *header) convert(o Options) error {
 	if h.stored.Colours == 4 && len(o.Bands) == 0 {
 		want.Inks = h.inks(h.Meta.ICC, o)
 	}
+	if o.KeepsAll && h.stored.Type == dtype.Uint16 { // all formats reduce it in the same way
+		h.stored.NoRange, h.stored.Manner = nil, samples.Netpbm
+	}
 	s, err := samples.New(h.withClasses(o), want)
 	if err != nil {
 		return err
@@ -47,7 +52,7 @@ func (h *header) convert(o Options) error {
 	h.NotRGB = o.Heeds && h.stored.NotRGB && len(s.Picked) >= 3 && len(o.Bands) != 3
 	h.Tagged, h.Intensities = h.stored.Nodata != "", h.stored.Intensities && s.Palette != nil
 	if h.Unheeded = h.Tagged && s.Unheeded; h.Unheeded && o.Objects && o.Nodata == "" {
-		h.Notices = append(h.Notices, "the file's nodata value counts as an ordinary sample; option nodata=file keeps such samples out of the objects")
+		h.Notices = append(h.Notices, "the file's nodata value counts as an ordinary sample"+metadata.Keeps("nodata=file", "such samples out of the objects"))
 	}
 	if h.deliver == nil {
 		h.deliver = h.convertDecoded

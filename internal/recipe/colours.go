@@ -72,5 +72,6 @@ func (p *Picture) noteColours(did kernels.Adaptation) {
 // them without the palette, since programs that read arrays want the classes.
 func (r Recipe) keepsIndexes() bool {
 	chain, _ := kernels.Parse(r.Ops) // Describe reports the error
-	return chain.KeepsIndexes() && (raster.Named(r.holder()).Writes.Palette || r.Format == "npy")
+	holds := raster.Named(r.holder()).Writes
+	return chain.KeepsIndexes() && (holds.Palette || r.Format == "npy" || holds.AnyBands && r.KeepsAll())
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
 	"halorun/internal/option"
 	"halorun/internal/raster"
@@ -33,9 +34,6 @@ type Request struct {
 func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, error) {
 	if err := kernels.PathError(); err != nil {
 		return nil, err
-	}
-	if q.namesAxes() && q.Read.Nodata == "" {
-		info.Notices = slices.DeleteFunc(slices.Clone(info.Notices), func(text string) bool { return text == samples.NoneMissing })
 	}
 	if info.Stack != nil {
 		return q.describeStack(info)
@@ -112,7 +110,7 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 		return nil, err
 	}
 	out.Width, out.Height, out.Channels, out.Scratch = last.Out.Width, last.Out.Height, last.Out.Channels/last.OutPixel.Type.Bytes(), scratch.In(q.Scratch)
-	out.Stacked, out.Axes = q.stacked, q.Read.ResultAxes()
+	out.Stacked, out.Axes, out.KeepsAll = q.stacked, q.Read.ResultAxes(), q.KeepsAll()
 	out.Type, out.Alpha, out.Nodata = last.OutPixel.Type, last.OutPixel.Alpha, last.OutPixel.Nodata
 	p := &Picture{header: header, Input: info, Reduced: full != in, Canvas: canvas, Caller: q.Caller, Stages: stages, Reading: reading, Output: out}
 	if info.Alpha && q.isForFeatures() {
@@ -140,12 +138,8 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	ofOps, p.mapNotices = kernels.Notices(stages)
 	p.Input.Notices = slices.Concat(p.Input.Notices, p.Carry(info), p.Output.Notices())
 	p.Input.Notices = slices.Concat(p.Input.Notices, ofOps, q.strippedColours(p), q.idleOptions(p.Output))
-	if p.Output.Format == "dzi" { // it holds only 8 bits
-		for i, text := range p.Input.Notices {
-			p.Input.Notices[i] = strings.TrimSuffix(text, samples.KeepAdvice)
-		}
-	}
 	p.noteColours(adapted)
+	p.Input.Notices = metadata.JoinLosses(p.Input.Notices)
 	p.Ops, p.revisions = chain.StringsFor(info.Type, info.Nodata), RevisionsOf(info.Format, q.Read, chain, q.Format)
 	if p.givesLabels && p.Output.Type == dtype.Uint32 && !raster.HoldsType(q.holder(), dtype.Uint32) {
 		return p, fmt.Errorf("%s cannot hold labels, which are uint32; write a lossless TIFF (option format=tif), .npy or OME-Zarr, or get a picture with components:show=colours", raster.Named(q.holder()).Title)

@@ -99,7 +99,7 @@ func (r Recipe) heeds() bool {
 	if r.Format == "" {
 		return r.Asked() && r.holder() == ""
 	}
-	return (r.InChunks() || r.namesAxes()) && raster.Named(r.alphaHolder()).Writes.AnyBands
+	return r.InChunks() && raster.Named(r.alphaHolder()).Writes.AnyBands
 }
 
 // namesAxes reports whether the user has said where planes lie, which makes their samples data.
@@ -111,7 +111,7 @@ func (r Recipe) planes() (planes string, whole bool) {
 	compression, _, _ := strings.Cut(r.Compression, ":")
 	whole = raster.Output{Format: r.Format, Tiling: r.Tiling, Compression: compression}.InChunks() || r.Format != "tiff" && o.Project == ""
 	whole = whole && raster.Named(r.Format).Writes.Stacks
-	asked := o.Project != "" || o.LastPage > 0 || o.Series > 0 || r.namesAxes()
+	asked := o.Project != "" || o.LastPage > 0 || o.Series > 0 || r.namesAxes() || r.KeepsAll()
 	if o.Planes == "" && (whole || asked) && raster.Named(r.Format).Writes.Stacks && (o.Geometry == nil || o.Along != "") && (o.Page == 0 || o.LastPage > 0) {
 		return raster.MainPlanes, whole
 	}
@@ -153,10 +153,7 @@ func (r Recipe) Reading() raster.Options {
 	o.KeepsAll, o.Heeds, o.Objects, o.Classes = r.KeepsAll(), r.heeds(), objects, values
 	o.Planes, o.Whole = r.planes()
 	o.OneSeries = r.Format == "npy"
-	if r.namesAxes() && !o.Heeds && r.holder() != "jpeg" {
-		o.Nodata = cmp.Or(o.Nodata, raster.NodataFile) // Describe drops the notice if the file has none
-	}
-	o.Keeps = o.Keeps || o.Heeds && r.holder() != "jpeg" || o.Nodata != "" || o.Project != "" || kernels.KeepsDepth(r.Ops)
+	o.Keeps = o.Keeps || o.Heeds && !raster.OnlyBytes(r.holder()) || o.Nodata != "" || o.Project != "" || kernels.KeepsDepth(r.Ops)
 	o.Indexes = o.Indexes || o.Classes || (o.Keeps || o.Depth == raster.DepthKeep || o.Planes != "") && r.keepsIndexes()
 	o.Measures, o.Joins, o.Averages = r.Stats, r.Stats, r.Filter == pyramid.Average
 	chain, _ := kernels.Parse(r.Ops) // Describe reports the error

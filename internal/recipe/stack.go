@@ -153,10 +153,10 @@ func (q Request) describeForms(in *raster.StackInfo) (*Stack, error) {
 // stackNotices returns each notice once, without those that hold only for a plane by itself.
 func (p *Picture) stackNotices(all []string) []string {
 	seen, keepsColours := make(map[string]bool), p.Input.Meta.IsPlane() && p.Input.Channels == 1
-	return slices.DeleteFunc(all, func(n string) (again bool) {
+	return metadata.JoinLosses(slices.DeleteFunc(all, func(n string) (again bool) {
 		again, seen[n] = seen[n], true
 		return again || keepsColours && strings.HasPrefix(n, tiff.ColoursNotApplied)
-	})
+	}))
 }
 
 // volumeNotices returns a notice if people may expect operations to see a volume.

@@ -142,7 +142,7 @@ func (r *run) withPageAdvice(err error, format string) error {
 	case (raster.Output{Format: format}).InChunks() && !raster.Named(format).Writes.Stacks:
 		err = fmt.Errorf("%s, but %s holds one; choose it with option page=N, or write OME-Zarr or OME-TIFF", pages.Count(), raster.Named(format).Title)
 	case format == "tiff" && pages.Format != "":
-		err = fmt.Errorf("%s; keep all planes and channels with option pyramid, or choose one with option page=N", pages.Count())
+		err = fmt.Errorf("%s; keep all planes and channels with option keep-all, or choose one with option page=N", pages.Count())
 	default:
 		return err
 	}

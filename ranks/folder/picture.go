@@ -309,7 +309,7 @@ func (p *pictures) describe(r recipe.Recipe, out string, in *raster.Reader) (*de
 	own := *one.Picture
 	own.Input = info
 	own.Input.Width, own.Input.Height = info.FullSize()
-	own.Input.Notices = slices.Concat(info.Notices, one.notices, own.Carry(info))
+	own.Input.Notices = metadata.JoinLosses(slices.Concat(info.Notices, one.notices, own.Carry(info)))
 	own.Input.Notices = append(own.Input.Notices, own.Output.NameNotices(out)...)
 	return &description{&own, nil, one.memory}, nil
 }

@@ -113,6 +113,8 @@ type Options struct {
 	Unchanged bool // samples are neither stretched nor inverted, so they have the values that a Scale gets
 	Indexes   bool // the caller can use indexes and a Palette instead of colours, if the depth is kept
 	Clear     bool // that Palette may have alpha
+	OnlyBytes bool // the result holds only 8 bits; for notices
+	AnyBands  bool // it holds any number of bands; likewise
 
 	KeepAlpha   bool                  // alpha is delivered as the last band
 	Background  *colour.RGB           // otherwise the picture is put in front of this colour; nil: alpha is dropped

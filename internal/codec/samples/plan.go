@@ -161,16 +161,15 @@ func (p *plan) chooseType() error {
 // advice ends a notice about bits that are lost.
 func (p *plan) advice() string {
 	switch {
-	case p.o.GreyOrRGB:
+	case p.o.GreyOrRGB, p.o.OnlyBytes:
 		return ""
 	case p.expands:
 		return "; option depth=keep keeps the samples if option bands chooses them"
+	case p.o.Depth != "":
+		return "; option depth=keep keeps the samples as they are"
 	}
-	return KeepAdvice
+	return metadata.Keeps("depth=keep", "the samples as they are")
 }
-
-// KeepAdvice is the usual end of a notice about bits that are lost.
-const KeepAdvice = "; option depth=keep keeps the samples as they are"
 
 // build adds the stages. Alpha of 16 bits is used before both become 8 bits; in all other cases after
 // the conversion.
@@ -244,6 +243,9 @@ func (p *plan) dropped() (notices []string) {
 		notices = append(notices, "spot colours dropped: only cyan, magenta, yellow and black were converted")
 	case others > 0 && l.Palette == nil:
 		notices = append(notices, fmt.Sprintf("band %d dropped: the file does not call it alpha; option bands=%[1]d reads it", l.Bands))
+		if p.o.AnyBands && p.o.Depth == "" && p.o.Scale == nil {
+			notices[0] += metadata.Keeps("depth=keep", "all bands")
+		}
 	}
 	return notices
 }

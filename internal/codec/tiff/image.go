@@ -236,7 +236,7 @@ func (m *Image) Deliver(step *samples.Step) (err error) {
 		m.Notices = slices.DeleteFunc(m.Notices, func(n string) bool { return n == maskNotice })
 		m.mask, err = m.openMask()
 	} else if i := slices.Index(m.Notices, maskNotice); i >= 0 && step.Unheeded && m.Stored.Masked {
-		m.Notices[i] += "; option nodata=file keeps it"
+		m.Notices[i] += metadata.Keeps("nodata=file", "it")
 	}
 	return err
 }

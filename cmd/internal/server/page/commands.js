@@ -16,9 +16,9 @@ function commands({ name, reading }, tokens) {
   };
 }
 
-// suitable returns the parameters that matter for a picture. A JPEG has no transparent parts.
+// suitable returns the parameters that matter for a picture. A JPEG has 8 bits, and no transparent parts.
 const suitable = (picture, contentOf) =>
-  parameters(picture, contentOf).filter(([key]) => !/\.jpe?g$/i.test(picture.name) || !["keep-alpha", "background"].includes(key));
+  parameters(picture, contentOf).filter(([key]) => !/\.jpe?g$/i.test(picture.name) || !["keep-all", "keep-alpha", "background"].includes(key));
 
 function commandLine(picture, format) {
   const all = suitable(picture, (file) => `@${file}`);

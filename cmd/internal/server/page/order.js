@@ -22,15 +22,15 @@ export function operationsText(contentOf) {
   return all;
 }
 
-// transparency returns the parameters for transparent parts. Formats that cannot hold them get white.
-export function transparency() {
+// keeping returns the parameters that keep all that a result can hold. Transparent parts that it cannot hold get white.
+export function keeping() {
   const keep = output.alpha && chosen().alpha ? [["keep-alpha", "true"]] : [];
-  return [...keep, ["background", "white"]];
+  return [["keep-all", "true"], ...keep, ["background", "white"]];
 }
 
 // parameters returns the whole order for a picture.
 export function parameters(picture, contentOf) {
-  const all = [...operationsText(contentOf).map((op) => ["op", op]), ...transparency(), ...Object.entries(picture.reading)];
+  const all = [...operationsText(contentOf).map((op) => ["op", op]), ...keeping(), ...Object.entries(picture.reading)];
   if (output.srgb) all.push(["profile", "srgb"]);
   if (output.strip) all.push(["strip", "gps"]);
   if (output.format) all.push(["format", output.format]);
@@ -82,10 +82,10 @@ export function showOutput(changed) {
 const readingFields = {
   page: { type: "number", min: 1, placeholder: "page or frame, from 1" },
   project: { type: "text", placeholder: "such as max along z, or t:median" },
-  bands: { type: "text", placeholder: "such as 1, or 4,3,2" },
+  bands: { type: "text", placeholder: "such as 4,3,2, or DAPI" },
   scale: { type: "text", placeholder: "black,white such as 0,4095, or auto" },
   depth: { type: "text", placeholder: "keep, 8, 16 or float" },
-  nodata: { type: "text", placeholder: "a number, nan or file" },
+  nodata: { type: "text", placeholder: "a number, nan, file or none" },
 };
 
 let readingShown; // the picture

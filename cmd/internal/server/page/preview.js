@@ -1,7 +1,7 @@
 // The preview: the picture before and after the steps.
 import { byId, element, fill } from "./dom.js";
 import { samples } from "./operations.js";
-import { operationsText, parameters, removePosition, transparency } from "./order.js";
+import { keeping, operationsText, parameters, removePosition } from "./order.js";
 import { Pane } from "./pane.js";
 import { forget, notes, setSize, showViewer, sight, stage, state } from "./viewer.js";
 import { noticesText, reason, sizeText } from "./words.js";
@@ -94,7 +94,7 @@ function showBefore({ source, area }) {
   if (view === "after") return;
   const share = area[2] / source[2];
   const query = new URLSearchParams([["area", source.join()], ["zoom", sight.zoom * devicePixelRatio * share],
-    ["format", "png"], ...transparency(), ...Object.entries(picture.reading)]); // PNG loses nothing
+    ["format", "png"], ...keeping(), ...Object.entries(picture.reading)]); // PNG loses nothing
   if (query.has("project") && !query.has("page")) query.set("page", "1"); // but holds only one page
   if (sourceShown?.query === String(query)) return;
   sourceShown = { query: String(query), source, area };

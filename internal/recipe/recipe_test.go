@@ -17,7 +17,7 @@ var spellings = [][3]string{
 	{"compression", "zstd:4", "zstd:4"}, {"geometry", "4x5x3", "4x5x3:0"}, {"page", "02", "2"}, {"bands", "4,3,2", "4,3,2"},
 	{"scale", "0.0,4095", "0,4095"}, {"background", "orange", "#ffa500"}, {"strip", "1", "true"}, {"strip", "gps", "gps"},
 	{"strip", "false", ""}, {"profile", "srgb", "srgb"}, {"profile", "keep", ""}, {"strict", "T", "true"},
-	{"keep-alpha", "true", "true"}, {"keep-alpha", "0", ""},
+	{"keep-all", "1", "true"}, {"keep-all", "F", "false"}, {"keep-alpha", "true", "true"}, {"keep-alpha", "0", ""},
 	{"block", "0256", "256"}, {"pyramid", "1", "true"}, {"pyramid", "false", ""}, {"pyramid-filter", "mode", "mode"},
 	{"stack", "Z", "z"}, {"axes", "TZYXC", "tzyxc"}, {"series", "00", "0"}, {"page", "010-20", "10-20"}, {"project", "z:max", "z:max"},
 	{"project", "max", "max"}, {"depth", "keep", "keep"}, {"scale", "auto", "auto"}, {"nodata", "-9999.0", "-9999"}, {"nodata", "NaN", "nan"},

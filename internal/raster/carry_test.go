@@ -32,7 +32,7 @@ func stepOf(t *testing.T, o Options) *samples.Step {
 }
 
 func TestMetadataOfAnInput(t *testing.T) {
-	in := Info{Width: 3, Height: 2, Notices: []string{"before"}}
+	in := Info{Width: 3, Height: 2, Channels: 1, Notices: []string{"before"}}
 	in.takeMeta(fullMetadata(), 6, stepOf(t, Options{}), Options{})
 	if (metadata.Metadata{EXIF: in.Meta.EXIF}).Orientation() != 1 || string(in.Meta.XMP) != `<a tiff:Orientation="1">` || in.Meta.Resolution.X != 150 || len(in.Meta.ICC) != 128 || in.Meta.Geo != nil {
 		t.Errorf("%+v", in.Meta)

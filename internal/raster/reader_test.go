@@ -52,7 +52,7 @@ func TestInfo(t *testing.T) {
 	for name, want := range tests {
 		r := openFile(t, fixture{Picture: name}.path())
 		got := r.Info()
-		got.Meta = (metadata.Metadata{})
+		got.Meta, got.Image = metadata.Metadata{}, metadata.Image{}
 		if (got.Fineness != nil) != (got.Format == "jpeg") {
 			t.Errorf("%s: fineness %v", name, got.Fineness)
 		}

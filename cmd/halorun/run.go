@@ -231,6 +231,7 @@ func (o *runOptions) checkOutput(ctx context.Context) error {
 	}
 	check := o.checkPaths
 	if o.Many != nil {
+		o.Parent = nil // OUTPUT is no picture
 		check = o.checkFolders
 	}
 	if err := check(); err != nil {
@@ -296,6 +297,12 @@ func (o *runOptions) parseJob(c *cli.Context) (err error) {
 	o.Python, o.OwnThreads = absProgram(c.String("python")), c.IsSet("threads")
 	if err := parseRecipe(c, &o.Recipe); err != nil {
 		return err
+	}
+	if o.Output != "" && !o.index && !c.Bool("print-job") {
+		o.Words = nameFlags
+		if err := o.FindParent(c.Context); err != nil {
+			return err
+		}
 	}
 	if c.IsSet("keep-alpha") && !c.Bool("keep-alpha") {
 		o.DropAlpha(o.Output)

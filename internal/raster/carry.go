@@ -136,7 +136,7 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []s
 		m.EXIF = nil
 	}
 	o.Meta, lost = o.writes().Meta.Carried(Named(o.Format).Title, colours, m)
-	return slices.Concat(notices, lost, o.markLabels())
+	return slices.Concat(notices, lost, o.finishZarr(), o.markLabels())
 }
 
 // markLabels puts the mark of labels into Meta, or returns a notice.

@@ -72,10 +72,7 @@ func listScope(src *io.SectionReader, o Options) (*Scope, error) {
 	}
 	scope, listed := &Scope{Names: slices.Clone(l.Files), Confined: map[string]bool{}}, map[string]nestedVRT{}
 	for _, name := range l.Files {
-		if isZarrRoot(name) {
-			scope.Folders, scope.Takes = append(scope.Folders, strings.TrimSuffix(name, path.Base(name))), belongsToZarr
-		}
-		if ByExtension(name).Name != "vrt" {
+		if ByExtension(name).Name != "vrt" && !isZarrRoot(name) {
 			continue
 		}
 		in, err := o.link(name)
@@ -85,6 +82,8 @@ func listScope(src *io.SectionReader, o Options) (*Scope, error) {
 		f, err := recognise(in, Options{})
 		if err == nil && f.Name == "vrt" {
 			_, err = scope.addVRT(o, f.src, name, 1, listed)
+		} else if err == nil && isZarrRoot(name) {
+			err = scope.addZarr(f.src, strings.TrimSuffix(name, path.Base(name)))
 		}
 		in.Close()
 		if err != nil {

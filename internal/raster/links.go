@@ -44,6 +44,8 @@ type Scope struct {
 	// The files below Folders count too, as far as Takes says so. Both are as for storage.Finder.
 	Folders []string
 	Takes   func(name string, folder bool) bool
+	// Apart is the last name of folders whose files may be opened, but are those of other pictures. It may be "".
+	Apart string
 }
 
 // Links reports whether the format's pictures refer to other files.

@@ -79,6 +79,8 @@ type Options struct {
 	// Heeds also makes the file's missing samples and its alpha count by default. Background and AlphaDrop
 	// leave out alpha and the mask, and Bands only alpha.
 	Heeds bool `json:"-"`
+	// AmongLabels says that the result joins the labels of an OME-Zarr, so that no notice is about those.
+	AmongLabels bool `json:"-"`
 	// Objects adds notices about what changes which pixels are objects.
 	Objects bool `json:"-"`
 	// Picks says that the caller only moves or repeats pixels. Averages says that it averages them nevertheless

@@ -7,6 +7,7 @@ import (
 
 	"halorun/internal/codec/jpeg"
 	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/zarr"
 	"halorun/internal/scratch"
 	"halorun/kernels/dtype"
 )
@@ -38,6 +39,8 @@ type Output struct {
 	Stacked bool         `json:"-"`
 	// Axes is the order of the dimensions of an array, as in Options.
 	Axes string `json:",omitempty"`
+	// Parent is nil unless the picture is written among the labels of an OME-Zarr.
+	Parent *zarr.Parent `json:",omitempty"`
 
 	KeepsAll bool `json:",omitempty"` // as in Options
 

@@ -1,10 +1,14 @@
 package raster
 
 import (
+	"cmp"
+	"io"
+
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/codec/zarr"
 	"halorun/internal/raster/cascade"
+	"halorun/internal/storage"
 )
 
 var _ = register(Format{
@@ -39,16 +43,61 @@ func (o Output) zarr() zarr.Output {
 		Size:    pyramid.Size{Width: o.Width, Height: o.Height},
 		Samples: o.chunkSamples(),
 		Zarr2:   o.Format == "ome-zarr-0.4", Block: o.Block, Compression: o.Compression, Level: o.Level,
+		Geo: o.Meta.Geo, Labels: o.marksLabels(),
 		Hasty: o.Stacked, // single pictures keep the bytes of their checkpoints
 	}
 	if o.Meta.Axes != nil {
 		z.Axes = *o.Meta.Axes
+	}
+	if z.Labels {
+		z.Parent = o.Parent
 	}
 	usual := o.writes().Compressions[0]
 	if o.Compression == "" {
 		z.Compression, z.Level = usual.Name, usual.Usual
 	}
 	return z
+}
+
+// marksLabels reports whether an OME-Zarr says that its samples are labels, which must be integers there.
+func (o Output) marksLabels() bool {
+	return (o.Image.Kind == metadata.Labels || o.Parent != nil) && !o.Type.IsFloat()
+}
+
+// FormatAmong returns the format of the labels of an image.
+func FormatAmong(p *zarr.Parent) string {
+	if p.Zarr2 {
+		return "ome-zarr-0.4"
+	}
+	return "ome-zarr"
+}
+
+// ParentIn is zarr.Store.Parent for the root file of a Zarr, which is a storage.Linker.
+func ParentIn(root storage.File) (*zarr.Parent, error) {
+	info, err := root.Stat()
+	if err != nil {
+		return nil, err
+	}
+	return zarrStore(io.NewSectionReader(root, 0, info.Size), "").Parent()
+}
+
+// finishZarr completes Carry for an OME-Zarr.
+func (o *Output) finishZarr() (notices []string) {
+	if !o.writes().Meta.Axes {
+		return nil
+	}
+	if o.marksLabels() {
+		o.Image.Kind, o.Filter = metadata.Labels, cmp.Or(o.Filter, pyramid.Nearest)
+		o.Corrections = append(o.Corrections, "mark of labels in Zarr")
+	}
+	if o.Meta.Geo == nil {
+		return nil
+	}
+	o.Corrections = append(o.Corrections, "place and scale in Zarr")
+	if what := o.Meta.BeyondGDAL(o.Channels); what != "" && o.Format == "ome-zarr-0.4" {
+		notices = []string{"Halorun reads the " + what + " from this Zarr, but GDAL does not; for GDAL, write a TIFF"}
+	}
+	return notices
 }
 
 // zarrStack implements Encoding.stack.
@@ -61,12 +110,9 @@ func zarrStack(o Output, planes *cascade.Planes) (err error) {
 	planes.Folder, err = zarr.NewStackWriter(zarr.Stack{
 		Series: s.series(), Groups: s.Groups,
 		Writer: func(plane int) *zarr.Writer { return writer(s.formOf(plane)) },
-		Axes: func(plane int) (metadata.Axes, error) {
+		Meta: func(plane int) (metadata.Axes, []metadata.Tag, error) {
 			m, err := s.meta(plane)
-			if m.Axes == nil {
-				return metadata.Axes{}, err
-			}
-			return *m.Axes, err
+			return *cmp.Or(m.Axes, new(metadata.Axes)), m.Geo, err
 		},
 	}, s.Count)
 	return err

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"image"
 	"io"
+	"io/fs"
 	"iter"
 	"math"
 	"regexp"
@@ -52,6 +53,9 @@ func zarrStore(src *io.SectionReader, axes string) zarr.Store {
 		if broken, ok := errors.AsType[storage.BrokenLink](err); ok { // it is not missing, so it must not get the fill value
 			err = errors.New(broken.Error())
 		}
+		if errors.Is(err, storage.ErrForeign) { // an array at the top of a bucket has no group
+			err = fs.ErrNotExist
+		}
 		if err != nil {
 			return zarr.File{}, err
 		}
@@ -70,7 +74,10 @@ func zarrStore(src *io.SectionReader, axes string) zarr.Store {
 	if root, err := o.file.Stat(); err == nil && o.prefetches("") {
 		remote = &zarr.Distant{Version: root, Expect: func(name string) { o.expect(storage.Expected{Name: name}, nil) }}
 	}
-	return zarr.Store{Root: src, Open: open, Distant: remote, Axes: axes}
+	list := func(folder string) iter.Seq2[string, error] {
+		return storage.LinksIn(o.file.Context, o.file.Object, folder, describesArray)
+	}
+	return zarr.Store{Root: src, Open: open, List: list, Distant: remote, Axes: axes}
 }
 
 // prefetchZarr implements chunks.prefetch.
@@ -102,14 +109,15 @@ const zarrCacheBytes = 256 << 20
 // zarrImage is an image whose metadata has been read, with what all its pages have in common.
 type zarrImage struct {
 	*zarr.Image
-	first metadata.Metadata // of page 0 of level 0
-	rgb   bool
-	npy   bool // it is a zarr.Flat
+	first  metadata.Metadata // of page 0 of level 0
+	labels func() string     // LabelsNotice, once
+	rgb    bool
+	npy    bool // it is a zarr.Flat
 }
 
 func newZarrImage(m *zarr.Image) *zarrImage {
 	first := m.Metadata(0, 0)
-	return &zarrImage{Image: m, first: first, rgb: metadata.AreRGB(first.Channels(m.Bands))}
+	return &zarrImage{Image: m, first: first, labels: sync.OnceValue(m.LabelsNotice), rgb: metadata.AreRGB(first.Channels(m.Bands))}
 }
 
 func (m *zarrImage) title() string {
@@ -157,6 +165,12 @@ func (m zarrPage) header(o Options) (*header, error) {
 	h.Info = Info{Width: p.Width, Height: p.Height, Meta: m.first, Chunks: found, Notices: slices.Clone(m.Notices)}
 	if m.Labels {
 		h.Image.Kind = metadata.Labels
+	}
+	if m.Conventional {
+		h.Corrections = append(h.Corrections, "place, nodata and scale of Zarr")
+	}
+	if o.Chunks == zarr.Unsearched && !o.Measures && !o.AmongLabels && m.labels() != "" { // later openings save the request
+		h.Notices = append(h.Notices, m.labels())
 	}
 	if o.Level > 0 || page > 0 && !m.bare {
 		h.Meta = m.Metadata(max(0, o.Level), page)
@@ -268,24 +282,4 @@ func (d *Description) setArray(m *zarr.Image) {
 	d.Pages, d.meta = m.Pages(), m.Metadata(0, 0)
 	d.Axes = slices.DeleteFunc(slices.Clone(m.Axes), func(a zarr.Axis) bool { return a.Size == 1 })
 	d.Samples = Samples{Type: m.Name, Bands: m.Bands, Alpha: m.Alpha, Planar: m.Bands > 1 && !m.Plane(0, 0).Interleaved}
-}
-
-// zarrScope has only metadata and chunks, so that a log or a draft within the folder does not change the picture.
-func zarrScope(*io.SectionReader, Options) (*Scope, error) {
-	return &Scope{Folders: []string{""}, Takes: belongsToZarr}, nil
-}
-
-func belongsToZarr(name string, folder bool) bool {
-	switch {
-	case folder:
-		return !strings.HasPrefix(name, ".")
-	case name == "zarr.json", name == ".zarray", name == ".zattrs", name == ".zgroup", name == ".zmetadata", name == "METADATA.ome.xml":
-		return true
-	}
-	return strings.Trim(name, "c.0123456789") == ""
-}
-
-// listZarr is a zarr.Lister.
-func (o Options) listZarr(folder string) iter.Seq2[string, error] {
-	return storage.LinksIn(o.file.Context, o.file.Object, folder, belongsToZarr)
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/codec/zarr"
 	"halorun/internal/option"
 	"halorun/internal/raster"
 	"halorun/kernels"
@@ -40,6 +41,8 @@ type Recipe struct {
 	Crops [][]string `json:"crops,omitempty"`
 	// Results are those of TryAll.
 	Results []Kind `json:"results,omitempty"`
+	// Parent is nil unless OUTPUT lies among the labels of an OME-Zarr.
+	Parent *zarr.Parent `json:"parent,omitempty"`
 	// PageFiles is nil unless the job continues a stack of version 1327e39.
 	PageFiles *PageFiles `json:"page_files,omitempty"`
 }
@@ -152,7 +155,7 @@ func (r Recipe) Reading() raster.Options {
 	}
 	o.KeepsAll, o.Heeds, o.Objects, o.Classes = r.KeepsAll(), r.heeds(), objects, values
 	o.Planes, o.Whole = r.planes()
-	o.OneSeries = r.Format == "npy"
+	o.OneSeries, o.AmongLabels = r.Format == "npy", r.Parent != nil
 	o.Keeps = o.Keeps || o.Heeds && !raster.OnlyBytes(r.holder()) || o.Nodata != "" || o.Project != "" || kernels.KeepsDepth(r.Ops)
 	o.Indexes = o.Indexes || o.Classes || (o.Keeps || o.Depth == raster.DepthKeep || o.Planes != "") && r.keepsIndexes()
 	o.Measures, o.Joins, o.Averages = r.Stats, r.Stats, r.Filter == pyramid.Average
@@ -192,7 +195,7 @@ func (r Recipe) Shown() []string {
 // output returns how results are written, without their shape.
 func (r Recipe) output() (o raster.Output, err error) {
 	o.Format, o.Quality, o.Tiling = r.Format, cmp.Or(r.Quality, raster.UsualQuality(r.Format)), r.Tiling
-	o.Subsampling = r.Subsampling
+	o.Subsampling, o.Parent = r.Subsampling, r.Parent
 	if r.Compression != "" {
 		err = o.SetCompression(r.Compression)
 	}

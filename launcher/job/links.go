@@ -107,6 +107,9 @@ func realPath(path string) string {
 func (r *run) recordLinks(ctx context.Context, k *jobRecord, set *links.Set) (err error) {
 	k.job.Links = jobs.Links{Files: set.Files, ModTime: set.ModTime, Sum: set.Sum, Dir: set.Dir, Began: set.Began}
 	k.change = func(old *jobs.Job) error {
+		if set.HadSum(ctx, r.Store, old.Links.Sum) {
+			return nil
+		}
 		there := &links.Set{Root: set.Root, List: set.List, Dir: old.Links.Dir, Sum: old.Links.Sum, Partial: set.Partial}
 		if there.Dir != set.Dir && there.Check(ctx, r.Store) == nil {
 			return &raster.InputError{Name: r.Input, Err: fmt.Errorf("it names files relative to the working directory; resume job %s in %s", old.ID, there.Dir)}

@@ -34,6 +34,9 @@ func (r *run) openOutput(ctx context.Context, p *picture, record *jobRecord) (*o
 	if r.Output == "-" {
 		return streamOutput(&p.files, "stdout", r.Stdout, true)
 	}
+	if err := r.makeLabelsFolder(); err != nil {
+		return nil, r.outputError(err)
+	}
 	o := storage.Options{Resume: record.leftover(), Private: p.alone, Folder: r.outputFolder(r.FolderFormat(), p.job.Input.Links, record)}
 	o.Size, o.Most = p.draftSize()
 	o.Type = p.Output.MediaType()
@@ -71,7 +74,7 @@ func (r *run) outputFolder(format string, set *links.Set, record *jobRecord) *st
 // checkFolder returns an error if OUTPUT is a folder that may not be replaced. It spares a new job the work of
 // inspecting INPUT. A resumed job may first have to undo a commit. f is the result of outputFolder.
 func (r *run) checkFolder(ctx context.Context, f *storage.Folder) error {
-	if f == nil || r.Checkpoint.Resume {
+	if f == nil || r.Checkpoint.Resume || r.Parent != nil && r.Store.IsMissing(ctx, r.Output) { // then its folder may be, too
 		return nil
 	}
 	if err := r.Store.CheckWrite(ctx, r.Output, f); err != nil {

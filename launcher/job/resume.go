@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"io/fs"
 	"maps"
@@ -100,6 +101,9 @@ func (r *run) describe(ctx context.Context, p *picture) (*jobs.Job, error) {
 		Revisions: p.Revisions(),
 	}
 	j.Revisions["checkpoints"] = ledger.Version - 1 // jobs without this entry have version 1
+	if r.Parent != nil {                            // its axes and levels decide the names of chunks
+		j.Revisions["image of the labels"] = int(crc32.ChecksumIEEE(fmt.Append(nil, *r.Parent)) >> 1)
+	}
 	facts := map[string]string{"size": fmt.Sprint(j.Size), "sample": hex.EncodeToString(j.Sample)}
 	for what, revision := range j.Revisions {
 		facts["revision of "+what] = strconv.Itoa(revision)
@@ -156,9 +160,13 @@ func (k *jobRecord) resumeEarlier(ctx context.Context) error {
 		return k.restart(ctx, old)
 	}
 	changed := func(format string, args ...any) error { return k.inputChanged(old, fmt.Sprintf(format, args...)) }
+	if k.change != nil && old.Links.Sum != k.job.Links.Sum {
+		if err := k.change(old); err != nil {
+			return err
+		}
+		old.Links, old.Full = k.job.Links, k.job.Full
+	}
 	switch {
-	case k.change != nil && old.Links.Sum != k.job.Links.Sum:
-		return k.change(old)
 	case old.Size != k.job.Size:
 		return changed("it had %d bytes, now it has %d", old.Size, k.job.Size)
 	case !slices.Equal(old.Sample, k.job.Sample), old.Full != "" && k.job.Full != "" && old.Full != k.job.Full:

@@ -40,8 +40,8 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	}
 	usage := watchUsage(ctx)
 	err := do(ctx)
-	if err == errFinished {
-		err = nil
+	if err == errFinished { // the earlier job may have been killed after its commit
+		err = r.listLabels(ctx)
 	}
 	r.awaitPruning(ctx)
 	r.ranksBegin()
@@ -165,7 +165,7 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 		}
 		r.killAt("renamed")
 		r.receipt.afterCommit(ctx)
-		return nil
+		return r.listLabels(ctx)
 	}
 	var result *launcher.Result
 	if p.alone {

@@ -33,16 +33,12 @@ func (m Metadata) WithAxes(format string, read Metadata, p Placement) (_ Metadat
 	if p = p.tidy(); p.scales() && !read.Picture.Shifted {
 		a.X, a.Y = a.X.placed(p[0], p[2]), a.Y.placed(p[4], p[5])
 	} else {
-		if a.X.Origin != 0 || a.Y.Origin != 0 {
+		if (a.X.Origin != 0 || a.Y.Origin != 0) && !slices.ContainsFunc(m.Geo, isGeoTIFF) {
 			notices = append(notices, "position dropped: "+format+" cannot hold that of a turned or mirrored picture")
 		}
 		a.X, a.Y = m.pixelAxes()
 	}
 	a.Channels, m.Picture.Channels = k.follow(a.Channels), nil
-	if g := m.Georeferencing(); g != nil && northUp(g.Transform) && p.scales() {
-		notices = append(notices, "CRS dropped: "+format+" cannot hold it; pixel size and position stay, with y counted southwards")
-		m.Geo = slices.DeleteFunc(slices.Clone(m.Geo), isGeoTIFF)
-	}
 	if text := m.description(); hasScale(text) {
 		root := parseTree(text)
 		m.EXIF = nil

@@ -142,9 +142,11 @@ func (can Capacity) Carried(format string, channels int, m Metadata) (Metadata, 
 		lost = append(lost, unusualColours(m.Colours)...)
 		m.Colours = nil
 	}
-	if len(m.Geo) > 0 && can.Geo == 0 {
+	if len(m.Geo) > 0 && !can.holdsGeo(m) {
 		lost = append(lost, geoNames(m.Geo)...)
 		m.Geo = nil
+	} else if can.Axes && m.geoTag(tagGDALNoData).Data != nil { // the writer marks only the samples that were heeded
+		m, lost = m.WithoutNoData(), append(lost, gdalNames[tagGDALNoData])
 	}
 	if r := m.Resolution; r != nil && can.Resolution == 0 {
 		if r.Unit != NoUnit || r.X != r.Y { // otherwise it says nothing

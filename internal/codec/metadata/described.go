@@ -46,7 +46,7 @@ func (m Metadata) Described(read Metadata, can Capacity) (_ Metadata, corrected 
 	}
 	m.Geo = slices.Clone(m.Geo)
 	for i, t := range m.Geo {
-		if can.Geo > 0 && t.Number == tagGDALMetadata {
+		if t.Number == tagGDALMetadata && can.holdsGeo(m) {
 			t.Data = k.gdal(t.Data, a)
 			t.Count = uint64(len(t.Data))
 			m.Geo[i] = t

@@ -13,7 +13,7 @@ import (
 // ComparePlace reports whether two pictures of a size lie in the same place, within a hundredth of a pixel. If they do
 // not, it describes how.
 func (m Metadata) ComparePlace(other Metadata, width, height int) (own, others string, same bool) {
-	const tagGeoDoubles, tolerance = 34736, 0.01
+	const tolerance = 0.01
 	a, b := cmp.Or(m.Georeferencing(), new(Georeferencing)), cmp.Or(other.Georeferencing(), new(Georeferencing))
 	differs := func(tag uint16) bool { return !bytes.Equal(m.geoTag(tag).Data, other.geoTag(tag).Data) }
 	switch {

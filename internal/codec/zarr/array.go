@@ -28,6 +28,7 @@ type array struct {
 	chunk   []int // in a sharded array, the shape of the inner chunks
 	strides []int // within a chunk, in bytes
 	fill    []byte
+	fills   [][]byte // nil unless each band is an array of its own, along the first axis
 	packing packing
 	shards  *sharding // nil: each chunk is a file
 
@@ -78,7 +79,7 @@ func firstNumbers(n int) []int {
 	return all
 }
 
-func (n *node) array() (*array, error) {
+func (n *node) array(leastAxes int) (*array, error) {
 	a := &array{shape: n.Shape, folder: n.folder}
 	read := a.readVersion3
 	if n.Format == 2 {
@@ -86,7 +87,7 @@ func (n *node) array() (*array, error) {
 	}
 	var order []int
 	var err error
-	if _, ok := product(a.shape, math.MaxInt); len(a.shape) < 2 || len(a.shape) > maxDimensions || !ok || slices.Max(a.shape) > math.MaxInt32 {
+	if _, ok := product(a.shape, math.MaxInt); len(a.shape) < leastAxes || len(a.shape) > maxDimensions || !ok || slices.Max(a.shape) > math.MaxInt32 {
 		err = unsupportedf("shape %s: a picture has 2 to %d axes, each with 1 to %d values", shapeText(a.shape), maxDimensions, math.MaxInt32)
 	} else if order, err = read(n); err == nil {
 		a.strides = stridesOf(a.chunk, order, a.Size)
@@ -233,8 +234,12 @@ func (a *array) readSharding(c object, order []int) (codecs []extension, err err
 
 // locate returns the name of the file that has a chunk, and the place of the chunk in the index of a shard.
 func (a *array) locate(chunk []int, separator string) (name string, entry int) {
-	key := []byte(a.prefix)
+	key, folder := []byte(a.prefix), a.folder
 	for axis, i := range chunk {
+		if axis == 0 && a.fills != nil {
+			folder = path.Join(folder, bandFolder(i))
+			continue
+		}
 		if s := a.shards; s != nil {
 			i, entry = i/s.chunks[axis], entry+i%s.chunks[axis]*s.strides[axis]
 		}
@@ -243,5 +248,5 @@ func (a *array) locate(chunk []int, separator string) (name string, entry int) {
 		}
 		key = strconv.AppendInt(key, int64(i), 10)
 	}
-	return path.Join(a.folder, string(key)), entry
+	return path.Join(folder, string(key)), entry
 }

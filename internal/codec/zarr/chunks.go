@@ -27,8 +27,8 @@ type chunkFiles struct {
 
 // chunkFiles returns the chunks of the array of n. Before Zarr 2 could name its separator, OME-Zarr 0.2 and others
 // put chunks into nested folders.
-func (n *node) chunkFiles(open Opener) (*chunkFiles, error) {
-	a, err := n.array()
+func (n *node) chunkFiles(open Opener, leastAxes int) (*chunkFiles, error) {
+	a, err := n.array(leastAxes)
 	files := &chunkFiles{array: a, open: open}
 	if n.Format == 2 && n.Separator == "" {
 		files.otherSeparator = "/"

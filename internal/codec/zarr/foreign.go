@@ -28,8 +28,15 @@ func ForeignAttribute(name string, read func() []byte) string {
 		attributes = inside(read())
 	}
 	keys := slices.Concat(slices.Sorted(maps.Keys(attributes)), slices.Sorted(maps.Keys(inside(attributes["ome"]))))
+	own := []string{"ome", "version", "multiscales", "omero", "nodata", "plate", "well", "series", layoutKey, tagsKey}
+	if strings.Trim(path.Base(path.Dir(name)), "xy0123456789") == "" { // a level, or its coordinates
+		own = append(own, levelKeys...)
+	}
+	if label := inside(orElse(attributes[labelKey], string(inside(attributes["ome"])[labelKey]))); label["colors"] == nil && label["properties"] == nil {
+		own = append(own, labelKey)
+	}
 	for _, key := range keys {
-		if !slices.Contains([]string{"ome", "version", "multiscales", "omero", "nodata", "plate", "well", "series", layoutKey}, key) {
+		if !slices.Contains(own, key) {
 			return key
 		}
 	}

@@ -5,11 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"path"
-	"slices"
-	"strconv"
-	"strings"
 
 	"halorun/internal/codec/metadata"
 	"halorun/kernels/dtype"
@@ -29,14 +25,19 @@ type Image struct {
 	Plain   bool   // an array without OME's multiscales
 	Nodata  dtype.Nodata
 	Notices []string // for the user
+	// Conventional says that the conventions of GDAL or xarray have given a place, nodata, measures or names.
+	Conventional bool
 
-	x, y, band int // indexes of axes; band is -1 if there is none
-	named      bool
-	given      string // Store.Axes
-	rgb        bool   // a Writer has written the bands as RGB
-	units      []string
-	channels   []metadata.Channel
-	distant    *Distant
+	x, y, band   int // indexes of axes; band is -1 if there is none
+	named        bool
+	given        string // Store.Axes
+	rgb          bool   // a Writer has written the bands as RGB
+	units        []string
+	channels     []metadata.Channel
+	distant      *Distant
+	geo          []metadata.Tag // without nodata
+	group        *node          // nil for a plain array
+	listedLevels int            // with those that are left out
 }
 
 // Distant is for a Zarr whose files each take a request.
@@ -67,6 +68,7 @@ const (
 type Store struct {
 	Root    *io.SectionReader // one of RootFiles
 	Open    Opener
+	List    Lister   // yields at least the files that describe arrays; may be nil
 	Distant *Distant // may be nil
 	Axes    string   // a letter of tczyx for each dimension, or ""
 }
@@ -85,15 +87,20 @@ func (s Store) first(n *node) (m *Image, err error) {
 	if n, err = m.choose(n, s.Open); err != nil {
 		return nil, err
 	}
-	if n.isArray() {
-		err = m.readPlain(n, s.Open)
-	} else {
+	switch {
+	case n.isArray():
+		err = m.readPlain([]*node{n}, s.Open)
+	case n.isImage() || n.folder != "":
 		err = m.readOME(n, s.Open)
+	default:
+		var arrays []*node
+		if arrays, err = s.pictures(n); err == nil {
+			err = m.readPlain(arrays, s.Open)
+		}
 	}
 	if err != nil {
 		return nil, err
 	}
-	m.Nodata = cmp.Or(m.Nodata, n.nodata())
 	return m, nil
 }
 
@@ -121,7 +128,7 @@ func (n *node) ome() (o object) {
 	return n.Attributes
 }
 
-// choose returns the array or OME-Zarr that a node stands for.
+// choose returns the array, OME-Zarr or group of arrays that a node stands for.
 func (m *Image) choose(n *node, open Opener) (*node, error) {
 	switch kind, paths := n.parts(); {
 	case n.isImage():
@@ -144,7 +151,7 @@ func (m *Image) choose(n *node, open Opener) (*node, error) {
 	if n.ome().get("labels", &labels) && len(labels) > 0 {
 		return nil, severalError("a group of label pictures", labels[0])
 	}
-	return onlyArray(n, open)
+	return n, nil
 }
 
 func fieldsError(what, example string) error {
@@ -154,30 +161,6 @@ func fieldsError(what, example string) error {
 
 func severalError(what, example string) error {
 	return fmt.Errorf("the Zarr is %s, not one picture; add the folder of a picture to the path, such as %.80q", what, example)
-}
-
-// onlyArray returns the one array of a group that can be a picture, as GDAL and xarray write them. Only
-// consolidated metadata lists the arrays.
-func onlyArray(n *node, open Opener) (*node, error) {
-	if n.Format == 2 {
-		if _, err := open.load(".zmetadata", &n.Consolidated); err != nil {
-			return nil, err
-		}
-	}
-	var names []string
-	for _, name := range slices.Sorted(maps.Keys(n.Consolidated.Metadata)) {
-		var shape []int
-		if n.Consolidated.Metadata[name].get("shape", &shape) && len(shape) >= 2 {
-			names = append(names, strings.TrimSuffix(name, "/.zarray"))
-		}
-	}
-	switch {
-	case len(names) == 0:
-		return nil, errors.New("the Zarr is a group without OME's multiscales, not one picture; add the folder of an array to the path")
-	case len(names) > 1:
-		return nil, severalError(fmt.Sprintf("a group of %d arrays", len(names)), names[0])
-	}
-	return n.arrayAt(names[0], open, true)
 }
 
 // arrayAt reads the array to which a path in the metadata of n leads.
@@ -193,13 +176,27 @@ func (n *node) arrayAt(name string, open Opener, attributes bool) (*node, error)
 	return found, err
 }
 
-func (m *Image) readPlain(n *node, open Opener) error {
-	files, err := n.chunkFiles(open)
+// readPlain reads one array, or several as its bands.
+func (m *Image) readPlain(arrays []*node, open Opener) error {
+	n := arrays[0]
+	files, err := n.chunkFiles(open, 2)
 	if err != nil {
 		return err
 	}
 	m.Kind, m.Plain = fmt.Sprint("plain array of Zarr ", n.Format), true
-	return m.setFirst(files, n.axisNames(), transform{})
+	names := n.axisNames()
+	switch {
+	case len(arrays) == 1:
+		arrays = nil
+	case len(n.Shape) != 2 || m.given != "" && m.given != "cyx":
+		return severalError(fmt.Sprintf("a group of %d arrays", len(arrays)), n.folder)
+	default:
+		names, err = []axisName{{Name: "band"}, {Name: "y"}, {Name: "x"}}, files.asBands(arrays)
+	}
+	if err = cmp.Or(err, m.setFirst(files, names, transform{})); err != nil {
+		return err
+	}
+	return m.readConventions(n, arrays, open)
 }
 
 func (n *node) axisNames() (axes []axisName) {
@@ -238,16 +235,4 @@ func (m *Image) add(files *chunkFiles, t transform) {
 		}
 		m.Levels[len(m.Levels)-1].Downsample[i] = by
 	}
-}
-
-// nodata returns the value for missing samples from attributes of Halorun, rioxarray or xarray. The fill value
-// does not say it, because every array has one.
-func (n *node) nodata() dtype.Nodata {
-	for _, key := range []string{"nodata", "_FillValue"} {
-		text := strings.Trim(string(n.Attributes[key]), `"`)
-		if v, err := strconv.ParseFloat(text, 64); err == nil {
-			return metadata.NoDataOf(text, v)
-		}
-	}
-	return ""
 }

@@ -1,6 +1,7 @@
 package zarr
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -71,7 +72,7 @@ func (m *Image) readOME(n *node, open Opener) error {
 		m.Kind = fmt.Sprintf("version %.20s", s.Version)
 	}
 	m.Title, _ = s.Name.(string)
-	m.Labels = ome["image-label"] != nil
+	m.Labels = ome[labelKey] != nil
 	levels := s.Datasets[:min(len(s.Datasets), maxLevels)]
 	for _, d := range levels {
 		if folder, err := n.below(d.Path); err == nil && m.distant != nil {
@@ -82,7 +83,7 @@ func (m *Image) readOME(n *node, open Opener) error {
 		level, err := n.arrayAt(d.Path, open, false)
 		var files *chunkFiles
 		if err == nil {
-			files, err = level.chunkFiles(open)
+			files, err = level.chunkFiles(open, 2)
 		}
 		if err != nil {
 			return err
@@ -101,6 +102,10 @@ func (m *Image) readOME(n *node, open Opener) error {
 		m.Notices = append(m.Notices, fmt.Sprintf("%d of %d levels left out: they differ in more than width and height; add the folder of one to the path to read it", left, len(s.Datasets)))
 	}
 	m.readChannels(ome)
+	m.Nodata, m.group, m.listedLevels = cmp.Or(m.Nodata, n.nodata()), n, len(levels)
+	if n.Attributes[tagsKey] != nil {
+		return m.readTags(n, levels[0].Path, open)
+	}
 	return nil
 }
 
@@ -180,8 +185,8 @@ func (m *Image) axis(index, level, at int) metadata.Axis {
 	return a
 }
 
-// axes returns the axes that begin with a page, and reports whether they say anything about it.
-func (m *Image) axes(level, page int) (a metadata.Axes, known bool) {
+// axes returns the axes that begin with a page.
+func (m *Image) axes(level, page int) (a metadata.Axes) {
 	a.X, a.Y = m.axis(m.x, level, 0), m.axis(m.y, level, 0)
 	a.Channels = append(slices.Clone(m.channels), make([]metadata.Channel, m.Bands-len(m.channels))...)
 	for i, c := range a.Channels {
@@ -193,23 +198,27 @@ func (m *Image) axes(level, page int) (a metadata.Axes, known bool) {
 			to.Size = own.Size
 		}
 	}
-	return a, a.X.Step+a.Y.Step+a.Z.Step+a.T.Step > 0 || a.Z.Size > 1 || a.T.Size > 1 ||
-		slices.ContainsFunc(a.Channels, metadata.Channel.Named)
+	return a
 }
 
 // Metadata describes a page of level 0, but with the position of the given level's first pixel.
 func (m *Image) Metadata(level, page int) metadata.Metadata {
-	a, known := m.axes(level, page)
+	a := m.axes(level, page)
+	if place := (metadata.Metadata{Geo: m.geo}).Georeferencing(); place != nil && place.Transform != nil {
+		a.X, a.Y = metadata.Axis{}, metadata.Axis{} // they repeat it for viewers
+	}
+	known := a.X.Step+a.Y.Step+a.Z.Step+a.T.Step > 0 || a.Z.Size > 1 || a.T.Size > 1 || slices.ContainsFunc(a.Channels, metadata.Channel.Named)
 	all := metadata.FromAxes(a, m.Levels[0].Width, m.Levels[0].Height, m.Type)
 	if !known {
 		all.EXIF = nil
 	}
+	all.Geo = m.geo
 	return all.WithNoData(m.Nodata)
 }
 
 // Planes returns where the pages lie. Without z and time, axes of unknown meaning count as z.
 func (m *Image) Planes() (p metadata.Planes, err error) {
-	a, _ := m.axes(0, 0)
+	a := m.axes(0, 0)
 	p.Z, p.T = a.Z, a.T
 	depth, times := max(1, a.Z.Size), max(1, a.T.Size)
 	others := m.Pages() / depth / times

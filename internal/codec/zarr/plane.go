@@ -287,7 +287,7 @@ func (p *Plane) decode(r *reading, x, y, width, height int) error {
 			switch own, at := &r.buffers[band], (band-first)*p.band.stride; {
 			case values == nil:
 				*own = resized(*own, rowBytes)
-				samples.Repeat(*own, p.files.fill)
+				samples.Repeat(*own, p.files.fillOf(band))
 				r.views[band] = view{bytes: *own}
 			case p.inPlace():
 				r.views[band] = view{bytes: values[at:], stride: p.y.stride, offsets: p.offsets}

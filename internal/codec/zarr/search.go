@@ -159,7 +159,13 @@ func (a *array) fileCount() int {
 
 // isChunk reports whether reading would open a file in the array's folder.
 func (a *array) isChunk(name, separator string) bool {
-	numbers := strings.Split(strings.TrimPrefix(name, a.prefix+separator), separator)
+	var numbers []string
+	key := name
+	if folder, rest, _ := strings.Cut(name, "/"); a.fills != nil {
+		band, _ := strconv.Atoi(strings.TrimPrefix(folder, "Band"))
+		numbers, key = []string{strconv.Itoa(max(0, band-1))}, rest
+	}
+	numbers = append(numbers, strings.Split(strings.TrimPrefix(key, a.prefix+separator), separator)...)
 	if len(numbers) != len(a.shape) {
 		return false
 	}

@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
@@ -17,9 +18,12 @@ type Output struct {
 	pyramid.Samples // of one plane
 	// Axes makes it a stack if Z or T has a size, or if there are more channels than a plane has.
 	Axes        metadata.Axes
-	Zarr2       bool   // OME-Zarr 0.4, which has no shards
-	Block       int    // the side of a chunk; 0 for the default
-	Compression string // none, zstd, gzip, or zlib if Zarr2
+	Geo         []metadata.Tag // the place, and what the samples measure; may be nil
+	Labels      bool           // the samples number objects
+	Parent      *Parent        // nil unless these labels lie in an image
+	Zarr2       bool           // OME-Zarr 0.4, which has no shards
+	Block       int            // the side of a chunk; 0 for the default
+	Compression string         // none, zstd, gzip, or zlib if Zarr2
 	Level       int
 	Hasty       bool // as in zstdblock.Encoder
 }
@@ -33,6 +37,7 @@ type Writer struct {
 	Output
 	layout pyramid.Layout
 	fill   []byte // the sample that absent chunks consist of
+	dense  bool   // there is no fill value, which GDAL would take for nodata, and so no absent chunk
 }
 
 // NewWriter returns the Writer for o.
@@ -45,11 +50,16 @@ func NewWriter(o Output) *Writer {
 	o.Axes.Channels = append(slices.Clip(o.Axes.Channels), make([]metadata.Channel, max(0, o.Channels-len(o.Axes.Channels)))...)
 	w := &Writer{Output: o, fill: make([]byte, o.Type.Bytes())}
 	w.layout = pyramid.Layout{Levels: pyramid.Down.Levels(o.Size, o.Block), Chunk: pyramid.Size{Width: o.Block, Height: o.Block}, Pieces: o.Channels}
+	if o.Parent != nil {
+		w.layout.Levels = o.Parent.levels(o.Size)
+	}
 	if !o.Zarr2 {
 		w.layout.Chunk.Width *= (shardBytes-1)/(o.Block*o.Block*o.PixelBytes()) + 1
 	}
 	if v, ok := o.Nodata.In(o.Type); ok {
 		o.Type.Set(w.fill, 0, v)
+	} else {
+		w.dense = o.Zarr2 && o.Geo != nil
 	}
 	return w
 }
@@ -109,13 +119,16 @@ func (w *Writer) folder(level, t, c, z int) string {
 	if !w.Zarr2 {
 		name += "/c"
 	}
-	for i, size := range w.planes() {
-		if size > 1 {
+	for i, axis := range "tcz" {
+		if w.has(axis) {
 			name += "/" + strconv.Itoa([...]int{t, c, z}[i])
 		}
 	}
 	return name
 }
 
-// planes returns the sizes along t, c and z.
-func (w *Writer) planes() [3]int { return [3]int{w.Axes.T.Size, len(w.Axes.Channels), w.Axes.Z.Size} }
+// has reports whether the arrays have the axis t, c or z.
+func (w *Writer) has(axis rune) bool {
+	size := [...]int{w.Axes.T.Size, len(w.Axes.Channels), w.Axes.Z.Size}[strings.IndexRune("tcz", axis)]
+	return size > 1 || w.Parent != nil && strings.ContainsRune(w.Parent.Axes, axis)
+}

@@ -77,7 +77,7 @@ func (c *chunkWriter) take(w *Writer, rows [][]byte, size pyramid.Size, x, chann
 	for y, row := range rows {
 		samples.Pick(c.samples[y*stride:][:width*n], row[x*pixel+channel*n:(x+width)*pixel], n, pixel)
 	}
-	return !bytes.HasPrefix(c.samples, w.fill) || !bytes.HasPrefix(c.samples, c.samples[n:])
+	return w.dense || !bytes.HasPrefix(c.samples, w.fill) || !bytes.HasPrefix(c.samples, c.samples[n:])
 }
 
 // compress appends the chunk that was taken.

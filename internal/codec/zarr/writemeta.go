@@ -26,9 +26,13 @@ type writtenAxis struct {
 // the place of the first pixel's centre.
 func (w *Writer) axes(level int) (axes []writtenAxis) {
 	a, size := w.Axes, w.layout.Levels[level]
+	if p := w.Parent; p != nil {
+		a.X, a.Y = spread(a.X, p.X, w.Width), spread(a.Y, p.Y, w.Height)
+		a.Z, a.T = spread(a.Z, p.Z, p.Z.Size), spread(a.T, p.T, p.T.Size)
+	}
 	for _, axis := range []writtenAxis{{"t", "time", a.T}, {"c", "channel", metadata.Axis{Size: len(a.Channels)}}, {"z", "space", a.Z}} {
-		axis.Step = cmp.Or(axis.Step, 1)
-		if axis.Size > 1 {
+		axis.Step, axis.Size = cmp.Or(axis.Step, 1), max(axis.Size, 1)
+		if w.has(rune(axis.name[0])) {
 			axes = append(axes, axis)
 		}
 	}
@@ -51,20 +55,44 @@ func (w *Writer) Metadata(read pyramid.ReadFile) ([]pyramid.Entry, error) {
 }
 
 func (w *Writer) describe(name string, channels []metadata.Channel) (files []pyramid.Entry) {
+	g := metadata.Metadata{Geo: w.Geo}.GDAL(len(channels))
 	for level := range w.layout.Levels {
-		files = append(files, w.arrayFile(level))
+		files = append(files, w.arrayFiles(g, level)...)
 	}
-	levels, shown := w.multiscale(name), w.omero(channels)
-	attributes := jsonObject{}
-	if _, ok := w.Nodata.In(w.Type); ok { // every array has a fill value, so that alone does not mark samples as missing
-		attributes["nodata"] = w.fillValue()
+	attributes, parts := jsonObject{}, map[string]jsonObject{"multiscales": w.multiscale(name)}
+	if nodata := w.nodata(); nodata != nil { // every array has a fill value, so that alone does not mark samples as missing
+		attributes["nodata"] = nodata
+	}
+	if w.Geo != nil {
+		attributes[tagsKey] = w.Geo
+	}
+	if w.Labels {
+		parts[labelKey] = jsonObject{}
+	}
+	if w.Parent != nil {
+		parts[labelKey] = jsonObject{"source": jsonObject{"image": "../../"}}
+	} else if !w.Labels || len(channels) > 1 || channels[0].Named() { // napari takes no windows or colours for labels
+		parts["omero"] = w.omero(channels)
+	}
+	ome := jsonObject{}
+	for key, part := range parts {
+		ome[key] = part
+		if w.Zarr2 {
+			part["version"] = "0.4"
+		}
+	}
+	ome["multiscales"] = []any{parts["multiscales"]}
+	return append(files, w.groupFiles("", ome, attributes)...)
+}
+
+// nodata returns the value of missing samples for JSON, or nil.
+func (w *Writer) nodata() any {
+	if _, ok := w.Nodata.In(w.Type); ok {
+		return w.fillValue()
 	} else if w.Axes.NoData != "" {
-		attributes["nodata"] = json.Number(w.Axes.NoData)
+		return json.Number(w.Axes.NoData)
 	}
-	if w.Zarr2 {
-		levels["version"], shown["version"] = "0.4", "0.4"
-	}
-	return append(files, w.groupFiles("", jsonObject{"multiscales": []any{levels}, "omero": shown}, attributes)...)
+	return nil
 }
 
 func jsonFile(name string, content jsonObject) pyramid.Entry {
@@ -76,11 +104,19 @@ func jsonFile(name string, content jsonObject) pyramid.Entry {
 	return pyramid.Entry{Name: name, Content: text.Bytes()}
 }
 
-func (w *Writer) arrayFile(level int) pyramid.Entry {
-	if w.Zarr2 {
-		return jsonFile(fmt.Sprint(level, "/.zarray"), w.zarr2Array(level))
+// arrayFiles returns the metadata of a level. g is what w.Geo says.
+func (w *Writer) arrayFiles(g metadata.GDAL, level int) (files []pyramid.Entry) {
+	if !w.Zarr2 {
+		array := w.zarr3Array(level)
+		if w.Geo != nil {
+			array["attributes"] = w.levelAttributes(g, level)
+		}
+		return []pyramid.Entry{jsonFile(fmt.Sprint(level, "/zarr.json"), array)}
 	}
-	return jsonFile(fmt.Sprint(level, "/zarr.json"), w.zarr3Array(level))
+	if w.Geo != nil {
+		files = append(w.coordinateFiles(g, level), jsonFile(fmt.Sprint(level, "/.zattrs"), w.levelAttributes(g, level)))
+	}
+	return append(files, jsonFile(fmt.Sprint(level, "/.zarray"), w.zarr2Array(level)))
 }
 
 // shapes returns the names of a level's axes, and the sizes of the array, its blocks and its chunks along them.
@@ -126,9 +162,13 @@ func (w *Writer) zarr2Array(level int) jsonObject {
 		order = "|"
 	}
 	_, array, _, chunk := w.shapes(level)
+	fill := w.fillValue()
+	if w.dense {
+		fill = w.nodata()
+	}
 	return jsonObject{
 		"zarr_format": 2, "shape": array, "chunks": chunk, "dtype": fmt.Sprintf("%s%.1s%d", order, w.Type, w.Type.Bytes()),
-		"compressor": compressor, "fill_value": w.fillValue(), "order": "C", "filters": nil, "dimension_separator": "/",
+		"compressor": compressor, "fill_value": fill, "order": "C", "filters": nil, "dimension_separator": "/",
 	}
 }
 
@@ -175,6 +215,8 @@ func bounded(v float64) float64 { return max(-math.MaxFloat64, min(v, math.MaxFl
 
 const white = "FFFFFF"
 
+var defaultColours = []string{"FF0000", "00FF00", "0000FF", "FF00FF", "00FFFF", "FFFF00"}
+
 func unnamed(channel int) string { return fmt.Sprint("Channel ", channel) }
 
 func (w *Writer) isAlpha(channel int) bool { return w.Alpha && channel%w.Channels == w.Channels-1 }
@@ -195,7 +237,7 @@ func (w *Writer) isRGB() bool {
 
 // labelled returns the channels, each with a name and a colour.
 func (w *Writer) labelled(channels []metadata.Channel) (all []metadata.Channel) {
-	colours := []string{"FF0000", "00FF00", "0000FF", "FF00FF", "00FFFF", "FFFF00"}
+	colours := defaultColours
 	if w.colours() == 1 {
 		colours = []string{white}
 	}

@@ -23,8 +23,8 @@ type Stack struct {
 	Groups []metadata.Group // of a plate; without them, several series get the layout of bioformats2raw
 	// Writer returns what encodes a plane.
 	Writer func(plane int) *Writer
-	// Axes returns what Output.Axes would be for a plane alone. Only Metadata calls it.
-	Axes func(plane int) (metadata.Axes, error)
+	// Meta returns what Output.Axes and Output.Geo would be for a plane alone. Only Metadata calls it.
+	Meta func(plane int) (metadata.Axes, []metadata.Tag, error)
 }
 
 // StackWriter is the pyramid.Files of a Stack.
@@ -123,15 +123,18 @@ func (w *StackWriter) sample(i int, read pyramid.ReadFile, readers *errgroup.Gro
 	}
 	most := max(1, min(mostSampled, mostSampledFiles/len(w.Series)/len(whole.Axes.Channels)))
 	shown := make(sampledPlanes, len(planes))
+	var bands []metadata.GDALBand
 	for c, all := range planes {
 		one := w.Writer(all[0]).Output
 		var err error
-		if one.Axes, err = w.Axes(all[0]); err != nil {
+		if one.Axes, one.Geo, err = w.Meta(all[0]); err != nil {
 			return nil, nil, err
 		}
 		if all[0] == series.Plane(0) {
 			whole.Axes.X, whole.Axes.Y, whole.Axes.NoData = one.Axes.X, one.Axes.Y, one.Axes.NoData
+			whole.Geo = one.Geo
 		}
+		bands = append(bands, metadata.Metadata{Geo: one.Geo}.GDAL(one.Channels).Bands...)
 		alone, n := NewWriter(one), min(most, len(all))
 		shown[c] = make([][]metadata.Channel, n)
 		for k := range n {
@@ -148,6 +151,9 @@ func (w *StackWriter) sample(i int, read pyramid.ReadFile, readers *errgroup.Gro
 				return err
 			})
 		}
+	}
+	if len(planes) > 1 && whole.Geo != nil {
+		whole.Geo = metadata.WithGDALBands(whole.Geo, bands)
 	}
 	return &whole, shown, nil
 }

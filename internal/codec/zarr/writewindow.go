@@ -25,7 +25,7 @@ func (w *Writer) withWindows(read readPiece) ([]metadata.Channel, error) {
 	for i := range channels {
 		switch c := &channels[i]; {
 		case c.Window != [2]float64{}:
-		case w.Type == dtype.Uint8, w.isAlpha(i):
+		case w.Type == dtype.Uint8, w.isAlpha(i), w.Parent != nil: // its last level may have many chunks
 			c.Window[1] = w.Type.White()
 		default:
 			samples, err := w.smallest(read, i)

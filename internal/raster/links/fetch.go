@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"iter"
 	"strconv"
 	"strings"
 	"sync"
@@ -98,6 +99,18 @@ func (f *fetcher) Open(ctx context.Context, name string) (storage.Object, error)
 		return &r.Object, nil
 	}
 	return storage.ReadAhead(f.ctx, large{&r.Object, f}, r.Info.Size, aheadBytes), nil
+}
+
+// Find implements storage.Walker. It knows only Set.Members.
+func (f *fetcher) Find(_ context.Context, folder string, _ func(string, bool) bool) iter.Seq2[storage.Info, error] {
+	return func(yield func(storage.Info, error) bool) {
+		for _, name := range f.set.Members {
+			if strings.HasPrefix(name, folder) && !yield(storage.Info{Name: name}, nil) {
+				return
+			}
+		}
+		yield(storage.Info{}, errors.ErrUnsupported)
+	}
 }
 
 // describe returns the head's reply about a file. If the tiles to its left were opened, it also asks for those

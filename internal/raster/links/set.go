@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"halorun/internal/codec/zarr"
 	"halorun/internal/raster"
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
@@ -36,6 +37,9 @@ type Set struct {
 
 	// List is the content of a root that no store has; see raster.ListFiles. Root is then raster.ListName.
 	List []byte `json:"list,omitempty"`
+
+	// Members has the local files that describe the arrays of a Zarr's group, for hosts that cannot list it.
+	Members []string `json:"members,omitempty"`
 
 	// Partial says that the files at addresses were not listed: Sum and Bytes leave out all of them but the root.
 	// An object then counts as changed if it was modified after Began, a Unix time in nanoseconds.
@@ -61,6 +65,19 @@ func (s *Set) Check(ctx context.Context, from storage.Store) error {
 	}
 	now.Partial = s.Partial
 	return fmt.Errorf("%s: %w", now.Change(ctx, from, s.Files, s.ModTime), ErrChanged)
+}
+
+// HadSum reports whether release 1327e39 gives the files that Sum. For it, a Zarr has all that lies in its folder, and
+// nothing else.
+func (s *Set) HadSum(ctx context.Context, from storage.Store, sum string) bool {
+	now, err := s.scopeIn(ctx, from)
+	if err != nil || !slices.Contains(zarr.RootFiles, path.Base(s.Root)) {
+		return false
+	}
+	folder, _ := path.Split(s.Root)
+	former := &Set{Root: s.Root, Partial: s.Partial, scope: &scope{Scope: raster.Scope{Names: []string{s.Root}, Folders: []string{folder}, Takes: now.Takes}}}
+	former, err = former.summarise(former.summed(ctx, from))
+	return err == nil && former.Sum == sum
 }
 
 // Change says how the files differ from an earlier Set with the given Files and ModTime.
@@ -130,7 +147,7 @@ func (s *Set) Names(ctx context.Context, from storage.Store, name, folder string
 	scope, err := s.scopeIn(ctx, from)
 	if err != nil {
 		return ""
-	} else if within(scope, name) {
+	} else if within(scope, name, scope.counts) {
 		return name
 	}
 	for _, own := range slices.Concat(scope.Names, scope.Folders) {
@@ -229,14 +246,14 @@ func (c confined) Find(ctx context.Context, folder string, takes func(string, bo
 
 func (c confined) allow(ctx context.Context, name string) error {
 	scope, err := c.set.scopeIn(ctx, c.store)
-	if err == nil && !within(scope, name) {
+	if err == nil && !within(scope, name, scope.Takes) {
 		err = fmt.Errorf("%s cannot be a file of this picture", name)
 	}
 	return err
 }
 
-// within reports whether Set.All would yield a file with the given name.
-func within(scope *scope, name string) bool {
+// within reports whether the scope has a file with the given name, if takes chooses those in its folders.
+func within(scope *scope, name string, takes func(string, bool) bool) bool {
 	if _, listed := slices.BinarySearch(scope.Names, name); listed {
 		return true
 	}
@@ -247,7 +264,7 @@ func within(scope *scope, name string) bool {
 	below := name[len(scope.Folders[i]):]
 	parts := strings.Split(path.Clean(below), "/")
 	for i, part := range parts {
-		if part == "" || !scope.Takes(part, i < len(parts)-1) {
+		if part == "" || !takes(part, i < len(parts)-1) {
 			return false
 		}
 	}

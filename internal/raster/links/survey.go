@@ -102,16 +102,34 @@ type scope struct {
 	root storage.Info // as it was read
 }
 
-// folderOf returns the index of the folder in which a name lies, or -1.
+// folderOf returns the index of the innermost folder in which a name lies, or -1.
 func (s *scope) folderOf(name string) int {
-	i, found := slices.BinarySearch(s.Folders, name)
-	if !found {
-		i--
+	for end := len(name); end >= 0; {
+		end = strings.LastIndexByte(name[:end], '/')
+		if i, found := slices.BinarySearch(s.Folders, name[:end+1]); found {
+			return i
+		}
 	}
-	if i < 0 || !strings.HasPrefix(name, s.Folders[i]) {
-		return -1
+	return -1
+}
+
+// counts is Takes without the folders that lie Apart.
+func (s *scope) counts(name string, folder bool) bool {
+	return s.Takes(name, folder) && !(folder && name == s.Apart)
+}
+
+// mostMembers limits Set.Members.
+const mostMembers = 1 << 14
+
+// describesMember reports whether a file is one for Set.Members.
+func (s *scope) describesMember(name string) bool {
+	folder, file := path.Split(name)
+	if s.Apart != "" || file != "zarr.json" && file != ".zarray" {
+		return false
 	}
-	return i
+	group, _ := path.Split(strings.TrimSuffix(folder, "/"))
+	_, found := slices.BinarySearch(s.Folders, group)
+	return found
 }
 
 // scopeIn returns the picture's scope, or nil if it has none.
@@ -140,7 +158,7 @@ func (s *Set) readScope(ctx context.Context, from storage.Store, root storage.Ob
 	if found == nil || err != nil {
 		return nil, err
 	}
-	whole := &scope{Scope: raster.Scope{Names: []string{s.Root}, Takes: found.Takes, Confined: map[string]bool{}}}
+	whole := &scope{Scope: raster.Scope{Names: []string{s.Root}, Takes: found.Takes, Apart: found.Apart, Confined: map[string]bool{}}}
 	for _, name := range found.Given {
 		if err := storage.Admit(from, name); err != nil {
 			return nil, err
@@ -210,7 +228,7 @@ func (s *Set) files(ctx context.Context, from storage.Store, wanted func(name st
 			if !wanted(folder) {
 				continue
 			}
-			for info, err := range finder.Find(ctx, folder, scope.Takes) {
+			for info, err := range finder.Find(ctx, folder, scope.counts) {
 				if errors.Is(err, errors.ErrUnsupported) && !errors.As(err, new(syscall.Errno)) { // this store never lists
 					break
 				}
@@ -232,6 +250,9 @@ func (s *Set) summarise(files iter.Seq2[storage.Info, error]) (*Set, error) {
 			return nil, err
 		}
 		now.Files, now.Bytes, now.ModTime = now.Files+1, now.Bytes+f.Size, max(now.ModTime, f.ModTime)
+		if isPath(f.Name) && s.scope.describesMember(f.Name) && len(now.Members) < mostMembers {
+			now.Members = append(now.Members, f.Name)
+		}
 		b = binary.LittleEndian.AppendUint64(append(append(b[:0], strings.TrimPrefix(f.Name, folder)...), 0), uint64(f.Size))
 		if f.Tag != "" {
 			sum.Write(append(append(b, f.Tag...), 0))

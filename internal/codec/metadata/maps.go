@@ -1,0 +1,62 @@
+package metadata
+
+import (
+	"cmp"
+	"slices"
+)
+
+// GDAL is the inverse of GDAL.Tags for that many bands, without items. Its SRS may be a URL; see CRSAsWKT.
+func (m Metadata) GDAL(bands int) (g GDAL) {
+	if place := m.Georeferencing(); place != nil && (place.Transform != nil || place.ControlPoints == 0) {
+		g.SRS, g.Transform = m.crsText(), place.Transform
+	}
+	measures := m.gdalMeasures()
+	for i, c := range (Metadata{Geo: m.Geo}).Channels(bands) {
+		g.Bands = append(g.Bands, GDALBand{Description: c.Name, Unit: measures[i].Unit, Scale: cmp.Or(measures[i].Scale, 1), Offset: measures[i].Offset})
+	}
+	return g
+}
+
+// holdsGeo reports whether a format holds the tags of m. One with Axes does if they place or measure the samples.
+func (can Capacity) holdsGeo(m Metadata) bool {
+	return can.Geo > 0 || can.Axes && (slices.ContainsFunc(m.Geo, isGeoTIFF) || len(m.gdalMeasures()) > 0)
+}
+
+// WithGDALBands returns the tags with other bands, and without other items of GDAL.
+func WithGDALBands(tags []Tag, bands []GDALBand) []Tag {
+	items, _ := GDAL{Bands: bands}.Tags()
+	tags = append(slices.DeleteFunc(slices.Clone(tags), func(t Tag) bool { return t.Number == tagGDALMetadata }), items...)
+	return slices.SortedFunc(slices.Values(tags), func(a, b Tag) int { return cmp.Compare(a.Number, b.Number) })
+}
+
+// AreGeo reports whether tags from a file that is not a TIFF can be Metadata.Geo. Other tags would damage a TIFF.
+func AreGeo(tags []Tag) bool {
+	const text = 2
+	types := map[uint16]uint16{
+		tagPixelScale: typeDouble, tagTiepoints: typeDouble, tagTransformation: typeDouble, tagRPC: typeDouble,
+		tagGeoKeys: typeShort, tagGeoDoubles: typeDouble, tagGeoTexts: text, tagGDALMetadata: text,
+	}
+	return checkGeo(tags) == nil && !slices.ContainsFunc(tags, func(t Tag) bool { return types[t.Number] != t.Type })
+}
+
+// BeyondGDAL names what GDAL does not find in a Zarr with these tags and bands, or returns "".
+func (m Metadata) BeyondGDAL(bands int) string {
+	var names []string
+	g, place := m.GDAL(bands), cmp.Or(m.Georeferencing(), new(Georeferencing))
+	add := func(name string, is bool) {
+		if is {
+			names = append(names, name)
+		}
+	}
+	add("user-defined CRS", place.CRS != "" && m.crsText() == "")
+	add("rotated geotransform", g.Transform != nil && (g.Transform[2] != 0 || g.Transform[4] != 0))
+	add("control points", place.ControlPoints > 0)
+	add("RPC coefficients", place.RPC)
+	add("scales and offsets that differ between bands", slices.ContainsFunc(g.Bands, func(b GDALBand) bool {
+		return b.Scale != g.Bands[0].Scale || b.Offset != g.Bands[0].Offset
+	}))
+	if names == nil {
+		return ""
+	}
+	return enumerate(names)
+}

@@ -1,0 +1,163 @@
+package zarr
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/pyramid"
+)
+
+// LabelsFolder is the group of an OME-Zarr that has its labels.
+const LabelsFolder = "labels"
+
+const labelKey = "image-label"
+
+// Parent describes the image in whose LabelsFolder a picture is written. Viewers want both to have the same axes
+// and number of levels.
+type Parent struct {
+	Zarr2      bool
+	Axes       string // of tczyx
+	Levels     int
+	X, Y, Z, T metadata.Axis // each with its size
+}
+
+// Parent returns nil unless the Zarr is one image of OME-Zarr.
+func (s Store) Parent() (*Parent, error) {
+	n, err := openRoot(s.Root, s.Open)
+	if err != nil || n.isArray() || !n.isImage() {
+		return nil, err
+	}
+	m, err := s.first(n)
+	if err != nil {
+		return nil, err
+	}
+	first := m.Levels[0]
+	a := m.axes(0, 0)
+	a.X.Size, a.Y.Size = first.Width, first.Height
+	return &Parent{n.Format == 2, m.letters(len(first.files.shape)), m.listedLevels, a.X, a.Y, a.Z, a.T}, nil
+}
+
+// levels returns as many levels as the parent has.
+func (p *Parent) levels(full pyramid.Size) []pyramid.Size {
+	all := pyramid.Down.Levels(full, 1)
+	return all[:min(len(all), max(1, p.Levels))]
+}
+
+// spread returns an axis of that size. Without a step of its own, it covers the axis of the parent.
+func spread(own, parent metadata.Axis, size int) metadata.Axis {
+	if own.Step == 0 && parent.Size > 0 && (parent.Step > 0 || parent.Size != size) {
+		step := cmp.Or(parent.Step, 1)
+		own.Step, own.Unit = float64(step*(float64(parent.Size)/float64(size))), parent.Unit
+		own.Origin = parent.Origin + (own.Step-step)/2
+	}
+	return own
+}
+
+// LabelsNotice names the labels that the image lists, which are pictures of their own, or returns "".
+func (m *Image) LabelsNotice() string {
+	const most = 8
+	if m.group == nil {
+		return ""
+	}
+	var names, shown []string
+	folder := path.Join(m.group.folder, LabelsFolder)
+	if group, _ := m.Levels[0].files.open.optionalGroup(folder, m.group.Format); group != nil { // the image does without it
+		group.ome().get(LabelsFolder, &names)
+	}
+	for _, name := range names[:min(len(names), most)] {
+		shown = append(shown, fmt.Sprintf("%.80q", folder+"/"+name))
+	}
+	if len(names) > most {
+		shown = append(shown, fmt.Sprintf("and %d more", len(names)-most))
+	}
+	if shown == nil {
+		return ""
+	}
+	return "labels left out: " + strings.Join(shown, ", ") + "; to convert one, add its folder to the path"
+}
+
+// MarksLabels reports whether the file with the attributes of a group says that it is a picture of labels.
+func MarksLabels(text []byte) bool {
+	var n node
+	_ = json.Unmarshal(text, &n.Attributes) // a damaged file says nothing
+	if inner := (object{}); n.Attributes.get("attributes", &inner) {
+		n.Attributes = inner
+	}
+	return n.ome()[labelKey] != nil
+}
+
+// LabelsFiles returns the name of the file in LabelsFolder that has the list, and any other file of that group.
+func (p *Parent) LabelsFiles() (list string, others []pyramid.Entry) {
+	if p.Zarr2 {
+		return ".zattrs", []pyramid.Entry{jsonFile(".zgroup", jsonObject{"zarr_format": 2})}
+	}
+	return "zarr.json", nil
+}
+
+// Listed returns the content of that file with a name added, or nil if it has the name. old is nil for a missing file.
+func (p *Parent) Listed(old []byte, name string) ([]byte, error) {
+	keys := []string{LabelsFolder}
+	if !p.Zarr2 {
+		keys = []string{"attributes", "ome", LabelsFolder}
+	}
+	if old == nil && !p.Zarr2 {
+		old = []byte(`{"zarr_format": 3, "node_type": "group"}`)
+	}
+	var names []string
+	text, err := changed(old, keys, func(list json.RawMessage) (any, error) {
+		err := json.Unmarshal(orElse(list, "[]"), &names)
+		return append(names, name), err
+	})
+	if err != nil || slices.Contains(names, name) {
+		return nil, err
+	}
+	if !p.Zarr2 {
+		return changed(text, []string{"attributes", "ome", "version"}, func(v json.RawMessage) (any, error) { return orElse(v, `"0.5"`), nil })
+	}
+	return text, nil
+}
+
+func orElse(value json.RawMessage, missing string) json.RawMessage {
+	if len(value) == 0 || string(value) == "null" {
+		return json.RawMessage(missing)
+	}
+	return value
+}
+
+// changed returns a JSON object with another value at the end of a path of keys.
+func changed(text []byte, keys []string, change func(old json.RawMessage) (any, error)) (_ json.RawMessage, err error) {
+	var old object
+	if err := json.Unmarshal(orElse(text, "{}"), &old); err != nil {
+		return nil, err
+	}
+	all := jsonObject{}
+	for key, value := range old {
+		all[key] = value
+	}
+	if len(keys) == 1 {
+		all[keys[0]], err = change(old[keys[0]])
+	} else {
+		all[keys[0]], err = changed(old[keys[0]], keys[1:], change)
+	}
+	return jsonFile("", all).Content, err
+}
+
+// ConsolidatedFile returns the name of the file in which a group may have copies of the metadata below it.
+func (p *Parent) ConsolidatedFile() string {
+	if p.Zarr2 {
+		return ".zmetadata"
+	}
+	return "zarr.json"
+}
+
+// IsConsolidated reports whether that file has such copies.
+func IsConsolidated(text []byte) bool {
+	var o object
+	_ = json.Unmarshal(quoteNonFinite(text), &o) // a damaged file hides nothing
+	return o.get("zarr_consolidated_format", new(any)) || o.get("consolidated_metadata", new(object))
+}

@@ -1,0 +1,153 @@
+package zarr
+
+import (
+	"cmp"
+	"encoding/base64"
+	"encoding/binary"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"halorun/internal/codec/metadata"
+	"halorun/kernels/dtype"
+)
+
+// perBand returns the first of the attributes that exists, as a value for each band. It has one for all, or a list.
+func perBand[T any](c *conventions, n *node, usual T, keys ...string) []T {
+	for _, key := range keys {
+		var one T
+		var all []T
+		switch {
+		case n.Attributes.get(key, &one):
+			return slices.Repeat([]T{one}, c.Bands)
+		case n.Attributes.get(key, &all) && len(all) == c.Bands:
+			return all
+		case len(all) > 0 && !slices.ContainsFunc(all, func(v T) bool { return any(v) != any(all[0]) }) && n.Attributes.get(key, &all):
+			return slices.Repeat(all[:1], c.Bands) // xarray keeps the whole list when it selects bands
+		case n.Attributes.get(key, new(any)):
+			c.notice("the attribute %s was ignored: it does not have one valid value, or one for each band", key)
+		}
+	}
+	return slices.Repeat([]T{usual}, c.Bands)
+}
+
+// bands returns what the bands of an array measure.
+func (c *conventions) bands(n *node) (bands []metadata.GDALBand) {
+	scales, offsets := perBand(c, n, 1.0, "scale_factor", "scales"), perBand(c, n, 0.0, "add_offset", "offsets")
+	if slices.Contains(scales, 0) {
+		c.notice("the scale and the offset were ignored: the scale is 0")
+		scales, offsets = slices.Repeat([]float64{1}, c.Bands), make([]float64, c.Bands)
+	}
+	units, names := perBand(c, n, "", "units"), c.bandNames(n)
+	for i := range c.Bands {
+		bands = append(bands, metadata.GDALBand{Description: printable(names[i]), Unit: printable(units[i]), Scale: scales[i], Offset: offsets[i]})
+	}
+	return bands
+}
+
+// printable limits a text, which every band may repeat, and removes what XML cannot hold.
+func printable(text string) string {
+	const most = 256
+	text = strings.ToValidUTF8(text[:min(len(text), most)], "")
+	return strings.Map(func(r rune) rune { return max(r, ' ') }, text)
+}
+
+// bandNames takes the coordinates of the bands if they are texts, and otherwise long_name.
+func (c *conventions) bandNames(n *node) []string {
+	if axes := n.axisNames(); c.band >= 0 && len(axes) == len(n.Shape) && axes[c.band].role() != timeRole && axes[c.band].role() != depthRole {
+		var names []string
+		labels, err := c.variable(axes[c.band].Name)
+		if labels != nil && slices.Equal(labels.Shape, []int{c.Bands}) {
+			names, err = labels.strings(c.open)
+		}
+		if c.check("the names of the bands were dropped", err) && len(names) == c.Bands {
+			return names
+		}
+	}
+	if c.Bands > 1 && n.Attributes.get("long_name", new(string)) { // it names the variable
+		return make([]string, c.Bands)
+	}
+	return perBand(c, n, "", "long_name")
+}
+
+// strings returns the values of an array of NumPy's texts with one axis, or nil for another array.
+func (n node) strings(open Opener) (all []string, err error) {
+	size := 0
+	if digits, ok := strings.CutPrefix(strings.Trim(string(n.Dtype), `"`), "<U"); ok {
+		size, _ = strconv.Atoi(digits)
+		size = 4 * min(size, maxCoordinateBytes)
+	} else if n.Type.Name == "fixed_length_utf32" {
+		n.Type.Configuration.get("length_bytes", &size)
+	}
+	if size < 4 || size > 4<<10 {
+		return nil, nil
+	}
+	n.Dtype, n.Type.Name, n.Fill = []byte(`"|u1"`), "uint8", nil // the chunks are found as those of numbers
+	files, err := n.chunkFiles(open, 1)
+	if err != nil {
+		return nil, err
+	}
+	files.Size, files.fill = size, make([]byte, size)
+	err = files.eachChunk(func(_ int, values []byte) {
+		for value := range slices.Chunk(values, size) {
+			letters := make([]rune, size/4)
+			_, _ = binary.Decode(value, binary.LittleEndian, letters) // the sizes fit
+			all = append(all, strings.TrimRight(string(letters), "\x00"))
+		}
+	})
+	return all, err
+}
+
+// nodataOf returns the value for missing samples that JSON gives, or "".
+func nodataOf(value []byte) dtype.Nodata {
+	text := strings.Trim(string(value), `"`)
+	if v, err := strconv.ParseFloat(text, 64); err == nil {
+		return metadata.NoDataOf(text, v)
+	}
+	return ""
+}
+
+// nodata returns the value for missing samples from attributes of Halorun, rioxarray or xarray.
+func (n *node) nodata() dtype.Nodata {
+	return cmp.Or(nodataOf(n.Attributes["nodata"]), nodataOf(n.Attributes["_FillValue"]))
+}
+
+// nodata returns the value for missing samples of a plain array. Every array has a fill value, so that counts only
+// where GDAL and xarray use it for nothing else.
+func (c *conventions) nodata(n *node, hasCRS bool) dtype.Nodata {
+	stated, fill := nodataOf(n.Attributes["_FillValue"]), nodataOf(n.Fill)
+	var coded []byte
+	if n.Attributes.get("_FillValue", &coded) && stated == "" && len(coded) == 8 { // xarray's floating point in Zarr 3
+		stated = dtype.NodataOf(math.Float64frombits(binary.LittleEndian.Uint64(coded)))
+	}
+	if stated == "" && n.Attributes.get("_FillValue", new(any)) && c.Name != "bool" {
+		c.notice("the attribute _FillValue was ignored: it is not a number")
+	}
+	all := []dtype.Nodata{nodataOf(n.Attributes["nodata"]), stated, "", nodataOf(n.Attributes["missing_value"])}
+	v, isNumber := fill.Value()
+	if n.Format == 2 && n.hasDimensions() && isNumber && (v != 0 || hasCRS) && !c.isLevel(n) {
+		all[2] = fill
+	}
+	nodata := cmp.Or(all...)
+	own, _ := nodata.In(c.Type)
+	for _, other := range all {
+		if v, ok := other.In(c.Type); ok && v == v && v != own {
+			c.notice("the Zarr has two values for missing samples; %s was taken, not %s; option nodata chooses another", nodata, other)
+			break
+		}
+	}
+	if nodata == "" && n.Format == 3 && n.Attributes["_CRS"] != nil && v == v && v != 0 {
+		c.notice("the fill value %s of a Zarr 3 counts as an ordinary sample; if it marks missing ones, add option nodata=%[1]s", fill)
+	}
+	return nodata
+}
+
+// isLevel reports whether an array of Zarr 2 lies in an OME-Zarr.
+func (c *conventions) isLevel(n *node) bool {
+	var group object
+	if _, err := c.open.load(n.beside(".zattrs"), &group); isOfStore(err) {
+		c.failed = cmp.Or(c.failed, err)
+	}
+	return group["multiscales"] != nil && strings.Contains(string(group["multiscales"]), `"datasets"`)
+}

@@ -1,0 +1,387 @@
+package zarr
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"html"
+	"io"
+	"io/fs"
+	"math"
+	"path"
+	"reflect"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"halorun/internal/codec/metadata"
+)
+
+// tagsKey is the attribute of an OME-Zarr that has the tags of GeoTIFF. Those hold more than the conventions of GDAL and
+// xarray, which the levels follow.
+const tagsKey = "geotiff_tags"
+
+// sidecar is the file in which GDAL 3.8 and later keep the CRS of an array with several bands.
+const sidecar = "pam.aux.xml"
+
+// conventions reads what an array and those beside it say in the ways of GDAL, xarray and CF.
+type conventions struct {
+	*Image
+	array  *node
+	open   Opener
+	failed error // of the store. Other errors become notices, but hosts must not differ in those.
+}
+
+// gridMapping returns the name of the variable with the CRS, or "".
+func (n *node) gridMapping() string {
+	var name, others string
+	n.Attributes.get("grid_mapping", &name)
+	n.Attributes.get("coordinates", &others)
+	if name == "" && slices.Contains(strings.Fields(others), "spatial_ref") { // xarray drops grid_mapping in computations
+		return "spatial_ref"
+	}
+	name, _, _ = strings.Cut(name, ":") // CF's long form goes on with the names of coordinates
+	return strings.TrimSpace(name)
+}
+
+// beside returns the path of a name in the group of an array, or "" if the name would lead elsewhere.
+func (n *node) beside(name string) string {
+	if !plainPath(name) || len(name) > 255 || strings.ContainsAny(name, "/\\:\x00") {
+		return ""
+	}
+	return path.Join(n.folder, "..", name)
+}
+
+// References is what may describe an image, apart from the metadata and chunks within its Zarr.
+type References struct {
+	Folders, Files []string // they need not exist. Those of an array begin with "../".
+	OME            bool     // a folder named LabelsFolder has other pictures
+}
+
+// References reads only the metadata of the root.
+func (s Store) References() (r References, err error) {
+	n := new(node)
+	if readJSON(s.Root, &n.Attributes) != nil { // reading reports it
+		return r, nil
+	}
+	if n.Attributes["shape"] == nil {
+		if inner := (object{}); n.Attributes.get("attributes", &inner) {
+			n.Attributes = inner
+		}
+		if kind, _ := n.parts(); kind != "" || n.isImage() {
+			return References{OME: true}, nil
+		}
+		return References{Files: []string{sidecar}}, nil
+	}
+	if n, err = openRoot(s.Root, s.Open); isOfStore(err) {
+		return r, err
+	} else if err != nil {
+		return r, nil
+	}
+	names, axes := []string{n.gridMapping()}, n.axisNames()
+	for _, a := range axes[:min(len(axes), maxDimensions)] {
+		if role := a.role(); role != timeRole && role != depthRole {
+			names = append(names, a.Name)
+		}
+	}
+	for _, name := range names {
+		if folder := n.beside(name); folder != "" {
+			r.Folders = append(r.Folders, folder+"/")
+		}
+	}
+	if n.Format == 2 && n.hasDimensions() {
+		r.Files = append(r.Files, n.beside(".zattrs"))
+	}
+	if n.mayHaveSidecar() {
+		r.Files = append(r.Files, n.beside(sidecar))
+	}
+	return r, nil
+}
+
+func (n *node) hasDimensions() bool { return n.Attributes["_ARRAY_DIMENSIONS"] != nil }
+
+func (n *node) mayHaveSidecar() bool { return slices.Contains(n.axisNames(), axisName{Name: "Band"}) }
+
+// isOfStore reports whether an error may not occur again. Some servers forbid what is missing.
+func isOfStore(err error) bool {
+	return errors.As(err, new(readError)) && !errors.Is(err, fs.ErrPermission)
+}
+
+func (c *conventions) notice(format string, args ...any) {
+	c.Notices = append(c.Notices, fmt.Sprintf(format, args...))
+}
+
+// check reports whether there is no error, and otherwise says what is lost.
+func (c *conventions) check(lost string, err error) bool {
+	if isOfStore(err) {
+		c.failed = cmp.Or(c.failed, err)
+	} else if err != nil {
+		c.notice("%s: %v", lost, err)
+	}
+	return err == nil
+}
+
+// variable returns another array of the group, or nil.
+func (c *conventions) variable(name string) (*node, error) {
+	folder := c.array.beside(name)
+	if folder == "" {
+		return nil, nil
+	}
+	n, err := c.open.node(folder, c.array.Format, true)
+	if n == nil && errors.Is(err, fs.ErrPermission) || n != nil && !n.isArray() {
+		return nil, nil
+	}
+	return n, err
+}
+
+// read returns the place, and what the samples measure.
+func (c *conventions) read() (g metadata.GDAL) {
+	var mapping object
+	if name := c.array.gridMapping(); name != "" {
+		n, err := c.variable(name)
+		if n != nil {
+			mapping = n.Attributes
+		} else {
+			c.check("CRS dropped", cmp.Or(err, fmt.Errorf("the variable %.40q, which grid_mapping names, is missing", name)))
+		}
+	}
+	g.SRS = c.crs(mapping)
+	g.Transform = c.transform(mapping, g.SRS != "")
+	g.Bands = c.bands(c.array)
+	var point string
+	if c.array.Attributes.get("AREA_OR_POINT", &point) && g.Transform != nil {
+		g.Items = [][2]string{{"AREA_OR_POINT", point}}
+	}
+	return g
+}
+
+// crs returns WKT, or "". The first CRS that has an EPSG code counts.
+func (c *conventions) crs(mapping object) (wkt string) {
+	var gdal object
+	var projjson struct{ ID struct{ Authority, Code any } }
+	own := c.array.Attributes
+	own.get("_CRS", &gdal)
+	gdal.get("projjson", &projjson)
+	texts := slices.Concat(gdal.texts("wkt", "url"), mapping.texts("crs_wkt", "spatial_ref", "epsg_code"),
+		own.texts("_CRS", "crs_wkt", "proj:wkt2", "proj:code", "proj:epsg", "crs"))
+	if id := projjson.ID; id.Code != nil {
+		texts = append(texts, fmt.Sprint(id.Authority, ":", id.Code))
+	}
+	if texts == nil && c.array.mayHaveSidecar() {
+		texts = c.sidecarCRS()
+	}
+	var code uint16
+	for _, text := range texts {
+		if strings.Trim(text, "0123456789") == "" {
+			text = "EPSG:" + text
+		}
+		switch other, otherCode := metadata.CRSAsWKT(text); {
+		case code == 0 && (wkt == "" || otherCode != 0):
+			wkt, code = other, otherCode
+		case otherCode != 0 && otherCode != code:
+			c.notice("the Zarr names two CRSs; EPSG:%d was taken, not EPSG:%d", code, otherCode)
+			return wkt
+		}
+	}
+	if wkt == "" && (texts != nil || own["_CRS"] != nil || mapping["grid_mapping_name"] != nil) {
+		c.notice("CRS dropped: the Zarr has it neither as WKT nor as an EPSG code; rioxarray's write_crs adds that")
+	}
+	return wkt
+}
+
+// texts returns the values that are texts or numbers.
+func (o object) texts(keys ...string) (all []string) {
+	for _, key := range keys {
+		var text string
+		if o.get(key, new(float64)) {
+			all = append(all, string(o[key]))
+		} else if o.get(key, &text) && text != "" {
+			all = append(all, text)
+		}
+	}
+	return all
+}
+
+var sidecarSRS = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`<SRS\b[^>]*>([^<]+)<`) })
+
+func (c *conventions) sidecarCRS() []string {
+	const most = 1 << 20
+	f, err := c.open.file(c.array.beside(sidecar))
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || !c.check("CRS dropped", inFile(sidecar, err)) {
+		return nil
+	}
+	defer f.Close()
+	text, err := io.ReadAll(io.LimitReader(f, most))
+	if found := sidecarSRS().FindSubmatch(text); c.check("CRS dropped", inFile(sidecar, err)) && found != nil {
+		return []string{html.UnescapeString(string(found[1]))}
+	}
+	return nil
+}
+
+// statedTransform returns the geotransform of an attribute, or nil.
+func (c *conventions) statedTransform(mapping object) []float64 {
+	for _, o := range []object{c.array.Attributes, mapping} {
+		var t []float64
+		var text string
+		switch {
+		case o.get("GeoTransform", &text):
+			for _, word := range strings.Fields(strings.ReplaceAll(text, ",", " ")) {
+				v, err := strconv.ParseFloat(word, 64)
+				if err != nil {
+					v = math.NaN()
+				}
+				t = append(t, v)
+			}
+		case o["GeoTransform"] != nil:
+			o.get("GeoTransform", &t)
+		case (o.get("spatial:transform", &t) || o.get("proj:transform", &t)) && len(t) >= 6:
+			t = []float64{t[2], t[0], t[1], t[5], t[3], t[4]}
+		default:
+			continue
+		}
+		if isTransform(t) {
+			return t
+		}
+		c.notice("the attribute GeoTransform was ignored: it does not have the six numbers of a geotransform")
+	}
+	return nil
+}
+
+func isTransform(t []float64) bool {
+	return len(t) == 6 && !slices.ContainsFunc(t, func(v float64) bool { return v-v != 0 }) && float64(t[1]*t[5]) != float64(t[2]*t[4])
+}
+
+// along returns the coordinates of the columns or rows, or nil. ok is false if they exist but cannot be used.
+func (c *conventions) along(axis int, opposite role) (found *coordinates, ok bool) {
+	names := c.array.axisNames()
+	if len(names) != len(c.array.Shape) {
+		return nil, true
+	}
+	name := names[axis]
+	if role := name.role(); role != otherRole && role < rowRole || role == opposite { // option axes has renamed it
+		return nil, true
+	}
+	n, err := c.variable(name.Name)
+	if n != nil {
+		found, err = n.coordinates(c.open, c.array.Shape[axis])
+	}
+	return found, c.check(fmt.Sprintf("georeferencing dropped: the coordinates %.40q cannot be used", name.Name), err)
+}
+
+// transform returns the geotransform, or nil. Coordinates count more than an attribute, which xarray does not update
+// when it selects pixels.
+func (c *conventions) transform(mapping object, hasCRS bool) []float64 {
+	stated := c.statedTransform(mapping)
+	if stated != nil && (stated[2] != 0 || stated[4] != 0) { // coordinates cannot say that
+		return stated
+	}
+	x, xOK := c.along(c.x, rowRole)
+	y, yOK := c.along(c.y, columnRole)
+	if !xOK || !yOK {
+		return nil
+	}
+	if !hasCRS && x != nil && y != nil && (x.countPixels() && y.countPixels() || c.takeAsPixelSize(x, y)) {
+		return nil
+	}
+	t := make([]float64, 6)
+	copy(t, stated)
+	for i, along := range []*coordinates{x, y} {
+		switch edge, step := &t[3*i], &t[1+4*i]; {
+		case along == nil, stated != nil && along.fits(*edge, *step):
+		case along.count > 1:
+			*edge, *step = along.grid()
+		default:
+			*edge = along.first - *step/2
+		}
+	}
+	switch {
+	case !isTransform(t) && (hasCRS || x != nil && y != nil):
+		c.notice("the Zarr has no geotransform: that takes at least two coordinates along both x and y, or the attribute GeoTransform")
+		return nil
+	case !isTransform(t):
+		return nil
+	case stated != nil && !slices.Equal(t, stated):
+		c.notice("the attribute GeoTransform was ignored: it contradicts the coordinates, as it does after xarray has selected pixels")
+	}
+	return t
+}
+
+// takeAsPixelSize uses coordinates whose unit is too small for a map as OME-Zarr's scale and translation.
+func (c *conventions) takeAsPixelSize(x, y *coordinates) bool {
+	unit := unitSymbol(x.unit)
+	if !slices.Contains([]string{"pm", "Å", "nm", "µm", "mm"}, unit) || unit != unitSymbol(y.unit) || x.step() <= 0 || y.step() <= 0 {
+		return false
+	}
+	t := transformations{}.of(len(c.units))
+	for axis, along := range map[int]*coordinates{c.x: x, c.y: y} {
+		_, t.steps[axis] = along.grid()
+		t.origin[axis], c.units[axis] = along.first, unit
+	}
+	c.Levels[0].transform, c.Conventional = t, true
+	return true
+}
+
+// readConventions reads the place, the nodata value and the measures of a plain array. bands has the array of each
+// band, if these lie apart.
+func (m *Image) readConventions(n *node, bands []*node, open Opener) error {
+	c := &conventions{Image: m, array: n, open: open}
+	if bands != nil {
+		c.Image = &Image{Element: m.Element, Levels: []Level{{}}, Bands: 1, x: m.x - 1, y: m.y - 1, band: -1, units: m.units[1:]}
+	}
+	g := c.read()
+	c.Nodata = c.nodata(n, g.SRS != "")
+	for _, other := range bands[min(1, len(bands)):] {
+		g.Bands = append(g.Bands, c.bands(other)...)
+		if c.Nodata != "" && c.nodata(other, g.SRS != "") != c.Nodata {
+			c.Nodata = ""
+			c.notice("the values for missing samples were dropped: they differ between the bands; choose one with option nodata")
+		}
+	}
+	if bands != nil {
+		m.Nodata, m.Notices = c.Nodata, append(m.Notices, c.Notices...)
+	}
+	m.setGeo(g)
+	m.Conventional = m.Conventional || m.geo != nil || m.Nodata != n.nodata()
+	return c.failed
+}
+
+func (m *Image) setGeo(g metadata.GDAL) {
+	var lost []string
+	m.geo, lost = g.Tags()
+	m.Notices = append(m.Notices, lost...)
+}
+
+// readTags reads the place and the measures of an OME-Zarr from Halorun. Other programs change only level 0.
+func (m *Image) readTags(group *node, first string, open Opener) error {
+	level, err := group.arrayAt(first, open, true)
+	if err != nil {
+		return err
+	}
+	c := &conventions{Image: m, array: level, open: open}
+	g := c.read()
+	m.setGeo(g)
+	var tags []metadata.Tag
+	facts := func(tags []metadata.Tag) metadata.GDAL { return metadata.Metadata{Geo: tags}.GDAL(m.Bands) }
+	if group.Attributes.get(tagsKey, &tags) && metadata.AreGeo(tags) && reflect.DeepEqual(facts(tags), facts(m.geo)) {
+		m.geo = tags
+	} else {
+		c.notice("the attribute %s was ignored: it is damaged, or contradicts the attributes of level 0", tagsKey)
+	}
+	m.withoutDefaultChannels(g.Bands)
+	return c.failed
+}
+
+// withoutDefaultChannels forgets the names and colours that a Writer has made up for a map, or repeated.
+func (m *Image) withoutDefaultChannels(bands []metadata.GDALBand) {
+	for i := range m.channels {
+		c := &m.channels[i]
+		if c.Name == unnamed(i) || c.Name == bands[i].Description || m.Alpha && i == m.Bands-1 {
+			c.Name = ""
+		}
+		if c.Name == "" && (c.Colour == white || c.Colour == defaultColours[i%len(defaultColours)]) {
+			c.Colour = ""
+		}
+	}
+}

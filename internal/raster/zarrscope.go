@@ -1,0 +1,61 @@
+package raster
+
+import (
+	"io"
+	"iter"
+	"strings"
+
+	"halorun/internal/codec/zarr"
+	"halorun/internal/storage"
+)
+
+// zarrScope has only metadata and chunks, so that a log or a draft within the folder does not change the picture.
+// An array also has the variables of its group that say where it lies.
+func zarrScope(src *io.SectionReader, _ Options) (*Scope, error) {
+	scope := new(Scope)
+	return scope, scope.addZarr(src, "")
+}
+
+// addZarr adds the Zarr with a root file. Its folder is "" or ends with a slash.
+func (s *Scope) addZarr(root *io.SectionReader, folder string) error {
+	r, err := zarrStore(root, "").References()
+	if s.Takes == nil {
+		s.Takes, s.Apart = belongsToZarr, zarr.LabelsFolder
+	}
+	if !r.OME { // an array may have that name
+		s.Apart = ""
+	}
+	add := func(to, links []string) []string {
+		for _, link := range links {
+			if _, err := storage.Resolve(linksOf(root).name(), link); err == nil {
+				to = append(to, folder+link)
+			}
+		}
+		return to
+	}
+	s.Folders, s.Names = add(append(s.Folders, folder), r.Folders), add(s.Names, r.Files)
+	return err
+}
+
+func belongsToZarr(name string, folder bool) bool {
+	switch {
+	case folder:
+		return !strings.HasPrefix(name, ".")
+	case name == "zarr.json", name == ".zarray", name == ".zattrs", name == ".zgroup", name == ".zmetadata", name == "METADATA.ome.xml":
+		return true
+	}
+	return strings.Trim(name, "c.0123456789") == ""
+}
+
+// describesArray chooses the metadata of arrays, and leaves out the folders of chunks.
+func describesArray(name string, folder bool) bool {
+	if folder {
+		return belongsToZarr(name, true) && name != "c"
+	}
+	return name == "zarr.json" || name == ".zarray"
+}
+
+// listZarr is a zarr.Lister.
+func (o Options) listZarr(folder string) iter.Seq2[string, error] {
+	return storage.LinksIn(o.file.Context, o.file.Object, folder, belongsToZarr)
+}

@@ -1,0 +1,114 @@
+package job
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"path"
+	"strings"
+
+	"halorun/internal/codec/zarr"
+	"halorun/internal/raster"
+	"halorun/internal/storage"
+	"halorun/ranks/sink"
+)
+
+// labelsPlace returns the parts of an OUTPUT that is IMAGE/labels/NAME. All are "" for another one.
+func (o *Options) labelsPlace() (image, group, name string) {
+	output, err := storage.Abs(o.Output)
+	group, name = path.Split(strings.TrimRight(output, "/"))
+	image, ok := strings.CutSuffix(group, "/"+zarr.LabelsFolder+"/")
+	if err != nil || !ok {
+		return "", "", ""
+	}
+	return image, group, name
+}
+
+// FindParent sets Recipe.Parent if OUTPUT lies among the labels of an OME-Zarr, and then also the format, unless
+// that is chosen.
+func (o *Options) FindParent(ctx context.Context) error {
+	image, _, name := o.labelsPlace()
+	format, _ := o.FormatFor(o.Format, name)
+	if image == "" || format != "" && !strings.HasPrefix(format, "ome-zarr") {
+		return nil
+	}
+	root, err := o.Store.Root(ctx, image, raster.ShapeOf)
+	if err != nil || root == image {
+		return nil // writing OUTPUT reports what is wrong with its store
+	}
+	f, err := o.Store.OpenInput(ctx, root, raster.ShapeOf)
+	if err == nil {
+		defer f.Close()
+		o.Parent, err = raster.ParentIn(f)
+	}
+	if err != nil {
+		return &sink.Error{Name: o.Output, Err: fmt.Errorf("cannot read its image %s: %w", image, err)}
+	}
+	if o.Parent == nil {
+		return nil
+	}
+	if own := raster.FormatAmong(o.Parent); o.Format == "" {
+		o.Format = own
+	} else if o.Format != own {
+		o.Parent = nil
+		o.Log.Warn(o.Words(fmt.Sprintf("OUTPUT %s is not listed among the labels of its image, which has the format %s; leave out option format", o.Output, own)))
+	}
+	return nil
+}
+
+// makeLabelsFolder creates the folder of an OUTPUT among labels.
+func (r *run) makeLabelsFolder() error {
+	if r.Parent == nil {
+		return nil
+	}
+	_, group, _ := r.labelsPlace()
+	return r.Store.MakeFolder(group, false)
+}
+
+// listLabels adds the finished OUTPUT to the labels of its image, if it belongs there.
+func (r *run) listLabels(ctx context.Context) error {
+	if r.Parent == nil {
+		return nil
+	}
+	ctx = context.WithoutCancel(ctx) // the work is done
+	image, group, name := r.labelsPlace()
+	list, others := r.Parent.LabelsFiles()
+	own, err := r.readSmall(ctx, group+name+"/"+list)
+	if err == nil && !zarr.MarksLabels(own) {
+		r.Log.Warn(fmt.Sprintf("OUTPUT %s is not listed among the labels of its image, because labels are integers; end the chain with cast", r.Output))
+		return nil
+	}
+	for i := 0; err == nil && i < len(others); i++ {
+		err = r.Store.Amend(ctx, group+others[i].Name, r.Fsync, func(old []byte) ([]byte, error) {
+			if old != nil {
+				return nil, nil
+			}
+			return others[i].Content, nil
+		})
+	}
+	if err == nil {
+		err = r.Store.Amend(ctx, group+list, r.Fsync, func(old []byte) ([]byte, error) { return r.Parent.Listed(old, name) })
+	}
+	if err != nil {
+		return &sink.Error{Name: r.Output, Err: fmt.Errorf("it is complete, but cannot be listed in %s: %w", group+list, err)}
+	}
+	for _, folder := range []string{image + "/", group} {
+		if text, _ := r.readSmall(ctx, folder+r.Parent.ConsolidatedFile()); zarr.IsConsolidated(text) {
+			r.Log.Warn(fmt.Sprintf("the consolidated metadata of %s does not describe the new labels, so some programs miss them; "+
+				"renew it with zarr.consolidate_metadata in Python", folder))
+			break
+		}
+	}
+	return nil
+}
+
+// readSmall returns a file of metadata, or its beginning.
+func (r *run) readSmall(ctx context.Context, name string) ([]byte, error) {
+	const most = 32 << 20
+	f, err := storage.Open(ctx, r.Store, name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return io.ReadAll(io.NewSectionReader(f, 0, most))
+}

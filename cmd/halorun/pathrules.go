@@ -74,6 +74,9 @@ func (pathRules) checkPages(input string) error {
 }
 
 func (pathRules) checkOutput(o *runOptions) error {
+	if o.Parent != nil { // the job makes the folder of labels
+		return nil
+	}
 	if o.FolderFormat() != "" { // the job checks what exists there
 		if _, err := os.Stat(filepath.Dir(filepath.Clean(o.Output))); errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ENOTDIR) {
 			return usage("OUTPUT %s: its folder is missing", o.Output)

@@ -37,7 +37,7 @@ type jobRecord struct {
 	found    bool                      // this job continues an earlier one
 	runsCode bool                      // of python or exec, whose work is always worth keeping
 	eager    bool                      // the job is a stack, which keeps each finished plane from the start
-	change   func(old *jobs.Job) error // says how the files of INPUT differ; nil unless it is one picture of many files
+	change   func(old *jobs.Job) error // says how the files of INPUT differ, if they do; nil unless it is one picture of many files
 	inputTag string                    // the version of INPUT or of its root file, if its store has versions
 	holder   holder                    // keeps other processes out
 	left     bool                      // see leavesDrafts

@@ -2,7 +2,6 @@ package zarr
 
 import (
 	"cmp"
-	"encoding/base64"
 	"encoding/binary"
 	"math"
 	"slices"

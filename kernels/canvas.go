@@ -2,26 +2,30 @@ package kernels
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 
 	"halorun/internal/codec/icc"
 	"halorun/internal/colour"
 	"halorun/kernels/dtype"
 )
 
-// Canvas describes the picture to which operations add colours of their own: an overlay, or the pixels
-// around a framed or warped picture.
+// Canvas describes the picture to which a chain is adapted: what its bands mean, and how the colours look that
+// operations add, as an overlay or around a framed or warped picture.
 type Canvas struct {
 	Colours    int         // bands, without alpha
 	KeepsGrey  bool        // added colours become grey on a grey picture
 	In, Out    icc.Space   // of the picture, and as the result's file will declare it
 	Background *colour.RGB // replaces alpha after the last operation; may be nil
+
+	Pixel        Pixel
+	Measurements bool     // the bands are not colours, even if there are three
+	Labels       bool     // the samples number objects
+	Names        []string // of the bands, for calc; may be nil
+	KeepsAll     bool     // any NaN that calc makes is missing
 }
 
 // Key is equal for equal canvases.
 func (c Canvas) Key() string {
-	return fmt.Sprint(c.Colours, c.KeepsGrey, c.Background, c.In.Key(), c.Out.Key())
+	return fmt.Sprintf("%v %q", []any{c.Colours, c.KeepsGrey, c.Background, c.In.Key(), c.Out.Key(), c.Pixel, c.Measurements, c.Labels, c.KeepsAll}, c.Names)
 }
 
 // Adaptation says what Chain.On has done.
@@ -30,50 +34,83 @@ type Adaptation struct {
 	Greyed      string // an operation whose colours become grey, or ""
 	Converted   bool   // an overlay has other samples than its file
 	Unconverted bool   // an overlay or the picture has a profile that cannot be used
+	Unmixed     bool   // an operation that makes colours grey works on each of three bands instead
+	Picked      bool   // labels are picked where other samples are averaged
+	MarksNaN    bool   // the result of calc has missing samples, although its input has none
 }
 
-// On returns a chain whose added colours look on the canvas as they are meant to. A grey picture becomes
-// RGB before it gets a colour, and overlays are converted to the picture's colour space. The chain is for
-// computing only: Parse may refuse its Strings.
+// Adapted is a chain for a canvas. It is for computing only: Parse may refuse its Strings.
+type Adapted struct {
+	Chain Chain
+	Adaptation
+	Result  Canvas
+	Notices []string
+}
+
+// On returns the chain of Adapt.
 func (c Chain) On(canvas Canvas) (adapted Chain, did Adaptation, err error) {
-	if !slices.ContainsFunc(c, func(call Call) bool { return call.Def.Decodes || call.fillsInColour() }) {
-		return c, did, nil
+	a, err := c.Adapt(canvas)
+	return a.Chain, a.Adaptation, err
+}
+
+// Adapt returns a chain that respects what the samples mean, and whose added colours look on the canvas as they are
+// meant to. Measurements are not mixed, labels are not averaged, and names of bands become their positions.
+func (c Chain) Adapt(canvas Canvas) (a Adapted, err error) {
+	a.Result = canvas
+	if _, ok := canvas.Pixel.Nodata.In(canvas.Pixel.Type); !ok {
+		a.Result.Pixel.Nodata = ""
 	}
-	channels := canvas.Colours
 	for _, call := range c {
-		coloured := call.fillsInColour()
-		var over *laidPicture
-		if call.Def.Decodes && call.Args.Float("opacity") > 0 {
-			if over, err = decodeOverlay(call.Args.Text("picture"), true); err != nil {
-				return nil, did, fmt.Errorf("%s: %w", Short(call.String()), err)
-			}
-			coloured = over.coloured()
+		if call, err = a.forColours(call); err == nil && call.Def.Name == "calc" {
+			call, err = a.forFormula(call)
 		}
-		switch {
-		case !coloured || channels != 1:
-		case canvas.KeepsGrey:
-			did.Greyed = call.Def.Name
-		default:
-			adapted, channels, did.Coloured = append(adapted, toRGB(canvas.Out)), 3, call.Def.Name
+		if err != nil {
+			return Adapted{}, err
 		}
-		if over != nil {
-			if own := over.space.Key(); own != canvas.In.For(channels).Key() {
-				did.Unconverted = over.convert(canvas.Out.For(channels)) != nil || did.Unconverted
-			}
-			did.Converted = did.Converted || over.converted
-			call.Args = maps.Clone(call.Args)
-			call.Args["picture"] = value{text: call.Args.Text("picture"), picture: over.NRGBA}
+		if a.Result.areMeasurements() {
+			call = a.forMeasurements(call)
 		}
-		adapted, channels = append(adapted, call), call.channelsAfter(channels)
+		if a.Result.Labels {
+			call = a.forLabels(call)
+		}
+		a.add(call)
 	}
-	return adapted, did, nil
+	return a, nil
+}
+
+func (a *Adapted) add(call Call) { a.Chain, a.Result = append(a.Chain, call), a.Result.after(call) }
+
+// forColours makes a grey picture RGB before the call gives it a colour, and returns the call with its overlay in
+// the picture's colour space.
+func (a *Adapted) forColours(call Call) (_ Call, err error) {
+	coloured := call.fillsInColour()
+	var over *laidPicture
+	if call.Def.Decodes && call.Args.Float("opacity") > 0 {
+		if over, err = decodeOverlay(call.Args.Text("picture"), true); err != nil {
+			return call, fmt.Errorf("%s: %w", Short(call.String()), err)
+		}
+		coloured = over.coloured()
+	}
+	switch {
+	case !coloured || a.Result.Colours != 1:
+	case a.Result.KeepsGrey:
+		a.Greyed = call.Def.Name
+	default:
+		a.Coloured = call.Def.Name
+		a.add(toRGB(a.Result.Out))
+	}
+	if over == nil {
+		return call, nil
+	}
+	if canvas := a.Result; over.space.Key() != canvas.In.For(canvas.Colours).Key() {
+		a.Unconverted = over.convert(canvas.Out.For(canvas.Colours)) != nil || a.Unconverted
+	}
+	a.Converted = a.Converted || over.converted
+	return call.with("picture", value{text: call.Args.Text("picture"), picture: over.NRGBA}), nil
 }
 
 // channelsAfter returns the number of channels of the call's result.
 func (c Call) channelsAfter(channels int) int {
-	if c.Def.RunsCode {
-		return c.Args.Int("bands")
-	}
 	ops, _ := c.Def.Build(c.Args, channels) // for 8 bits; Stages reports the error
 	shape, pixel := Shape{1, 1, channels}, Pixel{}
 	for _, op := range ops {

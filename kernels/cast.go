@@ -24,7 +24,7 @@ var _ = register(Definition{
 		}
 		return nil
 	},
-	notice: saturatedLabels,
+	notice: lostInCast,
 	Build: func(a Args, _ int) ([]Op, error) {
 		kind, _ := dtype.Parse(a.Text("type"))
 		from, to := a.Float("from"), a.Float("to")
@@ -39,11 +39,17 @@ var _ = register(Definition{
 	},
 })
 
-// saturatedLabels returns the notice for labels that the new type cannot hold. Integers of more than 16 bits count
+// lostInCast returns the notice for NaN or labels that the new type cannot hold. Integers of more than 16 bits count
 // as labels, since components and other programs write them so.
-func saturatedLabels(a Args, in operand) notice {
+func lostInCast(a Args, in operand) notice {
 	kind, _ := dtype.Parse(a.Text("type"))
-	if in.Type.IsFloat() || kind.IsFloat() || a.Float("from") != 0 || a.Float("to") != 0 {
+	switch numbers := in.Type.IsFloat() && !in.labels; {
+	case kind.IsFloat():
+		return notice{}
+	case numbers && in.Nodata == "":
+		return notice{samples: &limits{nan: true},
+			text: "cast: NaN became a valid 0; to keep it missing, add option keep-all if calc makes it, or option nodata=nan if INPUT has it"}
+	case numbers || a.Float("from") != 0 || a.Float("to") != 0:
 		return notice{}
 	}
 	least, most := kind.Range()

@@ -3,6 +3,7 @@ package kernels
 import (
 	"cmp"
 	"image"
+	"slices"
 )
 
 // Definition describes an operation as users see it. Each operation registers its Definition in its
@@ -53,6 +54,10 @@ type Definition struct {
 	ownAlpha bool
 	// colours says that the operation needs a grey or an RGB picture.
 	colours bool
+	// eachBand says that the operation makes colours grey first, and works on each of any other bands.
+	eachBand bool
+	// quotes says that text in double quotes is one word, as it is if RunsCode is set.
+	quotes bool
 	// reduce changes arguments for a smaller copy of the picture; see Chain.Reduced. All lengths
 	// are divided before. It returns false if the copy needs no such operation. It may be nil.
 	reduce func(a Args, r reduction) bool
@@ -75,6 +80,11 @@ const (
 
 // NeedsColours reports whether the operation takes only grey and RGB pictures.
 func (d Definition) NeedsColours() bool { return d.colours }
+
+// param returns the parameter with a name, which must exist.
+func (d Definition) param(name string) Param {
+	return d.Params[slices.IndexFunc(d.Params, func(p Param) bool { return p.Name == name })]
+}
 
 // Call returns an example of a call that needs no file, as text.
 func (d Definition) Call() string { return cmp.Or(d.withoutFile, d.Example, d.Name) }

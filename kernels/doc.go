@@ -22,6 +22,7 @@
 //	the contract       op (the interfaces), definition, parse (chains)
 //	running ops        pipeline (windows of rows), memory (whole pictures), simd (instruction sets)
 //	types              pixel (and levels of parameters), deep; alpha and nodata: layers, nodata, gaps
+//	meaning            canvas (adapts a chain), meaning (measurements, labels, names), eachband
 //	single pixels      pointwise, lookup (tables), matrix (of colours); levels (uses the picture's histogram)
 //	whole kernels      convolve (a Convolution), which chooses:
 //	                     binomial (blurs of 3 and 5) · gauss, twopass (other blurs) · direct, small, symmetric (all others)

@@ -3,8 +3,8 @@ package kernels
 import "halorun/kernels/dtype"
 
 var _ = register(Definition{
-	Name: "equalize", Order: 40, Label: "Equalize", Group: groupLight, Border: BorderNone, colours: true, Global: true, ownNodata: true,
-	Doc:   "converts to grey, then equalizes the histogram (equalizeHist)",
+	Name: "equalize", Order: 40, Label: "Equalize", Group: groupLight, Border: BorderNone, eachBand: true, Global: true, ownNodata: true,
+	Doc:   "converts colours to grey, then equalizes the histogram (equalizeHist)",
 	Build: func(a Args, channels int) ([]Op, error) { return []Op{newGrayLevels(a, channels, equalizing)}, nil },
 })
 

@@ -25,6 +25,10 @@ func (keep) DecisionBytes(in Shape) int64 { return int64(in.Height) * int64(in.R
 
 // Decide implements Global.
 func (keep) Decide(in Shape, runs []Rows, room Room) (Decision, error) {
+	return newKept(in, runs, room)
+}
+
+func newKept(in Shape, runs []Rows, room Room) (*Kept, error) {
 	k := &Kept{runSet: newRunSet(runs), shape: in}
 	if room.holds(k.size()) {
 		k.all = machine.Large(int(k.size()))
@@ -46,11 +50,14 @@ type Kept struct {
 func (k *Kept) size() int64 { return int64(k.count) * int64(k.shape.RowBytes()) }
 
 // Put implements Decision.
-func (k *Kept) Put(y int, row []byte) error {
+func (k *Kept) Put(y int, row []byte) error { return k.putFrom(y, 0, row) }
+
+// putFrom stores the pixels of row y from column x on.
+func (k *Kept) putFrom(y, x int, pixels []byte) error {
 	if k.file != nil {
-		return k.file.write(y, 0, row)
+		return k.file.write(y, x*k.shape.Channels, pixels)
 	}
-	copy(k.row(y), row)
+	copy(k.row(y)[x*k.shape.Channels:], pixels)
 	return nil
 }
 

@@ -60,11 +60,11 @@ func (l levels) DecisionBytes(in Shape) int64 { return keep{}.DecisionBytes(in) 
 
 // Decide implements Global.
 func (l levels) Decide(in Shape, runs []Rows, room Room) (Decision, error) {
-	kept, err := keep{}.Decide(in, runs, room)
+	kept, err := newKept(in, runs, room)
 	if err != nil {
 		return nil, err
 	}
-	return &levelsDecision{Kept: kept.(*Kept), levels: l}, nil
+	return &levelsDecision{Kept: kept, levels: l}, nil
 }
 
 // decideOver returns a decision whose local rows stay in the caller's memory. If only extremes are

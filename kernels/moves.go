@@ -42,7 +42,9 @@ func (c Call) picks() bool {
 	case "resize", "thumbnail":
 		return strings.HasPrefix(c.Args.Text("filter"), "nearest")
 	case "affine":
-		return isWhole(parseMatrix(c.Args.Text("matrix")))
+		return c.Args.Bool(labelsKey) || isWhole(parseMatrix(c.Args.Text("matrix")))
+	case "rotate", "pyrdown", "pyrup":
+		return c.Args.Bool(labelsKey) || Chain{c}.Moves()
 	}
 	return Chain{c}.Moves()
 }

@@ -55,7 +55,7 @@ func withNodata(in Shape, p Pixel, def *Definition, ownAlpha bool, ops []Op) (op
 	}
 	l.out, l.to = l.plain.Out, l.plain.OutPixel
 	bands := p.Bands(in)
-	rule.marks, rule.mixes = l.to.Nodata, def.colours && !ownAlpha || l.to.Bands(l.out) != bands
+	rule.marks, rule.mixes = l.to.Nodata, (def.colours || def.eachBand) && !ownAlpha || l.to.Bands(l.out) != bands
 	if l.average != nil {
 		l.averages, _, _ = rule.second(l, Rows{0, l.out.Width})
 	}

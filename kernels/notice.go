@@ -20,7 +20,7 @@ type notice struct {
 type operand struct {
 	Shape
 	Pixel       // before its samples become float32
-	labels bool // they come from components
+	labels bool // they are labels
 }
 
 // Notices returns what the operations of the stages say about any picture of their shape, and about

@@ -167,7 +167,7 @@ func parse(args []string, files bool) (Chain, error) {
 }
 
 // SplitChain splits text into the arguments of Parse. Spaces separate operations, but may also
-// occur within a KindText. In python and exec, all text in double quotes stays as it is.
+// occur within a KindText. In python, exec and calc, all text in double quotes stays as it is.
 func SplitChain(text string) []string {
 	var ops []string
 	inText, inCode := false, false
@@ -178,7 +178,7 @@ func SplitChain(text string) []string {
 		}
 		name, rest, _ := strings.Cut(text[:end], ":")
 		def := registry[strings.ToLower(name)]
-		if inCode = def != nil && def.RunsCode || def == nil && inText && inCode; inCode {
+		if inCode = def != nil && (def.RunsCode || def.quotes) || def == nil && inText && inCode; inCode {
 			end, _ = indexOutsideQuotes(text, unicode.IsSpace)
 		}
 		field := text[:end]
@@ -259,7 +259,11 @@ func splitParams(d *Definition, s string) (parts []string) {
 	}
 	inText, from, to := false, 0, -1 // the last part is s[from:to]
 	open, isFile := 0, false         // parentheses in the name of a file need not match
-	for part := range strings.SplitSeq(s, ",") {
+	plain := s
+	if d.quotes {
+		plain = blankQuoted(s)
+	}
+	for part := range strings.SplitSeq(plain, ",") {
 		start := to + 1
 		to = start + len(part)
 		key, text, ok := strings.Cut(part, "=")
@@ -269,7 +273,7 @@ func splitParams(d *Definition, s string) (parts []string) {
 			continue
 		}
 		from, open, isFile = start, opened, strings.HasPrefix(strings.TrimSpace(text), "@")
-		parts = append(parts, part)
+		parts = append(parts, s[from:to])
 		key = strings.ToLower(strings.TrimSpace(key))
 		inText = slices.ContainsFunc(d.Params, func(p Param) bool { return p.Name == key && p.Kind == KindText })
 	}

@@ -88,20 +88,27 @@ func besideOf(op Op) (reach int, ok bool) {
 	case filter:
 		return op.beside(), true
 	case *layered:
-		for _, layer := range []Stage{op.plain, op.averages} {
-			sum := 0
-			for _, step := range layer.Steps {
-				n, ok := besideOf(step.Op)
-				if !ok {
-					return 0, false
-				}
-				sum += n
-			}
-			reach = max(reach, sum)
-		}
-		return reach, true
+		return besideAll(op.plain, op.averages)
+	case *eachBand:
+		return besideAll(op.grey)
 	}
 	return 0, false
+}
+
+// besideAll is besideOf for stages that read the same input.
+func besideAll(stages ...Stage) (reach int, ok bool) {
+	for _, s := range stages {
+		sum := 0
+		for _, step := range s.Steps {
+			n, ok := besideOf(step.Op)
+			if !ok {
+				return 0, false
+			}
+			sum += n
+		}
+		reach = max(reach, sum)
+	}
+	return reach, true
 }
 
 // narrow returns the step of a filter for rows of the given width.

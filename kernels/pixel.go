@@ -30,7 +30,7 @@ type retyping interface {
 	outType(in dtype.Type) dtype.Type
 }
 
-// remarking is an op that chooses the value of its result's missing samples, if its input has one.
+// remarking is an op that chooses the value of its result's missing samples.
 type remarking interface {
 	outNodata() dtype.Nodata // "" keeps the value
 }
@@ -50,7 +50,7 @@ func (p Pixel) after(op Op) Pixel {
 		p.Type = r.outType(p.Type)
 		p.Nodata = p.Nodata.For(p.Type)
 	}
-	if r, ok := op.(remarking); ok && p.Nodata != "" {
+	if r, ok := op.(remarking); ok {
 		p.Nodata = cmp.Or(r.outNodata(), p.Nodata)
 	}
 	return p

@@ -1,13 +1,11 @@
 package kernels
 
-import "halorun/kernels/dtype"
-
 var (
 	_ = register(Definition{
 		Name: "pyrdown", Order: 70, Label: "Half size", Group: groupSize, Border: BorderReflect101,
 		Doc: "blurs and halves both sides (pyrDown)",
 		Build: func(a Args, _ int) ([]Op, error) {
-			return pyramid(a.Type(), func(side int) *axis {
+			return pyramid(a, func(side int) *axis {
 				a := newAxis(side, (side+1)/2)
 				a.scale, a.shift = 2, -0.5
 				for i := range a.out {
@@ -21,7 +19,7 @@ var (
 		Name: "pyrup", Order: 71, Label: "Double size", Group: groupSize, Border: BorderReflect101,
 		Doc: "doubles both sides and blurs (pyrUp)",
 		Build: func(a Args, _ int) ([]Op, error) {
-			return pyramid(a.Type(), func(side int) *axis {
+			return pyramid(a, func(side int) *axis {
 				a := newAxis(side, 2*side)
 				a.scale, a.shift = 0.5, 0.25
 				for i := range side {
@@ -54,8 +52,12 @@ func (a *axis) addMirrored(first int, weights ...float32) {
 }
 
 // pyramid returns the op that resizes both sides by weights of 1/16 or 1/8. Sums of up to 16 bits
-// are exact in float32.
-func pyramid(t dtype.Type, side func(n int) *axis) []Op {
+// are exact in float32. Labels are picked instead.
+func pyramid(a Args, side func(n int) *axis) []Op {
+	if a.Bool(labelsKey) {
+		return []Op{resizeTo(Args{"filter": {text: "nearest-exact"}}, func(in Shape) (int, int) { return side(in.Width).out, side(in.Height).out })}
+	}
+	t := a.Type()
 	return []Op{fitted{fit: func(in Shape) ([]Op, error) {
 		axes := [2]*axis{side(in.Width), side(in.Height)}
 		return []Op{&resampling{

@@ -11,7 +11,8 @@ import (
 	"unicode/utf8"
 )
 
-// Only the parameters of python and exec know quotes, because only their values can be any text.
+// Only the parameters of python and exec know quotes, because only their values can be any text. So can the names of
+// bands within a formula.
 
 // quotedLength returns the length of the text in double quotes with which s begins, or 0.
 func quotedLength(s string) int {
@@ -43,6 +44,20 @@ func indexOutsideQuotes(s string, ends func(rune) bool) (i int, closed bool) {
 		i += n
 	}
 	return i, closed
+}
+
+// blankQuoted returns s with a space for each byte in double quotes.
+func blankQuoted(s string) string {
+	b := []byte(s)
+	for i := 0; i < len(s); i++ {
+		n := quotedLength(s[i:])
+		if n == 0 && s[i] == '"' {
+			break
+		}
+		copy(b[i:], strings.Repeat(" ", n))
+		i += max(0, n-1)
+	}
+	return string(b)
 }
 
 // splitQuoted is splitParams for python and exec. A value ends before the next key=value outside quotes.

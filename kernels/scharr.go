@@ -1,8 +1,8 @@
 package kernels
 
 var _ = register(Definition{
-	Name: "scharr", Order: 51, Label: "Scharr", Group: groupEdges, Border: BorderReflect101, colours: true,
-	Doc:    "converts to grey, then computes the absolute value of Scharr's 3 × 3 derivative, saturated (Scharr, convertScaleAbs)",
+	Name: "scharr", Order: 51, Label: "Scharr", Group: groupEdges, Border: BorderReflect101, eachBand: true,
+	Doc:    "converts colours to grey, then computes the absolute value of Scharr's 3 × 3 derivative, saturated (Scharr, convertScaleAbs)",
 	Params: []Param{derivativeAxis},
 	Build: func(a Args, channels int) ([]Op, error) {
 		return derivative(a, channels, []int{-1, 0, 1}, []int{3, 10, 3})

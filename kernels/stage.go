@@ -63,7 +63,7 @@ func (c Chain) Stages(in Shape) ([]Stage, error) { return c.StagesOf(in, Pixel{}
 func (c Chain) StagesOf(in Shape, p Pixel) ([]Stage, error) {
 	stages := stageList{{In: in, Out: in, InPixel: p, OutPixel: p}}
 	for i, call := range c {
-		if err := stages.addCall(call, c[:i].GivesLabels()); err != nil {
+		if err := stages.addCall(call, call.Args.Bool(labelsKey) || c[:i].GivesLabels()); err != nil {
 			return nil, fmt.Errorf("%s: %w", Short(call.text(stages.pixel().Type != dtype.Uint8)), err)
 		}
 	}
@@ -96,6 +96,9 @@ func (l *stageList) addCall(call Call, labels bool) error {
 	if err != nil {
 		return err
 	}
+	if call.Def.eachBand && bands > 1 && (bands != 3 || call.OnEachBand()) {
+		return l.addForEachBand(call.Def, a)
+	}
 	ops, err := call.Def.Build(a, bands)
 	if err != nil {
 		return err
@@ -106,6 +109,19 @@ func (l *stageList) addCall(call Call, labels bool) error {
 	}
 	l.addNotice(n)
 	return l.addAll(call.Def, respect{call.Def.ownAlpha, call.Def.ownNodata}, watched(ops, n, p)...)
+}
+
+// addForEachBand adds the op that does to each band what a definition does to a grey picture.
+func (l *stageList) addForEachBand(def *Definition, a Args) error {
+	ops, err := def.Build(a, 1)
+	if err != nil {
+		return err
+	}
+	op, err := forEachBand(l.out(), l.pixel(), def, ops)
+	if err != nil {
+		return err
+	}
+	return l.addAll(def, respect{nodata: true}, op)
 }
 
 // stageList is a chain of stages that grows op by op.

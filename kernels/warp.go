@@ -9,11 +9,12 @@ type warp struct {
 	inverse Placement // from the result to the input, between middles of pixels
 	pixel   []byte    // stands for pixels outside the input
 	kind    Pixel
-	picks   bool // each origin is the middle of a pixel, which is copied
+	picks   bool // the pixel that is nearest to each origin is copied
 }
 
 // warped returns the op that moves pixels by the matrix that size returns with the result's shape.
 func warped(a Args, picks bool, size func(in Shape) (Placement, Shape)) []Op {
+	picks = picks || a.Bool(labelsKey)
 	return []Op{moved(func(in Shape) ([]Op, error) {
 		m, out := size(in)
 		if err := checkSize(out); err != nil {
@@ -162,7 +163,7 @@ func fillPicked(w *warp, dst, src [][]byte, b Block) {
 		start := w.start(b.Out.Rows.Lo + i)
 		for x, step := range steps {
 			o := start.plus(step)
-			copyPixel(row[x*size:], w.neighbour(src, &b.In, o.x, o.y), size)
+			copyPixel(row[x*size:], w.neighbour(src, &b.In, o.x+o.nearest()%2, o.y+o.nearest()/2), size)
 		}
 	}
 }

@@ -105,7 +105,7 @@ func (w *warp) Reference(in Planes) Planes {
 				return t.At(w.pixel, c)
 			}
 			if w.picks || o.x < -1 || o.y < -1 || o.x >= w.in.Width || o.y >= w.in.Height {
-				return at(c, 0)
+				return at(c, o.nearest())
 			}
 			plain, sum, weight, even, complete := float32(0), 0.0, 0.0, true, true
 			for j, share := range o.weights() {

@@ -2,6 +2,7 @@ package kernels
 
 import (
 	"maps"
+	"math"
 	"slices"
 	"sync"
 
@@ -12,6 +13,7 @@ import (
 // transparent pixels do not count.
 type limits struct {
 	least, most float64
+	nan         bool // NaN causes it, and no number
 	all         bool // a sample between the limits refutes the notice
 	onLabels    bool // the notice holds only if the input's file says that it has labels
 }
@@ -26,7 +28,7 @@ type watch struct {
 // watched returns the ops of a call with its notice, if that depends on samples that can occur.
 func watched(ops []Op, n notice, p Pixel) []Op {
 	least, most := p.Type.Range()
-	if n.samples == nil || n.samples.least <= least && most <= n.samples.most {
+	if n.samples == nil || !n.samples.nan && n.samples.least <= least && most <= n.samples.most {
 		return ops
 	}
 	first := ops[0].(pointwise)
@@ -110,7 +112,7 @@ func (w *Watcher) looker(c *watch, pixelBytes int) func(rows [][]byte) {
 			if known&decisive != 0 {
 				return
 			}
-			if !c.all && c.encloses(extremes, row) {
+			if c.nan && !hasNaN(typed[float32](row)) || !c.nan && !c.all && c.encloses(extremes, row) {
 				continue
 			}
 			if e := examine(c, row, pixelBytes); e&^known != 0 {
@@ -129,6 +131,18 @@ func (l limits) encloses(t *tally, row []byte) bool {
 	return ok && l.least <= float64(lowest) && float64(highest) <= l.most
 }
 
+// hasNaN reports whether a row may have a NaN: opposite infinities count, too.
+func hasNaN(row []float32) bool {
+	var a, b, c, d float32 // additions that do not wait for each other
+	for ; len(row) >= 8; row = row[8:] {
+		a, b, c, d = a+(row[0]+row[4]), b+(row[1]+row[5]), c+(row[2]+row[6]), d+(row[3]+row[7])
+	}
+	for _, v := range row {
+		a += v
+	}
+	return math.IsNaN(float64(a + b + c + d))
+}
+
 // evidenceIn returns what the samples of a row show.
 func evidenceIn[T sample](c *watch, row []byte, pixelBytes int) (e Evidence) {
 	gap, holes := dtype.GapOf[T](c.pixel.Nodata)
@@ -143,7 +157,7 @@ func evidenceIn[T sample](c *watch, row []byte, pixelBytes int) (e Evidence) {
 		for _, s := range pixel {
 			switch v := float64(s); {
 			case holes && gap.Is(s):
-			case v < c.least || v > c.most:
+			case c.nan && v != v, !c.nan && (v < c.least || v > c.most):
 				e |= supported
 			case c.all && c.least < v && v < c.most:
 				e |= refuted

@@ -91,8 +91,9 @@ type Options struct {
 	Measures bool `json:"-"`
 	// Joins reads a stack as one picture; see Info.Joined.
 	Joins bool `json:"-"`
-	// Needs lists the only bands that the caller uses, if it is not empty; see Info.Narrowed.
-	Needs []int `json:"-"`
+	// Needs returns the only bands that the caller uses among those with the names, or nil for all. It may be nil. See
+	// Info.Narrowed.
+	Needs func(names []string) []int `json:"-"`
 	// Indexes delivers the indexes of a palette with Info.Palette, if the depth is kept.
 	Indexes bool `json:"-"`
 	// Classes says that the samples are labelled, not shown. Then Indexes also holds for a palette with

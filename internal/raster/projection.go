@@ -91,7 +91,7 @@ func (p *projection) widen(h *header, n int, o Options) (err error) {
 	h.step, h.Type, h.Nodata, h.Notices = &told, p.step.Type, p.step.Nodata, append(h.Notices, p.step.Notices...)
 	h.Palette, h.Intensities = nil, false
 	if h.HasLabels() {
-		h.Image.Kind = metadata.Colours
+		h.Image.Kind, h.Classes = metadata.Colours, false
 	}
 	return nil
 }

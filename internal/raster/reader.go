@@ -53,8 +53,10 @@ type Info struct {
 
 	Corrections []string `json:",omitempty"` // of reading; see recipe.Revisions
 
-	Narrowed  bool `json:",omitempty"` // only the bands of Options.Needs are delivered
-	Projected int  `json:",omitempty"` // how many stored pages Options.Project reduces to this picture
+	Narrowed  bool     `json:",omitempty"` // only the bands of Options.Needs are delivered
+	AllNames  []string `json:",omitempty"` // if Narrowed, of the bands that would be delivered otherwise
+	Classes   bool     `json:",omitempty"` // levels pick samples as they pick labels, although nothing marks them so
+	Projected int      `json:",omitempty"` // how many stored pages Options.Project reduces to this picture
 	// Measured is the range for a Scale that is Auto. Whoever opens the picture again should use it.
 	Measured *Scale `json:",omitempty"`
 	Chunks   Chunks `json:",omitempty"` // of a Zarr; for Options.Chunks
@@ -70,7 +72,7 @@ type Info struct {
 }
 
 // HasLabels reports whether the samples number objects or classes.
-func (in Info) HasLabels() bool { return in.Image.Kind == metadata.Labels }
+func (in Info) HasLabels() bool { return in.Image.Kind == metadata.Labels || in.Classes }
 
 // PixelBytes returns the size of a pixel in the rows of ReadRows.
 func (in Info) PixelBytes() int { return in.Channels * in.Type.Bytes() }

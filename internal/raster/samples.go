@@ -16,7 +16,7 @@ import (
 func (o Options) samples() samples.Options {
 	s := samples.Options{
 		Bands: o.Bands, Depth: o.Depth, Nodata: o.Nodata, Keeps: o.Keeps, Heeds: o.Heeds, GreyOrRGB: o.GreyOrRGB,
-		Needs: o.Needs, Indexes: o.Indexes && !o.SRGB && o.Project == "", Unchanged: o.Measures, Clear: o.format == "png" || o.Classes,
+		Indexes: o.Indexes && !o.SRGB && o.Project == "", Unchanged: o.Measures, Clear: o.format == "png" || o.Classes,
 		KeepAlpha: o.keepsAlpha(), OnlyFor: o.flattensLast, Background: o.Background, MaskIsAlpha: o.Alpha == AlphaKeep && !o.GreyOrRGB,
 		KeepsMask: o.Alpha == "" && o.Background == nil && o.mayKeepAlpha(), Picks: o.Picks && o.Project == "",
 		OnlyBytes: OnlyBytes(o.format), AnyBands: Named(o.format).Writes.AnyBands,
@@ -38,9 +38,21 @@ func (h *header) convert(o Options) error {
 	if o.KeepsAll && h.stored.Type == dtype.Uint16 { // all formats reduce it in the same way
 		h.stored.NoRange, h.stored.Manner = nil, samples.Netpbm
 	}
+	if o.Needs != nil {
+		want.Needs = func(picked []int) []int {
+			h.AllNames = h.namesOf(picked)
+			return o.Needs(h.AllNames)
+		}
+	}
+	if h.wouldCutLabels(o) {
+		want.Keeps, h.Corrections = true, append(h.Corrections, "depth of labels")
+	}
 	s, err := samples.New(h.withClasses(o), want)
 	if err != nil {
 		return err
+	}
+	if h.Image.Kind == metadata.Labels && (o.Scale != nil || s.Type.Bytes() == 1 && h.stored.Bits > 8) {
+		h.Image.Kind, h.Classes = metadata.Colours, true // different labels may have become the same
 	}
 	if o.Averages && !o.Classes && s.Palette != nil && !h.stored.Intensities {
 		return option.Errorf("pyramid-filter", " average: the mean of two indexes of a palette is another colour; use nearest or mode, or get the colours with option depth=8")
@@ -60,6 +72,21 @@ func (h *header) convert(o Options) error {
 	err = h.deliver(s)
 	h.Notices = slices.Concat(s.Notices, h.Notices)
 	return err
+}
+
+// namesOf returns the names of stored bands, which count from 1, or nil if none has one.
+func (h *header) namesOf(bands []int) []string {
+	channels, named := h.Meta.Channels(h.stored.Bands), metadata.Image{}
+	for _, n := range bands {
+		named.Bands = append(named.Bands, metadata.Meaning{Name: channels[n-1].Name})
+	}
+	return named.Names()
+}
+
+// wouldCutLabels reports whether labels would become 8 bits by default, although the result can hold their type.
+func (h *header) wouldCutLabels(o Options) bool {
+	byDefault := !o.Keeps && o.Depth == "" && o.Scale == nil && !o.GreyOrRGB && !o.SRGB
+	return h.Image.Kind == metadata.Labels && h.stored.Type == dtype.Uint16 && byDefault && (o.format == "" || HoldsType(o.format, dtype.Uint16))
 }
 
 // withClasses returns the stored layout, changed so that grey of fewer than 8 bits keeps its values if it is a
@@ -84,7 +111,7 @@ func (h *header) withClasses(o Options) samples.Layout {
 	}
 	switch white := 1<<l.Bits - 1; {
 	case !l.Inverted:
-		l.White, h.Image.Kind = 255, metadata.Labels
+		l.White, h.Classes = 255, true
 	case o.Indexes && l.Bands == 1:
 		l.Inverted, l.GreyPalette = false, true
 		for v := range white + 1 {

@@ -120,7 +120,7 @@ type formKey struct {
 	sample          dtype.Type
 	nodata          dtype.Nodata
 	kind            metadata.Kind
-	flags           [7]bool
+	flags           [8]bool
 	space           [32]byte
 	palette         string
 	reading         Reading
@@ -130,7 +130,7 @@ func (r *Reader) formKey() formKey {
 	in := r.info
 	key := formKey{
 		size: [2]int{in.Width, in.Height}, full: in.Full, channels: in.Channels, depth: in.Depth, sample: in.Type, nodata: in.Nodata,
-		flags: [...]bool{in.Alpha, in.Masked, in.AlphaFromMask, in.Tagged, in.Intensities, in.NotRGB, in.Narrowed},
+		flags: [...]bool{in.Alpha, in.Masked, in.AlphaFromMask, in.Tagged, in.Intensities, in.NotRGB, in.Narrowed, in.Classes},
 		kind:  in.Image.Kind, space: in.Space.Key(), reading: r.Reading(),
 	}
 	if in.Palette != nil {

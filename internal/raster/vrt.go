@@ -103,7 +103,7 @@ func (h *header) describeVRT(d *vrt.Dataset, o Options) {
 	}
 	// Planes let each file be decoded into rows of its own, and take no memory for bands that are not read.
 	apart := !slices.ContainsFunc(d.Layers, func(l *vrt.Layer) bool { return len(l.Picks) > 1 })
-	l.Planar = n > 1 && apart || n > 4 && len(o.Bands)+len(o.Needs) > 0
+	l.Planar = n > 1 && apart || n > 4 && (len(o.Bands) > 0 || o.Needs != nil)
 
 	var values []dtype.Nodata
 	for i, b := range d.Bands {

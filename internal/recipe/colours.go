@@ -3,16 +3,22 @@ package recipe
 import (
 	"fmt"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/raster"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
 )
 
-// canvas describes a picture for the operations that add colours to it.
+// canvas describes a picture for the operations.
 func (r Recipe) canvas(in raster.Info) kernels.Canvas {
 	f := raster.Named(r.Format)
 	// Programs that read arrays rely on their shape.
 	c := kernels.Canvas{Colours: in.Channels, In: in.Space, KeepsGrey: f.Writes.Channels == 1 || f.Data && f.Writes.Channels == 0}
+	c.Pixel, c.KeepsAll = kernels.Pixel{Type: in.Type, Alpha: in.Alpha, Nodata: in.Nodata}, r.KeepsAll()
+	c.Measurements, c.Labels, c.Names = in.Image.Kind == metadata.Measurements, in.Image.Kind == metadata.Labels, in.Image.Names()
+	if in.Narrowed {
+		c.Names = in.AllNames
+	}
 	if in.Alpha {
 		c.Colours--
 		if last := r.flattensLast(); last != nil && last(in.Type) {

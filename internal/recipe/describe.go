@@ -41,21 +41,20 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	q.Ops, q.Results = WithResults(q.Ops, q.Results), nil
 	header := info
 	in := kernels.Shape{Width: info.Width, Height: info.Height, Channels: info.PixelBytes()}
-	pixel := kernels.Pixel{Type: info.Type, Alpha: info.Alpha, Nodata: info.Nodata}
 	full := in
 	full.Width, full.Height = info.FullSize()
 	canvas := q.canvas(info)
-	var adapted kernels.Adaptation
+	pixel, adapted := canvas.Pixel, kernels.Adapted{Result: canvas}
 	build := func(chain kernels.Chain) (stages []kernels.Stage, err error) {
-		chain = chain.Meaning(q.Meant)
+		if adapted, err = chain.Meaning(q.Meant).Adapt(canvas); err != nil {
+			return nil, err
+		}
+		chain = adapted.Chain
 		if info.Narrowed {
 			chain = chain.OnNeeded()
 		}
 		if full != in {
 			chain = chain.Pinned(full)
-		}
-		if chain, adapted, err = chain.On(canvas); err != nil {
-			return nil, err
 		}
 		if stages, err = chain.StagesOf(in, pixel); err == nil {
 			stages = canvas.Flattened(stages)
@@ -95,7 +94,7 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	if t, ok := kernels.Floated(stages); ok && (!info.Type.Computes() || last.OutPixel.Type == dtype.Float32) {
 		info.Notices = append(info.Notices, fmt.Sprintf("%v samples became float32, which has about 7 digits; only operations such as crop, flip and resize:filter=nearest keep them", t))
 	}
-	if now := last.OutPixel.Nodata; now != info.Nodata && now != "" && !q.Stats {
+	if now := last.OutPixel.Nodata; now != info.Nodata && now != "" && !q.Stats && !(adapted.MarksNaN && last.OutPixel.Type.IsFloat()) {
 		info.Notices = append(info.Notices, nodataNotice(info.Nodata, last.OutPixel))
 	}
 	if limit := q.Read.MaxPixels; limit > 0 && last.Out.Height > int(limit)/last.Out.Width {
@@ -121,15 +120,15 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 		p.First = 1
 	}
 	p.moves, p.place, p.Columns = chain.Moves(), p.placement(stages), kernels.Rows{Hi: in.Width}
-	p.picks = chain.Picks()
+	p.picks = chain.Picks() || adapted.Chain.Picks()
 	if q.Table {
 		if p.table, err = p.placeLabels(); err != nil {
 			return nil, err
 		}
 	}
-	p.givesLabels = chain.GivesLabels()
+	p.kind = kindOfResult(adapted.Result)
 	_, p.findsObjects = chain.BeforeLabels()
-	p.effect = effectOf(chain, info.Channels < 3)
+	p.effect = effectOf(adapted.Chain, info.Channels < 3)
 	if reading.Parts {
 		stages[0], p.Columns = stages[0].Narrowed()
 		p.Narrowed = p.Columns.Len() < in.Width
@@ -137,11 +136,12 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	var ofOps []string
 	ofOps, p.mapNotices = kernels.Notices(stages)
 	p.Input.Notices = slices.Concat(p.Input.Notices, p.Carry(info), p.Output.Notices())
-	p.Input.Notices = slices.Concat(p.Input.Notices, ofOps, q.strippedColours(p), q.idleOptions(p.Output))
-	p.noteColours(adapted)
+	p.Input.Notices = slices.Concat(p.Input.Notices, adapted.Notices, ofOps, q.strippedColours(p), q.idleOptions(p.Output))
+	p.noteColours(adapted.Adaptation)
+	p.noteMeaning(chain, adapted)
 	p.Input.Notices = metadata.JoinLosses(p.Input.Notices)
 	p.Ops, p.revisions = chain.StringsFor(info.Type, info.Nodata), RevisionsOf(info.Format, q.Read, chain, q.Format)
-	if p.givesLabels && p.Output.Type == dtype.Uint32 && !raster.HoldsType(q.holder(), dtype.Uint32) {
+	if p.findsObjects && p.kind == metadata.Labels && p.Output.Type == dtype.Uint32 && !raster.HoldsType(q.holder(), dtype.Uint32) {
 		return p, fmt.Errorf("%s cannot hold labels, which are uint32; write a lossless TIFF (option format=tif), .npy or OME-Zarr, or get a picture with components:show=colours", raster.Named(q.holder()).Title)
 	}
 	p.Output.FromCode = p.RunsCode()
@@ -169,6 +169,9 @@ func copying(s kernels.Stage) kernels.Stage {
 // nodataNotice names the nodata value of a result whose input had another one.
 func nodataNotice(before dtype.Nodata, result kernels.Pixel) string {
 	text := fmt.Sprintf("the result's nodata value is %s instead of %s; ", result.Nodata, before)
+	if before == "" {
+		text = fmt.Sprintf("the result's nodata value is %s; ", result.Nodata)
+	}
 	if other := result.Nodata.Other(result.Type); !math.IsNaN(other) {
 		return text + fmt.Sprintf("valid samples of that value become %s", dtype.NodataOf(other))
 	}

@@ -10,8 +10,13 @@ import (
 func effectOf(chain kernels.Chain, grey bool) metadata.Effect {
 	effect := metadata.KeepsUnits
 	for _, call := range chain {
+		if call.OnEachBand() {
+			effect = metadata.Maps
+			continue
+		}
 		switch call.Def.Name {
 		case "affine", "border", "crop", "flip", "perspective", "pyrdown", "pyrup", "resize", "rotate", "thumbnail", "transpose", "trim",
+			"rgb", // added by kernels.Chain.Adapt
 			"bilateral", "blur", "box", "close", "dilate", "erode", "median", "open":
 		case "autocontrast", "blackhat", "brightness-contrast", "conv", "equalize", "gamma", "gradient", "invert", "laplacian",
 			"overlay", "posterize", "scharr", "sharpen", "sobel", "threshold", "tophat", "unsharp":
@@ -29,6 +34,30 @@ func effectOf(chain kernels.Chain, grey bool) metadata.Effect {
 		}
 	}
 	return effect
+}
+
+// kindOfResult returns what the bands of a chain's result are.
+func kindOfResult(result kernels.Canvas) metadata.Kind {
+	switch {
+	case result.Labels:
+		return metadata.Labels
+	case result.Measurements:
+		return metadata.Measurements
+	}
+	return metadata.Colours
+}
+
+// noteMeaning adds the corrections for what the samples mean. chain is as the user has given it.
+func (p *Picture) noteMeaning(chain kernels.Chain, did kernels.Adapted) {
+	if did.Unmixed {
+		p.correct("three measurements")
+	}
+	if did.Picked || p.findsObjects && did.Result.Labels && !chain.GivesLabels() {
+		p.correct("picked labels")
+	}
+	if did.MarksNaN {
+		p.correct("NaN of calc")
+	}
 }
 
 // Changes says what the job does to the picture, as a page of a stack.

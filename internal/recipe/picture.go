@@ -33,10 +33,10 @@ type Picture struct {
 	moves        bool               // all samples of the result are samples of the input
 	picks        bool               // see kernels.Chain.Picks
 	effect       metadata.Effect
-	table        *labelPlace // nil unless the job has a table
-	findsObjects bool        // the chain has components
-	givesLabels  bool        // see kernels.Chain.GivesLabels
-	mapNotices   []string    // of the operations, if the input is a map
+	table        *labelPlace   // nil unless the job has a table
+	findsObjects bool          // the chain has components
+	kind         metadata.Kind // of the result
+	mapNotices   []string      // of the operations, if the input is a map
 	raster.Reading
 
 	revisions   Revisions // without corrections
@@ -50,11 +50,10 @@ func (p *Picture) Carry(info raster.Info) (notices []string) {
 	info.Meta.Picture.Copied = p.picks
 	if p.findsObjects { // nothing that describes the values of the input holds for labels or their colours
 		info.Meta = info.Meta.InSRGB().WithoutNoData()
-		info.Meta.Colours, info.Palette, info.Intensities, info.NotRGB, info.Image.Kind = nil, nil, false, false, metadata.Colours
-		if p.givesLabels {
-			info.Image.Kind = metadata.Labels
-		}
+		info.Meta.Colours, info.Palette, info.Intensities, info.NotRGB = nil, nil, false, false
 	}
+	// The levels of whatever is computed from labels are picked, too.
+	info.Classes, info.Image.Kind = info.HasLabels() && !p.findsObjects, p.kind
 	notices = p.Output.Carry(info, p.place, !p.moves)
 	if p.mapNotices != nil && isMap(info) {
 		notices = append(notices, p.mapNotices...)
@@ -90,7 +89,7 @@ func (p *Picture) StageOps() [][]string {
 	}
 	stage, shape, pixel, ended := 0, p.Stages[0].In, p.Stages[0].InPixel, false
 	shape.Width, shape.Height = p.Input.Width, p.Input.Height
-	bands := pixel.Bands(shape)
+	canvas := p.Canvas
 	var open kernels.Chain // since a Grid, which only some operations may follow in its stage
 	for i, op := range p.Ops {
 		built := op
@@ -101,14 +100,16 @@ func (p *Picture) StageOps() [][]string {
 			built = p.assumed[i]
 		}
 		chain, err := kernels.Parse([]string{built})
-		if err == nil && i == 0 && p.Input.Narrowed {
-			chain = chain.OnNeeded()
-		}
+		var adapted kernels.Adapted
 		if err == nil {
-			chain, _, err = chain.On(kernels.Canvas{Colours: bands, KeepsGrey: p.Canvas.KeepsGrey})
+			adapted, err = chain.Adapt(canvas)
 		}
 		if err != nil {
 			panic(err) // p.Ops are normalised
+		}
+		chain, canvas = adapted.Chain, adapted.Result
+		if i == 0 && p.Input.Narrowed {
+			chain = chain.OnNeeded()
 		}
 		open = append(open, chain...)
 		of, err := open.StagesOf(shape, pixel)
@@ -123,7 +124,7 @@ func (p *Picture) StageOps() [][]string {
 			ended = last.Global() != nil
 		}
 		at := stage + len(of) - 1
-		ops[at], bands = append(ops[at], op), last.OutPixel.Bands(last.Out)
+		ops[at] = append(ops[at], op)
 		if last.Grid() == nil || ended {
 			stage, shape, pixel, open = at, last.Out, last.OutPixel, nil
 		}

@@ -84,7 +84,7 @@ func (r Recipe) KeepsAll() bool {
 	if r.KeepAll != "" {
 		return r.KeepAll == "true"
 	}
-	return r.namesAxes() || r.Read.Series > 0
+	return r.namesAxes() || r.Read.Series > 0 || kernels.NamesBands(r.Ops)
 }
 
 // heeds reports whether the input's missing samples and alpha count, unless settings say otherwise. Outputs that
@@ -163,8 +163,8 @@ func (r Recipe) Reading() raster.Options {
 	if err != nil || len(first) == 0 {
 		return o // Describe reports the error
 	}
-	if !o.SRGB {
-		o.Needs = first.Needs()
+	if !o.SRGB && (first.Needs() != nil || kernels.NamesBands(r.Ops[:1])) {
+		o.Needs = first.NeedsOf
 	}
 	o.Result = func(size [2]int) [2]int {
 		width, height := first.Resized(kernels.Shape{Width: size[0], Height: size[1]})

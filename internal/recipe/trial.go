@@ -82,7 +82,7 @@ func kindsOf(s *raster.StackInfo) (kinds []Kind) {
 func (r Recipe) TryAll(ctx context.Context, in *raster.Reader, try func(context.Context, Trial) (Kind, error)) (all []Kind, err error) {
 	stack := in.Stack()
 	if stack == nil {
-		return tryPlane(ctx, r.Ops, in, try)
+		return r.tryPlane(ctx, r.Ops, in, try)
 	}
 	for _, kind := range kindsOf(stack.StackInfo) {
 		plane, ops := stack.Forms[slices.IndexFunc(stack.Forms, func(f raster.Form) bool { return kindOf(f.Info) == kind })].Plane, r.Ops
@@ -93,7 +93,7 @@ func (r Recipe) TryAll(ctx context.Context, in *raster.Reader, try func(context.
 		if err != nil {
 			return nil, err
 		}
-		results, err := tryPlane(ctx, ops, first, func(ctx context.Context, t Trial) (Kind, error) {
+		results, err := r.tryPlane(ctx, ops, first, func(ctx context.Context, t Trial) (Kind, error) {
 			t.Block.Page = stack.Page(plane)
 			return try(ctx, t)
 		})
@@ -106,14 +106,14 @@ func (r Recipe) TryAll(ctx context.Context, in *raster.Reader, try func(context.
 	return all, nil
 }
 
-func tryPlane(ctx context.Context, ops []string, in *raster.Reader, try func(context.Context, Trial) (Kind, error)) (results []Kind, err error) {
+func (r Recipe) tryPlane(ctx context.Context, ops []string, in *raster.Reader, try func(context.Context, Trial) (Kind, error)) (results []Kind, err error) {
 	chain, _ := kernels.Parse(ops) // Describe reports the error
 	for i := range chain {
 		if chain[i:].Untried() != 0 {
 			continue
 		}
 		code := chain[i:].UserCode()[0]
-		block, err := trialBlock(ctx, WithResults(ops[:i], results), code, in)
+		block, err := r.trialBlock(ctx, WithResults(ops[:i], results), code, in)
 		if err != nil {
 			return nil, err
 		}
@@ -128,8 +128,8 @@ func tryPlane(ctx context.Context, ops []string, in *raster.Reader, try func(con
 
 // trialBlock returns the first block after the given operations. If they need the whole picture or run code,
 // its samples are 0.
-func trialBlock(ctx context.Context, ops []string, code kernels.UserCode, in *raster.Reader) (worker.Block, error) {
-	p, err := describePart(ops, nil, in)
+func (r Recipe) trialBlock(ctx context.Context, ops []string, code kernels.UserCode, in *raster.Reader) (worker.Block, error) {
+	p, err := r.describePart(ops, nil, in)
 	if err != nil {
 		return worker.Block{}, &UsageError{err}
 	}
@@ -138,7 +138,7 @@ func trialBlock(ctx context.Context, ops []string, code kernels.UserCode, in *ra
 	corner := kernels.Shape{Width: min(g.Width+code.Halo, g.In.Width), Height: min(g.Height+code.Halo, g.In.Height), Channels: g.In.Channels}
 	rows := rowbuf.New(corner.Height, corner.RowBytes())
 	if len(p.Stages) == 1 && !p.RunsCode() {
-		if p, err = describePart(append(slices.Clip(ops), fmt.Sprintf("crop:width=%d,height=%d", corner.Width, corner.Height)), nil, in); err == nil {
+		if p, err = r.describePart(append(slices.Clip(ops), fmt.Sprintf("crop:width=%d,height=%d", corner.Width, corner.Height)), nil, in); err == nil {
 			err = p.Alone(ctx, in, func(y int, part [][]byte) error { return copyRows(rows[y:], part) }, nil)
 		}
 		if err != nil {

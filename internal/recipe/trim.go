@@ -3,6 +3,7 @@ package recipe
 import (
 	"context"
 	"slices"
+	"strconv"
 
 	"halorun/internal/machine"
 	"halorun/internal/raster"
@@ -18,7 +19,7 @@ func (r *Recipe) Trim(ctx context.Context, in *raster.Reader) (notices []string,
 		if kernels.NewRemains(op) == nil {
 			continue
 		}
-		before, err := describePart(r.Ops[:i], crops, in)
+		before, err := r.describePart(r.Ops[:i], crops, in)
 		if err != nil {
 			return nil, err
 		}
@@ -87,9 +88,9 @@ func withCrops(ops, crops []string) []string {
 }
 
 // describePart describes the result of the first operations of a chain. crops are those of each plane, or nil.
-func describePart(ops []string, crops [][]string, in *raster.Reader) (*Picture, error) {
+func (r Recipe) describePart(ops []string, crops [][]string, in *raster.Reader) (*Picture, error) {
 	// TIFF holds all samples. Without metadata, added colours are those of sRGB.
-	r := Recipe{Ops: ops, Format: "tiff", Read: raster.Options{Strip: true}, Crops: crops}
+	r = Recipe{Ops: ops, Format: "tiff", Read: raster.Options{Strip: true}, Crops: crops, KeepAll: strconv.FormatBool(r.KeepsAll())}
 	if in.Stack() == nil && crops != nil {
 		r.Ops = withCrops(ops, crops[0])
 	}

@@ -62,7 +62,7 @@ func TestLoad(t *testing.T) {
 
 var mistakes = map[string]int{
 	"": 1, "b1+": 4, "(b1": 4, "b1)": 3, "b1 b2": 4, "b0": 1, "1+b4": 3, "b1^2": 3, "sin(b1)": 1, "min(b1)": 7, "abs(b1,b2)": 7,
-	"abs b1": 5, "1<2<3": 4, "b1;": 4, "1e39": 1, "2−é": 3, "b1,b2": 3, "\xff": 1, ".": 1,
+	"abs b1": 5, "1<2<3": 4, "b1;": 4, "1e39": 1, "2−€": 3, "band": 5, "band(b1)": 6, `band("")`: 6, `band("a"`: 9, "NIR[2]": 4, "sqr (NIR)": 1, "b1,b2": 3, "\xff": 1, ".": 1,
 	strings.Repeat("(", 200):             MaxNesting + 2,
 	strings.Repeat("-", 200):             MaxNesting + 2,
 	strings.Repeat("1;", MaxBands) + "1": 2*MaxBands + 1,

@@ -5,6 +5,7 @@
 //	sum        = product { ( "+" | "-" ) product }
 //	product    = factor { ( "*" | "/" ) factor }
 //	factor     = ( "+" | "-" ) factor | number | "nan" | band | [ function ] "(" comparison { "," comparison } ")"
+//	band       = "b" digits | name | "band(" name in quotes ")"
 //
 // The result of each step is rounded to float32.
 package formula
@@ -34,12 +35,14 @@ type Formula struct {
 	outputs [][]step // in postfix order
 	bands   []int    // that are named, from 0, in ascending order
 	depth   int      // of the stack
+	named   bool     // see NamesBands
 }
 
 // step pushes a band or a number, or replaces the arguments of a function by its result.
 type step struct {
 	function *function
-	band     int // index in Formula.bands, or -1
+	name     string // of the function
+	band     int    // index in Formula.bands, or -1
 	number   float32
 }
 
@@ -59,8 +62,15 @@ func (e *Error) Error() string {
 
 // Parse reads a formula for pictures with the given number of bands. Its error is an *Error.
 func Parse(text string, bands int) (*Formula, error) {
-	p := parser{source: text, bands: bands}
-	if len(text) > MaxLength {
+	f, err := (&parser{source: text, bands: bands}).parse()
+	if err == nil && len(f.text) > MaxLength { // escapes have made it longer
+		return Parse(f.text, bands)
+	}
+	return f, err
+}
+
+func (p *parser) parse() (*Formula, error) {
+	if len(p.source) > MaxLength {
 		p.from = MaxLength
 		p.fail("the expression is too long; the limit is %d bytes", MaxLength)
 	}
@@ -80,7 +90,7 @@ func Parse(text string, bands int) (*Formula, error) {
 		return nil, p.err
 	}
 	f := p.Formula
-	f.text = p.normal.String()
+	f.text = string(p.normal)
 	slices.Sort(f.bands)
 	f.bands = slices.Compact(f.bands)
 	for _, steps := range f.outputs {
@@ -93,7 +103,7 @@ func Parse(text string, bands int) (*Formula, error) {
 	return &f, nil
 }
 
-// String returns the formula in lower case and without spaces.
+// String returns the formula in lower case and without spaces, apart from the names of bands.
 func (f *Formula) String() string { return f.text }
 
 // Bands returns the numbers of the bands that the formula names, from 1, in ascending order.
@@ -134,12 +144,15 @@ type parser struct {
 	from, to int    // the token's bytes in source
 	nesting  int
 	height   int // of the stack
-	normal   strings.Builder
+	normal   []byte
+	mark     int // where the token begins in normal
+	resolves bool
+	names    []string
 	err      *Error
 }
 
 var tokens = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`^(?s:(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?|[a-zA-Z_]\w*|[<>=!]=|\*\*|.|$)`)
+	return regexp.MustCompile(`^(?s:(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?|[\pL_][\pL\pN\pM_]*|"(\\.|[^"\\])*"|'(\\.|[^'\\])*'|[<>=!]=|\*\*|.|$)`)
 })
 
 // signs are those that word processors write.
@@ -153,7 +166,7 @@ func (p *parser) next() {
 	token := tokens().FindString(rest)
 	p.from = len(p.source) - len(rest)
 	p.to, p.token = p.from+len(token), signs.Replace(strings.ToLower(token))
-	p.normal.WriteString(p.token)
+	p.mark, p.normal = len(p.normal), append(p.normal, p.token...)
 }
 
 func (p *parser) fail(format string, args ...any) {
@@ -187,7 +200,7 @@ func (p *parser) emit(s step) {
 	*last = append(*last, s)
 }
 
-func (p *parser) call(name string) { p.emit(step{function: functions[name], band: -1}) }
+func (p *parser) call(name string) { p.emit(step{function: functions[name], name: name, band: -1}) }
 
 var comparisons = []string{"<", "<=", ">", ">=", "==", "!="}
 
@@ -250,12 +263,16 @@ func (p *parser) factor() {
 		}
 		p.Formula.bands = append(p.Formula.bands, n-1)
 		p.emit(step{band: n - 1})
-	case first < 'a' || first > 'z':
+	case strings.IndexFunc(token, func(r rune) bool { return unicode.IsLetter(r) || r == '_' }) != 0:
 		p.unexpected("a band such as b1, a number, a function or (")
-	case functions[token] == nil:
+	case token == "band":
+		p.quotedName()
+	case functions[token] != nil:
+		p.arguments(token)
+	case strings.HasPrefix(strings.TrimSpace(p.source[p.to:]), "("):
 		p.fail("unknown name; use bands such as b1, nan, or %s", Functions)
 	default:
-		p.arguments(token)
+		p.band(p.source[p.from:p.to], p.mark, p.source[p.from:p.to])
 	}
 	p.next()
 }

@@ -248,7 +248,7 @@ type shape struct {
 	width, height, channels, depth int
 	full                           [2]int
 	pixel                          kernels.Pixel
-	narrowed                       bool
+	narrowed, classes              bool
 	kind                           metadata.Kind
 	names                          string // of the bands
 	codec                          string
@@ -283,7 +283,7 @@ func (p *pictures) describe(r recipe.Recipe, out string, in *raster.Reader) (*de
 		width: info.Width, height: info.Height, channels: info.Channels, depth: info.Depth, full: info.Full, narrowed: info.Narrowed, codec: info.Codec, reading: in.Reading(),
 		ops: strings.Join(ops, "\x00"), meant: strings.Join(r.Meant, "\x00"), settings: r.Key(nil), maxPixels: r.Read.MaxPixels, space: info.Space.Key(),
 		pixel: kernels.Pixel{Type: info.Type, Alpha: info.Alpha, Nodata: info.Nodata},
-		kind:  info.Image.Kind, names: fmt.Sprintf("%q", info.Image.Names()),
+		kind:  info.Image.Kind, classes: info.Classes, names: fmt.Sprintf("%q %q", info.Image.Names(), info.AllNames),
 	}
 	p.mu.Lock()
 	one := p.known[key]

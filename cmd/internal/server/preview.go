@@ -132,6 +132,7 @@ func (s *Server) open(ctx context.Context, u *viewed) (p *preview.Picture, relea
 		out := e.picture.Output
 		c.Shape = kernels.Shape{Width: out.Width, Height: out.Height, Channels: out.PixelBytes()}
 		c.Pixel = kernels.Pixel{Type: out.Type, Alpha: out.Alpha, Nodata: e.picture.Input.Nodata}
+		c.Labels = e.picture.Input.HasLabels()
 		notices, err := s.do(ctx, Picture{
 			Client: client, Preview: true, Name: u.name, Input: u.path, Output: path, Recipe: copied.Recipe, Time: s.Limits.Time,
 		})

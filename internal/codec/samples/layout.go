@@ -97,9 +97,9 @@ func (l Layout) white() float64 {
 // Options say which samples a Step delivers.
 type Options struct {
 	Bands []int // from 1; empty: all except alpha
-	// Needs lists those of the delivered bands that the caller uses, from 1 and in ascending order. The Step may
-	// deliver only these; it then is Narrowed.
-	Needs  []int
+	// Needs returns which of the picked bands the caller uses, from 1 and in ascending order. The Step may deliver
+	// only these; it then is Narrowed. Needs may be nil.
+	Needs  func(picked []int) []int
 	Depth  string // Keep, Eight, Sixteen or Float; "": see Keeps
 	Scale  *Scale
 	Nodata string // File, or a dtype.Nodata in the units of the file

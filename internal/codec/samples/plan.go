@@ -106,8 +106,12 @@ func (p *plan) chooseBands() error {
 // narrow leaves out the bands that the caller does not use, unless they may be colours. Planes of their own are
 // then not even read.
 func (p *plan) narrow() {
-	needs, all := p.o.Needs, p.Picked
-	if len(needs) == 0 || len(all) <= 3 || needs[len(needs)-1] > len(all) || len(needs) == len(all) || p.expands || p.opacity.used {
+	all := p.Picked
+	if p.o.Needs == nil || len(all) <= 3 || p.expands || p.opacity.used {
+		return
+	}
+	needs := p.o.Needs(all)
+	if len(needs) == 0 || needs[len(needs)-1] > len(all) || len(needs) == len(all) {
 		return
 	}
 	p.Notices = append(p.Notices, p.dropped()...)

@@ -12,9 +12,10 @@ import (
 
 // layer is a copy of a picture at one size: uncompressed rows.
 type layer struct {
-	file  *os.File // has no name, so its space is free as soon as it is closed
-	shape kernels.Shape
-	pixel kernels.Pixel
+	file   *os.File // has no name, so its space is free as soon as it is closed
+	shape  kernels.Shape
+	pixel  kernels.Pixel
+	labels bool
 }
 
 // openLayer opens a file of rows, and removes its name.
@@ -27,7 +28,7 @@ func openLayer(path string, c Copy) (*layer, error) {
 		f.Close()
 		return nil, err
 	}
-	return &layer{f, c.Shape, c.Pixel}, nil
+	return &layer{f, c.Shape, c.Pixel, c.Labels}, nil
 }
 
 func (l *layer) bytes() int64 { return int64(l.shape.Height) * int64(l.shape.RowBytes()) }
@@ -59,7 +60,7 @@ const stripBytes = 2 << 20
 func (l *layer) half(ctx context.Context, path string, threads int) (*layer, error) {
 	width, height := l.shape.Width/2, l.shape.Height/2
 	filter := "area"
-	if !l.pixel.Type.Computes() {
+	if l.labels || !l.pixel.Type.Computes() {
 		filter = "nearest" // keeps the type
 	}
 	chain, err := kernels.Parse([]string{
@@ -79,7 +80,7 @@ func (l *layer) half(ctx context.Context, path string, threads int) (*layer, err
 	if err != nil {
 		return nil, err
 	}
-	h := &layer{f, stages[len(stages)-1].Out, stages[len(stages)-1].OutPixel}
+	h := &layer{f, stages[len(stages)-1].Out, stages[len(stages)-1].OutPixel, l.labels}
 	if err := os.Remove(path); err != nil {
 		f.Close()
 		return nil, err

@@ -24,6 +24,7 @@ const smallest = 1 << 16
 type Copy struct {
 	Shape   kernels.Shape
 	Pixel   kernels.Pixel
+	Labels  bool // smaller layers pick samples
 	Notices []string
 }
 

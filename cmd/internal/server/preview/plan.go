@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"halorun/internal/codec/icc"
 	"halorun/kernels"
 )
 
@@ -14,7 +15,7 @@ type plan struct {
 	chain   kernels.Chain // without operations whose result depends on the content, such as trim
 	guess   bool          // the chain was found on a smaller layer
 	canvas  kernels.Canvas
-	adapted kernels.Chain // to the canvas
+	adapted kernels.Adapted // to the canvas
 	stages  []kernels.Stage
 
 	sizes sync.Map // that expect has found
@@ -47,7 +48,9 @@ func (p *Picture) plan(ctx context.Context, chain kernels.Chain, canvas kernels.
 		}
 	}
 	p.plans.mu.Unlock()
-	chain, guess, err := p.trimmed(ctx, chain, kernels.Canvas{In: canvas.In}) // as recipe.Trimmed does
+	plain := canvas
+	plain.KeepsGrey, plain.Out, plain.Background = false, icc.Space{}, nil // as recipe.Trim does
+	chain, guess, err := p.trimmed(ctx, chain, plain)
 	if err != nil {
 		return nil, err
 	}
@@ -67,12 +70,12 @@ func (p *Picture) plan(ctx context.Context, chain kernels.Chain, canvas kernels.
 
 // newPlan returns the plan of a chain without trims.
 func (p *Picture) newPlan(chain kernels.Chain, canvas kernels.Canvas) (*plan, error) {
-	canvas.Colours = p.layers[0].pixel.Bands(p.Shape())
-	adapted, _, err := chain.On(canvas)
+	canvas.Colours, canvas.Pixel = p.layers[0].pixel.Bands(p.Shape()), p.layers[0].pixel
+	adapted, err := chain.Adapt(canvas)
 	if err != nil {
 		return nil, &ChainError{err}
 	}
-	stages, err := p.layers[0].stages(adapted)
+	stages, err := p.layers[0].stages(adapted.Chain)
 	if err != nil {
 		return nil, err
 	}
@@ -94,7 +97,7 @@ func (p *plan) on(picture *Picture, n int) []kernels.Stage {
 	defer p.mu.Unlock()
 	stages, known := p.small[n]
 	if !known {
-		if chain, err := p.adapted.ReducedOf(1<<n, picture.Shape(), picture.layers[0].pixel); err == nil {
+		if chain, err := p.adapted.Chain.ReducedOf(1<<n, picture.Shape(), picture.layers[0].pixel); err == nil {
 			if stages, err = picture.layers[n].stages(chain); err == nil {
 				stages = p.canvas.Flattened(stages)
 			}

@@ -115,7 +115,7 @@ func (p *Picture) Part(ctx context.Context, v View) (*Part, error) {
 		if err := part.finish(ctx, o, shown, c.out); err != nil || isPlain(out, pixel) {
 			return err
 		}
-		if pixel.Type == dtype.Uint32 && plan.chain.GivesLabels() {
+		if pixel.Type == dtype.Uint32 && plan.adapted.Result.Labels {
 			part.paint()
 			return nil
 		}

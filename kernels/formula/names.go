@@ -1,0 +1,115 @@
+package formula
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+)
+
+// Resolve is Parse for a picture whose bands have names. The formula's String has their positions instead.
+func Resolve(text string, names []string) (*Formula, error) {
+	f, err := (&parser{source: text, bands: MaxBands, resolves: true, names: names}).parse()
+	if err != nil {
+		return nil, err
+	}
+	return Parse(f.text, MaxBands) // positions may be longer than names
+}
+
+// NamesBands reports whether the formula has a band's name. Then only Resolve makes one that can be computed.
+func (f *Formula) NamesBands() bool { return f.named }
+
+// quotedName reads band("NAME"), up to its closing parenthesis.
+func (p *parser) quotedName() {
+	start := p.mark
+	if p.next(); p.token != "(" {
+		p.unexpected(`( after band, as in band("B8")`)
+	}
+	p.next()
+	name, ok := unquote(p.source[p.from:p.to])
+	if !ok {
+		p.fail(`expected a name in quotes, as in band("B8"); write \\ and \" within them`)
+	}
+	p.band(name, start, "band("+strconv.Quote(name))
+	if p.next(); p.token != ")" {
+		p.unexpected(")")
+	}
+	if p.resolves && p.err == nil {
+		p.normal = p.normal[:p.mark]
+	}
+}
+
+// unquote returns the text of a token in single or double quotes, which has the escapes of Go. ok is false for any
+// other token, and for an empty text.
+func unquote(token string) (text string, ok bool) {
+	if len(token) < len(`"x"`) || token[0] != '"' && token[0] != '\'' {
+		return "", false
+	}
+	var b strings.Builder
+	for rest := token[1 : len(token)-1]; rest != ""; {
+		r, multibyte, tail, err := strconv.UnquoteChar(rest, token[0])
+		if err != nil {
+			return "", false
+		}
+		if rest = tail; multibyte {
+			b.WriteRune(r)
+		} else {
+			b.WriteByte(byte(r))
+		}
+	}
+	return b.String(), true
+}
+
+// band emits the band with a name. Its spelling, or its position, replaces the normal form from start on.
+func (p *parser) band(name string, start int, spelling string) {
+	if p.err != nil {
+		return
+	}
+	if !p.resolves {
+		p.named, p.normal = true, append(p.normal[:start], spelling...)
+		p.emit(step{band: -1})
+		return
+	}
+	i, err := Find(p.names, name)
+	if err != nil {
+		p.fail("%v", err)
+	}
+	p.normal = fmt.Append(p.normal[:start], "b", i+1)
+	p.emit(step{band: -1})
+}
+
+// Find returns the index of a name. Case counts only between names that differ in nothing else.
+func Find(names []string, name string) (int, error) {
+	var same, alike []int
+	for i, n := range names {
+		if n == name {
+			same = append(same, i)
+		} else if strings.EqualFold(n, name) {
+			alike = append(alike, i)
+		}
+	}
+	if same == nil {
+		same = alike
+	}
+	switch {
+	case len(same) == 1:
+		return same[0], nil
+	case len(same) > 1:
+		return 0, fmt.Errorf("several bands have this name; use b%d or b%d; the names are %s", same[0]+1, same[1]+1, list(names))
+	case names == nil:
+		return 0, fmt.Errorf("unknown name, and these bands have no names; use bands such as b1, nan, or %s", Functions)
+	}
+	return 0, fmt.Errorf("no band has this name; the names are %s", list(names))
+}
+
+// list returns the first names in quotes.
+func list(names []string) string {
+	const most = 64
+	var quoted []string
+	for _, name := range names[:min(most, len(names))] {
+		quoted = append(quoted, fmt.Sprintf("%.60q", name))
+	}
+	if len(names) > most {
+		quoted = append(quoted, "…")
+	}
+	return strings.Join(quoted, ", ")
+}

@@ -1,0 +1,142 @@
+package kernels
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"halorun/kernels/dtype"
+	"halorun/kernels/formula"
+)
+
+// The keys of Args by which Chain.Adapt tells a call what its samples mean. No parameter has such a name.
+const (
+	eachBandKey = " each band" // three bands are not colours
+	labelsKey   = " labels"
+	missingKey  = " missing" // a NaN that the call makes is missing
+)
+
+// with returns the call with another argument.
+func (c Call) with(name string, v value) Call {
+	args := Args{}
+	maps.Copy(args, c.Args)
+	args[name] = v
+	return Call{c.Def, args}
+}
+
+// told returns the call for which one of the keys is true.
+func (c Call) told(key string) Call { return c.with(key, value{number: 1}) }
+
+// OnEachBand reports whether Chain.Adapt has made the call work on each band, instead of on their grey.
+func (c Call) OnEachBand() bool { return c.Args.Bool(eachBandKey) }
+
+// forMeasurements returns the call for several bands that are not colours.
+func (a *Adapted) forMeasurements(call Call) Call {
+	switch def := call.Def; {
+	case def.eachBand:
+		a.Unmixed = a.Unmixed || a.Result.Colours == 3
+		return call.told(eachBandKey)
+	case call.labels():
+		a.notice("components: all bands were mixed into one picture of objects; choose one band with option bands")
+	case def.colours && a.Result.Colours == 3:
+		a.notice("%s: three measurements were mixed as RGB, although they are not colours; choose one band with option bands, or combine them with calc", def.Name)
+	}
+	return call
+}
+
+// forLabels returns the call that picks labels instead of averaging them, if there is one.
+func (a *Adapted) forLabels(call Call) Call {
+	call = call.told(labelsKey)
+	switch name, filter := call.Def.Name, call.Args["filter"]; {
+	case name == "resize" || name == "thumbnail":
+		if call.picks() {
+			break
+		}
+		if filter.text != call.Def.param("filter").Text || name == "resize" && !filter.omitted {
+			a.notice("%s: filter=%s would invent labels, so they were picked as by nearest-exact; to average their numbers, put calc:expr=b1 first", name, filter.text)
+		}
+		a.Picked = true
+		return call.with("filter", value{text: "nearest-exact"})
+	case name == "rotate" || name == "affine" || name == "pyrdown" || name == "pyrup":
+		a.Picked = a.Picked || !call.with(labelsKey, value{}).picks()
+	case call.Def.Border != BorderNone && !call.Def.Global && !call.Def.RunsCode && !call.keepsLabels():
+		a.notice("%s invents labels, because it computes with their numbers; median, erode, dilate, open and close keep them", name)
+	}
+	return call
+}
+
+// keepsLabels reports whether each sample of the call's result is one of its input, or is added around it.
+func (c Call) keepsLabels() bool {
+	if c.Def.Name == "cast" {
+		return c.Args.Float("from") == 0 && c.Args.Float("to") == 0
+	}
+	return c.picks() || slices.Contains([]string{"median", "erode", "dilate", "open", "close"}, c.Def.Name)
+}
+
+// forFormula returns the call of calc with positions instead of names.
+func (a *Adapted) forFormula(call Call) (Call, error) {
+	f, err := formula.Resolve(call.Args.Text("expr"), a.Result.Names)
+	if err != nil {
+		return call, fmt.Errorf("%s: %w", Short(call.String()), err)
+	}
+	call = call.with("expr", value{text: f.String()})
+	p := &a.Result.Pixel
+	if p.Nodata == "" && (f.NamesNaN() || a.Result.KeepsAll && f.MayGiveNaN(p.Type)) {
+		a.MarksNaN, p.Nodata = true, dtype.Float32.Spare()
+		call = call.told(missingKey)
+	}
+	return call, nil
+}
+
+func (a *Adapted) notice(format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); !slices.Contains(a.Notices, text) {
+		a.Notices = append(a.Notices, text)
+	}
+}
+
+// areMeasurements reports whether the canvas has several bands that are not colours.
+func (c Canvas) areMeasurements() bool {
+	return c.Colours == 2 || c.Colours > 3 || c.Colours == 3 && (c.Measurements || c.Labels)
+}
+
+// after returns the canvas of an adapted call's result.
+func (c Canvas) after(call Call) Canvas {
+	before := c
+	c.Pixel.Type = call.typeAfter(c.Pixel.Type)
+	c.Labels = c.Labels && call.keepsLabels()
+	switch def := call.Def; {
+	case def.RunsCode:
+		in := Shape{1, 1, c.Colours * before.Pixel.Type.Bytes()}
+		if c.Pixel.Alpha {
+			in.Channels += before.Pixel.Type.Bytes()
+		}
+		if out, pixel, err := outOf(call, in, before.Pixel); err == nil { // StagesOf reports the error
+			c.Colours, c.Pixel = pixel.Bands(out), pixel
+		}
+		// Code that returns the type of its labels has probably edited them.
+		c.Labels = before.Labels && c.Pixel.Type == before.Pixel.Type
+	case call.labels():
+		c.Labels, c.Measurements, c.Names = call.Args.Text("show") == "labels", false, nil
+		c.Colours, c.Pixel = 3, Pixel{}
+		if c.Labels {
+			c.Colours, c.Pixel.Type = 1, dtype.Uint32
+		}
+		return c
+	case def.Name == "calc":
+		c.Colours, c.Measurements, c.Names = strings.Count(call.Args.Text("expr"), ";")+1, false, nil
+	case call.OnEachBand():
+		c.Measurements = true
+	case def.eachBand:
+		c.Colours = 1
+	case def.Name == "gray" && c.Colours == 1:
+		return before
+	case def.colours && !def.Decodes && (c.Colours == 1 || c.Colours == 3):
+		c.Colours, c.Measurements, c.Names = call.channelsAfter(c.Colours), false, nil
+	}
+	if c.Colours != before.Colours {
+		c.Labels, c.Measurements, c.Names = false, false, nil
+	}
+	c.Measurements = c.Measurements || !c.Labels && c.areMeasurements()
+	return c
+}

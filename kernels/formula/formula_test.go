@@ -86,6 +86,7 @@ func FuzzParse(f *testing.F) {
 	for text := range mistakes {
 		f.Add(text[:min(len(text), 200)])
 	}
+	f.Add(`NIR/band('a"\x00é')`)
 	const width, bands = 37, 3
 	src := make([]byte, 4*width*bands)
 	rng := rand.New(rand.NewPCG(1, 2))
@@ -103,6 +104,9 @@ func FuzzParse(f *testing.F) {
 		}
 		if again, err := Parse(formula.String(), bands); err != nil || again.String() != formula.String() {
 			t.Fatalf("normal form %q: %v", formula, err)
+		}
+		if resolved, err := Resolve(formula.String(), []string{"NIR", "a\"\x00é"}); err == nil && resolved.NamesBands() {
+			t.Fatalf("%q still has names", resolved)
 		}
 		defer func() { path = best }()
 		n := formula.Outputs()

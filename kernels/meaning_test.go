@@ -1,0 +1,187 @@
+package kernels
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"halorun/kernels/dtype"
+)
+
+// adapted returns a chain for a canvas after it has been passed on in its normalised form, and its stages.
+func (p typedPicture) adapted(text string, canvas Canvas) (a Adapted, stages []Stage, err error) {
+	typed, err := Parse(SplitChain(text))
+	if err != nil {
+		return a, nil, err
+	}
+	passed, err := Parse(SplitChain(strings.Join(typed.Open(), " ")))
+	if err != nil {
+		return a, nil, err
+	}
+	canvas.Colours, canvas.Pixel = p.Bands(p.Shape), p.Pixel
+	if a, err = passed.Meaning(typed.Meant()).Adapt(canvas); err == nil {
+		stages, err = a.Chain.StagesOf(p.Shape, p.Pixel)
+	}
+	return a, stages, err
+}
+
+// band returns a picture of one band, with its alpha.
+func (p typedPicture) band(band int) typedPicture {
+	one, size := p, p.Type.Bytes()
+	one.Channels -= (p.Bands(p.Shape) - 1) * size
+	one.rows = makeRows(one.Shape)
+	for y, row := range one.rows {
+		copyParts(row[one.Channels-size:], one.Channels, p.rows[y][p.Channels-size:], p.Channels, size, p.Width)
+		copyParts(row, one.Channels, p.rows[y][band*size:], p.Channels, size, p.Width)
+	}
+	return one
+}
+
+func TestEachBandEqualsThatBandAlone(t *testing.T) {
+	ops := []string{"threshold", "threshold:type=trunc", "otsu", "equalize", "sobel", "sobel:size=7,axis=y", "scharr", "laplacian:size=5", "sketch", "edges"}
+	rapid.Check(t, func(r *rapid.T) {
+		p, op := drawTyped(r, drawComputing(r)), rapid.SampledFrom(ops).Draw(r, "op")
+		p.rows, p.Height = slices.Repeat(p.rows, 3), 3*p.Height // for several blocks
+		if rapid.Bool().Draw(r, "holes") {
+			p = drawHoles(r, p)
+		}
+		if rapid.Bool().Draw(r, "alpha") {
+			p = p.withBand(func(x, y int) byte { return byte(x * y) })
+		}
+		_, stages, err := p.adapted(op, Canvas{Measurements: true})
+		if err != nil {
+			r.Fatal(err)
+		}
+		all := p.through(t, rapid.IntRange(1, 3).Draw(r, "threads"), stages...)
+		for band := range p.Bands(p.Shape) {
+			want, _, _ := p.band(band).result(t, op)
+			if diff := difference(all.band(band).rows, want.rows); diff != "" || all.Pixel != want.Pixel {
+				r.Fatalf("%s, band %d of %v: %v, want %v; %s", op, band, p.Shape, all.Pixel, want.Pixel, diff)
+			}
+		}
+		area := Area{Rows{p.Height / 3, p.Height}, Rows{p.Width / 3, p.Width}}
+		got, err := NewExcerpt(stages, area).Compute(r.Context(), readerOf(p.rows, Area{Rows{0, p.Height}, Rows{0, p.Width}}, p.Channels), 2)
+		for y := range got {
+			if !slices.Equal(got[y], pixelsOf(all.rows[area.Rows.Lo+y], area.Columns, all.Shape)) {
+				err = fmt.Errorf("row %d differs", y)
+			}
+		}
+		if err != nil {
+			r.Fatalf("excerpt of %s: %v", op, err)
+		}
+	})
+}
+
+func TestLabelsArePicked(t *testing.T) {
+	for _, kind := range []dtype.Type{dtype.Uint8, dtype.Int16, dtype.Uint32, dtype.Int64} {
+		p := typedPicture{Pixel: Pixel{Type: kind}, Shape: Shape{13, 9, kind.Bytes()}}
+		p.rows = makeRows(p.Shape)
+		labels := []float64{0, 5, min(kind.White(), 1<<52+1)}
+		for y, row := range p.rows {
+			for x := range p.Width {
+				kind.Set(row, x, labels[(x/2+y)%3])
+			}
+		}
+		for _, op := range []string{"resize:width=7", "resize:width=300%,filter=cubic,light=linear", "thumbnail:fill=4x4", "rotate:angle=33", "affine:matrix=0.7 0 0.6;0.1 1 0", "pyrdown", "pyrup"} {
+			a, stages, err := p.adapted(op, Canvas{Labels: true})
+			if err != nil {
+				t.Fatal(err)
+			}
+			out := p.through(t, 2, stages...)
+			invented := slices.ContainsFunc(out.planes()[0].RawMatrix().Data, func(v float64) bool { return !slices.Contains(labels, v) })
+			if err := p.checkSteps(t, stages); err != nil || invented || out.Type != kind || !a.Picked || !a.Result.Labels {
+				t.Errorf("%s of %v: %v, invented %t, %+v, %v", op, kind, out.Type, invented, a.Adaptation, err)
+			}
+		}
+	}
+}
+
+func TestMeaningFollowsTheChain(t *testing.T) {
+	stains, labels := Canvas{Colours: 3, Measurements: true, Names: []string{"DAPI", "CD3", "CD8"}}, Canvas{Colours: 1, Labels: true}
+	for _, c := range []struct {
+		in                  Canvas
+		ops, result, notice string
+	}{
+		{Canvas{Colours: 3}, "otsu components", "1 labels", ""},
+		{Canvas{Colours: 3}, "calc:expr=b1;b2 sobel", "2 measurements", ""},
+		{stains, "blur otsu cast calc:expr=DAPI", "1", ""},
+		{stains, "equalize edges", "3 measurements", ""},
+		{stains, "calc:expr=CD8;CD3;DAPI otsu", "1", ""},
+		{stains, "gray", "1", "option bands"},
+		{stains, "sepia otsu", "1", "option bands"},
+		{stains, "threshold components", "1 labels", "option bands"},
+		{labels, "crop median open cast:type=uint16 gray resize:width=3 thumbnail:fit=2x2", "1 labels", ""},
+		{labels, "resize:width=3,filter=linear", "1 labels", "would invent"},
+		{labels, "blur resize:width=7", "1", "invents"},
+		{labels, "threshold blur", "1", ""},
+		{labels, "cast:to=9", "1", ""},
+		{labels, "components:show=colours blur", "3", ""},
+		{labels, "border:all=1,value=red", "3", ""},
+	} {
+		a, stages, err := typedPicture{Shape: Shape{8, 8, c.in.Colours}}.adapted(c.ops, c.in)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := fmt.Sprint(a.Result.Colours, map[bool]string{true: " labels"}[a.Result.Labels], map[bool]string{true: " measurements"}[a.Result.Measurements])
+		if last := stages[len(stages)-1]; got != c.result || a.Result.Colours != last.OutPixel.Bands(last.Out) {
+			t.Errorf("%s: %s in %v, want %s", c.ops, got, last.Out, c.result)
+		}
+		wantNotice(t, c.ops, a.Notices, c.notice)
+	}
+}
+
+func TestNamesOfBands(t *testing.T) {
+	names := []string{"B8", "Red", "NIR", "γH2AX", `a), b="c"; blur \`, "max", "twice", "twice", "nir"}
+	p := rowPicture(Pixel{}, len(names), 1, 2, 3, 4, 5, 6, 7, 8, 9)
+	for expr, want := range map[string]string{
+		`(NIR-red)/(NIR+RED)`: "0.2", `B8*10+band("B8")`: "81", `nir`: "9", `γH2AX`: "4", `max(BAND ('max'),b1)`: "6",
+		`where(b1==1,band("a), b=\"c\"; blur \\"),0)`: "5",
+		`twice`: "b7 or b8", `Nir`: "b3 or b9", `Blue`: `"B8", "Red"`, `max`: "( after max", `sqr(NIR)`: "unknown name",
+	} {
+		_, stages, err := p.adapted("calc:expr="+expr+" crop", Canvas{Names: names})
+		if err != nil && !strings.Contains(err.Error(), want) || err == nil && fmt.Sprintf("%.6g", p.through(t, 1, stages...).planes()[0].At(0, 0)) != want {
+			t.Errorf("%s: %v, want %s", expr, err, want)
+		}
+	}
+	chain, err := Parse([]string{"calc:expr=b9+Red"})
+	if err != nil || !slices.Equal(chain.NeedsOf(names), []int{2, 9}) || !NamesBands(chain.Open()) || NamesBands([]string{"calc:expr=B8+NaN", "blur"}) {
+		t.Errorf("needs %v: %v", chain.NeedsOf(names), err)
+	}
+}
+
+func TestNaNOfCalc(t *testing.T) {
+	p := rowPicture(Pixel{}, 1, 0, 255)
+	for _, c := range []struct {
+		expr     string
+		keepsAll bool
+		nodata   dtype.Nodata
+		want     []float64
+	}{
+		{"where(b1,1,nan)", false, "255", []float64{255, 1}},
+		{"b1/b1", false, "", []float64{0, 1}},
+		{"b1/b1", true, "255", []float64{255, 1}},
+		{"b1/0", true, "255", []float64{255, 254}},
+		{"b1*1e38-b1*1e38", true, "255", []float64{0, 255}},
+		{"(b1/b1>0)*510/2", true, "", []float64{0, 255}},
+	} {
+		_, stages, err := p.adapted("calc:expr="+c.expr+" cast", Canvas{KeepsAll: c.keepsAll})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if out := p.through(t, 1, stages...); out.Nodata != c.nodata || !slices.Equal(out.planes()[0].RawRowView(0), c.want) {
+			t.Errorf("%+v: %v with nodata %q", c, out.rows, out.Nodata)
+		}
+	}
+	for _, c := range []struct {
+		nodata dtype.Nodata
+		sample float64
+		fact   string
+	}{{"", math.NaN(), "NaN"}, {"", math.Inf(-1), ""}, {"-1", math.NaN(), ""}} {
+		_, found := watchedRow(t, "cast:to=9", Pixel{Type: dtype.Float32, Nodata: c.nodata}, false, math.Inf(1), 3, c.sample)
+		wantNotice(t, fmt.Sprint(c), found.Notices(), c.fact)
+	}
+}

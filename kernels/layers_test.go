@@ -93,6 +93,8 @@ func isExact(stages ...Stage) bool {
 		for _, step := range s.Steps {
 			if l, ok := step.Op.(*layered); ok && !isExact(l.plain) {
 				return false
+			} else if e, ok := step.Op.(*eachBand); ok && !isExact(e.grey) {
+				return false
 			} else if a, ok := step.Op.(Approximate); ok && a.Tolerance() > 0 {
 				return false
 			}

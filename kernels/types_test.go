@@ -151,8 +151,8 @@ func TestTypesEqualReference(t *testing.T) {
 				in := drawTyped(r, dtype.Type(rapid.IntRange(0, int(dtype.Float32)).Draw(r, "type")))
 				op := drawOp(r, d, Shape{in.Width, in.Height, in.Bands(in.Shape)})
 				stages, err := in.stages(t, op)
-				if errors.Is(err, errBands) {
-					return
+				if errors.Is(err, errBands) || d.eachBand && (Canvas{Colours: in.Bands(in.Shape)}).areMeasurements() {
+					return // see TestEachBandEqualsThatBandAlone
 				} else if err == nil {
 					err = in.checkSteps(t, stages)
 				}

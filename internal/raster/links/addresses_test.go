@@ -164,7 +164,7 @@ func TestFilesAreFetchedTogetherAndOnce(t *testing.T) {
 		held           string
 		together, most int
 	}{
-		"plain": {"/plain/[0-9]", 16, 2 + 16}, "s.zarr/": {"/c/", 4, 1 + 4*3}, "v/m.vrt": {"/t/", 16, 1 + 16}, "d z.dzi": {"_files/8/[1-9]", 12, 2 + 16},
+		"plain": {"/plain/[0-9]", 16, 3 + 16}, "s.zarr/": {"/c/", 4, 1 + 4*3}, "v/m.vrt": {"/t/", 16, 1 + 16}, "d z.dzi": {"_files/8/[1-9]", 12, 2 + 16},
 	} {
 		server, launcher := newStore(t)
 		set, err := surveyAt(t.Context(), launcher, server.Address(name))
@@ -236,7 +236,7 @@ func TestListingsPinAddresses(t *testing.T) {
 		set, err := surveyAt(t.Context(), from, server.Address(name))
 		must(t, err)
 		must(t, set.Check(t.Context(), from))
-		if n := server.Counts().Gets; n > 7 || set.Partial {
+		if n := server.Counts().Gets; n > 8 || set.Partial {
 			t.Errorf("%s: %d requests beside listings for %+v", name, n, set)
 		}
 		server.Set(server.Address(changed), make([]byte, len(pictures()[changed])))

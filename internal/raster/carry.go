@@ -20,7 +20,7 @@ func (in *Info) takeMeta(m metadata.Metadata, orientation int, s *samples.Step, 
 		m = m.Sized(width, height, transposes(orientation))
 	}
 	m, turned := m.Alone().Upright(orientation)
-	in.Image, in.Meta = m.Image(in.Image.Kind, Output{Channels: in.Channels, Alpha: in.Alpha}.colours()), metadata.Metadata{}
+	in.Image, in.Meta = m.Image(in.Image.Kind, in.colours()), metadata.Metadata{}
 	if o.Strip && o.KeepProfile {
 		in.Meta, beyond = profile.Limited()
 		in.Notices = slices.Concat(in.Notices, beyond)
@@ -77,6 +77,9 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []s
 	m := in.Meta
 	unmixed := !changed || len(m.Picture.Bands) > 0 && m.Picture.Bands[0].From >= 0
 	o.NotRGB = in.NotRGB && (o.colours() > 3 || unmixed && o.Channels == in.Channels) && o.tiled()
+	if o.KeepsAll || m.Picture.Paged {
+		o.NotRGB = o.colours() >= 3 && (in.Image.Kind == metadata.Measurements || in.NotRGB && unmixed)
+	}
 	m.Picture.Type = o.Type
 	if o.Nodata != "" { // the writer marks these samples
 		m = m.WithoutNoData()
@@ -111,7 +114,7 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []s
 		m.Picture = m.Picture.Picked(o.colours(), nil)
 	}
 	m.Picture.NotRGB = o.NotRGB && !o.lossyTiles()
-	m, corrected, lost := m.Described(in.Meta, o.writes().Meta)
+	m, corrected, lost := m.Described(in.Meta, o.capacity())
 	notices = append(notices, lost...)
 	if corrected {
 		o.Corrections = append(o.Corrections, "descriptions")
@@ -137,6 +140,13 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []s
 	}
 	o.Meta, lost = o.writes().Meta.Carried(Named(o.Format).Title, colours, m)
 	return slices.Concat(notices, lost, o.markLabels())
+}
+
+// capacity says which metadata the file gets.
+func (o Output) capacity() metadata.Capacity {
+	can := o.writes().Meta
+	can.Descriptions = o.KeepsAll && can.Geo > 0 && !can.Channels && (!o.Stacked || o.colours() > 1)
+	return can
 }
 
 // markLabels puts the mark of labels into Meta, or returns a notice.

@@ -86,7 +86,7 @@ func (f *fileFacts) read(in storage.File, asked Options) (err error) {
 		MaxPixels: asked.MaxPixels, Geometry: asked.Geometry, Axes: asked.Axes, Series: asked.Series, Level: max(0, asked.Level), Strict: asked.Strict,
 		Depth: DepthKeep, Bands: asked.Bands, Indexes: true, Heeds: true,
 	}
-	if asked.Along == "c" && o.Bands != nil { // they may count the files
+	if o.Bands != nil { // they may count files or channels
 		o.Bands = []int{1}
 	}
 	known, err := recogniseListed(in, info.Name, o)

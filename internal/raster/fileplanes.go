@@ -1,19 +1,14 @@
 package raster
 
 import (
-	"fmt"
-	"image"
 	"io"
-	"math"
 	"path"
 	"slices"
 	"strings"
 	"sync"
 
 	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
 	"halorun/internal/storage"
-	"halorun/kernels/dtype"
 )
 
 // filePlanes is the source of the planes in the files of a list, one file after the other.
@@ -69,8 +64,7 @@ func listPlanes(f file, o Options) (planeSource, error) {
 	if l.Bands == nil {
 		return files, nil
 	}
-	inner.Names, inner.Colours = nil, nil
-	return &fileBands{Arrangement{Count: files.each, Series: []metadata.Series{{Planes: inner}}, Alike: l.Alike, Notices: l.Notices}, files}, nil
+	return f.channelBands(files, l.Bands), nil
 }
 
 // stems returns the names of the files as those of channels.
@@ -119,7 +113,7 @@ func (p *filePlanes) open(f *listedFile, n int, o Options) error {
 // listedPlanes returns the planes that a file adds to a list.
 func (f file) listedPlanes(o Options) (planeSource, error) {
 	o.Planes, o.Project = AllPlanes, ""
-	return f.views(o)
+	return f.series(o)
 }
 
 // filePool has the files of a list that are open: those in use, and the last few that were.
@@ -200,80 +194,4 @@ func (p *filePool) Close() error {
 		return nil
 	}
 	return p.root.Close()
-}
-
-// fileBands is the view whose bands are the files of a list, which have one band each.
-type fileBands struct {
-	Arrangement
-	files *filePlanes
-}
-
-func (b *fileBands) arrangement() *Arrangement { return &b.Arrangement }
-
-// parse gives the plane the metadata of the first file.
-func (b *fileBands) parse(plane int, o Options, bare bool) (*header, error) {
-	whole := Options{
-		MaxPixels: o.MaxPixels, Memory: o.Memory, Block: o.Block, Scratch: o.Scratch, Geometry: o.Geometry, Axes: o.Axes, Series: o.Series, Level: o.Level,
-		Strict: o.Strict, Result: o.Result, Bands: []int{1}, Depth: DepthKeep, Heeds: true,
-		file: b.files.root.file, pool: o.pool, adapt: heedMask,
-	}
-	if o.Nodata != NodataFile {
-		whole.Nodata = o.Nodata
-	}
-	h, err := b.files.parse(plane, whole, bare)
-	if err != nil {
-		return nil, err
-	}
-	masked, l := h.Masked, bandsOf(len(b.files.names), 8*h.Type.Bytes())
-	l.Type, l.Planar, l.NotRGB, l.Nodata = h.Type, true, true, h.stored.Nodata
-	if masked {
-		l.Nodata = h.Nodata
-	}
-	if l.Type != dtype.Uint8 && l.Type != dtype.Uint16 {
-		l.NoRange = fmt.Errorf("samples of type %v need option scale=MIN,MAX: MIN becomes black and MAX white", l.Type)
-	}
-	h.stored, h.Meta = l, h.Meta.WithBands(b.files.stems(), b.files.list.Bands)
-	h.deliver = func(s *samples.Step) error {
-		var planes []int
-		for _, band := range s.Planes() {
-			planes = append(planes, band*b.files.each+plane)
-		}
-		g, err := newPlaneGroup(b.files, [][]int{planes}, whole)
-		if err != nil {
-			return err
-		}
-		c := g.chunks(math.MaxInt, len(planes)*l.Type.Bytes())
-		c.read = func(x, y int, dst [][]byte) error { return readBands(g, s, l.Bands, x, y, dst) }
-		c.packed = true
-		g.attach(h, c)
-		return nil
-	}
-	err = h.convert(o)
-	h.Masked = masked && h.Nodata != ""
-	return h, err
-}
-
-// readBands implements chunks.read for a group that has the planes of a step, among a number of stored bands.
-func readBands(g *planeGroup, s *samples.Step, bands, x, y int, dst [][]byte) error {
-	w := workspaces.Get().(*workspace)
-	defer workspaces.Put(w)
-	size, used, stored := s.PixelBytes(), s.Planes(), make([][]byte, bands)
-	return g.eachPiece(image.Rect(x, y, x+len(dst[0])/size, y+len(dst)), &w.pages, func(piece image.Rectangle, read pageReader) error {
-		rowBytes := piece.Dx() * g.in.PixelBytes()
-		w.gathered = resized(w.gathered, len(used)*piece.Dy()*rowBytes)
-		for page := range used {
-			band, err := read(page)
-			if err != nil {
-				return err
-			}
-			copy(w.gathered[page*len(band):], band)
-		}
-		for i := range piece.Dy() {
-			for page, band := range used {
-				stored[band] = w.gathered[(page*piece.Dy()+i)*rowBytes:][:rowBytes]
-			}
-			s.Row(dst[piece.Min.Y-y+i][(piece.Min.X-x)*size:][:piece.Dx()*size], stored, 0, nil)
-		}
-		return nil
-	})
 }

@@ -52,6 +52,12 @@ type Options struct {
 	// KeepProfile exempts the colour profile, and what a PNG has instead, from Strip.
 	KeepProfile bool `json:"keep_profile,omitempty"`
 
+	// BandNames has a name for each of Bands that is 0. It is nil if all are numbers.
+	BandNames []string `json:"band_names,omitempty"`
+	// LeastBands makes the channels that a file stores as pages the bands of one plane, if a page has fewer bands than this.
+	// Page then counts these planes.
+	LeastBands int `json:"-"`
+
 	// Planes is MainPlanes or AllPlanes for a stack, which Page and LastPage may limit. "" reads one plane.
 	Planes   string `json:"planes,omitempty"`
 	LastPage int    `json:"last_page,omitempty"`
@@ -210,22 +216,6 @@ func ParseGeometry(s string) (*Geometry, error) {
 		g.Offset = int64(n)
 	}
 	return g, nil
-}
-
-// ParseBands parses band numbers, separated by commas. The first band is 1.
-func ParseBands(s string) ([]int, error) {
-	var bands []int
-	for part := range strings.SplitSeq(s, ",") {
-		n, err := strconv.Atoi(part)
-		if err != nil || n < 1 || n > maxSamples {
-			return nil, option.Errorf("bands", " %q: %q is not a band number; the first band is 1", s, part)
-		}
-		bands = append(bands, n)
-	}
-	if len(bands) > MaxBands {
-		return nil, option.Errorf("bands", ": use at most %d bands, not %d", MaxBands, len(bands))
-	}
-	return bands, nil
 }
 
 // ParseAxes checks a value of Options.Axes, and returns it in lower case.

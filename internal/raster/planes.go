@@ -12,7 +12,7 @@ import (
 
 // A stack is read through a source of planes. A format is such a source, and a view is a source over another:
 //
-//	TIFF, Zarr, .npy, files ──► series ──► projection ──► range of pages ──► Stack
+//	TIFF, Zarr, .npy, files ──► series ──► channels as bands ──► projection ──► range of pages ──► Stack
 
 // planeSource gives the planes of an image. It is safe for concurrent use.
 type planeSource interface {
@@ -59,6 +59,8 @@ type Arrangement struct {
 	// description holds for these planes. With Projected, each stands for all pages along z.
 	Pages     metadata.Numbers `json:",omitempty"`
 	Projected bool             `json:",omitempty"`
+	// Banded says that the bands of a plane are stored as pages. Pages then has the first of them.
+	Banded bool `json:",omitempty"`
 	// First is Options.Page for the first plane alone, less 1.
 	First   int      `json:",omitempty"`
 	Notices []string `json:",omitempty"`
@@ -103,6 +105,8 @@ func (f file) planes(o Options) (planeSource, error) {
 	switch {
 	case o.LastPage > 0:
 		return nil, fmt.Errorf("option page=%s is a range, but the result holds one page: %w", o.PagesText(), several)
+	case source.arrangement().Banded && len(o.Bands) > 0 && !o.KeepsAll:
+		return nil, fmt.Errorf("the file has %d planes with all their channels; add option keep-all, and option page=N for only one of them", count)
 	case o.Project != "":
 		return nil, option.Errorf("project", " leaves %d pages, one for each %s; choose one with option page=N, or all with option page=all",
 			count, map[bool]string{true: "channel and time", false: "channel and depth"}[source.arrangement().Projected])
@@ -115,17 +119,26 @@ func (f file) views(o Options) (planeSource, error) {
 	if o.Along != "" && !f.isList() {
 		return nil, option.Errorf("stack", " needs a folder, a pattern or a list of files as INPUT")
 	}
+	source, err := f.withChannels(o)
 	if o.Page > 0 && o.Planes == MainPlanes { // the user has counted the pages, which may include a label
 		o.Planes = AllPlanes
 	}
-	source, err := f.stored(o)
-	if err == nil && !f.isList() { // whose files each have the series
-		source, err = oneSeries(source, o)
+	if source == nil && err == nil {
+		source, err = f.series(o)
 	}
 	if err == nil && o.Project != "" {
 		return f.projected(source, o)
 	}
 	return source, err
+}
+
+// series returns the stored planes of the series that the options choose.
+func (f file) series(o Options) (planeSource, error) {
+	source, err := f.stored(o)
+	if err != nil || f.isList() { // whose files each have the series
+		return source, err
+	}
+	return oneSeries(source, o)
 }
 
 // stored returns the planes of a file without any view.

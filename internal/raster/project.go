@@ -49,7 +49,7 @@ type projected struct {
 
 func (f file) projected(source planeSource, o Options) (planeSource, error) {
 	all := source.arrangement()
-	p := &projected{Arrangement: Arrangement{Alike: all.Alike, Notices: all.Notices, Index: all.Index}, source: source, file: f}
+	p := &projected{source: source, file: f}
 	p.axis, p.method = splitProject(o.Project)
 	p.axis = cmp.Or(p.axis, o.usualAxis(all))
 	p.guessed = len(all.Series) > 0 && all.Series[0].Guessed
@@ -63,8 +63,7 @@ func (f file) projected(source planeSource, o Options) (planeSource, error) {
 	case p.axis == "t" && p.guessed && all.Series[0].T.Size <= 1 && all.Count > 1:
 		return nil, option.Errorf("project", " %s: the file names no axis t; name it with option axes, such as option axes=tyx", o.Project)
 	}
-	p.findStacks()
-	p.Count = len(p.stacks)
+	p.Arrangement, p.stacks = all.without(p.axis)
 	p.setLayers()
 	p.Projected = p.axis == "z"
 	for i := 0; i < p.Count && p.Projected && all.Pages != nil; i++ {
@@ -82,19 +81,19 @@ func (o Options) usualAxis(a *Arrangement) string {
 	return "t"
 }
 
-// findStacks sets stacks and the series.
-func (p *projected) findStacks() {
+// without returns the planes that are left if an axis is reduced, and for each the planes along that axis, in their order.
+func (a *Arrangement) without(axis string) (left Arrangement, along [][]int) {
 	type stack struct {
 		series int
 		at     metadata.Place
 		planes []int
 	}
 	var stacks []stack
-	all := p.source.arrangement()
-	for n, series := range all.Series {
+	left = Arrangement{Groups: a.Groups, Alike: a.Alike, Banded: a.Banded, Notices: a.Notices, Index: a.Index}
+	for n, series := range a.Series {
 		found := make(map[metadata.Place]int)
 		for i, at := range series.Places {
-			*placeAlong(&at, p.axis) = 0
+			*placeAlong(&at, axis) = 0
 			k, ok := found[at]
 			if !ok {
 				k, found[at] = len(stacks), len(stacks)
@@ -102,26 +101,30 @@ func (p *projected) findStacks() {
 			}
 			stacks[k].planes = append(stacks[k].planes, series.Plane(i))
 		}
-		if p.axis == "z" {
+		switch axis {
+		case "z":
 			series.Z, series.Guessed = metadata.Axis{Size: 1}, false
-		} else {
+		case "t":
 			series.T = metadata.Axis{Size: 1}
+		default:
+			series.Order, series.Names, series.Colours = series.DimensionOrder(), nil, nil
 		}
 		series.Places, series.Of = nil, nil
-		p.Series = append(p.Series, series)
+		left.Series = append(left.Series, series)
 	}
 	for _, s := range stacks {
 		slices.Sort(s.planes)
 	}
 	slices.SortFunc(stacks, func(a, b stack) int { return a.planes[0] - b.planes[0] })
 	for plane, s := range stacks {
-		series := &p.Series[s.series]
-		p.stacks, series.Places = append(p.stacks, s.planes), append(series.Places, s.at)
-		if len(p.Series) > 1 {
+		series := &left.Series[s.series]
+		along, series.Places = append(along, s.planes), append(series.Places, s.at)
+		if len(left.Series) > 1 {
 			series.Of = append(series.Of, plane)
 		}
 	}
-	p.Groups = all.Groups
+	left.Count = len(along)
+	return left, along
 }
 
 // placeAlong returns the coordinate for an axis: z, c or t.

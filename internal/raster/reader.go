@@ -75,6 +75,9 @@ func (in Info) HasLabels() bool { return in.Image.Kind == metadata.Labels }
 // PixelBytes returns the size of a pixel in the rows of ReadRows.
 func (in Info) PixelBytes() int { return in.Channels * in.Type.Bytes() }
 
+// colours returns the number of bands without alpha.
+func (in Info) colours() int { return Output{Channels: in.Channels, Alpha: in.Alpha}.colours() }
+
 // FullSize returns the picture's size before Options.Shrink or AutoLevel.
 func (in Info) FullSize() (width, height int) {
 	if in.Full != [2]int{} {
@@ -172,6 +175,13 @@ func (h *header) onClose(do func()) {
 	}
 }
 
+// release calls close, for a header that gets no Reader.
+func (h *header) release() {
+	if h.close != nil {
+		h.close()
+	}
+}
+
 // Open reads the header of the picture in f. Error messages call the picture name.
 // After success, Close closes f; after an error, the caller still has to.
 // Errors are of type *InputError. For a Scale that is Auto, Open reads the whole picture.
@@ -198,7 +208,7 @@ func open(f storage.File, name string, o Options) (*Reader, error) {
 	switch {
 	case known.isList():
 		return known.openList(name, o)
-	case o.Planes != "" || o.LastPage > 0 || o.HasViews():
+	case o.Planes != "" || o.LastPage > 0 || o.HasViews() || known.hasChannelBands(o):
 		return known.openStack(name, o)
 	}
 	h, err := known.parse(o)

@@ -30,7 +30,12 @@ func (o Options) samples() samples.Options {
 
 // convert completes the header of any format: it decides which samples are delivered for those that the
 // file stores.
-func (h *header) convert(o Options) error {
+func (h *header) convert(o Options) (err error) {
+	if o.BandNames != nil {
+		if o.Bands, err = o.BandsAmong(h.Meta.Channels(h.stored.Bands)); err != nil {
+			return err
+		}
+	}
 	want := o.samples()
 	if h.stored.Colours == 4 && len(o.Bands) == 0 {
 		want.Inks = h.inks(h.Meta.ICC, o)
@@ -49,7 +54,10 @@ func (h *header) convert(o Options) error {
 	h.Channels, h.Type, h.Alpha, h.Palette, h.Nodata, h.Masked = s.Bands, s.Type, s.Alpha, s.Palette, s.Nodata, s.FromMask
 	h.AlphaFromMask = s.AlphaFromMask
 	h.Corrections = append(h.Corrections, s.Corrections...)
-	h.NotRGB = o.Heeds && h.stored.NotRGB && len(s.Picked) >= 3 && len(o.Bands) != 3
+	h.NotRGB = len(s.Picked) >= 3 && (h.Meta.Picture.Paged || o.Heeds && h.stored.NotRGB && len(o.Bands) != 3)
+	if !h.HasLabels() && h.measures(s) {
+		h.Image.Kind = metadata.Measurements
+	}
 	h.Tagged, h.Intensities = h.stored.Nodata != "", h.stored.Intensities && s.Palette != nil
 	if h.Unheeded = h.Tagged && s.Unheeded; h.Unheeded && o.Objects && o.Nodata == "" {
 		h.Notices = append(h.Notices, "the file's nodata value counts as an ordinary sample"+metadata.Keeps("nodata=file", "such samples out of the objects"))
@@ -60,6 +68,18 @@ func (h *header) convert(o Options) error {
 	err = h.deliver(s)
 	h.Notices = slices.Concat(s.Notices, h.Notices)
 	return err
+}
+
+// measures reports whether the delivered bands are neither grey nor red, green and blue.
+func (h *header) measures(s *samples.Step) bool {
+	switch n := h.colours(); {
+	case s.Narrowed: // there are more than three
+		return true
+	case n == 3:
+		return len(s.Picked) == 3 && h.Meta.NamesStains(h.stored.Bands, s.Picked)
+	default:
+		return n > 1
+	}
 }
 
 // withClasses returns the stored layout, changed so that grey of fewer than 8 bits keeps its values if it is a

@@ -18,7 +18,7 @@ type subset struct {
 // newSubset returns a view without axes.
 func newSubset(source planeSource, planes []int) *subset {
 	all := source.arrangement()
-	s := &subset{Arrangement{Count: len(planes), Alike: all.Alike, Notices: slices.Clip(all.Notices), Index: all.Index}, source, planes}
+	s := &subset{Arrangement{Count: len(planes), Alike: all.Alike, Notices: slices.Clip(all.Notices), Index: all.Index, Banded: all.Banded}, source, planes}
 	s.Layer = all.layersOf(planes)
 	return s
 }

@@ -157,6 +157,9 @@ func JoinsFiles(in storage.File, o Options) bool {
 	if err != nil || f.Name != "tiff" || tiff.ForeignDescription(f.src) == nil {
 		return false
 	}
+	if source, _ := f.withChannels(o); source != nil {
+		o.Whole = true
+	}
 	pages, err := tiff.List(f.src)
 	return err == nil && (&tiffSource{file: f, pages: pages}).joins(o)
 }

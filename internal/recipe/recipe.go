@@ -2,8 +2,10 @@ package recipe
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/option"
 	"halorun/internal/raster"
@@ -84,7 +86,7 @@ func (r Recipe) KeepsAll() bool {
 	if r.KeepAll != "" {
 		return r.KeepAll == "true"
 	}
-	return r.namesAxes() || r.Read.Series > 0
+	return r.namesAxes() || r.Read.Series > 0 || r.Read.BandNames != nil
 }
 
 // heeds reports whether the input's missing samples and alpha count, unless settings say otherwise. Outputs that
@@ -119,6 +121,29 @@ func (r Recipe) planes() (planes string, whole bool) {
 		return raster.MainPlanes, whole
 	}
 	return o.Planes, whole
+}
+
+// leastBands returns raster.Options.LeastBands. Jobs of earlier releases that work on single channels still get them.
+func (r Recipe) leastBands(chain kernels.Chain) int {
+	calc := slices.IndexFunc(chain, func(c kernels.Call) bool { return c.Def.Name == "calc" })
+	switch chosen := len(r.Read.Bands) > 0; {
+	case r.KeepsAll(), r.Read.BandNames != nil, chosen && r.Read.PagesText() == "":
+		return raster.AllChannels
+	case chosen, calc < 0, effectOf(chain[:calc], false) == metadata.Mixes:
+		return 0
+	}
+	_, did, _ := chain[:calc].On(kernels.Canvas{Colours: 1}) // Describe reports the error
+	if needs := chain[calc:].Needs(); did.Coloured == "" && len(needs) > 0 && slices.Max(needs) > 1 {
+		return slices.Max(needs)
+	}
+	return 0
+}
+
+// FormatFor returns the format of an output with the given name. chosen is option format, or "".
+func (r Recipe) FormatFor(chosen, name string) (string, error) {
+	t := r.Tiling
+	t.Pyramid = t.Pyramid || r.KeepsAll() // so that the name .ome.tif counts
+	return t.FormatFor(chosen, name)
 }
 
 // labelling reports whether the chain has components, whether the input's alpha and nodata reach it by default, and
@@ -157,6 +182,7 @@ func (r Recipe) Reading() raster.Options {
 	o.Indexes = o.Indexes || o.Classes || (o.Keeps || o.Depth == raster.DepthKeep || o.Planes != "") && r.keepsIndexes()
 	o.Measures, o.Joins, o.Averages = r.Stats, r.Stats, r.Filter == pyramid.Average
 	chain, _ := kernels.Parse(r.Ops) // Describe reports the error
+	o.LeastBands = r.leastBands(chain)
 	o.Picks = chain.KeepsIndexes() || o.Classes
 	o.Apart = o.Apart && chain.UserCode() == nil // the stages, and so the checkpoints, must suit any number of ranks
 	first, err := kernels.Parse(r.Ops[:min(1, len(r.Ops))])

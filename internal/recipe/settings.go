@@ -65,13 +65,7 @@ var Settings = []Setting{
 	{"page", parsePages, func(r *Recipe) string { return r.Read.PagesText() }},
 	field("project", func(r *Recipe) *string { return &r.Read.Project }, raster.ParseProject, strings.Clone),
 	field("input-level", func(r *Recipe) *int { return &r.Read.Level }, raster.ParseLevel, raster.FormatLevel),
-	{
-		"bands",
-		func(r *Recipe, s string) (err error) { r.Read.Bands, err = raster.ParseBands(s); return err },
-		func(r *Recipe) string {
-			return strings.ReplaceAll(strings.Trim(fmt.Sprint(r.Read.Bands), "[]"), " ", ",")
-		},
-	},
+	{"bands", func(r *Recipe, s string) error { return r.Read.SetBands(s) }, func(r *Recipe) string { return r.Read.BandsText() }},
 	field("keep-all", func(r *Recipe) *string { return &r.KeepAll }, parseKeepAll, strings.Clone),
 	field("depth", func(r *Recipe) *string { return &r.Read.Depth }, raster.ParseDepth, strings.Clone),
 	field("scale", func(r *Recipe) **raster.Scale { return &r.Read.Scale }, raster.ParseScale, (*raster.Scale).String),

@@ -162,7 +162,10 @@ func (l *listing) pages(ctx context.Context, e *folder.Entry) (int, error) {
 	case l.Read.Geometry != nil:
 		return 1, nil
 	}
-	return e.Pages(ctx, l.Read)
+	page, read := l.Recipe, l.Read
+	page.Read.Page = 1
+	read.LeastBands = page.Reading().LeastBands
+	return e.Pages(ctx, read)
 }
 
 // pagesAhead is folder.Catalog.Pages. It does not read an object whose pages an earlier attempt has counted.

@@ -124,7 +124,7 @@ func (e *Entry) Pages(ctx context.Context, o raster.Options) (int, error) {
 }
 
 func countPages(f storage.File, o raster.Options) (int, error) {
-	if !o.HasViews() {
+	if !o.HasViews() && !raster.HasChannelBands(f, o) {
 		return raster.Pages(f)
 	}
 	a, err := raster.Arrange(f, o)

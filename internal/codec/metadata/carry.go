@@ -20,6 +20,7 @@ type Capacity struct {
 	Colours                   bool
 	Axes                      bool // see Metadata.WithAxes
 	Channels                  bool // the format has a directory for each channel, and gets them as Metadata.Axes
+	Descriptions              bool // it gets the names of channels as GDAL's descriptions of bands
 	Resolution, Texts         int  // one of the values below, or 0
 }
 

@@ -1,6 +1,8 @@
 package metadata
 
 import (
+	"bytes"
+	"fmt"
 	"slices"
 	"strings"
 )
@@ -35,6 +37,36 @@ func AreRGB(channels []Channel) bool {
 	return len(channels) >= 3
 }
 
+// NamesStains reports whether any of some bands, from 1, is a channel with another name than red, green or blue. GDAL's
+// names count only if they were those of channels.
+func (m Metadata) NamesStains(stored int, bands []int) bool {
+	if !bytes.Contains(m.geoTag(tagGDALMetadata).Data, []byte(channelMark)) {
+		m.Geo = nil
+	}
+	channels := m.Channels(stored)
+	return slices.ContainsFunc(bands, func(band int) bool {
+		unnamed := fmt.Sprint("channel ", band-1) // as writers of OME-Zarr call it
+		return !slices.Contains([]string{"", unnamed, "r", "g", "b", "red", "green", "blue"}, strings.ToLower(strings.TrimSpace(channels[band-1].Name)))
+	})
+}
+
+// channelMark is the item of GDAL's XML which says that the descriptions of the bands are the names of channels.
+const channelMark = `<Item name="DESCRIPTIONS" domain="HALORUN">channels</Item>`
+
+// withDescriptions returns the metadata with the names of the channels as GDAL's descriptions, unless it has some.
+func (m Metadata) withDescriptions(channels []Channel) Metadata {
+	old := m.geoTag(tagGDALMetadata).Data
+	var g GDAL
+	for _, c := range channels {
+		g.Bands = append(g.Bands, GDALBand{Description: c.Name, Scale: 1})
+	}
+	if g.items() == "" || bytes.Contains(old, []byte(`role="description"`)) {
+		return m
+	}
+	old = bytes.ReplaceAll(old, []byte(channelMark), nil)
+	return m.withGDALItems(append(gdalItems().FindAll(old, -1), []byte(g.items()), []byte(channelMark)))
+}
+
 // follow returns the channel of each band of k, from those of the stored bands.
 func (k Picture) follow(stored []Channel) []Channel {
 	channels := make([]Channel, len(k.Bands))
@@ -49,16 +81,26 @@ func (k Picture) follow(stored []Channel) []Channel {
 	return channels
 }
 
-// carryChannels keeps Picture.Channels if the format holds them, and otherwise returns a notice.
-func (m *Metadata) carryChannels(can Capacity) (notices []string) {
+// carryChannels keeps the names and colours of channels if the format holds them, and otherwise returns a notice.
+// read is the metadata before any operation.
+func (m *Metadata) carryChannels(read Metadata, can Capacity) (notices []string) {
 	k := m.Picture
 	channels, isTIFF := k.follow(k.Channels), can.Geo > 0
+	inDescription := len(channels) == 1 && can.EXIF > 0 && m.IsOME()
+	if can.Descriptions {
+		*m = m.withDescriptions(k.follow(read.planeAxes().Channels))
+	}
 	switch named := slices.ContainsFunc(channels, Channel.Named); {
-	case k.Channels == nil, len(channels) == 1 && can.EXIF > 0: // the description has a single channel
+	case k.Channels == nil, inDescription:
 	case can.Channels:
 		m.Axes = &Axes{Channels: channels}
+	case can.Descriptions && slices.ContainsFunc(channels, func(c Channel) bool { return c.Colour != "" }):
+		return []string{"channel colours dropped: only the formats ome-tiff and ome-zarr hold them"}
+	case can.Descriptions:
 	case isTIFF && !k.NotRGB && len(channels) == 3 && !AreRGB(channels) && (named || k.sameBands()):
-		return []string{"the three channels became red, green and blue, without names; option format=ome-tiff keeps them apart"}
+		return []string{"the three channels became red, green and blue, without names" + Keeps("format=ome-tiff", "them apart")}
+	case named && isTIFF:
+		return []string{"channel names and colours dropped" + Keeps("format=ome-tiff", "the names")}
 	case named:
 		return []string{"channel names and colours dropped: only the formats ome-tiff and ome-zarr hold them"}
 	}

@@ -29,6 +29,7 @@ func (a *account) lose(what string) {
 // counts, range and scale.
 func (m Metadata) Described(read Metadata, can Capacity) (_ Metadata, corrected bool, notices []string) {
 	k, a := m.Picture, new(account)
+	k.apart = can.Channels
 	write := func(text []byte) []byte { return k.describe(text, a) }
 	if can.EXIF > 0 {
 		a.corrected = k.Corrected
@@ -55,7 +56,7 @@ func (m Metadata) Described(read Metadata, can Capacity) (_ Metadata, corrected 
 	if len(a.lost) > 0 {
 		notices = []string{enumerate(a.lost) + " dropped: not true of the result"}
 	}
-	notices = append(notices, m.carryChannels(can)...)
+	notices = append(notices, m.carryChannels(read, can)...)
 	m.Picture = Picture{}
 	return m, a.corrected, notices
 }

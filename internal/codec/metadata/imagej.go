@@ -87,7 +87,7 @@ func (d imageJ) plane(page int) []byte {
 // imageJ returns ImageJ's description for k.
 func (k Picture) imageJ(d imageJ, a *account) []byte {
 	d = d.without("images", "channels", "slices", "frames", "hyperstack", "loop")
-	if k.Revalued {
+	if k.Revalued || k.Paged && k.Bands[0].From != 0 { // the range is that of the first channel
 		d = d.without("min", "max")
 	}
 	if raw := d.without("cf", "c0", "c1", "c2", "c3", "c4", "c5", "vunit", "zeroclip"); !k.sameUnits() && len(raw) < len(d) {

@@ -158,6 +158,7 @@ func (k Picture) ome(text []byte, a *account) []byte {
 		edits = append(edits, p.set("Interleaved", n > 1)...)
 	}
 	switch channels, from := p.all("Channel"), k.Bands[0].From; {
+	case k.Paged && len(channels) > 1: // they are left for pagedOME
 	case n == 1 && k.Channels != nil && len(channels) == 1:
 		c := k.follow(k.Channels)[0]
 		edits = append(edits, edit{channels[0].outer, channels[0].rewritten("ID", channels[0].get("ID"), "Name", escaped(c.Name), "Color", omeColour(c.Colour), "SamplesPerPixel", 1)})
@@ -182,6 +183,9 @@ func (k Picture) ome(text []byte, a *account) []byte {
 		if k.Moved || k.Revalued || !k.sameBands() {
 			edits = append(edits, remove(plane.all("HashSHA1"))...)
 		}
+	}
+	if k.Paged {
+		return k.pagedOME(edited(text, edits))
 	}
 	return edited(text, edits)
 }

@@ -51,7 +51,7 @@ func (f OMEForm) completed(image omeImage, known map[int]Channel) []byte {
 		"SizeX", f.Width, "SizeY", f.Height, "SizeZ", 1, "SizeC", f.Bands, "SizeT", 1, "Interleaved", f.Bands > planes, "BigEndian", false))
 	channels := p.all("Channel")
 	for i := range planes {
-		c := &node{name: xml.Name{Space: p.name.Space, Local: "Channel"}}
+		c := p.child("Channel")
 		if len(channels) == planes {
 			c = channels[i]
 		}
@@ -66,7 +66,7 @@ func (f OMEForm) completed(image omeImage, known map[int]Channel) []byte {
 			b.Write(plane.with(nil))
 		}
 	}
-	b.WriteString("</" + fullName(p.name) + ">")
+	b.WriteString(p.end())
 	return edited(root.source, append(root.unset("UUID"), edit{p.outer, b.String()}))
 }
 
@@ -141,6 +141,9 @@ func measure(name string, v float64, unit string) []any {
 	return []any{name, decimal(v), name + "Unit", unit}
 }
 
+// alphaChannel is the name of the channel that holds alpha.
+const alphaChannel = "alpha"
+
 // ownChannels returns what is known about the bands that are channels of their own.
 func (m Metadata) ownChannels(f OMEForm, a Axes) map[int]Channel {
 	channels := make(map[int]Channel)
@@ -149,7 +152,7 @@ func (m Metadata) ownChannels(f OMEForm, a Axes) map[int]Channel {
 	}
 	maps.Insert(channels, slices.All(a.Channels))
 	if f.Alpha {
-		channels[f.Bands-1] = Channel{Name: "alpha"}
+		channels[f.Bands-1] = Channel{Name: alphaChannel}
 	}
 	return channels
 }

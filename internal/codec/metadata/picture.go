@@ -14,6 +14,7 @@ type Picture struct {
 	Bands         []Band     // with alpha
 	StoredBands   int
 	Channels      []Channel // of the stored bands, if the file has them apart from its description
+	Paged         bool      `json:",omitempty"` // the stored bands are those of several pages
 
 	Moved     bool // pixels are not where they were stored
 	Shifted   bool // the top left corner or the direction of an axis has changed, too
@@ -24,6 +25,8 @@ type Picture struct {
 
 	// Corrected says that reading has changed the description in EXIF; see Metadata.Described.
 	Corrected bool
+
+	apart bool // each band may be written to a directory of its own
 }
 
 // Band is a band of a Picture. Its sample v stands for the stored value Gain·v + Offset. Gain is 0 if

@@ -155,7 +155,7 @@ func (m *omeSeries) newPixels(i int, s *Stack) string {
 			}
 		}
 	}
-	return b.String() + "</" + fullName(p.name) + ">"
+	return b.String() + p.end()
 }
 
 // position returns the number of a page's plane, if the planes have the given DimensionOrder.

@@ -17,6 +17,8 @@ type Planes struct {
 	Names   []string // of the channels, if the pages do not know them; may be nil
 	Colours []string // likewise, as in Channel
 	Guessed bool     // the file does not say that pages lie along z
+	// Order is the DimensionOrder of the stored pages if their channels have become bands, and otherwise "".
+	Order string `json:",omitempty"`
 }
 
 // Place is that of a plane, from 0. C counts planes, each of which may have several bands.
@@ -173,3 +175,16 @@ func (p Planes) renumbered() (Planes, error) {
 
 // Channels returns the number of planes that differ only by channel.
 func (p Planes) Channels() int { return len(p.Places) / max(1, p.Z.Size) / max(1, p.T.Size) }
+
+// DimensionOrder returns the value of that attribute of OME-XML that suits the places.
+func (p Planes) DimensionOrder() string {
+	axes := []byte(p.dimensions().Axes)
+	slices.Reverse(axes)
+	order := "XY" + strings.Replace(string(axes), "Q", "Z", 1)
+	for _, axis := range "CZT" {
+		if !strings.ContainsRune(order, axis) {
+			order += string(axis)
+		}
+	}
+	return order
+}

@@ -136,5 +136,12 @@ func (n *node) start(pairs ...any) string {
 
 // rewritten returns the whole element, with the start tag that start gives.
 func (n *node) rewritten(pairs ...any) string {
-	return n.start(pairs...) + string(n.inner.in(n.source)) + "</" + fullName(n.name) + ">"
+	return n.start(pairs...) + string(n.inner.in(n.source)) + n.end()
+}
+
+func (n *node) end() string { return "</" + fullName(n.name) + ">" }
+
+// child returns a new, empty element that may stand within n.
+func (n *node) child(name string) *node {
+	return &node{name: xml.Name{Space: n.name.Space, Local: name}}
 }

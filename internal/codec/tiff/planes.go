@@ -27,6 +27,12 @@ func (s *Source) Series(pages int) ([]metadata.Series, error) {
 	return all, nil
 }
 
+// MayHaveChannels is false if the pages of a file are certainly not channels.
+func MayHaveChannels(src *io.SectionReader) bool {
+	f, err := openFile(src, src.Size())
+	return err == nil && metadata.MayHaveChannels(f.common.description())
+}
+
 // ForeignDescription returns the description of a file if it may be OME-XML that refers to other files, or else nil.
 func ForeignDescription(src *io.SectionReader) []byte {
 	f, err := openFile(src, src.Size())

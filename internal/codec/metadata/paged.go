@@ -1,0 +1,132 @@
+package metadata
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// A TIFF may store each channel of a picture as a page. Its description then has the bands of all these pages.
+
+// severalChannels matches what may give a TIFF's pages the axis c.
+var severalChannels = lazyRegexp(`^(SizeC\s*=\s*["']\s*0*([2-9]|1\d)|channels=\s*0*([2-9]|1\d)|"axes":\s*"\w*C|BinaryOnly|<PerkinElmer-QPI)`)
+
+// MayHaveChannels is false if the pages of a TIFF with this description lie along other axes than c.
+func MayHaveChannels(description []byte) bool {
+	for _, key := range []string{"SizeC", "channels=", `"axes"`, "BinaryOnly", "<PerkinElmer-QPI"} {
+		for rest := description; ; rest = rest[len(key):] { // the expression alone would be slow on megabytes
+			at := bytes.Index(rest, []byte(key))
+			if at < 0 {
+				break
+			}
+			if rest = rest[at:]; severalChannels().Match(rest[:min(len(rest), 64)]) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// Paged returns a picture whose stored bands are those of several pages.
+func Paged(channels []Channel) Picture {
+	k := Stored(len(channels))
+	k.Channels, k.Paged = channels, true
+	return k
+}
+
+// EndsWithAlpha reports whether the last page of a picture that is Paged holds alpha.
+func (k Picture) EndsWithAlpha() bool {
+	return k.Paged && k.Channels[len(k.Channels)-1].Name == alphaChannel
+}
+
+// ChannelsOf returns the channels of the pages that differ only along c. Each page has so many bands.
+func (p Planes) ChannelsOf(pages []Metadata, bands int) (all []Channel) {
+	for i, m := range pages {
+		own := m.Channels(bands)
+		if bands == 1 && len(p.Names) == len(pages) {
+			own[0].Name = cmp.Or(own[0].Name, p.Names[i])
+		}
+		if bands == 1 && len(p.Colours) == len(pages) {
+			own[0].Colour = cmp.Or(own[0].Colour, p.Colours[i])
+		}
+		for _, c := range own {
+			c.Apart = c.Name == ""
+			all = append(all, c)
+		}
+	}
+	return all
+}
+
+// WithPages returns the metadata of the first of some pages, with a description of all of them as one picture.
+func (m Metadata) WithPages(pages []Metadata) Metadata {
+	m.Axes = nil
+	switch text := m.description(); {
+	case isSlide(text):
+		s := AperioSlide(text)
+		s.Properties = slices.DeleteFunc(s.Properties, func(p string) bool { return !strings.HasPrefix(p, "SlideID") })
+		s.Microns = m.Resolution.Microns()
+		m.setDescription(s.Description())
+	case isOME(text):
+		m.setDescription(joinedOME(pages))
+	}
+	return m
+}
+
+// joinedOME returns OME-XML that has the elements Channel and Plane of all pages, or nil.
+func joinedOME(pages []Metadata) []byte {
+	var all []omeImage
+	var channels, planes strings.Builder
+	for c, page := range pages {
+		images := omeImages(parseTree(page.description()), 1)
+		if len(images) != 1 {
+			return nil
+		}
+		all = append(all, images[0])
+		p := images[0].pixels
+		own := append(p.all("Channel"), p.child("Channel"))[0]
+		if images[0].bands > 1 { // each of its bands becomes a channel
+			own = p.child("Channel")
+		}
+		for band := range images[0].bands {
+			channels.WriteString(own.rewritten("ID", fmt.Sprint("Channel:0:", c*images[0].bands+band), "SamplesPerPixel", 1))
+		}
+		for _, n := range p.all("Plane") {
+			planes.WriteString(n.rewritten("TheC", c*images[0].bands))
+		}
+	}
+	p := all[0].pixels
+	start := p.start("SizeC", len(pages)*all[0].bands, "Interleaved", true)
+	return edited(p.source, []edit{{p.outer, start + channels.String() + tiffData(p.prefix(), 0, [3]int{}, 1) + planes.String() + p.end()}})
+}
+
+// pagedOME returns OME-XML from joinedOME with the elements Channel and Plane of the bands of k.
+func (k Picture) pagedOME(text []byte) []byte {
+	m := omeImages(parseTree(text), 1)[0]
+	channels, planes := m.pixels.all("Channel"), m.pixels.all("Plane")
+	switch {
+	case len(channels) < 2:
+		return text
+	case len(k.Bands) > 1 && !k.apart:
+		return edited(text, append(m.unnamedChannel(len(k.Bands)), remove(planes[min(1, len(planes)):])...))
+	}
+	var keptChannels, keptPlanes strings.Builder
+	for i, b := range k.Bands {
+		own := m.pixels.child("Channel")
+		if b.From != mixed && b.From < len(channels) {
+			own = channels[b.From]
+		}
+		keptChannels.WriteString(own.rewritten("ID", fmt.Sprint("Channel:0:", i), "SamplesPerPixel", 1))
+		for _, n := range planes {
+			if n.count("TheC", 0) == b.From || b.From == mixed && i+n.count("TheC", 0) == 0 {
+				keptPlanes.WriteString(n.rewritten("TheC", i))
+			}
+		}
+	}
+	edits := append(remove(channels[1:]), edit{channels[0].outer, keptChannels.String()})
+	if len(planes) > 0 {
+		edits = append(append(edits, remove(planes[1:])...), edit{planes[0].outer, keptPlanes.String()})
+	}
+	return edited(text, edits)
+}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"github.com/urfave/cli/v2"
 
@@ -22,7 +23,7 @@ import (
 func infoCommand() *cli.Command {
 	return &cli.Command{
 		Name: "info", Usage: "describe pictures by their headers, or measure their samples", ArgsUsage: "FILE...",
-		Description: "Prints format, size, sample type, bands, pages, levels, blocks, compression, pixel size and georeferencing, " +
+		Description: "Prints format, size, sample type, bands, channel names, pages with their axes, levels, blocks, compression, pixel size and georeferencing, " +
 			"also of samples that 'halorun run' refuses. Of several pages, the first is described. - is stdin. " +
 			"FILE may be an address: az://, s3://, http:// or https://.\n\n" +
 			"--stats reads all samples as they are stored, and leaves out nodata, NaN and infinities. " +
@@ -82,9 +83,7 @@ func describeFiles(c *cli.Context) (failure error) {
 		all = append(all, d)
 	}
 	if c.Bool("json") {
-		e := json.NewEncoder(c.App.Writer)
-		e.SetIndent("", "  ")
-		return cmp.Or(e.Encode(all), failure)
+		return cmp.Or(printDescribed(c.App.Writer, all), failure)
 	}
 	return failure
 }
@@ -125,13 +124,16 @@ func (d describedFile) print(w io.Writer) {
 	}
 	line("format", raster.Named(d.Format).Title, d.Kind, when(d.MoreBytes, "at least ")+readable.Bytes(float64(d.Bytes)))
 	line("size", fmt.Sprintf("%d × %d", d.Width, d.Height), when(d.Orientation > 1, fmt.Sprint("after orientation ", d.Orientation)))
-	line("sample type", d.Type)
+	line("sample type", d.Type, when(d.Labels, "labels"))
 	line("bands", strconv.Itoa(d.Bands), when(d.Alpha, "with alpha"), when(d.Palette, "with a palette"), when(d.Planar, "in separate planes"))
+	if d.Channels != nil {
+		line("channels", channelNames(d.Channels)...)
+	}
 	var axes []string
 	for _, a := range d.Axes {
 		axes = append(axes, fmt.Sprintf("%d along %s", a.Size, cmp.Or(a.Name, "an unnamed axis")))
 	}
-	line("pages", strconv.Itoa(d.Pages), strings.Join(axes, " × "))
+	line("pages", strconv.Itoa(d.Pages), when(d.Series > 0, fmt.Sprintf("%d series", d.Series)), when(d.Series > 0 && axes != nil, "the first with ")+strings.Join(axes, " × "))
 	line("levels", strconv.Itoa(len(d.Levels)))
 	for i, l := range d.Levels[1:] {
 		line(fmt.Sprint("  level ", i+1), fmt.Sprintf("%d × %d", l.Width, l.Height), blocksOf(l), when(l.Compression != d.Compression, l.Compression))
@@ -151,6 +153,35 @@ func (d describedFile) print(w io.Writer) {
 	if g.NoData != "" {
 		line("nodata", g.NoData)
 	}
+}
+
+// channelNames returns the names as they can be told apart in a list.
+func channelNames(names []string) (shown []string) {
+	for _, name := range names {
+		if quoted := strconv.Quote(name); name == "" || strings.Contains(name, ",") || quoted != `"`+name+`"` {
+			name = quoted
+		}
+		shown = append(shown, name)
+	}
+	return shown
+}
+
+// printDescribed also escapes the control characters that JSON allows, since terminals obey some of them.
+func printDescribed(w io.Writer, all []describedFile) error {
+	text, err := json.MarshalIndent(all, "", "  ")
+	if err != nil {
+		return err
+	}
+	var b strings.Builder
+	for _, r := range string(text) {
+		if r != '\n' && unicode.IsControl(r) {
+			fmt.Fprintf(&b, `\u%04x`, r)
+		} else {
+			b.WriteRune(r)
+		}
+	}
+	_, err = fmt.Fprintln(w, b.String())
+	return err
 }
 
 func blocksOf(l raster.Level) string {

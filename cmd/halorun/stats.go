@@ -60,6 +60,9 @@ func newSurveyor(c *cli.Context) (s *surveyor, stop func(), err error) {
 	s.hostOptions.printNotice(s.Log)
 	s.Read.Depth, s.Read.Nodata, s.Read.Strip = raster.DepthKeep, cmp.Or(s.Read.Nodata, raster.NodataFile), true
 	namesStack := s.Read.Along != "" || s.Read.Axes != "" || s.Read.Series > 0
+	if len(s.Read.Bands) > 0 && c.String("page") == "" {
+		s.KeepAll = "true" // so that the bands may be channels
+	}
 	if c.String("page") == allPages || s.Read.LastPage > 0 || namesStack && s.Read.Page == 0 {
 		s.Read.Planes = raster.AllPlanes
 	} else {
@@ -85,11 +88,11 @@ func (s *surveyor) measure(stores *cloud.Access, name string, f *os.File, d *ras
 	switch {
 	case len(o.Read.Bands) > 0:
 	case d.Palette: // its indexes
-		o.Read.Bands = []int{1}
+		o.Read.Bands, o.KeepAll = []int{1}, "false" // of each channel
 	case d.Alpha:
 		o.Read.Alpha = raster.AlphaKeep
 	case d.Bands == 4 && d.Format == "tiff": // CMYK would become RGB
-		o.Read.Bands = []int{1, 2, 3, 4}
+		o.Read.Bands, o.KeepAll = []int{1, 2, 3, 4}, "false"
 	}
 	from, to, err := os.Pipe()
 	if err != nil {
@@ -115,14 +118,15 @@ func (s *surveyor) measure(stores *cloud.Access, name string, f *os.File, d *ras
 	if _, err := binary.Decode(b, binary.LittleEndian, bands); err != nil {
 		return nil, err
 	}
+	chosen, _ := o.Read.BandsAmong(d.Channels) // nil for the names of the files of a stack
 	var all []bandStats
 	for i, b := range bands {
 		if b.Valid+b.Nodata+b.NaN+b.Infinite == 0 { // a channel without planes in the range of pages
 			continue
 		}
 		line := bandStats{i + 1, figure(b.Min), figure(b.Max), figure(b.Mean), figure(b.Deviation), map[string]figure{}, b.Valid, b.Nodata, b.NaN, b.Infinite}
-		if n := len(o.Read.Bands); n > 0 { // the bands of a channel follow those of the channel before it
-			line.Band = i/n*max(d.Bands, slices.Max(o.Read.Bands)) + o.Read.Bands[i%n]
+		if n := len(chosen); n > 0 { // the bands of a channel follow those of the channel before it
+			line.Band = i/n*max(d.Bands, slices.Max(chosen)) + chosen[i%n]
 		}
 		for j, p := range stats.Percents {
 			line.Percentiles[fmt.Sprint(p)] = figure(b.Percentiles[j])

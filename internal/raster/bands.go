@@ -7,7 +7,6 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/option"
 )
 
@@ -82,6 +81,9 @@ func cutQuoted(s string) (name, rest string, ok bool) {
 	return name, rest, ok && name != "" && (rest == "" || rest[0] == ',')
 }
 
+// NamesBands reports whether any of Bands is chosen by its name.
+func (o Options) NamesBands() bool { return o.BandNames != nil && slices.Contains(o.Bands, 0) }
+
 // BandsText returns the text for SetBands, or "" if no bands are chosen.
 func (o Options) BandsText() string {
 	parts := make([]string, len(o.Bands))
@@ -98,14 +100,14 @@ func (o Options) BandsText() string {
 	return strings.Join(parts, ",")
 }
 
-// BandsAmong returns Bands with a number for each name, given the channels of the stored bands.
-func (o Options) BandsAmong(channels []metadata.Channel) (bands []int, err error) {
+// BandsAmong returns Bands with a number for each name, given the names of the stored bands.
+func (o Options) BandsAmong(stored []string) (bands []int, err error) {
 	bands = slices.Clone(o.Bands)
 	for i, name := range o.BandNames[:min(len(bands), len(o.BandNames))] {
 		if bands[i] > 0 {
 			continue
 		}
-		if bands[i], err = bandNamed(name, channels); err != nil {
+		if bands[i], err = bandNamed(name, stored); err != nil {
 			return nil, err
 		}
 	}
@@ -113,18 +115,18 @@ func (o Options) BandsAmong(channels []metadata.Channel) (bands []int, err error
 }
 
 // bandNamed returns the number of a band. Case counts only between names that differ in nothing else.
-func bandNamed(name string, channels []metadata.Channel) (int, error) {
+func bandNamed(name string, stored []string) (int, error) {
 	const mostListed = 64
 	var same, alike []int
 	var listed []string
-	for i, c := range channels {
-		if c.Name == name {
+	for i, own := range stored {
+		if own == name {
 			same = append(same, i+1)
-		} else if strings.EqualFold(c.Name, name) {
+		} else if strings.EqualFold(own, name) {
 			alike = append(alike, i+1)
 		}
-		if c.Name != "" {
-			listed = append(listed, fmt.Sprintf("%.60q", c.Name))
+		if own != "" {
+			listed = append(listed, fmt.Sprintf("%.60q", own))
 		}
 	}
 	if same == nil {
@@ -139,7 +141,7 @@ func bandNamed(name string, channels []metadata.Channel) (int, error) {
 	case len(same) > 1:
 		return 0, option.Errorf("bands", ": several bands are named %.60q; use the number %d or %d; the names are %s", name, same[0], same[1], names)
 	case listed == nil:
-		return 0, option.Errorf("bands", ": no band is named %.60q, since the picture's bands have no names; use numbers from 1 to %d", name, len(channels))
+		return 0, option.Errorf("bands", ": no band is named %.60q, since the picture's bands have no names; use numbers from 1 to %d", name, len(stored))
 	default:
 		return 0, option.Errorf("bands", ": no band is named %.60q; the names are %s", name, names)
 	}

@@ -77,9 +77,10 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []s
 	m := in.Meta
 	unmixed := !changed || len(m.Picture.Bands) > 0 && m.Picture.Bands[0].From >= 0
 	o.NotRGB = in.NotRGB && (o.colours() > 3 || unmixed && o.Channels == in.Channels) && o.tiled()
-	if o.KeepsAll || m.Picture.Paged {
-		o.NotRGB = o.colours() >= 3 && (in.Image.Kind == metadata.Measurements || in.NotRGB && unmixed)
+	if o.KeepsAll || in.Banded {
+		o.NotRGB = o.colours() >= 3 && (in.Image.Kind == metadata.Measurements || in.NotRGB && (unmixed || o.colours() > 3))
 	}
+	o.followChannels(in)
 	m.Picture.Type = o.Type
 	if o.Nodata != "" { // the writer marks these samples
 		m = m.WithoutNoData()
@@ -114,7 +115,7 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []s
 		m.Picture = m.Picture.Picked(o.colours(), nil)
 	}
 	m.Picture.NotRGB = o.NotRGB && !o.lossyTiles()
-	m, corrected, lost := m.Described(in.Meta, o.capacity())
+	m, corrected, lost := m.Described(in.Meta, o.capacity(m))
 	notices = append(notices, lost...)
 	if corrected {
 		o.Corrections = append(o.Corrections, "descriptions")
@@ -142,10 +143,25 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []s
 	return slices.Concat(notices, lost, o.markLabels())
 }
 
-// capacity says which metadata the file gets.
-func (o Output) capacity() metadata.Capacity {
+// followChannels decides whether bands that were pages become pages of a TIFF again. GDAL would not find those of a map.
+func (o *Output) followChannels(in Info) {
+	o.From = nil
+	if in.Banded && o.Stacked && o.Format == "tiff" {
+		for _, b := range in.Meta.Picture.Bands {
+			o.From = append(o.From, b.From)
+		}
+	}
+	isMap := metadata.Metadata{Geo: in.Meta.Geo}.HasPosition()
+	areColours := o.colours() == 1 || o.colours() == 3 && !o.NotRGB
+	o.Apart = o.From != nil && !areColours && !isMap && HoldsType("ome-tiff", o.Type)
+}
+
+// capacity says which parts of m the file gets.
+func (o Output) capacity(m metadata.Metadata) metadata.Capacity {
 	can := o.writes().Meta
-	can.Descriptions = o.KeepsAll && can.Geo > 0 && !can.Channels && (!o.Stacked || o.colours() > 1)
+	inPlane := o.Stacked && o.Channels == 1 && m.IsPlane() // the description of the stack has the name
+	can.Channels = can.Channels || o.Apart || inPlane && o.From != nil
+	can.Descriptions = o.KeepsAll && can.Geo > 0 && !can.Channels && !inPlane
 	return can
 }
 

@@ -135,7 +135,7 @@ func (b *channelBands) parse(plane int, o Options, bare bool) (*header, error) {
 		h.release()
 		return nil, err
 	}
-	h.stored, h.Image.Kind = h.layoutOfChannels(len(planes)*each), metadata.Colours
+	h.stored, h.Image.Kind, h.Banded = h.layoutOfChannels(len(planes)*each), metadata.Colours, b.Banded
 	h.deliver = func(s *samples.Step) error {
 		var used []int
 		for _, band := range s.Planes() {

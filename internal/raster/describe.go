@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"slices"
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/tiff"
@@ -22,14 +23,18 @@ type Description struct {
 	Level
 	Samples
 	Pages          int                      `json:"pages"`
-	Axes           []zarr.Axis              `json:"axes,omitempty"` // along which the pages of a Zarr lie
-	Levels         []Level                  `json:"levels"`         // from level 0 on
-	Orientation    int                      `json:"orientation"`    // as in EXIF
+	Axes           []zarr.Axis              `json:"axes,omitempty"`     // along which the pages lie, the slowest first
+	Series         int                      `json:"series,omitempty"`   // of a TIFF that has several; Axes and Channels are those of the first
+	Channels       []string                 `json:"channels,omitempty"` // the name of each band or channel; nil if none has one
+	Labels         bool                     `json:"labels,omitempty"`
+	Levels         []Level                  `json:"levels"`      // from level 0 on
+	Orientation    int                      `json:"orientation"` // as in EXIF
 	PixelSize      *metadata.PixelSize      `json:"pixel_size"`
 	Georeferencing *metadata.Georeferencing `json:"georeferencing"`
 
-	meta  metadata.Metadata
-	named string // Options.Axes
+	meta     metadata.Metadata
+	channels []metadata.Channel // nil unless they are pages
+	named    string             // Options.Axes
 }
 
 // Level describes a picture or a reduced copy of it. Without strips or tiles, the size of a chunk is 0.
@@ -73,6 +78,12 @@ func DescribeAs(in storage.File, name, axes string) (*Description, error) {
 			l.Width, l.Height = l.Height, l.Width
 		}
 	}
+	if d.channels == nil {
+		d.channels = d.meta.Channels(d.Bands)
+	}
+	if slices.ContainsFunc(d.channels, func(c metadata.Channel) bool { return c.Name != "" }) {
+		d.Channels = metadata.Names(d.channels)
+	}
 	d.meta.Resolution = d.meta.ExactResolution()
 	d.Level, d.PixelSize, d.Georeferencing = d.Levels[0], d.meta.PixelSize(), d.meta.Georeferencing()
 	if d.meta.HasVipsResolution() {
@@ -99,7 +110,7 @@ func (d *Description) parse(f file) error {
 	}
 	d.Level = Level{Width: h.Width, Height: h.Height, Compression: cmp.Or(h.compression, "none")}
 	d.Samples = cmp.Or(h.samples, Samples{Type: unsigned(h.Depth), Bands: h.stored.Bands, Palette: h.stored.Palette != nil})
-	d.Alpha, d.Orientation, d.meta = h.Alpha, h.orientation, h.Meta
+	d.Alpha, d.Orientation, d.Labels, d.meta = h.Alpha, h.orientation, h.HasLabels(), h.Meta
 	if f.Reads.pages != nil {
 		d.Pages, err = f.Reads.pages(f.src)
 	}

@@ -3,14 +3,12 @@ package raster
 import (
 	"errors"
 	"fmt"
-	"io"
 	"math"
 	"strings"
 
 	"halorun/internal/codec/npy"
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/raster/cascade"
-	"halorun/internal/scratch"
 )
 
 var errNPYDiffers = errors.New("the planes of a .npy must have the same size, bands and type")
@@ -74,29 +72,4 @@ func npyStack(o Output, planes *cascade.Planes) error {
 	}
 	planes.File = o.array()
 	return nil
-}
-
-// Reorders reports whether the file has the samples in another order than its pieces. It is then written InChunks, and
-// through Reorder.
-func (o Output) Reorders() bool {
-	return o.Format == "npy" && (o.Stack != nil || o.Axes != "") && !o.array().InOrder()
-}
-
-// Reorder lets collect write the frame and the pieces to a scratch file, and then passes the file to write, from its
-// first byte to its last.
-func (o Output) Reorder(collect func(io.WriterAt) error, write func([]byte) error) error {
-	pieces, err := scratch.New(o.Scratch)
-	if err != nil {
-		return err
-	}
-	defer pieces.Close()
-	if err := collect(pieces); err != nil {
-		return err
-	}
-	a := o.array()
-	header := a.Header()
-	if err := write(header); err != nil {
-		return err
-	}
-	return a.Reorder(io.NewSectionReader(pieces, int64(len(header)), math.MaxInt64), write)
 }

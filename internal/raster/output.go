@@ -39,6 +39,11 @@ type Output struct {
 	// Axes is the order of the dimensions of an array, as in Options.
 	Axes string `json:",omitempty"`
 
+	// From has the stored band, from 0, of each band of a TIFF's plane that is Banded; -1 if it has none. Apart says that
+	// each band gets a page. Carry sets both.
+	From  []int `json:",omitempty"`
+	Apart bool  `json:",omitempty"`
+
 	KeepsAll bool `json:",omitempty"` // as in Options
 
 	FromCode    bool          `json:"-"` // user code has chosen the type and the bands, and its rows are costly

@@ -53,6 +53,7 @@ type Info struct {
 
 	Corrections []string `json:",omitempty"` // of reading; see recipe.Revisions
 
+	Banded    bool `json:",omitempty"` // the bands are stored as pages; see Options.LeastBands
 	Narrowed  bool `json:",omitempty"` // only the bands of Options.Needs are delivered
 	Projected int  `json:",omitempty"` // how many stored pages Options.Project reduces to this picture
 	// Measured is the range for a Scale that is Auto. Whoever opens the picture again should use it.

@@ -31,8 +31,8 @@ func (o Options) samples() samples.Options {
 // convert completes the header of any format: it decides which samples are delivered for those that the
 // file stores.
 func (h *header) convert(o Options) (err error) {
-	if o.BandNames != nil {
-		if o.Bands, err = o.BandsAmong(h.Meta.Channels(h.stored.Bands)); err != nil {
+	if o.NamesBands() {
+		if o.Bands, err = o.BandsAmong(metadata.Names(h.Meta.Channels(h.stored.Bands))); err != nil {
 			return err
 		}
 	}
@@ -54,7 +54,7 @@ func (h *header) convert(o Options) (err error) {
 	h.Channels, h.Type, h.Alpha, h.Palette, h.Nodata, h.Masked = s.Bands, s.Type, s.Alpha, s.Palette, s.Nodata, s.FromMask
 	h.AlphaFromMask = s.AlphaFromMask
 	h.Corrections = append(h.Corrections, s.Corrections...)
-	h.NotRGB = len(s.Picked) >= 3 && (h.Meta.Picture.Paged || o.Heeds && h.stored.NotRGB && len(o.Bands) != 3)
+	h.NotRGB = len(s.Picked) >= 3 && (h.Banded || o.Heeds && h.stored.NotRGB && len(o.Bands) != 3)
 	if !h.HasLabels() && h.measures(s) {
 		h.Image.Kind = metadata.Measurements
 	}

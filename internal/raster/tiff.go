@@ -3,11 +3,14 @@ package raster
 import (
 	"image"
 	"io"
+	"math"
 	"slices"
+	"strings"
 
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/codec/samples"
 	"halorun/internal/codec/tiff"
+	"halorun/internal/codec/zarr"
 	"halorun/internal/storage"
 )
 
@@ -104,7 +107,40 @@ func describeTIFF(src *io.SectionReader, d *Description) error {
 		return err
 	}
 	d.Kind, d.Pages, d.Levels, d.Orientation, d.meta = t.Kind, t.Pages, t.Levels, t.Orientation, t.Meta
-	d.Pages = max(d.Pages, joinedPlanes(src))
+	d.Labels = t.Meta.MarksLabels() && t.Bands == 1 && !strings.HasPrefix(t.Sample, "float")
+	if d.Pages > 1 || tiff.ForeignDescription(src) != nil {
+		d.setPlanes(file{Format: Named("tiff"), src: src, in: linksOf(src).file})
+	}
 	d.Samples = Samples{Type: t.Sample, Bands: t.Bands, Alpha: t.Alpha, Palette: t.Palette, Planar: t.Planar}
 	return nil
+}
+
+// setPlanes describes the axes and the channels of a TIFF, as far as they can be read.
+func (d *Description) setPlanes(f file) {
+	source, err := tiffPlanes(f, Options{Planes: MainPlanes, Axes: d.named})
+	if err != nil || source.arrangement().Series == nil {
+		return
+	}
+	a := source.arrangement()
+	if s, ok := source.(*tiffSource); ok && s.members != nil {
+		d.Pages = max(d.Pages, a.Count)
+	}
+	if len(a.Series) > 1 {
+		d.Series = len(a.Series)
+	}
+	first := a.Series[0]
+	sizes := map[rune]int{'z': first.Z.Size, 'c': first.Channels(), 't': first.T.Size}
+	for _, axis := range slices.Backward([]rune(strings.ToLower(first.DimensionOrder()))) {
+		if sizes[axis] > 1 && !(first.Guessed && axis == 'z') {
+			d.Axes = append(d.Axes, zarr.Axis{Name: string(axis), Size: sizes[axis]})
+		}
+	}
+	if first.Channels() == 1 {
+		return
+	}
+	view := f.channelBands(source, nil)
+	if h, err := view.parse(view.Series[0].Plane(0), Options{MaxPixels: math.MaxInt64, Bands: []int{1}}, true); err == nil {
+		d.channels = h.Meta.Channels(h.stored.Bands)
+		h.release()
+	}
 }

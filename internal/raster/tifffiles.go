@@ -227,16 +227,3 @@ func (s *tiffSource) listFiles(set omeSet, o Options) error {
 	}
 	return nil
 }
-
-// joinedPlanes returns the number of planes in all files of an OME-TIFF, or 0 if it is one file or cannot be read.
-func joinedPlanes(src *io.SectionReader) int {
-	f := file{Format: Named("tiff"), src: src, in: linksOf(src).file}
-	if !f.follows() || tiff.ForeignDescription(src) == nil {
-		return 0
-	}
-	source, _ := tiffPlanes(f, Options{Planes: MainPlanes})
-	if s, ok := source.(*tiffSource); ok && s.members != nil {
-		return s.Arrangement.Count
-	}
-	return 0
-}

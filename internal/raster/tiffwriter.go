@@ -3,6 +3,7 @@ package raster
 import (
 	"errors"
 	"math"
+	"slices"
 	"strconv"
 
 	"halorun/internal/codec/metadata"
@@ -25,13 +26,13 @@ var tiffCapacity = metadata.Capacity{
 
 // tiff returns the picture's description for package tiff.
 func (o Output) tiff() tiff.Output {
-	if o.Format == "ome-tiff" { // OME knows no masks, so the value marks missing samples
+	if o.Format == "ome-tiff" || o.Apart { // OME knows no masks, so the value marks missing samples
 		o.Masked = false
 	} else if o.lossyTiles() && o.Nodata != "" && !o.Masked { // JPEG changes the value at its borders
 		o.Masked, o.Tagged = true, true
 	}
 	t := tiff.Output{
-		Width: o.Width, Height: o.Height, Channels: o.Channels, Type: o.Type, Alpha: o.Alpha, Palette: o.Palette, NotRGB: o.NotRGB,
+		Width: o.Width, Height: o.Height, Channels: o.Channels, Type: o.Type, Alpha: o.Alpha, Palette: o.Palette, NotRGB: o.NotRGB, Apart: o.Apart,
 		Compression: tiff.None, Predictor: o.Predictor, Meta: o.Meta,
 	}
 	if o.Masked {
@@ -83,6 +84,9 @@ func (o Output) alphaAsMask() bool {
 
 // tiles returns the container of a TIFF InChunks.
 func (o Output) tiles(f tiff.Flavour) (pyramid.Container, error) {
+	if o.Apart && o.Pyramid {
+		f = tiff.OME
+	}
 	t := tiff.Tiled{Output: o.tiff(), Flavour: f, Side: o.tileSide(), Pyramid: o.Pyramid, AlphaAsMask: o.alphaAsMask()}
 	t.Quality, t.Fineness = o.JPEG()
 	return tiff.NewTiles(t)
@@ -104,6 +108,11 @@ func (o Output) tileSide() int {
 	return side
 }
 
+// isHyperstack reports whether a stack whose bands are apart keeps ImageJ's description. Others get OME-XML.
+func (o Output) isHyperstack() bool {
+	return o.Apart && !o.Pyramid && o.Stack != nil && o.Stack.Pages != nil && len(o.Stack.Forms) == 1 && o.Meta.IsImageJ()
+}
+
 // tiffStack implements Encoding.stack.
 func tiffStack(o Output, planes *cascade.Planes) error {
 	s := o.Stack
@@ -116,7 +125,13 @@ func tiffStack(o Output, planes *cascade.Planes) error {
 			return form.tiff().Meta, err
 		},
 	}
-	f.Projected = f.Projected || s.Arrangement.Projected
+	f.Projected, f.Banded, f.From = f.Projected || s.Arrangement.Projected, s.Arrangement.Banded, o.From
+	if o.Reorders() {
+		planes.Forms[0].Container.(*tiff.Strips).Reordered = true
+	}
+	if !o.isHyperstack() && slices.ContainsFunc(s.Forms, func(form Output) bool { return form.Apart }) {
+		f.OME, f.Translates = true, true
+	}
 	switch {
 	case f.OME && s.Series == nil && (s.Pages == nil || s.Strip):
 		return lacking(errors.New(s.NoAxes))

@@ -86,7 +86,7 @@ func (r Recipe) KeepsAll() bool {
 	if r.KeepAll != "" {
 		return r.KeepAll == "true"
 	}
-	return r.namesAxes() || r.Read.Series > 0 || r.Read.BandNames != nil
+	return r.namesAxes() || r.Read.Series > 0 || r.Read.NamesBands()
 }
 
 // heeds reports whether the input's missing samples and alpha count, unless settings say otherwise. Outputs that
@@ -127,7 +127,7 @@ func (r Recipe) planes() (planes string, whole bool) {
 func (r Recipe) leastBands(chain kernels.Chain) int {
 	calc := slices.IndexFunc(chain, func(c kernels.Call) bool { return c.Def.Name == "calc" })
 	switch chosen := len(r.Read.Bands) > 0; {
-	case r.KeepsAll(), r.Read.BandNames != nil, chosen && r.Read.PagesText() == "":
+	case r.KeepsAll(), r.Read.NamesBands(), chosen && r.Read.PagesText() == "":
 		return raster.AllChannels
 	case chosen, calc < 0, effectOf(chain[:calc], false) == metadata.Mixes:
 		return 0

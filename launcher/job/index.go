@@ -111,7 +111,7 @@ func (r *run) newIndexJob() (*indexJob, error) {
 	if c.names, err = folder.ParsePattern("{name}", c.recipe.Format); err != nil {
 		return nil, err
 	}
-	samples := index.Samples{Bands: r.Read.Bands, Scale: r.Read.Scale}
+	samples := index.Samples{Bands: r.Read.Bands, BandNames: r.Read.BandNames, Scale: r.Read.Scale}
 	return &indexJob{batch: r.newBatch(output, c), file: file, content: index.Content{Samples: samples}}, nil
 }
 

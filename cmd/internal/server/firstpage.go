@@ -37,6 +37,9 @@ func (o *order) firstPage(ctx context.Context, path, name string) (first order, 
 		return first, 0, o.refusal(&raster.InputError{Name: name, Err: err}, path, name)
 	}
 	first.Read.LastPage = 0
+	if all.Banded { // so that the page has all its channels
+		first.KeepAll = "true"
+	}
 	if page == last && (!o.AllPages || read.Project != "") {
 		return first, 0, nil
 	}

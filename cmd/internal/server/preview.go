@@ -20,6 +20,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/kernels"
+	"halorun/kernels/dtype"
 )
 
 const (
@@ -113,7 +114,15 @@ func (s *Server) open(ctx context.Context, u *viewed) (p *preview.Picture, relea
 	if u.order.Reading().Keeps && read.Scale == nil { // the copy has no operations that would ask for it
 		read.Depth = cmp.Or(read.Depth, raster.DepthKeep)
 	}
-	key := recipe.Recipe{Read: read}.Key(nil)
+	copied := order{Recipe: recipe.Recipe{Read: read}}
+	if in.Banded {
+		copied.KeepAll = "true"
+	}
+	if in.Banded && read.Scale == nil && in.Type != dtype.Uint8 {
+		copied.Read.Depth = cmp.Or(read.Depth, raster.DepthKeep)
+	}
+	key := copied.Key(nil)
+	copied.Format = "raw"
 	late := problemf(http.StatusServiceUnavailable, "%s is still being prepared; ask again", u.name)
 	late.retry = time.Second
 	ctx, cancel := context.WithTimeoutCause(ctx, previewWait, late)
@@ -121,7 +130,6 @@ func (s *Server) open(ctx context.Context, u *viewed) (p *preview.Picture, relea
 	p, release, err = s.copies.Open(ctx, preview.Key{Upload: u.id, Read: string(key[:])}, func(ctx context.Context, path string) (c preview.Copy, err error) {
 		ctx, cancel := context.WithTimeout(ctx, s.Limits.Time)
 		defer cancel()
-		copied := order{Recipe: recipe.Recipe{Read: read, Format: "raw"}}
 		e, err := copied.inspect(ctx, u.path, u.name, nil)
 		if err == nil {
 			err = s.room(e.samples * 4 / 3) // with the smaller layers

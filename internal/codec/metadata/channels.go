@@ -26,6 +26,15 @@ func (m Metadata) Channels(bands int) []Channel {
 	return channels
 }
 
+// Names returns the name of each channel.
+func Names(channels []Channel) []string {
+	names := make([]string, len(channels))
+	for i, c := range channels {
+		names[i] = c.Name
+	}
+	return names
+}
+
 // AreRGB reports whether the first three channels may be red, green and blue: they have no other names or colours.
 func AreRGB(channels []Channel) bool {
 	for i, c := range channels[:min(3, len(channels))] {

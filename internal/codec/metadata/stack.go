@@ -31,6 +31,7 @@ type Stack struct {
 type Changes struct {
 	Moved, Revalued bool // as in Picture
 	Projected       bool // each page stands for all stored ones along the z axis
+	Banded          bool // and for all along c
 }
 
 // StackPage is a page of a Stack.
@@ -75,6 +76,9 @@ func NameNotices(name string, description []byte) []string {
 // IsPlane reports whether the description is that of a plane, by OME or ImageJ.
 func (m Metadata) IsPlane() bool { return DescribesStack(m.description()) }
 
+// IsImageJ reports whether the description is ImageJ's.
+func (m Metadata) IsImageJ() bool { return isImageJ(m.description()) }
+
 // DescribesAxes reports whether programs take a description to be about the whole file.
 func DescribesAxes(text []byte) bool {
 	return DescribesStack(text) || bytes.HasPrefix(text, []byte("shape=(")) || bytes.HasPrefix(text, []byte("{")) && bytes.Contains(text, []byte(`"shape":`))
@@ -115,13 +119,22 @@ func alike(pages []StackPage) bool {
 // imageJ returns ImageJ's description, or nil if its counts are not those of the pages.
 func (s *Stack) imageJ() []byte {
 	source, d := readImageJ(s.Source), readImageJ(s.first()).without("images")
-	lines, along := []string{fmt.Sprintf("images=%d\n", len(s.pages))}, 1
+	channels := 1
+	if s.pages[0].Apart {
+		channels = s.pages[0].Form.Bands
+	}
+	images := channels * len(s.pages)
+	lines, along := []string{fmt.Sprintf("images=%d\n", images)}, 1
 	for _, name := range []string{"channels", "slices", "frames"} {
-		if n := countOr(source.value(name), 1); n > 1 && (name != "slices" || !s.Projected) {
+		n := countOr(source.value(name), 1)
+		if name == "channels" && s.Banded {
+			n = channels
+		}
+		if n > 1 && (name != "slices" || !s.Projected) {
 			lines, along = append(lines, fmt.Sprintf("%s=%d\n", name, n)), along*n
 		}
 	}
-	if along > 1 && along != len(s.pages) {
+	if along > 1 && along != images {
 		return nil
 	}
 	for _, name := range []string{"hyperstack", "loop"} {
@@ -150,7 +163,7 @@ func (s *Stack) shaped() []byte {
 		if pages >= len(s.pages) && (n != 1 || !named || strings.Contains("YXS", source.Axes[i:i+1])) {
 			break
 		}
-		if named && s.Projected && source.Axes[i] == 'Z' {
+		if named && (s.Projected && source.Axes[i] == 'Z' || s.Banded && source.Axes[i] == 'C') {
 			continue
 		}
 		shape, pages = append(shape, n), pages*n

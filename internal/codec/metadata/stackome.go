@@ -105,7 +105,9 @@ func (m *omeSeries) renumber() (complete bool) {
 		}
 		m.sizes[axis] = len(places)
 	}
-	return m.sizes == before
+	apart := m.sizes
+	apart[1] *= m.pages[0].Form.Bands
+	return m.sizes == before || m.pages[0].Apart && apart == before
 }
 
 // newPixels returns the element Pixels of image i, made from those of its pages, or "" if the pages differ.
@@ -123,7 +125,9 @@ func (m *omeSeries) newPixels(i int, s *Stack) string {
 	tag := &node{source: p.source, outer: extent{p.outer.from, p.inner.from}}
 	start, order := append(bytes.TrimRight(tag.with(edits), "/>"), '>'), cmp.Or(m.pixels.get("DimensionOrder"), omeAxes)
 	if s.OME {
-		order = m.order()
+		if order = cmp.Or(m.known.Order, order); !s.Banded || len(order) != len("XY"+omeAxes) { // readers then give the axes of the source
+			order = m.order()
+		}
 		n := parseTree(append(start, "</Pixels>"...))
 		start = []byte(n.start(append([]any{"ID", fmt.Sprint("Pixels:", i), "DimensionOrder", order}, m.steps(n, projected)...)...))
 	}

@@ -40,8 +40,10 @@ type Framer struct {
 	metadata.Changes
 	Big bool // as in Output
 
-	// OME says that the pages have the Flavour OME. The file then always gets OME-XML.
-	OME bool
+	// OME says that the file gets OME-XML. The pages have the Flavour OME, unless Translates is set.
+	OME, Translates bool
+	// From has the stored channel, from 0, of each band of pages that are Banded; -1 if it has none.
+	From []int
 	// Series says where the planes lie. Without Source, a plain file gets OME-XML, too.
 	Series []metadata.Series
 }
@@ -127,7 +129,7 @@ func (s *framing) describe() (notices []string, err error) {
 		if i == 0 || p != s.Page(i-1) || !reflect.DeepEqual(m, *given) {
 			copied := m
 			given, meta = &m, &copied
-			translate := getsOME && !m.IsOME()
+			translate := s.Translates || getsOME && !m.IsOME()
 			if translate {
 				meta.Resolution = m.OMEResolution()
 			}
@@ -150,9 +152,18 @@ func (s *framing) describe() (notices []string, err error) {
 	}
 	s.text, notices = described.Description()
 	if s.text != nil && !described.OME {
-		s.tags = source.imageJTags(s.Stored, s.Changes)
+		s.tags = source.imageJTags(s.Stored, s.channels(source), s.Changes)
 	}
 	return append(notices, metadata.NameNotices(s.Name, s.text)...), nil
+}
+
+// channels returns the channel of the source for each directory of a page that is Banded, or nil if one has none.
+func (s *framing) channels(source stackSource) []int {
+	form := s.Page(0).omeForm()
+	if !s.Banded || form.Bands > 1 && !form.Apart || slices.Contains(s.From, -1) || source.page(1).StoredBands > 1 {
+		return nil
+	}
+	return s.From
 }
 
 // description returns nil if the directory has none.

@@ -17,6 +17,7 @@ type Output struct {
 	Type          dtype.Type
 	Alpha         bool // the last sample of each pixel is unassociated alpha
 	NotRGB        bool // three or four bands are not colours, unless JPEG needs that
+	Apart         bool // each band has a directory; only Tiles and Strips do that
 	Compression   Compression
 	// Level is the level of deflate (1 to 9) or zstd (1 to 22, of which the library distinguishes
 	// four). 0 means the default.

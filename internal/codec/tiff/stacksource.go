@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"io"
+	"slices"
 	"strings"
 	"unicode/utf16"
 
@@ -110,12 +111,15 @@ func (s stackSource) imageJNames(channels int) []string {
 	return names
 }
 
-// imageJTags returns ImageJ's own tags with the items that hold for the stack.
-func (s stackSource) imageJTags(stored []int, changes metadata.Changes) []metadata.Tag {
+// imageJTags returns ImageJ's own tags with the items that hold for the stack. channels is as Framer.From.
+func (s stackSource) imageJTags(stored, channels []int, changes metadata.Changes) []metadata.Tag {
 	d, le, header := s.first, binary.LittleEndian, []byte("JIJI")
 	var sizes, data []byte
 	for kind, items := range s.imageJGroups {
 		kept, numberBytes := imageJItems(kind, items, stored, changes)
+		if changes.Banded && kept != nil {
+			kept = ofChannels(kind, items, stored, channels)
+		}
 		if len(kept) > 0 {
 			header = le.AppendUint32(le.AppendUint32(header, binary.BigEndian.Uint32([]byte(kind))), uint32(len(kept)))
 		}
@@ -154,4 +158,33 @@ func imageJItems(kind string, items [][]byte, stored []int, s metadata.Changes) 
 		return items, 1
 	}
 	return nil, 1
+}
+
+// ofChannels returns the items of a type for some channels. stored has the page of the first channel of each plane.
+func ofChannels(kind string, items [][]byte, stored, channels []int) (kept [][]byte) {
+	const rangeBytes = 16
+	pick := func(items [][]byte) (picked [][]byte) {
+		for _, c := range channels {
+			if c >= len(items) {
+				return nil
+			}
+			picked = append(picked, items[c])
+		}
+		return picked
+	}
+	switch kind {
+	case "labl":
+		for _, page := range stored {
+			kept = append(kept, pick(items[min(page-1, len(items)):])...)
+		}
+	case "luts":
+		kept = pick(items)
+	case "rang":
+		if ranges := pick(slices.Collect(slices.Chunk(slices.Concat(items...), rangeBytes))); ranges != nil {
+			kept = [][]byte{slices.Concat(ranges...)}
+		}
+	default:
+		kept = items
+	}
+	return kept
 }

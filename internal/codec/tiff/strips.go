@@ -12,6 +12,9 @@ type Strips struct {
 	encoder  *Encoder
 	perStrip int // rows
 	layout   grid.Layout
+	alpha    bool // is the last band
+	// Reordered says that the file passes through Reorder.
+	Reordered bool
 }
 
 // plainChunkBytes is about the size of a chunk of plain rows.
@@ -22,12 +25,15 @@ func NewStrips(o Output) (*Strips, error) {
 	if err := o.Check(); err != nil {
 		return nil, err
 	}
-	s := &Strips{encoder: newStripEncoder(o), perStrip: min(o.segmentRows(), o.Height)}
-	chunk := grid.Size{Width: o.Width, Height: s.perStrip}
-	if s.plain() {
+	s := &Strips{perStrip: min(o.segmentRows(), o.Height), alpha: o.Alpha}
+	chunk, pieces := grid.Size{Width: o.Width, Height: s.perStrip}, 1
+	if o.Apart {
+		pieces, o.Channels, o.Alpha = o.Channels, 1, false
+	}
+	if s.encoder = newStripEncoder(o); s.plain() && !o.Apart {
 		s.perStrip, chunk.Height = o.plainStripRows(), min(max(1, plainChunkBytes/s.encoder.rowBytes), o.Height)
 	}
-	s.layout = grid.Layout{Levels: []grid.Size{{Width: o.Width, Height: o.Height}}, Chunk: chunk, Pieces: 1}
+	s.layout = grid.Layout{Levels: []grid.Size{{Width: o.Width, Height: o.Height}}, Chunk: chunk, Pieces: pieces}
 	return s, nil
 }
 
@@ -41,6 +47,9 @@ func (s *Strips) Layout() grid.Layout { return s.layout }
 
 // Encode implements pyramid.Container.
 func (s *Strips) Encode(dst []byte, sizes []uint32, b grid.Chunk, rows [][]byte) (_ []byte, err error) {
+	if len(sizes) > 1 {
+		return s.encodeBands(dst, sizes, rows)
+	}
 	start := len(dst)
 	if s.plain() {
 		dst, err = s.encoder.encodeStrip(dst, rows)
@@ -53,7 +62,7 @@ func (s *Strips) Encode(dst []byte, sizes []uint32, b grid.Chunk, rows [][]byte)
 
 func (s *Strips) omeForm() metadata.OMEForm {
 	o := s.encoder.out
-	return metadata.OMEForm{Width: o.Width, Height: o.Height, Bands: o.Channels, Type: o.Type, Alpha: o.Alpha}
+	return metadata.OMEForm{Width: o.Width, Height: o.Height, Bands: o.Channels * s.layout.Pieces, Type: o.Type, Alpha: s.alpha, Apart: o.Apart}
 }
 
 func (s *Strips) mayNeedBig() bool {
@@ -63,7 +72,13 @@ func (s *Strips) mayNeedBig() bool {
 func (s *Strips) directories(m metadata.Metadata, big bool) [][]*node {
 	o := s.encoder.out
 	o.Meta = m
+	if o.Apart {
+		o.Meta.ICC = nil // it is for RGB
+	}
 	all := [][]*node{{o.directory(big)}}
+	for o.Meta = ofFurtherBand(m); len(all) < s.layout.Pieces; {
+		all = append(all, []*node{o.directory(big)})
+	}
 	if o.Masked != "" {
 		all = append(all, []*node{maskDirectory(o.Width, o.Height, 0, compressNone)})
 	}
@@ -75,6 +90,9 @@ func (s *Strips) directories(m metadata.Metadata, big bool) [][]*node {
 
 func (s *Strips) tables(pieces []uint32, at int64, big bool) [][]metadata.Tag {
 	o := s.encoder.out
+	if o.Apart {
+		return s.bandTables(pieces, at, big)
+	}
 	strips := (o.Height-1)/s.perStrip + 1
 	all := make([][]metadata.Tag, 1+min(1, o.maskBytes(1)))
 	for i := range all {

@@ -186,14 +186,19 @@ func (h *tileHeader) metaOf(level, plane int) metadata.Metadata {
 	if level+plane == 0 {
 		return m
 	}
-	rest := metadata.Metadata{Geo: slices.DeleteFunc(slices.Clone(m.Geo), func(t metadata.Tag) bool {
-		return t.Number == tagGDALMetadata || level > 0 && t.Number != tagGDALNoData
-	})}
+	rest := ofFurtherBand(m)
+	rest.Geo = slices.DeleteFunc(rest.Geo, func(t metadata.Tag) bool { return level > 0 && t.Number != tagGDALNoData })
 	if r, size := m.Resolution, h.layout.Levels[level]; r != nil {
 		part := ratio([2]int{size.Width, size.Height}, [2]int{h.Width, h.Height})
 		rest.Resolution = &metadata.Resolution{X: r.X * part[0], Y: r.Y * part[1], Unit: r.Unit}
 	}
 	return rest
+}
+
+// ofFurtherBand returns the metadata that the directory of each band repeats.
+func ofFurtherBand(m metadata.Metadata) metadata.Metadata {
+	geo := slices.DeleteFunc(slices.Clone(m.Geo), func(t metadata.Tag) bool { return t.Number == tagGDALMetadata })
+	return metadata.Metadata{Geo: geo, Resolution: m.Resolution}
 }
 
 // putJPEG adds the tags of tiles in JPEG, if they are.

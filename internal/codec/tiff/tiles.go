@@ -63,7 +63,7 @@ func NewTiles(o Tiled) (*Tiles, error) {
 	tile := Output{Width: o.Side, Height: o.Side, Channels: o.Channels, Type: o.Type, Alpha: o.Alpha, Palette: o.Palette, NotRGB: o.NotRGB,
 		Compression: o.Compression, Level: o.Level, Predictor: o.predictor()}
 	switch {
-	case o.Flavour == OME && o.colours() != 1 && !(o.colours() == 3 && !o.NotRGB && metadata.AreRGB(o.Meta.Channels(o.Channels))):
+	case o.Apart, o.Flavour == OME && o.colours() != 1 && !(o.colours() == 3 && !o.NotRGB && metadata.AreRGB(o.Meta.Channels(o.Channels))):
 		// Programs for microscopes expect a directory for each channel.
 		t.planes, tile.Channels, tile.Alpha = o.Channels, 1, false
 	case t.AlphaAsMask:

@@ -11,14 +11,15 @@ import (
 
 // Samples are the options with which all pictures of an index were read.
 type Samples struct {
-	Bands []int         `json:"bands,omitempty"`
-	Scale *raster.Scale `json:"scale,omitempty"`
+	Bands     []int         `json:"bands,omitempty"`
+	BandNames []string      `json:"band_names,omitempty"`
+	Scale     *raster.Scale `json:"scale,omitempty"`
 }
 
 // Fill returns o with the bands and the scale of s, unless o has its own.
 func (s Samples) Fill(o raster.Options) raster.Options {
 	if o.Bands == nil {
-		o.Bands = s.Bands
+		o.Bands, o.BandNames = s.Bands, s.BandNames
 	}
 	if o.Scale == nil {
 		o.Scale = s.Scale
@@ -33,7 +34,7 @@ func (s Samples) ForQuery(f storage.File, o raster.Options) raster.Options {
 		return o
 	}
 	for _, bands := range [][]int{s.Bands, nil} {
-		plain, scaled := Samples{Bands: bands}.Fill(o), Samples{bands, s.Scale}.Fill(o)
+		plain, scaled := Samples{bands, s.BandNames, nil}.Fill(o), Samples{bands, s.BandNames, s.Scale}.Fill(o)
 		switch readable, bits := depth(f, plain) > 0, depth(f, scaled); {
 		case bits > 8, bits > 0 && !readable:
 			return scaled
@@ -47,7 +48,7 @@ func (s Samples) ForQuery(f storage.File, o raster.Options) raster.Options {
 // depth returns the bits per sample of the picture in f, or 0 if it cannot be read with o.
 func depth(f storage.File, o raster.Options) int {
 	o.MaxPixels = cmp.Or(o.MaxPixels, math.MaxInt64)
-	in, err := raster.Open(f, "", recipe.ForFeatures(o).Read.Unmeasured()) // closing it would close f
+	in, err := raster.Open(f, "", recipe.ForFeatures(o).Reading().Unmeasured()) // closing it would close f
 	if err != nil {
 		return 0
 	}

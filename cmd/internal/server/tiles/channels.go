@@ -15,18 +15,10 @@ const mostPaged = 256
 // findChannels decides whether pages are shown as bands, and which bands are shown first. It ignores errors, since
 // the view of a damaged page reports them.
 func (p *Picture) findChannels(planes metadata.Planes) {
-	of := func(page int) []metadata.Channel {
-		r, err := p.open(p.ctx, raster.Options{Page: page, Bands: []int{1}})
-		if err != nil {
-			return nil
-		}
-		defer r.Close()
-		return r.Info().Meta.Channels(r.Stored().Bands)
-	}
 	if p.Pages > 1 && p.Places == nil { // the pages may have different bands
 		return
 	}
-	first := of(p.firstPage)
+	first := p.channelsOf(p.firstPage)
 	p.Paged = len(first) == 1 && p.Places != nil && planes.Channels() > 1 && planes.Channels() <= mostPaged
 	if !p.Paged {
 		if !metadata.AreRGB(first) && slices.ContainsFunc(first, func(c metadata.Channel) bool { return len(primaries(c)) > 0 }) {
@@ -37,7 +29,7 @@ func (p *Picture) findChannels(planes metadata.Planes) {
 	p.channels = make([]metadata.Channel, planes.Channels())
 	for i := range p.channels {
 		c := &p.channels[i]
-		copy(p.channels[i:i+1], of(p.pageOf(1, i)))
+		copy(p.channels[i:i+1], p.channelsOf(p.pageOf(1, i)))
 		if i < len(planes.Names) {
 			c.Name = cmp.Or(c.Name, planes.Names[i])
 		}
@@ -46,6 +38,28 @@ func (p *Picture) findChannels(planes metadata.Planes) {
 		}
 	}
 	p.usual = byColour(p.channels)
+}
+
+// channelsOf returns the channels of a page, or nil if it cannot be read.
+func (p *Picture) channelsOf(page int) []metadata.Channel {
+	r, err := p.open(p.ctx, raster.Options{Page: page, Bands: []int{1}})
+	if err != nil {
+		return nil
+	}
+	defer r.Close()
+	return r.Info().Meta.Channels(r.Stored().Bands)
+}
+
+// numberBands replaces the names among the bands of the options.
+func (p *Picture) numberBands() (err error) {
+	channels := p.channels
+	if p.Read.NamesBands() && !p.Paged {
+		channels = p.channelsOf(max(p.firstPage, p.Read.Page))
+	}
+	if p.Read.Bands, err = p.Read.BandsAmong(metadata.Names(channels)); err != nil {
+		return &raster.InputError{Name: p.Name, Err: err}
+	}
+	return nil
 }
 
 // pageOf returns the page of a channel, from 0, that has the z and time of another page.

@@ -159,7 +159,7 @@ func (p *Picture) countPages() (err error) {
 		p.Pages, p.Places = p.Read.Page, nil
 	}
 	p.findChannels(planes)
-	return nil
+	return p.numberBands()
 }
 
 // First returns the Look that the options ask for.

@@ -1,0 +1,56 @@
+package raster
+
+import (
+	"io"
+	"math"
+	"sync"
+
+	"halorun/internal/codec/tiff"
+	"halorun/internal/scratch"
+)
+
+// Reorders reports whether the file has the samples in another order than its pieces. It is then written InChunks, and
+// through Reorder.
+func (o Output) Reorders() bool {
+	if o.Format == "npy" {
+		return (o.Stack != nil || o.Axes != "") && !o.array().InOrder()
+	}
+	return o.isHyperstack() && !o.tiled() && o.tiff().Compression == tiff.None
+}
+
+// Reorder lets collect write the frame and the pieces to a scratch file, and then passes the file to write, from its
+// first byte to its last.
+func (o Output) Reorder(collect func(io.WriterAt) error, write func([]byte) error) error {
+	file, err := scratch.New(o.Scratch)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	pieces := &measuredFile{File: file}
+	if err := collect(pieces); err != nil {
+		return err
+	}
+	if o.isTIFF() {
+		return o.Chunks().Container.(*tiff.Strips).Reorder(io.NewSectionReader(pieces, 0, pieces.size), o.Stack.Count, write)
+	}
+	a := o.array()
+	header := a.Header()
+	if err := write(header); err != nil {
+		return err
+	}
+	return a.Reorder(io.NewSectionReader(pieces, int64(len(header)), math.MaxInt64), write)
+}
+
+// measuredFile is a scratch file that knows its size.
+type measuredFile struct {
+	*scratch.File
+	mu   sync.Mutex
+	size int64
+}
+
+func (f *measuredFile) WriteAt(b []byte, at int64) (int, error) {
+	f.mu.Lock()
+	f.size = max(f.size, at+int64(len(b)))
+	f.mu.Unlock()
+	return f.File.WriteAt(b, at)
+}

@@ -202,13 +202,17 @@ func (b *channelBands) describe(h *header, plane int, whole Options, bare bool) 
 			own.release()
 			all = append(all, own.Meta)
 		}
-		h.Meta, channels = h.Meta.WithPages(all), stored.ChannelsOf(all, h.Channels)
+		var description []byte
+		if b.Count == 1 && b.Pages != nil {
+			description, _ = tiff.OMEXML(b.file.src) // a TIFF has no error
+		}
+		h.Meta, channels = h.Meta.WithPages(all, description), stored.ChannelsOf(all, h.Channels)
 		b.mu.Lock()
 		b.channels[b.series[plane]] = channels
 		b.mu.Unlock()
 	}
 	h.Meta.Picture = metadata.Paged(channels)
-	if slices.ContainsFunc(channels, func(c metadata.Channel) bool { return c.Colour != "" }) {
+	if !bare && h.Meta.IsOME() || slices.ContainsFunc(channels, func(c metadata.Channel) bool { return c.Colour != "" }) {
 		h.Notices = slices.DeleteFunc(h.Notices, func(text string) bool { return strings.HasPrefix(text, tiff.ColoursNotApplied) })
 	}
 	return nil

@@ -94,8 +94,12 @@ func (f file) planes(o Options) (planeSource, error) {
 	if err != nil {
 		return nil, err
 	}
-	count := source.arrangement().Count
-	if source, err = pageRange(source, o); err != nil || o.Planes != "" || source.arrangement().Count == 1 {
+	count, banded := source.arrangement().Count, source.arrangement().Banded
+	source, err = pageRange(source, o)
+	if err != nil && banded {
+		return nil, fmt.Errorf("%w, since a page has all channels here; option bands chooses among them", err)
+	}
+	if err != nil || o.Planes != "" || source.arrangement().Count == 1 {
 		return source, err
 	}
 	several := &PagesError{Pages: count}
@@ -105,7 +109,7 @@ func (f file) planes(o Options) (planeSource, error) {
 	switch {
 	case o.LastPage > 0:
 		return nil, fmt.Errorf("option page=%s is a range, but the result holds one page: %w", o.PagesText(), several)
-	case source.arrangement().Banded && len(o.Bands) > 0 && !o.KeepsAll:
+	case banded && len(o.Bands) > 0 && !o.KeepsAll:
 		return nil, fmt.Errorf("the file has %d planes with all their channels; add option keep-all, and option page=N for only one of them", count)
 	case o.Project != "":
 		return nil, option.Errorf("project", " leaves %d pages, one for each %s; choose one with option page=N, or all with option page=all",

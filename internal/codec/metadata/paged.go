@@ -59,8 +59,9 @@ func (p Planes) ChannelsOf(pages []Metadata, bands int) (all []Channel) {
 	return all
 }
 
-// WithPages returns the metadata of the first of some pages, with a description of all of them as one picture.
-func (m Metadata) WithPages(pages []Metadata) Metadata {
+// WithPages returns the metadata of the first of some pages, with a description of all of them as one picture. file is
+// the description of a file that has no other pages, or nil. It has the regions, which a single page lacks.
+func (m Metadata) WithPages(pages []Metadata, file []byte) Metadata {
 	m.Axes = nil
 	switch text := m.description(); {
 	case isSlide(text):
@@ -69,13 +70,13 @@ func (m Metadata) WithPages(pages []Metadata) Metadata {
 		s.Microns = m.Resolution.Microns()
 		m.setDescription(s.Description())
 	case isOME(text):
-		m.setDescription(joinedOME(pages))
+		m.setDescription(joinedOME(pages, file))
 	}
 	return m
 }
 
 // joinedOME returns OME-XML that has the elements Channel and Plane of all pages, or nil.
-func joinedOME(pages []Metadata) []byte {
+func joinedOME(pages []Metadata, file []byte) []byte {
 	var all []omeImage
 	var channels, planes strings.Builder
 	for c, page := range pages {
@@ -96,9 +97,12 @@ func joinedOME(pages []Metadata) []byte {
 			planes.WriteString(n.rewritten("TheC", c*images[0].bands))
 		}
 	}
-	p := all[0].pixels
-	start := p.start("SizeC", len(pages)*all[0].bands, "Interleaved", true)
-	return edited(p.source, []edit{{p.outer, start + channels.String() + tiffData(p.prefix(), 0, [3]int{}, 1) + planes.String() + p.end()}})
+	p, around := all[0].pixels, all[0]
+	if images := omeImages(parseTree(file), 1); len(images) == 1 {
+		around = images[0]
+	}
+	text := p.start("SizeC", len(pages)*all[0].bands, "Interleaved", true) + channels.String() + tiffData(p.prefix(), 0, [3]int{}, 1) + planes.String() + p.end()
+	return edited(around.root.source, append(around.root.unset("UUID"), edit{around.pixels.outer, text}))
 }
 
 // pagedOME returns OME-XML from joinedOME with the elements Channel and Plane of the bands of k.

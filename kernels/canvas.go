@@ -17,11 +17,12 @@ type Canvas struct {
 	KeepsGrey  bool        // added colours become grey on a grey picture
 	In, Out    icc.Space   // of the picture, and as the result's file will declare it
 	Background *colour.RGB // replaces alpha after the last operation; may be nil
+	Holes      Holes       // for python and exec
 }
 
 // Key is equal for equal canvases.
 func (c Canvas) Key() string {
-	return fmt.Sprint(c.Colours, c.KeepsGrey, c.Background, c.In.Key(), c.Out.Key())
+	return fmt.Sprint(c.Colours, c.KeepsGrey, c.Background, c.Holes, c.In.Key(), c.Out.Key())
 }
 
 // Adaptation says what Chain.On has done.
@@ -36,6 +37,7 @@ type Adaptation struct {
 // RGB before it gets a colour, and overlays are converted to the picture's colour space. The chain is for
 // computing only: Parse may refuse its Strings.
 func (c Chain) On(canvas Canvas) (adapted Chain, did Adaptation, err error) {
+	c = c.withHoles(canvas.Holes)
 	if !slices.ContainsFunc(c, func(call Call) bool { return call.Def.Decodes || call.fillsInColour() }) {
 		return c, did, nil
 	}

@@ -103,6 +103,7 @@ type value struct {
 	omitted bool         // the parameter has its default
 	percent bool         // number is a level, in percent of the type's white
 	pixel   Pixel        // see pixelKey
+	holes   Holes        // see holesKey
 }
 
 // Float returns the value of a KindFloat parameter.

@@ -15,6 +15,11 @@ type Grid struct {
 	In, Out           Shape
 	InPixel, OutPixel Pixel
 	Width, Height     int // of a block without its halo; the last ones may be smaller
+
+	HidesMask bool // the input's alpha is a mask, which the code does not get
+	AddsAlpha bool // the result gets the input's alpha after the bands that the code returns
+	Keeps     bool // what is missing in the input is missing in the result
+	Spares    bool // the code does not know the result's nodata value, so it means such samples to be valid
 }
 
 func buildGrid(name string) func(Args, int) ([]Op, error) {
@@ -23,22 +28,22 @@ func buildGrid(name string) func(Args, int) ([]Op, error) {
 		if code.Bands == 0 {
 			return nil, errOnlyInJobs
 		}
-		return []Op{moved(func(in Shape) ([]Op, error) { return []Op{NewGrid(code, in, a.Pixel())}, nil })}, nil
+		return []Op{moved(func(in Shape) ([]Op, error) { return []Op{a[holesKey].holes.NewGrid(code, in, a.Pixel())}, nil })}, nil
 	}
 }
 
-// NewGrid returns the grid for a picture. A result with the same bands keeps alpha. If it also has the same type,
-// it keeps the value of missing samples.
-func NewGrid(code UserCode, in Shape, p Pixel) *Grid {
+// NewGrid is Holes.NewGrid for a job that says nothing about missing pixels.
+func NewGrid(code UserCode, in Shape, p Pixel) *Grid { return Holes{}.NewGrid(code, in, p) }
+
+// NewGrid returns the grid for a picture.
+func (h Holes) NewGrid(code UserCode, in Shape, p Pixel) *Grid {
 	g := &Grid{
-		Code: code, In: in, Out: Shape{in.Width, in.Height, code.Bands * code.Type.Bytes()}, InPixel: p, OutPixel: Pixel{Type: code.Type},
+		Code: code, In: in, Out: Shape{in.Width, in.Height, code.Bands * code.Type.Bytes()}, InPixel: p,
 		Width: min(cmp.Or(code.Block, in.Width), in.Width), Height: min(cmp.Or(code.Block, in.Height), in.Height),
 	}
-	if code.Bands == in.Channels/p.Type.Bytes() {
-		g.OutPixel.Alpha = p.Alpha
-		if code.Type == p.Type {
-			g.OutPixel.Nodata = p.Nodata
-		}
+	g.choosePixel(h)
+	if g.AddsAlpha {
+		g.Out.Channels += code.Type.Bytes()
 	}
 	return g
 }
@@ -71,9 +76,13 @@ func (g *Grid) BlockBytes() int {
 	return (g.Width + 2*g.Code.Halo) * (g.Height + 2*g.Code.Halo) * max(g.In.Channels, g.Out.Channels)
 }
 
-// memory returns the bytes of a row of blocks, of one more block, and of the rows that the next row shares.
+// memory returns the bytes of a row of blocks, of the blocks of a call, and of the rows that the next row shares.
 func (g *Grid) memory() int64 {
-	return int64(g.Across()+1)*int64(g.BlockBytes()) + int64(min(2*g.Code.Halo, g.In.Height)+1)*int64(g.In.RowBytes()) + stepBytes
+	blocks := g.Across() + 1
+	if g.HidesMask || g.AddsAlpha {
+		blocks++
+	}
+	return int64(blocks)*int64(g.BlockBytes()) + int64(min(2*g.Code.Halo, g.In.Height)+1)*int64(g.In.RowBytes()) + stepBytes
 }
 
 // Grid returns the stage's Grid, or nil.

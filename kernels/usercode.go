@@ -1,6 +1,7 @@
 package kernels
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -47,8 +48,10 @@ var gridParams = []Param{
 	{Name: "halo", Label: "Halo", Kind: KindInt, Max: 4096, Usual: Range{0, 64}, Step: 1, unit: "px", Doc: "pixels around each block that the code also sees"},
 	{Name: "args", Label: "Arguments", Kind: KindText, Normalise: normaliseFreeText, optional: true, Doc: "any text for the code; put it in double quotes if it has commas"},
 	{Name: "timeout", Label: "Timeout", Kind: KindText, Text: "0", Normalise: normaliseTimeout, optional: true, Doc: "how long a block may take, such as 90 (seconds) or 5m; 0 is no limit"},
-	{Name: "type", Label: "Type", Kind: KindChoice, Text: "auto", optional: true, Choices: []string{"auto", "uint8", "int8", "uint16", "int16", "uint32", "int32", "float32", "float64"}, Doc: "of the result; with bands, it spares the trial call"},
+	{Name: "type", Label: "Type", Kind: KindChoice, Text: "auto", optional: true, Choices: []string{"auto", "bool", "uint8", "int8", "uint16", "int16", "uint32", "int32", "float32", "float64"}, Doc: "of the result; with bands, it spares the trial call"},
 	{Name: "bands", Label: "Bands", Kind: KindInt, Max: 65535, Usual: Range{0, 4}, Step: 1, optional: true, Doc: "of the result; with 0, a trial call finds them"},
+	{Name: "missing", Label: "Missing pixels", Kind: KindChoice, Text: "auto", optional: true, Choices: []string{"auto", missingKeep, missingFunction}, Doc: "keep keeps them missing, and function lets the code fill them"},
+	{Name: "nodata", Label: "Nodata", Kind: KindText, Normalise: normaliseResultNodata, optional: true, Doc: "the value of the result's missing samples: a number, nan or auto"},
 }
 
 const (
@@ -66,7 +69,10 @@ func checkUserCode(needed, missing string) func(Args) error {
 		if (a.Text("type") == "auto") != (a.Int("bands") == 0) {
 			return errors.New("give both type and bands of the result, or neither")
 		}
-		return nil
+		if a.Int("bands") == 0 {
+			return nil
+		}
+		return userCode("", a).checkNodata()
 	}
 }
 
@@ -156,10 +162,13 @@ type UserCode struct {
 	Block     int // 0 means the whole picture
 	Halo      int
 	Timeout   time.Duration // of a block; 0 means no limit
+	Missing   string        // "auto", "keep" or "function"
+	Nodata    dtype.Nodata  // of the result, or NodataAuto; may be ""
 
 	// Type and Bands are those of the result. Bands is 0 until a trial call has found them.
 	Type  dtype.Type
 	Bands int
+	Bool  bool // its valid samples are 0 and 1
 }
 
 func userCode(op string, a Args) UserCode {
@@ -170,7 +179,10 @@ func userCode(op string, a Args) UserCode {
 	}
 	u.Block, _ = strconv.Atoi(a.Text("block"))
 	u.Timeout, _ = time.ParseDuration(a.Text("timeout"))
-	u.Type, _ = dtype.Parse(a.Text("type"))
+	u.Missing, u.Nodata = a.Text("missing"), dtype.Nodata(a.Text("nodata"))
+	if u.Bool = a.Text("type") == "bool"; !u.Bool {
+		u.Type, _ = dtype.Parse(a.Text("type"))
+	}
 	return u
 }
 
@@ -221,9 +233,11 @@ func RunsCode(args []string) bool {
 }
 
 // WithoutTimeouts returns normalised operations without the time limits of user code, which change no result.
-func WithoutTimeouts(ops []string) []string {
+func WithoutTimeouts(ops []string) []string { return withoutCodeParam(ops, "timeout") }
+
+func withoutCodeParam(ops []string, name string) []string {
 	return withCodeParams(ops, func(key, part string) string {
-		if key == "timeout" {
+		if key == name {
 			return ""
 		}
 		return part
@@ -268,6 +282,20 @@ func (c Chain) Untried() int {
 func (c Call) Returning(t dtype.Type, bands int) Call {
 	c.Args = maps.Clone(c.Args)
 	c.Args["type"], c.Args["bands"] = value{text: t.String()}, value{number: float64(bands)}
+	return c
+}
+
+// ReturningBool returns a call from Returning whose result is bool.
+func (c Call) ReturningBool() Call {
+	c.Args = maps.Clone(c.Args)
+	c.Args["type"] = value{text: "bool"}
+	return c
+}
+
+// ReturningMasked returns a call of python whose result has missing samples.
+func (c Call) ReturningMasked() Call {
+	c.Args = maps.Clone(c.Args)
+	c.Args["nodata"] = value{text: cmp.Or(c.Args.Text("nodata"), NodataAuto)}
 	return c
 }
 

@@ -87,6 +87,19 @@ func (w *Watcher) Findings() Findings {
 	return w.found
 }
 
+// Note adds a notice that holds. w may be nil.
+func (w *Watcher) Note(text string) {
+	if w != nil {
+		w.add(text, supported)
+	}
+}
+
+func (w *Watcher) add(text string, e Evidence) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.found = w.found.With(Findings{text: e})
+}
+
 // Watch makes p report to w. labels says whether the input's file declares its samples to be labels.
 func (w *Watcher) Watch(p *Pipeline, labels bool) {
 	for n := p.final; n != nil; n = n.before {
@@ -115,9 +128,7 @@ func (w *Watcher) looker(c *watch, pixelBytes int) func(rows [][]byte) {
 			}
 			if e := examine(c, row, pixelBytes); e&^known != 0 {
 				known |= e
-				w.mu.Lock()
-				w.found = w.found.With(Findings{c.text: e})
-				w.mu.Unlock()
+				w.add(c.text, e)
 			}
 		}
 	}

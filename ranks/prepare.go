@@ -71,6 +71,9 @@ func (r *Rank) prepare(ctx context.Context, again bool) error {
 	if r.image.Stack != nil {
 		r.chooseSubject(&known.Output, claims, again)
 	}
+	if err := r.describePlane(ctx); err != nil {
+		return err
+	}
 	if resumed {
 		if known.Held, known.Former, err = r.progress(ctx, claims); err != nil {
 			return err

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/recipe"
 	"halorun/internal/regions"
 	"halorun/internal/rowset"
@@ -23,9 +24,10 @@ import (
 
 // subject is what a plan computes.
 type subject struct {
-	picture *recipe.Picture
-	plane   int       // of a stack, or plan.AllPlanes; 0 for a picture
-	turned  time.Time // when it began
+	picture   *recipe.Picture
+	plane     int             // of a stack, or plan.AllPlanes; 0 for a picture
+	turned    time.Time       // when it began
+	described *metadata.Image // nil until describePlane
 }
 
 // planeStages separates the stages of different planes in the ledger.
@@ -121,15 +123,6 @@ func (r *Rank) turnTo(s subject) {
 	r.subject, r.decisions, r.runs, r.measured = s, make([]*stageDecision, len(s.picture.Stages)), nil, false
 	r.turned = time.Now()
 	r.openGrids()
-}
-
-// caller returns the job's Caller for the subject.
-func (r *Rank) caller() recipe.Caller {
-	c := r.job.Caller
-	if s := r.image.Stack; s != nil {
-		c.Page, c.InStack = s.Input.Page(r.plane), true
-	}
-	return c
 }
 
 // nextSubject plans what is left of a stack after one of its planes, and reports whether it did.

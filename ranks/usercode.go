@@ -1,9 +1,15 @@
 package ranks
 
 import (
+	"context"
+	"fmt"
+
+	"halorun/internal/codec/metadata"
 	"halorun/internal/rowset"
 	"halorun/internal/worker/grid"
 	"halorun/kernels"
+	"halorun/ranks/group"
+	"halorun/ranks/plan"
 )
 
 // A stage with python or exec has a kernels.Grid. Its unit of work is a row of blocks, which one rank computes
@@ -17,12 +23,45 @@ import (
 // openGrids prepares this rank for the stages that run code.
 func (r *Rank) openGrids() {
 	grids := make([]*grid.Grid, len(r.picture.Stages))
-	for i, s := range r.picture.Stages {
-		grids[i] = r.caller().NewGrid(r.life, s)
+	for i := range grids {
+		grids[i] = r.newGrid(i)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.grids = grids
+}
+
+// newGrid returns the blocks of a stage of the subject, or nil.
+func (r *Rank) newGrid(stage int) *grid.Grid {
+	c := r.job.Caller
+	if r.described != nil {
+		c.Page, c.Plane = r.image.Stack.Input.Page(r.plane), r.described
+	}
+	return c.NewGrid(r.life, r.picture, stage, &r.tally.watcher)
+}
+
+// describePlane tells the code of all members about the plane that they share. Only the head is sure to read INPUT.
+func (r *Rank) describePlane(ctx context.Context) error {
+	if r.image.Stack == nil || r.plane == plan.AllPlanes || !r.picture.RunsCode() {
+		return nil
+	}
+	var image metadata.Image
+	if r.world.IsHead() {
+		in, err := r.source.Stack().Described(r.plane)
+		if err != nil {
+			return err
+		}
+		image = in.Info().Image
+		in.Close()
+	}
+	if err := group.Broadcast(ctx, r.world, &image); err != nil {
+		return fmt.Errorf("broadcast the plane's description: %w", err)
+	}
+	if r.described == nil {
+		r.described = &image
+		r.openGrids()
+	}
+	return nil
 }
 
 // dropBlocks drops the rows of blocks that the plan does not give to this rank.
@@ -39,7 +78,7 @@ func (r *Rank) dropBlocks() {
 func (r *Rank) closeGrid(stage int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.grids[stage] = r.caller().NewGrid(r.life, r.picture.Stages[stage])
+	r.grids[stage] = r.newGrid(stage)
 }
 
 // rowsAhead returns the progress within the rows of blocks that are being computed. It may be called at any time.

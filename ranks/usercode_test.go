@@ -36,14 +36,14 @@ type mirror struct {
 
 func (m *mirror) Start(context.Context, []kernels.UserCode) error { return nil }
 
-func (m *mirror) Try(context.Context, kernels.UserCode, worker.Block) (dtype.Type, int, error) {
+func (m *mirror) Try(context.Context, kernels.UserCode, worker.Block) (worker.Result, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.trials++
-	return dtype.Uint8, 1, nil
+	return worker.Result{Type: dtype.Uint8, Bands: 1}, nil
 }
 
-func (m *mirror) Call(_ context.Context, code kernels.UserCode, b worker.Block, result []byte) error {
+func (m *mirror) Call(_ context.Context, code kernels.UserCode, b worker.Block, result []byte) (worker.Result, error) {
 	if m.before != nil {
 		m.before(b)
 	}
@@ -60,7 +60,7 @@ func (m *mirror) Call(_ context.Context, code kernels.UserCode, b worker.Block, 
 		m.calls = make(map[string]int)
 	}
 	m.calls[fmt.Sprint(code.Command, b.X, b.Y)]++
-	return nil
+	return worker.Result{}, nil
 }
 
 func (m *mirror) mustCallOnce(t *testing.T) {
@@ -92,7 +92,8 @@ func TestBlocksOfUserCode(t *testing.T) {
 					b.Samples = append(b.Samples, pixels[3*(y*width+x):][:3]...)
 				}
 				result := make([]byte, b.Height*b.Width)
-				must(t, new(mirror).Call(t.Context(), kernels.UserCode{}, b, result))
+				_, err := new(mirror).Call(t.Context(), kernels.UserCode{}, b, result)
+				must(t, err)
 				for y := range b.Height - 2*halo {
 					copy(want[(top+y)*width+left:], result[(y+halo)*b.Width+halo:][:b.Width-2*halo])
 				}

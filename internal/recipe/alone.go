@@ -119,7 +119,7 @@ func (p *Picture) Compute(ctx context.Context, l *Lane, tiles []kernels.Rows) er
 // computeStage passes some tiles of stage i to take.
 func (p *Picture) computeStage(ctx context.Context, l *Lane, i int, read kernels.Reader, tiles []kernels.Rows, take func(y int, rows [][]byte) error) error {
 	stage, done, all := p.Stages[i], RowsOf(p.Stages[:i]), RowsOf(p.Stages)
-	blocks := l.Caller.NewGrid(ctx, stage)
+	blocks := l.Caller.NewGrid(ctx, p, i, l.Watcher)
 	advanced := func() {
 		if l.Progress != nil {
 			l.Progress(float64(done+blocks.Ahead()) / float64(all))

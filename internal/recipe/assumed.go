@@ -12,8 +12,13 @@ import (
 // or else masks. If the rest of the chain takes neither, it is left out.
 func (q Request) assume(chain kernels.Chain, info raster.Info, reading raster.Reading) (p *Picture, err error) {
 	ops := chain.Open()
-	same, masks := slices.Repeat([]Kind{{info.Type, info.Channels}}, len(ops)), slices.Repeat([]Kind{{dtype.Uint8, 1}}, len(ops))
-	for _, q.Ops = range [][]string{WithResults(ops, same), WithResults(ops, masks), WithResults(ops[:chain.Untried()+1], masks)} {
+	alike := kindOf(info)
+	if info.AlphaFromMask {
+		alike.Bands--
+	}
+	same, masks := slices.Repeat([]Kind{alike}, len(ops)), slices.Repeat([]Kind{{Type: dtype.Uint8, Bands: 1}}, len(ops))
+	free := kernels.WithoutNodata(ops) // the assumed types may not hold the values
+	for _, q.Ops = range [][]string{WithResults(free, same), WithResults(free, masks), WithResults(free[:chain.Untried()+1], masks)} {
 		if len(q.Ops) < len(ops) {
 			q.Table = false // its labels may be left out
 		}

@@ -1,6 +1,7 @@
 package recipe
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -25,7 +26,8 @@ type Request struct {
 	Scratch string // the folder for data beyond memory; "" for the host's default
 	Limited bool   // the user has limited the memory
 
-	stacked bool // the picture is a form of a stack
+	stacked bool          // the picture is a form of a stack
+	ofWhole kernels.Holes // those of the job, if the recipe is only for the first part of its chain
 }
 
 // Describe returns the Picture for an input with the given header. An error means that the
@@ -45,6 +47,7 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	full := in
 	full.Width, full.Height = info.FullSize()
 	canvas := q.canvas(info)
+	canvas.Holes = cmp.Or(q.ofWhole, q.holes(info))
 	var adapted kernels.Adaptation
 	build := func(chain kernels.Chain) (stages []kernels.Stage, err error) {
 		chain = chain.Meaning(q.Meant)
@@ -95,7 +98,7 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	if t, ok := kernels.Floated(stages); ok && (!info.Type.Computes() || last.OutPixel.Type == dtype.Float32) {
 		info.Notices = append(info.Notices, fmt.Sprintf("%v samples became float32, which has about 7 digits; only operations such as crop, flip and resize:filter=nearest keep them", t))
 	}
-	if now := last.OutPixel.Nodata; now != info.Nodata && now != "" && !q.Stats {
+	if now := last.OutPixel.Nodata; now != info.Nodata && now != "" && !q.Stats && !codeNamesNodata(stages) {
 		info.Notices = append(info.Notices, nodataNotice(info.Nodata, last.OutPixel))
 	}
 	if limit := q.Read.MaxPixels; limit > 0 && last.Out.Height > int(limit)/last.Out.Width {
@@ -130,6 +133,7 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	p.givesLabels = chain.GivesLabels()
 	_, p.findsObjects = chain.BeforeLabels()
 	p.effect = effectOf(chain, info.Channels < 3)
+	p.describeCode(chain)
 	if reading.Parts {
 		stages[0], p.Columns = stages[0].Narrowed()
 		p.Narrowed = p.Columns.Len() < in.Width
@@ -169,6 +173,9 @@ func copying(s kernels.Stage) kernels.Stage {
 // nodataNotice names the nodata value of a result whose input had another one.
 func nodataNotice(before dtype.Nodata, result kernels.Pixel) string {
 	text := fmt.Sprintf("the result's nodata value is %s instead of %s; ", result.Nodata, before)
+	if before == "" {
+		text = fmt.Sprintf("the result's nodata value is %s; ", result.Nodata)
+	}
 	if other := result.Nodata.Other(result.Type); !math.IsNaN(other) {
 		return text + fmt.Sprintf("valid samples of that value become %s", dtype.NodataOf(other))
 	}

@@ -33,6 +33,7 @@ type Picture struct {
 	moves        bool               // all samples of the result are samples of the input
 	picks        bool               // see kernels.Chain.Picks
 	effect       metadata.Effect
+	sights       []sight     // of each call of python and exec
 	table        *labelPlace // nil unless the job has a table
 	findsObjects bool        // the chain has components
 	givesLabels  bool        // see kernels.Chain.GivesLabels
@@ -55,6 +56,8 @@ func (p *Picture) Carry(info raster.Info) (notices []string) {
 			info.Image.Kind = metadata.Labels
 		}
 	}
+	// A mask has only whole pixels, and says nothing of a value.
+	info.Tagged = info.Tagged || codeNamesNodata(p.Stages) || p.RunsCode() && p.Output.Channels > 1 && p.Output.Nodata != info.Nodata
 	notices = p.Output.Carry(info, p.place, !p.moves)
 	if p.mapNotices != nil && isMap(info) {
 		notices = append(notices, p.mapNotices...)
@@ -105,7 +108,7 @@ func (p *Picture) StageOps() [][]string {
 			chain = chain.OnNeeded()
 		}
 		if err == nil {
-			chain, _, err = chain.On(kernels.Canvas{Colours: bands, KeepsGrey: p.Canvas.KeepsGrey})
+			chain, _, err = chain.On(kernels.Canvas{Colours: bands, KeepsGrey: p.Canvas.KeepsGrey, Holes: p.Canvas.Holes})
 		}
 		if err != nil {
 			panic(err) // p.Ops are normalised

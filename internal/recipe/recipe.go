@@ -84,7 +84,7 @@ func (r Recipe) KeepsAll() bool {
 	if r.KeepAll != "" {
 		return r.KeepAll == "true"
 	}
-	return r.namesAxes() || r.Read.Series > 0
+	return r.namesAxes() || r.Read.Series > 0 || kernels.NamesMissing(r.Ops)
 }
 
 // heeds reports whether the input's missing samples and alpha count, unless settings say otherwise. Outputs that
@@ -159,6 +159,8 @@ func (r Recipe) Reading() raster.Options {
 	chain, _ := kernels.Parse(r.Ops) // Describe reports the error
 	o.Picks = chain.KeepsIndexes() || o.Classes
 	o.Apart = o.Apart && chain.UserCode() == nil // the stages, and so the checkpoints, must suit any number of ranks
+	// Code that may fill holes must see them.
+	o.UnderMask = o.KeepsAll && kernels.RunsCode(r.Ops[:min(1, len(r.Ops))]) && len(chain) > 0 && !chain.UserCode()[0].MayFill()
 	first, err := kernels.Parse(r.Ops[:min(1, len(r.Ops))])
 	if err != nil || len(first) == 0 {
 		return o // Describe reports the error

@@ -96,7 +96,8 @@ type Feed struct {
 	skipped [][]byte
 }
 
-// Compute computes tiles that make up Computed(r), without other ranks. It sets Input and Caller.Page of the lane.
+// Compute computes tiles that make up Computed(r), without other ranks. It sets Input, Caller.Page and
+// Caller.Plane of the lane.
 func (s *Stack) Compute(ctx context.Context, l *Lane, f *Feed, r regions.Region, tiles []kernels.Rows) error {
 	finished := s.openPageFile(ctx, r.Plane)
 	f.Copied = finished != nil
@@ -104,14 +105,14 @@ func (s *Stack) Compute(ctx context.Context, l *Lane, f *Feed, r regions.Region,
 		return s.copyPageFile(ctx, l, f, r, tiles, finished)
 	}
 	p := s.Plane(r.Plane).InOrder()
-	l.Caller.Page, l.Caller.InStack = s.Input.Page(r.Plane), true
-	if l.Table != nil { // the table has the plane's own scale and place
+	if l.Table != nil || p.RunsCode() { // they get the plane's own scale and place
 		described, err := f.Planes.Described(r.Plane)
 		if err != nil {
 			return err
 		}
 		own := *p
-		p, own.Input.Meta = &own, described.Info().Meta
+		own.Input.Meta, own.Input.Image = described.Info().Meta, described.Info().Image
+		p, l.Caller.Page, l.Caller.Plane = &own, s.Input.Page(r.Plane), &own.Input.Image
 		described.Close()
 	}
 	if f.Tall != nil {

@@ -29,6 +29,38 @@ type Trial struct {
 type Kind struct {
 	Type  dtype.Type `json:"type"`
 	Bands int        `json:"bands"`
+	// These are only for results, and as in worker.Result. Bool is set only if the code gets a nodata value.
+	Bool   bool `json:"bool,omitempty"`
+	Masked bool `json:"masked,omitempty"`
+}
+
+// String is a part of the keys of checkpoints.
+func (k Kind) String() string {
+	if k.Bool || k.Masked {
+		return fmt.Sprintf("{%v %d %t %t}", k.Type, k.Bands, k.Bool, k.Masked)
+	}
+	return fmt.Sprintf("{%v %d}", k.Type, k.Bands)
+}
+
+func kindReturned(r worker.Result, b worker.Block) Kind {
+	return Kind{r.Type, r.Bands, r.Bool && b.Nodata != "", r.Masked}
+}
+
+// marksAs reports whether a trial call with this result would have given the code the same nodata value.
+func (k Kind) marksAs(code kernels.UserCode) bool {
+	return code.NamesNodata() || k.Bool == code.Bool && k.Masked == (code.Nodata == kernels.NodataAuto)
+}
+
+// in returns a call of python or exec that has this result.
+func (k Kind) in(call kernels.Call) kernels.Call {
+	call = call.Returning(k.Type, k.Bands)
+	if k.Bool {
+		call = call.ReturningBool()
+	}
+	if k.Masked {
+		call = call.ReturningMasked()
+	}
+	return call
 }
 
 // UsageError says that the job's options do not suit what a trial call has found.
@@ -45,7 +77,7 @@ func WithResults(ops []string, results []Kind) []string {
 			continue
 		}
 		if one, _ := kernels.Parse(ops[i : i+1]); one.Untried() == 0 { // Describe reports the error
-			ops[i], results = one[0].Returning(results[0].Type, results[0].Bands).Open(), results[1:]
+			ops[i], results = results[0].in(one[0]).Open(), results[1:]
 		}
 	}
 	return ops
@@ -56,17 +88,17 @@ func (c Caller) Try(ctx context.Context, r Recipe, in *raster.Reader) ([]Kind, e
 	return r.TryAll(ctx, in, c.TryBlock)
 }
 
-func (c Caller) TryBlock(ctx context.Context, t Trial) (found Kind, err error) {
+func (c Caller) TryBlock(ctx context.Context, t Trial) (Kind, error) {
 	t.Block.Name, t.Block.Page = c.Name, cmp.Or(t.Block.Page, c.Page)
-	found.Type, found.Bands, err = c.Workers.Try(ctx, t.Code, t.Block)
+	returned, err := c.Workers.Try(ctx, t.Code, t.Block)
 	if e, ok := errors.AsType[*worker.Error](err); ok && !slices.ContainsFunc(t.Block.Samples, func(b byte) bool { return b != 0 }) {
 		line, _, _ := strings.Cut(e.Text, "\n")
 		e.Text = line + " (the trial call got only zeros; type= and bands= spare it)" + e.Text[len(line):]
 	}
-	return found, err
+	return kindReturned(returned, t.Block), err
 }
 
-func kindOf(in raster.Info) Kind { return Kind{in.Type, in.Channels} }
+func kindOf(in raster.Info) Kind { return Kind{Type: in.Type, Bands: in.Channels} }
 
 // kindsOf returns the different kinds of a stack's planes.
 func kindsOf(s *raster.StackInfo) (kinds []Kind) {
@@ -82,18 +114,18 @@ func kindsOf(s *raster.StackInfo) (kinds []Kind) {
 func (r Recipe) TryAll(ctx context.Context, in *raster.Reader, try func(context.Context, Trial) (Kind, error)) (all []Kind, err error) {
 	stack := in.Stack()
 	if stack == nil {
-		return tryPlane(ctx, r.Ops, in, try)
+		return r.tryPlane(ctx, r.Ops, in, try)
 	}
 	for _, kind := range kindsOf(stack.StackInfo) {
 		plane, ops := stack.Forms[slices.IndexFunc(stack.Forms, func(f raster.Form) bool { return kindOf(f.Info) == kind })].Plane, r.Ops
 		if r.Crops != nil {
 			ops = withCrops(ops, r.Crops[plane])
 		}
-		first, err := stack.Plane(plane)
+		first, err := stack.Described(plane)
 		if err != nil {
 			return nil, err
 		}
-		results, err := tryPlane(ctx, ops, first, func(ctx context.Context, t Trial) (Kind, error) {
+		results, err := r.tryPlane(ctx, ops, first, func(ctx context.Context, t Trial) (Kind, error) {
 			t.Block.Page = stack.Page(plane)
 			return try(ctx, t)
 		})
@@ -106,14 +138,14 @@ func (r Recipe) TryAll(ctx context.Context, in *raster.Reader, try func(context.
 	return all, nil
 }
 
-func tryPlane(ctx context.Context, ops []string, in *raster.Reader, try func(context.Context, Trial) (Kind, error)) (results []Kind, err error) {
+func (r Recipe) tryPlane(ctx context.Context, ops []string, in *raster.Reader, try func(context.Context, Trial) (Kind, error)) (results []Kind, err error) {
 	chain, _ := kernels.Parse(ops) // Describe reports the error
 	for i := range chain {
 		if chain[i:].Untried() != 0 {
 			continue
 		}
 		code := chain[i:].UserCode()[0]
-		block, err := trialBlock(ctx, WithResults(ops[:i], results), code, in)
+		block, err := r.trialBlock(ctx, WithResults(ops[:i], results), code, in)
 		if err != nil {
 			return nil, err
 		}
@@ -128,25 +160,26 @@ func tryPlane(ctx context.Context, ops []string, in *raster.Reader, try func(con
 
 // trialBlock returns the first block after the given operations. If they need the whole picture or run code,
 // its samples are 0.
-func trialBlock(ctx context.Context, ops []string, code kernels.UserCode, in *raster.Reader) (worker.Block, error) {
-	p, err := describePart(ops, nil, in)
+func (r Recipe) trialBlock(ctx context.Context, ops []string, code kernels.UserCode, in *raster.Reader) (worker.Block, error) {
+	holes := r.holes(in.Info())
+	p, err := describePart(ops, nil, holes, in)
 	if err != nil {
 		return worker.Block{}, &UsageError{err}
 	}
 	last := p.Stages[len(p.Stages)-1]
-	g := kernels.NewGrid(code, last.Out, last.OutPixel)
+	g, seen := holes.NewGrid(code, last.Out, last.OutPixel), sight{p.place, p.effect, last.OutPixel.Bands(last.Out)}
 	corner := kernels.Shape{Width: min(g.Width+code.Halo, g.In.Width), Height: min(g.Height+code.Halo, g.In.Height), Channels: g.In.Channels}
 	rows := rowbuf.New(corner.Height, corner.RowBytes())
 	if len(p.Stages) == 1 && !p.RunsCode() {
-		if p, err = describePart(append(slices.Clip(ops), fmt.Sprintf("crop:width=%d,height=%d", corner.Width, corner.Height)), nil, in); err == nil {
+		if p, err = describePart(append(slices.Clip(ops), fmt.Sprintf("crop:width=%d,height=%d", corner.Width, corner.Height)), nil, holes, in); err == nil {
 			err = p.Alone(ctx, in, func(y int, part [][]byte) error { return copyRows(rows[y:], part) }, nil)
 		}
 		if err != nil {
 			return worker.Block{}, err
 		}
 	}
-	block, err := grid.First(ctx, kernels.NewGrid(code, corner, g.InPixel), func(y int, dst [][]byte) error { return copyRows(dst, rows[y:]) })
-	block.PictureWidth, block.PictureHeight = g.In.Width, g.In.Height
+	block, err := grid.First(ctx, holes.NewGrid(code, corner, g.InPixel), func(y int, dst [][]byte) error { return copyRows(dst, rows[y:]) })
+	block.PictureWidth, block.PictureHeight, block.Image = g.In.Width, g.In.Height, seen.of(in.Info().Image)
 	return block, err
 }
 

@@ -18,7 +18,7 @@ func (r *Recipe) Trim(ctx context.Context, in *raster.Reader) (notices []string,
 		if kernels.NewRemains(op) == nil {
 			continue
 		}
-		before, err := describePart(r.Ops[:i], crops, in)
+		before, err := describePart(r.Ops[:i], crops, kernels.Holes{}, in)
 		if err != nil {
 			return nil, err
 		}
@@ -87,11 +87,11 @@ func withCrops(ops, crops []string) []string {
 }
 
 // describePart describes the result of the first operations of a chain. crops are those of each plane, or nil.
-func describePart(ops []string, crops [][]string, in *raster.Reader) (*Picture, error) {
+func describePart(ops []string, crops [][]string, holes kernels.Holes, in *raster.Reader) (*Picture, error) {
 	// TIFF holds all samples. Without metadata, added colours are those of sRGB.
 	r := Recipe{Ops: ops, Format: "tiff", Read: raster.Options{Strip: true}, Crops: crops}
 	if in.Stack() == nil && crops != nil {
 		r.Ops = withCrops(ops, crops[0])
 	}
-	return Request{Recipe: r}.Describe(in.Info(), in.Reading())
+	return Request{Recipe: r, ofWhole: holes}.Describe(in.Info(), in.Reading())
 }

@@ -1,12 +1,14 @@
 package recipe
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/machine"
 	"halorun/internal/raster"
 	"halorun/internal/raster/cascade"
@@ -14,7 +16,6 @@ import (
 	"halorun/internal/worker"
 	"halorun/internal/worker/grid"
 	"halorun/kernels"
-	"halorun/kernels/dtype"
 )
 
 // Caller is what a picture needs to run the operations python and exec.
@@ -22,13 +23,16 @@ type Caller struct {
 	Workers Workers `json:"-"`              // of this process
 	Name    string  `json:"name,omitempty"` // as in worker.Info, like Page
 	Page    int     `json:"page,omitempty"`
-	InStack bool    `json:"-"` // the page is a plane of a stack
+	// Plane is nil unless the page is a plane of a stack, which it then describes.
+	Plane *metadata.Image `json:"-"`
+	// Borrowed says that the trial calls were those of another picture.
+	Borrowed bool `json:"borrowed,omitempty"`
 }
 
 // blame adds the page of a stack to an error of the code. One type for all planes is a demand on INPUT.
 func (c Caller) blame(err error) error {
 	e, ok := errors.AsType[*worker.Error](err)
-	if !ok || !c.InStack {
+	if !ok || c.Plane == nil {
 		return err
 	}
 	e.Text = fmt.Sprintf("page %d: %s", c.Page, e.Text)
@@ -42,19 +46,26 @@ func (c Caller) blame(err error) error {
 // Workers is a *worker.Pool, except in tests.
 type Workers interface {
 	Start(context.Context, []kernels.UserCode) error
-	Try(context.Context, kernels.UserCode, worker.Block) (dtype.Type, int, error)
-	Call(ctx context.Context, code kernels.UserCode, b worker.Block, result []byte) error
+	Try(context.Context, kernels.UserCode, worker.Block) (worker.Result, error)
+	Call(ctx context.Context, code kernels.UserCode, b worker.Block, result []byte) (worker.Result, error)
 }
 
-// NewGrid returns the blocks of a stage, or nil if it runs no code.
-func (c Caller) NewGrid(life context.Context, s kernels.Stage) *grid.Grid {
-	if s.Grid() == nil {
+// NewGrid returns the blocks of a stage of p, or nil if it runs no code. Their notices go to w, which may be nil.
+func (c Caller) NewGrid(life context.Context, p *Picture, stage int, w *kernels.Watcher) *grid.Grid {
+	op := p.Stages[stage].Grid()
+	if op == nil {
 		return nil
 	}
-	return grid.New(life, s.Grid(), func(ctx context.Context, code kernels.UserCode, b worker.Block, result []byte) error {
-		b.Name, b.Page = c.Name, c.Page
-		return c.blame(c.Workers.Call(ctx, code, b, result))
-	})
+	earlier := slices.DeleteFunc(slices.Clone(p.Stages[:stage]), func(s kernels.Stage) bool { return s.Grid() == nil })
+	image := p.sights[len(earlier)].of(*cmp.Or(c.Plane, &p.Input.Image))
+	return grid.New(life, op, func(ctx context.Context, code kernels.UserCode, b worker.Block, result []byte) (worker.Result, error) {
+		b.Name, b.Page, b.Image = c.Name, c.Page, image
+		returned, err := c.Workers.Call(ctx, code, b, result)
+		if err == nil && c.Borrowed && b.X == 0 && b.Y == 0 && !kindReturned(returned, b).marksAs(code) {
+			return returned, &worker.Error{Text: code.Op + " returned another kind of array than for an earlier picture", Differs: true}
+		}
+		return returned, c.blame(err)
+	}, w.Note)
 }
 
 // NewPipeline is kernels.NewPipeline for a stage that may have blocks. It calls advanced after each of them.

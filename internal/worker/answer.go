@@ -97,15 +97,30 @@ type answer struct {
 	trial  bool
 	result []byte
 
-	// These describe the result that has arrived.
-	sampleType dtype.Type
-	bands      int
-	differs    bool // as in Error
+	Result       // that has arrived
+	differs bool // as in Error
+}
+
+// maskType is the type of the array with Result.Mask, which the interpreter sends before a masked array.
+const maskType = "|V1"
+
+// readMask reads the mask if one comes, and then the header of the result.
+func (a *answer) readMask(r io.Reader) (*npy.Header, error) {
+	a.Result = Result{}
+	h, err := readHeader(r)
+	if err != nil || a.code.Op != "python" || h.Descr != maskType || len(h.Shape) != 1 {
+		return h, err
+	}
+	a.Masked, a.Mask = true, make([]byte, h.Shape[0])
+	if _, err := io.ReadFull(r, a.Mask); err != nil {
+		return nil, err
+	}
+	return readHeader(r)
 }
 
 // read reads the result. scratch is memory that it may use and replace.
 func (a *answer) read(r io.Reader, scratch *[]byte) error {
-	h, err := readHeader(r)
+	h, err := a.readMask(r)
 	if err != nil {
 		return err
 	}
@@ -127,7 +142,7 @@ func (a *answer) read(r io.Reader, scratch *[]byte) error {
 	}
 	// The plain case is read straight into the result.
 	samples := a.result
-	if size != a.sampleType.Bytes() || h.Fortran {
+	if size != a.Type.Bytes() || h.Fortran {
 		*scratch = slices.Grow((*scratch)[:0], int(total))
 		samples = (*scratch)[:int(total)]
 	}
@@ -139,7 +154,7 @@ func (a *answer) read(r io.Reader, scratch *[]byte) error {
 	}
 	if h.Fortran {
 		rows := a.result
-		if size != a.sampleType.Bytes() {
+		if size != a.Type.Bytes() {
 			rows = make([]byte, len(samples))
 		}
 		transpose(rows, samples, a.block.Height, a.block.Width, size)
@@ -161,17 +176,17 @@ func (a *answer) check(h *npy.Header, name string) string {
 	if len(s) < 2 || len(s) > 3 || s[0] != b.Height || s[1] != b.Width {
 		return fmt.Sprintf("returned shape %s instead of (%d, %d) or (%[2]d, %[3]d, bands)%s", npy.ShapeText(s), b.Height, b.Width, a.hint(s))
 	}
-	a.sampleType, a.bands = t, append(slices.Clip(s), 1)[2]
+	a.Type, a.Bands, a.Bool = t, append(slices.Clip(s), 1)[2], name == "bool"
 	switch {
-	case a.bands < 1 || a.bands > maxBands:
+	case a.Bands < 1 || a.Bands > maxBands:
 		return fmt.Sprintf("returned shape %s; a result has 1 to %d bands", npy.ShapeText(s), maxBands)
-	case !a.trial && (t != a.code.Type || a.bands != a.code.Bands):
+	case !a.trial && (t != a.code.Type || a.Bands != a.code.Bands):
 		a.differs = true
 		if name != t.String() {
 			name += " (stored as " + t.String() + ")"
 		}
 		return fmt.Sprintf("returned %s with bands=%d instead of %s with bands=%d; every block must have the type and the bands "+
-			"of the trial call, or those of type= and bands=", name, a.bands, a.code.Type, a.code.Bands)
+			"of the trial call, or those of type= and bands=", name, a.Bands, a.code.Type, a.code.Bands)
 	}
 	return ""
 }

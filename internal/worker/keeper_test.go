@@ -20,7 +20,8 @@ const rankVariable = "HALORUN_TEST_RANK_COMMAND"
 
 func TestMain(m *testing.M) {
 	if line := os.Getenv(rankVariable); line != "" {
-		fmt.Println(NewPool(Config{}, Place{}).Call(context.Background(), command(line), randomBlock(1, 1, 1, dtype.Uint8), []byte{0}))
+		_, err := NewPool(Config{}, Place{}).Call(context.Background(), command(line), randomBlock(1, 1, 1, dtype.Uint8), []byte{0})
+		fmt.Println(err)
 		return
 	}
 	m.Run()
@@ -44,7 +45,10 @@ func TestNoOrphans(t *testing.T) {
 					stop = p.Close
 				}
 				failed := make(chan error, 1)
-				go func() { failed <- p.Call(ctx, command(line), randomBlock(1, 1, 1, dtype.Uint8), []byte{0}) }()
+				go func() {
+					_, err := p.Call(ctx, command(line), randomBlock(1, 1, 1, dtype.Uint8), []byte{0})
+					failed <- err
+				}()
 				defer func() {
 					if err := <-failed; !errors.Is(err, context.Canceled) {
 						t.Errorf("the call returned %v", err)

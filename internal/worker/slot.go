@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"os"
 	"os/exec"
 	"time"
@@ -55,7 +54,6 @@ type request struct {
 	Function function       `json:"function"`
 	Source   []byte         `json:"source,omitempty"`
 	Info     map[string]any `json:"info,omitempty"`
-	Fill     any            `json:"fill"` // for masked samples
 }
 
 // crash is the end of a process that has not answered. Repeating the block may help.
@@ -147,30 +145,6 @@ func (s *slot) load(ctx context.Context, code kernels.UserCode) error {
 	return err
 }
 
-// info returns what the code learns about its block.
-func (a *answer) info() map[string]any {
-	b := a.block
-	return map[string]any{
-		"x": b.X, "y": b.Y, "halo": a.code.Halo, "width": b.PictureWidth, "height": b.PictureHeight,
-		"name": b.Name, "page": b.Page, "args": a.code.Args, "nodata": number(b.Nodata.Value()), "trial": a.trial,
-	}
-}
-
-// number returns a value for JSON: nil unless ok, and a string unless it is finite.
-func number(v float64, ok bool) any {
-	switch {
-	case !ok:
-		return nil
-	case math.IsNaN(v):
-		return "nan"
-	case math.IsInf(v, 1):
-		return "inf"
-	case math.IsInf(v, -1):
-		return "-inf"
-	}
-	return v
-}
-
 func (s *slot) writeInfo(a *answer) error {
 	text, _ := json.Marshal(a.info())
 	text = append(text, '\n')
@@ -185,7 +159,7 @@ func (s *slot) attempt(ctx context.Context, a *answer) error {
 	}
 	var header []byte
 	if a.code.Op == "python" {
-		header, _ = json.Marshal(request{Function: functionOf(a.code), Info: a.info(), Fill: number(a.block.Nodata.For(a.code.Type).Value())})
+		header, _ = json.Marshal(request{Function: functionOf(a.code), Info: a.info()})
 		header = append(header, '\n')
 	} else if err := s.writeInfo(a); err != nil {
 		return err

@@ -105,31 +105,32 @@ type Block struct {
 	Info
 }
 
-// Info is what the code learns about a block.
-type Info struct {
-	X, Y                        int // of its first pixel within the halo
-	PictureWidth, PictureHeight int
-	Name                        string // of INPUT, without its folder
-	Page                        int    // from 1; 0 if none was chosen
-	Nodata                      dtype.Nodata
+// Result describes what the code has returned for a block.
+type Result struct {
+	Type   dtype.Type
+	Bands  int
+	Bool   bool // before it became uint8
+	Masked bool // it is a masked array
+	// Mask has a bit for each sample, from the lowest bit of a byte on. It is empty if no sample is masked.
+	Mask []byte
 }
 
 // Call computes a block into result, which has its height and width, and the code's Type and Bands. Its error is
 // an *Error or a *StartError, unless ctx has ended. That kills the process; a later call starts another.
-func (p *Pool) Call(ctx context.Context, code kernels.UserCode, b Block, result []byte) error {
+func (p *Pool) Call(ctx context.Context, code kernels.UserCode, b Block, result []byte) (Result, error) {
 	if want := b.Height * b.Width * code.Bands * code.Type.Bytes(); len(result) != want {
-		return fmt.Errorf("internal error: the result of a block has %d bytes instead of %d", len(result), want)
+		return Result{}, fmt.Errorf("internal error: the result of a block has %d bytes instead of %d", len(result), want)
 	}
-	return p.compute(ctx, &answer{code: code, block: b, result: result})
+	a := &answer{code: code, block: b, result: result}
+	err := p.compute(ctx, a)
+	return a.Result, err
 }
 
-// Try is Call for code whose result is unknown. It returns the type and the bands of the result.
-func (p *Pool) Try(ctx context.Context, code kernels.UserCode, b Block) (dtype.Type, int, error) {
+// Try is Call for code whose result is unknown.
+func (p *Pool) Try(ctx context.Context, code kernels.UserCode, b Block) (Result, error) {
 	a := &answer{code: code, block: b, trial: true}
-	if err := p.compute(ctx, a); err != nil {
-		return 0, 0, err
-	}
-	return a.sampleType, a.bands, nil
+	err := p.compute(ctx, a)
+	return a.Result, err
 }
 
 // compute repeats a block until the process answers, or the attempts are used up.

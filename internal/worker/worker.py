@@ -2,7 +2,8 @@
 
 Each request is a line of JSON. One without "info" loads a function, and its answer is a string that is
 empty after success. Any other is followed by a .npy array, and its answer is an array or a string.
-Strings with JSON for an Environment (environment.go) may precede any answer.
+Strings with JSON for an Environment (environment.go) may precede any answer. The bits of a masked
+array's mask come right before its data.
 """
 
 from __future__ import annotations
@@ -107,7 +108,10 @@ class Streams:
         self.write_header(f"|S{len(data)}", ())
         self.write(data)
 
-    def write_array(self, array: Any) -> None:
+    def write_array(self, array: Any, mask: bytes | None) -> None:
+        if mask is not None:
+            self.write_header("|V1", (len(mask),))
+            self.write(mask)
         self.write_header(array.dtype.str, array.shape)
         # The pipe refers to this memory until Halorun has read it, which is before the next request.
         self.sent = array
@@ -291,19 +295,33 @@ def find_function(module: ModuleType, name: str) -> Callable[[Any, Info], Any]:
     return lambda block, _: function(block)
 
 
-def as_array(result: Any, fill: float | str | None) -> Any:
+def as_array(result: Any) -> tuple[Any, bytes | None]:
+    """Returns the samples, and the mask if the result is a masked array."""
     import numpy
 
     if result is None:
         raise Refusal("returned None instead of an array; end the function with a return statement")
     if isinstance(result, (tuple, dict)):
         raise Refusal(f"returned a {type(result).__name__} of {len(result)} items instead of an array; return one item")
-    if fill is not None and hasattr(result, "mask") and numpy.ma.is_masked(result) and result.dtype.kind in "iuf":
-        result = numpy.where(result.mask, numpy.array(float(fill)).astype(result.dtype), result.data)
     array = numpy.asarray(result, order="C")
     if array.dtype.kind not in "biufc":
         raise Refusal(f"returned {type(result).__name__} of type {array.dtype} instead of an array of numbers")
-    return array
+    if not hasattr(result, "mask") or not isinstance(result, numpy.ma.MaskedArray):
+        return array, None
+    if not result.mask.any():
+        return array, b""
+    if array.dtype.kind in "iu" and array.itemsize == 8:  # masked samples need not fit into 32 bits
+        array = numpy.asarray(result.filled(0), order="C")
+    return array, numpy.packbits(result.mask, axis=None, bitorder="little").tobytes()
+
+
+def as_info(values: dict[str, Any]) -> Info:
+    """Makes the numbers floats that JSON has written as integers or texts."""
+    if values["nodata"] is not None:
+        values["nodata"] = float(values["nodata"])
+    for name in ("transform", "pixel_size", "scale", "offset"):
+        values[name] = values[name] and [float(number) for number in values[name]]
+    return Info(values)
 
 
 def explain(error: BaseException) -> str:
@@ -329,7 +347,7 @@ def serve(streams: Streams) -> None:
     environment = Environment()
     line, pid = streams.line, os.getpid()
     while line.endswith(b"\n"):
-        streams.sent = block = result = None
+        streams.sent = block = result = mask = None
         request = json.loads(line)
         path, digest, name = (request["function"][key] for key in ("path", "sum", "name"))
         info = request.get("info")
@@ -338,9 +356,7 @@ def serve(streams: Streams) -> None:
         text = ""
         try:
             if info:
-                if info["nodata"] is not None:
-                    info["nodata"] = float(info["nodata"])
-                result = as_array(functions[path, digest, name](block, Info(info)), request["fill"])
+                result, mask = as_array(functions[path, digest, name](block, as_info(info)))
             else:
                 __import__("numpy")  # before the file's folder can hide it
                 if (path, digest) not in modules:
@@ -358,7 +374,7 @@ def serve(streams: Streams) -> None:
         if result is None:
             streams.write_text(text)
         else:
-            streams.write_array(result)
+            streams.write_array(result, mask)
         line = streams.input.readline()
 
 

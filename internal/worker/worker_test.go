@@ -58,7 +58,8 @@ func randomBlock(height, width, bands int, t dtype.Type) Block {
 
 func call(t testing.TB, p *Pool, code kernels.UserCode, b Block) ([]byte, error) {
 	result := make([]byte, b.Height*b.Width*code.Bands*code.Type.Bytes())
-	return result, p.Call(t.Context(), code, b, result)
+	_, err := p.Call(t.Context(), code, b, result)
+	return result, err
 }
 
 const identity = "def same(block):\n    return block\n"
@@ -73,8 +74,8 @@ func TestIdentity(t *testing.T) {
 		for _, sample := range []dtype.Type{dtype.Uint8, dtype.Int8, dtype.Uint16, dtype.Int16, dtype.Uint32, dtype.Int32, dtype.Float32, dtype.Float64} {
 			for _, s := range [][3]int{{1, 1, 1}, {1, 7, 5}, {301, 299, 3}} {
 				b := randomBlock(s[0], s[1], s[2], sample)
-				var err error
-				if code.Type, code.Bands, err = p.Try(t.Context(), code, b); err != nil || code.Type != sample || code.Bands != b.Bands {
+				found, err := p.Try(t.Context(), code, b)
+				if code.Type, code.Bands = found.Type, found.Bands; err != nil || code.Type != sample || code.Bands != b.Bands {
 					t.Fatalf("%s, %v %v: the trial found %v, %d bands, %v", code.Op, s, sample, code.Type, code.Bands, err)
 				}
 				if got, err := call(t, p, code, b); err != nil || !bytes.Equal(got, b.Samples) {
@@ -141,7 +142,7 @@ if __name__ == "__main__":
 		{"b > 4", dtype.Uint8, 1}, {"-b.astype('i8')", dtype.Int32, -5}, {"b.astype('>u8')", dtype.Uint32, 5},
 		{"(b / -4).astype('f2')", dtype.Float32, -1.25}, {"(b * 2.0**-24).astype('f2')", dtype.Float32, 5 * 0x1p-24},
 		{"b.astype('>i2')[..., None]", dtype.Int16, 5}, {"b[::-1, ::-1]", dtype.Uint8, 6}, {"b.tolist()", dtype.Int32, 5},
-		{"np.ma.masked_equal(b, 5)", dtype.Uint8, 99}, {"np.add(b, 1, out=b)", dtype.Uint8, 6},
+		{"np.add(b, 1, out=b)", dtype.Uint8, 6},
 		{"np.full(b.shape, info.x + info['y'] + len(info.name) + info.nodata)", dtype.Float64, 1024 + 2048 + 5 + 99},
 		{"b * 0 + int(os.environ['HALORUN_LOCAL_RANK'])", dtype.Uint8, 1},
 	} {
@@ -246,7 +247,7 @@ func BenchmarkIdentity(b *testing.B) {
 				result, err := call(b, p, code, block)
 				b.SetBytes(int64(len(result)))
 				for b.Loop() && err == nil {
-					err = p.Call(b.Context(), code, block, result)
+					_, err = p.Call(b.Context(), code, block, result)
 				}
 				p.Close()
 				if err != nil {

@@ -13,7 +13,6 @@ import (
 	"halorun/internal/secret"
 	"halorun/internal/worker"
 	"halorun/kernels"
-	"halorun/kernels/dtype"
 	"halorun/launcher/client"
 	"halorun/launcher/control"
 )
@@ -41,7 +40,7 @@ type call struct {
 
 // outcome is how a call has ended on the other rank. The samples of its result follow it.
 type outcome struct {
-	Kind   recipe.Kind   // after a trial
+	Result worker.Result
 	Failed bool          // with or without an Error
 	Error  *worker.Error // nil if the code could not be started
 	host   string        // "" if no rank was there to try it
@@ -72,26 +71,23 @@ func (r *retrying) Start(ctx context.Context, code []kernels.UserCode) error {
 	return err
 }
 
-func (r *retrying) Try(ctx context.Context, code kernels.UserCode, b worker.Block) (dtype.Type, int, error) {
-	found, err := r.compute(ctx, call{code, b, true}, nil)
-	return found.Type, found.Bands, err
+func (r *retrying) Try(ctx context.Context, code kernels.UserCode, b worker.Block) (worker.Result, error) {
+	return r.compute(ctx, call{code, b, true}, nil)
 }
 
-func (r *retrying) Call(ctx context.Context, code kernels.UserCode, b worker.Block, result []byte) error {
-	_, err := r.compute(ctx, call{code, b, false}, result)
-	return err
+func (r *retrying) Call(ctx context.Context, code kernels.UserCode, b worker.Block, result []byte) (worker.Result, error) {
+	return r.compute(ctx, call{code, b, false}, result)
 }
 
 // here makes a call on this rank.
-func (r *retrying) here(ctx context.Context, c call, result []byte) (found recipe.Kind, err error) {
-	if !c.Trial {
-		return found, r.Workers.Call(ctx, c.Code, c.Block, result)
+func (r *retrying) here(ctx context.Context, c call, result []byte) (worker.Result, error) {
+	if c.Trial {
+		return r.Workers.Try(ctx, c.Code, c.Block)
 	}
-	found.Type, found.Bands, err = r.Workers.Try(ctx, c.Code, c.Block)
-	return found, err
+	return r.Workers.Call(ctx, c.Code, c.Block, result)
 }
 
-func (r *retrying) compute(ctx context.Context, c call, result []byte) (recipe.Kind, error) {
+func (r *retrying) compute(ctx context.Context, c call, result []byte) (worker.Result, error) {
 	found, err := r.here(ctx, c, result)
 	failure, failed := errors.AsType[*worker.Error](err)
 	switch {
@@ -126,9 +122,9 @@ func (r *retrying) countFailure() int {
 }
 
 // retry has another rank make a call that has ended with failure here.
-func (r *retrying) retry(ctx context.Context, c call, result []byte, failure error) (recipe.Kind, error) {
+func (r *retrying) retry(ctx context.Context, c call, result []byte, failure error) (worker.Result, error) {
 	if r.turn.Acquire(ctx, 1) != nil {
-		return recipe.Kind{}, context.Cause(ctx)
+		return worker.Result{}, context.Cause(ctx)
 	}
 	defer r.turn.Release(1)
 	select {
@@ -146,17 +142,17 @@ func (r *retrying) retry(ctx context.Context, c call, result []byte, failure err
 	_ = r.self.Retried(control.Retried{Succeeded: !o.Failed, Failure: secret.Hide(told), Successes: successes}) // as above
 	switch {
 	case ctx.Err() != nil:
-		return o.Kind, context.Cause(ctx)
+		return o.Result, context.Cause(ctx)
 	case !o.Failed:
 		r.blamed = true
-		return o.Kind, nil
+		return o.Result, nil
 	case o.Error != nil && (o.Error.Differs || r.blamed):
-		return o.Kind, o.Error // this host's error would hide the real one
+		return o.Result, o.Error // this host's error would hide the real one
 	}
 	if e, ok := errors.AsType[*worker.Error](failure); ok && o.host != "" && o.host != r.self.Host {
 		e.Text = line + " (it also fails on " + o.host + ")" + e.Text[len(line):]
 	}
-	return o.Kind, failure
+	return o.Result, failure
 }
 
 // elsewhere returns the outcome of a call on the first other rank that stays alive.
@@ -233,7 +229,7 @@ func (r *retrying) answer(ctx context.Context, pipe *client.Pipe) error {
 	}
 	var o outcome
 	c.Block.Once = true
-	o.Kind, err = r.here(ctx, c, result)
+	o.Result, err = r.here(ctx, c, result)
 	if ctx.Err() != nil {
 		return err
 	}

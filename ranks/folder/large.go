@@ -26,7 +26,7 @@ func (m *Member) newLargeJob(w *work) (*largeJob, error) {
 		TileRows: j.TileRows, Threads: j.lanes(), Fsync: j.durable(), Memory: j.Limit, Scratch: j.Scratch,
 	}}
 	l.Job.Output.Path = j.Output // FitMemory needs to know its store; the draft replaces it
-	l.Record.Rank, l.Job.Caller = m.rank(), j.caller(w.Entry)
+	l.Record.Rank, l.Job.Caller = m.rank(), j.caller(w)
 	l.Bytes, _ = out.Size()
 	l.Most, l.Type = out.Most(), out.MediaType()
 	if j.Limit == 0 { // the limit for the garbage collector

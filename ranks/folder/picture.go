@@ -184,7 +184,7 @@ func (m *Member) plan(w *work, notices ...string) error {
 		return err
 	}
 	w.picture, w.need = chain.Picture, chain.memory+w.reader.Memory()
-	w.picture.Input.Notices, w.picture.Caller = append(w.picture.Input.Notices, notices...), m.job.caller(w.Entry)
+	w.picture.Input.Notices, w.picture.Caller = append(w.picture.Input.Notices, notices...), m.job.caller(w)
 	if slices.ContainsFunc(w.picture.Forms(), func(p *recipe.Picture) bool { return !p.Input.IsPlain() }) {
 		w.chain = ChainSum(m.job.recipe(w.Entry).Ops)
 	}
@@ -245,15 +245,15 @@ type description struct {
 }
 
 type shape struct {
-	width, height, channels, depth int
-	full                           [2]int
-	pixel                          kernels.Pixel
-	narrowed                       bool
-	kind                           metadata.Kind
-	names                          string // of the bands
-	codec                          string
-	space                          [32]byte // overlays are converted to it
-	reading                        raster.Reading
+	width, height, channels, depth  int
+	full                            [2]int
+	pixel                           kernels.Pixel
+	narrowed, masked, alphaFromMask bool
+	kind                            metadata.Kind
+	names                           string // of the bands
+	codec                           string
+	space                           [32]byte // overlays are converted to it
+	reading                         raster.Reading
 
 	ops       string // apart from the key, since they may hold megabytes of an overlay
 	meant     string
@@ -282,8 +282,9 @@ func (p *pictures) describe(r recipe.Recipe, out string, in *raster.Reader) (*de
 	key := shape{
 		width: info.Width, height: info.Height, channels: info.Channels, depth: info.Depth, full: info.Full, narrowed: info.Narrowed, codec: info.Codec, reading: in.Reading(),
 		ops: strings.Join(ops, "\x00"), meant: strings.Join(r.Meant, "\x00"), settings: r.Key(nil), maxPixels: r.Read.MaxPixels, space: info.Space.Key(),
-		pixel: kernels.Pixel{Type: info.Type, Alpha: info.Alpha, Nodata: info.Nodata},
-		kind:  info.Image.Kind, names: fmt.Sprintf("%q", info.Image.Names()),
+		pixel:  kernels.Pixel{Type: info.Type, Alpha: info.Alpha, Nodata: info.Nodata},
+		masked: info.Masked, alphaFromMask: info.AlphaFromMask,
+		kind: info.Image.Kind, names: fmt.Sprintf("%q", info.Image.Names()),
 	}
 	p.mu.Lock()
 	one := p.known[key]

@@ -27,11 +27,11 @@ func (j *Job) callsWhole() bool {
 }
 
 // caller returns the Caller of a picture.
-func (j *Job) caller(e *Entry) recipe.Caller {
+func (j *Job) caller(w *work) recipe.Caller {
 	if j.code == nil {
 		return recipe.Caller{}
 	}
-	return recipe.Caller{Workers: j.Workers, Name: path.Base(storage.Public(e.In)), Page: j.Reading(e).Page}
+	return recipe.Caller{Workers: j.Workers, Name: path.Base(storage.Public(w.In)), Page: j.Reading(w.Entry).Page, Borrowed: w.borrowed}
 }
 
 // startCode waits until this rank has loaded the user's code, or the other ranks have finished all pictures.
@@ -64,15 +64,15 @@ type trials struct {
 // trialKey has all that decides which kind of block the operations before python or exec produce.
 type trialKey struct {
 	recipe.Kind
-	alpha, nodata, narrowed bool
-	format                  string
+	alpha, mask, nodata, narrowed bool
+	format                        string
 }
 
 // planTried is plan for operations that need a Trial. Later pictures borrow it, unless its results have made
 // this one fail.
 func (m *Member) planTried(ctx context.Context, w *work, notices []string) error {
 	in, all := w.reader.Info(), &m.trials
-	key := trialKey{recipe.Kind{Type: in.Type, Bands: in.Channels}, in.Alpha, in.Nodata != "", in.Narrowed, w.recipe.Format}
+	key := trialKey{recipe.Kind{Type: in.Type, Bands: in.Channels}, in.Alpha, in.AlphaFromMask, in.Nodata != "", in.Narrowed, w.recipe.Format}
 	typical := in.Stack == nil || len(in.Stack.Forms) == 1 // the key holds for all planes
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -113,7 +113,7 @@ func (m *Member) try(ctx context.Context, w *work) ([]recipe.Kind, error) {
 		return nil, err
 	}
 	defer release()
-	results, err := m.job.caller(w.Entry).Try(ctx, w.recipe, w.reader)
+	results, err := m.job.caller(w).Try(ctx, w.recipe, w.reader)
 	if errors.As(err, new(*worker.Error)) {
 		w.trialErr = err
 	}

@@ -43,6 +43,51 @@ func (m Image) Names() []string {
 	return names
 }
 
+// Placed returns the description of an image that lies on m as p says.
+func (m Image) Placed(p Placement) Image {
+	if p = p.tidy(); p == Identity {
+		return m
+	}
+	if s := m.PixelSize; s != nil {
+		x, y := s.X, s.Y
+		if p.transposes() {
+			x, y = y, x
+		}
+		m.PixelSize = nil
+		if wider, higher, ok := p.stretch(y/x, skew); ok && finite(x*wider, y*higher) {
+			m.PixelSize = &PixelSize{x * wider, y * higher, s.Unit, s.Source}
+		}
+	}
+	if m.Map != nil && len(m.Map.Transform) == 6 {
+		g, t := *m.Map, m.Map.Transform
+		g.Transform = []float64{
+			sum(t[1], p[2], t[2], p[5], t[0]), sum(t[1], p[0], t[2], p[3], 0), sum(t[1], p[1], t[2], p[4], 0),
+			sum(t[4], p[2], t[5], p[5], t[3]), sum(t[4], p[0], t[5], p[3], 0), sum(t[4], p[1], t[5], p[4], 0),
+		}
+		if !finite(g.Transform...) {
+			g.Transform = nil
+		}
+		m.Map = &g
+	}
+	return m
+}
+
+// Computed returns the description after operations that give n bands.
+func (m Image) Computed(e Effect, n int) Image {
+	bands := make([]Meaning, n)
+	for i, b := range Stored(len(m.Bands)).Computed(e, n).Bands {
+		switch {
+		case b.From == mixed:
+		case b.Gain == 0:
+			bands[i] = Meaning{Name: m.Bands[i].Name, Colour: m.Bands[i].Colour}
+		default:
+			bands[i] = m.Bands[i]
+		}
+	}
+	m.Bands = bands
+	return m
+}
+
 // Image describes the first bands of m.Picture.
 func (m Metadata) Image(kind Kind, bands int) Image {
 	image := Image{Kind: kind, Bands: make([]Meaning, bands), Map: m.Georeferencing(), PixelSize: m.PixelSize()}

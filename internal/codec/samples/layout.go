@@ -108,6 +108,7 @@ type Options struct {
 	Heeds     bool // so is File for Nodata; without such a value, the mask is treated as alpha
 	KeepsMask bool // that alpha is delivered even without KeepAlpha
 	Picks     bool // the caller only moves or repeats pixels
+	UnderMask bool // it needs the samples that the mask hides
 	Copies    bool // nor does it look at their samples, so the file's value for missing ones stays as it is
 	GreyOrRGB bool // pictures that cannot are refused; Depth, Nodata and Keeps are ignored
 	Unchanged bool // samples are neither stretched nor inverted, so they have the values that a Scale gets

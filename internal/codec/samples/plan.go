@@ -213,7 +213,7 @@ func (p *plan) chooseAlpha() error {
 	}
 	// Marking masked pixels with a value would change the valid samples of that value. Computing with
 	// measurements needs one nevertheless, since only some operations leave out what alpha hides.
-	lossless := l.Masked && o.Heeds && o.Nodata == "" && !p.missing.any() && (p.usual || o.Picks && o.Scale == nil)
+	lossless := l.Masked && o.Heeds && o.Nodata == "" && !p.missing.any() && (p.usual || o.UnderMask || o.Picks && o.Scale == nil)
 	if lossless {
 		has, o.KeepAlpha = has && !o.DropsAlpha(), o.KeepAlpha || o.KeepsMask
 		p.opacity.andMask, p.opacity.multiplies = has, p.opacity.multiplies && has

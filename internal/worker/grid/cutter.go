@@ -88,9 +88,13 @@ func blockOf(op *kernels.Grid, rows kernels.Rows, i int, samples []byte) worker.
 	}
 }
 
-// First returns the block in the top left corner.
+// First returns the block in the top left corner, as the code gets it.
 func First(ctx context.Context, op *kernels.Grid, read kernels.Reader) (worker.Block, error) {
 	samples := make([]byte, op.BlockBytes())
 	err := newCutter(op, read).cut(ctx, op.Rows(0), [][]byte{samples})
-	return blockOf(op, op.Rows(0), 0, samples), err
+	b := blockOf(op, op.Rows(0), 0, samples)
+	if op.HidesMask {
+		b = withoutMask(b, samples)
+	}
+	return b, err
 }

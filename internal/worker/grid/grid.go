@@ -18,13 +18,14 @@ import (
 )
 
 // Call computes a block into result, as worker.Pool.Call does. It adds the facts of the picture's file to b.Info.
-type Call func(ctx context.Context, code kernels.UserCode, b worker.Block, result []byte) error
+type Call func(ctx context.Context, code kernels.UserCode, b worker.Block, result []byte) (worker.Result, error)
 
 // Grid computes the blocks of one op for one picture. It has one reader at a time.
 type Grid struct {
 	op   *kernels.Grid
 	life context.Context // of the calls
 	call Call
+	note func(notice string)
 
 	mu      sync.Mutex
 	wanted  func(kernels.Rows) int // as in Keep
@@ -44,9 +45,9 @@ type row struct {
 	dropped atomic.Bool
 }
 
-// New returns a Grid whose calls end with life.
-func New(life context.Context, op *kernels.Grid, call Call) *Grid {
-	return &Grid{op: op, life: life, call: call, wanted: kernels.Rows.Len, rows: make(map[int]*row)}
+// New returns a Grid whose calls end with life. note gets the notices about each block.
+func New(life context.Context, op *kernels.Grid, call Call, note func(string)) *Grid {
+	return &Grid{op: op, life: life, call: call, note: note, wanted: kernels.Rows.Len, rows: make(map[int]*row)}
 }
 
 // Reader returns a reader for the result, which must be read from top to bottom. It reads all input that
@@ -123,8 +124,7 @@ func (g *Grid) start(r *row) {
 func (g *Grid) compute(r *row) {
 	defer close(r.ended)
 	for i := 0; i < len(r.blocks) && !r.dropped.Load(); i++ {
-		b, result := blockOf(g.op, r.Rows, i, r.blocks[i]), g.allocate()
-		err := g.call(g.life, g.op.Code, b, result[:b.Height*b.Width*g.op.Out.Channels])
+		result, err := g.computeBlock(blockOf(g.op, r.Rows, i, r.blocks[i]))
 		if err != nil {
 			r.ended <- err
 			return
@@ -134,6 +134,33 @@ func (g *Grid) compute(r *row) {
 		r.done.Add(1)
 		r.ended <- nil
 	}
+}
+
+// computeBlock returns the result of a block, in memory from allocate.
+func (g *Grid) computeBlock(b worker.Block) ([]byte, error) {
+	op, given, result := g.op, b, g.allocate()
+	var spare []byte
+	if op.HidesMask || op.AddsAlpha {
+		spare = g.allocate()
+		defer func() { g.recycle(spare) }()
+	}
+	if op.HidesMask {
+		given = withoutMask(b, spare)
+	}
+	returned, err := g.call(g.life, op.Code, given, result[:b.Height*b.Width*op.Code.Bands*op.Code.Type.Bytes()])
+	if err != nil {
+		return nil, err
+	}
+	if found := markBlock(op, b, result, returned.Mask); found != 0 {
+		for _, text := range found.notices(op) {
+			g.note(text)
+		}
+	}
+	if op.AddsAlpha {
+		addAlpha(op, b, spare, result)
+		result, spare = spare, result
+	}
+	return result, nil
 }
 
 func (r *row) wait(ctx context.Context, advanced func()) error {

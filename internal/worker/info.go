@@ -1,0 +1,69 @@
+package worker
+
+import (
+	"math"
+	"slices"
+
+	"halorun/internal/codec/metadata"
+	"halorun/kernels/dtype"
+)
+
+// Info is what the code learns about a block.
+type Info struct {
+	X, Y                        int // of its first pixel within the halo
+	PictureWidth, PictureHeight int
+	Name                        string // of INPUT, without its folder
+	Page                        int    // from 1; 0 if none was chosen
+	Nodata                      dtype.Nodata
+	Image                       metadata.Image // of the picture that the code gets
+}
+
+// info returns what the code learns about its block.
+func (a *answer) info() map[string]any {
+	b := a.block
+	info := map[string]any{
+		"x": b.X, "y": b.Y, "halo": a.code.Halo, "width": b.PictureWidth, "height": b.PictureHeight,
+		"name": b.Name, "page": b.Page, "args": a.code.Args, "nodata": number(b.Nodata.Value()), "trial": a.trial,
+		"transform": nil, "crs": nil, "pixel_size": nil, "pixel_unit": nil, "channels": nil, "scale": nil, "offset": nil,
+	}
+	if g := b.Image.Map; g != nil {
+		info["transform"], info["crs"] = g.Transform, orNil(g.Text())
+	}
+	if s := b.Image.PixelSize; s != nil && s.Source != "resolution" { // that is meant for printing
+		info["pixel_size"], info["pixel_unit"] = []float64{s.X, s.Y}, orNil(s.Unit)
+	}
+	// Alpha has entries, too, so that the lists fit the block.
+	names, scales, offsets := make([]any, b.Bands), slices.Repeat([]float64{1}, b.Bands), make([]float64, b.Bands)
+	for i, band := range b.Image.Bands[:min(b.Bands, len(b.Image.Bands))] {
+		if band.Name != "" {
+			names[i], info["channels"] = band.Name, names
+		}
+		if band.Scale != 0 {
+			scales[i], offsets[i] = band.Scale, band.Offset
+			info["scale"], info["offset"] = scales, offsets
+		}
+	}
+	return info
+}
+
+func orNil(text string) any {
+	if text == "" {
+		return nil
+	}
+	return text
+}
+
+// number returns a value for JSON: nil unless ok, and a string unless it is finite.
+func number(v float64, ok bool) any {
+	switch {
+	case !ok:
+		return nil
+	case math.IsNaN(v):
+		return "nan"
+	case math.IsInf(v, 1):
+		return "inf"
+	case math.IsInf(v, -1):
+		return "-inf"
+	}
+	return v
+}

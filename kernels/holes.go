@@ -1,0 +1,130 @@
+package kernels
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"halorun/kernels/dtype"
+)
+
+// This file decides how the result of python or exec marks what is missing.
+
+// Values of UserCode.Missing and UserCode.Nodata.
+const (
+	missingKeep     = "keep"
+	missingFunction = "function"
+	// NodataAuto says that the result has missing samples, whose value Halorun chooses.
+	NodataAuto = "auto"
+)
+
+// Holes is what a job says about the missing pixels that python and exec get.
+type Holes struct {
+	Keep        bool // missing=keep is the default
+	Masked      bool // the input's missing samples stand for its file's mask
+	AlphaIsMask bool // its alpha does
+	AddsAlpha   bool // OUTPUT takes alpha as a mask or as transparency, rather than as one more band
+}
+
+// holesKey is the key of Args for Holes. No parameter has that name.
+const holesKey = " holes"
+
+// withHoles returns the chain whose calls of python and exec know h.
+func (c Chain) withHoles(h Holes) Chain {
+	c = slices.Clone(c)
+	for i, call := range c {
+		if call.Def.RunsCode {
+			c[i].Args = maps.Clone(call.Args)
+			c[i].Args[holesKey] = value{holes: h}
+		}
+	}
+	return c
+}
+
+// NamesMissing reports whether any argument of Parse is python or exec with the parameter missing.
+func NamesMissing(args []string) bool {
+	return slices.ContainsFunc(args, func(arg string) bool {
+		if !RunsCode([]string{arg}) {
+			return false
+		}
+		call, err := parseCall(arg, true)
+		return err == nil && call.Args.Text("missing") != "auto"
+	})
+}
+
+// MayFill reports whether the user has allowed the code to fill holes.
+func (u UserCode) MayFill() bool { return u.Missing == missingFunction }
+
+// NamesNodata reports whether the user has chosen the value of the result's missing samples.
+func (u UserCode) NamesNodata() bool { return u.Nodata != "" && u.Nodata != NodataAuto }
+
+// WithoutNodata returns normalised operations in which python and exec have no parameter nodata.
+func WithoutNodata(ops []string) []string { return withoutCodeParam(ops, "nodata") }
+
+func normaliseResultNodata(text string) (string, error) {
+	if text = strings.ToLower(text); text == "" || text == NodataAuto {
+		return text, nil
+	}
+	v, err := strconv.ParseFloat(text, 64)
+	if err != nil {
+		return "", errors.New("must be a number, nan or auto")
+	}
+	if math.Abs(v) < 1<<53 && v == math.Trunc(v) {
+		return strconv.FormatInt(int64(v), 10), nil
+	}
+	return string(dtype.NodataOf(v)), nil
+}
+
+// checkNodata returns an error if the type of the result cannot hold the value that the user has chosen.
+func (u UserCode) checkNodata() error {
+	v, named := u.Nodata.Value()
+	held, ok := u.Nodata.In(u.Type)
+	if named && (!ok || math.IsInf(held, 0) && held != v) {
+		return fmt.Errorf("no sample of the result's type %v can be nodata=%s; choose another value, such as %s", u.Type, u.Nodata, u.Type.Spare())
+	}
+	return nil
+}
+
+// choosePixel sets OutPixel, and the fields about missing pixels.
+func (g *Grid) choosePixel(h Holes) {
+	code, in := g.Code, g.InPixel
+	g.HidesMask = in.Alpha && h.AlphaIsMask
+	sameBands := code.Bands == g.GivenBands()
+	alike := sameBands && code.Type == in.Type
+	value, holes := in.Nodata.In(in.Type)
+	inherits := alike && in.Nodata != "" && !(code.Bool && (value == 0 || value == 1))
+	// Other integers cannot show where the mask was.
+	losesMask := h.Masked && !inherits && !code.Type.IsFloat()
+	g.Keeps = code.Missing == missingKeep || !code.MayFill() && (h.Keep || losesMask) || g.HidesMask
+
+	// Alpha leaves all values to valid samples, such as 255 in a mask.
+	returnsAlpha := in.Alpha && sameBands && !g.HidesMask
+	takesAlpha := isPlain(in.Type) && isPlain(code.Type) && (h.AddsAlpha || alike)
+	g.AddsAlpha = in.Alpha && !returnsAlpha && g.Keeps && takesAlpha
+	g.OutPixel = Pixel{Type: code.Type, Alpha: returnsAlpha || g.AddsAlpha}
+
+	losesAlpha := in.Alpha && !g.OutPixel.Alpha
+	switch {
+	case code.NamesNodata():
+		g.OutPixel.Nodata = code.Nodata.For(code.Type)
+	case inherits:
+		g.OutPixel.Nodata = in.Nodata
+	case code.Nodata == NodataAuto, holes && code.Type.IsFloat(), g.Keeps && (holes || losesAlpha):
+		g.OutPixel.Nodata, g.Spares = code.Type.Spare(), true
+	}
+}
+
+// isPlain reports whether files and operations usually have alpha of a type.
+func isPlain(t dtype.Type) bool { return t == dtype.Uint8 || t == dtype.Uint16 }
+
+// GivenBands returns the number of bands that the code gets.
+func (g *Grid) GivenBands() int {
+	if g.HidesMask {
+		return g.InPixel.Bands(g.In)
+	}
+	return g.In.Channels / g.InPixel.Type.Bytes()
+}

@@ -1,6 +1,7 @@
 package grid
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -73,12 +74,23 @@ var byType = [...]struct {
 	dtype.Float32: {find[float32], mark[float32]}, dtype.Float64: {find[float64], mark[float64]},
 }
 
+type number interface {
+	dtype.Number | int8 | uint32 | int32 | uint64 | int64 | float64
+}
+
+func sampleOf(t dtype.Type, v float64) []byte {
+	sample := make([]byte, t.Bytes())
+	t.Set(sample, 0, v)
+	return sample
+}
+
 // find describes a row of the input.
-func find[T dtype.Number](m *marker, row []byte) {
+func find[T number](m *marker, row []byte) {
 	samples, in := dtype.View[T](row), m.op.InPixel
-	if gap, ok := dtype.GapOf[T](in.Nodata); ok {
+	if value, ok := in.Nodata.In(in.Type); ok {
+		gap := dtype.View[T](sampleOf(in.Type, value))[0]
 		for i, v := range samples {
-			m.holes[i] = gap.Is(v)
+			m.holes[i] = v == gap || v != v
 		}
 	}
 	if bands := len(samples) / len(m.clear); in.Alpha {
@@ -89,12 +101,11 @@ func find[T dtype.Number](m *marker, row []byte) {
 }
 
 // mark marks a row of the result. first is the number of its first sample in the mask.
-func mark[T dtype.Number](m *marker, row []byte, first int) (found surprises) {
+func mark[T number](m *marker, row []byte, first int) (found surprises) {
 	op, samples := m.op, dtype.View[T](row)
-	gap, marks := dtype.GapOf[T](op.OutPixel.Nodata)
-	if !marks {
-		gap, _ = dtype.GapOf[T](op.Code.Type.Spare())
-	}
+	t, marks := op.Code.Type, op.OutPixel.Nodata != ""
+	value, _ := cmp.Or(op.OutPixel.Nodata, t.Spare()).In(t)
+	gap := dtype.View[T](sampleOf(t, value))[0]
 	from, to, step := op.InPixel.Bands(op.In), op.OutPixel.Bands(op.Out), len(m.holes)/len(m.clear)
 	for x, transparent := range m.clear {
 		holes := m.holes[x*step:][:from]
@@ -104,23 +115,23 @@ func mark[T dtype.Number](m *marker, row []byte, first int) (found surprises) {
 			v, hole := samples[i], whole || from == to && holes[c]
 			switch {
 			case len(m.mask) > 0 && m.mask[(first+i)>>3]>>((first+i)&7)&1 != 0:
-				samples[i] = gap.Value
+				samples[i] = gap
 				if !marks {
 					found |= unmarked
 				}
 			case v != v:
-				if marks && gap.Value == gap.Value {
-					samples[i] = gap.Value
+				if marks && gap == gap {
+					samples[i] = gap
 				}
 			case hole && op.Keeps:
-				samples[i] = gap.Value
-			case !marks || v != gap.Value:
+				samples[i] = gap
+			case !marks || v != gap:
 				if hole {
 					found |= filled
 				}
 			case hole || transparent:
 			case op.Spares:
-				samples[i], found = gap.Other, found|nudged
+				samples[i], found = T(t.Neighbour(value)), found|nudged
 			default:
 				found |= vanished
 			}
@@ -145,10 +156,8 @@ func withoutMask(b worker.Block, dst []byte) worker.Block {
 func addAlpha(op *kernels.Grid, b worker.Block, dst, result []byte) {
 	t, bands := op.Code.Type, op.Code.Bands
 	size, gain := bands*t.Bytes(), t.White()/b.Type.White()
-	missing := make([]byte, t.Bytes())
 	value, marks := op.OutPixel.Nodata.In(t)
-	t.Set(missing, 0, value)
-	missing = slices.Repeat(missing, bands)
+	missing := slices.Repeat(sampleOf(t, value), bands)
 	for i := range b.Height * b.Width {
 		pixel := result[i*size:][:size]
 		copy(dst[i*op.Out.Channels:], pixel)

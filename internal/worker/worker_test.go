@@ -151,6 +151,16 @@ if __name__ == "__main__":
 			t.Errorf("%s: got %v, %v; want %v", c.expression, got, err, c.at5)
 		}
 	}
+	code.Type = dtype.Int32
+	for expression, mask := range map[string][]byte{
+		"np.ma.masked_greater(np.where(b == 9, 2**40, b.astype('i8')), 99)": {0, 2}, "np.ma.array(b, 'i4')": {},
+		"np.ma.masked_equal(np.asfortranarray(b, 'i4'), 1)": {2, 0},
+	} {
+		code.Args = expression
+		if got, err := p.Call(t.Context(), code, b, make([]byte, 4*12)); err != nil || !got.Masked || !bytes.Equal(got.Mask, mask) {
+			t.Errorf("%s: got %+v, %v; want the mask %v", expression, got, err, mask)
+		}
+	}
 	for source, facts := range map[string]string{
 		"import absent_module": "absent_module --python", "x = 1\ndef f(:": "SyntaxError 2", "": "def",
 		"from os import getcwd\ndef one(b): pass\ndef two(b): pass": "one two",

@@ -101,19 +101,19 @@ func (g *Grid) choosePixel(h Holes) {
 	losesMask := h.Masked && !inherits && !code.Type.IsFloat()
 	g.Keeps = code.Missing == missingKeep || !code.MayFill() && (h.Keep || losesMask) || g.HidesMask
 
-	// Alpha leaves all values to valid samples, such as 255 in a mask.
 	returnsAlpha := in.Alpha && sameBands && !g.HidesMask
-	takesAlpha := isPlain(in.Type) && isPlain(code.Type) && (h.AddsAlpha || alike)
-	g.AddsAlpha = in.Alpha && !returnsAlpha && g.Keeps && takesAlpha
+	needsValue := code.Nodata != "" || inherits || holes && (code.Type.IsFloat() || g.Keeps)
+	// Alpha leaves all values to valid samples, such as 255. A mask says no more than a value that is needed anyway.
+	takesAlpha := isPlain(in.Type) && isPlain(code.Type) && (h.AddsAlpha || alike) && !(g.HidesMask && needsValue)
+	passesAlpha := in.Alpha && !returnsAlpha && g.Keeps
+	g.AddsAlpha = passesAlpha && takesAlpha
 	g.OutPixel = Pixel{Type: code.Type, Alpha: returnsAlpha || g.AddsAlpha}
-
-	losesAlpha := in.Alpha && !g.OutPixel.Alpha
 	switch {
 	case code.NamesNodata():
 		g.OutPixel.Nodata = code.Nodata.For(code.Type)
 	case inherits:
 		g.OutPixel.Nodata = in.Nodata
-	case code.Nodata == NodataAuto, holes && code.Type.IsFloat(), g.Keeps && (holes || losesAlpha):
+	case needsValue, passesAlpha && !takesAlpha:
 		g.OutPixel.Nodata, g.Spares = code.Type.Spare(), true
 	}
 }

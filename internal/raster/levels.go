@@ -90,7 +90,9 @@ func (in *Info) followLevel(h *header, o Options) {
 		}
 		var lost []string
 		in.Meta.Picture.Resampled = true
-		in.Meta, lost = in.Meta.Placed(metadata.Placement{by[0], 0, 0, 0, by[1], 0}, in.Width, in.Height)
+		place := metadata.Placement{by[0], 0, 0, 0, by[1], 0}
+		in.Image = in.Image.Placed(place)
+		in.Meta, lost = in.Meta.Placed(place, in.Width, in.Height)
 		in.Notices = append(in.Notices, lost...)
 	}
 }

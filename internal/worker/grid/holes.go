@@ -107,9 +107,10 @@ func mark[T number](m *marker, row []byte, first int) (found surprises) {
 	value, _ := cmp.Or(op.OutPixel.Nodata, t.Spare()).In(t)
 	gap := dtype.View[T](sampleOf(t, value))[0]
 	from, to, step := op.InPixel.Bands(op.In), op.OutPixel.Bands(op.Out), len(m.holes)/len(m.clear)
+	marksClear := !op.OutPixel.Alpha || op.AddsAlpha && marks // GDAL ignores alpha beside nodata
 	for x, transparent := range m.clear {
 		holes := m.holes[x*step:][:from]
-		whole := transparent && !op.OutPixel.Alpha || from != to && slices.Contains(holes, true)
+		whole := transparent && marksClear || from != to && slices.Contains(holes, true)
 		for c := range to {
 			i := x*op.Code.Bands + c
 			v, hole := samples[i], whole || from == to && holes[c]
@@ -151,8 +152,7 @@ func withoutMask(b worker.Block, dst []byte) worker.Block {
 	return b
 }
 
-// addAlpha copies the result of block b to dst, with the alpha of b. Pixels that lack all bands become transparent,
-// since GDAL ignores nodata beside a mask.
+// addAlpha copies the result of block b to dst, with the alpha of b. Pixels that lack all bands become transparent.
 func addAlpha(op *kernels.Grid, b worker.Block, dst, result []byte) {
 	t, bands := op.Code.Type, op.Code.Bands
 	size, gain := bands*t.Bytes(), t.White()/b.Type.White()

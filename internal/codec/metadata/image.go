@@ -48,7 +48,9 @@ func (m Image) Placed(p Placement) Image {
 	if p = p.tidy(); p == Identity {
 		return m
 	}
+	unit := ""
 	if s := m.PixelSize; s != nil {
+		unit = s.Unit
 		x, y := s.X, s.Y
 		if p.transposes() {
 			x, y = y, x
@@ -68,6 +70,7 @@ func (m Image) Placed(p Placement) Image {
 			g.Transform = nil
 		}
 		m.Map = &g
+		m.PixelSize = g.pixelSize(unit)
 	}
 	return m
 }

@@ -18,11 +18,8 @@ type PixelSize struct {
 
 // PixelSize returns the size of a pixel, or nil if the metadata does not say it.
 func (m Metadata) PixelSize() *PixelSize {
-	if g := m.Georeferencing(); g != nil && g.Transform != nil {
-		t := g.Transform
-		if x, y := length([2]float64{t[1], t[4]}), length([2]float64{t[2], t[5]}); finite(x, y) {
-			return &PixelSize{x, y, m.geoUnit(), "geotiff"}
-		}
+	if s := m.Georeferencing().pixelSize(m.geoUnit()); s != nil {
+		return s
 	}
 	description, r := m.description(), m.ExactResolution()
 	if isOME(description) {
@@ -38,6 +35,18 @@ func (m Metadata) PixelSize() *PixelSize {
 		source = "slide"
 	}
 	return pixel{microns[0], microns[1], "µm", "µm"}.size(source)
+}
+
+// pixelSize returns nil unless g has a usable transform. g may be nil.
+func (g *Georeferencing) pixelSize(unit string) *PixelSize {
+	if g == nil || g.Transform == nil {
+		return nil
+	}
+	t := g.Transform
+	if x, y := length([2]float64{t[1], t[4]}), length([2]float64{t[2], t[5]}); finite(x, y) {
+		return &PixelSize{x, y, unit, "geotiff"}
+	}
+	return nil
 }
 
 // PhysicalSize is PixelSize, but nil for a map and for a resolution that is meant for printing.

@@ -11,8 +11,8 @@ import (
 	"halorun/internal/worker"
 )
 
-// maps returns a TIFF with pages of 8 × 64 pixels. The pixels of page n are 10 wide and high, and begin at (100·n, 0).
-func maps(pages int) []byte {
+// mapPages returns a TIFF with pages of 8 × 64 pixels. The pixels of page n are 10 wide and high, and begin at (100·n, 0).
+func mapPages(pages int) []byte {
 	const width, height, short, long, double = 8, 64, 3, 4, 12
 	type entry struct {
 		tag, kind    uint16
@@ -41,7 +41,7 @@ func maps(pages int) []byte {
 func TestCodeKnowsItsPlane(t *testing.T) {
 	t.Parallel()
 	in := filepath.Join(t.TempDir(), "in.tif")
-	must(t, os.WriteFile(in, maps(2), 0o666))
+	must(t, os.WriteFile(in, mapPages(2), 0o666))
 	for _, s := range []setup{{size: 1}, {size: 3}, {size: 3, private: true}} {
 		m := &mirror{before: func(b worker.Block) {
 			if want := []float64{float64(100*b.Page + 80), -10, 0, -30, 0, -10}; b.Image.Map == nil || !slices.Equal(b.Image.Map.Transform, want) {

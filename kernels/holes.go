@@ -3,7 +3,6 @@ package kernels
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -32,18 +31,6 @@ type Holes struct {
 
 // holesKey is the key of Args for Holes. No parameter has that name.
 const holesKey = " holes"
-
-// withHoles returns the chain whose calls of python and exec know h.
-func (c Chain) withHoles(h Holes) Chain {
-	c = slices.Clone(c)
-	for i, call := range c {
-		if call.Def.RunsCode {
-			c[i].Args = maps.Clone(call.Args)
-			c[i].Args[holesKey] = value{holes: h}
-		}
-	}
-	return c
-}
 
 // NamesMissing reports whether any argument of Parse is python or exec with the parameter missing.
 func NamesMissing(args []string) bool {

@@ -286,17 +286,11 @@ func (c Call) Returning(t dtype.Type, bands int) Call {
 }
 
 // ReturningBool returns a call from Returning whose result is bool.
-func (c Call) ReturningBool() Call {
-	c.Args = maps.Clone(c.Args)
-	c.Args["type"] = value{text: "bool"}
-	return c
-}
+func (c Call) ReturningBool() Call { return c.with("type", value{text: "bool"}) }
 
 // ReturningMasked returns a call of python whose result has missing samples.
 func (c Call) ReturningMasked() Call {
-	c.Args = maps.Clone(c.Args)
-	c.Args["nodata"] = value{text: cmp.Or(c.Args.Text("nodata"), NodataAuto)}
-	return c
+	return c.with("nodata", value{text: cmp.Or(c.Args.Text("nodata"), NodataAuto)})
 }
 
 var errOnlyInJobs = errors.New("your own code runs only in a job, such as one of 'halorun run'")

@@ -161,17 +161,17 @@ func (r Recipe) tryPlane(ctx context.Context, ops []string, in *raster.Reader, t
 // trialBlock returns the first block after the given operations. If they need the whole picture or run code,
 // its samples are 0.
 func (r Recipe) trialBlock(ctx context.Context, ops []string, code kernels.UserCode, in *raster.Reader) (worker.Block, error) {
-	holes := r.holes(in.Info())
-	p, err := describePart(ops, nil, holes, in)
+	p, err := r.describePart(ops, nil, in)
 	if err != nil {
 		return worker.Block{}, &UsageError{err}
 	}
 	last := p.Stages[len(p.Stages)-1]
+	holes := p.Canvas.Holes
 	g, seen := holes.NewGrid(code, last.Out, last.OutPixel), sight{p.place, p.effect, last.OutPixel.Bands(last.Out)}
 	corner := kernels.Shape{Width: min(g.Width+code.Halo, g.In.Width), Height: min(g.Height+code.Halo, g.In.Height), Channels: g.In.Channels}
 	rows := rowbuf.New(corner.Height, corner.RowBytes())
 	if len(p.Stages) == 1 && !p.RunsCode() {
-		if p, err = describePart(append(slices.Clip(ops), fmt.Sprintf("crop:width=%d,height=%d", corner.Width, corner.Height)), nil, holes, in); err == nil {
+		if p, err = r.describePart(append(slices.Clip(ops), fmt.Sprintf("crop:width=%d,height=%d", corner.Width, corner.Height)), nil, in); err == nil {
 			err = p.Alone(ctx, in, func(y int, part [][]byte) error { return copyRows(rows[y:], part) }, nil)
 		}
 		if err != nil {

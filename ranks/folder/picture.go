@@ -249,6 +249,7 @@ type shape struct {
 	full                           [2]int
 	pixel                          kernels.Pixel
 	narrowed, classes              bool
+	masked, alphaFromMask          bool
 	kind                           metadata.Kind
 	names                          string // of the bands
 	codec                          string
@@ -282,6 +283,7 @@ func (p *pictures) describe(r recipe.Recipe, out string, in *raster.Reader) (*de
 	key := shape{
 		width: info.Width, height: info.Height, channels: info.Channels, depth: info.Depth, full: info.Full, narrowed: info.Narrowed, codec: info.Codec, reading: in.Reading(),
 		ops: strings.Join(ops, "\x00"), meant: strings.Join(r.Meant, "\x00"), settings: r.Key(nil), maxPixels: r.Read.MaxPixels, space: info.Space.Key(),
+		masked: info.Masked, alphaFromMask: info.AlphaFromMask,
 		pixel: kernels.Pixel{Type: info.Type, Alpha: info.Alpha, Nodata: info.Nodata},
 		kind:  info.Image.Kind, classes: info.Classes, names: fmt.Sprintf("%q %q", info.Image.Names(), info.AllNames),
 	}

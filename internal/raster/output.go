@@ -42,6 +42,11 @@ type Output struct {
 	// Parent is nil unless the picture is written among the labels of an OME-Zarr.
 	Parent *zarr.Parent `json:",omitempty"`
 
+	// From has the stored band, from 0, of each band of a TIFF's plane that is Banded; -1 if it has none. Apart says that
+	// each band gets a page. Carry sets both.
+	From  []int `json:",omitempty"`
+	Apart bool  `json:",omitempty"`
+
 	KeepsAll bool `json:",omitempty"` // as in Options
 
 	FromCode    bool          `json:"-"` // user code has chosen the type and the bands, and its rows are costly

@@ -1,6 +1,7 @@
 package recipe
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -25,7 +26,8 @@ type Request struct {
 	Scratch string // the folder for data beyond memory; "" for the host's default
 	Limited bool   // the user has limited the memory
 
-	stacked bool // the picture is a form of a stack
+	stacked bool          // the picture is a form of a stack
+	ofWhole kernels.Holes // those of the job, if the recipe is only for the first part of its chain
 }
 
 // Describe returns the Picture for an input with the given header. An error means that the
@@ -44,6 +46,7 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	full := in
 	full.Width, full.Height = info.FullSize()
 	canvas := q.canvas(info)
+	canvas.Holes = cmp.Or(q.ofWhole, q.holes(info))
 	pixel, adapted := canvas.Pixel, kernels.Adapted{Result: canvas}
 	build := func(chain kernels.Chain) (stages []kernels.Stage, err error) {
 		if adapted, err = chain.Meaning(q.Meant).Adapt(canvas); err != nil {
@@ -94,7 +97,8 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	if t, ok := kernels.Floated(stages); ok && (!info.Type.Computes() || last.OutPixel.Type == dtype.Float32) {
 		info.Notices = append(info.Notices, fmt.Sprintf("%v samples became float32, which has about 7 digits; only operations such as crop, flip and resize:filter=nearest keep them", t))
 	}
-	if now := last.OutPixel.Nodata; now != info.Nodata && now != "" && !q.Stats && !(adapted.MarksNaN && last.OutPixel.Type.IsFloat()) {
+	expected := adapted.MarksNaN && last.OutPixel.Type.IsFloat() || codeNamesNodata(stages)
+	if now := last.OutPixel.Nodata; now != info.Nodata && now != "" && !q.Stats && !expected {
 		info.Notices = append(info.Notices, nodataNotice(info.Nodata, last.OutPixel))
 	}
 	if limit := q.Read.MaxPixels; limit > 0 && last.Out.Height > int(limit)/last.Out.Width {
@@ -129,6 +133,7 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	p.kind = kindOfResult(adapted.Result)
 	_, p.findsObjects = chain.BeforeLabels()
 	p.effect = effectOf(adapted.Chain, info.Channels < 3)
+	p.describeCode(adapted.Chain)
 	if reading.Parts {
 		stages[0], p.Columns = stages[0].Narrowed()
 		p.Narrowed = p.Columns.Len() < in.Width

@@ -33,6 +33,7 @@ type Picture struct {
 	moves        bool               // all samples of the result are samples of the input
 	picks        bool               // see kernels.Chain.Picks
 	effect       metadata.Effect
+	sights       []sight       // of each call of python and exec
 	table        *labelPlace   // nil unless the job has a table
 	findsObjects bool          // the chain has components
 	kind         metadata.Kind // of the result
@@ -54,6 +55,8 @@ func (p *Picture) Carry(info raster.Info) (notices []string) {
 	}
 	// The levels of whatever is computed from labels are picked, too.
 	info.Classes, info.Image.Kind = info.HasLabels() && !p.findsObjects, p.kind
+	// A mask has only whole pixels, and says nothing of a value.
+	info.Tagged = info.Tagged || codeNamesNodata(p.Stages) || p.RunsCode() && p.Output.Channels > 1 && p.Output.Nodata != info.Nodata
 	notices = p.Output.Carry(info, p.place, !p.moves)
 	if p.mapNotices != nil && isMap(info) {
 		notices = append(notices, p.mapNotices...)

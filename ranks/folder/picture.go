@@ -124,7 +124,7 @@ func (e *Entry) Pages(ctx context.Context, o raster.Options) (int, error) {
 }
 
 func countPages(f storage.File, o raster.Options) (int, error) {
-	if !o.HasViews() {
+	if !o.HasViews() && !raster.HasChannelBands(f, o) {
 		return raster.Pages(f)
 	}
 	a, err := raster.Arrange(f, o)
@@ -184,7 +184,7 @@ func (m *Member) plan(w *work, notices ...string) error {
 		return err
 	}
 	w.picture, w.need = chain.Picture, chain.memory+w.reader.Memory()
-	w.picture.Input.Notices, w.picture.Caller = append(w.picture.Input.Notices, notices...), m.job.caller(w.Entry)
+	w.picture.Input.Notices, w.picture.Caller = append(w.picture.Input.Notices, notices...), m.job.caller(w)
 	if slices.ContainsFunc(w.picture.Forms(), func(p *recipe.Picture) bool { return !p.Input.IsPlain() }) {
 		w.chain = ChainSum(m.job.recipe(w.Entry).Ops)
 	}
@@ -249,6 +249,7 @@ type shape struct {
 	full                           [2]int
 	pixel                          kernels.Pixel
 	narrowed, classes              bool
+	masked, alphaFromMask          bool
 	kind                           metadata.Kind
 	names                          string // of the bands
 	codec                          string
@@ -282,6 +283,7 @@ func (p *pictures) describe(r recipe.Recipe, out string, in *raster.Reader) (*de
 	key := shape{
 		width: info.Width, height: info.Height, channels: info.Channels, depth: info.Depth, full: info.Full, narrowed: info.Narrowed, codec: info.Codec, reading: in.Reading(),
 		ops: strings.Join(ops, "\x00"), meant: strings.Join(r.Meant, "\x00"), settings: r.Key(nil), maxPixels: r.Read.MaxPixels, space: info.Space.Key(),
+		masked: info.Masked, alphaFromMask: info.AlphaFromMask,
 		pixel: kernels.Pixel{Type: info.Type, Alpha: info.Alpha, Nodata: info.Nodata},
 		kind:  info.Image.Kind, classes: info.Classes, names: fmt.Sprintf("%q %q", info.Image.Names(), info.AllNames),
 	}

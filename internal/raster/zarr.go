@@ -43,7 +43,7 @@ func (o Output) zarr() zarr.Output {
 		Size:    pyramid.Size{Width: o.Width, Height: o.Height},
 		Samples: o.chunkSamples(),
 		Zarr2:   o.Format == "ome-zarr-0.4", Block: o.Block, Compression: o.Compression, Level: o.Level,
-		Geo: o.Meta.Geo, Labels: o.marksLabels(),
+		Geo: o.Meta.Geo, Labels: o.marksLabels(), Mask: o.AlphaFromMask && o.KeepsAll,
 		Hasty: o.Stacked, // single pictures keep the bytes of their checkpoints
 	}
 	if o.Meta.Axes != nil {
@@ -78,7 +78,7 @@ func ParentIn(root storage.File) (*zarr.Parent, error) {
 	if err != nil {
 		return nil, err
 	}
-	return zarrStore(io.NewSectionReader(root, 0, info.Size), "").Parent()
+	return zarrStore(io.NewSectionReader(root, 0, info.Size), Options{}).Parent()
 }
 
 // finishZarr completes Carry for an OME-Zarr.
@@ -89,6 +89,9 @@ func (o *Output) finishZarr() (notices []string) {
 	if o.marksLabels() {
 		o.Image.Kind, o.Filter = metadata.Labels, cmp.Or(o.Filter, pyramid.Nearest)
 		o.Corrections = append(o.Corrections, "mark of labels in Zarr")
+	}
+	if channels := o.Meta.Axes.Channels; o.NotRGB && (o.KeepsAll || o.Meta.Geo != nil) && len(channels) > 0 {
+		channels[0].Apart = true
 	}
 	if o.Meta.Geo == nil {
 		return nil

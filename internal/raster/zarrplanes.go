@@ -43,7 +43,7 @@ const maxArrayPlanes = 1 << 22
 
 // zarrPlanes implements Decoding.stack.
 func zarrPlanes(f file, o Options) (planeSource, error) {
-	s, store := &arraySource{file: f}, zarrStore(f.src, o.Axes)
+	s, store := &arraySource{file: f}, zarrStore(f.src, o)
 	var err error
 	switch {
 	case o.Known != nil && o.Index != nil:

@@ -28,7 +28,7 @@ var zarrDecoding = Decoding{
 	Bands: true, Scale: true, explains: true, recognise: isZarr, names: zarr.RootFiles, parse: parseZarr, describe: describeZarr, scope: zarrScope,
 	stack: zarrPlanes,
 	pages: func(src *io.SectionReader) (int, error) {
-		m, err := zarrStore(src, "").First()
+		m, err := zarrStore(src, Options{}).First()
 		if err != nil {
 			return 0, err
 		}
@@ -42,8 +42,8 @@ var zarrKey = sync.OnceValue(func() *regexp.Regexp {
 
 func isZarr(begin []byte) bool { return hasPrefix(begin, "{") && zarrKey().Match(begin) }
 
-// zarrStore returns the Zarr that a file describes. axes is Options.Axes.
-func zarrStore(src *io.SectionReader, axes string) zarr.Store {
+// zarrStore returns the Zarr that a file describes.
+func zarrStore(src *io.SectionReader, asked Options) zarr.Store {
 	o := linksOf(src)
 	open := func(name string) (zarr.File, error) {
 		if ctx := o.file.Context; ctx != nil && ctx.Err() != nil { // a plate has thousands of files of metadata
@@ -77,7 +77,7 @@ func zarrStore(src *io.SectionReader, axes string) zarr.Store {
 	list := func(folder string) iter.Seq2[string, error] {
 		return storage.LinksIn(o.file.Context, o.file.Object, folder, describesArray)
 	}
-	return zarr.Store{Root: src, Open: open, List: list, Distant: remote, Axes: axes}
+	return zarr.Store{Root: src, Open: open, List: list, Distant: remote, Axes: asked.Axes, KeepsAll: asked.KeepsAll}
 }
 
 // prefetchZarr implements chunks.prefetch.
@@ -137,7 +137,7 @@ type zarrPage struct {
 func parseZarr(src *io.SectionReader, o Options) (*header, error) {
 	m, ok := o.parsed.(zarrPage)
 	if !ok {
-		first, err := zarrStore(src, o.Axes).First()
+		first, err := zarrStore(src, o).First()
 		if err != nil {
 			return nil, err
 		}
@@ -243,6 +243,9 @@ func (m *zarrImage) layout(p *zarr.Plane) samples.Layout {
 	l := bandsOf(m.Bands, 8*m.Size)
 	if m.Alpha {
 		l = bandsOf(m.Bands-1, 8*m.Size)
+		l.Masked = m.Masked
+	}
+	if m.Alpha && !m.Masked {
 		l.Bands, l.Alpha = m.Bands, m.Bands
 	}
 	l.Type, l.Big, l.Planar, l.Nodata = m.Type, m.Big, !p.Interleaved, m.Nodata
@@ -257,7 +260,7 @@ func (m *zarrImage) layout(p *zarr.Plane) samples.Layout {
 }
 
 func describeZarr(src *io.SectionReader, d *Description) error {
-	store := zarrStore(src, d.named)
+	store := zarrStore(src, Options{Axes: d.named})
 	contents, err := store.Contents()
 	if err != nil {
 		return err

@@ -18,7 +18,7 @@ func zarrScope(src *io.SectionReader, _ Options) (*Scope, error) {
 
 // addZarr adds the Zarr with a root file. Its folder is "" or ends with a slash.
 func (s *Scope) addZarr(root *io.SectionReader, folder string) error {
-	r, err := zarrStore(root, "").References()
+	r, err := zarrStore(root, Options{}).References()
 	if s.Takes == nil {
 		s.Takes, s.Apart = belongsToZarr, zarr.LabelsFolder
 	}

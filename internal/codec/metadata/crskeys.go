@@ -26,6 +26,7 @@ const (
 // projectionMethods has for GeoTIFF's methods the name in WKT 1, and the parameters besides false easting and northing.
 var projectionMethods = map[uint16]string{
 	1:  "Transverse_Mercator latitude_of_origin central_meridian scale_factor",
+	7:  "Mercator_1SP central_meridian scale_factor",
 	8:  "Lambert_Conformal_Conic_2SP latitude_of_origin central_meridian standard_parallel_1 standard_parallel_2",
 	9:  "Lambert_Conformal_Conic_1SP latitude_of_origin central_meridian scale_factor",
 	10: "Lambert_Azimuthal_Equal_Area latitude_of_center longitude_of_center",
@@ -95,13 +96,17 @@ func (m Metadata) userDefinedWKT() string {
 			"central_meridian": float64(6*zone - 183), "scale_factor": 0.9996, "false_easting": 5e5, "false_northing": float64(code/100-utmNorth) * 1e7,
 		}
 	}
-	if projectionMethods[method] == "" || unit == "" {
+	words := projectionMethods[method]
+	if strings.HasPrefix(words, "Mercator") && m.geoDoubles(parameterKeys["standard_parallel_1"]...) != nil {
+		words = "Mercator_2SP central_meridian standard_parallel_1"
+	}
+	if words == "" || unit == "" {
 		return ""
 	}
 	values["scale_factor"] = cmp.Or(values["scale_factor"], 1)
-	words := strings.Fields(projectionMethods[method] + " false_easting false_northing")
-	text := fmt.Sprintf(`PROJCS["unknown",%s,PROJECTION[%q]`, earth, words[0])
-	for _, name := range words[1:] {
+	name, parameters, _ := strings.Cut(words+" false_easting false_northing", " ")
+	text := fmt.Sprintf(`PROJCS["unknown",%s,PROJECTION[%q]`, earth, name)
+	for _, name := range strings.Fields(parameters) {
 		text += fmt.Sprintf(`,PARAMETER[%q,%s]`, name, allDigits(values[name]))
 	}
 	return text + ",UNIT[" + unit + "]]"

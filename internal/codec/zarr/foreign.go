@@ -28,7 +28,7 @@ func ForeignAttribute(name string, read func() []byte) string {
 		attributes = inside(read())
 	}
 	keys := slices.Concat(slices.Sorted(maps.Keys(attributes)), slices.Sorted(maps.Keys(inside(attributes["ome"]))))
-	own := []string{"ome", "version", "multiscales", "omero", "nodata", "plate", "well", "series", layoutKey, tagsKey}
+	own := []string{"ome", "version", "multiscales", "omero", "nodata", "plate", "well", "series", layoutKey, tagsKey, maskKey}
 	if strings.Trim(path.Base(path.Dir(name)), "xy0123456789") == "" { // a level, or its coordinates
 		own = append(own, levelKeys...)
 	}

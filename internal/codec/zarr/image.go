@@ -21,6 +21,7 @@ type Image struct {
 	Bands   int
 	Axes    []Axis // along which the pages lie, the slowest first
 	Alpha   bool   // the last band
+	Masked  bool   // that band is a mask
 	Labels  bool   // the samples number objects
 	Plain   bool   // an array without OME's multiscales
 	Nodata  dtype.Nodata
@@ -28,7 +29,8 @@ type Image struct {
 	// Conventional says that the conventions of GDAL or xarray have given a place, nodata, measures or names.
 	Conventional bool
 
-	x, y, band   int // indexes of axes; band is -1 if there is none
+	x, y, band   int  // indexes of axes; band is -1 if there is none
+	keepsAll     bool // as in Store
 	named        bool
 	given        string // Store.Axes
 	rgb          bool   // a Writer has written the bands as RGB
@@ -71,6 +73,8 @@ type Store struct {
 	List    Lister   // yields at least the files that describe arrays; may be nil
 	Distant *Distant // may be nil
 	Axes    string   // a letter of tczyx for each dimension, or ""
+	// KeepsAll leaves channels without names if a Writer has only numbered them.
+	KeepsAll bool
 }
 
 // First reads the metadata of the one image of a Zarr, or of its first series.
@@ -83,7 +87,7 @@ func (s Store) First() (*Image, error) {
 }
 
 func (s Store) first(n *node) (m *Image, err error) {
-	m = &Image{distant: s.Distant, given: s.Axes}
+	m = &Image{distant: s.Distant, given: s.Axes, keepsAll: s.KeepsAll}
 	if n, err = m.choose(n, s.Open); err != nil {
 		return nil, err
 	}

@@ -14,6 +14,9 @@ import (
 	"halorun/kernels/dtype"
 )
 
+// maskKey is the attribute which says that the channel of alpha is a mask.
+const maskKey = "alpha_is_mask"
+
 // multiscale is a pyramid of OME-Zarr.
 type multiscale struct {
 	Version  string
@@ -103,6 +106,10 @@ func (m *Image) readOME(n *node, open Opener) error {
 	}
 	m.readChannels(ome)
 	m.Nodata, m.group, m.listedLevels = cmp.Or(m.Nodata, n.nodata()), n, len(levels)
+	m.Masked = m.Alpha && string(n.Attributes[maskKey]) == "true" && !slices.ContainsFunc(m.Levels, func(l Level) bool { return l.files.chunk[m.band] > 1 })
+	if n.Attributes[tagsKey] != nil || m.keepsAll {
+		m.withoutDefaultChannels()
+	}
 	if n.Attributes[tagsKey] != nil {
 		return m.readTags(n, levels[0].Path, open)
 	}
@@ -171,6 +178,22 @@ func (m *Image) readChannels(ome object) {
 	}
 }
 
+// withoutDefaultChannels forgets the names and colours if a Writer has made all of them up.
+func (m *Image) withoutDefaultChannels() {
+	own := m.channels
+	if m.Alpha {
+		own = own[:len(own)-1]
+	}
+	for i, c := range own {
+		if c.Name != unnamed(i) || c.Colour != defaultColour(i) {
+			return
+		}
+	}
+	for i, c := range m.channels {
+		m.channels[i] = metadata.Channel{Window: c.Window, Apart: len(own) > 1}
+	}
+}
+
 // axis returns an axis of level 0, beginning with the value at of the given level. A step of 1 without a unit says
 // nothing.
 func (m *Image) axis(index, level, at int) metadata.Axis {
@@ -190,7 +213,10 @@ func (m *Image) axes(level, page int) (a metadata.Axes) {
 	a.X, a.Y = m.axis(m.x, level, 0), m.axis(m.y, level, 0)
 	a.Channels = append(slices.Clone(m.channels), make([]metadata.Channel, m.Bands-len(m.channels))...)
 	for i, c := range a.Channels {
-		a.Channels[i].Apart = c.Name == "" && m.Bands > 1 && m.Type != dtype.Uint8 && !m.rgb
+		a.Channels[i].Apart = c.Apart || c.Name == "" && m.Bands > 1 && m.Type != dtype.Uint8 && !m.rgb
+	}
+	if m.Masked {
+		a.Channels = a.Channels[:m.Bands-1]
 	}
 	for i, at := range m.place(page) {
 		if own, to := m.Axes[i], map[role]*metadata.Axis{timeRole: &a.T, depthRole: &a.Z}[m.Axes[i].role]; to != nil {

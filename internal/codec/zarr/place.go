@@ -363,25 +363,37 @@ func (m *Image) readTags(group *node, first string, open Opener) error {
 	g := c.read()
 	m.setGeo(g)
 	var tags []metadata.Tag
-	facts := func(tags []metadata.Tag) metadata.GDAL { return metadata.Metadata{Geo: tags}.GDAL(m.Bands) }
+	facts := func(tags []metadata.Tag) metadata.GDAL {
+		g := metadata.Metadata{Geo: tags}.GDAL(m.Bands)
+		for i := range g.Bands {
+			g.Bands[i].Description, g.Bands[i].Unit = "", printable(g.Bands[i].Unit)
+		}
+		return g
+	}
 	if group.Attributes.get(tagsKey, &tags) && metadata.AreGeo(tags) && reflect.DeepEqual(facts(tags), facts(m.geo)) {
 		m.geo = tags
 	} else {
 		c.notice("the attribute %s was ignored: it is damaged, or contradicts the attributes of level 0", tagsKey)
 	}
-	m.withoutDefaultChannels(g.Bands)
+	m.withoutRepeatedNames(g.Bands)
 	return c.failed
 }
 
-// withoutDefaultChannels forgets the names and colours that a Writer has made up for a map, or repeated.
-func (m *Image) withoutDefaultChannels(bands []metadata.GDALBand) {
+// withoutRepeatedNames keeps the name of each channel in one place, as in a GeoTIFF. OME's name counts more.
+func (m *Image) withoutRepeatedNames(bands []metadata.GDALBand) {
+	renamed := false
 	for i := range m.channels {
-		c := &m.channels[i]
-		if c.Name == unnamed(i) || c.Name == bands[i].Description || m.Alpha && i == m.Bands-1 {
-			c.Name = ""
+		c, b := &m.channels[i], &bands[i]
+		if b.Description == "" || c.Name == "" {
+			continue
 		}
-		if c.Name == "" && (c.Colour == white || c.Colour == defaultColours[i%len(defaultColours)]) {
+		renamed = renamed || printable(c.Name) != b.Description
+		b.Description, c.Name = c.Name, ""
+		if c.Colour == white || c.Colour == defaultColour(i) {
 			c.Colour = ""
 		}
+	}
+	if renamed {
+		m.geo = metadata.WithGDALBands(m.geo, bands)
 	}
 }

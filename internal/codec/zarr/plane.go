@@ -107,7 +107,11 @@ func (p *Plane) Deliver(step *samples.Step, cacheBytes int) {
 	if fits && !p.inParts {
 		p.cacheBytes = cacheBytes
 	}
-	for _, band := range step.Planes() {
+	bands := step.Planes()
+	if step.UsesMask {
+		bands = append(bands, p.image.Bands-1)
+	}
+	for _, band := range bands {
 		last := len(p.groups) - 1
 		if last >= 0 && p.groups[last][0]/p.band.size == band/p.band.size && !(p.inParts && packing.slices() && apart) {
 			p.groups[last] = append(p.groups[last], band)
@@ -173,6 +177,7 @@ type reading struct {
 	chunk   []int
 	buffers [][]byte // for each band
 	decoded []byte
+	mask    []byte
 	views   []view
 	rows    [][]byte
 }
@@ -254,8 +259,23 @@ func (p *Plane) convert(r *reading, page int, rows [][]byte, at, n int) {
 				r.rows[band] = v.page(page)[i*v.stride:]
 			}
 		}
-		p.step.Row(row[at:][:n], r.rows, 0, nil)
+		if p.step.UsesMask {
+			r.mask = maskOf(r.mask, r.rows[p.image.Bands-1], n/p.step.PixelBytes(), p.files.Size)
+		}
+		p.step.Row(row[at:][:n], r.rows, 0, r.mask)
 	}
+}
+
+// maskOf returns a byte for each of the first samples, which is 0 if the sample is.
+func maskOf(buffer, samples []byte, count, size int) []byte {
+	mask := resized(buffer, count)
+	clear(mask)
+	for i, b := range samples[:count*size] {
+		if b != 0 {
+			mask[i/size] = 0xff
+		}
+	}
+	return mask
 }
 
 // decode sets the views of an area that lies within one chunk of each band.

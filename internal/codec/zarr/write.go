@@ -19,6 +19,7 @@ type Output struct {
 	// Axes makes it a stack if Z or T has a size, or if there are more channels than a plane has.
 	Axes        metadata.Axes
 	Geo         []metadata.Tag // the place, and what the samples measure; may be nil
+	Mask        bool           // alpha stands for a mask
 	Labels      bool           // the samples number objects
 	Parent      *Parent        // nil unless these labels lie in an image
 	Zarr2       bool           // OME-Zarr 0.4, which has no shards

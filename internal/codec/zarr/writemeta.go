@@ -66,6 +66,9 @@ func (w *Writer) describe(name string, channels []metadata.Channel) (files []pyr
 	if w.Geo != nil {
 		attributes[tagsKey] = w.Geo
 	}
+	if w.Mask && w.Channels == len(channels) {
+		attributes[maskKey] = true
+	}
 	if w.Labels {
 		parts[labelKey] = jsonObject{}
 	}
@@ -215,7 +218,10 @@ func bounded(v float64) float64 { return max(-math.MaxFloat64, min(v, math.MaxFl
 
 const white = "FFFFFF"
 
-var defaultColours = []string{"FF0000", "00FF00", "0000FF", "FF00FF", "00FFFF", "FFFF00"}
+func defaultColour(channel int) string {
+	all := []string{"FF0000", "00FF00", "0000FF", "FF00FF", "00FFFF", "FFFF00"}
+	return all[channel%len(all)]
+}
 
 func unnamed(channel int) string { return fmt.Sprint("Channel ", channel) }
 
@@ -237,18 +243,17 @@ func (w *Writer) isRGB() bool {
 
 // labelled returns the channels, each with a name and a colour.
 func (w *Writer) labelled(channels []metadata.Channel) (all []metadata.Channel) {
-	colours := defaultColours
-	if w.colours() == 1 {
-		colours = []string{white}
-	}
 	for i, c := range channels {
-		label := unnamed(i)
+		label, colour := unnamed(i), defaultColour(i)
+		if w.colours() == 1 {
+			colour = white
+		}
 		if w.isAlpha(i) {
 			label, c.Colour = "Alpha", white
 		} else if w.isRGB() {
 			label = [...]string{"Red", "Green", "Blue"}[i]
 		}
-		c.Name, c.Colour = cmp.Or(c.Name, label), cmp.Or(c.Colour, colours[i%len(colours)])
+		c.Name, c.Colour = cmp.Or(c.Name, label), cmp.Or(c.Colour, colour)
 		all = append(all, c)
 	}
 	return all

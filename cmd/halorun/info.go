@@ -148,7 +148,9 @@ func (d describedFile) print(w io.Writer) {
 		corner = fmt.Sprintf("origin (%.12g, %.12g)%s", t[0], t[3], when(t[2] != 0 || t[4] != 0, ", rotated"))
 	}
 	line("georeferencing", g.CRS, corner, when(g.ControlPoints > 0, readable.Count(g.ControlPoints, "control point")), when(g.RPC, "RPC"))
-	if g.NoData != "" {
+	if d.BandNodata != nil {
+		line("nodata", "by band: "+strings.Join(d.BandNodata, ", "))
+	} else if g.NoData != "" {
 		line("nodata", g.NoData)
 	}
 }

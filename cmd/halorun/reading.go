@@ -28,7 +28,7 @@ func readFlags() []cli.Flag {
 		cmdline.OneOf(&cli.StringFlag{Name: "depth", DefaultText: "8 for grey or RGB of up to 16 bits, unless OUTPUT has blocks; else keep", Usage: "`keep` the type of the samples, or convert them to 8 bits, 16 bits or float"},
 			raster.DepthKeep, raster.Depth8, raster.Depth16, raster.DepthFloat),
 		cmdline.AnyOf(&cli.StringFlag{Name: "scale", DefaultText: "the range of the type", Usage: "`MIN,MAX` become black and white, of 8 bits or of --depth; auto: the 0.5 and 99.5 percentiles"}, raster.ScaleAuto),
-		cmdline.AnyOf(&cli.StringFlag{Name: "nodata", DefaultText: "file for floats, signed samples, many bands and an OUTPUT with blocks", Usage: "treat samples of the value `V` as missing: a number, nan, or file for GDAL's tag or mask"}, raster.NodataFile, "nan"),
+		cmdline.AnyOf(&cli.StringFlag{Name: "nodata", DefaultText: "file for floats, signed samples, many bands, calc, --scale and an OUTPUT with blocks", Usage: "treat samples of the value `V` as missing: a number, nan, file for GDAL's tag or mask, or none"}, raster.NodataFile, raster.NodataNone, "nan"),
 		&cli.BoolFlag{Name: "keep-all", Usage: "keep all that OUTPUT can hold: depth, alpha, masks, nodata, palettes and planes, with channels as bands; other flags override it"},
 		&cli.BoolFlag{Name: "keep-alpha", Usage: "keep alpha, which " + raster.Titles("and", func(f *raster.Format) bool { return f.Writes.Alpha }) + " can hold"},
 		&cli.StringFlag{Name: "background", DefaultText: "drop alpha", Usage: "show `COLOUR` behind transparent parts, unless alpha is kept: white, ff8000 or 255,128,0"},

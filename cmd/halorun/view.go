@@ -32,7 +32,7 @@ func viewCommand() *cli.Command {
 			cmdline.Matching(&cli.StringFlag{Name: "page", DefaultText: "the first", Usage: "begin with page `N` of a stack, from 1"}, "the number of a page, counted from 1", `^0*[1-9][0-9]*$`),
 			&cli.StringFlag{Name: "bands", DefaultText: "the colours, or the first bands", Usage: "begin with the bands in `LIST`, from 1: 2 as grey, or 4,3,2 as red, green, blue"},
 			cmdline.AnyOf(&cli.StringFlag{Name: "scale", DefaultText: "0,255 for 8 bits, else auto", Usage: "begin with `MIN,MAX` as black and white; auto: the 0.5 and 99.5 percentiles of a small level"}, raster.ScaleAuto),
-			cmdline.AnyOf(&cli.StringFlag{Name: "nodata", DefaultText: raster.NodataFile, Usage: "show samples of the value `V` as transparent: a number, nan, or file for GDAL's tag or mask"}, raster.NodataFile, "nan"),
+			cmdline.AnyOf(&cli.StringFlag{Name: "nodata", DefaultText: raster.NodataFile, Usage: "show samples of the value `V` as transparent: a number, nan, file for GDAL's tag or mask, or none"}, raster.NodataFile, raster.NodataNone, "nan"),
 			&cli.StringFlag{Name: "background", DefaultText: "a chequered pattern", Usage: "show `COLOUR` behind alpha: white, ff8000 or 255,128,0"},
 		}, slices.DeleteFunc(readFlags(), func(f cli.Flag) bool { return !slices.Contains(asInRun, f.Names()[0]) }), []cli.Flag{
 			&cli.StringFlag{Name: "listen", Value: "127.0.0.1:0", DefaultText: "a free port on this machine", Usage: "answer requests at `ADDR`; :8080: only this machine, 0.0.0.0:8080: all networks"},

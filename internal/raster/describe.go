@@ -27,6 +27,8 @@ type Description struct {
 	Orientation    int                      `json:"orientation"`    // as in EXIF
 	PixelSize      *metadata.PixelSize      `json:"pixel_size"`
 	Georeferencing *metadata.Georeferencing `json:"georeferencing"`
+	// BandNodata has the value of each band, or NodataNone. It is nil unless they differ.
+	BandNodata []string `json:"band_nodata,omitempty"`
 
 	meta  metadata.Metadata
 	named string // Options.Axes
@@ -99,7 +101,10 @@ func (d *Description) parse(f file) error {
 	}
 	d.Level = Level{Width: h.Width, Height: h.Height, Compression: cmp.Or(h.compression, "none")}
 	d.Samples = cmp.Or(h.samples, Samples{Type: unsigned(h.Depth), Bands: h.stored.Bands, Palette: h.stored.Palette != nil})
-	d.Alpha, d.Orientation, d.meta = h.Alpha, h.orientation, h.Meta
+	d.Alpha, d.Orientation, d.meta = h.Alpha && (h.stored.Alpha > 0 || !h.stored.Masked), h.orientation, h.Meta
+	for _, n := range h.stored.Nodatas {
+		d.BandNodata = append(d.BandNodata, cmp.Or(string(n), NodataNone))
+	}
 	if f.Reads.pages != nil {
 		d.Pages, err = f.Reads.pages(f.src)
 	}

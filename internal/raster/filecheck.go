@@ -14,6 +14,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
 	"halorun/internal/storage"
+	"halorun/kernels/dtype"
 )
 
 // fileFacts is what the header of a file says about its place in a stack.
@@ -64,7 +65,8 @@ func ListFiles(ctx context.Context, files []string, open func(ctx context.Contex
 		l.Files, l.Inner = append(l.Files, f.root), cmp.Or(l.Inner, f.inner)
 		l.Alike = l.Alike && f.alike && f.key == first.key && f.format == first.format
 		if asBands {
-			l.Bands = append(l.Bands, f.geo.BandItems())
+			l.Bands, l.Nodata = append(l.Bands, f.geo.BandItems()), append(l.Nodata, f.nodata())
+			l.Floats = l.Floats || f.nodata() == onlyMask && f.stored.Type.Computes()
 		} else if l.Notices == nil && f.geo.BandItems() != first.geo.BandItems() {
 			l.Notices = []string{fmt.Sprintf("%s and %s have different scales or offsets, which are not applied to the samples", names[0], names[i])}
 		}
@@ -186,7 +188,7 @@ func (f *fileFacts) compare(first *fileFacts, name, firstName string, o Options)
 	if own, other, ok := f.geo.ComparePlace(first.geo, f.size[0], f.size[1]); !ok {
 		return fmt.Errorf("%s lies in another place than %s: it has %s instead of %s; %s", name, firstName, own, other, align)
 	}
-	if o.Nodata != "" && o.Nodata != NodataFile {
+	if o.Nodata != "" && o.Nodata != NodataFile || o.Along == "c" && f.stored.Bands == 1 {
 		return nil
 	}
 	return differs((*fileFacts).describeNodata, "give one value for all with option nodata")
@@ -217,10 +219,22 @@ func (f *fileFacts) describePlanes() string {
 	return "1 plane"
 }
 
+// onlyMask stands for the nodata value of a file that has a mask instead.
+const onlyMask = "mask"
+
+func (f *fileFacts) nodata() dtype.Nodata {
+	if _, marks := f.stored.Nodata.In(f.stored.Type); f.stored.Masked && !marks {
+		return onlyMask
+	}
+	return f.stored.Nodata
+}
+
 func (f *fileFacts) describeNodata() string {
 	text := "no nodata"
 	if v, ok := f.stored.Nodata.Value(); ok {
 		text = fmt.Sprint("nodata ", v)
+	} else if f.stored.Nodatas != nil {
+		text = fmt.Sprintf("nodata %q", f.stored.Nodatas)
 	}
 	if f.stored.Masked {
 		text += " and a mask"

@@ -16,6 +16,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/zarr"
 	"halorun/internal/storage"
+	"halorun/kernels/dtype"
 )
 
 // ListName is the name of the root of an image whose planes are files; see ListFiles. No store can have such a file.
@@ -29,8 +30,10 @@ type fileList struct {
 	Inner *metadata.Planes `json:",omitempty"`
 	Alike bool             // as in Arrangement
 	// Bands has metadata.BandItems for each file if the files are the bands of their planes, and is nil otherwise.
-	Bands   []string `json:",omitempty"`
-	Notices []string `json:",omitempty"`
+	Bands   []string       `json:",omitempty"`
+	Nodata  []dtype.Nodata `json:",omitempty"` // of each such band, or onlyMask
+	Floats  bool           `json:",omitempty"` // some band has onlyMask, and float32 holds all samples
+	Notices []string       `json:",omitempty"`
 }
 
 // listFormat is not registered, since no user can name a file of it.

@@ -220,19 +220,25 @@ func (b *fileBands) parse(plane int, o Options, bare bool) (*header, error) {
 	if o.Nodata != NodataFile {
 		whole.Nodata = o.Nodata
 	}
+	if b.files.list.Floats && (o.Measures || o.samples().Floats && o.Depth != Depth8 && o.Depth != Depth16) { // NaN displaces no valid sample
+		whole.Depth = DepthFloat
+	}
 	h, err := b.files.parse(plane, whole, bare)
 	if err != nil {
 		return nil, err
 	}
-	masked, l := h.Masked, bandsOf(len(b.files.names), 8*h.Type.Bytes())
-	l.Type, l.Planar, l.NotRGB, l.Nodata = h.Type, true, true, h.stored.Nodata
-	if masked {
-		l.Nodata = h.Nodata
+	l, values := bandsOf(len(b.files.names), 8*h.Type.Bytes()), slices.Clone(b.files.list.Nodata)
+	l.Type, l.Planar, l.NotRGB = h.Type, true, true
+	for i, n := range values {
+		if n == onlyMask {
+			values[i] = l.Type.Spare()
+		}
 	}
 	if l.Type != dtype.Uint8 && l.Type != dtype.Uint16 {
 		l.NoRange = fmt.Errorf("samples of type %v need option scale=MIN,MAX: MIN becomes black and MAX white", l.Type)
 	}
 	h.stored, h.Meta = l, h.Meta.WithBands(b.files.stems(), b.files.list.Bands)
+	h.setNodata(values)
 	h.deliver = func(s *samples.Step) error {
 		var planes []int
 		for _, band := range s.Planes() {
@@ -248,9 +254,7 @@ func (b *fileBands) parse(plane int, o Options, bare bool) (*header, error) {
 		g.attach(h, c)
 		return nil
 	}
-	err = h.convert(o)
-	h.Masked = masked && h.Nodata != ""
-	return h, err
+	return h, h.convert(o)
 }
 
 // readBands implements chunks.read for a group that has the planes of a step, among a number of stored bands.

@@ -43,7 +43,7 @@ type Options struct {
 	Bands    []int     `json:"bands,omitempty"`    // samples of a pixel to read, from 1; empty: all except alpha
 	Scale    *Scale    `json:"scale,omitempty"`    // the samples that become black and white
 	Depth    string    `json:"depth,omitempty"`    // DepthKeep, Depth8, Depth16 or DepthFloat; "": see Keeps
-	Nodata   string    `json:"nodata,omitempty"`   // NodataFile, or a dtype.Nodata
+	Nodata   string    `json:"nodata,omitempty"`   // NodataFile, NodataNone, or a dtype.Nodata
 	Project  string    `json:"project,omitempty"`  // as ParseProject returns it; Page then counts the projections
 	Strip    bool      `json:"strip,omitempty"`    // drops all metadata
 	Strict   bool      `json:"strict,omitempty"`   // refuses damaged JPEGs that could be read in part
@@ -79,6 +79,9 @@ type Options struct {
 	// Heeds also makes the file's missing samples and its alpha count by default. Background and AlphaDrop
 	// leave out alpha and the mask, and Bands only alpha.
 	Heeds bool `json:"-"`
+	// Respects makes only the file's missing samples count by default. Floats says that the caller begins by converting
+	// samples to float32, so they may have that type already.
+	Respects, Floats bool `json:"-"`
 	// Objects adds notices about what changes which pixels are objects.
 	Objects bool `json:"-"`
 	// Picks says that the caller only moves or repeats pixels. Averages says that it averages them nevertheless
@@ -125,6 +128,7 @@ const (
 	ProfileSRGB = "srgb"
 	ProfileKeep = "keep"
 	NodataFile  = samples.File
+	NodataNone  = samples.None
 
 	DepthKeep, Depth8, Depth16, DepthFloat = samples.Keep, samples.Eight, samples.Sixteen, samples.Float
 )
@@ -259,14 +263,14 @@ func ParseDepth(s string) (string, error) {
 	return s, nil
 }
 
-// ParseNodata parses a number, nan or file, and returns its one spelling.
+// ParseNodata parses a number, nan, file or none, and returns its one spelling.
 func ParseNodata(s string) (string, error) {
-	if s == NodataFile {
+	if s == NodataFile || s == NodataNone {
 		return s, nil
 	}
 	v, err := strconv.ParseFloat(s, 64)
 	if err != nil {
-		return "", option.Errorf("nodata", " %.20q: use a number, nan or file", s)
+		return "", option.Errorf("nodata", " %.20q: use a number, nan, file or none", s)
 	}
 	return string(dtype.NodataOf(v)), nil
 }

@@ -123,7 +123,7 @@ func (g *planeGroup) checkForm(in Info, plane int) error {
 	switch first := g.stacks[0][0]; {
 	case in.form() != g.in.form():
 		return option.Errorf("project", ": page %d has %s, but page %d has %s", plane+1, in.form(), first+1, g.in.form())
-	case in.Nodata != "" && in.Nodata != g.in.Nodata:
+	case g.options.Project != "" && in.Nodata != "" && in.Nodata != g.in.Nodata:
 		return option.Errorf("project", ": pages %d and %d differ in their nodata; give the value with option nodata", first+1, plane+1)
 	}
 	return nil

@@ -33,6 +33,7 @@ type Info struct {
 	Channels      int              // bands, as ReadRows delivers them, with alpha
 	Type          dtype.Type       `json:",omitempty"` // of the samples, as ReadRows delivers them
 	Nodata        dtype.Nodata     `json:",omitempty"` // operations treat such samples as missing
+	OwnNodata     []dtype.Nodata   `json:",omitempty"` // as in samples.Step
 	Masked        bool             `json:",omitempty"` // the pixels that the file's mask hides are Nodata
 	AlphaFromMask bool             `json:",omitempty"` // or, by default, transparent
 	Tagged        bool             `json:",omitempty"` // the file names a value for missing samples

@@ -19,6 +19,7 @@ func (o Options) samples() samples.Options {
 		Needs: o.Needs, Indexes: o.Indexes && !o.SRGB && o.Project == "", Unchanged: o.Measures, Clear: o.format == "png" || o.Classes,
 		KeepAlpha: o.keepsAlpha(), OnlyFor: o.flattensLast, Background: o.Background, MaskIsAlpha: o.Alpha == AlphaKeep && !o.GreyOrRGB,
 		KeepsMask: o.Alpha == "" && o.Background == nil && o.mayKeepAlpha(), Picks: o.Picks && o.Project == "",
+		Respects: o.Respects, Floats: o.Floats && o.Project == "",
 		OnlyBytes: OnlyBytes(o.format), AnyBands: Named(o.format).Writes.AnyBands,
 	}
 	s.Copies = s.Picks && !o.Classes && !o.Measures && o.Background == nil
@@ -47,10 +48,13 @@ func (h *header) convert(o Options) error {
 	}
 	h.step, h.Depth, h.Narrowed = s, cmp.Or(h.Depth, h.stored.Bits), s.Narrowed
 	h.Channels, h.Type, h.Alpha, h.Palette, h.Nodata, h.Masked = s.Bands, s.Type, s.Alpha, s.Palette, s.Nodata, s.FromMask
-	h.AlphaFromMask = s.AlphaFromMask
+	h.AlphaFromMask, h.OwnNodata = s.AlphaFromMask, s.OwnNodata
+	if h.stored.Nodatas != nil || o.Nodata == NodataNone {
+		h.Meta = h.Meta.WithoutNoData().WithNoData(s.Tag)
+	}
 	h.Corrections = append(h.Corrections, s.Corrections...)
 	h.NotRGB = o.Heeds && h.stored.NotRGB && len(s.Picked) >= 3 && len(o.Bands) != 3
-	h.Tagged, h.Intensities = h.stored.Nodata != "", h.stored.Intensities && s.Palette != nil
+	h.Tagged, h.Intensities = s.Tag != "" || h.stored.Nodatas != nil && s.Nodata != "", h.stored.Intensities && s.Palette != nil
 	if h.Unheeded = h.Tagged && s.Unheeded; h.Unheeded && o.Objects && o.Nodata == "" {
 		h.Notices = append(h.Notices, "the file's nodata value counts as an ordinary sample"+metadata.Keeps("nodata=file", "such samples out of the objects"))
 	}
@@ -60,6 +64,14 @@ func (h *header) convert(o Options) error {
 	err = h.deliver(s)
 	h.Notices = slices.Concat(s.Notices, h.Notices)
 	return err
+}
+
+// setNodata gives each stored band its value for missing samples.
+func (h *header) setNodata(values []dtype.Nodata) {
+	h.stored.Nodata, h.stored.Nodatas = "", values
+	if len(slices.Compact(slices.Clone(values))) == 1 {
+		h.stored.Nodata, h.stored.Nodatas = values[0], nil
+	}
 }
 
 // withClasses returns the stored layout, changed so that grey of fewer than 8 bits keeps its values if it is a

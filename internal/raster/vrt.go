@@ -105,19 +105,17 @@ func (h *header) describeVRT(d *vrt.Dataset, o Options) {
 	apart := !slices.ContainsFunc(d.Layers, func(l *vrt.Layer) bool { return len(l.Picks) > 1 })
 	l.Planar = n > 1 && apart || n > 4 && len(o.Bands)+len(o.Needs) > 0
 
-	var values []dtype.Nodata
+	values := make([]dtype.Nodata, n)
 	for i, b := range d.Bands {
-		if slices.Contains(o.Bands, i+1) || len(o.Bands) == 0 && i+1 != l.Alpha {
-			values = append(values, b.Nodata)
+		values[i] = b.Nodata
+		if b.Type == dtype.Float32 && t != b.Type { // its samples were rounded before they got the wider type
+			values[i] = b.Nodata.For(b.Type)
 		}
 	}
-	if values = slices.Compact(values); len(values) == 1 {
-		l.Nodata = values[0]
-	} else if len(values) > 1 && (o.Nodata == "" || o.Nodata == NodataFile) {
-		h.Notices = append(h.Notices, "GDAL's values for missing samples dropped: they differ between the bands; choose one with option nodata, or with 'gdalbuildvrt -vrtnodata'")
-	}
+	h.stored = l
+	h.setNodata(values)
 	geo, lost := d.Meta.Tags()
-	h.stored, h.Meta, h.Notices = l, metadata.Metadata{Geo: geo}.WithNoData(l.Nodata), append(h.Notices, lost...)
+	h.Meta, h.Notices = metadata.Metadata{Geo: geo}.WithNoData(h.stored.Nodata), append(h.Notices, lost...)
 	h.samples = Samples{Type: t.String(), Bands: n, Palette: l.Palette != nil}
 }
 

@@ -135,7 +135,7 @@ func (s *source) open(ending string, level int, choose func(*header, storage.Fil
 		if !mask {
 			l.Masked, l.Key = false, nil
 		}
-		l.Palette, l.ClearPalette, l.Alpha, l.Associated, l.Nodata = nil, false, 0, false, ""
+		l.Palette, l.ClearPalette, l.Alpha, l.Associated, l.Nodata, l.Nodatas = nil, false, 0, false, "", nil
 		return err
 	}
 	r, err = open(f, "", o)
@@ -392,6 +392,9 @@ func (s *source) brushes(l *layer, stored samples.Layout) [][]vrt.Brush {
 // applyMask makes a brush skip what the band's mask hides, and paint that mask if the pick says so. The kinds
 // of masks are in GDAL's order.
 func (s *source) applyMask(b *vrt.Brush, stored samples.Layout) {
+	if stored.Nodatas != nil {
+		stored.Nodata = stored.Nodatas[b.From]
+	}
 	key, keyed := stored.Nodata.Value()
 	isAlpha := b.From+1 == stored.Alpha
 	switch b.Keyed = b.Keyed && !b.Mask; {

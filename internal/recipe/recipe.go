@@ -2,6 +2,7 @@ package recipe
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"halorun/internal/codec/pyramid"
@@ -158,7 +159,9 @@ func (r Recipe) Reading() raster.Options {
 	o.Measures, o.Joins, o.Averages = r.Stats, r.Stats, r.Filter == pyramid.Average
 	chain, _ := kernels.Parse(r.Ops) // Describe reports the error
 	o.Picks = chain.KeepsIndexes() || o.Classes
-	o.Apart = o.Apart && chain.UserCode() == nil // the stages, and so the checkpoints, must suit any number of ranks
+	calc := slices.IndexFunc(chain, func(c kernels.Call) bool { return c.Def.Name == "calc" })
+	o.Respects, o.Floats = (calc >= 0 || o.Scale != nil) && !o.SRGB, calc == 0 // the conversion to sRGB refuses missing samples
+	o.Apart = o.Apart && chain.UserCode() == nil                               // the stages, and so the checkpoints, must suit any number of ranks
 	first, err := kernels.Parse(r.Ops[:min(1, len(r.Ops))])
 	if err != nil || len(first) == 0 {
 		return o // Describe reports the error

@@ -20,6 +20,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/kernels"
+	"halorun/kernels/dtype"
 )
 
 const (
@@ -99,7 +100,7 @@ func (s *Server) open(ctx context.Context, u *viewed) (p *preview.Picture, relea
 		read.Alpha = ""
 	}
 	in := u.picture.Input
-	if u.order.Reading().Heeds { // the format of the copy has other defaults
+	if o := u.order.Reading(); o.Heeds || o.Respects { // the format of the copy has other defaults
 		if in.Alpha {
 			read.Alpha = raster.AlphaKeep
 		}
@@ -109,6 +110,9 @@ func (s *Server) open(ctx context.Context, u *viewed) (p *preview.Picture, relea
 	}
 	if u.order.Reading().Classes && u.picture.Input.Palette != nil {
 		read.Bands = []int{1} // the indexes
+	}
+	if u.order.Reading().Floats && in.Type == dtype.Float32 && read.Scale == nil && read.Project == "" {
+		read.Depth = raster.DepthFloat
 	}
 	if u.order.Reading().Keeps && read.Scale == nil { // the copy has no operations that would ask for it
 		read.Depth = cmp.Or(read.Depth, raster.DepthKeep)

@@ -42,6 +42,7 @@ type Layout struct {
 	Key        []uint16 // the one colour that is transparent; may be nil
 	Masked     bool     // Step.Row can get a mask
 	Nodata     dtype.Nodata
+	Nodatas    []dtype.Nodata // replaces Nodata by a value for each band, or ""; only with whole samples that are not Inverted
 
 	White     float64 // the sample that is white and opaque; 0: the greatest integer, or 1
 	Stretched bool    // samples of a byte are stretched, so that White becomes 255
@@ -102,10 +103,12 @@ type Options struct {
 	Needs  []int
 	Depth  string // Keep, Eight, Sixteen or Float; "": see Keeps
 	Scale  *Scale
-	Nodata string // File, or a dtype.Nodata in the units of the file
+	Nodata string // File, None, or a dtype.Nodata in the units of the file
 
 	Keeps     bool // Keep is the default, even for pictures that can become grey or RGB of 8 bits
 	Heeds     bool // so is File for Nodata; without such a value, the mask is treated as alpha
+	Respects  bool // File is the default, too, and nothing else changes
+	Floats    bool // the caller converts samples to float32 anyway, so the Step may do that to have NaN for missing ones
 	KeepsMask bool // that alpha is delivered even without KeepAlpha
 	Picks     bool // the caller only moves or repeats pixels
 	Copies    bool // nor does it look at their samples, so the file's value for missing ones stays as it is
@@ -126,7 +129,7 @@ type Options struct {
 // Values of Options.Depth and Options.Nodata.
 const (
 	Keep, Eight, Sixteen, Float = "keep", "8", "16", "float"
-	File                        = "file"
+	File, None                  = "file", "none"
 )
 
 // MaxBands is the most bands that a Step delivers, without alpha.

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/option"
 	"halorun/kernels/dtype"
 )
@@ -14,16 +15,27 @@ import (
 // MaskApplied begins the notice about the value that masked pixels get.
 const MaskApplied = "masked pixels became "
 
+// MaskDropped is the notice about a mask that does not count.
+const MaskDropped = "mask dropped: masked pixels now count as valid; gdalwarp -dstalpha makes alpha of a mask"
+
 // NoneMissing is the notice for a file in which Options.Nodata finds nothing.
 const NoneMissing = "no sample counts as missing: the file has neither GDAL's value for missing samples nor a mask"
 
 const tooManyDigits = "nodata %s has too many digits to compute with: the result keeps it, but levels count such samples as valid"
 
-// copiedNodata is the correction for a copy whose value for missing samples earlier versions rounded.
-const copiedNodata = "nodata of copies"
+// Corrections.
+const (
+	copiedNodata    = "nodata of copies"         // earlier versions rounded the value
+	nodataOfBands   = "nodata of each band"      // they dropped values that differ
+	respectedNodata = "nodata of calc and scale" // they ignored missing samples, or confused valid ones with them
+)
 
 // NearLimit is the size from which a value for missing samples is the last float32 with too few digits.
 const NearLimit = 3.4028e38
+
+func isLimit(t dtype.Type, v float64) bool {
+	return t == dtype.Float32 && math.Abs(v) >= NearLimit && math.Abs(v) <= 3.403e38
+}
 
 // missing follows the value of missing samples through the stages.
 type missing struct {
@@ -31,6 +43,8 @@ type missing struct {
 	stored   bool    // the file may have samples of that value
 	declared bool    // only the result can have them
 	masks    bool    // the file's mask counts, if it has one
+	differs  bool    // the picked bands have different values
+	unifies  bool    // the first stage replaces the stored values by a spare one
 	moves    bool    // a stage may give that value for other samples, too
 	rounded  float32 // the value as it was given, if it stands for the last float32; otherwise 0
 }
@@ -59,11 +73,21 @@ func exact(text string, v float64) bool {
 
 func (p *plan) chooseNodata() error {
 	l, m, text := p.l, &p.missing, p.o.Nodata
-	if m.masks = text == File || text == "" && (!p.usual || p.o.Heeds); m.masks {
-		text = string(l.Nodata)
+	p.ownNodata()
+	if m.masks = text == File || text == "" && (!p.usual || p.o.Heeds || p.o.Respects); m.masks {
+		text = string(p.Tag)
 	}
 	p.Unheeded = !m.masks && !p.o.GreyOrRGB
 	v, ok := dtype.Nodata(text).Value()
+	isLong := ok && !l.Type.IsFloat() && l.Bits == 64 && math.Abs(v) >= 1<<53
+	if m.masks && (m.differs || isLong && p.o.Floats) {
+		m.stored, m.unifies = true, true
+		p.widen()
+		return nil
+	}
+	if m.differs && p.o.Nodata == "" && p.Unheeded {
+		p.notice("GDAL's values for missing samples dropped: they differ between the bands%s", metadata.Keeps("nodata=file", "such samples missing"))
+	}
 	if !ok {
 		if p.o.Nodata == File && !l.Masked {
 			p.notice(NoneMissing)
@@ -90,7 +114,7 @@ func (p *plan) chooseNodata() error {
 	}
 	if from.IsFloat() && l.Bits == 16 {
 		_, v = NearestHalf(v)
-	} else if size := math.Abs(v); from == dtype.Float32 && size >= NearLimit && size <= 3.403e38 {
+	} else if size := math.Abs(v); isLimit(from, v) {
 		isRounded := size < math.MaxFloat32 && float32(size) != math.MaxFloat32
 		switch {
 		case isRounded && copies:
@@ -145,13 +169,29 @@ func (p *plan) unround() {
 func (p *plan) chooseMask() {
 	p.FromMask = p.l.Masked && p.missing.masks && !p.opacity.fromMask && !p.opacity.andMask
 	p.UsesMask = p.FromMask || p.opacity.andMask || p.opacity.fromMask && p.opacity.used
-	if p.FromMask && !p.missing.any() {
-		p.missing.declared, p.missing.value = true, p.Type.White()
-		if p.Type.IsFloat() {
-			p.missing.value = math.NaN()
-		} else if p.Type.IsSigned() {
-			p.missing.value, _ = p.Type.Range()
-		}
+	m := &p.missing
+	if p.FromMask && !m.any() {
+		p.widen()
+		m.declared = true
+		m.value, _ = p.Type.Spare().Value()
+	}
+	switch {
+	case !p.l.Masked || p.UsesMask:
+	case p.Unheeded:
+		p.notice("%s%s", MaskDropped, metadata.Keeps("nodata=file", "it"))
+	default:
+		p.notice(MaskDropped)
+	}
+}
+
+// correctNodata names what earlier versions did differently.
+func (p *plan) correctNodata() {
+	m, o := p.missing, p.o
+	switch {
+	case m.unifies && m.differs:
+		p.Corrections = append(p.Corrections, nodataOfBands)
+	case m.any() && o.Nodata == "" && p.usual && !o.Heeds, o.Floats && (m.unifies || p.FromMask && m.declared && p.keeps && p.Converted):
+		p.Corrections = append(p.Corrections, respectedNodata)
 	}
 }
 
@@ -192,25 +232,43 @@ func (p *plan) applyMask() {
 		return
 	}
 	m, c := p.missing, &p.colours
-	sample := sampleOf(p.Type, m.value)
-	pixel, other := bytes.Repeat(sample, c.bands), []byte(nil)
-	if m.stored || p.Type.IsFloat() {
+	sample, other := sampleOf(p.Type, m.value), []byte(nil)
+	if m.stored {
 		p.notice(MaskApplied+"%s", m.text())
 	} else {
-		other = sampleOf(p.Type, p.Type.Neighbour(m.value))
-		p.notice(MaskApplied+"%s, and valid samples of that value %s", m.text(), dtype.NodataOf(p.Type.At(other, 0)))
+		sample, other = p.spare(p.Type, MaskApplied, true)
 	}
+	pixel := bytes.Repeat(sample, c.bands)
 	c.add(c.kind, c.bands, func(dst, src []byte, w *work) {
 		copy(dst, src)
-		for at, size := 0, len(sample); other != nil && at < len(dst); at += size {
-			if dst[at] == sample[0] && bytes.Equal(dst[at:at+size], sample) {
-				copy(dst[at:], other)
-			}
-		}
+		moveOff(dst, sample, other)
 		for x, valid := range w.mask {
 			if valid == 0 {
 				copy(dst[x*len(pixel):], pixel)
 			}
 		}
 	})
+}
+
+// spare returns the sample for a value of missing samples that is not the file's, and the one that valid samples of
+// that value become, which is nil for floating point. If tells is set, a notice that begins so names both.
+func (p *plan) spare(t dtype.Type, begin string, tells bool) (sample, other []byte) {
+	text := begin + string(p.missing.text())
+	if !t.IsFloat() {
+		other = sampleOf(t, t.Neighbour(p.missing.value))
+		text += ", and valid samples of that value " + string(dtype.NodataOf(t.At(other, 0)))
+	}
+	if tells {
+		p.notice("%s", text)
+	}
+	return sampleOf(t, p.missing.value), other
+}
+
+// moveOff replaces one sample by another in a row, unless the other is nil.
+func moveOff(row, sample, other []byte) {
+	for at, size := 0, len(sample); other != nil && at < len(row); at += size {
+		if row[at] == sample[0] && bytes.Equal(row[at:at+size], sample) {
+			copy(row[at:], other)
+		}
+	}
 }

@@ -28,7 +28,10 @@ type plan struct {
 // New returns the Step from a Layout to what the options ask for.
 func New(l Layout, o Options) (*Step, error) {
 	if o.GreyOrRGB {
-		o.Depth, o.Nodata, o.Keeps = "", "", false
+		o.Depth, o.Nodata, o.Keeps, o.Respects = "", "", false, false
+	}
+	if o.Nodata == None {
+		l.Nodata, l.Nodatas, l.Masked = "", nil, false
 	}
 	if l.isRamp() {
 		l.Palette = nil
@@ -39,6 +42,7 @@ func New(l Layout, o Options) (*Step, error) {
 			return nil, err
 		}
 	}
+	p.correctNodata()
 	p.narrow()
 	p.build()
 	p.Bands = p.colours.bands
@@ -138,12 +142,6 @@ func (p *plan) chooseType() error {
 	if p.keeps {
 		p.Type = from
 	}
-	if p.o.Unchanged && p.l.Masked && p.o.Nodata == File && !p.Type.IsFloat() && p.Type.Bytes() <= 4 {
-		p.Type = dtype.Float32
-		if from.Bytes() == 4 { // no integer is free to stand for masked pixels
-			p.Type = dtype.Float64
-		}
-	}
 	p.Converted = p.o.Scale != nil || p.Type != p.l.Type
 	if p.o.Scale != nil || p.keeps || p.Type == dtype.Float32 || from == dtype.Uint8 || from == dtype.Uint16 {
 		return nil
@@ -184,6 +182,7 @@ func (p *plan) build() {
 	if asBand {
 		p.colours, p.opacity.used = l.gathered(append(slices.Clip(p.Picked), l.Alpha)...), false
 	}
+	p.unify()
 	p.unround()
 	p.expand()
 	p.invert()

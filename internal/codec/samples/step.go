@@ -15,6 +15,10 @@ type Step struct {
 	Alpha   bool
 	Palette metadata.Palette // for which the samples stand; nil: they are not indexes
 	Nodata  dtype.Nodata
+	// Tag is the file's value for all picked bands, whether or not it counts. If they have different ones, which
+	// all became Nodata, OwnNodata has them unless the samples are Converted.
+	Tag       dtype.Nodata
+	OwnNodata []dtype.Nodata
 	// AlphaFromMask says that Alpha stands for the file's mask, although no option has asked for that.
 	AlphaFromMask bool
 	FromMask      bool     // pixels that the file's mask hides are Nodata

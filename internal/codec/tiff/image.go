@@ -232,11 +232,11 @@ func (m *Image) Deliver(step *samples.Step) (err error) {
 		bands = step.Picked
 	}
 	m.Notices = append(m.Notices, m.pyramid.channelNotices(l, bands)...)
+	if m.Stored.Masked { // the step says what becomes of it
+		m.Notices = slices.DeleteFunc(m.Notices, func(n string) bool { return n == samples.MaskDropped })
+	}
 	if step.UsesMask {
-		m.Notices = slices.DeleteFunc(m.Notices, func(n string) bool { return n == maskNotice })
 		m.mask, err = m.openMask()
-	} else if i := slices.Index(m.Notices, maskNotice); i >= 0 && step.Unheeded && m.Stored.Masked {
-		m.Notices[i] += metadata.Keeps("nodata=file", "it")
 	}
 	return err
 }

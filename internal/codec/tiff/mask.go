@@ -7,8 +7,6 @@ import (
 	"halorun/internal/codec/samples"
 )
 
-const maskNotice = "mask dropped: masked pixels now count as valid; gdalwarp -dstalpha makes alpha of a mask"
-
 // masksAmong returns the masks among the directories that follow a page or lie below it.
 func masksAmong(page *directory, others []*directory) []*directory {
 	return slices.DeleteFunc(others, func(d *directory) bool {

@@ -1,12 +1,15 @@
 package tiff
 
-import "halorun/internal/codec/metadata"
+import (
+	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/samples"
+)
 
 // unreadNotices tells of masks, and of pictures below a page that are not its levels.
 func (p *pyramid) unreadNotices(below []*directory) (notices []string) {
 	page := p.levels[0].directory
 	if len(p.masks) > 0 {
-		notices = append(notices, maskNotice)
+		notices = append(notices, samples.MaskDropped)
 	}
 	pictures := 1
 	for _, d := range below {

@@ -72,7 +72,10 @@ func Parse(src io.ReaderAt, size int64) (*Dataset, error) {
 		d.addBand(n, &p)
 	}
 	d.Type = union(d.Bands)
-	if mask := root.child("MaskBand").child("VRTRasterBand"); mask != nil {
+	if len(bands) > 1 && slices.ContainsFunc(bands, func(n *node) bool { return n.child("MaskBand") != nil }) {
+		return nil, unsupported("a MaskBand for one of several bands")
+	}
+	if mask := cmp.Or(root.child("MaskBand"), bands[0].child("MaskBand")).child("VRTRasterBand"); mask != nil {
 		d.Masked, bands = true, append(bands, mask)
 	}
 	d.describe(root, &p)
@@ -106,9 +109,6 @@ func (d *Dataset) addBand(n *node, p *numbers) {
 		if t == dtype.Uint8 && i <= math.MaxUint8 || t == dtype.Uint16 && i <= math.MaxUint16 {
 			b.Palette = append(b.Palette, c)
 		}
-	}
-	if n.child("MaskBand") != nil {
-		p.err = cmp.Or(p.err, unsupported("a MaskBand for a single band"))
 	}
 	d.Bands = append(d.Bands, b)
 	d.Meta.Bands = append(d.Meta.Bands, metadata.GDALBand{

@@ -1,0 +1,114 @@
+package samples
+
+import (
+	"math"
+	"slices"
+	"strconv"
+
+	"halorun/kernels/dtype"
+)
+
+// ownNodata finds the file's values for the picked bands.
+func (p *plan) ownNodata() {
+	p.Tag = p.l.Nodata
+	if p.l.Nodatas == nil {
+		return
+	}
+	own := p.pickedNodata()
+	if p.missing.differs = len(slices.Compact(slices.Clone(own))) > 1; !p.missing.differs {
+		p.Tag = own[0]
+	}
+}
+
+func (p *plan) pickedNodata() []dtype.Nodata {
+	own := slices.Repeat([]dtype.Nodata{p.l.Nodata}, len(p.Picked))
+	for i := 0; p.l.Nodatas != nil && i < len(own); i++ {
+		own[i] = p.l.Nodatas[p.Picked[i]-1]
+	}
+	return own
+}
+
+// widen chooses floating point if the caller takes that as well. NaN then marks missing samples, so valid ones
+// keep their values.
+func (p *plan) widen() {
+	switch o := p.o; {
+	case !p.keeps || o.Scale != nil:
+	case o.Floats:
+		p.Type = dtype.Float32
+	case !o.Unchanged || o.Nodata != File || p.Type.IsFloat():
+	case p.Type.Bytes() < 4:
+		p.Type = dtype.Float32
+	default:
+		p.Type = dtype.Float64
+	}
+	p.Converted = p.Converted || p.Type != p.l.Type
+}
+
+// hole recognises the missing samples of a band.
+type hole struct {
+	least, most float64 // NaN if no number is missing
+	long        bool    // the sample must also have these bits: a float64 rounds integers of 64 bits
+	bits        uint64
+}
+
+func holeOf(t dtype.Type, n dtype.Nodata) hole {
+	v, ok := n.Value()
+	sample, holds := held(t, v)
+	switch {
+	case ok && isLimit(t, v):
+		last := math.Copysign(math.MaxFloat32, v)
+		rounded := float64(float32(min(max(v, -math.MaxFloat32), math.MaxFloat32)))
+		return hole{least: min(rounded, last), most: max(rounded, last)}
+	case !ok || !holds:
+		return hole{least: math.NaN(), most: math.NaN()}
+	}
+	h := hole{least: sample, most: sample}
+	if whole, err := strconv.ParseInt(string(n), 10, 64); err == nil && t == dtype.Int64 {
+		h.long, h.bits = true, uint64(whole)
+	}
+	if whole, err := strconv.ParseUint(string(n), 10, 64); err == nil && t == dtype.Uint64 {
+		h.long, h.bits = true, whole
+	}
+	return h
+}
+
+// unify adds the stage that gives the missing samples of all bands one value, since operations know only one.
+func (p *plan) unify() {
+	m, c := &p.missing, &p.colours
+	if !m.unifies {
+		return
+	}
+	from, to := c.kind, c.kind
+	if p.o.Scale != nil {
+		to = dtype.Float64
+	} else if p.Type.IsFloat() {
+		to = p.Type
+	}
+	m.value, _ = to.Spare().Value()
+	own := p.pickedNodata()
+	if !p.Converted {
+		p.OwnNodata = own
+	}
+	holes := make([]hole, len(own))
+	for i, n := range own {
+		holes[i] = holeOf(from, n)
+	}
+	sample, other := p.spare(to, "the bands have different nodata values: missing samples became ", m.differs && p.o.Scale == nil && !p.o.Unchanged)
+	size := to.Bytes()
+	c.add(to, c.bands, func(dst, src []byte, w *work) {
+		values := w.load(src, from)
+		if to == from {
+			copy(dst, src)
+		} else {
+			store(dst, to, values)
+		}
+		moveOff(dst, sample, other)
+		for band, h := range holes {
+			for i := band; i < len(values); i += len(holes) {
+				if values[i] >= h.least && values[i] <= h.most && (!h.long || dtype.View[uint64](src)[i] == h.bits) {
+					copy(dst[i*size:], sample)
+				}
+			}
+		}
+	})
+}

@@ -32,7 +32,7 @@ func (o Output) tiff() tiff.Output {
 	}
 	t := tiff.Output{
 		Width: o.Width, Height: o.Height, Channels: o.Channels, Type: o.Type, Alpha: o.Alpha, Palette: o.Palette, NotRGB: o.NotRGB,
-		Compression: tiff.None, Predictor: o.Predictor, Meta: o.Meta,
+		Compression: tiff.None, Predictor: o.Predictor, Meta: o.Meta, AlphaAsMask: o.alphaAsMask(),
 	}
 	if o.Masked {
 		t.Masked = o.Nodata
@@ -60,7 +60,7 @@ func (o Output) storedNodata() dtype.Nodata {
 
 func tiffHeader(o Output) ([]byte, bool) {
 	t := o.tiff()
-	if t.Compression != tiff.None || t.Masked != "" {
+	if t.Compression != tiff.None || t.HasMask() {
 		return nil, false
 	}
 	header, _ := t.Layout()
@@ -83,7 +83,7 @@ func (o Output) alphaAsMask() bool {
 
 // tiles returns the container of a TIFF InChunks.
 func (o Output) tiles(f tiff.Flavour) (pyramid.Container, error) {
-	t := tiff.Tiled{Output: o.tiff(), Flavour: f, Side: o.tileSide(), Pyramid: o.Pyramid, AlphaAsMask: o.alphaAsMask()}
+	t := tiff.Tiled{Output: o.tiff(), Flavour: f, Side: o.tileSide(), Pyramid: o.Pyramid}
 	t.Quality, t.Fineness = o.JPEG()
 	return tiff.NewTiles(t)
 }

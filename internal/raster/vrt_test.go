@@ -323,3 +323,31 @@ func TestVRTKeepsItsPlace(t *testing.T) {
 		}
 	}
 }
+
+// Each band of a VRT has its own nodata value, and the mask of its only band is that of the picture.
+func TestVRTMissingSamples(t *testing.T) {
+	dir := t.TempDir()
+	os.WriteFile(filepath.Join(dir, "a.pgm"), []byte("P5 3 1 255\n\x00\x01\x02"), 0o666)
+	source := sourceXML("a.pgm", 0, 0, 3, 1, 1)
+	two := "<NoDataValue>0</NoDataValue>" + source + "</VRTRasterBand><VRTRasterBand><NoDataValue>1</NoDataValue>" + source
+	masked := source + "<MaskBand><VRTRasterBand>" + source + "</VRTRasterBand></MaskBand>"
+	for _, c := range []struct {
+		bands        string
+		o            Options
+		want, nodata string
+	}{
+		{two, Options{}, "\xff\x00\x01\xff\x02\x02", "255"},
+		{two, Options{Bands: []int{2}, Heeds: true}, "\x00\x01\x02", "1"},
+		{two, Options{Nodata: NodataNone}, "\x00\x00\x01\x01\x02\x02", ""},
+		{masked, Options{Respects: true}, "\xff\x01\x02", "255"},
+		{masked, Options{Nodata: NodataNone, Alpha: AlphaKeep}, "\x00\x01\x02", ""},
+	} {
+		r, _, err := openMosaic(t, writeVRT(t, filepath.Join(dir, "m.vrt"), 3, 1, "", c.bands), c.o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := readInLanes(r, 1); string(got) != c.want || string(r.Info().Nodata) != c.nodata {
+			t.Errorf("%+v: %q with nodata %q, %v; want %q with %q", c.o, got, r.Info().Nodata, err, c.want, c.nodata)
+		}
+	}
+}

@@ -187,10 +187,12 @@ func (p *plan) chooseMask() {
 // correctNodata names what earlier versions did differently.
 func (p *plan) correctNodata() {
 	m, o := p.missing, p.o
+	wasIgnored := m.any() && o.Nodata == "" && p.usual && !o.Heeds
+	widened := o.Floats && (m.unifies || p.FromMask && m.declared && p.keeps && p.Converted)
 	switch {
 	case m.unifies && m.differs:
 		p.Corrections = append(p.Corrections, nodataOfBands)
-	case m.any() && o.Nodata == "" && p.usual && !o.Heeds, o.Floats && (m.unifies || p.FromMask && m.declared && p.keeps && p.Converted):
+	case wasIgnored || widened:
 		p.Corrections = append(p.Corrections, respectedNodata)
 	}
 }

@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 	"sync"
 
 	"github.com/klauspost/compress/zlib"
 	"github.com/klauspost/compress/zstd"
 
+	"halorun/internal/codec/samples"
 	"halorun/internal/codec/zstdblock"
 )
 
@@ -19,7 +21,7 @@ const segmentBytes = 512 << 10
 // Encoder encodes the segments of a compressed TIFF. Each segment is a strip. An Encoder is safe
 // for concurrent use.
 type Encoder struct {
-	out                    Output
+	given, out             Output // the rows of Encode, and those of the file
 	rowBytes               int
 	rows                   int  // per segment
 	tile                   bool // the strip is a tile of Tiles
@@ -69,10 +71,11 @@ func NewEncoder(o Output) (*Encoder, error) {
 		return nil, err
 	}
 	e := newStripEncoder(o)
+	o = o.stored()
 	strips := o.segments()
 	layOut := func() {
 		e.header, e.offsets, e.sizes = o.header(min(e.rows, o.Height), strips, e.big, 8)
-		if o.Masked != "" {
+		if o.HasMask() {
 			e.header, e.maskOffsets, e.maskSizes = e.appendMaskDirectory(e.header)
 		}
 	}
@@ -87,7 +90,8 @@ func NewEncoder(o Output) (*Encoder, error) {
 // newStripEncoder returns an Encoder without a header, which is enough for encodeStrip.
 func newStripEncoder(o Output) *Encoder {
 	o.Predictor = o.predictor()
-	e := &Encoder{out: o, rowBytes: o.Width * o.pixelBytes(), rows: o.segmentRows(), big: o.Big}
+	out := o.stored()
+	e := &Encoder{given: o, out: out, rowBytes: o.Width * out.pixelBytes(), rows: out.segmentRows(), big: o.Big}
 	e.pool.New = func() any { return new(encodeScratch) }
 	return e
 }
@@ -121,14 +125,21 @@ func (e *Encoder) Encode(dst []byte, y int, rows [][]byte) ([]byte, error) {
 		return dst, fmt.Errorf("rows %d to %d of the TIFF are not a strip of %d rows", y, y+len(rows)-1, e.rows)
 	}
 	for _, row := range rows {
-		if len(row) != e.rowBytes {
-			panic(fmt.Sprintf("tiff: a row of %d bytes, not %d", len(row), e.rowBytes))
+		if want := e.given.Width * e.given.pixelBytes(); len(row) != want {
+			panic(fmt.Sprintf("tiff: a row of %d bytes, not %d", len(row), want))
 		}
 	}
-	dst, err := e.encodeStrip(dst, rows)
-	if e.out.Masked != "" {
+	stored := rows
+	if e.out.AlphaAsMask {
+		stored = slices.Collect(slices.Chunk(make([]byte, len(rows)*e.rowBytes), e.rowBytes))
+		for i, row := range rows {
+			samples.Pick(stored[i], row, e.out.pixelBytes(), e.given.pixelBytes())
+		}
+	}
+	dst, err := e.encodeStrip(dst, stored)
+	if e.out.HasMask() {
 		for _, row := range rows {
-			dst = e.out.appendMask(dst, row)
+			dst = e.given.appendMask(dst, row)
 		}
 	}
 	return dst, err

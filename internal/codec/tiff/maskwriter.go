@@ -9,9 +9,20 @@ import (
 // A mask is GDAL's second directory, with one bit for each pixel. Each of its strips follows the picture's
 // strip, in the same segment. It is not compressed, so that its size is known without the segment.
 
+// HasMask reports whether the file gets a mask.
+func (o Output) HasMask() bool { return o.Masked != "" || o.AlphaAsMask }
+
+// stored returns the picture without the alpha that becomes its mask.
+func (o Output) stored() Output {
+	if o.AlphaAsMask {
+		o.Channels, o.Alpha = o.colours(), false
+	}
+	return o
+}
+
 // maskBytes returns the size of the mask of some rows, which is 0 without a mask.
 func (o Output) maskBytes(rows int) int {
-	if o.Masked == "" {
+	if !o.HasMask() {
 		return 0
 	}
 	return rows * ((o.Width + 7) / 8)
@@ -42,7 +53,7 @@ func (e *Encoder) appendMaskDirectory(header []byte) (_ []byte, offsetsAt, sizes
 	return n.appendWithTables(header, e.Segments(), e.big)
 }
 
-// appendMask appends the mask of a row. A pixel is valid if any of its bands is.
+// appendMask appends the mask of a row. A pixel is valid if any of its bands is, unless AlphaAsMask hides it.
 func (o Output) appendMask(dst, row []byte) []byte {
 	value, _ := o.Masked.Value()
 	missing := make([]byte, 8)
@@ -50,6 +61,7 @@ func (o Output) appendMask(dst, row []byte) []byte {
 	at := len(dst)
 	dst = append(dst, make([]byte, o.maskBytes(1))...)
 	switch {
+	case o.Masked == "":
 	case o.Type == dtype.Float32:
 		markValid[float32](dst[at:], row, missing, o)
 	case o.Type == dtype.Float64:
@@ -62,6 +74,14 @@ func (o Output) appendMask(dst, row []byte) []byte {
 		markValid[uint32](dst[at:], row, missing, o)
 	default:
 		markValid[uint64](dst[at:], row, missing, o)
+	}
+	for x := 0; o.AlphaAsMask && x < o.Width; x++ {
+		bit := byte(0x80) >> (x % 8)
+		if o.Type.At(row, (x+1)*o.Channels-1) == 0 {
+			dst[at+x/8] &^= bit
+		} else if o.Masked == "" {
+			dst[at+x/8] |= bit
+		}
 	}
 	return dst
 }

@@ -30,7 +30,9 @@ type Output struct {
 	Palette metadata.Palette // for one band of uint8 or uint16; may be nil
 	// Masked is the value of the pixels that a mask marks as missing, or "". Only an Encoder writes it.
 	Masked dtype.Nodata
-	Meta   metadata.Metadata
+	// AlphaAsMask writes a mask instead of alpha. It hides the pixels that are fully transparent.
+	AlphaAsMask bool
+	Meta        metadata.Metadata
 }
 
 // Compression is a compression that can be written.
@@ -66,7 +68,7 @@ func (o Output) Check() error {
 		return fmt.Errorf("unsupported level %d of TIFF compression %s; supported: 0 to %d", o.Level, o.Compression, most)
 	case o.Predictor == 3 && !o.Type.IsFloat():
 		return fmt.Errorf("TIFF predictor 3 is for floating point, and the result is %s; use predictor=2", o.Type)
-	case (number != compressNone || o.Masked != "") && o.segments() > maxSegments:
+	case (number != compressNone || o.HasMask()) && o.segments() > maxSegments:
 		return fmt.Errorf("cannot write a TIFF of %d×%d pixels with compression: it would have too many strips; use compression none", o.Width, o.Height)
 	}
 	return nil

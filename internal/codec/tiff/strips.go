@@ -22,7 +22,7 @@ func NewStrips(o Output) (*Strips, error) {
 	if err := o.Check(); err != nil {
 		return nil, err
 	}
-	s := &Strips{encoder: newStripEncoder(o), perStrip: min(o.segmentRows(), o.Height)}
+	s := &Strips{encoder: newStripEncoder(o), perStrip: min(o.stored().segmentRows(), o.Height)}
 	chunk := grid.Size{Width: o.Width, Height: s.perStrip}
 	if s.plain() {
 		s.perStrip, chunk.Height = o.plainStripRows(), min(max(1, plainChunkBytes/s.encoder.rowBytes), o.Height)
@@ -33,7 +33,7 @@ func NewStrips(o Output) (*Strips, error) {
 
 // plain reports whether the file has the rows as they are, without anything between them.
 func (s *Strips) plain() bool {
-	return compressionNumbers[s.encoder.out.Compression] == compressNone && s.encoder.out.Masked == ""
+	return compressionNumbers[s.encoder.out.Compression] == compressNone && !s.encoder.out.HasMask()
 }
 
 // Layout implements pyramid.Container.
@@ -64,7 +64,7 @@ func (s *Strips) directories(m metadata.Metadata, big bool) [][]*node {
 	o := s.encoder.out
 	o.Meta = m
 	all := [][]*node{{o.directory(big)}}
-	if o.Masked != "" {
+	if o.HasMask() {
 		all = append(all, []*node{maskDirectory(o.Width, o.Height, 0, compressNone)})
 	}
 	for _, levels := range all {

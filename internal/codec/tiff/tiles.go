@@ -28,13 +28,11 @@ const (
 // Tiled describes a file of tiles.
 type Tiled struct {
 	Output
-	Flavour Flavour
-	Side    int  // of a tile
-	Pyramid bool // with levels, until one tile suffices
-	// AlphaAsMask writes a mask instead of alpha. It hides the pixels that are fully transparent.
-	AlphaAsMask bool
-	Quality     int // of JPEG
-	Fineness    *jpeg.Fineness
+	Flavour  Flavour
+	Side     int  // of a tile
+	Pyramid  bool // with levels, until one tile suffices
+	Quality  int  // of JPEG
+	Fineness *jpeg.Fineness
 }
 
 // Tiles is the pyramid.File of a TIFF, or a PageWriter. The pieces of a block are its tiles, one for each plane, and then its mask.
@@ -56,7 +54,7 @@ func NewTiles(o Tiled) (*Tiles, error) {
 	t := &Tiles{Tiled: o, planes: 1}
 	t.buffers.New = func() any { return new(tileBuffer) }
 	whole := o.Output
-	whole.Compression, whole.Level, whole.Masked = None, 0, ""
+	whole.Compression, whole.Level, whole.Masked, whole.AlphaAsMask = None, 0, "", false
 	if err := whole.Check(); err != nil {
 		return nil, err
 	}
@@ -86,7 +84,7 @@ func NewTiles(o Tiled) (*Tiles, error) {
 	if o.Pyramid {
 		t.layout.Levels = grid.Down.Levels(full, o.Side)
 	}
-	if o.Masked != "" || t.AlphaAsMask {
+	if o.HasMask() {
 		t.mask = newStripEncoder(Output{Width: o.Side / 8, Height: o.Side, Channels: 1, Compression: Deflate, Predictor: 1})
 		t.layout.Pieces++
 	}
@@ -200,17 +198,7 @@ func (t *Tiles) maskOf(b *tileBuffer, rows [][]byte) [][]byte {
 	clear(b.bytes)
 	block.Width = len(rows[0]) / t.pixelBytes()
 	for y, row := range rows {
-		if t.Masked != "" {
-			block.appendMask(tile[y][:0], row)
-		}
-		for x := 0; t.AlphaAsMask && x < block.Width; x++ {
-			bit := byte(0x80) >> (x % 8)
-			if t.Type.At(row, (x+1)*t.Channels-1) == 0 {
-				tile[y][x/8] &^= bit
-			} else if t.Masked == "" {
-				tile[y][x/8] |= bit
-			}
-		}
+		block.appendMask(tile[y][:0], row)
 	}
 	return tile
 }

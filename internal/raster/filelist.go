@@ -36,6 +36,20 @@ type fileList struct {
 	Notices []string       `json:",omitempty"`
 }
 
+// onlyMask stands for the nodata value of a file that has a mask instead.
+const onlyMask = "mask"
+
+// nodata returns the value of each band, when the files are read with the given type.
+func (l *fileList) nodata(t dtype.Type) []dtype.Nodata {
+	values := slices.Clone(l.Nodata)
+	for i, n := range values {
+		if n == onlyMask {
+			values[i] = t.Spare()
+		}
+	}
+	return values
+}
+
 // listFormat is not registered, since no user can name a file of it.
 func listFormat() *Format {
 	return &Format{Name: "list", Title: "stack", Reads: Decoding{stack: listPlanes, scope: listScope}}

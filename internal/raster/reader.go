@@ -54,8 +54,11 @@ type Info struct {
 
 	Corrections []string `json:",omitempty"` // of reading; see recipe.Revisions
 
-	Narrowed  bool `json:",omitempty"` // only the bands of Options.Needs are delivered
-	Projected int  `json:",omitempty"` // how many stored pages Options.Project reduces to this picture
+	Banded    bool     `json:",omitempty"` // the bands are stored as pages; see Options.LeastBands
+	Narrowed  bool     `json:",omitempty"` // only the bands of Options.Needs are delivered
+	AllNames  []string `json:",omitempty"` // if Narrowed, of the bands that would be delivered otherwise
+	Classes   bool     `json:",omitempty"` // levels pick samples as they pick labels, although nothing marks them so
+	Projected int      `json:",omitempty"` // how many stored pages Options.Project reduces to this picture
 	// Measured is the range for a Scale that is Auto. Whoever opens the picture again should use it.
 	Measured *Scale `json:",omitempty"`
 	Chunks   Chunks `json:",omitempty"` // of a Zarr; for Options.Chunks
@@ -71,10 +74,13 @@ type Info struct {
 }
 
 // HasLabels reports whether the samples number objects or classes.
-func (in Info) HasLabels() bool { return in.Image.Kind == metadata.Labels }
+func (in Info) HasLabels() bool { return in.Image.Kind == metadata.Labels || in.Classes }
 
 // PixelBytes returns the size of a pixel in the rows of ReadRows.
 func (in Info) PixelBytes() int { return in.Channels * in.Type.Bytes() }
+
+// colours returns the number of bands without alpha.
+func (in Info) colours() int { return Output{Channels: in.Channels, Alpha: in.Alpha}.colours() }
 
 // FullSize returns the picture's size before Options.Shrink or AutoLevel.
 func (in Info) FullSize() (width, height int) {
@@ -173,6 +179,13 @@ func (h *header) onClose(do func()) {
 	}
 }
 
+// release calls close, for a header that gets no Reader.
+func (h *header) release() {
+	if h.close != nil {
+		h.close()
+	}
+}
+
 // Open reads the header of the picture in f. Error messages call the picture name.
 // After success, Close closes f; after an error, the caller still has to.
 // Errors are of type *InputError. For a Scale that is Auto, Open reads the whole picture.
@@ -199,7 +212,7 @@ func open(f storage.File, name string, o Options) (*Reader, error) {
 	switch {
 	case known.isList():
 		return known.openList(name, o)
-	case o.Planes != "" || o.LastPage > 0 || o.HasViews():
+	case o.Planes != "" || o.LastPage > 0 || o.HasViews() || known.hasChannelBands(o):
 		return known.openStack(name, o)
 	}
 	h, err := known.parse(o)

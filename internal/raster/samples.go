@@ -16,9 +16,9 @@ import (
 func (o Options) samples() samples.Options {
 	s := samples.Options{
 		Bands: o.Bands, Depth: o.Depth, Nodata: o.Nodata, Keeps: o.Keeps, Heeds: o.Heeds, GreyOrRGB: o.GreyOrRGB,
-		Needs: o.Needs, Indexes: o.Indexes && !o.SRGB && o.Project == "", Unchanged: o.Measures, Clear: o.format == "png" || o.Classes,
+		Indexes: o.Indexes && !o.SRGB && o.Project == "", Unchanged: o.Measures, Clear: o.format == "png" || o.Classes,
 		KeepAlpha: o.keepsAlpha(), OnlyFor: o.flattensLast, Background: o.Background, MaskIsAlpha: o.Alpha == AlphaKeep && !o.GreyOrRGB,
-		KeepsMask: o.Alpha == "" && o.Background == nil && o.mayKeepAlpha(), Picks: o.Picks && o.Project == "",
+		KeepsMask: o.Alpha == "" && o.Background == nil && o.mayKeepAlpha(), Picks: o.Picks && o.Project == "", UnderMask: o.UnderMask && o.Project == "",
 		Respects: o.Respects, Floats: o.Floats && o.Project == "",
 		OnlyBytes: OnlyBytes(o.format), AnyBands: Named(o.format).Writes.AnyBands,
 	}
@@ -31,7 +31,12 @@ func (o Options) samples() samples.Options {
 
 // convert completes the header of any format: it decides which samples are delivered for those that the
 // file stores.
-func (h *header) convert(o Options) error {
+func (h *header) convert(o Options) (err error) {
+	if o.NamesBands() {
+		if o.Bands, err = o.BandsAmong(metadata.Names(h.Meta.Channels(h.stored.Bands))); err != nil {
+			return err
+		}
+	}
 	want := o.samples()
 	if h.stored.Colours == 4 && len(o.Bands) == 0 {
 		want.Inks = h.inks(h.Meta.ICC, o)
@@ -39,9 +44,21 @@ func (h *header) convert(o Options) error {
 	if o.KeepsAll && h.stored.Type == dtype.Uint16 { // all formats reduce it in the same way
 		h.stored.NoRange, h.stored.Manner = nil, samples.Netpbm
 	}
+	if o.Needs != nil {
+		want.Needs = func(picked []int) []int {
+			h.AllNames = h.namesOf(picked)
+			return o.Needs(h.AllNames)
+		}
+	}
+	if h.wouldCutLabels(o) {
+		want.Keeps, h.Corrections = true, append(h.Corrections, "depth of labels")
+	}
 	s, err := samples.New(h.withClasses(o), want)
 	if err != nil {
 		return err
+	}
+	if h.Image.Kind == metadata.Labels && (o.Scale != nil || s.Type.Bytes() == 1 && h.stored.Bits > 8) {
+		h.Image.Kind, h.Classes = metadata.Colours, true // different labels may have become the same
 	}
 	if o.Averages && !o.Classes && s.Palette != nil && !h.stored.Intensities {
 		return option.Errorf("pyramid-filter", " average: the mean of two indexes of a palette is another colour; use nearest or mode, or get the colours with option depth=8")
@@ -53,7 +70,10 @@ func (h *header) convert(o Options) error {
 		h.Meta = h.Meta.WithoutNoData().WithNoData(s.Tag)
 	}
 	h.Corrections = append(h.Corrections, s.Corrections...)
-	h.NotRGB = o.Heeds && h.stored.NotRGB && len(s.Picked) >= 3 && len(o.Bands) != 3
+	h.NotRGB = len(s.Picked) >= 3 && (h.Banded || o.Heeds && h.stored.NotRGB && len(o.Bands) != 3)
+	if !h.HasLabels() && h.measures(s) {
+		h.Image.Kind = metadata.Measurements
+	}
 	h.Tagged, h.Intensities = s.Tag != "" || h.stored.Nodatas != nil && s.Nodata != "", h.stored.Intensities && s.Palette != nil
 	if h.Unheeded = h.Tagged && s.Unheeded; h.Unheeded && o.Objects && o.Nodata == "" {
 		h.Notices = append(h.Notices, "the file's nodata value counts as an ordinary sample"+metadata.Keeps("nodata=file", "such samples out of the objects"))
@@ -72,6 +92,33 @@ func (h *header) setNodata(values []dtype.Nodata) {
 	if len(slices.Compact(slices.Clone(values))) == 1 {
 		h.stored.Nodata, h.stored.Nodatas = values[0], nil
 	}
+}
+
+// measures reports whether the delivered bands are neither grey nor red, green and blue.
+func (h *header) measures(s *samples.Step) bool {
+	switch n := h.colours(); {
+	case s.Narrowed: // there are more than three
+		return true
+	case n == 3:
+		return len(s.Picked) == 3 && h.Meta.NamesStains(h.stored.Bands, s.Picked)
+	default:
+		return n > 1
+	}
+}
+
+// namesOf returns the names of stored bands, which count from 1, or nil if none has one.
+func (h *header) namesOf(bands []int) []string {
+	channels, named := h.Meta.Channels(h.stored.Bands), metadata.Image{}
+	for _, n := range bands {
+		named.Bands = append(named.Bands, metadata.Meaning{Name: channels[n-1].Name})
+	}
+	return named.Names()
+}
+
+// wouldCutLabels reports whether labels would become 8 bits by default, although the result can hold their type.
+func (h *header) wouldCutLabels(o Options) bool {
+	byDefault := !o.Keeps && o.Depth == "" && o.Scale == nil && !o.GreyOrRGB && !o.SRGB
+	return h.Image.Kind == metadata.Labels && h.stored.Type == dtype.Uint16 && byDefault && (o.format == "" || HoldsType(o.format, dtype.Uint16))
 }
 
 // withClasses returns the stored layout, changed so that grey of fewer than 8 bits keeps its values if it is a
@@ -96,7 +143,7 @@ func (h *header) withClasses(o Options) samples.Layout {
 	}
 	switch white := 1<<l.Bits - 1; {
 	case !l.Inverted:
-		l.White, h.Image.Kind = 255, metadata.Labels
+		l.White, h.Classes = 255, true
 	case o.Indexes && l.Bands == 1:
 		l.Inverted, l.GreyPalette = false, true
 		for v := range white + 1 {

@@ -77,6 +77,9 @@ func (f file) openStack(name string, o Options) (*Reader, error) {
 		return open(f.in, name, o)
 	}
 	single := a.Count == 1 && o.Planes != AllPlanes && a.Groups == nil // a plate of one field stays a plate
+	if a.Banded && o.format == "tiff" && len(o.Bands) != 1 && o.Needs == nil && !o.Objects {
+		single = false // only a stack can have a page for each channel
+	}
 	if (!single || o.LastPage > 0) && o.Scale == nil {
 		s.options.Depth = cmp.Or(o.Depth, DepthKeep)
 	}
@@ -120,7 +123,7 @@ type formKey struct {
 	sample          dtype.Type
 	nodata          dtype.Nodata
 	kind            metadata.Kind
-	flags           [7]bool
+	flags           [8]bool
 	space           [32]byte
 	palette         string
 	reading         Reading
@@ -130,7 +133,7 @@ func (r *Reader) formKey() formKey {
 	in := r.info
 	key := formKey{
 		size: [2]int{in.Width, in.Height}, full: in.Full, channels: in.Channels, depth: in.Depth, sample: in.Type, nodata: in.Nodata,
-		flags: [...]bool{in.Alpha, in.Masked, in.AlphaFromMask, in.Tagged, in.Intensities, in.NotRGB, in.Narrowed},
+		flags: [...]bool{in.Alpha, in.Masked, in.AlphaFromMask, in.Tagged, in.Intensities, in.NotRGB, in.Narrowed, in.Classes},
 		kind:  in.Image.Kind, space: in.Space.Key(), reading: r.Reading(),
 	}
 	if in.Palette != nil {

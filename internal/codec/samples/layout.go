@@ -98,9 +98,9 @@ func (l Layout) white() float64 {
 // Options say which samples a Step delivers.
 type Options struct {
 	Bands []int // from 1; empty: all except alpha
-	// Needs lists those of the delivered bands that the caller uses, from 1 and in ascending order. The Step may
-	// deliver only these; it then is Narrowed.
-	Needs  []int
+	// Needs returns which of the picked bands the caller uses, from 1 and in ascending order. The Step may deliver
+	// only these; it then is Narrowed. Needs may be nil.
+	Needs  func(picked []int) []int
 	Depth  string // Keep, Eight, Sixteen or Float; "": see Keeps
 	Scale  *Scale
 	Nodata string // File, None, or a dtype.Nodata in the units of the file
@@ -111,6 +111,7 @@ type Options struct {
 	Floats    bool // the caller converts samples to float32 anyway, so the Step may do that to have NaN for missing ones
 	KeepsMask bool // that alpha is delivered even without KeepAlpha
 	Picks     bool // the caller only moves or repeats pixels
+	UnderMask bool // it needs the samples that the mask hides
 	Copies    bool // nor does it look at their samples, so the file's value for missing ones stays as it is
 	GreyOrRGB bool // pictures that cannot are refused; Depth, Nodata and Keeps are ignored
 	Unchanged bool // samples are neither stretched nor inverted, so they have the values that a Scale gets

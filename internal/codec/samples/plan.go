@@ -110,8 +110,12 @@ func (p *plan) chooseBands() error {
 // narrow leaves out the bands that the caller does not use, unless they may be colours. Planes of their own are
 // then not even read.
 func (p *plan) narrow() {
-	needs, all := p.o.Needs, p.Picked
-	if len(needs) == 0 || len(all) <= 3 || needs[len(needs)-1] > len(all) || len(needs) == len(all) || p.expands || p.opacity.used {
+	all := p.Picked
+	if p.o.Needs == nil || len(all) <= 3 || p.expands || p.opacity.used {
+		return
+	}
+	needs := p.o.Needs(all)
+	if len(needs) == 0 || needs[len(needs)-1] > len(all) || len(needs) == len(all) {
 		return
 	}
 	p.Notices = append(p.Notices, p.dropped()...)
@@ -212,7 +216,7 @@ func (p *plan) chooseAlpha() error {
 	}
 	// Marking masked pixels with a value would change the valid samples of that value. Computing with
 	// measurements needs one nevertheless, since only some operations leave out what alpha hides.
-	lossless := l.Masked && o.Heeds && o.Nodata == "" && !p.missing.any() && (p.usual || o.Picks && o.Scale == nil)
+	lossless := l.Masked && o.Heeds && o.Nodata == "" && !p.missing.any() && (p.usual || o.UnderMask || o.Picks && o.Scale == nil)
 	if lossless {
 		has, o.KeepAlpha = has && !o.DropsAlpha(), o.KeepAlpha || o.KeepsMask
 		p.opacity.andMask, p.opacity.multiplies = has, p.opacity.multiplies && has

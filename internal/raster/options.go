@@ -88,6 +88,8 @@ type Options struct {
 	// Respects makes only the file's missing samples count by default. Floats says that the caller begins by converting
 	// samples to float32, so they may have that type already.
 	Respects, Floats bool `json:"-"`
+	// AmongLabels says that the result joins the labels of an OME-Zarr, so that no notice is about those.
+	AmongLabels bool `json:"-"`
 	// Objects adds notices about what changes which pixels are objects.
 	Objects bool `json:"-"`
 	// Picks says that the caller only moves or repeats pixels. Averages says that it averages them nevertheless

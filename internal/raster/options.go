@@ -128,6 +128,7 @@ type Options struct {
 	pool         *filePool                     // of a list; may be nil
 	nest         *nest                         // nil unless the file is a source of a VRT
 	adapt        func(*header, *Options) error // changes a parsed header before its samples are chosen; may be nil
+	anyNodata    bool                          // the planes of a group may differ in nodata
 	parsed       any                           // header.parsed of another page of the file; may be nil
 	flattensLast func(dtype.Type) bool         // whether the caller puts Background behind the result
 	format       string                        // of the output, if it is known; for notices about alpha

@@ -120,13 +120,14 @@ func newPlaneGroup(source planeSource, stacks [][]int, o Options) (*planeGroup, 
 }
 
 func (g *planeGroup) checkForm(in Info, plane int) error {
+	otherNodata := in.Nodata != "" && in.Nodata != g.in.Nodata && !g.options.anyNodata
 	switch first := g.stacks[0][0]; {
-	case g.options.Project == "" && (in.form() != g.in.form() || in.Nodata != "" && in.Nodata != g.in.Nodata):
+	case g.options.Project == "" && (in.form() != g.in.form() || otherNodata):
 		return fmt.Errorf("pages %d and %d cannot be bands of one picture, since they differ in size, type or nodata; "+
 			"read channels one by one with option keep-all=false and option page=N", min(first, plane)+1, max(first, plane)+1)
 	case in.form() != g.in.form():
 		return option.Errorf("project", ": page %d has %s, but page %d has %s", plane+1, in.form(), first+1, g.in.form())
-	case g.options.Project != "" && in.Nodata != "" && in.Nodata != g.in.Nodata:
+	case otherNodata:
 		return option.Errorf("project", ": pages %d and %d differ in their nodata; give the value with option nodata", first+1, plane+1)
 	}
 	return nil

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"image"
 	"image/color"
 	"image/jpeg"
 	"image/png"
@@ -48,4 +49,18 @@ func TestDeepSamples(t *testing.T) {
 	}
 	_, err = jpeg.Decode(bytes.NewReader(s.do("GET", "/v1/uploads/"+id+"/thumbnail?depth=keep", nil).want(t, 200).body))
 	must(t, err)
+}
+
+// TestPreviewOfMissingSamples checks that previews have the holes that calc and option scale respect.
+func TestPreviewOfMissingSamples(t *testing.T) {
+	s := start(t, t.TempDir(), nil)
+	tagged := s.do("POST", "/v1/convert?nodata=2000&format=tif", ramp()).want(t, 200).body
+	id := s.upload("a.tif", tagged, len(tagged))
+	for query, missing := range map[string]bool{"op=calc:expr=b1": true, "scale=0,65535": true, "op=calc:expr=b1&nodata=none": false} {
+		m, _, err := image.Decode(bytes.NewReader(s.do("GET", "/v1/uploads/"+id+"/preview?format=tif&"+query, nil).want(t, 200).body))
+		must(t, err)
+		if _, _, _, alpha := m.At(1, 0).RGBA(); (alpha == 0) != missing {
+			t.Errorf("%s: the pixel with the file's value has the alpha %d", query, alpha)
+		}
+	}
 }

@@ -88,3 +88,20 @@ func TestOtherFilesAreNamed(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// Files that become bands may have different nodata values.
+func TestFilesWithOwnNodata(t *testing.T) {
+	s := &linkedFiles{files: map[string][]byte{}}
+	for name, band := range map[string]string{"a": "<NoDataValue>0</NoDataValue>", "b": "<NoDataValue>1</NoDataValue>", "valid": ""} {
+		s.files["/in/"+name+".vrt"] = []byte(`<VRTDataset rasterXSize="1" rasterYSize="1"><VRTRasterBand>` + band + "</VRTRasterBand></VRTDataset>")
+	}
+	r, err := s.stackOf([]string{"/in/a.vrt", "/in/b.vrt", "/in/valid.vrt"}, Options{Along: "c", Heeds: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	row := make([]byte, 3)
+	if err := r.ReadRows(0, [][]byte{row}); err != nil || string(row) != "\xff\xff\x00" || r.Info().Nodata != "255" {
+		t.Errorf("%v with nodata %q, %v", row, r.Info().Nodata, err)
+	}
+}

@@ -24,6 +24,7 @@ func (f *folderJob) each(ctx context.Context, l *listing, found folder.Find, unr
 		return err
 	}
 	l.claim(all)
+	l.single = len(all) == 1
 	// That a local output is also a local input shows only when both have been added.
 	l.startsEarly = l.addresses > 0 && (l.addresses == len(all) || f.names.Keys)
 	return l.passAll(ctx, all, found)

@@ -77,14 +77,15 @@ func (f *folderJob) checkFinished(ctx context.Context, c *receipt) error {
 	l := newListing(ctx, f.newInputList(f.conversion), f.conversion, nil)
 	defer l.close()
 	add := func(path, name string) error {
-		entries, err := l.lister.Add(path, name)
-		if err != nil {
-			return nil // the job reports it, and its receipt then has no result
+		for entries, err := range l.lister.Add(path, name) {
+			if err != nil || ctx.Err() != nil {
+				break // the job reports it, and its receipt then has no result
+			}
+			for _, e := range entries {
+				c.addEntry(ctx, e)
+			}
 		}
-		for _, e := range entries {
-			c.addEntry(ctx, e)
-		}
-		return nil
+		return context.Cause(ctx)
 	}
 	if f.each(ctx, l, add, func(_ string, err error) error { return err }) != nil {
 		return f.Existing

@@ -26,6 +26,7 @@ type listing struct {
 
 	folders     inputFolders // of the pictures that claim has got
 	startsEarly bool         // ranks need not wait for the end of the list, which takes requests
+	single      bool         // the list has only one file, so no later one can be among the outputs
 	outdated    int          // pictures that an earlier version finished with different results
 	changed     []string     // the operations and formats that changed; see recipe.Revisions
 }

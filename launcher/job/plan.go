@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -93,18 +94,16 @@ func (b *batch) plan(ctx context.Context, s selector) (_ *ManyPlan, err error) {
 	l := newListing(ctx, b.inputs, b.conversion, earlier)
 	defer l.close()
 	add := func(path, name string) error {
-		if ctx.Err() != nil {
-			return context.Cause(ctx)
+		for entries, err := range l.lister.Add(path, name) {
+			if clash, ok := errors.AsType[*folder.Clash](err); ok && clash.Alone {
+				b.Log.Error(messages.OneLine(clash.Error()))
+				return nil
+			}
+			if err := cmp.Or(context.Cause(ctx), err); err != nil {
+				return err
+			}
+			p.add(slices.DeleteFunc(entries, func(e *folder.Entry) bool { return !s.wants(ctx, l, e) }))
 		}
-		entries, err := l.lister.Add(path, name)
-		if clash, ok := errors.AsType[*folder.Clash](err); ok && clash.Alone {
-			b.Log.Error(messages.OneLine(clash.Error()))
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		p.add(slices.DeleteFunc(entries, func(e *folder.Entry) bool { return !s.wants(ctx, l, e) }))
 		return l.outputsError()
 	}
 	err = s.each(ctx, l, add, func(path string, err error) error {
@@ -120,10 +119,10 @@ func (b *batch) plan(ctx context.Context, s selector) (_ *ManyPlan, err error) {
 
 // add adds pages of one file.
 func (p *ManyPlan) add(pages []*folder.Entry) {
-	if len(pages) > 0 {
-		p.Bytes += pages[0].Size
-	}
 	for _, e := range pages {
+		if p.Pictures == 0 || p.Outputs[p.Pictures-1].Input != e.In {
+			p.Bytes += e.Size
+		}
 		p.Pictures++
 		p.Outputs = append(p.Outputs, PlannedPicture{e.In, e.Page, e.Out, e.Size})
 	}

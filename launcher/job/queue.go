@@ -22,8 +22,8 @@ type queue struct {
 	ended      chan struct{}
 }
 
-// list queues the pictures to be done. A list on stdin, and one with addresses, continues in the background while
-// ranks work, and cancels them if it fails.
+// list queues the pictures to be done. A list on stdin, one with addresses, and one file with very many pages continue
+// in the background while ranks work, and cancel them if they fail.
 func (b *batch) list(ctx context.Context, s selector) error {
 	ctx, stop := context.WithCancel(ctx)
 	q := &queue{
@@ -65,7 +65,7 @@ func (q *queue) close() {
 // fill lists all pictures. It calls begin if ranks may start before the list is complete.
 func (q *queue) fill(ctx context.Context, s selector, begin func()) error {
 	err := s.each(ctx, q.listing, func(path, name string) error {
-		err := q.addFile(ctx, s, path, name)
+		err := q.addFile(ctx, s, path, name, begin)
 		if err == nil && q.queued > 0 && q.startsEarly {
 			begin()
 		}
@@ -83,12 +83,25 @@ func (q *queue) fill(ctx context.Context, s selector, begin func()) error {
 	return nil
 }
 
-// addFile offers the job the pictures of a file.
-func (q *queue) addFile(ctx context.Context, s selector, path, name string) error {
+// addFile offers the job the pictures of a file. begin is as for fill.
+func (q *queue) addFile(ctx context.Context, s selector, path, name string, begin func()) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	entries, err := q.lister.Add(path, name)
+	before := q.queued
+	for entries, err := range q.lister.Add(path, name) {
+		if q.queued > before && (q.startsEarly || q.single) { // the file has very many pages
+			begin()
+		}
+		if err := q.addEntries(ctx, s, name, entries, err); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addEntries offers the job what folder.Lister.Add has yielded.
+func (q *queue) addEntries(ctx context.Context, s selector, name string, entries []*folder.Entry, err error) error {
 	q.tally.listed.Add(int64(len(entries)))
 	if err != nil {
 		clash, ok := errors.AsType[*folder.Clash](err)
@@ -99,7 +112,7 @@ func (q *queue) addFile(ctx context.Context, s selector, path, name string) erro
 		return nil
 	}
 	for _, e := range entries {
-		if ctx.Err() != nil { // a file may have a million pages
+		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
 		if r := q.earlier.Of(e); r != nil {

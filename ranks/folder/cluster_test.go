@@ -158,7 +158,7 @@ func (p *photos) begin(t testing.TB, s setup, out string, log *os.File, change f
 	}
 	lister := folder.NewLister(out, pattern)
 	_, err = folder.Walk(t.Context(), p.dir, out, func(path, name string) error {
-		es, err := lister.Add(path, name)
+		es, err := addAll(lister, path, name)
 		if err != nil {
 			return err
 		}

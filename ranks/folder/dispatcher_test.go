@@ -24,7 +24,7 @@ func (p *photos) entry(t testing.TB, name string) folder.Entry {
 	if err != nil {
 		t.Fatal(err)
 	}
-	all, err := folder.NewLister("/nowhere", pattern).Add(filepath.Join(p.dir, name), name)
+	all, err := addAll(folder.NewLister("/nowhere", pattern), filepath.Join(p.dir, name), name)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"iter"
 	"maps"
 	"os"
 	"path/filepath"
@@ -303,27 +304,47 @@ type Clash struct {
 
 func (e *Clash) Error() string { return e.In + ": " + e.Why }
 
-// Add returns the entries of a file: one for each page, or one for the whole file. It returns none
-// if the file was listed before, or if an earlier picture Joins it. If the error is a *Clash, there is one entry,
+// pagesAtOnce is the most pages that get their outputs at once. It takes a fraction of a second.
+const pagesAtOnce = 1 << 14
+
+// Add yields the entries of a file in portions: one entry for each page, or one for the whole file. It yields none
+// if the file was listed before, or if an earlier picture Joins it. An error ends it. With a *Clash, there is one entry,
 // without an output.
-func (l *Lister) Add(path, name string) ([]*Entry, error) {
-	path, err := storage.Abs(path)
-	if err != nil {
-		return nil, err
+func (l *Lister) Add(path, name string) iter.Seq2[[]*Entry, error] {
+	return func(yield func([]*Entry, error) bool) {
+		first, pages, err := l.firstEntry(path, name)
+		for done := 0; done < pages && err == nil; done += pagesAtOnce {
+			var all []*Entry
+			if all, err = l.entries(first, name, min(pagesAtOnce, pages-done)); err == nil {
+				if !yield(all, nil) {
+					return
+				}
+				first.Page += pagesAtOnce
+			}
+		}
+		if clash, ok := errors.AsType[*Clash](err); ok {
+			l.n++
+			first.N, clash.In = l.n, first.In
+			yield([]*Entry{&first}, clash)
+		} else if err != nil {
+			yield(nil, err)
+		}
 	}
-	if l.inputs[path] {
-		return nil, nil
+}
+
+// firstEntry returns that of a file's first page, without number and output, and the number of its entries.
+func (l *Lister) firstEntry(path, name string) (first Entry, pages int, err error) {
+	if path, err = storage.Abs(path); err != nil || l.inputs[path] {
+		return first, 0, err
 	}
 	l.inputs[path] = true
 	first, statErr := l.Describe(path) // a missing file is reported when it is opened
 	for _, member := range first.members() {
 		l.inputs[member] = true
 	}
-	bad := func(clash Clash) ([]*Entry, error) {
-		l.n++
-		first.N, first.Out = l.n, ""
-		clash.In = path
-		return []*Entry{&first}, &clash
+	bad := func(clash Clash) (Entry, int, error) {
+		first.In = path
+		return first, 0, &clash
 	}
 	if valid := utf8.ValidString(path) && utf8.ValidString(name); !valid && errors.Is(statErr, fs.ErrNotExist) {
 		return bad(Clash{Why: "the file does not exist; if its name has other letters, save the list as UTF-8", Alone: true})
@@ -343,7 +364,7 @@ func (l *Lister) Add(path, name string) ([]*Entry, error) {
 			l.files[f] = name
 		}
 	}
-	pages := 1
+	pages = 1
 	if l.Pages != nil {
 		first.Page = 1
 		if pages = first.PageCount; pages == 0 {
@@ -365,6 +386,11 @@ func (l *Lister) Add(path, name string) ([]*Entry, error) {
 			return bad(Clash{Why: fmt.Sprintf("%d pages exceed the limit of %d pages per file", pages, maxPages), Alone: true})
 		}
 	}
+	return first, pages, nil
+}
+
+// entries returns those of some pages, from that of first on. Its error is a *Clash.
+func (l *Lister) entries(first Entry, name string, pages int) ([]*Entry, error) {
 	all := make([]*Entry, pages)
 	for i := range all {
 		e := first
@@ -372,12 +398,12 @@ func (l *Lister) Add(path, name string) ([]*Entry, error) {
 			e.Page += i
 		}
 		var clash *Clash
-		if e.Out, clash = l.out(source{Source{path, e.Page}, name, l.n + 1 + i, max(1, e.Page)}); clash != nil {
+		if e.Out, clash = l.out(source{Source{e.In, e.Page}, name, l.n + 1 + i, max(1, e.Page)}); clash != nil {
 			for _, before := range all[:i] {
 				delete(l.outputs, before.Out)
 				maps.DeleteFunc(l.existing, func(_ file, out string) bool { return out == before.Out })
 			}
-			return bad(*clash)
+			return nil, clash
 		}
 		e.N = l.n + 1 + i
 		all[i] = &e

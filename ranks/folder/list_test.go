@@ -88,6 +88,40 @@ func TestRead(t *testing.T) {
 	}
 }
 
+// addAll joins what Lister.Add yields.
+func addAll(l *folder.Lister, path, name string) (all []*folder.Entry, err error) {
+	for entries, failure := range l.Add(path, name) {
+		all, err = append(all, entries...), failure
+	}
+	return all, err
+}
+
+// The first of a million pages can be converted before the others have their outputs, and none is skipped.
+func TestManyPagesAreListedInPortions(t *testing.T) {
+	p, err := folder.ParsePattern("{n}-{page}.png", "png")
+	if err != nil {
+		t.Fatal(err)
+	}
+	l := folder.NewLister(t.TempDir(), p)
+	l.Pages = func(*folder.Entry) (int, error) { return 1e6, nil }
+	pages, portions := 0, 0
+	for entries, err := range l.Add("/a.tif", "a.tif") {
+		for _, e := range entries {
+			pages++
+			if err != nil || e.Page != pages || e.Out != fmt.Sprintf("%d-%[1]d.png", pages) {
+				t.Fatalf("page %d: %+v, %v", pages, e, err)
+			}
+		}
+		portions++
+		if portions == 2 {
+			break
+		}
+	}
+	if portions != 2 || l.Listed() != pages || pages > 40000 {
+		t.Errorf("%d portions with %d pages; %d were listed", portions, pages, l.Listed())
+	}
+}
+
 // An output never overwrites an input or another output.
 func TestClashes(t *testing.T) {
 	in, out := t.TempDir(), t.TempDir()
@@ -113,7 +147,7 @@ func TestClashes(t *testing.T) {
 		name  string
 		clash bool
 	}{{"a.png", true}, {"b.png", false}, {"c.jpg", false}, {"d.png", true}, {"x/../c.jpg", false}, {"c.gif", false}, {"e\xff.png", true}} {
-		es, err := l.Add(filepath.Join(in, c.name), c.name)
+		es, err := addAll(l, filepath.Join(in, c.name), c.name)
 		if clash := errors.As(err, new(*folder.Clash)); clash != c.clash || err != nil != clash {
 			t.Errorf("%s: %v, %v", c.name, es, err)
 		}
@@ -149,7 +183,7 @@ func TestListPages(t *testing.T) {
 		}
 		var got []string
 		for _, name := range []string{"a.tif", "b.jpg", "bad.tif"} {
-			es, err := l.Add("/"+name, name)
+			es, err := addAll(l, "/"+name, name)
 			var all []string
 			for _, e := range es {
 				all = append(all, fmt.Sprintf("%d:%s:%d", e.N, e.Out, e.Page))

@@ -195,7 +195,7 @@ func (j *Job) FitMemory(p *recipe.Picture, size int) error {
 		// Chunk rows that fit into two thirds of the spare memory need not go through the scratch file.
 		chunkRow := int64(p.Chunks.Height) * int64(p.Stages[0].In.RowBytes())
 		each, spare := chunkRow+chunkRow/8+p.Least, (j.Memory-least)*2/3
-		if stack != nil && stack.Strip != nil {
+		if stack != nil && stack.HeldBytes() > 0 {
 			j.Decoder += min(spare, int64(j.lanes())*(stack.HeldBytes()*9/8+2*p.Least))
 		} else if chunkRow > 0 {
 			j.Decoder += min(spare/each, int64(2*j.lanes())) * each

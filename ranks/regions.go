@@ -19,7 +19,7 @@ import (
 )
 
 // scatterRegions is scatter for the regions of a stack. One member decodes each chunk row, for all planes that share it,
-// and sends others what they need of it. Planes that differ in size or chunks are read by themselves.
+// and sends others what they need of it. If planes differ in size or chunks, each lane decodes what it needs.
 func (r *Rank) scatterRegions(ctx context.Context, use func(context.Context, supply) error) error {
 	stack, lanes := r.image.Stack, r.plan.Lanes
 	s := supply{kind: meter.Read, step: "read", owned: make([]rowset.Set, r.world.Size()), asks: r.plan.Readers}
@@ -69,14 +69,15 @@ func (w *laneWork) runRegions(ctx context.Context, runs []kernels.Rows) error {
 	if stack.Strip != nil {
 		feed.Tall = w.reader.rows
 	}
-	for _, run := range runs {
-		number := run.Lo
-		for region := range stack.Order.Regions(run) {
-			if err := w.computeRegion(ctx, l, feed, region, number); err != nil {
-				return err
-			}
-			number += region.Len()
+	var rest kernels.Rows // of the present run
+	for region := range stack.Fed(feed, runs) {
+		for rest.Len() == 0 {
+			rest, runs = runs[0], runs[1:]
 		}
+		if err := w.computeRegion(ctx, l, feed, region, rest.Lo); err != nil {
+			return err
+		}
+		rest.Lo += region.Len()
 	}
 	return nil
 }

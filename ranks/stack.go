@@ -74,7 +74,7 @@ func (r *Rank) chooseSubject(out *plan.Output, claims []claim, keep bool) {
 	case keep:
 	case begun >= 0:
 		r.turnTo(subject{picture: s.Plane(claims[begun].Plane), plane: claims[begun].Plane})
-	case len(left) > 0 && !s.HasPageFile(left[0].Plane) && r.sharesPlane(s.Plane(left[0].Plane), planes.Len()):
+	case len(left) > 0 && !s.HasPageFile(left[0].Plane) && r.sharesPlane(left[0].Plane, planes.Len()):
 		r.turnTo(subject{picture: s.Plane(left[0].Plane), plane: left[0].Plane})
 	default:
 		r.turnTo(subject{picture: r.image.Tall(), plane: plan.AllPlanes})
@@ -92,8 +92,9 @@ func (r *Rank) chooseSubject(out *plan.Output, claims []claim, keep bool) {
 }
 
 // sharesPlane reports whether all ranks should compute a plane together, which is the first of some that are left.
-func (r *Rank) sharesPlane(p *recipe.Picture, left int) bool {
-	if strip := r.image.Stack.Strip; p.Streams() || !p.Direct || strip != nil && strip.Depth > 1 {
+func (r *Rank) sharesPlane(plane, left int) bool {
+	p := r.image.Stack.Plane(plane)
+	if p.Streams() || !p.Direct || r.image.Stack.SharesChunks(plane) {
 		return false
 	}
 	if series := r.image.Stack.Input.Series; p.HasTable() && (len(series) != 1 || series[0].Guessed) {

@@ -16,14 +16,17 @@ import (
 )
 
 func stackFile(t *testing.T, z teststack.Zarr) ranks.File {
-	dir := z.Write(t, t.TempDir())
+	return zarrFile(t, z.Write(t, t.TempDir()))
+}
+
+func zarrFile(t *testing.T, dir string) ranks.File {
 	set, err := links.Survey(t.Context(), local.Store{}, local.Root(dir))
 	must(t, err)
 	return ranks.File{Name: dir, Path: set.Root, Links: set}
 }
 
 // anyStack returns a job on a new stack, with a format of each kind. In half of the jobs, ranks may share a plane.
-// Some read it through a view, or as a TIFF.
+// Some read it through a view, as a TIFF, or beside a series of another size.
 func anyStack(t *testing.T, rng *rand.Rand, ops []string) ranks.Job {
 	z := teststack.Any(rng, 19+rng.IntN(20), []int{13, 41, 139}[rng.IntN(3)])
 	r := []recipe.Recipe{
@@ -43,6 +46,8 @@ func anyStack(t *testing.T, rng *rand.Rand, ops []string) ranks.Job {
 		tiled := ranks.Job{Input: job.Input, Recipe: recipe.Recipe{Format: "ome-tiff", Tiling: raster.Tiling{Block: 16}}}
 		job.Input = emptyOutput(t, "tif")
 		must(t, os.WriteFile(job.Input.Path, run(t, tiled, setup{size: 1}), 0o666))
+	case kind == 3 && r.Format != "npy":
+		job.Input = zarrFile(t, teststack.WriteSeries(t, t.TempDir(), z, teststack.Any(rng, 17, 37)))
 	}
 	t.Logf("%+v to %s: %s; large: %d", z, r.Format, ops, job.Large)
 	return job
@@ -79,6 +84,21 @@ func TestEachChunkOfAStackIsDecodedOnce(t *testing.T) {
 		got, all := run(t, job, s), int64(z.Shape[0]*z.Shape[1]*z.Shape[2]*z.Shape[3])
 		if same := bytes.Equal(got, run(t, job, setup{size: 1})); !same || s.decoded() != all {
 			t.Errorf("%+v, %s, %+v: same bytes: %v; %d pixels decoded, want %d", z, ops, s, same, s.decoded(), all)
+		}
+	}
+}
+
+// A lane decodes a deep chunk for all its planes also if series differ in size and chunks.
+func TestSeriesOfOtherSizesKeepTheirLayers(t *testing.T) {
+	t.Parallel()
+	a, b := teststack.Zarr{Shape: [4]int{1, 6, 150, 20}, Chunk: [4]int{1, 4, 50, 16}}, teststack.Zarr{Shape: [4]int{2, 3, 33, 41}, Chunk: [4]int{2, 3, 20, 41}}
+	in := zarrFile(t, teststack.WriteSeries(t, t.TempDir(), a, b, a))
+	for _, ops := range [][]string{{"blur:size=9"}, {"otsu"}} {
+		job := ranks.Job{Input: in, Recipe: recipe.Recipe{Ops: ops, Format: "ome-tiff", Tiling: raster.Tiling{Block: 16}}}
+		one := setup{size: 1, threads: 1, reports: make([]*ranks.Report, 1)}
+		same := bytes.Equal(run(t, job, one), run(t, job, setup{size: 3, threads: 2}))
+		if want := int64(2*6*150*20 + 6*33*41); !same || one.decoded() != want {
+			t.Errorf("%s: same bytes: %v; %d pixels decoded, want %d", ops, same, one.decoded(), want)
 		}
 	}
 }

@@ -131,23 +131,34 @@ func (r *Reader) EachRow(do func(row []byte)) error {
 
 // eachRow calls do for all rows of all planes, in any order.
 func (s *Stack) eachRow(do func(row []byte)) error {
-	n, in := s.Numbering(), s.Forms[0].Info
-	if n == nil || n.Depth == 1 {
-		for plane := range s.Count {
-			r, err := s.Plane(plane)
-			if err == nil {
-				err = cmp.Or(r.EachRow(do), r.Close())
-			}
-			if err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-	var wanted []chunkrows.Span
+	strips, wanted := s.Numberings(), make([][]chunkrows.Span, len(s.Forms))
 	for plane := range s.Count {
-		wanted = slices.AppendSeq(wanted, n.Runs(plane, chunkrows.Span{Hi: in.Height}))
+		if i := s.FormOf(plane); strips[i] != nil && strips[i].Depth > 1 {
+			wanted[i] = slices.AppendSeq(wanted[i], strips[i].Runs(plane, chunkrows.Span{Hi: s.Forms[i].Info.Height}))
+			continue
+		}
+		r, err := s.Plane(plane)
+		if err == nil {
+			err = cmp.Or(r.EachRow(do), r.Close())
+		}
+		if err != nil {
+			return err
+		}
 	}
+	for i, numbers := range wanted {
+		if numbers == nil {
+			continue
+		}
+		if err := s.eachNumber(strips[i], numbers, do); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// eachNumber calls do for some rows of a Strip, which it sorts.
+func (s *Stack) eachNumber(n *Numbering, wanted []chunkrows.Span, do func(row []byte)) error {
+	in := s.Forms[n.form].Info
 	slices.SortFunc(wanted, func(a, b chunkrows.Span) int { return a.Lo - b.Lo })
 	cache, done := s.Cache(n, wanted, chunkrows.Span{Hi: in.Width}, 0)
 	defer done()

@@ -22,6 +22,7 @@ type fileFacts struct {
 	err    error
 	inner  *metadata.Planes // as in fileList
 	alike  bool             // its planes are
+	layer  metadata.Numbers // of its planes
 	size   [2]int
 	turned int // its orientation
 	stored samples.Layout
@@ -69,7 +70,26 @@ func ListFiles(ctx context.Context, files []string, open func(ctx context.Contex
 			l.Notices = []string{fmt.Sprintf("%s and %s have different scales or offsets, which are not applied to the samples", names[0], names[i])}
 		}
 	}
+	if !asBands {
+		l.Layer = layersOfFiles(all)
+	}
 	return l.encode()
+}
+
+// layersOfFiles returns fileList.Layer.
+func layersOfFiles(all []fileFacts) (layers metadata.Numbers) {
+	first := 0
+	for i := range all {
+		own := all[i].layer
+		if own == nil {
+			return nil
+		}
+		for _, layer := range own {
+			layers = append(layers, first+layer)
+		}
+		first += slices.Max(own) + 1
+	}
+	return layers
 }
 
 func (f *fileFacts) read(in storage.File, asked Options) (err error) {
@@ -128,7 +148,7 @@ func (f *fileFacts) readStack(known file, o Options, along string) (*header, err
 	case len(a.Series) > 1:
 		return nil, fmt.Errorf("it has %d series; choose one with option series", len(a.Series))
 	}
-	f.inner, f.alike = &a.Series[0].Planes, a.Alike || a.Count == 1
+	f.inner, f.alike, f.layer = &a.Series[0].Planes, a.Alike || a.Count == 1, a.Layer
 	if n := map[string]int{"z": f.inner.Z.Size, "c": f.inner.Channels(), "t": f.inner.T.Size}[along]; n > 1 {
 		return nil, fmt.Errorf("it already has %d planes along %s; choose another axis with option stack", n, along)
 	}

@@ -28,6 +28,7 @@ type fileList struct {
 	// Inner says where the planes of each file lie. It is nil if the pages of the files need no source.
 	Inner *metadata.Planes `json:",omitempty"`
 	Alike bool             // as in Arrangement
+	Layer metadata.Numbers `json:",omitempty"` // the same; nil unless all files have layers
 	// Bands has metadata.BandItems for each file if the files are the bands of their planes, and is nil otherwise.
 	Bands   []string `json:",omitempty"`
 	Notices []string `json:",omitempty"`

@@ -65,7 +65,7 @@ func listPlanes(f file, o Options) (planeSource, error) {
 	default:
 		all.Names, all.Colours = files.stems(), nil
 	}
-	files.Arrangement = Arrangement{Count: len(all.Places), Series: []metadata.Series{{Planes: all}}, Alike: l.Alike, Notices: l.Notices}
+	files.Arrangement = Arrangement{Count: len(all.Places), Series: []metadata.Series{{Planes: all}}, Alike: l.Alike, Layer: l.Layer, Notices: l.Notices}
 	if l.Bands == nil {
 		return files, nil
 	}
@@ -83,12 +83,19 @@ func (p *filePlanes) stems() (stems []string) {
 
 func (p *filePlanes) arrangement() *Arrangement { return &p.Arrangement }
 
+// take returns file n, which the caller must give back to the pool, and the options for its planes.
+func (p *filePlanes) take(n int, o Options) (*listedFile, Options, error) {
+	o.Along, o.Page, o.LastPage, o.Known, o.Index, o.Whole, o.Apart, o.Chunks = "", 0, 0, nil, nil, false, false, *new(Chunks)
+	o.byPlane = o.byPlane || p.Layer == nil
+	f, err := o.pool.take(n, func(f *listedFile) error { return p.open(f, n, o) })
+	return f, o, inFile(p.names[n], err)
+}
+
 func (p *filePlanes) parse(plane int, o Options, bare bool) (*header, error) {
 	n := plane / p.each
-	o.Along, o.Page, o.LastPage, o.Known, o.Index, o.Whole, o.Apart, o.Chunks = "", 0, 0, nil, nil, false, false, *new(Chunks)
-	f, err := o.pool.take(n, func(f *listedFile) error { return p.open(f, n, o) })
+	f, o, err := p.take(n, o)
 	if err != nil {
-		return nil, inFile(p.names[n], err)
+		return nil, err
 	}
 	h, err := f.source.parse(plane%p.each, o, bare)
 	if err = unlessFailed(f.in, err); err != nil {
@@ -98,6 +105,33 @@ func (p *filePlanes) parse(plane int, o Options, bare bool) (*header, error) {
 	h.file, h.name = &f.file, p.names[n]
 	h.onClose(sync.OnceFunc(func() { o.pool.giveBack(n) }))
 	return h, nil
+}
+
+func (p *filePlanes) layer(planes []int, o Options) (*layerReader, error) {
+	n, own := planes[0]/p.each, make([]int, len(planes))
+	for i, plane := range planes {
+		own[i] = plane % p.each
+	}
+	f, o, err := p.take(n, o)
+	if err != nil {
+		return nil, err
+	}
+	var l *layerReader
+	err = storage.ErrChanged
+	if layer := f.source.arrangement().Layer; layer != nil && !slices.ContainsFunc(own, func(i int) bool { return layer[i] != layer[own[0]] }) {
+		l, err = f.source.(layerSource).layer(own, o)
+	}
+	if err = unlessFailed(f.in, err); err != nil {
+		o.pool.giveBack(n)
+		return nil, inFile(p.names[n], err)
+	}
+	listed := *l
+	listed.read = func(x, y int, dst [][][]byte) error { return inFile(p.names[n], unlessFailed(f.in, l.read(x, y, dst))) }
+	listed.close = sync.OnceFunc(func() {
+		l.release()
+		o.pool.giveBack(n)
+	})
+	return &listed, nil
 }
 
 func (p *filePlanes) open(f *listedFile, n int, o Options) error {
@@ -119,6 +153,7 @@ func (p *filePlanes) open(f *listedFile, n int, o Options) error {
 // listedPlanes returns the planes that a file adds to a list.
 func (f file) listedPlanes(o Options) (planeSource, error) {
 	o.Planes, o.Project = AllPlanes, ""
+	o.Memory = math.MaxInt64 // see asksLeast: all processes must find the same layers
 	return f.views(o)
 }
 

@@ -112,7 +112,7 @@ func (r *Reader) join() (*Reader, error) {
 		return nil, fmt.Errorf("its channels have more than %d bands together; choose one page with option page=N", mostJoinedBands)
 	}
 	n := j.numbers()
-	t := &tall{Stack: s, Numbering: n.strip, form: s.Forms[0]}
+	t := &tall{Stack: s, Numbering: n.strip, info: s.Forms[0].Info}
 	b := &chunks{Grid: n.grid, packed: s.Forms[0].Reading.Packed, inOrder: !direct && n.strip == nil}
 	if n.strip != nil {
 		b.read, b.work = t.read, n.strip.Work
@@ -120,6 +120,7 @@ func (r *Reader) join() (*Reader, error) {
 			b.prefetch = t.prefetch
 		}
 	} else {
+		s.options.byPlane = true
 		b.read = func(x, y int, dst [][]byte) error { return n.read(t, y, dst) }
 		for _, f := range s.Forms {
 			b.work = max(b.work, f.Reading.Least)

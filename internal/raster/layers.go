@@ -2,16 +2,18 @@ package raster
 
 import (
 	"cmp"
+	"fmt"
 	"image"
 	"iter"
 	"slices"
+	"strings"
 	"sync"
 
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/storage"
 )
 
-// Strip numbers the rows of a stack in the order of its chunks, so that all planes are read as one tall picture:
+// Strip numbers the rows of a stack in the order of its chunks, so that all planes of a Form are read as one tall picture:
 //
 //	for each layer, for each chunk row, for each plane of the layer, its rows in that chunk row
 //
@@ -32,25 +34,48 @@ func (s Strip) Tall() chunkrows.Grid {
 // Numbering gives the numbers of a Strip.
 type Numbering struct {
 	Strip
+	form         int
 	layers       [][]int // the planes of each; nil if each plane is a layer
 	layer, place []int   // by plane
 }
 
-// Numbering returns nil unless the stack has a Strip.
+// Numbering returns nil unless all planes have one Form, which has a Strip.
 func (s *StackInfo) Numbering() *Numbering {
-	if s.Strip == nil {
+	if len(s.Forms) > 1 {
 		return nil
 	}
-	n := &Numbering{Strip: *s.Strip}
-	if n.Depth == 1 {
-		return n
+	return s.Numberings()[0]
+}
+
+// Numberings returns that of each Form, or nil for one without a Strip.
+func (s *StackInfo) Numberings() []*Numbering {
+	all, layers, place := make([]*Numbering, len(s.Forms)), s.layers(), make([]int, len(s.Layer))
+	for _, planes := range layers {
+		for i, plane := range planes {
+			place[plane] = i
+		}
 	}
-	n.layer, n.place = s.Layer, make([]int, s.Count)
-	n.layers = make([][]int, slices.Max(s.Layer)+1)
-	for plane, layer := range s.Layer {
-		n.place[plane], n.layers[layer] = len(n.layers[layer]), append(n.layers[layer], plane)
+	for i, f := range s.Forms {
+		if f.Strip == nil {
+			continue
+		}
+		all[i] = &Numbering{Strip: *f.Strip, form: i}
+		if f.Strip.Depth > 1 {
+			all[i].layers, all[i].layer, all[i].place = layers, s.Layer, place
+		}
 	}
-	return n
+	return all
+}
+
+// layers returns the planes of each layer.
+func (a *Arrangement) layers() (all [][]int) {
+	for plane, layer := range a.Layer {
+		if layer == len(all) {
+			all = append(all, nil)
+		}
+		all[layer] = append(all[layer], plane)
+	}
+	return all
 }
 
 // Runs yields the numbers of some rows of a plane, from top to bottom.
@@ -72,36 +97,37 @@ func (n *Numbering) Runs(plane int, rows chunkrows.Span) iter.Seq[chunkrows.Span
 	}
 }
 
-// findStrip returns the Strip of a stack whose planes all have the form of the first one, and are read in chunks.
-func (s *Stack) findStrip(first *Reader) (*Strip, error) {
-	how := first.Reading()
-	strip := &Strip{Grid: how.Chunks, Depth: 1}
-	if b := first.access.chunks; b != nil {
-		strip.Work = b.work
+// findStrips sets the Strip of each Form. first reads plane 0.
+func (s *Stack) findStrips(first *Reader) error {
+	deepest := make([][]int, len(s.Forms))
+	for _, planes := range s.layers() {
+		if i := s.FormOf(planes[0]); len(planes) > len(deepest[i]) && first.colour == nil {
+			deepest[i] = planes
+		}
 	}
-	if source, ok := s.source.(layerSource); ok && s.Layer != nil && first.colour == nil {
-		depths := make([]int, s.Count)
-		var planes []int
-		for plane, layer := range s.Layer {
-			depths[layer]++
-			if layer == 0 {
-				planes = append(planes, plane)
+	for i, planes := range deepest {
+		f := &s.Forms[i]
+		strip := &Strip{Grid: f.Reading.Chunks, Depth: 1}
+		switch {
+		case len(s.Forms) > 1 && len(planes) <= 1, planes == nil && !f.Reading.Direct:
+			continue
+		case planes != nil:
+			layer, err := s.source.(layerSource).layer(planes, s.options)
+			if err != nil {
+				return err
 			}
+			strip.Grid, strip.Depth, strip.Work = layer.Grid, len(planes), layer.work
+			layer.release()
+		case first.access.chunks != nil:
+			strip.Work = first.access.chunks.work
 		}
-		layer, err := source.layer(planes, s.options)
-		if err != nil {
-			return nil, err
+		if strip.Any() && strip.Top == 0 {
+			strip.Height = min(strip.Height, f.Info.Height)
+			strip.Down = (f.Info.Height-1)/strip.Height + 1
+			f.Strip = strip
 		}
-		strip.Grid, strip.Depth, strip.Work = layer.Grid, slices.Max(depths), layer.work
-	} else if !how.Direct {
-		return nil, nil
 	}
-	if len(s.Forms) > 1 || !strip.Any() || strip.Top != 0 {
-		return nil, nil
-	}
-	strip.Height = min(strip.Height, first.info.Height)
-	strip.Down = (first.info.Height-1)/strip.Height + 1
-	return strip, nil
+	return nil
 }
 
 // Least returns the memory with which a Cache of some columns works.
@@ -111,8 +137,8 @@ func (s Strip) Least(columns chunkrows.Span, pixelBytes int) int64 {
 
 // Cache is Reader.Cache for the numbers of a Strip. It must be closed before done is called.
 func (s *Stack) Cache(n *Numbering, wanted []chunkrows.Span, columns chunkrows.Span, memory int64) (_ *chunkrows.Cache, done func()) {
-	t := &tall{Stack: s, Numbering: n, form: s.Forms[0]}
-	src := chunkrows.Source{Grid: n.Tall(), Columns: columns, PixelBytes: t.form.Info.PixelBytes(), Read: t.read, Work: n.Work}
+	t := &tall{Stack: s, Numbering: n, info: s.Forms[n.form].Info}
+	src := chunkrows.Source{Grid: n.Tall(), Columns: columns, PixelBytes: t.info.PixelBytes(), Read: t.read, Work: n.Work}
 	if s.prefetches {
 		src.Prefetch = t.prefetch
 	}
@@ -124,7 +150,7 @@ func (s *Stack) Cache(n *Numbering, wanted []chunkrows.Span, columns chunkrows.S
 type tall struct {
 	*Stack
 	*Numbering
-	form Form
+	info Info // of each plane
 
 	mu   sync.Mutex
 	open []*openPlane // the latest ones
@@ -184,7 +210,7 @@ func (t *tall) close() {
 // parts yields each layer that the numbers touch, with the rows of its planes that they cover.
 func (t *tall) parts(numbers chunkrows.Span) iter.Seq2[int, chunkrows.Span] {
 	return func(yield func(int, chunkrows.Span) bool) {
-		each, height := t.Down*t.Height*t.Depth, t.form.Info.Height
+		each, height := t.Down*t.Height*t.Depth, t.info.Height
 		for layer := numbers.Lo / each; layer*each < numbers.Hi; layer++ {
 			rows := chunkrows.Span{Lo: max(0, numbers.Lo-layer*each), Hi: min(each, numbers.Hi-layer*each)}
 			if t.Depth > 1 {
@@ -232,16 +258,38 @@ func (t *tall) readLayer(planes []int, x, y int, rows chunkrows.Span, dst [][]by
 			}
 		}
 	}
+	name := messagePrefix(t.name) + t.pagesText(planes)
 	layer, err := t.source.(layerSource).layer(planes, t.options)
 	if err != nil {
-		return &InputError{t.name, err}
+		return &InputError{name, err}
 	}
+	defer layer.release()
 	// A Reader with this access prefetches, and words errors, as for one plane.
-	r := &Reader{name: t.name, file: t.file.in, info: t.form.Info}
+	r := &Reader{name: name, file: t.file.in, info: t.info}
 	r.access.chunks = &chunks{Grid: layer.Grid, prefetch: layer.prefetch, read: func(x, y int, _ [][]byte) error { return layer.read(x, y, to) }}
 	err = r.ReadPart(x, rows.Lo, all[:height])
 	t.decoded.Add(layer.decoded())
 	return err
+}
+
+// pagesText names some planes, which are in ascending order.
+func (a *Arrangement) pagesText(planes []int) string {
+	const mostNamed = 3
+	n, first, last := len(planes), a.Page(planes[0]), a.Page(planes[len(planes)-1])
+	switch {
+	case n == 1:
+		return fmt.Sprint("page ", first)
+	case last-first == n-1:
+		return fmt.Sprintf("pages %d to %d", first, last)
+	}
+	var names []string
+	for _, plane := range planes[:min(n-1, mostNamed)] {
+		names = append(names, fmt.Sprint(a.Page(plane)))
+	}
+	if n-1 > mostNamed {
+		names = append(names, "…")
+	}
+	return fmt.Sprintf("pages %s, %d", strings.Join(names, ", "), last)
 }
 
 // prefetch implements chunkrows.Source. Reading reports errors.
@@ -253,8 +301,11 @@ func (t *tall) prefetch(area image.Rectangle, v *storage.Prefetch) {
 				r.Prefetch(part, v)
 				return nil
 			})
-		} else if l, err := t.source.(layerSource).layer(t.layers[layer], t.options); err == nil && l.prefetch != nil {
-			l.prefetch(part, v)
+		} else if l, err := t.source.(layerSource).layer(t.layers[layer], t.options); err == nil {
+			v.AtEnd(l.release)
+			if l.prefetch != nil {
+				l.prefetch(part, v)
+			}
 		}
 	}
 }

@@ -110,6 +110,7 @@ type Options struct {
 
 	file         storage.File                  // that is being read
 	pool         *filePool                     // of a list; may be nil
+	byPlane      bool                          // the planes of a stack are read one by one, even if they have layers
 	nest         *nest                         // nil unless the file is a source of a VRT
 	adapt        func(*header, *Options) error // changes a parsed header before its samples are chosen; may be nil
 	parsed       any                           // header.parsed of another page of the file; may be nil

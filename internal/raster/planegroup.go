@@ -56,7 +56,6 @@ type planeRun struct {
 type runReader struct {
 	*layerReader
 	slots []int // where each plane of the layerReader lies among the results of the run
-	close func()
 }
 
 // newPlaneGroup checks that the planes of the stacks, which are of one series, have the same form.
@@ -114,7 +113,7 @@ func newPlaneGroup(source planeSource, stacks [][]int, o Options) (*planeGroup, 
 			return nil, err
 		}
 		g.access.Grid, g.access.work = r.Grid, r.work
-		r.close()
+		r.release()
 	}
 	return g, nil
 }
@@ -178,7 +177,7 @@ func (g *planeGroup) open(run int) (*runReader, error) {
 		planes[i] = planeAt(slot)
 	}
 	l, err := g.source.(layerSource).layer(planes, g.options)
-	return &runReader{l, slots, func() {}}, err
+	return &runReader{l, slots}, err
 }
 
 func (g *planeGroup) openPlane(plane int) (*runReader, error) {
@@ -203,7 +202,7 @@ func (g *planeGroup) openPlane(plane int) (*runReader, error) {
 		}
 		return err
 	}
-	return &runReader{&layerReader{read: read, prefetch: r.prefetcher()}, []int{0}, r.release}, nil
+	return &runReader{&layerReader{read: read, prefetch: r.prefetcher(), close: r.release}, []int{0}}, nil
 }
 
 // borrow returns the reader of a run, and the function to call after its use.
@@ -212,7 +211,7 @@ func (g *planeGroup) borrow(run int) (r *runReader, done func(), err error) {
 		if r, err = g.open(run); err != nil {
 			return nil, nil, err
 		}
-		return r, r.close, nil
+		return r, r.release, nil
 	}
 	own := &g.runs[run]
 	own.mu.Lock()
@@ -237,7 +236,7 @@ func (g *planeGroup) attach(h *header, b *chunks) {
 		for i := range g.runs {
 			g.runs[i].mu.Lock()
 			if r := g.runs[i].reader; r != nil {
-				r.close()
+				r.release()
 			}
 			g.runs[i].reader = nil
 			g.runs[i].mu.Unlock()

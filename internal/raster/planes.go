@@ -39,6 +39,14 @@ type layerReader struct {
 	prefetch func(area image.Rectangle, v *storage.Prefetch) // may be nil
 	work     int64                                           // memory of a call of read
 	decoded  func() int64                                    // pixels of all planes so far
+	close    func()                                          // may be nil
+}
+
+// release must be called after the last use.
+func (l *layerReader) release() {
+	if l.close != nil {
+		l.close()
+	}
 }
 
 // Arrangement says which planes an image has, and where they lie.

@@ -190,7 +190,7 @@ func (p *projected) layer(planes []int, o Options) (*layerReader, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &layerReader{Grid: h.chunks.Grid, read: all.read, prefetch: h.chunks.prefetch, work: h.chunks.work, decoded: all.pixels.Load}, nil
+	return &layerReader{Grid: h.chunks.Grid, read: all.read, prefetch: h.chunks.prefetch, work: h.chunks.work, decoded: all.pixels.Load, close: h.close}, nil
 }
 
 // reduce returns the projection of stacks that have the same layers, and the header of the first.

@@ -26,7 +26,6 @@ type StackInfo struct {
 	*Arrangement
 	Forms []Form           // the first is that of plane 0
 	Form  metadata.Numbers `json:",omitempty"` // of each plane; nil if there is only one
-	Strip *Strip           `json:",omitempty"` // nil if each plane must be read by itself
 }
 
 // Form describes the planes whose samples the same stages can compute, by the first of them.
@@ -34,6 +33,8 @@ type Form struct {
 	Plane   int
 	Info    Info
 	Reading Reading
+	// Strip is nil if each plane must be read by itself. Among several forms, only those with layers have one.
+	Strip *Strip `json:",omitempty"`
 }
 
 // FormOf returns the index in Forms for a plane.
@@ -142,9 +143,9 @@ func (r *Reader) formKey() formKey {
 var ErrForms = errors.New("the pages have too many different sizes or types")
 
 // survey finds the forms of all planes.
-func (s *Stack) survey(first *Reader) (err error) {
+func (s *Stack) survey(first *Reader) error {
 	a := s.source.arrangement()
-	s.StackInfo = &StackInfo{Arrangement: a, Forms: []Form{{0, first.info, first.Reading()}}}
+	s.StackInfo = &StackInfo{Arrangement: a, Forms: []Form{{Info: first.info, Reading: first.Reading()}}}
 	forms, known := make(metadata.Numbers, a.Count), map[formKey]int{first.formKey(): 0}
 	look := func(plane int) error {
 		if ctx := s.file.in.Context; ctx != nil && ctx.Err() != nil {
@@ -166,7 +167,7 @@ func (s *Stack) survey(first *Reader) (err error) {
 			}
 			defer r.release()
 			form, known[key] = len(s.Forms), len(s.Forms)
-			s.Forms = append(s.Forms, Form{plane, r.info, r.Reading()})
+			s.Forms = append(s.Forms, Form{Plane: plane, Info: r.info, Reading: r.Reading()})
 		}
 		forms[plane] = form
 		return nil
@@ -193,8 +194,7 @@ func (s *Stack) survey(first *Reader) (err error) {
 	if len(s.Forms) > 1 {
 		s.Form = forms
 	}
-	s.Strip, err = s.findStrip(first)
-	return err
+	return s.findStrips(first)
 }
 
 // noteLast adds the notices of the last plane to those of the first. Only its header shows that a TIFF is cut off.

@@ -180,7 +180,8 @@ func (s *arraySource) parse(plane int, o Options, bare bool) (*header, error) {
 	if err != nil {
 		return nil, err
 	}
-	o.Page, o.parsed = plane-s.starts[i]+1, zarrPage{m, bare, s.index.Series[i].Depths != nil}
+	layered := s.index.Series[i].Depths != nil && !o.byPlane && (o.Planes != "" || o.Project != "") // otherwise a job reads one plane
+	o.Page, o.parsed = plane-s.starts[i]+1, zarrPage{m, bare, layered}
 	return s.file.parse(o)
 }
 

@@ -40,35 +40,41 @@ func (s *Stack) passes(r regions.Region) []kernels.Rows {
 	return []kernels.Rows{first.InRows(rows)}
 }
 
-// Reads returns the numbers of Strip that a lane reads for its runs, in the order in which it does. They may repeat.
+// Reads returns the numbers of a Strip that a lane reads for runs of one form, in the order in which it does. They may repeat.
 func (s *Stack) Reads(runs []kernels.Rows) (all []kernels.Rows) {
 	for r := range s.Regions(runs) {
 		for _, rows := range s.passes(r) {
-			for run := range s.Strip.Runs(r.Plane, rows) {
-				if n := len(all) - 1; n >= 0 && all[n].Hi == run.Lo {
-					all[n].Hi = run.Hi
-				} else if run.Lo < run.Hi {
-					all = append(all, run)
-				}
+			for run := range s.stripOf(r.Plane).Runs(r.Plane, rows) {
+				all = appendRun(all, run)
 			}
 		}
 	}
 	return all
 }
 
+// appendRun extends the last run if it can.
+func appendRun(all []kernels.Rows, run kernels.Rows) []kernels.Rows {
+	if n := len(all) - 1; n >= 0 && all[n].Hi == run.Lo {
+		all[n].Hi = run.Hi
+	} else if run.Lo < run.Hi {
+		all = append(all, run)
+	}
+	return all
+}
+
 // HeldBytes returns about how much decoded input waits for one lane, since the planes of a layer take turns.
-func (s *Stack) HeldBytes() int64 {
-	if s.Strip == nil {
-		return 0
-	}
-	rows, in := s.Strip.Height, s.Forms[0].Stages[0].In
-	for r := range s.Order.Regions(kernels.Rows{Hi: s.Order.Len()}) {
-		if s.Strip.Depth > 1 {
-			rows = min(s.passes(r)[0].Len()+2*rows, s.Strip.Down*rows)
+func (s *Stack) HeldBytes() (most int64) {
+	for i, strip := range s.strips {
+		if strip == nil {
+			continue
 		}
-		break
+		rows, plane := strip.Height, s.Input.Forms[i].Plane
+		if strip.Depth > 1 {
+			rows = min(s.passes(s.Order.First(plane))[0].Len()+2*rows, strip.Down*rows)
+		}
+		most = max(most, int64(rows)*int64(strip.Depth)*int64(s.Plane(plane).Stages[0].In.RowBytes()))
 	}
-	return int64(rows) * int64(s.Strip.Depth) * int64(in.RowBytes())
+	return most
 }
 
 // Regions yields those of some runs.
@@ -88,12 +94,60 @@ func (s *Stack) Regions(runs []kernels.Rows) iter.Seq[regions.Region] {
 type Feed struct {
 	Planes *raster.Stack
 	Memory int64 // for decoding a plane by itself; 0 is raster.Options.Memory
-	// Tall reads by the numbers of Stack.Strip, and gets exactly those of Stack.Reads. It is nil if there is no Strip.
+	// Tall reads by the numbers of a Strip, and gets exactly those of Stack.Reads. If it is nil, Stack.Fed sets it for
+	// planes that have a Strip.
 	Tall kernels.Reader
 	// Copied says that the latest region was not computed, but came from PageFiles.
 	Copied bool
 
 	skipped [][]byte
+}
+
+// Fed is Regions for a lane that calls Compute for each. Unless f has a Tall, the lane decodes their chunks by itself.
+func (s *Stack) Fed(f *Feed, runs []kernels.Rows) iter.Seq[regions.Region] {
+	if f.Tall != nil {
+		return s.Regions(runs)
+	}
+	return func(yield func(regions.Region) bool) {
+		var part []kernels.Rows // has planes of one form
+		first := 0
+		for _, run := range runs {
+			for r := range s.Order.Regions(run) {
+				if part != nil && s.stripOf(r.Plane) != s.stripOf(first) {
+					if !s.feed(f, first, part, yield) {
+						return
+					}
+					part = nil
+				}
+				if part == nil {
+					first = r.Plane
+				}
+				part = appendRun(part, kernels.Rows{Lo: run.Lo, Hi: run.Lo + r.Len()})
+				run.Lo += r.Len()
+			}
+		}
+		if part != nil {
+			s.feed(f, first, part, yield)
+		}
+	}
+}
+
+// feed yields the regions of runs whose planes have the Strip of the given one. It reports whether yield wants more.
+func (s *Stack) feed(f *Feed, plane int, runs []kernels.Rows, yield func(regions.Region) bool) bool {
+	if strip, p := s.stripOf(plane), s.Plane(plane); strip != nil {
+		reads := s.Reads(runs)
+		cache, done := f.Planes.Cache(strip, Spans(reads), p.Columns, cmp.Or(f.Memory, 2*p.Least+mostHeld))
+		defer done()
+		defer cache.Close(fs.ErrClosed)
+		f.Tall, f.skipped = cache.Ranger(Spans(rowset.Union(reads))), nil
+		defer func() { f.Tall = nil }()
+	}
+	for r := range s.Regions(runs) {
+		if !yield(r) {
+			return false
+		}
+	}
+	return true
 }
 
 // Compute computes tiles that make up Computed(r), without other ranks. It sets Input and Caller.Page of the lane.
@@ -131,7 +185,7 @@ func (s *Stack) Compute(ctx context.Context, l *Lane, f *Feed, r regions.Region,
 func (s *Stack) stripReader(f *Feed, plane int, rows kernels.Rows) (_ kernels.Reader, done func() error) {
 	next := rows.Lo
 	read := func(dst [][]byte) error {
-		for run := range s.Strip.Runs(plane, chunkrows.Span{Lo: next, Hi: next + len(dst)}) {
+		for run := range s.stripOf(plane).Runs(plane, chunkrows.Span{Lo: next, Hi: next + len(dst)}) {
 			n := run.Hi - run.Lo
 			if err := f.Tall(run.Lo, dst[:n]); err != nil {
 				return err
@@ -143,7 +197,7 @@ func (s *Stack) stripReader(f *Feed, plane int, rows kernels.Rows) (_ kernels.Re
 	skipTo := func(y int) (err error) {
 		const atOnce = 64
 		if next < y && f.skipped == nil {
-			row := make([]byte, s.Forms[0].Stages[0].In.RowBytes())
+			row := make([]byte, s.Plane(plane).Stages[0].In.RowBytes())
 			for range atOnce {
 				f.skipped = append(f.skipped, row)
 			}
@@ -167,13 +221,6 @@ func (s *Stack) stripReader(f *Feed, plane int, rows kernels.Rows) (_ kernels.Re
 // alone is Picture.AloneWithTable for all planes.
 func (s *Stack) alone(ctx context.Context, l *Lane, in *raster.Stack, put func(y int, rows [][]byte) error, progress func(part float64), table io.Writer) error {
 	all, f := []kernels.Rows{{Hi: s.Order.Len()}}, &Feed{Planes: in}
-	if s.Strip != nil {
-		reads := s.Reads(all)
-		cache, done := in.Cache(s.Strip, Spans(reads), s.Forms[0].Columns, 2*s.Forms[0].Least+mostHeld)
-		defer done()
-		defer cache.Close(fs.ErrClosed)
-		f.Tall = cache.Ranger(Spans(rowset.Union(reads)))
-	}
 	var joined *StackTable
 	sorted := &sortedRows{to: table, spill: scratch.NewSpill(aloneBudget, s.Forms[0].Output.Scratch), early: make(map[int][2]int)}
 	defer sorted.spill.Close()
@@ -184,7 +231,7 @@ func (s *Stack) alone(ctx context.Context, l *Lane, in *raster.Stack, put func(y
 		}
 	}
 	before := 0
-	for r := range s.Regions(all) {
+	for r := range s.Fed(f, all) {
 		top, stages := s.Out.Top(r.Plane), s.Plane(r.Plane).Stages
 		l.Put = func(y int, rows [][]byte) error { return put(top+y, rows) }
 		if table != nil {

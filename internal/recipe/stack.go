@@ -20,11 +20,12 @@ type Stack struct {
 	// Forms has a Picture without a Stack for each kind of plane. The first is that of plane 0.
 	Forms []*Picture
 	Order *regions.Order
-	Strip *raster.Numbering // nil if each plane is read by itself
+	Strip *raster.Numbering // nil unless all planes are read as one tall picture
 	Out   *cascade.Planes
 
-	form      []int      // by plane; nil if there is one
-	pageFiles *PageFiles // may be nil
+	strips    []*raster.Numbering // by form of the input; an element is nil if its planes are read by themselves
+	form      []int               // by plane; nil if there is one
+	pageFiles *PageFiles          // may be nil
 }
 
 // Plane returns the Picture of a plane. Its metadata may be those of another one.
@@ -33,6 +34,15 @@ func (s *Stack) Plane(plane int) *Picture {
 		return s.Forms[0]
 	}
 	return s.Forms[s.form[plane]]
+}
+
+// stripOf returns nil if a plane is read by itself.
+func (s *Stack) stripOf(plane int) *raster.Numbering { return s.strips[s.Input.FormOf(plane)] }
+
+// SharesChunks reports whether a plane is read together with others.
+func (s *Stack) SharesChunks(plane int) bool {
+	strip := s.stripOf(plane)
+	return strip != nil && strip.Depth > 1
 }
 
 // Forms returns the pictures that a job computes: p itself, or the forms of its stack.
@@ -108,7 +118,10 @@ func (q Request) describeStack(info raster.Info) (*Picture, error) {
 		return nil, err
 	}
 	p.Input.Notices = p.stackNotices(slices.Concat(notices, p.Output.Notices(), volumeNotices(chain, s.Input.Series)))
-	s.Out, s.Strip = p.Output.Planes(), s.Input.Numbering()
+	s.Out, s.strips = p.Output.Planes(), s.Input.Numberings()
+	if len(s.strips) == 1 {
+		s.Strip = s.strips[0]
+	}
 	s.order()
 	return &p, nil
 }
@@ -137,8 +150,8 @@ func (q Request) describeForms(in *raster.StackInfo) (*Stack, error) {
 			if err != nil {
 				return nil, err
 			}
-			if in.Strip != nil {
-				p.Least = max(p.Least, in.Strip.Least(p.Columns, form.Info.PixelBytes()))
+			if form.Strip != nil {
+				p.Least = max(p.Least, form.Strip.Least(p.Columns, form.Info.PixelBytes()))
 			}
 			known[v], s.Forms = len(s.Forms), append(s.Forms, p)
 		}
@@ -186,7 +199,8 @@ func (s *Stack) order() {
 		forms[p] = f
 	}
 	layers := s.Input.Layer
-	if s.Strip == nil || s.Strip.Depth == 1 || s.form != nil {
+	deep := slices.ContainsFunc(s.strips, func(n *raster.Numbering) bool { return n != nil && n.Depth > 1 })
+	if !deep || len(s.Forms) > len(s.Input.Forms) { // trim may give the planes of a layer different sizes
 		layers = nil
 	}
 	first := forms[s.Forms[0]]

@@ -102,6 +102,11 @@ func (o *Order) at(n int) Region {
 	return Region{planes[n/height], kernels.Rows{Lo: top + n%height, Hi: top + height}}
 }
 
+// First returns the first region of a plane's layer.
+func (o *Order) First(plane int) Region {
+	return o.at(o.tops[sort.SearchInts(o.firsts, o.index[plane]+1)-1])
+}
+
 // Turn returns the number of rows in the first turn of the first layer.
 func (o *Order) Turn() int { return o.form(0).Step * len(o.layer(0)) }
 

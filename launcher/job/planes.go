@@ -57,8 +57,9 @@ func (r *run) reportPlanes(s *recipe.Stack, log *picturesLog, failure error) err
 	if failure == nil {
 		finished = rowset.Set{{Hi: s.Input.Count}}
 	}
-	failed := failedPage(failure)
-	r.report.Pictures = &PicturesReport{Done: finished.Without(resumed).Len(), Resumed: resumed.Len(), Failed: min(failed, 1)}
+	failed := failedPlanes(s.Input, failure).Without(resumed)
+	finished = finished.Without(failed)
+	r.report.Pictures = &PicturesReport{Done: finished.Without(resumed).Len(), Resumed: resumed.Len(), Failed: failed.Len()}
 	input := r.absoluteInput()
 	for plane := 0; log != nil && plane < s.Input.Count; plane++ {
 		one, in := kernels.Rows{Lo: plane, Hi: plane + 1}, s.Plane(plane).Input
@@ -76,7 +77,7 @@ func (r *run) reportPlanes(s *recipe.Stack, log *picturesLog, failure error) err
 			line.Notices = append(line.Notices, r.Words(n))
 		}
 		switch {
-		case line.Page == failed:
+		case failed.Has(one):
 			line.State, line.Kind, line.Reason = folder.Failed, failureKind(failure), r.Words(Message(failure))
 		case resumed.Has(one):
 			line.State = "resumed"
@@ -88,17 +89,30 @@ func (r *run) reportPlanes(s *recipe.Stack, log *picturesLog, failure error) err
 	return log.failure()
 }
 
-var pageInError = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?:^|: )page (\d+): `) })
+var pagesInError = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?:^|: )pages? (\d+)((?: to |, )[\d, …]+)?: `) })
 
-// failedPage returns the page that an error is about, or 0. The errors of ranks arrive as text.
-func failedPage(err error) (page int) {
+// failedPlanes returns the planes that an error is about. The errors of ranks arrive as text, in which several pages
+// stand for a layer.
+func failedPlanes(in *raster.StackInfo, err error) (planes rowset.Set) {
 	if err == nil {
-		return 0
+		return nil
 	}
-	if found := pageInError().FindStringSubmatch(Message(err)); found != nil {
-		page, _ = strconv.Atoi(found[1]) // 0 if it is too long for a page
+	found := pagesInError().FindStringSubmatch(Message(err))
+	if found == nil {
+		return nil
 	}
-	return page
+	page, _ := strconv.Atoi(found[1]) // out of range if it is too long for a page
+	first := page - in.Page(0)
+	if first < 0 || first >= in.Count {
+		return nil
+	}
+	planes = rowset.Set{{Lo: first, Hi: first + 1}}
+	for plane := first + 1; found[2] != "" && plane < len(in.Layer); plane++ {
+		if in.Layer[plane] == in.Layer[first] {
+			planes = planes.With(kernels.Rows{Lo: plane, Hi: plane + 1})
+		}
+	}
+	return planes
 }
 
 func failureKind(err error) string {

@@ -2,6 +2,7 @@ package raster
 
 import (
 	"io"
+	"math"
 	"path"
 	"slices"
 	"strings"

@@ -12,7 +12,8 @@ import (
 type sight struct {
 	place  metadata.Placement
 	effect metadata.Effect
-	bands  int // without alpha
+	bands  int  // without alpha
+	first  bool // no operation comes before
 }
 
 func (s sight) of(input metadata.Image) metadata.Image {
@@ -30,7 +31,7 @@ func (p *Picture) describeCode(chain kernels.Chain) {
 		call += slices.IndexFunc(chain[call:], func(c kernels.Call) bool { return c.Def.RunsCode })
 		before, _ := s.Cut()
 		place := p.placement(append(slices.Clip(p.Stages[:i]), before))
-		p.sights = append(p.sights, sight{place, effectOf(chain[:call], p.Input.Channels < 3), g.InPixel.Bands(g.In)})
+		p.sights = append(p.sights, sight{place, effectOf(chain[:call], p.Input.Channels < 3), g.InPixel.Bands(g.In), call == 0})
 		call++
 		corrected = corrected || g.InPixel.Nodata != "" || g.HidesMask
 	}

@@ -167,7 +167,7 @@ func (r Recipe) trialBlock(ctx context.Context, ops []string, code kernels.UserC
 	}
 	last := p.Stages[len(p.Stages)-1]
 	holes := p.Canvas.Holes
-	g, seen := holes.NewGrid(code, last.Out, last.OutPixel), sight{p.place, p.effect, last.OutPixel.Bands(last.Out)}
+	g, seen := holes.NewGrid(code, last.Out, last.OutPixel), sight{p.place, p.effect, last.OutPixel.Bands(last.Out), len(ops) == 0}
 	corner := kernels.Shape{Width: min(g.Width+code.Halo, g.In.Width), Height: min(g.Height+code.Halo, g.In.Height), Channels: g.In.Channels}
 	rows := rowbuf.New(corner.Height, corner.RowBytes())
 	if len(p.Stages) == 1 && !p.RunsCode() {
@@ -180,6 +180,9 @@ func (r Recipe) trialBlock(ctx context.Context, ops []string, code kernels.UserC
 	}
 	block, err := grid.First(ctx, holes.NewGrid(code, corner, g.InPixel), func(y int, dst [][]byte) error { return copyRows(dst, rows[y:]) })
 	block.PictureWidth, block.PictureHeight, block.Image = g.In.Width, g.In.Height, seen.of(in.Info().Image)
+	if seen.first {
+		grid.AsStored(&block, in.Info().OwnNodata)
+	}
 	return block, err
 }
 

@@ -57,8 +57,9 @@ func (c Caller) NewGrid(life context.Context, p *Picture, stage int, w *kernels.
 		return nil
 	}
 	earlier := slices.DeleteFunc(slices.Clone(p.Stages[:stage]), func(s kernels.Stage) bool { return s.Grid() == nil })
-	image := p.sights[len(earlier)].of(*cmp.Or(c.Plane, &p.Input.Image))
-	return grid.New(life, op, func(ctx context.Context, code kernels.UserCode, b worker.Block, result []byte) (worker.Result, error) {
+	seen := p.sights[len(earlier)]
+	image := seen.of(*cmp.Or(c.Plane, &p.Input.Image))
+	blocks := grid.New(life, op, func(ctx context.Context, code kernels.UserCode, b worker.Block, result []byte) (worker.Result, error) {
 		b.Name, b.Page, b.Image = c.Name, c.Page, image
 		returned, err := c.Workers.Call(ctx, code, b, result)
 		if err == nil && c.Borrowed && b.X == 0 && b.Y == 0 && !kindReturned(returned, b).marksAs(code) {
@@ -66,6 +67,10 @@ func (c Caller) NewGrid(life context.Context, p *Picture, stage int, w *kernels.
 		}
 		return returned, c.blame(err)
 	}, w.Note)
+	if seen.first {
+		blocks.OwnNodata = p.Input.OwnNodata
+	}
+	return blocks
 }
 
 // NewPipeline is kernels.NewPipeline for a stage that may have blocks. It calls advanced after each of them.

@@ -15,6 +15,7 @@ type Info struct {
 	Name                        string // of INPUT, without its folder
 	Page                        int    // from 1; 0 if none was chosen
 	Nodata                      dtype.Nodata
+	OwnNodata                   []dtype.Nodata // of each band, if they differ
 	Image                       metadata.Image // of the picture that the code gets
 }
 
@@ -25,6 +26,13 @@ func (a *answer) info() map[string]any {
 		"x": b.X, "y": b.Y, "halo": a.code.Halo, "width": b.PictureWidth, "height": b.PictureHeight,
 		"name": b.Name, "page": b.Page, "args": a.code.Args, "nodata": number(b.Nodata.Value()), "trial": a.trial,
 		"transform": nil, "crs": nil, "pixel_size": nil, "pixel_unit": nil, "channels": nil, "scale": nil, "offset": nil,
+	}
+	if b.OwnNodata != nil {
+		values := make([]any, b.Bands)
+		for i, own := range b.OwnNodata {
+			values[i] = number(own.In(b.Type))
+		}
+		info["nodata"] = values
 	}
 	if g := b.Image.Map; g != nil {
 		info["transform"], info["crs"] = g.Transform, orNil(g.Text())

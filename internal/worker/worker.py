@@ -315,12 +315,16 @@ def as_array(result: Any) -> tuple[Any, bytes | None]:
     return array, numpy.packbits(result.mask, axis=None, bitorder="little").tobytes()
 
 
+def as_floats(value: Any) -> Any:
+    if isinstance(value, list):
+        return [as_floats(item) for item in value]
+    return None if value is None else float(value)
+
+
 def as_info(values: dict[str, Any]) -> Info:
     """Makes the numbers floats that JSON has written as integers or texts."""
-    if values["nodata"] is not None:
-        values["nodata"] = float(values["nodata"])
-    for name in ("transform", "pixel_size", "scale", "offset"):
-        values[name] = values[name] and [float(number) for number in values[name]]
+    for name in ("nodata", "transform", "pixel_size", "scale", "offset"):
+        values[name] = as_floats(values[name])
     return Info(values)
 
 

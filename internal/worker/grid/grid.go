@@ -15,6 +15,7 @@ import (
 
 	"halorun/internal/worker"
 	"halorun/kernels"
+	"halorun/kernels/dtype"
 )
 
 // Call computes a block into result, as worker.Pool.Call does. It adds the facts of the picture's file to b.Info.
@@ -22,6 +23,9 @@ type Call func(ctx context.Context, code kernels.UserCode, b worker.Block, resul
 
 // Grid computes the blocks of one op for one picture. It has one reader at a time.
 type Grid struct {
+	// OwnNodata is as for AsStored. It may be set before the first reader.
+	OwnNodata []dtype.Nodata
+
 	op   *kernels.Grid
 	life context.Context // of the calls
 	call Call
@@ -147,9 +151,14 @@ func (g *Grid) computeBlock(b worker.Block) ([]byte, error) {
 	if op.HidesMask {
 		given = withoutMask(b, spare)
 	}
+	AsStored(&given, g.OwnNodata)
 	returned, err := g.call(g.life, op.Code, given, result[:b.Height*b.Width*op.Code.Bands*op.Code.Type.Bytes()])
 	if err != nil {
 		return nil, err
+	}
+	unify(given.Samples, given)
+	if op.Code.Type == given.Type && op.Code.Bands == given.Bands {
+		unify(result, given)
 	}
 	if found := markBlock(op, b, result, returned.Mask); found != 0 {
 		for _, text := range found.notices(op) {

@@ -140,7 +140,7 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []s
 		m.EXIF = nil
 	}
 	o.Meta, lost = o.writes().Meta.Carried(Named(o.Format).Title, colours, m)
-	return slices.Concat(notices, lost, o.markLabels())
+	return slices.Concat(notices, lost, o.finishZarr(), o.markLabels())
 }
 
 // followChannels decides whether bands that were pages become pages of a TIFF again. GDAL would not find those of a map.

@@ -54,7 +54,7 @@ func (r Recipe) holes(in raster.Info) kernels.Holes {
 	if !kernels.RunsCode(r.Ops) {
 		return kernels.Holes{}
 	}
-	// In arrays and in the strips of a TIFF, a mask would become one more band.
-	apart := r.Format == "cog" || r.Format == "tiff" && (r.InChunks() || !in.AlphaFromMask) || !raster.Named(r.Format).Writes.AnyBands
+	// In arrays, alpha would be one more band.
+	apart := r.Format == "cog" || r.Format == "tiff" || !raster.Named(r.Format).Writes.AnyBands
 	return kernels.Holes{Keep: r.KeepsAll(), Masked: in.Masked, AlphaIsMask: in.AlphaFromMask, AddsAlpha: apart && raster.HoldsAlpha(r.alphaHolder())}
 }

@@ -25,7 +25,7 @@ func (a *answer) info() map[string]any {
 	info := map[string]any{
 		"x": b.X, "y": b.Y, "halo": a.code.Halo, "width": b.PictureWidth, "height": b.PictureHeight,
 		"name": b.Name, "page": b.Page, "args": a.code.Args, "nodata": number(b.Nodata.Value()), "trial": a.trial,
-		"transform": nil, "crs": nil, "pixel_size": nil, "pixel_unit": nil, "channels": nil, "scale": nil, "offset": nil,
+		"transform": nil, "crs": orNil(b.Image.CRS), "pixel_size": nil, "pixel_unit": nil, "channels": nil, "scale": nil, "offset": nil,
 	}
 	if b.OwnNodata != nil {
 		values := make([]any, b.Bands)
@@ -35,7 +35,7 @@ func (a *answer) info() map[string]any {
 		info["nodata"] = values
 	}
 	if g := b.Image.Map; g != nil {
-		info["transform"], info["crs"] = g.Transform, orNil(g.Text())
+		info["transform"] = g.Transform
 	}
 	if s := b.Image.PixelSize; s != nil && s.Source != "resolution" { // that is meant for printing
 		info["pixel_size"], info["pixel_unit"] = []float64{s.X, s.Y}, orNil(s.Unit)

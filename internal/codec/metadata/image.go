@@ -1,6 +1,9 @@
 package metadata
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // Image says what the samples of a picture mean and where they lie, in no format's words. Reading fills it for every
 // format, even if the metadata is stripped, and operations update it.
@@ -8,6 +11,7 @@ type Image struct {
 	Kind      Kind            `json:",omitempty"`
 	Bands     []Meaning       `json:",omitempty"` // without alpha
 	Map       *Georeferencing `json:",omitempty"`
+	CRS       string          `json:",omitempty"` // of Map, as GDAL and PROJ take it: EPSG:N or WKT
 	PixelSize *PixelSize      `json:",omitempty"`
 }
 
@@ -94,6 +98,9 @@ func (m Image) Computed(e Effect, n int) Image {
 // Image describes the first bands of m.Picture.
 func (m Metadata) Image(kind Kind, bands int) Image {
 	image := Image{Kind: kind, Bands: make([]Meaning, bands), Map: m.Georeferencing(), PixelSize: m.PixelSize()}
+	if image.CRS = m.crs(); !strings.HasPrefix(image.CRS, "EPSG:") {
+		image.CRS = m.crsText()
+	}
 	k := m.Picture
 	channels, measures := k.follow(m.planeAxes().Channels), m.gdalMeasures()
 	for i, b := range k.Bands[:min(bands, len(k.Bands))] {

@@ -101,14 +101,6 @@ type Georeferencing struct {
 	NoData        string    `json:"nodata,omitempty"` // a text, because JSON has no NaN
 }
 
-// Text returns the CRS as GDAL and PROJ take it, or "".
-func (g *Georeferencing) Text() string {
-	if strings.HasPrefix(g.CRS, "EPSG:") {
-		return g.CRS
-	}
-	return ""
-}
-
 // Keys of GeoTIFF, and some of their values.
 const (
 	keyModel         = 1024

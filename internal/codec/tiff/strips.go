@@ -25,7 +25,7 @@ func NewStrips(o Output) (*Strips, error) {
 	if err := o.Check(); err != nil {
 		return nil, err
 	}
-	s := &Strips{perStrip: min(o.segmentRows(), o.Height), alpha: o.Alpha}
+	s := &Strips{perStrip: min(o.stored().segmentRows(), o.Height), alpha: o.stored().Alpha}
 	chunk, pieces := grid.Size{Width: o.Width, Height: s.perStrip}, 1
 	if o.Apart {
 		pieces, o.Channels, o.Alpha = o.Channels, 1, false
@@ -39,7 +39,7 @@ func NewStrips(o Output) (*Strips, error) {
 
 // plain reports whether the file has the rows as they are, without anything between them.
 func (s *Strips) plain() bool {
-	return compressionNumbers[s.encoder.out.Compression] == compressNone && s.encoder.out.Masked == ""
+	return compressionNumbers[s.encoder.out.Compression] == compressNone && !s.encoder.out.HasMask()
 }
 
 // Layout implements pyramid.Container.
@@ -79,7 +79,7 @@ func (s *Strips) directories(m metadata.Metadata, big bool) [][]*node {
 	for o.Meta = ofFurtherBand(m); len(all) < s.layout.Pieces; {
 		all = append(all, []*node{o.directory(big)})
 	}
-	if o.Masked != "" {
+	if o.HasMask() {
 		all = append(all, []*node{maskDirectory(o.Width, o.Height, 0, compressNone)})
 	}
 	for _, levels := range all {

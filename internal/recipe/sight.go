@@ -12,7 +12,8 @@ import (
 type sight struct {
 	place  metadata.Placement
 	effect metadata.Effect
-	bands  int // without alpha
+	bands  int  // without alpha
+	first  bool // no operation comes before
 }
 
 func (s sight) of(input metadata.Image) metadata.Image {
@@ -30,7 +31,7 @@ func (p *Picture) describeCode(chain kernels.Chain) {
 		call += slices.IndexFunc(chain[call:], func(c kernels.Call) bool { return c.Def.RunsCode })
 		before, _ := s.Cut()
 		place := p.placement(append(slices.Clip(p.Stages[:i]), before))
-		p.sights = append(p.sights, sight{place, effectOf(chain[:call], p.Input.Channels < 3), g.InPixel.Bands(g.In)})
+		p.sights = append(p.sights, sight{place, effectOf(chain[:call], p.Input.Channels < 3), g.InPixel.Bands(g.In), call == 0})
 		call++
 		corrected = corrected || g.InPixel.Nodata != "" || g.HidesMask
 	}
@@ -53,7 +54,7 @@ func (r Recipe) holes(in raster.Info) kernels.Holes {
 	if !kernels.RunsCode(r.Ops) {
 		return kernels.Holes{}
 	}
-	// In arrays and in the strips of a TIFF, a mask would become one more band.
-	apart := r.Format == "cog" || r.Format == "tiff" && (r.InChunks() || !in.AlphaFromMask) || !raster.Named(r.Format).Writes.AnyBands
+	// In arrays, alpha would be one more band.
+	apart := r.Format == "cog" || r.Format == "tiff" || !raster.Named(r.Format).Writes.AnyBands
 	return kernels.Holes{Keep: r.KeepsAll(), Masked: in.Masked, AlphaIsMask: in.AlphaFromMask, AddsAlpha: apart && raster.HoldsAlpha(r.alphaHolder())}
 }

@@ -300,9 +300,7 @@ func (o *runOptions) parseJob(c *cli.Context) (err error) {
 	}
 	if o.Output != "" && !o.index && !c.Bool("print-job") {
 		o.Words = nameFlags
-		if err := o.FindParent(c.Context); err != nil {
-			return err
-		}
+		o.FindParent(c.Context)
 	}
 	if c.IsSet("keep-alpha") && !c.Bool("keep-alpha") {
 		o.DropAlpha(o.Output)

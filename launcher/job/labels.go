@@ -10,6 +10,7 @@ import (
 	"halorun/internal/codec/zarr"
 	"halorun/internal/raster"
 	"halorun/internal/storage"
+	"halorun/launcher/observe/messages"
 	"halorun/ranks/sink"
 )
 
@@ -26,15 +27,15 @@ func (o *Options) labelsPlace() (image, group, name string) {
 
 // FindParent sets Recipe.Parent if OUTPUT lies among the labels of an OME-Zarr, and then also the format, unless
 // that is chosen.
-func (o *Options) FindParent(ctx context.Context) error {
+func (o *Options) FindParent(ctx context.Context) {
 	image, _, name := o.labelsPlace()
 	format, _ := o.FormatFor(o.Format, name)
 	if image == "" || format != "" && !strings.HasPrefix(format, "ome-zarr") {
-		return nil
+		return
 	}
 	root, err := o.Store.Root(ctx, image, raster.ShapeOf)
 	if err != nil || root == image {
-		return nil // writing OUTPUT reports what is wrong with its store
+		return // writing OUTPUT reports what is wrong with its store
 	}
 	f, err := o.Store.OpenInput(ctx, root, raster.ShapeOf)
 	if err == nil {
@@ -42,10 +43,10 @@ func (o *Options) FindParent(ctx context.Context) error {
 		o.Parent, err = raster.ParentIn(f)
 	}
 	if err != nil {
-		return &sink.Error{Name: o.Output, Err: fmt.Errorf("cannot read its image %s: %w", image, err)}
+		o.Log.Warn(messages.OneLine(o.Words(fmt.Sprintf("OUTPUT %s is not listed among the labels of its image, which cannot be read: %v", o.Output, err))))
 	}
 	if o.Parent == nil {
-		return nil
+		return
 	}
 	if own := raster.FormatAmong(o.Parent); o.Format == "" {
 		o.Format = own
@@ -53,7 +54,6 @@ func (o *Options) FindParent(ctx context.Context) error {
 		o.Parent = nil
 		o.Log.Warn(o.Words(fmt.Sprintf("OUTPUT %s is not listed among the labels of its image, which has the format %s; leave out option format", o.Output, own)))
 	}
-	return nil
 }
 
 // makeLabelsFolder creates the folder of an OUTPUT among labels.

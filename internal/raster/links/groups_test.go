@@ -1,0 +1,86 @@
+package links
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"sync"
+	"testing"
+
+	"halorun/internal/codec/zarr"
+	"halorun/internal/storage/anywhere"
+	"halorun/internal/storage/local"
+)
+
+// group is a Zarr 2 without consolidated metadata, with the array v and its coordinates.
+func group() map[string][]byte {
+	coordinates := []byte(`{"zarr_format": 2, "shape": [2], "chunks": [2], "dtype": "|u1", "order": "C"}`)
+	return map[string][]byte{
+		"g/.zgroup": []byte(`{"zarr_format": 2}`), "g/v/.zarray": pixelChunks(2, ""), "g/v/.zattrs": []byte(`{"_ARRAY_DIMENSIONS": ["y", "x"]}`),
+		"g/v/1.1": {7}, "g/x/.zarray": coordinates, "g/x/0": {5, 15}, "g/y/.zarray": coordinates, "g/y/0": {95, 85},
+	}
+}
+
+func TestCoordinatesBelongToTheirArray(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"g", "g/v"} {
+		dir := t.TempDir() + "/"
+		server, store := newStore(t)
+		for key, content := range group() {
+			write(t, dir+key, content, then)
+			server.Set(server.Address(key), content)
+		}
+		here, err := surveyAt(t.Context(), anywhere.Store{}, dir+name)
+		must(t, err)
+		there, err := surveyAt(t.Context(), store, server.Address(name))
+		must(t, err)
+		onHead, _, first := readRow(here.Open(t.Context(), local.Store{}))
+		onHost, _, second := readRow(here.Fetch(t.Context(), otherHost{head: dir, own: "/nowhere/"}, headOf(t, here)))
+		inStore, _, third := readRow(there.Open(t.Context(), store))
+		must(t, errors.Join(first, second, third))
+		for _, place := range []any{onHead.Image.Map, onHost.Image.Map, inStore.Image.Map} {
+			if fmt.Sprint(place) != "&{ [0 10 0 100 0 -10] 0 false }" {
+				t.Errorf("%s lies at %v", name, place)
+			}
+		}
+		write(t, dir+"g/x/0", []byte{6, 16}, then.Add(1))
+		if err := here.Check(t.Context(), local.Store{}); !errors.Is(err, ErrChanged) {
+			t.Errorf("%s with other coordinates: %v", name, err)
+		}
+	}
+}
+
+func TestAddingLabelsChangesNoImage(t *testing.T) {
+	t.Parallel()
+	const jobs = 4
+	dir := t.TempDir() + "/"
+	server, store := newStore(t)
+	for key, content := range map[string][]byte{
+		"i/.zattrs": []byte(`{"multiscales": [{"datasets": [{"path": "0"}]}]}`), "i/0/.zarray": pixelChunks(2, ""), "i/labels/.zattrs": []byte(`{"own": 1}`),
+	} {
+		write(t, dir+key, content, then)
+		server.Set(server.Address(key), content)
+	}
+	for _, image := range []string{dir + "i", server.Address("i")} {
+		set, err := surveyAt(t.Context(), store, image)
+		must(t, err)
+		var all sync.WaitGroup
+		var errs [jobs]error
+		parent, list := &zarr.Parent{Zarr2: true}, image+"/labels/.zattrs"
+		for i := range jobs {
+			all.Go(func() {
+				errs[i] = store.Amend(t.Context(), list, true, func(old []byte) ([]byte, error) { return parent.Listed(old, fmt.Sprint(i)) })
+			})
+		}
+		all.Wait()
+		must(t, errors.Join(append(errs[:], set.Check(t.Context(), store))...))
+		must(t, store.Amend(t.Context(), list, false, func(text []byte) ([]byte, error) {
+			for _, part := range []string{`"own": 1`, `"0"`, `"1"`, `"2"`, `"3"`} {
+				if !bytes.Contains(text, []byte(part)) {
+					t.Errorf("%s lacks %s: %s", list, part, text)
+				}
+			}
+			return nil, nil
+		}))
+	}
+}

@@ -23,8 +23,8 @@ func (s *linkedFiles) variable(name, kind, shape, dimensions, fill, attributes s
 	s.files[name+"/0"+strings.Repeat(".0", max(0, len(dimensions)-1))], _ = binary.Append(nil, binary.LittleEndian, values)
 }
 
-// cube returns a group as xarray writes it. Its array v has 3×2 pixels.
-func cube(fill, attributes string, x any) *linkedFiles {
+// xarrayGroup returns a group as xarray writes it. Its array v has 3×2 pixels.
+func xarrayGroup(fill, attributes string, x any) *linkedFiles {
 	s := &linkedFiles{files: map[string][]byte{"z/.zgroup": []byte(`{"zarr_format": 2}`), "z/.zmetadata": []byte(`{"metadata": {"v/.zarray": {"shape": [2, 3]}}}`)}}
 	s.variable("z/v", "<i2", "2, 3", "yx", fill, attributes, []int16{1, 2, 3, 4, 5, 6})
 	s.variable("z/x", fmt.Sprint("<f", binary.Size(x)/3), "3", "x", "null", "", x)
@@ -52,7 +52,7 @@ func TestZarrsOfMaps(t *testing.T) {
 		{"null", `"grid_mapping": "../z/m",`, even, " [0 10 0 100 0 -10] ", "grid_mapping"},
 		{"null", `"scale_factor": "much",`, even, " [0 10 0 100 0 -10] ", "scale_factor"},
 	} {
-		s := cube(c.fill, c.attributes, c.x)
+		s := xarrayGroup(c.fill, c.attributes, c.x)
 		for name, content := range maps.Clone(s.files) { // this store does not clean names
 			s.files["z/v/../"+name[2:]] = content
 		}
@@ -71,7 +71,7 @@ func TestZarrsOfMaps(t *testing.T) {
 
 func TestGDALsArraysAreBands(t *testing.T) {
 	t.Parallel()
-	s := cube("0", "", []float64{5, 15, 25})
+	s := xarrayGroup("0", "", []float64{5, 15, 25})
 	s.files["z/.zmetadata"] = []byte(`{"metadata": {"Band1/.zarray": {"shape": [2, 3]}, "Band2/.zarray": {"shape": [2, 3]}}}`)
 	s.variable("z/Band1", "|u1", "2, 3", "yx", "7", "", []byte{})
 	s.variable("z/Band2", "|u1", "2, 3", "yx", "7", `"scale_factor": 2,`, []byte{1, 2, 3, 4, 5, 6})
@@ -85,7 +85,7 @@ func TestGDALsArraysAreBands(t *testing.T) {
 func FuzzZarrPlace(f *testing.F) {
 	f.Add(`"grid_mapping": "m", "scales": [2], "long_name": "<", "_CRS": {"wkt": "GEOGCRS[\"\"]", "url": "EPSG:1+2"}, "GeoTransform": [1, 2, 3, 4, 5, 6],`, 1e308)
 	f.Fuzz(func(_ *testing.T, attributes string, x float64) {
-		if in, _, err := cube("1", attributes, []float64{-x, 0, x}).read("z", Options{}); err == nil {
+		if in, _, err := xarrayGroup("1", attributes, []float64{-x, 0, x}).read("z", Options{}); err == nil {
 			in.Meta.BeyondGDAL(1)
 		}
 	})
@@ -130,7 +130,7 @@ func TestZarrKeepsMapsAndMasks(t *testing.T) {
 			in, got, err := s.read("z", keep)
 			if err != nil || !bytes.Equal(got, samples) || !reflect.DeepEqual(in.Meta.Geo, want.Meta.Geo) || !reflect.DeepEqual(in.Image, want.Image) ||
 				in.AlphaFromMask != want.AlphaFromMask || in.NotRGB != want.NotRGB || in.Notices != nil {
-				t.Errorf("%d as %s: %v\n%+v\n%+v", i, format, err, in, want)
+				t.Errorf("%d as %s: %v, %q\n%+v\n%+v", i, format, err, in.Notices, in.Image, want.Image)
 			}
 		}
 	}

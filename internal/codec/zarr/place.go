@@ -384,11 +384,14 @@ func (m *Image) withoutRepeatedNames(bands []metadata.GDALBand) {
 	renamed := false
 	for i := range m.channels {
 		c, b := &m.channels[i], &bands[i]
-		if b.Description == "" || c.Name == "" {
+		switch {
+		case c.Name == unnamed(i), m.Alpha && i == m.Bands-1:
+		case b.Description == "" || c.Name == "":
 			continue
+		case printable(c.Name) != b.Description:
+			b.Description, renamed = printable(c.Name), true
 		}
-		renamed = renamed || printable(c.Name) != b.Description
-		b.Description, c.Name = c.Name, ""
+		c.Name = ""
 		if c.Colour == white || c.Colour == defaultColour(i) {
 			c.Colour = ""
 		}

@@ -64,6 +64,11 @@ func (w *Writer) levelAttributes(g metadata.GDAL, level int) jsonObject {
 	}
 	set(scales, 1.0, "scale_factor", "scales")
 	set(offsets, 0.0, "add_offset", "offsets")
+	if o["scales"] != nil || o["offsets"] != nil { // GDAL would apply one without the other
+		o["scales"], o["offsets"] = scales, offsets
+		delete(o, "scale_factor")
+		delete(o, "add_offset")
+	}
 	set(units, "", "units", "units")
 	set(names, "", "long_name", "long_name")
 	if o["long_name"] != nil && len(names) > 1 { // one text would name the whole array

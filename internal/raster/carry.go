@@ -90,8 +90,10 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []s
 		if (m.KeepsNoData() || !changed) && o.writes().Meta.Geo > 0 {
 			o.Corrections = append(o.Corrections, "nodata")
 		}
-		if m, notices = m.Changed(); len(notices) > 0 && in.Unheeded {
+		if m, notices = m.Changed(); len(notices) > 0 && in.Unheeded && o.marksMissing() {
 			notices[0] += metadata.Keeps("nodata=file", "such samples missing")
+		} else if len(notices) > 0 && in.Unheeded {
+			notices[0] += "; option nodata=file keeps such samples out of the operations"
 		}
 	}
 	if p != metadata.Identity || o.Width != in.Width || o.Height != in.Height {

@@ -71,11 +71,23 @@ func (o Output) checkSamples() error {
 }
 
 // Notices tells the user what the format cannot hold.
-func (o Output) Notices() []string { return append(o.stackNotices(), o.nodataNotices()...) }
+func (o Output) Notices() []string {
+	return slices.Concat(o.stackNotices(), o.nodataNotices(), o.alphaNotices())
+}
+
+func (o Output) marksMissing() bool { return o.writes().Meta.Geo > 0 || o.writes().Meta.Axes }
+
+// alphaNotices tells the user if later jobs will take alpha for a band like the others.
+func (o Output) alphaNotices() []string {
+	if !o.KeepsAll || !o.Alpha || o.Format != "npy" {
+		return nil
+	}
+	return []string{"alpha became the last band: .npy cannot mark it"}
+}
 
 // nodataNotices tells the user if the format cannot mark missing samples. NaN needs no mark.
 func (o Output) nodataNotices() []string {
-	if o.Nodata == "" || o.Nodata == "nan" || o.writes().Meta.Geo > 0 || o.writes().Meta.Axes {
+	if o.Nodata == "" || o.Nodata == "nan" || o.marksMissing() {
 		return o.tileNotices()
 	}
 	return []string{fmt.Sprintf("missing samples have the value %s: %s cannot mark them, as TIFF does", o.Nodata, Named(o.Format).Title)}

@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/binary"
 	"math"
@@ -24,8 +25,15 @@ func isGeoTIFF(t Tag) bool { return gdalNames[t.Number] == "" }
 
 // geoNames returns what a notice calls the tags.
 func geoNames(tags []Tag) (names []string) {
+	items := Metadata{Geo: tags}.geoTag(tagGDALMetadata).Data
+	if bytes.Contains(items, []byte(`role="description"`)) {
+		names = append(names, "band names")
+	}
+	if bytes.Contains(items, []byte(`role="scale"`)) {
+		names = append(names, "scale", "offset")
+	}
 	if slices.ContainsFunc(tags, isGeoTIFF) {
-		return []string{"GeoTIFF tags"}
+		return append(names, "the CRS and georeferencing in GeoTIFF tags")
 	}
 	for _, t := range tags {
 		names = append(names, gdalNames[t.Number])

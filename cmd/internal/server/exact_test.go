@@ -49,6 +49,7 @@ func TestPreviewIsLikeResult(t *testing.T) {
 		{"format=jpg&quality=3", true, 0}, {"format=jpg&keep-alpha=true&background=red", true, 0}, {"format=gif", true, 0},
 		{"format=pgm", true, 0}, {"keep-alpha=true&op=trim", true, 0}, {"format=tif&compression=lzw", true, 0}, {"format=bmp", true, 0},
 		{"op=gray&op=border:all=70,value=red", true, 0}, {"format=gif&keep-alpha=true", true, 0},
+		{"keep-all=true&op=blur", true, 0}, {"keep-all=true&format=jpg", true, 0},
 		{"format=bmp&keep-alpha=true&background=red&op=border:all=70&op=otsu", true, 0},
 		{large + "format=jpg", true, 15}, {large + "format=png", true, 15}, {large + "format=gif", false, 40},
 	} {

@@ -9,6 +9,7 @@ import (
 
 	"halorun/internal/files"
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 	"halorun/internal/storage/local"
 )
 
@@ -85,5 +86,5 @@ func (s *Server) indexedThumbnail(w http.ResponseWriter, r *http.Request) error 
 		w.WriteHeader(http.StatusNotModified)
 		return nil
 	}
-	return s.thumbnail(w, r, p.file.Name(), p.name, read)
+	return s.thumbnail(w, r, p.file.Name(), p.name, recipe.Recipe{Read: read})
 }

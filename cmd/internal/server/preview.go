@@ -18,7 +18,6 @@ import (
 	"halorun/cmd/internal/server/preview"
 	"halorun/internal/option"
 	"halorun/internal/raster"
-	"halorun/internal/recipe"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
 )
@@ -90,40 +89,47 @@ func (u *viewed) settle(ctx context.Context, p *preview.Picture) (err error) {
 	return nil
 }
 
-// open returns the decoded picture until release is called.
-func (s *Server) open(ctx context.Context, u *viewed) (p *preview.Picture, release func(), err error) {
-	client, read := clientOf(ctx), u.order.Read
+// copied returns the order for a copy of the samples that the operations get. It has no format yet. Since the copy has
+// other defaults than the result, the order spells out what these have chosen.
+func (u *viewed) copied() order {
+	read, chosen, in := u.order.Read, u.order.Reading(), u.picture.Input
+	var copied order
+	if in.Banded || chosen.KeepsAll && in.Depth > 8 {
+		copied.KeepAll = "true"
+	}
 	if raster.Named(u.from).Reads.Opaque {
 		read.Alpha, read.Background = "", nil // they do not change a copy without alpha
 	}
-	if !raster.HoldsAlpha(u.format) && !u.picture.Input.Alpha {
+	switch {
+	case in.Alpha && (chosen.Heeds || chosen.Respects):
+		read.Alpha = raster.AlphaKeep
+	case !in.Alpha && copied.KeepsAll():
+		read.Alpha = raster.AlphaDrop
+	case !in.Alpha && !raster.HoldsAlpha(u.format):
 		read.Alpha = ""
 	}
-	in := u.picture.Input
-	if o := u.order.Reading(); o.Heeds || o.Respects { // the format of the copy has other defaults
-		if in.Alpha {
-			read.Alpha = raster.AlphaKeep
-		}
-		if in.Nodata != "" {
-			read.Nodata = cmp.Or(read.Nodata, raster.NodataFile)
-		}
+	if in.Nodata != "" && (chosen.Heeds || chosen.Respects) {
+		read.Nodata = cmp.Or(read.Nodata, raster.NodataFile)
 	}
-	if u.order.Reading().Classes && u.picture.Input.Palette != nil {
+	if chosen.Classes && in.Palette != nil {
 		read.Bands = []int{1} // the indexes
 	}
-	if u.order.Reading().Floats && in.Type == dtype.Float32 && read.Scale == nil && read.Project == "" {
+	switch {
+	case read.Scale != nil:
+	case chosen.Floats && in.Type == dtype.Float32 && read.Project == "":
 		read.Depth = raster.DepthFloat
-	}
-	if u.order.Reading().Keeps && read.Scale == nil { // the copy has no operations that would ask for it
+	case chosen.Keeps || in.Type != dtype.Uint8:
 		read.Depth = cmp.Or(read.Depth, raster.DepthKeep)
+	case copied.KeepsAll():
+		read.Depth = cmp.Or(read.Depth, raster.Depth8)
 	}
-	copied := order{Recipe: recipe.Recipe{Read: read}}
-	if in.Banded {
-		copied.KeepAll = "true"
-	}
-	if in.Banded && read.Scale == nil && in.Type != dtype.Uint8 {
-		copied.Read.Depth = cmp.Or(read.Depth, raster.DepthKeep)
-	}
+	copied.Read = read
+	return copied
+}
+
+// open returns the decoded picture until release is called.
+func (s *Server) open(ctx context.Context, u *viewed) (p *preview.Picture, release func(), err error) {
+	client, copied := clientOf(ctx), u.copied()
 	key := copied.Key(nil)
 	copied.Format = "raw"
 	late := problemf(http.StatusServiceUnavailable, "%s is still being prepared; ask again", u.name)

@@ -26,7 +26,7 @@ func (s *Server) uploadThumbnail(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	v, reading := r.URL.Query(), []string{"page", "bands", "scale", "depth", "nodata", "project", "axes", "series"}
+	v, reading := r.URL.Query(), []string{"page", "bands", "scale", "depth", "nodata", "project", "axes", "series", "keep-all"}
 	maps.DeleteFunc(v, func(name string, _ []string) bool { return !slices.Contains(reading, name) })
 	o, err := parseOrder(v, s.Limits)
 	if err != nil {
@@ -38,7 +38,7 @@ func (s *Server) uploadThumbnail(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	w.Header().Set("Cache-Control", unchanging)
-	return s.thumbnail(w, r, path, info.MetaData[nameKey], o.Read)
+	return s.thumbnail(w, r, path, info.MetaData[nameKey], o.Recipe)
 }
 
 // resultThumbnail answers with a small copy of a result.
@@ -49,27 +49,27 @@ func (s *Server) resultThumbnail(w http.ResponseWriter, r *http.Request) error {
 	}
 	p := j.Pictures[i]
 	w.Header().Set("Cache-Control", unchanging)
-	return s.thumbnail(w, r, s.Store.Result(p.End.Result), p.Name, raster.Options{Page: 1, Axes: p.End.Axes, Depth: raster.DepthKeep})
+	return s.thumbnail(w, r, s.Store.Result(p.End.Result), p.Name, recipe.Recipe{Read: raster.Options{Page: 1, Axes: p.End.Axes}, KeepAll: "true"})
 }
 
-// thumbnail answers with a small copy of the picture at path. read chooses its page and samples.
-func (s *Server) thumbnail(w http.ResponseWriter, r *http.Request, path, name string, read raster.Options) error {
+// thumbnail answers with a small copy of the picture at path. small chooses its page and samples.
+func (s *Server) thumbnail(w http.ResponseWriter, r *http.Request, path, name string, small recipe.Recipe) error {
 	client := clientOf(r.Context())
 	release, err := s.admission.admit(client, amount{requests: 1})
 	if err != nil {
 		return err
 	}
 	defer release()
+	read := &small.Read
 	read.MaxPixels, read.Strip, read.Background = s.Limits.Pixels, true, &colour.RGB{255, 255, 255}
 	read.Level = raster.AutoLevel
-	if read, err = forScreen(r.Context(), path, name, read); err != nil {
+	if small.Read, err = forScreen(r.Context(), path, name, small); err != nil {
 		return err
 	}
+	small.Ops, small.Format, small.Quality = []string{fmt.Sprintf("thumbnail:fit=%dx%d", thumbnailSide, thumbnailSide)}, "jpeg", 80
 	output := s.Store.Work(newID() + ".out")
 	defer os.Remove(output)
-	if _, err := s.compute(r.Context(), Picture{
-		Client: client, Preview: true, Name: name, Input: path, Output: output, Recipe: recipe.Recipe{Read: read, Ops: []string{fmt.Sprintf("thumbnail:fit=%dx%d", thumbnailSide, thumbnailSide)}, Format: "jpeg", Quality: 80},
-	}); err != nil {
+	if _, err := s.compute(r.Context(), Picture{Client: client, Preview: true, Name: name, Input: path, Output: output, Recipe: small}); err != nil {
 		return err
 	}
 	f, err := os.Open(output)
@@ -80,9 +80,11 @@ func (s *Server) thumbnail(w http.ResponseWriter, r *http.Request, path, name st
 	return s.send(w, r, f, name, "jpeg")
 }
 
-// forScreen returns options that make grey or RGB of 8 bits of what read delivers, as previews do.
-func forScreen(ctx context.Context, path, name string, read raster.Options) (raster.Options, error) {
-	e, err := (&order{Recipe: recipe.Recipe{Read: read, Format: "raw"}}).inspect(ctx, path, name, nil)
+// forScreen returns options that make grey or RGB of 8 bits of what r reads, as previews do.
+func forScreen(ctx context.Context, path, name string, r recipe.Recipe) (raster.Options, error) {
+	read := r.Read
+	r.Format = "raw"
+	e, err := (&order{Recipe: r}).inspect(ctx, path, name, nil)
 	if err != nil {
 		return read, err
 	}

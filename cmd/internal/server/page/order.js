@@ -102,7 +102,7 @@ export function showReading(picture, share) {
     box.open = box.classList.toggle("needed", names.some((name) => picture.reading[name]));
     fill(box.querySelector("div"),
       ...names.map((name) => control(labels[name], (id) => {
-        const apply = () => picture.read({ ...picture.reading, [name]: input.value.trim().replaceAll(/[\s,]+/g, ",") });
+        const apply = () => picture.read({ ...picture.reading, [name]: input.value.trim().replaceAll(/\s*,[\s,]*|(?<=\d)\s+(?=[-\d])/g, ",") });
         const input = element("input", { id, name, ...readingFields[name], value: picture.reading[name], oninput: later(500, apply), onchange: apply });
         return [input];
       })),

@@ -93,7 +93,7 @@ export class Picture {
     this.text.classList.toggle("error", Boolean(this.error));
     this.text.textContent = this.stateText();
     if (this.complete && !this.button.querySelector("img")) {
-      const src = `v1/uploads/${this.id}/thumbnail?${this.readingQuery}`;
+      const src = `v1/uploads/${this.id}/thumbnail?keep-all=true&${this.readingQuery}`;
       this.button.prepend(element("img", { src, alt: "", loading: "lazy", width: 48, height: 48, onerror: (e) => this.explain(e.target) }));
     }
   }

@@ -94,8 +94,7 @@ function showBefore({ source, area }) {
   if (view === "after") return;
   const share = area[2] / source[2];
   const query = new URLSearchParams([["area", source.join()], ["zoom", sight.zoom * devicePixelRatio * share],
-    ["format", "png"], ...keeping(), ...Object.entries(picture.reading)]); // PNG loses nothing
-  if (query.has("project") && !query.has("page")) query.set("page", "1"); // but holds only one page
+    ["format", "tif"], ...keeping(), ...Object.entries(picture.reading)]); // TIFF holds everything
   if (sourceShown?.query === String(query)) return;
   sourceShown = { query: String(query), source, area };
   before.ask(`v1/uploads/${picture.id}/preview?${query}`);

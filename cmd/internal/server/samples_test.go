@@ -56,7 +56,7 @@ func TestPreviewOfMissingSamples(t *testing.T) {
 	s := start(t, t.TempDir(), nil)
 	tagged := s.do("POST", "/v1/convert?nodata=2000&format=tif", ramp()).want(t, 200).body
 	id := s.upload("a.tif", tagged, len(tagged))
-	for query, missing := range map[string]bool{"op=calc:expr=b1": true, "scale=0,65535": true, "op=calc:expr=b1&nodata=none": false} {
+	for query, missing := range map[string]bool{"op=calc:expr=b1": true, "scale=0,65535&depth=16": true, "op=calc:expr=b1&nodata=none": false} {
 		m, _, err := image.Decode(bytes.NewReader(s.do("GET", "/v1/uploads/"+id+"/preview?format=tif&"+query, nil).want(t, 200).body))
 		must(t, err)
 		if _, _, _, alpha := m.At(1, 0).RGBA(); (alpha == 0) != missing {

@@ -198,6 +198,7 @@ var chains = [][]string{
 	{"exec:command=a,block=16,halo=3,type=uint8,bands=1"},
 	{"sharpen", "exec:command=a,block=20,type=uint8,bands=1", "blur:size=3"},
 	{"otsu", "components:by=value,connectivity=4,min-area=2,show=colours"},
+	{"calc:expr=b1;b1*b1", "equalize", "edges", "calc:expr=b1/2+b2/4", "cast"}, // decisions for each band
 }
 
 // TestSameBytes checks Halorun's main law: the bytes of OUTPUT depend only on the picture and the

@@ -103,7 +103,7 @@ func (p *Picture) Compute(ctx context.Context, l *Lane, tiles []kernels.Rows) er
 		if err != nil || decision == nil { // the last stage has no decision
 			return err
 		}
-		if err := decision.Resolve(kernels.Alone{}); err != nil {
+		if err := decision.Resolve(untilDone{ctx: ctx}); err != nil {
 			return fmt.Errorf("resolve stage %d: %w", i, err)
 		}
 		if l.Table != nil && i == p.LabelStages()-1 {
@@ -217,3 +217,12 @@ func AreaOf(d kernels.Decision) kernels.AreaReader {
 	}
 	return nil
 }
+
+// untilDone is kernels.Alone for decisions that take many rounds, as those for each band do.
+type untilDone struct {
+	kernels.Alone
+	ctx context.Context
+}
+
+func (u untilDone) Any(b bool) (bool, error) { return b, context.Cause(u.ctx) }
+func (u untilDone) Sum([]int64) error        { return context.Cause(u.ctx) }

@@ -2,6 +2,7 @@ package recipe
 
 import (
 	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/pyramid"
 	"halorun/kernels"
 )
 
@@ -47,8 +48,13 @@ func kindOfResult(result kernels.Canvas) metadata.Kind {
 	return metadata.Colours
 }
 
-// noteMeaning adds the corrections for what the samples mean. chain is as the user has given it.
+// noteMeaning adds the notices and corrections for what the samples mean. chain is as the user has given it.
 func (p *Picture) noteMeaning(chain kernels.Chain, did kernels.Adapted) {
+	p.Input.Notices = append(p.Input.Notices, did.Notices...)
+	if did.Result.Labels && p.Output.Filter == pyramid.Average {
+		p.Input.Notices = append(p.Input.Notices, "option pyramid-filter=average would invent labels, so the levels pick them; use nearest or mode")
+		p.Output.Filter, did.Picked = pyramid.Nearest, true
+	}
 	if did.Unmixed {
 		p.correct("three measurements")
 	}

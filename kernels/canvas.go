@@ -20,7 +20,7 @@ type Canvas struct {
 	Measurements bool     // the bands are not colours, even if there are three
 	Labels       bool     // the samples number objects
 	Names        []string // of the bands, for calc; may be nil
-	KeepsAll     bool     // any NaN that calc makes is missing
+	KeepsAll     bool     // any NaN that calc makes is missing, and labels keep their type in medians and morphology
 }
 
 // Key is equal for equal canvases.

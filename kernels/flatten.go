@@ -32,7 +32,7 @@ func (c Call) typeAfter(t dtype.Type) dtype.Type {
 		t, _ = dtype.Parse(c.Args.Text("type"))
 	case name == "edges" || name == "heatmap" || name == "colormap":
 		t = dtype.Uint8
-	case name == "calc" || !t.Computes() && !c.picks():
+	case name == "calc" || !t.Computes() && !c.picks() && !c.Args.Bool(sameTypeKey):
 		t = dtype.Float32
 	}
 	return t

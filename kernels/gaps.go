@@ -184,3 +184,31 @@ func computable(p Pixel) pointwise {
 	}
 	return op
 }
+
+// restored returns the inverse of computable.
+func restored(p Pixel) pointwise {
+	op := converted(dtype.Float32, p.Type, 1, 0)
+	value, ok := p.Nodata.In(p.Type)
+	if !ok {
+		return op
+	}
+	gap, _ := dtype.GapOf[float32](p.Nodata.For(dtype.Float32))
+	convert := func(v float32) float64 {
+		if gap.Is(v) {
+			return value
+		}
+		return p.Type.Nearest(float64(v))
+	}
+	op.marks = p.Nodata
+	op.row = func(dst, src []byte) {
+		for i, v := range typed[float32](src) {
+			p.Type.Set(dst, i, convert(v))
+		}
+	}
+	op.pixel = func(out, in []float64) {
+		for i, v := range in {
+			out[i] = convert(float32(v))
+		}
+	}
+	return op
+}

@@ -14,7 +14,8 @@ import (
 const (
 	eachBandKey = " each band" // three bands are not colours
 	labelsKey   = " labels"
-	missingKey  = " missing" // a NaN that the call makes is missing
+	sameTypeKey = " same type" // labels that become float32 for the call get their type again
+	missingKey  = " missing"   // a NaN that the call makes is missing
 )
 
 // with returns the call with another argument.
@@ -60,6 +61,8 @@ func (a *Adapted) forLabels(call Call) Call {
 		return call.with("filter", value{text: "nearest-exact"})
 	case name == "rotate" || name == "affine" || name == "pyrdown" || name == "pyrup":
 		a.Picked = a.Picked || !call.with(labelsKey, value{}).picks()
+	case call.ranks() && a.Result.KeepsAll && !a.Result.Pixel.Type.Computes() && !a.Result.Pixel.Type.IsFloat():
+		return call.told(sameTypeKey)
 	case call.Def.Border != BorderNone && !call.Def.Global && !call.Def.RunsCode && !call.keepsLabels():
 		a.notice("%s invents labels, because it computes with their numbers; median, erode, dilate, open and close keep them", name)
 	}
@@ -71,7 +74,27 @@ func (c Call) keepsLabels() bool {
 	if c.Def.Name == "cast" {
 		return c.Args.Float("from") == 0 && c.Args.Float("to") == 0
 	}
-	return c.picks() || slices.Contains([]string{"median", "erode", "dilate", "open", "close"}, c.Def.Name)
+	return c.picks() || c.ranks()
+}
+
+// ranks reports whether the call chooses a sample around each one by their order.
+func (c Call) ranks() bool {
+	return slices.Contains([]string{"median", "erode", "dilate", "open", "close"}, c.Def.Name)
+}
+
+// addOnLabels adds the ops of a call with sameTypeKey.
+func (l *stageList) addOnLabels(call Call) error {
+	const exact = 1<<24 - 1
+	p := l.pixel()
+	if err := l.addAll(call.Def, respect{nodata: true}, computable(p)); err != nil {
+		return err
+	}
+	if err := l.addCall(call.with(sameTypeKey, value{}), true); err != nil {
+		return err
+	}
+	rounded := notice{samples: &limits{least: -exact, most: exact},
+		text: call.Def.Name + ": labels beyond 16,777,216 were rounded, so different ones may have become the same; number them again with components:by=value"}
+	return l.addAll(call.Def, respect{nodata: true}, watched([]Op{restored(p)}, rounded, l.pixel())...)
 }
 
 // forFormula returns the call of calc with positions instead of names.

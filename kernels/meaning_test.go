@@ -100,6 +100,19 @@ func TestLabelsArePicked(t *testing.T) {
 	}
 }
 
+func TestLabelsKeepTheirType(t *testing.T) {
+	const missing = math.MaxInt32
+	p := rowPicture(Pixel{Type: dtype.Int32, Nodata: dtype.NodataOf(missing)}, 1, 0, 0, 70000, 0, missing)
+	a, stages, err := p.adapted("dilate", Canvas{Labels: true, KeepsAll: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	out := p.through(t, 1, stages...)
+	if got := out.planes()[0].RawRowView(0); out.Pixel != p.Pixel || a.Result.Pixel != p.Pixel || !slices.Equal(got, []float64{0, 70000, 70000, 70000, missing}) {
+		t.Errorf("%v of %v", got, out.Pixel)
+	}
+}
+
 func TestMeaningFollowsTheChain(t *testing.T) {
 	stains, labels := Canvas{Colours: 3, Measurements: true, Names: []string{"DAPI", "CD3", "CD8"}}, Canvas{Colours: 1, Labels: true}
 	for _, c := range []struct {

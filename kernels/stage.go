@@ -76,6 +76,9 @@ var errBands = errors.New("needs a grey or an RGB picture")
 // addCall adds the ops of a call. Arithmetic on samples that do not compute first makes them float32.
 // labels is as in operand.
 func (l *stageList) addCall(call Call, labels bool) error {
+	if call.Args.Bool(sameTypeKey) {
+		return l.addOnLabels(call)
+	}
 	in := operand{l.out(), l.pixel(), labels}
 	if p := l.pixel(); !p.Type.Computes() && !call.picks() && !call.Def.AnyType {
 		if err := l.addAll(call.Def, respect{nodata: true}, computable(p)); err != nil {

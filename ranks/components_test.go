@@ -50,7 +50,7 @@ func TestOutputOfComponents(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if o := p.Output; o.Filter != pyramid.Nearest || o.Nodata != "" || o.Palette != nil || o.Meta.ICC != nil || len(o.Meta.Geo) > 0 || len(p.Input.Notices) > 0 {
+	if o := p.Output; o.Filter != pyramid.Nearest || o.Nodata != "" || o.Palette != nil || o.Meta.ICC != nil || len(o.Meta.Geo) > 1 || !o.Meta.MarksLabels() || len(p.Input.Notices) > 0 {
 		t.Errorf("%+v; notices %q", o, p.Input.Notices)
 	}
 	for _, format := range []string{"png", "jpeg", "pgm", "dzi"} {

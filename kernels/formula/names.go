@@ -69,47 +69,44 @@ func (p *parser) band(name string, start int, spelling string) {
 		p.emit(step{band: -1})
 		return
 	}
-	i, err := Find(p.names, name)
+	n, err := Find(p.names, name, "b")
 	if err != nil {
 		p.fail("%v", err)
 	}
-	p.normal = fmt.Append(p.normal[:start], "b", i+1)
+	p.normal = fmt.Append(p.normal[:start], "b", n)
 	p.emit(step{band: -1})
 }
 
-// Find returns the index of a name. Case counts only between names that differ in nothing else.
-func Find(names []string, name string) (int, error) {
+// Find returns the position of the band with a name, from 1. Case counts only between names that differ in nothing
+// else. prefix stands before positions in errors.
+func Find(names []string, name, prefix string) (int, error) {
+	const mostListed = 64
 	var same, alike []int
-	for i, n := range names {
-		if n == name {
-			same = append(same, i)
-		} else if strings.EqualFold(n, name) {
-			alike = append(alike, i)
+	var listed []string
+	for i, own := range names {
+		if own == name {
+			same = append(same, i+1)
+		} else if strings.EqualFold(own, name) {
+			alike = append(alike, i+1)
+		}
+		if own != "" {
+			listed = append(listed, fmt.Sprintf("%.60q", own))
 		}
 	}
 	if same == nil {
 		same = alike
 	}
-	switch {
+	if len(listed) > mostListed {
+		listed = append(listed[:mostListed], "…")
+	}
+	switch all := strings.Join(listed, ", "); {
 	case len(same) == 1:
 		return same[0], nil
 	case len(same) > 1:
-		return 0, fmt.Errorf("several bands have this name; use b%d or b%d; the names are %s", same[0]+1, same[1]+1, list(names))
-	case names == nil:
-		return 0, fmt.Errorf("unknown name, and these bands have no names; use bands such as b1, nan, or %s", Functions)
+		return 0, fmt.Errorf("several bands are named %.60q; use %s%d or %s%d; the names are %s", name, prefix, same[0], prefix, same[1], all)
+	case listed == nil:
+		return 0, fmt.Errorf("no band is named %.60q, since these bands have no names; use positions such as %s1", name, prefix)
+	default:
+		return 0, fmt.Errorf("no band is named %.60q; the names are %s", name, all)
 	}
-	return 0, fmt.Errorf("no band has this name; the names are %s", list(names))
-}
-
-// list returns the first names in quotes.
-func list(names []string) string {
-	const most = 64
-	var quoted []string
-	for _, name := range names[:min(most, len(names))] {
-		quoted = append(quoted, fmt.Sprintf("%.60q", name))
-	}
-	if len(names) > most {
-		quoted = append(quoted, "…")
-	}
-	return strings.Join(quoted, ", ")
 }

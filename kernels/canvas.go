@@ -21,11 +21,12 @@ type Canvas struct {
 	Labels       bool     // the samples number objects
 	Names        []string // of the bands, for calc; may be nil
 	KeepsAll     bool     // any NaN that calc makes is missing, and labels keep their type in medians and morphology
+	Holes        Holes    // for python and exec
 }
 
 // Key is equal for equal canvases.
 func (c Canvas) Key() string {
-	return fmt.Sprintf("%v %q", []any{c.Colours, c.KeepsGrey, c.Background, c.In.Key(), c.Out.Key(), c.Pixel, c.Measurements, c.Labels, c.KeepsAll}, c.Names)
+	return fmt.Sprintf("%v %q", []any{c.Colours, c.KeepsGrey, c.Background, c.In.Key(), c.Out.Key(), c.Pixel, c.Measurements, c.Labels, c.KeepsAll, c.Holes}, c.Names)
 }
 
 // Adaptation says what Chain.On has done.
@@ -72,6 +73,9 @@ func (c Chain) Adapt(canvas Canvas) (a Adapted, err error) {
 		}
 		if a.Result.Labels {
 			call = a.forLabels(call)
+		}
+		if call.Def.RunsCode {
+			call = call.with(holesKey, value{holes: canvas.Holes})
 		}
 		a.add(call)
 	}

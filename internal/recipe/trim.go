@@ -89,10 +89,11 @@ func withCrops(ops, crops []string) []string {
 
 // describePart describes the result of the first operations of a chain. crops are those of each plane, or nil.
 func (r Recipe) describePart(ops []string, crops [][]string, in *raster.Reader) (*Picture, error) {
+	holes := r.holes(in.Info())
 	// TIFF holds all samples. Without metadata, added colours are those of sRGB.
 	r = Recipe{Ops: ops, Format: "tiff", Read: raster.Options{Strip: true}, Crops: crops, KeepAll: strconv.FormatBool(r.KeepsAll())}
 	if in.Stack() == nil && crops != nil {
 		r.Ops = withCrops(ops, crops[0])
 	}
-	return Request{Recipe: r}.Describe(in.Info(), in.Reading())
+	return Request{Recipe: r, ofWhole: holes}.Describe(in.Info(), in.Reading())
 }

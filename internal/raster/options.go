@@ -99,6 +99,8 @@ type Options struct {
 	Measures bool `json:"-"`
 	// Joins reads a stack as one picture; see Info.Joined.
 	Joins bool `json:"-"`
+	// Named says that the caller finds bands by their names. Planes with other names are then another Form.
+	Named bool `json:"-"`
 	// Needs returns the only bands that the caller uses among those with the names, or nil for all. It may be nil. See
 	// Info.Narrowed.
 	Needs func(names []string) []int `json:"-"`

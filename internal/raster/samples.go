@@ -43,11 +43,14 @@ func (h *header) convert(o Options) (err error) {
 	if o.KeepsAll && h.stored.Type == dtype.Uint16 { // all formats reduce it in the same way
 		h.stored.NoRange, h.stored.Manner = nil, samples.Netpbm
 	}
-	if o.Needs != nil {
-		want.Needs = func(picked []int) []int {
+	want.Needs = func(picked []int) []int {
+		if o.Named {
 			h.AllNames = h.namesOf(picked)
-			return o.Needs(h.AllNames)
 		}
+		if o.Needs == nil {
+			return nil
+		}
+		return o.Needs(h.AllNames)
 	}
 	if h.wouldCutLabels(o) {
 		want.Keeps, h.Corrections = true, append(h.Corrections, "depth of labels")

@@ -125,7 +125,7 @@ type formKey struct {
 	kind            metadata.Kind
 	flags           [8]bool
 	space           [32]byte
-	palette         string
+	palette, names  string
 	reading         Reading
 }
 
@@ -135,6 +135,9 @@ func (r *Reader) formKey() formKey {
 		size: [2]int{in.Width, in.Height}, full: in.Full, channels: in.Channels, depth: in.Depth, sample: in.Type, nodata: in.Nodata,
 		flags: [...]bool{in.Alpha, in.Masked, in.AlphaFromMask, in.Tagged, in.Intensities, in.NotRGB, in.Narrowed, in.Classes},
 		kind:  in.Image.Kind, space: in.Space.Key(), reading: r.Reading(),
+	}
+	if in.AllNames != nil {
+		key.names = fmt.Sprintf("%q", in.AllNames)
 	}
 	if in.Palette != nil {
 		key.palette = fmt.Sprint(in.Palette)

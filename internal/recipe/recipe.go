@@ -182,7 +182,7 @@ func (r Recipe) Reading() raster.Options {
 	o.Indexes = o.Indexes || o.Classes || (o.Keeps || o.Depth == raster.DepthKeep || o.Planes != "") && r.keepsIndexes()
 	o.Measures, o.Joins, o.Averages = r.Stats, r.Stats, r.Filter == pyramid.Average
 	chain, _ := kernels.Parse(r.Ops) // Describe reports the error
-	o.LeastBands = r.leastBands(chain)
+	o.LeastBands, o.Named = r.leastBands(chain), kernels.NamesBands(r.Ops)
 	o.Picks = chain.KeepsIndexes() || o.Classes
 	o.Apart = o.Apart && chain.UserCode() == nil // the stages, and so the checkpoints, must suit any number of ranks
 	// Code that may fill holes must see them.

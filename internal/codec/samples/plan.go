@@ -106,12 +106,11 @@ func (p *plan) chooseBands() error {
 // narrow leaves out the bands that the caller does not use, unless they may be colours. Planes of their own are
 // then not even read.
 func (p *plan) narrow() {
-	all := p.Picked
-	if p.o.Needs == nil || len(all) <= 3 || p.expands || p.opacity.used {
+	if p.o.Needs == nil {
 		return
 	}
-	needs := p.o.Needs(all)
-	if len(needs) == 0 || needs[len(needs)-1] > len(all) || len(needs) == len(all) {
+	needs, all := p.o.Needs(p.Picked), p.Picked
+	if len(needs) == 0 || len(all) <= 3 || needs[len(needs)-1] > len(all) || len(needs) == len(all) || p.expands || p.opacity.used {
 		return
 	}
 	p.Notices = append(p.Notices, p.dropped()...)

@@ -57,7 +57,7 @@ func ListFiles(ctx context.Context, files []string, open func(ctx context.Contex
 	if err := checkFiles(all, names, o); err != nil {
 		return nil, err
 	}
-	l := &fileList{Inner: first.inner, Alike: !o.Named}
+	l := &fileList{Inner: first.inner, Alike: true}
 	asBands := o.Along == "c" && first.stored.Bands == 1
 	for i := range all {
 		f := &all[i]

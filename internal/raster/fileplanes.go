@@ -60,7 +60,7 @@ func listPlanes(f file, o Options) (planeSource, error) {
 	default:
 		all.Names, all.Colours = files.stems(), nil
 	}
-	files.Arrangement = Arrangement{Count: len(all.Places), Series: []metadata.Series{{Planes: all}}, Alike: l.Alike, Notices: l.Notices}
+	files.Arrangement = Arrangement{Count: len(all.Places), Series: []metadata.Series{{Planes: all}}, Alike: l.Alike && !o.Named, Notices: l.Notices}
 	if l.Bands == nil {
 		return files, nil
 	}

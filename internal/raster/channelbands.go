@@ -24,19 +24,19 @@ type channelBands struct {
 	Arrangement
 	source planeSource
 	file   file
-	stacks [][]int  // the planes of the source for each plane, by channel
-	series []int    // of each plane
-	items  []string // as fileList.Bands; nil unless the channels are the files of a list
+	stacks [][]int   // the planes of the source for each plane, by channel
+	series []int     // of each plane
+	list   *fileList // nil unless the channels are its files
 
 	mu       sync.Mutex
 	channels map[int][]metadata.Channel // by series
 }
 
-func (f file) channelBands(source planeSource, items []string) *channelBands {
+func (f file) channelBands(source planeSource, list *fileList) *channelBands {
 	all, channel := source.arrangement(), channelsOf(source)
-	b := &channelBands{source: source, file: f, items: items, channels: make(map[int][]metadata.Channel)}
+	b := &channelBands{source: source, file: f, list: list, channels: make(map[int][]metadata.Channel)}
 	b.Arrangement, b.stacks = all.without("c")
-	b.Banded, b.series = items == nil, make([]int, b.Count)
+	b.Banded, b.series = list == nil, make([]int, b.Count)
 	for n, series := range b.Series {
 		for i := range series.Places {
 			b.series[series.Plane(i)] = n
@@ -111,6 +111,9 @@ func (b *channelBands) forChannel(o Options) Options {
 	if o.Nodata != NodataFile {
 		whole.Nodata = o.Nodata
 	}
+	if b.list != nil && b.list.Floats && (o.Measures || o.samples().Floats && o.Depth != Depth8 && o.Depth != Depth16) {
+		whole.Depth = DepthFloat // NaN displaces no valid sample
+	}
 	whole.adapt = func(h *header, o *Options) error {
 		if h.stored.Bands == 1 { // a palette is only for the screen
 			o.Bands = []int{1}
@@ -123,7 +126,7 @@ func (b *channelBands) forChannel(o Options) Options {
 // parse gives the plane the metadata of its first channel.
 func (b *channelBands) parse(plane int, o Options, bare bool) (*header, error) {
 	planes, whole := b.stacks[plane], b.forChannel(o)
-	if len(planes) == 1 && b.items == nil {
+	if len(planes) == 1 && b.list == nil {
 		return b.source.parse(planes[0], o, bare)
 	}
 	h, err := b.source.parse(planes[0], whole, bare)
@@ -136,6 +139,10 @@ func (b *channelBands) parse(plane int, o Options, bare bool) (*header, error) {
 		return nil, err
 	}
 	h.stored, h.Image.Kind, h.Banded = h.layoutOfChannels(len(planes)*each), metadata.Colours, b.Banded
+	if b.list != nil {
+		h.setNodata(b.list.nodata(h.Type))
+		masked = false // one mask cannot mark the holes of each band
+	}
 	h.deliver = func(s *samples.Step) error {
 		var used []int
 		for _, band := range s.Planes() {
@@ -185,8 +192,8 @@ func (h *header) layoutOfChannels(bands int) samples.Layout {
 // describe makes the metadata of a plane's first channel that of the plane.
 func (b *channelBands) describe(h *header, plane int, whole Options, bare bool) error {
 	stored := b.source.arrangement().Series[b.series[plane]].Planes
-	if b.items != nil {
-		h.Meta = h.Meta.WithBands(stored.Names, b.items)
+	if b.list != nil {
+		h.Meta = h.Meta.WithBands(stored.Names, b.list.Bands)
 		return nil
 	}
 	b.mu.Lock()

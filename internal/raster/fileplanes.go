@@ -64,7 +64,7 @@ func listPlanes(f file, o Options) (planeSource, error) {
 	if l.Bands == nil {
 		return files, nil
 	}
-	return f.channelBands(files, l.Bands), nil
+	return f.channelBands(files, l), nil
 }
 
 // stems returns the names of the files as those of channels.

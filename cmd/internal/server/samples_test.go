@@ -56,11 +56,18 @@ func TestPreviewOfMissingSamples(t *testing.T) {
 	s := start(t, t.TempDir(), nil)
 	tagged := s.do("POST", "/v1/convert?nodata=2000&format=tif", ramp()).want(t, 200).body
 	id := s.upload("a.tif", tagged, len(tagged))
-	for query, missing := range map[string]bool{"op=calc:expr=b1": true, "scale=0,65535": true, "op=calc:expr=b1&nodata=none": false} {
-		m, _, err := image.Decode(bytes.NewReader(s.do("GET", "/v1/uploads/"+id+"/preview?format=tif&"+query, nil).want(t, 200).body))
+	preview := func(query string) image.Image {
+		m, _, err := image.Decode(bytes.NewReader(s.do("GET", "/v1/uploads/"+id+"/preview?format=tif&area=0,0,64,16&zoom=1&"+query, nil).want(t, 200).body))
 		must(t, err)
-		if _, _, _, alpha := m.At(1, 0).RGBA(); (alpha == 0) != missing {
+		return m
+	}
+	for query, missing := range map[string]bool{"op=calc:expr=b1": true, "op=calc:expr=b1&nodata=none": false} {
+		if _, _, _, alpha := preview(query).At(1, 0).RGBA(); (alpha == 0) != missing {
 			t.Errorf("%s: the pixel with the file's value has the alpha %d", query, alpha)
 		}
+	}
+	// The scale gives 1 for both 2000 and 3000, so the valid sample moves on.
+	if got := color.GrayModel.Convert(preview("scale=0,640000").At(2, 0)); got != (color.Gray{Y: 2}) {
+		t.Errorf("the valid sample became %v", got)
 	}
 }

@@ -100,7 +100,7 @@ func (m *Metadata) carryChannels(read Metadata, can Capacity) (notices []string)
 		*m = m.withDescriptions(k.follow(read.planeAxes().Channels))
 	}
 	switch named := slices.ContainsFunc(channels, Channel.Named); {
-	case k.Paged && !named && len(channels) > 1 && k.Bands[0].From == mixed && slices.ContainsFunc(k.Channels, Channel.Named):
+	case k.Paged && !named && len(channels) > 1 && k.Bands[0].From == mixed && slices.ContainsFunc(read.Picture.Channels, Channel.Named):
 		return []string{"channel names and colours dropped: not true of the result"}
 	case k.Channels == nil, inDescription:
 	case can.Channels:

@@ -33,7 +33,7 @@ func (o Output) tiff() tiff.Output {
 	}
 	t := tiff.Output{
 		Width: o.Width, Height: o.Height, Channels: o.Channels, Type: o.Type, Alpha: o.Alpha, Palette: o.Palette, NotRGB: o.NotRGB, Apart: o.Apart,
-		Compression: tiff.None, Predictor: o.Predictor, Meta: o.Meta,
+		Compression: tiff.None, Predictor: o.Predictor, Meta: o.Meta, AlphaAsMask: o.alphaAsMask(),
 	}
 	if o.Masked {
 		t.Masked = o.Nodata
@@ -61,7 +61,7 @@ func (o Output) storedNodata() dtype.Nodata {
 
 func tiffHeader(o Output) ([]byte, bool) {
 	t := o.tiff()
-	if t.Compression != tiff.None || t.Masked != "" {
+	if t.Compression != tiff.None || t.HasMask() {
 		return nil, false
 	}
 	header, _ := t.Layout()
@@ -79,7 +79,7 @@ func (o Output) lossyTiles() bool { return o.Compression == string(tiff.JPEG) &&
 
 // alphaAsMask reports whether a TIFF gets a mask instead of alpha. GDAL does so for a COG with JPEG, too.
 func (o Output) alphaAsMask() bool {
-	return o.Alpha && (o.Format == "cog" && o.lossyTiles() || o.AlphaFromMask && (o.Format == "cog" || o.Format == "tiff"))
+	return o.Alpha && !o.Apart && (o.Format == "cog" && o.lossyTiles() || o.AlphaFromMask && (o.Format == "cog" || o.Format == "tiff"))
 }
 
 // tiles returns the container of a TIFF InChunks.
@@ -87,7 +87,7 @@ func (o Output) tiles(f tiff.Flavour) (pyramid.Container, error) {
 	if o.Apart && o.Pyramid {
 		f = tiff.OME
 	}
-	t := tiff.Tiled{Output: o.tiff(), Flavour: f, Side: o.tileSide(), Pyramid: o.Pyramid, AlphaAsMask: o.alphaAsMask()}
+	t := tiff.Tiled{Output: o.tiff(), Flavour: f, Side: o.tileSide(), Pyramid: o.Pyramid}
 	t.Quality, t.Fineness = o.JPEG()
 	return tiff.NewTiles(t)
 }

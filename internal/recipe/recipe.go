@@ -190,6 +190,8 @@ func (r Recipe) Reading() raster.Options {
 	o.Apart = o.Apart && chain.UserCode() == nil // the stages, and so the checkpoints, must suit any number of ranks
 	// Code that may fill holes must see them.
 	o.UnderMask = o.KeepsAll && kernels.RunsCode(r.Ops[:min(1, len(r.Ops))]) && len(chain) > 0 && !chain.UserCode()[0].MayFill()
+	calc := slices.IndexFunc(chain, func(c kernels.Call) bool { return c.Def.Name == "calc" })
+	o.Respects, o.Floats = (calc >= 0 || o.Scale != nil) && !o.SRGB, calc == 0 // the conversion to sRGB refuses missing samples
 	first, err := kernels.Parse(r.Ops[:min(1, len(r.Ops))])
 	if err != nil || len(first) == 0 {
 		return o // Describe reports the error

@@ -72,7 +72,11 @@ func (f file) withChannels(o Options) (planeSource, error) {
 	case o.LeastBands < AllChannels && o.Known == nil && !lacksBands(source, o):
 		return nil, nil
 	}
-	return f.channelBands(source, nil), nil
+	view := f.channelBands(source, nil)
+	if o.Known == nil && !view.Alike && view.differs(o) {
+		return nil, nil
+	}
+	return view, nil
 }
 
 // HasChannelBands reports whether the options make the pages of a file's channels bands.
@@ -101,6 +105,18 @@ func lacksBands(source planeSource, o Options) bool {
 }
 
 func (b *channelBands) arrangement() *Arrangement { return &b.Arrangement }
+
+// differs reports whether the first plane's channels cannot be bands. All pages of a QPTIFF lie along c, also its label.
+func (b *channelBands) differs(o Options) bool {
+	var forms []string
+	for _, plane := range b.stacks[0] {
+		if h, err := b.source.parse(plane, b.forChannel(o), true); err == nil { // reading reports it
+			forms = append(forms, h.form())
+			h.release()
+		}
+	}
+	return len(slices.Compact(forms)) > 1
+}
 
 // forChannel returns the options that read a channel with its stored samples.
 func (b *channelBands) forChannel(o Options) Options {

@@ -122,7 +122,7 @@ func (g *planeGroup) checkForm(in Info, plane int) error {
 	switch first := g.stacks[0][0]; {
 	case g.options.Project == "" && (in.form() != g.in.form() || in.Nodata != "" && in.Nodata != g.in.Nodata):
 		return fmt.Errorf("pages %d and %d cannot be bands of one picture, since they differ in size, type or nodata; "+
-			"read channels one by one with option keep-all=false and option page=N", min(first, plane)+1, max(first, plane)+1)
+			"choose one with option page=N, without option keep-all", min(first, plane)+1, max(first, plane)+1)
 	case in.form() != g.in.form():
 		return option.Errorf("project", ": page %d has %s, but page %d has %s", plane+1, in.form(), first+1, g.in.form())
 	case g.options.Project != "" && in.Nodata != "" && in.Nodata != g.in.Nodata:

@@ -22,7 +22,7 @@ func (o *order) firstPage(ctx context.Context, path, name string) (first order, 
 		return first, 0, err
 	}
 	read := r.Reading().Unmeasured()
-	if read.Planes == "" {
+	if read.Planes == "" && (read.Page > 0 || !raster.HasChannelBands(f, read)) {
 		return first, 0, nil
 	}
 	if read.Page > 0 { // as in raster.Open: the client has counted the pages
@@ -37,7 +37,13 @@ func (o *order) firstPage(ctx context.Context, path, name string) (first order, 
 		return first, 0, o.refusal(&raster.InputError{Name: name, Err: err}, path, name)
 	}
 	first.Read.LastPage = 0
-	if all.Banded { // so that the page has all its channels
+	if read.Planes == "" && page < last {
+		return first, 0, nil // inspect refuses it
+	}
+	if all.Banded { // one plane of channels may be written as a stack, unless it is chosen
+		first.Read.Page = page
+	}
+	if all.Banded && len(read.Bands) > 0 { // so that they still count channels
 		first.KeepAll = "true"
 	}
 	if page == last && (!o.AllPages || read.Project != "") {

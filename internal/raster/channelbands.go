@@ -60,6 +60,7 @@ func (f file) withChannels(o Options) (planeSource, error) {
 	case !f.isList() && (f.Name != "tiff" || !strings.Contains(o.Axes, "c") && !tiff.MayHaveChannels(f.src)):
 		return nil, nil
 	}
+	onePage := !o.KeepsAll && len(o.Bands) > 0 && o.Planes == "" && o.Page == 0 && !o.HasViews()
 	o.Planes, o.Whole, o.Bands = cmp.Or(o.Planes, MainPlanes), true, nil
 	source, err := f.series(o)
 	switch {
@@ -73,6 +74,9 @@ func (f file) withChannels(o Options) (planeSource, error) {
 		return nil, nil
 	}
 	view := f.channelBands(source, nil)
+	if s, ok := source.(*tiffSource); ok && onePage && view.Count > 1 && len(s.Pages.At) == 1 {
+		return nil, nil // the job would be refused, although this file has the one page that it asks for
+	}
 	if o.Known == nil && !view.Alike && view.differs(o) {
 		return nil, nil
 	}

@@ -117,6 +117,9 @@ func (s *Server) open(ctx context.Context, u *viewed) (p *preview.Picture, relea
 	if u.order.Reading().Keeps && read.Scale == nil { // the copy has no operations that would ask for it
 		read.Depth = cmp.Or(read.Depth, raster.DepthKeep)
 	}
+	if in.Classes && in.Depth > 8 && in.Type == dtype.Uint8 && read.Scale == nil { // the copy could hold the labels
+		read.Depth = raster.Depth8
+	}
 	copied := order{Recipe: recipe.Recipe{Read: read}}
 	if in.Banded {
 		copied.KeepAll = "true"

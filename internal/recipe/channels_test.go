@@ -156,7 +156,7 @@ func TestWhenChannelsAreBands(t *testing.T) {
 		{path: resultWith(t, stains, "format=cog bands=DAPI,2,3"), bands: 3, kind: metadata.Measurements},
 		{path: colours, settings: "bands=red,green,blue", bands: 3},
 		{path: stains, settings: "bands=CD4", refusal: `the names are "DAPI", "CD3", "CD8", "CD3"`},
-		{path: stains, settings: "bands=CD3", refusal: "use the number 2 or 4"},
+		{path: stains, settings: "bands=CD3", refusal: "use 2 or 4"},
 		{path: stains, settings: "keep-all=true page=2", refusal: "option bands chooses"},
 	} {
 		switch _, in, err := openWith(t, c.path, c.settings, c.ops...); {

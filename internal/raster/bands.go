@@ -1,13 +1,13 @@
 package raster
 
 import (
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
 
 	"halorun/internal/option"
+	"halorun/kernels/formula"
 )
 
 // ParseBands parses band numbers, separated by commas. The first band is 1.
@@ -107,42 +107,9 @@ func (o Options) BandsAmong(stored []string) (bands []int, err error) {
 		if bands[i] > 0 {
 			continue
 		}
-		if bands[i], err = bandNamed(name, stored); err != nil {
-			return nil, err
+		if bands[i], err = formula.Find(stored, name, ""); err != nil {
+			return nil, option.Errorf("bands", ": %v", err)
 		}
 	}
 	return bands, nil
-}
-
-// bandNamed returns the number of a band. Case counts only between names that differ in nothing else.
-func bandNamed(name string, stored []string) (int, error) {
-	const mostListed = 64
-	var same, alike []int
-	var listed []string
-	for i, own := range stored {
-		if own == name {
-			same = append(same, i+1)
-		} else if strings.EqualFold(own, name) {
-			alike = append(alike, i+1)
-		}
-		if own != "" {
-			listed = append(listed, fmt.Sprintf("%.60q", own))
-		}
-	}
-	if same == nil {
-		same = alike
-	}
-	if len(listed) > mostListed {
-		listed = append(listed[:mostListed], "…")
-	}
-	switch names := strings.Join(listed, ", "); {
-	case len(same) == 1:
-		return same[0], nil
-	case len(same) > 1:
-		return 0, option.Errorf("bands", ": several bands are named %.60q; use the number %d or %d; the names are %s", name, same[0], same[1], names)
-	case listed == nil:
-		return 0, option.Errorf("bands", ": no band is named %.60q, since the picture's bands have no names; use numbers from 1 to %d", name, len(stored))
-	default:
-		return 0, option.Errorf("bands", ": no band is named %.60q; the names are %s", name, names)
-	}
 }

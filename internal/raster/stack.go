@@ -78,7 +78,7 @@ func (f file) openStack(name string, o Options) (*Reader, error) {
 		return open(f.in, name, o)
 	}
 	single := a.Count == 1 && o.Planes != AllPlanes && a.Groups == nil // a plate of one field stays a plate
-	if a.Banded && o.format == "tiff" && len(o.Bands) != 1 && o.Needs == nil && !o.Objects {
+	if a.Banded && o.format == "tiff" && o.Page == 0 && len(o.Bands) != 1 && o.Needs == nil && !o.Objects {
 		single = false // only a stack can have a page for each channel
 	}
 	if (!single || o.LastPage > 0) && o.Scale == nil {
@@ -126,7 +126,7 @@ type formKey struct {
 	kind            metadata.Kind
 	flags           [8]bool
 	space           [32]byte
-	palette         string
+	palette, names  string
 	reading         Reading
 }
 
@@ -136,6 +136,9 @@ func (r *Reader) formKey() formKey {
 		size: [2]int{in.Width, in.Height}, full: in.Full, channels: in.Channels, depth: in.Depth, sample: in.Type, nodata: in.Nodata,
 		flags: [...]bool{in.Alpha, in.Masked, in.AlphaFromMask, in.Tagged, in.Intensities, in.NotRGB, in.Narrowed, in.Classes},
 		kind:  in.Image.Kind, space: in.Space.Key(), reading: r.Reading(),
+	}
+	if in.AllNames != nil {
+		key.names = fmt.Sprintf("%q", in.AllNames)
 	}
 	if in.Palette != nil {
 		key.palette = fmt.Sprint(in.Palette)

@@ -69,12 +69,10 @@ func (w *Writer) describe(name string, channels []metadata.Channel) (files []pyr
 	if w.Mask && w.Channels == len(channels) {
 		attributes[maskKey] = true
 	}
-	if w.Labels {
-		parts[labelKey] = jsonObject{}
+	if w.Labels { // the default of "source" fits, and ome-zarr-py follows a stated one in circles
+		parts[labelKey] = jsonObject{"version": "0.5"}
 	}
-	if w.Parent != nil {
-		parts[labelKey] = jsonObject{"source": jsonObject{"image": "../../"}}
-	} else if !w.Labels || len(channels) > 1 || channels[0].Named() { // napari takes no windows or colours for labels
+	if w.Parent == nil && (!w.Labels || len(channels) > 1 || channels[0].Named()) { // napari takes no windows or colours for labels
 		parts["omero"] = w.omero(channels)
 	}
 	ome := jsonObject{}

@@ -120,10 +120,9 @@ func (u *viewed) copied() order {
 		read.Depth = raster.DepthFloat
 	case chosen.Keeps || in.Type != dtype.Uint8:
 		read.Depth = cmp.Or(read.Depth, raster.DepthKeep)
-	case copied.KeepsAll():
+	case copied.KeepsAll(), in.Classes && in.Depth > 8:
 		read.Depth = cmp.Or(read.Depth, raster.Depth8)
 	}
-<<<<<<< HEAD
 	copied.Read = read
 	return copied
 }
@@ -131,18 +130,6 @@ func (u *viewed) copied() order {
 // open returns the decoded picture until release is called.
 func (s *Server) open(ctx context.Context, u *viewed) (p *preview.Picture, release func(), err error) {
 	client, copied := clientOf(ctx), u.copied()
-=======
-	if in.Classes && in.Depth > 8 && in.Type == dtype.Uint8 && read.Scale == nil { // the copy could hold the labels
-		read.Depth = raster.Depth8
-	}
-	copied := order{Recipe: recipe.Recipe{Read: read}}
-	if in.Banded {
-		copied.KeepAll = "true"
-	}
-	if in.Banded && read.Scale == nil && in.Type != dtype.Uint8 {
-		copied.Read.Depth = cmp.Or(read.Depth, raster.DepthKeep)
-	}
->>>>>>> meaning
 	key := copied.Key(nil)
 	copied.Format = "raw"
 	late := problemf(http.StatusServiceUnavailable, "%s is still being prepared; ask again", u.name)

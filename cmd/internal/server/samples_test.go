@@ -56,13 +56,8 @@ func TestPreviewOfMissingSamples(t *testing.T) {
 	s := start(t, t.TempDir(), nil)
 	tagged := s.do("POST", "/v1/convert?nodata=2000&format=tif", ramp()).want(t, 200).body
 	id := s.upload("a.tif", tagged, len(tagged))
-<<<<<<< HEAD
-	for query, missing := range map[string]bool{"op=calc:expr=b1": true, "scale=0,65535&depth=16": true, "op=calc:expr=b1&nodata=none": false} {
-		m, _, err := image.Decode(bytes.NewReader(s.do("GET", "/v1/uploads/"+id+"/preview?format=tif&"+query, nil).want(t, 200).body))
-=======
 	preview := func(query string) image.Image {
 		m, _, err := image.Decode(bytes.NewReader(s.do("GET", "/v1/uploads/"+id+"/preview?format=tif&area=0,0,64,16&zoom=1&"+query, nil).want(t, 200).body))
->>>>>>> meaning
 		must(t, err)
 		return m
 	}

@@ -68,6 +68,11 @@ func NamesBands(args []string) bool {
 	})
 }
 
+// NamesNaN reports whether a formula of the chain has nan.
+func (c Chain) NamesNaN() bool {
+	return slices.ContainsFunc(c, func(call Call) bool { return call.Def.Name == "calc" && call.formula().NamesNaN() })
+}
+
 // OnNeeded returns the chain for an input that has only the bands of Needs, which must not be nil. A chain
 // that names bands must be adapted first.
 func (c Chain) OnNeeded() Chain {

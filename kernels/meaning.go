@@ -103,6 +103,9 @@ func (a *Adapted) forFormula(call Call) (Call, error) {
 	if err != nil {
 		return call, fmt.Errorf("%s: %w", Short(call.String()), err)
 	}
+	if err := a.notePositions(call.formula()); err != nil {
+		return call, fmt.Errorf("%s: %w", Short(call.String()), err)
+	}
 	call = call.with("expr", value{text: f.String()})
 	p := &a.Result.Pixel
 	if p.Nodata == "" && (f.NamesNaN() || a.Result.KeepsAll && f.MayGiveNaN(p.Type)) {
@@ -110,6 +113,25 @@ func (a *Adapted) forFormula(call Call) (Call, error) {
 		call = call.told(missingKey)
 	}
 	return call, nil
+}
+
+// notePositions tells the user if a position of a formula is also the name of another band, as B8 is in a scene of Sentinel-2.
+func (a *Adapted) notePositions(f *formula.Formula) error {
+	names := a.Result.Names
+	for _, n := range f.Bands() {
+		i := slices.IndexFunc(names, func(name string) bool {
+			return strings.EqualFold(name, fmt.Sprint("b", n)) || strings.EqualFold(name, fmt.Sprintf("b%02d", n))
+		})
+		switch {
+		case i < 0 || i == n-1:
+		case n > len(names):
+			return fmt.Errorf("no such band: b%d is a position, and the last is b%d; write band(%q) for the name", n, len(names), names[i])
+		default:
+			a.notice("calc: b%d is a position, which has the band %.60q; write band(%q) for the band of that name", n, names[n-1], names[i])
+			return nil
+		}
+	}
+	return nil
 }
 
 func (a *Adapted) notice(format string, args ...any) {

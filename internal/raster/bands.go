@@ -39,7 +39,7 @@ func (o *Options) SetBands(s string) error {
 			}
 			rest, more = strings.CutPrefix(rest, ",")
 		} else if name, rest, more = strings.Cut(rest, ","); looksLikeNumber(name) {
-			if n, _ = strconv.Atoi(strings.TrimSpace(name)); n < 1 || n > maxSamples {
+			if n, _ = strconv.Atoi(strings.TrimPrefix(strings.TrimSpace(name), "b")); n < 1 || n > maxSamples {
 				return notABand(s, name)
 			}
 			name = ""
@@ -60,8 +60,10 @@ func (o *Options) SetBands(s string) error {
 	return nil
 }
 
+// looksLikeNumber reports whether a text is meant as a position, such as 2 or b2.
 func looksLikeNumber(text string) bool {
-	return strings.Trim(strings.TrimSpace(text), "0123456789+-. ") == ""
+	text = strings.TrimSpace(text)
+	return text != "b" && strings.Trim(strings.TrimPrefix(text, "b"), "0123456789+-. ") == ""
 }
 
 // cutQuoted reads a name in single or double quotes, with the escapes of Go, and the parenthesis that ends its item.

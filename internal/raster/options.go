@@ -95,8 +95,8 @@ type Options struct {
 	// Picks says that the caller only moves or repeats pixels. Averages says that it averages them nevertheless
 	// for levels, so the indexes of a palette are refused.
 	Picks, Averages bool `json:"-"`
-	// UnderMask says that the caller needs the samples that a mask hides, so that the mask must be alpha.
-	UnderMask bool `json:"-"`
+	// Mask says what a mask becomes if Heeds is set.
+	Mask samples.Mask `json:"-"`
 	// GreyOrRGB always gives grey or RGB of 8 bits, and refuses pictures that need further options for
 	// that. Depth, Nodata and Keeps are ignored.
 	GreyOrRGB bool `json:"grey_or_rgb,omitempty"`

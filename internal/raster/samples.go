@@ -18,11 +18,14 @@ func (o Options) samples() samples.Options {
 		Bands: o.Bands, Depth: o.Depth, Nodata: o.Nodata, Keeps: o.Keeps, Heeds: o.Heeds, GreyOrRGB: o.GreyOrRGB,
 		Indexes: o.Indexes && !o.SRGB && o.Project == "", Unchanged: o.Measures, Clear: o.format == "png" || o.Classes,
 		KeepAlpha: o.keepsAlpha(), OnlyFor: o.flattensLast, Background: o.Background, MaskIsAlpha: o.Alpha == AlphaKeep && !o.GreyOrRGB,
-		KeepsMask: o.Alpha == "" && o.Background == nil && o.mayKeepAlpha(), Picks: o.Picks && o.Project == "", UnderMask: o.UnderMask && o.Project == "",
+		KeepsMask: o.Alpha == "" && o.Background == nil && o.mayKeepAlpha(), Picks: o.Picks && o.Project == "",
 		Respects: o.Respects, Floats: o.Floats && o.Project == "",
 		OnlyBytes: OnlyBytes(o.format), AnyBands: Named(o.format).Writes.AnyBands,
 	}
 	s.Copies = s.Picks && !o.Classes && !o.Measures && o.Background == nil
+	if o.Project == "" {
+		s.Mask = o.Mask
+	}
 	if o.Scale != nil {
 		s.Scale = &samples.Scale{Min: o.Scale.Min, Max: o.Scale.Max}
 	}

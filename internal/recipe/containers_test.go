@@ -162,13 +162,15 @@ func randomImage(t *testing.T, rng *rand.Rand, kind metadata.Kind) (path string,
 		o.Type, o.Channels = []dtype.Type{dtype.Uint8, dtype.Uint16}[rng.IntN(2)], 1+2*rng.IntN(2)
 		if o.Alpha = pick(3); o.Alpha {
 			o.Channels++
+		} else if o.Channels == 3 && pick(2) { // GDAL's names do not make them measurements
+			g.Bands = []metadata.GDALBand{{Description: "B4", Scale: 1}, {Description: "B8", Scale: 1}, {Description: "B11", Scale: 1}}
 		}
 	case metadata.Measurements:
 		o.Channels, o.NotRGB = 2+rng.IntN(4), true
 		for i := range o.Channels {
 			g.Bands = append(g.Bands, metadata.GDALBand{Description: fmt.Sprintf(`<B&%d "µ">`, i), Scale: 1})
 		}
-		if o.Channels == 3 { // GDAL's names alone do not make them measurements
+		if o.Channels == 3 {
 			o.Format, o.Meta.Axes, g.Bands = "ome-zarr", new(metadata.Axes), nil
 			o.Meta.Axes.Channels = []metadata.Channel{{Name: "DAPI"}, {Name: "CD3"}, {Name: "CD8"}}
 		} else if pick(2) {
@@ -219,6 +221,49 @@ func TestAnyContainerIsLikeAnyOther(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+// With option keep-all, no operation sees what a mask hides, and the pixels stay missing.
+func TestMaskedSamplesDoNotCount(t *testing.T) {
+	const side = 24
+	var paths []string
+	for _, hidden := range []byte{0, 200} {
+		samples := make([]byte, 2*side*side)
+		for i := range side * side {
+			if samples[2*i], samples[2*i+1] = byte(i%90), 255; i%side < 5 {
+				samples[2*i], samples[2*i+1] = hidden, 0
+			}
+		}
+		o := raster.Output{Width: side, Height: side, Format: "tiff", Channels: 2, Alpha: true, AlphaFromMask: true}
+		paths = append(paths, write(t, o, func(put func(int, [][]byte) error) error {
+			return put(0, slices.Collect(slices.Chunk(samples, 2*side)))
+		}))
+	}
+	for _, op := range []string{"blur:size=15", "otsu", "median", "sobel", "calc:expr=sqrt(b1-9)"} {
+		a, _ := converted(t, paths[0], "tiff", op)
+		b, _ := converted(t, paths[1], "tiff", op)
+		compare(t, a, b, "")
+		p, in, err := keepingAll(t, a, "raw", "calc:expr=b1")
+		must(t, err)
+		must(t, p.Alone(t.Context(), in, func(_ int, rows [][]byte) error {
+			if v := dtype.Float32.At(rows[0], 4); v == v {
+				t.Errorf("%s: a masked pixel became %v", op, v)
+			}
+			return nil
+		}, nil))
+	}
+}
+
+func TestPositionsThatAreNames(t *testing.T) {
+	o := raster.Output{Width: 1, Height: 1, Format: "tiff", Channels: 2}
+	o.Meta.Geo, _ = metadata.GDAL{Bands: []metadata.GDALBand{{Description: "B02", Scale: 1}, {Description: "B8", Scale: 1}}}.Tags()
+	path := write(t, o, func(put func(int, [][]byte) error) error { return put(0, [][]byte{{1, 2}}) })
+	if _, notices := converted(t, path, "tiff", "calc:expr=B2"); !strings.Contains(notices, `band("B02")`) {
+		t.Errorf("notices: %s", notices)
+	}
+	if _, _, err := keepingAll(t, path, "tiff", "calc:expr=B8"); err == nil || !strings.Contains(err.Error(), `band("B8")`) {
+		t.Errorf("error: %v", err)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/codec/samples"
 	"halorun/internal/codec/zarr"
 	"halorun/internal/option"
 	"halorun/internal/raster"
@@ -142,6 +143,22 @@ func (r Recipe) leastBands(chain kernels.Chain) int {
 	return 0
 }
 
+// maskFor returns raster.Options.Mask.
+func (r Recipe) maskFor(chain kernels.Chain) samples.Mask {
+	code := len(chain) > 0 && chain[0].Def.RunsCode
+	rest := chain
+	if code {
+		rest = chain[1:]
+	}
+	switch {
+	case rest.SeesHidden() && (r.KeepsAll() || chain.NamesNaN()) && !r.Read.SRGB && r.Read.Alpha == "" && r.Read.Background == nil:
+		return samples.MaskAsValue
+	case code && r.KeepsAll() && !chain.UserCode()[0].MayFill(): // code that may fill holes must see them
+		return samples.MaskAsAlpha
+	}
+	return samples.MaskBySamples
+}
+
 // FormatFor returns the format of an output with the given name. chosen is option format, or "".
 func (r Recipe) FormatFor(chosen, name string) (string, error) {
 	t := r.Tiling
@@ -188,8 +205,7 @@ func (r Recipe) Reading() raster.Options {
 	o.LeastBands, o.Named = r.leastBands(chain), kernels.NamesBands(r.Ops)
 	o.Picks = chain.KeepsIndexes() || o.Classes
 	o.Apart = o.Apart && chain.UserCode() == nil // the stages, and so the checkpoints, must suit any number of ranks
-	// Code that may fill holes must see them.
-	o.UnderMask = o.KeepsAll && kernels.RunsCode(r.Ops[:min(1, len(r.Ops))]) && len(chain) > 0 && !chain.UserCode()[0].MayFill()
+	o.Mask = r.maskFor(chain)
 	calc := slices.IndexFunc(chain, func(c kernels.Call) bool { return c.Def.Name == "calc" })
 	o.Respects, o.Floats = (calc >= 0 || o.Scale != nil) && !o.SRGB, calc == 0 // the conversion to sRGB refuses missing samples
 	first, err := kernels.Parse(r.Ops[:min(1, len(r.Ops))])

@@ -47,10 +47,10 @@ func AreRGB(channels []Channel) bool {
 }
 
 // NamesStains reports whether any of some bands, from 1, is a channel with another name than red, green or blue. GDAL's
-// names count only if they were those of channels.
+// names, and copies of them, count only if they were those of channels.
 func (m Metadata) NamesStains(stored int, bands []int) bool {
-	if !bytes.Contains(m.geoTag(tagGDALMetadata).Data, []byte(channelMark)) {
-		m.Geo = nil
+	if items := m.geoTag(tagGDALMetadata).Data; bytes.Contains(items, []byte(`role="description"`)) && !bytes.Contains(items, []byte(channelMark)) {
+		return false
 	}
 	channels := m.Channels(stored)
 	return slices.ContainsFunc(bands, func(band int) bool {
@@ -65,7 +65,7 @@ const channelMark = `<Item name="DESCRIPTIONS" domain="HALORUN">channels</Item>`
 // withDescriptions returns the metadata with the names of the channels as GDAL's descriptions, unless it has some.
 func (m Metadata) withDescriptions(channels []Channel) Metadata {
 	old := m.geoTag(tagGDALMetadata).Data
-	var g GDAL
+	g := GDAL{Channels: true}
 	for _, c := range channels {
 		g.Bands = append(g.Bands, GDALBand{Description: c.Name, Scale: 1})
 	}
@@ -73,7 +73,7 @@ func (m Metadata) withDescriptions(channels []Channel) Metadata {
 		return m
 	}
 	old = bytes.ReplaceAll(old, []byte(channelMark), nil)
-	return m.withGDALItems(append(gdalItems().FindAll(old, -1), []byte(g.items()), []byte(channelMark)))
+	return m.withGDALItems(append(gdalItems().FindAll(old, -1), []byte(g.items())))
 }
 
 // follow returns the channel of each band of k, from those of the stored bands.

@@ -16,6 +16,7 @@ type GDAL struct {
 	Transform []float64   // as in Georeferencing; may be nil
 	Items     [][2]string // names and values
 	Bands     []GDALBand
+	Channels  bool // the descriptions of the bands are the names of channels; see NamesStains
 }
 
 // GDALBand is what they say about a band.
@@ -112,6 +113,9 @@ func (g GDAL) items() string {
 		}
 		role("unittype", band.Unit)
 		role("description", band.Description)
+	}
+	if g.Channels && slices.ContainsFunc(g.Bands, func(band GDALBand) bool { return band.Description != "" }) {
+		b.WriteString("  " + channelMark + "\n")
 	}
 	return b.String()
 }

@@ -111,7 +111,6 @@ type Options struct {
 	Floats    bool // the caller converts samples to float32 anyway, so the Step may do that to have NaN for missing ones
 	KeepsMask bool // that alpha is delivered even without KeepAlpha
 	Picks     bool // the caller only moves or repeats pixels
-	UnderMask bool // it needs the samples that the mask hides
 	Copies    bool // nor does it look at their samples, so the file's value for missing ones stays as it is
 	GreyOrRGB bool // pictures that cannot are refused; Depth, Nodata and Keeps are ignored
 	Unchanged bool // samples are neither stretched nor inverted, so they have the values that a Scale gets
@@ -124,8 +123,20 @@ type Options struct {
 	Background  *colour.RGB           // otherwise the picture is put in front of this colour; nil: alpha is dropped
 	OnlyFor     func(dtype.Type) bool // if set, KeepAlpha holds only for these types of delivered samples
 	MaskIsAlpha bool
+	Mask        Mask     // with Heeds
 	Inks        icc.Inks // converts CMYK; nil: a plain formula
 }
+
+// Mask says what a file's mask becomes, unless the caller only picks pixels. Alpha keeps all samples, but only some
+// operations leave out what it hides. A value for missing samples changes the valid samples of that value.
+type Mask int
+
+// The values of Options.Mask.
+const (
+	MaskBySamples Mask = iota // alpha for grey and RGB of up to 16 bits, and otherwise a value
+	MaskAsAlpha
+	MaskAsValue
+)
 
 // Values of Options.Depth and Options.Nodata.
 const (

@@ -213,9 +213,11 @@ func (p *plan) chooseAlpha() error {
 		!p.keeps && o.Scale == nil && p.Type == dtype.Uint8:
 		p.opacity.multiplies, o.Background = true, new(colour.RGB)
 	}
-	// Marking masked pixels with a value would change the valid samples of that value. Computing with
-	// measurements needs one nevertheless, since only some operations leave out what alpha hides.
-	lossless := l.Masked && o.Heeds && o.Nodata == "" && !p.missing.any() && (p.usual || o.UnderMask || o.Picks && o.Scale == nil)
+	onlyMask := l.Masked && o.Heeds && o.Nodata == "" && !p.missing.any()
+	lossless := onlyMask && (o.Mask == MaskAsAlpha || o.Mask == MaskBySamples && p.usual || o.Picks && o.Scale == nil)
+	if onlyMask && p.usual && !lossless {
+		p.Corrections = append(p.Corrections, respectedNodata)
+	}
 	if lossless {
 		has, o.KeepAlpha = has && !o.DropsAlpha(), o.KeepAlpha || o.KeepsMask
 		p.opacity.andMask, p.opacity.multiplies = has, p.opacity.multiplies && has

@@ -342,6 +342,7 @@ func (m *Image) readConventions(n *node, bands []*node, open Opener) error {
 	if bands != nil {
 		m.Nodata, m.Notices = c.Nodata, append(m.Notices, c.Notices...)
 	}
+	g.Channels = true
 	m.setGeo(g)
 	m.Conventional = m.Conventional || m.geo != nil || m.Nodata != n.nodata()
 	return c.failed

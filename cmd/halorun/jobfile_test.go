@@ -348,7 +348,7 @@ func TestWrongVariables(t *testing.T) {
 	inOwnFolders(t)
 	wrong := map[string]string{
 		"np": "0", "hostfile": "nowhere.txt", "host": ",", "map-by": "x", "oversubscribe": "maybe", "threads": "0", "tile-rows": "-1", "quality": "0", "subsampling": "422", "timeout": "0s",
-		"geometry": "x", "stack": "x", "axes": "x", "series": "x", "page": "0", "input-level": "x", "bands": "x", "scale": "x", "project": "x", "depth": "x", "nodata": "x", "background": "x", "max-pixels": "0", "memory": "x", "scratch-dir": "x", "checkpoint": "x", "verify-input": "x",
+		"geometry": "x", "stack": "x", "axes": "x", "series": "x", "page": "0", "input-level": "x", "bands": "0", "scale": "x", "project": "x", "depth": "x", "nodata": "x", "background": "x", "max-pixels": "0", "memory": "x", "scratch-dir": "x", "checkpoint": "x", "verify-input": "x",
 		"ssh": " ", "fanout": "0", "launch-timeout": "1ns", "remote-path": "x", "port-range": "x", "heartbeat-timeout": "1ns", "max-restarts": "-1", "on-failure": "x",
 		"spare": ",", "bind-to": "x", "x": "=", "wdir": "x", "report": "nowhere/r.json", "job": "nowhere.yaml",
 	}

@@ -142,7 +142,7 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []s
 		m.EXIF = nil
 	}
 	o.Meta, lost = o.writes().Meta.Carried(Named(o.Format).Title, colours, m)
-	return slices.Concat(notices, lost, o.finishZarr(), o.markLabels())
+	return slices.Concat(notices, lost, o.finishZarr(), o.markLabels(in))
 }
 
 // followChannels decides whether bands that were pages become pages of a TIFF again. GDAL would not find those of a map.
@@ -168,7 +168,7 @@ func (o Output) capacity(m metadata.Metadata) metadata.Capacity {
 }
 
 // markLabels puts the mark of labels into Meta, or returns a notice.
-func (o *Output) markLabels() (notices []string) {
+func (o *Output) markLabels(in Info) (notices []string) {
 	if o.Image.Kind != metadata.Labels {
 		return nil
 	}
@@ -177,7 +177,7 @@ func (o *Output) markLabels() (notices []string) {
 	switch {
 	case marked && o.Meta.MarksLabels():
 		o.Corrections = append(o.Corrections, "mark of labels")
-	case !marked && o.KeepsAll:
+	case !marked && (o.KeepsAll || in.Classes): // the caller sets Classes if INPUT has the mark
 		return []string{"the mark of labels dropped: " + Named(o.Format).Title + " cannot hold it, so later jobs may average them"}
 	}
 	return nil

@@ -77,12 +77,16 @@ func (o Output) Notices() []string {
 
 func (o Output) marksMissing() bool { return o.writes().Meta.Geo > 0 || o.writes().Meta.Axes }
 
-// alphaNotices tells the user if later jobs will take alpha for a band like the others.
+// alphaNotices tells the user if later jobs will take alpha or a mask for something else.
 func (o Output) alphaNotices() []string {
-	if !o.KeepsAll || !o.Alpha || o.Format != "npy" {
-		return nil
+	switch {
+	case !o.KeepsAll || !o.Alpha:
+	case o.Format == "npy":
+		return []string{"alpha or the mask became the last band: .npy cannot mark it"}
+	case o.AlphaFromMask && !o.alphaAsMask() && !o.writes().Meta.Axes:
+		return []string{"the mask became alpha: " + Named(o.Format).Title + " cannot hold a mask; option nodata=file marks such pixels with a value"}
 	}
-	return []string{"alpha became the last band: .npy cannot mark it"}
+	return nil
 }
 
 // nodataNotices tells the user if the format cannot mark missing samples. NaN needs no mark.

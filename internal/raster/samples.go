@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"image/color"
 	"slices"
+	"strings"
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
@@ -80,6 +81,7 @@ func (h *header) convert(o Options) (err error) {
 	if !h.HasLabels() && h.measures(s) {
 		h.Image.Kind = metadata.Measurements
 	}
+	h.Notices = append(h.Notices, h.bandNotices(s, o)...)
 	h.Tagged, h.Intensities = s.Tag != "" || h.stored.Nodatas != nil && s.Nodata != "", h.stored.Intensities && s.Palette != nil
 	if h.Unheeded = h.Tagged && s.Unheeded; h.Unheeded && o.Objects && o.Nodata == "" {
 		h.Notices = append(h.Notices, "the file's nodata value counts as an ordinary sample"+metadata.Keeps("nodata=file", "such samples out of the objects"))
@@ -98,6 +100,21 @@ func (h *header) setNodata(values []dtype.Nodata) {
 	if len(slices.Compact(slices.Clone(values))) == 1 {
 		h.stored.Nodata, h.stored.Nodatas = values[0], nil
 	}
+}
+
+// bandNotices returns what may surprise about the order and the choice of the delivered bands.
+func (h *header) bandNotices(s *samples.Step, o Options) (notices []string) {
+	if alpha := h.stored.Alpha; o.KeepsAll && len(o.Bands) > 0 && alpha > 0 && !slices.Contains(o.Bands, alpha) && o.Alpha == "" && o.Background == nil {
+		notices = append(notices, "option bands leaves out alpha, so transparent parts count as valid; option keep-alpha keeps it")
+	}
+	if s.Chosen || h.colours() != 3 || h.Image.Kind != metadata.Colours {
+		return notices
+	}
+	given := strings.ToLower(strings.Join(h.namesOf(s.Picked), ","))
+	if slices.Equal(slices.Sorted(strings.SplitSeq(given, ",")), []string{"blue", "green", "red"}) && given != "red,green,blue" {
+		notices = append(notices, "the bands are named "+given+", but count as red, green and blue in this order; option bands=red,green,blue sorts them")
+	}
+	return notices
 }
 
 // measures reports whether the delivered bands are neither grey nor red, green and blue.

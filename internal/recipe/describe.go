@@ -133,6 +133,9 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	p.kind = kindOfResult(adapted.Result)
 	_, p.findsObjects = chain.BeforeLabels()
 	p.effect = effectOf(adapted.Chain, info.Channels < 3)
+	if q.KeepsAll() && adapted.Result.Names != nil { // as after code that returns as many bands as it gets
+		p.effect = min(p.effect, metadata.Maps)
+	}
 	p.describeCode(adapted.Chain)
 	if reading.Parts {
 		stages[0], p.Columns = stages[0].Narrowed()

@@ -146,6 +146,8 @@ func (c *conventions) read() (g metadata.GDAL) {
 		} else {
 			c.check("CRS dropped", cmp.Or(err, fmt.Errorf("the variable %.40q, which grid_mapping names, is missing", name)))
 		}
+	} else if own := c.array.Attributes; own["grid_mapping"] != nil && !own.get("grid_mapping", new(string)) {
+		c.notice("the attribute grid_mapping was ignored: it is not the name of a variable")
 	}
 	g.SRS = c.crs(mapping)
 	g.Transform = c.transform(mapping, g.SRS != "")

@@ -118,7 +118,7 @@ func (a *Adapted) forFormula(call Call) (Call, error) {
 // notePositions tells the user if a position of a formula is also the name of another band, as B8 is in a scene of Sentinel-2.
 func (a *Adapted) notePositions(f *formula.Formula) error {
 	names := a.Result.Names
-	for _, n := range f.Bands() {
+	for _, n := range slices.Backward(f.Bands()) {
 		i := slices.IndexFunc(names, func(name string) bool {
 			return strings.EqualFold(name, fmt.Sprint("b", n)) || strings.EqualFold(name, fmt.Sprintf("b%02d", n))
 		})

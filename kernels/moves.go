@@ -35,12 +35,11 @@ func (c Chain) KeepsIndexes() bool {
 	return !slices.ContainsFunc(c, func(call Call) bool { return !call.picks() || len(call.filling()) > 1 })
 }
 
-// SeesHidden reports whether the samples of transparent pixels can reach others, or the chain makes missing samples of its
-// own. Then alpha cannot stand for a mask.
+// SeesHidden reports whether the samples of transparent pixels can reach others. Then alpha cannot stand for a mask.
 func (c Chain) SeesHidden() bool {
 	return slices.ContainsFunc(c, func(call Call) bool {
 		def := call.Def
-		return def.Group != groupSize && (def.Border != BorderNone || def.Global || def.Name == "calc")
+		return def.Group != groupSize && (def.Border != BorderNone || def.Global)
 	})
 }
 

@@ -162,7 +162,7 @@ type UserCode struct {
 	Block     int // 0 means the whole picture
 	Halo      int
 	Timeout   time.Duration // of a block; 0 means no limit
-	Missing   string        // "auto", "keep" or "function"
+	Missing   string        // "keep", "function", or "" for the default
 	Nodata    dtype.Nodata  // of the result, or NodataAuto; may be ""
 
 	// Type and Bands are those of the result. Bands is 0 until a trial call has found them.
@@ -179,7 +179,7 @@ func userCode(op string, a Args) UserCode {
 	}
 	u.Block, _ = strconv.Atoi(a.Text("block"))
 	u.Timeout, _ = time.ParseDuration(a.Text("timeout"))
-	u.Missing, u.Nodata = a.Text("missing"), dtype.Nodata(a.Text("nodata"))
+	u.Missing, u.Nodata = strings.TrimPrefix(a.Text("missing"), "auto"), dtype.Nodata(a.Text("nodata"))
 	if u.Bool = a.Text("type") == "bool"; !u.Bool {
 		u.Type, _ = dtype.Parse(a.Text("type"))
 	}

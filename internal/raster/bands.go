@@ -66,6 +66,9 @@ func looksLikeNumber(text string) bool {
 	return text != "b" && strings.Trim(strings.TrimPrefix(text, "b"), "0123456789+-. ") == ""
 }
 
+// looksLikePosition reports whether a formula would take the name of a band for a position, as it does B8.
+func looksLikePosition(name string) bool { return len(name) > 1 && looksLikeNumber(strings.ToLower(name)) }
+
 // cutQuoted reads a name in single or double quotes, with the escapes of Go, and the parenthesis that ends its item.
 func cutQuoted(s string) (name, rest string, ok bool) {
 	if s = strings.TrimSpace(s); s == "" || s[0] != '"' && s[0] != '\'' {

@@ -56,7 +56,7 @@ type Info struct {
 
 	Banded    bool     `json:",omitempty"` // the bands are stored as pages; see Options.LeastBands
 	Narrowed  bool     `json:",omitempty"` // only the bands of Options.Needs are delivered
-	AllNames  []string `json:",omitempty"` // for Options.Named, of the bands before they are Narrowed
+	AllNames  []string `json:",omitempty"` // of the bands before they are Narrowed, if a formula needs them
 	Classes   bool     `json:",omitempty"` // levels pick samples as they pick labels, although nothing marks them so
 	Projected int      `json:",omitempty"` // how many stored pages Options.Project reduces to this picture
 	// Measured is the range for a Scale that is Auto. Whoever opens the picture again should use it.

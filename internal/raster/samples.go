@@ -49,7 +49,7 @@ func (h *header) convert(o Options) (err error) {
 		h.stored.NoRange, h.stored.Manner = nil, samples.Netpbm
 	}
 	want.Needs = func(picked []int) []int {
-		if o.Named {
+		if o.Named || o.Needs != nil && slices.ContainsFunc(h.namesOf(picked), looksLikePosition) {
 			h.AllNames = h.namesOf(picked)
 		}
 		if o.Needs == nil {

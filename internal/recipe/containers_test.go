@@ -256,13 +256,13 @@ func TestMaskedSamplesDoNotCount(t *testing.T) {
 }
 
 func TestPositionsThatAreNames(t *testing.T) {
-	o := raster.Output{Width: 1, Height: 1, Format: "tiff", Channels: 2}
+	o := raster.Output{Width: 1, Height: 1, Format: "tiff", Channels: 4}
 	o.Meta.Geo, _ = metadata.GDAL{Bands: []metadata.GDALBand{{Description: "B02", Scale: 1}, {Description: "B8", Scale: 1}}}.Tags()
-	path := write(t, o, func(put func(int, [][]byte) error) error { return put(0, [][]byte{{1, 2}}) })
+	path := write(t, o, func(put func(int, [][]byte) error) error { return put(0, [][]byte{{1, 2, 3, 4}}) })
 	if _, notices := converted(t, path, "tiff", "calc:expr=B2"); !strings.Contains(notices, `band("B02")`) {
 		t.Errorf("notices: %s", notices)
 	}
-	if _, _, err := keepingAll(t, path, "tiff", "calc:expr=B8"); err == nil || !strings.Contains(err.Error(), `band("B8")`) {
+	if _, _, err := keepingAll(t, path, "tiff", "calc:expr=B8-B2"); err == nil || !strings.Contains(err.Error(), `band("B8")`) {
 		t.Errorf("error: %v", err)
 	}
 }

@@ -55,6 +55,9 @@ func (p *Picture) noteMeaning(chain kernels.Chain, did kernels.Adapted) {
 		p.Input.Notices = append(p.Input.Notices, "option pyramid-filter=average would invent labels, so the levels pick them; use nearest or mode")
 		p.Output.Filter, did.Picked = pyramid.Nearest, true
 	}
+	if p.Input.AlphaFromMask && chain.SeesHidden() && !p.findsObjects && !p.RunsCode() {
+		p.Input.Notices = append(p.Input.Notices, "the mask counts as alpha, so operations may see the samples under it"+metadata.Keeps("nodata=file", "them out"))
+	}
 	if did.Unmixed {
 		p.correct("three measurements")
 	}

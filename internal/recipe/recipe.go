@@ -150,8 +150,10 @@ func (r Recipe) maskFor(chain kernels.Chain) samples.Mask {
 	if code {
 		rest = chain[1:]
 	}
+	// The NaNs of calc must join the mask, since GDAL ignores a nodata value beside one.
+	calc := slices.ContainsFunc(rest, func(c kernels.Call) bool { return c.Def.Name == "calc" })
 	switch {
-	case rest.SeesHidden() && (r.KeepsAll() || chain.NamesNaN()) && !r.Read.SRGB && r.Read.Alpha == "" && r.Read.Background == nil:
+	case (r.KeepsAll() && (calc || rest.SeesHidden()) || chain.NamesNaN()) && !r.Read.SRGB && r.Read.Alpha == "" && r.Read.Background == nil:
 		return samples.MaskAsValue
 	case code && r.KeepsAll() && !chain.UserCode()[0].MayFill(): // code that may fill holes must see them
 		return samples.MaskAsAlpha

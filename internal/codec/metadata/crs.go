@@ -1,7 +1,6 @@
 package metadata
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -32,7 +31,10 @@ func CRSAsWKT(text string) (_ string, code uint16) {
 		code := map[string]int{"metre": 9001, "foot": 9002, "US survey foot": 9003}[unit[0]]
 		return fmt.Sprintf(`PROJCS["",UNIT["",1,%s],%s]`, authority(code), authority(w.code())), w.code()
 	}
-	return text, cmp.Or(w.part("PROJCS", "PROJCRS", "GEOGCS", "GEOGCRS").code(), w.code())
+	if strings.HasPrefix(w.kind, "COMP") { // with heights
+		w = w.part("PROJCS", "PROJCRS", "GEOGCS", "GEOGCRS")
+	}
+	return text, w.code()
 }
 
 func authority(code any) string { return fmt.Sprintf(`AUTHORITY["EPSG","%v"]`, code) }

@@ -61,7 +61,7 @@ func listPlanes(f file, o Options) (planeSource, error) {
 	default:
 		all.Names, all.Colours = files.stems(), nil
 	}
-	files.Arrangement = Arrangement{Count: len(all.Places), Series: []metadata.Series{{Planes: all}}, Alike: l.Alike && !o.Named, Layer: l.Layer, Notices: l.Notices}
+	files.Arrangement = Arrangement{Count: len(all.Places), Series: []metadata.Series{{Planes: all}}, Alike: l.Alike && !o.NeedsNames, Layer: l.Layer, Notices: l.Notices}
 	if l.Bands == nil {
 		return files, nil
 	}

@@ -80,14 +80,15 @@ type Options struct {
 	// Keeps makes DepthKeep the default for all pictures. Otherwise it is that only for pictures which
 	// cannot become grey or RGB of 8 bits without further options.
 	Keeps bool `json:"-"`
-	// KeepsAll says that the job keeps all that its result can hold; see recipe.Recipe.KeepAll.
-	KeepsAll bool `json:"-"`
-	// Heeds also makes the file's missing samples and its alpha count by default. Background and AlphaDrop
-	// leave out alpha and the mask, and Bands only alpha.
+	// Respects makes the file's missing samples count by default.
+	Respects bool `json:"-"`
+	// Heeds makes its missing samples and its alpha count by default. Background and AlphaDrop leave
+	// out alpha and the mask, and Bands only alpha.
 	Heeds bool `json:"-"`
-	// Respects makes only the file's missing samples count by default. Floats says that the caller begins by converting
-	// samples to float32, so they may have that type already.
-	Respects, Floats bool `json:"-"`
+	// KeepsAll is recipe.Recipe.KeepsAll. Heeds is then set, too.
+	KeepsAll bool `json:"-"`
+	// Floats says that the caller first converts samples to float32, so they may have that type already.
+	Floats bool `json:"-"`
 	// AmongLabels says that the result joins the labels of an OME-Zarr, so that no notice is about those.
 	AmongLabels bool `json:"-"`
 	// Objects adds notices about what changes which pixels are objects.
@@ -104,10 +105,10 @@ type Options struct {
 	Measures bool `json:"-"`
 	// Joins reads a stack as one picture; see Info.Joined.
 	Joins bool `json:"-"`
-	// Named says that the caller finds bands by their names. Planes with other names are then another Form.
-	Named bool `json:"-"`
-	// Needs returns the only bands that the caller uses among those with the names, or nil for all. It may be nil. See
-	// Info.Narrowed.
+	// NeedsNames asks for Info.AllNames. Planes with other names are then another Form.
+	NeedsNames bool `json:"-"`
+	// Needs gets Info.AllNames and returns the only bands that the caller uses, or nil for all. Needs
+	// may be nil. See Info.Narrowed.
 	Needs func(names []string) []int `json:"-"`
 	// Indexes delivers the indexes of a palette with Info.Palette, if the depth is kept.
 	Indexes bool `json:"-"`

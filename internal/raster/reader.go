@@ -41,7 +41,7 @@ type Info struct {
 	Palette       metadata.Palette `json:",omitempty"` // the colours for which the samples stand; may be nil
 	Intensities   bool             `json:",omitempty"` // Palette is only for the screen, so operations compute with the indexes
 	Uninverted    bool             `json:",omitempty"` // for Options.Classes, 0 is delivered for white
-	NotRGB        bool             `json:",omitempty"` // three or more bands that are not colours; only set with Options.Heeds
+	NotRGB        bool             `json:",omitempty"` // three or more bands that are not colours; only set with Options.Heeds or Banded
 	Alpha         bool             // the last sample of each pixel is alpha; colours are not multiplied by it
 	Depth         int              // bits per sample in the file
 	Format        string           // the name of a Format
@@ -56,7 +56,7 @@ type Info struct {
 
 	Banded    bool     `json:",omitempty"` // the bands are stored as pages; see Options.LeastBands
 	Narrowed  bool     `json:",omitempty"` // only the bands of Options.Needs are delivered
-	AllNames  []string `json:",omitempty"` // for Options.Named, of the bands before they are Narrowed
+	AllNames  []string `json:",omitempty"` // for Options.NeedsNames, of the bands before they are Narrowed
 	Classes   bool     `json:",omitempty"` // levels pick samples as they pick labels, although nothing marks them so
 	Projected int      `json:",omitempty"` // how many stored pages Options.Project reduces to this picture
 	// Measured is the range for a Scale that is Auto. Whoever opens the picture again should use it.

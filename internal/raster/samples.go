@@ -45,7 +45,7 @@ func (h *header) convert(o Options) (err error) {
 		h.stored.NoRange, h.stored.Manner = nil, samples.Netpbm
 	}
 	want.Needs = func(picked []int) []int {
-		if o.Named {
+		if o.NeedsNames {
 			h.AllNames = h.namesOf(picked)
 		}
 		if o.Needs == nil {

@@ -205,7 +205,7 @@ func (s *tiffSource) parse(plane int, o Options, bare bool) (*header, error) {
 	if s.Split > 0 {
 		plane, o.Bands, o.Needs = plane/s.Split, []int{plane%s.Split + 1}, nil
 	}
-	bare = bare && !o.NamesBands() && !o.Named // the description has the names
+	bare = bare && !o.NamesBands() && !o.NeedsNames // the description has the names
 	f, format := s.file, *s.file.Format
 	format.Reads.parse = func(_ *io.SectionReader, o Options) (*header, error) {
 		if s.members != nil {

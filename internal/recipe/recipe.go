@@ -2,16 +2,12 @@ package recipe
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 
-	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/pyramid"
 	"halorun/internal/codec/zarr"
 	"halorun/internal/option"
 	"halorun/internal/raster"
 	"halorun/kernels"
-	"halorun/kernels/dtype"
 )
 
 // Recipe says what to do with a picture: how to read it, the chain, and how to write the result. The
@@ -89,75 +85,22 @@ func (r Recipe) KeepsAll() bool {
 	if r.KeepAll != "" {
 		return r.KeepAll == "true"
 	}
-	return r.namesAxes() || r.Read.Series > 0 || r.Read.NamesBands() || kernels.NamesBands(r.Ops) || kernels.NamesMissing(r.Ops)
+	return r.namesPlanes() || r.namesBands() || kernels.NamesMissing(r.Ops)
 }
 
-// heeds reports whether the input's missing samples and alpha count, unless settings say otherwise. Outputs that
-// are older than option block have other defaults. Labels are the same for all outputs.
-func (r Recipe) heeds() bool {
-	if r.KeepsAll() {
-		return true
-	}
-	if objects, masks, _ := r.labelling(); objects {
-		return masks
-	}
-	if r.Format == "" {
-		return r.Asked() && r.holder() == ""
-	}
-	return r.InChunks() && raster.Named(r.alphaHolder()).Writes.AnyBands
+// namesPlanes reports whether the user has said where planes lie, or has chosen their series.
+func (r Recipe) namesPlanes() bool {
+	return r.Read.Axes != "" || r.Read.Along != "" || r.Read.Series > 0
 }
 
-// namesAxes reports whether the user has said where planes lie, which makes their samples data.
-func (r Recipe) namesAxes() bool { return r.Read.Axes != "" || r.Read.Along != "" }
-
-// planes returns raster.Options.Planes. A TIFF in strips, which is older than stacks, gets them only on request.
-func (r Recipe) planes() (planes string, whole bool) {
-	o := r.Read
-	compression, _, _ := strings.Cut(r.Compression, ":")
-	whole = raster.Output{Format: r.Format, Tiling: r.Tiling, Compression: compression}.InChunks() || r.Format != "tiff" && o.Project == ""
-	whole = whole && raster.Named(r.Format).Writes.Stacks
-	asked := o.Project != "" || o.LastPage > 0 || o.Series > 0 || r.namesAxes() || r.KeepsAll()
-	if o.Planes == "" && (whole || asked) && raster.Named(r.Format).Writes.Stacks && (o.Geometry == nil || o.Along != "") && (o.Page == 0 || o.LastPage > 0) {
-		return raster.MainPlanes, whole
-	}
-	if o.Planes != "" && o.Project != "" && !r.AlwaysStack { // a single result is an ordinary picture
-		return raster.MainPlanes, whole
-	}
-	return o.Planes, whole
-}
-
-// leastBands returns raster.Options.LeastBands. Jobs of earlier releases that work on single channels still get them.
-func (r Recipe) leastBands(chain kernels.Chain) int {
-	calc := slices.IndexFunc(chain, func(c kernels.Call) bool { return c.Def.Name == "calc" })
-	switch chosen := len(r.Read.Bands) > 0; {
-	case r.KeepsAll(), r.Read.NamesBands(), kernels.NamesBands(r.Ops), chosen && r.Read.PagesText() == "":
-		return raster.AllChannels
-	case chosen, calc < 0, effectOf(chain[:calc], false) == metadata.Mixes:
-		return 0
-	}
-	_, did, _ := chain[:calc].On(kernels.Canvas{Colours: 1}) // Describe reports the error
-	if needs := chain[calc:].Needs(); did.Coloured == "" && len(needs) > 0 && slices.Max(needs) > 1 {
-		return slices.Max(needs)
-	}
-	return 0
-}
+// namesBands reports whether option bands or a formula has the name of a band.
+func (r Recipe) namesBands() bool { return r.Read.NamesBands() || kernels.NamesBands(r.Ops) }
 
 // FormatFor returns the format of an output with the given name. chosen is option format, or "".
 func (r Recipe) FormatFor(chosen, name string) (string, error) {
 	t := r.Tiling
 	t.Pyramid = t.Pyramid || r.KeepsAll() // so that the name .ome.tif counts
 	return t.FormatFor(chosen, name)
-}
-
-// labelling reports whether the chain has components, whether the input's alpha and nodata reach it by default, and
-// whether its values do. The mask that user code returns may have the value of nodata, such as 255, for objects.
-func (r Recipe) labelling() (objects, masks, values bool) {
-	if !kernels.KeepsDepth(r.Ops) {
-		return false, false, false
-	}
-	chain, _ := kernels.Parse(r.Ops) // Describe reports the error
-	before, ok := chain.BeforeLabels()
-	return ok, ok && len(before.UserCode()) == 0, ok && before.KeepsIndexes()
 }
 
 // DropAlpha follows an explicit keep-alpha=false for an output of the given name. It changes the recipe, and
@@ -168,45 +111,6 @@ func (r *Recipe) DropAlpha(output string) {
 	if named.heeds() {
 		r.Read.Alpha = raster.AlphaDrop
 	}
-}
-
-// Reading returns the options for reading a picture. They let a decoder reduce it if the first operation
-// needs only a small one.
-func (r Recipe) Reading() raster.Options {
-	o := r.Read.For(r.alphaHolder()).WithAlpha(r.flattensLast())
-	objects, masks, values := r.labelling()
-	if masks && o.Background == nil { // the result has no alpha, so any format will do
-		o = o.WithAlpha(func(dtype.Type) bool { return true })
-	}
-	o.KeepsAll, o.Heeds, o.Objects, o.Classes = r.KeepsAll(), r.heeds(), objects, values
-	o.Planes, o.Whole = r.planes()
-	o.OneSeries, o.AmongLabels = r.Format == "npy", r.Parent != nil
-	o.Keeps = o.Keeps || o.Heeds && !raster.OnlyBytes(r.holder()) || o.Nodata != "" || o.Project != "" || kernels.KeepsDepth(r.Ops)
-	o.Indexes = o.Indexes || o.Classes || (o.Keeps || o.Depth == raster.DepthKeep || o.Planes != "") && r.keepsIndexes()
-	o.Measures, o.Joins, o.Averages = r.Stats, r.Stats, r.Filter == pyramid.Average
-	chain, _ := kernels.Parse(r.Ops) // Describe reports the error
-	o.LeastBands, o.Named = r.leastBands(chain), kernels.NamesBands(r.Ops)
-	o.Picks = chain.KeepsIndexes() || o.Classes
-	o.Apart = o.Apart && chain.UserCode() == nil // the stages, and so the checkpoints, must suit any number of ranks
-	// Code that may fill holes must see them.
-	o.UnderMask = o.KeepsAll && kernels.RunsCode(r.Ops[:min(1, len(r.Ops))]) && len(chain) > 0 && !chain.UserCode()[0].MayFill()
-	calc := slices.IndexFunc(chain, func(c kernels.Call) bool { return c.Def.Name == "calc" })
-	o.Respects, o.Floats = (calc >= 0 || o.Scale != nil) && !o.SRGB, calc == 0 // the conversion to sRGB refuses missing samples
-	first, err := kernels.Parse(r.Ops[:min(1, len(r.Ops))])
-	if err != nil || len(first) == 0 {
-		return o // Describe reports the error
-	}
-	if !o.SRGB && (first.Needs() != nil || kernels.NamesBands(r.Ops[:1])) {
-		o.Needs = first.NeedsOf
-	}
-	o.Result = func(size [2]int) [2]int {
-		width, height := first.Resized(kernels.Shape{Width: size[0], Height: size[1]})
-		return [2]int{width, height}
-	}
-	if first[0].Def.Name == "thumbnail" {
-		o.Shrink = func(width, height int) int { return first.Shrink(kernels.Shape{Width: width, Height: height}) }
-	}
-	return o
 }
 
 // Shown returns the operations as users see them before the picture is known. Omitted levels have their

@@ -1,0 +1,121 @@
+package recipe
+
+import (
+	"slices"
+	"strings"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/pyramid"
+	"halorun/internal/raster"
+	"halorun/kernels"
+	"halorun/kernels/dtype"
+)
+
+// Reading returns the options for reading a picture: the user's, with the defaults that suit OUTPUT
+// and the chain.
+func (r Recipe) Reading() raster.Options {
+	o := r.Read.For(r.alphaHolder()).WithAlpha(r.flattensLast())
+	objects, masks, values := r.labelling()
+	if masks && o.Background == nil { // the result has no alpha, so any format will do
+		o = o.WithAlpha(func(dtype.Type) bool { return true })
+	}
+	o.KeepsAll, o.Heeds, o.Objects, o.Classes = r.KeepsAll(), r.heeds(), objects, values
+	o.Planes, o.Whole = r.planes()
+	o.OneSeries, o.AmongLabels = r.Format == "npy", r.Parent != nil
+	o.Keeps = o.Keeps || o.Heeds && !raster.OnlyBytes(r.holder()) || o.Nodata != "" || o.Project != "" || kernels.KeepsDepth(r.Ops)
+	o.Indexes = o.Indexes || o.Classes || (o.Keeps || o.Depth == raster.DepthKeep || o.Planes != "") && r.keepsIndexes()
+	o.Measures, o.Joins, o.Averages = r.Stats, r.Stats, r.Filter == pyramid.Average
+	r.suitChain(&o)
+	r.suitFirst(&o)
+	return o
+}
+
+// suitChain tells the reader what the operations do with samples.
+func (r Recipe) suitChain(o *raster.Options) {
+	chain, _ := kernels.Parse(r.Ops) // Describe reports the error
+	calc := slices.IndexFunc(chain, func(c kernels.Call) bool { return c.Def.Name == "calc" })
+	o.LeastBands, o.NeedsNames = r.leastBands(chain, calc), kernels.NamesBands(r.Ops)
+	o.Picks, o.Floats = chain.KeepsIndexes() || o.Classes, calc == 0
+	// The stages, and so the checkpoints, must suit any number of ranks.
+	o.Apart = o.Apart && chain.UserCode() == nil
+	// The conversion to sRGB refuses missing samples.
+	o.Respects = (calc >= 0 || o.Scale != nil) && !o.SRGB
+	// Code that may fill holes must see the value of missing samples there.
+	o.UnderMask = o.KeepsAll && len(chain) > 0 && chain[0].Def.RunsCode && !chain.UserCode()[0].MayFill()
+}
+
+// suitFirst lets the reader leave out the bands and pixels that the first operation does not need.
+func (r Recipe) suitFirst(o *raster.Options) {
+	first, err := kernels.Parse(r.Ops[:min(1, len(r.Ops))])
+	if err != nil || len(first) == 0 {
+		return // Describe reports the error
+	}
+	if !o.SRGB && (first.Needs() != nil || kernels.NamesBands(r.Ops[:1])) {
+		o.Needs = first.NeedsOf
+	}
+	o.Result = func(size [2]int) [2]int {
+		width, height := first.Resized(kernels.Shape{Width: size[0], Height: size[1]})
+		return [2]int{width, height}
+	}
+	if first[0].Def.Name == "thumbnail" {
+		o.Shrink = func(width, height int) int { return first.Shrink(kernels.Shape{Width: width, Height: height}) }
+	}
+}
+
+// heeds reports whether the input's missing samples and alpha count, unless settings say otherwise. Outputs that
+// are older than option block have other defaults. Labels are the same for all outputs.
+func (r Recipe) heeds() bool {
+	if r.KeepsAll() {
+		return true
+	}
+	if objects, masks, _ := r.labelling(); objects {
+		return masks
+	}
+	if r.Format == "" {
+		return r.Asked() && r.holder() == ""
+	}
+	return r.InChunks() && raster.Named(r.alphaHolder()).Writes.AnyBands
+}
+
+// planes returns raster.Options.Planes. A TIFF in strips, which is older than stacks, gets them only on request.
+func (r Recipe) planes() (planes string, whole bool) {
+	o := r.Read
+	compression, _, _ := strings.Cut(r.Compression, ":")
+	whole = raster.Output{Format: r.Format, Tiling: r.Tiling, Compression: compression}.InChunks() || r.Format != "tiff" && o.Project == ""
+	whole = whole && raster.Named(r.Format).Writes.Stacks
+	asked := o.Project != "" || o.LastPage > 0 || r.namesPlanes() || r.KeepsAll()
+	if o.Planes == "" && (whole || asked) && raster.Named(r.Format).Writes.Stacks && (o.Geometry == nil || o.Along != "") && (o.Page == 0 || o.LastPage > 0) {
+		return raster.MainPlanes, whole
+	}
+	if o.Planes != "" && o.Project != "" && !r.AlwaysStack { // a single result is an ordinary picture
+		return raster.MainPlanes, whole
+	}
+	return o.Planes, whole
+}
+
+// leastBands returns raster.Options.LeastBands. calc is the index of the chain's first calc, or -1.
+// Jobs of earlier releases that work on single channels still get them.
+func (r Recipe) leastBands(chain kernels.Chain, calc int) int {
+	switch chosen := len(r.Read.Bands) > 0; {
+	case r.KeepsAll(), r.namesBands(), chosen && r.Read.PagesText() == "":
+		return raster.AllChannels
+	case chosen, calc < 0, effectOf(chain[:calc], false) == metadata.Mixes:
+		return 0
+	}
+	_, did, _ := chain[:calc].On(kernels.Canvas{Colours: 1}) // Describe reports the error
+	if needs := chain[calc:].Needs(); did.Coloured == "" && len(needs) > 0 && slices.Max(needs) > 1 {
+		return slices.Max(needs)
+	}
+	return 0
+}
+
+// labelling reports whether the chain has components, whether the input's alpha and nodata reach it by default, and
+// whether its values do. The mask that user code returns may have the value of nodata, such as 255, for objects.
+func (r Recipe) labelling() (objects, masks, values bool) {
+	if !kernels.KeepsDepth(r.Ops) {
+		return false, false, false
+	}
+	chain, _ := kernels.Parse(r.Ops) // Describe reports the error
+	before, ok := chain.BeforeLabels()
+	return ok, ok && len(before.UserCode()) == 0, ok && before.KeepsIndexes()
+}

@@ -65,7 +65,7 @@ func (in *Info) picture(k metadata.Picture, s *samples.Step) metadata.Picture {
 // Carry copies the fineness of a JPEG, and the metadata that the format of o can hold, and returns notices for the user
 // about the rest. Places and scales become those of the result, which lies on the input as p says. changed says that it
 // has other samples.
-func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []string) {
+func (o *Output) Carry(in Info, p metadata.Placement, changed bool) []string {
 	o.Fineness, o.Corrections, o.Masked = in.Fineness, nil, in.Masked && o.Nodata != ""
 	o.Tagged, o.AlphaFromMask = o.Masked && in.Tagged, o.Alpha && in.AlphaFromMask
 	if in.HasLabels() && o.Filter == "" && o.tiled() {
@@ -74,75 +74,112 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) (notices []s
 	if o.tiled() && o.isTIFF() && o.tileSide() != cmp.Or(o.Block, DefaultBlock) {
 		o.Corrections = append(o.Corrections, "default block")
 	}
-	m := in.Meta
-	unmixed := !changed || len(m.Picture.Bands) > 0 && m.Picture.Bands[0].From >= 0
-	o.NotRGB = in.NotRGB && (o.colours() > 3 || unmixed && o.Channels == in.Channels) && o.tiled()
-	if o.KeepsAll || in.Banded {
-		o.NotRGB = o.colours() >= 3 && (in.Image.Kind == metadata.Measurements || in.NotRGB && (unmixed || o.colours() > 3))
-	}
+	o.NotRGB = o.staysNotRGB(in, changed)
 	o.followChannels(in)
+	changed = changed || in.Recoloured
+	m, ofNodata := o.carryNodata(in, changed)
+	m, ofPlace := o.carryPlace(in, m, p)
+	m, ofDescriptions := o.carryDescriptions(in, m)
+	ofPalette := o.carryPalette(in, changed)
+	colours := o.colours()
+	if o.Palette != nil {
+		colours = 3
+	}
+	var lost []string
+	o.Meta, lost = o.writes().Meta.Carried(Named(o.Format).Title, colours, m)
+	return slices.Concat(ofNodata, ofPlace, ofDescriptions, ofPalette, lost, o.finishZarr(), o.markLabels())
+}
+
+// staysNotRGB returns Output.NotRGB. Older jobs get it only in tiles.
+func (o Output) staysNotRGB(in Info, changed bool) bool {
+	bands := in.Meta.Picture.Bands
+	unmixed := !changed || len(bands) > 0 && bands[0].From >= 0
+	if o.KeepsAll || in.Banded {
+		return o.colours() >= 3 && (in.Image.Kind == metadata.Measurements || in.NotRGB && (unmixed || o.colours() > 3))
+	}
+	return in.NotRGB && (o.colours() > 3 || unmixed && o.Channels == in.Channels) && o.tiled()
+}
+
+// carryNodata returns the metadata of the input, with its value for missing samples only if that still holds.
+func (o *Output) carryNodata(in Info, changed bool) (m metadata.Metadata, notices []string) {
+	m = in.Meta
 	m.Picture.Type = o.Type
 	if o.Nodata != "" { // the writer marks these samples
 		m = m.WithoutNoData()
 	}
-	if changed = changed || in.Recoloured; changed || m.LosesNoData() {
-		m.Picture.Copied = m.Picture.Copied && !in.Recoloured
-		if (m.KeepsNoData() || !changed) && o.writes().Meta.Geo > 0 {
-			o.Corrections = append(o.Corrections, "nodata")
-		}
-		if m, notices = m.Changed(); len(notices) > 0 && in.Unheeded && o.marksMissing() {
-			notices[0] += metadata.Keeps("nodata=file", "such samples missing")
-		} else if len(notices) > 0 && in.Unheeded {
-			notices[0] += "; option nodata=file keeps such samples out of the operations"
-		}
+	if !changed && !m.LosesNoData() {
+		return m, nil
 	}
+	m.Picture.Copied = m.Picture.Copied && !in.Recoloured
+	if (m.KeepsNoData() || !changed) && o.writes().Meta.Geo > 0 {
+		o.Corrections = append(o.Corrections, "nodata")
+	}
+	m, notices = m.Changed()
+	switch {
+	case len(notices) == 0 || !in.Unheeded:
+	case o.marksMissing():
+		notices[0] += metadata.Keeps("nodata=file", "such samples missing")
+	default:
+		notices[0] += "; option nodata=file keeps such samples out of the operations"
+	}
+	return m, notices
+}
+
+// carryPlace returns m with the place and the axes of the result.
+func (o *Output) carryPlace(in Info, m metadata.Metadata, p metadata.Placement) (_ metadata.Metadata, notices []string) {
 	if p != metadata.Identity || o.Width != in.Width || o.Height != in.Height {
-		var beyond []string
-		m, beyond = m.Placed(p, o.Width, o.Height)
-		notices = append(notices, beyond...)
+		m, notices = m.Placed(p, o.Width, o.Height)
 	}
 	m.Picture = m.Picture.Computed(metadata.KeepsUnits, o.Channels)
 	o.Image = m.Image(in.Image.Kind, o.colours())
+	var lost []string
 	if o.writes().Meta.Axes {
-		var lost []string
 		m, lost = m.WithAxes(Named(o.Format).Title, in.Meta, p)
-		notices = append(notices, lost...)
 	}
 	if (o.writes().Meta.Axes || o.Format == "ome-tiff") && in.Meta.HasVipsResolution() {
 		o.Corrections = append(o.Corrections, "pixel size of 25.4 dpi")
 	}
-	bands := o.Channels
+	return m, append(notices, lost...)
+}
+
+// carryDescriptions returns m with descriptions that are true of the result.
+func (o *Output) carryDescriptions(in Info, m metadata.Metadata) (metadata.Metadata, []string) {
 	if o.alphaAsMask() {
-		bands--
 		m.Picture = m.Picture.Picked(o.colours(), nil)
 	}
 	m.Picture.NotRGB = o.NotRGB && !o.lossyTiles()
-	m, corrected, lost := m.Described(in.Meta, o.capacity(m))
-	notices = append(notices, lost...)
+	m, corrected, notices := m.Described(in.Meta, o.capacity(m))
 	if corrected {
 		o.Corrections = append(o.Corrections, "descriptions")
-	}
-	colours := o.colours()
-	o.Palette = nil
-	if in.Intensities && (o.Type != in.Type || bands != 1 || !o.isTIFF() && (changed || !o.writes().Palette)) {
-		notices = append(notices, "colour table dropped: the samples are the intensities; only a TIFF of one band and the same type keeps the table")
-	} else if in.Palette != nil && o.writes().HoldsPalette(o.Type, bands) {
-		o.Palette, colours = in.Palette, 3
-	} else if in.Palette != nil {
-		if o.tiled() { // the average of two indexes would be a third one
-			o.Filter = cmp.Or(o.Filter, pyramid.Nearest)
-		}
-		what := "it"
-		if o.AlphaFromMask {
-			what = "it beside a mask"
-		}
-		notices = append(notices, "palette dropped: "+Named(o.Format).Title+" cannot hold "+what+"; the samples are its indexes; option depth=8 gives the colours")
 	}
 	if in.Format == "npy" && o.Format == "npy" { // its only description is made from option axes
 		m.EXIF = nil
 	}
-	o.Meta, lost = o.writes().Meta.Carried(Named(o.Format).Title, colours, m)
-	return slices.Concat(notices, lost, o.finishZarr(), o.markLabels())
+	return m, notices
+}
+
+// carryPalette sets Palette, or returns a notice.
+func (o *Output) carryPalette(in Info, changed bool) (notices []string) {
+	bands := o.Channels
+	if o.alphaAsMask() {
+		bands--
+	}
+	o.Palette = nil
+	switch {
+	case in.Intensities && (o.Type != in.Type || bands != 1 || !o.isTIFF() && (changed || !o.writes().Palette)):
+		return []string{"colour table dropped: the samples are the intensities; only a TIFF of one band and the same type keeps the table"}
+	case in.Palette == nil || o.writes().HoldsPalette(o.Type, bands):
+		o.Palette = in.Palette
+		return nil
+	}
+	if o.tiled() { // the average of two indexes would be a third one
+		o.Filter = cmp.Or(o.Filter, pyramid.Nearest)
+	}
+	what := "it"
+	if o.AlphaFromMask {
+		what = "it beside a mask"
+	}
+	return []string{"palette dropped: " + Named(o.Format).Title + " cannot hold " + what + "; the samples are its indexes; option depth=8 gives the colours"}
 }
 
 // followChannels decides whether bands that were pages become pages of a TIFF again. GDAL would not find those of a map.
@@ -153,9 +190,8 @@ func (o *Output) followChannels(in Info) {
 			o.From = append(o.From, b.From)
 		}
 	}
-	isMap := metadata.Metadata{Geo: in.Meta.Geo}.HasPosition()
 	areColours := o.colours() == 1 || o.colours() == 3 && !o.NotRGB
-	o.Apart = o.From != nil && !areColours && !isMap && HoldsType("ome-tiff", o.Type)
+	o.Apart = o.From != nil && !areColours && !in.IsMap() && HoldsType("ome-tiff", o.Type)
 }
 
 // capacity says which parts of m the file gets.

@@ -76,6 +76,9 @@ type Info struct {
 // HasLabels reports whether the samples number objects or classes.
 func (in Info) HasLabels() bool { return in.Image.Kind == metadata.Labels || in.Classes }
 
+// IsMap reports whether the picture is georeferenced.
+func (in Info) IsMap() bool { return metadata.Metadata{Geo: in.Meta.Geo}.HasPosition() }
+
 // PixelBytes returns the size of a pixel in the rows of ReadRows.
 func (in Info) PixelBytes() int { return in.Channels * in.Type.Bytes() }
 

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"halorun/internal/codec/icc"
-	"halorun/internal/codec/metadata"
 	"halorun/internal/raster"
 	"halorun/kernels"
 )
@@ -56,9 +55,6 @@ func isSRGB(s icc.Space) bool {
 	conversion, err := s.ToSRGB()
 	return conversion == nil && err == nil
 }
-
-// isMap reports whether a picture is georeferenced.
-func isMap(in raster.Info) bool { return metadata.Metadata{Geo: in.Meta.Geo}.HasPosition() }
 
 // watched returns a pipeline that reports to w, unless w is nil.
 func (p *Picture) watched(w *kernels.Watcher, s kernels.Stage, read kernels.Reader) *kernels.Pipeline {

@@ -58,7 +58,7 @@ func (p *Picture) Carry(info raster.Info) (notices []string) {
 	// A mask has only whole pixels, and says nothing of a value.
 	info.Tagged = info.Tagged || codeNamesNodata(p.Stages) || p.RunsCode() && p.Output.Channels > 1 && p.Output.Nodata != info.Nodata
 	notices = p.Output.Carry(info, p.place, !p.moves)
-	if p.mapNotices != nil && isMap(info) {
+	if p.mapNotices != nil && info.IsMap() {
 		notices = append(notices, p.mapNotices...)
 	}
 	return notices

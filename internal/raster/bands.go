@@ -31,54 +31,50 @@ func (o *Options) SetBands(s string) error {
 	var bands []int
 	var names []string
 	for rest, more := s, true; more; {
-		var name string
-		n := 0
-		if quoted, ok := strings.CutPrefix(strings.TrimSpace(rest), "band("); ok {
-			if name, rest, ok = cutQuoted(quoted); !ok {
-				return option.Errorf("bands", ` %.200q: write a name as band("B8"), with \\ and \" within the quotes`, s)
-			}
-			rest, more = strings.CutPrefix(rest, ",")
-		} else if name, rest, more = strings.Cut(rest, ","); looksLikeNumber(name) {
-			if n, _ = strconv.Atoi(strings.TrimSpace(name)); n < 1 || n > maxSamples {
-				return notABand(s, name)
-			}
-			name = ""
-		} else {
-			name = strings.TrimSpace(name)
+		n, name, tail, err := cutBand(s, rest)
+		if err != nil {
+			return err
 		}
 		if !utf8.ValidString(name) {
 			return option.Errorf("bands", " %.200q: names must be valid UTF-8", s)
 		}
 		bands, names = append(bands, n), append(names, name)
+		rest, more = strings.CutPrefix(tail, ",")
 	}
 	if len(bands) > MaxBands {
 		return option.Errorf("bands", ": use at most %d bands, not %d", MaxBands, len(bands))
 	}
-	if o.Bands, o.BandNames = bands, names; !slices.Contains(bands, 0) {
-		o.BandNames = nil
+	o.Bands, o.BandNames = bands, nil
+	if slices.Contains(bands, 0) {
+		o.BandNames = names
 	}
 	return nil
 }
 
-func looksLikeNumber(text string) bool {
-	return strings.Trim(strings.TrimSpace(text), "0123456789+-. ") == ""
+// cutBand reads the number or the name with which s begins. s is the end of list, and rest is empty or
+// begins with a comma.
+func cutBand(list, s string) (n int, name, rest string, err error) {
+	if quoted, ok := strings.CutPrefix(strings.TrimSpace(s), "band("); ok {
+		name, rest, ok := formula.CutQuoted(strings.TrimSpace(quoted))
+		rest, closed := strings.CutPrefix(strings.TrimSpace(rest), ")")
+		rest = strings.TrimSpace(rest)
+		if !ok || !closed || rest != "" && rest[0] != ',' {
+			return 0, "", "", option.Errorf("bands", ` %.200q: write a name as band("B8"), with \\ and \" within the quotes`, list)
+		}
+		return 0, name, rest, nil
+	}
+	part, _, _ := strings.Cut(s, ",")
+	if !looksLikeNumber(part) {
+		return 0, strings.TrimSpace(part), s[len(part):], nil
+	}
+	if n, _ = strconv.Atoi(strings.TrimSpace(part)); n < 1 || n > maxSamples {
+		return 0, "", "", notABand(list, part)
+	}
+	return n, "", s[len(part):], nil
 }
 
-// cutQuoted reads a name in single or double quotes, with the escapes of Go, and the parenthesis that ends its item.
-func cutQuoted(s string) (name, rest string, ok bool) {
-	if s = strings.TrimSpace(s); s == "" || s[0] != '"' && s[0] != '\'' {
-		return "", "", false
-	}
-	for rest = s[1:]; !strings.HasPrefix(rest, s[:1]); {
-		r, _, tail, err := strconv.UnquoteChar(rest, s[0])
-		if err != nil {
-			return "", "", false
-		}
-		name, rest = name+string(r), tail
-	}
-	rest, ok = strings.CutPrefix(strings.TrimSpace(rest[1:]), ")")
-	rest = strings.TrimSpace(rest)
-	return name, rest, ok && name != "" && (rest == "" || rest[0] == ',')
+func looksLikeNumber(text string) bool {
+	return strings.Trim(strings.TrimSpace(text), "0123456789+-. ") == ""
 }
 
 // NamesBands reports whether any of Bands is chosen by its name.
@@ -88,7 +84,8 @@ func (o Options) NamesBands() bool { return o.BandNames != nil && slices.Contain
 func (o Options) BandsText() string {
 	parts := make([]string, len(o.Bands))
 	for i, n := range o.Bands {
-		if parts[i] = strconv.Itoa(n); n > 0 || i >= len(o.BandNames) {
+		if n > 0 || i >= len(o.BandNames) {
+			parts[i] = strconv.Itoa(n)
 			continue
 		}
 		name := o.BandNames[i]

@@ -25,7 +25,7 @@ func (p *parser) quotedName() {
 		p.unexpected(`( after band, as in band("B8")`)
 	}
 	p.next()
-	name, ok := unquote(p.source[p.from:p.to])
+	name, _, ok := CutQuoted(p.source[p.from:p.to])
 	if !ok {
 		p.fail(`expected a name in quotes, as in band("B8"); write \\ and \" within them`)
 	}
@@ -38,25 +38,26 @@ func (p *parser) quotedName() {
 	}
 }
 
-// unquote returns the text of a token in single or double quotes, which has the escapes of Go. ok is false for any
-// other token, and for an empty text.
-func unquote(token string) (text string, ok bool) {
-	if len(token) < len(`"x"`) || token[0] != '"' && token[0] != '\'' {
-		return "", false
+// CutQuoted returns the name in single or double quotes with which s begins, and the rest of s. The
+// name has the escapes of Go, and must not be empty.
+func CutQuoted(s string) (name, rest string, ok bool) {
+	if s == "" || s[0] != '"' && s[0] != '\'' {
+		return "", "", false
 	}
 	var b strings.Builder
-	for rest := token[1 : len(token)-1]; rest != ""; {
-		r, multibyte, tail, err := strconv.UnquoteChar(rest, token[0])
-		if err != nil {
-			return "", false
-		}
-		if rest = tail; multibyte {
+	for rest = s[1:]; !strings.HasPrefix(rest, s[:1]); {
+		r, multibyte, tail, err := strconv.UnquoteChar(rest, s[0])
+		switch {
+		case err != nil:
+			return "", "", false
+		case multibyte:
 			b.WriteRune(r)
-		} else {
+		default:
 			b.WriteByte(byte(r))
 		}
+		rest = tail
 	}
-	return b.String(), true
+	return b.String(), rest[1:], b.Len() > 0
 }
 
 // band emits the band with a name. Its spelling, or its position, replaces the normal form from start on.

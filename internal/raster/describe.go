@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"math"
-	"slices"
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/tiff"
@@ -34,9 +33,8 @@ type Description struct {
 	// BandNodata has the value of each band, or NodataNone. It is nil unless they differ.
 	BandNodata []string `json:"band_nodata,omitempty"`
 
-	meta     metadata.Metadata
-	channels []metadata.Channel // nil unless they are pages
-	named    string             // Options.Axes
+	meta  metadata.Metadata
+	named string // Options.Axes
 }
 
 // Level describes a picture or a reduced copy of it. Without strips or tiles, the size of a chunk is 0.
@@ -80,11 +78,8 @@ func DescribeAs(in storage.File, name, axes string) (*Description, error) {
 			l.Width, l.Height = l.Height, l.Width
 		}
 	}
-	if d.channels == nil {
-		d.channels = d.meta.Channels(d.Bands)
-	}
-	if slices.ContainsFunc(d.channels, func(c metadata.Channel) bool { return c.Name != "" }) {
-		d.Channels = metadata.Names(d.channels)
+	if d.Channels == nil {
+		d.Channels = metadata.Names(d.meta.Channels(d.Bands))
 	}
 	d.meta.Resolution = d.meta.ExactResolution()
 	d.Level, d.PixelSize, d.Georeferencing = d.Levels[0], d.meta.PixelSize(), d.meta.Georeferencing()

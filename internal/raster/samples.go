@@ -111,11 +111,11 @@ func (h *header) measures(s *samples.Step) bool {
 
 // namesOf returns the names of stored bands, which count from 1, or nil if none has one.
 func (h *header) namesOf(bands []int) []string {
-	channels, named := h.Meta.Channels(h.stored.Bands), metadata.Image{}
-	for _, n := range bands {
-		named.Bands = append(named.Bands, metadata.Meaning{Name: channels[n-1].Name})
+	stored, picked := h.Meta.Channels(h.stored.Bands), make([]metadata.Channel, len(bands))
+	for i, n := range bands {
+		picked[i] = stored[n-1]
 	}
-	return named.Names()
+	return metadata.Names(picked)
 }
 
 // wouldCutLabels reports whether labels would become 8 bits by default, although the result can hold their type.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/codec/samples"
 	"halorun/internal/codec/tiff"
@@ -140,7 +141,7 @@ func (d *Description) setPlanes(f file) {
 	}
 	view := f.channelBands(source, nil)
 	if h, err := view.parse(view.Series[0].Plane(0), Options{MaxPixels: math.MaxInt64, Bands: []int{1}}, true); err == nil {
-		d.channels = h.Meta.Channels(h.stored.Bands)
+		d.Channels = metadata.Names(h.Meta.Channels(h.stored.Bands))
 		h.release()
 	}
 }

@@ -26,8 +26,11 @@ func (m Metadata) Channels(bands int) []Channel {
 	return channels
 }
 
-// Names returns the name of each channel.
+// Names returns the name of each channel, or nil if none has one.
 func Names(channels []Channel) []string {
+	if !slices.ContainsFunc(channels, func(c Channel) bool { return c.Name != "" }) {
+		return nil
+	}
 	names := make([]string, len(channels))
 	for i, c := range channels {
 		names[i] = c.Name

@@ -1,9 +1,6 @@
 package metadata
 
-import (
-	"slices"
-	"strings"
-)
+import "strings"
 
 // Image says what the samples of a picture mean and where they lie, in no format's words. Reading fills it for every
 // format, even if the metadata is stripped, and operations update it.
@@ -37,14 +34,11 @@ type Meaning struct {
 
 // Names returns the name of each band, or nil if none has one.
 func (m Image) Names() []string {
-	names := make([]string, len(m.Bands))
+	channels := make([]Channel, len(m.Bands))
 	for i, b := range m.Bands {
-		names[i] = b.Name
+		channels[i].Name = b.Name
 	}
-	if !slices.ContainsFunc(names, func(name string) bool { return name != "" }) {
-		return nil
-	}
-	return names
+	return Names(channels)
 }
 
 // Placed returns the description of an image that lies on m as p says.

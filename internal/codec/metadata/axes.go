@@ -111,7 +111,7 @@ func (m Metadata) planeAxes() (a Axes) {
 		t := g.Transform
 		a.X.Origin, a.Y.Origin = t[0]+t[1]/2, -(t[3] + t[5]/2)
 	}
-	for _, item := range gdalItems().FindAll(m.geoTag(tagGDALMetadata).Data, -1) {
+	for _, item := range m.allGDALItems() {
 		if n := parseTree(item); n != nil && n.get("role") == "description" {
 			if band := n.count("sample", -1); band >= 0 && band < m.Picture.StoredBands {
 				a.Channels = append(a.Channels, make([]Channel, max(0, band+1-len(a.Channels)))...)

@@ -36,7 +36,7 @@ func (m Metadata) ComparePlace(other Metadata, width, height int) (own, others s
 // BandItems returns GDAL's items for the scale, the offset and the unit of the first band, with ? as its number.
 func (m Metadata) BandItems() string {
 	var all strings.Builder
-	for _, item := range gdalItems().FindAll(m.geoTag(tagGDALMetadata).Data, -1) {
+	for _, item := range m.allGDALItems() {
 		n := parseTree(item)
 		if n != nil && n.count("sample", -1) == 0 && slices.Contains([]string{"scale", "offset", "unittype"}, n.get("role")) {
 			all.WriteString(bandItem(n.get("role"), html.UnescapeString(n.content())))
@@ -52,8 +52,8 @@ func bandItem(role, value string) string {
 // WithBands returns the metadata of a picture whose bands are files, from that of the first. Each has a name, and its
 // BandItems.
 func (m Metadata) WithBands(names, items []string) Metadata {
+	m = m.withGDALItems(nil)
 	m.Picture = Stored(len(names))
-	m.Geo = slices.DeleteFunc(slices.Clone(m.Geo), func(t Tag) bool { return t.Number == tagGDALMetadata })
 	if m.Axes != nil {
 		axes := *m.Axes
 		axes.Channels, m.Axes = nil, &axes

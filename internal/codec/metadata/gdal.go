@@ -88,10 +88,29 @@ func (k Picture) gdalItem(n *node, factors map[[2]string]float64, a *account) (i
 	return items
 }
 
+// allGDALItems returns the items of GDAL's XML.
+func (m Metadata) allGDALItems() [][]byte {
+	return gdalItems().FindAll(m.geoTag(tagGDALMetadata).Data, -1)
+}
+
+// withGDALItems replaces GDAL's XML. Without items there is none.
+func (m Metadata) withGDALItems(items [][]byte) Metadata {
+	m.Geo = slices.DeleteFunc(slices.Clone(m.Geo), func(t Tag) bool { return t.Number == tagGDALMetadata })
+	if len(items) == 0 {
+		return m
+	}
+	for i, item := range items {
+		items[i] = bytes.TrimSpace(item)
+	}
+	m.Geo = append(m.Geo, ofText(tagGDALMetadata, "<GDALMetadata>\n  "+string(bytes.Join(items, []byte("\n  ")))+"\n</GDALMetadata>"))
+	slices.SortFunc(m.Geo, func(a, b Tag) int { return int(a.Number) - int(b.Number) })
+	return m
+}
+
 // gdalMeasures returns the scale, offset and unit of the stored bands that have any.
 func (m Metadata) gdalMeasures() map[int]Meaning {
 	all := make(map[int]Meaning)
-	for _, item := range gdalItems().FindAll(m.geoTag(tagGDALMetadata).Data, -1) {
+	for _, item := range m.allGDALItems() {
 		n := parseTree(item)
 		if n == nil || n.count("sample", -1) < 0 {
 			continue

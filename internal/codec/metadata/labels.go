@@ -21,8 +21,8 @@ var labelText = Text{layerType, thematic}
 
 // MarksLabels reports whether the metadata says that the samples are labels.
 func (m Metadata) MarksLabels() bool {
-	items := m.geoTag(tagGDALMetadata).Data
-	return slices.Contains(m.Texts, labelText) || bytes.Contains(items, []byte(layerType)) && slices.ContainsFunc(gdalItems().FindAll(items, -1), isLabelMark)
+	mayMark := bytes.Contains(m.geoTag(tagGDALMetadata).Data, []byte(layerType)) // spares the slower search
+	return slices.Contains(m.Texts, labelText) || mayMark && slices.ContainsFunc(m.allGDALItems(), isLabelMark)
 }
 
 // WithoutLabelMark returns metadata for which MarksLabels is false.
@@ -31,7 +31,7 @@ func (m Metadata) WithoutLabelMark() Metadata {
 		return m
 	}
 	m.Texts = slices.DeleteFunc(slices.Clone(m.Texts), func(t Text) bool { return t == labelText })
-	return m.withGDALItems(slices.DeleteFunc(gdalItems().FindAll(m.geoTag(tagGDALMetadata).Data, -1), isLabelMark))
+	return m.withGDALItems(slices.DeleteFunc(m.allGDALItems(), isLabelMark))
 }
 
 // WithLabelMark returns metadata for which MarksLabels is true, and reports whether a format can hold that.
@@ -39,24 +39,10 @@ func (m Metadata) WithLabelMark(can Capacity) (_ Metadata, ok bool) {
 	switch {
 	case can.Geo > 0:
 		mark := `<Item name="` + layerType + `" sample="0">` + thematic + "</Item>"
-		return m.withGDALItems(append(gdalItems().FindAll(m.geoTag(tagGDALMetadata).Data, -1), []byte(mark))), true
+		return m.withGDALItems(append(m.allGDALItems(), []byte(mark))), true
 	case can.Texts == AllTexts:
 		m.Texts = append(slices.Clip(m.Texts), labelText)
 		return m, true
 	}
 	return m, can.Axes
-}
-
-// withGDALItems replaces GDAL's XML. Without items there is none.
-func (m Metadata) withGDALItems(items [][]byte) Metadata {
-	m.Geo = slices.DeleteFunc(slices.Clone(m.Geo), func(t Tag) bool { return t.Number == tagGDALMetadata })
-	if len(items) == 0 {
-		return m
-	}
-	for i, item := range items {
-		items[i] = bytes.TrimSpace(item)
-	}
-	m.Geo = append(m.Geo, ofText(tagGDALMetadata, "<GDALMetadata>\n  "+string(bytes.Join(items, []byte("\n  ")))+"\n</GDALMetadata>"))
-	slices.SortFunc(m.Geo, func(a, b Tag) int { return int(a.Number) - int(b.Number) })
-	return m
 }

@@ -25,7 +25,7 @@ func (can Capacity) holdsGeo(m Metadata) bool {
 // WithGDALBands returns the tags with other bands, and without other items of GDAL.
 func WithGDALBands(tags []Tag, bands []GDALBand) []Tag {
 	items, _ := GDAL{Bands: bands}.Tags()
-	tags = append(slices.DeleteFunc(slices.Clone(tags), func(t Tag) bool { return t.Number == tagGDALMetadata }), items...)
+	tags = append(Metadata{Geo: tags}.withGDALItems(nil).Geo, items...)
 	return slices.SortedFunc(slices.Values(tags), func(a, b Tag) int { return cmp.Compare(a.Number, b.Number) })
 }
 

@@ -2,10 +2,10 @@ package tiff
 
 import (
 	"io"
-	"slices"
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
+	"halorun/internal/rowbuf"
 )
 
 // Strips whose bands are apart have a directory for each band. The pieces of a chunk are one strip of each.
@@ -13,7 +13,7 @@ import (
 // encodeBands is Encode for such strips.
 func (s *Strips) encodeBands(dst []byte, sizes []uint32, rows [][]byte) (_ []byte, err error) {
 	size, rowBytes := s.encoder.out.pixelBytes(), s.encoder.rowBytes
-	own := slices.Collect(slices.Chunk(make([]byte, len(rows)*rowBytes), rowBytes))
+	own := rowbuf.New(len(rows), rowBytes)
 	for band := range sizes {
 		for y, row := range rows {
 			samples.Pick(own[y], row[band*size:], size, len(sizes)*size)

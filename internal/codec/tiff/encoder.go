@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"slices"
 	"sync"
 
 	"github.com/klauspost/compress/zlib"
@@ -13,6 +12,7 @@ import (
 
 	"halorun/internal/codec/samples"
 	"halorun/internal/codec/zstdblock"
+	"halorun/internal/rowbuf"
 )
 
 // segmentBytes is about how many bytes of samples a strip of a compressed TIFF has.
@@ -131,7 +131,7 @@ func (e *Encoder) Encode(dst []byte, y int, rows [][]byte) ([]byte, error) {
 	}
 	stored := rows
 	if e.out.AlphaAsMask {
-		stored = slices.Collect(slices.Chunk(make([]byte, len(rows)*e.rowBytes), e.rowBytes))
+		stored = rowbuf.New(len(rows), e.rowBytes)
 		for i, row := range rows {
 			samples.Pick(stored[i], row, e.out.pixelBytes(), e.given.pixelBytes())
 		}

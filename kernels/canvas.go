@@ -29,7 +29,7 @@ func (c Canvas) Key() string {
 	return fmt.Sprintf("%v %q", []any{c.Colours, c.KeepsGrey, c.Background, c.In.Key(), c.Out.Key(), c.Pixel, c.Measurements, c.Labels, c.KeepsAll, c.Holes}, c.Names)
 }
 
-// Adaptation says what Chain.On has done.
+// Adaptation says what Chain.Adapt has done.
 type Adaptation struct {
 	Coloured    string // the operation for which a grey picture becomes RGB, or ""
 	Greyed      string // an operation whose colours become grey, or ""
@@ -62,7 +62,8 @@ func (c Chain) Adapt(canvas Canvas) (a Adapted, err error) {
 		a.Result.Pixel.Nodata = ""
 	}
 	for _, call := range c {
-		if call, err = a.forColours(call); err == nil && call.Def.Name == "calc" {
+		call, err = a.forColours(call)
+		if err == nil && call.Def.Name == "calc" {
 			call, err = a.forFormula(call)
 		}
 		if err != nil {

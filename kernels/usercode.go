@@ -179,8 +179,8 @@ func userCode(op string, a Args) UserCode {
 	}
 	u.Block, _ = strconv.Atoi(a.Text("block"))
 	u.Timeout, _ = time.ParseDuration(a.Text("timeout"))
-	u.Missing, u.Nodata = a.Text("missing"), dtype.Nodata(a.Text("nodata"))
-	if u.Bool = a.Text("type") == "bool"; !u.Bool {
+	u.Missing, u.Nodata, u.Bool = a.Text("missing"), dtype.Nodata(a.Text("nodata")), a.Text("type") == "bool"
+	if !u.Bool {
 		u.Type, _ = dtype.Parse(a.Text("type"))
 	}
 	return u

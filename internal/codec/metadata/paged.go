@@ -21,7 +21,8 @@ func MayHaveChannels(description []byte) bool {
 			if at < 0 {
 				break
 			}
-			if rest = rest[at:]; severalChannels().Match(rest[:min(len(rest), 64)]) {
+			rest = rest[at:]
+			if severalChannels().Match(rest[:min(len(rest), 64)]) {
 				return true
 			}
 		}

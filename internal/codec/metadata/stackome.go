@@ -125,7 +125,8 @@ func (m *omeSeries) newPixels(i int, s *Stack) string {
 	tag := &node{source: p.source, outer: extent{p.outer.from, p.inner.from}}
 	start, order := append(bytes.TrimRight(tag.with(edits), "/>"), '>'), cmp.Or(m.pixels.get("DimensionOrder"), omeAxes)
 	if s.OME {
-		if order = cmp.Or(m.known.Order, order); !s.Banded || len(order) != len("XY"+omeAxes) { // readers then give the axes of the source
+		order = cmp.Or(m.known.Order, order) // so that readers give the axes of the source
+		if !s.Banded || len(order) != len("XY"+omeAxes) {
 			order = m.order()
 		}
 		n := parseTree(append(start, "</Pixels>"...))

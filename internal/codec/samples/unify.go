@@ -15,7 +15,8 @@ func (p *plan) ownNodata() {
 		return
 	}
 	own := p.pickedNodata()
-	if p.missing.differs = len(slices.Compact(slices.Clone(own))) > 1; !p.missing.differs {
+	p.missing.differs = len(slices.Compact(slices.Clone(own))) > 1
+	if !p.missing.differs {
 		p.Tag = own[0]
 	}
 }

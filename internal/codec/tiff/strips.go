@@ -30,7 +30,8 @@ func NewStrips(o Output) (*Strips, error) {
 	if o.Apart {
 		pieces, o.Channels, o.Alpha = o.Channels, 1, false
 	}
-	if s.encoder = newStripEncoder(o); s.plain() && !o.Apart {
+	s.encoder = newStripEncoder(o)
+	if s.plain() && !o.Apart {
 		s.perStrip, chunk.Height = o.plainStripRows(), min(max(1, plainChunkBytes/s.encoder.rowBytes), o.Height)
 	}
 	s.layout = grid.Layout{Levels: []grid.Size{{Width: o.Width, Height: o.Height}}, Chunk: chunk, Pieces: pieces}
@@ -76,7 +77,8 @@ func (s *Strips) directories(m metadata.Metadata, big bool) [][]*node {
 		o.Meta.ICC = nil // it is for RGB
 	}
 	all := [][]*node{{o.directory(big)}}
-	for o.Meta = ofFurtherBand(m); len(all) < s.layout.Pieces; {
+	o.Meta = ofFurtherBand(m)
+	for range s.layout.Pieces - 1 {
 		all = append(all, []*node{o.directory(big)})
 	}
 	if o.HasMask() {

@@ -160,7 +160,8 @@ func (g *Grid) computeBlock(b worker.Block) ([]byte, error) {
 	if op.Code.Type == given.Type && op.Code.Bands == given.Bands {
 		unify(result, given)
 	}
-	if found := markBlock(op, b, result, returned.Mask); found != 0 {
+	found := markBlock(op, b, result, returned.Mask)
+	if found != 0 {
 		for _, text := range found.notices(op) {
 			g.note(text)
 		}

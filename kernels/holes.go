@@ -80,7 +80,11 @@ func (u UserCode) checkNodata() error {
 func (g *Grid) choosePixel(h Holes) {
 	code, in := g.Code, g.InPixel
 	g.HidesMask = in.Alpha && h.AlphaIsMask
-	sameBands := code.Bands == g.GivenBands()
+	given := g.In.Channels / in.Type.Bytes()
+	if g.HidesMask {
+		given--
+	}
+	sameBands := code.Bands == given
 	alike := sameBands && code.Type == in.Type
 	value, holes := in.Nodata.In(in.Type)
 	inherits := alike && in.Nodata != "" && !(code.Bool && (value == 0 || value == 1))
@@ -107,11 +111,3 @@ func (g *Grid) choosePixel(h Holes) {
 
 // isPlain reports whether files and operations usually have alpha of a type.
 func isPlain(t dtype.Type) bool { return t == dtype.Uint8 || t == dtype.Uint16 }
-
-// GivenBands returns the number of bands that the code gets.
-func (g *Grid) GivenBands() int {
-	if g.HidesMask {
-		return g.InPixel.Bands(g.In)
-	}
-	return g.In.Channels / g.InPixel.Type.Bytes()
-}

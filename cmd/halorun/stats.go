@@ -88,7 +88,7 @@ func (s *surveyor) measure(stores *cloud.Access, name string, f *os.File, d *ras
 	switch {
 	case len(o.Read.Bands) > 0:
 	case d.Palette: // its indexes
-		o.Read.Bands, o.KeepAll = []int{1}, "false" // of each channel
+		o.Read.Bands, o.KeepAll = []int{1}, "false" // band 1 of each channel, not channel 1
 	case d.Alpha:
 		o.Read.Alpha = raster.AlphaKeep
 	case d.Bands == 4 && d.Format == "tiff": // CMYK would become RGB

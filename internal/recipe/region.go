@@ -159,14 +159,15 @@ func (s *Stack) Compute(ctx context.Context, l *Lane, f *Feed, r regions.Region,
 		return s.copyPageFile(ctx, l, f, r, tiles, finished)
 	}
 	p := s.Plane(r.Plane).InOrder()
-	if l.Table != nil || p.RunsCode() { // they get the plane's own scale and place
+	if l.Table != nil || p.RunsCode() { // the table and the code get the plane's own scale and place
 		described, err := f.Planes.Described(r.Plane)
 		if err != nil {
 			return err
 		}
 		own := *p
 		own.Input.Meta, own.Input.Image = described.Info().Meta, described.Info().Image
-		p, l.Caller.Page, l.Caller.Plane = &own, s.Input.Page(r.Plane), &own.Input.Image
+		p = &own
+		l.Caller.Page, l.Caller.Plane = s.Input.Page(r.Plane), &own.Input.Image
 		described.Close()
 	}
 	if f.Tall != nil {

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"halorun/internal/codec/metadata"
-	"halorun/internal/raster"
 	"halorun/kernels"
 )
 
@@ -35,26 +34,9 @@ func (p *Picture) describeCode(chain kernels.Chain) {
 		call++
 		corrected = corrected || g.InPixel.Nodata != "" || g.HidesMask
 	}
-	// The trial calls come too late to narrow this down. Checkpoints notice a result that gains a nodata value.
+	// This includes results that have not changed, because corrections are chosen before the trial calls.
+	// Checkpoints notice a result that gains a nodata value.
 	if corrected {
 		p.correct("missing samples of functions")
 	}
-}
-
-// codeNamesNodata reports whether a call of python or exec has the result's nodata value as a parameter.
-func codeNamesNodata(stages []kernels.Stage) bool {
-	return slices.ContainsFunc(stages, func(s kernels.Stage) bool {
-		g := s.Grid()
-		return g != nil && g.Code.NamesNodata() && g.OutPixel.Nodata == stages[len(stages)-1].OutPixel.Nodata
-	})
-}
-
-// holes returns what python and exec need to know about missing pixels.
-func (r Recipe) holes(in raster.Info) kernels.Holes {
-	if !kernels.RunsCode(r.Ops) {
-		return kernels.Holes{}
-	}
-	// In arrays, alpha would be one more band.
-	apart := r.Format == "cog" || r.Format == "tiff" || !raster.Named(r.Format).Writes.AnyBands
-	return kernels.Holes{Keep: r.KeepsAll(), Masked: in.Masked, AlphaIsMask: in.AlphaFromMask, AddsAlpha: apart && raster.HoldsAlpha(r.alphaHolder())}
 }

@@ -73,6 +73,24 @@ func (c Caller) NewGrid(life context.Context, p *Picture, stage int, w *kernels.
 	return blocks
 }
 
+// codeNamesNodata reports whether a call of python or exec has the result's nodata value as a parameter.
+func codeNamesNodata(stages []kernels.Stage) bool {
+	return slices.ContainsFunc(stages, func(s kernels.Stage) bool {
+		g := s.Grid()
+		return g != nil && g.Code.NamesNodata() && g.OutPixel.Nodata == stages[len(stages)-1].OutPixel.Nodata
+	})
+}
+
+// holes returns what python and exec need to know about missing pixels.
+func (r Recipe) holes(in raster.Info) kernels.Holes {
+	if !kernels.RunsCode(r.Ops) {
+		return kernels.Holes{}
+	}
+	// In arrays, alpha would be one more band.
+	apart := r.Format == "cog" || r.Format == "tiff" || !raster.Named(r.Format).Writes.AnyBands
+	return kernels.Holes{Keep: r.KeepsAll(), Masked: in.Masked, AlphaIsMask: in.AlphaFromMask, AddsAlpha: apart && raster.HoldsAlpha(r.alphaHolder())}
+}
+
 // NewPipeline is kernels.NewPipeline for a stage that may have blocks. It calls advanced after each of them.
 func (p *Picture) NewPipeline(ctx context.Context, w *kernels.Watcher, s kernels.Stage, read kernels.Reader, blocks *grid.Grid, advanced func()) *kernels.Pipeline {
 	if blocks == nil {

@@ -107,18 +107,18 @@ type Options struct {
 
 	Keeps     bool // Keep is the default, even for pictures that can become grey or RGB of 8 bits
 	Heeds     bool // so is File for Nodata; without such a value, the mask is treated as alpha
-	Respects  bool // File is the default, too, and nothing else changes
-	Floats    bool // the caller converts samples to float32 anyway, so the Step may do that to have NaN for missing ones
 	KeepsMask bool // that alpha is delivered even without KeepAlpha
+	Respects  bool // File is the default for Nodata, but the mask is not treated as alpha
+	Floats    bool // the caller converts samples to float32 anyway, so the Step may do that to have NaN for missing ones
+	UnderMask bool // the caller needs the samples that the mask hides
 	Picks     bool // the caller only moves or repeats pixels
-	UnderMask bool // it needs the samples that the mask hides
 	Copies    bool // nor does it look at their samples, so the file's value for missing ones stays as it is
 	GreyOrRGB bool // pictures that cannot are refused; Depth, Nodata and Keeps are ignored
 	Unchanged bool // samples are neither stretched nor inverted, so they have the values that a Scale gets
 	Indexes   bool // the caller can use indexes and a Palette instead of colours, if the depth is kept
 	Clear     bool // that Palette may have alpha
 	OnlyBytes bool // the result holds only 8 bits; for notices
-	AnyBands  bool // it holds any number of bands; likewise
+	AnyBands  bool // the result holds any number of bands; for notices
 
 	KeepAlpha   bool                  // alpha is delivered as the last band
 	Background  *colour.RGB           // otherwise the picture is put in front of this colour; nil: alpha is dropped

@@ -234,12 +234,11 @@ func (p *plan) applyMask() {
 		return
 	}
 	m, c := p.missing, &p.colours
-	sample, other := sampleOf(p.Type, m.value), []byte(nil)
-	if m.stored {
-		p.notice(MaskApplied+"%s", m.text())
-	} else {
-		sample, other = p.spare(p.Type, MaskApplied, true)
+	sample, other, text := p.spare(p.Type)
+	if m.stored { // no valid sample has the value
+		other, text = nil, string(m.text())
 	}
+	p.notice(MaskApplied+"%s", text)
 	pixel := bytes.Repeat(sample, c.bands)
 	c.add(c.kind, c.bands, func(dst, src []byte, w *work) {
 		copy(dst, src)
@@ -252,18 +251,15 @@ func (p *plan) applyMask() {
 	})
 }
 
-// spare returns the sample for a value of missing samples that is not the file's, and the one that valid samples of
-// that value become, which is nil for floating point. If tells is set, a notice that begins so names both.
-func (p *plan) spare(t dtype.Type, begin string, tells bool) (sample, other []byte) {
-	text := begin + string(p.missing.text())
+// spare is for a value of missing samples that is not the file's. It returns the sample of that value,
+// the sample that replaces valid ones of it (nil for floating point), and the end of a notice about both.
+func (p *plan) spare(t dtype.Type) (sample, other []byte, text string) {
+	text = string(p.missing.text())
 	if !t.IsFloat() {
 		other = sampleOf(t, t.Neighbour(p.missing.value))
 		text += ", and valid samples of that value " + string(dtype.NodataOf(t.At(other, 0)))
 	}
-	if tells {
-		p.notice("%s", text)
-	}
-	return sampleOf(t, p.missing.value), other
+	return sampleOf(t, p.missing.value), other, text
 }
 
 // moveOff replaces one sample by another in a row, unless the other is nil.

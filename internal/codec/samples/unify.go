@@ -94,7 +94,10 @@ func (p *plan) unify() {
 	for i, n := range own {
 		holes[i] = holeOf(from, n)
 	}
-	sample, other := p.spare(to, "the bands have different nodata values: missing samples became ", m.differs && p.o.Scale == nil && !p.o.Unchanged)
+	sample, other, text := p.spare(to)
+	if m.differs && p.o.Scale == nil && !p.o.Unchanged {
+		p.notice("the bands have different nodata values: missing samples became %s", text)
+	}
 	size := to.Bytes()
 	c.add(to, c.bands, func(dst, src []byte, w *work) {
 		values := w.load(src, from)

@@ -12,7 +12,7 @@ type Strips struct {
 	encoder  *Encoder
 	perStrip int // rows
 	layout   grid.Layout
-	alpha    bool // is the last band
+	alpha    bool // the last band is alpha, even if the bands are apart
 	// Reordered says that the file passes through Reorder.
 	Reordered bool
 }

@@ -41,7 +41,7 @@ type Info struct {
 	Palette       metadata.Palette `json:",omitempty"` // the colours for which the samples stand; may be nil
 	Intensities   bool             `json:",omitempty"` // Palette is only for the screen, so operations compute with the indexes
 	Uninverted    bool             `json:",omitempty"` // for Options.Classes, 0 is delivered for white
-	NotRGB        bool             `json:",omitempty"` // three or more bands that are not colours; only set with Options.Heeds
+	NotRGB        bool             `json:",omitempty"` // three or more bands that are not colours; only set with Options.Heeds or Banded
 	Alpha         bool             // the last sample of each pixel is alpha; colours are not multiplied by it
 	Depth         int              // bits per sample in the file
 	Format        string           // the name of a Format
@@ -75,6 +75,9 @@ type Info struct {
 
 // HasLabels reports whether the samples number objects or classes.
 func (in Info) HasLabels() bool { return in.Image.Kind == metadata.Labels || in.Classes }
+
+// IsMap reports whether the picture is georeferenced.
+func (in Info) IsMap() bool { return metadata.Metadata{Geo: in.Meta.Geo}.HasPosition() }
 
 // PixelBytes returns the size of a pixel in the rows of ReadRows.
 func (in Info) PixelBytes() int { return in.Channels * in.Type.Bytes() }

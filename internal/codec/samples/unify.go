@@ -15,7 +15,8 @@ func (p *plan) ownNodata() {
 		return
 	}
 	own := p.pickedNodata()
-	if p.missing.differs = len(slices.Compact(slices.Clone(own))) > 1; !p.missing.differs {
+	p.missing.differs = len(slices.Compact(slices.Clone(own))) > 1
+	if !p.missing.differs {
 		p.Tag = own[0]
 	}
 }
@@ -93,7 +94,10 @@ func (p *plan) unify() {
 	for i, n := range own {
 		holes[i] = holeOf(from, n)
 	}
-	sample, other := p.spare(to, "the bands have different nodata values: missing samples became ", m.differs && p.o.Scale == nil && !p.o.Unchanged)
+	sample, other, text := p.spare(to)
+	if m.differs && p.o.Scale == nil && !p.o.Unchanged {
+		p.notice("the bands have different nodata values: missing samples became %s", text)
+	}
 	size := to.Bytes()
 	c.add(to, c.bands, func(dst, src []byte, w *work) {
 		values := w.load(src, from)

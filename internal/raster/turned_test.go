@@ -83,8 +83,7 @@ func (s *pixelStream) Close() error {
 func TestTurned(outer *testing.T) {
 	outer.Parallel()
 	files := scratchtest.New(outer)
-	rapid.Check(outer, func(t *rapid.T) {
-		side := rapid.OneOf(rapid.IntRange(1, 9), rapid.IntRange(1, 90), rapid.IntRange(90, 250))
+	law := func(t *rapid.T, side *rapid.Generator[int], halves int64) { // the memory is up to so many halves of the picture
 		p := newPixels(side.Draw(t, "width"), side.Draw(t, "height"), rapid.IntRange(1, 4).Draw(t, "channels"))
 		for i := range p.data {
 			p.data[i] = byte(i*i>>3 ^ i)
@@ -102,7 +101,7 @@ func TestTurned(outer *testing.T) {
 		}
 		r := &Reader{info: h.Info}
 		r.access, _ = h.orient(&Reader{info: h.Info, access: h.access})
-		r.budget = budget{rapid.Int64Range(0, int64(len(p.data))*2).Draw(t, "memory"), files.Make}
+		r.budget = budget{rapid.Int64Range(0, int64(len(p.data))*halves/2).Draw(t, "memory"), files.Make}
 		if r.Direct() != (direct && h.orientation < 5) {
 			t.Errorf("orientation %d of rows in any order %t: direct %t", h.orientation, direct, r.Direct())
 		}
@@ -128,7 +127,10 @@ func TestTurned(outer *testing.T) {
 		if open > 0 || files.Open() > 0 {
 			t.Errorf("%d streams and %d scratch files are left", open, files.Open())
 		}
-	})
+	}
+	large := rapid.IntRange(200, 250)
+	rapid.Check(outer, func(t *rapid.T) { law(t, rapid.OneOf(rapid.IntRange(1, 9), rapid.IntRange(1, 200), large), 4) })
+	rapid.Check(outer, func(t *rapid.T) { law(t, large, 0) })
 	if len(files.Made()) == 0 {
 		outer.Error("no scratch file was used")
 	}

@@ -68,17 +68,22 @@ func (c manyCode) run(in, out, format string, size int, many *job.Many) (string,
 // ones stop no other.
 func TestFolderWithCode(t *testing.T) {
 	c := newManyCode(t)
-	for name, side := range map[string]int{"a": 40, "b": 41, "c": 42, "large": 100, "odd": 10, "odd2": 99, "bad1": 30, "bad2": 101} {
-		b, _ := os.ReadFile(picture(t, side, side+1))
-		c.write("in/"+name+".ppm", b)
+	add := func(sides map[string]int) {
+		for name, side := range sides {
+			b, _ := os.ReadFile(picture(t, side, side+1))
+			c.write("in/"+name+".ppm", b)
+		}
 	}
+	// Calls are counted without the odd pictures: if the first trial is theirs, others are tried again.
+	add(map[string]int{"a": 40, "b": 41, "c": 42, "large": 100})
+	const blocks, trials = 3 + 4, 2
+	if _, err := c.run("in", "alike", "npy", 2, new(job.Many)); err != nil || strings.Count(c.read("calls"), "\n") > blocks+trials {
+		t.Fatalf("%v, with the calls\n%s", err, c.read("calls"))
+	}
+	add(map[string]int{"odd": 10, "odd2": 99, "bad1": 30, "bad2": 101})
 	log, err := c.run("in", "out", "npy", 2, &job.Many{Allowed: job.Allowance{Number: 2}})
 	if err != nil || strings.Count(log, "Traceback") != 1 || strings.Count(c.read("out/failed.tsv"), "\n") != 2 {
 		t.Fatalf("%v\n%s%s", err, log, c.read("out/failed.tsv"))
-	}
-	const blocks, trials = 3 + 4, 2
-	if calls := c.read("calls"); strings.Count(calls, "\n")-strings.Count(calls, "odd")-strings.Count(calls, "bad") > blocks+trials {
-		t.Errorf("too many calls:\n%s", calls)
 	}
 	for _, name := range []string{"large", "odd"} {
 		if _, err := c.run("in/"+name+".ppm", "alone.npy", "", 1, nil); err != nil || c.read("alone.npy") != c.read("out/"+name+".npy") {

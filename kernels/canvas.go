@@ -22,11 +22,12 @@ type Canvas struct {
 	Names        []string // of the bands, for calc; may be nil
 	KeepsAll     bool     // any NaN that calc makes is missing, and labels keep their type in medians and morphology
 	Holes        Holes    // for python and exec
+	With         Partners // in the rows of the picture
 }
 
 // Key is equal for equal canvases.
 func (c Canvas) Key() string {
-	return fmt.Sprintf("%v %q", []any{c.Colours, c.KeepsGrey, c.Background, c.In.Key(), c.Out.Key(), c.Pixel, c.Measurements, c.Labels, c.KeepsAll, c.Holes}, c.Names)
+	return fmt.Sprintf("%v %q", []any{c.Colours, c.KeepsGrey, c.Background, c.In.Key(), c.Out.Key(), c.Pixel, c.Measurements, c.Labels, c.KeepsAll, c.Holes, c.With}, c.Names)
 }
 
 // Adaptation says what Chain.Adapt has done.

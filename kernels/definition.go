@@ -107,13 +107,14 @@ type Args map[string]value
 
 // value is the value of a parameter: a number or a text.
 type value struct {
-	number  float64
-	text    string
-	picture *image.NRGBA // replaces the picture in text; it must not be modified
-	omitted bool         // the parameter has its default
-	percent bool         // number is a level, in percent of the type's white
-	pixel   Pixel        // see pixelKey
-	holes   Holes        // see holesKey
+	number   float64
+	text     string
+	picture  *image.NRGBA // replaces the picture in text; it must not be modified
+	omitted  bool         // the parameter has its default
+	percent  bool         // number is a level, in percent of the type's white
+	pixel    Pixel        // see pixelKey
+	holes    Holes        // see holesKey
+	partners Partners     // see partnersKey
 }
 
 // Float returns the value of a KindFloat parameter.

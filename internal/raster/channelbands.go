@@ -12,6 +12,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
 	"halorun/internal/codec/tiff"
+	"halorun/internal/rowbuf"
 	"halorun/internal/storage"
 	"halorun/kernels/dtype"
 )
@@ -263,7 +264,7 @@ func readBands(g *planeGroup, s *samples.Step, bands, x, y int, dst [][]byte) er
 				}
 				page++
 			}
-			samples.Pick(w.gathered[i*bandBytes:][:bandBytes], pixels[used[i]%each*sample:], sample, each*sample)
+			rowbuf.Pick(w.gathered[i*bandBytes:][:bandBytes], pixels[used[i]%each*sample:], sample, each*sample)
 		}
 		for row := range piece.Dy() {
 			for i, band := range used {

@@ -58,6 +58,13 @@ type Options struct {
 	// Page then counts these planes.
 	LeastBands int `json:"-"`
 
+	// With has the partners: other inputs, which are read on the grid of this one; see Info.With.
+	With []With `json:"with,omitempty"`
+	// WithFilter resamples them, and the files of a stack; "" is FilterNearest.
+	WithFilter string `json:"with_filter,omitempty"`
+	// Unscale applies the scale and the offset of each band, also those of partners.
+	Unscale bool `json:"unscale,omitempty"`
+
 	// Planes is MainPlanes or AllPlanes for a stack, which Page and LastPage may limit. "" reads one plane.
 	Planes   string `json:"planes,omitempty"`
 	LastPage int    `json:"last_page,omitempty"`
@@ -136,6 +143,15 @@ type Options struct {
 	parsed       any                           // header.parsed of another page of the file; may be nil
 	flattensLast func(dtype.Type) bool         // whether the caller puts Background behind the result
 	format       string                        // of the output, if it is known; for notices about alpha
+}
+
+// With names a partner.
+type With struct {
+	Name string `json:"name"`
+	// File is the absolute path or the address of its root file, which is opened through the storage.Linker of INPUT.
+	File string `json:"file"`
+	// Shown is the file's name for messages.
+	Shown string `json:"shown"`
 }
 
 // Values of options. A third one of option strip is "true".

@@ -22,6 +22,7 @@ import (
 	"halorun/internal/raster/codec"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
+	"halorun/kernels"
 	"halorun/kernels/dtype"
 )
 
@@ -63,6 +64,9 @@ type Info struct {
 	Measured *Scale `json:",omitempty"`
 	Chunks   Chunks `json:",omitempty"` // of a Zarr; for Options.Chunks
 
+	// With describes the partners, whose samples follow those of each pixel.
+	With kernels.Partners `json:",omitempty"`
+
 	// Stack is nil unless the picture is the first plane of a stack.
 	Stack *StackInfo `json:",omitempty"`
 	// Joined is nil unless the picture has the rows of all planes of a stack.
@@ -80,7 +84,7 @@ func (in Info) HasLabels() bool { return in.Image.Kind == metadata.Labels || in.
 func (in Info) IsMap() bool { return metadata.Metadata{Geo: in.Meta.Geo}.HasPosition() }
 
 // PixelBytes returns the size of a pixel in the rows of ReadRows.
-func (in Info) PixelBytes() int { return in.Channels * in.Type.Bytes() }
+func (in Info) PixelBytes() int { return in.Channels*in.Type.Bytes() + in.With.Bytes() }
 
 // colours returns the number of bands without alpha.
 func (in Info) colours() int { return Output{Channels: in.Channels, Alpha: in.Alpha}.colours() }

@@ -16,6 +16,7 @@ func (r Recipe) canvas(in raster.Info) kernels.Canvas {
 	c := kernels.Canvas{Colours: in.Channels, In: in.Space, KeepsGrey: f.Writes.Channels == 1 || f.Data && f.Writes.Channels == 0}
 	c.Pixel, c.KeepsAll = kernels.Pixel{Type: in.Type, Alpha: in.Alpha, Nodata: in.Nodata}, r.KeepsAll()
 	c.Measurements, c.Labels, c.Names = in.Image.Kind == metadata.Measurements, in.Image.Kind == metadata.Labels, in.Image.Names()
+	c.With = in.With
 	if in.Narrowed {
 		c.Names = in.AllNames
 	}

@@ -85,7 +85,7 @@ func (r Recipe) KeepsAll() bool {
 	if r.KeepAll != "" {
 		return r.KeepAll == "true"
 	}
-	return r.namesPlanes() || r.namesBands() || kernels.NamesMissing(r.Ops)
+	return r.namesPlanes() || r.namesBands() || r.Read.With != nil || r.Read.Unscale || kernels.NamesMissing(r.Ops)
 }
 
 // namesPlanes reports whether the user has said where planes lie, or has chosen their series.

@@ -4,7 +4,6 @@ import (
 	"io"
 
 	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
 	"halorun/internal/rowbuf"
 )
 
@@ -16,7 +15,7 @@ func (s *Strips) encodeBands(dst []byte, sizes []uint32, rows [][]byte) (_ []byt
 	own := rowbuf.New(len(rows), rowBytes)
 	for band := range sizes {
 		for y, row := range rows {
-			samples.Pick(own[y], row[band*size:], size, len(sizes)*size)
+			rowbuf.Pick(own[y], row[band*size:], size, len(sizes)*size)
 		}
 		start := len(dst)
 		if dst, err = s.encoder.encodeStrip(dst, own); err != nil {

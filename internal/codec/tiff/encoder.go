@@ -10,7 +10,6 @@ import (
 	"github.com/klauspost/compress/zlib"
 	"github.com/klauspost/compress/zstd"
 
-	"halorun/internal/codec/samples"
 	"halorun/internal/codec/zstdblock"
 	"halorun/internal/rowbuf"
 )
@@ -133,7 +132,7 @@ func (e *Encoder) Encode(dst []byte, y int, rows [][]byte) ([]byte, error) {
 	if e.out.AlphaAsMask {
 		stored = rowbuf.New(len(rows), e.rowBytes)
 		for i, row := range rows {
-			samples.Pick(stored[i], row, e.out.pixelBytes(), e.given.pixelBytes())
+			rowbuf.Pick(stored[i], row, e.out.pixelBytes(), e.given.pixelBytes())
 		}
 	}
 	dst, err := e.encodeStrip(dst, stored)

@@ -10,8 +10,8 @@ import (
 	"halorun/internal/codec/jpeg"
 	"halorun/internal/codec/metadata"
 	grid "halorun/internal/codec/pyramid"
-	"halorun/internal/codec/samples"
 	"halorun/internal/option"
+	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
 )
 
@@ -179,7 +179,7 @@ func (t *Tiles) padded(b *tileBuffer, rows [][]byte, plane int) [][]byte {
 	tile := b.shaped(t.Side, t.Side*pixel)
 	for y, row := range rows {
 		to := tile[y]
-		samples.Pick(to[:width*pixel], row[plane*pixel:], pixel, t.pixelBytes())
+		rowbuf.Pick(to[:width*pixel], row[plane*pixel:], pixel, t.pixelBytes())
 		for i := width * pixel; i < across*pixel; i++ {
 			to[i] = to[i-pixel]
 		}

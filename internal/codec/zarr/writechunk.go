@@ -12,6 +12,7 @@ import (
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/codec/samples"
 	"halorun/internal/codec/zstdblock"
+	"halorun/internal/rowbuf"
 )
 
 // chunkWriter holds what one goroutine needs to encode chunks.
@@ -75,7 +76,7 @@ func (c *chunkWriter) take(w *Writer, rows [][]byte, size pyramid.Size, x, chann
 		samples.Repeat(c.samples, w.fill)
 	}
 	for y, row := range rows {
-		samples.Pick(c.samples[y*stride:][:width*n], row[x*pixel+channel*n:(x+width)*pixel], n, pixel)
+		rowbuf.Pick(c.samples[y*stride:][:width*n], row[x*pixel+channel*n:(x+width)*pixel], n, pixel)
 	}
 	return w.dense || !bytes.HasPrefix(c.samples, w.fill) || !bytes.HasPrefix(c.samples, c.samples[n:])
 }

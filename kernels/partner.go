@@ -1,0 +1,42 @@
+package kernels
+
+// Partner describes another input of a job, which lies on the grid of the picture.
+//
+// Partners travel in the picture's rows, so whatever moves rows moves them, too. In each pixel, their samples follow
+// those of the picture without a gap, in the order of the partners:
+//
+//	bands, alpha │ bands, alpha of the first partner │ bands, alpha of the second │ …
+//
+// A sample of a partner is missing if it is NaN or Nodata, or if the partner's alpha is 0.
+type Partner struct {
+	Name   string
+	Pixel       // of its own samples
+	Bands  int  // without alpha
+	Labels bool `json:",omitempty"` // the samples number objects or classes
+	Scaled bool `json:",omitempty"` // some band has a scale or an offset that was not applied
+}
+
+// Bytes returns the size of the partner's part of a pixel.
+func (p Partner) Bytes() int {
+	if p.Alpha {
+		return (p.Bands + 1) * p.Type.Bytes()
+	}
+	return p.Bands * p.Type.Bytes()
+}
+
+// Partners are in the order of their samples.
+type Partners []Partner
+
+// Bytes returns the size of their part of a pixel.
+func (all Partners) Bytes() (n int) {
+	for _, p := range all {
+		n += p.Bytes()
+	}
+	return n
+}
+
+// partnersKey is the key of Args for Args.Partners. No parameter has that name.
+const partnersKey = " partners"
+
+// Partners returns those in the input of a call that uses any, as they are after the calls before it.
+func (a Args) Partners() Partners { return a[partnersKey].partners }

@@ -9,30 +9,42 @@ import (
 
 var _ = register(Definition{
 	Name: "calc", Order: 54, Label: "Calculate with bands", Group: groupLight, Border: BorderNone,
-	KeepsDepth: true, ownNodata: true, quotes: true,
+	KeepsDepth: true, AnyType: true, ownAlpha: true, ownNodata: true, quotes: true,
 	Doc:     "computes float32 bands from the bands b1, b2, … of each pixel (like gdal_calc)",
 	Example: "calc:expr=(b2-b1)/(b2+b1)",
 	Params: []Param{
 		{Name: "expr", Label: "Formula", Kind: KindText, Text: "b1", Normalise: normaliseFormula,
-			Doc: `bands as b1, by name or as band("B8"), numbers, nan, + - * /, < <= > >= == !=, ` + formula.Functions + "; a semicolon separates the bands of the result"},
+			Doc: `bands as b1, by name or as band("B8"), partners as NAME or NAME[2], numbers, nan, + - * / %, < <= > >= == !=, and, or, not, ` +
+				formula.Functions + "; a semicolon separates the bands of the result"},
 	},
 	Build: func(a Args, bands int) ([]Op, error) {
-		f, err := formula.Parse(a.Text("expr"), bands)
-		if err == nil && f.NamesBands() {
-			f, err = formula.Resolve(f.String(), nil)
+		if _, err := formula.Parse(a.Text("expr"), bands); err != nil {
+			return nil, err
 		}
+		f, err := formula.Resolve(a.Text("expr"), nil, a.Partners().inputs()...)
 		if err != nil {
 			return nil, err
 		}
-		nodata := a.Pixel().Nodata
-		pixel := func(out, in []float64) { f.Pixel(out, in, nodata) }
-		op := pointwise{channels: f.Outputs(), from: a.Type(), to: dtype.Float32, pixel: pixel}
-		if nodata != "" || a.Bool(missingKey) {
+		program := f.For(a.Pixel().input("", bands))
+		op := pointwise{channels: program.Channels(), from: a.Type(), to: dtype.Float32, pixel: program.Pixel}
+		if a.Pixel().Nodata != "" || a.Bool(missingKey) {
 			op.marks = dtype.Float32.Spare() // any number may be a valid result
 		}
-		return []Op{calculation{op, f, nodata}}, nil
+		return []Op{calculation{op, program}}, nil
 	},
 })
+
+// input describes samples for a formula.
+func (p Pixel) input(name string, bands int) formula.Input {
+	return formula.Input{Name: name, Type: p.Type, Nodata: p.Nodata, Bands: bands, Alpha: p.Alpha}
+}
+
+func (all Partners) inputs() (inputs []formula.Input) {
+	for _, p := range all {
+		inputs = append(inputs, p.input(p.Name, p.Bands))
+	}
+	return inputs
+}
 
 func normaliseFormula(text string) (string, error) {
 	f, err := formula.Parse(text, formula.MaxBands)
@@ -42,36 +54,56 @@ func normaliseFormula(text string) (string, error) {
 	return f.String(), nil
 }
 
+// awaitsOperand reports whether an argument of Parse is calc with a formula that cannot end there.
+func awaitsOperand(arg string) bool {
+	return named(arg) == registry["calc"] && formula.NeedsOperand(arg)
+}
+
 // Needs returns the bands of its input that the chain uses, from 1, or nil for all.
 func (c Chain) Needs() []int { return c.NeedsOf(nil) }
 
-// NeedsOf is Needs for an input whose bands have names.
-func (c Chain) NeedsOf(names []string) []int {
+// NeedsOf is Needs for an input whose bands have names, and which may have partners.
+func (c Chain) NeedsOf(names []string, partners ...string) []int {
 	if len(c) == 0 || c[0].Def.Name != "calc" {
 		return nil
 	}
-	f, err := formula.Resolve(c[0].Args.Text("expr"), names)
-	if err != nil {
-		return nil // Adapt reports it
+	f := c[0].formula()
+	bands := f.Bands()
+	for _, name := range f.Names(partners...) {
+		n, err := formula.Find(names, name, "b")
+		if err != nil {
+			return nil // Adapt reports it
+		}
+		bands = append(bands, n)
 	}
-	return f.Bands()
+	slices.Sort(bands)
+	return slices.Compact(bands)
 }
 
-// NamesBands reports whether any argument of Parse is a formula with the name of a band.
-func NamesBands(args []string) bool {
+// NamesBands reports whether any argument of Parse is a formula with the name of a band. Any name counts, except
+// those of the given partners.
+func NamesBands(args []string, partners ...string) bool {
 	return slices.ContainsFunc(args, func(arg string) bool {
 		if named(arg) != registry["calc"] {
 			return false
 		}
 		call, err := parseCall(arg, false)
-		return err == nil && call.formula().NamesBands()
+		return err == nil && len(call.formula().Names(partners...)) > 0
 	})
 }
 
-// NamesNaN reports whether a formula of the chain has nan.
-func (c Chain) NamesNaN() bool {
-	return slices.ContainsFunc(c, func(call Call) bool { return call.Def.Name == "calc" && call.formula().NamesNaN() })
+// DecidesMissing reports whether a formula of the chain has nan, valid or first.
+func (c Chain) DecidesMissing() bool {
+	return slices.ContainsFunc(c, func(call Call) bool {
+		return call.Def.Name == "calc" && (call.formula().NamesNaN() || call.formula().HasGuards())
+	})
 }
+
+// namesPartner reports whether a call of calc has the name of a partner.
+func (c Call) namesPartner(name string) bool { return slices.Contains(c.formula().Words(), name) }
+
+// takesBitsOf reports whether a call of calc has a partner in the first argument of bit.
+func (c Call) takesBitsOf(name string) bool { return c.formula().TakesBitsOf(name) }
 
 // OnNeeded returns the chain for an input that has only the bands of Needs, which must not be nil. A chain
 // that names bands must be adapted first.
@@ -88,16 +120,15 @@ func (c Call) formula() *formula.Formula {
 // calculation is a pointwise op whose fast path has scratch memory.
 type calculation struct {
 	pointwise
-	formula *formula.Formula
-	nodata  dtype.Nodata
+	program *formula.Program
 }
 
 // Bind implements Op.
-func (c calculation) Bind(in Shape) Applier {
-	machine := c.formula.NewMachine(c.from, in.Channels/c.from.Bytes(), c.nodata)
+func (c calculation) Bind(Shape) Applier {
+	machine := c.program.NewMachine()
 	c.row = func(dst, src []byte) { machine.Row(typed[float32](dst), src) }
 	return c.pointwise
 }
 
 // samples implements sampler.
-func (c calculation) samples() int { return 1 + c.formula.Steps()/c.channels }
+func (c calculation) samples() int { return 1 + c.program.Steps()/c.channels }

@@ -16,6 +16,7 @@ const (
 	labelsKey   = " labels"
 	sameTypeKey = " same type" // labels that become float32 for the call get their type again
 	missingKey  = " missing"   // a NaN that the call makes is missing
+	outputsKey  = " outputs"   // the number of bands that calc makes
 )
 
 // with returns the call with another argument.
@@ -97,22 +98,41 @@ func (l *stageList) addOnLabels(call Call) error {
 	return l.addAll(call.Def, respect{nodata: true}, watched([]Op{restored(p)}, rounded, l.pixel())...)
 }
 
-// forFormula returns the call of calc with positions instead of names.
+// forFormula returns the call of calc with positions instead of the names of bands.
 func (a *Adapted) forFormula(call Call) (Call, error) {
-	f, err := formula.Resolve(call.Args.Text("expr"), a.Result.Names)
+	f, err := formula.Resolve(call.Args.Text("expr"), a.Result.Names, a.Result.With.inputs()...)
+	if err == nil {
+		err = a.notePositions(call.formula())
+	}
 	if err != nil {
 		return call, fmt.Errorf("%s: %w", Short(call.String()), err)
 	}
-	if err := a.notePositions(call.formula()); err != nil {
-		return call, fmt.Errorf("%s: %w", Short(call.String()), err)
-	}
-	call = call.with("expr", value{text: f.String()})
+	a.notePartners(f)
+	call = call.with("expr", value{text: f.String()}).with(outputsKey, value{number: float64(f.Outputs())})
 	p := &a.Result.Pixel
-	if p.Nodata == "" && (f.NamesNaN() || a.Result.KeepsAll && f.MayGiveNaN(p.Type)) {
+	program := f.For(p.input("", a.Result.Colours))
+	if p.Nodata == "" && (f.NamesNaN() || program.NamesMissing() || (a.Result.KeepsAll || f.HasGuards()) && program.MayGiveNaN()) {
 		a.MarksNaN, p.Nodata = true, dtype.Float32.Spare()
 		call = call.told(missingKey)
 	}
 	return call, nil
+}
+
+// notePartners adds the notices about the partners of a formula.
+func (a *Adapted) notePartners(f *formula.Formula) {
+	if f.RepeatsBands() {
+		a.notice("calc: a partner without brackets stands for each of its bands, but b1 always for the same band; to pair them, write b1-NAME[1];b2-NAME[2]")
+	}
+	for i, p := range a.Result.With {
+		if p.Scaled && f.Numbers(i+1) != nil {
+			a.notice("%s", ScaleIgnored(p.Name))
+		}
+	}
+}
+
+// ScaleIgnored returns the notice about calc on an input whose bands have a scale or an offset.
+func ScaleIgnored(input string) string {
+	return "calc computes with the stored numbers of " + input + ", although its bands have a scale or an offset; option unscale applies them"
 }
 
 // notePositions tells the user if a position of a formula is also the name of another band, as B8 is in a scene of Sentinel-2.
@@ -169,7 +189,7 @@ func (c Canvas) after(call Call) Canvas {
 		}
 		return c
 	case def.Name == "calc":
-		c.Colours, c.Measurements, c.Names = strings.Count(call.Args.Text("expr"), ";")+1, false, nil
+		c.Colours, c.Measurements, c.Names = call.Args.Int(outputsKey), false, nil
 	case call.OnEachBand():
 		c.Measurements = true
 	case def.eachBand:

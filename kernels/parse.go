@@ -167,7 +167,8 @@ func parse(args []string, files bool) (Chain, error) {
 }
 
 // SplitChain splits text into the arguments of Parse. Spaces separate operations, but may also
-// occur within a KindText. In python, exec and calc, all text in double quotes stays as it is.
+// occur within a KindText. In python, exec and calc, all text in double quotes stays as it is. In calc, a word after
+// an operator continues the formula, even if an operation has that name.
 func SplitChain(text string) []string {
 	var ops []string
 	inText, inCode := false, false
@@ -178,6 +179,9 @@ func SplitChain(text string) []string {
 		}
 		name, rest, _ := strings.Cut(text[:end], ":")
 		def := registry[strings.ToLower(name)]
+		if def != nil && inText && awaitsOperand(ops[len(ops)-1]) {
+			def = nil
+		}
 		if inCode = def != nil && (def.RunsCode || def.quotes) || def == nil && inText && inCode; inCode {
 			end, _ = indexOutsideQuotes(text, unicode.IsSpace)
 		}

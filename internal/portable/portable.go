@@ -66,7 +66,7 @@ func Log(x float64) float64 {
 // Pow returns xʸ. Its relative error is about |y·ln x| units of the last place. Zeros, infinities and
 // NaN are handled as by math.Pow, whose results for them are exact.
 func Pow(x, y float64) float64 {
-	switch special := func(v float64) bool { return v == 0 || v != v || math.IsInf(v, 0) }; {
+	switch {
 	case special(x) || special(y) || x == 1 || y == 1:
 		return math.Pow(x, y)
 	case y == 2:
@@ -80,3 +80,33 @@ func Pow(x, y float64) float64 {
 	}
 	return Pow(-x, y)
 }
+
+// arctanSeries has the coefficients of arctan(t)/t in t² after the leading 1, for |t| ≤ tan(π/8).
+var arctanSeries = [...]float64{
+	-1. / 3, 1. / 5, -1. / 7, 1. / 9, -1. / 11, 1. / 13, -1. / 15, 1. / 17, -1. / 19, 1. / 21,
+	-1. / 23, 1. / 25, -1. / 27, 1. / 29, -1. / 31, 1. / 33, -1. / 35, 1. / 37, -1. / 39, 1. / 41,
+}
+
+// Atan2 returns the angle of the point (x, y), from -π to π, within four units of the last place. Zeros, infinities
+// and NaN are handled as by math.Atan2, whose results for them are constants.
+func Atan2(y, x float64) float64 {
+	if special(x) || special(y) {
+		return math.Atan2(y, x)
+	}
+	across, up := math.Abs(x), math.Abs(y)
+	t, angle := min(across, up)/max(across, up), 0.
+	if t > math.Sqrt2-1 {
+		t, angle = (t-1)/(t+1), math.Pi/4
+	}
+	tt := float64(t * t)
+	angle += t + float64(float64(t*tt)*polynomial(arctanSeries[:], tt))
+	if up > across {
+		angle = math.Pi/2 - angle
+	}
+	if x < 0 {
+		angle = math.Pi - angle
+	}
+	return math.Copysign(angle, y)
+}
+
+func special(v float64) bool { return v == 0 || v != v || math.IsInf(v, 0) }

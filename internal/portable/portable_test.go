@@ -21,6 +21,7 @@ func TestNearMath(t *testing.T) {
 		near("Exp", x, Exp(x), math.Exp(x), 7e-16)
 		near("Log", x, Log(x), math.Log(x), 9e-16)
 		for _, y := range xs {
+			near("Atan2", x, Atan2(y, x), math.Atan2(y, x), 9e-16)
 			if want := math.Pow(x, y); !(math.Abs(want) < 1e-300) {
 				near("Pow", x, Pow(x, y), want, 1e-12)
 			}

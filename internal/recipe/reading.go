@@ -35,6 +35,7 @@ func (r Recipe) Reading() raster.Options {
 func (r Recipe) suitChain(o *raster.Options) {
 	chain, _ := kernels.Parse(r.Ops) // Describe reports the error
 	calc := slices.IndexFunc(chain, func(c kernels.Call) bool { return c.Def.Name == "calc" })
+	// The name of a partner needs those of the bands, too: none of them may be the same.
 	o.LeastBands, o.NeedsNames = r.leastBands(chain, calc), kernels.NamesBands(r.Ops)
 	o.Picks, o.Floats = chain.KeepsIndexes() || o.Classes, calc == 0
 	// The stages, and so the checkpoints, must suit any number of ranks.
@@ -51,7 +52,7 @@ func (r Recipe) suitFirst(o *raster.Options) {
 		return // Describe reports the error
 	}
 	if !o.SRGB && (first.Needs() != nil || kernels.NamesBands(r.Ops[:1])) {
-		o.Needs = first.NeedsOf
+		o.Needs = func(names []string) []int { return first.NeedsOf(names, r.partnerNames()...) }
 	}
 	o.Result = func(size [2]int) [2]int {
 		width, height := first.Resized(kernels.Shape{Width: size[0], Height: size[1]})
@@ -103,7 +104,7 @@ func (r Recipe) leastBands(chain kernels.Chain, calc int) int {
 		return 0
 	}
 	_, did, _ := chain[:calc].On(kernels.Canvas{Colours: 1}) // Describe reports the error
-	if needs := chain[calc:].Needs(); did.Coloured == "" && len(needs) > 0 && slices.Max(needs) > 1 {
+	if needs := chain[calc:].NeedsOf(nil, r.partnerNames()...); did.Coloured == "" && len(needs) > 0 && slices.Max(needs) > 1 {
 		return slices.Max(needs)
 	}
 	return 0
@@ -119,7 +120,7 @@ func (r Recipe) maskFor(chain kernels.Chain) samples.Mask {
 	// The NaNs of calc must join the mask, since GDAL ignores a nodata value beside one.
 	calc := slices.ContainsFunc(rest, func(c kernels.Call) bool { return c.Def.Name == "calc" })
 	switch {
-	case (r.KeepsAll() && (calc || rest.SeesHidden()) || chain.NamesNaN()) && !r.Read.SRGB && r.Read.Alpha == "" && r.Read.Background == nil:
+	case (r.KeepsAll() && (calc || rest.SeesHidden()) || chain.DecidesMissing()) && !r.Read.SRGB && r.Read.Alpha == "" && r.Read.Background == nil:
 		return samples.MaskAsValue
 	case code && r.KeepsAll() && !chain.UserCode()[0].MayFill(): // code that may fill holes must see them
 		return samples.MaskAsAlpha

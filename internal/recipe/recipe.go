@@ -94,7 +94,16 @@ func (r Recipe) namesPlanes() bool {
 }
 
 // namesBands reports whether option bands or a formula has the name of a band.
-func (r Recipe) namesBands() bool { return r.Read.NamesBands() || kernels.NamesBands(r.Ops) }
+func (r Recipe) namesBands() bool {
+	return r.Read.NamesBands() || kernels.NamesBands(r.Ops, r.partnerNames()...)
+}
+
+func (r Recipe) partnerNames() (names []string) {
+	for _, w := range r.Read.With {
+		names = append(names, w.Name)
+	}
+	return names
+}
 
 // FormatFor returns the format of an output with the given name. chosen is option format, or "".
 func (r Recipe) FormatFor(chosen, name string) (string, error) {

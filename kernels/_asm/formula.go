@@ -6,12 +6,16 @@ import (
 	. "github.com/mmcloughlin/avo/reg"
 )
 
+// Predicates of VCMPPS. A NaN differs from everything.
+const floatsEqual, floatsDiffer = 0, 4
+
 // formula generates the operators of calc.
 func formula() {
 	// Predicates of VCMPPS.
-	const equal, less, atMost, unordered, different, atLeast, greater = 0, 1, 2, 3, 4, 13, 14
+	const less, atMost, unordered, atLeast, greater = 1, 2, 3, 13, 14
 	for _, w := range []width{avx2, avx512} {
-		w.gatherIntegers()
+		w.gatherSamples()
+		w.choose()
 		// operator's body leaves the result in x.
 		operator := func(name, doc string, constant uint32, body func(x, y, constant VecVirtual)) {
 			w.routine(name, "(dst, x, y *float32, n int)", "stores "+doc+". n is a positive multiple of 16.")
@@ -52,25 +56,57 @@ func formula() {
 		comparison("atMost", "<=", atMost)
 		comparison("greater", ">", greater)
 		comparison("atLeast", ">=", atLeast)
-		comparison("equal", "==", equal)
-		comparison("different", "!=", different)
+		comparison("equal", "==", floatsEqual)
+		comparison("different", "!=", floatsDiffer)
+		logic := func(name, doc string, combine func(a, b, to Op)) {
+			operator(name, "1 where "+doc+", and otherwise 0", 0x3f800000, func(x, y, one VecVirtual) {
+				for _, v := range []VecVirtual{x, y} {
+					w.replaceWhere(floatsDiffer, v, w.zero(), one, v)
+				}
+				combine(y, x, x)
+				w.and(one, x, x) // -0 becomes 0
+			})
+		}
+		logic("both", "neither x nor y is 0", w.and)
+		logic("either", "x or y is not 0", w.or)
 		operator("orMissing", "x, or the one NaN where x or y is NaN", 0x7fc00000, func(x, y, nan VecVirtual) {
-			if w == avx512 {
-				missing := K()
-				VCMPPS(Imm(unordered), y, x, missing)
-				VMOVAPS(nan, missing, x)
-				return
-			}
-			VCMPPS(Imm(unordered), y, x, y)
-			VBLENDVPS(y, nan, x, x)
+			w.replaceWhere(unordered, x, y, nan, x)
 		})
 	}
 }
 
-func (w width) gatherIntegers() {
-	w.routine("gather", "(dst *float32, src *byte, step, unused, mask, n int)",
-		"converts n integers that lie step bytes apart. It reads 4 bytes of each, replaces the highest",
-		"unused bits by the sign, and keeps the bits of mask. n is a positive multiple of 16.")
+// replaceWhere replaces the floats of v by those of by where a predicate holds for x and y.
+func (w width) replaceWhere(predicate uint64, x, y, by, v VecVirtual) {
+	if w == avx512 {
+		holds := K()
+		VCMPPS(Imm(predicate), y, x, holds)
+		VMOVAPS(by, holds, v)
+		return
+	}
+	holds := w.vec()
+	VCMPPS(Imm(predicate), y, x, holds)
+	VBLENDVPS(holds, by, v, v)
+}
+
+func (w width) choose() {
+	w.routine("choose", "(dst, c, x, y *float32, n int)", "stores y where c is 0, and otherwise x. n is a positive multiple of 16.")
+	dst, c, x, y, n, zero := arg("dst"), arg("c"), arg("x"), arg("y"), arg("n"), w.zero()
+	Label("block")
+	v := w.load(Mem{Base: x})
+	w.replaceWhere(floatsEqual, w.load(Mem{Base: c}), zero, w.load(Mem{Base: y}), v)
+	w.move(v, Mem{Base: dst})
+	advance(int(w), dst, c, x, y)
+	SUBQ(Imm(uint64(w/4)), n)
+	JGT(LabelRef("block"))
+	end()
+}
+
+func (w width) gatherSamples() {
+	w.routine("gather", "(dst *float32, src *byte, step, unused, mask, floats, missing, n int)",
+		"converts n samples that lie step bytes apart. It reads 4 bytes of each. Unless they are floats, it",
+		"replaces the highest unused bits by the sign, and keeps the bits of mask. Results that equal the float with",
+		"the bits of missing become NaN. n is a positive multiple of 16.")
+	floats, missing, nan := arg("floats"), w.lanes(32, arg("missing")), w.number(0x7fc00000)
 	dst, src, step, n := arg("dst"), arg("src"), arg("step"), arg("n")
 	unused, mask, places := w.lanes(32, arg("unused")), w.lanes(32, arg("mask")), w.lanes(32, step)
 	VPMULLD(table("laneNumbers", dwords(0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15)), places, places)
@@ -86,10 +122,14 @@ func (w width) gatherIntegers() {
 		VPCMPEQD(v, v, all)
 		VPGATHERDD(all, from, v)
 	}
+	TESTQ(floats, floats)
+	JNE(LabelRef("converted"))
 	VPSLLVD(unused, v, v)
 	VPSRAVD(unused, v, v)
 	w.and(mask, v, v)
 	VCVTDQ2PS(v, v)
+	Label("converted")
+	w.replaceWhere(floatsEqual, v, missing, nan, v)
 	w.move(v, Mem{Base: dst})
 	ADDQ(step, src)
 	advance(int(w), dst)

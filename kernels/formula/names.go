@@ -2,21 +2,23 @@ package formula
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 )
 
-// Resolve is Parse for a picture whose bands have names. The formula's String has their positions instead.
-func Resolve(text string, names []string) (*Formula, error) {
-	f, err := (&parser{source: text, bands: MaxBands, resolves: true, names: names}).parse()
-	if err != nil {
-		return nil, err
-	}
-	return Parse(f.text, MaxBands) // positions may be longer than names
+// Resolve is Parse for a picture whose bands have names, and which may have partners. The formula's String has the
+// positions of the picture's bands instead of their names.
+func Resolve(text string, names []string, partners ...Input) (*Formula, error) {
+	return (&parser{Formula: Formula{partners: partners}, source: text, mostBands: MaxBands, resolves: true, names: names}).parse()
 }
 
-// NamesBands reports whether the formula has a band's name. Then only Resolve makes one that can be computed.
-func (f *Formula) NamesBands() bool { return f.named }
+// Names returns the names that stand for bands of the picture, given those of its partners. A formula with any names
+// can be computed only as the result of Resolve.
+func (f *Formula) Names(partners ...string) []string {
+	bare := slices.DeleteFunc(slices.Clone(f.bare), func(name string) bool { return slices.Contains(partners, name) })
+	return append(bare, f.quoted...)
+}
 
 // quotedName reads band("NAME"), up to its closing parenthesis.
 func (p *parser) quotedName() {
@@ -29,7 +31,12 @@ func (p *parser) quotedName() {
 	if !ok {
 		p.fail(`expected a name in quotes, as in band("B8"); write \\ and \" within them`)
 	}
-	p.band(name, start, "band("+strconv.Quote(name))
+	if p.resolves {
+		p.band(name, start)
+	} else {
+		p.quoted, p.normal = append(p.quoted, name), append(p.normal[:start], "band("+strconv.Quote(name)...)
+		p.emitUnknown()
+	}
 	if p.next(); p.token != ")" {
 		p.unexpected(")")
 	}
@@ -60,23 +67,24 @@ func CutQuoted(s string) (name, rest string, ok bool) {
 	return b.String(), rest[1:], b.Len() > 0
 }
 
-// band emits the band with a name. Its spelling, or its position, replaces the normal form from start on.
-func (p *parser) band(name string, start int, spelling string) {
-	if p.err != nil {
-		return
-	}
-	if !p.resolves {
-		p.named, p.normal = true, append(p.normal[:start], spelling...)
-		p.emit(step{band: -1})
-		return
-	}
+// band emits the picture's band with a name. Its position replaces the normal form from start on.
+func (p *parser) band(name string, start int) {
 	n, err := Find(p.names, name, "b")
 	if err != nil {
 		p.fail("%v", err)
 	}
 	p.normal = fmt.Append(p.normal[:start], "b", n)
-	p.emit(step{band: -1})
+	p.emitBand(n)
 }
+
+// emitBand emits a band of the picture, which counts from 1.
+func (p *parser) emitBand(n int) {
+	p.bands = append(p.bands, n-1)
+	p.emit(step{band: n - 1})
+}
+
+// emitUnknown holds the place of a name that is not resolved.
+func (p *parser) emitUnknown() { p.emit(step{band: noBand, name: "?"}) }
 
 // Find returns the position of the band with a name, from 1. Case counts only between names that differ in nothing
 // else. prefix stands before positions in errors.

@@ -1,50 +1,15 @@
-// Package formula parses and computes the expressions of operation calc:
-//
-//	formula    = comparison { ";" comparison }
-//	comparison = sum [ ( "<" | "<=" | ">" | ">=" | "==" | "!=" ) sum ]
-//	sum        = product { ( "+" | "-" ) product }
-//	product    = factor { ( "*" | "/" ) factor }
-//	factor     = ( "+" | "-" ) factor | number | "nan" | band | [ function ] "(" comparison { "," comparison } ")"
-//	band       = "b" digits | name | "band(" name in quotes ")"
-//
-// The result of each step is rounded to float32.
 package formula
 
 import (
+	"cmp"
 	"fmt"
 	"math"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"unicode"
 	"unicode/utf8"
 )
-
-// Limits of a formula.
-const (
-	MaxLength  = 16384 // bytes
-	MaxNesting = 64    // of parentheses and signs
-	MaxBands   = 1024  // of the result
-)
-
-// Formula is a list of expressions, one for each band of the result. It is immutable.
-type Formula struct {
-	text    string
-	outputs [][]step // in postfix order
-	bands   []int    // that are named, from 0, in ascending order
-	depth   int      // of the stack
-	named   bool     // see NamesBands
-}
-
-// step pushes a band or a number, or replaces the arguments of a function by its result.
-type step struct {
-	function *function
-	name     string // of the function
-	band     int    // index in Formula.bands, or -1
-	number   float32
-}
 
 // Error is a mistake in a formula.
 type Error struct {
@@ -62,11 +27,25 @@ func (e *Error) Error() string {
 
 // Parse reads a formula for pictures with the given number of bands. Its error is an *Error.
 func Parse(text string, bands int) (*Formula, error) {
-	f, err := (&parser{source: text, bands: bands}).parse()
-	if err == nil && len(f.text) > MaxLength { // escapes have made it longer
-		return Parse(f.text, bands)
-	}
-	return f, err
+	return (&parser{source: text, mostBands: bands}).parse()
+}
+
+// parser descends recursively. After the first error it sees only the end of the text.
+type parser struct {
+	Formula
+	source    string
+	mostBands int
+	token     string // in lower case; "" at the end
+	from, to  int    // the token's bytes in source
+	nesting   int
+	inBits    int    // how many first arguments of bit are open
+	steps     []step // of the current expression
+	widest    Input  // its first partner that stands for several bands
+	normal    []byte
+	mark      int // where the token begins in normal
+	resolves  bool
+	names     []string
+	err       *Error
 }
 
 func (p *parser) parse() (*Formula, error) {
@@ -75,11 +54,7 @@ func (p *parser) parse() (*Formula, error) {
 		p.fail("the expression is too long; the limit is %d bytes", MaxLength)
 	}
 	for p.next(); p.err == nil; p.next() {
-		if len(p.outputs) == MaxBands {
-			p.fail("too many output bands; the limit is %d", MaxBands)
-		}
-		p.outputs, p.height = append(p.outputs, nil), 0
-		p.comparison()
+		p.output()
 		if p.token == "" {
 			break
 		} else if p.token != ";" {
@@ -91,83 +66,45 @@ func (p *parser) parse() (*Formula, error) {
 	}
 	f := p.Formula
 	f.text = string(p.normal)
+	if len(f.text) > MaxLength { // escapes, spaces or positions have made it longer
+		return Parse(f.text, p.mostBands)
+	}
 	slices.Sort(f.bands)
 	f.bands = slices.Compact(f.bands)
-	for _, steps := range f.outputs {
-		for i, s := range steps {
-			if s.band >= 0 {
-				steps[i].band, _ = slices.BinarySearch(f.bands, s.band)
-			}
-		}
-	}
 	return &f, nil
 }
 
-// String returns the formula in lower case and without spaces, apart from the names of bands.
-func (f *Formula) String() string { return f.text }
-
-// Bands returns the numbers of the bands that the formula names, from 1, in ascending order.
-func (f *Formula) Bands() (numbers []int) {
-	for _, band := range f.bands {
-		numbers = append(numbers, band+1)
+// output reads an expression, and adds its bands to the result.
+func (p *parser) output() {
+	start := p.from
+	p.steps, p.widest = nil, Input{Bands: 1}
+	p.either()
+	switch n := p.widest.Bands; {
+	case p.err != nil:
+	case len(p.outputs)+n > MaxBands:
+		p.from = start
+		p.fail("too many output bands; the limit is %d", MaxBands)
+	case p.Steps()+n*len(p.steps) > maxSteps:
+		p.from = start
+		p.fail("the expression is too long for %d bands; split it into several calc operations", n)
+	default:
+		p.addForEachBand()
 	}
-	return numbers
 }
-
-var bandNames = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`b\d+`) })
-
-// Renumbered returns the text of the formula for a picture that has only its Bands.
-func (f *Formula) Renumbered() string {
-	return bandNames().ReplaceAllStringFunc(f.text, func(name string) string {
-		n, _ := strconv.Atoi(name[1:]) // Parse has checked it
-		return fmt.Sprint("b", slices.Index(f.bands, n-1)+1)
-	})
-}
-
-// Outputs returns the number of bands of the result.
-func (f *Formula) Outputs() int { return len(f.outputs) }
-
-// Steps returns the number of steps for a pixel.
-func (f *Formula) Steps() (n int) {
-	for _, steps := range f.outputs {
-		n += len(steps)
-	}
-	return n
-}
-
-// parser descends recursively. After the first error it sees only the end of the text.
-type parser struct {
-	Formula
-	source   string
-	bands    int
-	token    string // in lower case; "" at the end
-	from, to int    // the token's bytes in source
-	nesting  int
-	height   int // of the stack
-	normal   []byte
-	mark     int // where the token begins in normal
-	resolves bool
-	names    []string
-	err      *Error
-}
-
-var tokens = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`^(?s:(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?|[\pL_][\pL\pN\pM_]*|"(\\.|[^"\\])*"|'(\\.|[^'\\])*'|[<>=!]=|\*\*|.|$)`)
-})
-
-// signs are those that word processors write.
-var signs = strings.NewReplacer("−", "-", "–", "-", "×", "*")
 
 func (p *parser) next() {
 	if p.err != nil {
 		return
 	}
-	rest := strings.TrimLeftFunc(p.source[p.to:], unicode.IsSpace)
+	rest := p.rest()
 	token := tokens().FindString(rest)
 	p.from = len(p.source) - len(rest)
 	p.to, p.token = p.from+len(token), signs.Replace(strings.ToLower(token))
-	p.mark, p.normal = len(p.normal), append(p.normal, p.token...)
+	p.mark, p.normal = len(p.normal), append(p.normal, cmp.Or(spaced[p.token], p.token)...)
 }
+
+// rest returns the source from the next token on.
+func (p *parser) rest() string { return strings.TrimLeftFunc(p.source[p.to:], unicode.IsSpace) }
 
 func (p *parser) fail(format string, args ...any) {
 	if p.err == nil {
@@ -177,10 +114,12 @@ func (p *parser) fail(format string, args ...any) {
 	p.token = ""
 }
 
-// hints are for operators of other languages.
+// hints are for operators of other languages, and for misplaced ones.
 var hints = map[string]string{
 	"^": "use pow(x,y) for powers", "**": "use pow(x,y) for powers", "=": "use == to compare",
-	"&": "use * between comparisons that must both hold", "|": "use max(x,y) for comparisons of which one must hold",
+	"&": `use "x and y" for conditions, or bit(x,n) for flags`, "|": `use "x or y" for conditions, or bit(x,n) for flags`,
+	"!": `use "not x"`, "~": `use "not x"`, "?": "use where(c,x,y)",
+	"[": "brackets choose a band of a partner, as in NAME[2]; the bands of INPUT are b1, b2, …",
 }
 
 func (p *parser) unexpected(wanted string) {
@@ -190,17 +129,54 @@ func (p *parser) unexpected(wanted string) {
 	p.fail("expected %s", wanted)
 }
 
-func (p *parser) emit(s step) {
-	p.height++
-	if s.function != nil {
-		p.height -= s.function.arguments
+func (p *parser) emit(s step) { p.steps = append(p.steps, s) }
+
+func (p *parser) emitNumber(v float32) { p.emit(step{band: noBand, number: v}) }
+
+// call emits a function. If one of the conditions has valid, the function's guard replaces it.
+func (p *parser) call(name string, conditions ...step) {
+	f := functions[name]
+	if guards[name] != nil && slices.ContainsFunc(conditions, func(s step) bool { return s.name == "valid" }) {
+		f = guards[name]
 	}
-	p.depth = max(p.depth, p.height)
-	last := &p.outputs[len(p.outputs)-1]
-	*last = append(*last, s)
+	p.emit(step{function: f, name: name, band: noBand})
 }
 
-func (p *parser) call(name string) { p.emit(step{function: functions[name], name: name, band: -1}) }
+// nested reads a part that may contain itself.
+func (p *parser) nested(part func()) {
+	if p.nesting > MaxNesting {
+		p.fail("the expression is nested too deeply; the limit is %d levels", MaxNesting)
+	}
+	p.nesting++
+	part()
+	p.nesting--
+}
+
+func (p *parser) either()  { p.series(p.both, "or") }
+func (p *parser) both()    { p.series(p.negated, "and") }
+func (p *parser) sum()     { p.series(p.product, "+", "-") }
+func (p *parser) product() { p.series(func() { p.nested(p.factor) }, "*", "/", "%") }
+
+func (p *parser) series(operand func(), operators ...string) {
+	start := len(p.steps)
+	for operand(); slices.Contains(operators, p.token); {
+		operator := p.token
+		p.next()
+		operand()
+		p.call(operator, p.steps[start:]...)
+	}
+}
+
+func (p *parser) negated() {
+	if p.token != "not" {
+		p.comparison()
+		return
+	}
+	p.next()
+	p.nested(p.negated)
+	p.emitNumber(0)
+	p.call("==")
+}
 
 var comparisons = []string{"<", "<=", ">", ">=", "==", "!="}
 
@@ -212,41 +188,24 @@ func (p *parser) comparison() {
 		p.call(operator)
 	}
 	if slices.Contains(comparisons, p.token) {
-		p.fail("comparisons cannot be chained; write (x<y)*(y<z)")
-	}
-}
-
-func (p *parser) sum()     { p.series(p.product, "+", "-") }
-func (p *parser) product() { p.series(p.factor, "*", "/") }
-
-func (p *parser) series(operand func(), operators ...string) {
-	for operand(); slices.Contains(operators, p.token); {
-		operator := p.token
-		p.next()
-		operand()
-		p.call(operator)
+		p.fail(`comparisons cannot be chained; write "x<y and y<z"`)
 	}
 }
 
 func (p *parser) factor() {
-	if p.nesting > MaxNesting {
-		p.fail("the expression is nested too deeply; the limit is %d levels", MaxNesting)
-	}
-	p.nesting++
-	defer func() { p.nesting-- }()
 	token := p.token
-	digits, named := strings.CutPrefix(token, "b")
+	n, isPosition := position(token)
 	switch first := (token + " ")[0]; {
 	case token == "+" || token == "-":
 		p.next()
-		p.factor()
+		p.nested(p.factor)
 		if token == "-" {
 			p.call(negation)
 		}
 		return
 	case token == "(":
 		p.next()
-		p.comparison()
+		p.either()
 		if p.token != ")" {
 			p.unexpected("an operator or )")
 		}
@@ -255,48 +214,81 @@ func (p *parser) factor() {
 		if err != nil {
 			p.fail("not a number from 0 to %.2g", math.MaxFloat32)
 		}
-		p.emit(step{band: -1, number: float32(v)})
-	case named && digits != "" && strings.Trim(digits, "0123456789") == "":
-		n, err := strconv.Atoi(digits)
-		if err != nil || n < 1 || n > p.bands {
-			p.fail("no such band; the first is b1 and the last is b%d", p.bands)
+		p.emitNumber(float32(v))
+	case isPosition:
+		if n < 1 || n > p.mostBands {
+			p.fail("no such band; the first is b1 and the last is b%d", p.mostBands)
 		}
-		p.Formula.bands = append(p.Formula.bands, n-1)
-		p.emit(step{band: n - 1})
-	case strings.IndexFunc(token, func(r rune) bool { return unicode.IsLetter(r) || r == '_' }) != 0:
+		p.emitBand(n)
+	case token == "not":
+		p.fail(`not binds less tightly than the operator before it; write "(not x)"`)
+	case !beginsName(token) || spaced[token] != "":
 		p.unexpected("a band such as b1, a number, a function or (")
 	case token == "band":
 		p.quotedName()
 	case functions[token] != nil:
 		p.arguments(token)
-	case strings.HasPrefix(strings.TrimSpace(p.source[p.to:]), "("):
+	case strings.HasPrefix(p.rest(), "("):
 		p.fail("unknown name; use bands such as b1, nan, or %s", Functions)
 	default:
-		p.band(p.source[p.from:p.to], p.mark, p.source[p.from:p.to])
+		p.word(p.source[p.from:p.to])
 	}
 	p.next()
 }
 
 // arguments reads a call, up to its closing parenthesis.
 func (p *parser) arguments(name string) {
-	wanted, folds := functions[name].arguments, name == "min" || name == "max"
+	wanted, folds := functions[name].arguments, name == "min" || name == "max" || name == "first"
 	p.next()
 	if p.token != "(" {
 		p.unexpected("( after " + name)
 	}
+	var first []step
 	for given := 1; p.err == nil; given++ {
 		p.next()
-		p.comparison()
+		start, from := len(p.steps), p.from
+		if name == "bit" && given == 1 {
+			p.inBits++
+			p.either()
+			p.inBits--
+		} else {
+			p.either()
+		}
+		if given == 1 {
+			first = p.steps[start:]
+		}
+		if len(first) == 1 && given == 1 && (name == "bit" || name == "valid") {
+			first[0].exact = true
+		}
+		if name == "bit" && given == 2 && p.err == nil && isWrongBit(p.steps[start:]) {
+			p.from = from
+			p.fail("bits are numbered from 0, the lowest, to %d", lastBit)
+		}
 		if given >= wanted {
-			p.call(name)
+			p.call(name, first...)
 		}
 		switch {
 		case p.token == ")" && given >= wanted:
 			return
 		case p.token == ")", p.token == "," && given == wanted && !folds:
-			p.fail("wrong number of arguments; use %s(%s)", name, "x,y,z"[:2*wanted-1])
+			p.fail("wrong number of arguments; use %s(%s)", name, cmp.Or(parameters[name], "x,y,z"[:2*wanted-1]))
 		case p.token != ",":
 			p.unexpected("an operator, a comma or )")
 		}
+	}
+}
+
+// parameters has the names that are not x, y and z.
+var parameters = map[string]string{"bit": "x,n", "atan2": "y,x", "first": "a,b,…"}
+
+// isWrongBit reports whether an expression is a number, perhaps with a sign, that no bit has.
+func isWrongBit(steps []step) bool {
+	switch first := steps[0]; {
+	case first.band != noBand || first.name != "":
+		return false
+	case len(steps) == 2 && steps[1].name == negation:
+		return !isBit(-first.number)
+	default:
+		return len(steps) == 1 && !isBit(first.number)
 	}
 }

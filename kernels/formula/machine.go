@@ -1,0 +1,207 @@
+package formula
+
+import (
+	"math"
+	"slices"
+
+	"halorun/kernels/dtype"
+)
+
+// Machine computes rows. It runs each instruction on a strip of pixels, so that all values stay in the cache. Only
+// one goroutine may use it at a time.
+type Machine struct {
+	*Formula
+	program *Program
+	code    []instruction
+	strips  [][]float32
+
+	// The current pixels.
+	src    []byte
+	dst    []float32
+	pixels int
+}
+
+// instruction runs on the strips with these indexes.
+type instruction struct {
+	run          func(dst, x, y, z []float32)
+	dst, x, y, z int
+}
+
+// NewMachine is Program.NewMachine for a picture without alpha and partners, with that many samples in a pixel.
+func (f *Formula) NewMachine(kind dtype.Type, samples int, nodata dtype.Nodata) *Machine {
+	return f.For(Input{Type: kind, Nodata: nodata, Bands: samples}).NewMachine()
+}
+
+// NewMachine returns a Machine whose results are those of Pixel.
+func (p *Program) NewMachine() *Machine {
+	const allValues, mostPixels = 128 << 10, 1024
+	c := compiler{Machine: &Machine{Formula: p.Formula, program: p}, numbers: map[uint32]int{}, loaded: map[[2]int]int{}}
+	for output, steps := range p.outputs {
+		c.expression(output, steps)
+	}
+	pixels := min(mostPixels, allValues/c.count/block*block+block)
+	c.strips = slices.Collect(slices.Chunk(make([]float32, c.count*pixels), pixels))
+	for bits, strip := range c.numbers {
+		for i := range pixels {
+			c.strips[strip][i] = math.Float32frombits(bits)
+		}
+	}
+	return c.Machine
+}
+
+// Row computes the pixels of src into dst.
+func (m *Machine) Row(dst []float32, src []byte) {
+	channels, most := m.program.Channels(), len(m.strips[0])
+	for x, width := 0, len(dst)/channels; x < width; x += most {
+		m.src, m.dst, m.pixels = src[x*m.program.stride:], dst[x*channels:], min(most, width-x)
+		n := (m.pixels + block - 1) / block * block
+		for _, i := range m.code {
+			i.run(m.strips[i.dst][:n], m.strips[i.x], m.strips[i.y], m.strips[i.z])
+		}
+		if m.program.inputs[0].Alpha {
+			m.storeAlpha()
+		}
+	}
+	m.src, m.dst = nil, nil
+}
+
+// store writes a band of the current pixels.
+func (m *Machine) store(output int, values []float32) {
+	channels := m.program.Channels()
+	if channels == 1 {
+		copy(m.dst, values[:m.pixels])
+		return
+	}
+	to := m.dst[output:]
+	for i, v := range values[:m.pixels] {
+		to[i*channels] = v
+	}
+}
+
+// storeAlpha completes the current pixels.
+func (m *Machine) storeAlpha() {
+	picture, last := &m.program.inputs[0], len(m.outputs)
+	for i := range m.pixels {
+		pixel := m.dst[i*(last+1):][:last+1]
+		anyNumber := picture.hides && slices.ContainsFunc(pixel[:last], func(v float32) bool { return v == v })
+		pixel[last] = picture.opacity(picture.Type.At(m.src[i*m.program.stride:], picture.Bands), anyNumber)
+	}
+}
+
+// compiler writes the code of a Machine.
+type compiler struct {
+	*Machine
+	count   int            // of strips
+	numbers map[uint32]int // the strips of constants, by their bits
+	loaded  map[[2]int]int // those of samples, by input and band
+	own     []int          // those for the places of the stack
+	stack   []operand
+}
+
+// operand is a value on the stack.
+type operand struct {
+	step        // that has given it
+	strip int   // has its numbers
+	masks []int // it is missing where one of these strips is NaN
+}
+
+func (c *compiler) newStrip() int {
+	c.count++
+	return c.count - 1
+}
+
+// add appends an instruction, and returns dst.
+func (c *compiler) add(run func(dst, x, y, z []float32), dst int, arguments ...int) int {
+	var a [3]int
+	copy(a[:], arguments)
+	c.code = append(c.code, instruction{run, dst, a[0], a[1], a[2]})
+	return dst
+}
+
+func (c *compiler) expression(output int, steps []step) {
+	c.stack = nil
+	for _, s := range steps {
+		if len(c.own) == len(c.stack) {
+			c.own = append(c.own, c.newStrip())
+		}
+		v := operand{step: s}
+		switch {
+		case s.function != nil:
+			v.strip, v.masks = c.call(s)
+		case s.band < 0:
+			v.strip = c.number(s.number)
+		default:
+			v.strip = c.band(s.input, s.band)
+			if c.program.inputs[s.input].masks {
+				v.masks = []int{v.strip}
+			}
+		}
+		c.stack = append(c.stack, v)
+	}
+	m, result := c.Machine, c.orNaN(0)
+	if result != c.own[0] || c.stack[0].masks == nil { // all NaNs must have the same bits
+		result = c.add(orMissing.many, c.own[0], result, result)
+	}
+	c.add(func(values, _, _, _ []float32) { m.store(output, values) }, result)
+}
+
+// call takes the arguments of a function from the stack, and returns its result.
+func (c *compiler) call(s step) (strip int, masks []int) {
+	top, run := len(c.stack)-s.function.arguments, s.function.many
+	var strips []int
+	for i, argument := range c.stack[top:] {
+		if s.function.guard {
+			argument.strip = c.orNaN(top + i)
+		}
+		strips, masks = append(strips, argument.strip), append(masks, argument.masks...)
+	}
+	if x := c.stack[top]; s.name == "bit" && x.exact && x.band >= 0 {
+		m, in := c.Machine, &c.program.inputs[x.input]
+		run = func(dst, _, n, _ []float32) { in.loadBits(dst[:m.pixels], m.src, x.band, m.program.stride, n) }
+	}
+	c.stack = c.stack[:top]
+	if s.function.guard { // the result is a mask until the end of the expression
+		strip = c.add(run, c.newStrip(), strips...)
+		return strip, []int{strip}
+	}
+	slices.Sort(masks)
+	return c.add(run, c.own[top], strips...), slices.Compact(masks)
+}
+
+// orNaN returns a strip that has the numbers at a place of the stack, and NaN where they are missing.
+func (c *compiler) orNaN(place int) int {
+	v := c.stack[place]
+	strip := v.strip
+	for _, mask := range v.masks {
+		if mask != v.strip {
+			strip = c.add(orMissing.many, c.own[place], strip, mask)
+		}
+	}
+	return strip
+}
+
+// number returns the strip of a constant.
+func (c *compiler) number(v float32) int {
+	bits := math.Float32bits(v)
+	if _, ok := c.numbers[bits]; !ok {
+		c.numbers[bits] = c.newStrip()
+	}
+	return c.numbers[bits]
+}
+
+// band returns the strip of a band or of alpha, in which missing samples are NaN.
+func (c *compiler) band(input, band int) int {
+	if strip, ok := c.loaded[[2]int{input, band}]; ok {
+		return strip
+	}
+	m, in := c.Machine, c.program.inputs[input]
+	if band == in.Bands {
+		in.missing, in.gap.Value, in.hides = math.NaN(), nan, false
+	}
+	strip := c.add(func(dst, _, _, _ []float32) { in.load(dst[:m.pixels], m.src, band, m.program.stride) }, c.newStrip())
+	if in.hides {
+		c.add(functions["where"].many, strip, c.band(input, in.Bands), strip, c.number(nan))
+	}
+	c.loaded[[2]int{input, band}] = strip
+	return strip
+}

@@ -1,0 +1,68 @@
+package resample
+
+import (
+	"image"
+
+	"halorun/kernels/dtype"
+)
+
+// Plan says how a result is made from a source. Both have pixels of the same interleaved samples. A Plan is safe
+// for concurrent use.
+type Plan struct {
+	Filter Filter
+	X, Y   Axis
+	Type   dtype.Type
+	Bands  []Band
+	// SpreadsNaN makes a NaN a valid sample, unless it is the band's Nodata.
+	SpreadsNaN bool
+}
+
+// Band says which samples of a band are missing. A missing result is Nodata. Without one it is NaN, or 0 for
+// integers and for bands with a Mask. A valid result that would be Nodata becomes its neighbour.
+type Band struct {
+	Nodata dtype.Nodata
+	// Mask is the band, from 1, that is 0 where this one is missing, or 0. It may be the band itself. Otherwise it is
+	// alpha, which also scales the weights of the linear and cubic filters.
+	Mask int
+	// Binary makes all samples count as 0 or 255, as in GDAL's masks. The results are integers in that range.
+	Binary bool
+}
+
+func (p *Plan) axes() (x, y axis) { return axis{p.X, p.Filter}, axis{p.Y, p.Filter} }
+
+// Touching returns the part of an area of the result whose pixels need some of a rectangle of the source. The
+// sizes of these parts add up over any division of the area, so they can count the uses of a decoded chunk.
+func (p *Plan) Touching(area, source image.Rectangle) (part image.Rectangle) {
+	x, y := p.axes()
+	part.Min.X, part.Max.X = x.touching(area.Min.X, area.Max.X, source.Min.X, source.Max.X)
+	part.Min.Y, part.Max.Y = y.touching(area.Min.Y, area.Max.Y, source.Min.Y, source.Max.Y)
+	if part.Empty() {
+		return image.Rectangle{}
+	}
+	return part
+}
+
+// inside returns the part of an area of the result that needs the source.
+func (p *Plan) inside(area image.Rectangle) image.Rectangle {
+	return p.Touching(area, image.Rect(p.X.First, p.Y.First, p.X.End, p.Y.End))
+}
+
+// Under returns the rectangle of the source that an area of the result needs. It may be empty.
+func (p *Plan) Under(area image.Rectangle) (source image.Rectangle) {
+	if area = p.inside(area); area.Empty() {
+		return source
+	}
+	x, y := p.axes()
+	source.Min.X, source.Max.X = x.under(area.Min.X, area.Max.X)
+	source.Min.Y, source.Max.Y = y.under(area.Min.Y, area.Max.Y)
+	return source
+}
+
+// Compute fills the rows of an area of the result from the rows of the rectangle Under it. Begin does so without
+// having all those rows at once.
+func (p *Plan) Compute(dst [][]byte, area image.Rectangle, src [][]byte) {
+	s := p.Begin(dst, area)
+	for _, row := range src {
+		s.Add(row)
+	}
+}

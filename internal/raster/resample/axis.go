@@ -21,6 +21,9 @@ const (
 	// Cubic is "cubic" in a VRT (Keys 1981, a = -0.5). It is like Linear, but each axis also needs half of its
 	// samples to be valid and adjacent.
 	Cubic
+	// Centres is a VRT's AveragedSource: the mean of the pixels whose centres are covered. It enlarges by
+	// repeating the pixel at the lesser edge.
+	Centres
 )
 
 // Axis places the columns or rows of the result on those of the source, whose pixel k reaches from k to k+1.
@@ -63,6 +66,13 @@ func (a axis) taps(i int) (lo, hi int) {
 		from, to = a.edges(i)
 		from = math.Floor(from + sliver)
 		to = max(math.Ceil(to-sliver), from+1)
+	case a.filter == Centres && math.Abs(a.Step) < 1:
+		from, _ = a.edges(i)
+		from = math.Floor(from + sliver)
+		to = from + 1
+	case a.filter == Centres:
+		from, to = a.edges(i)
+		from, to = math.Floor(from+0.5+sliver), math.Floor(to+0.5+sliver)
 	case a.filter == WarpLinear && (centre < float64(a.First) || centre >= float64(a.End)):
 		from, to = centre, centre
 	default:
@@ -111,6 +121,8 @@ func (a axis) weight(i, k, lo, hi int) float64 {
 		return 1
 	}
 	switch x := math.Abs(float64(k)+0.5-a.place(float64(i)+0.5)) / a.width(); {
+	case a.filter == Centres:
+		return 1
 	case a.filter != Cubic:
 		return max(0, 1-x)
 	case x <= 1:

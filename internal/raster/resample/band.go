@@ -11,6 +11,7 @@ type band struct {
 	mask         int     // from 0; negative: none
 	opaque       float64 // the mask's sample for the full weight; 0: any but 0
 	nodata       float64 // NaN if there is none
+	skipsNodata  bool
 	skipsNaN     bool
 	missing      float64 // is written for a missing result
 	other        float64 // is written for a valid result that rounds to nodata
@@ -18,10 +19,10 @@ type band struct {
 }
 
 func (p *Plan) band(i int) band {
-	t, nan := p.Type, math.NaN()
-	b := band{mask: p.Bands[i].Mask - 1, nodata: nan, skipsNaN: t.IsFloat() && !p.SpreadsNaN}
+	t, nan := p.Result(), math.NaN()
+	b := band{mask: p.Bands[i].Mask - 1, nodata: nan, skipsNaN: p.Type.IsFloat() && !p.OneMask}
 	if b.mask >= 0 && b.mask != i && p.Filter != Area && !p.Bands[b.mask].Binary {
-		b.opaque = t.White()
+		b.opaque = p.Type.White()
 	}
 	v, ok := p.Bands[i].Nodata.In(t)
 	switch {
@@ -29,6 +30,7 @@ func (p *Plan) band(i int) band {
 		b.skipsNaN, b.missing = true, nan
 	case ok:
 		least, most := t.Range()
+		b.skipsNodata = !p.OneMask || b.mask < 0
 		margin := 1 + math.Abs(v)/1e6
 		b.nodata, b.missing, b.other, b.below, b.above = v, v, t.Neighbour(v), v-margin, v+margin
 		if v == least {
@@ -62,8 +64,8 @@ func (b *band) avoidNodata(values []float64, step int, t dtype.Type) {
 // findGaps reports whether some values lack weight. If so, it sets valid to the share of its weight that each
 // value has, and multiplies the values by it. If the band has a mask, valid must hold its samples.
 func (b *band) findGaps(valid, values []float64) (found bool) {
-	nodata, skipsNaN := b.nodata, b.skipsNaN
-	isGap := func(v float64) bool { return v == nodata || skipsNaN && v != v }
+	nodata, skipsNodata, skipsNaN := b.nodata, b.skipsNodata, b.skipsNaN
+	isGap := func(v float64) bool { return v == nodata && skipsNodata || v != v && skipsNaN }
 	for i := 0; b.mask >= 0 && i < len(valid); i++ {
 		switch v := valid[i]; {
 		case !(v > 0):
@@ -74,7 +76,7 @@ func (b *band) findGaps(valid, values []float64) (found bool) {
 			valid[i] = 1
 		}
 	}
-	for i := 0; !found && (nodata == nodata || skipsNaN) && i < len(values); i++ {
+	for i := 0; !found && (skipsNodata || skipsNaN) && i < len(values); i++ {
 		found = isGap(values[i])
 	}
 	if found && b.mask < 0 {

@@ -13,8 +13,10 @@ type Plan struct {
 	X, Y   Axis
 	Type   dtype.Type
 	Bands  []Band
-	// SpreadsNaN makes a NaN a valid sample, unless it is the band's Nodata.
-	SpreadsNaN bool
+	// OneMask lets a band's Mask alone say which samples are missing, or else its Nodata, as in a VRT. Any other NaN
+	// is then a valid sample.
+	OneMask bool
+	Floats  bool // the result has float32 instead of Type
 }
 
 // Band says which samples of a band are missing. A missing result is Nodata. Without one it is NaN, or 0 for
@@ -24,8 +26,17 @@ type Band struct {
 	// Mask is the band, from 1, that is 0 where this one is missing, or 0. It may be the band itself. Otherwise it is
 	// alpha, which also scales the weights of the linear and cubic filters.
 	Mask int
-	// Binary makes all samples count as 0 or 255, as in GDAL's masks. The results are integers in that range.
+	Most float64 // if not 0, the results are integers from 0 to Most
+	// Binary makes all samples but 0 count as Most.
 	Binary bool
+}
+
+// Result returns the type of the result's samples.
+func (p *Plan) Result() dtype.Type {
+	if p.Floats {
+		return dtype.Float32
+	}
+	return p.Type
 }
 
 func (p *Plan) axes() (x, y axis) { return axis{p.X, p.Filter}, axis{p.Y, p.Filter} }

@@ -51,11 +51,11 @@ func (r run) suffices(taps int) bool { return int(r.longest) >= taps/2 }
 // the rectangle Under the area.
 func (p *Plan) Begin(dst [][]byte, area image.Rectangle) *Sum {
 	s, n := &Sum{plan: p}, len(p.Bands)
-	size := n * p.Type.Bytes()
+	size := n * p.Result().Bytes()
 	missing := make([]byte, size)
 	for i := range n {
 		s.bands = append(s.bands, p.band(i))
-		p.Type.Set(missing, i, s.bands[i].missing)
+		p.Result().Set(missing, i, s.bands[i].missing)
 	}
 	inside := p.inside(area)
 	for y := 0; inside != area && y < area.Dy(); y++ {
@@ -112,7 +112,7 @@ func (s *Sum) addAcross(src []byte, i int) (gaps bool) {
 	widen(s.values, src, s.plan.Type, i, n)
 	for x := 0; s.plan.Bands[i].Binary && x < len(s.values); x++ {
 		if s.values[x] != 0 {
-			s.values[x] = math.MaxUint8
+			s.values[x] = s.plan.Bands[i].Most
 		}
 	}
 	gaps = b.findGaps(s.valid, s.values)
@@ -228,7 +228,7 @@ func addScaled(sums, values []float64, w float64) {
 
 // finish writes a row of the result.
 func (s *Sum) finish(r *openRow) {
-	t, n := s.plan.Type, len(s.bands)
+	t, n := s.plan.Result(), len(s.bands)
 	for i, run := range r.runs {
 		if !run.suffices(len(r.weights)) {
 			r.kept[i] = math.NaN()
@@ -240,8 +240,8 @@ func (s *Sum) finish(r *openRow) {
 		}
 	}
 	for b := range s.bands {
-		for i := b; s.plan.Bands[b].Binary && i < len(r.sums); i += n {
-			r.sums[i] = min(max(math.Round(r.sums[i]), 0), math.MaxUint8)
+		for i, most := b, s.plan.Bands[b].Most; most != 0 && i < len(r.sums); i += n {
+			r.sums[i] = min(max(math.Round(r.sums[i]), 0), most)
 		}
 		s.bands[b].avoidNodata(r.sums[b:], n, t)
 		for i := b; i < len(r.kept); i += n {

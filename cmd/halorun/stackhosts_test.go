@@ -44,8 +44,8 @@ func (l *lab) addUsage(u *hostUsage, factor float64) {
 	add(&u.sent, strings.Fields(card)[8], 1)
 }
 
-// usageOf runs a job on the first hosts. It leaves out what a tiny job takes.
-func (l *lab) usageOf(hosts int, args ...string) hostUsage {
+// usageOf runs a job on the first hosts, with further variables. It leaves out what a tiny job takes.
+func (l *lab) usageOf(hosts int, env []string, args ...string) hostUsage {
 	names := make([]string, hosts)
 	for i := range names {
 		names[i] = fmt.Sprint("h", i+1)
@@ -54,6 +54,7 @@ func (l *lab) usageOf(hosts int, args ...string) hostUsage {
 	run := func(factor float64, args ...string) {
 		l.addUsage(&u, -factor)
 		cmd := l.Command("h1", l.exe, append([]string{"run", "--quiet", "--threads", "1", "--host", strings.Join(names, ",")}, args...)...)
+		cmd.Env = append(cmd.Environ(), env...)
 		if out, err := cmd.CombinedOutput(); err != nil {
 			l.t.Fatalf("%v: %s", err, out)
 		}
@@ -79,7 +80,7 @@ func BenchmarkStackHosts(b *testing.B) {
 			b.Fatal(err)
 		}
 		job := func(hosts int) (hostUsage, []byte) {
-			u := l.usageOf(hosts, "--compression", "zstd:3", dir+"/in.zarr", dir+"/out.zarr", "blur:size=5,sigma=1")
+			u := l.usageOf(hosts, nil, "--compression", "zstd:3", dir+"/in.zarr", dir+"/out.zarr", "blur:size=5,sigma=1")
 			defer l.Run("h1", "rm", "-r", dir+"/out.zarr")
 			return u, teststack.Content(b, l.Path("h1", dir+"/out.zarr"))
 		}

@@ -44,7 +44,7 @@ func openMeasured(f storage.File, name string, o Options) (*Reader, error) {
 // notice names the range.
 func measure(f storage.File, name string, o Options) (_ *Scale, notice string, _ error) {
 	o.Known, o.Scale, o.Depth, o.Nodata, o.Measures = nil, nil, DepthKeep, cmp.Or(o.Nodata, NodataFile), true
-	o.GreyOrRGB, o.Indexes, o.Needs = false, false, nil
+	o.GreyOrRGB, o.Indexes, o.Needs, o.With = false, false, nil, nil
 	o.Alpha, o.Background, o.Shrink, o.SRGB, o.Apart, o.flattensLast = "", nil, nil, false, false, nil
 	r, err := Open(f, name, o)
 	if err != nil {

@@ -241,6 +241,15 @@ func (t *tall) read(x, y int, dst [][]byte) (err error) {
 	return nil
 }
 
+// openLayer returns the reader of the planes of a layer.
+func (t *tall) openLayer(planes []int) (*layerReader, error) {
+	layer, err := t.source.(layerSource).layer(planes, t.options)
+	if err != nil || t.partners == nil {
+		return layer, err
+	}
+	return t.joinLayer(layer, planes, t.info)
+}
+
 // readLayer reads rows of all planes of a layer into dst, which begins at the number y, as far as dst has them.
 func (t *tall) readLayer(planes []int, x, y int, rows chunkrows.Span, dst [][]byte) error {
 	height := rows.Hi - rows.Lo
@@ -259,7 +268,7 @@ func (t *tall) readLayer(planes []int, x, y int, rows chunkrows.Span, dst [][]by
 		}
 	}
 	name := messagePrefix(t.name) + t.pagesText(planes)
-	layer, err := t.source.(layerSource).layer(planes, t.options)
+	layer, err := t.openLayer(planes)
 	if err != nil {
 		return &InputError{name, err}
 	}
@@ -301,7 +310,7 @@ func (t *tall) prefetch(area image.Rectangle, v *storage.Prefetch) {
 				r.Prefetch(part, v)
 				return nil
 			})
-		} else if l, err := t.source.(layerSource).layer(t.layers[layer], t.options); err == nil {
+		} else if l, err := t.openLayer(t.layers[layer]); err == nil {
 			v.AtEnd(l.release)
 			if l.prefetch != nil {
 				l.prefetch(part, v)

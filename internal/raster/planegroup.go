@@ -134,7 +134,11 @@ func (g *planeGroup) checkForm(in Info, plane int) error {
 
 // form describes what the planes of a group must have in common.
 func (in Info) form() string {
-	return fmt.Sprintf("%d×%d×%d samples of %v (%d bits)", in.Width, in.Height, in.Channels, in.Type, in.Depth)
+	text := fmt.Sprintf("%d×%d×%d samples of %v (%d bits)", in.Width, in.Height, in.Channels, in.Type, in.Depth)
+	for _, p := range in.With {
+		text += fmt.Sprintf(", %s with %d of %v (nodata %q)", p.Name, p.Bytes()/p.Type.Bytes(), p.Type, p.Nodata)
+	}
+	return text
 }
 
 func (g *planeGroup) parse(plane int) (*header, error) {

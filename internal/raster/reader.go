@@ -123,8 +123,9 @@ type Reader struct {
 	pixels, spent atomic.Int64    // of all calls of ReadPart; nanoseconds
 	colour        *icc.Conversion // to sRGB; nil: none
 
-	stack  *Stack // of which it reads the first plane, or nil
-	lender *Stack // to which the file belongs, or nil
+	stack    *Stack   // of which it reads the first plane, or nil
+	partners partners // that it must close
+	lender   *Stack   // to which the file belongs, or nil
 
 	streamed sync.Once // for prefetchStream
 
@@ -197,6 +198,7 @@ func (h *header) release() {
 // After success, Close closes f; after an error, the caller still has to.
 // Errors are of type *InputError. For a Scale that is Auto, Open reads the whole picture.
 func Open(f storage.File, name string, o Options) (*Reader, error) {
+	o.Apart = o.Apart && o.With == nil
 	if o.Scale != nil && o.Scale.Auto {
 		return openMeasured(f, name, o)
 	}
@@ -226,7 +228,22 @@ func open(f storage.File, name string, o Options) (*Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	return known.reader(h, o)
+	r, err := known.reader(h, o)
+	if err != nil || o.With == nil {
+		return r, err
+	}
+	all, err := known.openPartners(o)
+	if err != nil {
+		r.release()
+		return nil, err
+	}
+	r.name = name
+	if r, err = all.join(r, max(0, o.Page-1), 1); err != nil {
+		all.Close()
+		return nil, err
+	}
+	r.partners = all
+	return r, nil
 }
 
 // reader returns the Reader of a parsed plane.
@@ -375,6 +392,9 @@ func (r *Reader) Decoded() (pixels int64) {
 	if r.stack != nil {
 		pixels = r.stack.decoded.Load()
 	}
+	for _, view := range r.partners.shared() {
+		pixels += view.Decoded()
+	}
 	if r.decoded != nil {
 		return pixels + r.decoded()
 	}
@@ -428,6 +448,9 @@ func (r *Reader) ReadPart(x, y int, dst [][]byte) error {
 	}
 	if full := new(scratch.Error); errors.As(err, &full) {
 		return fmt.Errorf("%s%w", messagePrefix(r.name), full) // the input file is not at fault
+	}
+	if inner, ok := errors.AsType[*InputError](err); ok && r.info.With != nil { // another Reader has worded it
+		return &InputError{r.name, inner.Err}
 	}
 	if r.access.place == nil {
 		err = damaged(r.info.Format, err)
@@ -500,6 +523,7 @@ func (r *Reader) Close() error {
 		r.lender.takeBack(r)
 		return nil
 	}
+	r.partners.Close()
 	return r.root.Close()
 }
 

@@ -48,10 +48,11 @@ func (s *StackInfo) FormOf(plane int) int {
 // Stack reads the planes of an image. It is safe for concurrent use.
 type Stack struct {
 	*StackInfo
-	name    string
-	file    file
-	source  planeSource
-	options Options
+	name     string
+	file     file
+	source   planeSource
+	options  Options
+	partners partners // may be nil
 
 	prefetches bool // has an effect
 
@@ -63,7 +64,7 @@ type Stack struct {
 func (r *Reader) Stack() *Stack { return r.stack }
 
 // openStack is open for Options.Planes.
-func (f file) openStack(name string, o Options) (*Reader, error) {
+func (f file) openStack(name string, o Options) (_ *Reader, err error) {
 	if o.Known != nil {
 		o.Index = o.Known.Index
 	}
@@ -84,10 +85,19 @@ func (f file) openStack(name string, o Options) (*Reader, error) {
 	if (!single || o.LastPage > 0) && o.Scale == nil {
 		s.options.Depth = cmp.Or(o.Depth, DepthKeep)
 	}
+	if s.partners, err = f.openPartners(o); err != nil {
+		return nil, err
+	}
+	defer func() {
+		if err != nil {
+			s.partners.Close()
+		}
+	}()
 	first, err := s.open(0, o.Known != nil)
 	if err != nil {
 		return nil, err
 	}
+	first.partners = s.partners
 	s.options.Chunks, s.prefetches = first.info.Chunks, first.prefetcher() != nil
 	if !single && s.StackInfo == nil {
 		if err := s.survey(first); err != nil {
@@ -105,7 +115,7 @@ func (f file) openStack(name string, o Options) (*Reader, error) {
 }
 
 func (s *Stack) open(plane int, bare bool) (*Reader, error) {
-	h, err := s.source.parse(plane, s.options, bare)
+	h, err := s.source.parse(plane, s.options, bare && s.partners == nil) // they need its place
 	var r *Reader
 	if err == nil {
 		r, err = s.file.reader(h, s.options)
@@ -114,20 +124,24 @@ func (s *Stack) open(plane int, bare bool) (*Reader, error) {
 		return nil, err
 	}
 	r.name = s.name
-	return r, nil
+	if s.partners == nil {
+		return r, nil
+	}
+	a := s.source.arrangement()
+	return s.partners.join(r, a.First+plane, a.Count)
 }
 
 // formKey is what the planes of a Form have in common.
 type formKey struct {
-	size, full      [2]int
-	channels, depth int
-	sample          dtype.Type
-	nodata          dtype.Nodata
-	kind            metadata.Kind
-	flags           [8]bool
-	space           [32]byte
-	palette, names  string
-	reading         Reading
+	size, full           [2]int
+	channels, depth      int
+	sample               dtype.Type
+	nodata               dtype.Nodata
+	kind                 metadata.Kind
+	flags                [8]bool
+	space                [32]byte
+	palette, names, with string
+	reading              Reading
 }
 
 func (r *Reader) formKey() formKey {
@@ -139,6 +153,9 @@ func (r *Reader) formKey() formKey {
 	}
 	if in.AllNames != nil {
 		key.names = fmt.Sprintf("%q", in.AllNames)
+	}
+	if in.With != nil {
+		key.with = fmt.Sprint(in.With)
 	}
 	if in.Palette != nil {
 		key.palette = fmt.Sprint(in.Palette)

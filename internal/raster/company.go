@@ -1,0 +1,305 @@
+package raster
+
+import (
+	"errors"
+	"image"
+	"io/fs"
+	"slices"
+
+	"halorun/internal/raster/chunkrows"
+	"halorun/internal/rowbuf"
+	"halorun/internal/storage"
+	"halorun/kernels"
+)
+
+// company is the partners of one plane, on its grid. It puts their samples into that plane's pixels, as
+// kernels.Partner describes.
+type company struct{ views []partnerView }
+
+type partnerView struct {
+	*Reader
+	of  *partner
+	own bool // it serves only this plane
+}
+
+// areaReader reads the area whose top left pixel is at x and y.
+type areaReader = func(x, y int, dst [][]byte) error
+
+func (c *company) describe() (all kernels.Partners) {
+	for _, v := range c.views {
+		all = append(all, v.describe())
+	}
+	return all
+}
+
+func (c *company) close() {
+	for _, v := range c.views {
+		if v.own {
+			v.Close()
+		}
+	}
+}
+
+// decoded returns the pixels that were decoded for this plane alone.
+func (c *company) decoded() (pixels int64) {
+	for _, v := range c.views {
+		if v.own {
+			pixels += v.Decoded()
+		}
+	}
+	return pixels
+}
+
+// prefetch implements chunks.prefetch.
+func (c *company) prefetch(area image.Rectangle, to *storage.Prefetch) {
+	for _, v := range c.views {
+		v.Prefetch(area, to)
+	}
+}
+
+// fill reads the partners' part of each pixel of an area, which begins at the given byte. read has a function for each view.
+func (c *company) fill(read []areaReader, x, y int, dst [][]byte, at, pixelBytes int) error {
+	for i, v := range c.views {
+		size := v.info.PixelBytes()
+		err := readInto(read[i], x, y, dst, at, size, pixelBytes)
+		if inner, ok := errors.AsType[*InputError](err); ok {
+			return &InputError{Err: v.of.blame(inner.Err)}
+		} else if err != nil {
+			return err
+		}
+		at += size
+	}
+	return nil
+}
+
+// areaReaders returns those of all views.
+func (c *company) areaReaders() (all []areaReader) {
+	for _, v := range c.views {
+		all = append(all, v.readColumns)
+	}
+	return all
+}
+
+// readInto reads pixels of a size into a part of the pixels of dst, which begins at the given byte.
+func readInto(read areaReader, x, y int, dst [][]byte, at, size, pixelBytes int) error {
+	rowBytes := len(dst[0]) / pixelBytes * size
+	held := cellBuffer(len(dst) * rowBytes)
+	defer recycleCell(held)
+	rows := rowbuf.In(held, len(dst), rowBytes)
+	if err := read(x, y, rows); err != nil {
+		return err
+	}
+	for i, row := range rows {
+		rowbuf.Spread(dst[i][at:], row, size, pixelBytes)
+	}
+	return nil
+}
+
+// readColumns is ReadPart for any columns.
+func (r *Reader) readColumns(x, y int, dst [][]byte) error {
+	size := r.info.PixelBytes()
+	if len(dst[0]) == r.info.Width*size || r.Reading().Parts {
+		return r.ReadPart(x, y, dst)
+	}
+	rows := rowbuf.New(len(dst), r.info.Width*size)
+	err := r.ReadRows(y, rows)
+	for i, row := range rows {
+		copy(dst[i], row[x*size:])
+	}
+	return err
+}
+
+// join returns the Reader of a plane together with its partners. It takes over both.
+func (c *company) join(plane *Reader) *Reader {
+	r := &Reader{
+		name: plane.name, file: plane.file, root: plane.root, manyFiles: true, size: plane.size,
+		info: plane.info, stored: plane.stored, budget: plane.budget, memory: plane.memory,
+	}
+	plane.name, r.info.With = "", c.describe()
+	direct := plane.Direct()
+	for _, v := range c.views {
+		direct = direct && v.Direct()
+		r.memory = need{r.memory.memory + v.memory.memory, r.memory.leastMemory + v.memory.leastMemory}
+		for _, text := range v.info.Notices {
+			r.info.Notices = append(slices.Clip(r.info.Notices), v.of.blame(errors.New(text)).Error())
+		}
+	}
+	r.decoded = func() int64 { return plane.Decoded() + c.decoded() }
+	r.damage = func() Damage {
+		worst := plane.Damage()
+		for _, v := range c.views {
+			worst = max(worst, v.Damage())
+		}
+		return worst
+	}
+	r.close = func() {
+		plane.release()
+		c.close()
+	}
+	if !direct {
+		r.access.stream = func(b budget) (Stream, error) { return c.newStream(plane, b), nil }
+		return r
+	}
+	r.access.chunks = c.chunks(plane)
+	if src := r.access.chunks.source(r.info); src.Any() {
+		r.memory = need{max(r.memory.memory, src.Least()+src.ChunkRowBytes()), max(r.memory.leastMemory, src.Least())}
+	}
+	return r
+}
+
+// chunks returns the access to a plane with its partners, if all are Direct.
+func (c *company) chunks(plane *Reader) *chunks {
+	const pieceBytes = 4 << 20 // of readInto
+	size, read := plane.info.PixelBytes(), c.areaReaders()
+	whole := size + c.describe().Bytes()
+	b := &chunks{Grid: c.grid(plane), work: pieceBytes, keeps: plane.budget.memory / 2}
+	b.read = func(x, y int, dst [][]byte) error {
+		if err := readInto(plane.readColumns, x, y, dst, 0, size, whole); err != nil {
+			return err
+		}
+		return c.fill(read, x, y, dst, size, whole)
+	}
+	var work int64 // they decode one after the other
+	for _, r := range c.readers(plane) {
+		if own := r.access.chunks; own != nil {
+			work, b.packed = max(work, own.work), b.packed || own.packed
+		}
+		if r.prefetcher() != nil {
+			b.prefetch = func(area image.Rectangle, v *storage.Prefetch) {
+				plane.Prefetch(area, v)
+				c.prefetch(area, v)
+			}
+		}
+	}
+	b.work += work
+	return b
+}
+
+// readers returns that of the plane, and those of its partners.
+func (c *company) readers(plane *Reader) []*Reader {
+	all := []*Reader{plane}
+	for _, v := range c.views {
+		all = append(all, v.Reader)
+	}
+	return all
+}
+
+// grid returns the chunks in which a plane and its partners are read. Ranks share the work at its chunk rows, and two
+// ranks decode a partner's chunk row that lies across such a border. So chunk rows become those of a partner if
+// they consist of the plane's, unless they get so few that ranks would be idle for the sake of little work.
+func (c *company) grid(plane *Reader) chunkrows.Grid {
+	how := plane.Reading()
+	g := how.Chunks
+	for _, v := range c.views {
+		own := v.Reading().Chunks
+		costly := 2*v.info.PixelBytes() > plane.info.PixelBytes()
+		switch {
+		case !own.Any() || own.Height >= plane.info.Height: // see alignment.onto
+		case !g.Any() && how.Parts:
+			g = own
+		case !g.Any():
+			g = chunkrows.Grid{Width: plane.info.Width, Height: own.Height, Top: own.Top}
+		case own.Height%g.Height == 0 && (own.Top-g.Top)%g.Height == 0 && (costly || own.Height <= 512):
+			g.Height, g.Top = own.Height, own.Top
+		}
+	}
+	return g
+}
+
+// companyStream reads a plane and its partners from top to bottom.
+type companyStream struct {
+	*company
+	read        []areaReader // of the plane, then of each view
+	caches      []*chunkrows.Cache
+	size, whole int // bytes of the plane's part of a pixel, and of all
+	next        int
+}
+
+func (c *company) newStream(plane *Reader, b budget) *companyStream {
+	s := &companyStream{company: c, size: plane.info.PixelBytes()}
+	s.whole = s.size + c.describe().Bytes()
+	all := []chunkrows.Span{{Hi: plane.info.Height}}
+	for _, r := range c.readers(plane) {
+		if !r.Reading().Chunks.Any() {
+			s.read = append(s.read, r.ReadPart)
+			continue
+		}
+		cache := r.Cache(all, chunkrows.Span{Hi: r.info.Width}, max(b.memory/int64(2+2*len(c.views)), r.memory.leastMemory))
+		take := cache.Reader(all)
+		s.caches, s.read = append(s.caches, cache), append(s.read, func(_, y int, dst [][]byte) error { return take(y, dst) })
+	}
+	return s
+}
+
+func (s *companyStream) ReadRows(dst [][]byte) error {
+	y := s.next
+	s.next += len(dst)
+	if err := readInto(s.read[0], 0, y, dst, 0, s.size, s.whole); err != nil {
+		return err
+	}
+	return s.fill(s.read[1:], 0, y, dst, s.size, s.whole)
+}
+
+func (s *companyStream) Close() error {
+	for _, cache := range s.caches {
+		cache.Close(fs.ErrClosed)
+	}
+	return nil
+}
+
+// joinLayer returns the reader of some planes of a layer together with their partners. It takes over the layer.
+func (s *Stack) joinLayer(layer *layerReader, planes []int, in Info) (*layerReader, error) {
+	var all []*company
+	joined := *layer
+	joined.close = func() {
+		layer.release()
+		for _, c := range all {
+			c.close()
+		}
+	}
+	for _, plane := range planes {
+		c, err := s.partners.of(s.First+plane, s.Count, targetOf(&Reader{name: s.name, info: in}))
+		if err != nil {
+			joined.release()
+			return nil, err
+		}
+		all = append(all, c)
+	}
+	whole := in.PixelBytes()
+	size := whole - in.With.Bytes()
+	joined.read = func(x, y int, dst [][][]byte) error {
+		// The planes' own samples wait at the end of their rows, from where they spread without overtaking themselves.
+		own := make([][][]byte, len(dst))
+		for i, rows := range dst {
+			for _, row := range rows {
+				own[i] = append(own[i], row[len(row)-len(row)/whole*size:])
+			}
+		}
+		err := layer.read(x, y, own)
+		for i := 0; i < len(dst) && err == nil; i++ {
+			for k, row := range dst[i] {
+				rowbuf.Spread(row, own[i][k], size, whole)
+			}
+			if dst[i] != nil {
+				err = all[i].fill(all[i].areaReaders(), x, y, dst[i], size, whole)
+			}
+		}
+		return err
+	}
+	joined.prefetch = func(area image.Rectangle, v *storage.Prefetch) {
+		if layer.prefetch != nil {
+			layer.prefetch(area, v)
+		}
+		for _, c := range all {
+			c.prefetch(area, v)
+		}
+	}
+	joined.decoded = func() int64 {
+		pixels := layer.decoded()
+		for _, c := range all {
+			pixels += c.decoded()
+		}
+		return pixels
+	}
+	return &joined, nil
+}

@@ -1,0 +1,264 @@
+package raster
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"sync"
+
+	"halorun/internal/codec/metadata"
+	"halorun/kernels"
+)
+
+// partners are the open files of Options.With. They are safe for concurrent use.
+type partners []*partner
+
+// partner is another input, whose planes are read on the grid of those of INPUT.
+type partner struct {
+	With
+	file    file
+	options Options
+	filter  string
+	planes  []int // for each plane of INPUT; nil if plane 0 serves all
+
+	mu     sync.Mutex
+	levels map[int]planeSource
+
+	viewing sync.Mutex
+	views   map[string]*Reader // of a plane that serves all, by their grids
+}
+
+// openPartners opens the partners of an image, and matches their planes with its own.
+func (f file) openPartners(o Options) (all partners, err error) {
+	input := sync.OnceValues(func() (planeSource, error) { return f.views(o) })
+	for _, with := range o.With {
+		p := &partner{With: with, options: o.forPartner(), filter: o.WithFilter, levels: map[int]planeSource{}, views: map[string]*Reader{}}
+		all = append(all, p)
+		if err := p.open(f, o, input); err != nil {
+			all.Close()
+			return nil, p.blame(err)
+		}
+	}
+	return all, nil
+}
+
+// forPartner returns the options that read all stored samples of a partner.
+func (o Options) forPartner() Options {
+	own := Options{
+		MaxPixels: o.MaxPixels, Memory: o.Memory / int64(2*len(o.With)), Spare: max(o.Memory, o.Spare), Block: o.Block, Scratch: o.Scratch,
+		Strict: o.Strict, Unscale: o.Unscale, Planes: MainPlanes, Whole: true, Depth: DepthKeep, Alpha: AlphaKeep,
+		Heeds: true, KeepsAll: true, Indexes: true, Classes: true, AmongLabels: true,
+	}
+	if o.KeepsAll { // otherwise INPUT has a plane for each channel
+		own.LeastBands = AllChannels
+	}
+	return own
+}
+
+// blame makes an error name the partner.
+func (p *partner) blame(err error) error {
+	return inFile(fmt.Sprintf("partner %s=%s", p.Name, p.Shown), err)
+}
+
+// open opens the file. input returns all planes of INPUT, which are read from f with the options o.
+func (p *partner) open(f file, o Options, input func() (planeSource, error)) (err error) {
+	if p.file.in, err = (Options{file: f.in}).link(p.File); err != nil {
+		return err
+	}
+	defer func() { err = unlessFailed(p.file.in, err) }()
+	known, err := recognise(p.file.in, p.options)
+	if err != nil {
+		return err
+	}
+	p.file, p.options.Axes = known, o.Axes
+	own, err := p.level(0)
+	if err != nil && o.Axes != "" { // it has other dimensions, as a single plane does
+		p.options.Axes = ""
+		own, err = p.level(0)
+	}
+	if err == nil && o.Series > 0 && len(own.arrangement().Series) > 1 {
+		clear(p.levels)
+		p.options.Series = o.Series
+		own, err = p.level(0)
+	}
+	if err != nil || own.arrangement().Count == 1 {
+		return err
+	}
+	source, err := input()
+	if err == nil {
+		p.planes, err = matchPlanes(source.arrangement(), own.arrangement())
+	}
+	return err
+}
+
+// level returns the planes of a level.
+func (p *partner) level(n int) (planeSource, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.levels[n] == nil {
+		o := p.options
+		o.Level = n
+		source, err := p.file.views(o)
+		if err != nil {
+			return nil, err
+		}
+		p.levels[n] = source
+	}
+	return p.levels[n], nil
+}
+
+// aligned returns a view of a plane on a grid, each of whose pixels will be read so many times.
+func (p *partner) aligned(plane int, on target, reads int) (*Reader, error) {
+	a := alignment{name: p.Shown, filter: p.filter, budget: p.options.budget(), reads: reads}
+	a.open = func(level int) (*Reader, error) {
+		source, err := p.level(level)
+		if err != nil {
+			return nil, err
+		}
+		o := p.options
+		o.Level = level
+		h, err := source.parse(plane, o, false)
+		if err != nil {
+			return nil, err
+		}
+		r, err := p.file.reader(h, o)
+		if err == nil {
+			r.root = io.NopCloser(nil)
+		}
+		return r, err
+	}
+	return a.onto(on)
+}
+
+// view returns the partner of a plane of INPUT, of which the job reads count. own says that the caller must close it.
+func (p *partner) view(plane, count int, on target) (_ *Reader, own bool, err error) {
+	if p.planes != nil {
+		r, err := p.aligned(p.planes[plane], on, 1)
+		return r, true, err
+	}
+	p.viewing.Lock()
+	defer p.viewing.Unlock()
+	key := fmt.Sprint(on.width, on.height, on.image.CRS, cmp.Or(on.image.Map, new(metadata.Georeferencing)).Transform)
+	if p.views[key] == nil {
+		r, err := p.aligned(0, on, count)
+		if err != nil {
+			return nil, false, err
+		}
+		p.views[key] = r
+	}
+	return p.views[key], false, nil
+}
+
+// of returns the partners of a plane of INPUT, as for view.
+func (all partners) of(plane, count int, on target) (*company, error) {
+	c := new(company)
+	for _, p := range all {
+		r, own, err := p.view(plane, count, on)
+		if err = unlessFailed(p.file.in, err); err != nil {
+			c.close()
+			return nil, p.blame(err)
+		}
+		c.views = append(c.views, partnerView{r, p, own})
+	}
+	return c, nil
+}
+
+// join returns the Reader of a plane together with its partners, as for view. After an error, r is released.
+func (all partners) join(r *Reader, plane, count int) (*Reader, error) {
+	c, err := all.of(plane, count, targetOf(r))
+	if err != nil {
+		r.release()
+		return nil, err
+	}
+	return c.join(r), nil
+}
+
+// shared returns the views that serve all planes.
+func (all partners) shared() (views []*Reader) {
+	for _, p := range all {
+		p.viewing.Lock()
+		views = slices.AppendSeq(views, maps.Values(p.views))
+		p.viewing.Unlock()
+	}
+	return views
+}
+
+// Close closes all files.
+func (all partners) Close() error {
+	for _, r := range all.shared() {
+		r.Close()
+	}
+	for _, p := range all {
+		if p.file.in.Object != nil {
+			_ = p.file.in.Close() // nothing was written
+		}
+	}
+	return nil
+}
+
+// describe returns what operations need to know about a view.
+func (v partnerView) describe() kernels.Partner {
+	in := v.info
+	scaled := slices.ContainsFunc(in.Image.Bands, func(b metadata.Meaning) bool { return b.Scale != 0 && b.Scale != 1 || b.Offset != 0 })
+	return kernels.Partner{
+		Name: v.of.Name, Pixel: kernels.Pixel{Type: in.Type, Alpha: in.Alpha, Nodata: in.Nodata}, Bands: in.colours(),
+		Labels: in.Image.Kind == metadata.Labels || in.Palette != nil && !in.Intensities, Scaled: scaled,
+	}
+}
+
+// matchPlanes returns the plane of a partner for each plane of INPUT. Along each axis, the partner has either as many
+// planes as INPUT, or one that serves all.
+func matchPlanes(input, partner *Arrangement) ([]int, error) {
+	planes := make([]int, input.Count)
+	if input.Count == partner.Count && (!input.hasAxes() || !partner.hasAxes()) {
+		for i := range planes {
+			planes[i] = i
+		}
+		return planes, nil
+	}
+	mismatch := errors.New("it has " + partner.describe() + ", but INPUT has " + input.describe() +
+		"; along each axis a partner needs one plane, or as many as INPUT; cut it out with 'halorun run' and option page")
+	if input.Series == nil || len(partner.Series) != 1 && len(partner.Series) != len(input.Series) {
+		return nil, mismatch
+	}
+	for n, series := range input.Series {
+		other := partner.Series[n%len(partner.Series)]
+		own, size := sizeOf(other.Planes), sizeOf(series.Planes)
+		if own.T > 1 && own.T != size.T || own.C > 1 && own.C != size.C || own.Z > 1 && own.Z != size.Z {
+			return nil, mismatch
+		}
+		at := make(map[metadata.Place]int, len(other.Places))
+		for i, place := range other.Places {
+			at[place] = other.Plane(i)
+		}
+		for i, place := range series.Places {
+			planes[series.Plane(i)] = at[metadata.Place{Z: place.Z % own.Z, C: place.C % own.C, T: place.T % own.T}]
+		}
+	}
+	return planes, nil
+}
+
+// sizeOf returns the number of planes along each axis.
+func sizeOf(p metadata.Planes) metadata.Place {
+	return metadata.Place{Z: max(1, p.Z.Size), C: max(1, p.Channels()), T: max(1, p.T.Size)}
+}
+
+// hasAxes reports whether the file says where its planes lie.
+func (a *Arrangement) hasAxes() bool { return a.Series != nil && !a.Series[0].Guessed }
+
+// describe names the number of planes for messages.
+func (a *Arrangement) describe() string {
+	switch {
+	case a.Count == 1:
+		return "1 plane"
+	case len(a.Series) > 1:
+		return fmt.Sprintf("%d planes in %d series", a.Count, len(a.Series))
+	case !a.hasAxes():
+		return fmt.Sprintf("%d planes", a.Count)
+	}
+	size := sizeOf(a.Series[0].Planes)
+	return fmt.Sprintf("%d planes (t, c, z: %d, %d, %d)", a.Count, size.T, size.C, size.Z)
+}

@@ -28,7 +28,8 @@ func init() {
 
 func drawExpression(t *rapid.T, bands, depth int) string {
 	forms := []string{"b", "b", "0", "2.5", "(#+#)", "(#-#)", "#*#", "#/#", "-#", "(#<#)", "(#>=#)", "(#==#)", "(#!=#)",
-		"min(#,#)", "max(#,#,#)", "abs(#)", "sqrt(#)", "log(#)", "exp(#)", "pow(#,#)", "where(#<=#,#,#)"}
+		"min(#,#)", "max(#,#,#)", "abs(#)", "sqrt(#)", "log(#)", "exp(#)", "pow(#,#)", "where(#<=#,#,#)",
+		"(#%#)", "(# and not #)", "bit(#,1)", "round(#)", "atan2(#,#)", "first(#,#)", "where(valid(#) or #,#,#)"}
 	if depth == 0 {
 		forms = forms[:4]
 	}

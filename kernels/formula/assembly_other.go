@@ -5,27 +5,37 @@
 package formula
 
 // These are never called here.
-func gatherAVX2(dst *float32, src *byte, step int, unused int, mask int, n int)   { panic("not amd64") }
-func addAVX2(dst *float32, x *float32, y *float32, n int)                         { panic("not amd64") }
-func subtractAVX2(dst *float32, x *float32, y *float32, n int)                    { panic("not amd64") }
-func multiplyAVX2(dst *float32, x *float32, y *float32, n int)                    { panic("not amd64") }
-func divideAVX2(dst *float32, x *float32, y *float32, n int)                      { panic("not amd64") }
-func lessAVX2(dst *float32, x *float32, y *float32, n int)                        { panic("not amd64") }
-func atMostAVX2(dst *float32, x *float32, y *float32, n int)                      { panic("not amd64") }
-func greaterAVX2(dst *float32, x *float32, y *float32, n int)                     { panic("not amd64") }
-func atLeastAVX2(dst *float32, x *float32, y *float32, n int)                     { panic("not amd64") }
-func equalAVX2(dst *float32, x *float32, y *float32, n int)                       { panic("not amd64") }
-func differentAVX2(dst *float32, x *float32, y *float32, n int)                   { panic("not amd64") }
-func orMissingAVX2(dst *float32, x *float32, y *float32, n int)                   { panic("not amd64") }
-func gatherAVX512(dst *float32, src *byte, step int, unused int, mask int, n int) { panic("not amd64") }
-func addAVX512(dst *float32, x *float32, y *float32, n int)                       { panic("not amd64") }
-func subtractAVX512(dst *float32, x *float32, y *float32, n int)                  { panic("not amd64") }
-func multiplyAVX512(dst *float32, x *float32, y *float32, n int)                  { panic("not amd64") }
-func divideAVX512(dst *float32, x *float32, y *float32, n int)                    { panic("not amd64") }
-func lessAVX512(dst *float32, x *float32, y *float32, n int)                      { panic("not amd64") }
-func atMostAVX512(dst *float32, x *float32, y *float32, n int)                    { panic("not amd64") }
-func greaterAVX512(dst *float32, x *float32, y *float32, n int)                   { panic("not amd64") }
-func atLeastAVX512(dst *float32, x *float32, y *float32, n int)                   { panic("not amd64") }
-func equalAVX512(dst *float32, x *float32, y *float32, n int)                     { panic("not amd64") }
-func differentAVX512(dst *float32, x *float32, y *float32, n int)                 { panic("not amd64") }
-func orMissingAVX512(dst *float32, x *float32, y *float32, n int)                 { panic("not amd64") }
+func gatherAVX2(dst *float32, src *byte, step int, unused int, mask int, floats int, missing int, n int) {
+	panic("not amd64")
+}
+func chooseAVX2(dst *float32, c *float32, x *float32, y *float32, n int) { panic("not amd64") }
+func addAVX2(dst *float32, x *float32, y *float32, n int)                { panic("not amd64") }
+func subtractAVX2(dst *float32, x *float32, y *float32, n int)           { panic("not amd64") }
+func multiplyAVX2(dst *float32, x *float32, y *float32, n int)           { panic("not amd64") }
+func divideAVX2(dst *float32, x *float32, y *float32, n int)             { panic("not amd64") }
+func lessAVX2(dst *float32, x *float32, y *float32, n int)               { panic("not amd64") }
+func atMostAVX2(dst *float32, x *float32, y *float32, n int)             { panic("not amd64") }
+func greaterAVX2(dst *float32, x *float32, y *float32, n int)            { panic("not amd64") }
+func atLeastAVX2(dst *float32, x *float32, y *float32, n int)            { panic("not amd64") }
+func equalAVX2(dst *float32, x *float32, y *float32, n int)              { panic("not amd64") }
+func differentAVX2(dst *float32, x *float32, y *float32, n int)          { panic("not amd64") }
+func bothAVX2(dst *float32, x *float32, y *float32, n int)               { panic("not amd64") }
+func eitherAVX2(dst *float32, x *float32, y *float32, n int)             { panic("not amd64") }
+func orMissingAVX2(dst *float32, x *float32, y *float32, n int)          { panic("not amd64") }
+func gatherAVX512(dst *float32, src *byte, step int, unused int, mask int, floats int, missing int, n int) {
+	panic("not amd64")
+}
+func chooseAVX512(dst *float32, c *float32, x *float32, y *float32, n int) { panic("not amd64") }
+func addAVX512(dst *float32, x *float32, y *float32, n int)                { panic("not amd64") }
+func subtractAVX512(dst *float32, x *float32, y *float32, n int)           { panic("not amd64") }
+func multiplyAVX512(dst *float32, x *float32, y *float32, n int)           { panic("not amd64") }
+func divideAVX512(dst *float32, x *float32, y *float32, n int)             { panic("not amd64") }
+func lessAVX512(dst *float32, x *float32, y *float32, n int)               { panic("not amd64") }
+func atMostAVX512(dst *float32, x *float32, y *float32, n int)             { panic("not amd64") }
+func greaterAVX512(dst *float32, x *float32, y *float32, n int)            { panic("not amd64") }
+func atLeastAVX512(dst *float32, x *float32, y *float32, n int)            { panic("not amd64") }
+func equalAVX512(dst *float32, x *float32, y *float32, n int)              { panic("not amd64") }
+func differentAVX512(dst *float32, x *float32, y *float32, n int)          { panic("not amd64") }
+func bothAVX512(dst *float32, x *float32, y *float32, n int)               { panic("not amd64") }
+func eitherAVX512(dst *float32, x *float32, y *float32, n int)             { panic("not amd64") }
+func orMissingAVX512(dst *float32, x *float32, y *float32, n int)          { panic("not amd64") }

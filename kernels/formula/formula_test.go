@@ -20,6 +20,11 @@ var values = map[string]float64{
 	"min(b3,b2,b1)": 2, "max(b1,b2)": 3, "abs(-b2)": 3, "sqrt(b3*2)": 4, "pow(b1,b2)": 8, "log(exp(b1))": 2,
 	"where(b1>=3,1,b2==3)": 1, "where(nan,1,2)": 1, "where(-0,1,2)": 2, "1/0": math.Inf(1), "16777216+1-16777216": 0,
 	"0/0": math.NaN(), "min(b1,nan)": math.NaN(), "sqrt(-1)": math.NaN(), "nan!=nan": 1,
+	"7%b2": 1, "-7%b2": 2, "7%-b2": -2, "2*7%4": 2, "5.5%2": 1.5, "1%0": math.NaN(), "-1%(1/0)": math.Inf(1), "1e30%7": 1,
+	"floor(-b2/2)": -2, "round(2.5)+round(3.5)+round(-0.6)": 5, "hypot(b2,4)": 5, "hypot(nan,1/0)": math.Inf(1), "atan2(b1,-b1)": 0.75 * math.Pi,
+	"bit(b3,3)+bit(b3,2)*2+bit(b2,b1-1)*4": 5, "bit(-1,63)": 1, "bit(b3,b1/3)": math.NaN(), "bit(pow(2,63),63)": 1, "bit(nan,0)": math.NaN(),
+	"b1 AND b2": 1, "1 or 0 and 0": 1, "not b1>2": 1, "not 0 and 0": 0, "not not b2": 1, "0or(0)": 0, "not nan": 0,
+	"valid(b1)+valid(0/0)*2+valid(1/0)*4": 5, "first(nan,sqrt(-1),b2,b1)": 3, "first(nan,nan)>0": math.NaN(),
 }
 
 func TestValues(t *testing.T) {
@@ -62,7 +67,9 @@ func TestLoad(t *testing.T) {
 
 var mistakes = map[string]int{
 	"": 1, "b1+": 4, "(b1": 4, "b1)": 3, "b1 b2": 4, "b0": 1, "1+b4": 3, "b1^2": 3, "sin(b1)": 1, "min(b1)": 7, "abs(b1,b2)": 7,
-	"abs b1": 5, "1<2<3": 4, "b1;": 4, "1e39": 1, "2−€": 3, "band": 5, "band(b1)": 6, `band("")`: 6, `band("a"`: 9, "NIR[2]": 4, "sqr (NIR)": 1, "b1,b2": 3, "\xff": 1, ".": 1,
+	"abs b1": 5, "1<2<3": 4, "b1;": 4, "1e39": 1, "2−€": 3, "band": 5, "band(b1)": 6, `band("")`: 6, `band("a"`: 9, "NIR[0]": 5, "sqr (NIR)": 1, "b1,b2": 3, "\xff": 1, ".": 1,
+	"b1[2]": 3, "NIR[1": 6, "1+not b1": 3, "b1 and": 7, "or b1": 1, "b1 not b2": 4, "b1&8": 3, "bit(b1,64)": 8, "bit(b1,-1)": 8, "bit(b1,.5)": 8, "first(b1)": 9,
+	strings.Repeat("not ", 200):          4*MaxNesting + 9,
 	strings.Repeat("(", 200):             MaxNesting + 2,
 	strings.Repeat("-", 200):             MaxNesting + 2,
 	strings.Repeat("1;", MaxBands) + "1": 2*MaxBands + 1,
@@ -86,6 +93,7 @@ func FuzzParse(f *testing.F) {
 	for text := range mistakes {
 		f.Add(text[:min(len(text), 200)])
 	}
+	f.Add("where(valid(b1+b2) and b3>0 or not valid(b3),first(b1,b2)%b3,bit(b1,1))")
 	f.Add(`NIR/band('a"\x00é')`)
 	const width, bands = 37, 3
 	src := make([]byte, 4*width*bands)
@@ -105,7 +113,7 @@ func FuzzParse(f *testing.F) {
 		if again, err := Parse(formula.String(), bands); err != nil || again.String() != formula.String() {
 			t.Fatalf("normal form %q: %v", formula, err)
 		}
-		if resolved, err := Resolve(formula.String(), []string{"NIR", "a\"\x00é"}); err == nil && resolved.NamesBands() {
+		if resolved, err := Resolve(formula.String(), []string{"NIR", "a\"\x00é"}); err == nil && len(resolved.Names()) > 0 {
 			t.Fatalf("%q still has names", resolved)
 		}
 		defer func() { path = best }()

@@ -4,11 +4,17 @@
 
 package formula
 
-// gatherAVX2 converts n integers that lie step bytes apart. It reads 4 bytes of each, replaces the highest
-// unused bits by the sign, and keeps the bits of mask. n is a positive multiple of 16.
+// gatherAVX2 converts n samples that lie step bytes apart. It reads 4 bytes of each. Unless they are floats, it
+// replaces the highest unused bits by the sign, and keeps the bits of mask. Results that equal the float with
+// the bits of missing become NaN. n is a positive multiple of 16.
 //
 //go:noescape
-func gatherAVX2(dst *float32, src *byte, step int, unused int, mask int, n int)
+func gatherAVX2(dst *float32, src *byte, step int, unused int, mask int, floats int, missing int, n int)
+
+// chooseAVX2 stores y where c is 0, and otherwise x. n is a positive multiple of 16.
+//
+//go:noescape
+func chooseAVX2(dst *float32, c *float32, x *float32, y *float32, n int)
 
 // addAVX2 stores x + y. n is a positive multiple of 16.
 //
@@ -60,16 +66,32 @@ func equalAVX2(dst *float32, x *float32, y *float32, n int)
 //go:noescape
 func differentAVX2(dst *float32, x *float32, y *float32, n int)
 
+// bothAVX2 stores 1 where neither x nor y is 0, and otherwise 0. n is a positive multiple of 16.
+//
+//go:noescape
+func bothAVX2(dst *float32, x *float32, y *float32, n int)
+
+// eitherAVX2 stores 1 where x or y is not 0, and otherwise 0. n is a positive multiple of 16.
+//
+//go:noescape
+func eitherAVX2(dst *float32, x *float32, y *float32, n int)
+
 // orMissingAVX2 stores x, or the one NaN where x or y is NaN. n is a positive multiple of 16.
 //
 //go:noescape
 func orMissingAVX2(dst *float32, x *float32, y *float32, n int)
 
-// gatherAVX512 converts n integers that lie step bytes apart. It reads 4 bytes of each, replaces the highest
-// unused bits by the sign, and keeps the bits of mask. n is a positive multiple of 16.
+// gatherAVX512 converts n samples that lie step bytes apart. It reads 4 bytes of each. Unless they are floats, it
+// replaces the highest unused bits by the sign, and keeps the bits of mask. Results that equal the float with
+// the bits of missing become NaN. n is a positive multiple of 16.
 //
 //go:noescape
-func gatherAVX512(dst *float32, src *byte, step int, unused int, mask int, n int)
+func gatherAVX512(dst *float32, src *byte, step int, unused int, mask int, floats int, missing int, n int)
+
+// chooseAVX512 stores y where c is 0, and otherwise x. n is a positive multiple of 16.
+//
+//go:noescape
+func chooseAVX512(dst *float32, c *float32, x *float32, y *float32, n int)
 
 // addAVX512 stores x + y. n is a positive multiple of 16.
 //
@@ -120,6 +142,16 @@ func equalAVX512(dst *float32, x *float32, y *float32, n int)
 //
 //go:noescape
 func differentAVX512(dst *float32, x *float32, y *float32, n int)
+
+// bothAVX512 stores 1 where neither x nor y is 0, and otherwise 0. n is a positive multiple of 16.
+//
+//go:noescape
+func bothAVX512(dst *float32, x *float32, y *float32, n int)
+
+// eitherAVX512 stores 1 where x or y is not 0, and otherwise 0. n is a positive multiple of 16.
+//
+//go:noescape
+func eitherAVX512(dst *float32, x *float32, y *float32, n int)
 
 // orMissingAVX512 stores x, or the one NaN where x or y is NaN. n is a positive multiple of 16.
 //

@@ -4,37 +4,50 @@
 
 #include "textflag.h"
 
-// func gatherAVX2(dst *float32, src *byte, step int, unused int, mask int, n int)
+// func gatherAVX2(dst *float32, src *byte, step int, unused int, mask int, floats int, missing int, n int)
 // Requires: AVX, AVX2
-TEXT ·gatherAVX2(SB), NOSPLIT, $0-48
-	MOVQ         dst+0(FP), AX
-	MOVQ         src+8(FP), CX
-	MOVQ         step+16(FP), DX
-	MOVQ         n+40(FP), BX
-	MOVQ         unused+24(FP), SI
-	VMOVD        SI, X0
+TEXT ·gatherAVX2(SB), NOSPLIT, $0-64
+	MOVQ         floats+40(FP), AX
+	MOVQ         missing+48(FP), CX
+	VMOVD        CX, X0
 	VPBROADCASTD X0, Y0
-	MOVQ         mask+32(FP), SI
-	VMOVD        SI, X1
+	MOVL         $0x7fc00000, CX
+	VMOVD        CX, X1
 	VPBROADCASTD X1, Y1
-	VMOVD        DX, X2
+	MOVQ         dst+0(FP), CX
+	MOVQ         src+8(FP), DX
+	MOVQ         step+16(FP), BX
+	MOVQ         n+56(FP), SI
+	MOVQ         unused+24(FP), DI
+	VMOVD        DI, X2
 	VPBROADCASTD X2, Y2
-	VPMULLD      laneNumbers<>+0(SB), Y2, Y2
-	IMUL3Q       $0x00000008, DX, DX
+	MOVQ         mask+32(FP), DI
+	VMOVD        DI, X3
+	VPBROADCASTD X3, Y3
+	VMOVD        BX, X4
+	VPBROADCASTD X4, Y4
+	VPMULLD      laneNumbers<>+0(SB), Y4, Y4
+	IMUL3Q       $0x00000008, BX, BX
 
 block:
-	VPXOR      Y3, Y3, Y3
-	VPCMPEQD   Y3, Y3, Y4
-	VPGATHERDD Y4, (CX)(Y2*1), Y3
-	VPSLLVD    Y0, Y3, Y3
-	VPSRAVD    Y0, Y3, Y3
-	VPAND      Y1, Y3, Y3
-	VCVTDQ2PS  Y3, Y3
-	VMOVDQU    Y3, (AX)
-	ADDQ       DX, CX
-	ADDQ       $0x00000020, AX
-	SUBQ       $0x08, BX
-	JGT        block
+	VPXOR      Y5, Y5, Y5
+	VPCMPEQD   Y5, Y5, Y6
+	VPGATHERDD Y6, (DX)(Y4*1), Y5
+	TESTQ      AX, AX
+	JNE        converted
+	VPSLLVD    Y2, Y5, Y5
+	VPSRAVD    Y2, Y5, Y5
+	VPAND      Y3, Y5, Y5
+	VCVTDQ2PS  Y5, Y5
+
+converted:
+	VCMPPS    $0x00, Y0, Y5, Y6
+	VBLENDVPS Y6, Y1, Y5, Y5
+	VMOVDQU   Y5, (CX)
+	ADDQ      BX, DX
+	ADDQ      $0x00000020, CX
+	SUBQ      $0x08, SI
+	JGT       block
 	VZEROUPPER
 	RET
 
@@ -103,6 +116,32 @@ DATA laneNumbers<>+61(SB)/1, $0x00
 DATA laneNumbers<>+62(SB)/1, $0x00
 DATA laneNumbers<>+63(SB)/1, $0x00
 GLOBL laneNumbers<>(SB), RODATA|NOPTR, $64
+
+// func chooseAVX2(dst *float32, c *float32, x *float32, y *float32, n int)
+// Requires: AVX, AVX2
+TEXT ·chooseAVX2(SB), NOSPLIT, $0-40
+	MOVQ  dst+0(FP), AX
+	MOVQ  c+8(FP), CX
+	MOVQ  x+16(FP), DX
+	MOVQ  y+24(FP), BX
+	MOVQ  n+32(FP), SI
+	VPXOR Y0, Y0, Y0
+
+block:
+	VMOVDQU   (DX), Y1
+	VMOVDQU   (CX), Y2
+	VMOVDQU   (BX), Y3
+	VCMPPS    $0x00, Y0, Y2, Y2
+	VBLENDVPS Y2, Y3, Y1, Y1
+	VMOVDQU   Y1, (AX)
+	ADDQ      $0x00000020, AX
+	ADDQ      $0x00000020, CX
+	ADDQ      $0x00000020, DX
+	ADDQ      $0x00000020, BX
+	SUBQ      $0x08, SI
+	JGT       block
+	VZEROUPPER
+	RET
 
 // func addAVX2(dst *float32, x *float32, y *float32, n int)
 // Requires: AVX
@@ -338,6 +377,68 @@ block:
 	VZEROUPPER
 	RET
 
+// func bothAVX2(dst *float32, x *float32, y *float32, n int)
+// Requires: AVX, AVX2
+TEXT ·bothAVX2(SB), NOSPLIT, $0-32
+	MOVQ         dst+0(FP), AX
+	MOVQ         x+8(FP), CX
+	MOVQ         y+16(FP), DX
+	MOVQ         n+24(FP), BX
+	MOVL         $0x3f800000, SI
+	VMOVD        SI, X0
+	VPBROADCASTD X0, Y0
+
+block:
+	VMOVDQU   (CX), Y1
+	VMOVDQU   (DX), Y2
+	VPXOR     Y3, Y3, Y3
+	VCMPPS    $0x04, Y3, Y1, Y3
+	VBLENDVPS Y3, Y0, Y1, Y1
+	VPXOR     Y3, Y3, Y3
+	VCMPPS    $0x04, Y3, Y2, Y3
+	VBLENDVPS Y3, Y0, Y2, Y2
+	VPAND     Y2, Y1, Y1
+	VPAND     Y0, Y1, Y1
+	VMOVDQU   Y1, (AX)
+	ADDQ      $0x00000020, AX
+	ADDQ      $0x00000020, CX
+	ADDQ      $0x00000020, DX
+	SUBQ      $0x08, BX
+	JGT       block
+	VZEROUPPER
+	RET
+
+// func eitherAVX2(dst *float32, x *float32, y *float32, n int)
+// Requires: AVX, AVX2
+TEXT ·eitherAVX2(SB), NOSPLIT, $0-32
+	MOVQ         dst+0(FP), AX
+	MOVQ         x+8(FP), CX
+	MOVQ         y+16(FP), DX
+	MOVQ         n+24(FP), BX
+	MOVL         $0x3f800000, SI
+	VMOVD        SI, X0
+	VPBROADCASTD X0, Y0
+
+block:
+	VMOVDQU   (CX), Y1
+	VMOVDQU   (DX), Y2
+	VPXOR     Y3, Y3, Y3
+	VCMPPS    $0x04, Y3, Y1, Y3
+	VBLENDVPS Y3, Y0, Y1, Y1
+	VPXOR     Y3, Y3, Y3
+	VCMPPS    $0x04, Y3, Y2, Y3
+	VBLENDVPS Y3, Y0, Y2, Y2
+	VPOR      Y2, Y1, Y1
+	VPAND     Y0, Y1, Y1
+	VMOVDQU   Y1, (AX)
+	ADDQ      $0x00000020, AX
+	ADDQ      $0x00000020, CX
+	ADDQ      $0x00000020, DX
+	SUBQ      $0x08, BX
+	JGT       block
+	VZEROUPPER
+	RET
+
 // func orMissingAVX2(dst *float32, x *float32, y *float32, n int)
 // Requires: AVX, AVX2
 TEXT ·orMissingAVX2(SB), NOSPLIT, $0-32
@@ -363,37 +464,76 @@ block:
 	VZEROUPPER
 	RET
 
-// func gatherAVX512(dst *float32, src *byte, step int, unused int, mask int, n int)
+// func gatherAVX512(dst *float32, src *byte, step int, unused int, mask int, floats int, missing int, n int)
 // Requires: AVX, AVX512F
-TEXT ·gatherAVX512(SB), NOSPLIT, $0-48
-	MOVQ         dst+0(FP), AX
-	MOVQ         src+8(FP), CX
-	MOVQ         step+16(FP), DX
-	MOVQ         n+40(FP), BX
-	MOVQ         unused+24(FP), SI
-	VMOVD        SI, X0
+TEXT ·gatherAVX512(SB), NOSPLIT, $0-64
+	MOVQ         floats+40(FP), AX
+	MOVQ         missing+48(FP), CX
+	VMOVD        CX, X0
 	VPBROADCASTD X0, Z0
-	MOVQ         mask+32(FP), SI
-	VMOVD        SI, X2
+	MOVL         $0x7fc00000, CX
+	VMOVD        CX, X2
 	VPBROADCASTD X2, Z2
-	VMOVD        DX, X3
+	MOVQ         dst+0(FP), CX
+	MOVQ         src+8(FP), DX
+	MOVQ         step+16(FP), BX
+	MOVQ         n+56(FP), SI
+	MOVQ         unused+24(FP), DI
+	VMOVD        DI, X3
 	VPBROADCASTD X3, Z3
-	VPMULLD      laneNumbers<>+0(SB), Z3, Z3
-	IMUL3Q       $0x00000010, DX, DX
+	MOVQ         mask+32(FP), DI
+	VMOVD        DI, X4
+	VPBROADCASTD X4, Z4
+	VMOVD        BX, X5
+	VPBROADCASTD X5, Z5
+	VPMULLD      laneNumbers<>+0(SB), Z5, Z5
+	IMUL3Q       $0x00000010, BX, BX
 
 block:
 	VPXORQ     Z1, Z1, Z1
 	KXNORW     K0, K0, K1
-	VPGATHERDD (CX)(Z3*1), K1, Z1
-	VPSLLVD    Z0, Z1, Z1
-	VPSRAVD    Z0, Z1, Z1
-	VPANDQ     Z2, Z1, Z1
+	VPGATHERDD (DX)(Z5*1), K1, Z1
+	TESTQ      AX, AX
+	JNE        converted
+	VPSLLVD    Z3, Z1, Z1
+	VPSRAVD    Z3, Z1, Z1
+	VPANDQ     Z4, Z1, Z1
 	VCVTDQ2PS  Z1, Z1
-	VMOVDQU64  Z1, (AX)
-	ADDQ       DX, CX
-	ADDQ       $0x00000040, AX
-	SUBQ       $0x10, BX
-	JGT        block
+
+converted:
+	VCMPPS    $0x00, Z0, Z1, K1
+	VMOVAPS   Z2, K1, Z1
+	VMOVDQU64 Z1, (CX)
+	ADDQ      BX, DX
+	ADDQ      $0x00000040, CX
+	SUBQ      $0x10, SI
+	JGT       block
+	VZEROUPPER
+	RET
+
+// func chooseAVX512(dst *float32, c *float32, x *float32, y *float32, n int)
+// Requires: AVX, AVX512F
+TEXT ·chooseAVX512(SB), NOSPLIT, $0-40
+	MOVQ   dst+0(FP), AX
+	MOVQ   c+8(FP), CX
+	MOVQ   x+16(FP), DX
+	MOVQ   y+24(FP), BX
+	MOVQ   n+32(FP), SI
+	VPXORQ Z0, Z0, Z0
+
+block:
+	VMOVDQU64 (DX), Z1
+	VMOVDQU64 (CX), Z2
+	VMOVDQU64 (BX), Z3
+	VCMPPS    $0x00, Z0, Z2, K1
+	VMOVAPS   Z3, K1, Z1
+	VMOVDQU64 Z1, (AX)
+	ADDQ      $0x00000040, AX
+	ADDQ      $0x00000040, CX
+	ADDQ      $0x00000040, DX
+	ADDQ      $0x00000040, BX
+	SUBQ      $0x10, SI
+	JGT       block
 	VZEROUPPER
 	RET
 
@@ -623,6 +763,68 @@ block:
 	VCMPPS    $0x04, Z2, Z1, K1
 	VMOVAPS.Z Z0, K1, Z1
 	VMOVDQU64 Z1, (AX)
+	ADDQ      $0x00000040, AX
+	ADDQ      $0x00000040, CX
+	ADDQ      $0x00000040, DX
+	SUBQ      $0x10, BX
+	JGT       block
+	VZEROUPPER
+	RET
+
+// func bothAVX512(dst *float32, x *float32, y *float32, n int)
+// Requires: AVX, AVX512F
+TEXT ·bothAVX512(SB), NOSPLIT, $0-32
+	MOVQ         dst+0(FP), AX
+	MOVQ         x+8(FP), CX
+	MOVQ         y+16(FP), DX
+	MOVQ         n+24(FP), BX
+	MOVL         $0x3f800000, SI
+	VMOVD        SI, X0
+	VPBROADCASTD X0, Z0
+
+block:
+	VMOVDQU64 (CX), Z3
+	VMOVDQU64 (DX), Z4
+	VPXORQ    Z1, Z1, Z1
+	VCMPPS    $0x04, Z1, Z3, K1
+	VMOVAPS   Z0, K1, Z3
+	VPXORQ    Z2, Z2, Z2
+	VCMPPS    $0x04, Z2, Z4, K1
+	VMOVAPS   Z0, K1, Z4
+	VPANDQ    Z4, Z3, Z3
+	VPANDQ    Z0, Z3, Z3
+	VMOVDQU64 Z3, (AX)
+	ADDQ      $0x00000040, AX
+	ADDQ      $0x00000040, CX
+	ADDQ      $0x00000040, DX
+	SUBQ      $0x10, BX
+	JGT       block
+	VZEROUPPER
+	RET
+
+// func eitherAVX512(dst *float32, x *float32, y *float32, n int)
+// Requires: AVX, AVX512F
+TEXT ·eitherAVX512(SB), NOSPLIT, $0-32
+	MOVQ         dst+0(FP), AX
+	MOVQ         x+8(FP), CX
+	MOVQ         y+16(FP), DX
+	MOVQ         n+24(FP), BX
+	MOVL         $0x3f800000, SI
+	VMOVD        SI, X0
+	VPBROADCASTD X0, Z0
+
+block:
+	VMOVDQU64 (CX), Z3
+	VMOVDQU64 (DX), Z4
+	VPXORQ    Z1, Z1, Z1
+	VCMPPS    $0x04, Z1, Z3, K1
+	VMOVAPS   Z0, K1, Z3
+	VPXORQ    Z2, Z2, Z2
+	VCMPPS    $0x04, Z2, Z4, K1
+	VMOVAPS   Z0, K1, Z4
+	VPORQ     Z4, Z3, Z3
+	VPANDQ    Z0, Z3, Z3
+	VMOVDQU64 Z3, (AX)
 	ADDQ      $0x00000040, AX
 	ADDQ      $0x00000040, CX
 	ADDQ      $0x00000040, DX

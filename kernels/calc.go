@@ -1,6 +1,7 @@
 package kernels
 
 import (
+	"cmp"
 	"slices"
 
 	"halorun/kernels/dtype"
@@ -99,6 +100,14 @@ func (c Chain) DecidesMissing() bool {
 	})
 }
 
+// TakesBits reports whether a formula of the chain has bit.
+func (c Chain) TakesBits() bool {
+	return slices.ContainsFunc(c, func(call Call) bool { return call.Def.Name == "calc" && call.formula().TakesBits() })
+}
+
+// Calculated returns the bands of its input, from 1, with whose values an adapted call of calc computes.
+func (c Call) Calculated() []int { return c.formula().Numbers(0) }
+
 // namesPartner reports whether a call of calc has the name of a partner.
 func (c Call) namesPartner(name string) bool { return slices.Contains(c.formula().Words(), name) }
 
@@ -121,6 +130,16 @@ func (c Call) formula() *formula.Formula {
 type calculation struct {
 	pointwise
 	program *formula.Program
+}
+
+// noteRounding notes for Floated if the ops are a calculation that makes samples float32 by itself.
+func (l stageList) noteRounding(ops []Op) {
+	for _, op := range ops {
+		if c, ok := op.(calculation); ok {
+			last := &l[len(l)-1]
+			last.floated = cmp.Or(last.floated, c.program.Rounds())
+		}
+	}
 }
 
 // Bind implements Op.

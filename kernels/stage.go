@@ -111,6 +111,7 @@ func (l *stageList) addCall(call Call, labels bool) error {
 		n = call.Def.notice(a, in)
 	}
 	l.addNotice(n)
+	l.noteRounding(ops)
 	return l.addAll(call.Def, respect{call.Def.ownAlpha, call.Def.ownNodata}, watched(ops, n, p)...)
 }
 

@@ -96,6 +96,8 @@ type Options struct {
 	KeepsAll bool `json:"-"`
 	// Floats says that the caller first converts samples to float32, so they may have that type already.
 	Floats bool `json:"-"`
+	// Flags says that the caller takes single bits of samples, so that integers must not be rounded.
+	Flags bool `json:"-"`
 	// AmongLabels says that the result joins the labels of an OME-Zarr, so that no notice is about those.
 	AmongLabels bool `json:"-"`
 	// Objects adds notices about what changes which pixels are objects.

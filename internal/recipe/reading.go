@@ -37,7 +37,7 @@ func (r Recipe) suitChain(o *raster.Options) {
 	calc := slices.IndexFunc(chain, func(c kernels.Call) bool { return c.Def.Name == "calc" })
 	// The name of a partner needs those of the bands, too: none of them may be the same.
 	o.LeastBands, o.NeedsNames = r.leastBands(chain, calc), kernels.NamesBands(r.Ops)
-	o.Picks, o.Floats = chain.KeepsIndexes() || o.Classes, calc == 0
+	o.Picks, o.Floats, o.Flags = chain.KeepsIndexes() || o.Classes, calc == 0, chain.TakesBits()
 	// The stages, and so the checkpoints, must suit any number of ranks.
 	o.Apart = o.Apart && chain.UserCode() == nil
 	// The conversion to sRGB refuses missing samples.

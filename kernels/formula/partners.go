@@ -9,7 +9,7 @@ import (
 // Words returns the names without quotes, each once. In the result of Resolve, they are those of partners.
 func (f *Formula) Words() []string { return f.words }
 
-// Numbers returns the bands whose values the result of Resolve computes with, from 1, for the picture (0) or a partner
+// Numbers returns the bands whose values the formula computes with, from 1, for the picture (0) or a partner of Resolve
 // (from 1). The first arguments of bit and valid do not count.
 func (f *Formula) Numbers(input int) (bands []int) {
 	for _, s := range slices.Concat(f.outputs...) {
@@ -19,6 +19,9 @@ func (f *Formula) Numbers(input int) (bands []int) {
 	}
 	return bands
 }
+
+// TakesBits reports whether the formula has bit.
+func (f *Formula) TakesBits() bool { return f.has(func(s step) bool { return s.name == "bit" }) }
 
 // TakesBitsOf reports whether the first argument of some bit has a name.
 func (f *Formula) TakesBitsOf(name string) bool { return slices.Contains(f.flags, name) }

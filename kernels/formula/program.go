@@ -2,6 +2,7 @@ package formula
 
 import (
 	"math"
+	"slices"
 
 	"halorun/kernels/dtype"
 )
@@ -83,13 +84,15 @@ func (p *Program) Channels() int {
 	return Input{Bands: len(p.outputs), Alpha: p.inputs[0].Alpha}.samples()
 }
 
-// Rounds returns a type whose samples the program converts to float32, although operations do not compute with it.
-func (p *Program) Rounds() (t dtype.Type, ok bool) {
-	ok = p.has(func(s step) bool {
-		t = p.inputs[s.input].Type
-		return s.band >= 0 && !s.exact && !t.Computes()
-	})
-	return t, ok
+// Rounds returns the first type of samples that the program makes float32, and that operations do not compute with.
+// It returns 0 if there is none.
+func (p *Program) Rounds() dtype.Type {
+	for _, s := range slices.Concat(p.outputs...) {
+		if t := p.inputs[s.input].Type; s.band >= 0 && !s.exact && !t.Computes() {
+			return t
+		}
+	}
+	return 0
 }
 
 // Pixel is Program.Pixel for a picture without alpha and partners.

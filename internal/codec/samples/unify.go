@@ -34,8 +34,8 @@ func (p *plan) pickedNodata() []dtype.Nodata {
 func (p *plan) widen() {
 	switch o := p.o; {
 	case !p.keeps || o.Scale != nil:
-	case o.Floats:
-		p.Type = dtype.Float32
+	case o.Floats && !(o.Flags && p.Type.Bytes() == 8):
+		p.Type = p.floats()
 	case !o.Unchanged || o.Nodata != File || p.Type.IsFloat():
 	case p.Type.Bytes() < 4:
 		p.Type = dtype.Float32
@@ -43,6 +43,14 @@ func (p *plan) widen() {
 		p.Type = dtype.Float64
 	}
 	p.Converted = p.Converted || p.Type != p.l.Type
+}
+
+// floats returns the type of floating point for stored samples of up to 32 bits.
+func (p *plan) floats() dtype.Type {
+	if p.o.Flags && (p.l.Type == dtype.Uint32 || p.l.Type == dtype.Int32) {
+		return dtype.Float64
+	}
+	return dtype.Float32
 }
 
 // hole recognises the missing samples of a band.

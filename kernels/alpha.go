@@ -34,7 +34,7 @@ func withAlpha(in Shape, p Pixel, op Op) Op {
 	l.out, l.to = l.plain.Out, l.plain.OutPixel
 	l.out.Channels, l.to.Alpha = l.out.Channels+l.to.Type.Bytes(), true
 	if g, ok := op.(Global); ok {
-		return layeredGlobal{l, g, alphaParts{l.out.Channels, l.to.Type.Bytes()}}
+		return layeredGlobal{l, parted{g, tailParts{l.out.Channels, l.to.Type.Bytes()}}}
 	}
 	return l
 }

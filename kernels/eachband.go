@@ -21,7 +21,7 @@ type eachBand struct {
 func forEachBand(in Shape, p Pixel, def *Definition, ops []Op) (Op, error) {
 	bands := p.Bands(in)
 	in.Channels, p = p.Type.Bytes(), p.opaque()
-	grey := stageList{{In: in, Out: in, InPixel: p, OutPixel: p}}
+	grey := newStageList(in, p)
 	if err := grey.addAll(def, respect{nodata: def.ownNodata}, ops...); err != nil {
 		return nil, err
 	}

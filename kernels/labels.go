@@ -32,6 +32,9 @@ type Team interface {
 
 // Labels reports whether the stage's decision is Labelled.
 func (s Stage) Labels() bool {
+	if g, ok := s.Global().(sideBySideGlobal); ok {
+		return g.sideBySide.parts[0].Labels()
+	}
 	_, ok := s.Global().(components)
 	return ok
 }

@@ -2,10 +2,14 @@ package kernels
 
 import "sync"
 
-// layeredGlobal is a Global for pictures with alpha or missing samples. Its decision is about the first
-// layer, and keeps the rest of each row beside it.
+// layeredGlobal is a Global for pictures with alpha or missing samples. Its decision is about the first layer.
 type layeredGlobal struct {
 	*layered
+	parted
+}
+
+// parted makes the decision of a Global about a part of each row, and keeps the rest beside it.
+type parted struct {
 	global Global
 	parts  parting
 }
@@ -19,38 +23,39 @@ type parting interface {
 	join(row, plain, rest []byte, final bool)
 }
 
-// alphaParts is the parting into colours and alpha. It has the bytes of a pixel and of its alpha.
-type alphaParts struct{ pixel, alpha int }
+// tailParts is the parting whose rest is the end of each pixel: alpha or partners. It has the bytes of a pixel and of
+// that end.
+type tailParts struct{ pixel, tail int }
 
-func (p alphaParts) sizes() (int, int) { return p.pixel - p.alpha, p.alpha }
+func (p tailParts) sizes() (int, int) { return p.pixel - p.tail, p.tail }
 
-func (p alphaParts) split(colours, alpha, row []byte) {
-	size, n := p.pixel-p.alpha, len(row)/p.pixel
-	copyParts(colours, size, row, p.pixel, size, n)
-	copyParts(alpha, p.alpha, row[size:], p.pixel, p.alpha, n)
+func (p tailParts) split(plain, rest, row []byte) {
+	size, n := p.pixel-p.tail, len(row)/p.pixel
+	copyParts(plain, size, row, p.pixel, size, n)
+	copyParts(rest, p.tail, row[size:], p.pixel, p.tail, n)
 }
 
-func (p alphaParts) join(row, colours, alpha []byte, _ bool) {
-	size, n := p.pixel-p.alpha, len(row)/p.pixel
-	copyParts(row, p.pixel, colours, size, size, n)
-	copyParts(row[size:], p.pixel, alpha, p.alpha, p.alpha, n)
+func (p tailParts) join(row, plain, rest []byte, _ bool) {
+	size, n := p.pixel-p.tail, len(row)/p.pixel
+	copyParts(row, p.pixel, plain, size, size, n)
+	copyParts(row[size:], p.pixel, rest, p.tail, p.tail, n)
 }
 
 // shapes returns the shapes of both parts of a picture.
-func (g layeredGlobal) shapes(in Shape) (plain, rest Shape) {
+func (g parted) shapes(in Shape) (plain, rest Shape) {
 	plain, rest = in, in
 	plain.Channels, rest.Channels = g.parts.sizes()
 	return plain, rest
 }
 
 // DecisionBytes implements Global.
-func (g layeredGlobal) DecisionBytes(in Shape) int64 {
+func (g parted) DecisionBytes(in Shape) int64 {
 	plain, rest := g.shapes(in)
 	return g.global.DecisionBytes(plain) + keep{}.DecisionBytes(rest)
 }
 
 // Decide implements Global.
-func (g layeredGlobal) Decide(in Shape, runs []Rows, room Room) (Decision, error) {
+func (g parted) Decide(in Shape, runs []Rows, room Room) (Decision, error) {
 	plain, rest := g.shapes(in)
 	kept, err := keep{}.Decide(rest, runs, room)
 	if err != nil {
@@ -64,10 +69,22 @@ func (g layeredGlobal) Decide(in Shape, runs []Rows, room Room) (Decision, error
 	}
 	d := &layeredDecision{Decision: inner, rest: kept, parts: g.parts}
 	d.buffers.New = func() any { return &layeredRow{aligned(plain.RowBytes()), aligned(rest.RowBytes())} }
+	if labels, ok := inner.(Labelled); ok {
+		return layeredLabels{d, labels}, nil
+	}
 	return d, nil
 }
 
-// layeredDecision is the decision of a layeredGlobal.
+// layeredLabels is a layeredDecision that is Labelled.
+type layeredLabels struct {
+	*layeredDecision
+	labels Labelled
+}
+
+func (l layeredLabels) Count() uint32                           { return l.labels.Count() }
+func (l layeredLabels) Spans(y int, dst []Span) ([]Span, error) { return l.labels.Spans(y, dst) }
+
+// layeredDecision is the decision of parted.
 type layeredDecision struct {
 	Decision
 	rest    Decision

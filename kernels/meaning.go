@@ -16,6 +16,8 @@ const (
 	labelsKey   = " labels"
 	sameTypeKey = " same type" // labels that become float32 for the call get their type again
 	missingKey  = " missing"   // a NaN that the call makes is missing
+
+	askedFilterKey = " asked filter" // that of a resize before it was changed for labels; it holds for partners
 )
 
 // with returns the call with another argument.
@@ -58,7 +60,7 @@ func (a *Adapted) forLabels(call Call) Call {
 			a.notice("%s: filter=%s would invent labels, so they were picked as by nearest-exact; to average their numbers, put calc:expr=b1 first", name, filter.text)
 		}
 		a.Picked = true
-		return call.with("filter", value{text: "nearest-exact"})
+		return call.with(askedFilterKey, filter).with("filter", value{text: "nearest-exact"})
 	case name == "rotate" || name == "affine" || name == "pyrdown" || name == "pyrup":
 		a.Picked = a.Picked || !call.with(labelsKey, value{}).picks()
 	case call.ranks() && a.Result.KeepsAll && !a.Result.Pixel.Type.Computes() && !a.Result.Pixel.Type.IsFloat():

@@ -67,7 +67,7 @@ func withNodata(in Shape, p Pixel, def *Definition, ownAlpha bool, ops []Op) (op
 	}
 	final, _ := dtype.GapOf[uint8](l.to.Nodata)
 	rule.marks = dtype.NodataOf(labelMissing)
-	op = (layeredGlobal{l, g, labelParts{final}})
+	op = layeredGlobal{l, parted{g, labelParts{final}}}
 	if p.Alpha {
 		op = withAlpha(in, p, op)
 	}

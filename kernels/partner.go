@@ -1,5 +1,7 @@
 package kernels
 
+import "regexp"
+
 // Partner describes another input of a job, which lies on the grid of the picture.
 //
 // Partners travel in the picture's rows, so whatever moves rows moves them, too. In each pixel, their samples follow
@@ -35,8 +37,25 @@ func (all Partners) Bytes() (n int) {
 	return n
 }
 
-// partnersKey is the key of Args for Args.Partners. No parameter has that name.
-const partnersKey = " partners"
+// Without returns the shape of the picture alone, for rows that have the partners. Only that shape suits Pixel.Bands.
+func (all Partners) Without(wide Shape) Shape {
+	wide.Channels -= all.Bytes()
+	return wide
+}
 
-// Partners returns those in the input of a call that uses any, as they are after the calls before it.
+// The keys of Args for Args.Partners and Args.PassesPartners. No parameter has such a name.
+const (
+	partnersKey = " partners"
+	passesKey   = " passes partners"
+)
+
+// Partners returns those in the input of a call that uses any. No operation changes their descriptions.
 func (a Args) Partners() Partners { return a[partnersKey].partners }
+
+// PassesPartners reports whether a later call uses the partners, too.
+func (a Args) PassesPartners() bool { return a.Bool(passesKey) }
+
+// namesPartner reports whether a call of calc has the name of a partner.
+func (c Call) namesPartner(name string) bool {
+	return regexp.MustCompile(`\b` + regexp.QuoteMeta(name) + `\b`).MatchString(c.Args.Text("expr"))
+}

@@ -40,8 +40,8 @@ func (p Pixel) after(op Op) Pixel {
 	if g, ok := op.(*Grid); ok {
 		return g.OutPixel
 	}
-	if c, ok := op.(components); ok {
-		return c.outPixel()
+	if o, ok := op.(interface{ outPixel() Pixel }); ok {
+		return o.outPixel()
 	}
 	if r, ok := op.(retyping); ok && r.outType(p.Type) != p.Type {
 		if _, ok := p.Nodata.In(p.Type); !ok {

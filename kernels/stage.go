@@ -60,10 +60,24 @@ func (c Chain) Stages(in Shape) ([]Stage, error) { return c.StagesOf(in, Pixel{}
 
 // StagesOf builds the chain for pictures of shape in. It returns at least one stage. A stage without
 // steps copies its input.
-func (c Chain) StagesOf(in Shape, p Pixel) ([]Stage, error) {
-	stages := stageList{{In: in, Out: in, InPixel: p, OutPixel: p}}
+func (c Chain) StagesOf(in Shape, p Pixel) ([]Stage, error) { return c.StagesWith(in, p, nil, false) }
+
+// StagesWith is StagesOf for rows with partners, whose bytes in includes. The result has them only if passOn is set.
+func (c Chain) StagesWith(in Shape, p Pixel, with Partners, passOn bool) ([]Stage, error) {
+	stages, last := newStageList(in, p), c.LastUser(with)
+	if passOn && len(with) > 0 {
+		last = len(c)
+	} else if last < 0 {
+		stages.addParts(partsOf(in, p, with)[:1])
+	}
 	for i, call := range c {
-		if err := stages.addCall(call, call.Args.Bool(labelsKey) || c[:i].GivesLabels()); err != nil {
+		var err error
+		if labels := call.Args.Bool(labelsKey) || c[:i].GivesLabels(); i <= last {
+			err = stages.addWide(call, labels, with, i < last)
+		} else {
+			err = stages.addCall(call, labels)
+		}
+		if err != nil {
 			return nil, fmt.Errorf("%s: %w", Short(call.text(stages.pixel().Type != dtype.Uint8)), err)
 		}
 	}
@@ -73,25 +87,21 @@ func (c Chain) StagesOf(in Shape, p Pixel) ([]Stage, error) {
 // errBands is completed by what to do.
 var errBands = errors.New("needs a grey or an RGB picture")
 
-// addCall adds the ops of a call. Arithmetic on samples that do not compute first makes them float32.
-// labels is as in operand.
+// addCall adds the ops of a call. labels is as in operand.
 func (l *stageList) addCall(call Call, labels bool) error {
 	if call.Args.Bool(sameTypeKey) {
 		return l.addOnLabels(call)
 	}
-	in := operand{l.out(), l.pixel(), labels}
-	if p := l.pixel(); !p.Type.Computes() && !call.picks() && !call.Def.AnyType {
-		if err := l.addAll(call.Def, respect{nodata: true}, computable(p)); err != nil {
-			return err
-		}
-		last := &(*l)[len(*l)-1]
-		last.floated = cmp.Or(last.floated, p.Type)
+	with := call.Args.Partners()
+	in := operand{with.Without(l.out()), l.pixel(), labels}
+	if err := l.makeComputable(call); err != nil {
+		return err
 	}
 	p := l.pixel()
 	if _, ok := p.Nodata.In(p.Type); !ok {
 		p.Nodata = ""
 	}
-	bands := p.Bands(l.out())
+	bands := p.Bands(with.Without(l.out()))
 	if call.Def.colours && bands != 1 && bands != 3 {
 		return fmt.Errorf("%w, and this one has %d bands; choose one or three with option bands", errBands, bands)
 	}
@@ -111,7 +121,20 @@ func (l *stageList) addCall(call Call, labels bool) error {
 		n = call.Def.notice(a, in)
 	}
 	l.addNotice(n)
-	return l.addAll(call.Def, respect{call.Def.ownAlpha, call.Def.ownNodata}, watched(ops, n, p)...)
+	own := respect{call.Def.ownAlpha || with != nil, call.Def.ownNodata} // addUser takes care of alpha
+	return l.addAll(call.Def, own, watched(ops, n, p)...)
+}
+
+// makeComputable makes samples float32 if the call does arithmetic, and their type does not compute.
+func (l *stageList) makeComputable(call Call) error {
+	p := l.pixel()
+	if p.Type.Computes() || call.picks() || call.Def.AnyType {
+		return nil
+	}
+	err := l.addAll(call.Def, respect{nodata: true}, computable(p))
+	last := &(*l)[len(*l)-1]
+	last.floated = cmp.Or(last.floated, p.Type)
+	return err
 }
 
 // addForEachBand adds the op that does to each band what a definition does to a grey picture.
@@ -129,6 +152,8 @@ func (l *stageList) addForEachBand(def *Definition, a Args) error {
 
 // stageList is a chain of stages that grows op by op.
 type stageList []Stage
+
+func newStageList(in Shape, p Pixel) stageList { return stageList{stageOf(in, p)} }
 
 // out returns the shape of the result so far.
 func (l stageList) out() Shape { return l[len(l)-1].Out }

@@ -108,6 +108,9 @@ func (w *Watcher) Watch(p *Pipeline, labels bool) {
 		if c := watchOf(n.op); c != nil && (labels || !c.onLabels) {
 			n.look = w.looker(c, n.pixelBytes)
 		}
+		if a, ok := n.apply.(*sideBySideApplier); ok {
+			w.Watch(a.pipelines[0], labels)
+		}
 	}
 }
 

@@ -28,6 +28,7 @@ type Request struct {
 
 	stacked bool          // the picture is a form of a stack
 	ofWhole kernels.Holes // those of the job, if the recipe is only for the first part of its chain
+	passOn  bool          // the rows of the result keep the partners
 }
 
 // Describe returns the Picture for an input with the given header. An error means that the
@@ -59,19 +60,15 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 		if full != in {
 			chain = chain.Pinned(full)
 		}
-		if stages, err = chain.StagesOf(in, pixel); err == nil {
+		if stages, err = chain.StagesWith(in, pixel, info.With, q.passOn); err == nil {
 			stages = canvas.Flattened(stages)
 		}
 		return stages, err
 	}
 	var chain kernels.Chain
-	var err error
-	stages := []kernels.Stage{{In: in, Out: in, InPixel: pixel, OutPixel: pixel}} // without operations one stage copies the rows
+	stages, err := chain.StagesWith(in, pixel, info.With, q.passOn) // without operations one stage copies the rows
 	if q.Stats {
-		stages = kernels.SurveyStages(in, pixel)
-		if j := info.Joined; j != nil {
-			stages = kernels.SurveyGroups(in, pixel, j.Channels, j.Rows())
-		}
+		stages = surveying(stages[0], info.Joined)
 		info.Notices = slices.DeleteFunc(slices.Clone(info.Notices), func(text string) bool {
 			return text == samples.NoneMissing || strings.HasPrefix(text, samples.MaskApplied)
 		})
@@ -81,9 +78,9 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 		} else if err == nil {
 			stages, err = build(chain)
 		}
-		if err != nil {
-			return nil, err
-		}
+	}
+	if err != nil {
+		return nil, err
 	}
 	if out := stages[len(stages)-1]; out.Out.Channels != out.OutPixel.Type.Bytes() && raster.GreyOnly(q.Format) {
 		// ImageMagick, vips and OpenCV also convert.
@@ -112,7 +109,11 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	if err != nil {
 		return nil, err
 	}
-	out.Width, out.Height, out.Channels, out.Scratch = last.Out.Width, last.Out.Height, last.Out.Channels/last.OutPixel.Type.Bytes(), scratch.In(q.Scratch)
+	result := last.Out
+	if q.passOn {
+		result = info.With.Without(result)
+	}
+	out.Width, out.Height, out.Channels, out.Scratch = result.Width, result.Height, result.Channels/last.OutPixel.Type.Bytes(), scratch.In(q.Scratch)
 	out.Stacked, out.Axes, out.KeepsAll = q.stacked, q.Read.ResultAxes(), q.KeepsAll()
 	out.Type, out.Alpha, out.Nodata = last.OutPixel.Type, last.OutPixel.Alpha, last.OutPixel.Nodata
 	p := &Picture{header: header, Input: info, Reduced: full != in, Canvas: canvas, Caller: q.Caller, Stages: stages, Reading: reading, Output: out}
@@ -157,6 +158,16 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 		p.aroundGrid(q.Stream)
 	}
 	return p, err
+}
+
+// surveying returns the stages that measure the result of a stage. j may be nil.
+func surveying(s kernels.Stage, j *raster.Joined) []kernels.Stage {
+	stages := kernels.SurveyStages(s.Out, s.OutPixel)
+	if j != nil {
+		stages = kernels.SurveyGroups(s.Out, s.OutPixel, j.Channels, j.Rows())
+	}
+	stages[0].In, stages[0].Steps = s.In, append(s.Steps, stages[0].Steps...)
+	return stages
 }
 
 // addedGray returns the operation that is added to a chain if the output's format supports only

@@ -92,7 +92,11 @@ func (p *Picture) StageOps() [][]string {
 	}
 	stage, shape, pixel, ended := 0, p.Stages[0].In, p.Stages[0].InPixel, false
 	shape.Width, shape.Height = p.Input.Width, p.Input.Height
-	canvas := p.Canvas
+	canvas, with, lastUser := p.Canvas, p.Input.With, -1
+	if with != nil {
+		all, _ := kernels.Parse(p.Ops) // they are normalised
+		lastUser = all.LastUser(with)
+	}
 	var open kernels.Chain // since a Grid, which only some operations may follow in its stage
 	for i, op := range p.Ops {
 		built := op
@@ -115,7 +119,7 @@ func (p *Picture) StageOps() [][]string {
 			chain = chain.OnNeeded()
 		}
 		open = append(open, chain...)
-		of, err := open.StagesOf(shape, pixel)
+		of, err := open.StagesWith(shape, pixel, with, i < lastUser)
 		if err != nil {
 			panic(err) // the whole chain was valid for this picture
 		}
@@ -130,6 +134,9 @@ func (p *Picture) StageOps() [][]string {
 		ops[at] = append(ops[at], op)
 		if last.Grid() == nil || ended {
 			stage, shape, pixel, open = at, last.Out, last.OutPixel, nil
+			if i >= lastUser {
+				with = nil
+			}
 		}
 	}
 	return ops

@@ -45,10 +45,11 @@ type Recipe struct {
 	PageFiles *PageFiles `json:"page_files,omitempty"`
 }
 
-// Check returns an error if a format is chosen and the other settings do not suit it.
+// Check returns an error if the chain does not suit the partners, or if a format is chosen and the other settings do
+// not suit it.
 func (r Recipe) Check() error {
-	if r.Format == "" {
-		return nil
+	if err := r.checkPartners(); err != nil || r.Format == "" {
+		return err
 	}
 	if f := raster.Named(r.Format); r.NoLevels && (f.Folder || f.Name == "cog") {
 		return option.Errorf("pyramid", "=false: %s always has levels; leave it out, or write a TIFF with option block", f.Title)

@@ -89,11 +89,23 @@ func withCrops(ops, crops []string) []string {
 
 // describePart describes the result of the first operations of a chain. crops are those of each plane, or nil.
 func (r Recipe) describePart(ops []string, crops [][]string, in *raster.Reader) (*Picture, error) {
+	return r.part(ops, crops, in).Describe(in.Info(), in.Reading())
+}
+
+// describeWithPartners is describePart for a result whose rows keep the partners.
+func (r Recipe) describeWithPartners(ops []string, in *raster.Reader) (*Picture, error) {
+	q := r.part(ops, nil, in)
+	q.passOn = true
+	return q.Describe(in.Info(), in.Reading())
+}
+
+// part returns the Request of describePart.
+func (r Recipe) part(ops []string, crops [][]string, in *raster.Reader) Request {
 	holes := r.holes(in.Info())
 	// TIFF holds all samples. Without metadata, added colours are those of sRGB.
 	r = Recipe{Ops: ops, Format: "tiff", Read: raster.Options{Strip: true}, Crops: crops, KeepAll: strconv.FormatBool(r.KeepsAll())}
 	if in.Stack() == nil && crops != nil {
 		r.Ops = withCrops(ops, crops[0])
 	}
-	return Request{Recipe: r, ofWhole: holes}.Describe(in.Info(), in.Reading())
+	return Request{Recipe: r, ofWhole: holes}
 }

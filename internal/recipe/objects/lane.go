@@ -1,6 +1,9 @@
 package objects
 
-import "halorun/kernels"
+import (
+	"halorun/internal/rowbuf"
+	"halorun/kernels"
+)
 
 // pieceBytes is how much a Lane collects before it passes that to the Pages.
 const pieceBytes = 1 << 20
@@ -10,7 +13,8 @@ const pieceBytes = 1 << 20
 type Lane struct {
 	pages   *Pages
 	samples adder
-	next    int // the row after the latest one
+	next    int    // the row after the latest one
+	own     []byte // a row of INPUT without its partners
 
 	open    []*object // those of the latest row
 	byLabel map[uint32]*object
@@ -31,6 +35,7 @@ func (p *Pages) NewLane() *Lane {
 }
 
 // Row measures row y, which is below all earlier ones. pixels is that row of INPUT, or nil if the Layout has no bands.
+// Its partners are not measured.
 func (l *Lane) Row(labels kernels.Labelled, y int, pixels []byte) (err error) {
 	l.spans, l.above, l.of, l.ofAbove = l.above, l.spans, l.ofAbove[:0], l.of
 	if l.spans, err = labels.Spans(y, l.spans[:0]); err != nil {
@@ -38,6 +43,13 @@ func (l *Lane) Row(labels kernels.Labelled, y int, pixels []byte) (err error) {
 	}
 	layout, skips := l.pages.layout, l.skipTo(y)
 	size, a := layout.Bands*layout.Type.Bytes(), 0
+	if step := len(pixels) / layout.Width; size > 0 && step > size {
+		if l.own == nil {
+			l.own = rowbuf.New(1, layout.Width*size)[0]
+		}
+		rowbuf.Pick(l.own, pixels, size, step)
+		pixels = l.own
+	}
 	for _, s := range l.spans {
 		for a < len(l.above) && l.above[a].Hi < s.Lo {
 			a++

@@ -1,0 +1,30 @@
+package recipe
+
+import (
+	"halorun/internal/option"
+	"halorun/kernels"
+)
+
+// checkPartners returns an error if the chain cannot use a partner. Only a function's signature tells which ones
+// python takes.
+func (r Recipe) checkPartners() error {
+	if r.Read.With == nil || r.Stats {
+		return nil
+	}
+	chain, err := kernels.Parse(r.Ops)
+	if err != nil {
+		return nil // Describe reports the error
+	}
+	var with kernels.Partners
+	for _, w := range r.Read.With {
+		if chain.UserCode() == nil && !chain.NamesPartner(w.Name) {
+			return unusedPartner(w.Name)
+		}
+		with = append(with, kernels.Partner{Name: w.Name})
+	}
+	return chain.CheckPartners(with)
+}
+
+func unusedPartner(name string) error {
+	return option.Errorf("with", ": nothing uses the name %s; use it in calc or as a parameter of the Python function, or leave it out", name)
+}

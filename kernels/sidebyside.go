@@ -1,0 +1,152 @@
+package kernels
+
+import "halorun/kernels/dtype"
+
+// sideBySide is the op that splits each pixel into parts, runs a stage on each part, and joins their results:
+//
+//	picture │ partner │ partner
+//	   │         │         │
+//	 stage     stage     stage      one without steps copies
+//	   ▼         ▼         ▼
+//	picture │ partner │ partner
+type sideBySide struct {
+	in, out Shape
+	parts   []part // the first is the picture's
+}
+
+// part is a stage that reads some adjacent samples of each pixel.
+type part struct {
+	Stage
+	at     int  // their first byte
+	planes Rows // their numbers, for Reference
+}
+
+// partsOf returns parts that copy the picture and each partner. in has them all.
+func partsOf(in Shape, p Pixel, with Partners) []part {
+	var parts []part
+	at, plane := 0, 0
+	add := func(p Pixel, bytes int) {
+		n := bytes / p.Type.Bytes()
+		parts = append(parts, part{stageOf(Shape{in.Width, in.Height, bytes}, p), at, Rows{plane, plane + n}})
+		at, plane = at+bytes, plane+n
+	}
+	add(p, with.Without(in).Channels)
+	for _, partner := range with {
+		add(partner.Pixel, partner.Bytes())
+	}
+	return parts
+}
+
+// alphaAs returns the part that gives the alpha of p's input another type, as alphaRule does.
+func (p part) alphaAs(to dtype.Type) part {
+	from := p.InPixel.Type
+	var ops []Op
+	if from != to {
+		ops = append(ops, converted(from, to, to.White()/from.White(), 0))
+	}
+	alpha := stageOf(Shape{p.In.Width, p.In.Height, from.Bytes()}, Pixel{Type: from}, ops...)
+	return part{alpha, p.at + p.In.Channels - from.Bytes(), Rows{p.planes.Hi - 1, p.planes.Hi}}
+}
+
+func newSideBySide(in Shape, parts []part) *sideBySide {
+	s := &sideBySide{in, parts[0].Out, parts}
+	for _, p := range parts[1:] {
+		s.out.Channels += p.Out.Channels
+	}
+	return s
+}
+
+func (s *sideBySide) OutShape(Shape) Shape { return s.out }
+func (s *sideBySide) outPixel() Pixel      { return s.parts[0].OutPixel }
+func (s *sideBySide) Border() Border       { return BorderNone } // those of the parts' ops apply
+func (s *sideBySide) Place() Placement     { return PlacementOf([]Stage{s.parts[0].Stage}) }
+
+// InRows implements Op.
+func (s *sideBySide) InRows(out Rows) Rows {
+	all := s.parts[0].InRows(out)
+	for _, p := range s.parts[1:] {
+		all = all.hull(p.InRows(out))
+	}
+	return all
+}
+
+// scratchBytes implements scratcher.
+func (s *sideBySide) scratchBytes(Shape) (n int64) {
+	for _, p := range s.parts {
+		if p.Computes() {
+			n += p.Memory() + int64(max(32, blockOf(p.Stage)))*int64(p.Out.RowBytes())
+		}
+	}
+	return n
+}
+
+// samples implements sampler.
+func (s *sideBySide) samples() int {
+	var work int64
+	for _, p := range s.parts {
+		work += p.Work()
+	}
+	return 2 + int(work/(int64(s.out.Height)*int64(max(s.in.RowBytes(), s.out.RowBytes()))))
+}
+
+// Reference implements Op.
+func (s *sideBySide) Reference(in Planes) (out Planes) {
+	for _, p := range s.parts {
+		out = append(out, p.reference(in[p.planes.Lo:p.planes.Hi:p.planes.Hi])...)
+	}
+	return out
+}
+
+// Bind implements Op.
+func (s *sideBySide) Bind(Shape) Applier {
+	a := &sideBySideApplier{sideBySide: s, next: -1, results: make([][][]byte, len(s.parts))}
+	for _, p := range s.parts {
+		a.pipelines = append(a.pipelines, NewPipeline(p.Stage, func(y int, dst [][]byte) error {
+			for i, row := range dst {
+				copyParts(row, p.In.Channels, a.src[y-a.first+i][p.at:], s.in.Channels, p.In.Channels, s.in.Width)
+			}
+			return nil
+		}))
+	}
+	return a
+}
+
+type sideBySideApplier struct {
+	*sideBySide
+	pipelines []*Pipeline // by part, like results
+	results   [][][]byte
+	next      int      // the row after the last ones that were computed
+	src       [][]byte // the input of the current call
+	first     int      // the number of its first row
+}
+
+// Apply implements Applier.
+func (a *sideBySideApplier) Apply(dst, src [][]byte, out Rows) {
+	if out.Lo != a.next { // another picture may begin, and rows of the latest one are in the pipelines
+		for _, p := range a.pipelines {
+			p.forget()
+		}
+	}
+	a.src, a.first, a.next = src, a.InRows(out).Lo, out.Hi
+	to := 0
+	for n, p := range a.parts {
+		var rows [][]byte
+		at, step := 0, p.Out.Channels
+		if p.Computes() {
+			a.results[n] = run(a.pipelines[n], out, a.results[n], p.Out)
+			rows = a.results[n]
+		} else {
+			rows, at, step = src[out.Lo-a.first:], p.at, a.in.Channels
+		}
+		for i, row := range dst {
+			copyParts(row[to:], a.out.Channels, rows[i][at:], step, p.Out.Channels, a.out.Width)
+		}
+		to += p.Out.Channels
+	}
+}
+
+// sideBySideGlobal is sideBySide if the first part ends with a Global. Its decision keeps the other parts.
+type sideBySideGlobal struct {
+	*sideBySide
+	parted
+}

@@ -95,6 +95,8 @@ func isExact(stages ...Stage) bool {
 				return false
 			} else if e, ok := step.Op.(*eachBand); ok && !isExact(e.grey) {
 				return false
+			} else if s, ok := step.Op.(*sideBySide); ok && slices.ContainsFunc(s.parts, func(p part) bool { return !isExact(p.Stage) }) {
+				return false
 			} else if a, ok := step.Op.(Approximate); ok && a.Tolerance() > 0 {
 				return false
 			}

@@ -1,0 +1,178 @@
+package kernels
+
+import (
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"halorun/kernels/dtype"
+)
+
+// drawLayered draws a picture of any type that may have alpha and missing samples.
+func drawLayered(t *rapid.T) typedPicture {
+	kinds := []dtype.Type{dtype.Uint8, dtype.Uint8, dtype.Uint16, dtype.Int16, dtype.Float32, dtype.Uint32, dtype.Float64}
+	p := drawTyped(t, rapid.SampledFrom(kinds).Draw(t, "type"))
+	if rapid.IntRange(0, 2).Draw(t, "alpha") == 0 {
+		p = p.withBand(drawAlpha(t))
+	}
+	if rapid.IntRange(0, 2).Draw(t, "holes") == 0 {
+		p = drawHoles(t, p)
+	}
+	return p
+}
+
+// drawPartners draws the partners p and q for a picture.
+func drawPartners(t *rapid.T, in Shape) (with Partners, pictures []typedPicture) {
+	for _, name := range []string{"p", "q"} {
+		drawn := drawLayered(t)
+		p := typedPicture{Shape: Shape{in.Width, in.Height, drawn.Channels}, Pixel: drawn.Pixel}
+		p.rows = makeRows(p.Shape)
+		for y, row := range p.rows {
+			copy(row, drawn.widened(in.Width/drawn.Width + 1).rows[y%drawn.Height])
+		}
+		with = append(with, Partner{Name: name, Pixel: p.Pixel, Bands: p.Bands(p.Shape), Labels: rapid.IntRange(0, 3).Draw(t, "labels") == 0})
+		pictures = append(pictures, p)
+	}
+	return with, pictures
+}
+
+// withPartners returns the picture with partners in its rows, and the planes of all.
+func (p typedPicture) withPartners(partners []typedPicture) (wide typedPicture, planes Planes) {
+	wide = p
+	for _, q := range partners {
+		wide.Channels += q.Channels
+	}
+	wide.rows = makeRows(wide.Shape)
+	at := 0
+	for _, q := range append([]typedPicture{p}, partners...) {
+		for y, row := range wide.rows {
+			copyParts(row[at:], wide.Channels, q.rows[y], q.Channels, q.Channels, p.Width)
+		}
+		at, planes = at+q.Channels, append(planes, q.planes()...)
+	}
+	return wide, planes
+}
+
+// stagesWith returns the stages of a chain for a picture whose rows have partners.
+func (p typedPicture) stagesWith(t testing.TB, with Partners, passOn, labels bool, ops ...string) ([]Stage, error) {
+	t.Helper()
+	chain, err := Parse(ops)
+	if err != nil {
+		t.Fatal(err)
+	}
+	a, err := chain.Adapt(Canvas{Colours: p.Bands(with.Without(p.Shape)), Pixel: p.Pixel, Labels: labels, With: with})
+	if err != nil {
+		return nil, err
+	}
+	return a.Chain.StagesWith(p.Shape, p.Pixel, with, passOn)
+}
+
+// resizedPartner returns what a call of resize or crop should make of a partner.
+func (p typedPicture) resizedPartner(t testing.TB, op string, labels bool) typedPicture {
+	stages, err := p.stagesWith(t, nil, false, labels || p.Type == dtype.Uint32, op)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if l := stageList(stages); l.pixel().Type != p.Type {
+		if err := l.addAll(nil, respect{nodata: true}, restored(p.Pixel)); err != nil {
+			t.Fatal(err)
+		}
+		stages = l
+	}
+	return p.through(t, 1, stages...)
+}
+
+// An operation gives the picture the same samples with and without partners. crop and resize do to each partner what
+// they do to it alone, and the others leave the partners as they are.
+func TestCarriedEqualsAlone(t *testing.T) {
+	defs := slices.DeleteFunc(computed(), func(d Definition) bool { return Call{Def: &d}.losesPartners() })
+	others := []string{
+		"cast:type=uint16", "calc:expr=b1/3;b1", "components:by=value", "components:show=colours", "otsu", "edges", "equalize",
+		"resize:width=50%", "resize:width=130%,filter=lanczos3", "resize:width=17,filter=area", "resize:width=61%,filter=nearest",
+	}
+	for range 5 {
+		rapid.Check(t, func(r *rapid.T) {
+			in, labels := drawLayered(r), rapid.IntRange(0, 3).Draw(r, "labels") == 0
+			op := rapid.SampledFrom(others).Draw(r, "other")
+			if rapid.Bool().Draw(r, "any") {
+				op = drawOp(r, rapid.SampledFrom(defs).Draw(r, "op"), Shape{in.Width, in.Height, in.Bands(in.Shape)})
+			}
+			alone, err := in.stagesWith(t, nil, false, labels, op)
+			if err != nil {
+				return
+			}
+			with, partners := drawPartners(r, in.Shape)
+			wide, planes := in.withPartners(partners)
+			stages, err := wide.stagesWith(t, with, true, labels, op)
+			if err != nil {
+				r.Fatal(err)
+			}
+			result := in.through(t, 1, alone...)
+			if result.Width != in.Width || result.Height != in.Height {
+				for i, p := range partners {
+					partners[i] = p.resizedPartner(t, op, with[i].Labels)
+				}
+			}
+			want, wantPlanes := result.withPartners(partners)
+			for _, threads := range []int{1, 5} {
+				got := wide.through(t, threads, stages...)
+				if got.Shape != want.Shape || got.Pixel != want.Pixel {
+					r.Fatalf("%s on %+v with %+v: %v of %+v, want %v of %+v", op, in.Pixel, with, got.Shape, got.Pixel, want.Shape, want.Pixel)
+				}
+				if diff := difference(got.rows, want.rows); diff != "" {
+					r.Fatalf("%s on %v of %+v with %+v, in %d parts: %s", op, in.Shape, in.Pixel, with, threads, diff)
+				}
+			}
+			if !isExact(stages...) || result.Nodata != "" && alone[len(alone)-1].Global() != nil { // see nodataRule.reference
+				return
+			}
+			for _, s := range stages {
+				planes = s.reference(planes)
+			}
+			for _, p := range append([]typedPicture{result}, partners...) {
+				n := p.Channels / p.Type.Bytes()
+				if err := p.within(planes[:n], 0); err != nil {
+					r.Fatalf("%s on %v of %+v with %+v, plane %d: %v", op, in.Shape, in.Pixel, with, len(wantPlanes)-len(planes), err)
+				}
+				planes = planes[n:]
+			}
+		})
+	}
+}
+
+// A chain with several users gives what its calls give one after the other, each with the same partners.
+func TestChainWithPartners(t *testing.T) {
+	ops := []string{"blur:size=5", "median", "invert", "otsu", "equalize", "components", "calc:expr=b1*2", "calc:expr=b1+p[1]", "calc:expr=q[1];b1"}
+	rapid.Check(t, func(r *rapid.T) {
+		in, rng := drawLayered(r), rand.New(rand.NewPCG(rapid.Uint64().Draw(r, "chain"), 0))
+		with, partners := drawPartners(r, in.Shape)
+		var chain []string
+		for range 1 + rng.IntN(5) {
+			chain = append(chain, ops[rng.IntN(len(ops))])
+		}
+		wide, _ := in.withPartners(partners)
+		stages, err := wide.stagesWith(t, with, false, false, chain...)
+		if err != nil {
+			r.Fatal(err)
+		}
+		want := in
+		for _, op := range chain {
+			own, given := want, Partners(nil)
+			if strings.Contains(op, "[") {
+				own, _ = want.withPartners(partners)
+				given = with
+			}
+			one, err := own.stagesWith(t, given, false, false, op)
+			if err != nil {
+				r.Fatal(err)
+			}
+			want = own.through(t, 1, one...)
+		}
+		if got := wide.through(t, 3, stages...); got.Shape != want.Shape || difference(got.rows, want.rows) != "" {
+			r.Fatalf("%s on %v of %+v with %+v: %v, want %v; %s", chain, in.Shape, in.Pixel, with, got.Shape, want.Shape, difference(got.rows, want.rows))
+		}
+	})
+}

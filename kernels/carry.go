@@ -47,8 +47,9 @@ func (c Call) losesPartners() bool {
 	return c.Def.Group == groupSize && !slices.Contains([]string{"crop", "overlay", "resize", "trim"}, c.Def.Name)
 }
 
-// addWide is addCall for rows with partners. passes says that the result has them, too.
-func (l *stageList) addWide(call Call, labels bool, with Partners, passes bool) error {
+// addWide is addCall for rows with partners. later is the rest of the chain. passes says that the result has the
+// partners, too.
+func (l *stageList) addWide(call Call, labels bool, with Partners, later Chain, passes bool) error {
 	switch {
 	case call.uses(with):
 		return l.addUser(call, labels, with, passes)
@@ -57,7 +58,7 @@ func (l *stageList) addWide(call Call, labels bool, with Partners, passes bool) 
 	case call.Def.Name == "crop": // it moves whole pixels, and Stage.Narrowed must see it
 		return l.addCall(call, labels)
 	case call.Def.Name == "resize":
-		return l.addResize(call, labels, with)
+		return l.addResize(call, labels, with, later)
 	}
 	return l.carry(with, func(own *stageList) error { return own.addCall(call, labels) })
 }
@@ -97,7 +98,7 @@ func (l *stageList) addUser(call Call, labels bool, with Partners, passes bool) 
 }
 
 // addResize resizes the picture and each partner as if it were alone, but the partners keep their types.
-func (l *stageList) addResize(call Call, labels bool, with Partners) error {
+func (l *stageList) addResize(call Call, labels bool, with Partners, later Chain) error {
 	parts := partsOf(l.out(), l.pixel(), with)
 	own := stageList{parts[0].Stage}
 	if err := own.addCall(call, labels); err != nil {
@@ -112,6 +113,8 @@ func (l *stageList) addResize(call Call, labels bool, with Partners) error {
 		call = call.with("filter", asked)
 	}
 	for i, p := range with {
+		// Flags must not be averaged, either.
+		p.Labels = p.Labels || slices.ContainsFunc(later, func(c Call) bool { return c.Def.Name == "calc" && c.takesBitsOf(p.Name) })
 		var err error
 		if parts[1+i].Stage, err = l.resized(call, p, parts[1+i].In); err != nil {
 			return err

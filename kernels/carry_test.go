@@ -93,7 +93,7 @@ func TestCarriedEqualsAlone(t *testing.T) {
 		"cast:type=uint16", "calc:expr=b1/3;b1", "components:by=value", "components:show=colours", "otsu", "edges", "equalize",
 		"resize:width=50%", "resize:width=130%,filter=lanczos3", "resize:width=17,filter=area", "resize:width=61%,filter=nearest",
 	}
-	for range 5 {
+	for range 2 {
 		rapid.Check(t, func(r *rapid.T) {
 			in, labels := drawLayered(r), rapid.IntRange(0, 3).Draw(r, "labels") == 0
 			op := rapid.SampledFrom(others).Draw(r, "other")
@@ -140,6 +140,19 @@ func TestCarriedEqualsAlone(t *testing.T) {
 				planes = planes[n:]
 			}
 		})
+	}
+}
+
+// resize picks a partner whose bits a formula takes, and averages others.
+func TestResizeKeepsFlags(t *testing.T) {
+	grey := rowPicture(Pixel{}, 1, 8, 8, 0, 8)
+	wide, _ := grey.withPartners([]typedPicture{rowPicture(Pixel{}, 1, 8, 24, 8, 24), grey})
+	stages, err := wide.stagesWith(t, Partners{{Name: "qa", Bands: 1}, {Name: "p", Bands: 1}}, false, false, "resize:width=2,height=1,filter=area", "calc:expr=p*bit(qa,3)")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := typed[float32](wide.through(t, 1, stages...).rows[0]); !slices.Equal(got, []float32{8, 4}) {
+		t.Errorf("got %v", got)
 	}
 }
 

@@ -73,7 +73,7 @@ func (c Chain) StagesWith(in Shape, p Pixel, with Partners, passOn bool) ([]Stag
 	for i, call := range c {
 		var err error
 		if labels := call.Args.Bool(labelsKey) || c[:i].GivesLabels(); i <= last {
-			err = stages.addWide(call, labels, with, i < last)
+			err = stages.addWide(call, labels, with, c[i+1:], i < last)
 		} else {
 			err = stages.addCall(call, labels)
 		}
@@ -122,8 +122,7 @@ func (l *stageList) addCall(call Call, labels bool) error {
 	}
 	l.addNotice(n)
 	l.noteRounding(ops)
-	own := respect{call.Def.ownAlpha || with != nil, call.Def.ownNodata} // users of partners take care of alpha
-	return l.addAll(call.Def, own, watched(ops, n, p)...)
+	return l.addAll(call.Def, respect{call.Def.ownAlpha, call.Def.ownNodata}, watched(ops, n, p)...)
 }
 
 // makeComputable makes samples float32 if the call does arithmetic, and their type does not compute.

@@ -12,7 +12,7 @@ func (r Recipe) checkPartners() error {
 		return nil
 	}
 	chain, err := kernels.Parse(r.Ops)
-	if err != nil {
+	if err != nil && len(r.Ops) > 0 {
 		return nil // Describe reports the error
 	}
 	var with kernels.Partners

@@ -112,7 +112,7 @@ func (s *Stack) findStrips(first *Reader) error {
 		case len(s.Forms) > 1 && len(planes) <= 1, planes == nil && !f.Reading.Direct:
 			continue
 		case planes != nil:
-			layer, err := s.source.(layerSource).layer(planes, s.options)
+			layer, err := s.openLayer(planes)
 			if err != nil {
 				return err
 			}
@@ -239,15 +239,6 @@ func (t *tall) read(x, y int, dst [][]byte) (err error) {
 		}
 	}
 	return nil
-}
-
-// openLayer returns the reader of the planes of a layer.
-func (t *tall) openLayer(planes []int) (*layerReader, error) {
-	layer, err := t.source.(layerSource).layer(planes, t.options)
-	if err != nil || t.partners == nil {
-		return layer, err
-	}
-	return t.joinLayer(layer, planes, t.info)
 }
 
 // readLayer reads rows of all planes of a layer into dst, which begins at the number y, as far as dst has them.

@@ -50,7 +50,7 @@ func (o Options) forPartner() Options {
 	own := Options{
 		MaxPixels: o.MaxPixels, Memory: o.Memory / int64(2*len(o.With)), Spare: max(o.Memory, o.Spare), Block: o.Block, Scratch: o.Scratch,
 		Strict: o.Strict, Unscale: o.Unscale, Planes: MainPlanes, Whole: true, Depth: DepthKeep, Alpha: AlphaKeep,
-		Heeds: true, KeepsAll: true, Indexes: true, Classes: true, AmongLabels: true,
+		Heeds: true, KeepsAll: true, Indexes: true, Classes: true, AmongLabels: true, byPlane: true,
 	}
 	if o.KeepsAll { // otherwise INPUT has a plane for each channel
 		own.LeastBands = AllChannels

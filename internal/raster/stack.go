@@ -168,7 +168,7 @@ var ErrForms = errors.New("the pages have too many different sizes or types")
 
 // survey finds the forms of all planes.
 func (s *Stack) survey(first *Reader) error {
-	a := s.source.arrangement()
+	a := s.partners.withLayers(s.source.arrangement(), first)
 	s.StackInfo = &StackInfo{Arrangement: a, Forms: []Form{{Info: first.info, Reading: first.Reading()}}}
 	forms, known := make(metadata.Numbers, a.Count), map[formKey]int{first.formKey(): 0}
 	look := func(plane int) error {

@@ -1,0 +1,129 @@
+package raster
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"halorun/internal/rowbuf"
+)
+
+// volume is a Zarr of uint8 with the axes t, z, y and x, whose samples are a function of their place.
+type volume struct {
+	name         string
+	shape, chunk [4]int
+}
+
+func (v volume) sample(t, z, y, x int) byte { return byte(int(v.name[1]) + 101*t + 37*z + 11*y + x) }
+
+// put returns the number of its chunks.
+func (v volume) put(s *linkedFiles) (chunks int) {
+	list := func(n [4]int) string { return strings.ReplaceAll(fmt.Sprint(n), " ", ",") }
+	s.files[v.name+"/.zarray"] = plainZarr(`"shape": ` + list(v.shape) + `, "chunks": ` + list(v.chunk)).files["a/.zarray"]
+	s.files[v.name+"/.zattrs"] = []byte(`{"_ARRAY_DIMENSIONS": ["t", "z", "y", "x"]}`)
+	c := v.chunk
+	for n := range v.shape[0] * v.shape[1] * v.shape[2] * v.shape[3] {
+		t, z, y, x := n/v.shape[3]/v.shape[2]/v.shape[1], n/v.shape[3]/v.shape[2]%v.shape[1], n/v.shape[3]%v.shape[2], n%v.shape[3]
+		name := fmt.Sprintf("%s/%d.%d.%d.%d", v.name, t/c[0], z/c[1], y/c[2], x/c[3])
+		if s.files[name] == nil {
+			s.files[name] = make([]byte, c[0]*c[1]*c[2]*c[3])
+			chunks++
+		}
+		s.files[name][((t%c[0]*c[1]+z%c[1])*c[2]+y%c[2])*c[3]+x%c[3]] = v.sample(t, z, y, x)
+	}
+	return chunks
+}
+
+// Each plane gets the partner's plane with the same place, whatever their chunks and the range of pages. A plane that
+// is read by itself has the same pixels as one that is read with its layer.
+func TestPartnersOfStacks(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(60) {
+		rng := rand.New(rand.NewPCG(seed, 51))
+		chunk := func() [4]int { return [4]int{1 + rng.IntN(2), 1 + rng.IntN(3), 3 + rng.IntN(9), 3 + rng.IntN(9)} }
+		in := volume{"/in", [4]int{1 + rng.IntN(2), 2 + rng.IntN(3), 11, 13}, chunk()}
+		other := volume{"/other", in.shape, chunk()}
+		for axis := range 2 {
+			other.shape[axis] = []int{1, in.shape[axis]}[rng.IntN(2)]
+		}
+		s := &linkedFiles{files: map[string][]byte{}}
+		in.put(s)
+		other.put(s)
+		o := Options{MaxPixels: 1 << 20, Planes: MainPlanes, KeepsAll: true, With: []With{{"p", "/other/.zarray", "other"}}}
+		first, count := 0, in.shape[0]*in.shape[1]
+		if count > 2 && rng.IntN(2) == 0 {
+			first = 1 + rng.IntN(count-2)
+			o.Page, o.LastPage = first+1, count
+		}
+		s.open.Add(1) // the root
+		r, err := Open(s.root("/in"), "in", o)
+		if err != nil {
+			t.Fatalf("seed %d: %v", seed, err)
+		}
+		var want, alone, together []string
+		for plane := first; plane < count; plane++ {
+			at, z := plane/in.shape[1], plane%in.shape[1]
+			rows := rowbuf.New(11, 2*13)
+			p, err := r.Stack().Plane(plane - first)
+			if err == nil {
+				err = p.ReadRows(0, rows)
+				p.Close()
+			}
+			if err != nil {
+				t.Fatalf("seed %d: %v", seed, err)
+			}
+			for y, row := range rows {
+				var pixels []byte
+				for x := range 13 {
+					pixels = append(pixels, in.sample(at, z, y, x), other.sample(at%other.shape[0], z%other.shape[1], y, x))
+				}
+				want, alone = append(want, string(pixels)), append(alone, string(row))
+			}
+		}
+		err = r.Stack().eachRow(func(row []byte) { together = append(together, string(bytes.Clone(row))) })
+		r.Close()
+		if !slices.Equal(alone, want) || err != nil || !slices.Equal(slices.Sorted(slices.Values(together)), slices.Sorted(slices.Values(want))) {
+			t.Errorf("seed %d: %v with %v: other pixels, or %v", seed, in, other, err)
+		}
+		if s.open.Load() != 0 {
+			t.Errorf("seed %d: %d files are still open", seed, s.open.Load())
+		}
+	}
+}
+
+// A pass over a stack opens each chunk of its partner once, also if one plane serves all.
+func TestPartnersAreDecodedOnce(t *testing.T) {
+	t.Parallel()
+	shape, deep, flat := [4]int{1, 6, 40, 40}, [4]int{1, 3, 16, 16}, [4]int{1, 1, 24, 10}
+	for _, c := range [][3][4]int{
+		{deep, shape, deep}, {deep, shape, flat}, {flat, shape, deep}, {deep, shape, {1, 4, 10, 24}}, {deep, {1, 1, 40, 40}, flat},
+	} {
+		in, other := volume{"/in", shape, c[0]}, volume{"/other", c[1], c[2]}
+		s := &linkedFiles{files: map[string][]byte{}}
+		chunks := in.put(s) + other.put(s)
+		r, err := Open(s.root("/in"), "in", Options{MaxPixels: 1 << 20, Planes: MainPlanes, With: []With{{"p", "/other/.zarray", "other"}}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		before := s.opened.Load()
+		err = r.Stack().eachRow(func([]byte) {})
+		r.Close()
+		if opened := s.opened.Load() - before; err != nil || int(opened) > chunks {
+			t.Errorf("%v: %v; %d chunks were opened, and there are %d", c, err, opened, chunks)
+		}
+	}
+}
+
+func TestPartnersWithOtherAxes(t *testing.T) {
+	t.Parallel()
+	s, chunk := &linkedFiles{files: map[string][]byte{}}, [4]int{1, 1, 4, 4}
+	volume{"/in", [4]int{2, 3, 4, 4}, chunk}.put(s)
+	volume{"/other", [4]int{3, 2, 4, 4}, chunk}.put(s)
+	_, err := Open(s.root("/in"), "in", Options{MaxPixels: 1 << 20, Planes: MainPlanes, With: []With{{"p", "/other/.zarray", "other"}}})
+	if want := "p=other: it has 6 planes (t, c, z: 3, 1, 2), but INPUT has 6 planes (t, c, z: 2, 1, 3)"; err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want %s", err, want)
+	}
+}

@@ -52,6 +52,9 @@ func (o Options) forPartner() Options {
 		Strict: o.Strict, Unscale: o.Unscale, Planes: MainPlanes, Whole: true, Depth: DepthKeep, Alpha: AlphaKeep,
 		Heeds: true, KeepsAll: true, Indexes: true, Classes: true, AmongLabels: true, byPlane: true,
 	}
+	if o.asksLeast() {
+		own.Memory = o.Memory
+	}
 	if o.KeepsAll { // otherwise INPUT has a plane for each channel
 		own.LeastBands = AllChannels
 	}

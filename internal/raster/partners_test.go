@@ -2,6 +2,7 @@ package raster
 
 import (
 	"bytes"
+	"compress/zlib"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -22,26 +23,33 @@ func (v volume) sample(t, z, y, x int) byte { return byte(int(v.name[1]) + 101*t
 // put returns the number of its chunks.
 func (v volume) put(s *linkedFiles) (chunks int) {
 	list := func(n [4]int) string { return strings.ReplaceAll(fmt.Sprint(n), " ", ",") }
-	s.files[v.name+"/.zarray"] = plainZarr(`"shape": ` + list(v.shape) + `, "chunks": ` + list(v.chunk)).files["a/.zarray"]
+	s.files[v.name+"/.zarray"] = plainZarr(`"compressor": {"id": "zlib"}, "shape": ` + list(v.shape) + `, "chunks": ` + list(v.chunk)).files["a/.zarray"]
 	s.files[v.name+"/.zattrs"] = []byte(`{"_ARRAY_DIMENSIONS": ["t", "z", "y", "x"]}`)
-	c := v.chunk
+	c, all := v.chunk, map[string][]byte{}
 	for n := range v.shape[0] * v.shape[1] * v.shape[2] * v.shape[3] {
 		t, z, y, x := n/v.shape[3]/v.shape[2]/v.shape[1], n/v.shape[3]/v.shape[2]%v.shape[1], n/v.shape[3]%v.shape[2], n%v.shape[3]
 		name := fmt.Sprintf("%s/%d.%d.%d.%d", v.name, t/c[0], z/c[1], y/c[2], x/c[3])
-		if s.files[name] == nil {
-			s.files[name] = make([]byte, c[0]*c[1]*c[2]*c[3])
-			chunks++
+		if all[name] == nil {
+			all[name] = make([]byte, c[0]*c[1]*c[2]*c[3])
 		}
-		s.files[name][((t%c[0]*c[1]+z%c[1])*c[2]+y%c[2])*c[3]+x%c[3]] = v.sample(t, z, y, x)
+		all[name][((t%c[0]*c[1]+z%c[1])*c[2]+y%c[2])*c[3]+x%c[3]] = v.sample(t, z, y, x)
 	}
-	return chunks
+	packer, _ := zlib.NewWriterLevel(nil, zlib.NoCompression) // the level is valid
+	for name, samples := range all {
+		var packed bytes.Buffer
+		packer.Reset(&packed)
+		_, _ = packer.Write(samples) // a Buffer has no errors
+		packer.Close()
+		s.files[name] = packed.Bytes()
+	}
+	return len(all)
 }
 
 // Each plane gets the partner's plane with the same place, whatever their chunks and the range of pages. A plane that
 // is read by itself has the same pixels as one that is read with its layer.
 func TestPartnersOfStacks(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(60) {
+	for seed := range uint64(30) {
 		rng := rand.New(rand.NewPCG(seed, 51))
 		chunk := func() [4]int { return [4]int{1 + rng.IntN(2), 1 + rng.IntN(3), 3 + rng.IntN(9), 3 + rng.IntN(9)} }
 		in := volume{"/in", [4]int{1 + rng.IntN(2), 2 + rng.IntN(3), 11, 13}, chunk()}

@@ -20,8 +20,8 @@ type volume struct {
 
 func (v volume) sample(t, z, y, x int) byte { return byte(int(v.name[1]) + 101*t + 37*z + 11*y + x) }
 
-// put returns the number of its chunks.
-func (v volume) put(s *linkedFiles) (chunks int) {
+// put returns the size of its chunks.
+func (v volume) put(s *linkedFiles) (size int) {
 	list := func(n [4]int) string { return strings.ReplaceAll(fmt.Sprint(n), " ", ",") }
 	s.files[v.name+"/.zarray"] = plainZarr(`"compressor": {"id": "zlib"}, "shape": ` + list(v.shape) + `, "chunks": ` + list(v.chunk)).files["a/.zarray"]
 	s.files[v.name+"/.zattrs"] = []byte(`{"_ARRAY_DIMENSIONS": ["t", "z", "y", "x"]}`)
@@ -40,9 +40,9 @@ func (v volume) put(s *linkedFiles) (chunks int) {
 		packer.Reset(&packed)
 		_, _ = packer.Write(samples) // a Buffer has no errors
 		packer.Close()
-		s.files[name] = packed.Bytes()
+		s.files[name], size = packed.Bytes(), size+packed.Len()
 	}
-	return len(all)
+	return size
 }
 
 // Each plane gets the partner's plane with the same place, whatever their chunks and the range of pages. A plane that
@@ -102,7 +102,7 @@ func TestPartnersOfStacks(t *testing.T) {
 	}
 }
 
-// A pass over a stack opens each chunk of its partner once, also if one plane serves all.
+// A pass over a stack reads each chunk of its partner once, also if one plane serves all.
 func TestPartnersAreDecodedOnce(t *testing.T) {
 	t.Parallel()
 	shape, deep, flat := [4]int{1, 6, 40, 40}, [4]int{1, 3, 16, 16}, [4]int{1, 1, 24, 10}
@@ -111,16 +111,16 @@ func TestPartnersAreDecodedOnce(t *testing.T) {
 	} {
 		in, other := volume{"/in", shape, c[0]}, volume{"/other", c[1], c[2]}
 		s := &linkedFiles{files: map[string][]byte{}}
-		chunks := in.put(s) + other.put(s)
+		size := in.put(s) + other.put(s)
 		r, err := Open(s.root("/in"), "in", Options{MaxPixels: 1 << 20, Planes: MainPlanes, With: []With{{"p", "/other/.zarray", "other"}}})
 		if err != nil {
 			t.Fatal(err)
 		}
-		before := s.opened.Load()
+		before := s.bytes.Load()
 		err = r.Stack().eachRow(func([]byte) {})
 		r.Close()
-		if opened := s.opened.Load() - before; err != nil || int(opened) > chunks {
-			t.Errorf("%v: %v; %d chunks were opened, and there are %d", c, err, opened, chunks)
+		if read := s.bytes.Load() - before; err != nil || int(read) > size {
+			t.Errorf("%v: %v; %d bytes were read, and the chunks have %d", c, err, read, size)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package ranks
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,7 +25,8 @@ const fetchBytes = 4 << 20
 
 // fetches reports whether ranks that cannot open INPUT get its bytes from the head, instead of rows.
 func (r *Rank) fetches() bool {
-	return r.image.Stack != nil || r.picture.Packed || r.picture.Direct && r.job.Input.Links != nil
+	in := r.job.Input
+	return r.image.Stack != nil || r.picture.Packed || r.picture.Direct && (in.Links != nil || in.With != nil)
 }
 
 // withInput runs work while the ranks that cannot open INPUT fetch its compressed bytes from the head.
@@ -43,9 +45,10 @@ func (r *Rank) withInput(ctx context.Context, work func(context.Context) error) 
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var s *source
-	store, f, err := r.fetchInput(ctx, r.world.Conn(r.job.Head, tag), cancel)
+	from := r.dialHead(r.world.Conn(r.job.Head, tag), cancel)
+	f, err := r.fetchInput(ctx, from, cancel)
 	if err == nil {
-		s, err = r.job.readFrom(f)
+		s, err = r.job.readFrom(f, &from)
 	}
 	if err == nil {
 		r.setSource(s)
@@ -55,10 +58,10 @@ func (r *Rank) withInput(ctx context.Context, work func(context.Context) error) 
 	if err = group.RootCause(context.Cause(ctx), err); err != nil {
 		return err
 	}
-	return store.Close(ctx)
+	return from.Store.Close(ctx)
 }
 
-// serveInput offers a rank the files of INPUT, and no others.
+// serveInput offers a rank the files of INPUT and its partners, and no others.
 func (r *Rank) serveInput(ctx context.Context, c head.Conn) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -66,9 +69,9 @@ func (r *Rank) serveInput(ctx context.Context, c head.Conn) error {
 	return head.Serve(ctx, c, head.Inputs(func(ctx context.Context, name string) (o storage.Object, err error) {
 		r.probe.Step("scatter", 0)
 		defer r.meter.Time(meter.Read)()
-		o = offered{r.source.file, r.inputBytes, func(err error) { cancel(&raster.InputError{Name: in.Name, Err: err}) }}
-		if in.Links != nil {
-			o, err = in.Links.Offer(in.store()).Open(ctx, name)
+		o = offered{r.source.file, r.inputID.Size, func(err error) { cancel(&raster.InputError{Name: in.Name, Err: err}) }}
+		if set := cmp.Or(in.With.Holding(ctx, in.store(), name), in.Links); set != nil {
+			o, err = set.Offer(in.store()).Open(ctx, name)
 		}
 		return observed{o, func(_ int, took time.Duration, _ error) { r.meter.Add(meter.Read, took) }}, err
 	}))
@@ -95,33 +98,51 @@ func (o offered) ReadAt(_ context.Context, at int64, bufs ...[]byte) (int, error
 	return n, err
 }
 
-// fetchInput opens INPUT in the head's store. A failed read calls fail, since a decoder may take it for damage that it
+// dialHead returns the way to the head's files. A failed read calls fail, since a decoder may take it for damage that it
 // can forgive.
-func (r *Rank) fetchInput(ctx context.Context, c head.Conn, fail func(error)) (*head.Store, storage.File, error) {
-	in, budget := r.job.Input, r.plan.Lanes*fetchBytes
-	if in.Links == nil {
-		store := head.Dial(c)
-		requests := observed{store.OpenKnown(storage.Info{Size: r.inputBytes}), func(size int, _ time.Duration, err error) {
-			if err != nil {
-				fail(fmt.Errorf("fetch %d bytes of %s: %w", size, in.Name, err))
-			}
-		}}
-		ahead := storage.ReadAhead(ctx, requests, r.inputBytes, int64(budget))
-		reads := observed{ahead, func(_ int, took time.Duration, _ error) { r.fetched.Add(int64(took)) }}
-		return store, storage.File{Context: ctx, Object: reads}, nil
+func (r *Rank) dialHead(c head.Conn, fail func(error)) links.Head {
+	name := r.job.Input.Name
+	if r.timesRequests() {
+		c = timedConn{c, &r.fetched}
 	}
-	store := head.Dial(timedConn{c, &r.fetched})
-	f, err := in.Links.Fetch(ctx, in.store(), links.Head{Store: store, Room: budget, Fail: func(err error) {
+	return links.Head{Store: head.Dial(c), Room: r.plan.Lanes * fetchBytes, Fail: func(err error) {
 		if errors.As(err, new(*links.ReadError)) {
-			fail(&raster.InputError{Name: in.Name, Err: err})
+			fail(&raster.InputError{Name: name, Err: err})
 		}
-		fail(fmt.Errorf("fetch a file of %s: %w", in.Name, err)) // only the first cause counts
-	}})
-	if err != nil {
-		err = &raster.InputError{Name: in.Name, Err: err}
-	}
-	return store, f, err
+		fail(fmt.Errorf("fetch a file of %s: %w", name, err)) // only the first cause counts
+	}}
 }
+
+// fetchInput opens INPUT in the head's store, unless this host lacks only partners. fail is as for dialHead.
+func (r *Rank) fetchInput(ctx context.Context, from links.Head, fail func(error)) (storage.File, error) {
+	in, size := r.job.Input, r.inputID.Size
+	if in.With != nil && in.FD == 0 {
+		if f, ok := r.openShared(ctx); ok {
+			return f, nil
+		}
+	}
+	if in.Links != nil {
+		f, err := in.Links.Fetch(ctx, in.store(), from)
+		if err != nil {
+			err = &raster.InputError{Name: in.Name, Err: err}
+		}
+		return f, err
+	}
+	requests := observed{from.Store.OpenKnown(storage.Info{Size: size}), func(size int, _ time.Duration, err error) {
+		if err != nil {
+			fail(fmt.Errorf("fetch %d bytes of %s: %w", size, in.Name, err))
+		}
+	}}
+	var o storage.Object = storage.ReadAhead(ctx, requests, size, int64(from.Room))
+	if !r.timesRequests() {
+		o = observed{o, func(_ int, took time.Duration, _ error) { r.fetched.Add(int64(took)) }}
+	}
+	return storage.File{Context: ctx, Object: o}, nil
+}
+
+// timesRequests reports whether the wait for the head is measured on the connection, since many files share it.
+// Otherwise it is that of the reads of INPUT, which leaves out the reading ahead.
+func (r *Rank) timesRequests() bool { return r.job.Input.Links != nil || r.job.Input.With != nil }
 
 // observed reports each read of an object.
 type observed struct {

@@ -25,6 +25,8 @@ type File struct {
 	Private bool `json:"-"`
 	// Links has the files of an input that refers to others. Without it, no reference is followed.
 	Links *links.Set `json:"links,omitempty"`
+	// With has the partners of an input, as in the job's raster.Options.With.
+	With links.Partners `json:"with,omitempty"`
 }
 
 const notInherited = -1

@@ -165,7 +165,7 @@ func (r *Rank) prepareInput(ctx context.Context) (o inputOffer, err error) {
 		r.openSink()
 	}
 	r.shareIndex()
-	r.inputBytes = o.File.Size
+	r.inputID = o.File
 	return o, err
 }
 

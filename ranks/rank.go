@@ -29,14 +29,14 @@ type Rank struct {
 	probe  meter.Probe
 	cutOff group.CutOff
 
-	image      *recipe.Picture // all of the job
-	subject                    // of the present plan
-	source     *source
-	inputBytes int64
-	fetched    atomic.Int64     // nanoseconds for which lanes have waited for bytes of INPUT, until the meter has them
-	decisions  []*stageDecision // by stage
-	sink       sink.Sink        // nil before the first plan
-	measured   bool             // on the head: it has written the table
+	image     *recipe.Picture // all of the job
+	subject                   // of the present plan
+	source    *source
+	inputID   storage.Identity
+	fetched   atomic.Int64     // nanoseconds for which lanes have waited for bytes of INPUT, until the meter has them
+	decisions []*stageDecision // by stage
+	sink      sink.Sink        // nil before the first plan
+	measured  bool             // on the head: it has written the table
 
 	mu       sync.Mutex         // guards the next four and stageDecision.have, which lanes change or Result reads
 	ledger   *checkpoint.Ledger // nil without checkpoints

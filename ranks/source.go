@@ -6,6 +6,7 @@ import (
 	"runtime"
 
 	"halorun/internal/raster"
+	"halorun/internal/raster/links"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
 	"halorun/ranks/meter"
@@ -26,7 +27,7 @@ func (j Job) readOptions() raster.Options {
 	}
 	// A decoder needs up to eight times a chunk's size.
 	o.Block = min(largestChunk, cmp.Or(j.Memory/4, o.Memory/int64(runtime.NumCPU()))/8)
-	o.Scratch = scratch.In(j.Scratch)
+	o.Scratch, o.OpenPartner = scratch.In(j.Scratch), j.Input.With.From(j.Input.store(), nil)
 	return o
 }
 
@@ -35,12 +36,14 @@ func (j Job) openSource(ctx context.Context) (*source, error) {
 	if err != nil {
 		return nil, &raster.InputError{Name: j.Input.Name, Err: err}
 	}
-	return j.readFrom(f)
+	return j.readFrom(f, nil)
 }
 
-// readFrom reads the header of INPUT from f. It closes f on an error.
-func (j Job) readFrom(f storage.File) (*source, error) {
-	reader, err := raster.Open(f, j.Input.Name, j.readOptions())
+// readFrom reads the header of INPUT from f, and closes f on an error. head is nil if this host has the partners.
+func (j Job) readFrom(f storage.File, head *links.Head) (*source, error) {
+	o := j.readOptions()
+	o.OpenPartner = j.Input.With.From(j.Input.store(), head)
+	reader, err := raster.Open(f, j.Input.Name, o)
 	if err != nil {
 		f.Close()
 		return nil, err
@@ -81,46 +84,62 @@ func (r *Rank) openSource() (o inputOffer, err error) {
 	return o, nil
 }
 
-// storedBytes returns the size of all files of INPUT.
+// storedBytes returns the size of all files of INPUT and its partners.
 func (r *Rank) storedBytes() int64 {
+	bytes := r.inputID.Size
 	if set := r.job.Input.Links; set != nil {
-		return set.Bytes
+		bytes = set.Bytes
 	}
-	return r.inputBytes
+	for _, p := range r.job.Input.With {
+		bytes += p.Files.Bytes
+	}
+	return bytes
 }
 
-// joinSource opens INPUT if this rank can access the same file as the head, and reports whether it
+// joinSource opens INPUT if this rank can access the same files as the head, and reports whether it
 // can.
 func (r *Rank) joinSource(o inputOffer) bool {
-	if !o.isShared() || r.source == nil && r.cutOff.Known() && storage.IsAddress(r.job.Input.Path) {
+	in := r.job.Input
+	if !o.isShared() || !r.besideHead() && !in.With.AreHere(r.life, in.store()) {
 		return false
-	}
-	same := func(f storage.File) bool {
-		id, err := storage.Identify(f, r.world.Key)
-		if err != nil || !id.Same(o.File) {
-			return false
-		}
-		// The files to which INPUT refers must be the head's, too.
-		in, withHead := r.job.Input, r.world.BesideHead(r.world.Rank())
-		return in.Links == nil || withHead || in.Links.IsHere(r.life, in.store())
 	}
 	if r.source != nil {
-		return same(r.source.file)
+		return r.isInput(r.source.file)
 	}
-	f, err := r.job.Input.open(r.life)
-	if err != nil {
-		r.cutOff.Note(err)
+	f, ok := r.openShared(r.life)
+	if !ok {
 		return false // the head sends its rows
 	}
-	if !same(f) {
-		f.Close()
-		return false
-	}
-	s, err := r.job.readFrom(f)
+	s, err := r.job.readFrom(f, nil)
 	if err != nil {
 		r.cutOff.Note(err)
 		return false
 	}
 	r.setSource(s)
 	return true
+}
+
+func (r *Rank) besideHead() bool { return r.world.BesideHead(r.world.Rank()) }
+
+// openShared opens INPUT if it is the head's.
+func (r *Rank) openShared(ctx context.Context) (f storage.File, ok bool) {
+	if r.cutOff.Known() && storage.IsAddress(r.job.Input.Path) {
+		return f, false
+	}
+	f, err := r.job.Input.open(ctx)
+	if err != nil {
+		r.cutOff.Note(err)
+		return f, false
+	}
+	if ok = r.isInput(f); !ok {
+		f.Close()
+	}
+	return f, ok
+}
+
+// isInput reports whether a file is the head's INPUT. The files to which it refers must be the head's, too.
+func (r *Rank) isInput(f storage.File) bool {
+	id, err := storage.Identify(f, r.world.Key)
+	in := r.job.Input
+	return err == nil && id.Same(r.inputID) && (in.Links == nil || r.besideHead() || in.Links.IsHere(r.life, in.store()))
 }

@@ -16,12 +16,13 @@ import (
 
 // dryRun is what --dry-run prints for a single picture. Scripts rely on its JSON fields.
 type dryRun struct {
-	Input  job.PictureReport `json:"input"`
-	Output job.PictureReport `json:"output"`
-	Ops    []string          `json:"ops"`
-	Size   int               `json:"size"`
-	Hosts  []placedHost      `json:"hosts"`
-	Plan   ranks.Outline     `json:"plan"`
+	Input  job.PictureReport   `json:"input"`
+	With   []job.PartnerReport `json:"with,omitempty"`
+	Output job.PictureReport   `json:"output"`
+	Ops    []string            `json:"ops"`
+	Size   int                 `json:"size"`
+	Hosts  []placedHost        `json:"hosts"`
+	Plan   ranks.Outline       `json:"plan"`
 	alone  bool
 }
 
@@ -35,7 +36,7 @@ func (o *runOptions) printPlan(ctx context.Context) error {
 	if p.Many != nil {
 		return o.printFolder(p.Many, placed(hosts, placement))
 	}
-	d := dryRun{Input: p.Input, Output: p.Output, Ops: p.Ops, Size: p.Size, Hosts: placed(hosts, placement[:p.Size]), Plan: p.Plan, alone: p.Alone}
+	d := dryRun{Input: p.Input, With: p.With, Output: p.Output, Ops: p.Ops, Size: p.Size, Hosts: placed(hosts, placement[:p.Size]), Plan: p.Plan, alone: p.Alone}
 	if o.json {
 		return printJSON(o.answer, d)
 	}
@@ -56,6 +57,9 @@ func (d *dryRun) print(to io.Writer, hostOf func(rank int) string) error {
 	}
 	fmt.Fprintf(to, "\n%s, %d × %d%s, to %s, %d × %d%s\n", d.Input.Path, d.Input.Width, d.Input.Height, samplesText(d.Input),
 		d.Output.Path, d.Output.Width, d.Output.Height, samplesText(d.Output))
+	if d.With != nil {
+		fmt.Fprintln(to, "with", partnersText(d.With))
+	}
 	if d.Output.Assumed {
 		fmt.Fprintln(to, "the result's type and bands are known only after a trial call, which --dry-run does not make; the plan may change")
 	}

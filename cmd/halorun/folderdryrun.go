@@ -36,9 +36,17 @@ func (o *runOptions) printFolder(p *job.ManyPlan, hosts []placedHost) error {
 	}
 	fmt.Fprintf(o.answer, "\n%s of %d bytes%s to %s\n\n", readable.Count(d.Pictures, "picture"), d.Bytes, through, o.Output)
 	w := tabwriter.NewWriter(o.answer, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "INPUT\tBYTES\tOUTPUT")
+	title := "INPUT\tBYTES\tOUTPUT"
+	if o.Read.With != nil {
+		title += "\tWITH"
+	}
+	fmt.Fprintln(w, title)
 	for _, p := range d.Outputs[:min(len(d.Outputs), maxShownPictures)] {
-		fmt.Fprintf(w, "%s\t%d\t%s\n", oneLine(p.Input), p.Bytes, oneLine(p.Output))
+		fmt.Fprintf(w, "%s\t%d\t%s", oneLine(p.Input), p.Bytes, oneLine(p.Output))
+		if p.With != nil {
+			fmt.Fprint(w, "\t", partnersText(p.With))
+		}
+		fmt.Fprintln(w)
 	}
 	if more := len(d.Outputs) - maxShownPictures; more > 0 {
 		fmt.Fprintf(w, "and %d more\n", more)

@@ -14,6 +14,7 @@ import (
 	"halorun/cmd/halorun/cmdline/jobfile"
 	"halorun/internal/raster"
 	"halorun/internal/secret"
+	"halorun/internal/storage"
 	"halorun/ranks"
 )
 
@@ -128,7 +129,7 @@ func (o *runOptions) printJob(c *cli.Context) error {
 		return o.mistake
 	}
 	if o.InputQuery {
-		o.Log.Warn("the job file lacks the query and password of INPUT, which may be secret; add them if the URL needs them")
+		o.Log.Warn("the job file lacks the query and password of INPUT or --with, which may be secret; add them if the URL needs them")
 	}
 	f := &jobfile.File{Input: o.Input, Output: o.Output, Ops: o.Ops}
 	for _, key := range keys(c.Command) {
@@ -149,7 +150,7 @@ func (o *runOptions) printJob(c *cli.Context) error {
 }
 
 // valuesOf returns the values of a flag as text to be stored. -x keeps only the names of credentials, and
-// so takes their values from the environment next time.
+// so takes their values from the environment next time. The URLs of --with lose their secrets.
 func valuesOf(c *cli.Context, flag string) []string {
 	switch value := c.Value(flag).(type) {
 	case cli.StringSlice:
@@ -157,6 +158,8 @@ func valuesOf(c *cli.Context, flag string) []string {
 		for i, v := range values {
 			if flag == "x" && (secret.IsCredential(v) || secret.IsSigned(v)) {
 				values[i], _, _ = strings.Cut(v, "=")
+			} else if name, file, ok := strings.Cut(v, "="); ok && flag == "with" {
+				values[i] = name + "=" + storage.Public(file)
 			}
 		}
 		return values

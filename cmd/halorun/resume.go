@@ -134,6 +134,9 @@ func flagsOf(c *cli.Context) map[string][]string {
 		if name == "python" {
 			flags[name] = []string{absProgram(flags[name][0])}
 		}
+		if name == "with" {
+			flags[name] = absolutePartners(flags[name])
+		}
 		if name == "log-db" {
 			flags[name] = []string{absoluteDatabase(flags[name][0])}
 		}

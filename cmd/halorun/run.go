@@ -62,7 +62,7 @@ func runCommand() *cli.Command {
 			&cli.BoolFlag{Name: "dry-run", Usage: "only print which rank would compute which rows on which host"},
 			&cli.BoolFlag{Name: "json", Usage: "print the result of --dry-run as JSON"},
 			progressFlag(), loginFlag(),
-		}, metricsFlags(), onEndFlags(), logFlags(), readFlags(), memoryFlags(), folderFlags(), checkpointFlags(), historyFlags(), connectFlags(), fleetFlags(), []cli.Flag{
+		}, metricsFlags(), onEndFlags(), logFlags(), partnerFlags(), readFlags(), memoryFlags(), folderFlags(), checkpointFlags(), historyFlags(), connectFlags(), fleetFlags(), []cli.Flag{
 			&cli.BoolFlag{Name: "skip-unreachable", Usage: "continue without the hosts that cannot be reached"},
 			cmdline.AtLeast(&cli.DurationFlag{Name: "heartbeat-timeout", Value: 5 * time.Second, Usage: "give up a host or rank after `D` of silence, at least 300ms"}, 300*time.Millisecond),
 			cmdline.Within(&cli.IntFlag{Name: "max-restarts", Value: 3, Usage: "replace each rank at most `N` times; 0: stop at the first loss; without this flag, only losses with no progress between them count"}, "the number of restarts", 0, cmdline.NoLimit),
@@ -296,6 +296,9 @@ func (o *runOptions) parseJob(c *cli.Context) (err error) {
 	o.Threads, o.TileRows, o.Fsync, o.Scratch = c.Int("threads"), c.Int("tile-rows"), c.Bool("fsync"), c.String("scratch-dir")
 	o.Python, o.OwnThreads = absProgram(c.String("python")), c.IsSet("threads")
 	if err := parseRecipe(c, &o.Recipe); err != nil {
+		return err
+	}
+	if err := o.parsePartners(c); err != nil {
 		return err
 	}
 	if o.Output != "" && !o.index && !c.Bool("print-job") {

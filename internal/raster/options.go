@@ -1,8 +1,10 @@
 package raster
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"math"
 	"slices"
 	"strconv"
@@ -60,6 +62,8 @@ type Options struct {
 
 	// With has the partners: other inputs, which are read on the grid of this one; see Info.With.
 	With []With `json:"with,omitempty"`
+	// OpenPartner opens the File of each. If it is nil, INPUT must be a storage.Linker that can.
+	OpenPartner Opener `json:"-"`
 	// WithFilter resamples them, and the files of a stack; "" is FilterNearest.
 	WithFilter string `json:"with_filter,omitempty"`
 	// Unscale applies the scale and the offset of each band, also those of partners.
@@ -148,10 +152,22 @@ type Options struct {
 // With names a partner.
 type With struct {
 	Name string `json:"name"`
-	// File is the absolute path or the address of its root file, which is opened through the storage.Linker of INPUT.
+	// File is the absolute path or the address of its root file.
 	File string `json:"file"`
 	// Shown is the file's name for messages.
 	Shown string `json:"shown"`
+}
+
+// Opener opens the root file of a picture, as a storage.Linker if it may refer to others.
+type Opener func(ctx context.Context, file string) (storage.File, error)
+
+// Blame makes an error name the partner.
+func (w With) Blame(err error) error {
+	text := fmt.Sprintf("partner %s=%v", w.Name, &InputError{w.Shown, err})
+	if errors.Is(err, fs.ErrNotExist) || errors.As(err, new(*fs.PathError)) { // InputError would take these for errors of INPUT
+		return errors.New(text)
+	}
+	return storage.Errorf(err, "%s", text)
 }
 
 // Values of options. A third one of option strip is "true".

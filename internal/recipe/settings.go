@@ -60,6 +60,7 @@ var Settings = []Setting{
 		return fmt.Sprintf("%dx%dx%d:%d", g.Width, g.Height, g.Channels, g.Offset)
 	}),
 	field("stack", func(r *Recipe) *string { return &r.Read.Along }, raster.ParseAlong, strings.Clone),
+	field("with-filter", func(r *Recipe) *string { return &r.Read.WithFilter }, parseWithFilter, strings.Clone),
 	field("axes", func(r *Recipe) *string { return &r.Read.Axes }, raster.ParseAxes, strings.Clone),
 	field("series", func(r *Recipe) *int { return &r.Read.Series }, parseSeries, func(n int) string { return strconv.Itoa(n - 1) }),
 	{"page", parsePages, func(r *Recipe) string { return r.Read.PagesText() }},
@@ -136,6 +137,16 @@ func parsePages(r *Recipe, s string) error {
 	}
 	r.Read.Page, r.Read.LastPage = pages[0], pages[1]
 	return nil
+}
+
+func parseWithFilter(s string) (string, error) {
+	switch s {
+	case raster.FilterNearest:
+		return "", nil
+	case raster.FilterLinear, raster.FilterArea:
+		return s, nil
+	}
+	return "", option.Errorf("with-filter", " %.20q: use nearest, linear or area", s)
 }
 
 func parseKeepAll(s string) (string, error) {

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -77,7 +78,7 @@ func (r *run) passSpool(p *picture) {
 	}
 }
 
-// checkInput returns an error if INPUT has changed since it was opened.
+// checkInput returns an error if INPUT or a partner has changed since it was opened.
 func (r *run) checkInput(ctx context.Context, p *picture) error {
 	in := p.job.Input
 	if p.job.InputID.Tag == "" { // only the store can say whether a Tag is still the latest
@@ -90,5 +91,5 @@ func (r *run) checkInput(ctx context.Context, p *picture) error {
 		}
 		return err
 	}
-	return in.Links.Check(ctx, r.Store)
+	return cmp.Or(in.Links.Check(ctx, r.Store), in.With.Check(ctx, r.Store))
 }

@@ -46,10 +46,11 @@ type batch struct {
 
 // conversion is what ranks make of each picture, and where they put it.
 type conversion struct {
-	chain  kernels.Chain
-	recipe recipe.Recipe
-	names  *folder.Pattern // of the outputs
-	into   string          // the folder for the outputs
+	chain   kernels.Chain
+	recipe  recipe.Recipe
+	names   *folder.Pattern // of the outputs
+	pairing *folder.Pairing // nil without partners
+	into    string          // the folder for the outputs
 
 	features, checksums bool // Features and Update of folder.Job
 

@@ -27,7 +27,7 @@ type folderJob struct {
 
 // makeFolder does a folderJob.
 func (r *run) makeFolder(ctx context.Context) (err error) {
-	f, err := r.newFolderJob()
+	f, err := r.newFolderJob(ctx)
 	if err != nil {
 		return err
 	}
@@ -63,7 +63,7 @@ func (r *run) makeFolder(ctx context.Context) (err error) {
 
 // planFolder returns what makeFolder would do.
 func (r *run) planFolder(ctx context.Context) (*ManyPlan, error) {
-	f, err := r.newFolderJob()
+	f, err := r.newFolderJob(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -73,8 +73,8 @@ func (r *run) planFolder(ctx context.Context) (*ManyPlan, error) {
 	return f.plan(ctx, f)
 }
 
-// newFolderJob checks the Options, without opening any picture.
-func (r *run) newFolderJob() (*folderJob, error) {
+// newFolderJob checks the Options, and opens only the partners that all pictures share.
+func (r *run) newFolderJob(ctx context.Context) (*folderJob, error) {
 	output, err := storage.AbsFolder(r.Output)
 	if err != nil {
 		return nil, err
@@ -98,6 +98,12 @@ func (r *run) newFolderJob() (*folderJob, error) {
 	}
 	r.report.Ops = c.recipe.Shown()
 	if c.names, err = r.Many.pattern(c.recipe); err != nil {
+		return nil, err
+	}
+	if c.pairing, err = r.pairing(c.recipe); err != nil {
+		return nil, err
+	}
+	if err := c.pairing.CheckShared(ctx); err != nil {
 		return nil, err
 	}
 	f := &folderJob{batch: r.newBatch(output, c), table: table, replaces: r.Overwrite || r.Many.Update}

@@ -16,7 +16,8 @@ func (f *folderJob) each(ctx context.Context, l *listing, found folder.Find, unr
 		return l.catalog.Ahead(ctx, find, found)
 	}
 	l.keepNames()
-	if f.names.IsOrderFree() && l.allowsEarlyStart() {
+	early := !f.pairing.MayBeIn(f.into) // otherwise an output could replace the partner of a later picture
+	if early && f.names.IsOrderFree() && l.allowsEarlyStart() {
 		return eachListed(ctx, l, find, found)
 	}
 	all, err := l.all(find)
@@ -26,7 +27,7 @@ func (f *folderJob) each(ctx context.Context, l *listing, found folder.Find, unr
 	l.claim(all)
 	l.single = len(all) == 1
 	// That a local output is also a local input shows only when both have been added.
-	l.startsEarly = l.addresses > 0 && (l.addresses == len(all) || f.names.Keys)
+	l.startsEarly = early && l.addresses > 0 && (l.addresses == len(all) || f.names.Keys)
 	return l.passAll(ctx, all, found)
 }
 

@@ -39,6 +39,9 @@ func (c *receipt) addEntry(ctx context.Context, e *folder.Entry) {
 		return
 	}
 	c.addInput(e.Links, e.In, e.Page, e.Out, e.Size, e.Tag, sourceOf(c.Store, e.In).changeTimes(ctx, e))
+	for _, p := range e.With {
+		c.addInput(p.Files, p.File, p.Files.Exact)
+	}
 	if c.outputs == nil {
 		return
 	}

@@ -10,13 +10,19 @@ import (
 )
 
 // checkEntry decides whether a picture may replace an output that is a folder. It returns an error if one is
-// in the way.
+// in the way, or if the picture lacks a partner.
 func (f *folderJob) checkEntry(ctx context.Context, l *listing, e *folder.Entry) error {
+	if e.Unpaired != nil {
+		return e.Unpaired
+	}
 	r := l.earlier.Of(e)
 	e.Replace = f.replaces || r != nil && r.State == folder.Done && r.Out == e.Out
 	how := (&folder.Job{Recipe: f.recipe}).FolderOf(e)
 	if how == nil {
 		return nil
+	}
+	for _, p := range e.With {
+		l.folders.add(p.File)
 	}
 	path := storage.Join(f.into, e.Out)
 	if !l.outputs.MayHave(path, how) {

@@ -7,11 +7,14 @@ import (
 	"halorun/internal/recipe"
 )
 
-// CheckOutput checks the options for the format and the names of outputs.
+// CheckOutput checks the options for the format and the names of outputs and partners.
 func (o *Options) CheckOutput() error {
 	r, err := o.withFormat()
 	if err == nil && o.Many != nil {
 		_, err = o.Many.pattern(r)
+	}
+	if err == nil {
+		_, err = o.pairing(r)
 	}
 	return err
 }

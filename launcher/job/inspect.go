@@ -61,6 +61,10 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 		defer in.Close()
 	}
 	r.passSpool(p)
+	if input.With, err = r.glanceAtPartners(ctx, asked); err != nil {
+		return p, cmp.Or(context.Cause(ctx), err)
+	}
+	p.job.Read.With = input.With.Options()
 	if err := r.checkFolder(ctx, r.outputFolder(r.FolderFormat(), p.job.Input.Links, nil)); err != nil {
 		return p, err
 	}
@@ -88,6 +92,9 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 		return p, &OptionError{Err: err}
 	}
 	if p.job.Input.Links, err = r.pin(ctx, p.job.Input.Links, p.PixelsRead(), p.Pixels()); err != nil {
+		return p, cmp.Or[error](context.Cause(ctx), &raster.InputError{Name: r.Input, Err: err})
+	}
+	if err := r.pinPartners(ctx, p); err != nil {
 		return p, err
 	}
 	p.job.Ops = p.Ops // now with the contents of files that other hosts lack
@@ -104,6 +111,7 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	}
 	p.Input.Notices = append(p.Input.Notices, p.Output.NameNotices(storage.Public(r.Output))...)
 	r.report.describe(p.Picture)
+	r.report.With = partnerReports(p.job.Read.With)
 	if p.Stack != nil {
 		r.report.Ops = r.shownOps(p.Picture)
 		p.job.Large, p.job.TableKey, p.job.TimesPlanes = r.Split, path.Base(storage.Public(r.Input)), r.PicturesLog != ""
@@ -112,6 +120,7 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	if r.Input != "-" {
 		r.tellNotices(sidecars{store: r.Store, read: r.Read}.notices(cmp.Or(p.firstFile, r.Input)))
 	}
+	r.tellPartnerSidecars(input.With)
 	for _, notice := range p.GridNotices(n) {
 		r.Log.Info(notice)
 	}

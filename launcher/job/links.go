@@ -1,7 +1,6 @@
 package job
 
 import (
-	"cmp"
 	"context"
 	"encoding/hex"
 	"fmt"
@@ -27,16 +26,16 @@ func (r *run) glance(ctx context.Context, from storage.Store, root string) (*lin
 	if err != nil {
 		return nil, &raster.InputError{Name: r.Input, Err: err}
 	}
-	return set, r.checkSpared(ctx, set)
+	return set, r.checkSpared(ctx, set, "INPUT "+r.Input)
 }
 
-// checkSpared returns an error if OUTPUT would replace a file of INPUT. set may be nil.
-func (r *run) checkSpared(ctx context.Context, set *links.Set) error {
+// checkSpared returns an error if OUTPUT would replace a file of the input with the given title. set may be nil.
+func (r *run) checkSpared(ctx context.Context, set *links.Set, title string) error {
 	if set == nil || r.Output == "-" {
 		return nil
 	}
 	if name := r.placeOf(r.Output).replaced(ctx, set); name != "" {
-		return mistake("", "OUTPUT %s would replace %s, which is a file of INPUT %s; name another OUTPUT", r.Output, name, r.Input)
+		return mistake("", "OUTPUT %s would replace %s, which is a file of %s; name another OUTPUT", r.Output, name, title)
 	}
 	return nil
 }
@@ -49,11 +48,7 @@ func (r *run) pin(ctx context.Context, set *links.Set, read, whole int64) (*link
 	if read >= whole/4 {
 		most = max(most, forMuch)
 	}
-	set, err := set.Extend(ctx, r.Store, int(min(most, math.MaxInt32)))
-	if err != nil {
-		return nil, cmp.Or[error](context.Cause(ctx), &raster.InputError{Name: r.Input, Err: err})
-	}
-	return set, nil
+	return set.Extend(ctx, r.Store, int(min(most, math.MaxInt32)))
 }
 
 func (r storedOutput) replaced(ctx context.Context, set *links.Set) string {
@@ -105,21 +100,30 @@ func realPath(path string) string {
 
 // recordLinks adds the files of INPUT to the description of a new job.
 func (r *run) recordLinks(ctx context.Context, k *jobRecord, set *links.Set) (err error) {
-	k.job.Links = jobs.Links{Files: set.Files, ModTime: set.ModTime, Sum: set.Sum, Dir: set.Dir, Began: set.Began}
+	k.job.Links = recordOf(set)
 	k.change = func(old *jobs.Job) error {
 		if set.HadSum(ctx, r.Store, old.Links.Sum) {
 			return nil
 		}
-		there := &links.Set{Root: set.Root, List: set.List, Dir: old.Links.Dir, Sum: old.Links.Sum, Partial: set.Partial}
-		if there.Dir != set.Dir && there.Check(ctx, r.Store) == nil {
-			return &raster.InputError{Name: r.Input, Err: fmt.Errorf("it names files relative to the working directory; resume job %s in %s", old.ID, there.Dir)}
-		}
-		return k.inputChanged(old, set.Change(ctx, r.Store, old.Links.Files, old.Links.ModTime))
+		return &raster.InputError{Name: r.Input, Err: k.linksChanged(ctx, old.ID, old.Links, set)}
 	}
 	if k.job.Full, err = r.linksSum(ctx, set); err != nil {
 		return &raster.InputError{Name: r.Input, Err: err}
 	}
 	return nil
+}
+
+func recordOf(set *links.Set) jobs.Links {
+	return jobs.Links{Files: set.Files, ModTime: set.ModTime, Sum: set.Sum, Dir: set.Dir, Began: set.Began}
+}
+
+// linksChanged says why files differ from those with which a job was started.
+func (k *jobRecord) linksChanged(ctx context.Context, id string, old jobs.Links, set *links.Set) error {
+	there := &links.Set{Root: set.Root, List: set.List, Dir: old.Dir, Sum: old.Sum, Partial: set.Partial}
+	if there.Dir != set.Dir && there.Check(ctx, k.Store) == nil {
+		return fmt.Errorf("it names files relative to the working directory; resume job %s in %s", id, there.Dir)
+	}
+	return k.changedSince(id, set.Change(ctx, k.Store, old.Files, old.ModTime))
 }
 
 // linksSum is fullSum for a picture of many files. It reads them only on request, since each rank shall open

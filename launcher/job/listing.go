@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"halorun/internal/raster"
+	"halorun/internal/raster/links"
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
 	"halorun/ranks/folder"
@@ -50,6 +51,8 @@ func newListing(ctx context.Context, in *inputList, c *conversion, earlier folde
 		outputs: folder.NewOutputs(ctx, in.Store, c.into), confirm: func(*folder.Entry) {},
 	}
 	l.lister.Describe = func(path string) (folder.Entry, error) { return in.catalog.Entry(ctx, path) }
+	l.lister.Partners = func(name string, n, page int) (links.Partners, error) { return c.pairing.Of(ctx, name, n, page) }
+	in.catalog.Pairing = c.pairing
 	if in.Many.Pages {
 		l.lister.Pages = func(e *folder.Entry) (int, error) { return l.pages(ctx, e) }
 		l.lister.Among = in.Read.PagesOf

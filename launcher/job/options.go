@@ -37,16 +37,17 @@ type Options struct {
 	Split       int64
 	// NeedsPlanes, if set, is the error of a job with one picture that is not a stack.
 	NeedsPlanes error
-	// InputQuery says that Input was a URL with more than its public part.
+	// InputQuery says that Input or a partner was a URL with more than its public part.
 	InputQuery bool
 	// Store has the files. Without its Remote, every name is a path.
 	Store anywhere.Store
 	// Admit is cloud.Access.Admit, for the names in a list. Input and Output have passed it. It may be nil.
 	Admit func(name string) (string, error)
 
-	recipe.Recipe      // without a Format, the name of OUTPUT decides
-	Fsync         bool // wait until OUTPUT is on the disk
-	Overwrite     bool // replace outputs that are folders
+	// Without a Format, the name of OUTPUT decides. Each File of Read.With is a pattern as for folder.NewPairing.
+	recipe.Recipe
+	Fsync     bool // wait until OUTPUT is on the disk
+	Overwrite bool // replace outputs that are folders
 	// Backup, if set, keeps an existing OUTPUT that is a local file under another name, and gets that name.
 	Backup func(name string)
 	// Existing, if set, is the error of a job with Checkpoint.Resume whose OUTPUT is not its own earlier result.
@@ -138,8 +139,8 @@ func (o *Options) setDefaults() {
 	}
 }
 
-// Settings returns the settings of the Recipe, and the options that affect the names of outputs. A job
-// can only be resumed with the same settings.
+// Settings returns the settings of the Recipe, the partners, and the options that affect the names of outputs.
+// A job can only be resumed with the same settings.
 func (o *Options) Settings() map[string]string {
 	settings := o.Recipe.Settings()
 	if o.Many != nil && o.Many.Pages && o.Read.LastPage == 0 {
@@ -147,6 +148,9 @@ func (o *Options) Settings() map[string]string {
 	}
 	if o.Many != nil && o.Many.Name != "" {
 		settings["output-name"] = o.Many.Name
+	}
+	if o.Read.With != nil {
+		settings["with"] = partnersText(o.Read.With)
 	}
 	return settings
 }

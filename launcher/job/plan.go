@@ -14,11 +14,12 @@ import (
 
 // Plan describes what Run would do. Scripts rely on its JSON names.
 type Plan struct {
-	Input  PictureReport `json:"input"`
-	Output PictureReport `json:"output"`
-	Ops    []string      `json:"ops"`
-	Size   int           `json:"size"`
-	Plan   ranks.Outline `json:"plan"` // assumes that all ranks can open the files
+	Input  PictureReport   `json:"input"`
+	With   []PartnerReport `json:"with,omitempty"`
+	Output PictureReport   `json:"output"`
+	Ops    []string        `json:"ops"`
+	Size   int             `json:"size"`
+	Plan   ranks.Outline   `json:"plan"` // assumes that all ranks can open the files
 
 	Alone bool `json:"-"` // this process computes the picture itself, without ranks
 
@@ -40,6 +41,8 @@ type PlannedPicture struct {
 	Page   int    `json:"page,omitempty"` // if each page is a picture
 	Output string `json:"output"`         // relative to OUTPUT
 	Bytes  int64  `json:"bytes"`          // of the input
+
+	With []PartnerReport `json:"with,omitempty"`
 }
 
 // MakePlan returns what Run would do, without doing it.
@@ -71,7 +74,7 @@ func MakePlan(ctx context.Context, o Options) (*Plan, error) {
 			}
 		}
 	}
-	return &Plan{Input: r.report.Input, Output: r.report.Output, Ops: r.report.Ops, Size: size, Plan: p.job.Outline(p.Picture, len(r.Launch.Hosts)), Alone: p.alone}, nil
+	return &Plan{Input: r.report.Input, With: r.report.With, Output: r.report.Output, Ops: r.report.Ops, Size: size, Plan: p.job.Outline(p.Picture, len(r.Launch.Hosts)), Alone: p.alone}, nil
 }
 
 // planPictures returns what pictures would do.
@@ -124,6 +127,6 @@ func (p *ManyPlan) add(pages []*folder.Entry) {
 			p.Bytes += e.Size
 		}
 		p.Pictures++
-		p.Outputs = append(p.Outputs, PlannedPicture{e.In, e.Page, e.Out, e.Size})
+		p.Outputs = append(p.Outputs, PlannedPicture{e.In, e.Page, e.Out, e.Size, partnerReports(e.With.Options())})
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"halorun/internal/raster"
+	"halorun/internal/raster/links"
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
 	"halorun/internal/storage/local"
@@ -39,6 +40,7 @@ type jobRecord struct {
 	eager    bool                      // the job is a stack, which keeps each finished plane from the start
 	change   func(old *jobs.Job) error // says how the files of INPUT differ, if they do; nil unless it is one picture of many files
 	inputTag string                    // the version of INPUT or of its root file, if its store has versions
+	partners links.Partners            // of a job on one picture
 	holder   holder                    // keeps other processes out
 	left     bool                      // see leavesDrafts
 	pages    string                    // the work folder of a stack that version 1327e39 began, or ""

@@ -36,6 +36,7 @@ type Report struct {
 	Restarts    int             `json:"restarts"`
 	WallSeconds float64         `json:"wall_seconds"`
 	Input       PictureReport   `json:"input"`
+	With        []PartnerReport `json:"with,omitempty"`
 	Output      PictureReport   `json:"output"`
 	Pictures    *PicturesReport `json:"pictures,omitempty"` // if there are many pictures
 	Objects     *int64          `json:"objects,omitempty"`  // rows of the table, if there is one
@@ -78,6 +79,12 @@ type PictureReport struct {
 	Assumed bool `json:"assumed,omitempty"`
 }
 
+// PartnerReport names another input. For many pictures, Path may have placeholders.
+type PartnerReport struct {
+	Name string `json:"name"`
+	Path string `json:"path"`
+}
+
 type RankReport struct {
 	Rank         int     `json:"rank"`
 	Host         string  `json:"host"`
@@ -117,7 +124,7 @@ func (o *Options) NewReport() *Report {
 		Version: version.Build(), Job: o.ID, Size: len(o.Launch.Placement), BindTo: "none", Ops: []string{}, Ranks: []RankReport{}, Hosts: []HostReport{},
 		Events: []roster.Event{}, began: time.Now(), words: o.Words, ownCounts: o.Store.Remote.Counts, environments: newEnvironments(),
 	}
-	r.Input.Path, r.Output.Path = o.Input, o.Output
+	r.Input.Path, r.Output.Path, r.With = o.Input, o.Output, partnerReports(o.Read.With)
 	if o.Launch.Bind {
 		r.BindTo = "core"
 	}

@@ -57,6 +57,9 @@ func (r *run) openRecord(ctx context.Context, p *picture) (*jobRecord, error) {
 	k.inputTag = p.job.InputID.Tag
 	r.receipt = r.newReceipt(k.job)
 	r.receipt.addInput(p.job.Input.Links, k.job.Full)
+	if err := r.recordPartners(ctx, k, p.job.Input.With); err != nil {
+		return nil, err
+	}
 	if k.inputTag == "" { // otherwise the ledger's identity has it
 		r.receipt.addInput(nil, k.job.ModTime.UnixNano())
 	}
@@ -68,6 +71,9 @@ func (r *run) openRecord(ctx context.Context, p *picture) (*jobRecord, error) {
 	}
 	if set := p.job.Input.Links; set != nil && k.job.Links.Began > 0 {
 		set.Began = k.job.Links.Began // of the first attempt
+	}
+	for i, partner := range k.job.With {
+		p.job.Input.With[i].Files.Began = partner.Links.Began
 	}
 	return k, r.lockRecord(ctx, k)
 }
@@ -111,6 +117,9 @@ func (r *run) describe(ctx context.Context, p *picture) (*jobs.Job, error) {
 	set := p.job.Input.Links
 	if set != nil {
 		facts["links"] = set.Sum
+	}
+	if sum := p.job.Input.With.Sum(); sum != "" {
+		facts["with"] = sum
 	}
 	recipe := r.Recipe // as given: a format that the name decides is not in the key
 	recipe.Ops = p.Ops
@@ -159,7 +168,9 @@ func (k *jobRecord) resumeEarlier(ctx context.Context) error {
 	} else if old.Over {
 		return k.restart(ctx, old)
 	}
-	changed := func(format string, args ...any) error { return k.inputChanged(old, fmt.Sprintf(format, args...)) }
+	changed := func(format string, args ...any) error {
+		return &raster.InputError{Name: k.Input, Err: k.changedSince(old.ID, fmt.Sprintf(format, args...))}
+	}
 	if k.change != nil && old.Links.Sum != k.job.Links.Sum {
 		if err := k.change(old); err != nil {
 			return err
@@ -177,6 +188,9 @@ func (k *jobRecord) resumeEarlier(ctx context.Context) error {
 	if changes := changes(k.settingsOf(old), k.Settings()); len(changes) > 0 {
 		return &Changed{old.ID, changes}
 	}
+	if err := k.checkPartners(ctx, old); err != nil {
+		return err
+	}
 	if changed := recipe.Revisions(k.job.Revisions).Changed(old.Revisions); len(changed) > 0 {
 		k.warnf("job %s starts from the beginning: this version of Halorun gives different results than version %s (%s)", old.ID, old.Version, strings.Join(changed, ", "))
 		return k.restart(ctx, old)
@@ -192,9 +206,9 @@ func (k *jobRecord) resumeEarlier(ctx context.Context) error {
 	return nil
 }
 
-func (k *jobRecord) inputChanged(old *jobs.Job, how string) error {
-	return &raster.InputError{Name: k.Input, Err: fmt.Errorf("changed since job %s was started: %s; to start over, remove that job first: '%s'",
-		old.ID, how, k.removeCommand(old.ID))}
+// changedSince returns the error about an input that differs from that of an earlier job.
+func (k *jobRecord) changedSince(id, how string) error {
+	return fmt.Errorf("changed since job %s was started: %s; to start over, remove that job first: '%s'", id, how, k.removeCommand(id))
 }
 
 // removeCommand returns the command with which users remove a job.

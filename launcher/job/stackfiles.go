@@ -61,7 +61,7 @@ func (r *run) openFiles(ctx context.Context, p *picture) error {
 	}
 	p.job.Input, p.object = ranks.File{Name: r.Input, Path: set.Root, Store: r.Store, Links: set}, links.ListRoot(list)
 	p.firstFile = names[0]
-	return r.checkSpared(ctx, set)
+	return r.checkSpared(ctx, set, "INPUT "+r.Input)
 }
 
 // recordedInput returns INPUT for a record, from which a job can resume in any folder.

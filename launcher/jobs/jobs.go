@@ -52,6 +52,9 @@ type Job struct {
 	// Links describes all files of an INPUT that has several. Size, ModTime and Sample are those of its root file.
 	Links Links `json:"links,omitzero"`
 
+	// With describes the partners of a job on one picture.
+	With []Partner `json:"with,omitempty"`
+
 	// Computed is the finished part of all stages together, from 0 to 1. Done counts only the last one.
 	Computed float64 `json:"computed,omitempty"`
 
@@ -67,7 +70,7 @@ type Job struct {
 	// Open has those of Ops, by index, that show defaults for 8 bits which the user has omitted. A folder may
 	// hold deeper pictures, too.
 	Open map[int]string `json:"open_ops,omitempty"`
-	// Query says that Input was a URL with a query or a password, which are not recorded.
+	// Query says that Input or a partner was a URL with a query or a password, which are not recorded.
 	Query bool `json:"query,omitempty"`
 	// Takeovers counts the heads that were replaced while they were only silent.
 	Takeovers int `json:"takeovers,omitempty"`
@@ -94,6 +97,13 @@ type Links struct {
 	Sum     string `json:"sum"`
 	Dir     string `json:"dir"` // the working directory, in which names in a VRT may begin
 	Began   int64  `json:"began,omitempty"`
+}
+
+// Partner describes another input. Sample and Full are as in Job.
+type Partner struct {
+	Links  Links  `json:"links"`
+	Sample []byte `json:"sample"`
+	Full   string `json:"full,omitempty"`
 }
 
 // SetOpen stores the operations in the form of kernels.Chain.Open.

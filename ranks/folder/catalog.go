@@ -32,6 +32,8 @@ type Catalog struct {
 	// Reading returns the options for reading a picture. If it is nil, no picture Joins other files.
 	Reading func(path string) raster.Options
 
+	Pairing *Pairing // for Ahead; may be nil
+
 	others   sync.Map // has the listed addresses without the names of pictures
 	listed   sync.Map // storage.Info by address
 	ready    sync.Map // described by address, from Ahead until Entry takes it
@@ -89,11 +91,11 @@ func (c *Catalog) describe(ctx context.Context, address string) (storage.Info, e
 }
 
 // Ahead passes the pictures that each finds on to found, in their order. Meanwhile it describes the next
-// addresses for Entry. An error of a store that would fail all its pictures ends it.
+// addresses for Entry, and the next partners. An error of a store that would fail all its pictures ends it.
 func (c *Catalog) Ahead(ctx context.Context, each func(Find) error, found Find) error {
 	o := newSequence(ctx)
 	var describing sync.RWMutex
-	return o.wait(each(func(path, name string) error {
+	return o.wait(c.Pairing.ahead(ctx, each)(func(path, name string) error {
 		from := originOf(c.Store, path)
 		_, joined := c.joined.Load(path)
 		if joined || from.isListed(c, path) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -23,6 +24,8 @@ type Keeper interface {
 	// Sum returns a checksum of all of an input, or "" if a sample is enough. set is nil unless the input has
 	// many files.
 	Sum(input storage.File, size int64, set *links.Set) (string, error)
+	// PartnerSum is Sum for a partner.
+	PartnerSum(ctx context.Context, p *links.Partner) (string, error)
 	// Draft creates the output at path, or continues the one that an earlier attempt has begun with the
 	// same key. It completes the options.
 	Draft(ctx context.Context, path string, key [32]byte, o storage.Options) (storage.Target, error)
@@ -45,6 +48,9 @@ func (d *Dispatcher) openLarge(ctx context.Context, l *largeJob) (out *pending, 
 		"picture":   fmt.Sprintf("%q %d %q", e.In, e.Page, e.Out),
 		"content":   fmt.Sprint(j.InputID.Size, j.InputID.ModTime, e.withLinks(j.InputID.Sample), sum),
 		"revisions": fmt.Sprint(l.Record.Revisions, ledger.Version),
+	}
+	if e.With != nil {
+		facts["with"] = e.partnersSum()
 	}
 	if j.Results != nil {
 		facts["results"] = fmt.Sprint(j.Results)
@@ -82,11 +88,25 @@ func (d *Dispatcher) identifyLarge(ctx context.Context, l *largeJob) (sum string
 	if err != nil || d.Keeper == nil {
 		return "", err
 	}
-	return d.Keeper.Sum(f, id.Size, l.Entry.Links)
+	sum, err = d.Keeper.Sum(f, id.Size, l.Entry.Links)
+	if err != nil {
+		return "", err
+	}
+	for _, p := range l.Entry.With {
+		own, err := d.Keeper.PartnerSum(ctx, p)
+		if err != nil {
+			return "", p.Blame(err)
+		}
+		sum += " " + own
+	}
+	return sum, nil
 }
 
-// checkInput returns an error if the input has changed since openLarge.
+// checkInput returns an error if the input or a partner has changed since openLarge.
 func (l *largeJob) checkInput(ctx context.Context) error {
+	if err := l.Entry.With.Check(ctx, l.Entry.Store); err != nil {
+		return ioError{errors.New(err.Error())} // as ErrChanged, it would lose the partner's name
+	}
 	f, err := l.Entry.Open(ctx)
 	if err != nil {
 		return nil // the ranks have read all of it

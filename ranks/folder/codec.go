@@ -20,7 +20,12 @@ import (
 // fetchCodec makes sure that this host has the program which some formats need. If it is missing, the
 // Dispatcher sends it. It then stays beside this program for later jobs.
 func (l *lane) fetchCodec(ctx context.Context, w *work) error {
-	if r := l.job.recipe(w.Entry); !raster.Named(raster.FormatIn(w.file, r.Read)).Reads.NeedsProgram() && !raster.Named(r.Format).Writes.NeedsProgram() {
+	r := l.job.recipe(w.Entry)
+	needed := raster.Named(raster.FormatIn(w.file, r.Read)).Reads.NeedsProgram() || raster.Named(r.Format).Writes.NeedsProgram()
+	for _, p := range w.With {
+		needed = needed || raster.Named(p.Format).Reads.NeedsProgram()
+	}
+	if !needed {
 		return nil
 	}
 	l.codec.Lock() // only one lane fetches it

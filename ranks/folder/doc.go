@@ -53,6 +53,11 @@
 // the files of a member's own pictures (offer.go). In both cases the output is written under a
 // temporary name in Job.Temp, a folder within the output folder, and then renamed (store.go, disk.go).
 //
+// # Partners
+//
+// The launcher finds and describes the partners of each picture (pairing.go), and its record has their checksum. A
+// member opens them like an input of many files, and keeps a copy of one that all pictures share (partners.go).
+//
 // # Tables
 //
 // With Job.Table, members send the rows of each picture's table of objects to the Dispatcher, which keeps them

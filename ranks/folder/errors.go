@@ -78,7 +78,7 @@ func (e *Failure) Error() string { return fmt.Sprintf("%s: %s", e.In, e.Reason) 
 
 // failed returns the record of a failed picture.
 func failed(e *Entry, err error) *Record {
-	r := &Record{N: e.N, In: e.In, Page: e.Page, Out: e.Out, Size: e.Size, ModTime: e.ModTime, Tag: e.Tag, State: Failed, Kind: BadData, Reason: strings.TrimPrefix(reason(err), e.In+": ")}
+	r := &Record{N: e.N, In: e.In, Page: e.Page, Out: e.Out, Size: e.Size, ModTime: e.ModTime, Tag: e.Tag, With: e.partnersSum(), State: Failed, Kind: BadData, Reason: strings.TrimPrefix(reason(err), e.In+": ")}
 	if pages, ok := errors.AsType[*raster.PagesError](err); ok {
 		r.Paged, r.Reason = true, pages.Count()+"; start a new job with option page=all"
 	}

@@ -106,6 +106,9 @@ func (j *Job) durable() bool { return j.Fsync || j.Checkpoint.Mode == checkpoint
 // recipe returns what to do with a picture.
 func (j *Job) recipe(e *Entry) recipe.Recipe {
 	r := *cmp.Or(e.Recipe, &j.Recipe)
+	if e.With != nil {
+		r.Read.With = e.With.Options()
+	}
 	r.Format, _ = r.FormatFor(r.Format, e.Out) // describe reports an error
 	return r
 }
@@ -117,7 +120,7 @@ func (j *Job) Reading(e *Entry) raster.Options {
 		r.Read.Page, r.Read.LastPage = e.Page, 0
 	}
 	o := r.Reading()
-	o.Memory, o.Scratch = j.Memory, scratch.In(j.Scratch)
+	o.Memory, o.Scratch, o.OpenPartner = j.Memory, scratch.In(j.Scratch), e.With.From(e.Store, nil)
 	if j.Limit == 0 {
 		o.Spare = SpareMemory()
 	}
@@ -147,6 +150,9 @@ type Entry struct {
 	// Links has the files of a picture that has many; Size and ModTime then cover all. Without it, no reference
 	// is followed.
 	Links *links.Set `json:"links,omitempty"`
+	// With has the partners, which replace the patterns in the job's recipe. Unpaired says why the Lister has found none.
+	With     links.Partners `json:"with,omitempty"`
+	Unpaired error          `json:"-"`
 	// Joins says that the input is one file of an OME-TIFF in several, and stands for all of them.
 	Joins bool `json:"joins,omitempty"`
 
@@ -225,6 +231,7 @@ type Record struct {
 	Size    int64  `json:"size,omitempty"`     // of the input
 	ModTime int64  `json:"mod_time,omitempty"` // of the input, ns
 	Sample  []byte `json:"sample,omitempty"`   // checksum of parts of the input
+	With    string `json:"with,omitempty"`     // checksum of the partners
 	State   string `json:"state,omitempty"`
 	Kind    string `json:"kind,omitempty"`    // of a failure
 	Reason  string `json:"reason,omitempty"`  // of a failure

@@ -140,7 +140,9 @@ func (l *lane) compute(ctx context.Context) error {
 					w.err = w.within(l.Member.compute)
 				}
 			}
-			if w.err == nil && w.checksLinks() {
+			if w.err == nil && w.checksPartners() { // wherever the input is, only the Dispatcher may have them
+				w.err = fromHead{}.checkLinks(w.ctx, l, w)
+			} else if w.err == nil && w.checksLinks() {
 				w.err = w.origin().checkLinks(w.ctx, l, w)
 			}
 		}

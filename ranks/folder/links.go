@@ -1,6 +1,7 @@
 package folder
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -178,8 +179,8 @@ func (e *Entry) checksLinks() bool { return e.Links != nil && e.Page <= 1 }
 // check answers askCheck.
 func (s *service) check(r *report) {
 	err := errUnassigned
-	if t := s.ticket(r.N); t != nil && t.Links != nil {
-		err = t.Links.Check(s.ctx, t.Store)
+	if t := s.ticket(r.N); t != nil {
+		err = cmp.Or(t.Links.Check(s.ctx, t.Store), t.With.Check(s.ctx, t.Store))
 	}
 	o := order{Kind: orderAnswer, Lane: r.Lane}
 	if err != nil {

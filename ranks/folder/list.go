@@ -17,6 +17,7 @@ import (
 
 	"halorun/internal/plaintext"
 	"halorun/internal/raster"
+	"halorun/internal/raster/links"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
 )
@@ -248,16 +249,19 @@ type Lister struct {
 	Among func(count int) (first, last int, err error)
 	// Describe is NewEntry, unless the caller chooses Catalog.Entry.
 	Describe func(path string) (Entry, error)
+	// Partners is Pairing.Of. It may be nil.
+	Partners func(name string, n, page int) (links.Partners, error)
 
 	output   string
 	pattern  *Pattern
 	n        int
 	inputs   map[string]bool
-	outputs  map[string]string // input by output
-	claims   map[string]string // the same for pictures that have not been added yet
-	earlier  map[Source]string // outputs of an earlier run
-	files    map[file]string   // inputs
-	existing map[file]string   // outputs that already exist
+	outputs  map[string]string       // input by output
+	claims   map[string]string       // the same for pictures that have not been added yet
+	earlier  map[Source]string       // outputs of an earlier run
+	files    map[file]string         // inputs
+	existing map[file]string         // outputs that already exist
+	paired   map[*links.Partner]bool // those among the files
 }
 
 // file identifies a file.
@@ -288,7 +292,7 @@ func (e *Entry) files() map[file]string {
 func NewLister(output string, p *Pattern) *Lister {
 	return &Lister{
 		Describe: NewEntry, output: output, pattern: p, inputs: make(map[string]bool), outputs: make(map[string]string), claims: make(map[string]string), earlier: make(map[Source]string),
-		files: make(map[file]string), existing: make(map[file]string),
+		files: make(map[file]string), existing: make(map[file]string), paired: make(map[*links.Partner]bool),
 	}
 }
 
@@ -397,8 +401,11 @@ func (l *Lister) entries(first Entry, name string, pages int) ([]*Entry, error) 
 		if e.Page > 0 {
 			e.Page += i
 		}
-		var clash *Clash
-		if e.Out, clash = l.out(source{Source{e.In, e.Page}, name, l.n + 1 + i, max(1, e.Page)}); clash != nil {
+		clash := l.pair(&e, name, l.n+1+i)
+		if clash == nil {
+			e.Out, clash = l.out(source{Source{e.In, e.Page}, name, l.n + 1 + i, max(1, e.Page)})
+		}
+		if clash != nil {
 			for _, before := range all[:i] {
 				delete(l.outputs, before.Out)
 				maps.DeleteFunc(l.existing, func(_ file, out string) bool { return out == before.Out })
@@ -410,6 +417,30 @@ func (l *Lister) entries(first Entry, name string, pages int) ([]*Entry, error) 
 	}
 	l.n += pages
 	return all, nil
+}
+
+// pair gives a picture its partners, and keeps outputs off their files.
+func (l *Lister) pair(e *Entry, name string, n int) *Clash {
+	if l.Partners == nil {
+		return nil
+	}
+	e.With, e.Unpaired = l.Partners(name, n, e.Page)
+	for _, p := range e.With {
+		root := Entry{In: p.File, Device: p.Root.Device, Inode: p.Root.Inode, Store: e.Store}
+		if l.paired[p] {
+			continue
+		} else if !p.Files.Single {
+			root.Links = p.Files
+		}
+		l.paired[p] = true
+		for f, name := range root.files() {
+			if mine, ok := l.existing[f]; ok {
+				return &Clash{Why: fmt.Sprintf("the file %s of its partner %s is also the output %s of another picture", name, p.Name, mine)}
+			}
+			l.files[f] = name
+		}
+	}
+	return nil
 }
 
 // out returns the output of a picture, or the reason why there is none.

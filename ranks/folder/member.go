@@ -31,6 +31,7 @@ type Member struct {
 	inbound, outbound *semaphore.Weighted // halves of Job.Transit
 	pictures          pictures
 	trials            trials
+	kept              keptPartners
 	epochs            epochs
 
 	job   *Job

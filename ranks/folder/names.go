@@ -49,14 +49,22 @@ const (
 
 // ParsePattern parses a pattern. format is a format of package raster, or empty.
 func ParsePattern(text, format string) (*Pattern, error) {
-	p := &Pattern{format: format}
-	if text == "" {
-		text = DefaultPattern
-	}
-	bad := func(reason string) error { return fmt.Errorf("%q: %s", text, reason) }
 	if strings.HasPrefix(text, "/") {
-		return nil, bad("output names must be relative to OUTPUT")
+		return nil, fmt.Errorf("%q: output names must be relative to OUTPUT", text)
 	}
+	p, err := parseFields(cmp.Or(text, DefaultPattern))
+	if err != nil {
+		return nil, err
+	}
+	p.format = format
+	_, err = p.Name("a/b.png", 1, 1)
+	return p, err
+}
+
+// parseFields parses a pattern for any names.
+func parseFields(text string) (*Pattern, error) {
+	p := new(Pattern)
+	bad := func(reason string) error { return fmt.Errorf("%q: %s", text, reason) }
 	if !utf8.ValidString(text) || strings.ContainsAny(text, "\x00\n") {
 		return nil, bad("invalid file name")
 	}
@@ -99,8 +107,7 @@ func ParsePattern(text, format string) (*Pattern, error) {
 			rest = rest[end+1:]
 		}
 	}
-	_, err := p.Name("a/b.png", 1, 1)
-	return p, err
+	return p, nil
 }
 
 // IsOrderFree reports whether names of outputs follow from those of inputs, and not from their order.
@@ -119,25 +126,36 @@ func (p *Pattern) Name(in string, n, page int) (string, error) {
 	if !p.dir {
 		b.WriteString(dir)
 	}
+	values := fields{strings.TrimSuffix(dir, "/"), name, stem, p.ext(ext), n, page}
 	for _, f := range p.parts {
-		switch f.field {
-		case "":
-			b.WriteString(f.text)
-		case "stem":
-			b.WriteString(stem)
-		case "name":
-			b.WriteString(name)
-		case "ext":
-			b.WriteString(p.ext(ext))
-		case "dir":
-			b.WriteString(strings.TrimSuffix(dir, "/"))
-		case "n":
-			fmt.Fprintf(&b, "%0*d", f.width, n)
-		case "page":
-			fmt.Fprintf(&b, "%0*d", f.width, page)
-		}
+		b.WriteString(values.of(f))
 	}
 	return p.clean(b.String())
+}
+
+// fields has the values of the fields for one picture.
+type fields struct {
+	dir, name, stem, ext string
+	n, page              int
+}
+
+// of returns what a part stands for.
+func (v fields) of(f part) string {
+	switch f.field {
+	case "stem":
+		return v.stem
+	case "name":
+		return v.name
+	case "ext":
+		return v.ext
+	case "dir":
+		return v.dir
+	case "n":
+		return fmt.Sprintf("%0*d", f.width, v.n)
+	case "page":
+		return fmt.Sprintf("%0*d", f.width, v.page)
+	}
+	return f.text
 }
 
 // keptFolder stands for the folders of a key while the rest of a name is cleaned.

@@ -1,6 +1,7 @@
 package folder
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -12,7 +13,7 @@ import (
 )
 
 // offer is the store that the Dispatcher serves for one picture of a member. It has the inputs of the member's
-// pictures, the program for some formats, and the draft of this picture's output.
+// pictures, this picture's partners, the program for some formats, and the draft of this picture's output.
 type offer struct {
 	storage.Store // for reading
 	service       *service
@@ -71,11 +72,14 @@ func (o *offer) open(ctx context.Context, name string) (storage.Object, error) {
 	arch, isCodec := strings.CutPrefix(name, codecPrefix)
 	switch {
 	case t == nil:
+		return nil, errUnassigned
 	case isCodec:
 		return openCodec(ctx, arch)
-	case t.Links != nil:
-		return t.Links.Offer(t.Store).Open(ctx, name)
-	case t.In == name || o.service.hasInput(name): // one request proves the inputs of a batch
+	}
+	if set := cmp.Or(t.With.Holding(ctx, t.Store, name), t.Links); set != nil {
+		return set.Offer(t.Store).Open(ctx, name)
+	}
+	if t.In == name || o.service.hasInput(name) { // one request proves the inputs of a batch
 		return local.Store{}.Open(ctx, name)
 	}
 	return nil, errUnassigned

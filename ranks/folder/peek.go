@@ -42,7 +42,7 @@ const minPeek = 1 << 20
 
 // looksLarge checks only the number of pixels, which takes fewer requests than inspect.
 func (l *lane) looksLarge(w *work) bool {
-	o := l.job.Reading(w.Entry)
+	o := l.reading(w)
 	if o.Scale != nil && o.Scale.Auto {
 		return false // measuring reads all of the file
 	}

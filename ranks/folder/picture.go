@@ -10,6 +10,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/raster"
+	"halorun/internal/raster/links"
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
 	"halorun/internal/storage/head"
@@ -24,33 +25,34 @@ func kernelPath() string { return kernels.Path() }
 // work is a picture that a lane processes.
 type work struct {
 	*Entry
-	ctx     context.Context // ends with the picture
-	cancel  context.CancelCauseFunc
-	head    *head.Store   // the Dispatcher's files
-	answers chan []byte   // to its requests; see toHead
-	later   []*work       // the rest of its batch
-	took    time.Duration // as far as Entry.Time counts
-	began   time.Time
-	file    storage.File
-	reader  *raster.Reader
-	recipe  recipe.Recipe // with what was found out about the input
-	picture *recipe.Picture
-	chain   string // as in Record
-	size    int64  // of the input when it was opened
-	modTime int64
-	sample  []byte
-	damage  raster.Damage // of the input, as far as it was read
-	watcher kernels.Watcher
-	notices []string  // of the writer
-	err     error     // the reason why the picture fails
-	need    int64     // estimated bytes of memory
-	spare   bool      // its codecs take the memory from Job.spare
-	remote  bool      // the input was copied into memory
-	tried   bool      // its address has been opened before
-	fetched *fetched  // until it is opened
-	large   *largeJob // nil unless the picture is large
-	out     *pending
-	table   *Rows // nil until all rows are sent
+	ctx      context.Context // ends with the picture
+	cancel   context.CancelCauseFunc
+	head     *head.Store   // the Dispatcher's files
+	answers  chan []byte   // to its requests; see toHead
+	later    []*work       // the rest of its batch
+	took     time.Duration // as far as Entry.Time counts
+	began    time.Time
+	file     storage.File
+	reader   *raster.Reader
+	recipe   recipe.Recipe // with what was found out about the input
+	picture  *recipe.Picture
+	chain    string // as in Record
+	size     int64  // of the input when it was opened
+	modTime  int64
+	sample   []byte
+	damage   raster.Damage // of the input, as far as it was read
+	watcher  kernels.Watcher
+	notices  []string                          // of the writer
+	err      error                             // the reason why the picture fails
+	need     int64                             // estimated bytes of memory
+	spare    bool                              // its codecs take the memory from Job.spare
+	remote   bool                              // the input was copied into memory
+	tried    bool                              // its address has been opened before
+	fetched  *fetched                          // until it is opened
+	partners map[*links.Partner]storage.Object // those that were fetched with it
+	large    *largeJob                         // nil unless the picture is large
+	out      *pending
+	table    *Rows // nil until all rows are sent
 
 	trial    *Trial
 	borrowed bool  // as in Record
@@ -94,7 +96,7 @@ func (e *Entry) limit(ctx context.Context, took time.Duration, do func(ctx conte
 // record returns the picture's record, with the input as it was when it was opened.
 func (w *work) record(state string) *Record {
 	r := &Record{
-		N: w.N, In: w.In, Page: w.Page, Out: w.Out, Size: w.size, ModTime: w.modTime, Tag: w.Tag, PageCount: w.PageCount, Sample: w.sample, State: state, Table: w.table, Seconds: time.Since(w.began).Seconds(),
+		N: w.N, In: w.In, Page: w.Page, Out: w.Out, Size: w.size, ModTime: w.modTime, Tag: w.Tag, PageCount: w.PageCount, Sample: w.sample, With: w.partnersSum(), State: state, Table: w.table, Seconds: time.Since(w.began).Seconds(),
 	}
 	if w.picture != nil {
 		r.Width, r.Height = w.picture.Input.Width, w.picture.Input.Height
@@ -160,7 +162,7 @@ func (m *Member) inspect(ctx context.Context, w *work) error {
 	if w.Links != nil {
 		w.size = w.Size
 	}
-	if w.reader, err = raster.Open(w.file, "", m.job.Reading(w.Entry)); err != nil {
+	if w.reader, err = raster.Open(w.file, "", m.reading(w)); err != nil {
 		return err
 	}
 	w.recipe = m.job.recipe(w.Entry)
@@ -252,6 +254,7 @@ type shape struct {
 	masked, alphaFromMask          bool
 	kind                           metadata.Kind
 	names                          string // of the bands
+	partners                       string
 	codec                          string
 	space                          [32]byte // overlays are converted to it
 	reading                        raster.Reading
@@ -285,7 +288,7 @@ func (p *pictures) describe(r recipe.Recipe, out string, in *raster.Reader) (*de
 		ops: strings.Join(ops, "\x00"), meant: strings.Join(r.Meant, "\x00"), settings: r.Key(nil), maxPixels: r.Read.MaxPixels, space: info.Space.Key(),
 		masked: info.Masked, alphaFromMask: info.AlphaFromMask,
 		pixel: kernels.Pixel{Type: info.Type, Alpha: info.Alpha, Nodata: info.Nodata},
-		kind:  info.Image.Kind, classes: info.Classes, names: fmt.Sprintf("%q %q", info.Image.Names(), info.AllNames),
+		kind:  info.Image.Kind, classes: info.Classes, names: fmt.Sprintf("%q %q", info.Image.Names(), info.AllNames), partners: fmt.Sprint(info.With),
 	}
 	p.mu.Lock()
 	one := p.known[key]

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"halorun/internal/raster"
-	"halorun/internal/raster/links"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
 	"halorun/internal/storage/head"
@@ -26,7 +25,7 @@ func (fromHead) open(ctx context.Context, l *lane, w *work) (err error) {
 		return w.opened(w.Entry.Open(w.ctx))
 	}
 	if w.Links != nil { // the Dispatcher sends the files that this host lacks while they are read
-		return w.opened(w.Links.Fetch(w.ctx, w.Store, links.Head{Store: w.head, Room: linksRoom, Fail: w.cancel}))
+		return w.opened(w.Links.Fetch(w.ctx, w.Store, *w.toHead()))
 	}
 	w.file.Context = w.ctx
 	if w.file.Object = l.openShared(ctx, w); w.file.Object != nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"halorun/internal/raster"
+	"halorun/internal/raster/links"
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
 	"halorun/internal/storage/web"
@@ -37,6 +38,13 @@ func (fromStore) fetch(ctx context.Context, l *lane, w *work, d *downloads) erro
 	if room > min(mostWhole, l.job.Transit/2) || w.Page > 0 && room > mostWholePaged || w.Tag == "" {
 		room = 0
 	}
+	var partners links.Partners
+	whole := room > 0
+	if whole {
+		var bytes int64
+		partners, bytes = w.smallPartners(min(mostWhole, l.job.Transit/2-room))
+		room += bytes
+	}
 	if err := l.inbound.Acquire(ctx, room); err != nil {
 		return context.Cause(ctx)
 	}
@@ -44,8 +52,9 @@ func (fromStore) fetch(ctx context.Context, l *lane, w *work, d *downloads) erro
 	d.Go(func() {
 		defer func() { d.ended <- struct{}{} }()
 		defer l.inbound.Release(room)
-		if room > 0 {
+		if whole {
 			w.fetched = l.fetchWhole(w)
+			w.fetchPartners(partners)
 		}
 		_ = l.fetchOne(ctx, w) // its error is that of ctx
 	})

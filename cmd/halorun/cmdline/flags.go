@@ -205,6 +205,8 @@ func (f Flag) Allowed() string {
 		return "a time of " + f.Limits.between(f.Kind) + ", such as 90s or 10m"
 	case f.Kind == Time:
 		return "a time such as 90s or 10m"
+	case f.Table():
+		return "NAME=FILE, a list of these, or a table of names and files"
 	case f.Kind == Lines:
 		return "text or a list of texts"
 	case len(f.Words) > 0 && !f.Open:
@@ -220,6 +222,9 @@ func (f Flag) Allowed() string {
 
 // List reports whether the value is a comma-separated list.
 func (f Flag) List() bool { return f.Kind == Text && f.Value == "LIST" }
+
+// Table reports whether each value pairs a name with a file.
+func (f Flag) Table() bool { return f.Kind == Lines && f.Value == "NAME=FILE" }
 
 // synonyms are names that other programs have for flags.
 var synonyms = map[string]string{

@@ -42,7 +42,9 @@ func parseOrder(v url.Values, limits Limits) (o order, err error) {
 			err = o.parseOps(values, limits)
 		case name == "page" && values[0] == "all":
 			o.AllPages = true
-		case s != nil && name != "stack": // a request has one file
+		case name == "with":
+			err = errors.New("parameter with: the server opens no file that a request names; use 'halorun run --with'")
+		case s != nil && name != "stack" && name != "with-filter": // a request has one file
 			err = s.Parse(&o.Recipe, values[0])
 			o.Mean(name)
 		default:

@@ -15,5 +15,7 @@
 //
 // The root of an image whose planes are files lies in no store: the Set itself has that list.
 //
+// Each partner of a job (raster.With) has a Set of its own, even if it is one file; see Partner.
+//
 // The format says which files a picture can refer to (raster.Scope). No others are opened or passed on.
 package links

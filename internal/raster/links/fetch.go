@@ -42,7 +42,7 @@ func (s *Set) Fetch(ctx context.Context, own storage.Store, from Head) (storage.
 	if err != nil {
 		return storage.File{}, err
 	}
-	return storage.File{Context: ctx, Object: storage.LinkedIn(s.Dir, root{o, f}, f, s.Root)}, nil
+	return s.linked(ctx, root{o, f}, f), nil
 }
 
 // root is the root file of a fetcher.
@@ -50,6 +50,8 @@ type root struct {
 	storage.Object
 	from *fetcher
 }
+
+func (r root) Unwrap() storage.Object { return r.Object }
 
 // Close also ends the reading ahead of files that a decoder has left open.
 func (r root) Close() error {

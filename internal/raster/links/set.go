@@ -38,6 +38,9 @@ type Set struct {
 	// List is the content of a root that no store has; see raster.ListFiles. Root is then raster.ListName.
 	List []byte `json:"list,omitempty"`
 
+	// Single says that the root is the only file, and that no reference in it is followed. Only a Partner has such a Set.
+	Single bool `json:"single,omitempty"`
+
 	// Members has the local files that describe the arrays of a Zarr's group, for hosts that cannot list it.
 	Members []string `json:"members,omitempty"`
 
@@ -126,7 +129,15 @@ func (s *Set) Open(ctx context.Context, from storage.Store) (storage.File, error
 			return storage.File{}, err
 		}
 	}
-	return storage.File{Context: ctx, Object: storage.LinkedIn(s.Dir, o, confined{pinned{s, from}}, s.Root)}, nil
+	return s.linked(ctx, o, confined{pinned{s, from}}), nil
+}
+
+// linked returns the open root file as a storage.Linker, unless it is Single.
+func (s *Set) linked(ctx context.Context, root storage.Object, from storage.Opener) storage.File {
+	if !s.Single {
+		root = storage.LinkedIn(s.Dir, root, from, s.Root)
+	}
+	return storage.File{Context: ctx, Object: root}
 }
 
 func (s *Set) openRoot(ctx context.Context, from storage.Opener) (storage.Object, error) {

@@ -54,7 +54,7 @@ func (s *Set) glance(ctx context.Context, from storage.Store) (*Set, error) {
 	if scope.root.Tag != "" { // which pins the root without a request
 		now, _ = s.summarise(func(yield func(storage.Info, error) bool) { yield(scope.root, nil) })
 	}
-	if now.Partial = slices.ContainsFunc(scope.Names, storage.IsAddress); now.Partial {
+	if now.Partial = !s.Single && slices.ContainsFunc(scope.Names, storage.IsAddress); now.Partial {
 		now.Began = began.UnixNano()
 	}
 	return now, nil
@@ -149,9 +149,7 @@ func (s *Set) scopeIn(ctx context.Context, from storage.Store) (*scope, error) {
 
 // readScope is scopeIn for an open root file. s.mu must be held.
 func (s *Set) readScope(ctx context.Context, from storage.Store, root storage.Object) (*scope, error) {
-	f := storage.File{Context: ctx, Object: storage.LinkedIn(s.Dir, storage.Lend(root), from, s.Root)}
-	defer f.Close()
-	found, err := raster.ScopeOf(f)
+	found, err := s.references(ctx, from, root)
 	if found == nil && err == nil && s.Files > 0 {
 		err = ErrChanged
 	}
@@ -188,6 +186,16 @@ func (s *Set) readScope(ctx context.Context, from storage.Store, root storage.Ob
 	}
 	s.scope = whole
 	return whole, nil
+}
+
+// references returns the scope that an open root file names, or nil.
+func (s *Set) references(ctx context.Context, from storage.Store, root storage.Object) (*raster.Scope, error) {
+	if s.Single {
+		return new(raster.Scope), nil
+	}
+	f := s.linked(ctx, storage.Lend(root), from)
+	defer f.Close()
+	return raster.ScopeOf(f)
 }
 
 // All yields the files that exist now, always in the same order. Chunks and tiles on the web are left out.
@@ -242,7 +250,7 @@ func (s *Set) files(ctx context.Context, from storage.Store, wanted func(name st
 
 // summarise returns a Set of the given files. The scope must be known unless they begin with an error.
 func (s *Set) summarise(files iter.Seq2[storage.Info, error]) (*Set, error) {
-	now, sum, exact := &Set{Root: s.Root, Dir: s.Dir, List: s.List}, sha256.New(), sha256.New()
+	now, sum, exact := &Set{Root: s.Root, Dir: s.Dir, List: s.List, Single: s.Single}, sha256.New(), sha256.New()
 	folder, _ := path.Split(s.Root)
 	var b []byte
 	for f, err := range files {

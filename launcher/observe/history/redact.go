@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"halorun/internal/secret"
+	"halorun/internal/storage"
 )
 
 const hidden = "xxxxx"
@@ -70,6 +71,9 @@ func RedactArgs(args []string) []string {
 }
 
 func redactWord(word string) string {
+	if name, address, ok := strings.Cut(word, "="); ok && !strings.ContainsAny(name, ":/ ") && storage.IsAddress(address) { // of --with
+		return name + "=" + redactWord(address)
+	}
 	switch scheme, _, _ := strings.Cut(strings.ToLower(strings.TrimPrefix(word, "@")), "://"); scheme {
 	case "az", "s3": // a key may have colons and at signs
 		return secret.HideName(word)

@@ -293,11 +293,30 @@ func (f *File) values(flag cmdline.Flag, n *yaml.Node) ([]string, error) {
 		}
 		return values, nil
 	}
+	if n.Kind == yaml.MappingNode && flag.Table() {
+		return f.pairs(flag, n)
+	}
 	if n.Kind != yaml.ScalarNode {
 		return nil, wrong()
 	}
 	v, err := f.scalar(flag, n)
 	return []string{v}, err
+}
+
+// pairs returns the entries of a table as NAME=FILE, in their order.
+func (f *File) pairs(flag cmdline.Flag, table *yaml.Node) (values []string, _ error) {
+	for i := 0; i < len(table.Content); i += 2 {
+		name := table.Content[i]
+		if name.Kind != yaml.ScalarNode || strings.Contains(name.Value, "=") {
+			return nil, f.errorAt(name, "a key of %s must be a name, such as nir", flag.Name)
+		}
+		file, err := f.text(fmt.Sprintf("%s.%.100s", flag.Name, name.Value), table.Content[i+1])
+		if err != nil {
+			return nil, err
+		}
+		values = append(values, name.Value+"="+file)
+	}
+	return values, nil
 }
 
 // tags are the YAML types that each kind of flag accepts. Text may look like a number, but a quoted

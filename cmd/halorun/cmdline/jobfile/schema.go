@@ -20,6 +20,7 @@ type schema struct {
 	Maximum     *int64    `json:"maximum,omitempty"`
 	MinLength   int       `json:"minLength,omitempty"`
 	Items       *schema   `json:"items,omitempty"`
+	Values      *schema   `json:"additionalProperties,omitempty"`
 	AnyOf       []*schema `json:"anyOf,omitempty"`
 }
 
@@ -94,6 +95,9 @@ func valueSchema(f cmdline.Flag) *schema {
 		}
 	case cmdline.Lines:
 		s.oneOrMore()
+		if f.Table() {
+			s.AnyOf = append(s.AnyOf, &schema{Type: "object", Values: s.AnyOf[0]})
+		}
 	default:
 		switch {
 		case len(f.Words) > 0 && !f.Open:

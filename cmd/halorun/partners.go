@@ -1,0 +1,125 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"halorun/cmd/halorun/cmdline"
+	"halorun/internal/raster"
+	"halorun/internal/secret"
+	"halorun/internal/storage"
+	"halorun/internal/storage/cloud"
+	"halorun/kernels"
+	"halorun/kernels/formula"
+	"halorun/launcher/job"
+)
+
+// mostPartners is far more than a formula needs. Each partner keeps a file open in each rank.
+const mostPartners = 64
+
+// partnerFlags returns the flags for other inputs.
+func partnerFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringSliceFlag{Name: "with", Usage: "read another input on INPUT's grid, for calc, python and exec: `NAME=FILE`, such as nir=B08.tif; FILE may have the placeholders of --output-name; can be repeated"},
+		cmdline.OneOf(&cli.StringFlag{Name: "with-filter", DefaultText: raster.FilterNearest, Usage: "resample the files of --with and --stack by `METHOD`: nearest, linear or area"},
+			raster.FilterNearest, raster.FilterLinear, raster.FilterArea),
+	}
+}
+
+// parsePartners parses --with, after parseRecipe. It takes the secrets out of addresses.
+func (o *runOptions) parsePartners(c *cli.Context) error {
+	values := c.StringSlice("with")
+	switch {
+	case len(values) > mostPartners:
+		return usage("--with is given %d times; the limit is %d; make the files the bands of one input with --stack c", len(values), mostPartners)
+	case len(values) > 0 || o.Read.Along != "" || !c.IsSet("with-filter") || c.Bool("print-job"):
+	case fromVariable(c, "with-filter"): // it is for all jobs
+		o.Read.WithFilter = ""
+	default:
+		return usage("--with-filter works only with --with or --stack")
+	}
+	for _, value := range values {
+		name, given, _ := strings.Cut(value, "=")
+		if given == "" || strings.ContainsAny(name, ":/") {
+			return usage("--with %.200q: use NAME=FILE, such as nir=B08.tif", secret.HideName(value))
+		}
+		if err := o.checkPartnerName(name); err != nil {
+			return err
+		}
+		if isOwnStream(given) {
+			return usage("--with %s: only INPUT can be stdin or another open file; name a file", value)
+		}
+		file, err := o.Admit(given)
+		if err != nil {
+			return usage("--with %s=%v", name, err)
+		}
+		o.InputQuery = o.InputQuery || cloud.HasSecret(given, file)
+		o.Read.With = append(o.Read.With, raster.With{Name: name, File: absolutePattern(file), Shown: file})
+	}
+	return nil
+}
+
+// isOwnStream reports whether a name stands for an open file, which is another one in each process.
+func isOwnStream(name string) bool {
+	return name == "-" || name == "/dev/stdin" || strings.HasPrefix(name, "/dev/fd/") || strings.HasPrefix(name, "/proc/self/fd/")
+}
+
+// pythonKeywords cannot be the names of parameters.
+const pythonKeywords = "False None True and as assert async await break class continue def del elif else except finally for from " +
+	"global if import in is lambda nonlocal not or pass raise return try while with yield"
+
+// checkPartnerName returns an error unless a further partner can have the name.
+func (o *runOptions) checkPartnerName(name string) error {
+	chain, _ := kernels.Parse(o.Ops) // checkOps reports the error
+	python := slices.ContainsFunc(chain.UserCode(), func(u kernels.UserCode) bool { return u.Op == "python" })
+	var why string
+	switch lower := strings.ToLower(name); {
+	case !regexp.MustCompile(`^[A-Za-z_]\w{0,63}$`).MatchString(name):
+		why = "a name has up to 64 of the letters a to z, digits and _, and does not begin with a digit"
+	case regexp.MustCompile(`^b\d+$`).MatchString(lower):
+		why = "it is the name of a band of INPUT"
+	case lower == "info":
+		why = "it is the name of a parameter of Python functions"
+	case formula.IsWord(lower):
+		why = "it is a word of calc"
+	case python && slices.Contains(strings.Fields(pythonKeywords), name):
+		why = "it is a keyword of Python"
+	case slices.ContainsFunc(o.Read.With, func(w raster.With) bool { return strings.EqualFold(w.Name, name) }):
+		why = "an earlier --with has this name, in upper or lower case"
+	default:
+		return nil
+	}
+	return usage("--with: invalid name %.80q: %s; choose another name", name, why)
+}
+
+// absolutePattern makes the FILE of --with valid in any folder. Braces in the working directory are no placeholders.
+func absolutePattern(file string) string {
+	dir, err := os.Getwd()
+	if err != nil || storage.IsAbs(file) {
+		return storage.Clean(file)
+	}
+	return filepath.Join(strings.NewReplacer("{", "{{", "}", "}}").Replace(dir), file)
+}
+
+// absolutePartners is absolutePattern for the values of --with.
+func absolutePartners(values []string) (all []string) {
+	for _, value := range values {
+		name, file, _ := strings.Cut(value, "=")
+		all = append(all, name+"="+absolutePattern(file))
+	}
+	return all
+}
+
+// partnersText returns the partners for a line of --dry-run.
+func partnersText(all []job.PartnerReport) string {
+	var texts []string
+	for _, p := range all {
+		texts = append(texts, p.Name+"="+p.Path)
+	}
+	return oneLine(strings.Join(texts, ", "))
+}

@@ -1,0 +1,204 @@
+package links
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+
+	"halorun/internal/raster"
+	"halorun/internal/storage"
+	"halorun/internal/storage/anywhere"
+)
+
+// Partner has the files of another input of a job, as they were when the job began. They are a Set of their own, so
+// INPUT can refer to no more files than without partners, wherever these lie.
+type Partner struct {
+	raster.With
+	Files  *Set             `json:"files"`
+	Root   storage.Identity `json:"root"`
+	Format string           `json:"format"`
+	Shared bool             `json:"shared,omitempty"` // by all pictures of a job that has many
+}
+
+// Partners are in the order of raster.Options.With.
+type Partners []*Partner
+
+// sampleKey chooses the blocks of Partner.Root.
+var sampleKey = []byte("halorun")
+
+// GlanceAtPartner is Glance for a partner, whose File may also name a Zarr's folder. follows reports whether its root
+// file may refer to others. Errors name the partner.
+func GlanceAtPartner(ctx context.Context, from anywhere.Store, with raster.With, follows func(root string) bool) (*Partner, error) {
+	p := &Partner{With: with}
+	if err := p.glance(ctx, from, follows); err != nil {
+		return nil, p.Blame(err)
+	}
+	return p, nil
+}
+
+func (p *Partner) glance(ctx context.Context, from anywhere.Store, follows func(root string) bool) error {
+	root, err := from.Root(ctx, p.File, raster.ShapeOf)
+	if err != nil {
+		return err
+	}
+	f, err := openOne(ctx, from, root)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	s := &Set{Root: root, Partial: true}
+	s.Dir, _ = os.Getwd() // only a name that needs it reports the error
+	if follows(root) {
+		if _, err := s.readScope(ctx, from, f.Object); err != nil {
+			return err
+		}
+	}
+	if s.Single = s.scope == nil; s.Single {
+		if _, err := s.readScope(ctx, from, f.Object); err != nil {
+			return err
+		}
+	}
+	linked := s.linked(ctx, storage.Lend(f.Object), from)
+	defer linked.Close()
+	if p.Format, err = raster.Recognise(linked, raster.Options{}); err != nil {
+		return err
+	}
+	if p.Root, err = storage.Identify(f, sampleKey); err != nil {
+		return err
+	}
+	p.File = root
+	p.Files, err = s.glance(ctx, from)
+	return err
+}
+
+// openOne opens a name unless it is that of a folder or a stream.
+func openOne(ctx context.Context, from anywhere.Store, name string) (storage.File, error) {
+	errFolder := errors.New("is a folder, not a picture; to pair pictures by their names, add a pattern such as /{name}")
+	if from.IsRemote(name) {
+		if storage.IsPrefix(name) {
+			return storage.File{}, errFolder
+		}
+	} else if st, err := os.Stat(name); err == nil && st.IsDir() {
+		return storage.File{}, errFolder
+	} else if err == nil && !st.Mode().IsRegular() {
+		return storage.File{}, errors.New("is a pipe or a device, but ranks must be able to open it again; save it to a file")
+	}
+	return storage.Open(ctx, from, name)
+}
+
+// Options returns raster.Options.With.
+func (all Partners) Options() (with []raster.With) {
+	for _, p := range all {
+		with = append(with, p.With)
+	}
+	return with
+}
+
+// Sum returns a checksum of their names, their order and their files, or "" if there are none.
+func (all Partners) Sum() string {
+	if len(all) == 0 {
+		return ""
+	}
+	h := sha256.New()
+	for _, p := range all {
+		fmt.Fprintf(h, "%q %q %s %x\n", p.Name, p.File, p.Files.Sum, p.Root.Sample)
+	}
+	return hex.EncodeToString(h.Sum(nil)[:16])
+}
+
+// Check returns ErrChanged if a partner was changed or removed. Errors name the partner.
+func (all Partners) Check(ctx context.Context, from storage.Store) error {
+	for _, p := range all {
+		err := p.Files.Check(ctx, from)
+		if p.Files.Single && errors.Is(err, ErrChanged) {
+			err = ErrChanged // which of its files says nothing
+		}
+		if err == nil && p.Root.Tag == "" {
+			err = p.checkSample(ctx, from)
+		}
+		if err != nil {
+			return p.Blame(err)
+		}
+	}
+	return nil
+}
+
+func (p *Partner) checkSample(ctx context.Context, from storage.Store) error {
+	f, err := storage.Open(ctx, from, p.File)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	now, err := storage.Identify(f, sampleKey)
+	if err == nil && !bytes.Equal(now.Sample, p.Root.Sample) {
+		return ErrChanged
+	}
+	return err
+}
+
+// AreHere is Set.IsHere for all.
+func (all Partners) AreHere(ctx context.Context, from storage.Store) bool {
+	return !slices.ContainsFunc(all, func(p *Partner) bool { return !p.Files.IsHere(ctx, from) })
+}
+
+// Holding returns the Set that may have a file with the given name, or nil.
+func (all Partners) Holding(ctx context.Context, from storage.Store, name string) *Set {
+	for _, p := range all {
+		if (confined{pinned{p.Files, from}}).allow(ctx, name) == nil {
+			return p.Files
+		}
+	}
+	return nil
+}
+
+// Opener returns raster.Options.OpenPartner, which opens each partner with the given function.
+func (all Partners) Opener(open func(context.Context, *Partner) (storage.File, error)) raster.Opener {
+	if len(all) == 0 {
+		return nil
+	}
+	return func(ctx context.Context, file string) (storage.File, error) {
+		i := slices.IndexFunc(all, func(p *Partner) bool { return p.File == file })
+		if i < 0 {
+			return storage.File{}, errors.New("it is not a file of this job")
+		}
+		f, err := open(ctx, all[i])
+		if errors.Is(err, fs.ErrNotExist) {
+			return f, storage.Errorf(ErrChanged, "it has disappeared since the job began")
+		} else if err != nil {
+			return storage.File{}, err
+		}
+		if err := all[i].checkVersion(f); err != nil {
+			f.Close()
+			return storage.File{}, err
+		}
+		return f, nil
+	}
+}
+
+// From is Opener for a process that opens the files in its own store. If head is not nil, it fetches those that it lacks.
+func (all Partners) From(own storage.Store, head *Head) raster.Opener {
+	return all.Opener(func(ctx context.Context, p *Partner) (storage.File, error) { return p.Open(ctx, own, head) })
+}
+
+// Open opens the root file, as for Partners.From.
+func (p *Partner) Open(ctx context.Context, own storage.Store, head *Head) (storage.File, error) {
+	if head == nil || p.Files.IsHere(ctx, own) {
+		return p.Files.Open(ctx, own)
+	}
+	return p.Files.Fetch(ctx, own, *head)
+}
+
+// checkVersion keeps a rank that starts late from computing tiles from a newer root file.
+func (p *Partner) checkVersion(f storage.File) error {
+	now, err := f.Stat()
+	if err == nil && (now.Size != p.Root.Size || now.Tag != p.Root.Tag || now.Tag == "" && now.ModTime != p.Root.ModTime) {
+		return ErrChanged
+	}
+	return err
+}

@@ -1,0 +1,147 @@
+package job
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"strings"
+
+	"halorun/internal/raster"
+	"halorun/internal/raster/links"
+	"halorun/internal/recipe"
+	"halorun/internal/storage"
+	"halorun/launcher/jobs"
+	"halorun/ranks/folder"
+)
+
+// pairing checks the patterns of Read.With. r is the result of withFormat.
+func (o *Options) pairing(r recipe.Recipe) (*folder.Pairing, error) {
+	if r.Read.With == nil {
+		return nil, nil
+	}
+	many := cmp.Or(o.Many, new(Many))
+	outputs, err := many.pattern(r)
+	if err != nil {
+		return nil, err
+	}
+	p, err := folder.NewPairing(o.Store, r.Read, outputs)
+	switch {
+	case err != nil:
+		return nil, mistake("with", "%w; write {{ and }} for braces in a name", err)
+	case p.Uses(folder.AnyField) && (o.Input == "-" || r.Read.Along != ""):
+		return nil, mistake("with", "placeholders need the name of a picture, which stdin and option stack do not have")
+	case p.Uses("page") && !many.Pages && (r.Read.Page == 0 || r.Read.LastPage > 0):
+		return nil, mistake("with", "{page} works only with option page=N, or if each page becomes a file; for a stack, name a partner with the same planes")
+	}
+	return p, nil
+}
+
+// glanceAtPartners is glance for the partners of a job on one picture.
+func (r *run) glanceAtPartners(ctx context.Context, asked recipe.Recipe) (all links.Partners, _ error) {
+	pairing, err := r.pairing(asked)
+	if pairing == nil {
+		return nil, err
+	}
+	named, err := pairing.Names(storage.Unescape(r.Input, path.Base(r.Input)), 1, 0)
+	if err != nil {
+		return nil, &raster.InputError{Name: r.Input, Err: err}
+	}
+	for _, with := range named {
+		p, err := links.GlanceAtPartner(ctx, r.Store, with, func(string) bool { return true })
+		if err != nil {
+			return nil, &raster.InputError{Err: err}
+		}
+		if err := r.checkSpared(ctx, p.Files, fmt.Sprintf("partner %s=%s", p.Name, p.Shown)); err != nil {
+			return nil, err
+		}
+		all = append(all, p)
+	}
+	return all, nil
+}
+
+// pinPartners is pin for each partner.
+func (r *run) pinPartners(ctx context.Context, p *picture) (err error) {
+	for _, partner := range p.job.Input.With {
+		if partner.Files, err = r.pin(ctx, partner.Files, p.PixelsRead(), p.Pixels()); err != nil {
+			return cmp.Or[error](context.Cause(ctx), &raster.InputError{Err: partner.Blame(err)})
+		}
+	}
+	return nil
+}
+
+// tellPartnerSidecars names the files beside partners that are not read, though they may have a place or a mask.
+func (r *run) tellPartnerSidecars(all links.Partners) {
+	for _, p := range all {
+		for _, notice := range (sidecars{store: r.Store}).notices(p.File) {
+			r.Log.Info(r.Words(p.Blame(errors.New(notice)).Error()))
+		}
+	}
+}
+
+// recordPartners adds the partners to the description and the receipt of a new job.
+func (r *run) recordPartners(ctx context.Context, k *jobRecord, all links.Partners) error {
+	k.partners = all
+	for _, p := range all {
+		full, err := r.PartnerSum(ctx, p)
+		if err != nil {
+			return &raster.InputError{Err: p.Blame(err)}
+		}
+		k.job.With = append(k.job.With, jobs.Partner{Links: recordOf(p.Files), Sample: p.Root.Sample, Full: full})
+		r.receipt.addInput(p.Files, full)
+	}
+	return nil
+}
+
+// PartnerSum is fullSum for a partner. It implements a part of folder.Keeper.
+func (r *run) PartnerSum(ctx context.Context, p *links.Partner) (string, error) {
+	if !p.Files.Single || p.Root.Tag != "" {
+		return r.linksSum(ctx, p.Files)
+	}
+	f, err := p.Open(ctx, r.Store, nil)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	return r.fullSum(f, p.Root.Size)
+}
+
+// checkPartners returns an error if a partner differs from that of an earlier job with the same settings.
+func (k *jobRecord) checkPartners(ctx context.Context, old *jobs.Job) error {
+	if len(old.With) != len(k.job.With) {
+		return mistake("", "the record of job %s does not describe its partners; remove that job first: '%s'", old.ID, k.removeCommand(old.ID))
+	}
+	for i, p := range k.partners {
+		var err error
+		switch was, is := old.With[i], k.job.With[i]; {
+		case was.Links.Sum != is.Links.Sum && !p.Files.Single:
+			err = k.linksChanged(ctx, old.ID, was.Links, p.Files)
+		case !bytes.Equal(was.Sample, is.Sample), was.Full != "" && is.Full != "" && was.Full != is.Full:
+			err = k.changedSince(old.ID, "its content is different")
+		case was.Links.Sum != is.Links.Sum:
+			err = k.changedSince(old.ID, "it has another size or modification time")
+		}
+		if err != nil {
+			return &raster.InputError{Err: p.Blame(err)}
+		}
+	}
+	return nil
+}
+
+// partnersText returns the partners for Options.Settings.
+func partnersText(all []raster.With) string {
+	var words []string
+	for _, with := range all {
+		words = append(words, fmt.Sprintf("%s=%q", with.Name, with.File))
+	}
+	return strings.Join(words, " ")
+}
+
+func partnerReports(all []raster.With) (reports []PartnerReport) {
+	for _, with := range all {
+		reports = append(reports, PartnerReport{with.Name, with.Shown})
+	}
+	return reports
+}

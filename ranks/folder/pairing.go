@@ -1,0 +1,201 @@
+package folder
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+
+	"halorun/internal/raster"
+	"halorun/internal/raster/links"
+	"halorun/internal/storage"
+	"halorun/internal/storage/anywhere"
+)
+
+// Pairing finds the partners of pictures. Their names have the fields of Pattern, with two differences: {ext} is always
+// the input's extension, and only {dir} leads to a subfolder. A nil Pairing finds none.
+type Pairing struct {
+	store    anywhere.Store
+	outputs  *Pattern // decides where a stem ends
+	page     int      // of all pictures, or 0
+	patterns []partnerPattern
+	found    sync.Map // by raster.With: a function that returns the result of survey
+}
+
+type partnerPattern struct {
+	name        string
+	file, shown *Pattern
+	web         bool
+}
+
+// NewPairing parses the patterns in the Files of o.With.
+func NewPairing(store anywhere.Store, o raster.Options, outputs *Pattern) (*Pairing, error) {
+	p := &Pairing{store: store, outputs: outputs, page: o.Page}
+	for _, with := range o.With {
+		shown, err := parseFields(with.Shown)
+		if err != nil {
+			return nil, err
+		}
+		file, err := parseFields(with.File)
+		if err != nil {
+			return nil, err
+		}
+		p.patterns = append(p.patterns, partnerPattern{with.Name, file, shown, storage.IsWeb(with.File)})
+	}
+	return p, nil
+}
+
+// AnyField makes Uses ask for all fields.
+const AnyField = "*"
+
+// Uses reports whether the name of a partner has a field.
+func (p *Pairing) Uses(field string) bool {
+	return p != nil && slices.ContainsFunc(p.patterns, func(t partnerPattern) bool { return t.uses(field) })
+}
+
+func (t partnerPattern) uses(field string) bool {
+	return slices.ContainsFunc(t.file.parts, func(f part) bool { return f.field == field || field == AnyField && f.field != "" })
+}
+
+// Names returns the partners of a picture without opening them. The arguments are as for Pattern.Name, but page is 0
+// unless each page is a picture.
+func (p *Pairing) Names(in string, n, page int) (all []raster.With, _ error) {
+	dir, name := path.Split(in)
+	stem, ext := p.outputs.split(name)
+	values := fields{strings.TrimSuffix(dir, "/"), name, stem, ext, n, cmp.Or(page, p.page, 1)}
+	for _, t := range p.patterns {
+		with := raster.With{Name: t.name, File: t.fill(t.file, values), Shown: t.fill(t.shown, values)}
+		// The keys of a store can have any name, and must not choose among the files of this machine.
+		if t.uses(AnyField) && slices.Contains(strings.Split(with.File, "/"), "..") {
+			return nil, with.Blame(errors.New("the name of the picture leads out of the partner's folder; rename the picture"))
+		}
+		all = append(all, with)
+	}
+	return all, nil
+}
+
+// fill returns the name that one of the two patterns gives.
+func (t partnerPattern) fill(p *Pattern, values fields) string {
+	var b strings.Builder
+	afterEmptyDir := false
+	for _, f := range p.parts {
+		text := values.of(f)
+		if afterEmptyDir {
+			text = strings.TrimPrefix(text, "/")
+		}
+		if t.web && f.field != "" {
+			text = strings.ReplaceAll(url.PathEscape(text), "%2F", "/")
+		}
+		afterEmptyDir = f.field == "dir" && text == "" && (b.Len() == 0 || strings.HasSuffix(b.String(), "/"))
+		b.WriteString(text)
+	}
+	return b.String()
+}
+
+// Of describes the partners of a picture, as for Names. Pictures that have the same partner get the same version of it.
+func (p *Pairing) Of(ctx context.Context, in string, n, page int) (all links.Partners, _ error) {
+	if p == nil {
+		return nil, nil
+	}
+	named, err := p.Names(in, n, page)
+	if err != nil {
+		return nil, err
+	}
+	for i, with := range named {
+		t := p.patterns[i]
+		partner, err := p.describe(ctx, with, t)
+		if err != nil && strings.Contains(in, "/") && t.file.named && !t.file.dir {
+			return nil, fmt.Errorf("%w; {dir} stands for the subfolder of a picture", err)
+		} else if err != nil {
+			return nil, err
+		}
+		all = append(all, partner)
+	}
+	return all, nil
+}
+
+// CheckShared returns an error unless the partners that all pictures have can be read.
+func (p *Pairing) CheckShared(ctx context.Context) error {
+	if p == nil {
+		return nil
+	}
+	for _, t := range p.patterns {
+		if t.uses(AnyField) {
+			continue
+		}
+		with := raster.With{Name: t.name, File: t.fill(t.file, fields{}), Shown: t.fill(t.shown, fields{})}
+		if _, err := p.describe(ctx, with, t); err != nil {
+			return &raster.InputError{Err: err}
+		}
+	}
+	return nil
+}
+
+// describe calls survey once for each partner.
+func (p *Pairing) describe(ctx context.Context, with raster.With, t partnerPattern) (*links.Partner, error) {
+	once, _ := p.found.LoadOrStore(with, sync.OnceValues(func() (*links.Partner, error) { return p.survey(ctx, with, t) }))
+	return once.(func() (*links.Partner, error))()
+}
+
+func (p *Pairing) survey(ctx context.Context, with raster.With, t partnerPattern) (*links.Partner, error) {
+	shared := !t.uses(AnyField)
+	_, ext := raster.SplitName(with.File, true)
+	// As for the pictures themselves, only a name allows references, unless the user has named this very file.
+	partner, err := links.GlanceAtPartner(ctx, p.store, with, func(root string) bool {
+		return shared || raster.Named("ome-tiff").Fits(strings.TrimPrefix(ext, ".")) || follows(ctx, p.store, with.File, root)
+	})
+	if err == nil {
+		partner.Shared = shared
+		partner.Files, err = partner.Files.Extend(ctx, p.store, math.MaxInt)
+		if err != nil {
+			return nil, with.Blame(err)
+		}
+	}
+	return partner, err
+}
+
+// ahead returns each, which also describes the partners of the next pictures meanwhile. An error of a store that would
+// fail all pictures ends it.
+func (p *Pairing) ahead(ctx context.Context, each func(Find) error) func(Find) error {
+	if !p.Uses(AnyField) || p.Uses("n") || p.Uses("page") { // only the Lister knows these two
+		return each
+	}
+	return func(found Find) error {
+		o := newSequence(ctx)
+		return o.wait(each(func(path, name string) error {
+			var err error
+			return o.after(func(context.Context) { _, err = p.Of(ctx, name, 1, 1) }, func() error {
+				if p.isOutage(err) {
+					return &raster.InputError{Err: err}
+				}
+				return found(path, name)
+			})
+		}))
+	}
+}
+
+// isOutage reports whether an error of Of says that a store cannot be reached.
+func (p *Pairing) isOutage(err error) bool {
+	return slices.ContainsFunc(p.patterns, func(t partnerPattern) bool {
+		start := t.file.parts[0].text
+		return storage.IsAddress(start) && outageWeight(start, err, false) >= fullOutage
+	})
+}
+
+// MayBeIn reports whether the partner of a picture that is still to be listed may lie in a folder.
+func (p *Pairing) MayBeIn(folder string) bool {
+	folder = strings.TrimSuffix(folder, "/") + "/"
+	return p != nil && slices.ContainsFunc(p.patterns, func(t partnerPattern) bool {
+		start := t.file.parts[0].text
+		if !storage.IsAddress(start) { // links may lead anywhere
+			return t.uses(AnyField) && !storage.IsAddress(folder)
+		}
+		return t.uses(AnyField) && (strings.HasPrefix(start, folder) || strings.HasPrefix(folder, start))
+	})
+}

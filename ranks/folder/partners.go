@@ -1,0 +1,114 @@
+package folder
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+
+	"halorun/internal/raster"
+	"halorun/internal/raster/links"
+	"halorun/internal/storage"
+	"halorun/internal/storage/anywhere"
+)
+
+// partnersSum returns Record.With.
+func (e *Entry) partnersSum() string {
+	sum := e.With.Sum()
+	for _, p := range e.With {
+		if p.Files.Partial { // as in withLinks
+			sum += fmt.Sprint(" ", p.Files.Began)
+		}
+	}
+	return sum
+}
+
+// checksPartners reports whether the files of the partners are listed again before the commit. One that is a single
+// file is checked when it is opened, like such an input.
+func (e *Entry) checksPartners() bool {
+	return e.Page <= 1 && slices.ContainsFunc(e.With, func(p *links.Partner) bool { return !p.Files.Single })
+}
+
+// reading returns the options with which a lane reads a picture.
+func (m *Member) reading(w *work) raster.Options {
+	o := m.job.Reading(w.Entry)
+	o.OpenPartner = w.With.Opener(func(ctx context.Context, p *links.Partner) (storage.File, error) {
+		if copied := w.partners[p]; copied != nil {
+			return storage.File{Context: ctx, Object: copied}, nil
+		}
+		open := func() (storage.File, error) { return p.Open(ctx, w.Store, w.toHead()) }
+		if p.Shared && p.Files.Single && (storage.IsAddress(p.File) || !p.Files.IsHere(ctx, w.Store)) {
+			return m.kept.open(ctx, p, m.job.Memory/keptShare, open)
+		}
+		return open()
+	})
+	return o
+}
+
+// toHead returns the way to the Dispatcher's files.
+func (w *work) toHead() *links.Head {
+	return &links.Head{Store: w.head, Room: linksRoom, Fail: w.cancel}
+}
+
+// keptShare is the part of Job.Memory that keptPartners may take in addition.
+const keptShare = 8
+
+// keptPartners has a member's copies of the partners that all pictures share, so that they cross the network once.
+type keptPartners struct {
+	mu     sync.Mutex // held while a file is copied
+	copies map[string]storage.Object
+	bytes  int64
+}
+
+// open returns the copy of a partner if all copies fit into the room, and otherwise the original.
+func (k *keptPartners) open(ctx context.Context, p *links.Partner, room int64, original func() (storage.File, error)) (storage.File, error) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if copied := k.copies[p.File]; copied != nil {
+		return storage.File{Context: ctx, Object: copied}, nil
+	}
+	f, err := original()
+	if err != nil {
+		return f, err
+	}
+	info, err := f.Stat()
+	if err != nil || k.bytes+info.Size > room {
+		return f, nil // reading reports the error
+	}
+	defer f.Close()
+	content := make([]byte, info.Size)
+	if _, err := io.ReadFull(io.NewSectionReader(f, 0, info.Size), content); err != nil {
+		return storage.File{}, err
+	}
+	if k.copies == nil {
+		k.copies = make(map[string]storage.Object)
+	}
+	k.copies[p.File] = anywhere.InMemory(content, info)
+	k.bytes += info.Size
+	return storage.File{Context: ctx, Object: k.copies[p.File]}, nil
+}
+
+// smallPartners returns those of a picture's own partners at addresses that fit into the room, and their size.
+func (w *work) smallPartners(room int64) (all links.Partners, bytes int64) {
+	for _, p := range w.With {
+		if !p.Shared && p.Files.Single && storage.IsAddress(p.File) && bytes+p.Root.Size <= room {
+			all, bytes = append(all, p), bytes+p.Root.Size
+		}
+	}
+	return all, bytes
+}
+
+// fetchPartners is fetchWhole for partners. Opening one again reports an error.
+func (w *work) fetchPartners(all links.Partners) {
+	for _, p := range all {
+		content, info, err := w.Store.Remote.Get(w.ctx, p.File, p.Root.Size)
+		if err != nil {
+			return
+		}
+		if w.partners == nil {
+			w.partners = make(map[*links.Partner]storage.Object)
+		}
+		w.partners[p] = anywhere.InMemory(content, info)
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"halorun/comm"
 	"halorun/internal/recipe"
 	"halorun/internal/rowset"
+	"halorun/internal/storage"
 	"halorun/internal/worker/grid"
 	"halorun/kernels"
 	"halorun/ranks/checkpoint"

@@ -63,7 +63,7 @@ func (c *company) fill(read []areaReader, x, y int, dst [][]byte, at, pixelBytes
 		size := v.info.PixelBytes()
 		err := readInto(read[i], x, y, dst, at, size, pixelBytes)
 		if inner, ok := errors.AsType[*InputError](err); ok {
-			return &InputError{Err: v.of.blame(inner.Err)}
+			return &InputError{Err: v.of.Blame(inner.Err)}
 		} else if err != nil {
 			return err
 		}
@@ -121,7 +121,7 @@ func (c *company) join(plane *Reader) *Reader {
 		direct = direct && v.Direct()
 		r.memory = need{r.memory.memory + v.memory.memory, r.memory.leastMemory + v.memory.leastMemory}
 		for _, text := range v.info.Notices {
-			r.info.Notices = append(slices.Clip(r.info.Notices), v.of.blame(errors.New(text)).Error())
+			r.info.Notices = append(slices.Clip(r.info.Notices), v.of.Blame(errors.New(text)).Error())
 		}
 	}
 	r.decoded = func() int64 { return plane.Decoded() + c.decoded() }

@@ -39,7 +39,7 @@ func (f file) openPartners(o Options) (all partners, err error) {
 		all = append(all, p)
 		if err := p.open(f, o, input); err != nil {
 			all.Close()
-			return nil, p.blame(err)
+			return nil, p.Blame(err)
 		}
 	}
 	return all, nil
@@ -58,14 +58,14 @@ func (o Options) forPartner() Options {
 	return own
 }
 
-// blame makes an error name the partner.
-func (p *partner) blame(err error) error {
-	return inFile(fmt.Sprintf("partner %s=%s", p.Name, p.Shown), err)
-}
-
 // open opens the file. input returns all planes of INPUT, which are read from f with the options o.
 func (p *partner) open(f file, o Options, input func() (planeSource, error)) (err error) {
-	if p.file.in, err = (Options{file: f.in}).link(p.File); err != nil {
+	if o.OpenPartner != nil {
+		p.file.in, err = o.OpenPartner(f.in.Context, p.File)
+	} else {
+		p.file.in, err = Options{file: f.in}.link(p.File)
+	}
+	if err != nil {
 		return err
 	}
 	defer func() { err = unlessFailed(p.file.in, err) }()
@@ -159,7 +159,7 @@ func (all partners) of(plane, count int, on target) (*company, error) {
 		r, own, err := p.view(plane, count, on)
 		if err = unlessFailed(p.file.in, err); err != nil {
 			c.close()
-			return nil, p.blame(err)
+			return nil, p.Blame(err)
 		}
 		c.views = append(c.views, partnerView{r, p, own})
 	}

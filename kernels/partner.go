@@ -1,7 +1,5 @@
 package kernels
 
-import "regexp"
-
 // Partner describes another input of a job, which lies on the grid of the picture.
 //
 // Partners travel in the picture's rows, so whatever moves rows moves them, too. In each pixel, their samples follow
@@ -54,8 +52,3 @@ func (a Args) Partners() Partners { return a[partnersKey].partners }
 
 // PassesPartners reports whether a later call uses the partners, too.
 func (a Args) PassesPartners() bool { return a.Bool(passesKey) }
-
-// namesPartner reports whether a call of calc has the name of a partner.
-func (c Call) namesPartner(name string) bool {
-	return regexp.MustCompile(`\b` + regexp.QuoteMeta(name) + `\b`).MatchString(c.Args.Text("expr"))
-}

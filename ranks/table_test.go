@@ -59,52 +59,57 @@ func TestSameTable(t *testing.T) {
 			if seed%3 == 0 {
 				job = anyStack(t, rng, job.Ops)
 			}
-			alone := withTable(t, job)
-			output := run(t, alone, setup{size: 1})
-			want := content(t, alone.Table.Path)
-			check := func(how string, job ranks.Job) {
-				if got := content(t, job.Table.Path); !bytes.Equal(got, want) || !bytes.Equal(content(t, job.Output.Path), output) {
-					t.Errorf("%s, %+v: OUTPUT or the table differs:\n%.500s\nwant\n%.500s", how, job, got, want)
-				}
-			}
-			job.TileRows, job.Threads, job.Memory = []int{0, 1, 2, 7}[rng.IntN(4)], 1+rng.IntN(3), int64(rng.IntN(2))
-
-			c := newChanging(t, withTable(t, job))
-			c.private, c.eager = rng.IntN(2) == 0, rng.IntN(2) == 0
-			c.join(2)
-			for range 3 {
-				c.join(rng.IntN(2))
-				c.runEpoch(t, 1+rng.Int64N(1<<rng.IntN(9)), rng.IntN(min(2, len(c.members))))
-			}
-			c.runEpoch(t, 0, 0)
-			check("changes", c.job)
-
-			job.Output, job.Read.MaxPixels = emptyOutput(t, job.Format), 1<<30
-			job.Checkpoint = checkpoint.Options{Mode: checkpoint.Every, Every: time.Hour, Dir: t.TempDir()}
-			for attempt := range 2 {
-				job = withTable(t, job)
-				job.Ranks, job.Checkpoint.Name, job.Checkpoint.Resume = 1+rng.IntN(4), fmt.Sprint("attempt", attempt), attempt > 0
-				job.Head = rng.IntN(job.Ranks + 1)
-				d := &disaster{setup: setup{size: job.Ranks, head: job.Head, hosts: 1 + rng.IntN(2), private: rng.IntN(2) == 0, eager: rng.IntN(2) == 0}, job: job}
-				d.members, d.fates = make([]*ranks.Rank, d.setup.members()), make([]*commtest.Fate, d.setup.members())
-				for m := range d.members {
-					d.startMember(m)
-				}
-				for epoch, done := 0, false; !done; epoch++ {
-					steps := make(map[int]int64)
-					if epoch < 3 {
-						steps[rng.IntN(len(d.members))] = 1 + rng.Int64N(1<<rng.IntN(9))
-					}
-					done = d.attempt(t, steps)
-				}
-				if n := d.members[job.Head].Result().Objects; n != int64(bytes.Count(want, []byte("\n"))-1) {
-					t.Errorf("the head reports %d objects", n)
-				}
-				for _, m := range d.members {
-					m.Close()
-				}
-				check(job.Checkpoint.Name, job)
-			}
+			mustHaveSameTable(t, rng, job)
 		})
+	}
+}
+
+// mustHaveSameTable compares OUTPUT and the table with those of one rank, after changes and after deaths.
+func mustHaveSameTable(t *testing.T, rng *rand.Rand, job ranks.Job) {
+	alone := withTable(t, job)
+	output := run(t, alone, setup{size: 1})
+	want := content(t, alone.Table.Path)
+	check := func(how string, job ranks.Job) {
+		if got := content(t, job.Table.Path); !bytes.Equal(got, want) || !bytes.Equal(content(t, job.Output.Path), output) {
+			t.Errorf("%s, %+v: OUTPUT or the table differs:\n%.500s\nwant\n%.500s", how, job, got, want)
+		}
+	}
+	job.TileRows, job.Threads, job.Memory = []int{0, 1, 2, 7}[rng.IntN(4)], 1+rng.IntN(3), int64(rng.IntN(2))
+
+	c := newChanging(t, withTable(t, job))
+	c.private, c.eager = rng.IntN(2) == 0, rng.IntN(2) == 0
+	c.join(2)
+	for range 3 {
+		c.join(rng.IntN(2))
+		c.runEpoch(t, 1+rng.Int64N(1<<rng.IntN(9)), rng.IntN(min(2, len(c.members))))
+	}
+	c.runEpoch(t, 0, 0)
+	check("changes", c.job)
+
+	job.Output, job.Read.MaxPixels = emptyOutput(t, job.Format), 1<<30
+	job.Checkpoint = checkpoint.Options{Mode: checkpoint.Every, Every: time.Hour, Dir: t.TempDir()}
+	for attempt := range 2 {
+		job = withTable(t, job)
+		job.Ranks, job.Checkpoint.Name, job.Checkpoint.Resume = 1+rng.IntN(4), fmt.Sprint("attempt", attempt), attempt > 0
+		job.Head = rng.IntN(job.Ranks + 1)
+		d := &disaster{setup: setup{size: job.Ranks, head: job.Head, hosts: 1 + rng.IntN(2), private: rng.IntN(2) == 0, eager: rng.IntN(2) == 0}, job: job}
+		d.members, d.fates = make([]*ranks.Rank, d.setup.members()), make([]*commtest.Fate, d.setup.members())
+		for m := range d.members {
+			d.startMember(m)
+		}
+		for epoch, done := 0, false; !done; epoch++ {
+			steps := make(map[int]int64)
+			if epoch < 3 {
+				steps[rng.IntN(len(d.members))] = 1 + rng.Int64N(1<<rng.IntN(9))
+			}
+			done = d.attempt(t, steps)
+		}
+		if n := d.members[job.Head].Result().Objects; n != int64(bytes.Count(want, []byte("\n"))-1) {
+			t.Errorf("the head reports %d objects", n)
+		}
+		for _, m := range d.members {
+			m.Close()
+		}
+		check(job.Checkpoint.Name, job)
 	}
 }

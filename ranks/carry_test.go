@@ -1,0 +1,73 @@
+package ranks_test
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"halorun/internal/raster"
+	"halorun/internal/raster/links"
+	"halorun/internal/recipe"
+	"halorun/internal/storage/anywhere"
+	"halorun/internal/testsample"
+	"halorun/ranks"
+)
+
+// carryingJob returns a job on a grey picture. If the chain has "p[", an RGB picture of uint16 is its partner p.
+func carryingJob(t *testing.T, chain string) ranks.Job {
+	in, rgb, partner := filepath.Join(t.TempDir(), "in.pgm"), filepath.Join(t.TempDir(), "p.ppm"), filepath.Join(t.TempDir(), "p.tif")
+	picture(t, in, 67, 90, 1, 4)
+	job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: strings.Fields(chain), Format: "npy"}}
+	if !strings.Contains(chain, "p[") {
+		return job
+	}
+	picture(t, rgb, 67, 90, 3, 5)
+	deep := ranks.Job{Input: ranks.File{Name: rgb, Path: rgb}, Recipe: recipe.Recipe{Ops: []string{"cast:type=uint16"}, Format: "tiff"}}
+	deep.Block = 32
+	must(t, os.WriteFile(partner, run(t, deep, setup{size: 1}), 0o666))
+	p, err := links.GlanceAtPartner(t.Context(), anywhere.Store{}, raster.With{Name: "p", File: partner, Shown: partner}, func(string) bool { return false })
+	must(t, err)
+	job.Input.With = links.Partners{p}
+	job.Read.With = job.Input.With.Options()
+	return job
+}
+
+// Partners that are carried through halos and decisions survive any changes and deaths of members.
+func TestSameBytesWhileCarrying(t *testing.T) {
+	t.Parallel()
+	chains := []string{
+		"blur:size=9 otsu components calc:expr=b1+p[2]",
+		"edges calc:expr=b1*p[1] equalize calc:expr=b1>p[3] components flip:axis=y",
+		"crop:x=3,y=2,width=50 resize:width=130%,filter=cubic threshold components:by=value calc:expr=p*b1+p[1]",
+		"median exec:command=a,block=20,halo=2,type=uint8,bands=1 threshold components calc:expr=b1-p[3]",
+	}
+	cases := uint64(len(chains))
+	if testsample.Long() {
+		cases = 400
+	}
+	first := testsample.Seed(t)
+	for seed := first; seed < first+cases; seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			mustHaveSameTable(t, rand.New(rand.NewPCG(seed, 80)), carryingJob(t, chains[seed%uint64(len(chains))]))
+		})
+	}
+}
+
+// Neither a table nor trim sees the partners.
+func TestPartnersAreNotMeasured(t *testing.T) {
+	t.Parallel()
+	for _, chain := range []string{"otsu components", "threshold:level=145 trim components"} {
+		with, without := withTable(t, carryingJob(t, chain+" calc:expr=b1+0*p[1]")), withTable(t, carryingJob(t, chain+" calc:expr=b1"))
+		if !bytes.Equal(run(t, with, setup{size: 3}), run(t, without, setup{size: 1})) {
+			t.Errorf("%s: OUTPUT differs", chain)
+		}
+		if got, want := content(t, with.Table.Path), content(t, without.Table.Path); !bytes.Equal(got, want) {
+			t.Errorf("%s: got\n%.300s\nwant\n%.300s", chain, got, want)
+		}
+	}
+}

@@ -114,6 +114,7 @@ type Reader struct {
 	size          int64 // of the file
 	info          Info
 	stored        Stored
+	levels        [][2]int // as in header, but upright
 	access        access
 	budget        budget
 	memory        need            // that decoding needs
@@ -275,6 +276,9 @@ func (known file) reader(h *header, o Options) (_ *Reader, err error) {
 	r.info.takeMeta(h.Meta, h.orientation, h.step, o)
 	r.info.followLevel(h, o)
 	r.stored = h.describeStored()
+	for _, size := range h.levels {
+		r.levels = append(r.levels, upright(size, h.orientation))
+	}
 	r.info.Recoloured = r.info.Recoloured || h.Projected > 1
 	return r, nil
 }

@@ -70,7 +70,8 @@ func newMosaic(d *vrt.Dataset, stored samples.Layout, step *samples.Step, o Opti
 		l.hides = l.Hides(l.picks, len(read))
 		id := identity{l.File, d.Reduction(whole)}
 		if sources[id] == nil {
-			sources[id] = &source{File: l.File, mosaic: m, reduction: id.reduction, key: m.options.nest.key + "/" + strconv.Itoa(i)}
+			sources[id] = &source{File: l.File, mosaic: m, reduction: id.reduction}
+			sources[id].key = m.options.nest.key + "/" + strconv.Itoa(i)
 		}
 		l.source, m.layers[i] = sources[id], l
 		l.source.layers = append(l.source.layers, l)

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"image"
 	"io/fs"
-	"math/bits"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -39,20 +38,16 @@ type source struct {
 	mosaic    *mosaic
 	layers    []*layer
 	reduction float64
-	key       string // in the spill buffer; the same whenever an inner VRT is opened again
 
 	mu       sync.Mutex // protects the preparation, which sets the fields below
 	prepared bool
 
-	ending     string // of the file that has the level
-	level      int
-	bands      []int // that are read, from 1
-	mask       maskKind
-	kind       dtype.Type
-	pixelBytes int // of the bands and the mask
-	size, cell image.Point
-	anyArea    bool // costs no more than its share of a cell
-	inOrder    bool // rows should be read from top to bottom
+	ending   string // of the file that has the level
+	level    int
+	bands    []int // that are read, from 1
+	mask     maskKind
+	kind     dtype.Type
+	cellGrid // its pixels have the bands and the mask; its key is set before, and is the same whenever an inner VRT is opened again
 }
 
 // maskKind says where the mask comes from that follows the bands of a decoded pixel.
@@ -305,33 +300,10 @@ func (s *source) chooseLevel(h *header) error {
 
 // chooseCells divides the source into the areas that are decoded at once.
 func (s *source) chooseCells(d *decoder) {
-	const leastBytes = 64 << 10 // that are worth the bookkeeping
-	s.size, s.kind, s.pixelBytes = image.Pt(d.info.Width, d.info.Height), d.info.Type, d.pixelBytes()
-	s.cell = image.Pt(s.size.X, max(1, partBytes/s.pixelBytes/s.size.X))
-	switch a := d.access; {
-	case a.place != nil:
-		s.anyArea = a.place.convert == nil || a.place.convert.pixels == 1
-	case a.chunks == nil || a.chunks.inOrder:
-		s.inOrder = true
-		if s.staysOpen(d) {
-			s.cell.Y = min(s.cell.Y, s.mosaic.grid.Height)
-		}
-	case !a.chunks.Any() || d.info.Format == "vrt": // which keeps its own cells
-		s.anyArea = true
-	default:
-		for s.cell = image.Pt(a.chunks.Width, a.chunks.Height); s.cell.X*s.cell.Y*s.pixelBytes < leastBytes; {
-			if s.cell.X < s.size.X {
-				s.cell.X *= 2
-			} else if 2*s.cell.Y <= s.mosaic.grid.Height {
-				s.cell.Y *= 2
-			} else {
-				break
-			}
-		}
-	}
-	if s.anyArea && s.size.X*s.pixelBytes > partBytes/s.mosaic.grid.Height { // flat cells would cut an inner VRT's chunks
-		s.cell.Y = s.mosaic.grid.Height
-		s.cell.X = 1 << bits.Len(uint(partBytes/s.pixelBytes/s.cell.Y/2))
+	s.kind = d.info.Type
+	s.divide(d.Reader, d.pixelBytes(), s.mosaic.grid.Height)
+	if s.inOrder && s.staysOpen(d) {
+		s.cell.Y = min(s.cell.Y, s.mosaic.grid.Height)
 	}
 	s.anyArea = s.anyArea && d.mask == nil
 }
@@ -343,15 +315,6 @@ func (s *source) staysOpen(d *decoder) bool {
 	y := (area.Min.Y + area.Max.Y) / 2
 	n := len(m.Under(image.Rect(0, y, m.Width, y+1))) * runtime.GOMAXPROCS(0)
 	return m.options.nest.depth == 0 && n <= maxParked && int64(n)*d.Memory() <= m.spill.memory/2
-}
-
-// cellAround returns what is decoded for an area within one cell.
-func (s *source) cellAround(area image.Rectangle) image.Rectangle {
-	if s.anyArea {
-		return area
-	}
-	at := image.Pt(area.Min.X-area.Min.X%s.cell.X, area.Min.Y-area.Min.Y%s.cell.Y)
-	return image.Rectangle{at, at.Add(s.cell)}.Intersect(image.Rectangle{Max: s.size})
 }
 
 // uses returns how many pixels of the mosaic show a cell.

@@ -91,7 +91,7 @@ func placeGeo(tags []Tag, p Placement) (placed []Tag, notices []string) {
 
 // place changes all values but the RPC coefficients. It returns false if they cannot follow.
 func (g *georeference) place(p Placement) bool {
-	inverse, ok := p.inverse()
+	inverse, ok := p.Inverse()
 	if !ok || len(g.tiepoints)%6 != 0 || g.matrix != nil && len(g.matrix) != 16 {
 		return false
 	}
@@ -170,7 +170,7 @@ const (
 
 // placeRPC changes the RPC coefficients. It returns false if they cannot follow.
 func (g *georeference) placeRPC(p Placement) bool {
-	inverse, ok := p.inverse()
+	inverse, ok := p.Inverse()
 	if !ok || !p.scales() || len(g.rpc) != rpcCount {
 		return false
 	}

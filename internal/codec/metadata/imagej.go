@@ -37,7 +37,7 @@ func (d imageJ) scaled() bool {
 func (d imageJ) placed(p Placement) []byte {
 	hasOwnY := d.value("yunit") != ""
 	origin := ""
-	if inverse, ok := p.inverse(); ok {
+	if inverse, ok := p.Inverse(); ok {
 		x, _ := strconv.ParseFloat(d.value("xorigin"), 64) // without the line it is 0
 		y, _ := strconv.ParseFloat(d.value("yorigin"), 64)
 		if x, y = inverse.At(x, y); finite(x, y) {

@@ -21,9 +21,9 @@ func (p Placement) At(x, y float64) (float64, float64) {
 	return sum(p[0], x, p[1], y, p[2]), sum(p[3], x, p[4], y, p[5])
 }
 
-// inverse returns how the input lies on the result. ok is false if the result shows only a line or
+// Inverse returns how the input lies on the result. ok is false if the result shows only a line or
 // a point of the input, or if p has invalid numbers.
-func (p Placement) inverse() (inverse Placement, ok bool) {
+func (p Placement) Inverse() (inverse Placement, ok bool) {
 	if p.axes() {
 		// Scales and offsets stay exact where they can be.
 		inverse = Placement{1 / p[0], 0, -p[2] / p[0], 0, 1 / p[4], -p[5] / p[4]}

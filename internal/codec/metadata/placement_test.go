@@ -29,7 +29,7 @@ func TestPlacementLaws(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		p := drawPlacement(t, "p")
 		x, y := rapid.Float64Range(0, 100).Draw(t, "px"), rapid.Float64Range(0, 100).Draw(t, "py")
-		inverse, ok := p.inverse()
+		inverse, ok := p.Inverse()
 		x1, y1 := inverse.At(p.At(x, y))
 		if !ok || !near(x, x1, 1e4) || !near(y, y1, 1e4) {
 			t.Errorf("the inverse of %v: (%v, %v) becomes (%v, %v)", p, x, y, x1, y1)
@@ -44,7 +44,7 @@ func TestPlacementLaws(t *testing.T) {
 
 func TestNoInverse(t *testing.T) {
 	for _, p := range []Placement{{}, {1, 1, 0, 1, 1, 0}, {math.NaN(), 0, 0, 0, 1, 0}, {1, 0, math.Inf(1), 0, 1, 0}, {1, 0, 0, 0, 0, 0}} {
-		if _, ok := p.inverse(); ok {
+		if _, ok := p.Inverse(); ok {
 			t.Errorf("%v has an inverse", p)
 		}
 	}

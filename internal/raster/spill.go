@@ -13,7 +13,7 @@ import (
 	"halorun/internal/scratch"
 )
 
-// spill keeps open sources of a mosaic, and decoded cells until all their pixels are used. Cells that
+// spill keeps decoded cells until all their pixels are used, and the open sources of a mosaic. Cells that
 // do not fit into memory go through a scratch file. It is safe for concurrent use.
 //
 // Some cells are never used up, because other ranks compute their last rows, or other layers hide them. Such a
@@ -21,6 +21,7 @@ import (
 type spill struct {
 	memory   int64 // half for cells, half for decoders
 	patience int64 // pixels that are painted before an unused cell goes
+	spare    int64 // bytes of cells up to which none goes for that reason
 	decoded  atomic.Int64
 	damage   atomic.Int64
 
@@ -66,8 +67,9 @@ func newSpill(b budget, width int, aligned bool) *spill {
 
 // take returns the rows of an area in a cell, for that many of the cell's uses. They are valid until done is
 // called.
-func (s *spill) take(from *source, whole, area image.Rectangle, uses int) (rows [][]byte, done func(), err error) {
-	stride := whole.Dx() * from.pixelBytes
+func (s *spill) take(from cellSource, whole, area image.Rectangle, uses int) (rows [][]byte, done func(), err error) {
+	size := from.cells().pixelBytes
+	stride := whole.Dx() * size
 	area = area.Sub(whole.Min)
 	c, fresh := s.reserve(from, whole, uses)
 	var own []byte
@@ -84,7 +86,7 @@ func (s *spill) take(from *source, whole, area image.Rectangle, uses int) (rows 
 		if err == nil && c.spills {
 			err = s.spill(c, own)
 		}
-		rows = within(slices.Collect(slices.Chunk(own, stride)), area, from.pixelBytes)
+		rows = within(slices.Collect(slices.Chunk(own, stride)), area, size)
 		c.err = err
 		if !c.spills {
 			c.bytes, own = own, nil
@@ -95,9 +97,9 @@ func (s *spill) take(from *source, whole, area image.Rectangle, uses int) (rows 
 	} else if c.spills {
 		own = cellBuffer(area.Dy() * stride)
 		_, err = s.heap.ReadAt(own, c.at+int64(area.Min.Y*stride))
-		rows = within(slices.Collect(slices.Chunk(own, stride)), area.Sub(image.Pt(0, area.Min.Y)), from.pixelBytes)
+		rows = within(slices.Collect(slices.Chunk(own, stride)), area.Sub(image.Pt(0, area.Min.Y)), size)
 	} else {
-		rows = within(slices.Collect(slices.Chunk(c.bytes, stride)), area, from.pixelBytes)
+		rows = within(slices.Collect(slices.Chunk(c.bytes, stride)), area, size)
 	}
 	if err != nil {
 		done()
@@ -106,25 +108,30 @@ func (s *spill) take(from *source, whole, area image.Rectangle, uses int) (rows 
 }
 
 // has reports whether a cell is decoded, or being decoded.
-func (s *spill) has(from *source, whole image.Rectangle) bool {
+func (s *spill) has(from cellSource, whole image.Rectangle) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.cells[cellKey{from.key, whole.Min}] != nil
+	return s.cells[cellKey{from.cells().key, whole.Min}] != nil
 }
 
 // reserve returns a cell, which the caller must release. If it is fresh, the caller must decode it.
-func (s *spill) reserve(from *source, whole image.Rectangle, uses int) (c *cell, fresh bool) {
-	key := cellKey{from.key, whole.Min}
+func (s *spill) reserve(from cellSource, whole image.Rectangle, uses int) (c *cell, fresh bool) {
+	g := from.cells()
+	key := cellKey{g.key, whole.Min}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.painted += int64(uses)
-	for oldest := s.recent.Front(); oldest != nil && s.painted-oldest.Value.(*cell).used > s.patience; oldest = s.recent.Front() {
-		s.remove(oldest.Value.(*cell))
+	for s.recent.Len() > 0 && (s.spare == 0 || s.bytes > s.spare) {
+		oldest := s.recent.Front().Value.(*cell)
+		if s.painted-oldest.used <= s.patience {
+			break
+		}
+		s.remove(oldest)
 	}
 	c = s.cells[key]
 	if fresh = c == nil; fresh {
-		c = &cell{key: key, size: int64(whole.Dx() * whole.Dy() * from.pixelBytes), at: -1, ready: make(chan struct{})}
-		if !from.anyArea {
+		c = &cell{key: key, size: int64(whole.Dx() * whole.Dy() * g.pixelBytes), at: -1, ready: make(chan struct{})}
+		if !g.anyArea {
 			c.left = from.uses(whole)
 		}
 		c.spills = c.left > uses && s.bytes+c.size > s.memory/2 && s.heap.Make != nil

@@ -1,0 +1,66 @@
+package raster
+
+import (
+	"image"
+	"math/bits"
+)
+
+// cellSource is a file at one level, whose cells a spill buffer keeps.
+type cellSource interface {
+	cells() *cellGrid
+	// decode reads an area within one cell.
+	decode(area image.Rectangle, dst [][]byte) error
+	// uses returns the sum of the uses for which a cell will be taken.
+	uses(cell image.Rectangle) int
+}
+
+// cellGrid divides a file into the areas that are decoded at once.
+type cellGrid struct {
+	key        string // in the spill buffer
+	pixelBytes int
+	size, cell image.Point
+	origin     image.Point // how far the first cells reach out of the file
+	anyArea    bool        // costs no more than its share of a cell
+	inOrder    bool        // rows should be read from top to bottom
+}
+
+func (g *cellGrid) cells() *cellGrid { return g }
+
+// divide chooses the cells of a file for a caller that reads about so many rows at a time.
+func (g *cellGrid) divide(r *Reader, pixelBytes, height int) {
+	const leastBytes = 64 << 10 // that are worth the bookkeeping
+	g.size, g.pixelBytes = image.Pt(r.info.Width, r.info.Height), pixelBytes
+	g.cell = image.Pt(g.size.X, max(1, partBytes/pixelBytes/g.size.X))
+	switch a := r.access; {
+	case a.place != nil:
+		g.anyArea = a.place.convert == nil || a.place.convert.pixels == 1
+	case a.chunks == nil || a.chunks.inOrder:
+		g.inOrder = true
+	case !a.chunks.Any() || r.info.Format == "vrt": // which keeps its own cells
+		g.anyArea = true
+	default:
+		for g.cell = image.Pt(a.chunks.Width, a.chunks.Height); g.cell.X*g.cell.Y*pixelBytes < leastBytes; {
+			if g.cell.X < g.size.X {
+				g.cell.X *= 2
+			} else if 2*g.cell.Y <= height {
+				g.cell.Y *= 2
+			} else {
+				break
+			}
+		}
+	}
+	if g.anyArea && g.size.X*pixelBytes > partBytes/height { // flat cells would cut an inner VRT's chunks
+		g.cell.Y = height
+		g.cell.X = 1 << bits.Len(uint(partBytes/pixelBytes/g.cell.Y/2))
+	}
+}
+
+// cellAround returns what is decoded for an area within one cell.
+func (g *cellGrid) cellAround(area image.Rectangle) image.Rectangle {
+	if g.anyArea {
+		return area
+	}
+	at := area.Min.Add(g.origin)
+	at = area.Min.Sub(image.Pt(at.X%g.cell.X, at.Y%g.cell.Y))
+	return image.Rectangle{at, at.Add(g.cell)}.Intersect(image.Rectangle{Max: g.size})
+}

@@ -1,7 +1,9 @@
 package raster
 
 import (
-	"errors"
+	"cmp"
+	"fmt"
+	"slices"
 
 	"halorun/internal/codec/metadata"
 )
@@ -18,6 +20,7 @@ type target struct {
 	name          string // of its image, for messages
 	width, height int
 	image         metadata.Image // has the place of exactly these pixels
+	full          [2]int         // the size of level 0
 }
 
 // targetOf returns the grid of the pixels that r delivers.
@@ -25,7 +28,11 @@ func targetOf(r *Reader) target {
 	in := r.info
 	width, height := in.FullSize()
 	shrunk := metadata.Placement{float64(width) / float64(in.Width), 0, 0, 0, float64(height) / float64(in.Height), 0}
-	return target{r.name, in.Width, in.Height, in.Image.Placed(shrunk)}
+	t := target{r.name, in.Width, in.Height, in.Image.Placed(shrunk), [2]int{width, height}}
+	if len(r.levels) > 0 {
+		t.full = r.levels[0]
+	}
+	return t
 }
 
 // alignment says how an image is read on another grid.
@@ -45,9 +52,65 @@ type alignment struct {
 // be read from top to bottom.
 func (a alignment) onto(t target) (*Reader, error) {
 	r, err := a.open(0)
-	if err == nil && (r.info.Width != t.width || r.info.Height != t.height) {
-		r.Close()
-		return nil, errors.New("it has another size")
+	if err != nil {
+		return nil, err
 	}
-	return r, err
+	own := targetOf(r)
+	own.name = a.name
+	p, notices, err := own.placeOn(t, holesOption(r.info))
+	if err != nil {
+		r.Close()
+		return nil, err
+	}
+	if level := p.level(r.levels); level > 0 {
+		r.Close()
+		if r, err = a.open(level); err != nil {
+			return nil, err
+		}
+		by := r.stored.Downsample
+		if !p.onMap { // edge meets edge
+			by = [2]float64{float64(own.width) / float64(r.info.Width), float64(own.height) / float64(r.info.Height)}
+		}
+		p = p.reduced(by)
+		notices = append(notices, levelNotices(a.name, a.filter, r.info)...)
+	}
+	v := newAligned(r, p.cover(r.info, a.filter), max(1, a.reads), true)
+	notices = append(notices, v.notices(a.name, t.name)...)
+	if v.changesNothing() {
+		r.info.Notices = slices.Concat(r.info.Notices, notices)
+		return r, nil
+	}
+	v.spill = v.newSpill(a.budget, 1)
+	h := &header{Info: v.info}
+	h.Notices = slices.Concat(h.Notices, notices)
+	h.Image.Map, h.Image.CRS, h.Image.PixelSize = t.image.Map, t.image.CRS, t.image.PixelSize
+	v.attach(h, v.grid())
+	return &Reader{
+		name: r.name, part: r.part, file: r.file, root: r, manyFiles: r.manyFiles, size: r.size, info: h.Info, stored: r.stored, access: h.access,
+		budget: a.budget, memory: need{h.takes.memory + r.memory.memory, h.takes.leastMemory + r.memory.leastMemory},
+		damage: r.Damage, decoded: r.Decoded, close: v.spill.close,
+	}, nil
 }
+
+// holesOption returns the option with which gdalwarp marks the pixels outside an image, if it needs one.
+func holesOption(in Info) string {
+	switch _, marks := in.Nodata.In(in.Type); {
+	case marks || in.Alpha:
+		return ""
+	case in.Type.IsFloat():
+		return " -dstnodata nan"
+	}
+	return " -dstalpha"
+}
+
+// levelNotices warns of a reduced copy from which integers are picked: GDAL averages those of a COG by default.
+func levelNotices(name, filter string, in Info) []string {
+	if cmp.Or(filter, FilterNearest) != FilterNearest || in.Type.IsFloat() || in.hasClasses() {
+		return nil
+	}
+	return []string{fmt.Sprintf("%s is read from its reduced copy of %d×%d pixels, as in gdalwarp; classes and flags need copies that were not averaged",
+		name, in.Width, in.Height)}
+}
+
+// hasClasses reports whether the mean of two samples would be a third class.
+func (in Info) hasClasses() bool { return in.HasLabels() || in.Palette != nil && !in.Intensities }

@@ -13,6 +13,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
+	"halorun/internal/raster/chunkrows"
 	"halorun/internal/storage"
 	"halorun/kernels/dtype"
 )
@@ -30,6 +31,13 @@ type fileFacts struct {
 	geo    metadata.Metadata
 	key    formKey
 	format string
+
+	own     target // its grid
+	levels  [][2]int
+	info    Info
+	chunks  chunkrows.Grid
+	placing *placing // on the grid of the first file; nil if it has that grid
+	notices []string // about that
 }
 
 // ListFiles checks that files fit together as the planes of one image, along Options.Along. It returns the content of
@@ -75,6 +83,7 @@ func ListFiles(ctx context.Context, files []string, open func(ctx context.Contex
 	if !asBands {
 		l.Layer = layersOfFiles(all)
 	}
+	l.align(all, names, o)
 	return l.encode()
 }
 
@@ -132,6 +141,9 @@ func (f *fileFacts) read(in storage.File, asked Options) (err error) {
 	}
 	defer r.release()
 	f.size, f.turned, f.stored, f.geo = [2]int{r.info.Width, r.info.Height}, max(1, h.orientation), h.stored, metadata.Metadata{Geo: h.Meta.Geo}
+	f.own, f.levels, f.chunks = targetOf(r), r.levels, r.Reading().Chunks
+	f.info = Info{Width: r.info.Width, Height: r.info.Height, Type: r.info.Type, Palette: r.info.Palette, Intensities: r.info.Intensities, Classes: r.info.HasLabels()}
+	f.info.Meta.Geo = r.info.Meta.Geo
 	f.key = r.formKey()
 	f.key.reading.RemoteBytes, f.key.reading.Least = 0, int64(bits.Len64(uint64(f.key.reading.Least)))
 	return nil
@@ -187,14 +199,20 @@ func checkFiles(all []fileFacts, names []string, o Options) error {
 // compare returns an error unless a file can be in one stack with the first.
 func (f *fileFacts) compare(first *fileFacts, name, firstName string, o Options) error {
 	const same, align = "the files of a stack must agree", "bring the files onto one grid, as with gdalwarp"
+	own, other, samePlace := f.geo.ComparePlace(first.geo, f.size[0], f.size[1])
+	areMaps := f.own.transform() != nil && first.own.transform() != nil
 	differs := func(describe func(*fileFacts) string, advice string) error {
 		if own, other := describe(f), describe(first); own != other {
 			return fmt.Errorf("%s has %s, but %s has %s; %s", name, own, firstName, other, advice)
 		}
 		return nil
 	}
-	err := cmp.Or(
-		differs(func(f *fileFacts) string { return fmt.Sprintf("%d×%d pixels", f.size[0], f.size[1]) }, same),
+	var err error
+	if !areMaps {
+		err = differs(func(f *fileFacts) string { return fmt.Sprintf("%d×%d pixels", f.size[0], f.size[1]) }, same)
+	}
+	err = cmp.Or(
+		err,
 		differs((*fileFacts).describeSamples, same),
 		differs(func(f *fileFacts) string { return fmt.Sprint("orientation ", f.turned) }, same),
 		differs((*fileFacts).describePlanes, same),
@@ -204,8 +222,12 @@ func (f *fileFacts) compare(first *fileFacts, name, firstName string, o Options)
 		return err
 	case f.inner != nil && first.inner != nil && !slices.Equal(f.inner.Places, first.inner.Places):
 		return fmt.Errorf("%s has its planes in another order than %s; %s", name, firstName, same)
-	}
-	if own, other, ok := f.geo.ComparePlace(first.geo, f.size[0], f.size[1]); !ok {
+	case samePlace && f.size == first.size:
+	case areMaps:
+		if err := f.placeOn(first); err != nil {
+			return inFile(name, err)
+		}
+	default:
 		return fmt.Errorf("%s lies in another place than %s: it has %s instead of %s; %s", name, firstName, own, other, align)
 	}
 	if o.Nodata != "" && o.Nodata != NodataFile || o.Along == "c" && f.stored.Bands == 1 {

@@ -35,9 +35,10 @@ type fileList struct {
 	Nodata  []dtype.Nodata `json:",omitempty"` // of each such band, or onlyMask
 	Floats  bool           `json:",omitempty"` // some band has onlyMask, and float32 holds all samples
 	Notices []string       `json:",omitempty"`
+	Grid    *listGrid      `json:",omitempty"` // nil if all files lie on that of the first
 }
 
-// onlyMask stands for the nodata value of a file that has a mask instead.
+// onlyMask stands for the nodata value of a file that has a mask instead, or that covers only a part of the grid.
 const onlyMask = "mask"
 
 // nodata returns the value of each band, when the files are read with the given type.
@@ -111,14 +112,20 @@ func listScope(src *io.SectionReader, o Options) (*Scope, error) {
 	return scope, nil
 }
 
+// fullName returns the name by which users know the picture with a root file.
+func fullName(root string) string {
+	if isZarrRoot(root) {
+		return strings.TrimSuffix(root, "/"+path.Base(root))
+	}
+	return root
+}
+
 // shortNames returns the names of files for messages, without the folder that all share.
 func shortNames(files []string) []string {
 	names := slices.Clone(files)
 	shared, _ := path.Split(files[0])
 	for i, name := range files {
-		if isZarrRoot(name) {
-			names[i] = strings.TrimSuffix(name, "/"+path.Base(name))
-		}
+		names[i] = fullName(name)
 		for !strings.HasPrefix(names[i], shared) {
 			shared, _ = path.Split(strings.TrimSuffix(shared, "/"))
 		}

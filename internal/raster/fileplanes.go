@@ -23,7 +23,7 @@ type filePlanes struct {
 
 // openList is open for a list.
 func (f file) openList(name string, o Options) (*Reader, error) {
-	o.pool = &filePool{open: make(map[int]*listedFile)}
+	o.pool = &filePool{open: make(map[int]*listedFile), projects: o.Project != ""}
 	r, err := f.openStack(name, o)
 	if err != nil {
 		o.pool.Close()
@@ -87,6 +87,14 @@ func (p *filePlanes) take(n int, o Options) (*listedFile, Options, error) {
 }
 
 func (p *filePlanes) parse(plane int, o Options, bare bool) (*header, error) {
+	if p.list.Grid != nil {
+		return p.parseAligned(plane, o, bare)
+	}
+	return p.parseStored(plane, o, bare)
+}
+
+// parseStored is parse for the file's own grid.
+func (p *filePlanes) parseStored(plane int, o Options, bare bool) (*header, error) {
 	n := plane / p.each
 	f, o, err := p.take(n, o)
 	if err != nil {
@@ -154,11 +162,13 @@ func (f file) listedPlanes(o Options) (planeSource, error) {
 
 // filePool has the files of a list that are open: those in use, and the last few that were.
 type filePool struct {
-	root io.Closer // may be nil
+	root     io.Closer // may be nil
+	projects bool      // all files are read side by side
 
-	mu   sync.Mutex
-	open map[int]*listedFile
-	idle []int // the oldest first
+	mu    sync.Mutex
+	open  map[int]*listedFile
+	idle  []int  // the oldest first
+	spill *spill // of all files that are aligned; nil before the first of them
 }
 
 // listedFile is an open file of a list.
@@ -226,6 +236,9 @@ func (p *filePool) Close() error {
 		p.drop(n)
 	}
 	p.idle = nil
+	if p.spill != nil {
+		p.spill.close()
+	}
 	if p.root == nil {
 		return nil
 	}

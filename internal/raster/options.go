@@ -139,6 +139,7 @@ type Options struct {
 	byPlane      bool                          // the planes of a stack are read one by one, even if they have layers
 	nest         *nest                         // nil unless the file is a source of a VRT
 	adapt        func(*header, *Options) error // changes a parsed header before its samples are chosen; may be nil
+	holes        bool                          // as in samples.Options
 	anyNodata    bool                          // the planes of a group may differ in nodata
 	parsed       any                           // header.parsed of another page of the file; may be nil
 	flattensLast func(dtype.Type) bool         // whether the caller puts Background behind the result

@@ -84,7 +84,7 @@ func newPlaneGroup(source planeSource, stacks [][]int, o Options) (*planeGroup, 
 		}
 		switch own := h.chunks; {
 		case own != nil && !own.inOrder:
-			g.access.work = max(g.access.work, own.work)
+			g.access.work, g.access.keeps = max(g.access.work, own.work), max(g.access.keeps, own.keeps)
 		case own != nil:
 			cursors, widest = cursors+own.work, max(widest, own.work)
 			g.access.inOrder = true

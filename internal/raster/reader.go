@@ -421,10 +421,7 @@ func (r *Reader) ReadPart(x, y int, dst [][]byte) error {
 		return cmp.Or(context.Cause(r.file.Context), error(&InputError{r.name, inFile(r.part, failed)}))
 	}
 	if err == nil {
-		r.count(dst)
-		for i := 0; r.colour != nil && i < len(dst); i++ {
-			r.colour.Apply(dst[i], r.info.Channels)
-		}
+		r.finish(dst)
 		return nil
 	}
 	if ctx := r.file.Context; ctx != nil && ctx.Err() != nil {
@@ -437,6 +434,14 @@ func (r *Reader) ReadPart(x, y int, dst [][]byte) error {
 		err = damaged(r.info.Format, err)
 	}
 	return &InputError{r.name, inFile(r.part, err)}
+}
+
+// finish counts the rows of readPart, and converts their colours.
+func (r *Reader) finish(rows [][]byte) {
+	r.count(rows)
+	for i := 0; r.colour != nil && i < len(rows); i++ {
+		r.colour.Apply(rows[i], r.info.Channels)
+	}
 }
 
 func (r *Reader) count(rows [][]byte) {

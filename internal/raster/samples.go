@@ -20,7 +20,7 @@ func (o Options) samples() samples.Options {
 		Indexes: o.Indexes && !o.SRGB && o.Project == "", Unchanged: o.Measures, Clear: o.format == "png" || o.Classes,
 		KeepAlpha: o.keepsAlpha(), OnlyFor: o.flattensLast, Background: o.Background, MaskIsAlpha: o.Alpha == AlphaKeep && !o.GreyOrRGB,
 		KeepsMask: o.Alpha == "" && o.Background == nil && o.mayKeepAlpha(), Picks: o.Picks && o.Project == "",
-		Respects: o.Respects, Floats: o.Floats && o.Project == "",
+		Holes: o.holes, Respects: o.Respects, Floats: o.Floats && o.Project == "",
 		OnlyBytes: OnlyBytes(o.format), AnyBands: Named(o.format).Writes.AnyBands,
 	}
 	s.Copies = s.Picks && !o.Classes && !o.Measures && o.Background == nil

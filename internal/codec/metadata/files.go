@@ -33,6 +33,18 @@ func (m Metadata) ComparePlace(other Metadata, width, height int) (own, others s
 	return fmt.Sprintf("the geotransform %.12g", s), fmt.Sprintf("%.12g", t), same
 }
 
+// WithPlace returns the metadata with the place in the given tags of another picture.
+func (m Metadata) WithPlace(tags []Tag) Metadata {
+	m.Geo = slices.DeleteFunc(slices.Clone(m.Geo), isGeoTIFF)
+	for _, t := range tags {
+		if isGeoTIFF(t) {
+			m.Geo = append(m.Geo, t)
+		}
+	}
+	slices.SortFunc(m.Geo, func(a, b Tag) int { return int(a.Number) - int(b.Number) })
+	return m
+}
+
 // BandItems returns GDAL's items for the scale, the offset and the unit of the first band, with ? as its number.
 func (m Metadata) BandItems() string {
 	var all strings.Builder

@@ -110,6 +110,7 @@ type Options struct {
 	KeepsMask bool // that alpha is delivered even without KeepAlpha
 	Respects  bool // File is the default for Nodata, but the mask is not treated as alpha
 	Floats    bool // the caller converts samples to float32 anyway, so the Step may do that to have NaN for missing ones
+	Holes     bool // the caller adds missing pixels, so the result needs a value for them unless it has alpha
 	UnderMask bool // the caller needs the samples that the mask hides
 	Picks     bool // the caller only moves or repeats pixels
 	Copies    bool // nor does it look at their samples, so the file's value for missing ones stays as it is

@@ -170,7 +170,8 @@ func (p *plan) chooseMask() {
 	p.FromMask = p.l.Masked && p.missing.masks && !p.opacity.fromMask && !p.opacity.andMask
 	p.UsesMask = p.FromMask || p.opacity.andMask || p.opacity.fromMask && p.opacity.used
 	m := &p.missing
-	if p.FromMask && !m.any() {
+	p.makesRoom = p.o.Holes && p.o.Nodata != None && !p.Alpha && !p.FromMask && !m.any()
+	if p.FromMask && !m.any() || p.makesRoom {
 		p.widen()
 		m.declared = true
 		m.value, _ = p.Type.Spare().Value()
@@ -194,6 +195,21 @@ func (p *plan) correctNodata() {
 		p.Corrections = append(p.Corrections, nodataOfBands)
 	case wasIgnored || widened:
 		p.Corrections = append(p.Corrections, respectedNodata)
+	}
+}
+
+// makeRoom adds the stage that frees a value for Options.Holes.
+func (p *plan) makeRoom() {
+	if !p.makesRoom {
+		return
+	}
+	sample, other, text := p.spare(p.Type)
+	p.notice("pixels outside a file became %s", text)
+	if c := &p.colours; other != nil {
+		c.add(c.kind, c.bands, func(dst, src []byte, _ *work) {
+			copy(dst, src)
+			moveOff(dst, sample, other)
+		})
 	}
 }
 

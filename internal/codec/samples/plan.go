@@ -17,12 +17,13 @@ type plan struct {
 	l Layout
 	o Options
 
-	keeps   bool    // the depth
-	usual   bool    // the picture can become grey or RGB of 8 bits with these options
-	expands bool    // a palette or a model of colours gives RGB or grey of 8 bits
-	white   float64 // among the samples of the last stage
-	opacity opacity
-	missing missing
+	keeps     bool    // the depth
+	usual     bool    // the picture can become grey or RGB of 8 bits with these options
+	expands   bool    // a palette or a model of colours gives RGB or grey of 8 bits
+	white     float64 // among the samples of the last stage
+	makesRoom bool    // a spare value marks Options.Holes
+	opacity   opacity
+	missing   missing
 }
 
 // New returns the Step from a Layout to what the options ask for.
@@ -197,6 +198,7 @@ func (p *plan) build() {
 	if !mixesFirst {
 		p.mix(false)
 	}
+	p.makeRoom()
 	p.Nodata = p.missing.text()
 	p.Notices = append(p.Notices, p.dropped()...)
 }

@@ -1,0 +1,164 @@
+package raster
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"strings"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/readable"
+)
+
+// placing says how an image lies on a grid.
+type placing struct {
+	Width, Height int                // of the grid
+	Grid, Image   metadata.Placement // from the pixels of each to the same coordinates
+	onMap         bool
+}
+
+// tolerance is the part of a pixel by which two grids may differ and still be the same.
+const tolerance = 0.01
+
+// transform returns how the pixels lie on the map, or nil.
+func (t target) transform() *metadata.Placement {
+	if m := t.image.Map; m != nil && len(m.Transform) == 6 {
+		g := m.Transform
+		return &metadata.Placement{g[1], g[2], g[0], g[4], g[5], g[3]}
+	}
+	return nil
+}
+
+func (t target) controlPoints() int {
+	return cmp.Or(t.image.Map, new(metadata.Georeferencing)).ControlPoints
+}
+
+func (t target) hasPlace() bool { return t.transform() != nil || t.controlPoints() > 0 }
+
+// crs names the CRS of a map for messages. It is "" if there is none.
+func (t target) crs() string {
+	if _, code := metadata.CRSAsWKT(t.image.CRS); code != 0 {
+		return fmt.Sprint("EPSG:", code)
+	}
+	return t.image.Map.CRS
+}
+
+// placeOn returns how the image lies on a grid. Errors do not name the image. holes is an option for their commands.
+func (t target) placeOn(grid target, holes string) (p placing, notices []string, err error) {
+	sameSize := t.width == grid.width && t.height == grid.height
+	switch {
+	case t.transform() != nil && grid.transform() != nil:
+		return t.placeOnMap(grid, holes)
+	case sameSize && t.controlPoints() > 0 && t.controlPoints() == grid.controlPoints(): // such as the polarisations of a radar scene
+		notices = []string{fmt.Sprintf("%s and %s have only control points, so they are aligned by their sizes", t.name, grid.name)}
+	case t.hasPlace() && grid.controlPoints() > 0:
+		return p, nil, fmt.Errorf("%s has only control points; give it a geotransform with: %s", grid.name, grid.warpCommand("", ""))
+	case t.controlPoints() > 0 && grid.hasPlace():
+		return p, nil, fmt.Errorf("it has only control points; give it a geotransform with: %s", t.warpCommand(grid.crsOption(), holes))
+	case t.hasPlace():
+		notices = []string{fmt.Sprintf("%s has no place on a map, so %s is aligned by its size", grid.name, t.name)}
+	case grid.hasPlace():
+		notices = []string{fmt.Sprintf("%s has no place on a map, so it is aligned with %s by its size", t.name, grid.name)}
+	}
+	if size := [2]int{t.width, t.height}; !proportional(size, [2]int{grid.width, grid.height}) && !proportional(size, grid.full) {
+		resize := fmt.Sprintf("resize:width=%d,height=%d,filter=nearest-exact", grid.width, grid.height)
+		return p, nil, fmt.Errorf("it has %d×%d pixels, which are not the proportions of the %d×%d pixels of %s; if both show the same, stretch it with: %s",
+			t.width, t.height, grid.width, grid.height, grid.name, readable.Shell("halorun", "run", "--keep-all", t.name, "aligned.tif", resize))
+	}
+	p = placing{Width: grid.width, Height: grid.height, Image: metadata.Identity}
+	p.Grid = metadata.Placement{float64(t.width) / float64(grid.width), 0, 0, 0, float64(t.height) / float64(grid.height), 0}
+	return p, notices, nil
+}
+
+// proportional reports whether the larger size, shrunk to the longer side of the smaller one, misses its other side by at most a pixel.
+func proportional(a, b [2]int) bool {
+	return math.Abs(float64(a[0]*b[1]-a[1]*b[0])) <= float64(max(a[0], a[1], b[0], b[1]))
+}
+
+// placeOnMap is placeOn for two geotransforms.
+func (t target) placeOnMap(grid target, holes string) (p placing, notices []string, err error) {
+	switch own, other := t.crs(), grid.crs(); {
+	case own == "" && other == "":
+	case own == "":
+		notices = []string{fmt.Sprintf("%s has no CRS, so that of %s is assumed", t.name, grid.name)}
+	case other == "":
+		notices = []string{fmt.Sprintf("%s has no CRS, so that of %s is assumed", grid.name, t.name)}
+	case own == other && t.image.CRS+grid.image.CRS == "":
+		notices = []string{fmt.Sprintf("the user-defined CRSs of %s and %s cannot be compared, so they are assumed to be the same", t.name, grid.name)}
+	case !metadata.SameCRS(t.image.CRS, grid.image.CRS):
+		return p, nil, fmt.Errorf("it has another CRS (%s) than %s (%s); reproject it with: %s", own, grid.name, other, t.warpCommand(grid.crsOption(), holes))
+	}
+	p = placing{Width: grid.width, Height: grid.height, Grid: *grid.transform(), Image: *t.transform(), onMap: true}
+	_, valid := p.Grid.Inverse()
+	x, y := p.steps()
+	if !valid {
+		return p, nil, fmt.Errorf("the pixels of %s have no area on the map; correct its geotransform with gdal_edit", grid.name)
+	}
+	switch _, valid := p.Image.Inverse(); {
+	case !valid || !(min(math.Abs(x[0])+math.Abs(x[1]), math.Abs(y[0])+math.Abs(y[1])) > 1.0/maxSide) || !(max(math.Abs(x[0]), math.Abs(y[1])) < maxSide):
+		return p, nil, fmt.Errorf("its pixels are absurdly small or large beside those of %s; correct its geotransform with gdal_edit", grid.name)
+	case math.Abs(x[1])*float64(p.Width) <= tolerance && math.Abs(y[0])*float64(p.Height) <= tolerance && x[0] != 0 && y[1] != 0:
+		return p, notices, nil
+	case p.Grid[1] != 0 || p.Grid[3] != 0:
+		return p, nil, fmt.Errorf("%s is rotated against it; turn that north-up with: %s", grid.name, grid.warpCommand("", ""))
+	}
+	return p, nil, fmt.Errorf("it is rotated against %s; turn it north-up with: %s", grid.name, t.warpCommand("", holes))
+}
+
+// warpCommand returns a command of gdalwarp for the image. Each option is "", or begins with a space.
+func (t target) warpCommand(crs, holes string) string {
+	return "gdalwarp" + crs + holes + " " + t.forGDAL() + " aligned.tif"
+}
+
+// crsOption returns the option of gdalwarp for the CRS of a map.
+func (t target) crsOption() string {
+	switch crs := t.crs(); {
+	case crs == "":
+		return ""
+	case strings.HasPrefix(crs, "EPSG:"):
+		return " -t_srs " + crs
+	}
+	return ` -t_srs "$(gdalsrsinfo -o wkt2 ` + t.forGDAL() + `)"`
+}
+
+// forGDAL returns the name of the image as a word of a command.
+func (t target) forGDAL() string {
+	return readable.Shell(strings.NewReplacer("s3://", "/vsis3/", "az://", "/vsiaz/").Replace(t.name))
+}
+
+// steps returns how far a step along x and one along y on the grid lead in the image.
+func (p placing) steps() (x, y [2]float64) {
+	back, _ := p.Image.Inverse()
+	back[2], back[5] = 0, 0
+	x[0], x[1] = back.At(p.Grid[0], p.Grid[3])
+	y[0], y[1] = back.At(p.Grid[1], p.Grid[4])
+	return x, y
+}
+
+// relative returns how the grid lies on the image.
+func (p placing) relative() metadata.Placement {
+	back, _ := p.Image.Inverse()
+	across, down := p.steps()
+	x, y := back.At(p.Grid.At(0, 0))
+	return metadata.Placement{across[0], 0, x, 0, down[1], y}
+}
+
+// level returns which of the sizes of an image gdalwarp reads: the smallest one that is about as fine as the grid.
+func (p placing) level(sizes [][2]int) (level int) {
+	const margin = 0.1
+	x, y := p.steps()
+	ratio, best := min(math.Abs(x[0]), math.Abs(y[1])), 1.
+	for i := 1; i < len(sizes) && ratio > 1+tolerance; i++ {
+		if by := float64(sizes[0][0]) / float64(sizes[i][0]); by > best && by < ratio+margin {
+			level, best = i, by
+		}
+	}
+	return level
+}
+
+// reduced returns the placing of a level, whose pixels are so many times wider and higher.
+func (p placing) reduced(by [2]float64) placing {
+	m := p.Image
+	p.Image = metadata.Placement{m[0] * by[0], m[1] * by[1], m[2], m[3] * by[0], m[4] * by[1], m[5]}
+	return p
+}

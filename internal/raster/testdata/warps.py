@@ -1,0 +1,89 @@
+"""Makes random maps, and what gdalwarp makes of them on random grids.
+
+warps.py FOLDER SEED COUNT writes FOLDER/N.tif, the grid and the filter as N.json, and the
+result as N.raw: interleaved float64, which is NaN where samples are missing.
+"""
+
+import json
+import random
+import sys
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+from osgeo import gdal, gdal_array
+
+gdal.UseExceptions()
+gdal.PushErrorHandler("CPLQuietErrorHandler")
+gdal.SetConfigOption("GDAL_TIFF_INTERNAL_MASK", "YES")
+
+FILTERS = {"nearest": "near", "linear": "bilinear", "area": "average"}
+# The corner and the pixel of a map.
+PLACES = [(0, 0, 1), (399960, 5300040, 10), (699960, 9900000, 10), (512345.1, 4123456.7, 0.3)]
+PLACES += [(-71 - 0.5 / 3600, 43 + 0.5 / 3600, 1 / 3600)]
+
+
+def transform(r: random.Random, box: list[float], size: list[int], turn: float) -> list[float]:
+    """Returns the geotransform for left, top and the sides of a pixel, perhaps mirrored."""
+    x, y, dx, dy = box[0], box[1], box[2], -box[3]
+    if r.random() < 0.1:
+        x, dx = x + size[0] * dx, -dx
+    if r.random() < 0.2:
+        y, dy = y + size[1] * dy, -dy
+    cos, sin = float(np.cos(turn)), float(np.sin(turn))
+    return [x, dx * cos, -dy * sin, y, dx * sin, dy * cos]
+
+
+def source(r: random.Random, path: str, size: list[int], place: list[float], picks: bool) -> Any:
+    """Writes a random map, and returns it."""
+    kind = r.choice(["uint8", "uint8", "uint16", "int16", "float32", "int32", "float64"])
+    holes = r.choice(["", "", "nodata"] + ["mask"] * picks)
+    bands = 1 if holes == "nodata" else r.choice([1, 1, 2, 3])
+    noise = np.random.default_rng(r.getrandbits(32))
+    data = noise.integers(1, 250, (bands, size[1], size[0])).astype(kind)
+    gaps = noise.random(data.shape[1:]) < 0.1
+    if holes == "nodata":
+        data[:, gaps] = 0
+    made: Any = gdal.GetDriverByName("MEM").CreateCopy("", gdal_array.OpenArray(data))
+    made.SetGeoTransform(place)
+    if holes == "nodata":
+        made.GetRasterBand(1).SetNoDataValue(0)
+    if holes == "mask":
+        made.CreateMaskBand(gdal.GMF_PER_DATASET)
+        made.GetRasterBand(1).GetMaskBand().WriteArray(~gaps * 255)
+    options = ["COMPRESS=" + r.choice(["NONE", "DEFLATE", "DEFLATE"])]
+    options += r.choice([[], ["TILED=YES", "BLOCKXSIZE=64", "BLOCKYSIZE=32"], ["TILED=YES"]])
+    made = gdal.GetDriverByName("GTiff").CreateCopy(path, made, options=options)
+    if r.random() < 0.4 and min(size) > 16:
+        made.BuildOverviews("AVERAGE", [2, 4, 8])
+    made.FlushCache()
+    return made
+
+
+def case(r: random.Random, stem: Path) -> None:
+    """Writes the three files of a case."""
+    name = r.choice(["nearest"] * 4 + ["linear", "area"])
+    x, y, pixel = r.choice(PLACES)
+    turn = r.choice([0] * 9 + [r.uniform(0, 6)]) if name == "nearest" else 0
+    step = r.choice([1, 1, 0.5, 2, 1 / 3, 3, 1.5, 4, 6, r.uniform(0.1, 5)])
+    steps = [step, r.choice([step] * 5 + [r.uniform(0.3, 3)])]
+    size = [r.randint(8, 600), r.randint(8, 400)]
+    grid = [max(1, min(500, int(n / s * r.uniform(0.3, 1.3)))) for n, s in zip(size, steps)]
+    shifts = [r.choice([0, r.randint(-40, 40) / 2, r.uniform(-20, 20)]) for _ in range(2)]
+    if turn:  # its ties are decided by rounding, which changes along a row
+        shifts = [r.uniform(-20, 20) for _ in range(2)]
+    place = transform(r, [x, y, pixel, pixel], size, turn)
+    made = source(r, f"{stem}.tif", size, place, name == "nearest")
+    box = [x + shifts[0] * pixel, y - shifts[1] * pixel, pixel * steps[0], pixel * steps[1]]
+    onto = transform(r, box, grid, turn)
+    result = gdal.GetDriverByName("MEM").Create("", *grid, made.RasterCount, gdal.GDT_Float64)
+    result.SetGeoTransform(onto)
+    gdal.Warp(result, made, resampleAlg=FILTERS[name], dstNodata="nan",
+              warpOptions=["INIT_DEST=NO_DATA"])
+    np.moveaxis(result.ReadAsArray().reshape(-1, *grid[::-1]), 0, 2).tofile(f"{stem}.raw")
+    described = {"Width": grid[0], "Height": grid[1], "Transform": onto, "Filter": name}
+    Path(f"{stem}.json").write_text(json.dumps(described))
+
+
+for n in range(int(sys.argv[3])):
+    case(random.Random(f"{sys.argv[2]} {n}"), Path(sys.argv[1], str(n)))

@@ -162,7 +162,7 @@ func TestWhatCanBeAligned(t *testing.T) {
 		`PRIMEM["Greenwich",0.0],UNIT["Degree",0.0174532925199433]],PROJECTION["Transverse_Mercator"],PARAMETER["False_Easting",500000.0],` +
 		`PARAMETER["False_Northing",0.0],PARAMETER["Central_Meridian",15.0],PARAMETER["Scale_Factor",0.9996],` +
 		`PARAMETER["Latitude_Of_Origin",0.0],UNIT["Meter",1.0]]`
-	plain := func(width, height int) target { return target{name: "a b.png", width: width, height: height} }
+	plain := func(width, height int) target { return target{name: "a b.png", width: width, height: height, full: [2]int{width, height}} }
 	north := func(crs string) target { return mapOf(100, 50, crs, 0, 10, 0, 0, 0, -10) }
 	points := north("EPSG:4326")
 	points.image.Map = &metadata.Georeferencing{ControlPoints: 4}

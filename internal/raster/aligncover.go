@@ -42,12 +42,12 @@ func (c *cover) isIdentity() bool {
 }
 
 // notices returns what may surprise about an image on the grid of another.
-func (c *cover) notices(name, gridName string) []string {
+func (c *cover) notices(gridName string) []string {
 	switch {
 	case c.inside.Empty():
-		return []string{fmt.Sprintf("%s does not overlap %s, so all its samples are missing", name, gridName)}
+		return []string{fmt.Sprintf("it does not overlap %s, so all its samples are missing", gridName)}
 	case c.unfiltered:
-		return []string{fmt.Sprintf("%s has labels or a palette, so its samples are picked instead of filtered", name)}
+		return []string{"it has labels or a palette, so its samples are picked instead of filtered"}
 	}
 	return nil
 }

@@ -43,22 +43,22 @@ func (t target) crs() string {
 	return t.image.Map.CRS
 }
 
-// placeOn returns how the image lies on a grid. Errors do not name the image. holes is an option for their commands.
+// placeOn returns how the image lies on a grid. Errors and notices do not name the image. holes is an option for their commands.
 func (t target) placeOn(grid target, holes string) (p placing, notices []string, err error) {
 	sameSize := t.width == grid.width && t.height == grid.height
 	switch {
 	case t.transform() != nil && grid.transform() != nil:
 		return t.placeOnMap(grid, holes)
 	case sameSize && t.controlPoints() > 0 && t.controlPoints() == grid.controlPoints(): // such as the polarisations of a radar scene
-		notices = []string{fmt.Sprintf("%s and %s have only control points, so they are aligned by their sizes", t.name, grid.name)}
+		notices = []string{fmt.Sprintf("it has only control points, like %s, so it is aligned by its size", grid.name)}
 	case t.hasPlace() && grid.controlPoints() > 0:
 		return p, nil, fmt.Errorf("%s has only control points; give it a geotransform with: %s", grid.name, grid.warpCommand("", ""))
 	case t.controlPoints() > 0 && grid.hasPlace():
 		return p, nil, fmt.Errorf("it has only control points; give it a geotransform with: %s", t.warpCommand(grid.crsOption(), holes))
 	case t.hasPlace():
-		notices = []string{fmt.Sprintf("%s has no place on a map, so %s is aligned by its size", grid.name, t.name)}
+		notices = []string{fmt.Sprintf("%s has no place on a map, so the two are aligned by their sizes", grid.name)}
 	case grid.hasPlace():
-		notices = []string{fmt.Sprintf("%s has no place on a map, so it is aligned with %s by its size", t.name, grid.name)}
+		notices = []string{fmt.Sprintf("it has no place on a map, so it is aligned with %s by its size", grid.name)}
 	}
 	if size := [2]int{t.width, t.height}; !proportional(size, [2]int{grid.width, grid.height}) && !proportional(size, grid.full) {
 		resize := fmt.Sprintf("resize:width=%d,height=%d,filter=nearest-exact", grid.width, grid.height)
@@ -80,11 +80,11 @@ func (t target) placeOnMap(grid target, holes string) (p placing, notices []stri
 	switch own, other := t.crs(), grid.crs(); {
 	case own == "" && other == "":
 	case own == "":
-		notices = []string{fmt.Sprintf("%s has no CRS, so that of %s is assumed", t.name, grid.name)}
+		notices = []string{fmt.Sprintf("it has no CRS, so that of %s is assumed", grid.name)}
 	case other == "":
-		notices = []string{fmt.Sprintf("%s has no CRS, so that of %s is assumed", grid.name, t.name)}
+		notices = []string{fmt.Sprintf("%s has no CRS, so both are assumed to have the same", grid.name)}
 	case own == other && t.image.CRS+grid.image.CRS == "":
-		notices = []string{fmt.Sprintf("the user-defined CRSs of %s and %s cannot be compared, so they are assumed to be the same", t.name, grid.name)}
+		notices = []string{fmt.Sprintf("its user-defined CRS cannot be compared with that of %s, and is assumed to be the same", grid.name)}
 	case !metadata.SameCRS(t.image.CRS, grid.image.CRS):
 		return p, nil, fmt.Errorf("it has another CRS (%s) than %s (%s); reproject it with: %s", own, grid.name, other, t.warpCommand(grid.crsOption(), holes))
 	}

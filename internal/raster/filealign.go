@@ -47,24 +47,13 @@ func (l *fileList) align(all []fileFacts, names []string, o Options) {
 	count := 0
 	for i := range all {
 		f := &all[i]
-		notices = append(notices, f.notices...)
-		if f.placing == nil {
+		own, about := f.aligned(g.Filter, names[0], o.Level <= 0)
+		for _, text := range about {
+			notices = append(notices, messagePrefix(names[i])+text)
+		}
+		if own == nil {
 			continue
 		}
-		v := f.placing.cover(f.info, g.Filter)
-		if v.isIdentity() {
-			continue
-		}
-		own := &alignedFile{Placing: *f.placing, Holes: v.inside != v.all}
-		if o.Level <= 0 {
-			own.Level = f.placing.level(f.levels)
-		}
-		if own.Level > 0 {
-			reduced := f.info
-			reduced.Width, reduced.Height = f.levels[own.Level][0], f.levels[own.Level][1]
-			notices = append(notices, levelNotices(names[i], g.Filter, reduced)...)
-		}
-		notices = append(notices, v.notices(names[i], names[0])...)
 		if _, marks := f.nodata().In(f.stored.Type); own.Holes && l.Bands != nil && !marks {
 			l.Nodata[i], l.Floats = onlyMask, l.Floats || f.stored.Type.Computes()
 		}
@@ -78,6 +67,28 @@ func (l *fileList) align(all []fileFacts, names []string, o Options) {
 		l.Notices = append(l.Notices, g.notice(count, names[0], first, o))
 	}
 	l.Notices = append(l.Notices, notices...)
+}
+
+// aligned returns nil if a file has the grid of the first, and notices that do not name the file. anyLevel says that the user
+// has not chosen a level.
+func (f *fileFacts) aligned(filter, firstName string, anyLevel bool) (*alignedFile, []string) {
+	if f.placing == nil {
+		return nil, nil
+	}
+	c := f.placing.cover(f.info, filter)
+	if c.isIdentity() {
+		return nil, f.notices
+	}
+	own, notices := &alignedFile{Placing: *f.placing, Holes: c.inside != c.all}, append(f.notices, c.notices(firstName)...)
+	if anyLevel {
+		own.Level = f.placing.level(f.levels)
+	}
+	if own.Level > 0 {
+		reduced := f.info
+		reduced.Width, reduced.Height = f.levels[own.Level][0], f.levels[own.Level][1]
+		notices = append(notices, levelNotices(filter, reduced)...)
+	}
+	return own, notices
 }
 
 // notice says that so many files are aligned.

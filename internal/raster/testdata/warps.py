@@ -54,10 +54,13 @@ def source(r: random.Random, path: str, size: list[int], place: list[float], pic
     options = ["COMPRESS=" + r.choice(["NONE", "DEFLATE", "DEFLATE"])]
     options += r.choice([[], ["TILED=YES", "BLOCKXSIZE=64", "BLOCKYSIZE=32"], ["TILED=YES"]])
     made = gdal.GetDriverByName("GTiff").CreateCopy(path, made, options=options)
-    if r.random() < 0.4 and min(size) > 16:
-        made.BuildOverviews("AVERAGE", [2, 4, 8])
-    made.FlushCache()
     return made
+
+
+def beside(place: list[float], size: int, onto: list[float], count: int) -> Any:
+    """Returns which pixels lie beside the map, for a start and a step of each along one axis."""
+    edges = (onto[0] + np.arange(count + 1) * onto[1] - place[0]) / place[1]
+    return (np.maximum(edges[1:], edges[:-1]) < 1e-8) | (np.minimum(edges[1:], edges[:-1]) > size)
 
 
 def case(r: random.Random, stem: Path) -> None:
@@ -67,20 +70,29 @@ def case(r: random.Random, stem: Path) -> None:
     turn = r.choice([0] * 9 + [r.uniform(0, 6)]) if name == "nearest" else 0
     step = r.choice([1, 1, 0.5, 2, 1 / 3, 3, 1.5, 4, 6, r.uniform(0.1, 5)])
     steps = [step, r.choice([step] * 5 + [r.uniform(0.3, 3)])]
-    size = [r.randint(8, 600), r.randint(8, 400)]
-    grid = [max(1, min(500, int(n / s * r.uniform(0.3, 1.3)))) for n, s in zip(size, steps)]
+    size = [r.randint(17, 600), r.randint(17, 300)]
+    grid = [max(1, min(300, int(n / s * r.uniform(0.3, 1.3)))) for n, s in zip(size, steps)]
     shifts = [r.choice([0, r.randint(-40, 40) / 2, r.uniform(-20, 20)]) for _ in range(2)]
     if turn:  # its ties are decided by rounding, which changes along a row
         shifts = [r.uniform(-20, 20) for _ in range(2)]
     place = transform(r, [x, y, pixel, pixel], size, turn)
     made = source(r, f"{stem}.tif", size, place, name == "nearest")
+    if r.random() < 0.4 and steps[0] == steps[1] and name != "linear":  # GDAL 3.6 ignores steps[1]
+        made.BuildOverviews("AVERAGE", [2, 4, 8])
+    made.FlushCache()
     box = [x + shifts[0] * pixel, y - shifts[1] * pixel, pixel * steps[0], pixel * steps[1]]
     onto = transform(r, box, grid, turn)
     result = gdal.GetDriverByName("MEM").Create("", *grid, made.RasterCount, gdal.GDT_Float64)
     result.SetGeoTransform(onto)
-    gdal.Warp(result, made, resampleAlg=FILTERS[name], dstNodata="nan",
-              warpOptions=["INIT_DEST=NO_DATA"])
-    np.moveaxis(result.ReadAsArray().reshape(-1, *grid[::-1]), 0, 2).tofile(f"{stem}.raw")
+    options = ["INIT_DEST=NO_DATA"]
+    if name == "linear":  # GDAL would estimate these, and errs where the grid exceeds the map
+        options += [f"XSCALE={1 / steps[0]}", f"YSCALE={1 / steps[1]}"]
+    gdal.Warp(result, made, resampleAlg=FILTERS[name], dstNodata="nan", warpOptions=options)
+    samples = np.moveaxis(result.ReadAsArray().reshape(-1, *grid[::-1]), 0, 2)
+    if name == "area":  # GDAL adds up to a pixel before the first row and column
+        samples[:, beside(place[:2], size[0], onto[:2], grid[0])] = np.nan
+        samples[beside(place[3::2], size[1], onto[3::2], grid[1])] = np.nan
+    samples.tofile(f"{stem}.raw")
     described = {"Width": grid[0], "Height": grid[1], "Transform": onto, "Filter": name}
     Path(f"{stem}.json").write_text(json.dumps(described))
 

@@ -73,7 +73,7 @@ def case(r: random.Random, stem: Path) -> None:
     size = [r.randint(17, 600), r.randint(17, 300)]
     grid = [max(1, min(300, int(n / s * r.uniform(0.3, 1.3)))) for n, s in zip(size, steps)]
     shifts = [r.choice([0, r.randint(-40, 40) / 2, r.uniform(-20, 20)]) for _ in range(2)]
-    if turn:  # its ties are decided by rounding, which changes along a row
+    if turn or name == "linear" and pixel < 1:  # only rounding decides such ties
         shifts = [r.uniform(-20, 20) for _ in range(2)]
     place = transform(r, [x, y, pixel, pixel], size, turn)
     made = source(r, f"{stem}.tif", size, place, name == "nearest")
@@ -84,7 +84,9 @@ def case(r: random.Random, stem: Path) -> None:
     onto = transform(r, box, grid, turn)
     result = gdal.GetDriverByName("MEM").Create("", *grid, made.RasterCount, gdal.GDT_Float64)
     result.SetGeoTransform(onto)
-    options = ["INIT_DEST=NO_DATA"]
+    for band in range(made.RasterCount):
+        result.GetRasterBand(band + 1).Fill(float("nan"))
+    options = []
     if name == "linear":  # GDAL would estimate these, and errs where the grid exceeds the map
         options += [f"XSCALE={1 / steps[0]}", f"YSCALE={1 / steps[1]}"]
     gdal.Warp(result, made, resampleAlg=FILTERS[name], dstNodata="nan", warpOptions=options)

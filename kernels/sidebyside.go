@@ -1,7 +1,5 @@
 package kernels
 
-import "halorun/kernels/dtype"
-
 // sideBySide is the op that splits each pixel into parts, runs a stage on each part, and joins their results:
 //
 //	picture │ partner │ partner
@@ -35,17 +33,6 @@ func partsOf(in Shape, p Pixel, with Partners) []part {
 		add(partner.Pixel, partner.Bytes())
 	}
 	return parts
-}
-
-// alphaAs returns the part that gives the alpha of p's input another type, as alphaRule does.
-func (p part) alphaAs(to dtype.Type) part {
-	from := p.InPixel.Type
-	var ops []Op
-	if from != to {
-		ops = append(ops, converted(from, to, to.White()/from.White(), 0))
-	}
-	alpha := stageOf(Shape{p.In.Width, p.In.Height, from.Bytes()}, Pixel{Type: from}, ops...)
-	return part{alpha, p.at + p.In.Channels - from.Bytes(), Rows{p.planes.Hi - 1, p.planes.Hi}}
 }
 
 func newSideBySide(in Shape, parts []part) *sideBySide {

@@ -39,7 +39,7 @@ func (f file) openPartners(o Options) (all partners, err error) {
 		all = append(all, p)
 		if err := p.open(f, o, input); err != nil {
 			all.Close()
-			return nil, p.blame(err)
+			return nil, p.Blame(err)
 		}
 	}
 	return all, nil
@@ -50,7 +50,10 @@ func (o Options) forPartner() Options {
 	own := Options{
 		MaxPixels: o.MaxPixels, Memory: o.Memory / int64(2*len(o.With)), Spare: max(o.Memory, o.Spare), Block: o.Block, Scratch: o.Scratch,
 		Strict: o.Strict, Unscale: o.Unscale, Planes: MainPlanes, Whole: true, Depth: DepthKeep, Alpha: AlphaKeep,
-		Heeds: true, KeepsAll: true, Indexes: true, Classes: true, AmongLabels: true,
+		Heeds: true, KeepsAll: true, Indexes: true, Classes: true, AmongLabels: true, byPlane: true,
+	}
+	if o.asksLeast() {
+		own.Memory = o.Memory
 	}
 	if o.KeepsAll { // otherwise INPUT has a plane for each channel
 		own.LeastBands = AllChannels
@@ -58,14 +61,14 @@ func (o Options) forPartner() Options {
 	return own
 }
 
-// blame makes an error name the partner.
-func (p *partner) blame(err error) error {
-	return inFile(fmt.Sprintf("partner %s=%s", p.Name, p.Shown), err)
-}
-
 // open opens the file. input returns all planes of INPUT, which are read from f with the options o.
 func (p *partner) open(f file, o Options, input func() (planeSource, error)) (err error) {
-	if p.file.in, err = (Options{file: f.in}).link(p.File); err != nil {
+	if o.OpenPartner != nil {
+		p.file.in, err = o.OpenPartner(f.in.Context, p.File)
+	} else {
+		p.file.in, err = Options{file: f.in}.link(p.File)
+	}
+	if err != nil {
 		return err
 	}
 	defer func() { err = unlessFailed(p.file.in, err) }()
@@ -159,7 +162,7 @@ func (all partners) of(plane, count int, on target) (*company, error) {
 		r, own, err := p.view(plane, count, on)
 		if err = unlessFailed(p.file.in, err); err != nil {
 			c.close()
-			return nil, p.blame(err)
+			return nil, p.Blame(err)
 		}
 		c.views = append(c.views, partnerView{r, p, own})
 	}

@@ -71,13 +71,16 @@ def case(r: random.Random, stem: Path) -> None:
     step = r.choice([1, 1, 0.5, 2, 1 / 3, 3, 1.5, 4, 6, r.uniform(0.1, 5)])
     steps = [step, r.choice([step] * 5 + [r.uniform(0.3, 3)])]
     size = [r.randint(17, 600), r.randint(17, 300)]
-    grid = [max(1, min(300, int(n / s * r.uniform(0.3, 1.3)))) for n, s in zip(size, steps)]
+    least = 1 if name == "nearest" else 16  # GDAL takes wider pixels for those at the date line
+    grid = [max(least, min(300, int(n / s * r.uniform(0.3, 1.3)))) for n, s in zip(size, steps)]
     shifts = [r.choice([0, r.randint(-40, 40) / 2, r.uniform(-20, 20)]) for _ in range(2)]
-    if turn or name == "linear" and pixel < 1:  # only rounding decides such ties
+    if turn or name != "nearest" and pixel < 1:  # only rounding decides such ties
         shifts = [r.uniform(-20, 20) for _ in range(2)]
     place = transform(r, [x, y, pixel, pixel], size, turn)
     made = source(r, f"{stem}.tif", size, place, name == "nearest")
-    if r.random() < 0.4 and steps[0] == steps[1] and name != "linear":  # GDAL 3.6 ignores steps[1]
+    # GDAL 3.6 ignores the second step, and a level that is only slightly too coarse.
+    agreed = steps[0] == steps[1] and not 1.6 < step < 2 and not 3.2 < step < 4
+    if r.random() < 0.5 and agreed and not (pixel < 1 and step in (2, 4)) and name != "linear":
         made.BuildOverviews("AVERAGE", [2, 4, 8])
     made.FlushCache()
     box = [x + shifts[0] * pixel, y - shifts[1] * pixel, pixel * steps[0], pixel * steps[1]]

@@ -61,13 +61,19 @@ func TestSameBytesWhileCarrying(t *testing.T) {
 // Neither a table nor trim sees the partners.
 func TestPartnersAreNotMeasured(t *testing.T) {
 	t.Parallel()
-	for _, chain := range []string{"otsu components", "threshold:level=145 trim components"} {
-		with, without := withTable(t, carryingJob(t, chain+" calc:expr=b1+0*p[1]")), withTable(t, carryingJob(t, chain+" calc:expr=b1"))
-		if !bytes.Equal(run(t, with, setup{size: 3}), run(t, without, setup{size: 1})) {
-			t.Errorf("%s: OUTPUT differs", chain)
-		}
-		if got, want := content(t, with.Table.Path), content(t, without.Table.Path); !bytes.Equal(got, want) {
-			t.Errorf("%s: got\n%.300s\nwant\n%.300s", chain, got, want)
-		}
+	with, without := withTable(t, carryingJob(t, "otsu components calc:expr=b1+0*p[1]")), withTable(t, carryingJob(t, "otsu components calc:expr=b1"))
+	if !bytes.Equal(run(t, with, setup{size: 3}), run(t, without, setup{size: 1})) {
+		t.Error("OUTPUT differs")
+	}
+	if got, want := content(t, with.Table.Path), content(t, without.Table.Path); !bytes.Equal(got, want) {
+		t.Errorf("got\n%.300s\nwant\n%.300s", got, want)
+	}
+	crop := func(formula string) string {
+		job := carryingJob(t, "threshold:value=163 trim calc:expr="+formula)
+		job.Read.MaxPixels = 1 << 30
+		return inspect(t, job).Ops[1]
+	}
+	if got, want := crop("p[1]"), crop("b1"); got != want {
+		t.Errorf("trim became %s, want %s", got, want)
 	}
 }

@@ -12,9 +12,12 @@ import (
 type Grid struct {
 	Op
 	Code              UserCode
-	In, Out           Shape
+	In, Out           Shape // with the partners that their rows have
 	InPixel, OutPixel Pixel
 	Width, Height     int // of a block without its halo; the last ones may be smaller
+
+	With           Partners // in the rows of In
+	PassesPartners bool     // the rows of Out have them, too
 
 	HidesMask bool // the input's alpha is a mask, which the code does not get
 	AddsAlpha bool // the result gets the input's alpha after the bands that the code returns
@@ -28,17 +31,28 @@ func buildGrid(name string) func(Args, int) ([]Op, error) {
 		if code.Bands == 0 {
 			return nil, errOnlyInJobs
 		}
-		return []Op{moved(func(in Shape) ([]Op, error) { return []Op{a[holesKey].holes.NewGrid(code, in, a.Pixel())}, nil })}, nil
+		return []Op{moved(func(in Shape) ([]Op, error) {
+			g := a[holesKey].holes.NewGridWith(code, in, a.Pixel(), a.Partners())
+			if g.PassesPartners = a.PassesPartners(); g.PassesPartners {
+				g.Out.Channels += g.With.Bytes()
+			}
+			return []Op{g}, nil
+		})}, nil
 	}
 }
 
 // NewGrid is Holes.NewGrid for a job that says nothing about missing pixels.
 func NewGrid(code UserCode, in Shape, p Pixel) *Grid { return Holes{}.NewGrid(code, in, p) }
 
-// NewGrid returns the grid for a picture.
+// NewGrid returns the grid for a picture without partners.
 func (h Holes) NewGrid(code UserCode, in Shape, p Pixel) *Grid {
+	return h.NewGridWith(code, in, p, nil)
+}
+
+// NewGridWith returns the grid for a picture whose rows have partners. The rows of the result have none.
+func (h Holes) NewGridWith(code UserCode, in Shape, p Pixel, with Partners) *Grid {
 	g := &Grid{
-		Code: code, In: in, Out: Shape{in.Width, in.Height, code.Bands * code.Type.Bytes()}, InPixel: p,
+		Code: code, In: in, Out: Shape{in.Width, in.Height, code.Bands * code.Type.Bytes()}, InPixel: p, With: with,
 		Width: min(cmp.Or(code.Block, in.Width), in.Width), Height: min(cmp.Or(code.Block, in.Height), in.Height),
 	}
 	g.choosePixel(h)
@@ -47,6 +61,31 @@ func (h Holes) NewGrid(code UserCode, in Shape, p Pixel) *Grid {
 	}
 	return g
 }
+
+// InBytes returns the size of a pixel of the input without its partners.
+func (g *Grid) InBytes() int { return g.In.Channels - g.With.Bytes() }
+
+// OutBytes returns the size of a pixel of the result without its partners.
+func (g *Grid) OutBytes() int {
+	if g.PassesPartners {
+		return g.Out.Channels - g.With.Bytes()
+	}
+	return g.Out.Channels
+}
+
+// Offered yields the partners that the code may take, and the first byte of each in a pixel of the input.
+func (g *Grid) Offered(yield func(at int, p Partner) bool) {
+	at := g.InBytes()
+	for _, p := range g.With {
+		if g.Code.MayTake(p.Name) && !yield(at, p) {
+			return
+		}
+		at += p.Bytes()
+	}
+}
+
+// Repacks reports whether a call needs one more block, since the code gets or returns other pixels than the rows have.
+func (g *Grid) Repacks() bool { return g.HidesMask || g.AddsAlpha || len(g.With) > 0 }
 
 // OutShape implements Op.
 func (g *Grid) OutShape(Shape) Shape { return g.Out }
@@ -79,7 +118,7 @@ func (g *Grid) BlockBytes() int {
 // memory returns the bytes of a row of blocks, of the blocks of a call, and of the rows that the next row shares.
 func (g *Grid) memory() int64 {
 	blocks := g.Across() + 1
-	if g.HidesMask || g.AddsAlpha {
+	if g.Repacks() {
 		blocks++
 	}
 	return int64(blocks)*int64(g.BlockBytes()) + int64(min(2*g.Code.Halo, g.In.Height)+1)*int64(g.In.RowBytes()) + stepBytes

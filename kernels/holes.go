@@ -80,7 +80,7 @@ func (u UserCode) checkNodata() error {
 func (g *Grid) choosePixel(h Holes) {
 	code, in := g.Code, g.InPixel
 	g.HidesMask = in.Alpha && h.AlphaIsMask
-	given := g.In.Channels / in.Type.Bytes()
+	given := g.InBytes() / in.Type.Bytes()
 	if g.HidesMask {
 		given--
 	}
@@ -93,7 +93,13 @@ func (g *Grid) choosePixel(h Holes) {
 	g.Keeps = code.Missing == missingKeep || !code.MayFill() && (h.Keep || losesMask) || g.HidesMask
 
 	returnsAlpha := in.Alpha && sameBands && !g.HidesMask
-	needsValue := code.Nodata != "" || inherits || holes && (code.Type.IsFloat() || g.Keeps)
+	transparent := false
+	for _, p := range g.Offered {
+		_, marked := p.Nodata.In(p.Type)
+		holes, transparent = holes || marked, transparent || p.Alpha
+	}
+	hasHoles := code.Type.IsFloat() || g.Keeps // if the code gets any
+	needsValue := code.Nodata != "" || inherits || holes && hasHoles
 	// Alpha leaves all values to valid samples, such as 255. A mask says no more than a value that is needed anyway.
 	takesAlpha := isPlain(in.Type) && isPlain(code.Type) && (h.AddsAlpha || alike) && !(g.HidesMask && needsValue)
 	passesAlpha := in.Alpha && !returnsAlpha && g.Keeps
@@ -104,7 +110,7 @@ func (g *Grid) choosePixel(h Holes) {
 		g.OutPixel.Nodata = code.Nodata.For(code.Type)
 	case inherits:
 		g.OutPixel.Nodata = in.Nodata
-	case needsValue, passesAlpha && !takesAlpha:
+	case needsValue, passesAlpha && !takesAlpha, transparent && hasHoles && !g.OutPixel.Alpha:
 		g.OutPixel.Nodata, g.Spares = code.Type.Spare(), true
 	}
 }

@@ -52,6 +52,7 @@ var gridParams = []Param{
 	{Name: "bands", Label: "Bands", Kind: KindInt, Max: 65535, Usual: Range{0, 4}, Step: 1, optional: true, Doc: "of the result; with 0, a trial call finds them"},
 	{Name: "missing", Label: "Missing pixels", Kind: KindChoice, Text: "auto", optional: true, Choices: []string{"auto", missingKeep, missingFunction}, Doc: "keep keeps them missing, and function lets the code fill them"},
 	{Name: "nodata", Label: "Nodata", Kind: KindText, Normalise: normaliseResultNodata, optional: true, Doc: "the value of the result's missing samples: a number, nan or auto"},
+	{Name: "without", Label: "Without", Kind: KindText, Normalise: normaliseNames, optional: true, Doc: "names of option with that the code does not get, separated by spaces"},
 }
 
 const (
@@ -117,6 +118,11 @@ func normaliseIdentifier(text string) (string, error) {
 	return normaliseFreeText(text)
 }
 
+// normaliseNames sorts the words of a text.
+func normaliseNames(text string) (string, error) {
+	return normaliseFreeText(strings.Join(slices.Compact(slices.Sorted(strings.FieldsSeq(text))), " "))
+}
+
 func normaliseFreeText(text string) (string, error) {
 	if len(text) > maxFreeText {
 		return "", fmt.Errorf("too long; the limit is %d bytes", maxFreeText)
@@ -164,12 +170,16 @@ type UserCode struct {
 	Timeout   time.Duration // of a block; 0 means no limit
 	Missing   string        // "keep", "function", or "" for the default
 	Nodata    dtype.Nodata  // of the result, or NodataAuto; may be ""
+	Without   string        // names of partners, separated by spaces
 
 	// Type and Bands are those of the result. Bands is 0 until a trial call has found them.
 	Type  dtype.Type
 	Bands int
 	Bool  bool // its valid samples are 0 and 1
 }
+
+// MayTake reports whether the code is offered a partner. A Python function also needs a parameter for it.
+func (u UserCode) MayTake(name string) bool { return !slices.Contains(strings.Fields(u.Without), name) }
 
 func userCode(op string, a Args) UserCode {
 	u := UserCode{Op: op, Function: a.Text("function"), Command: a.Text("command"), Args: a.Text("args"), Halo: a.Int("halo"), Bands: a.Int("bands")}
@@ -180,6 +190,7 @@ func userCode(op string, a Args) UserCode {
 	u.Block, _ = strconv.Atoi(a.Text("block"))
 	u.Timeout, _ = time.ParseDuration(a.Text("timeout"))
 	u.Missing, u.Nodata = strings.TrimPrefix(a.Text("missing"), "auto"), dtype.Nodata(a.Text("nodata"))
+	u.Without = a.Text("without")
 	u.Bool = a.Text("type") == "bool"
 	if !u.Bool {
 		u.Type, _ = dtype.Parse(a.Text("type"))
@@ -292,6 +303,12 @@ func (c Call) ReturningBool() Call { return c.with("type", value{text: "bool"}) 
 // ReturningMasked returns a call of python whose result has missing samples.
 func (c Call) ReturningMasked() Call {
 	return c.with("nodata", value{text: cmp.Or(c.Args.Text("nodata"), NodataAuto)})
+}
+
+// Ignoring returns a call of python that is not offered some more partners, whose names are separated by spaces.
+func (c Call) Ignoring(names string) Call {
+	names, _ = normaliseNames(c.Args.Text("without") + " " + names) // they are valid
+	return c.with("without", value{text: names})
 }
 
 var errOnlyInJobs = errors.New("your own code runs only in a job, such as one of 'halorun run'")

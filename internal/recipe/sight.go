@@ -30,7 +30,7 @@ func (p *Picture) describeCode(chain kernels.Chain) {
 		call += slices.IndexFunc(chain[call:], func(c kernels.Call) bool { return c.Def.RunsCode })
 		before, _ := s.Cut()
 		place := p.placement(append(slices.Clip(p.Stages[:i]), before))
-		p.sights = append(p.sights, sight{place, effectOf(chain[:call], p.Input.Channels < 3), g.InPixel.Bands(g.In), call == 0})
+		p.sights = append(p.sights, sight{place, effectOf(chain[:call], p.Input.Channels < 3), g.InPixel.Bands(g.With.Without(g.In)), call == 0})
 		call++
 		corrected = corrected || g.InPixel.Nodata != "" || g.HidesMask
 	}

@@ -32,18 +32,25 @@ type Kind struct {
 	// These are only for results, and as in worker.Result. Bool is set only if the code gets a nodata value.
 	Bool   bool `json:"bool,omitempty"`
 	Masked bool `json:"masked,omitempty"`
+	// Ignored has names that are separated by spaces, so that kinds are comparable.
+	Ignored string `json:"ignored,omitempty"`
 }
 
 // String is a part of the keys of checkpoints.
 func (k Kind) String() string {
+	if k.Ignored != "" {
+		return fmt.Sprintf("{%v %d %t %t %s}", k.Type, k.Bands, k.Bool, k.Masked, k.Ignored)
+	}
 	if k.Bool || k.Masked {
 		return fmt.Sprintf("{%v %d %t %t}", k.Type, k.Bands, k.Bool, k.Masked)
 	}
 	return fmt.Sprintf("{%v %d}", k.Type, k.Bands)
 }
 
-func kindReturned(r worker.Result, b worker.Block) Kind {
-	return Kind{r.Type, r.Bands, r.Bool && b.Nodata != "", r.Masked}
+func kindReturned(code kernels.UserCode, r worker.Result, b worker.Block) Kind {
+	// Integers need a nodata value for the NaNs of partners, as for a masked array.
+	masked := r.Masked || !r.Type.IsFloat() && !code.MayFill() && b.HasUnmarkedNaN(r.Ignored)
+	return Kind{r.Type, r.Bands, r.Bool && b.Nodata != "", masked, strings.Join(r.Ignored, " ")}
 }
 
 // marksAs reports whether a trial call with this result would have given the code the same nodata value.
@@ -60,7 +67,7 @@ func (k Kind) in(call kernels.Call) kernels.Call {
 	if k.Masked {
 		call = call.ReturningMasked()
 	}
-	return call
+	return call.Ignoring(k.Ignored)
 }
 
 // UsageError says that the job's options do not suit what a trial call has found.
@@ -95,7 +102,7 @@ func (c Caller) TryBlock(ctx context.Context, t Trial) (Kind, error) {
 		line, _, _ := strings.Cut(e.Text, "\n")
 		e.Text = line + " (the trial call got only zeros; type= and bands= spare it)" + e.Text[len(line):]
 	}
-	return kindReturned(returned, t.Block), err
+	return kindReturned(t.Code, returned, t.Block), err
 }
 
 func kindOf(in raster.Info) Kind { return Kind{Type: in.Type, Bands: in.Channels} }
@@ -161,24 +168,24 @@ func (r Recipe) tryPlane(ctx context.Context, ops []string, in *raster.Reader, t
 // trialBlock returns the first block after the given operations. If they need the whole picture or run code,
 // its samples are 0.
 func (r Recipe) trialBlock(ctx context.Context, ops []string, code kernels.UserCode, in *raster.Reader) (worker.Block, error) {
-	p, err := r.describePart(ops, nil, in)
+	p, err := r.describeWithPartners(ops, in)
 	if err != nil {
 		return worker.Block{}, &UsageError{err}
 	}
 	last := p.Stages[len(p.Stages)-1]
-	holes := p.Canvas.Holes
-	g, seen := holes.NewGrid(code, last.Out, last.OutPixel), sight{p.place, p.effect, last.OutPixel.Bands(last.Out), len(ops) == 0}
+	holes, with := p.Canvas.Holes, p.Input.With
+	g, seen := holes.NewGridWith(code, last.Out, last.OutPixel, with), sight{p.place, p.effect, last.OutPixel.Bands(with.Without(last.Out)), len(ops) == 0}
 	corner := kernels.Shape{Width: min(g.Width+code.Halo, g.In.Width), Height: min(g.Height+code.Halo, g.In.Height), Channels: g.In.Channels}
 	rows := rowbuf.New(corner.Height, corner.RowBytes())
 	if len(p.Stages) == 1 && !p.RunsCode() {
-		if p, err = r.describePart(append(slices.Clip(ops), fmt.Sprintf("crop:width=%d,height=%d", corner.Width, corner.Height)), nil, in); err == nil {
+		if p, err = r.describeWithPartners(append(slices.Clip(ops), fmt.Sprintf("crop:width=%d,height=%d", corner.Width, corner.Height)), in); err == nil {
 			err = p.Alone(ctx, in, func(y int, part [][]byte) error { return copyRows(rows[y:], part) }, nil)
 		}
 		if err != nil {
 			return worker.Block{}, err
 		}
 	}
-	block, err := grid.First(ctx, holes.NewGrid(code, corner, g.InPixel), func(y int, dst [][]byte) error { return copyRows(dst, rows[y:]) })
+	block, err := grid.First(ctx, holes.NewGridWith(code, corner, g.InPixel, with), func(y int, dst [][]byte) error { return copyRows(dst, rows[y:]) })
 	block.PictureWidth, block.PictureHeight, block.Image = g.In.Width, g.In.Height, seen.of(in.Info().Image)
 	if seen.first {
 		grid.AsStored(&block, in.Info().OwnNodata)

@@ -62,7 +62,7 @@ func (c Caller) NewGrid(life context.Context, p *Picture, stage int, w *kernels.
 	blocks := grid.New(life, op, func(ctx context.Context, code kernels.UserCode, b worker.Block, result []byte) (worker.Result, error) {
 		b.Name, b.Page, b.Image = c.Name, c.Page, image
 		returned, err := c.Workers.Call(ctx, code, b, result)
-		if err == nil && c.Borrowed && b.X == 0 && b.Y == 0 && !kindReturned(returned, b).marksAs(code) {
+		if err == nil && c.Borrowed && b.X == 0 && b.Y == 0 && !kindReturned(code, returned, b).marksAs(code) {
 			return returned, &worker.Error{Text: code.Op + " returned another kind of array than for an earlier picture", Differs: true}
 		}
 		return returned, c.blame(err)

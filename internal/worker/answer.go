@@ -106,7 +106,7 @@ const maskType = "|V1"
 
 // readMask reads the mask if one comes, and then the header of the result.
 func (a *answer) readMask(r io.Reader) (*npy.Header, error) {
-	a.Result = Result{}
+	a.Result = Result{Ignored: a.Ignored}
 	h, err := readHeader(r)
 	if err != nil || a.code.Op != "python" || h.Descr != maskType || len(h.Shape) != 1 {
 		return h, err

@@ -51,6 +51,9 @@ func (a *answer) info() map[string]any {
 			info["scale"], info["offset"] = scales, offsets
 		}
 	}
+	if len(b.With) > 0 {
+		info["partners"] = a.partnerInfo()
+	}
 	return info
 }
 

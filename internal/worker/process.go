@@ -36,7 +36,7 @@ type process struct {
 
 	interrupted atomic.Bool
 	answered    bool
-	loaded      map[function]bool
+	loaded      map[function]signature
 }
 
 // startProcess starts a command. prints becomes its descriptor 3.
@@ -73,7 +73,7 @@ func (pool *Pool) startProcess(args, env []string, prints *os.File) (_ *process,
 	}
 	p := &process{
 		in: ours[0], out: ours[1], lifeline: ours[lifelineFD],
-		ended: make(chan struct{}), ooms: machine.OOMKills(), loaded: make(map[function]bool),
+		ended: make(chan struct{}), ooms: machine.OOMKills(), loaded: make(map[function]signature),
 	}
 	if err := cmd.Start(); err != nil {
 		return nil, err
@@ -216,9 +216,21 @@ func (at Place) environ() []string {
 		fmt.Sprint("HALORUN_LOCAL_RANK=", at.LocalRank), fmt.Sprint("HALORUN_LOCAL_SIZE=", max(1, at.LocalSize)))
 }
 
-// send writes a header and samples to the process. The pipe refers to the samples instead of copying
+// part is a part of a message to a process.
+type part struct{ header, samples []byte }
+
+// send writes a message to the process. The pipe refers to the samples instead of copying
 // them, so they must not change until the process has read them or is killed.
-func (p *process) send(header, samples []byte) error {
+func (p *process) send(message []part) error {
+	for _, part := range message {
+		if err := p.sendPart(part.header, part.samples); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (p *process) sendPart(header, samples []byte) error {
 	if _, err := p.in.Write(header); err != nil || len(samples) == 0 {
 		return err
 	}

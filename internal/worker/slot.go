@@ -36,6 +36,7 @@ type slot struct {
 	info    *os.File      // for a program: the file that HALORUN_INFO names
 	scratch []byte
 	hinted  bool
+	counted bool // the program has passed countAnswers
 
 	environment Environment // of the interpreter
 }
@@ -54,6 +55,7 @@ type request struct {
 	Function function       `json:"function"`
 	Source   []byte         `json:"source,omitempty"`
 	Info     map[string]any `json:"info,omitempty"`
+	With     []partnerArray `json:"with,omitempty"` // that follow the block
 }
 
 // crash is the end of a process that has not answered. Repeating the block may help.
@@ -71,7 +73,7 @@ func (s *slot) ready(ctx context.Context, code kernels.UserCode) error {
 	if s.process == nil {
 		err = s.start(code)
 	}
-	if err == nil && code.Op == "python" && !s.process.loaded[functionOf(code)] {
+	if err == nil && code.Op == "python" {
 		err = s.load(ctx, code)
 	}
 	switch {
@@ -113,8 +115,11 @@ func (s *slot) start(code kernels.UserCode) (err error) {
 	return err
 }
 
-// load makes the interpreter load a file and find the function. It answers with a text, which is empty after success.
+// load makes the interpreter load a file and find the function, unless it has. It answers with a text.
 func (s *slot) load(ctx context.Context, code kernels.UserCode) error {
+	if _, loaded := s.process.loaded[functionOf(code)]; loaded {
+		return nil
+	}
 	source, ok := s.pool.config.Files[code.Sum]
 	if !ok {
 		return errors.New("the job does not contain this file; start the job again")
@@ -127,9 +132,10 @@ func (s *slot) load(ctx context.Context, code kernels.UserCode) error {
 	if limit > 0 {
 		limit += loadTime
 	}
-	err := s.exchange(ctx, code, append(message, '\n'), nil, limit, func(r io.Reader) error {
+	var found signature
+	err := s.exchange(ctx, code, []part{{header: append(message, '\n')}}, limit, func(r io.Reader) error {
 		_, err := readHeader(r)
-		if text, ok := errors.AsType[*refusal](err); ok && text.text == "" {
+		if text, ok := errors.AsType[*refusal](err); ok && found.parse(text.text) {
 			return nil
 		}
 		return cmp.Or(err, error(&refusal{"answered with an array; check --python", -1}))
@@ -138,7 +144,7 @@ func (s *slot) load(ctx context.Context, code kernels.UserCode) error {
 		c.text += ", while it loaded the file; check the file, and that --python names Python 3.8 or later"
 	}
 	if err == nil {
-		s.process.loaded[functionOf(code)] = true
+		s.process.loaded[functionOf(code)] = found
 	} else if s.process != nil && len(s.process.loaded) == 0 {
 		s.kill()
 	}
@@ -157,21 +163,24 @@ func (s *slot) attempt(ctx context.Context, a *answer) error {
 	if err := s.ready(ctx, a.code); err != nil {
 		return err
 	}
-	var header []byte
-	if a.code.Op == "python" {
-		header, _ = json.Marshal(request{Function: functionOf(a.code), Info: a.info()})
-		header = append(header, '\n')
+	p, python, began := s.process, a.code.Op == "python", time.Now()
+	message, with := a.arrays(s.signatureOf(a.code))
+	if python {
+		line, _ := json.Marshal(request{Function: functionOf(a.code), Info: a.info(), With: with})
+		message[0].header = append(append(line, '\n'), message[0].header...)
 	} else if err := s.writeInfo(a); err != nil {
 		return err
 	}
-	b := a.block
-	header = append(header, npy.Begin(b.Type, b.Height, b.Width, b.Bands)...)
-	return s.exchange(ctx, a.code, header, b.Samples, a.code.Timeout, func(r io.Reader) error { return a.read(r, &s.scratch) })
+	err := s.exchange(ctx, a.code, message, a.code.Timeout, func(r io.Reader) error { return a.read(r, &s.scratch) })
+	if err == nil && !python && with != nil && !s.counted {
+		err = s.countAnswers(ctx, p, len(message), exitTime+2*time.Since(began))
+	}
+	return err
 }
 
 // exchange sends a message while it reads the answer, because a program may answer before it has read all. Its error
 // is a *refusal or a *crash, unless ctx has ended. It kills a process that cannot take another message.
-func (s *slot) exchange(ctx context.Context, code kernels.UserCode, header, samples []byte, limit time.Duration, read func(io.Reader) error) error {
+func (s *slot) exchange(ctx context.Context, code kernels.UserCode, message []part, limit time.Duration, read func(io.Reader) error) error {
 	p, python := s.process, code.Op == "python"
 	if p.answered && unread(p.out) > 0 {
 		// The next block would get this output as its result.
@@ -184,7 +193,7 @@ func (s *slot) exchange(ctx context.Context, code kernels.UserCode, header, samp
 		return &refusal{text: "wrote more than one array for a block"}
 	}
 	sent, received := make(chan error, 1), make(chan error, 1)
-	go func() { sent <- p.send(header, samples) }()
+	go func() { sent <- p.send(message) }()
 	go func() {
 		err := read(p.out)
 		for python && s.noteEnvironment(ctx, err) {

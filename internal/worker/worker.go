@@ -20,6 +20,9 @@ type Config struct {
 	Python string            `json:"python"` // the interpreter; "" is python3
 	Files  map[string][]byte `json:"files"`  // by kernels.UserCode.Sum
 	Dir    string            `json:"dir"`    // the working directory, on hosts that have it
+
+	With   []string `json:"with,omitempty"`   // the names of the job's partners
+	Unused []string `json:"unused,omitempty"` // those that no calc names
 }
 
 // Place says where a Pool runs.
@@ -86,22 +89,32 @@ func (p *Pool) use(ctx context.Context, code kernels.UserCode, do func(context.C
 }
 
 // Start starts the processes for the code, unless they run, and waits until Python has loaded its files. It calls
-// no function. Its error is a *StartError, unless ctx has ended.
+// no function. code is all that of the job. Its error is a *StartError or a *PartnerError, unless ctx has ended.
 func (p *Pool) Start(ctx context.Context, code []kernels.UserCode) error {
-	for _, c := range code {
-		if err := p.use(ctx, c, func(ctx context.Context, s *slot) error { return s.ready(ctx, c) }); err != nil {
+	signatures := make([]signature, len(code))
+	for i, c := range code {
+		err := p.use(ctx, c, func(ctx context.Context, s *slot) (err error) {
+			if err = s.ready(ctx, c); err == nil {
+				signatures[i] = s.signatureOf(c)
+			}
+			return err
+		})
+		if err != nil {
 			return err
 		}
 	}
-	return nil
+	return p.config.checkPartners(code, signatures)
 }
 
 // Block is a block of a picture, with its halo.
 type Block struct {
 	Height, Width, Bands int
 	Type                 dtype.Type
-	Samples              []byte // row after row; Call does not change them
-	Once                 bool   // it has failed on another rank, so a crash is not followed by further attempts
+	With                 kernels.Partners
+	// Samples has the block row after row. The bands of each partner follow in the same way, and then its alpha.
+	// Call does not change them.
+	Samples []byte
+	Once    bool // it has failed on another rank, so a crash is not followed by further attempts
 	Info
 }
 
@@ -113,6 +126,8 @@ type Result struct {
 	Masked bool // it is a masked array
 	// Mask has a bit for each sample, from the lowest bit of a byte on. It is empty if no sample is masked.
 	Mask []byte
+	// Ignored names the partners of the block that the function does not take.
+	Ignored []string
 }
 
 // Call computes a block into result, which has its height and width, and the code's Type and Bands. Its error is
@@ -174,15 +189,19 @@ func (p *Pool) missingCommand(code kernels.UserCode, c *crash) error {
 
 // describe returns the text of an Error or a StartError.
 func (p *Pool) describe(code kernels.UserCode, where string, err error) string {
-	name := fmt.Sprintf("exec %.60q", code.Command)
-	if code.Op == "python" {
-		name = strings.TrimSuffix("python "+filepath.Base(code.Path)+":"+code.Function, ":")
-	}
-	text := fmt.Sprintf("%s on %s%s: %v", name, p.place.Host, where, err)
+	text := fmt.Sprintf("%s on %s%s: %v", nameOf(code), p.place.Host, where, err)
 	if c, ok := errors.AsType[*crash](err); ok && c.stderr != "" {
 		text += "\n" + c.stderr
 	}
 	return strings.ToValidUTF8(text, "\uFFFD")
+}
+
+// nameOf names code in messages.
+func nameOf(code kernels.UserCode) string {
+	if code.Op == "python" {
+		return strings.TrimSuffix("python "+filepath.Base(code.Path)+":"+code.Function, ":")
+	}
+	return fmt.Sprintf("exec %.60q", code.Command)
 }
 
 // Close ends all processes. p may be nil.

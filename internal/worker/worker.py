@@ -1,7 +1,8 @@
 """Calls the functions of the operation python. Halorun sends this script over stdin.
 
-Each request is a line of JSON. One without "info" loads a function, and its answer is a string that is
-empty after success. Any other is followed by a .npy array, and its answer is an array or a string.
+Each request is a line of JSON. One without "info" loads a function, and its answer is a string: after
+success "signature " and JSON (partners.go). Any other is followed by .npy arrays: the block, and those
+that "with" lists. Its answer is an array or a string.
 Strings with JSON for an Environment (environment.go) may precede any answer. The bits of a masked
 array's mask come right before its data.
 """
@@ -26,6 +27,7 @@ import os
 import signal
 import traceback
 from collections.abc import Callable, Iterator
+from inspect import Parameter
 from types import ModuleType
 from typing import Any
 
@@ -267,7 +269,45 @@ def load_module(path: str, digest: str, source: bytes) -> ModuleType:
     return module
 
 
-def find_function(module: ModuleType, name: str) -> Callable[[Any, Info], Any]:
+def parameters_of(function: Any, follow_wrapped: bool) -> list[Parameter]:
+    try:
+        return list(inspect.signature(function, follow_wrapped=follow_wrapped).parameters.values())
+    except (TypeError, ValueError):  # functions in C may have no signature
+        return [Parameter("args", Parameter.VAR_POSITIONAL)]
+
+
+class Function:
+    """Passes info and the partners to the parameters of their names."""
+
+    def __init__(self, function: Any) -> None:
+        self.function = function
+        outer = parameters_of(function, follow_wrapped=False)
+        inner = parameters_of(function, follow_wrapped=True)
+        open_kinds = {p.kind for p in outer} & {Parameter.VAR_POSITIONAL, Parameter.VAR_KEYWORD}
+        # A decorator with *args or **kwargs passes on what it has no name for.
+        own = [p for p in outer[1:] if p.kind not in open_kinds]
+        passed = [p for p in inner[1:] if open_kinds and p.name not in {q.name for q in own}]
+        named = own + [p for p in passed if p.kind not in (p.VAR_POSITIONAL, p.VAR_KEYWORD)]
+        only_args = open_kinds == {Parameter.VAR_POSITIONAL} and len(named) > len(own)
+        self.by_place = [p for p in named if p.kind == p.POSITIONAL_ONLY or only_args and p.kind != p.KEYWORD_ONLY]
+        self.signature = {
+            "block": inner[0].name if inner and inner[0].kind == Parameter.POSITIONAL_OR_KEYWORD else "",
+            "names": [p.name for p in named],
+            # A decorator may fill parameters.
+            "required": [p.name for p in own if p.default is p.empty and not hasattr(function, "__wrapped__")],
+            "any": all(any(p.kind == p.VAR_KEYWORD for p in level) for level in (outer, inner)),
+        }
+        self.takes_info = any(p.name == "info" for p in named)
+
+    def __call__(self, block: Any, info: Info, arguments: dict[str, Any]) -> Any:
+        if self.takes_info:
+            arguments["info"] = info
+        last = max((i + 1 for i, p in enumerate(self.by_place) if p.name in arguments), default=0)
+        places = [arguments.pop(p.name, p.default) for p in self.by_place[:last]]
+        return self.function(block, *places, **arguments)
+
+
+def find_function(module: ModuleType, name: str) -> Function:
     public = [
         key
         for key, value in vars(module).items()
@@ -283,16 +323,7 @@ def find_function(module: ModuleType, name: str) -> Callable[[Any, Info], Any]:
     function: Any = getattr(module, name, None)
     if not callable(function):
         raise Refusal(f"the file has no function {name}; {choice}")
-    try:
-        parameters = list(inspect.signature(function).parameters.values())
-    except (TypeError, ValueError):  # functions in C may have no signature
-        parameters = []
-    for place, parameter in enumerate(parameters):
-        if parameter.name == "info" and parameter.kind == parameter.POSITIONAL_ONLY and place == 1:
-            return function
-        if parameter.name == "info" and place > 0:
-            return lambda block, info: function(block, info=info)
-    return lambda block, _: function(block)
+    return Function(function)
 
 
 def as_array(result: Any) -> tuple[Any, bytes | None]:
@@ -323,9 +354,28 @@ def as_floats(value: Any) -> Any:
 
 def as_info(values: dict[str, Any]) -> Info:
     """Makes the numbers floats that JSON has written as integers or texts."""
-    for name in ("nodata", "transform", "pixel_size", "scale", "offset"):
+    for name in values.keys() & {"nodata", "transform", "pixel_size", "scale", "offset"}:
         values[name] = as_floats(values[name])
     return Info(values)
+
+
+def read_partners(streams: Streams, request: dict[str, Any], function: Function) -> tuple[Info, dict[str, Any]]:
+    """Returns the info of a request, and the arrays that follow its block."""
+    info, arrays = as_info(request["info"]), {}
+    described = info.get("partners", {})
+    info["partners"] = Info()
+    for partner in request.get("with", []):
+        name = partner["name"]
+        array = arrays[name] = streams.read_array()
+        if not function.takes_info:
+            continue
+        about = info.partners[name] = as_info(described[name])
+        missing = about["missing"] = array != array  # noqa: PLR0124 (NaN)
+        if about.nodata is not None:
+            missing |= array == array.dtype.type(about.nodata)
+        if partner["alpha"]:
+            missing[streams.read_array() == 0] = True
+    return info, arrays
 
 
 def explain(error: BaseException) -> str:
@@ -347,20 +397,21 @@ def explain(error: BaseException) -> str:
 
 def serve(streams: Streams) -> None:
     modules: dict[tuple[str, str], ModuleType] = {}
-    functions: dict[tuple[str, str, str], Callable[[Any, Info], Any]] = {}
+    functions: dict[tuple[str, str, str], Function] = {}
     environment = Environment()
     line, pid = streams.line, os.getpid()
     while line.endswith(b"\n"):
-        streams.sent = block = result = mask = None
+        streams.sent = block = partners = result = mask = None
         request = json.loads(line)
         path, digest, name = (request["function"][key] for key in ("path", "sum", "name"))
         info = request.get("info")
         if info:
             block = streams.read_array()
+            info, partners = read_partners(streams, request, functions[path, digest, name])
         text = ""
         try:
             if info:
-                result, mask = as_array(functions[path, digest, name](block, as_info(info)))
+                result, mask = as_array(functions[path, digest, name](block, info, partners))
             else:
                 __import__("numpy")  # before the file's folder can hide it
                 if (path, digest) not in modules:
@@ -376,7 +427,7 @@ def serve(streams: Streams) -> None:
             for news in environment.news():
                 streams.write_text(news)
         if result is None:
-            streams.write_text(text)
+            streams.write_text(text or "signature " + json.dumps(functions[path, digest, name].signature))
         else:
             streams.write_array(result, mask)
         line = streams.input.readline()

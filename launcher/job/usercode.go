@@ -25,6 +25,10 @@ func (r *run) loadCode(ops []string) error {
 	files, err := chain.CodeFiles()
 	dir, _ := os.Getwd() // without one, the code starts where its rank does
 	r.code = &member.Code{Config: worker.Config{Python: r.Python, Files: files, Dir: dir}, Calls: chain.UserCode()}
+	for _, with := range r.Read.With {
+		r.code.With = append(r.code.With, with.Name)
+	}
+	r.code.Unused = slices.DeleteFunc(slices.Clone(r.code.With), chain.NamesPartner)
 	r.report.figures.code = true
 	if r.OwnThreads || r.Launch.Bind {
 		r.code.Threads = r.Threads

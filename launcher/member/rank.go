@@ -129,6 +129,9 @@ func tellFailure(epoch *client.Membership, where string, err error, result []byt
 	if e, ok := errors.AsType[*worker.Error](err); ok {
 		return epoch.FailUserCode(control.StatusFailed, secret.Hide(e.Error()), result)
 	}
+	if e, ok := errors.AsType[*worker.PartnerError](err); ok {
+		err = &recipe.UsageError{Err: e}
+	}
 	return epoch.FailWith(control.Finished{
 		Status: status(err), Message: where + Cause(err).Error(), Result: result, Consequence: isConsequence(err),
 		CutOff: errors.Is(err, storage.ErrCutOff), Scratch: errors.As(err, new(*scratch.Error)),

@@ -219,7 +219,7 @@ func (r *retrying) answer(ctx context.Context, pipe *client.Pipe) error {
 		return err
 	}
 	pixels := c.Block.Height * c.Block.Width
-	c.Block.Samples, err = pipe.Recv(ctx, make([]byte, 0, pixels*c.Block.Bands*c.Block.Type.Bytes()))
+	c.Block.Samples, err = pipe.Recv(ctx, make([]byte, 0, pixels*(c.Block.Bands*c.Block.Type.Bytes()+c.Block.With.Bytes())))
 	if err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package folder
 import (
 	"context"
 	"errors"
+	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -65,14 +66,14 @@ type trials struct {
 type trialKey struct {
 	recipe.Kind
 	alpha, mask, nodata, narrowed bool
-	format                        string
+	format, with                  string
 }
 
 // planTried is plan for operations that need a Trial. Later pictures borrow it, unless its results have made
 // this one fail.
 func (m *Member) planTried(ctx context.Context, w *work, notices []string) error {
 	in, all := w.reader.Info(), &m.trials
-	key := trialKey{recipe.Kind{Type: in.Type, Bands: in.Channels}, in.Alpha, in.AlphaFromMask, in.Nodata != "", in.Narrowed, w.recipe.Format}
+	key := trialKey{recipe.Kind{Type: in.Type, Bands: in.Channels}, in.Alpha, in.AlphaFromMask, in.Nodata != "", in.Narrowed, w.recipe.Format, fmt.Sprint(in.With)}
 	typical := in.Stack == nil || len(in.Stack.Forms) == 1 // the key holds for all planes
 	all.mu.Lock()
 	defer all.mu.Unlock()

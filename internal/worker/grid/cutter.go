@@ -78,12 +78,12 @@ func (c *cutter) copyColumns(dst, src []byte, i int) {
 	}
 }
 
-// blockOf describes block i of the given rows.
+// blockOf describes block i of the given rows. Its Samples have the pixels of those rows, with all partners.
 func blockOf(op *kernels.Grid, rows kernels.Rows, i int, samples []byte) worker.Block {
 	columns, in := op.Columns(i), op.InPixel
 	height, width := rows.Grow(op.Code.Halo).Len(), columns.Grow(op.Code.Halo).Len()
 	return worker.Block{
-		Height: height, Width: width, Bands: op.In.Channels / in.Type.Bytes(), Type: in.Type, Samples: samples[:height*width*op.In.Channels],
+		Height: height, Width: width, Bands: op.InBytes() / in.Type.Bytes(), Type: in.Type, Samples: samples[:height*width*op.In.Channels],
 		Info: worker.Info{X: columns.Lo, Y: rows.Lo, PictureWidth: op.In.Width, PictureHeight: op.In.Height, Nodata: in.Nodata},
 	}
 }
@@ -92,9 +92,9 @@ func blockOf(op *kernels.Grid, rows kernels.Rows, i int, samples []byte) worker.
 func First(ctx context.Context, op *kernels.Grid, read kernels.Reader) (worker.Block, error) {
 	samples := make([]byte, op.BlockBytes())
 	err := newCutter(op, read).cut(ctx, op.Rows(0), [][]byte{samples})
-	b := blockOf(op, op.Rows(0), 0, samples)
-	if op.HidesMask {
-		b = withoutMask(b, samples)
+	var spare []byte
+	if op.Repacks() {
+		spare = make([]byte, len(samples))
 	}
-	return b, err
+	return asGiven(op, blockOf(op, op.Rows(0), 0, samples), spare), err
 }

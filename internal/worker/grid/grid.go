@@ -142,15 +142,13 @@ func (g *Grid) compute(r *row) {
 
 // computeBlock returns the result of a block, in memory from allocate.
 func (g *Grid) computeBlock(b worker.Block) ([]byte, error) {
-	op, given, result := g.op, b, g.allocate()
+	op, result := g.op, g.allocate()
 	var spare []byte
-	if op.HidesMask || op.AddsAlpha {
+	if op.Repacks() {
 		spare = g.allocate()
 		defer func() { g.recycle(spare) }()
 	}
-	if op.HidesMask {
-		given = withoutMask(b, spare)
-	}
+	given := asGiven(op, b, spare)
 	AsStored(&given, g.OwnNodata)
 	returned, err := g.call(g.life, op.Code, given, result[:b.Height*b.Width*op.Code.Bands*op.Code.Type.Bytes()])
 	if err != nil {
@@ -160,7 +158,7 @@ func (g *Grid) computeBlock(b worker.Block) ([]byte, error) {
 	if op.Code.Type == given.Type && op.Code.Bands == given.Bands {
 		unify(result, given)
 	}
-	found := markBlock(op, b, result, returned.Mask)
+	found := markBlock(op, b, result, returned)
 	if found != 0 {
 		for _, text := range found.notices(op) {
 			g.note(text)
@@ -168,6 +166,11 @@ func (g *Grid) computeBlock(b worker.Block) ([]byte, error) {
 	}
 	if op.AddsAlpha {
 		addAlpha(op, b, spare, result)
+		result, spare = spare, result
+	}
+	hideWithPartners(op, b, result, returned)
+	if op.PassesPartners {
+		addPartners(op, b, spare, result)
 		result, spare = spare, result
 	}
 	return result, nil

@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"halorun/internal/rowbuf"
 	"halorun/internal/worker"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
@@ -19,6 +20,7 @@ const (
 	vanished                       // a valid one has become the value of missing ones
 	nudged                         // a valid one had to leave that value
 	unmarked                       // a masked one has a value that does not count as missing
+	unkept                         // a partner has NaN, and the result has no value for that
 )
 
 // notices returns what the user is told.
@@ -34,6 +36,8 @@ func (s surprises) notices(op *kernels.Grid) (all []string) {
 	add(s&nudged != 0, " returned valid samples of the result's nodata value %s, which became %s; choose another value with nodata=",
 		t.Spare(), dtype.NodataOf(t.Spare().Other(t)))
 	add(s&unmarked != 0, " returned masked samples, but no trial call did, so they became %s and are not marked as missing; add nodata=auto", t.Spare())
+	add(s&unkept != 0, ": an input of option with has NaN, but the %v result has no nodata value, so those pixels are not marked as missing; "+
+		"add nodata=auto, or missing=function if that is meant", t)
 	return all
 }
 
@@ -42,29 +46,58 @@ type marker struct {
 	op   *kernels.Grid
 	mask []byte // as in worker.Result
 
-	// These describe a row of the input.
-	holes []bool // for each sample
-	clear []bool // for each pixel: its alpha is 0
+	// These describe a row of the block.
+	holes  []bool // for each sample of the result, without alpha: the code got a missing sample for it
+	clear  []bool // for each pixel: some alpha is 0
+	picked []byte // the samples of one input
 }
 
-// markBlock marks the result of block b, except in its halo. b has all bands of the input.
-func markBlock(op *kernels.Grid, b worker.Block, result, mask []byte) (found surprises) {
+// markBlock marks the result of block b, except in its halo. b is from blockOf.
+func markBlock(op *kernels.Grid, b worker.Block, result []byte, returned worker.Result) (found surprises) {
 	in, halo := op.InPixel, op.Code.Halo
-	if in.Nodata == "" && op.OutPixel.Nodata == "" && in.Alpha == op.OutPixel.Alpha && len(mask) == 0 {
+	inputs := slices.DeleteFunc(taken(op, returned), func(p input) bool { return p.Nodata == "" && !p.Alpha && !p.Type.IsFloat() })
+	always := op.OutPixel.Nodata != "" || len(returned.Mask) > 0
+	if !always && in.Nodata == "" && in.Alpha == op.OutPixel.Alpha && len(inputs) == 0 {
 		return 0
 	}
+	if in.Nodata != "" || in.Alpha {
+		inputs = append(inputs, input{Partner: kernels.Partner{Pixel: in, Bands: in.Bands(op.With.Without(op.In))}})
+	}
 	width, size := b.Width-2*halo, op.Code.Bands*op.Code.Type.Bytes()
-	m := &marker{op: op, mask: mask, holes: make([]bool, width*b.Bands), clear: make([]bool, width)}
+	m := &marker{op: op, mask: returned.Mask, holes: make([]bool, width*resultBands(op)), clear: make([]bool, width), picked: make([]byte, width*op.In.Channels)}
 	for y := halo; y < b.Height-halo; y++ {
 		at := y*b.Width + halo
-		byType[in.Type].find(m, b.Samples[at*op.In.Channels:][:width*op.In.Channels])
-		found |= byType[op.Code.Type].mark(m, result[at*size:][:width*size], at*op.Code.Bands)
+		row := b.Samples[at*op.In.Channels:][:width*op.In.Channels]
+		clear(m.holes)
+		clear(m.clear)
+		some := always
+		for _, p := range inputs {
+			some = m.find(p, row) || some
+		}
+		if some {
+			found |= byType[op.Code.Type].mark(m, result[at*size:][:width*size], at*op.Code.Bands)
+		}
 	}
 	return found
 }
 
+// resultBands returns those of the result without alpha.
+func resultBands(op *kernels.Grid) int {
+	return op.OutPixel.Bands(kernels.Shape{Channels: op.OutBytes()})
+}
+
+// find adds what is missing in one input of a row, and reports whether anything is.
+func (m *marker) find(in input, row []byte) bool {
+	if size := in.Bytes(); size < m.op.In.Channels {
+		picked := m.picked[:len(m.clear)*size]
+		rowbuf.Pick(picked, row[in.at:], size, m.op.In.Channels)
+		row = picked
+	}
+	return byType[in.Type].find(m, in, row)
+}
+
 var byType = [...]struct {
-	find func(m *marker, row []byte)
+	find func(m *marker, in input, row []byte) bool
 	mark func(m *marker, row []byte, first int) surprises
 }{
 	dtype.Uint8: {find[uint8], mark[uint8]}, dtype.Int8: {find[int8], mark[int8]},
@@ -84,20 +117,34 @@ func sampleOf(t dtype.Type, v float64) []byte {
 	return sample
 }
 
-// find describes a row of the input.
-func find[T number](m *marker, row []byte) {
-	samples, in := dtype.View[T](row), m.op.InPixel
-	if value, ok := in.Nodata.In(in.Type); ok {
+// find is marker.find for a row of one input. If that has other bands than the result, a pixel that lacks any lacks all.
+func find[T number](m *marker, in input, row []byte) (some bool) {
+	samples := dtype.View[T](row)
+	step, to := len(samples)/len(m.clear), len(m.holes)/len(m.clear)
+	value, marked := in.Nodata.In(in.Type)
+	if marked || in.at > 0 && in.Type.IsFloat() { // the NaNs of a partner are always missing
 		gap := dtype.View[T](sampleOf(in.Type, value))[0]
 		for i, v := range samples {
-			m.holes[i] = v == gap || v != v
+			if v == v && (v != gap || !marked) {
+				continue
+			}
+			switch x, band := i/step, i%step; {
+			case band == in.Bands: // alpha
+			case in.Bands == to:
+				m.holes[x*to+band], some = true, true
+			default:
+				for c := range to {
+					m.holes[x*to+c], some = true, true
+				}
+			}
 		}
 	}
-	if bands := len(samples) / len(m.clear); in.Alpha {
-		for x := range m.clear {
-			m.clear[x] = samples[(x+1)*bands-1] == 0
+	for x := 0; in.Alpha && x < len(m.clear); x++ {
+		if samples[(x+1)*step-1] == 0 {
+			m.clear[x], some = true, true
 		}
 	}
+	return some
 }
 
 // mark marks a row of the result. first is the number of its first sample in the mask.
@@ -106,14 +153,12 @@ func mark[T number](m *marker, row []byte, first int) (found surprises) {
 	t, marks := op.Code.Type, op.OutPixel.Nodata != ""
 	value, _ := cmp.Or(op.OutPixel.Nodata, t.Spare()).In(t)
 	gap := dtype.View[T](sampleOf(t, value))[0]
-	from, to, step := op.InPixel.Bands(op.In), op.OutPixel.Bands(op.Out), len(m.holes)/len(m.clear)
+	to := len(m.holes) / len(m.clear)
 	marksClear := !op.OutPixel.Alpha || op.AddsAlpha && marks // GDAL ignores alpha beside nodata
 	for x, transparent := range m.clear {
-		holes := m.holes[x*step:][:from]
-		whole := transparent && marksClear || from != to && slices.Contains(holes, true)
 		for c := range to {
 			i := x*op.Code.Bands + c
-			v, hole := samples[i], whole || from == to && holes[c]
+			v, hole := samples[i], transparent && marksClear || m.holes[x*to+c]
 			switch {
 			case len(m.mask) > 0 && m.mask[(first+i)>>3]>>((first+i)&7)&1 != 0:
 				samples[i] = gap
@@ -124,6 +169,8 @@ func mark[T number](m *marker, row []byte, first int) (found surprises) {
 				if marks && gap == gap {
 					samples[i] = gap
 				}
+			case hole && op.Keeps && !marks && !t.IsFloat():
+				found |= unkept
 			case hole && op.Keeps:
 				samples[i] = gap
 			case !marks || v != gap:
@@ -141,17 +188,6 @@ func mark[T number](m *marker, row []byte, first int) (found surprises) {
 	return found
 }
 
-// withoutMask returns a block without its last band. Its samples are in dst.
-func withoutMask(b worker.Block, dst []byte) worker.Block {
-	size := (b.Bands - 1) * b.Type.Bytes()
-	dst = dst[:0]
-	for pixel := range slices.Chunk(b.Samples, b.Bands*b.Type.Bytes()) {
-		dst = append(dst, pixel[:size]...)
-	}
-	b.Samples, b.Bands = dst, b.Bands-1
-	return b
-}
-
 // addAlpha copies the result of block b to dst, with the alpha of b. Pixels that lack all bands become transparent.
 func addAlpha(op *kernels.Grid, b worker.Block, dst, result []byte) {
 	t, bands := op.Code.Type, op.Code.Bands
@@ -160,8 +196,8 @@ func addAlpha(op *kernels.Grid, b worker.Block, dst, result []byte) {
 	missing := slices.Repeat(sampleOf(t, value), bands)
 	for i := range b.Height * b.Width {
 		pixel := result[i*size:][:size]
-		copy(dst[i*op.Out.Channels:], pixel)
-		alpha := math.Ceil(b.Type.At(b.Samples, (i+1)*b.Bands-1) * gain)
+		copy(dst[i*(size+t.Bytes()):], pixel)
+		alpha := math.Ceil(b.Type.At(b.Samples[i*op.In.Channels:], b.Bands-1) * gain)
 		if marks && slices.Equal(pixel, missing) {
 			alpha = 0
 		}

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"slices"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/rowbuf"
 	"halorun/internal/storage"
@@ -116,8 +117,10 @@ func (c *company) join(plane *Reader) *Reader {
 		info: plane.info, stored: plane.stored, budget: plane.budget, memory: plane.memory,
 	}
 	plane.name, r.info.With = "", c.describe()
+	r.info.WithBands = map[string][]metadata.Meaning{}
 	direct := plane.Direct()
 	for _, v := range c.views {
+		r.info.WithBands[v.of.Name] = v.info.Image.Bands
 		direct = direct && v.Direct()
 		r.memory = need{r.memory.memory + v.memory.memory, r.memory.leastMemory + v.memory.leastMemory}
 		for _, text := range v.info.Notices {

@@ -66,6 +66,8 @@ type Info struct {
 
 	// With describes the partners, whose samples follow those of each pixel.
 	With kernels.Partners `json:",omitempty"`
+	// WithBands has what the bands of each partner mean, by its name. Like Image, it may differ between pictures of one shape.
+	WithBands map[string][]metadata.Meaning `json:",omitempty"`
 
 	// Stack is nil unless the picture is the first plane of a stack.
 	Stack *StackInfo `json:",omitempty"`

@@ -165,7 +165,8 @@ func (s *Stack) Compute(ctx context.Context, l *Lane, f *Feed, r regions.Region,
 			return err
 		}
 		own := *p
-		own.Input.Meta, own.Input.Image = described.Info().Meta, described.Info().Image
+		in := described.Info()
+		own.Input.Meta, own.Input.Image, own.Input.WithBands = in.Meta, in.Image, in.WithBands
 		p = &own
 		l.Caller.Page, l.Caller.Plane = s.Input.Page(r.Plane), &own.Input.Image
 		described.Close()

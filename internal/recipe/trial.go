@@ -187,6 +187,7 @@ func (r Recipe) trialBlock(ctx context.Context, ops []string, code kernels.UserC
 	}
 	block, err := grid.First(ctx, holes.NewGridWith(code, corner, g.InPixel, with), func(y int, dst [][]byte) error { return copyRows(dst, rows[y:]) })
 	block.PictureWidth, block.PictureHeight, block.Image = g.In.Width, g.In.Height, seen.of(in.Info().Image)
+	block.WithBands = in.Info().WithBands
 	if seen.first {
 		grid.AsStored(&block, in.Info().OwnNodata)
 	}

@@ -60,7 +60,7 @@ func (c Caller) NewGrid(life context.Context, p *Picture, stage int, w *kernels.
 	seen := p.sights[len(earlier)]
 	image := seen.of(*cmp.Or(c.Plane, &p.Input.Image))
 	blocks := grid.New(life, op, func(ctx context.Context, code kernels.UserCode, b worker.Block, result []byte) (worker.Result, error) {
-		b.Name, b.Page, b.Image = c.Name, c.Page, image
+		b.Name, b.Page, b.Image, b.WithBands = c.Name, c.Page, image, p.Input.WithBands
 		returned, err := c.Workers.Call(ctx, code, b, result)
 		if err == nil && c.Borrowed && b.X == 0 && b.Y == 0 && !kindReturned(code, returned, b).marksAs(code) {
 			return returned, &worker.Error{Text: code.Op + " returned another kind of array than for an earlier picture", Differs: true}

@@ -15,8 +15,9 @@ type Info struct {
 	Name                        string // of INPUT, without its folder
 	Page                        int    // from 1; 0 if none was chosen
 	Nodata                      dtype.Nodata
-	OwnNodata                   []dtype.Nodata // of each band, if they differ
-	Image                       metadata.Image // of the picture that the code gets
+	OwnNodata                   []dtype.Nodata                // of each band, if they differ
+	Image                       metadata.Image                // of the picture that the code gets
+	WithBands                   map[string][]metadata.Meaning // as in raster.Info
 }
 
 // info returns what the code learns about its block.
@@ -25,7 +26,7 @@ func (a *answer) info() map[string]any {
 	info := map[string]any{
 		"x": b.X, "y": b.Y, "halo": a.code.Halo, "width": b.PictureWidth, "height": b.PictureHeight,
 		"name": b.Name, "page": b.Page, "args": a.code.Args, "nodata": number(b.Nodata.Value()), "trial": a.trial,
-		"transform": nil, "crs": orNil(b.Image.CRS), "pixel_size": nil, "pixel_unit": nil, "channels": nil, "scale": nil, "offset": nil,
+		"transform": nil, "crs": orNil(b.Image.CRS), "pixel_size": nil, "pixel_unit": nil,
 	}
 	if b.OwnNodata != nil {
 		values := make([]any, b.Bands)
@@ -40,9 +41,25 @@ func (a *answer) info() map[string]any {
 	if s := b.Image.PixelSize; s != nil && s.Source != "resolution" { // that is meant for printing
 		info["pixel_size"], info["pixel_unit"] = []float64{s.X, s.Y}, orNil(s.Unit)
 	}
-	// Alpha has entries, too, so that the lists fit the block.
-	names, scales, offsets := make([]any, b.Bands), slices.Repeat([]float64{1}, b.Bands), make([]float64, b.Bands)
-	for i, band := range b.Image.Bands[:min(b.Bands, len(b.Image.Bands))] {
+	describeBands(info, b.Image.Bands, b.Bands) // alpha has entries, too, so that the lists fit the block
+	if len(b.With) == 0 {
+		return info
+	}
+	partners := map[string]any{}
+	for i, p := range b.With {
+		about := map[string]any{"index": i + 1, "nodata": number(p.Nodata.In(p.Type))}
+		describeBands(about, b.WithBands[p.Name], p.Bands)
+		partners[p.Name] = about
+	}
+	info["partners"] = partners
+	return info
+}
+
+// describeBands adds the lists about an array with n bands to info.
+func describeBands(info map[string]any, bands []metadata.Meaning, n int) {
+	info["channels"], info["scale"], info["offset"] = nil, nil, nil
+	names, scales, offsets := make([]any, n), slices.Repeat([]float64{1}, n), make([]float64, n)
+	for i, band := range bands[:min(n, len(bands))] {
 		if band.Name != "" {
 			names[i], info["channels"] = band.Name, names
 		}
@@ -51,10 +68,6 @@ func (a *answer) info() map[string]any {
 			info["scale"], info["offset"] = scales, offsets
 		}
 	}
-	if len(b.With) > 0 {
-		info["partners"] = a.partnerInfo()
-	}
-	return info
 }
 
 func orNil(text string) any {

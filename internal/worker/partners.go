@@ -141,15 +141,6 @@ func (a *answer) arrays(s signature) (message []part, sent []partnerArray) {
 	return message, sent
 }
 
-// partnerInfo returns what the code learns about the partners of its block.
-func (a *answer) partnerInfo() map[string]any {
-	all := map[string]any{}
-	for i, p := range a.block.With {
-		all[p.Name] = map[string]any{"index": i + 1, "nodata": number(p.Nodata.In(p.Type))}
-	}
-	return all
-}
-
 // countAnswers ends a program after its first answer, and waits for a second one. A program that knows nothing of
 // partners answers each of the arrays, and later blocks would silently get those answers as their results.
 func (s *slot) countAnswers(ctx context.Context, p *process, arrays int, limit time.Duration) error {

@@ -78,16 +78,12 @@ func (l *stageList) carry(with Partners, add func(own *stageList) error) error {
 
 // addUser adds a call whose ops read the partners.
 func (l *stageList) addUser(call Call, labels bool, with Partners, passes bool) error {
-	if err := l.carry(with, func(own *stageList) error { return own.makeComputable(call) }); err != nil {
-		return err
-	}
 	in, p := l.out(), l.pixel()
 	call = call.with(partnersKey, value{partners: with})
 	if passes {
 		call = call.told(passesKey)
 	}
-	addsAlpha := p.Alpha && !call.Def.ownAlpha
-	if call.Def.RunsCode || !passes && !addsAlpha { // a Grid takes care of both
+	if call.Def.RunsCode || !passes { // a Grid passes them on by itself
 		return l.addCall(call, labels)
 	}
 	result := newStageList(in, p)
@@ -95,14 +91,8 @@ func (l *stageList) addUser(call Call, labels bool, with Partners, passes bool) 
 		return err
 	}
 	all := partsOf(in, p, with)
-	parts := []part{{Stage: result[0], planes: Rows{0, all[len(all)-1].planes.Hi}}}
-	if addsAlpha {
-		parts = append(parts, all[0].alphaAs(result.pixel().Type))
-	}
-	if passes {
-		parts = append(parts, all[1:]...)
-	}
-	l.addParts(parts)
+	all[0] = part{Stage: result[0], planes: Rows{0, all[len(all)-1].planes.Hi}}
+	l.addParts(all)
 	return nil
 }
 

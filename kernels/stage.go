@@ -121,7 +121,8 @@ func (l *stageList) addCall(call Call, labels bool) error {
 		n = call.Def.notice(a, in)
 	}
 	l.addNotice(n)
-	own := respect{call.Def.ownAlpha || with != nil, call.Def.ownNodata} // addUser takes care of alpha
+	l.noteRounding(ops)
+	own := respect{call.Def.ownAlpha || with != nil, call.Def.ownNodata} // users of partners take care of alpha
 	return l.addAll(call.Def, own, watched(ops, n, p)...)
 }
 

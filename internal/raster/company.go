@@ -64,7 +64,7 @@ func (c *company) fill(read []areaReader, x, y int, dst [][]byte, at, pixelBytes
 		size := v.info.PixelBytes()
 		err := readInto(read[i], x, y, dst, at, size, pixelBytes)
 		if inner, ok := errors.AsType[*InputError](err); ok {
-			return &InputError{Err: v.of.blame(inner.Err)}
+			return &InputError{Err: v.of.Blame(inner.Err)}
 		} else if err != nil {
 			return err
 		}
@@ -124,7 +124,7 @@ func (c *company) join(plane *Reader) *Reader {
 		direct = direct && v.Direct()
 		r.memory = need{r.memory.memory + v.memory.memory, r.memory.leastMemory + v.memory.leastMemory}
 		for _, text := range v.info.Notices {
-			r.info.Notices = append(slices.Clip(r.info.Notices), v.of.blame(errors.New(text)).Error())
+			r.info.Notices = append(slices.Clip(r.info.Notices), v.of.Blame(errors.New(text)).Error())
 		}
 	}
 	r.decoded = func() int64 { return plane.Decoded() + c.decoded() }
@@ -248,61 +248,4 @@ func (s *companyStream) Close() error {
 		cache.Close(fs.ErrClosed)
 	}
 	return nil
-}
-
-// joinLayer returns the reader of some planes of a layer together with their partners. It takes over the layer.
-func (s *Stack) joinLayer(layer *layerReader, planes []int, in Info) (*layerReader, error) {
-	var all []*company
-	joined := *layer
-	joined.close = func() {
-		layer.release()
-		for _, c := range all {
-			c.close()
-		}
-	}
-	for _, plane := range planes {
-		c, err := s.partners.of(s.First+plane, s.Count, targetOf(&Reader{name: s.name, info: in}))
-		if err != nil {
-			joined.release()
-			return nil, err
-		}
-		all = append(all, c)
-	}
-	whole := in.PixelBytes()
-	size := whole - in.With.Bytes()
-	joined.read = func(x, y int, dst [][][]byte) error {
-		// The planes' own samples wait at the end of their rows, from where they spread without overtaking themselves.
-		own := make([][][]byte, len(dst))
-		for i, rows := range dst {
-			for _, row := range rows {
-				own[i] = append(own[i], row[len(row)-len(row)/whole*size:])
-			}
-		}
-		err := layer.read(x, y, own)
-		for i := 0; i < len(dst) && err == nil; i++ {
-			for k, row := range dst[i] {
-				rowbuf.Spread(row, own[i][k], size, whole)
-			}
-			if dst[i] != nil {
-				err = all[i].fill(all[i].areaReaders(), x, y, dst[i], size, whole)
-			}
-		}
-		return err
-	}
-	joined.prefetch = func(area image.Rectangle, v *storage.Prefetch) {
-		if layer.prefetch != nil {
-			layer.prefetch(area, v)
-		}
-		for _, c := range all {
-			c.prefetch(area, v)
-		}
-	}
-	joined.decoded = func() int64 {
-		pixels := layer.decoded()
-		for _, c := range all {
-			pixels += c.decoded()
-		}
-		return pixels
-	}
-	return &joined, nil
 }

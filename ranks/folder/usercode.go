@@ -66,7 +66,7 @@ type trials struct {
 type trialKey struct {
 	recipe.Kind
 	alpha, mask, nodata, narrowed bool
-	format, with                  string
+	format, partners              string
 }
 
 // planTried is plan for operations that need a Trial. Later pictures borrow it, unless its results have made

@@ -116,6 +116,7 @@ type Reader struct {
 	size          int64 // of the file
 	info          Info
 	stored        Stored
+	levels        [][2]int // as in header, but upright
 	access        access
 	budget        budget
 	memory        need            // that decoding needs
@@ -294,6 +295,9 @@ func (known file) reader(h *header, o Options) (_ *Reader, err error) {
 	r.info.takeMeta(h.Meta, h.orientation, h.step, o)
 	r.info.followLevel(h, o)
 	r.stored = h.describeStored()
+	for _, size := range h.levels {
+		r.levels = append(r.levels, upright(size, h.orientation))
+	}
 	r.info.Recoloured = r.info.Recoloured || h.Projected > 1
 	return r, nil
 }
@@ -439,10 +443,7 @@ func (r *Reader) ReadPart(x, y int, dst [][]byte) error {
 		return cmp.Or(context.Cause(r.file.Context), error(&InputError{r.name, inFile(r.part, failed)}))
 	}
 	if err == nil {
-		r.count(dst)
-		for i := 0; r.colour != nil && i < len(dst); i++ {
-			r.colour.Apply(dst[i], r.info.Channels)
-		}
+		r.finish(dst)
 		return nil
 	}
 	if ctx := r.file.Context; ctx != nil && ctx.Err() != nil {
@@ -458,6 +459,14 @@ func (r *Reader) ReadPart(x, y int, dst [][]byte) error {
 		err = damaged(r.info.Format, err)
 	}
 	return &InputError{r.name, inFile(r.part, err)}
+}
+
+// finish counts the rows of readPart, and converts their colours.
+func (r *Reader) finish(rows [][]byte) {
+	r.count(rows)
+	for i := 0; r.colour != nil && i < len(rows); i++ {
+		r.colour.Apply(rows[i], r.info.Channels)
+	}
 }
 
 func (r *Reader) count(rows [][]byte) {

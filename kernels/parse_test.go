@@ -190,6 +190,12 @@ func TestSplitChain(t *testing.T) {
 		" blur:size=5  edges ":                 {"blur:size=5", "edges"},
 		"conv:kernel=1 2 1;2 4 2;1 2 1 INVERT": {"conv:kernel=1 2 1;2 4 2;1 2 1", "INVERT"},
 		"conv:kernel=@a b.csv,delta=1 gr":      {"conv:kernel=@a b.csv,delta=1", "gr"},
+		"calc:expr=b1 + red blur":              {"calc:expr=b1 + red", "blur"},
+		"calc:expr= red and NOT blue red":      {"calc:expr= red and NOT blue", "red"},
+		"calc:expr=max( red , green ); blue":   {"calc:expr=max( red , green ); blue"},
+		`calc:expr=color red calc red`:         {"calc:expr=color", "red", "calc", "red"},
+		`calc:expr=band("a +") red`:            {`calc:expr=band("a +")`, "red"},
+		"conv:kernel=1 2 1; red":               {"conv:kernel=1 2 1;", "red"},
 		"blur nonsense":                        {"blur", "nonsense"},
 		"conv nonsense":                        {"conv", "nonsense"},
 	} {

@@ -75,7 +75,7 @@ func jobFlags() (flags []cli.Flag) {
 
 // inputFlags returns the names of the flags that say how to read INPUT.
 func inputFlags() []string {
-	return []string{"geometry", "page", "project", "input-level", "bands", "depth", "scale", "nodata", "keep-all", "keep-alpha", "background"}
+	return []string{"geometry", "page", "project", "input-level", "bands", "unscale", "depth", "scale", "nodata", "keep-all", "keep-alpha", "background"}
 }
 
 func benchScaling(c *cli.Context) (err error) {

@@ -25,6 +25,7 @@ func readFlags() []cli.Flag {
 		cmdline.AnyOf(&cli.StringFlag{Name: "input-level", DefaultText: "0", Usage: "read the reduced copy `N` of INPUT; 0: the full size; auto: the smallest that is twice the result of a leading thumbnail or resize"}, "auto").
 			Matching("the number of a level, or auto", `^(auto|[0-9]+)$`),
 		&cli.StringFlag{Name: "bands", DefaultText: "all but alpha", Usage: "use only the bands in `LIST`, by number from 1 or by name: 2 as grey, 4,3,2 as red, green, blue, DAPI,CD3, or any number of them"},
+		&cli.BoolFlag{Name: "unscale", Usage: "apply the scale and offset of each band, also of partners, as gdal_translate does; the samples become float32"},
 		cmdline.OneOf(&cli.StringFlag{Name: "depth", DefaultText: "8 for grey or RGB of up to 16 bits, unless OUTPUT has blocks; else keep", Usage: "`keep` the type of the samples, or convert them to 8 bits, 16 bits or float"},
 			raster.DepthKeep, raster.Depth8, raster.Depth16, raster.DepthFloat),
 		cmdline.AnyOf(&cli.StringFlag{Name: "scale", DefaultText: "the range of the type", Usage: "`MIN,MAX` become black and white, of 8 bits or of --depth; auto: the 0.5 and 99.5 percentiles"}, raster.ScaleAuto),

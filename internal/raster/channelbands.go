@@ -155,7 +155,11 @@ func (b *channelBands) parse(plane int, o Options, bare bool) (*header, error) {
 		return nil, err
 	}
 	each, masked := h.Channels, h.Masked
-	if err := b.describe(h, plane, whole, bare); err != nil {
+	err = b.describe(h, plane, whole, bare)
+	if err == nil && o.Unscale && b.list == nil {
+		h.scalesOfPages, err = b.scalesOf(planes, whole)
+	}
+	if err != nil {
 		h.release()
 		return nil, err
 	}

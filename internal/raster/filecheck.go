@@ -65,11 +65,12 @@ func ListFiles(ctx context.Context, files []string, open func(ctx context.Contex
 		f := &all[i]
 		l.Files, l.Inner = append(l.Files, f.root), cmp.Or(l.Inner, f.inner)
 		l.Alike = l.Alike && f.alike && f.key == first.key && f.format == first.format
+		l.Scaled = l.Scaled || f.geo.HasScales()
 		if asBands {
 			l.Bands, l.Nodata = append(l.Bands, f.geo.BandItems()), append(l.Nodata, f.nodata())
 			l.Floats = l.Floats || f.nodata() == onlyMask && f.stored.Type.Computes()
-		} else if l.Notices == nil && f.geo.BandItems() != first.geo.BandItems() {
-			l.Notices = []string{fmt.Sprintf("%s and %s have different scales or offsets, which are not applied to the samples", names[0], names[i])}
+		} else if l.Notices == nil && !o.Unscale && f.geo.BandItems() != first.geo.BandItems() {
+			l.Notices = []string{fmt.Sprintf("%s and %s have different scales or offsets, which are not applied to the samples; option unscale applies them", names[0], names[i])}
 		}
 	}
 	if !asBands {

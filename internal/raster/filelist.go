@@ -34,6 +34,7 @@ type fileList struct {
 	Bands   []string       `json:",omitempty"`
 	Nodata  []dtype.Nodata `json:",omitempty"` // of each such band, or onlyMask
 	Floats  bool           `json:",omitempty"` // some band has onlyMask, and float32 holds all samples
+	Scaled  bool           `json:",omitempty"` // some file has a scale or an offset, so Options.Unscale converts all
 	Notices []string       `json:",omitempty"`
 }
 

@@ -81,7 +81,7 @@ func (p *filePlanes) arrangement() *Arrangement { return &p.Arrangement }
 // take returns file n, which the caller must give back to the pool, and the options for its planes.
 func (p *filePlanes) take(n int, o Options) (*listedFile, Options, error) {
 	o.Along, o.Page, o.LastPage, o.Known, o.Index, o.Whole, o.Apart, o.Chunks = "", 0, 0, nil, nil, false, false, *new(Chunks)
-	o.byPlane = o.byPlane || p.Layer == nil
+	o.byPlane, o.alwaysUnscales = o.byPlane || p.Layer == nil, p.list.Scaled
 	f, err := o.pool.take(n, func(f *listedFile) error { return p.open(f, n, o) })
 	return f, o, inFile(p.names[n], err)
 }

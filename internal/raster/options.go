@@ -140,15 +140,16 @@ type Options struct {
 	Alpha      string      `json:"alpha,omitempty"`
 	Background *colour.RGB `json:"background,omitempty"`
 
-	file         storage.File                  // that is being read
-	pool         *filePool                     // of a list; may be nil
-	byPlane      bool                          // the planes of a stack are read one by one, even if they have layers
-	nest         *nest                         // nil unless the file is a source of a VRT
-	adapt        func(*header, *Options) error // changes a parsed header before its samples are chosen; may be nil
-	anyNodata    bool                          // the planes of a group may differ in nodata
-	parsed       any                           // header.parsed of another page of the file; may be nil
-	flattensLast func(dtype.Type) bool         // whether the caller puts Background behind the result
-	format       string                        // of the output, if it is known; for notices about alpha
+	file           storage.File                  // that is being read
+	pool           *filePool                     // of a list; may be nil
+	byPlane        bool                          // the planes of a stack are read one by one, even if they have layers
+	nest           *nest                         // nil unless the file is a source of a VRT
+	adapt          func(*header, *Options) error // changes a parsed header before its samples are chosen; may be nil
+	alwaysUnscales bool                          // as in samples.Options
+	anyNodata      bool                          // the planes of a group may differ in nodata
+	parsed         any                           // header.parsed of another page of the file; may be nil
+	flattensLast   func(dtype.Type) bool         // whether the caller puts Background behind the result
+	format         string                        // of the output, if it is known; for notices about alpha
 }
 
 // With names a partner.

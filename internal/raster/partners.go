@@ -202,10 +202,10 @@ func (all partners) Close() error {
 // describe returns what operations need to know about a view.
 func (v partnerView) describe() kernels.Partner {
 	in := v.info
-	scaled := slices.ContainsFunc(in.Image.Bands, func(b metadata.Meaning) bool { return b.Scale != 0 && b.Scale != 1 || b.Offset != 0 })
 	return kernels.Partner{
 		Name: v.of.Name, Pixel: kernels.Pixel{Type: in.Type, Alpha: in.Alpha, Nodata: in.Nodata}, Bands: in.colours(),
-		Labels: in.Image.Kind == metadata.Labels || in.Palette != nil && !in.Intensities, Scaled: scaled,
+		Labels: in.Image.Kind == metadata.Labels || in.Palette != nil && !in.Intensities,
+		Scaled: slices.ContainsFunc(in.Image.Bands, metadata.Meaning.IsScaled), Unscaled: in.Unscaled,
 	}
 }
 

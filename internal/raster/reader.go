@@ -56,6 +56,7 @@ type Info struct {
 	Corrections []string `json:",omitempty"` // of reading; see recipe.Revisions
 
 	Banded    bool     `json:",omitempty"` // the bands are stored as pages; see Options.LeastBands
+	Unscaled  bool     `json:",omitempty"` // Options.Unscale has applied scales or offsets
 	Narrowed  bool     `json:",omitempty"` // only the bands of Options.Needs are delivered
 	AllNames  []string `json:",omitempty"` // of the bands before they are Narrowed, if a formula needs them
 	Classes   bool     `json:",omitempty"` // levels pick samples as they pick labels, although nothing marks them so
@@ -156,6 +157,8 @@ type header struct {
 	access
 	stored samples.Layout
 	step   *samples.Step // from stored to Info
+	// scalesOfPages replaces the scales in Meta, which are those of the first page. It may be nil.
+	scalesOfPages []metadata.Meaning
 	// deliver makes access use the step. If it is nil, access gives whole stored samples, which are then converted.
 	deliver     func(*samples.Step) error
 	damage      func() Damage // nil: damaged files are refused
@@ -210,6 +213,9 @@ func Open(f storage.File, name string, o Options) (*Reader, error) {
 		return nil, &InputError{name, err}
 	}
 	r.name = name
+	if o.Unscale && !r.info.anyUnscaled() {
+		r.info.Notices = append(r.info.Notices, idleUnscale)
+	}
 	return r, nil
 }
 

@@ -42,6 +42,7 @@ func (h *header) convert(o Options) (err error) {
 		}
 	}
 	want := o.samples()
+	want.Unscale, want.AlwaysUnscales = h.scales(o), o.alwaysUnscales
 	if h.stored.Colours == 4 && len(o.Bands) == 0 {
 		want.Inks = h.inks(h.Meta.ICC, o)
 	}
@@ -64,7 +65,10 @@ func (h *header) convert(o Options) (err error) {
 	if err != nil {
 		return err
 	}
-	if h.Image.Kind == metadata.Labels && (o.Scale != nil || s.Type.Bytes() == 1 && h.stored.Bits > 8) {
+	if s.Unscaled {
+		h.Meta, h.Unscaled, h.Classes = h.Meta.Unscaled(), true, false
+	}
+	if h.Image.Kind == metadata.Labels && (o.Scale != nil || s.Unscaled || s.Type.Bytes() == 1 && h.stored.Bits > 8) {
 		h.Image.Kind, h.Classes = metadata.Colours, true // different labels may have become the same
 	}
 	if o.Averages && !o.Classes && s.Palette != nil && !h.stored.Intensities {

@@ -138,6 +138,9 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 		p.effect = min(p.effect, metadata.Maps)
 	}
 	p.describeCode(adapted.Chain)
+	if q.Read.Scale == nil {
+		p.calculated = calculatedBands(adapted.Chain, info)
+	}
 	if reading.Parts {
 		stages[0], p.Columns = stages[0].Narrowed()
 		p.Narrowed = p.Columns.Len() < in.Width

@@ -1,8 +1,11 @@
 package recipe
 
 import (
+	"slices"
+
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/raster"
 	"halorun/kernels"
 )
 
@@ -35,6 +38,18 @@ func effectOf(chain kernels.Chain, grey bool) metadata.Effect {
 		}
 	}
 	return effect
+}
+
+// calculatedBands returns Picture.calculated for an adapted chain.
+func calculatedBands(chain kernels.Chain, in raster.Info) []int {
+	if in.Narrowed {
+		chain = chain.OnNeeded()
+	}
+	i := slices.IndexFunc(chain, func(c kernels.Call) bool { return c.Def.Name == "calc" })
+	if i < 0 || effectOf(chain[:i], in.Channels < 3) != metadata.KeepsUnits {
+		return nil
+	}
+	return chain[i].Calculated()
 }
 
 // kindOfResult returns what the bands of a chain's result are.

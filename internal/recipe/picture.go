@@ -1,6 +1,8 @@
 package recipe
 
 import (
+	"slices"
+
 	"halorun/internal/codec/metadata"
 	"halorun/internal/raster"
 	"halorun/kernels"
@@ -37,6 +39,7 @@ type Picture struct {
 	table        *labelPlace   // nil unless the job has a table
 	findsObjects bool          // the chain has components
 	kind         metadata.Kind // of the result
+	calculated   []int         // the bands of the input, from 1, whose stored numbers calc gets
 	mapNotices   []string      // of the operations, if the input is a map
 	raster.Reading
 
@@ -58,6 +61,9 @@ func (p *Picture) Carry(info raster.Info) (notices []string) {
 	// A mask has only whole pixels, and says nothing of a value.
 	info.Tagged = info.Tagged || codeNamesNodata(p.Stages) || p.RunsCode() && p.Output.Channels > 1 && p.Output.Nodata != info.Nodata
 	notices = p.Output.Carry(info, p.place, !p.moves)
+	if slices.ContainsFunc(p.calculated, func(n int) bool { return n <= len(info.Image.Bands) && info.Image.Bands[n-1].IsScaled() }) {
+		notices = append(notices, kernels.ScaleIgnored("INPUT"))
+	}
 	if p.mapNotices != nil && info.IsMap() {
 		notices = append(notices, p.mapNotices...)
 	}

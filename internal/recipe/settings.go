@@ -68,6 +68,7 @@ var Settings = []Setting{
 	field("input-level", func(r *Recipe) *int { return &r.Read.Level }, raster.ParseLevel, raster.FormatLevel),
 	{"bands", func(r *Recipe, s string) error { return r.Read.SetBands(s) }, func(r *Recipe) string { return r.Read.BandsText() }},
 	field("keep-all", func(r *Recipe) *string { return &r.KeepAll }, parseKeepAll, strings.Clone),
+	toggle("unscale", func(r *Recipe) *bool { return &r.Read.Unscale }, true),
 	field("depth", func(r *Recipe) *string { return &r.Read.Depth }, raster.ParseDepth, strings.Clone),
 	field("scale", func(r *Recipe) **raster.Scale { return &r.Read.Scale }, raster.ParseScale, (*raster.Scale).String),
 	field("nodata", func(r *Recipe) *string { return &r.Read.Nodata }, raster.ParseNodata, strings.Clone),

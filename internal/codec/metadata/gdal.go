@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"html"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -18,6 +19,7 @@ var gdalItems = lazyRegexp(`(?s)<Item\b[^>]*?(/>|>.*?(</Item>|$))\s*`)
 // Names of items, which GDAL takes from other formats, too.
 var (
 	gdalOfValues = lazyRegexp(`(?i)(^|#)(scale|offset|unittype|units?|scale_factor|add_offset|(valid|actual)_(range|min|max)|_FillValue|missing_value|nodata_values|nbits|default_raster_attribute_table)$`)
+	gdalOfUnits  = lazyRegexp(`(?i)(^|#)unit(type|s)?$`)
 	gdalOfBands  = lazyRegexp(`(?i)^(band_?(\d+|names?)|wavelengths?|fwhm|nodata_values|netcdf_dim_.*)$`)
 )
 
@@ -130,4 +132,34 @@ func (m Metadata) gdalMeasures() map[int]Meaning {
 		all[band] = measure
 	}
 	return all
+}
+
+// Scales returns the scale and the offset of the first stored bands. A scale is 0 only if the file's is unusable.
+func (m Metadata) Scales(bands int) []Meaning {
+	all := slices.Repeat([]Meaning{{Scale: 1}}, bands)
+	for band, measure := range m.gdalMeasures() {
+		if band < bands {
+			all[band] = measure
+		}
+	}
+	return all
+}
+
+// HasScales reports whether any stored band has a scale or an offset.
+func (m Metadata) HasScales() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(m.gdalMeasures())), Meaning.IsScaled)
+}
+
+// Unscaled returns the metadata of samples to which the scales and offsets were applied. Of what GDAL says about
+// their values, only the units still hold.
+func (m Metadata) Unscaled() Metadata {
+	return m.withGDALItems(slices.DeleteFunc(m.allGDALItems(), func(item []byte) bool {
+		n := parseTree(item)
+		if n == nil {
+			return false
+		}
+		name, role := n.get("name"), n.get("role")
+		ofValues := gdalOfValues().MatchString(name) || strings.HasPrefix(name, "STATISTICS_")
+		return role == "scale" || role == "offset" || ofValues && !gdalOfUnits().MatchString(name)
+	}))
 }

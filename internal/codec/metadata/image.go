@@ -32,6 +32,9 @@ type Meaning struct {
 	Unit   string  `json:",omitempty"`
 }
 
+// IsScaled reports whether the band is known to measure other numbers than its samples.
+func (b Meaning) IsScaled() bool { return b.Scale != 0 && b.Scale != 1 || b.Offset != 0 }
+
 // Names returns the name of each band, or nil if none has one.
 func (m Image) Names() []string {
 	channels := make([]Channel, len(m.Bands))

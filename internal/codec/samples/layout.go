@@ -104,6 +104,10 @@ type Options struct {
 	Depth  string // Keep, Eight, Sixteen or Float; "": see Keeps
 	Scale  *Scale
 	Nodata string // File, None, or a dtype.Nodata in the units of the file
+	// Unscale has the scale and the offset of each stored band, which are applied before Depth and Scale. It may be nil.
+	// If they change no band that is picked, the samples keep their type, unless AlwaysUnscales is set.
+	Unscale        []metadata.Meaning
+	AlwaysUnscales bool
 
 	Keeps     bool // Keep is the default, even for pictures that can become grey or RGB of 8 bits
 	Heeds     bool // so is File for Nodata; without such a value, the mask is treated as alpha

@@ -37,7 +37,7 @@ func New(l Layout, o Options) (*Step, error) {
 		l.Palette = nil
 	}
 	p := &plan{Step: &Step{Gain: 1, Chosen: len(o.Bands) > 0}, l: l, o: o, white: l.white()}
-	for _, decide := range []func() error{p.chooseDepth, p.chooseBands, p.chooseType, p.chooseNodata, p.chooseAlpha} {
+	for _, decide := range []func() error{p.chooseUnscaling, p.chooseDepth, p.chooseBands, p.chooseType, p.chooseNodata, p.chooseAlpha} {
 		if err := decide(); err != nil {
 			return nil, err
 		}
@@ -141,11 +141,14 @@ func (p *plan) chooseType() error {
 	if p.expands {
 		from = dtype.Uint8
 	}
+	if p.Unscaled {
+		from = p.floats()
+	}
 	p.Type = map[string]dtype.Type{Sixteen: dtype.Uint16, Float: dtype.Float32}[p.o.Depth]
 	if p.keeps {
 		p.Type = from
 	}
-	p.Converted = p.o.Scale != nil || p.Type != p.l.Type
+	p.Converted = p.Unscaled || p.o.Scale != nil || p.Type != p.l.Type
 	if p.o.Scale != nil || p.keeps || p.Type == dtype.Float32 || from == dtype.Uint8 || from == dtype.Uint16 {
 		return nil
 	}
@@ -189,6 +192,7 @@ func (p *plan) build() {
 	p.unround()
 	p.expand()
 	p.invert()
+	p.unscale()
 	if mixesFirst {
 		p.mix(true)
 	}

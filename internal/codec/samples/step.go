@@ -31,6 +31,7 @@ type Step struct {
 	Indexes   bool  // the samples are those of a palette, whether or not Palette is set
 	Narrowed  bool  // to Options.Needs
 	UsesMask  bool  // Row needs the mask
+	Unscaled  bool  // by Options.Unscale; the results then count as the stored values
 	Converted bool  // the type or the scale is not that of the file
 	// A sample v stands for the stored value Gain·v + Offset. Gain is 0 if there is no such rule.
 	Gain, Offset float64

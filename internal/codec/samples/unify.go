@@ -33,8 +33,10 @@ func (p *plan) pickedNodata() []dtype.Nodata {
 // keep their values.
 func (p *plan) widen() {
 	switch o := p.o; {
-	case !p.keeps || o.Scale != nil:
-	case o.Floats && !(o.Flags && p.Type.Bytes() == 8):
+	case !p.keeps || o.Scale != nil || p.Unscaled:
+	case o.Floats && !o.Flags:
+		p.Type = dtype.Float32
+	case o.Floats && p.Type.Bytes() < 8:
 		p.Type = p.floats()
 	case !o.Unchanged || o.Nodata != File || p.Type.IsFloat():
 	case p.Type.Bytes() < 4:
@@ -45,9 +47,9 @@ func (p *plan) widen() {
 	p.Converted = p.Converted || p.Type != p.l.Type
 }
 
-// floats returns the type of floating point for stored samples of up to 32 bits.
+// floats returns the type of floating point for the stored samples.
 func (p *plan) floats() dtype.Type {
-	if p.o.Flags && (p.l.Type == dtype.Uint32 || p.l.Type == dtype.Int32) {
+	if t := p.l.Type; t == dtype.Float64 || p.o.Flags && t.Bytes() >= 4 && !t.IsFloat() {
 		return dtype.Float64
 	}
 	return dtype.Float32
@@ -88,7 +90,7 @@ func (p *plan) unify() {
 		return
 	}
 	from, to := c.kind, c.kind
-	if p.o.Scale != nil {
+	if p.o.Scale != nil || p.Unscaled {
 		to = dtype.Float64
 	} else if p.Type.IsFloat() {
 		to = p.Type
@@ -103,7 +105,7 @@ func (p *plan) unify() {
 		holes[i] = holeOf(from, n)
 	}
 	sample, other, text := p.spare(to)
-	if m.differs && p.o.Scale == nil && !p.o.Unchanged {
+	if m.differs && p.o.Scale == nil && !p.o.Unchanged && !p.Unscaled {
 		p.notice("the bands have different nodata values: missing samples became %s", text)
 	}
 	size := to.Bytes()

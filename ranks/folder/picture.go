@@ -298,6 +298,7 @@ func (p *pictures) describe(r recipe.Recipe, out string, in *raster.Reader) (*de
 		job := ranks.Job{Recipe: r, Output: ranks.File{Name: "a " + r.Format}, Table: p.table, Scratch: p.scratch}
 		bare := info
 		bare.Notices, bare.Meta, bare.Palette = nil, raster.Info{}.Meta, nil
+		bare.Image = info.Image.Computed(metadata.Maps, len(info.Image.Bands)) // without scales, about which Carry tells
 		made, err := job.Describe(bare, in.Reading())
 		if err != nil {
 			return nil, err

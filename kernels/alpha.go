@@ -3,6 +3,7 @@ package kernels
 import (
 	"math"
 
+	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
 )
 
@@ -48,7 +49,7 @@ func (alphaRule) bind(l *layered) Applier {
 	colours := l.plain.In.Channels
 	a.colours = NewPipeline(l.plain, func(y int, dst [][]byte) error {
 		for i, row := range dst {
-			copyParts(row, colours, a.src[y-a.first+i], l.in.Channels, colours, l.in.Width)
+			rowbuf.CopyParts(row, colours, a.src[y-a.first+i], l.in.Channels, colours, l.in.Width)
 		}
 		return nil
 	})
@@ -104,17 +105,17 @@ func (a *alphaApplier) Apply(dst, src [][]byte, out Rows) {
 	}
 	from, to, colours := a.from.Type, a.to.Type, a.layered.plain.Out.Channels
 	for i, row := range dst {
-		copyParts(row, a.out.Channels, a.plain[i], colours, colours, a.out.Width)
+		rowbuf.CopyParts(row, a.out.Channels, a.plain[i], colours, colours, a.out.Width)
 		alpha, step := a.alpha, to.Bytes()
 		if a.average == nil {
 			alpha, step = src[out.Lo+i-a.first][a.in.Channels-from.Bytes():], a.in.Channels
 		}
 		if from != to {
-			copyParts(a.before, from.Bytes(), alpha, step, from.Bytes(), a.in.Width)
+			rowbuf.CopyParts(a.before, from.Bytes(), alpha, step, from.Bytes(), a.in.Width)
 			dtype.Convert(a.alpha, to, a.before, from, to.White()/from.White(), 0)
 			alpha, step = a.alpha, to.Bytes()
 		}
-		copyParts(row[colours:], a.out.Channels, alpha, step, to.Bytes(), a.out.Width)
+		rowbuf.CopyParts(row[colours:], a.out.Channels, alpha, step, to.Bytes(), a.out.Width)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
 )
 
@@ -49,7 +50,7 @@ func (p typedPicture) withPartners(partners []typedPicture) (wide typedPicture, 
 	at := 0
 	for _, q := range append([]typedPicture{p}, partners...) {
 		for y, row := range wide.rows {
-			copyParts(row[at:], wide.Channels, q.rows[y], q.Channels, q.Channels, p.Width)
+			rowbuf.CopyParts(row[at:], wide.Channels, q.rows[y], q.Channels, q.Channels, p.Width)
 		}
 		at, planes = at+q.Channels, append(planes, q.planes()...)
 	}

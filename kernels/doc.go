@@ -23,6 +23,7 @@
 //	running ops        pipeline (windows of rows), memory (whole pictures), simd (instruction sets)
 //	types              pixel (and levels of parameters), deep; alpha and nodata: layers, nodata, gaps
 //	meaning            canvas (adapts a chain), meaning (measurements, labels, names), eachband
+//	other inputs       partner (in the rows), carry (stages that have them), sidebyside (an op on parts of pixels)
 //	single pixels      pointwise, lookup (tables), matrix (of colours); levels (uses the picture's histogram)
 //	whole kernels      convolve (a Convolution), which chooses:
 //	                     binomial (blurs of 3 and 5) · gauss, twopass (other blurs) · direct, small, symmetric (all others)

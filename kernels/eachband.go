@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
 )
 
@@ -61,7 +62,7 @@ func (e *eachBand) Bind(in Shape) Applier {
 	a, size := &eachBandApplier{eachBand: e, width: in.Width}, e.grey.In.Channels
 	a.pipeline = NewPipeline(e.grey.narrow(in.Width), func(y int, dst [][]byte) error {
 		for i, row := range dst {
-			copyParts(row, size, a.src[y-a.first+i][a.band*size:], in.Channels, size, in.Width)
+			rowbuf.CopyParts(row, size, a.src[y-a.first+i][a.band*size:], in.Channels, size, in.Width)
 		}
 		return nil
 	})
@@ -93,7 +94,7 @@ func (a *eachBandApplier) Apply(dst, src [][]byte, out Rows) {
 			if a.planar {
 				copy(row[a.band*a.width*size:], a.rows[i])
 			} else {
-				copyParts(row[a.band*size:], a.bands*size, a.rows[i], size, size, a.width)
+				rowbuf.CopyParts(row[a.band*size:], a.bands*size, a.rows[i], size, size, a.width)
 			}
 		}
 	}
@@ -204,7 +205,7 @@ func (d *eachBandDecision) Row(y int, dst []byte) error {
 	err := d.final.Row(y, *planes)
 	size, bands := d.band.Channels, d.shape.Width
 	for band := range bands {
-		copyParts(dst[band*size:], bands*size, (*planes)[band*d.band.RowBytes():], size, size, d.band.Width)
+		rowbuf.CopyParts(dst[band*size:], bands*size, (*planes)[band*d.band.RowBytes():], size, size, d.band.Width)
 	}
 	return err
 }

@@ -1,6 +1,10 @@
 package kernels
 
-import "sync"
+import (
+	"sync"
+
+	"halorun/internal/rowbuf"
+)
 
 // layeredGlobal is a Global for pictures with alpha or missing samples. Its decision is about the first layer.
 type layeredGlobal struct {
@@ -31,14 +35,14 @@ func (p tailParts) sizes() (int, int) { return p.pixel - p.tail, p.tail }
 
 func (p tailParts) split(plain, rest, row []byte) {
 	size, n := p.pixel-p.tail, len(row)/p.pixel
-	copyParts(plain, size, row, p.pixel, size, n)
-	copyParts(rest, p.tail, row[size:], p.pixel, p.tail, n)
+	rowbuf.CopyParts(plain, size, row, p.pixel, size, n)
+	rowbuf.CopyParts(rest, p.tail, row[size:], p.pixel, p.tail, n)
 }
 
 func (p tailParts) join(row, plain, rest []byte, _ bool) {
 	size, n := p.pixel-p.tail, len(row)/p.pixel
-	copyParts(row, p.pixel, plain, size, size, n)
-	copyParts(row[size:], p.pixel, rest, p.tail, p.tail, n)
+	rowbuf.CopyParts(row, p.pixel, plain, size, size, n)
+	rowbuf.CopyParts(row[size:], p.pixel, rest, p.tail, p.tail, n)
 }
 
 // shapes returns the shapes of both parts of a picture.

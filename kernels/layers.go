@@ -1,10 +1,6 @@
 package kernels
 
-import (
-	"unsafe"
-
-	"halorun/kernels/dtype"
-)
+import "halorun/kernels/dtype"
 
 // Operations know only colours that are all valid. For a picture with alpha (alpha.go) or with missing
 // samples (nodata.go), layered runs their ops on one or two layers of the picture:
@@ -87,34 +83,6 @@ func run(p *Pipeline, out Rows, rows [][]byte, s Shape) [][]byte {
 		panic(err) // the readers return none
 	}
 	return rows
-}
-
-// copyParts copies size bytes of each of n pixels, which have to bytes in dst and from bytes in src.
-func copyParts(dst []byte, to int, src []byte, from, size, n int) {
-	_, _ = dst[(n-1)*to+size-1], src[(n-1)*from+size-1]
-	switch size {
-	case 1:
-		copyEach[byte](dst, to, src, from, n)
-	case 2:
-		copyEach[[2]byte](dst, to, src, from, n)
-	case 3:
-		copyEach[[3]byte](dst, to, src, from, n)
-	case 4:
-		copyEach[[4]byte](dst, to, src, from, n)
-	case 6:
-		copyEach[[6]byte](dst, to, src, from, n)
-	default:
-		for x := range n {
-			copy(dst[x*to:][:size], src[x*from:])
-		}
-	}
-}
-
-func copyEach[P any](dst []byte, to int, src []byte, from, n int) {
-	d, s := unsafe.Pointer(&dst[0]), unsafe.Pointer(&src[0])
-	for x := range n {
-		*(*P)(unsafe.Add(d, x*to)) = *(*P)(unsafe.Add(s, x*from))
-	}
 }
 
 // reference applies the references of the stage's ops.

@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"halorun/internal/colour"
+	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
 )
 
@@ -41,7 +42,7 @@ func (p typedPicture) withBand(alpha func(x, y int) byte) typedPicture {
 	q.Alpha, q.Channels = true, p.Channels+p.Type.Bytes()
 	q.rows = makeRows(q.Shape)
 	for y, row := range q.rows {
-		copyParts(row, q.Channels, p.rows[y], p.Channels, p.Channels, p.Width)
+		rowbuf.CopyParts(row, q.Channels, p.rows[y], p.Channels, p.Channels, p.Width)
 		for x := range p.Width {
 			p.Type.Set(row[x*q.Channels+p.Channels:], 0, float64(alpha(x, y))/255*p.Type.White())
 		}

@@ -9,6 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
 )
 
@@ -35,8 +36,8 @@ func (p typedPicture) band(band int) typedPicture {
 	one.Channels -= (p.Bands(p.Shape) - 1) * size
 	one.rows = makeRows(one.Shape)
 	for y, row := range one.rows {
-		copyParts(row[one.Channels-size:], one.Channels, p.rows[y][p.Channels-size:], p.Channels, size, p.Width)
-		copyParts(row, one.Channels, p.rows[y][band*size:], p.Channels, size, p.Width)
+		rowbuf.CopyParts(row[one.Channels-size:], one.Channels, p.rows[y][p.Channels-size:], p.Channels, size, p.Width)
+		rowbuf.CopyParts(row, one.Channels, p.rows[y][band*size:], p.Channels, size, p.Width)
 	}
 	return one
 }

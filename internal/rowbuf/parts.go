@@ -3,13 +3,13 @@ package rowbuf
 import "unsafe"
 
 // Pick fills dst with the first size bytes of each step bytes of a row, such as one band of its pixels.
-func Pick(dst, row []byte, size, step int) { copyParts(dst, size, row, step, size, len(dst)/size) }
+func Pick(dst, row []byte, size, step int) { CopyParts(dst, size, row, step, size, len(dst)/size) }
 
 // Spread is the reverse of Pick: it puts each size bytes of src at the beginning of step bytes of a row.
-func Spread(row, src []byte, size, step int) { copyParts(row, step, src, size, size, len(src)/size) }
+func Spread(row, src []byte, size, step int) { CopyParts(row, step, src, size, size, len(src)/size) }
 
-// copyParts copies n parts of a size, which lie so many bytes apart.
-func copyParts(dst []byte, dstStep int, src []byte, srcStep, size, n int) {
+// CopyParts copies n parts of a size, which lie so many bytes apart.
+func CopyParts(dst []byte, dstStep int, src []byte, srcStep, size, n int) {
 	if n == 0 {
 		return
 	}
@@ -36,7 +36,7 @@ func copyParts(dst []byte, dstStep int, src []byte, srcStep, size, n int) {
 	}
 }
 
-// copyEach checks no bounds, since copyParts has done that for the last part.
+// copyEach checks no bounds, since CopyParts has done that for the last part.
 func copyEach[Part any](dst []byte, dstStep int, src []byte, srcStep, n int) {
 	to, from := unsafe.Pointer(&dst[0]), unsafe.Pointer(&src[0])
 	i := 0

@@ -105,7 +105,8 @@ func (l *stageList) addResize(call Call, labels bool, with Partners, later Chain
 		return err
 	}
 	parts[0].Stage = own[0]
-	if in, out := own[0].In, own[0].Out; in.Width == out.Width && in.Height == out.Height {
+	// A new pixel size may move samples although the picture keeps its size.
+	if in, out := own[0].In, own[0].Out; in.Width == out.Width && in.Height == out.Height && PlacementOf(own) == scaled(1, 1) {
 		l.addParts(parts)
 		return nil
 	}

@@ -9,7 +9,7 @@ import (
 // newCells returns the ops of filter area for m × n whole samples of the input per sample of the
 // result.
 func newCells[T sample](in Shape, columns, rows *axis, bands int) []Op {
-	m, n := wholeStep(columns.in, columns.out), wholeStep(rows.in, rows.out)
+	m, n := columns.in/columns.out, rows.in/rows.out
 	if sizeOf[T]() == 4 {
 		return []Op{newFloatCells(in, m, n, bands)}
 	}

@@ -60,15 +60,11 @@ func (a *axis) reach(out Rows) Rows {
 // taps returns the number of weights of sample i.
 func (a *axis) taps(i int) int { return a.ends[i+1] - a.ends[i] }
 
-// step returns the number of input samples for each sample of the result.
-func step(in, out int) float64 { return 1 / (float64(out) / float64(in)) }
-
 // positions calls add for each sample of a result, with the input sample before its centre and the
 // distance from there.
-func positions(in, out int, add func(left int, part float32)) {
-	f := step(in, out)
-	for i := range out {
-		at := float32(float64((float64(i)+0.5)*f) - 0.5)
+func (s scaling) positions(add func(left int, part float32)) {
+	for i := range s.out {
+		at := float32(min(float64((float64(i)+0.5)*s.step), float64(s.in)) - 0.5)
 		left := math.Floor(float64(at))
 		add(int(left), at-float32(left))
 	}
@@ -76,10 +72,10 @@ func positions(in, out int, add func(left int, part float32)) {
 
 // linearAxis weighs the two samples around the centre. Along rows, clamped, positions beyond the
 // centre of an edge's sample have its value.
-func linearAxis(in, out int, clamped bool) *axis {
-	a := newAxis(in, out)
-	positions(in, out, func(left int, part float32) {
-		if clamped && (left < 0 || left >= in-1) {
+func linearAxis(s scaling, clamped bool) *axis {
+	a := s.axis()
+	s.positions(func(left int, part float32) {
+		if clamped && (left < 0 || left >= s.in-1) {
 			left, part = a.inside(left), 0
 		}
 		a.add(left, 1-part, part)
@@ -104,10 +100,10 @@ func enlargingAxis(in, out int, clamped bool) *axis {
 	return a
 }
 
-func cubicAxis(in, out int) *axis {
-	a := newAxis(in, out)
+func cubicAxis(s scaling) *axis {
+	a := s.axis()
 	const k = -0.75
-	positions(in, out, func(left int, t float32) {
+	s.positions(func(left int, t float32) {
 		u, w := t+1, 1-t
 		outer := float32(float32(float32(float32(k*u)-5*k)*u)+8*k) * u
 		near := func(d float32) float32 {
@@ -119,11 +115,11 @@ func cubicAxis(in, out int) *axis {
 	return a
 }
 
-func lanczos4Axis(in, out int) *axis {
-	a := newAxis(in, out)
+func lanczos4Axis(s scaling) *axis {
+	a := s.axis()
 	turns := [8][2]float64{{1, 0}, {-math.Sqrt2 / 2, -math.Sqrt2 / 2}, {0, 1}, {math.Sqrt2 / 2, -math.Sqrt2 / 2},
 		{-1, 0}, {math.Sqrt2 / 2, math.Sqrt2 / 2}, {0, -1}, {-math.Sqrt2 / 2, math.Sqrt2 / 2}}
-	positions(in, out, func(left int, t float32) {
+	s.positions(func(left int, t float32) {
 		const quarter = math.Pi * 0.25
 		sin, cos := math.Sincos(-float64(t+3) * quarter)
 		var w [8]float32
@@ -147,11 +143,13 @@ func lanczos4Axis(in, out int) *axis {
 
 // cellAxis is that of filter area if both sides shrink: each sample of the result covers a cell of
 // the input. Parts of up to a thousandth of a sample are left out.
-func cellAxis(in, out int) *axis {
-	a := newAxis(in, out)
-	f := step(in, out)
+func cellAxis(s scaling) *axis {
+	if s.given {
+		return overlapAxis(s)
+	}
+	a, in, f := s.axis(), s.in, s.step
 	var w []float32
-	for i := range out {
+	for i := range s.out {
 		from := float64(float64(i) * f)
 		to := from + f
 		size := min(f, float64(in)-from)
@@ -172,16 +170,6 @@ func cellAxis(in, out int) *axis {
 		a.add(start, w...)
 	}
 	return a
-}
-
-// wholeStep returns the number of input samples for each sample of the result if it is a whole
-// number, as exactly as OpenCV sees it. Otherwise it returns 0.
-func wholeStep(in, out int) int {
-	f := step(in, out)
-	if n := math.RoundToEven(f); n >= 1 && math.Abs(f-n) < 0x1p-52 {
-		return int(n)
-	}
-	return 0
 }
 
 // windows is an axis in fixed point for a fast path: every sample of the result has the same number

@@ -23,11 +23,12 @@ type Canvas struct {
 	KeepsAll     bool     // any NaN that calc makes is missing, and labels keep their type in medians and morphology
 	Holes        Holes    // for python and exec
 	With         Partners // in the rows of the picture
+	World        World    // for crop:bbox and resize:pixel
 }
 
 // Key is equal for equal canvases.
 func (c Canvas) Key() string {
-	return fmt.Sprintf("%v %q", []any{c.Colours, c.KeepsGrey, c.Background, c.In.Key(), c.Out.Key(), c.Pixel, c.Measurements, c.Labels, c.KeepsAll, c.Holes, c.With}, c.Names)
+	return fmt.Sprintf("%v %q", []any{c.Colours, c.KeepsGrey, c.Background, c.In.Key(), c.Out.Key(), c.Pixel, c.Measurements, c.Labels, c.KeepsAll, c.Holes, c.With, c.World}, c.Names)
 }
 
 // Adaptation says what Chain.Adapt has done.
@@ -56,14 +57,17 @@ func (c Chain) On(canvas Canvas) (adapted Chain, did Adaptation, err error) {
 }
 
 // Adapt returns a chain that respects what the samples mean, and whose added colours look on the canvas as they are
-// meant to. Measurements are not mixed, labels are not averaged, and names of bands become their positions.
+// meant to. Measurements are not mixed, labels are not averaged, names of bands become their positions, and units of the
+// world become pixels.
 func (c Chain) Adapt(canvas Canvas) (a Adapted, err error) {
 	a.Result = canvas
 	if _, ok := canvas.Pixel.Nodata.In(canvas.Pixel.Type); !ok {
 		a.Result.Pixel.Nodata = ""
 	}
 	for _, call := range c {
-		call, err = a.forColours(call)
+		if call, err = a.Result.World.inPixels(call); err == nil {
+			call, err = a.forColours(call)
+		}
 		if err == nil && call.Def.Name == "calc" {
 			call, err = a.forFormula(call)
 		}

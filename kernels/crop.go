@@ -15,9 +15,20 @@ var _ = register(Definition{
 		{Name: "y", Label: "Top edge", Kind: KindInt, unit: "px", Default: 0, Min: -maxSide, Max: maxSide, Usual: Range{0, 4000}, Step: 1, Length: true, Doc: "top edge; if negative, counted from the bottom"},
 		{Name: "width", Label: "Width", Kind: KindInt, unit: "px", Default: 0, Min: -maxSide, Max: maxSide, Usual: Range{0, 4000}, Step: 1, Length: true, Doc: "width of the part; 0: up to the right edge; -100: up to 100 pixels before it"},
 		{Name: "height", Label: "Height", Kind: KindInt, unit: "px", Default: 0, Min: -maxSide, Max: maxSide, Usual: Range{0, 4000}, Step: 1, Length: true, Doc: "the same for the height"},
+		{Name: "bbox", Label: "Box on the map", Kind: KindText, Normalise: normaliseBBox, optional: true, Doc: bboxOrder + " in the map's units, instead of pixels; it grows to whole pixels and ends with the picture"},
 	},
-	reduce: reduceCrop,
+	Check: func(a Args) error {
+		if a.Text("bbox") != "" && (a.Int("x") != 0 || a.Int("y") != 0 || a.Int("width") != 0 || a.Int("height") != 0) {
+			return errors.New("use either bbox, or x, y, width and height")
+		}
+		return nil
+	},
+	resolve: resolveCrop,
+	reduce:  reduceCrop,
 	Build: func(a Args, _ int) ([]Op, error) {
+		if a.Text("bbox") != "" {
+			return nil, errNoWorld
+		}
 		return []Op{moved(func(in Shape) ([]Op, error) {
 			columns, errX := selected("x", "width", "wide", a.Int("x"), a.Int("width"), in.Width)
 			rows, errY := selected("y", "height", "high", a.Int("y"), a.Int("height"), in.Height)

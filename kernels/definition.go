@@ -58,6 +58,10 @@ type Definition struct {
 	eachBand bool
 	// quotes says that text in double quotes is one word, as it is if RunsCode is set.
 	quotes bool
+	// defaults sets the omitted parameters whose defaults depend on other ones. It may be nil.
+	defaults func(a Args)
+	// resolve returns the call in pixels, if it may have units of the world. Otherwise it is nil.
+	resolve func(c Call, w World) (Call, error)
 	// reduce changes arguments for a smaller copy of the picture; see Chain.Reduced. All lengths
 	// are divided before. It returns false if the copy needs no such operation. It may be nil.
 	reduce func(a Args, r reduction) bool

@@ -54,7 +54,8 @@ func (a *Adapted) forLabels(call Call) Call {
 		if call.picks() {
 			break
 		}
-		if filter.text != call.Def.param("filter").Text || name == "resize" && !filter.omitted {
+		usual := filter.text == call.Def.param("filter").Text && (name != "resize" || filter.omitted)
+		if !usual && (filter.text != "area" || call.Args.Float(stepKeys[0]) == 0) { // the default of pixel
 			a.notice("%s: filter=%s would invent labels, so they were picked as by nearest-exact; to average their numbers, put calc:expr=b1 first", name, filter.text)
 		}
 		a.Picked = true
@@ -147,6 +148,7 @@ func (c Canvas) areMeasurements() bool {
 
 // after returns the canvas of an adapted call's result.
 func (c Canvas) after(call Call) Canvas {
+	c.World = c.World.after(call, c.Colours, c.Pixel)
 	before := c
 	c.Pixel.Type = call.typeAfter(c.Pixel.Type)
 	c.Labels = c.Labels && call.keepsLabels()

@@ -11,10 +11,12 @@ type nearest struct {
 	columns, rows []int   // the input's column and row for those of the result
 	offsets       []int32 // of the columns in a row, in bytes
 	table         *rowTable
+	place         Placement
 }
 
-func newNearest(in, out Shape, at func(in, out int) []int) *nearest {
-	n := &nearest{in: in, out: out, columns: at(in.Width, out.Width), rows: at(in.Height, out.Height)}
+func newNearest(in Shape, sides [2]scaling, at func(scaling) []int) *nearest {
+	out := Shape{sides[0].out, sides[1].out, in.Channels}
+	n := &nearest{in: in, out: out, columns: at(sides[0]), rows: at(sides[1]), place: scaled(sides[0].step, sides[1].step)}
 	w := windows{taps: 1, first: make([]int32, out.Width), weights: make([]int32, out.Width)}
 	for i, column := range n.columns {
 		w.first[i] = int32(column)
@@ -26,20 +28,26 @@ func newNearest(in, out Shape, at func(in, out int) []int) *nearest {
 
 // leftSamples returns the positions of filter nearest, which are those of OpenCV's INTER_NEAREST:
 // the sample at the left end of the pixel, not at its middle.
-func leftSamples(in, out int) []int {
-	f, at := step(in, out), make([]int, out)
+func leftSamples(s scaling) []int {
+	if s.given {
+		return s.samplesAt(0)
+	}
+	at := make([]int, s.out)
 	for i := range at {
-		at[i] = min(int(math.Floor(float64(i)*f)), in-1)
+		at[i] = min(int(math.Floor(float64(i)*s.step)), s.in-1)
 	}
 	return at
 }
 
 // middleSamples returns the positions of filter nearest-exact, which are those of OpenCV's
 // INTER_NEAREST_EXACT, in fixed point with 16 bits after the point.
-func middleSamples(in, out int) []int {
-	f, at := (in<<16+out/2)/out, make([]int, out)
+func middleSamples(s scaling) []int {
+	if s.given {
+		return s.samplesAt(0.5)
+	}
+	f, at := (s.in<<16+s.out/2)/s.out, make([]int, s.out)
 	for i := range at {
-		at[i] = min((f*i+f/2-in%2)>>16, in-1)
+		at[i] = min((f*i+f/2-s.in%2)>>16, s.in-1)
 	}
 	return at
 }
@@ -47,16 +55,13 @@ func middleSamples(in, out int) []int {
 func (n *nearest) OutShape(Shape) Shape { return n.out }
 func (n *nearest) Border() Border       { return BorderNone }
 func (n *nearest) Bind(Shape) Applier   { return n }
+func (n *nearest) Place() Placement     { return n.place }
 
 func (n *nearest) InRows(out Rows) Rows {
 	if out.Len() == 0 {
 		return Rows{}
 	}
 	return Rows{n.rows[out.Lo], n.rows[out.Hi-1] + 1}
-}
-
-func (n *nearest) Place() Placement {
-	return scaled(step(n.in.Width, n.out.Width), step(n.in.Height, n.out.Height))
 }
 
 // Apply implements Applier.

@@ -248,6 +248,9 @@ func parseCall(arg string, files bool) (Call, error) {
 		given[key] = true
 		c.Args[key] = v
 	}
+	if def.defaults != nil {
+		def.defaults(c.Args)
+	}
 	return c, nil
 }
 

@@ -23,12 +23,20 @@ var _ = register(Definition{
 		{Name: "width", Label: "Width", Kind: KindText, Normalise: normaliseLength, Doc: "pixels or a percentage; without it, the proportions stay"},
 		{Name: "height", Label: "Height", Kind: KindText, Normalise: normaliseLength, Doc: "the same for the height"},
 		{Name: "fit", Label: "Fit into", Kind: KindText, Normalise: normaliseBox, Doc: "WIDTHxHEIGHT of a box that the result fills, with the same proportions"},
+		{Name: "pixel", Label: "Pixel size", Kind: KindText, Normalise: normalisePixel, optional: true, Doc: "the size of the result's pixels in nm, um, mm or m, such as 0.5um; the default filter is then area"},
 		filterParam, lightParam,
+	},
+	defaults: func(a Args) {
+		if a.Text("pixel") != "" && a["filter"].omitted {
+			a["filter"] = value{text: "area"}
+		}
 	},
 	Check: func(a Args) error {
 		switch sides := a.Text("width") + a.Text("height"); {
-		case sides == "" && a.Text("fit") == "":
-			return errors.New("the size is missing; use width=800, height=50% or fit=1200x1200")
+		case sides+a.Text("fit")+a.Text("pixel") == "":
+			return errors.New("the size is missing; use width=800, height=50%, fit=1200x1200 or pixel=0.5um")
+		case a.Text("pixel") != "" && sides+a.Text("fit") != "":
+			return errors.New("use either pixel, or width, height or fit")
 		case sides != "" && a.Text("fit") != "":
 			return errors.New("use either fit, or width and height")
 		}
@@ -38,8 +46,12 @@ var _ = register(Definition{
 		width, height := resizedSides(a, in.Shape)
 		return filterNotice(a, in, width, height)
 	},
-	reduce: reduceSides("width", "height", "fit"),
+	resolve: resolveResize,
+	reduce:  reduceSides("width", "height", "fit"),
 	Build: func(a Args, _ int) ([]Op, error) {
+		if a.Text("pixel") != "" {
+			return nil, errNoWorld
+		}
 		return []Op{resizeTo(a, func(in Shape) (int, int) { return resizedSides(a, in) })}, nil
 	},
 })
@@ -77,14 +89,15 @@ func checkFilter(a Args) error {
 // filterNotice returns the notice about the filter for a result of the given size.
 func filterNotice(a Args, in operand, width, height int) notice {
 	belowHalf := func(in, out int) bool { return 2*out+1 < in } // half of an odd side may be rounded down
-	shifted := func(in, out int) bool { return !slices.Equal(leftSamples(in, out), middleSamples(in, out)) }
+	shifted := func(s scaling) bool { return !slices.Equal(leftSamples(s), middleSamples(s)) }
+	sides := scalingsOf(a, in.Shape, Shape{width, height, in.Channels})
 	switch filter := a.Text("filter"); {
 	case checkSize(Shape{width, height, in.Channels}) != nil: // resizeTo reports it
 	case filter == "linear" && a["filter"].omitted && in.labels && (width != in.Width || height != in.Height):
 		return notice{text: "resize: the default filter blends the numbers of labels; add filter=nearest-exact"}
 	case filter == "linear" && a["filter"].omitted && (belowHalf(in.Width, width) || belowHalf(in.Height, height)):
 		return notice{text: "resize: the default filter skips pixels below half the size, which can give false patterns; add filter=area or filter=lanczos3"}
-	case filter == "nearest" && (shifted(in.Width, width) || shifted(in.Height, height)):
+	case filter == "nearest" && (shifted(sides[0]) || shifted(sides[1])):
 		return notice{onMaps: true, text: "filter=nearest shifts a map by up to half a pixel of the result; filter=nearest-exact keeps its position"}
 	}
 	return notice{}
@@ -94,28 +107,29 @@ func filterNotice(a Args, in operand, width, height int) notice {
 // the result.
 func resizeTo(a Args, size func(in Shape) (width, height int)) Op {
 	filter, t := a.Text("filter"), a.Type()
-	at := map[string]func(in, out int) []int{"nearest": leftSamples, "nearest-exact": middleSamples}[filter]
+	at := map[string]func(scaling) []int{"nearest": leftSamples, "nearest-exact": middleSamples}[filter]
 	return fitted{ownAlpha: at != nil, ownNodata: at != nil, fit: func(in Shape) ([]Op, error) {
 		width, height := size(in)
 		out := Shape{width, height, in.Channels}
-		if err := checkSize(out); in == out || err != nil {
+		sides := scalingsOf(a, in, out)
+		if err := checkSize(out); sides[0].stays() && sides[1].stays() || err != nil {
 			return nil, err
 		}
 		if at != nil {
-			return []Op{newNearest(in, out, at)}, nil
+			return []Op{newNearest(in, sides, at)}, nil
 		}
 		r := &resampling{
-			floats: func(in Shape) []Op { return resized[float32](filter, in, Shape{width, height, in.Channels}, false) },
+			floats: func(in Shape) []Op { return resized[float32](filter, in, sides, false) },
 			sides: sidesOf(func() (own, positive [2]*axis) {
-				own = resizeAxes(filter, in, out)
+				own = resizeAxes(filter, sides)
 				positive = own
 				if filter == "linear" || filter == "area" {
 					return own, positive
 				}
-				for i, a := range own { // as gdalwarp does for cubic
-					positive[i] = linearAxis(a.in, a.out, true)
-					if filter == "lanczos3" && a.out < a.in {
-						positive[i] = cellAxis(a.in, a.out)
+				for i, s := range sides { // as gdalwarp does for cubic
+					positive[i] = linearAxis(s, true)
+					if filter == "lanczos3" && s.step > 1 {
+						positive[i] = cellAxis(s)
 					}
 				}
 				return own, positive
@@ -125,22 +139,21 @@ func resizeTo(a Args, size func(in Shape) (width, height int)) Op {
 			r.light = curves[t]()
 			r.ops = byType(t, inLight[uint8], inLight[uint16], inLight[int16], inLight[float32])(r.light, r.floats(Shape{in.Width, in.Height, in.Channels / t.Bytes() * 4}))
 		} else {
-			r.ops = byType(t, resized[uint8], resized[uint16], resized[int16], resized[float32])(filter, in, out, in.Channels == 3*t.Bytes())
+			r.ops = byType(t, resized[uint8], resized[uint16], resized[int16], resized[float32])(filter, in, sides, in.Channels == 3*t.Bytes())
 		}
 		return []Op{r}, nil
 	}}
 }
 
 // resizeAxes returns the axes of columns and rows for a filter that averages.
-func resizeAxes(filter string, in, out Shape) [2]*axis {
-	both := func(of func(in, out int) *axis) [2]*axis {
-		return [2]*axis{of(in.Width, out.Width), of(in.Height, out.Height)}
-	}
+func resizeAxes(filter string, sides [2]scaling) [2]*axis {
+	columns, rows := sides[0], sides[1]
+	both := func(of func(scaling) *axis) [2]*axis { return [2]*axis{of(columns), of(rows)} }
 	switch {
 	case filter == "linear":
-		return [2]*axis{linearAxis(in.Width, out.Width, true), linearAxis(in.Height, out.Height, false)}
-	case filter == "area" && (out.Width > in.Width || out.Height > in.Height):
-		return [2]*axis{enlargingAxis(in.Width, out.Width, true), enlargingAxis(in.Height, out.Height, false)}
+		return [2]*axis{linearAxis(columns, true), linearAxis(rows, false)}
+	case filter == "area" && enlarges(sides):
+		return [2]*axis{enlargingAxis(columns.in, columns.out, true), enlargingAxis(rows.in, rows.out, false)}
 	case filter == "area":
 		return both(cellAxis)
 	case filter == "cubic":
@@ -148,30 +161,35 @@ func resizeAxes(filter string, in, out Shape) [2]*axis {
 	case filter == "lanczos4":
 		return both(lanczos4Axis)
 	}
-	return both(func(in, out int) *axis {
-		if in == out {
-			return wholeAxis(in)
+	return both(func(s scaling) *axis {
+		if s.stays() {
+			return wholeAxis(s.in)
 		}
-		return sincAxis(in, out, plainSinc)
+		return sincAxis(s, plainSinc)
 	})
 }
 
-// resized returns the ops that change a picture of type T from the shape in to the shape out, which
-// count bytes in a pixel. rgb says that OpenCV would have its bands in the opposite order.
-func resized[T sample](filter string, in, out Shape, rgb bool) []Op {
+// enlarges reports whether filter area takes OpenCV's way for a side that grows.
+func enlarges(sides [2]scaling) bool {
+	return !sides[0].given && (sides[0].out > sides[0].in || sides[1].out > sides[1].in)
+}
+
+// resized returns the ops that resize a picture of type T, whose shape counts bytes in a pixel. rgb says that
+// OpenCV would have its bands in the opposite order.
+func resized[T sample](filter string, in Shape, sides [2]scaling, rgb bool) []Op {
 	bands, eight := in.Channels/sizeOf[T](), sizeOf[T]() == 1
-	if filter == "linear" && step(in.Width, out.Width) == 2 && step(in.Height, out.Height) == 2 {
+	if filter == "linear" && sides[0].whole() == 2 && sides[1].whole() == 2 {
 		filter = "area"
 	}
 	if filter == "lanczos3" && eight {
-		return sincResized(in, out)
+		return sincResized(sides[0], sides[1], bands)
 	}
-	axes, order := resizeAxes(filter, in, out), sumOrder{}
+	axes, order := resizeAxes(filter, sides), sumOrder{}
 	columns, rows := axes[0], axes[1]
 	switch {
-	case filter == "area" && wholeStep(in.Width, out.Width) > 0 && wholeStep(in.Height, out.Height) > 0:
+	case filter == "area" && sides[0].whole() > 0 && sides[1].whole() > 0:
 		return newCells[T](in, columns, rows, bands)
-	case eight && (filter == "linear" || filter == "area" && (out.Width > in.Width || out.Height > in.Height)):
+	case eight && (filter == "linear" || filter == "area" && enlarges(sides)):
 		return passes(newLinearAcross(columns, bands), newLinearDown(rows, bands))
 	case eight && filter == "cubic":
 		return passes(newAcross[float32](columns, bands, elevenBits), newCubicDown(rows, bands))

@@ -92,10 +92,10 @@ func rowTableIsPortable(t *testing.T, by isa) {
 		if rng.IntN(4) == 0 {
 			out = 1 + in/(1+rng.IntN(12))
 		}
-		cubic, lanczos, linear := cubicAxis(in, out), sincAxis(in, out, fixedSinc), linearAxis(in, out, true)
-		cells := cellAxis(in, max(1, min(in, out)))
+		cubic, lanczos, linear := cubicAxis(scalingOf(in, out)), sincAxis(scalingOf(in, out), fixedSinc), linearAxis(scalingOf(in, out), true)
+		cells := cellAxis(scalingOf(in, max(1, min(in, out))))
 		whole, split, halves := cubic.fixed(elevenBits), lanczos.fixed(wholeSinc), linear.fixed(elevenBits)
-		columns := leftSamples(in, out)
+		columns := leftSamples(scalingOf(in, out))
 		copied := windows{taps: 1, first: make([]int32, out), weights: make([]int32, out)}
 		var offsets []int32
 		for i, column := range columns {
@@ -157,7 +157,7 @@ func floatRowIsPortable[T sample](t *testing.T, by isa) {
 	for i := range 500 {
 		in, bands := 1+rng.IntN(300), 1+rng.IntN(4+i%2*7)
 		out := 1 + rng.IntN(2*in)/(1+i%3*2)
-		a := [...]*axis{cubicAxis(in, out), sincAxis(in, out, plainSinc), linearAxis(in, out, true), cellAxis(in, min(in, out))}[rng.IntN(4)]
+		a := [...]*axis{cubicAxis(scalingOf(in, out)), sincAxis(scalingOf(in, out), plainSinc), linearAxis(scalingOf(in, out), true), cellAxis(scalingOf(in, min(in, out)))}[rng.IntN(4)]
 		src, got, want := fenced(sizeOf[T]()*in*bands), fenced(4*a.out*bands), make([]float32, a.out*bands)
 		newFloatRow[T](by, a, bands).compute([][]byte{got}, [][]byte{src}, 0, nil)
 		floatSums(want, typed[T](src), a, bands, Rows{0, a.out})
@@ -166,11 +166,11 @@ func floatRowIsPortable[T sample](t *testing.T, by isa) {
 		}
 		shape, halves := Shape{2 * in, 2, (1 + bands%4) * sizeOf[T]()}, [2][]byte{}
 		rows := [][]byte{fenced(shape.RowBytes()), fenced(shape.RowBytes())}
-		if op := resized[T]("area", shape, Shape{in, 1, shape.Channels}, false); len(op) == 1 {
+		if op := resized[T]("area", shape, scalingsOf(nil, shape, Shape{in, 1, shape.Channels}), false); len(op) == 1 {
 			before := path
 			for j, by := range []isa{by, isaGo} {
 				path, halves[j] = by, fenced(shape.RowBytes()/2)
-				resized[T]("area", shape, Shape{in, 1, shape.Channels}, false)[0].Bind(shape).Apply(halves[j:j+1], rows, Rows{0, 1})
+				resized[T]("area", shape, scalingsOf(nil, shape, Shape{in, 1, shape.Channels}), false)[0].Bind(shape).Apply(halves[j:j+1], rows, Rows{0, 1})
 			}
 			path = before
 			if !bytes.Equal(halves[0], halves[1]) {

@@ -8,12 +8,12 @@ import (
 // sincResized returns the ops of filter lanczos3 for 8 bits. Its window widens when a side shrinks, so
 // that the result does not alias. The samples are those of Pillow's LANCZOS: first rows are resized,
 // then columns, and each result has 8 bits.
-func sincResized(in, out Shape) (ops []Op) {
-	if in.Width != out.Width {
-		ops = append(ops, newSincAcross(sincAxis(in.Width, out.Width, fixedSinc), in.Channels))
+func sincResized(columns, rows scaling, bands int) (ops []Op) {
+	if !columns.stays() {
+		ops = append(ops, newSincAcross(sincAxis(columns, fixedSinc), bands))
 	}
-	if in.Height != out.Height {
-		ops = append(ops, newSincDown(sincAxis(in.Height, out.Height, fixedSinc), in.Channels))
+	if !rows.stays() {
+		ops = append(ops, newSincDown(sincAxis(rows, fixedSinc), bands))
 	}
 	return ops
 }
@@ -107,12 +107,14 @@ func sinc(x float64) float64 {
 }
 
 // sincAxis returns the axis of filter lanczos3. convert converts a weight; they add up to 1.
-func sincAxis(in, out int, convert func(float64) float32) *axis {
+func sincAxis(s scaling, convert func(float64) float32) *axis {
 	const support = 3
-	a := newAxis(in, out)
-	f := float64(in) / float64(out)
+	a, in, out, f := s.axis(), s.in, s.out, s.step
+	if s.fits() {
+		f = float64(in) / float64(out) // Pillow rounds otherwise than OpenCV
+	}
 	wide := max(f, 1)
-	centreOf := func(i int) float64 { return float64((float64(i) + 0.5) * f) }
+	centreOf := func(i int) float64 { return min(float64((float64(i)+0.5)*f), float64(in)) }
 	for i := range out {
 		from := max(int(centreOf(i)-float64(support*wide)+0.5), 0)
 		to := min(int(centreOf(i)+float64(support*wide)+0.5), in)

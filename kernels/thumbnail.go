@@ -79,13 +79,13 @@ func (c Chain) Shrunk(in Shape) Chain {
 }
 
 // Resized returns the size to which a leading thumbnail or resize brings a picture of shape in. It is the
-// size of in if the chain begins otherwise.
+// size of in if the chain begins otherwise, or with resize:pixel before Adapt.
 func (c Chain) Resized(in Shape) (width, height int) {
 	switch {
 	case len(c) == 0:
 	case c[0].Def.Name == "thumbnail":
 		return thumbnailSize(c[0].Args, in)
-	case c[0].Def.Name == "resize":
+	case c[0].Def.Name == "resize" && c[0].Args.Text("pixel") == "":
 		return resizedSides(c[0].Args, in)
 	}
 	return in.Width, in.Height

@@ -22,7 +22,7 @@ func readFlags() []cli.Flag {
 			Matching(pageForm, `^(`+allPages+`|0*[1-9][0-9]*(-0*[1-9][0-9]*)?)$`),
 		cmdline.AnyOf(&cli.StringFlag{Name: "project", Usage: "reduce the z axis of a stack, or all pages if it has no axes, by `METHOD`: max, min, mean, median, sum or std; t:METHOD reduces time; --page then counts the results"}, raster.ProjectMethods()...).
 			Matching("a method such as max, or an axis and a method such as t:median", `^([zt]:)?(`+strings.Join(raster.ProjectMethods(), "|")+`)$`),
-		cmdline.AnyOf(&cli.StringFlag{Name: "input-level", DefaultText: "0", Usage: "read the reduced copy `N` of INPUT; 0: the full size; auto: the smallest that is twice the result of a leading thumbnail or resize"}, "auto").
+		cmdline.AnyOf(&cli.StringFlag{Name: "input-level", DefaultText: "0, or the best for a leading resize:pixel", Usage: "read the reduced copy `N` of INPUT; 0: the full size; auto: the smallest that is twice the result of a leading thumbnail or resize"}, "auto").
 			Matching("the number of a level, or auto", `^(auto|[0-9]+)$`),
 		&cli.StringFlag{Name: "bands", DefaultText: "all but alpha", Usage: "use only the bands in `LIST`, by number from 1 or by name: 2 as grey, 4,3,2 as red, green, blue, DAPI,CD3, or any number of them"},
 		cmdline.OneOf(&cli.StringFlag{Name: "depth", DefaultText: "8 for grey or RGB of up to 16 bits, unless OUTPUT has blocks; else keep", Usage: "`keep` the type of the samples, or convert them to 8 bits, 16 bits or float"},

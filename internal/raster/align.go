@@ -23,8 +23,8 @@ type target struct {
 // targetOf returns the grid of the pixels that r delivers.
 func targetOf(r *Reader) target {
 	in := r.info
-	width, height := in.FullSize()
-	shrunk := metadata.Placement{float64(width) / float64(in.Width), 0, 0, 0, float64(height) / float64(in.Height), 0}
+	by := in.Shrinkage()
+	shrunk := metadata.Placement{by[0], 0, 0, 0, by[1], 0}
 	return target{r.name, in.Width, in.Height, in.Image.Placed(shrunk)}
 }
 

@@ -14,6 +14,9 @@ func (in *Info) takeMeta(m metadata.Metadata, orientation int, s *samples.Step, 
 	profile := metadata.Metadata{ICC: m.ICC, Colours: m.Colours}
 	m.Picture = in.picture(m.Picture, s)
 	m.Resolution = m.ExactResolution()
+	if o.ToScale {
+		m = m.ToScale()
+	}
 	m, beyond := m.Limited()
 	if transposes(orientation) || transposes(m.Orientation()) { // the decoder of HEIC turns by itself
 		width, height := in.FullSize()

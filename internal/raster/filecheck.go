@@ -106,7 +106,7 @@ func (f *fileFacts) read(in storage.File, asked Options) (err error) {
 	}
 	o := Options{
 		MaxPixels: asked.MaxPixels, Geometry: asked.Geometry, Axes: asked.Axes, Series: asked.Series, Level: max(0, asked.Level), Strict: asked.Strict,
-		Depth: DepthKeep, Bands: asked.Bands, Indexes: true, Heeds: true,
+		Depth: DepthKeep, Bands: asked.Bands, Indexes: true, Heeds: true, Placed: asked.Placed, ToScale: asked.ToScale,
 	}
 	if o.Bands != nil { // they may count files or channels
 		o.Bands = []int{1}
@@ -132,7 +132,7 @@ func (f *fileFacts) read(in storage.File, asked Options) (err error) {
 	}
 	defer r.release()
 	f.size, f.turned, f.stored, f.geo = [2]int{r.info.Width, r.info.Height}, max(1, h.orientation), h.stored, metadata.Metadata{Geo: h.Meta.Geo}
-	f.key = r.formKey()
+	f.key = r.formKey(o)
 	f.key.reading.RemoteBytes, f.key.reading.Least = 0, int64(bits.Len64(uint64(f.key.reading.Least)))
 	return nil
 }

@@ -2,10 +2,12 @@ package raster
 
 import (
 	"fmt"
+	"math"
 	"strconv"
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/option"
+	"halorun/internal/storage"
 )
 
 // AutoLevel is the value of Options.Level that chooses the smallest level which is at least twice as large
@@ -42,16 +44,85 @@ func upright[T any](size [2]T, orientation int) [2]T {
 
 // autoLevel returns the level that AutoLevel stands for, among those with the given stored sizes.
 func (o Options) autoLevel(sizes [][2]int, orientation int) (level int) {
-	if o.Result == nil || len(sizes) == 0 {
+	if len(sizes) == 0 {
 		return 0
 	}
-	result := upright(o.Result(upright(sizes[0], orientation)), orientation)
+	full := upright(sizes[0], orientation)
+	least, ok := o.least[full]
+	if !ok && o.Result == nil {
+		return 0
+	} else if !ok {
+		result := o.Result(full)
+		least = [2]int{2 * result[0], 2 * result[1]}
+	}
+	least = upright(least, orientation)
 	for i, s := range sizes {
-		if s[0]/2 >= result[0] && s[1]/2 >= result[1] && s[0] < sizes[level][0] {
+		if s[0] >= least[0] && s[1] >= least[1] && s[0] < sizes[level][0] {
 			level = i
 		}
 	}
 	return level
+}
+
+// forPixel returns options that choose the levels for Options.Pixel. It reads the header for this, since a level is chosen
+// before the size of its pixels is known.
+func (o Options) forPixel(f storage.File, name string) Options {
+	pixel := o.Pixel
+	if o.Level == AutoLevel {
+		pixel /= 2
+	}
+	o.Pixel, o.least = 0, make(map[[2]int][2]int)
+	if o.Level > 0 {
+		return o
+	}
+	for _, form := range o.fullForms(f, name) {
+		var size [2]int
+		size[0], size[1] = form.Info.FullSize()
+		// Of series of one size, the one with the largest pixels decides.
+		least, need := o.least[size], form.Info.leastLevel(size, pixel)
+		o.least[size] = [2]int{max(least[0], need[0]), max(least[1], need[1])}
+	}
+	o.Level = AutoLevel
+	return o
+}
+
+// fullForms describes the planes at their full size. It returns nil if they cannot be read.
+func (o Options) fullForms(f storage.File, name string) []Form {
+	if o.Known != nil {
+		return o.Known.Forms
+	}
+	o.Level, o.MaxPixels, o.Memory, o.With = 0, math.MaxInt64, math.MaxInt64, nil // a level may be within the limits
+	r, err := open(f, name, o.Unmeasured())
+	if err != nil {
+		return nil // the next opening reports it
+	}
+	defer r.release()
+	if r.stack != nil {
+		return r.stack.Forms
+	}
+	return []Form{{Info: r.info}}
+}
+
+// leastLevel returns the least size of a level whose pixels are not larger than the given metres. Writers may round
+// the sizes of levels down. Those of labels are not used, since writers may have averaged them.
+func (in Info) leastLevel(full [2]int, pixel float64) (least [2]int) {
+	s := in.Image.PixelSize
+	if s == nil || in.Image.Metres == 0 || in.HasLabels() {
+		return full
+	}
+	for i, own := range []float64{s.X, s.Y} {
+		least[i] = int(float64(float64(full[i])*min(1, own*in.Image.Metres/pixel)) + 1e-6)
+	}
+	return least
+}
+
+// Shrinkage returns the width and height of a pixel, in those of FullSize.
+func (in Info) Shrinkage() [2]float64 {
+	if in.Coarser != [2]float64{} {
+		return in.Coarser
+	}
+	width, height := in.FullSize()
+	return [2]float64{float64(width) / float64(in.Width), float64(height) / float64(in.Height)}
 }
 
 // level returns the level to read.
@@ -77,6 +148,9 @@ func (in *Info) followLevel(h *header, o Options) {
 	}
 	switch full := h.levels[0]; o.Level {
 	case AutoLevel: // the job sees the full picture, which a decoder has shrunk
+		if o.least != nil {
+			in.Coarser = upright(h.downsample, h.orientation)
+		}
 	case 0:
 		auto := upright(h.levels[o.autoLevel(h.levels, h.orientation)], h.orientation)
 		if full[0]*full[1]-auto[0]*auto[1] >= hintPixels {

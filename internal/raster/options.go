@@ -129,12 +129,20 @@ type Options struct {
 
 	// Result, if set, returns the size to which the job first resizes a picture of the given size.
 	Result func(size [2]int) [2]int `json:"-"`
+	// Placed says that the caller computes with Info.Image, so planes with other places or pixel sizes are another Form.
+	Placed bool `json:"-"`
+	// ToScale applies metadata.Metadata.ToScale.
+	ToScale bool `json:"-"`
+	// Pixel, unless it is 0, is the size in metres to which the job first resizes pixels. Level 0 then stands for the
+	// smallest level that is not coarser, and AutoLevel for the smallest that is twice as fine.
+	Pixel float64 `json:"-"`
 	// Alpha is AlphaKeep, AlphaDrop, or "" for the default. Background is a colour behind the picture, which
 	// replaces alpha unless it is kept; nil for none. Both have no effect on a picture without alpha.
 	Alpha      string      `json:"alpha,omitempty"`
 	Background *colour.RGB `json:"background,omitempty"`
 
 	file         storage.File                  // that is being read
+	least        map[[2]int][2]int             // replaces Result: the least size of a level, by the picture's size
 	pool         *filePool                     // of a list; may be nil
 	byPlane      bool                          // the planes of a stack are read one by one, even if they have layers
 	nest         *nest                         // nil unless the file is a source of a VRT

@@ -31,6 +31,7 @@ type Info struct {
 	Width, Height int
 	Full          [2]int           // width and height before Options.Shrink or AutoLevel; 0 if they do not apply
 	Downsample    [2]float64       `json:",omitzero"` // the size of a pixel of Options.Level, in those of level 0; zero for level 0 and AutoLevel
+	Coarser       [2]float64       `json:",omitzero"` // the same for the level of Options.Pixel; see Shrinkage
 	Channels      int              // bands, as ReadRows delivers them, with alpha
 	Type          dtype.Type       `json:",omitempty"` // of the samples, as ReadRows delivers them
 	Nodata        dtype.Nodata     `json:",omitempty"` // operations treat such samples as missing
@@ -197,6 +198,9 @@ func (h *header) release() {
 // After success, Close closes f; after an error, the caller still has to.
 // Errors are of type *InputError. For a Scale that is Auto, Open reads the whole picture.
 func Open(f storage.File, name string, o Options) (*Reader, error) {
+	if o.Pixel > 0 {
+		o = o.forPixel(f, name)
+	}
 	if o.Scale != nil && o.Scale.Auto {
 		return openMeasured(f, name, o)
 	}

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"halorun/internal/codec/metadata"
+	"halorun/kernels"
 	"halorun/kernels/dtype"
 )
 
@@ -128,14 +129,19 @@ type formKey struct {
 	space           [32]byte
 	palette, names  string
 	reading         Reading
+	world           kernels.World
+	coarser         [2]float64
 }
 
-func (r *Reader) formKey() formKey {
+func (r *Reader) formKey(o Options) formKey {
 	in := r.info
 	key := formKey{
 		size: [2]int{in.Width, in.Height}, full: in.Full, channels: in.Channels, depth: in.Depth, sample: in.Type, nodata: in.Nodata,
 		flags: [...]bool{in.Alpha, in.Masked, in.AlphaFromMask, in.Tagged, in.Intensities, in.NotRGB, in.Narrowed, in.Classes},
-		kind:  in.Image.Kind, space: in.Space.Key(), reading: r.Reading(),
+		kind:  in.Image.Kind, space: in.Space.Key(), reading: r.Reading(), coarser: in.Coarser,
+	}
+	if o.Placed {
+		key.world = in.World()
 	}
 	if in.AllNames != nil {
 		key.names = fmt.Sprintf("%q", in.AllNames)
@@ -153,17 +159,17 @@ var ErrForms = errors.New("the pages have too many different sizes or types")
 func (s *Stack) survey(first *Reader) error {
 	a := s.source.arrangement()
 	s.StackInfo = &StackInfo{Arrangement: a, Forms: []Form{{Info: first.info, Reading: first.Reading()}}}
-	forms, known := make(metadata.Numbers, a.Count), map[formKey]int{first.formKey(): 0}
+	forms, known := make(metadata.Numbers, a.Count), map[formKey]int{first.formKey(s.options): 0}
 	look := func(plane int) error {
 		if ctx := s.file.in.Context; ctx != nil && ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		r, err := s.open(plane, true)
+		r, err := s.open(plane, !s.options.Placed)
 		if err != nil {
 			return fmt.Errorf("page %d: %w", s.Page(plane), err)
 		}
 		defer r.release()
-		key := r.formKey()
+		key := r.formKey(s.options)
 		form, ok := known[key]
 		if !ok && len(s.Forms) == s.options.MaxForms {
 			return ErrForms

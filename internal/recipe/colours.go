@@ -16,7 +16,7 @@ func (r Recipe) canvas(in raster.Info) kernels.Canvas {
 	c := kernels.Canvas{Colours: in.Channels, In: in.Space, KeepsGrey: f.Writes.Channels == 1 || f.Data && f.Writes.Channels == 0}
 	c.Pixel, c.KeepsAll = kernels.Pixel{Type: in.Type, Alpha: in.Alpha, Nodata: in.Nodata}, r.KeepsAll()
 	c.Measurements, c.Labels, c.Names = in.Image.Kind == metadata.Measurements, in.Image.Kind == metadata.Labels, in.Image.Names()
-	c.With = in.With
+	c.With, c.World = in.With, r.World(in)
 	if in.Narrowed {
 		c.Names = in.AllNames
 	}
@@ -31,6 +31,14 @@ func (r Recipe) canvas(in raster.Info) kernels.Canvas {
 		c.Out.AdobeRGB = c.Out.AdobeRGB && !r.Read.Strip // EXIF names it
 	}
 	return c
+}
+
+// World returns where the pixels of an input lie, or nothing if the chain does not depend on that.
+func (r Recipe) World(in raster.Info) kernels.World {
+	if !kernels.UnitsOf(r.Ops).Any() {
+		return kernels.World{}
+	}
+	return in.World()
 }
 
 // flattensLast returns the function that reports whether the background replaces alpha after the operations

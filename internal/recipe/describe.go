@@ -57,7 +57,7 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 			chain = chain.OnNeeded()
 		}
 		if full != in {
-			chain = chain.Pinned(full)
+			chain = chain.OnLevel(full, header.Shrinkage())
 		}
 		if stages, err = chain.StagesOf(in, pixel); err == nil {
 			stages = canvas.Flattened(stages)

@@ -67,10 +67,10 @@ func (p *Picture) Carry(info raster.Info) (notices []string) {
 // placement says how the result of the stages lies on the input.
 func (p *Picture) placement(stages []kernels.Stage) metadata.Placement {
 	place := metadata.Placement(kernels.PlacementOf(stages))
-	read := p.Stages[0].In // smaller than the input if the decoder has shrunk it
+	by := p.header.Shrinkage()
 	for i := range 3 {
-		place[i] *= float64(p.Input.Width) / float64(read.Width)
-		place[i+3] *= float64(p.Input.Height) / float64(read.Height)
+		place[i] *= by[0]
+		place[i+3] *= by[1]
 	}
 	return place
 }

@@ -42,6 +42,11 @@ func (r Recipe) suitChain(o *raster.Options) {
 	// The conversion to sRGB refuses missing samples.
 	o.Respects = (calc >= 0 || o.Scale != nil) && !o.SRGB
 	o.Mask = r.maskFor(chain)
+	units := kernels.UnitsOf(r.Ops)
+	o.Placed, o.ToScale = units.Any(), units.Pixel
+	if !r.FullLevel {
+		o.Pixel = units.Leading
+	}
 }
 
 // suitFirst lets the reader leave out the bands and pixels that the first operation does not need.

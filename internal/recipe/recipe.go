@@ -25,6 +25,8 @@ type Recipe struct {
 	// KeepAll is "true" or "false" if the user has said whether to keep all that the result can hold.
 	KeepAll  string `json:"keep_all,omitempty"`
 	NoLevels bool   `json:"-"` // the user has said pyramid=false; only Check uses it
+	// FullLevel says that the user has said input-level=0, which is not the default of a leading resize:pixel.
+	FullLevel bool `json:"full_level,omitempty"`
 	// Stats replaces the chain by kernels.SurveyStages. Format must be raw, and the job can have no checkpoints.
 	Stats bool `json:"stats,omitempty"`
 	// Meant lists what the user has spelled out, where only notices depend on that: the calls of
@@ -85,7 +87,7 @@ func (r Recipe) KeepsAll() bool {
 	if r.KeepAll != "" {
 		return r.KeepAll == "true"
 	}
-	return r.namesPlanes() || r.namesBands() || r.Read.With != nil || r.Read.Unscale || kernels.NamesMissing(r.Ops)
+	return r.namesPlanes() || r.namesBands() || r.Read.With != nil || r.Read.Unscale || kernels.NamesMissing(r.Ops) || kernels.UnitsOf(r.Ops).Any()
 }
 
 // namesPlanes reports whether the user has said where planes lie, or has chosen their series.

@@ -64,7 +64,7 @@ var Settings = []Setting{
 	field("series", func(r *Recipe) *int { return &r.Read.Series }, parseSeries, func(n int) string { return strconv.Itoa(n - 1) }),
 	{"page", parsePages, func(r *Recipe) string { return r.Read.PagesText() }},
 	field("project", func(r *Recipe) *string { return &r.Read.Project }, raster.ParseProject, strings.Clone),
-	field("input-level", func(r *Recipe) *int { return &r.Read.Level }, raster.ParseLevel, raster.FormatLevel),
+	{"input-level", parseLevel, levelText},
 	{"bands", func(r *Recipe, s string) error { return r.Read.SetBands(s) }, func(r *Recipe) string { return r.Read.BandsText() }},
 	field("keep-all", func(r *Recipe) *string { return &r.KeepAll }, parseKeepAll, strings.Clone),
 	field("depth", func(r *Recipe) *string { return &r.Read.Depth }, raster.ParseDepth, strings.Clone),
@@ -136,6 +136,19 @@ func parsePages(r *Recipe, s string) error {
 	}
 	r.Read.Page, r.Read.LastPage = pages[0], pages[1]
 	return nil
+}
+
+func parseLevel(r *Recipe, s string) (err error) {
+	r.Read.Level, err = raster.ParseLevel(s)
+	r.FullLevel = r.Read.Level == 0
+	return err
+}
+
+func levelText(r *Recipe) string {
+	if r.Read.Level == 0 && !(r.FullLevel && kernels.UnitsOf(r.Ops).Leading > 0) {
+		return ""
+	}
+	return raster.FormatLevel(r.Read.Level)
 }
 
 func parseKeepAll(s string) (string, error) {

@@ -255,6 +255,8 @@ type shape struct {
 	codec                          string
 	space                          [32]byte // overlays are converted to it
 	reading                        raster.Reading
+	world                          kernels.World
+	coarser                        [2]float64
 
 	ops       string // apart from the key, since they may hold megabytes of an overlay
 	meant     string
@@ -278,12 +280,12 @@ func (p *pictures) describe(r recipe.Recipe, out string, in *raster.Reader) (*de
 	if info.Stack != nil {
 		return p.describeStack(r, out, in)
 	}
-	ops := recipe.WithResults(r.Ops, r.Results)
+	ops, world := recipe.WithResults(r.Ops, r.Results), r.World(info)
 	r.Ops, r.Results = nil, nil
 	key := shape{
 		width: info.Width, height: info.Height, channels: info.Channels, depth: info.Depth, full: info.Full, narrowed: info.Narrowed, codec: info.Codec, reading: in.Reading(),
 		ops: strings.Join(ops, "\x00"), meant: strings.Join(r.Meant, "\x00"), settings: r.Key(nil), maxPixels: r.Read.MaxPixels, space: info.Space.Key(),
-		masked: info.Masked, alphaFromMask: info.AlphaFromMask,
+		masked: info.Masked, alphaFromMask: info.AlphaFromMask, world: world, coarser: info.Coarser,
 		pixel: kernels.Pixel{Type: info.Type, Alpha: info.Alpha, Nodata: info.Nodata},
 		kind:  info.Image.Kind, classes: info.Classes, names: fmt.Sprintf("%q %q", info.Image.Names(), info.AllNames),
 	}

@@ -38,6 +38,7 @@ func (m Metadata) WithAxes(format string, read Metadata, p Placement) (_ Metadat
 		}
 		a.X, a.Y = m.pixelAxes()
 	}
+	a.X.Step, a.Y.Step = k.exact(a.X.Step), k.exact(a.Y.Step)
 	a.Channels, m.Picture.Channels = k.follow(a.Channels), nil
 	if text := m.description(); hasScale(text) {
 		root := parseTree(text)

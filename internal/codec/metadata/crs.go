@@ -2,7 +2,6 @@ package metadata
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 )
@@ -46,7 +45,7 @@ func wktOfCodes(digits, heights string) (_ string, code uint16) {
 		return "", 0
 	}
 	kind := "PROJCS"
-	if slices.ContainsFunc(geographicCodes, func(r [2]uint16) bool { return int(r[0]) <= n && n <= int(r[1]) }) {
+	if inRanges(n, geographicCodes) {
 		kind = "GEOGCS"
 	}
 	text := kind + `["",` + authority(n) + "]"

@@ -10,6 +10,8 @@ type Image struct {
 	Map       *Georeferencing `json:",omitempty"`
 	CRS       string          `json:",omitempty"` // of Map, as GDAL and PROJ take it: EPSG:N or WKT
 	PixelSize *PixelSize      `json:",omitempty"`
+	// Metres is the length of the unit of PixelSize. It is 0 if that is unknown or for printing, and without Metadata.ToScale.
+	Metres float64 `json:",omitempty"`
 }
 
 // Kind says what the bands of an Image are.
@@ -68,7 +70,13 @@ func (m Image) Placed(p Placement) Image {
 			g.Transform = nil
 		}
 		m.Map = &g
+		if m.Metres > 0 {
+			snap(g.Transform, 1, 2, 4, 5)
+		}
 		m.PixelSize = g.pixelSize(unit)
+	}
+	if s := m.PixelSize; s != nil && m.Metres > 0 {
+		s.X, s.Y = snapped(s.X), snapped(s.Y)
 	}
 	return m
 }
@@ -92,6 +100,7 @@ func (m Image) Computed(e Effect, n int) Image {
 // Image describes the first bands of m.Picture.
 func (m Metadata) Image(kind Kind, bands int) Image {
 	image := Image{Kind: kind, Bands: make([]Meaning, bands), Map: m.Georeferencing(), PixelSize: m.PixelSize()}
+	image.Metres = m.metres(image.PixelSize)
 	if image.CRS = m.crs(); !strings.HasPrefix(image.CRS, "EPSG:") {
 		image.CRS = m.crsText()
 	}

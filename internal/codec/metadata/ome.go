@@ -17,7 +17,7 @@ func isOME(description []byte) bool {
 // placedOME returns OME-XML for a picture of width × height pixels that lies on the described one
 // as p says. Only sizes change. ok is false if physical sizes were removed, because the new pixels
 // are not rectangles.
-func placedOME(description []byte, p Placement, width, height int) (placed []byte, ok bool) {
+func (k Picture) placedOME(description []byte, p Placement, width, height int) (placed []byte, ok bool) {
 	ok = true
 	var edits []edit
 	for e := range elements(description) {
@@ -45,7 +45,7 @@ func placedOME(description []byte, p Placement, width, height int) (placed []byt
 				}
 				if size := number(a.text.in(description)); len(name) == 1 && size > 0 {
 					size *= map[bool]float64{true: wider, false: higher}[isX]
-					edits = append(edits, edit{a.text, decimal(size)})
+					edits = append(edits, edit{a.text, decimal(k.exact(size))})
 				}
 			}
 		}

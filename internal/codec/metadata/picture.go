@@ -22,6 +22,7 @@ type Picture struct {
 	Revalued  bool // there are samples that were not stored
 	NotRGB    bool // three bands are not written as red, green and blue
 	Copied    bool // stored pixels were at most skipped or repeated, or got a border
+	ToScale   bool `json:",omitempty"` // see Metadata.ToScale
 
 	// Corrected says that reading has changed the description in EXIF; see Metadata.Described.
 	Corrected bool

@@ -46,6 +46,9 @@ func (m Metadata) Placed(p Placement, width, height int) (Metadata, []string) {
 	}
 	geo, lost := placeGeo(m.Geo, p)
 	m.Geo = geo
+	if m.Picture.ToScale && p != Identity {
+		m.Geo = snappedGeo(geo)
+	}
 	return m, append(notices, lost...)
 }
 

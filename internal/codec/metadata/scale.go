@@ -15,7 +15,7 @@ func (m *Metadata) placeScale(p Placement, width, height int) (ok bool) {
 	}
 	switch {
 	case isImageJ(old):
-		ok = m.placeResolution(p, readImageJ(old).scaled())
+		ok = m.placeResolution(p, readImageJ(old).scaled() || m.Microscopic && m.Picture.ToScale)
 	case isOME(old):
 		m.placeResolution(p, m.Microscopic || m.Resolution != nil && firstPixel(old).repeatedBy(*m.Resolution))
 		ok = true
@@ -30,21 +30,23 @@ func (m *Metadata) placeScale(p Placement, width, height int) (ok bool) {
 		case isImageJ(text):
 			return readImageJ(text).placed(p)
 		case isOME(text):
-			placed, rectangles := placedOME(text, p, width, height)
+			placed, rectangles := m.Picture.placedOME(text, p, width, height)
 			ok = ok && rectangles
 			return placed
 		case isSlide(text):
-			return AperioSlide(text).Moved(m.Resolution.Microns()).Description()
+			size := m.Resolution.Microns()
+			return AperioSlide(text).Moved([2]float64{m.Picture.exact(size[0]), m.Picture.exact(size[1])}).Description()
 		}
 		return text
 	}
 	m.rewriteTexts(place)
-	if !isSlide(m.description()) {
+	slide := isSlide(m.description())
+	if slide {
+		m.setDescription(place(old))
+	} else {
 		m.rewriteEXIF(place)
-		return ok
 	}
-	m.setDescription(place(old))
-	if m.Resolution != nil && ResolutionIn(m.EXIF) != nil {
+	if (slide || m.Picture.ToScale) && m.Resolution != nil && ResolutionIn(m.EXIF) != nil {
 		m.EXIF = m.Resolution.into(m.EXIF)
 	}
 	return ok

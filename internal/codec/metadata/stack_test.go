@@ -14,7 +14,7 @@ func restacked(source string, changes Changes, stored ...int) (string, []string)
 		k, text := Stored(1), s.Source
 		k.Width, k.Height, k.Type = 3, 2, dtype.Float32
 		if DescribesStack(text) {
-			text, _ = placedOME(k.OfPlane(text, page), Placement{2, 0, 0, 0, 2, 0}, 3, 2)
+			text, _ = k.placedOME(k.OfPlane(text, page), Placement{2, 0, 0, 0, 2, 0}, 3, 2)
 		}
 		s.Add(StackPage{Directory: i, Stored: page, StoredBands: 1, Form: PageForm{Width: 3, Height: 2, Bands: 1}}, k.describe(text, new(account)))
 	}

@@ -1,0 +1,40 @@
+package raster
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"halorun/internal/codec/metadata"
+	"halorun/kernels"
+)
+
+// World says where the pixels of FullSize lie. Their size in metres needs Options.ToScale.
+func (in Info) World() (w kernels.World) {
+	m, s := in.Image, in.Image.PixelSize
+	w.Width, w.Height = in.FullSize()
+	angles := s != nil && slices.Contains([]string{"degree", "radian", "grad"}, s.Unit)
+	if m.Map != nil && len(m.Map.Transform) == 6 {
+		t := m.Map.Transform
+		w.Map = kernels.Placement{t[1], t[2], t[0], t[4], t[5], t[3]}
+		if !angles {
+			w.CRS = strings.Replace(m.Map.CRS, "user-defined", "a projected CRS", 1)
+		}
+	}
+	const instead = "use width, height or fit"
+	switch {
+	case s == nil:
+		w.NoMetres = "the picture has no pixel size; " + instead
+	case m.Metres > 0:
+		w.Metres = kernels.Placement{s.X * m.Metres, 0, 0, 0, s.Y * m.Metres, 0}
+	case angles:
+		w.NoMetres = "the map is in degrees, so its pixels have no single size in metres; project it first, as with gdalwarp -t_srs, or " + instead
+	case s.Source == "resolution":
+		w.NoMetres = fmt.Sprintf("the picture has no pixel size, since a resolution of up to %d dpi is for printing; %s", metadata.PrintDPI, instead)
+	case s.Source == "geotiff":
+		w.NoMetres = "the map does not name its unit, so the pixel size is unknown; assign its CRS, as with gdal_translate -a_srs, or " + instead
+	default:
+		w.NoMetres = fmt.Sprintf("the unit of the pixel size, %.30q, is not a known length; %s", s.Unit, instead)
+	}
+	return w
+}

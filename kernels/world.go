@@ -1,0 +1,243 @@
+package kernels
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+)
+
+// World says where the pixels of a picture lie. Chain.Adapt needs it to turn crop:bbox and resize:pixel into pixels.
+type World struct {
+	Width, Height int       // 0 if nothing is known
+	Map           Placement // from pixels to the map's coordinates; zero if there is no geotransform
+	CRS           string    // its name, for messages; "" unless the map is projected
+	Metres        Placement // from pixels to metres; zero if they have no such size
+	NoMetres      string    // says why, and what to do
+}
+
+// errNoWorld is for callers that know only the shape of a picture.
+var errNoWorld = errors.New("needs the georeferencing or the pixel size of a file; give the size in pixels, or use 'halorun run'")
+
+// Units says what a chain gives in units of the world.
+type Units struct {
+	Box, Pixel bool    // it has crop:bbox, and resize:pixel
+	Leading    float64 // the pixel, in metres, if the chain begins with resize:pixel and a filter that averages
+}
+
+// Any reports whether the chain needs Canvas.World.
+func (u Units) Any() bool { return u.Box || u.Pixel }
+
+// UnitsOf returns the Units of the arguments of Parse.
+func UnitsOf(args []string) (u Units) {
+	for i, arg := range args {
+		if def := named(arg); def == nil || def.resolve == nil {
+			continue
+		}
+		call, _ := parseCall(arg, false) // Parse reports the error
+		pixel := call.Args.Text("pixel")
+		u.Box, u.Pixel = u.Box || call.Args.Text("bbox") != "", u.Pixel || pixel != ""
+		if i == 0 && pixel != "" && !call.picks() {
+			u.Leading, _ = parsePixel(pixel)
+		}
+	}
+	return u
+}
+
+// inPixels returns the call without units of the world.
+func (w World) inPixels(call Call) (Call, error) {
+	if call.Def.resolve == nil || w.Width == 0 { // then Build refuses units
+		return call, nil
+	}
+	plain, err := call.Def.resolve(call, w)
+	if err != nil {
+		return call, fmt.Errorf("%s: %w", Short(call.String()), err)
+	}
+	return plain, nil
+}
+
+// after returns the world of a call's result. The call gets pixels of the given bands.
+func (w World) after(call Call, bands int, p Pixel) World {
+	if w.Width == 0 || call.Def.Group != groupSize {
+		return w
+	}
+	if p.Alpha {
+		bands++
+	}
+	stages, err := Chain{call}.StagesOf(Shape{w.Width, w.Height, bands * p.Type.Bytes()}, p)
+	if err != nil {
+		return World{} // building the whole chain reports it
+	}
+	out, place := stageList(stages).out(), PlacementOf(stages)
+	w.Width, w.Height, w.Map, w.Metres = out.Width, out.Height, w.Map.after(place), w.Metres.after(place)
+	return w
+}
+
+// box is a rectangle: the least x and y, then the greatest.
+type box [4]float64
+
+// String returns the value of parameter bbox. Digits that come from rounding are left out.
+func (b box) String() string {
+	var texts []string
+	for _, v := range b {
+		v, _ = strconv.ParseFloat(strconv.FormatFloat(v, 'g', 15, 64), 64)
+		texts = append(texts, readableNumber(v+0)) // −0 becomes 0
+	}
+	return strings.Join(texts, " ")
+}
+
+// around returns the smallest box that holds the points which at makes of the corners.
+func (b box) around(at func(x, y float64) (float64, float64)) box {
+	hull := box{math.Inf(1), math.Inf(1), math.Inf(-1), math.Inf(-1)}
+	for corner := range 4 {
+		x, y := at(b[corner%2*2], b[1+corner/2*2])
+		hull = box{min(hull[0], x), min(hull[1], y), max(hull[2], x), max(hull[3], y)}
+	}
+	return hull
+}
+
+// overlaps reports whether two boxes share more than a margin.
+func (b box) overlaps(other box, margin float64) bool {
+	return b[0] < other[2]-margin && b[1] < other[3]-margin && b[2] > other[0]+margin && b[3] > other[1]+margin
+}
+
+const bboxOrder = "XMIN YMIN XMAX YMAX"
+
+func parseBBox(text string) (b box, err error) {
+	const farthest = 1e15
+	fields := strings.FieldsFunc(text, func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(`,()[]"'`, r) })
+	if len(fields) != len(b) {
+		return b, errors.New("use four numbers in the map's units, with quotes for the shell: 'crop:bbox=" + bboxOrder + "'")
+	}
+	for i, field := range fields {
+		if b[i], err = parseNumber(field); err != nil || !(math.Abs(b[i]) < farthest) {
+			return b, fmt.Errorf("%.30q is not a coordinate; use four numbers in the map's units: %s", field, bboxOrder)
+		}
+	}
+	if b[0] >= b[2] || b[1] >= b[3] {
+		return b, errors.New("the box is empty or reversed; the order is " + bboxOrder + " (west, south, east, north)")
+	}
+	return b, nil
+}
+
+func normaliseBBox(text string) (string, error) {
+	if text == "" {
+		return "", nil
+	}
+	b, err := parseBBox(text)
+	return fmt.Sprintf("%s %s %s %s", readableNumber(b[0]), readableNumber(b[1]), readableNumber(b[2]), readableNumber(b[3])), err
+}
+
+// resolveCrop is Definition.resolve for the parameter bbox.
+func resolveCrop(call Call, w World) (Call, error) {
+	if call.Args.Text("bbox") == "" {
+		return call, nil
+	}
+	wanted, _ := parseBBox(call.Args.Text("bbox")) // it is normalised
+	area, err := w.under(wanted)
+	for name, v := range map[string]int{"x": area.Columns.Lo, "y": area.Rows.Lo, "width": area.Columns.Len(), "height": area.Rows.Len()} {
+		call = call.with(name, value{number: float64(v)})
+	}
+	return call.with("bbox", value{}), err
+}
+
+// under returns the pixels that a box of the map touches.
+func (w World) under(wanted box) (Area, error) {
+	const sliver = 1e-3 // of a pixel, as in gdal_translate; people paste rounded coordinates
+	m := w.Map
+	dot := func(a, x, b, y float64) float64 { return float64(a*x) + float64(b*y) }
+	area := dot(m[0], m[4], -m[1], m[3])
+	if area == 0 || math.IsInf(area, 0) || math.IsNaN(area) {
+		return Area{}, errors.New("the picture has no geotransform; use x, y, width and height in pixels")
+	}
+	whole := box{0, 0, float64(w.Width), float64(w.Height)}
+	own := whole.around(func(x, y float64) (float64, float64) {
+		return dot(m[0], x, m[1], y) + m[2], dot(m[3], x, m[4], y) + m[5]
+	})
+	pixels := wanted.around(func(x, y float64) (float64, float64) {
+		return dot(m[4], x-m[2], -m[1], y-m[5]) / area, dot(m[0], y-m[5], -m[3], x-m[2]) / area
+	})
+	// A rotated grid needs both tests.
+	if !pixels.overlaps(whole, sliver) || !wanted.overlaps(own, 0) {
+		hint := ""
+		if w.CRS != "" && max(-wanted[0], wanted[2]) <= 180 && max(-wanted[1], wanted[3]) <= 180 {
+			hint = "; yours looks like degrees, but the map is in " + w.CRS + ": convert the corners, as with gdaltransform"
+		}
+		return Area{}, fmt.Errorf("the box lies outside of the picture, which has bbox=%s%s", own, hint)
+	}
+	grown := func(lo, hi float64, side int) Rows {
+		first := int(max(0, math.Floor(lo+sliver)))
+		return Rows{first, max(first+1, int(min(float64(side), math.Ceil(hi-sliver))))}
+	}
+	return Area{grown(pixels[1], pixels[3], w.Height), grown(pixels[0], pixels[2], w.Width)}, nil
+}
+
+// perMetre has the units of parameter pixel.
+var perMetre = map[string]float64{"nm": 1e9, "um": 1e6, "mm": 1e3, "cm": 100, "m": 1, "km": 1e-3}
+
+// parsePixel returns a length in metres and in its normalised form, or 0.
+func parsePixel(text string) (metres float64, normalised string) {
+	text = strings.NewReplacer("µ", "u", "μ", "u").Replace(text)
+	number := strings.TrimRightFunc(text, unicode.IsLetter)
+	unit := text[len(number):]
+	v, err := parseNumber(number)
+	if metres = v / perMetre[unit]; err != nil || !(metres >= 1e-15 && metres <= 1e15) {
+		return 0, ""
+	}
+	return metres, readableNumber(v) + unit
+}
+
+func normalisePixel(text string) (string, error) {
+	metres, normalised := parsePixel(text)
+	if metres == 0 && text != "" {
+		return "", errors.New("use a length above 0 with the unit nm, um, mm, cm, m or km, such as 0.5um")
+	}
+	return normalised, nil
+}
+
+// stepKeys are the keys of Args for the width and the height of a resized pixel, in pixels of the input. No parameter has
+// such a name. Without them, the result covers exactly the input.
+var stepKeys = [2]string{" step across", " step down"}
+
+// resolveResize is Definition.resolve for the parameter pixel. The size of the result is rounded as by gdalwarp -tr.
+func resolveResize(call Call, w World) (Call, error) {
+	pixel, _ := parsePixel(call.Args.Text("pixel"))
+	if pixel == 0 {
+		return call, nil
+	}
+	if w.Metres == (Placement{}) {
+		return call, errors.New(w.NoMetres)
+	}
+	var own, size [2]float64
+	for i, side := range []int{w.Width, w.Height} {
+		x, y := w.Metres[i], w.Metres[3+i]
+		own[i] = math.Sqrt(float64(x*x) + float64(y*y))
+		step := pixel / own[i]
+		size[i] = max(1, math.Round(float64(side)/step+1e-6)) // halves must not depend on rounding
+		call = call.with(stepKeys[i], value{number: step}).with([]string{"width", "height"}[i], value{text: readableNumber(size[i])})
+	}
+	if !(max(size[0], size[1]) <= maxSide) || size[0]*size[1] > maxPixels || !(slices.Min(own[:]) > 0) {
+		return call, fmt.Errorf("the result would have %.0f×%.0f pixels, since those of the picture have %s; check the unit", size[0], size[1], readableLength(own[0]))
+	}
+	return call.with("pixel", value{}), nil
+}
+
+// readableLength returns a length in metres for messages.
+func readableLength(metres float64) string {
+	if metres < 1e-3 {
+		return fmt.Sprintf("%.6gum", metres*1e6)
+	}
+	return fmt.Sprintf("%.6gm", metres)
+}
+
+// OnLevel is Pinned for a copy whose pixels are the given times as wide and as high as those of the picture.
+func (c Chain) OnLevel(in Shape, by [2]float64) Chain {
+	c = c.Pinned(in)
+	for i, key := range stepKeys {
+		c[0] = c[0].with(key, value{number: c[0].Args.Float(key) / by[i]})
+	}
+	return c
+}

@@ -34,12 +34,15 @@ export const samples = { deep: false };
 // The size of a blur follows its sigma until the user chooses one.
 const followsSigma = (step, p) => p.name === "size" && ["blur", "unsharp"].includes(step.name) && Number(step.args.sigma) > 0;
 
-export const argument = (step, p) => step.args[p.name] ?? (followsSigma(step, p) ? "0" : String(p.default));
+/** @type {(step: {args: Record<string, string>}, p: {name: string, default: unknown}) => string} */
+const defaultOf = (step, p) => (p.name === "filter" && step.args.pixel ? "area" : String(p.default));
+
+export const argument = (step, p) => step.args[p.name] ?? (followsSigma(step, p) ? "0" : defaultOf(step, p));
 
 // textOf returns a step as text. The content of files is replaced by what contentOf returns for their names.
 export function textOf(step, contentOf) {
   const args = operation(step.name).params
-    .filter((p) => argument(step, p) !== String(p.default))
+    .filter((p) => argument(step, p) !== defaultOf(step, p))
     .map((p) => `${p.name}=${contentOf && step.files?.[p.name] ? contentOf(step.files[p.name]) : argument(step, p)}`);
   return [step.name, args.join(",")].filter(Boolean).join(":");
 }

@@ -172,7 +172,10 @@ func (r *nodataRule) reference(l *layered, in Planes) Planes {
 	}))
 	var sums Planes
 	if l.average != nil {
-		sums = l.averages.reference(planesFrom(l.averages.In, dtype.Float32, func(y int, row []byte) { from.weigh(typed[float32](row), in.row(y, t), l.light) }))
+		used := Rows{Hi: l.averages.In.Width} // resize:pixel may leave out the last columns
+		sums = l.averages.reference(planesFrom(l.averages.In, dtype.Float32, func(y int, row []byte) {
+			from.weigh(typed[float32](row), pixelsOf(in.row(y, t), used, l.in), l.light)
+		}))
 	}
 	return planesFrom(l.out, l.to.Type, func(y int, row []byte) {
 		copy(row, plain.row(y, l.to.Type))

@@ -2,7 +2,12 @@ package raster
 
 import (
 	"image"
+	"iter"
+	"math"
 	"math/bits"
+
+	"halorun/internal/raster/resample"
+	"halorun/internal/rowbuf"
 )
 
 // cellSource is a file at one level, whose cells a spill buffer keeps.
@@ -63,4 +68,50 @@ func (g *cellGrid) cellAround(area image.Rectangle) image.Rectangle {
 	at := area.Min.Add(g.origin)
 	at = area.Min.Sub(image.Pt(at.X%g.cell.X, at.Y%g.cell.Y))
 	return image.Rectangle{at, at.Add(g.cell)}.Intersect(image.Rectangle{Max: g.size})
+}
+
+// pieces yields the parts of an area that lie in one cell each, row by row.
+func (g *cellGrid) pieces(area image.Rectangle) iter.Seq[image.Rectangle] {
+	return func(yield func(image.Rectangle) bool) {
+		for cell := range cellsOf(area.Add(g.origin), g.cell) {
+			if piece := cell.Sub(g.origin).Intersect(area); !piece.Empty() && !yield(piece) {
+				return
+			}
+		}
+	}
+}
+
+// resample fills the rows of an area of a plan's result. Each of its pixels uses each cell that it touches once.
+func (s *spill) resample(from cellSource, plan *resample.Plan, area image.Rectangle, dst [][]byte) error {
+	g, under, sum := from.cells(), plan.Under(area), plan.Begin(dst, area)
+	height, stride := min(g.cell.Y, under.Dy()), under.Dx()*g.pixelBytes
+	held := cellBuffer(height * stride)
+	defer recycleCell(held)
+	rows := rowbuf.In(held, height, stride)
+	for piece := range g.pieces(under) {
+		uses := plan.Touching(area, piece).Size()
+		src, done, err := s.take(from, g.cellAround(piece), piece, uses.X*uses.Y)
+		if err != nil {
+			return err
+		}
+		for i, row := range src {
+			copy(rows[i][(piece.Min.X-under.Min.X)*g.pixelBytes:], row)
+		}
+		done()
+		for i := 0; piece.Max.X == under.Max.X && i < piece.Dy(); i++ {
+			sum.Add(rows[i])
+		}
+	}
+	return nil
+}
+
+// columnsFor returns how many columns of a plan's result are best resampled at once.
+func (g *cellGrid) columnsFor(plan *resample.Plan) int {
+	const most = 1024 // for the processor's caches
+	step := math.Abs(plan.X.Step)
+	columns := min(float64(max(g.cell.X, partBytes/g.pixelBytes/g.cell.Y))/step, most)
+	if step >= 1 { // many rows of cells would wait for their other columns
+		columns = max(columns, float64(g.cell.X)/step)
+	}
+	return int(columns) + 2
 }

@@ -18,7 +18,7 @@ import (
 var _ = register(Format{
 	Name: "vrt", Title: "VRT", Others: []string{"vrt"}, order: 38,
 	Reads: Decoding{
-		Code:  Code{Codec: "halorun/vrt", Doc: "GDAL's mosaics and stacks of bands, as gdalbuildvrt writes them, with nearest resampling"},
+		Code:  Code{Codec: "halorun/vrt", Doc: "GDAL's mosaics and stacks of bands, as gdalbuildvrt writes them, with nearest, bilinear, cubic or average resampling"},
 		Bands: true, Scale: true, Becomes: "tiff", recognise: vrt.Is, parse: parseVRT, scope: vrtScope, explains: true,
 	},
 })
@@ -63,12 +63,13 @@ func unlikeGDAL(d *vrt.Dataset) (notices []string) {
 		case l.Area.Empty():
 		case format == "vrt" && !d.LinesUp(l):
 			inner = cmp.Or(inner, l)
+		case l.Resampling != "":
 		case format == "tiff" && d.Type == dtype.Uint8 && d.Bands[0].Palette == nil && d.Reduction(l) > halves:
 			shrunk = cmp.Or(shrunk, l)
 		}
 	}
 	if inner != nil {
-		notices = append(notices, fmt.Sprintf("the pixels of the inner VRT %.200s do not line up with the mosaic's, so GDAL may choose other neighbours; "+
+		notices = append(notices, fmt.Sprintf("the pixels of the inner VRT %.200s do not line up with the mosaic's, so GDAL may give other samples; "+
 			"one VRT of all files avoids that", inner.File.Name))
 	}
 	if shrunk != nil {
@@ -136,7 +137,7 @@ func vrtGrid(d *vrt.Dataset, pixelBytes int) (g chunkrows.Grid, aligned bool) {
 	aligned = !slices.ContainsFunc(d.Layers, func(l *vrt.Layer) bool {
 		_, y := d.Axes(l, l.File.Width, l.File.Height)
 		return !l.Area.Empty() && (ByExtension(l.File.Name).Name != "tiff" || g.Height%cmp.Or(l.File.BlockHeight, most+1) != 0 ||
-			y.Step() != 1 || (y.Lo-y.At(y.Lo))%l.File.BlockHeight != 0)
+			l.Resampling != "" || y.Step() != 1 || (y.Lo-y.At(y.Lo))%l.File.BlockHeight != 0)
 	})
 	// The spill buffer then keeps a row of the sources' chunks anyway, so the cache need not keep a second one.
 	for !aligned && g.Height >= 2*least && g.Height*d.Width > chunkRowBytes/pixelBytes {

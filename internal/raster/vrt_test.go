@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"os"
 	"os/exec"
@@ -21,6 +22,7 @@ import (
 	"halorun/internal/storage/local"
 	"halorun/internal/testfacts"
 	"halorun/internal/testsample"
+	"halorun/kernels/dtype"
 )
 
 // sourceCounter counts the files that a mosaic opens.
@@ -91,11 +93,31 @@ func readInLanes(r *Reader, lanes int) ([]byte, error) {
 }
 
 func TestVRTEqualsGDAL(t *testing.T) {
+	compareWithGDAL(t, "mosaics.py", func(_ dtype.Type, got, want []byte) bool { return bytes.Equal(got, want) })
+}
+
+func TestResampledVRTEqualsGDAL(t *testing.T) {
+	compareWithGDAL(t, "resampled.py", func(kind dtype.Type, got, want []byte) bool {
+		for i := 0; len(got) == len(want) && i < len(got)/kind.Bytes(); i++ {
+			a, b, limit := kind.At(got, i), kind.At(want, i), 1.
+			if kind.IsFloat() {
+				limit = 1e-6 * max(math.Abs(b), 1e4) // the samples have that size
+			}
+			if !(math.Abs(a-b) <= limit) && (a == a || b == b) {
+				return false
+			}
+		}
+		return len(got) == len(want)
+	})
+}
+
+// compareWithGDAL reads the random VRTs of a script in testdata.
+func compareWithGDAL(t *testing.T, script string, agree func(kind dtype.Type, got, want []byte) bool) {
 	dir, seed, count := t.TempDir(), testsample.Seed(t), 20
 	if testsample.Long() {
 		count = 1000
 	}
-	if out, err := exec.Command("/usr/bin/python3", "testdata/mosaics.py", dir, fmt.Sprint(seed), fmt.Sprint(count)).CombinedOutput(); err != nil {
+	if out, err := exec.Command("/usr/bin/python3", "-B", "testdata/"+script, dir, fmt.Sprint(seed), fmt.Sprint(count)).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 	random := rand.New(rand.NewPCG(seed, 0))
@@ -119,7 +141,7 @@ func TestVRTEqualsGDAL(t *testing.T) {
 				want = joined
 			}
 			got, err := readInLanes(r, 3)
-			if err != nil || !bytes.Equal(got, want) {
+			if err != nil || !agree(in.Type, got, want) {
 				text, _ := os.ReadFile(file("m.vrt"))
 				t.Fatalf("other samples than GDAL's: %v\n%s", err, text)
 			}
@@ -128,7 +150,7 @@ func TestVRTEqualsGDAL(t *testing.T) {
 			part := slices.Collect(slices.Chunk(make([]byte, n*(1+random.IntN(in.Height-y))), n))
 			err = r.ReadPart(x, y, part)
 			for k, row := range part {
-				if err != nil || !bytes.Equal(row, want[((y+k)*in.Width+x)*size:][:n]) {
+				if err != nil || !bytes.Equal(row, got[((y+k)*in.Width+x)*size:][:n]) {
 					t.Fatalf("row %d depends on the window: %v", y+k, err)
 				}
 			}

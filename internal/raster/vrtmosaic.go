@@ -10,6 +10,7 @@ import (
 	"halorun/internal/codec/samples"
 	"halorun/internal/codec/vrt"
 	"halorun/internal/raster/chunkrows"
+	"halorun/internal/raster/resample"
 	"halorun/kernels/dtype"
 )
 
@@ -17,8 +18,8 @@ import (
 //
 //	file ─► cells, in the spill buffer until all their pixels are used ─► brushes ─► planes ─► step
 //
-// A cell that an area covers whole is decoded straight into its plane, and a plane that needs no step is the
-// caller's rows.
+// A layer with resampling weighs the cells' pixels before its brushes get them. A cell that an area covers whole is
+// decoded straight into its plane, and a plane that needs no step is the caller's rows.
 type mosaic struct {
 	*vrt.Dataset
 	stored  samples.Layout
@@ -45,7 +46,8 @@ type layer struct {
 
 	// The source sets these when it is first opened.
 	x, y    vrt.Axis
-	brushes [][]vrt.Brush // by plane
+	plan    *resample.Plan // nil if it shows the nearest pixels
+	brushes [][]vrt.Brush  // by plane
 }
 
 func newMosaic(d *vrt.Dataset, stored samples.Layout, step *samples.Step, o Options) *mosaic {
@@ -58,8 +60,9 @@ func newMosaic(d *vrt.Dataset, stored samples.Layout, step *samples.Step, o Opti
 	}
 	m.spill = m.options.nest.spill
 	type identity struct {
-		file      *vrt.File
-		reduction float64 // which chooses the level
+		file       *vrt.File
+		reduction  float64 // which chooses the level
+		resampling string
 	}
 	sources := map[identity]*source{}
 	for i, whole := range d.Layers {
@@ -68,9 +71,9 @@ func newMosaic(d *vrt.Dataset, stored samples.Layout, step *samples.Step, o Opti
 			continue
 		}
 		l.hides = l.Hides(l.picks, len(read))
-		id := identity{l.File, d.Reduction(whole)}
+		id := identity{l.File, d.Reduction(whole), l.Resampling}
 		if sources[id] == nil {
-			sources[id] = &source{File: l.File, mosaic: m, reduction: id.reduction}
+			sources[id] = &source{File: l.File, mosaic: m, reduction: id.reduction, resampling: id.resampling}
 			sources[id].key = m.options.nest.key + "/" + strconv.Itoa(i)
 		}
 		l.source, m.layers[i] = sources[id], l
@@ -144,6 +147,9 @@ func (m *mosaic) work() int64 {
 	for _, f := range m.Files {
 		block := float64(f.BlockWidth) * float64(f.BlockHeight) * float64(min(len(m.Bands), 4)*m.Type.Bytes())
 		cell = max(cell, int64(min(block, 8*partBytes))) // larger chunks are decoded row by row
+	}
+	if slices.ContainsFunc(m.Layers, func(l *vrt.Layer) bool { return l.Resampling != "" }) {
+		return 2*partBytes + 3*cell // also a row of cells, and what is weighted from it
 	}
 	return partBytes + 2*cell
 }
@@ -273,10 +279,15 @@ func (p cellPart) from() image.Rectangle {
 	return image.Rect(p.xs[0], p.ys[0], p.xs[len(p.xs)-1]+1, p.ys[len(p.ys)-1]+1)
 }
 
-// parts yields what an area shows of each cell. The source must be prepared.
+// shown returns the part of an area that the layer gives. The source must be prepared.
+func (l *layer) shown(area image.Rectangle) image.Rectangle {
+	return area.Intersect(image.Rect(l.x.Lo, l.y.Lo, l.x.Hi, l.y.Hi))
+}
+
+// parts yields what an area shows of each cell, if the layer has no plan.
 func (l *layer) parts(area image.Rectangle) iter.Seq[cellPart] {
 	return func(yield func(cellPart) bool) {
-		shown := area.Intersect(image.Rect(l.x.Lo, l.y.Lo, l.x.Hi, l.y.Hi))
+		shown := l.shown(area)
 		if shown.Empty() {
 			return
 		}
@@ -299,6 +310,9 @@ func (l *layer) parts(area image.Rectangle) iter.Seq[cellPart] {
 func (m *mosaic) paintLayer(l *layer, area image.Rectangle, rows [][][]byte) error {
 	if err := l.source.prepare(); err != nil {
 		return err
+	}
+	if l.plan != nil {
+		return m.paintResampled(l, area, rows)
 	}
 	for part := range l.parts(area) {
 		if err := m.paintCell(l, part, rows); err != nil {
@@ -331,13 +345,18 @@ func (m *mosaic) paintCell(l *layer, part cellPart, rows [][][]byte) error {
 			vrt.Gather(gathered, row, xs, xs[0], s.pixelBytes)
 			row = gathered
 		}
-		for i, brushes := range l.brushes {
-			for b, size := 0, len(m.planes[i].fill); b < len(brushes) && rows[i] != nil; b++ {
-				brushes[b].Paint(rows[i][to.Min.Y+k][to.Min.X*size:to.Max.X*size], row)
-			}
-		}
+		m.paintRow(l, rows, to, k, row)
 	}
 	return nil
+}
+
+// paintRow paints pixels of a layer on row k of an area of the rows.
+func (m *mosaic) paintRow(l *layer, rows [][][]byte, to image.Rectangle, k int, pixels []byte) {
+	for i, brushes := range l.brushes {
+		for b, size := 0, len(m.planes[i].fill); b < len(brushes) && rows[i] != nil; b++ {
+			brushes[b].Paint(rows[i][to.Min.Y+k][to.Min.X*size:to.Max.X*size], pixels)
+		}
+	}
 }
 
 // consecutive reports whether each number is 1 more than that before it.

@@ -50,11 +50,17 @@ func (s *source) prefetch(l *layer, area image.Rectangle, v *storage.Prefetch) {
 	}
 	spill := s.mosaic.spill
 	var cells []image.Rectangle
-	for part := range l.parts(area) {
-		if cell := s.cellAround(part.from()); !spill.has(s, cell) {
-			cells = append(cells, cell)
+	if l.plan != nil {
+		cells = slices.Collect(s.pieces(l.plan.Under(l.shown(area))))
+	} else {
+		for part := range l.parts(area) {
+			cells = append(cells, part.from())
 		}
 	}
+	for i, piece := range cells {
+		cells[i] = s.cellAround(piece)
+	}
+	cells = slices.DeleteFunc(cells, func(cell image.Rectangle) bool { return spill.has(s, cell) })
 	if len(cells) == 0 {
 		return
 	}

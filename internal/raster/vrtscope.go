@@ -68,7 +68,7 @@ func (s *Scope) addVRT(o Options, src *io.SectionReader, name string, depth int,
 		if d.Reduction(l) > 0 && l.File.Secret == "" {
 			s.Names = append(s.Names, linked+levelsEnding)
 		}
-		if slices.ContainsFunc(l.Picks, func(p vrt.Pick) bool { return p.Mask || p.UseMask }) && l.File.Secret == "" {
+		if slices.ContainsFunc(l.Picks, l.NeedsMask) && l.File.Secret == "" {
 			s.Names = append(s.Names, linked+maskEnding)
 		}
 		for i := first; confined && i < len(s.Names); i++ {

@@ -35,9 +35,10 @@ const maskEnding, levelsEnding = ".msk", ".ovr"
 // source is a file of a mosaic, at one level. It is decoded in cells.
 type source struct {
 	*vrt.File
-	mosaic    *mosaic
-	layers    []*layer
-	reduction float64
+	mosaic     *mosaic
+	layers     []*layer
+	reduction  float64
+	resampling string // of its layers
 
 	mu       sync.Mutex // protects the preparation, which sets the fields below
 	prepared bool
@@ -181,7 +182,12 @@ func (s *source) prepare() error {
 	s.chooseCells(d)
 	for _, l := range s.layers {
 		l.x, l.y = s.mosaic.Axes(l.Layer, full.X, full.Y)
-		l.x, l.y, l.brushes = l.x.In(s.size.X), l.y.In(s.size.Y), s.brushes(l, first.stored)
+		l.x, l.y = l.x.In(s.size.X), l.y.In(s.size.Y)
+		if l.plan, err = s.planFor(l, &first); err != nil {
+			d.close()
+			return err
+		}
+		l.brushes = s.brushes(l, first.stored)
 	}
 	s.prepared = true
 	if s.inOrder && d.size <= smallStream {
@@ -213,7 +219,7 @@ func (s *source) chooseBands(h *header, file storage.File) error {
 			} else if p.Typed && p.Type != kind && !excused {
 				return fmt.Errorf("its samples have type %s, but the VRT says %s; build the VRT again", kind, p.Type)
 			}
-			s.bands, masks = append(s.bands, p.From+1), masks || p.UseMask || p.Mask
+			s.bands, masks = append(s.bands, p.From+1), masks || layer.NeedsMask(p)
 		}
 	}
 	switch {
@@ -272,7 +278,7 @@ func (s *source) chooseLevel(h *header) error {
 	}
 	sizes := [][2]int{{h.Width, h.Height}}
 	if len(h.levels) > 1 {
-		s.level = vrt.Level(h.levels, s.reduction)
+		s.level = vrt.Level(h.levels, s.reduction, s.resampling)
 		return nil
 	}
 	r, err := s.open(levelsEnding, 0, func(h *header, f storage.File) ([]int, bool, error) {
@@ -284,7 +290,7 @@ func (s *source) chooseLevel(h *header) error {
 	})
 	switch {
 	case err == nil:
-		if level := vrt.Level(sizes, s.reduction); level > 0 && s.mask == noMask {
+		if level := vrt.Level(sizes, s.reduction, s.resampling); level > 0 && s.mask == noMask {
 			s.level, s.ending = level-1, levelsEnding
 		}
 		return r.Close()
@@ -294,7 +300,7 @@ func (s *source) chooseLevel(h *header) error {
 	for by := 2; h.Format == "jpeg" && by <= 8 && max(h.Width, h.Height) >= 128*by; by *= 2 {
 		sizes = append(sizes, [2]int{(h.Width + by - 1) / by, (h.Height + by - 1) / by})
 	}
-	s.level = -vrt.Level(sizes, s.reduction)
+	s.level = -vrt.Level(sizes, s.reduction, s.resampling)
 	return nil
 }
 
@@ -305,7 +311,8 @@ func (s *source) chooseCells(d *decoder) {
 	if s.inOrder && s.staysOpen(d) {
 		s.cell.Y = min(s.cell.Y, s.mosaic.grid.Height)
 	}
-	s.anyArea = s.anyArea && d.mask == nil
+	// The areas of a resampling overlap, but an inner VRT drops its cells when each pixel was read once.
+	s.anyArea = s.anyArea && d.mask == nil && (s.resampling == "" || d.info.Format != "vrt")
 }
 
 // staysOpen reports whether the spill buffer has room for decoders like d of all sources beside this one, for each
@@ -320,7 +327,12 @@ func (s *source) staysOpen(d *decoder) bool {
 // uses returns how many pixels of the mosaic show a cell.
 func (s *source) uses(cell image.Rectangle) (n int) {
 	for _, l := range s.layers {
-		n += l.x.Count(cell.Min.X, cell.Max.X) * l.y.Count(cell.Min.Y, cell.Max.Y)
+		if l.plan != nil {
+			part := l.plan.Touching(l.shown(l.Area), cell)
+			n += part.Dx() * part.Dy()
+		} else {
+			n += l.x.Count(cell.Min.X, cell.Max.X) * l.y.Count(cell.Min.Y, cell.Max.Y)
+		}
 	}
 	return n
 }
@@ -332,6 +344,9 @@ func (s *source) brushes(l *layer, stored samples.Layout) [][]vrt.Brush {
 	for _, p := range l.picks {
 		b := vrt.Brush{Pick: p, Band: m.Band(p.To).Type, Gain: m.gain(p.To), Valid: -1}
 		b.Src = vrt.Channel{Type: s.kind, At: slices.Index(s.bands, p.From+1), Of: s.pixelBytes / s.kind.Bytes()}
+		if l.plan != nil {
+			b.Src.Type = l.plan.Result()
+		}
 		plane, to := m.channel(p.To)
 		b.Dst = to
 		if b.Src.At < 0 { // the alpha of converted colours
@@ -342,7 +357,7 @@ func (s *source) brushes(l *layer, stored samples.Layout) [][]vrt.Brush {
 			all[plane] = append(all[plane], b.Cleared())
 		}
 		if p.UseMask || p.Mask {
-			s.applyMask(&b, stored)
+			s.applyMask(&b, stored, l.plan != nil)
 		}
 		all[plane] = append(all[plane], b)
 	}
@@ -353,8 +368,8 @@ func (s *source) brushes(l *layer, stored samples.Layout) [][]vrt.Brush {
 }
 
 // applyMask makes a brush skip what the band's mask hides, and paint that mask if the pick says so. The kinds
-// of masks are in GDAL's order.
-func (s *source) applyMask(b *vrt.Brush, stored samples.Layout) {
+// of masks are in GDAL's order. A mask that was weighted has samples from 0 to 255.
+func (s *source) applyMask(b *vrt.Brush, stored samples.Layout, weighted bool) {
 	if stored.Nodatas != nil {
 		stored.Nodata = stored.Nodatas[b.From]
 	}
@@ -368,6 +383,10 @@ func (s *source) applyMask(b *vrt.Brush, stored samples.Layout) {
 		b.Valid = b.Src.At
 	case s.mask != noMask:
 		b.Valid = len(s.bands)
+		if b.Mask && weighted {
+			b.Src.At = b.Valid
+			return
+		}
 	case alphaMasks(stored) && !isAlpha:
 		b.Valid = slices.Index(s.bands, stored.Alpha)
 		if b.Mask {

@@ -15,12 +15,14 @@ type Layer struct {
 	// Area has all pixels that the layer gives. It has no others if the size of the File is known.
 	Area  image.Rectangle
 	Picks []Pick // at most one for each band, in their order
+	// Resampling is "" if the layer shows the nearest pixels.
+	Resampling string
 }
 
 type placement struct {
 	File       *File
 	from, to   [2]interval // SrcRect and DstRect, along x and y
-	resampling string      // "": nearest
+	resampling string      // as the source names it, in lower case; "": nearest
 }
 
 type interval struct{ at, size float64 }
@@ -29,10 +31,30 @@ func (d *Dataset) newLayer(p placement) (*Layer, error) {
 	l := &Layer{placement: p, Index: len(d.Layers)}
 	x, y := d.plannedAxes(l)
 	l.Area = image.Rect(x.Lo, y.Lo, x.Hi, y.Hi)
-	if l.resampling != "" && !l.Area.Empty() && !d.LinesUp(l) {
-		return nil, unsupported("%.20s resampling of the source %.200s; only nearest is supported", l.resampling, l.File.Name)
+	if l.resampling == "" || l.Area.Empty() || d.LinesUp(l) && l.resampling != Averaged {
+		return l, nil
+	}
+	l.Resampling = l.resampling
+	if !slices.Contains([]string{Bilinear, Cubic, Average, Averaged}, l.Resampling) {
+		return nil, unsupported("%.20s resampling of the source %.200s; supported: nearest, bilinear, cubic, average", l.Resampling, l.File.Name)
+	} else if max(x.Step(), y.Step()) > mostStep {
+		return nil, unsupported("%s resampling shrinks the source %.200s more than %d times", l.Resampling, l.File.Name, mostStep)
 	}
 	return l, nil
+}
+
+// Values of Layer.Resampling.
+const (
+	Bilinear, Cubic, Average = "bilinear", "cubic", "average"
+	Averaged                 = "AveragedSource"
+)
+
+// mostStep bounds the memory for the weights of one pixel.
+const mostStep = 1 << 18
+
+// NeedsMask reports whether a pick of the layer depends on the mask of its band.
+func (l *Layer) NeedsMask(p Pick) bool {
+	return p.Mask || p.UseMask || l.Resampling != "" && l.Resampling != Averaged
 }
 
 // stripes is the most parts into which the rows are divided to find layers.
@@ -68,7 +90,8 @@ type Axis struct {
 
 	shown interval // of the file; it may reach out of the file by less than a step
 	size  int      // of the file
-	asked int      // how many of them GDAL asks for
+	first int      // of those that GDAL asks for
+	asked int      // how many they are
 }
 
 // Axes returns the axes of a layer whose file has the given size.
@@ -102,7 +125,7 @@ func newAxis(from, to interval, fileSize, pictureSize int) Axis {
 	if s.size <= 0 || s.at >= float64(fileSize) {
 		return Axis{}
 	}
-	a := Axis{Hi: pictureSize, size: fileSize, asked: min(max(1, int(s.size+0.5)), fileSize-int(s.at))}
+	a := Axis{Hi: pictureSize, size: fileSize, first: int(s.at), asked: min(max(1, int(s.size+0.5)), fileSize-int(s.at))}
 	if s.at+s.size > float64(fileSize) {
 		s.size, clipped = float64(fileSize)-s.at, true
 	}
@@ -131,13 +154,25 @@ func snapped(v float64) float64 {
 // Step returns how many pixels of the file lie under one of the picture.
 func (a Axis) Step() float64 { return a.shown.size / float64(a.Hi-a.Lo) }
 
-// whole reports whether the pixels of the file are those of the picture.
-func (a Axis) whole() bool { return a.Step() == 1 && a.shown.at == math.Floor(a.shown.at) }
+// Start returns where in the file column or row Lo of the picture begins.
+func (a Axis) Start() float64 { return a.shown.at }
+
+// Limits returns the columns or rows of the file that a resampling may use: those from first to end-1.
+func (a Axis) Limits(resampling string) (first, end int) {
+	if resampling == Averaged {
+		return a.first, a.first + a.asked
+	}
+	radius := map[string]int{Bilinear: 1, Cubic: 2}[resampling]
+	return max(0, a.first-radius*max(1, int(a.Step()+0.5))), a.size
+}
+
+// Whole reports whether the pixels of the file are those of the picture.
+func (a Axis) Whole() bool { return a.Step() == 1 && a.shown.at == math.Floor(a.shown.at) }
 
 // LinesUp reports whether the pixels of a layer's file are those of the picture.
 func (d *Dataset) LinesUp(l *Layer) bool {
 	x, y := d.plannedAxes(l)
-	return x.whole() && y.whole()
+	return x.Whole() && y.Whole()
 }
 
 // tie decides for the later pixel where the centre of a pixel lies on the border between two.
@@ -184,6 +219,7 @@ func (a Axis) Count(lo, hi int) int {
 func (a Axis) In(size int) Axis {
 	by := float64(a.size) / float64(size)
 	a.shown, a.size = interval{a.shown.at / by, a.shown.size / by}, size
+	a.first = min(size-1, int(float64(a.first)/by+0.5))
 	return a
 }
 
@@ -192,7 +228,7 @@ func (d *Dataset) Reduction(l *Layer) float64 {
 	x, y := d.plannedAxes(l)
 	across, down := float64(x.asked)/float64(x.Hi-x.Lo), float64(y.asked)/float64(y.Hi-y.Lo)
 	switch {
-	case !(across > 1 || down > 1):
+	case !(across > 1 || down > 1), l.Resampling == Averaged:
 		return 0
 	case y.Hi-y.Lo == 1:
 		return across
@@ -201,9 +237,12 @@ func (d *Dataset) Reduction(l *Layer) float64 {
 }
 
 // Level returns which of the sizes of a file GDAL reads for a Reduction. The first one is the full size.
-func Level(sizes [][2]int, reduction float64) (level int) {
-	const coarser, margin = 1.2, 0.1 // than the picture, at most; GDAL 3.6 has no margin
-	best := 1.
+func Level(sizes [][2]int, reduction float64, resampling string) (level int) {
+	const margin = 0.1       // GDAL 3.6 has none, and allows 1.2 for any resampling
+	coarser, best := 1.2, 1. // than the picture, at most
+	if resampling != "" {
+		coarser = 1
+	}
 	for i, s := range sizes {
 		if by := min(float64(sizes[0][0])/float64(s[0]), float64(sizes[0][1])/float64(s[1])); by > best && by < float64(reduction*coarser)+margin {
 			level, best = i, by

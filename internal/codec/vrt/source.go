@@ -62,7 +62,7 @@ var sourceParts = []string{
 }
 
 func (s *sources) add(band, n *node) error {
-	if !n.is("SimpleSource") && !n.is("ComplexSource") {
+	if !n.is("SimpleSource") && !n.is("ComplexSource") && !n.is(Averaged) {
 		return unsupported("%.40s", n.name)
 	}
 	for _, c := range n.children {
@@ -77,7 +77,12 @@ func (s *sources) add(band, n *node) error {
 	}
 	var p numbers
 	one := source{placement{File: s.file(n, &p)}, pick(n, &p)}
-	if how := n.get("resampling"); !strings.HasPrefix(strings.ToLower(how), "near") {
+	switch how := strings.ToLower(n.get("resampling")); {
+	case n.is(Averaged) && one.Mask:
+		return unsupported("%s of a mask", Averaged)
+	case n.is(Averaged):
+		one.resampling, one.Keyed, one.Key = Averaged, true, math.NaN()
+	case !strings.HasPrefix(how, "near"):
 		one.resampling = how
 	}
 	from, to := n.child("SrcRect"), n.child("DstRect")
@@ -136,7 +141,7 @@ func pick(n *node, p *numbers) Pick {
 		k.Type, err = typeNamed(name)
 		k.Typed, p.err = true, cmp.Or(p.err, err)
 	}
-	if n.is("SimpleSource") { // for which GDAL ignores the rest
+	if !n.is("ComplexSource") { // GDAL ignores the rest
 		return k
 	}
 	k.Keyed, k.Key, k.UseMask = n.get("NODATA") != "", p.number(n, "NODATA", 0), n.flag("UseMaskBand")

@@ -31,7 +31,7 @@ func TestRefusesByName(t *testing.T) {
 		{"ComplexSource", "KernelFilteredSource", "KernelFilteredSource"},
 		{"<NODATA>", "<Exponent>2</Exponent><NODATA>", "Exponent"},
 		{"<NODATA>", `<OpenOptions><OOI key="OVERVIEW_LEVEL">1</OOI></OpenOptions><NODATA>`, "OVERVIEW_LEVEL"},
-		{"<ComplexSource", `<ComplexSource resampling="cubic"`, "cubic"},
+		{"<ComplexSource", `<ComplexSource resampling="lanczos"`, "lanczos"},
 		{"a.tif", "/vsizip/a.zip/a.tif", "/vsizip"},
 		{"a.tif", `NETCDF:"a.nc":height`, "subdataset"},
 		{"Byte", "CFloat32", "CFloat32"},
@@ -41,7 +41,7 @@ func TestRefusesByName(t *testing.T) {
 			t.Errorf("%s: %v", c[1], err)
 		}
 	}
-	harmless := strings.NewReplacer("<ComplexSource", `<ComplexSource resampling="cubic"`, "1.5", "1", "a.tif", "T12:30:00.tif")
+	harmless := strings.NewReplacer("<ComplexSource", `<ComplexSource resampling="mode"`, "1.5", "1", "a.tif", "T12:30:00.tif")
 	if _, err := parse(harmless.Replace(sample)); err != nil {
 		t.Error(err)
 	}

@@ -28,8 +28,9 @@ const (
 
 // Axis places the columns or rows of the result on those of the source, whose pixel k reaches from k to k+1.
 type Axis struct {
-	// Pixel i of the result reaches from Start+i·Step to Start+(i+1)·Step. Step may be negative, but not 0.
+	// Pixel Origin+i of the result reaches from Start+i·Step to Start+(i+1)·Step. Step may be negative, but not 0.
 	Start, Step float64
+	Origin      int
 	First, End  int // the source has the pixels from First to End-1
 }
 
@@ -39,7 +40,7 @@ type axis struct {
 	filter Filter
 }
 
-func (a axis) place(i float64) float64 { return float64(i*a.Step) + a.Start }
+func (a axis) place(i float64) float64 { return float64((i-float64(a.Origin))*a.Step) + a.Start }
 
 // edges returns the lesser and the greater end of pixel i in the source.
 func (a axis) edges(i int) (lo, hi float64) {

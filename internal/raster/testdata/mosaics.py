@@ -5,6 +5,7 @@ mosaics.py FOLDER SEED COUNT writes FOLDER/N/m.vrt, its samples as want.raw and 
 
 import random
 import sys
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
@@ -92,6 +93,11 @@ def mosaic(r: random.Random, folder: Path) -> None:
     gdal.BuildVRT(str(folder / "m.vrt"), names, options=options).FlushCache()
     if "<VRTRasterBand" not in (folder / "m.vrt").read_text():  # no source lies within -te
         gdal.BuildVRT(str(folder / "m.vrt"), names).FlushCache()
+    record(folder)
+
+
+def record(folder: Path) -> None:
+    """Writes what GDAL reads from a folder's VRT."""
     read = gdal.Open(str(folder / "m.vrt"))
     planes = [read.GetRasterBand(b + 1).ReadAsArray() for b in range(read.RasterCount)]
     np.stack(planes, axis=-1).tofile(folder / "want.raw")
@@ -99,13 +105,13 @@ def mosaic(r: random.Random, folder: Path) -> None:
         read.GetRasterBand(1).GetMaskBand().ReadAsArray().tofile(folder / "mask.raw")
 
 
-def main() -> None:
+def main(make: Callable[[random.Random, Path], None]) -> None:
     """Writes all mosaics."""
     for i in range(int(sys.argv[3])):
         folder = Path(sys.argv[1], str(i))
         folder.mkdir()
-        mosaic(random.Random(f"{sys.argv[2]} {i}"), folder)
+        make(random.Random(f"{sys.argv[2]} {i}"), folder)
 
 
 if __name__ == "__main__":
-    main()
+    main(mosaic)

@@ -33,7 +33,7 @@ func parseVRT(src *io.SectionReader, o Options) (*header, error) {
 	h := &header{orientation: 1, compression: "of its sources"}
 	h.Info = Info{Width: d.Width, Height: d.Height, Notices: slices.Clone(d.Notices)}
 	h.describeVRT(d, o)
-	h.Notices = append(h.Notices, unlikeGDAL(d)...)
+	h.Notices = append(h.Notices, surprisesOf(d)...)
 	h.deliver = func(s *samples.Step) error {
 		m := newMosaic(d, h.stored, s, o)
 		if a := h.stored.Alpha; a > 0 && s.Alpha && m.gain(a-1) != 1 {
@@ -54,11 +54,15 @@ func parseVRT(src *io.SectionReader, o Options) (*header, error) {
 	return h, nil
 }
 
-// unlikeGDAL returns notices about the layers whose samples can differ from GDAL's. It opens no source.
-func unlikeGDAL(d *vrt.Dataset) (notices []string) {
+// surprisesOf returns notices about the layers whose samples can differ from GDAL's, or from what users expect.
+// It opens no source.
+func surprisesOf(d *vrt.Dataset) (notices []string) {
 	const halves = 1.5 // GDAL reads a copy of half the size only for greater reductions
-	var inner, shrunk *vrt.Layer
+	var inner, shrunk, mixed *vrt.Layer
 	for _, l := range d.Layers {
+		if d.MixesNodata(l) {
+			mixed = cmp.Or(mixed, l)
+		}
 		switch format := ByExtension(l.File.Name).Name; {
 		case l.Area.Empty():
 		case format == "vrt" && !d.LinesUp(l):
@@ -75,6 +79,10 @@ func unlikeGDAL(d *vrt.Dataset) (notices []string) {
 	if shrunk != nil {
 		notices = append(notices, fmt.Sprintf("sources such as %.200s shrink: if they have JPEG compression and no overviews, "+
 			"GDAL gives smoother samples; gdaladdo makes both agree", shrunk.File.Name))
+	}
+	if mixed != nil {
+		notices = append(notices, fmt.Sprintf("as in GDAL, the average of %.200s includes its nodata samples; "+
+			"to leave them out, change SimpleSource or AveragedSource to ComplexSource in the VRT", mixed.File.Name))
 	}
 	return notices
 }

@@ -17,7 +17,7 @@ import (
 // missing samples left out, and the brushes then paint that result as if it were the file.
 
 var vrtFilters = map[string]resample.Filter{
-	vrt.Bilinear: resample.Linear, vrt.Cubic: resample.Cubic, vrt.Average: resample.Area, vrt.Averaged: resample.Centres,
+	vrt.Bilinear: resample.Linear, vrt.Cubic: resample.Cubic, vrt.Average: resample.Area, vrt.Averaged: resample.Mean,
 }
 
 // planFor returns how a layer with its axes is resampled, or nil if it shows the nearest pixels.
@@ -36,17 +36,13 @@ func (s *source) planFor(l *layer, h *header) (*resample.Plan, error) {
 	}
 	axis := func(a vrt.Axis) resample.Axis {
 		first, end := a.Limits(l.Resampling)
-		return resample.Axis{Start: a.Start(), Step: a.Step(), Origin: a.Lo, First: first, End: end}
+		return resample.Axis{Start: a.Start(), Step: a.Step(), Origin: a.Lo, First: first, End: end, Covers: a.Covers}
 	}
 	p := &resample.Plan{Filter: vrtFilters[l.Resampling], X: axis(l.x), Y: axis(l.y), Type: s.kind}
 	p.Bands = make([]resample.Band, s.pixelBytes/s.kind.Bytes())
-	if l.Resampling == vrt.Averaged { // which skips only NaN
-		p.Floats = true
-		return p, nil
-	}
-	p.OneMask = true
-	for i, band := range s.bands {
-		p.Bands[i] = s.missingOf(band, h.stored)
+	p.Floats, p.OneMask = l.Resampling == vrt.Averaged, l.Resampling != vrt.Averaged
+	for i := 0; p.OneMask && i < len(s.bands); i++ {
+		p.Bands[i] = s.missingOf(s.bands[i], h.stored)
 	}
 	if s.mask != noMask {
 		p.Bands[len(s.bands)] = resample.Band{Binary: true, Most: math.MaxUint8}
@@ -77,7 +73,7 @@ func (s *source) missingOf(band int, stored samples.Layout) (b resample.Band) {
 // paintResampled paints a layer that has a plan.
 func (m *mosaic) paintResampled(l *layer, area image.Rectangle, rows [][][]byte) error {
 	const mostSourceRows = 1 << 16 // whose weights are in memory
-	shown, size := l.shown(area), len(l.plan.Bands)*l.plan.Result().Bytes()
+	shown, size := l.plan.Inside(l.shown(area)), len(l.plan.Bands)*l.plan.Result().Bytes()
 	if shown.Empty() {
 		return nil
 	}

@@ -31,7 +31,7 @@ func (d *Dataset) newLayer(p placement) (*Layer, error) {
 	l := &Layer{placement: p, Index: len(d.Layers)}
 	x, y := d.plannedAxes(l)
 	l.Area = image.Rect(x.Lo, y.Lo, x.Hi, y.Hi)
-	if l.resampling == "" || l.Area.Empty() || d.LinesUp(l) && l.resampling != Averaged {
+	if l.resampling == "" || l.Area.Empty() || d.LinesUp(l) {
 		return l, nil
 	}
 	l.Resampling = l.resampling
@@ -46,7 +46,9 @@ func (d *Dataset) newLayer(p placement) (*Layer, error) {
 // Values of Layer.Resampling.
 const (
 	Bilinear, Cubic, Average = "bilinear", "cubic", "average"
-	Averaged                 = "AveragedSource"
+	// Averaged is also what a SimpleSource with average means. It takes the plain mean of the pixels that
+	// Axis.Covers names, with missing samples other than NaN.
+	Averaged = "AveragedSource"
 )
 
 // mostStep bounds the memory for the weights of one pixel.
@@ -55,6 +57,16 @@ const mostStep = 1 << 18
 // NeedsMask reports whether a pick of the layer depends on the mask of its band.
 func (l *Layer) NeedsMask(p Pick) bool {
 	return p.Mask || p.UseMask || l.Resampling != "" && l.Resampling != Averaged
+}
+
+// MixesNodata reports whether a layer may average the nodata value of a band with valid samples.
+func (d *Dataset) MixesNodata(l *Layer) bool {
+	if l.Resampling != Averaged {
+		return false
+	}
+	x, y := d.plannedAxes(l)
+	hasValue := func(p Pick) bool { v, ok := d.Band(p.To).Nodata.Value(); return ok && v == v }
+	return max(x.Step(), y.Step()) > 1 && slices.ContainsFunc(l.Picks, hasValue)
 }
 
 // stripes is the most parts into which the rows are divided to find layers.
@@ -92,6 +104,9 @@ type Axis struct {
 	size  int      // of the file
 	first int      // of those that GDAL asks for
 	asked int      // how many they are
+
+	from, to interval // SrcRect and DstRect
+	picture  int      // its size
 }
 
 // Axes returns the axes of a layer whose file has the given size.
@@ -126,6 +141,7 @@ func newAxis(from, to interval, fileSize, pictureSize int) Axis {
 		return Axis{}
 	}
 	a := Axis{Hi: pictureSize, size: fileSize, first: int(s.at), asked: min(max(1, int(s.size+0.5)), fileSize-int(s.at))}
+	a.from, a.to, a.picture = from, to, pictureSize
 	if s.at+s.size > float64(fileSize) {
 		s.size, clipped = float64(fileSize)-s.at, true
 	}
@@ -164,6 +180,18 @@ func (a Axis) Limits(resampling string) (first, end int) {
 	}
 	radius := map[string]int{Bilinear: 1, Cubic: 2}[resampling]
 	return max(0, a.first-radius*max(1, int(a.Step()+0.5))), a.size
+}
+
+// Covers returns the columns or rows of the file whose centres lie in column or row i of the picture: those from lo
+// to hi-1. If that is smaller than theirs, it is the one at its beginning. GDAL's order of arithmetic decides the ties.
+func (a Axis) Covers(i int) (lo, hi float64) {
+	inFile := func(v float64) float64 { return float64((v-a.to.at)/a.to.size*a.from.size) + a.from.at }
+	at := float64(float64(i) / float64(a.picture) * float64(a.picture))
+	if lo, hi = inFile(at), inFile(at+1); hi < lo+1 {
+		return math.Floor(lo), math.Floor(lo) + 1
+	}
+	lo = math.Floor(lo + 0.5)
+	return lo, max(lo+1, math.Floor(hi+0.5))
 }
 
 // Whole reports whether the pixels of the file are those of the picture.

@@ -78,10 +78,8 @@ func (s *sources) add(band, n *node) error {
 	var p numbers
 	one := source{placement{File: s.file(n, &p)}, pick(n, &p)}
 	switch how := strings.ToLower(n.get("resampling")); {
-	case n.is(Averaged) && one.Mask:
-		return unsupported("%s of a mask", Averaged)
-	case n.is(Averaged):
-		one.resampling, one.Keyed, one.Key = Averaged, true, math.NaN()
+	case n.is(Averaged), n.is("SimpleSource") && strings.HasPrefix(how, "aver"): // as in GDAL
+		one.resampling = Averaged
 	case !strings.HasPrefix(how, "near"):
 		one.resampling = how
 	}
@@ -175,6 +173,9 @@ func (s *sources) stack(bands []*node) error {
 			}
 			l := s.Layers[known[i]]
 			one.To, next = b, l.Index+1
+			if l.Resampling == Averaged { // which leaves a pixel as it is if there is nothing to average
+				one.Keyed, one.Key = true, math.NaN()
+			}
 			l.Picks = append(l.Picks, one.Pick)
 		}
 	}

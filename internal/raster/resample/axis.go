@@ -11,7 +11,8 @@ type Filter uint8
 
 const (
 	// Area weighs each pixel by the part of it that is covered; pixels at the source's edge also get the part
-	// beyond it. A result is missing if it covers no valid sample. This is "average" in gdalwarp and in a VRT.
+	// beyond it. A result is missing if it covers no valid sample. This is "average" in gdalwarp
+	// and in a VRT's ComplexSource.
 	Area Filter = iota + 1
 	// WarpLinear is "bilinear" in gdalwarp. A result is missing if the sample at its centre is.
 	WarpLinear
@@ -21,9 +22,8 @@ const (
 	// Cubic is "cubic" in a VRT (Keys 1981, a = -0.5). It is like Linear, but each axis also needs half of its
 	// samples to be valid and adjacent.
 	Cubic
-	// Centres is a VRT's AveragedSource: the mean of the pixels whose centres are covered. It enlarges by
-	// repeating the pixel at the lesser edge.
-	Centres
+	// Mean gives the same weight to all pixels that Axis.Covers names. A result is missing if none is valid.
+	Mean
 )
 
 // Axis places the columns or rows of the result on those of the source, whose pixel k reaches from k to k+1.
@@ -32,6 +32,8 @@ type Axis struct {
 	Start, Step float64
 	Origin      int
 	First, End  int // the source has the pixels from First to End-1
+	// Covers returns the whole pixels from lo to hi-1 that make pixel i with Mean. Both must be monotonic in i.
+	Covers func(i int) (lo, hi float64)
 }
 
 // axis is an Axis with its Filter.
@@ -67,13 +69,8 @@ func (a axis) taps(i int) (lo, hi int) {
 		from, to = a.edges(i)
 		from = math.Floor(from + sliver)
 		to = max(math.Ceil(to-sliver), from+1)
-	case a.filter == Centres && math.Abs(a.Step) < 1:
-		from, _ = a.edges(i)
-		from = math.Floor(from + sliver)
-		to = from + 1
-	case a.filter == Centres:
-		from, to = a.edges(i)
-		from, to = math.Floor(from+0.5+sliver), math.Floor(to+0.5+sliver)
+	case a.filter == Mean:
+		from, to = a.Covers(i)
 	case a.filter == WarpLinear && (centre < float64(a.First) || centre >= float64(a.End)):
 		from, to = centre, centre
 	default:
@@ -122,14 +119,14 @@ func (a axis) weight(i, k, lo, hi int) float64 {
 		return 1
 	}
 	switch x := math.Abs(float64(k)+0.5-a.place(float64(i)+0.5)) / a.width(); {
-	case a.filter == Centres:
+	case a.filter == Mean:
 		return 1
 	case a.filter != Cubic:
 		return max(0, 1-x)
 	case x <= 1:
 		return float64(float64(x*x)*(float64(1.5*x)-2.5)) + 1
 	case x < 2:
-		return float64(float64(float64((x-2)*(x-2))*(1-x)) * 0.5)
+		return float64(float64(x*x)*(2.5-float64(0.5*x))) - float64(4*x) + 2
 	}
 	return 0
 }

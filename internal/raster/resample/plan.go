@@ -53,14 +53,14 @@ func (p *Plan) Touching(area, source image.Rectangle) (part image.Rectangle) {
 	return part
 }
 
-// inside returns the part of an area of the result that needs the source.
-func (p *Plan) inside(area image.Rectangle) image.Rectangle {
+// Inside returns the part of an area of the result that needs the source.
+func (p *Plan) Inside(area image.Rectangle) image.Rectangle {
 	return p.Touching(area, image.Rect(p.X.First, p.Y.First, p.X.End, p.Y.End))
 }
 
 // Under returns the rectangle of the source that an area of the result needs. It may be empty.
 func (p *Plan) Under(area image.Rectangle) (source image.Rectangle) {
-	if area = p.inside(area); area.Empty() {
+	if area = p.Inside(area); area.Empty() {
 		return source
 	}
 	x, y := p.axes()

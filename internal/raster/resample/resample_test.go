@@ -44,7 +44,7 @@ func randomPlan(r *rand.Rand) (*Plan, [][]byte) {
 		}
 		return a
 	}
-	p := &Plan{Filter: Filter(1 + r.IntN(int(Centres))), X: axis(), Y: axis(), Type: dtype.Type(r.IntN(10)), Bands: make([]Band, 1+r.IntN(3))}
+	p := &Plan{Filter: Filter(1 + r.IntN(int(Cubic))), X: axis(), Y: axis(), Type: dtype.Type(r.IntN(10)), Bands: make([]Band, 1+r.IntN(3))}
 	for i := range p.Bands {
 		p.Bands[i] = []Band{{}, {Nodata: "3"}, {Mask: len(p.Bands)}}[r.IntN(3)]
 	}

@@ -57,7 +57,7 @@ func (p *Plan) Begin(dst [][]byte, area image.Rectangle) *Sum {
 		s.bands = append(s.bands, p.band(i))
 		p.Result().Set(missing, i, s.bands[i].missing)
 	}
-	inside := p.inside(area)
+	inside := p.Inside(area)
 	for y := 0; inside != area && y < area.Dy(); y++ {
 		for x := range area.Dx() {
 			copy(dst[y][x*size:], missing)

@@ -45,10 +45,11 @@ type Recipe struct {
 	PageFiles *PageFiles `json:"page_files,omitempty"`
 }
 
-// Check returns an error if a format is chosen and the other settings do not suit it.
+// Check returns an error if the chain does not suit the partners, or if a format is chosen and the other settings do
+// not suit it.
 func (r Recipe) Check() error {
-	if r.Format == "" {
-		return nil
+	if err := r.checkPartners(); err != nil || r.Format == "" {
+		return err
 	}
 	if f := raster.Named(r.Format); r.NoLevels && (f.Folder || f.Name == "cog") {
 		return option.Errorf("pyramid", "=false: %s always has levels; leave it out, or write a TIFF with option block", f.Title)
@@ -94,7 +95,16 @@ func (r Recipe) namesPlanes() bool {
 }
 
 // namesBands reports whether option bands or a formula has the name of a band.
-func (r Recipe) namesBands() bool { return r.Read.NamesBands() || kernels.NamesBands(r.Ops) }
+func (r Recipe) namesBands() bool {
+	return r.Read.NamesBands() || kernels.NamesBands(r.Ops, r.partnerNames()...)
+}
+
+func (r Recipe) partnerNames() (names []string) {
+	for _, w := range r.Read.With {
+		names = append(names, w.Name)
+	}
+	return names
+}
 
 // FormatFor returns the format of an output with the given name. chosen is option format, or "".
 func (r Recipe) FormatFor(chosen, name string) (string, error) {

@@ -100,7 +100,7 @@ func TestResampledVRTEqualsGDAL(t *testing.T) {
 	compareWithGDAL(t, "resampled.py", func(kind dtype.Type, got, want []byte) bool {
 		for i := 0; len(got) == len(want) && i < len(got)/kind.Bytes(); i++ {
 			a, b, limit := kind.At(got, i), kind.At(want, i), 1.
-			if kind.IsFloat() {
+			if a != math.Round(a) || b != math.Round(b) { // the source may have integers
 				limit = 1e-6 * max(math.Abs(b), 1e4) // the samples have that size
 			}
 			if !(math.Abs(a-b) <= limit) && (a == a || b == b) {
@@ -228,6 +228,32 @@ func TestVRTDecodesOnce(t *testing.T) {
 			}
 			if want := int64(2 * across * width * height); r.Decoded() != want || counter.most > maxParked+1 {
 				t.Errorf("%s, memory %d: decoded %d pixels of %d, with %d open files", kind, memory, r.Decoded(), want, counter.most)
+			}
+		}
+	}
+}
+
+func TestResampledVRTDecodesOnce(t *testing.T) {
+	const width, height = 700, 400
+	dir := t.TempDir()
+	save(t, dir+"/a.png", written(t, Output{Width: width, Height: height, Channels: 1, Format: "png"}, make([]byte, width*height)))
+	gdalTool(t, dir, "gdal_translate", "-co", "COMPRESS=PACKBITS", "-co", "BLOCKYSIZE=100", "a.png", "a.tif")
+	writeVRT(t, dir+"/a.vrt", width, height, "", sourceXML("a.tif", 0, 0, width, height, 100))
+	for _, name := range []string{"a.png", "a.tif", "a.vrt"} {
+		for how, by := range map[string]float64{"cubic": 1.6, "bilinear": 0.3, "average": 0.413} {
+			source := fmt.Sprintf(`<SimpleSource resampling="%s"><SourceFilename relativeToVRT="1">%s</SourceFilename>
+				<SrcRect xOff="0" yOff="0" xSize="%d" ySize="%d"/><DstRect xOff="0.5" yOff="0.5" xSize="%g" ySize="%g"/></SimpleSource>`,
+				how, name, width, height, by*width, by*height)
+			across, down := int(by*width)+2, int(by*height)+2
+			r, _, err := openMosaic(t, writeVRT(t, dir+"/m.vrt", across, down, "", source), Options{})
+			rows := slices.Collect(slices.Chunk(make([]byte, 23*across), across))
+			for y := 0; err == nil && y < down; y += len(rows) {
+				err = r.ReadRows(y, rows[:min(len(rows), down-y)])
+			}
+			if err != nil {
+				t.Fatal(err)
+			} else if r.Decoded() != width*height {
+				t.Errorf("%s of %s: decoded %d pixels of %d", how, name, r.Decoded(), width*height)
 			}
 		}
 	}

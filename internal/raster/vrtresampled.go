@@ -1,6 +1,7 @@
 package raster
 
 import (
+	"cmp"
 	"errors"
 	"image"
 	"math"
@@ -16,38 +17,45 @@ import (
 // A layer with resampling is computed as in GDAL: the file's bands and its mask are weighted with the file's own
 // missing samples left out, and the brushes then paint that result as if it were the file.
 
-var vrtFilters = map[string]resample.Filter{
-	vrt.Bilinear: resample.Linear, vrt.Cubic: resample.Cubic, vrt.Average: resample.Area, vrt.Averaged: resample.Mean,
-}
-
 // planFor returns how a layer with its axes is resampled, or nil if it shows the nearest pixels.
 func (s *source) planFor(l *layer, h *header) (*resample.Plan, error) {
 	bilevel := h.Format == "tiff" && h.stored.Bits == 1 // for which GDAL has a palette
+	filter := cmp.Or(map[string]resample.Filter{vrt.Bilinear: resample.Linear, vrt.Cubic: resample.Cubic}[l.Resampling], resample.Area)
 	switch {
 	case l.Resampling == "" || l.x.Lo == l.x.Hi || l.y.Lo == l.y.Hi:
 		return nil, nil
-	case l.Resampling == vrt.Averaged:
 	case l.x.Whole() && l.y.Whole(): // in an overview
 		return nil, nil
-	case l.Resampling != vrt.Average && (h.stored.Palette != nil || bilevel): // as in GDAL
+	case filter != resample.Area && (h.stored.Palette != nil || bilevel): // as in GDAL
 		return nil, nil
 	case h.stored.Palette != nil:
-		return nil, errors.New("unsupported average of a palette's indexes; build the VRT with -r nearest, or convert it with gdal_translate")
+		return nil, errors.New("unsupported average of a palette's indexes; build the VRT with -r nearest")
 	}
-	axis := func(a vrt.Axis) resample.Axis {
-		first, end := a.Limits(l.Resampling)
-		return resample.Axis{Start: a.Start(), Step: a.Step(), Origin: a.Lo, First: first, End: end, Covers: a.Covers}
+	p := &resample.Plan{Filter: filter, Type: s.kind, OneMask: true}
+	for _, band := range s.bands {
+		p.Bands = append(p.Bands, s.missingOf(band, h.stored))
 	}
-	p := &resample.Plan{Filter: vrtFilters[l.Resampling], X: axis(l.x), Y: axis(l.y), Type: s.kind}
-	p.Bands = make([]resample.Band, s.pixelBytes/s.kind.Bytes())
-	p.Floats, p.OneMask = l.Resampling == vrt.Averaged, l.Resampling != vrt.Averaged
-	for i := 0; p.OneMask && i < len(s.bands); i++ {
-		p.Bands[i] = s.missingOf(s.bands[i], h.stored)
-	}
+	mask := resample.Band{Binary: true, Most: math.MaxUint8}
 	if s.mask != noMask {
-		p.Bands[len(s.bands)] = resample.Band{Binary: true, Most: math.MaxUint8}
+		p.Bands = append(p.Bands, mask)
 	}
-	return p, nil
+	axis := func(a vrt.Axis, size int) resample.Axis {
+		return resample.Axis{Start: a.Start(), Step: a.Step(), Origin: a.Lo, First: a.First(l.Resampling), End: size, Extends: true}
+	}
+	if l.Resampling != vrt.Averaged {
+		p.X, p.Y = axis(l.x, s.size.X), axis(l.y, s.size.Y)
+		return p, nil
+	}
+	x, y := l.x.Stretched(), l.y.Stretched()
+	mean := &resample.Plan{Filter: resample.Mean, Type: s.kind, Floats: true, Bands: make([]resample.Band, len(p.Bands))}
+	mean.X = resample.Axis{Step: l.x.Step(), First: x.Lo, End: x.Hi, Covers: l.x.Covers}
+	mean.Y = resample.Axis{Step: l.y.Step(), First: y.Lo, End: y.Hi, Covers: l.y.Covers}
+	if !x.Whole() || !y.Whole() {
+		p.X, p.Y, mean.Before = axis(x, s.size.X), axis(y, s.size.Y), p
+	} else if s.mask != noMask {
+		mean.Bands[len(s.bands)] = mask
+	}
+	return mean, nil
 }
 
 // missingOf says which samples of a band, from 1, have no weight. The kinds of masks are in GDAL's order.

@@ -56,7 +56,7 @@ const mostStep = 1 << 18
 
 // NeedsMask reports whether a pick of the layer depends on the mask of its band.
 func (l *Layer) NeedsMask(p Pick) bool {
-	return p.Mask || p.UseMask || l.Resampling != "" && l.Resampling != Averaged
+	return p.Mask || p.UseMask || l.Resampling != ""
 }
 
 // MixesNodata reports whether a layer may average the nodata value of a band with valid samples.
@@ -173,13 +173,17 @@ func (a Axis) Step() float64 { return a.shown.size / float64(a.Hi-a.Lo) }
 // Start returns where in the file column or row Lo of the picture begins.
 func (a Axis) Start() float64 { return a.shown.at }
 
-// Limits returns the columns or rows of the file that a resampling may use: those from first to end-1.
-func (a Axis) Limits(resampling string) (first, end int) {
-	if resampling == Averaged {
-		return a.first, a.first + a.asked
-	}
+// First returns the first column or row of the file that a resampling may use.
+func (a Axis) First(resampling string) int {
 	radius := map[string]int{Bilinear: 1, Cubic: 2}[resampling]
-	return max(0, a.first-radius*max(1, int(a.Step()+0.5))), a.size
+	return max(0, a.first-radius*max(1, int(a.Step()+0.5)))
+}
+
+// Stretched returns the axis that GDAL reads before it averages. The whole pixels that it asks for, from Lo to
+// Hi-1, get all that the layer shows.
+func (a Axis) Stretched() Axis {
+	a.Lo, a.Hi = a.first, a.first+a.asked
+	return a
 }
 
 // Covers returns the columns or rows of the file whose centres lie in column or row i of the picture: those from lo

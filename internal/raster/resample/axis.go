@@ -31,7 +31,8 @@ type Axis struct {
 	// Pixel Origin+i of the result reaches from Start+i·Step to Start+(i+1)·Step. Step may be negative, but not 0.
 	Start, Step float64
 	Origin      int
-	First, End  int // the source has the pixels from First to End-1
+	First, End  int  // the source has the pixels from First to End-1
+	Extends     bool // with Area, results beyond the source repeat its edge instead of being missing
 	// Covers returns the whole pixels from lo to hi-1 that make pixel i with Mean. Both must be monotonic in i.
 	Covers func(i int) (lo, hi float64)
 }
@@ -69,6 +70,9 @@ func (a axis) taps(i int) (lo, hi int) {
 		from, to = a.edges(i)
 		from = math.Floor(from + sliver)
 		to = max(math.Ceil(to-sliver), from+1)
+		if a.Extends {
+			from, to = min(from, float64(a.End-1)), max(to, float64(a.First+1))
+		}
 	case a.filter == Mean:
 		from, to = a.Covers(i)
 	case a.filter == WarpLinear && (centre < float64(a.First) || centre >= float64(a.End)):

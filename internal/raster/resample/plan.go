@@ -17,6 +17,9 @@ type Plan struct {
 	// is then a valid sample.
 	OneMask bool
 	Floats  bool // the result has float32 instead of Type
+	// Before makes the pixels that this Plan weighs from those of the source. It may be nil. Its axes must
+	// have positive steps, and be Extends.
+	Before *Plan
 }
 
 // Band says which samples of a band are missing. A missing result is Nodata. Without one it is NaN, or 0 for
@@ -43,7 +46,14 @@ func (p *Plan) axes() (x, y axis) { return axis{p.X, p.Filter}, axis{p.Y, p.Filt
 
 // Touching returns the part of an area of the result whose pixels need some of a rectangle of the source. The
 // sizes of these parts add up over any division of the area, so they can count the uses of a decoded chunk.
-func (p *Plan) Touching(area, source image.Rectangle) (part image.Rectangle) {
+func (p *Plan) Touching(area, source image.Rectangle) image.Rectangle {
+	if p.Before != nil {
+		source = p.Before.Touching(p.bounds(), source)
+	}
+	return p.touching(area, source)
+}
+
+func (p *Plan) touching(area, source image.Rectangle) (part image.Rectangle) {
 	x, y := p.axes()
 	part.Min.X, part.Max.X = x.touching(area.Min.X, area.Max.X, source.Min.X, source.Max.X)
 	part.Min.Y, part.Max.Y = y.touching(area.Min.Y, area.Max.Y, source.Min.Y, source.Max.Y)
@@ -55,11 +65,20 @@ func (p *Plan) Touching(area, source image.Rectangle) (part image.Rectangle) {
 
 // Inside returns the part of an area of the result that needs the source.
 func (p *Plan) Inside(area image.Rectangle) image.Rectangle {
-	return p.Touching(area, image.Rect(p.X.First, p.Y.First, p.X.End, p.Y.End))
+	return p.touching(area, p.bounds())
 }
 
+func (p *Plan) bounds() image.Rectangle { return image.Rect(p.X.First, p.Y.First, p.X.End, p.Y.End) }
+
 // Under returns the rectangle of the source that an area of the result needs. It may be empty.
-func (p *Plan) Under(area image.Rectangle) (source image.Rectangle) {
+func (p *Plan) Under(area image.Rectangle) image.Rectangle {
+	if p.Before != nil {
+		return p.Before.Under(p.under(area))
+	}
+	return p.under(area)
+}
+
+func (p *Plan) under(area image.Rectangle) (source image.Rectangle) {
 	if area = p.Inside(area); area.Empty() {
 		return source
 	}

@@ -18,6 +18,7 @@ type Sum struct {
 	rows    []openRow // that are not finished, in the order of the source's rows
 	unused  []openRow // for their memory
 	y       int       // of the next row of the source
+	next    *Sum      // gets the finished rows; may be nil
 
 	values, valid []float64 // of one band of that row
 	across, kept  []float64 // that row weighted along x, and the weight of its valid samples; interleaved
@@ -50,6 +51,18 @@ func (r run) suffices(taps int) bool { return int(r.longest) >= taps/2 }
 // Begin starts to fill dst, the rows of an area of the result. They are complete when the Sum has got all rows of
 // the rectangle Under the area.
 func (p *Plan) Begin(dst [][]byte, area image.Rectangle) *Sum {
+	s := p.begin(dst, area)
+	if p.Before == nil {
+		return s
+	}
+	between := p.under(area)
+	row := make([]byte, between.Dx()*len(p.Bands)*p.Type.Bytes())
+	first := p.Before.begin(slices.Repeat([][]byte{row}, between.Dy()), between)
+	first.next = s
+	return first
+}
+
+func (p *Plan) begin(dst [][]byte, area image.Rectangle) *Sum {
 	s, n := &Sum{plan: p}, len(p.Bands)
 	size := n * p.Result().Bytes()
 	missing := make([]byte, size)
@@ -74,7 +87,7 @@ func (p *Plan) Begin(dst [][]byte, area image.Rectangle) *Sum {
 	if y.Step < 0 {
 		slices.Reverse(s.rows)
 	}
-	width := p.Under(area).Dx()
+	width := p.under(area).Dx()
 	s.values, s.valid = make([]float64, width), make([]float64, width)
 	s.across, s.kept = make([]float64, n*inside.Dx()), make([]float64, n*inside.Dx())
 	return s
@@ -251,6 +264,9 @@ func (s *Sum) finish(r *openRow) {
 		}
 	}
 	dtype.Convert(r.dst, t, bytesOf(r.sums), dtype.Float64, gain(t), 0)
+	if s.next != nil {
+		s.next.Add(r.dst)
+	}
 }
 
 func fill[T any](all []T, v T) {

@@ -1,12 +1,25 @@
 """Makes random VRTs with resampling, and what GDAL reads from them. It is used like mosaics.py."""
 
+import math
 import random
+import re
 from pathlib import Path
 
 from mosaics import TYPES, main, record, source
 from osgeo import gdal
 
 STEPS = [0.25, 1 / 3, 0.5, 0.77, 1, 1.3, 2, 3, 4.7]
+
+
+def overhangs(xml: str) -> bool:
+    """Reports whether a last column or row reaches far beyond its source. GDAL then averages undefined memory."""
+    for rects in re.findall(r"<SrcRect.*\n.*", xml):
+        n = [float(v) for v in re.findall(r'"(.*?)"', rects)]
+        for axis in (0, 1):
+            end = n[4 + axis] + n[6 + axis]
+            if (math.ceil(end - 1e-3) - end) * n[2 + axis] / n[6 + axis] > 0.8:
+                return True
+    return False
 
 
 def resampled(r: random.Random, folder: Path) -> None:
@@ -21,6 +34,11 @@ def resampled(r: random.Random, folder: Path) -> None:
     count = 1 if tool in ("translate", "averaged") else r.randint(1, 4)
     kinds = [r.choice(TYPES) if tool == "separate" and holes != "nan" else kind for _ in range(count)]
     names = [source(r, folder / str(i), k, bands, holes, grid) for i, k in enumerate(kinds)]
+    for path in names if grid == "coarse" else []:
+        if holes == "mask" and not Path(path + ".msk").exists():
+            gdal.Open(path, gdal.GA_Update).BuildOverviews("AVERAGE", [2, 4])
+        elif holes == "nodata" and path.endswith(".png"):  # Halorun reads it at full size
+            Path(path + ".ovr").unlink(missing_ok=True)
     # Only coarse grids use overviews, at steps for which all versions of GDAL choose the same ones.
     across, down = r.choice([(2.5, 3), (5, 4.5)]) if grid == "coarse" else (r.choice(STEPS), r.choice(STEPS))
     name, options = folder / "m.vrt", ["-r", how]
@@ -33,7 +51,7 @@ def resampled(r: random.Random, folder: Path) -> None:
             names[0] = str(folder / "inner.vrt")
             gdal.Translate(names[0], first).FlushCache()
         gdal.Translate(str(name), names[0], options=[str(o) for o in options]).FlushCache()
-        if tool == "averaged" and holes in ("", "nan"):
+        if tool == "averaged":
             name.write_text(name.read_text().replace("SimpleSource", "AveragedSource").replace(f' resampling="{how}"', ""))
     else:
         if tool == "separate":
@@ -48,6 +66,8 @@ def resampled(r: random.Random, folder: Path) -> None:
         gdal.BuildVRT(str(name), names, options=[str(o) for o in options]).FlushCache()
         if "<VRTRasterBand" not in name.read_text():  # no source lies within -te
             gdal.BuildVRT(str(name), names).FlushCache()
+        if how == "average" and overhangs(name.read_text()):
+            name.write_text(name.read_text().replace("SimpleSource", "ComplexSource"))
     record(folder)
 
 

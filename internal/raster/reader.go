@@ -56,6 +56,7 @@ type Info struct {
 	Corrections []string `json:",omitempty"` // of reading; see recipe.Revisions
 
 	Banded    bool     `json:",omitempty"` // the bands are stored as pages; see Options.LeastBands
+	Unscaled  bool     `json:",omitempty"` // Options.Unscale has applied scales or offsets
 	Narrowed  bool     `json:",omitempty"` // only the bands of Options.Needs are delivered
 	AllNames  []string `json:",omitempty"` // of the bands before they are Narrowed, if a formula needs them
 	Classes   bool     `json:",omitempty"` // levels pick samples as they pick labels, although nothing marks them so
@@ -66,6 +67,8 @@ type Info struct {
 
 	// With describes the partners, whose samples follow those of each pixel.
 	With kernels.Partners `json:",omitempty"`
+	// WithBands has what the bands of each partner mean, by its name. Like Image, it may differ between pictures of one shape.
+	WithBands map[string][]metadata.Meaning `json:",omitempty"`
 
 	// Stack is nil unless the picture is the first plane of a stack.
 	Stack *StackInfo `json:",omitempty"`
@@ -157,6 +160,8 @@ type header struct {
 	access
 	stored samples.Layout
 	step   *samples.Step // from stored to Info
+	// scalesOfPages replaces the scales in Meta, which are those of the first page. It may be nil.
+	scalesOfPages []metadata.Meaning
 	// deliver makes access use the step. If it is nil, access gives whole stored samples, which are then converted.
 	deliver     func(*samples.Step) error
 	damage      func() Damage // nil: damaged files are refused
@@ -211,6 +216,9 @@ func Open(f storage.File, name string, o Options) (*Reader, error) {
 		return nil, &InputError{name, err}
 	}
 	r.name = name
+	if o.Unscale && !r.info.anyUnscaled() {
+		r.info.Notices = append(r.info.Notices, idleUnscale)
+	}
 	return r, nil
 }
 

@@ -289,9 +289,7 @@ func (v *aligned) pick(area image.Rectangle, dst [][]byte) error {
 
 // weigh fills the rows of an area within v.inside, a few columns at a time.
 func (v *aligned) weigh(area image.Rectangle, dst [][]byte) error {
-	const mostColumns = 1024
-	across := max(v.cell.X, partBytes/v.pixelBytes/v.cell.Y)
-	width := int(min(max(1, float64(across)/math.Abs(v.plan.X.Step)), mostColumns))
+	width := v.columnsFor(v.plan)
 	for x := area.Min.X; x < area.Max.X; x += width {
 		part := image.Rect(x, area.Min.Y, min(x+width, area.Max.X), area.Max.Y)
 		if err := v.spill.resample(v, v.plan, part, within(dst, part.Sub(area.Min), v.pixelBytes)); err != nil {

@@ -179,6 +179,13 @@ func (s *source) prepare() error {
 			return err
 		}
 	}
+	if s.mask == innerMask && d.info.Channels == len(s.bands) && s.heedsMask() { // which the level lacks
+		d.close()
+		s.level = 0
+		if d, err = s.newDecoder(); err != nil {
+			return err
+		}
+	}
 	s.chooseCells(d)
 	for _, l := range s.layers {
 		l.x, l.y = s.mosaic.Axes(l.Layer, full.X, full.Y)
@@ -195,6 +202,13 @@ func (s *source) prepare() error {
 	}
 	s.mosaic.spill.park(d, s)
 	return nil
+}
+
+// heedsMask reports whether any sample depends on the source's mask. NODATA replaces it.
+func (s *source) heedsMask() bool {
+	return s.resampling != "" || slices.ContainsFunc(s.layers, func(l *layer) bool {
+		return slices.ContainsFunc(l.picks, func(p vrt.Pick) bool { return p.Mask || p.UseMask && !p.Keyed })
+	})
 }
 
 // storedBands returns the type and the number of the bands that GDAL sees.

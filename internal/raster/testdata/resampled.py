@@ -36,6 +36,7 @@ def resampled(r: random.Random, folder: Path) -> None:
     names = [source(r, folder / str(i), k, bands, holes, grid) for i, k in enumerate(kinds)]
     for path in names if grid == "coarse" else []:
         if holes == "mask" and not Path(path + ".msk").exists():
+            gdal.SetConfigOption("GDAL_TIFF_INTERNAL_MASK", "YES")
             gdal.Open(path, gdal.GA_Update).BuildOverviews("AVERAGE", [2, 4])
         elif holes == "nodata" and path.endswith(".png"):  # Halorun reads it at full size
             Path(path + ".ovr").unlink(missing_ok=True)

@@ -15,6 +15,7 @@ import (
 	"halorun/internal/storage"
 	"halorun/internal/storage/cloud"
 	"halorun/kernels"
+	"halorun/kernels/formula"
 	"halorun/launcher/job"
 )
 
@@ -84,7 +85,7 @@ func (o *runOptions) checkPartnerName(name string) error {
 		why = "it is the name of a band of INPUT"
 	case lower == "info":
 		why = "it is the name of a parameter of Python functions"
-	case lower == "nan":
+	case formula.IsWord(lower):
 		why = "it is a word of calc"
 	case python && slices.Contains(strings.Fields(pythonKeywords), name):
 		why = "it is a keyword of Python"

@@ -112,6 +112,9 @@ func TestServiceSecrets(t *testing.T) {
 		for _, name := range s.List("jobs/") {
 			seen.add(name, s.Get(name))
 		}
+		paired := []string{"--with", "a=" + signed, s.Address("in.ppm"), out, "calc:expr=b1-a[1]"}
+		run(-1, slices.Concat(local, []string{dies}, paired)...)
+		run(0, slices.Concat(local, []string{"--resume"}, paired)...)
 		run(-1, append(local, strings.Replace(signed, "in.ppm", "other.ppm", 1), out, "invert")...)
 		run(exitUsage, append(local, signed, out, signed)...)
 		run(exitUsage, append(local, signed, s.Address("out.tif?"+signed[strings.Index(signed, "?")+1:]), "invert")...)

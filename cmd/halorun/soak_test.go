@@ -75,13 +75,13 @@ func TestSoak(t *testing.T) {
 	for ; !s.over() && !t.Failed(); jobs++ {
 		j := s.anyPicture(address)
 		if jobs == 0 { // every soak has compressed files that only the head can open
-			j.in, j.dir, j.out = "/tmp/in.tif", "/tmp/out", "a.png"
+			j = soakJob{in: "/tmp/in.tif", original: j.original, dir: "/tmp/out", out: "a.png", ops: strings.Fields(s.pick(soakChains...))}
 		} else if s.rng.IntN(2) == 0 {
 			j = s.anyStack()
 			stacks++
 		}
 		want, hosts := s.want(j), places[s.rng.IntN(len(places))]
-		if jobs%4 == 1 && strings.Contains(hosts, "h1") { // no fault takes away this healthy host
+		if jobs%4 == 1 && j.with == "" && strings.Contains(hosts, "h1") { // no fault takes away this healthy host
 			j.ops = append(j.ops, "exec:command=test ! -e /tmp/broken-gpu && exec cat,block=128")
 			broken++
 		}
@@ -143,6 +143,7 @@ func TestSoak(t *testing.T) {
 // soakJob is what a job of the soak computes.
 type soakJob struct {
 	in, original string // original has the same samples, and all hosts can read it
+	with         string // a partner with these samples, too, or ""
 	dir, out     string // OUTPUT, and the folder that has it
 	flags, ops   []string
 	table        bool
@@ -150,6 +151,9 @@ type soakJob struct {
 
 func (j soakJob) args() []string {
 	args := slices.Concat(j.flags, []string{j.in, filepath.Join(j.dir, j.out)}, j.ops)
+	if j.with != "" {
+		args = append(args, "--with", "other="+j.with)
+	}
 	if j.table {
 		args = append(args, "--table", filepath.Join(j.dir, "a.csv"))
 	}
@@ -162,10 +166,15 @@ var soakChains = []string{"blur:size=1023 edges:low=20,high=60 blur:size=1023", 
 
 // anyPicture returns a job on one plane, which is also at the address.
 func (s *soak) anyPicture(address string) soakJob {
-	return soakJob{
-		in: s.pick(s.shared("in.ppm"), "/tmp/in.ppm", "/tmp/in.tif", address), original: s.shared("in.ppm"),
+	places := []string{s.shared("in.ppm"), "/tmp/in.ppm", "/tmp/in.tif", address}
+	j := soakJob{
+		in: s.pick(places...), original: s.shared("in.ppm"),
 		dir: s.pick(s.shared("out"), "/tmp/out"), out: s.pick("a.ppm", "a.png", "a.tif"), ops: strings.Fields(s.pick(soakChains...)),
 	}
+	if j.out == "a.tif" && s.rng.IntN(2) == 0 { // it can hold the floats
+		j.with, j.ops = s.pick(places...), []string{"blur:size=1023", "calc:expr=b1-other[2]", "blur:size=501"}
+	}
+	return j
 }
 
 // anyStack returns a job on a stack. Ranks share some planes of one with flat chunks.
@@ -182,6 +191,9 @@ func (s *soak) anyStack() soakJob {
 // want returns the results of a job without faults.
 func (s *soak) want(j soakJob) []byte {
 	j.in, j.dir = j.original, s.shared("want")
+	if j.with != "" {
+		j.with = j.original
+	}
 	key := fmt.Sprint(j)
 	if s.wants[key] == nil {
 		s.Run("h1", "mkdir", j.dir)

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -105,7 +104,7 @@ func (d *Dispatcher) identifyLarge(ctx context.Context, l *largeJob) (sum string
 // checkInput returns an error if the input or a partner has changed since openLarge.
 func (l *largeJob) checkInput(ctx context.Context) error {
 	if err := l.Entry.With.Check(ctx, l.Entry.Store); err != nil {
-		return ioError{errors.New(err.Error())} // as ErrChanged, it would lose the partner's name
+		return ioError{err}
 	}
 	f, err := l.Entry.Open(ctx)
 	if err != nil {

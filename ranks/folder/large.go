@@ -231,7 +231,7 @@ func (m *tally) shared() *ranks.Result {
 
 // verdict returns what the Dispatcher needs to know about the failure of a large picture.
 func (j *Job) verdict(e *Entry, err error) verdict {
-	if errors.Is(err, ranks.ErrInputChanged) {
+	if errors.Is(err, ranks.ErrInputChanged) && e.With == nil { // otherwise err may name a partner
 		err = errChanged // a later attempt begins again
 	} else if errors.As(err, new(*sink.Error)) && !errors.As(err, new(*storeError)) {
 		err = j.outputFailure(err)

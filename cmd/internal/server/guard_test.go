@@ -109,6 +109,7 @@ func TestMistakes(t *testing.T) {
 		"op=blurr": "blur", "op=conv:kernel=@/etc/hostname": "command line", "format=xcf": "xcf", "format=": "format", "format=../x": "png", "quality=0": "quality", "quality=1&quality=2": "quality",
 		"page=x": "page", "keep-alpha=maybe": "keep-alpha", "colour=red": "colour", "op=%zz": "escape", "format=jpg&keep-alpha=true": "keep-alpha",
 		"preview=perhaps": "preview", "compression=zip&format=tif": "zip",
+		"with=a=a.png&op=calc:expr=a": "opens no file", "with-filter=area": "with-filter",
 	} {
 		s.do("POST", "/v1/convert?"+query, picture(t, 1)).want(t, 400, fact)
 	}

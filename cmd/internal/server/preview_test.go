@@ -64,7 +64,7 @@ func TestPreviewMistakes(t *testing.T) {
 	in := picture(t, 3)
 	id := s.upload("a.png", in, len(in))
 	for query, fact := range map[string]string{
-		"op=blurr": "blur", "op=crop:x=50": "40 pixels wide", "area=1,2,3": "parameter area", "area=50,0,9,9": "outside", "zoom=0": "parameter zoom", "fit=9": "parameter fit", "colour=1": "colour",
+		"op=blurr": "blur", "op=crop:x=50": "40 pixels wide", "area=1,2,3": "parameter area", "area=50,0,9,9": "outside", "zoom=0": "parameter zoom", "fit=9": "parameter fit", "colour=1": "colour", "with=a=a.png": "opens no file",
 	} {
 		s.do("GET", "/v1/uploads/"+id+"/preview?"+query, nil).want(t, 400, fact)
 	}

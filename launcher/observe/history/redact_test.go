@@ -39,6 +39,10 @@ func TestRedact(t *testing.T) {
 	if !slices.Equal(got, want) {
 		t.Errorf("%q", got)
 	}
+	got = RedactArgs([]string{"--with", "a=https://u:secret@h/a.tif?b c=secret", "--with=b=https://h/b.tif?secret"})
+	if !slices.Equal(got, []string{"--with", "a=https://h/a.tif", "--with=b=https://h/b.tif"}) {
+		t.Errorf("%q", got)
+	}
 }
 
 func TestParseTarget(t *testing.T) {

@@ -26,6 +26,7 @@ var testFlags = []cmdline.Flag{
 	{Name: "map-by", Kind: cmdline.Text, Value: "HOW", Words: []string{"slot", "node"}},
 	{Name: "checkpoint", Kind: cmdline.Text, Value: "MODE", Words: []string{"off", "all"}, Open: true},
 	{Name: "x", Kind: cmdline.Lines, Value: "NAME"},
+	{Name: "with", Kind: cmdline.Lines, Value: "NAME=FILE"},
 	{Name: "threads", Kind: cmdline.Whole, Value: "T", Limits: &cmdline.Limits{What: "the number", Least: 1, Most: 4096}},
 	{Name: "restarts", Kind: cmdline.Whole, Value: "N", Limits: &cmdline.Limits{What: "the number", Least: 0, Most: cmdline.NoLimit}},
 	{Name: "deadline", Kind: cmdline.Time, Value: "D", Limits: &cmdline.Limits{What: "the time", Least: 1, Most: cmdline.NoLimit}},
@@ -59,6 +60,8 @@ func TestMistakes(t *testing.T) {
 		"map-by: core":                 `j:1: map-by "core" slot node`,
 		"x: [a, [b]]":                  `j:1: x`,
 		"x: {A: b}":                    `j:1: x`,
+		"with:\n a: b\n c: [d]":        `j:3: with.c`,
+		"with: {a=b: c}":               `j:1: with name`,
 		"np: 1\nreport: r\nnp: 2":      `j:3: np 1`,
 		"host: a\nhosts: b":            `j:2: host 1`,
 		"input: [a, b]":                `j:1: input`,
@@ -199,7 +202,7 @@ func TestSchemaAgrees(t *testing.T) {
 		keys = append(keys, f.Name)
 	}
 	for _, key := range keys {
-		for _, value := range []string{`1`, `-3`, `1.5`, `"1"`, `true`, `null`, `[]`, `["a","b"]`, `[1,2]`, `[true]`, `{}`, `"a"`, `""`, `"10s"`, `"1h2.5m"`, `"slot"`, `"true"`, `[["a"]]`,
+		for _, value := range []string{`1`, `-3`, `1.5`, `"1"`, `true`, `null`, `[]`, `["a","b"]`, `[1,2]`, `[true]`, `{}`, `{"a":"b","c":1}`, `{"a":""}`, `{"a":true}`, `"a"`, `""`, `"10s"`, `"1h2.5m"`, `"slot"`, `"true"`, `[["a"]]`,
 			`0`, `-1`, `4096`, `4097`, `2.0`, `-0.0`, `1e3`, `1e9`, `2.5e0`, `"0"`, `"0s"`, `"00.0h0m"`, `"0.0s1ns"`, `"-1s"`, `"+1s"`, `".5s"`, `"1.s"`, `"."`, `"00"`, `"+0"`,
 			`"/"`, `"rel"`, `"/a b"`, `"12k"`, `"1e9"`, `"all"`, `"007"`} {
 			text := []byte(`{"` + key + `": ` + value + `}`)

@@ -1,0 +1,88 @@
+package main
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"halorun/internal/raster"
+	"halorun/internal/testfacts"
+	"halorun/launcher/job"
+)
+
+func TestWrongPartnerFlags(t *testing.T) {
+	inOwnFolders(t)
+	for flags, facts := range map[string]string{
+		"--with a.tif": "NAME=FILE a.tif", "--with a=": "NAME=FILE", "--with =a.tif": "name", "--with 1a=a.tif": "1a digit", "--with a-b=a.tif": "a-b",
+		"--with B12=a.tif": "B12 band", "--with info=a.tif": "info", "--with Sqrt=a.tif": "Sqrt calc", "--with a=a.tif --with A=b.tif": "A earlier",
+		"--with a=-": "stdin", "--with a=/dev/fd/5": "/dev/fd/5", "--with a=gs://b/a.tif": "address", "--with-filter area": "--with --stack",
+		"--with https://me:sesame@h/a.tif?sig=sesame": "NAME=FILE", strings.Repeat("--with a=a.tif ", 65): "65 64",
+	} {
+		err := mistakeOf(append(strings.Fields("run "+flags), "in.tif", "out.tif", "calc:expr=b1")...)
+		if job.Status(err) != exitUsage || !testfacts.States(err, strings.Fields(facts)...) || strings.Contains(err.Error(), "sesame") {
+			t.Errorf("%s: %v", flags, err)
+		}
+	}
+}
+
+// A table, a list and flags give the same partners, in their order, and no secret is printed or recorded.
+func TestPartnersInJobFiles(t *testing.T) {
+	inOwnFolders(t)
+	dir := filepath.Join(t.TempDir(), "{x}")
+	if err := os.Mkdir(dir, 0o777); err != nil {
+		t.Fatal(err)
+	}
+	t.Chdir(dir)
+	files := []string{"z=d/{stem},=.tif", "a=https://me:sesame@h/a.tif?sig=sesame"}
+	want := []raster.With{
+		{Name: "z", File: filepath.Dir(dir) + "/{{x}}/d/{stem},=.tif", Shown: "d/{stem},=.tif"}, {Name: "a", File: "https://h/a.tif", Shown: "https://h/a.tif"},
+	}
+	args := []string{"--print-job", "in.tif", "out.tif", "calc:expr=a+z"}
+	o, printed := parsed(t, append([]string{"--with", files[0], "--with", files[1]}, args...)...)
+	recorded := []string{"z=" + want[0].File, "a=" + want[1].File}
+	if !slices.Equal(o.Read.With, want) || !o.InputQuery || strings.Contains(printed, "sesame") || !slices.Equal(o.Checkpoint.Flags["with"], recorded) {
+		t.Errorf("%v: %+v, recorded as %q; %s", o.mistake, o.Read.With, o.Checkpoint.Flags["with"], printed)
+	}
+	for _, text := range []string{printed, "with:\n  z: d/{stem},=.tif\n  a: https://h/a.tif"} {
+		if err := os.WriteFile("job.yaml", []byte(text), 0o666); err != nil {
+			t.Fatal(err)
+		}
+		if o, _ := parsed(t, append([]string{"--job", "job.yaml"}, args...)...); !slices.Equal(o.Read.With, want) {
+			t.Errorf("%s: %v: %+v", text, o.mistake, o.Read.With)
+		}
+	}
+}
+
+// Hosts that lack a partner, or have another file of its name, change no byte, and the head decodes nothing for them.
+func TestClusterPartners(t *testing.T) {
+	t.Parallel()
+	l := newInstalledLab(t, 3)
+	l.Run("h1", "mkdir", l.shared("many"), "/tmp/own")
+	for path, bands := range map[string]string{l.shared("many/a.tif"): "1", "/tmp/own/a.tif": "2", "/tmp/flat.tif": "3", "/tmp/flat.zarr": "3"} {
+		l.write(l.shared("in.ppm"), picture(120, 160, 3), 0o644)
+		l.must("h1", "run", "--block", "16", "--bands", bands, l.shared("in.ppm"), path)
+	}
+	l.Run("h3", "cp", l.shared("many/a.tif"), "/tmp/flat.tif")
+	run := func(flat string, args ...string) []byte {
+		args = slices.Concat([]string{"run", "--report", l.shared("r.json"), "--with", "own=/tmp/own/{name}", "--with", "flat=" + flat}, args)
+		l.must("h1", append(args, "calc:expr=b1-own+2*flat", "blur:size=3")...)
+		defer l.remove("h1", "/tmp/a.tif")
+		return l.read("h1", "/tmp/a.tif")
+	}
+	want := run("/tmp/flat.tif", l.shared("many/a.tif"), "/tmp/a.tif")
+	for _, args := range [][]string{
+		{"/tmp/flat.tif", l.shared("many/a.tif"), "/tmp/a.tif", "--inject", "kill:rank=1,at=compute,tile=1"},
+		{"/tmp/flat.tif", l.shared("many"), "/tmp"}, {"/tmp/flat.zarr", l.shared("many"), "/tmp"},
+		{"/tmp/flat.zarr", l.shared("many"), "/tmp", "--split-pixels", "100"},
+	} {
+		if !bytes.Equal(run(args[0], append(args[1:], "--host", "h2,h3")...), want) {
+			t.Errorf("%v: the bytes differ from those of one host", args)
+		}
+		if head := l.report().Head; head != nil && head.DecodedPixels > 0 {
+			t.Errorf("%v: the head has decoded %d pixels", args, head.DecodedPixels)
+		}
+	}
+}

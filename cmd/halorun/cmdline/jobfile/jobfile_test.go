@@ -346,9 +346,12 @@ func hold(s map[string]any, v any) string {
 			return "the schema has a rule that this test does not know: " + key
 		}
 	}
-	if table, ok := v.(map[string]any); ok && s["properties"] != nil {
+	if table, ok := v.(map[string]any); ok && s["additionalProperties"] != nil {
 		for key, value := range table {
-			rule, ok := s["properties"].(map[string]any)[key].(map[string]any)
+			rule, ok := s["additionalProperties"].(map[string]any)
+			if named, has := s["properties"].(map[string]any); has {
+				rule, ok = named[key].(map[string]any)
+			}
 			if !ok {
 				return "there is no property " + key
 			}

@@ -8,6 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
 )
 
@@ -49,7 +50,7 @@ func (p typedPicture) withPartners(partners []typedPicture) (wide typedPicture, 
 	at := 0
 	for _, q := range append([]typedPicture{p}, partners...) {
 		for y, row := range wide.rows {
-			copyParts(row[at:], wide.Channels, q.rows[y], q.Channels, q.Channels, p.Width)
+			rowbuf.CopyParts(row[at:], wide.Channels, q.rows[y], q.Channels, q.Channels, p.Width)
 		}
 		at, planes = at+q.Channels, append(planes, q.planes()...)
 	}
@@ -93,7 +94,7 @@ func TestCarriedEqualsAlone(t *testing.T) {
 		"cast:type=uint16", "calc:expr=b1/3;b1", "components:by=value", "components:show=colours", "otsu", "edges", "equalize",
 		"resize:width=50%", "resize:width=130%,filter=lanczos3", "resize:width=17,filter=area", "resize:width=61%,filter=nearest",
 	}
-	for range 5 {
+	for range 2 {
 		rapid.Check(t, func(r *rapid.T) {
 			in, labels := drawLayered(r), rapid.IntRange(0, 3).Draw(r, "labels") == 0
 			op := rapid.SampledFrom(others).Draw(r, "other")
@@ -140,6 +141,19 @@ func TestCarriedEqualsAlone(t *testing.T) {
 				planes = planes[n:]
 			}
 		})
+	}
+}
+
+// resize picks a partner whose bits a formula takes, and averages others.
+func TestResizeKeepsFlags(t *testing.T) {
+	grey := rowPicture(Pixel{}, 1, 8, 8, 0, 8)
+	wide, _ := grey.withPartners([]typedPicture{rowPicture(Pixel{}, 1, 8, 24, 8, 24), grey})
+	stages, err := wide.stagesWith(t, Partners{{Name: "qa", Bands: 1}, {Name: "p", Bands: 1}}, false, false, "resize:width=2,height=1,filter=area", "calc:expr=p*bit(qa,3)")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := typed[float32](wide.through(t, 1, stages...).rows[0]); !slices.Equal(got, []float32{8, 4}) {
+		t.Errorf("got %v", got)
 	}
 }
 

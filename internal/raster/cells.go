@@ -3,6 +3,7 @@ package raster
 import (
 	"image"
 	"iter"
+	"math"
 	"math/bits"
 
 	"halorun/internal/raster/resample"
@@ -102,4 +103,15 @@ func (s *spill) resample(from cellSource, plan *resample.Plan, area image.Rectan
 		}
 	}
 	return nil
+}
+
+// columnsFor returns how many columns of a plan's result are best resampled at once.
+func (g *cellGrid) columnsFor(plan *resample.Plan) int {
+	const most = 1024 // for the processor's caches
+	step := math.Abs(plan.X.Step)
+	columns := min(float64(max(g.cell.X, partBytes/g.pixelBytes/g.cell.Y))/step, most)
+	if step >= 1 { // many rows of cells would wait for their other columns
+		columns = max(columns, float64(g.cell.X)/step)
+	}
+	return int(columns) + 2
 }

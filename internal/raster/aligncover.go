@@ -38,7 +38,7 @@ func (p placing) cover(in Info, filter string) *cover {
 // isIdentity reports whether the grid is that of the image.
 func (c *cover) isIdentity() bool {
 	x, y := &c.nearest.x, &c.nearest.y
-	return x.shifts() && y.shifts() && x.Start == 0 && y.Start == 0 && image.Pt(x.End, y.End) == c.all.Max
+	return x.shifts() && y.shifts() && x.at(0) == 0 && y.at(0) == 0 && image.Pt(x.End, y.End) == c.all.Max
 }
 
 // notices returns what may surprise about an image on the grid of another.
@@ -55,7 +55,7 @@ func (c *cover) notices(gridName string) []string {
 // gridAxis places the columns or the rows of a grid on those of an image.
 type gridAxis struct {
 	resample.Axis
-	// whole says that Start is an integer and Step is 1 or -1.
+	// whole says that Start is an integer and Step is 1 or -1, within the tolerance.
 	whole bool
 	// exact returns where a point of the grid lies. It rounds as gdalwarp does, which decides ties.
 	exact func(float64) float64
@@ -85,10 +85,7 @@ func (p placing) axes(width, height int) (x, y gridAxis) {
 
 func newGridAxis(length, size int, step float64, exact func(float64) float64) gridAxis {
 	a := gridAxis{Axis: resample.Axis{Start: exact(0), Step: step, End: size}, exact: exact}
-	start, unit := math.Round(a.Start), math.Copysign(1, step)
-	if a.whole = math.Abs(a.Start-start)+float64(math.Abs(step-unit)*float64(length)) <= tolerance; a.whole {
-		a.Start, a.Step = start, unit
-	}
+	a.whole = math.Abs(a.Start-math.Round(a.Start))+float64(math.Abs(math.Abs(step)-1)*float64(length)) <= tolerance
 	return a
 }
 
@@ -133,7 +130,7 @@ func (a *gridAxis) under(lo, hi int) (first, end int) {
 func (a *gridAxis) chunks(cell, origin, most int) (size, before int) {
 	length, edge := float64(cell)/math.Abs(a.Step), (-float64(origin)-a.Start)/a.Step
 	size = int(math.Round(min(length, maxSide)))
-	if size < 1 || size > max(most, cell) || math.Abs(length-float64(size)) > 1e-6 || !(math.Abs(edge) < 1<<52) {
+	if size < 1 || size > max(most, cell) || math.Abs(length-float64(size)) > tolerance || !(math.Abs(edge) < 1<<52) {
 		return usualChunk, 0
 	}
 	first := int(math.Ceil(edge - 0.5)) // the pixel whose centre follows the edge

@@ -118,7 +118,7 @@ func (t target) crsOption() string {
 	case strings.HasPrefix(crs, "EPSG:"):
 		return " -t_srs " + crs
 	}
-	return ` -t_srs "$(gdalsrsinfo -o wkt2 ` + t.forGDAL() + `)"`
+	return ` -t_srs "$(gdalsrsinfo --single-line -o wkt2 ` + t.forGDAL() + `)"`
 }
 
 // forGDAL returns the name of the image as a word of a command.

@@ -105,3 +105,40 @@ func TestFilesWithOwnNodata(t *testing.T) {
 		t.Errorf("%v with nodata %q, %v", row, r.Info().Nodata, err)
 	}
 }
+
+// Maps are aligned on the first one's grid, and pixels outside them are missing.
+func TestMapsAreAligned(t *testing.T) {
+	s := &linkedFiles{files: map[string][]byte{}}
+	// Each map is a row of pixels with one value.
+	add := func(name string, value, left, pixel, width int) {
+		s.files["/in/"+name+".pgm"] = append(fmt.Appendf(nil, "P5 %d 1 255\n", width), bytes.Repeat([]byte{byte(value)}, width)...)
+		s.files["/in/"+name+".vrt"] = fmt.Appendf(nil, `<VRTDataset rasterXSize="%d" rasterYSize="1"><GeoTransform>%d,%d,0,0,0,-1</GeoTransform>`+
+			`<VRTRasterBand><SimpleSource><SourceFilename>/in/%s.pgm</SourceFilename></SimpleSource></VRTRasterBand></VRTDataset>`, width, left, pixel, name)
+	}
+	add("a", 10, 0, 1, 4)
+	add("coarse", 20, 2, 2, 3)
+	add("white", 255, -1, 1, 2)
+	for _, c := range []struct {
+		Options
+		want []byte
+	}{
+		{Options{Along: "t", Project: ProjectMean}, []byte{132, 10, 15, 15}},
+		{Options{Along: "c"}, []byte{10, 255, 254, 10, 255, 255, 10, 20, 255, 10, 20, 255}},
+		{Options{Along: "z", Page: 2}, []byte{255, 255, 20, 20}},
+		{Options{Along: "z", Page: 3, WithFilter: FilterArea}, []byte{254, 255, 255, 255}},
+	} {
+		c.Heeds = true
+		r, err := s.stackOf([]string{"/in/a.vrt", "/in/coarse.vrt", "/in/white.vrt"}, c.Options)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, in := make([]byte, len(c.want)), r.Info()
+		if err := r.ReadRows(0, [][]byte{got}); err != nil || !bytes.Equal(got, c.want) || in.Nodata != "255" || in.Image.Map.Transform[0] != 0 {
+			t.Errorf("along %s: %v with nodata %q at %v, %v", c.Along, got, in.Nodata, in.Image.Map, err)
+		}
+		r.Close()
+	}
+	if n := s.open.Load(); n != 0 {
+		t.Errorf("%d files stay open", n)
+	}
+}

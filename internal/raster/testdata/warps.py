@@ -73,9 +73,10 @@ def case(r: random.Random, stem: Path) -> None:
     size = [r.randint(17, 600), r.randint(17, 300)]
     least = 1 if name == "nearest" else 16  # GDAL takes wider pixels for those at the date line
     grid = [max(least, min(300, int(n / s * r.uniform(0.3, 1.3)))) for n, s in zip(size, steps)]
-    shifts = [r.choice([0, r.randint(-40, 40) / 2, r.uniform(-20, 20)]) for _ in range(2)]
+    uneven = [r.randint(-20, 20) + r.uniform(0.1, 0.9) for _ in range(2)]
+    shifts = [r.choice([0, r.randint(-40, 40) / 2, other]) for other in uneven]
     if turn or name != "nearest" and pixel < 1:  # only rounding decides such ties
-        shifts = [r.uniform(-20, 20) for _ in range(2)]
+        shifts = uneven
     place = transform(r, [x, y, pixel, pixel], size, turn)
     made = source(r, f"{stem}.tif", size, place, name == "nearest")
     # GDAL 3.6 ignores the second step, and a level that is only slightly too coarse.

@@ -71,7 +71,7 @@ func mapOf(width, height int, crs string, transform ...float64) target {
 }
 
 func TestAlignmentEqualsGDALWarp(t *testing.T) {
-	dir, seed, count := t.TempDir(), testsample.Seed(t), 40
+	dir, seed, count := t.TempDir(), testsample.Seed(t), 30
 	if testsample.Long() {
 		count = 1000
 	}

@@ -91,7 +91,7 @@ def case(r: random.Random, stem: Path) -> None:
     for band in range(made.RasterCount):
         result.GetRasterBand(band + 1).Fill(float("nan"))
     options = []
-    if name == "linear":  # GDAL would estimate these, and errs where the grid exceeds the map
+    if name != "nearest":  # GDAL would estimate these, and errs where the grid exceeds the map
         options += [f"XSCALE={1 / steps[0]}", f"YSCALE={1 / steps[1]}"]
     gdal.Warp(result, made, resampleAlg=FILTERS[name], dstNodata="nan", warpOptions=options)
     samples = np.moveaxis(result.ReadAsArray().reshape(-1, *grid[::-1]), 0, 2)

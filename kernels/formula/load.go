@@ -56,16 +56,21 @@ func (in *input) gather(dst []float32, src []byte, stride int) int {
 // loadBits gives bit numbers[i] of each sample of a band, which is not rounded first.
 func (in *input) loadBits(dst []float32, pixels []byte, band, stride int, numbers []float32) {
 	t := in.Type
-	src, highest, signed, floats := pixels[in.offset+band*t.Bytes():], 8*t.Bytes()-1, t.IsSigned(), t.IsFloat()
-	for i, number := range numbers[:len(dst)] {
+	src, highest := pixels[in.offset+band*t.Bytes():], 8*t.Bytes()-1
+	for i := 0; i < len(dst); {
+		number := numbers[i]
 		switch n := int(number); {
-		case floats || !isBit(number):
+		case t.IsFloat() || !isBit(number):
 			dst[i] = float32(bit(t.At(src[i*stride:], 0), float64(number)))
-		case n > highest && !signed:
+			i++
+		case n > highest && !t.IsSigned():
 			dst[i] = 0
-		default:
-			n = min(n, highest)
-			dst[i] = float32(src[i*stride+n>>3] >> (n & 7) & 1)
+			i++
+		default: // the number is usually constant
+			from, shift := src[min(n, highest)/8:], min(n, highest)&7
+			for ; i < len(dst) && numbers[i] == number; i++ {
+				dst[i] = [2]float32{0, 1}[from[i*stride]>>shift&1]
+			}
 		}
 	}
 }

@@ -32,9 +32,9 @@ type fileFacts struct {
 	key    formKey
 	format string
 
-	own     target // its grid
-	levels  [][2]int
-	info    Info
+	own     target   // its grid
+	levels  [][2]int // as in Reader
+	info    Info     // only what aligning needs, since a list may be long
 	chunks  chunkrows.Grid
 	placing *placing // on the grid of the first file; nil if it has that grid
 	notices []string // about that

@@ -63,6 +63,7 @@ func (c Config) checkPartners(code []kernels.UserCode, signatures []signature) e
 			switch {
 			case !code[i].MayTake(name):
 				return refuse("the function needs its parameter %s; remove it from without=, or give it a default", name)
+			case len(c.With) == 0: // the call fails, with the exit status of any failed call
 			case name != "info" && !slices.Contains(c.With, name):
 				return refuse("the function needs its parameter %s; add --with %[1]s=FILE, or give it a default", name)
 			}

@@ -77,7 +77,7 @@ func TestFunctionsTakePartnersByName(t *testing.T) {
 		{"only_flat any_name", "", "dark flat", ""},
 		{"only_flat", "", "dark flat", "--with dark: no function"},
 		{"any_name", "flat", "dark flat", "--with flat: no function"},
-		{"mix needs_more", "", "", "model.py:needs_more: the function needs its parameter bias; add --with bias=FILE"},
+		{"mix needs_more", "", "flat", "model.py:needs_more: the function needs its parameter bias; add --with bias=FILE"},
 		{"mix", "flat", "", "remove it from without="},
 		{"mix", "fat", "", `without="fat"`},
 	} {

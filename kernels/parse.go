@@ -252,6 +252,9 @@ func parseCall(arg string, files bool) (Call, error) {
 		given[key] = true
 		c.Args[key] = v
 	}
+	if def.defaults != nil {
+		def.defaults(c.Args)
+	}
 	return c, nil
 }
 

@@ -27,7 +27,8 @@ type target struct {
 func targetOf(r *Reader) target {
 	in := r.info
 	width, height := in.FullSize()
-	shrunk := metadata.Placement{float64(width) / float64(in.Width), 0, 0, 0, float64(height) / float64(in.Height), 0}
+	by := in.Shrinkage()
+	shrunk := metadata.Placement{by[0], 0, 0, 0, by[1], 0}
 	t := target{r.name, in.Width, in.Height, in.Image.Placed(shrunk), [2]int{width, height}}
 	if len(r.levels) > 0 {
 		t.full = r.levels[0]

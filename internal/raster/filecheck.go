@@ -32,9 +32,9 @@ type fileFacts struct {
 	key    formKey
 	format string
 
-	own     target // its grid
-	levels  [][2]int
-	info    Info
+	own     target   // its grid
+	levels  [][2]int // as in Reader
+	info    Info     // only what aligning needs, since a list may be long
 	chunks  chunkrows.Grid
 	placing *placing // on the grid of the first file; nil if it has that grid
 	notices []string // about that
@@ -116,7 +116,7 @@ func (f *fileFacts) read(in storage.File, asked Options) (err error) {
 	}
 	o := Options{
 		MaxPixels: asked.MaxPixels, Geometry: asked.Geometry, Axes: asked.Axes, Series: asked.Series, Level: max(0, asked.Level), Strict: asked.Strict,
-		Depth: DepthKeep, Bands: asked.Bands, Indexes: true, Heeds: true,
+		Depth: DepthKeep, Bands: asked.Bands, Indexes: true, Heeds: true, Placed: asked.Placed, ToScale: asked.ToScale,
 	}
 	if o.Bands != nil { // they may count files or channels
 		o.Bands = []int{1}
@@ -145,7 +145,7 @@ func (f *fileFacts) read(in storage.File, asked Options) (err error) {
 	f.own, f.levels, f.chunks = targetOf(r), r.levels, r.Reading().Chunks
 	f.info = Info{Width: r.info.Width, Height: r.info.Height, Type: r.info.Type, Palette: r.info.Palette, Intensities: r.info.Intensities, Classes: r.info.HasLabels()}
 	f.info.Meta.Geo = r.info.Meta.Geo
-	f.key = r.formKey()
+	f.key = r.formKey(o)
 	f.key.reading.RemoteBytes, f.key.reading.Least = 0, int64(bits.Len64(uint64(f.key.reading.Least)))
 	return nil
 }

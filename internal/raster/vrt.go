@@ -18,7 +18,7 @@ import (
 var _ = register(Format{
 	Name: "vrt", Title: "VRT", Others: []string{"vrt"}, order: 38,
 	Reads: Decoding{
-		Code:  Code{Codec: "halorun/vrt", Doc: "GDAL's mosaics and stacks of bands, as gdalbuildvrt writes them, with nearest resampling"},
+		Code:  Code{Codec: "halorun/vrt", Doc: "GDAL's mosaics and stacks of bands, as gdalbuildvrt writes them, with nearest, bilinear, cubic or average resampling"},
 		Bands: true, Scale: true, Becomes: "tiff", recognise: vrt.Is, parse: parseVRT, scope: vrtScope, explains: true,
 	},
 })
@@ -33,7 +33,7 @@ func parseVRT(src *io.SectionReader, o Options) (*header, error) {
 	h := &header{orientation: 1, compression: "of its sources"}
 	h.Info = Info{Width: d.Width, Height: d.Height, Notices: slices.Clone(d.Notices)}
 	h.describeVRT(d, o)
-	h.Notices = append(h.Notices, unlikeGDAL(d)...)
+	h.Notices = append(h.Notices, surprisesOf(d)...)
 	h.deliver = func(s *samples.Step) error {
 		m := newMosaic(d, h.stored, s, o)
 		if a := h.stored.Alpha; a > 0 && s.Alpha && m.gain(a-1) != 1 {
@@ -54,26 +54,35 @@ func parseVRT(src *io.SectionReader, o Options) (*header, error) {
 	return h, nil
 }
 
-// unlikeGDAL returns notices about the layers whose samples can differ from GDAL's. It opens no source.
-func unlikeGDAL(d *vrt.Dataset) (notices []string) {
+// surprisesOf returns notices about the layers whose samples can differ from GDAL's, or from what users expect.
+// It opens no source.
+func surprisesOf(d *vrt.Dataset) (notices []string) {
 	const halves = 1.5 // GDAL reads a copy of half the size only for greater reductions
-	var inner, shrunk *vrt.Layer
+	var inner, shrunk, mixed *vrt.Layer
 	for _, l := range d.Layers {
+		if d.MixesNodata(l) {
+			mixed = cmp.Or(mixed, l)
+		}
 		switch format := ByExtension(l.File.Name).Name; {
 		case l.Area.Empty():
 		case format == "vrt" && !d.LinesUp(l):
 			inner = cmp.Or(inner, l)
+		case l.Resampling != "":
 		case format == "tiff" && d.Type == dtype.Uint8 && d.Bands[0].Palette == nil && d.Reduction(l) > halves:
 			shrunk = cmp.Or(shrunk, l)
 		}
 	}
 	if inner != nil {
-		notices = append(notices, fmt.Sprintf("the pixels of the inner VRT %.200s do not line up with the mosaic's, so GDAL may choose other neighbours; "+
+		notices = append(notices, fmt.Sprintf("the pixels of the inner VRT %.200s do not line up with the mosaic's, so GDAL may give other samples; "+
 			"one VRT of all files avoids that", inner.File.Name))
 	}
 	if shrunk != nil {
 		notices = append(notices, fmt.Sprintf("sources such as %.200s shrink: if they have JPEG compression and no overviews, "+
 			"GDAL gives smoother samples; gdaladdo makes both agree", shrunk.File.Name))
+	}
+	if mixed != nil {
+		notices = append(notices, fmt.Sprintf("as in GDAL, the average of %.200s includes its nodata samples; "+
+			"to leave them out, change SimpleSource or AveragedSource to ComplexSource in the VRT", mixed.File.Name))
 	}
 	return notices
 }
@@ -136,7 +145,7 @@ func vrtGrid(d *vrt.Dataset, pixelBytes int) (g chunkrows.Grid, aligned bool) {
 	aligned = !slices.ContainsFunc(d.Layers, func(l *vrt.Layer) bool {
 		_, y := d.Axes(l, l.File.Width, l.File.Height)
 		return !l.Area.Empty() && (ByExtension(l.File.Name).Name != "tiff" || g.Height%cmp.Or(l.File.BlockHeight, most+1) != 0 ||
-			y.Step() != 1 || (y.Lo-y.At(y.Lo))%l.File.BlockHeight != 0)
+			l.Resampling != "" || y.Step() != 1 || (y.Lo-y.At(y.Lo))%l.File.BlockHeight != 0)
 	})
 	// The spill buffer then keeps a row of the sources' chunks anyway, so the cache need not keep a second one.
 	for !aligned && g.Height >= 2*least && g.Height*d.Width > chunkRowBytes/pixelBytes {

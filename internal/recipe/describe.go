@@ -58,7 +58,7 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 			chain = chain.OnNeeded()
 		}
 		if full != in {
-			chain = chain.Pinned(full)
+			chain = chain.OnLevel(full, header.Shrinkage())
 		}
 		if stages, err = chain.StagesWith(in, pixel, info.With, q.passOn); err == nil {
 			stages = canvas.Flattened(stages)

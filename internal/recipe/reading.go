@@ -43,6 +43,18 @@ func (r Recipe) suitChain(o *raster.Options) {
 	// The conversion to sRGB refuses missing samples.
 	o.Respects = (calc >= 0 || o.Scale != nil) && !o.SRGB
 	o.Mask = r.maskFor(chain)
+	units := kernels.UnitsOf(r.Ops)
+	o.Placed, o.ToScale = units.Any(), units.Pixel
+	if o.Level == raster.AutoLevel || r.levelsSuffice() {
+		o.Pixel = units.Leading
+	}
+}
+
+// levelsSuffice reports whether a leading resize:pixel reads the best level by default. The maximum of averages is not the
+// average of maxima, the files of channels may have different levels, and a level may have averaged the user's nodata.
+func (r Recipe) levelsSuffice() bool {
+	o := r.Read
+	return !r.FullLevel && o.Project == "" && o.Along != "c" && (o.Nodata == "" || o.Nodata == raster.NodataFile)
 }
 
 // suitFirst lets the reader leave out the bands and pixels that the first operation does not need.

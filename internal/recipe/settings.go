@@ -65,7 +65,7 @@ var Settings = []Setting{
 	field("series", func(r *Recipe) *int { return &r.Read.Series }, parseSeries, func(n int) string { return strconv.Itoa(n - 1) }),
 	{"page", parsePages, func(r *Recipe) string { return r.Read.PagesText() }},
 	field("project", func(r *Recipe) *string { return &r.Read.Project }, raster.ParseProject, strings.Clone),
-	field("input-level", func(r *Recipe) *int { return &r.Read.Level }, raster.ParseLevel, raster.FormatLevel),
+	{"input-level", parseLevel, levelText},
 	{"bands", func(r *Recipe, s string) error { return r.Read.SetBands(s) }, func(r *Recipe) string { return r.Read.BandsText() }},
 	field("keep-all", func(r *Recipe) *string { return &r.KeepAll }, parseKeepAll, strings.Clone),
 	toggle("unscale", func(r *Recipe) *bool { return &r.Read.Unscale }, true),
@@ -138,6 +138,19 @@ func parsePages(r *Recipe, s string) error {
 	}
 	r.Read.Page, r.Read.LastPage = pages[0], pages[1]
 	return nil
+}
+
+func parseLevel(r *Recipe, s string) (err error) {
+	r.Read.Level, err = raster.ParseLevel(s)
+	r.FullLevel = r.Read.Level == 0
+	return err
+}
+
+func levelText(r *Recipe) string {
+	if r.Read.Level == 0 && !(r.FullLevel && kernels.UnitsOf(r.Ops).Leading > 0) {
+		return ""
+	}
+	return raster.FormatLevel(r.Read.Level)
 }
 
 func parseWithFilter(s string) (string, error) {

@@ -62,7 +62,7 @@ var sourceParts = []string{
 }
 
 func (s *sources) add(band, n *node) error {
-	if !n.is("SimpleSource") && !n.is("ComplexSource") {
+	if !n.is("SimpleSource") && !n.is("ComplexSource") && !n.is(Averaged) {
 		return unsupported("%.40s", n.name)
 	}
 	for _, c := range n.children {
@@ -77,7 +77,10 @@ func (s *sources) add(band, n *node) error {
 	}
 	var p numbers
 	one := source{placement{File: s.file(n, &p)}, pick(n, &p)}
-	if how := n.get("resampling"); !strings.HasPrefix(strings.ToLower(how), "near") {
+	switch how := strings.ToLower(n.get("resampling")); {
+	case n.is(Averaged), n.is("SimpleSource") && strings.HasPrefix(how, "aver"): // as in GDAL
+		one.resampling = Averaged
+	case !strings.HasPrefix(how, "near"):
 		one.resampling = how
 	}
 	from, to := n.child("SrcRect"), n.child("DstRect")
@@ -136,7 +139,7 @@ func pick(n *node, p *numbers) Pick {
 		k.Type, err = typeNamed(name)
 		k.Typed, p.err = true, cmp.Or(p.err, err)
 	}
-	if n.is("SimpleSource") { // for which GDAL ignores the rest
+	if !n.is("ComplexSource") { // GDAL ignores the rest
 		return k
 	}
 	k.Keyed, k.Key, k.UseMask = n.get("NODATA") != "", p.number(n, "NODATA", 0), n.flag("UseMaskBand")
@@ -170,6 +173,9 @@ func (s *sources) stack(bands []*node) error {
 			}
 			l := s.Layers[known[i]]
 			one.To, next = b, l.Index+1
+			if l.Resampling == Averaged { // which leaves a pixel as it is if there is nothing to average
+				one.Keyed, one.Key = true, math.NaN()
+			}
 			l.Picks = append(l.Picks, one.Pick)
 		}
 	}

@@ -15,7 +15,7 @@ export function cropControls(step, before) {
 
 function crop(step) {
   const [left, top, width, height] = shownPart().map(Math.round);
-  Object.assign(step.args, { x: String(left), y: String(top), width: String(Math.max(1, width)), height: String(Math.max(1, height)) });
+  Object.assign(step.args, { bbox: "", x: String(left), y: String(top), width: String(Math.max(1, width)), height: String(Math.max(1, height)) });
   update();
   fit();
 }

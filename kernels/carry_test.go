@@ -155,6 +155,12 @@ func TestResizeKeepsFlags(t *testing.T) {
 	if got := typed[float32](wide.through(t, 1, stages...).rows[0]); !slices.Equal(got, []float32{8, 4}) {
 		t.Errorf("got %v", got)
 	}
+	for expr, want := range map[string]int{"p==9": 1, "9!=p[1]": 1, "p*qa": 0, "p>9": 0} {
+		stages, err := wide.stagesWith(t, Partners{{Name: "qa", Bands: 1}, {Name: "p", Bands: 1}}, false, false, "resize:width=2,height=1,filter=area", "calc:expr="+expr)
+		if notices, _ := Notices(stages); err != nil || len(notices) != want {
+			t.Errorf("%s: %v, notices %q", expr, err, notices)
+		}
+	}
 }
 
 // A chain with several users gives what its calls give one after the other, each with the same partners.

@@ -401,7 +401,8 @@ def serve(streams: Streams) -> None:
     environment = Environment()
     line, pid = streams.line, os.getpid()
     while line.endswith(b"\n"):
-        streams.sent = block = partners = result = mask = None
+        streams.sent = block = result = mask = None
+        partners: dict[str, Any] = {}
         request = json.loads(line)
         path, digest, name = (request["function"][key] for key in ("path", "sum", "name"))
         info = request.get("info")

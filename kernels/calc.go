@@ -111,8 +111,12 @@ func (c Call) Calculated() []int { return c.formula().Numbers(0) }
 // namesPartner reports whether a call of calc has the name of a partner.
 func (c Call) namesPartner(name string) bool { return slices.Contains(c.formula().Words(), name) }
 
-// takesBitsOf reports whether a call of calc has a partner in the first argument of bit.
-func (c Call) takesBitsOf(name string) bool { return c.formula().TakesBitsOf(name) }
+// NeedsUnmixed reports whether a formula of the chain takes the samples of a partner for flags or classes.
+func (c Chain) NeedsUnmixed(name string) bool {
+	return slices.ContainsFunc(c, func(call Call) bool {
+		return call.Def.Name == "calc" && (call.formula().TakesBitsOf(name) || call.formula().OnlyEquates(name))
+	})
+}
 
 // OnNeeded returns the chain for an input that has only the bands of Needs, which must not be nil. A chain
 // that names bands must be adapted first.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 
 	"halorun/kernels/dtype"
@@ -21,13 +20,6 @@ func (c Call) uses(with Partners) bool {
 // NamesPartner reports whether a formula of the chain has the name of a partner.
 func (c Chain) NamesPartner(name string) bool {
 	return slices.ContainsFunc(c, func(call Call) bool { return call.Def.Name == "calc" && call.namesPartner(name) })
-}
-
-// equates reports whether a formula has == or != beside the name of a partner, as for classes.
-func (c Chain) equates(name string) bool {
-	name = regexp.QuoteMeta(name)
-	beside := regexp.MustCompile(`\b` + name + `(\[\d+])?[=!]=|[=!]=` + name + `\b`)
-	return slices.ContainsFunc(c, func(call Call) bool { return call.Def.Name == "calc" && beside.MatchString(call.Args.Text("expr")) })
 }
 
 // LastUser returns the index of the last call that uses any of the partners, or -1.
@@ -122,11 +114,7 @@ func (l *stageList) addResize(call Call, labels bool, with Partners, later Chain
 		call = call.with("filter", asked)
 	}
 	for i, p := range with {
-		// Flags must not be averaged, either.
-		p.Labels = p.Labels || slices.ContainsFunc(later, func(c Call) bool { return c.Def.Name == "calc" && c.takesBitsOf(p.Name) })
-		if !p.Labels && !call.picks() && p.Type.Bytes() <= 2 && later.equates(p.Name) {
-			l.addNotice(notice{text: fmt.Sprintf("resize: the samples of %s were averaged before a formula compares them; for classes, add filter=nearest-exact, or put resize after calc", p.Name)})
-		}
+		p.Labels = p.Labels || later.NeedsUnmixed(p.Name)
 		var err error
 		if parts[1+i].Stage, err = l.resized(call, p, parts[1+i].In); err != nil {
 			return err

@@ -155,10 +155,12 @@ func TestResizeKeepsFlags(t *testing.T) {
 	if got := typed[float32](wide.through(t, 1, stages...).rows[0]); !slices.Equal(got, []float32{8, 4}) {
 		t.Errorf("got %v", got)
 	}
-	for expr, want := range map[string]int{"p==9": 1, "9!=p[1]": 1, "p*qa": 0, "p>9": 0} {
-		stages, err := wide.stagesWith(t, Partners{{Name: "qa", Bands: 1}, {Name: "p", Bands: 1}}, false, false, "resize:width=2,height=1,filter=area", "calc:expr="+expr)
-		if notices, _ := Notices(stages); err != nil || len(notices) != want {
-			t.Errorf("%s: %v, notices %q", expr, err, notices)
+	for expr, want := range map[string]bool{
+		"p==9": true, "where(9!=p[1],b1,nan)": true, "p==3 or p==8 or p==9": true, "(p==1)*(p==2)": true,
+		"p>9": false, "b1==p": false, "b1-p==0": false, "p==9*b1": false, "where(p==0,nan,b1/p)": false, "qa==1": false,
+	} {
+		if chain, err := Parse([]string{"calc:expr=" + expr}); err != nil || chain.NeedsUnmixed("p") != want {
+			t.Errorf("%s: %v; want %t", expr, err, want)
 		}
 	}
 }

@@ -110,7 +110,7 @@ func (a *Adapted) forFormula(call Call) (Call, error) {
 	if err != nil {
 		return call, fmt.Errorf("%s: %w", Short(call.String()), err)
 	}
-	a.notePartners(f)
+	a.noteInputs(f)
 	call = call.with("expr", value{text: f.String()}).with(outputsKey, value{number: float64(f.Outputs())})
 	p := &a.Result.Pixel
 	program := f.For(p.input("", a.Result.Colours))
@@ -121,10 +121,14 @@ func (a *Adapted) forFormula(call Call) (Call, error) {
 	return call, nil
 }
 
-// notePartners adds the notices about the partners of a formula.
-func (a *Adapted) notePartners(f *formula.Formula) {
+// noteInputs adds the notices about the inputs of a formula.
+func (a *Adapted) noteInputs(f *formula.Formula) {
 	if f.RepeatsBands() {
 		a.notice("calc: a partner without brackets stands for each of its bands, but b1 always for the same band; to pair them, write b1-NAME[1];b2-NAME[2]")
+	}
+	ownBits := f.TakesBits() && !slices.ContainsFunc(a.Result.With, func(p Partner) bool { return f.TakesBitsOf(p.Name) })
+	if ownBits && slices.ContainsFunc(a.Chain, func(c Call) bool { return c.Def.Name == "resize" && !c.picks() }) {
+		a.notice("calc: bit gets samples that resize has averaged; for flags, add filter=nearest-exact, or put resize after calc")
 	}
 	for i, p := range a.Result.With {
 		if p.Scaled && f.Numbers(i+1) != nil {

@@ -3,9 +3,11 @@ package raster
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 
 	"halorun/internal/codec/metadata"
+	"halorun/kernels/dtype"
 )
 
 // Values of Options.WithFilter.
@@ -21,6 +23,7 @@ type target struct {
 	width, height int
 	image         metadata.Image // has the place of exactly these pixels
 	full          [2]int         // the size of level 0
+	shrunk        bool           // the pixels stand for a larger picture, which the job resizes
 }
 
 // targetOf returns the grid of the pixels that r delivers.
@@ -29,7 +32,7 @@ func targetOf(r *Reader) target {
 	width, height := in.FullSize()
 	by := in.Shrinkage()
 	shrunk := metadata.Placement{by[0], 0, 0, 0, by[1], 0}
-	t := target{r.name, in.Width, in.Height, in.Image.Placed(shrunk), [2]int{width, height}}
+	t := target{r.name, in.Width, in.Height, in.Image.Placed(shrunk), [2]int{width, height}, width > in.Width}
 	if len(r.levels) > 0 {
 		t.full = r.levels[0]
 	}
@@ -41,6 +44,7 @@ type alignment struct {
 	name   string                           // of the image, for messages
 	open   func(level int) (*Reader, error) // each call returns another Reader; closing it leaves the file open
 	filter string                           // "" is FilterNearest
+	flags  bool                             // its samples are picked from level 0, whatever the filter
 	budget budget
 	reads  int // how often each pixel of the grid will be read, at least 1
 }
@@ -63,7 +67,8 @@ func (a alignment) onto(t target) (*Reader, error) {
 		r.Close()
 		return nil, err
 	}
-	if level := p.level(r.levels); level > 0 {
+	a.filter = a.filterFor(r.info, p, t)
+	if level := p.level(r.levels); level > 0 && !a.flags {
 		r.Close()
 		if r, err = a.open(level); err != nil {
 			return nil, err
@@ -91,6 +96,19 @@ func (a alignment) onto(t target) (*Reader, error) {
 		budget: a.budget, memory: need{h.takes.memory + r.memory.memory, h.takes.leastMemory + r.memory.leastMemory},
 		damage: r.Damage, decoded: r.Decoded, close: v.spill.close,
 	}, nil
+}
+
+// filterFor returns the filter that suits an image which lies on a grid as p says. If that grid is a reduced copy, whose
+// pixels are averages, a finer image is averaged, too. So the result does not depend on which file has levels.
+func (a alignment) filterFor(in Info, p placing, t target) string {
+	x, y := p.steps()
+	switch finer := min(math.Abs(x[0]), math.Abs(y[1])) > 1+tolerance; {
+	case a.flags:
+		return FilterNearest
+	case t.shrunk && finer && !in.hasClasses() && in.Type != dtype.Uint32 && in.Type != dtype.Int32:
+		return FilterArea
+	}
+	return a.filter
 }
 
 // holesOption returns the option with which gdalwarp marks the pixels outside an image, if it needs one.

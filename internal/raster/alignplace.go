@@ -59,6 +59,8 @@ func (t target) placeOn(grid target, holes string) (p placing, notices []string,
 		notices = []string{fmt.Sprintf("%s has no place on a map, so the two are aligned by their sizes", grid.name)}
 	case grid.hasPlace():
 		notices = []string{fmt.Sprintf("it has no place on a map, so it is aligned with %s by its size", grid.name)}
+	case !t.sameField(grid):
+		notices = []string{fmt.Sprintf("by their pixel sizes, it shows another area than %s, but the two are aligned edge to edge", grid.name)}
 	}
 	if size := [2]int{t.width, t.height}; !proportional(size, [2]int{grid.width, grid.height}) && !proportional(size, grid.full) {
 		resize := fmt.Sprintf("resize:width=%d,height=%d,filter=nearest-exact", grid.width, grid.height)
@@ -68,6 +70,17 @@ func (t target) placeOn(grid target, holes string) (p placing, notices []string,
 	p = placing{Width: grid.width, Height: grid.height, Image: metadata.Identity}
 	p.Grid = metadata.Placement{float64(t.width) / float64(grid.width), 0, 0, 0, float64(t.height) / float64(grid.height), 0}
 	return p, notices, nil
+}
+
+// sameField reports whether two images are about equally wide in the world, as far as that is known.
+func (t target) sameField(other target) bool {
+	const most = 1.1
+	a, b := t.image.PixelSize, other.image.PixelSize
+	if a == nil || b == nil || a.Unit != b.Unit || a.Source == "resolution" || b.Source == "resolution" {
+		return true
+	}
+	own, others := a.X*float64(t.width), b.X*float64(other.width)
+	return own < most*others && others < most*own
 }
 
 // proportional reports whether the larger size, shrunk to the longer side of the smaller one, misses its other side by at most a pixel.

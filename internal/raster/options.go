@@ -64,6 +64,8 @@ type Options struct {
 	With []With `json:"with,omitempty"`
 	// OpenPartner opens the File of each. If it is nil, INPUT must be a storage.Linker that can.
 	OpenPartner Opener `json:"-"`
+	// HasFlags reports whether the caller takes a partner for flags or classes, which keep their stored samples. It may be nil.
+	HasFlags func(name string) bool `json:"-"`
 	// WithFilter resamples them, and the files of a stack; "" is FilterNearest.
 	WithFilter string `json:"with_filter,omitempty"`
 	// Unscale applies the scale and the offset of each band, also those of partners.

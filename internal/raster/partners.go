@@ -22,6 +22,7 @@ type partner struct {
 	file    file
 	options Options
 	filter  string
+	flags   bool  // as in alignment
 	planes  []int // for each plane of INPUT; nil if plane 0 serves all
 
 	mu     sync.Mutex
@@ -36,6 +37,9 @@ func (f file) openPartners(o Options) (all partners, err error) {
 	input := sync.OnceValues(func() (planeSource, error) { return f.views(o) })
 	for _, with := range o.With {
 		p := &partner{With: with, options: o.forPartner(), filter: o.WithFilter, levels: map[int]planeSource{}, views: map[string]*Reader{}}
+		if o.HasFlags != nil && o.HasFlags(with.Name) {
+			p.flags, p.options.Unscale = true, false
+		}
 		all = append(all, p)
 		if err := p.open(f, o, input); err != nil {
 			all.Close()
@@ -50,7 +54,7 @@ func (o Options) forPartner() Options {
 	own := Options{
 		MaxPixels: o.MaxPixels, Memory: o.Memory / int64(2*len(o.With)), Spare: max(o.Memory, o.Spare), Block: o.Block, Scratch: o.Scratch,
 		Strict: o.Strict, Unscale: o.Unscale, Planes: MainPlanes, Whole: true, Depth: DepthKeep, Alpha: AlphaKeep,
-		Heeds: true, KeepsAll: true, Indexes: true, Classes: true, AmongLabels: true, byPlane: true,
+		Heeds: true, KeepsAll: true, Indexes: true, Classes: true, Measures: true, AmongLabels: true, byPlane: true,
 	}
 	if o.asksLeast() {
 		own.Memory = o.Memory
@@ -115,7 +119,7 @@ func (p *partner) level(n int) (planeSource, error) {
 
 // aligned returns a view of a plane on a grid, each of whose pixels will be read so many times.
 func (p *partner) aligned(plane int, on target, reads int) (*Reader, error) {
-	a := alignment{name: p.Shown, filter: p.filter, budget: p.options.budget(), reads: reads}
+	a := alignment{name: p.Shown, filter: p.filter, flags: p.flags, budget: p.options.budget(), reads: reads}
 	a.open = func(level int) (*Reader, error) {
 		source, err := p.level(level)
 		if err != nil {

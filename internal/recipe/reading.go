@@ -38,6 +38,7 @@ func (r Recipe) suitChain(o *raster.Options) {
 	// The name of a partner needs those of the bands, too: none of them may be the same.
 	o.LeastBands, o.NeedsNames = r.leastBands(chain, calc), kernels.NamesBands(r.Ops)
 	o.Picks, o.Floats, o.Flags = chain.KeepsIndexes() || o.Classes, calc == 0, chain.TakesBits()
+	o.HasFlags = chain.NeedsUnmixed
 	// The stages, and so the checkpoints, must suit any number of ranks.
 	o.Apart = o.Apart && chain.UserCode() == nil
 	// The conversion to sRGB refuses missing samples.

@@ -1,6 +1,7 @@
 package formula
 
 import (
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,6 +26,18 @@ func (f *Formula) TakesBits() bool { return f.has(func(s step) bool { return s.n
 
 // TakesBitsOf reports whether the first argument of some bit has a name.
 func (f *Formula) TakesBitsOf(name string) bool { return slices.Contains(f.flags, name) }
+
+// OnlyEquates reports whether the formula uses a name only to compare it with whole numbers by == or !=, as in scl==9.
+func (f *Formula) OnlyEquates(name string) bool {
+	const begin, end = `(?:^|[(,; ])`, `(?:$|[),; ])`
+	operand := regexp.QuoteMeta(name) + `(?:\[\d+])?`
+	equated := regexp.MustCompile(begin + `(?:` + operand + `[=!]=\d+|\d+[=!]=` + operand + `)` + end)
+	rest := f.text
+	for equated.MatchString(rest) { // neighbours may share a separator
+		rest = equated.ReplaceAllString(rest, " ")
+	}
+	return rest != f.text && !regexp.MustCompile(`\b`+regexp.QuoteMeta(name)+`\b`).MatchString(rest)
+}
 
 // RepeatsBands reports whether a band of the picture meets each of several bands of a partner.
 func (f *Formula) RepeatsBands() bool { return f.repeats }

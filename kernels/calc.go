@@ -22,7 +22,7 @@ var _ = register(Definition{
 		if _, err := formula.Parse(a.Text("expr"), bands); err != nil {
 			return nil, err
 		}
-		f, err := formula.Resolve(a.Text("expr"), nil, a.Partners().inputs()...)
+		f, err := formula.Resolve(a.Text("expr"), nil, a.partners().inputs()...)
 		if err != nil {
 			return nil, err
 		}

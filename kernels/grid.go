@@ -32,8 +32,9 @@ func buildGrid(name string) func(Args, int) ([]Op, error) {
 			return nil, errOnlyInJobs
 		}
 		return []Op{moved(func(in Shape) ([]Op, error) {
-			g := a[holesKey].holes.NewGridWith(code, in, a.Pixel(), a.Partners())
-			if g.PassesPartners = a.PassesPartners(); g.PassesPartners {
+			g := a[holesKey].holes.NewGrid(code, in, a.Pixel(), a.partners())
+			if a.Bool(passesKey) {
+				g.PassesPartners = true
 				g.Out.Channels += g.With.Bytes()
 			}
 			return []Op{g}, nil
@@ -41,16 +42,11 @@ func buildGrid(name string) func(Args, int) ([]Op, error) {
 	}
 }
 
-// NewGrid is Holes.NewGrid for a job that says nothing about missing pixels.
-func NewGrid(code UserCode, in Shape, p Pixel) *Grid { return Holes{}.NewGrid(code, in, p) }
+// NewGrid is Holes.NewGrid for a job that has no partners, and says nothing about missing pixels.
+func NewGrid(code UserCode, in Shape, p Pixel) *Grid { return Holes{}.NewGrid(code, in, p, nil) }
 
-// NewGrid returns the grid for a picture without partners.
-func (h Holes) NewGrid(code UserCode, in Shape, p Pixel) *Grid {
-	return h.NewGridWith(code, in, p, nil)
-}
-
-// NewGridWith returns the grid for a picture whose rows have partners. The rows of the result have none.
-func (h Holes) NewGridWith(code UserCode, in Shape, p Pixel, with Partners) *Grid {
+// NewGrid returns the grid for a picture whose rows may have partners. The rows of the result have none.
+func (h Holes) NewGrid(code UserCode, in Shape, p Pixel, with Partners) *Grid {
 	g := &Grid{
 		Code: code, In: in, Out: Shape{in.Width, in.Height, code.Bands * code.Type.Bytes()}, InPixel: p, With: with,
 		Width: min(cmp.Or(code.Block, in.Width), in.Width), Height: min(cmp.Or(code.Block, in.Height), in.Height),

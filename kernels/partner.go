@@ -42,14 +42,11 @@ func (all Partners) Without(wide Shape) Shape {
 	return wide
 }
 
-// The keys of Args for Args.Partners and Args.PassesPartners. No parameter has such a name.
+// The keys of Args for a call that uses partners. No parameter has such a name.
 const (
 	partnersKey = " partners"
-	passesKey   = " passes partners"
+	passesKey   = " passes partners" // a later call uses them, too
 )
 
-// Partners returns those in the input of a call that uses any. No operation changes their descriptions.
-func (a Args) Partners() Partners { return a[partnersKey].partners }
-
-// PassesPartners reports whether a later call uses the partners, too.
-func (a Args) PassesPartners() bool { return a.Bool(passesKey) }
+// partners returns those in the input of a call that uses any. No operation changes their descriptions.
+func (a Args) partners() Partners { return a[partnersKey].partners }

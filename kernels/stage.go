@@ -92,7 +92,7 @@ func (l *stageList) addCall(call Call, labels bool) error {
 	if call.Args.Bool(sameTypeKey) {
 		return l.addOnLabels(call)
 	}
-	with := call.Args.Partners()
+	with := call.Args.partners()
 	in := operand{with.Without(l.out()), l.pixel(), labels}
 	if err := l.makeComputable(call); err != nil {
 		return err

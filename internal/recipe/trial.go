@@ -174,7 +174,8 @@ func (r Recipe) trialBlock(ctx context.Context, ops []string, code kernels.UserC
 	}
 	last := p.Stages[len(p.Stages)-1]
 	holes, with := p.Canvas.Holes, p.Input.With
-	g, seen := holes.NewGridWith(code, last.Out, last.OutPixel, with), sight{p.place, p.effect, last.OutPixel.Bands(with.Without(last.Out)), len(ops) == 0}
+	g := holes.NewGrid(code, last.Out, last.OutPixel, with)
+	seen := sight{p.place, p.effect, last.OutPixel.Bands(with.Without(last.Out)), len(ops) == 0}
 	corner := kernels.Shape{Width: min(g.Width+code.Halo, g.In.Width), Height: min(g.Height+code.Halo, g.In.Height), Channels: g.In.Channels}
 	rows := rowbuf.New(corner.Height, corner.RowBytes())
 	if len(p.Stages) == 1 && !p.RunsCode() {
@@ -185,7 +186,7 @@ func (r Recipe) trialBlock(ctx context.Context, ops []string, code kernels.UserC
 			return worker.Block{}, err
 		}
 	}
-	block, err := grid.First(ctx, holes.NewGridWith(code, corner, g.InPixel, with), func(y int, dst [][]byte) error { return copyRows(dst, rows[y:]) })
+	block, err := grid.First(ctx, holes.NewGrid(code, corner, g.InPixel, with), func(y int, dst [][]byte) error { return copyRows(dst, rows[y:]) })
 	block.PictureWidth, block.PictureHeight, block.Image = g.In.Width, g.In.Height, seen.of(in.Info().Image)
 	block.WithBands = in.Info().WithBands
 	if seen.first {

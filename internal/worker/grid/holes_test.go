@@ -58,7 +58,7 @@ func TestMissingPixels(t *testing.T) {
 			Type: types[rng.IntN(len(types))], Bands: 1 + rng.IntN(2), Block: 1 + rng.IntN(width), Halo: rng.IntN(3),
 			Missing: []string{"auto", "keep"}[rng.IntN(2)], Nodata: []dtype.Nodata{"", "5", kernels.NodataAuto}[rng.IntN(3)],
 		}
-		op := kernels.Holes{AlphaIsMask: true, AddsAlpha: rng.IntN(2) == 0}.NewGrid(code, shape, in)
+		op := kernels.Holes{AlphaIsMask: true, AddsAlpha: rng.IntN(2) == 0}.NewGrid(code, shape, in, nil)
 		var watcher kernels.Watcher
 		got := rowbuf.New(height, op.Out.RowBytes())
 		read := New(t.Context(), op, firstBand, watcher.Note).Reader(t.Context(), func(y int, dst [][]byte) error {

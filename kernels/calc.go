@@ -93,26 +93,31 @@ func NamesBands(args []string, partners ...string) bool {
 	})
 }
 
+// hasFormula reports whether a formula of the chain satisfies a condition.
+func (c Chain) hasFormula(condition func(*formula.Formula) bool) bool {
+	return slices.ContainsFunc(c, func(call Call) bool { return call.Def.Name == "calc" && condition(call.formula()) })
+}
+
 // DecidesMissing reports whether a formula of the chain has nan, valid or first.
 func (c Chain) DecidesMissing() bool {
-	return slices.ContainsFunc(c, func(call Call) bool {
-		return call.Def.Name == "calc" && (call.formula().NamesNaN() || call.formula().HasGuards())
-	})
+	return c.hasFormula(func(f *formula.Formula) bool { return f.NamesNaN() || f.HasGuards() })
 }
 
 // TakesBits reports whether a formula of the chain has bit.
-func (c Chain) TakesBits() bool {
-	return slices.ContainsFunc(c, func(call Call) bool { return call.Def.Name == "calc" && call.formula().TakesBits() })
+func (c Chain) TakesBits() bool { return c.hasFormula((*formula.Formula).TakesBits) }
+
+// takesBitsOf reports whether a formula of the chain has a partner in the first argument of bit.
+func (c Chain) takesBitsOf(name string) bool {
+	return c.hasFormula(func(f *formula.Formula) bool { return f.TakesBitsOf(name) })
+}
+
+// NamesPartner reports whether a formula of the chain has the name of a partner.
+func (c Chain) NamesPartner(name string) bool {
+	return c.hasFormula(func(f *formula.Formula) bool { return slices.Contains(f.Words(), name) })
 }
 
 // Calculated returns the bands of its input, from 1, with whose values an adapted call of calc computes.
 func (c Call) Calculated() []int { return c.formula().Numbers(0) }
-
-// namesPartner reports whether a call of calc has the name of a partner.
-func (c Call) namesPartner(name string) bool { return slices.Contains(c.formula().Words(), name) }
-
-// takesBitsOf reports whether a call of calc has a partner in the first argument of bit.
-func (c Call) takesBitsOf(name string) bool { return c.formula().TakesBitsOf(name) }
 
 // OnNeeded returns the chain for an input that has only the bands of Needs, which must not be nil. A chain
 // that names bands must be adapted first.
@@ -132,7 +137,7 @@ type calculation struct {
 	program *formula.Program
 }
 
-// noteRounding notes for Floated if the ops are a calculation that makes samples float32 by itself.
+// noteRounding sets Stage.floated for a calculation, which makes samples float32 by itself.
 func (l stageList) noteRounding(ops []Op) {
 	for _, op := range ops {
 		if c, ok := op.(calculation); ok {

@@ -17,11 +17,6 @@ func (c Call) uses(with Partners) bool {
 	return slices.ContainsFunc(with, func(p Partner) bool { return c.Def.RunsCode || Chain{c}.NamesPartner(p.Name) })
 }
 
-// NamesPartner reports whether a formula of the chain has the name of a partner.
-func (c Chain) NamesPartner(name string) bool {
-	return slices.ContainsFunc(c, func(call Call) bool { return call.Def.Name == "calc" && call.namesPartner(name) })
-}
-
 // LastUser returns the index of the last call that uses any of the partners, or -1.
 func (c Chain) LastUser(with Partners) int {
 	i := len(c) - 1
@@ -114,8 +109,7 @@ func (l *stageList) addResize(call Call, labels bool, with Partners, later Chain
 		call = call.with("filter", asked)
 	}
 	for i, p := range with {
-		// Flags must not be averaged, either.
-		p.Labels = p.Labels || slices.ContainsFunc(later, func(c Call) bool { return c.Def.Name == "calc" && c.takesBitsOf(p.Name) })
+		p.Labels = p.Labels || later.takesBitsOf(p.Name) // flags must not be averaged, either
 		var err error
 		if parts[1+i].Stage, err = l.resized(call, p, parts[1+i].In); err != nil {
 			return err

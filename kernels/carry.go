@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-
-	"halorun/kernels/dtype"
 )
 
 // This file builds the stages of a chain whose rows have partners. A call that uses them is a user: calc if it names
@@ -121,7 +119,7 @@ func (l *stageList) addResize(call Call, labels bool, with Partners, later Chain
 
 // resized returns the stage of a call of resize for a partner of shape in. Its notice goes to l.
 func (l stageList) resized(call Call, p Partner, in Shape) (Stage, error) {
-	inexact := p.Type == dtype.Uint32 || p.Type == dtype.Int32
+	inexact := !p.Type.IsFloat() && p.Type.Bytes() >= 4 // in float32
 	if !call.picks() && (p.Labels || inexact) {
 		call = call.with("filter", value{text: "nearest-exact"})
 		if !p.Labels {

@@ -157,6 +157,22 @@ func TestResizeKeepsFlags(t *testing.T) {
 	}
 }
 
+// resize picks a partner whose integers float32 would round.
+func TestResizeKeepsLongIntegers(t *testing.T) {
+	const long = 1<<30 + 1
+	for _, kind := range []dtype.Type{dtype.Uint32, dtype.Int32, dtype.Uint64, dtype.Int64} {
+		partner := rowPicture(Pixel{Type: kind}, 1, long, long)
+		wide, _ := rowPicture(Pixel{}, 1, 0, 0).withPartners([]typedPicture{partner})
+		stages, err := wide.stagesWith(t, Partners{{Name: "p", Pixel: partner.Pixel, Bands: 1}}, true, false, "resize:width=1,height=1,filter=area")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := kind.At(slices.Clone(wide.through(t, 1, stages...).rows[0][1:]), 0); got != long {
+			t.Errorf("%v: got %.0f", kind, got)
+		}
+	}
+}
+
 // A chain with several users gives what its calls give one after the other, each with the same partners.
 func TestChainWithPartners(t *testing.T) {
 	ops := []string{"blur:size=5", "median", "invert", "otsu", "equalize", "components", "calc:expr=b1*2", "calc:expr=b1+p[1]", "calc:expr=q[1];b1"}

@@ -261,7 +261,7 @@ type Lister struct {
 	earlier  map[Source]string       // outputs of an earlier run
 	files    map[file]string         // inputs
 	existing map[file]string         // outputs that already exist
-	paired   map[*links.Partner]bool // those among the files
+	paired   map[*links.Partner]bool // the partners whose files are in files
 }
 
 // file identifies a file.
@@ -426,19 +426,20 @@ func (l *Lister) pair(e *Entry, name string, n int) *Clash {
 	}
 	e.With, e.Unpaired = l.Partners(name, n, e.Page)
 	for _, p := range e.With {
-		root := Entry{In: p.File, Device: p.Root.Device, Inode: p.Root.Inode, Store: e.Store}
 		if l.paired[p] {
 			continue
-		} else if !p.Files.Single {
+		}
+		root := Entry{In: p.File, Device: p.Root.Device, Inode: p.Root.Inode, Store: e.Store}
+		if !p.Files.Single {
 			root.Links = p.Files
 		}
-		l.paired[p] = true
 		for f, name := range root.files() {
 			if mine, ok := l.existing[f]; ok {
 				return &Clash{Why: fmt.Sprintf("the file %s of its partner %s is also the output %s of another picture", name, p.Name, mine)}
 			}
 			l.files[f] = name
 		}
+		l.paired[p] = true
 	}
 	return nil
 }

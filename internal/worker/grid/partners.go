@@ -74,11 +74,9 @@ func hideWithPartners(op *kernels.Grid, b worker.Block, result []byte, returned 
 	}
 }
 
-// addPartners copies the result of block b to dst, with all partners of b. It overwrites result.
+// addPartners copies the result of block b to dst, with all partners of b.
 func addPartners(op *kernels.Grid, b worker.Block, dst, result []byte) {
-	pixels, own, with := b.Height*b.Width, op.OutBytes(), op.With.Bytes()
+	pixels, own := b.Height*b.Width, op.OutBytes()
 	rowbuf.Spread(dst, result[:pixels*own], own, op.Out.Channels)
-	partners := result[:pixels*with]
-	rowbuf.Pick(partners, b.Samples[op.InBytes():], with, op.In.Channels)
-	rowbuf.Spread(dst[own:], partners, with, op.Out.Channels)
+	rowbuf.CopyParts(dst[own:], op.Out.Channels, b.Samples[op.InBytes():], op.In.Channels, op.With.Bytes(), pixels)
 }

@@ -20,20 +20,11 @@ type placing struct {
 // tolerance is the part of a pixel by which two grids may differ and still be the same.
 const tolerance = 0.01
 
-// transform returns how the pixels lie on the map, or nil.
-func (t target) transform() *metadata.Placement {
-	if m := t.image.Map; m != nil && len(m.Transform) == 6 {
-		g := m.Transform
-		return &metadata.Placement{g[1], g[2], g[0], g[4], g[5], g[3]}
-	}
-	return nil
-}
-
 func (t target) controlPoints() int {
 	return cmp.Or(t.image.Map, new(metadata.Georeferencing)).ControlPoints
 }
 
-func (t target) hasPlace() bool { return t.transform() != nil || t.controlPoints() > 0 }
+func (t target) hasPlace() bool { return t.image.Transform() != nil || t.controlPoints() > 0 }
 
 // crs names the CRS of a map for messages. It is "" if there is none.
 func (t target) crs() string {
@@ -47,7 +38,7 @@ func (t target) crs() string {
 func (t target) placeOn(grid target, holes string) (p placing, notices []string, err error) {
 	sameSize := t.width == grid.width && t.height == grid.height
 	switch {
-	case t.transform() != nil && grid.transform() != nil:
+	case t.image.Transform() != nil && grid.image.Transform() != nil:
 		return t.placeOnMap(grid, holes)
 	case sameSize && t.controlPoints() > 0 && t.controlPoints() == grid.controlPoints(): // such as the polarisations of a radar scene
 		notices = []string{fmt.Sprintf("it has only control points, like %s, so it is aligned by its size", grid.name)}
@@ -88,16 +79,18 @@ func (t target) placeOnMap(grid target, holes string) (p placing, notices []stri
 	case !metadata.SameCRS(t.image.CRS, grid.image.CRS):
 		return p, nil, fmt.Errorf("it has another CRS (%s) than %s (%s); reproject it with: %s", own, grid.name, other, t.warpCommand(grid.crsOption(), holes))
 	}
-	p = placing{Width: grid.width, Height: grid.height, Grid: *grid.transform(), Image: *t.transform(), onMap: true}
-	_, valid := p.Grid.Inverse()
-	x, y := p.steps()
-	if !valid {
+	p = placing{Width: grid.width, Height: grid.height, Grid: *grid.image.Transform(), Image: *t.image.Transform(), onMap: true}
+	if _, valid := p.Grid.Inverse(); !valid {
 		return p, nil, fmt.Errorf("the pixels of %s have no area on the map; correct its geotransform with gdal_edit", grid.name)
 	}
+	x, y := p.steps()
+	shortest := min(math.Abs(x[0])+math.Abs(x[1]), math.Abs(y[0])+math.Abs(y[1]))
+	longest := max(math.Abs(x[0]), math.Abs(y[1]))
+	drift := max(math.Abs(x[1])*float64(p.Width), math.Abs(y[0])*float64(p.Height)) // by rotation, over the whole grid
 	switch _, valid := p.Image.Inverse(); {
-	case !valid || !(min(math.Abs(x[0])+math.Abs(x[1]), math.Abs(y[0])+math.Abs(y[1])) > 1.0/maxSide) || !(max(math.Abs(x[0]), math.Abs(y[1])) < maxSide):
+	case !valid || !(shortest > 1.0/maxSide && longest < maxSide):
 		return p, nil, fmt.Errorf("its pixels are absurdly small or large beside those of %s; correct its geotransform with gdal_edit", grid.name)
-	case math.Abs(x[1])*float64(p.Width) <= tolerance && math.Abs(y[0])*float64(p.Height) <= tolerance && x[0] != 0 && y[1] != 0:
+	case drift <= tolerance && x[0] != 0 && y[1] != 0:
 		return p, notices, nil
 	case p.Grid[1] != 0 || p.Grid[3] != 0:
 		return p, nil, fmt.Errorf("%s is rotated against it; turn that north-up with: %s", grid.name, grid.warpCommand("", ""))

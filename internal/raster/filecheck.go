@@ -201,7 +201,7 @@ func checkFiles(all []fileFacts, names []string, o Options) error {
 func (f *fileFacts) compare(first *fileFacts, name, firstName string, o Options) error {
 	const same, align = "the files of a stack must agree", "bring the files onto one grid, as with gdalwarp"
 	own, other, samePlace := f.geo.ComparePlace(first.geo, f.size[0], f.size[1])
-	areMaps := f.own.transform() != nil && first.own.transform() != nil
+	areMaps := f.own.image.Transform() != nil && first.own.image.Transform() != nil
 	differs := func(describe func(*fileFacts) string, advice string) error {
 		if own, other := describe(f), describe(first); own != other {
 			return fmt.Errorf("%s has %s, but %s has %s; %s", name, own, firstName, other, advice)

@@ -14,9 +14,8 @@ func (in Info) World() (w kernels.World) {
 	m, s := in.Image, in.Image.PixelSize
 	w.Width, w.Height = in.FullSize()
 	angles := s != nil && slices.Contains([]string{"degree", "radian", "grad"}, s.Unit)
-	if m.Map != nil && len(m.Map.Transform) == 6 {
-		t := m.Map.Transform
-		w.Map = kernels.Placement{t[1], t[2], t[0], t[4], t[5], t[3]}
+	if t := m.Transform(); t != nil {
+		w.Map = kernels.Placement(*t)
 		if !angles {
 			w.CRS = strings.Replace(m.Map.CRS, "user-defined", "a projected CRS", 1)
 		}

@@ -37,6 +37,15 @@ type Meaning struct {
 // IsScaled reports whether the band is known to measure other numbers than its samples.
 func (b Meaning) IsScaled() bool { return b.Scale != 0 && b.Scale != 1 || b.Offset != 0 }
 
+// Transform returns how the pixels lie on the map, or nil.
+func (m Image) Transform() *Placement {
+	if m.Map == nil || len(m.Map.Transform) != 6 {
+		return nil
+	}
+	t := m.Map.Transform
+	return &Placement{t[1], t[2], t[0], t[4], t[5], t[3]}
+}
+
 // Names returns the name of each band, or nil if none has one.
 func (m Image) Names() []string {
 	channels := make([]Channel, len(m.Bands))

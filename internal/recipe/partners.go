@@ -18,13 +18,9 @@ func (r Recipe) checkPartners() error {
 	var with kernels.Partners
 	for _, w := range r.Read.With {
 		if chain.UserCode() == nil && !chain.NamesPartner(w.Name) {
-			return unusedPartner(w.Name)
+			return option.Errorf("with", ": nothing uses the name %s; use it in calc or as a parameter of the Python function, or leave it out", w.Name)
 		}
 		with = append(with, kernels.Partner{Name: w.Name})
 	}
 	return chain.CheckPartners(with)
-}
-
-func unusedPartner(name string) error {
-	return option.Errorf("with", ": nothing uses the name %s; use it in calc or as a parameter of the Python function, or leave it out", name)
 }

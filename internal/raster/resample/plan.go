@@ -87,12 +87,3 @@ func (p *Plan) under(area image.Rectangle) (source image.Rectangle) {
 	source.Min.Y, source.Max.Y = y.under(area.Min.Y, area.Max.Y)
 	return source
 }
-
-// Compute fills the rows of an area of the result from the rows of the rectangle Under it. Begin does so without
-// having all those rows at once.
-func (p *Plan) Compute(dst [][]byte, area image.Rectangle, src [][]byte) {
-	s := p.Begin(dst, area)
-	for _, row := range src {
-		s.Add(row)
-	}
-}

@@ -28,9 +28,15 @@ func part(p *Plan, rows [][]byte, area image.Rectangle) (part [][]byte) {
 	return part
 }
 
+func addAll(s *Sum, rows [][]byte) {
+	for _, row := range rows {
+		s.Add(row)
+	}
+}
+
 func compute(p *Plan, src [][]byte, area image.Rectangle) [][]byte {
 	dst := rowsOf(p, area)
-	p.Compute(dst, area, part(p, src, p.Under(area)))
+	addAll(p.Begin(dst, area), part(p, src, p.Under(area)))
 	return dst
 }
 
@@ -146,7 +152,7 @@ func BenchmarkCompute(b *testing.B) {
 		b.Run(name, func(b *testing.B) {
 			b.SetBytes(int64(len(dst) * len(dst[0])))
 			for b.Loop() {
-				p.Compute(dst, area, src)
+				addAll(p.Begin(dst, area), src)
 			}
 		})
 	}

@@ -18,7 +18,8 @@ func scalingsOf(a Args, in, out Shape) [2]scaling {
 	sides := [2]scaling{scalingOf(in.Width, out.Width), scalingOf(in.Height, out.Height)}
 	for i, s := range sides {
 		step := a.Float(stepKeys[i])
-		if sides[i].given = step > 0; step > 0 && math.Abs(step/s.step-1) > 1e-13 { // otherwise they differ by rounding
+		sides[i].given = step > 0
+		if step > 0 && math.Abs(step/s.step-1) > 1e-13 { // otherwise they differ by rounding
 			sides[i].step = step
 		}
 	}

@@ -71,8 +71,9 @@ func (c Chain) StagesWith(in Shape, p Pixel, with Partners, passOn bool) ([]Stag
 		stages.addParts(partsOf(in, p, with)[:1])
 	}
 	for i, call := range c {
+		labels := call.Args.Bool(labelsKey) || c[:i].GivesLabels()
 		var err error
-		if labels := call.Args.Bool(labelsKey) || c[:i].GivesLabels(); i <= last {
+		if i <= last {
 			err = stages.addWide(call, labels, with, c[i+1:], i < last)
 		} else {
 			err = stages.addCall(call, labels)

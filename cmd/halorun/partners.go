@@ -34,14 +34,14 @@ func partnerFlags() []cli.Flag {
 // parsePartners parses --with, after parseRecipe. It takes the secrets out of addresses.
 func (o *runOptions) parsePartners(c *cli.Context) error {
 	values := c.StringSlice("with")
-	switch {
-	case len(values) > mostPartners:
+	if len(values) > mostPartners {
 		return usage("--with is given %d times; the limit is %d; make the files the bands of one input with --stack c", len(values), mostPartners)
-	case len(values) > 0 || o.Read.Along != "" || !c.IsSet("with-filter") || c.Bool("print-job"):
-	case fromVariable(c, "with-filter"): // it is for all jobs
+	}
+	if c.IsSet("with-filter") && len(values) == 0 && o.Read.Along == "" && !c.Bool("print-job") {
+		if !fromVariable(c, "with-filter") { // a variable is for all jobs
+			return usage("--with-filter works only with --with or --stack")
+		}
 		o.Read.WithFilter = ""
-	default:
-		return usage("--with-filter works only with --with or --stack")
 	}
 	for _, value := range values {
 		name, given, _ := strings.Cut(value, "=")
@@ -85,7 +85,7 @@ func (o *runOptions) checkPartnerName(name string) error {
 		why = "it is the name of a band of INPUT"
 	case lower == "info":
 		why = "it is the name of a parameter of Python functions"
-	case formula.IsWord(lower):
+	case formula.IsWord(name):
 		why = "it is a word of calc"
 	case python && slices.Contains(strings.Fields(pythonKeywords), name):
 		why = "it is a keyword of Python"

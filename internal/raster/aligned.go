@@ -221,7 +221,8 @@ func (v *aligned) read(x, y int, dst [][]byte) error {
 	if inside.Empty() {
 		return nil
 	}
-	under, dst := v.needs.Under(inside), within(dst, inside.Sub(area.Min), v.pixelBytes)
+	dst = within(dst, inside.Sub(area.Min), v.pixelBytes)
+	under := v.needs.Under(inside)
 	if err := v.reach(under.Max.Y); err != nil {
 		return err
 	}

@@ -28,8 +28,9 @@ type alignedFile struct {
 
 // placeOn finds how a map lies on the grid of the first file.
 func (f *fileFacts) placeOn(first *fileFacts) error {
-	own, grid, holes := f.own, first.own, ""
+	own, grid := f.own, first.own
 	own.name, grid.name = fullName(f.root), fullName(first.root)
+	holes := ""
 	if _, marks := f.stored.Nodata.In(f.stored.Type); !marks && f.stored.Alpha == 0 { // alpha would make it differ from the other files
 		holes = " -dstnodata " + string(f.stored.Type.Spare())
 	}
@@ -79,7 +80,8 @@ func (f *fileFacts) aligned(filter, firstName string, anyLevel bool) (*alignedFi
 	if c.isIdentity() {
 		return nil, f.notices
 	}
-	own, notices := &alignedFile{Placing: *f.placing, Holes: c.inside != c.all}, append(f.notices, c.notices(firstName)...)
+	own := &alignedFile{Placing: *f.placing, Holes: c.inside != c.all}
+	notices := slices.Concat(f.notices, c.notices(firstName))
 	if anyLevel {
 		own.Level = f.placing.level(f.levels)
 	}

@@ -200,7 +200,6 @@ func checkFiles(all []fileFacts, names []string, o Options) error {
 // compare returns an error unless a file can be in one stack with the first.
 func (f *fileFacts) compare(first *fileFacts, name, firstName string, o Options) error {
 	const same, align = "the files of a stack must agree", "bring the files onto one grid, as with gdalwarp"
-	own, other, samePlace := f.geo.ComparePlace(first.geo, f.size[0], f.size[1])
 	areMaps := f.own.image.Transform() != nil && first.own.image.Transform() != nil
 	differs := func(describe func(*fileFacts) string, advice string) error {
 		if own, other := describe(f), describe(first); own != other {
@@ -218,6 +217,7 @@ func (f *fileFacts) compare(first *fileFacts, name, firstName string, o Options)
 		differs(func(f *fileFacts) string { return fmt.Sprint("orientation ", f.turned) }, same),
 		differs((*fileFacts).describePlanes, same),
 	)
+	own, other, samePlace := f.geo.ComparePlace(first.geo, f.size[0], f.size[1])
 	switch {
 	case err != nil:
 		return err

@@ -49,9 +49,10 @@ func (o Options) autoLevel(sizes [][2]int, orientation int) (level int) {
 	}
 	full := upright(sizes[0], orientation)
 	least, ok := o.least[full]
-	if !ok && o.Result == nil {
-		return 0
-	} else if !ok {
+	if !ok {
+		if o.Result == nil {
+			return 0
+		}
 		result := o.Result(full)
 		least = [2]int{2 * result[0], 2 * result[1]}
 	}

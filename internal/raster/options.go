@@ -64,7 +64,7 @@ type Options struct {
 	With []With `json:"with,omitempty"`
 	// OpenPartner opens the File of each. If it is nil, INPUT must be a storage.Linker that can.
 	OpenPartner Opener `json:"-"`
-	// WithFilter resamples them, and the files of a stack; "" is FilterNearest.
+	// WithFilter resamples the partners, and the files of a stack; "" is FilterNearest.
 	WithFilter string `json:"with_filter,omitempty"`
 	// Unscale applies the scale and the offset of each band, also those of partners.
 	Unscale bool `json:"unscale,omitempty"`

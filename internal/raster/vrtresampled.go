@@ -60,7 +60,8 @@ func (s *source) planFor(l *layer, h *header) (*resample.Plan, error) {
 
 // missingOf says which samples of a band, from 1, have no weight. The kinds of masks are in GDAL's order.
 func (s *source) missingOf(band int, stored samples.Layout) (b resample.Band) {
-	switch b.Nodata = stored.Nodata; {
+	b.Nodata = stored.Nodata
+	switch {
 	case stored.Nodatas != nil:
 		b.Nodata = stored.Nodatas[band-1]
 	case band <= len(stored.Key):

@@ -256,9 +256,9 @@ func (p *parser) arguments(name string) {
 		}
 		if given == 1 {
 			first = p.steps[start:]
-		}
-		if len(first) == 1 && given == 1 && (name == "bit" || name == "valid") {
-			first[0].exact = true
+			if len(first) == 1 && (name == "bit" || name == "valid") {
+				first[0].exact = true
+			}
 		}
 		if name == "bit" && given == 2 && p.err == nil && isWrongBit(p.steps[start:]) {
 			p.from = from

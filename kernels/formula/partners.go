@@ -64,7 +64,8 @@ func (p *parser) notPartner(name string, bare bool) {
 		known = append(known, in.Name)
 	}
 	_, err := Find(p.names, name, "b")
-	switch all := strings.Join(known, ", "); {
+	all := strings.Join(known, ", ")
+	switch {
 	case !bare && known == nil:
 		p.fail("no partner is named %.60q; add option with=%.60[1]s=FILE", name)
 	case !bare:

@@ -95,7 +95,7 @@ func (r *run) recordPartners(ctx context.Context, k *jobRecord, all links.Partne
 	return nil
 }
 
-// PartnerSum is fullSum for a partner. It implements a part of folder.Keeper.
+// PartnerSum is fullSum for a partner. It implements folder.Keeper.
 func (r *run) PartnerSum(ctx context.Context, p *links.Partner) (string, error) {
 	if !p.Files.Single || p.Root.Tag != "" {
 		return r.linksSum(ctx, p.Files)

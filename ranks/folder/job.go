@@ -150,7 +150,7 @@ type Entry struct {
 	// Links has the files of a picture that has many; Size and ModTime then cover all. Without it, no reference
 	// is followed.
 	Links *links.Set `json:"links,omitempty"`
-	// With has the partners, which replace the patterns in the job's recipe. Unpaired says why the Lister has found none.
+	// With has the partners, which replace the patterns in the job's recipe. Unpaired is the error of finding them.
 	With     links.Partners `json:"with,omitempty"`
 	Unpaired error          `json:"-"`
 	// Joins says that the input is one file of an OME-TIFF in several, and stands for all of them.

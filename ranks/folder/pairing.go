@@ -150,14 +150,14 @@ func (p *Pairing) survey(ctx context.Context, with raster.With, t partnerPattern
 	partner, err := links.GlanceAtPartner(ctx, p.store, with, func(root string) bool {
 		return shared || raster.Named("ome-tiff").Fits(strings.TrimPrefix(ext, ".")) || follows(ctx, p.store, with.File, root)
 	})
-	if err == nil {
-		partner.Shared = shared
-		partner.Files, err = partner.Files.Extend(ctx, p.store, math.MaxInt)
-		if err != nil {
-			return nil, with.Blame(err)
-		}
+	if err != nil {
+		return nil, err
 	}
-	return partner, err
+	partner.Shared = shared
+	if partner.Files, err = partner.Files.Extend(ctx, p.store, math.MaxInt); err != nil {
+		return nil, with.Blame(err)
+	}
+	return partner, nil
 }
 
 // ahead returns each, which also describes the partners of the next pictures meanwhile. An error of a store that would

@@ -205,12 +205,14 @@ func (p *plan) makeRoom() {
 	}
 	sample, other, text := p.spare(p.Type)
 	p.notice("pixels outside a file became %s", text)
-	if c := &p.colours; other != nil {
-		c.add(c.kind, c.bands, func(dst, src []byte, _ *work) {
-			copy(dst, src)
-			moveOff(dst, sample, other)
-		})
+	if other == nil {
+		return
 	}
+	c := &p.colours
+	c.add(c.kind, c.bands, func(dst, src []byte, _ *work) {
+		copy(dst, src)
+		moveOff(dst, sample, other)
+	})
 }
 
 func sampleOf(t dtype.Type, v float64) []byte {

@@ -37,7 +37,8 @@ func (d *Dataset) newLayer(p placement) (*Layer, error) {
 	l.Resampling = l.resampling
 	if !slices.Contains([]string{Bilinear, Cubic, Average, Averaged}, l.Resampling) {
 		return nil, unsupported("%.20s resampling of the source %.200s; supported: nearest, bilinear, cubic, average", l.Resampling, l.File.Name)
-	} else if max(x.Step(), y.Step()) > mostStep {
+	}
+	if max(x.Step(), y.Step()) > mostStep {
 		return nil, unsupported("%s resampling shrinks the source %.200s more than %d times", l.Resampling, l.File.Name, mostStep)
 	}
 	return l, nil

@@ -111,20 +111,20 @@ func (a axis) under(lo, hi int) (first, end int) {
 
 // weight returns the weight of the source's pixel k for pixel i, before the weights are scaled to the sum 1.
 func (a axis) weight(i, k, lo, hi int) float64 {
+	if a.filter == Mean || a.filter == Area && hi-lo == 1 {
+		return 1
+	}
 	if a.filter == Area {
-		switch from, to := a.edges(i); {
-		case hi-lo == 1:
-			return 1
-		case k == lo:
+		from, to := a.edges(i)
+		switch k {
+		case lo:
 			return float64(k+1) - from
-		case k == hi-1:
+		case hi - 1:
 			return to - float64(k)
 		}
 		return 1
 	}
 	switch x := math.Abs(float64(k)+0.5-a.place(float64(i)+0.5)) / a.width(); {
-	case a.filter == Mean:
-		return 1
 	case a.filter != Cubic:
 		return max(0, 1-x)
 	case x <= 1:

@@ -253,8 +253,10 @@ func (s *Sum) finish(r *openRow) {
 		}
 	}
 	for b := range s.bands {
-		for i, most := b, s.plan.Bands[b].Most; most != 0 && i < len(r.sums); i += n {
-			r.sums[i] = min(max(math.Round(r.sums[i]), 0), most)
+		if most := s.plan.Bands[b].Most; most != 0 {
+			for i := b; i < len(r.sums); i += n {
+				r.sums[i] = min(max(math.Round(r.sums[i]), 0), most)
+			}
 		}
 		s.bands[b].avoidNodata(r.sums[b:], n, t)
 		for i := b; i < len(r.kept); i += n {

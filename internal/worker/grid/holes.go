@@ -64,7 +64,10 @@ func markBlock(op *kernels.Grid, b worker.Block, result []byte, returned worker.
 		inputs = append(inputs, input{Partner: kernels.Partner{Pixel: in, Bands: in.Bands(op.With.Without(op.In))}})
 	}
 	width, size := b.Width-2*halo, op.Code.Bands*op.Code.Type.Bytes()
-	m := &marker{op: op, mask: returned.Mask, holes: make([]bool, width*resultBands(op)), clear: make([]bool, width), picked: make([]byte, width*op.In.Channels)}
+	m := &marker{
+		op: op, mask: returned.Mask,
+		holes: make([]bool, width*resultBands(op)), clear: make([]bool, width), picked: make([]byte, width*op.In.Channels),
+	}
 	for y := halo; y < b.Height-halo; y++ {
 		at := y*b.Width + halo
 		row := b.Samples[at*op.In.Channels:][:width*op.In.Channels]

@@ -2,6 +2,7 @@ package kernels
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 
 	"halorun/kernels/dtype"
@@ -109,6 +110,13 @@ func (c Chain) TakesBits() bool { return c.hasFormula((*formula.Formula).TakesBi
 // takesBitsOf reports whether a formula of the chain has a partner in the first argument of bit.
 func (c Chain) takesBitsOf(name string) bool {
 	return c.hasFormula(func(f *formula.Formula) bool { return f.TakesBitsOf(name) })
+}
+
+// equates reports whether a formula of the chain has == or != beside the name of a partner, as for classes.
+func (c Chain) equates(name string) bool {
+	name = regexp.QuoteMeta(name)
+	beside := regexp.MustCompile(`\b` + name + `(\[\d+])?[=!]=|[=!]=` + name + `\b`)
+	return c.hasFormula(func(f *formula.Formula) bool { return beside.MatchString(f.String()) })
 }
 
 // NamesPartner reports whether a formula of the chain has the name of a partner.

@@ -108,6 +108,9 @@ func (l *stageList) addResize(call Call, labels bool, with Partners, later Chain
 	}
 	for i, p := range with {
 		p.Labels = p.Labels || later.takesBitsOf(p.Name) // flags must not be averaged, either
+		if !p.Labels && !call.picks() && p.Type.Bytes() <= 2 && later.equates(p.Name) {
+			l.addNotice(notice{text: fmt.Sprintf("resize: the samples of %s were averaged before a formula compares them; for classes, add filter=nearest-exact, or put resize after calc", p.Name)})
+		}
 		var err error
 		if parts[1+i].Stage, err = l.resized(call, p, parts[1+i].In); err != nil {
 			return err

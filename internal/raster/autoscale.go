@@ -25,9 +25,11 @@ func (o Options) Unmeasured() Options {
 
 // openMeasured is Open for a Scale that is Auto.
 func openMeasured(f storage.File, name string, o Options) (*Reader, error) {
-	if _, err := Open(f, name, o.Unmeasured()); err != nil { // before the long part
+	trial, err := Open(f, name, o.Unmeasured()) // fails before the long part
+	if err != nil {
 		return nil, err
 	}
+	trial.discard()
 	scale, notice, err := measure(f, name, o)
 	if err != nil {
 		return nil, err

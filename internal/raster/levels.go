@@ -97,7 +97,7 @@ func (o Options) fullForms(f storage.File, name string) []Form {
 	if err != nil {
 		return nil // the next opening reports it
 	}
-	defer r.release()
+	defer r.discard()
 	if r.stack != nil {
 		return r.stack.Forms
 	}

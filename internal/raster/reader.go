@@ -548,6 +548,16 @@ func (r *Reader) Close() error {
 	return r.root.Close()
 }
 
+// discard is Close for a result of Open whose file stays open.
+func (r *Reader) discard() {
+	if pool, ok := r.root.(*filePool); ok {
+		pool.root = nil
+	} else {
+		r.root = io.NopCloser(nil)
+	}
+	r.Close()
+}
+
 // release frees what reading has kept.
 func (r *Reader) release() {
 	r.mu.Lock()

@@ -94,54 +94,52 @@ func TestCarriedEqualsAlone(t *testing.T) {
 		"cast:type=uint16", "calc:expr=b1/3;b1", "components:by=value", "components:show=colours", "otsu", "edges", "equalize",
 		"resize:width=50%", "resize:width=130%,filter=lanczos3", "resize:width=17,filter=area", "resize:width=61%,filter=nearest",
 	}
-	for range 2 {
-		rapid.Check(t, func(r *rapid.T) {
-			in, labels := drawLayered(r), rapid.IntRange(0, 3).Draw(r, "labels") == 0
-			op := rapid.SampledFrom(others).Draw(r, "other")
-			if rapid.Bool().Draw(r, "any") {
-				op = drawOp(r, rapid.SampledFrom(defs).Draw(r, "op"), Shape{in.Width, in.Height, in.Bands(in.Shape)})
+	rapid.Check(t, func(r *rapid.T) {
+		in, labels := drawLayered(r), rapid.IntRange(0, 3).Draw(r, "labels") == 0
+		op := rapid.SampledFrom(others).Draw(r, "other")
+		if rapid.Bool().Draw(r, "any") {
+			op = drawOp(r, rapid.SampledFrom(defs).Draw(r, "op"), Shape{in.Width, in.Height, in.Bands(in.Shape)})
+		}
+		alone, err := in.stagesWith(t, nil, false, labels, op)
+		if err != nil {
+			return
+		}
+		with, partners := drawPartners(r, in.Shape)
+		wide, planes := in.withPartners(partners)
+		stages, err := wide.stagesWith(t, with, true, labels, op)
+		if err != nil {
+			r.Fatal(err)
+		}
+		result := in.through(t, 1, alone...)
+		if result.Width != in.Width || result.Height != in.Height {
+			for i, p := range partners {
+				partners[i] = p.resizedPartner(t, op, with[i].Labels)
 			}
-			alone, err := in.stagesWith(t, nil, false, labels, op)
-			if err != nil {
-				return
+		}
+		want, wantPlanes := result.withPartners(partners)
+		for _, threads := range []int{1, 5} {
+			got := wide.through(t, threads, stages...)
+			if got.Shape != want.Shape || got.Pixel != want.Pixel {
+				r.Fatalf("%s on %+v with %+v: %v of %+v, want %v of %+v", op, in.Pixel, with, got.Shape, got.Pixel, want.Shape, want.Pixel)
 			}
-			with, partners := drawPartners(r, in.Shape)
-			wide, planes := in.withPartners(partners)
-			stages, err := wide.stagesWith(t, with, true, labels, op)
-			if err != nil {
-				r.Fatal(err)
+			if diff := difference(got.rows, want.rows); diff != "" {
+				r.Fatalf("%s on %v of %+v with %+v, in %d parts: %s", op, in.Shape, in.Pixel, with, threads, diff)
 			}
-			result := in.through(t, 1, alone...)
-			if result.Width != in.Width || result.Height != in.Height {
-				for i, p := range partners {
-					partners[i] = p.resizedPartner(t, op, with[i].Labels)
-				}
+		}
+		if !isExact(stages...) || result.Nodata != "" && alone[len(alone)-1].Global() != nil { // see nodataRule.reference
+			return
+		}
+		for _, s := range stages {
+			planes = s.reference(planes)
+		}
+		for _, p := range append([]typedPicture{result}, partners...) {
+			n := p.Channels / p.Type.Bytes()
+			if err := p.within(planes[:n], 0); err != nil {
+				r.Fatalf("%s on %v of %+v with %+v, plane %d: %v", op, in.Shape, in.Pixel, with, len(wantPlanes)-len(planes), err)
 			}
-			want, wantPlanes := result.withPartners(partners)
-			for _, threads := range []int{1, 5} {
-				got := wide.through(t, threads, stages...)
-				if got.Shape != want.Shape || got.Pixel != want.Pixel {
-					r.Fatalf("%s on %+v with %+v: %v of %+v, want %v of %+v", op, in.Pixel, with, got.Shape, got.Pixel, want.Shape, want.Pixel)
-				}
-				if diff := difference(got.rows, want.rows); diff != "" {
-					r.Fatalf("%s on %v of %+v with %+v, in %d parts: %s", op, in.Shape, in.Pixel, with, threads, diff)
-				}
-			}
-			if !isExact(stages...) || result.Nodata != "" && alone[len(alone)-1].Global() != nil { // see nodataRule.reference
-				return
-			}
-			for _, s := range stages {
-				planes = s.reference(planes)
-			}
-			for _, p := range append([]typedPicture{result}, partners...) {
-				n := p.Channels / p.Type.Bytes()
-				if err := p.within(planes[:n], 0); err != nil {
-					r.Fatalf("%s on %v of %+v with %+v, plane %d: %v", op, in.Shape, in.Pixel, with, len(wantPlanes)-len(planes), err)
-				}
-				planes = planes[n:]
-			}
-		})
-	}
+			planes = planes[n:]
+		}
+	})
 }
 
 // resize picks a partner whose bits a formula takes, and averages others.

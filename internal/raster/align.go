@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"halorun/internal/codec/metadata"
-	"halorun/kernels/dtype"
 )
 
 // Values of Options.WithFilter.
@@ -105,7 +104,7 @@ func (a alignment) filterFor(in Info, p placing, t target) string {
 	switch finer := min(math.Abs(x[0]), math.Abs(y[1])) > 1+tolerance; {
 	case a.flags:
 		return FilterNearest
-	case t.shrunk && finer && !in.hasClasses() && in.Type != dtype.Uint32 && in.Type != dtype.Int32:
+	case t.shrunk && finer && !in.hasClasses() && (in.Type.IsFloat() || in.Type.Bytes() <= 2):
 		return FilterArea
 	}
 	return a.filter

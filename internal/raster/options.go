@@ -66,7 +66,7 @@ type Options struct {
 	OpenPartner Opener `json:"-"`
 	// HasFlags reports whether the caller takes a partner for flags or classes, which keep their stored samples. It may be nil.
 	HasFlags func(name string) bool `json:"-"`
-	// WithFilter resamples them, and the files of a stack; "" is FilterNearest.
+	// WithFilter resamples the partners, and the files of a stack; "" is FilterNearest.
 	WithFilter string `json:"with_filter,omitempty"`
 	// Unscale applies the scale and the offset of each band, also those of partners.
 	Unscale bool `json:"unscale,omitempty"`

@@ -9,12 +9,11 @@ package kernels
 //
 // A sample of a partner is missing if it is NaN or Nodata, or if the partner's alpha is 0.
 type Partner struct {
-	Name     string
-	Pixel         // of its own samples
-	Bands    int  // without alpha
-	Labels   bool `json:",omitempty"` // the samples number objects or classes
-	Scaled   bool `json:",omitempty"` // some band has a scale or an offset that was not applied
-	Unscaled bool `json:",omitempty"` // they were applied
+	Name   string
+	Pixel       // of its own samples
+	Bands  int  // without alpha
+	Labels bool `json:",omitempty"` // the samples number objects or classes
+	Scaled bool `json:",omitempty"` // some band has a scale or an offset that was not applied
 }
 
 // Bytes returns the size of the partner's part of a pixel.

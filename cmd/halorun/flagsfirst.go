@@ -94,6 +94,9 @@ func checkTyped(app *cli.App, args []string) error {
 			if _, hasStores := cmdline.Find(command, "login"); hasStores && awsFlags[name] != "" {
 				return usage("unknown flag %s; %s", typed, awsFlags[name])
 			}
+			if _, resizes := cmdline.Find(command, "with"); resizes && name == "width" {
+				return usage("unknown flag %s; use the operation resize:width=N after OUTPUT", typed)
+			}
 			if near := cmdline.Nearest(name, cmdline.Names(command)); near != "" {
 				return usage("unknown flag %s; did you mean --%s? %s", typed, near, all)
 			}

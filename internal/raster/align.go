@@ -67,7 +67,11 @@ func (a alignment) onto(t target) (*Reader, error) {
 		return nil, err
 	}
 	a.filter = a.filterFor(r.info, p, t)
-	if level := p.level(r.levels); level > 0 && !a.flags {
+	level := p.level(r.levels)
+	if a.flags {
+		level = 0
+	}
+	if level > 0 {
 		r.Close()
 		if r, err = a.open(level); err != nil {
 			return nil, err
@@ -81,6 +85,7 @@ func (a alignment) onto(t target) (*Reader, error) {
 	}
 	v := newAligned(r, p.cover(r.info, a.filter), max(1, a.reads), true)
 	notices = append(notices, v.notices(t.name)...)
+	r.asStored = level == 0 && v.isIdentity()
 	if v.changesNothing() {
 		r.info.Notices = slices.Concat(r.info.Notices, notices)
 		return r, nil
@@ -93,7 +98,7 @@ func (a alignment) onto(t target) (*Reader, error) {
 	return &Reader{
 		name: r.name, part: r.part, file: r.file, root: r, manyFiles: r.manyFiles, size: r.size, info: h.Info, stored: r.stored, access: h.access,
 		budget: a.budget, memory: need{h.takes.memory + r.memory.memory, h.takes.leastMemory + r.memory.leastMemory},
-		damage: r.Damage, decoded: r.Decoded, close: v.spill.close,
+		damage: r.Damage, decoded: r.Decoded, close: v.spill.close, asStored: r.asStored,
 	}, nil
 }
 

@@ -73,14 +73,6 @@ func (c *company) fill(read []areaReader, x, y int, dst [][]byte, at, pixelBytes
 	return nil
 }
 
-// areaReaders returns those of all views.
-func (c *company) areaReaders() (all []areaReader) {
-	for _, v := range c.views {
-		all = append(all, v.readColumns)
-	}
-	return all
-}
-
 // readInto reads pixels of a size into a part of the pixels of dst, which begins at the given byte.
 func readInto(read areaReader, x, y int, dst [][]byte, at, size, pixelBytes int) error {
 	rowBytes := len(dst[0]) / pixelBytes * size
@@ -121,7 +113,7 @@ func (c *company) join(plane *Reader) *Reader {
 	direct := plane.Direct()
 	for _, v := range c.views {
 		r.info.WithBands[v.of.Name] = v.info.Image.Bands
-		direct = direct && v.Direct()
+		direct, r.info.Unscaled = direct && v.Direct(), r.info.Unscaled || v.info.Unscaled
 		r.memory = need{r.memory.memory + v.memory.memory, r.memory.leastMemory + v.memory.leastMemory}
 		for _, text := range v.info.Notices {
 			r.info.Notices = append(slices.Clip(r.info.Notices), v.of.Blame(errors.New(text)).Error())
@@ -153,7 +145,11 @@ func (c *company) join(plane *Reader) *Reader {
 // chunks returns the access to a plane with its partners, if all are Direct.
 func (c *company) chunks(plane *Reader) *chunks {
 	const pieceBytes = 4 << 20 // of readInto
-	size, read := plane.info.PixelBytes(), c.areaReaders()
+	var read []areaReader
+	for _, v := range c.views {
+		read = append(read, v.readColumns)
+	}
+	size := plane.info.PixelBytes()
 	whole := size + c.describe().Bytes()
 	b := &chunks{Grid: c.grid(plane), work: pieceBytes, keeps: plane.budget.memory / 2}
 	b.read = func(x, y int, dst [][]byte) error {

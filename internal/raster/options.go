@@ -170,6 +170,8 @@ type With struct {
 	File string `json:"file"`
 	// Shown is the file's name for messages.
 	Shown string `json:"shown"`
+	// MayBeRaw says that a file without a known format has the Geometry of INPUT.
+	MayBeRaw bool `json:"may_be_raw,omitempty"`
 }
 
 // Opener opens the root file of a picture, as a storage.Linker if it may refer to others.

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"halorun/internal/rowbuf"
+	"halorun/internal/scratch"
 )
 
 // volume is a Zarr of uint8 with the axes t, z, y and x, whose samples are a function of their place.
@@ -49,7 +50,7 @@ func (v volume) put(s *linkedFiles) (size int) {
 // is read by itself has the same pixels as one that is read with its layer.
 func TestPartnersOfStacks(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(30) {
+	for seed := range uint64(40) {
 		rng := rand.New(rand.NewPCG(seed, 51))
 		chunk := func() [4]int { return [4]int{1 + rng.IntN(2), 1 + rng.IntN(3), 3 + rng.IntN(9), 3 + rng.IntN(9)} }
 		in := volume{"/in", [4]int{1 + rng.IntN(2), 2 + rng.IntN(3), 11, 13}, chunk()}
@@ -60,7 +61,10 @@ func TestPartnersOfStacks(t *testing.T) {
 		s := &linkedFiles{files: map[string][]byte{}}
 		in.put(s)
 		other.put(s)
-		o := Options{MaxPixels: 1 << 20, Planes: MainPlanes, KeepsAll: true, With: []With{{"p", "/other/.zarray", "other"}}}
+		o := Options{MaxPixels: 1 << 20, Planes: MainPlanes, KeepsAll: true, With: []With{{Name: "p", File: "/other/.zarray", Shown: "other"}}}
+		if seed%2 == 1 { // leaves no room for a cache of chunks
+			o.Memory, o.Spare, o.Scratch = 1<<10, 1<<30, scratch.InMemory
+		}
 		first, count := 0, in.shape[0]*in.shape[1]
 		if count > 2 && rng.IntN(2) == 0 {
 			first = 1 + rng.IntN(count-2)
@@ -112,7 +116,7 @@ func TestPartnersAreDecodedOnce(t *testing.T) {
 		in, other := volume{"/in", shape, c[0]}, volume{"/other", c[1], c[2]}
 		s := &linkedFiles{files: map[string][]byte{}}
 		size := in.put(s) + other.put(s)
-		r, err := Open(s.root("/in"), "in", Options{MaxPixels: 1 << 20, Planes: MainPlanes, With: []With{{"p", "/other/.zarray", "other"}}})
+		r, err := Open(s.root("/in"), "in", Options{MaxPixels: 1 << 20, Planes: MainPlanes, With: []With{{Name: "p", File: "/other/.zarray", Shown: "other"}}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -130,7 +134,7 @@ func TestPartnersWithOtherAxes(t *testing.T) {
 	s, chunk := &linkedFiles{files: map[string][]byte{}}, [4]int{1, 1, 4, 4}
 	volume{"/in", [4]int{2, 3, 4, 4}, chunk}.put(s)
 	volume{"/other", [4]int{3, 2, 4, 4}, chunk}.put(s)
-	_, err := Open(s.root("/in"), "in", Options{MaxPixels: 1 << 20, Planes: MainPlanes, With: []With{{"p", "/other/.zarray", "other"}}})
+	_, err := Open(s.root("/in"), "in", Options{MaxPixels: 1 << 20, Planes: MainPlanes, With: []With{{Name: "p", File: "/other/.zarray", Shown: "other"}}})
 	if want := "p=other: it has 6 planes (t, c, z: 3, 1, 2), but INPUT has 6 planes (t, c, z: 2, 1, 3)"; err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("got %v, want %s", err, want)
 	}

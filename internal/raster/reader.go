@@ -115,6 +115,7 @@ type Reader struct {
 	file          storage.File // that has the samples
 	root          io.Closer    // the file that was opened
 	manyFiles     bool
+	asStored      bool  // it is a view whose pixels are those of its image's level 0
 	size          int64 // of the file
 	info          Info
 	stored        Stored

@@ -155,7 +155,7 @@ func (h *header) withClasses(o Options) samples.Layout {
 	if o.Classes && l.Bits == 1 && l.Palette == nil && l.Manner == samples.Libtiff {
 		// tifffile writes a mask with 1 for its objects and calls 0 white. On a scanned page, 1 is the ink.
 		h.Uninverted = l.Inverted
-		if l.Inverted {
+		if l.Inverted && !o.Measures {
 			h.Notices = append(h.Notices, "the objects are the pixels stored as 1, which this file calls black; for the white ones, put threshold before components")
 		}
 		l.Inverted, l.White = false, 255

@@ -116,7 +116,17 @@ func (f file) openStack(name string, o Options) (_ *Reader, err error) {
 }
 
 func (s *Stack) open(plane int, bare bool) (*Reader, error) {
-	h, err := s.source.parse(plane, s.options, bare && s.partners == nil) // they need its place
+	r, err := s.openAlone(plane, bare && s.partners == nil) // they need its place
+	if err != nil || s.partners == nil {
+		return r, err
+	}
+	a := s.source.arrangement()
+	return s.partners.join(r, a.First+plane, a.Count)
+}
+
+// openAlone is open without the partners.
+func (s *Stack) openAlone(plane int, bare bool) (*Reader, error) {
+	h, err := s.source.parse(plane, s.options, bare)
 	var r *Reader
 	if err == nil {
 		r, err = s.file.reader(h, s.options)
@@ -125,11 +135,7 @@ func (s *Stack) open(plane int, bare bool) (*Reader, error) {
 		return nil, err
 	}
 	r.name = s.name
-	if s.partners == nil {
-		return r, nil
-	}
-	a := s.source.arrangement()
-	return s.partners.join(r, a.First+plane, a.Count)
+	return r, nil
 }
 
 // formKey is what the planes of a Form have in common.
@@ -174,7 +180,7 @@ var ErrForms = errors.New("the pages have too many different sizes or types")
 
 // survey finds the forms of all planes.
 func (s *Stack) survey(first *Reader) error {
-	a := s.partners.withLayers(s.source.arrangement(), first)
+	a := s.source.arrangement()
 	s.StackInfo = &StackInfo{Arrangement: a, Forms: []Form{{Info: first.info, Reading: first.Reading()}}}
 	forms, known := make(metadata.Numbers, a.Count), map[formKey]int{first.formKey(s.options): 0}
 	look := func(plane int) error {
@@ -223,6 +229,8 @@ func (s *Stack) survey(first *Reader) error {
 	}
 	if len(s.Forms) > 1 {
 		s.Form = forms
+	} else {
+		s.Arrangement = s.partners.withLayers(a, first)
 	}
 	return s.findStrips(first)
 }

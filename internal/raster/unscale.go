@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"halorun/internal/codec/metadata"
-	"halorun/kernels"
 )
 
 // idleUnscale is the notice for an Options.Unscale that changes nothing.
@@ -36,6 +35,5 @@ func (b *channelBands) scalesOf(planes []int, whole Options) (all []metadata.Mea
 
 // anyUnscaled reports whether Options.Unscale has changed any plane or partner.
 func (in Info) anyUnscaled() bool {
-	return in.Unscaled || slices.ContainsFunc(in.With, func(p kernels.Partner) bool { return p.Unscaled }) ||
-		in.Stack != nil && slices.ContainsFunc(in.Stack.Forms, func(f Form) bool { return f.Info.Unscaled })
+	return in.Unscaled || in.Stack != nil && slices.ContainsFunc(in.Stack.Forms, func(f Form) bool { return f.Info.Unscaled })
 }

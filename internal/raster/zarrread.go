@@ -195,7 +195,7 @@ func (m zarrPage) header(o Options) (*header, error) {
 		return h, nil
 	}
 	h.deliver = func(s *samples.Step) error {
-		cache := min(o.budget().memory/4, zarrCacheBytes)
+		cache := o.zarrCache()
 		if m.layered || o.asksLeast() {
 			cache = 0
 		}
@@ -211,6 +211,9 @@ func (m zarrPage) header(o Options) (*header, error) {
 	}
 	return h, nil
 }
+
+// zarrCache returns the memory for chunks that have several pages.
+func (o Options) zarrCache() int64 { return min(o.budget().memory/4, zarrCacheBytes) }
 
 // asksLeast reports whether the caller wants to know the least memory, and sets the limit later.
 func (o Options) asksLeast() bool { return o.Memory == math.MaxInt64 }

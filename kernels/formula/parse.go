@@ -118,7 +118,7 @@ func (p *parser) fail(format string, args ...any) {
 var hints = map[string]string{
 	"^": "use pow(x,y) for powers", "**": "use pow(x,y) for powers", "=": "use == to compare",
 	"&": `use "x and y" for conditions, or bit(x,n) for flags`, "|": `use "x or y" for conditions, or bit(x,n) for flags`,
-	"!": `use "not x"`, "~": `use "not x"`, "?": "use where(c,x,y)",
+	"!": `use "not x"`, "~": `use "not x"`, "?": "use where(c,x,y)", "in": `use "x==3 or x==8"`,
 	"[": "brackets choose a band of a partner, as in NAME[2]; the bands of INPUT are b1, b2, …",
 }
 

@@ -24,6 +24,7 @@ type Pairing struct {
 	store    anywhere.Store
 	outputs  *Pattern // decides where a stem ends
 	page     int      // of all pictures, or 0
+	raw      bool     // the pictures have no headers
 	patterns []partnerPattern
 	found    sync.Map // by raster.With: a function that returns the result of survey
 }
@@ -36,7 +37,7 @@ type partnerPattern struct {
 
 // NewPairing parses the patterns in the Files of o.With.
 func NewPairing(store anywhere.Store, o raster.Options, outputs *Pattern) (*Pairing, error) {
-	p := &Pairing{store: store, outputs: outputs, page: o.Page}
+	p := &Pairing{store: store, outputs: outputs, page: o.Page, raw: o.Geometry != nil}
 	for _, with := range o.With {
 		shown, err := parseFields(with.Shown)
 		if err != nil {
@@ -70,7 +71,7 @@ func (p *Pairing) Names(in string, n, page int) (all []raster.With, _ error) {
 	stem, ext := p.outputs.split(name)
 	values := fields{strings.TrimSuffix(dir, "/"), name, stem, ext, n, cmp.Or(page, p.page, 1)}
 	for _, t := range p.patterns {
-		with := raster.With{Name: t.name, File: t.fill(t.file, values), Shown: t.fill(t.shown, values)}
+		with := raster.With{Name: t.name, File: t.fill(t.file, values), Shown: t.fill(t.shown, values), MayBeRaw: p.raw}
 		// The keys of a store can have any name, and must not choose among the files of this machine.
 		if t.uses(AnyField) && slices.Contains(strings.Split(with.File, "/"), "..") {
 			return nil, with.Blame(errors.New("the name of the picture leads out of the partner's folder; rename the picture"))
@@ -129,7 +130,7 @@ func (p *Pairing) CheckShared(ctx context.Context) error {
 		if t.uses(AnyField) {
 			continue
 		}
-		with := raster.With{Name: t.name, File: t.fill(t.file, fields{}), Shown: t.fill(t.shown, fields{})}
+		with := raster.With{Name: t.name, File: t.fill(t.file, fields{}), Shown: t.fill(t.shown, fields{}), MayBeRaw: p.raw}
 		if _, err := p.describe(ctx, with, t); err != nil {
 			return &raster.InputError{Err: err}
 		}

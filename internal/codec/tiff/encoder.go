@@ -2,14 +2,16 @@ package tiff
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 	"io"
 	"math"
 	"sync"
 
-	"github.com/klauspost/compress/zlib"
+	"github.com/klauspost/compress/flate"
 	"github.com/klauspost/compress/zstd"
 
+	"halorun/internal/codec/inflate"
 	"halorun/internal/codec/zstdblock"
 	"halorun/internal/rowbuf"
 )
@@ -35,7 +37,7 @@ type Encoder struct {
 type encodeScratch struct {
 	strip    []byte
 	groups   []byte // of a row, for predictor 3
-	deflate  *zlib.Writer
+	deflate  *flate.Writer
 	deflated bytes.Buffer
 	zstd     *zstd.Encoder
 	zstdTile *zstdblock.Encoder
@@ -196,26 +198,22 @@ func (e *Encoder) encodeZstd(dst []byte, s *encodeScratch) ([]byte, error) {
 	return s.zstd.EncodeAll(s.strip, dst), nil
 }
 
-func (e *Encoder) encodeDeflate(dst []byte, s *encodeScratch) ([]byte, error) {
-	s.deflated = *bytes.NewBuffer(dst)
-	to := &s.deflated
+// encodeDeflate writes the frame of RFC 1950 itself, since package zlib has a slow checksum.
+func (e *Encoder) encodeDeflate(dst []byte, s *encodeScratch) (_ []byte, err error) {
+	const method, flagsByLevel = 0x78, "\x01\x01\x5e\x5e\x5e\x5e\x9c\xda\xda\xda"
+	level := max(e.out.Level, flate.BestSpeed)
 	if s.deflate == nil {
-		level := zlib.BestSpeed
-		if e.out.Level > 0 {
-			level = e.out.Level
-		}
-		var err error
-		if s.deflate, err = zlib.NewWriterLevel(to, level); err != nil {
+		if s.deflate, err = flate.NewWriter(nil, level); err != nil {
 			return dst, err
 		}
-	} else {
-		s.deflate.Reset(to)
 	}
+	s.deflated = *bytes.NewBuffer(append(dst, method, flagsByLevel[level]))
+	s.deflate.Reset(&s.deflated)
 	if _, err := s.deflate.Write(s.strip); err != nil {
 		return dst, err
 	}
-	err := s.deflate.Close()
-	return to.Bytes(), err
+	err = s.deflate.Close()
+	return binary.BigEndian.AppendUint32(s.deflated.Bytes(), inflate.Adler(1, s.strip)), err
 }
 
 // Writer writes segments into a file, in order.

@@ -16,6 +16,9 @@ type Grid struct {
 	InPixel, OutPixel Pixel
 	Width, Height     int // of a block without its halo; the last ones may be smaller
 
+	// Skipped says by block that it is not computed. It is nil without a mask.
+	Skipped []bool
+
 	With           Partners // in the rows of In
 	PassesPartners bool     // the rows of Out have them, too
 
@@ -23,6 +26,16 @@ type Grid struct {
 	AddsAlpha bool // the result gets the input's alpha after the bands that the code returns
 	Keeps     bool // what is missing in the input is missing in the result
 	Spares    bool // the code does not know the result's nodata value, so it means such samples to be valid
+}
+
+// FromBlocks is the Decision after a Grid whose code returns labels or rows. Its Global follows the Grid at once, and
+// its rows are whole rows of blocks. It gets the results of these blocks, so nobody calls Put or Local. Each plan fills
+// a new decision: checkpoints have the blocks.
+type FromBlocks interface {
+	Decision
+	// PutBlock stores the result of a block, and must not keep the slice. Blocks are numbered row by row. One
+	// goroutine puts them in that order, and leaves out those that are skipped.
+	PutBlock(block int, result []byte) error
 }
 
 func buildGrid(name string) func(Args, int) ([]Op, error) {
@@ -99,6 +112,14 @@ func (g *Grid) Rows(i int) Rows { return Rows{i * g.Height, min((i+1)*g.Height, 
 
 // Columns returns those of the i-th block in a row.
 func (g *Grid) Columns(i int) Rows { return Rows{i * g.Width, min((i+1)*g.Width, g.In.Width)} }
+
+// Area returns the pixels of a block without its halo. Blocks are numbered row by row.
+func (g *Grid) Area(block int) Area {
+	return Area{g.Rows(block / g.Across()), g.Columns(block % g.Across())}
+}
+
+// Skips reports whether a block is left out.
+func (g *Grid) Skips(block int) bool { return g.Skipped != nil && g.Skipped[block] }
 
 // Across returns the number of blocks in a row.
 func (g *Grid) Across() int { return (g.In.Width + g.Width - 1) / g.Width }

@@ -43,6 +43,13 @@ var _ = register(Definition{
 	Build: buildGrid("exec"),
 })
 
+// Values of UserCode.Returns.
+const (
+	ReturnsPixels = ""
+	ReturnsLabels = "labels"
+	ReturnsRows   = "rows"
+)
+
 var gridParams = []Param{
 	{Name: "block", Label: "Block", Kind: KindText, Text: "1024", Normalise: normaliseBlock, Doc: "1 to 65536, or whole: the side of a block in pixels"},
 	{Name: "halo", Label: "Halo", Kind: KindInt, Max: 4096, Usual: Range{0, 64}, Step: 1, unit: "px", Doc: "pixels around each block that the code also sees"},
@@ -53,6 +60,8 @@ var gridParams = []Param{
 	{Name: "missing", Label: "Missing pixels", Kind: KindChoice, Text: "auto", optional: true, Choices: []string{"auto", missingKeep, missingFunction}, Doc: "keep keeps them missing, and function lets the code fill them"},
 	{Name: "nodata", Label: "Nodata", Kind: KindText, Normalise: normaliseResultNodata, optional: true, Doc: "the value of the result's missing samples: a number, nan or auto"},
 	{Name: "without", Label: "Without", Kind: KindText, Normalise: normaliseNames, optional: true, Doc: "names of option with that the code does not get, separated by spaces"},
+	{Name: "returns", Label: "Returns", Kind: KindChoice, Text: "pixels", optional: true, Choices: []string{"pixels", ReturnsLabels, ReturnsRows}, Doc: "labels are numbers of objects, which are joined across blocks; rows make OUTPUT a table"},
+	{Name: "batch", Label: "Batch", Kind: KindInt, Max: 65536, Usual: Range{0, 64}, Step: 1, optional: true, Doc: "the code gets up to so many blocks of equal size as one array; with 0 it gets one block"},
 }
 
 const (
@@ -171,6 +180,8 @@ type UserCode struct {
 	Missing   string        // "keep", "function", or "" for the default
 	Nodata    dtype.Nodata  // of the result, or NodataAuto; may be ""
 	Without   string        // names of partners, separated by spaces
+	Returns   string
+	Batch     int // the most blocks of a call; 0 means one block, without an axis for the batch
 
 	// Type and Bands are those of the result. Bands is 0 until a trial call has found them.
 	Type  dtype.Type
@@ -190,7 +201,7 @@ func userCode(op string, a Args) UserCode {
 	u.Block, _ = strconv.Atoi(a.Text("block"))
 	u.Timeout, _ = time.ParseDuration(a.Text("timeout"))
 	u.Missing, u.Nodata = strings.TrimPrefix(a.Text("missing"), "auto"), dtype.Nodata(a.Text("nodata"))
-	u.Without = a.Text("without")
+	u.Without, u.Returns, u.Batch = a.Text("without"), strings.TrimPrefix(a.Text("returns"), "pixels"), a.Int("batch")
 	u.Bool = a.Text("type") == "bool"
 	if !u.Bool {
 		u.Type, _ = dtype.Parse(a.Text("type"))

@@ -39,6 +39,15 @@ func (s Stage) Labels() bool {
 	return ok
 }
 
+// Connects reports whether the stage's decision is Labelled, and each of its objects is connected.
+func (s Stage) Connects() bool {
+	if g, ok := s.Global().(sideBySideGlobal); ok {
+		return g.sideBySide.parts[0].Connects()
+	}
+	_, ok := s.Global().(components)
+	return ok
+}
+
 // LocalBytes returns how many bytes at the beginning of each row of the stage's result count. The rest of a
 // row is undefined until the decision fills it, and need not be stored or sent.
 func (s Stage) LocalBytes() int {

@@ -60,7 +60,12 @@ func (r *Rank) measure(ctx context.Context, stage int) error {
 		return err
 	}
 	defer r.meter.Time(meter.Gather)()
-	fill, err := r.table().Merge(ctx, r.world, layout, pages, labels.Count())
+	sources, err := r.table().Merge(ctx, r.world, pages)
+	var count int64
+	fill := func(to io.Writer) (err error) {
+		count, err = layout.Write(to, sources...)
+		return err
+	}
 	switch {
 	case err != nil || !r.world.IsHead():
 		return err
@@ -68,7 +73,7 @@ func (r *Rank) measure(ctx context.Context, stage int) error {
 		err = r.keepTable(r.plane, fill)
 	default:
 		err = r.table().Replace(ctx, fill)
-		r.tally.objects.Store(int64(labels.Count()))
+		r.tally.objects.Store(count)
 	}
 	r.measured = err == nil
 	return err

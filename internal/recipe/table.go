@@ -49,8 +49,9 @@ func (p *Picture) placeLabels() (*labelPlace, error) {
 
 // TableLayout returns the layout of the table. The job must have one.
 func (p *Picture) TableLayout() *objects.Layout {
-	labels := p.Stages[p.LabelStages()-1].Out
-	l := &objects.Layout{Width: labels.Width, Height: labels.Height, Type: p.Input.Type, Nodata: p.Input.Nodata}
+	stage := p.Stages[p.LabelStages()-1]
+	labels := stage.Out
+	l := &objects.Layout{Width: labels.Width, Height: labels.Height, Type: p.Input.Type, Nodata: p.Input.Nodata, Connected: stage.Connects()}
 	if p.table.unmoved {
 		l.Bands = p.Input.Channels
 	}
@@ -86,7 +87,14 @@ func (p *Picture) measureAlone(ctx context.Context, l *Lane, labels kernels.Labe
 	if err != nil {
 		return err
 	}
-	return l.Table(func(to io.Writer) error { return layout.Write(to, labels.Count(), pages.Source()) })
+	sources, err := pages.Sources()
+	if err != nil {
+		return err
+	}
+	return l.Table(func(to io.Writer) error {
+		_, err := layout.Write(to, sources...)
+		return err
+	})
 }
 
 // MeasureTiles measures the objects in sorted tiles, and calls step before each. read is nil unless it reads INPUT,

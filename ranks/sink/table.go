@@ -3,7 +3,6 @@ package sink
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"io"
 
 	"halorun/internal/recipe/objects"
@@ -21,28 +20,22 @@ type Table struct {
 	Probe meter.Probe
 }
 
-// Merge is called by all members, each with the pages of its rows. count is the number of all objects. The head gets a
-// function that writes their table.
-func (t Table) Merge(ctx context.Context, g *group.Group, layout *objects.Layout, pages *objects.Pages, count uint32) (fill func(io.Writer) error, _ error) {
-	tag, mine := g.Tag(), pages.Source()
-	counts, err := group.Gather(ctx, g, mine.Counts)
-	if err != nil {
-		return nil, fmt.Errorf("collect the measurements of all ranks: %w", err)
-	}
+// Merge is called by all members, each with the pages of its rows. The head gets the runs of all.
+func (t Table) Merge(ctx context.Context, g *group.Group, pages *objects.Pages) ([]objects.Source, error) {
+	tag := g.Tag()
 	if !g.IsHead() {
-		return nil, mine.Each(func(piece []byte) error {
+		return nil, pages.Send(func(piece []byte) error {
 			t.Probe.Step("table", t.Stage)
 			return g.Send(ctx, g.Head, tag, piece)
 		})
 	}
-	sources := make([]objects.Source, len(counts))
-	for m := range sources {
-		sources[m] = objects.Source{Counts: counts[m], Take: func([]byte, uint32) ([]byte, error) {
-			return g.RecvBytes(ctx, m, tag, group.MaxValue)
-		}}
+	sources, err := pages.Sources()
+	for m := range g.Size() {
+		if m != g.Head {
+			sources = append(sources, func([]byte) ([]byte, error) { return g.RecvBytes(ctx, m, tag, group.MaxValue) })
+		}
 	}
-	sources[g.Head] = mine
-	return func(to io.Writer) error { return layout.Write(to, count, sources...) }, nil
+	return sources, err
 }
 
 // Replace replaces the content of the file by what fill writes.

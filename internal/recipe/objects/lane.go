@@ -1,135 +1,179 @@
 package objects
 
 import (
+	"cmp"
+	"slices"
+
 	"halorun/internal/rowbuf"
 	"halorun/kernels"
 )
 
-// pieceBytes is how much a Lane collects before it passes that to the Pages.
-const pieceBytes = 1 << 20
+const (
+	// laneBytes is how much a Lane collects before it passes a run to the Pages.
+	laneBytes = 2 << 20
+	// pickedBytes is how many samples are added at a time. They stay in the fastest cache for all bands.
+	pickedBytes = 16 << 10
+)
 
-// Lane measures some rows of a picture. The rows of a connected object have no gaps, so an object has ended
-// when a later row lacks it.
+// Lane measures some rows of a picture.
 type Lane struct {
 	pages   *Pages
+	layout  *Layout
 	samples adder
-	next    int    // the row after the latest one
-	own     []byte // a row of INPUT without its partners
+	noLabel float64 // the nodata value of Layout.Labels, or 0
+	next    int     // the row after the latest one
 
-	open    []*object // those of the latest row
-	byLabel map[uint32]*object
-	free    pool
+	byKey      map[uint64]*object
+	held, free []*object
+	bytes      int   // that the objects have gained since the latest run
+	runs       []run // that the Pages do not have yet
+	passed     int   // bytes in them
 	// The spans of the present and of the previous row, and their objects.
-	spans, above []kernels.Span
+	spans, above []span
 	of, ofAbove  []*object
 
-	page   uint32
-	piece  []byte            // for that page, which most objects belong to
-	others map[uint32][]byte // pieces for other pages
-	bytes  int               // of all pieces
+	given           []kernels.Span
+	numbers, picked []byte // a row of labels, and some pixels without alpha and partners
+	calculator      calculator
 }
 
 // NewLane returns a Lane that adds to the pages.
 func (p *Pages) NewLane() *Lane {
-	return &Lane{pages: p, samples: p.layout.adder(), byLabel: make(map[uint32]*object), others: make(map[uint32][]byte)}
+	layout := p.layout
+	l := &Lane{pages: p, layout: layout, samples: layout.adder(), byKey: make(map[uint64]*object)}
+	if v, ok := layout.Labels.Nodata.In(layout.Labels.Type); ok {
+		l.noLabel = v
+	}
+	if size := layout.Bands * layout.Type.Bytes(); size > 0 {
+		l.picked = rowbuf.New(1, max(1, pickedBytes/size)*size)[0]
+	}
+	return l
 }
 
-// Row measures row y, which is below all earlier ones. pixels is that row of INPUT, or nil if the Layout has no bands.
-// Its partners are not measured.
+// Row measures row y, which is below all earlier ones. pixels is that row of INPUT with its partners, or nil if the Layout has no bands. If labels is nil,
+// the last partner has them.
 func (l *Lane) Row(labels kernels.Labelled, y int, pixels []byte) (err error) {
-	l.spans, l.above, l.of, l.ofAbove = l.above, l.spans, l.ofAbove[:0], l.of
-	if l.spans, err = labels.Spans(y, l.spans[:0]); err != nil {
+	skips := l.skipTo(y)
+	l.spans, l.above, l.of, l.ofAbove = l.above[:0], l.spans, l.ofAbove[:0], l.of
+	if labels == nil {
+		err = l.spansIn(pixels, y)
+	} else {
+		err = l.spansOf(labels, y)
+	}
+	if err != nil {
 		return err
 	}
-	layout, skips := l.pages.layout, l.skipTo(y)
-	size, a := layout.Bands*layout.Type.Bytes(), 0
-	if step := len(pixels) / layout.Width; size > 0 && step > size {
-		if l.own == nil {
-			l.own = rowbuf.New(1, layout.Width*size)[0]
-		}
-		rowbuf.Pick(l.own, pixels, size, step)
-		pixels = l.own
-	}
+	step, a := len(pixels)/l.layout.Width, 0
 	for _, s := range l.spans {
-		for a < len(l.above) && l.above[a].Hi < s.Lo {
+		for a < len(l.above) && l.above[a].hi < s.lo {
 			a++
 		}
 		var o *object
-		if a < len(l.above) && l.above[a].Label == s.Label { // spares most look-ups
+		if a < len(l.above) && l.above[a].key == s.key { // spares most look-ups
 			o = l.ofAbove[a]
-		} else if o = l.byLabel[s.Label]; o == nil {
-			o = l.free.get(s.Label, layout.Bands)
-			o.partial, l.byLabel[s.Label], l.open = skips, o, append(l.open, o)
+		} else if o = l.byKey[s.key]; o == nil {
+			o = l.begin(s.key)
 		}
-		l.of = append(l.of, o)
-		n := uint64(s.Hi - s.Lo)
-		o.add(s.Lo, uint32(y), s.Hi, uint32(y+1), n, wide{0, n*uint64(s.Lo) + n*(n-1)/2}, wide{0, n * uint64(y)})
-		if size > 0 {
-			l.samples(o.bands, pixels[int(s.Lo)*size:int(s.Hi)*size])
+		l.of, o.partial = append(l.of, o), o.partial || skips
+		n := uint64(s.hi - s.lo)
+		o.add(s.lo, uint32(y), s.hi, uint32(y+1), n, wide{0, n*uint64(s.lo) + n*(n-1)/2}, wide{0, n * uint64(y)})
+		if l.picked != nil {
+			l.addOpaque(o, pixels[int(s.lo)*step:int(s.hi)*step], step)
 		}
 	}
-	return l.endAbove(y)
-}
-
-// Finish passes all that is left to the Pages.
-func (l *Lane) Finish() error {
-	l.skipTo(l.pages.layout.Height)
-	if err := l.endAbove(l.pages.layout.Height); err != nil {
-		return err
+	if l.bytes < laneBytes {
+		return nil
 	}
 	return l.flush()
 }
 
-// skipTo reports whether other lanes have the rows right above y. The open objects may continue in those.
+// begin adds an object without pixels.
+func (l *Lane) begin(key uint64) (o *object) {
+	if n := len(l.free); n > 0 {
+		o, l.free = l.free[n-1], l.free[:n-1]
+	} else {
+		o = l.layout.newObject()
+	}
+	o.reset(key)
+	o.partial = !l.layout.Connected
+	l.byKey[key], l.held, l.bytes = o, append(l.held, o), l.bytes+l.layout.objectBytes()
+	return o
+}
+
+// addOpaque adds those pixels of step bytes whose alpha is not 0.
+func (l *Lane) addOpaque(o *object, pixels []byte, step int) {
+	sample := l.layout.Type.Bytes()
+	size, lo := l.layout.Bands*sample, 0
+	for at := 0; l.layout.Alpha && at < len(pixels); at += step {
+		if isZero(pixels[at+size:][:sample]) {
+			l.addPixels(o, pixels[lo:at], size, step)
+			lo = at + step
+		}
+	}
+	l.addPixels(o, pixels[lo:], size, step)
+}
+
+// addPixels adds the first size bytes of each pixel.
+func (l *Lane) addPixels(o *object, pixels []byte, size, step int) {
+	for part := range slices.Chunk(pixels, len(l.picked)/size*step) {
+		if step > size {
+			own := l.picked[:len(part)/step*size]
+			rowbuf.Pick(own, part, size, step)
+			part = own
+		}
+		l.samples(o, part)
+	}
+}
+
+// Finish passes all that is left to the Pages.
+func (l *Lane) Finish() error {
+	runs, err := l.end()
+	l.pages.mu.Lock()
+	defer l.pages.mu.Unlock()
+	l.pages.runs = append(l.pages.runs, runs...)
+	return err
+}
+
+// end ends all objects, and removes all runs.
+func (l *Lane) end() (runs []run, err error) {
+	l.skipTo(l.layout.Height)
+	l.spans, l.of = l.spans[:0], l.of[:0]
+	err = l.flush()
+	runs, l.runs, l.passed = l.runs, nil, 0
+	return runs, err
+}
+
+// skipTo reports whether other lanes have the rows right above y. The objects of the latest row may continue in those.
 func (l *Lane) skipTo(y int) bool {
 	skips := y != l.next
-	for i := 0; skips && i < len(l.open); i++ {
-		l.open[i].partial = true
+	for i := 0; skips && i < len(l.of); i++ {
+		l.of[i].partial = true
 	}
 	l.next = y + 1
 	return skips
 }
 
-// endAbove ends the objects that do not reach row y.
-func (l *Lane) endAbove(y int) error {
-	open, layout := l.open[:0], l.pages.layout
-	rows := layout.pageRows()
-	for _, o := range l.open {
-		if int(o.bottom) > y {
-			open = append(open, o)
+// flush makes a run of the objects that do not reach the latest row.
+func (l *Lane) flush() error {
+	slices.SortFunc(l.held, func(a, b *object) int { return cmp.Compare(a.key, b.key) })
+	held, to := l.held[:0], runWriter{put: l.pages.appender(&l.runs)}
+	var data []byte
+	for _, o := range l.held {
+		if int(o.bottom) == l.next {
+			held = append(held, o)
 			continue
 		}
-		if page := (o.label - 1) / rows; page != l.page {
-			l.others[l.page] = l.piece
-			l.page, l.piece = page, l.others[page]
-		}
-		l.bytes -= len(l.piece)
 		if o.partial {
-			l.piece = o.appendPart(l.piece)
+			data = o.appendPart(data[:0])
 		} else {
-			l.piece = layout.appendLine(l.piece, o)
+			data = l.layout.appendLine(data[:0], o, &l.calculator)
 		}
-		delete(l.byLabel, o.label)
-		l.free.put(o)
-		l.bytes += len(l.piece)
-		if l.bytes >= pieceBytes {
-			if err := l.flush(); err != nil {
-				return err
-			}
-		}
-	}
-	l.open = open
-	return nil
-}
-
-func (l *Lane) flush() error {
-	l.others[l.page] = l.piece
-	for page, piece := range l.others {
-		if err := l.pages.put(page, piece); err != nil {
+		if err := to.add(record{o.key, !o.partial, data}); err != nil {
 			return err
 		}
+		delete(l.byKey, o.key)
+		l.free, l.passed = append(l.free, o), l.passed+len(data)
 	}
-	clear(l.others)
-	l.piece, l.bytes = l.piece[:0], 0
-	return nil
+	l.held, l.bytes = held, 0
+	return to.close()
 }

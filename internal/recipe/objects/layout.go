@@ -1,23 +1,24 @@
 // Package objects measures labelled objects, and writes their table as CSV.
 //
-//	spans, rows of INPUT ──► Lane ──► Pages ──► Write  ──► lines in the order of labels
-//	                         each     each      one
-//	                         thread   process   process
+//	labels, rows of INPUT ──► Lane ──► Pages ──► Write  ──► lines in the order of labels
+//	                          each     each      one
+//	                          thread   process   process
 //
-// A Lane keeps only the objects that reach its present row. It formats an object that it has seen whole, and
-// encodes the sums of any other. Objects end in any order, so both go to the page of their label. Write
-// sorts one page at a time, and adds up the parts of objects. All sums are exact, so the table does not depend
-// on how rows are divided.
+// A Lane collects a few thousand objects, and passes those that have left its present row to the Pages, as a run that
+// is sorted by label. It formats an object that it knows to be complete, and encodes the sums of any other. Write
+// merges the runs, and adds up the parts of objects. All sums are exact, so the table does not depend on how rows
+// are divided.
 package objects
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"halorun/internal/codec/metadata"
+	"halorun/kernels"
 	"halorun/kernels/dtype"
 )
 
@@ -28,6 +29,14 @@ type Layout struct {
 	Bands  int
 	Type   dtype.Type
 	Nodata dtype.Nodata
+	Alpha  bool     // follows the bands, and hides their samples where it is 0
+	Names  []string // of the bands; nil or "" for their numbers
+	Sums   bool     // adds the count, the sum and the standard deviation of each band
+
+	// Labels is the partner that numbers the objects. It is zero if a decision does.
+	Labels kernels.Partner
+	// Connected says that no object has rows between its pieces.
+	Connected bool
 
 	world *world // nil if the picture has no scale
 }
@@ -82,58 +91,72 @@ func unitName(unit string) string {
 
 // Columns returns the names of the columns.
 func (l *Layout) Columns() []string {
-	names := []string{"label", "area", "x", "y", "width", "height", "centroid_x", "centroid_y"}
-	for b := 1; b <= l.Bands; b++ {
-		names = append(names, fmt.Sprint("mean_", b), fmt.Sprint("min_", b), fmt.Sprint("max_", b))
+	names, bands := []string{"label", "area", "x", "y", "width", "height", "centroid_x", "centroid_y"}, l.bandNames()
+	for _, b := range bands {
+		names = append(names, "mean_"+b, "min_"+b, "max_"+b)
 	}
 	if l.world != nil {
 		names = append(names, l.world.columns[:]...)
 	}
+	for i := 0; l.Sums && i < len(bands); i++ {
+		names = append(names, "count_"+bands[i], "sum_"+bands[i], "std_"+bands[i])
+	}
 	return names
+}
+
+// bandNames returns a name for each band that is unique in upper and lower case. A band without a name gets its
+// number, and bands of one name get their numbers after it.
+func (l *Layout) bandNames() []string {
+	names, uses := make([]string, l.Bands), make(map[string]int)
+	for i := range names {
+		if i < len(l.Names) {
+			names[i] = plainName(l.Names[i])
+		}
+		if names[i] == "" {
+			names[i] = strconv.Itoa(i + 1)
+		}
+		uses[strings.ToLower(names[i])]++
+	}
+	for i, name := range names {
+		for uses[strings.ToLower(name)] > 1 && name != strconv.Itoa(i+1) {
+			name += "_" + strconv.Itoa(i+1)
+			uses[strings.ToLower(name)]++
+		}
+		names[i] = name
+	}
+	return names
+}
+
+// plainName returns the name of a band as UTF-8 in one line.
+func plainName(name string) string {
+	return strings.TrimSpace(strings.Map(func(c rune) rune {
+		if unicode.IsControl(c) {
+			return ' '
+		}
+		return c
+	}, name))
+}
+
+// appendHeader appends the line with the names of the columns. Each begins with a letter, so none is a formula.
+func (l *Layout) appendHeader(b []byte) []byte {
+	names := l.Columns()
+	for i, name := range names {
+		names[i] = TextCell(name)
+	}
+	return append(append(b, strings.Join(names, ",")...), '\n')
 }
 
 // Memory returns about how many bytes a process needs for some lanes and Write, apart from the room of its Pages.
 func (l *Layout) Memory(lanes int) int64 {
 	// A row meets an object at every fourth pixel only in pictures of noise.
-	lane := 2*pieceBytes + int64(min(l.Width, l.Width*l.Height/16)/4*l.objectBytes())
-	return int64(lanes)*lane + 4*pieceBytes
+	lane := laneBytes + int64(min(l.Width, l.Width*l.Height/16)/4*l.objectBytes())
+	return int64(lanes)*lane + mostRuns*pieceBytes
 }
 
-// objectBytes returns about how much memory an object takes. Its line is shorter.
-func (l *Layout) objectBytes() int { return 160 + 80*l.Bands }
-
-// pageRows returns the number of labels in a page.
-func (l *Layout) pageRows() uint32 { return uint32(max(1, pieceBytes/l.objectBytes())) }
-
-// appendLine appends the line of a complete object.
-func (l *Layout) appendLine(b []byte, o *object) []byte {
-	b = strconv.AppendUint(b, uint64(o.label), 10)
-	for _, v := range [...]uint64{o.area, uint64(o.left), uint64(o.top), uint64(o.right - o.left), uint64(o.bottom - o.top)} {
-		b = strconv.AppendUint(append(b, ','), v, 10)
+// objectBytes returns about how much memory an object takes.
+func (l *Layout) objectBytes() int {
+	if l.Sums && l.overflows() {
+		return 160 + 240*l.Bands
 	}
-	area := float64(o.area)
-	x, y := o.x.float()/area, o.y.float()/area
-	b = appendNumber(appendNumber(b, x), y)
-	for i := range o.bands {
-		b = o.bands[i].appendFields(b, l.Type)
-	}
-	if w := l.world; w != nil {
-		b = appendNumber(appendNumber(appendNumber(b, dot(w.x, x, y)), dot(w.y, x, y)), area*w.area)
-	}
-	return append(b, '\n')
-}
-
-// appendNumber appends a comma and the shortest text without exponent that gives v again. NaN has no text.
-func appendNumber(b []byte, v float64) []byte {
-	switch b = append(b, ','); {
-	case math.Abs(v) < 1<<53 && v == math.Trunc(v):
-		return strconv.AppendInt(b, int64(v), 10)
-	case math.IsNaN(v):
-		return b
-	case math.IsInf(v, 1):
-		return append(b, "inf"...)
-	case math.IsInf(v, -1):
-		return append(b, "-inf"...)
-	}
-	return strconv.AppendFloat(b, v, 'f', -1, 64)
+	return 160 + 80*l.Bands
 }

@@ -7,32 +7,33 @@ import (
 
 // object has the sums over some or all pixels of an object.
 type object struct {
-	label                    uint32
+	key                      uint64 // has the order of the labels; see signOf
 	left, top, right, bottom uint32 // right and bottom are beyond its pixels
-	partial                  bool   // other lanes may have more pixels
+	partial                  bool   // it may have more pixels than its lane has seen without a break
 	area                     uint64
 	x, y                     wide // sums of coordinates
 	bands                    []band
+	more                     []overflow // by band; nil unless Layout.overflows
 }
 
-// pool reuses the memory of objects.
-type pool []*object
-
-// get returns an object without pixels.
-func (p *pool) get(label uint32, bands int) (o *object) {
-	if n := len(*p); n > 0 {
-		o, *p = (*p)[n-1], (*p)[:n-1]
-	} else {
-		o = &object{bands: make([]band, bands)}
-	}
-	*o = object{label: label, left: math.MaxUint32, top: math.MaxUint32, bands: o.bands}
-	for i := range o.bands {
-		o.bands[i].reset()
+func (l *Layout) newObject() *object {
+	o := &object{bands: make([]band, l.Bands)}
+	if l.overflows() {
+		o.more = make([]overflow, l.Bands)
 	}
 	return o
 }
 
-func (p *pool) put(o *object) { *p = append(*p, o) }
+// reset makes o an object without pixels.
+func (o *object) reset(key uint64) {
+	*o = object{key: key, left: math.MaxUint32, top: math.MaxUint32, bands: o.bands, more: o.more}
+	for i := range o.bands {
+		o.bands[i] = band{least: math.MaxUint64}
+	}
+	for i, m := range o.more {
+		o.more[i] = overflow{m.sum[:0], m.squares[:0]}
+	}
+}
 
 // add adds pixels with a bounding box, an area and sums of coordinates.
 func (o *object) add(left, top, right, bottom uint32, area uint64, x, y wide) {
@@ -40,30 +41,47 @@ func (o *object) add(left, top, right, bottom uint32, area uint64, x, y wide) {
 	o.area, o.x, o.y = o.area+area, o.x.plus(x), o.y.plus(y)
 }
 
-// partMark begins the encoded part of an object. A line begins with a digit.
-const partMark = 0
-
-// appendPart appends partMark, the label, and what addPart reads.
+// appendPart appends what addPart reads.
 func (o *object) appendPart(b []byte) []byte {
-	b = appendAll(append(b, partMark), uint64(o.label), uint64(o.left), uint64(o.top), uint64(o.right), uint64(o.bottom),
-		o.area, o.x.hi, o.x.lo, o.y.hi, o.y.lo)
+	b = appendAll(b, uint64(o.left), uint64(o.top), uint64(o.right), uint64(o.bottom), o.area, o.x.hi, o.x.lo, o.y.hi, o.y.lo)
 	for _, s := range o.bands {
-		b = appendAll(b, s.count, s.least^signBit, s.most^signBit, uint64(len(s.terms)))
-		for _, t := range s.terms {
-			b = appendAll(b, uint64(t.exponent), t.sum.hi, t.sum.lo)
-		}
+		b = appendAll(b, o.area-s.count, s.least^signBit, s.most^signBit, s.sum.hi, s.sum.lo, s.squares.hi, s.squares.lo)
+	}
+	for _, m := range o.more {
+		b = m.squares.appendTo(m.sum.appendTo(b))
 	}
 	return b
 }
 
-func (o *object) addPart(n *numbers) {
+func (all terms) appendTo(b []byte) []byte {
+	b = appendAll(b, uint64(len(all)))
+	for _, t := range all {
+		b = appendAll(b, uint64(t.exponent), t.sum.hi, t.sum.lo)
+	}
+	return b
+}
+
+func (o *object) addPart(part []byte) error {
+	n, before := numbers{rest: part}, o.area
 	o.add(uint32(n.next()), uint32(n.next()), uint32(n.next()), uint32(n.next()), n.next(), n.wide(), n.wide())
 	for i := range o.bands {
 		b := &o.bands[i]
-		b.note(n.next(), n.next()^signBit, n.next()^signBit)
-		for terms := n.next(); terms > 0 && !n.short; terms-- {
-			b.add(int(n.next()), n.wide())
-		}
+		b.note(o.area-before-n.next(), n.next()^signBit, n.next()^signBit)
+		b.sum, b.squares = b.sum.plus(n.wide()), b.squares.plus(n.wide())
+	}
+	for i := range o.more {
+		o.more[i].sum.addFrom(&n)
+		o.more[i].squares.addFrom(&n)
+	}
+	if n.short {
+		return errPiece
+	}
+	return nil
+}
+
+func (all *terms) addFrom(n *numbers) {
+	for left := n.next(); left > 0 && !n.short; left-- {
+		all.add(int(int16(n.next())), n.wide()) // a damaged exponent must not ask for a huge number
 	}
 }
 

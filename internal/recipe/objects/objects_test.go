@@ -39,18 +39,20 @@ func newScene(rng *rand.Rand, l Layout, width, height int) *scene {
 	for range l.Height {
 		var spans []kernels.Span
 		for i := range labels {
-			if labels[i] == 0 || i > 0 && rng.IntN(height) == 0 { // the first object stays open
+			if !l.Connected && s.count > 50 && rng.IntN(height) == 0 {
+				labels[i] = 1 + rng.Uint32N(s.count)
+			} else if labels[i] == 0 || i > 0 && rng.IntN(height) == 0 { // the first object stays open
 				s.count++
 				labels[i] = s.count
 			}
 			lo := rng.IntN(width)
 			spans = append(spans, kernels.Span{Lo: uint32(i*width + lo), Hi: uint32(i*width + lo + 1 + rng.IntN(width-lo)), Label: labels[i]})
 		}
-		row := make([]byte, l.Width*l.Bands*l.Type.Bytes())
+		row := make([]byte, l.Width*s.samples()*l.Type.Bytes())
 		for i := range row {
 			row[i] = byte(rng.Uint32())
 		}
-		for i := range l.Width * l.Bands {
+		for i := range l.Width * s.samples() {
 			if rng.IntN(8) == 0 {
 				l.Type.Set(row, i, []float64{3, 0, 1.5, math.NaN()}[rng.IntN(4)])
 			}
@@ -60,6 +62,43 @@ func newScene(rng *rand.Rand, l Layout, width, height int) *scene {
 	return s
 }
 
+// number returns what stands for a label in the table.
+func (s *scene) number(label uint32) float64 {
+	if s.Labels.Bands == 0 {
+		return float64(label)
+	}
+	if s.Labels.Type.IsFloat() || s.Labels.Type.IsSigned() {
+		return 100003*float64(label) - 500000
+	}
+	return 100003 * float64(label)
+}
+
+// withLabels returns a row whose partner has the numbers of its objects, and nodata or 0 between them.
+func (s *scene) withLabels(y int) (row []byte) {
+	t := s.Labels.Type
+	numbers, size := make([]byte, s.Width*t.Bytes()), len(s.pixels[y])/s.Width
+	for x := range s.Width {
+		t.Set(numbers, x, float64(x%2*7))
+	}
+	for _, span := range s.spans[y] {
+		for x := span.Lo; x < span.Hi; x++ {
+			t.Set(numbers, int(x), s.number(span.Label))
+		}
+	}
+	for x := range s.Width {
+		row = append(append(row, s.pixels[y][x*size:][:size]...), numbers[x*t.Bytes():][:t.Bytes()]...)
+	}
+	return row
+}
+
+// samples returns how many a pixel has.
+func (s *scene) samples() int {
+	if s.Alpha {
+		return s.Bands + 1
+	}
+	return s.Bands
+}
+
 // write measures each row on the lane that laneOf chooses. Each lane is a process.
 func (s *scene) write(t testing.TB, to io.Writer, n int, laneOf func(y int) int) {
 	must := func(err error) {
@@ -67,20 +106,40 @@ func (s *scene) write(t testing.TB, to io.Writer, n int, laneOf func(y int) int)
 			t.Fatal(err)
 		}
 	}
-	lanes, sources := make([]*Lane, n), make([]Source, n)
+	lanes := make([]*Lane, n)
 	for i := range lanes {
 		pages := s.NewPages(int64(i)<<20, scratch.InMemory)
 		defer pages.Close()
 		lanes[i] = pages.NewLane()
 	}
 	for y, row := range s.pixels {
-		must(lanes[laneOf(y)].Row(s, y, row))
+		if l := lanes[laneOf(y)]; s.Labels.Bands == 0 {
+			must(l.Row(s, y, row))
+		} else {
+			must(l.Row(nil, y, s.withLabels(y)))
+			if strip := (kernels.Rows{Lo: y, Hi: y + 1}); n > 1 { // for many runs
+				must(l.EndStrip(strip))
+				b, err := l.pages.Strip(strip)
+				must(err)
+				l.pages.DropStrip(strip)
+				must(lanes[y%2].pages.AddStrip(strip, append(b, 0, 0)))
+			}
+		}
 	}
-	for i, l := range lanes {
+	for _, l := range lanes {
 		must(l.Finish())
-		sources[i] = l.pages.Source()
 	}
-	must(s.Write(to, s.count, sources...))
+	sources, err := lanes[0].pages.Sources()
+	must(err)
+	for _, l := range lanes[1:] {
+		var sent []run
+		must(l.pages.Send(l.pages.appender(&sent)))
+		for _, r := range sent {
+			sources = append(sources, l.pages.source(r, false))
+		}
+	}
+	_, err = s.Write(to, sources...)
+	must(err)
 }
 
 // reference returns the fields of an object, from its pixels one by one. Empty fields are NaN.
@@ -91,8 +150,11 @@ func (s *scene) reference(label uint32) []float64 {
 		for _, span := range spans {
 			for x := int(span.Lo); span.Label == label && x < int(span.Hi); x++ {
 				values[0], values[1] = append(values[0], float64(x)), append(values[1], float64(y))
+				if s.Alpha && s.Type.At(s.pixels[y], x*s.samples()+s.Bands) == 0 {
+					continue
+				}
 				for b := range s.Bands {
-					if v := s.Type.At(s.pixels[y], x*s.Bands+b); !math.IsNaN(v) && (!some || v != missing) {
+					if v := s.Type.At(s.pixels[y], x*s.samples()+b); !math.IsNaN(v) && (!some || v != missing) {
 						values[2+b] = append(values[2+b], v)
 					}
 				}
@@ -100,11 +162,33 @@ func (s *scene) reference(label uint32) []float64 {
 		}
 	}
 	x, y := statistics(values[0]), statistics(values[1])
-	fields := []float64{float64(label), float64(len(values[0])), x[1], y[1], x[2] - x[1] + 1, y[2] - y[1] + 1, x[0], y[0]}
+	fields := []float64{s.number(label), float64(len(values[0])), x[1], y[1], x[2] - x[1] + 1, y[2] - y[1] + 1, x[0], y[0]}
 	for _, v := range values[2:] {
 		fields = append(fields, statistics(v)...)
 	}
+	for i := 0; s.Sums && i < s.Bands; i++ {
+		fields = append(fields, sums(values[2+i])...)
+	}
 	return fields
+}
+
+// sums returns the count, the sum and the standard deviation of finite numbers.
+func sums(all []float64) []float64 {
+	if len(all) == 0 {
+		return []float64{0, 0, math.NaN()}
+	}
+	sum, squares, n := new(big.Float).SetPrec(2200), new(big.Float).SetPrec(2200), big.NewFloat(float64(len(all)))
+	for _, v := range all {
+		sum.Add(sum, big.NewFloat(v))
+	}
+	mean := new(big.Float).Quo(sum, n)
+	for _, v := range all {
+		d := new(big.Float).Sub(big.NewFloat(v), mean)
+		squares.Add(squares, d.Mul(d, d))
+	}
+	total, _ := sum.Float64()
+	std, _ := new(big.Float).SetPrec(64).Sqrt(squares.Quo(squares, n)).Float64()
+	return []float64{float64(len(all)), total, std}
 }
 
 func statistics(all []float64) []float64 {
@@ -128,10 +212,18 @@ func statistics(all []float64) []float64 {
 // The table has the plain statistics of each object, and the same bytes for any division of the rows.
 func TestLaws(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testsample.Seed(t), 1))
-	for typ := dtype.Uint8; typ <= dtype.Float64; typ++ {
+	for i := range 2 * int(dtype.Float64+1) {
+		typ := dtype.Type(i / 2)
 		l := Layout{Width: 60, Height: 40, Bands: rng.IntN(4), Type: typ, Nodata: []dtype.Nodata{"", "3"}[rng.IntN(2)]}
-		if typ == dtype.Uint16 {
-			l.Bands = 200 // for several pages
+		if l.Connected = i%2 == 0; !l.Connected {
+			numbers := []dtype.Type{dtype.Uint32, dtype.Int32, dtype.Uint64, dtype.Int64, dtype.Float64}[rng.IntN(5)]
+			l.Labels = kernels.Partner{Pixel: kernels.Pixel{Type: numbers, Nodata: "7"}, Bands: 1}
+			l.Sums, l.Alpha = true, rng.IntN(2) == 0
+		}
+		if typ == dtype.Uint16 && l.Connected {
+			l.Bands = 400 // for several runs
+		} else if typ == dtype.Uint16 {
+			l.Height = 4 * mostRuns
 		}
 		s := newScene(rng, l, 4, 5)
 		var want bytes.Buffer
@@ -140,13 +232,13 @@ func TestLaws(t *testing.T) {
 		if len(lines) != int(s.count) {
 			t.Fatalf("%+v: %d lines for %d objects", l, len(lines), s.count)
 		}
-		for i := 0; i < len(lines); i += 1 + l.Bands/10 {
+		for i := 0; i < len(lines); i += 1 + l.Bands/10 + l.Height/10 {
 			fields := strings.Split(lines[i], ",")
 			for k, v := range s.reference(uint32(i + 1)) {
 				got, err := strconv.ParseFloat(fields[k], 64)
 				tolerance := 1e-14 * math.Abs(v)
 				if typ.Bytes() == 8 && !typ.IsFloat() && k >= 8 {
-					tolerance = 4096 // the reference rounds each sample
+					tolerance += 4096 * float64(l.Height) // the reference rounds each sample
 				}
 				if len(fields) != len(l.Columns()) || math.IsNaN(v) != (fields[k] == "") || strings.Contains(fields[k], "e") || err == nil && math.Abs(got-v) > tolerance {
 					t.Fatalf("%+v: %s of %s is not %v", l, l.Columns()[k], lines[i], v)
@@ -164,24 +256,39 @@ func TestLaws(t *testing.T) {
 }
 
 func TestSumsAreExact(t *testing.T) {
-	for want, samples := range map[string][]float64{
-		",0.25,-100000000000000000000,100000000000000000000": {1e20, 1, -1e20, 0},
-		",0.1,0.1,0.1": {0.1, 0.1, 0.1},
-		",inf,1,inf":   {1, math.Inf(1)},
-		",,-inf,inf":   {math.Inf(-1), math.Inf(1)},
+	for want, samples := range map[string]any{
+		",0.25,-100000000000000000000,100000000000000000000,4,1,70710678118654755000": []float64{1e20, 1, -1e20, 0},
+		",0.1,0.1,0.1,3,0.30000000000000004,0":                                        []float64{0.1, 0.1, 0.1},
+		",1000000000000.5,1000000000000,1000000000001,2,2000000000001,0.5":            []float64{1e12, 1e12 + 1},
+		",inf,1,inf,2,inf,": []float64{1, math.Inf(1)},
+		",,-inf,inf,2,,":    []float64{math.Inf(-1), math.Inf(1)},
+		",,,,0,0,":          []float64{math.NaN()},
+		",18446744073709552000,18446744073709551613,18446744073709551615,2,36893488147419103228,1": []uint64{1<<64 - 1, 1<<64 - 3},
 	} {
-		bands := new(pool).get(1, 1).bands
+		l := Layout{Bands: 1, Type: dtype.Uint64, Sums: true}
+		if _, ok := samples.([]float64); ok {
+			l.Type = dtype.Float64
+		}
+		o := l.newObject()
+		o.reset(0)
 		pixels, _ := binary.Append(nil, binary.LittleEndian, samples)
-		floats[float64](math.NaN())(bands, pixels)
-		if got := string(bands[0].appendFields(nil, dtype.Float64)); got != want {
+		l.adder()(o, pixels)
+		if got := string(o.appendSums(o.appendMean(nil, 0, l.Type), 0, l.Type, new(calculator))); got != want {
 			t.Errorf("%v: %s", samples, got)
 		}
 	}
 }
 
+func TestBandNames(t *testing.T) {
+	l := Layout{Bands: 8, Names: []string{"CD8", "", "2", "dapi", "DAPI", "dapi_4", "a\nb "}}
+	if got := strings.Join(l.bandNames(), "|"); got != "CD8|2|2_3|dapi_4_4|DAPI_5|dapi_4_6|a b|8" {
+		t.Error(got)
+	}
+}
+
 // The sum of these columns needs more than 64 bits.
 func TestHugeObject(t *testing.T) {
-	s := &scene{Layout: Layout{Width: 1 << 31, Height: 64}, count: 1, pixels: make([][]byte, 64)}
+	s := &scene{Layout: Layout{Width: 1 << 31, Height: 64, Connected: true}, count: 1, pixels: make([][]byte, 64)}
 	for range s.Height {
 		s.spans = append(s.spans, []kernels.Span{{Hi: 1 << 31, Label: 1}})
 	}
@@ -193,16 +300,20 @@ func TestHugeObject(t *testing.T) {
 }
 
 func FuzzPiece(f *testing.F) {
-	f.Add([]byte("1,1\n2,1\n"))
-	f.Add(new(pool).get(2, 1).appendPart([]byte("1,1\n")))
+	l := Layout{Bands: 1, Type: dtype.Float32, Sums: true}
+	var w runWriter
+	_, _ = w.add(record{1, true, []byte("1,1\n")}), w.add(record{2, false, l.newObject().appendPart(nil)})
+	f.Add(w.piece)
 	f.Fuzz(func(t *testing.T, piece []byte) {
-		l := Layout{Bands: 1, Type: dtype.Float32}
-		_ = l.Write(io.Discard, 2, Source{map[uint32]int{0: 1}, func([]byte, uint32) ([]byte, error) { return piece, nil }})
+		_, _ = l.Write(io.Discard, func([]byte) (first []byte, _ error) {
+			first, piece = piece, nil
+			return first, nil
+		})
 	})
 }
 
 func BenchmarkTable(b *testing.B) {
-	s := newScene(rand.New(rand.NewPCG(1, 1)), Layout{Width: 4096, Height: 1024, Bands: 1}, 4, 2)
+	s := newScene(rand.New(rand.NewPCG(1, 1)), Layout{Width: 4096, Height: 1024, Bands: 1, Connected: true}, 4, 2)
 	for b.Loop() {
 		s.write(b, io.Discard, 1, func(int) int { return 0 })
 	}

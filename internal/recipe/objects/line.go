@@ -1,0 +1,96 @@
+package objects
+
+import (
+	"math"
+	"strconv"
+
+	"halorun/kernels/dtype"
+)
+
+// appendLine appends the line of a complete object.
+func (l *Layout) appendLine(b []byte, o *object, c *calculator) []byte {
+	b = appendKey(b, o.key, l.Labels.Type)
+	for _, v := range [...]uint64{o.area, uint64(o.left), uint64(o.top), uint64(o.right - o.left), uint64(o.bottom - o.top)} {
+		b = strconv.AppendUint(append(b, ','), v, 10)
+	}
+	area := float64(o.area)
+	x, y := o.x.float()/area, o.y.float()/area
+	b = appendNumber(appendNumber(b, x), y)
+	for i := range o.bands {
+		b = o.appendMean(b, i, l.Type)
+	}
+	if w := l.world; w != nil {
+		b = appendNumber(appendNumber(appendNumber(b, dot(w.x, x, y)), dot(w.y, x, y)), area*w.area)
+	}
+	for i := 0; l.Sums && i < len(o.bands); i++ {
+		b = o.appendSums(b, i, l.Type, c)
+	}
+	return append(b, '\n')
+}
+
+// appendMean appends the mean, the minimum and the maximum of a band. They are empty if all samples are missing.
+func (o *object) appendMean(dst []byte, i int, t dtype.Type) []byte {
+	b := &o.bands[i]
+	switch {
+	case b.count == 0:
+		return append(dst, ",,,"...)
+	case !t.IsFloat():
+		dst = appendNumber(dst, b.sum.float()/float64(b.count))
+		return appendKey(append(appendKey(append(dst, ','), b.least, t), ','), b.most, t)
+	}
+	var mean float64
+	for _, t := range o.more[i].sum {
+		mean += math.Ldexp(t.sum.float()/float64(b.count), t.exponent)
+	}
+	least, most := floatOf(b.least), floatOf(b.most)
+	mean = min(max(mean, least), most)
+	if math.IsInf(least, 0) || math.IsInf(most, 0) {
+		mean = least + most
+	}
+	return appendNumber(appendNumber(appendNumber(dst, mean), least), most)
+}
+
+// appendSums appends the count, the sum and the standard deviation of a band, as NumPy has them.
+func (o *object) appendSums(dst []byte, i int, t dtype.Type, c *calculator) []byte {
+	b, more := &o.bands[i], new(overflow)
+	if o.more != nil {
+		more = &o.more[i]
+	}
+	dst = strconv.AppendUint(append(dst, ','), b.count, 10)
+	switch least, most := floatOf(b.least), floatOf(b.most); {
+	case b.count == 0:
+		return append(dst, ",0,"...)
+	case t.IsFloat() && (math.IsInf(least, 0) || math.IsInf(most, 0)):
+		return append(appendNumber(dst, least+most), ',')
+	case t.IsFloat():
+		dst = appendNumber(dst, c.rounded(&c.sum, c.total(&c.sum, b.sum, more.sum)))
+	case b.sum == wideOf(int64(b.sum.lo)):
+		dst = strconv.AppendInt(append(dst, ','), int64(b.sum.lo), 10)
+	default:
+		dst = c.integer(b.sum).Append(append(dst, ','), 10)
+	}
+	return appendNumber(dst, c.deviation(b, more))
+}
+
+// appendKey appends the integer of type t that has a key.
+func appendKey(b []byte, key uint64, t dtype.Type) []byte {
+	if t == dtype.Uint64 {
+		return strconv.AppendUint(b, key, 10)
+	}
+	return strconv.AppendInt(b, int64(key^signBit), 10)
+}
+
+// appendNumber appends a comma and the shortest text without exponent that gives v again. NaN has no text.
+func appendNumber(b []byte, v float64) []byte {
+	switch b = append(b, ','); {
+	case math.Abs(v) < 1<<53 && v == math.Trunc(v):
+		return strconv.AppendInt(b, int64(v), 10)
+	case math.IsNaN(v):
+		return b
+	case math.IsInf(v, 1):
+		return append(b, "inf"...)
+	case math.IsInf(v, -1):
+		return append(b, "-inf"...)
+	}
+	return strconv.AppendFloat(b, v, 'f', -1, 64)
+}

@@ -1,0 +1,77 @@
+package objects
+
+import (
+	"errors"
+)
+
+// pieceBytes is the size from which a piece of a run takes no further record.
+const pieceBytes = 32 << 10
+
+// Source appends the next piece of a run to dst. After the last one, the result is empty.
+type Source func(dst []byte) ([]byte, error)
+
+// record has the line of a complete object, or a part of an object.
+type record struct {
+	key    uint64
+	isLine bool
+	data   []byte
+}
+
+var errPiece = errors.New("the measurements of objects are damaged")
+
+// runWriter cuts records into pieces.
+type runWriter struct {
+	put   func(piece []byte) error // gets an empty piece at the end
+	piece []byte
+}
+
+func (w *runWriter) add(r record) error {
+	head := uint64(len(r.data)) << 1
+	if r.isLine {
+		head++
+	}
+	w.piece = append(appendAll(w.piece, r.key^signBit, head), r.data...)
+	if len(w.piece) < pieceBytes {
+		return nil
+	}
+	return w.flush()
+}
+
+func (w *runWriter) flush() error {
+	piece := w.piece
+	w.piece = piece[:0]
+	return w.put(piece)
+}
+
+func (w *runWriter) close() error {
+	if len(w.piece) > 0 {
+		if err := w.flush(); err != nil {
+			return err
+		}
+	}
+	return w.flush()
+}
+
+// runReader is at one record of a run.
+type runReader struct {
+	record
+	from        Source
+	piece, rest []byte
+}
+
+// advance reads the next record, and reports whether there is one.
+func (r *runReader) advance() (_ bool, err error) {
+	if len(r.rest) == 0 {
+		if r.piece, err = r.from(r.piece[:0]); err != nil || len(r.piece) == 0 {
+			return false, err
+		}
+		r.rest = r.piece
+	}
+	n := numbers{rest: r.rest}
+	key, head := n.next()^signBit, n.next()
+	if n.short || head>>1 > uint64(len(n.rest)) || key < r.key {
+		return false, errPiece
+	}
+	r.record, r.rest = record{key, head&1 == 1, n.rest[:head>>1]}, n.rest[head>>1:]
+	return true, nil
+}

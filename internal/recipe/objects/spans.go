@@ -1,0 +1,102 @@
+package objects
+
+import (
+	"fmt"
+	"math"
+
+	"halorun/internal/rowbuf"
+	"halorun/kernels"
+	"halorun/kernels/dtype"
+)
+
+// span is a run of pixels of one object in a row: the columns [lo, hi).
+type span struct {
+	lo, hi uint32
+	key    uint64
+}
+
+// NumberError means that a sample of the labels cannot be the number of an object.
+type NumberError struct {
+	Value float64
+	X, Y  int
+}
+
+func (e *NumberError) Error() string {
+	if e.Value != math.Trunc(e.Value) {
+		return fmt.Sprintf("LABELS has the fraction %v at x=%d, y=%d of IMAGE; objects need whole numbers, so resample LABELS only by nearest", e.Value, e.X, e.Y)
+	}
+	return fmt.Sprintf("LABELS has %v at x=%d, y=%d of IMAGE, which is too large for the number of an object; if it means missing, make it the file's nodata value", e.Value, e.X, e.Y)
+}
+
+// spansOf sets l.spans to those of a decision.
+func (l *Lane) spansOf(labels kernels.Labelled, y int) (err error) {
+	l.given, err = labels.Spans(y, l.given[:0])
+	for _, s := range l.given {
+		l.spans = append(l.spans, span{s.Lo, s.Hi, uint64(s.Label) ^ signBit})
+	}
+	return err
+}
+
+// spansIn sets l.spans to those of the labels with which the pixels of a row end.
+func (l *Lane) spansIn(pixels []byte, y int) error {
+	p, width := l.layout.Labels, l.layout.Width
+	size, step := p.Type.Bytes(), len(pixels)/width
+	if l.numbers == nil {
+		l.numbers = rowbuf.New(1, width*size)[0]
+	}
+	rowbuf.Pick(l.numbers, pixels[step-p.Bytes():], size, step)
+	for x := 0; p.Alpha && x < width; x++ {
+		if isZero(pixels[(x+1)*step-size:][:size]) {
+			clear(l.numbers[x*size:][:size])
+		}
+	}
+	switch p.Type {
+	case dtype.Uint8:
+		return findSpans[uint8](l, y)
+	case dtype.Int8:
+		return findSpans[int8](l, y)
+	case dtype.Uint16:
+		return findSpans[uint16](l, y)
+	case dtype.Int16:
+		return findSpans[int16](l, y)
+	case dtype.Uint32:
+		return findSpans[uint32](l, y)
+	case dtype.Int32:
+		return findSpans[int32](l, y)
+	case dtype.Uint64:
+		return findSpans[uint64](l, y)
+	case dtype.Int64:
+		return findSpans[int64](l, y)
+	case dtype.Float32:
+		return findSpans[float32](l, y)
+	}
+	return findSpans[float64](l, y)
+}
+
+func findSpans[T uint8 | int8 | uint16 | int16 | uint32 | int32 | uint64 | int64 | float32 | float64](l *Lane, y int) error {
+	t, numbers := l.layout.Labels.Type, dtype.View[T](l.numbers)
+	for lo, hi := 0, 0; lo < len(numbers); lo = hi {
+		n := numbers[lo]
+		for hi = lo + 1; hi < len(numbers) && numbers[hi] == n; {
+			hi++
+		}
+		v := float64(n)
+		if v == 0 || v == l.noLabel || math.IsNaN(v) {
+			continue
+		}
+		if t.IsFloat() && (v != math.Trunc(v) || math.Abs(v) >= 1<<63) {
+			return &NumberError{v, lo, y}
+		}
+		l.spans = append(l.spans, span{uint32(lo), uint32(hi), uint64(int64(n)) ^ signOf(t)})
+	}
+	return nil
+}
+
+func isZero(sample []byte) bool {
+	for _, b := range sample {
+		if b != 0 {
+			return false
+		}
+	}
+	return true
+}

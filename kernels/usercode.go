@@ -219,6 +219,11 @@ func (c Chain) UserCode() (all []UserCode) {
 	return all
 }
 
+// ReturnsRows reports whether the chain's result is a table.
+func (c Chain) ReturnsRows() bool {
+	return slices.ContainsFunc(c.UserCode(), func(u UserCode) bool { return u.Returns == ReturnsRows })
+}
+
 var errCodeChanged = errors.New("its content has changed since the job was started")
 
 // CodeFiles reads the Python files of the chain, and returns their contents by UserCode.Sum. It fails if a file is

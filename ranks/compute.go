@@ -126,7 +126,7 @@ func (w *laneWork) end() {
 // counts reports whether the rows of a stage count as progress. In a stack, only those of OUTPUT do.
 func (r *Rank) counts(stage int) bool {
 	if r.image.Stack != nil {
-		return stage == len(r.picture.Stages)-1
+		return stage == r.picture.LastStage()
 	}
 	return r.picture.Counts(stage)
 }
@@ -142,7 +142,7 @@ func (r *Rank) countTile(stage int, tile kernels.Rows) {
 	if r.counts(stage) {
 		r.tally.computed.Add(int64(tile.Len()))
 	}
-	if stage == len(r.plan.Stages)-1 {
+	if stage == r.picture.LastStage() {
 		r.meter.Rows.Add(int64(tile.Len()))
 	}
 	r.mu.Lock()

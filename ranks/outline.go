@@ -41,7 +41,7 @@ func (j Job) Outline(p *recipe.Picture, hosts int) Outline {
 	plan := plan.Decide(j.forPlanner(p, known, hosts > 1))
 	o := Outline{Lanes: plan.Lanes}
 	ops := p.StageOps()
-	for i, s := range plan.Stages[p.First:] {
+	for i, s := range plan.Stages[p.First : p.LastStage()+1] {
 		stage := StageOutline{Ops: ops[p.First+i], TileRows: s.TileRows}
 		for rank := range n {
 			stage.Ranks = append(stage.Ranks, shareOf(s.LanesOf(rank, plan.Lanes), s.TileRows))

@@ -104,7 +104,7 @@ func (r *Rank) makePlan(known plan.Job) plan.Plan {
 		j.Weights = servingWeights(r.image, j.Input.Readers, r.job.Head, j.Lanes, r.storedBytes())
 	}
 	if r.picture.HasTable() && !r.measured {
-		j.ForTable = r.picture.LabelStages()
+		j.ForTable = r.picture.TableStages()
 	}
 	return plan.Decide(j)
 }

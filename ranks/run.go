@@ -47,7 +47,7 @@ func (r *Rank) line(ctx context.Context) error {
 		if err := r.resolve(ctx, stage); err != nil {
 			return err
 		}
-		if err := r.measure(ctx, stage); err != nil {
+		if err := r.writeTable(ctx, stage); err != nil {
 			return err
 		}
 		rows = r.halo(stage)

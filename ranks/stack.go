@@ -86,6 +86,10 @@ func (r *Rank) chooseSubject(out *plan.Output, claims []claim, keep bool) {
 		out.ChunkHeight = s.Order.Turn()
 		return
 	}
+	if r.image.OnlyTable() { // the plan then ends with the table
+		out.Done = rowset.Set{{Hi: r.picture.Output.Height}}
+		return
+	}
 	top, done := r.top(), out.Done
 	out.Done, out.ChunkHeight = nil, s.Out.Of(r.plane).Chunk.Height
 	for _, run := range done.Within(kernels.Rows{Lo: top, Hi: s.Out.Top(r.plane + 1)}) {

@@ -11,7 +11,6 @@ import (
 	"halorun/internal/raster/cascade"
 	"halorun/internal/recipe"
 	"halorun/internal/rowset"
-	"halorun/internal/scratch"
 	"halorun/kernels"
 	"halorun/ranks/meter"
 	"halorun/ranks/plan"
@@ -22,20 +21,45 @@ import (
 // again. The head then writes the whole table. Checkpoints have nothing of it: until a head has written the
 // table, each plan has the stages up to the labels, even if OUTPUT is complete.
 
-// measure writes the table with all ranks, if the plan wants that of the objects that this stage has labelled.
-func (r *Rank) measure(ctx context.Context, stage int) error {
+// writeTable writes the table with all ranks, if the plan wants that of this stage's decision.
+func (r *Rank) writeTable(ctx context.Context, stage int) error {
 	if stage != r.plan.ForTable-1 {
 		return nil
 	}
-	labels, layout := r.decisions[stage].Decision.(kernels.Labelled), r.picture.TableLayout()
-	pages := layout.NewPages(r.spillBytes(), scratch.In(r.job.Scratch))
-	defer pages.Close()
+	lines, err := r.measure(ctx, stage, r.decisions[stage].Decision.(kernels.Labelled))
+	defer lines.Close()
+	if err != nil {
+		return err
+	}
+	defer r.meter.Time(meter.Gather)()
+	sources, err := r.table().Merge(ctx, r.world, lines.Source())
+	if err != nil || !r.world.IsHead() {
+		return err
+	}
+	var rows int64
+	fill := func(to io.Writer) (err error) {
+		rows, err = lines.Write(to, sources...)
+		return err
+	}
+	if r.image.Stack != nil {
+		err = r.keepTable(r.plane, fill)
+	} else {
+		err = r.table().Replace(ctx, fill)
+		r.tally.objects.Store(rows)
+	}
+	r.measured = err == nil
+	return err
+}
+
+// measure measures the objects in this rank's rows. Its Lines must be closed, even after an error.
+func (r *Rank) measure(ctx context.Context, stage int, labels kernels.Labelled) (recipe.Lines, error) {
+	o := r.picture.NewObjects(labels, r.spillBytes())
 	st, tileRows := r.picture.Measuring()
 	plan := plan.Stage{TileRows: tileRows, Runs: r.plan.Stages[stage].RunsWithHeld(r.plan.Lanes)}
 	work := func(ctx context.Context) error {
 		g, ctx := errgroup.WithContext(ctx)
 		var readers []laneReader
-		if layout.Bands > 0 {
+		if o.Layout.Bands > 0 {
 			readers = r.openReaders(ctx, g, st, plan, r.scatterFor(st, plan))
 		}
 		for lane, runs := range plan.LanesOf(r.world.Rank(), r.plan.Lanes) {
@@ -45,37 +69,19 @@ func (r *Rank) measure(ctx context.Context, stage int) error {
 			}
 			g.Go(func() error {
 				defer r.meter.Time(meter.Compute)()
-				return recipe.MeasureTiles(ctx, pages.NewLane(), labels, st.In, rowset.Cut(runs, plan.TileRows), read, func() { r.probe.Step("measure", stage) })
+				return recipe.MeasureTiles(ctx, o.NewLane(), labels, st.In, rowset.Cut(runs, plan.TileRows), read, func() { r.probe.Step("measure", stage) })
 			})
 		}
 		return g.Wait()
 	}
-	var err error
-	if layout.Bands > 0 {
-		err = r.withInput(ctx, work)
-	} else {
-		err = work(ctx)
+	if o.Layout.Bands > 0 {
+		return o, r.withInput(ctx, work)
 	}
-	if err != nil {
-		return err
-	}
-	defer r.meter.Time(meter.Gather)()
-	fill, err := r.table().Merge(ctx, r.world, layout, pages, labels.Count())
-	switch {
-	case err != nil || !r.world.IsHead():
-		return err
-	case r.image.Stack != nil:
-		err = r.keepTable(r.plane, fill)
-	default:
-		err = r.table().Replace(ctx, fill)
-		r.tally.objects.Store(int64(labels.Count()))
-	}
-	r.measured = err == nil
-	return err
+	return o, work(ctx)
 }
 
 func (r *Rank) table() sink.Table {
-	return sink.Table{File: r.job.Table.draft(), Stage: r.image.LabelStages() - 1, Fsync: r.job.Fsync, Life: r.life, Probe: r.probe}
+	return sink.Table{File: r.job.Table.draft(), Stage: r.image.TableStages() - 1, Fsync: r.job.Fsync, Life: r.life, Probe: r.probe}
 }
 
 // keepTable gives the sink the table of one plane of a stack.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"halorun/internal/raster"
 	"halorun/internal/readable"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
@@ -55,8 +56,11 @@ func (d *dryRun) print(to io.Writer, hostOf func(rank int) string) error {
 	if err := printHosts(to, d.Hosts); err != nil {
 		return err
 	}
-	fmt.Fprintf(to, "\n%s, %d × %d%s, to %s, %d × %d%s\n", d.Input.Path, d.Input.Width, d.Input.Height, samplesText(d.Input),
-		d.Output.Path, d.Output.Width, d.Output.Height, samplesText(d.Output))
+	result := fmt.Sprintf("%d × %d%s", d.Output.Width, d.Output.Height, samplesText(d.Output))
+	if d.Output.Format == raster.NoPicture {
+		result = "a table"
+	}
+	fmt.Fprintf(to, "\n%s, %d × %d%s, to %s, %s\n", d.Input.Path, d.Input.Width, d.Input.Height, samplesText(d.Input), d.Output.Path, result)
 	if d.With != nil {
 		fmt.Fprintln(to, "with", partnersText(d.With))
 	}

@@ -166,6 +166,8 @@ func (o *runOptions) namesStack() bool {
 	byName, _ := raster.FormatOf(o.Output)
 	named, chosen := raster.Named(byName), raster.Named(cmp.Or(o.Format, byName))
 	switch {
+	case o.OnlyTable():
+		return true
 	case o.index || !chosen.Writes.Stacks:
 		return false
 	case o.Output == "-":

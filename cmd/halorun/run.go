@@ -104,6 +104,8 @@ type runOptions struct {
 	job.Options
 	args  int  // how many of INPUT, OUTPUT and OP are given, 3 for any number of OPs
 	index bool // the command is halorun index
+	// onlyTable says for messages what makes OUTPUT a table, or is "".
+	onlyTable string
 	hostOptions
 	fleetStarters []fleetStarter
 	report        string // file name
@@ -216,6 +218,9 @@ func (o *runOptions) check(c *cli.Context) error {
 	if o.index {
 		return nil // the job checks INDEX when it has the lock
 	}
+	if o.OnlyTable() {
+		return o.checkTableOutput()
+	}
 	if err := o.checkOutput(c.Context); err != nil {
 		return cmp.Or(rulesOf(o.Input).checkMatches(o), err)
 	}
@@ -248,6 +253,9 @@ func (o *runOptions) checkOps() error {
 	chain, err := kernels.Parse(o.Ops)
 	if err == nil {
 		o.Meant = chain.Meant()
+		if chain.ReturnsRows() {
+			o.onlyTable = "returns=rows"
+		}
 		return nil
 	}
 	for _, op := range o.Ops {
@@ -298,10 +306,10 @@ func (o *runOptions) parseJob(c *cli.Context) (err error) {
 	if err := parseRecipe(c, &o.Recipe); err != nil {
 		return err
 	}
-	if err := o.parsePartners(c); err != nil {
+	if err := cmp.Or(o.parseOnlyTable(c), o.parsePartners(c)); err != nil {
 		return err
 	}
-	if o.Output != "" && !o.index && !c.Bool("print-job") {
+	if o.Output != "" && !o.index && !o.OnlyTable() && !c.Bool("print-job") {
 		o.Words = nameFlags
 		o.FindParent(c.Context)
 	}

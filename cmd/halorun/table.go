@@ -1,12 +1,15 @@
 package main
 
 import (
+	"cmp"
+	"os"
 	"path"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/urfave/cli/v2"
 
+	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
 	"halorun/kernels"
@@ -31,6 +34,44 @@ func (o *runOptions) checkTable(c *cli.Context) error {
 		return usage("--table %s is inside INPUT or OUTPUT; name a file beside it", o.Table)
 	}
 	return rulesOf(o.Table).checkTable(c, o)
+}
+
+// pictureFlags returns the flags that have no meaning if OUTPUT is a table.
+func pictureFlags() []cli.Flag { return append(writeFlags(), outputNameFlag()) }
+
+// parseOnlyTable makes OUTPUT a table if the command or the chain says so. It drops what variables say about pictures.
+func (o *runOptions) parseOnlyTable(c *cli.Context) error {
+	if o.onlyTable == "" {
+		return nil
+	}
+	given := func(name string) bool { return c.IsSet(name) && !fromVariable(c, name) }
+	if o.Table != "" && given("table") {
+		return usage("--table does not work with %s, which makes OUTPUT the table; leave it out", o.onlyTable)
+	}
+	for _, f := range pictureFlags() {
+		if name := f.Names()[0]; given(name) {
+			return usage("--%s is for pictures, but %s makes OUTPUT a table, whose name chooses its format; leave it out", name, o.onlyTable)
+		}
+	}
+	o.Format, o.Table = raster.NoPicture, ""
+	o.Quality, o.Subsampling, o.Compression, o.Tiling, o.NoLevels = 0, "", "", raster.Tiling{}, false
+	return nil
+}
+
+// checkTableOutput is checkOutput for a table.
+func (o *runOptions) checkTableOutput() error {
+	_, key := storage.Split(o.Output)
+	switch {
+	case o.Output == "-" || strings.HasSuffix(o.Output, "/") || !locate(o.Output, nil).regular() || storage.IsAddress(o.Output) && key == "":
+		return usage("%s writes one table, but %s is not a regular file; name a file such as table.csv", o.onlyTable, o.Output)
+	case raster.ByExtension(o.Output).Name != "" || isPicture(o.Output):
+		return usage("%s writes a table, but %s is a picture or has the name of one; name a .csv, .parquet or .geojson file", o.onlyTable, o.Output)
+	case o.Many == nil && isInside(o.Output, o.Input):
+		return usage("the table %s is inside INPUT; name a file beside it", o.Output)
+	case locate(strings.TrimPrefix(o.Input, "@"), os.Stdin).same(locate(o.Output, nil)):
+		return usage("the table %s is the same file as INPUT %s", o.Output, o.Input)
+	}
+	return cmp.Or(rulesOf(o.Output).checkOutput(o), asUsageError(o.CheckOutput()))
 }
 
 // isInside reports whether a name begins with that of a folder.

@@ -69,6 +69,9 @@ func (in *Info) picture(k metadata.Picture, s *samples.Step) metadata.Picture {
 // about the rest. Places and scales become those of the result, which lies on the input as p says. changed says that it
 // has other samples.
 func (o *Output) Carry(in Info, p metadata.Placement, changed bool) []string {
+	if o.Format == NoPicture {
+		return nil
+	}
 	o.Fineness, o.Corrections, o.Masked = in.Fineness, nil, in.Masked && o.Nodata != ""
 	o.Tagged, o.AlphaFromMask = o.Masked && in.Tagged, o.Alpha && in.AlphaFromMask
 	if in.HasLabels() && o.Filter == "" && o.tiled() {

@@ -122,7 +122,12 @@ func find(matches func(*Format) bool) *Format {
 }
 
 // Named returns the format with the given name, or the zero Format.
-func Named(name string) *Format { return find(func(f *Format) bool { return f.Name == name }) }
+func Named(name string) *Format {
+	if name == NoPicture {
+		return &noPicture
+	}
+	return find(func(f *Format) bool { return f.Name == name })
+}
 
 // Headerless reports whether the files have only samples, and so need Options.Geometry.
 func (f *Format) Headerless() bool { return f.Data && f.Reads.recognise == nil }

@@ -72,6 +72,9 @@ func (o Output) checkSamples() error {
 
 // Notices tells the user what the format cannot hold.
 func (o Output) Notices() []string {
+	if o.Format == NoPicture {
+		return nil
+	}
 	return slices.Concat(o.stackNotices(), o.nodataNotices(), o.alphaNotices())
 }
 

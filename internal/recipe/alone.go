@@ -95,6 +95,8 @@ func (p *Picture) Compute(ctx context.Context, l *Lane, tiles []kernels.Rows) er
 		switch {
 		case i == 0:
 			err = l.read(stage.InRows(kernels.Rows{Lo: mine[0].Lo, Hi: mine[len(mine)-1].Hi}), run)
+		case i > p.LastStage():
+			err = run(func(int, [][]byte) error { return nil })
 		case stage.Rearrange != nil:
 			err = run(stage.Rearranged(AreaOf(before)))
 		default:
@@ -106,8 +108,8 @@ func (p *Picture) Compute(ctx context.Context, l *Lane, tiles []kernels.Rows) er
 		if err := decision.Resolve(untilDone{ctx: ctx}); err != nil {
 			return fmt.Errorf("resolve stage %d: %w", i, err)
 		}
-		if l.Table != nil && i == p.LabelStages()-1 {
-			if err := p.measureAlone(ctx, l, decision.(kernels.Labelled)); err != nil {
+		if l.Table != nil && i == p.TableStages()-1 {
+			if err := p.tableAlone(ctx, l, decision); err != nil {
 				return err
 			}
 		}

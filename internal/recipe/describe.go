@@ -101,7 +101,10 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	if limit := q.Read.MaxPixels; limit > 0 && last.Out.Height > int(limit)/last.Out.Width {
 		return nil, option.Errorf("max-pixels", "=%d: the result would have more, %d×%d pixels", limit, last.Out.Width, last.Out.Height)
 	}
-	if last.Global() != nil {
+	if q.OnlyTable() {
+		last = noPicture(last)
+		stages = append(stages, last)
+	} else if last.Global() != nil {
 		stages = append(stages, copying(last))
 	}
 	info.Width, info.Height = full.Width, full.Height
@@ -186,6 +189,12 @@ func addedGray() kernels.Chain {
 // copying returns the stage that copies the rows of a stage's decision to OUTPUT.
 func copying(s kernels.Stage) kernels.Stage {
 	return kernels.Stage{In: s.Out, Out: s.Out, InPixel: s.OutPixel, OutPixel: s.OutPixel}
+}
+
+// noPicture returns the last stage of a job whose only result is a table. It reads nothing. Its rows of one byte only
+// stand for the work, by which stacks are planned.
+func noPicture(before kernels.Stage) kernels.Stage {
+	return copying(kernels.Stage{Out: kernels.Shape{Width: 1, Height: before.Out.Height, Channels: 1}})
 }
 
 // nodataNotice names the nodata value of a result whose input had another one.

@@ -26,7 +26,7 @@ func TestStagesWithPartners(t *testing.T) {
 		for _, ops := range p.StageOps() {
 			counts = append(counts, len(ops))
 		}
-		return fmt.Sprint(counts, p.Columns, p.LabelStages(), p.Stages[len(p.Stages)-1].Out, p.Output.Channels, p.Changes())
+		return fmt.Sprint(counts, p.Columns, p.TableStages(), p.Stages[len(p.Stages)-1].Out, p.Output.Channels, p.Changes())
 	}
 	for _, chain := range []string{
 		"", "blur", "USE", "crop:x=5,width=20 USE", "blur otsu components USE rotate:angle=90", "resize:width=50% USE equalize USE blur",

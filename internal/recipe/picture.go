@@ -87,7 +87,18 @@ func (p *Picture) Counts(stage int) bool {
 	if p.RunsCode() {
 		return p.Stages[stage].Grid() != nil
 	}
-	return p.Stages[stage].Computes() || stage == len(p.Stages)-1 && (stage == 0 || p.Output.InChunks())
+	return p.Stages[stage].Computes() || stage == p.LastStage() && (stage == 0 || p.Output.InChunks())
+}
+
+// OnlyTable reports whether a table is the only result.
+func (p *Picture) OnlyTable() bool { return p.Output.Format == raster.NoPicture }
+
+// LastStage returns the last stage that is computed.
+func (p *Picture) LastStage() int {
+	if p.OnlyTable() && p.HasTable() {
+		return len(p.Stages) - 2
+	}
+	return len(p.Stages) - 1
 }
 
 // StageOps returns the operations by the stage in which they end.

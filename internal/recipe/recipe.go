@@ -82,13 +82,16 @@ func (r Recipe) alphaHolder() string {
 // InChunks reports whether the result, in the chosen Format, is written in chunks.
 func (r Recipe) InChunks() bool { return raster.Output{Format: r.Format, Tiling: r.Tiling}.InChunks() }
 
+// OnlyTable reports whether a table is the only result. The chain then ends with the stage that has its lines.
+func (r Recipe) OnlyTable() bool { return r.Format == raster.NoPicture }
+
 // KeepsAll reports whether the job keeps all that its result can hold, unless other settings say otherwise. That is the
 // default for settings and parameters that no job of an earlier release can have.
 func (r Recipe) KeepsAll() bool {
 	if r.KeepAll != "" {
 		return r.KeepAll == "true"
 	}
-	return r.namesPlanes() || r.namesBands() || r.Read.With != nil || r.Read.Unscale || kernels.NamesMissing(r.Ops) || kernels.UnitsOf(r.Ops).Any()
+	return r.OnlyTable() || r.namesPlanes() || r.namesBands() || r.Read.With != nil || r.Read.Unscale || kernels.NamesMissing(r.Ops) || kernels.UnitsOf(r.Ops).Any()
 }
 
 // namesPlanes reports whether the user has said where planes lie, or has chosen their series.

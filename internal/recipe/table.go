@@ -23,8 +23,8 @@ type labelPlace struct {
 	unmoved bool // each label has the place of a pixel of INPUT
 }
 
-// LabelStages returns the number of stages up to the last one that labels objects, or 0.
-func (p *Picture) LabelStages() int {
+// TableStages returns the number of stages up to the last one whose decision has the lines of a table, or 0.
+func (p *Picture) TableStages() int {
 	n := len(p.Stages)
 	for n > 0 && !p.Stages[n-1].Labels() {
 		n--
@@ -34,7 +34,7 @@ func (p *Picture) LabelStages() int {
 
 // placeLabels must be called before the first stage is narrowed.
 func (p *Picture) placeLabels() (*labelPlace, error) {
-	stages := p.Stages[:p.LabelStages()]
+	stages := p.Stages[:p.TableStages()]
 	if len(stages) == 0 {
 		return nil, ErrNoLabels
 	}
@@ -49,7 +49,7 @@ func (p *Picture) placeLabels() (*labelPlace, error) {
 
 // TableLayout returns the layout of the table. The job must have one.
 func (p *Picture) TableLayout() *objects.Layout {
-	labels := p.Stages[p.LabelStages()-1].Out
+	labels := p.Stages[p.TableStages()-1].Out
 	l := &objects.Layout{Width: labels.Width, Height: labels.Height, Type: p.Input.Type, Nodata: p.Input.Nodata}
 	if p.table.unmoved {
 		l.Bands = p.Input.Channels
@@ -69,24 +69,58 @@ func (p *Picture) TableBytes(lanes int) int64 {
 // aloneBudget is the memory for the finished lines of measureAlone.
 const aloneBudget = 4 << 20
 
-// measureAlone writes the table of objects in the calling goroutine.
-func (p *Picture) measureAlone(ctx context.Context, l *Lane, labels kernels.Labelled) (err error) {
+// Lines is the part of a table that one process has.
+type Lines interface {
+	// Source returns the pieces, which may be sent to another process.
+	Source() objects.Source
+	// Write writes the whole table from the sources of all processes, and returns the number of its rows.
+	Write(to io.Writer, all ...objects.Source) (rows int64, err error)
+	Close()
+}
+
+// Objects are the Lines of labelled objects.
+type Objects struct {
+	*objects.Pages
+	Layout *objects.Layout
+	Labels kernels.Labelled
+}
+
+// NewObjects returns Objects without measurements, which use a scratch file beyond room bytes.
+func (p *Picture) NewObjects(labels kernels.Labelled, room int64) *Objects {
 	layout := p.TableLayout()
-	pages, all := layout.NewPages(aloneBudget, p.Output.Scratch), kernels.Rows{Hi: layout.Height}
-	defer pages.Close()
-	st, tileRows := p.Measuring()
-	measure := func(read kernels.Reader) error {
-		return MeasureTiles(ctx, pages.NewLane(), labels, st.In, rowset.Cut(rowset.Set{all}, tileRows), read, func() {})
-	}
-	if layout.Bands > 0 {
-		err = l.read(all, measure)
-	} else {
-		err = measure(nil)
-	}
+	return &Objects{layout.NewPages(room, p.Output.Scratch), layout, labels}
+}
+
+// Write implements Lines.
+func (o *Objects) Write(to io.Writer, all ...objects.Source) (int64, error) {
+	return int64(o.Labels.Count()), o.Layout.Write(to, o.Labels.Count(), all...)
+}
+
+// tableAlone writes the table of a resolved decision in the calling goroutine.
+func (p *Picture) tableAlone(ctx context.Context, l *Lane, d kernels.Decision) error {
+	lines, err := p.measureAlone(ctx, l, d.(kernels.Labelled))
+	defer lines.Close()
 	if err != nil {
 		return err
 	}
-	return l.Table(func(to io.Writer) error { return layout.Write(to, labels.Count(), pages.Source()) })
+	return l.Table(func(to io.Writer) error {
+		_, err := lines.Write(to, lines.Source())
+		return err
+	})
+}
+
+// measureAlone measures all objects. Its Lines must be closed, even after an error.
+func (p *Picture) measureAlone(ctx context.Context, l *Lane, labels kernels.Labelled) (Lines, error) {
+	o := p.NewObjects(labels, aloneBudget)
+	all := kernels.Rows{Hi: o.Layout.Height}
+	st, tileRows := p.Measuring()
+	measure := func(read kernels.Reader) error {
+		return MeasureTiles(ctx, o.NewLane(), labels, st.In, rowset.Cut(rowset.Set{all}, tileRows), read, func() {})
+	}
+	if o.Layout.Bands > 0 {
+		return o, l.read(all, measure)
+	}
+	return o, measure(nil)
 }
 
 // MeasureTiles measures the objects in sorted tiles, and calls step before each. read is nil unless it reads INPUT,

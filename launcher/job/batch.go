@@ -50,7 +50,7 @@ type conversion struct {
 	recipe  recipe.Recipe
 	names   *folder.Pattern // of the outputs
 	pairing *folder.Pairing // nil without partners
-	into    string          // the folder for the outputs
+	into    string          // the folder for the outputs, or a table that is the only result
 
 	features, checksums bool // Features and Update of folder.Job
 
@@ -117,7 +117,10 @@ func (b *batch) openRecord(ctx context.Context, j *jobs.Job, open []string, chec
 // steps take the context that begin returns, which also ends if the listing fails.
 func (b *batch) begin(ctx context.Context, c collector, workFolders ...string) (context.Context, error) {
 	b.Board.Describe(b.report.Job, observe.Picture{}, kernels.Record(b.report.Ops))
-	b.drafts = b.newDrafts(b.record, append(b.placeOf(b.into).chooseTemp(b), workFolders...))
+	if !b.OnlyTable() {
+		workFolders = append(b.placeOf(b.into).chooseTemp(b), workFolders...)
+	}
+	b.drafts = b.newDrafts(b.record, workFolders)
 	if err := b.openJournal(ctx); err != nil {
 		return ctx, err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path"
 	"strings"
 	"sync"
 
@@ -16,7 +17,7 @@ import (
 	"halorun/ranks/sink"
 )
 
-// folderJob gives each picture an output of its own, in the folder OUTPUT.
+// folderJob gives each picture an output of its own, in the folder OUTPUT, or only rows of a table.
 type folderJob struct {
 	*batch
 	table    *folderTable // nil without Options.Table
@@ -100,6 +101,9 @@ func (r *run) newFolderJob(ctx context.Context) (*folderJob, error) {
 	if c.names, err = r.Many.pattern(c.recipe); err != nil {
 		return nil, err
 	}
+	if r.OnlyTable() {
+		c.names = folder.TablePattern(path.Base(output))
+	}
 	if c.pairing, err = r.pairing(c.recipe); err != nil {
 		return nil, err
 	}
@@ -117,7 +121,7 @@ func (r *run) newFolderJob(ctx context.Context) (*folderJob, error) {
 
 // checkWrite returns an error if a store would refuse the outputs.
 func (f *folderJob) checkWrite(ctx context.Context) error {
-	probe := storage.Join(f.into, failedName)
+	probe := f.failedList()
 	if err := f.Store.CheckWrite(ctx, probe, nil); err != nil {
 		return f.outputError(storage.Errorf(err, "%s", strings.TrimPrefix(err.Error(), probe+": ")))
 	}
@@ -188,6 +192,9 @@ func (f *folderJob) collect(r *folder.Record) (output string) {
 
 // createFolder creates OUTPUT. It tells the user if a new folder has the name of one picture.
 func (f *folderJob) createFolder() error {
+	if f.OnlyTable() {
+		return nil
+	}
 	if format := raster.ByExtension(f.Output); format.Name != "" && !strings.HasSuffix(f.Output, "/") {
 		if _, err := os.Stat(f.into); err != nil {
 			notice := fmt.Sprintf("OUTPUT %s will be a folder with a result for each picture, not one %s; if that is meant, end its name with /", f.Output, format.Title)

@@ -12,6 +12,14 @@ import (
 // failedName is the name of the list of failed pictures, in the output folder.
 const failedName = "failed.tsv"
 
+// failedList returns the path of that list.
+func (f *folderJob) failedList() string {
+	if f.OnlyTable() {
+		return f.into + "." + failedName
+	}
+	return storage.Join(f.into, failedName)
+}
+
 // writeFailed writes the list of failed pictures, or removes an old list. It returns its name. A job that has
 // failed does not wait long for a store, which may be the cause.
 func (f *folderJob) writeFailed(ctx context.Context, hasFailed bool) (string, error) {
@@ -28,7 +36,7 @@ func (f *folderJob) writeFailed(ctx context.Context, hasFailed bool) (string, er
 		defer cancel()
 	}
 	ctx = f.placeOf(f.into).lastWrite(ctx)
-	name := storage.Join(f.into, failedName)
+	name := f.failedList()
 	var err error
 	if list != nil {
 		err = f.Store.Save(ctx, name, list, storage.SaveOptions{})

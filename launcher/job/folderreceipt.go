@@ -20,7 +20,7 @@ func (f *folderJob) newFolderReceipt(j *jobs.Job) *receipt {
 		return nil
 	}
 	c := f.newManyReceipt(j)
-	if c != nil {
+	if c != nil && !f.OnlyTable() {
 		c.outputs = make(map[string]bool)
 	}
 	return c

@@ -38,6 +38,7 @@ func (o *Options) FolderFormat() string {
 func (o *Options) withFormat() (r recipe.Recipe, err error) {
 	one := o.Many == nil
 	switch r = o.Recipe; {
+	case r.OnlyTable():
 	case r.Format != "":
 		err = recipe.SettingNamed("format").Parse(&r, r.Format)
 	case !one && r.Compression != "" && r.Asked():

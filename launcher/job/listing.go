@@ -48,7 +48,10 @@ func newListing(ctx context.Context, in *inputList, c *conversion, earlier folde
 	in.catalog.Earlier = earlier
 	l := &listing{
 		inputList: in, conversion: c, lister: folder.NewLister(c.into, c.names), earlier: earlier,
-		outputs: folder.NewOutputs(ctx, in.Store, c.into), confirm: func(*folder.Entry) {},
+		outputs: folder.NoOutputs(), confirm: func(*folder.Entry) {},
+	}
+	if !c.recipe.OnlyTable() {
+		l.outputs = folder.NewOutputs(ctx, in.Store, c.into)
 	}
 	l.lister.Describe = func(path string) (folder.Entry, error) { return in.catalog.Entry(ctx, path) }
 	l.lister.Partners = func(name string, n, page int) (links.Partners, error) { return c.pairing.Of(ctx, name, n, page) }

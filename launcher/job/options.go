@@ -44,7 +44,8 @@ type Options struct {
 	// Admit is cloud.Access.Admit, for the names in a list. Input and Output have passed it. It may be nil.
 	Admit func(name string) (string, error)
 
-	// Without a Format, the name of OUTPUT decides. Each File of Read.With is a pattern as for folder.NewPairing.
+	// Without a Format, the name of OUTPUT decides. With raster.NoPicture, OUTPUT is the table.
+	// Each File of Read.With is a pattern as for folder.NewPairing.
 	recipe.Recipe
 	Fsync     bool // wait until OUTPUT is on the disk
 	Overwrite bool // replace outputs that are folders
@@ -116,6 +117,9 @@ func (o *Options) setDefaults() {
 	}
 	if format := o.FolderFormat(); format != "" {
 		o.Format = format // its defaults differ, so keys must name it
+	}
+	if o.OnlyTable() {
+		o.Table = o.Output
 	}
 	o.Threads = max(1, o.Threads)
 	if l := &o.Launch; len(l.Hosts) == 0 {

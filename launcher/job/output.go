@@ -31,6 +31,9 @@ type output struct {
 
 // openOutput prepares OUTPUT, and reserves its space if its size is known.
 func (r *run) openOutput(ctx context.Context, p *picture, record *jobRecord) (*output, error) {
+	if r.OnlyTable() {
+		return r.openTable(ctx, p, record)
+	}
 	if r.Output == "-" {
 		return streamOutput(&p.files, "stdout", r.Stdout, true)
 	}

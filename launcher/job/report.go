@@ -141,6 +141,9 @@ func (r *Report) describe(p *recipe.Picture) {
 }
 
 func (r *Report) describeOutput(out raster.Output) {
+	if out.Format == raster.NoPicture {
+		out = raster.Output{Format: out.Format}
+	}
 	r.figures.whole = out.Beside() > 0
 	r.Output = PictureReport{r.Output.Path, out.Width, out.Height, out.Channels, 8 * out.Type.Bytes(), out.Format, out.Codec(), out.Type, out.Nodata, false}
 }

@@ -132,10 +132,13 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 		out = new(output)
 		return err
 	}
-	if table, err = r.openTable(ctx, p, record); err != nil {
-		return err
+	p.job.Output, p.job.Table = out.File, out.File
+	if !r.OnlyTable() {
+		if table, err = r.openTable(ctx, p, record); err != nil {
+			return err
+		}
+		p.job.Table = table.File
 	}
-	p.job.Output, p.job.Table = out.File, table.File
 	drafts := append(out.temporary(), table.temporary()...)
 	record.begin(drafts)
 	r.awaitStores(ctx)

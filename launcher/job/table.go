@@ -11,11 +11,15 @@ import (
 	"halorun/ranks/sink"
 )
 
-// openTable prepares the table of objects of one picture, or returns an output that does nothing. Each attempt
+// openTable prepares the table of one picture, or returns an output that does nothing. Each attempt
 // writes the whole table, so the draft of an earlier one is removed.
 func (r *run) openTable(ctx context.Context, p *picture, record *jobRecord) (*output, error) {
 	if record.leftover() != "" {
-		if err := record.place().RemoveDrafts(ctx, record.oldDrafts()[1:]); err != nil {
+		old := record.oldDrafts()
+		if !r.OnlyTable() {
+			old = old[1:]
+		}
+		if err := record.place().RemoveDrafts(ctx, old); err != nil {
 			r.Log.Warn("the unfinished table " + err.Error())
 		}
 	}

@@ -19,13 +19,17 @@ import (
 )
 
 // updatesName begins the name of the journal of all jobs with Many.Update that have the same INPUT,
-// operations and settings. It is in OUTPUT, so that it is found by every user, from every host, and
-// without a home folder.
+// operations and settings. It is in OUTPUT, or beside a table, so that it is found by every user, from every
+// host, and without a home folder.
 const updatesName = ".halorun-update-"
 
 // updates returns the journal's path.
 func (b *batch) updates() string {
-	return storage.Join(b.into, updatesName+hex.EncodeToString(b.id[:8]))
+	dir := b.into
+	if b.OnlyTable() {
+		dir = storage.Dir(dir)
+	}
+	return storage.Join(dir, updatesName+hex.EncodeToString(b.id[:8]))
 }
 
 // readUpdates returns what earlier jobs with Many.Update have recorded, without changing anything.
@@ -74,7 +78,7 @@ func (diskOutput) fetchUpdates(_ context.Context, name string) (*os.File, error)
 }
 
 func (diskOutput) openUpdates(_ context.Context, b *batch) (err error) {
-	if err := b.Store.MakeFolder(b.into, false); err != nil {
+	if err := b.Store.MakeFolder(storage.Dir(b.updates()), false); err != nil {
 		return &sink.Error{Name: b.Output, Err: err}
 	}
 	j, name := b.journal, b.updates()

@@ -57,6 +57,10 @@ func (d *Dispatcher) openLarge(ctx context.Context, l *largeJob) (out *pending, 
 	c.ID = j.Key(facts)
 	c.Prefix = ledgerPrefix + hex.EncodeToString(c.ID[:8]) + "-"
 	c.Name = c.Prefix + c.Name
+	j.Checkpoint = c
+	if d.job.OnlyTable() {
+		return d.store.create(e, "")
+	}
 	path := storage.Join(d.job.Output, e.Out)
 	o := storage.Options{Size: l.Bytes, Most: l.Most, Type: l.Type, Folder: d.job.FolderOf(e)}
 	if d.Keeper == nil {
@@ -68,7 +72,7 @@ func (d *Dispatcher) openLarge(ctx context.Context, l *largeJob) (out *pending, 
 	if err != nil {
 		return nil, &sink.Error{Name: e.Out, Err: d.job.outputFailure(err)}
 	}
-	j.Checkpoint, j.Output.Path = c, out.Draft()
+	j.Output.Path = out.Draft()
 	return out, nil
 }
 

@@ -38,7 +38,12 @@ func destinationOf(s anywhere.Store, folder string) destination {
 	return toDisk{}
 }
 
-func (j *Job) destination() destination { return destinationOf(j.Store, j.Output) }
+func (j *Job) destination() destination {
+	if j.OnlyTable() {
+		return nowhere{}
+	}
+	return destinationOf(j.Store, j.Output)
+}
 
 func (j *Job) outputFailure(err error) error { return j.destination().failure(j, err) }
 

@@ -446,6 +446,9 @@ func (l *Lister) pair(e *Entry, name string, n int) *Clash {
 
 // out returns the output of a picture, or the reason why there is none.
 func (l *Lister) out(in source) (string, *Clash) {
+	if l.pattern.format == raster.NoPicture {
+		return l.pattern.parts[0].text, nil
+	}
 	out, err := l.pattern.Name(in.name, in.n, in.page)
 	if err != nil {
 		return "", &Clash{Why: fmt.Sprintf("invalid output name: %v", err), Alone: true}

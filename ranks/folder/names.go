@@ -61,6 +61,11 @@ func ParsePattern(text, format string) (*Pattern, error) {
 	return p, err
 }
 
+// TablePattern returns the pattern of a job whose only result is a table. All pictures have that as their output.
+func TablePattern(name string) *Pattern {
+	return &Pattern{parts: []part{{text: name}}, format: raster.NoPicture}
+}
+
 // parseFields parses a pattern for any names.
 func parseFields(text string) (*Pattern, error) {
 	p := new(Pattern)

@@ -51,7 +51,7 @@ func (s *store) clear() {
 
 // pending is an incomplete output.
 type pending struct {
-	storage.Target // nil if there is a parcel
+	storage.Target // nil if there is a parcel, or only a table
 	file           storage.Writer
 	parcel         *parcel // the file, if that is in memory
 	store          *store
@@ -61,6 +61,9 @@ type pending struct {
 
 // create creates and opens the file for a picture's output.
 func (s *store) create(e *Entry, mediaType string) (*pending, error) {
+	if s.job.OnlyTable() {
+		return &pending{store: s}, nil
+	}
 	if !s.writes {
 		f, err := newParcel() // until Put is called, it is a plain file
 		if err != nil {

@@ -10,6 +10,9 @@ import (
 )
 
 func (j *Job) writer(ctx context.Context, f storage.Writer, out raster.Output) raster.Writer {
+	if j.OnlyTable() {
+		return noWriter{}
+	}
 	if j.Features {
 		return featureWriter{recipe.NewReduced(out), &storage.Cursor{Context: ctx, Writer: f}}
 	}

@@ -75,6 +75,8 @@ type Config struct {
 func New(c Config) Sink {
 	m := newMember(c)
 	switch {
+	case c.Output.Format == raster.NoPicture:
+		return onlyTables{newLevels(m)}
 	case c.Output.InChunks():
 		return newLevels(m)
 	case m.inPieces(true):

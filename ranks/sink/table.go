@@ -11,23 +11,22 @@ import (
 	"halorun/ranks/meter"
 )
 
-// Table is a table of objects. It is a stream in order: the head merges the pages of all members, and writes the whole
+// Table is a table. It is a stream in order: the head merges the pages of all members, and writes the whole
 // table again in any epoch.
 type Table struct {
 	File  File
-	Stage int // that has labelled the objects
+	Stage int // whose decision has the lines
 	Fsync bool
 	Life  context.Context // as in Config
 	Probe meter.Probe
 }
 
-// Merge is called by all members, each with the pages of its rows. count is the number of all objects. The head gets a
-// function that writes their table.
-func (t Table) Merge(ctx context.Context, g *group.Group, layout *objects.Layout, pages *objects.Pages, count uint32) (fill func(io.Writer) error, _ error) {
-	tag, mine := g.Tag(), pages.Source()
+// Merge is called by all members, each with the pages of its rows. The head gets those of all.
+func (t Table) Merge(ctx context.Context, g *group.Group, mine objects.Source) ([]objects.Source, error) {
+	tag := g.Tag()
 	counts, err := group.Gather(ctx, g, mine.Counts)
 	if err != nil {
-		return nil, fmt.Errorf("collect the measurements of all ranks: %w", err)
+		return nil, fmt.Errorf("collect the table from all ranks: %w", err)
 	}
 	if !g.IsHead() {
 		return nil, mine.Each(func(piece []byte) error {
@@ -42,7 +41,7 @@ func (t Table) Merge(ctx context.Context, g *group.Group, layout *objects.Layout
 		}}
 	}
 	sources[g.Head] = mine
-	return func(to io.Writer) error { return layout.Write(to, count, sources...) }, nil
+	return sources, nil
 }
 
 // Replace replaces the content of the file by what fill writes.

@@ -1,0 +1,62 @@
+package sink
+
+import (
+	"context"
+	"io"
+
+	"golang.org/x/sync/errgroup"
+
+	"halorun/internal/raster/cascade"
+	"halorun/kernels"
+	"halorun/ranks/group"
+	"halorun/ranks/plan"
+)
+
+// onlyTables is the sink of a job without a picture as its result. A single picture needs no rows, so its plans have
+// only the stages for its Table. A plane of a stack is done when a member has its table.
+type onlyTables struct{ *levels }
+
+// Open implements Sink.
+func (s onlyTables) Open(ctx context.Context, g *group.Group, resumed bool) (o plan.Output, err error) {
+	s.group, s.todo = g, s.cascade.Missing(func(cascade.Key) bool { return true })
+	have := func(cascade.Key) bool { return s.Table == nil }
+	if resumed && s.Table != nil {
+		if have, err = s.survey(ctx); err != nil {
+			return o, err
+		}
+	}
+	for plane := range s.cascade.Count() {
+		if s.complete || have(cascade.TableOf(plane)) {
+			o.Done = o.Done.With(kernels.Rows{Lo: s.cascade.Top(plane), Hi: s.cascade.Top(plane + 1)})
+		}
+	}
+	return o, nil
+}
+
+// KeepTable implements Tables.
+func (s onlyTables) KeepTable(plane int, fill func(io.Writer) error) error {
+	err := s.levels.KeepTable(plane, fill)
+	if err == nil {
+		s.Ledger.SaveItems(true)
+	}
+	return err
+}
+
+// Write implements Sink.
+func (onlyTables) Write(ctx context.Context, start Lanes) error {
+	lanes, ctx := errgroup.WithContext(ctx)
+	start(ctx, lanes, func(_ int, _ kernels.Rows, rows [][]byte) ([][]byte, error) { return rows, nil })
+	return lanes.Wait()
+}
+
+// Finish implements Sink.
+func (s onlyTables) Finish(ctx context.Context) error {
+	if !s.complete && s.Table != nil {
+		if err := s.joinTables(ctx); err != nil {
+			return err
+		}
+		s.finished = s.group.IsHead()
+	}
+	s.step("finish")
+	return nil
+}

@@ -35,6 +35,10 @@ func keys(c *cli.Command) []cmdline.Flag {
 // variables take precedence over the file.
 func (o *runOptions) readJob(c *cli.Context) error {
 	o.Input, o.Output = c.Args().Get(0), c.Args().Get(1)
+	if c.Command.Name == "measure" {
+		o.Output, o.args = c.Args().Get(2), 2
+		return checkMeasureArgs(c.Args().Slice())
+	}
 	if c.NArg() > 2 {
 		o.Ops = c.Args().Slice()[2:]
 	}

@@ -54,14 +54,21 @@ func (o *runOptions) parsePartners(c *cli.Context) error {
 		if isOwnStream(given) {
 			return usage("--with %s: only INPUT can be stdin or another open file; name a file", value)
 		}
-		file, err := o.Admit(given)
-		if err != nil {
+		if err := o.addPartner(name, given); err != nil {
 			return usage("--with %s=%v", name, err)
 		}
+	}
+	return nil
+}
+
+// addPartner adds a partner, without the secrets of its address.
+func (o *runOptions) addPartner(name, given string) error {
+	file, err := o.Admit(given)
+	if err == nil {
 		o.InputQuery = o.InputQuery || cloud.HasSecret(given, file)
 		o.Read.With = append(o.Read.With, raster.With{Name: name, File: absolutePattern(file), Shown: file})
 	}
-	return nil
+	return err
 }
 
 // isOwnStream reports whether a name stands for an open file, which is another one in each process.

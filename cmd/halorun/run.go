@@ -82,7 +82,7 @@ func runCommand() *cli.Command {
 	}
 }
 
-// runJob does halorun run and halorun index.
+// runJob does halorun run, measure and index.
 func runJob(c *cli.Context) error {
 	o := new(runOptions)
 	readJob := sync.OnceValue(func() error { return o.readJob(c) })
@@ -99,11 +99,13 @@ func runJob(c *cli.Context) error {
 	})(c)
 }
 
-// runOptions holds the parsed command line of halorun run or halorun index.
+// runOptions holds the parsed command line of halorun run, measure or index.
 type runOptions struct {
 	job.Options
 	args  int  // how many of INPUT, OUTPUT and OP are given, 3 for any number of OPs
 	index bool // the command is halorun index
+	// onlyTable says for messages what makes OUTPUT a table, or is "".
+	onlyTable string
 	hostOptions
 	fleetStarters []fleetStarter
 	report        string // file name
@@ -128,6 +130,9 @@ func (o *runOptions) parse(c *cli.Context, mistake error) {
 		},
 		index: c.Command.Name == "index",
 		args:  o.args, report: c.String("report"), timeout: c.Duration("timeout"), dryRun: c.Bool("dry-run"), json: c.Bool("json"), answer: c.App.Writer,
+	}
+	if c.Command.Name == "measure" {
+		o.onlyTable = "halorun measure"
 	}
 	mistake = cmp.Or(mistake, o.admit(storesOf(c)))
 	// Check the paths of the report and the log first, because both describe all other mistakes.
@@ -216,6 +221,14 @@ func (o *runOptions) check(c *cli.Context) error {
 	if o.index {
 		return nil // the job checks INDEX when it has the lock
 	}
+	if o.Measures() {
+		if err := o.parseLabels(c); err != nil {
+			return err
+		}
+	}
+	if o.OnlyTable() {
+		return o.checkTableOutput()
+	}
 	if err := o.checkOutput(c.Context); err != nil {
 		return cmp.Or(rulesOf(o.Input).checkMatches(o), err)
 	}
@@ -248,6 +261,9 @@ func (o *runOptions) checkOps() error {
 	chain, err := kernels.Parse(o.Ops)
 	if err == nil {
 		o.Meant = chain.Meant()
+		if chain.ReturnsRows() {
+			o.onlyTable = "returns=rows"
+		}
 		return nil
 	}
 	for _, op := range o.Ops {
@@ -298,10 +314,10 @@ func (o *runOptions) parseJob(c *cli.Context) (err error) {
 	if err := parseRecipe(c, &o.Recipe); err != nil {
 		return err
 	}
-	if err := o.parsePartners(c); err != nil {
+	if err := cmp.Or(o.parseOnlyTable(c), o.parsePartners(c)); err != nil {
 		return err
 	}
-	if o.Output != "" && !o.index && !c.Bool("print-job") {
+	if o.Output != "" && !o.index && !o.OnlyTable() && !c.Bool("print-job") {
 		o.Words = nameFlags
 		o.FindParent(c.Context)
 	}
@@ -502,6 +518,9 @@ func doneText(p *job.PicturesReport, took time.Duration, output string) string {
 // resumption returns the command that continues the job.
 func (o *runOptions) resumption(r *job.Report) string {
 	private, _ := jobs.Root()
+	if o.InputQuery && o.Measures() {
+		return "halorun measure --resume …"
+	}
 	if o.InputQuery || o.Checkpoint.Root != private && kernels.RunsCode(o.Ops) {
 		return "halorun run --resume …" // the query is not recorded, and a shared record runs no code
 	}

@@ -34,7 +34,7 @@ func (s *Stack) passes(r regions.Region) []kernels.Rows {
 	if len(p.Stages) > 1 {
 		rows = kernels.Rows{Hi: first.Out.Height}
 	}
-	if p.HasTable() && p.TableLayout().Bands > 0 {
+	if p.HasTable() && !first.Measures() && p.TableLayout().Bands > 0 {
 		return []kernels.Rows{first.InRows(rows), {Hi: first.In.Height}}
 	}
 	return []kernels.Rows{first.InRows(rows)}

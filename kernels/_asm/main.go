@@ -56,6 +56,9 @@ var families = map[string]map[string]func(){
 	"kernels/features": {
 		"vector": featureVectors,
 	},
+	"internal/recipe/objects": {
+		"groups": objectSums,
+	},
 	"internal/codec/blosc": {
 		"unshuffle": bloscUnshuffle,
 	},

@@ -20,7 +20,9 @@ type Lane struct {
 	pages   *Pages
 	layout  *Layout
 	samples adder
+	grouper grouper // may be nil
 	noLabel float64 // the nodata value of Layout.Labels, or 0
+	atOnce  int     // pixels in pickedBytes
 	next    int     // the row after the latest one
 
 	byKey      map[uint64]*object
@@ -40,12 +42,13 @@ type Lane struct {
 // NewLane returns a Lane that adds to the pages.
 func (p *Pages) NewLane() *Lane {
 	layout := p.layout
-	l := &Lane{pages: p, layout: layout, samples: layout.adder(), byKey: make(map[uint64]*object)}
+	l := &Lane{pages: p, layout: layout, samples: layout.adder(), grouper: layout.grouper(), byKey: make(map[uint64]*object)}
 	if v, ok := layout.Labels.Nodata.In(layout.Labels.Type); ok {
 		l.noLabel = v
 	}
 	if size := layout.Bands * layout.Type.Bytes(); size > 0 {
-		l.picked = rowbuf.New(1, max(1, pickedBytes/size)*size)[0]
+		l.atOnce = max(1, pickedBytes/size)
+		l.picked = rowbuf.New(1, l.atOnce*size)[0]
 	}
 	return l
 }
@@ -93,6 +96,7 @@ func (l *Lane) begin(key uint64) (o *object) {
 		o, l.free = l.free[n-1], l.free[:n-1]
 	} else {
 		o = l.layout.newObject()
+		o.groups = make([]group, l.layout.groups())
 	}
 	o.reset(key)
 	o.partial = !l.layout.Connected
@@ -115,13 +119,19 @@ func (l *Lane) addOpaque(o *object, pixels []byte, step int) {
 
 // addPixels adds the first size bytes of each pixel.
 func (l *Lane) addPixels(o *object, pixels []byte, size, step int) {
-	for part := range slices.Chunk(pixels, len(l.picked)/size*step) {
-		if step > size {
+	for most := l.atOnce * step; len(pixels) > 0; {
+		part := pixels[:min(most, len(pixels))]
+		pixels = pixels[len(part):]
+		switch {
+		case l.grouper != nil && cap(part) >= len(part)+overread:
+			l.grouper(o, part, step)
+		case step > size:
 			own := l.picked[:len(part)/step*size]
 			rowbuf.Pick(own, part, size, step)
-			part = own
+			l.samples(o, own)
+		default:
+			l.samples(o, part)
 		}
-		l.samples(o, part)
 	}
 }
 
@@ -163,6 +173,7 @@ func (l *Lane) flush() error {
 			held = append(held, o)
 			continue
 		}
+		o.emptyGroups()
 		if o.partial {
 			data = o.appendPart(data[:0])
 		} else {

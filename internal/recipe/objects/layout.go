@@ -156,7 +156,7 @@ func (l *Layout) Memory(lanes int) int64 {
 // objectBytes returns about how much memory an object takes.
 func (l *Layout) objectBytes() int {
 	if l.Sums && l.overflows() {
-		return 160 + 240*l.Bands
+		return 160 + 200*l.Bands
 	}
 	return 160 + 80*l.Bands
 }

@@ -14,6 +14,8 @@ type object struct {
 	x, y                     wide // sums of coordinates
 	bands                    []band
 	more                     []overflow // by band; nil unless Layout.overflows
+	groups                   []group    // that only a Lane has
+	grouped                  int        // pixels in the groups
 }
 
 func (l *Layout) newObject() *object {
@@ -26,7 +28,7 @@ func (l *Layout) newObject() *object {
 
 // reset makes o an object without pixels.
 func (o *object) reset(key uint64) {
-	*o = object{key: key, left: math.MaxUint32, top: math.MaxUint32, bands: o.bands, more: o.more}
+	*o = object{key: key, left: math.MaxUint32, top: math.MaxUint32, bands: o.bands, more: o.more, groups: o.groups}
 	for i := range o.bands {
 		o.bands[i] = band{least: math.MaxUint64}
 	}

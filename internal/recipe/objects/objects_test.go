@@ -223,7 +223,7 @@ func TestLaws(t *testing.T) {
 		if typ == dtype.Uint16 && l.Connected {
 			l.Bands = 400 // for several runs
 		} else if typ == dtype.Uint16 {
-			l.Height = 4 * mostRuns
+			l.Height, l.Width, l.Bands = 3*mostRuns, 28, 10
 		}
 		s := newScene(rng, l, 4, 5)
 		var want bytes.Buffer
@@ -232,7 +232,7 @@ func TestLaws(t *testing.T) {
 		if len(lines) != int(s.count) {
 			t.Fatalf("%+v: %d lines for %d objects", l, len(lines), s.count)
 		}
-		for i := 0; i < len(lines); i += 1 + l.Bands/10 + l.Height/10 {
+		for i := 0; i < len(lines); i += 1 + len(lines)/12 + l.Bands {
 			fields := strings.Split(lines[i], ",")
 			for k, v := range s.reference(uint32(i + 1)) {
 				got, err := strconv.ParseFloat(fields[k], 64)
@@ -245,7 +245,7 @@ func TestLaws(t *testing.T) {
 				}
 			}
 		}
-		for _, laneOf := range []func(int) int{func(y int) int { return y / 14 }, func(y int) int { return y % 3 }, func(int) int { return rng.IntN(3) }} {
+		for _, laneOf := range []func(int) int{func(y int) int { return y * 3 / l.Height }, func(y int) int { return y % 3 }, func(int) int { return rng.IntN(3) }} {
 			var got bytes.Buffer
 			s.write(t, &got, 3, laneOf)
 			if !bytes.Equal(got.Bytes(), want.Bytes()) {

@@ -46,7 +46,7 @@ func (l *Layout) adder() adder {
 	return map[dtype.Type]func(missing float64, squares bool) adder{
 		dtype.Uint8: short[uint8], dtype.Int8: short[int8], dtype.Uint16: short[uint16], dtype.Int16: short[int16],
 		dtype.Uint32: long[uint32], dtype.Int32: long[int32], dtype.Uint64: long[uint64], dtype.Int64: long[int64],
-		dtype.Float32: floats[float32], dtype.Float64: floats[float64],
+		dtype.Float32: singles, dtype.Float64: doubles,
 	}[l.Type](missing, l.Sums)
 }
 
@@ -107,29 +107,66 @@ func long[T uint32 | int32 | uint64 | int64](missing float64, squares bool) adde
 	}
 }
 
-func floats[T float32 | float64](missing float64, squares bool) adder {
+// addFloat adds a sample to the sums of a band, unless it is 0 or infinite.
+func (m *overflow) addFloat(v float64, squares bool) {
+	if v == 0 || math.IsInf(v, 0) {
+		return
+	}
+	digits, exponent := split(v)
+	t := termOf(digits, exponent)
+	if v < 0 {
+		t.sum = t.sum.negated()
+	}
+	m.sum.add(t.exponent, t.sum)
+	if squares {
+		m.squares.addSquare(digits, exponent)
+	}
+}
+
+func doubles(missing float64, squares bool) adder {
 	return func(o *object, pixels []byte) {
-		samples := dtype.View[T](pixels)
+		samples := dtype.View[float64](pixels)
 		for c := range o.bands {
-			b, more := &o.bands[c], &o.more[c]
+			for i := c; i < len(samples); i += len(o.bands) {
+				if v := samples[i]; v != missing && !math.IsNaN(v) {
+					o.bands[c].note(1, keyOf(v), keyOf(v))
+					o.more[c].addFloat(v, squares)
+				}
+			}
+		}
+	}
+}
+
+// singles returns the adder for float32. Samples from 2^-16 to 2^16 belong to one term, and are integers of 55 bits in units
+// of 2^-39. So it adds them in registers.
+func singles(missing float64, squares bool) adder {
+	const unit, ofTerm = -39, -68 // exponents
+	return func(o *object, pixels []byte) {
+		samples := dtype.View[float32](pixels)
+		for c := range o.bands {
+			more := &o.more[c]
+			var sum, square wide
+			count, least, most := uint64(0), uint64(math.MaxUint64), uint64(0)
 			for i := c; i < len(samples); i += len(o.bands) {
 				v := float64(samples[i])
-				if samples[i] == T(missing) || math.IsNaN(v) {
+				if v == missing || math.IsNaN(v) {
 					continue
 				}
-				b.note(1, keyOf(v), keyOf(v))
-				if v == 0 || math.IsInf(v, 0) {
+				count, least, most = count+1, min(least, keyOf(v)), max(most, keyOf(v))
+				if size := math.Abs(v); size >= 0x1p16 || size < 0x1p-16 && size != 0 {
+					more.addFloat(v, squares)
 					continue
 				}
-				digits, exponent := split(v)
-				t := termOf(digits, exponent)
-				if v < 0 {
-					t.sum = t.sum.negated()
-				}
-				more.sum.add(t.exponent, t.sum)
-				if squares {
-					more.squares.addSquare(digits, exponent)
-				}
+				n := int64(v * (1 << -unit))
+				size := uint64(max(n, -n))
+				sum, square = sum.plus(wideOf(n)), square.plus(product(size, size))
+			}
+			o.bands[c].note(count, least, most)
+			const shift = unit - ofTerm
+			more.sum.add(ofTerm, wide{sum.hi<<shift | sum.lo>>(64-shift), sum.lo << shift})
+			if squares {
+				more.squares.add(2*unit, wide{0, square.lo})
+				more.squares.add(2*unit+64, wide{0, square.hi})
 			}
 		}
 	}

@@ -149,3 +149,11 @@ func TestRanksProgramIsLight(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyLauncherHasParquet(t *testing.T) {
+	for program, want := range map[string]bool{"./cmd/halorun": true, "./cmd/halorun-rank": false, "./cmd/halorun-codec": false} {
+		if found := slices.Contains(linked(t, program), "github.com/parquet-go/parquet-go"); found != want {
+			t.Errorf("%s links parquet-go: %t", program, found)
+		}
+	}
+}

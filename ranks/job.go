@@ -37,9 +37,11 @@ type Job struct {
 	Output        File          `json:"output"`
 	recipe.Recipe               // with a Format
 	Caller        recipe.Caller `json:"caller,omitzero"`
-	// Table, if it has a Name, gets the table of objects with its header. Its Path is an existing file, which the
+	// Table, if it has a Name, gets the lines of package table. Its Path is an existing file, which the
 	// head fills from its beginning, in any epoch. It is complete when Run succeeds on the head.
 	Table File `json:"table,omitzero"`
+	// Outlines gives the rows of objects their outlines.
+	Outlines bool `json:"outlines,omitempty"`
 	// TableKey is the name of a stack in the column picture of its table; "" leaves that column out.
 	TableKey string `json:"table_key,omitempty"`
 	// TimesPlanes asks for Result.PlaneSeconds.
@@ -156,6 +158,6 @@ func (j Job) DescribeAgain(p *recipe.Picture, results []recipe.Kind) (*recipe.Pi
 func (j Job) request() recipe.Request {
 	return recipe.Request{
 		Recipe: j.Recipe, Caller: j.Caller, Output: j.Output.Name, Stream: j.Output.FD != 0,
-		Table: j.Table.Name != "", Scratch: j.Scratch, Limited: j.Memory != 0,
+		Table: j.Table.Name != "", Outlines: j.Outlines, Scratch: j.Scratch, Limited: j.Memory != 0,
 	}
 }

@@ -63,8 +63,6 @@ type Result struct {
 	Rows       int64  `json:"rows"`       // finished rows of OUTPUT that this rank knows of
 	Kept       int64  `json:"kept"`       // size of the ledger in bytes
 	Checkpoint string `json:"checkpoint"` // why there are no more checkpoints, or ""
-	// Objects is the number of rows in Job.Table.
-	Objects int64 `json:"objects,omitempty"`
 	// Tried has the results of the trial calls of python and exec.
 	Tried []recipe.Kind `json:"tried,omitempty"`
 	// Damage is the worst damage in the parts of INPUT that this rank has read.
@@ -92,7 +90,7 @@ func (r *Rank) Result() *Result {
 	res.Tried = r.tried
 	r.mu.Unlock()
 	res.Kept, res.Checkpoint = ledger.Status()
-	res.Rows, res.Objects = r.meter.Rows.Load(), r.tally.objects.Load()
+	res.Rows = r.meter.Rows.Load()
 	ahead := r.rowsAhead()
 	r.tally.mu.Lock()
 	defer r.tally.mu.Unlock()

@@ -2,7 +2,6 @@ package ranks
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"io"
 
@@ -68,7 +67,6 @@ func (r *Rank) measure(ctx context.Context, stage int) error {
 		err = r.keepTable(r.plane, fill)
 	default:
 		err = r.table().Replace(ctx, fill)
-		r.tally.objects.Store(int64(labels.Count()))
 	}
 	r.measured = err == nil
 	return err
@@ -87,21 +85,19 @@ func (r *Rank) keepTable(plane int, fill func(io.Writer) error) error {
 func (r *Rank) joinTables(ctx context.Context, of func(plane int) cascade.Pages) error {
 	return r.table().Replace(ctx, func(to io.Writer) error {
 		table, w := r.image.Stack.Table(r.job.TableKey), bufio.NewWriterSize(to, 1<<20)
-		err := table.Begin(w)
-		var rows int64
-		for plane := 0; plane < r.image.Stack.Input.Count && err == nil; plane++ {
-			section := table.Section(w, plane)
-			for page, failed := range of(plane) {
-				if err = failed; err == nil {
-					_, err = section.Write(page)
+		for plane := range r.image.Stack.Input.Count {
+			if err := table.Begin(w, plane); err != nil {
+				return err
+			}
+			for page, err := range of(plane) {
+				if err == nil {
+					_, err = w.Write(page)
 				}
 				if err != nil {
-					break
+					return err
 				}
 			}
-			rows += section.Rows
 		}
-		r.tally.objects.Store(rows)
-		return cmp.Or(err, w.Flush())
+		return w.Flush()
 	})
 }

@@ -104,9 +104,6 @@ func mustHaveSameTable(t *testing.T, rng *rand.Rand, job ranks.Job) {
 			}
 			done = d.attempt(t, steps)
 		}
-		if n := d.members[job.Head].Result().Objects; n != int64(bytes.Count(want, []byte("\n"))-1) {
-			t.Errorf("the head reports %d objects", n)
-		}
 		for _, m := range d.members {
 			m.Close()
 		}

@@ -16,7 +16,6 @@ import (
 // tally has the counts of a report that only the rank itself keeps. It is safe for concurrent use.
 type tally struct {
 	tiles, redone atomic.Int64
-	objects       atomic.Int64 // in the table
 	computed      atomic.Int64 // rows of all stages
 	passed        atomic.Int64 // rows of all stages, including those that only copy
 

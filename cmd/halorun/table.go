@@ -1,7 +1,6 @@
 package main
 
 import (
-	"path"
 	"strings"
 	"unicode/utf8"
 
@@ -9,6 +8,7 @@ import (
 
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
+	"halorun/internal/table"
 	"halorun/kernels"
 )
 
@@ -41,10 +41,10 @@ func isInside(name, folder string) bool {
 }
 
 // checkStoredTable returns an error unless a record that other users can write may name this table: it must be
-// a new CSV file, or one in a store beside OUTPUT.
-func checkStoredTable(id, output string, table []string) error {
-	for _, name := range table {
-		if name != "" && !(rulesOf(name).isHarmless(name, output) && strings.EqualFold(path.Ext(name), ".csv")) {
+// a new file with the extension of a table, or one in a store beside OUTPUT.
+func checkStoredTable(id, output string, names []string) error {
+	for _, name := range names {
+		if _, named := table.FormatOf(name); name != "" && !(named && rulesOf(name).isHarmless(name, output)) {
 			return usage("job %s writes the table %q, but other users can change its record; confirm or change that name with --table FILE", id, name)
 		}
 	}

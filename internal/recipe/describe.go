@@ -19,12 +19,13 @@ import (
 // Request is a Recipe with the other facts that decide the stages and the notices of a picture.
 type Request struct {
 	Recipe
-	Caller  Caller
-	Output  string // its name, for messages
-	Stream  bool   // OUTPUT takes bytes only in order
-	Table   bool   // a table of objects is written, too
-	Scratch string // the folder for data beyond memory; "" for the host's default
-	Limited bool   // the user has limited the memory
+	Caller   Caller
+	Output   string // its name, for messages
+	Stream   bool   // OUTPUT takes bytes only in order
+	Table    bool   // a table of objects is written, too
+	Outlines bool   // with their outlines
+	Scratch  string // the folder for data beyond memory; "" for the host's default
+	Limited  bool   // the user has limited the memory
 
 	stacked bool          // the picture is a form of a stack
 	ofWhole kernels.Holes // those of the job, if the recipe is only for the first part of its chain
@@ -127,7 +128,7 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	p.moves, p.place, p.Columns = chain.Moves(), p.placement(stages), kernels.Rows{Hi: in.Width}
 	p.picks = chain.Picks() || adapted.Chain.Picks()
 	if q.Table {
-		if p.table, err = p.placeLabels(); err != nil {
+		if p.table, err = p.placeLabels(q.Outlines); err != nil {
 			return nil, err
 		}
 	}

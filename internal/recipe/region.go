@@ -229,9 +229,6 @@ func (s *Stack) alone(ctx context.Context, l *Lane, in *raster.Stack, put func(y
 	defer sorted.spill.Close()
 	if table != nil {
 		joined = s.Table("")
-		if err := joined.Begin(table); err != nil {
-			return err
-		}
 	}
 	before := 0
 	for r := range s.Fed(f, all) {
@@ -239,7 +236,7 @@ func (s *Stack) alone(ctx context.Context, l *Lane, in *raster.Stack, put func(y
 		l.Put = func(y int, rows [][]byte) error { return put(top+y, rows) }
 		if table != nil {
 			l.Table = func(fill func(io.Writer) error) error {
-				return sorted.add(r.Plane, func(to io.Writer) error { return fill(joined.Section(to, r.Plane)) })
+				return sorted.add(r.Plane, func(to io.Writer) error { return cmp.Or(joined.Begin(to, r.Plane), fill(to)) })
 			}
 		}
 		if progress != nil {

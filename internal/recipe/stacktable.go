@@ -4,81 +4,46 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
-	"halorun/internal/codec/metadata"
-	"halorun/internal/recipe/objects"
 	"halorun/internal/scratch"
+	"halorun/internal/table"
 )
 
-// StackTable joins the tables of a stack's planes. Its columns are the page, those of the objects, and the axes that have
-// several planes, on which places count from 0.
+// StackTable gives the rows of a stack's planes their page, and their place on the axes that have several planes.
 type StackTable struct {
 	stack   *Stack
-	picture string // the first cell with its comma, or ""
-	columns []string
-	axes    []string
-	places  [][4]int // by plane, as in axisNames
-}
-
-var axisNames = [...]string{"series", "t", "c", "z"}
-
-// PageColumn is the name of the column with the page.
-const PageColumn = "page"
-
-// CutAxes separates the axes from the other columns. It returns each axis once, in the order of a StackTable.
-func CutAxes(columns []string) (others, axes []string) {
-	for _, name := range axisNames {
-		if slices.Contains(columns, name) {
-			axes = append(axes, name)
-		}
-	}
-	return slices.DeleteFunc(slices.Clone(columns), func(name string) bool { return slices.Contains(axes, name) }), axes
+	picture string
+	places  [][len(table.Axes)]int // by plane, from 0
+	several [len(table.Axes)]bool
 }
 
 // Table returns the table of a stack whose job has one. If picture is not "", a first column has that name.
 func (s *Stack) Table(picture string) *StackTable {
-	t := &StackTable{stack: s, columns: new(objects.Layout).Columns(), places: make([][4]int, s.Input.Count)}
-	if picture != "" {
-		t.picture = objects.TextCell(picture) + ","
-	}
-	for _, form := range s.Forms {
-		t.columns = objects.Union(t.columns, form.TableLayout().Columns())
-	}
+	t := &StackTable{stack: s, picture: picture, places: make([][len(table.Axes)]int, s.Input.Count)}
 	for i, series := range s.Input.Series {
 		for j, at := range series.Places {
-			t.places[series.Plane(j)] = placeOf(i, at)
+			t.places[series.Plane(j)] = [...]int{i, at.T, at.C, at.Z}
 		}
 	}
-	for i, name := range axisNames {
-		if slices.ContainsFunc(t.places, func(at [4]int) bool { return at[i] > 0 }) {
-			t.axes = append(t.axes, name)
-		}
+	for axis := range t.several {
+		t.several[axis] = slices.ContainsFunc(t.places, func(at [len(table.Axes)]int) bool { return at[axis] > 0 })
 	}
 	return t
 }
 
-func placeOf(series int, at metadata.Place) [4]int { return [4]int{series, at.T, at.C, at.Z} }
-
-// Begin writes the header.
-func (t *StackTable) Begin(to io.Writer) error {
-	names := slices.Concat([]string{PageColumn}, t.columns, t.axes)
+// Begin writes the lines that come before the table of a plane.
+func (t *StackTable) Begin(to io.Writer, plane int) error {
+	b := table.AppendConstant(nil, table.Page, fmt.Append(nil, t.stack.Input.Page(plane)))
 	if t.picture != "" {
-		names = slices.Insert(names, 0, "picture")
+		b = table.AppendConstant(b, table.Picture, table.AppendText(nil, t.picture))
 	}
-	_, err := fmt.Fprintln(to, strings.Join(names, ","))
-	return err
-}
-
-// Section returns the writer for the table of a plane.
-func (t *StackTable) Section(to io.Writer, plane int) *objects.Section {
-	s := &objects.Section{To: to, Columns: t.columns, Before: fmt.Sprint(t.picture, t.stack.Input.Page(plane), ",")}
-	for i, name := range axisNames {
-		if slices.Contains(t.axes, name) {
-			s.After += fmt.Sprint(",", t.places[plane][i])
+	for axis, c := range table.Axes {
+		if t.several[axis] {
+			b = table.AppendConstant(b, c, fmt.Append(nil, t.places[plane][axis]))
 		}
 	}
-	return s
+	_, err := to.Write(b)
+	return err
 }
 
 // sortedRows writes the rows of planes in the order of their pages, although the planes come layer by layer.

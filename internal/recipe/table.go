@@ -1,6 +1,7 @@
 package recipe
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -10,6 +11,7 @@ import (
 	"halorun/internal/recipe/objects"
 	"halorun/internal/rowbuf"
 	"halorun/internal/rowset"
+	"halorun/internal/table"
 	"halorun/internal/tilesize"
 	"halorun/kernels"
 )
@@ -19,8 +21,9 @@ var ErrNoLabels = errors.New("option table needs the operation components, which
 
 // labelPlace says how the labels of a picture lie on INPUT.
 type labelPlace struct {
-	place   metadata.Placement
-	unmoved bool // each label has the place of a pixel of INPUT
+	place    metadata.Placement
+	unmoved  bool // each label has the place of a pixel of INPUT
+	outlines bool
 }
 
 // LabelStages returns the number of stages up to the last one that labels objects, or 0.
@@ -33,7 +36,7 @@ func (p *Picture) LabelStages() int {
 }
 
 // placeLabels must be called before the first stage is narrowed.
-func (p *Picture) placeLabels() (*labelPlace, error) {
+func (p *Picture) placeLabels(outlines bool) (*labelPlace, error) {
 	stages := p.Stages[:p.LabelStages()]
 	if len(stages) == 0 {
 		return nil, ErrNoLabels
@@ -44,7 +47,7 @@ func (p *Picture) placeLabels() (*labelPlace, error) {
 	}
 	return &labelPlace{p.placement(stages), !p.Reduced && !slices.ContainsFunc(stages, func(s kernels.Stage) bool {
 		return s.Rearrange != nil && moves(*s.Rearrange) || slices.ContainsFunc(s.Steps, moves)
-	})}, nil
+	}), outlines}, nil
 }
 
 // TableLayout returns the layout of the table. The job must have one.
@@ -55,7 +58,26 @@ func (p *Picture) TableLayout() *objects.Layout {
 		l.Bands = p.Input.Channels
 	}
 	l.Locate(p.Input.Meta, p.table.place, p.Input.Downsample)
+	if p.table.outlines {
+		l.Outlines, l.Frame = true, p.TableFrame()
+	}
 	return l
+}
+
+// TableFrame says where the pixels that the table describes lie: on the map, or else on INPUT at its full size.
+func (p *Picture) TableFrame() *table.Frame {
+	by := p.Input.Downsample
+	outer, crs := metadata.Placement{cmp.Or(by[0], 1), 0, 0, 0, cmp.Or(by[1], 1), 0}, table.Pixels
+	if image := p.Input.Meta.Image(metadata.Labels, 0); image.Map != nil && image.Map.Transform != nil {
+		t := image.Map.Transform
+		outer, crs = metadata.Placement{t[1], t[2], t[0], t[4], t[5], t[3]}, image.CRS
+	}
+	f, inner := &table.Frame{CRS: crs}, p.table.place
+	f.Transform[2], f.Transform[5] = outer.At(inner[2], inner[5])
+	outer[2], outer[5] = 0, 0
+	f.Transform[0], f.Transform[3] = outer.At(inner[0], inner[3])
+	f.Transform[1], f.Transform[4] = outer.At(inner[1], inner[4])
+	return f
 }
 
 // TableBytes returns the memory for measuring objects on some lanes.

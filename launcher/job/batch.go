@@ -156,7 +156,7 @@ func (diskOutput) chooseTemp(b *batch) []string {
 func (b *batch) ranksJob() folder.Job {
 	j := folder.Job{
 		ID: b.report.Job, Store: b.Store, Output: b.into, Temp: b.temp,
-		Recipe: b.recipe, Features: b.features, Table: b.Table != "", Update: b.checksums,
+		Recipe: b.recipe, Features: b.features, Table: b.Table != "", Outlines: b.outlines(), Update: b.checksums,
 		TileRows: b.TileRows, Threads: b.Threads, Fsync: b.Fsync, Large: b.Split,
 		Memory: b.pictureMemory(), Limit: b.Memory, Scratch: b.Scratch,
 		FailFast: b.Many.FailFast, Patience: folder.DefaultPatience, Checkpoint: b.record.checkpoint(b.journal.attempt),

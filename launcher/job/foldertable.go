@@ -1,18 +1,21 @@
 package job
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 
+	"halorun/internal/recipe/objects"
 	"halorun/internal/storage"
+	"halorun/internal/table"
 	"halorun/ranks/folder"
-	"halorun/ranks/sink"
 )
 
 // folderTable is the table of objects of a job with many pictures. Their rows are in the journal, and each
@@ -20,6 +23,8 @@ import (
 type folderTable struct {
 	path     string // absolute
 	inOutput bool
+	typed    bool // the format needs types
+	outlines bool
 
 	mu    sync.Mutex
 	names map[string]string // of inputs, by path
@@ -38,9 +43,10 @@ func (o *Options) newFolderTable(output string) (*folderTable, error) {
 	if path == storage.Join(output, failedName) {
 		return nil, mistake("table", "%s is for the list of failed pictures; choose another name", o.Table)
 	}
+	format, _ := table.FormatOf(path)
 	return &folderTable{
 		path: path, inOutput: strings.HasPrefix(path, strings.TrimSuffix(output, "/")+"/"),
-		names: make(map[string]string),
+		typed: format != table.FormatCSV, outlines: o.outlines(), names: make(map[string]string),
 	}, nil
 }
 
@@ -59,7 +65,10 @@ func (t *folderTable) is(name string) bool {
 
 // leftOut returns a Find that omits the table of an earlier job, which a pattern or a list may name.
 func (t *folderTable) leftOut(found folder.Find) folder.Find {
-	if t == nil || !strings.EqualFold(filepath.Ext(t.path), ".csv") {
+	if t == nil {
+		return found
+	}
+	if _, named := table.FormatOf(t.path); !named {
 		return found
 	}
 	return func(path, name string) error {
@@ -96,7 +105,14 @@ func (t *folderTable) collect(r *folder.Record) {
 
 // lacks reports whether a picture that an earlier attempt has finished must be computed again for its rows.
 func (t *folderTable) lacks(r *folder.Record) bool {
-	return t != nil && r.State == folder.Done && r.Table == nil
+	return t != nil && r.State == folder.Done && (r.Table == nil || t.typed && r.Table.Untyped > 0 || t.outlines && !r.Table.Outlines)
+}
+
+// section is the part of a table that belongs to one picture.
+type section struct {
+	picture string
+	page    int // 0 unless its pages are pictures
+	rows    *folder.Rows
 }
 
 // sections returns the rows of all finished pictures, sorted by name and page.
@@ -125,13 +141,6 @@ func (f *folderJob) checkTable(ctx context.Context) error {
 		return nil
 	}
 	return f.tableError(f.Store.CheckWrite(ctx, f.Table, nil))
-}
-
-func (f *folderJob) tableError(err error) error {
-	if err == nil {
-		return nil
-	}
-	return &sink.Error{Name: f.Table, Err: err}
 }
 
 // writeTable replaces the table after all pictures have ended. It calls first when only the rename is left.
@@ -163,22 +172,41 @@ func (f *folderJob) draftTable(ctx context.Context) (storage.Target, error) {
 	}
 	var size int64
 	for _, s := range sections {
-		size += s.rows.Bytes
+		size += s.rows.Size()
 	}
 	// A private draft vanishes with a killed job, but a store takes it in one request, whose size is limited.
-	private := f.Store.FitsPrivate(f.Table, size)
-	target, err := f.createOutput(ctx, f.Table, storage.Options{Type: "text/csv", Private: private})
+	target, err := f.createTable(ctx, storage.Options{Private: f.Store.FitsPrivate(f.Table, mostGrowth*size)})
 	if err != nil {
 		return nil, err
 	}
-	file, err := f.Store.Write(ctx, target.Draft())
+	paged := f.Many.Pages
+	t, err := table.Scan(ctx, func(yield func(io.Reader) bool) {
+		if len(sections) == 0 {
+			yield(bytes.NewReader(table.AppendHeader(section{}.constants(paged), new(objects.Layout).Columns())))
+		}
+		rows := folder.NewRowsReader(f.journal.file, f.id)
+		for _, s := range sections {
+			rows.Start(s.rows)
+			if !yield(io.MultiReader(bytes.NewReader(s.constants(paged)), rows)) {
+				return
+			}
+		}
+	})
 	if err != nil {
 		return target, err
 	}
-	f.report.Objects = new(int64)
-	*f.report.Objects, err = joinSections(&storage.Cursor{Context: ctx, Writer: file}, folder.NewRowsReader(f.journal.file, f.id), sections, f.Many.Pages)
-	if err == nil && f.Fsync {
-		err = file.Sync(ctx)
+	paged = slices.Contains(t.Columns, table.Page) // beside a stack, other pictures have the page 1
+	return target, f.fillTable(ctx, target, t)
+}
+
+// mostGrowth is about how many times larger a file can be than its lines. Outlines on a map grow most.
+const mostGrowth = 32
+
+// constants returns the lines that give the rows their picture, and their page unless they have one.
+func (s section) constants(paged bool) []byte {
+	b := table.AppendConstant(nil, table.Picture, table.AppendText(nil, s.picture))
+	if paged {
+		b = table.AppendConstant(b, table.Page, fmt.Append(nil, max(1, s.page)))
 	}
-	return target, cmp.Or(err, file.Close())
+	return b
 }

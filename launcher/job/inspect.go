@@ -46,7 +46,7 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	if err := r.openInput(ctx, p); err != nil {
 		return p, cmp.Or(context.Cause(ctx), err)
 	}
-	p.job.Output.Name, p.job.Table.Name = r.Output, r.Table
+	p.job.Output.Name, p.job.Table.Name, p.job.Outlines = r.Output, r.Table, r.outlines()
 	in := p.source(ctx)
 	input := &p.job.Input
 	if input.FD == 0 && input.Links == nil {

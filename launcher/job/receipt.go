@@ -145,13 +145,6 @@ func (c *receipt) afterCommit(ctx context.Context) {
 	}
 }
 
-// addObjects records the number of rows of the table, which ranks report after the commit.
-func (c *receipt) addObjects(ctx context.Context) {
-	if c != nil {
-		c.save(ctx, c.saved)
-	}
-}
-
 func (c *receipt) save(ctx context.Context, result string) {
 	c.saved = result
 	places := c.places()

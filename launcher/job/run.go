@@ -110,7 +110,7 @@ func (r *run) picture(ctx context.Context) error {
 
 // make creates OUTPUT and moves it into place.
 func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err error) {
-	out, table := new(output), new(output)
+	out, table := new(output), new(pictureTable)
 	defer func() {
 		table.abort()
 		if r.report.Resumable = record.end(err); !r.report.Resumable && !record.leavesDrafts() {
@@ -135,7 +135,7 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 	if table, err = r.openTable(ctx, p, record); err != nil {
 		return err
 	}
-	p.job.Output, p.job.Table = out.File, table.File
+	p.job.Output, p.job.Table = out.File, table.lines
 	drafts := append(out.temporary(), table.temporary()...)
 	record.begin(drafts)
 	r.awaitStores(ctx)
@@ -151,7 +151,7 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 		if err := out.pump.flush(ctx); err != nil {
 			return out.failure(err)
 		}
-		if err := table.commit(ctx, r.Fsync); err != nil {
+		if err := r.commitTable(ctx, table); err != nil {
 			return err
 		}
 		r.receipt.beforeCommit(ctx, out.Path)
@@ -197,10 +197,6 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 	}
 	if err != nil {
 		return out.failure(err)
-	}
-	if r.Table != "" {
-		r.report.countObjects()
-		r.receipt.addObjects(ctx)
 	}
 	for _, n := range raster.DamageNotices(damageIn(result)) {
 		r.Log.Info(fmt.Sprintf("%s: %s", r.Input, r.Words(n)))

@@ -4,38 +4,116 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"io"
+	"math"
+	"os"
 
+	"halorun/internal/scratch"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
+	"halorun/internal/table"
+	"halorun/internal/table/parquet"
 	"halorun/ranks"
 	"halorun/ranks/sink"
 )
 
-// openTable prepares the table of objects of one picture, or returns an output that does nothing. Each attempt
-// writes the whole table, so the draft of an earlier one is removed.
-func (r *run) openTable(ctx context.Context, p *picture, record *jobRecord) (*output, error) {
+// pictureTable is the table of a job with one picture. The head writes its lines into a scratch file, and the launcher
+// makes the file of them at the commit. The zero value does nothing.
+type pictureTable struct {
+	output
+	scratch *os.File
+	lines   ranks.File // scratch, as the head knows it
+}
+
+// outlines reports whether the rows of objects need their outlines.
+func (o *Options) outlines() bool {
+	format, _ := table.FormatOf(o.Table)
+	return format == table.FormatGeoJSON
+}
+
+// openTable prepares the table of one picture. Each attempt writes the whole table, so the draft of an earlier one
+// is removed.
+func (r *run) openTable(ctx context.Context, p *picture, record *jobRecord) (*pictureTable, error) {
 	if record.leftover() != "" {
 		if err := record.place().RemoveDrafts(ctx, record.oldDrafts()[1:]); err != nil {
 			r.Log.Warn("the unfinished table " + err.Error())
 		}
 	}
+	t := new(pictureTable)
 	if r.Table == "" {
-		return new(output), nil
+		return t, nil
 	}
-	o := storage.Options{Type: "text/csv", Private: p.alone && r.Store.FitsPrivate(r.Table, storage.UnknownSize), Draft: r.ownDraft("", r.Table)}
-	target, err := r.createOutput(ctx, r.Table, o)
+	target, err := r.createTable(ctx, storage.Options{Private: p.alone && r.Store.FitsPrivate(r.Table, storage.UnknownSize), Draft: r.ownDraft("", r.Table)})
 	if errors.Is(err, local.ErrStream) {
-		return new(output), mistake("table", "%s is not a regular file; name a file such as objects.csv", r.Table)
+		return t, mistake("table", "%s is not a regular file; name a file such as objects.csv", r.Table)
 	} else if err != nil {
-		return new(output), cmp.Or[error](context.Cause(ctx), &sink.Error{Name: r.Table, Err: err})
+		return t, cmp.Or(context.Cause(ctx), r.tableError(err))
 	}
-	return &output{File: ranks.File{Name: r.Table, Path: target.Draft(), Store: r.Store, Private: o.Private}, target: target}, nil
+	t.output = output{File: ranks.File{Name: r.Table, Path: target.Draft()}, target: target}
+	if t.scratch, err = scratch.In(r.Scratch)(); err != nil { // a small table needs no folder for scratch files
+		if t.scratch, err = scratch.InMemory(); err != nil {
+			return t, r.tableError(err)
+		}
+	}
+	p.files.owned = append(p.files.owned, t.scratch)
+	fd := int(t.scratch.Fd())
+	if !p.alone {
+		fd = p.files.add(t.scratch)
+	}
+	t.lines = ranks.File{Name: r.Table, Path: fmt.Sprint("/proc/self/fd/", fd)}
+	return t, nil
 }
 
-// countObjects adds the number of rows of the table, which the head has reported.
-func (r *Report) countObjects() {
-	r.Objects = new(int64)
-	for _, p := range r.processes {
-		*r.Objects = max(*r.Objects, p.Objects)
+// commitTable writes the table from the lines of the head, and moves it into place.
+func (r *run) commitTable(ctx context.Context, t *pictureTable) error {
+	if t.target == nil {
+		return nil
 	}
+	rows, err := table.Scan(ctx, func(yield func(io.Reader) bool) { yield(io.NewSectionReader(t.scratch, 0, math.MaxInt64)) })
+	if err == nil {
+		err = r.fillTable(ctx, t.target, rows)
+	}
+	if err != nil {
+		return cmp.Or(context.Cause(ctx), r.tableError(err))
+	}
+	return t.commit(ctx, r.Fsync)
+}
+
+func (r *run) createTable(ctx context.Context, o storage.Options) (*ownTarget, error) {
+	format, _ := table.FormatOf(r.Table)
+	o.Type = format.MediaType()
+	return r.createOutput(ctx, r.Table, o)
+}
+
+// fillTable writes a table into its draft, in the format of its name.
+func (r *run) fillTable(ctx context.Context, target storage.Target, t *table.Table) error {
+	file, err := r.Store.Write(ctx, target.Draft())
+	if err != nil {
+		return err
+	}
+	to := &storage.Cursor{Context: ctx, Writer: file}
+	switch format, _ := table.FormatOf(r.Table); format {
+	case table.FormatParquet:
+		err = parquet.Write(ctx, to, t)
+	case table.FormatGeoJSON:
+		if notice := t.GeoJSONNotice(); notice != "" {
+			r.Log.Warn(r.Table + ": " + notice)
+		}
+		err = t.WriteGeoJSON(ctx, to)
+	default:
+		err = t.WriteCSV(ctx, to)
+	}
+	if err == nil && r.Fsync {
+		err = file.Sync(ctx)
+	}
+	r.report.Objects = &t.Rows
+	return cmp.Or(err, file.Close())
+}
+
+func (r *run) tableError(err error) error {
+	if err == nil {
+		return nil
+	}
+	return &sink.Error{Name: r.Table, Err: err}
 }

@@ -58,7 +58,7 @@ func (all Earlier) Bytes() (sum int64) {
 	for _, r := range all {
 		sum += record
 		if r.Table != nil {
-			sum += r.Table.Bytes
+			sum += r.Table.Size()
 		}
 	}
 	return sum

@@ -41,6 +41,8 @@ type Job struct {
 	Features bool `json:"features,omitempty"`
 	// Table says that the journal gets each picture's table of objects.
 	Table bool `json:"table,omitempty"`
+	// Outlines is as in ranks.Job.
+	Outlines bool `json:"outlines,omitempty"`
 
 	Large  int64 `json:"large"`  // pixels, of all planes, above which all ranks share a picture
 	Memory int64 `json:"memory"` // bytes that all current pictures of a rank may use

@@ -22,7 +22,7 @@ func (m *Member) newLargeJob(w *work) (*largeJob, error) {
 		r.Results = nil // its operations have them
 	}
 	l := &largeJob{Entry: w.Entry, Record: w.record(Done), Job: ranks.Job{
-		Input: ranks.File{Path: w.In, Links: w.Links, With: w.With}, Output: ranks.File{Name: w.Out}, Table: j.tableFile(), Recipe: r, Large: j.Large,
+		Input: ranks.File{Path: w.In, Links: w.Links, With: w.With}, Output: ranks.File{Name: w.Out}, Table: j.tableFile(), Outlines: j.Outlines, Recipe: r, Large: j.Large,
 		TileRows: j.TileRows, Threads: j.lanes(), Fsync: j.durable(), Memory: j.Limit, Scratch: j.Scratch,
 	}}
 	l.Job.Output.Path = j.Output // FitMemory needs to know its store; the draft replaces it

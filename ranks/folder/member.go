@@ -63,6 +63,7 @@ func New(began time.Time, p meter.Probe) *Member {
 func (m *Member) Run(ctx context.Context, link Link, job Job, lanes bool) error {
 	m.job, m.link, m.memory = &job, metered{link, &m.meter}, semaphore.NewWeighted(job.Memory)
 	m.spareBytes, m.pictures.table, m.pictures.scratch = job.spare(m.epochs.get().Local), job.tableFile(), job.Scratch
+	m.pictures.outlines = job.Outlines
 	m.job.findCode()
 	m.trials.known = make(map[trialKey]*Trial)
 	m.spare = semaphore.NewWeighted(m.spareBytes)

@@ -235,8 +235,9 @@ type pictures struct {
 	mu    sync.Mutex
 	known map[shape]*description
 
-	table   ranks.File // from Job.tableFile
-	scratch string     // as in Job
+	table    ranks.File // from Job.tableFile
+	outlines bool
+	scratch  string // as in Job
 }
 
 // description describes the chain for pictures of one shape.
@@ -297,7 +298,7 @@ func (p *pictures) describe(r recipe.Recipe, out string, in *raster.Reader) (*de
 	p.mu.Unlock()
 	if one == nil {
 		r.Ops = ops
-		job := ranks.Job{Recipe: r, Output: ranks.File{Name: "a " + r.Format}, Table: p.table, Scratch: p.scratch}
+		job := ranks.Job{Recipe: r, Output: ranks.File{Name: "a " + r.Format}, Table: p.table, Outlines: p.outlines, Scratch: p.scratch}
 		bare := info
 		bare.Notices, bare.Meta, bare.Palette = nil, raster.Info{}.Meta, nil
 		bare.Image = info.Image.Computed(metadata.Maps, len(info.Image.Bands)) // without scales, about which Carry tells
@@ -324,7 +325,7 @@ func (p *pictures) describe(r recipe.Recipe, out string, in *raster.Reader) (*de
 
 // describeStack is describe without the cache, since the first plane says too little about a stack.
 func (p *pictures) describeStack(r recipe.Recipe, out string, in *raster.Reader) (*description, error) {
-	job := ranks.Job{Recipe: r, Output: ranks.File{Name: out}, Table: p.table, Scratch: p.scratch}
+	job := ranks.Job{Recipe: r, Output: ranks.File{Name: out}, Table: p.table, Outlines: p.outlines, Scratch: p.scratch}
 	made, err := job.Describe(in.Info(), in.Reading())
 	if err != nil {
 		return nil, err

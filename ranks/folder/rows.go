@@ -15,7 +15,7 @@ import (
 	"halorun/ranks/checkpoint/journal"
 )
 
-// A picture's table of objects is CSV text with a header. A member sends the text in pieces while it
+// A picture's table is text, the lines of package table. A member sends the text in pieces while it
 // computes. The Dispatcher appends each piece to the journal as it is, before the picture's Record.
 // So rows are as durable as records, need no sync of their own, and are removed with the journal.
 //
@@ -27,11 +27,18 @@ const (
 
 // Rows refers to a picture's table of objects in the journal.
 type Rows struct {
-	ID    uint64 `json:"id"`    // random, so that it differs from those of abandoned tries
-	Bytes int64  `json:"bytes"` // of the text
+	ID uint64 `json:"id"` // random, so that it differs from those of abandoned tries
+	// Bytes is the size of the text. Earlier versions kept plain CSV, and set Untyped instead. They cannot read the
+	// lines, and compute a picture again because its size seems wrong.
+	Bytes    int64 `json:"lines,omitempty"`
+	Untyped  int64 `json:"bytes,omitempty"`
+	Outlines bool  `json:"outlines,omitempty"` // as in Job
 
 	at []int64 // the offsets of the pieces
 }
+
+// Size returns the number of bytes of the text.
+func (r *Rows) Size() int64 { return r.Bytes + r.Untyped }
 
 func isRows(b []byte) bool { return len(b) > rowsHead && b[0] == rowsMark }
 
@@ -40,13 +47,13 @@ type loosePieces map[uint64]Rows
 
 func (l loosePieces) add(piece []byte, at int64) {
 	id := binary.BigEndian.Uint64(piece[1:])
-	l[id] = Rows{id, l[id].Bytes + int64(len(piece)-rowsHead), append(l[id].at, at)}
+	l[id] = Rows{Bytes: l[id].Bytes + int64(len(piece)-rowsHead), at: append(l[id].at, at)}
 }
 
 // claim gives a record its pieces. If some are missing, the record loses its table.
 func (l loosePieces) claim(r *Record) {
 	if t := r.Table; t != nil {
-		if t.at = l[t.ID].at; t.at == nil || l[t.ID].Bytes != t.Bytes {
+		if t.at = l[t.ID].at; t.at == nil || l[t.ID].Bytes != t.Size() {
 			r.Table = nil
 		}
 		delete(l, t.ID)
@@ -97,7 +104,7 @@ func (s *rowsSender) flush() error {
 // sendRows sends the table that write produces.
 func (m *Member) sendRows(ctx context.Context, write func(io.Writer) error) (*Rows, error) {
 	id := rand.Uint64()
-	s := &rowsSender{ctx, m.link, &Rows{ID: id}, binary.BigEndian.AppendUint64([]byte{rowsMark}, id)}
+	s := &rowsSender{ctx, m.link, &Rows{ID: id, Outlines: m.job.Outlines}, binary.BigEndian.AppendUint64([]byte{rowsMark}, id)}
 	if err := write(s); err != nil {
 		return nil, err
 	}

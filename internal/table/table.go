@@ -1,0 +1,227 @@
+package table
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"io"
+	"iter"
+	"slices"
+	"strings"
+)
+
+// Parts yields the lines of a table in parts, and must do so again. A header, constant or frame ends with its part.
+type Parts = iter.Seq[io.Reader]
+
+// Table is a table whose columns are known, and whose rows are read when they are needed.
+type Table struct {
+	Columns []Column // of all parts, without outlines
+	Rows    int64
+	Parts   Parts
+
+	systems []string // each Frame.CRS of rows, or that of the first frame if there are no rows
+}
+
+// Scan reads the lines once, and returns their table.
+func Scan(ctx context.Context, parts Parts) (*Table, error) {
+	t := &Table{Parts: parts}
+	var joined []Column
+	var first, noted *Frame
+	header := func(s *section) (err error) {
+		if all := s.columns(); !slices.Equal(all, joined) {
+			t.Columns, err = Join(t.Columns, slices.DeleteFunc(slices.Clone(all), isOutline))
+			joined = all
+		}
+		if first == nil {
+			first = s.frame
+		}
+		return err
+	}
+	row := func(s *section, _ []byte) error {
+		if s.frame != noted && s.frame != nil && !slices.Contains(t.systems, s.frame.CRS) {
+			t.systems = append(t.systems, s.frame.CRS)
+		}
+		t.Rows, noted = t.Rows+1, s.frame
+		return nil
+	}
+	if err := read(ctx, parts, header, row); err != nil {
+		return nil, err
+	}
+	if t.systems == nil && first != nil {
+		t.systems = []string{first.CRS}
+	}
+	return t, nil
+}
+
+func isOutline(c Column) bool { return c.Type == Outline }
+
+// Each calls do with the cells of each row, in the order of the Columns. do must not keep them.
+func (t *Table) Each(ctx context.Context, do func([]Cell) error) error {
+	r := t.newRow()
+	return read(ctx, t.Parts, r.begin, func(_ *section, line []byte) error {
+		if err := r.split(line); err != nil {
+			return err
+		}
+		return do(r.cells)
+	})
+}
+
+// row moves the cells of lines to the columns of a table.
+type row struct {
+	named   map[string]int
+	all     []Cell // cells, and then the outline
+	cells   []Cell
+	outline *Cell // its Type is "" if the section has none
+	places  []int // in all, of each cell of a line
+}
+
+func (t *Table) newRow() *row {
+	n := len(t.Columns)
+	all := make([]Cell, n+1)
+	return &row{named: placesOf(t.Columns), all: all, cells: all[:n], outline: &all[n]}
+}
+
+// begin prepares for the lines of a section.
+func (r *row) begin(s *section) error {
+	clear(r.all)
+	r.places = r.places[:0]
+	for i, c := range s.columns() {
+		at, ok := r.named[c.Name]
+		if isOutline(c) {
+			at = len(r.cells)
+		} else if !ok {
+			return ErrDamaged
+		}
+		r.all[at].Type = c.Type
+		if i < len(s.own) {
+			r.places = append(r.places, at)
+		} else {
+			r.all[at].Bytes = s.cells[i-len(s.own)]
+		}
+	}
+	return nil
+}
+
+func (r *row) split(line []byte) error {
+	for i, at := range r.places {
+		cell, rest, more := bytes.Cut(line, []byte(","))
+		if more != (i < len(r.places)-1) || len(cell) > 0 && r.all[at].Type == Null {
+			return ErrDamaged
+		}
+		r.all[at].Bytes, line = cell, rest
+	}
+	return nil
+}
+
+// section describes rows that follow each other.
+type section struct {
+	own       []Column // nil before the first header of a part
+	constants []Column
+	cells     [][]byte // of the constants
+	frame     *Frame
+
+	// The latest header and its columns, which most sections repeat.
+	header []byte
+	parsed []Column
+}
+
+func (s *section) columns() []Column { return slices.Concat(s.own, s.constants) }
+
+// apply takes a line that is not a row.
+func (s *section) apply(line []byte) (err error) {
+	switch {
+	case bytes.Equal(line, s.header):
+		s.own = s.parsed
+	case line[0] == frameMark:
+		s.frame, err = parseFrame(string(line[1:]))
+		s.own = nil
+	case line[0] == constantMark:
+		err = s.setConstant(string(line[1:]))
+		s.own = nil
+	case line[0] == headerMark:
+		s.own, err = ParseHeader(line)
+		s.header, s.parsed = append(s.header[:0], line...), s.own
+	default:
+		s.own = parseUntypedHeader(line)
+		if s.own[0] == Page { // a stack's page replaces that of its folder
+			s.dropConstant(Page)
+		}
+	}
+	return err
+}
+
+func (s *section) setConstant(text string) error {
+	column, cell, _ := strings.Cut(text, ",")
+	c, err := parseColumn(column)
+	s.dropConstant(c)
+	s.constants, s.cells = append(s.constants, c), append(s.cells, []byte(cell))
+	return err
+}
+
+func (s *section) dropConstant(c Column) {
+	if i := slices.Index(s.constants, c); i >= 0 {
+		s.constants, s.cells = slices.Delete(s.constants, i, i+1), slices.Delete(s.cells, i, i+1)
+	}
+}
+
+// read calls header after each header, and row for each row, which it passes without the line break.
+func read(ctx context.Context, parts Parts, header func(*section) error, row func(*section, []byte) error) error {
+	lines, s := lineReader{Reader: bufio.NewReaderSize(nil, 256<<10)}, new(section)
+	for part := range parts {
+		lines.Reset(part)
+		*s = section{header: s.header, parsed: s.parsed}
+		for {
+			line, err := lines.next(ctx)
+			if err == io.EOF {
+				break
+			}
+			switch {
+			case err != nil:
+			case !isRow(line):
+				if err = s.apply(line); err == nil && s.own != nil {
+					err = header(s)
+				}
+			case s.own == nil:
+				err = ErrDamaged
+			default:
+				err = row(s, line)
+			}
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func isRow(line []byte) bool {
+	return len(line) == 0 || line[0] != headerMark && line[0] != constantMark && line[0] != frameMark && !isUntypedHeader(line)
+}
+
+// lineReader reads lines of any length.
+type lineReader struct {
+	*bufio.Reader
+	long []byte
+}
+
+// next returns a line without its line break, or io.EOF.
+func (r *lineReader) next(ctx context.Context) ([]byte, error) {
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	line, err := r.ReadSlice('\n')
+	for r.long = r.long[:0]; err == bufio.ErrBufferFull; line, err = r.ReadSlice('\n') {
+		r.long = append(r.long, line...)
+	}
+	if len(r.long) > 0 {
+		r.long = append(r.long, line...)
+		line = r.long
+	}
+	switch {
+	case err == nil:
+		return line[:len(line)-1], nil
+	case err == io.EOF && len(line) > 0:
+		return nil, ErrDamaged
+	}
+	return nil, err
+}

@@ -59,7 +59,8 @@ func (r *Rank) measure(ctx context.Context, stage int) error {
 		return err
 	}
 	defer r.meter.Time(meter.Gather)()
-	fill, err := r.table().Merge(ctx, r.world, layout, pages, labels.Count())
+	sources, err := r.table().Merge(ctx, r.world, pages)
+	fill := func(to io.Writer) error { return layout.Write(to, sources...) }
 	switch {
 	case err != nil || !r.world.IsHead():
 		return err

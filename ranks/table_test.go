@@ -59,6 +59,7 @@ func TestSameTable(t *testing.T) {
 			if seed%3 == 0 {
 				job = anyStack(t, rng, job.Ops)
 			}
+			job.Outlines = seed%2 == 0
 			mustHaveSameTable(t, rng, job)
 		})
 	}

@@ -17,6 +17,8 @@ type edge struct {
 	right          bool // the object lies to the left of it
 }
 
+const edgeBytes = 16
+
 func byTop(a, b edge) int {
 	if a.top != b.top {
 		return cmp.Compare(a.top, b.top)
@@ -48,7 +50,9 @@ func (e *Edges) Reset() {
 }
 
 // Add adds the pixels of row y from lo up to hi. Rows must ascend, and so must the spans of a row.
-func (e *Edges) Add(y int, lo, hi uint32) {
+// It returns by how many bytes the edges have grown.
+func (e *Edges) Add(y int, lo, hi uint32) int {
+	before := len(e.all)
 	if !e.waits || int32(y) != e.y || int32(lo) != e.hi {
 		e.endSpan()
 		if int32(y) != e.y {
@@ -57,6 +61,7 @@ func (e *Edges) Add(y int, lo, hi uint32) {
 		e.extend(int32(lo), false)
 	}
 	e.hi, e.waits = int32(hi), true
+	return (len(e.all) - before) * edgeBytes
 }
 
 func (e *Edges) endSpan() {
@@ -97,8 +102,8 @@ func (e *Edges) AppendPart(b []byte) []byte {
 	return b
 }
 
-// AddPart adds the edges of other rows from the beginning of b. ok is false if b is too short.
-func (e *Edges) AddPart(b []byte) (rest []byte, ok bool) {
+// AddPart adds the edges of other rows from the beginning of b. It reports whether b is long enough.
+func (e *Edges) AddPart(b []byte) (ok bool) {
 	e.joined, ok = true, true
 	next := func() int32 {
 		v, size := binary.Varint(b)
@@ -111,7 +116,7 @@ func (e *Edges) AddPart(b []byte) (rest []byte, ok bool) {
 		height := next()
 		e.all = append(e.all, edge{x, top, top + max(height, -height), height < 0})
 	}
-	return b, ok
+	return ok
 }
 
 // mend joins the edges that parts have cut, and sorts all by their top, as Add does.

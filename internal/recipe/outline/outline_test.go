@@ -104,8 +104,8 @@ func TestLaws(t *testing.T) {
 			m.addRow(&parts[rng.IntN(len(parts))], y)
 		}
 		for i := range parts {
-			if rest, ok := joined.AddPart(parts[i].AppendPart(nil)); !ok || len(rest) > 0 {
-				t.Fatalf("a part leaves %d bytes", len(rest))
+			if !joined.AddPart(parts[i].AppendPart(nil)) {
+				t.Fatal("a part is too short")
 			}
 		}
 		cell := whole.AppendCell(nil)
@@ -140,7 +140,7 @@ func FuzzPart(f *testing.F) {
 	f.Add(e.AppendPart(nil))
 	f.Fuzz(func(t *testing.T, part []byte) {
 		var e Edges
-		if _, ok := e.AddPart(part); ok {
+		if e.AddPart(part) {
 			e.AppendCell(nil)
 		}
 	})

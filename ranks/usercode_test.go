@@ -43,7 +43,14 @@ func (m *mirror) Try(context.Context, kernels.UserCode, worker.Block) (worker.Re
 	return worker.Result{Type: dtype.Uint8, Bands: 1}, nil
 }
 
-func (m *mirror) Call(_ context.Context, code kernels.UserCode, b worker.Block, result []byte) (worker.Result, error) {
+func (m *mirror) Call(_ context.Context, code kernels.UserCode, blocks []worker.Block, results [][]byte) ([]worker.Result, error) {
+	for i, b := range blocks {
+		m.compute(code, b, results[i])
+	}
+	return make([]worker.Result, len(blocks)), nil
+}
+
+func (m *mirror) compute(code kernels.UserCode, b worker.Block, result []byte) {
 	if m.before != nil {
 		m.before(b)
 	}
@@ -60,7 +67,6 @@ func (m *mirror) Call(_ context.Context, code kernels.UserCode, b worker.Block, 
 		m.calls = make(map[string]int)
 	}
 	m.calls[fmt.Sprint(code.Command, b.X, b.Y)]++
-	return worker.Result{}, nil
 }
 
 func (m *mirror) mustCallOnce(t *testing.T) {

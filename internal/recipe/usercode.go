@@ -47,7 +47,7 @@ func (c Caller) blame(err error) error {
 type Workers interface {
 	Start(context.Context, []kernels.UserCode) error
 	Try(context.Context, kernels.UserCode, worker.Block) (worker.Result, error)
-	Call(ctx context.Context, code kernels.UserCode, b worker.Block, result []byte) (worker.Result, error)
+	Call(ctx context.Context, code kernels.UserCode, blocks []worker.Block, results [][]byte) ([]worker.Result, error)
 }
 
 // NewGrid returns the blocks of a stage of p, or nil if it runs no code. Their notices go to w, which may be nil.
@@ -61,11 +61,15 @@ func (c Caller) NewGrid(life context.Context, p *Picture, stage int, w *kernels.
 	image := seen.of(*cmp.Or(c.Plane, &p.Input.Image))
 	blocks := grid.New(life, op, func(ctx context.Context, code kernels.UserCode, b worker.Block, result []byte) (worker.Result, error) {
 		b.Name, b.Page, b.Image, b.WithBands = c.Name, c.Page, image, p.Input.WithBands
-		returned, err := c.Workers.Call(ctx, code, b, result)
-		if err == nil && c.Borrowed && b.X == 0 && b.Y == 0 && !kindReturned(code, returned, b).marksAs(code) {
+		all, err := c.Workers.Call(ctx, code, []worker.Block{b}, [][]byte{result})
+		if err != nil {
+			return worker.Result{}, c.blame(err)
+		}
+		returned := all[0]
+		if c.Borrowed && b.X == 0 && b.Y == 0 && !kindReturned(code, returned, b).marksAs(code) {
 			return returned, &worker.Error{Text: code.Op + " returned another kind of array than for an earlier picture", Differs: true}
 		}
-		return returned, c.blame(err)
+		return returned, nil
 	}, w.Note)
 	if seen.first {
 		blocks.OwnNodata = p.Input.OwnNodata

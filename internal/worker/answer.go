@@ -1,13 +1,12 @@
 package worker
 
 import (
+	"bufio"
 	"bytes"
 	"cmp"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"os"
 	"slices"
 	"strconv"
@@ -20,10 +19,11 @@ import (
 
 const (
 	maxBands     = 65535
+	maxVector    = 1 << 24   // numbers
 	maxErrorText = 256 << 10 // bytes
 )
 
-// refusal is an answer that is not the result. Repeating the block would not help.
+// refusal is an answer that is not the result. Repeating the call would not help.
 type refusal struct {
 	text string
 	// rest is the number of bytes of the answer that are still unread, or -1 if that is unknown.
@@ -34,21 +34,18 @@ func (r *refusal) Error() string { return cmp.Or(r.text, "returned an empty stri
 
 // readHeader reads the header of an answer. If the answer is a string, it returns that as a *refusal.
 // Other errors than a *refusal are those of the stream.
-func readHeader(r io.Reader) (*npy.Header, error) {
-	// One read shows enough of a text to recognise it, and does not pass the end of any header.
-	var first [48]byte
-	n := 0
-	for n < len(npy.Magic) {
-		more, err := r.Read(first[n:])
-		n += more
-		if !strings.HasPrefix(npy.Magic, string(first[:min(n, len(npy.Magic))])) {
-			return nil, strayOutput(first[:n])
-		}
+func readHeader(r *bufio.Reader) (*npy.Header, error) {
+	// A text is recognised at its first wrong byte, since no more may come.
+	for n := 1; n <= len(npy.Magic); n++ {
+		first, err := r.Peek(n)
 		if err != nil {
 			return nil, err
 		}
+		if string(first) != npy.Magic[:n] {
+			return nil, strayOutput(r)
+		}
 	}
-	h, err := npy.Read(io.MultiReader(bytes.NewReader(first[:n]), r))
+	h, err := npy.Read(r)
 	switch {
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, os.ErrDeadlineExceeded):
 		return nil, err
@@ -60,7 +57,8 @@ func readHeader(r io.Reader) (*npy.Header, error) {
 	return h, nil
 }
 
-func strayOutput(text []byte) error {
+func strayOutput(r *bufio.Reader) error {
+	text, _ := r.Peek(min(r.Buffered(), 48))
 	return &refusal{fmt.Sprintf("wrote %q to stdout instead of a .npy array; write messages to stderr", text), -1}
 }
 
@@ -87,43 +85,91 @@ func readText(r io.Reader, descr string) error {
 	return &refusal{strings.Trim(string(text), "\x00\n "), rest}
 }
 
-// narrowed has the types that results are converted to.
-var narrowed = map[string]string{"bool": "uint8", "int64": "int32", "uint64": "uint32", "float16": "float32"}
-
-// answer is the destination of the result of a block.
+// answer is the destination of the results of a call.
 type answer struct {
-	code   kernels.UserCode
-	block  Block
-	trial  bool
-	result []byte
+	code    kernels.UserCode
+	blocks  []Block
+	trial   bool
+	results [][]byte
+	ignored []string // as in Result
 
-	Result       // that has arrived
-	differs bool // as in Error
+	returned []Result // for each block
+	differs  bool     // as in Error
 }
 
-// maskType is the type of the array with Result.Mask, which the interpreter sends before a masked array.
-const maskType = "|V1"
+// where names the blocks in messages.
+func (a *answer) where() string {
+	first, last := a.blocks[0], a.blocks[len(a.blocks)-1]
+	switch {
+	case a.trial:
+		return fmt.Sprintf(", trial block at x=%d, y=%d", first.X, first.Y)
+	case len(a.blocks) == 1:
+		return fmt.Sprintf(", block at x=%d, y=%d", first.X, first.Y)
+	}
+	return fmt.Sprintf(", %d blocks from x=%d, y=%d to x=%d, y=%d", len(a.blocks), first.X, first.Y, last.X, last.Y)
+}
 
-// readMask reads the mask if one comes, and then the header of the result.
-func (a *answer) readMask(r io.Reader) (*npy.Header, error) {
-	a.Result = Result{Ignored: a.Ignored}
+// batchAxis returns the lengths of the axes before those of a block.
+func (a *answer) batchAxis() []int {
+	if a.code.Batch == 0 {
+		return nil
+	}
+	return []int{len(a.blocks)}
+}
+
+// shape returns that of the call's arrays, without bands.
+func (a *answer) shape() []int { return append(a.batchAxis(), a.blocks[0].Height, a.blocks[0].Width) }
+
+// bytesType is the type of the arrays in which the interpreter sends Result.Mask and Result.Rows.
+const bytesType = "|V1"
+
+// readBytes reads the bytes for each block, if they come next. h is the header that has been read.
+func (a *answer) readBytes(r *bufio.Reader, h *npy.Header) (all [][]byte, err error) {
+	for a.code.Op == "python" && h.Descr == bytesType && len(h.Shape) == 1 {
+		b := make([]byte, h.Shape[0])
+		if _, err := io.ReadFull(r, b); err != nil {
+			return nil, err
+		}
+		if all = append(all, b); len(all) == len(a.blocks) {
+			return all, nil
+		}
+		if h, err = readHeader(r); err != nil {
+			return nil, err
+		}
+	}
+	return nil, nil
+}
+
+// read reads the results. scratch is memory that it may use and replace.
+func (a *answer) read(r *bufio.Reader, scratch *[]byte) error {
+	a.returned = slices.Repeat([]Result{{Bands: 1, Ignored: a.ignored}}, len(a.blocks))
 	h, err := readHeader(r)
-	if err != nil || a.code.Op != "python" || h.Descr != maskType || len(h.Shape) != 1 {
-		return h, err
-	}
-	a.Masked, a.Mask = true, make([]byte, h.Shape[0])
-	if _, err := io.ReadFull(r, a.Mask); err != nil {
-		return nil, err
-	}
-	return readHeader(r)
-}
-
-// read reads the result. scratch is memory that it may use and replace.
-func (a *answer) read(r io.Reader, scratch *[]byte) error {
-	h, err := a.readMask(r)
 	if err != nil {
 		return err
 	}
+	extras, err := a.readBytes(r, h)
+	switch {
+	case err != nil:
+		return err
+	case extras == nil:
+	case a.code.Returns == kernels.ReturnsRows:
+		for i, rows := range extras {
+			a.returned[i].Rows = rows
+		}
+		return nil
+	default:
+		for i, mask := range extras {
+			a.returned[i].Masked, a.returned[i].Mask = true, mask
+		}
+		if h, err = readHeader(r); err != nil {
+			return err
+		}
+	}
+	return a.readArray(r, h, scratch)
+}
+
+// readArray reads the samples of all blocks.
+func (a *answer) readArray(r io.Reader, h *npy.Header, scratch *[]byte) error {
 	name, bits := npy.TypeName(h.Descr)
 	size := bits / 8
 	total := float64(size)
@@ -136,36 +182,65 @@ func (a *answer) read(r io.Reader, scratch *[]byte) error {
 		}
 		return &refusal{problem, int64(total)}
 	}
-	if a.trial {
-		_, err := io.CopyN(io.Discard, r, int64(total))
+	rest, rows := &io.LimitedReader{R: r, N: int64(total)}, a.code.Returns == kernels.ReturnsRows
+	if a.trial && !rows {
+		_, err := io.CopyN(io.Discard, rest, rest.N)
 		return err
 	}
-	// The plain case is read straight into the result.
-	samples := a.result
-	if size != a.Type.Bytes() || h.Fortran {
-		*scratch = slices.Grow((*scratch)[:0], int(total))
-		samples = (*scratch)[:int(total)]
-	}
-	if _, err := io.ReadFull(r, samples); err != nil {
-		return err
-	}
-	if h.Descr[0] == '>' {
-		swap(samples, size)
-	}
+	r = rest
 	if h.Fortran {
-		rows := a.result
-		if size != a.Type.Bytes() {
-			rows = make([]byte, len(samples))
+		all := make([]byte, rest.N)
+		if _, err := io.ReadFull(rest, all); err != nil {
+			return err
 		}
-		transpose(rows, samples, a.block.Height, a.block.Width, size)
-		samples = rows
+		r = bytes.NewReader(transpose(all, h.Shape, size))
 	}
-	return narrow(a.result, samples, name)
+	each := int(total) / len(a.blocks)
+	for i, b := range a.blocks {
+		var samples []byte
+		if !rows && len(a.results[i]) == each { // the plain case is read straight into the result
+			samples = a.results[i]
+		} else {
+			*scratch = slices.Grow((*scratch)[:0], each)
+			samples = (*scratch)[:each]
+		}
+		if _, err := io.ReadFull(r, samples); err != nil {
+			return err
+		}
+		if h.Descr[0] == '>' {
+			swap(samples, size)
+		}
+		if err := a.convert(i, samples, name); err != nil {
+			if len(a.blocks) > 1 {
+				err = fmt.Errorf("block at x=%d, y=%d: %w", b.X, b.Y, err)
+			}
+			return &refusal{err.Error(), rest.N}
+		}
+	}
+	return nil
 }
 
-// check notes the type and the bands of a result, and returns what is wrong with it, or "".
+// convert makes the result of block i from samples of the named type.
+func (a *answer) convert(i int, samples []byte, name string) error {
+	switch a.code.Returns {
+	case kernels.ReturnsPixels:
+		return narrow(a.results[i], samples, name)
+	case kernels.ReturnsLabels:
+		return asLabels(a.results[i], samples, name)
+	}
+	t, kept := dtype.Parse(name)
+	if !kept {
+		t, _ = dtype.Parse(narrowed[name])
+		converted := make([]byte, len(samples)*map[string]int{"bool": 1, "float16": 2}[name])
+		_ = narrow(converted, samples, name) // every value fits
+		samples = converted
+	}
+	a.returned[i].Rows = encodeVector(t, samples)
+	return nil
+}
+
+// check notes the type and the bands of the results, and returns what is wrong with them, or "".
 func (a *answer) check(h *npy.Header, name string) string {
-	b, s := a.block, h.Shape
 	t, ok := dtype.Parse(cmp.Or(narrowed[name], name))
 	if !ok {
 		if name == "" || name == "unknown" {
@@ -173,95 +248,71 @@ func (a *answer) check(h *npy.Header, name string) string {
 		}
 		return fmt.Sprintf("returned an array of type %s; return bool, integers, or floating point of at most 64 bits", name)
 	}
-	if len(s) < 2 || len(s) > 3 || s[0] != b.Height || s[1] != b.Width {
-		return fmt.Sprintf("returned shape %s instead of (%d, %d) or (%[2]d, %[3]d, bands)%s", npy.ShapeText(s), b.Height, b.Width, a.hint(s))
+	if a.code.Returns == kernels.ReturnsRows {
+		return a.checkVectors(h.Shape)
 	}
-	a.Type, a.Bands, a.Bool = t, append(slices.Clip(s), 1)[2], name == "bool"
+	s, want, labels := h.Shape, a.shape(), a.code.Returns == kernels.ReturnsLabels
+	if len(s) < len(want) || len(s) > len(want)+1 || !slices.Equal(s[:len(want)], want) {
+		shapes := npy.ShapeText(want)
+		if !labels {
+			shapes += " or " + strings.TrimSuffix(shapes, ")") + ", bands)"
+		}
+		return fmt.Sprintf("returned shape %s instead of %s; %s", npy.ShapeText(s), shapes, a.hint(s))
+	}
+	bands := append(slices.Clip(s), 1)[len(want)]
 	switch {
-	case a.Bands < 1 || a.Bands > maxBands:
+	case labels && bands != 1:
+		return fmt.Sprintf("returned shape %s instead of %s; with returns=labels, return one band with a number for each object", npy.ShapeText(s), npy.ShapeText(want))
+	case labels:
+		t = dtype.Uint32
+	case bands < 1 || bands > maxBands:
 		return fmt.Sprintf("returned shape %s; a result has 1 to %d bands", npy.ShapeText(s), maxBands)
-	case !a.trial && (t != a.code.Type || a.Bands != a.code.Bands):
+	case !a.trial && (t != a.code.Type || bands != a.code.Bands):
 		a.differs = true
 		if name != t.String() {
 			name += " (stored as " + t.String() + ")"
 		}
 		return fmt.Sprintf("returned %s with bands=%d instead of %s with bands=%d; every block must have the type and the bands "+
-			"of the trial call, or those of type= and bands=", name, a.Bands, a.code.Type, a.code.Bands)
+			"of the trial call, or those of type= and bands=", name, bands, a.code.Type, a.code.Bands)
+	}
+	for i := range a.returned {
+		r := &a.returned[i]
+		r.Type, r.Bands, r.Bool = t, bands, name == "bool" && !labels
+	}
+	return ""
+}
+
+// checkVectors is check for the shape of a program's rows.
+func (a *answer) checkVectors(s []int) string {
+	axis, want := a.batchAxis(), "(k,)"
+	if axis != nil {
+		want = fmt.Sprintf("(%d, k)", len(a.blocks))
+	}
+	if len(s) != len(axis)+1 || !slices.Equal(s[:len(axis)], axis) || s[len(axis)] > maxVector {
+		return fmt.Sprintf("returned shape %s instead of %s; with returns=rows, a program answers with a vector of at most %d numbers for each block",
+			npy.ShapeText(s), want, maxVector)
 	}
 	return ""
 }
 
 // hint names the likely reason for a wrong shape.
 func (a *answer) hint(s []int) string {
-	h, w, halo := a.block.Height, a.block.Width, a.code.Halo
+	h, w, halo, batch := a.blocks[0].Height, a.blocks[0].Width, a.code.Halo, a.code.Batch > 0
+	if batch {
+		if len(s) == 0 || s[0] != len(a.blocks) {
+			return "with batch=, return a result for each block, along the first axis"
+		}
+		s = s[1:]
+	}
 	switch {
 	case len(s) < 2:
+		return "keep the height and the width of the block, or write a table with returns=rows"
 	case halo > 0 && s[0] == h-2*halo && s[1] == w-2*halo:
-		return "; keep the halo, Halorun cuts it off"
+		return "keep the halo, Halorun cuts it off"
 	case len(s) == 3 && s[1] == h && s[2] == w:
-		return "; put the bands last, as numpy.moveaxis(result, 0, -1) does"
-	case len(s) > 3 && s[0] == 1:
-		return "; remove the axis of the batch, as result[0] does"
+		return fmt.Sprintf("put the bands last, as numpy.moveaxis(result, %d, -1) does", len(a.batchAxis()))
+	case len(s) > 3 && s[0] == 1 && !batch:
+		return "remove the axis of the batch, as result[0] does"
 	}
-	return "; keep the height and the width of the block"
-}
-
-// swap reverses the byte order of samples.
-func swap(samples []byte, size int) {
-	for ; size > 1 && len(samples) >= size; samples = samples[size:] {
-		slices.Reverse(samples[:size])
-	}
-}
-
-// transpose copies samples from Fortran order to C order.
-func transpose(dst, src []byte, height, width, size int) {
-	pixel := len(src) / (height * width)
-	for band := 0; band < pixel; band += size {
-		for x := range width {
-			for y := range height {
-				copy(dst[(y*width+x)*pixel+band:], src[:size])
-				src = src[size:]
-			}
-		}
-	}
-}
-
-// narrow converts samples of the named type, if it is in narrowed. Otherwise src is dst.
-func narrow(dst, src []byte, name string) error {
-	switch name {
-	case "bool":
-		for i, v := range src {
-			dst[i] = min(v, 1)
-		}
-	case "int64":
-		return fit[int64, int32](dst, src)
-	case "uint64":
-		return fit[uint64, uint32](dst, src)
-	case "float16":
-		for i, v := range dtype.View[uint16](src) {
-			binary.LittleEndian.PutUint32(dst[4*i:], widen(v))
-		}
-	}
-	return nil
-}
-
-func fit[From int64 | uint64, To int32 | uint32](dst, src []byte) error {
-	to := dtype.View[To](dst)
-	for i, v := range dtype.View[From](src) {
-		to[i] = To(v)
-		if From(To(v)) != v {
-			return &refusal{text: fmt.Sprintf("returned the %T value %d, which does not fit into %T; "+
-				"return smaller values, or float64", v, v, To(0))}
-		}
-	}
-	return nil
-}
-
-// widen returns the bits of the float32 that equals a float16.
-func widen(half uint16) uint32 {
-	sign, rest := uint32(half&0x8000)<<16, uint32(half&0x7fff)<<13
-	if half&0x7c00 == 0x7c00 { // infinity or NaN
-		return sign | 0x7f800000 | rest
-	}
-	return sign | math.Float32bits(math.Float32frombits(rest)*0x1p112) // the exponents' biases differ by 112
+	return "keep the height and the width of the block"
 }

@@ -20,13 +20,20 @@ type Info struct {
 	WithBands                   map[string][]metadata.Meaning // as in raster.Info
 }
 
-// info returns what the code learns about its block.
+// info returns what the code learns about its blocks.
 func (a *answer) info() map[string]any {
-	b := a.block
+	b := a.blocks[0]
 	info := map[string]any{
 		"x": b.X, "y": b.Y, "halo": a.code.Halo, "width": b.PictureWidth, "height": b.PictureHeight,
 		"name": b.Name, "page": b.Page, "args": a.code.Args, "nodata": number(b.Nodata.Value()), "trial": a.trial,
 		"transform": nil, "crs": orNil(b.Image.CRS), "pixel_size": nil, "pixel_unit": nil,
+	}
+	if a.code.Batch > 0 {
+		xs, ys := make([]int, len(a.blocks)), make([]int, len(a.blocks))
+		for i, b := range a.blocks {
+			xs[i], ys[i] = b.X, b.Y
+		}
+		info["x"], info["y"] = xs, ys
 	}
 	if b.OwnNodata != nil {
 		values := make([]any, b.Bands)

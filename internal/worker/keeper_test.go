@@ -20,7 +20,7 @@ const rankVariable = "HALORUN_TEST_RANK_COMMAND"
 
 func TestMain(m *testing.M) {
 	if line := os.Getenv(rankVariable); line != "" {
-		_, err := NewPool(Config{}, Place{}).Call(context.Background(), command(line), randomBlock(1, 1, 1, dtype.Uint8), []byte{0})
+		_, err := NewPool(Config{}, Place{}).Call(context.Background(), command(line), []Block{randomBlock(1, 1, 1, dtype.Uint8)}, [][]byte{{0}})
 		fmt.Println(err)
 		return
 	}
@@ -46,7 +46,7 @@ func TestNoOrphans(t *testing.T) {
 				}
 				failed := make(chan error, 1)
 				go func() {
-					_, err := p.Call(ctx, command(line), randomBlock(1, 1, 1, dtype.Uint8), []byte{0})
+					_, err := p.Call(ctx, command(line), []Block{randomBlock(1, 1, 1, dtype.Uint8)}, [][]byte{{0}})
 					failed <- err
 				}()
 				defer func() {

@@ -118,25 +118,35 @@ type partnerArray struct {
 	Alpha bool   `json:"alpha"` // another array with its alpha follows
 }
 
-// arrays returns those that code gets for the block, and notes the partners that it ignores.
-func (a *answer) arrays(s signature) (message []part, sent []partnerArray) {
-	b := a.block
-	add := func(t dtype.Type, bands int, samples []byte) {
-		message = append(message, part{npy.Begin(t, b.Height, b.Width, bands), samples})
+// arrays returns those that the code gets for the blocks, in pieces, and notes the partners that it ignores.
+func (a *answer) arrays(s signature) (message [][]byte, sent []partnerArray) {
+	first := a.blocks[0]
+	own, with := make([][]byte, len(a.blocks)), make([][]planes, len(a.blocks))
+	for i, b := range a.blocks {
+		own[i], with[i] = b.split()
 	}
-	own, with := b.split()
-	add(b.Type, b.Bands, own)
-	a.Ignored = nil
-	for _, p := range with {
+	add := func(t dtype.Type, bands int, samplesOf func(block int) []byte) {
+		shape := a.shape()
+		if bands > 1 {
+			shape = append(shape, bands)
+		}
+		message = append(message, npy.BeginShape(t, shape))
+		for i := range a.blocks {
+			message = append(message, samplesOf(i))
+		}
+	}
+	add(first.Type, first.Bands, func(i int) []byte { return own[i] })
+	a.ignored = nil
+	for j, p := range first.With {
 		if !s.takes(p.Name) {
-			a.Ignored = append(a.Ignored, p.Name)
+			a.ignored = append(a.ignored, p.Name)
 			continue
 		}
 		alpha := p.Alpha && slices.Contains(s.Names, "info") // which says what is missing
 		sent = append(sent, partnerArray{p.Name, alpha})
-		add(p.Type, p.Bands, p.bands)
+		add(p.Type, p.Bands, func(i int) []byte { return with[i][j].bands })
 		if alpha {
-			add(p.Type, 1, p.alpha)
+			add(p.Type, 1, func(i int) []byte { return with[i][j].alpha })
 		}
 	}
 	return message, sent
@@ -150,10 +160,9 @@ func (s *slot) countAnswers(ctx context.Context, p *process, arrays int, limit t
 		p.in.Close()
 		_ = p.out.SetReadDeadline(time.Now().Add(limit)) // pipes have deadlines
 		stop := context.AfterFunc(ctx, p.interrupt)
-		var first [1]byte
-		n, _ := p.out.Read(first[:])
+		first, _ := p.answers.Peek(1)
 		stop()
-		if more = n > 0 && first[0] == npy.Magic[0]; !more {
+		if more = len(first) > 0 && first[0] == npy.Magic[0]; !more {
 			p.endsWithin(exitTime)
 		}
 		s.kill()

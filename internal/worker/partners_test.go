@@ -63,9 +63,9 @@ func TestFunctionsTakePartnersByName(t *testing.T) {
 	}
 	for _, code.Function = range []string{"only_flat", "block_is_dark"} {
 		got := make([]byte, 2)
-		returned, err := p.Call(t.Context(), code, blockWithPartners(), got)
-		if err != nil || !bytes.Equal(got, []byte{51, 2}) || !slices.Equal(returned.Ignored, []string{"dark"}) {
-			t.Errorf("%s: %v without %v, %v", code.Function, got, returned.Ignored, err)
+		returned, err := p.Call(t.Context(), code, []Block{blockWithPartners()}, [][]byte{got})
+		if err != nil || !bytes.Equal(got, []byte{51, 2}) || !slices.Equal(returned[0].Ignored, []string{"dark"}) {
+			t.Errorf("%s: %v, %+v, %v", code.Function, got, returned, err)
 		}
 	}
 

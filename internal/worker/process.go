@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"bufio"
 	"bytes"
 	"fmt"
 	"io"
@@ -27,7 +28,8 @@ const (
 
 // process is the user's program or interpreter, below its keeper.
 type process struct {
-	in, out  *os.File // our ends of its stdin and stdout
+	in, out  *os.File      // our ends of its stdin and stdout
+	answers  *bufio.Reader // of out
 	lifeline *os.File
 	ended    chan struct{} // closed when all its descendants have ended, too
 	status   int           // valid after ended
@@ -72,7 +74,7 @@ func (pool *Pool) startProcess(args, env []string, prints *os.File) (_ *process,
 		cmd.Dir = dir
 	}
 	p := &process{
-		in: ours[0], out: ours[1], lifeline: ours[lifelineFD],
+		in: ours[0], out: ours[1], answers: bufio.NewReader(ours[1]), lifeline: ours[lifelineFD],
 		ended: make(chan struct{}), ooms: machine.OOMKills(), loaded: make(map[function]signature),
 	}
 	if err := cmd.Start(); err != nil {
@@ -216,42 +218,40 @@ func (at Place) environ() []string {
 		fmt.Sprint("HALORUN_LOCAL_RANK=", at.LocalRank), fmt.Sprint("HALORUN_LOCAL_SIZE=", max(1, at.LocalSize)))
 }
 
-// part is a part of a message to a process.
-type part struct{ header, samples []byte }
+// maxPieces is the most that Linux takes in one system call (UIO_MAXIOV).
+const maxPieces = 1024
 
-// send writes a message to the process. The pipe refers to the samples instead of copying
-// them, so they must not change until the process has read them or is killed.
-func (p *process) send(message []part) error {
-	for _, part := range message {
-		if err := p.sendPart(part.header, part.samples); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (p *process) sendPart(header, samples []byte) error {
-	if _, err := p.in.Write(header); err != nil || len(samples) == 0 {
-		return err
-	}
+// send writes a message to the process. The pipe refers to the pieces instead of copying them, so they must not
+// change until the process has read them or is killed.
+func (p *process) send(message [][]byte) error {
 	raw, err := p.in.SyscallConn()
 	if err != nil {
 		return err
 	}
+	rest := slices.Clone(message)
+	vectors := make([]unix.Iovec, min(len(rest), maxPieces))
 	err = raw.Write(func(fd uintptr) (done bool) {
-		for len(samples) > 0 {
-			v := unix.Iovec{Base: &samples[0]}
-			v.SetLen(len(samples))
-			n, err := unix.Vmsplice(int(fd), []unix.Iovec{v}, unix.SPLICE_F_NONBLOCK)
+		for len(rest) > 0 {
+			some := vectors[:min(len(rest), maxPieces)]
+			for i := range some {
+				some[i].Base = &rest[i][0]
+				some[i].SetLen(len(rest[i]))
+			}
+			n, err := unix.Vmsplice(int(fd), some, unix.SPLICE_F_NONBLOCK)
 			if err != nil {
 				return err != unix.EAGAIN
 			}
-			samples = samples[n:]
+			for ; n > 0 && n >= len(rest[0]); rest = rest[1:] {
+				n -= len(rest[0])
+			}
+			if n > 0 {
+				rest[0] = rest[0][n:]
+			}
 		}
 		return true
 	})
-	if err == nil && len(samples) > 0 { // containers may forbid vmsplice
-		_, err = p.in.Write(samples)
+	for ; err == nil && len(rest) > 0; rest = rest[1:] { // containers may forbid vmsplice
+		_, err = p.in.Write(rest[0])
 	}
 	return err
 }

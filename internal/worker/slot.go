@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	_ "embed"
@@ -10,6 +11,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"runtime"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -18,8 +20,12 @@ import (
 	"halorun/kernels"
 )
 
-//go:embed worker.py
-var script string
+var (
+	//go:embed worker.py
+	script string
+	//go:embed rows.py
+	rowsScript string
+)
 
 const (
 	// loadTime is added to a block's timeout to give the limit for loading a Python file.
@@ -50,12 +56,15 @@ type function struct {
 
 func functionOf(code kernels.UserCode) function { return function{code.Path, code.Sum, code.Function} }
 
-// request is the line of JSON that the interpreter gets before a file or a block.
+// request is the line of JSON that the interpreter gets before a file or a call.
 type request struct {
-	Function function       `json:"function"`
-	Source   []byte         `json:"source,omitempty"`
-	Info     map[string]any `json:"info,omitempty"`
-	With     []partnerArray `json:"with,omitempty"` // that follow the block
+	Function   function       `json:"function"`
+	Source     []byte         `json:"source,omitempty"`
+	RowsScript string         `json:"rows_script,omitempty"`
+	Returns    string         `json:"returns,omitempty"`
+	Batch      bool           `json:"batch,omitempty"` // the arrays have an axis for the blocks
+	Info       map[string]any `json:"info,omitempty"`
+	With       []partnerArray `json:"with,omitempty"` // that follow the block
 }
 
 // crash is the end of a process that has not answered. Repeating the block may help.
@@ -105,7 +114,7 @@ func (s *slot) start(code kernels.UserCode) (err error) {
 			return fmt.Errorf("create the file for HALORUN_INFO: %w", err)
 		}
 		s.info = os.NewFile(uintptr(fd), "HALORUN_INFO")
-		if err := s.writeInfo(&answer{code: code}); err != nil {
+		if err := s.writeInfo(&answer{code: code, blocks: make([]Block, 1)}); err != nil {
 			return err
 		}
 	}
@@ -124,7 +133,7 @@ func (s *slot) load(ctx context.Context, code kernels.UserCode) error {
 	if !ok {
 		return errors.New("the job does not contain this file; start the job again")
 	}
-	message, _ := json.Marshal(request{Function: functionOf(code), Source: source})
+	message, _ := json.Marshal(request{Function: functionOf(code), Source: source, RowsScript: rowsScript})
 	if !s.process.answered {
 		message = append([]byte(script), message...)
 	}
@@ -133,7 +142,7 @@ func (s *slot) load(ctx context.Context, code kernels.UserCode) error {
 		limit += loadTime
 	}
 	var found signature
-	err := s.exchange(ctx, code, []part{{header: append(message, '\n')}}, limit, func(r io.Reader) error {
+	err := s.exchange(ctx, code, [][]byte{append(message, '\n')}, limit, func(r *bufio.Reader) error {
 		_, err := readHeader(r)
 		if text, ok := errors.AsType[*refusal](err); ok && found.parse(text.text) {
 			return nil
@@ -158,7 +167,7 @@ func (s *slot) writeInfo(a *answer) error {
 	return cmp.Or(err, s.info.Truncate(int64(len(text))))
 }
 
-// attempt sends a block to the process once.
+// attempt sends a call to the process once.
 func (s *slot) attempt(ctx context.Context, a *answer) error {
 	if err := s.ready(ctx, a.code); err != nil {
 		return err
@@ -166,42 +175,41 @@ func (s *slot) attempt(ctx context.Context, a *answer) error {
 	p, python, began := s.process, a.code.Op == "python", time.Now()
 	message, with := a.arrays(s.signatureOf(a.code))
 	if python {
-		line, _ := json.Marshal(request{Function: functionOf(a.code), Info: a.info(), With: with})
-		message[0].header = append(append(line, '\n'), message[0].header...)
+		line, _ := json.Marshal(request{Function: functionOf(a.code), Returns: a.code.Returns, Batch: a.code.Batch > 0, Info: a.info(), With: with})
+		message[0] = append(append(line, '\n'), message[0]...)
 	} else if err := s.writeInfo(a); err != nil {
 		return err
 	}
-	err := s.exchange(ctx, a.code, message, a.code.Timeout, func(r io.Reader) error { return a.read(r, &s.scratch) })
+	err := s.exchange(ctx, a.code, message, a.code.Timeout, func(r *bufio.Reader) error { return a.read(r, &s.scratch) })
 	if err == nil && !python && with != nil && !s.counted {
-		err = s.countAnswers(ctx, p, len(message), exitTime+2*time.Since(began))
+		err = s.countAnswers(ctx, p, 1+len(with), exitTime+2*time.Since(began))
 	}
 	return err
 }
 
 // exchange sends a message while it reads the answer, because a program may answer before it has read all. Its error
 // is a *refusal or a *crash, unless ctx has ended. It kills a process that cannot take another message.
-func (s *slot) exchange(ctx context.Context, code kernels.UserCode, message []part, limit time.Duration, read func(io.Reader) error) error {
+func (s *slot) exchange(ctx context.Context, code kernels.UserCode, message [][]byte, limit time.Duration, read func(*bufio.Reader) error) error {
 	p, python := s.process, code.Op == "python"
-	if p.answered && unread(p.out) > 0 {
+	if p.answered && p.answers.Buffered()+unread(p.out) > 0 {
 		// The next block would get this output as its result.
 		defer s.kill()
-		var stray [48]byte
-		n, _ := p.out.Read(stray[:])
-		if stray[0] != npy.Magic[0] {
-			return strayOutput(stray[:n])
+		if first, _ := p.answers.Peek(1); string(first) != npy.Magic[:1] {
+			return strayOutput(p.answers)
 		}
 		return &refusal{text: "wrote more than one array for a block"}
 	}
+	defer runtime.KeepAlive(message) // the pipe refers to it
 	sent, received := make(chan error, 1), make(chan error, 1)
 	go func() { sent <- p.send(message) }()
 	go func() {
-		err := read(p.out)
+		err := read(p.answers)
 		for python && s.noteEnvironment(ctx, err) {
-			err = read(p.out)
+			err = read(p.answers)
 		}
 		// Only our own script is trusted to send as many bytes as it announces.
 		if r, ok := errors.AsType[*refusal](err); ok && r.rest > 0 && python {
-			n, _ := io.CopyN(io.Discard, p.out, r.rest)
+			n, _ := io.CopyN(io.Discard, p.answers, r.rest)
 			r.rest -= n
 		}
 		received <- err

@@ -33,7 +33,7 @@ type Place struct {
 	Threads              int // that the code may use
 }
 
-// Pool has the processes of one rank. It is safe for concurrent use; a process gets one block at a time.
+// Pool has the processes of one rank. It is safe for concurrent use; a process gets one call at a time.
 type Pool struct {
 	// Imported gets the interpreter's Environment whenever that has grown, before the call that caused it
 	// returns. It may be set before the first call.
@@ -51,7 +51,7 @@ type Pool struct {
 // program identifies a process. The zero value is the interpreter.
 type program struct{ command, args string }
 
-// attempts is how often a block is sent to a process that crashes or hangs.
+// attempts is how often a call is sent to a process that crashes or hangs.
 const attempts = 3
 
 // NewPool returns a Pool without processes.
@@ -128,31 +128,49 @@ type Result struct {
 	Mask []byte
 	// Ignored names the partners of the block that the function does not take.
 	Ignored []string
+	// Rows is all that code with kernels.ReturnsRows returns, as rows.py encodes it.
+	Rows []byte
 }
 
-// Call computes a block into result, which has its height and width, and the code's Type and Bands. Its error is
-// an *Error or a *StartError, unless ctx has ended. That kills the process; a later call starts another.
-func (p *Pool) Call(ctx context.Context, code kernels.UserCode, b Block, result []byte) (Result, error) {
-	if want := b.Height * b.Width * code.Bands * code.Type.Bytes(); len(result) != want {
-		return Result{}, fmt.Errorf("internal error: the result of a block has %d bytes instead of %d", len(result), want)
+// ResultBytes returns the size of the samples that the code returns for a block.
+func ResultBytes(code kernels.UserCode, b Block) int {
+	switch code.Returns {
+	case kernels.ReturnsRows:
+		return 0
+	case kernels.ReturnsLabels:
+		return b.Height * b.Width * dtype.Uint32.Bytes()
 	}
-	a := &answer{code: code, block: b, result: result}
-	err := p.compute(ctx, a)
-	return a.Result, err
+	return b.Height * b.Width * code.Bands * code.Type.Bytes()
 }
 
-// Try is Call for code whose result is unknown.
+// Call computes blocks in one call of the code. They differ only in their places and samples, and there is one unless
+// the code has a Batch. Each result has ResultBytes; results may be nil for rows. The error is an *Error or a
+// *StartError, unless ctx has ended. That kills the process; a later call starts another.
+func (p *Pool) Call(ctx context.Context, code kernels.UserCode, blocks []Block, results [][]byte) ([]Result, error) {
+	for i, b := range blocks {
+		alike := b.Height == blocks[0].Height && b.Width == blocks[0].Width && i < max(1, code.Batch)
+		if !alike || code.Returns != kernels.ReturnsRows && len(results[i]) != ResultBytes(code, b) {
+			return nil, fmt.Errorf("internal error: the block at x=%d, y=%d does not fit its batch or its result", b.X, b.Y)
+		}
+	}
+	a := &answer{code: code, blocks: blocks, results: results}
+	if err := p.compute(ctx, a); err != nil {
+		return nil, err
+	}
+	return a.returned, nil
+}
+
+// Try is Call for one block and code whose result is unknown.
 func (p *Pool) Try(ctx context.Context, code kernels.UserCode, b Block) (Result, error) {
-	a := &answer{code: code, block: b, trial: true}
-	err := p.compute(ctx, a)
-	return a.Result, err
+	a := &answer{code: code, blocks: []Block{b}, trial: true}
+	if err := p.compute(ctx, a); err != nil {
+		return Result{}, err
+	}
+	return a.returned[0], nil
 }
 
-// compute repeats a block until the process answers, or the attempts are used up.
+// compute repeats a call until the process answers, or the attempts are used up.
 func (p *Pool) compute(ctx context.Context, a *answer) error {
-	where := func() string {
-		return fmt.Sprintf(", %sblock at x=%d, y=%d", map[bool]string{true: "trial "}[a.trial], a.block.X, a.block.Y)
-	}
 	return p.use(ctx, a.code, func(ctx context.Context, s *slot) error {
 		for failures := 0; ; {
 			err := s.attempt(ctx, a)
@@ -161,7 +179,7 @@ func (p *Pool) compute(ctx context.Context, a *answer) error {
 			case err == nil, ctx.Err() != nil, errors.As(err, new(*StartError)):
 				return err
 			case !crashed:
-				return &Error{Text: p.describe(a.code, where(), err), Differs: a.differs}
+				return &Error{Text: p.describe(a.code, a.where(), err), Differs: a.differs}
 			case a.code.Op == "python":
 			case c.answered && c.status == 0: // a program may end after any answer
 				continue
@@ -172,10 +190,10 @@ func (p *Pool) compute(ctx context.Context, a *answer) error {
 			if failures == attempts {
 				c.text = fmt.Sprintf("failed %d times: %s", attempts, c.text)
 			}
-			if failures == attempts || a.block.Once {
-				return &Error{Text: p.describe(a.code, where(), c)}
+			if failures == attempts || a.blocks[0].Once {
+				return &Error{Text: p.describe(a.code, a.where(), c)}
 			}
-			fmt.Fprintln(os.Stderr, "halorun:", p.describe(a.code, where(), fmt.Errorf("%s; starting it again (attempt %d of %d)", c.text, failures+1, attempts)))
+			fmt.Fprintln(os.Stderr, "halorun:", p.describe(a.code, a.where(), fmt.Errorf("%s; starting it again (attempt %d of %d)", c.text, failures+1, attempts)))
 		}
 	})
 }
@@ -223,7 +241,7 @@ func (p *Pool) Close() {
 	all.Wait()
 }
 
-// Error says that the code has failed on a block. The first line of its text names the code, the host, the block
+// Error says that the code has failed on a call. The first line of its text names the code, the host, the blocks
 // and the reason. A traceback, or the end of the process's stderr, may follow.
 type Error struct {
 	Text    string

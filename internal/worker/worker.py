@@ -3,8 +3,8 @@
 Each request is a line of JSON. One without "info" loads a function, and its answer is a string: after
 success "signature " and JSON (partners.go). Any other is followed by .npy arrays: the block, and those
 that "with" lists. Its answer is an array or a string.
-Strings with JSON for an Environment (environment.go) may precede any answer. The bits of a masked
-array's mask come right before its data.
+Strings with JSON for an Environment (environment.go) may precede any answer. An array of bytes for
+each block comes before a masked array, with the bits of its mask. For rows, such arrays are the answer.
 """
 
 from __future__ import annotations
@@ -35,6 +35,7 @@ MAX_TRACEBACK = 12000  # characters
 MAX_REASON = 500
 MAX_VERSION = 100
 MODULES_IN_A_STRING = 500
+LEAST_SPLICE = 32 << 10  # bytes; fewer are copied more quickly
 M_TRIM_THRESHOLD, M_MMAP_THRESHOLD = -1, -3  # from glibc's malloc.h
 
 
@@ -54,6 +55,12 @@ class Info(dict):
 @functools.lru_cache(maxsize=16)
 def parse_header(text: bytes) -> dict[str, Any]:
     return ast.literal_eval(text.decode())
+
+
+@functools.lru_cache(maxsize=16)
+def header_of(descr: str, shape: tuple[int, ...]) -> bytes:
+    text = repr({"descr": descr, "fortran_order": False, "shape": shape}).encode() + b"\n"
+    return b"\x93NUMPY\1\0" + len(text).to_bytes(2, "little") + text
 
 
 class Streams:
@@ -101,20 +108,21 @@ class Streams:
         while len(rest):
             rest = rest[os.write(self.output, rest) :]
 
-    def write_header(self, descr: str, shape: tuple[int, ...]) -> None:
-        text = repr({"descr": descr, "fortran_order": False, "shape": shape}).encode() + b"\n"
-        self.write(b"\x93NUMPY\1\0" + len(text).to_bytes(2, "little") + text)
-
     def write_text(self, text: str) -> None:
         data = text.encode(errors="backslashreplace")
-        self.write_header(f"|S{len(data)}", ())
-        self.write(data)
+        self.write(header_of(f"|S{len(data)}", ()) + data)
 
-    def write_array(self, array: Any, mask: bytes | None) -> None:
-        if mask is not None:
-            self.write_header("|V1", (len(mask),))
-            self.write(mask)
-        self.write_header(array.dtype.str, array.shape)
+    def write_answer(self, extras: list[bytes], array: Any) -> None:
+        start = b"".join([header_of("|V1", (len(extra),)) + extra for extra in extras])
+        if array is None:
+            self.write(start)
+        elif array.nbytes < LEAST_SPLICE:
+            self.write(start + header_of(array.dtype.str, array.shape) + array.tobytes())
+        else:
+            self.write(start + header_of(array.dtype.str, array.shape))
+            self.write_samples(array)
+
+    def write_samples(self, array: Any) -> None:
         # The pipe refers to this memory until Halorun has read it, which is before the next request.
         self.sent = array
         start, done = array.ctypes.data, 0
@@ -326,8 +334,8 @@ def find_function(module: ModuleType, name: str) -> Function:
     return Function(function)
 
 
-def as_array(result: Any) -> tuple[Any, bytes | None]:
-    """Returns the samples, and the mask if the result is a masked array."""
+def as_array(result: Any) -> Any:
+    """Returns an array of numbers in C order, which is masked if the result is."""
     import numpy
 
     if result is None:
@@ -337,13 +345,98 @@ def as_array(result: Any) -> tuple[Any, bytes | None]:
     array = numpy.asarray(result, order="C")
     if array.dtype.kind not in "biufc":
         raise Refusal(f"returned {type(result).__name__} of type {array.dtype} instead of an array of numbers")
-    if not hasattr(result, "mask") or not isinstance(result, numpy.ma.MaskedArray):
-        return array, None
-    if not result.mask.any():
-        return array, b""
-    if array.dtype.kind in "iu" and array.itemsize == 8:  # masked samples need not fit into 32 bits
-        array = numpy.asarray(result.filled(0), order="C")
-    return array, numpy.packbits(result.mask, axis=None, bitorder="little").tobytes()
+    return numpy.ma.MaskedArray(array, result.mask) if is_masked(result) else array
+
+
+def is_masked(result: Any) -> bool:
+    import numpy
+
+    return hasattr(result, "mask") and isinstance(result, numpy.ma.MaskedArray)  # numpy.ma may be loaded lazily
+
+
+def for_each(convert: Callable[[Any], Any], results: Any, places: list[tuple[int, int]]) -> list[Any]:
+    """Converts the results of a batch."""
+    if len(results) != len(places):
+        raise Refusal(f"returned {len(results)} results for a batch of {len(places)}; with batch=, return one for each block")
+    converted = []
+    for result, (x, y) in zip(results, places):
+        try:
+            converted.append(convert(result))
+        except Refusal as refusal:
+            raise Refusal(f"block at x={x}, y={y}: {refusal}" if len(places) > 1 else refusal) from None
+    return converted
+
+
+def as_pixels(result: Any, places: list[tuple[int, int]], labels: bool) -> tuple[list[bytes], Any]:
+    """Returns the masks of the blocks if the result is masked, and the samples. Only a batch has places."""
+    import numpy
+
+    if places and isinstance(result, list):
+        arrays = for_each(as_array, result, places)
+        if other := next((a.shape for a in arrays if a.shape != arrays[0].shape), None):
+            raise Refusal(f"returned the shapes {arrays[0].shape} and {other} in one batch; all results must have the same shape")
+        if labels and len({a.dtype for a in arrays}) > 1 and all(a.dtype.kind != "f" and a.min() >= 0 for a in arrays):
+            arrays = [a.astype("u8") for a in arrays]  # NumPy would join int64 and uint64 as float64
+        result = (numpy.ma.stack if any(map(is_masked, arrays)) else numpy.stack)(arrays)
+    array = as_array(result)
+    if not is_masked(array):
+        return [], array
+    count = len(places) or 1
+    # Masked samples of 64 bits need not fit into 32.
+    samples = array.filled(0) if labels or array.dtype.kind in "iu" and array.itemsize == 8 else array.data
+    masks = [] if labels else numpy.array_split(numpy.ma.getmaskarray(array).ravel(), count)
+    return [numpy.packbits(m, bitorder="little").tobytes() if m.any() else b"" for m in masks], numpy.asarray(samples, order="C")
+
+
+@functools.lru_cache(maxsize=1)
+def row_encoder(script: str) -> Callable[[Any], bytes]:
+    """Returns the function encode of rows.py."""
+    module = ModuleType("halorun_rows")
+    exec(compile(script, "<halorun>", "exec", dont_inherit=True), vars(module))  # noqa: S102
+
+    def encode(result: Any) -> bytes:
+        try:
+            return module.encode(result)
+        except ValueError as error:
+            raise Refusal(error) from None
+
+    return encode
+
+
+def by_block(result: Any, count: int) -> Any:
+    """Returns the rows of a batch as a sequence with an item for each block."""
+    import numpy
+
+    if result is None:
+        return [None] * count
+    if isinstance(result, list):
+        return result
+    if isinstance(result, dict):
+        columns = {name: by_block(column, count) for name, column in result.items()}
+        for name, column in columns.items():
+            if len(column) != count:
+                raise Refusal(f"returned {len(column)} values of {name!r} for a batch of {count}; return a list with a result for each block")
+        return [{name: column[i] for name, column in columns.items()} for i in range(count)]
+    if hasattr(result, "iloc") and result.ndim == 2:  # a DataFrame
+        return [result.iloc[i : i + 1] for i in range(len(result))]
+    if isinstance(result, tuple) or (array := numpy.asanyarray(result)).ndim == 0:
+        raise Refusal(f"returned one {type(result).__name__} for a batch; return a list or an array with a result for each block")
+    return array
+
+
+def call(function: Function, request: dict[str, Any], block: Any, info: Info, partners: dict[str, Any], rows_script: str) -> tuple[list[bytes], Any]:
+    """Returns the arguments of Streams.write_answer."""
+    import numpy
+
+    places = []
+    if request.get("batch"):
+        places = list(zip(info.x, info.y))
+        info.update(x=numpy.array(info.x), y=numpy.array(info.y))
+    result = function(block, info, partners)
+    if request.get("returns") != "rows":
+        return as_pixels(result, places, request.get("returns") == "labels")
+    encode = row_encoder(rows_script)
+    return (for_each(encode, by_block(result, len(places)), places) if places else [encode(result)]), None
 
 
 def as_floats(value: Any) -> Any:
@@ -399,9 +492,9 @@ def serve(streams: Streams) -> None:
     modules: dict[tuple[str, str], ModuleType] = {}
     functions: dict[tuple[str, str, str], Function] = {}
     environment = Environment()
-    line, pid = streams.line, os.getpid()
+    line, pid, rows_script = streams.line, os.getpid(), ""
     while line.endswith(b"\n"):
-        streams.sent = block = result = mask = None
+        streams.sent = block = answer = None
         partners: dict[str, Any] = {}
         request = json.loads(line)
         path, digest, name = (request["function"][key] for key in ("path", "sum", "name"))
@@ -412,8 +505,9 @@ def serve(streams: Streams) -> None:
         text = ""
         try:
             if info:
-                result, mask = as_array(functions[path, digest, name](block, info, partners))
+                answer = call(functions[path, digest, name], request, block, info, partners, rows_script)
             else:
+                rows_script = request["rows_script"]
                 __import__("numpy")  # before the file's folder can hide it
                 if (path, digest) not in modules:
                     source = base64.b64decode(request.get("source", ""))
@@ -427,10 +521,10 @@ def serve(streams: Streams) -> None:
         if not text:
             for news in environment.news():
                 streams.write_text(news)
-        if result is None:
+        if answer is None:
             streams.write_text(text or "signature " + json.dumps(functions[path, digest, name].signature))
         else:
-            streams.write_array(result, mask)
+            streams.write_answer(*answer)
         line = streams.input.readline()
 
 

@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"bufio"
 	"bytes"
 	"crypto/sha256"
 	"encoding/json"
@@ -57,8 +58,8 @@ func randomBlock(height, width, bands int, t dtype.Type) Block {
 }
 
 func call(t testing.TB, p *Pool, code kernels.UserCode, b Block) ([]byte, error) {
-	result := make([]byte, b.Height*b.Width*code.Bands*code.Type.Bytes())
-	_, err := p.Call(t.Context(), code, b, result)
+	result := make([]byte, ResultBytes(code, b))
+	_, err := p.Call(t.Context(), code, []Block{b}, [][]byte{result})
 	return result, err
 }
 
@@ -157,7 +158,7 @@ if __name__ == "__main__":
 		"np.ma.masked_equal(np.asfortranarray(b, 'i4'), 1)": {2, 0},
 	} {
 		code.Args = expression
-		if got, err := p.Call(t.Context(), code, b, make([]byte, 4*12)); err != nil || !got.Masked || !bytes.Equal(got.Mask, mask) {
+		if got, err := p.Call(t.Context(), code, []Block{b}, [][]byte{make([]byte, 4*12)}); err != nil || !got[0].Masked || !bytes.Equal(got[0].Mask, mask) {
 			t.Errorf("%s: got %+v, %v; want the mask %v", expression, got, err, mask)
 		}
 	}
@@ -230,9 +231,17 @@ func FuzzAnswer(f *testing.F) {
 	f.Add([]byte(header(">i8", "True", "2, 3, 1") + strings.Repeat("\x00", 48)))
 	f.Add([]byte(header("<U1", "False", "") + "a\x00\x00\x00"))
 	f.Add([]byte(header("<i4", "False", "2, 3") + strings.Repeat("x", 24)))
+	f.Add([]byte(header("<f2", "True", "2, 2, 3") + strings.Repeat("x", 24)))
 	f.Fuzz(func(_ *testing.T, stream []byte) {
-		a := answer{code: kernels.UserCode{Type: dtype.Int32, Bands: 1}, block: Block{Height: 2, Width: 3}, result: make([]byte, 24)}
-		_ = a.read(bytes.NewReader(stream), new([]byte)) // it must not panic
+		for _, returns := range []string{kernels.ReturnsPixels, kernels.ReturnsLabels, kernels.ReturnsRows} {
+			for _, batch := range []int{0, 2} {
+				a := answer{code: kernels.UserCode{Type: dtype.Int32, Bands: 1, Returns: returns, Batch: batch}}
+				for range max(1, batch) {
+					a.blocks, a.results = append(a.blocks, Block{Height: 2, Width: 3}), append(a.results, make([]byte, 24))
+				}
+				_ = a.read(bufio.NewReader(bytes.NewReader(stream)), new([]byte)) // it must not panic
+			}
+		}
 	})
 }
 
@@ -257,7 +266,7 @@ func BenchmarkIdentity(b *testing.B) {
 				result, err := call(b, p, code, block)
 				b.SetBytes(int64(len(result)))
 				for b.Loop() && err == nil {
-					_, err = p.Call(b.Context(), code, block, result)
+					_, err = p.Call(b.Context(), code, []Block{block}, [][]byte{result})
 				}
 				p.Close()
 				if err != nil {

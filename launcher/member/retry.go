@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"slices"
 	"strings"
 	"sync"
 
@@ -17,7 +18,7 @@ import (
 	"halorun/launcher/control"
 )
 
-// retrying is a rank's processes for user code. A block that fails there is sent to another rank, which the launcher
+// retrying is a rank's processes for user code. A call that fails there is sent to another rank, which the launcher
 // chooses. So the code above it sees only errors that have occurred twice, in any kind of job.
 type retrying struct {
 	recipe.Workers
@@ -33,17 +34,17 @@ type retrying struct {
 
 // call is a call of user code.
 type call struct {
-	Code  kernels.UserCode
-	Block worker.Block
-	Trial bool
+	Code   kernels.UserCode
+	Blocks []worker.Block
+	Trial  bool
 }
 
-// outcome is how a call has ended on the other rank. The samples of its result follow it.
+// outcome is how a call has ended on the other rank. The samples of its results follow it.
 type outcome struct {
-	Result worker.Result
-	Failed bool          // with or without an Error
-	Error  *worker.Error // nil if the code could not be started
-	host   string        // "" if no rank was there to try it
+	Results []worker.Result
+	Failed  bool          // with or without an Error
+	Error   *worker.Error // nil if the code could not be started
+	host    string        // "" if no rank was there to try it
 }
 
 // shareRetries makes other ranks retry the blocks that fail in the pool, and this rank theirs. pool may be nil.
@@ -72,32 +73,37 @@ func (r *retrying) Start(ctx context.Context, code []kernels.UserCode) error {
 }
 
 func (r *retrying) Try(ctx context.Context, code kernels.UserCode, b worker.Block) (worker.Result, error) {
-	return r.compute(ctx, call{code, b, true}, nil)
+	found, err := r.compute(ctx, call{code, []worker.Block{b}, true}, nil)
+	if err != nil {
+		return worker.Result{}, err
+	}
+	return found[0], nil
 }
 
-func (r *retrying) Call(ctx context.Context, code kernels.UserCode, b worker.Block, result []byte) (worker.Result, error) {
-	return r.compute(ctx, call{code, b, false}, result)
+func (r *retrying) Call(ctx context.Context, code kernels.UserCode, blocks []worker.Block, results [][]byte) ([]worker.Result, error) {
+	return r.compute(ctx, call{code, blocks, false}, results)
 }
 
 // here makes a call on this rank.
-func (r *retrying) here(ctx context.Context, c call, result []byte) (worker.Result, error) {
+func (r *retrying) here(ctx context.Context, c call, results [][]byte) ([]worker.Result, error) {
 	if c.Trial {
-		return r.Workers.Try(ctx, c.Code, c.Block)
+		found, err := r.Workers.Try(ctx, c.Code, c.Blocks[0])
+		return []worker.Result{found}, err
 	}
-	return r.Workers.Call(ctx, c.Code, c.Block, result)
+	return r.Workers.Call(ctx, c.Code, c.Blocks, results)
 }
 
-func (r *retrying) compute(ctx context.Context, c call, result []byte) (worker.Result, error) {
-	found, err := r.here(ctx, c, result)
+func (r *retrying) compute(ctx context.Context, c call, results [][]byte) ([]worker.Result, error) {
+	found, err := r.here(ctx, c, results)
 	failure, failed := errors.AsType[*worker.Error](err)
 	switch {
 	case err == nil:
 		r.countSuccess()
 	case failed && !failure.Differs:
-		return r.retry(ctx, c, result, err)
+		return r.retry(ctx, c, results, err)
 	case errors.As(err, new(*worker.StartError)) && (c.Code.Op == "python" || r.isLate()):
 		// Python has loaded the file before. A missing program of exec only shows at its first block.
-		return r.retry(ctx, c, result, err)
+		return r.retry(ctx, c, results, err)
 	}
 	return found, err
 }
@@ -122,9 +128,9 @@ func (r *retrying) countFailure() int {
 }
 
 // retry has another rank make a call that has ended with failure here.
-func (r *retrying) retry(ctx context.Context, c call, result []byte, failure error) (worker.Result, error) {
+func (r *retrying) retry(ctx context.Context, c call, results [][]byte, failure error) ([]worker.Result, error) {
 	if r.turn.Acquire(ctx, 1) != nil {
-		return worker.Result{}, context.Cause(ctx)
+		return nil, context.Cause(ctx)
 	}
 	defer r.turn.Release(1)
 	select {
@@ -133,30 +139,30 @@ func (r *retrying) retry(ctx context.Context, c call, result []byte, failure err
 	}
 	successes := r.countFailure()
 	r.blamed = r.blamed && successes == 0
-	o := r.elsewhere(ctx, c, result)
+	o := r.elsewhere(ctx, c, results)
 	line, _, _ := strings.Cut(failure.Error(), "\n")
 	told := line
 	if r.many {
-		told = c.Block.Name + ": " + line
+		told = c.Blocks[0].Name + ": " + line
 	}
 	_ = r.self.Retried(control.Retried{Succeeded: !o.Failed, Failure: secret.Hide(told), Successes: successes}) // as above
 	switch {
 	case ctx.Err() != nil:
-		return o.Result, context.Cause(ctx)
+		return o.Results, context.Cause(ctx)
 	case !o.Failed:
 		r.blamed = true
-		return o.Result, nil
+		return o.Results, nil
 	case o.Error != nil && (o.Error.Differs || r.blamed):
-		return o.Result, o.Error // this host's error would hide the real one
+		return o.Results, o.Error // this host's error would hide the real one
 	}
 	if e, ok := errors.AsType[*worker.Error](failure); ok && o.host != "" && o.host != r.self.Host {
 		e.Text = line + " (it also fails on " + o.host + ")" + e.Text[len(line):]
 	}
-	return o.Result, failure
+	return o.Results, failure
 }
 
 // elsewhere returns the outcome of a call on the first other rank that stays alive.
-func (r *retrying) elsewhere(ctx context.Context, c call, result []byte) outcome {
+func (r *retrying) elsewhere(ctx context.Context, c call, results [][]byte) outcome {
 	for {
 		var pipe *client.Pipe
 		select {
@@ -167,17 +173,28 @@ func (r *retrying) elsewhere(ctx context.Context, c call, result []byte) outcome
 		if pipe == nil {
 			return outcome{Failed: true}
 		}
-		if o, err := send(ctx, pipe, c, result); err == nil {
+		if o, err := send(ctx, pipe, c, results); err == nil {
 			o.host = pipe.Host
 			return o
 		}
 	}
 }
 
-// send sends a call through a pipe, and receives its outcome and its result.
-func send(ctx context.Context, pipe *client.Pipe, c call, result []byte) (o outcome, err error) {
-	samples := c.Block.Samples
-	c.Block.Samples = nil
+// resultBytes returns the size of the samples that the call returns for each block.
+func (c call) resultBytes() int {
+	if c.Trial {
+		return 0
+	}
+	return worker.ResultBytes(c.Code, c.Blocks[0])
+}
+
+// send sends a call through a pipe, and receives its outcome and its results.
+func send(ctx context.Context, pipe *client.Pipe, c call, results [][]byte) (o outcome, err error) {
+	var samples []byte // in one message, since each message waits for a confirmation
+	c.Blocks = slices.Clone(c.Blocks)
+	for i, b := range c.Blocks {
+		samples, c.Blocks[i].Samples = append(samples, b.Samples...), nil
+	}
 	b, _ := json.Marshal(c) // it has only numbers and texts
 	if err := pipe.Send(ctx, b, samples); err != nil {
 		return o, err
@@ -185,11 +202,16 @@ func send(ctx context.Context, pipe *client.Pipe, c call, result []byte) (o outc
 	if b, err = pipe.Recv(ctx, nil); err != nil {
 		return o, err
 	}
-	if samples, err = pipe.Recv(ctx, result[:0:len(result)]); err != nil {
+	if samples, err = pipe.Recv(ctx, samples[:0]); err != nil {
 		return o, err
 	}
-	if json.Unmarshal(b, &o) != nil || len(samples) != len(result) {
+	size := c.resultBytes()
+	if json.Unmarshal(b, &o) != nil || len(o.Results) != len(c.Blocks) || len(samples) != size*len(c.Blocks) {
 		o.Failed = true
+		return o, nil
+	}
+	for i, result := range results {
+		copy(result, samples[i*size:][:size])
 	}
 	return o, nil
 }
@@ -218,25 +240,25 @@ func (r *retrying) answer(ctx context.Context, pipe *client.Pipe) error {
 	if err := json.Unmarshal(b, &c); err != nil {
 		return err
 	}
-	pixels := c.Block.Height * c.Block.Width
-	c.Block.Samples, err = pipe.Recv(ctx, make([]byte, 0, pixels*(c.Block.Bands*c.Block.Type.Bytes()+c.Block.With.Bytes())))
+	samples, err := pipe.Recv(ctx, nil)
 	if err != nil {
 		return err
 	}
-	var result []byte
-	if !c.Trial {
-		result = make([]byte, pixels*c.Code.Bands*c.Code.Type.Bytes())
+	n, size := len(c.Blocks), c.resultBytes()
+	all, results := make([]byte, n*size), make([][]byte, n)
+	for i := range c.Blocks {
+		c.Blocks[i].Samples, c.Blocks[i].Once = samples[i*(len(samples)/n):][:len(samples)/n], true
+		results[i] = all[i*size:][:size]
 	}
 	var o outcome
-	c.Block.Once = true
-	o.Result, err = r.here(ctx, c, result)
+	o.Results, err = r.here(ctx, c, results)
 	if ctx.Err() != nil {
 		return err
 	}
 	if err != nil {
-		o.Failed, result = true, nil
+		o.Failed, all = true, nil
 		o.Error, _ = errors.AsType[*worker.Error](err)
 	}
 	b, _ = json.Marshal(o)
-	return pipe.Send(ctx, b, result)
+	return pipe.Send(ctx, b, all)
 }

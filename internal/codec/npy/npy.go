@@ -191,13 +191,13 @@ func (p *literal) tuple() (ns []int, ok bool) {
 // Begin returns the same header as numpy.save: version 1, padded to a multiple of 64 bytes.
 func Begin(t dtype.Type, height, width, bands int) []byte {
 	if bands > 1 {
-		return begin(t, []int{height, width, bands})
+		return BeginShape(t, []int{height, width, bands})
 	}
-	return begin(t, []int{height, width})
+	return BeginShape(t, []int{height, width})
 }
 
-// begin is Begin for two or more dimensions.
-func begin(t dtype.Type, lengths []int) []byte {
+// BeginShape is Begin for two or more dimensions.
+func BeginShape(t dtype.Type, lengths []int) []byte {
 	var texts []string
 	for _, n := range lengths {
 		texts = append(texts, strconv.Itoa(n))

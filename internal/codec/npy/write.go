@@ -118,7 +118,7 @@ func (a *Array) Header() []byte {
 	for _, d := range a.order {
 		shape = append(shape, a.length[d])
 	}
-	return begin(a.Type, shape)
+	return BeginShape(a.Type, shape)
 }
 
 // Frame implements pyramid.Framer.

@@ -2,7 +2,6 @@ package ranks
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"io"
 
@@ -32,20 +31,15 @@ func (r *Rank) writeTable(ctx context.Context, stage int) error {
 		return err
 	}
 	defer r.meter.Time(meter.Gather)()
-	sources, err := r.table().Merge(ctx, r.world, lines.Source())
+	sources, err := r.table().Merge(ctx, r.world, lines)
 	if err != nil || !r.world.IsHead() {
 		return err
 	}
-	var rows int64
-	fill := func(to io.Writer) (err error) {
-		rows, err = lines.Write(to, sources...)
-		return err
-	}
+	fill := func(to io.Writer) error { return lines.Write(to, sources...) }
 	if r.image.Stack != nil {
 		err = r.keepTable(r.plane, fill)
 	} else {
 		err = r.table().Replace(ctx, fill)
-		r.tally.objects.Store(rows)
 	}
 	r.measured = err == nil
 	return err
@@ -53,7 +47,7 @@ func (r *Rank) writeTable(ctx context.Context, stage int) error {
 
 // measure measures the objects in this rank's rows. Its Lines must be closed, even after an error.
 func (r *Rank) measure(ctx context.Context, stage int, labels kernels.Labelled) (recipe.Lines, error) {
-	o := r.picture.NewObjects(labels, r.spillBytes())
+	o := r.picture.NewObjects(r.spillBytes())
 	st, tileRows := r.picture.Measuring()
 	plan := plan.Stage{TileRows: tileRows, Runs: r.plan.Stages[stage].RunsWithHeld(r.plan.Lanes)}
 	work := func(ctx context.Context) error {
@@ -93,21 +87,19 @@ func (r *Rank) keepTable(plane int, fill func(io.Writer) error) error {
 func (r *Rank) joinTables(ctx context.Context, of func(plane int) cascade.Pages) error {
 	return r.table().Replace(ctx, func(to io.Writer) error {
 		table, w := r.image.Stack.Table(r.job.TableKey), bufio.NewWriterSize(to, 1<<20)
-		err := table.Begin(w)
-		var rows int64
-		for plane := 0; plane < r.image.Stack.Input.Count && err == nil; plane++ {
-			section := table.Section(w, plane)
-			for page, failed := range of(plane) {
-				if err = failed; err == nil {
-					_, err = section.Write(page)
+		for plane := range r.image.Stack.Input.Count {
+			if err := table.Begin(w, plane); err != nil {
+				return err
+			}
+			for page, err := range of(plane) {
+				if err == nil {
+					_, err = w.Write(page)
 				}
 				if err != nil {
-					break
+					return err
 				}
 			}
-			rows += section.Rows
 		}
-		r.tally.objects.Store(rows)
-		return cmp.Or(err, w.Flush())
+		return w.Flush()
 	})
 }

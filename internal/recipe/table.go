@@ -1,6 +1,7 @@
 package recipe
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -10,6 +11,7 @@ import (
 	"halorun/internal/recipe/objects"
 	"halorun/internal/rowbuf"
 	"halorun/internal/rowset"
+	"halorun/internal/table"
 	"halorun/internal/tilesize"
 	"halorun/kernels"
 )
@@ -19,8 +21,9 @@ var ErrNoLabels = errors.New("option table needs the operation components, which
 
 // labelPlace says how the labels of a picture lie on INPUT.
 type labelPlace struct {
-	place   metadata.Placement
-	unmoved bool // each label has the place of a pixel of INPUT
+	place    metadata.Placement
+	unmoved  bool // each label has the place of a pixel of INPUT
+	outlines bool
 }
 
 // TableStages returns the number of stages up to the last one whose decision has the lines of a table, or 0.
@@ -33,7 +36,7 @@ func (p *Picture) TableStages() int {
 }
 
 // placeLabels must be called before the first stage is narrowed.
-func (p *Picture) placeLabels() (*labelPlace, error) {
+func (p *Picture) placeLabels(outlines bool) (*labelPlace, error) {
 	stages := p.Stages[:p.TableStages()]
 	if len(stages) == 0 {
 		return nil, ErrNoLabels
@@ -44,18 +47,38 @@ func (p *Picture) placeLabels() (*labelPlace, error) {
 	}
 	return &labelPlace{p.placement(stages), !p.Reduced && !slices.ContainsFunc(stages, func(s kernels.Stage) bool {
 		return s.Rearrange != nil && moves(*s.Rearrange) || slices.ContainsFunc(s.Steps, moves)
-	})}, nil
+	}), outlines}, nil
 }
 
 // TableLayout returns the layout of the table. The job must have one.
 func (p *Picture) TableLayout() *objects.Layout {
-	labels := p.Stages[p.TableStages()-1].Out
-	l := &objects.Layout{Width: labels.Width, Height: labels.Height, Type: p.Input.Type, Nodata: p.Input.Nodata}
+	stage := p.Stages[p.TableStages()-1]
+	labels := stage.Out
+	l := &objects.Layout{Width: labels.Width, Height: labels.Height, Type: p.Input.Type, Nodata: p.Input.Nodata, Connected: stage.Connects()}
 	if p.table.unmoved {
 		l.Bands = p.Input.Channels
 	}
 	l.Locate(p.Input.Meta, p.table.place, p.Input.Downsample)
+	if p.table.outlines {
+		l.Frame = p.TableFrame()
+	}
 	return l
+}
+
+// TableFrame says where the pixels that the table describes lie: on the map, or else on INPUT at its full size.
+func (p *Picture) TableFrame() *table.Frame {
+	by := p.Input.Downsample
+	outer, crs := metadata.Placement{cmp.Or(by[0], 1), 0, 0, 0, cmp.Or(by[1], 1), 0}, table.Pixels
+	if image := p.Input.Meta.Image(metadata.Labels, 0); image.Map != nil && image.Map.Transform != nil {
+		t := image.Map.Transform
+		outer, crs = metadata.Placement{t[1], t[2], t[0], t[4], t[5], t[3]}, image.CRS
+	}
+	f, inner := &table.Frame{CRS: crs}, p.table.place
+	f.Transform[2], f.Transform[5] = outer.At(inner[2], inner[5])
+	outer[2], outer[5] = 0, 0
+	f.Transform[0], f.Transform[3] = outer.At(inner[0], inner[3])
+	f.Transform[1], f.Transform[4] = outer.At(inner[1], inner[4])
+	return f
 }
 
 // TableBytes returns the memory for measuring objects on some lanes.
@@ -71,10 +94,12 @@ const aloneBudget = 4 << 20
 
 // Lines is the part of a table that one process has.
 type Lines interface {
-	// Source returns the pieces, which may be sent to another process.
-	Source() objects.Source
-	// Write writes the whole table from the sources of all processes, and returns the number of its rows.
-	Write(to io.Writer, all ...objects.Source) (rows int64, err error)
+	// Sources returns the lines for Write in this process.
+	Sources() ([]objects.Source, error)
+	// Send calls send with the pieces of one Source for another process, and then with an empty piece.
+	Send(send func(piece []byte) error) error
+	// Write writes the whole table from the sources of all processes.
+	Write(to io.Writer, all ...objects.Source) error
 	Close()
 }
 
@@ -82,18 +107,17 @@ type Lines interface {
 type Objects struct {
 	*objects.Pages
 	Layout *objects.Layout
-	Labels kernels.Labelled
 }
 
 // NewObjects returns Objects without measurements, which use a scratch file beyond room bytes.
-func (p *Picture) NewObjects(labels kernels.Labelled, room int64) *Objects {
+func (p *Picture) NewObjects(room int64) *Objects {
 	layout := p.TableLayout()
-	return &Objects{layout.NewPages(room, p.Output.Scratch), layout, labels}
+	return &Objects{layout.NewPages(room, p.Output.Scratch), layout}
 }
 
 // Write implements Lines.
-func (o *Objects) Write(to io.Writer, all ...objects.Source) (int64, error) {
-	return int64(o.Labels.Count()), o.Layout.Write(to, o.Labels.Count(), all...)
+func (o *Objects) Write(to io.Writer, all ...objects.Source) error {
+	return o.Layout.Write(to, all...)
 }
 
 // tableAlone writes the table of a resolved decision in the calling goroutine.
@@ -103,15 +127,16 @@ func (p *Picture) tableAlone(ctx context.Context, l *Lane, d kernels.Decision) e
 	if err != nil {
 		return err
 	}
-	return l.Table(func(to io.Writer) error {
-		_, err := lines.Write(to, lines.Source())
+	sources, err := lines.Sources()
+	if err != nil {
 		return err
-	})
+	}
+	return l.Table(func(to io.Writer) error { return lines.Write(to, sources...) })
 }
 
 // measureAlone measures all objects. Its Lines must be closed, even after an error.
 func (p *Picture) measureAlone(ctx context.Context, l *Lane, labels kernels.Labelled) (Lines, error) {
-	o := p.NewObjects(labels, aloneBudget)
+	o := p.NewObjects(aloneBudget)
 	all := kernels.Rows{Hi: o.Layout.Height}
 	st, tileRows := p.Measuring()
 	measure := func(read kernels.Reader) error {

@@ -3,9 +3,9 @@ package sink
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"io"
 
+	"halorun/internal/recipe"
 	"halorun/internal/recipe/objects"
 	"halorun/ranks/group"
 	"halorun/ranks/meter"
@@ -21,27 +21,22 @@ type Table struct {
 	Probe meter.Probe
 }
 
-// Merge is called by all members, each with the pages of its rows. The head gets those of all.
-func (t Table) Merge(ctx context.Context, g *group.Group, mine objects.Source) ([]objects.Source, error) {
+// Merge is called by all members, each with the lines of its rows. The head gets those of all.
+func (t Table) Merge(ctx context.Context, g *group.Group, mine recipe.Lines) ([]objects.Source, error) {
 	tag := g.Tag()
-	counts, err := group.Gather(ctx, g, mine.Counts)
-	if err != nil {
-		return nil, fmt.Errorf("collect the table from all ranks: %w", err)
-	}
 	if !g.IsHead() {
-		return nil, mine.Each(func(piece []byte) error {
+		return nil, mine.Send(func(piece []byte) error {
 			t.Probe.Step("table", t.Stage)
 			return g.Send(ctx, g.Head, tag, piece)
 		})
 	}
-	sources := make([]objects.Source, len(counts))
-	for m := range sources {
-		sources[m] = objects.Source{Counts: counts[m], Take: func([]byte, uint32) ([]byte, error) {
-			return g.RecvBytes(ctx, m, tag, group.MaxValue)
-		}}
+	sources, err := mine.Sources()
+	for m := range g.Size() {
+		if m != g.Head {
+			sources = append(sources, func([]byte) ([]byte, error) { return g.RecvBytes(ctx, m, tag, group.MaxValue) })
+		}
 	}
-	sources[g.Head] = mine
-	return sources, nil
+	return sources, err
 }
 
 // Replace replaces the content of the file by what fill writes.

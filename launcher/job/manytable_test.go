@@ -146,3 +146,25 @@ func TestTableAfterUpdates(t *testing.T) {
 		t.Errorf("the record keeps old rows: %d bytes", len(content))
 	}
 }
+
+// Each format has the same bytes after an update from CSV, for a large picture, and in a store. Only outlines need
+// the pictures again.
+func TestFormatsOfTable(t *testing.T) {
+	a := newAlbum(t, remotetest.S3)
+	a.speckle("a.pgm", 20, 1, 1)
+	a.speckle("b.ppm", 120, 3, 2)
+	update := func(o *job.Options) { o.Many.Update = true }
+	for _, step := range []struct {
+		table, begins string
+		computed      int
+	}{{"t.csv", "picture,label,", 2}, {"t.Parquet", "PAR1", 0}, {"t.geojson", `{"type":"FeatureCollection"`, 2}, {"t.txt", "picture,label,", 0}} {
+		got, report, err := a.count("in", "out", step.table, update)
+		if err != nil || !bytes.HasPrefix(got, []byte(step.begins)) || report.Pictures.Done != step.computed {
+			t.Fatalf("%s: %v, %+v: %.80q", step.table, err, report.Pictures, got)
+		}
+		want, _, err := a.count(a.Address("in/"), a.Address("out/"), a.Address(step.table), func(o *job.Options) { o.Split = 10000 })
+		if err != nil || !bytes.Equal(got, want) {
+			t.Errorf("%s in a store: %v; %d bytes instead of %d", step.table, err, len(want), len(got))
+		}
+	}
+}

@@ -80,6 +80,9 @@ func (l *Lane) Row(labels kernels.Labelled, y int, pixels []byte) (err error) {
 		l.of, o.partial = append(l.of, o), o.partial || skips
 		n := uint64(s.hi - s.lo)
 		o.add(s.lo, uint32(y), s.hi, uint32(y+1), n, wide{0, n*uint64(s.lo) + n*(n-1)/2}, wide{0, n * uint64(y)})
+		if o.edges != nil {
+			l.bytes += o.edges.Add(y, s.lo, s.hi)
+		}
 		if l.picked != nil {
 			l.addOpaque(o, pixels[int(s.lo)*step:int(s.hi)*step], step)
 		}

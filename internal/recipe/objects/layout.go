@@ -1,4 +1,4 @@
-// Package objects measures labelled objects, and writes their table as CSV.
+// Package objects measures labelled objects, and writes the lines of their table.
 //
 //	labels, rows of INPUT ──► Lane ──► Pages ──► Write  ──► lines in the order of labels
 //	                          each     each      one
@@ -18,6 +18,7 @@ import (
 	"unicode"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/table"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
 )
@@ -37,6 +38,8 @@ type Layout struct {
 	Labels kernels.Partner
 	// Connected says that no object has rows between its pieces.
 	Connected bool
+	// Frame, unless nil, asks for outlines, and says where they lie.
+	Frame *table.Frame
 
 	world *world // nil if the picture has no scale
 }
@@ -89,19 +92,58 @@ func unitName(unit string) string {
 	return unit
 }
 
-// Columns returns the names of the columns.
-func (l *Layout) Columns() []string {
-	names, bands := []string{"label", "area", "x", "y", "width", "height", "centroid_x", "centroid_y"}, l.bandNames()
+// The groups of columns, which stay together in the table of several pictures.
+const (
+	shapeGroup = iota
+	bandsGroup
+	worldGroup
+	sumsGroup
+)
+
+// Columns returns the columns.
+func (l *Layout) Columns() (all []table.Column) {
+	add := func(group int, t table.Type, names ...string) {
+		for _, name := range names {
+			all = append(all, table.Column{Name: name, Type: t, Group: group})
+		}
+	}
+	label, sum, bands := table.Int64, table.Float64, l.bandNames()
+	if l.Labels.Type == dtype.Uint64 {
+		label = table.Uint64
+	}
+	if l.Type.Bytes() <= 2 { // the sums of wider integers may exceed 64 bits
+		sum = table.Int64
+	}
+	add(shapeGroup, label, "label")
+	add(shapeGroup, table.Int64, "area", "x", "y", "width", "height")
+	add(shapeGroup, table.Float64, "centroid_x", "centroid_y")
 	for _, b := range bands {
-		names = append(names, "mean_"+b, "min_"+b, "max_"+b)
+		add(bandsGroup, table.Float64, "mean_"+b)
+		add(bandsGroup, cellType(l.Type), "min_"+b, "max_"+b)
 	}
 	if l.world != nil {
-		names = append(names, l.world.columns[:]...)
+		add(worldGroup, table.Float64, l.world.columns[:]...)
 	}
 	for i := 0; l.Sums && i < len(bands); i++ {
-		names = append(names, "count_"+bands[i], "sum_"+bands[i], "std_"+bands[i])
+		add(sumsGroup, table.Int64, "count_"+bands[i])
+		add(sumsGroup, sum, "sum_"+bands[i])
+		add(sumsGroup, table.Float64, "std_"+bands[i])
 	}
-	return names
+	if l.Frame != nil {
+		add(sumsGroup, table.Outline, "")
+	}
+	return all
+}
+
+// cellType returns the type of a column with samples.
+func cellType(t dtype.Type) table.Type {
+	switch {
+	case t.IsFloat():
+		return table.Float64
+	case t == dtype.Uint64:
+		return table.Uint64
+	}
+	return table.Int64
 }
 
 // bandNames returns a name for each band that is unique in upper and lower case. A band without a name gets its
@@ -135,15 +177,6 @@ func plainName(name string) string {
 		}
 		return c
 	}, name))
-}
-
-// appendHeader appends the line with the names of the columns. Each begins with a letter, so none is a formula.
-func (l *Layout) appendHeader(b []byte) []byte {
-	names := l.Columns()
-	for i, name := range names {
-		names[i] = TextCell(name)
-	}
-	return append(append(b, strings.Join(names, ",")...), '\n')
 }
 
 // Memory returns about how many bytes a process needs for some lanes and Write, apart from the room of its Pages.

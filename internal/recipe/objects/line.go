@@ -4,6 +4,7 @@ import (
 	"math"
 	"strconv"
 
+	"halorun/internal/table"
 	"halorun/kernels/dtype"
 )
 
@@ -24,6 +25,9 @@ func (l *Layout) appendLine(b []byte, o *object, c *calculator) []byte {
 	}
 	for i := 0; l.Sums && i < len(o.bands); i++ {
 		b = o.appendSums(b, i, l.Type, c)
+	}
+	if o.edges != nil {
+		b = o.edges.AppendCell(append(b, ','))
 	}
 	return append(b, '\n')
 }
@@ -80,17 +84,4 @@ func appendKey(b []byte, key uint64, t dtype.Type) []byte {
 	return strconv.AppendInt(b, int64(key^signBit), 10)
 }
 
-// appendNumber appends a comma and the shortest text without exponent that gives v again. NaN has no text.
-func appendNumber(b []byte, v float64) []byte {
-	switch b = append(b, ','); {
-	case math.Abs(v) < 1<<53 && v == math.Trunc(v):
-		return strconv.AppendInt(b, int64(v), 10)
-	case math.IsNaN(v):
-		return b
-	case math.IsInf(v, 1):
-		return append(b, "inf"...)
-	case math.IsInf(v, -1):
-		return append(b, "-inf"...)
-	}
-	return strconv.AppendFloat(b, v, 'f', -1, 64)
-}
+func appendNumber(b []byte, v float64) []byte { return table.AppendFloat(append(b, ','), v, 64) }

@@ -1,12 +1,6 @@
 package objects
 
-import (
-	"container/heap"
-	"io"
-)
-
-// linesBytes is about how much Write writes at a time.
-const linesBytes = 1 << 20
+import "container/heap"
 
 // readers is a heap, by the keys of their records.
 type readers []*runReader
@@ -52,45 +46,4 @@ func mergeTo(w *runWriter, sources []Source) error {
 		return err
 	}
 	return w.close()
-}
-
-// Write writes the header and a line for each object of the runs, and returns the number of objects.
-func (l *Layout) Write(to io.Writer, sources ...Source) (count int64, _ error) {
-	lines, o := l.appendHeader(nil), l.newObject()
-	var c calculator
-	open := false // o has parts
-	end := func() {
-		if open {
-			lines, open = l.appendLine(lines, o, &c), false
-		}
-	}
-	err := merge(sources, func(r record) (err error) {
-		if count > 0 && r.key == o.key {
-			if r.isLine || !open {
-				return errPiece
-			}
-			return o.addPart(r.data)
-		}
-		end()
-		if len(lines) >= linesBytes {
-			if _, err := to.Write(lines); err != nil {
-				return err
-			}
-			lines = lines[:0]
-		}
-		count++
-		if r.isLine {
-			o.key, lines = r.key, append(lines, r.data...)
-			return nil
-		}
-		open = true
-		o.reset(r.key)
-		return o.addPart(r.data)
-	})
-	if err != nil {
-		return 0, err
-	}
-	end()
-	_, err = to.Write(lines)
-	return count, err
 }

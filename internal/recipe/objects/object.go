@@ -3,6 +3,8 @@ package objects
 import (
 	"encoding/binary"
 	"math"
+
+	"halorun/internal/recipe/outline"
 )
 
 // object has the sums over some or all pixels of an object.
@@ -13,9 +15,10 @@ type object struct {
 	area                     uint64
 	x, y                     wide // sums of coordinates
 	bands                    []band
-	more                     []overflow // by band; nil unless Layout.overflows
-	groups                   []group    // that only a Lane has
-	grouped                  int        // pixels in the groups
+	more                     []overflow     // by band; nil unless Layout.overflows
+	edges                    *outline.Edges // nil without Layout.Frame
+	groups                   []group        // that only a Lane has
+	grouped                  int            // pixels in the groups
 }
 
 func (l *Layout) newObject() *object {
@@ -23,12 +26,18 @@ func (l *Layout) newObject() *object {
 	if l.overflows() {
 		o.more = make([]overflow, l.Bands)
 	}
+	if l.Frame != nil {
+		o.edges = new(outline.Edges)
+	}
 	return o
 }
 
 // reset makes o an object without pixels.
 func (o *object) reset(key uint64) {
-	*o = object{key: key, left: math.MaxUint32, top: math.MaxUint32, bands: o.bands, more: o.more, groups: o.groups}
+	*o = object{key: key, left: math.MaxUint32, top: math.MaxUint32, bands: o.bands, more: o.more, edges: o.edges, groups: o.groups}
+	if o.edges != nil {
+		o.edges.Reset()
+	}
 	for i := range o.bands {
 		o.bands[i] = band{least: math.MaxUint64}
 	}
@@ -51,6 +60,9 @@ func (o *object) appendPart(b []byte) []byte {
 	}
 	for _, m := range o.more {
 		b = m.squares.appendTo(m.sum.appendTo(b))
+	}
+	if o.edges != nil {
+		b = o.edges.AppendPart(b)
 	}
 	return b
 }
@@ -75,7 +87,7 @@ func (o *object) addPart(part []byte) error {
 		o.more[i].sum.addFrom(&n)
 		o.more[i].squares.addFrom(&n)
 	}
-	if n.short {
+	if n.short || o.edges != nil && !o.edges.AddPart(n.rest) {
 		return errPiece
 	}
 	return nil

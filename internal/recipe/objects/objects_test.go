@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"halorun/internal/scratch"
+	"halorun/internal/table"
 	"halorun/internal/testsample"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
@@ -138,7 +139,7 @@ func (s *scene) write(t testing.TB, to io.Writer, n int, laneOf func(y int) int)
 			sources = append(sources, l.pages.source(r, false))
 		}
 	}
-	_, err = s.Write(to, sources...)
+	err = s.Write(to, sources...)
 	must(err)
 }
 
@@ -241,10 +242,13 @@ func TestLaws(t *testing.T) {
 					tolerance += 4096 * float64(l.Height) // the reference rounds each sample
 				}
 				if len(fields) != len(l.Columns()) || math.IsNaN(v) != (fields[k] == "") || strings.Contains(fields[k], "e") || err == nil && math.Abs(got-v) > tolerance {
-					t.Fatalf("%+v: %s of %s is not %v", l, l.Columns()[k], lines[i], v)
+					t.Fatalf("%+v: %s of %s is not %v", l, l.Columns()[k].Name, lines[i], v)
 				}
 			}
 		}
+		s.Frame = new(table.Frame)
+		want.Reset()
+		s.write(t, &want, 1, func(int) int { return 0 })
 		for _, laneOf := range []func(int) int{func(y int) int { return y * 3 / l.Height }, func(y int) int { return y % 3 }, func(int) int { return rng.IntN(3) }} {
 			var got bytes.Buffer
 			s.write(t, &got, 3, laneOf)
@@ -294,7 +298,7 @@ func TestHugeObject(t *testing.T) {
 	}
 	var got strings.Builder
 	s.write(t, &got, 2, func(y int) int { return y % 2 })
-	if got.String() != "label,area,x,y,width,height,centroid_x,centroid_y\n1,137438953472,0,0,2147483648,64,1073741823.5,31.5\n" {
+	if file, _ := table.CSV([]byte(got.String())); file != "label,area,x,y,width,height,centroid_x,centroid_y\n1,137438953472,0,0,2147483648,64,1073741823.5,31.5\n" {
 		t.Error(got.String())
 	}
 }
@@ -305,7 +309,7 @@ func FuzzPiece(f *testing.F) {
 	_, _ = w.add(record{1, true, []byte("1,1\n")}), w.add(record{2, false, l.newObject().appendPart(nil)})
 	f.Add(w.piece)
 	f.Fuzz(func(t *testing.T, piece []byte) {
-		_, _ = l.Write(io.Discard, func([]byte) (first []byte, _ error) {
+		_ = l.Write(io.Discard, func([]byte) (first []byte, _ error) {
 			first, piece = piece, nil
 			return first, nil
 		})

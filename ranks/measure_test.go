@@ -1,0 +1,80 @@
+package ranks_test
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"halorun/internal/raster"
+	"halorun/internal/raster/links"
+	"halorun/internal/recipe"
+	"halorun/internal/storage/anywhere"
+	"halorun/internal/testsample"
+	"halorun/ranks"
+	"halorun/ranks/checkpoint"
+)
+
+// measuringJob returns a job that measures a picture under labels of the given size, most of which have many pieces.
+func measuringJob(t *testing.T, in ranks.File, width, height int) ranks.Job {
+	labels := filepath.Join(t.TempDir(), "labels.pgm")
+	picture(t, labels, width, height, 1, 5)
+	p, err := links.GlanceAtPartner(t.Context(), anywhere.Store{}, raster.With{Name: "labels", File: labels, Shown: labels}, func(string) bool { return false })
+	must(t, err)
+	job := ranks.Job{Input: in, Recipe: recipe.Recipe{Format: raster.NoPicture}}
+	job.Input.With = links.Partners{p}
+	job.Read.With = job.Input.With.Options()
+	return job
+}
+
+// Strips survive any changes and deaths of members.
+func TestSameMeasurements(t *testing.T) {
+	t.Parallel()
+	cases := uint64(3)
+	if testsample.Long() {
+		cases = 600
+	}
+	ppm, png := filepath.Join(t.TempDir(), "in.ppm"), filepath.Join(t.TempDir(), "in.png")
+	picture(t, ppm, 22, 90, 3, 4)
+	must(t, os.WriteFile(png, run(t, ranks.Job{Input: ranks.File{Name: ppm, Path: ppm}, Recipe: recipe.Recipe{Format: "png"}}, setup{size: 1}), 0o666))
+	inputs := []string{ppm, png, inBlocks(t, ppm, "-t -w 16 -l 16")}
+	first := testsample.Seed(t)
+	for seed := first; seed < first+cases; seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			rng, in := rand.New(rand.NewPCG(seed, 83)), inputs[seed%3]
+			by := 1 + rng.IntN(2)
+			job := measuringJob(t, ranks.File{Name: in, Path: in}, 22/by, 90/by)
+			job.Outlines = rng.IntN(2) == 0
+			mustHaveSameTable(t, rng, job)
+		})
+	}
+}
+
+// A resumed job measures no strip again, also with other ranks and tiles.
+func TestStripsAreKept(t *testing.T) {
+	t.Parallel()
+	in := filepath.Join(t.TempDir(), "in.ppm")
+	picture(t, in, 22, 90, 3, 4)
+	job := withTable(t, measuringJob(t, ranks.File{Name: in, Path: in}, 22, 90))
+	job.TileRows, job.Checkpoint = 7, checkpoint.Options{Mode: checkpoint.All, Dir: t.TempDir(), Name: "first"}
+	run(t, job, setup{size: 3})
+	want := content(t, job.Table.Path)
+
+	job = withTable(t, job)
+	job.TileRows, job.Checkpoint.Name, job.Checkpoint.Resume = 5, "second", true
+	runWorld(t, job, setup{size: 2}, func(int) member {
+		m := member{host: "a", job: func(job ranks.Job) ranks.Job { return job }}
+		m.probe.At = func(step string, _ int) {
+			if step == "compute" {
+				t.Error("a tile was measured again")
+			}
+		}
+		return m
+	})
+	if !bytes.Equal(content(t, job.Table.Path), want) {
+		t.Error("the table differs")
+	}
+}

@@ -197,7 +197,7 @@ test-services: store-tools build
 
 STORE_PATH := $(SERVICES)-minio-$(MINIO)/bin:$(SERVICES)-azurite-$(AZURITE)/node_modules/.bin
 store-tools:
-	@$(call CONDA,$(SERVICES)-zarr,conda-meta/ome-zarr-*,'zarr>=3' 'ome-zarr>=0.12' tensorstore tifffile)
+	@$(call CONDA,$(SERVICES)-zarr,conda-meta/libparquet-*,'zarr>=3' 'ome-zarr>=0.12' tensorstore tifffile pyarrow)
 	@$(call CONDA,$(SERVICES)-minio-$(MINIO),bin/minio,minio-server=$(MINIO))
 	@test -x "$(SERVICES)-azurite-$(AZURITE)/node_modules/.bin/azurite-blob" || \
 		npm install --loglevel=error --ignore-scripts --no-audit --no-fund --prefix "$(SERVICES)-azurite-$(AZURITE)" azurite@$(AZURITE)

@@ -64,6 +64,7 @@ func (j *job) do(ctx context.Context, actions []roster.Action) *roster.End {
 				if err := c.Commit(); err != nil {
 					return &roster.End{Err: err}
 				}
+				j.roster.Committed(time.Now())
 			}
 		case roster.End:
 			return &a

@@ -99,6 +99,9 @@ func (r *Roster) Deadline() (first time.Time) {
 	return first
 }
 
+// Committed says when the action Commit has ended. Ranks cannot exit before, and writing a large table takes long.
+func (r *Roster) Committed(now time.Time) { r.epoch.endBy = now.Add(exitTime) }
+
 // Recovering reports whether a member is lost and the next epoch has not begun.
 func (r *Roster) Recovering() bool { return r.epoch.broken }
 

@@ -11,9 +11,14 @@ import (
 )
 
 // zarr-python, ome-zarr and TensorStore read every level of both versions as Halorun does.
-func TestServiceZarr(t *testing.T) {
+func TestServiceZarr(t *testing.T) { runPeers(t, "testdata/zarrpeers.py") }
+
+// pyarrow reads the same from Parquet as from CSV.
+func TestServiceParquet(t *testing.T) { runPeers(t, "testdata/tablepeers.py") }
+
+func runPeers(t *testing.T, script string) {
 	t.Parallel()
-	script, err := filepath.Abs("testdata/zarrpeers.py")
+	script, err := filepath.Abs(script)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,11 +3,13 @@ package worker
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"fmt"
 	"io"
 	"math/bits"
 	"os"
 	"os/exec"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -116,12 +118,12 @@ func (p *process) interrupt() {
 
 // endsWithin reports whether the process has ended or ends in time.
 func (p *process) endsWithin(limit time.Duration) bool {
-	expired, stop := after(limit)
-	defer stop()
+	limited, cancel := withLimit(context.Background(), limit)
+	defer cancel()
 	select {
 	case <-p.ended:
 		return true
-	case <-expired:
+	case <-limited.Done():
 		return false
 	}
 }
@@ -149,25 +151,25 @@ func (p *process) ending() string {
 	return fmt.Sprintf("ended with exit status %d before it had answered", p.status)
 }
 
-// after is like time.After, but does not count the time in which this process is suspended. A limit
+// withLimit is like context.WithTimeout, but does not count the time in which this process is suspended. A limit
 // of 0 never expires.
-func after(limit time.Duration) (expired <-chan struct{}, stop func()) {
+func withLimit(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
 	if limit <= 0 {
-		return nil, func() {}
+		return ctx, func() {}
 	}
+	ctx, cancel := context.WithCancel(ctx)
 	steps := max(4, limit/(250*time.Millisecond))
-	over, stopped := make(chan struct{}), make(chan struct{})
 	go func() {
+		defer cancel()
 		for range steps { // a suspension costs one step at most
 			select {
 			case <-time.After(limit / steps):
-			case <-stopped:
+			case <-ctx.Done():
 				return
 			}
 		}
-		close(over)
 	}()
-	return over, func() { close(stopped) }
+	return ctx, cancel
 }
 
 // tail forwards a stream to stderr, and keeps its end.
@@ -216,6 +218,25 @@ func (at Place) environ() []string {
 	}
 	return append(env, fmt.Sprint("HALORUN_RANK=", at.Rank),
 		fmt.Sprint("HALORUN_LOCAL_RANK=", at.LocalRank), fmt.Sprint("HALORUN_LOCAL_SIZE=", max(1, at.LocalSize)))
+}
+
+// startSending sends a message, and returns a function to call after the answer. A program may answer before it has
+// read all, so the message is sent meanwhile, unless the process readsFirst.
+func (p *process) startSending(message [][]byte, readsFirst bool) (wait func() error) {
+	sent := make(chan error, 1)
+	if readsFirst {
+		sent <- p.send(message)
+	} else {
+		go func() { sent <- p.send(message) }()
+	}
+	return func() error {
+		defer runtime.KeepAlive(message) // the pipe refers to it
+		if len(sent) == 0 {
+			patience := time.AfterFunc(exitTime, p.interrupt) // it has answered or closed stdout, but does not read
+			defer patience.Stop()
+		}
+		return <-sent
+	}
 }
 
 // maxPieces is the most that Linux takes in one system call (UIO_MAXIOV).

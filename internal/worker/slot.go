@@ -11,7 +11,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"runtime"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -187,8 +186,8 @@ func (s *slot) attempt(ctx context.Context, a *answer) error {
 	return err
 }
 
-// exchange sends a message while it reads the answer, because a program may answer before it has read all. Its error
-// is a *refusal or a *crash, unless ctx has ended. It kills a process that cannot take another message.
+// exchange sends a message and reads the answer. Its error is a *refusal or a *crash, unless ctx has ended. It kills
+// a process that cannot take another message.
 func (s *slot) exchange(ctx context.Context, code kernels.UserCode, message [][]byte, limit time.Duration, read func(*bufio.Reader) error) error {
 	p, python := s.process, code.Op == "python"
 	if p.answered && p.answers.Buffered()+unread(p.out) > 0 {
@@ -199,52 +198,29 @@ func (s *slot) exchange(ctx context.Context, code kernels.UserCode, message [][]
 		}
 		return &refusal{text: "wrote more than one array for a block"}
 	}
-	defer runtime.KeepAlive(message) // the pipe refers to it
-	sent, received := make(chan error, 1), make(chan error, 1)
-	go func() { sent <- p.send(message) }()
-	go func() {
-		err := read(p.answers)
-		for python && s.noteEnvironment(ctx, err) {
-			err = read(p.answers)
-		}
-		// Only our own script is trusted to send as many bytes as it announces.
-		if r, ok := errors.AsType[*refusal](err); ok && r.rest > 0 && python {
-			n, _ := io.CopyN(io.Discard, p.answers, r.rest)
-			r.rest -= n
-		}
-		received <- err
-	}()
-
-	expired, stop := after(limit)
-	defer stop()
-	var quiet <-chan time.Time
 	if !python && !p.answered && !s.hinted {
-		quiet = time.After(quietTime)
-	}
-	var err, sendErr error
-	var patience <-chan time.Time
-	hung := false
-	for done := ctx.Done(); sent != nil || received != nil; {
-		select {
-		case sendErr = <-sent:
-			sent = nil
-		case err = <-received:
-			received = nil
-			if sent != nil {
-				patience = time.After(exitTime)
-			}
-		case <-patience: // it has answered or closed stdout, but does not read
-			p.interrupt()
-		case <-expired:
-			expired, hung = nil, true
-			p.interrupt()
-		case <-done:
-			done = nil
-			p.interrupt()
-		case <-quiet:
-			s.hinted = true
+		hint := time.AfterFunc(quietTime, func() {
 			fmt.Fprintln(os.Stderr, "halorun:", s.pool.describe(code, "", errors.New("no answer yet; a program must flush stdout after each array, and must not wait for the end of stdin")))
-		}
+		})
+		defer func() { s.hinted = !hint.Stop() }()
+	}
+	limited, cancel := withLimit(ctx, limit)
+	defer cancel()
+	stop := context.AfterFunc(limited, p.interrupt)
+	sent := p.startSending(message, python && p.answered)
+	err := read(p.answers)
+	for python && s.noteEnvironment(ctx, err) {
+		err = read(p.answers)
+	}
+	// Only our own script is trusted to send as many bytes as it announces.
+	if r, ok := errors.AsType[*refusal](err); ok && r.rest > 0 && python {
+		n, _ := io.CopyN(io.Discard, p.answers, r.rest)
+		r.rest -= n
+	}
+	sendErr := sent()
+	hung := !stop()
+	if hung {
+		p.interrupt() // the goroutine of AfterFunc may be late
 	}
 
 	r, refused := errors.AsType[*refusal](err)

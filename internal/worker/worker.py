@@ -9,7 +9,10 @@ each block comes before a masked array, with the bits of its mask. For rows, suc
 
 from __future__ import annotations
 
+import gc
 import sys
+
+gc.disable()  # until import_numpy
 
 # Files in the working folder must not replace the modules below.
 sys.path[:] = [folder for folder in sys.path if folder]
@@ -255,6 +258,15 @@ def offer_to_children(name: str, path: str, source: bytes) -> None:
         sys.path.append(f"/proc/{os.readlink('/proc/self')}/fd/{descriptor}")
     except (ImportError, OSError, AttributeError, ValueError):  # the start method fork still works
         pass
+
+
+@functools.lru_cache(maxsize=1)
+def import_numpy() -> None:
+    """Also hides all objects so far from the garbage collector, which saves a fifth of the time to start and to end."""
+    __import__("numpy")
+    if hasattr(gc, "freeze"):  # PyPy lacks it
+        gc.freeze()
+    gc.enable()
 
 
 def load_module(path: str, digest: str, source: bytes) -> ModuleType:
@@ -508,7 +520,7 @@ def serve(streams: Streams) -> None:
                 answer = call(functions[path, digest, name], request, block, info, partners, rows_script)
             else:
                 rows_script = request["rows_script"]
-                __import__("numpy")  # before the file's folder can hide it
+                import_numpy()  # before the file's folder can hide it
                 if (path, digest) not in modules:
                     source = base64.b64decode(request.get("source", ""))
                     modules[path, digest] = load_module(path, digest, source)

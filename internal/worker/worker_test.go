@@ -255,13 +255,12 @@ func BenchmarkIdentity(b *testing.B) {
 		return seconds
 	}
 	for _, op := range []string{"python", "exec"} {
-		for _, sample := range []dtype.Type{dtype.Uint8, dtype.Float32} {
-			b.Run(op+"/"+sample.String(), func(b *testing.B) {
-				p, code, block := newPool(b), command("cat"), randomBlock(1024, 1024, 1, sample)
+		for _, side := range []int{32, 1024, 2048} {
+			b.Run(fmt.Sprint(op, "/", side), func(b *testing.B) {
+				p, code, block := newPool(b), command("cat"), randomBlock(side, side, 1, dtype.Uint8)
 				if op == "python" {
 					code = python(b, p, identity)
 				}
-				code.Type = sample
 				before := cpu()
 				result, err := call(b, p, code, block)
 				b.SetBytes(int64(len(result)))

@@ -19,12 +19,13 @@ import (
 // Request is a Recipe with the other facts that decide the stages and the notices of a picture.
 type Request struct {
 	Recipe
-	Caller  Caller
-	Output  string // its name, for messages
-	Stream  bool   // OUTPUT takes bytes only in order
-	Table   bool   // a table of objects is written, too
-	Scratch string // the folder for data beyond memory; "" for the host's default
-	Limited bool   // the user has limited the memory
+	Caller   Caller
+	Output   string // its name, for messages
+	Stream   bool   // OUTPUT takes bytes only in order
+	Table    bool   // a table of objects is written, too
+	Outlines bool   // with their outlines
+	Scratch  string // the folder for data beyond memory; "" for the host's default
+	Limited  bool   // the user has limited the memory
 
 	stacked bool          // the picture is a form of a stack
 	ofWhole kernels.Holes // those of the job, if the recipe is only for the first part of its chain
@@ -101,7 +102,10 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	if limit := q.Read.MaxPixels; limit > 0 && last.Out.Height > int(limit)/last.Out.Width {
 		return nil, option.Errorf("max-pixels", "=%d: the result would have more, %d×%d pixels", limit, last.Out.Width, last.Out.Height)
 	}
-	if last.Global() != nil {
+	if q.OnlyTable() {
+		last = noPicture(last)
+		stages = append(stages, last)
+	} else if last.Global() != nil {
 		stages = append(stages, copying(last))
 	}
 	info.Width, info.Height = full.Width, full.Height
@@ -127,7 +131,7 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	p.moves, p.place, p.Columns = chain.Moves(), p.placement(stages), kernels.Rows{Hi: in.Width}
 	p.picks = chain.Picks() || adapted.Chain.Picks()
 	if q.Table {
-		if p.table, err = p.placeLabels(); err != nil {
+		if p.table, err = p.placeLabels(q.Outlines); err != nil {
 			return nil, err
 		}
 	}
@@ -186,6 +190,12 @@ func addedGray() kernels.Chain {
 // copying returns the stage that copies the rows of a stage's decision to OUTPUT.
 func copying(s kernels.Stage) kernels.Stage {
 	return kernels.Stage{In: s.Out, Out: s.Out, InPixel: s.OutPixel, OutPixel: s.OutPixel}
+}
+
+// noPicture returns the last stage of a job whose only result is a table. It reads nothing. Its rows of one byte only
+// stand for the work, by which stacks are planned.
+func noPicture(before kernels.Stage) kernels.Stage {
+	return copying(kernels.Stage{Out: kernels.Shape{Width: 1, Height: before.Out.Height, Channels: 1}})
 }
 
 // nodataNotice names the nodata value of a result whose input had another one.

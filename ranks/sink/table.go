@@ -3,46 +3,40 @@ package sink
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"io"
 
+	"halorun/internal/recipe"
 	"halorun/internal/recipe/objects"
 	"halorun/ranks/group"
 	"halorun/ranks/meter"
 )
 
-// Table is a table of objects. It is a stream in order: the head merges the pages of all members, and writes the whole
+// Table is a table. It is a stream in order: the head merges the pages of all members, and writes the whole
 // table again in any epoch.
 type Table struct {
 	File  File
-	Stage int // that has labelled the objects
+	Stage int // whose decision has the lines
 	Fsync bool
 	Life  context.Context // as in Config
 	Probe meter.Probe
 }
 
-// Merge is called by all members, each with the pages of its rows. count is the number of all objects. The head gets a
-// function that writes their table.
-func (t Table) Merge(ctx context.Context, g *group.Group, layout *objects.Layout, pages *objects.Pages, count uint32) (fill func(io.Writer) error, _ error) {
-	tag, mine := g.Tag(), pages.Source()
-	counts, err := group.Gather(ctx, g, mine.Counts)
-	if err != nil {
-		return nil, fmt.Errorf("collect the measurements of all ranks: %w", err)
-	}
+// Merge is called by all members, each with the lines of its rows. The head gets those of all.
+func (t Table) Merge(ctx context.Context, g *group.Group, mine recipe.Lines) ([]objects.Source, error) {
+	tag := g.Tag()
 	if !g.IsHead() {
-		return nil, mine.Each(func(piece []byte) error {
+		return nil, mine.Send(func(piece []byte) error {
 			t.Probe.Step("table", t.Stage)
 			return g.Send(ctx, g.Head, tag, piece)
 		})
 	}
-	sources := make([]objects.Source, len(counts))
-	for m := range sources {
-		sources[m] = objects.Source{Counts: counts[m], Take: func([]byte, uint32) ([]byte, error) {
-			return g.RecvBytes(ctx, m, tag, group.MaxValue)
-		}}
+	sources, err := mine.Sources()
+	for m := range g.Size() {
+		if m != g.Head {
+			sources = append(sources, func([]byte) ([]byte, error) { return g.RecvBytes(ctx, m, tag, group.MaxValue) })
+		}
 	}
-	sources[g.Head] = mine
-	return func(to io.Writer) error { return layout.Write(to, count, sources...) }, nil
+	return sources, err
 }
 
 // Replace replaces the content of the file by what fill writes.

@@ -8,7 +8,7 @@ import (
 // Grid is the op of python and exec: user code computes the blocks of a fixed grid. It has neither an Applier
 // nor a Reference, because this package runs no such code. See Stage.Cut.
 //
-// Any row of the result costs a whole row of blocks. So the rest of its stage reads no neighbouring rows.
+// Any row of the result costs a whole Strip. So the rest of its stage reads no neighbouring rows.
 type Grid struct {
 	Op
 	Code              UserCode
@@ -104,7 +104,7 @@ func (g *Grid) Border() Border { return BorderReflect101 }
 
 // InRows implements Op.
 func (g *Grid) InRows(out Rows) Rows {
-	return g.Rows(out.Lo / g.Height).hull(g.Rows((out.Hi - 1) / g.Height)).Grow(g.Code.Halo)
+	return g.Strip(g.StripAt(out.Lo)).hull(g.Strip(g.StripAt(out.Hi - 1))).Grow(g.Code.Halo)
 }
 
 // Rows returns those of the i-th row of blocks.
@@ -117,6 +117,40 @@ func (g *Grid) Columns(i int) Rows { return Rows{i * g.Width, min((i+1)*g.Width,
 func (g *Grid) Area(block int) Area {
 	return Area{g.Rows(block / g.Across()), g.Columns(block % g.Across())}
 }
+
+// Pixels returns how many a block has with its halo.
+func (g *Grid) Pixels(block int) int {
+	a := g.Area(block)
+	return a.Rows.Grow(g.Code.Halo).Len() * a.Columns.Grow(g.Code.Halo).Len()
+}
+
+// BlocksIn returns the numbers of the blocks that have any of the rows.
+func (g *Grid) BlocksIn(rows Rows) Rows {
+	return Rows{rows.Lo / g.Height * g.Across(), ((rows.Hi-1)/g.Height + 1) * g.Across()}
+}
+
+// Strip returns the rows of the i-th strip: the blocks that one rank reads together. That is one row of blocks, or enough
+// rows for a few batches, so that most batches are full.
+func (g *Grid) Strip(i int) Rows {
+	return Rows{i * g.stripHeight(), min((i+1)*g.stripHeight(), g.In.Height)}
+}
+
+// StripAt returns the strip that has row y.
+func (g *Grid) StripAt(y int) int { return y / g.stripHeight() }
+
+// Strips returns the number of strips.
+func (g *Grid) Strips() int { return g.StripAt(g.In.Height-1) + 1 }
+
+func (g *Grid) stripHeight() int {
+	const batches = 4
+	if g.Code.Batch <= 1 {
+		return g.Height
+	}
+	return g.Height * ((batches*g.Code.Batch + g.Across() - 1) / g.Across())
+}
+
+// GivesBlocks reports whether the results go to a FromBlocks.
+func (g *Grid) GivesBlocks() bool { return g.Code.Returns != ReturnsPixels }
 
 // Skips reports whether a block is left out.
 func (g *Grid) Skips(block int) bool { return g.Skipped != nil && g.Skipped[block] }
@@ -132,13 +166,25 @@ func (g *Grid) BlockBytes() int {
 	return (g.Width + 2*g.Code.Halo) * (g.Height + 2*g.Code.Halo) * max(g.In.Channels, g.Out.Channels)
 }
 
-// memory returns the bytes of a row of blocks, of the blocks of a call, and of the rows that the next row shares.
-func (g *Grid) memory() int64 {
-	blocks := g.Across() + 1
+// BatchBytes is BlockBytes for the blocks of one call.
+func (g *Grid) BatchBytes() int {
+	return min(max(1, g.Code.Batch), g.Across()*g.Down()) * g.BlockBytes()
+}
+
+// WaitingBytes is the most memory for blocks that wait for their call, and for results that wait for their rows.
+const WaitingBytes = 32 << 20
+
+// BlockMemory returns the bytes of the blocks of a call, and of those that wait. If tight is set, at most a strip waits.
+func (g *Grid) BlockMemory(tight bool) int64 {
+	call, waiting := int64(g.BatchBytes()), int64(WaitingBytes)
 	if g.Repacks() {
-		blocks++
+		call *= 2
 	}
-	return int64(blocks)*int64(g.BlockBytes()) + int64(min(2*g.Code.Halo, g.In.Height)+1)*int64(g.In.RowBytes()) + stepBytes
+	if tight {
+		shared := int64(min(2*g.Code.Halo, g.In.Height)) * int64(g.In.RowBytes())
+		waiting = min(waiting, int64(g.BlocksIn(g.Strip(0)).Len())*int64(g.BlockBytes())+shared)
+	}
+	return call + max(waiting, int64(g.BatchBytes()))
 }
 
 // Grid returns the stage's Grid, or nil.

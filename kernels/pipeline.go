@@ -69,7 +69,7 @@ type scratcher interface{ scratchBytes(in Shape) int64 }
 func (s Stage) Memory() int64 {
 	if g := s.Grid(); g != nil {
 		before, after := s.Cut()
-		return before.Memory() + g.memory() + after.Memory()
+		return before.Memory() + g.BlockMemory(true) + int64(g.In.RowBytes()) + stepBytes + after.Memory()
 	}
 	var n int64
 	if s.Rearrange != nil {

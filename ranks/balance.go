@@ -3,7 +3,6 @@ package ranks
 import (
 	"cmp"
 	"context"
-	"encoding/binary"
 	"errors"
 	"slices"
 	"sync"
@@ -34,7 +33,6 @@ type round struct {
 	mu sync.Mutex
 	plan.Pace
 	stage int
-	moved time.Duration // Rank.moving before the stage
 	since time.Time
 	idle  chan struct{} // closed when no row is left
 }
@@ -59,12 +57,12 @@ func (r *Rank) balanced(ctx context.Context, stage int, rows supplier, work func
 	part := func(ctx context.Context) error {
 		return rows(ctx, func(ctx context.Context, from supply) error { return work(ctx, stage, from) })
 	}
-	began, moved := time.Now(), r.moving()
+	began := time.Now()
 	r.round = new(round)
 	for again := true; again && r.plan.Needs(stage); {
 		planned, mine := r.plan.Stages[stage], r.round.Pace
 		mine.Left = int64(planned.RowsToCount(r.world.Rank(), r.plan.Lanes))
-		r.round = &round{Pace: mine, stage: stage, moved: moved, since: time.Now(), idle: make(chan struct{})}
+		r.round = &round{Pace: mine, stage: stage, since: time.Now(), idle: make(chan struct{})}
 		var err error
 		if !planned.Balanced || r.readsColumns() {
 			again, err = false, part(ctx)
@@ -78,13 +76,7 @@ func (r *Rank) balanced(ctx context.Context, stage int, rows supplier, work func
 			return err
 		}
 	}
-	r.closeGrid(stage)
-	return nil
-}
-
-// moving returns the time so far for reading, sending and writing rows.
-func (r *Rank) moving() time.Duration {
-	return r.meter.Spent(meter.Read, meter.Scatter, meter.Checkpoint, meter.Write)
+	return r.grids[stage].Rest()
 }
 
 // runRound runs work, and reports whether the head has ended it for a new plan.
@@ -173,12 +165,10 @@ func (r *Rank) awaitVerdict(ctx context.Context, paceTag, verdictTag comm.Tag, b
 func (r *Rank) tellPace(ctx context.Context, tag comm.Tag, hear func(int, plan.Pace) error) (err error) {
 	for {
 		p := r.round.advance(0, 0)
-		p.Moving = r.moving() - r.round.moved
 		if r.world.IsHead() {
 			err = hear(r.job.Head, p)
 		} else {
-			b, _ := binary.Append(nil, binary.LittleEndian, p) // its size is fixed
-			err = r.world.Send(ctx, r.job.Head, tag, b)
+			err = sendFixed(ctx, r.world.World, r.job.Head, tag, p)
 		}
 		if err != nil || p.Left == 0 {
 			return err
@@ -193,10 +183,8 @@ func (r *Rank) tellPace(ctx context.Context, tag comm.Tag, hear func(int, plan.P
 }
 
 func (r *Rank) hearPace(ctx context.Context, tag comm.Tag, from int, hear func(int, plan.Pace) error) (err error) {
-	p := plan.Pace{Left: 1}
-	for b := make([]byte, binary.Size(p)); err == nil && p.Left > 0; {
-		if _, err = r.world.Recv(ctx, from, tag, b); err == nil {
-			_, _ = binary.Decode(b, binary.LittleEndian, &p) // b has its size
+	for p := (plan.Pace{Left: 1}); err == nil && p.Left > 0; {
+		if p, err = receiveFixed[plan.Pace](ctx, r.world.World, from, tag); err == nil {
 			err = hear(from, p)
 		}
 	}

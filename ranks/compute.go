@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"halorun/internal/rowbuf"
+	"halorun/internal/worker/grid"
 	"halorun/kernels"
 	"halorun/ranks/meter"
 	"halorun/ranks/plan"
@@ -16,7 +17,11 @@ import (
 
 // compute starts this rank's lanes.
 func (r *Rank) compute(ctx context.Context, g *errgroup.Group, stage int, from supply, take sink.Consumer) {
-	readers := r.openReaders(ctx, g, r.picture.Stages[stage], r.plan.Stages[stage], from)
+	readers := r.openReaders(ctx, g, r.picture.Stages[stage], r.reading(stage), from)
+	if r.grids[stage] != nil {
+		(&laneWork{Rank: r, stage: stage, reader: &readers[0], take: take}).computeBlocks(ctx, g)
+		return
+	}
 	for lane, runs := range r.plan.Stages[stage].LanesOf(r.world.Rank(), r.plan.Lanes) {
 		if len(runs) == 0 {
 			continue
@@ -38,6 +43,7 @@ type laneWork struct {
 	lane, stage int
 	reader      *laneReader
 	take        sink.Consumer
+	blocks      *grid.Run // nil unless the stage has a Grid
 
 	inside     bool      // the gate
 	unfinished int       // rows of a chunk row that would be lost
@@ -47,12 +53,15 @@ type laneWork struct {
 // run computes the lane's runs of the stage's result from top to bottom, and passes every tile to take.
 func (w *laneWork) run(ctx context.Context) (err error) {
 	st, plan, number := w.picture.Stages[w.stage], w.plan.Stages[w.stage], w.world.Rank()*w.plan.Lanes+w.lane
-	pipeline := w.picture.NewPipeline(ctx, &w.tally.watcher, st, w.reader.rows, w.grids[w.stage], func() {})
+	pipeline := w.picture.NewPipeline(ctx, &w.tally.watcher, st, w.reader.rows, w.blocks, func() {})
 	rows, top := rowbuf.New(plan.MaxHeight(plan.Runs[number]), st.Out.RowBytes()), 0
 	if w.stage == len(w.plan.Stages)-1 {
 		top = w.top()
 	}
 	for _, s := range plan.StepsOf(number) {
+		if err := w.await(ctx, s.Tile); err != nil {
+			return err
+		}
 		if err := w.begin(ctx); err != nil {
 			return err
 		}
@@ -70,6 +79,16 @@ func (w *laneWork) run(ctx context.Context) (err error) {
 	return nil
 }
 
+// await waits for the calls of user code that a tile needs. Their results outlast the epoch, so it does not enter the gate.
+func (w *laneWork) await(ctx context.Context, tile kernels.Rows) error {
+	if w.blocks == nil {
+		return nil
+	}
+	w.since = time.Now()
+	defer w.account()
+	return w.blocks.Await(ctx, tile.Lo, func() {})
+}
+
 // begin begins a tile.
 func (w *laneWork) begin(ctx context.Context) error {
 	err := context.Cause(ctx)
@@ -81,17 +100,24 @@ func (w *laneWork) begin(ctx context.Context) error {
 	}
 	w.inside = true
 	w.probe.Step(w.reader.step, w.stage)
-	w.since, w.reader.waited = time.Now(), 0
+	w.since = time.Now()
 	return nil
+}
+
+// account gives the meter the time since w.since, and returns for how long the lane has waited for the head.
+func (w *laneWork) account() (fetched time.Duration) {
+	took := time.Since(w.since)
+	waited := min(time.Duration(w.reader.waited.Swap(0)), took) // blocks are read while the lane does other things
+	fetched = min(time.Duration(w.fetched.Swap(0)), waited)
+	w.meter.Add(meter.Scatter, fetched)
+	w.meter.Add(w.reader.kind, waited-fetched)
+	w.meter.Add(meter.Compute, took-waited)
+	return fetched
 }
 
 // finish passes a computed tile to take. top is the number that take has for row 0.
 func (w *laneWork) finish(s plan.Step, top int, rows [][]byte) (next [][]byte, err error) {
-	waited := w.reader.waited
-	fetched := min(time.Duration(w.fetched.Swap(0)), waited)
-	w.meter.Add(meter.Scatter, fetched)
-	w.meter.Add(w.reader.kind, waited-fetched)
-	w.meter.Add(meter.Compute, time.Since(w.since)-waited)
+	fetched := w.account()
 	if w.inside {
 		w.unfinished += s.Counted.Len()
 	}

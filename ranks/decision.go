@@ -27,6 +27,11 @@ func (s *stageDecision) bytes() int64 {
 	return s.Bytes()
 }
 
+func (s *stageDecision) fromBlocks() bool {
+	_, ok := s.Decision.(kernels.FromBlocks)
+	return ok
+}
+
 // close removes the decision's scratch file. s may be nil.
 func (s *stageDecision) close() {
 	if s != nil {
@@ -81,11 +86,14 @@ func (r *Rank) prepareDecision(stage int) (*stageDecision, error) {
 		return nil, fmt.Errorf("stage %d: %w", stage, err)
 	}
 	d := &stageDecision{Decision: empty, plan: r.plans}
-	var moved rowset.Set
+	var moved, held rowset.Set
 	for _, m := range plan.Moves {
 		moved = moved.With(m.Rows)
 	}
-	for _, run := range rowset.Set(plan.HeldBy(r.world.Rank())).Without(moved) {
+	if !d.fromBlocks() { // collectBlocks fills that
+		held = plan.HeldBy(r.world.Rank())
+	}
+	for _, run := range held.Without(moved) {
 		if err := r.readHeld(stage, run, d.Put); err != nil {
 			d.close()
 			return nil, err

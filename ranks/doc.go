@@ -26,7 +26,7 @@
 // that it is the head's. Otherwise the member fetches the chunks from the head's store (fetch.go), or the head sends it
 // rows. On several hosts, idle ranks take over rows (balance.go).
 //
-// The operations python and exec give ranks whole rows of blocks (usercode.go). Ranks measure labelled objects, and the
+// Ranks share the calls of python and exec block by block (usercode.go). Ranks measure labelled objects, and the
 // head writes their table (table.go).
 //
 // A stack takes the same line. Its plans have the regions of all planes, or one large plane (stack.go, regions.go).

@@ -15,6 +15,9 @@ func (r *Rank) handOver(ctx context.Context) error {
 		return nil
 	}
 	defer r.meter.Time(meter.Gather)()
+	if err := r.handOverBatches(ctx); err != nil {
+		return err
+	}
 	for stage, s := range r.picture.Stages[:len(r.picture.Stages)-1] {
 		give := func(tile kernels.Rows) ([][]byte, error) {
 			rows := rowbuf.New(tile.Len(), s.LocalBytes())
@@ -39,6 +42,7 @@ func (r *Rank) handOver(ctx context.Context) error {
 			d.close()
 		}
 		clear(r.decisions) // so that no later plan relies on this member
+		r.openGrids()
 		r.job.Drained()
 		r.job.Drained = func() {} // an epoch of a stack may have further plans
 	})

@@ -205,7 +205,7 @@ func (j *Job) FitMemory(p *recipe.Picture, size int) error {
 	}
 	mib := (least + 1<<20 - 1) >> 20
 	if p.RunsCode() {
-		return option.Errorf("memory", ": each process needs at least %d MiB, not %d MiB, for a row of blocks; use option memory=%[1]dMiB, or a smaller block in python or exec", mib, j.Memory>>20)
+		return option.Errorf("memory", ": each process needs at least %d MiB, not %d MiB, for its blocks; use option memory=%[1]dMiB, or a smaller block or batch in python or exec", mib, j.Memory>>20)
 	}
 	return option.Errorf("memory", ": each process needs at least %d MiB, not %d MiB (%d threads, rows of %d bytes); use option memory=%dMiB or fewer threads per rank",
 		mib, j.Memory>>20, j.lanes(), p.Stages[0].In.RowBytes(), mib)
@@ -284,7 +284,7 @@ func (r *Rank) cacheBytes(st kernels.Stage, plan plan.Stage) int64 {
 	decoder, ahead := r.job.decoding()
 	switch {
 	case r.picture.Direct && r.job.Memory == 0:
-		return r.memory()
+		return r.chunkRowBytes(r.memory())
 	case r.picture.Direct:
 		return max(1, decoder)
 	}
@@ -298,6 +298,14 @@ func (r *Rank) cacheBytes(st kernels.Stage, plan plan.Stage) int64 {
 		}
 	}
 	return max(1, min(ahead, max(leastAhead, wanted)))
+}
+
+// chunkRowBytes limits the memory for chunk rows of INPUT or OUTPUT. Beside user code it does not grow with the width.
+func (r *Rank) chunkRowBytes(bytes int64) int64 {
+	if r.image.RunsCode() {
+		return min(bytes, kernels.WaitingBytes)
+	}
+	return bytes
 }
 
 // spillBytes returns the memory for segments that wait for their place. It is part of the garbage

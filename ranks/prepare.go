@@ -88,6 +88,9 @@ func (r *Rank) prepare(ctx context.Context, again bool) error {
 	if err := group.Broadcast(ctx, r.world, &r.plan); err != nil {
 		return fmt.Errorf("broadcast the plan: %w", err)
 	}
+	if err := r.planBatches(ctx, resumed); err != nil {
+		return err
+	}
 	return r.follow(ctx)
 }
 
@@ -129,7 +132,6 @@ func (r *Rank) follow(ctx context.Context) error {
 		r.probe.Plan(r.plan)
 	}
 	r.countPlan()
-	r.dropBlocks()
 	if err := r.ledger.HandOver(ctx, r.world); err != nil {
 		return fmt.Errorf("hand over checkpoints: %w", err)
 	}
@@ -204,7 +206,7 @@ func (r *Rank) openSink() {
 	c.Life, c.Ledger, c.CutOff, c.Meter, c.Probe = r.life, r.ledger, &r.cutOff, r.meter, r.probe
 	c.SpillBytes, c.ChunkRowBytes = r.spillBytes(), r.job.ChunkRows
 	if c.ChunkRowBytes == 0 && p.Output.InChunks() {
-		c.ChunkRowBytes = r.memory() / 2
+		c.ChunkRowBytes = r.chunkRowBytes(r.memory() / 2)
 	}
 	if r.job.Sink != nil {
 		r.sink = r.job.Sink(c)

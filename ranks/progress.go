@@ -28,7 +28,7 @@ type found struct {
 func (r *Rank) collectClaims(ctx context.Context) ([]claim, error) {
 	own := claim{Plane: r.plane, Held: make([][]kernels.Rows, len(r.decisions)), Runs: r.runs, Ledger: r.ledger.View(ctx, r.world)}
 	for i, d := range r.decisions {
-		if d != nil {
+		if d != nil && !(d.fromBlocks() && r.world.IsLeaving()) { // it hands over the blocks instead
 			own.Held[i] = d.have
 		}
 	}

@@ -51,6 +51,7 @@ type Rank struct {
 	plan        plan.Plan
 	plans       int                // how many this rank has had, in all epochs
 	runs        [][][]kernels.Rows // of this rank, by stage and lane, in the latest plan
+	batches     []batchPlan        // by stage
 	round       *round
 	lackingRows int           // of a stack, before the present plan
 	planning    time.Duration // of the latest plan
@@ -94,6 +95,7 @@ func (r *Rank) Save() {
 
 // Close closes all files.
 func (r *Rank) Close() {
+	r.closeGrids()
 	r.ledger.Close()
 	for _, d := range r.decisions {
 		d.close()

@@ -29,7 +29,7 @@ func (r *Rank) scatter(ctx context.Context, use func(context.Context, supply) er
 		if r.readsColumns() {
 			return use(ctx, supply{turned: r.columnReader, kind: meter.Read, step: "read"})
 		}
-		return use(ctx, r.scatterFor(r.picture.Stages[0], r.plan.Stages[0]))
+		return use(ctx, r.scatterFor(r.picture.Stages[0], r.reading(0)))
 	})
 }
 

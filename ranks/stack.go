@@ -9,6 +9,7 @@ import (
 	"halorun/internal/recipe"
 	"halorun/internal/regions"
 	"halorun/internal/rowset"
+	"halorun/internal/worker/grid"
 	"halorun/kernels"
 	"halorun/ranks/plan"
 )
@@ -106,7 +107,7 @@ func (r *Rank) sharesPlane(plane, left int) bool {
 	large := int64(p.Input.Width)*int64(p.Input.Height) > r.job.Large
 	for _, s := range p.Stages {
 		if g := s.Grid(); g != nil {
-			workers, large = r.world.Staying(), g.Down() > 1
+			workers, large = r.world.Staying(), grid.Batches(g) > 1
 		}
 	}
 	rounds := (left + workers - 1) / workers

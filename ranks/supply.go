@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -101,7 +102,7 @@ type laneReader struct {
 	supply
 	own        rowset.Set
 	mine, sent kernels.Reader
-	waited     time.Duration // time spent waiting for rows
+	waited     atomic.Int64 // nanoseconds spent waiting for rows
 }
 
 // rows fills dst with the rows from y on.
@@ -124,7 +125,7 @@ func (l *laneReader) rows(y int, dst [][]byte) error {
 		}
 		// Otherwise the rows are in memory, and reading them is part of computing.
 		if !mine || l.kind == meter.Read {
-			l.waited += time.Since(began)
+			l.waited.Add(int64(time.Since(began)))
 		}
 		y, dst = y+n, dst[n:]
 	}

@@ -3,6 +3,10 @@ package ranks
 import (
 	"context"
 	"fmt"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/rowset"
@@ -12,13 +16,13 @@ import (
 	"halorun/ranks/plan"
 )
 
-// A stage with python or exec has a kernels.Grid. Its unit of work is a row of blocks, which one rank computes
+// A stage with python or exec has a kernels.Grid. Its unit of work is a block, or a batch of them, which one rank computes
 // once:
 //
 //   - Trial calls find the type of the result before the first plan (trial.go).
 //   - Rows are kept before or after the stage if INPUT or OUTPUT needs another order (package recipe).
-//   - Idle ranks take rows of blocks that have not begun (package plan).
-//   - Calls go on while ranks plan again (package grid), and all their results get checkpoints.
+//   - The plan says who reads and writes each strip of blocks. Idle ranks borrow calls (lending.go).
+//   - Results have checkpoints, and move to the owners of their rows after a new plan (batches.go).
 
 // openGrids prepares this rank for the stages that run code.
 func (r *Rank) openGrids() {
@@ -28,6 +32,7 @@ func (r *Rank) openGrids() {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.closeGrids()
 	r.grids = grids
 }
 
@@ -37,7 +42,17 @@ func (r *Rank) newGrid(stage int) *grid.Grid {
 	if r.described != nil {
 		c.Page, c.Plane = r.image.Stack.Input.Page(r.plane), r.described
 	}
-	return c.NewGrid(r.life, r.picture, stage, &r.tally.watcher)
+	g := c.NewGrid(r.life, r.picture, stage, &r.tally.watcher)
+	if g != nil {
+		g.Ledger = r.batchLedger(stage)
+	}
+	return g
+}
+
+func (r *Rank) closeGrids() {
+	for _, g := range r.grids {
+		g.Close()
+	}
 }
 
 // describePlane tells the code of all members about the plane that they share. Only the head is sure to read INPUT.
@@ -64,24 +79,85 @@ func (r *Rank) describePlane(ctx context.Context) error {
 	return nil
 }
 
-// dropBlocks drops the rows of blocks that the plan does not give to this rank.
-func (r *Rank) dropBlocks() {
-	// Among several ranks, another one might steal a second row of blocks that has begun.
-	overlap := r.world.Ranks == 1 && r.job.Memory == 0
-	for i, g := range r.grids {
-		mine := r.plan.Stages[i].LanesOf(r.world.Rank(), r.plan.Lanes)[0]
-		g.Keep(func(rows kernels.Rows) int { return rowset.Set(mine).Within(rows).Len() }, overlap)
+// stripsOf returns the rows of a stage with a Grid for which a member needs the results of calls. Labels and rows fill a new
+// decision for each plan, so the rows that it holds count, too.
+func (r *Rank) stripsOf(stage, member int) []kernels.Rows {
+	p := r.plan.Stages[stage]
+	if r.picture.Stages[stage].Grid().GivesBlocks() {
+		return p.RowsOf(member, r.plan.Lanes)
 	}
+	return p.LanesOf(member, r.plan.Lanes)[0]
 }
 
-// closeGrid frees the blocks of a stage that has ended.
-func (r *Rank) closeGrid(stage int) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.grids[stage] = r.newGrid(stage)
+// reading returns the plan of a stage without the runs that need no input: those whose blocks are all known or skipped.
+func (r *Rank) reading(stage int) plan.Stage {
+	p, g := r.plan.Stages[stage], r.grids[stage]
+	if g == nil {
+		return p
+	}
+	p.Runs = slices.Clone(p.Runs)
+	for l, runs := range p.Runs {
+		p.Runs[l] = slices.DeleteFunc(slices.Clone(runs), func(run kernels.Rows) bool { return !g.Reads(run, r.batches[stage].known) })
+	}
+	return p
 }
 
-// rowsAhead returns the progress within the rows of blocks that are being computed. It may be called at any time.
+// computeBlocks starts this member's part of a stage with a Grid. w is its only lane.
+func (w *laneWork) computeBlocks(ctx context.Context, outer *errgroup.Group) {
+	g, ctx := errgroup.WithContext(ctx)
+	st, batches, strips := w.picture.Stages[w.stage], &w.batches[w.stage], w.stripsOf(w.stage, w.world.Rank())
+	w.blocks = w.grids[w.stage].Start(strips, batches.known)
+	w.moveBatches(ctx, g, w.stage, false)
+	w.lend(ctx, g, w.stage, w.blocks, batches.calls())
+	if len(strips) > 0 {
+		g.Go(func() error {
+			return w.blocks.Load(ctx, w.picture.BeforeGrid(&w.tally.watcher, st, w.reader.rows), true)
+		})
+		g.Go(func() (err error) {
+			defer w.end()
+			if st.Grid().GivesBlocks() {
+				err = w.collectBlocks(ctx, strips)
+			} else {
+				err = w.run(ctx)
+			}
+			if err != nil {
+				return err
+			}
+			return w.blocks.Release(st.Out.Height)
+		})
+	}
+	outer.Go(func() error {
+		defer w.blocks.End()
+		return g.Wait()
+	})
+}
+
+// collectBlocks gives the results of some strips to the stage's decision.
+func (w *laneWork) collectBlocks(ctx context.Context, rows rowset.Set) error {
+	op, d := w.picture.Stages[w.stage].Grid(), w.decisions[w.stage]
+	held := rowset.Union(w.plan.Stages[w.stage].HeldBy(w.world.Rank()))
+	for i := range op.Strips() {
+		strip := op.Strip(i)
+		if !rows.Has(strip) {
+			continue
+		}
+		w.since = time.Now()
+		if err := w.blocks.Blocks(ctx, strip.Lo, func() {}, d.Decision.(kernels.FromBlocks).PutBlock); err != nil {
+			return err
+		}
+		w.mu.Lock()
+		d.have = d.have.With(strip)
+		w.mu.Unlock()
+		w.account()
+		if !held.Has(strip) {
+			w.countTile(w.stage, strip)
+			w.probe.Step("compute", w.stage)
+		}
+	}
+	return nil
+}
+
+// rowsAhead returns the progress within the strips that are being computed. It may be called at any time.
 func (r *Rank) rowsAhead() (rows int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

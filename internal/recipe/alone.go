@@ -8,11 +8,14 @@ import (
 	"io/fs"
 	"slices"
 
+	"golang.org/x/sync/errgroup"
+
 	"halorun/internal/raster"
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/rowbuf"
 	"halorun/internal/rowset"
 	"halorun/internal/tilesize"
+	"halorun/internal/worker/grid"
 	"halorun/kernels"
 )
 
@@ -91,7 +94,12 @@ func (p *Picture) Compute(ctx context.Context, l *Lane, tiles []kernels.Rows) er
 			defer decision.Close()
 			mine, take = rowset.Cut(all, tilesize.Rows(stage)), func(y int, rows [][]byte) error { return EachRow(y, rows, decision.Put) }
 		}
-		run := func(read kernels.Reader) error { return p.computeStage(ctx, l, i, read, mine, take) }
+		run := func(read kernels.Reader) error {
+			if stage.Grid() != nil {
+				return p.computeBlocks(ctx, l, i, read, mine, take, decision)
+			}
+			return p.computeStage(ctx, l, i, read, nil, mine, take)
+		}
 		switch {
 		case i == 0:
 			err = l.read(stage.InRows(kernels.Rows{Lo: mine[0].Lo, Hi: mine[len(mine)-1].Hi}), run)
@@ -116,15 +124,47 @@ func (p *Picture) Compute(ctx context.Context, l *Lane, tiles []kernels.Rows) er
 	return nil
 }
 
-// computeStage passes some tiles of stage i to take.
-func (p *Picture) computeStage(ctx context.Context, l *Lane, i int, read kernels.Reader, tiles []kernels.Rows, take func(y int, rows [][]byte) error) error {
-	stage, done, all := p.Stages[i], RowsOf(p.Stages[:i]), RowsOf(p.Stages)
-	blocks := l.Caller.NewGrid(ctx, p, i, l.Watcher)
-	advanced := func() {
-		if l.Progress != nil {
-			l.Progress(float64(done+blocks.Ahead()) / float64(all))
+// computeBlocks is computeStage for a stage with user code. Labels and rows go to the decision instead of take.
+func (p *Picture) computeBlocks(
+	ctx context.Context, l *Lane, i int, read kernels.Reader, tiles []kernels.Rows, take func(y int, rows [][]byte) error, decision kernels.Decision,
+) error {
+	g, ctx := errgroup.WithContext(ctx)
+	op, blocks := p.Stages[i].Grid(), l.Caller.NewGrid(ctx, p, i, l.Watcher)
+	defer blocks.Close()
+	run := blocks.Start(tiles, nil)
+	defer run.End()
+	g.Go(func() error { return run.Load(ctx, p.BeforeGrid(l.Watcher, p.Stages[i], read), false) })
+	g.Go(func() error { return run.Work(ctx) })
+	g.Go(func() (err error) {
+		if !op.GivesBlocks() {
+			return p.computeStage(ctx, l, i, nil, run, tiles, take)
 		}
+		for strip := 0; strip < op.Strips() && err == nil; strip++ {
+			y := op.Strip(strip).Lo
+			err = run.Blocks(ctx, y, func() { p.advance(l, i, y, run) }, decision.(kernels.FromBlocks).PutBlock)
+		}
+		return err
+	})
+	return g.Wait()
+}
+
+// advance tells the lane that some rows of stage i are done. blocks may be nil.
+func (p *Picture) advance(l *Lane, i, rows int, blocks *grid.Run) {
+	if l.Progress == nil {
+		return
 	}
+	if blocks != nil {
+		rows += blocks.Ahead()
+	}
+	l.Progress(float64(RowsOf(p.Stages[:i])+rows) / float64(RowsOf(p.Stages)))
+}
+
+// computeStage passes some tiles of stage i to take. Its rows come from read, or else from blocks.
+func (p *Picture) computeStage(
+	ctx context.Context, l *Lane, i int, read kernels.Reader, blocks *grid.Run, tiles []kernels.Rows, take func(y int, rows [][]byte) error,
+) error {
+	stage, done := p.Stages[i], 0
+	advanced := func() { p.advance(l, i, done, blocks) }
 	pipeline := p.NewPipeline(ctx, l.Watcher, stage, read, blocks, advanced)
 	height, most := slices.MaxFunc(tiles, func(a, b kernels.Rows) int { return a.Len() - b.Len() }).Len(), stepRows(stage)
 	if n := height * stage.Out.RowBytes(); len(l.tile) < n {

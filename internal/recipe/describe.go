@@ -116,7 +116,7 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	out.Width, out.Height, out.Channels, out.Scratch = result.Width, result.Height, result.Channels/last.OutPixel.Type.Bytes(), scratch.In(q.Scratch)
 	out.Stacked, out.Axes, out.KeepsAll = q.stacked, q.Read.ResultAxes(), q.KeepsAll()
 	out.Type, out.Alpha, out.Nodata = last.OutPixel.Type, last.OutPixel.Alpha, last.OutPixel.Nodata
-	p := &Picture{header: header, Input: info, Reduced: full != in, Canvas: canvas, Caller: q.Caller, Stages: stages, Reading: reading, Output: out}
+	p := &Picture{header: header, Input: info, Reduced: full != in, Canvas: canvas, Caller: q.Caller, Stages: stages, Reading: reading, Output: out, limited: q.Limited}
 	if info.Alpha && q.isForFeatures() {
 		p.correct("ground of transparent pictures")
 	}

@@ -37,6 +37,7 @@ type Picture struct {
 	effect       metadata.Effect
 	sights       []sight       // of each call of python and exec
 	table        *labelPlace   // nil unless the job has a table
+	limited      bool          // as in Request
 	findsObjects bool          // the chain has components
 	kind         metadata.Kind // of the result
 	calculated   []int         // the bands of the input, from 1, whose stored numbers calc gets

@@ -186,7 +186,7 @@ func (r Recipe) trialBlock(ctx context.Context, ops []string, code kernels.UserC
 			return worker.Block{}, err
 		}
 	}
-	block, err := grid.First(ctx, holes.NewGrid(code, corner, g.InPixel, with), func(y int, dst [][]byte) error { return copyRows(dst, rows[y:]) })
+	block, err := grid.One(ctx, holes.NewGrid(code, corner, g.InPixel, with), 0, func(y int, dst [][]byte) error { return copyRows(dst, rows[y:]) })
 	block.PictureWidth, block.PictureHeight, block.Image = g.In.Width, g.In.Height, seen.of(in.Info().Image)
 	block.WithBands = in.Info().WithBands
 	if seen.first {

@@ -59,14 +59,25 @@ func (c Caller) NewGrid(life context.Context, p *Picture, stage int, w *kernels.
 	earlier := slices.DeleteFunc(slices.Clone(p.Stages[:stage]), func(s kernels.Stage) bool { return s.Grid() == nil })
 	seen := p.sights[len(earlier)]
 	image := seen.of(*cmp.Or(c.Plane, &p.Input.Image))
-	blocks := grid.New(life, op, func(ctx context.Context, code kernels.UserCode, b worker.Block, result []byte) (worker.Result, error) {
+	one := func(ctx context.Context, code kernels.UserCode, b worker.Block, result []byte) (worker.Result, error) {
 		b.Name, b.Page, b.Image, b.WithBands = c.Name, c.Page, image, p.Input.WithBands
 		returned, err := c.Workers.Call(ctx, code, b, result)
 		if err == nil && c.Borrowed && b.X == 0 && b.Y == 0 && !kindReturned(code, returned, b).marksAs(code) {
 			return returned, &worker.Error{Text: code.Op + " returned another kind of array than for an earlier picture", Differs: true}
 		}
 		return returned, c.blame(err)
-	}, w.Note)
+	}
+	call := func(ctx context.Context, code kernels.UserCode, blocks []worker.Block, results [][]byte) (all []worker.Result, _ error) {
+		for i, b := range blocks {
+			returned, err := one(ctx, code, b, results[i])
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, returned)
+		}
+		return all, nil
+	}
+	blocks := grid.New(op, grid.Config{Life: life, Call: call, Note: w.Note, Memory: op.BlockMemory(p.limited), Scratch: p.Output.Scratch})
 	if seen.first {
 		blocks.OwnNodata = p.Input.OwnNodata
 	}
@@ -91,16 +102,21 @@ func (r Recipe) holes(in raster.Info) kernels.Holes {
 	return kernels.Holes{Keep: r.KeepsAll(), Masked: in.Masked, AlphaIsMask: in.AlphaFromMask, AddsAlpha: apart && raster.HoldsAlpha(r.alphaHolder())}
 }
 
-// NewPipeline is kernels.NewPipeline for a stage that may have blocks. It calls advanced after each of them.
-func (p *Picture) NewPipeline(ctx context.Context, w *kernels.Watcher, s kernels.Stage, read kernels.Reader, blocks *grid.Grid, advanced func()) *kernels.Pipeline {
+// NewPipeline is kernels.NewPipeline for a stage that may have blocks. Their Run supplies the rows then, and calls
+// advanced after each batch.
+func (p *Picture) NewPipeline(ctx context.Context, w *kernels.Watcher, s kernels.Stage, read kernels.Reader, blocks *grid.Run, advanced func()) *kernels.Pipeline {
 	if blocks == nil {
 		return p.watched(w, s, read)
 	}
-	before, after := s.Cut()
+	_, after := s.Cut()
+	return p.watched(w, after, blocks.Reader(ctx, advanced))
+}
+
+// BeforeGrid returns a reader for the input of a stage's Grid. read supplies that of the stage.
+func (p *Picture) BeforeGrid(w *kernels.Watcher, s kernels.Stage, read kernels.Reader) kernels.Reader {
+	before, _ := s.Cut()
 	first := p.watched(w, before, read)
-	return p.watched(w, after, blocks.Reader(ctx, func(y int, dst [][]byte) error {
-		return first.Run(kernels.Rows{Lo: y, Hi: y + len(dst)}, dst)
-	}, advanced))
+	return func(y int, dst [][]byte) error { return first.Run(kernels.Rows{Lo: y, Hi: y + len(dst)}, dst) }
 }
 
 // RunsCode reports whether the chain has python or exec.
@@ -108,13 +124,13 @@ func (p *Picture) RunsCode() bool {
 	return slices.ContainsFunc(p.Stages, func(s kernels.Stage) bool { return s.Grid() != nil })
 }
 
-// aroundGrid lets ranks compute rows of blocks in any order. A sequential INPUT is kept before. The result is kept
-// afterwards, unless OUTPUT takes each row of blocks by itself.
+// aroundGrid lets ranks compute strips of blocks in any order. A sequential INPUT is kept before. The result is kept
+// afterwards, unless OUTPUT takes each strip by itself.
 func (p *Picture) aroundGrid(stream bool) {
 	if p.RunsCode() {
 		p.inOrder = slices.Clone(p.Stages)
 	}
-	if first := p.Stages[0]; first.Grid() != nil && first.Grid().Down() > 1 && !p.Direct {
+	if first := p.Stages[0]; first.Grid() != nil && first.Grid().Strips() > 1 && !p.Direct {
 		before, _ := first.Cut()
 		first.Steps, first.In, first.InPixel = first.Steps[len(before.Steps):], before.Out, before.OutPixel
 		p.Stages = slices.Replace(p.Stages, 0, 1, before.Keeping(), first)
@@ -134,7 +150,7 @@ func (p *Picture) InOrder() *Picture {
 	return &plain
 }
 
-// takes reports whether OUTPUT can be written a row of g's blocks at a time, in any order.
+// takes reports whether OUTPUT can be written a strip of g's blocks at a time, in any order.
 func (p *Picture) takes(g *kernels.Grid, stream bool) bool {
 	if !p.Output.InChunks() {
 		_, plain := p.Output.Size()
@@ -142,42 +158,48 @@ func (p *Picture) takes(g *kernels.Grid, stream bool) bool {
 	}
 	blocks := p.Output.Chunks()
 	for row := range blocks.ChunkRows(0) {
-		if rows := blocks.Needs(cascade.ChunkRow{Row: row}); rows.Lo/g.Height != (rows.Hi-1)/g.Height {
+		if rows := blocks.Needs(cascade.ChunkRow{Row: row}); g.StripAt(rows.Lo) != g.StripAt(rows.Hi-1) {
 			return false
 		}
 	}
 	return true
 }
 
-// CheckGridMemory refuses rows of blocks that are larger than all memory of this host.
+// CheckGridMemory refuses blocks that are larger than all memory of this host.
 func (p *Picture) CheckGridMemory() error {
 	for _, s := range p.Stages {
 		if s.Grid() == nil {
 			continue
 		}
 		if all, _ := machine.Memory(); s.Memory() > all {
-			return &UsageError{fmt.Errorf("%s: a row of blocks with their halos needs %d MiB, and a host has only %d MiB; use a smaller block or halo",
+			return &UsageError{fmt.Errorf("%s: a call needs %d MiB, and a host has only %d MiB; use a smaller block, halo or batch",
 				s.Grid().Code.Op, s.Memory()>>20, all>>20)}
 		}
 	}
 	return nil
 }
 
-// GridNotices returns advice if the picture has too few rows of blocks to keep the given number of ranks busy.
+// GridNotices returns advice if the picture has fewer calls than the given number of ranks.
 func (p *Picture) GridNotices(ranks int) (notices []string) {
-	const small, least = 64, 8 // pixels; smaller blocks cost many calls, so they are only for ranks that get none
+	const least = 8 // pixels of a block's side
 	for _, s := range p.Stages {
 		g := s.Grid()
 		if g == nil || g.Code.Block == 0 || p.Stack != nil {
 			continue
 		}
-		rounds, block := (g.Down()+ranks-1)/ranks, g.Code.Block
-		for block/2 >= small && g.In.Height < 4*ranks*block || block/2 >= least && g.Down() < ranks && g.In.Height < ranks*block {
-			block /= 2
+		calls, smaller := grid.Batches(g), *g
+		for smaller.Skipped = nil; smaller.Code.Block/2 >= least && grid.Batches(&smaller) < ranks; {
+			smaller.Code.Block /= 2
+			smaller.Width, smaller.Height = min(smaller.Code.Block, g.In.Width), min(smaller.Code.Block, g.In.Height)
 		}
-		if 4*g.Down() <= 3*rounds*ranks && block < min(g.Code.Block, g.In.Height) {
-			notices = append(notices, fmt.Sprintf("%s has only %s of blocks for %d ranks, so some will be idle; a smaller block, such as block=%d, keeps more of them busy",
-				g.Code.Op, readable.Count(g.Down(), "row"), ranks, block))
+		switch {
+		case calls >= ranks || g.Skipped != nil:
+		case g.Code.Batch > 1:
+			notices = append(notices, fmt.Sprintf("%s has only %s for %d ranks, so some will be idle; a smaller batch keeps more of them busy",
+				g.Code.Op, readable.Count(calls, "call"), ranks))
+		case grid.Batches(&smaller) > calls:
+			notices = append(notices, fmt.Sprintf("%s has only %s for %d ranks, so some will be idle; a smaller block, such as block=%d, keeps more of them busy",
+				g.Code.Op, readable.Count(calls, "block"), ranks, smaller.Code.Block))
 		}
 	}
 	return slices.Compact(notices)

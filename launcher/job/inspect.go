@@ -121,8 +121,10 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 		r.tellNotices(sidecars{store: r.Store, read: r.Read}.notices(cmp.Or(p.firstFile, r.Input)))
 	}
 	r.tellPartnerSidecars(input.With)
-	for _, notice := range p.GridNotices(n) {
-		r.Log.Info(notice)
+	if !r.Alone { // otherwise the user has not chosen the number of ranks
+		for _, notice := range p.GridNotices(n) {
+			r.Log.Info(notice)
+		}
 	}
 	// A folder cannot vanish with a killed process, so it needs ranks that remove it.
 	small := p.Work() < smallWork && r.Store.FitsPrivate(r.Output, p.Output.Most())

@@ -54,7 +54,7 @@ func (d disk) give(ctx context.Context, g *group.Group, tag comm.Tag, seen []str
 			continue
 		}
 		for i, e := range s.Entries() {
-			if e.Stage < d.of.last {
+			if e.Stage < d.of.last || e.Stage >= batchStages {
 				continue
 			}
 			entries = append(entries, e)

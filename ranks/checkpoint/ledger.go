@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"halorun/internal/rowset"
 	"halorun/kernels"
 	"halorun/ranks/checkpoint/ledger"
 	"halorun/ranks/checkpoint/mirror"
@@ -46,8 +47,9 @@ type Ledger struct {
 	urgent atomic.Bool                  // see Save
 	closed bool                         // guarded by pacer.Hold
 
-	items  items
-	loaded loaded
+	items   items
+	batches batches
+	loaded  loaded
 }
 
 // medium makes the files in Options.Dir outlast their process.
@@ -70,12 +72,13 @@ func Open(o Options, m Member) *Ledger {
 		return nil
 	}
 	l := &Ledger{options: o, member: m, name: fmt.Sprintf("%s-m%d", o.Name, m.ID), pacer: NewPacer(o.Mode, o.Every)}
+	l.batches.places, l.batches.forgotten = make(map[batchKey]ledger.Place), make(map[int]rowset.Set)
 	l.items.tried = make(map[string]bool)
 	l.loaded = loaded{segments: make(map[string]segment), inputSums: make(map[int64]uint64)}
 	l.open = sync.OnceValues(func() (*ledger.Writer, error) {
 		w, err := ledger.Create(o.Dir, l.name, l.options.ID, ledger.Options{
 			WriteFault: func() error { return m.Probe.Fail("checkpoint") },
-			Damage:     func(stage int) bool { return m.Probe.Corrupt != nil && m.Probe.Corrupt(min(stage, l.last)) },
+			Damage:     func(stage int) bool { return m.Probe.Corrupt != nil && m.Probe.Corrupt(min(stage%batchStages, l.last)) },
 		})
 		l.writer.Store(w)
 		return w, err

@@ -85,14 +85,22 @@ func (l *Ledger) Keep(stage int, tile kernels.Rows, rows [][]byte, always bool) 
 			return
 		}
 	}
-	l.member.Probe.Step("checkpoint", min(stage, l.last))
+	l.store(stage, tile, rows)
+}
+
+// store stores a tile, and returns its place.
+func (l *Ledger) store(stage int, tile kernels.Rows, rows [][]byte) (place ledger.Place) {
+	l.member.Probe.Step("checkpoint", min(stage%batchStages, l.last))
 	began := time.Now()
-	e := entry(stage, tile, rows)
-	l.record(func(w *ledger.Writer) error { return w.Add(e, rows) })
+	l.record(func(w *ledger.Writer) (err error) {
+		place, err = w.Store(entry(stage, tile, rows), rows)
+		return err
+	})
 	took := time.Since(began)
 	l.spent.Add(int64(took))
-	l.bytes.Add(n)
+	l.bytes.Add(int64(tile.Len() * len(rows[0])))
 	l.member.Meter.Add(meter.Checkpoint, took)
+	return place
 }
 
 func entry(stage int, tile kernels.Rows, rows [][]byte) ledger.Entry {

@@ -21,7 +21,10 @@ func (g *Group) IsHead() bool { return g.Rank() == g.Head }
 func (g *Group) Staying() int { return g.Ranks - g.Leaving }
 
 // IsLeaving reports whether this member hands over its rows.
-func (g *Group) IsLeaving() bool { return g.Staying() <= g.Rank() && g.Rank() < g.Ranks }
+func (g *Group) IsLeaving() bool { return g.Leaves(g.Rank()) }
+
+// Leaves is IsLeaving for any member.
+func (g *Group) Leaves(member int) bool { return g.Staying() <= member && member < g.Ranks }
 
 // BesideHead reports whether a member is on the head's host.
 func (g *Group) BesideHead(member int) bool { return g.Host(member) == g.Host(g.Head) }

@@ -10,7 +10,6 @@ import (
 type Pace struct {
 	Done, Left    int64         // rows: of all rounds, and of this one
 	Busy, Starved time.Duration // in all rounds; of that, waiting for INPUT from the head
-	Moving        time.Duration // of Busy; reading, sending and writing rows
 }
 
 // speed returns rows a second. A rank that has not finished a row yet is about to.
@@ -81,19 +80,4 @@ func weights(paces []Pace) []float64 {
 		all[i] = cmp.Or(all[i], sum/n)
 	}
 	return all
-}
-
-// worthStealing reports whether a rank has rows of blocks that have not begun, and that cost more than least and
-// more than a new plan. That plan makes every rank read, and perhaps encode, its present row again. Later rows may
-// cost more than earlier ones, so the time for which another rank has been idle counts, too.
-func worthStealing(paces []Pace, height int64, idle, least time.Duration) bool {
-	var all Pace
-	for _, p := range paces {
-		all.Done, all.Moving = all.Done+p.Done, all.Moving+p.Moving
-	}
-	least = max(least, planCosts*all.Moving/time.Duration(max(1, all.Done/height)))
-	return slices.ContainsFunc(paces, func(p Pace) bool {
-		stolen, each := (p.Left+height-1)/height/2, p.Busy/time.Duration(p.Done/height+1)
-		return stolen > 0 && max(idle, each*time.Duration(stolen)-each/2) > least // half of its present row is done
-	})
 }

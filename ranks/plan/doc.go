@@ -2,8 +2,9 @@
 //
 //	Job ──► Decide ──► Plan: a Stage for each stage of the chain, with the runs of rows of each lane
 //	Pace of a rank ──► Judge.Hear ──► go on, finish, or plan again
+//	an idle rank ──► Lenders.Next ──► the rank whose calls of user code it borrows
 //
-// The head calls both, and broadcasts what they return. The files in testdata show plans as text.
+// The head calls them, and tells the others what they return. The files in testdata show plans as text.
 //
 // # Laws
 //

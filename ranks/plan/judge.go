@@ -59,9 +59,6 @@ func (j *Judge) Hear(member int, p Pace, now time.Duration) Verdict {
 }
 
 func (j *Judge) worthIt(now time.Duration) bool {
-	if g := j.Of.Grid(); g != nil {
-		return worthStealing(j.paces, int64(g.Height), now-*j.finished, j.Least)
-	}
 	stage := j.Plan.Stages[j.Stage]
 	few := int64(j.Plan.Lanes * max(stage.TileRows, stage.ChunkRows*3/2)) // a lane would decode these again
 	sooner, end := gain(j.paces, few)

@@ -3,67 +3,138 @@ package grid
 import (
 	"context"
 
+	"halorun/internal/rowbuf"
 	"halorun/internal/worker"
 	"halorun/kernels"
 )
 
 // cutter reads a picture from top to bottom, and cuts it into blocks with halos.
 type cutter struct {
-	op    *kernels.Grid
-	read  kernels.Reader
-	chunk int      // rows of one read
-	ring  [][]byte // the latest rows, which the next row of blocks may share; row y is at y % len(ring)
-	next  int      // the row after them
+	op     *kernels.Grid
+	store  *store
+	read   kernels.Reader
+	chunk  [][]byte // the rows of one read
+	shared blob     // the latest rows, which the next row of blocks may share; row y is at y % (2 × halo)
+	next   int      // the row after them
+	spare  []byte
 }
 
-// chunkBytes is how much a cutter reads at a time, so that the rows stay in the cache.
-const chunkBytes = 512 << 10
+// target is where a block is written.
+type target struct {
+	blob
+	offset int
+}
 
-func newCutter(op *kernels.Grid, read kernels.Reader) *cutter {
+// chunkBytes is how much a cutter reads at a time, so that the rows stay in the cache. Of wide rows it reads up to
+// wideBytes, since each block's part of them may take a system call.
+const (
+	chunkBytes = 512 << 10
+	wideBytes  = 2 << 20
+	wideRows   = 32
+)
+
+func newCutter(op *kernels.Grid, s *store, read kernels.Reader) (*cutter, error) {
 	size := op.In.RowBytes()
-	c := &cutter{op: op, read: read, chunk: max(1, chunkBytes/size)}
-	c.ring = make([][]byte, min(2*op.Code.Halo+c.chunk, op.In.Height))
-	all := make([]byte, len(c.ring)*size)
-	for i := range c.ring {
-		c.ring[i] = all[i*size : (i+1)*size]
+	rows := min(max(1, chunkBytes/size, min(wideRows, wideBytes/size)), op.In.Height)
+	c := &cutter{op: op, store: s, read: read, chunk: rowbuf.New(rows, size)}
+	var err error
+	if op.Code.Halo > 0 && op.Down() > 1 {
+		c.shared, err = s.alloc(min(2*op.Code.Halo, op.In.Height) * size)
 	}
-	return c
+	return c, err
 }
 
-// cut fills the blocks of the given rows. Without blocks, it only reads their input.
-func (c *cutter) cut(ctx context.Context, rows kernels.Rows, blocks [][]byte) error {
+func (c *cutter) close() { c.store.drop(c.shared) }
+
+// cut reads the input of a row of blocks, and fills those blocks whose target has a blob.
+func (c *cutter) cut(ctx context.Context, rows kernels.Rows, to []target) error {
 	all := rows.Grow(c.op.Code.Halo)
 	inside := all.Clamp(c.op.In.Height)
-	for y := inside.Lo; y < inside.Hi; y++ {
-		at := y % len(c.ring)
-		if y >= c.next {
-			n := min(c.chunk, inside.Hi-y, len(c.ring)-at)
-			if ctx.Err() != nil {
-				return context.Cause(ctx)
-			}
-			if err := c.read(y, c.ring[at:at+n]); err != nil {
+	for y := inside.Lo; y < inside.Hi; {
+		chunk := c.chunk[:min(len(c.chunk), inside.Hi-y)]
+		if y < c.next {
+			chunk = chunk[:min(len(chunk), c.next-y)]
+		}
+		if err := c.get(ctx, y, chunk, inside.Hi); err != nil {
+			return err
+		}
+		for i, t := range to {
+			if err := c.put(t, i, y-all.Lo, chunk); err != nil {
 				return err
 			}
-			c.next = y + n
 		}
-		for i, b := range blocks {
-			c.copyColumns(c.line(b, i, y-all.Lo), c.ring[at], i)
-		}
+		y += len(chunk)
 	}
 	for _, outside := range []kernels.Rows{{Lo: all.Lo, Hi: inside.Lo}, {Lo: inside.Hi, Hi: all.Hi}} {
 		for y := outside.Lo; y < outside.Hi; y++ {
-			for i, b := range blocks {
-				copy(c.line(b, i, y-all.Lo), c.line(b, i, c.op.Border().At(y, c.op.In.Height)-all.Lo))
+			for i, t := range to {
+				if err := c.repeat(t, i, y-all.Lo, c.op.Border().At(y, c.op.In.Height)-all.Lo); err != nil {
+					return err
+				}
 			}
 		}
 	}
 	return nil
 }
 
-// line returns row y of b, which is block i of its row.
-func (c *cutter) line(b []byte, i, y int) []byte {
-	size := c.op.Columns(i).Grow(c.op.Code.Halo).Len() * c.op.In.Channels
-	return b[y*size : (y+1)*size]
+// get fills dst with the rows from y on, which are either all new or all shared. end is where the row of blocks ends.
+func (c *cutter) get(ctx context.Context, y int, dst [][]byte, end int) error {
+	size, kept := c.op.In.RowBytes(), 2*c.op.Code.Halo
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	if y < c.next {
+		for i := range dst {
+			row, err := c.store.read(c.shared, (y+i)%kept*size, size, &dst[i])
+			if err != nil {
+				return err
+			}
+			copy(dst[i], row)
+		}
+		return nil
+	}
+	if err := c.read(y, dst); err != nil {
+		return err
+	}
+	c.next = y + len(dst)
+	for i := max(0, end-kept-y); i < len(dst) && c.shared.size > 0; i++ {
+		err := c.store.write(c.shared, (y+i)%kept*size, size, &dst[i], func(row []byte) { copy(row, dst[i]) })
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// lineBytes returns the size of a row of block i.
+func (c *cutter) lineBytes(i int) int {
+	return c.op.Columns(i).Grow(c.op.Code.Halo).Len() * c.op.In.Channels
+}
+
+// put copies rows of the picture to block i, from its row y on.
+func (c *cutter) put(t target, i, y int, rows [][]byte) error {
+	if t.size == 0 {
+		return nil
+	}
+	size := c.lineBytes(i)
+	return c.store.write(t.blob, t.offset+y*size, len(rows)*size, &c.spare, func(lines []byte) {
+		for k, row := range rows {
+			c.copyColumns(lines[k*size:][:size], row, i)
+		}
+	})
+}
+
+// repeat copies one row of block i to another.
+func (c *cutter) repeat(t target, i, y, from int) error {
+	if t.size == 0 {
+		return nil
+	}
+	size := c.lineBytes(i)
+	line, err := c.store.read(t.blob, t.offset+from*size, size, &c.spare)
+	if err != nil {
+		return err
+	}
+	return c.store.write(t.blob, t.offset+y*size, size, &c.spare, func(dst []byte) { copy(dst, line) })
 }
 
 // copyColumns copies the columns of block i, with its halo, from a row of the picture.
@@ -78,23 +149,27 @@ func (c *cutter) copyColumns(dst, src []byte, i int) {
 	}
 }
 
-// blockOf describes block i of the given rows. Its Samples have the pixels of those rows, with all partners.
-func blockOf(op *kernels.Grid, rows kernels.Rows, i int, samples []byte) worker.Block {
-	columns, in := op.Columns(i), op.InPixel
-	height, width := rows.Grow(op.Code.Halo).Len(), columns.Grow(op.Code.Halo).Len()
+// blockOf describes a block. Its Samples have the pixels of the op's input, with all partners.
+func blockOf(op *kernels.Grid, block int, samples []byte) worker.Block {
+	a, in := op.Area(block), op.InPixel
+	height, width := a.Rows.Grow(op.Code.Halo).Len(), a.Columns.Grow(op.Code.Halo).Len()
 	return worker.Block{
 		Height: height, Width: width, Bands: op.InBytes() / in.Type.Bytes(), Type: in.Type, Samples: samples[:height*width*op.In.Channels],
-		Info: worker.Info{X: columns.Lo, Y: rows.Lo, PictureWidth: op.In.Width, PictureHeight: op.In.Height, Nodata: in.Nodata},
+		Info: worker.Info{X: a.Columns.Lo, Y: a.Rows.Lo, PictureWidth: op.In.Width, PictureHeight: op.In.Height, Nodata: in.Nodata},
 	}
 }
 
-// First returns the block in the top left corner, as the code gets it.
-func First(ctx context.Context, op *kernels.Grid, read kernels.Reader) (worker.Block, error) {
-	samples := make([]byte, op.BlockBytes())
-	err := newCutter(op, read).cut(ctx, op.Rows(0), [][]byte{samples})
+// One returns a block as the code gets it.
+func One(ctx context.Context, op *kernels.Grid, block int, read kernels.Reader) (worker.Block, error) {
+	samples, to := make([]byte, op.BlockBytes()), make([]target, op.Across())
+	to[block%len(to)].blob = blob{memory: samples, size: len(samples)}
+	c, err := newCutter(op, &store{budget: 1 << 62}, read)
+	if err == nil {
+		err = c.cut(ctx, op.Area(block).Rows, to)
+	}
 	var spare []byte
 	if op.Repacks() {
 		spare = make([]byte, len(samples))
 	}
-	return asGiven(op, blockOf(op, op.Rows(0), 0, samples), spare), err
+	return asGiven(op, blockOf(op, block, samples), spare), err
 }

@@ -1,259 +1,273 @@
-// Package grid turns rows into the blocks of python and exec, and their results into rows again.
-//
-//	rows ──► a row of blocks, with halos ──► worker, block by block ──► rows
-//
-// A result replaces its block, so the memory is that of one row of blocks.
-//
-// A row of blocks belongs to the Grid, not to its reader. If a new plan interrupts the reader, the calls go on,
-// and the next reader gets their results. So no block is computed twice.
 package grid
 
 import (
 	"context"
 	"sync"
-	"sync/atomic"
+	"time"
 
-	"halorun/internal/worker"
+	"halorun/internal/rowset"
+	"halorun/internal/scratch"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
 )
 
-// Call computes a block into result, as worker.Pool.Call does. It adds the facts of the picture's file to b.Info.
-type Call func(ctx context.Context, code kernels.UserCode, b worker.Block, result []byte) (worker.Result, error)
+// Config is what a Grid needs beside its op.
+type Config struct {
+	Life    context.Context // of the calls
+	Call    Call
+	Note    func(notice string) // gets those about each block
+	Memory  int64               // for blocks and results
+	Scratch scratch.Maker
+}
 
-// Grid computes the blocks of one op for one picture. It has one reader at a time.
+// Ledger has checkpoints of results.
+type Ledger interface {
+	// Record records a result. If it is not costly, the ledger may leave it out.
+	Record(batch int, result []byte, costly bool)
+	// Forget frees the records of results that are no longer needed.
+	Forget(batches kernels.Rows)
+}
+
+// Grid computes the blocks of one op for one picture, and keeps their results. It has one Run at a time, and is safe
+// for concurrent use. Sets of batches are sets of their numbers.
 type Grid struct {
-	// OwnNodata is as for AsStored. It may be set before the first reader.
+	// These may be set before the first Run. OwnNodata is as for AsStored.
 	OwnNodata []dtype.Nodata
+	Ledger    Ledger
 
-	op   *kernels.Grid
-	life context.Context // of the calls
-	call Call
-	note func(notice string)
+	op      *kernels.Grid
+	life    context.Context
+	call    Call
+	note    func(notice string)
+	batches *batches
+	store   *store
 
-	mu      sync.Mutex
-	wanted  func(kernels.Rows) int // as in Keep
-	overlap bool                   // the same
-	rows    map[int]*row           // that have begun, by their number
-	free    [][]byte               // memory for blocks
+	recording sync.Mutex // guards closed, so that a late call does not use a closed Ledger
+	closed    bool
+
+	mu      sync.Mutex    // also guards the Run
+	changed chan struct{} // closed by signal; nil if nobody waits
+	results map[int]*result
+	calling bool
+	costly  bool // the latest call has taken much longer than storing its blocks would
+	run     *Run // nil between runs
 }
 
-// row is a row of blocks.
-type row struct {
-	kernels.Rows
-	blocks  [][]byte     // their results, as far as they are computed
-	ended   chan error   // gets nil for each computed block, and is closed after the last one or an error
-	err     error        // that a reader has taken from ended
-	done    atomic.Int64 // computed blocks
-	left    atomic.Int64 // rows that a reader still wants
-	dropped atomic.Bool
+// result is that of a batch whose call has begun.
+type result struct {
+	blob
+	done bool
+	err  error
 }
 
-// New returns a Grid whose calls end with life. note gets the notices about each block.
-func New(life context.Context, op *kernels.Grid, call Call, note func(string)) *Grid {
-	return &Grid{op: op, life: life, call: call, note: note, wanted: kernels.Rows.Len, rows: make(map[int]*row)}
-}
+// costlyPace is ten times the time in which a byte is stored.
+const costlyPace = 30 * time.Nanosecond
 
-// Reader returns a reader for the result, which must be read from top to bottom. It reads all input that
-// kernels.Grid.InRows names, once, even for blocks that it has already. It calls advanced after each block.
-func (g *Grid) Reader(ctx context.Context, in kernels.Reader, advanced func()) kernels.Reader {
-	source := newCutter(g.op, in)
-	var r, next *row
-	advance := func(number int) (err error) {
-		if r != nil {
-			g.release(r)
-		}
-		if r, next = next, nil; r == nil {
-			if r, err = g.load(ctx, source, number); err != nil {
-				return err
-			}
-			g.start(r)
-		}
-		if g.overlap && g.wanted(g.op.Rows(number+1)) > 0 {
-			next, err = g.load(ctx, source, number+1)
-		}
-		if err == nil {
-			err = r.wait(ctx, advanced)
-		}
-		if err == nil && next != nil {
-			g.start(next)
-		}
-		return err
-	}
-	return func(y int, dst [][]byte) error {
-		for _, line := range dst {
-			if r == nil || y >= r.Hi {
-				if err := advance(y / g.op.Height); err != nil {
-					return err
-				}
-			}
-			g.join(r, y, line)
-			y++
-			r.left.Add(-1)
-		}
-		return nil
+// New returns a Grid without results. It must be closed.
+func New(op *kernels.Grid, c Config) *Grid {
+	return &Grid{
+		op: op, life: c.Life, call: c.Call, note: c.Note, batches: newBatches(op), results: make(map[int]*result),
+		store: &store{budget: c.Memory, unit: op.BatchBytes(), heap: scratch.Heap{Make: c.Scratch}},
 	}
 }
 
-// load reads the input of a row of blocks.
-func (g *Grid) load(ctx context.Context, source *cutter, number int) (*row, error) {
-	g.mu.Lock()
-	r := g.rows[number]
-	g.mu.Unlock()
-	if r != nil {
-		return r, source.cut(ctx, r.Rows, nil)
+// Close removes the scratch file. g may be nil.
+func (g *Grid) Close() {
+	if g != nil {
+		g.recording.Lock()
+		defer g.recording.Unlock()
+		g.store.close()
+		g.closed = true
 	}
-	r = &row{Rows: g.op.Rows(number), ended: make(chan error, g.op.Across())}
-	for range g.op.Across() {
-		r.blocks = append(r.blocks, g.allocate())
-	}
-	if err := source.cut(ctx, r.Rows, r.blocks); err != nil {
-		g.recycle(r.blocks...)
-		return nil, err
-	}
-	return r, nil
 }
 
-// start starts the calls of a row of blocks, unless an earlier reader has.
-func (g *Grid) start(r *row) {
+// signal wakes those that wait. g.mu must be held.
+func (g *Grid) signal() {
+	if g.changed != nil {
+		close(g.changed)
+		g.changed = nil
+	}
+}
+
+// wait waits until a condition holds. g.mu must be held, and is held for each test of the condition.
+func (g *Grid) wait(ctx context.Context, holds func() bool) error {
+	for ctx.Err() == nil && !holds() {
+		if g.changed == nil {
+			g.changed = make(chan struct{})
+		}
+		changed := g.changed
+		g.mu.Unlock()
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+		g.mu.Lock()
+	}
+	return context.Cause(ctx)
+}
+
+// BatchesOf returns the batches of the strips that have any of the rows.
+func (g *Grid) BatchesOf(rows []kernels.Rows) rowset.Set {
+	var all []kernels.Rows
+	for _, run := range rows {
+		all = append(all, kernels.Rows{Lo: g.batches.of(g.op.StripAt(run.Lo)).Lo, Hi: g.batches.of(g.op.StripAt(run.Hi - 1)).Hi})
+	}
+	return rowset.Union(all)
+}
+
+// Keep drops all results but the wanted ones, and returns those. They include calls that have not ended if begun is set.
+func (g *Grid) Keep(wanted rowset.Set, begun bool) rowset.Set {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if number := r.Lo / g.op.Height; g.rows[number] == nil {
-		g.rows[number] = r
-		r.left.Store(int64(g.wanted(r.Rows)))
-		go g.compute(r)
+	var kept []kernels.Rows
+	for batch, r := range g.results {
+		one := kernels.Rows{Lo: batch, Hi: batch + 1}
+		if wanted.Has(one) && (begun || r.done) {
+			kept = append(kept, one)
+		} else {
+			g.drop(batch)
+		}
+	}
+	return rowset.Union(kept)
+}
+
+// drop drops a result. g.mu must be held.
+func (g *Grid) drop(batch int) {
+	if r := g.results[batch]; r != nil {
+		g.store.drop(r.blob)
+		delete(g.results, batch)
 	}
 }
 
-func (g *Grid) compute(r *row) {
-	defer close(r.ended)
-	for i := 0; i < len(r.blocks) && !r.dropped.Load(); i++ {
-		result, err := g.computeBlock(blockOf(g.op, r.Rows, i, r.blocks[i]))
-		if err != nil {
-			r.ended <- err
-			return
-		}
-		g.recycle(r.blocks[i])
-		r.blocks[i] = result
-		r.done.Add(1)
-		r.ended <- nil
+// Forget drops results that have served their purpose, and their checkpoints. Those of labels and rows are never made
+// into anything that has checkpoints. So they stay, but leave the memory.
+func (g *Grid) Forget(batches kernels.Rows) error {
+	stay := g.op.GivesBlocks() && g.Ledger != nil
+	if !stay && g.Ledger != nil {
+		g.Ledger.Forget(batches)
 	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for batch := batches.Lo; batch < batches.Hi; batch++ {
+		if !stay {
+			g.drop(batch)
+		} else if err := g.spill(g.results[batch]); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
-// computeBlock returns the result of a block, in memory from allocate.
-func (g *Grid) computeBlock(b worker.Block) ([]byte, error) {
-	op, result := g.op, g.allocate()
-	var spare []byte
-	if op.Repacks() {
-		spare = g.allocate()
-		defer func() { g.recycle(spare) }()
+// spill moves a result to the scratch file, if there is one. g.mu must be held.
+func (g *Grid) spill(r *result) (err error) {
+	if r != nil {
+		r.blob, err = g.store.spill(r.blob)
 	}
-	given := asGiven(op, b, spare)
-	AsStored(&given, g.OwnNodata)
-	returned, err := g.call(g.life, op.Code, given, result[:b.Height*b.Width*op.Code.Bands*op.Code.Type.Bytes()])
-	if err != nil {
-		return nil, err
-	}
-	unify(given.Samples, given)
-	if op.Code.Type == given.Type && op.Code.Bands == given.Bands {
-		unify(result, given)
-	}
-	found := markBlock(op, b, result, returned)
-	if found != 0 {
-		for _, text := range found.notices(op) {
-			g.note(text)
-		}
-	}
-	if op.AddsAlpha {
-		addAlpha(op, b, spare, result)
-		result, spare = spare, result
-	}
-	hideWithPartners(op, b, result, returned)
-	if op.PassesPartners {
-		addPartners(op, b, spare, result)
-		result, spare = spare, result
-	}
-	return result, nil
+	return err
 }
 
-func (r *row) wait(ctx context.Context, advanced func()) error {
-	for more := true; more && r.err == nil; advanced() {
-		select {
-		case r.err, more = <-r.ended:
-		case <-ctx.Done():
-			return context.Cause(ctx)
+// Rest frees the memory after the last Run. A later plan may still ask for the results that are left. g may be nil.
+func (g *Grid) Rest() error {
+	if g == nil {
+		return nil
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	defer g.store.shrink()
+	for _, r := range g.results {
+		if err := g.spill(r); err != nil {
+			return err
 		}
+	}
+	return nil
+}
+
+// Idle waits for the end of a call that an earlier Run has begun.
+func (g *Grid) Idle(ctx context.Context) error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.wait(ctx, func() bool { return !g.calling })
+}
+
+// Compute computes a batch whose samples another rank has lent. If ctx ends, the call goes on.
+func (g *Grid) Compute(ctx context.Context, batch int, samples []byte) error {
+	return g.begin(ctx, task{batch, blob{memory: g.store.adopt(samples), size: len(samples)}})
+}
+
+// task is a batch and its samples.
+type task struct {
+	batch int
+	blob
+}
+
+// begin starts the call of a task, and waits for its end or for that of ctx.
+func (g *Grid) begin(ctx context.Context, t task) error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	r := new(result)
+	g.drop(t.batch)
+	g.results[t.batch], g.calling = r, true
+	go func() {
+		b, costly, err := g.resultOf(t)
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		*r, g.calling, g.costly = result{b, true, err}, false, costly
+		if g.results[t.batch] != r {
+			g.store.drop(b)
+		}
+		g.signal()
+	}()
+	if err := g.wait(ctx, func() bool { return r.done }); err != nil {
+		return err
 	}
 	return r.err
 }
 
-// join writes row y of the result, without the halos.
-func (g *Grid) join(r *row, y int, dst []byte) {
-	halo, size := g.op.Code.Halo, g.op.Out.Channels
-	for i, b := range r.blocks {
-		columns := g.op.Columns(i)
-		at := (y-r.Lo+halo)*(columns.Len()+2*halo) + halo
-		copy(dst[columns.Lo*size:columns.Hi*size], b[at*size:])
+// resultOf calls the code, and records and stores the result.
+func (g *Grid) resultOf(t task) (_ blob, costly bool, _ error) {
+	var result []byte
+	began := time.Now()
+	err := g.store.use(t.blob, func(samples []byte) (err error) {
+		result, err = g.compute(g.batches.blocks(t.batch), samples)
+		return err
+	})
+	g.store.drop(t.blob)
+	if err != nil {
+		return blob{}, false, err
 	}
+	costly = time.Since(began) > costlyPace*time.Duration(max(t.size, len(result)))
+	g.recording.Lock()
+	if g.Ledger != nil && !g.closed {
+		g.Ledger.Record(t.batch, result, costly || g.op.GivesBlocks())
+	}
+	g.recording.Unlock()
+	b, err := g.store.keep(result)
+	return b, costly, err
 }
 
-// release forgets a row of blocks whose calls have ended.
-func (g *Grid) release(r *row) {
-	g.recycle(r.blocks...)
+// Give calls use with the result of a batch, as soon as its call has ended. Keep or Compute must have named the batch.
+func (g *Grid) Give(ctx context.Context, batch int, use func(result []byte) error) error {
 	g.mu.Lock()
-	defer g.mu.Unlock()
-	delete(g.rows, r.Lo/g.op.Height)
+	r := g.results[batch]
+	err := g.wait(ctx, func() bool { return r.done })
+	given := *r
+	g.mu.Unlock()
+	if err == nil {
+		err = given.err
+	}
+	if err != nil {
+		return err
+	}
+	return g.store.use(given.blob, use)
 }
 
-// Keep prepares for the next reader, and drops the rows of blocks that it does not need. wanted returns how many of
-// the given rows it will read. With overlap it holds two rows of blocks, so that calls go on while files are read
-// and written. g may be nil.
-func (g *Grid) Keep(wanted func(kernels.Rows) int, overlap bool) {
-	if g == nil {
-		return
-	}
+// Put adds a result from another rank or from the ledger, and takes over its memory.
+func (g *Grid) Put(batch int, b []byte) error {
+	stored, err := g.store.keep(g.store.adopt(b))
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.wanted, g.overlap = wanted, overlap
-	for number, r := range g.rows {
-		r.left.Store(int64(wanted(r.Rows)))
-		if r.left.Load() > 0 {
-			continue
-		}
-		delete(g.rows, number)
-		r.dropped.Store(true)
-		if int(r.done.Load()) == len(r.blocks) {
-			g.free = append(g.free, r.blocks...)
-		}
-	}
-}
-
-// Ahead returns the computed part of the rows that a reader still wants, in rows. g may be nil.
-func (g *Grid) Ahead() (rows int) {
-	if g == nil {
-		return 0
-	}
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	for _, r := range g.rows {
-		rows += int(r.left.Load()*r.done.Load()) / g.op.Across()
-	}
-	return rows
-}
-
-func (g *Grid) allocate() []byte {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if last := len(g.free) - 1; last >= 0 {
-		b := g.free[last]
-		g.free = g.free[:last]
-		return b
-	}
-	return make([]byte, g.op.BlockBytes())
-}
-
-func (g *Grid) recycle(blocks ...[]byte) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.free = append(g.free, blocks...)
+	g.drop(batch)
+	g.results[batch] = &result{blob: stored, done: true}
+	g.signal()
+	return err
 }

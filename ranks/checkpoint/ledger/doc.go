@@ -29,6 +29,9 @@
 // proves that the record belongs to this job and stands where it was written. Readers skip all
 // bytes between sealed records, so a damaged record does not hide later ones.
 //
+// A stage from 2^40 on has the results of calls of user code, each as a tile of one row. Their payloads are discarded
+// once their rows have records.
+//
 // The chunks and fragments of a pyramid are not records: each is a PageFile in the same folder.
 //
 // An added record survives the end of its process; after a Sync it also survives a crash of the

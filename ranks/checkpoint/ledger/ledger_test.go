@@ -524,8 +524,8 @@ func TestAddRefuses(t *testing.T) {
 		{Lo: 2, Hi: 2, RowBytes: 1},
 		{Lo: 3, Hi: 2, RowBytes: 1},
 		{Hi: 1, RowBytes: -1},
-		{Hi: 1, RowBytes: maxRows + 1},
-		{Hi: 2, RowBytes: maxRows/2 + 1},
+		{Hi: 1, RowBytes: MostBytes + 1},
+		{Hi: 2, RowBytes: MostBytes/2 + 1},
 		{Hi: math.MaxInt, RowBytes: math.MaxInt},
 	} {
 		if err := w.Add(e, nil); err == nil {
@@ -546,7 +546,7 @@ func TestAddRefuses(t *testing.T) {
 	if names := segments(t, dir); len(names) > 0 || w.Bytes() > 0 {
 		t.Error(names, w.Bytes())
 	}
-	largest := tile{Entry: Entry{Hi: maxRows, RowBytes: 1}}
+	largest := tile{Entry: Entry{Hi: MostBytes, RowBytes: 1}}
 	largest.add(t, w)
 	if got, _ := readAll(t, dir); len(got) != 1 || !got[0].equal(largest) {
 		t.Error(got)

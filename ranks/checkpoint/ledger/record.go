@@ -21,8 +21,8 @@ const (
 	headerMagic = "halorunL"
 	recordMagic = "\xd7rec"
 
-	// maxRows is the largest size of a tile's rows in bytes.
-	maxRows = 1 << 30
+	// MostBytes is the largest size of a tile's rows in bytes.
+	MostBytes = 1 << 30
 	// maxSums limits the checksums in one record, because Open holds them all in memory.
 	maxSums = 1 << 17
 )
@@ -48,7 +48,7 @@ func (e Entry) size() int { return (e.Hi - e.Lo) * e.RowBytes }
 
 // check returns an error unless the entry is within its limits, so that size cannot overflow.
 func (e Entry) check() error {
-	if e.Stage < 0 || e.Lo < 0 || e.Lo >= e.Hi || e.RowBytes < 1 || e.Hi-e.Lo > maxRows/e.RowBytes {
+	if e.Stage < 0 || e.Lo < 0 || e.Lo >= e.Hi || e.RowBytes < 1 || e.Hi-e.Lo > MostBytes/e.RowBytes {
 		return fmt.Errorf("invalid tile: %s, %d bytes per row; a tile has 1 byte to 1 GiB", e.name(), e.RowBytes)
 	}
 	return nil

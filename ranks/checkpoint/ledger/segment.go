@@ -18,7 +18,7 @@ import (
 
 const (
 	suffix     = ".seg"
-	maxSegment = defaultSegment + recordSize + maxRows
+	maxSegment = defaultSegment + recordSize + MostBytes
 )
 
 // ErrDamaged means that stored rows differ from the rows that were added.

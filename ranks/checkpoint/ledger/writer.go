@@ -91,15 +91,37 @@ func missing(path string) bool {
 // their checksum. Otherwise the ledger stores the rows and computes their checksum. After Add
 // returns nil, the record survives the end of the process.
 func (w *Writer) Add(e Entry, rows [][]byte) error {
-	if err := w.add(e, rows); err != nil {
-		return fmt.Errorf("record %s: %w", e.name(), err)
-	}
-	return nil
+	_, err := w.Store(e, rows)
+	return err
 }
 
-func (w *Writer) add(e Entry, rows [][]byte) error {
+// Store is Add that also returns where the rows are.
+func (w *Writer) Store(e Entry, rows [][]byte) (Place, error) {
+	place, err := w.add(e, rows)
+	if err != nil {
+		return Place{}, fmt.Errorf("record %s: %w", e.name(), err)
+	}
+	return place, nil
+}
+
+// Place is that of a record's payload.
+type Place struct {
+	path     string
+	at, size int64
+}
+
+// Discard gives the disk's space of the payload back, where the file system can do that. The record then counts as
+// damaged. The zero Place has no payload.
+func (p Place) Discard() {
+	if f, err := os.OpenFile(p.path, os.O_WRONLY, 0); err == nil {
+		_ = unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_PUNCH_HOLE|unix.FALLOC_FL_KEEP_SIZE, p.at, p.size) // otherwise it stays
+		f.Close()
+	}
+}
+
+func (w *Writer) add(e Entry, rows [][]byte) (Place, error) {
 	if err := e.check(); err != nil {
-		return err
+		return Place{}, err
 	}
 	if rows == nil {
 		b := make([]byte, recordSize)
@@ -107,10 +129,10 @@ func (w *Writer) add(e Entry, rows [][]byte) error {
 		return w.append(b, w.damaged(e))
 	}
 	if err := e.checkRows(rows); err != nil {
-		return err
+		return Place{}, err
 	}
 	if err := w.failed(); err != nil {
-		return err // before compressing for nothing
+		return Place{}, err // before compressing for nothing
 	}
 	size := e.size()
 	plain := w.buffers.get(recordSize + size)
@@ -146,7 +168,7 @@ func (w *Writer) AddInput(group int64, sums []uint64) error {
 			b = binary.LittleEndian.AppendUint64(b, s)
 		}
 		record{kind: kindInput, lo: uint64(group), hi: uint64(group) + uint64(n)}.put(b)
-		if err := w.append(b, false); err != nil {
+		if _, err := w.append(b, false); err != nil {
 			return fmt.Errorf("record INPUT: %w", err)
 		}
 		group, sums = group+int64(n), sums[n:]
@@ -155,7 +177,7 @@ func (w *Writer) AddInput(group int64, sums []uint64) error {
 }
 
 // append seals a record with its payload and writes it.
-func (w *Writer) append(b []byte, damaged bool) error {
+func (w *Writer) append(b []byte, damaged bool) (place Place, _ error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.err == nil {
@@ -166,9 +188,10 @@ func (w *Writer) append(b []byte, damaged bool) error {
 		if damaged {
 			b[len(b)-1] ^= 1
 		}
+		place = Place{w.file.Name(), w.at + recordSize, int64(len(b) - recordSize)}
 		w.err = w.write(b)
 	}
-	return w.err
+	return place, w.err
 }
 
 // rotate begins a new segment if there is none yet, or if n more bytes would exceed its limit.

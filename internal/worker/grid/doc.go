@@ -1,0 +1,21 @@
+// Package grid turns rows into the blocks of python and exec, and keeps their results.
+//
+//	rows ──► a strip of blocks, with halos ──► batches ──► a call, here or on another rank ──► results ──► rows
+//	         cutter.go                         batches.go  call.go                             grid.go     join.go
+//
+// A strip is a row of blocks, or a few rows if calls take batches. It is the unit of reading and writing, since files
+// are made of rows. A batch is the unit of work; without batch= it is one block. A Run has the strips that one plan gives
+// to a rank. Whoever is idle takes its next batch.
+//
+// Results belong to the Grid, not to a Run. If a new plan ends the Run, a call that has begun goes on, and the next Run
+// gets its result.
+//
+// # Laws
+//
+// Batches and their results depend on the op alone, never on ranks, plans or memory.
+//
+// No batch is computed whose result some rank has, or is computing, or has in its ledger.
+//
+// Memory does not depend on the width of the picture, apart from single rows. What exceeds the budget waits in a
+// scratch file.
+package grid

@@ -1,0 +1,197 @@
+package grid
+
+import (
+	"io/fs"
+	"sync"
+
+	"halorun/internal/scratch"
+)
+
+// store keeps blocks and their results: in memory up to a budget, and beyond it in a scratch file. It uses memory
+// again, since fresh pages cost more than copying a block. It is safe for concurrent use.
+type store struct {
+	budget int64
+	unit   int // the size of the largest batch; buffers have that capacity, or half of it, a quarter, and so on
+
+	mu         sync.Mutex
+	used, idle int64            // bytes of the buffers in use, and of those in free
+	free       map[int][][]byte // by capacity
+	heap       scratch.Heap
+	closed     bool
+}
+
+// blob is some bytes in a store.
+type blob struct {
+	memory []byte // nil if they are in the scratch file
+	at     int64
+	size   int
+}
+
+// capacity returns that of a buffer of n bytes.
+func (s *store) capacity(n int) int {
+	c := max(s.unit, n)
+	for c > 1 && c/2 >= n {
+		c /= 2
+	}
+	return c
+}
+
+// fits reports whether n more bytes can be in memory.
+func (s *store) fits(n int64) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.used+n <= s.budget
+}
+
+// buffer returns memory, even beyond the budget. Its content is undefined.
+func (s *store) buffer(n int) []byte {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c := s.capacity(n)
+	s.used += int64(c)
+	if free := s.free[c]; len(free) > 0 {
+		b := free[len(free)-1]
+		free[len(free)-1] = nil
+		s.free[c], s.idle = free[:len(free)-1], s.idle-int64(c)
+		return b[:n]
+	}
+	if s.used+s.idle > s.budget {
+		s.free, s.idle = nil, 0
+	}
+	return make([]byte, n, c)
+}
+
+// adopt counts other memory as a buffer.
+func (s *store) adopt(b []byte) []byte {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.used += int64(cap(b))
+	return b
+}
+
+// recycle takes a buffer back. It may be nil.
+func (s *store) recycle(b []byte) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c := cap(b)
+	s.used -= int64(c)
+	if c == 0 || c != s.capacity(c) {
+		return
+	}
+	if s.free == nil {
+		s.free = make(map[int][][]byte)
+	}
+	s.free[c], s.idle = append(s.free[c], b), s.idle+int64(c)
+}
+
+// alloc returns a blob whose content is undefined.
+func (s *store) alloc(n int) (blob, error) {
+	if s.fits(int64(s.capacity(n))) {
+		return blob{memory: s.buffer(n), size: n}, nil
+	}
+	return s.allocInFile(n)
+}
+
+func (s *store) allocInFile(n int) (blob, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closed {
+		return blob{}, fs.ErrClosed
+	}
+	at, err := s.heap.Alloc(int64(n))
+	return blob{at: at, size: n}, err
+}
+
+// keep makes a blob of a buffer.
+func (s *store) keep(buffer []byte) (blob, error) {
+	b := blob{memory: buffer, size: len(buffer)}
+	if s.fits(0) {
+		return b, nil
+	}
+	return s.spill(b)
+}
+
+// spill moves a blob to the scratch file. After an error it stays where it is.
+func (s *store) spill(b blob) (blob, error) {
+	if b.memory == nil {
+		return b, nil
+	}
+	moved, err := s.allocInFile(b.size)
+	if err == nil {
+		_, err = s.heap.WriteAt(b.memory, moved.at)
+	}
+	if err != nil {
+		return b, err
+	}
+	s.recycle(b.memory)
+	return moved, nil
+}
+
+// part returns the memory for n bytes of a blob: its own, or else spare, which it enlarges.
+func (b blob) part(at, n int, spare *[]byte) []byte {
+	if b.memory != nil {
+		return b.memory[at:][:n]
+	}
+	if len(*spare) < n {
+		*spare = make([]byte, n)
+	}
+	return (*spare)[:n]
+}
+
+// write lets fill write n bytes of a blob. spare is as for part.
+func (s *store) write(b blob, at, n int, spare *[]byte, fill func([]byte)) (err error) {
+	part := b.part(at, n, spare)
+	fill(part)
+	if b.memory == nil {
+		_, err = s.heap.WriteAt(part, b.at+int64(at))
+	}
+	return err
+}
+
+// read returns n bytes of a blob. spare is as for part.
+func (s *store) read(b blob, at, n int, spare *[]byte) (part []byte, err error) {
+	part = b.part(at, n, spare)
+	if b.memory == nil {
+		_, err = s.heap.ReadAt(part, b.at+int64(at))
+	}
+	return part, err
+}
+
+// use calls do with all bytes of a blob.
+func (s *store) use(b blob, do func([]byte) error) error {
+	var buffer []byte
+	if b.memory == nil {
+		buffer = s.buffer(b.size)
+		defer s.recycle(buffer)
+	}
+	all, err := s.read(b, 0, b.size, &buffer)
+	if err != nil {
+		return err
+	}
+	return do(all)
+}
+
+// drop frees a blob. It may be the zero value.
+func (s *store) drop(b blob) {
+	if b.memory != nil || b.size == 0 {
+		s.recycle(b.memory)
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.heap.Free(b.at, int64(b.size))
+}
+
+// shrink gives back the memory that is not in use.
+func (s *store) shrink() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.free, s.idle = nil, 0
+}
+
+func (s *store) close() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.closed = true
+	s.heap.Close()
+}

@@ -1,0 +1,28 @@
+package plan
+
+// Lenders decides from which rank an idle one borrows calls of user code. It serves one plan of one stage.
+//
+// A borrower stays with its lender until that has no call left to begin. So no rank is idle while any call waits, and
+// a rank needs at most one message for each lender.
+type Lenders struct {
+	calls   []int // by rank: those that the plan has left to it, or 0 as soon as all have begun
+	workers []int // by rank: how many have joined it
+}
+
+// NewLenders takes the number of calls of each rank.
+func NewLenders(calls []int) *Lenders {
+	return &Lenders{calls: calls, workers: make([]int, len(calls))}
+}
+
+// Next returns the lender for a rank that has found no call left at the rank former, which is itself at first. ok is
+// false if no rank has any.
+func (l *Lenders) Next(former int) (lender int, ok bool) {
+	l.calls[former] = 0
+	for rank, calls := range l.calls {
+		if calls*(l.workers[lender]+1) > l.calls[lender]*(l.workers[rank]+1) {
+			lender = rank
+		}
+	}
+	l.workers[lender]++
+	return lender, l.calls[lender] > 0
+}

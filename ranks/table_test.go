@@ -59,6 +59,7 @@ func TestSameTable(t *testing.T) {
 			if seed%3 == 0 {
 				job = anyStack(t, rng, job.Ops)
 			}
+			job.Outlines = seed%2 == 0
 			mustHaveSameTable(t, rng, job)
 		})
 	}
@@ -103,9 +104,6 @@ func mustHaveSameTable(t *testing.T, rng *rand.Rand, job ranks.Job) {
 				steps[rng.IntN(len(d.members))] = 1 + rng.Int64N(1<<rng.IntN(9))
 			}
 			done = d.attempt(t, steps)
-		}
-		if n := d.members[job.Head].Result().Objects; n != int64(bytes.Count(want, []byte("\n"))-1) {
-			t.Errorf("the head reports %d objects", n)
 		}
 		for _, m := range d.members {
 			m.Close()

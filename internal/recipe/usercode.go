@@ -47,7 +47,7 @@ func (c Caller) blame(err error) error {
 type Workers interface {
 	Start(context.Context, []kernels.UserCode) error
 	Try(context.Context, kernels.UserCode, worker.Block) (worker.Result, error)
-	Call(ctx context.Context, code kernels.UserCode, b worker.Block, result []byte) (worker.Result, error)
+	Call(ctx context.Context, code kernels.UserCode, blocks []worker.Block, results [][]byte) ([]worker.Result, error)
 }
 
 // NewGrid returns the blocks of a stage of p, or nil if it runs no code. Their notices go to w, which may be nil.
@@ -59,23 +59,19 @@ func (c Caller) NewGrid(life context.Context, p *Picture, stage int, w *kernels.
 	earlier := slices.DeleteFunc(slices.Clone(p.Stages[:stage]), func(s kernels.Stage) bool { return s.Grid() == nil })
 	seen := p.sights[len(earlier)]
 	image := seen.of(*cmp.Or(c.Plane, &p.Input.Image))
-	one := func(ctx context.Context, code kernels.UserCode, b worker.Block, result []byte) (worker.Result, error) {
-		b.Name, b.Page, b.Image, b.WithBands = c.Name, c.Page, image, p.Input.WithBands
-		returned, err := c.Workers.Call(ctx, code, b, result)
-		if err == nil && c.Borrowed && b.X == 0 && b.Y == 0 && !kindReturned(code, returned, b).marksAs(code) {
-			return returned, &worker.Error{Text: code.Op + " returned another kind of array than for an earlier picture", Differs: true}
+	call := func(ctx context.Context, code kernels.UserCode, blocks []worker.Block, results [][]byte) ([]worker.Result, error) {
+		for i := range blocks {
+			b := &blocks[i]
+			b.Name, b.Page, b.Image, b.WithBands = c.Name, c.Page, image, p.Input.WithBands
 		}
-		return returned, c.blame(err)
-	}
-	call := func(ctx context.Context, code kernels.UserCode, blocks []worker.Block, results [][]byte) (all []worker.Result, _ error) {
-		for i, b := range blocks {
-			returned, err := one(ctx, code, b, results[i])
-			if err != nil {
-				return nil, err
-			}
-			all = append(all, returned)
+		returned, err := c.Workers.Call(ctx, code, blocks, results)
+		if err != nil {
+			return nil, c.blame(err)
 		}
-		return all, nil
+		if b := blocks[0]; c.Borrowed && b.X == 0 && b.Y == 0 && !kindReturned(code, returned[0], b).marksAs(code) {
+			return nil, &worker.Error{Text: code.Op + " returned another kind of array than for an earlier picture", Differs: true}
+		}
+		return returned, nil
 	}
 	blocks := grid.New(op, grid.Config{Life: life, Call: call, Note: w.Note, Memory: op.BlockMemory(p.limited), Scratch: p.Output.Scratch})
 	if seen.first {

@@ -27,23 +27,21 @@ func TestWhenToPlanAgain(t *testing.T) {
 	}
 }
 
-func TestWhenToSteal(t *testing.T) {
-	const s = time.Second
-	for _, c := range []struct {
-		left         int64
-		moving, idle time.Duration
-		want         bool
-	}{
-		{20, 0, 0, true},
-		{10, 0, time.Hour, false}, // its only row has begun
-		{20, 20 * s, 0, false},    // files take half of the time
-		{80, 20 * s, 0, true},
-		{20, 20 * s, 20 * s, true},
-	} {
-		paces := []Pace{{Done: 40, Busy: 40 * s, Moving: c.moving}, {Done: 30, Left: c.left, Busy: 40 * s, Moving: c.moving}}
-		if got := worthStealing(paces, 10, c.idle, leastGain); got != c.want {
-			t.Errorf("%+v: got %v", c, got)
-		}
+// Ranks borrow in proportion to the calls that are left, and never from a rank that has none.
+func TestLenders(t *testing.T) {
+	l, got := NewLenders([]int{0, 30, 0, 10, 0, 0}), make([]int, 6)
+	for _, idle := range []int{0, 2, 4, 5} {
+		lender, _ := l.Next(idle)
+		got[lender]++
+	}
+	if got[1] != 3 || got[3] != 1 {
+		t.Errorf("borrowers by rank: %v", got)
+	}
+	if lender, ok := l.Next(1); !ok || lender != 3 {
+		t.Errorf("the last lender is %d, %v", lender, ok)
+	}
+	if _, ok := l.Next(3); ok {
+		t.Error("a rank lends although all calls have begun")
 	}
 }
 

@@ -52,7 +52,7 @@ func (g *Grid) compute(numbers []int, samples []byte) ([]byte, error) {
 		case kernels.ReturnsLabels:
 			packed = appendPart(packed, results[i])
 		case kernels.ReturnsRows:
-			packed = appendPart(packed, nil)
+			packed = appendPart(packed, returned[i].Rows)
 		}
 	}
 	if op.Code.Returns == kernels.ReturnsPixels {

@@ -60,16 +60,7 @@ func TestMissingPixels(t *testing.T) {
 		}
 		op := kernels.Holes{AlphaIsMask: true, AddsAlpha: rng.IntN(2) == 0}.NewGrid(code, shape, in, nil)
 		var watcher kernels.Watcher
-		got := rowbuf.New(height, op.Out.RowBytes())
-		read := New(t.Context(), op, firstBand, watcher.Note).Reader(t.Context(), func(y int, dst [][]byte) error {
-			for i := range dst {
-				copy(dst[i], rows[y+i])
-			}
-			return nil
-		}, func() {})
-		if err := read(0, got); err != nil {
-			t.Fatal(err)
-		}
+		got := computed(t, op, rows, Config{Call: each(firstBand), Note: watcher.Note, Memory: 1 << 20})
 		var filled, vanished bool
 		step := op.Out.Channels / code.Type.Bytes()
 		value, marks := op.OutPixel.Nodata.In(code.Type)

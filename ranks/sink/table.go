@@ -5,31 +5,32 @@ import (
 	"context"
 	"io"
 
+	"halorun/internal/recipe"
 	"halorun/internal/recipe/objects"
 	"halorun/ranks/group"
 	"halorun/ranks/meter"
 )
 
-// Table is a table of objects. It is a stream in order: the head merges the pages of all members, and writes the whole
+// Table is a table. It is a stream in order: the head merges the pages of all members, and writes the whole
 // table again in any epoch.
 type Table struct {
 	File  File
-	Stage int // that has labelled the objects
+	Stage int // whose decision has the lines
 	Fsync bool
 	Life  context.Context // as in Config
 	Probe meter.Probe
 }
 
-// Merge is called by all members, each with the pages of its rows. The head gets the runs of all.
-func (t Table) Merge(ctx context.Context, g *group.Group, pages *objects.Pages) ([]objects.Source, error) {
+// Merge is called by all members, each with the lines of its rows. The head gets those of all.
+func (t Table) Merge(ctx context.Context, g *group.Group, mine recipe.Lines) ([]objects.Source, error) {
 	tag := g.Tag()
 	if !g.IsHead() {
-		return nil, pages.Send(func(piece []byte) error {
+		return nil, mine.Send(func(piece []byte) error {
 			t.Probe.Step("table", t.Stage)
 			return g.Send(ctx, g.Head, tag, piece)
 		})
 	}
-	sources, err := pages.Sources()
+	sources, err := mine.Sources()
 	for m := range g.Size() {
 		if m != g.Head {
 			sources = append(sources, func([]byte) ([]byte, error) { return g.RecvBytes(ctx, m, tag, group.MaxValue) })

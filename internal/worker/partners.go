@@ -34,6 +34,8 @@ func (s signature) takes(name string) bool {
 	return s.Any && name != s.Block || slices.Contains(s.Names, name)
 }
 
+func (s signature) takesInfo() bool { return slices.Contains(s.Names, "info") }
+
 // signatureOf returns that of code which is ready.
 func (s *slot) signatureOf(code kernels.UserCode) signature {
 	if code.Op != "python" {
@@ -142,7 +144,7 @@ func (a *answer) arrays(s signature) (message [][]byte, sent []partnerArray) {
 			a.ignored = append(a.ignored, p.Name)
 			continue
 		}
-		alpha := p.Alpha && slices.Contains(s.Names, "info") // which says what is missing
+		alpha := p.Alpha && s.takesInfo() // which says what is missing
 		sent = append(sent, partnerArray{p.Name, alpha})
 		add(p.Type, p.Bands, func(i int) []byte { return with[i][j].bands })
 		if alpha {

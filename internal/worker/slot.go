@@ -57,13 +57,33 @@ func functionOf(code kernels.UserCode) function { return function{code.Path, cod
 
 // request is the line of JSON that the interpreter gets before a file or a call.
 type request struct {
-	Function   function       `json:"function"`
-	Source     []byte         `json:"source,omitempty"`
-	RowsScript string         `json:"rows_script,omitempty"`
-	Returns    string         `json:"returns,omitempty"`
-	Batch      bool           `json:"batch,omitempty"` // the arrays have an axis for the blocks
-	Info       map[string]any `json:"info,omitempty"`
-	With       []partnerArray `json:"with,omitempty"` // that follow the block
+	Function function       `json:"function"`
+	Load     *sources       `json:"load,omitempty"`
+	Returns  string         `json:"returns,omitempty"`
+	Places   [][2]int       `json:"places,omitempty"` // x and y of the blocks, if the arrays have an axis for them
+	Info     map[string]any `json:"info,omitempty"`   // if the function takes it
+	With     []partnerArray `json:"with,omitempty"`   // that follow the blocks
+}
+
+// sources are the user's file, and rows.py.
+type sources struct {
+	Source     []byte `json:"source"`
+	RowsScript string `json:"rows_script"`
+}
+
+// request returns the line for a call of a function with the given signature.
+func (a *answer) request(s signature, with []partnerArray) []byte {
+	r := request{Function: functionOf(a.code), Returns: a.code.Returns, With: with}
+	if a.code.Batch > 0 {
+		for _, b := range a.blocks {
+			r.Places = append(r.Places, [2]int{b.X, b.Y})
+		}
+	}
+	if s.takesInfo() {
+		r.Info = a.info()
+	}
+	line, _ := json.Marshal(r)
+	return append(line, '\n')
 }
 
 // crash is the end of a process that has not answered. Repeating the block may help.
@@ -132,7 +152,7 @@ func (s *slot) load(ctx context.Context, code kernels.UserCode) error {
 	if !ok {
 		return errors.New("the job does not contain this file; start the job again")
 	}
-	message, _ := json.Marshal(request{Function: functionOf(code), Source: source, RowsScript: rowsScript})
+	message, _ := json.Marshal(request{Function: functionOf(code), Load: &sources{source, rowsScript}})
 	if !s.process.answered {
 		message = append([]byte(script), message...)
 	}
@@ -172,10 +192,10 @@ func (s *slot) attempt(ctx context.Context, a *answer) error {
 		return err
 	}
 	p, python, began := s.process, a.code.Op == "python", time.Now()
-	message, with := a.arrays(s.signatureOf(a.code))
+	takes := s.signatureOf(a.code)
+	message, with := a.arrays(takes)
 	if python {
-		line, _ := json.Marshal(request{Function: functionOf(a.code), Returns: a.code.Returns, Batch: a.code.Batch > 0, Info: a.info(), With: with})
-		message[0] = append(append(line, '\n'), message[0]...)
+		message[0] = append(a.request(takes, with), message[0]...)
 	} else if err := s.writeInfo(a); err != nil {
 		return err
 	}

@@ -1,6 +1,6 @@
 """Calls the functions of the operation python. Halorun sends this script over stdin.
 
-Each request is a line of JSON. One without "info" loads a function, and its answer is a string: after
+Each request is a line of JSON. One with "load" loads a function, and its answer is a string: after
 success "signature " and JSON (partners.go). Any other is followed by .npy arrays: the block, and those
 that "with" lists. Its answer is an array or a string.
 Strings with JSON for an Environment (environment.go) may precede any answer. An array of bytes for
@@ -26,13 +26,17 @@ import importlib.util
 import inspect
 import json
 import linecache
+import operator
 import os
 import signal
 import traceback
 from collections.abc import Callable, Iterator
 from inspect import Parameter
 from types import ModuleType
-from typing import Any
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    import numpy  # see import_numpy
 
 MAX_TRACEBACK = 12000  # characters
 MAX_REASON = 500
@@ -95,8 +99,6 @@ class Streams:
             pass
 
     def read_array(self) -> Any:
-        import numpy
-
         size = int.from_bytes(self.input.read(10)[8:], "little")
         if not size:
             raise EOFError
@@ -263,7 +265,9 @@ def offer_to_children(name: str, path: str, source: bytes) -> None:
 @functools.lru_cache(maxsize=1)
 def import_numpy() -> None:
     """Also hides all objects so far from the garbage collector, which saves a fifth of the time to start and to end."""
-    __import__("numpy")
+    global numpy
+    import numpy
+
     if hasattr(gc, "freeze"):  # PyPy lacks it
         gc.freeze()
     gc.enable()
@@ -322,6 +326,8 @@ class Function:
     def __call__(self, block: Any, info: Info, arguments: dict[str, Any]) -> Any:
         if self.takes_info:
             arguments["info"] = info
+        if not self.by_place:
+            return self.function(block, **arguments)
         last = max((i + 1 for i, p in enumerate(self.by_place) if p.name in arguments), default=0)
         places = [arguments.pop(p.name, p.default) for p in self.by_place[:last]]
         return self.function(block, *places, **arguments)
@@ -348,8 +354,6 @@ def find_function(module: ModuleType, name: str) -> Function:
 
 def as_array(result: Any) -> Any:
     """Returns an array of numbers in C order, which is masked if the result is."""
-    import numpy
-
     if result is None:
         raise Refusal("returned None instead of an array; end the function with a return statement")
     if isinstance(result, (tuple, dict)):
@@ -361,12 +365,10 @@ def as_array(result: Any) -> Any:
 
 
 def is_masked(result: Any) -> bool:
-    import numpy
-
     return hasattr(result, "mask") and isinstance(result, numpy.ma.MaskedArray)  # numpy.ma may be loaded lazily
 
 
-def for_each(convert: Callable[[Any], Any], results: Any, places: list[tuple[int, int]]) -> list[Any]:
+def for_each(convert: Callable[[Any], Any], results: Any, places: list[list[int]]) -> list[Any]:
     """Converts the results of a batch."""
     if len(results) != len(places):
         raise Refusal(f"returned {len(results)} results for a batch of {len(places)}; with batch=, return one for each block")
@@ -379,10 +381,8 @@ def for_each(convert: Callable[[Any], Any], results: Any, places: list[tuple[int
     return converted
 
 
-def as_pixels(result: Any, places: list[tuple[int, int]], labels: bool) -> tuple[list[bytes], Any]:
+def as_pixels(result: Any, places: list[list[int]], labels: bool) -> tuple[list[bytes], Any]:
     """Returns the masks of the blocks if the result is masked, and the samples. Only a batch has places."""
-    import numpy
-
     if places and isinstance(result, list):
         arrays = for_each(as_array, result, places)
         if other := next((a.shape for a in arrays if a.shape != arrays[0].shape), None):
@@ -417,8 +417,6 @@ def row_encoder(script: str) -> Callable[[Any], bytes]:
 
 def by_block(result: Any, count: int) -> Any:
     """Returns the rows of a batch as a sequence with an item for each block."""
-    import numpy
-
     if result is None:
         return [None] * count
     if isinstance(result, list):
@@ -438,11 +436,8 @@ def by_block(result: Any, count: int) -> Any:
 
 def call(function: Function, request: dict[str, Any], block: Any, info: Info, partners: dict[str, Any], rows_script: str) -> tuple[list[bytes], Any]:
     """Returns the arguments of Streams.write_answer."""
-    import numpy
-
-    places = []
-    if request.get("batch"):
-        places = list(zip(info.x, info.y))
+    places = request.get("places", [])
+    if places and function.takes_info:
         info.update(x=numpy.array(info.x), y=numpy.array(info.y))
     result = function(block, info, partners)
     if request.get("returns") != "rows":
@@ -466,7 +461,7 @@ def as_info(values: dict[str, Any]) -> Info:
 
 def read_partners(streams: Streams, request: dict[str, Any], function: Function) -> tuple[Info, dict[str, Any]]:
     """Returns the info of a request, and the arrays that follow its block."""
-    info, arrays = as_info(request["info"]), {}
+    info, arrays = as_info(request.get("info", {})), {}
     described = info.get("partners", {})
     info["partners"] = Info()
     for partner in request.get("with", []):
@@ -504,25 +499,26 @@ def serve(streams: Streams) -> None:
     modules: dict[tuple[str, str], ModuleType] = {}
     functions: dict[tuple[str, str, str], Function] = {}
     environment = Environment()
+    decode, identify = json.JSONDecoder().raw_decode, operator.itemgetter("path", "sum", "name")
     line, pid, rows_script = streams.line, os.getpid(), ""
     while line.endswith(b"\n"):
         streams.sent = block = answer = None
         partners: dict[str, Any] = {}
-        request = json.loads(line)
-        path, digest, name = (request["function"][key] for key in ("path", "sum", "name"))
-        info = request.get("info")
-        if info:
+        request, _ = decode(line.decode())
+        path, digest, name = identify(request["function"])
+        load = request.get("load")
+        if not load:
             block = streams.read_array()
             info, partners = read_partners(streams, request, functions[path, digest, name])
         text = ""
         try:
-            if info:
+            if not load:
                 answer = call(functions[path, digest, name], request, block, info, partners, rows_script)
             else:
-                rows_script = request["rows_script"]
+                rows_script = load["rows_script"]
                 import_numpy()  # before the file's folder can hide it
                 if (path, digest) not in modules:
-                    source = base64.b64decode(request.get("source", ""))
+                    source = base64.b64decode(load["source"] or "")
                     modules[path, digest] = load_module(path, digest, source)
                     environment.add_file(path, source)
                 functions[path, digest, name] = find_function(modules[path, digest], name)

@@ -9,6 +9,7 @@ import (
 	"halorun/internal/recipe"
 	"halorun/internal/regions"
 	"halorun/internal/rowset"
+	"halorun/internal/worker/grid"
 	"halorun/kernels"
 	"halorun/ranks/plan"
 )
@@ -86,6 +87,10 @@ func (r *Rank) chooseSubject(out *plan.Output, claims []claim, keep bool) {
 		out.ChunkHeight = s.Order.Turn()
 		return
 	}
+	if r.image.OnlyTable() { // the plan then ends with the table
+		out.Done = rowset.Set{{Hi: r.picture.Output.Height}}
+		return
+	}
 	top, done := r.top(), out.Done
 	out.Done, out.ChunkHeight = nil, s.Out.Of(r.plane).Chunk.Height
 	for _, run := range done.Within(kernels.Rows{Lo: top, Hi: s.Out.Top(r.plane + 1)}) {
@@ -106,7 +111,7 @@ func (r *Rank) sharesPlane(plane, left int) bool {
 	large := int64(p.Input.Width)*int64(p.Input.Height) > r.job.Large
 	for _, s := range p.Stages {
 		if g := s.Grid(); g != nil {
-			workers, large = r.world.Staying(), g.Down() > 1
+			workers, large = r.world.Staying(), grid.Batches(g) > 1
 		}
 	}
 	rounds := (left + workers - 1) / workers

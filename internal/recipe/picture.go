@@ -37,6 +37,7 @@ type Picture struct {
 	effect       metadata.Effect
 	sights       []sight       // of each call of python and exec
 	table        *labelPlace   // nil unless the job has a table
+	limited      bool          // as in Request
 	findsObjects bool          // the chain has components
 	kind         metadata.Kind // of the result
 	calculated   []int         // the bands of the input, from 1, whose stored numbers calc gets
@@ -87,7 +88,18 @@ func (p *Picture) Counts(stage int) bool {
 	if p.RunsCode() {
 		return p.Stages[stage].Grid() != nil
 	}
-	return p.Stages[stage].Computes() || stage == len(p.Stages)-1 && (stage == 0 || p.Output.InChunks())
+	return p.Stages[stage].Computes() || stage == p.LastStage() && (stage == 0 || p.Output.InChunks())
+}
+
+// OnlyTable reports whether a table is the only result.
+func (p *Picture) OnlyTable() bool { return p.Output.Format == raster.NoPicture }
+
+// LastStage returns the last stage that is computed.
+func (p *Picture) LastStage() int {
+	if p.OnlyTable() && p.HasTable() {
+		return len(p.Stages) - 2
+	}
+	return len(p.Stages) - 1
 }
 
 // StageOps returns the operations by the stage in which they end.

@@ -128,15 +128,20 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 	if err := r.adoptPages(ctx, p, record); err != nil {
 		return err
 	}
-	if out, err = r.openOutput(ctx, p, record); err != nil {
-		out = new(output)
-		return err
+	if !r.OnlyTable() {
+		if out, err = r.openOutput(ctx, p, record); err != nil {
+			out = new(output)
+			return err
+		}
 	}
 	if table, err = r.openTable(ctx, p, record); err != nil {
 		return err
 	}
-	p.job.Output, p.job.Table = out.File, table.lines
 	drafts := append(out.temporary(), table.temporary()...)
+	if r.OnlyTable() {
+		out = &table.output
+	}
+	p.job.Output, p.job.Table = out.File, table.lines
 	record.begin(drafts)
 	r.awaitStores(ctx)
 	commit := func() error {

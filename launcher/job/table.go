@@ -36,7 +36,11 @@ func (o *Options) outlines() bool {
 // is removed.
 func (r *run) openTable(ctx context.Context, p *picture, record *jobRecord) (*pictureTable, error) {
 	if record.leftover() != "" {
-		if err := record.place().RemoveDrafts(ctx, record.oldDrafts()[1:]); err != nil {
+		old := record.oldDrafts()
+		if !r.OnlyTable() {
+			old = old[1:]
+		}
+		if err := record.place().RemoveDrafts(ctx, old); err != nil {
 			r.Log.Warn("the unfinished table " + err.Error())
 		}
 	}
@@ -76,6 +80,9 @@ func (r *run) commitTable(ctx context.Context, t *pictureTable) error {
 	}
 	if err != nil {
 		return cmp.Or(context.Cause(ctx), r.tableError(err))
+	}
+	if r.OnlyTable() { // it is committed as OUTPUT
+		return nil
 	}
 	return t.commit(ctx, r.Fsync)
 }

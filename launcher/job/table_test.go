@@ -21,7 +21,7 @@ func TestTableInStore(t *testing.T) {
 			o.Many, o.Table, o.Ops, o.Alone = nil, table, []string{"threshold", "components"}, inject == ""
 			if inject != "" {
 				o.Launch = launcher.Config{Size: 2, MaxRestarts: 1}
-				o.Inject = []member.Injection{{What: inject, At: "table", Tile: 1, Epoch: 1, Stage: member.AnyStage}}
+				o.Inject = []member.Injection{{What: inject, At: "table", Epoch: 1, Stage: member.AnyStage}}
 			}
 		})
 		return err

@@ -10,6 +10,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.csv
 import pyarrow.parquet
+import tifffile
 
 
 def run(table: str, *ops: str) -> None:
@@ -19,12 +20,12 @@ def run(table: str, *ops: str) -> None:
 
 os.mkdir("in")
 rng = np.random.default_rng(1)
-np.save("in/floats.npy", rng.random((40, 50, 2), "f4"))
-np.save('in/whole, "quoted".npy', rng.integers(0, 2, (30, 20), "u1"))
+tifffile.imwrite("in/floats.tif", rng.random((40, 50, 3), "f4"), photometric="rgb")
+tifffile.imwrite('in/whole, "quoted".tif', rng.integers(0, 2, (30, 20), "u1"))
 for components in ["components", "components:min-area=10000"]:
     run("t.csv", components)
     run("t.parquet", components)
     got = pyarrow.parquet.read_table("t.parquet")
-    assert got.schema.types == [pa.string()] + 6 * [pa.int64()] + 8 * [pa.float64()], got.schema
+    assert got.schema.types == [pa.string()] + 6 * [pa.int64()] + 11 * [pa.float64()], got.schema
     want = pyarrow.csv.read_csv("t.csv", convert_options=pyarrow.csv.ConvertOptions(column_types=got.schema))
     assert got.equals(want), (got, want)

@@ -98,8 +98,7 @@ func TestBlocksOfUserCode(t *testing.T) {
 					b.Samples = append(b.Samples, pixels[3*(y*width+x):][:3]...)
 				}
 				result := make([]byte, b.Height*b.Width)
-				_, err := new(mirror).Call(t.Context(), kernels.UserCode{}, b, result)
-				must(t, err)
+				new(mirror).compute(kernels.UserCode{}, b, result)
 				for y := range b.Height - 2*halo {
 					copy(want[(top+y)*width+left:], result[(y+halo)*b.Width+halo:][:b.Width-2*halo])
 				}
@@ -133,7 +132,8 @@ func TestEachCallOnce(t *testing.T) {
 			job.Recipe = anyRecipe(rng)
 			job.Ops = slices.Concat(
 				pick("", "", "blur:size=7", "crop:x=3,y=5", "rotate:angle=90", "otsu", "resize:height=150%"),
-				pick("exec:command=a,block=16,halo=3", "exec:command=a,block=32,halo=20", "exec:command=a,block=21", "exec:command=a,block=whole"),
+				pick("exec:command=a,block=16,halo=3", "exec:command=a,block=32,halo=20", "exec:command=a,block=21", "exec:command=a,block=whole",
+					"exec:command=a,block=8,halo=1,batch=5"),
 				pick("", "", "invert", "blur:size=5", "otsu", "edges", "flip:axis=y", "crop:y=20", "exec:command=b,block=24,halo=2"),
 			)
 			want, size := run(t, job, setup{size: 1}), 2+rng.IntN(4)
@@ -155,25 +155,39 @@ func TestEachCallOnce(t *testing.T) {
 	}
 }
 
-// While one rank is busy with its first block, the others do all other rows of blocks.
-func TestIdleRanksStealBlocks(t *testing.T) {
+// While one rank is busy with its first block, the others do all other blocks.
+func TestIdleRanksBorrowBlocks(t *testing.T) {
 	t.Parallel()
 	in := filepath.Join(t.TempDir(), "in.ppm")
-	picture(t, in, 16, 12*16, 3, 4)
+	picture(t, in, 3*16, 12*16, 3, 4)
 	var others sync.WaitGroup
-	others.Add(11)
+	others.Add(35)
 	m := &mirror{before: func(b worker.Block) {
-		if b.Y == 0 {
+		if b.X == 0 && b.Y == 0 {
 			others.Wait()
 		} else {
 			others.Done()
 		}
 	}}
-	run(t, codeJob(in, m, "ppm", "exec:command=a,block=16,halo=2"), setup{size: 3, hosts: 1, eager: true})
+	run(t, codeJob(in, m, "ppm", "exec:command=a,block=16,halo=2"), setup{size: 3, hosts: 1})
 	m.mustCallOnce(t)
 }
 
-// Hosts that write one file leave the bytes at their borders to the head. Those rows of blocks need checkpoints, too.
+// As many ranks as there are blocks compute them all at the same time.
+func TestEachRankGetsABlock(t *testing.T) {
+	t.Parallel()
+	in := filepath.Join(t.TempDir(), "in.ppm")
+	picture(t, in, 4*16, 2*16, 3, 4)
+	var all sync.WaitGroup
+	all.Add(8)
+	m := &mirror{before: func(worker.Block) {
+		all.Done()
+		all.Wait()
+	}}
+	run(t, codeJob(in, m, "ppm", "exec:command=a,block=16,halo=2"), setup{size: 8, hosts: 2})
+}
+
+// Hosts that write one file leave the bytes at their borders to the head. Those rows need checkpoints, too.
 func TestBlocksAtBordersOfHostsAreRecorded(t *testing.T) {
 	t.Parallel()
 	in := filepath.Join(t.TempDir(), "in.ppm")

@@ -11,7 +11,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"runtime"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -58,13 +57,33 @@ func functionOf(code kernels.UserCode) function { return function{code.Path, cod
 
 // request is the line of JSON that the interpreter gets before a file or a call.
 type request struct {
-	Function   function       `json:"function"`
-	Source     []byte         `json:"source,omitempty"`
-	RowsScript string         `json:"rows_script,omitempty"`
-	Returns    string         `json:"returns,omitempty"`
-	Batch      bool           `json:"batch,omitempty"` // the arrays have an axis for the blocks
-	Info       map[string]any `json:"info,omitempty"`
-	With       []partnerArray `json:"with,omitempty"` // that follow the block
+	Function function       `json:"function"`
+	Load     *sources       `json:"load,omitempty"`
+	Returns  string         `json:"returns,omitempty"`
+	Places   [][2]int       `json:"places,omitempty"` // x and y of the blocks, if the arrays have an axis for them
+	Info     map[string]any `json:"info,omitempty"`   // if the function takes it
+	With     []partnerArray `json:"with,omitempty"`   // that follow the blocks
+}
+
+// sources are the user's file, and rows.py.
+type sources struct {
+	Source     []byte `json:"source"`
+	RowsScript string `json:"rows_script"`
+}
+
+// request returns the line for a call of a function with the given signature.
+func (a *answer) request(s signature, with []partnerArray) []byte {
+	r := request{Function: functionOf(a.code), Returns: a.code.Returns, With: with}
+	if a.code.Batch > 0 {
+		for _, b := range a.blocks {
+			r.Places = append(r.Places, [2]int{b.X, b.Y})
+		}
+	}
+	if s.takesInfo() {
+		r.Info = a.info()
+	}
+	line, _ := json.Marshal(r)
+	return append(line, '\n')
 }
 
 // crash is the end of a process that has not answered. Repeating the block may help.
@@ -133,7 +152,7 @@ func (s *slot) load(ctx context.Context, code kernels.UserCode) error {
 	if !ok {
 		return errors.New("the job does not contain this file; start the job again")
 	}
-	message, _ := json.Marshal(request{Function: functionOf(code), Source: source, RowsScript: rowsScript})
+	message, _ := json.Marshal(request{Function: functionOf(code), Load: &sources{source, rowsScript}})
 	if !s.process.answered {
 		message = append([]byte(script), message...)
 	}
@@ -173,10 +192,10 @@ func (s *slot) attempt(ctx context.Context, a *answer) error {
 		return err
 	}
 	p, python, began := s.process, a.code.Op == "python", time.Now()
-	message, with := a.arrays(s.signatureOf(a.code))
+	takes := s.signatureOf(a.code)
+	message, with := a.arrays(takes)
 	if python {
-		line, _ := json.Marshal(request{Function: functionOf(a.code), Returns: a.code.Returns, Batch: a.code.Batch > 0, Info: a.info(), With: with})
-		message[0] = append(append(line, '\n'), message[0]...)
+		message[0] = append(a.request(takes, with), message[0]...)
 	} else if err := s.writeInfo(a); err != nil {
 		return err
 	}
@@ -187,8 +206,8 @@ func (s *slot) attempt(ctx context.Context, a *answer) error {
 	return err
 }
 
-// exchange sends a message while it reads the answer, because a program may answer before it has read all. Its error
-// is a *refusal or a *crash, unless ctx has ended. It kills a process that cannot take another message.
+// exchange sends a message and reads the answer. Its error is a *refusal or a *crash, unless ctx has ended. It kills
+// a process that cannot take another message.
 func (s *slot) exchange(ctx context.Context, code kernels.UserCode, message [][]byte, limit time.Duration, read func(*bufio.Reader) error) error {
 	p, python := s.process, code.Op == "python"
 	if p.answered && p.answers.Buffered()+unread(p.out) > 0 {
@@ -199,52 +218,29 @@ func (s *slot) exchange(ctx context.Context, code kernels.UserCode, message [][]
 		}
 		return &refusal{text: "wrote more than one array for a block"}
 	}
-	defer runtime.KeepAlive(message) // the pipe refers to it
-	sent, received := make(chan error, 1), make(chan error, 1)
-	go func() { sent <- p.send(message) }()
-	go func() {
-		err := read(p.answers)
-		for python && s.noteEnvironment(ctx, err) {
-			err = read(p.answers)
-		}
-		// Only our own script is trusted to send as many bytes as it announces.
-		if r, ok := errors.AsType[*refusal](err); ok && r.rest > 0 && python {
-			n, _ := io.CopyN(io.Discard, p.answers, r.rest)
-			r.rest -= n
-		}
-		received <- err
-	}()
-
-	expired, stop := after(limit)
-	defer stop()
-	var quiet <-chan time.Time
 	if !python && !p.answered && !s.hinted {
-		quiet = time.After(quietTime)
-	}
-	var err, sendErr error
-	var patience <-chan time.Time
-	hung := false
-	for done := ctx.Done(); sent != nil || received != nil; {
-		select {
-		case sendErr = <-sent:
-			sent = nil
-		case err = <-received:
-			received = nil
-			if sent != nil {
-				patience = time.After(exitTime)
-			}
-		case <-patience: // it has answered or closed stdout, but does not read
-			p.interrupt()
-		case <-expired:
-			expired, hung = nil, true
-			p.interrupt()
-		case <-done:
-			done = nil
-			p.interrupt()
-		case <-quiet:
-			s.hinted = true
+		hint := time.AfterFunc(quietTime, func() {
 			fmt.Fprintln(os.Stderr, "halorun:", s.pool.describe(code, "", errors.New("no answer yet; a program must flush stdout after each array, and must not wait for the end of stdin")))
-		}
+		})
+		defer func() { s.hinted = !hint.Stop() }()
+	}
+	limited, cancel := withLimit(ctx, limit)
+	defer cancel()
+	stop := context.AfterFunc(limited, p.interrupt)
+	sent := p.startSending(message, python && p.answered)
+	err := read(p.answers)
+	for python && s.noteEnvironment(ctx, err) {
+		err = read(p.answers)
+	}
+	// Only our own script is trusted to send as many bytes as it announces.
+	if r, ok := errors.AsType[*refusal](err); ok && r.rest > 0 && python {
+		n, _ := io.CopyN(io.Discard, p.answers, r.rest)
+		r.rest -= n
+	}
+	sendErr := sent()
+	hung := !stop()
+	if hung {
+		p.interrupt() // the goroutine of AfterFunc may be late
 	}
 
 	r, refused := errors.AsType[*refusal](err)

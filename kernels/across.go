@@ -35,6 +35,9 @@ func (a *across) Bind(Shape) Applier {
 	if applier.table != nil {
 		applier.condensed = make([]byte, applier.table.condensed)
 	}
+	if a.floats != nil {
+		applier.floats = a.floats()
+	}
 	return applier
 }
 
@@ -43,7 +46,18 @@ func (a *across) Place() Placement { return Placement{a.scale, 0, a.shift, 0, 1,
 type acrossApplier struct {
 	*across
 	table     *rowTable
+	floats    *floatRow
 	condensed []byte // for the table
+}
+
+// part returns an Applier that computes at least some columns of the result. Both share their scratch memory.
+func (a acrossApplier) part(out Rows) Applier {
+	if a.table != nil {
+		a.table = a.table.part(Rows{out.Lo * a.bands, out.Hi * a.bands})
+	} else if a.floats != nil {
+		a.floats = a.floats.part(out)
+	}
+	return &a
 }
 
 // Apply implements Applier.
@@ -53,7 +67,7 @@ func (a *acrossApplier) Apply(dst, src [][]byte, out Rows) {
 		return
 	}
 	if a.floats != nil {
-		a.floats().compute(dst, src, out.Lo, a.used)
+		a.floats.compute(dst, src, out.Lo, a.used)
 		return
 	}
 	for i, row := range dst {

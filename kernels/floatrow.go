@@ -17,6 +17,7 @@ type floatRow struct {
 	code        floatCode
 	sums        func(dst, src []byte, pixels Rows) // the portable code
 	inner       Rows
+	wanted      Rows // the pixels that are computed
 	// For blocks: their routine, number, and the pixels and taps of each; where they read; and their weights.
 	run                 blockRoutine
 	count, pixels, taps int
@@ -51,7 +52,7 @@ var floatCodes = map[isa][dtype.Float32 + 1]floatCode{
 const bothHalves = 0x10001
 
 func newFloatRow[T sample](by isa, a *axis, bands int) *floatRow {
-	f := &floatRow{axis: a, bands: bands, size: sizeOf[T](), code: floatCodes[by][dtype.Of[T]()]}
+	f := &floatRow{axis: a, bands: bands, size: sizeOf[T](), code: floatCodes[by][dtype.Of[T]()], wanted: Rows{0, a.out}}
 	f.sums = func(dst, src []byte, pixels Rows) { floatSums(typed[float32](dst), typed[T](src), a, bands, pixels) }
 	if f.code.lanes == 0 {
 		return f
@@ -163,9 +164,23 @@ func (f *floatRow) compute(dst, src [][]byte, y int, used func(y int) bool) {
 		if f.run == nil && f.count > 0 {
 			f.code.manyBands(&dst[i][:f.out*result][lo*result], &src[i][:f.in*f.bands*f.size][0], &f.weights[0], &f.first[lo], &f.ends[lo], f.count, f.bands)
 		}
-		f.sums(dst[i], src[i], Rows{0, lo})
-		f.sums(dst[i], src[i], Rows{f.inner.Hi, f.out})
+		f.sums(dst[i], src[i], Rows{0, lo}.Intersect(f.wanted))
+		f.sums(dst[i], src[i], Rows{f.inner.Hi, f.out}.Intersect(f.wanted))
 	}
+}
+
+// part returns the floatRow for the blocks that have some pixels of the result.
+func (f floatRow) part(out Rows) *floatRow {
+	f.wanted = out
+	if f.count == 0 {
+		return &f
+	}
+	inner := out.shifted(-f.inner.Lo).Clamp(f.inner.Len())
+	lo, hi := min(inner.Lo/f.pixels, f.count), min((inner.Hi+f.pixels-1)/f.pixels, f.count)
+	size, starts := len(f.table)/f.count, len(f.starts)/f.count
+	f.table, f.starts = f.table[lo*size:hi*size], f.starts[lo*starts:hi*starts]
+	f.inner, f.count = Rows{lo * f.pixels, hi * f.pixels}.shifted(f.inner.Lo), hi-lo
+	return &f
 }
 
 // floatSums is the portable code for some pixels of a row.

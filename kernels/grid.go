@@ -155,7 +155,7 @@ func (s Stage) Grid() *Grid {
 func (s Stage) Cut() (before, after Stage) {
 	g := s.Grid()
 	i := slices.IndexFunc(s.Steps, func(step Step) bool { return step.Op == Op(g) })
-	return Stage{Rearrange: s.Rearrange, Steps: s.Steps[:i], In: s.In, Out: g.In, InPixel: s.InPixel, OutPixel: g.InPixel},
+	return Stage{Rearrange: s.Rearrange, Steps: s.Steps[:i], In: s.In, Out: g.In, InPixel: s.InPixel, OutPixel: g.InPixel, sparse: s.sparse},
 		Stage{Steps: s.Steps[i+1:], In: g.Out, Out: s.Out, InPixel: g.OutPixel, OutPixel: s.OutPixel}
 }
 

@@ -48,7 +48,12 @@ func newPipeline(s Stage, last puller) *Pipeline {
 			continue
 		}
 		in := &window{puller: last, stride: stride(step.In.RowBytes()), rowBytes: step.In.RowBytes()}
-		final = &node{before: final, in: in, op: step.Op, apply: step.Op.Bind(step.In), most: s.mostRows(i), pixelBytes: step.In.Channels}
+		final = &node{before: final, in: in, op: step.Op, most: s.mostRows(i), pixelBytes: step.In.Channels}
+		if s.sparse == nil {
+			final.apply = step.Op.Bind(step.In)
+		} else {
+			final.apply, final.needed = step.bindSparse(s.sparse()[i+1]), s.sparse()[i]
+		}
 		last = puller{height: step.Out.Height, fill: final.fill}
 	}
 	return &Pipeline{last: last, final: final, block: blockOf(s)}
@@ -208,6 +213,7 @@ type node struct {
 	src    [][]byte
 
 	pixelBytes int                // of the input
+	needed     Sparse             // of the input
 	look       func(src [][]byte) // of a Watcher, or nil
 }
 
@@ -227,7 +233,7 @@ func (n *node) compute(out Rows, dst [][]byte) error {
 		return err
 	}
 	if n.look != nil { // the op is pointwise, so it reads no border
-		n.look(n.in.rows[:need.Len()])
+		n.watch(need)
 	}
 	if need.Len() > 0 && need == need.Clamp(n.in.height) {
 		n.src = append(n.src[:0], n.in.rows[:need.Len()]...)

@@ -18,7 +18,8 @@ type rowTable struct {
 	table  []byte // aligned to a cache line
 	size   int    // bytes of the table for a block
 	rounds int
-	step   int // bytes between the samples of two rounds
+	step   int  // bytes between the samples of two rounds
+	isPart bool // the blocks are only some of a row
 
 	// For a row to condense: the positions, in bytes, that each round copies for each pixel of the
 	// result, the bytes of such a copy, and the bytes of a condensed row.
@@ -202,7 +203,7 @@ func (t *rowTable) compute(dst, src [][]byte, y int, used func(y int) bool, cond
 		strip = max(strip, 64) // so that each round copies many pixels
 	}
 	first := usedFrom(0, len(dst), y, used)
-	if first < len(dst) {
+	if first < len(dst) && !t.isPart {
 		touch(src[first])
 	}
 	for b := 0; b < len(t.blocks); b += strip {
@@ -222,6 +223,14 @@ func (t *rowTable) compute(dst, src [][]byte, y int, used func(y int) bool, cond
 			i = next
 		}
 	}
+}
+
+// part returns the table for the blocks that have some samples of the result.
+func (t rowTable) part(samples Rows) *rowTable {
+	group := t.vector / t.kind.lane
+	lo, hi := samples.Lo/group, (samples.Hi+group-1)/group
+	t.blocks, t.table, t.isPart = t.blocks[lo:hi], t.table[lo*t.size:], true
+	return &t
 }
 
 // pixelsOf returns the pixels of the result that must be condensed for count blocks from block b on.

@@ -21,6 +21,8 @@ type Stage struct {
 
 	floated dtype.Type // see Floated
 	notices []notice   // see Notices
+	// sparse, unless nil, returns what is needed of the input of each step up to a Grid, and of their result.
+	sparse func() []Sparse
 }
 
 // Floated returns the first type of samples that the stages make float32, because operations do not compute with it.

@@ -114,6 +114,19 @@ func (w *Watcher) Watch(p *Pipeline, labels bool) {
 	}
 }
 
+// watch calls look for the needed pixels of some rows, with which the window begins.
+func (n *node) watch(rows Rows) {
+	if n.needed == nil {
+		n.look(n.in.rows[:rows.Len()])
+		return
+	}
+	for y := rows.Lo; y < rows.Hi; y++ {
+		for _, columns := range n.needed(Rows{y, y + 1}) {
+			n.look([][]byte{pixelsOf(n.in.row(y), columns, Shape{Channels: n.pixelBytes})})
+		}
+	}
+}
+
 // looker returns the function that examines rows with pixels of the given size, until the notice is decided.
 func (w *Watcher) looker(c *watch, pixelBytes int) func(rows [][]byte) {
 	var known Evidence

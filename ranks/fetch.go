@@ -26,7 +26,7 @@ const fetchBytes = 4 << 20
 // fetches reports whether ranks that cannot open INPUT get its bytes from the head, instead of rows.
 func (r *Rank) fetches() bool {
 	in := r.job.Input
-	return r.image.Stack != nil || r.picture.Packed || r.picture.Direct && (in.Links != nil || in.With != nil)
+	return r.image.Stack != nil || r.picture.Packed || r.picture.Direct && (in.Links != nil || in.With.Carried() != nil)
 }
 
 // withInput runs work while the ranks that cannot open INPUT fetch its compressed bytes from the head.
@@ -70,7 +70,7 @@ func (r *Rank) serveInput(ctx context.Context, c head.Conn) error {
 		r.probe.Step("scatter", 0)
 		defer r.meter.Time(meter.Read)()
 		o = offered{r.source.file, r.inputID.Size, func(err error) { cancel(&raster.InputError{Name: in.Name, Err: err}) }}
-		if set := cmp.Or(in.With.Holding(ctx, in.store(), name), in.Links); set != nil {
+		if set := cmp.Or(in.With.Carried().Holding(ctx, in.store(), name), in.Links); set != nil {
 			o, err = set.Offer(in.store()).Open(ctx, name)
 		}
 		return observed{o, func(_ int, took time.Duration, _ error) { r.meter.Add(meter.Read, took) }}, err
@@ -116,7 +116,7 @@ func (r *Rank) dialHead(c head.Conn, fail func(error)) links.Head {
 // fetchInput opens INPUT in the head's store, unless this host lacks only partners. fail is as for dialHead.
 func (r *Rank) fetchInput(ctx context.Context, from links.Head, fail func(error)) (storage.File, error) {
 	in, size := r.job.Input, r.inputID.Size
-	if in.With != nil && in.FD == 0 {
+	if in.With.Carried() != nil && in.FD == 0 {
 		if f, ok := r.openShared(ctx); ok {
 			return f, nil
 		}
@@ -142,7 +142,9 @@ func (r *Rank) fetchInput(ctx context.Context, from links.Head, fail func(error)
 
 // timesRequests reports whether the wait for the head is measured on the connection, since many files share it.
 // Otherwise it is that of the reads of INPUT, which leaves out the reading ahead.
-func (r *Rank) timesRequests() bool { return r.job.Input.Links != nil || r.job.Input.With != nil }
+func (r *Rank) timesRequests() bool {
+	return r.job.Input.Links != nil || r.job.Input.With.Carried() != nil
+}
 
 // observed reports each read of an object.
 type observed struct {

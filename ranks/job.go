@@ -124,7 +124,8 @@ func (id *InputID) Check(f storage.File) error {
 
 // Inspect reads the header of the job's input from f and returns the job's Picture. It checks
 // everything that can be checked before a rank starts. A *raster.InputError means that the input is
-// wrong, any other error that the options are. It replaces the operation trim, as recipe.Recipe.Trim does.
+// wrong, any other error that the options are. It replaces the operation trim, as recipe.Recipe.Trim does,
+// and reads the mask.
 func (j *Job) Inspect(ctx context.Context, f storage.File) (*recipe.Picture, error) {
 	o := j.readOptions()
 	if j.Memory > 0 {
@@ -140,7 +141,15 @@ func (j *Job) Inspect(ctx context.Context, f storage.File) (*recipe.Picture, err
 		return nil, err
 	}
 	info.Notices = append(info.Notices, notices...)
-	return j.Describe(info, in.Reading())
+	p, err := j.Describe(info, in.Reading())
+	if err != nil {
+		return p, err
+	}
+	if notices, err = j.ReadMask(p, in); err != nil {
+		return nil, err
+	}
+	p.Input.Notices = append(p.Input.Notices, notices...)
+	return p.Skipping(j.Skips), nil
 }
 
 // Describe is recipe.Request.Describe for this job.

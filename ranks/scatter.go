@@ -58,7 +58,7 @@ func (r *Rank) scatterFor(st kernels.Stage, plan plan.Stage) supply {
 	}
 	s.kind, s.step = meter.Read, "read"
 	take := func(y int, dst [][]byte) error { return r.source.ReadPart(p.Columns.Lo, y, dst) }
-	s.read = func(int) kernels.Reader { return r.checked(take) }
+	s.read = func(int) kernels.Reader { return r.checked(st, take) }
 	if p.Chunks.Any() || !p.Direct {
 		take = r.cache(st, plan, &s).Take
 	}
@@ -68,7 +68,7 @@ func (r *Rank) scatterFor(st kernels.Stage, plan plan.Stage) supply {
 	s.lend = func(y int, dst [][]byte) error {
 		r.probe.Step("scatter", 0)
 		defer r.meter.Time(meter.Read)()
-		return r.checked(take)(y, dst)
+		return r.checked(st, take)(y, dst)
 	}
 	return s
 }
@@ -89,8 +89,9 @@ func (r *Rank) cache(st kernels.Stage, plan plan.Stage, s *supply) *chunkrows.Ca
 		}
 	}
 	c := r.source.Cache(slices.Concat(wanted...), r.picture.Columns, r.cacheBytes(st, plan))
+	c.Only(st.Input())
 	s.begin = r.using(c)
-	s.read = func(lane int) kernels.Reader { return r.checked(c.Reader(wanted[self*r.plan.Lanes+lane])) }
+	s.read = func(lane int) kernels.Reader { return r.checked(st, c.Reader(wanted[self*r.plan.Lanes+lane])) }
 	return c
 }
 
@@ -104,12 +105,12 @@ func (r *Rank) using(c *chunkrows.Cache) func(context.Context, *errgroup.Group) 
 	}
 }
 
-// checked returns a reader of INPUT that fails if rows differ from an earlier read.
-func (r *Rank) checked(read kernels.Reader) kernels.Reader {
+// checked returns a reader of INPUT for a stage, which fails if rows differ from an earlier read.
+func (r *Rank) checked(st kernels.Stage, read kernels.Reader) kernels.Reader {
 	if r.image.Stack != nil { // the ledger has the checksums of one plane
 		return read
 	}
-	in := checkpoint.Input{Shape: r.picture.Stages[0].In, Narrowed: r.picture.Narrowed, ForTable: r.job.Table.Name != "", Recorded: r.source.Direct()}
+	in := checkpoint.Input{Shape: r.picture.Stages[0].In, Narrowed: r.picture.Narrowed, ForTable: r.job.Table.Name != "", Recorded: r.source.Direct(), Needed: st.Input()}
 	return func(y int, dst [][]byte) error {
 		if err := read(y, dst); err != nil {
 			return err

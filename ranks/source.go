@@ -90,7 +90,7 @@ func (r *Rank) storedBytes() int64 {
 	if set := r.job.Input.Links; set != nil {
 		bytes = set.Bytes
 	}
-	for _, p := range r.job.Input.With {
+	for _, p := range r.job.Input.With.Carried() {
 		bytes += p.Files.Bytes
 	}
 	return bytes
@@ -100,7 +100,7 @@ func (r *Rank) storedBytes() int64 {
 // can.
 func (r *Rank) joinSource(o inputOffer) bool {
 	in := r.job.Input
-	if !o.isShared() || !r.besideHead() && !in.With.AreHere(r.life, in.store()) {
+	if !o.isShared() || !r.besideHead() && !in.With.Carried().AreHere(r.life, in.store()) {
 		return false
 	}
 	if r.source != nil {

@@ -18,6 +18,7 @@ import (
 type dryRun struct {
 	Input  job.PictureReport   `json:"input"`
 	With   []job.PartnerReport `json:"with,omitempty"`
+	Mask   *job.MaskReport     `json:"mask,omitempty"`
 	Output job.PictureReport   `json:"output"`
 	Ops    []string            `json:"ops"`
 	Size   int                 `json:"size"`
@@ -36,7 +37,7 @@ func (o *runOptions) printPlan(ctx context.Context) error {
 	if p.Many != nil {
 		return o.printFolder(p.Many, placed(hosts, placement))
 	}
-	d := dryRun{Input: p.Input, With: p.With, Output: p.Output, Ops: p.Ops, Size: p.Size, Hosts: placed(hosts, placement[:p.Size]), Plan: p.Plan, alone: p.Alone}
+	d := dryRun{Input: p.Input, With: p.With, Mask: p.Mask, Output: p.Output, Ops: p.Ops, Size: p.Size, Hosts: placed(hosts, placement[:p.Size]), Plan: p.Plan, alone: p.Alone}
 	if o.json {
 		return printJSON(o.answer, d)
 	}
@@ -59,6 +60,9 @@ func (d *dryRun) print(to io.Writer, hostOf func(rank int) string) error {
 		d.Output.Path, d.Output.Width, d.Output.Height, samplesText(d.Output))
 	if d.With != nil {
 		fmt.Fprintln(to, "with", partnersText(d.With))
+	}
+	if d.Mask != nil {
+		fmt.Fprintln(to, "mask", maskText(d.Mask))
 	}
 	if d.Output.Assumed {
 		fmt.Fprintln(to, "the result's type and bands are known only after a trial call, which --dry-run does not make; the plan may change")

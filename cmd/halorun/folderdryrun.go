@@ -37,14 +37,20 @@ func (o *runOptions) printFolder(p *job.ManyPlan, hosts []placedHost) error {
 	fmt.Fprintf(o.answer, "\n%s of %d bytes%s to %s\n\n", readable.Count(d.Pictures, "picture"), d.Bytes, through, o.Output)
 	w := tabwriter.NewWriter(o.answer, 0, 0, 2, ' ', 0)
 	title := "INPUT\tBYTES\tOUTPUT"
-	if o.Read.With != nil {
+	if o.Read.Partners() != nil {
 		title += "\tWITH"
+	}
+	if o.Read.MaskFile() != nil {
+		title += "\tMASK"
 	}
 	fmt.Fprintln(w, title)
 	for _, p := range d.Outputs[:min(len(d.Outputs), maxShownPictures)] {
 		fmt.Fprintf(w, "%s\t%d\t%s", oneLine(p.Input), p.Bytes, oneLine(p.Output))
 		if p.With != nil {
 			fmt.Fprint(w, "\t", partnersText(p.With))
+		}
+		if p.Mask != nil {
+			fmt.Fprint(w, "\t", maskText(p.Mask))
 		}
 		fmt.Fprintln(w)
 	}

@@ -150,7 +150,7 @@ func (o *runOptions) printJob(c *cli.Context) error {
 }
 
 // valuesOf returns the values of a flag as text to be stored. -x keeps only the names of credentials, and
-// so takes their values from the environment next time. The URLs of --with lose their secrets.
+// so takes their values from the environment next time. The URLs of --with and --mask lose their secrets.
 func valuesOf(c *cli.Context, flag string) []string {
 	switch value := c.Value(flag).(type) {
 	case cli.StringSlice:
@@ -163,6 +163,11 @@ func valuesOf(c *cli.Context, flag string) []string {
 			}
 		}
 		return values
+	case string:
+		if flag == "mask" {
+			value = storage.Public(value)
+		}
+		return []string{value}
 	default:
 		return []string{fmt.Sprint(value)}
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -11,6 +12,7 @@ import (
 
 	"halorun/cmd/halorun/cmdline"
 	"halorun/internal/raster"
+	"halorun/internal/readable"
 	"halorun/internal/secret"
 	"halorun/internal/storage"
 	"halorun/internal/storage/cloud"
@@ -28,10 +30,11 @@ func partnerFlags() []cli.Flag {
 		&cli.StringSliceFlag{Name: "with", Usage: "read another input on INPUT's grid, for calc, python and exec: `NAME=FILE`, such as nir=B08.tif; FILE may have the placeholders of --output-name; can be repeated"},
 		cmdline.OneOf(&cli.StringFlag{Name: "with-filter", DefaultText: raster.FilterNearest, Usage: "resample the files of --with and --stack by `METHOD`: nearest, linear or area"},
 			raster.FilterNearest, raster.FilterLinear, raster.FilterArea),
+		&cli.StringFlag{Name: "mask", Usage: "skip the blocks of python and exec under which `FILE` is all 0; it has any resolution, and is aligned and named as for --with"},
 	}
 }
 
-// parsePartners parses --with, after parseRecipe. It takes the secrets out of addresses.
+// parsePartners parses --with and --mask, after parseRecipe.
 func (o *runOptions) parsePartners(c *cli.Context) error {
 	values := c.StringSlice("with")
 	if len(values) > mostPartners {
@@ -51,16 +54,31 @@ func (o *runOptions) parsePartners(c *cli.Context) error {
 		if err := o.checkPartnerName(name); err != nil {
 			return err
 		}
-		if isOwnStream(given) {
-			return usage("--with %s: only INPUT can be stdin or another open file; name a file", value)
+		if err := o.addPartner("--with "+name+"=", name, given); err != nil {
+			return err
 		}
-		file, err := o.Admit(given)
-		if err != nil {
-			return usage("--with %s=%v", name, err)
-		}
-		o.InputQuery = o.InputQuery || cloud.HasSecret(given, file)
-		o.Read.With = append(o.Read.With, raster.With{Name: name, File: absolutePattern(file), Shown: file})
 	}
+	switch mask := c.String("mask"); {
+	case mask == "" && cmdline.Typed(c)("mask"):
+		return usage("--mask must not be empty")
+	case mask == "", fromVariable(c, "mask") && !kernels.RunsCode(o.Ops): // a variable is for all jobs
+		return nil
+	default:
+		return o.addPartner("--mask ", raster.MaskName, mask)
+	}
+}
+
+// addPartner takes the secrets out of an address. Messages begin with flag.
+func (o *runOptions) addPartner(flag, name, given string) error {
+	if isOwnStream(given) {
+		return usage("%s%s: only INPUT can be stdin or another open file; name a file", flag, given)
+	}
+	file, err := o.Admit(given)
+	if err != nil {
+		return usage("%s%v", flag, err)
+	}
+	o.InputQuery = o.InputQuery || cloud.HasSecret(given, file)
+	o.Read.With = append(o.Read.With, raster.With{Name: name, File: absolutePattern(file), Shown: file})
 	return nil
 }
 
@@ -122,4 +140,12 @@ func partnersText(all []job.PartnerReport) string {
 		texts = append(texts, p.Name+"="+p.Path)
 	}
 	return oneLine(strings.Join(texts, ", "))
+}
+
+// maskText returns a mask for a line of --dry-run.
+func maskText(m *job.MaskReport) string {
+	if all := m.Blocks.Computed + m.Blocks.Skipped; all > 0 {
+		return fmt.Sprintf("%s: %d of %s", oneLine(m.Path), m.Blocks.Computed, readable.Count(int(all), "block"))
+	}
+	return oneLine(m.Path)
 }

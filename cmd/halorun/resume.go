@@ -137,6 +137,9 @@ func flagsOf(c *cli.Context) map[string][]string {
 		if name == "with" {
 			flags[name] = absolutePartners(flags[name])
 		}
+		if name == "mask" {
+			flags[name] = []string{absolutePattern(flags[name][0])}
+		}
 		if name == "log-db" {
 			flags[name] = []string{absoluteDatabase(flags[name][0])}
 		}

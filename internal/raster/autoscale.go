@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"image"
 	"io/fs"
 	"math"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"halorun/internal/option"
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/storage"
+	"halorun/kernels"
 	"halorun/kernels/stats"
 )
 
@@ -102,25 +104,33 @@ func scaleOf(b stats.Band) (s Scale, why string) {
 
 // EachRow calls do for all rows, from top to bottom.
 func (r *Reader) EachRow(do func(row []byte)) error {
+	return r.eachRowOf(image.Rect(0, 0, r.info.Width, r.info.Height), do)
+}
+
+// eachRowOf is EachRow for the rows of an area. Their other columns are undefined.
+func (r *Reader) eachRowOf(area image.Rectangle, do func(row []byte)) error {
 	const chunkBytes = 256 << 10
 	in, read := r.info, r.ReadRows
 	if err := machine.CheckAddresses(2 * int64(in.Width) * int64(in.PixelBytes())); err != nil {
 		return err
 	}
 	if r.Reading().Chunks.Any() {
-		all := []chunkrows.Span{{Hi: in.Height}}
+		all := []chunkrows.Span{{Lo: area.Min.Y, Hi: area.Max.Y}}
 		cache := r.Cache(all, chunkrows.Span{Hi: in.Width}, 0)
+		if area.Dx() < in.Width {
+			cache.Only(func(kernels.Rows) []kernels.Rows { return []kernels.Rows{{Lo: area.Min.X, Hi: area.Max.X}} })
+		}
 		defer cache.Close(fs.ErrClosed)
 		read = cache.Reader(all)
 	}
 	defer r.rewind()
 	size := in.Width * in.PixelBytes()
 	rows := slices.Collect(slices.Chunk(make([]byte, min(in.Height, chunkBytes/size+1)*size), size))
-	for y := 0; y < in.Height; y += len(rows) {
+	for y := area.Min.Y; y < area.Max.Y; y += len(rows) {
 		if ctx := r.file.Context; ctx != nil && ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		rows = rows[:min(len(rows), in.Height-y)]
+		rows = rows[:min(len(rows), area.Max.Y-y)]
 		if err := read(y, rows); err != nil {
 			return err
 		}

@@ -106,7 +106,7 @@ func (r *Reader) readColumns(x, y int, dst [][]byte) error {
 func (c *company) join(plane *Reader) *Reader {
 	r := &Reader{
 		name: plane.name, file: plane.file, root: plane.root, manyFiles: true, size: plane.size,
-		info: plane.info, stored: plane.stored, budget: plane.budget, memory: plane.memory,
+		info: plane.info, stored: plane.stored, budget: plane.budget, memory: plane.memory, openMask: plane.openMask,
 	}
 	plane.name, r.info.With = "", c.describe()
 	r.info.WithBands = map[string][]metadata.Meaning{}
@@ -116,7 +116,7 @@ func (c *company) join(plane *Reader) *Reader {
 		direct, r.info.Unscaled = direct && v.Direct(), r.info.Unscaled || v.info.Unscaled
 		r.memory = need{r.memory.memory + v.memory.memory, r.memory.leastMemory + v.memory.leastMemory}
 		for _, text := range v.info.Notices {
-			r.info.Notices = append(slices.Clip(r.info.Notices), v.of.Blame(errors.New(text)).Error())
+			r.info.Notices = append(slices.Clip(r.info.Notices), v.of.Notice(text))
 		}
 	}
 	r.decoded = func() int64 { return plane.Decoded() + c.decoded() }

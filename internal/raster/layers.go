@@ -11,6 +11,7 @@ import (
 
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/storage"
+	"halorun/kernels"
 )
 
 // Strip numbers the rows of a stack in the order of its chunks, so that all planes of a Form are read as one tall picture:
@@ -144,6 +145,23 @@ func (s *Stack) Cache(n *Numbering, wanted []chunkrows.Span, columns chunkrows.S
 	}
 	budget := s.options.budget()
 	return chunkrows.New(src, wanted, cmp.Or(memory, budget.memory), budget.scratch), t.close
+}
+
+// Sparse returns what is needed of the numbers of a Strip. of returns what is needed of a plane, and never nil.
+func (s *Stack) Sparse(n *Numbering, of func(plane int) kernels.Sparse) kernels.Sparse {
+	t := &tall{Numbering: n, info: s.Forms[n.form].Info}
+	return func(numbers kernels.Rows) (all []kernels.Rows) {
+		for layer, rows := range t.parts(numbers) {
+			planes := []int{layer}
+			if n.layers != nil {
+				planes = n.layers[layer]
+			}
+			for _, plane := range planes {
+				all = append(all, of(plane)(rows)...)
+			}
+		}
+		return kernels.Merged(all)
+	}
 }
 
 // tall reads a stack by the numbers of its Strip.

@@ -60,7 +60,7 @@ type Options struct {
 	// Page then counts these planes.
 	LeastBands int `json:"-"`
 
-	// With has the partners: other inputs, which are read on the grid of this one; see Info.With.
+	// With has the partners: other inputs, which are read on the grid of this one; see Info.With. It also has MaskFile.
 	With []With `json:"with,omitempty"`
 	// OpenPartner opens the File of each. If it is nil, INPUT must be a storage.Linker that can.
 	OpenPartner Opener `json:"-"`
@@ -177,9 +177,22 @@ type With struct {
 // Opener opens the root file of a picture, as a storage.Linker if it may refer to others.
 type Opener func(ctx context.Context, file string) (storage.File, error)
 
+// Title names the partner for messages.
+func (w With) Title() string { return w.prefix() + w.Shown }
+
+func (w With) prefix() string {
+	if w.IsMask() {
+		return "mask "
+	}
+	return "partner " + w.Name + "="
+}
+
+// Notice makes a notice name the partner.
+func (w With) Notice(text string) string { return w.Blame(errors.New(text)).Error() }
+
 // Blame makes an error name the partner.
 func (w With) Blame(err error) error {
-	text := fmt.Sprintf("partner %s=%v", w.Name, &InputError{w.Shown, err})
+	text := w.prefix() + (&InputError{w.Shown, err}).Error()
 	if errors.Is(err, fs.ErrNotExist) || errors.As(err, new(*fs.PathError)) { // InputError would take these for errors of INPUT
 		return errors.New(text)
 	}

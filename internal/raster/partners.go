@@ -34,8 +34,8 @@ type partner struct {
 // openPartners opens the partners of an image, and matches their planes with its own.
 func (f file) openPartners(o Options) (all partners, err error) {
 	input := sync.OnceValues(func() (planeSource, error) { return f.views(o) })
-	for _, with := range o.With {
-		p := &partner{With: with, options: o.forPartner(), filter: o.WithFilter, levels: map[int]planeSource{}, views: map[string]*Reader{}}
+	for _, with := range o.Partners() {
+		p := newPartner(with, o)
 		if o.HasFlags != nil && o.HasFlags(with.Name) {
 			p.flags, p.options.Unscale = true, false
 		}
@@ -48,10 +48,14 @@ func (f file) openPartners(o Options) (all partners, err error) {
 	return all, nil
 }
 
+func newPartner(with With, o Options) *partner {
+	return &partner{With: with, options: o.forPartner(), filter: o.WithFilter, levels: map[int]planeSource{}, views: map[string]*Reader{}}
+}
+
 // forPartner returns the options that read all stored samples of a partner.
 func (o Options) forPartner() Options {
 	own := Options{
-		MaxPixels: o.MaxPixels, Memory: o.Memory / int64(2*len(o.With)), Spare: max(o.Memory, o.Spare), Block: o.Block, Scratch: o.Scratch,
+		MaxPixels: o.MaxPixels, Memory: o.Memory / int64(2*max(1, len(o.Partners()))), Spare: max(o.Memory, o.Spare), Block: o.Block, Scratch: o.Scratch,
 		Strict: o.Strict, Unscale: o.Unscale, Planes: MainPlanes, Whole: true, Depth: DepthKeep, Alpha: AlphaKeep,
 		Heeds: true, KeepsAll: true, Indexes: true, Classes: true, Measures: true, AmongLabels: true, byPlane: true,
 	}
@@ -123,24 +127,27 @@ func (p *partner) level(n int) (planeSource, error) {
 // aligned returns a view of a plane on a grid, each of whose pixels will be read so many times.
 func (p *partner) aligned(plane int, on target, reads int) (*Reader, error) {
 	a := alignment{name: p.Shown, filter: p.filter, flags: p.flags, budget: p.options.budget(), reads: reads}
-	a.open = func(level int) (*Reader, error) {
-		source, err := p.level(level)
-		if err != nil {
-			return nil, err
-		}
-		o := p.options
-		o.Level = level
-		h, err := source.parse(plane, o, false)
-		if err != nil {
-			return nil, err
-		}
-		r, err := p.file.reader(h, o)
-		if err == nil {
-			r.root = io.NopCloser(nil)
-		}
-		return r, err
-	}
+	a.open = func(level int) (*Reader, error) { return p.reader(plane, level) }
 	return a.onto(on)
+}
+
+// reader returns a Reader of a plane as it is stored. Closing it leaves the file open.
+func (p *partner) reader(plane, level int) (*Reader, error) {
+	source, err := p.level(level)
+	if err != nil {
+		return nil, err
+	}
+	o := p.options
+	o.Level = level
+	h, err := source.parse(plane, o, false)
+	if err != nil {
+		return nil, err
+	}
+	r, err := p.file.reader(h, o)
+	if err == nil {
+		r.root = io.NopCloser(nil)
+	}
+	return r, err
 }
 
 // view returns the partner of a plane of INPUT, of which the job reads count. own says that the caller must close it.

@@ -133,6 +133,8 @@ type Reader struct {
 	partners partners // that it must close
 	lender   *Stack   // to which the file belongs, or nil
 
+	openMask func(*Reader) (*Mask, error) // may be nil
+
 	streamed sync.Once // for prefetchStream
 
 	mu     sync.Mutex // protects the fields below, which only streams use
@@ -206,7 +208,7 @@ func (h *header) release() {
 // After success, Close closes f; after an error, the caller still has to.
 // Errors are of type *InputError. For a Scale that is Auto, Open reads the whole picture.
 func Open(f storage.File, name string, o Options) (*Reader, error) {
-	o.Apart = o.Apart && o.With == nil
+	o.Apart = o.Apart && o.Partners() == nil
 	if o.Pixel > 0 {
 		o = o.forPixel(f, name)
 	}
@@ -243,8 +245,13 @@ func open(f storage.File, name string, o Options) (*Reader, error) {
 		return nil, err
 	}
 	r, err := known.reader(h, o)
-	if err != nil || o.With == nil {
-		return r, err
+	if err != nil {
+		return nil, err
+	}
+	plane := max(0, o.Page-1)
+	r.openMask = known.maskOpener(o, plane)
+	if o.Partners() == nil {
+		return r, nil
 	}
 	all, err := known.openPartners(o)
 	if err != nil {
@@ -252,7 +259,7 @@ func open(f storage.File, name string, o Options) (*Reader, error) {
 		return nil, err
 	}
 	r.name = name
-	if r, err = all.join(r, max(0, o.Page-1), 1); err != nil {
+	if r, err = all.join(r, plane, 1); err != nil {
 		all.Close()
 		return nil, err
 	}

@@ -98,7 +98,7 @@ func (f file) openStack(name string, o Options) (_ *Reader, err error) {
 	if err != nil {
 		return nil, err
 	}
-	first.partners = s.partners
+	first.partners, first.openMask = s.partners, f.maskOpener(o, a.First)
 	s.options.Chunks, s.prefetches = first.info.Chunks, first.prefetcher() != nil
 	if !single && s.StackInfo == nil {
 		if err := s.survey(first); err != nil {

@@ -44,8 +44,8 @@ type Lane struct {
 	Caller  Caller
 	Watcher *kernels.Watcher // may be nil
 	Room    kernels.Room     // of each decision
-	// Input returns a reader for some rows of the input, from top to bottom.
-	Input func(kernels.Rows) (read kernels.Reader, done func() error)
+	// Input returns a reader for some rows of the input, from top to bottom. It may leave out what is not needed.
+	Input func(rows kernels.Rows, needed kernels.Sparse) (read kernels.Reader, done func() error)
 	// Put gets the rows of each tile of the result, and must not keep them.
 	Put      func(y int, rows [][]byte) error
 	Progress func(part float64) // may be nil
@@ -56,13 +56,14 @@ type Lane struct {
 }
 
 // inputFrom returns a Lane.Input for an open picture. memory is as for raster.Reader.Cache.
-func (p *Picture) inputFrom(in *raster.Reader, memory int64) func(kernels.Rows) (kernels.Reader, func() error) {
-	return func(rows kernels.Rows) (kernels.Reader, func() error) {
+func (p *Picture) inputFrom(in *raster.Reader, memory int64) func(kernels.Rows, kernels.Sparse) (kernels.Reader, func() error) {
+	return func(rows kernels.Rows, needed kernels.Sparse) (kernels.Reader, func() error) {
 		if !p.Chunks.Any() {
 			return func(y int, dst [][]byte) error { return in.ReadPart(p.Columns.Lo, y, dst) }, func() error { return nil }
 		}
 		wanted := []chunkrows.Span{rows}
 		cache := in.Cache(wanted, p.Columns, memory)
+		cache.Only(needed)
 		return cache.Reader(wanted), func() error {
 			cache.Close(fs.ErrClosed)
 			return nil
@@ -71,8 +72,8 @@ func (p *Picture) inputFrom(in *raster.Reader, memory int64) func(kernels.Rows) 
 }
 
 // read calls use with a reader for some rows of the input.
-func (l *Lane) read(rows kernels.Rows, use func(kernels.Reader) error) error {
-	read, done := l.Input(rows)
+func (l *Lane) read(rows kernels.Rows, needed kernels.Sparse, use func(kernels.Reader) error) error {
+	read, done := l.Input(rows, needed)
 	return cmp.Or(use(read), done())
 }
 
@@ -94,7 +95,7 @@ func (p *Picture) Compute(ctx context.Context, l *Lane, tiles []kernels.Rows) er
 		run := func(read kernels.Reader) error { return p.computeStage(ctx, l, i, read, mine, take) }
 		switch {
 		case i == 0:
-			err = l.read(stage.InRows(kernels.Rows{Lo: mine[0].Lo, Hi: mine[len(mine)-1].Hi}), run)
+			err = l.read(stage.InRows(kernels.Rows{Lo: mine[0].Lo, Hi: mine[len(mine)-1].Hi}), stage.Input(), run)
 		case stage.Rearrange != nil:
 			err = run(stage.Rearranged(AreaOf(before)))
 		default:

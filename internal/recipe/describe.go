@@ -38,6 +38,14 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	if err := kernels.PathError(); err != nil {
 		return nil, err
 	}
+	if skips := q.Skips; skips != nil {
+		q.Skips = nil
+		p, err := q.Describe(info, reading)
+		if err != nil {
+			return p, err
+		}
+		return p.Skipping(skips), nil
+	}
 	if info.Stack != nil {
 		return q.describeStack(info)
 	}

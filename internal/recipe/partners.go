@@ -8,7 +8,7 @@ import (
 // checkPartners returns an error if the chain cannot use a partner. Only a function's signature tells which ones
 // python takes.
 func (r Recipe) checkPartners() error {
-	if r.Read.With == nil || r.Stats {
+	if r.Read.Partners() == nil || r.Stats {
 		return nil
 	}
 	chain, err := kernels.Parse(r.Ops)
@@ -16,7 +16,7 @@ func (r Recipe) checkPartners() error {
 		return nil // Describe reports the error
 	}
 	var with kernels.Partners
-	for _, w := range r.Read.With {
+	for _, w := range r.Read.Partners() {
 		if chain.UserCode() == nil && !chain.NamesPartner(w.Name) {
 			return option.Errorf("with", ": nothing uses the name %s; use it in calc or as a parameter of the Python function, or leave it out", w.Name)
 		}

@@ -39,6 +39,8 @@ type Recipe struct {
 	// The rest is found out for one input, and is in no key.
 	// Crops has for each plane of a stack the crops that replace the operations trim.
 	Crops [][]string `json:"crops,omitempty"`
+	// Skips is the result of ReadMask.
+	Skips *Skips `json:"skips,omitempty"`
 	// Results are those of TryAll.
 	Results []Kind `json:"results,omitempty"`
 	// Parent is nil unless OUTPUT lies among the labels of an OME-Zarr.
@@ -50,7 +52,7 @@ type Recipe struct {
 // Check returns an error if the chain does not suit the partners, or if a format is chosen and the other settings do
 // not suit it.
 func (r Recipe) Check() error {
-	if err := r.checkPartners(); err != nil || r.Format == "" {
+	if err := cmp.Or(r.checkPartners(), r.checkMask()); err != nil || r.Format == "" {
 		return err
 	}
 	if f := raster.Named(r.Format); r.NoLevels && (f.Folder || f.Name == "cog") {
@@ -88,7 +90,7 @@ func (r Recipe) KeepsAll() bool {
 	if r.KeepAll != "" {
 		return r.KeepAll == "true"
 	}
-	return r.namesPlanes() || r.namesBands() || r.Read.With != nil || r.Read.Unscale || kernels.NamesMissing(r.Ops) || kernels.UnitsOf(r.Ops).Any()
+	return r.namesPlanes() || r.namesBands() || r.Read.Partners() != nil || r.Read.Unscale || kernels.NamesMissing(r.Ops) || kernels.UnitsOf(r.Ops).Any()
 }
 
 // namesPlanes reports whether the user has said where planes lie, or has chosen their series.
@@ -102,7 +104,7 @@ func (r Recipe) namesBands() bool {
 }
 
 func (r Recipe) partnerNames() (names []string) {
-	for _, w := range r.Read.With {
+	for _, w := range r.Read.Partners() {
 		names = append(names, w.Name)
 	}
 	return names

@@ -137,6 +137,7 @@ func (s *Stack) feed(f *Feed, plane int, runs []kernels.Rows, yield func(regions
 	if strip, p := s.stripOf(plane), s.Plane(plane); strip != nil {
 		reads := s.Reads(runs)
 		cache, done := f.Planes.Cache(strip, Spans(reads), p.Columns, cmp.Or(f.Memory, 2*p.Least+mostHeld))
+		cache.Only(s.Sparse(f.Planes, strip))
 		defer done()
 		defer cache.Close(fs.ErrClosed)
 		f.Tall, f.skipped = cache.Ranger(Spans(rowset.Union(reads))), nil
@@ -172,7 +173,9 @@ func (s *Stack) Compute(ctx context.Context, l *Lane, f *Feed, r regions.Region,
 		described.Close()
 	}
 	if f.Tall != nil {
-		l.Input = func(rows kernels.Rows) (kernels.Reader, func() error) { return s.stripReader(f, r.Plane, rows) }
+		l.Input = func(rows kernels.Rows, _ kernels.Sparse) (kernels.Reader, func() error) {
+			return s.stripReader(f, r.Plane, rows)
+		}
 	} else {
 		in, err := f.Planes.Plane(r.Plane)
 		if err != nil {

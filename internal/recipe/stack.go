@@ -25,11 +25,15 @@ type Stack struct {
 
 	strips    []*raster.Numbering // by form of the input; an element is nil if its planes are read by themselves
 	form      []int               // by plane; nil if there is one
+	masked    []*Picture          // by plane; nil without a mask
 	pageFiles *PageFiles          // may be nil
 }
 
 // Plane returns the Picture of a plane. Its metadata may be those of another one.
 func (s *Stack) Plane(plane int) *Picture {
+	if s.masked != nil {
+		return s.masked[plane]
+	}
 	if s.form == nil {
 		return s.Forms[0]
 	}

@@ -79,7 +79,7 @@ func (p *Picture) measureAlone(ctx context.Context, l *Lane, labels kernels.Labe
 		return MeasureTiles(ctx, pages.NewLane(), labels, st.In, rowset.Cut(rowset.Set{all}, tileRows), read, func() {})
 	}
 	if layout.Bands > 0 {
-		err = l.read(all, measure)
+		err = l.read(all, nil, measure)
 	} else {
 		err = measure(nil)
 	}

@@ -26,21 +26,7 @@ func (s Set) With(r kernels.Rows) Set {
 }
 
 // Union returns the union of runs in any order.
-func Union(runs ...[]kernels.Rows) Set {
-	all := slices.Concat(runs...)
-	slices.SortFunc(all, func(a, b kernels.Rows) int { return a.Lo - b.Lo })
-	u := Set(all[:0])
-	for _, r := range all {
-		switch n := len(u); {
-		case r.Len() == 0:
-		case n > 0 && r.Lo <= u[n-1].Hi:
-			u[n-1].Hi = max(u[n-1].Hi, r.Hi)
-		default:
-			u = append(u, r)
-		}
-	}
-	return u
-}
+func Union(runs ...[]kernels.Rows) Set { return kernels.Merged(slices.Concat(runs...)) }
 
 // Without returns the part of s that is not in o.
 func (s Set) Without(o Set) Set {

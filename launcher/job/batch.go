@@ -270,6 +270,7 @@ func (b *batch) summarize(ctx context.Context, err error) error {
 	b.tally.logNotices()
 	b.inputs.tellForeign()
 	b.report.Pictures = b.tally.sum()
+	b.tally.countBlocks(b.report.Mask)
 	return err
 }
 

@@ -111,7 +111,7 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	}
 	p.Input.Notices = append(p.Input.Notices, p.Output.NameNotices(storage.Public(r.Output))...)
 	r.report.describe(p.Picture)
-	r.report.With = partnerReports(p.job.Read.With)
+	r.report.With, r.report.Mask = partnerReports(p.job.Read.With), maskReport(p.job.Read.With, p.Blocks())
 	if p.Stack != nil {
 		r.report.Ops = r.shownOps(p.Picture)
 		p.job.Large, p.job.TableKey, p.job.TimesPlanes = r.Split, path.Base(storage.Public(r.Input)), r.PicturesLog != ""

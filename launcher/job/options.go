@@ -149,8 +149,11 @@ func (o *Options) Settings() map[string]string {
 	if o.Many != nil && o.Many.Name != "" {
 		settings["output-name"] = o.Many.Name
 	}
-	if o.Read.With != nil {
-		settings["with"] = partnersText(o.Read.With)
+	if all := o.Read.Partners(); all != nil {
+		settings["with"] = partnersText(all)
+	}
+	if mask := o.Read.MaskFile(); mask != nil {
+		settings["mask"] = mask.File
 	}
 	return settings
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"path"
 	"strings"
@@ -19,6 +18,18 @@ import (
 
 // pairing checks the patterns of Read.With. r is the result of withFormat.
 func (o *Options) pairing(r recipe.Recipe) (*folder.Pairing, error) {
+	if mask := r.Read.MaskFile(); mask != nil {
+		alone := r
+		alone.Read.With = []raster.With{*mask}
+		if _, err := o.pairingFor("mask", alone); err != nil {
+			return nil, err
+		}
+	}
+	return o.pairingFor("with", r)
+}
+
+// pairingFor is pairing whose errors name an option.
+func (o *Options) pairingFor(option string, r recipe.Recipe) (*folder.Pairing, error) {
 	if r.Read.With == nil {
 		return nil, nil
 	}
@@ -30,11 +41,11 @@ func (o *Options) pairing(r recipe.Recipe) (*folder.Pairing, error) {
 	p, err := folder.NewPairing(o.Store, r.Read, outputs)
 	switch {
 	case err != nil:
-		return nil, mistake("with", "%w; write {{ and }} for braces in a name", err)
+		return nil, mistake(option, "%w; write {{ and }} for braces in a name", err)
 	case p.Uses(folder.AnyField) && (o.Input == "-" || r.Read.Along != ""):
-		return nil, mistake("with", "placeholders need the name of a picture, which stdin and option stack do not have")
+		return nil, mistake(option, "placeholders need the name of a picture, which stdin and option stack do not have")
 	case p.Uses("page") && !many.Pages && (r.Read.Page == 0 || r.Read.LastPage > 0):
-		return nil, mistake("with", "{page} works only with option page=N, or if each page becomes a file; for a stack, name a partner with the same planes")
+		return nil, mistake(option, "{page} works only with option page=N, or if each page becomes a file; for a stack, name a partner with the same planes")
 	}
 	return p, nil
 }
@@ -54,7 +65,7 @@ func (r *run) glanceAtPartners(ctx context.Context, asked recipe.Recipe) (all li
 		if err != nil {
 			return nil, &raster.InputError{Err: err}
 		}
-		if err := r.checkSpared(ctx, p.Files, fmt.Sprintf("partner %s=%s", p.Name, p.Shown)); err != nil {
+		if err := r.checkSpared(ctx, p.Files, p.Title()); err != nil {
 			return nil, err
 		}
 		all = append(all, p)
@@ -76,7 +87,7 @@ func (r *run) pinPartners(ctx context.Context, p *picture) (err error) {
 func (r *run) tellPartnerSidecars(all links.Partners) {
 	for _, p := range all {
 		for _, notice := range (sidecars{store: r.Store}).notices(p.File) {
-			r.Log.Info(r.Words(p.Blame(errors.New(notice)).Error()))
+			r.Log.Info(r.Words(p.Notice(notice)))
 		}
 	}
 }
@@ -140,8 +151,16 @@ func partnersText(all []raster.With) string {
 }
 
 func partnerReports(all []raster.With) (reports []PartnerReport) {
-	for _, with := range all {
+	for _, with := range (raster.Options{With: all}).Partners() {
 		reports = append(reports, PartnerReport{with.Name, with.Shown})
 	}
 	return reports
+}
+
+// maskReport returns nil unless one of the files is a mask.
+func maskReport(all []raster.With, blocks recipe.Blocks) *MaskReport {
+	if mask := (raster.Options{With: all}).MaskFile(); mask != nil {
+		return &MaskReport{mask.Shown, blocks}
+	}
+	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 
+	"halorun/internal/recipe"
 	"halorun/launcher/observe/messages"
 	"halorun/ranks"
 	"halorun/ranks/folder"
@@ -16,6 +17,7 @@ import (
 type Plan struct {
 	Input  PictureReport   `json:"input"`
 	With   []PartnerReport `json:"with,omitempty"`
+	Mask   *MaskReport     `json:"mask,omitempty"`
 	Output PictureReport   `json:"output"`
 	Ops    []string        `json:"ops"`
 	Size   int             `json:"size"`
@@ -43,6 +45,7 @@ type PlannedPicture struct {
 	Bytes  int64  `json:"bytes"`          // of the input
 
 	With []PartnerReport `json:"with,omitempty"`
+	Mask *MaskReport     `json:"mask,omitempty"` // with Blocks only for the planes of a stack
 }
 
 // MakePlan returns what Run would do, without doing it.
@@ -74,7 +77,7 @@ func MakePlan(ctx context.Context, o Options) (*Plan, error) {
 			}
 		}
 	}
-	return &Plan{Input: r.report.Input, With: r.report.With, Output: r.report.Output, Ops: r.report.Ops, Size: size, Plan: p.job.Outline(p.Picture, len(r.Launch.Hosts)), Alone: p.alone}, nil
+	return &Plan{Input: r.report.Input, With: r.report.With, Mask: r.report.Mask, Output: r.report.Output, Ops: r.report.Ops, Size: size, Plan: p.job.Outline(p.Picture, len(r.Launch.Hosts)), Alone: p.alone}, nil
 }
 
 // planPictures returns what pictures would do.
@@ -127,6 +130,7 @@ func (p *ManyPlan) add(pages []*folder.Entry) {
 			p.Bytes += e.Size
 		}
 		p.Pictures++
-		p.Outputs = append(p.Outputs, PlannedPicture{e.In, e.Page, e.Out, e.Size, partnerReports(e.With.Options())})
+		with := e.With.Options()
+		p.Outputs = append(p.Outputs, PlannedPicture{e.In, e.Page, e.Out, e.Size, partnerReports(with), maskReport(with, recipe.Blocks{})})
 	}
 }

@@ -36,7 +36,8 @@ func (r *run) planPlanes(p *picture) *ManyPlan {
 	}
 	input := r.absoluteInput()
 	for plane := range plan.Pictures {
-		plan.Outputs = append(plan.Outputs, PlannedPicture{input, p.Stack.Input.Page(plane), filepath.Base(r.Output), plan.Bytes, r.report.With})
+		mask := maskReport(p.job.Read.With, p.Stack.Plane(plane).Blocks())
+		plan.Outputs = append(plan.Outputs, PlannedPicture{input, p.Stack.Input.Page(plane), filepath.Base(r.Output), plan.Bytes, r.report.With, mask})
 	}
 	return plan
 }

@@ -37,6 +37,7 @@ type Report struct {
 	WallSeconds float64         `json:"wall_seconds"`
 	Input       PictureReport   `json:"input"`
 	With        []PartnerReport `json:"with,omitempty"`
+	Mask        *MaskReport     `json:"mask,omitempty"`
 	Output      PictureReport   `json:"output"`
 	Pictures    *PicturesReport `json:"pictures,omitempty"` // if there are many pictures
 	Objects     *int64          `json:"objects,omitempty"`  // rows of the table, if there is one
@@ -85,6 +86,12 @@ type PartnerReport struct {
 	Path string `json:"path"`
 }
 
+// MaskReport names the mask, as a PartnerReport would. For many pictures, Blocks counts those that are done.
+type MaskReport struct {
+	Path   string        `json:"path"`
+	Blocks recipe.Blocks `json:"blocks,omitzero"`
+}
+
 type RankReport struct {
 	Rank         int     `json:"rank"`
 	Host         string  `json:"host"`
@@ -125,6 +132,7 @@ func (o *Options) NewReport() *Report {
 		Events: []roster.Event{}, began: time.Now(), words: o.Words, ownCounts: o.Store.Remote.Counts, environments: newEnvironments(),
 	}
 	r.Input.Path, r.Output.Path, r.With = o.Input, o.Output, partnerReports(o.Read.With)
+	r.Mask = maskReport(o.Read.With, recipe.Blocks{})
 	if o.Launch.Bind {
 		r.BindTo = "core"
 	}

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"halorun/internal/recipe"
 	"halorun/internal/secret"
 	"halorun/launcher/observe"
 	"halorun/launcher/observe/messages"
@@ -30,6 +31,7 @@ type tally struct {
 	final    int  // failures that only a job with other options avoids
 	traced   bool // a traceback has been logged
 	notices  notices
+	blocks   recipe.Blocks // of the pictures that are done
 }
 
 // collector is the part of a tally that depends on the job.
@@ -148,6 +150,9 @@ func (t *tally) resume(r *folder.Record) {
 // detail hands a picture's record to the job, the notices and the log. The caller holds the lock.
 func (t *tally) detail(r *folder.Record) {
 	output := t.job.collect(r)
+	if r.State != folder.Failed {
+		t.blocks = t.blocks.Plus(r.Blocks)
+	}
 	t.notices.add(r)
 	t.details.write(r, output)
 }
@@ -176,6 +181,15 @@ func (t *tally) count() int { return int(t.listed.Load()) }
 func (t *tally) counted() observe.Pictures {
 	sum := t.sum()
 	return observe.Pictures{Done: sum.Done, Failed: sum.Failed, Resumed: sum.Resumed, All: t.count(), Listed: t.complete.Load()}
+}
+
+// countBlocks completes the report of a mask, which may be nil.
+func (t *tally) countBlocks(mask *MaskReport) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if mask != nil {
+		mask.Blocks = t.blocks
+	}
 }
 
 func (t *tally) sum() *PicturesReport {

@@ -25,7 +25,7 @@ func (r *run) loadCode(ops []string) error {
 	files, err := chain.CodeFiles()
 	dir, _ := os.Getwd() // without one, the code starts where its rank does
 	r.code = &member.Code{Config: worker.Config{Python: r.Python, Files: files, Dir: dir}, Calls: chain.UserCode()}
-	for _, with := range r.Read.With {
+	for _, with := range r.Read.Partners() {
 		r.code.With = append(r.code.With, with.Name)
 	}
 	r.code.Unused = slices.DeleteFunc(slices.Clone(r.code.With), chain.NamesPartner)

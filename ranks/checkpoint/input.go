@@ -18,9 +18,24 @@ const otherGroups = 1 << 40
 // Input describes how a job reads INPUT.
 type Input struct {
 	kernels.Shape
-	Narrowed bool // only some columns are read; the ledger may also have checksums of whole rows
-	ForTable bool // an attempt without a table may have read fewer bands
-	Recorded bool // new checksums are recorded
+	Narrowed bool           // only some columns are read; the ledger may also have checksums of whole rows
+	ForTable bool           // an attempt without a table may have read fewer bands
+	Recorded bool           // new checksums are recorded
+	Needed   kernels.Sparse // other pixels may have any content
+}
+
+// sum returns the checksum of the rows from y on.
+func (in Input) sum(y int, rows [][]byte) uint64 {
+	if in.Needed == nil {
+		return ledger.Sum(rows)
+	}
+	var parts [][]byte
+	for i, row := range rows {
+		for _, run := range in.Needed(kernels.Rows{Lo: y + i, Hi: y + i + 1}) {
+			parts = append(parts, row[run.Lo*in.Channels:run.Hi*in.Channels])
+		}
+	}
+	return ledger.Sum(parts)
 }
 
 // InputSums returns the checksums in this member's share of the ledger, for ExpectInput. Found must be true.
@@ -54,6 +69,9 @@ func (l *Ledger) CheckInput(in Input, y int, dst [][]byte) (changed kernels.Rows
 	if in.ForTable {
 		base += 2 * otherGroups
 	}
+	if in.Needed != nil {
+		base += 4 * otherGroups
+	}
 	height := max(1, groupBytes/in.RowBytes())
 	first := (y + height - 1) / height
 	var sums []uint64
@@ -62,7 +80,7 @@ func (l *Ledger) CheckInput(in Input, y int, dst [][]byte) (changed kernels.Rows
 		if rows.Hi > y+len(dst) {
 			break
 		}
-		sum := ledger.Sum(dst[rows.Lo-y : rows.Hi-y])
+		sum := in.sum(rows.Lo, dst[rows.Lo-y:rows.Hi-y])
 		if before, ok := l.loaded.inputSums[base+int64(g)]; ok && before != sum {
 			return rows
 		}

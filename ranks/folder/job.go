@@ -268,6 +268,8 @@ type Record struct {
 	Borrowed  bool   `json:"borrowed,omitempty"`  // the Trial was that of another picture
 	Differs   bool   `json:"differs,omitempty"`   // as in worker.Error
 	Traceback string `json:"traceback,omitempty"` // the lines after Reason; the journal leaves them out
+	// Blocks is zero without a mask.
+	Blocks recipe.Blocks `json:"blocks,omitzero"`
 
 	unproven bool // the output may have been lost when the machine went down
 }

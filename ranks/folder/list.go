@@ -435,7 +435,7 @@ func (l *Lister) pair(e *Entry, name string, n int) *Clash {
 		}
 		for f, name := range root.files() {
 			if mine, ok := l.existing[f]; ok {
-				return &Clash{Why: fmt.Sprintf("the file %s of its partner %s is also the output %s of another picture", name, p.Name, mine)}
+				return &Clash{Why: fmt.Sprintf("the file %s of its %s is also the output %s of another picture", name, p.Title(), mine)}
 			}
 			l.files[f] = name
 		}

@@ -104,7 +104,7 @@ func (w *work) record(state string) *Record {
 		if s := w.picture.Stack; s != nil {
 			r.Planes = s.Input.Count
 		}
-		r.Trial, r.Borrowed = w.trial, w.borrowed
+		r.Trial, r.Borrowed, r.Blocks = w.trial, w.borrowed, w.picture.Blocks()
 		r.Revisions, r.Build, r.Chain = w.picture.Revisions(), Build(), w.chain
 		w.origin().note(w, r)
 	}
@@ -173,10 +173,26 @@ func (m *Member) inspect(ctx context.Context, w *work) error {
 	if w.Joins {
 		notices = append(notices, "its output has the planes of all files of this OME-TIFF, so the other files get no outputs")
 	}
+	if w.recipe.Read.MaskFile() != nil {
+		ofMask, err := m.readMask(w)
+		if err != nil {
+			return err
+		}
+		notices = append(notices, ofMask...)
+	}
 	if m.job.code.Untried() >= 0 {
 		return m.planTried(ctx, w, notices)
 	}
 	return m.plan(w, notices...)
+}
+
+// readMask finds the blocks that the picture's mask leaves out, and returns notices.
+func (m *Member) readMask(w *work) ([]string, error) {
+	assumed, err := m.pictures.describe(w.recipe, w.Out, w.reader)
+	if err != nil {
+		return nil, err
+	}
+	return w.recipe.ReadMask(assumed.Picture, w.reader)
 }
 
 // plan describes the picture, and decides whether it is large.
@@ -284,7 +300,8 @@ func (p *pictures) describe(r recipe.Recipe, out string, in *raster.Reader) (*de
 		return p.describeStack(r, out, in)
 	}
 	ops, world := recipe.WithResults(r.Ops, r.Results), r.World(info)
-	r.Ops, r.Results = nil, nil
+	skips := r.Skips
+	r.Ops, r.Results, r.Skips = nil, nil, nil
 	key := shape{
 		width: info.Width, height: info.Height, channels: info.Channels, depth: info.Depth, full: info.Full, narrowed: info.Narrowed, codec: info.Codec, reading: in.Reading(),
 		ops: strings.Join(ops, "\x00"), meant: strings.Join(r.Meant, "\x00"), settings: r.Key(nil), maxPixels: r.Read.MaxPixels, space: info.Space.Key(),
@@ -313,13 +330,13 @@ func (p *pictures) describe(r recipe.Recipe, out string, in *raster.Reader) (*de
 		p.known[key] = one
 		p.mu.Unlock()
 	}
-	// Only the metadata differ between pictures of the same shape.
+	// Only the metadata and the mask differ between pictures of the same shape.
 	own := *one.Picture
 	own.Input = info
 	own.Input.Width, own.Input.Height = info.FullSize()
 	own.Input.Notices = metadata.JoinLosses(slices.Concat(info.Notices, one.notices, own.Carry(info)))
 	own.Input.Notices = append(own.Input.Notices, own.Output.NameNotices(out)...)
-	return &description{&own, nil, one.memory}, nil
+	return &description{own.Skipping(skips), nil, one.memory}, nil
 }
 
 // describeStack is describe without the cache, since the first plane says too little about a stack.

@@ -42,8 +42,8 @@ func parseOrder(v url.Values, limits Limits) (o order, err error) {
 			err = o.parseOps(values, limits)
 		case name == "page" && values[0] == "all":
 			o.AllPages = true
-		case name == "with":
-			err = errors.New("parameter with: the server opens no file that a request names; use 'halorun run --with'")
+		case name == "with" || name == "mask":
+			err = fmt.Errorf("parameter %s: the server opens no file that a request names; use 'halorun run --%[1]s'", name)
 		case s != nil && name != "stack" && name != "with-filter": // a request has one file
 			err = s.Parse(&o.Recipe, values[0])
 			o.Mean(name)

@@ -21,6 +21,15 @@ func (p Placement) At(x, y float64) (float64, float64) {
 	return sum(p[0], x, p[1], y, p[2]), sum(p[3], x, p[4], y, p[5])
 }
 
+// On returns how the result lies on a third picture, on which the input lies as q says.
+func (p Placement) On(q Placement) Placement {
+	x, y := q.At(p[2], p[5])
+	return Placement{
+		sum(q[0], p[0], q[1], p[3], 0), sum(q[0], p[1], q[1], p[4], 0), x,
+		sum(q[3], p[0], q[4], p[3], 0), sum(q[3], p[1], q[4], p[4], 0), y,
+	}
+}
+
 // Inverse returns how the input lies on the result. ok is false if the result shows only a line or
 // a point of the input, or if p has invalid numbers.
 func (p Placement) Inverse() (inverse Placement, ok bool) {

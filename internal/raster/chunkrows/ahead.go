@@ -1,7 +1,6 @@
 package chunkrows
 
 import (
-	"image"
 	"slices"
 	"sort"
 
@@ -82,7 +81,9 @@ func (c *Cache) newBatch(w *window, target int64) *batch {
 		piece := c.pieces[len(b.batches)]
 		b.batches, t.last = append(b.batches, t), w.chunkRow
 		c.unlocked(func() error {
-			c.src.Prefetch(image.Rect(piece.Lo, b.Lo, piece.Hi, b.Hi), &t.prefetch)
+			for area := range c.src.areas(b.Span, piece) {
+				c.src.Prefetch(area, &t.prefetch)
+			}
 			return nil
 		})
 		t.bytes = t.prefetch.Bytes()

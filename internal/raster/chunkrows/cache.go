@@ -9,6 +9,7 @@ import (
 
 	"halorun/internal/machine"
 	"halorun/internal/scratch"
+	"halorun/kernels"
 )
 
 // Cache decodes chunk rows and keeps their rows. It is safe for concurrent use.
@@ -107,6 +108,14 @@ func (c *Cache) release(b *chunkRow, s *slab) {
 	case b.wanted == 0 && b.spilled:
 		c.heap.Free(b.at, c.src.ChunkRowBytes())
 		b.spilled = false
+	}
+}
+
+// Only makes the Cache leave out what is not needed: chunks without needed pixels are neither requested nor decoded,
+// and readers get only needed columns. These count from Source.Columns.Lo. Only must be called before any reader.
+func (c *Cache) Only(needed kernels.Sparse) {
+	if c.src.Any() {
+		c.src.needs = needed
 	}
 }
 
@@ -301,35 +310,50 @@ func (c *Cache) inRow(piece Span) (at, n int) {
 // decode runs unlocked.
 func (c *Cache) decode(w *worker, b *chunkRow, piece Span) error {
 	at, n := c.inRow(piece)
-	height := b.Hi - b.Lo
+	height, decoded := b.Hi-b.Lo, false
 	if b.spilled {
 		w.piece = slices.Grow(w.piece[:0], height*n)[:height*n]
 	}
-	w.rows = w.rows[:0]
-	for y := range height {
-		if b.spilled {
-			w.rows = append(w.rows, w.piece[y*n:][:n])
-		} else {
-			w.rows = append(w.rows, b.slabs[y/c.slabRows].bytes[y%c.slabRows*c.rowBytes+at:][:n])
+	for area := range c.src.areas(b.Span, piece) {
+		first, size := c.inRow(Span{area.Min.X, area.Max.X})
+		w.rows, decoded = w.rows[:0], true
+		for y := area.Min.Y - b.Lo; y < area.Max.Y-b.Lo; y++ {
+			if b.spilled {
+				w.rows = append(w.rows, w.piece[y*n+first-at:][:size])
+			} else {
+				w.rows = append(w.rows, b.slabs[y/c.slabRows].bytes[y%c.slabRows*c.rowBytes+first:][:size])
+			}
+		}
+		if err := c.src.Read(area.Min.X, area.Min.Y, w.rows); err != nil {
+			return err
 		}
 	}
-	err := c.src.Read(piece.Lo, b.Lo, w.rows)
-	if err == nil && b.spilled {
-		_, err = c.heap.WriteAt(w.piece, b.at+int64(at)*int64(height))
+	if !decoded || !b.spilled {
+		return nil
 	}
+	_, err := c.heap.WriteAt(w.piece, b.at+int64(at)*int64(height))
 	return err
 }
 
 // copyRows copies rows of one slab, from row y of its chunk row on. It runs unlocked.
 func (c *Cache) copyRows(b *chunkRow, s *slab, y int, dst [][]byte) error {
+	needed, size := c.src.needed(Span{b.Lo + y, b.Lo + y + len(dst)}), c.src.PixelBytes
 	if !b.spilled {
-		c.split(dst, s.bytes[y%c.slabRows*c.rowBytes:])
+		for i, row := range dst {
+			from := s.bytes[(y%c.slabRows+i)*c.rowBytes:][:c.rowBytes]
+			for _, run := range needed {
+				copy(row[run.Lo*size:], from[run.Lo*size:run.Hi*size])
+			}
+		}
 		return nil
 	}
 	buffer := buffers.Get().(*[]byte)
 	defer buffers.Put(buffer)
 	for _, piece := range c.pieces {
 		at, n := c.inRow(piece)
+		if !slices.ContainsFunc(needed, func(run kernels.Rows) bool { return run.Lo*size < at+n && at < run.Hi*size }) {
+			continue
+		}
 		from := dst[0][at : at+n]
 		if len(dst) > 1 { // short rows are not worth a system call each
 			*buffer = slices.Grow((*buffer)[:0], len(dst)*n)[:len(dst)*n]
@@ -346,9 +370,3 @@ func (c *Cache) copyRows(b *chunkRow, s *slab, y int, dst [][]byte) error {
 }
 
 var buffers = sync.Pool{New: func() any { return new([]byte) }}
-
-func (c *Cache) split(dst [][]byte, from []byte) {
-	for i, row := range dst {
-		copy(row, from[i*c.rowBytes:][:c.rowBytes])
-	}
-}

@@ -14,7 +14,7 @@
 //
 // # Laws
 //
-// Each chunk under a wanted row is decoded at most once, and no other chunk is, whatever the order and the
+// Each chunk under a needed pixel of a wanted row is decoded at most once, and no other chunk is, whatever the order and the
 // number of readers.
 //
 // Each chunk is requested at most once, unless a reader leaves it out and another one needs it later.

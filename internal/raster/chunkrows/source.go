@@ -2,9 +2,11 @@ package chunkrows
 
 import (
 	"image"
+	"iter"
 	"slices"
 
 	"halorun/internal/storage"
+	"halorun/kernels"
 )
 
 // Span is the rows or columns from Lo to Hi-1.
@@ -37,6 +39,8 @@ type Source struct {
 	// Prefetch, unless nil, adds the bytes that Read needs for an area to a prefetch with the given Gap.
 	Prefetch func(area image.Rectangle, v *storage.Prefetch)
 	Gap      int64
+
+	needs kernels.Sparse // see Cache.Only
 }
 
 const (
@@ -81,6 +85,37 @@ func cut(s Span, n, shift int) (parts []Span) {
 		parts, s.Lo = append(parts, Span{s.Lo, end}), end
 	}
 	return parts
+}
+
+// areas yields the parts of some rows and columns that must be decoded. No two share a chunk.
+func (s Source) areas(rows, columns Span) iter.Seq[image.Rectangle] {
+	return func(yield func(image.Rectangle) bool) {
+		if s.needs == nil {
+			yield(image.Rect(columns.Lo, rows.Lo, columns.Hi, rows.Hi))
+			return
+		}
+		sideways := Grid{Height: s.Width, Top: s.Left}
+		for _, part := range cut(rows, s.Height, s.Top) {
+			var runs []kernels.Rows
+			for _, run := range s.needs(part) {
+				runs = append(runs, sideways.Around(Span{s.Columns.Lo + run.Lo, s.Columns.Lo + run.Hi}))
+			}
+			for _, run := range kernels.Merged(runs) {
+				run = run.Intersect(columns)
+				if run.Len() > 0 && !yield(image.Rect(run.Lo, part.Lo, run.Hi, part.Hi)) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// needed returns the columns that readers get of some rows, counted from Columns.Lo.
+func (s Source) needed(rows Span) []kernels.Rows {
+	if s.needs == nil {
+		return []kernels.Rows{{Hi: s.Columns.Hi - s.Columns.Lo}}
+	}
+	return s.needs(rows)
 }
 
 // chunkRows returns the chunk rows that cover the wanted rows, from top to bottom. No two share a chunk.

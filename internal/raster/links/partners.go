@@ -100,6 +100,16 @@ func (all Partners) Options() (with []raster.With) {
 	return with
 }
 
+// Carried returns those that ranks read, or nil. Only the process that looks at INPUT first reads a mask.
+func (all Partners) Carried() (carried Partners) {
+	for _, p := range all {
+		if !p.IsMask() {
+			carried = append(carried, p)
+		}
+	}
+	return carried
+}
+
 // Sum returns a checksum of their names, their order and their files, or "" if there are none.
 func (all Partners) Sum() string {
 	if len(all) == 0 {

@@ -1,0 +1,165 @@
+package raster
+
+import (
+	"bytes"
+	"image"
+	"slices"
+
+	"halorun/internal/codec/metadata"
+)
+
+// MaskName is the With.Name of the mask that says which blocks user code gets. No partner can have it.
+const MaskName = "--mask"
+
+// IsMask reports whether the file is that mask. It is found, identified and aligned like a partner, but its samples
+// are in no pixel of INPUT.
+func (w With) IsMask() bool { return w.Name == MaskName }
+
+// Partners returns With without the mask, or nil.
+func (o Options) Partners() (all []With) {
+	for _, w := range o.With {
+		if !w.IsMask() {
+			all = append(all, w)
+		}
+	}
+	return all
+}
+
+// MaskFile returns the mask among With, or nil.
+func (o Options) MaskFile() *With {
+	if i := slices.IndexFunc(o.With, With.IsMask); i >= 0 {
+		return &o.With[i]
+	}
+	return nil
+}
+
+// Mask is the open mask of an image.
+type Mask struct {
+	*partner
+	input *Reader
+	first int // the plane of its file that input reads
+}
+
+// maskOpener returns Reader.openMask for a plane of the file.
+func (f file) maskOpener(o Options, plane int) func(*Reader) (*Mask, error) {
+	with := o.MaskFile()
+	if with == nil {
+		return nil
+	}
+	return func(input *Reader) (*Mask, error) {
+		p := newPartner(*with, o)
+		p.options.Unscale = false
+		if err := p.open(f, o, func() (planeSource, error) { return f.views(o) }); err != nil {
+			partners{p}.Close()
+			return nil, p.blame(err)
+		}
+		return &Mask{p, input, plane}, nil
+	}
+}
+
+func (p *partner) blame(err error) error { return &InputError{Err: p.Blame(err)} }
+
+// OpenMask returns nil without Options.MaskFile. All errors of a mask are of type *InputError.
+func (r *Reader) OpenMask() (*Mask, error) {
+	if r.openMask == nil {
+		return nil, nil
+	}
+	return r.openMask(r)
+}
+
+// Close closes the file.
+func (m *Mask) Close() { partners{m.partner}.Close() }
+
+// MaskPlane is the plane of a mask that serves a plane of INPUT.
+type MaskPlane struct {
+	Plane         int
+	Width, Height int
+	Place         metadata.Placement // how INPUT, at its full size, lies on it
+}
+
+// Of aligns the mask with a plane of INPUT, which is 0 unless that is a stack.
+func (m *Mask) Of(plane int) (own MaskPlane, notices []string, err error) {
+	in := m.input
+	if plane > 0 {
+		if in, err = m.input.stack.Described(plane); err != nil {
+			return own, nil, err
+		}
+		defer in.Close()
+	}
+	grid := targetOf(in)
+	grid.name, grid.image = "INPUT", in.info.Image
+	if m.input.name != "" {
+		grid.name = m.input.name
+	}
+	grid.width, grid.height = in.info.FullSize()
+	if m.planes != nil {
+		own.Plane = m.planes[m.first+plane]
+	}
+	r, err := m.reader(own.Plane, 0)
+	if err = unlessFailed(m.file.in, err); err != nil {
+		return own, nil, m.blame(err)
+	}
+	defer r.Close()
+	t := targetOf(r)
+	t.name = m.Shown
+	p, found, err := t.placeOn(grid, "")
+	if err != nil {
+		return own, nil, m.blame(err)
+	}
+	own.Width, own.Height, own.Place = t.width, t.height, p.relative()
+	for _, text := range found {
+		notices = append(notices, m.Notice(text))
+	}
+	return own, notices, nil
+}
+
+// MaskRow is a row of a mask, whose missing and transparent pixels are 0.
+type MaskRow struct {
+	samples    []byte
+	pixelBytes int
+}
+
+// Any reports whether some pixel from column lo to hi-1 is not 0.
+func (r MaskRow) Any(lo, hi int) bool {
+	part := r.samples[lo*r.pixelBytes : hi*r.pixelBytes]
+	return bytes.Count(part, []byte{0}) < len(part)
+}
+
+// Read calls do for each row of an area, at the full resolution, unless the row is 0. Other columns are undefined.
+func (m *Mask) Read(plane int, area image.Rectangle, do func(y int, row MaskRow)) error {
+	r, err := m.reader(plane, 0)
+	if err != nil {
+		return m.blame(err)
+	}
+	defer r.Close()
+	in, y := r.info, area.Min.Y
+	err = r.eachRowOf(area, func(samples []byte) {
+		if row := (MaskRow{samples, in.PixelBytes()}); row.Any(area.Min.X, area.Max.X) {
+			clearMissing(samples[area.Min.X*row.pixelBytes:area.Max.X*row.pixelBytes], in)
+			do(y, row)
+		}
+		y++
+	})
+	if err != nil {
+		return m.blame(err)
+	}
+	return nil
+}
+
+// clearMissing clears all bytes of alpha, and of the samples that are 0, missing or transparent.
+func clearMissing(row []byte, in Info) {
+	t, size, colours := in.Type, in.Type.Bytes(), in.colours()
+	nodata, marks := in.Nodata.In(t)
+	if nodata == 0 && !t.IsFloat() && !in.Alpha {
+		return
+	}
+	for pixel := range slices.Chunk(row, in.PixelBytes()) {
+		hidden := in.Alpha && t.At(pixel, colours) == 0
+		for band := range colours {
+			if v := t.At(pixel, band); hidden || v == 0 || v != v || marks && v == nodata {
+				clear(pixel[band*size:][:size])
+			}
+		}
+		clear(pixel[colours*size:])
+	}
+}

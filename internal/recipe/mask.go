@@ -1,0 +1,257 @@
+package recipe
+
+import (
+	"encoding/binary"
+	"fmt"
+	"image"
+	"slices"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/option"
+	"halorun/internal/raster"
+	"halorun/kernels"
+)
+
+// A mask says which blocks python and exec get. It is read once, by the process that looks at INPUT first. So ranks need
+// only the result:
+//
+//	FILE ─► ReadMask ─► Recipe.Skips ─► Describe ─► kernels.Grid.Skipped ─► no calls, and kernels.Sparse for all before
+
+// Skips says which blocks a mask leaves out.
+type Skips struct {
+	// Sets has for each call of python or exec the lengths of its runs of blocks, as unsigned varints. Runs are computed
+	// and skipped in turn. Planes with equal masks share a set.
+	Sets [][][]byte       `json:"sets"`
+	Of   metadata.Numbers `json:"of,omitempty"` // the set of each plane; nil if there is one
+}
+
+// Blocks counts those of all calls of python and exec in a job with a mask.
+type Blocks struct {
+	Computed int64 `json:"computed"`
+	Skipped  int64 `json:"skipped"`
+}
+
+// mostMasked limits the blocks in all Skips.Sets, each of which takes a byte in every rank.
+const mostMasked = 1 << 26
+
+// checkMask returns an error if nothing uses the mask.
+func (r Recipe) checkMask() error {
+	if r.Read.MaskFile() != nil && !kernels.RunsCode(r.Ops) {
+		return option.Errorf("mask", " works only with python or exec, whose blocks it chooses; to clear pixels, name the file with option with=m=FILE, and add 'calc:expr=where(m,b1,0)'")
+	}
+	return nil
+}
+
+// ReadMask sets Skips if the input has a mask, and returns notices. p describes the input, and may be Untried.
+func (r *Recipe) ReadMask(p *Picture, in *raster.Reader) (notices []string, err error) {
+	mask, err := in.OpenMask()
+	if mask == nil {
+		return nil, err
+	}
+	defer mask.Close()
+	chain, _ := kernels.Parse(r.Ops) // Describe has accepted it
+	type variant struct {
+		raster.MaskPlane
+		form *Picture
+	}
+	skips, variants, sets, blocks, empty := new(Skips), map[variant]int{}, map[string]int{}, 0, true
+	for plane, form := range p.planes {
+		own, found, err := mask.Of(plane)
+		if err != nil {
+			return nil, err
+		}
+		notices = append(notices, slices.DeleteFunc(found, func(text string) bool { return slices.Contains(notices, text) })...)
+		v := variant{own, form}
+		if _, known := variants[v]; !known {
+			if len(form.sights) < len(chain.UserCode()) {
+				return nil, option.Errorf("mask", ": the blocks of a later python or exec are unknown until a trial call; give type and bands of the first one")
+			}
+			sieves, err := form.sieves(own, &blocks)
+			if err == nil {
+				err = sift(mask, own, sieves)
+			}
+			if err != nil {
+				return nil, err
+			}
+			var set [][]byte
+			for _, s := range sieves {
+				set, empty = append(set, packRuns(s.skipped)), empty && !slices.Contains(s.skipped, false)
+			}
+			key := fmt.Sprint(set)
+			if _, known := sets[key]; !known {
+				sets[key], skips.Sets = len(skips.Sets), append(skips.Sets, set)
+			}
+			variants[v] = sets[key]
+		}
+		skips.Of = append(skips.Of, variants[v])
+	}
+	if len(skips.Sets) == 1 {
+		skips.Of = nil
+	}
+	if empty {
+		notices = append(notices, mask.Notice("it is 0 or missing under all blocks, so none is computed"))
+	}
+	r.Skips = skips
+	return notices, nil
+}
+
+// planes yields the Picture of each plane.
+func (p *Picture) planes(yield func(int, *Picture) bool) {
+	if p.Stack == nil {
+		yield(0, p)
+		return
+	}
+	for plane := range p.Stack.Input.Count {
+		if !yield(plane, p.Stack.Plane(plane)) {
+			return
+		}
+	}
+}
+
+// grids returns those of all calls of python and exec.
+func (p *Picture) grids() (all []*kernels.Grid) {
+	for _, s := range p.Stages {
+		if g := s.Grid(); g != nil {
+			all = append(all, g)
+		}
+	}
+	return all
+}
+
+// sieves returns one for each Grid, and adds their blocks to a count.
+func (p *Picture) sieves(on raster.MaskPlane, blocks *int) (all []*sieve, _ error) {
+	for i, g := range p.grids() {
+		*blocks += g.Across() * g.Down()
+		if *blocks > mostMasked {
+			return nil, option.Errorf("mask", ": %s has more than %d blocks; use a larger block", g.Code.Op, mostMasked)
+		}
+		s, ok := newSieve(g, p.sights[i].place, on)
+		if !ok {
+			return nil, option.Errorf("mask", ": the blocks of %s have no area on INPUT; leave out the operation that flattens it", g.Code.Op)
+		}
+		all = append(all, s)
+	}
+	return all, nil
+}
+
+// sift reads the part of a mask that lies under the blocks.
+func sift(mask *raster.Mask, own raster.MaskPlane, sieves []*sieve) error {
+	var area image.Rectangle
+	for _, s := range sieves {
+		area = area.Union(s.area)
+	}
+	if area.Empty() {
+		return nil
+	}
+	return mask.Read(own.Plane, area, func(y int, row raster.MaskRow) {
+		for _, s := range sieves {
+			s.add(y, row.Any)
+		}
+	})
+}
+
+func packRuns(skipped []bool) (runs []byte) {
+	for now := false; len(skipped) > 0; now = !now {
+		n := slices.Index(skipped, !now)
+		if n < 0 {
+			n = len(skipped)
+		}
+		runs, skipped = binary.AppendUvarint(runs, uint64(n)), skipped[n:]
+	}
+	return runs
+}
+
+// unpackRuns returns kernels.Grid.Skipped.
+func unpackRuns(runs []byte, g *kernels.Grid) []bool {
+	skipped := make([]bool, g.Across()*g.Down())
+	for rest, now := skipped, false; len(runs) > 0; now = !now {
+		n, size := binary.Uvarint(runs)
+		for i := range n {
+			rest[i] = now
+		}
+		runs, rest = runs[size:], rest[n:]
+	}
+	return skipped
+}
+
+// Skipping returns the picture without the blocks that a mask leaves out. s may be nil.
+func (p *Picture) Skipping(s *Skips) *Picture {
+	if s == nil {
+		return p
+	}
+	if p.Stack == nil {
+		return p.skipping(s.Sets[0])
+	}
+	type variant struct {
+		form *Picture
+		set  int
+	}
+	whole, stack, known := *p, *p.Stack, map[variant]*Picture{}
+	stack.masked = nil
+	for plane, form := range p.planes {
+		v := variant{form: form}
+		if s.Of != nil {
+			v.set = s.Of[plane]
+		}
+		if known[v] == nil {
+			known[v] = form.skipping(s.Sets[v.set])
+		}
+		stack.masked = append(stack.masked, known[v])
+	}
+	whole.Stack = &stack
+	return &whole
+}
+
+// skipping is Skipping for one plane.
+func (p *Picture) skipping(set [][]byte) *Picture {
+	own := *p
+	own.Stages, own.inOrder = slices.Clone(p.Stages), slices.Clone(p.inOrder)
+	for _, stages := range [][]kernels.Stage{own.Stages, own.inOrder} {
+		rest := set
+		for i, s := range stages {
+			if g := s.Grid(); g != nil {
+				stages[i], rest = s.Skipping(unpackRuns(rest[0], g)), rest[1:]
+			}
+		}
+	}
+	return &own
+}
+
+// Blocks returns zero unless the picture has a mask.
+func (p *Picture) Blocks() (all Blocks) {
+	known := map[*Picture]Blocks{}
+	for _, plane := range p.planes {
+		if _, ok := known[plane]; !ok {
+			known[plane] = plane.blocksOfPlane()
+		}
+		all = all.Plus(known[plane])
+	}
+	return all
+}
+
+func (p *Picture) blocksOfPlane() (b Blocks) {
+	for _, g := range p.grids() {
+		for _, skipped := range g.Skipped {
+			if skipped {
+				b.Skipped++
+			} else {
+				b.Computed++
+			}
+		}
+	}
+	return b
+}
+
+// Plus returns the sums.
+func (b Blocks) Plus(other Blocks) Blocks {
+	return Blocks{b.Computed + other.Computed, b.Skipped + other.Skipped}
+}
+
+// Sparse returns what the planes of a Strip need of its numbers.
+func (s *Stack) Sparse(in *raster.Stack, strip *raster.Numbering) kernels.Sparse {
+	needsAll := func(p *Picture) bool { return p.HasTable() || p.InOrder().Stages[0].Input() == nil }
+	if s.masked == nil || slices.ContainsFunc(s.masked, needsAll) {
+		return nil
+	}
+	return in.Sparse(strip, func(plane int) kernels.Sparse { return s.masked[plane].InOrder().Stages[0].Input() })
+}

@@ -1,0 +1,159 @@
+package kernels
+
+import (
+	"slices"
+	"sort"
+	"sync"
+)
+
+// Sparse says which pixels of a picture are needed. It returns the sorted runs of columns that any of the given rows
+// need, which must not be modified. All other pixels may have any content. A nil Sparse needs all pixels.
+type Sparse func(rows Rows) (columns []Rows)
+
+// patch is some runs of columns in some rows.
+type patch struct {
+	rows    Rows
+	columns []Rows
+}
+
+// Skipping returns a stage with a Grid that has the given Grid.Skipped. The steps before the Grid then compute only
+// what the other blocks need.
+func (s Stage) Skipping(skipped []bool) Stage {
+	g := *s.Grid()
+	g.Skipped = skipped
+	before, _ := s.Cut()
+	s.Steps = slices.Clone(s.Steps)
+	s.Steps[len(before.Steps)].Op = &g
+	s.sparse = sync.OnceValue(func() []Sparse { return before.trace(g.patches()) })
+	return s
+}
+
+// Sparing returns a stage without a Grid that computes only what its result needs, which is less after a crop.
+func (s Stage) Sparing() Stage {
+	all := s.trace([]patch{{Rows{0, s.Out.Height}, []Rows{{0, s.Out.Width}}}})
+	s.sparse = func() []Sparse { return all }
+	return s
+}
+
+// Input returns which pixels of its input the stage needs.
+func (s Stage) Input() Sparse {
+	if s.sparse == nil {
+		return nil
+	}
+	return s.sparse()[0]
+}
+
+// patches returns the blocks that are not skipped, with their halos.
+func (g *Grid) patches() (all []patch) {
+	for row := range g.Down() {
+		var columns []Rows
+		for i := range g.Across() {
+			if !g.Skips(row*g.Across() + i) {
+				columns = append(columns, g.Columns(i).Grow(g.Code.Halo).Clamp(g.In.Width))
+			}
+		}
+		if columns != nil {
+			all = append(all, patch{g.Rows(row).Grow(g.Code.Halo).Clamp(g.In.Height), slices.Clone(Merged(columns))})
+		}
+	}
+	return all
+}
+
+// trace returns what some patches of the stage's result need of the input of each step, and then the patches
+// themselves. It modifies them.
+func (s Stage) trace(patches []patch) []Sparse {
+	all := make([]Sparse, len(s.Steps)+1)
+	all[len(s.Steps)] = sparseOf(patches)
+	for i, step := range slices.Backward(s.Steps) {
+		for k := range patches {
+			p := &patches[k]
+			p.rows = step.Op.InRows(p.rows).Clamp(step.In.Height)
+			for n, run := range p.columns {
+				p.columns[n] = step.inColumns(run)
+			}
+		}
+		all[i] = sparseOf(patches)
+	}
+	return all
+}
+
+// sparseOf returns the union of patches, and keeps none of their memory.
+func sparseOf(patches []patch) Sparse {
+	var edges []int
+	for _, p := range patches {
+		edges = append(edges, p.rows.Lo, p.rows.Hi)
+	}
+	slices.Sort(edges)
+	edges = slices.Compact(edges)
+	below := make([][]Rows, len(edges)) // the columns from each edge to the next one
+	for _, p := range patches {
+		for i := sort.SearchInts(edges, p.rows.Lo); edges[i] < p.rows.Hi; i++ {
+			below[i] = Merged(append(below[i], p.columns...))
+		}
+	}
+	return func(rows Rows) []Rows {
+		found := below[max(0, sort.SearchInts(edges, rows.Lo+1)-1):sort.SearchInts(edges, rows.Hi)]
+		if len(found) == 1 {
+			return found[0]
+		}
+		return Merged(slices.Concat(found...))
+	}
+}
+
+// Merged sorts runs in place, joins those that touch or overlap, and drops empty ones.
+func Merged(runs []Rows) []Rows {
+	slices.SortFunc(runs, func(a, b Rows) int { return a.Lo - b.Lo })
+	merged := runs[:0]
+	for _, run := range runs {
+		switch last := len(merged) - 1; {
+		case run.Len() == 0:
+		case last >= 0 && run.Lo <= merged[last].Hi:
+			merged[last] = merged[last].hull(run)
+		default:
+			merged = append(merged, run)
+		}
+	}
+	return merged
+}
+
+// inColumns is InRows for columns. It returns all of them for an op that does not tell.
+func (s Step) inColumns(out Rows) Rows {
+	if reach, ok := besideOf(s.Op); ok {
+		return out.Grow(reach).Clamp(s.In.Width)
+	}
+	switch op := s.Op.(type) {
+	case *down, *overlay:
+		return out
+	case *across:
+		return op.reach(out)
+	case halved:
+		return Rows{2 * out.Lo, 2 * out.Hi}
+	case *floatCells:
+		return Rows{op.m * out.Lo, op.m * out.Hi}
+	case *nearest:
+		return Rows{op.columns[out.Lo], op.columns[out.Hi-1] + 1}
+	case crop:
+		return out.shifted(op.Columns.Lo)
+	case flipped:
+		return Rows{s.In.Width - out.Hi, s.In.Width - out.Lo}
+	case *layered:
+		if r, ok := op.rule.(*nodataRule); ok && r.resampling != nil {
+			return op.plain.inColumns(out).hull(r.resampling.sides()[0].weights.reach(out))
+		}
+		return op.plain.inColumns(out).hull(op.averages.inColumns(out)).Clamp(s.In.Width)
+	case *sideBySide:
+		all := op.parts[0].inColumns(out)
+		for _, p := range op.parts[1:] {
+			all = all.hull(p.inColumns(out))
+		}
+		return all
+	}
+	return Rows{0, s.In.Width}
+}
+
+func (s Stage) inColumns(out Rows) Rows {
+	for _, step := range slices.Backward(s.Steps) {
+		out = step.inColumns(out)
+	}
+	return out
+}

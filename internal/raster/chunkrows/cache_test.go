@@ -14,6 +14,7 @@ import (
 	"pgregory.net/rapid"
 
 	"halorun/internal/scratch"
+	"halorun/kernels"
 )
 
 func pixel(x, y int) byte { return byte(x + 29*y) }
@@ -41,6 +42,17 @@ func TestLaws(t *testing.T) {
 				}
 			}
 		}
+		// Sparse readers need one column of each row, and only its chunk may be decoded.
+		slope, sparse := draw(0, 3), src.Any() && draw(0, 1) == 1
+		column := func(y int) int { return y * slope % (src.Columns.Hi - src.Columns.Lo) }
+		isSpared := func(b [2]int) bool {
+			for y := range 60 {
+				if chunk(src.Columns.Lo+column(y), y) == b {
+					return false
+				}
+			}
+			return sparse
+		}
 		var mu sync.Mutex
 		decoded, calls, next := make(map[[2]int]int), 0, 0
 		src.Read = func(left, top int, dst [][]byte) error {
@@ -50,7 +62,7 @@ func TestLaws(t *testing.T) {
 			for y, row := range dst {
 				for x := range len(row) / src.PixelBytes {
 					b := chunk(left+x, top+y)
-					if cmp.Or(decoded[b], calls) != calls || !needed[b[1]] || !src.Any() && top < next {
+					if cmp.Or(decoded[b], calls) != calls || !needed[b[1]] || isSpared(b) || !src.Any() && top < next {
 						return fmt.Errorf("block %v is decoded again, out of order or without need", b)
 					}
 					decoded[b], row[x*src.PixelBytes] = calls, pixel(left+x, top+y)
@@ -67,6 +79,14 @@ func TestLaws(t *testing.T) {
 			return f, err
 		})
 		defer c.Close(os.ErrClosed)
+		if sparse {
+			c.Only(func(rows kernels.Rows) (all []kernels.Rows) {
+				for y := rows.Lo; y < rows.Hi; y++ {
+					all = append(all, kernels.Rows{Lo: column(y), Hi: column(y) + 1})
+				}
+				return kernels.Merged(all)
+			})
+		}
 		budget, step := c.budget, draw(1, 3)
 		var g errgroup.Group
 		if !src.Any() {
@@ -83,7 +103,7 @@ func TestLaws(t *testing.T) {
 					}
 					for y, row := range dst {
 						for x := range len(row) / src.PixelBytes {
-							if row[x*src.PixelBytes] != pixel(src.Columns.Lo+x, rows.Lo+y) {
+							if row[x*src.PixelBytes] != pixel(src.Columns.Lo+x, rows.Lo+y) && (!sparse || x == column(rows.Lo+y)) {
 								return fmt.Errorf("row %d is wrong", rows.Lo+y)
 							}
 						}

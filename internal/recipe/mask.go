@@ -174,6 +174,30 @@ func unpackRuns(runs []byte, g *kernels.Grid) []bool {
 	return skipped
 }
 
+// set returns that of a plane.
+func (s *Skips) set(plane int) int {
+	if s.Of == nil {
+		return 0
+	}
+	return s.Of[plane]
+}
+
+// first returns the first block of a plane that a call of python or exec computes, or 0 if there is none. s may be nil.
+func (s *Skips) first(plane, call int) (block int, ok bool) {
+	if s == nil {
+		return 0, true
+	}
+	runs := s.Sets[s.set(plane)][call]
+	if runs[0] > 0 {
+		return 0, true
+	}
+	skipped, size := binary.Uvarint(runs[1:])
+	if len(runs) == 1+size {
+		return 0, false
+	}
+	return int(skipped), true
+}
+
 // Skipping returns the picture without the blocks that a mask leaves out. s may be nil.
 func (p *Picture) Skipping(s *Skips) *Picture {
 	if s == nil {
@@ -189,10 +213,7 @@ func (p *Picture) Skipping(s *Skips) *Picture {
 	whole, stack, known := *p, *p.Stack, map[variant]*Picture{}
 	stack.masked = nil
 	for plane, form := range p.planes {
-		v := variant{form: form}
-		if s.Of != nil {
-			v.set = s.Of[plane]
-		}
+		v := variant{form, s.set(plane)}
 		if known[v] == nil {
 			known[v] = form.skipping(s.Sets[v.set])
 		}

@@ -121,10 +121,10 @@ func kindsOf(s *raster.StackInfo) (kinds []Kind) {
 func (r Recipe) TryAll(ctx context.Context, in *raster.Reader, try func(context.Context, Trial) (Kind, error)) (all []Kind, err error) {
 	stack := in.Stack()
 	if stack == nil {
-		return r.tryPlane(ctx, r.Ops, in, try)
+		return r.tryPlane(ctx, r.Ops, 0, in, try)
 	}
 	for _, kind := range kindsOf(stack.StackInfo) {
-		plane, ops := stack.Forms[slices.IndexFunc(stack.Forms, func(f raster.Form) bool { return kindOf(f.Info) == kind })].Plane, r.Ops
+		plane, ops := r.trialPlane(stack.StackInfo, kind), r.Ops
 		if r.Crops != nil {
 			ops = withCrops(ops, r.Crops[plane])
 		}
@@ -132,7 +132,7 @@ func (r Recipe) TryAll(ctx context.Context, in *raster.Reader, try func(context.
 		if err != nil {
 			return nil, err
 		}
-		results, err := r.tryPlane(ctx, ops, first, func(ctx context.Context, t Trial) (Kind, error) {
+		results, err := r.tryPlane(ctx, ops, plane, first, func(ctx context.Context, t Trial) (Kind, error) {
 			t.Block.Page = stack.Page(plane)
 			return try(ctx, t)
 		})
@@ -145,14 +145,25 @@ func (r Recipe) TryAll(ctx context.Context, in *raster.Reader, try func(context.
 	return all, nil
 }
 
-func (r Recipe) tryPlane(ctx context.Context, ops []string, in *raster.Reader, try func(context.Context, Trial) (Kind, error)) (results []Kind, err error) {
+// trialPlane returns the first plane of a kind that has a block to compute, or else the first of that kind.
+func (r Recipe) trialPlane(s *raster.StackInfo, kind Kind) int {
+	for plane := range s.Count {
+		if _, ok := r.Skips.first(plane, 0); ok && kindOf(s.Forms[s.FormOf(plane)].Info) == kind {
+			return plane
+		}
+	}
+	return s.Forms[slices.IndexFunc(s.Forms, func(f raster.Form) bool { return kindOf(f.Info) == kind })].Plane
+}
+
+func (r Recipe) tryPlane(ctx context.Context, ops []string, plane int, in *raster.Reader, try func(context.Context, Trial) (Kind, error)) (results []Kind, err error) {
 	chain, _ := kernels.Parse(ops) // Describe reports the error
 	for i := range chain {
 		if chain[i:].Untried() != 0 {
 			continue
 		}
 		code := chain[i:].UserCode()[0]
-		block, err := r.trialBlock(ctx, WithResults(ops[:i], results), code, in)
+		number, computed := r.Skips.first(plane, len(chain[:i].UserCode()))
+		block, err := r.trialBlock(ctx, WithResults(ops[:i], results), code, in, number, computed)
 		if err != nil {
 			return nil, err
 		}
@@ -165,9 +176,9 @@ func (r Recipe) tryPlane(ctx context.Context, ops []string, in *raster.Reader, t
 	return results, nil
 }
 
-// trialBlock returns the first block after the given operations. If they need the whole picture or run code,
-// its samples are 0.
-func (r Recipe) trialBlock(ctx context.Context, ops []string, code kernels.UserCode, in *raster.Reader) (worker.Block, error) {
+// trialBlock returns a block after the given operations. Its samples are 0 if they need the whole picture or run code, or
+// if the job will not compute it.
+func (r Recipe) trialBlock(ctx context.Context, ops []string, code kernels.UserCode, in *raster.Reader, number int, computed bool) (worker.Block, error) {
 	p, err := r.describeWithPartners(ops, in)
 	if err != nil {
 		return worker.Block{}, &UsageError{err}
@@ -176,18 +187,21 @@ func (r Recipe) trialBlock(ctx context.Context, ops []string, code kernels.UserC
 	holes, with := p.Canvas.Holes, p.Input.With
 	g := holes.NewGrid(code, last.Out, last.OutPixel, with)
 	seen := sight{p.place, p.effect, last.OutPixel.Bands(with.Without(last.Out)), len(ops) == 0}
-	corner := kernels.Shape{Width: min(g.Width+code.Halo, g.In.Width), Height: min(g.Height+code.Halo, g.In.Height), Channels: g.In.Channels}
-	rows := rowbuf.New(corner.Height, corner.RowBytes())
-	if len(p.Stages) == 1 && !p.RunsCode() {
-		if p, err = r.describeWithPartners(append(slices.Clip(ops), fmt.Sprintf("crop:width=%d,height=%d", corner.Width, corner.Height)), in); err == nil {
-			err = p.Alone(ctx, in, func(y int, part [][]byte) error { return copyRows(rows[y:], part) }, nil)
-		}
-		if err != nil {
+	area := g.Area(number)
+	area.Rows, area.Columns = area.Rows.Grow(code.Halo).Clamp(g.In.Height), area.Columns.Grow(code.Halo).Clamp(g.In.Width)
+	rows := rowbuf.New(area.Rows.Len(), area.Columns.Len()*g.In.Channels)
+	if computed && len(p.Stages) == 1 && !p.RunsCode() {
+		if err := r.computeArea(ctx, ops, in, area, rows); err != nil {
 			return worker.Block{}, err
 		}
 	}
-	block, err := grid.One(ctx, holes.NewGrid(code, corner, g.InPixel, with), 0, func(y int, dst [][]byte) error { return copyRows(dst, rows[y:]) })
-	block.PictureWidth, block.PictureHeight, block.Image = g.In.Width, g.In.Height, seen.of(in.Info().Image)
+	block, err := grid.One(ctx, g, number, func(y int, dst [][]byte) error {
+		for i, row := range dst {
+			copy(row[area.Columns.Lo*g.In.Channels:], rows[y+i-area.Rows.Lo])
+		}
+		return nil
+	})
+	block.Image = seen.of(in.Info().Image)
 	block.WithBands = in.Info().WithBands
 	if seen.first {
 		grid.AsStored(&block, in.Info().OwnNodata)
@@ -195,9 +209,18 @@ func (r Recipe) trialBlock(ctx context.Context, ops []string, code kernels.UserC
 	return block, err
 }
 
-func copyRows(dst, src [][]byte) error {
-	for i := range min(len(dst), len(src)) {
-		copy(dst[i], src[i])
+// computeArea fills rows with an area of the result of operations that make one stage.
+func (r Recipe) computeArea(ctx context.Context, ops []string, in *raster.Reader, a kernels.Area, rows [][]byte) error {
+	crop := fmt.Sprintf("crop:x=%d,y=%d,width=%d,height=%d", a.Columns.Lo, a.Rows.Lo, a.Columns.Len(), a.Rows.Len())
+	p, err := r.describeWithPartners(append(slices.Clip(ops), crop), in)
+	if err != nil {
+		return err
 	}
-	return nil
+	p.Stages[0] = p.Stages[0].Sparing()
+	return p.Alone(ctx, in, func(y int, part [][]byte) error {
+		for i, row := range part {
+			copy(rows[y+i], row)
+		}
+		return nil
+	}, nil)
 }

@@ -59,6 +59,7 @@ func (c Caller) NewGrid(life context.Context, p *Picture, stage int, w *kernels.
 	earlier := slices.DeleteFunc(slices.Clone(p.Stages[:stage]), func(s kernels.Stage) bool { return s.Grid() == nil })
 	seen := p.sights[len(earlier)]
 	image := seen.of(*cmp.Or(c.Plane, &p.Input.Image))
+	first := op.Area(max(0, slices.Index(op.Skipped, false))) // as for a trial call
 	call := func(ctx context.Context, code kernels.UserCode, blocks []worker.Block, results [][]byte) ([]worker.Result, error) {
 		for i := range blocks {
 			b := &blocks[i]
@@ -68,7 +69,7 @@ func (c Caller) NewGrid(life context.Context, p *Picture, stage int, w *kernels.
 		if err != nil {
 			return nil, c.blame(err)
 		}
-		if b := blocks[0]; c.Borrowed && b.X == 0 && b.Y == 0 && !kindReturned(code, returned[0], b).marksAs(code) {
+		if b := blocks[0]; c.Borrowed && b.X == first.Columns.Lo && b.Y == first.Rows.Lo && !kindReturned(code, returned[0], b).marksAs(code) {
 			return nil, &worker.Error{Text: code.Op + " returned another kind of array than for an earlier picture", Differs: true}
 		}
 		return returned, nil

@@ -1,6 +1,7 @@
 package grid
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -81,8 +82,22 @@ func (g *Grid) finishPixels(b worker.Block, result, spare []byte, returned worke
 	}
 }
 
-// emptyPixel returns the pixel that fills the result of a skipped block.
-func emptyPixel(op *kernels.Grid) []byte { return make([]byte, op.Out.Channels) }
+// emptyPixel returns the pixel that fills the result of a skipped block. It is missing or transparent if it can be, and
+// so are its partners, which were not read. Otherwise it is 0.
+func emptyPixel(op *kernels.Grid) (pixel []byte) {
+	parts := kernels.Partners{{Pixel: op.OutPixel, Bands: resultBands(op)}}
+	if op.PassesPartners {
+		parts = append(parts, op.With...)
+	}
+	for _, p := range parts {
+		own := make([]byte, p.Bytes())
+		if value, marks := p.Nodata.In(p.Type); marks {
+			copy(own, bytes.Repeat(sampleOf(p.Type, value), p.Bands))
+		}
+		pixel = append(pixel, own...)
+	}
+	return pixel
+}
 
 // share returns part i of n equal parts.
 func share(b []byte, i, n int) []byte {

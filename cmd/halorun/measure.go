@@ -20,7 +20,7 @@ func forMeasure(f cli.Flag) bool {
 	name := f.Names()[0]
 	isNamed := func(other cli.Flag) bool { return other.Names()[0] == name }
 	return !slices.ContainsFunc(slices.Concat(jobFileFlags(), pictureFlags(), partnerFlags()), isNamed) &&
-		!slices.Contains([]string{"overwrite", "table", "python", "mask", "send"}, name)
+		!slices.Contains([]string{"overwrite", "table", "python", "send"}, name)
 }
 
 func measureCommand() *cli.Command {
@@ -45,16 +45,14 @@ func checkMeasureArgs(args []string) error {
 		return usage("too many arguments: halorun measure [flags] %s; if the shell has expanded a pattern, quote the pattern", measureUsage)
 	case slices.Contains(args, ""):
 		return usage("IMAGE, LABELS and TABLE must not be empty")
-	case isOwnStream(args[1]):
-		return usage("LABELS %s: only IMAGE can be stdin or another open file; name a file", args[1])
 	}
 	return nil
 }
 
 // parseLabels makes LABELS the job's partner, after parseFolder. A folder has the labels of each picture under its name.
 func (o *runOptions) parseLabels(c *cli.Context) error {
-	if err := o.addPartner(labelsPartner, c.Args().Get(1)); err != nil {
-		return usage("LABELS %v", err)
+	if err := o.addPartner("LABELS ", labelsPartner, c.Args().Get(1)); err != nil {
+		return err
 	}
 	with := &o.Read.With[0]
 	if o.Many != nil && !o.Many.File && !strings.ContainsAny(with.Shown, "{*?[") {

@@ -148,7 +148,7 @@ func (p *Picture) measureAlone(ctx context.Context, l *Lane, d kernels.Decision)
 		return MeasureTiles(ctx, o.NewLane(), labels, st.In, rowset.Cut(rowset.Set{all}, tileRows), read, func() {})
 	}
 	if o.Layout.Bands > 0 {
-		return o, l.read(all, measure)
+		return o, l.read(all, nil, measure)
 	}
 	return o, measure(nil)
 }

@@ -2,6 +2,7 @@ package ranks_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -92,7 +93,7 @@ func (d *disaster) attempt(t *testing.T, steps map[int]int64) bool {
 			d.fates[self].After(k)
 		}
 		job := d.job
-		job.Caller.Workers = new(mirror)
+		job.Caller.Workers = cmp.Or[recipe.Workers](job.Caller.Workers, new(mirror))
 		if d.private && self != d.head {
 			job.Input.Path, job.Output.Path = "/nowhere", "/nowhere"
 		}

@@ -187,6 +187,58 @@ func TestEachRankGetsABlock(t *testing.T) {
 	run(t, codeJob(in, m, "ppm", "exec:command=a,block=16,halo=2"), setup{size: 8, hosts: 2})
 }
 
+// A member that leaves or dies costs only the block that it has begun.
+func TestLossCostsABlock(t *testing.T) {
+	t.Parallel()
+	in := filepath.Join(t.TempDir(), "in.ppm")
+	picture(t, in, 12*8, 5*8, 3, 4)
+	first, cases := testsample.Seed(t), uint64(8)
+	if testsample.Long() {
+		cases = 1000
+	}
+	for seed := first; seed < first+cases; seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			rng, m, lost := rand.New(rand.NewPCG(seed, 3)), new(mirror), 0
+			job := codeJob(in, new(mirror), "raw", "exec:command=a,block=8,halo=2"+[]string{"", ",returns=labels"}[rng.IntN(2)])
+			want := run(t, job, setup{size: 1})
+			if seed%2 == 0 {
+				c := newChanging(t, job)
+				c.job.Caller.Workers = m
+				c.join(2)
+				for range 5 {
+					c.join(rng.IntN(3))
+					leaving := rng.IntN(min(3, len(c.members)))
+					c.runEpoch(t, 1+rng.Int64N(6), leaving)
+					lost += leaving
+				}
+				c.runEpoch(t, 0, 0)
+				job = c.job
+			} else {
+				job.Caller.Workers, job.Read.MaxPixels, job.Output = m, 1<<30, emptyOutput(t, job.Format)
+				job.Ranks, job.Checkpoint = 3, checkpoint.Options{Mode: checkpoint.Every, Every: time.Hour, Dir: t.TempDir(), Name: "a"}
+				d := &disaster{setup: setup{size: 3, hosts: 1}, job: job, members: make([]*ranks.Rank, 3), fates: make([]*commtest.Fate, 3)}
+				for i := range d.members {
+					d.startMember(i)
+				}
+				for ; lost < 4 && !d.attempt(t, map[int]int64{rng.IntN(3): 1 + rng.Int64N(12)}); lost++ {
+				}
+				d.attempt(t, nil)
+				for _, r := range d.members {
+					r.Close()
+				}
+			}
+			again := -12 * 5
+			for _, n := range m.calls {
+				again += n
+			}
+			if got, err := os.ReadFile(job.Output.Path); err != nil || !bytes.Equal(got, want) || again > lost {
+				t.Errorf("%v: same bytes: %v (%v); %d calls again for %d members", job.Ops, bytes.Equal(got, want), err, again, lost)
+			}
+		})
+	}
+}
+
 // Hosts that write one file leave the bytes at their borders to the head. Those rows need checkpoints, too.
 func TestBlocksAtBordersOfHostsAreRecorded(t *testing.T) {
 	t.Parallel()

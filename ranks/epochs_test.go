@@ -2,7 +2,6 @@ package ranks_test
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -93,7 +92,9 @@ func (d *disaster) attempt(t *testing.T, steps map[int]int64) bool {
 			d.fates[self].After(k)
 		}
 		job := d.job
-		job.Caller.Workers = cmp.Or[recipe.Workers](job.Caller.Workers, new(mirror))
+		if job.Caller.Workers == nil {
+			job.Caller.Workers = new(mirror)
+		}
 		if d.private && self != d.head {
 			job.Input.Path, job.Output.Path = "/nowhere", "/nowhere"
 		}

@@ -297,7 +297,7 @@ benchmark-tools: NEEDS = $(foreach m,cv2*:opencv osgeo:gdal,/usr/lib/python3/dis
 benchmark-tools: tools store-tools build
 	@$(call CONDA,$(PEER_VIPS),bin/vips,libvips gdal)
 	@$(call CONDA,$(PEER_OPENCV),conda-meta/py-opencv-*,'py-opencv>=5')
-	@$(call CONDA,$(PEER_DASK),conda-meta/dask-image-*,dask-image 'zarr>=3')
+	@$(call CONDA,$(PEER_DASK),conda-meta/scikit-image-*,dask-image 'zarr>=3' scikit-image)
 	@test -e "$(PEER_IPX)/node_modules/ipx" || npm install --loglevel=error --ignore-scripts --no-audit --no-fund --prefix "$(PEER_IPX)" ipx@3 sharp
 	$(GO) test -vet=off -c -o bin/ -tags=$(TAGS),services ./cmd/halorun ./ranks/find
 

@@ -171,12 +171,12 @@ func (g *Grid) BatchBytes() int {
 	return min(max(1, g.Code.Batch), g.Across()*g.Down()) * g.BlockBytes()
 }
 
-// WaitingBytes is the most memory for blocks that wait for their call, and for results that wait for their rows.
-const WaitingBytes = 32 << 20
+// waitingBytes is the most memory for blocks that wait for their call, and for results that wait for their rows.
+const waitingBytes = 32 << 20
 
 // BlockMemory returns the bytes of the blocks of a call, and of those that wait. If tight is set, at most a strip waits.
 func (g *Grid) BlockMemory(tight bool) int64 {
-	call, waiting := int64(g.BatchBytes()), int64(WaitingBytes)
+	call, waiting := int64(g.BatchBytes()), int64(waitingBytes)
 	if g.Repacks() {
 		call *= 2
 	}

@@ -41,6 +41,8 @@ const (
 	leastDecision = 4 << 20
 	// besideCode is the limit of waitingBytes in a job with user code.
 	besideCode = 128 << 20
+	// chunkRowsBesideCode is the limit of chunkRowBytes there.
+	chunkRowsBesideCode = 8 << 20
 	// leastAhead is the minimum memory for rows decoded ahead.
 	leastAhead = 8 << 20
 )
@@ -303,7 +305,7 @@ func (r *Rank) cacheBytes(st kernels.Stage, plan plan.Stage) int64 {
 // chunkRowBytes limits the memory for chunk rows of INPUT or OUTPUT. Beside user code it does not grow with the width.
 func (r *Rank) chunkRowBytes(bytes int64) int64 {
 	if r.image.RunsCode() {
-		return min(bytes, kernels.WaitingBytes)
+		return min(bytes, chunkRowsBesideCode)
 	}
 	return bytes
 }

@@ -43,7 +43,8 @@ func (s *soak) over() bool {
 
 // TestSoak runs jobs while random ranks, agents, hosts and launchers are killed, stopped, cut off
 // and powered off. In some jobs, INPUT is on a server that is down now and then, or a host fails every block.
-// About half of the jobs are stacks. Each job must end with the right bytes, at the latest after it is resumed. The
+// Some jobs are stacks, and some have a function that returns labels or rows.
+// Each job must end with the right bytes, at the latest after it is resumed. The
 // test ends after a number of faults, or after HALORUN_SOAK_SECONDS. HALORUN_TEST_SEED repeats the
 // order of faults, but not their exact times.
 func TestSoak(t *testing.T) {
@@ -76,6 +77,8 @@ func TestSoak(t *testing.T) {
 		j := s.anyPicture(address)
 		if jobs == 0 { // every soak has compressed files that only the head can open
 			j = soakJob{in: "/tmp/in.tif", original: j.original, dir: "/tmp/out", out: "a.png", ops: strings.Fields(s.pick(soakChains...))}
+		} else if jobs%4 == 2 {
+			j = s.withModel(j)
 		} else if s.rng.IntN(2) == 0 {
 			j = s.anyStack()
 			stacks++
@@ -173,6 +176,28 @@ func (s *soak) anyPicture(address string) soakJob {
 	}
 	if j.out == "a.tif" && s.rng.IntN(2) == 0 { // it can hold the floats
 		j.with, j.ops = s.pick(places...), []string{"blur:size=1023", "calc:expr=b1-other[2]", "blur:size=501"}
+	}
+	return j
+}
+
+// soakModels has slow functions that return labels and rows.
+const soakModels = `import time, scipy.ndimage
+def objects(block):
+    time.sleep(0.02)
+    return scipy.ndimage.label(block[..., 0] % 16 > 9)[0]
+def means(block):
+    time.sleep(0.02)
+    return block.mean((1, 2))
+`
+
+// withModel returns a job on the same plane whose function returns labels or rows.
+func (s *soak) withModel(j soakJob) soakJob {
+	s.write(s.shared("models.py"), []byte(soakModels), 0o644)
+	call := "python:file=@" + s.shared("models.py")
+	j.with, j.flags = "", []string{"--python", "/usr/bin/python3"}
+	j.out, j.ops, j.table = "a.tif", []string{call + ",function=objects,block=100,halo=8,returns=labels"}, true
+	if s.rng.IntN(2) == 0 {
+		j.out, j.ops, j.table = "a.parquet", []string{call + ",function=means,block=48,batch=4,returns=rows"}, false
 	}
 	return j
 }

@@ -1,9 +1,11 @@
 package folder
 
 import (
-	"cmp"
+	"math"
 	"slices"
 	"time"
+
+	"halorun/internal/worker/grid"
 )
 
 // The user's code may take minutes for a picture, and all lanes of a rank share one process for it. So such
@@ -74,23 +76,23 @@ func (m *Member) returnSlow() {
 // manyPlanes is the number of planes for each rank with which hardly any rank waits for the last planes of a stack.
 const manyPlanes = 8
 
-// gainsBySharing reports whether a few pictures like this one are done sooner if all ranks share the rows of
-// blocks of each, than if some ranks get none. A stack of many planes gains checkpoints.
+// gainsBySharing reports whether a few pictures like this one are done sooner if all ranks share the blocks of each,
+// than if some ranks get none. A stack of many planes gains checkpoints.
 func (m *Member) gainsBySharing(w *work) bool {
 	if m.job.code == nil || m.job.Large != DefaultLarge {
 		return false
 	}
-	rows, ranks := min(w.picture.Input.Height, w.picture.Output.Height), max(1, m.epochs.get().Ranks)
-	down := rows
-	for _, code := range m.job.code.UserCode() {
-		block := cmp.Or(code.Block, rows)
-		down = min(down, (rows+block-1)/block)
+	calls, ranks := math.MaxInt32, max(1, m.epochs.get().Ranks)
+	for _, s := range w.picture.Stages {
+		if g := s.Grid(); g != nil {
+			calls = min(calls, grid.Batches(g))
+		}
 	}
 	if s := w.picture.Stack; s != nil {
 		if s.Input.Count >= manyPlanes*ranks {
 			return true
 		}
-		down *= s.Input.Count
+		calls *= s.Input.Count
 	}
-	return w.Among > 0 && w.Among*((down+ranks-1)/ranks) < down
+	return w.Among > 0 && w.Among*((calls+ranks-1)/ranks) < calls
 }

@@ -60,14 +60,18 @@ type result struct {
 	err  error
 }
 
-// costlyPace is ten times the time in which a byte is stored.
-const costlyPace = 30 * time.Nanosecond
+// Beside a call that takes so long for each byte, the scratch file or a checkpoint costs about a tenth.
+const (
+	costlyPace = 10 * time.Nanosecond
+	recordPace = 30 * time.Nanosecond
+)
 
 // New returns a Grid without results. It must be closed.
 func New(op *kernels.Grid, c Config) *Grid {
+	s := &store{most: c.Memory, unit: op.BatchBytes(), heap: scratch.Heap{Make: c.Scratch}}
+	s.adapt(true)
 	return &Grid{
-		op: op, life: c.Life, call: c.Call, note: c.Note, batches: newBatches(op), results: make(map[int]*result),
-		store: &store{budget: c.Memory, unit: op.BatchBytes(), heap: scratch.Heap{Make: c.Scratch}},
+		op: op, life: c.Life, call: c.Call, note: c.Note, batches: newBatches(op), store: s, results: make(map[int]*result), costly: true,
 	}
 }
 
@@ -235,10 +239,12 @@ func (g *Grid) resultOf(t task) (_ blob, costly bool, _ error) {
 	if err != nil {
 		return blob{}, false, err
 	}
-	costly = time.Since(began) > costlyPace*time.Duration(max(t.size, len(result)))
+	pace := time.Since(began) / time.Duration(max(t.size, len(result)))
+	costly = pace > costlyPace
+	g.store.adapt(costly)
 	g.recording.Lock()
 	if g.Ledger != nil && !g.closed {
-		g.Ledger.Record(t.batch, result, costly || g.op.GivesBlocks())
+		g.Ledger.Record(t.batch, result, pace > recordPace || g.op.GivesBlocks())
 	}
 	g.recording.Unlock()
 	b, err := g.store.keep(result)

@@ -10,13 +10,15 @@ import (
 // store keeps blocks and their results: in memory up to a budget, and beyond it in a scratch file. It uses memory
 // again, since fresh pages cost more than copying a block. It is safe for concurrent use.
 type store struct {
-	budget int64
+	most   int64
 	unit   int // the size of the largest batch; buffers have that capacity, or half of it, a quarter, and so on
 
 	mu         sync.Mutex
+	budget     int64 // at most most
 	used, idle int64            // bytes of the buffers in use, and of those in free
 	free       map[int][][]byte // by capacity
 	heap       scratch.Heap
+	lacksFile  bool // it could not be made
 	closed     bool
 }
 
@@ -25,6 +27,19 @@ type blob struct {
 	memory []byte // nil if they are in the scratch file
 	at     int64
 	size   int
+}
+
+// leastBytes is the budget beside the blocks of a call, as long as the scratch file costs little beside the calls.
+const leastBytes = 2 << 20
+
+// adapt sets the budget for calls that are costly or not.
+func (s *store) adapt(costly bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.budget = s.most
+	if costly && !s.lacksFile {
+		s.budget = min(s.most, 2*int64(s.unit)+leastBytes)
+	}
 }
 
 // capacity returns that of a buffer of n bytes.
@@ -75,7 +90,7 @@ func (s *store) recycle(b []byte) {
 	defer s.mu.Unlock()
 	c := cap(b)
 	s.used -= int64(c)
-	if c == 0 || c != s.capacity(c) {
+	if c == 0 || c != s.capacity(c) || s.used+s.idle > s.budget+int64(s.unit) {
 		return
 	}
 	if s.free == nil {
@@ -86,10 +101,13 @@ func (s *store) recycle(b []byte) {
 
 // alloc returns a blob whose content is undefined.
 func (s *store) alloc(n int) (blob, error) {
-	if s.fits(int64(s.capacity(n))) {
-		return blob{memory: s.buffer(n), size: n}, nil
+	c := int64(s.capacity(n))
+	if !s.fits(c) {
+		if b, err := s.allocInFile(n); err == nil || !s.fits(c) {
+			return b, err
+		}
 	}
-	return s.allocInFile(n)
+	return blob{memory: s.buffer(n), size: n}, nil
 }
 
 func (s *store) allocInFile(n int) (blob, error) {
@@ -99,6 +117,9 @@ func (s *store) allocInFile(n int) (blob, error) {
 		return blob{}, fs.ErrClosed
 	}
 	at, err := s.heap.Alloc(int64(n))
+	if err != nil {
+		s.lacksFile, s.budget = true, s.most
+	}
 	return blob{at: at, size: n}, err
 }
 
@@ -111,7 +132,7 @@ func (s *store) keep(buffer []byte) (blob, error) {
 	return s.spill(b)
 }
 
-// spill moves a blob to the scratch file. After an error it stays where it is.
+// spill moves a blob to the scratch file. After an error it stays where it is, which is no failure within the budget.
 func (s *store) spill(b blob) (blob, error) {
 	if b.memory == nil {
 		return b, nil
@@ -120,7 +141,9 @@ func (s *store) spill(b blob) (blob, error) {
 	if err == nil {
 		_, err = s.heap.WriteAt(b.memory, moved.at)
 	}
-	if err != nil {
+	if err != nil && s.fits(0) {
+		return b, nil
+	} else if err != nil {
 		return b, err
 	}
 	s.recycle(b.memory)

@@ -29,7 +29,7 @@ type labelPlace struct {
 // TableStages returns the number of stages up to the last one whose decision has the lines of a table, or 0.
 func (p *Picture) TableStages() int {
 	n := len(p.Stages)
-	for n > 0 && !p.Stages[n-1].Labels() {
+	for n > 0 && !p.Stages[n-1].Labels() && !p.Stages[n-1].Measures() {
 		n--
 	}
 	return n
@@ -52,11 +52,13 @@ func (p *Picture) placeLabels(outlines bool) (*labelPlace, error) {
 
 // TableLayout returns the layout of the table. The job must have one.
 func (p *Picture) TableLayout() *objects.Layout {
-	stage := p.Stages[p.TableStages()-1]
-	labels := stage.Out
-	l := &objects.Layout{Width: labels.Width, Height: labels.Height, Type: p.Input.Type, Nodata: p.Input.Nodata, Connected: stage.Connects()}
-	if p.table.unmoved {
-		l.Bands = p.Input.Channels
+	stage, in := p.Stages[p.TableStages()-1], p.Input
+	l := &objects.Layout{Width: stage.Out.Width, Height: stage.Out.Height, Type: in.Type, Nodata: in.Nodata, Connected: stage.Connects()}
+	if stage.Measures() {
+		l.Bands, l.Alpha, l.Names = stage.InPixel.Bands(in.With.Without(stage.In)), in.Alpha, in.Image.Names()
+		l.Sums, l.Labels = true, in.With[0]
+	} else if p.table.unmoved {
+		l.Bands = in.Channels
 	}
 	l.Locate(p.Input.Meta, p.table.place, p.Input.Downsample)
 	if p.table.outlines {
@@ -122,7 +124,7 @@ func (o *Objects) Write(to io.Writer, all ...objects.Source) error {
 
 // tableAlone writes the table of a resolved decision in the calling goroutine.
 func (p *Picture) tableAlone(ctx context.Context, l *Lane, d kernels.Decision) error {
-	lines, err := p.measureAlone(ctx, l, d.(kernels.Labelled))
+	lines, err := p.measureAlone(ctx, l, d)
 	defer lines.Close()
 	if err != nil {
 		return err
@@ -135,15 +137,18 @@ func (p *Picture) tableAlone(ctx context.Context, l *Lane, d kernels.Decision) e
 }
 
 // measureAlone measures all objects. Its Lines must be closed, even after an error.
-func (p *Picture) measureAlone(ctx context.Context, l *Lane, labels kernels.Labelled) (Lines, error) {
-	o := p.NewObjects(aloneBudget)
+func (p *Picture) measureAlone(ctx context.Context, l *Lane, d kernels.Decision) (Lines, error) {
+	if m, ok := d.(*Measured); ok {
+		return m.Lines(), nil
+	}
+	o, labels := p.NewObjects(aloneBudget), d.(kernels.Labelled)
 	all := kernels.Rows{Hi: o.Layout.Height}
 	st, tileRows := p.Measuring()
 	measure := func(read kernels.Reader) error {
 		return MeasureTiles(ctx, o.NewLane(), labels, st.In, rowset.Cut(rowset.Set{all}, tileRows), read, func() {})
 	}
 	if o.Layout.Bands > 0 {
-		return o, l.read(all, measure)
+		return o, l.read(all, nil, measure)
 	}
 	return o, measure(nil)
 }

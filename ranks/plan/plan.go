@@ -65,7 +65,7 @@ func (j Job) nextStage(p Plan, i int) Stage {
 	if !p.Needs(i) || i < j.First {
 		need = nil
 	}
-	held, need := assign(j.claims(i), need)
+	held, need := assign(j.claims(i), need, s.Measures())
 	inChunks := last && j.Output.ChunkHeight > 0
 	balanced := (j.Spread || j.Costly) && s.Grid() == nil && j.Ranks > 1 && j.Leaving == 0 && !j.inTurn(i) && p.Needs(i) && !j.Stages[0].Forgets()
 	onlyCopies := i > 0 && !inChunks && !s.Computes() && j.Stages[i-1].Grid() == nil
@@ -83,7 +83,7 @@ func (j Job) nextStage(p Plan, i int) Stage {
 	if inChunks {
 		stage.ChunkRows = max(stage.ChunkRows, j.Output.ChunkHeight)
 	}
-	stage.handOver(j.Ranks, j.Leaving)
+	stage.handOver(j.Ranks, j.Leaving, s.Measures())
 	return stage
 }
 
@@ -121,8 +121,8 @@ func (j Job) divide(i int, need rowset.Set, former [][]kernels.Rows) Stage {
 }
 
 // assign selects one member for each needed row that members claim to have, and returns the
-// remaining rows as lacking. It never joins parts of two claims.
-func assign(claims [][]kernels.Rows, need rowset.Set) (held [][]kernels.Rows, lacking rowset.Set) {
+// remaining rows as lacking. It never joins parts of two claims. whole says that it cannot divide them either.
+func assign(claims [][]kernels.Rows, need rowset.Set, whole bool) (held [][]kernels.Rows, lacking rowset.Set) {
 	var all []Owned
 	for m, rows := range claims {
 		for _, r := range rows {
@@ -136,6 +136,9 @@ func assign(claims [][]kernels.Rows, need rowset.Set) (held [][]kernels.Rows, la
 	held = make([][]kernels.Rows, len(claims))
 	taken := 0
 	for _, c := range all {
+		if whole && c.Rows.Lo < taken {
+			continue
+		}
 		for _, part := range need.Within(kernels.Rows{Lo: max(c.Rows.Lo, taken), Hi: c.Rows.Hi}) {
 			held[c.Rank] = append(held[c.Rank], part)
 			taken = part.Hi

@@ -46,7 +46,12 @@ func contiguousPlan(stage int, s kernels.Stage, j Job, need rowset.Set, former [
 
 // cyclicRows is the default tile height of cyclicPlan. Each tile computes and receives its halo again, so a
 // tile should be several times as high as its halo.
-func cyclicRows(s kernels.Stage) int { return max(tilesize.Rows(s), 4*tilesize.Halo(s)) }
+func cyclicRows(s kernels.Stage) int {
+	if s.Measures() { // each tile divides the objects at its borders
+		return max(tilesize.Rows(s), 32)
+	}
+	return max(tilesize.Rows(s), 4*tilesize.Halo(s))
+}
 
 // cyclicPlan deals tiles to the lanes in turn.
 func cyclicPlan(stage int, s kernels.Stage, j Job, need rowset.Set) Stage {

@@ -145,10 +145,13 @@ type Move struct {
 	From, To int
 }
 
-// handOver gives the rows that the leaving ranks hold to the others, in equal shares of tiles.
-func (p *Stage) handOver(staying, leaving int) {
+// handOver gives the rows that the leaving ranks hold to the others, in equal shares of tiles. whole is as for assign.
+func (p *Stage) handOver(staying, leaving int, whole bool) {
 	for from := staying; from < staying+leaving && p.Held != nil; from++ {
-		tiles := rowset.Cut(p.Held[from], p.TileRows)
+		tiles := p.Held[from]
+		if !whole {
+			tiles = rowset.Cut(tiles, p.TileRows)
+		}
 		p.Held[from] = nil
 		for i, tile := range tiles {
 			to := i * staying / len(tiles)

@@ -190,6 +190,9 @@ func (r *Rank) describe(o inputOffer) error {
 func (r *Rank) openSink() {
 	p := r.image
 	r.ledger.Expect(p.Stages)
+	if r.job.Outlines && (p.Stack != nil || p.OnlyTable()) { // only such jobs record objects
+		r.ledger.Distinguish("outlines")
+	}
 	c := r.job.forSink(p)
 	if p.Stack == nil {
 		r.turnTo(subject{picture: p})

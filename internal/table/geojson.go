@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"math"
@@ -72,11 +71,9 @@ func (w *featureWriter) pass() error {
 	return err
 }
 
-var errNoFrame = errors.New("the checkpoints have rows without outlines; start a new job, or name a table of another format")
-
 func (w *featureWriter) writeFeature(s *section, line []byte) error {
 	if s.frame == nil {
-		return errNoFrame
+		return ErrDamaged
 	}
 	if err := w.split(line); err != nil {
 		return err

@@ -65,7 +65,7 @@ func (r *run) openTable(ctx context.Context, p *picture, record *jobRecord) (*pi
 	if !p.alone {
 		fd = p.files.add(t.scratch)
 	}
-	t.lines = ranks.File{Name: r.Table, Path: fmt.Sprint("/proc/self/fd/", fd)}
+	t.lines = ranks.File{Name: fmt.Sprintf("%s (its scratch file in %s)", r.Table, scratch.Folder(r.Scratch)), Path: fmt.Sprint("/proc/self/fd/", fd)}
 	return t, nil
 }
 

@@ -101,7 +101,15 @@ func (l *Ledger) Expect(stages []kernels.Stage) {
 		layout, l.costly = fmt.Sprint(layout, len(s.Steps), s.Out, s.OutPixel), l.costly || s.Grid() != nil
 	}
 	if l.costly { // the job's identity has neither the results of the trial calls nor the stages that depend on them
-		l.options.ID = sha256.Sum256(append(l.options.ID[:], layout...))
+		l.Distinguish(layout)
+	}
+}
+
+// Distinguish hides the records of attempts that differ in a fact which the job's identity lacks. It must be called before
+// anything is recorded or loaded.
+func (l *Ledger) Distinguish(fact string) {
+	if l != nil {
+		l.options.ID = sha256.Sum256(append(l.options.ID[:], fact...))
 	}
 }
 

@@ -91,6 +91,7 @@ func mustHaveSameTable(t *testing.T, rng *rand.Rand, job ranks.Job) {
 	job.Checkpoint = checkpoint.Options{Mode: checkpoint.Every, Every: time.Hour, Dir: t.TempDir()}
 	for attempt := range 2 {
 		job = withTable(t, job)
+		job.Outlines = alone.Outlines != (attempt == 0 && rng.IntN(3) == 0) // its records must not be mixed with others
 		job.Ranks, job.Checkpoint.Name, job.Checkpoint.Resume = 1+rng.IntN(4), fmt.Sprint("attempt", attempt), attempt > 0
 		job.Head = rng.IntN(job.Ranks + 1)
 		d := &disaster{setup: setup{size: job.Ranks, head: job.Head, hosts: 1 + rng.IntN(2), private: rng.IntN(2) == 0, eager: rng.IntN(2) == 0}, job: job}
@@ -108,6 +109,8 @@ func mustHaveSameTable(t *testing.T, rng *rand.Rand, job ranks.Job) {
 		for _, m := range d.members {
 			m.Close()
 		}
-		check(job.Checkpoint.Name, job)
+		if job.Outlines == alone.Outlines {
+			check(job.Checkpoint.Name, job)
+		}
 	}
 }

@@ -16,7 +16,8 @@ import (
 // args is "host", and everywhere at the block that args names. It records its calls in the folder of its file.
 const brokenFunction = `import os
 def f(block, info):
-    rank, place = os.environ["HALORUN_RANK"], f"{info.x}+{info.y}"
+    x, y = (info.x, info.y) if block.ndim < 4 else (info.x[0], info.y[0])
+    rank, place = os.environ["HALORUN_RANK"], f"{x}+{y}"
     with open(os.path.join(os.path.dirname(__file__), "calls"), "a") as calls:
         calls.write(f"{place} {rank}\n")
     if info.args in (rank, place) or info.args == "host" and os.path.exists("/tmp/broken-gpu"):
@@ -34,7 +35,7 @@ func TestBrokenRank(t *testing.T) {
 	t.Parallel()
 	in := picture(700, 1000, 3) // a block needs several messages
 	want := runs(t, in, "png", "invert")
-	for _, fault := range []string{"0", "1", "350+350"} {
+	for _, fault := range []string{"0", "1,batch=2", "350+350"} {
 		t.Run(fault, func(t *testing.T) {
 			t.Parallel()
 			f := newFaultyJob(t, "png")
@@ -49,7 +50,7 @@ func TestBrokenRank(t *testing.T) {
 			if !strings.Contains(fault, "+") {
 				f.want = want
 				f.mustBeDone(status)
-				if len(aside) != 1 || fmt.Sprint(aside[0].Rank) != fault || r.Restarts != 0 {
+				if len(aside) != 1 || fmt.Sprint(aside[0].Rank) != fault[:1] || r.Restarts != 0 {
 					t.Errorf("%d restarts, events %+v", r.Restarts, r.Events)
 				}
 				return

@@ -33,10 +33,9 @@ import traceback
 from collections.abc import Callable, Iterator
 from inspect import Parameter
 from types import ModuleType
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
-if TYPE_CHECKING:
-    import numpy  # see import_numpy
+numpy: Any = None  # until import_numpy, whose errors the user must see
 
 MAX_TRACEBACK = 12000  # characters
 MAX_REASON = 500
@@ -252,9 +251,13 @@ class Environment:
 def offer_to_children(name: str, path: str, source: bytes) -> None:
     """Lets the processes of multiprocessing import a module that has no file of its name."""
     try:
+        import tempfile
         import zipfile
 
-        descriptor = os.memfd_create(name[:100])  # a file in memory leaves nothing behind
+        if hasattr(os, "memfd_create"):  # a file without a name leaves nothing behind
+            descriptor = os.memfd_create(name[:100])
+        else:  # as in builds of conda
+            descriptor = os.open(tempfile.gettempdir(), os.O_TMPFILE | os.O_RDWR, 0o600)
         with open(descriptor, "wb", closefd=False) as file, zipfile.ZipFile(file, "w") as archive:
             archive.writestr(zipfile.ZipInfo(f"{name}.py"), f"__file__ = {path!r}\nexec(compile({source!r}, __file__, 'exec'))")
         sys.path.append(f"/proc/{os.readlink('/proc/self')}/fd/{descriptor}")
@@ -266,8 +269,7 @@ def offer_to_children(name: str, path: str, source: bytes) -> None:
 def import_numpy() -> None:
     """Also hides all objects so far from the garbage collector, which saves a fifth of the time to start and to end."""
     global numpy
-    import numpy
-
+    numpy = __import__("numpy")
     if hasattr(gc, "freeze"):  # PyPy lacks it
         gc.freeze()
     gc.enable()
@@ -389,7 +391,7 @@ def as_pixels(result: Any, places: list[list[int]], labels: bool) -> tuple[list[
             raise Refusal(f"returned the shapes {arrays[0].shape} and {other} in one batch; all results must have the same shape")
         if labels and len({a.dtype for a in arrays}) > 1 and all(a.dtype.kind != "f" and a.min() >= 0 for a in arrays):
             arrays = [a.astype("u8") for a in arrays]  # NumPy would join int64 and uint64 as float64
-        result = (numpy.ma.stack if any(map(is_masked, arrays)) else numpy.stack)(arrays)
+        result = numpy.ma.stack(arrays) if any(map(is_masked, arrays)) else numpy.stack(arrays)
     array = as_array(result)
     if not is_masked(array):
         return [], array
@@ -425,7 +427,7 @@ def by_block(result: Any, count: int) -> Any:
         columns = {name: by_block(column, count) for name, column in result.items()}
         for name, column in columns.items():
             if len(column) != count:
-                raise Refusal(f"returned {len(column)} values of {name!r} for a batch of {count}; return a list with a result for each block")
+                raise Refusal(f"returned {len(column)} values of {name!r} for a batch of {count}; return one for each block")
         return [{name: column[i] for name, column in columns.items()} for i in range(count)]
     if hasattr(result, "iloc") and result.ndim == 2:  # a DataFrame
         return [result.iloc[i : i + 1] for i in range(len(result))]
@@ -434,12 +436,9 @@ def by_block(result: Any, count: int) -> Any:
     return array
 
 
-def call(function: Function, request: dict[str, Any], block: Any, info: Info, partners: dict[str, Any], rows_script: str) -> tuple[list[bytes], Any]:
+def as_answer(result: Any, request: dict[str, Any], rows_script: str) -> tuple[list[bytes], Any]:
     """Returns the arguments of Streams.write_answer."""
     places = request.get("places", [])
-    if places and function.takes_info:
-        info.update(x=numpy.array(info.x), y=numpy.array(info.y))
-    result = function(block, info, partners)
     if request.get("returns") != "rows":
         return as_pixels(result, places, request.get("returns") == "labels")
     encode = row_encoder(rows_script)
@@ -462,6 +461,8 @@ def as_info(values: dict[str, Any]) -> Info:
 def read_partners(streams: Streams, request: dict[str, Any], function: Function) -> tuple[Info, dict[str, Any]]:
     """Returns the info of a request, and the arrays that follow its block."""
     info, arrays = as_info(request.get("info", {})), {}
+    if info and "places" in request:
+        info.update(x=numpy.array(info.x), y=numpy.array(info.y))
     described = info.get("partners", {})
     info["partners"] = Info()
     for partner in request.get("with", []):
@@ -513,7 +514,7 @@ def serve(streams: Streams) -> None:
         text = ""
         try:
             if not load:
-                answer = call(functions[path, digest, name], request, block, info, partners, rows_script)
+                answer = as_answer(functions[path, digest, name](block, info, partners), request, rows_script)
             else:
                 rows_script = load["rows_script"]
                 import_numpy()  # before the file's folder can hide it

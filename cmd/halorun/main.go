@@ -21,7 +21,7 @@ import (
 )
 
 // workingCommands start threads, and so must first check that they may.
-var workingCommands = []string{"run", "resume", "index", "serve", "view", "join", "bench", "find", "label"}
+var workingCommands = []string{"run", "measure", "resume", "index", "serve", "view", "join", "bench", "find", "label"}
 
 func main() {
 	if do := member.Main(os.Args); do != nil {
@@ -61,7 +61,7 @@ func main() {
 // that small jobs start sooner.
 func newApp(args ...string) *cli.App {
 	commands := []func() *cli.Command{
-		runCommand, resumeCommand, jobsCommand, logsCommand, topCommand, serveCommand, indexCommand, findCommand, labelCommand,
+		runCommand, measureCommand, resumeCommand, jobsCommand, logsCommand, topCommand, serveCommand, indexCommand, findCommand, labelCommand,
 		infoCommand, viewCommand, opsCommand, hostsCommand, joinCommand, benchCommand, schemaCommand, completionCommand, manCommand,
 	}
 	if len(args) > 0 && args[0] == "run" {

@@ -1,14 +1,6 @@
 package objects
 
-import (
-	"container/heap"
-	"io"
-
-	"halorun/internal/table"
-)
-
-// linesBytes is about how much Write writes at a time.
-const linesBytes = 1 << 20
+import "container/heap"
 
 // readers is a heap, by the keys of their records.
 type readers []*runReader
@@ -54,45 +46,4 @@ func mergeTo(w *runWriter, sources []Source) error {
 		return err
 	}
 	return w.close()
-}
-
-// Write writes the header and a line for each object of the runs.
-func (l *Layout) Write(to io.Writer, sources ...Source) error {
-	lines, o := table.AppendHeader(l.Frame.Append(nil), l.Columns()), l.newObject()
-	var c calculator
-	begun, open := false, false // o has a key; it has parts
-	end := func() {
-		if open {
-			lines, open = l.appendLine(lines, o, &c), false
-		}
-	}
-	err := merge(sources, func(r record) (err error) {
-		if begun && r.key == o.key {
-			if r.isLine || !open {
-				return errPiece
-			}
-			return o.addPart(r.data)
-		}
-		end()
-		if len(lines) >= linesBytes {
-			if _, err := to.Write(lines); err != nil {
-				return err
-			}
-			lines = lines[:0]
-		}
-		begun = true
-		if r.isLine {
-			o.key, lines = r.key, append(lines, r.data...)
-			return nil
-		}
-		open = true
-		o.reset(r.key)
-		return o.addPart(r.data)
-	})
-	if err != nil {
-		return err
-	}
-	end()
-	_, err = to.Write(lines)
-	return err
 }

@@ -17,6 +17,15 @@ type record struct {
 	data   []byte
 }
 
+// appendTo appends what a runReader reads.
+func (r record) appendTo(b []byte) []byte {
+	head := uint64(len(r.data)) << 1
+	if r.isLine {
+		head++
+	}
+	return append(appendAll(b, r.key^signBit, head), r.data...)
+}
+
 var errPiece = errors.New("the measurements of objects are damaged")
 
 // runWriter cuts records into pieces.
@@ -26,11 +35,7 @@ type runWriter struct {
 }
 
 func (w *runWriter) add(r record) error {
-	head := uint64(len(r.data)) << 1
-	if r.isLine {
-		head++
-	}
-	w.piece = append(appendAll(w.piece, r.key^signBit, head), r.data...)
+	w.piece = r.appendTo(w.piece)
 	if len(w.piece) < pieceBytes {
 		return nil
 	}

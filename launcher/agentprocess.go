@@ -27,6 +27,9 @@ type agentProcess struct {
 	relayed relayed
 	done    chan struct{} // closed when its stream has ended
 
+	holder    *transport.Holder
+	delivered transport.Delivered
+
 	patience atomic.Int64 // how long it may be silent, in ns; 0 means no limit
 	silent   atomic.Bool  // it was silent for longer than patience
 
@@ -47,7 +50,7 @@ func (a *agentProcess) begin(l *launch) *agentProcess {
 	c := l.config
 	a.Stderr.Forward(func(line string) { l.notice(context.Background(), "the agent on host %s: %s", a.host.Name, line) })
 	a.in, a.out = control.NewInbox(a.Conn), control.NewOutbox(a.Conn)
-	a.done = make(chan struct{})
+	a.done, a.holder = make(chan struct{}), transport.NewHolder(a.host.Name, a.Agent)
 	go a.in.Run()
 	go a.out.Run()
 	go a.listen(l.events, &l.links, c.Answer)
@@ -126,6 +129,9 @@ func (a *agentProcess) listen(events chan<- event, links *links, answer func(con
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	for m := range a.in.Messages {
+		if a.holder.Take(m) {
+			continue
+		}
 		switch m := m.(type) {
 		case *control.Pong:
 			a.ponged(m)
@@ -147,6 +153,7 @@ func (a *agentProcess) listen(events chan<- event, links *links, answer func(con
 		}
 	}
 	a.relayed.agentLost()
+	a.holder.Close()
 	close(a.done)
 	events <- event{a, nil}
 }

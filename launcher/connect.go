@@ -21,6 +21,7 @@ import (
 type launch struct {
 	config     *Config
 	setup      *transport.Setup
+	files      *transport.Files // nil without Config.Send
 	ssh        *ssh.Transport
 	head       int           // the roster's index of this machine
 	connecting chan struct{} // limits how many connections are being opened from here
@@ -38,6 +39,9 @@ func newLaunch(ctx context.Context, c *Config) *launch {
 		Args: c.AgentArgs, Version: c.Version, RemotePath: c.RemotePath, Timeout: c.LaunchTimeout, Spawner: process.NewSpawner(),
 		Ports: c.Ports, Interface: c.Interface, Notice: func(text string) { l.notice(ctx, "%s", text) },
 	}.Sending(c.Executable)
+	if c.Send != nil {
+		l.files = l.setup.Files(c.Send)
+	}
 	return l
 }
 
@@ -130,6 +134,9 @@ var errGivenUp = errors.New("given up")
 // errLate is the error of a spare host that has not answered when the job starts.
 var errLate = errors.New("no answer yet")
 
+// errLacksFiles is errLate for a host that has answered.
+var errLacksFiles = errors.New("the sent files have not arrived yet")
+
 // local starts the agent of this machine.
 func (l *launch) local(ctx context.Context, h hostfiles.Host) (*agentProcess, error) {
 	c, a := l.config, &agentProcess{host: h, local: true}
@@ -140,7 +147,7 @@ func (l *launch) local(ctx context.Context, h hostfiles.Host) (*agentProcess, er
 	if err != nil {
 		return nil, &roster.StartError{Rank: roster.AgentRank, Host: h.Name, Err: err}
 	}
-	return a.begin(l), nil
+	return l.deliver(ctx, a.begin(l))
 }
 
 // remote starts an agent on another host.
@@ -149,7 +156,31 @@ func (l *launch) remote(ctx context.Context, h hostfiles.Host, via transport.Tra
 	if err != nil {
 		return nil, cmp.Or(context.Cause(ctx), roster.OfHost(h, err))
 	}
-	return (&agentProcess{Agent: a, host: h}).begin(l), nil
+	return l.deliver(ctx, (&agentProcess{Agent: a, host: h}).begin(l))
+}
+
+// deliver returns an agent when its host has the files of Config.Send. After an error the agent has ended.
+func (l *launch) deliver(ctx context.Context, a *agentProcess) (_ *agentProcess, err error) {
+	if l.files == nil {
+		return a, nil
+	}
+	if a.delivered, err = l.files.Deliver(ctx, a.holder, a.local); err == nil {
+		return a, nil
+	}
+	stop := new(control.Stop)
+	switch {
+	case context.Cause(ctx) == errLate:
+		err = errLacksFiles
+	case ctx.Err() != nil:
+		err = context.Cause(ctx)
+	case errors.Is(err, transport.ErrLost):
+		err = roster.OfHost(a.host, fmt.Errorf("while it got the files of option send, it %s", a.loss(l.config.Heartbeat).How))
+	default:
+		stop.Refused, err = err.Error(), roster.OfHost(a.host, err)
+	}
+	a.out.Post(stop)
+	a.end(stopTime)
+	return nil, err
 }
 
 // reachThrough reaches a host directly or, with ssh, through its parent in the tree.

@@ -12,6 +12,7 @@ import (
 	"halorun/launcher/control"
 	"halorun/launcher/process"
 	"halorun/launcher/roster"
+	"halorun/launcher/sent"
 	"halorun/launcher/transport"
 )
 
@@ -39,6 +40,7 @@ type Config struct {
 	Env    []string   // NAME=VALUE, for the ranks' environment
 	Dir    string     // the ranks' working folder; "" is that of their agent
 	Bind   bool       // bind each rank to its own cores
+	Send   *sent.Set  // files that each host gets before its ranks start; may be nil
 
 	Name string // of this machine, if it is not among Hosts; "" is its hostname
 	// Via returns the transport to a host of an engine, or nil for ssh. It may be nil.
@@ -47,7 +49,7 @@ type Config struct {
 	SSH        []string // the program that connects to hosts, and its first arguments; nil is ssh
 	SSHArgs    []string // more arguments, placed before our own
 	RemotePath string   // where users have installed this program on the hosts; "" sends it
-	// Ports and Interface say where agents may listen to pass the program on, as for ranks.
+	// Ports and Interface say where agents may listen to pass the program and Send on, as for ranks.
 	Ports, Interface string
 	// Fanout limits how many connections a host opens at a time, and how many hosts it connects to
 	// in the tree; 0 is 32.
@@ -156,6 +158,7 @@ type HostResult struct {
 	Arch      string        // its GOARCH
 	Version   string        // of the program on the host
 	ClockSkew time.Duration // the host's clock minus ours
+	Files     transport.Delivered
 }
 
 // newHostResult describes an attempt to reach a host. a may be nil.
@@ -163,7 +166,7 @@ func newHostResult(h hostfiles.Host, a *agentProcess, err error) HostResult {
 	r := HostResult{Host: h, Err: err}
 	if a != nil {
 		r.Connected, r.Sent, r.Name, r.Arch, r.Version = a.Connected, a.Sent, a.Machine.Name, a.Machine.Arch, a.Machine.Version
-		r.Fetched = a.Fetched
+		r.Fetched, r.Files = a.Fetched, a.delivered
 	}
 	return r
 }

@@ -30,7 +30,7 @@ func (l *launch) start(ctx context.Context, name string) (*job, error) {
 	for i, a := range agents {
 		h := &plan.Hosts[ids[i]]
 		if a == nil {
-			h.Failed = errs[i] != errLate
+			h.Failed = errs[i] != errLate && errs[i] != errLacksFiles
 		} else {
 			a.id, j.agents[ids[i]], h.Machine = ids[i], a, a.Machine.ID
 		}
@@ -94,7 +94,7 @@ func (l *launch) requiredErrors(ctx context.Context, hosts []hostfiles.Host, err
 	for i, err := range errs {
 		if i > 0 && err != nil && l.isSpare(hosts[i]) {
 			switch err {
-			case errGivenUp:
+			case errGivenUp, errLacksFiles: // its check, or its first rank, brings it the rest
 			case errLate:
 				l.notice(ctx, "spare host %s does not answer; the job starts without it, and tries it again when another host is lost", hosts[i])
 			default:

@@ -15,7 +15,7 @@ func forIndex(name string) bool {
 	if recipe.SettingNamed(name) != nil {
 		return name == "bands" || name == "scale" || name == "strict"
 	}
-	return !slices.Contains([]string{"job", "print-job", "tile-rows", "python", "overwrite", "table", "fsync", "output-name", "split-pixels", "with"}, name)
+	return !slices.Contains([]string{"job", "print-job", "tile-rows", "python", "send", "overwrite", "table", "fsync", "output-name", "split-pixels", "with"}, name)
 }
 
 func indexCommand() *cli.Command {

@@ -56,7 +56,7 @@ func resumeCommand() *cli.Command {
 				}
 			}
 			args := resumed(j, given, clusterOf(c) != nil)
-			if kernels.RunsCode(j.OpenOps()) || len(python) > 0 {
+			if kernels.RunsCode(j.OpenOps()) || len(python) > 0 || len(j.Flags["send"]) > 0 {
 				if err := prepareStoredCode(j, shared || j.Foreign, args); err != nil {
 					return err
 				}
@@ -119,6 +119,9 @@ func resumed(j *jobs.Job, given map[string][]string, granted bool) []string {
 // all of them.
 var placementFlags = []string{"np", "hostfile", "host", "oversubscribe", "map-by", "spare", "cluster"}
 
+// pathFlags lists the flags whose value is a file or folder.
+var pathFlags = []string{"hostfile", "table", "report", "output-dir", "log-file", "checkpoint-dir", "pictures-log", "list-dir", "metrics-file", "key-file"}
+
 // flagsOf returns the flags that were given, by name, with absolute paths.
 func flagsOf(c *cli.Context) map[string][]string {
 	flags, has := make(map[string][]string), cmdline.Typed(c)
@@ -140,7 +143,7 @@ func flagsOf(c *cli.Context) map[string][]string {
 		if name == "log-db" {
 			flags[name] = []string{absoluteDatabase(flags[name][0])}
 		}
-		if slices.Contains([]string{"hostfile", "table", "report", "output-dir", "log-file", "checkpoint-dir", "pictures-log", "list-dir", "metrics-file", "key-file"}, name) && flags[name][0] != "" && (name != "report" || flags[name][0] != "-") {
+		if slices.Contains(pathFlags, name) && flags[name][0] != "" && (name != "report" || flags[name][0] != "-") {
 			if abs, err := storage.Abs(flags[name][0]); err == nil {
 				flags[name] = []string{storage.Public(abs)}
 			}

@@ -74,6 +74,7 @@ func runCommand() *cli.Command {
 			&cli.StringSliceFlag{Name: "x", Usage: "set `NAME[=VALUE]` in the ranks' environment; can be repeated"},
 			cmdline.Matching(&cli.StringFlag{Name: "wdir", Usage: "run the ranks in the folder `DIR`"}, absolute, `^/`),
 			&cli.StringFlag{Name: "python", Value: "python3", Usage: "run the operation python with the interpreter `PATH` on each host; it needs NumPy"},
+			&cli.StringSliceFlag{Name: "send", Usage: "take the file or folder `PATH`, such as a module or weights, to all hosts for python and exec; can be repeated"},
 			&cli.BoolFlag{Name: "tag-output", Usage: "put [rank@host] before each line that a rank prints"},
 			&cli.StringFlag{Name: "output-dir", Usage: "write what each rank prints to a file of its own in `DIR`"},
 		}),
@@ -325,7 +326,7 @@ func (o *runOptions) parseJob(c *cli.Context) (err error) {
 	if err == nil && o.cluster != nil {
 		o.applyGrant(c)
 	}
-	return err
+	return cmp.Or(err, o.parseSend(c))
 }
 
 // absProgram makes a program's relative path absolute. A name without a slash stays for PATH, and links stay, because

@@ -18,9 +18,10 @@ var storedFlags = []string{
 	"np", "oversubscribe", "threads", "tile-rows", "overwrite", "fsync", "timeout", "max-pixels", "memory", "page", "output-name",
 	"update", "fail-fast", "allow-failures", "null", "list-dir", "split-pixels", "checkpoint", "verify-input", "heartbeat-timeout",
 	"max-restarts", "on-failure", "quiet", "verbose", "progress", "log-format", "no-history", "tag-output",
-	"with",   // names files to read, as INPUT does
-	"table",  // see checkStoredTable
-	"python", // only for the command that prepareStoredCode prints: resume refuses such a job
+	"with",  // names files to read, as INPUT does
+	"table", // see checkStoredTable
+	// These are only for the command that prepareStoredCode prints: resume refuses such a job.
+	"python", "send",
 }
 
 // flagsForStore returns the flags of a job in a store. Those that may not be there keep only their names.

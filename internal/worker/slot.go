@@ -56,6 +56,8 @@ type request struct {
 	Source   []byte         `json:"source,omitempty"`
 	Info     map[string]any `json:"info,omitempty"`
 	With     []partnerArray `json:"with,omitempty"` // that follow the block
+
+	Places
 }
 
 // crash is the end of a process that has not answered. Repeating the block may help.
@@ -86,6 +88,11 @@ func (s *slot) ready(ctx context.Context, code kernels.UserCode) error {
 }
 
 func (s *slot) start(code kernels.UserCode) (err error) {
+	if check := s.pool.Starting; check != nil {
+		if err := check(); err != nil {
+			return err
+		}
+	}
 	env := s.pool.place.environ()
 	if code.Op == "python" {
 		python := cmp.Or(s.pool.config.Python, "python3")
@@ -124,7 +131,7 @@ func (s *slot) load(ctx context.Context, code kernels.UserCode) error {
 	if !ok {
 		return errors.New("the job does not contain this file; start the job again")
 	}
-	message, _ := json.Marshal(request{Function: functionOf(code), Source: source})
+	message, _ := json.Marshal(request{Function: functionOf(code), Source: source, Places: s.pool.config.Places})
 	if !s.process.answered {
 		message = append([]byte(script), message...)
 	}

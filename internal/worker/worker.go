@@ -20,6 +20,7 @@ type Config struct {
 	Python string            `json:"python"` // the interpreter; "" is python3
 	Files  map[string][]byte `json:"files"`  // by kernels.UserCode.Sum
 	Dir    string            `json:"dir"`    // the working directory, on hosts that have it
+	Places
 
 	With   []string `json:"with,omitempty"`   // the names of the job's partners
 	Unused []string `json:"unused,omitempty"` // those that no calc names
@@ -38,6 +39,8 @@ type Pool struct {
 	// Imported gets the interpreter's Environment whenever that has grown, before the call that caused it
 	// returns. It may be set before the first call.
 	Imported func(context.Context, Environment)
+	// Starting may be set in the same way. It is called before each process starts, which its error prevents.
+	Starting func() error
 
 	config Config
 	place  Place

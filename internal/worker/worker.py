@@ -417,8 +417,10 @@ def serve(streams: Streams) -> None:
                 __import__("numpy")  # before the file's folder can hide it
                 if (path, digest) not in modules:
                     source = base64.b64decode(request.get("source", ""))
-                    modules[path, digest] = load_module(path, digest, source)
-                    environment.add_file(path, source)
+                    file = request.get("paths", {}).get(path, path)
+                    sys.path[:0] = [entry for entry in request.get("imports", []) if entry not in sys.path]
+                    modules[path, digest] = load_module(file, digest, source)
+                    environment.add_file(file, source)
                 functions[path, digest, name] = find_function(modules[path, digest], name)
         except BaseException as error:  # noqa: BLE001 (also sys.exit)
             text = explain(error)

@@ -21,6 +21,7 @@ import (
 	"halorun/launcher/control"
 	"halorun/launcher/notice"
 	"halorun/launcher/process"
+	"halorun/launcher/sent"
 )
 
 // StopGrace is how long ranks may take to report their results after they are told to stop.
@@ -54,6 +55,7 @@ func Run(ctx context.Context, version string) error {
 	if program, err := os.Readlink(process.Self); err == nil {
 		go tidyCache(program)
 	}
+	go sent.Prune()
 	if err = a.serve(version); err == nil {
 		err = ctx.Err()
 	}
@@ -89,6 +91,7 @@ func newAgent(conn *control.Conn, k *process.Spawner, executable string) *agent 
 func (a *agent) serve(version string) error {
 	go a.in.Run()
 	a.send(&control.Hello{Machine: thisMachine(version)})
+	defer a.dropStock()
 	err := a.handleMessages()
 	if err != nil {
 		a.launcher.Close() // ranks need not wait for their output to be read
@@ -149,6 +152,7 @@ type agent struct {
 	parentDeath syscall.Signal // that the kernel sends to ranks when this process dies
 	files       Files
 	stopSharing func() // closes the port of control.Share
+	stock       *stock // nil unless the job has files to send
 
 	relays  relays
 	running sync.WaitGroup // the goroutines of all children
@@ -196,6 +200,10 @@ func (a *agent) handleMessages() error {
 			a.ping(m)
 		case *control.Share:
 			a.share(m)
+		case *control.Files:
+			a.takeFiles(m)
+		case *control.Fetch:
+			a.fetchFiles(m)
 		case *control.Start:
 			a.stopSharing() // a rank may need the port
 			if !a.begun.Swap(true) && m.NoticeURL != "" {
@@ -206,11 +214,13 @@ func (a *agent) handleMessages() error {
 			a.toRanks(m)
 		case *control.Retire:
 			a.kill(m.Member)
-		case *control.Data:
-			a.toRank(m.Member, m)
+		case *control.Data, *control.Credit:
+			if member := *control.MemberOf(m); member != control.FilesMember {
+				a.toRank(member, m)
+			} else if err := a.stock.link.Deliver(m); err != nil {
+				return fmt.Errorf("invalid message from the launcher: %w", err)
+			}
 		case *control.Answer:
-			a.toRank(m.Member, m)
-		case *control.Credit:
 			a.toRank(m.Member, m)
 		case *control.Paired:
 			a.toRank(m.Member, m)

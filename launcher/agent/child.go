@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -36,7 +37,7 @@ type child struct {
 // startRank starts a rank process, and goroutines that serve it until it ends.
 func (a *agent) startRank(s *control.Start, r control.Assigned, cpus []int) error {
 	c := &child{member: r.Member, ended: make(chan struct{}), ooms: machine.OOMKills(), cmd: process.Command(a.executable, append([]string{"halorun"}, s.Args...), a.parentDeath)}
-	c.cmd.Env = append(c.cmd.Env, s.Env...)
+	c.cmd.Env = slices.Concat(c.cmd.Env, s.Env, a.stock.env())
 	// A head that is not a rank needs files relative to the launcher's working folder.
 	if s.Dir != "" && r.Rank < s.Size {
 		c.cmd.Dir = s.Dir

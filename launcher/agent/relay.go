@@ -60,7 +60,9 @@ func (r *relays) open(m *control.Open) {
 	path, err := exec.LookPath(m.Args[0])
 	p := &relayProcess{input: backlog.New[[]byte]()}
 	if err == nil {
-		p.Local, err = process.Start(r.agent.spawner, process.Detached(path, m.Args), nil)
+		cmd := process.Detached(path, m.Args)
+		cmd.Env = append(cmd.Env, r.agent.stock.env()...) // for the check of a spare
+		p.Local, err = process.Start(r.agent.spawner, cmd, nil)
 	}
 	if err != nil {
 		ended.Error = err.Error()

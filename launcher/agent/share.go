@@ -4,6 +4,7 @@ import (
 	"compress/gzip"
 	"context"
 	"crypto/subtle"
+	"crypto/tls"
 	"fmt"
 	"io"
 	"net"
@@ -17,11 +18,12 @@ import (
 	"halorun/launcher/control"
 )
 
-// share lets other hosts fetch this program, until its time is over or stopSharing is called.
+// share lets other hosts fetch this program or the job's files, until its time is over or stopSharing is called.
 func (a *agent) share(m *control.Share) {
+	a.stopSharing()
 	ln, err := listenLikeRanks(m)
 	if err != nil {
-		go a.send(&control.Sharing{}) // the launcher sends the program; ranks report the same error
+		go a.send(&control.Sharing{}) // the launcher chooses another source; ranks report the same error
 		return
 	}
 	a.stopSharing = func() { ln.Close() }
@@ -33,8 +35,16 @@ func (a *agent) share(m *control.Share) {
 		for link, err := ln.Accept(); err == nil; link, err = ln.Accept() {
 			go func() {
 				defer link.Close()
-				defer time.AfterFunc(limit, func() { link.Close() }).Stop()
-				_ = sendProgram(link.(net.Conn), m.Token, a.executable) // the other host then asks the launcher
+				stranger := time.AfterFunc(limit, func() { link.Close() })
+				defer stranger.Stop()
+				// After an error, the other host asks the launcher.
+				if !m.Files {
+					_ = sendProgram(link.(net.Conn), m.Token, a.executable)
+				} else if conn, err := encrypt(link.(net.Conn), m.Token, tls.Server); err == nil {
+					stranger.Stop()
+					ln.Close()
+					_ = a.stock.Serve(conn)
+				}
 			}()
 		}
 	}()

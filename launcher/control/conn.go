@@ -34,6 +34,9 @@ const (
 // errors of Recv mean that the stream has ended.
 var ErrProtocol = errors.New("not Halorun's control protocol")
 
+// ErrTooLarge is wrapped by the error of Send about a message that it has not sent. The stream stays usable.
+var ErrTooLarge = errors.New("message too large")
+
 func protocolError(format string, args ...any) error {
 	return fmt.Errorf("%w: %w", ErrProtocol, fmt.Errorf(format, args...))
 }
@@ -82,7 +85,7 @@ func (c *Conn) Send(m Message) error {
 		return fmt.Errorf("control: %w", err)
 	}
 	if len(body) > maxBody {
-		return fmt.Errorf("control: %T has %d bytes; the limit is %d", m, len(body), maxBody)
+		return fmt.Errorf("control: %w: %T has %d bytes; the limit is %d", ErrTooLarge, m, len(body), maxBody)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -25,7 +25,7 @@ type nopWriteCloser struct{ io.Writer }
 func (nopWriteCloser) Close() error { return nil }
 
 // sent returns the bytes that Send writes for the messages.
-func sent(t interface{ Fatal(...any) }, messages ...Message) []byte {
+func written(t interface{ Fatal(...any) }, messages ...Message) []byte {
 	var b bytes.Buffer
 	c := NewConn(io.NopCloser(nil), nopWriteCloser{&b})
 	for _, m := range messages {
@@ -55,7 +55,7 @@ func TestEveryKindIsItsOwn(t *testing.T) {
 func TestRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		messages := rapid.SliceOfN(rapid.Custom(drawMessage), 0, 5).Draw(t, "messages")
-		c := reading(sent(t, messages...))
+		c := reading(written(t, messages...))
 		for _, want := range messages {
 			got, err := c.Recv()
 			if err != nil || !reflect.DeepEqual(got, want) {
@@ -121,12 +121,12 @@ func TestNoiseBeforeTheGreeting(t *testing.T) {
 		"as much as there may be": strings.Repeat("x", maxNoise),
 		"one byte less than that": strings.Repeat("\n", maxNoise-1),
 	} {
-		c := reading(append([]byte(noise), sent(t, &Hello{})...))
+		c := reading(append([]byte(noise), written(t, &Hello{})...))
 		if m, err := c.Recv(); err != nil {
 			t.Errorf("%s: received %T, %v; want a *Hello", name, m, err)
 		}
 	}
-	c := reading(append(bytes.Repeat([]byte{'x'}, maxNoise+1), sent(t, &Hello{})...))
+	c := reading(append(bytes.Repeat([]byte{'x'}, maxNoise+1), written(t, &Hello{})...))
 	if _, err := c.Recv(); !errors.Is(err, ErrProtocol) || !strings.Contains(err.Error(), "65536") {
 		t.Errorf("after too much noise: %v", err)
 	}
@@ -143,7 +143,7 @@ func TestOtherVersion(t *testing.T) {
 
 // A stream may end anywhere without an ErrProtocol.
 func TestCutAnywhere(t *testing.T) {
-	b := sent(t, &Line{Member: 1, Stream: "stdout", Text: []byte("text")}, &Stop{})
+	b := written(t, &Line{Member: 1, Stream: "stdout", Text: []byte("text")}, &Stop{})
 	for n := range b {
 		c := reading(b[:n])
 		_, err := c.Recv()
@@ -283,8 +283,8 @@ func TestCloseEndsWaiting(t *testing.T) {
 }
 
 func FuzzRecv(f *testing.F) {
-	f.Add(sent(f, &Hello{}, &Start{Hosts: []string{"h"}, Key: []byte("key")}, &Stop{}))
-	f.Add(sent(f, &Fence{Values: map[string][]byte{"k": {1}}}, &Exited{Signal: 9}))
+	f.Add(written(f, &Hello{}, &Start{Hosts: []string{"h"}, Key: []byte("key")}, &Stop{}))
+	f.Add(written(f, &Fence{Values: map[string][]byte{"k": {1}}}, &Exited{Signal: 9}))
 	f.Add(frame(1<<32-1, 1, "{}"))
 	f.Add(frame(2, 200, "{}"))
 	f.Add(frame(4, 5, "null"))
@@ -297,8 +297,8 @@ func FuzzRecv(f *testing.F) {
 				return
 			}
 			// A received message can be sent again. Only its JSON may have looked different.
-			again, err := reading(sent(t, m)).Recv()
-			if err != nil || !reflect.DeepEqual(sent(t, m), sent(t, again)) {
+			again, err := reading(written(t, m)).Recv()
+			if err != nil || !reflect.DeepEqual(written(t, m), written(t, again)) {
 				t.Fatalf("%#v becomes %#v, %v", m, again, err)
 			}
 		}

@@ -258,8 +258,9 @@ type Ended struct {
 	Error  string `json:"error"`
 }
 
-// Share tells an agent to let other hosts fetch its program over TCP, until its ranks start.
+// Share tells an agent to let other hosts fetch its program over TCP, until ranks start on its host.
 type Share struct {
+	Files     bool   `json:"files"`     // it shares the job's files instead, with one host
 	Token     string `json:"token"`     // that the other hosts must send
 	Ports     string `json:"ports"`     // as for ranks
 	Interface string `json:"interface"` // as for ranks
@@ -385,6 +386,9 @@ var made = [...]func() Message{
 	40: func() Message { return new(Piece) },
 	41: func() Message { return new(Retried) },
 	42: func() Message { return new(CutOff) },
+	43: func() Message { return new(Files) },
+	44: func() Message { return new(Fetch) },
+	45: func() Message { return new(Stock) },
 }
 
 func (*Hello) kind() byte        { return 1 }
@@ -429,6 +433,9 @@ func (*Paired) kind() byte       { return 39 }
 func (*Piece) kind() byte        { return 40 }
 func (*Retried) kind() byte      { return 41 }
 func (*CutOff) kind() byte       { return 42 }
+func (*Files) kind() byte        { return 43 }
+func (*Fetch) kind() byte        { return 44 }
+func (*Stock) kind() byte        { return 45 }
 
 // appendBody appends the message's body to b.
 func (d *Data) appendBody(b []byte) []byte {

@@ -83,10 +83,12 @@ func (b *batch) identify(settings map[string]string, into string) (*jobs.Job, er
 	}
 	recipe := b.Recipe
 	recipe.Ops, settings["input"], settings["output"] = b.report.Ops, input, into
+	sums := b.Launch.Send.Sums()
+	sums.AddTo(settings)
 	b.id = recipe.Key(settings)
 	return &jobs.Job{
 		ID: b.report.Job, Begun: time.Now(), Version: version.Build(), Ops: b.report.Ops,
-		Input: input, Output: b.output, Ledger: b.id[:],
+		Input: input, Output: b.output, Ledger: b.id[:], Sent: sums,
 	}, nil
 }
 

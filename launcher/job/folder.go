@@ -93,7 +93,7 @@ func (r *run) newFolderJob(ctx context.Context) (*folderJob, error) {
 		return nil, err
 	}
 	c.recipe.Ops = c.chain.Open()
-	if err := r.loadCode(c.recipe.Ops); err != nil {
+	if err := r.loadCode(ctx, c.recipe.Ops); err != nil {
 		return nil, &OptionError{Err: err}
 	}
 	r.report.Ops = c.recipe.Shown()

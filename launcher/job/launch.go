@@ -44,6 +44,7 @@ func (r *run) launch(ctx context.Context, spec member.Spec, configure func(*laun
 	r.ranksBegin()
 	result, err = launcher.Run(ctx, c)
 	r.ranksBegin = r.suspendable()
+	r.checkSent(ctx)
 	if err != nil {
 		r.abandonStores()
 	}

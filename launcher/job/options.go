@@ -62,6 +62,9 @@ type Options struct {
 	Memory   int64
 	Scratch  string // folder on each host for data that does not fit into memory
 	Python   string // the interpreter of the operation python on each host; "" is python3
+	// Send has the files and folders that all hosts get for python and exec. Those in Unsent are left out of
+	// folders, like the job's own inputs and outputs.
+	Send, Unsent []string
 	// OwnThreads limits python and exec to Threads. Otherwise each rank may use its share of its host's cores.
 	OwnThreads bool
 	// Alone allows this process to do a small picture itself, which takes less time than starting

@@ -107,8 +107,10 @@ type HostReport struct {
 	Local          bool    `json:"local"`
 	Error          string  `json:"error"`
 	ConnectSeconds float64 `json:"connect_seconds"`
-	SentBytes      int     `json:"sent_bytes"` // of the program, if the host lacked it
-	Fetched        bool    `json:"fetched"`    // the program came from another host instead
+	SentBytes      int     `json:"sent_bytes"`           // of the program, if the host lacked it
+	Fetched        bool    `json:"fetched"`              // the program came from another host instead
+	FileBytes      int64   `json:"file_bytes,omitempty"` // of option send, if the host lacked them
+	FilesFrom      string  `json:"files_from,omitempty"` // the host that passed them on; "" is the head
 	Load
 	Stores web.Counts `json:"stores,omitzero"`
 }
@@ -165,6 +167,7 @@ func (r *Report) launched(l *launcher.Result) {
 	}
 	for _, h := range l.Hosts {
 		one := HostReport{Host: h.Host.Name, Local: h.Local, ConnectSeconds: h.Connected.Seconds(), SentBytes: h.Sent, Fetched: h.Fetched}
+		one.FileBytes, one.FilesFrom = h.Files.Bytes, h.Files.From
 		if h.Err != nil {
 			one.Error = messages.OneLine(h.Err.Error())
 		}

@@ -104,7 +104,7 @@ func (r *run) describe(ctx context.Context, p *picture) (*jobs.Job, error) {
 	j := &jobs.Job{
 		ID: r.report.Job, Begun: time.Now(), Version: version.Build(), Ops: p.Ops,
 		Size: input.Size, ModTime: time.Unix(0, input.ModTime), Sample: input.Sample, Rows: p.Rows(),
-		Revisions: p.Revisions(),
+		Revisions: p.Revisions(), Sent: r.Launch.Send.Sums(),
 	}
 	j.Revisions["checkpoints"] = ledger.Version - 1 // jobs without this entry have version 1
 	if r.Parent != nil {                            // its axes and levels decide the names of chunks
@@ -121,6 +121,7 @@ func (r *run) describe(ctx context.Context, p *picture) (*jobs.Job, error) {
 	if sum := p.job.Input.With.Sum(); sum != "" {
 		facts["with"] = sum
 	}
+	j.Sent.AddTo(facts)
 	recipe := r.Recipe // as given: a format that the name decides is not in the key
 	recipe.Ops = p.Ops
 	identity := recipe.Key(facts)
@@ -238,7 +239,8 @@ func (k *jobRecord) earlierJob(ctx context.Context) (*jobs.Job, error) {
 		return j.Input == k.job.Input && j.Output == k.job.Output && j.Index == k.job.Index
 	}
 	ops := normalised(k.job.Ops)
-	same := func(j *jobs.Job) bool { return sameFiles(j) && slices.Equal(normalised(j.Ops), ops) }
+	sameOps := func(j *jobs.Job) bool { return sameFiles(j) && slices.Equal(normalised(j.Ops), ops) }
+	same := func(j *jobs.Job) bool { return sameOps(j) && k.job.Sent.Since(j.Sent) == "" }
 	root := k.Checkpoint.Root
 	if id := k.Checkpoint.ID; id != "" {
 		old, err := k.place().Load(ctx, id)
@@ -249,8 +251,11 @@ func (k *jobRecord) earlierJob(ctx context.Context) (*jobs.Job, error) {
 			return nil, &OptionError{Err: err}
 		}
 		k.migrate(old)
-		if !same(old) {
+		if !sameOps(old) {
 			return nil, mistake("", "job %s was started with a different INPUT, OUTPUT or operations", old.ID)
+		}
+		if change := k.job.Sent.Since(old.Sent); change != "" {
+			return nil, mistake("", "%s since job %s was started; undo that, or start again with its 'halorun run' command", change, old.ID)
 		}
 		return old, nil
 	}
@@ -275,7 +280,8 @@ func (k *jobRecord) earlierJob(ctx context.Context) (*jobs.Job, error) {
 		return sameFiles(j) && slices.Equal(kernels.WithoutHashes(normalised(j.Ops)), kernels.WithoutHashes(ops))
 	})
 	if i >= 0 {
-		k.warnf("%s has changed since job %s was started; starting from the beginning", changedCode(all[i].Ops, ops), all[i].ID)
+		change := cmp.Or(k.job.Sent.Since(all[i].Sent), changedCode(all[i].Ops, ops)+" has changed")
+		k.warnf("%s since job %s was started; starting from the beginning", change, all[i].ID)
 	} else if k.Many == nil || !k.Many.Update { // an update continues in any case
 		k.warnf("no checkpoint found for this job; starting from the beginning")
 	}

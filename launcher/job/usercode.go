@@ -1,6 +1,7 @@
 package job
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -14,7 +15,7 @@ import (
 )
 
 // loadCode sets r.code if the operations have python or exec.
-func (r *run) loadCode(ops []string) error {
+func (r *run) loadCode(ctx context.Context, ops []string) error {
 	if !kernels.RunsCode(ops) {
 		return nil
 	}
@@ -23,6 +24,9 @@ func (r *run) loadCode(ops []string) error {
 		return err
 	}
 	files, err := chain.CodeFiles()
+	if err != nil {
+		return err
+	}
 	dir, _ := os.Getwd() // without one, the code starts where its rank does
 	r.code = &member.Code{Config: worker.Config{Python: r.Python, Files: files, Dir: dir}, Calls: chain.UserCode()}
 	for _, with := range r.Read.With {
@@ -33,7 +37,7 @@ func (r *run) loadCode(ops []string) error {
 	if r.OwnThreads || r.Launch.Bind {
 		r.code.Threads = r.Threads
 	}
-	return err
+	return r.scanSent(ctx)
 }
 
 // freeUpload is the size up to which the parts of an upload are as small as S3 and Azure allow.

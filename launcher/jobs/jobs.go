@@ -29,6 +29,7 @@ import (
 	"halorun/internal/files"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
+	"halorun/launcher/sent"
 )
 
 // Job describes a job that can be resumed.
@@ -76,6 +77,8 @@ type Job struct {
 	Takeovers int `json:"takeovers,omitempty"`
 	// Dir is the working directory of a job with python or exec, whose code may name files in it.
 	Dir string `json:"dir,omitempty"`
+	// Sent identifies the files of option send.
+	Sent sent.Sums `json:"sent,omitzero"`
 	// Environments are the Python environments that have worked for the job.
 	Environments json.RawMessage `json:"environments,omitempty"`
 	// Foreign says that another user may have written this description.

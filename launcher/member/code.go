@@ -5,12 +5,16 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
+	"os"
+	"sync"
 	"time"
 
 	"halorun/internal/machine"
 	"halorun/internal/worker"
 	"halorun/kernels"
 	"halorun/launcher/client"
+	"halorun/launcher/sent"
 )
 
 // Code says how ranks run the operations python and exec.
@@ -18,6 +22,30 @@ type Code struct {
 	worker.Config
 	Calls   []kernels.UserCode `json:"calls"`
 	Threads int                `json:"threads"` // that the code of a rank may use; 0 is the rank's share of its host
+	// Sent has files of option send, with which a rank that uses them in place notices changes.
+	Sent []sent.File `json:"sent,omitempty"`
+}
+
+// newPool returns a Pool whose code finds the sent files where this host has them.
+func (c *Code) newPool(place worker.Place) *worker.Pool {
+	root := os.Getenv(sent.RootVariable)
+	if c.Sent == nil {
+		return worker.NewPool(c.Config, place)
+	}
+	if root != "" {
+		return worker.NewPool(c.Config.Below(root), place)
+	}
+	pool := worker.NewPool(c.Config, place)
+	var mu sync.Mutex
+	pool.Starting = func() error {
+		mu.Lock()
+		defer mu.Unlock()
+		if err := sent.Unchanged(c.Sent); err != nil {
+			return fmt.Errorf("%w; restore it and resume the job, or start again", err)
+		}
+		return nil
+	}
+	return pool
 }
 
 // Imported is a rank's news of its Python environment. The rank sends it as a question, so that the
@@ -52,7 +80,7 @@ func (s *Spec) openWorkers(self *client.Rank) *worker.Pool {
 	}
 	place.LocalSize = max(place.LocalSize, place.LocalRank+1)
 	place.Threads = cmp.Or(s.Code.Threads, max(1, machine.CPUs()/place.LocalSize))
-	pool := worker.NewPool(s.Code.Config, place)
+	pool := s.Code.newPool(place)
 	pool.Imported = func(ctx context.Context, e worker.Environment) {
 		news, _ := json.Marshal(Imported{Member: self.Member, Rank: place.Rank, Host: place.Host, Environment: e})
 		_, _ = self.Ask(ctx, append([]byte(importedMark), news...)) // an error means that the call or the job has ended

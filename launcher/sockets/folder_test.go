@@ -4,6 +4,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"halorun/internal/files"
 )
 
 // Folders that others can enter are made private or ignored, and so are sockets in them.
@@ -15,7 +17,7 @@ func TestPrivate(t *testing.T) {
 	if err := os.Chmod(dir, 0o777); err != nil {
 		t.Fatal(err)
 	}
-	if err := private(dir); err != nil {
+	if err := files.MakePrivate(dir); err != nil {
 		t.Error(err)
 	}
 	if st, _ := os.Stat(dir); st.Mode().Perm() != 0o700 {
@@ -25,7 +27,7 @@ func TestPrivate(t *testing.T) {
 	if err := os.Symlink(dir, link); err != nil {
 		t.Fatal(err)
 	}
-	if err := private(link); err == nil {
+	if err := files.MakePrivate(link); err == nil {
 		t.Error("a symbolic link counts as private")
 	}
 	t.Setenv("XDG_STATE_HOME", t.TempDir())

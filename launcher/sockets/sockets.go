@@ -13,6 +13,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"halorun/internal/files"
 )
 
 // Kind says what a socket is for. It is the end of the socket's name.
@@ -52,7 +54,7 @@ func (k Kind) Listen(name string) (l net.Listener, path string, err error) {
 }
 
 func listen(dir, name string) (net.Listener, error) {
-	if err := private(dir); err != nil {
+	if err := files.MakePrivate(dir); err != nil {
 		return nil, err
 	}
 	// Until it listens, the socket would be taken for that of a killed job.
@@ -74,7 +76,7 @@ func listen(dir, name string) (net.Listener, error) {
 func (k Kind) Paths() map[string]string {
 	found := make(map[string]string)
 	for _, dir := range folders() {
-		if isPrivate(dir) != nil {
+		if files.IsPrivate(dir) != nil {
 			continue // another user could have put sockets there
 		}
 		entries, _ := os.ReadDir(dir)

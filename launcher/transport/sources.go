@@ -13,18 +13,31 @@ const (
 	maxFailures = 3 // after these, the launcher sends the program to all hosts
 )
 
-// source is an agent that shares its program with other hosts.
+// source is an agent that shares its program, or the job's files, with other hosts.
 type source struct {
-	machine  string // as uname -m prints it
-	address  netip.AddrPort
-	token    string
-	until    time.Time // after which a fetch may find the port closed
 	fetching int
 	failed   bool
+
+	// For the program:
+	machine string // as uname -m prints it
+	address netip.AddrPort
+	token   string
+	until   time.Time // after which a fetch may find the port closed
+
+	holder *Holder // for files; it listens only when a host is about to fetch
 }
 
-// sources decides where the hosts of a job get the program from.
+func (c *source) isOpen() bool {
+	if c.holder != nil {
+		return c.holder.alive.Err() == nil
+	}
+	return time.Now().Before(c.until)
+}
+
+// sources decides where the hosts of a job get the program from, or its files.
 type sources struct {
+	seeds, perSource int
+
 	mu       sync.Mutex
 	changed  *sync.Cond
 	list     []*source
@@ -33,19 +46,19 @@ type sources struct {
 	failures int
 }
 
-func newSources() *sources {
-	s := &sources{running: make(map[string]int)}
+func newSources(seeds, perSource int) *sources {
+	s := &sources{seeds: seeds, perSource: perSource, running: make(map[string]int)}
 	s.changed = sync.NewCond(&s.mu)
 	return s
 }
 
-// transfer brings the program to one host.
+// transfer supplies one host.
 type transfer struct {
 	machine string
 	from    *source // nil for the launcher
 }
 
-// begin waits until a host can get the program. It waits only for other transfers, which have
+// begin waits until a host can be supplied. It waits only for other transfers, which have
 // deadlines. The caller must call end.
 func (s *sources) begin(ctx context.Context, machine string, canFetch bool) (*transfer, error) {
 	defer context.AfterFunc(ctx, func() {
@@ -57,7 +70,7 @@ func (s *sources) begin(ctx context.Context, machine string, canFetch bool) (*tr
 	defer s.mu.Unlock()
 	s.asked++
 	t := &transfer{machine: machine}
-	for fetch := canFetch && s.asked > seeds; fetch && s.failures < maxFailures; s.changed.Wait() {
+	for fetch := canFetch && s.asked > s.seeds; fetch && s.failures < maxFailures; s.changed.Wait() {
 		if t.from = s.leastBusy(machine); t.from != nil {
 			t.from.fetching++
 			break
@@ -76,7 +89,7 @@ func (s *sources) begin(ctx context.Context, machine string, canFetch bool) (*tr
 // leastBusy returns a source that can serve one more host, or nil.
 func (s *sources) leastBusy(machine string) (best *source) {
 	for _, c := range s.list {
-		free := c.machine == machine && !c.failed && c.fetching < perSource && time.Now().Before(c.until)
+		free := c.machine == machine && !c.failed && c.fetching < s.perSource && c.isOpen()
 		if free && (best == nil || c.fetching < best.fetching) {
 			best = c
 		}
@@ -88,7 +101,7 @@ func (s *sources) leastBusy(machine string) (best *source) {
 func (s *sources) wanted() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.asked > seeds && s.failures < maxFailures
+	return s.asked > s.seeds && s.failures < maxFailures
 }
 
 // EndSharing says that an epoch begins, at which all agents close their ports. The next hosts that lack
@@ -100,6 +113,14 @@ func (s *Setup) EndSharing() {
 		c.failed = true // so that fetches that are cut off do not count
 	}
 	s.sources.list = nil
+}
+
+// add adds a source that has needed no transfer.
+func (s *sources) add(c *source) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.list = append(s.list, c)
+	s.changed.Broadcast()
 }
 
 // fallBack gives up the source of a transfer, which continues from the launcher. A source counts as

@@ -23,7 +23,7 @@ func TestChoiceOfSources(t *testing.T) {
 		return added
 	}
 	seed := func() (first []*transfer) {
-		s = newSources()
+		s = newSources(seeds, perSource)
 		for range seeds {
 			first = append(first, begin(machine, true))
 		}

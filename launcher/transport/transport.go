@@ -6,7 +6,8 @@
 //	handshake.go  for all of them: one attempt, its deadline, the agent's first messages
 //	stage.go      the script that a host's shell runs; sending the program to a host that lacks it
 //	pass.go       hosts pass the program on to each other
-//	sources.go    which host gets the program from where
+//	files.go      the same for the files of a job, after the agent has answered
+//	sources.go    which host gets the program or the files from where
 package transport
 
 import (
@@ -43,7 +44,7 @@ type Setup struct {
 
 // Sending returns s with the program for hosts that lack it.
 func (s Setup) Sending(executable string) *Setup {
-	s.binaries, s.sources = findBinaries(executable), newSources()
+	s.binaries, s.sources = findBinaries(executable), newSources(seeds, perSource)
 	return &s
 }
 

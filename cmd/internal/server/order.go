@@ -42,6 +42,8 @@ func parseOrder(v url.Values, limits Limits) (o order, err error) {
 			err = o.parseOps(values, limits)
 		case name == "page" && values[0] == "all":
 			o.AllPages = true
+		case name == "send":
+			err = errors.New("parameter send: the server runs no code, and opens no file that a request names; use 'halorun run --send'")
 		case name == "with":
 			err = errors.New("parameter with: the server opens no file that a request names; use 'halorun run --with'")
 		case s != nil && name != "stack" && name != "with-filter": // a request has one file

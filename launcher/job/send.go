@@ -1,0 +1,87 @@
+package job
+
+import (
+	"context"
+	"os"
+	"slices"
+	"strings"
+
+	"halorun/internal/raster"
+	"halorun/launcher/observe/messages"
+	"halorun/launcher/sent"
+	"halorun/ranks/folder"
+)
+
+// scanSent sums the files of option send, and tells the code where to find them.
+func (r *run) scanSent(ctx context.Context) error {
+	if len(r.Send) == 0 {
+		return nil
+	}
+	if err := r.checkSendsNoOutput(); err != nil {
+		return err
+	}
+	var code []string
+	for _, call := range r.code.Calls {
+		if call.Path != "" {
+			code = append(code, call.Path)
+		}
+	}
+	set, err := sent.Scan(ctx, r.Send, r.unsent(ctx), code)
+	if err != nil {
+		return &OptionError{"send", err}
+	}
+	r.Launch.Send, r.code.Dir, r.code.Imports = set, set.Dir, set.Imports()
+	r.code.Sent, r.code.Paths = set.Files[:min(len(set.Files), sent.ListedFiles)], make(map[string]string)
+	for i, path := range code {
+		r.code.Paths[path] = set.Code[i]
+	}
+	return nil
+}
+
+// checkSendsNoOutput returns an error if the job would change a path that it sends, and so its own identity.
+func (r *run) checkSendsNoOutput() error {
+	output, err := os.Stat(r.Output)
+	if err != nil {
+		return nil
+	}
+	for _, path := range r.Send {
+		if info, err := os.Stat(path); err == nil && os.SameFile(info, output) {
+			return mistake("send", "%s is OUTPUT; name only what the code needs", path)
+		}
+	}
+	return nil
+}
+
+// unsent returns what the job itself reads and writes. A user who sends a whole project does not mean those.
+func (r *run) unsent(ctx context.Context) []string {
+	paths := slices.Concat(r.Unsent, []string{r.Output, r.Checkpoint.Root, r.Scratch, "/dev/stdin", "/dev/stdout", "/dev/stderr"})
+	if how := raster.FolderOf(r.FolderFormat()); how != nil {
+		paths = append(paths, how.Place(r.Output))
+	}
+	inputs := []string{strings.TrimPrefix(r.Input, "@")}
+	for _, with := range r.Read.With {
+		inputs = append(inputs, with.File)
+	}
+	for _, input := range inputs {
+		paths = append(paths, input)
+		if !folder.IsGlob(input) || r.Store.IsRemote(input) {
+			continue
+		}
+		add := func(path, _ string) error {
+			paths = append(paths, path)
+			return nil
+		}
+		_, _ = folder.Glob(ctx, input, r.Output, add, func(string, error) error { return nil }) // the listing reports errors
+	}
+	return paths
+}
+
+// checkSent warns if a sent file has changed while ranks ran. The code may have read it only before that.
+func (r *run) checkSent(ctx context.Context) {
+	if r.Launch.Send == nil || ctx.Err() != nil {
+		return
+	}
+	if err := sent.Unchanged(slices.Clone(r.Launch.Send.Files)); err != nil {
+		r.Log.Warn(messages.OneLine(err.Error() + "; if the code has read it since, the result mixes both versions"))
+	}
+}

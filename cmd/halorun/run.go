@@ -55,7 +55,7 @@ func runCommand() *cli.Command {
 			cmdline.Within(&cli.IntFlag{Name: "tile-rows", DefaultText: "depends on the picture", Usage: "split the work into tiles of `R` rows"}, "the number of rows per tile", 1, cmdline.NoLimit),
 		}, writeFlags(), []cli.Flag{
 			&cli.BoolFlag{Name: "overwrite", Usage: "replace an existing OUTPUT that is a folder, such as a Zarr, or a file that may be a second input, without a backup"},
-			&cli.StringFlag{Name: "table", Usage: "write a row for each object that the operation components finds to the CSV `FILE`"},
+			&cli.StringFlag{Name: "table", Usage: "write a row for each object that the operation components finds to `FILE`: .parquet, .geojson, or else CSV"},
 			&cli.BoolFlag{Name: "fsync", Usage: "wait until OUTPUT is safely on the disk"},
 			&cli.StringFlag{Name: "report", Usage: "write a JSON report to `FILE`, also if the job fails; -: to stdout"},
 			cmdline.AtLeast(&cli.DurationFlag{Name: "timeout", DefaultText: "none", Usage: "stop the job after `D`, such as 90s or 10m"}, 1),
@@ -105,6 +105,8 @@ type runOptions struct {
 	job.Options
 	args  int  // how many of INPUT, OUTPUT and OP are given, 3 for any number of OPs
 	index bool // the command is halorun index
+	// onlyTable says for messages what makes OUTPUT a table, or is "".
+	onlyTable string
 	hostOptions
 	fleetStarters []fleetStarter
 	report        string // file name
@@ -217,6 +219,9 @@ func (o *runOptions) check(c *cli.Context) error {
 	if o.index {
 		return nil // the job checks INDEX when it has the lock
 	}
+	if o.OnlyTable() {
+		return o.checkTableOutput()
+	}
 	if err := o.checkOutput(c.Context); err != nil {
 		return cmp.Or(rulesOf(o.Input).checkMatches(o), err)
 	}
@@ -249,6 +254,9 @@ func (o *runOptions) checkOps() error {
 	chain, err := kernels.Parse(o.Ops)
 	if err == nil {
 		o.Meant = chain.Meant()
+		if chain.ReturnsRows() {
+			o.onlyTable = "returns=rows"
+		}
 		return nil
 	}
 	for _, op := range o.Ops {
@@ -299,10 +307,10 @@ func (o *runOptions) parseJob(c *cli.Context) (err error) {
 	if err := parseRecipe(c, &o.Recipe); err != nil {
 		return err
 	}
-	if err := o.parsePartners(c); err != nil {
+	if err := cmp.Or(o.parseOnlyTable(c), o.parsePartners(c)); err != nil {
 		return err
 	}
-	if o.Output != "" && !o.index && !c.Bool("print-job") {
+	if o.Output != "" && !o.index && !o.OnlyTable() && !c.Bool("print-job") {
 		o.Words = nameFlags
 		o.FindParent(c.Context)
 	}

@@ -1,14 +1,17 @@
 package main
 
 import (
-	"path"
+	"cmp"
+	"os"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/urfave/cli/v2"
 
+	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
+	"halorun/internal/table"
 	"halorun/kernels"
 )
 
@@ -33,6 +36,44 @@ func (o *runOptions) checkTable(c *cli.Context) error {
 	return rulesOf(o.Table).checkTable(c, o)
 }
 
+// pictureFlags returns the flags that have no meaning if OUTPUT is a table.
+func pictureFlags() []cli.Flag { return append(writeFlags(), outputNameFlag()) }
+
+// parseOnlyTable makes OUTPUT a table if the command or the chain says so. It drops what variables say about pictures.
+func (o *runOptions) parseOnlyTable(c *cli.Context) error {
+	if o.onlyTable == "" {
+		return nil
+	}
+	given := func(name string) bool { return c.IsSet(name) && !fromVariable(c, name) }
+	if o.Table != "" && given("table") {
+		return usage("--table does not work with %s, which makes OUTPUT the table; leave it out", o.onlyTable)
+	}
+	for _, f := range pictureFlags() {
+		if name := f.Names()[0]; given(name) {
+			return usage("--%s is for pictures, but %s makes OUTPUT a table, whose name chooses its format; leave it out", name, o.onlyTable)
+		}
+	}
+	o.Format, o.Table = raster.NoPicture, ""
+	o.Quality, o.Subsampling, o.Compression, o.Tiling, o.NoLevels = 0, "", "", raster.Tiling{}, false
+	return nil
+}
+
+// checkTableOutput is checkOutput for a table.
+func (o *runOptions) checkTableOutput() error {
+	_, key := storage.Split(o.Output)
+	switch {
+	case o.Output == "-" || strings.HasSuffix(o.Output, "/") || !locate(o.Output, nil).regular() || storage.IsAddress(o.Output) && key == "":
+		return usage("%s writes one table, but %s is not a regular file; name a file such as table.csv", o.onlyTable, o.Output)
+	case raster.ByExtension(o.Output).Name != "" || isPicture(o.Output):
+		return usage("%s writes a table, but %s is a picture or has the name of one; name a .csv, .parquet or .geojson file", o.onlyTable, o.Output)
+	case o.Many == nil && isInside(o.Output, o.Input):
+		return usage("the table %s is inside INPUT; name a file beside it", o.Output)
+	case locate(strings.TrimPrefix(o.Input, "@"), os.Stdin).same(locate(o.Output, nil)):
+		return usage("the table %s is the same file as INPUT %s", o.Output, o.Input)
+	}
+	return cmp.Or(rulesOf(o.Output).checkOutput(o), asUsageError(o.CheckOutput()))
+}
+
 // isInside reports whether a name begins with that of a folder.
 func isInside(name, folder string) bool {
 	name, _ = storage.Abs(name)
@@ -41,10 +82,10 @@ func isInside(name, folder string) bool {
 }
 
 // checkStoredTable returns an error unless a record that other users can write may name this table: it must be
-// a new CSV file, or one in a store beside OUTPUT.
-func checkStoredTable(id, output string, table []string) error {
-	for _, name := range table {
-		if name != "" && !(rulesOf(name).isHarmless(name, output) && strings.EqualFold(path.Ext(name), ".csv")) {
+// a new file with the extension of a table, or one in a store beside OUTPUT.
+func checkStoredTable(id, output string, names []string) error {
+	for _, name := range names {
+		if _, named := table.FormatOf(name); name != "" && !(named && rulesOf(name).isHarmless(name, output)) {
 			return usage("job %s writes the table %q, but other users can change its record; confirm or change that name with --table FILE", id, name)
 		}
 	}

@@ -1,6 +1,7 @@
 package recipe
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -10,6 +11,7 @@ import (
 	"halorun/internal/recipe/objects"
 	"halorun/internal/rowbuf"
 	"halorun/internal/rowset"
+	"halorun/internal/table"
 	"halorun/internal/tilesize"
 	"halorun/kernels"
 )
@@ -19,12 +21,13 @@ var ErrNoLabels = errors.New("option table needs the operation components, which
 
 // labelPlace says how the labels of a picture lie on INPUT.
 type labelPlace struct {
-	place   metadata.Placement
-	unmoved bool // each label has the place of a pixel of INPUT
+	place    metadata.Placement
+	unmoved  bool // each label has the place of a pixel of INPUT
+	outlines bool
 }
 
-// LabelStages returns the number of stages up to the last one that labels objects, or 0.
-func (p *Picture) LabelStages() int {
+// TableStages returns the number of stages up to the last one whose decision has the lines of a table, or 0.
+func (p *Picture) TableStages() int {
 	n := len(p.Stages)
 	for n > 0 && !p.Stages[n-1].Labels() {
 		n--
@@ -33,8 +36,8 @@ func (p *Picture) LabelStages() int {
 }
 
 // placeLabels must be called before the first stage is narrowed.
-func (p *Picture) placeLabels() (*labelPlace, error) {
-	stages := p.Stages[:p.LabelStages()]
+func (p *Picture) placeLabels(outlines bool) (*labelPlace, error) {
+	stages := p.Stages[:p.TableStages()]
 	if len(stages) == 0 {
 		return nil, ErrNoLabels
 	}
@@ -44,18 +47,38 @@ func (p *Picture) placeLabels() (*labelPlace, error) {
 	}
 	return &labelPlace{p.placement(stages), !p.Reduced && !slices.ContainsFunc(stages, func(s kernels.Stage) bool {
 		return s.Rearrange != nil && moves(*s.Rearrange) || slices.ContainsFunc(s.Steps, moves)
-	})}, nil
+	}), outlines}, nil
 }
 
 // TableLayout returns the layout of the table. The job must have one.
 func (p *Picture) TableLayout() *objects.Layout {
-	labels := p.Stages[p.LabelStages()-1].Out
-	l := &objects.Layout{Width: labels.Width, Height: labels.Height, Type: p.Input.Type, Nodata: p.Input.Nodata}
+	stage := p.Stages[p.TableStages()-1]
+	labels := stage.Out
+	l := &objects.Layout{Width: labels.Width, Height: labels.Height, Type: p.Input.Type, Nodata: p.Input.Nodata, Connected: stage.Connects()}
 	if p.table.unmoved {
 		l.Bands = p.Input.Channels
 	}
 	l.Locate(p.Input.Meta, p.table.place, p.Input.Downsample)
+	if p.table.outlines {
+		l.Frame = p.TableFrame()
+	}
 	return l
+}
+
+// TableFrame says where the pixels that the table describes lie: on the map, or else on INPUT at its full size.
+func (p *Picture) TableFrame() *table.Frame {
+	by := p.Input.Downsample
+	outer, crs := metadata.Placement{cmp.Or(by[0], 1), 0, 0, 0, cmp.Or(by[1], 1), 0}, table.Pixels
+	if image := p.Input.Meta.Image(metadata.Labels, 0); image.Map != nil && image.Map.Transform != nil {
+		t := image.Map.Transform
+		outer, crs = metadata.Placement{t[1], t[2], t[0], t[4], t[5], t[3]}, image.CRS
+	}
+	f, inner := &table.Frame{CRS: crs}, p.table.place
+	f.Transform[2], f.Transform[5] = outer.At(inner[2], inner[5])
+	outer[2], outer[5] = 0, 0
+	f.Transform[0], f.Transform[3] = outer.At(inner[0], inner[3])
+	f.Transform[1], f.Transform[4] = outer.At(inner[1], inner[4])
+	return f
 }
 
 // TableBytes returns the memory for measuring objects on some lanes.
@@ -69,24 +92,60 @@ func (p *Picture) TableBytes(lanes int) int64 {
 // aloneBudget is the memory for the finished lines of measureAlone.
 const aloneBudget = 4 << 20
 
-// measureAlone writes the table of objects in the calling goroutine.
-func (p *Picture) measureAlone(ctx context.Context, l *Lane, labels kernels.Labelled) (err error) {
+// Lines is the part of a table that one process has.
+type Lines interface {
+	// Sources returns the lines for Write in this process.
+	Sources() ([]objects.Source, error)
+	// Send calls send with the pieces of one Source for another process, and then with an empty piece.
+	Send(send func(piece []byte) error) error
+	// Write writes the whole table from the sources of all processes.
+	Write(to io.Writer, all ...objects.Source) error
+	Close()
+}
+
+// Objects are the Lines of labelled objects.
+type Objects struct {
+	*objects.Pages
+	Layout *objects.Layout
+}
+
+// NewObjects returns Objects without measurements, which use a scratch file beyond room bytes.
+func (p *Picture) NewObjects(room int64) *Objects {
 	layout := p.TableLayout()
-	pages, all := layout.NewPages(aloneBudget, p.Output.Scratch), kernels.Rows{Hi: layout.Height}
-	defer pages.Close()
-	st, tileRows := p.Measuring()
-	measure := func(read kernels.Reader) error {
-		return MeasureTiles(ctx, pages.NewLane(), labels, st.In, rowset.Cut(rowset.Set{all}, tileRows), read, func() {})
-	}
-	if layout.Bands > 0 {
-		err = l.read(all, measure)
-	} else {
-		err = measure(nil)
-	}
+	return &Objects{layout.NewPages(room, p.Output.Scratch), layout}
+}
+
+// Write implements Lines.
+func (o *Objects) Write(to io.Writer, all ...objects.Source) error {
+	return o.Layout.Write(to, all...)
+}
+
+// tableAlone writes the table of a resolved decision in the calling goroutine.
+func (p *Picture) tableAlone(ctx context.Context, l *Lane, d kernels.Decision) error {
+	lines, err := p.measureAlone(ctx, l, d.(kernels.Labelled))
+	defer lines.Close()
 	if err != nil {
 		return err
 	}
-	return l.Table(func(to io.Writer) error { return layout.Write(to, labels.Count(), pages.Source()) })
+	sources, err := lines.Sources()
+	if err != nil {
+		return err
+	}
+	return l.Table(func(to io.Writer) error { return lines.Write(to, sources...) })
+}
+
+// measureAlone measures all objects. Its Lines must be closed, even after an error.
+func (p *Picture) measureAlone(ctx context.Context, l *Lane, labels kernels.Labelled) (Lines, error) {
+	o := p.NewObjects(aloneBudget)
+	all := kernels.Rows{Hi: o.Layout.Height}
+	st, tileRows := p.Measuring()
+	measure := func(read kernels.Reader) error {
+		return MeasureTiles(ctx, o.NewLane(), labels, st.In, rowset.Cut(rowset.Set{all}, tileRows), read, func() {})
+	}
+	if o.Layout.Bands > 0 {
+		return o, l.read(all, measure)
+	}
+	return o, measure(nil)
 }
 
 // MeasureTiles measures the objects in sorted tiles, and calls step before each. read is nil unless it reads INPUT,

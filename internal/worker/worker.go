@@ -20,7 +20,7 @@ type Config struct {
 	Python string            `json:"python"` // the interpreter; "" is python3
 	Files  map[string][]byte `json:"files"`  // by kernels.UserCode.Sum
 	Dir    string            `json:"dir"`    // the working directory, on hosts that have it
-	Places
+	Locations
 
 	With   []string `json:"with,omitempty"`   // the names of the job's partners
 	Unused []string `json:"unused,omitempty"` // those that no calc names

@@ -46,7 +46,7 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	if err := r.openInput(ctx, p); err != nil {
 		return p, cmp.Or(context.Cause(ctx), err)
 	}
-	p.job.Output.Name, p.job.Table.Name = r.Output, r.Table
+	p.job.Output.Name, p.job.Table.Name, p.job.Outlines = r.Output, r.Table, r.outlines()
 	in := p.source(ctx)
 	input := &p.job.Input
 	if input.FD == 0 && input.Links == nil {
@@ -121,8 +121,10 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 		r.tellNotices(sidecars{store: r.Store, read: r.Read}.notices(cmp.Or(p.firstFile, r.Input)))
 	}
 	r.tellPartnerSidecars(input.With)
-	for _, notice := range p.GridNotices(n) {
-		r.Log.Info(notice)
+	if !r.Alone { // otherwise the user has not chosen the number of ranks
+		for _, notice := range p.GridNotices(n) {
+			r.Log.Info(notice)
+		}
 	}
 	// A folder cannot vanish with a killed process, so it needs ranks that remove it.
 	small := p.Work() < smallWork && r.Store.FitsPrivate(r.Output, p.Output.Most())

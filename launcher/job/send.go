@@ -3,10 +3,12 @@ package job
 import (
 	"context"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"halorun/internal/raster"
+	"halorun/launcher/jobs"
 	"halorun/launcher/observe/messages"
 	"halorun/launcher/sent"
 	"halorun/ranks/folder"
@@ -55,6 +57,9 @@ func (r *run) checkSendsNoOutput() error {
 // unsent returns what the job itself reads and writes. A user who sends a whole project does not mean those.
 func (r *run) unsent(ctx context.Context) []string {
 	paths := slices.Concat(r.Unsent, []string{r.Output, r.Checkpoint.Root, r.Scratch, "/dev/stdin", "/dev/stdout", "/dev/stderr"})
+	if root, err := jobs.Root(); err == nil {
+		paths = append(paths, filepath.Dir(root)) // it also has the history
+	}
 	if how := raster.FolderOf(r.FolderFormat()); how != nil {
 		paths = append(paths, how.Place(r.Output))
 	}

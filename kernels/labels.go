@@ -49,8 +49,11 @@ func (s Stage) Connects() bool {
 }
 
 // LocalBytes returns how many bytes at the beginning of each row of the stage's result count. The rest of a
-// row is undefined until the decision fills it, and need not be stored or sent.
+// row is undefined until the decision fills it, and need not be stored or sent. It is 0 if results have any length.
 func (s Stage) LocalBytes() int {
+	if s.Measures() {
+		return 0
+	}
 	if c, ok := s.Global().(components); ok {
 		return c.rule.MarkBytes(s.Out.Width)
 	}

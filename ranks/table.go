@@ -25,7 +25,7 @@ func (r *Rank) writeTable(ctx context.Context, stage int) error {
 	if stage != r.plan.ForTable-1 {
 		return nil
 	}
-	lines, err := r.measure(ctx, stage, r.decisions[stage].Decision.(kernels.Labelled))
+	lines, err := r.measure(ctx, stage)
 	defer lines.Close()
 	if err != nil {
 		return err
@@ -46,7 +46,11 @@ func (r *Rank) writeTable(ctx context.Context, stage int) error {
 }
 
 // measure measures the objects in this rank's rows. Its Lines must be closed, even after an error.
-func (r *Rank) measure(ctx context.Context, stage int, labels kernels.Labelled) (recipe.Lines, error) {
+func (r *Rank) measure(ctx context.Context, stage int) (recipe.Lines, error) {
+	if m, ok := r.decisions[stage].Decision.(*recipe.Measured); ok {
+		return m.Lines(), nil
+	}
+	labels := r.decisions[stage].Decision.(kernels.Labelled)
 	o := r.picture.NewObjects(r.spillBytes())
 	st, tileRows := r.picture.Measuring()
 	plan := plan.Stage{TileRows: tileRows, Runs: r.plan.Stages[stage].RunsWithHeld(r.plan.Lanes)}

@@ -35,6 +35,10 @@ func keys(c *cli.Command) []cmdline.Flag {
 // variables take precedence over the file.
 func (o *runOptions) readJob(c *cli.Context) error {
 	o.Input, o.Output = c.Args().Get(0), c.Args().Get(1)
+	if c.Command.Name == "measure" {
+		o.Output, o.args = c.Args().Get(2), 2
+		return checkMeasureArgs(c.Args().Slice())
+	}
 	if c.NArg() > 2 {
 		o.Ops = c.Args().Slice()[2:]
 	}
@@ -150,7 +154,7 @@ func (o *runOptions) printJob(c *cli.Context) error {
 }
 
 // valuesOf returns the values of a flag as text to be stored. -x keeps only the names of credentials, and
-// so takes their values from the environment next time. The URLs of --with lose their secrets.
+// so takes their values from the environment next time. The URLs of --with and --mask lose their secrets.
 func valuesOf(c *cli.Context, flag string) []string {
 	switch value := c.Value(flag).(type) {
 	case cli.StringSlice:
@@ -163,6 +167,11 @@ func valuesOf(c *cli.Context, flag string) []string {
 			}
 		}
 		return values
+	case string:
+		if flag == "mask" {
+			value = storage.Public(value)
+		}
+		return []string{value}
 	default:
 		return []string{fmt.Sprint(value)}
 	}

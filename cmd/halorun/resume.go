@@ -6,6 +6,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -24,7 +25,7 @@ func resumeCommand() *cli.Command {
 	flags[timeout] = &cli.DurationFlag{Name: "timeout", DefaultText: "that of the job", Usage: "stop the job after `D`, such as 90s or 10m; 0 removes the job's timeout"}
 	return &cli.Command{
 		Name: "resume", Usage: "continue an unfinished job", ArgsUsage: "JOB",
-		Description: "'halorun jobs' lists all JOBs. All flags of 'halorun run' are allowed, or for an index those of 'halorun index'; those that are not given keep the job's values.",
+		Description: "'halorun jobs' lists all JOBs. All flags of 'halorun run' are allowed, or those of 'halorun measure' or 'halorun index' for their jobs; those that are not given keep the job's values.",
 		Flags:       flags, OnUsageError: onUsageError,
 		Action: onCluster(func(c *cli.Context) error {
 			if c.NArg() != 1 {
@@ -40,7 +41,7 @@ func resumeCommand() *cli.Command {
 			} else if err != nil {
 				return usageError{loadError(place.Root, c.Args().First(), err)}
 			} else if j.Query {
-				return usage("job %s reads a URL whose query was not recorded; repeat its 'halorun run' command with --resume and the whole URL", j.ID)
+				return usage("job %s reads a URL whose query was not recorded; repeat its command with --resume and the whole URL", j.ID)
 			}
 			given := flagsOf(c)
 			private, _ := jobs.Root()
@@ -102,9 +103,15 @@ func resumed(j *jobs.Job, given map[string][]string, granted bool) []string {
 	if slices.Equal(flags["timeout"], []string{"0s"}) {
 		delete(flags, "timeout")
 	}
-	command := "run"
+	command, files := "run", []string{"--", j.Input, j.Output}
 	if j.Index {
 		command = "index"
+	} else if isMeasuring(j) {
+		_, labels, _ := strings.Cut(j.Flags["with"][0], "=")
+		command, files = "measure", slices.Insert(files, 2, labels)
+		if given["with"] == nil { // otherwise measure refuses the flag
+			delete(flags, "with")
+		}
 	}
 	args := []string{"halorun", command, "--resume", "--resume-job=" + j.ID}
 	for _, name := range slices.Sorted(maps.Keys(flags)) {
@@ -112,7 +119,7 @@ func resumed(j *jobs.Job, given map[string][]string, granted bool) []string {
 			args = append(args, "--"+name+"="+value)
 		}
 	}
-	return append(append(args, "--", j.Input, j.Output), j.OpenOps()...)
+	return slices.Concat(args, files, j.OpenOps())
 }
 
 // placementFlags lists the flags that together say where ranks run. A new list of hosts replaces
@@ -139,6 +146,9 @@ func flagsOf(c *cli.Context) map[string][]string {
 		}
 		if name == "with" {
 			flags[name] = absolutePartners(flags[name])
+		}
+		if name == "mask" {
+			flags[name] = []string{absolutePattern(flags[name][0])}
 		}
 		if name == "log-db" {
 			flags[name] = []string{absoluteDatabase(flags[name][0])}

@@ -39,6 +39,14 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	if err := kernels.PathError(); err != nil {
 		return nil, err
 	}
+	if skips := q.Skips; skips != nil {
+		q.Skips = nil
+		p, err := q.Describe(info, reading)
+		if err != nil {
+			return p, err
+		}
+		return p.Skipping(skips), nil
+	}
 	if info.Stack != nil {
 		return q.describeStack(info)
 	}
@@ -73,6 +81,8 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 		info.Notices = slices.DeleteFunc(slices.Clone(info.Notices), func(text string) bool {
 			return text == samples.NoneMissing || strings.HasPrefix(text, samples.MaskApplied)
 		})
+	} else if q.Measures() {
+		stages, err = measuring(in, pixel, info.With)
 	} else if len(q.Ops) > 0 {
 		if chain, err = kernels.Parse(q.Ops); chain.Untried() >= 0 {
 			return q.assume(chain, info, reading)

@@ -61,7 +61,7 @@ func (p *Picture) Carry(info raster.Info) (notices []string) {
 	info.Classes, info.Image.Kind = info.HasLabels() && !p.findsObjects, p.kind
 	// A mask has only whole pixels, and says nothing of a value.
 	info.Tagged = info.Tagged || codeNamesNodata(p.Stages) || p.RunsCode() && p.Output.Channels > 1 && p.Output.Nodata != info.Nodata
-	notices = p.Output.Carry(info, p.place, !p.moves)
+	notices = append(p.Output.Carry(info, p.place, !p.moves), p.measuringNotices(info)...)
 	if slices.ContainsFunc(p.calculated, func(n int) bool { return n <= len(info.Image.Bands) && info.Image.Bands[n-1].IsScaled() }) {
 		notices = append(notices, kernels.ScaleIgnored("INPUT"))
 	}

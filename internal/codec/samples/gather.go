@@ -142,8 +142,22 @@ func spread[T uint8 | uint16 | uint32 | uint64](row []byte, planes [][]byte, sou
 		}
 		return
 	}
-	for band := range n {
+	band := 0
+	for ; step == 1 && len(row) == 2*len(dst) && band+4 <= n; band += 4 { // as for the channels of a microscope
+		fourShorts(row[2*band:], 2*n, len(dst)/n, from(band), from(band+1), from(band+2), from(band+3))
+	}
+	for ; band < n; band++ {
 		copyEach(dst[band:], from(band), n, step)
+	}
+}
+
+// fourShorts interleaves n samples of 16 bits from each of four planes, into pixels that are step bytes apart.
+//
+//go:noinline
+func fourShorts[T uint8 | uint16 | uint32 | uint64](dst []byte, step, n int, a, b, c, d []T) {
+	a, b, c, d = a[:n], b[:n], c[:n], d[:n]
+	for i, at := 0, 0; i < len(a); i, at = i+1, at+step {
+		binary.LittleEndian.PutUint64(dst[at:at+8], uint64(a[i])|uint64(b[i])<<16|uint64(c[i])<<32|uint64(d[i])<<48)
 	}
 }
 

@@ -128,7 +128,7 @@ func (p *plan) narrow() {
 // keepIndexes delivers the Palette, unless alpha needs the colours.
 func (p *plan) keepIndexes() {
 	l, o := p.l, p.o
-	if l.Masked && (o.MaskIsAlpha || o.Heeds && o.Background != nil) || !o.DropsAlpha() && (l.Alpha > 0 || l.ClearPalette && !(o.KeepAlpha && o.Clear)) {
+	if l.Masked && (o.MaskIsAlpha && !o.Unchanged || o.Heeds && o.Background != nil) || !o.DropsAlpha() && (l.Alpha > 0 || l.ClearPalette && !(o.KeepAlpha && o.Clear)) {
 		return
 	}
 	p.expands, p.Palette = false, slices.Clone(l.Palette)

@@ -17,6 +17,8 @@ type object struct {
 	bands                    []band
 	more                     []overflow     // by band; nil unless Layout.overflows
 	edges                    *outline.Edges // nil without Layout.Frame
+	groups                   []group        // that only a Lane has
+	grouped                  int            // pixels in the groups
 }
 
 func (l *Layout) newObject() *object {
@@ -32,7 +34,7 @@ func (l *Layout) newObject() *object {
 
 // reset makes o an object without pixels.
 func (o *object) reset(key uint64) {
-	*o = object{key: key, left: math.MaxUint32, top: math.MaxUint32, bands: o.bands, more: o.more, edges: o.edges}
+	*o = object{key: key, left: math.MaxUint32, top: math.MaxUint32, bands: o.bands, more: o.more, edges: o.edges, groups: o.groups}
 	if o.edges != nil {
 		o.edges.Reset()
 	}

@@ -1,0 +1,82 @@
+package recipe
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/samples"
+	"halorun/internal/raster"
+	"halorun/internal/recipe/objects"
+	"halorun/kernels"
+)
+
+// Measures reports whether the job only measures the objects that its one partner numbers.
+func (r Recipe) Measures() bool { return r.OnlyTable() && len(r.Ops) == 0 }
+
+// suitMeasuring asks for the stored samples of INPUT and of the labels, with all that says which of them are missing.
+func suitMeasuring(o *raster.Options) {
+	o.Keeps, o.Measures, o.Classes, o.Indexes, o.Mask = true, true, true, true, samples.MaskAsAlpha
+	o.HasFlags = func(string) bool { return true }
+}
+
+// measuring returns the stages of a job that Measures.
+func measuring(in kernels.Shape, p kernels.Pixel, with kernels.Partners) ([]kernels.Stage, error) {
+	if len(with) != 1 {
+		return nil, errors.New("measuring needs one file of labels")
+	}
+	if n := with[0].Bands; n != 1 {
+		return nil, fmt.Errorf("LABELS has %d bands, but needs one with the numbers of the objects; take it out with 'halorun run --keep-all --bands N LABELS labels.tif'", n)
+	}
+	return []kernels.Stage{kernels.MeasuringStage(in, p)}, nil
+}
+
+// measuringNotices returns what a job that Measures says about the metadata of its input.
+func (p *Picture) measuringNotices(info raster.Info) []string {
+	if !p.Stages[0].Measures() || !slices.ContainsFunc(info.Image.Bands, metadata.Meaning.IsScaled) {
+		return nil
+	}
+	return []string{"the table has the stored numbers of IMAGE, although its bands have a scale or an offset; option unscale applies them"}
+}
+
+// Measured is the decision of a stage that Measures, and its Lines. It has no rows.
+type Measured struct {
+	kernels.Decision
+	*Objects
+	lane *objects.Lane // of Put
+}
+
+// NewMeasured returns a decision without measurements, which uses a scratch file beyond room bytes.
+func (p *Picture) NewMeasured(room int64) *Measured {
+	o := p.NewObjects(room)
+	return &Measured{Objects: o, lane: o.NewLane()}
+}
+
+// Put implements kernels.Decision for a single goroutine. Several need a lane each.
+func (m *Measured) Put(y int, row []byte) error { return MeasureRow(m.lane, y, row) }
+
+// Resolve implements kernels.Decision.
+func (m *Measured) Resolve(kernels.Peers) error { return m.lane.Finish() }
+
+// Bytes implements kernels.Decision.
+func (m *Measured) Bytes() int64 { return 0 }
+
+// Close implements kernels.Decision.
+func (m *Measured) Close() { m.Objects.Close() }
+
+// Lines returns Lines whose Close leaves the measurements to the decision.
+func (m *Measured) Lines() Lines { return lentObjects{m.Objects} }
+
+type lentObjects struct{ *Objects }
+
+func (lentObjects) Close() {}
+
+// MeasureRow adds a row of a stage that Measures to a lane.
+func MeasureRow(lane *objects.Lane, y int, row []byte) error {
+	err := lane.Row(nil, y, row)
+	if _, ok := errors.AsType[*objects.NumberError](err); ok {
+		return &raster.InputError{Err: err}
+	}
+	return err
+}

@@ -72,16 +72,7 @@ func TestPartners(t *testing.T) {
 			op.Out.Channels += op.With.Bytes()
 		}
 		var watcher kernels.Watcher
-		got := rowbuf.New(height, op.Out.RowBytes())
-		read := New(t.Context(), op, sumOfCorners, watcher.Note).Reader(t.Context(), func(y int, dst [][]byte) error {
-			for i := range dst {
-				copy(dst[i], rows[y+i])
-			}
-			return nil
-		}, func() {})
-		if err := read(0, got); err != nil {
-			t.Fatal(err)
-		}
+		got := computed(t, op, rows, Config{Call: each(sumOfCorners), Note: watcher.Note, Memory: 1 << 20})
 		warned := strings.Contains(fmt.Sprint(watcher.Findings().Notices()), "has NaN")
 		value, marks := op.OutPixel.Nodata.In(code.Type)
 		mayLack := code.Nodata != "" || slices.ContainsFunc(all, func(p kernels.Partner) bool { return code.MayTake(p.Name) && (p.Alpha || p.Nodata != "") })

@@ -46,6 +46,9 @@ func buildGrid(name string) func(Args, int) ([]Op, error) {
 		}
 		return []Op{moved(func(in Shape) ([]Op, error) {
 			g := a[holesKey].holes.NewGrid(code, in, a.Pixel(), a.partners())
+			if code.Returns == ReturnsRows {
+				return []Op{g, blockRows{}}, nil
+			}
 			if a.Bool(passesKey) {
 				g.PassesPartners = true
 				g.Out.Channels += g.With.Bytes()

@@ -84,6 +84,9 @@ func (g *Grid) choosePixel(h Holes) {
 	if g.HidesMask {
 		given--
 	}
+	if code.Returns == ReturnsRows {
+		return
+	}
 	sameBands := code.Bands == given
 	alike := sameBands && code.Type == in.Type
 	value, holes := in.Nodata.In(in.Type)

@@ -76,6 +76,9 @@ func checkUserCode(needed, missing string) func(Args) error {
 		if strings.TrimSpace(a.Text(needed)) == "" {
 			return errors.New(missing)
 		}
+		if a.Text("returns") == ReturnsRows {
+			return checkRows(a)
+		}
 		if (a.Text("type") == "auto") != (a.Int("bands") == 0) {
 			return errors.New("give both type and bands of the result, or neither")
 		}
@@ -202,6 +205,10 @@ func userCode(op string, a Args) UserCode {
 	u.Timeout, _ = time.ParseDuration(a.Text("timeout"))
 	u.Missing, u.Nodata = strings.TrimPrefix(a.Text("missing"), "auto"), dtype.Nodata(a.Text("nodata"))
 	u.Without, u.Returns, u.Batch = a.Text("without"), strings.TrimPrefix(a.Text("returns"), "pixels"), a.Int("batch")
+	if u.Returns == ReturnsRows { // nobody makes these pixels
+		u.Bands = 1
+		return u
+	}
 	u.Bool = a.Text("type") == "bool"
 	if !u.Bool {
 		u.Type, _ = dtype.Parse(a.Text("type"))
@@ -217,11 +224,6 @@ func (c Chain) UserCode() (all []UserCode) {
 		}
 	}
 	return all
-}
-
-// ReturnsRows reports whether the chain's result is a table.
-func (c Chain) ReturnsRows() bool {
-	return slices.ContainsFunc(c.UserCode(), func(u UserCode) bool { return u.Returns == ReturnsRows })
 }
 
 var errCodeChanged = errors.New("its content has changed since the job was started")
@@ -303,7 +305,7 @@ func withCodeParams(ops []string, change func(key, part string) string) []string
 
 // Untried returns the index of the first call whose result is unknown until a trial call, or -1.
 func (c Chain) Untried() int {
-	return slices.IndexFunc(c, func(call Call) bool { return call.Def.RunsCode && call.Args.Int("bands") == 0 })
+	return slices.IndexFunc(c, func(call Call) bool { return call.Def.RunsCode && userCode("", call.Args).Bands == 0 })
 }
 
 // Returning returns a call of python or exec with the type and the bands of its result.

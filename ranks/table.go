@@ -25,7 +25,7 @@ func (r *Rank) writeTable(ctx context.Context, stage int) error {
 	if stage != r.plan.ForTable-1 {
 		return nil
 	}
-	lines, err := r.measure(ctx, stage, r.decisions[stage].Decision.(kernels.Labelled))
+	lines, err := r.lines(ctx, stage)
 	defer lines.Close()
 	if err != nil {
 		return err
@@ -45,8 +45,12 @@ func (r *Rank) writeTable(ctx context.Context, stage int) error {
 	return err
 }
 
-// measure measures the objects in this rank's rows. Its Lines must be closed, even after an error.
-func (r *Rank) measure(ctx context.Context, stage int, labels kernels.Labelled) (recipe.Lines, error) {
+// lines returns this rank's part of the table, for which it may measure objects. They must be closed, even after an error.
+func (r *Rank) lines(ctx context.Context, stage int) (recipe.Lines, error) {
+	if kept, ok := r.decisions[stage].Decision.(*kernels.BlockRows); ok {
+		return r.caller().ReturnedRows(r.picture, kept), nil
+	}
+	labels := r.decisions[stage].Decision.(kernels.Labelled)
 	o := r.picture.NewObjects(r.spillBytes())
 	st, tileRows := r.picture.Measuring()
 	plan := plan.Stage{TileRows: tileRows, Runs: r.plan.Stages[stage].RunsWithHeld(r.plan.Lanes)}

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/recipe"
 	"halorun/internal/rowset"
 	"halorun/internal/worker/grid"
 	"halorun/kernels"
@@ -36,13 +37,18 @@ func (r *Rank) openGrids() {
 	r.grids = grids
 }
 
-// newGrid returns the blocks of a stage of the subject, or nil.
-func (r *Rank) newGrid(stage int) *grid.Grid {
+// caller returns the job's Caller for the subject.
+func (r *Rank) caller() recipe.Caller {
 	c := r.job.Caller
 	if r.described != nil {
 		c.Page, c.Plane = r.image.Stack.Input.Page(r.plane), r.described
 	}
-	g := c.NewGrid(r.life, r.picture, stage, &r.tally.watcher)
+	return c
+}
+
+// newGrid returns the blocks of a stage of the subject, or nil.
+func (r *Rank) newGrid(stage int) *grid.Grid {
+	g := r.caller().NewGrid(r.life, r.picture, stage, &r.tally.watcher)
 	if g != nil {
 		g.Ledger = r.batchLedger(stage)
 	}

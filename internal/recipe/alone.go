@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
@@ -14,6 +15,7 @@ import (
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/rowbuf"
 	"halorun/internal/rowset"
+	"halorun/internal/scratch"
 	"halorun/internal/tilesize"
 	"halorun/internal/worker/grid"
 	"halorun/kernels"
@@ -82,13 +84,17 @@ func (l *Lane) read(rows kernels.Rows, use func(kernels.Reader) error) error {
 // Compute computes successive tiles of the result. Stages before the last one are computed whole.
 func (p *Picture) Compute(ctx context.Context, l *Lane, tiles []kernels.Rows) error {
 	var before kernels.Decision
+	room := l.Room
+	if room.Scratch == nil && p.OnlyTable() { // nobody knows the size of a table in advance
+		room = kernels.Room{Bytes: math.MaxInt64, Scratch: func() (kernels.Scratch, error) { return scratch.New(p.Output.Scratch) }}
+	}
 	for i, stage := range p.Stages {
 		var decision kernels.Decision
 		var err error
 		mine, take := tiles, l.Put
 		if g := stage.Global(); g != nil {
 			all := []kernels.Rows{{Hi: stage.Out.Height}}
-			if decision, err = g.Decide(stage.Out, all, l.Room); err != nil {
+			if decision, err = g.Decide(stage.Out, all, room); err != nil {
 				return err
 			}
 			defer decision.Close()

@@ -5,6 +5,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/raster"
+	"halorun/internal/table"
 	"halorun/kernels"
 )
 
@@ -38,6 +39,7 @@ type Picture struct {
 	sights       []sight       // of each call of python and exec
 	table        *labelPlace   // nil unless the job has a table
 	limited      bool          // as in Request
+	columns      *table.Same   // that code has returned for the planes of a stack; nil for a picture
 	findsObjects bool          // the chain has components
 	kind         metadata.Kind // of the result
 	calculated   []int         // the bands of the input, from 1, whose stored numbers calc gets

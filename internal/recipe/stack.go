@@ -10,6 +10,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/raster/cascade"
 	"halorun/internal/regions"
+	"halorun/internal/table"
 	"halorun/internal/tilesize"
 	"halorun/kernels"
 )
@@ -133,7 +134,7 @@ func (q Request) describeForms(in *raster.StackInfo) (*Stack, error) {
 		form  int
 		crops string
 	}
-	known := make(map[variant]int)
+	known, columns := make(map[variant]int), new(table.Same)
 	for plane := 0; plane < in.Count && (plane == 0 || in.Form != nil || q.Crops != nil); plane++ {
 		v, one := variant{form: in.FormOf(plane)}, q
 		form := in.Forms[v.form]
@@ -153,6 +154,7 @@ func (q Request) describeForms(in *raster.StackInfo) (*Stack, error) {
 			if form.Strip != nil {
 				p.Least = max(p.Least, form.Strip.Least(p.Columns, form.Info.PixelBytes()))
 			}
+			p.columns = columns
 			known[v], s.Forms = len(s.Forms), append(s.Forms, p)
 		}
 		s.form = append(s.form, known[v])

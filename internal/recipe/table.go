@@ -29,7 +29,7 @@ type labelPlace struct {
 // TableStages returns the number of stages up to the last one whose decision has the lines of a table, or 0.
 func (p *Picture) TableStages() int {
 	n := len(p.Stages)
-	for n > 0 && !p.Stages[n-1].Labels() {
+	for n > 0 && !p.Stages[n-1].Labels() && !p.Stages[n-1].ReturnsRows() {
 		n--
 	}
 	return n
@@ -55,7 +55,7 @@ func (p *Picture) TableLayout() *objects.Layout {
 	stage := p.Stages[p.TableStages()-1]
 	labels := stage.Out
 	l := &objects.Layout{Width: labels.Width, Height: labels.Height, Type: p.Input.Type, Nodata: p.Input.Nodata, Connected: stage.Connects()}
-	if p.table.unmoved {
+	if p.table.unmoved && !stage.ReturnsRows() {
 		l.Bands = p.Input.Channels
 	}
 	l.Locate(p.Input.Meta, p.table.place, p.Input.Downsample)
@@ -89,7 +89,7 @@ func (p *Picture) TableBytes(lanes int) int64 {
 	return p.TableLayout().Memory(lanes)
 }
 
-// aloneBudget is the memory for the finished lines of measureAlone.
+// aloneBudget is the memory for the finished lines of linesAlone.
 const aloneBudget = 4 << 20
 
 // Lines is the part of a table that one process has.
@@ -122,7 +122,7 @@ func (o *Objects) Write(to io.Writer, all ...objects.Source) error {
 
 // tableAlone writes the table of a resolved decision in the calling goroutine.
 func (p *Picture) tableAlone(ctx context.Context, l *Lane, d kernels.Decision) error {
-	lines, err := p.measureAlone(ctx, l, d.(kernels.Labelled))
+	lines, err := p.linesAlone(ctx, l, d)
 	defer lines.Close()
 	if err != nil {
 		return err
@@ -134,9 +134,12 @@ func (p *Picture) tableAlone(ctx context.Context, l *Lane, d kernels.Decision) e
 	return l.Table(func(to io.Writer) error { return lines.Write(to, sources...) })
 }
 
-// measureAlone measures all objects. Its Lines must be closed, even after an error.
-func (p *Picture) measureAlone(ctx context.Context, l *Lane, labels kernels.Labelled) (Lines, error) {
-	o := p.NewObjects(aloneBudget)
+// linesAlone returns all Lines of a decision. They must be closed, even after an error.
+func (p *Picture) linesAlone(ctx context.Context, l *Lane, d kernels.Decision) (Lines, error) {
+	if kept, ok := d.(*kernels.BlockRows); ok {
+		return l.Caller.ReturnedRows(p, kept), nil
+	}
+	o, labels := p.NewObjects(aloneBudget), d.(kernels.Labelled)
 	all := kernels.Rows{Hi: o.Layout.Height}
 	st, tileRows := p.Measuring()
 	measure := func(read kernels.Reader) error {

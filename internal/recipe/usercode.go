@@ -13,6 +13,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/raster/cascade"
 	"halorun/internal/readable"
+	"halorun/internal/table"
 	"halorun/internal/worker"
 	"halorun/internal/worker/grid"
 	"halorun/kernels"
@@ -58,7 +59,7 @@ func (c Caller) NewGrid(life context.Context, p *Picture, stage int, w *kernels.
 	}
 	earlier := slices.DeleteFunc(slices.Clone(p.Stages[:stage]), func(s kernels.Stage) bool { return s.Grid() == nil })
 	seen := p.sights[len(earlier)]
-	image := seen.of(*cmp.Or(c.Plane, &p.Input.Image))
+	image, columns := seen.of(*cmp.Or(c.Plane, &p.Input.Image)), cmp.Or(p.columns, new(table.Same))
 	call := func(ctx context.Context, code kernels.UserCode, blocks []worker.Block, results [][]byte) ([]worker.Result, error) {
 		for i := range blocks {
 			b := &blocks[i]
@@ -67,6 +68,12 @@ func (c Caller) NewGrid(life context.Context, p *Picture, stage int, w *kernels.
 		returned, err := c.Workers.Call(ctx, code, blocks, results)
 		if err != nil {
 			return nil, c.blame(err)
+		}
+		if code.Returns == kernels.ReturnsRows {
+			for i := 0; i < len(blocks) && err == nil; i++ {
+				returned[i].Rows, err = c.placeRows(columns, code, blocks[i].X, blocks[i].Y, returned[i].Rows)
+			}
+			return returned, err
 		}
 		if b := blocks[0]; c.Borrowed && b.X == 0 && b.Y == 0 && !kindReturned(code, returned[0], b).marksAs(code) {
 			return nil, &worker.Error{Text: code.Op + " returned another kind of array than for an earlier picture", Differs: true}

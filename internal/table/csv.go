@@ -106,10 +106,8 @@ func (w *csvWriter) appendCells(b []byte, from, to int) (_ []byte, err error) {
 			for element := range slices.Chunk(w.elements, cell.Type.Bytes()) {
 				b = append(cell.Type.appendElement(b, element), ',')
 			}
-		case *c == Picture:
-			b = append(appendQuoted(b, forSpreadsheets(TextOf(cell.Bytes))), ',')
 		case c.Type == Text:
-			b = append(appendQuoted(b, TextOf(cell.Bytes)), ',')
+			b = append(appendQuoted(b, forSpreadsheets(TextOf(cell.Bytes))), ',')
 		default:
 			b = append(append(b, cell.Bytes...), ',')
 		}
@@ -119,6 +117,9 @@ func (w *csvWriter) appendCells(b []byte, from, to int) (_ []byte, err error) {
 
 // forSpreadsheets puts an apostrophe before what they would take for a formula, a number or a date.
 func forSpreadsheets(text string) string {
+	if text == "" {
+		return text
+	}
 	start := cmp.Or(strings.TrimLeft(text, " "), " ")[0]
 	_, notNumber := strconv.ParseFloat(text, 64)
 	if strings.IndexByte("=+-@\t\r\n", start) >= 0 || notNumber == nil || !strings.ContainsFunc(text, unicode.IsLetter) {

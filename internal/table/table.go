@@ -18,6 +18,8 @@ type Table struct {
 	Columns []Column // of all parts, without outlines
 	Rows    int64
 	Parts   Parts
+	// Changes is nil if all rows have the Same columns.
+	Changes error
 
 	systems []string // each Frame.CRS of rows, or that of the first frame if there are no rows
 }
@@ -27,19 +29,24 @@ func Scan(ctx context.Context, parts Parts) (*Table, error) {
 	t := &Table{Parts: parts}
 	var joined []Column
 	var first, noted *Frame
+	same, checked := new(Same), false
 	header := func(s *section) (err error) {
 		if all := s.columns(); !slices.Equal(all, joined) {
 			t.Columns, err = Join(t.Columns, slices.DeleteFunc(slices.Clone(all), isOutline))
-			joined = all
+			joined, err = all, s.blame(err)
 		}
 		if first == nil {
 			first = s.frame
 		}
+		checked = false
 		return err
 	}
 	row := func(s *section, _ []byte) error {
 		if s.frame != noted && s.frame != nil && !slices.Contains(t.systems, s.frame.CRS) {
 			t.systems = append(t.systems, s.frame.CRS)
+		}
+		if !checked && t.Changes == nil {
+			t.Changes, checked = same.Check(s.header, s.place), true
 		}
 		t.Rows, noted = t.Rows+1, s.frame
 		return nil

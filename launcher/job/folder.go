@@ -187,6 +187,7 @@ func (f *folderJob) collect(r *folder.Record) (output string) {
 		r.Notices = append(r.Notices, f.sidecars.notices(r.In)...)
 	}
 	f.table.collect(r)
+	f.checkColumns(r)
 	return r.Out
 }
 

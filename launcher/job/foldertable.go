@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 
+	"halorun/internal/recipe"
 	"halorun/internal/recipe/objects"
 	"halorun/internal/storage"
 	"halorun/internal/table"
@@ -25,6 +26,7 @@ type folderTable struct {
 	inOutput bool
 	typed    bool // the format needs types
 	outlines bool
+	returned *table.Same // nil unless the rows are those of the user's code
 
 	mu    sync.Mutex
 	names map[string]string // of inputs, by path
@@ -44,10 +46,14 @@ func (o *Options) newFolderTable(output string) (*folderTable, error) {
 		return nil, mistake("table", "%s is for the list of failed pictures; choose another name", o.Table)
 	}
 	format, _ := table.FormatOf(path)
-	return &folderTable{
+	t := &folderTable{
 		path: path, inOutput: strings.HasPrefix(path, strings.TrimSuffix(output, "/")+"/"),
 		typed: format != table.FormatCSV, outlines: o.outlines(), names: make(map[string]string),
-	}, nil
+	}
+	if o.returnsRows() {
+		t.returned = new(table.Same)
+	}
+	return t, nil
 }
 
 // is reports whether a file is the table.
@@ -101,6 +107,21 @@ func (t *folderTable) collect(r *folder.Record) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.done = append(t.done, r)
+}
+
+// checkColumns ends the job as soon as the user's code has returned other columns for a picture than for earlier ones.
+func (f *folderJob) checkColumns(r *folder.Record) {
+	if f.table == nil || f.table.returned == nil || r.Table == nil {
+		return
+	}
+	f.table.mu.Lock()
+	constants := section{picture: f.table.names[r.In], page: r.Page}.constants(f.Many.Pages)
+	f.table.mu.Unlock()
+	rows := folder.NewRowsReader(f.journal.file, f.id)
+	rows.Start(r.Table)
+	if err := f.table.returned.CheckFirst(context.Background(), io.MultiReader(bytes.NewReader(constants), rows)); err != nil {
+		f.cancel(f.tableError(err))
+	}
 }
 
 // lacks reports whether a picture that an earlier attempt has finished must be computed again for its rows.
@@ -179,10 +200,13 @@ func (f *folderJob) draftTable(ctx context.Context) (storage.Target, error) {
 	if err != nil {
 		return nil, err
 	}
-	paged := f.Many.Pages
+	paged, least := f.Many.Pages, new(objects.Layout).Columns()
+	if f.table.returned != nil {
+		least = recipe.NoRows()
+	}
 	t, err := table.Scan(ctx, func(yield func(io.Reader) bool) {
 		if len(sections) == 0 {
-			yield(bytes.NewReader(table.AppendHeader(section{}.constants(paged), new(objects.Layout).Columns())))
+			yield(bytes.NewReader(table.AppendHeader(section{}.constants(paged), least)))
 		}
 		rows := folder.NewRowsReader(f.journal.file, f.id)
 		for _, s := range sections {

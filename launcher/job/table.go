@@ -14,6 +14,7 @@ import (
 	"halorun/internal/storage/local"
 	"halorun/internal/table"
 	"halorun/internal/table/parquet"
+	"halorun/kernels"
 	"halorun/ranks"
 	"halorun/ranks/sink"
 )
@@ -29,7 +30,16 @@ type pictureTable struct {
 // outlines reports whether the rows of objects need their outlines.
 func (o *Options) outlines() bool {
 	format, _ := table.FormatOf(o.Table)
-	return format == table.FormatGeoJSON
+	return format == table.FormatGeoJSON && !o.returnsRows()
+}
+
+// returnsRows reports whether the table has the rows of the user's code, and not those of objects.
+func (o *Options) returnsRows() bool {
+	if !o.OnlyTable() {
+		return false
+	}
+	chain, _ := kernels.Parse(o.Ops) // the job reports the error
+	return chain.ReturnsRows()
 }
 
 // openTable prepares the table of one picture. Each attempt writes the whole table, so the draft of an earlier one
@@ -95,6 +105,9 @@ func (r *run) createTable(ctx context.Context, o storage.Options) (*ownTarget, e
 
 // fillTable writes a table into its draft, in the format of its name.
 func (r *run) fillTable(ctx context.Context, target storage.Target, t *table.Table) error {
+	if t.Changes != nil && r.returnsRows() {
+		return t.Changes
+	}
 	file, err := r.Store.Write(ctx, target.Draft())
 	if err != nil {
 		return err

@@ -2,6 +2,7 @@ package objects
 
 import (
 	"errors"
+	"io"
 )
 
 // pieceBytes is the size from which a piece of a run takes no further record.
@@ -17,6 +18,14 @@ type record struct {
 	data   []byte
 }
 
+func (r record) append(piece []byte) []byte {
+	head := uint64(len(r.data)) << 1
+	if r.isLine {
+		head++
+	}
+	return append(appendAll(piece, r.key^signBit, head), r.data...)
+}
+
 var errPiece = errors.New("the measurements of objects are damaged")
 
 // runWriter cuts records into pieces.
@@ -26,11 +35,7 @@ type runWriter struct {
 }
 
 func (w *runWriter) add(r record) error {
-	head := uint64(len(r.data)) << 1
-	if r.isLine {
-		head++
-	}
-	w.piece = append(appendAll(w.piece, r.key^signBit, head), r.data...)
+	w.piece = r.append(w.piece)
 	if len(w.piece) < pieceBytes {
 		return nil
 	}
@@ -50,6 +55,27 @@ func (w *runWriter) close() error {
 		}
 	}
 	return w.flush()
+}
+
+// SourceOf returns a run of any bytes. next gives them by ascending key, and then io.EOF.
+func SourceOf(next func() (key int, data []byte, err error)) Source {
+	return func(dst []byte) ([]byte, error) {
+		for len(dst) < pieceBytes {
+			key, data, err := next()
+			if err == io.EOF {
+				break
+			} else if err != nil {
+				return nil, err
+			}
+			dst = record{key: uint64(key), data: data}.append(dst)
+		}
+		return dst, nil
+	}
+}
+
+// Merge calls use for the bytes of all runs of SourceOf, by ascending key.
+func Merge(sources []Source, use func(key int, data []byte) error) error {
+	return merge(sources, func(r record) error { return use(int(r.key), r.data) })
 }
 
 // runReader is at one record of a run.

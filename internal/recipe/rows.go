@@ -1,0 +1,143 @@
+package recipe
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"strconv"
+
+	"halorun/internal/recipe/objects"
+	"halorun/internal/table"
+	"halorun/internal/worker"
+	"halorun/kernels"
+)
+
+// With returns=rows, the result of a block consists of lines of package table: a header, and rows that begin with x and y.
+// Without rows it is empty. Each process checks the columns as soon as a call returns, and the head checks those of all.
+
+// placeRows checks the rows that the code has returned for a block, and adds the block's position to their x and y.
+func (c Caller) placeRows(columns *table.Same, code kernels.UserCode, x, y int, lines []byte) ([]byte, error) {
+	header, rows := cutHeader(lines)
+	if err := c.checkColumns(columns, code, x, y, header); err != nil {
+		return nil, err
+	}
+	placed := append(make([]byte, 0, len(lines)+len(lines)/8), header...)
+	for row := range bytes.Lines(rows) {
+		for _, offset := range [...]int{x, y} {
+			end := bytes.IndexAny(row, ",\n")
+			if end < 0 {
+				return nil, table.ErrDamaged
+			}
+			var err error
+			if placed, err = appendSum(placed, string(row[:end]), offset); err != nil {
+				return nil, table.ErrDamaged
+			}
+			placed, row = append(placed, row[end]), row[end+1:]
+		}
+		placed = append(placed, row...)
+	}
+	return placed, nil
+}
+
+// appendSum appends the sum of a cell and a number. An empty cell stays empty.
+func appendSum(b []byte, cell string, offset int) ([]byte, error) {
+	if cell == "" {
+		return b, nil
+	}
+	if n, err := strconv.ParseInt(cell, 10, 64); err == nil && n+int64(offset) >= n {
+		return strconv.AppendInt(b, n+int64(offset), 10), nil
+	}
+	v, err := strconv.ParseFloat(cell, 64)
+	return table.AppendFloat(b, v+float64(offset), 64), err
+}
+
+func cutHeader(lines []byte) (header, rows []byte) {
+	n := bytes.IndexByte(lines, '\n') + 1
+	return lines[:n], lines[n:]
+}
+
+// checkColumns returns a *worker.Error if the header of the block at x and y differs from the earlier ones.
+func (c Caller) checkColumns(columns *table.Same, code kernels.UserCode, x, y int, header []byte) error {
+	if len(header) == 0 {
+		return nil
+	}
+	err := columns.Check(header, func() string {
+		if c.Plane != nil {
+			return fmt.Sprintf("page %d, block at x=%d, y=%d", c.Page, x, y)
+		}
+		return fmt.Sprintf("block at x=%d, y=%d", x, y)
+	})
+	if err != nil {
+		return &worker.Error{Text: fmt.Sprintf("%s: %v", code.Op, err)}
+	}
+	return nil
+}
+
+// returnedRows are the Lines of code that returns rows.
+type returnedRows struct {
+	picture *Picture
+	caller  Caller
+	kept    *kernels.BlockRows
+}
+
+// ReturnedRows returns the Lines of a resolved decision.
+func (c Caller) ReturnedRows(p *Picture, kept *kernels.BlockRows) Lines {
+	return returnedRows{p, c, kept}
+}
+
+// Sources implements Lines.
+func (r returnedRows) Sources() ([]objects.Source, error) {
+	return []objects.Source{objects.SourceOf(r.kept.Results())}, nil
+}
+
+// Send implements Lines.
+func (r returnedRows) Send(send func(piece []byte) error) (err error) {
+	var piece []byte
+	for from := objects.SourceOf(r.kept.Results()); ; {
+		if piece, err = from(piece[:0]); err == nil {
+			err = send(piece)
+		}
+		if err != nil || len(piece) == 0 {
+			return err
+		}
+	}
+}
+
+// NoRows returns the header of a table of code that has returned no rows.
+func NoRows() []table.Column {
+	return []table.Column{{Name: "x", Type: table.Int64}, {Name: "y", Type: table.Int64}}
+}
+
+// Write implements Lines.
+func (r returnedRows) Write(to io.Writer, all ...objects.Source) error {
+	const atOnce = 1 << 20 // bytes
+	g, columns, latest := r.picture.Stages[r.picture.TableStages()-1].Grid(), new(table.Same), -1
+	header := table.AppendHeader(nil, NoRows())
+	lines := append(r.picture.TableFrame().Append(nil), header...)
+	err := objects.Merge(all, func(block int, rows []byte) (err error) {
+		if block != latest { // otherwise this is the rest of a long result
+			var own []byte
+			own, rows = cutHeader(rows)
+			at := g.Area(block)
+			if err := r.caller.checkColumns(columns, g.Code, at.Columns.Lo, at.Rows.Lo, own); err != nil {
+				return err
+			}
+			if !bytes.Equal(own, header) {
+				header, lines = append(header[:0], own...), append(lines, own...)
+			}
+		}
+		latest, lines = block, append(lines, rows...)
+		if len(lines) >= atOnce {
+			_, err = to.Write(lines)
+			lines = lines[:0]
+		}
+		return err
+	})
+	if err == nil {
+		_, err = to.Write(lines)
+	}
+	return err
+}
+
+// Close implements Lines. The decision has all the memory.
+func (returnedRows) Close() {}

@@ -41,6 +41,13 @@ func (s *Same) Check(header []byte, place func() string) error {
 	if name, found := lacking(own, s.columns); found {
 		return fmt.Errorf("%s: the columns have changed: %q is missing, which %s has; %s", place(), name, s.first, advice)
 	}
+	places := placesOf(s.columns)
+	for _, c := range own {
+		if was := s.columns[places[c.Name]]; was.Length != c.Length && was.Length > 0 && c.Length > 0 {
+			return fmt.Errorf("%s: the columns have changed: the vector %q has %d elements instead of %d; give it one length, also for the smaller blocks at the edges, or return several rows as a list of dicts",
+				place(), c.Name, c.Length, was.Length)
+		}
+	}
 	joined, err := Join(slices.Clone(s.columns), own)
 	if err != nil {
 		return fmt.Errorf("%s: the columns have changed: %w", place(), err)

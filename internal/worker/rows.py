@@ -84,9 +84,10 @@ def frame_columns(frame: Any) -> dict[str, Any]:
 
 def series_values(series: Any) -> Any:
     values = numpy.asarray(series)
-    if values.dtype.kind == "f" and "int" in str(getattr(series, "dtype", "")).lower():
-        return list(series)  # NumPy has made floats of integers, since some are missing
-    return values
+    if values.dtype.kind != "f" or "int" not in str(series.dtype if hasattr(series, "dtype") else getattr(series, "type", "")).lower():
+        return values
+    # NumPy has made floats of integers, since some are missing.
+    return series.to_pylist() if hasattr(series, "to_pylist") else list(series)
 
 
 def named(columns: list[tuple[Any, Any]]) -> dict[str, Any]:

@@ -44,7 +44,8 @@ func NewPipelineOver(s Stage, lend Lender) *Pipeline {
 func newPipeline(s Stage, last puller) *Pipeline {
 	var final *node
 	for i, step := range s.Steps {
-		if _, copies := step.Op.(keep); copies {
+		switch step.Op.(type) {
+		case keep, measure: // they only copy
 			continue
 		}
 		in := &window{puller: last, stride: stride(step.In.RowBytes()), rowBytes: step.In.RowBytes()}

@@ -47,8 +47,8 @@ func (r *Rank) writeTable(ctx context.Context, stage int) error {
 
 // lines returns this rank's part of the table, for which it may measure objects. They must be closed, even after an error.
 func (r *Rank) lines(ctx context.Context, stage int) (recipe.Lines, error) {
-	if kept, ok := r.decisions[stage].Decision.(*kernels.BlockRows); ok {
-		return r.caller().ReturnedRows(r.picture, kept), nil
+	if lines := r.caller().LinesIn(r.picture, r.decisions[stage].Decision); lines != nil {
+		return lines, nil
 	}
 	labels := r.decisions[stage].Decision.(kernels.Labelled)
 	o := r.picture.NewObjects(r.spillBytes())

@@ -16,10 +16,13 @@ import (
 	"halorun/launcher/observe/progress"
 )
 
-// printAsJSON prints an error of run, resume or index as JSON if the command line or environment asks for
+// jobCommands run a job that has a report.
+var jobCommands = []string{"run", "measure", "resume", "index"}
+
+// printAsJSON prints an error of jobCommands as JSON if the command line or environment asks for
 // JSON. It is for errors found before the job has its own output.
 func printAsJSON(args []string, err error) error {
-	if err == nil || isA[printedError](err) || isA[*job.Unread](err) || len(args) < 2 || !slices.Contains([]string{"run", "resume", "index"}, args[1]) {
+	if err == nil || isA[printedError](err) || isA[*job.Unread](err) || len(args) < 2 || !slices.Contains(jobCommands, args[1]) {
 		return err
 	}
 	asked := flagLookup(args)

@@ -82,7 +82,7 @@ func runCommand() *cli.Command {
 	}
 }
 
-// runJob does halorun run and halorun index.
+// runJob does halorun run, measure and index.
 func runJob(c *cli.Context) error {
 	o := new(runOptions)
 	readJob := sync.OnceValue(func() error { return o.readJob(c) })
@@ -99,7 +99,7 @@ func runJob(c *cli.Context) error {
 	})(c)
 }
 
-// runOptions holds the parsed command line of halorun run or halorun index.
+// runOptions holds the parsed command line of halorun run, measure or index.
 type runOptions struct {
 	job.Options
 	args  int  // how many of INPUT, OUTPUT and OP are given, 3 for any number of OPs
@@ -130,6 +130,9 @@ func (o *runOptions) parse(c *cli.Context, mistake error) {
 		},
 		index: c.Command.Name == "index",
 		args:  o.args, report: c.String("report"), timeout: c.Duration("timeout"), dryRun: c.Bool("dry-run"), json: c.Bool("json"), answer: c.App.Writer,
+	}
+	if c.Command.Name == "measure" {
+		o.onlyTable = "halorun measure"
 	}
 	mistake = cmp.Or(mistake, o.admit(storesOf(c)))
 	// Check the paths of the report and the log first, because both describe all other mistakes.
@@ -217,6 +220,11 @@ func (o *runOptions) check(c *cli.Context) error {
 	}
 	if o.index {
 		return nil // the job checks INDEX when it has the lock
+	}
+	if o.Measures() {
+		if err := o.parseLabels(c); err != nil {
+			return err
+		}
 	}
 	if o.OnlyTable() {
 		return o.checkTableOutput()
@@ -510,6 +518,9 @@ func doneText(p *job.PicturesReport, took time.Duration, output string) string {
 // resumption returns the command that continues the job.
 func (o *runOptions) resumption(r *job.Report) string {
 	private, _ := jobs.Root()
+	if o.InputQuery && o.Measures() {
+		return "halorun measure --resume …"
+	}
 	if o.InputQuery || o.Checkpoint.Root != private && kernels.RunsCode(o.Ops) {
 		return "halorun run --resume …" // the query is not recorded, and a shared record runs no code
 	}

@@ -95,7 +95,9 @@ func (p *Picture) Compute(ctx context.Context, l *Lane, tiles []kernels.Rows) er
 		mine, take := tiles, l.Put
 		if g := stage.Global(); g != nil {
 			all := []kernels.Rows{{Hi: stage.Out.Height}}
-			if decision, err = g.Decide(stage.Out, all, room); err != nil {
+			if stage.Measures() {
+				decision = p.NewMeasured(aloneBudget)
+			} else if decision, err = g.Decide(stage.Out, all, room); err != nil {
 				return err
 			}
 			defer decision.Close()

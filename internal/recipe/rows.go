@@ -80,11 +80,6 @@ type returnedRows struct {
 	kept    *kernels.BlockRows
 }
 
-// ReturnedRows returns the Lines of a resolved decision.
-func (c Caller) ReturnedRows(p *Picture, kept *kernels.BlockRows) Lines {
-	return returnedRows{p, c, kept}
-}
-
 // Sources implements Lines.
 func (r returnedRows) Sources() ([]objects.Source, error) {
 	return []objects.Source{objects.SourceOf(r.kept.Results())}, nil

@@ -18,12 +18,13 @@ type record struct {
 	data   []byte
 }
 
-func (r record) append(piece []byte) []byte {
+// appendTo appends what a runReader reads.
+func (r record) appendTo(b []byte) []byte {
 	head := uint64(len(r.data)) << 1
 	if r.isLine {
 		head++
 	}
-	return append(appendAll(piece, r.key^signBit, head), r.data...)
+	return append(appendAll(b, r.key^signBit, head), r.data...)
 }
 
 var errPiece = errors.New("the measurements of objects are damaged")
@@ -35,7 +36,7 @@ type runWriter struct {
 }
 
 func (w *runWriter) add(r record) error {
-	w.piece = r.append(w.piece)
+	w.piece = r.appendTo(w.piece)
 	if len(w.piece) < pieceBytes {
 		return nil
 	}
@@ -67,7 +68,7 @@ func SourceOf(next func() (key int, data []byte, err error)) Source {
 			} else if err != nil {
 				return nil, err
 			}
-			dst = record{key: uint64(key), data: data}.append(dst)
+			dst = record{key: uint64(key), data: data}.appendTo(dst)
 		}
 		return dst, nil
 	}

@@ -30,17 +30,6 @@ func (p *Pages) setStrip(rows kernels.Rows, runs []run) {
 	p.strips[rows] = runs
 }
 
-// Strips returns the rows of each strip, from top to bottom.
-func (p *Pages) Strips() (all []kernels.Rows) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for rows := range p.strips {
-		all = append(all, rows)
-	}
-	slices.SortFunc(all, func(a, b kernels.Rows) int { return a.Lo - b.Lo })
-	return all
-}
-
 // Strip returns the bytes of a strip: the length and the bytes of each piece, with an empty piece after each run. They are nil
 // if the Pages lack the strip.
 func (p *Pages) Strip(rows kernels.Rows) (b []byte, err error) {

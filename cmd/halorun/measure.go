@@ -1,0 +1,71 @@
+package main
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"halorun/internal/raster"
+	"halorun/launcher/jobs"
+)
+
+// halorun measure is halorun run without operations, whose OUTPUT is a table, and whose one partner has this name.
+const labelsPartner = "labels"
+
+const measureUsage = "IMAGE LABELS TABLE"
+
+// forMeasure reports whether measure has a flag of run. It writes no pictures, and runs no code.
+func forMeasure(f cli.Flag) bool {
+	name := f.Names()[0]
+	isNamed := func(other cli.Flag) bool { return other.Names()[0] == name }
+	return !slices.ContainsFunc(slices.Concat(jobFileFlags(), pictureFlags(), partnerFlags()), isNamed) &&
+		!slices.Contains([]string{"overwrite", "table", "python", "send"}, name)
+}
+
+func measureCommand() *cli.Command {
+	return &cli.Command{
+		Name: "measure", Usage: "measure an image under each object of a label image", ArgsUsage: measureUsage,
+		Description: "TABLE gets a row for each number but 0 in LABELS, in ascending order: area, bounding box and centroid, and the mean, minimum, maximum, " +
+			"count, sum and standard deviation of each band of IMAGE. It is Parquet if its name ends in .parquet, GeoJSON with outlines if in .geojson, and otherwise CSV.\n\n" +
+			"IMAGE is any INPUT of 'halorun run', and is read with all its channels and in its own type. LABELS has one band of whole numbers, and is aligned " +
+			"with IMAGE by its place on the map or by its size. For many pictures, LABELS is one file, a folder with the same names, or a pattern such as 'masks/{stem}.tif'.\n\n" +
+			"Hosts, progress and 'halorun resume' work as with 'halorun run'.",
+		Flags:        slices.DeleteFunc(runCommand().Flags, func(f cli.Flag) bool { return !forMeasure(f) }),
+		OnUsageError: onUsageError, Action: runJob,
+	}
+}
+
+// checkMeasureArgs returns an error if the arguments of halorun measure are wrong.
+func checkMeasureArgs(args []string) error {
+	switch {
+	case len(args) < 3:
+		return usage("%s is missing: halorun measure [flags] %s", strings.Fields(measureUsage)[len(args)], measureUsage)
+	case len(args) > 3:
+		return usage("too many arguments: halorun measure [flags] %s; if the shell has expanded a pattern, quote the pattern", measureUsage)
+	case slices.Contains(args, ""):
+		return usage("IMAGE, LABELS and TABLE must not be empty")
+	}
+	return nil
+}
+
+// parseLabels makes LABELS the job's partner, after parseFolder. A folder has the labels of each picture under its name.
+func (o *runOptions) parseLabels(c *cli.Context) error {
+	if err := o.addPartner("LABELS ", labelsPartner, c.Args().Get(1)); err != nil {
+		return err
+	}
+	with := &o.Read.With[0]
+	if o.Many != nil && !o.Many.File && !strings.ContainsAny(with.Shown, "{*?[") {
+		asInput := *o
+		asInput.Input = with.Shown
+		if isFolder, _ := rulesOf(with.Shown).isMany(c.Context, &asInput, true); isFolder { // opening it reports an error
+			each := func(folder string) string { return strings.TrimSuffix(folder, "/") + "/{dir}/{name}" }
+			*with = raster.With{Name: with.Name, File: each(with.File), Shown: each(with.Shown)}
+		}
+	}
+	o.Checkpoint.Flags["with"] = []string{with.Name + "=" + with.File}
+	return nil
+}
+
+// isMeasuring reports whether halorun measure has begun a job. No other job has a partner without operations.
+func isMeasuring(j *jobs.Job) bool { return len(j.Ops) == 0 && len(j.Flags["with"]) == 1 }

@@ -25,7 +25,7 @@ func (r *Rank) writeTable(ctx context.Context, stage int) error {
 	if stage != r.plan.ForTable-1 {
 		return nil
 	}
-	lines, err := r.measure(ctx, stage)
+	lines, err := r.lines(ctx, stage)
 	defer lines.Close()
 	if err != nil {
 		return err
@@ -45,10 +45,10 @@ func (r *Rank) writeTable(ctx context.Context, stage int) error {
 	return err
 }
 
-// measure measures the objects in this rank's rows. Its Lines must be closed, even after an error.
-func (r *Rank) measure(ctx context.Context, stage int) (recipe.Lines, error) {
-	if m, ok := r.decisions[stage].Decision.(*recipe.Measured); ok {
-		return m.Lines(), nil
+// lines returns this rank's part of the table, for which it may measure objects. They must be closed, even after an error.
+func (r *Rank) lines(ctx context.Context, stage int) (recipe.Lines, error) {
+	if lines := r.caller().LinesIn(r.picture, r.decisions[stage].Decision); lines != nil {
+		return lines, nil
 	}
 	labels := r.decisions[stage].Decision.(kernels.Labelled)
 	o := r.picture.NewObjects(r.spillBytes())

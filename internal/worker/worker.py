@@ -487,7 +487,7 @@ def explain(error: BaseException) -> str:
     report.stack[:] = [frame for frame in report.stack if frame.filename != "<halorun>"]
     reason = f"{type(error).__name__}: {report}".strip().split("\n")[0].rstrip(": ")[:MAX_REASON]
     if isinstance(error, ModuleNotFoundError):
-        reason += f"; install it for {sys.executable} on this host, or name another interpreter with --python"
+        reason += f"; install it for {sys.executable} on this host, send it with --send, or name another interpreter with --python"
     if not report.stack and not isinstance(error, SyntaxError):
         return reason
     text = "".join(report.format())
@@ -520,8 +520,10 @@ def serve(streams: Streams) -> None:
                 import_numpy()  # before the file's folder can hide it
                 if (path, digest) not in modules:
                     source = base64.b64decode(load["source"] or "")
-                    modules[path, digest] = load_module(path, digest, source)
-                    environment.add_file(path, source)
+                    file = load.get("paths", {}).get(path, path)
+                    sys.path[:0] = [entry for entry in load.get("imports", []) if entry not in sys.path]
+                    modules[path, digest] = load_module(file, digest, source)
+                    environment.add_file(file, source)
                 functions[path, digest, name] = find_function(modules[path, digest], name)
         except BaseException as error:  # noqa: BLE001 (also sys.exit)
             text = explain(error)

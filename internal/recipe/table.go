@@ -29,7 +29,7 @@ type labelPlace struct {
 // TableStages returns the number of stages up to the last one whose decision has the lines of a table, or 0.
 func (p *Picture) TableStages() int {
 	n := len(p.Stages)
-	for n > 0 && !p.Stages[n-1].Labels() && !p.Stages[n-1].Measures() {
+	for n > 0 && !p.Stages[n-1].Labels() && !p.Stages[n-1].Measures() && !p.Stages[n-1].ReturnsRows() {
 		n--
 	}
 	return n
@@ -57,7 +57,7 @@ func (p *Picture) TableLayout() *objects.Layout {
 	if stage.Measures() {
 		l.Bands, l.Alpha, l.Names = stage.InPixel.Bands(in.With.Without(stage.In)), in.Alpha, in.Image.Names()
 		l.Sums, l.Labels = true, in.With[0]
-	} else if p.table.unmoved {
+	} else if p.table.unmoved && stage.Labels() {
 		l.Bands = in.Channels
 	}
 	l.Locate(p.Input.Meta, p.table.place, p.Input.Downsample)
@@ -91,7 +91,7 @@ func (p *Picture) TableBytes(lanes int) int64 {
 	return p.TableLayout().Memory(lanes)
 }
 
-// aloneBudget is the memory for the finished lines of measureAlone.
+// aloneBudget is the memory for the finished lines of linesAlone.
 const aloneBudget = 4 << 20
 
 // Lines is the part of a table that one process has.
@@ -122,9 +122,20 @@ func (o *Objects) Write(to io.Writer, all ...objects.Source) error {
 	return o.Layout.Write(to, all...)
 }
 
+// LinesIn returns the Lines that a resolved decision has, or nil if it has labels that must still be measured.
+func (c Caller) LinesIn(p *Picture, d kernels.Decision) Lines {
+	switch d := d.(type) {
+	case *Measured:
+		return d.Lines()
+	case *kernels.BlockRows:
+		return returnedRows{p, c, d}
+	}
+	return nil
+}
+
 // tableAlone writes the table of a resolved decision in the calling goroutine.
 func (p *Picture) tableAlone(ctx context.Context, l *Lane, d kernels.Decision) error {
-	lines, err := p.measureAlone(ctx, l, d)
+	lines, err := p.linesAlone(ctx, l, d)
 	defer lines.Close()
 	if err != nil {
 		return err
@@ -136,10 +147,10 @@ func (p *Picture) tableAlone(ctx context.Context, l *Lane, d kernels.Decision) e
 	return l.Table(func(to io.Writer) error { return lines.Write(to, sources...) })
 }
 
-// measureAlone measures all objects. Its Lines must be closed, even after an error.
-func (p *Picture) measureAlone(ctx context.Context, l *Lane, d kernels.Decision) (Lines, error) {
-	if m, ok := d.(*Measured); ok {
-		return m.Lines(), nil
+// linesAlone returns all Lines of a decision. They must be closed, even after an error.
+func (p *Picture) linesAlone(ctx context.Context, l *Lane, d kernels.Decision) (Lines, error) {
+	if lines := l.Caller.LinesIn(p, d); lines != nil {
+		return lines, nil
 	}
 	o, labels := p.NewObjects(aloneBudget), d.(kernels.Labelled)
 	all := kernels.Rows{Hi: o.Layout.Height}

@@ -94,7 +94,7 @@ func (r *run) newFolderJob(ctx context.Context) (*folderJob, error) {
 		return nil, err
 	}
 	c.recipe.Ops = c.chain.Open()
-	if err := r.loadCode(c.recipe.Ops); err != nil {
+	if err := r.loadCode(ctx, c.recipe.Ops); err != nil {
 		return nil, &OptionError{Err: err}
 	}
 	r.report.Ops = c.recipe.Shown()
@@ -187,6 +187,7 @@ func (f *folderJob) collect(r *folder.Record) (output string) {
 		r.Notices = append(r.Notices, f.sidecars.notices(r.In)...)
 	}
 	f.table.collect(r)
+	f.checkColumns(r)
 	return r.Out
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
@@ -14,6 +15,7 @@ import (
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/rowbuf"
 	"halorun/internal/rowset"
+	"halorun/internal/scratch"
 	"halorun/internal/tilesize"
 	"halorun/internal/worker/grid"
 	"halorun/kernels"
@@ -83,6 +85,10 @@ func (l *Lane) read(rows kernels.Rows, needed kernels.Sparse, use func(kernels.R
 // Compute computes successive tiles of the result. Stages before the last one are computed whole.
 func (p *Picture) Compute(ctx context.Context, l *Lane, tiles []kernels.Rows) error {
 	var before kernels.Decision
+	room := l.Room
+	if room.Scratch == nil && p.OnlyTable() { // nobody knows the size of a table in advance
+		room = kernels.Room{Bytes: math.MaxInt64, Scratch: func() (kernels.Scratch, error) { return scratch.New(p.Output.Scratch) }}
+	}
 	for i, stage := range p.Stages {
 		var decision kernels.Decision
 		var err error
@@ -91,7 +97,7 @@ func (p *Picture) Compute(ctx context.Context, l *Lane, tiles []kernels.Rows) er
 			all := []kernels.Rows{{Hi: stage.Out.Height}}
 			if stage.Measures() {
 				decision = p.NewMeasured(aloneBudget)
-			} else if decision, err = g.Decide(stage.Out, all, l.Room); err != nil {
+			} else if decision, err = g.Decide(stage.Out, all, room); err != nil {
 				return err
 			}
 			defer decision.Close()

@@ -2,6 +2,7 @@ package objects
 
 import (
 	"errors"
+	"io"
 )
 
 // pieceBytes is the size from which a piece of a run takes no further record.
@@ -55,6 +56,27 @@ func (w *runWriter) close() error {
 		}
 	}
 	return w.flush()
+}
+
+// SourceOf returns a run of any bytes. next gives them by ascending key, and then io.EOF.
+func SourceOf(next func() (key int, data []byte, err error)) Source {
+	return func(dst []byte) ([]byte, error) {
+		for len(dst) < pieceBytes {
+			key, data, err := next()
+			if err == io.EOF {
+				break
+			} else if err != nil {
+				return nil, err
+			}
+			dst = record{key: uint64(key), data: data}.appendTo(dst)
+		}
+		return dst, nil
+	}
+}
+
+// Merge calls use for the bytes of all runs of SourceOf, by ascending key.
+func Merge(sources []Source, use func(key int, data []byte) error) error {
+	return merge(sources, func(r record) error { return use(int(r.key), r.data) })
 }
 
 // runReader is at one record of a run.

@@ -69,6 +69,7 @@ type request struct {
 type sources struct {
 	Source     []byte `json:"source"`
 	RowsScript string `json:"rows_script"`
+	Locations
 }
 
 // request returns the line for a call of a function with the given signature.
@@ -114,6 +115,11 @@ func (s *slot) ready(ctx context.Context, code kernels.UserCode) error {
 }
 
 func (s *slot) start(code kernels.UserCode) (err error) {
+	if check := s.pool.Starting; check != nil {
+		if err := check(); err != nil {
+			return err
+		}
+	}
 	env := s.pool.place.environ()
 	if code.Op == "python" {
 		python := cmp.Or(s.pool.config.Python, "python3")
@@ -152,7 +158,7 @@ func (s *slot) load(ctx context.Context, code kernels.UserCode) error {
 	if !ok {
 		return errors.New("the job does not contain this file; start the job again")
 	}
-	message, _ := json.Marshal(request{Function: functionOf(code), Load: &sources{source, rowsScript}})
+	message, _ := json.Marshal(request{Function: functionOf(code), Load: &sources{source, rowsScript, s.pool.config.Locations}})
 	if !s.process.answered {
 		message = append([]byte(script), message...)
 	}

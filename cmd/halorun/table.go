@@ -71,6 +71,12 @@ func (o *runOptions) checkTableOutput() error {
 	case locate(strings.TrimPrefix(o.Input, "@"), os.Stdin).same(locate(o.Output, nil)):
 		return usage("the table %s is the same file as INPUT %s", o.Output, o.Input)
 	}
+	chain, _ := kernels.Parse(o.Ops) // checkOps has passed
+	for _, code := range chain.UserCode() {
+		if locate(code.Path, nil).same(locate(o.Output, nil)) {
+			return usage("the table %s is the same file as the Python file", o.Output)
+		}
+	}
 	return cmp.Or(rulesOf(o.Output).checkOutput(o), asUsageError(o.CheckOutput()))
 }
 

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import base64
 import datetime
+import math
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
@@ -127,7 +128,7 @@ def column_of(name: str, values: Any) -> Column:
     values = [plain(what, value) for value in values]
     kinds = [kind_of(what, value) for value in values]
     if ("text", 0) in kinds or any(length for _, length in kinds):  # pandas has NaN for anything that is missing
-        kinds = [NULL if k[0].startswith("float") and not k[1] and v != v else k for k, v in zip(kinds, values)]
+        kinds = [NULL if k[0].startswith("float") and not k[1] and math.isnan(v) else k for k, v in zip(kinds, values)]
     found = sorted(set(kinds) - {NULL}) or [NULL]
     kind, length = found[0]
     for other, other_length in found[1:]:
@@ -210,11 +211,11 @@ def float64_cell(value: Any) -> str:
     text = repr(float(value))
     if "e" in text:
         return numpy.format_float_positional(float(value), trim="-")
-    return "" if text == "nan" else text[:-2] if text.endswith(".0") else text
+    return "" if text == "nan" else text.rstrip("0").rstrip(".")
 
 
 def float32_cell(value: Any) -> str:
-    return "" if value != value else numpy.format_float_positional(numpy.float32(value), trim="-")
+    return "" if math.isnan(value) else numpy.format_float_positional(numpy.float32(value), trim="-")
 
 
 CELLS: dict[str, Any] = {

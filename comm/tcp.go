@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"os"
 	"strings"
 	"sync"
 	"syscall"
@@ -125,6 +126,10 @@ func (t TCP) Dial(ctx context.Context, addr string) (Link, error) {
 		c, err := d.DialContext(ctx, "tcp", addr)
 		if err == nil {
 			return t.link(c.(*net.TCPConn))
+		}
+		// The socket has the deadline of ctx too, and may notice it first.
+		if errors.Is(err, os.ErrDeadlineExceeded) {
+			return nil, fmt.Errorf("%w (%w)", err, context.DeadlineExceeded)
 		}
 		if !errors.Is(err, syscall.ECONNREFUSED) || time.Since(began) > refusedTime {
 			return nil, err

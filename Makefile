@@ -47,7 +47,7 @@ CONDA = ls "$(1)"/$(2) >/dev/null 2>&1 || { command -v micromamba >/dev/null || 
 
 .PHONY: build install uninstall dist packages image test-kubernetes lint generated tools cross clean \
 	test test-program test-packages test-kernels test-nlp test-services test-long soak bench bench-peers bench-pyramids bench-stores bench-kernels \
-	bench-functions benchmarks benchmark-tools store-tools test-in-turn test-pixels test-racing test-others test-vectors
+	bench-functions benchmarks benchmark-tools service-tools store-tools test-in-turn test-pixels test-racing test-others test-vectors
 
 # A command that prints a checksum of the sources. It needs neither Go nor git, which root often lacks.
 SOURCES := find Makefile go.mod go.sum cmd internal $(sort $(dir $(wildcard */*.go))) \
@@ -162,27 +162,38 @@ SAMPLES  := $(addprefix sample-,neon nehalem purego go $(if $(shell grep -ls avx
 
 # Tests that only compute run at a low priority while the other tests wait for processes and sockets.
 # At an even lower one, they would starve beside other programs.
+COMMA := ,
 test: export NICE = nice -n 5
 test: export HALORUN_TEST_SKIPPED = $(CURDIR)/bin/skipped
 test: tools lint
 	@: > bin/skipped
 	$(MAKE) --no-print-directory --jobs=3 --output-sync=line test-in-turn test-pixels $(SAMPLES) generated cross
 	@echo "$$(sort -u bin/skipped | wc -l) tests were skipped for this machine or user."; sort -u bin/skipped | sed 's/^/    /'
-	@echo "Not run: make test-services (real servers), make test-kubernetes (real pods), make test-long (every case), make soak."
+	@echo "Not run: $(if $(WITH_SERVICES),,make test-services (real servers)$(COMMA) )make test-kubernetes (real pods), make test-long (every case), make soak."
 
 # Together, these would overload the machine, and their deadlines would pass. The tests of the program wait
-# most, so they come first, while there is something else to compute.
+# most, so they come first, while there is something else to compute. WITH_SERVICES=1 adds test-services. Its
+# tests mostly wait for servers, so one other target runs beside it.
+OWN_JOBS = MAKEFLAGS='$(filter-out -j% --jobserver% -O%,$(MAKEFLAGS))'
+BESIDE  := --jobs=2 --output-sync=line --assume-old=build --assume-old=service-tools test-services
 test-in-turn:
-	MAKEFLAGS='$(filter-out -j% --jobserver% -O%,$(MAKEFLAGS))' $(MAKE) test-program test-racing test-others test-nlp
+	$(OWN_JOBS) $(MAKE) test-program $(if $(WITH_SERVICES),service-tools)
+	$(OWN_JOBS) $(MAKE) $(if $(WITH_SERVICES),$(BESIDE)) test-racing test-others test-nlp
 
 # Tests against real servers, which micromamba and npm install into folders that begin with SERVICES,
 # and under real engines, which need root. Debian starts the DAEMONS that it installs. The tests
 # start their own, so the target stops and disables those that were not installed before.
 SERVICES ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/halorun/services
-SERVED   := -tags=$(TAGS),services ./launcher/observe/history ./internal/storage/cloud/... ./cmd/halorun
+# The slowest package comes first.
+SERVED   := -tags=$(TAGS),services ./cmd/halorun ./launcher/observe/history ./internal/storage/cloud/...
 DAEMONS  := slurmctld:slurmctld slurmd:slurmd munged:munge
 ENGINES  := $(DAEMONS) srun:slurm-client mpirun.openmpi:openmpi-bin mpirun.mpich:mpich strace:strace
-test-services: store-tools build
+test-services: service-tools build
+	PATH="$(STORE_PATH):$$PATH:$(SERVICES)/bin" \
+		HALORUN_TEST_PYTHON="$(SERVICES)-zarr/bin/python" $(TEST) -vet=all -parallel $$(($$(nproc) + 4)) -run '^TestService' $(SERVED)
+	@test "$$(id -u)" = 0 || echo "The tests under Slurm and mpirun were skipped: only root can create their hosts."
+
+service-tools: store-tools
 	@test "$$(id -u)" = 0 || exit 0; PATH="$$PATH:/usr/sbin:/sbin"; new=; \
 	for d in $(DAEMONS); do command -v $${d%%:*} >/dev/null || new="$$new $${d#*:}"; done; \
 	$(MAKE) --no-print-directory tools NEEDS='$(NEEDS) $(ENGINES)' || exit 1; \
@@ -191,9 +202,6 @@ test-services: store-tools build
 	@test -x "$(SERVICES)/bin/mongod" || { command -v micromamba >/dev/null || \
 		{ echo "install micromamba (https://mamba.readthedocs.io), or set SERVICES to a folder with bin/mongod"; exit 1; }; \
 		micromamba create --yes --quiet --prefix "$(SERVICES)" --override-channels --channel conda-forge mongodb; }
-	PATH="$(STORE_PATH):$$PATH:$(SERVICES)/bin" \
-		HALORUN_TEST_PYTHON="$(SERVICES)-zarr/bin/python" $(TEST) -vet=all -parallel $$(($$(nproc) + 4)) -run '^TestService' $(SERVED)
-	@test "$$(id -u)" = 0 || echo "The tests under Slurm and mpirun were skipped: only root can create their hosts."
 
 STORE_PATH := $(SERVICES)-minio-$(MINIO)/bin:$(SERVICES)-azurite-$(AZURITE)/node_modules/.bin
 store-tools:
@@ -232,9 +240,9 @@ test-nlp:
 SHORT  ?= -short
 CHECKS ?= 10
 FEW    ?= 5
-ALIKE  := ^TestAlpha$$|Bombs|Bounded|Cost|Cut|Definitions|Flipped|Hysteresis$$|InPieces|Memory|Netpbm|Parse|Reduced|Size|StreamUse|Text
+ALIKE  := ^TestAlpha$$|Bombs|Bounded|Cost|Cut|Definitions|Fineness|Flipped|Hysteresis$$|InPieces|Memory|Netpbm|Pages|Parse|Reduced|Size|StreamUse|Text
 # These tests run the portable code beside the assembly, so a sample of the portable code would repeat them.
-BOTH   ?= |DeepRows|FilterRoundTrip|FloatRow|LongRows|OrderBits|RowTable
+BOTH   ?= |DeepRows|FilterRoundTrip|FloatRow|GaussLarge|LongRows|OrderBits|RowTable
 SAMPLE  = $(NICE) $(TEST) $(SHORT) $(VECTORS)
 test-kernels: tools
 	$(MAKE) --no-print-directory --jobs=2 --output-sync=line test-vectors $(SAMPLES)

@@ -33,13 +33,19 @@ func sizes(n int, large bool) []int {
 	return s
 }
 
-// pattern returns n bytes that are unique for this rank and place.
+// pattern returns n bytes that are unique for this rank and place. Nothing else can see them
+// yet, and the race detector would spend more time here than on the messages.
+//
+//go:norace
 func pattern(rank, place, n int) []byte {
-	b := make([]byte, n)
-	var seed [32]byte
-	binary.LittleEndian.PutUint64(seed[:], uint64(rank)<<32|uint64(place))
-	rand.NewChaCha8(seed).Read(b)
-	return b
+	b, state := make([]byte, n+8), rand.NewPCG(uint64(rank), uint64(place)).Uint64()|1
+	for i := 0; i < n; i += 8 {
+		state ^= state << 13 // Marsaglia's xorshift
+		state ^= state >> 7
+		state ^= state << 17
+		binary.LittleEndian.PutUint64(b[i:], state)
+	}
+	return b[:n:n]
 }
 
 func same(what string, got, want []byte) error {
@@ -137,23 +143,24 @@ func everyCollective(ctx context.Context, w *comm.World, size int) error {
 	return reductions(ctx, w, size/8)
 }
 
+// addValues adds a rank's numbers, which have very different sizes. No other goroutine can see sums.
+//
+//go:norace
+func addValues(sums []float64, rank int) {
+	noise := pattern(rank, 7, 8*len(sums))
+	for i := range sums {
+		bits := binary.LittleEndian.Uint64(noise[8*i:])
+		sums[i] += float64(int64(bits)) / float64(uint64(1)<<(bits%60))
+	}
+}
+
 // reductions checks Allreduce, including floating-point sums that depend on the order.
 func reductions(ctx context.Context, w *comm.World, count int) error {
-	values := func(rank int) []float64 {
-		r := rand.New(rand.NewPCG(7, uint64(rank)))
-		v := make([]float64, count)
-		for i := range v {
-			v[i] = r.NormFloat64() * float64(uint64(1)<<r.IntN(60))
-		}
-		return v
+	got, want := make([]float64, count), make([]float64, count)
+	addValues(got, w.Rank())
+	for rank := range w.Size() {
+		addValues(want, rank)
 	}
-	want := values(0)
-	for i := 1; i < w.Size(); i++ {
-		for j, x := range values(i) {
-			want[j] += x
-		}
-	}
-	got := values(w.Rank())
 	if err := comm.Allreduce(ctx, w, got, comm.Sum); err != nil {
 		return err
 	}

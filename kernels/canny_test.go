@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"halorun/internal/testsample"
 	"halorun/kernels/simd/simdtest"
 
 	"halorun/kernels/dtype"
@@ -89,6 +90,9 @@ func TestCannyDirections(t *testing.T) {
 			a.low, a.high = 1, 3
 			step = 7 // only the magnitudes differ
 		}
+		if testing.Short() {
+			step *= 10
+		}
 		here := &a.ring[1]
 		dst, want := make([]byte, blocks*blockPixels+1), make([]byte, blocks*blockPixels)
 		dst[len(want)] = guard
@@ -111,7 +115,7 @@ func TestCannyDirections(t *testing.T) {
 					}
 				}
 			}
-			for dx := 0; dx <= most; dx += step {
+			for _, dx := range testsample.Places(t, most+1, step) {
 				flip := rng.Uint64()
 				for x := range want {
 					at := x/blockPixels*partBytes + x%blockPixels/2*2 + x%2*(partOddX-partEvenX)
@@ -153,12 +157,17 @@ func TestCannyRowsInAnyOrder(t *testing.T) {
 		s := Shape{width, 13, 1}
 		picture := noisy(rng, s)
 		op := newCanny(dtype.Uint8, 100, 300, width%2 == 0)
+		var fenced [2][][]byte // the rows before and after inaccessible memory
+		for side := range fenced {
+			for y, row := range picture {
+				fenced[side] = append(fenced[side], simdtest.Fenced(t, width, side == 1))
+				copy(fenced[side][y], row)
+			}
+		}
 		apply := func(a Applier, out Rows) [][]byte {
 			var src [][]byte
 			for y := out.Lo - 2; y < out.Hi+2; y++ {
-				row := simdtest.Fenced(t, width, rng.IntN(2) == 0)
-				copy(row, picture[BorderReplicate.At(y, s.Height)])
-				src = append(src, row)
+				src = append(src, fenced[rng.IntN(2)][BorderReplicate.At(y, s.Height)])
 			}
 			dst := makeRows(Shape{width, out.Len() + 1, 1})
 			last := dst[out.Len()]

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"halorun/internal/testsample"
 	"halorun/kernels/dtype"
 	"halorun/kernels/simd"
 	"halorun/kernels/simd/simdtest"
@@ -17,7 +18,11 @@ import (
 func TestDeepRows(t *testing.T) {
 	defer func(chosen isa) { path = chosen }(path)
 	const longest = 132
-	rng := rand.New(rand.NewPCG(7, 7))
+	stride := 1
+	if testing.Short() {
+		stride = 11
+	}
+	places, rng := testsample.Places(t, longest, stride), rand.New(rand.NewPCG(7, 7))
 	in, out := simdtest.Fenced(t, 12*longest, false), simdtest.Fenced(t, 12*longest, false)
 	special := []float64{0, math.Copysign(0, -1), 0, 1, 1, -1, 0.3, 100, 1e-42, 3e38, math.Inf(1), math.Inf(-1), math.NaN()}
 	for _, op := range []string{
@@ -31,7 +36,8 @@ func TestDeepRows(t *testing.T) {
 				t.Fatal(err)
 			}
 			step := stages[0].Steps[len(stages[0].Steps)-1]
-			for n := 1; n <= longest; n++ {
+			for _, place := range places {
+				n := 1 + place
 				src, got := simdtest.Fill(rng, in[len(in)-n*step.In.Channels:]), out[len(out)-n*step.Out.Channels:]
 				for i := 0; n%2 == 0 && i < len(src)/kind.Bytes(); i++ {
 					kind.Set(src, i, special[rng.IntN(len(special))])

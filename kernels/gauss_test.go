@@ -9,6 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"halorun/internal/testsample"
 	"halorun/kernels/simd/simdtest"
 )
 
@@ -176,11 +177,11 @@ func gaussCodeIsPlain(t *testing.T, by isa) {
 
 // TestBinomial compares the columns of 3 × 3 and 5 × 5 samples with the double sum.
 func TestBinomial(t *testing.T) {
-	rng := rand.New(rand.NewPCG(1, 7))
+	rounds, rng := testsample.Rounds(t, 30, 1, 7)
 	for reach := 1; reach <= 2; reach++ {
 		taps := gaussianTaps(2*reach+1, 0)
 		for _, channels := range []int{1, 3} {
-			for range 30 {
+			for range rounds {
 				blocks, height := 1+rng.IntN(3), 1+rng.IntN(10)
 				if rng.IntN(5) == 0 {
 					blocks += binomialStrip

@@ -20,9 +20,13 @@ func TestOpenCV(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	inputs, err := filepath.Glob(filepath.Join(goldenDir, "inputs", "*.png"))
-	if err != nil || len(inputs) == 0 {
+	names, err := filepath.Glob(filepath.Join(goldenDir, "inputs", "*.png"))
+	if err != nil || len(names) == 0 {
 		t.Fatal("no pictures", err)
+	}
+	inputs := make([]typedPicture, len(names))
+	for i, name := range names {
+		inputs[i].rows, inputs[i].Shape = readPNG(t, name)
 	}
 	lines := slices.Collect(strings.Lines(string(sums)))
 	if testing.Short() {
@@ -35,9 +39,8 @@ func TestOpenCV(t *testing.T) {
 		want, op, _ := strings.Cut(strings.TrimSpace(line), " ")
 		t.Run(op, func(t *testing.T) {
 			sum := crc32.NewIEEE()
-			for _, name := range inputs {
-				in, shape := readPNG(t, name)
-				out, outShape := runChain(t, []string{op}, in, shape)
+			for _, in := range inputs {
+				out, outShape := runChain(t, []string{op}, in.rows, in.Shape)
 				for _, row := range inRGB(out, outShape) {
 					sum.Write(row)
 				}

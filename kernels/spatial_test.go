@@ -235,9 +235,9 @@ func TestBilateralRow(t *testing.T) {
 // TestMultiplyAdd checks that results are rounded only once, even if the float64 result is the
 // midpoint between two float32 numbers.
 func TestMultiplyAdd(t *testing.T) {
-	rng := rand.New(rand.NewPCG(6, 6))
+	rounds, rng := testsample.Rounds(t, 200000, 6, 6)
 	middles := 0
-	for range 200000 {
+	for range rounds {
 		v, w := float32(rng.IntN(256)), math.Ldexp(1+rng.Float64(), -rng.IntN(110))
 		sum := math.Ldexp(1+rng.Float64(), rng.IntN(20)-rng.IntN(110))
 		if rng.IntN(2) == 0 { // the product is about half of the last bit of the sum

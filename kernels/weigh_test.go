@@ -9,6 +9,7 @@ import (
 
 	"gonum.org/v1/gonum/mat"
 
+	"halorun/internal/testsample"
 	"halorun/kernels/simd/simdtest"
 )
 
@@ -218,8 +219,14 @@ func TestTaps(t *testing.T) {
 // checks that nothing outside a row is read or written.
 func TestDirect(t *testing.T) {
 	rng := rand.New(rand.NewPCG(6, 6))
-	for _, width := range []int{1, 2, 31, 32, 62, 63, 64, 65, 66, 85, 86, 127, 128, 129, 255, 256, 257, 258, 300, 321, stripNumbers + 9} {
-		for _, size := range [][2]int{{1, 1}, {3, 1}, {1, 3}, {3, 3}, {5, 5}, {1, 77}, {7, 3}, {}, {}, {}} {
+	turn := int(testsample.Seed(t) % 5)
+	for w, width := range []int{1, 2, 31, 32, 62, 63, 64, 65, 66, 85, 86, 127, 128, 129, 255, 256, 257, 258, 300, 321, stripNumbers + 9} {
+		sizes, step := [][2]int{{1, 1}, {3, 1}, {1, 3}, {3, 3}, {5, 5}, {1, 77}, {7, 3}, {}, {}, {}}, 1
+		if testing.Short() {
+			step = 5
+		}
+		for i := (turn + w) % step; i < len(sizes); i += step {
+			size := sizes[i]
 			mirrored := size == [2]int{} // for symmetric
 			if mirrored {
 				size = [2]int{3, 3}

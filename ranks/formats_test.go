@@ -4,13 +4,16 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"maps"
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
+	"halorun/internal/testsample"
 	"halorun/ranks"
 )
 
@@ -65,15 +68,23 @@ func TestFormats(t *testing.T) {
 	setups := []setup{{size: 1}, {size: 3, tileRows: 7}, {size: 4, tileRows: 1, private: true, head: 4}, {size: 2, threads: 3, hosts: 1}, {size: 5, head: 2, hosts: 1}}
 	ops := []string{"edges:low=20,high=60", "blur:size=5"}
 	colour := []string{"blur:size=9"}
-	all := inputs(t, t.TempDir())
-	for _, format := range []string{"pam", "npy", "raw", "rgb", "gray"} {
-		for _, ops := range [][]string{ops, colour} {
+	all, step := inputs(t, t.TempDir()), len(setups)
+	if testsample.Long() {
+		step = 1
+	}
+	turn := int(testsample.Seed(t) % 1000)
+	for f, format := range []string{"pam", "npy", "raw", "rgb", "gray"} {
+		for c, ops := range [][]string{ops, colour} {
 			t.Run(fmt.Sprint(format, ops), func(t *testing.T) {
 				t.Parallel()
 				var want []byte
-				for in, options := range all {
-					job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: ops, Format: format, Read: options}}
-					for _, s := range setups {
+				// Each result comes from all inputs and all setups. Their pairs take turns.
+				for i, in := range slices.Sorted(maps.Keys(all)) {
+					job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: ops, Format: format, Read: all[in]}}
+					for k, s := range setups {
+						if (turn+f+c+i+k)%step != 0 {
+							continue
+						}
 						got := run(t, job, s)
 						if want == nil {
 							want = got

@@ -17,6 +17,7 @@ import (
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
+	"halorun/internal/testsample"
 	"halorun/kernels/dtype"
 )
 
@@ -201,7 +202,21 @@ func randomImage(t *testing.T, rng *rand.Rand, kind metadata.Kind) (path string,
 // With option keep-all, the same image gives the same result in every container, and a notice names what one cannot hold.
 func TestAnyContainerIsLikeAnyOther(t *testing.T) {
 	formats := []string{"tiff", "cog", "ome-tiff", "ome-zarr", "ome-zarr-0.4", "png", "pam", "npy"}
-	for seed := range uint64(24) {
+	const images = 24
+	type route struct {
+		seed     uint64
+		from, to string
+	}
+	var routes []route
+	for seed := range uint64(images) {
+		for _, from := range formats {
+			for _, to := range formats {
+				routes = append(routes, route{seed, from, to})
+			}
+		}
+	}
+	routes = testsample.Some(t, routes, func(r route) []string { return []string{fmt.Sprint(r.seed, r.from), r.from + " " + r.to} })
+	for seed := range uint64(images) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		image, ops := randomImage(t, rng, metadata.Kind(seed%3))
 		for _, from := range formats {
@@ -212,6 +227,9 @@ func TestAnyContainerIsLikeAnyOther(t *testing.T) {
 				}
 				for _, to := range formats {
 					op := ops[rng.IntN(len(ops))]
+					if !slices.Contains(routes, route{seed, from, to}) {
+						continue
+					}
 					t.Run(to+"/"+op, func(t *testing.T) {
 						want, _ := converted(t, image, "tiff", op)
 						if got, notices := converted(t, stored, to, op); got != "" {

@@ -57,6 +57,16 @@ func Some[Case any](t testing.TB, all []Case, features func(Case) []string) []Ca
 	return Cover(t, all, features)
 }
 
+// Rounds returns the number of rounds for a test with random cases, and their source. That is n and a source
+// with the given seed, or with -short a tenth of n and a source with the seed of the sample.
+func Rounds(t testing.TB, n int, seed, stream uint64) (int, *rand.Rand) {
+	t.Helper()
+	if testing.Short() {
+		n, seed = (n+9)/10, Seed(t)
+	}
+	return n, rand.New(rand.NewPCG(seed, stream))
+}
+
 // Places returns one random number of each run of step numbers below n, in order. Long tests get all numbers.
 func Places(t testing.TB, n, step int) (places []int) {
 	t.Helper()

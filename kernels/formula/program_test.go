@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/testsample"
 	"halorun/kernels/dtype"
 	"halorun/kernels/simd"
 	"halorun/kernels/simd/simdtest"
@@ -82,9 +83,9 @@ func TestMachineEqualsPixel(t *testing.T) {
 	const width = 35
 	best, memory := path, simdtest.Fenced(t, width*8*8, false)
 	defer func() { path = best }()
-	rng := rand.New(rand.NewPCG(5, 1))
+	rounds, rng := testsample.Rounds(t, 1500, 5, 1)
 	numbers := []float64{0, 0, 1, 3, 3, -7, 2.5, 255, 1<<24 + 1, 1<<32 - 1, 1<<32 - 2, -1 << 31, 1e30, math.NaN(), math.Inf(1)}
-	for range 1500 {
+	for range rounds {
 		inputs := []Input{{Bands: 2}, {Name: "p", Bands: 2}, {Name: "q", Bands: 1}}
 		for i := range inputs {
 			in := &inputs[i]

@@ -2,6 +2,7 @@ package png
 
 import (
 	"bytes"
+	"fmt"
 	"image"
 	"image/color"
 	"image/png"
@@ -13,6 +14,7 @@ import (
 	"go.uber.org/goleak"
 
 	"halorun/internal/testfacts"
+	"halorun/internal/testsample"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -59,28 +61,40 @@ func samplesOf(t *testing.T, img image.Image, channels int) []byte {
 func TestEqualsStandardLibrary(t *testing.T) {
 	t.Parallel()
 	rng := rand.New(rand.NewPCG(1, 2))
+	type test struct {
+		kind
+		size [2]int
+	}
+	var all []test
 	for _, k := range allKinds() {
 		for _, size := range [][2]int{{1, 1}, {2, 1}, {1, 9}, {3, 3}, {5, 8}, {7, 13}, {8, 8}, {9, 5}, {31, 4}, {32, 33}, {67, 10}, {131, 17}, {4099, 3}} {
-			made := random(rng, k, size[0], size[1])
-			file := made.file(rng.IntN(100))
-			img, err := png.Decode(bytes.NewReader(file))
-			if err != nil {
-				t.Fatal(k, size, err)
-			}
-			m, got := mustDecode(t, file)
-			channels := 3
-			if k.colour == grey || k.colour == greyAlpha {
-				channels = 1
-			}
-			if m.Width != size[0] || m.Height != size[1] || m.Channels != channels || m.Depth != k.depth {
-				t.Fatalf("%v: %d×%d×%d of %d bits", k, m.Width, m.Height, m.Channels, m.Depth)
-			}
-			if !bytes.Equal(got, samplesOf(t, img, m.Channels)) {
-				t.Errorf("%v, %d×%d differs", k, size[0], size[1])
-			}
-			if alpha, has := k.colour >= greyAlpha, strings.Contains(strings.Join(m.Notices, "\n"), "alpha"); alpha != has {
-				t.Errorf("%v: notices %q", k, m.Notices)
-			}
+			all = append(all, test{k, size})
+		}
+	}
+	if testing.Short() {
+		all = testsample.Cover(t, all, func(c test) []string { return []string{fmt.Sprint(c.kind), fmt.Sprint(c.size)} })
+	}
+	for _, c := range all {
+		k, size := c.kind, c.size
+		made := random(rng, k, size[0], size[1])
+		file := made.file(rng.IntN(100))
+		img, err := png.Decode(bytes.NewReader(file))
+		if err != nil {
+			t.Fatal(k, size, err)
+		}
+		m, got := mustDecode(t, file)
+		channels := 3
+		if k.colour == grey || k.colour == greyAlpha {
+			channels = 1
+		}
+		if m.Width != size[0] || m.Height != size[1] || m.Channels != channels || m.Depth != k.depth {
+			t.Fatalf("%v: %d×%d×%d of %d bits", k, m.Width, m.Height, m.Channels, m.Depth)
+		}
+		if !bytes.Equal(got, samplesOf(t, img, m.Channels)) {
+			t.Errorf("%v, %d×%d differs", k, size[0], size[1])
+		}
+		if alpha, has := k.colour >= greyAlpha, strings.Contains(strings.Join(m.Notices, "\n"), "alpha"); alpha != has {
+			t.Errorf("%v: notices %q", k, m.Notices)
 		}
 	}
 }

@@ -15,6 +15,9 @@ func (r *Rank) handOver(ctx context.Context) error {
 		return nil
 	}
 	defer r.meter.Time(meter.Gather)()
+	if err := r.handOverBatches(ctx); err != nil {
+		return err
+	}
 	for stage, s := range r.picture.Stages[:len(r.picture.Stages)-1] {
 		give := func(tile kernels.Rows) ([][]byte, error) {
 			rows := rowbuf.New(tile.Len(), s.LocalBytes())
@@ -30,6 +33,10 @@ func (r *Rank) handOver(ctx context.Context) error {
 			}
 			return r.putTile(d, stage, tile, rowbuf.In(rows, tile.Len(), s.LocalBytes()))
 		}
+		if s.Measures() {
+			give = func(strip kernels.Rows) ([][]byte, error) { return r.readStrip(stage, strip) }
+			take = func(strip kernels.Rows, b []byte) error { return r.takeStrip(stage, strip, b) }
+		}
 		if err := r.world.HandOver(ctx, stage, r.plan.Stages[stage].Moves, give, take); err != nil {
 			return err
 		}
@@ -39,6 +46,7 @@ func (r *Rank) handOver(ctx context.Context) error {
 			d.close()
 		}
 		clear(r.decisions) // so that no later plan relies on this member
+		r.openGrids()
 		r.job.Drained()
 		r.job.Drained = func() {} // an epoch of a stack may have further plans
 	})

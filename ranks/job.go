@@ -37,9 +37,11 @@ type Job struct {
 	Output        File          `json:"output"`
 	recipe.Recipe               // with a Format
 	Caller        recipe.Caller `json:"caller,omitzero"`
-	// Table, if it has a Name, gets the table of objects with its header. Its Path is an existing file, which the
+	// Table, if it has a Name, gets the lines of package table. Its Path is an existing file, which the
 	// head fills from its beginning, in any epoch. It is complete when Run succeeds on the head.
 	Table File `json:"table,omitzero"`
+	// Outlines gives the rows of objects their outlines.
+	Outlines bool `json:"outlines,omitempty"`
 	// TableKey is the name of a stack in the column picture of its table; "" leaves that column out.
 	TableKey string `json:"table_key,omitempty"`
 	// TimesPlanes asks for Result.PlaneSeconds.
@@ -124,7 +126,8 @@ func (id *InputID) Check(f storage.File) error {
 
 // Inspect reads the header of the job's input from f and returns the job's Picture. It checks
 // everything that can be checked before a rank starts. A *raster.InputError means that the input is
-// wrong, any other error that the options are. It replaces the operation trim, as recipe.Recipe.Trim does.
+// wrong, any other error that the options are. It replaces the operation trim, as recipe.Recipe.Trim does,
+// and reads the mask.
 func (j *Job) Inspect(ctx context.Context, f storage.File) (*recipe.Picture, error) {
 	o := j.readOptions()
 	if j.Memory > 0 {
@@ -140,7 +143,15 @@ func (j *Job) Inspect(ctx context.Context, f storage.File) (*recipe.Picture, err
 		return nil, err
 	}
 	info.Notices = append(info.Notices, notices...)
-	return j.Describe(info, in.Reading())
+	p, err := j.Describe(info, in.Reading())
+	if err != nil {
+		return p, err
+	}
+	if notices, err = j.ReadMask(p, in); err != nil {
+		return nil, err
+	}
+	p.Input.Notices = append(p.Input.Notices, notices...)
+	return p.Skipping(j.Skips), nil
 }
 
 // Describe is recipe.Request.Describe for this job.
@@ -156,6 +167,6 @@ func (j Job) DescribeAgain(p *recipe.Picture, results []recipe.Kind) (*recipe.Pi
 func (j Job) request() recipe.Request {
 	return recipe.Request{
 		Recipe: j.Recipe, Caller: j.Caller, Output: j.Output.Name, Stream: j.Output.FD != 0,
-		Table: j.Table.Name != "", Scratch: j.Scratch, Limited: j.Memory != 0,
+		Table: j.Table.Name != "", Outlines: j.Outlines, Scratch: j.Scratch, Limited: j.Memory != 0,
 	}
 }

@@ -2,7 +2,6 @@ package ranks
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"io"
 
@@ -11,7 +10,6 @@ import (
 	"halorun/internal/raster/cascade"
 	"halorun/internal/recipe"
 	"halorun/internal/rowset"
-	"halorun/internal/scratch"
 	"halorun/kernels"
 	"halorun/ranks/meter"
 	"halorun/ranks/plan"
@@ -22,20 +20,44 @@ import (
 // again. The head then writes the whole table. Checkpoints have nothing of it: until a head has written the
 // table, each plan has the stages up to the labels, even if OUTPUT is complete.
 
-// measure writes the table with all ranks, if the plan wants that of the objects that this stage has labelled.
-func (r *Rank) measure(ctx context.Context, stage int) error {
+// writeTable writes the table with all ranks, if the plan wants that of this stage's decision.
+func (r *Rank) writeTable(ctx context.Context, stage int) error {
 	if stage != r.plan.ForTable-1 {
 		return nil
 	}
-	labels, layout := r.decisions[stage].Decision.(kernels.Labelled), r.picture.TableLayout()
-	pages := layout.NewPages(r.spillBytes(), scratch.In(r.job.Scratch))
-	defer pages.Close()
+	lines, err := r.lines(ctx, stage)
+	defer lines.Close()
+	if err != nil {
+		return err
+	}
+	defer r.meter.Time(meter.Gather)()
+	sources, err := r.table().Merge(ctx, r.world, lines)
+	if err != nil || !r.world.IsHead() {
+		return err
+	}
+	fill := func(to io.Writer) error { return lines.Write(to, sources...) }
+	if r.image.Stack != nil {
+		err = r.keepTable(r.plane, fill)
+	} else {
+		err = r.table().Replace(ctx, fill)
+	}
+	r.measured = err == nil
+	return err
+}
+
+// lines returns this rank's part of the table, for which it may measure objects. They must be closed, even after an error.
+func (r *Rank) lines(ctx context.Context, stage int) (recipe.Lines, error) {
+	if lines := r.caller().LinesIn(r.picture, r.decisions[stage].Decision); lines != nil {
+		return lines, nil
+	}
+	labels := r.decisions[stage].Decision.(kernels.Labelled)
+	o := r.picture.NewObjects(r.spillBytes())
 	st, tileRows := r.picture.Measuring()
 	plan := plan.Stage{TileRows: tileRows, Runs: r.plan.Stages[stage].RunsWithHeld(r.plan.Lanes)}
 	work := func(ctx context.Context) error {
 		g, ctx := errgroup.WithContext(ctx)
 		var readers []laneReader
-		if layout.Bands > 0 {
+		if o.Layout.Bands > 0 {
 			readers = r.openReaders(ctx, g, st, plan, r.scatterFor(st, plan))
 		}
 		for lane, runs := range plan.LanesOf(r.world.Rank(), r.plan.Lanes) {
@@ -45,37 +67,19 @@ func (r *Rank) measure(ctx context.Context, stage int) error {
 			}
 			g.Go(func() error {
 				defer r.meter.Time(meter.Compute)()
-				return recipe.MeasureTiles(ctx, pages.NewLane(), labels, st.In, rowset.Cut(runs, plan.TileRows), read, func() { r.probe.Step("measure", stage) })
+				return recipe.MeasureTiles(ctx, o.NewLane(), labels, st.In, rowset.Cut(runs, plan.TileRows), read, func() { r.probe.Step("measure", stage) })
 			})
 		}
 		return g.Wait()
 	}
-	var err error
-	if layout.Bands > 0 {
-		err = r.withInput(ctx, work)
-	} else {
-		err = work(ctx)
+	if o.Layout.Bands > 0 {
+		return o, r.withInput(ctx, work)
 	}
-	if err != nil {
-		return err
-	}
-	defer r.meter.Time(meter.Gather)()
-	fill, err := r.table().Merge(ctx, r.world, layout, pages, labels.Count())
-	switch {
-	case err != nil || !r.world.IsHead():
-		return err
-	case r.image.Stack != nil:
-		err = r.keepTable(r.plane, fill)
-	default:
-		err = r.table().Replace(ctx, fill)
-		r.tally.objects.Store(int64(labels.Count()))
-	}
-	r.measured = err == nil
-	return err
+	return o, work(ctx)
 }
 
 func (r *Rank) table() sink.Table {
-	return sink.Table{File: r.job.Table.draft(), Stage: r.image.LabelStages() - 1, Fsync: r.job.Fsync, Life: r.life, Probe: r.probe}
+	return sink.Table{File: r.job.Table.draft(), Stage: r.image.TableStages() - 1, Fsync: r.job.Fsync, Life: r.life, Probe: r.probe}
 }
 
 // keepTable gives the sink the table of one plane of a stack.
@@ -87,21 +91,19 @@ func (r *Rank) keepTable(plane int, fill func(io.Writer) error) error {
 func (r *Rank) joinTables(ctx context.Context, of func(plane int) cascade.Pages) error {
 	return r.table().Replace(ctx, func(to io.Writer) error {
 		table, w := r.image.Stack.Table(r.job.TableKey), bufio.NewWriterSize(to, 1<<20)
-		err := table.Begin(w)
-		var rows int64
-		for plane := 0; plane < r.image.Stack.Input.Count && err == nil; plane++ {
-			section := table.Section(w, plane)
-			for page, failed := range of(plane) {
-				if err = failed; err == nil {
-					_, err = section.Write(page)
+		for plane := range r.image.Stack.Input.Count {
+			if err := table.Begin(w, plane); err != nil {
+				return err
+			}
+			for page, err := range of(plane) {
+				if err == nil {
+					_, err = w.Write(page)
 				}
 				if err != nil {
-					break
+					return err
 				}
 			}
-			rows += section.Rows
 		}
-		r.tally.objects.Store(rows)
-		return cmp.Or(err, w.Flush())
+		return w.Flush()
 	})
 }

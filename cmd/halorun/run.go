@@ -55,7 +55,7 @@ func runCommand() *cli.Command {
 			cmdline.Within(&cli.IntFlag{Name: "tile-rows", DefaultText: "depends on the picture", Usage: "split the work into tiles of `R` rows"}, "the number of rows per tile", 1, cmdline.NoLimit),
 		}, writeFlags(), []cli.Flag{
 			&cli.BoolFlag{Name: "overwrite", Usage: "replace an existing OUTPUT that is a folder, such as a Zarr, or a file that may be a second input, without a backup"},
-			&cli.StringFlag{Name: "table", Usage: "write a row for each object that the operation components finds to the CSV `FILE`"},
+			&cli.StringFlag{Name: "table", Usage: "write a row for each object that the operation components finds to `FILE`: .parquet, .geojson, or else CSV"},
 			&cli.BoolFlag{Name: "fsync", Usage: "wait until OUTPUT is safely on the disk"},
 			&cli.StringFlag{Name: "report", Usage: "write a JSON report to `FILE`, also if the job fails; -: to stdout"},
 			cmdline.AtLeast(&cli.DurationFlag{Name: "timeout", DefaultText: "none", Usage: "stop the job after `D`, such as 90s or 10m"}, 1),
@@ -74,6 +74,7 @@ func runCommand() *cli.Command {
 			&cli.StringSliceFlag{Name: "x", Usage: "set `NAME[=VALUE]` in the ranks' environment; can be repeated"},
 			cmdline.Matching(&cli.StringFlag{Name: "wdir", Usage: "run the ranks in the folder `DIR`"}, absolute, `^/`),
 			&cli.StringFlag{Name: "python", Value: "python3", Usage: "run the operation python with the interpreter `PATH` on each host; it needs NumPy"},
+			&cli.StringSliceFlag{Name: "send", Usage: "take the file or folder `PATH`, such as a module or weights, to all hosts for python and exec; can be repeated"},
 			&cli.BoolFlag{Name: "tag-output", Usage: "put [rank@host] before each line that a rank prints"},
 			&cli.StringFlag{Name: "output-dir", Usage: "write what each rank prints to a file of its own in `DIR`"},
 		}),
@@ -82,7 +83,7 @@ func runCommand() *cli.Command {
 	}
 }
 
-// runJob does halorun run and halorun index.
+// runJob does halorun run, measure and index.
 func runJob(c *cli.Context) error {
 	o := new(runOptions)
 	readJob := sync.OnceValue(func() error { return o.readJob(c) })
@@ -99,11 +100,13 @@ func runJob(c *cli.Context) error {
 	})(c)
 }
 
-// runOptions holds the parsed command line of halorun run or halorun index.
+// runOptions holds the parsed command line of halorun run, measure or index.
 type runOptions struct {
 	job.Options
 	args  int  // how many of INPUT, OUTPUT and OP are given, 3 for any number of OPs
 	index bool // the command is halorun index
+	// onlyTable says for messages what makes OUTPUT a table, or is "".
+	onlyTable string
 	hostOptions
 	fleetStarters []fleetStarter
 	report        string // file name
@@ -128,6 +131,9 @@ func (o *runOptions) parse(c *cli.Context, mistake error) {
 		},
 		index: c.Command.Name == "index",
 		args:  o.args, report: c.String("report"), timeout: c.Duration("timeout"), dryRun: c.Bool("dry-run"), json: c.Bool("json"), answer: c.App.Writer,
+	}
+	if c.Command.Name == "measure" {
+		o.onlyTable = "halorun measure"
 	}
 	mistake = cmp.Or(mistake, o.admit(storesOf(c)))
 	// Check the paths of the report and the log first, because both describe all other mistakes.
@@ -216,6 +222,14 @@ func (o *runOptions) check(c *cli.Context) error {
 	if o.index {
 		return nil // the job checks INDEX when it has the lock
 	}
+	if o.Measures() {
+		if err := o.parseLabels(c); err != nil {
+			return err
+		}
+	}
+	if o.OnlyTable() {
+		return o.checkTableOutput()
+	}
 	if err := o.checkOutput(c.Context); err != nil {
 		return cmp.Or(rulesOf(o.Input).checkMatches(o), err)
 	}
@@ -248,6 +262,9 @@ func (o *runOptions) checkOps() error {
 	chain, err := kernels.Parse(o.Ops)
 	if err == nil {
 		o.Meant = chain.Meant()
+		if chain.ReturnsRows() {
+			o.onlyTable = "returns=rows"
+		}
 		return nil
 	}
 	for _, op := range o.Ops {
@@ -298,10 +315,10 @@ func (o *runOptions) parseJob(c *cli.Context) (err error) {
 	if err := parseRecipe(c, &o.Recipe); err != nil {
 		return err
 	}
-	if err := o.parsePartners(c); err != nil {
+	if err := cmp.Or(o.parseOnlyTable(c), o.parsePartners(c)); err != nil {
 		return err
 	}
-	if o.Output != "" && !o.index && !c.Bool("print-job") {
+	if o.Output != "" && !o.index && !o.OnlyTable() && !c.Bool("print-job") {
 		o.Words = nameFlags
 		o.FindParent(c.Context)
 	}
@@ -325,7 +342,7 @@ func (o *runOptions) parseJob(c *cli.Context) (err error) {
 	if err == nil && o.cluster != nil {
 		o.applyGrant(c)
 	}
-	return err
+	return cmp.Or(err, o.parseSend(c))
 }
 
 // absProgram makes a program's relative path absolute. A name without a slash stays for PATH, and links stay, because
@@ -502,6 +519,9 @@ func doneText(p *job.PicturesReport, took time.Duration, output string) string {
 // resumption returns the command that continues the job.
 func (o *runOptions) resumption(r *job.Report) string {
 	private, _ := jobs.Root()
+	if o.InputQuery && o.Measures() {
+		return "halorun measure --resume …"
+	}
 	if o.InputQuery || o.Checkpoint.Root != private && kernels.RunsCode(o.Ops) {
 		return "halorun run --resume …" // the query is not recorded, and a shared record runs no code
 	}

@@ -6,13 +6,18 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"slices"
+
+	"golang.org/x/sync/errgroup"
 
 	"halorun/internal/raster"
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/rowbuf"
 	"halorun/internal/rowset"
+	"halorun/internal/scratch"
 	"halorun/internal/tilesize"
+	"halorun/internal/worker/grid"
 	"halorun/kernels"
 )
 
@@ -44,8 +49,8 @@ type Lane struct {
 	Caller  Caller
 	Watcher *kernels.Watcher // may be nil
 	Room    kernels.Room     // of each decision
-	// Input returns a reader for some rows of the input, from top to bottom.
-	Input func(kernels.Rows) (read kernels.Reader, done func() error)
+	// Input returns a reader for some rows of the input, from top to bottom. It may leave out what is not needed.
+	Input func(rows kernels.Rows, needed kernels.Sparse) (read kernels.Reader, done func() error)
 	// Put gets the rows of each tile of the result, and must not keep them.
 	Put      func(y int, rows [][]byte) error
 	Progress func(part float64) // may be nil
@@ -56,13 +61,14 @@ type Lane struct {
 }
 
 // inputFrom returns a Lane.Input for an open picture. memory is as for raster.Reader.Cache.
-func (p *Picture) inputFrom(in *raster.Reader, memory int64) func(kernels.Rows) (kernels.Reader, func() error) {
-	return func(rows kernels.Rows) (kernels.Reader, func() error) {
+func (p *Picture) inputFrom(in *raster.Reader, memory int64) func(kernels.Rows, kernels.Sparse) (kernels.Reader, func() error) {
+	return func(rows kernels.Rows, needed kernels.Sparse) (kernels.Reader, func() error) {
 		if !p.Chunks.Any() {
 			return func(y int, dst [][]byte) error { return in.ReadPart(p.Columns.Lo, y, dst) }, func() error { return nil }
 		}
 		wanted := []chunkrows.Span{rows}
 		cache := in.Cache(wanted, p.Columns, memory)
+		cache.Only(needed)
 		return cache.Reader(wanted), func() error {
 			cache.Close(fs.ErrClosed)
 			return nil
@@ -71,30 +77,43 @@ func (p *Picture) inputFrom(in *raster.Reader, memory int64) func(kernels.Rows) 
 }
 
 // read calls use with a reader for some rows of the input.
-func (l *Lane) read(rows kernels.Rows, use func(kernels.Reader) error) error {
-	read, done := l.Input(rows)
+func (l *Lane) read(rows kernels.Rows, needed kernels.Sparse, use func(kernels.Reader) error) error {
+	read, done := l.Input(rows, needed)
 	return cmp.Or(use(read), done())
 }
 
 // Compute computes successive tiles of the result. Stages before the last one are computed whole.
 func (p *Picture) Compute(ctx context.Context, l *Lane, tiles []kernels.Rows) error {
 	var before kernels.Decision
+	room := l.Room
+	if room.Scratch == nil && p.OnlyTable() { // nobody knows the size of a table in advance
+		room = kernels.Room{Bytes: math.MaxInt64, Scratch: func() (kernels.Scratch, error) { return scratch.New(p.Output.Scratch) }}
+	}
 	for i, stage := range p.Stages {
 		var decision kernels.Decision
 		var err error
 		mine, take := tiles, l.Put
 		if g := stage.Global(); g != nil {
 			all := []kernels.Rows{{Hi: stage.Out.Height}}
-			if decision, err = g.Decide(stage.Out, all, l.Room); err != nil {
+			if stage.Measures() {
+				decision = p.NewMeasured(aloneBudget)
+			} else if decision, err = g.Decide(stage.Out, all, room); err != nil {
 				return err
 			}
 			defer decision.Close()
 			mine, take = rowset.Cut(all, tilesize.Rows(stage)), func(y int, rows [][]byte) error { return EachRow(y, rows, decision.Put) }
 		}
-		run := func(read kernels.Reader) error { return p.computeStage(ctx, l, i, read, mine, take) }
+		run := func(read kernels.Reader) error {
+			if stage.Grid() != nil {
+				return p.computeBlocks(ctx, l, i, read, mine, take, decision)
+			}
+			return p.computeStage(ctx, l, i, read, nil, mine, take)
+		}
 		switch {
 		case i == 0:
-			err = l.read(stage.InRows(kernels.Rows{Lo: mine[0].Lo, Hi: mine[len(mine)-1].Hi}), run)
+			err = l.read(stage.InRows(kernels.Rows{Lo: mine[0].Lo, Hi: mine[len(mine)-1].Hi}), stage.Input(), run)
+		case i > p.LastStage():
+			err = run(func(int, [][]byte) error { return nil })
 		case stage.Rearrange != nil:
 			err = run(stage.Rearranged(AreaOf(before)))
 		default:
@@ -106,8 +125,8 @@ func (p *Picture) Compute(ctx context.Context, l *Lane, tiles []kernels.Rows) er
 		if err := decision.Resolve(untilDone{ctx: ctx}); err != nil {
 			return fmt.Errorf("resolve stage %d: %w", i, err)
 		}
-		if l.Table != nil && i == p.LabelStages()-1 {
-			if err := p.measureAlone(ctx, l, decision.(kernels.Labelled)); err != nil {
+		if l.Table != nil && i == p.TableStages()-1 {
+			if err := p.tableAlone(ctx, l, decision); err != nil {
 				return err
 			}
 		}
@@ -116,15 +135,47 @@ func (p *Picture) Compute(ctx context.Context, l *Lane, tiles []kernels.Rows) er
 	return nil
 }
 
-// computeStage passes some tiles of stage i to take.
-func (p *Picture) computeStage(ctx context.Context, l *Lane, i int, read kernels.Reader, tiles []kernels.Rows, take func(y int, rows [][]byte) error) error {
-	stage, done, all := p.Stages[i], RowsOf(p.Stages[:i]), RowsOf(p.Stages)
-	blocks := l.Caller.NewGrid(ctx, p, i, l.Watcher)
-	advanced := func() {
-		if l.Progress != nil {
-			l.Progress(float64(done+blocks.Ahead()) / float64(all))
+// computeBlocks is computeStage for a stage with user code. Labels and rows go to the decision instead of take.
+func (p *Picture) computeBlocks(
+	ctx context.Context, l *Lane, i int, read kernels.Reader, tiles []kernels.Rows, take func(y int, rows [][]byte) error, decision kernels.Decision,
+) error {
+	g, ctx := errgroup.WithContext(ctx)
+	op, blocks := p.Stages[i].Grid(), l.Caller.NewGrid(ctx, p, i, l.Watcher)
+	defer blocks.Close()
+	run := blocks.Start(tiles, nil)
+	defer run.End()
+	g.Go(func() error { return run.Load(ctx, p.BeforeGrid(l.Watcher, p.Stages[i], read), false) })
+	g.Go(func() error { return run.Work(ctx) })
+	g.Go(func() (err error) {
+		if !op.GivesBlocks() {
+			return p.computeStage(ctx, l, i, nil, run, tiles, take)
 		}
+		for strip := 0; strip < op.Strips() && err == nil; strip++ {
+			y := op.Strip(strip).Lo
+			err = run.Blocks(ctx, y, func() { p.advance(l, i, y, run) }, decision.(kernels.FromBlocks).PutBlock)
+		}
+		return err
+	})
+	return g.Wait()
+}
+
+// advance tells the lane that some rows of stage i are done. blocks may be nil.
+func (p *Picture) advance(l *Lane, i, rows int, blocks *grid.Run) {
+	if l.Progress == nil {
+		return
 	}
+	if blocks != nil {
+		rows += blocks.Ahead()
+	}
+	l.Progress(float64(RowsOf(p.Stages[:i])+rows) / float64(RowsOf(p.Stages)))
+}
+
+// computeStage passes some tiles of stage i to take. Its rows come from read, or else from blocks.
+func (p *Picture) computeStage(
+	ctx context.Context, l *Lane, i int, read kernels.Reader, blocks *grid.Run, tiles []kernels.Rows, take func(y int, rows [][]byte) error,
+) error {
+	stage, done := p.Stages[i], 0
+	advanced := func() { p.advance(l, i, done, blocks) }
 	pipeline := p.NewPipeline(ctx, l.Watcher, stage, read, blocks, advanced)
 	height, most := slices.MaxFunc(tiles, func(a, b kernels.Rows) int { return a.Len() - b.Len() }).Len(), stepRows(stage)
 	if n := height * stage.Out.RowBytes(); len(l.tile) < n {

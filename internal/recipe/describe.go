@@ -19,12 +19,13 @@ import (
 // Request is a Recipe with the other facts that decide the stages and the notices of a picture.
 type Request struct {
 	Recipe
-	Caller  Caller
-	Output  string // its name, for messages
-	Stream  bool   // OUTPUT takes bytes only in order
-	Table   bool   // a table of objects is written, too
-	Scratch string // the folder for data beyond memory; "" for the host's default
-	Limited bool   // the user has limited the memory
+	Caller   Caller
+	Output   string // its name, for messages
+	Stream   bool   // OUTPUT takes bytes only in order
+	Table    bool   // a table of objects is written, too
+	Outlines bool   // with their outlines
+	Scratch  string // the folder for data beyond memory; "" for the host's default
+	Limited  bool   // the user has limited the memory
 
 	stacked bool          // the picture is a form of a stack
 	ofWhole kernels.Holes // those of the job, if the recipe is only for the first part of its chain
@@ -37,6 +38,14 @@ type Request struct {
 func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, error) {
 	if err := kernels.PathError(); err != nil {
 		return nil, err
+	}
+	if skips := q.Skips; skips != nil {
+		q.Skips = nil
+		p, err := q.Describe(info, reading)
+		if err != nil {
+			return p, err
+		}
+		return p.Skipping(skips), nil
 	}
 	if info.Stack != nil {
 		return q.describeStack(info)
@@ -72,6 +81,8 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 		info.Notices = slices.DeleteFunc(slices.Clone(info.Notices), func(text string) bool {
 			return text == samples.NoneMissing || strings.HasPrefix(text, samples.MaskApplied)
 		})
+	} else if q.Measures() {
+		stages, err = measuring(in, pixel, info.With)
 	} else if len(q.Ops) > 0 {
 		if chain, err = kernels.Parse(q.Ops); chain.Untried() >= 0 {
 			return q.assume(chain, info, reading)
@@ -101,7 +112,10 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	if limit := q.Read.MaxPixels; limit > 0 && last.Out.Height > int(limit)/last.Out.Width {
 		return nil, option.Errorf("max-pixels", "=%d: the result would have more, %d×%d pixels", limit, last.Out.Width, last.Out.Height)
 	}
-	if last.Global() != nil {
+	if q.OnlyTable() {
+		last = noPicture(last)
+		stages = append(stages, last)
+	} else if last.Global() != nil {
 		stages = append(stages, copying(last))
 	}
 	info.Width, info.Height = full.Width, full.Height
@@ -116,7 +130,7 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	out.Width, out.Height, out.Channels, out.Scratch = result.Width, result.Height, result.Channels/last.OutPixel.Type.Bytes(), scratch.In(q.Scratch)
 	out.Stacked, out.Axes, out.KeepsAll = q.stacked, q.Read.ResultAxes(), q.KeepsAll()
 	out.Type, out.Alpha, out.Nodata = last.OutPixel.Type, last.OutPixel.Alpha, last.OutPixel.Nodata
-	p := &Picture{header: header, Input: info, Reduced: full != in, Canvas: canvas, Caller: q.Caller, Stages: stages, Reading: reading, Output: out}
+	p := &Picture{header: header, Input: info, Reduced: full != in, Canvas: canvas, Caller: q.Caller, Stages: stages, Reading: reading, Output: out, limited: q.Limited}
 	if info.Alpha && q.isForFeatures() {
 		p.correct("ground of transparent pictures")
 	}
@@ -127,7 +141,7 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	p.moves, p.place, p.Columns = chain.Moves(), p.placement(stages), kernels.Rows{Hi: in.Width}
 	p.picks = chain.Picks() || adapted.Chain.Picks()
 	if q.Table {
-		if p.table, err = p.placeLabels(); err != nil {
+		if p.table, err = p.placeLabels(q.Outlines); err != nil {
 			return nil, err
 		}
 	}
@@ -186,6 +200,12 @@ func addedGray() kernels.Chain {
 // copying returns the stage that copies the rows of a stage's decision to OUTPUT.
 func copying(s kernels.Stage) kernels.Stage {
 	return kernels.Stage{In: s.Out, Out: s.Out, InPixel: s.OutPixel, OutPixel: s.OutPixel}
+}
+
+// noPicture returns the last stage of a job whose only result is a table. It reads nothing. Its rows of one byte only
+// stand for the work, by which stacks are planned.
+func noPicture(before kernels.Stage) kernels.Stage {
+	return copying(kernels.Stage{Out: kernels.Shape{Width: 1, Height: before.Out.Height, Channels: 1}})
 }
 
 // nodataNotice names the nodata value of a result whose input had another one.

@@ -5,6 +5,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/raster"
+	"halorun/internal/table"
 	"halorun/kernels"
 )
 
@@ -37,6 +38,8 @@ type Picture struct {
 	effect       metadata.Effect
 	sights       []sight       // of each call of python and exec
 	table        *labelPlace   // nil unless the job has a table
+	limited      bool          // as in Request
+	columns      *table.Same   // that code has returned for the planes of a stack; nil for a picture
 	findsObjects bool          // the chain has components
 	kind         metadata.Kind // of the result
 	calculated   []int         // the bands of the input, from 1, whose stored numbers calc gets
@@ -60,7 +63,7 @@ func (p *Picture) Carry(info raster.Info) (notices []string) {
 	info.Classes, info.Image.Kind = info.HasLabels() && !p.findsObjects, p.kind
 	// A mask has only whole pixels, and says nothing of a value.
 	info.Tagged = info.Tagged || codeNamesNodata(p.Stages) || p.RunsCode() && p.Output.Channels > 1 && p.Output.Nodata != info.Nodata
-	notices = p.Output.Carry(info, p.place, !p.moves)
+	notices = append(p.Output.Carry(info, p.place, !p.moves), p.measuringNotices(info)...)
 	if slices.ContainsFunc(p.calculated, func(n int) bool { return n <= len(info.Image.Bands) && info.Image.Bands[n-1].IsScaled() }) {
 		notices = append(notices, kernels.ScaleIgnored("INPUT"))
 	}
@@ -87,7 +90,18 @@ func (p *Picture) Counts(stage int) bool {
 	if p.RunsCode() {
 		return p.Stages[stage].Grid() != nil
 	}
-	return p.Stages[stage].Computes() || stage == len(p.Stages)-1 && (stage == 0 || p.Output.InChunks())
+	return p.Stages[stage].Computes() || stage == p.LastStage() && (stage == 0 || p.Output.InChunks())
+}
+
+// OnlyTable reports whether a table is the only result.
+func (p *Picture) OnlyTable() bool { return p.Output.Format == raster.NoPicture }
+
+// LastStage returns the last stage that is computed.
+func (p *Picture) LastStage() int {
+	if p.OnlyTable() && p.HasTable() {
+		return len(p.Stages) - 2
+	}
+	return len(p.Stages) - 1
 }
 
 // StageOps returns the operations by the stage in which they end.

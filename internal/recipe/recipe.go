@@ -39,6 +39,8 @@ type Recipe struct {
 	// The rest is found out for one input, and is in no key.
 	// Crops has for each plane of a stack the crops that replace the operations trim.
 	Crops [][]string `json:"crops,omitempty"`
+	// Skips is the result of ReadMask.
+	Skips *Skips `json:"skips,omitempty"`
 	// Results are those of TryAll.
 	Results []Kind `json:"results,omitempty"`
 	// Parent is nil unless OUTPUT lies among the labels of an OME-Zarr.
@@ -50,7 +52,7 @@ type Recipe struct {
 // Check returns an error if the chain does not suit the partners, or if a format is chosen and the other settings do
 // not suit it.
 func (r Recipe) Check() error {
-	if err := r.checkPartners(); err != nil || r.Format == "" {
+	if err := cmp.Or(r.checkPartners(), r.checkMask()); err != nil || r.Format == "" {
 		return err
 	}
 	if f := raster.Named(r.Format); r.NoLevels && (f.Folder || f.Name == "cog") {
@@ -82,13 +84,16 @@ func (r Recipe) alphaHolder() string {
 // InChunks reports whether the result, in the chosen Format, is written in chunks.
 func (r Recipe) InChunks() bool { return raster.Output{Format: r.Format, Tiling: r.Tiling}.InChunks() }
 
+// OnlyTable reports whether a table is the only result. The chain then ends with the stage that has its lines.
+func (r Recipe) OnlyTable() bool { return r.Format == raster.NoPicture }
+
 // KeepsAll reports whether the job keeps all that its result can hold, unless other settings say otherwise. That is the
 // default for settings and parameters that no job of an earlier release can have.
 func (r Recipe) KeepsAll() bool {
 	if r.KeepAll != "" {
 		return r.KeepAll == "true"
 	}
-	return r.namesPlanes() || r.namesBands() || r.Read.With != nil || r.Read.Unscale || kernels.NamesMissing(r.Ops) || kernels.UnitsOf(r.Ops).Any()
+	return r.OnlyTable() || r.namesPlanes() || r.namesBands() || r.Read.Partners() != nil || r.Read.Unscale || kernels.NamesMissing(r.Ops) || kernels.UnitsOf(r.Ops).Any()
 }
 
 // namesPlanes reports whether the user has said where planes lie, or has chosen their series.
@@ -102,7 +107,7 @@ func (r Recipe) namesBands() bool {
 }
 
 func (r Recipe) partnerNames() (names []string) {
-	for _, w := range r.Read.With {
+	for _, w := range r.Read.Partners() {
 		names = append(names, w.Name)
 	}
 	return names

@@ -10,6 +10,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/raster/cascade"
 	"halorun/internal/regions"
+	"halorun/internal/table"
 	"halorun/internal/tilesize"
 	"halorun/kernels"
 )
@@ -25,11 +26,15 @@ type Stack struct {
 
 	strips    []*raster.Numbering // by form of the input; an element is nil if its planes are read by themselves
 	form      []int               // by plane; nil if there is one
+	masked    []*Picture          // by plane; nil without a mask
 	pageFiles *PageFiles          // may be nil
 }
 
 // Plane returns the Picture of a plane. Its metadata may be those of another one.
 func (s *Stack) Plane(plane int) *Picture {
+	if s.masked != nil {
+		return s.masked[plane]
+	}
 	if s.form == nil {
 		return s.Forms[0]
 	}
@@ -133,7 +138,7 @@ func (q Request) describeForms(in *raster.StackInfo) (*Stack, error) {
 		form  int
 		crops string
 	}
-	known := make(map[variant]int)
+	known, columns := make(map[variant]int), new(table.Same)
 	for plane := 0; plane < in.Count && (plane == 0 || in.Form != nil || q.Crops != nil); plane++ {
 		v, one := variant{form: in.FormOf(plane)}, q
 		form := in.Forms[v.form]
@@ -153,6 +158,7 @@ func (q Request) describeForms(in *raster.StackInfo) (*Stack, error) {
 			if form.Strip != nil {
 				p.Least = max(p.Least, form.Strip.Least(p.Columns, form.Info.PixelBytes()))
 			}
+			p.columns = columns
 			known[v], s.Forms = len(s.Forms), append(s.Forms, p)
 		}
 		s.form = append(s.form, known[v])

@@ -1,12 +1,15 @@
 package worker
 
 import (
+	"bufio"
 	"bytes"
+	"context"
 	"fmt"
 	"io"
 	"math/bits"
 	"os"
 	"os/exec"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -27,7 +30,8 @@ const (
 
 // process is the user's program or interpreter, below its keeper.
 type process struct {
-	in, out  *os.File // our ends of its stdin and stdout
+	in, out  *os.File      // our ends of its stdin and stdout
+	answers  *bufio.Reader // of out
 	lifeline *os.File
 	ended    chan struct{} // closed when all its descendants have ended, too
 	status   int           // valid after ended
@@ -72,7 +76,7 @@ func (pool *Pool) startProcess(args, env []string, prints *os.File) (_ *process,
 		cmd.Dir = dir
 	}
 	p := &process{
-		in: ours[0], out: ours[1], lifeline: ours[lifelineFD],
+		in: ours[0], out: ours[1], answers: bufio.NewReader(ours[1]), lifeline: ours[lifelineFD],
 		ended: make(chan struct{}), ooms: machine.OOMKills(), loaded: make(map[function]signature),
 	}
 	if err := cmd.Start(); err != nil {
@@ -114,12 +118,12 @@ func (p *process) interrupt() {
 
 // endsWithin reports whether the process has ended or ends in time.
 func (p *process) endsWithin(limit time.Duration) bool {
-	expired, stop := after(limit)
-	defer stop()
+	limited, cancel := withLimit(context.Background(), limit)
+	defer cancel()
 	select {
 	case <-p.ended:
 		return true
-	case <-expired:
+	case <-limited.Done():
 		return false
 	}
 }
@@ -147,25 +151,25 @@ func (p *process) ending() string {
 	return fmt.Sprintf("ended with exit status %d before it had answered", p.status)
 }
 
-// after is like time.After, but does not count the time in which this process is suspended. A limit
+// withLimit is like context.WithTimeout, but does not count the time in which this process is suspended. A limit
 // of 0 never expires.
-func after(limit time.Duration) (expired <-chan struct{}, stop func()) {
+func withLimit(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
 	if limit <= 0 {
-		return nil, func() {}
+		return ctx, func() {}
 	}
+	ctx, cancel := context.WithCancel(ctx)
 	steps := max(4, limit/(250*time.Millisecond))
-	over, stopped := make(chan struct{}), make(chan struct{})
 	go func() {
+		defer cancel()
 		for range steps { // a suspension costs one step at most
 			select {
 			case <-time.After(limit / steps):
-			case <-stopped:
+			case <-ctx.Done():
 				return
 			}
 		}
-		close(over)
 	}()
-	return over, func() { close(stopped) }
+	return ctx, cancel
 }
 
 // tail forwards a stream to stderr, and keeps its end.
@@ -216,42 +220,59 @@ func (at Place) environ() []string {
 		fmt.Sprint("HALORUN_LOCAL_RANK=", at.LocalRank), fmt.Sprint("HALORUN_LOCAL_SIZE=", max(1, at.LocalSize)))
 }
 
-// part is a part of a message to a process.
-type part struct{ header, samples []byte }
-
-// send writes a message to the process. The pipe refers to the samples instead of copying
-// them, so they must not change until the process has read them or is killed.
-func (p *process) send(message []part) error {
-	for _, part := range message {
-		if err := p.sendPart(part.header, part.samples); err != nil {
-			return err
-		}
+// startSending sends a message, and returns a function to call after the answer. A program may answer before it has
+// read all, so the message is sent meanwhile, unless the process readsFirst.
+func (p *process) startSending(message [][]byte, readsFirst bool) (wait func() error) {
+	sent := make(chan error, 1)
+	if readsFirst {
+		sent <- p.send(message)
+	} else {
+		go func() { sent <- p.send(message) }()
 	}
-	return nil
+	return func() error {
+		defer runtime.KeepAlive(message) // the pipe refers to it
+		if len(sent) == 0 {
+			patience := time.AfterFunc(exitTime, p.interrupt) // it has answered or closed stdout, but does not read
+			defer patience.Stop()
+		}
+		return <-sent
+	}
 }
 
-func (p *process) sendPart(header, samples []byte) error {
-	if _, err := p.in.Write(header); err != nil || len(samples) == 0 {
-		return err
-	}
+// maxPieces is the most that Linux takes in one system call (UIO_MAXIOV).
+const maxPieces = 1024
+
+// send writes a message to the process. The pipe refers to the pieces instead of copying them, so they must not
+// change until the process has read them or is killed.
+func (p *process) send(message [][]byte) error {
 	raw, err := p.in.SyscallConn()
 	if err != nil {
 		return err
 	}
+	rest := slices.Clone(message)
+	vectors := make([]unix.Iovec, min(len(rest), maxPieces))
 	err = raw.Write(func(fd uintptr) (done bool) {
-		for len(samples) > 0 {
-			v := unix.Iovec{Base: &samples[0]}
-			v.SetLen(len(samples))
-			n, err := unix.Vmsplice(int(fd), []unix.Iovec{v}, unix.SPLICE_F_NONBLOCK)
+		for len(rest) > 0 {
+			some := vectors[:min(len(rest), maxPieces)]
+			for i := range some {
+				some[i].Base = &rest[i][0]
+				some[i].SetLen(len(rest[i]))
+			}
+			n, err := unix.Vmsplice(int(fd), some, unix.SPLICE_F_NONBLOCK)
 			if err != nil {
 				return err != unix.EAGAIN
 			}
-			samples = samples[n:]
+			for ; n > 0 && n >= len(rest[0]); rest = rest[1:] {
+				n -= len(rest[0])
+			}
+			if n > 0 {
+				rest[0] = rest[0][n:]
+			}
 		}
 		return true
 	})
-	if err == nil && len(samples) > 0 { // containers may forbid vmsplice
-		_, err = p.in.Write(samples)
+	for ; err == nil && len(rest) > 0; rest = rest[1:] { // containers may forbid vmsplice
+		_, err = p.in.Write(rest[0])
 	}
 	return err
 }

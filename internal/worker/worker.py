@@ -1,15 +1,18 @@
 """Calls the functions of the operation python. Halorun sends this script over stdin.
 
-Each request is a line of JSON. One without "info" loads a function, and its answer is a string: after
+Each request is a line of JSON. One with "load" loads a function, and its answer is a string: after
 success "signature " and JSON (partners.go). Any other is followed by .npy arrays: the block, and those
 that "with" lists. Its answer is an array or a string.
-Strings with JSON for an Environment (environment.go) may precede any answer. The bits of a masked
-array's mask come right before its data.
+Strings with JSON for an Environment (environment.go) may precede any answer. An array of bytes for
+each block comes before a masked array, with the bits of its mask. For rows, such arrays are the answer.
 """
 
 from __future__ import annotations
 
+import gc
 import sys
+
+gc.disable()  # until import_numpy
 
 # Files in the working folder must not replace the modules below.
 sys.path[:] = [folder for folder in sys.path if folder]
@@ -23,6 +26,7 @@ import importlib.util
 import inspect
 import json
 import linecache
+import operator
 import os
 import signal
 import traceback
@@ -31,10 +35,13 @@ from inspect import Parameter
 from types import ModuleType
 from typing import Any
 
+numpy: Any = None  # until import_numpy, whose errors the user must see
+
 MAX_TRACEBACK = 12000  # characters
 MAX_REASON = 500
 MAX_VERSION = 100
 MODULES_IN_A_STRING = 500
+LEAST_SPLICE = 32 << 10  # bytes; fewer are copied more quickly
 M_TRIM_THRESHOLD, M_MMAP_THRESHOLD = -1, -3  # from glibc's malloc.h
 
 
@@ -54,6 +61,12 @@ class Info(dict):
 @functools.lru_cache(maxsize=16)
 def parse_header(text: bytes) -> dict[str, Any]:
     return ast.literal_eval(text.decode())
+
+
+@functools.lru_cache(maxsize=16)
+def header_of(descr: str, shape: tuple[int, ...]) -> bytes:
+    text = repr({"descr": descr, "fortran_order": False, "shape": shape}).encode() + b"\n"
+    return b"\x93NUMPY\1\0" + len(text).to_bytes(2, "little") + text
 
 
 class Streams:
@@ -85,8 +98,6 @@ class Streams:
             pass
 
     def read_array(self) -> Any:
-        import numpy
-
         size = int.from_bytes(self.input.read(10)[8:], "little")
         if not size:
             raise EOFError
@@ -101,20 +112,21 @@ class Streams:
         while len(rest):
             rest = rest[os.write(self.output, rest) :]
 
-    def write_header(self, descr: str, shape: tuple[int, ...]) -> None:
-        text = repr({"descr": descr, "fortran_order": False, "shape": shape}).encode() + b"\n"
-        self.write(b"\x93NUMPY\1\0" + len(text).to_bytes(2, "little") + text)
-
     def write_text(self, text: str) -> None:
         data = text.encode(errors="backslashreplace")
-        self.write_header(f"|S{len(data)}", ())
-        self.write(data)
+        self.write(header_of(f"|S{len(data)}", ()) + data)
 
-    def write_array(self, array: Any, mask: bytes | None) -> None:
-        if mask is not None:
-            self.write_header("|V1", (len(mask),))
-            self.write(mask)
-        self.write_header(array.dtype.str, array.shape)
+    def write_answer(self, extras: list[bytes], array: Any) -> None:
+        start = b"".join([header_of("|V1", (len(extra),)) + extra for extra in extras])
+        if array is None:
+            self.write(start)
+        elif array.nbytes < LEAST_SPLICE:
+            self.write(start + header_of(array.dtype.str, array.shape) + array.tobytes())
+        else:
+            self.write(start + header_of(array.dtype.str, array.shape))
+            self.write_samples(array)
+
+    def write_samples(self, array: Any) -> None:
         # The pipe refers to this memory until Halorun has read it, which is before the next request.
         self.sent = array
         start, done = array.ctypes.data, 0
@@ -239,14 +251,28 @@ class Environment:
 def offer_to_children(name: str, path: str, source: bytes) -> None:
     """Lets the processes of multiprocessing import a module that has no file of its name."""
     try:
+        import tempfile
         import zipfile
 
-        descriptor = os.memfd_create(name[:100])  # a file in memory leaves nothing behind
+        if hasattr(os, "memfd_create"):  # a file without a name leaves nothing behind
+            descriptor = os.memfd_create(name[:100])
+        else:  # as in builds of conda
+            descriptor = os.open(tempfile.gettempdir(), os.O_TMPFILE | os.O_RDWR, 0o600)
         with open(descriptor, "wb", closefd=False) as file, zipfile.ZipFile(file, "w") as archive:
             archive.writestr(zipfile.ZipInfo(f"{name}.py"), f"__file__ = {path!r}\nexec(compile({source!r}, __file__, 'exec'))")
         sys.path.append(f"/proc/{os.readlink('/proc/self')}/fd/{descriptor}")
     except (ImportError, OSError, AttributeError, ValueError):  # the start method fork still works
         pass
+
+
+@functools.lru_cache(maxsize=1)
+def import_numpy() -> None:
+    """Also hides all objects so far from the garbage collector, which saves a fifth of the time to start and to end."""
+    global numpy
+    numpy = __import__("numpy")
+    if hasattr(gc, "freeze"):  # PyPy lacks it
+        gc.freeze()
+    gc.enable()
 
 
 def load_module(path: str, digest: str, source: bytes) -> ModuleType:
@@ -302,6 +328,8 @@ class Function:
     def __call__(self, block: Any, info: Info, arguments: dict[str, Any]) -> Any:
         if self.takes_info:
             arguments["info"] = info
+        if not self.by_place:
+            return self.function(block, **arguments)
         last = max((i + 1 for i, p in enumerate(self.by_place) if p.name in arguments), default=0)
         places = [arguments.pop(p.name, p.default) for p in self.by_place[:last]]
         return self.function(block, *places, **arguments)
@@ -326,10 +354,8 @@ def find_function(module: ModuleType, name: str) -> Function:
     return Function(function)
 
 
-def as_array(result: Any) -> tuple[Any, bytes | None]:
-    """Returns the samples, and the mask if the result is a masked array."""
-    import numpy
-
+def as_array(result: Any) -> Any:
+    """Returns an array of numbers in C order, which is masked if the result is."""
     if result is None:
         raise Refusal("returned None instead of an array; end the function with a return statement")
     if isinstance(result, (tuple, dict)):
@@ -337,13 +363,86 @@ def as_array(result: Any) -> tuple[Any, bytes | None]:
     array = numpy.asarray(result, order="C")
     if array.dtype.kind not in "biufc":
         raise Refusal(f"returned {type(result).__name__} of type {array.dtype} instead of an array of numbers")
-    if not hasattr(result, "mask") or not isinstance(result, numpy.ma.MaskedArray):
-        return array, None
-    if not result.mask.any():
-        return array, b""
-    if array.dtype.kind in "iu" and array.itemsize == 8:  # masked samples need not fit into 32 bits
-        array = numpy.asarray(result.filled(0), order="C")
-    return array, numpy.packbits(result.mask, axis=None, bitorder="little").tobytes()
+    return numpy.ma.MaskedArray(array, result.mask) if is_masked(result) else array
+
+
+def is_masked(result: Any) -> bool:
+    return hasattr(result, "mask") and isinstance(result, numpy.ma.MaskedArray)  # numpy.ma may be loaded lazily
+
+
+def for_each(convert: Callable[[Any], Any], results: Any, places: list[list[int]]) -> list[Any]:
+    """Converts the results of a batch."""
+    if len(results) != len(places):
+        raise Refusal(f"returned {len(results)} results for a batch of {len(places)}; with batch=, return one for each block")
+    converted = []
+    for result, (x, y) in zip(results, places):
+        try:
+            converted.append(convert(result))
+        except Refusal as refusal:
+            raise Refusal(f"block at x={x}, y={y}: {refusal}" if len(places) > 1 else refusal) from None
+    return converted
+
+
+def as_pixels(result: Any, places: list[list[int]], labels: bool) -> tuple[list[bytes], Any]:
+    """Returns the masks of the blocks if the result is masked, and the samples. Only a batch has places."""
+    if places and isinstance(result, list):
+        arrays = for_each(as_array, result, places)
+        if other := next((a.shape for a in arrays if a.shape != arrays[0].shape), None):
+            raise Refusal(f"returned the shapes {arrays[0].shape} and {other} in one batch; all results must have the same shape")
+        if labels and len({a.dtype for a in arrays}) > 1 and all(a.dtype.kind != "f" and a.min() >= 0 for a in arrays):
+            arrays = [a.astype("u8") for a in arrays]  # NumPy would join int64 and uint64 as float64
+        result = numpy.ma.stack(arrays) if any(map(is_masked, arrays)) else numpy.stack(arrays)
+    array = as_array(result)
+    if not is_masked(array):
+        return [], array
+    count = len(places) or 1
+    # Masked samples of 64 bits need not fit into 32.
+    samples = array.filled(0) if labels or array.dtype.kind in "iu" and array.itemsize == 8 else array.data
+    masks = [] if labels else numpy.array_split(numpy.ma.getmaskarray(array).ravel(), count)
+    return [numpy.packbits(m, bitorder="little").tobytes() if m.any() else b"" for m in masks], numpy.asarray(samples, order="C")
+
+
+@functools.lru_cache(maxsize=1)
+def row_encoder(script: str) -> Callable[[Any], bytes]:
+    """Returns the function encode of rows.py."""
+    module = ModuleType("halorun_rows")
+    exec(compile(script, "<halorun>", "exec", dont_inherit=True), vars(module))  # noqa: S102
+
+    def encode(result: Any) -> bytes:
+        try:
+            return module.encode(result)
+        except ValueError as error:
+            raise Refusal(error) from None
+
+    return encode
+
+
+def by_block(result: Any, count: int) -> Any:
+    """Returns the rows of a batch as a sequence with an item for each block."""
+    if result is None:
+        return [None] * count
+    if isinstance(result, list):
+        return result
+    if isinstance(result, dict):
+        columns = {name: by_block(column, count) for name, column in result.items()}
+        for name, column in columns.items():
+            if len(column) != count:
+                raise Refusal(f"returned {len(column)} values of {name!r} for a batch of {count}; return one for each block")
+        return [{name: column[i] for name, column in columns.items()} for i in range(count)]
+    if hasattr(result, "iloc") and result.ndim == 2:  # a DataFrame
+        return [result.iloc[i : i + 1] for i in range(len(result))]
+    if isinstance(result, tuple) or (array := numpy.asanyarray(result)).ndim == 0:
+        raise Refusal(f"returned one {type(result).__name__} for a batch; return a list or an array with a result for each block")
+    return array
+
+
+def as_answer(result: Any, request: dict[str, Any], rows_script: str) -> tuple[list[bytes], Any]:
+    """Returns the arguments of Streams.write_answer."""
+    places = request.get("places", [])
+    if request.get("returns") != "rows":
+        return as_pixels(result, places, request.get("returns") == "labels")
+    encode = row_encoder(rows_script)
+    return (for_each(encode, by_block(result, len(places)), places) if places else [encode(result)]), None
 
 
 def as_floats(value: Any) -> Any:
@@ -361,7 +460,9 @@ def as_info(values: dict[str, Any]) -> Info:
 
 def read_partners(streams: Streams, request: dict[str, Any], function: Function) -> tuple[Info, dict[str, Any]]:
     """Returns the info of a request, and the arrays that follow its block."""
-    info, arrays = as_info(request["info"]), {}
+    info, arrays = as_info(request.get("info", {})), {}
+    if info and "places" in request:
+        info.update(x=numpy.array(info.x), y=numpy.array(info.y))
     described = info.get("partners", {})
     info["partners"] = Info()
     for partner in request.get("with", []):
@@ -386,7 +487,7 @@ def explain(error: BaseException) -> str:
     report.stack[:] = [frame for frame in report.stack if frame.filename != "<halorun>"]
     reason = f"{type(error).__name__}: {report}".strip().split("\n")[0].rstrip(": ")[:MAX_REASON]
     if isinstance(error, ModuleNotFoundError):
-        reason += f"; install it for {sys.executable} on this host, or name another interpreter with --python"
+        reason += f"; install it for {sys.executable} on this host, send it with --send, or name another interpreter with --python"
     if not report.stack and not isinstance(error, SyntaxError):
         return reason
     text = "".join(report.format())
@@ -399,26 +500,30 @@ def serve(streams: Streams) -> None:
     modules: dict[tuple[str, str], ModuleType] = {}
     functions: dict[tuple[str, str, str], Function] = {}
     environment = Environment()
-    line, pid = streams.line, os.getpid()
+    decode, identify = json.JSONDecoder().raw_decode, operator.itemgetter("path", "sum", "name")
+    line, pid, rows_script = streams.line, os.getpid(), ""
     while line.endswith(b"\n"):
-        streams.sent = block = result = mask = None
+        streams.sent = block = answer = None
         partners: dict[str, Any] = {}
-        request = json.loads(line)
-        path, digest, name = (request["function"][key] for key in ("path", "sum", "name"))
-        info = request.get("info")
-        if info:
+        request, _ = decode(line.decode())
+        path, digest, name = identify(request["function"])
+        load = request.get("load")
+        if not load:
             block = streams.read_array()
             info, partners = read_partners(streams, request, functions[path, digest, name])
         text = ""
         try:
-            if info:
-                result, mask = as_array(functions[path, digest, name](block, info, partners))
+            if not load:
+                answer = as_answer(functions[path, digest, name](block, info, partners), request, rows_script)
             else:
-                __import__("numpy")  # before the file's folder can hide it
+                rows_script = load["rows_script"]
+                import_numpy()  # before the file's folder can hide it
                 if (path, digest) not in modules:
-                    source = base64.b64decode(request.get("source", ""))
-                    modules[path, digest] = load_module(path, digest, source)
-                    environment.add_file(path, source)
+                    source = base64.b64decode(load["source"] or "")
+                    file = load.get("paths", {}).get(path, path)
+                    sys.path[:0] = [entry for entry in load.get("imports", []) if entry not in sys.path]
+                    modules[path, digest] = load_module(file, digest, source)
+                    environment.add_file(file, source)
                 functions[path, digest, name] = find_function(modules[path, digest], name)
         except BaseException as error:  # noqa: BLE001 (also sys.exit)
             text = explain(error)
@@ -427,10 +532,10 @@ def serve(streams: Streams) -> None:
         if not text:
             for news in environment.news():
                 streams.write_text(news)
-        if result is None:
+        if answer is None:
             streams.write_text(text or "signature " + json.dumps(functions[path, digest, name].signature))
         else:
-            streams.write_array(result, mask)
+            streams.write_answer(*answer)
         line = streams.input.readline()
 
 

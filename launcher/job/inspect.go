@@ -46,7 +46,7 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	if err := r.openInput(ctx, p); err != nil {
 		return p, cmp.Or(context.Cause(ctx), err)
 	}
-	p.job.Output.Name, p.job.Table.Name = r.Output, r.Table
+	p.job.Output.Name, p.job.Table.Name, p.job.Outlines = r.Output, r.Table, r.outlines()
 	in := p.source(ctx)
 	input := &p.job.Input
 	if input.FD == 0 && input.Links == nil {
@@ -98,7 +98,7 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 		return p, err
 	}
 	p.job.Ops = p.Ops // now with the contents of files that other hosts lack
-	if err := r.loadCode(p.Ops); err != nil {
+	if err := r.loadCode(ctx, p.Ops); err != nil {
 		return p, &OptionError{Err: err}
 	}
 	if r.code != nil {
@@ -111,7 +111,7 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	}
 	p.Input.Notices = append(p.Input.Notices, p.Output.NameNotices(storage.Public(r.Output))...)
 	r.report.describe(p.Picture)
-	r.report.With = partnerReports(p.job.Read.With)
+	r.report.With, r.report.Mask = partnerReports(p.job.Read.With), maskReport(p.job.Read.With, p.Blocks())
 	if p.Stack != nil {
 		r.report.Ops = r.shownOps(p.Picture)
 		p.job.Large, p.job.TableKey, p.job.TimesPlanes = r.Split, path.Base(storage.Public(r.Input)), r.PicturesLog != ""
@@ -121,8 +121,10 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 		r.tellNotices(sidecars{store: r.Store, read: r.Read}.notices(cmp.Or(p.firstFile, r.Input)))
 	}
 	r.tellPartnerSidecars(input.With)
-	for _, notice := range p.GridNotices(n) {
-		r.Log.Info(notice)
+	if !r.Alone { // otherwise the user has not chosen the number of ranks
+		for _, notice := range p.GridNotices(n) {
+			r.Log.Info(notice)
+		}
 	}
 	// A folder cannot vanish with a killed process, so it needs ranks that remove it.
 	small := p.Work() < smallWork && r.Store.FitsPrivate(r.Output, p.Output.Most())

@@ -44,7 +44,8 @@ type Options struct {
 	// Admit is cloud.Access.Admit, for the names in a list. Input and Output have passed it. It may be nil.
 	Admit func(name string) (string, error)
 
-	// Without a Format, the name of OUTPUT decides. Each File of Read.With is a pattern as for folder.NewPairing.
+	// Without a Format, the name of OUTPUT decides. With raster.NoPicture, OUTPUT is the table.
+	// Each File of Read.With is a pattern as for folder.NewPairing.
 	recipe.Recipe
 	Fsync     bool // wait until OUTPUT is on the disk
 	Overwrite bool // replace outputs that are folders
@@ -62,6 +63,9 @@ type Options struct {
 	Memory   int64
 	Scratch  string // folder on each host for data that does not fit into memory
 	Python   string // the interpreter of the operation python on each host; "" is python3
+	// Send has the files and folders that all hosts get for python and exec. Those in Unsent are left out of
+	// folders, like the job's own inputs and outputs.
+	Send, Unsent []string
 	// OwnThreads limits python and exec to Threads. Otherwise each rank may use its share of its host's cores.
 	OwnThreads bool
 	// Alone allows this process to do a small picture itself, which takes less time than starting
@@ -117,6 +121,9 @@ func (o *Options) setDefaults() {
 	if format := o.FolderFormat(); format != "" {
 		o.Format = format // its defaults differ, so keys must name it
 	}
+	if o.OnlyTable() {
+		o.Table = o.Output
+	}
 	o.Threads = max(1, o.Threads)
 	if l := &o.Launch; len(l.Hosts) == 0 {
 		name, _ := os.Hostname()
@@ -149,8 +156,11 @@ func (o *Options) Settings() map[string]string {
 	if o.Many != nil && o.Many.Name != "" {
 		settings["output-name"] = o.Many.Name
 	}
-	if o.Read.With != nil {
-		settings["with"] = partnersText(o.Read.With)
+	if all := o.Read.Partners(); all != nil {
+		settings["with"] = partnersText(all)
+	}
+	if mask := o.Read.MaskFile(); mask != nil {
+		settings["mask"] = mask.File
 	}
 	return settings
 }

@@ -37,6 +37,7 @@ type Report struct {
 	WallSeconds float64         `json:"wall_seconds"`
 	Input       PictureReport   `json:"input"`
 	With        []PartnerReport `json:"with,omitempty"`
+	Mask        *MaskReport     `json:"mask,omitempty"`
 	Output      PictureReport   `json:"output"`
 	Pictures    *PicturesReport `json:"pictures,omitempty"` // if there are many pictures
 	Objects     *int64          `json:"objects,omitempty"`  // rows of the table, if there is one
@@ -85,6 +86,12 @@ type PartnerReport struct {
 	Path string `json:"path"`
 }
 
+// MaskReport names the mask, as a PartnerReport would. For many pictures, Blocks counts those that are done.
+type MaskReport struct {
+	Path   string        `json:"path"`
+	Blocks recipe.Blocks `json:"blocks,omitzero"`
+}
+
 type RankReport struct {
 	Rank         int     `json:"rank"`
 	Host         string  `json:"host"`
@@ -107,8 +114,10 @@ type HostReport struct {
 	Local          bool    `json:"local"`
 	Error          string  `json:"error"`
 	ConnectSeconds float64 `json:"connect_seconds"`
-	SentBytes      int     `json:"sent_bytes"` // of the program, if the host lacked it
-	Fetched        bool    `json:"fetched"`    // the program came from another host instead
+	SentBytes      int     `json:"sent_bytes"`           // of the program, if the host lacked it
+	Fetched        bool    `json:"fetched"`              // the program came from another host instead
+	FileBytes      int64   `json:"file_bytes,omitempty"` // of option send, if the host lacked them
+	FilesFrom      string  `json:"files_from,omitempty"` // the host that passed them on; "" is the head
 	Load
 	Stores web.Counts `json:"stores,omitzero"`
 }
@@ -125,6 +134,7 @@ func (o *Options) NewReport() *Report {
 		Events: []roster.Event{}, began: time.Now(), words: o.Words, ownCounts: o.Store.Remote.Counts, environments: newEnvironments(),
 	}
 	r.Input.Path, r.Output.Path, r.With = o.Input, o.Output, partnerReports(o.Read.With)
+	r.Mask = maskReport(o.Read.With, recipe.Blocks{})
 	if o.Launch.Bind {
 		r.BindTo = "core"
 	}
@@ -141,6 +151,9 @@ func (r *Report) describe(p *recipe.Picture) {
 }
 
 func (r *Report) describeOutput(out raster.Output) {
+	if out.Format == raster.NoPicture {
+		out = raster.Output{Format: out.Format}
+	}
 	r.figures.whole = out.Beside() > 0
 	r.Output = PictureReport{r.Output.Path, out.Width, out.Height, out.Channels, 8 * out.Type.Bytes(), out.Format, out.Codec(), out.Type, out.Nodata, false}
 }
@@ -165,6 +178,7 @@ func (r *Report) launched(l *launcher.Result) {
 	}
 	for _, h := range l.Hosts {
 		one := HostReport{Host: h.Host.Name, Local: h.Local, ConnectSeconds: h.Connected.Seconds(), SentBytes: h.Sent, Fetched: h.Fetched}
+		one.FileBytes, one.FilesFrom = h.Files.Bytes, h.Files.From
 		if h.Err != nil {
 			one.Error = messages.OneLine(h.Err.Error())
 		}

@@ -9,14 +9,15 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"halorun/kernels/dtype"
+	"halorun/kernels/internal/store"
 )
 
 // band is adjacent local rows that one lane sweeps.
 type band struct {
 	stretch
-	records region // of its runs, and in the end their labels
-	summary region // and later the answer to it, which is shorter
-	answer  int    // its bytes
+	records store.Region // of its runs, and in the end their labels
+	summary store.Region // and later the answer to it, which is shorter
+	answer  int          // its bytes
 }
 
 // Resolve computes the labels together with all other ranks, in the given number of goroutines. It
@@ -37,9 +38,7 @@ func (l *Labels) Resolve(ctx context.Context, lanes int, post Post) error {
 // cut divides the local rows into bands, so that each lane can get an equal share of the work.
 func (l *Labels) cut(lanes int) (err error) {
 	l.bands = nil
-	l.store.mu.Lock()
-	l.store.used = usage{int64(len(l.runs))*rowEntryBytes + int64(len(l.marks.memory)), l.marks.size - int64(len(l.marks.memory))}
-	l.store.mu.Unlock()
+	l.store.Rewind(l.marks, int64(len(l.runs))*rowEntryBytes)
 	work := int64(len(l.runs)) * int64(l.words)
 	for _, n := range l.runs {
 		work += int64(n)
@@ -53,7 +52,7 @@ func (l *Labels) cut(lanes int) (err error) {
 				l.starts[rest.first], size, done = size, size+4*n, done+n+int64(l.words)
 			}
 			b.Hi = rest.Lo
-			if b.records, err = l.store.allocate(size); err != nil {
+			if b.records, err = l.store.Allocate(size); err != nil {
 				return err
 			}
 			l.bands = append(l.bands, b)
@@ -64,7 +63,7 @@ func (l *Labels) cut(lanes int) (err error) {
 
 // readRecords returns the records of the local row with number i.
 func (l *Labels) readRecords(b *band, i int, buffer *[]byte) ([]uint32, error) {
-	records, err := b.records.read(l.starts[i], 4*int(l.runs[i]), buffer)
+	records, err := b.records.Read(l.starts[i], 4*int(l.runs[i]), buffer)
 	return dtype.View[uint32](records), err
 }
 
@@ -102,7 +101,7 @@ func (w *worker) update(b *band, i int, step func(records []uint32)) error {
 		return err
 	}
 	step(records)
-	return b.records.write(w.of.starts[i], bytesOf(records))
+	return b.records.Write(w.of.starts[i], store.Bytes(records))
 }
 
 // join is the first sweep.
@@ -134,7 +133,7 @@ func (w *worker) join(b *band) error {
 		s.connect(w.above, w.runs, marks)
 		records := s.join()
 		if y > b.Lo {
-			if err := b.records.write(l.starts[i-1], bytesOf(records)); err != nil {
+			if err := b.records.Write(l.starts[i-1], store.Bytes(records)); err != nil {
 				return err
 			}
 		}
@@ -177,7 +176,7 @@ func (w *worker) summarise(b *band) error {
 		}
 	}
 	w.buffer = sum.appendTo(w.buffer[:0])
-	b.summary, err = l.store.keep(w.buffer)
+	b.summary, err = l.store.Keep(w.buffer)
 	return err
 }
 
@@ -195,12 +194,12 @@ func (w *worker) border(i int) (border, error) {
 // labels of its open objects.
 func (b *band) take(answer []byte) error {
 	b.answer = len(answer)
-	return b.summary.write(0, answer)
+	return b.summary.Write(0, answer)
 }
 
 // label is the third sweep.
 func (w *worker) label(b *band) error {
-	answer, err := b.summary.read(0, b.answer, &w.buffer)
+	answer, err := b.summary.Read(0, b.answer, &w.buffer)
 	if err != nil {
 		return err
 	}

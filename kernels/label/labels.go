@@ -6,10 +6,14 @@ import (
 	"sync"
 
 	"halorun/kernels/dtype"
+	"halorun/kernels/internal/store"
 )
 
 // MaxWidth is the width up to which the index of a record can count the runs of two rows.
 const MaxWidth = indexBits / 2
+
+// File is a scratch file. It is safe for concurrent use.
+type File = store.File
 
 // Rows is the interval of rows [Lo, Hi).
 type Rows struct{ Lo, Hi int }
@@ -20,8 +24,8 @@ type Labels struct {
 	layout
 	height int
 	local  []stretch
-	store  store
-	marks  region
+	store  store.Store
+	marks  store.Region
 	runs   []uint32 // how many each local row has
 	lanes  sync.Pool
 
@@ -67,10 +71,11 @@ func New(r Rule, width, height int, rows []Rows, memory int64, scratch func() (F
 		n += run.Hi - run.Lo
 	}
 	l.runs, l.starts = make([]uint32, n), make([]int64, n)
-	l.store.limit, l.store.create, l.store.used.memory = memory, scratch, int64(n)*rowEntryBytes
+	l.store.Limit, l.store.Create = memory, scratch
+	l.store.Rewind(store.Region{}, int64(n)*rowEntryBytes)
 	l.lanes.New = func() any { return new(lane) }
 	var err error
-	l.marks, err = l.store.allocate(int64(n) * int64(l.rowBytes()))
+	l.marks, err = l.store.Allocate(int64(n) * int64(l.rowBytes()))
 	return l, err
 }
 
@@ -82,7 +87,7 @@ func (l *Labels) number(y int) int {
 
 // readMarks returns the marks of the local row with number i.
 func (l *Labels) readMarks(i int, buffer *[]byte) ([]byte, error) {
-	return l.marks.read(int64(i)*int64(l.rowBytes()), l.rowBytes(), buffer)
+	return l.marks.Read(int64(i)*int64(l.rowBytes()), l.rowBytes(), buffer)
 }
 
 // Put stores the marks of row y, as a Marker has written them.
@@ -92,7 +97,7 @@ func (l *Labels) Put(y int, row []byte) error {
 	w.marks = resized(w.marks, l.rowBytes())
 	l.unpack(w.marks, row)
 	l.runs[i] = uint32(l.countRuns(w.marks))
-	return l.marks.write(int64(i)*int64(l.rowBytes()), w.marks)
+	return l.marks.Write(int64(i)*int64(l.rowBytes()), w.marks)
 }
 
 // Local writes row y as Put got it.
@@ -159,15 +164,7 @@ func fillRow[T any](l *Labels, y int, row []T, pixelOf func(label uint32) T) (er
 }
 
 // Bytes returns the memory that the rows occupy.
-func (l *Labels) Bytes() int64 {
-	l.store.mu.Lock()
-	defer l.store.mu.Unlock()
-	return l.store.used.memory
-}
+func (l *Labels) Bytes() int64 { return l.store.Bytes() }
 
 // Close releases the scratch file.
-func (l *Labels) Close() {
-	if l.store.file != nil {
-		l.store.file.Close()
-	}
-}
+func (l *Labels) Close() { l.store.Close() }

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"halorun/kernels/dtype"
+	"halorun/kernels/internal/store"
 )
 
 // Post carries messages between the ranks of a job, in the order in which they are sent.
@@ -42,8 +43,8 @@ type border struct {
 }
 
 func (s summary) appendTo(b []byte) []byte {
-	b = append(b, bytesOf([]uint64{s.closed, uint64(len(s.areas)), uint64(len(s.top.nodes)), uint64(len(s.bottom.nodes))})...)
-	for _, part := range [][]byte{bytesOf(s.areas), s.top.marks, s.bottom.marks, bytesOf(s.gaps), bytesOf(s.top.nodes), bytesOf(s.bottom.nodes)} {
+	b = append(b, store.Bytes([]uint64{s.closed, uint64(len(s.areas)), uint64(len(s.top.nodes)), uint64(len(s.bottom.nodes))})...)
+	for _, part := range [][]byte{store.Bytes(s.areas), s.top.marks, s.bottom.marks, store.Bytes(s.gaps), store.Bytes(s.top.nodes), store.Bytes(s.bottom.nodes)} {
 		b = append(b, part...)
 	}
 	return b
@@ -91,11 +92,11 @@ func (l *Labels) exchange(ctx context.Context, post Post) error {
 	if rank == 0 {
 		return m.merge(rows)
 	}
-	if err := post.Send(0, bytesOf(rows)); err != nil {
+	if err := post.Send(0, store.Bytes(rows)); err != nil {
 		return err
 	}
 	for _, b := range l.bands {
-		sum, err := b.summary.all(&m.buffer)
+		sum, err := b.summary.All(&m.buffer)
 		if err == nil {
 			err = post.Send(0, sum)
 		}
@@ -109,7 +110,7 @@ func (l *Labels) exchange(ctx context.Context, post Post) error {
 	}
 	for i := 0; i < len(l.bands) && err == nil; i++ {
 		var answer []byte
-		if answer, err = post.Receive(0, int(l.bands[i].summary.size)); err == nil {
+		if answer, err = post.Receive(0, int(l.bands[i].summary.Size())); err == nil {
 			err = l.bands[i].take(answer)
 		}
 	}
@@ -138,7 +139,7 @@ type layer struct {
 	Rows
 	rank, band int
 	nodes      int
-	kept       region // a record for each node, and the gaps
+	kept       store.Region // a record for each node, and the gaps
 }
 
 // merge is exchange on rank 0, whose own bands have the given rows.
@@ -151,12 +152,12 @@ func (m *merger) merge(rows []uint64) error {
 	}
 	s, most := &m.sweep, 0
 	for _, y := range slices.Backward(m.layers) {
-		records, err := y.kept.read(0, 4*y.nodes, &m.records)
+		records, err := y.kept.Read(0, 4*y.nodes, &m.records)
 		if err != nil {
 			return err
 		}
 		s.gather(dtype.View[uint32](records))
-		if err := y.kept.write(0, records); err != nil {
+		if err := y.kept.Write(0, records); err != nil {
 			return err
 		}
 		most = max(most, y.nodes)
@@ -164,7 +165,7 @@ func (m *merger) merge(rows []uint64) error {
 	s.gather(nil)
 	count := m.closed + s.closed
 	for rank := 1; rank < m.ranks; rank++ {
-		if err := m.post.Send(rank, bytesOf([]uint64{count})); err != nil {
+		if err := m.post.Send(rank, store.Bytes([]uint64{count})); err != nil {
 			return err
 		}
 	}
@@ -208,13 +209,13 @@ func (m *merger) list(rows []uint64) error {
 // join receives the summaries from top to bottom, and applies the first sweep.
 func (m *merger) join() error {
 	l, s := m.of, &m.sweep
-	var above region
+	var above store.Region
 	for i := range m.layers {
 		y := &m.layers[i]
 		var b []byte
 		err := context.Cause(m.ctx)
 		if err == nil && y.rank == 0 {
-			b, err = l.bands[y.band].summary.all(&m.buffer)
+			b, err = l.bands[y.band].summary.All(&m.buffer)
 		} else if err == nil {
 			b, err = m.post.Receive(y.rank, l.mostSummary())
 		}
@@ -227,21 +228,21 @@ func (m *merger) join() error {
 		m.runs = l.runsOf(m.runs, sum.top)
 		s.connect(m.above, m.runs, sum.top.marks)
 		m.above = l.runsOf(m.above, sum.bottom)
-		if y.kept, err = l.store.allocate(4 * int64(2*y.nodes+1)); err != nil {
+		if y.kept, err = l.store.Allocate(4 * int64(2*y.nodes+1)); err != nil {
 			return err
 		}
-		if err := cmp.Or(above.write(0, bytesOf(s.join())), y.kept.write(4*int64(y.nodes), bytesOf(sum.gaps))); err != nil {
+		if err := cmp.Or(above.Write(0, store.Bytes(s.join())), y.kept.Write(4*int64(y.nodes), store.Bytes(sum.gaps))); err != nil {
 			return err
 		}
 		above = y.kept
 	}
 	s.begin(0)
-	return above.write(0, bytesOf(s.join()))
+	return above.Write(0, store.Bytes(s.join()))
 }
 
 // answer applies the third sweep to a layer, and passes the labels to its band.
 func (m *merger) answer(y layer) error {
-	b, err := y.kept.all(&m.records)
+	b, err := y.kept.All(&m.records)
 	if err != nil {
 		return err
 	}
@@ -250,7 +251,7 @@ func (m *merger) answer(y layer) error {
 	m.buffer = binary.LittleEndian.AppendUint32(m.buffer[:0], s.count)
 	s.number(records, gaps)
 	s.count += gaps[y.nodes]
-	m.buffer = append(m.buffer, bytesOf(records)...)
+	m.buffer = append(m.buffer, store.Bytes(records)...)
 	if y.rank > 0 {
 		return m.post.Send(y.rank, m.buffer)
 	}

@@ -1,0 +1,94 @@
+package store
+
+import (
+	"unsafe"
+
+	"halorun/kernels/dtype"
+)
+
+// Bytes is the inverse of dtype.View.
+func Bytes[T any](s []T) []byte {
+	return unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(s))), len(s)*int(unsafe.Sizeof(*new(T))))
+}
+
+// An Array caches so many pages of so many elements.
+const cachedPages, pageLength = 256, 1024
+
+// Array is a growing list in a Store, for one goroutine whose accesses lie near to recent ones. T has no pointers.
+type Array[T any] struct {
+	Store *Store
+	// Err is the first error of the scratch file. After it, At returns the zero value.
+	Err error
+
+	length int
+	pages  []page[T]
+	cache  [cachedPages]slot
+	loads  int
+}
+
+type page[T any] struct {
+	Region
+	elements []T // nil unless it is cached
+}
+
+type slot struct {
+	page   int
+	buffer []byte
+}
+
+// Len returns the number of elements.
+func (a *Array[T]) Len() int { return a.length }
+
+// Append adds an element.
+func (a *Array[T]) Append(v T) {
+	if a.length%pageLength == 0 && a.Err == nil {
+		var r Region
+		r, a.Err = a.Store.Keep(Bytes(make([]T, pageLength)))
+		a.pages = append(a.pages, page[T]{Region: r})
+	}
+	a.length++
+	a.Set(a.length-1, v)
+}
+
+// At returns element i.
+func (a *Array[T]) At(i int) (v T) {
+	if elements := a.load(i / pageLength); a.Err == nil {
+		v = elements[i%pageLength]
+	}
+	return v
+}
+
+// Set changes element i.
+func (a *Array[T]) Set(i int, v T) {
+	if elements := a.load(i / pageLength); a.Err == nil {
+		elements[i%pageLength] = v
+	}
+}
+
+// load returns the elements of a page. A page that is not cached replaces the oldest one.
+func (a *Array[T]) load(number int) []T {
+	if a.Err != nil {
+		return nil
+	}
+	p, s := &a.pages[number], &a.cache[a.loads%cachedPages]
+	if p.elements != nil {
+		return p.elements
+	}
+	if a.loads >= cachedPages {
+		old := &a.pages[s.page]
+		a.Err, old.elements = old.Write(0, Bytes(old.elements)), nil
+	}
+	if a.Err == nil {
+		var b []byte
+		b, a.Err = p.All(&s.buffer)
+		p.elements, s.page, a.loads = dtype.View[T](b), number, a.loads+1
+	}
+	return p.elements
+}
+
+// Release gives the array's memory back to the store.
+func (a *Array[T]) Release() {
+	for i := range a.pages {
+		a.Store.Release(&a.pages[i].Region)
+	}
+}

@@ -1,0 +1,158 @@
+package stitch
+
+import (
+	"cmp"
+	"context"
+
+	"halorun/kernels/internal/store"
+)
+
+// joiner finds the objects of the parts at seams, on rank 0. It holds one summary at a time.
+type joiner struct {
+	*mail
+	nodes   store.Array[node] // a forest of these parts, block by block
+	firsts  []int             // the first node of each block, and the end of the last
+	objects int64             // that are numbered
+	found   Counts
+	labels  []uint32
+}
+
+// node is a part at a seam. The root of an object is the part that has its first pixel. The zero value is a root.
+type node struct {
+	up    int64  // the parent plus 1; in a root the object's flags, negated
+	row   uint32 // as in member, but in the picture
+	label uint32 // member.before, until a root gets its label
+}
+
+func (j *joiner) joinAll() (err error) {
+	defer j.nodes.Release()
+	j.firsts = []int{0}
+	for _, step := range []func(strip int) error{j.join, j.answer} {
+		for strip := 0; strip < len(j.strips) && err == nil; strip++ {
+			err = cmp.Or(step(strip), j.nodes.Err, context.Cause(j.ctx))
+		}
+	}
+	return err
+}
+
+// join adds the summaries of a strip.
+func (j *joiner) join(number int) (err error) {
+	s, across := &j.strips[number], j.grid.across()
+	for column := range across {
+		var summary []byte
+		if s.rank == 0 {
+			summary, err = s.blocks[column].seams.All(&j.buffer)
+		} else {
+			summary, err = j.get(s.rank)
+		}
+		if err != nil {
+			return err
+		}
+		members, links := summaryOf(summary)
+		first := j.nodes.Len()
+		for _, m := range members {
+			j.nodes.Append(node{-int64(m.flags), uint32(number*j.grid.BlockHeight) + m.row, m.before})
+		}
+		j.firsts = append(j.firsts, j.nodes.Len())
+		for _, l := range links {
+			earlier := j.firsts[(number-int(l.up))*across+int(l.column)] + int(l.part)
+			if l.own == nothing {
+				j.flag(earlier, disputed)
+			} else {
+				j.unite(earlier, first+int(l.own))
+			}
+		}
+	}
+	if s.rank == 0 {
+		return nil
+	}
+	return j.getRows(s.rank, s)
+}
+
+// root returns the root of a node's object, and halves the path to it.
+func (j *joiner) root(i int) (int, node) {
+	n := j.nodes.At(i)
+	for n.up > 0 {
+		parent := j.nodes.At(int(n.up - 1))
+		if parent.up <= 0 {
+			return int(n.up - 1), parent
+		}
+		n.up = parent.up
+		j.nodes.Set(i, n)
+		i = int(n.up - 1)
+		n = j.nodes.At(i)
+	}
+	return i, n
+}
+
+func (j *joiner) flag(i int, flags int64) {
+	i, n := j.root(i)
+	n.up = -(-n.up | flags)
+	j.nodes.Set(i, n)
+}
+
+func (j *joiner) unite(a, b int) {
+	a, first := j.root(a)
+	b, second := j.root(b)
+	if a == b {
+		return
+	}
+	if second.row < first.row || second.row == first.row && b < a {
+		a, b, second = b, a, first
+	}
+	j.nodes.Set(b, node{up: int64(a + 1)})
+	j.flag(a, -second.up)
+}
+
+// numberRoots labels the objects that begin with a part at a seam of a strip, and completes the strip's rows.
+func (j *joiner) numberRoots(number int) {
+	rows, top, across := j.strips[number].rows, uint32(number*j.grid.BlockHeight), j.grid.across()
+	lo, hi := j.firsts[number*across], j.firsts[(number+1)*across]
+	roots := make([]uint32, len(rows))
+	for i := lo; i < hi; i++ {
+		if n := j.nodes.At(i); n.up <= 0 && j.nodes.Err == nil {
+			roots[n.row-top]++
+			n.label += roots[n.row-top]
+			j.nodes.Set(i, n)
+			j.found.Large += -n.up & large / large
+			j.found.Disputed += -n.up & disputed / disputed
+		}
+	}
+	for y, parts := range rows {
+		rows[y], j.objects = uint32(j.objects), j.objects+int64(parts+roots[y])
+	}
+	for i := lo; i < hi; i++ {
+		if n := j.nodes.At(i); n.up <= 0 && j.nodes.Err == nil {
+			n.label += rows[n.row-top]
+			j.nodes.Set(i, n)
+		}
+	}
+}
+
+// answer passes the rows and the labels of a strip to its rank.
+func (j *joiner) answer(number int) (err error) {
+	j.numberRoots(number)
+	s, across := &j.strips[number], j.grid.across()
+	if s.rank > 0 {
+		err = j.put(s.rank, store.Bytes(s.rows))
+	}
+	for column := 0; column < across && err == nil; column++ {
+		j.labels = j.labels[:0]
+		for i := j.firsts[number*across+column]; i < j.firsts[number*across+column+1]; i++ {
+			_, n := j.root(i)
+			j.labels = append(j.labels, n.label)
+		}
+		switch {
+		case j.nodes.Err != nil:
+			return j.nodes.Err
+		case s.rank > 0:
+			err = j.put(s.rank, store.Bytes(j.labels))
+		default:
+			err = j.replace(&s.blocks[column].seams, store.Bytes(j.labels))
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return j.flush(s.rank)
+}

@@ -1,0 +1,146 @@
+package stitch
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
+
+	"halorun/kernels/internal/store"
+	"halorun/kernels/label"
+)
+
+// Labels holds the blocks of one rank. Call Put for each of them from one goroutine, then Resolve once, and then Row
+// and Spans from any number of goroutines.
+type Labels struct {
+	grid    Grid
+	store   store.Store
+	strips  []strip // of the whole picture
+	local   []int   // the numbers of this rank's strips
+	readers sync.Pool
+
+	count  uint32
+	counts Counts
+}
+
+// Counts has the numbers of the objects that may differ from those of the whole picture.
+type Counts struct {
+	// Large objects reach the end of the halo of a block that has pixels of them.
+	Large int64 `json:"large"`
+	// A block saw pixels of a Disputed object in another block, which did not give them to that object.
+	Disputed int64 `json:"disputed"`
+}
+
+// strip is a row of blocks.
+type strip struct {
+	rank   int
+	blocks []block // nil if this rank needs nothing of them
+	// rows first has the number of inner parts that begin in each row, and then that of all objects that begin above it.
+	rows   []uint32
+	panels []panel
+}
+
+// block is empty if it was skipped. Of another rank's block it has only the rim.
+type block struct {
+	rim, core store.Region
+	seams     store.Region // its summary, and then the labels of its parts at seams
+}
+
+// Team is the ranks of a job.
+type Team interface {
+	label.Post
+	// Sum replaces each element by its sum over all ranks.
+	Sum([]int64) error
+}
+
+// LaneBytes returns about how much memory a goroutine needs in Pack, Resolve and Row.
+func (g Grid) LaneBytes() int64 {
+	window := int64(g.BlockWidth+2*g.Halo) * int64(g.BlockHeight+2*g.Halo)
+	return 4*window + min(3*panelSpans, int64(g.Width)*int64(g.Height))*spanBytes
+}
+
+// New returns empty Labels for some rows of a picture, which must be sorted, and be whole rows of blocks. What
+// exceeds the memory goes to a scratch file, unless scratch is nil.
+func New(g Grid, rows []label.Rows, memory int64, scratch func() (label.File, error)) *Labels {
+	l := &Labels{grid: g, store: store.Store{Limit: memory, Create: scratch}, strips: make([]strip, g.down())}
+	l.readers.New = func() any { return new(reader) }
+	for _, run := range rows {
+		for s := run.Lo / g.BlockHeight; s*g.BlockHeight < run.Hi; s++ {
+			l.local, l.strips[s].blocks = append(l.local, s), make([]block, g.across())
+		}
+	}
+	return l
+}
+
+// Put stores a block as a Packer has packed it. A block that is left out has no objects.
+func (l *Labels) Put(number int, packed []byte) error {
+	b := &l.strips[number/l.grid.across()].blocks[number%l.grid.across()]
+	rim, core, err := cut(packed)
+	if err == nil {
+		b.rim, err = l.store.Keep(rim)
+	}
+	if err == nil {
+		b.core, err = l.store.Keep(core)
+	}
+	return err
+}
+
+// Resolve computes the labels together with all other ranks, in the given number of goroutines. team is nil if this
+// rank has all rows.
+func (l *Labels) Resolve(ctx context.Context, lanes int, team Team) error {
+	m := &mail{ctx: ctx, Labels: l, team: team}
+	if team != nil {
+		if err := m.passRims(); err != nil {
+			return err
+		}
+	}
+	if err := l.eachStrip(ctx, lanes, (*worker).summarise); err != nil {
+		return err
+	}
+	for _, s := range l.strips {
+		for i := range s.blocks {
+			l.store.Release(&s.blocks[i].rim)
+		}
+	}
+	if err := m.number(); err != nil {
+		return err
+	}
+	return l.eachStrip(ctx, lanes, (*worker).label)
+}
+
+// worker is the memory of a goroutine in Resolve.
+type worker struct {
+	ctx context.Context
+	*Labels
+	summariser
+	labeller
+}
+
+func (l *Labels) eachStrip(ctx context.Context, lanes int, do func(w *worker, strip int) error) error {
+	g, ctx := errgroup.WithContext(ctx)
+	var taken atomic.Int64
+	for range min(lanes, len(l.local)) {
+		g.Go(func() (err error) {
+			w := &worker{ctx: ctx, Labels: l}
+			w.indexes = make(map[[2]int]int)
+			for i := int(taken.Add(1)); i <= len(l.local) && err == nil; i = int(taken.Add(1)) {
+				err = do(w, l.local[i-1])
+			}
+			return err
+		})
+	}
+	return g.Wait()
+}
+
+// Count returns the number of objects of all ranks.
+func (l *Labels) Count() uint32 { return l.count }
+
+// Counts returns those of all ranks.
+func (l *Labels) Counts() Counts { return l.counts }
+
+// Bytes returns the memory that the blocks occupy.
+func (l *Labels) Bytes() int64 { return l.store.Bytes() }
+
+// Close releases the scratch file.
+func (l *Labels) Close() { l.store.Close() }

@@ -105,15 +105,7 @@ func (c components) DecisionBytes(in Shape) int64 { return c.rule.Bytes(in.Width
 
 // Decide implements Global.
 func (c components) Decide(in Shape, runs []Rows, room Room) (Decision, error) {
-	var rows []label.Rows
-	for _, run := range newRunSet(runs).runs {
-		rows = append(rows, label.Rows(run))
-	}
-	var scratch func() (label.File, error)
-	if room.Scratch != nil {
-		scratch = func() (label.File, error) { return room.Scratch() }
-	}
-	l, err := label.New(c.rule, in.Width, in.Height, rows, room.Bytes, scratch)
+	l, err := label.New(c.rule, in.Width, in.Height, labelRows(runs), room.Bytes, room.labelScratch())
 	if err != nil {
 		return nil, err
 	}

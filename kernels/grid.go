@@ -50,6 +50,9 @@ func buildGrid(name string) func(Args, int) ([]Op, error) {
 				g.PassesPartners = true
 				g.Out.Channels += g.With.Bytes()
 			}
+			if code.Returns == ReturnsLabels {
+				return []Op{g, stitching{grid: g}}, nil
+			}
 			return []Op{g}, nil
 		})}, nil
 	}

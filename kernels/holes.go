@@ -80,6 +80,10 @@ func (u UserCode) checkNodata() error {
 func (g *Grid) choosePixel(h Holes) {
 	code, in := g.Code, g.InPixel
 	g.HidesMask = in.Alpha && h.AlphaIsMask
+	if code.Returns == ReturnsLabels { // the background shows what is missing
+		g.OutPixel, g.Keeps = Pixel{Type: code.Type}, !code.MayFill()
+		return
+	}
 	given := g.InBytes() / in.Type.Bytes()
 	if g.HidesMask {
 		given--

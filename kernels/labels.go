@@ -7,7 +7,7 @@ import (
 	"halorun/kernels/label"
 )
 
-// Labelled is the Decision of the operation components. Its methods work after Resolve, from any number of
+// Labelled is the Decision of components and of returns=labels. Its methods work after Resolve, from any number of
 // goroutines, also with show=colours.
 type Labelled interface {
 	Decision
@@ -32,11 +32,27 @@ type Team interface {
 
 // Labels reports whether the stage's decision is Labelled.
 func (s Stage) Labels() bool {
-	if g, ok := s.Global().(sideBySideGlobal); ok {
+	switch g := s.Global().(type) {
+	case sideBySideGlobal:
 		return g.sideBySide.parts[0].Labels()
+	case components, stitching:
+		return true
 	}
-	_, ok := s.Global().(components)
-	return ok
+	return false
+}
+
+func labelRows(runs []Rows) (rows []label.Rows) {
+	for _, run := range newRunSet(runs).runs {
+		rows = append(rows, label.Rows(run))
+	}
+	return rows
+}
+
+func (r Room) labelScratch() func() (label.File, error) {
+	if r.Scratch == nil {
+		return nil
+	}
+	return func() (label.File, error) { return r.Scratch() }
 }
 
 // LocalBytes returns how many bytes at the beginning of each row of the stage's result count. The rest of a
@@ -48,19 +64,29 @@ func (s Stage) LocalBytes() int {
 	return s.Out.RowBytes()
 }
 
-func (c Call) labels() bool { return c.Def.Name == "components" }
+// FindsObjects reports whether the call is components, or code that returns labels.
+func (c Call) FindsObjects() bool {
+	return c.Def.Name == "components" || c.Def.RunsCode && c.Args.Text("returns") == ReturnsLabels
+}
 
-// BeforeLabels returns the operations before the first components. ok is false if the chain has none.
+// showsLabels reports whether the result of a call that finds objects has their numbers.
+func (c Call) showsLabels() bool { return c.Args.Text("show") != "colours" }
+
+// BeforeLabels returns the operations before objects are first numbered, including code that returns labels. ok is false
+// if the chain finds no objects.
 func (c Chain) BeforeLabels() (before Chain, ok bool) {
-	i := slices.IndexFunc(c, Call.labels)
+	i := slices.IndexFunc(c, Call.FindsObjects)
+	if i >= 0 && c[i].Def.RunsCode {
+		i++
+	}
 	return c[:max(0, i)], i >= 0
 }
 
-// GivesLabels reports whether the samples of the chain's result are the labels of components.
+// GivesLabels reports whether the samples of the chain's result are the labels of objects that it finds.
 func (c Chain) GivesLabels() bool {
 	for _, call := range slices.Backward(c) {
 		if !call.picks() && call.Def.Name != "cast" {
-			return call.labels() && call.Args.Text("show") == "labels"
+			return call.FindsObjects() && call.showsLabels()
 		}
 	}
 	return false

@@ -71,8 +71,7 @@ func (g parted) Decide(in Shape, runs []Rows, room Room) (Decision, error) {
 		kept.Close()
 		return nil, err
 	}
-	d := &layeredDecision{Decision: inner, rest: kept, parts: g.parts}
-	d.buffers.New = func() any { return &layeredRow{aligned(plain.RowBytes()), aligned(rest.RowBytes())} }
+	d := newLayeredDecision(in, inner, kept, g.parts)
 	if labels, ok := inner.(Labelled); ok {
 		return layeredLabels{d, labels}, nil
 	}
@@ -94,6 +93,13 @@ type layeredDecision struct {
 	rest    Decision
 	parts   parting
 	buffers sync.Pool // of *layeredRow
+}
+
+func newLayeredDecision(in Shape, inner, rest Decision, parts parting) *layeredDecision {
+	d := &layeredDecision{Decision: inner, rest: rest, parts: parts}
+	plainBytes, restBytes := parts.sizes()
+	d.buffers.New = func() any { return &layeredRow{aligned(in.Width * plainBytes), aligned(in.Width * restBytes)} }
+	return d
 }
 
 // layeredRow is a row in its parts.

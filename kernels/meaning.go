@@ -41,7 +41,7 @@ func (a *Adapted) forMeasurements(call Call) Call {
 	case def.eachBand:
 		a.Unmixed = a.Unmixed || a.Result.Colours == 3
 		return call.told(eachBandKey)
-	case call.labels():
+	case def.Name == "components":
 		a.notice("components: all bands were mixed into one picture of objects; choose one band with option bands")
 	case def.colours && a.Result.Colours == 3:
 		a.notice("%s: three measurements were mixed as RGB, although they are not colours; choose one band with option bands, or combine them with calc", def.Name)
@@ -179,6 +179,13 @@ func (c Canvas) after(call Call) Canvas {
 	c.Pixel.Type = call.typeAfter(c.Pixel.Type)
 	c.Labels = c.Labels && call.keepsLabels()
 	switch def := call.Def; {
+	case call.FindsObjects():
+		c.Labels, c.Measurements, c.Names = call.showsLabels(), false, nil
+		c.Colours, c.Pixel = 3, Pixel{}
+		if c.Labels {
+			c.Colours, c.Pixel.Type = 1, dtype.Uint32
+		}
+		return c
 	case def.RunsCode:
 		in := Shape{1, 1, c.Colours * before.Pixel.Type.Bytes()}
 		if c.Pixel.Alpha {
@@ -189,13 +196,6 @@ func (c Canvas) after(call Call) Canvas {
 		}
 		// Code that returns the type of its labels has probably edited them.
 		c.Labels = before.Labels && c.Pixel.Type == before.Pixel.Type
-	case call.labels():
-		c.Labels, c.Measurements, c.Names = call.Args.Text("show") == "labels", false, nil
-		c.Colours, c.Pixel = 3, Pixel{}
-		if c.Labels {
-			c.Colours, c.Pixel.Type = 1, dtype.Uint32
-		}
-		return c
 	case def.Name == "calc":
 		c.Colours, c.Measurements, c.Names = call.Args.Int(outputsKey), false, nil
 	case call.OnEachBand():

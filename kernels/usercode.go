@@ -29,7 +29,7 @@ var _ = register(Definition{
 		{Name: "function", Label: "Function", Kind: KindText, Normalise: normaliseIdentifier, optional: true, Doc: "its name, if the file has several functions"},
 	}, gridParams...),
 	Check: checkUserCode("file", "missing file; use file=@model.py"),
-	Build: buildGrid("python"),
+	Build: buildGrid("python"), notice: noticeOfSeams,
 })
 
 var _ = register(Definition{
@@ -40,7 +40,7 @@ var _ = register(Definition{
 		{Name: "command", Label: "Command", Kind: KindText, Normalise: normaliseFreeText, optional: true, Doc: "a command line for sh; put it in double quotes if it has commas"},
 	}, gridParams...),
 	Check: checkUserCode("command", "missing command; use command=./program"),
-	Build: buildGrid("exec"),
+	Build: buildGrid("exec"), notice: noticeOfSeams,
 })
 
 // Values of UserCode.Returns.
@@ -75,6 +75,9 @@ func checkUserCode(needed, missing string) func(Args) error {
 	return func(a Args) error {
 		if strings.TrimSpace(a.Text(needed)) == "" {
 			return errors.New(missing)
+		}
+		if a.Text("returns") == ReturnsLabels {
+			return checkLabels(a)
 		}
 		if (a.Text("type") == "auto") != (a.Int("bands") == 0) {
 			return errors.New("give both type and bands of the result, or neither")
@@ -206,6 +209,9 @@ func userCode(op string, a Args) UserCode {
 	if !u.Bool {
 		u.Type, _ = dtype.Parse(a.Text("type"))
 	}
+	if u.Returns == ReturnsLabels {
+		u.Type, u.Bands, u.Bool = dtype.Uint32, 1, false
+	}
 	return u
 }
 
@@ -298,7 +304,7 @@ func withCodeParams(ops []string, change func(key, part string) string) []string
 
 // Untried returns the index of the first call whose result is unknown until a trial call, or -1.
 func (c Chain) Untried() int {
-	return slices.IndexFunc(c, func(call Call) bool { return call.Def.RunsCode && call.Args.Int("bands") == 0 })
+	return slices.IndexFunc(c, func(call Call) bool { return call.Def.RunsCode && userCode("", call.Args).Bands == 0 })
 }
 
 // Returning returns a call of python or exec with the type and the bands of its result.

@@ -80,6 +80,7 @@ func (f Findings) Notices() []string {
 type Watcher struct {
 	mu    sync.Mutex
 	found Findings
+	seams Seams
 }
 
 // Findings returns the findings so far.

@@ -82,11 +82,13 @@ type Result struct {
 	Notices []string `json:"notices,omitempty"`
 	// Findings are those of the rows that this rank has computed.
 	Findings kernels.Findings `json:"findings,omitempty"`
+	// Seams are those of the labels that this rank has helped to join.
+	Seams kernels.Seams `json:"seams,omitempty"`
 }
 
 // Result returns the results so far. It may be called at any time.
 func (r *Rank) Result() *Result {
-	res := &Result{Report: *r.Report(), Usage: OwnUsage(), Findings: r.tally.watcher.Findings()}
+	res := &Result{Report: *r.Report(), Usage: OwnUsage(), Findings: r.tally.watcher.Findings(), Seams: r.tally.watcher.Seams()}
 	r.mu.Lock()
 	ledger := r.ledger
 	res.Tried = r.tried

@@ -154,7 +154,11 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	p.Input.Notices = metadata.JoinLosses(p.Input.Notices)
 	p.Ops, p.revisions = chain.StringsFor(info.Type, info.Nodata), RevisionsOf(info.Format, q.Read, chain, q.Format)
 	if p.findsObjects && p.kind == metadata.Labels && p.Output.Type == dtype.Uint32 && !raster.HoldsType(q.holder(), dtype.Uint32) {
-		return p, fmt.Errorf("%s cannot hold labels, which are uint32; write a lossless TIFF (option format=tif), .npy or OME-Zarr, or get a picture with components:show=colours", raster.Named(q.holder()).Title)
+		colours := "components:show=colours"
+		if !p.Stages[p.LabelStages()-1].Connects() {
+			colours = "components:by=value,show=colours at the end"
+		}
+		return p, fmt.Errorf("%s cannot hold labels, which are uint32; write a lossless TIFF (option format=tif), .npy or OME-Zarr, or get a picture with %s", raster.Named(q.holder()).Title, colours)
 	}
 	p.Output.FromCode = p.RunsCode()
 	if err = p.Output.Check(); err == nil {

@@ -37,7 +37,7 @@ type Picture struct {
 	effect       metadata.Effect
 	sights       []sight       // of each call of python and exec
 	table        *labelPlace   // nil unless the job has a table
-	findsObjects bool          // the chain has components
+	findsObjects bool          // the chain has components or returns=labels
 	kind         metadata.Kind // of the result
 	calculated   []int         // the bands of the input, from 1, whose stored numbers calc gets
 	mapNotices   []string      // of the operations, if the input is a map

@@ -141,7 +141,7 @@ func (r Recipe) maskFor(chain kernels.Chain) samples.Mask {
 	return samples.MaskBySamples
 }
 
-// labelling reports whether the chain has components, whether the input's alpha and nodata reach it by default, and
+// labelling reports whether the chain finds objects, whether the input's alpha and nodata reach it by default, and
 // whether its values do. The mask that user code returns may have the value of nodata, such as 255, for objects.
 func (r Recipe) labelling() (objects, masks, values bool) {
 	if !kernels.KeepsDepth(r.Ops) {

@@ -176,7 +176,7 @@ func (p *Picture) stackNotices(all []string) []string {
 func volumeNotices(chain kernels.Chain, series []metadata.Series) []string {
 	var names []string
 	for _, c := range chain {
-		if name := c.Def.Name; slices.Contains([]string{"autocontrast", "components", "equalize", "otsu"}, name) && !slices.Contains(names, name) {
+		if name := c.Def.Name; (c.FindsObjects() || slices.Contains([]string{"autocontrast", "equalize", "otsu"}, name)) && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}

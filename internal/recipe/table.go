@@ -15,7 +15,7 @@ import (
 )
 
 // ErrNoLabels means that a job has a table, but its chain finds no objects.
-var ErrNoLabels = errors.New("option table needs the operation components, which finds the objects; add it, as in 'otsu components'")
+var ErrNoLabels = errors.New("option table needs the operation components, which finds the objects; add it, as in 'otsu components', or give python or exec returns=labels")
 
 // labelPlace says how the labels of a picture lie on INPUT.
 type labelPlace struct {

@@ -1,6 +1,7 @@
 package stitch
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"sync/atomic"
@@ -30,6 +31,14 @@ type Counts struct {
 	Large int64 `json:"large"`
 	// A block saw pixels of a Disputed object in another block, which did not give them to that object.
 	Disputed int64 `json:"disputed"`
+}
+
+// Plus returns the sums. nil means that nothing was counted.
+func (c *Counts) Plus(o *Counts) *Counts {
+	if c == nil || o == nil {
+		return cmp.Or(c, o)
+	}
+	return &Counts{c.Large + o.Large, c.Disputed + o.Disputed}
 }
 
 // strip is a row of blocks.

@@ -269,7 +269,7 @@ func (b *batch) summarize(ctx context.Context, err error) error {
 	b.countPictures(0)
 	b.tally.logNotices()
 	b.inputs.tellForeign()
-	b.report.Pictures = b.tally.sum()
+	b.report.Pictures, b.report.Seams = b.tally.sum(), b.tally.seamCounts()
 	return err
 }
 

@@ -21,6 +21,15 @@ func findingsIn(l *launcher.Result) (all kernels.Findings) {
 	return all
 }
 
+// seamsIn returns the counts of all processes that have joined the labels of a picture.
+func seamsIn(l *launcher.Result) *kernels.SeamCounts {
+	var all kernels.Seams
+	for _, p := range processesOf(l) {
+		all = all.With(p.Seams)
+	}
+	return all.Total()
+}
+
 // notices collects the notices about pictures. Each text is shown once, with the number of
 // pictures.
 type notices struct {

@@ -13,6 +13,7 @@ import (
 	"halorun/internal/recipe"
 	"halorun/internal/storage/web"
 	"halorun/internal/version"
+	"halorun/kernels"
 	"halorun/kernels/dtype"
 	"halorun/launcher"
 	"halorun/launcher/observe"
@@ -51,6 +52,7 @@ type Report struct {
 	Verdict
 
 	Environments []EnvironmentReport `json:"environments,omitempty"` // of the operation python
+	Seams        *kernels.SeamCounts `json:"seams,omitempty"`        // with returns=labels
 
 	// Resumable says that the job failed, and that its finished work is kept for another attempt.
 	Resumable bool `json:"-"`

@@ -205,6 +205,7 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 	for _, n := range raster.DamageNotices(damageIn(result)) {
 		r.Log.Info(fmt.Sprintf("%s: %s", r.Input, r.Words(n)))
 	}
+	r.report.Seams = seamsIn(result)
 	r.tellNotices(append(findingsIn(result).Notices(), r.report.stackNotices()...))
 	if notice := staleSidecars(r.Output); notice != "" {
 		r.Log.Warn(notice)

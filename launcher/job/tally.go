@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"halorun/internal/secret"
+	"halorun/kernels"
 	"halorun/launcher/observe"
 	"halorun/launcher/observe/messages"
 	"halorun/ranks/folder"
@@ -30,6 +31,7 @@ type tally struct {
 	final    int  // failures that only a job with other options avoids
 	traced   bool // a traceback has been logged
 	notices  notices
+	seams    *kernels.SeamCounts
 }
 
 // collector is the part of a tally that depends on the job.
@@ -149,6 +151,7 @@ func (t *tally) resume(r *folder.Record) {
 func (t *tally) detail(r *folder.Record) {
 	output := t.job.collect(r)
 	t.notices.add(r)
+	t.seams = t.seams.Plus(r.Seams)
 	t.details.write(r, output)
 }
 
@@ -176,6 +179,12 @@ func (t *tally) count() int { return int(t.listed.Load()) }
 func (t *tally) counted() observe.Pictures {
 	sum := t.sum()
 	return observe.Pictures{Done: sum.Done, Failed: sum.Failed, Resumed: sum.Resumed, All: t.count(), Listed: t.complete.Load()}
+}
+
+func (t *tally) seamCounts() *kernels.SeamCounts {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.seams
 }
 
 func (t *tally) sum() *PicturesReport {

@@ -260,6 +260,8 @@ type Record struct {
 	Table  *Rows `json:"table,omitempty"`  // nil unless the journal has all rows of the picture's table
 	Planes int   `json:"planes,omitempty"` // of a stack; Width and Height are those of the first
 
+	Seams *kernels.SeamCounts `json:"seams,omitempty"` // with returns=labels
+
 	Notices []string `json:"notices,omitempty"` // metadata lost in the output, for the user
 	Seconds float64  `json:"seconds,omitempty"` // from opening the input to committing the output
 

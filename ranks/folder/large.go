@@ -114,7 +114,7 @@ func (s *sharing) turn(p *portion, l *largeJob) {
 			v = s.job.verdict(l.Entry, err)
 		}
 		result := p.Result()
-		v.N, v.Epoch = l.Entry.N, l.Epoch
+		v.N, v.Epoch, v.Seams = l.Entry.N, l.Epoch, result.Seams
 		v.Left, v.Damage, v.Findings, v.Notices = result.Left, result.Damage, result.Findings, result.Notices
 		tell(report{Kind: tellVerdict, Verdict: &v})
 	}

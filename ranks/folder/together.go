@@ -20,6 +20,7 @@ type together struct {
 	parts      map[*service]float64 // what each member has done of the picture
 	damage     raster.Damage        // of the input
 	findings   kernels.Findings
+	seams      kernels.Seams
 	notices    []string // of the writer
 	busy       bool     // the output is being opened or committed
 	failure    *Record  // the first one
@@ -122,7 +123,7 @@ func (g *together) hear(s *service, v *verdict) {
 	if !g.waits[s] || v.N != g.N {
 		return
 	}
-	g.findings = g.findings.With(v.Findings)
+	g.findings, g.seams = g.findings.With(v.Findings), g.seams.With(v.Seams)
 	g.damage = max(g.damage, v.Damage)
 	if v.Notices != nil {
 		g.notices = v.Notices
@@ -190,6 +191,7 @@ func (g *together) commit() {
 		g.fail(d.job.verdict(g.Entry, err))
 	} else {
 		r.Notices, r.Table = slices.Concat(r.Notices, raster.DamageNotices(g.damage), g.findings.Notices(), g.notices), g.table
+		r.Seams = g.seams.Total()
 		g.conclude(&r)
 		d.forgetLarge(true)
 	}

@@ -119,6 +119,7 @@ type verdict struct {
 	Left     int64            `json:"left,omitempty"`   // as in ranks.Result; 0 if the member has had no plan
 	Damage   raster.Damage    `json:"damage,omitempty"` // the worst in what the member has read
 	Findings kernels.Findings `json:"findings,omitempty"`
+	Seams    kernels.Seams    `json:"seams,omitempty"`
 	Table    *Rows            `json:"table,omitempty"`   // from the head, if it is done
 	Notices  []string         `json:"notices,omitempty"` // as in ranks.Result
 }

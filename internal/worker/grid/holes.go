@@ -52,36 +52,47 @@ type marker struct {
 	picked []byte // the samples of one input
 }
 
-// markBlock marks the result of block b, except in its halo. b is from blockOf.
-func markBlock(op *kernels.Grid, b worker.Block, result []byte, returned worker.Result) (found surprises) {
-	in, halo := op.InPixel, op.Code.Halo
+func newMarker(op *kernels.Grid, width int) *marker {
+	return &marker{op: op, holes: make([]bool, width*resultBands(op)), clear: make([]bool, width), picked: make([]byte, width*op.In.Channels)}
+}
+
+// withHoles returns the inputs of a result that may have missing samples.
+func withHoles(op *kernels.Grid, returned worker.Result) []input {
 	inputs := slices.DeleteFunc(taken(op, returned), func(p input) bool { return p.Nodata == "" && !p.Alpha && !p.Type.IsFloat() })
-	always := op.OutPixel.Nodata != "" || len(returned.Mask) > 0
-	if !always && in.Nodata == "" && in.Alpha == op.OutPixel.Alpha && len(inputs) == 0 {
-		return 0
-	}
-	if in.Nodata != "" || in.Alpha {
+	if in := op.InPixel; in.Nodata != "" || in.Alpha {
 		inputs = append(inputs, input{Partner: kernels.Partner{Pixel: in, Bands: in.Bands(op.With.Without(op.In))}})
 	}
-	width, size := b.Width-2*halo, op.Code.Bands*op.Code.Type.Bytes()
-	m := &marker{
-		op: op, mask: returned.Mask,
-		holes: make([]bool, width*resultBands(op)), clear: make([]bool, width), picked: make([]byte, width*op.In.Channels),
+	return inputs
+}
+
+// markBlock marks the result of block b, except in its halo. b is from blockOf.
+func markBlock(op *kernels.Grid, b worker.Block, result []byte, returned worker.Result) (found surprises) {
+	in, halo, inputs := op.InPixel, op.Code.Halo, withHoles(op, returned)
+	always := op.OutPixel.Nodata != "" || len(returned.Mask) > 0
+	ofPartners := len(inputs) > 0 && inputs[0].at > 0
+	if !always && in.Nodata == "" && in.Alpha == op.OutPixel.Alpha && !ofPartners {
+		return 0
 	}
+	width, size := b.Width-2*halo, op.Code.Bands*op.Code.Type.Bytes()
+	m := newMarker(op, width)
+	m.mask = returned.Mask
 	for y := halo; y < b.Height-halo; y++ {
 		at := y*b.Width + halo
-		row := b.Samples[at*op.In.Channels:][:width*op.In.Channels]
-		clear(m.holes)
-		clear(m.clear)
-		some := always
-		for _, p := range inputs {
-			some = m.find(p, row) || some
-		}
-		if some {
+		if m.findAll(inputs, b.Samples[at*op.In.Channels:][:width*op.In.Channels]) || always {
 			found |= byType[op.Code.Type].mark(m, result[at*size:][:width*size], at*op.Code.Bands)
 		}
 	}
 	return found
+}
+
+// findAll describes a row, and reports whether anything is missing in it.
+func (m *marker) findAll(inputs []input, row []byte) (some bool) {
+	clear(m.holes)
+	clear(m.clear)
+	for _, p := range inputs {
+		some = m.find(p, row) || some
+	}
+	return some
 }
 
 // resultBands returns those of the result without alpha.

@@ -1,0 +1,227 @@
+package stitch
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"testing"
+
+	"golang.org/x/sync/errgroup"
+
+	"halorun/kernels/dtype"
+	"halorun/kernels/internal/store"
+	"halorun/kernels/label"
+)
+
+// picture has a number for each pixel.
+type picture struct {
+	width  int
+	pixels []uint32
+}
+
+func newPicture(width, height int) picture { return picture{width, make([]uint32, width*height)} }
+
+func (p picture) height() int { return len(p.pixels) / p.width }
+
+func (p picture) fill(b box, v uint32) {
+	b = b.intersect(box{0, 0, p.width, p.height()})
+	for y := b.top; y < b.bottom; y++ {
+		for x := b.left; x < b.right; x++ {
+			p.pixels[y*p.width+x] = v
+		}
+	}
+}
+
+func (p picture) grid(block, halo int) Grid {
+	return Grid{p.width, p.height(), min(block, p.width), min(block, p.height()), halo}
+}
+
+// block returns a block with its halo, as the function gets it.
+func (p picture) block(g Grid, number int) picture {
+	reflect := func(i, n int) int {
+		period := max(1, 2*(n-1))
+		i = (i%period + period) % period
+		return min(i, period-i)
+	}
+	core := g.core(number)
+	b := picture{width: core.right - core.left + 2*g.Halo}
+	for y := core.top - g.Halo; y < core.bottom+g.Halo; y++ {
+		for x := core.left - g.Halo; x < core.right+g.Halo; x++ {
+			b.pixels = append(b.pixels, p.pixels[reflect(y, g.Height)*p.width+reflect(x, g.Width)])
+		}
+	}
+	return b
+}
+
+// numbered returns the objects in the order of their first pixels.
+func (p picture) numbered() picture {
+	out, labels := newPicture(p.width, p.height()), map[uint32]uint32{0: 0}
+	for i, v := range p.pixels {
+		if _, ok := labels[v]; !ok {
+			labels[v] = uint32(len(labels))
+		}
+		out.pixels[i] = labels[v]
+	}
+	return out
+}
+
+// components numbers the connected pixels of equal value.
+func (p picture) components(diagonal bool) picture {
+	out, count := newPicture(p.width, p.height()), uint32(0)
+	var todo []int
+	for first, v := range p.pixels {
+		if v == 0 || out.pixels[first] != 0 {
+			continue
+		}
+		count++
+		out.pixels[first] = count
+		for todo = append(todo, first); len(todo) > 0; {
+			last := len(todo) - 1
+			x0, y0 := todo[last]%p.width, todo[last]/p.width
+			todo = todo[:last]
+			for y := max(0, y0-1); y < min(p.height(), y0+2); y++ {
+				for x := max(0, x0-1); x < min(p.width, x0+2); x++ {
+					if i := y*p.width + x; p.pixels[i] == v && out.pixels[i] == 0 && (diagonal || x == x0 || y == y0) {
+						out.pixels[i], todo = count, append(todo, i)
+					}
+				}
+			}
+		}
+	}
+	return out
+}
+
+// function returns the numbers of a block, or no pixels if the block is skipped.
+type function func(block picture, number int) picture
+
+// team is one of some ranks whose messages have no buffer.
+type team struct {
+	ctx  context.Context
+	rank int
+	pipe [][]chan []byte // by sender and receiver
+}
+
+func (t team) Place() (rank, ranks int) { return t.rank, len(t.pipe) }
+
+func (t team) Send(to int, b []byte) error {
+	select {
+	case t.pipe[t.rank][to] <- slices.Clone(b):
+		return nil
+	case <-t.ctx.Done():
+		return t.ctx.Err()
+	}
+}
+
+func (t team) Receive(from, limit int) ([]byte, error) {
+	select {
+	case b := <-t.pipe[from][t.rank]:
+		if len(b) > limit {
+			return nil, errors.New("too long")
+		}
+		return b, nil
+	case <-t.ctx.Done():
+		return nil, t.ctx.Err()
+	}
+}
+
+func (t team) Sum(v []int64) error {
+	if t.rank > 0 {
+		err := t.Send(0, store.Bytes(v))
+		sums, failed := t.Receive(0, 8*len(v))
+		copy(v, dtype.View[int64](sums))
+		return errors.Join(err, failed)
+	}
+	var err error
+	for from := 1; from < len(t.pipe) && err == nil; from++ {
+		var b []byte
+		b, err = t.Receive(from, 8*len(v))
+		for i, n := range dtype.View[int64](b) {
+			v[i] += n
+		}
+	}
+	for to := 1; to < len(t.pipe) && err == nil; to++ {
+		err = t.Send(to, store.Bytes(v))
+	}
+	return err
+}
+
+type scratchFile struct{ *os.File }
+
+func (f scratchFile) Close() { f.File.Close() }
+
+func scratchIn(t testing.TB) func() (label.File, error) {
+	return func() (label.File, error) {
+		f, err := os.CreateTemp(t.TempDir(), "")
+		return scratchFile{f}, err
+	}
+}
+
+// job joins the labels of a function with random ranks, lanes and memory.
+func job(t testing.TB, r *rand.Rand, in picture, g Grid, f function) (picture, Counts) {
+	t.Helper()
+	ranks := 1 + r.IntN(4)
+	rows, owners := make([][]label.Rows, ranks), make([]int, g.down())
+	for s := range owners {
+		owners[s] = r.IntN(ranks)
+		rows[owners[s]] = append(rows[owners[s]], label.Rows{Lo: s * g.BlockHeight, Hi: s*g.BlockHeight + g.rows(s)})
+	}
+	all, pipe := make([]*Labels, ranks), make([][]chan []byte, ranks)
+	for rank := range all {
+		all[rank] = New(g, rows[rank], []int64{0, 2000, 1 << 30, 1 << 30}[r.IntN(4)], scratchIn(t))
+		defer all[rank].Close()
+		for range ranks {
+			pipe[rank] = append(pipe[rank], make(chan []byte))
+		}
+	}
+	var p Packer
+	for number := range g.across() * g.down() {
+		if b := f(in.block(g, number), number); b.pixels != nil {
+			if err := all[owners[number/g.across()]].Put(number, p.Pack(nil, g, number, b.pixels)); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	group, ctx := errgroup.WithContext(t.Context())
+	for rank, l := range all {
+		lanes := 1 + r.IntN(3)
+		group.Go(func() error { return l.Resolve(ctx, lanes, team{ctx, rank, pipe}) })
+	}
+	if err := group.Wait(); err != nil {
+		t.Fatal(err)
+	}
+	out := newPicture(g.Width, g.Height)
+	for y := range g.Height {
+		readRow(t, all[owners[y/g.BlockHeight]], y, out.pixels[y*g.Width:][:g.Width])
+	}
+	for _, l := range all {
+		if l.Count() != slices.Max(out.pixels) || l.Counts() != all[0].Counts() {
+			t.Fatalf("%+v: a rank counts %d of %d objects, and %v instead of %v", g, l.Count(), slices.Max(out.pixels), l.Counts(), all[0].Counts())
+		}
+	}
+	if !slices.Equal(out.pixels, out.numbered().pixels) {
+		t.Fatalf("%+v: the labels are not in the order of first pixels", g)
+	}
+	return out, all[0].Counts()
+}
+
+// readRow checks that Spans has the runs of Row.
+func readRow(t testing.TB, l *Labels, y int, row []uint32) {
+	spans, err := l.Spans(y, nil)
+	if err = errors.Join(err, l.Row(y, store.Bytes(row))); err != nil {
+		t.Fatal(err)
+	}
+	var want []label.Span
+	for x, v := range row {
+		if v != 0 && (x == 0 || row[x-1] != v) {
+			want = append(want, label.Span{Lo: uint32(x), Label: v})
+		}
+		if v != 0 {
+			want[len(want)-1].Hi = uint32(x + 1)
+		}
+	}
+	if !slices.Equal(spans, want) {
+		t.Fatalf("row %d has the spans %v, want %v", y, spans, want)
+	}
+}

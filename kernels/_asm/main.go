@@ -56,6 +56,9 @@ var families = map[string]map[string]func(){
 	"kernels/features": {
 		"vector": featureVectors,
 	},
+	"kernels/stitch": {
+		"changes": stitchChanges,
+	},
 	"internal/codec/blosc": {
 		"unshuffle": bloscUnshuffle,
 	},

@@ -87,12 +87,6 @@ func (c *comparison) join(p *pair) {
 	p.joined, c.sides[0].joined[p.between[0]], c.sides[1].joined[p.between[1]] = true, true, true
 }
 
-func zeros[T any](s []T, n int) []T {
-	s = resized(s, n)
-	clear(s)
-	return s
-}
-
 // look finds the runs and the pieces of a rim in the overlap.
 func (s *side) look(r *rim, overlap, otherCore box) {
 	s.rim, s.runs, s.piece = r, s.runs[:0], s.piece[:0]

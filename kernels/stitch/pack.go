@@ -4,16 +4,20 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"halorun/kernels/internal/store"
 	"halorun/kernels/label"
 )
 
-// A packed block consists of unsigned varints, but for the size:
+// A packed block has these sections:
 //
-//	size of the rim, as 8 bytes
-//	rim:  for each row of the core, how many inner parts begin in it
-//	      the number of parts at seams, and for each: first row, inner parts before it in that row, area, flags
-//	      runs of these parts until the end: rows since the previous run, column, length, part
-//	core: for each row, its number of runs, and for each: columns since the previous run, length, code
+//	the size of the rim, in 8 bytes
+//	rim, in unsigned varints:
+//		for each row of the core, how many inner parts begin in it
+//		the number of parts at seams, and for each: first row, inner parts before it in that row, area, flags
+//		runs of these parts until the end: rows since the previous run, column, length, part
+//	core, in words of 32 bits:
+//		for each row, its number of runs, and for each: code, columns since the previous run, length
+//		These three share a word if they fit. Otherwise 0 is followed by columns, length and code.
 //
 // A part is inner unless it is at a seam. Both kinds count from 0 in the order of their first pixels in the core, and
 // a code is twice that index plus the kind. Positions in the rim's runs count from the window's corner.
@@ -21,7 +25,8 @@ const (
 	inner = iota
 	atSeam
 
-	sizeBytes = 8
+	sizeBytes            = 8
+	columnBits, codeBits = 7, 18
 )
 
 // margin is how near to a seam a part must come to be compared. A neighbour may see it a little larger, and would
@@ -36,13 +41,13 @@ const (
 
 // Packer packs blocks, and reuses its memory. The zero value is ready for one goroutine.
 type Packer struct {
-	edges   []uint32
+	changes []uint64
 	runs    []label.Span // in the window; their Label is an index of numbers
 	ends    []int        // of each row's runs
 	numbers []number
 	indexes map[uint32]uint32
 	seams   []byte // the list of parts at seams
-	core    []byte
+	core    []uint32
 }
 
 // number describes the pixels in a window that have the same number.
@@ -65,7 +70,7 @@ func (p *Packer) Pack(dst []byte, g Grid, block int, pixels []uint32) []byte {
 	dst = p.packCore(append(dst, make([]byte, sizeBytes)...), core, window)
 	dst = p.packRim(dst, window, g.inset(core, g.Halo))
 	binary.LittleEndian.PutUint64(dst[start:], uint64(len(dst)-start-sizeBytes))
-	return append(dst, p.core...)
+	return append(dst, store.Bytes(p.core)...)
 }
 
 func (p *Packer) row(y int, window box) []label.Span {
@@ -74,41 +79,21 @@ func (p *Packer) row(y int, window box) []label.Span {
 
 // scan finds the runs of a window, and makes an entry for each of their numbers.
 func (p *Packer) scan(pixels []uint32, stride int, window box) {
-	width, left, most := window.right-window.left, uint32(window.left), uint32(0)
-	p.edges, p.runs, p.ends = resized(p.edges, width+1), p.runs[:0], append(p.ends[:0], 0)
+	width, most := window.right-window.left, uint32(0)
+	p.changes, p.runs, p.ends = resized(p.changes, width/64+1), p.runs[:0], append(p.ends[:0], 0)
 	for y := range window.bottom - window.top {
 		row := pixels[y*stride:][:width]
-		edges := findEdges(p.edges, row)
-		runs, n := slices.Grow(p.runs, len(edges)), len(p.runs)
-		runs = runs[:cap(runs)]
-		for i, hi := range edges[1:] {
-			v := row[edges[i]]
-			runs[n], most = label.Span{Lo: left + edges[i], Hi: left + hi, Label: v}, max(most, v)
-			if v != 0 {
-				n++
-			}
+		findChanges(p.changes, row)
+		p.runs = appendRuns(p.runs, row, p.changes, uint32(window.left))
+		for _, run := range p.runs[p.ends[y]:] {
+			most = max(most, run.Label)
 		}
-		p.runs, p.ends = runs[:n], append(p.ends, n)
+		p.ends = append(p.ends, len(p.runs))
 	}
 	if int(most) > len(p.runs) {
 		most = p.renumber()
 	}
-	p.numbers = resized(p.numbers, int(most)+1)
-	clear(p.numbers)
-}
-
-// findEdges returns the columns at which a value begins after the leading background, and the width.
-func findEdges(dst, row []uint32) []uint32 {
-	n, before := 0, uint32(0)
-	for x, v := range row { // without a branch, which the processor could not predict
-		dst[n] = uint32(x)
-		if v != before {
-			n++
-		}
-		before = v
-	}
-	dst[n] = uint32(len(row))
-	return dst[:n+1]
+	p.numbers = zeros(p.numbers, int(most)+1)
 }
 
 // renumber makes the numbers of the runs small, and returns how many there are.
@@ -157,7 +142,7 @@ func (p *Packer) packCore(rim []byte, core, window box) []byte {
 		for len(runs) > 0 && runs[len(runs)-1].Lo >= right {
 			runs = runs[:len(runs)-1]
 		}
-		out = appendAll(out, len(runs))
+		out = append(out, uint32(len(runs)))
 		x, above := left, parts[inner]
 		for _, run := range runs {
 			n, lo, hi := &p.numbers[run.Label], max(run.Lo, left), min(run.Hi, right)
@@ -168,9 +153,11 @@ func (p *Packer) packCore(rim []byte, core, window box) []byte {
 					p.seams = appendAll(p.seams, y-core.top, int(parts[inner]-above), n.area, int(n.flags))
 				}
 			}
-			out = binary.AppendUvarint(out, uint64(lo-x))
-			out = binary.AppendUvarint(out, uint64(hi-lo))
-			out = binary.AppendUvarint(out, uint64(n.code))
+			if gap, length := lo-x, hi-lo; gap|length < 1<<columnBits && n.code < 1<<codeBits {
+				out = append(out, (n.code<<columnBits|gap)<<columnBits|length)
+			} else {
+				out = append(out, 0, gap, length, n.code)
+			}
 			x = hi
 		}
 		rim = appendAll(rim, int(parts[inner]-above))
@@ -202,3 +189,9 @@ func appendAll(b []byte, all ...int) []byte {
 
 // resized returns n elements with any content, in the memory of s if possible.
 func resized[T any](s []T, n int) []T { return slices.Grow(s[:0], n)[:n] }
+
+func zeros[T any](s []T, n int) []T {
+	s = resized(s, n)
+	clear(s)
+	return s
+}

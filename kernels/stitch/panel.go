@@ -3,6 +3,7 @@ package stitch
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"halorun/kernels/dtype"
 	"halorun/kernels/internal/store"
@@ -20,11 +21,10 @@ type panel struct {
 const panelSpans, spanBytes = 128 << 10, 3 * 4
 
 type labeller struct {
-	spans       []label.Span // of the next panel, block by block
-	ends        []int        // 0, and the end of each row of each block
-	sorted      []label.Span
-	inner       []uint32 // the labels of a block's inner parts
-	core, seams []byte
+	spans               []label.Span // of the next panel, block by block
+	ends                []int        // 0, and the end of each row of each block
+	inner               []uint32     // the labels of a block's inner parts
+	core, seams, sorted []byte
 }
 
 // label replaces the blocks of a strip by panels.
@@ -54,50 +54,73 @@ func (w *worker) labelBlock(b *block, core box, latest []uint32) error {
 	if err = cmp.Or(err, failed); err != nil {
 		return err
 	}
-	v, spans, seams := varints{bytes: packed}, w.spans, dtype.View[uint32](answer)
+	words, seams := dtype.View[uint32](packed), dtype.View[uint32](answer)
 	w.inner = w.inner[:0]
-	for y, last := range latest {
-		x := core.left
-		for range v.next(core.right - core.left) {
-			lo := x + v.next(core.right-x)
-			x = lo + v.next(core.right-lo)
-			code := v.next(2 * (len(w.inner) + len(seams)))
-			labels := w.inner
-			if code&1 == atSeam {
-				labels = seams
-			} else if code/2 == len(labels) {
-				w.inner = append(labels, last+1)
-				labels = w.inner
-			}
-			if v.damaged || x == lo || code/2 >= len(labels) || labels[code/2]-1 >= w.count {
-				return errDamaged
-			}
-			last = max(last, labels[code/2])
-			spans = append(spans, label.Span{Lo: uint32(lo), Hi: uint32(x), Label: labels[code/2]})
+	for y := range latest {
+		if words = w.labelRow(words, core, seams, &latest[y]); words == nil {
+			return errDamaged
 		}
-		latest[y], w.ends = last, append(w.ends, len(spans))
 	}
-	w.spans = spans
 	w.store.Release(&b.core)
 	w.store.Release(&b.seams)
-	return v.err()
+	return nil
 }
 
-func (w *worker) endPanel(s *strip) (err error) {
-	if len(w.spans) > 0 {
-		p, height := panel{ends: make([]int, 1, len(s.rows)+1)}, len(s.rows)
-		w.sorted = w.sorted[:0]
-		for y := range height {
-			for i := y; i+1 < len(w.ends); i += height {
-				w.sorted = append(w.sorted, w.spans[w.ends[i]:w.ends[i+1]]...)
-			}
-			p.ends = append(p.ends, len(w.sorted))
-		}
-		p.spans, err = w.store.Keep(store.Bytes(w.sorted))
-		s.panels = append(s.panels, p)
+// labelRow is labelBlock for the first row in words. It returns the rest, or nil if they are damaged.
+func (w *worker) labelRow(words []uint32, core box, seams []uint32, latest *uint32) []uint32 {
+	if len(words) == 0 || int(words[0]) >= len(words) {
+		return nil
 	}
-	w.spans, w.ends = w.spans[:0], w.ends[:1]
-	return err
+	const columns = 1<<columnBits - 1
+	first, at, x, last := len(w.spans), 1, core.left, *latest
+	w.spans = slices.Grow(w.spans, int(words[0]))[:first+int(words[0])]
+	spans := w.spans[first:]
+	for i := range spans {
+		if at == len(words) {
+			return nil
+		}
+		word := words[at]
+		gap, length, code := word>>columnBits&columns, word&columns, word>>(2*columnBits)
+		at++
+		if word == 0 && at+3 <= len(words) {
+			gap, length, code, at = words[at], words[at+1], words[at+2], at+3
+		}
+		labels, index := w.inner, int(code/2)
+		if code&1 == atSeam {
+			labels = seams
+		} else if index == len(labels) {
+			w.inner = append(labels, last+1)
+			labels = w.inner
+		}
+		x += int(gap) + int(length)
+		if length == 0 || x > core.right || index >= len(labels) || labels[index]-1 >= w.count {
+			return nil
+		}
+		spans[i], last = label.Span{Lo: uint32(x) - length, Hi: uint32(x), Label: labels[index]}, max(last, labels[index])
+	}
+	*latest, w.ends = last, append(w.ends, len(w.spans))
+	return words[at:]
+}
+
+func (w *worker) endPanel(s *strip) error {
+	spans, ends, height := w.spans, w.ends, len(s.rows)
+	w.spans, w.ends = spans[:0], ends[:1]
+	if len(spans) == 0 {
+		return nil
+	}
+	region, err := w.store.Allocate(int64(len(spans)) * spanBytes)
+	if err != nil {
+		return err
+	}
+	p, sorted := panel{region, make([]int, 1, height+1)}, dtype.View[label.Span](region.Draft(&w.sorted))[:0]
+	for y := range height {
+		for i := y; i+1 < len(ends); i += height {
+			sorted = append(sorted, spans[ends[i]:ends[i+1]]...)
+		}
+		p.ends = append(p.ends, len(sorted))
+	}
+	s.panels = append(s.panels, p)
+	return region.Write(0, store.Bytes(sorted))
 }
 
 // reader is the memory of a goroutine in Row and Spans.
@@ -137,12 +160,5 @@ func (l *Labels) Spans(y int, dst []label.Span) ([]label.Span, error) {
 func (l *Labels) Row(y int, dst []byte) error {
 	row := dtype.View[uint32](dst)[:l.grid.Width]
 	clear(row)
-	return l.eachPanel(y, func(spans []label.Span) {
-		for _, s := range spans {
-			part := row[s.Lo:s.Hi]
-			for x := range part {
-				part[x] = s.Label
-			}
-		}
-	})
+	return l.eachPanel(y, func(spans []label.Span) { paint(row, spans) })
 }

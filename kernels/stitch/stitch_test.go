@@ -72,6 +72,16 @@ func TestSpiralIsOneLargeObject(t *testing.T) {
 	}
 }
 
+func TestLongRunsAndGaps(t *testing.T) {
+	in := newPicture(700, 3)
+	in.fill(box{1, 0, 130, 2}, 5)
+	in.fill(box{300, 1, 700, 3}, 4)
+	got, _ := job(t, rand.New(rand.NewPCG(3, 4)), in, in.grid(512, 2), asGiven)
+	if !slices.Equal(got.pixels, in.numbered().pixels) {
+		t.Error("other objects")
+	}
+}
+
 // cells returns touching cells around jittered points.
 func cells(r *rand.Rand, width, height, pitch int) picture {
 	p, across := newPicture(width, height), ceilDiv(width, pitch)

@@ -10,7 +10,7 @@ import (
 
 var errDamaged = errors.New("the labels of a block are damaged; start the job again without its checkpoints")
 
-// varints reads the numbers of a packed block. They may come from a checkpoint, so each has a limit.
+// varints reads the numbers of a rim. They may come from a checkpoint, so each has a limit.
 type varints struct {
 	bytes   []byte
 	at      int

@@ -109,7 +109,16 @@ func (r Region) Read(at int64, n int, buffer *[]byte) ([]byte, error) {
 // All is Read for the whole region.
 func (r Region) All(buffer *[]byte) ([]byte, error) { return r.Read(0, int(r.size), buffer) }
 
-// Write stores b, which may come from Read.
+// Draft is All for a region whose bytes are not written yet.
+func (r Region) Draft(buffer *[]byte) []byte {
+	if r.file == nil {
+		return r.memory
+	}
+	*buffer = slices.Grow((*buffer)[:0], int(r.size))[:r.size]
+	return *buffer
+}
+
+// Write stores b, which may come from Read or Draft.
 func (r Region) Write(at int64, b []byte) (err error) {
 	switch {
 	case len(b) == 0:

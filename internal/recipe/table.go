@@ -26,8 +26,8 @@ type labelPlace struct {
 	outlines bool
 }
 
-// LabelStages returns the number of stages up to the last one that labels objects, or 0.
-func (p *Picture) LabelStages() int {
+// TableStages returns the number of stages up to the last one whose decision has the lines of a table, or 0.
+func (p *Picture) TableStages() int {
 	n := len(p.Stages)
 	for n > 0 && !p.Stages[n-1].Labels() {
 		n--
@@ -37,7 +37,7 @@ func (p *Picture) LabelStages() int {
 
 // placeLabels must be called before the first stage is narrowed.
 func (p *Picture) placeLabels(outlines bool) (*labelPlace, error) {
-	stages := p.Stages[:p.LabelStages()]
+	stages := p.Stages[:p.TableStages()]
 	if len(stages) == 0 {
 		return nil, ErrNoLabels
 	}
@@ -52,7 +52,7 @@ func (p *Picture) placeLabels(outlines bool) (*labelPlace, error) {
 
 // TableLayout returns the layout of the table. The job must have one.
 func (p *Picture) TableLayout() *objects.Layout {
-	stage := p.Stages[p.LabelStages()-1]
+	stage := p.Stages[p.TableStages()-1]
 	labels := stage.Out
 	l := &objects.Layout{Width: labels.Width, Height: labels.Height, Type: p.Input.Type, Nodata: p.Input.Nodata, Connected: stage.Connects()}
 	if p.table.unmoved {
@@ -92,28 +92,60 @@ func (p *Picture) TableBytes(lanes int) int64 {
 // aloneBudget is the memory for the finished lines of measureAlone.
 const aloneBudget = 4 << 20
 
-// measureAlone writes the table of objects in the calling goroutine.
-func (p *Picture) measureAlone(ctx context.Context, l *Lane, labels kernels.Labelled) (err error) {
+// Lines is the part of a table that one process has.
+type Lines interface {
+	// Sources returns the lines for Write in this process.
+	Sources() ([]objects.Source, error)
+	// Send calls send with the pieces of one Source for another process, and then with an empty piece.
+	Send(send func(piece []byte) error) error
+	// Write writes the whole table from the sources of all processes.
+	Write(to io.Writer, all ...objects.Source) error
+	Close()
+}
+
+// Objects are the Lines of labelled objects.
+type Objects struct {
+	*objects.Pages
+	Layout *objects.Layout
+}
+
+// NewObjects returns Objects without measurements, which use a scratch file beyond room bytes.
+func (p *Picture) NewObjects(room int64) *Objects {
 	layout := p.TableLayout()
-	pages, all := layout.NewPages(aloneBudget, p.Output.Scratch), kernels.Rows{Hi: layout.Height}
-	defer pages.Close()
+	return &Objects{layout.NewPages(room, p.Output.Scratch), layout}
+}
+
+// Write implements Lines.
+func (o *Objects) Write(to io.Writer, all ...objects.Source) error {
+	return o.Layout.Write(to, all...)
+}
+
+// tableAlone writes the table of a resolved decision in the calling goroutine.
+func (p *Picture) tableAlone(ctx context.Context, l *Lane, d kernels.Decision) error {
+	lines, err := p.measureAlone(ctx, l, d.(kernels.Labelled))
+	defer lines.Close()
+	if err != nil {
+		return err
+	}
+	sources, err := lines.Sources()
+	if err != nil {
+		return err
+	}
+	return l.Table(func(to io.Writer) error { return lines.Write(to, sources...) })
+}
+
+// measureAlone measures all objects. Its Lines must be closed, even after an error.
+func (p *Picture) measureAlone(ctx context.Context, l *Lane, labels kernels.Labelled) (Lines, error) {
+	o := p.NewObjects(aloneBudget)
+	all := kernels.Rows{Hi: o.Layout.Height}
 	st, tileRows := p.Measuring()
 	measure := func(read kernels.Reader) error {
-		return MeasureTiles(ctx, pages.NewLane(), labels, st.In, rowset.Cut(rowset.Set{all}, tileRows), read, func() {})
+		return MeasureTiles(ctx, o.NewLane(), labels, st.In, rowset.Cut(rowset.Set{all}, tileRows), read, func() {})
 	}
-	if layout.Bands > 0 {
-		err = l.read(all, measure)
-	} else {
-		err = measure(nil)
+	if o.Layout.Bands > 0 {
+		return o, l.read(all, measure)
 	}
-	if err != nil {
-		return err
-	}
-	sources, err := pages.Sources()
-	if err != nil {
-		return err
-	}
-	return l.Table(func(to io.Writer) error { return layout.Write(to, sources...) })
+	return o, measure(nil)
 }
 
 // MeasureTiles measures the objects in sorted tiles, and calls step before each. read is nil unless it reads INPUT,

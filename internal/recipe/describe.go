@@ -120,7 +120,7 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	out.Width, out.Height, out.Channels, out.Scratch = result.Width, result.Height, result.Channels/last.OutPixel.Type.Bytes(), scratch.In(q.Scratch)
 	out.Stacked, out.Axes, out.KeepsAll = q.stacked, q.Read.ResultAxes(), q.KeepsAll()
 	out.Type, out.Alpha, out.Nodata = last.OutPixel.Type, last.OutPixel.Alpha, last.OutPixel.Nodata
-	p := &Picture{header: header, Input: info, Reduced: full != in, Canvas: canvas, Caller: q.Caller, Stages: stages, Reading: reading, Output: out}
+	p := &Picture{header: header, Input: info, Reduced: full != in, Canvas: canvas, Caller: q.Caller, Stages: stages, Reading: reading, Output: out, limited: q.Limited}
 	if info.Alpha && q.isForFeatures() {
 		p.correct("ground of transparent pictures")
 	}
@@ -159,7 +159,7 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	p.Ops, p.revisions = chain.StringsFor(info.Type, info.Nodata), RevisionsOf(info.Format, q.Read, chain, q.Format)
 	if p.findsObjects && p.kind == metadata.Labels && p.Output.Type == dtype.Uint32 && !raster.HoldsType(q.holder(), dtype.Uint32) {
 		colours := "components:show=colours"
-		if !p.Stages[p.LabelStages()-1].Connects() {
+		if !p.Stages[p.TableStages()-1].Connects() {
 			colours = "components:by=value,show=colours at the end"
 		}
 		return p, fmt.Errorf("%s cannot hold labels, which are uint32; write a lossless TIFF (option format=tif), .npy or OME-Zarr, or get a picture with %s", raster.Named(q.holder()).Title, colours)

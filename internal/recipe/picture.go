@@ -38,6 +38,7 @@ type Picture struct {
 	sights       []sight       // of each call of python and exec
 	table        *labelPlace   // nil unless the job has a table
 	findsObjects bool          // the chain has components or returns=labels
+	limited      bool          // as in Request
 	kind         metadata.Kind // of the result
 	calculated   []int         // the bands of the input, from 1, whose stored numbers calc gets
 	mapNotices   []string      // of the operations, if the input is a map

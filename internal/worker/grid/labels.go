@@ -10,14 +10,19 @@ import (
 	"halorun/kernels/stitch"
 )
 
-// packLabels appends the result of block b to dst, as the decision after op takes it. b is from blockOf. It may change
-// the labels, which the code has returned.
-func packLabels(dst []byte, p *stitch.Packer, op *kernels.Grid, b worker.Block, labels []byte, returned worker.Result) []byte {
-	pixels, halo := dtype.View[uint32](labels)[:b.Height*b.Width], op.Code.Halo
+// packLabels returns the result of block b, as the decision after the op takes it. b is from blockOf. It may change the
+// labels, which the code has returned.
+func (g *Grid) packLabels(number int, b worker.Block, labels []byte, returned worker.Result) []byte {
+	op, pixels, halo := g.op, dtype.View[uint32](labels), g.op.Code.Halo
 	if op.Keeps {
 		clearMissing(op, b, pixels, returned)
 	}
-	dst = p.Pack(dst, op.Blocks(), b.Y/op.Height*op.Across()+b.X/op.Width, pixels)
+	p, ok := g.packers.Get().(*stitch.Packer)
+	if !ok {
+		p = new(stitch.Packer)
+	}
+	defer g.packers.Put(p)
+	dst := p.Pack(nil, op.Blocks(), number, pixels)
 	width, size := b.Width-2*halo, op.With.Bytes()
 	for y := halo; op.PassesPartners && y < b.Height-halo; y++ {
 		at := len(dst)

@@ -2,7 +2,6 @@ package ranks_test
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
@@ -11,20 +10,14 @@ import (
 
 	"halorun/internal/testsample"
 	"halorun/internal/worker"
-	"halorun/kernels"
 	"halorun/kernels/dtype"
 )
 
-// renumbering stands in for code that gets labels, and gives them other numbers in each block.
-type renumbering struct{ mirror }
-
-func (*renumbering) Call(_ context.Context, _ kernels.UserCode, blocks []worker.Block, results [][]byte) ([]worker.Result, error) {
-	for i, b := range blocks {
-		for x, label := range dtype.View[uint32](b.Samples)[:b.Height*b.Width] {
-			dtype.View[uint32](results[i])[x] = label * uint32(1+b.X+b.Y)
-		}
+// renumber stands in for code that gets labels, and gives them other numbers in each block.
+func renumber(b worker.Block, result []byte) {
+	for i, label := range dtype.View[uint32](b.Samples) {
+		dtype.View[uint32](result)[i] = label * uint32(1+b.X+b.Y)
 	}
-	return make([]worker.Result, len(blocks)), nil
 }
 
 // Code that returns the objects of components changes neither OUTPUT nor the table, whichever members die, join or leave.
@@ -48,7 +41,7 @@ func TestLabelsOfUserCode(t *testing.T) {
 			if seed%4 == 0 {
 				job = anyStack(t, rng, job.Ops)
 			}
-			job.Outlines, job.Caller.Workers = rng.IntN(2) == 0, new(renumbering)
+			job.Outlines, job.Caller.Workers = rng.IntN(2) == 0, new(mirror)
 			plain := withTable(t, job)
 			want := run(t, plain, setup{size: 1})
 

@@ -143,7 +143,7 @@ func (p *Picture) measureAlone(ctx context.Context, l *Lane, labels kernels.Labe
 		return MeasureTiles(ctx, o.NewLane(), labels, st.In, rowset.Cut(rowset.Set{all}, tileRows), read, func() {})
 	}
 	if o.Layout.Bands > 0 {
-		return o, l.read(all, measure)
+		return o, l.read(all, nil, measure)
 	}
 	return o, measure(nil)
 }

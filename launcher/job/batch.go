@@ -272,7 +272,8 @@ func (b *batch) summarize(ctx context.Context, err error) error {
 	b.countPictures(0)
 	b.tally.logNotices()
 	b.inputs.tellForeign()
-	b.report.Pictures, b.report.Seams = b.tally.sum(), b.tally.seamCounts()
+	b.report.Pictures = b.tally.sum()
+	b.tally.countBlocks(b.report)
 	return err
 }
 

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"halorun/internal/recipe"
 	"halorun/internal/secret"
 	"halorun/kernels"
 	"halorun/launcher/observe"
@@ -31,6 +32,7 @@ type tally struct {
 	final    int  // failures that only a job with other options avoids
 	traced   bool // a traceback has been logged
 	notices  notices
+	blocks   recipe.Blocks // of the pictures that are done
 	seams    *kernels.SeamCounts
 }
 
@@ -150,8 +152,10 @@ func (t *tally) resume(r *folder.Record) {
 // detail hands a picture's record to the job, the notices and the log. The caller holds the lock.
 func (t *tally) detail(r *folder.Record) {
 	output := t.job.collect(r)
+	if r.State != folder.Failed {
+		t.blocks, t.seams = t.blocks.Plus(r.Blocks), t.seams.Plus(r.Seams)
+	}
 	t.notices.add(r)
-	t.seams = t.seams.Plus(r.Seams)
 	t.details.write(r, output)
 }
 
@@ -181,10 +185,14 @@ func (t *tally) counted() observe.Pictures {
 	return observe.Pictures{Done: sum.Done, Failed: sum.Failed, Resumed: sum.Resumed, All: t.count(), Listed: t.complete.Load()}
 }
 
-func (t *tally) seamCounts() *kernels.SeamCounts {
+// countBlocks completes what a report says about the blocks of user code.
+func (t *tally) countBlocks(r *Report) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.seams
+	r.Seams = t.seams
+	if r.Mask != nil {
+		r.Mask.Blocks = t.blocks
+	}
 }
 
 func (t *tally) sum() *PicturesReport {

@@ -33,6 +33,10 @@ func (r *Rank) handOver(ctx context.Context) error {
 			}
 			return r.putTile(d, stage, tile, rowbuf.In(rows, tile.Len(), s.LocalBytes()))
 		}
+		if s.Measures() {
+			give = func(strip kernels.Rows) ([][]byte, error) { return r.readStrip(stage, strip) }
+			take = func(strip kernels.Rows, b []byte) error { return r.takeStrip(stage, strip, b) }
+		}
 		if err := r.world.HandOver(ctx, stage, r.plan.Stages[stage].Moves, give, take); err != nil {
 			return err
 		}

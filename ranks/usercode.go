@@ -37,7 +37,7 @@ func (r *Rank) openGrids() {
 	r.grids = grids
 }
 
-// caller returns that of the subject.
+// caller returns the job's Caller for the subject.
 func (r *Rank) caller() recipe.Caller {
 	c := r.job.Caller
 	if r.described != nil {

@@ -65,6 +65,7 @@ func manPage(app *cli.App) *cmdline.Page {
 			{What: "halorun run --hostfile hosts.txt in.tif out.tif blur edges", Meaning: "Run on many hosts"},
 			{What: "srun -n 32 halorun run --cluster auto in.tif out.tif blur edges", Meaning: "Run under Slurm; mpirun works alike"},
 			{What: "halorun run --print-job -n 8 in.tif out.tif blur > job.yaml\nhalorun run --job job.yaml", Meaning: "Save a job to a file and run it"},
+			{What: "halorun measure image.ome.tif cells.tif cells.csv", Meaning: "Measure all channels under each cell of a mask"},
 			{What: "halorun index photos/ photos.index\nhalorun find photos.index query.jpg", Meaning: "Find copies of a picture, and similar pictures"},
 		},
 		SeeAlso: "ssh(1), mpirun(1), srun(1); 'halorun ops' for the operations; README.md and docs/ in the source for the manual.",

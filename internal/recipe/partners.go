@@ -8,7 +8,7 @@ import (
 // checkPartners returns an error if the chain cannot use a partner. Only a function's signature tells which ones
 // python takes.
 func (r Recipe) checkPartners() error {
-	if r.Read.Partners() == nil || r.Stats {
+	if r.Read.Partners() == nil || r.Stats || r.Measures() {
 		return nil
 	}
 	chain, err := kernels.Parse(r.Ops)

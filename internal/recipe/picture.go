@@ -5,6 +5,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/raster"
+	"halorun/internal/table"
 	"halorun/kernels"
 )
 
@@ -39,6 +40,7 @@ type Picture struct {
 	table        *labelPlace   // nil unless the job has a table
 	findsObjects bool          // the chain has components or returns=labels
 	limited      bool          // as in Request
+	columns      *table.Same   // that code has returned for the planes of a stack; nil for a picture
 	kind         metadata.Kind // of the result
 	calculated   []int         // the bands of the input, from 1, whose stored numbers calc gets
 	mapNotices   []string      // of the operations, if the input is a map
@@ -61,7 +63,7 @@ func (p *Picture) Carry(info raster.Info) (notices []string) {
 	info.Classes, info.Image.Kind = info.HasLabels() && !p.findsObjects, p.kind
 	// A mask has only whole pixels, and says nothing of a value.
 	info.Tagged = info.Tagged || codeNamesNodata(p.Stages) || p.RunsCode() && p.Output.Channels > 1 && p.Output.Nodata != info.Nodata
-	notices = p.Output.Carry(info, p.place, !p.moves)
+	notices = append(p.Output.Carry(info, p.place, !p.moves), p.measuringNotices(info)...)
 	if slices.ContainsFunc(p.calculated, func(n int) bool { return n <= len(info.Image.Bands) && info.Image.Bands[n-1].IsScaled() }) {
 		notices = append(notices, kernels.ScaleIgnored("INPUT"))
 	}

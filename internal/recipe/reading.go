@@ -28,6 +28,9 @@ func (r Recipe) Reading() raster.Options {
 	o.Measures, o.Joins, o.Averages = r.Stats, r.Stats, r.Filter == pyramid.Average
 	r.suitChain(&o)
 	r.suitFirst(&o)
+	if r.Measures() {
+		suitMeasuring(&o)
+	}
 	return o
 }
 

@@ -59,6 +59,9 @@ var families = map[string]map[string]func(){
 	"kernels/stitch": {
 		"changes": stitchChanges,
 	},
+	"internal/recipe/objects": {
+		"groups": objectSums,
+	},
 	"internal/codec/blosc": {
 		"unshuffle": bloscUnshuffle,
 	},

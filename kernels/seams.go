@@ -21,8 +21,8 @@ func (g *Grid) Blocks() stitch.Grid {
 	return stitch.Grid{Width: g.In.Width, Height: g.In.Height, BlockWidth: g.Width, BlockHeight: g.Height, Halo: g.Code.Halo}
 }
 
-// scratchBytes implements scratcher. It includes what each lane needs in Resolve.
-func (s stitching) scratchBytes(Shape) int64 { return s.grid.Blocks().LaneBytes() }
+// scratchBytes implements scratcher.
+func (s stitching) scratchBytes(Shape) int64 { return s.grid.Blocks().WorkBytes() }
 
 // Decide implements Global.
 func (s stitching) Decide(in Shape, runs []Rows, room Room) (_ Decision, err error) {

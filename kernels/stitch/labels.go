@@ -63,10 +63,13 @@ type Team interface {
 	Sum([]int64) error
 }
 
-// LaneBytes returns about how much memory a goroutine needs in Pack, Resolve and Row.
-func (g Grid) LaneBytes() int64 {
+// mostLanes limits the goroutines of Resolve, and so their memory. The function takes far longer.
+const mostLanes = 4
+
+// WorkBytes returns about how much memory Pack and Resolve need beside that of Labels.
+func (g Grid) WorkBytes() int64 {
 	window := int64(g.BlockWidth+2*g.Halo) * int64(g.BlockHeight+2*g.Halo)
-	return 4*window + min(3*panelSpans, int64(g.Width)*int64(g.Height))*spanBytes
+	return 4*window + min(2*mostLanes*panelSpans, int64(g.Width)*int64(g.Height))*spanBytes
 }
 
 // New returns empty Labels for some rows of a picture, which must be sorted, and be whole rows of blocks. What
@@ -129,7 +132,7 @@ type worker struct {
 func (l *Labels) eachStrip(ctx context.Context, lanes int, do func(w *worker, strip int) error) error {
 	g, ctx := errgroup.WithContext(ctx)
 	var taken atomic.Int64
-	for range min(lanes, len(l.local)) {
+	for range min(lanes, mostLanes, len(l.local)) {
 		g.Go(func() (err error) {
 			w := &worker{ctx: ctx, Labels: l}
 			w.indexes = make(map[[2]int]int)

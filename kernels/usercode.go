@@ -29,7 +29,7 @@ var _ = register(Definition{
 		{Name: "function", Label: "Function", Kind: KindText, Normalise: normaliseIdentifier, optional: true, Doc: "its name, if the file has several functions"},
 	}, gridParams...),
 	Check: checkUserCode("file", "missing file; use file=@model.py"),
-	Build: buildGrid("python"),
+	Build: buildGrid("python"), notice: noticeOfSeams,
 })
 
 var _ = register(Definition{
@@ -40,7 +40,7 @@ var _ = register(Definition{
 		{Name: "command", Label: "Command", Kind: KindText, Normalise: normaliseFreeText, optional: true, Doc: "a command line for sh; put it in double quotes if it has commas"},
 	}, gridParams...),
 	Check: checkUserCode("command", "missing command; use command=./program"),
-	Build: buildGrid("exec"),
+	Build: buildGrid("exec"), notice: noticeOfSeams,
 })
 
 // Values of UserCode.Returns.
@@ -75,6 +75,9 @@ func checkUserCode(needed, missing string) func(Args) error {
 	return func(a Args) error {
 		if strings.TrimSpace(a.Text(needed)) == "" {
 			return errors.New(missing)
+		}
+		if a.Text("returns") == ReturnsLabels {
+			return checkLabels(a)
 		}
 		if a.Text("returns") == ReturnsRows {
 			return checkRows(a)
@@ -212,6 +215,9 @@ func userCode(op string, a Args) UserCode {
 	u.Bool = a.Text("type") == "bool"
 	if !u.Bool {
 		u.Type, _ = dtype.Parse(a.Text("type"))
+	}
+	if u.Returns == ReturnsLabels {
+		u.Type, u.Bands, u.Bool = dtype.Uint32, 1, false
 	}
 	return u
 }

@@ -54,6 +54,10 @@ func (m *mirror) compute(code kernels.UserCode, b worker.Block, result []byte) {
 	if m.before != nil {
 		m.before(b)
 	}
+	if code.Returns == kernels.ReturnsLabels {
+		renumber(b, result)
+		return
+	}
 	sum := byte(b.X + 3*b.Y)
 	for i, v := range b.Samples {
 		sum += v * byte(i|1)

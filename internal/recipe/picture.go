@@ -38,9 +38,9 @@ type Picture struct {
 	effect       metadata.Effect
 	sights       []sight       // of each call of python and exec
 	table        *labelPlace   // nil unless the job has a table
+	findsObjects bool          // the chain has components or returns=labels
 	limited      bool          // as in Request
 	columns      *table.Same   // that code has returned for the planes of a stack; nil for a picture
-	findsObjects bool          // the chain has components
 	kind         metadata.Kind // of the result
 	calculated   []int         // the bands of the input, from 1, whose stored numbers calc gets
 	mapNotices   []string      // of the operations, if the input is a map

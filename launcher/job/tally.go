@@ -10,6 +10,7 @@ import (
 
 	"halorun/internal/recipe"
 	"halorun/internal/secret"
+	"halorun/kernels"
 	"halorun/launcher/observe"
 	"halorun/launcher/observe/messages"
 	"halorun/ranks/folder"
@@ -32,6 +33,7 @@ type tally struct {
 	traced   bool // a traceback has been logged
 	notices  notices
 	blocks   recipe.Blocks // of the pictures that are done
+	seams    *kernels.SeamCounts
 }
 
 // collector is the part of a tally that depends on the job.
@@ -151,7 +153,7 @@ func (t *tally) resume(r *folder.Record) {
 func (t *tally) detail(r *folder.Record) {
 	output := t.job.collect(r)
 	if r.State != folder.Failed {
-		t.blocks = t.blocks.Plus(r.Blocks)
+		t.blocks, t.seams = t.blocks.Plus(r.Blocks), t.seams.Plus(r.Seams)
 	}
 	t.notices.add(r)
 	t.details.write(r, output)
@@ -183,12 +185,13 @@ func (t *tally) counted() observe.Pictures {
 	return observe.Pictures{Done: sum.Done, Failed: sum.Failed, Resumed: sum.Resumed, All: t.count(), Listed: t.complete.Load()}
 }
 
-// countBlocks completes the report of a mask, which may be nil.
-func (t *tally) countBlocks(mask *MaskReport) {
+// countBlocks completes what a report says about the blocks of user code.
+func (t *tally) countBlocks(r *Report) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if mask != nil {
-		mask.Blocks = t.blocks
+	r.Seams = t.seams
+	if r.Mask != nil {
+		r.Mask.Blocks = t.blocks
 	}
 }
 

@@ -48,6 +48,7 @@ func (r *Rank) resolve(ctx context.Context, stage int) error {
 	if err != nil {
 		return fmt.Errorf("resolve stage %d with all ranks: %w", stage, err)
 	}
+	r.tally.watcher.Resolved(r.decisions[stage].Decision, r.caller().Page, stage)
 	return nil
 }
 

@@ -125,6 +125,7 @@ func (p *Picture) Compute(ctx context.Context, l *Lane, tiles []kernels.Rows) er
 		if err := decision.Resolve(untilDone{ctx: ctx}); err != nil {
 			return fmt.Errorf("resolve stage %d: %w", i, err)
 		}
+		l.Watcher.Resolved(decision, l.Caller.Page, i)
 		if l.Table != nil && i == p.TableStages()-1 {
 			if err := p.tableAlone(ctx, l, decision); err != nil {
 				return err

@@ -51,7 +51,7 @@ func (g *Grid) compute(numbers []int, samples []byte) ([]byte, error) {
 			}
 			g.finishPixels(b, share(result, i, n), share(spare, i, n), returned[i])
 		case kernels.ReturnsLabels:
-			packed = appendPart(packed, results[i])
+			packed = appendPart(packed, g.packLabels(numbers[i], b, results[i], returned[i]))
 		case kernels.ReturnsRows:
 			packed = appendPart(packed, returned[i].Rows)
 		}

@@ -41,6 +41,7 @@ type Grid struct {
 	note    func(notice string)
 	batches *batches
 	store   *store
+	packers sync.Pool // of *stitch.Packer
 
 	recording sync.Mutex // guards closed, so that a late call does not use a closed Ledger
 	closed    bool

@@ -1,0 +1,164 @@
+package stitch
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"halorun/kernels/dtype"
+	"halorun/kernels/internal/store"
+	"halorun/kernels/label"
+)
+
+// panel has the labelled runs of some adjacent blocks of a strip, row by row. So a row of the picture takes few reads,
+// and a wide strip need not fit into memory.
+type panel struct {
+	spans store.Region
+	ends  []int // 0, and the end of each row's spans
+}
+
+// A panel ends with the block that gives it panelSpans, counting one more for each row of a block.
+const panelSpans, spanBytes = 128 << 10, 3 * 4
+
+type labeller struct {
+	spans               []label.Span // of the next panel, block by block
+	ends                []int        // 0, and the end of each row of each block
+	inner               []uint32     // the labels of a block's inner parts
+	core, seams, sorted []byte
+}
+
+// label replaces the blocks of a strip by panels.
+func (w *worker) label(number int) error {
+	s := &w.strips[number]
+	w.spans, w.ends = w.spans[:0], append(w.ends[:0], 0)
+	for column := range s.blocks {
+		err := context.Cause(w.ctx)
+		if b := &s.blocks[column]; err == nil && b.core.Size() > 0 {
+			err = w.labelBlock(b, w.grid.core(number*len(s.blocks)+column), s.rows)
+		}
+		if err == nil && (len(w.spans)+len(w.ends) >= panelSpans || column == len(s.blocks)-1) {
+			err = w.endPanel(s)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	s.blocks, s.rows = nil, nil
+	return nil
+}
+
+// labelBlock adds the runs of a block to the next panel. latest has the greatest label so far in each row.
+func (w *worker) labelBlock(b *block, core box, latest []uint32) error {
+	packed, err := b.core.All(&w.core)
+	answer, failed := b.seams.All(&w.seams)
+	if err = cmp.Or(err, failed); err != nil {
+		return err
+	}
+	words, seams := dtype.View[uint32](packed), dtype.View[uint32](answer)
+	w.inner = w.inner[:0]
+	for y := range latest {
+		if words = w.labelRow(words, core, seams, &latest[y]); words == nil {
+			return errDamaged
+		}
+	}
+	w.store.Release(&b.core)
+	w.store.Release(&b.seams)
+	return nil
+}
+
+// labelRow is labelBlock for the first row in words. It returns the rest, or nil if they are damaged.
+func (w *worker) labelRow(words []uint32, core box, seams []uint32, latest *uint32) []uint32 {
+	if len(words) == 0 || int(words[0]) >= len(words) {
+		return nil
+	}
+	const columns = 1<<columnBits - 1
+	first, at, x, last := len(w.spans), 1, core.left, *latest
+	w.spans = slices.Grow(w.spans, int(words[0]))[:first+int(words[0])]
+	spans := w.spans[first:]
+	for i := range spans {
+		if at == len(words) {
+			return nil
+		}
+		word := words[at]
+		gap, length, code := word>>columnBits&columns, word&columns, word>>(2*columnBits)
+		at++
+		if word == 0 && at+3 <= len(words) {
+			gap, length, code, at = words[at], words[at+1], words[at+2], at+3
+		}
+		labels, index := w.inner, int(code/2)
+		if code&1 == atSeam {
+			labels = seams
+		} else if index == len(labels) {
+			w.inner = append(labels, last+1)
+			labels = w.inner
+		}
+		x += int(gap) + int(length)
+		if length == 0 || x > core.right || index >= len(labels) || labels[index]-1 >= w.count {
+			return nil
+		}
+		spans[i], last = label.Span{Lo: uint32(x) - length, Hi: uint32(x), Label: labels[index]}, max(last, labels[index])
+	}
+	*latest, w.ends = last, append(w.ends, len(w.spans))
+	return words[at:]
+}
+
+func (w *worker) endPanel(s *strip) error {
+	spans, ends, height := w.spans, w.ends, len(s.rows)
+	w.spans, w.ends = spans[:0], ends[:1]
+	if len(spans) == 0 {
+		return nil
+	}
+	region, err := w.store.Allocate(int64(len(spans)) * spanBytes)
+	if err != nil {
+		return err
+	}
+	p, sorted := panel{region, make([]int, 1, height+1)}, dtype.View[label.Span](region.Draft(&w.sorted))[:0]
+	for y := range height {
+		for i := y; i+1 < len(ends); i += height {
+			sorted = append(sorted, spans[ends[i]:ends[i+1]]...)
+		}
+		p.ends = append(p.ends, len(sorted))
+	}
+	s.panels = append(s.panels, p)
+	return region.Write(0, store.Bytes(sorted))
+}
+
+// reader is the memory of a goroutine in Row and Spans.
+type reader struct{ buffer []byte }
+
+// eachPanel passes the runs of row y to use, from left to right. Seams cut them.
+func (l *Labels) eachPanel(y int, use func([]label.Span)) error {
+	r := l.readers.Get().(*reader)
+	defer l.readers.Put(r)
+	for _, p := range l.strips[y/l.grid.BlockHeight].panels {
+		ends := p.ends[y%l.grid.BlockHeight:]
+		b, err := p.spans.Read(int64(ends[0])*spanBytes, (ends[1]-ends[0])*spanBytes, &r.buffer)
+		if err != nil {
+			return err
+		}
+		use(dtype.View[label.Span](b))
+	}
+	return nil
+}
+
+// Spans appends the runs of row y that have a label.
+func (l *Labels) Spans(y int, dst []label.Span) ([]label.Span, error) {
+	first := len(dst)
+	err := l.eachPanel(y, func(spans []label.Span) {
+		for _, s := range spans {
+			if last := len(dst) - 1; last >= first && dst[last].Hi == s.Lo && dst[last].Label == s.Label {
+				dst[last].Hi = s.Hi
+			} else {
+				dst = append(dst, s)
+			}
+		}
+	})
+	return dst, err
+}
+
+// Row writes the labels of row y as uint32.
+func (l *Labels) Row(y int, dst []byte) error {
+	row := dtype.View[uint32](dst)[:l.grid.Width]
+	clear(row)
+	return l.eachPanel(y, func(spans []label.Span) { paint(row, spans) })
+}

@@ -107,7 +107,7 @@ func (w *csvWriter) appendCells(b []byte, from, to int) (_ []byte, err error) {
 				b = append(cell.Type.appendElement(b, element), ',')
 			}
 		case c.Type == Text:
-			b = append(appendQuoted(b, forSpreadsheets(TextOf(cell.Bytes))), ',')
+			b = append(appendQuoted(b, forSpreadsheets(TextOf(cell.Bytes), c.Name == "picture")), ',')
 		default:
 			b = append(append(b, cell.Bytes...), ',')
 		}
@@ -115,14 +115,16 @@ func (w *csvWriter) appendCells(b []byte, from, to int) (_ []byte, err error) {
 	return b, nil
 }
 
-// forSpreadsheets puts an apostrophe before what they would take for a formula, a number or a date.
-func forSpreadsheets(text string) string {
+// forSpreadsheets puts an apostrophe before what they would take for a formula. The name of a file must not become a number
+// or a date, either.
+func forSpreadsheets(text string, isName bool) string {
 	if text == "" {
 		return text
 	}
 	start := cmp.Or(strings.TrimLeft(text, " "), " ")[0]
 	_, notNumber := strconv.ParseFloat(text, 64)
-	if strings.IndexByte("=+-@\t\r\n", start) >= 0 || notNumber == nil || !strings.ContainsFunc(text, unicode.IsLetter) {
+	formula := strings.IndexByte("=+-@\t\r\n", start) >= 0 && notNumber != nil
+	if formula || isName && (notNumber == nil || !strings.ContainsFunc(text, unicode.IsLetter)) {
 		return "'" + text
 	}
 	return text

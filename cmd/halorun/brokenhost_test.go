@@ -35,7 +35,7 @@ func TestBrokenRank(t *testing.T) {
 	t.Parallel()
 	in := picture(700, 1000, 3) // a block needs several messages
 	want := runs(t, in, "png", "invert")
-	for _, fault := range []string{"0", "1", "1,batch=2", "350+350"} {
+	for _, fault := range []string{"0", "1,batch=2", "350+350"} {
 		t.Run(fault, func(t *testing.T) {
 			t.Parallel()
 			f := newFaultyJob(t, "png")
@@ -47,16 +47,17 @@ func TestBrokenRank(t *testing.T) {
 			status, r := f.command("run", "-n", "2", "--python", "/usr/bin/python3", "--max-restarts", "0", "--report", "r.json",
 				"in.ppm", f.out, "python:file=@f.py,block=350,args="+fault)
 			aside := eventsOf(r, roster.SetAside)
+			calls, _ := os.ReadFile(filepath.Join(f.dir, "calls"))
 			if !strings.Contains(fault, "+") {
 				f.want = want
 				f.mustBeDone(status)
-				few := strings.Contains(fault, "batch") // too few calls fail to set the rank aside
-				if !few && (len(aside) != 1 || fmt.Sprint(aside[0].Rank) != fault) || r.Restarts != 0 {
+				// The other rank may take all blocks before the broken one fails a second time.
+				repeated := bytes.Count(calls, []byte(" "+fault[:1]+"\n")) > 1
+				if (len(aside) == 1 && fmt.Sprint(aside[0].Rank) == fault[:1]) != repeated || r.Restarts != 0 {
 					t.Errorf("%d restarts, events %+v", r.Restarts, r.Events)
 				}
 				return
 			}
-			calls, _ := os.ReadFile(filepath.Join(f.dir, "calls"))
 			once := func(rank string) bool { return bytes.Count(calls, []byte(fault+" "+rank+"\n")) == 1 }
 			if status != exitFailed || len(aside) > 0 || strings.Count(f.stderr, "Traceback") != 1 || !once("0") || !once("1") {
 				t.Errorf("status %d: %s\ncalls: %s", status, f.stderr, calls)

@@ -33,7 +33,8 @@ func (s stitching) Decide(in Shape, runs []Rows, room Room) (_ Decision, err err
 		}
 		room.Bytes -= d.partners.Bytes()
 	}
-	d.Labels = stitch.New(s.grid.Blocks(), labelRows(runs), room.Bytes, room.labelScratch())
+	// Resolve replaces all that it holds, and the collector frees that only later.
+	d.Labels = stitch.New(s.grid.Blocks(), labelRows(runs), room.Bytes/2, room.labelScratch())
 	if d.partners == nil {
 		return d, nil
 	}

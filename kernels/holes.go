@@ -32,14 +32,14 @@ type Holes struct {
 // holesKey is the key of Args for Holes. No parameter has that name.
 const holesKey = " holes"
 
-// NamesMissing reports whether any argument of Parse is python or exec with the parameter missing.
-func NamesMissing(args []string) bool {
+// CodeKeepsAll reports whether any argument of Parse is python or exec with the parameter missing, or returns labels.
+func CodeKeepsAll(args []string) bool {
 	return slices.ContainsFunc(args, func(arg string) bool {
 		if !RunsCode([]string{arg}) {
 			return false
 		}
 		call, err := parseCall(arg, true)
-		return err == nil && call.Args.Text("missing") != "auto"
+		return err == nil && (call.Args.Text("missing") != "auto" || call.Args.Text("returns") == ReturnsLabels)
 	})
 }
 

@@ -36,7 +36,7 @@ func (r *Rank) planBatches(ctx context.Context, resumed bool) error {
 			p.owned = append(p.owned, g.BatchesOf(r.stripsOf(stage, m)))
 		}
 		p.held = make([]rowset.Set, len(p.owned))
-		if !resumed {
+		if !resumed || !r.plan.Needs(stage) { // after a loss, the stage may be needed again
 			continue
 		}
 		wanted := unite(p.owned)

@@ -3,7 +3,6 @@ package ranks
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -101,9 +100,16 @@ func (r *Rank) reading(stage int) plan.Stage {
 	if g == nil {
 		return p
 	}
-	p.Runs = slices.Clone(p.Runs)
-	for l, runs := range p.Runs {
-		p.Runs[l] = slices.DeleteFunc(slices.Clone(runs), func(run kernels.Rows) bool { return !g.Reads(run, r.batches[stage].known) })
+	op, all := r.picture.Stages[stage].Grid(), p.Runs
+	p.Runs = make([][]kernels.Rows, len(all))
+	for l, runs := range all {
+		for _, run := range runs { // a sink may have joined those of several strips
+			for strip := op.StripAt(run.Lo); strip <= op.StripAt(run.Hi-1); strip++ {
+				if part := run.Intersect(op.Strip(strip)); g.Reads(part, r.batches[stage].known) {
+					p.Runs[l] = append(p.Runs[l], part)
+				}
+			}
+		}
 	}
 	return p
 }

@@ -54,6 +54,12 @@ func (m *mirror) compute(code kernels.UserCode, b worker.Block, result []byte) {
 	if m.before != nil {
 		m.before(b)
 	}
+	m.mu.Lock()
+	if m.calls == nil {
+		m.calls = make(map[string]int)
+	}
+	m.calls[fmt.Sprint(code.Command, b.X, b.Y)]++
+	m.mu.Unlock()
 	if code.Returns == kernels.ReturnsLabels {
 		renumber(b, result)
 		return
@@ -65,12 +71,6 @@ func (m *mirror) compute(code kernels.UserCode, b worker.Block, result []byte) {
 	for i := range result {
 		result[i] = b.Samples[len(b.Samples)-1-i*b.Bands] + sum%16
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.calls == nil {
-		m.calls = make(map[string]int)
-	}
-	m.calls[fmt.Sprint(code.Command, b.X, b.Y)]++
 }
 
 func (m *mirror) mustCallOnce(t *testing.T) {
@@ -204,7 +204,10 @@ func TestLossCostsABlock(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			rng, m, lost := rand.New(rand.NewPCG(seed, 3)), new(mirror), 0
-			job := codeJob(in, new(mirror), "raw", "exec:command=a,block=8,halo=2"+[]string{"", ",returns=labels"}[rng.IntN(2)])
+			job := codeJob(in, new(mirror), "raw", "exec:command=a,block=8,halo=2")
+			if rng.IntN(2) == 0 {
+				job.Ops = []string{"gray", "otsu", "components", job.Ops[0] + ",returns=labels"}
+			}
 			want := run(t, job, setup{size: 1})
 			if seed%2 == 0 {
 				c := newChanging(t, job)

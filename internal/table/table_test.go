@@ -52,7 +52,7 @@ func TestAnyText(t *testing.T) {
 		lines := append(AppendText(AppendHeader(new(Frame).Append(nil), []Column{{Name: text, Type: Text}}), text), '\n')
 		file, _ := CSV(lines)
 		cells, err := csv.NewReader(strings.NewReader(file)).ReadAll()
-		if err != nil || !slices.Equal(slices.Concat(cells...), []string{text, forSpreadsheets(text)}) {
+		if err != nil || !slices.Equal(slices.Concat(cells...), []string{text, forSpreadsheets(text, false)}) {
 			t.Errorf("CSV: %.80q, %v", file, err)
 		}
 		var parsed struct {

@@ -125,7 +125,7 @@ func storeError(err error) error {
 func Prune() {
 	for _, cache := range caches() {
 		if files.IsPrivate(cache) == nil {
-			prune(cache, maxBytes, time.Now())
+			prune(cache, maxBytes, time.Now()) // makeRoom keeps less, once a job has linked its own content
 		}
 	}
 }

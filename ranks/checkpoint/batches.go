@@ -38,13 +38,13 @@ func (b Batches) Record(batch int, result []byte, costly bool) {
 		return
 	}
 	place := l.store(b.stage, kernels.Rows{Lo: batch, Hi: batch + 1}, [][]byte{result})
-	l.Commit(nil)
+	l.Commit(l.latestOutput())
 	l.batches.mu.Lock()
 	defer l.batches.mu.Unlock()
 	l.batches.places[batchKey{b.stage, batch}] = place
 }
 
-// Forget frees the disk's space of results whose rows have been recorded. It does so with the next call, since those
+// Forget frees the disk's space of results whose rows have been recorded. The next sync does that, since those
 // records may not be durable yet.
 func (b Batches) Forget(numbers kernels.Rows) {
 	if b.of == nil {
@@ -53,10 +53,6 @@ func (b Batches) Forget(numbers kernels.Rows) {
 	all := &b.of.batches
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	for _, place := range all.obsolete {
-		place.Discard()
-	}
-	all.obsolete = all.obsolete[:0]
 	for batch := numbers.Lo; batch < numbers.Hi; batch++ {
 		if place, ok := all.places[batchKey{b.stage, batch}]; ok {
 			all.obsolete = append(all.obsolete, place)
@@ -64,6 +60,14 @@ func (b Batches) Forget(numbers kernels.Rows) {
 			delete(all.places, batchKey{b.stage, batch})
 		}
 	}
+}
+
+// takeObsolete returns the places of the results that have been forgotten since its last call.
+func (b *batches) takeObsolete() (places []ledger.Place) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	places, b.obsolete = b.obsolete, nil
+	return places
 }
 
 // Offer returns those of the wanted batches that Restore can supply until the next Load.

@@ -146,6 +146,7 @@ func (l *Ledger) FinalOutputErr() error {
 }
 
 func (l *Ledger) sync(output func() error) {
+	obsolete := l.batches.takeObsolete()
 	if output != nil {
 		// After ErrClosed, OUTPUT is already complete.
 		if err := output(); err != nil && !errors.Is(err, fs.ErrClosed) {
@@ -154,6 +155,9 @@ func (l *Ledger) sync(output func() error) {
 		}
 	}
 	l.medium.sync()
+	for _, place := range obsolete {
+		place.Discard()
+	}
 }
 
 // Save writes the records to the disk, and records all further tiles, whatever they cost. It may be called at any

@@ -32,7 +32,7 @@ type Judge struct {
 	paces    []Pace
 	heard    map[int]bool
 	idle     int
-	finished *time.Duration // when the first rank with rows had finished them
+	finished bool // a rank with rows has finished them
 }
 
 // Hear takes the pace of a member, at a time since the stage began. A member reports until it has no rows left.
@@ -43,14 +43,12 @@ func (j *Judge) Hear(member int, p Pace, now time.Duration) Verdict {
 	j.paces[member], j.heard[member] = p, true
 	if p.Left == 0 {
 		j.idle++
-		if j.finished == nil && j.Plan.Stages[j.Stage].Computes(member, j.Plan.Lanes) {
-			j.finished = &now
-		}
+		j.finished = j.finished || j.Plan.Stages[j.Stage].Computes(member, j.Plan.Lanes)
 	}
 	switch {
 	case j.idle == len(j.paces):
 		return Finish
-	case j.finished == nil || len(j.heard) < len(j.paces) || now < j.Least: // so each plan makes progress
+	case !j.finished || len(j.heard) < len(j.paces) || now < j.Least: // so each plan makes progress
 		return GoOn
 	case j.worthIt(now):
 		return Again

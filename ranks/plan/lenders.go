@@ -2,8 +2,8 @@ package plan
 
 // Lenders decides from which rank an idle one borrows calls of user code. It serves one plan of one stage.
 //
-// A borrower stays with its lender until that has no call left to begin. So no rank is idle while any call waits, and
-// a rank needs at most one message for each lender.
+// A borrower stays with its lender until that has no call left to begin. So a rank is idle only while its lender reads or
+// writes, and it needs at most one message for each lender.
 type Lenders struct {
 	calls   []int // by rank: those that the plan has left to it, or 0 as soon as all have begun
 	workers []int // by rank: how many have joined it

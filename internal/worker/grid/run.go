@@ -111,10 +111,14 @@ func (r *Run) Load(ctx context.Context, in kernels.Reader, mayJump bool) error {
 // mayLoad reports whether Load should go on. It reads one strip ahead, so that calls go on while files are read and
 // written, unless that takes a scratch file for cheap calls. It reads more while ranks wait for nothing else.
 func (r *Run) mayLoad() bool {
-	switch {
-	case len(r.unread) == 0 || len(r.open) == 0:
+	if len(r.unread) == 0 || len(r.open) == 0 {
 		return true
-	case len(r.open) == 1 && (r.costly || r.store.fits(int64(r.unread[0].batches.Len()+1)*int64(r.store.unit))):
+	}
+	fits := r.store.fits(int64(r.unread[0].batches.Len()+1) * int64(r.store.unit))
+	switch {
+	case !fits && !r.store.spills():
+		return false
+	case len(r.open) == 1 && (r.costly || fits):
 		return true
 	}
 	return r.hungry > len(r.waiting) && !r.complete(r.open[0])

@@ -42,6 +42,13 @@ func (s *store) adapt(costly bool) {
 	}
 }
 
+// spills reports whether there is a scratch file, as far as is known.
+func (s *store) spills() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return !s.lacksFile
+}
+
 // capacity returns that of a buffer of n bytes.
 func (s *store) capacity(n int) int {
 	c := max(s.unit, n)

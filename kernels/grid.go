@@ -177,10 +177,13 @@ func (g *Grid) BatchBytes() int {
 	return min(max(1, g.Code.Batch), g.Across()*g.Down()) * g.BlockBytes()
 }
 
-// waitingBytes is the most memory for blocks that wait for their call, and for results that wait for their rows.
-const waitingBytes = 32 << 20
+// The most memory for blocks that wait for their call, and for results that wait for their rows.
+const (
+	waitingBytes = 32 << 20
+	tightBytes   = 4 << 20
+)
 
-// BlockMemory returns the bytes of the blocks of a call, and of those that wait. If tight is set, at most a strip waits.
+// BlockMemory returns the bytes of the blocks of a call, and of those that wait. tight says that memory is limited.
 func (g *Grid) BlockMemory(tight bool) int64 {
 	call, waiting := int64(g.BatchBytes()), int64(waitingBytes)
 	if g.Repacks() {
@@ -188,7 +191,7 @@ func (g *Grid) BlockMemory(tight bool) int64 {
 	}
 	if tight {
 		shared := int64(min(2*g.Code.Halo, g.In.Height)) * int64(g.In.RowBytes())
-		waiting = min(waiting, int64(g.BlocksIn(g.Strip(0)).Len())*int64(g.BlockBytes())+shared)
+		waiting = min(tightBytes, int64(g.BlocksIn(g.Strip(0)).Len())*int64(g.BlockBytes())+shared)
 	}
 	return call + max(waiting, int64(g.BatchBytes()))
 }

@@ -55,7 +55,7 @@ func runCommand() *cli.Command {
 			cmdline.Within(&cli.IntFlag{Name: "tile-rows", DefaultText: "depends on the picture", Usage: "split the work into tiles of `R` rows"}, "the number of rows per tile", 1, cmdline.NoLimit),
 		}, writeFlags(), []cli.Flag{
 			&cli.BoolFlag{Name: "overwrite", Usage: "replace an existing OUTPUT that is a folder, such as a Zarr, or a file that may be a second input, without a backup"},
-			&cli.StringFlag{Name: "table", Usage: "write a row for each object that the operation components finds to `FILE`: .parquet, .geojson, or else CSV"},
+			&cli.StringFlag{Name: "table", Usage: "write a row for each object that components or returns=labels finds to `FILE`: .parquet, .geojson, or else CSV"},
 			&cli.BoolFlag{Name: "fsync", Usage: "wait until OUTPUT is safely on the disk"},
 			&cli.StringFlag{Name: "report", Usage: "write a JSON report to `FILE`, also if the job fails; -: to stdout"},
 			cmdline.AtLeast(&cli.DurationFlag{Name: "timeout", DefaultText: "none", Usage: "stop the job after `D`, such as 90s or 10m"}, 1),

@@ -176,7 +176,9 @@ func TestClusterChanges(t *testing.T) {
 		var redone int64
 		for _, rank := range r.Ranks {
 			redone += rank.TilesRedone
-			if rank.TilesRedone > 0 && rank.Restarts == 0 && !faulty[rank.Host] || rank.Restarts > 0 && len(faulty) == 0 {
+			// A fault anywhere interrupts the chunk row of a pyramid that each rank is collecting.
+			interrupted := len(faulty) > 0 && slices.Contains(args, "--pyramid")
+			if rank.TilesRedone > 0 && rank.Restarts == 0 && !faulty[rank.Host] && !interrupted || rank.Restarts > 0 && len(faulty) == 0 {
 				t.Errorf("without a fault: %+v", rank)
 			}
 		}

@@ -93,6 +93,7 @@ func TestPrintJob(t *testing.T) {
 			case f.Name == "resume": // excludes --checkpoint off
 			case f.Name == "key-file": // needs --join-listen
 			case f.Name == "with": // needs operations that use it; see TestPartnersInJobFiles
+			case f.Name == "send": // needs python or exec
 			case f.Name == "join-listen":
 				args = append(args, "--join-listen", values[0], "--key-file", samples["key-file"][0])
 			case f.Name == "block" || f.Name == "pyramid-filter": // they need a TIFF, with levels

@@ -10,11 +10,11 @@ import (
 // store keeps blocks and their results: in memory up to a budget, and beyond it in a scratch file. It uses memory
 // again, since fresh pages cost more than copying a block. It is safe for concurrent use.
 type store struct {
-	most   int64
-	unit   int // the size of the largest batch; buffers have that capacity, or half of it, a quarter, and so on
+	most int64
+	unit int // the size of the largest batch; buffers have that capacity, or half of it, a quarter, and so on
 
 	mu         sync.Mutex
-	budget     int64 // at most most
+	budget     int64            // at most most
 	used, idle int64            // bytes of the buffers in use, and of those in free
 	free       map[int][][]byte // by capacity
 	heap       scratch.Heap

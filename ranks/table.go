@@ -26,10 +26,11 @@ func (r *Rank) writeTable(ctx context.Context, stage int) error {
 		return nil
 	}
 	lines, err := r.lines(ctx, stage)
-	defer lines.Close()
 	if err != nil {
+		lines.Close()
 		return err
 	}
+	defer lines.Close()
 	defer r.meter.Time(meter.Gather)()
 	sources, err := r.table().Merge(ctx, r.world, lines)
 	if err != nil || !r.world.IsHead() {

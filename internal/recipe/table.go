@@ -136,10 +136,11 @@ func (c Caller) LinesIn(p *Picture, d kernels.Decision) Lines {
 // tableAlone writes the table of a resolved decision in the calling goroutine.
 func (p *Picture) tableAlone(ctx context.Context, l *Lane, d kernels.Decision) error {
 	lines, err := p.linesAlone(ctx, l, d)
-	defer lines.Close()
 	if err != nil {
+		lines.Close()
 		return err
 	}
+	defer lines.Close()
 	sources, err := lines.Sources()
 	if err != nil {
 		return err

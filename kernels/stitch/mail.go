@@ -7,7 +7,6 @@ import (
 	"math"
 	"slices"
 
-	"halorun/kernels/dtype"
 	"halorun/kernels/internal/store"
 	"halorun/kernels/label"
 )
@@ -201,6 +200,6 @@ func (m *mail) ask() error {
 
 func (m *mail) getRows(from int, s *strip) error {
 	b, err := m.get(from)
-	s.rows = append(s.rows[:0], dtype.View[uint32](b)...)
+	s.rows = append(s.rows[:0], view[uint32](b)...)
 	return err
 }

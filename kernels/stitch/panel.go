@@ -5,7 +5,6 @@ import (
 	"context"
 	"slices"
 
-	"halorun/kernels/dtype"
 	"halorun/kernels/internal/store"
 	"halorun/kernels/label"
 )
@@ -54,7 +53,7 @@ func (w *worker) labelBlock(b *block, core box, latest []uint32) error {
 	if err = cmp.Or(err, failed); err != nil {
 		return err
 	}
-	words, seams := dtype.View[uint32](packed), dtype.View[uint32](answer)
+	words, seams := view[uint32](packed), view[uint32](answer)
 	w.inner = w.inner[:0]
 	for y := range latest {
 		if words = w.labelRow(words, core, seams, &latest[y]); words == nil {
@@ -112,7 +111,7 @@ func (w *worker) endPanel(s *strip) error {
 	if err != nil {
 		return err
 	}
-	p, sorted := panel{region, make([]int, 1, height+1)}, dtype.View[label.Span](region.Draft(&w.sorted))[:0]
+	p, sorted := panel{region, make([]int, 1, height+1)}, view[label.Span](region.Draft(&w.sorted))[:0]
 	for y := range height {
 		for i := y; i+1 < len(ends); i += height {
 			sorted = append(sorted, spans[ends[i]:ends[i+1]]...)
@@ -136,7 +135,7 @@ func (l *Labels) eachPanel(y int, use func([]label.Span)) error {
 		if err != nil {
 			return err
 		}
-		use(dtype.View[label.Span](b))
+		use(view[label.Span](b))
 	}
 	return nil
 }
@@ -158,7 +157,7 @@ func (l *Labels) Spans(y int, dst []label.Span) ([]label.Span, error) {
 
 // Row writes the labels of row y as uint32.
 func (l *Labels) Row(y int, dst []byte) error {
-	row := dtype.View[uint32](dst)[:l.grid.Width]
+	row := view[uint32](dst)[:l.grid.Width]
 	clear(row)
 	return l.eachPanel(y, func(spans []label.Span) { paint(row, spans) })
 }

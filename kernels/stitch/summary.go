@@ -35,7 +35,15 @@ func summaryOf(b []byte) ([]member, []link) {
 		return nil, nil
 	}
 	end := 4 + memberBytes*int(binary.LittleEndian.Uint32(b))
-	return dtype.View[member](b[4:end]), dtype.View[link](b[end:])
+	return view[member](b[4:end]), view[link](b[end:])
+}
+
+// view is dtype.View for bytes that may be none. A pointer to a record would then reach beyond their memory.
+func view[T any](b []byte) []T {
+	if len(b) == 0 {
+		return nil
+	}
+	return dtype.View[T](b)
 }
 
 type summariser struct {

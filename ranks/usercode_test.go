@@ -143,7 +143,7 @@ func TestEachCallOnce(t *testing.T) {
 			want, size := run(t, job, setup{size: 1}), 2+rng.IntN(4)
 			m := &mirror{before: func(b worker.Block) {
 				if b.Y < 64 {
-					time.Sleep(time.Millisecond) // so that new plans meet calls
+					time.Sleep(time.Millisecond) // because slow first rows make other ranks borrow; no check depends on it
 				}
 			}}
 			job.Caller.Workers = m

@@ -223,7 +223,8 @@ func FuzzPut(f *testing.F) {
 		l, err := alone(t, g, left, right)
 		for y := 0; err == nil && y < g.Height; y++ {
 			row := make([]uint32, g.Width)
-			if readRow(t, l, y, row); slices.Max(row) > l.Count() {
+			readRow(t, l, y, row)
+			if slices.Max(row) > l.Count() {
 				t.Fatalf("label %d of %d", slices.Max(row), l.Count())
 			}
 		}

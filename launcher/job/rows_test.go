@@ -14,7 +14,8 @@ import (
 	"halorun/launcher/member"
 )
 
-// rowsModel varies all that is no change of columns. With args, the columns change for the lower half or for one name.
+// rowsModel returns the same columns in different orders and types. With args, it returns other columns for the lower
+// half or for one picture.
 const rowsModel = `
 def f(block, info):
     if info.args == "lower" and info.y >= 64 or info.args == info.name:

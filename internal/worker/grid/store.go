@@ -139,7 +139,8 @@ func (s *store) keep(buffer []byte) (blob, error) {
 	return s.spill(b)
 }
 
-// spill moves a blob to the scratch file. After an error it stays where it is, which is no failure within the budget.
+// spill moves a blob to the scratch file. If that fails, the blob stays in memory. It returns the error only if
+// memory is over the budget.
 func (s *store) spill(b blob) (blob, error) {
 	if b.memory == nil {
 		return b, nil

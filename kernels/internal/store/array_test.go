@@ -33,7 +33,8 @@ func TestArrayIsASliceWithinItsLimit(t *testing.T) {
 		}
 	}
 	used := s.Bytes()
-	if a.Release(); used > limit || s.Bytes() != 0 {
+	a.Release()
+	if used > limit || s.Bytes() != 0 {
 		t.Errorf("%d bytes, and %d after Release", used, s.Bytes())
 	}
 }

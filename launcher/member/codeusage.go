@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"strconv"
+	"strings"
 	"sync"
 	"syscall"
 
@@ -28,16 +29,15 @@ func (c *codeUsage) addTo(u *ranks.Usage) {
 	const firstTime, lastTime, resident, ticks = 11, 14, 21, 100
 	var peaks int64
 	self := os.Getpid()
-	entries, _ := os.ReadDir("/proc") // without it, only ended processes count
-	for _, e := range entries {
-		pid, err := strconv.Atoi(e.Name())
-		if err != nil || pid == self || codec.IsRunning(pid) { // OwnUsage has counted codecs
+	for _, name := range descendants("self") {
+		pid, err := strconv.Atoi(name)
+		if err != nil || codec.IsRunning(pid) { // OwnUsage has counted codecs
 			continue
 		}
 		if group, _ := syscall.Getpgid(pid); group != self {
 			continue
 		}
-		stat, _ := os.ReadFile("/proc/" + e.Name() + "/stat")
+		stat, _ := os.ReadFile("/proc/" + name + "/stat")
 		fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:])
 		if len(fields) <= resident {
 			continue // it has ended
@@ -46,7 +46,7 @@ func (c *codeUsage) addTo(u *ranks.Usage) {
 			u.CPUSeconds += float64(number(field)) / ticks
 		}
 		u.ResidentBytes += number(fields[resident]) * int64(os.Getpagesize())
-		status, _ := os.ReadFile("/proc/" + e.Name() + "/status")
+		status, _ := os.ReadFile("/proc/" + name + "/status")
 		_, peak, _ := bytes.Cut(status, []byte("\nVmHWM:"))
 		peaks += number(peak) << 10
 	}
@@ -54,6 +54,20 @@ func (c *codeUsage) addTo(u *ranks.Usage) {
 	defer c.mu.Unlock()
 	c.most = max(c.most, peaks)
 	u.CodeMaxRSSBytes = c.most
+}
+
+// descendants returns the IDs of the processes below one. Listing all of a host would take each of its ranks
+// milliseconds for each report. If the kernel does not list children, only ended processes count.
+func descendants(pid string) (all []string) {
+	tasks := "/proc/" + pid + "/task/"
+	threads, _ := os.ReadDir(tasks) // it may have ended
+	for _, thread := range threads {
+		children, _ := os.ReadFile(tasks + thread.Name() + "/children")
+		for child := range strings.FieldsSeq(string(children)) {
+			all = append(append(all, child), descendants(child)...)
+		}
+	}
+	return all
 }
 
 // number returns the number at the start of a text, or 0.

@@ -158,7 +158,8 @@ func (s *slot) load(ctx context.Context, code kernels.UserCode) error {
 	if !ok {
 		return errors.New("the job does not contain this file; start the job again")
 	}
-	message, _ := json.Marshal(request{Function: functionOf(code), Load: &sources{source, rowsScript, s.pool.config.Locations}})
+	files := &sources{source, rowsScript, s.pool.config.Locations}
+	message, _ := json.Marshal(request{Function: functionOf(code), Load: files, Returns: code.Returns})
 	if !s.process.answered {
 		message = append([]byte(script), message...)
 	}

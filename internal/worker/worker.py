@@ -518,6 +518,8 @@ def serve(streams: Streams) -> None:
             else:
                 rows_script = load["rows_script"]
                 import_numpy()  # before the file's folder can hide it
+                if request.get("returns") == "rows":
+                    row_encoder(rows_script)  # so that the first call is as quick as the others
                 if (path, digest) not in modules:
                     source = base64.b64decode(load["source"] or "")
                     file = load.get("paths", {}).get(path, path)

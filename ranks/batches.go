@@ -106,7 +106,7 @@ func (r *Rank) moveBatches(ctx context.Context, g *errgroup.Group, stage int, le
 			if m == self {
 				give = func(result []byte) error { return blocks.Put(batch, result) }
 			}
-			if p.recorded.Has(kernels.Rows{Lo: batch, Hi: batch + 1}) {
+			if p.recorded.Has(rowset.One(batch)) {
 				result, err := ledger.Restore(batch)
 				if err != nil {
 					return err

@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"halorun/comm"
+	"halorun/internal/rowset"
 	"halorun/internal/worker/grid"
-	"halorun/kernels"
 	"halorun/ranks/meter"
 	"halorun/ranks/plan"
 )
@@ -51,7 +51,7 @@ const (
 // loan comes before the samples of a batch.
 type loan struct {
 	Batch    int64 // -1 if the lender has no more
-	Released int64 // as in grid.Run.Lend
+	Released int64 // as in grid.Run.Released
 }
 
 // lend starts this member's calls of a stage, its own ones and those that it borrows. calls is as for plan.NewLenders.
@@ -138,15 +138,18 @@ func (l *lending) work(ctx context.Context, lenders <-chan int) error {
 
 // lendTo lends batches to a rank until none is left.
 func (l *lending) lendTo(ctx context.Context, borrower int) error {
+	announce := func(batch int) error {
+		return sendFixed(ctx, l.world.World, borrower, l.lent, loan{int64(batch), int64(l.run.Released())})
+	}
 	for {
-		batch, ok, err := l.run.Lend(ctx, func(batch, released int, samples []byte) error {
-			if err := sendFixed(ctx, l.world.World, borrower, l.lent, loan{int64(batch), int64(released)}); err != nil {
+		batch, ok, err := l.run.Lend(ctx, func(batch int, samples []byte) error {
+			if err := announce(batch); err != nil {
 				return err
 			}
 			return l.world.Send(ctx, borrower, l.lent, samples)
 		})
 		if err == nil && !ok {
-			return sendFixed(ctx, l.world.World, borrower, l.lent, loan{Batch: -1})
+			return announce(-1)
 		}
 		var result []byte
 		if err == nil {
@@ -166,13 +169,16 @@ func (l *lending) borrowFrom(ctx context.Context, lender int) error {
 	var kept []int
 	for {
 		next, err := receiveFixed[loan](ctx, l.world.World, lender, l.lent)
-		if err != nil || next.Batch < 0 {
+		if err != nil {
 			return err
 		}
 		for ; len(kept) > 0 && kept[0] < int(next.Released); kept = kept[1:] {
-			if err := l.run.Forget(kernels.Rows{Lo: kept[0], Hi: kept[0] + 1}); err != nil {
+			if err := l.run.Forget(rowset.One(kept[0])); err != nil {
 				return err
 			}
+		}
+		if next.Batch < 0 {
+			return nil // the lender may still be lost, so the rest stays; grid.Grid.Rest takes it out of memory
 		}
 		kept = append(kept, int(next.Batch))
 		if err := l.borrow(ctx, lender, int(next.Batch)); err != nil {

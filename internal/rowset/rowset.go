@@ -11,6 +11,9 @@ import (
 // Set is a set of rows: sorted runs that neither overlap nor touch.
 type Set []kernels.Rows
 
+// One returns the run that has only n.
+func One(n int) kernels.Rows { return kernels.Rows{Lo: n, Hi: n + 1} }
+
 // With returns the union of s and a run. It may overwrite s.
 func (s Set) With(r kernels.Rows) Set {
 	if r.Len() == 0 {

@@ -37,7 +37,7 @@ func (b Batches) Record(batch int, result []byte, costly bool) {
 	if !l.Active() || l.thrifty() && !costly || len(result) > ledger.MostBytes {
 		return
 	}
-	place := l.store(b.stage, kernels.Rows{Lo: batch, Hi: batch + 1}, [][]byte{result})
+	place := l.store(b.stage, rowset.One(batch), [][]byte{result})
 	l.Commit(l.latestOutput())
 	l.batches.mu.Lock()
 	defer l.batches.mu.Unlock()
@@ -56,7 +56,7 @@ func (b Batches) Forget(numbers kernels.Rows) {
 	for batch := numbers.Lo; batch < numbers.Hi; batch++ {
 		if place, ok := all.places[batchKey{b.stage, batch}]; ok {
 			all.obsolete = append(all.obsolete, place)
-			all.forgotten[b.stage] = all.forgotten[b.stage].With(kernels.Rows{Lo: batch, Hi: batch + 1})
+			all.forgotten[b.stage] = all.forgotten[b.stage].With(rowset.One(batch))
 			delete(all.places, batchKey{b.stage, batch})
 		}
 	}
@@ -84,7 +84,7 @@ func (b Batches) Offer(wanted rowset.Set) rowset.Set {
 
 // Restore returns an offered result.
 func (b Batches) Restore(batch int) ([]byte, error) {
-	rows, err := b.of.Restore(b.stage, kernels.Rows{Lo: batch, Hi: batch + 1})
+	rows, err := b.of.Restore(b.stage, rowset.One(batch))
 	if err != nil {
 		return nil, err
 	}

@@ -2,6 +2,8 @@ package grid
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -50,7 +52,8 @@ type Grid struct {
 	changed chan struct{} // closed by signal; nil if nobody waits
 	results map[int]*result
 	calling bool
-	costly  bool // the latest call has taken much longer than storing its blocks would
+	cheap   int  // for how many more costly calls all calls still count as cheap
+	costly  bool // calls take much longer than storing their blocks would
 	run     *Run // nil between runs
 }
 
@@ -67,12 +70,17 @@ const (
 	recordPace = 30 * time.Nanosecond
 )
 
+// After a cheap call, so many costly ones may be due to a busy host. Believing them would move blocks to the scratch
+// file, and make the host busier.
+const chanceCalls = 3
+
 // New returns a Grid without results. It must be closed.
 func New(op *kernels.Grid, c Config) *Grid {
 	s := &store{most: c.Memory, unit: op.BatchBytes(), heap: scratch.Heap{Make: c.Scratch}}
 	s.adapt(true)
 	return &Grid{
-		op: op, life: c.Life, call: c.Call, note: c.Note, batches: newBatches(op), store: s, results: make(map[int]*result), costly: true,
+		op: op, life: c.Life, call: c.Call, note: c.Note, batches: newBatches(op), store: s, results: make(map[int]*result),
+		costly: op.Code.Batch > 0, // otherwise the first call soon shows it
 	}
 }
 
@@ -126,7 +134,7 @@ func (g *Grid) Keep(wanted rowset.Set, begun bool) rowset.Set {
 	defer g.mu.Unlock()
 	var kept []kernels.Rows
 	for batch, r := range g.results {
-		one := kernels.Rows{Lo: batch, Hi: batch + 1}
+		one := rowset.One(batch)
 		if wanted.Has(one) && (begun || r.done) {
 			kept = append(kept, one)
 		} else {
@@ -156,19 +164,36 @@ func (g *Grid) Forget(batches kernels.Rows) error {
 	for batch := batches.Lo; batch < batches.Hi; batch++ {
 		if !stay {
 			g.drop(batch)
-		} else if err := g.spill(g.results[batch]); err != nil {
+		} else if err := g.spill(batch); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// spill moves a result to the scratch file, if there is one. g.mu must be held.
-func (g *Grid) spill(r *result) (err error) {
-	if r != nil {
-		r.blob, err = g.store.spill(r.blob)
+// spill moves a result to the scratch file, if there is one. g.mu must be held. It is released while the file is
+// written, since reports of progress must not wait for a disk. Meanwhile the result is like that of a running call.
+func (g *Grid) spill(batch int) error {
+	r := g.results[batch]
+	if r == nil || r.memory == nil {
+		return nil
 	}
+	b := r.blob
+	*r = result{}
+	g.mu.Unlock()
+	b, err := g.store.spill(b)
+	g.mu.Lock()
+	g.settle(batch, r, result{blob: b, done: true})
 	return err
+}
+
+// settle completes the result r of a batch, which may have been dropped since it began. g.mu must be held.
+func (g *Grid) settle(batch int, r *result, complete result) {
+	*r = complete
+	if g.results[batch] != r {
+		g.store.drop(r.blob)
+	}
+	g.signal()
 }
 
 // Rest frees the memory after the last Run. A later plan may still ask for the results that are left. g may be nil.
@@ -179,8 +204,8 @@ func (g *Grid) Rest() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	defer g.store.shrink()
-	for _, r := range g.results {
-		if err := g.spill(r); err != nil {
+	for _, batch := range slices.Sorted(maps.Keys(g.results)) {
+		if err := g.spill(batch); err != nil {
 			return err
 		}
 	}
@@ -213,14 +238,11 @@ func (g *Grid) begin(ctx context.Context, t task) error {
 	g.drop(t.batch)
 	g.results[t.batch], g.calling = r, true
 	go func() {
-		b, costly, err := g.resultOf(t)
+		b, err := g.resultOf(t)
 		g.mu.Lock()
 		defer g.mu.Unlock()
-		*r, g.calling, g.costly = result{b, true, err}, false, costly
-		if g.results[t.batch] != r {
-			g.store.drop(b)
-		}
-		g.signal()
+		g.calling = false
+		g.settle(t.batch, r, result{b, true, err})
 	}()
 	if err := g.wait(ctx, func() bool { return r.done }); err != nil {
 		return err
@@ -229,7 +251,7 @@ func (g *Grid) begin(ctx context.Context, t task) error {
 }
 
 // resultOf calls the code, and records and stores the result.
-func (g *Grid) resultOf(t task) (_ blob, costly bool, _ error) {
+func (g *Grid) resultOf(t task) (blob, error) {
 	var result []byte
 	began := time.Now()
 	err := g.store.use(t.blob, func(samples []byte) (err error) {
@@ -238,18 +260,28 @@ func (g *Grid) resultOf(t task) (_ blob, costly bool, _ error) {
 	})
 	g.store.drop(t.blob)
 	if err != nil {
-		return blob{}, false, err
+		return blob{}, err
 	}
 	pace := time.Since(began) / time.Duration(max(t.size, len(result)))
-	costly = pace > costlyPace
-	g.store.adapt(costly)
+	g.judge(pace)
 	g.recording.Lock()
 	if g.Ledger != nil && !g.closed {
 		g.Ledger.Record(t.batch, result, pace > recordPace || g.op.GivesBlocks())
 	}
 	g.recording.Unlock()
-	b, err := g.store.keep(result)
-	return b, costly, err
+	return g.store.keep(result)
+}
+
+// judge notes how long a call has taken for each byte.
+func (g *Grid) judge(pace time.Duration) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.costly = pace > costlyPace && g.cheap == 0
+	g.cheap = max(0, g.cheap-1)
+	if pace <= costlyPace {
+		g.cheap = chanceCalls
+	}
+	g.store.adapt(g.costly)
 }
 
 // Give calls use with the result of a batch, as soon as its call has ended. Keep or Compute must have named the batch.

@@ -130,7 +130,7 @@ func (r *Run) load(ctx context.Context, source *cutter, s *strip) (tasks []task,
 	blobs := make([]blob, len(all))
 	for i, blocks := range all {
 		batch := s.batches.Lo + i
-		if r.known.Has(kernels.Rows{Lo: batch, Hi: batch + 1}) {
+		if r.known.Has(rowset.One(batch)) {
 			continue
 		}
 		if blobs[i], err = r.store.alloc(len(blocks) * r.op.Pixels(blocks[0]) * r.op.In.Channels); err != nil {
@@ -195,16 +195,20 @@ func (r *Run) Work(ctx context.Context) error {
 	}
 }
 
-// Lend calls send with the next batch and its samples, whose result the caller must Put. The results of the batches
-// before released are no longer needed. ok is false if all batches have been taken.
-func (r *Run) Lend(ctx context.Context, send func(batch, released int, samples []byte) error) (batch int, ok bool, err error) {
+// Lend calls send with the next batch and its samples, whose result the caller must Put. ok is false if all batches
+// have been taken.
+func (r *Run) Lend(ctx context.Context, send func(batch int, samples []byte) error) (batch int, ok bool, err error) {
 	t, ok, err := r.take(ctx)
 	if !ok {
 		return 0, false, err
 	}
 	defer r.store.drop(t.blob)
+	return t.batch, true, r.store.use(t.blob, func(samples []byte) error { return send(t.batch, samples) })
+}
+
+// Released returns the first batch whose result may still be needed.
+func (r *Run) Released() int {
 	r.mu.Lock()
-	released := r.released
-	r.mu.Unlock()
-	return t.batch, true, r.store.use(t.blob, func(samples []byte) error { return send(t.batch, released, samples) })
+	defer r.mu.Unlock()
+	return r.released
 }

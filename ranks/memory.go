@@ -286,7 +286,7 @@ func (r *Rank) cacheBytes(st kernels.Stage, plan plan.Stage) int64 {
 	decoder, ahead := r.job.decoding()
 	switch {
 	case r.picture.Direct && r.job.Memory == 0:
-		return r.chunkRowBytes(r.memory())
+		return r.chunkRowBytes(r.memory(), 0)
 	case r.picture.Direct:
 		return max(1, decoder)
 	}
@@ -303,11 +303,15 @@ func (r *Rank) cacheBytes(st kernels.Stage, plan plan.Stage) int64 {
 }
 
 // chunkRowBytes limits the memory for chunk rows of INPUT or OUTPUT. Beside user code it does not grow with the width.
-func (r *Rank) chunkRowBytes(bytes int64) int64 {
-	if r.image.RunsCode() {
-		return min(bytes, chunkRowsBesideCode)
+// one is the size of a chunk row, if that is known.
+func (r *Rank) chunkRowBytes(bytes, one int64) int64 {
+	switch {
+	case !r.image.RunsCode():
+		return bytes
+	case one > 2*chunkRowsBesideCode: // most of it goes through the scratch file anyway
+		return min(bytes, chunkRowsBesideCode/4)
 	}
-	return bytes
+	return min(bytes, chunkRowsBesideCode)
 }
 
 // spillBytes returns the memory for segments that wait for their place. It is part of the garbage

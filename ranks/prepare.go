@@ -209,7 +209,7 @@ func (r *Rank) openSink() {
 	c.Life, c.Ledger, c.CutOff, c.Meter, c.Probe = r.life, r.ledger, &r.cutOff, r.meter, r.probe
 	c.SpillBytes, c.ChunkRowBytes = r.spillBytes(), r.job.ChunkRows
 	if c.ChunkRowBytes == 0 && p.Output.InChunks() {
-		c.ChunkRowBytes = r.chunkRowBytes(r.memory() / 2)
+		c.ChunkRowBytes = r.chunkRowBytes(r.memory()/2, p.Output.Chunks().ChunkRowBytes())
 	}
 	if r.job.Sink != nil {
 		r.sink = r.job.Sink(c)

@@ -8,8 +8,9 @@ import (
 	"halorun/internal/codec/pyramid"
 )
 
-// windowBytes is how much of a chunk row is read from the scratch file at a time. It takes a call for each row.
-const windowBytes = 8 << 20
+// A window is the part of a chunk row that is read from the scratch file at a time. It takes a call for each row. Within
+// these limits, it has the size of the sheet's memory.
+const leastWindowBytes, windowBytes = 2 << 20, 8 << 20
 
 // Lane makes chunk rows, for one goroutine.
 type Lane struct {
@@ -205,11 +206,12 @@ func (l *Lane) encode(ctx context.Context, b ChunkRow) (err error) {
 	sizes, chunk := make([]uint32, across*p.Pieces), make([][]byte, rows.Len())
 	var window [][]byte
 	var held pyramid.Span // columns of the window
+	most := min(max(l.sheet.budget, leastWindowBytes), windowBytes)
 	l.page = l.page[:0]
 	for x := range across {
 		columns := p.Columns(b.Level, x)
 		if columns.Hi > held.Hi {
-			last := min(x+max(1, windowBytes/int(p.ChunkBytes())), across) - 1
+			last := min(x+max(1, most/int(p.ChunkBytes())), across) - 1
 			held = pyramid.Span{Lo: columns.Lo, Hi: p.Columns(b.Level, last).Hi}
 			if window, err = l.sheet.area(rows, held.Lo*n, held.Hi*n); err != nil {
 				return err

@@ -3,7 +3,9 @@ package grid
 import (
 	"bytes"
 	"context"
+	"errors"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"testing"
 
@@ -102,5 +104,33 @@ func TestAnyMemoryAndBatch(t *testing.T) {
 		if !slices.EqualFunc(got, rows, bytes.Equal) {
 			t.Fatalf("%v, %+v: the result differs", shape, code)
 		}
+	}
+}
+
+// Progress is reported while a result moves to the scratch file, and that result is whole afterwards.
+func TestProgressWhileSpilling(t *testing.T) {
+	t.Parallel()
+	op := kernels.NewGrid(kernels.UserCode{Bands: 1, Block: 4}, kernels.Shape{Width: 4, Height: 4, Channels: 1}, kernels.Pixel{})
+	var g *Grid
+	unlocked := false
+	g = New(op, Config{Memory: 1 << 20, Scratch: func() (*os.File, error) {
+		unlocked = g.mu.TryLock()
+		if unlocked {
+			g.mu.Unlock()
+		}
+		return scratch.InMemory()
+	}})
+	defer g.Close()
+	if err := errors.Join(g.Put(0, []byte("result")), g.Rest()); err != nil || !unlocked || g.store.used != 0 {
+		t.Fatalf("unlocked: %v; %d bytes in memory; %v", unlocked, g.store.used, err)
+	}
+	err := g.Give(t.Context(), 0, func(result []byte) error {
+		if string(result) != "result" {
+			t.Errorf("got %q", result)
+		}
+		return nil
+	})
+	if err != nil {
+		t.Error(err)
 	}
 }

@@ -2,6 +2,7 @@
 
 The peers of bench/models. Halorun also takes its functions from this file, so these import their own libraries.
 """
+import itertools
 import os
 import sys
 import time
@@ -18,6 +19,10 @@ def sleep(block: np.ndarray, info: Any) -> None:
     with open(f"calls/{os.getpid()}", "a") as calls:
         print(start, time.time(), file=calls)
 
+def sleep_and_return(block: np.ndarray, info: Any) -> np.ndarray:
+    sleep(block, info)
+    return block
+
 def embed(block: np.ndarray) -> np.ndarray:
     """Is about the cheapest feature model, so that reading counts most."""
     return block[:, ::8, ::8].mean((1, 2))
@@ -27,15 +32,26 @@ def segment(block: np.ndarray) -> np.ndarray:
     import skimage.segmentation
     return skimage.segmentation.watershed(~block, skimage.measure.label(block > 200), mask=block > 0)
 
-def bare(source: str, labels: str) -> None:
-    """Prints the CPU time of segment on the blocks of a .npy, and compares the whole picture's objects with labels."""
+def segment_share(source: str, share: int, shares: int) -> float:
+    """Returns the CPU time of segment on a share of the blocks of a .npy."""
+    padded = np.pad(np.load(source), HALO, "reflect")
+    corners = list(itertools.product(*(range(0, side - 2 * HALO, BLOCK) for side in padded.shape)))
     start = time.process_time()
+    for y, x in corners[share::shares]:
+        segment(padded[y:y + BLOCK + 2 * HALO, x:x + BLOCK + 2 * HALO].copy())
+    return time.process_time() - start
+
+def bare(source: str, labels: str, processes: str) -> None:
+    """Prints the CPU time of segment on the blocks of a .npy, in one process and in several at once. Both count the
+    imports once. Then compares the whole picture's objects with labels."""
+    import multiprocessing
+    start, n = time.process_time(), int(processes)
     pixels = np.load(source)
-    padded = np.pad(pixels, HALO, "reflect")
-    for y in range(0, pixels.shape[0], BLOCK):
-        for x in range(0, pixels.shape[1], BLOCK):
-            segment(padded[y:y + BLOCK + 2 * HALO, x:x + BLOCK + 2 * HALO].copy())
-    print(time.process_time() - start)
+    segment(pixels[:HALO, :HALO])
+    loading = time.process_time() - start
+    print(loading + segment_share(source, 0, 1))
+    with multiprocessing.get_context("fork").Pool(n) as pool:
+        print(loading + sum(pool.starmap(segment_share, [(source, i, n) for i in range(n)], 1)))
     want, got = segment(pixels).astype(np.int64), np.load(labels)
     if not len(np.unique(want << 32 | got)) == len(np.unique(want)) == got.max() + 1:
         sys.exit("the labels differ from those of the whole picture")

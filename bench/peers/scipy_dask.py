@@ -49,6 +49,11 @@ def bare(source: str, of_halorun: str, of_dask: str) -> None:
                 sys.exit(f"{name}: the row of blocks at y={y} differs from the function's result")
     print(seconds)
 
+def hold(bands: str) -> None:
+    """Filters one block, and then stays long enough for its memory to be sampled."""
+    smooth(np.ones((BLOCK + 2 * HALO, BLOCK + 2 * HALO, int(bands)), np.uint8))
+    time.sleep(3)
+
 def label(source: str, output: str) -> None:
     np.save(output, scipy.ndimage.label(np.load(source), NEIGHBOURS)[0])
 

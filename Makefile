@@ -47,7 +47,7 @@ CONDA = ls "$(1)"/$(2) >/dev/null 2>&1 || { command -v micromamba >/dev/null || 
 
 .PHONY: build install uninstall dist packages image test-kubernetes lint generated tools cross clean \
 	test test-program test-packages test-kernels test-nlp test-services test-long soak bench bench-peers bench-pyramids bench-stores bench-kernels \
-	bench-functions benchmarks benchmark-tools service-tools store-tools test-in-turn test-pixels test-racing test-others test-vectors
+	bench-functions benchmarks benchmark-tools service-tools store-tools test-in-turn test-pixels test-racing test-others test-codec test-vectors
 
 # A command that prints a checksum of the sources. It needs neither Go nor git, which root often lacks.
 SOURCES := find Makefile go.mod go.sum cmd internal $(sort $(dir $(wildcard */*.go))) \
@@ -140,13 +140,19 @@ image:
 
 # 'make lint' runs 'go vet'. Results are not cached, since each run tests other random samples.
 TIMEOUT  ?= 60m
-TEST     := $(GO) test -vet=off -count=1 -timeout $(TIMEOUT)
+# Go's cache has no linked programs. Each target keeps its own in a folder of KEPT, and Go links them again only
+# after a change. The last names of a target's packages must therefore differ.
+KEPT     ?= bin/kept
+# Go's tools take a quarter less time if they collect garbage less often. The tests must not inherit this.
+ROOMY    := env GOGC=400 GOMEMLIMIT=2GiB
+KEEP      = -toolexec='$(ROOMY)' -ldflags='-s -w' -o '$(KEPT)/$@/'
+TEST      = $(GO) test -vet=off -count=1 -timeout $(TIMEOUT) $(KEEP)
 # The race detector makes tests several times slower. It runs only for packages whose goroutines
 # share memory, and for a sample of whole jobs. test-long uses it everywhere.
 RACING   := $(addprefix halorun/,comm launcher launcher/agent launcher/client launcher/control launcher/testcluster launcher/jobs \
 	launcher/member launcher/tasks launcher/observe launcher/observe/messages launcher/observe/monitor \
 	launcher/observe/progress internal/storage/head ranks ranks/folder ranks/checkpoint/journal ranks/checkpoint/ledger)
-RACE     := CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(TEST) -race -short
+RACE      = CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(TEST) -race -short
 # Whole jobs also run without the detector. The tests in BULKY run only there: they vary sizes and formats, and
 # smaller tests start the same goroutines.
 JOBS     := $(addprefix halorun/,ranks ranks/folder)
@@ -155,7 +161,7 @@ VECTORS  := $(addprefix halorun/,kernels kernels/dtype kernels/features kernels/
 ALL       = $(shell $(GO) list ./...)
 # Operations and codecs only compute. Tests of the other packages also wait for processes and sockets.
 PIXELS    = $(filter halorun/kernels% halorun/internal/codec/% halorun/internal/raster%,$(filter-out $(RACING),$(ALL)))
-OTHERS    = $(filter-out halorun/cmd/halorun $(RACING) $(PIXELS),$(ALL))
+OTHERS    = $(filter-out halorun/cmd/halorun halorun/cmd/halorun-codec $(RACING) $(PIXELS),$(ALL))
 # Without AVX-512, the tests with the best instruction set already use AVX2.
 SAMPLES  := $(addprefix sample-,neon nehalem purego go $(if $(shell grep -ls avx512_vbmi2 /proc/cpuinfo),avx2))
 .PHONY: $(SAMPLES)
@@ -178,7 +184,7 @@ OWN_JOBS = MAKEFLAGS='$(filter-out -j% --jobserver% -O%,$(MAKEFLAGS))'
 BESIDE  := --jobs=2 --output-sync=line --assume-old=build --assume-old=service-tools test-services
 test-in-turn:
 	$(OWN_JOBS) $(MAKE) test-program $(if $(WITH_SERVICES),service-tools)
-	$(OWN_JOBS) $(MAKE) $(if $(WITH_SERVICES),$(BESIDE)) test-racing test-others test-nlp
+	$(OWN_JOBS) $(MAKE) $(if $(WITH_SERVICES),$(BESIDE)) test-racing test-others test-codec test-nlp
 
 # Tests against real servers, which micromamba and npm install into folders that begin with SERVICES,
 # and under real engines, which need root. Debian starts the DAEMONS that it installs. The tests
@@ -215,7 +221,7 @@ test-program test-services: export HALORUN_TEST_PROGRAM = $(abspath $(BIN))
 test-program: build
 	$(TEST) -parallel $$(($$(nproc) + 2)) ./cmd/halorun
 
-test-packages: test-pixels test-racing test-others test-nlp
+test-packages: test-pixels test-racing test-others test-codec test-nlp
 
 # These packages have hundreds of properties, so each draws fewer cases than rapid's 100.
 test-pixels:
@@ -229,6 +235,10 @@ test-racing:
 test-others:
 	$(TEST) -p $$(($$(nproc) + 1)) $(JOBS) $(OTHERS)
 
+# These tests put a halorun-codec into their folder, where other tests must not find it.
+test-codec:
+	$(TEST) ./cmd/halorun-codec
+
 # The adapter is a module of its own. A workspace replaces the package that it adapts by a stand-in.
 test-nlp:
 	GOWORK="$(CURDIR)/ranks/find/nlp/testdata/standin.work" $(TEST) -vet=all ./ranks/find/nlp
@@ -241,15 +251,16 @@ SHORT  ?= -short
 CHECKS ?= 10
 FEW    ?= 5
 ALIKE  := ^TestAlpha$$|Bombs|Bounded|Cost|Cut|Definitions|Fineness|Flipped|Hysteresis$$|InPieces|Memory|Netpbm|Pages|Parse|Reduced|Size|StreamUse|Text
-# These tests run the portable code beside the assembly, so a sample of the portable code would repeat them.
-BOTH   ?= |DeepRows|FilterRoundTrip|FloatRow|GaussLarge|LongRows|OrderBits|RowTable
+# These tests run every path of the processor, or at least the portable one, so a sample of it would repeat them.
+EVERY  ?= |DeepRows|FloatRow|GaussLarge|LongRows|OrderBits|RowTable
+BOTH   ?= $(EVERY)|FilterRoundTrip
 SAMPLE  = $(NICE) $(TEST) $(SHORT) $(VECTORS)
 test-kernels: tools
 	$(MAKE) --no-print-directory --jobs=2 --output-sync=line test-vectors $(SAMPLES)
 test-vectors:
 	$(TEST) $(VECTORS)
 sample-avx2:
-	HALORUN_KERNELS=avx2 $(SAMPLE) -rapid.checks=$(CHECKS) -skip '$(ALIKE)'
+	HALORUN_KERNELS=avx2 $(SAMPLE) -rapid.checks=$(CHECKS) -skip '$(ALIKE)$(EVERY)'
 sample-go:
 	HALORUN_KERNELS=go $(SAMPLE) -rapid.checks=$(CHECKS) -skip '$(ALIKE)$(BOTH)'
 sample-purego:
@@ -280,7 +291,7 @@ test-long: export HALORUN_TEST_LONG = 1
 test-long: tools
 	CGO_ENABLED=1 $(GO) test -race -timeout 0 ./...
 	CGO_ENABLED=1 $(GO) test -race -timeout 0 ./kernels -rapid.checks=2000
-	$(MAKE) test-kernels TIMEOUT=0 SHORT= BOTH= CHECKS=2000 FEW=10
+	$(MAKE) test-kernels TIMEOUT=0 SHORT= EVERY= BOTH= CHECKS=2000 FEW=10
 
 # Random faults on a cluster of namespaces, and outages of MinIO and Azurite; SEED repeats the order of the faults.
 SECONDS ?= 600
@@ -342,20 +353,24 @@ bench-kernels: build
 
 lint:
 	@unformatted=$$(gofmt -l $$(git ls-files '*.go')); if [ -n "$$unformatted" ]; then echo "gofmt -w is needed for: $$unformatted"; exit 1; fi
-	$(GO) vet ./...
+	$(ROOMY) $(GO) vet ./...
 	$(GO) -C packaging vet ./...
-	$(GO) tool staticcheck ./...
+	$(ROOMY) GOMEMLIMIT=6GiB $(GO) tool staticcheck ./...
 
-# Checks that the committed assembly is what its generator writes.
+# Checks that the committed assembly is what its generator writes, unless the same files have passed before.
+ASSEMBLED = $(shell sed -n 's,^\t"\([a-z/]*\)": {$$,\1,p' kernels/_asm/main.go)
 generated:
-	@for folder in $$(sed -n 's,^\t"\([a-z/]*\)": {$$,\1,p' kernels/_asm/main.go); do \
+	@sum=$$({ $(GO) version; sha256sum kernels/_asm/* $(wildcard $(ASSEMBLED:=/*_amd64.*) $(ASSEMBLED:=/assembly_other.go)); } | sha256sum); \
+	test "$$sum" != "$$(cat '$(KEPT)/$@' 2>/dev/null)" || exit 0; \
+	for folder in $(ASSEMBLED); do \
 		out=$$(mktemp -d) && OUT=$$out sh kernels/_asm/generate $$folder && for f in $$out/*; do \
 			cmp $$f $$folder/$$(basename $$f) || { echo "run: sh kernels/_asm/generate $$folder"; exit 1; }; done && rm -r $$out || exit 1; \
-	done
+	done; \
+	mkdir -p '$(KEPT)' && echo "$$sum" > '$(KEPT)/$@'
 
 # Checks that the program builds for arm64.
 cross:
-	GOOS=linux GOARCH=arm64 $(GO) build -o /dev/null ./cmd/halorun
+	GOOS=linux GOARCH=arm64 $(GO) build $(KEEP) ./cmd/halorun
 
 tools:
 	@PATH="$$PATH:/usr/sbin:/sbin:$$(echo /usr/lib/postgresql/*/bin | tr ' ' ':')"; missing=; \

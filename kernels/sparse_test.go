@@ -20,7 +20,11 @@ func TestSparseEqualsWhole(t *testing.T) {
 	for _, filter := range filters {
 		ops = append(ops, "resize:width=37%,filter="+filter, "resize:width=130%,filter="+filter)
 	}
-	for round := range 6 * len(ops) {
+	step := 1
+	if testing.Short() {
+		step = 12
+	}
+	for _, round := range testsample.Places(t, 6*len(ops), step) {
 		p := Pixel{Type: []dtype.Type{dtype.Uint8, dtype.Uint8, dtype.Uint16, dtype.Float32}[rng.IntN(4)]}
 		bands := []int{1, 3, 3, 5}[rng.IntN(4)]
 		p.Alpha = rng.IntN(6) == 0 && p.Type != dtype.Float32

@@ -10,11 +10,17 @@ import (
 // TestMix compares the result for many samples at a time with that for single samples.
 func TestMix(t *testing.T) {
 	rng := rand.New(rand.NewPCG(5, 5))
+	var a unsharpApplier
+	var amount float64
+	var threshold int
 	for n := range 150 {
-		amount := []float64{0, 0.1, 0.5, 1, 5 * rng.Float64(), 100}[rng.IntN(6)]
-		threshold := []int{0, 1, rng.IntN(256), 255}[rng.IntN(4)]
-		u := newUnsharp(nil, amount, threshold)
-		a := unsharpApplier{unsharp: u, mixed: u.table()}
+		// A table takes much longer than a row, so with -short several lengths share one.
+		if !testing.Short() || n%15 == 0 {
+			amount = []float64{0, 0.1, 0.5, 1, 5 * rng.Float64(), 100}[rng.IntN(6)]
+			threshold = []int{0, 1, rng.IntN(256), 255}[rng.IntN(4)]
+			u := newUnsharp(nil, amount, threshold)
+			a = unsharpApplier{unsharp: u, mixed: u.table()}
+		}
 		own, _ := guarded(rng, n)
 		got, intact := guarded(rng, n)
 		if rng.IntN(2) == 0 {

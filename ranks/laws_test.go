@@ -202,7 +202,7 @@ var chains = [][]string{
 }
 
 // TestSameBytes checks Halorun's main law: the bytes of OUTPUT depend only on the picture and the
-// chain. With -short it checks a sample that contains every picture, format and chain.
+// chain. A sample contains every chain, and every picture in every format.
 func TestSameBytes(t *testing.T) {
 	t.Parallel()
 	pictures := []struct{ width, height, channels int }{{67, 90, 3}, {64, 5, 3}, {1, 130, 1}, {131, 1, 3}, {40, 71, 1}}
@@ -226,11 +226,7 @@ func TestSameBytes(t *testing.T) {
 	}
 	if !long {
 		outputs = testsample.Cover(t, outputs, func(o output) []string {
-			picture, chain := fmt.Sprint("picture ", o.picture), fmt.Sprint("chain ", o.chain)
-			if testing.Short() {
-				return []string{picture, chain, o.format}
-			}
-			return []string{picture + chain, picture + o.format, chain + o.format}
+			return []string{fmt.Sprint("picture ", o.picture, o.format), fmt.Sprint("chain ", o.chain)}
 		})
 	}
 	for _, o := range outputs {
@@ -265,22 +261,30 @@ func TestAnyHead(t *testing.T) {
 	t.Parallel()
 	in := filepath.Join(t.TempDir(), "in.ppm")
 	picture(t, in, 33, 41, 3, 5)
+	type test struct {
+		recipe.Recipe
+		size, head int
+	}
+	var all []test
 	for _, format := range []string{"png", "jpeg", "tiff", "ppm"} {
 		for _, ops := range [][]string{{"blur:size=5"}, {"edges:low=20,high=60", "blur:size=3"}} {
-			t.Run(fmt.Sprintf("%s/%s", format, ops), func(t *testing.T) {
-				t.Parallel()
-				job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: ops, Format: format}}
-				want := run(t, job, setup{size: 1})
-				for n := 1; n <= 5; n++ {
-					for head := range n + 1 {
-						s := setup{size: n, head: head, threads: 1 + (n+head)%2, tileRows: head % 4 * 3, private: head%2 == 0}
-						if got := run(t, job, s); !bytes.Equal(got, want) {
-							t.Errorf("%+v: the file differs from that of one rank", s)
-						}
-					}
+			for n := 1; n <= 5; n++ {
+				for head := range n + 1 {
+					all = append(all, test{recipe.Recipe{Ops: ops, Format: format}, n, head})
 				}
-			})
+			}
 		}
+	}
+	features := func(c test) []string { return []string{fmt.Sprint(c.Format, c.Ops), fmt.Sprint(c.size, c.head)} }
+	for _, c := range testsample.Some(t, all, features) {
+		t.Run(fmt.Sprint(features(c)), func(t *testing.T) {
+			t.Parallel()
+			job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: c.Recipe}
+			s := setup{size: c.size, head: c.head, threads: 1 + (c.size+c.head)%2, tileRows: c.head % 4 * 3, private: c.head%2 == 0}
+			if !bytes.Equal(run(t, job, s), run(t, job, setup{size: 1})) {
+				t.Errorf("%+v: the file differs from that of one rank", s)
+			}
+		})
 	}
 }
 

@@ -32,6 +32,8 @@ func TestSameTable(t *testing.T) {
 	cases := uint64(10)
 	if testsample.Long() {
 		cases = 2000
+	} else if testing.Short() {
+		cases = 3
 	}
 	ppm, png := filepath.Join(t.TempDir(), "in.ppm"), filepath.Join(t.TempDir(), "in.png")
 	picture(t, ppm, 67, 90, 3, 4)

@@ -18,6 +18,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/storage/local"
+	"halorun/internal/testsample"
 	"halorun/ranks"
 	"halorun/ranks/checkpoint/journal"
 	"halorun/ranks/folder"
@@ -224,26 +225,32 @@ func journalFile(t testing.TB) *os.File {
 func TestSameBytes(t *testing.T) {
 	t.Parallel()
 	p := newPhotos(t, "blur:size=5", "edges:low=20,high=60")
+	var all []setup
 	for n := 1; n <= 4; n++ {
 		for head := range n + 1 {
 			for i, large := range []int64{folder.DefaultLarge, 1000, 0} {
-				s := setup{size: n, head: head, threads: 1 + (n+head)%3, hosts: 1 + (head+i)%3, large: large, onlyHeadReads: (n+head+i)%2 == 0}
-				t.Run(fmt.Sprintf("%+v", s), func(t *testing.T) {
-					t.Parallel()
-					out, log := t.TempDir(), journalFile(t)
-					a := p.begin(t, s, out, log, nil)
-					if i == 0 { // otherwise large pictures begin after all others
-						a.dispatcher.End()
-					} else {
-						time.AfterFunc(10*time.Millisecond, a.dispatcher.End)
-					}
-					if err := a.run(); err != nil {
-						t.Fatal(err)
-					}
-					p.check(t, out, log)
-				})
+				all = append(all, setup{size: n, head: head, threads: 1 + (n+head)%3, hosts: 1 + (head+i)%3, large: large, onlyHeadReads: (n+head+i)%2 == 0})
 			}
 		}
+	}
+	features := func(s setup) []string {
+		return []string{fmt.Sprint(s.size, s.head), fmt.Sprint(s.large, s.onlyHeadReads)}
+	}
+	for _, s := range testsample.Some(t, all, features) {
+		t.Run(fmt.Sprintf("%+v", s), func(t *testing.T) {
+			t.Parallel()
+			out, log := t.TempDir(), journalFile(t)
+			a := p.begin(t, s, out, log, nil)
+			if s.large == folder.DefaultLarge { // otherwise large pictures begin after all others
+				a.dispatcher.End()
+			} else {
+				time.AfterFunc(10*time.Millisecond, a.dispatcher.End)
+			}
+			if err := a.run(); err != nil {
+				t.Fatal(err)
+			}
+			p.check(t, out, log)
+		})
 	}
 }
 

@@ -15,12 +15,13 @@ const labelsPartner = "labels"
 
 const measureUsage = "IMAGE LABELS TABLE"
 
-// forMeasure reports whether measure has a flag of run. It writes no pictures, and runs no code.
-func forMeasure(f cli.Flag) bool {
-	name := f.Names()[0]
-	isNamed := func(other cli.Flag) bool { return other.Names()[0] == name }
-	return !slices.ContainsFunc(slices.Concat(jobFileFlags(), pictureFlags(), partnerFlags()), isNamed) &&
-		!slices.Contains([]string{"overwrite", "table", "python", "send"}, name)
+// measureFlags returns the flags of run that measure has. It writes no pictures, and runs no code.
+func measureFlags() []cli.Flag {
+	lacks := []string{"overwrite", "table", "python", "send"}
+	for _, f := range slices.Concat(jobFileFlags(), pictureFlags(), partnerFlags()) {
+		lacks = append(lacks, f.Names()[0])
+	}
+	return slices.DeleteFunc(runCommand().Flags, func(f cli.Flag) bool { return slices.Contains(lacks, f.Names()[0]) })
 }
 
 func measureCommand() *cli.Command {
@@ -31,7 +32,7 @@ func measureCommand() *cli.Command {
 			"IMAGE is any INPUT of 'halorun run', and is read with all its channels and in its own type. LABELS has one band of whole numbers, and is aligned " +
 			"with IMAGE by its place on the map or by its size. For many pictures, LABELS is one file, a folder with the same names, or a pattern such as 'masks/{stem}.tif'.\n\n" +
 			"Hosts, progress and 'halorun resume' work as with 'halorun run'.",
-		Flags:        slices.DeleteFunc(runCommand().Flags, func(f cli.Flag) bool { return !forMeasure(f) }),
+		Flags:        measureFlags(),
 		OnUsageError: onUsageError, Action: runJob,
 	}
 }

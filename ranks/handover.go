@@ -34,8 +34,8 @@ func (r *Rank) handOver(ctx context.Context) error {
 			return r.putTile(d, stage, tile, rowbuf.In(rows, tile.Len(), s.LocalBytes()))
 		}
 		if s.Measures() {
-			give = func(strip kernels.Rows) ([][]byte, error) { return r.readStrip(stage, strip) }
-			take = func(strip kernels.Rows, b []byte) error { return r.takeStrip(stage, strip, b) }
+			give = func(subtotal kernels.Rows) ([][]byte, error) { return r.readSubtotal(stage, subtotal) }
+			take = func(subtotal kernels.Rows, b []byte) error { return r.takeSubtotal(stage, subtotal, b) }
 		}
 		if err := r.world.HandOver(ctx, stage, r.plan.Stages[stage].Moves, give, take); err != nil {
 			return err

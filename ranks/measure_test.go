@@ -29,7 +29,7 @@ func measuringJob(t *testing.T, in ranks.File, width, height int) ranks.Job {
 	return job
 }
 
-// Strips survive any changes and deaths of members.
+// Subtotals survive any changes and deaths of members.
 func TestSameMeasurements(t *testing.T) {
 	t.Parallel()
 	cases := uint64(3)
@@ -53,8 +53,8 @@ func TestSameMeasurements(t *testing.T) {
 	}
 }
 
-// A resumed job measures no strip again, also with other ranks and tiles.
-func TestStripsAreKept(t *testing.T) {
+// A resumed job measures no subtotal again, also with other ranks and tiles.
+func TestSubtotalsAreKept(t *testing.T) {
 	t.Parallel()
 	in := filepath.Join(t.TempDir(), "in.ppm")
 	picture(t, in, 22, 90, 3, 4)

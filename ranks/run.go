@@ -58,7 +58,7 @@ func (r *Rank) line(ctx context.Context) error {
 // collect computes a stage that ends in a global operation. Its rows go to the decision, and to the ledger.
 func (r *Rank) collect(ctx context.Context, stage int, from supply) error {
 	if r.picture.Stages[stage].Measures() {
-		return r.collectStrips(ctx, stage, from)
+		return r.collectSubtotals(ctx, stage, from)
 	}
 	decision, err := r.prepareDecision(stage)
 	if err != nil {

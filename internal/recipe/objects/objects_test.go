@@ -118,12 +118,12 @@ func (s *scene) write(t testing.TB, to io.Writer, n int, laneOf func(y int) int)
 			must(l.Row(s, y, row))
 		} else {
 			must(l.Row(nil, y, s.withLabels(y)))
-			if strip := (kernels.Rows{Lo: y, Hi: y + 1}); n > 1 { // for many runs
-				must(l.EndStrip(strip))
-				b, err := l.pages.Strip(strip)
+			if subtotal := (kernels.Rows{Lo: y, Hi: y + 1}); n > 1 { // for many runs
+				must(l.EndSubtotal(subtotal))
+				b, err := l.pages.Subtotal(subtotal)
 				must(err)
-				l.pages.DropStrip(strip)
-				must(lanes[y%2].pages.AddStrip(strip, append(b, 0, 0)))
+				l.pages.DropSubtotal(subtotal)
+				must(lanes[y%2].pages.AddSubtotal(subtotal, append(b, 0, 0)))
 			}
 		}
 	}

@@ -17,9 +17,9 @@ type Pages struct {
 	spill  *scratch.Spill
 	count  atomic.Int64 // of pieces so far
 
-	mu     sync.Mutex
-	runs   []run // that belong to no strip
-	strips map[kernels.Rows][]run
+	mu        sync.Mutex
+	runs      []run // that belong to no subtotal
+	subtotals map[kernels.Rows][]run
 }
 
 // run has the numbers of its pieces in the spill buffer.
@@ -27,7 +27,7 @@ type run []int
 
 // NewPages returns empty Pages that use a scratch file beyond room bytes.
 func (l *Layout) NewPages(room int64, create scratch.Maker) *Pages {
-	return &Pages{layout: l, spill: scratch.NewSpill(room, create), strips: make(map[kernels.Rows][]run)}
+	return &Pages{layout: l, spill: scratch.NewSpill(room, create), subtotals: make(map[kernels.Rows][]run)}
 }
 
 // Close removes the scratch file.
@@ -63,10 +63,10 @@ func (p *Pages) source(r run, stay bool) Source {
 	}
 }
 
-// Sources returns all runs, after all lanes have finished. It first merges some of them if they are many. Only strips
-// can be read again.
+// Sources returns all runs, after all lanes have finished. It first merges some of them if they are many. Only
+// subtotals can be read again.
 func (p *Pages) Sources() (all []Source, _ error) {
-	for _, runs := range p.strips {
+	for _, runs := range p.subtotals {
 		for _, r := range runs {
 			all = append(all, p.source(r, true))
 		}

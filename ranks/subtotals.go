@@ -1,0 +1,177 @@
+package ranks
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"halorun/internal/recipe"
+	"halorun/internal/recipe/objects"
+	"halorun/internal/rowbuf"
+	"halorun/kernels"
+	"halorun/ranks/checkpoint"
+	"halorun/ranks/meter"
+)
+
+// A stage that Measures keeps no rows, but subtotals: the sums of all objects in some successive tiles of a lane. A
+// subtotal is named by its rows, and is claimed, recorded and handed over as a whole. The table does not depend on where
+// subtotals end, so a lane ends its subtotal whenever it stops, and loses nothing.
+
+// subtotalRows is how many rows a subtotal usually has. Each border divides the objects that cross it, which costs time.
+const subtotalRows = 256
+
+// subtotalLane is a lane with the rows of its open subtotal.
+type subtotalLane struct {
+	*objects.Lane
+	rows kernels.Rows
+}
+
+// collectSubtotals is collect for a stage that Measures.
+func (r *Rank) collectSubtotals(ctx context.Context, stage int, from supply) error {
+	m, err := r.prepareSubtotals(stage)
+	if err != nil {
+		return err
+	}
+	lanes := make([]subtotalLane, r.plan.Lanes)
+	for i := range lanes {
+		lanes[i].Lane = m.NewLane()
+	}
+	g, ctx := errgroup.WithContext(ctx)
+	r.compute(ctx, g, stage, from, func(lane int, tile kernels.Rows, rows [][]byte) ([][]byte, error) {
+		return rows, r.measureTile(stage, &lanes[lane], tile, rows[:tile.Len()])
+	})
+	stopped := g.Wait()
+	for i := range lanes {
+		err = cmp.Or(err, r.endSubtotal(stage, &lanes[i]))
+	}
+	return cmp.Or(err, stopped)
+}
+
+// measureTile adds a tile to the subtotal of a lane.
+func (r *Rank) measureTile(stage int, l *subtotalLane, tile kernels.Rows, rows [][]byte) error {
+	if tile.Lo != l.rows.Hi {
+		if err := r.endSubtotal(stage, l); err != nil {
+			return err
+		}
+		l.rows = kernels.Rows{Lo: tile.Lo, Hi: tile.Lo}
+	}
+	stop := r.meter.Time(meter.Compute)
+	err := recipe.EachRow(tile.Lo, rows, func(y int, row []byte) error { return recipe.MeasureRow(l.Lane, y, row) })
+	stop()
+	if err != nil {
+		l.rows = kernels.Rows{} // the lane has a part of the tile
+		return err
+	}
+	l.rows.Hi = tile.Hi
+	if l.rows.Len() < cmp.Or(r.job.TileRows, subtotalRows) && !l.SubtotalIsFull() {
+		return nil
+	}
+	return r.endSubtotal(stage, l)
+}
+
+// endSubtotal gives the open subtotal of a lane, if it has one, to the decision and to the ledger.
+func (r *Rank) endSubtotal(stage int, l *subtotalLane) error {
+	subtotal := l.rows
+	if subtotal.Len() == 0 {
+		return nil
+	}
+	l.rows.Lo = subtotal.Hi
+	stop := r.meter.Time(meter.Compute)
+	err := l.EndSubtotal(subtotal)
+	stop()
+	if err != nil {
+		return err
+	}
+	return r.keepSubtotal(stage, subtotal)
+}
+
+// keepSubtotal claims and records a subtotal that the decision has got.
+func (r *Rank) keepSubtotal(stage int, subtotal kernels.Rows) error {
+	d := r.decisions[stage]
+	r.mu.Lock()
+	d.have = append(d.have, subtotal) // With would join subtotals
+	r.mu.Unlock()
+	if !r.ledger.Active() {
+		return nil
+	}
+	rows, err := r.readSubtotal(stage, subtotal)
+	if err == nil {
+		r.ledger.Keep(r.recorded(stage), subtotal, rows, false)
+		r.ledger.Commit(nil)
+	}
+	return err
+}
+
+// readSubtotal returns a subtotal that this rank has, from the decision or from the ledger, as rows of equal length.
+func (r *Rank) readSubtotal(stage int, subtotal kernels.Rows) ([][]byte, error) {
+	if d := r.decisions[stage]; d != nil {
+		b, err := d.Decision.(*recipe.Measured).Subtotal(subtotal)
+		if err != nil {
+			return nil, err
+		}
+		if b != nil {
+			b = append(b, make([]byte, subtotal.Len()-1)...)
+			return rowbuf.In(b, subtotal.Len(), len(b)/subtotal.Len()), nil
+		}
+	}
+	_, rows, err := r.ledger.RestoreTile(r.recorded(stage), subtotal)
+	if err == nil && len(rows) != subtotal.Len() {
+		return nil, fmt.Errorf("restore the objects in rows %v: %w", subtotal, checkpoint.ErrNotRestored)
+	}
+	return rows, err
+}
+
+// takeSubtotal adds a subtotal of a member that leaves.
+func (r *Rank) takeSubtotal(stage int, subtotal kernels.Rows, b []byte) error {
+	m, err := r.prepareSubtotals(stage)
+	if err == nil {
+		err = m.AddSubtotal(subtotal, b)
+	}
+	if err != nil {
+		return err
+	}
+	return r.keepSubtotal(stage, subtotal)
+}
+
+// prepareSubtotals is prepareDecision for a stage that Measures. The decision then has exactly the subtotals that
+// the plan expects of this rank, apart from those that are handed over to it.
+func (r *Rank) prepareSubtotals(stage int) (*recipe.Measured, error) {
+	if r.decisions[stage] == nil {
+		r.decisions[stage] = &stageDecision{Decision: r.picture.NewMeasured(r.spillBytes())}
+	}
+	d, plan := r.decisions[stage], r.plan.Stages[stage]
+	m := d.Decision.(*recipe.Measured)
+	if d.plan == r.plans {
+		return m, nil
+	}
+	lacking := make(map[kernels.Rows]bool)
+	for _, subtotal := range plan.HeldBy(r.world.Rank()) {
+		lacking[subtotal] = true
+	}
+	for _, move := range plan.Moves {
+		delete(lacking, move.Rows)
+	}
+	d.have = slices.DeleteFunc(d.have, func(subtotal kernels.Rows) bool {
+		held := lacking[subtotal]
+		delete(lacking, subtotal)
+		if !held {
+			m.DropSubtotal(subtotal)
+		}
+		return !held
+	})
+	for subtotal := range lacking {
+		rows, err := r.readSubtotal(stage, subtotal)
+		if err == nil {
+			err = m.AddSubtotal(subtotal, rowbuf.Join(rows))
+		}
+		if err != nil {
+			return nil, err
+		}
+		d.have = append(d.have, subtotal)
+	}
+	d.plan = r.plans
+	return m, nil
+}

@@ -18,21 +18,6 @@ const (
 	bytesMark = '['
 )
 
-// AppendFloat appends the shortest text without exponent that gives a float of 32 or 64 bits again. NaN has no text.
-func AppendFloat(b []byte, v float64, bits int) []byte {
-	switch {
-	case math.Abs(v) < 1<<53 && v == math.Trunc(v):
-		return strconv.AppendInt(b, int64(v), 10)
-	case math.IsNaN(v):
-		return b
-	case math.IsInf(v, 1):
-		return append(b, "inf"...)
-	case math.IsInf(v, -1):
-		return append(b, "-inf"...)
-	}
-	return strconv.AppendFloat(b, v, 'f', -1, bits)
-}
-
 // AppendText appends a cell of the type Text.
 func AppendText(b []byte, text string) []byte { return appendEscaped(append(b, textMark), text) }
 

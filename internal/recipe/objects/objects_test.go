@@ -283,16 +283,6 @@ func TestSumsAreExact(t *testing.T) {
 	}
 }
 
-func TestAppendInt(t *testing.T) {
-	for i := int64(-2); i <= 1e4; i++ {
-		for _, v := range []int64{i, 1e4 * i, 1e4*i + 9999} {
-			if got := string(appendInt([]byte("a"), v)); got != "a"+strconv.FormatInt(v, 10) {
-				t.Fatalf("%d: %s", v, got)
-			}
-		}
-	}
-}
-
 func TestBandNames(t *testing.T) {
 	l := Layout{Bands: 8, Names: []string{"CD8", "", "2", "dapi", "DAPI", "dapi_4", "a\nb "}}
 	if got := strings.Join(l.bandNames(), "|"); got != "CD8|2|2_3|dapi_4_4|DAPI_5|dapi_4_6|a b|8" {

@@ -157,7 +157,7 @@ RACE      = CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(TEST) -race -short
 # smaller tests start the same goroutines.
 JOBS     := $(addprefix halorun/,ranks ranks/folder)
 BULKY    := AnyChain|RemoteBytes|EqualSciPy|Formats|Outline|OwnUsage|PassesOnCompressed|QuarterTurns|RealUnit|SameBytes
-VECTORS  := $(addprefix halorun/,kernels kernels/dtype kernels/features kernels/formula kernels/orient internal/codec/hevc internal/codec/inflate internal/codec/jpeg internal/codec/png internal/codec/pyramid)
+VECTORS  := $(addprefix halorun/,kernels kernels/dtype kernels/features kernels/formula kernels/orient internal/codec/hevc internal/codec/inflate internal/codec/jpeg internal/codec/png internal/codec/pyramid internal/codec/samples)
 ALL       = $(shell $(GO) list ./...)
 # Operations and codecs only compute. Tests of the other packages also wait for processes and sockets.
 PIXELS    = $(filter halorun/kernels% halorun/internal/codec/% halorun/internal/raster%,$(filter-out $(RACING),$(ALL)))

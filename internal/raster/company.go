@@ -58,32 +58,34 @@ func (c *company) prefetch(area image.Rectangle, to *storage.Prefetch) {
 	}
 }
 
-// fill reads the partners' part of each pixel of an area, which begins at the given byte. read has a function for each view.
-func (c *company) fill(read []areaReader, x, y int, dst [][]byte, at, pixelBytes int) error {
+// fill reads an area of a plane, whose pixels have a size, with its partners. read has a function for the plane, and then for
+// each view. Each of them fills a stretch of all rows. So a row is interleaved at once, while it is in the processor's cache.
+func (c *company) fill(read []areaReader, size, x, y int, dst [][]byte) error {
+	edges := []int{0, size} // of the parts of a pixel
 	for i, v := range c.views {
-		size := v.info.PixelBytes()
-		err := readInto(read[i], x, y, dst, at, size, pixelBytes)
-		if inner, ok := errors.AsType[*InputError](err); ok {
-			return &InputError{Err: v.of.Blame(inner.Err)}
+		edges = append(edges, edges[i+1]+v.info.PixelBytes())
+	}
+	whole := edges[len(read)]
+	width, stretches := len(dst[0])/whole, make([][]byte, len(dst))
+	for part := range read {
+		for i, row := range dst {
+			stretches[i] = slices.Clip(row[width*edges[part] : width*edges[part+1]])
+		}
+		err := read[part](x, y, stretches)
+		if inner, ok := errors.AsType[*InputError](err); ok && part > 0 {
+			return &InputError{Err: c.views[part-1].of.Blame(inner.Err)}
 		} else if err != nil {
 			return err
 		}
-		at += size
 	}
-	return nil
-}
-
-// readInto reads pixels of a size into a part of the pixels of dst, which begins at the given byte.
-func readInto(read areaReader, x, y int, dst [][]byte, at, size, pixelBytes int) error {
-	rowBytes := len(dst[0]) / pixelBytes * size
-	held := cellBuffer(len(dst) * rowBytes)
+	held := cellBuffer(width * whole)
 	defer recycleCell(held)
-	rows := rowbuf.In(held, len(dst), rowBytes)
-	if err := read(x, y, rows); err != nil {
-		return err
-	}
-	for i, row := range rows {
-		rowbuf.Spread(dst[i][at:], row, size, pixelBytes)
+	for _, row := range dst {
+		copy(held, row)
+		for part := range read {
+			lo, hi := edges[part], edges[part+1]
+			rowbuf.Spread(row[lo:], held[width*lo:width*hi], hi-lo, whole)
+		}
 	}
 	return nil
 }
@@ -144,24 +146,15 @@ func (c *company) join(plane *Reader) *Reader {
 
 // chunks returns the access to a plane with its partners, if all are Direct.
 func (c *company) chunks(plane *Reader) *chunks {
-	const pieceBytes = 4 << 20 // of readInto
 	var read []areaReader
-	for _, v := range c.views {
-		read = append(read, v.readColumns)
+	for _, r := range c.readers(plane) {
+		read = append(read, r.readColumns)
 	}
-	size := plane.info.PixelBytes()
-	whole := size + c.describe().Bytes()
-	b := &chunks{Grid: c.grid(plane), work: pieceBytes, keeps: plane.budget.memory / 2}
-	b.read = func(x, y int, dst [][]byte) error {
-		if err := readInto(plane.readColumns, x, y, dst, 0, size, whole); err != nil {
-			return err
-		}
-		return c.fill(read, x, y, dst, size, whole)
-	}
-	var work int64 // they decode one after the other
+	b := &chunks{Grid: c.grid(plane), keeps: plane.budget.memory / 2}
+	b.read = func(x, y int, dst [][]byte) error { return c.fill(read, plane.info.PixelBytes(), x, y, dst) }
 	for _, r := range c.readers(plane) {
 		if own := r.access.chunks; own != nil {
-			work, b.packed = max(work, own.work), b.packed || own.packed
+			b.work, b.packed = max(b.work, own.work), b.packed || own.packed // they decode one after the other
 		}
 		if r.prefetcher() != nil {
 			b.prefetch = func(area image.Rectangle, v *storage.Prefetch) {
@@ -170,7 +163,6 @@ func (c *company) chunks(plane *Reader) *chunks {
 			}
 		}
 	}
-	b.work += work
 	return b
 }
 
@@ -208,15 +200,14 @@ func (c *company) grid(plane *Reader) chunkrows.Grid {
 // companyStream reads a plane and its partners from top to bottom.
 type companyStream struct {
 	*company
-	read        []areaReader // of the plane, then of each view
-	caches      []*chunkrows.Cache
-	size, whole int // bytes of the plane's part of a pixel, and of all
-	next        int
+	read   []areaReader // of the plane, then of each view
+	caches []*chunkrows.Cache
+	size   int // bytes of the plane's part of a pixel
+	next   int
 }
 
 func (c *company) newStream(plane *Reader, b budget) *companyStream {
 	s := &companyStream{company: c, size: plane.info.PixelBytes()}
-	s.whole = s.size + c.describe().Bytes()
 	all := []chunkrows.Span{{Hi: plane.info.Height}}
 	for _, r := range c.readers(plane) {
 		if !r.Reading().Chunks.Any() {
@@ -233,10 +224,7 @@ func (c *company) newStream(plane *Reader, b budget) *companyStream {
 func (s *companyStream) ReadRows(dst [][]byte) error {
 	y := s.next
 	s.next += len(dst)
-	if err := readInto(s.read[0], 0, y, dst, 0, s.size, s.whole); err != nil {
-		return err
-	}
-	return s.fill(s.read[1:], 0, y, dst, s.size, s.whole)
+	return s.fill(s.read, s.size, 0, y, dst)
 }
 
 func (s *companyStream) Close() error {

@@ -256,7 +256,7 @@ func joinLayers(parts []layerPart) *layerReader {
 	return l
 }
 
-// readInto is the function readInto for the rows of several planes.
+// readInto reads the part of each pixel of several planes, which begins at the given byte.
 func (p layerPart) readInto(x, y int, dst [][][]byte, at, pixelBytes int) error {
 	first := dst[max(0, slices.IndexFunc(dst, func(rows [][]byte) bool { return rows != nil }))]
 	if first == nil {

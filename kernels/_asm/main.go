@@ -75,6 +75,9 @@ var families = map[string]map[string]func(){
 	"internal/codec/pyramid": {
 		"average": pyramidAverage,
 	},
+	"internal/codec/samples": {
+		"interleave": interleaving,
+	},
 	"internal/codec/png": {
 		"filter":   pngFilter,
 		"unfilter": pngUnfilter,

@@ -5,9 +5,15 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"unsafe"
 
 	"halorun/kernels/dtype"
+	"halorun/kernels/simd"
 )
+
+//go:generate sh ../../../kernels/_asm/generate internal/codec/samples
+
+var path, _ = simd.Chosen()
 
 // gatherer copies bands from stored rows into one row of whole, little-endian samples.
 type gatherer struct {
@@ -142,12 +148,39 @@ func spread[T uint8 | uint16 | uint32 | uint64](row []byte, planes [][]byte, sou
 		}
 		return
 	}
-	band := 0
-	for ; step == 1 && len(row) == 2*len(dst) && band+4 <= n; band += 4 { // as for the channels of a microscope
+	band, shorts := 0, step == 1 && len(row) == 2*len(dst) // as for the channels of a microscope
+	if pixels := len(dst) / n; shorts && path >= simd.AVX2 && n >= 8 && pixels >= shortsBlock {
+		for ; band < n; band += 8 {
+			var eight [8][]T
+			lo := min(band, n-8) // the last eight may overlap those before
+			for i := range eight {
+				eight[i] = from(lo + i)[:pixels]
+			}
+			eightShorts(row[2*lo:], 2*n, &eight)
+		}
+	}
+	for ; shorts && band+4 <= n; band += 4 {
 		fourShorts(row[2*band:], 2*n, len(dst)/n, from(band), from(band+1), from(band+2), from(band+3))
 	}
 	for ; band < n; band++ {
 		copyEach(dst[band:], from(band), n, step)
+	}
+}
+
+// shortsBlock is how many pixels eightShortsAVX2 makes at a time.
+const shortsBlock = 16
+
+// eightShorts is fourShorts for eight whole planes of at least shortsBlock samples.
+func eightShorts[T uint8 | uint16 | uint32 | uint64](dst []byte, step int, planes *[8][]T) {
+	n := len(planes[0])
+	_ = dst[(n-1)*step+15] // the assembly does not check
+	for x := 0; x < n; x += (n - x) / shortsBlock * shortsBlock {
+		x = min(x, n-shortsBlock)
+		var starts [8]*byte
+		for i, plane := range planes {
+			starts[i] = (*byte)(unsafe.Pointer(&plane[x]))
+		}
+		eightShortsAVX2(&dst[x*step], &starts[0], step, (n-x)/shortsBlock)
 	}
 }
 

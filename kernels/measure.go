@@ -9,8 +9,8 @@ func MeasuringStage(in Shape, p Pixel) Stage {
 	return Stage{Steps: []Step{{measure{}, in, in}}, In: in, Out: in, InPixel: p, OutPixel: p}
 }
 
-// Measures reports whether the stage is a MeasuringStage. Its results are strips: runs of rows that have any number
-// of bytes, and cannot be divided.
+// Measures reports whether the stage is a MeasuringStage. Its results are subtotals: the sums of some rows, which have
+// any number of bytes, and cannot be divided.
 func (s Stage) Measures() bool {
 	_, ok := s.Global().(measure)
 	return ok

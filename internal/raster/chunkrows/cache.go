@@ -39,6 +39,7 @@ type chunkRow struct {
 	begun, ended int // numbers of pieces
 	spilled      bool
 	at           int64    // in the scratch file, where piece follows piece
+	stored       []Span   // the columns of each piece that the scratch file has
 	batches      []*batch // of the first pieces; nil for those that were begun without one
 }
 
@@ -243,6 +244,7 @@ func (c *Cache) fits(b *chunkRow) bool { return len(b.slabs) <= len(c.free)+c.bu
 func (c *Cache) place(b *chunkRow) (err error) {
 	if b.spilled = !c.fits(b) && c.heap.Make != nil; b.spilled {
 		c.trim()
+		b.stored = c.src.narrowed(b.Span, c.pieces)
 		b.at, err = c.heap.Alloc(c.src.ChunkRowBytes())
 		return err
 	}
@@ -273,8 +275,10 @@ func (c *Cache) trim() {
 			}
 			lo, hi := first*c.slabRows, min(end*c.slabRows, b.Hi-b.Lo)
 			for k := 0; k < len(c.pieces) && lo < hi; k++ {
-				at, n := c.inRow(c.pieces[k])
-				c.heap.Discard(b.at+int64(at)*int64(b.Hi-b.Lo)+int64(lo)*int64(n), int64(hi-lo)*int64(n))
+				at, n := c.inRow(b.stored[k])
+				if n > 0 {
+					c.heap.Discard(b.at+int64(at)*int64(b.Hi-b.Lo)+int64(lo)*int64(n), int64(hi-lo)*int64(n))
+				}
 			}
 			first = end
 		}
@@ -290,6 +294,9 @@ func (c *Cache) decodePiece(b *chunkRow) {
 		}
 	}
 	w, piece := c.idle[len(c.idle)-1], c.pieces[b.begun]
+	if b.spilled {
+		piece = b.stored[b.begun]
+	}
 	t := b.batch(b.begun)
 	t.enter()
 	c.idle, b.begun = c.idle[:len(c.idle)-1], b.begun+1
@@ -349,9 +356,9 @@ func (c *Cache) copyRows(b *chunkRow, s *slab, y int, dst [][]byte) error {
 	}
 	buffer := buffers.Get().(*[]byte)
 	defer buffers.Put(buffer)
-	for _, piece := range c.pieces {
+	for _, piece := range b.stored {
 		at, n := c.inRow(piece)
-		if !slices.ContainsFunc(needed, func(run kernels.Rows) bool { return run.Lo*size < at+n && at < run.Hi*size }) {
+		if n == 0 || !slices.ContainsFunc(needed, func(run kernels.Rows) bool { return run.Lo*size < at+n && at < run.Hi*size }) {
 			continue
 		}
 		from := dst[0][at : at+n]

@@ -110,6 +110,18 @@ func (s Source) areas(rows, columns Span) iter.Seq[image.Rectangle] {
 	}
 }
 
+// narrowed returns the pieces of some rows without the columns at their ends that are not decoded.
+func (s Source) narrowed(rows Span, pieces []Span) (all []Span) {
+	for _, piece := range pieces {
+		var hull image.Rectangle
+		for area := range s.areas(rows, piece) {
+			hull = hull.Union(area)
+		}
+		all = append(all, Span{hull.Min.X, hull.Max.X})
+	}
+	return all
+}
+
 // needed returns the columns that readers get of some rows, counted from Columns.Lo.
 func (s Source) needed(rows Span) []kernels.Rows {
 	if s.needs == nil {

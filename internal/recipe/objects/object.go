@@ -3,6 +3,7 @@ package objects
 import (
 	"encoding/binary"
 	"math"
+	"math/bits"
 
 	"halorun/internal/recipe/outline"
 )
@@ -99,10 +100,19 @@ func (all *terms) addFrom(n *numbers) {
 	}
 }
 
-// appendAll appends numbers as signed varints, so that small negative ones are short, too.
+// appendAll appends numbers as signed varints, so that small negative ones are short, too. Their lengths are hard to
+// predict, so one of up to four bytes is made in a word, without a branch.
 func appendAll(b []byte, all ...uint64) []byte {
 	for _, v := range all {
-		b = binary.AppendVarint(b, int64(v))
+		u := v<<1 ^ uint64(int64(v)>>63)
+		if u >= 1<<28 {
+			b = binary.AppendUvarint(b, u)
+			continue
+		}
+		w := uint32(u + u&^0x3fff*3)
+		w += w & 0x3f803f80
+		last := (bits.Len32(w|1) - 1) / 8
+		b = binary.LittleEndian.AppendUint32(b, w|0x808080>>(24-8*last))[:len(b)+last+1]
 	}
 	return b
 }
@@ -113,7 +123,20 @@ type numbers struct {
 	short bool // a number was missing
 }
 
+// next decodes a varint of up to eight bytes within a word.
 func (n *numbers) next() uint64 {
+	if len(n.rest) >= 8 {
+		w := binary.LittleEndian.Uint64(n.rest)
+		ends := ^w & 0x8080808080808080
+		if ends != 0 {
+			w &= (ends ^ (ends - 1)) & 0x7f7f7f7f7f7f7f7f
+			w = w&0x007f007f007f007f | w&0x7f007f007f007f00>>1
+			w = w&0x00003fff00003fff | w&0x3fff00003fff0000>>2
+			w = w&0xfffffff | w>>32<<28
+			n.rest = n.rest[bits.TrailingZeros64(ends)/8+1:]
+			return w>>1 ^ -(w & 1)
+		}
+	}
 	v, size := binary.Varint(n.rest)
 	n.rest, n.short = n.rest[max(0, size):], n.short || size <= 0
 	return uint64(v)

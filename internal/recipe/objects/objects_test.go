@@ -283,6 +283,25 @@ func TestSumsAreExact(t *testing.T) {
 	}
 }
 
+func TestNumbersAreVarints(t *testing.T) {
+	var all []uint64
+	var want []byte
+	for shift := range 64 {
+		for _, v := range []int64{1<<shift - 1, 1 << shift, -1 << shift, -1<<shift - 1, 0x5a3c96e1d2b4870f >> shift} {
+			all, want = append(all, uint64(v)), binary.AppendVarint(want, v)
+		}
+	}
+	n := numbers{rest: appendAll(nil, all...)}
+	if !bytes.Equal(n.rest, want) {
+		t.Fatalf("%x instead of %x", n.rest, want)
+	}
+	for _, v := range all {
+		if got := n.next(); got != v || n.short {
+			t.Fatalf("%d became %d", v, got)
+		}
+	}
+}
+
 func TestBandNames(t *testing.T) {
 	l := Layout{Bands: 8, Names: []string{"CD8", "", "2", "dapi", "DAPI", "dapi_4", "a\nb "}}
 	if got := strings.Join(l.bandNames(), "|"); got != "CD8|2|2_3|dapi_4_4|DAPI_5|dapi_4_6|a b|8" {

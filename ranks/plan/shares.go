@@ -17,7 +17,11 @@ import (
 func contiguousPlan(stage int, s kernels.Stage, j Job, need rowset.Set, former [][]kernels.Rows) Stage {
 	lanes := j.Ranks * j.Lanes
 	p, tiles := j.tiles(stage, tilesize.Rows(s), need)
-	borders := j.shares(0, len(tiles), max(len(tiles), s.Out.Height/p.TileRows), j.chunkStarts(stage, s, tiles))
+	all := max(len(tiles), s.Out.Height/p.TileRows)
+	if s.Measures() { // most work is decoding, which is shared by whole chunk rows anyway, so borders may move further
+		all *= 4
+	}
+	borders := j.shares(0, len(tiles), all, j.chunkStarts(stage, s, tiles))
 	taken := make([]bool, len(tiles))
 	if stage == 0 && j.Input.Chunks.Any() {
 		former = nil // a new plan has an empty cache, so continuing a run saves nothing

@@ -6,6 +6,7 @@ import (
 	"halorun/internal/machine"
 	"halorun/internal/option"
 	"halorun/internal/raster"
+	"halorun/internal/readable"
 	"halorun/internal/recipe"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
@@ -18,7 +19,7 @@ import (
 //
 //	program │ messages │ by lane: windows, received rows │ tiles │ decoder, rows ahead │ unsent │ decisions
 //
-// The decoder gets a quarter of the total, or what FitMemory gives it. Rows decoded ahead get
+// The decoder gets a quarter of the total, an eighth beside user code, or what FitMemory gives it. Rows decoded ahead get
 // an eighth, and so do the unsent bytes of an OUTPUT in a store. Program, messages and lanes get what
 // they need. Of the rest, tiles get at most half, and decisions get the remainder.
 const (
@@ -53,7 +54,15 @@ func (j Job) decoding() (decoder, ahead int64) {
 		_, available := machine.Memory()
 		return available / 2, aheadBytes
 	}
-	return max(j.Memory/4, j.Decoder), min(j.Memory/8, aheadBytes)
+	return max(j.Memory*j.decoderEighths()/8, j.Decoder), min(j.Memory/8, aheadBytes)
+}
+
+// decoderEighths returns the decoder's usual share of Memory. Beside user code, its speed matters less.
+func (j Job) decoderEighths() int64 {
+	if kernels.RunsCode(j.Ops) {
+		return 1
+	}
+	return 2
 }
 
 // UnsentBytes returns the part of a limit such as Job.Memory that is for bytes on their way to a store.
@@ -144,10 +153,10 @@ func (j Job) MinMemory(p *recipe.Picture, size int) int64 {
 	if j.writesToStore() {
 		eighths++
 	}
-	switch byShare := n * 8 / (6 - eighths); {
+	switch byShare := n * 8 / (8 - j.decoderEighths() - eighths); {
 	case p.Least == 0:
 		n = n * 8 / (8 - eighths)
-	case byShare/4 < p.Least:
+	case byShare*j.decoderEighths()/8 < p.Least:
 		n = (n + p.Least) * 8 / (8 - eighths)
 	default:
 		n = byShare
@@ -206,11 +215,29 @@ func (j *Job) FitMemory(p *recipe.Picture, size int) error {
 		return nil
 	}
 	mib := (least + 1<<20 - 1) >> 20
-	if p.RunsCode() {
-		return option.Errorf("memory", ": each process needs at least %d MiB, not %d MiB, for its blocks; use option memory=%[1]dMiB, or a smaller block or batch in python or exec", mib, j.Memory>>20)
+	return option.Errorf("memory", ": each process needs at least %d MiB, not %d MiB (%s, rows of %d bytes); use option memory=%dMiB%s",
+		mib, j.Memory>>20, readable.Count(j.lanes(), "thread"), p.Stages[0].In.RowBytes(), mib, j.otherCures(p, size, least))
+}
+
+// otherCures returns what else would make a job fit that needs least bytes, such as ", or fewer threads per rank".
+func (j Job) otherCures(p *recipe.Picture, size int, least int64) (advice string) {
+	const smallBlock = 128
+	most := j.Memory - (least - j.MinMemory(p, size)) // a stack needs more than its largest plane
+	single := j
+	single.Threads = 1
+	if single.MinMemory(p, size) <= most {
+		advice += ", or fewer threads per rank"
 	}
-	return option.Errorf("memory", ": each process needs at least %d MiB, not %d MiB (%d threads, rows of %d bytes); use option memory=%dMiB or fewer threads per rank",
-		mib, j.Memory>>20, j.lanes(), p.Stages[0].In.RowBytes(), mib)
+	for _, s := range p.Stages {
+		if g := s.Grid(); g != nil { // other steps point to it, so a copy would not do
+			defer func(was kernels.Grid) { *g = was }(*g)
+			g.Width, g.Height, g.Code.Batch = min(g.Width, smallBlock), min(g.Height, smallBlock), min(g.Code.Batch, 1)
+		}
+	}
+	if j.MinMemory(p, size) <= most {
+		advice += ", or a smaller block or batch in python or exec"
+	}
+	return advice
 }
 
 // fitChunkRows gives the chunk rows of OUTPUT most of the memory that is left, or half if decisions need some, too.

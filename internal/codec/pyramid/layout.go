@@ -54,6 +54,7 @@ type Layout struct {
 	Padded  bool // they are filled up to this size before they are encoded
 	Overlap int  // 0 or 1: pixels that a chunk also has of each neighbour
 	Pieces  int  // into which each chunk is encoded, such as a tile and its mask, or one for each channel
+	Inner   int  // squares that are encoded one after the other if the chunk is a shard, or else 0
 }
 
 // Chunk is the place of a chunk.

@@ -55,7 +55,8 @@ func NewWriter(o Output) *Writer {
 		w.layout.Levels = o.Parent.levels(o.Size)
 	}
 	if !o.Zarr2 {
-		w.layout.Chunk.Width *= (shardBytes-1)/(o.Block*o.Block*o.PixelBytes()) + 1
+		w.layout.Inner = (shardBytes-1)/(o.Block*o.Block*o.PixelBytes()) + 1
+		w.layout.Chunk.Width *= w.layout.Inner
 	}
 	if v, ok := o.Nodata.In(o.Type); ok {
 		o.Type.Set(w.fill, 0, v)

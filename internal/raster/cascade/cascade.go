@@ -35,7 +35,8 @@ func (p Pyramid) LaneBytes() int64 {
 	if p.Padded {
 		chunk = max(chunk, int64(p.Chunk.Width)*int64(p.Chunk.Height)*int64(p.PixelBytes()))
 	}
-	return min(windowBytes, p.ChunkRowBytes()) + 4*chunk + min(4*pageBytes, p.ChunkRowBytes()) + 12*int64(p.rowBytes(0))
+	encoding := 2*chunk + 2*chunk/int64(max(1, p.Inner))
+	return min(windowBytes, p.ChunkRowBytes()) + encoding + min(4*pageBytes, p.ChunkRowBytes()) + 12*int64(p.rowBytes(0))
 }
 
 // Cascade is one process's part of the pyramids of all planes. It is safe for concurrent use.

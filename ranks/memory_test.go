@@ -1,0 +1,34 @@
+package ranks
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"halorun/internal/raster"
+	"halorun/internal/raster/chunkrows"
+	"halorun/internal/recipe"
+)
+
+// Labels of a wide picture fit into 256 MiB, and a refusal advises only what helps.
+func TestMemoryForLabels(t *testing.T) {
+	for _, c := range []struct {
+		ranks, threads, block int
+		advice                string
+	}{{32, 1, 1024, "fits"}, {1, 2, 1024, "fits"}, {1, 16, 1024, "fewer"}, {1, 1, 8192, "smaller"}, {999, 1, 1024, "none"}} {
+		op := fmt.Sprintf("exec:command=a,block=%d,halo=64,returns=labels", c.block)
+		j := Job{Recipe: recipe.Recipe{Ops: []string{op}, Format: "ome-zarr"}, Threads: c.threads, Memory: 256 << 20}
+		in := raster.Info{Width: 1 << 16, Height: 1 << 16, Channels: 1, Depth: 8, Format: "tiff"}
+		how := raster.Reading{Direct: true, Chunks: chunkrows.Grid{Width: 512, Height: 512}, Least: 5 << 20}
+		p, err := recipe.Request{Recipe: j.Recipe, Table: true}.Describe(in, how)
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = j.FitMemory(p, c.ranks)
+		for _, word := range []string{"fewer", "smaller"} {
+			if (err == nil) != (c.advice == "fits") || strings.Contains(fmt.Sprint(err), word) != (word == c.advice) {
+				t.Errorf("%+v: %v", c, err)
+			}
+		}
+	}
+}

@@ -1,9 +1,11 @@
 package raster
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"path"
+	"slices"
 	"strings"
 
 	"halorun/internal/codec/tiff"
@@ -68,6 +70,17 @@ func unsupported(begin []byte) *FormatError {
 		}
 	}
 	return &FormatError{what: fmt.Sprintf("the file begins with %q", begin[:min(8, len(begin))])}
+}
+
+// unlessPolygons replaces a *FormatError if the file has the name of polygons. Their first bytes may be those of any JSON,
+// XML or database.
+func unlessPolygons(name string, err error) error {
+	polygons := []string{".fgb", ".geojson", ".gml", ".gpkg", ".kml", ".shp"}
+	if !errors.As(err, new(*FormatError)) || !slices.Contains(polygons, strings.ToLower(path.Ext(name))) {
+		return err
+	}
+	return fmt.Errorf("polygons are not supported; draw them into a picture first, as with: gdal_rasterize -a FIELD -ot UInt32 -tr XRES YRES %s zones.tif",
+		target{name: name}.forGDAL())
 }
 
 // disguisedDICOM reports whether a DICOM file only begins like a TIFF. Some files are valid as both.

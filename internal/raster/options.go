@@ -192,6 +192,7 @@ func (w With) Notice(text string) string { return w.Blame(errors.New(text)).Erro
 
 // Blame makes an error name the partner.
 func (w With) Blame(err error) error {
+	err = unlessPolygons(w.Shown, err)
 	text := w.prefix() + (&InputError{w.Shown, err}).Error()
 	if errors.Is(err, fs.ErrNotExist) || errors.As(err, new(*fs.PathError)) { // InputError would take these for errors of INPUT
 		return errors.New(text)

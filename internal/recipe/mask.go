@@ -54,7 +54,8 @@ func (r *Recipe) ReadMask(p *Picture, in *raster.Reader) (notices []string, err 
 		raster.MaskPlane
 		form *Picture
 	}
-	skips, variants, sets, blocks, empty := new(Skips), map[variant]int{}, map[string]int{}, 0, true
+	skips, variants, sets, blocks := new(Skips), map[variant]int{}, map[string]int{}, 0
+	empty, apart := true, true
 	for plane, form := range p.planes {
 		own, found, err := mask.Of(plane)
 		if err != nil {
@@ -76,6 +77,7 @@ func (r *Recipe) ReadMask(p *Picture, in *raster.Reader) (notices []string, err 
 			var set [][]byte
 			for _, s := range sieves {
 				set, empty = append(set, packRuns(s.skipped)), empty && !slices.Contains(s.skipped, false)
+				apart = apart && s.area.Empty()
 			}
 			key := fmt.Sprint(set)
 			if _, known := sets[key]; !known {
@@ -88,7 +90,9 @@ func (r *Recipe) ReadMask(p *Picture, in *raster.Reader) (notices []string, err 
 	if len(skips.Sets) == 1 {
 		skips.Of = nil
 	}
-	if empty {
+	if apart {
+		notices = append(notices, mask.Notice("it does not overlap the blocks of INPUT, so none is computed; compare their places with 'halorun info'"))
+	} else if empty {
 		notices = append(notices, mask.Notice("it is 0 or missing under all blocks, so none is computed"))
 	}
 	r.Skips = skips

@@ -138,6 +138,15 @@ func TestMaskChoosesBlocks(t *testing.T) {
 	}
 }
 
+func TestMaskBesideInput(t *testing.T) {
+	one := func(int, int, int) float64 { return 1 }
+	in, far := painted(t, raster.Output{Width: 96, Height: 64, Meta: onMap("EPSG:32633", 10)}, one), onMap("EPSG:32633", -10)
+	run := runMasked(t, in, painted(t, raster.Output{Width: 8, Height: 8, Meta: far}, one), "exec:command=a,block=32")
+	if len(run.blocks) > 0 || !strings.Contains(run.notices, "overlap") {
+		t.Errorf("the blocks at %s; %s", run.places(), run.notices)
+	}
+}
+
 // Blocks get the same samples as without a mask, also in the trial call. The rest is neither decoded nor computed.
 func TestMaskChangesNoBlock(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testsample.Seed(t), 0))

@@ -10,6 +10,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/recipe/objects"
 	"halorun/kernels"
+	"halorun/kernels/dtype"
 )
 
 // Measures reports whether the job only measures the objects that its one partner numbers.
@@ -27,17 +28,34 @@ func measuring(in kernels.Shape, p kernels.Pixel, with kernels.Partners) ([]kern
 		return nil, errors.New("measuring needs one file of labels")
 	}
 	if n := with[0].Bands; n != 1 {
-		return nil, fmt.Errorf("LABELS has %d bands, but needs one with the numbers of the objects; take it out with 'halorun run --keep-all --bands N LABELS labels.tif'", n)
+		advice := "take it out with 'halorun run --keep-all --bands N LABELS labels.tif'"
+		if p.Bands(with.Without(in)) == 1 {
+			advice = "IMAGE has one, so swap the two if they are in the wrong order, or " + advice
+		}
+		return nil, fmt.Errorf("LABELS has %d bands, but needs one with the numbers of the objects; %s", n, advice)
 	}
 	return []kernels.Stage{kernels.MeasuringStage(in, p)}, nil
 }
 
 // measuringNotices returns what a job that Measures says about the metadata of its input.
-func (p *Picture) measuringNotices(info raster.Info) []string {
-	if !p.Stages[0].Measures() || !slices.ContainsFunc(info.Image.Bands, metadata.Meaning.IsScaled) {
+func (p *Picture) measuringNotices(info raster.Info) (notices []string) {
+	if !p.Stages[0].Measures() {
 		return nil
 	}
-	return []string{"the table has the stored numbers of IMAGE, although its bands have a scale or an offset; option unscale applies them"}
+	if slices.ContainsFunc(info.Image.Bands, metadata.Meaning.IsScaled) {
+		notices = append(notices, "the table has the stored numbers of IMAGE, although its bands have a scale or an offset; option unscale applies them")
+	}
+	if looksSwapped(p.Input) {
+		notices = append(notices, "IMAGE looks more like labels than LABELS does; if they are swapped, run 'halorun measure IMAGE LABELS TABLE' in this order")
+	}
+	return notices
+}
+
+// looksSwapped reports whether only IMAGE is marked as labels, or has their usual type beside the 16 bits of a camera.
+func looksSwapped(image raster.Info) bool {
+	labels := image.With[0]
+	wide := image.Channels == 1 && !image.Type.IsFloat() && image.Type.Bytes() >= 4
+	return !labels.Labels && (image.HasLabels() || wide && labels.Type == dtype.Uint16 && !image.IsMap())
 }
 
 // Measured is the decision of a stage that Measures, and its Lines. It has no rows.

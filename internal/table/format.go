@@ -1,7 +1,9 @@
 package table
 
 import (
+	"fmt"
 	"path"
+	"slices"
 	"strings"
 )
 
@@ -22,6 +24,19 @@ func FormatOf(name string) (_ Format, named bool) {
 		return f, true
 	}
 	return FormatCSV, f == FormatCSV
+}
+
+// otherFormats are the extensions of tables and of polygons that Halorun does not write.
+const otherFormats = ".arrow .db .dbf .fcs .feather .fgb .geoparquet .gml .gpkg .gz .h5 .h5ad .hdf5" +
+	" .json .jsonl .kml .mat .npz .ods .pkl .pq .rds .shp .sqlite .tsv .xls .xlsx .xml .zip"
+
+// NameNotice returns a notice if the name of a table promises a format that it does not get, or else "".
+func NameNotice(name string) string {
+	ext := strings.ToLower(path.Ext(name))
+	if !slices.Contains(strings.Fields(otherFormats), ext) {
+		return ""
+	}
+	return fmt.Sprintf("the table %s is CSV, although its name ends in %s; name a .csv, .parquet or .geojson file", name, ext)
 }
 
 // MediaType returns the type that IANA has registered.

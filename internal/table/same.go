@@ -44,7 +44,7 @@ func (s *Same) Check(header []byte, place func() string) error {
 	places := placesOf(s.columns)
 	for _, c := range own {
 		if was := s.columns[places[c.Name]]; was.Length != c.Length && was.Length > 0 && c.Length > 0 {
-			return fmt.Errorf("%s: the columns have changed: the vector %q has %d elements instead of %d; give it one length, also for the smaller blocks at the edges, or return several rows as a list of dicts",
+			return fmt.Errorf("%s: the columns have changed: the vector %q has %d elements instead of %d; give it one length, also for the smaller blocks at the edges",
 				place(), c.Name, c.Length, was.Length)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/storage/lease"
+	"halorun/internal/table"
 	"halorun/kernels"
 	"halorun/launcher"
 	"halorun/launcher/member"
@@ -30,6 +31,9 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	ctx, r.stop = context.WithCancelCause(ctx)
 	defer r.stop(nil)
 	o.Log = slog.New(whileOwner{o.Log.Handler(), ctx})
+	if notice := table.NameNotice(o.Table); notice != "" {
+		o.Log.Warn(notice)
+	}
 	do := r.picture
 	if o.Many != nil {
 		do = r.pictures

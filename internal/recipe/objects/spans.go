@@ -23,7 +23,7 @@ type NumberError struct {
 
 func (e *NumberError) Error() string {
 	if e.Value != math.Trunc(e.Value) {
-		return fmt.Sprintf("LABELS has the fraction %v at x=%d, y=%d of IMAGE; objects need whole numbers, so resample LABELS only by nearest", e.Value, e.X, e.Y)
+		return fmt.Sprintf("LABELS has the fraction %v at x=%d, y=%d of IMAGE; objects need whole numbers, so check that IMAGE and LABELS are not swapped, and resample LABELS only by nearest", e.Value, e.X, e.Y)
 	}
 	return fmt.Sprintf("LABELS has %v at x=%d, y=%d of IMAGE, which is too large for the number of an object; if it means missing, make it the file's nodata value", e.Value, e.X, e.Y)
 }

@@ -30,6 +30,13 @@ func (t Type) At(row []byte, i int) float64 {
 	return float64(row[i])
 }
 
+// Sample returns the bytes of the sample that is Nearest to v.
+func (t Type) Sample(v float64) []byte {
+	sample := make([]byte, t.Bytes())
+	t.Set(sample, 0, v)
+	return sample
+}
+
 // Set makes sample i of a row the one that is Nearest to v.
 func (t Type) Set(row []byte, i int, v float64) {
 	switch v = t.Nearest(v); {

@@ -215,24 +215,18 @@ func (p *plan) makeRoom() {
 	})
 }
 
-func sampleOf(t dtype.Type, v float64) []byte {
-	b := make([]byte, t.Bytes())
-	t.Set(b, 0, v)
-	return b
-}
-
 // through converts the value with a stage. It returns a stage that gives the new value for missing samples
 // and NaN, and for no others.
 func (m *missing) through(from, to dtype.Type, apply applier, lossy bool) applier {
 	w, old, now := pool.Get().(*work), m.value, make([]byte, to.Bytes())
 	defer pool.Put(w)
-	apply(now, sampleOf(from, old), w)
+	apply(now, from.Sample(old), w)
 	m.value = to.At(now, 0)
 	if to.IsFloat() || !lossy {
 		return apply
 	}
 	m.moves = true
-	value, size, other := m.value, to.Bytes(), sampleOf(to, to.Neighbour(m.value))
+	value, size, other := m.value, to.Bytes(), to.Sample(to.Neighbour(m.value))
 	return func(dst, src []byte, w *work) {
 		apply(dst, src, w)
 		for i, v := range w.load(src, from) {
@@ -274,10 +268,10 @@ func (p *plan) applyMask() {
 func (p *plan) spare(t dtype.Type) (sample, other []byte, text string) {
 	text = string(p.missing.text())
 	if !t.IsFloat() {
-		other = sampleOf(t, t.Neighbour(p.missing.value))
+		other = t.Sample(t.Neighbour(p.missing.value))
 		text += ", and valid samples of that value " + string(dtype.NodataOf(t.At(other, 0)))
 	}
-	return sampleOf(t, p.missing.value), other, text
+	return t.Sample(p.missing.value), other, text
 }
 
 // moveOff replaces one sample by another in a row, unless the other is nil.

@@ -24,14 +24,14 @@ func stored(l Layout, row []byte, i int) []byte {
 		for at := i * l.Bits; at < (i+1)*l.Bits; at++ {
 			v = v<<1 | int(row[at/8]>>(7-at%8)&1)
 		}
-		return sampleOf(l.Type, float64(v))
+		return l.Type.Sample(float64(v))
 	}
 	b := bytes.Clone(row[i*l.Bits/8:][:l.Bits/8])
 	if l.Big {
 		slices.Reverse(b)
 	}
 	if l.Bits < 8*l.Type.Bytes() {
-		return sampleOf(dtype.Uint32, float64(math.Float32bits(halves()[dtype.View[uint16](b)[0]])))
+		return dtype.Uint32.Sample(float64(math.Float32bits(halves()[dtype.View[uint16](b)[0]])))
 	}
 	return b
 }
@@ -72,7 +72,7 @@ func TestBandsAndScale(t *testing.T) {
 				if !s.Type.IsFloat() {
 					v = math.Floor(v + 0.5)
 				}
-				want = sampleOf(s.Type, v)
+				want = s.Type.Sample(v)
 			}
 			if !bytes.Equal(sample, want) {
 				t.Fatalf("sample %d: % x, not % x", i, sample, want)

@@ -92,7 +92,7 @@ func emptyPixel(op *kernels.Grid) (pixel []byte) {
 	for _, p := range parts {
 		own := make([]byte, p.Bytes())
 		if value, marks := p.Nodata.In(p.Type); marks {
-			copy(own, bytes.Repeat(sampleOf(p.Type, value), p.Bands))
+			copy(own, bytes.Repeat(p.Type.Sample(value), p.Bands))
 		}
 		pixel = append(pixel, own...)
 	}

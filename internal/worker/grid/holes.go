@@ -125,19 +125,13 @@ type number interface {
 	dtype.Number | int8 | uint32 | int32 | uint64 | int64 | float64
 }
 
-func sampleOf(t dtype.Type, v float64) []byte {
-	sample := make([]byte, t.Bytes())
-	t.Set(sample, 0, v)
-	return sample
-}
-
 // find is marker.find for a row of one input. If that has other bands than the result, a pixel that lacks any lacks all.
 func find[T number](m *marker, in input, row []byte) (some bool) {
 	samples := dtype.View[T](row)
 	step, to := len(samples)/len(m.clear), len(m.holes)/len(m.clear)
 	value, marked := in.Nodata.In(in.Type)
 	if marked || in.at > 0 && in.Type.IsFloat() { // the NaNs of a partner are always missing
-		gap := dtype.View[T](sampleOf(in.Type, value))[0]
+		gap := dtype.View[T](in.Type.Sample(value))[0]
 		for i, v := range samples {
 			if v == v && (v != gap || !marked) {
 				continue
@@ -166,7 +160,7 @@ func mark[T number](m *marker, row []byte, first int) (found surprises) {
 	op, samples := m.op, dtype.View[T](row)
 	t, marks := op.Code.Type, op.OutPixel.Nodata != ""
 	value, _ := cmp.Or(op.OutPixel.Nodata, t.Spare()).In(t)
-	gap := dtype.View[T](sampleOf(t, value))[0]
+	gap := dtype.View[T](t.Sample(value))[0]
 	to := len(m.holes) / len(m.clear)
 	marksClear := !op.OutPixel.Alpha || op.AddsAlpha && marks // GDAL ignores alpha beside nodata
 	for x, transparent := range m.clear {
@@ -207,7 +201,7 @@ func addAlpha(op *kernels.Grid, b worker.Block, dst, result []byte) {
 	t, bands := op.Code.Type, op.Code.Bands
 	size, gain := bands*t.Bytes(), t.White()/b.Type.White()
 	value, marks := op.OutPixel.Nodata.In(t)
-	missing := slices.Repeat(sampleOf(t, value), bands)
+	missing := slices.Repeat(t.Sample(value), bands)
 	for i := range b.Height * b.Width {
 		pixel := result[i*size:][:size]
 		copy(dst[i*(size+t.Bytes()):], pixel)

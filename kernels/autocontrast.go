@@ -11,7 +11,9 @@ var _ = register(Definition{
 	Doc: "stretches the levels so that the lowest becomes 0 and the highest 255 (normalize, NORM_MINMAX)",
 	Params: []Param{
 		{Name: "cutoff", Label: "Ignored extremes", Kind: KindFloat, Default: 0, Min: 0, Max: 49.9, Usual: Range{0, 5}, Step: 0.1, Doc: "percentage of samples at each end that may saturate"},
+		overParam,
 	},
+	alongZ: overVolume,
 	Build: func(a Args, _ int) ([]Op, error) {
 		cutoff := a.Float("cutoff")
 		op := newLevels(a, func(h *histogram) pointwise {

@@ -65,6 +65,8 @@ type Definition struct {
 	// reduce changes arguments for a smaller copy of the picture; see Chain.Reduced. All lengths
 	// are divided before. It returns false if the copy needs no such operation. It may be nil.
 	reduce func(a Args, r reduction) bool
+	// alongZ reports whether the arguments make the operation work on a volume. It may be nil.
+	alongZ func(a Args) bool
 	// fills reports whether the operation adds pixels of the colour in valueParam. It may be nil.
 	fills func(a Args) bool
 	// notice says why the result may surprise, for arguments that Build accepts. It may be nil.

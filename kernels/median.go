@@ -13,9 +13,17 @@ var _ = register(Definition{
 	Doc: "median of a square: removes specks and keeps edges (medianBlur)",
 	Params: []Param{
 		{Name: "size", Label: "Size", Kind: KindInt, Default: 3, Min: 3, Max: 255, Odd: true, Usual: Range{3, 51}, Step: 2, Length: true, Doc: "width and height of the square"},
+		{Name: "size-z", Label: "Planes", Kind: KindInt, Default: 1, Min: 1, Max: 255, Odd: true, Usual: Range{1, 9}, Step: 2, optional: true, Doc: "planes along z"},
 	},
+	alongZ: func(a Args) bool { return a.Int("size-z") > 1 },
 	reduce: func(_ Args, r reduction) bool { return r.args.Int("size") >= 2*r.by }, // else the square is nearer to one pixel
-	Build:  func(a Args, _ int) ([]Op, error) { return []Op{medianFilter{a.Int("size"), a.Pixel()}}, nil },
+	Build: func(a Args, _ int) ([]Op, error) {
+		square := medianFilter{a.Int("size"), a.Pixel()}
+		if depth := a.Int("size-z"); depth > 1 {
+			return []Op{medianCube{square, depth}}, nil
+		}
+		return []Op{square}, nil
+	},
 })
 
 // medianFilter returns the median of the size × size samples around each sample. −0 is less than 0,

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"halorun/kernels/dtype"
+	"halorun/kernels/slabs"
 )
 
 // Stage is a part of a chain that ranks compute without communicating. Only its last op may be a
@@ -18,6 +19,11 @@ type Stage struct {
 	In, Out   Shape // In is the result of Rearrange
 
 	InPixel, OutPixel Pixel // beside In and Out
+
+	// OverVolume says that the Global decides for all planes along z together.
+	OverVolume bool
+	// Layout is zero unless the stage is Tall.
+	Layout slabs.Layout
 
 	floated dtype.Type // see Floated
 	notices []notice   // see Notices
@@ -75,10 +81,17 @@ func (c Chain) StagesWith(in Shape, p Pixel, with Partners, passOn bool) ([]Stag
 	for i, call := range c {
 		labels := call.Args.Bool(labelsKey) || c[:i].GivesLabels()
 		var err error
+		alongZ := stages.alongZ()
 		if i <= last {
 			err = stages.addWide(call, labels, with, c[i+1:], i < last)
 		} else {
 			err = stages.addCall(call, labels)
+		}
+		if err == nil && call.AlongZ() {
+			stages[len(stages)-1].OverVolume = call.Def.Global
+			if stages.alongZ() == alongZ {
+				err = errFlattened
+			}
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", Short(call.text(stages.pixel().Type != dtype.Uint8)), err)
@@ -176,6 +189,8 @@ func (l *stageList) addAll(def *Definition, own respect, ops ...Op) (err error) 
 		_, resamples := op.(*resampling)
 		n = 1
 		switch f, fits := op.(Fitted); {
+		case Step{Op: op}.IsVolumetric():
+			l.add(op)
 		case fits && !(resamples && (holes || alpha)):
 			err = l.addFitted(def, own, f)
 		case holes:

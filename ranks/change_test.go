@@ -134,7 +134,7 @@ func TestChangesCostNothing(t *testing.T) {
 			job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: anyRecipe(rng)}
 			stack := seed%3 == 0
 			if stack {
-				job = anyStack(t, rng, job.Ops)
+				job = anyStack(t, rng, perhapsAlongZ(rng, job.Ops))
 			}
 			want := run(t, job, setup{size: 1})
 			job.TileRows, job.Threads, job.Memory = []int{0, 1, 2, 7}[rng.IntN(4)], 1+rng.IntN(2), int64(rng.IntN(2))

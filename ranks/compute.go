@@ -29,7 +29,7 @@ func (r *Rank) compute(ctx context.Context, g *errgroup.Group, stage int, from s
 		g.Go(func() error {
 			w := &laneWork{Rank: r, lane: lane, stage: stage, reader: &readers[lane], take: take}
 			defer w.end()
-			if r.plane == plan.AllPlanes {
+			if r.isTall() {
 				return w.runRegions(ctx, runs)
 			}
 			return w.run(ctx)
@@ -149,10 +149,10 @@ func (w *laneWork) end() {
 	}
 }
 
-// counts reports whether the rows of a stage count as progress. In a stack, only those of OUTPUT do.
+// counts reports whether the rows of a stage count as progress. In a stack, only those of OUTPUT and of volumes do.
 func (r *Rank) counts(stage int) bool {
 	if r.image.Stack != nil {
-		return stage == r.picture.LastStage()
+		return r.isTall() || stage == r.picture.LastStage()
 	}
 	return r.picture.Counts(stage)
 }

@@ -193,7 +193,7 @@ func TestDeathsDoNotMatter(t *testing.T) {
 				Input: ranks.File{Name: path, Path: path}, Recipe: anyRecipe(rng),
 			}
 			if seed%3 == 0 {
-				job = anyStack(t, rng, job.Ops)
+				job = anyStack(t, rng, perhapsAlongZ(rng, job.Ops))
 				path = job.Input.Name
 			}
 			key := fmt.Sprint(path, job.Ops, job.Format)

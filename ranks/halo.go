@@ -35,7 +35,12 @@ func (r *Rank) halo(stage int) supplier {
 		},
 		area: recipe.AreaOf(d),
 	}
-	return func(ctx context.Context, use func(context.Context, supply) error) error { return use(ctx, s) }
+	return func(ctx context.Context, use func(context.Context, supply) error) error {
+		if r.isTall() {
+			s.reads, s.rowBytes = r.inputRuns(stage+1), rowBytes
+		}
+		return use(ctx, s)
+	}
 }
 
 // peers implements kernels.Peers for the decision of a stage.

@@ -106,10 +106,16 @@ func (j Job) writing(p *recipe.Picture) int64 {
 	return p.TableBytes(j.lanes()) + p.Output.Beside()
 }
 
+// besideStages returns the memory that a picture needs for its metadata, for writing, for bytes of a remote INPUT, and for
+// halos along z.
+func (j Job) besideStages(p *recipe.Picture) int64 {
+	return metadataCopies*p.Input.Meta.Bytes() + j.writing(p) + p.Fetching(j.lanes()) + int64(j.lanes())*p.Walking
+}
+
 // available returns the part of Job.Memory that is left after metadata, decoder, rows decoded ahead,
 // writing, bytes of a remote INPUT or OUTPUT, and the garbage collector's reserve.
 func (j Job) available(p *recipe.Picture) int64 {
-	n := j.Memory - metadataCopies*p.Input.Meta.Bytes() - j.writing(p) - p.Fetching(j.lanes()) - j.ChunkRows
+	n := j.Memory - j.besideStages(p) - j.ChunkRows
 	decoder, ahead := j.decoding()
 	if p.Least > 0 {
 		n -= decoder
@@ -145,7 +151,7 @@ func (j Job) MinMemory(p *recipe.Picture, size int) int64 {
 	if p.Output.Stacked { // each lane may have a plane of its own
 		decisions *= int64(j.lanes())
 	}
-	n := (most+decisions)*10/9 + metadataCopies*p.Input.Meta.Bytes() + j.writing(p) + p.Fetching(j.lanes())
+	n := (most+decisions)*10/9 + j.besideStages(p)
 	eighths := int64(0) // for rows decoded ahead, and for unsent bytes
 	if !p.Direct {
 		eighths++
@@ -215,6 +221,9 @@ func (j *Job) FitMemory(p *recipe.Picture, size int) error {
 		return nil
 	}
 	mib := (least + 1<<20 - 1) >> 20
+	if 2*int64(j.lanes())*p.Walking > least {
+		return option.Errorf("memory", ": each process needs at least %d MiB, not %d MiB, for its halos along z; use option memory=%[1]dMiB, smaller sizes along z, a smaller option block, or fewer threads", mib, j.Memory>>20)
+	}
 	return option.Errorf("memory", ": each process needs at least %d MiB, not %d MiB (%s, rows of %d bytes); use option memory=%dMiB%s",
 		mib, j.Memory>>20, readable.Count(j.lanes(), "thread"), p.Stages[0].In.RowBytes(), mib, j.otherCures(p, size, least))
 }
@@ -346,9 +355,9 @@ func (r *Rank) chunkRowBytes(bytes, one int64) int64 {
 func (r *Rank) spillBytes() int64 { return r.waitingBytes() / 32 }
 
 // waitingBytes returns the memory from which data that only waits gets its shares. Beside user code, a scratch file
-// costs little, and a model may need all the memory.
+// costs little, and a model may need all the memory. A volume seldom fits anyway.
 func (r *Rank) waitingBytes() int64 {
-	if r.image.RunsCode() {
+	if r.image.RunsCode() || r.image.Walking > 0 {
 		return min(r.memory(), besideCode)
 	}
 	return r.memory()

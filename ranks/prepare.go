@@ -98,10 +98,10 @@ func (r *Rank) prepare(ctx context.Context, again bool) error {
 func (r *Rank) makePlan(known plan.Job) plan.Plan {
 	j := r.job.forPlanner(r.picture, known, r.world.Spread())
 	j.Input.Fetched, j.Turn, j.Weights, j.Plane = r.fetches(), r.probe.Turn, r.weights, r.plane
-	if r.plane == plan.AllPlanes {
+	if r.isTall() {
 		largest := r.job.largest(r.image)
-		j.Regions, j.Costly, j.Input.Chunks = r.image.Stack.Order, r.image.RunsCode(), chunkrows.Grid{}
-		j.MostRows[0] = r.job.mostTileRows(largest, largest.Stages[len(largest.Stages)-1], false, r.world.Size())
+		j.Plane, j.Regions, j.Costly, j.Input.Chunks = plan.AllPlanes, r.picture.Orders, r.image.RunsCode(), chunkrows.Grid{}
+		j.MostRows[len(j.MostRows)-1] = r.job.mostTileRows(largest, largest.Stages[len(largest.Stages)-1], false, r.world.Size())
 	}
 	if j.Weights == nil && j.Spread {
 		j.Weights = servingWeights(r.image, j.Input.Readers, r.job.Head, j.Lanes, r.storedBytes())
@@ -161,7 +161,7 @@ func (r *Rank) prepareInput(ctx context.Context) (o inputOffer, err error) {
 		err = r.describe(o)
 	}
 	if err == nil && r.world.Rank() < r.world.Ranks {
-		err = r.image.CheckGridMemory()
+		err = r.image.CheckHostMemory(r.job.lanes())
 	}
 	if err == nil && r.sink == nil {
 		r.openSink()

@@ -94,7 +94,11 @@ func (r *Rank) countPlan() {
 	switch {
 	case r.round != nil: // later plans of an epoch only move its work
 	case r.image.Stack != nil:
-		r.tally.planStack(r.image.Stack.Order.Len(), r.lackingRows, r.plan.Last().TileRows, r.world.Epoch())
+		all, left := 0, 0
+		if r.image.Stack.ByVolume() {
+			all, left = r.volumeRows()
+		}
+		r.tally.planStack(r.image.Stack.Order.Len()+all, r.lackingRows+left, r.plan.Last().TileRows, r.world.Epoch())
 	default:
 		r.tally.plan(r.picture, r.firstStage(), r.plan, r.world.Epoch())
 	}

@@ -46,17 +46,18 @@ type Rank struct {
 	computed map[int]rowset.Set // by subject.recorded
 
 	// For the present epoch:
-	world       *group.Group
-	job         Job
-	plan        plan.Plan
-	plans       int                // how many this rank has had, in all epochs
-	runs        [][][]kernels.Rows // of this rank, by stage and lane, in the latest plan
-	batches     []batchPlan        // by stage
-	round       *round
-	lackingRows int           // of a stack, before the present plan
-	planning    time.Duration // of the latest plan
-	repeated    float64       // on the head: as in plan.Judge, like weights
-	weights     []float64
+	world          *group.Group
+	job            Job
+	plan           plan.Plan
+	plans          int                // how many this rank has had, in all epochs
+	runs           [][][]kernels.Rows // of this rank, by stage and lane, in the latest plan
+	batches        []batchPlan        // by stage
+	round          *round
+	lackingRows    int                     // of a stack, before the present plan
+	lackingVolumes map[*recipe.Volume]bool // likewise
+	planning       time.Duration           // of the latest plan
+	repeated       float64                 // on the head: as in plan.Judge, like weights
+	weights        []float64
 }
 
 // New returns a new Rank. The process started at began.

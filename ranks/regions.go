@@ -28,9 +28,9 @@ func (r *Rank) scatterRegions(ctx context.Context, use func(context.Context, sup
 		return use(ctx, s)
 	}
 	byMember := make([]rowset.Set, r.world.Size())
-	for l, runs := range r.plan.Stages[0].Runs {
-		s.reads[l] = stack.Reads(runs)
-		byMember[l/lanes] = rowset.Union(byMember[l/lanes], s.reads[l])
+	s.reads = r.inputRuns(0)
+	for l, reads := range s.reads {
+		byMember[l/lanes] = rowset.Union(byMember[l/lanes], reads)
 	}
 	s.owned = plan.ShareChunkRows(byMember, stack.Strip.Tall().Height)
 	for m, runs := range s.owned {
@@ -66,9 +66,15 @@ func (r *Rank) scatterRegions(ctx context.Context, use func(context.Context, sup
 func (w *laneWork) runRegions(ctx context.Context, runs []kernels.Rows) error {
 	stack := w.image.Stack
 	l := &recipe.Lane{Caller: w.job.Caller, Watcher: &w.tally.watcher, Room: w.laneRoom()}
-	feed := &recipe.Feed{Planes: w.source.Stack(), Memory: max(1, w.heldBytes()/int64(w.plan.Lanes))}
-	if stack.Strip != nil {
+	feed := &recipe.Feed{Memory: max(1, w.heldBytes()/int64(w.plan.Lanes))}
+	if w.stage == 0 {
+		feed.Planes = w.source.Stack()
+	}
+	if w.stage > 0 || stack.Strip != nil {
 		feed.Tall = w.reader.rows
+	}
+	if stack.Volumes != nil {
+		return w.runBoxes(ctx, l, feed, runs)
 	}
 	var rest kernels.Rows // of the present run
 	for region := range stack.Fed(feed, runs) {

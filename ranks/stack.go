@@ -14,11 +14,12 @@ import (
 	"halorun/ranks/plan"
 )
 
-// A plan for a stack has one of two subjects:
+// A plan for a stack has one of three subjects:
 //
 //   - The regions of all planes, as the rows of one tall picture (regions.go). A plane that needs a decision or user code
 //     is one region, which one lane resolves without messages.
 //   - One such plane, if it is large and too few are left to keep all lanes busy. Ranks share it like any picture.
+//   - One volume, if the chain has a decision over it. Its passes are the stages of a tall picture (volume.go).
 //
 // The sink always has the whole stack, and what it lacks decides the next subject. All members know that and each
 // other's claims, so they agree.
@@ -26,10 +27,13 @@ import (
 // subject is what a plan computes.
 type subject struct {
 	picture   *recipe.Picture
-	plane     int             // of a stack, or plan.AllPlanes; 0 for a picture
+	plane     int             // of a stack, or the first of a volume, or plan.AllPlanes; 0 for a picture
 	turned    time.Time       // when it began
 	described *metadata.Image // nil until describePlane
 }
+
+// isTall reports whether the rows of the plan stand for regions of several planes.
+func (s subject) isTall() bool { return s.picture.Orders != nil }
 
 // planeStages separates the stages of different planes in the ledger.
 const planeStages = 1 << 10
@@ -74,15 +78,17 @@ func (r *Rank) chooseSubject(out *plan.Output, claims []claim, keep bool) {
 		return c.Runs != nil && planes.Has(kernels.Rows{Lo: c.Plane, Hi: c.Plane + 1})
 	})
 	switch {
+	case s.ByVolume():
+		left = r.chooseVolume(left, keep)
 	case keep:
 	case begun >= 0:
 		r.turnTo(subject{picture: s.Plane(claims[begun].Plane), plane: claims[begun].Plane})
-	case len(left) > 0 && !s.HasPageFile(left[0].Plane) && r.sharesPlane(left[0].Plane, planes.Len()):
+	case len(left) > 0 && s.Volumes == nil && !s.HasPageFile(left[0].Plane) && r.sharesPlane(left[0].Plane, planes.Len()):
 		r.turnTo(subject{picture: s.Plane(left[0].Plane), plane: left[0].Plane})
 	default:
-		r.turnTo(subject{picture: r.image.Tall(), plane: plan.AllPlanes})
+		r.turnTo(subject{picture: r.image.Tall(nil), plane: plan.AllPlanes})
 	}
-	if r.plane == plan.AllPlanes {
+	if r.isTall() {
 		out.Done = rowset.Set{{Hi: s.Order.Len()}}.Without(s.Order.Numbers(left))
 		out.ChunkHeight = s.Order.Turn()
 		return
@@ -96,6 +102,24 @@ func (r *Rank) chooseSubject(out *plan.Output, claims []claim, keep bool) {
 	for _, run := range done.Within(kernels.Rows{Lo: top, Hi: s.Out.Top(r.plane + 1)}) {
 		out.Done = append(out.Done, kernels.Rows{Lo: run.Lo - top, Hi: run.Hi - top})
 	}
+}
+
+// chooseVolume turns to the first volume with a region that is left, unless keep is set. It returns the regions of the subject.
+func (r *Rank) chooseVolume(left []regions.Region, keep bool) []regions.Region {
+	s := r.image.Stack
+	r.lackingVolumes = make(map[*recipe.Volume]bool)
+	for _, region := range left {
+		r.lackingVolumes[s.VolumeOf(region.Plane)] = true
+	}
+	next := slices.IndexFunc(s.Volumes, func(v *recipe.Volume) bool { return r.lackingVolumes[v] })
+	switch {
+	case keep:
+	case next >= 0:
+		r.turnTo(subject{picture: r.image.Tall(s.Volumes[next]), plane: s.Volumes[next].Out[0]})
+	default:
+		r.turnTo(subject{picture: r.image.Tall(nil), plane: plan.AllPlanes})
+	}
+	return slices.DeleteFunc(left, func(region regions.Region) bool { return s.VolumeOf(region.Plane) != r.picture.Volume })
 }
 
 // sharesPlane reports whether all ranks should compute a plane together, which is the first of some that are left.
@@ -136,14 +160,16 @@ func (r *Rank) nextSubject(ctx context.Context) (bool, error) {
 	if r.image.Stack == nil || r.plane == plan.AllPlanes {
 		return false, nil
 	}
-	r.tally.work(r.plane, time.Since(r.turned), r.world.Rank() == 0)
+	if !r.isTall() {
+		r.tally.work(r.plane, time.Since(r.turned), r.world.Rank() == 0)
+	}
 	// Planning stays outside the gate: inside, it would wait for members whose gates are closed.
 	return true, r.prepare(ctx, false)
 }
 
 // onPlane returns work with the source turned to the plane that ranks share, if there is one.
 func (r *Rank) onPlane(work func(context.Context) error) func(context.Context) error {
-	if r.image.Stack == nil || r.plane == plan.AllPlanes {
+	if r.image.Stack == nil || r.isTall() {
 		return work
 	}
 	return func(ctx context.Context) error {

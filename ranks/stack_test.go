@@ -3,7 +3,6 @@ package ranks_test
 import (
 	"bytes"
 	"math/rand/v2"
-	"os"
 	"testing"
 
 	"halorun/internal/raster"
@@ -12,6 +11,7 @@ import (
 	"halorun/internal/storage/local"
 	"halorun/internal/testsample"
 	"halorun/internal/teststack"
+	"halorun/kernels"
 	"halorun/ranks"
 )
 
@@ -38,14 +38,13 @@ func anyStack(t *testing.T, rng *rand.Rand, ops []string) ranks.Job {
 	r.Ops = ops
 	job := ranks.Job{Input: stackFile(t, z), Recipe: r, Large: rng.Int64N(2) << 40}
 	switch kind := rng.IntN(8); {
-	case kind == 0 && z.Shape[0] > 1:
+	case kind == 0 && z.Shape[0] > 1 && !kernels.AlongZ(ops):
 		job.Read.Project = "median"
 	case kind == 1 && z.Shape[0] == 1 && z.Shape[1] > 2:
 		job.Read.Page, job.Read.LastPage = 2, z.Shape[1]
 	case kind == 2:
 		tiled := ranks.Job{Input: job.Input, Recipe: recipe.Recipe{Format: "ome-tiff", Tiling: raster.Tiling{Block: 16}}}
-		job.Input = emptyOutput(t, "tif")
-		must(t, os.WriteFile(job.Input.Path, run(t, tiled, setup{size: 1}), 0o666))
+		job.Input = fileWith(t, "tif", run(t, tiled, setup{size: 1}))
 	case kind == 3 && r.Format != "npy":
 		job.Input = zarrFile(t, teststack.WriteSeries(t, t.TempDir(), z, teststack.Any(rng, 17, 37)))
 	}

@@ -62,7 +62,7 @@ func (r *Rank) closeGrids() {
 
 // describePlane tells the code of all members about the plane that they share. Only the head is sure to read INPUT.
 func (r *Rank) describePlane(ctx context.Context) error {
-	if r.image.Stack == nil || r.plane == plan.AllPlanes || !r.picture.RunsCode() {
+	if r.image.Stack == nil || r.isTall() || !r.picture.RunsCode() {
 		return nil
 	}
 	var image metadata.Image

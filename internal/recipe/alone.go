@@ -49,19 +49,22 @@ type Lane struct {
 	Caller  Caller
 	Watcher *kernels.Watcher // may be nil
 	Room    kernels.Room     // of each decision
-	// Input returns a reader for some rows of the input, from top to bottom. It may leave out what is not needed.
-	Input func(rows kernels.Rows, needed kernels.Sparse) (read kernels.Reader, done func() error)
+	Input   Input
 	// Put gets the rows of each tile of the result, and must not keep them.
 	Put      func(y int, rows [][]byte) error
 	Progress func(part float64) // may be nil
 	// Table, unless nil, calls fill with the writer for the table of objects.
 	Table func(fill func(io.Writer) error) error
 
-	tile []byte
+	tile   []byte
+	planes planePool
 }
 
+// Input returns a reader for some rows of the input, from top to bottom. It may leave out what is not needed.
+type Input func(rows kernels.Rows, needed kernels.Sparse) (read kernels.Reader, done func() error)
+
 // inputFrom returns a Lane.Input for an open picture. memory is as for raster.Reader.Cache.
-func (p *Picture) inputFrom(in *raster.Reader, memory int64) func(kernels.Rows, kernels.Sparse) (kernels.Reader, func() error) {
+func (p *Picture) inputFrom(in *raster.Reader, memory int64) Input {
 	return func(rows kernels.Rows, needed kernels.Sparse) (kernels.Reader, func() error) {
 		if !p.Chunks.Any() {
 			return func(y int, dst [][]byte) error { return in.ReadPart(p.Columns.Lo, y, dst) }, func() error { return nil }
@@ -87,17 +90,17 @@ func (p *Picture) Compute(ctx context.Context, l *Lane, tiles []kernels.Rows) er
 	var before kernels.Decision
 	room := l.Room
 	if room.Scratch == nil && p.OnlyTable() { // nobody knows the size of a table in advance
-		room = kernels.Room{Bytes: math.MaxInt64, Scratch: func() (kernels.Scratch, error) { return scratch.New(p.Output.Scratch) }}
+		room = p.roomAlone(math.MaxInt64)
 	}
 	for i, stage := range p.Stages {
 		var decision kernels.Decision
 		var err error
 		mine, take := tiles, l.Put
-		if g := stage.Global(); g != nil {
+		if stage.Global() != nil {
 			all := []kernels.Rows{{Hi: stage.Out.Height}}
 			if stage.Measures() {
 				decision = p.NewMeasured(aloneBudget)
-			} else if decision, err = g.Decide(stage.Out, all, room); err != nil {
+			} else if decision, err = stage.Decide(all, room); err != nil {
 				return err
 			}
 			defer decision.Close()
@@ -134,6 +137,11 @@ func (p *Picture) Compute(ctx context.Context, l *Lane, tiles []kernels.Rows) er
 		before = decision
 	}
 	return nil
+}
+
+// roomAlone returns the room of a decision that uses a scratch file beyond some bytes.
+func (p *Picture) roomAlone(bytes int64) kernels.Room {
+	return kernels.Room{Bytes: bytes, Scratch: func() (kernels.Scratch, error) { return scratch.New(p.Output.Scratch) }}
 }
 
 // computeBlocks is computeStage for a stage with user code. Labels and rows go to the decision instead of take.
@@ -240,7 +248,10 @@ func (p *Picture) AloneMemory() int64 {
 		for _, form := range p.Stack.Forms {
 			most = max(most, form.InOrder().AloneMemory())
 		}
-		return most + min(raster.ChunksBudget, 2*p.ResultBytes()) + p.Stack.Forms[0].Least + min(p.Stack.HeldBytes(), mostHeld)
+		if p.Stack.ByVolume() {
+			most += min(mostHeld, 4*p.ResultPixels()) * int64(len(p.Stack.Volumes[0].Passes)-1)
+		}
+		return most + p.Walking + min(raster.ChunksBudget, 2*p.ResultBytes()) + p.Stack.Forms[0].Least + min(p.Stack.HeldBytes(), mostHeld)
 	}
 	for _, s := range p.Stages {
 		most = max(most, s.Memory()+max(tilesize.Bytes, int64(min(tilesize.Rows(s), s.Out.Height)*s.Out.RowBytes())))

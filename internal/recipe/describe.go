@@ -86,6 +86,8 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	} else if len(q.Ops) > 0 {
 		if chain, err = kernels.Parse(q.Ops); chain.Untried() >= 0 {
 			return q.assume(chain, info, reading)
+		} else if err == nil && !q.stacked && !q.passOn && slices.ContainsFunc(chain, kernels.Call.AlongZ) {
+			err = errNoZ(chain, "the job has only one plane; it needs a stack as INPUT, and OME-Zarr, TIFF or .npy as OUTPUT")
 		} else if err == nil {
 			stages, err = build(chain)
 		}

@@ -77,7 +77,7 @@ func (s *Stack) copyPageFile(ctx context.Context, l *Lane, f *Feed, r regions.Re
 	defer in.Close()
 	if f.Tall != nil {
 		for _, rows := range s.passes(r) {
-			_, skip := s.stripReader(f, r.Plane, rows)
+			_, skip := f.reader(s.stripNumbers(r.Plane), s.Plane(r.Plane).Stages[0].In.RowBytes(), rows)
 			if err := skip(); err != nil {
 				return err
 			}

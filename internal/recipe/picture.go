@@ -5,6 +5,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/raster"
+	"halorun/internal/regions"
 	"halorun/internal/table"
 	"halorun/kernels"
 )
@@ -21,6 +22,11 @@ type Picture struct {
 	Untried bool
 	Caller  Caller
 	Stack   *Stack // nil unless the picture is the first plane of a stack
+	// Orders has the numbering of each stage if the picture is Tall, and Volume the argument of that method.
+	Orders []*regions.Order
+	Volume *Volume
+	// Walking is the memory of a lane for the planes of a chain that works along z.
+	Walking int64
 	// Watcher gets the findings of Alone. It may be nil.
 	Watcher *kernels.Watcher
 	assumed []string    // the operations of stages, if Untried

@@ -69,7 +69,9 @@ func (s *Stack) HeldBytes() (most int64) {
 			continue
 		}
 		rows, plane := strip.Height, s.Input.Forms[i].Plane
-		if strip.Depth > 1 {
+		if s.Volumes != nil { // a box needs the chunks before and after it, too
+			rows = min(s.Order.First(0).Len()+2*rows, strip.Down*rows) * 2
+		} else if strip.Depth > 1 {
 			rows = min(s.passes(s.Order.First(plane))[0].Len()+2*rows, strip.Down*rows)
 		}
 		most = max(most, int64(rows)*int64(strip.Depth)*int64(s.Plane(plane).Stages[0].In.RowBytes()))
@@ -134,14 +136,8 @@ func (s *Stack) Fed(f *Feed, runs []kernels.Rows) iter.Seq[regions.Region] {
 
 // feed yields the regions of runs whose planes have the Strip of the given one. It reports whether yield wants more.
 func (s *Stack) feed(f *Feed, plane int, runs []kernels.Rows, yield func(regions.Region) bool) bool {
-	if strip, p := s.stripOf(plane), s.Plane(plane); strip != nil {
-		reads := s.Reads(runs)
-		cache, done := f.Planes.Cache(strip, Spans(reads), p.Columns, cmp.Or(f.Memory, 2*p.Least+mostHeld))
-		cache.Only(s.Sparse(f.Planes, strip))
-		defer done()
-		defer cache.Close(fs.ErrClosed)
-		f.Tall, f.skipped = cache.Ranger(Spans(rowset.Union(reads))), nil
-		defer func() { f.Tall = nil }()
+	if s.stripOf(plane) != nil {
+		defer s.decode(f, plane, s.Reads(runs))()
 	}
 	for r := range s.Regions(runs) {
 		if !yield(r) {
@@ -149,6 +145,19 @@ func (s *Stack) feed(f *Feed, plane int, runs []kernels.Rows, yield func(regions
 		}
 	}
 	return true
+}
+
+// decode gives f a Tall for some numbers of a plane's Strip, until done is called.
+func (s *Stack) decode(f *Feed, plane int, reads []kernels.Rows) (done func()) {
+	strip, p := s.stripOf(plane), s.Plane(plane)
+	cache, closePlanes := f.Planes.Cache(strip, Spans(reads), p.Columns, cmp.Or(f.Memory, 2*p.Least+mostHeld))
+	cache.Only(s.Sparse(f.Planes, strip))
+	f.Tall, f.skipped = cache.Ranger(Spans(rowset.Union(reads))), nil
+	return func() {
+		f.Tall = nil
+		cache.Close(fs.ErrClosed)
+		closePlanes()
+	}
 }
 
 // Compute computes tiles that make up Computed(r), without other ranks. It sets Input, Caller.Page and
@@ -173,9 +182,7 @@ func (s *Stack) Compute(ctx context.Context, l *Lane, f *Feed, r regions.Region,
 		described.Close()
 	}
 	if f.Tall != nil {
-		l.Input = func(rows kernels.Rows, _ kernels.Sparse) (kernels.Reader, func() error) {
-			return s.stripReader(f, r.Plane, rows)
-		}
+		l.Input = f.input(s.stripNumbers(r.Plane), p.Stages[0].In.RowBytes())
 	} else {
 		in, err := f.Planes.Plane(r.Plane)
 		if err != nil {
@@ -187,11 +194,25 @@ func (s *Stack) Compute(ctx context.Context, l *Lane, f *Feed, r regions.Region,
 	return p.Compute(ctx, l, tiles)
 }
 
-// stripReader implements Lane.Input. Rows that the stages leave out are read, too, since others count on that.
-func (s *Stack) stripReader(f *Feed, plane int, rows kernels.Rows) (_ kernels.Reader, done func() error) {
+// rowNumbers yields the numbers by which Feed.Tall reads some rows of a plane.
+type rowNumbers func(rows chunkrows.Span) iter.Seq[chunkrows.Span]
+
+func (s *Stack) stripNumbers(plane int) rowNumbers {
+	return func(rows chunkrows.Span) iter.Seq[chunkrows.Span] { return s.stripOf(plane).Runs(plane, rows) }
+}
+
+// input returns the Input of a plane that Tall reads.
+func (f *Feed) input(numbers rowNumbers, rowBytes int) Input {
+	return func(rows kernels.Rows, _ kernels.Sparse) (kernels.Reader, func() error) {
+		return f.reader(numbers, rowBytes, rows)
+	}
+}
+
+// reader implements Input. Rows that the stages leave out are read, too, since others count on that.
+func (f *Feed) reader(numbers rowNumbers, rowBytes int, rows kernels.Rows) (_ kernels.Reader, done func() error) {
 	next := rows.Lo
 	read := func(dst [][]byte) error {
-		for run := range s.stripOf(plane).Runs(plane, chunkrows.Span{Lo: next, Hi: next + len(dst)}) {
+		for run := range numbers(chunkrows.Span{Lo: next, Hi: next + len(dst)}) {
 			n := run.Hi - run.Lo
 			if err := f.Tall(run.Lo, dst[:n]); err != nil {
 				return err
@@ -203,7 +224,7 @@ func (s *Stack) stripReader(f *Feed, plane int, rows kernels.Rows) (_ kernels.Re
 	skipTo := func(y int) (err error) {
 		const atOnce = 64
 		if next < y && f.skipped == nil {
-			row := make([]byte, s.Plane(plane).Stages[0].In.RowBytes())
+			row := make([]byte, rowBytes)
 			for range atOnce {
 				f.skipped = append(f.skipped, row)
 			}
@@ -227,6 +248,9 @@ func (s *Stack) stripReader(f *Feed, plane int, rows kernels.Rows) (_ kernels.Re
 // alone is Picture.AloneWithTable for all planes.
 func (s *Stack) alone(ctx context.Context, l *Lane, in *raster.Stack, put func(y int, rows [][]byte) error, progress func(part float64), table io.Writer) error {
 	all, f := []kernels.Rows{{Hi: s.Order.Len()}}, &Feed{Planes: in}
+	if s.Volumes != nil {
+		return s.aloneVolumes(ctx, l, f, put, progress)
+	}
 	var joined *StackTable
 	sorted := &sortedRows{to: table, spill: scratch.NewSpill(aloneBudget, s.Forms[0].Output.Scratch), early: make(map[int][2]int)}
 	defer sorted.spill.Close()

@@ -23,10 +23,13 @@ type Stack struct {
 	Order *regions.Order
 	Strip *raster.Numbering // nil unless all planes are read as one tall picture
 	Out   *cascade.Planes
+	// Volumes is nil unless the chain works along z.
+	Volumes []*Volume
 
 	strips    []*raster.Numbering // by form of the input; an element is nil if its planes are read by themselves
 	form      []int               // by plane; nil if there is one
 	masked    []*Picture          // by plane; nil without a mask
+	places    []voxelPlace        // by plane of OUTPUT; nil without Volumes
 	pageFiles *PageFiles          // may be nil
 }
 
@@ -94,7 +97,7 @@ func (p *Picture) ResultBytes() int64 {
 // HasSmallPlanes reports whether the picture is a stack that a lane computes in little memory.
 func (p *Picture) HasSmallPlanes() bool {
 	const small = 4 << 20
-	return p.Stack != nil && p.Stack.HeldBytes() <= 2*small && p.Stack.Out.ChunkRowBytes() <= small
+	return p.Stack != nil && p.Stack.HeldBytes()+p.Walking <= 2*small && p.Stack.Out.ChunkRowBytes() <= small
 }
 
 // describeStack is Describe for the first plane of a stack.
@@ -107,6 +110,11 @@ func (q Request) describeStack(info raster.Info) (*Picture, error) {
 	p.header, p.Stack, p.Input.Stack = info, s, info.Stack
 	chain, _ := kernels.Parse(q.Ops) // each form has accepted it
 	p.Ops = chain.Open()             // defaults depend on the type of each plane
+	if slices.ContainsFunc(chain, kernels.Call.AlongZ) {
+		if err := s.describeVolumes(chain); err != nil {
+			return nil, err
+		}
+	}
 	out := &raster.OutputStack{Arrangement: s.Input.Arrangement, Form: s.form, Name: q.Output, Strip: q.Read.Strip}
 	out.Changes, out.Changes.Projected = p.Changes(), s.Input.Projected
 	for _, c := range chain {
@@ -127,7 +135,14 @@ func (q Request) describeStack(info raster.Info) (*Picture, error) {
 	if len(s.strips) == 1 {
 		s.Strip = s.strips[0]
 	}
-	s.order()
+	if s.Volumes == nil {
+		s.order()
+		return &p, nil
+	}
+	s.orderVolumes()
+	for _, f := range s.Forms {
+		p.Walking = max(p.Walking, f.Walking)
+	}
 	return &p, nil
 }
 
@@ -182,7 +197,7 @@ func (p *Picture) stackNotices(all []string) []string {
 func volumeNotices(chain kernels.Chain, series []metadata.Series) []string {
 	var names []string
 	for _, c := range chain {
-		if name := c.Def.Name; (c.FindsObjects() || slices.Contains([]string{"autocontrast", "equalize", "otsu"}, name)) && !slices.Contains(names, name) {
+		if name := c.Def.Name; (c.FindsObjects() || slices.Contains([]string{"autocontrast", "equalize", "otsu"}, name)) && !c.AlongZ() && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}
@@ -247,9 +262,16 @@ func (p *Picture) OutputFrom(in *raster.Reader) raster.Output {
 	return out
 }
 
-// Tall returns a picture of one stage that has the rows of all planes, as Order numbers them. It can only be planned.
-func (p *Picture) Tall() *Picture {
+// Tall returns a picture whose last stage has the rows of all planes, as Order numbers them. It can only be planned. If
+// the stack is computed ByVolume, the stages before it are the other passes of v. Otherwise v is nil.
+func (p *Picture) Tall(v *Volume) *Picture {
 	tall, shape := *p, kernels.Shape{Width: p.Output.Width, Height: p.Stack.Order.Len(), Channels: p.Output.PixelBytes()}
-	tall.Stages, tall.First, tall.table, tall.Direct = []kernels.Stage{{In: shape, Out: shape}}, 0, nil, true
+	tall.Stages, tall.First, tall.table, tall.Direct, tall.Volume = nil, 0, nil, true, v
+	if v != nil {
+		for _, pass := range v.Passes[:len(v.Passes)-1] {
+			tall.Stages, tall.Orders = append(tall.Stages, pass.Deciding.Tall(pass.Layout)), append(tall.Orders, pass.Order)
+		}
+	}
+	tall.Stages, tall.Orders = append(tall.Stages, kernels.Stage{In: shape, Out: shape}), append(tall.Orders, p.Stack.Order)
 	return &tall
 }

@@ -169,13 +169,18 @@ func (p *Picture) takes(g *kernels.Grid, stream bool) bool {
 	return true
 }
 
-// CheckGridMemory refuses blocks that are larger than all memory of this host.
-func (p *Picture) CheckGridMemory() error {
+// CheckHostMemory refuses blocks, or the halos along z of some lanes, that are larger than all memory of this host.
+func (p *Picture) CheckHostMemory(lanes int) error {
+	all, _ := machine.Memory()
+	if need := int64(lanes) * p.Walking; need > all {
+		return &UsageError{fmt.Errorf("the halos along z need %d MiB, and a host has only %d MiB; use smaller sizes along z, a smaller option block, or fewer threads",
+			need>>20, all>>20)}
+	}
 	for _, s := range p.Stages {
 		if s.Grid() == nil {
 			continue
 		}
-		if all, _ := machine.Memory(); s.Memory() > all {
+		if s.Memory() > all {
 			return &UsageError{fmt.Errorf("%s: a call needs %d MiB, and a host has only %d MiB; use a smaller block, halo or batch",
 				s.Grid().Code.Op, s.Memory()>>20, all>>20)}
 		}

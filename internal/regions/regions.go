@@ -24,6 +24,7 @@ import (
 
 	"halorun/internal/rowset"
 	"halorun/kernels"
+	"halorun/kernels/slabs"
 )
 
 // Region is a run of rows of a plane.
@@ -66,6 +67,28 @@ func New(count int, layers []int, form func(plane int) Form) *Order {
 	}
 	o.firsts = append(o.firsts, count)
 	return o
+}
+
+// InLayers returns the Order of planes that take their turns as listed. Each plane from 0 on must occur once.
+func InLayers(layers [][]int, form func(plane int) Form) *Order {
+	o := &Order{form: form, planes: slices.Concat(layers...), firsts: []int{0}, tops: []int{0}}
+	o.index = make([]int, len(o.planes))
+	for i, plane := range o.planes {
+		o.index[plane] = i
+	}
+	for i, planes := range layers {
+		o.firsts, o.tops = append(o.firsts, o.firsts[i]+len(planes)), append(o.tops, o.tops[i]+len(planes)*form(planes[0]).Height)
+	}
+	return o
+}
+
+// OfVolume returns the Order that has the numbers of a layout, whose height and step f must have. Its planes are those along z.
+func OfVolume(l slabs.Layout, f Form) *Order {
+	layers := make([]int, l.Depth)
+	for z := range layers {
+		layers[z] = z / l.Thick
+	}
+	return New(l.Depth, layers, func(int) Form { return f })
 }
 
 // Len returns the number of all rows.

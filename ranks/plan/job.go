@@ -15,8 +15,8 @@ type Job struct {
 	Input    Input
 	Output   Output
 	Plane    int // as in Plan
-	// Regions says what the rows of the only stage stand for if Plane is AllPlanes. Costly says that they run user code.
-	Regions *regions.Order
+	// Regions says what the rows of each stage stand for if Plane is AllPlanes. Costly says that they run user code.
+	Regions []*regions.Order
 	Costly  bool
 
 	Ranks, Lanes int

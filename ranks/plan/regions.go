@@ -12,9 +12,9 @@ import (
 
 // regionPlan gives each lane one share of a stack's rows, by their bytes. A border moves to where a turn of a layer
 // begins if that costs a lane at most a sixteenth of its share. Otherwise ranks send each other decoded rows.
-func regionPlan(s kernels.Stage, j Job, need rowset.Set) Stage {
-	lanes, units := j.Ranks*j.Lanes, j.Regions.Units(need)
-	p := Stage{TileRows: j.rows(0, tilesize.Rows(s)), Runs: make([][]kernels.Rows, lanes)}
+func regionPlan(stage int, s kernels.Stage, j Job, need rowset.Set) Stage {
+	lanes, units := j.Ranks*j.Lanes, j.Regions[stage].Units(need)
+	p := Stage{TileRows: j.rows(stage, tilesize.Rows(s)), Runs: make([][]kernels.Rows, lanes)}
 	before, opening := make([]float64, len(units)+1), []int{len(units)}
 	for i, u := range slices.Backward(units) {
 		if u.Opens {

@@ -1,0 +1,148 @@
+package recipe
+
+import (
+	"fmt"
+	"slices"
+
+	"halorun/internal/regions"
+	"halorun/kernels"
+)
+
+// A chain that works along z is cut twice. A decision over the volume ends a pass, and a kernels.Volumetric ends a leg:
+//
+//	INPUT ─► leg ─► along z ─► leg ─► decision ─► leg ─► along z ─► leg ─► OUTPUT
+//	         └──────── pass ────────────────┘     └──────── pass ─────┘
+//
+// A leg is an ordinary Picture, which a lane computes for each plane. Ranks see a pass as one stage of a tall picture.
+
+// Volume is the planes along z of one series, time and channel.
+type Volume struct {
+	In, Out []int // the planes of INPUT and of OUTPUT, by z
+	Passes  []*Pass
+}
+
+// voxelPlace says where a plane of OUTPUT lies.
+type voxelPlace struct {
+	*Volume
+	z int
+}
+
+// VolumeOf returns the volume with a plane of OUTPUT, or nil unless the chain works along z.
+func (s *Stack) VolumeOf(plane int) *Volume {
+	if s.Volumes == nil {
+		return nil
+	}
+	return s.places[plane].Volume
+}
+
+// errNoZ returns the error for a call along z on an image that has no such axis.
+func errNoZ(chain kernels.Chain, why string) error {
+	call := chain[slices.IndexFunc(chain, kernels.Call.AlongZ)]
+	return fmt.Errorf("%s works along z, but %s", kernels.Short(call.Open()), why)
+}
+
+// findVolumes sets Volumes without their passes.
+func (s *Stack) findVolumes(chain kernels.Chain) error {
+	if s.Input.Series == nil {
+		return errNoZ(chain, "the planes of INPUT fit no axes: "+s.Input.NoAxes)
+	}
+	for _, series := range s.Input.Series {
+		known := make(map[[2]int]*Volume)
+		for i, at := range series.Places {
+			key := [2]int{at.T, at.C}
+			if known[key] == nil {
+				known[key] = &Volume{In: make([]int, max(1, series.Z.Size))}
+				s.Volumes = append(s.Volumes, known[key])
+			}
+			known[key].In[at.Z] = series.Plane(i)
+		}
+	}
+	if !slices.ContainsFunc(s.Volumes, func(v *Volume) bool { return len(v.In) > 1 }) {
+		return errNoZ(chain, "INPUT has no planes along z; if its axes are misnamed, name them with option axes, as in axes=zyx")
+	}
+	for _, v := range s.Volumes {
+		first := s.Plane(v.In[0])
+		other := slices.IndexFunc(v.In, func(plane int) bool { return s.Plane(plane) != first })
+		if other >= 0 {
+			return errNoZ(chain, fmt.Sprintf("pages %d and %d differ in size or samples", s.Input.Page(v.In[0]), s.Input.Page(v.In[other])))
+		}
+	}
+	return nil
+}
+
+// describeVolumes sets Volumes, with passes that are not laid out yet.
+func (s *Stack) describeVolumes(chain kernels.Chain) error {
+	if err := s.findVolumes(chain); err != nil {
+		return err
+	}
+	type kind struct {
+		form  *Picture
+		depth int
+	}
+	known := make(map[kind][]*Pass)
+	s.places = make([]voxelPlace, s.Input.Count)
+	for _, v := range s.Volumes {
+		k := kind{s.Plane(v.In[0]), len(v.In)}
+		if known[k] == nil {
+			passes, err := k.form.passes(k.depth)
+			if err != nil {
+				return err
+			}
+			known[k] = passes
+		}
+		v.Passes, v.Out = known[k], v.In
+		for z, plane := range v.Out {
+			s.places[plane] = voxelPlace{v, z}
+		}
+	}
+	return nil
+}
+
+// orderVolumes lays out the passes, and sets Order. A turn has all planes of a volume, so that no halo along z is computed
+// twice within a lane.
+func (s *Stack) orderVolumes() {
+	var layers [][]int
+	for _, v := range s.Volumes {
+		layers = append(layers, v.Out)
+		if v.Passes[0].Order != nil {
+			continue
+		}
+		form, step := s.Plane(v.In[0]), s.turnRows(v)
+		for _, pass := range v.Passes {
+			pass.layOut(step)
+			form.Walking = max(form.Walking, pass.memory(step))
+		}
+	}
+	s.Order = regions.InLayers(layers, func(plane int) regions.Form {
+		passes := s.places[plane].Passes
+		return passes[len(passes)-1].form()
+	})
+}
+
+// turnRows returns the height of a volume's turns. It must depend only on the job, since checkpoints have the numbers of rows.
+func (s *Stack) turnRows(v *Volume) int {
+	const ample = 128 << 20 // bytes of a lane
+	chunk, form, step := s.Out.Of(v.Out[0]).Chunk.Height, s.Plane(v.In[0]), leastTurn
+	for _, pass := range v.Passes {
+		step = max(step, 8*pass.haloRows()) // each turn computes its halo again
+		if !form.Direct || !pass.streams() {
+			step = max(step, form.Output.Height, pass.Layout.Height)
+		}
+	}
+	// What a turn leaves of INPUT's chunks would wait until the lane has walked through all planes.
+	if v.Passes[0].memory(form.Chunks.Height) <= ample {
+		step = max(step, form.Chunks.Height)
+	}
+	return (step + chunk - 1) / chunk * chunk
+}
+
+// ByVolume reports whether ranks compute one volume after the other, since the chain has a decision over each.
+func (s *Stack) ByVolume() bool { return s.Volumes != nil && len(s.Volumes[0].Passes) > 1 }
+
+// RowsBefore returns the number of rows in all passes but the last.
+func (v *Volume) RowsBefore() (n int) {
+	for _, pass := range v.Passes[:len(v.Passes)-1] {
+		n += pass.Layout.Len()
+	}
+	return n
+}

@@ -16,7 +16,10 @@ var _ = register(Definition{
 		{Name: "width", Label: "Width", Kind: KindInt, unit: "px", Default: 0, Min: -maxSide, Max: maxSide, Usual: Range{0, 4000}, Step: 1, Length: true, Doc: "width of the part; 0: up to the right edge; -100: up to 100 pixels before it"},
 		{Name: "height", Label: "Height", Kind: KindInt, unit: "px", Default: 0, Min: -maxSide, Max: maxSide, Usual: Range{0, 4000}, Step: 1, Length: true, Doc: "the same for the height"},
 		{Name: "bbox", Label: "Box on the map", Kind: KindText, Normalise: normaliseBBox, optional: true, Doc: bboxOrder + " in the map's units, instead of pixels; it grows to whole pixels and ends with the picture"},
+		{Name: "z", Label: "First plane", Kind: KindInt, Min: -maxPlanes, Max: maxPlanes, Usual: Range{0, 100}, Step: 1, optional: true, Doc: "first plane along z, from 0; if negative, counted from the end"},
+		{Name: "planes", Label: "Planes", Kind: KindInt, Min: -maxPlanes, Max: maxPlanes, Usual: Range{0, 100}, Step: 1, optional: true, Doc: "the same as width, along z"},
 	},
+	alongZ: cropsPlanes,
 	Check: func(a Args) error {
 		if a.Text("bbox") != "" && (a.Int("x") != 0 || a.Int("y") != 0 || a.Int("width") != 0 || a.Int("height") != 0) {
 			return errors.New("use either bbox, or x, y, width and height")
@@ -29,13 +32,19 @@ var _ = register(Definition{
 		if a.Text("bbox") != "" {
 			return nil, errNoWorld
 		}
-		return []Op{moved(func(in Shape) ([]Op, error) {
+		ops := []Op{moved(func(in Shape) ([]Op, error) {
 			columns, errX := selected("x", "width", "wide", a.Int("x"), a.Int("width"), in.Width)
 			rows, errY := selected("y", "height", "high", a.Int("y"), a.Int("height"), in.Height)
 			return []Op{crop{Area{rows, columns}, in}}, errors.Join(errX, errY)
-		})}, nil
+		})}
+		if cropsPlanes(a) {
+			ops = append(ops, planeCrop{z: a.Int("z"), planes: a.Int("planes")})
+		}
+		return ops, nil
 	},
 })
+
+func cropsPlanes(a Args) bool { return a.Int("z") != 0 || a.Int("planes") != 0 }
 
 // selected returns the pixels from at on along a side of the given length. Negative numbers count from
 // its end.

@@ -25,7 +25,9 @@ var _ = register(Definition{
 		{Name: "fit", Label: "Fit into", Kind: KindText, Normalise: normaliseBox, Doc: "WIDTHxHEIGHT of a box that the result fills, with the same proportions"},
 		{Name: "pixel", Label: "Pixel size", Kind: KindText, Normalise: normalisePixel, optional: true, Doc: "the size of the result's pixels in nm, um, mm or m, such as 0.5um; the default filter is then area"},
 		filterParam, lightParam,
+		{Name: "planes", Label: "Planes", Kind: KindText, Normalise: normaliseLength, optional: true, Doc: "planes along z, or a percentage; width and height do not follow it"},
 	},
+	alongZ: func(a Args) bool { return a.Text("planes") != "" },
 	defaults: func(a Args) {
 		if a.Text("pixel") != "" && a["filter"].omitted {
 			a["filter"] = value{text: "area"}
@@ -33,12 +35,14 @@ var _ = register(Definition{
 	},
 	Check: func(a Args) error {
 		switch sides := a.Text("width") + a.Text("height"); {
-		case sides+a.Text("fit")+a.Text("pixel") == "":
+		case sides+a.Text("fit")+a.Text("pixel")+a.Text("planes") == "":
 			return errors.New("the size is missing; use width=800, height=50%, fit=1200x1200 or pixel=0.5um")
 		case a.Text("pixel") != "" && sides+a.Text("fit") != "":
 			return errors.New("use either pixel, or width, height or fit")
 		case sides != "" && a.Text("fit") != "":
 			return errors.New("use either fit, or width and height")
+		case a.Text("planes") != "" && a.Text("light") == "linear":
+			return errors.New("light=linear works only within planes; resize the planes in a second operation")
 		}
 		return checkFilter(a)
 	},
@@ -52,7 +56,11 @@ var _ = register(Definition{
 		if a.Text("pixel") != "" {
 			return nil, errNoWorld
 		}
-		return []Op{resizeTo(a, func(in Shape) (int, int) { return resizedSides(a, in) })}, nil
+		ops := []Op{resizeTo(a, func(in Shape) (int, int) { return resizedSides(a, in) })}
+		if a.Text("planes") != "" {
+			ops = append(ops, newPlaneResize(a))
+		}
+		return ops, nil
 	},
 })
 
@@ -66,6 +74,8 @@ func resizedSides(a Args, in Shape) (width, height int) {
 	width, height = lengthOf(w, in.Width), lengthOf(h, in.Height)
 	percent := func(s string) bool { return s[len(s)-1] == '%' }
 	switch {
+	case w+h == "": // only the planes change
+		return in.Width, in.Height
 	case h == "" && percent(w):
 		height = lengthOf(w, in.Height)
 	case w == "" && percent(h):

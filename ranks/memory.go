@@ -184,7 +184,7 @@ func (j Job) largest(p *recipe.Picture) (largest *recipe.Picture) {
 // stackBytes returns about how much memory the lists of a stack's planes and chunk rows take.
 func stackBytes(p *recipe.Picture) int64 {
 	const eachPlane, eachChunkRow = 384, 256
-	return eachPlane*int64(p.Stack.Input.Count) + eachChunkRow*int64(p.Stack.Out.Len())
+	return eachPlane*int64(max(p.Stack.Input.Count, p.Stack.Result.Count)) + eachChunkRow*int64(p.Stack.Out.Len())
 }
 
 // ownMemory is MinMemory without halorun-codec, which is another process, and without rounding the decoder's memory up

@@ -71,7 +71,7 @@ func (r *Rank) chooseSubject(out *plan.Output, claims []claim, keep bool) {
 	}
 	r.lackingRows = s.Order.Len() - out.Done.Len()
 	if r.plans == 0 && r.world.Epoch() == firstEpoch && r.world.IsHead() {
-		r.tally.resume(rowset.Set{{Hi: s.Input.Count}}.Without(planes))
+		r.tally.resume(rowset.Set{{Hi: s.Result.Count}}.Without(planes))
 	}
 	// A plane that ranks have begun to share is finished that way, since its stages would be lost.
 	begun := slices.IndexFunc(claims, func(c claim) bool {

@@ -92,7 +92,7 @@ func (r *Rank) keepTable(plane int, fill func(io.Writer) error) error {
 func (r *Rank) joinTables(ctx context.Context, of func(plane int) cascade.Pages) error {
 	return r.table().Replace(ctx, func(to io.Writer) error {
 		table, w := r.image.Stack.Table(r.job.TableKey), bufio.NewWriterSize(to, 1<<20)
-		for plane := range r.image.Stack.Input.Count {
+		for plane := range r.image.Stack.Result.Count {
 			if err := table.Begin(w, plane); err != nil {
 				return err
 			}

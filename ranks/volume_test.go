@@ -19,7 +19,8 @@ import (
 
 // These operations give exactly the samples of their references, as uint8.
 var (
-	alongZ    = []string{"median:size=3,size-z=3", "median:size=3,size-z=7", "otsu:over=volume", "equalize:over=volume", "autocontrast:over=volume"}
+	alongZ = []string{"median:size=3,size-z=3", "median:size=3,size-z=7", "otsu:over=volume", "equalize:over=volume", "autocontrast:over=volume",
+		"resize:planes=150%,filter=nearest-exact", "resize:planes=200%,filter=area", "resize:planes=3,filter=nearest"}
 	eachPlane = []string{"invert", "blur:size=5", "dilate:size=3", "equalize", "flip", "rotate:angle=90", "crop:x=2,y=1,width=-1,height=-2"}
 )
 
@@ -35,6 +36,9 @@ func anyVolumeChain(rng *rand.Rand) []string {
 	ops, all := []string{alongZ[rng.IntN(len(alongZ))]}, slices.Concat(alongZ, eachPlane)
 	for range rng.IntN(4) {
 		ops = slices.Insert(ops, rng.IntN(len(ops)+1), all[rng.IntN(len(all))])
+	}
+	if rng.IntN(4) == 0 { // the volume has at least two planes
+		ops = append(ops, "crop:z=1")
 	}
 	return ops
 }

@@ -109,8 +109,8 @@ func (s *Stack) Walk(ctx context.Context, l *Lane, f *Feed, t Task, take func(z 
 			}
 		}, nil
 	}
-	w.describe = func(z int) error {
-		l.Caller.Page, l.Caller.Plane = s.Input.Page(t.Volume.In[z]), &form.Input.Image
+	w.describe = func(leg, z int) error {
+		l.Caller.Page, l.Caller.Plane = s.Input.Page(t.Volume.sourceAt(t.Pass, leg, z)), &form.Input.Image
 		return nil
 	}
 	return w.run(ctx, take)

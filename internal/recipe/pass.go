@@ -22,7 +22,9 @@ type Pass struct {
 type leg struct {
 	*Picture
 	planes int
-	then   kernels.Step // its Op is nil in the last leg of a pass
+	// Position z of its planes lies at scaleZ·z + shiftZ of INPUT.
+	scaleZ, shiftZ float64
+	then           kernels.Step // its Op is nil in the last leg of a pass
 }
 
 func (l leg) along() kernels.Volumetric { return l.then.Op.(kernels.Volumetric) }
@@ -41,12 +43,12 @@ func (l leg) reads(rows kernels.Rows) kernels.Rows {
 
 // passes cuts the stages of a plane, for a volume of so many.
 func (p *Picture) passes(planes int) (all []*Pass, err error) {
-	pass, sights := new(Pass), p.sights
+	pass, sights, scale, shift := new(Pass), p.sights, 1.0, 0.0
 	var stages []kernels.Stage // of the leg that has begun
 	endLeg := func(last kernels.Stage, then kernels.Step) {
 		part := *p
 		part.Stages, part.inOrder, part.table, part.sights = append(stages, last), nil, nil, sights
-		pass.legs, stages = append(pass.legs, leg{&part, planes, then}), nil
+		pass.legs, stages = append(pass.legs, leg{&part, planes, scale, shift, then}), nil
 		for _, s := range part.Stages {
 			if s.Grid() != nil {
 				sights = sights[1:]
@@ -61,6 +63,7 @@ func (p *Picture) passes(planes int) (all []*Pass, err error) {
 			before, after := s.Around(at)
 			endLeg(before, step)
 			s = after
+			scale, shift = placeZ(scale, shift, step.Op, planes)
 			if planes, err = step.Op.(kernels.Volumetric).OutPlanes(planes); err != nil {
 				return nil, err
 			}

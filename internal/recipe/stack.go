@@ -18,6 +18,8 @@ import (
 // Stack is what a job makes of all planes of its input.
 type Stack struct {
 	Input *raster.StackInfo
+	// Result has the planes of OUTPUT. They are those of Input, unless the chain crops or resizes along z.
+	Result *raster.Arrangement
 	// Forms has a Picture without a Stack for each kind of plane. The first is that of plane 0.
 	Forms []*Picture
 	Order *regions.Order
@@ -26,14 +28,15 @@ type Stack struct {
 	// Volumes is nil unless the chain works along z.
 	Volumes []*Volume
 
-	strips    []*raster.Numbering // by form of the input; an element is nil if its planes are read by themselves
-	form      []int               // by plane; nil if there is one
-	masked    []*Picture          // by plane; nil without a mask
-	places    []voxelPlace        // by plane of OUTPUT; nil without Volumes
-	pageFiles *PageFiles          // may be nil
+	strips       []*raster.Numbering // by form of the input; an element is nil if its planes are read by themselves
+	form         []int               // by plane; nil if there is one
+	masked       []*Picture          // by plane; nil without a mask
+	places       []voxelPlace        // by plane of OUTPUT; nil without Volumes
+	firstVolumes []int               // by series: its first index in Volumes. The last is their number.
+	pageFiles    *PageFiles          // may be nil
 }
 
-// Plane returns the Picture of a plane. Its metadata may be those of another one.
+// Plane returns the Picture of a plane of INPUT. Its metadata may be those of another one.
 func (s *Stack) Plane(plane int) *Picture {
 	if s.masked != nil {
 		return s.masked[plane]
@@ -61,7 +64,7 @@ func (p *Picture) Forms() []*Picture {
 	return p.Stack.Forms
 }
 
-// sum adds up a figure for all planes.
+// sum adds up a figure for all planes of INPUT.
 func (p *Picture) sum(of func(*Picture) int64) (all int64) {
 	if p.Stack == nil {
 		return of(p)
@@ -75,9 +78,20 @@ func (p *Picture) sum(of func(*Picture) int64) (all int64) {
 	return all
 }
 
+// sumOfResult is sum for the planes of OUTPUT.
+func (p *Picture) sumOfResult(of func(*Picture) int64) (all int64) {
+	if p.Stack == nil || p.Stack.Volumes == nil {
+		return p.sum(of)
+	}
+	for _, v := range p.Stack.Volumes {
+		all += of(p.Stack.Plane(v.In[0])) * int64(len(v.Out))
+	}
+	return all
+}
+
 // Rows returns the number of rows in all planes of the result.
 func (p *Picture) Rows() int64 {
-	return p.sum(func(p *Picture) int64 { return int64(p.Output.Height) })
+	return p.sumOfResult(func(p *Picture) int64 { return int64(p.Output.Height) })
 }
 
 // Pixels returns the number of pixels in all planes of the input, at its full size.
@@ -87,11 +101,11 @@ func (p *Picture) Pixels() int64 {
 
 // ResultPixels returns the number of pixels in all planes of the result, and ResultBytes their size.
 func (p *Picture) ResultPixels() int64 {
-	return p.sum(func(p *Picture) int64 { return int64(p.Output.Width) * int64(p.Output.Height) })
+	return p.sumOfResult(func(p *Picture) int64 { return int64(p.Output.Width) * int64(p.Output.Height) })
 }
 
 func (p *Picture) ResultBytes() int64 {
-	return p.sum(func(p *Picture) int64 { return p.ResultPixels() * int64(p.Output.PixelBytes()) })
+	return p.sumOfResult(func(p *Picture) int64 { return p.ResultPixels() * int64(p.Output.PixelBytes()) })
 }
 
 // HasSmallPlanes reports whether the picture is a stack that a lane computes in little memory.
@@ -115,8 +129,8 @@ func (q Request) describeStack(info raster.Info) (*Picture, error) {
 			return nil, err
 		}
 	}
-	out := &raster.OutputStack{Arrangement: s.Input.Arrangement, Form: s.form, Name: q.Output, Strip: q.Read.Strip}
-	out.Changes, out.Changes.Projected = p.Changes(), s.Input.Projected
+	out := &raster.OutputStack{Arrangement: s.Result, Form: s.resultForms(), Name: q.Output, Strip: q.Read.Strip}
+	out.Changes, out.Changes.Projected = p.Changes(), s.Result.Projected
 	for _, c := range chain {
 		out.Moved = out.Moved || c.Def.Content // trim may cut any page, even if it spares the first
 		out.Revalued = out.Revalued || c.Def.Decodes
@@ -148,7 +162,7 @@ func (q Request) describeStack(info raster.Info) (*Picture, error) {
 
 // describeForms describes each form of the input, once for each way in which it is trimmed.
 func (q Request) describeForms(in *raster.StackInfo) (*Stack, error) {
-	s, kinds := &Stack{Input: in, pageFiles: q.PageFiles}, kindsOf(in)
+	s, kinds := &Stack{Input: in, Result: in.Arrangement, pageFiles: q.PageFiles}, kindsOf(in)
 	type variant struct {
 		form  int
 		crops string
@@ -248,6 +262,7 @@ func (p *Picture) OutputFrom(in *raster.Reader) raster.Output {
 	whole := *out.Stack
 	whole.Input = in.Stack()
 	whole.Meta = func(plane int) (metadata.Metadata, error) {
+		plane = p.Stack.Source(plane)
 		r, err := whole.Input.Described(plane)
 		if err != nil {
 			return metadata.Metadata{}, err

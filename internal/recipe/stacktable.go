@@ -19,8 +19,8 @@ type StackTable struct {
 
 // Table returns the table of a stack whose job has one. If picture is not "", a first column has that name.
 func (s *Stack) Table(picture string) *StackTable {
-	t := &StackTable{stack: s, picture: picture, places: make([][len(table.Axes)]int, s.Input.Count)}
-	for i, series := range s.Input.Series {
+	t := &StackTable{stack: s, picture: picture, places: make([][len(table.Axes)]int, s.Result.Count)}
+	for i, series := range s.Result.Series {
 		for j, at := range series.Places {
 			t.places[series.Plane(j)] = [...]int{i, at.T, at.C, at.Z}
 		}
@@ -33,7 +33,7 @@ func (s *Stack) Table(picture string) *StackTable {
 
 // Begin writes the lines that come before the table of a plane.
 func (t *StackTable) Begin(to io.Writer, plane int) error {
-	b := table.AppendConstant(nil, table.Page, fmt.Append(nil, t.stack.Input.Page(plane)))
+	b := table.AppendConstant(nil, table.Page, fmt.Append(nil, t.stack.Result.Page(plane)))
 	if t.picture != "" {
 		b = table.AppendConstant(b, table.Picture, table.AppendText(nil, t.picture))
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/regions"
 	"halorun/kernels"
 )
@@ -17,7 +18,8 @@ import (
 
 // Volume is the planes along z of one series, time and channel.
 type Volume struct {
-	In, Out []int // the planes of INPUT and of OUTPUT, by z
+	In, Out []int          // the planes of INPUT and of OUTPUT, by z
+	Place   metadata.Place // of its first plane, in its series
 	Passes  []*Pass
 }
 
@@ -46,16 +48,18 @@ func (s *Stack) findVolumes(chain kernels.Chain) error {
 	if s.Input.Series == nil {
 		return errNoZ(chain, "the planes of INPUT fit no axes: "+s.Input.NoAxes)
 	}
+	s.firstVolumes = []int{0}
 	for _, series := range s.Input.Series {
 		known := make(map[[2]int]*Volume)
 		for i, at := range series.Places {
 			key := [2]int{at.T, at.C}
 			if known[key] == nil {
-				known[key] = &Volume{In: make([]int, max(1, series.Z.Size))}
+				known[key] = &Volume{In: make([]int, max(1, series.Z.Size)), Place: metadata.Place{C: at.C, T: at.T}}
 				s.Volumes = append(s.Volumes, known[key])
 			}
 			known[key].In[at.Z] = series.Plane(i)
 		}
+		s.firstVolumes = append(s.firstVolumes, len(s.Volumes))
 	}
 	if !slices.ContainsFunc(s.Volumes, func(v *Volume) bool { return len(v.In) > 1 }) {
 		return errNoZ(chain, "INPUT has no planes along z; if its axes are misnamed, name them with option axes, as in axes=zyx")
@@ -80,7 +84,6 @@ func (s *Stack) describeVolumes(chain kernels.Chain) error {
 		depth int
 	}
 	known := make(map[kind][]*Pass)
-	s.places = make([]voxelPlace, s.Input.Count)
 	for _, v := range s.Volumes {
 		k := kind{s.Plane(v.In[0]), len(v.In)}
 		if known[k] == nil {
@@ -90,11 +93,9 @@ func (s *Stack) describeVolumes(chain kernels.Chain) error {
 			}
 			known[k] = passes
 		}
-		v.Passes, v.Out = known[k], v.In
-		for z, plane := range v.Out {
-			s.places[plane] = voxelPlace{v, z}
-		}
+		v.Passes = known[k]
 	}
+	s.arrange()
 	return nil
 }
 

@@ -19,7 +19,7 @@ type walk struct {
 	// input returns the Lane.Input for a plane of the pass's input.
 	input func(z int) (Input, error)
 	// describe tells the lane which plane a leg with user code computes.
-	describe func(z int) error
+	describe func(leg, z int) error
 	windows  []window // by leg
 }
 
@@ -84,7 +84,7 @@ func (w *walk) plane(ctx context.Context, i, z int, dst [][]byte) (err error) {
 		input, err = inputOf(v.before, reads.Lo), w.stepAlong(ctx, i-1, z, reads, v.before)
 	}
 	if err == nil && l.RunsCode() {
-		err = w.describe(z)
+		err = w.describe(i, z)
 	}
 	if err != nil {
 		return err

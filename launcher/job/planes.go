@@ -30,14 +30,14 @@ func (o *Options) shownOps(p *recipe.Picture) []string {
 
 // planPlanes returns what Run would do with the planes of a stack.
 func (r *run) planPlanes(p *picture) *ManyPlan {
-	plan := &ManyPlan{Pictures: p.Stack.Input.Count, Bytes: p.job.InputID.Size, Ops: r.report.Ops, Size: len(r.Launch.Placement)}
+	plan := &ManyPlan{Pictures: p.Stack.Result.Count, Bytes: p.job.InputID.Size, Ops: r.report.Ops, Size: len(r.Launch.Placement)}
 	if set := p.job.Input.Links; set != nil {
 		plan.Bytes = set.Bytes
 	}
 	input := r.absoluteInput()
 	for plane := range plan.Pictures {
-		mask := maskReport(p.job.Read.With, p.Stack.Plane(plane).Blocks())
-		plan.Outputs = append(plan.Outputs, PlannedPicture{input, p.Stack.Input.Page(plane), filepath.Base(r.Output), plan.Bytes, r.report.With, mask})
+		mask := maskReport(p.job.Read.With, p.Stack.Plane(p.Stack.Source(plane)).Blocks())
+		plan.Outputs = append(plan.Outputs, PlannedPicture{input, p.Stack.Result.Page(plane), filepath.Base(r.Output), plan.Bytes, r.report.With, mask})
 	}
 	return plan
 }
@@ -56,15 +56,18 @@ func (r *run) reportPlanes(s *recipe.Stack, log *picturesLog, failure error) err
 		resumed, finished = rowset.Union(resumed, p.Resumed), rowset.Union(finished, p.Finished)
 	}
 	if failure == nil {
-		finished = rowset.Set{{Hi: s.Input.Count}}
+		finished = rowset.Set{{Hi: s.Result.Count}}
 	}
-	failed := failedPlanes(s.Input, failure).Without(resumed)
+	var failed rowset.Set
+	if s.Result == s.Input.Arrangement { // errors name the pages of INPUT
+		failed = failedPlanes(s.Input, failure).Without(resumed)
+	}
 	finished = finished.Without(failed)
 	r.report.Pictures = &PicturesReport{Done: finished.Without(resumed).Len(), Resumed: resumed.Len(), Failed: failed.Len()}
 	input := r.absoluteInput()
-	for plane := 0; log != nil && plane < s.Input.Count; plane++ {
-		one, in := kernels.Rows{Lo: plane, Hi: plane + 1}, s.Plane(plane).Input
-		line := &folder.Record{In: input, Page: s.Input.Page(plane), State: folder.Done, Width: in.Width, Height: in.Height}
+	for plane := 0; log != nil && plane < s.Result.Count; plane++ {
+		one, in := kernels.Rows{Lo: plane, Hi: plane + 1}, s.Plane(s.Source(plane)).Input
+		line := &folder.Record{In: input, Page: s.Result.Page(plane), State: folder.Done, Width: in.Width, Height: in.Height}
 		for _, p := range r.report.processes {
 			line.Seconds += p.PlaneSeconds[plane]
 			if plane < len(p.PlaneBytes) { // only a head has them
@@ -74,7 +77,7 @@ func (r *run) reportPlanes(s *recipe.Stack, log *picturesLog, failure error) err
 				line.Rank = p.rank
 			}
 		}
-		for _, n := range s.Plane(plane).Input.Notices {
+		for _, n := range in.Notices {
 			line.Notices = append(line.Notices, r.Words(n))
 		}
 		switch {

@@ -96,7 +96,7 @@ func (r *run) picture(ctx context.Context) error {
 	} else {
 		record, err = r.openRecord(ctx, p)
 		if err == errFinished && p.Stack != nil {
-			r.report.Pictures = &PicturesReport{Resumed: p.Stack.Input.Count}
+			r.report.Pictures = &PicturesReport{Resumed: p.Stack.Result.Count}
 		}
 		if err != nil {
 			return err

@@ -103,7 +103,7 @@ func (w *work) record(state string) *Record {
 		r.Notices = slices.Concat(w.picture.Input.Notices, raster.DamageNotices(w.damage), w.watcher.Findings().Notices(), w.notices)
 		r.Seams = w.watcher.Seams().Total()
 		if s := w.picture.Stack; s != nil {
-			r.Planes = s.Input.Count
+			r.Planes = s.Result.Count
 		}
 		r.Trial, r.Borrowed, r.Blocks = w.trial, w.borrowed, w.picture.Blocks()
 		r.Revisions, r.Build, r.Chain = w.picture.Revisions(), Build(), w.chain

@@ -31,7 +31,7 @@ type Axis struct {
 func (m Metadata) WithAxes(format string, read Metadata, p Placement) (_ Metadata, notices []string) {
 	a, k := read.planeAxes(), m.Picture
 	if p = p.tidy(); p.scales() && !read.Picture.Shifted {
-		a.X, a.Y = a.X.placed(p[0], p[2]), a.Y.placed(p[4], p[5])
+		a.X, a.Y = a.X.Placed(p[0], p[2]), a.Y.Placed(p[4], p[5])
 	} else {
 		if (a.X.Origin != 0 || a.Y.Origin != 0) && !slices.ContainsFunc(m.Geo, isGeoTIFF) {
 			notices = append(notices, "position dropped: "+format+" cannot hold that of a turned or mirrored picture")
@@ -55,8 +55,8 @@ func (m Metadata) WithAxes(format string, read Metadata, p Placement) (_ Metadat
 	return m, notices
 }
 
-// placed returns the axis of a picture whose pixel x begins at factor·x + offset of this one.
-func (a Axis) placed(factor, offset float64) Axis {
+// Placed returns the axis of a picture whose pixel x begins at factor·x + offset of this one.
+func (a Axis) Placed(factor, offset float64) Axis {
 	a.Origin += float64(a.Step * (offset + (factor-1)/2))
 	a.Step *= factor
 	if !finite(a.Step, a.Origin) {

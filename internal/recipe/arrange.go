@@ -1,0 +1,98 @@
+package recipe
+
+import (
+	"slices"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/raster"
+	"halorun/kernels"
+)
+
+// Source returns the plane of INPUT that stands for a plane of OUTPUT: the same one, or the nearest along z.
+func (s *Stack) Source(plane int) int {
+	if s.Result == s.Input.Arrangement {
+		return plane
+	}
+	at := s.places[plane]
+	return at.sourceAt(len(at.Passes)-1, -1, at.z)
+}
+
+// sourceAt returns the plane of INPUT nearest to plane z of a leg of a pass. -1 is the last leg.
+func (v *Volume) sourceAt(pass, leg, z int) int {
+	p := v.Passes[pass]
+	if leg < 0 {
+		leg = len(p.legs) - 1
+	}
+	l := p.legs[leg]
+	return v.In[min(len(v.In)-1, int(float64(l.scaleZ*(float64(z)+0.5))+l.shiftZ))]
+}
+
+// last returns the leg whose result goes to OUTPUT.
+func (v *Volume) last() leg {
+	legs := v.Passes[len(v.Passes)-1].legs
+	return legs[len(legs)-1]
+}
+
+// movesPlanes reports whether OUTPUT has other planes of the volume than INPUT.
+func (v *Volume) movesPlanes() bool {
+	return v.last().planes != len(v.In) || v.last().shiftZ != 0 || v.last().scaleZ != 1
+}
+
+// placeZ returns the scale and the shift along z after an op that gets so many planes.
+func placeZ(scale, shift float64, op kernels.Op, planes int) (float64, float64) {
+	mover, ok := op.(kernels.PlaneMover)
+	if !ok {
+		return scale, shift
+	}
+	by, to := mover.PlaceZ(planes)
+	return scale * by, shift + float64(scale*to)
+}
+
+// arrange sets Result, the planes of OUTPUT in each volume, and places. Moved planes are numbered by time, z and channel.
+func (s *Stack) arrange() {
+	for _, v := range s.Volumes {
+		v.Out = v.In
+	}
+	if slices.ContainsFunc(s.Volumes, (*Volume).movesPlanes) {
+		s.Result = &raster.Arrangement{Series: slices.Clone(s.Input.Series), Groups: s.Input.Groups, Alike: s.Input.Alike, Banded: s.Input.Banded}
+		for i := range s.Result.Series {
+			s.arrangeSeries(i)
+		}
+	}
+	s.places = make([]voxelPlace, s.Result.Count)
+	for _, v := range s.Volumes {
+		for z, plane := range v.Out {
+			s.places[plane] = voxelPlace{v, z}
+		}
+	}
+}
+
+// arrangeSeries adds the planes of a series to Result.
+func (s *Stack) arrangeSeries(i int) {
+	series := &s.Result.Series[i]
+	channels, first := series.Channels(), s.Result.Count
+	own := s.Volumes[s.firstVolumes[i]:s.firstVolumes[i+1]]
+	last := own[0].last()
+	series.Z = series.Z.Placed(last.scaleZ, last.shiftZ)
+	series.Z.Size = last.planes
+	series.Places, series.Of = make(metadata.Places, len(own)*last.planes), nil
+	for _, v := range own {
+		v.Out = make([]int, last.planes)
+		for z := range v.Out {
+			n := (v.Place.T*last.planes+z)*channels + v.Place.C
+			v.Out[z], series.Places[n] = first+n, metadata.Place{Z: z, C: v.Place.C, T: v.Place.T}
+		}
+	}
+	for n := 0; len(s.Result.Series) > 1 && n < len(series.Places); n++ {
+		series.Of = append(series.Of, first+n)
+	}
+	s.Result.Count += len(series.Places)
+}
+
+// resultForms returns the index in Forms for each plane of OUTPUT, or nil if there is only one.
+func (s *Stack) resultForms() (all []int) {
+	for plane := 0; s.form != nil && plane < s.Result.Count; plane++ {
+		all = append(all, s.form[s.Source(plane)])
+	}
+	return all
+}

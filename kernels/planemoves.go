@@ -1,0 +1,162 @@
+package kernels
+
+import (
+	"fmt"
+	"sync/atomic"
+)
+
+// maxPlanes is the most planes that a Zarr may have.
+const maxPlanes = 1 << 20
+
+// PlaneMover is a Volumetric whose result has other planes than its input.
+type PlaneMover interface {
+	Volumetric
+	// PlaceZ says that position z of the result lies at scale·z + shift of the input, both from the first plane's edge.
+	PlaceZ(planes int) (scale, shift float64)
+}
+
+// alongOnly has the methods of an op that reads no neighbours within a plane.
+type alongOnly struct{}
+
+func (alongOnly) OutShape(in Shape) Shape    { return in }
+func (alongOnly) InRows(out Rows) Rows       { return out }
+func (alongOnly) Border() Border             { return BorderReplicate }
+func (alongOnly) Reference(in Planes) Planes { return in }
+
+// unmoved is alongOnly for a PlaneMover. As a plain Op, it copies its only plane.
+type unmoved struct{ alongOnly }
+
+func (unmoved) Bind(Shape) Applier { return keep{} }
+
+// copiedPlane is the PlanesApplier of an op that picks planes.
+type copiedPlane struct{}
+
+// ApplyPlanes implements PlanesApplier.
+func (copiedPlane) ApplyPlanes(dst [][]byte, src [][][]byte, _ int, out Rows) {
+	keep{}.Apply(dst, src[0], out)
+}
+
+// planeCrop is crop along z. Its fields are the parameters z and planes.
+type planeCrop struct {
+	unmoved
+	z, planes int
+}
+
+// selected returns the planes of the result. Negative numbers count from the end.
+func (c planeCrop) selected(planes int) Rows {
+	r, _ := selected("", "", "", c.z, c.planes, planes) // OutPlanes has its own words
+	return r
+}
+
+// OutPlanes implements Volumetric.
+func (c planeCrop) OutPlanes(planes int) (int, error) {
+	switch r := c.selected(planes); {
+	case r.Lo < 0 || r.Lo >= planes:
+		return 0, fmt.Errorf("crop: z=%d is outside of the volume, whose planes are 0 to %d", c.z, planes-1)
+	case r.Hi > planes:
+		return 0, fmt.Errorf("crop: planes=%d is too much, because only %d planes follow", c.planes, planes-r.Lo)
+	case r.Len() == 0:
+		return 0, fmt.Errorf("crop: planes=%d leaves nothing of the volume, which has %d planes", c.planes, planes)
+	}
+	return c.selected(planes).Len(), nil
+}
+
+func (c planeCrop) InPlanes(z, planes int) Rows          { return Rows{z, z + 1}.shifted(c.selected(planes).Lo) }
+func (c planeCrop) BindPlanes(Shape, int) PlanesApplier  { return copiedPlane{} }
+func (c planeCrop) PlaceZ(planes int) (float64, float64) { return 1, float64(c.selected(planes).Lo) }
+
+// ReferencePlanes implements Volumetric.
+func (c planeCrop) ReferencePlanes(in []Planes) []Planes {
+	r := c.selected(len(in))
+	return in[r.Lo:r.Hi]
+}
+
+// planeResize is resize along z.
+type planeResize struct {
+	unmoved
+	length, filter string // the parameters planes and filter
+	pixel          Pixel
+	axes           *axisCache
+}
+
+// axisCache has the axis for the latest number of planes, since InPlanes is called for each plane.
+type axisCache struct{ atomic.Pointer[axis] }
+
+func newPlaneResize(a Args) planeResize {
+	return planeResize{length: a.Text("planes"), filter: a.Text("filter"), pixel: a.Pixel(), axes: new(axisCache)}
+}
+
+// OutPlanes implements Volumetric.
+func (r planeResize) OutPlanes(planes int) (int, error) {
+	n := lengthOf(r.length, planes)
+	if n > maxPlanes {
+		return 0, fmt.Errorf("resize: the result would have %d planes; the limit is %d", n, maxPlanes)
+	}
+	return n, nil
+}
+
+// PlaceZ implements PlaneMover.
+func (r planeResize) PlaceZ(planes int) (scale, shift float64) {
+	return float64(planes) / float64(lengthOf(r.length, planes)), 0
+}
+
+// picks returns nil if the filter averages.
+func (r planeResize) picks() func(scaling) []int {
+	return map[string]func(scaling) []int{"nearest": leftSamples, "nearest-exact": middleSamples}[r.filter]
+}
+
+// axis returns the weights of the planes. Samples that may be missing or transparent get no negative ones.
+func (r planeResize) axis(planes int) *axis {
+	if a := r.axes.Load(); a != nil && a.in == planes {
+		return a
+	}
+	s, filter := scalingOf(planes, lengthOf(r.length, planes)), r.filter
+	if filter != "linear" && filter != "area" && (r.pixel.Alpha || r.pixel.Nodata != "") {
+		filter = map[bool]string{false: "linear", true: "area"}[filter == "lanczos3" && s.step > 1]
+	}
+	a := s.axis()
+	if at := r.picks(); at != nil {
+		for _, z := range at(s) {
+			a.add(z, 1)
+		}
+	} else {
+		a = resizeAxes(filter, [2]scaling{s, s})[0]
+	}
+	r.axes.Store(a)
+	return a
+}
+
+// InPlanes implements Volumetric.
+func (r planeResize) InPlanes(z, planes int) Rows {
+	first, weights := r.axis(planes).of(z)
+	return Rows{first, first + len(weights)}
+}
+
+// BindPlanes implements Volumetric.
+func (r planeResize) BindPlanes(in Shape, planes int) PlanesApplier {
+	if r.picks() != nil {
+		return copiedPlane{}
+	}
+	return newPlaneSums(in, r.pixel, func(z int) []float32 {
+		_, weights := r.axis(planes).of(z)
+		return weights
+	})
+}
+
+// ReferencePlanes implements Volumetric.
+func (r planeResize) ReferencePlanes(in []Planes) (out []Planes) {
+	a := r.axis(len(in))
+	for z := range a.out {
+		first, weights := a.of(z)
+		if r.picks() != nil {
+			out = append(out, in[first])
+			continue
+		}
+		var window []Planes
+		for k := range weights {
+			window = append(window, in[a.inside(first+k)])
+		}
+		out = append(out, referenceOfSums(window, weights, r.pixel))
+	}
+	return out
+}

@@ -3,18 +3,25 @@ package kernels
 import (
 	"cmp"
 	"slices"
+
+	"halorun/kernels/slabs"
 )
 
 // Grid is the op of python and exec: user code computes the blocks of a fixed grid. It has neither an Applier
 // nor a Reference, because this package runs no such code. See Stage.Cut.
 //
 // Any row of the result costs a whole Strip. So the rest of its stage reads no neighbouring rows.
+//
+// Blocks are numbered by z, y and x, and so are rows of blocks. Strips have the numbers of Layout, which in a picture are
+// its rows. The Grid of a volume is followed by a Global at once.
 type Grid struct {
 	Op
 	Code              UserCode
 	In, Out           Shape // with the partners that their rows have
 	InPixel, OutPixel Pixel
 	Width, Height     int // of a block without its halo; the last ones may be smaller
+	// Depth is the planes of a block without its halo, and Planes those of the volume. Both are 0 in a picture.
+	Depth, Planes int
 
 	// Skipped says by block that it is not computed. It is nil without a mask.
 	Skipped []bool
@@ -33,7 +40,7 @@ type Grid struct {
 // a new decision: checkpoints have the blocks.
 type FromBlocks interface {
 	Decision
-	// PutBlock stores the result of a block, and must not keep the slice. Blocks are numbered row by row. One
+	// PutBlock stores the result of a block, and must not keep the slice. Blocks are numbered by z, y, x. One
 	// goroutine puts them in that order, and leaves out those that are skipped.
 	PutBlock(block int, result []byte) error
 }
@@ -56,6 +63,9 @@ func buildGrid(name string) func(Args, int) ([]Op, error) {
 			if code.Returns == ReturnsLabels {
 				return []Op{g, stitching{grid: g}}, nil
 			}
+			if code.AlongZ() {
+				return []Op{g, keep{}}, nil
+			}
 			return []Op{g}, nil
 		})}, nil
 	}
@@ -75,6 +85,17 @@ func (h Holes) NewGrid(code UserCode, in Shape, p Pixel, with Partners) *Grid {
 		g.Out.Channels += code.Type.Bytes()
 	}
 	return g
+}
+
+// InVolume returns the grid for a volume of so many planes. Its code must be AlongZ.
+func (g Grid) InVolume(planes int) *Grid {
+	g.Depth, g.Planes = min(g.Code.BlockZ, planes), planes
+	return &g
+}
+
+// Layout numbers the rows of the result, so that a row of blocks is a turn. A picture counts as one plane.
+func (g *Grid) Layout() slabs.Layout {
+	return slabs.Layout{Depth: max(1, g.Planes), Height: g.In.Height, Thick: max(1, g.Depth), Step: g.Height}
 }
 
 // InBytes returns the size of a pixel of the input without its partners.
@@ -110,49 +131,83 @@ func (g *Grid) Border() Border { return BorderReflect101 }
 
 // InRows implements Op.
 func (g *Grid) InRows(out Rows) Rows {
+	if g.Code.AlongZ() {
+		return g.Rows(out.Lo / g.Height).hull(g.Rows((out.Hi - 1) / g.Height)).Grow(g.Code.Halo)
+	}
 	return g.Strip(g.StripAt(out.Lo)).hull(g.Strip(g.StripAt(out.Hi - 1))).Grow(g.Code.Halo)
 }
 
-// Rows returns those of the i-th row of blocks.
-func (g *Grid) Rows(i int) Rows { return Rows{i * g.Height, min((i+1)*g.Height, g.In.Height)} }
+// Rows returns those of the i-th row of blocks, in each of its planes.
+func (g *Grid) Rows(i int) Rows {
+	top := i % g.Down() * g.Height
+	return Rows{top, min(top+g.Height, g.In.Height)}
+}
+
+// Slab returns the planes of the i-th row of blocks.
+func (g *Grid) Slab(i int) Rows {
+	l := g.Layout()
+	planes, _ := l.Turn(i/g.Down()*l.Thick, 0)
+	return planes
+}
+
+// Numbers returns those of the i-th row of blocks.
+func (g *Grid) Numbers(i int) Rows {
+	planes, rows := g.Slab(i), g.Rows(i)
+	first := g.Layout().Number(planes.Lo, rows.Lo)
+	return Rows{first, first + planes.Len()*rows.Len()}
+}
+
+// RowAt returns the row of blocks that has a number.
+func (g *Grid) RowAt(number int) int {
+	l := g.Layout()
+	z, y := l.At(number)
+	return z/l.Thick*g.Down() + y/g.Height
+}
+
+// Reach returns the planes and the rows of the i-th row of blocks with its halo. They may lie outside the input.
+func (g *Grid) Reach(i int) (planes, rows Rows) {
+	return g.Slab(i).Grow(g.Code.HaloZ), g.Rows(i).Grow(g.Code.Halo)
+}
 
 // Columns returns those of the i-th block in a row.
 func (g *Grid) Columns(i int) Rows { return Rows{i * g.Width, min((i+1)*g.Width, g.In.Width)} }
 
-// Area returns the pixels of a block without its halo. Blocks are numbered row by row.
+// Area returns the pixels of a block without its halo, in each of its planes.
 func (g *Grid) Area(block int) Area {
 	return Area{g.Rows(block / g.Across()), g.Columns(block % g.Across())}
 }
 
 // Pixels returns how many a block has with its halo.
 func (g *Grid) Pixels(block int) int {
-	a := g.Area(block)
-	return a.Rows.Grow(g.Code.Halo).Len() * a.Columns.Grow(g.Code.Halo).Len()
+	planes, rows := g.Reach(block / g.Across())
+	return planes.Len() * rows.Len() * g.Area(block).Columns.Grow(g.Code.Halo).Len()
 }
 
 // BlocksIn returns the numbers of the blocks that have any of the rows.
 func (g *Grid) BlocksIn(rows Rows) Rows {
-	return Rows{rows.Lo / g.Height * g.Across(), ((rows.Hi-1)/g.Height + 1) * g.Across()}
+	return Rows{g.RowAt(rows.Lo) * g.Across(), (g.RowAt(rows.Hi-1) + 1) * g.Across()}
 }
 
 // Strip returns the rows of the i-th strip: the blocks that one rank reads together. That is one row of blocks, or enough
 // rows for a few batches, so that most batches are full.
 func (g *Grid) Strip(i int) Rows {
-	return Rows{i * g.stripHeight(), min((i+1)*g.stripHeight(), g.In.Height)}
+	end := min((i+1)*g.stripRows(), g.Deep()*g.Down())
+	return Rows{g.Numbers(i * g.stripRows()).Lo, g.Numbers(end - 1).Hi}
 }
 
 // StripAt returns the strip that has row y.
-func (g *Grid) StripAt(y int) int { return y / g.stripHeight() }
+func (g *Grid) StripAt(y int) int { return g.RowAt(y) / g.stripRows() }
 
 // Strips returns the number of strips.
-func (g *Grid) Strips() int { return g.StripAt(g.In.Height-1) + 1 }
+func (g *Grid) Strips() int { return g.StripAt(g.Layout().Len()-1) + 1 }
 
-func (g *Grid) stripHeight() int {
+// stripRows returns the rows of blocks in a strip.
+func (g *Grid) stripRows() int {
 	const batches = 4
 	if g.Code.Batch <= 1 {
-		return g.Height
+		return 1
 	}
-	return g.Height * ((batches*g.Code.Batch + g.Across() - 1) / g.Across())
+	return (batches*g.Code.Batch + g.Across() - 1) / g.Across()
 }
 
 // GivesBlocks reports whether the results go to a FromBlocks.
@@ -161,20 +216,31 @@ func (g *Grid) GivesBlocks() bool { return g.Code.Returns != ReturnsPixels }
 // Skips reports whether a block is left out.
 func (g *Grid) Skips(block int) bool { return g.Skipped != nil && g.Skipped[block] }
 
+// SkipsRow reports whether all of the i-th row of blocks is left out.
+func (g *Grid) SkipsRow(i int) bool {
+	return g.Skipped != nil && !slices.Contains(g.Skipped[i*g.Across():][:g.Across()], false)
+}
+
 // Across returns the number of blocks in a row.
 func (g *Grid) Across() int { return (g.In.Width + g.Width - 1) / g.Width }
 
-// Down returns the number of rows of blocks.
+// Down returns the number of rows of blocks in a slab.
 func (g *Grid) Down() int { return (g.In.Height + g.Height - 1) / g.Height }
+
+// Deep returns the number of slabs, which is 1 in a picture.
+func (g *Grid) Deep() int {
+	l := g.Layout()
+	return (l.Depth + l.Thick - 1) / l.Thick
+}
 
 // BlockBytes returns the memory that holds a block with its halo, before or after the call.
 func (g *Grid) BlockBytes() int {
-	return (g.Width + 2*g.Code.Halo) * (g.Height + 2*g.Code.Halo) * max(g.In.Channels, g.Out.Channels)
+	return g.Pixels(0) * max(g.In.Channels, g.Out.Channels)
 }
 
 // BatchBytes is BlockBytes for the blocks of one call.
 func (g *Grid) BatchBytes() int {
-	return min(max(1, g.Code.Batch), g.Across()*g.Down()) * g.BlockBytes()
+	return min(max(1, g.Code.Batch), g.Across()*g.Down()*g.Deep()) * g.BlockBytes()
 }
 
 // The most memory for blocks that wait for their call, and for results that wait for their rows.
@@ -206,12 +272,27 @@ func (s Stage) Grid() *Grid {
 	return nil
 }
 
+// WithGrid returns the stage with another Grid in place of its own.
+func (s Stage) WithGrid(g *Grid) Stage {
+	s.Steps = slices.Clone(s.Steps)
+	for i, step := range s.Steps {
+		switch op := step.Op.(type) {
+		case *Grid:
+			s.Steps[i].Op = g
+		case stitching:
+			op.grid = g
+			s.Steps[i].Op = op
+		}
+	}
+	return s
+}
+
 // Cut returns the parts of a stage before and after its Grid. Each of them can have a Pipeline.
 func (s Stage) Cut() (before, after Stage) {
 	g := s.Grid()
 	i := slices.IndexFunc(s.Steps, func(step Step) bool { return step.Op == Op(g) })
 	return Stage{Rearrange: s.Rearrange, Steps: s.Steps[:i], In: s.In, Out: g.In, InPixel: s.InPixel, OutPixel: g.InPixel, sparse: s.sparse},
-		Stage{Steps: s.Steps[i+1:], In: g.Out, Out: s.Out, InPixel: g.OutPixel, OutPixel: s.OutPixel}
+		Stage{Steps: s.Steps[i+1:], In: s.Steps[i].Out, Out: s.Out, InPixel: g.OutPixel, OutPixel: s.OutPixel}
 }
 
 // mayFollowGrid reports whether each row of a step's result depends only on the same row of its input.

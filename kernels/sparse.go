@@ -22,8 +22,7 @@ func (s Stage) Skipping(skipped []bool) Stage {
 	g := *s.Grid()
 	g.Skipped = skipped
 	before, _ := s.Cut()
-	s.Steps = slices.Clone(s.Steps)
-	s.Steps[len(before.Steps)].Op = &g
+	s = s.WithGrid(&g)
 	s.sparse = sync.OnceValue(func() []Sparse { return before.trace(g.patches()) })
 	return s
 }

@@ -88,7 +88,7 @@ func (c Chain) StagesWith(in Shape, p Pixel, with Partners, passOn bool) ([]Stag
 			err = stages.addCall(call, labels)
 		}
 		if err == nil && call.AlongZ() {
-			stages[len(stages)-1].OverVolume = call.Def.Global
+			stages[len(stages)-1].OverVolume = call.Def.Global || call.Def.RunsCode
 			if stages.alongZ() == alongZ {
 				err = errFlattened
 			}

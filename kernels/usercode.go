@@ -29,7 +29,7 @@ var _ = register(Definition{
 		{Name: "function", Label: "Function", Kind: KindText, Normalise: normaliseIdentifier, optional: true, Doc: "its name, if the file has several functions"},
 	}, gridParams...),
 	Check: checkUserCode("file", "missing file; use file=@model.py"),
-	Build: buildGrid("python"), notice: noticeOfSeams,
+	Build: buildGrid("python"), notice: noticeOfSeams, alongZ: hasBlocksAlongZ,
 })
 
 var _ = register(Definition{
@@ -40,7 +40,7 @@ var _ = register(Definition{
 		{Name: "command", Label: "Command", Kind: KindText, Normalise: normaliseFreeText, optional: true, Doc: "a command line for sh; put it in double quotes if it has commas"},
 	}, gridParams...),
 	Check: checkUserCode("command", "missing command; use command=./program"),
-	Build: buildGrid("exec"), notice: noticeOfSeams,
+	Build: buildGrid("exec"), notice: noticeOfSeams, alongZ: hasBlocksAlongZ,
 })
 
 // Values of UserCode.Returns.
@@ -52,7 +52,7 @@ const (
 
 var gridParams = []Param{
 	{Name: "block", Label: "Block", Kind: KindText, Text: "1024", Normalise: normaliseBlock, Doc: "1 to 65536, or whole: the side of a block in pixels"},
-	{Name: "halo", Label: "Halo", Kind: KindInt, Max: 4096, Usual: Range{0, 64}, Step: 1, unit: "px", Doc: "pixels around each block that the code also sees"},
+	{Name: "halo", Label: "Halo", Kind: KindInt, Max: maxHalo, Usual: Range{0, 64}, Step: 1, unit: "px", Doc: "pixels around each block that the code also sees"},
 	{Name: "args", Label: "Arguments", Kind: KindText, Normalise: normaliseFreeText, optional: true, Doc: "any text for the code; put it in double quotes if it has commas"},
 	{Name: "timeout", Label: "Timeout", Kind: KindText, Text: "0", Normalise: normaliseTimeout, optional: true, Doc: "how long a block may take, such as 90 (seconds) or 5m; 0 is no limit"},
 	{Name: "type", Label: "Type", Kind: KindChoice, Text: "auto", optional: true, Choices: []string{"auto", "bool", "uint8", "int8", "uint16", "int16", "uint32", "int32", "float32", "float64"}, Doc: "of the result; with bands, it spares the trial call"},
@@ -62,10 +62,16 @@ var gridParams = []Param{
 	{Name: "without", Label: "Without", Kind: KindText, Normalise: normaliseNames, optional: true, Doc: "names of option with that the code does not get, separated by spaces"},
 	{Name: "returns", Label: "Returns", Kind: KindChoice, Text: "pixels", optional: true, Choices: []string{"pixels", ReturnsLabels, ReturnsRows}, Doc: "labels are numbers of objects, which are joined across blocks; rows make OUTPUT a table"},
 	{Name: "batch", Label: "Batch", Kind: KindInt, Max: 65536, Usual: Range{0, 64}, Step: 1, optional: true, Doc: "the code gets up to so many blocks of equal size as one array; with 0 it gets one block"},
+	{Name: "block-z", Label: "Block along z", Kind: KindText, Normalise: unlessEmpty(normaliseBlock), optional: true, Doc: "1 to 65536, or whole: the planes of a block, which is then (Z, H, W); 64 if only halo-z is given"},
+	{Name: "halo-z", Label: "Halo along z", Kind: KindText, Normalise: unlessEmpty(normaliseHalo), optional: true, Doc: "0 to 4096: planes before and after each block that the code also sees; 0 if only block-z is given"},
 }
+
+func hasBlocksAlongZ(a Args) bool { return a.Text("block-z") != "" || a.Text("halo-z") != "" }
 
 const (
 	maxBlock     = 65536
+	maxHalo      = 4096
+	usualBlockZ  = 64
 	maxFreeText  = 100_000 // Linux limits an argument or a variable of a process to 128 KiB
 	maxCodeBytes = 4 << 20 // of all files of a chain, which are sent to every rank
 	codeFileKind = "a Python file"
@@ -159,6 +165,24 @@ func normaliseBlock(text string) (string, error) {
 	return readableNumber(v), nil
 }
 
+func normaliseHalo(text string) (string, error) {
+	v, err := parseNumber(strings.TrimSuffix(text, "px"))
+	if err != nil || v < 0 || v > maxHalo || v != math.Trunc(v) {
+		return "", fmt.Errorf("must be an integer from 0 to %d", maxHalo)
+	}
+	return strconv.Itoa(int(v)), nil
+}
+
+// unlessEmpty returns the Param.Normalise of a parameter that may be left out.
+func unlessEmpty(normalise func(string) (string, error)) func(string) (string, error) {
+	return func(text string) (string, error) {
+		if text == "" {
+			return "", nil
+		}
+		return normalise(text)
+	}
+}
+
 func normaliseTimeout(text string) (string, error) {
 	if seconds, err := parseNumber(text); err == nil {
 		text = readableNumber(seconds) + "s"
@@ -188,12 +212,17 @@ type UserCode struct {
 	Without   string        // names of partners, separated by spaces
 	Returns   string
 	Batch     int // the most blocks of a call; 0 means one block, without an axis for the batch
+	// BlockZ is the most planes of a block, or 0 if blocks have no axis z.
+	BlockZ, HaloZ int
 
 	// Type and Bands are those of the result. Bands is 0 until a trial call has found them.
 	Type  dtype.Type
 	Bands int
 	Bool  bool // its valid samples are 0 and 1
 }
+
+// AlongZ reports whether blocks have an axis z.
+func (u UserCode) AlongZ() bool { return u.BlockZ > 0 }
 
 // MayTake reports whether the code is offered a partner. A Python function also needs a parameter for it.
 func (u UserCode) MayTake(name string) bool { return !slices.Contains(strings.Fields(u.Without), name) }
@@ -205,6 +234,11 @@ func userCode(op string, a Args) UserCode {
 		u.Path, u.Sum = file[:i], file[i+1:]
 	}
 	u.Block, _ = strconv.Atoi(a.Text("block"))
+	if hasBlocksAlongZ(a) {
+		planes, _ := strconv.Atoi(cmp.Or(a.Text("block-z"), strconv.Itoa(usualBlockZ)))
+		u.BlockZ = cmp.Or(planes, math.MaxInt32)
+		u.HaloZ, _ = strconv.Atoi(a.Text("halo-z"))
+	}
 	u.Timeout, _ = time.ParseDuration(a.Text("timeout"))
 	u.Missing, u.Nodata = strings.TrimPrefix(a.Text("missing"), "auto"), dtype.Nodata(a.Text("nodata"))
 	u.Without, u.Returns, u.Batch = a.Text("without"), strings.TrimPrefix(a.Text("returns"), "pixels"), a.Int("batch")

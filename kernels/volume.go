@@ -120,10 +120,15 @@ func (s Stage) Undecided() Stage {
 	return s
 }
 
-// Tall returns a stage that stands for all planes of one with OverVolume. It has only the Global, and cannot have a Pipeline.
+// Tall returns a stage that stands for all planes of one with OverVolume. It has only the Global, and before it a Grid of
+// the volume. It cannot have a Pipeline.
 func (s Stage) Tall(layout slabs.Layout) Stage {
 	s.Out.Height = layout.Len()
-	return Stage{Steps: []Step{{s.Global(), s.Out, s.Out}}, In: s.Out, Out: s.Out, InPixel: s.OutPixel, OutPixel: s.OutPixel, OverVolume: true, Layout: layout}
+	steps := []Step{{s.Global(), s.Out, s.Out}}
+	if g := s.Grid(); g != nil && g.Code.AlongZ() {
+		steps = slices.Insert(steps, 0, Step{g, s.Out, s.Out})
+	}
+	return Stage{Steps: steps, In: s.Out, Out: s.Out, InPixel: s.OutPixel, OutPixel: s.OutPixel, OverVolume: true, Layout: layout}
 }
 
 // Decide returns an empty decision of the stage's Global for some runs of its rows.

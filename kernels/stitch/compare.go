@@ -57,10 +57,11 @@ type pair struct {
 }
 
 // compare fills c.pairs and the counts of doubted pixels.
-func (c *comparison) compare(a, b *rim) {
+func (c *comparison) compare(a, b *rim) error {
 	overlap := a.window.intersect(b.window)
-	c.sides[0].look(a, overlap, b.core)
-	c.sides[1].look(b, overlap, a.core)
+	if err := cmp.Or(c.sides[0].look(a, overlap, b.core), c.sides[1].look(b, overlap, a.core)); err != nil {
+		return err
+	}
 	c.intersect()
 	c.pairUp()
 	for i, p := range c.pairs {
@@ -81,6 +82,7 @@ func (c *comparison) compare(a, b *rim) {
 		c.sides[0].doubted[m] -= confirmed.inCore[1]
 		c.sides[1].doubted[n] -= confirmed.inCore[0]
 	}
+	return nil
 }
 
 func (c *comparison) join(p *pair) {
@@ -88,26 +90,33 @@ func (c *comparison) join(p *pair) {
 }
 
 // look finds the runs and the pieces of a rim in the overlap.
-func (s *side) look(r *rim, overlap, otherCore box) {
-	s.rim, s.runs, s.piece = r, s.runs[:0], s.piece[:0]
-	s.doubted, s.joined = zeros(s.doubted, len(r.parts)), zeros(s.joined, len(r.parts))
-	for _, n := range r.runs {
-		if overlap.pixels(n.y, n.lo, n.hi) > 0 {
-			s.piece = append(s.piece, len(s.runs))
-			s.runs = append(s.runs, run{n.y, max(n.lo, overlap.left), min(n.hi, overlap.right), n.part})
-			s.doubted[n.part] += otherCore.pixels(n.y, n.lo, n.hi)
-		}
+func (s *side) look(r *rim, overlap, otherCore cuboid) (err error) {
+	if s.runs, err = r.appendRuns(s.runs[:0], overlap); err != nil {
+		return err
 	}
-	eachOverlap(s.runs, s.runs, 1, func(i, j int) {
-		if s.runs[i].part == s.runs[j].part {
-			i, j = s.find(i), s.find(j)
-			s.piece[max(i, j)] = min(i, j)
-		}
-	})
+	s.rim, s.piece = r, resized(s.piece, len(s.runs))
+	s.doubted, s.joined = zeros(s.doubted, len(r.parts)), zeros(s.joined, len(r.parts))
+	for i, n := range s.runs {
+		s.piece[i] = i
+		s.doubted[n.part] += otherCore.pixels(n.row, n.lo, n.hi)
+	}
+	eachOverlap(s.runs, s.runs, nextRow, s.connect)
+	if overlap.planes() > 1 {
+		eachOverlap(s.runs, s.runs, nextPlane, s.connect)
+	}
 	s.area, s.latest = zeros(s.area, len(s.runs)), zeros(s.latest, len(s.runs))
 	for i, n := range s.runs {
 		s.piece[i] = s.piece[s.piece[i]]
 		s.area[s.piece[i]] += n.hi - n.lo
+	}
+	return nil
+}
+
+// connect puts two adjacent runs into one piece, if they are of the same part.
+func (s *side) connect(i, j int) {
+	if s.runs[i].part == s.runs[j].part {
+		i, j = s.find(i), s.find(j)
+		s.piece[max(i, j)] = min(i, j)
 	}
 }
 
@@ -119,14 +128,14 @@ func (s *side) find(i int) int {
 	return i
 }
 
-// eachOverlap calls do for the runs of a and b that share columns, if that of b is so many rows further down.
-func eachOverlap(a, b []run, down int, do func(i, j int)) {
+// eachOverlap calls do for the runs of a and b that share columns, if that of b is so much further on.
+func eachOverlap(a, b []run, further place, do func(i, j int)) {
 	for i, j := 0, 0; i < len(a) && j < len(b); {
 		m, n := &a[i], &b[j]
-		if m.y+down == n.y && m.lo < n.hi && n.lo < m.hi {
+		if m.row+further == n.row && m.lo < n.hi && n.lo < m.hi {
 			do(i, j)
 		}
-		if m.y+down < n.y || m.y+down == n.y && m.hi <= n.hi {
+		if m.row+further < n.row || m.row+further == n.row && m.hi <= n.hi {
 			i++
 		} else {
 			j++
@@ -158,8 +167,8 @@ func (c *comparison) intersect() {
 		if at == len(c.shares) {
 			c.shares = append(c.shares, share{between: between})
 		}
-		y, lo, hi := a.runs[i].y, max(a.runs[i].lo, b.runs[j].lo), min(a.runs[i].hi, b.runs[j].hi)
-		c.shares[at].add(share{pixels: hi - lo, inCore: [2]int{a.core.pixels(y, lo, hi), b.core.pixels(y, lo, hi)}})
+		row, lo, hi := a.runs[i].row, max(a.runs[i].lo, b.runs[j].lo), min(a.runs[i].hi, b.runs[j].hi)
+		c.shares[at].add(share{pixels: hi - lo, inCore: [2]int{a.core.pixels(row, lo, hi), b.core.pixels(row, lo, hi)}})
 	})
 }
 

@@ -15,27 +15,52 @@ import (
 	"halorun/kernels/label"
 )
 
-// picture has a number for each pixel.
+// picture has a number for each pixel of its planes.
 type picture struct {
-	width  int
-	pixels []uint32
+	width, height int
+	pixels        []uint32
 }
 
-func newPicture(width, height int) picture { return picture{width, make([]uint32, width*height)} }
+func newPicture(width, height int) picture { return newVolume(width, height, 1) }
 
-func (p picture) height() int { return len(p.pixels) / p.width }
+func newVolume(width, height, planes int) picture {
+	return picture{width, height, make([]uint32, width*height*planes)}
+}
 
-func (p picture) fill(b box, v uint32) {
-	b = b.intersect(box{0, 0, p.width, p.height()})
-	for y := b.top; y < b.bottom; y++ {
-		for x := b.left; x < b.right; x++ {
-			p.pixels[y*p.width+x] = v
+func (p picture) planes() int { return len(p.pixels) / (p.width * p.height) }
+
+func (p picture) empty() picture { return newVolume(p.width, p.height, p.planes()) }
+
+func (p picture) index(z, y, x int) int { return (z*p.height+y)*p.width + x }
+
+func (p picture) fill(b box, v uint32) { p.fillAll(cuboid{b, 0, 1}, v) }
+
+func (p picture) fillAll(c cuboid, v uint32) {
+	p.each(c, func(i, _ int) { p.pixels[i] = v })
+}
+
+// each passes the index of each pixel in a cuboid to do, and the sum of its distances from the cuboid's centre.
+func (p picture) each(c cuboid, do func(i, distance int)) {
+	from := func(i, lo, hi int) int { return max(i-(lo+hi)/2, (lo+hi)/2-i) }
+	in := c.intersect(cuboid{box{0, 0, p.width, p.height}, 0, p.planes()})
+	for z := in.front; z < in.back; z++ {
+		for y := in.face.top; y < in.face.bottom; y++ {
+			for x := in.face.left; x < in.face.right; x++ {
+				do(p.index(z, y, x), from(z, c.front, c.back)+from(y, c.face.top, c.face.bottom)+from(x, c.face.left, c.face.right))
+			}
 		}
 	}
 }
 
 func (p picture) grid(block, halo int) Grid {
-	return Grid{p.width, p.height(), min(block, p.width), min(block, p.height()), halo}
+	return Grid{Width: p.width, Height: p.height, BlockWidth: min(block, p.width), BlockHeight: min(block, p.height), Halo: halo}
+}
+
+// cubes is grid for a volume.
+func (p picture) cubes(block, halo, blockZ, haloZ int) Grid {
+	g := p.grid(block, halo)
+	g.Planes, g.BlockPlanes, g.HaloZ = p.planes(), min(blockZ, p.planes()), haloZ
+	return g
 }
 
 // block returns a block with its halo, as the function gets it.
@@ -45,11 +70,13 @@ func (p picture) block(g Grid, number int) picture {
 		i = (i%period + period) % period
 		return min(i, period-i)
 	}
-	core := g.core(number)
-	b := picture{width: core.right - core.left + 2*g.Halo}
-	for y := core.top - g.Halo; y < core.bottom+g.Halo; y++ {
-		for x := core.left - g.Halo; x < core.right+g.Halo; x++ {
-			b.pixels = append(b.pixels, p.pixels[reflect(y, g.Height)*p.width+reflect(x, g.Width)])
+	c := g.padded(number)
+	b := picture{c.face.width(), c.face.height(), make([]uint32, 0, c.rows()*c.face.width())}
+	for i := range c.rows() {
+		z, y := c.at(i)
+		row := p.pixels[p.index(reflect(z, p.planes()), reflect(y, p.height), 0):]
+		for x := c.face.left; x < c.face.right; x++ {
+			b.pixels = append(b.pixels, row[reflect(x, p.width)])
 		}
 	}
 	return b
@@ -57,7 +84,7 @@ func (p picture) block(g Grid, number int) picture {
 
 // numbered returns the objects in the order of their first pixels.
 func (p picture) numbered() picture {
-	out, labels := newPicture(p.width, p.height()), map[uint32]uint32{0: 0}
+	out, labels := p.empty(), map[uint32]uint32{0: 0}
 	for i, v := range p.pixels {
 		if _, ok := labels[v]; !ok {
 			labels[v] = uint32(len(labels))
@@ -67,9 +94,9 @@ func (p picture) numbered() picture {
 	return out
 }
 
-// components numbers the connected pixels of equal value.
-func (p picture) components(diagonal bool) picture {
-	out, count := newPicture(p.width, p.height()), uint32(0)
+// components numbers the connected pixels of equal value. Neighbours differ in at most so many coordinates.
+func (p picture) components(axes int) picture {
+	out, count := p.empty(), uint32(0)
 	var todo []int
 	for first, v := range p.pixels {
 		if v == 0 || out.pixels[first] != 0 {
@@ -79,15 +106,13 @@ func (p picture) components(diagonal bool) picture {
 		out.pixels[first] = count
 		for todo = append(todo, first); len(todo) > 0; {
 			last := len(todo) - 1
-			x0, y0 := todo[last]%p.width, todo[last]/p.width
+			x, y, z := todo[last]%p.width, todo[last]/p.width%p.height, todo[last]/p.width/p.height
 			todo = todo[:last]
-			for y := max(0, y0-1); y < min(p.height(), y0+2); y++ {
-				for x := max(0, x0-1); x < min(p.width, x0+2); x++ {
-					if i := y*p.width + x; p.pixels[i] == v && out.pixels[i] == 0 && (diagonal || x == x0 || y == y0) {
-						out.pixels[i], todo = count, append(todo, i)
-					}
+			p.each(cuboid{box{x - 1, y - 1, x + 2, y + 2}, z - 1, z + 2}, func(i, distance int) {
+				if distance <= axes && p.pixels[i] == v && out.pixels[i] == 0 {
+					out.pixels[i], todo = count, append(todo, i)
 				}
-			}
+			})
 		}
 	}
 	return out
@@ -162,10 +187,12 @@ func scratchIn(t testing.TB) func() (label.File, error) {
 func job(t testing.TB, r *rand.Rand, in picture, g Grid, f function) (picture, Counts) {
 	t.Helper()
 	ranks := 1 + r.IntN(4)
-	rows, owners := make([][]label.Rows, ranks), make([]int, g.down())
+	rows, owners := make([][]label.Rows, ranks), make([]int, g.deep()*g.down())
 	for s := range owners {
 		owners[s] = r.IntN(ranks)
-		rows[owners[s]] = append(rows[owners[s]], label.Rows{Lo: s * g.BlockHeight, Hi: s*g.BlockHeight + g.rows(s)})
+		core := g.firstCore(s)
+		first := g.Layout().Number(core.at(0))
+		rows[owners[s]] = append(rows[owners[s]], label.Rows{Lo: first, Hi: first + core.rows()})
 	}
 	all, pipe := make([]*Labels, ranks), make([][]chan []byte, ranks)
 	for rank := range all {
@@ -176,7 +203,7 @@ func job(t testing.TB, r *rand.Rand, in picture, g Grid, f function) (picture, C
 		}
 	}
 	var p Packer
-	for number := range g.across() * g.down() {
+	for number := range g.across() * len(owners) {
 		if b := f(in.block(g, number), number); b.pixels != nil {
 			if err := all[owners[number/g.across()]].Put(number, p.Pack(nil, g, number, b.pixels)); err != nil {
 				t.Fatal(err)
@@ -191,9 +218,14 @@ func job(t testing.TB, r *rand.Rand, in picture, g Grid, f function) (picture, C
 	if err := group.Wait(); err != nil {
 		t.Fatal(err)
 	}
-	out := newPicture(g.Width, g.Height)
-	for y := range g.Height {
-		readRow(t, all[owners[y/g.BlockHeight]], y, out.pixels[y*g.Width:][:g.Width])
+	out := in.empty()
+	for rank, l := range all {
+		for _, run := range rows[rank] {
+			for number := run.Lo; number < run.Hi; number++ {
+				z, y := g.Layout().At(number)
+				readRow(t, l, number, out.pixels[out.index(z, y, 0):][:g.Width])
+			}
+		}
 	}
 	for _, l := range all {
 		if l.Count() != slices.Max(out.pixels) || l.Counts() != all[0].Counts() {

@@ -15,12 +15,15 @@ type joiner struct {
 	objects int64             // that are numbered
 	found   Counts
 	labels  []uint32
+	// For each row of a slab:
+	rows  []uint32 // as strip.rows
+	roots []uint32 // how many begin there
 }
 
 // node is a part at a seam. The root of an object is the part that has its first pixel. The zero value is a root.
 type node struct {
 	up    int64  // the parent plus 1; in a root the object's flags, negated
-	row   uint32 // as in member, but in the picture
+	row   uint32 // as in member, but in the volume, plane by plane
 	label uint32 // member.before, until a root gets its label
 }
 
@@ -37,7 +40,7 @@ func (j *joiner) joinAll() (err error) {
 
 // join adds the summaries of a strip.
 func (j *joiner) join(number int) (err error) {
-	s, across := &j.strips[number], j.grid.across()
+	s, across, core := &j.strips[number], j.grid.across(), j.grid.firstCore(number)
 	for column := range across {
 		var summary []byte
 		if s.rank == 0 {
@@ -51,7 +54,8 @@ func (j *joiner) join(number int) (err error) {
 		members, links := summaryOf(summary)
 		first := j.nodes.Len()
 		for _, m := range members {
-			j.nodes.Append(node{-int64(m.flags), uint32(number*j.grid.BlockHeight) + m.row, m.before})
+			z, y := core.at(int(m.row))
+			j.nodes.Append(node{-int64(m.flags), uint32(z*j.grid.Height + y), m.before})
 		}
 		j.firsts = append(j.firsts, j.nodes.Len())
 		for _, l := range links {
@@ -66,7 +70,7 @@ func (j *joiner) join(number int) (err error) {
 	if s.rank == 0 {
 		return nil
 	}
-	return j.getRows(s.rank, s)
+	return j.getRegion(s.rank, &s.rows)
 }
 
 // root returns the root of a node's object, and halves the path to it.
@@ -104,11 +108,37 @@ func (j *joiner) unite(a, b int) {
 	j.flag(a, -second.up)
 }
 
-// numberRoots labels the objects that begin with a part at a seam of a strip, and completes the strip's rows.
-func (j *joiner) numberRoots(number int) {
-	rows, top, across := j.strips[number].rows, uint32(number*j.grid.BlockHeight), j.grid.across()
-	lo, hi := j.firsts[number*across], j.firsts[(number+1)*across]
-	roots := make([]uint32, len(rows))
+// numberSlab numbers the objects of the slab that begins with a strip. The order of first pixels goes through all its
+// strips in each plane, so they cannot be numbered one by one.
+func (j *joiner) numberSlab(first int) error {
+	end, planes := first+j.grid.down(), j.grid.firstCore(first).planes()
+	j.rows = resized(j.rows, planes*j.grid.Height)
+	for number := first; number < end; number++ {
+		b, err := j.strips[number].rows.All(&j.buffer)
+		if err != nil {
+			return err
+		}
+		rows := view[uint32](b)
+		for z := range planes {
+			rows = rows[copy(j.rowsOf(number, z), rows):]
+		}
+		j.store.Release(&j.strips[number].rows)
+	}
+	j.numberRoots(first, end)
+	return nil
+}
+
+// rowsOf returns what j.rows has for a strip in plane z of its slab.
+func (j *joiner) rowsOf(strip, z int) []uint32 {
+	face := j.grid.firstCore(strip).face
+	return j.rows[z*j.grid.Height:][face.top:face.bottom]
+}
+
+// numberRoots labels the objects that begin with a part at a seam of a slab's strips, and completes j.rows.
+func (j *joiner) numberRoots(first, end int) {
+	j.roots = zeros(j.roots, len(j.rows))
+	rows, roots, top := j.rows, j.roots, uint32(j.grid.firstCore(first).front*j.grid.Height)
+	lo, hi := j.firsts[first*j.grid.across()], j.firsts[end*j.grid.across()]
 	for i := lo; i < hi; i++ {
 		if n := j.nodes.At(i); n.up <= 0 && j.nodes.Err == nil {
 			roots[n.row-top]++
@@ -131,10 +161,20 @@ func (j *joiner) numberRoots(number int) {
 
 // answer passes the rows and the labels of a strip to its rank.
 func (j *joiner) answer(number int) (err error) {
-	j.numberRoots(number)
+	if number%j.grid.down() == 0 {
+		if err := j.numberSlab(number); err != nil {
+			return err
+		}
+	}
 	s, across := &j.strips[number], j.grid.across()
-	if s.rank > 0 {
-		err = j.put(s.rank, store.Bytes(s.rows))
+	j.labels = j.labels[:0]
+	for z := range j.grid.firstCore(number).planes() {
+		j.labels = append(j.labels, j.rowsOf(number, z)...)
+	}
+	if s.rank == 0 {
+		err = j.replace(&s.rows, store.Bytes(j.labels))
+	} else {
+		err = j.put(s.rank, store.Bytes(j.labels))
 	}
 	for column := 0; column < across && err == nil; column++ {
 		j.labels = j.labels[:0]
@@ -142,13 +182,13 @@ func (j *joiner) answer(number int) (err error) {
 			_, n := j.root(i)
 			j.labels = append(j.labels, n.label)
 		}
-		switch {
-		case j.nodes.Err != nil:
+		if j.nodes.Err != nil {
 			return j.nodes.Err
-		case s.rank > 0:
-			err = j.put(s.rank, store.Bytes(j.labels))
-		default:
+		}
+		if s.rank == 0 {
 			err = j.replace(&s.blocks[column].seams, store.Bytes(j.labels))
+		} else {
+			err = j.put(s.rank, store.Bytes(j.labels))
 		}
 	}
 	if err != nil {

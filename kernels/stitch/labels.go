@@ -3,6 +3,8 @@ package stitch
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"math"
 	"sync"
 	"sync/atomic"
 
@@ -17,7 +19,7 @@ import (
 type Labels struct {
 	grid    Grid
 	store   store.Store
-	strips  []strip // of the whole picture
+	strips  []strip // of the whole volume
 	local   []int   // the numbers of this rank's strips
 	readers sync.Pool
 
@@ -45,8 +47,8 @@ func (c *Counts) Plus(o *Counts) *Counts {
 type strip struct {
 	rank   int
 	blocks []block // nil if this rank needs nothing of them
-	// rows first has the number of inner parts that begin in each row, and then that of all objects that begin above it.
-	rows   []uint32
+	// rows first has the number of inner parts that begin in each row, and then that of all objects that begin before it.
+	rows   store.Region // of uint32
 	panels []panel
 }
 
@@ -66,20 +68,36 @@ type Team interface {
 // mostLanes limits the goroutines of Resolve, and so their memory. The function takes far longer.
 const mostLanes = 4
 
-// WorkBytes returns about how much memory Pack and Resolve need beside that of Labels.
-func (g Grid) WorkBytes() int64 {
-	window := int64(g.BlockWidth+2*g.Halo) * int64(g.BlockHeight+2*g.Halo)
-	return 4*window + min(2*mostLanes*panelSpans, int64(g.Width)*int64(g.Height))*spanBytes
+// lanes returns the most goroutines of Resolve, and about how much memory either they or Pack need for windows.
+func (g Grid) lanes() (lanes int, bytes int64) {
+	const mostBytes = 64 << 20
+	padded := int64(g.BlockWidth+2*g.Halo) * int64(g.BlockHeight+2*g.Halo) * int64(g.Layout().Thick+2*g.HaloZ)
+	if g.Planes <= 1 {
+		return mostLanes, 4 * padded
+	}
+	// In a volume two windows share so much that a comparison needs as much memory as Pack.
+	most := min(max(1, mostBytes/(4*padded)), mostLanes)
+	return int(most), most * 4 * padded
 }
 
-// New returns empty Labels for some rows of a picture, which must be sorted, and be whole rows of blocks. What
-// exceeds the memory goes to a scratch file, unless scratch is nil.
+// WorkBytes returns about how much memory Pack and Resolve need beside that of Labels.
+func (g Grid) WorkBytes() int64 {
+	layout := g.Layout()
+	_, windows := g.lanes()
+	slab := 2 * 4 * int64(layout.Thick) * int64(g.Height) // see joiner
+	return windows + slab + min(2*mostLanes*panelSpans, int64(g.Width)*int64(layout.Len()))*spanBytes
+}
+
+// New returns empty Labels for some rows with the numbers of g.Layout, which must be sorted, and be whole rows of
+// blocks. What exceeds the memory goes to a scratch file, unless scratch is nil.
 func New(g Grid, rows []label.Rows, memory int64, scratch func() (label.File, error)) *Labels {
-	l := &Labels{grid: g, store: store.Store{Limit: memory, Create: scratch}, strips: make([]strip, g.down())}
+	l := &Labels{grid: g, store: store.Store{Limit: memory, Create: scratch}, strips: make([]strip, g.deep()*g.down())}
 	l.readers.New = func() any { return new(reader) }
 	for _, run := range rows {
-		for s := run.Lo / g.BlockHeight; s*g.BlockHeight < run.Hi; s++ {
+		for number := run.Lo; number < run.Hi; {
+			s, row := g.stripAt(number)
 			l.local, l.strips[s].blocks = append(l.local, s), make([]block, g.across())
+			number += g.firstCore(s).rows() - row
 		}
 	}
 	return l
@@ -101,6 +119,9 @@ func (l *Labels) Put(number int, packed []byte) error {
 // Resolve computes the labels together with all other ranks, in the given number of goroutines. team is nil if this
 // rank has all rows.
 func (l *Labels) Resolve(ctx context.Context, lanes int, team Team) error {
+	if int64(l.grid.Layout().Len()) > math.MaxUint32 { // see node
+		return fmt.Errorf("cannot label a volume of %d rows in all planes; crop it", l.grid.Layout().Len())
+	}
 	m := &mail{ctx: ctx, Labels: l, team: team}
 	if team != nil {
 		if err := m.passRims(); err != nil {
@@ -132,7 +153,8 @@ type worker struct {
 func (l *Labels) eachStrip(ctx context.Context, lanes int, do func(w *worker, strip int) error) error {
 	g, ctx := errgroup.WithContext(ctx)
 	var taken atomic.Int64
-	for range min(lanes, mostLanes, len(l.local)) {
+	most, _ := l.grid.lanes()
+	for range min(lanes, most, len(l.local)) {
 		g.Go(func() (err error) {
 			w := &worker{ctx: ctx, Labels: l}
 			w.indexes = make(map[[2]int]int)

@@ -12,7 +12,7 @@ import (
 )
 
 // mail carries what ranks tell each other about strips, as items of any size in messages of a limited size. All ranks go
-// through the strips from the top, so none waits for a rank that waits for it.
+// through the strips in order, so none waits for a rank that waits for it.
 type mail struct {
 	ctx context.Context
 	*Labels
@@ -67,31 +67,35 @@ func rimOf(b *block) *store.Region   { return &b.rim }
 func seamsOf(b *block) *store.Region { return &b.seams }
 
 // send sends a region of each block of a strip.
-func (m *mail) send(to int, s *strip, of func(*block) *store.Region) error {
-	for i := range s.blocks {
-		b, err := of(&s.blocks[i]).All(&m.buffer)
-		if err == nil {
-			err = m.put(to, b)
-		}
-		if err != nil {
-			return err
-		}
+func (m *mail) send(to int, s *strip, of func(*block) *store.Region) (err error) {
+	for i := 0; i < len(s.blocks) && err == nil; i++ {
+		err = m.putRegion(to, *of(&s.blocks[i]))
 	}
-	return nil
+	return err
 }
 
 // receive is the other end of send.
-func (m *mail) receive(from int, s *strip, of func(*block) *store.Region) error {
-	for i := range s.blocks {
-		b, err := m.get(from)
-		if err == nil {
-			err = m.replace(of(&s.blocks[i]), b)
-		}
-		if err != nil {
-			return err
-		}
+func (m *mail) receive(from int, s *strip, of func(*block) *store.Region) (err error) {
+	for i := 0; i < len(s.blocks) && err == nil; i++ {
+		err = m.getRegion(from, of(&s.blocks[i]))
 	}
-	return nil
+	return err
+}
+
+func (m *mail) putRegion(to int, r store.Region) error {
+	b, err := r.All(&m.buffer)
+	if err != nil {
+		return err
+	}
+	return m.put(to, b)
+}
+
+func (m *mail) getRegion(from int, r *store.Region) error {
+	b, err := m.get(from)
+	if err != nil {
+		return err
+	}
+	return m.replace(r, b)
 }
 
 func (l *Labels) replace(r *store.Region, content []byte) (err error) {
@@ -120,17 +124,16 @@ func (m *mail) findOwners() error {
 	return nil
 }
 
-// passRims gives each rank the rims of the strips above its own that their halos cover.
+// passRims gives each rank the rims of the strips before its own that their halos cover.
 func (m *mail) passRims() error {
 	err := m.findOwners()
-	_, down := m.grid.reach()
 	for number := 0; number < len(m.strips) && err == nil; number++ {
 		s := &m.strips[number]
 		served := []int{s.rank}
-		for below := number + 1; below <= number+down && below < len(m.strips) && err == nil; below++ {
-			to := m.strips[below].rank
+		for later := range m.grid.near(number) {
+			to := m.strips[later].rank
 			switch {
-			case slices.Contains(served, to):
+			case err != nil || later < number || slices.Contains(served, to):
 				continue
 			case m.rank == to:
 				s.blocks = make([]block, m.grid.across())
@@ -176,7 +179,7 @@ func (m *mail) ask() error {
 		s := &m.strips[number]
 		err := m.send(0, s, seamsOf)
 		if err == nil {
-			err = m.put(0, store.Bytes(s.rows))
+			err = m.putRegion(0, s.rows)
 		}
 		if err == nil {
 			err = m.flush(0)
@@ -187,7 +190,7 @@ func (m *mail) ask() error {
 	}
 	for _, number := range m.local {
 		s := &m.strips[number]
-		err := m.getRows(0, s)
+		err := m.getRegion(0, &s.rows)
 		if err == nil {
 			err = m.receive(0, s, seamsOf)
 		}
@@ -196,10 +199,4 @@ func (m *mail) ask() error {
 		}
 	}
 	return nil
-}
-
-func (m *mail) getRows(from int, s *strip) error {
-	b, err := m.get(from)
-	s.rows = append(s.rows[:0], view[uint32](b)...)
-	return err
 }

@@ -14,7 +14,8 @@ import (
 //	rim, in unsigned varints:
 //		for each row of the core, how many inner parts begin in it
 //		the number of parts at seams, and for each: first row, inner parts before it in that row, area, flags
-//		runs of these parts until the end: rows since the previous run, column, length, part
+//		for each plane of the window: the size of its runs, unless it is the last; then the runs of these parts:
+//			rows since the previous run, column, length, part
 //	core, in words of 32 bits:
 //		for each row, its number of runs, and for each: code, columns since the previous run, length
 //		These three share a word if they fit. Otherwise 0 is followed by columns, length and code.
@@ -41,12 +42,14 @@ const (
 
 // Packer packs blocks, and reuses its memory. The zero value is ready for one goroutine.
 type Packer struct {
+	window  cuboid
 	changes []uint64
 	runs    []label.Span // in the window; their Label is an index of numbers
 	ends    []int        // of each row's runs
 	numbers []number
 	indexes map[uint32]uint32
 	seams   []byte // the list of parts at seams
+	plane   []byte // the rim's runs in one plane
 	core    []uint32
 }
 
@@ -59,36 +62,48 @@ type number struct {
 	part  bool
 }
 
-// Pack appends a block's result for Labels.Put to dst. pixels has the block with its whole halo, and 0 for background.
+// Pack appends a block's result for Labels.Put to dst. pixels has the block with its whole halo, plane by plane, and 0
+// for background.
 func (p *Packer) Pack(dst []byte, g Grid, block int, pixels []uint32) []byte {
 	core, window := g.core(block), g.window(block)
-	stride := core.right - core.left + 2*g.Halo
-	p.scan(pixels[(window.top-core.top+g.Halo)*stride+window.left-core.left+g.Halo:], stride, window)
-	p.describe(window, g.inset(core, margin), g.inset(window, 1))
+	p.scan(pixels, g.padded(block), window)
+	middle, seen := g.inset(core, margin, margin), g.inset(window, 1, 1)
+	for z := window.front; z < window.back; z++ {
+		p.describe(z, middle.plane(z), seen.plane(z))
+	}
 
 	start := len(dst)
-	dst = p.packCore(append(dst, make([]byte, sizeBytes)...), core, window)
-	dst = p.packRim(dst, window, g.inset(core, g.Halo))
+	dst = p.packCore(append(dst, make([]byte, sizeBytes)...), core)
+	unseen := g.inset(core, g.Halo, g.HaloZ)
+	for z := window.front; z < window.back-1; z++ {
+		p.plane = p.packRim(p.plane[:0], z, unseen.plane(z))
+		dst = append(appendAll(dst, len(p.plane)), p.plane...)
+	}
+	dst = p.packRim(dst, window.back-1, unseen.plane(window.back-1))
 	binary.LittleEndian.PutUint64(dst[start:], uint64(len(dst)-start-sizeBytes))
 	return append(dst, store.Bytes(p.core)...)
 }
 
-func (p *Packer) row(y int, window box) []label.Span {
-	return p.runs[p.ends[y-window.top]:p.ends[y-window.top+1]]
+func (p *Packer) row(z, y int) []label.Span {
+	i := (z-p.window.front)*p.window.face.height() + y - p.window.face.top
+	return p.runs[p.ends[i]:p.ends[i+1]]
 }
 
 // scan finds the runs of a window, and makes an entry for each of their numbers.
-func (p *Packer) scan(pixels []uint32, stride int, window box) {
-	width, most := window.right-window.left, uint32(0)
-	p.changes, p.runs, p.ends = resized(p.changes, width/64+1), p.runs[:0], append(p.ends[:0], 0)
-	for y := range window.bottom - window.top {
-		row := pixels[y*stride:][:width]
-		findChanges(p.changes, row)
-		p.runs = appendRuns(p.runs, row, p.changes, uint32(window.left))
-		for _, run := range p.runs[p.ends[y]:] {
-			most = max(most, run.Label)
+func (p *Packer) scan(pixels []uint32, padded, window cuboid) {
+	face, most := window.face, uint32(0)
+	p.window, p.changes, p.runs, p.ends = window, resized(p.changes, face.width()/64+1), p.runs[:0], append(p.ends[:0], 0)
+	for z := window.front; z < window.back; z++ {
+		for y := face.top; y < face.bottom; y++ {
+			above := (z-padded.front)*padded.face.height() + y - padded.face.top
+			row, first := pixels[above*padded.face.width()+face.left-padded.face.left:][:face.width()], len(p.runs)
+			findChanges(p.changes, row)
+			p.runs = appendRuns(p.runs, row, p.changes, uint32(face.left))
+			for _, run := range p.runs[first:] {
+				most = max(most, run.Label)
+			}
+			p.ends = append(p.ends, len(p.runs))
 		}
-		p.ends = append(p.ends, len(p.runs))
 	}
 	if int(most) > len(p.runs) {
 		most = p.renumber()
@@ -113,10 +128,12 @@ func (p *Packer) renumber() uint32 {
 	return uint32(len(p.indexes))
 }
 
-// describe measures the numbers. Those that leave the first box are at a seam, and those that leave the second are large.
-func (p *Packer) describe(window, middle, seen box) {
+// describe measures the numbers in plane z. Those that leave the first box are at a seam, and those that leave the
+// second are large.
+func (p *Packer) describe(z int, middle, seen box) {
+	window := p.window.face
 	for y := window.top; y < window.bottom; y++ {
-		for _, run := range p.row(y, window) {
+		for _, run := range p.row(z, y) {
 			n, lo, hi := &p.numbers[run.Label], int(run.Lo), int(run.Hi)
 			n.area += hi - lo
 			if !middle.holds(y, lo, hi) {
@@ -130,12 +147,12 @@ func (p *Packer) describe(window, middle, seen box) {
 }
 
 // packCore fills p.core, and appends what the rim says about the parts.
-func (p *Packer) packCore(rim []byte, core, window box) []byte {
+func (p *Packer) packCore(rim []byte, core cuboid) []byte {
 	var parts [2]uint32 // by kind
-	out, left, right := p.core[:0], uint32(core.left), uint32(core.right)
+	out, left, right := p.core[:0], uint32(core.face.left), uint32(core.face.right)
 	p.seams = p.seams[:0]
-	for y := core.top; y < core.bottom; y++ {
-		runs := p.row(y, window)
+	for row := range core.rows() {
+		runs := p.row(core.at(row))
 		for len(runs) > 0 && runs[0].Hi <= left {
 			runs = runs[1:]
 		}
@@ -150,7 +167,7 @@ func (p *Packer) packCore(rim []byte, core, window box) []byte {
 				n.part, n.code = true, 2*parts[n.kind]+uint32(n.kind)
 				parts[n.kind]++
 				if n.kind == atSeam {
-					p.seams = appendAll(p.seams, y-core.top, int(parts[inner]-above), n.area, int(n.flags))
+					p.seams = appendAll(p.seams, row, int(parts[inner]-above), n.area, int(n.flags))
 				}
 			}
 			if gap, length := lo-x, hi-lo; gap|length < 1<<columnBits && n.code < 1<<codeBits {
@@ -166,11 +183,12 @@ func (p *Packer) packCore(rim []byte, core, window box) []byte {
 	return append(appendAll(rim, int(parts[atSeam])), p.seams...)
 }
 
-// packRim appends the runs of the parts at seams, except those in a box that no other block sees.
-func (p *Packer) packRim(rim []byte, window, unseen box) []byte {
+// packRim appends the runs of the parts at seams in plane z, except those in a box that no other block sees.
+func (p *Packer) packRim(rim []byte, z int, unseen box) []byte {
+	window := p.window.face
 	above := window.top
 	for y := window.top; y < window.bottom; y++ {
-		for _, run := range p.row(y, window) {
+		for _, run := range p.row(z, y) {
 			lo, hi := int(run.Lo), int(run.Hi)
 			if code := p.numbers[run.Label].code; code&1 == atSeam && !unseen.holds(y, lo, hi) {
 				rim, above = appendAll(rim, y-above, lo-window.left, hi-lo, int(code/2)), y

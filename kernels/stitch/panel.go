@@ -13,7 +13,7 @@ import (
 // and a wide strip need not fit into memory.
 type panel struct {
 	spans store.Region
-	ends  []int // 0, and the end of each row's spans
+	ends  store.Region // of int64: 0, and the end of each row's spans
 }
 
 // A panel ends with the block that gives it panelSpans, counting one more for each row of a block.
@@ -23,17 +23,24 @@ type labeller struct {
 	spans               []label.Span // of the next panel, block by block
 	ends                []int        // 0, and the end of each row of each block
 	inner               []uint32     // the labels of a block's inner parts
+	latest              []uint32     // the greatest label so far in each row of the strip
+	sortedEnds          []int64
 	core, seams, sorted []byte
 }
 
 // label replaces the blocks of a strip by panels.
 func (w *worker) label(number int) error {
 	s := &w.strips[number]
-	w.spans, w.ends = w.spans[:0], append(w.ends[:0], 0)
+	rows, err := s.rows.All(&w.seams)
+	if err != nil {
+		return err
+	}
+	w.spans, w.ends, w.latest = w.spans[:0], append(w.ends[:0], 0), append(w.latest[:0], view[uint32](rows)...)
+	w.store.Release(&s.rows)
 	for column := range s.blocks {
 		err := context.Cause(w.ctx)
 		if b := &s.blocks[column]; err == nil && b.core.Size() > 0 {
-			err = w.labelBlock(b, w.grid.core(number*len(s.blocks)+column), s.rows)
+			err = w.labelBlock(b, w.grid.core(number*len(s.blocks)+column).face)
 		}
 		if err == nil && (len(w.spans)+len(w.ends) >= panelSpans || column == len(s.blocks)-1) {
 			err = w.endPanel(s)
@@ -42,12 +49,12 @@ func (w *worker) label(number int) error {
 			return err
 		}
 	}
-	s.blocks, s.rows = nil, nil
+	s.blocks = nil
 	return nil
 }
 
-// labelBlock adds the runs of a block to the next panel. latest has the greatest label so far in each row.
-func (w *worker) labelBlock(b *block, core box, latest []uint32) error {
+// labelBlock adds the runs of a block to the next panel.
+func (w *worker) labelBlock(b *block, core box) error {
 	packed, err := b.core.All(&w.core)
 	answer, failed := b.seams.All(&w.seams)
 	if err = cmp.Or(err, failed); err != nil {
@@ -55,8 +62,8 @@ func (w *worker) labelBlock(b *block, core box, latest []uint32) error {
 	}
 	words, seams := view[uint32](packed), view[uint32](answer)
 	w.inner = w.inner[:0]
-	for y := range latest {
-		if words = w.labelRow(words, core, seams, &latest[y]); words == nil {
+	for y := range w.latest {
+		if words = w.labelRow(words, core, seams, &w.latest[y]); words == nil {
 			return errDamaged
 		}
 	}
@@ -102,7 +109,7 @@ func (w *worker) labelRow(words []uint32, core box, seams []uint32, latest *uint
 }
 
 func (w *worker) endPanel(s *strip) error {
-	spans, ends, height := w.spans, w.ends, len(s.rows)
+	spans, ends, height := w.spans, w.ends, len(w.latest)
 	w.spans, w.ends = spans[:0], ends[:1]
 	if len(spans) == 0 {
 		return nil
@@ -111,15 +118,17 @@ func (w *worker) endPanel(s *strip) error {
 	if err != nil {
 		return err
 	}
-	p, sorted := panel{region, make([]int, 1, height+1)}, view[label.Span](region.Draft(&w.sorted))[:0]
+	sorted := view[label.Span](region.Draft(&w.sorted))[:0]
+	w.sortedEnds = append(w.sortedEnds[:0], 0)
 	for y := range height {
 		for i := y; i+1 < len(ends); i += height {
 			sorted = append(sorted, spans[ends[i]:ends[i+1]]...)
 		}
-		p.ends = append(p.ends, len(sorted))
+		w.sortedEnds = append(w.sortedEnds, int64(len(sorted)))
 	}
-	s.panels = append(s.panels, p)
-	return region.Write(0, store.Bytes(sorted))
+	index, err := w.store.Keep(store.Bytes(w.sortedEnds))
+	s.panels = append(s.panels, panel{region, index})
+	return cmp.Or(err, region.Write(0, store.Bytes(sorted)))
 }
 
 // reader is the memory of a goroutine in Row and Spans.
@@ -129,9 +138,14 @@ type reader struct{ buffer []byte }
 func (l *Labels) eachPanel(y int, use func([]label.Span)) error {
 	r := l.readers.Get().(*reader)
 	defer l.readers.Put(r)
-	for _, p := range l.strips[y/l.grid.BlockHeight].panels {
-		ends := p.ends[y%l.grid.BlockHeight:]
-		b, err := p.spans.Read(int64(ends[0])*spanBytes, (ends[1]-ends[0])*spanBytes, &r.buffer)
+	strip, row := l.grid.stripAt(y)
+	for _, p := range l.strips[strip].panels {
+		b, err := p.ends.Read(8*int64(row), 2*8, &r.buffer)
+		if err != nil {
+			return err
+		}
+		ends := view[int64](b)
+		b, err = p.spans.Read(ends[0]*spanBytes, int(ends[1]-ends[0])*spanBytes, &r.buffer)
 		if err != nil {
 			return err
 		}
@@ -140,7 +154,7 @@ func (l *Labels) eachPanel(y int, use func([]label.Span)) error {
 	return nil
 }
 
-// Spans appends the runs of row y that have a label.
+// Spans appends the runs of row y that have a label. y is a number of the grid's Layout.
 func (l *Labels) Spans(y int, dst []label.Span) ([]label.Span, error) {
 	first := len(dst)
 	err := l.eachPanel(y, func(spans []label.Span) {

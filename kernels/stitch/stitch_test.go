@@ -25,7 +25,7 @@ func TestSmallObjectsAreThoseOfTheWholePicture(t *testing.T) {
 	for range 150 {
 		in, side := newPicture(1+r.IntN(40), 1+r.IntN(40)), 1+r.IntN(7)
 		for object := range uint32(r.IntN(80)) { // of scattered pixels
-			x0, y0 := r.IntN(in.width), r.IntN(in.height())
+			x0, y0 := r.IntN(in.width), r.IntN(in.height)
 			for range 1 + r.IntN(side*side) {
 				x, y := x0+r.IntN(side), y0+r.IntN(side)
 				in.fill(box{x, y, x + 1, y + 1}, object)
@@ -42,7 +42,7 @@ func TestSmallObjectsAreThoseOfTheWholePicture(t *testing.T) {
 func TestComponentsOfAnySizeAreThoseOfTheWholePicture(t *testing.T) {
 	r := rand.New(rand.NewPCG(2, 2))
 	for range 150 {
-		in, diagonal, values := newPicture(1+r.IntN(50), 1+r.IntN(50)), r.IntN(2) == 0, 1+r.Uint32N(2)
+		in, axes, values := newPicture(1+r.IntN(50), 1+r.IntN(50)), 2-r.IntN(2), 1+r.Uint32N(2)
 		density := 0.3 + 0.7*r.Float64()
 		for i := range in.pixels {
 			if r.Float64() < density {
@@ -50,8 +50,8 @@ func TestComponentsOfAnySizeAreThoseOfTheWholePicture(t *testing.T) {
 			}
 		}
 		g := in.grid(2+r.IntN(20), 1+r.IntN(6))
-		got, counts := job(t, r, in, g, func(b picture, _ int) picture { return b.components(diagonal) })
-		if !slices.Equal(got.pixels, in.components(diagonal).pixels) || counts.Disputed != 0 {
+		got, counts := job(t, r, in, g, func(b picture, _ int) picture { return b.components(axes) })
+		if !slices.Equal(got.pixels, in.components(axes).pixels) || counts.Disputed != 0 {
 			t.Fatalf("%+v: other objects, or counts %+v", g, counts)
 		}
 	}
@@ -65,8 +65,8 @@ func TestSpiralIsOneLargeObject(t *testing.T) {
 		in.fill(box{i, i + 1, i + 1, i + 2}, 0)
 		in.fill(box{i + 1, i + 2, i + 2, i + 3}, 1)
 	}
-	want := in.components(false)
-	got, counts := job(t, rand.New(rand.NewPCG(3, 3)), in, in.grid(16, 3), func(b picture, _ int) picture { return b.components(false) })
+	want := in.components(1)
+	got, counts := job(t, rand.New(rand.NewPCG(3, 3)), in, in.grid(16, 3), func(b picture, _ int) picture { return b.components(1) })
 	if !slices.Equal(got.pixels, want.pixels) || slices.Max(got.pixels) != 1 || counts != (Counts{Large: 1}) {
 		t.Errorf("%d objects, %+v", slices.Max(got.pixels), counts)
 	}
@@ -107,12 +107,12 @@ func TestTouchingCellsStayApartIfBordersDifferByAPixel(t *testing.T) {
 	for range 12 {
 		in := cells(r, 144, 144, 12)
 		g := in.grid(20+r.IntN(30), 4+r.IntN(20))
-		seen := newPicture(in.width, in.height()) // the cell that each pixel's own block gives it to
+		seen := newPicture(in.width, in.height) // the cell that each pixel's own block gives it to
 		got, counts := job(t, r, in, g, func(b picture, number int) picture {
-			out, core := picture{b.width, slices.Clone(b.pixels)}, g.core(number)
+			out, core := picture{b.width, b.height, slices.Clone(b.pixels)}, g.core(number).face
 			for i := range out.pixels {
 				x, y := i%b.width, i/b.width
-				if x > 0 && y > 0 && x < b.width-1 && y < b.height()-1 && r.IntN(2) == 0 {
+				if x > 0 && y > 0 && x < b.width-1 && y < b.height-1 && r.IntN(2) == 0 {
 					out.pixels[i] = b.pixels[i+[]int{-1, 1, -b.width, b.width}[r.IntN(4)]]
 				}
 				x, y = x+core.left-g.Halo, y+core.top-g.Halo
@@ -151,7 +151,8 @@ func TestBlocksThatDisagree(t *testing.T) {
 		"only in a halo":  {[2]picture{draw([]box{{12, 3, 15, 9}}), draw()}, draw(), 0},
 		"one is skipped":  {[2]picture{draw([]box{both})}, draw([]box{both.intersect(left)}), 0},
 	} {
-		g := Grid{20, 14, 10, 14, 8}
+		g := c.want.grid(10, 8)
+		g.BlockHeight = 14
 		got, counts := job(t, rand.New(rand.NewPCG(5, 5)), c.want, g, func(_ picture, number int) picture {
 			if c.views[number].pixels == nil {
 				return picture{}
@@ -184,10 +185,13 @@ func TestRanksAndMemoryChangeNothing(t *testing.T) {
 		if number%7 == 3 {
 			return picture{}
 		}
-		return b.components(number%2 == 0)
+		return b.components(2 - number%2)
 	}
-	for _, g := range []Grid{{40, 40, 4, 4, 6}, {60, 50, 9, 9, 2}, {2400, 130, 100, 100, 2}} { // the last has several panels and messages
-		in := newPicture(g.Width, g.Height)
+	for _, g := range []Grid{
+		{40, 40, 4, 4, 6, 0, 0, 0}, {60, 50, 9, 9, 2, 0, 0, 0}, {13, 14, 4, 4, 5, 9, 2, 3}, {20, 19, 9, 9, 2, 20, 9, 1},
+		{2400, 130, 100, 100, 2, 0, 0, 0}, // several panels and messages
+	} {
+		in := newVolume(g.Width, g.Height, g.Layout().Depth)
 		first, counts := job(t, r, in, g, noise)
 		if got, again := job(t, r, in, g, noise); !slices.Equal(got.pixels, first.pixels) || again != counts {
 			t.Errorf("%+v: the results differ", g)
@@ -197,7 +201,7 @@ func TestRanksAndMemoryChangeNothing(t *testing.T) {
 
 // alone resolves packed blocks without other ranks.
 func alone(t testing.TB, g Grid, blocks ...[]byte) (l *Labels, err error) {
-	l = New(g, []label.Rows{{Hi: g.Height}}, 0, nil)
+	l = New(g, []label.Rows{{Hi: g.Layout().Len()}}, 0, nil)
 	for number, b := range blocks {
 		if err := l.Put(number, b); err != nil {
 			return nil, err
@@ -209,7 +213,7 @@ func alone(t testing.TB, g Grid, blocks ...[]byte) (l *Labels, err error) {
 func TestTooManyObjects(t *testing.T) {
 	mostObjects = 2
 	defer func() { mostObjects = math.MaxUint32 }()
-	g := Grid{3, 1, 3, 1, 0}
+	g := newPicture(3, 1).grid(3, 0)
 	if _, err := alone(t, g, new(Packer).Pack(nil, g, 0, []uint32{1, 2, 3})); !errors.Is(err, label.ErrTooMany) {
 		t.Errorf("got %v", err)
 	}
@@ -217,11 +221,12 @@ func TestTooManyObjects(t *testing.T) {
 
 func FuzzPut(f *testing.F) {
 	in := cells(rand.New(rand.NewPCG(8, 8)), 32, 8, 4)
-	g := in.grid(16, 3)
+	in.height = 4
+	g := in.cubes(16, 3, 2, 0)
 	f.Add(new(Packer).Pack(nil, g, 0, in.block(g, 0).pixels), new(Packer).Pack(nil, g, 1, in.block(g, 1).pixels))
 	f.Fuzz(func(t *testing.T, left, right []byte) {
 		l, err := alone(t, g, left, right)
-		for y := 0; err == nil && y < g.Height; y++ {
+		for y := 0; err == nil && y < g.Layout().Len(); y++ {
 			row := make([]uint32, g.Width)
 			readRow(t, l, y, row)
 			if slices.Max(row) > l.Count() {

@@ -52,12 +52,13 @@ type summariser struct {
 	members      []member
 	links        []link
 	summary      []byte
+	begun        []uint32 // the inner parts that begin in each row of the strip
 }
 
 // summarise stores the summaries of a strip's blocks, and counts the inner parts of its rows.
 func (w *worker) summarise(number int) (err error) {
 	s := &w.strips[number]
-	s.rows = make([]uint32, w.grid.rows(number))
+	w.begun = zeros(w.begun, w.grid.firstCore(number).rows())
 	for column := range s.blocks {
 		b := &s.blocks[column]
 		if b.rim.Size() == 0 {
@@ -68,10 +69,10 @@ func (w *worker) summarise(number int) (err error) {
 		}
 		w.members, w.links = w.members[:0], w.links[:0]
 		for _, p := range w.own.parts {
-			w.members = append(w.members, member{uint32(p.row), s.rows[p.row] + uint32(p.before), p.flags})
+			w.members = append(w.members, member{uint32(p.row), w.begun[p.row] + uint32(p.before), p.flags})
 		}
 		for row, n := range w.own.begin {
-			s.rows[row] += n
+			w.begun[row] += n
 		}
 		if err := w.linkAll(number, column); err != nil {
 			return err
@@ -85,16 +86,19 @@ func (w *worker) summarise(number int) (err error) {
 			return err
 		}
 	}
-	return nil
+	return w.replace(&s.rows, store.Bytes(w.begun))
 }
 
 // linkAll compares w.own, which is the rim of the given block, with those of the earlier blocks that it sees.
 func (w *worker) linkAll(strip, column int) error {
-	across, down := w.grid.reach()
-	for up := range min(strip, down) + 1 {
-		blocks := w.strips[strip-up].blocks
+	across := ceilDiv(w.grid.Halo, w.grid.BlockWidth)
+	for earlier := range w.grid.near(strip) {
+		if earlier > strip {
+			break
+		}
+		blocks := w.strips[earlier].blocks
 		end := min(column+across+1, len(blocks))
-		if up == 0 {
+		if earlier == strip {
 			end = column
 		}
 		for x := max(0, column-across); x < end; x++ {
@@ -104,18 +108,20 @@ func (w *worker) linkAll(strip, column int) error {
 			if blocks[x].rim.Size() == 0 {
 				continue
 			}
-			if err := w.earlier.read(w.grid, (strip-up)*len(blocks)+x, blocks[x].rim); err != nil {
+			if err := w.earlier.read(w.grid, earlier*len(blocks)+x, blocks[x].rim); err != nil {
 				return err
 			}
-			w.link(uint32(up), uint32(x))
+			if err := w.compare(&w.earlier, &w.own); err != nil {
+				return err
+			}
+			w.link(uint32(strip-earlier), uint32(x))
 		}
 	}
 	return nil
 }
 
-// link compares w.own with w.earlier.
+// link notes the result of the comparison of w.earlier with w.own.
 func (w *worker) link(up, column uint32) {
-	w.compare(&w.earlier, &w.own)
 	for _, p := range w.pairs {
 		if p.joined {
 			w.links = append(w.links, link{up, column, uint32(p.between[0]), uint32(p.between[1])})

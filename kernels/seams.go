@@ -6,11 +6,12 @@ import (
 	"fmt"
 	"maps"
 
+	"halorun/kernels/slabs"
 	"halorun/kernels/stitch"
 )
 
 // stitching is the Global after a Grid whose code returns labels. The result of a block is what a stitch.Packer has made
-// of its labels, and then the partners of its pixels, if the Grid passes them on.
+// of its labels, and then the partners of its pixels, plane by plane, if the Grid passes them on.
 type stitching struct {
 	keep
 	grid *Grid
@@ -18,11 +19,23 @@ type stitching struct {
 
 // Blocks returns the grid for package stitch.
 func (g *Grid) Blocks() stitch.Grid {
-	return stitch.Grid{Width: g.In.Width, Height: g.In.Height, BlockWidth: g.Width, BlockHeight: g.Height, Halo: g.Code.Halo}
+	return stitch.Grid{
+		Width: g.In.Width, Height: g.In.Height, BlockWidth: g.Width, BlockHeight: g.Height, Halo: g.Code.Halo,
+		Planes: g.Planes, BlockPlanes: g.Depth, HaloZ: g.Code.HaloZ,
+	}
 }
 
 // scratchBytes implements scratcher.
 func (s stitching) scratchBytes(Shape) int64 { return s.grid.Blocks().WorkBytes() }
+
+// DecideVolume implements VolumeGlobal.
+func (s stitching) DecideVolume(in Shape, layout slabs.Layout, runs []Rows, room Room) (Decision, error) {
+	if layout != s.grid.Layout() {
+		return nil, fmt.Errorf("the rows of the volume have the layout %+v, but its blocks have %+v", layout, s.grid.Layout())
+	}
+	in.Height = layout.Len()
+	return s.Decide(in, runs, room)
+}
 
 // Decide implements Global.
 func (s stitching) Decide(in Shape, runs []Rows, room Room) (_ Decision, err error) {
@@ -57,10 +70,10 @@ func (*stitched) Local(int, []byte) error { return errOnlyBlocks }
 // PutBlock implements FromBlocks.
 func (d *stitched) PutBlock(block int, result []byte) error {
 	if d.partners != nil {
-		area := d.grid.Area(block)
-		size := area.Columns.Len() * d.grid.With.Bytes()
-		for y := area.Rows.Hi - 1; y >= area.Rows.Lo && len(result) >= size; y-- {
-			if err := d.partners.putFrom(y, area.Columns.Lo, result[len(result)-size:]); err != nil {
+		numbers, columns := d.grid.Numbers(block/d.grid.Across()), d.grid.Area(block).Columns
+		size := columns.Len() * d.grid.With.Bytes()
+		for y := numbers.Hi - 1; y >= numbers.Lo && len(result) >= size; y-- {
+			if err := d.partners.putFrom(y, columns.Lo, result[len(result)-size:]); err != nil {
 				return err
 			}
 			result = result[:len(result)-size]
@@ -144,7 +157,9 @@ func (w *Watcher) Resolved(d Decision, page, stage int) {
 		return
 	}
 	counts, code := labels.Counts(), labels.grid.Code
-	if counts.Large > 0 && code.Halo > 0 {
+	if counts.Large > 0 && labels.grid.Deep() > 1 && code.HaloZ == 0 {
+		w.Note(code.Op + ": without halo-z, objects end at the first and last planes of blocks; add one that exceeds the largest object, such as halo-z=16")
+	} else if counts.Large > 0 && max(code.Halo, code.HaloZ) > 0 {
 		w.Note(code.Op + ": some objects reach beyond the halo, so they were joined from parts; option report counts them, and a larger halo shows them whole")
 	}
 	if counts.Disputed > 0 {

@@ -83,16 +83,10 @@ func (g Grid) across() int { return ceilDiv(g.Width, g.BlockWidth) }
 func (g Grid) down() int   { return ceilDiv(g.Height, g.BlockHeight) }
 func (g Grid) deep() int   { return ceilDiv(g.Layout().Depth, g.Layout().Thick) }
 
-// Core returns the planes, rows and columns of a block without its halo.
-func (g Grid) Core(block int) (planes, rows, columns slabs.Span) {
-	layout, strip, x := g.Layout(), block/g.across(), block%g.across()*g.BlockWidth
-	planes, rows = layout.Turn(strip/g.down()*layout.Thick, strip%g.down()*layout.Step)
-	return planes, rows, slabs.Span{Lo: x, Hi: min(x+g.BlockWidth, g.Width)}
-}
-
 func (g Grid) core(block int) cuboid {
-	planes, rows, columns := g.Core(block)
-	return cuboid{box{columns.Lo, rows.Lo, columns.Hi, rows.Hi}, planes.Lo, planes.Hi}
+	layout, strip, x := g.Layout(), block/g.across(), block%g.across()*g.BlockWidth
+	planes, rows := layout.Turn(strip/g.down()*layout.Thick, strip%g.down()*layout.Step)
+	return cuboid{box{x, rows.Lo, min(x+g.BlockWidth, g.Width), rows.Hi}, planes.Lo, planes.Hi}
 }
 
 // firstCore returns the core of a strip's first block. It has the planes and rows of the strip.

@@ -23,11 +23,17 @@ func (g *Grid) packLabels(number int, b worker.Block, labels []byte, returned wo
 	}
 	defer g.packers.Put(p)
 	dst := p.Pack(nil, op.Blocks(), number, pixels)
+	if !op.PassesPartners {
+		return dst
+	}
+	planes, rows := op.Reach(number / op.Across())
 	width, size := b.Width-2*halo, op.With.Bytes()
-	for y := halo; op.PassesPartners && y < b.Height-halo; y++ {
-		at := len(dst)
-		dst = slices.Grow(dst, width*size)[:at+width*size]
-		rowbuf.CopyParts(dst[at:], size, b.Samples[(y*b.Width+halo)*op.In.Channels+op.InBytes():], op.In.Channels, size, width)
+	for z := op.Code.HaloZ; z < planes.Len()-op.Code.HaloZ; z++ {
+		for y := halo; y < rows.Len()-halo; y++ {
+			at, first := len(dst), (z*rows.Len()+y)*b.Width+halo
+			dst = slices.Grow(dst, width*size)[:at+width*size]
+			rowbuf.CopyParts(dst[at:], size, b.Samples[first*op.In.Channels+op.InBytes():], op.In.Channels, size, width)
+		}
 	}
 	return dst
 }
@@ -39,7 +45,7 @@ func clearMissing(op *kernels.Grid, b worker.Block, labels []uint32, returned wo
 		return
 	}
 	m, size := newMarker(op, b.Width), b.Width*op.In.Channels
-	for y := range b.Height {
+	for y := range len(labels) / b.Width { // of all planes
 		if !m.findAll(inputs, b.Samples[y*size:][:size]) {
 			continue
 		}

@@ -36,8 +36,15 @@ func (r *Rank) halo(stage int) supplier {
 		area: recipe.AreaOf(d),
 	}
 	return func(ctx context.Context, use func(context.Context, supply) error) error {
-		if r.isTall() {
-			s.reads, s.rowBytes = r.inputRuns(stage+1), rowBytes
+		if !r.isTall() {
+			return use(ctx, s)
+		}
+		s.reads, s.rowBytes = nil, rowBytes
+		for _, runs := range r.plan.Stages[stage+1].Runs {
+			s.reads = append(s.reads, r.inputRuns(stage+1, runs))
+		}
+		if r.image.HasTable() && !r.picture.HasTable() { // the tables of planes need INPUT
+			return r.withInput(ctx, func(ctx context.Context) error { return use(ctx, s) })
 		}
 		return use(ctx, s)
 	}

@@ -101,6 +101,7 @@ func (r *Rank) makePlan(known plan.Job) plan.Plan {
 	if r.isTall() {
 		largest := r.job.largest(r.image)
 		j.Plane, j.Regions, j.Costly, j.Input.Chunks = plan.AllPlanes, r.picture.Orders, r.image.RunsCode(), chunkrows.Grid{}
+		j.Input.Again = r.picture.Volume != nil && r.image.HasTable()
 		j.MostRows[len(j.MostRows)-1] = r.job.mostTileRows(largest, largest.Stages[len(largest.Stages)-1], false, r.world.Size())
 	}
 	if j.Weights == nil && j.Spread {
@@ -197,7 +198,7 @@ func (r *Rank) openSink() {
 	if p.Stack == nil {
 		r.turnTo(subject{picture: p})
 	} else if p.HasTable() {
-		c.Table = r.joinTables
+		c.Table, c.TableAt = r.joinTables, p.Stack.TableAt
 	}
 	if r.world.IsHead() {
 		c.Output = p.OutputFrom(r.source.Reader)

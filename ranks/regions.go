@@ -2,7 +2,6 @@ package ranks
 
 import (
 	"context"
-	"io"
 	"io/fs"
 	"slices"
 	"time"
@@ -21,16 +20,23 @@ import (
 // scatterRegions is scatter for the regions of a stack. One member decodes each chunk row, for all planes that share it,
 // and sends others what they need of it. If planes differ in size or chunks, each lane decodes what it needs.
 func (r *Rank) scatterRegions(ctx context.Context, use func(context.Context, supply) error) error {
+	return r.supplyStack(ctx, r.plan.Stages[0], func(runs []kernels.Rows) []kernels.Rows { return r.inputRuns(0, runs) }, use)
+}
+
+// supplyStack supplies the lanes of a stage with INPUT. reads returns the numbers of the Strip that a lane reads for its runs.
+func (r *Rank) supplyStack(
+	ctx context.Context, stage plan.Stage, reads func(runs []kernels.Rows) []kernels.Rows, use func(context.Context, supply) error,
+) error {
 	stack, lanes := r.image.Stack, r.plan.Lanes
 	s := supply{kind: meter.Read, step: "read", owned: make([]rowset.Set, r.world.Size()), asks: r.plan.Readers}
-	s.reads, s.rowBytes = make([][]kernels.Rows, len(r.plan.Stages[0].Runs)), stack.Forms[0].Stages[0].In.RowBytes()
+	s.reads, s.rowBytes = make([][]kernels.Rows, len(stage.Runs)), stack.Forms[0].Stages[0].In.RowBytes()
 	if stack.Strip == nil {
 		return use(ctx, s)
 	}
 	byMember := make([]rowset.Set, r.world.Size())
-	s.reads = r.inputRuns(0)
-	for l, reads := range s.reads {
-		byMember[l/lanes] = rowset.Union(byMember[l/lanes], reads)
+	for l, runs := range stage.Runs {
+		s.reads[l] = reads(runs)
+		byMember[l/lanes] = rowset.Union(byMember[l/lanes], s.reads[l])
 	}
 	s.owned = plan.ShareChunkRows(byMember, stack.Strip.Tall().Height)
 	for m, runs := range s.owned {
@@ -39,7 +45,7 @@ func (r *Rank) scatterRegions(ctx context.Context, use func(context.Context, sup
 		}
 	}
 	self := r.world.Rank()
-	if !r.plan.Stages[0].Computes(self, lanes) {
+	if !stage.Computes(self, lanes) {
 		return use(ctx, s)
 	}
 	wanted := make([][]kernels.Rows, len(s.reads))
@@ -66,13 +72,10 @@ func (r *Rank) scatterRegions(ctx context.Context, use func(context.Context, sup
 func (w *laneWork) runRegions(ctx context.Context, runs []kernels.Rows) error {
 	stack := w.image.Stack
 	l := &recipe.Lane{Caller: w.job.Caller, Watcher: &w.tally.watcher, Room: w.laneRoom()}
-	feed := &recipe.Feed{Memory: max(1, w.heldBytes()/int64(w.plan.Lanes))}
-	if w.stage == 0 {
-		feed.Planes = w.source.Stack()
+	if w.image.HasTable() {
+		l.Table = w.keepTable
 	}
-	if w.stage > 0 || stack.Strip != nil {
-		feed.Tall = w.reader.rows
-	}
+	feed := w.feed(w.reader, w.stage > 0)
 	if stack.Volumes != nil {
 		return w.runBoxes(ctx, l, feed, runs)
 	}
@@ -87,6 +90,18 @@ func (w *laneWork) runRegions(ctx context.Context, runs []kernels.Rows) error {
 		rest.Lo += region.Len()
 	}
 	return nil
+}
+
+// feed returns the Feed of a lane. decided says that its rows come from a decision, and not from INPUT.
+func (r *Rank) feed(from *laneReader, decided bool) *recipe.Feed {
+	f := &recipe.Feed{Memory: max(1, r.heldBytes()/int64(r.plan.Lanes))}
+	if r.source != nil {
+		f.Planes = r.source.Stack()
+	}
+	if decided || r.image.Stack.Strip != nil {
+		f.Tall = from.rows
+	}
+	return f
 }
 
 // computeRegion computes a region whose first row has the given number in the plan.
@@ -111,9 +126,6 @@ func (w *laneWork) computeRegion(ctx context.Context, l *recipe.Lane, feed *reci
 			return err
 		}
 		return w.begin(ctx)
-	}
-	if p.HasTable() {
-		l.Table = func(fill func(io.Writer) error) error { return w.keepTable(region.Plane, fill) }
 	}
 	if err := w.begin(ctx); err != nil {
 		return err

@@ -23,6 +23,9 @@ import (
 // subtotalRows is how many rows a subtotal usually has. Each border divides the objects that cross it, which costs time.
 const subtotalRows = 256
 
+// volumeSubtotalRows is the same for a volume, whose objects also cross the rows of many planes.
+const volumeSubtotalRows = 4096
+
 // subtotalLane is a lane with the rows of its open subtotal.
 type subtotalLane struct {
 	*objects.Lane
@@ -66,7 +69,11 @@ func (r *Rank) measureTile(stage int, l *subtotalLane, tile kernels.Rows, rows [
 		return err
 	}
 	l.rows.Hi = tile.Hi
-	if l.rows.Len() < cmp.Or(r.job.TileRows, subtotalRows) && !l.SubtotalIsFull() {
+	usual := subtotalRows
+	if r.isTall() {
+		usual = volumeSubtotalRows
+	}
+	if l.rows.Len() < cmp.Or(r.job.TileRows, usual) && !l.SubtotalIsFull() {
 		return nil
 	}
 	return r.endSubtotal(stage, l)

@@ -21,11 +21,17 @@ import (
 // table, each plan has the stages up to the labels, even if OUTPUT is complete.
 
 // writeTable writes the table with all ranks, if the plan wants that of this stage's decision.
-func (r *Rank) writeTable(ctx context.Context, stage int) error {
+func (r *Rank) writeTable(ctx context.Context, stage int) (err error) {
 	if stage != r.plan.ForTable-1 {
 		return nil
 	}
-	lines, err := r.lines(ctx, stage)
+	p := r.picture
+	if p.Volume != nil && r.world.IsHead() { // only the head formats the objects of a volume
+		if p, err = p.DescribedBy(r.source.Stack(), p.Volume.In[0]); err != nil {
+			return err
+		}
+	}
+	lines, err := r.lines(ctx, p, stage)
 	if err != nil {
 		lines.Close()
 		return err
@@ -47,43 +53,58 @@ func (r *Rank) writeTable(ctx context.Context, stage int) error {
 }
 
 // lines returns this rank's part of the table, for which it may measure objects. They must be closed, even after an error.
-func (r *Rank) lines(ctx context.Context, stage int) (recipe.Lines, error) {
-	if lines := r.caller().LinesIn(r.picture, r.decisions[stage].Decision); lines != nil {
+func (r *Rank) lines(ctx context.Context, p *recipe.Picture, stage int) (recipe.Lines, error) {
+	if lines := r.caller().LinesIn(p, r.decisions[stage].Decision); lines != nil {
 		return lines, nil
 	}
 	labels := r.decisions[stage].Decision.(kernels.Labelled)
-	o := r.picture.NewObjects(r.spillBytes())
-	st, tileRows := r.picture.Measuring()
+	o := p.NewObjects(r.spillBytes())
+	st, tileRows := p.Measuring()
 	plan := plan.Stage{TileRows: tileRows, Runs: r.plan.Stages[stage].RunsWithHeld(r.plan.Lanes)}
-	work := func(ctx context.Context) error {
+	step := func() { r.probe.Step("measure", stage) }
+	measure := func(ctx context.Context, runs []kernels.Rows, from *laneReader) error {
+		defer r.meter.Time(meter.Compute)()
+		switch {
+		case from == nil:
+			return recipe.MeasureTiles(ctx, o.NewLane(), labels, st.In, rowset.Cut(runs, tileRows), nil, step)
+		case r.isTall():
+			return p.MeasureBoxes(ctx, o.NewLane(), labels, r.feed(from, false), runs, step)
+		}
+		return recipe.MeasureTiles(ctx, o.NewLane(), labels, st.In, rowset.Cut(runs, tileRows), from.rows, step)
+	}
+	work := func(ctx context.Context, from supply) error {
 		g, ctx := errgroup.WithContext(ctx)
 		var readers []laneReader
 		if o.Layout.Bands > 0 {
-			readers = r.openReaders(ctx, g, st, plan, r.scatterFor(st, plan))
+			readers = r.openReaders(ctx, g, st, plan, from)
 		}
 		for lane, runs := range plan.LanesOf(r.world.Rank(), r.plan.Lanes) {
-			var read kernels.Reader
+			var reader *laneReader
 			if readers != nil {
-				read = readers[lane].rows
+				reader = &readers[lane]
 			}
-			g.Go(func() error {
-				defer r.meter.Time(meter.Compute)()
-				return recipe.MeasureTiles(ctx, o.NewLane(), labels, st.In, rowset.Cut(runs, plan.TileRows), read, func() { r.probe.Step("measure", stage) })
-			})
+			if len(runs) > 0 {
+				g.Go(func() error { return measure(ctx, runs, reader) })
+			}
 		}
 		return g.Wait()
 	}
-	if o.Layout.Bands > 0 {
-		return o, r.withInput(ctx, work)
+	if o.Layout.Bands == 0 {
+		return o, work(ctx, supply{})
 	}
-	return o, work(ctx)
+	return o, r.withInput(ctx, func(ctx context.Context) error {
+		if r.isTall() {
+			return r.supplyStack(ctx, plan, p.SampleReads, work)
+		}
+		return work(ctx, r.scatterFor(st, plan))
+	})
 }
 
 func (r *Rank) table() sink.Table {
 	return sink.Table{File: r.job.Table.draft(), Stage: r.image.TableStages() - 1, Fsync: r.job.Fsync, Life: r.life, Probe: r.probe}
 }
 
-// keepTable gives the sink the table of one plane of a stack.
+// keepTable gives the sink the table of one plane or volume of a stack.
 func (r *Rank) keepTable(plane int, fill func(io.Writer) error) error {
 	return r.sink.(sink.Tables).KeepTable(plane, fill)
 }
@@ -92,7 +113,7 @@ func (r *Rank) keepTable(plane int, fill func(io.Writer) error) error {
 func (r *Rank) joinTables(ctx context.Context, of func(plane int) cascade.Pages) error {
 	return r.table().Replace(ctx, func(to io.Writer) error {
 		table, w := r.image.Stack.Table(r.job.TableKey), bufio.NewWriterSize(to, 1<<20)
-		for plane := range r.image.Stack.Result.Count {
+		for _, plane := range table.Planes {
 			if err := table.Begin(w, plane); err != nil {
 				return err
 			}

@@ -14,17 +14,13 @@ import (
 // run stands for boxes: the same rows of successive planes. A box reads its halo planes like halo rows, from the rank
 // that has decoded or decided them.
 
-// inputRuns returns by lane the numbers that it reads for a stage of a tall picture.
-func (r *Rank) inputRuns(stage int) (all [][]kernels.Rows) {
+// inputRuns returns the numbers that a lane reads for its runs in a stage of a tall picture.
+func (r *Rank) inputRuns(stage int, runs []kernels.Rows) []kernels.Rows {
 	stack := r.image.Stack
-	for _, runs := range r.plan.Stages[stage].Runs {
-		if stack.Volumes == nil {
-			all = append(all, stack.Reads(runs))
-		} else {
-			all = append(all, stack.TaskReads(stack.Tasks(r.picture.Volume, stage, runs)))
-		}
+	if stack.Volumes == nil {
+		return stack.Reads(runs)
 	}
-	return all
+	return stack.TaskReads(stack.Tasks(r.picture.Volume, stage, runs))
 }
 
 // runBoxes is runRegions for volumes.
@@ -76,7 +72,8 @@ func (w *laneWork) stepsOf(t recipe.Task, z, number int) (steps []plan.Step, top
 	return steps, number - t.Rows.Lo
 }
 
-// volumeRows returns the rows of the passes before the last one: of all volumes, and those that are left.
+// volumeRows returns the rows of the passes before the last one: of all volumes, and those that are left. Both are added
+// to those of the last pass.
 func (r *Rank) volumeRows() (all, left int) {
 	for _, v := range r.image.Stack.Volumes {
 		all += v.RowsBefore()
@@ -86,6 +83,9 @@ func (r *Rank) volumeRows() (all, left int) {
 	}
 	for _, s := range r.plan.Stages[:len(r.plan.Stages)-1] {
 		left += rowset.Union(s.Runs...).Len()
+	}
+	if r.image.OnlyTable() && r.image.Stack.HasVolumeTables() { // the last pass is never computed
+		return all - r.image.Stack.Order.Len(), left - r.lackingRows
 	}
 	return all, left
 }

@@ -3,6 +3,7 @@ package raster
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"halorun/internal/codec/metadata"
 )
@@ -37,6 +38,12 @@ func matchPlanes(input, partner *Arrangement) ([]int, error) {
 		}
 	}
 	return planes, nil
+}
+
+// hasZ reports whether an open partner has several planes along z.
+func (p *partner) hasZ() bool {
+	source, _ := p.level(0) // it is open
+	return slices.ContainsFunc(source.arrangement().Series, func(s metadata.Series) bool { return s.Z.Size > 1 })
 }
 
 // sizeOf returns the number of planes along each axis.

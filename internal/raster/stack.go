@@ -27,6 +27,8 @@ type StackInfo struct {
 	*Arrangement
 	Forms []Form           // the first is that of plane 0
 	Form  metadata.Numbers `json:",omitempty"` // of each plane; nil if there is only one
+	// WithAlongZ says that a partner has planes of its own along z.
+	WithAlongZ bool `json:",omitempty"`
 }
 
 // Form describes the planes whose samples the same stages can compute, by the first of them.
@@ -182,6 +184,7 @@ var ErrForms = errors.New("the pages have too many different sizes or types")
 func (s *Stack) survey(first *Reader) error {
 	a := s.source.arrangement()
 	s.StackInfo = &StackInfo{Arrangement: a, Forms: []Form{{Info: first.info, Reading: first.Reading()}}}
+	s.WithAlongZ = slices.ContainsFunc(s.partners, (*partner).hasZ)
 	forms, known := make(metadata.Numbers, a.Count), map[formKey]int{first.formKey(s.options): 0}
 	look := func(plane int) error {
 		if ctx := s.file.in.Context; ctx != nil && ctx.Err() != nil {

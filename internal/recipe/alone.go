@@ -37,7 +37,7 @@ func (p *Picture) AloneWithTable(ctx context.Context, in *raster.Reader, put fun
 		return p.Stack.alone(ctx, l, in.Stack(), put, progress, table)
 	}
 	if table != nil {
-		l.Table = func(fill func(io.Writer) error) error { return fill(table) }
+		l.Table = func(_ int, fill func(io.Writer) error) error { return fill(table) }
 	}
 	l.Input, l.Put, l.Progress = p.inputFrom(in, 0), put, progress
 	last := p.Stages[len(p.Stages)-1]
@@ -53,8 +53,13 @@ type Lane struct {
 	// Put gets the rows of each tile of the result, and must not keep them.
 	Put      func(y int, rows [][]byte) error
 	Progress func(part float64) // may be nil
-	// Table, unless nil, calls fill with the writer for the table of objects.
-	Table func(fill func(io.Writer) error) error
+	// Table, unless nil, calls fill with the writer for the table of objects. In a stack, plane is a result of Stack.TableAt.
+	Table func(plane int, fill func(io.Writer) error) error
+
+	plane int // for Table
+	// In a chain that works along z, these give the samples of INPUT for the table of a volume, or of a plane.
+	again   *Feed
+	samples Input
 
 	tile   []byte
 	planes planePool
@@ -81,7 +86,11 @@ func (p *Picture) inputFrom(in *raster.Reader, memory int64) Input {
 
 // read calls use with a reader for some rows of the input.
 func (l *Lane) read(rows kernels.Rows, needed kernels.Sparse, use func(kernels.Reader) error) error {
-	read, done := l.Input(rows, needed)
+	return l.Input.use(rows, needed, use)
+}
+
+func (in Input) use(rows kernels.Rows, needed kernels.Sparse, use func(kernels.Reader) error) error {
+	read, done := in(rows, needed)
 	return cmp.Or(use(read), done())
 }
 
@@ -129,7 +138,7 @@ func (p *Picture) Compute(ctx context.Context, l *Lane, tiles []kernels.Rows) er
 			return fmt.Errorf("resolve stage %d: %w", i, err)
 		}
 		l.Watcher.Resolved(decision, l.Caller.Page, i)
-		if l.Table != nil && i == p.TableStages()-1 {
+		if l.Table != nil && p.HasTable() && i == p.TableStages()-1 {
 			if err := p.tableAlone(ctx, l, decision); err != nil {
 				return err
 			}

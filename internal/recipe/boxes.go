@@ -89,11 +89,27 @@ func (s *Stack) TaskReads(tasks iter.Seq[Task]) (all []kernels.Rows) {
 // needs a Tall.
 func (s *Stack) Walk(ctx context.Context, l *Lane, f *Feed, t Task, take func(z int, rows [][]byte) error) error {
 	pass, form := t.Volume.Passes[t.Pass], s.Plane(t.Volume.In[0])
-	if f.Tall == nil && s.stripOf(t.Volume.In[0]) != nil {
-		defer s.decode(f, t.Volume.In[0], s.TaskReads(func(yield func(Task) bool) { yield(t) }))()
-	}
 	w := &walk{Pass: pass, lane: l, boxes: pass.trace(s.ComputedBox(t))}
-	w.input = func(z int) (Input, error) {
+	if t.IsLast() && l.Table != nil && !s.HasVolumeTables() {
+		defer s.tablePlanes(w, f, t)()
+	}
+	input, done := s.inputsOf(f, t)
+	defer done()
+	w.input = input
+	w.describe = func(leg, z int) error {
+		l.Caller.Page, l.Caller.Plane = s.Input.Page(t.Volume.sourceAt(t.Pass, leg, z)), &form.Input.Image
+		return nil
+	}
+	return w.run(ctx, take)
+}
+
+// inputsOf returns the Input of each plane that a task reads. Unless f has a Tall, the lane decodes them by itself.
+func (s *Stack) inputsOf(f *Feed, t Task) (_ func(z int) (Input, error), done func()) {
+	pass, form, done := t.Volume.Passes[t.Pass], s.Plane(t.Volume.In[0]), func() {}
+	if f.Tall == nil && s.stripOf(t.Volume.In[0]) != nil {
+		done = s.decode(f, t.Volume.In[0], s.TaskReads(func(yield func(Task) bool) { yield(t) }))
+	}
+	return func(z int) (Input, error) {
 		if f.Tall != nil {
 			return f.input(s.numbers(t, z), pass.legs[0].in().RowBytes()), nil
 		}
@@ -108,12 +124,7 @@ func (s *Stack) Walk(ctx context.Context, l *Lane, f *Feed, t Task, take func(z 
 				return done()
 			}
 		}, nil
-	}
-	w.describe = func(leg, z int) error {
-		l.Caller.Page, l.Caller.Plane = s.Input.Page(t.Volume.sourceAt(t.Pass, leg, z)), &form.Input.Image
-		return nil
-	}
-	return w.run(ctx, take)
+	}, done
 }
 
 // aloneVolumes is Stack.alone for a chain that works along z.
@@ -149,7 +160,9 @@ func (s *Stack) aloneVolume(
 		if i < len(v.Passes)-1 {
 			var err error
 			all[0] = kernels.Rows{Hi: pass.Layout.Len()}
-			if decision, err = pass.Deciding.Tall(pass.Layout).Decide(all, s.Forms[0].roomAlone(mostHeld)); err != nil {
+			if pass.Deciding.Measures() {
+				decision = s.tallOf(v).NewMeasured(aloneBudget)
+			} else if decision, err = pass.Deciding.Tall(pass.Layout).Decide(all, s.Forms[0].roomAlone(mostHeld)); err != nil {
 				return err
 			}
 			defer decision.Close()
@@ -183,6 +196,11 @@ func (s *Stack) aloneVolume(
 			return err
 		}
 		f = Feed{Planes: f.Planes, Tall: func(y int, dst [][]byte) error { return EachRow(y, dst, decision.Row) }}
+		if i == v.tablePass() && s.HasVolumeTables() {
+			if err := s.volumeTableAlone(ctx, l, &f, v, decision); err != nil {
+				return err
+			}
+		}
 	}
 	return nil
 }

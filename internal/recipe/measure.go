@@ -37,6 +37,24 @@ func measuring(in kernels.Shape, p kernels.Pixel, with kernels.Partners) ([]kern
 	return []kernels.Stage{kernels.MeasuringStage(in, p)}, nil
 }
 
+// measureVolumes gives a job that Measures its Volumes, if IMAGE and LABELS both have them. Otherwise each plane is
+// measured by itself.
+func (s *Stack) measureVolumes() (notices []string, _ error) {
+	if !s.Input.WithAlongZ || s.findVolumes() != nil {
+		s.Volumes = nil
+		return nil, nil
+	}
+	for _, form := range s.Forms {
+		form.Stages[0].OverVolume = true
+	}
+	if s.Input.Series[0].Guessed {
+		notices = []string{"the pages of IMAGE are measured as one volume, although the file does not name their axis; " + planeByPlane}
+	}
+	return notices, s.describeVolumes()
+}
+
+const planeByPlane = "option axes=tyx measures each plane by itself"
+
 // measuringNotices returns what a job that Measures says about the metadata of its input.
 func (p *Picture) measuringNotices(info raster.Info) (notices []string) {
 	if !p.Stages[0].Measures() {
@@ -83,9 +101,7 @@ func (m *Measured) Bytes() int64 { return 0 }
 // Close implements kernels.Decision.
 func (m *Measured) Close() { m.Objects.Close() }
 
-// Lines returns Lines whose Close leaves the measurements to the decision.
-func (m *Measured) Lines() Lines { return lentObjects{m.Objects} }
-
+// lentObjects are Lines whose Close leaves the measurements to the decision.
 type lentObjects struct{ *Objects }
 
 func (lentObjects) Close() {}

@@ -13,7 +13,6 @@ import (
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/regions"
 	"halorun/internal/rowset"
-	"halorun/internal/scratch"
 	"halorun/internal/tilesize"
 	"halorun/kernels"
 )
@@ -170,16 +169,11 @@ func (s *Stack) Compute(ctx context.Context, l *Lane, f *Feed, r regions.Region,
 	}
 	p := s.Plane(r.Plane).InOrder()
 	if l.Table != nil || p.RunsCode() { // the table and the code get the plane's own scale and place
-		described, err := f.Planes.Described(r.Plane)
-		if err != nil {
+		var err error
+		if p, err = p.DescribedBy(f.Planes, r.Plane); err != nil {
 			return err
 		}
-		own := *p
-		in := described.Info()
-		own.Input.Meta, own.Input.Image, own.Input.WithBands = in.Meta, in.Image, in.WithBands
-		p = &own
-		l.Caller.Page, l.Caller.Plane = s.Input.Page(r.Plane), &own.Input.Image
-		described.Close()
+		l.plane, l.Caller.Page, l.Caller.Plane = r.Plane, s.Input.Page(r.Plane), &p.Input.Image
 	}
 	if f.Tall != nil {
 		l.Input = f.input(s.stripNumbers(r.Plane), p.Stages[0].In.RowBytes())
@@ -192,6 +186,18 @@ func (s *Stack) Compute(ctx context.Context, l *Lane, f *Feed, r regions.Region,
 		l.Input = p.inputFrom(in, f.Memory)
 	}
 	return p.Compute(ctx, l, tiles)
+}
+
+// DescribedBy returns a copy of the picture with the metadata of a plane of INPUT.
+func (p *Picture) DescribedBy(planes *raster.Stack, plane int) (*Picture, error) {
+	described, err := planes.Described(plane)
+	if err != nil {
+		return nil, err
+	}
+	defer described.Close()
+	own, in := *p, described.Info()
+	own.Input.Meta, own.Input.Image, own.Input.WithBands = in.Meta, in.Image, in.WithBands
+	return &own, nil
 }
 
 // rowNumbers yields the numbers by which Feed.Tall reads some rows of a plane.
@@ -248,24 +254,18 @@ func (f *Feed) reader(numbers rowNumbers, rowBytes int, rows kernels.Rows) (_ ke
 // alone is Picture.AloneWithTable for all planes.
 func (s *Stack) alone(ctx context.Context, l *Lane, in *raster.Stack, put func(y int, rows [][]byte) error, progress func(part float64), table io.Writer) error {
 	all, f := []kernels.Rows{{Hi: s.Order.Len()}}, &Feed{Planes: in}
+	if table != nil {
+		sorted := s.Table("").sortedTo(table)
+		defer sorted.spill.Close()
+		l.Table = sorted.add
+	}
 	if s.Volumes != nil {
 		return s.aloneVolumes(ctx, l, f, put, progress)
-	}
-	var joined *StackTable
-	sorted := &sortedRows{to: table, spill: scratch.NewSpill(aloneBudget, s.Forms[0].Output.Scratch), early: make(map[int][2]int)}
-	defer sorted.spill.Close()
-	if table != nil {
-		joined = s.Table("")
 	}
 	before := 0
 	for r := range s.Fed(f, all) {
 		top, stages := s.Out.Top(r.Plane), s.Plane(r.Plane).Stages
 		l.Put = func(y int, rows [][]byte) error { return put(top+y, rows) }
-		if table != nil {
-			l.Table = func(fill func(io.Writer) error) error {
-				return sorted.add(r.Plane, func(to io.Writer) error { return cmp.Or(joined.Begin(to, r.Plane), fill(to)) })
-			}
-		}
 		if progress != nil {
 			l.Progress = func(part float64) { progress((float64(before) + part*float64(r.Len())) / float64(s.Order.Len())) }
 		}

@@ -124,10 +124,17 @@ func (q Request) describeStack(info raster.Info) (*Picture, error) {
 	p.header, p.Stack, p.Input.Stack = info, s, info.Stack
 	chain, _ := kernels.Parse(q.Ops) // each form has accepted it
 	p.Ops = chain.Open()             // defaults depend on the type of each plane
-	if slices.ContainsFunc(chain, kernels.Call.AlongZ) {
-		if err := s.describeVolumes(chain); err != nil {
-			return nil, err
+	var ofVolumes []string           // notices
+	if q.Measures() {
+		ofVolumes, err = s.measureVolumes()
+	} else if slices.ContainsFunc(chain, kernels.Call.AlongZ) {
+		if err := s.findVolumes(); err != nil {
+			return nil, errNoZ(chain, err.Error())
 		}
+		err = s.describeVolumes()
+	}
+	if err != nil {
+		return nil, err
 	}
 	out := &raster.OutputStack{Arrangement: s.Result, Form: s.resultForms(), Name: q.Output, Strip: q.Read.Strip}
 	out.Changes, out.Changes.Projected = p.Changes(), s.Result.Projected
@@ -136,7 +143,7 @@ func (q Request) describeStack(info raster.Info) (*Picture, error) {
 		out.Revalued = out.Revalued || c.Def.Decodes
 	}
 	// What the reader says about the whole stack is not in the first form.
-	notices := slices.Clone(info.Notices)
+	notices := slices.Concat(info.Notices, ofVolumes)
 	for _, f := range s.Forms {
 		out.Forms, notices, p.Untried = append(out.Forms, f.Output), append(notices, f.Input.Notices...), p.Untried || f.Untried
 	}
@@ -282,6 +289,10 @@ func (p *Picture) OutputFrom(in *raster.Reader) raster.Output {
 func (p *Picture) Tall(v *Volume) *Picture {
 	tall, shape := *p, kernels.Shape{Width: p.Output.Width, Height: p.Stack.Order.Len(), Channels: p.Output.PixelBytes()}
 	tall.Stages, tall.First, tall.table, tall.Direct, tall.Volume = nil, 0, nil, true, v
+	if v != nil && p.Stack.HasVolumeTables() {
+		tall.Input, tall.table = p.Stack.Plane(v.In[0]).Input, p.Stack.labelPlaceIn(v)
+		tall.Input.Stack = p.Input.Stack
+	}
 	if v != nil {
 		for _, pass := range v.Passes[:len(v.Passes)-1] {
 			tall.Stages, tall.Orders = append(tall.Stages, pass.Deciding.Tall(pass.Layout)), append(tall.Orders, pass.Order)

@@ -1,6 +1,7 @@
 package recipe
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -9,8 +10,10 @@ import (
 	"halorun/internal/table"
 )
 
-// StackTable gives the rows of a stack's planes their page, and their place on the axes that have several planes.
+// StackTable gives the rows of a stack's planes their page, and their place on the axes that have several planes. The
+// rows of a volume have no page, and their own z.
 type StackTable struct {
+	Planes  []int // the results of Stack.TableAt, in ascending order
 	stack   *Stack
 	picture string
 	places  [][len(table.Axes)]int // by plane, from 0
@@ -25,15 +28,31 @@ func (s *Stack) Table(picture string) *StackTable {
 			t.places[series.Plane(j)] = [...]int{i, at.T, at.C, at.Z}
 		}
 	}
+	for plane := range s.Result.Count {
+		if s.TableAt(plane) == plane {
+			t.Planes = append(t.Planes, plane)
+		}
+	}
 	for axis := range t.several {
-		t.several[axis] = slices.ContainsFunc(t.places, func(at [len(table.Axes)]int) bool { return at[axis] > 0 })
+		t.several[axis] = slices.ContainsFunc(t.Planes, func(plane int) bool { return t.places[plane][axis] > 0 })
 	}
 	return t
 }
 
-// Begin writes the lines that come before the table of a plane.
+// TableAt returns the plane of OUTPUT whose table has the objects of a plane: the same, or the first of its volume.
+func (s *Stack) TableAt(plane int) int {
+	if s.HasVolumeTables() {
+		return s.VolumeOf(plane).Out[0]
+	}
+	return plane
+}
+
+// Begin writes the lines that come before the table of one of Planes.
 func (t *StackTable) Begin(to io.Writer, plane int) error {
-	b := table.AppendConstant(nil, table.Page, fmt.Append(nil, t.stack.Result.Page(plane)))
+	var b []byte
+	if !t.stack.HasVolumeTables() {
+		b = table.AppendConstant(b, table.Page, fmt.Append(nil, t.stack.Result.Page(plane)))
+	}
 	if t.picture != "" {
 		b = table.AppendConstant(b, table.Picture, table.AppendText(nil, t.picture))
 	}
@@ -48,16 +67,24 @@ func (t *StackTable) Begin(to io.Writer, plane int) error {
 
 // sortedRows writes the rows of planes in the order of their pages, although the planes come layer by layer.
 type sortedRows struct {
+	table *StackTable
 	to    io.Writer
-	next  int            // the first plane whose rows are not written
+	left  []int          // the planes whose rows are not written
 	spill *scratch.Spill // has pieces of the rows of later planes
 	count int            // of pieces so far
 	early map[int][2]int // the first piece of such a plane, and the one after its last
 }
 
-// add calls fill with the writer for the rows of a plane.
-func (s *sortedRows) add(plane int, fill func(io.Writer) error) error {
-	if plane != s.next {
+// sortedTo returns sortedRows whose spill must be closed.
+func (t *StackTable) sortedTo(to io.Writer) *sortedRows {
+	spill := scratch.NewSpill(aloneBudget, t.stack.Forms[0].Output.Scratch)
+	return &sortedRows{table: t, to: to, left: t.Planes, spill: spill, early: make(map[int][2]int)}
+}
+
+// add implements Lane.Table.
+func (s *sortedRows) add(plane int, rows func(io.Writer) error) error {
+	fill := func(to io.Writer) error { return cmp.Or(s.table.Begin(to, plane), rows(to)) }
+	if plane != s.left[0] {
 		first := s.count
 		err := fill(s)
 		s.early[plane] = [2]int{first, s.count}
@@ -66,12 +93,12 @@ func (s *sortedRows) add(plane int, fill func(io.Writer) error) error {
 	if err := fill(s.to); err != nil {
 		return err
 	}
-	for s.next++; ; s.next++ {
-		pieces, ok := s.early[s.next]
+	for s.left = s.left[1:]; len(s.left) > 0; s.left = s.left[1:] {
+		pieces, ok := s.early[s.left[0]]
 		if !ok {
 			return nil
 		}
-		delete(s.early, s.next)
+		delete(s.early, s.left[0])
 		for n := pieces[0]; n < pieces[1]; n++ {
 			piece, err := s.spill.Read(nil, n, 0)
 			if err == nil {
@@ -83,6 +110,7 @@ func (s *sortedRows) add(plane int, fill func(io.Writer) error) error {
 			s.spill.Drop(n)
 		}
 	}
+	return nil
 }
 
 // Write keeps a piece.

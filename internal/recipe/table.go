@@ -22,14 +22,25 @@ var ErrNoLabels = errors.New("option table needs the operation components, which
 // labelPlace says how the labels of a picture lie on INPUT.
 type labelPlace struct {
 	place    metadata.Placement
-	unmoved  bool // each label has the place of a pixel of INPUT
+	in       kernels.Shape // of INPUT
+	unmoved  bool          // each label has the place of a pixel of INPUT
 	outlines bool
+
+	// In a volume, position z of the labels lies at scaleZ·z + shiftZ on the axis z of INPUT.
+	z              metadata.Axis
+	scaleZ, shiftZ float64
 }
+
+// hasLines reports whether the decision of a stage can give a table.
+func hasLines(s kernels.Stage) bool { return s.Labels() || s.Measures() || s.ReturnsRows() }
 
 // TableStages returns the number of stages up to the last one whose decision has the lines of a table, or 0.
 func (p *Picture) TableStages() int {
+	if p.Volume != nil {
+		return p.Volume.tablePass() + 1
+	}
 	n := len(p.Stages)
-	for n > 0 && !p.Stages[n-1].Labels() && !p.Stages[n-1].Measures() && !p.Stages[n-1].ReturnsRows() {
+	for n > 0 && !hasLines(p.Stages[n-1]) {
 		n--
 	}
 	return n
@@ -45,9 +56,10 @@ func (p *Picture) placeLabels(outlines bool) (*labelPlace, error) {
 		place := metadata.Placement(kernels.PlacementOf([]kernels.Stage{{Steps: []kernels.Step{s}}}))
 		return place != metadata.Identity || s.In.Width != s.Out.Width || s.In.Height != s.Out.Height
 	}
-	return &labelPlace{p.placement(stages), !p.Reduced && !slices.ContainsFunc(stages, func(s kernels.Stage) bool {
+	moved := p.Reduced || slices.ContainsFunc(stages, func(s kernels.Stage) bool {
 		return s.Rearrange != nil && moves(*s.Rearrange) || slices.ContainsFunc(s.Steps, moves)
-	}), outlines}, nil
+	})
+	return &labelPlace{place: p.placement(stages), in: stages[0].In, unmoved: !moved, outlines: outlines}, nil
 }
 
 // TableLayout returns the layout of the table. The job must have one.
@@ -61,6 +73,10 @@ func (p *Picture) TableLayout() *objects.Layout {
 		l.Bands = in.Channels
 	}
 	l.Locate(p.Input.Meta, p.table.place, p.Input.Downsample)
+	if stage.Layout.IsVolume() {
+		l.Slabs, l.Height, l.Connected = stage.Layout, stage.Layout.Height, false
+		l.LocateZ(p.Input.Meta, p.table.z, p.table.scaleZ, p.table.shiftZ)
+	}
 	if p.table.outlines {
 		l.Frame = p.TableFrame()
 	}
@@ -126,7 +142,7 @@ func (o *Objects) Write(to io.Writer, all ...objects.Source) error {
 func (c Caller) LinesIn(p *Picture, d kernels.Decision) Lines {
 	switch d := d.(type) {
 	case *Measured:
-		return d.Lines()
+		return lentObjects{&Objects{d.Pages, p.TableLayout()}}
 	case *kernels.BlockRows:
 		return returnedRows{p, c, d}
 	}
@@ -145,7 +161,7 @@ func (p *Picture) tableAlone(ctx context.Context, l *Lane, d kernels.Decision) e
 	if err != nil {
 		return err
 	}
-	return l.Table(func(to io.Writer) error { return lines.Write(to, sources...) })
+	return l.Table(l.plane, func(to io.Writer) error { return lines.Write(to, sources...) })
 }
 
 // linesAlone returns all Lines of a decision. They must be closed, even after an error.
@@ -154,15 +170,20 @@ func (p *Picture) linesAlone(ctx context.Context, l *Lane, d kernels.Decision) (
 		return lines, nil
 	}
 	o, labels := p.NewObjects(aloneBudget), d.(kernels.Labelled)
-	all := kernels.Rows{Hi: o.Layout.Height}
+	all := kernels.Rows{Hi: p.Stages[p.TableStages()-1].Out.Height}
 	st, tileRows := p.Measuring()
 	measure := func(read kernels.Reader) error {
 		return MeasureTiles(ctx, o.NewLane(), labels, st.In, rowset.Cut(rowset.Set{all}, tileRows), read, func() {})
 	}
-	if o.Layout.Bands > 0 {
-		return o, l.read(all, nil, measure)
+	switch {
+	case o.Layout.Bands == 0:
+		return o, measure(nil)
+	case p.Volume != nil:
+		return o, p.MeasureBoxes(ctx, o.NewLane(), labels, l.again, []kernels.Rows{all}, func() {})
+	case l.samples != nil:
+		return o, l.samples.use(all, nil, measure)
 	}
-	return o, measure(nil)
+	return o, l.read(all, nil, measure)
 }
 
 // MeasureTiles measures the objects in sorted tiles, and calls step before each. read is nil unless it reads INPUT,
@@ -200,6 +221,6 @@ func (p *Picture) HasTable() bool { return p.table != nil }
 
 // Measuring returns a stage that only reads INPUT, and the height of its tiles.
 func (p *Picture) Measuring() (_ kernels.Stage, tileRows int) {
-	in := p.Stages[0].In
+	in := p.table.in
 	return kernels.Stage{In: in, Out: in}, max(1, tilesize.LocalBytes/in.RowBytes())
 }

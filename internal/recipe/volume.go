@@ -1,6 +1,7 @@
 package recipe
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -21,6 +22,7 @@ type Volume struct {
 	In, Out []int          // the planes of INPUT and of OUTPUT, by z
 	Place   metadata.Place // of its first plane, in its series
 	Passes  []*Pass
+	series  int
 }
 
 // voxelPlace says where a plane of OUTPUT lies.
@@ -43,18 +45,18 @@ func errNoZ(chain kernels.Chain, why string) error {
 	return fmt.Errorf("%s works along z, but %s", kernels.Short(call.Open()), why)
 }
 
-// findVolumes sets Volumes without their passes.
-func (s *Stack) findVolumes(chain kernels.Chain) error {
+// findVolumes sets Volumes without their passes. Its error says why INPUT has none.
+func (s *Stack) findVolumes() error {
 	if s.Input.Series == nil {
-		return errNoZ(chain, "the planes of INPUT fit no axes: "+s.Input.NoAxes)
+		return errors.New("the planes of INPUT fit no axes: " + s.Input.NoAxes)
 	}
 	s.firstVolumes = []int{0}
-	for _, series := range s.Input.Series {
+	for n, series := range s.Input.Series {
 		known := make(map[[2]int]*Volume)
 		for i, at := range series.Places {
 			key := [2]int{at.T, at.C}
 			if known[key] == nil {
-				known[key] = &Volume{In: make([]int, max(1, series.Z.Size)), Place: metadata.Place{C: at.C, T: at.T}}
+				known[key] = &Volume{In: make([]int, max(1, series.Z.Size)), Place: metadata.Place{C: at.C, T: at.T}, series: n}
 				s.Volumes = append(s.Volumes, known[key])
 			}
 			known[key].In[at.Z] = series.Plane(i)
@@ -62,21 +64,21 @@ func (s *Stack) findVolumes(chain kernels.Chain) error {
 		s.firstVolumes = append(s.firstVolumes, len(s.Volumes))
 	}
 	if !slices.ContainsFunc(s.Volumes, func(v *Volume) bool { return len(v.In) > 1 }) {
-		return errNoZ(chain, "INPUT has no planes along z; if its axes are misnamed, name them with option axes, as in axes=zyx")
+		return errors.New("INPUT has no planes along z; if its axes are misnamed, name them with option axes, as in axes=zyx")
 	}
 	for _, v := range s.Volumes {
 		first := s.Plane(v.In[0])
 		other := slices.IndexFunc(v.In, func(plane int) bool { return s.Plane(plane) != first })
 		if other >= 0 {
-			return errNoZ(chain, fmt.Sprintf("pages %d and %d differ in size or samples", s.Input.Page(v.In[0]), s.Input.Page(v.In[other])))
+			return fmt.Errorf("pages %d and %d differ in size or samples", s.Input.Page(v.In[0]), s.Input.Page(v.In[other]))
 		}
 	}
 	return nil
 }
 
-// describeVolumes sets Volumes, with passes that are not laid out yet.
-func (s *Stack) describeVolumes(chain kernels.Chain) error {
-	if err := s.findVolumes(chain); err != nil {
+// describeVolumes gives the Volumes passes that are not laid out yet.
+func (s *Stack) describeVolumes() error {
+	if err := s.Forms[0].checkTableAlongZ(); err != nil {
 		return err
 	}
 	type kind struct {
@@ -113,6 +115,9 @@ func (s *Stack) orderVolumes() {
 			pass.layOut(step)
 			form.Walking = max(form.Walking, pass.memory(step))
 		}
+		if last := v.Passes[len(v.Passes)-1]; form.OnlyTable() { // its rows only stand for whole planes
+			last.layOut(last.Layout.Height)
+		}
 	}
 	s.Order = regions.InLayers(layers, func(plane int) regions.Form {
 		passes := s.places[plane].Passes
@@ -133,6 +138,9 @@ func (s *Stack) turnRows(v *Volume) int {
 	// What a turn leaves of INPUT's chunks would wait until the lane has walked through all planes.
 	if v.Passes[0].memory(form.Chunks.Height) <= ample {
 		step = max(step, form.Chunks.Height)
+	}
+	if form.OnlyTable() {
+		return step
 	}
 	return (step + chunk - 1) / chunk * chunk
 }

@@ -20,7 +20,9 @@ type walk struct {
 	input func(z int) (Input, error)
 	// describe tells the lane which plane a leg with user code computes.
 	describe func(leg, z int) error
-	windows  []window // by leg
+	// tabled, unless nil, returns the last leg with the table of plane z, and prepares the lane for that table.
+	tabled  func(last *Picture, z int) (*Picture, error)
+	windows []window // by leg
 }
 
 // window has the latest planes of a leg's result.
@@ -85,6 +87,9 @@ func (w *walk) plane(ctx context.Context, i, z int, dst [][]byte) (err error) {
 	}
 	if err == nil && l.RunsCode() {
 		err = w.describe(i, z)
+	}
+	if err == nil && w.tabled != nil && i == len(w.legs)-1 {
+		l.Picture, err = w.tabled(l.Picture, z)
 	}
 	if err != nil {
 		return err

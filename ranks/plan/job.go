@@ -38,6 +38,7 @@ type Job struct {
 type Input struct {
 	Readers    []bool         // by member: it can open INPUT. There are as many members.
 	Fetched    bool           // the other members can read it through the head
+	Again      bool           // any rank may read it after the first stage
 	Sequential bool           // it is decoded from top to bottom
 	Chunks     chunkrows.Grid // its compressed strips or tiles
 }

@@ -48,7 +48,7 @@ func Decide(j Job) Plan {
 		p.Stages = append(p.Stages, j.nextStage(p, i))
 	}
 	for m, reads := range j.Input.Readers {
-		if !reads && j.Input.Fetched && p.Stages[0].Computes(m, p.Lanes) {
+		if !reads && j.Input.Fetched && (j.Input.Again && m < j.Ranks || p.Stages[0].Computes(m, p.Lanes)) {
 			p.Readers[m], p.Fetchers = true, append(p.Fetchers, m)
 		}
 	}

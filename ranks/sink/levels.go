@@ -69,7 +69,7 @@ func (s *levels) Open(ctx context.Context, g *group.Group, resumed bool) (o plan
 	}
 	s.todo = s.cascade.Missing(have)
 	for plane := 0; resumed && plane < s.cascade.Count(); plane++ {
-		if s.Table != nil && !have(cascade.TableOf(plane)) {
+		if s.Table != nil && !have(cascade.TableOf(s.TableAt(plane))) {
 			continue
 		}
 		p, top := s.cascade.Of(plane), s.cascade.Top(plane)

@@ -19,14 +19,14 @@ type onlyTables struct{ *levels }
 // Open implements Sink.
 func (s onlyTables) Open(ctx context.Context, g *group.Group, resumed bool) (o plan.Output, err error) {
 	s.group, s.todo = g, s.cascade.Missing(func(cascade.Key) bool { return true })
-	have := func(cascade.Key) bool { return s.Table == nil }
+	have := func(cascade.Key) bool { return false }
 	if resumed && s.Table != nil {
 		if have, err = s.survey(ctx); err != nil {
 			return o, err
 		}
 	}
 	for plane := range s.cascade.Count() {
-		if s.complete || have(cascade.TableOf(plane)) {
+		if s.complete || s.Table == nil || have(cascade.TableOf(s.TableAt(plane))) {
 			o.Done = o.Done.With(kernels.Rows{Lo: s.cascade.Top(plane), Hi: s.cascade.Top(plane + 1)})
 		}
 	}

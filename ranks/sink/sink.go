@@ -56,9 +56,11 @@ type Config struct {
 	SpillBytes    int64 // memory for what waits for its place; the rest goes to a scratch file
 	ChunkRowBytes int64 // memory in which all lanes together collect their chunk rows
 
-	// Table is nil unless each plane of a stack has a table. The head calls it before it completes OUTPUT, and it must
+	// Table is nil unless the planes of a stack have tables. The head calls it before it completes OUTPUT, and it must
 	// take the tables in the order of their planes.
 	Table func(_ context.Context, of func(plane int) cascade.Pages) error
+	// TableAt returns the plane whose table has the objects of a plane. Only those planes have a table of their own.
+	TableAt func(plane int) int
 	// Notify gets what the head has for the user about a stack's description.
 	Notify func(notices []string)
 	// Weigh, unless nil, gets the encoded size of each plane, on the head.

@@ -41,8 +41,10 @@ func (s *levels) joinTables(ctx context.Context) error {
 		}
 		taken = rowset.Union(taken, planes)
 	}
-	if !taken.Has(kernels.Rows{Hi: len(holders)}) {
-		return fmt.Errorf("ranks have the tables of only %d of %d planes", taken.Len(), len(holders))
+	for plane := range holders {
+		if at := s.TableAt(plane); !taken.Has(kernels.Rows{Lo: at, Hi: at + 1}) {
+			return fmt.Errorf("no rank has the table of plane %d", at)
+		}
 	}
 	moveOf := func(plane int) itemMove { return itemMove{cascade.TableOf(plane), holders[plane], s.group.Head} }
 	if s.group.IsHead() {
@@ -54,7 +56,7 @@ func (s *levels) joinTables(ctx context.Context) error {
 		})
 	}
 	for plane, m := range holders {
-		if m != s.group.Rank() {
+		if m != s.group.Rank() || s.TableAt(plane) != plane {
 			continue
 		}
 		s.step("table")

@@ -65,6 +65,18 @@ func (a Axis) Placed(factor, offset float64) Axis {
 	return a
 }
 
+// StepIn returns the step in a unit of length, or 0 if that is unknown.
+func (a Axis) StepIn(unit string) float64 {
+	own := unitName(a.Unit)
+	switch {
+	case own == unit:
+		return a.Step
+	case micrometres[unit] == 0:
+		return 0
+	}
+	return a.Step * micrometres[own] / micrometres[unit]
+}
+
 func northUp(t []float64) bool { return t != nil && t[2] == 0 && t[4] == 0 && t[1] > 0 && t[5] < 0 }
 
 // dpi returns the whole pixels per inch, or 0 if the size does not come from a resolution for printing.

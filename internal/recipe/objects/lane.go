@@ -2,6 +2,7 @@ package objects
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"halorun/internal/rowbuf"
@@ -53,17 +54,23 @@ func (p *Pages) NewLane() *Lane {
 	return l
 }
 
-// Row measures row y, which is below all earlier ones. pixels is that row of INPUT with its partners, or nil if the Layout has no bands. If labels is nil,
-// the last partner has them.
-func (l *Lane) Row(labels kernels.Labelled, y int, pixels []byte) (err error) {
-	skips := l.skipTo(y)
+// Row measures the row with a number, which is larger than all earlier ones. pixels is that row of INPUT with its partners,
+// or nil if the Layout has no bands. If labels is nil, the last partner has them.
+func (l *Lane) Row(labels kernels.Labelled, number int, pixels []byte) (err error) {
+	skips, inVolume := l.skipTo(number), l.layout.Slabs.IsVolume()
+	z, y := 0, number
+	if inVolume {
+		z, y = l.layout.Slabs.At(number)
+	}
 	l.spans, l.above, l.of, l.ofAbove = l.above[:0], l.spans, l.ofAbove[:0], l.of
 	if labels == nil {
 		err = l.spansIn(pixels, y)
 	} else {
-		err = l.spansOf(labels, y)
+		err = l.spansOf(labels, number)
 	}
-	if err != nil {
+	if err != nil && inVolume {
+		return fmt.Errorf("z=%d: %w", z, err)
+	} else if err != nil {
 		return err
 	}
 	step, a := len(pixels)/l.layout.Width, 0
@@ -77,9 +84,12 @@ func (l *Lane) Row(labels kernels.Labelled, y int, pixels []byte) (err error) {
 		} else if o = l.byKey[s.key]; o == nil {
 			o = l.begin(s.key)
 		}
-		l.of, o.partial = append(l.of, o), o.partial || skips
+		l.of, o.partial, o.reaches = append(l.of, o), o.partial || skips, l.next
 		n := uint64(s.hi - s.lo)
 		o.add(s.lo, uint32(y), s.hi, uint32(y+1), n, wide{0, n*uint64(s.lo) + n*(n-1)/2}, wide{0, n * uint64(y)})
+		if inVolume {
+			o.addZ(uint32(z), uint32(z+1), wide{0, n * uint64(z)})
+		}
 		if o.edges != nil {
 			l.bytes += o.edges.Add(y, s.lo, s.hi)
 		}
@@ -149,7 +159,7 @@ func (l *Lane) Finish() error {
 
 // end ends all objects, and removes all runs.
 func (l *Lane) end() (runs []run, err error) {
-	l.skipTo(l.layout.Height)
+	l.skipTo(max(l.layout.Height, l.layout.Slabs.Len()))
 	l.spans, l.of = l.spans[:0], l.of[:0]
 	err = l.flush()
 	runs, l.runs, l.passed = l.runs, nil, 0
@@ -172,13 +182,13 @@ func (l *Lane) flush() error {
 	held, to := l.held[:0], runWriter{put: l.pages.appender(&l.runs)}
 	var data []byte
 	for _, o := range l.held {
-		if int(o.bottom) == l.next {
+		if o.reaches == l.next {
 			held = append(held, o)
 			continue
 		}
 		o.emptyGroups()
 		if o.partial {
-			data = o.appendPart(data[:0])
+			data = o.appendPart(data[:0], l.layout.Slabs.IsVolume())
 		} else {
 			data = l.layout.appendLine(data[:0], o, &l.calculator)
 		}

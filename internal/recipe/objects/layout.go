@@ -21,11 +21,14 @@ import (
 	"halorun/internal/table"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
+	"halorun/kernels/slabs"
 )
 
-// Layout describes a labelled picture and the columns of its table.
+// Layout describes a labelled picture or volume, and the columns of its table.
 type Layout struct {
-	Width, Height int
+	Width, Height int // of a plane
+	// Slabs numbers the rows of a volume. It is zero for a picture. A volume is never Connected, and has no Frame.
+	Slabs slabs.Layout
 	// Bands, Type and Nodata describe the samples that are measured. Bands is 0 if there are none.
 	Bands  int
 	Type   dtype.Type
@@ -49,6 +52,9 @@ type world struct {
 	columns [3]string
 	x, y    [3]float64 // factors of centroid_x, centroid_y and 1
 	area    float64    // of a pixel
+
+	alongZ []string   // the names of further columns; nil unless a volume has a scale along z
+	z      [2]float64 // factors of centroid_z and 1
 }
 
 // Locate adds the columns for map coordinates or physical units, if the metadata of INPUT have them. place says
@@ -65,6 +71,17 @@ func (l *Layout) Locate(m metadata.Metadata, place metadata.Placement, downsampl
 			l.world = newWorld(names, place, centre, [3]float64{s.X, 0, 0}, [3]float64{0, s.Y, 0})
 		}
 	}
+}
+
+// LocateZ follows Locate for a volume, and adds its columns in physical units if the planes of INPUT have a known distance.
+// Position z of the labels lies at scale·z + shift of INPUT, both from the first plane's edge.
+func (l *Layout) LocateZ(m metadata.Metadata, z metadata.Axis, scale, shift float64) {
+	s := m.PhysicalSize()
+	if l.world == nil || s == nil || z.StepIn(s.Unit) == 0 {
+		return
+	}
+	placed, unit := metadata.Axis{Step: z.StepIn(s.Unit)}.Placed(scale, shift), unitName(s.Unit)
+	l.world.alongZ, l.world.z = []string{"centroid_z_" + unit, "volume_" + unit + "3"}, [2]float64{placed.Step, placed.Origin}
 }
 
 // newWorld combines a placement with the factors x and y. These apply to points of INPUT, measured from origin.
@@ -131,6 +148,13 @@ func (l *Layout) Columns() (all []table.Column) {
 	}
 	if l.Frame != nil {
 		add(sumsGroup, table.Outline, "")
+	}
+	if l.Slabs.IsVolume() { // these also follow the columns that a stack adds
+		add(table.Z.Group, table.Int64, table.Z.Name, "depth")
+		add(table.Z.Group, table.Float64, "centroid_z")
+	}
+	if l.world != nil {
+		add(table.Z.Group, table.Float64, l.world.alongZ...)
 	}
 	return all
 }

@@ -29,7 +29,22 @@ func (l *Layout) appendLine(b []byte, o *object, c *calculator) []byte {
 	if o.edges != nil {
 		b = o.edges.AppendCell(append(b, ','))
 	}
+	if l.Slabs.IsVolume() {
+		b = l.appendAlongZ(b, o)
+	}
 	return append(b, '\n')
+}
+
+// appendAlongZ appends the cells that only a volume has.
+func (l *Layout) appendAlongZ(b []byte, o *object) []byte {
+	area := float64(o.area)
+	z := o.z.float() / area
+	b = table.AppendInt(append(b, ','), int64(o.front))
+	b = appendNumber(table.AppendInt(append(b, ','), int64(o.back-o.front)), z)
+	if w := l.world; w != nil && w.alongZ != nil {
+		b = appendNumber(appendNumber(b, float64(w.z[0]*z)+w.z[1]), area*w.area*w.z[0])
+	}
+	return b
 }
 
 // appendMean appends the mean, the minimum and the maximum of a band. They are empty if all samples are missing.

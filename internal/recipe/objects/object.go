@@ -12,9 +12,11 @@ import (
 type object struct {
 	key                      uint64 // has the order of the labels; see signOf
 	left, top, right, bottom uint32 // right and bottom are beyond its pixels
+	front, back              uint32 // likewise along z
 	partial                  bool   // it may have more pixels than its lane has seen without a break
+	reaches                  int    // Lane.next after its latest row
 	area                     uint64
-	x, y                     wide // sums of coordinates
+	x, y, z                  wide // sums of coordinates
 	bands                    []band
 	more                     []overflow     // by band; nil unless Layout.overflows
 	edges                    *outline.Edges // nil without Layout.Frame
@@ -35,7 +37,8 @@ func (l *Layout) newObject() *object {
 
 // reset makes o an object without pixels.
 func (o *object) reset(key uint64) {
-	*o = object{key: key, left: math.MaxUint32, top: math.MaxUint32, bands: o.bands, more: o.more, edges: o.edges, groups: o.groups}
+	*o = object{key: key, bands: o.bands, more: o.more, edges: o.edges, groups: o.groups}
+	o.left, o.top, o.front = math.MaxUint32, math.MaxUint32, math.MaxUint32
 	if o.edges != nil {
 		o.edges.Reset()
 	}
@@ -53,9 +56,17 @@ func (o *object) add(left, top, right, bottom uint32, area uint64, x, y wide) {
 	o.area, o.x, o.y = o.area+area, o.x.plus(x), o.y.plus(y)
 }
 
+// addZ completes add in a volume.
+func (o *object) addZ(front, back uint32, z wide) {
+	o.front, o.back, o.z = min(o.front, front), max(o.back, back), o.z.plus(z)
+}
+
 // appendPart appends what addPart reads.
-func (o *object) appendPart(b []byte) []byte {
+func (o *object) appendPart(b []byte, inVolume bool) []byte {
 	b = appendAll(b, uint64(o.left), uint64(o.top), uint64(o.right), uint64(o.bottom), o.area, o.x.hi, o.x.lo, o.y.hi, o.y.lo)
+	if inVolume {
+		b = appendAll(b, uint64(o.front), uint64(o.back), o.z.hi, o.z.lo)
+	}
 	for _, s := range o.bands {
 		b = appendAll(b, o.area-s.count, s.least^signBit, s.most^signBit, s.sum.hi, s.sum.lo, s.squares.hi, s.squares.lo)
 	}
@@ -76,9 +87,12 @@ func (all terms) appendTo(b []byte) []byte {
 	return b
 }
 
-func (o *object) addPart(part []byte) error {
+func (o *object) addPart(part []byte, inVolume bool) error {
 	n, before := numbers{rest: part}, o.area
 	o.add(uint32(n.next()), uint32(n.next()), uint32(n.next()), uint32(n.next()), n.next(), n.wide(), n.wide())
+	if inVolume {
+		o.addZ(uint32(n.next()), uint32(n.next()), n.wide())
+	}
 	for i := range o.bands {
 		b := &o.bands[i]
 		b.note(o.area-before-n.next(), n.next()^signBit, n.next()^signBit)

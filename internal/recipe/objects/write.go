@@ -85,7 +85,7 @@ func (b *batch) format(l *Layout) error {
 		} else {
 			o.reset(first.key)
 			for ; more && r.key == first.key && !r.isLine; more, err = r.advance() {
-				if err := o.addPart(r.data); err != nil {
+				if err := o.addPart(r.data, l.Slabs.IsVolume()); err != nil {
 					return err
 				}
 			}

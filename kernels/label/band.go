@@ -77,13 +77,19 @@ type worker struct {
 }
 
 func (l *Labels) eachBand(ctx context.Context, lanes int, do func(*worker, *band) error) error {
+	newWorker := func(ctx context.Context) *worker { return &worker{ctx: ctx, of: l, sweep: sweep{layout: l.layout}} }
+	return inLanes(ctx, lanes, l.bands, newWorker, do)
+}
+
+// inLanes calls do for all tasks, in goroutines that each have a worker.
+func inLanes[W, T any](ctx context.Context, lanes int, tasks []T, newWorker func(context.Context) W, do func(W, *T) error) error {
 	g, ctx := errgroup.WithContext(ctx)
 	var taken atomic.Int64
-	for range min(lanes, len(l.bands)) {
+	for range min(lanes, len(tasks)) {
 		g.Go(func() (err error) {
-			w := &worker{ctx: ctx, of: l, sweep: sweep{layout: l.layout}}
-			for i := int(taken.Add(1)); i <= len(l.bands) && err == nil; i = int(taken.Add(1)) {
-				err = do(w, &l.bands[i-1])
+			w := newWorker(ctx)
+			for i := int(taken.Add(1)); i <= len(tasks) && err == nil; i = int(taken.Add(1)) {
+				err = do(w, &tasks[i-1])
 			}
 			return err
 		})

@@ -13,4 +13,10 @@
 // touch no other band. Its summary has their count, and the open objects with the band's first and last row.
 // Rank 0 applies the same three sweeps to the summaries, and answers each with the labels of its open
 // objects (merge.go). So every border travels once, whatever the shape of the objects.
+//
+// A Volume has the same marks, with up to 14 bits if values count. Its rows may touch those of many other ranks, and two
+// planes may not fit into memory, so it has no bands. Each lane takes a share of the rank's pieces, which are some
+// rows of a plane (volume.go). It visits them in the order of z and y, and joins their runs in a forest whose pages can
+// wait in the scratch file (forest.go). The share's summary has its open objects, the rows that touch other shares,
+// and counts of the closed objects (share.go). Rank 0 joins these rows in the same way, and answers with labels (union.go).
 package label

@@ -1,6 +1,7 @@
 package label
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -107,7 +108,11 @@ func (s seat) Receive(from, limit int) ([]byte, error) {
 	}
 }
 
-func resolve(t testing.TB, all []*Labels, lanes int, breaksAt int64) (*network, []error) {
+type resolver interface {
+	Resolve(ctx context.Context, lanes int, post Post) error
+}
+
+func resolve[T resolver](t testing.TB, all []T, lanes int, breaksAt int64) (*network, []error) {
 	n, errs := &network{broken: make(chan struct{}), breaksAt: breaksAt}, make([]error, len(all))
 	for range all {
 		var links []chan []byte
@@ -135,9 +140,8 @@ func scratchIn(dir string) func() (File, error) {
 	}
 }
 
-// deal returns the Labels of each rank, with their rows. Rank owners[y] gets row y.
-func deal(t testing.TB, r Rule, rows [][]byte, owners []int, ranks int, memory int64, scratch func() (File, error)) (all []*Labels) {
-	width, runs := len(rows[0]), make([][]Rows, ranks)
+func runsOfRanks(owners []int, ranks int) [][]Rows {
+	runs := make([][]Rows, ranks)
 	for y, rank := range owners {
 		if y > 0 && owners[y-1] == rank {
 			runs[rank][len(runs[rank])-1].Hi++
@@ -145,6 +149,12 @@ func deal(t testing.TB, r Rule, rows [][]byte, owners []int, ranks int, memory i
 			runs[rank] = append(runs[rank], Rows{y, y + 1})
 		}
 	}
+	return runs
+}
+
+// deal returns the Labels of each rank, with their rows. Rank owners[y] gets row y.
+func deal(t testing.TB, r Rule, rows [][]byte, owners []int, ranks int, memory int64, scratch func() (File, error)) (all []*Labels) {
+	width, runs := len(rows[0]), runsOfRanks(owners, ranks)
 	for rank := range ranks {
 		l, err := New(r, width, len(rows), runs[rank], memory, scratch)
 		if err != nil {

@@ -62,8 +62,8 @@ func (r Rule) LaneBytes(width int) int64 { return 256 * int64(r.layout(width).mo
 // New returns empty Labels for some rows of a picture, which must be sorted and have gaps between them. What
 // exceeds the memory goes to a scratch file, unless scratch is nil.
 func New(r Rule, width, height int, rows []Rows, memory int64, scratch func() (File, error)) (*Labels, error) {
-	if width > MaxWidth {
-		return nil, fmt.Errorf("components: the picture is %d pixels wide, and the limit is %d; transpose it first", width, MaxWidth)
+	if err := checkWidth(width); err != nil {
+		return nil, err
 	}
 	l, n := &Labels{layout: r.layout(width), height: height}, 0
 	for _, run := range rows {
@@ -77,6 +77,13 @@ func New(r Rule, width, height int, rows []Rows, memory int64, scratch func() (F
 	var err error
 	l.marks, err = l.store.Allocate(int64(n) * int64(l.rowBytes()))
 	return l, err
+}
+
+func checkWidth(width int) error {
+	if width > MaxWidth {
+		return fmt.Errorf("components: the picture is %d pixels wide, and the limit is %d; transpose it first", width, MaxWidth)
+	}
+	return nil
 }
 
 // number returns the number of row y among the local rows.
@@ -153,14 +160,18 @@ func fillRow[T any](l *Labels, y int, row []T, pixelOf func(label uint32) T) (er
 	w := l.lanes.Get().(*lane)
 	defer l.lanes.Put(w)
 	w.runs, err = l.spans(w, y, w.runs[:0])
-	clear(row[:l.width])
-	for _, run := range w.runs {
+	fill(row[:l.width], w.runs, pixelOf)
+	return err
+}
+
+func fill[T any](row []T, runs []Span, pixelOf func(label uint32) T) {
+	clear(row)
+	for _, run := range runs {
 		part, pixel := row[run.Lo:run.Hi], pixelOf(run.Label)
 		for x := range part {
 			part[x] = pixel
 		}
 	}
-	return err
 }
 
 // Bytes returns the memory that the rows occupy.

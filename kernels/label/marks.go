@@ -14,6 +14,7 @@ import (
 type Rule struct {
 	Diagonal         bool   // pixels that share only a corner are connected
 	ByValue          bool   // only equal pixels are connected
+	Voxels           uint8  // the neighbours of a voxel: 6, 18 or 26, instead of Diagonal; 0 for a picture
 	MinArea, MaxArea uint64 // in pixels; a MaxArea of 0 is no limit
 }
 
@@ -27,10 +28,35 @@ func (r Rule) Keeps(area uint64) bool {
 const (
 	foreground = iota
 	unlikeLeft
-	unlikeAbove
-	unlikeAboveLeft
-	unlikeAboveRight
+	unlikeAbove // the first plane of a Neighbour
 )
+
+// Neighbour is an earlier row whose pixels can touch those of a row.
+type Neighbour struct {
+	Z, Y  int    // its distance
+	reach uint32 // 1 if a pixel also touches the pixels to the left and right of its column
+	plane int    // of the marks for the same column; with a reach, those for the left and the right one follow
+}
+
+// neighbours has the rows for each connectivity.
+var neighbours = [...][]Neighbour{
+	4:  {{0, -1, 0, unlikeAbove}},
+	8:  {{0, -1, 1, unlikeAbove}},
+	6:  {{0, -1, 0, unlikeAbove}, {-1, 0, 0, 3}},
+	18: {{0, -1, 1, unlikeAbove}, {-1, 0, 1, 5}, {-1, -1, 0, 8}, {-1, 1, 0, 9}},
+	26: {{0, -1, 1, unlikeAbove}, {-1, 0, 1, 5}, {-1, -1, 1, 8}, {-1, 1, 1, 11}},
+}
+
+// Neighbours returns the earlier rows that can touch a row. The caller must not change them.
+func (r Rule) Neighbours() []Neighbour {
+	switch {
+	case r.Voxels > 0:
+		return neighbours[r.Voxels]
+	case r.Diagonal:
+		return neighbours[8]
+	}
+	return neighbours[4]
+}
 
 // layout describes the marks of a row. In memory, each plane fills whole words; between Marker and Put,
 // whole bytes.
@@ -43,16 +69,20 @@ type layout struct {
 func (r Rule) layout(width int) layout {
 	r.Diagonal = r.Diagonal && width > 1 // so that marks never take more than 3 bytes a pixel
 	l := layout{r, width, 1, (width + 63) / 64}
-	if r.ByValue && r.Diagonal {
-		l.planes = unlikeAboveRight + 1
-	} else if r.ByValue {
-		l.planes = unlikeAbove + 1
+	if r.ByValue {
+		all := r.Neighbours()
+		last := all[len(all)-1]
+		l.planes = last.plane + 1 + 2*int(last.reach)
 	}
 	return l
 }
 
 // MarkBytes returns the size of the marks of a row. It is at most that of its colours.
-func (r Rule) MarkBytes(width int) int { return r.layout(width).planes * ((width + 7) / 8) }
+func (r Rule) MarkBytes(width int) int { return min(r.layout(width).planes*((width+7)/8), 3*width) }
+
+// narrow reports whether planes of whole bytes would exceed MarkBytes. Then the marks travel bit after bit. This
+// happens only in volumes of fewer than 10 columns.
+func (l layout) narrow() bool { return l.planes*((l.width+7)/8) > 3*l.width }
 
 // rowBytes returns the size of a row's marks in memory.
 func (l layout) rowBytes() int { return 8 * l.planes * l.words }
@@ -71,6 +101,13 @@ func (l layout) plane(marks []byte, n int) []uint64 {
 
 // pack writes marks in the form that travels.
 func (l layout) pack(dst, marks []byte) {
+	if l.narrow() {
+		clear(dst[:3*l.width])
+		for i := range l.planes * l.width {
+			dst[i/8] |= byte(l.plane(marks, i/l.width)[0]>>(i%l.width)&1) << (i % 8)
+		}
+		return
+	}
 	for n, size := 0, (l.width+7)/8; n < l.planes; n++ {
 		copy(dst[n*size:][:size], marks[8*n*l.words:])
 	}
@@ -78,6 +115,13 @@ func (l layout) pack(dst, marks []byte) {
 
 // unpack is the inverse of pack.
 func (l layout) unpack(marks, src []byte) {
+	if l.narrow() {
+		clear(marks)
+		for i := range l.planes * l.width {
+			l.plane(marks, i/l.width)[0] |= uint64(src[i/8]>>(i%8)&1) << (i % l.width)
+		}
+		return
+	}
 	for n, size := 0, (l.width+7)/8; n < l.planes; n++ {
 		l.plane(marks, n)[l.words-1] = 0
 		copy(marks[8*n*l.words:], src[n*size:][:size])
@@ -135,13 +179,14 @@ func (l layout) appendRuns(dst []Span, marks []byte, n int) []Span {
 	return dst
 }
 
-// alike reports whether a run with the given marks has the value of a run above it that it touches.
-func (l layout) alike(marks []byte, run, above Span) bool {
-	plane, x := unlikeAbove, max(run.Lo, above.Lo)
-	if above.Hi == run.Lo {
-		plane = unlikeAboveLeft
-	} else if above.Lo == run.Hi {
-		plane, x = unlikeAboveRight, run.Hi-1
+// alike reports whether a run with the given marks has the value of another run that it touches. plane is
+// that of the other run's Neighbour.
+func (l layout) alike(marks []byte, plane int, run, other Span) bool {
+	x := max(run.Lo, other.Lo)
+	if other.Hi == run.Lo {
+		plane++
+	} else if other.Lo == run.Hi {
+		plane, x = plane+2, run.Hi-1
 	}
 	return marks[8*plane*l.words+int(x/8)]>>(x%8)&1 == 0
 }
@@ -159,7 +204,7 @@ type Marker struct {
 	layout
 	size        int                   // bytes of a pixel without alpha
 	clean       func(dst, src []byte) // nil if pixels are equal exactly when their bytes are
-	here, above []byte                // cleaned rows
+	here, other []byte                // cleaned rows
 	zeros       []byte                // 64 pixels
 	marks       []byte
 }
@@ -171,7 +216,7 @@ func NewMarker(r Rule, width int, s Samples) *Marker {
 	if _, holes := s.Nodata.In(s.Type); !holes && !s.Alpha && !s.Type.IsFloat() {
 		return m
 	}
-	m.here, m.above = make([]byte, width*m.size), make([]byte, width*m.size)
+	m.here, m.other = make([]byte, width*m.size), make([]byte, width*m.size)
 	switch size := s.Type.Bytes(); {
 	case s.Type == dtype.Float32:
 		m.clean = cleaner[float32](s)
@@ -226,16 +271,12 @@ func cleaner[T uint8 | uint16 | uint32 | uint64 | float32 | float64](s Samples) 
 	}
 }
 
-// Mark writes the marks of a row to the first MarkBytes of dst. Only ByValue reads the row above. For the
-// first row of the picture, any row will do.
-func (m *Marker) Mark(dst, row, above []byte) {
+// Mark writes the marks of a row to the first MarkBytes of dst. Only ByValue reads the other rows, one for
+// each of Neighbours. For those outside the picture or volume, any row will do.
+func (m *Marker) Mark(dst, row []byte, others ...[]byte) {
 	if m.clean != nil {
 		m.clean(m.here, row)
 		row = m.here
-		if m.ByValue {
-			m.clean(m.above, above)
-			above = m.above
-		}
 	}
 	row = row[:m.width*m.size]
 	set := m.plane(m.marks, foreground)
@@ -244,13 +285,24 @@ func (m *Marker) Mark(dst, row, above []byte) {
 	}
 	if m.ByValue {
 		m.compare(unlikeLeft, row, row, -1)
-		m.compare(unlikeAbove, row, above, 0)
-	}
-	if m.ByValue && m.Diagonal {
-		m.compare(unlikeAboveLeft, row, above, -1)
-		m.compare(unlikeAboveRight, row, above, 1)
+		for i, n := range m.Neighbours() {
+			m.compareWith(n, row, others[i])
+		}
 	}
 	m.pack(dst, m.marks)
+}
+
+// compareWith sets the planes of a neighbour. row is already clean.
+func (m *Marker) compareWith(n Neighbour, row, other []byte) {
+	if m.clean != nil {
+		m.clean(m.other, other)
+		other = m.other
+	}
+	m.compare(n.plane, row, other, 0)
+	if n.reach > 0 {
+		m.compare(n.plane+1, row, other, -1)
+		m.compare(n.plane+2, row, other, 1)
+	}
 }
 
 // compare sets the bits of a plane where pixel x of row differs from pixel x+shift of other. The first

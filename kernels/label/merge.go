@@ -119,6 +119,10 @@ func (l *Labels) exchange(ctx context.Context, post Post) error {
 
 func (l *Labels) setCount(n uint64) error {
 	l.count = uint32(n)
+	return checkCount(n)
+}
+
+func checkCount(n uint64) error {
 	if n > mostObjects {
 		return fmt.Errorf("components: %w: %d; drop small ones with min-area, or crop the picture", ErrTooMany, n)
 	}

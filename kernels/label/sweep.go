@@ -86,7 +86,7 @@ func (s *sweep) connect(above, runs []Span, marks []byte) {
 			if other.Lo >= run.Hi+reach {
 				break
 			}
-			if s.ByValue && !s.alike(marks, run, other) {
+			if s.ByValue && !s.alike(marks, unlikeAbove, run, other) {
 				continue
 			}
 			if record := &records[roots[other.Label]]; *record == 0 {

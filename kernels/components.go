@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"strconv"
 
 	"halorun/kernels/dtype"
 	"halorun/kernels/label"
+	"halorun/kernels/slabs"
 )
 
 var _ = register(Definition{
@@ -16,7 +18,7 @@ var _ = register(Definition{
 	Doc:     "numbers the connected objects of pixels that are not 0, as uint32 (scipy.ndimage.label)",
 	Example: "components:min-area=20", withoutFile: "components:show=colours",
 	Params: []Param{
-		{Name: "connectivity", Label: "Neighbours", Kind: KindChoice, Text: "8", Choices: []string{"8", "4"}, Doc: "with 8, pixels that share only a corner are connected, too"},
+		{Name: "connectivity", Label: "Neighbours", Kind: KindChoice, Text: "8", Choices: []string{"8", "4", "6", "18", "26"}, Doc: "with 8, pixels that share only a corner are connected, too; in a volume, 6 connects voxels at faces, 18 also at edges, 26 also at corners"},
 		{Name: "min-area", Label: "Smallest area", Kind: KindInt, Max: mostArea, Usual: Range{0, 1000}, Step: 1, Doc: "objects of fewer pixels become background"},
 		{Name: "max-area", Label: "Largest area", Kind: KindInt, Max: mostArea, Usual: Range{0, 100000}, Step: 1, Doc: "objects of more pixels become background; 0 is no limit"},
 		{Name: "by", Label: "Connect", Kind: KindChoice, Text: "nonzero", Choices: []string{"nonzero", "value"}, Doc: "value connects only equal pixels, for class maps"},
@@ -30,12 +32,22 @@ var _ = register(Definition{
 	},
 	Build: func(a Args, bands int) ([]Op, error) {
 		p := a.Pixel()
-		return []Op{components{
-			label.Rule{Diagonal: a.Text("connectivity") == "8", ByValue: a.Text("by") == "value", MinArea: uint64(a.Float("min-area")), MaxArea: uint64(a.Float("max-area"))},
-			label.Samples{Type: p.Type, Bands: bands, Alpha: p.Alpha, Nodata: p.Nodata},
-			a.Text("show") == "colours",
-		}}, nil
+		c := components{
+			rule: label.Rule{
+				Diagonal: a.Text("connectivity") == "8", Voxels: voxelNeighbours(a), ByValue: a.Text("by") == "value",
+				MinArea: uint64(a.Float("min-area")), MaxArea: uint64(a.Float("max-area")),
+			},
+			samples: label.Samples{Type: p.Type, Bands: bands, Alpha: p.Alpha, Nodata: p.Nodata},
+			colours: a.Text("show") == "colours",
+		}
+		if c.rule.Voxels == 0 || !c.rule.ByValue {
+			return []Op{c}, nil
+		}
+		marks := valueMarks{c}
+		c.marked = true
+		return []Op{marks, c}, nil
 	},
+	alongZ: func(a Args) bool { return voxelNeighbours(a) > 0 },
 	reduce: func(a Args, r reduction) bool {
 		for _, name := range []string{"min-area", "max-area"} {
 			a[name] = value{number: math.Ceil(a.Float(name) / float64(r.by*r.by))}
@@ -43,6 +55,15 @@ var _ = register(Definition{
 		return true
 	},
 })
+
+// voxelNeighbours returns the connectivity if it is that of a volume, and otherwise 0.
+func voxelNeighbours(a Args) uint8 {
+	n, _ := strconv.Atoi(a.Text("connectivity")) // all choices are numbers
+	if n == 4 || n == 8 {
+		return 0
+	}
+	return uint8(n)
+}
 
 // mostArea is more than any picture has, and exact as a float64.
 const mostArea = 1e15
@@ -53,6 +74,7 @@ type components struct {
 	rule    label.Rule
 	samples label.Samples
 	colours bool // the result is RGB
+	marked  bool // valueMarks has already written the marks
 }
 
 func (components) Border() Border { return BorderReplicate } // no mark depends on it
@@ -75,7 +97,7 @@ func (c components) outPixel() Pixel {
 
 // InRows implements Op.
 func (c components) InRows(out Rows) Rows {
-	if c.rule.ByValue {
+	if c.rule.ByValue && !c.marked {
 		out.Lo--
 	}
 	return out
@@ -83,11 +105,17 @@ func (c components) InRows(out Rows) Rows {
 
 // scratchBytes implements scratcher. It includes what each lane needs in Resolve.
 func (c components) scratchBytes(in Shape) int64 {
+	if c.rule.Voxels > 0 {
+		return c.rule.VolumeLaneBytes(in.Width) + 2*int64(in.RowBytes())
+	}
 	return c.rule.LaneBytes(in.Width) + 2*int64(in.RowBytes())
 }
 
 // Bind implements Op.
 func (c components) Bind(in Shape) Applier {
+	if c.marked {
+		return passMarks(c.rule.MarkBytes(in.Width))
+	}
 	return marking{label.NewMarker(c.rule, in.Width, c.samples)}
 }
 
@@ -105,6 +133,9 @@ func (c components) DecisionBytes(in Shape) int64 { return c.rule.Bytes(in.Width
 
 // Decide implements Global.
 func (c components) Decide(in Shape, runs []Rows, room Room) (Decision, error) {
+	if c.rule.Voxels > 0 {
+		return c.DecideVolume(in, slabs.Layout{Depth: 1, Height: in.Height, Thick: 1, Step: in.Height}, runs, room)
+	}
 	l, err := label.New(c.rule, in.Width, in.Height, labelRows(runs), room.Bytes, room.labelScratch())
 	if err != nil {
 		return nil, err
@@ -112,9 +143,31 @@ func (c components) Decide(in Shape, runs []Rows, room Room) (Decision, error) {
 	return labelled{l, c.colours}, nil
 }
 
+// DecideVolume implements VolumeGlobal.
+func (c components) DecideVolume(in Shape, layout slabs.Layout, runs []Rows, room Room) (Decision, error) {
+	v, err := label.NewVolume(c.rule, in.Width, layout, labelRows(runs), room.Bytes, room.labelScratch())
+	if err != nil {
+		return nil, err
+	}
+	return labelled{v, c.colours}, nil
+}
+
+// labeller is label.Labels or label.Volume.
+type labeller interface {
+	Put(y int, row []byte) error
+	Local(y int, dst []byte) error
+	Resolve(ctx context.Context, lanes int, post label.Post) error
+	Row(y int, dst []byte) error
+	ColourRow(y int, dst []byte) error
+	Spans(y int, dst []Span) ([]Span, error)
+	Count() uint32
+	Bytes() int64
+	Close()
+}
+
 // labelled implements Labelled.
 type labelled struct {
-	*label.Labels
+	labeller
 	colours bool
 }
 
@@ -123,22 +176,39 @@ func (l labelled) Row(y int, dst []byte) error {
 	if l.colours {
 		return l.ColourRow(y, dst)
 	}
-	return l.Labels.Row(y, dst)
+	return l.labeller.Row(y, dst)
 }
 
 // Resolve implements Decision.
 func (l labelled) Resolve(peers Peers) error {
 	if team, ok := peers.(Team); ok {
-		return l.Labels.Resolve(team.Context(), team.Lanes(), team)
+		return l.labeller.Resolve(team.Context(), team.Lanes(), team)
 	}
-	return l.Labels.Resolve(context.Background(), 1, nil)
+	return l.labeller.Resolve(context.Background(), 1, nil)
 }
 
-// Reference implements Op with a flood fill.
-func (c components) Reference(in Planes) Planes {
+// Reference implements Op.
+func (c components) Reference(in Planes) Planes { return c.ReferencePlanes([]Planes{in})[0] }
+
+// ReferencePlanes is Reference for a volume. Without a connectivity of voxels, each plane is numbered by itself.
+func (c components) ReferencePlanes(in []Planes) (out []Planes) {
+	if c.marked {
+		return in
+	}
+	if c.rule.Voxels > 0 {
+		return c.flood(in)
+	}
+	for _, plane := range in {
+		out = append(out, c.flood([]Planes{plane})...)
+	}
+	return out
+}
+
+// classes returns a text for each pixel, which is equal where pixels may connect, and empty for the background.
+func (c components) classes(in Planes) []string {
 	height, width := in[0].Dims()
 	missing, holes := c.samples.Nodata.In(c.samples.Type)
-	pixels := make([]string, width*height) // "" is background, or has been visited
+	pixels := make([]string, width*height)
 	for i := range pixels {
 		values, some := make([]float64, c.samples.Bands), false
 		for b := range values {
@@ -154,34 +224,54 @@ func (c components) Reference(in Planes) Planes {
 			pixels[i] = fmt.Sprint(values)
 		}
 	}
-	out, count := newPlanes(1, height, width), 0.0
-	for first, pixel := range pixels {
-		if pixel == "" {
+	return pixels
+}
+
+// flood numbers the objects of a volume with a flood fill.
+func (c components) flood(in []Planes) (out []Planes) {
+	height, width := in[0][0].Dims()
+	var voxels []string // "" is background, or has been visited
+	for _, plane := range in {
+		voxels, out = append(voxels, c.classes(plane)...), append(out, newPlanes(1, height, width))
+	}
+	place := func(at int) (z, y, x int) { return at / width / height, at / width % height, at % width }
+	axes, count := 1, 0.0 // neighbours differ along at most so many axes
+	if c.rule.Voxels == 26 {
+		axes = 3
+	} else if c.rule.Voxels == 18 || c.rule.Diagonal {
+		axes = 2
+	}
+	for first, class := range voxels {
+		if class == "" {
 			continue
 		}
 		object := []int{first}
-		pixels[first] = ""
+		voxels[first] = ""
 		for i := 0; i < len(object); i++ {
-			y0, x0 := object[i]/width, object[i]%width
-			for y := max(0, y0-1); y < min(height, y0+2); y++ {
-				for x := max(0, x0-1); x < min(width, x0+2); x++ {
-					if at := y*width + x; pixels[at] == pixel && (c.rule.Diagonal || x == x0 || y == y0) {
-						pixels[at], object = "", append(object, at)
-					}
+			z0, y0, x0 := place(object[i])
+			for d := range 27 {
+				dz, dy, dx := d/9-1, d/3%3-1, d%3-1
+				z, y, x := z0+dz, y0+dy, x0+dx
+				inside, at := min(z, y, x) >= 0 && z < len(in) && y < height && x < width, (z*height+y)*width+x
+				if inside && dz*dz+dy*dy+dx*dx <= axes && voxels[at] == class {
+					voxels[at], object = "", append(object, at)
 				}
 			}
 		}
 		if c.rule.Keeps(uint64(len(object))) {
 			count++
 			for _, at := range object {
-				out[0].Set(at/width, at%width, count)
+				z, y, x := place(at)
+				out[z][0].Set(y, x, count)
 			}
 		}
 	}
-	if !c.colours {
-		return out
+	if c.colours {
+		for z, labels := range out {
+			out[z] = planesFrom(Shape{width, height, 3}, dtype.Uint8, func(y int, row []byte) {
+				label.Paint(row, dtype.View[uint32](labels.row(y, dtype.Uint32)))
+			})
+		}
 	}
-	return planesFrom(Shape{width, height, 3}, dtype.Uint8, func(y int, row []byte) {
-		label.Paint(row, dtype.View[uint32](out.row(y, dtype.Uint32)))
-	})
+	return out
 }

@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"halorun/internal/rowbuf"
+	"halorun/kernels/slabs"
 )
 
 // layeredGlobal is a Global for pictures with alpha or missing samples. Its decision is about the first layer.
@@ -60,13 +61,21 @@ func (g parted) DecisionBytes(in Shape) int64 {
 
 // Decide implements Global.
 func (g parted) Decide(in Shape, runs []Rows, room Room) (Decision, error) {
+	return g.DecideVolume(in, slabs.Layout{}, runs, room)
+}
+
+// DecideVolume implements VolumeGlobal. The layout may be zero.
+func (g parted) DecideVolume(in Shape, layout slabs.Layout, runs []Rows, room Room) (Decision, error) {
+	if layout.IsVolume() {
+		in.Height = layout.Len()
+	}
 	plain, rest := g.shapes(in)
 	kept, err := keep{}.Decide(rest, runs, room)
 	if err != nil {
 		return nil, err
 	}
 	room.Bytes = max(0, room.Bytes-kept.Bytes())
-	inner, err := g.global.Decide(plain, runs, room)
+	inner, err := decide(g.global, plain, layout, runs, room)
 	if err != nil {
 		kept.Close()
 		return nil, err

@@ -27,7 +27,7 @@ var drawnParams = map[string]func(t *rapid.T, s Shape) string{
 		oneOf := func(name string, values ...string) string {
 			return name + "=" + rapid.SampledFrom(values).Draw(t, name)
 		}
-		return oneOf("connectivity", "4", "8") + "," + oneOf("by", "value", "nonzero") + "," + oneOf("show", "labels", "colours") + "," +
+		return oneOf("connectivity", "4", "8", "6", "18", "26") + "," + oneOf("by", "value", "nonzero") + "," + oneOf("show", "labels", "colours") + "," +
 			oneOf("min-area", "0", "3") + "," + oneOf("max-area", "0", "3", "20")
 	},
 	"crop": func(t *rapid.T, s Shape) string {

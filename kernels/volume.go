@@ -133,10 +133,15 @@ func (s Stage) Tall(layout slabs.Layout) Stage {
 
 // Decide returns an empty decision of the stage's Global for some runs of its rows.
 func (s Stage) Decide(runs []Rows, room Room) (Decision, error) {
-	if g, ok := s.Global().(VolumeGlobal); ok && s.Layout.IsVolume() {
-		return g.DecideVolume(Shape{s.Out.Width, s.Layout.Height, s.Out.Channels}, s.Layout, runs, room)
+	return decide(s.Global(), s.Out, s.Layout, runs, room)
+}
+
+// decide returns an empty decision. all is the shape of the rows of all planes, and layout is zero for a picture.
+func decide(g Global, all Shape, layout slabs.Layout, runs []Rows, room Room) (Decision, error) {
+	if volume, ok := g.(VolumeGlobal); ok && layout.IsVolume() {
+		return volume.DecideVolume(Shape{all.Width, layout.Height, all.Channels}, layout, runs, room)
 	}
-	return s.Global().Decide(s.Out, runs, room)
+	return g.Decide(all, runs, room)
 }
 
 // planeKeeper is a Volumetric whose applier has scratch memory that grows with the rows. planesBytes returns it.

@@ -37,6 +37,10 @@ func anyVolumeChain(rng *rand.Rand) []string {
 	for range rng.IntN(4) {
 		ops = slices.Insert(ops, rng.IntN(len(ops)+1), all[rng.IntN(len(all))])
 	}
+	if rng.IntN(4) == 0 {
+		objects := []string{"connectivity=6", "connectivity=26,min-area=2", "connectivity=18,by=value"}[rng.IntN(3)]
+		ops = append(ops, "threshold:value=170", "components:"+objects, "cast:type=uint8")
+	}
 	if rng.IntN(4) == 0 { // the volume has at least two planes
 		ops = append(ops, "crop:z=1")
 	}

@@ -512,6 +512,30 @@ func medianOf7RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int
 func medianOf7RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
 	panic("not amd64")
 }
+func medianOfCubes3RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+	panic("not amd64")
+}
+func medianOfCubes3RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+	panic("not amd64")
+}
+func medianOfCubes3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+	panic("not amd64")
+}
+func medianOfCubes3RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+	panic("not amd64")
+}
+func medianOfCubes3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+	panic("not amd64")
+}
+func medianOfCubes3RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+	panic("not amd64")
+}
+func medianOfCubes3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+	panic("not amd64")
+}
+func medianOfCubes3RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+	panic("not amd64")
+}
 func slideColumnsAVX2(planes *byte, stride int, plus *byte, minus *byte, n int) { panic("not amd64") }
 func histogramRowAVX2(dst *byte, channels int, planes *byte, stride int, size int, window *byte, n int) {
 	panic("not amd64")

@@ -1,6 +1,7 @@
 package kernels
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -17,14 +18,60 @@ var _ = register(Definition{
 	Params: []Param{
 		{Name: "size", Label: "Size", Kind: KindInt, Default: 31, Min: 0, Max: maxGaussian, Odd: true, Usual: Range{1, 101}, Step: 2, Length: true, Doc: "width and height of the kernel; 0 derives it from sigma"},
 		{Name: "sigma", Label: "Strength", Kind: KindFloat, Default: 0, Min: 0, Max: 1e4, Usual: Range{0, 30}, Step: 0.5, Length: true, Doc: "standard deviation in pixels; 0 derives it from the size"},
+		{Name: "size-z", Label: "Planes", Kind: KindInt, Default: 1, Min: 0, Max: maxGaussian, Odd: true, Usual: Range{1, 31}, Step: 2, optional: true, Doc: "planes of the kernel along z; 0, the default with sigma-z, derives it from that"},
+		{Name: "sigma-z", Label: "Strength along z", Kind: KindFloat, Min: 0, Max: 1e4, Usual: Range{0, 10}, Step: 0.5, optional: true, Doc: "standard deviation in planes; 0 means sigma, or derives it from size-z if that is 0, too"},
 	},
-	Check:  checkGaussian,
-	notice: func(a Args, _ operand) notice { return narrowWindow("blur", a) },
+	alongZ: hasSizeZ,
+	defaults: func(a Args) {
+		switch {
+		case a.Float("sigma-z") > 0 && a["size-z"].omitted:
+			a["size-z"] = value{}
+		case !hasSizeZ(a): // the normalised form leaves out size-z=1, and must not have sigma-z alone
+			a["sigma-z"] = value{}
+		}
+	},
+	Check: func(a Args) error {
+		if a.Int("size-z") == 0 && gaussianAlongZ(a).Float("sigma") == 0 {
+			return fmt.Errorf("size-z=0 needs a sigma-z above 0; add one, as in sigma-z=2, or use a size-z from 1 to %d", maxGaussian)
+		}
+		return checkGaussian(a)
+	},
+	notice: func(a Args, _ operand) notice {
+		n := narrowWindow("blur", "", a)
+		if n.text == "" && hasSizeZ(a) {
+			n = narrowWindow("blur", "-z", gaussianAlongZ(a))
+		}
+		return n
+	},
 	Build: func(a Args, _ int) ([]Op, error) {
+		if hasSizeZ(a) {
+			return []Op{cuboidGaussian(a)}, nil
+		}
 		op, err := gaussianFor(a.Type(), gaussianSize(a), a.Float("sigma"))
 		return []Op{op}, err
 	},
 })
+
+// gaussianAlongZ returns the arguments whose size and sigma are those along z. OpenCV's second sigma also defaults to the
+// first.
+func gaussianAlongZ(a Args) Args {
+	return Args{"size": a["size-z"], "sigma": {number: cmp.Or(a.Float("sigma-z"), a.Float("sigma"))}, pixelKey: a[pixelKey]}
+}
+
+// cuboidGaussian returns the blur along all three axes.
+func cuboidGaussian(a Args) cuboidMean {
+	weights := func(a Args) []float64 {
+		all := gaussianWeights(gaussianSize(a), a.Float("sigma"))
+		for _, w := range slices.Backward(all[:len(all)-1]) {
+			all = append(all, w)
+		}
+		return all
+	}
+	side := weights(a)
+	square := separable(dtype.Float32, term{side, side})
+	square.wide = a.Type().Bytes() == 2 && len(side) > mostNarrow
+	return newCuboidMean(a.Pixel(), square, side, weights(gaussianAlongZ(a)))
+}
 
 // maxGaussian is the largest size of a Gaussian kernel.
 const maxGaussian = 1023
@@ -48,17 +95,17 @@ func gaussianSize(a Args) int {
 	return min(int(math.RoundToEven(float64(a.Float("sigma")*sigmas)+1))|1, maxGaussian)
 }
 
-// narrowWindow returns a notice if the kernel ends before ±2 σ.
-func narrowWindow(op string, a Args) notice {
+// narrowWindow returns a notice if the kernel ends before ±2 σ. axis ends the names of both parameters.
+func narrowWindow(op, axis string, a Args) notice {
 	size, sigma := gaussianSize(a), a.Float("sigma")
 	if float64(size) >= 4*sigma {
 		return notice{}
 	}
-	cure := "size=0 fits the window to sigma"
+	cure := fmt.Sprintf("size%s=0 fits the window to sigma%[1]s", axis)
 	if 4*sigma > maxGaussian {
-		cure = fmt.Sprintf("even size=0 gives at most %d pixels, so make the picture smaller first", maxGaussian)
+		cure = fmt.Sprintf("even size%s=0 gives at most %d pixels, so make the picture smaller first", axis, maxGaussian)
 	}
-	return notice{text: fmt.Sprintf("%s: the window of size=%d cuts off sigma=%s, so the blur is weaker; %s", op, size, readableNumber(sigma), cure)}
+	return notice{text: fmt.Sprintf("%s: the window of size%s=%d cuts off sigma%s=%s, so the blur is weaker; %s", op, axis, size, axis, readableNumber(sigma), cure)}
 }
 
 // gaussianFor returns OpenCV's GaussianBlur for a type of samples.

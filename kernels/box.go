@@ -13,9 +13,21 @@ var _ = register(Definition{
 	Doc: "mean of a square; the time does not depend on its size (blur)",
 	Params: []Param{
 		{Name: "size", Label: "Size", Kind: KindInt, Default: 5, Min: 1, Max: 1023, Odd: true, Usual: Range{1, 101}, Step: 2, Length: true, Doc: "width and height of the square"},
+		sizeZParam(1023),
 	},
-	Build: func(a Args, bands int) ([]Op, error) { return []Op{boxFor(a.Type(), bands, a.Int("size"))}, nil },
+	alongZ: hasSizeZ,
+	Build: func(a Args, bands int) ([]Op, error) {
+		size := a.Int("size")
+		if hasSizeZ(a) {
+			square := boxFor(dtype.Float32, bands, size)
+			return []Op{newCuboidMean(a.Pixel(), square, equalWeights(size), equalWeights(a.Int("size-z")))}, nil
+		}
+		return []Op{boxFor(a.Type(), bands, size)}, nil
+	},
 })
+
+// equalWeights returns n weights that add up to 1.
+func equalWeights(n int) []float64 { return slices.Repeat([]float64{1 / float64(n)}, n) }
 
 // boxFor returns the fastest op for the mean of squares.
 func boxFor(t dtype.Type, bands, size int) Op {
@@ -54,10 +66,7 @@ func boxEighths(n int) int { return n &^ 7 }
 
 // average implements averaging.
 func (b boxFilter) average() *average {
-	side := make([]float64, b.size)
-	for i := range side {
-		side[i] = 1 / float64(b.size)
-	}
+	side := equalWeights(b.size)
 	return &average{terms: []term{{side, side}}}
 }
 

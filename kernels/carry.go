@@ -99,7 +99,8 @@ func (l *stageList) addResize(call Call, labels bool, with Partners, later Chain
 	}
 	parts[0].Stage = own[0]
 	// A new pixel size may move samples although the picture keeps its size.
-	if in, out := own[0].In, own[0].Out; in.Width == out.Width && in.Height == out.Height && PlacementOf(own) == scaled(1, 1) {
+	in, out := own[0].In, own[0].Out
+	if in.Width == out.Width && in.Height == out.Height && PlacementOf(own) == scaled(1, 1) && !call.AlongZ() {
 		l.addParts(parts)
 		return nil
 	}
@@ -137,6 +138,13 @@ func (l stageList) resized(call Call, p Partner, in Shape) (Stage, error) {
 // addParts adds the op that computes the parts side by side, unless that would only copy the rows. The first part is
 // the picture's.
 func (l *stageList) addParts(parts []part) {
+	if slices.ContainsFunc(parts[0].Steps, Step.IsVolumetric) {
+		before, along, after := cutAlongZ(parts)
+		l.addParts(before)
+		l.add(newSideBySidePlanes(l.out(), along))
+		l.addParts(after)
+		return
+	}
 	last := &(*l)[len(*l)-1]
 	last.floated, last.notices = cmp.Or(last.floated, parts[0].floated), append(last.notices, parts[0].notices...)
 	op := newSideBySide(l.out(), parts)

@@ -24,6 +24,7 @@ type kernelFilter struct {
 	halvesUp    bool // as in fixed point; sums must be exact
 	mean        bool // no result lies beyond the range of the samples
 	zeros       bool // entries of 0 spread NaN, too, as in some of OpenCV's filters
+	wide        bool // sums are computed in float64 in any case
 }
 
 // maxDeepTolerance is the largest allowed error of a sum of integers in float32. If it would be
@@ -190,6 +191,9 @@ func (f *kernelFilter) errorIn(numbers dtype.Type) float64 {
 
 // numbers returns the type in which the fast path computes. Integers are exact if they can be.
 func (f *kernelFilter) numbers() dtype.Type {
+	if f.wide {
+		return dtype.Float64
+	}
 	if f.t.IsFloat() || f.exactIn(dtype.Float32) || !f.exactIn(dtype.Float64) && f.errorIn(dtype.Float32) <= maxDeepTolerance {
 		return dtype.Float32
 	}

@@ -28,6 +28,8 @@ func drawOp(t *rapid.T, d Definition, s Shape) string {
 		var text string
 		percent := p.level != noLevel && rapid.Bool().Draw(t, p.Name+" in percent") // for floats, other levels are large
 		switch {
+		case strings.HasSuffix(p.Name, "-z"): // see TestVolumetricsEqualReference
+			continue
 		case percent:
 			v = float64(rapid.IntRange(int(math.Ceil(max(p.Min/2.55, -100))), int(min(p.Max/2.55, 100))).Draw(t, p.Name))
 		case p.Kind == KindBool:
@@ -37,7 +39,7 @@ func drawOp(t *rapid.T, d Definition, s Shape) string {
 		case p.Kind == KindText:
 			text = drawKernel(t)
 		case p.Odd:
-			v = float64(2*rapid.IntRange(int(p.Min)/2, min(20, int(p.Max)/2)).Draw(t, p.Name) + 1)
+			v = float64(2*rapid.IntRange(int(p.Usual.Min)/2, min(20, int(p.Max)/2)).Draw(t, p.Name) + 1)
 		case p.Kind == KindInt:
 			v = float64(rapid.IntRange(int(p.Min), int(p.Max)).Draw(t, p.Name))
 		default:

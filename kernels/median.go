@@ -2,6 +2,7 @@ package kernels
 
 import (
 	"cmp"
+	"errors"
 	"math"
 	"slices"
 
@@ -12,15 +13,21 @@ var _ = register(Definition{
 	Name: "median", Order: 22, Label: "Remove specks", Group: groupSmooth, Border: BorderReplicate, ownNodata: true,
 	Doc: "median of a square: removes specks and keeps edges (medianBlur)",
 	Params: []Param{
-		{Name: "size", Label: "Size", Kind: KindInt, Default: 3, Min: 3, Max: 255, Odd: true, Usual: Range{3, 51}, Step: 2, Length: true, Doc: "width and height of the square"},
-		{Name: "size-z", Label: "Planes", Kind: KindInt, Default: 1, Min: 1, Max: 255, Odd: true, Usual: Range{1, 9}, Step: 2, optional: true, Doc: "planes along z"},
+		{Name: "size", Label: "Size", Kind: KindInt, Default: 3, Min: 1, Max: 255, Odd: true, Usual: Range{3, 51}, Step: 2, Length: true, Doc: "width and height of the square; 1 only with size-z"},
+		sizeZParam(255),
 	},
-	alongZ: func(a Args) bool { return a.Int("size-z") > 1 },
+	alongZ: hasSizeZ,
+	Check: func(a Args) error {
+		if a.Int("size") == 1 && !hasSizeZ(a) {
+			return errors.New("size=1 changes nothing; use a size from 3 to 255, or add size-z for a median along z")
+		}
+		return nil
+	},
 	reduce: func(_ Args, r reduction) bool { return r.args.Int("size") >= 2*r.by }, // else the square is nearer to one pixel
 	Build: func(a Args, _ int) ([]Op, error) {
 		square := medianFilter{a.Int("size"), a.Pixel()}
-		if depth := a.Int("size-z"); depth > 1 {
-			return []Op{medianCube{square, depth}}, nil
+		if hasSizeZ(a) {
+			return []Op{cuboidMedian{square, reachZ(a.Int("size-z") / 2)}}, nil
 		}
 		return []Op{square}, nil
 	},
@@ -66,14 +73,19 @@ func (m medianFilter) scratchBytes(in Shape) int64 {
 func (m medianFilter) Bind(in Shape) Applier {
 	var fast Applier
 	if hasMedianNetwork(m.size) {
-		fast = newMedianNetwork(m.size, m.pixel.Type, in)
+		fast = newMedianNetwork(m.size, 1, m.pixel.Type, in)
 	} else if m.pixel.Type == dtype.Uint8 {
 		fast = newMedianHistograms(m.size, in)
 	}
+	return m.withRanks(in, 1, fast)
+}
+
+// withRanks returns the applier for the interleaved rows of depth planes. It uses ranks where fast is nil or meets holes.
+func (m medianFilter) withRanks(in Shape, depth int, fast Applier) Applier {
 	if fast != nil && m.pixel.Nodata == "" {
 		return fast
 	}
-	return byType(m.pixel.Type, newMedianRanks[uint8], newMedianRanks[uint16], newMedianRanks[int16], newMedianRanks[float32])(m, in, fast)
+	return byType(m.pixel.Type, newMedianRanks[uint8], newMedianRanks[uint16], newMedianRanks[int16], newMedianRanks[float32])(m, in, depth, fast)
 }
 
 // Reference implements Op.
@@ -92,21 +104,26 @@ func (m medianFilter) Reference(in Planes) Planes {
 						samples = append(samples, plane.At(BorderReplicate.At(i, h), BorderReplicate.At(j, w)))
 					}
 				}
-				samples = slices.DeleteFunc(samples, isMissing)
-				slices.Sort(samples) // NaNs first
-				switch middle := (len(samples) - 1) / 2; {
-				case isMissing(plane.At(y, x)):
-					out[c].Set(y, x, missing)
-				case math.IsNaN(samples[0]):
-					out[c].Set(y, x, math.NaN())
-				case samples[middle] == 0 && m.pixel.Type.IsFloat():
-					slices.SortFunc(samples, func(a, b float64) int { return cmp.Or(cmp.Compare(a, b), cmp.Compare(1/a, 1/b)) })
-					fallthrough
-				default:
-					out[c].Set(y, x, samples[middle])
+				median := missing
+				if !isMissing(plane.At(y, x)) {
+					median = lesserMedian(slices.DeleteFunc(samples, isMissing))
 				}
+				out[c].Set(y, x, median)
 			}
 		}
 	}
 	return out
+}
+
+// lesserMedian is the median for references. It sorts the samples.
+func lesserMedian(samples []float64) float64 {
+	slices.Sort(samples) // NaNs first
+	middle := (len(samples) - 1) / 2
+	switch {
+	case math.IsNaN(samples[0]):
+		return math.NaN()
+	case samples[middle] == 0:
+		slices.SortFunc(samples, func(a, b float64) int { return cmp.Or(cmp.Compare(a, b), cmp.Compare(1/a, 1/b)) })
+	}
+	return samples[middle]
 }

@@ -144,6 +144,46 @@ func medianOf7RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int
 //go:noescape
 func medianOf7RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
 
+// medianOfCubes3RowsAVX2 is the squaresRoutine for the median, in three interleaved planes, of 3 × 3 samples.
+//
+//go:noescape
+func medianOfCubes3RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+
+// medianOfCubes3RowsAVX512 is the squaresRoutine for the median, in three interleaved planes, of 3 × 3 samples.
+//
+//go:noescape
+func medianOfCubes3RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+
+// medianOfCubes3RowsUint16AVX2 is the squaresRoutine for the median, in three interleaved planes, of 3 × 3 samples.
+//
+//go:noescape
+func medianOfCubes3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+
+// medianOfCubes3RowsUint16AVX512 is the squaresRoutine for the median, in three interleaved planes, of 3 × 3 samples.
+//
+//go:noescape
+func medianOfCubes3RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+
+// medianOfCubes3RowsInt16AVX2 is the squaresRoutine for the median, in three interleaved planes, of 3 × 3 samples.
+//
+//go:noescape
+func medianOfCubes3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+
+// medianOfCubes3RowsInt16AVX512 is the squaresRoutine for the median, in three interleaved planes, of 3 × 3 samples.
+//
+//go:noescape
+func medianOfCubes3RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+
+// medianOfCubes3RowsFloat32AVX2 is the squaresRoutine for the median, in three interleaved planes, of 3 × 3 samples.
+//
+//go:noescape
+func medianOfCubes3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+
+// medianOfCubes3RowsFloat32AVX512 is the squaresRoutine for the median, in three interleaved planes, of 3 × 3 samples.
+//
+//go:noescape
+func medianOfCubes3RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+
 // slideColumnsAVX2 adds the samples plus to the histograms of n columns and removes minus.
 // The planes of the histograms are stride bytes apart.
 //

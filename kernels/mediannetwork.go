@@ -32,7 +32,18 @@ var medianTable = [...][2][3]squaresRoutine{
 	},
 }
 
-func medianRoutine(size int, t dtype.Type, channels int) squaresRoutine {
+// medianCubes has the routines for 3 × 3 × 3 samples by type, then for AVX2 and AVX-512.
+var medianCubes = [...][2]squaresRoutine{
+	{medianOfCubes3RowsAVX2, medianOfCubes3RowsAVX512},
+	{medianOfCubes3RowsUint16AVX2, medianOfCubes3RowsUint16AVX512},
+	{medianOfCubes3RowsInt16AVX2, medianOfCubes3RowsInt16AVX512},
+	{medianOfCubes3RowsFloat32AVX2, medianOfCubes3RowsFloat32AVX512},
+}
+
+func medianRoutine(size, depth int, t dtype.Type, channels int) squaresRoutine {
+	if depth > 1 {
+		return medianCubes[t][path-isaAVX2]
+	}
 	if size == 3 && path >= isaAVX512 && channels <= squareBlock {
 		return byType(t, medianShifting3RowsAVX512, medianShifting3RowsUint16AVX512, medianShifting3RowsInt16AVX512, medianShifting3RowsFloat32AVX512)
 	}
@@ -42,10 +53,11 @@ func medianRoutine(size int, t dtype.Type, channels int) squaresRoutine {
 // hasMedianNetwork reports whether the instruction set has a network for the size.
 func hasMedianNetwork(size int) bool { return size <= medianLargest && path >= isaAVX2 }
 
-func newMedianNetwork(size int, t dtype.Type, in Shape) *medianNetwork {
-	m := &medianNetwork{smallSquares: newSmallSquares(medianRoutine(size, t, in.Channels), rectangle{size, size}, in.Channels), in: in}
+func newMedianNetwork(size, depth int, t dtype.Type, in Shape) *medianNetwork {
+	routine := medianRoutine(size, depth, t, in.Channels)
+	m := &medianNetwork{smallSquares: newSmallSquares(routine, rectangle{size, size}, depth, in.Channels), in: in}
 	longest := 2*m.margin + squareBlock // of a row without an inside
-	m.ends, m.to = makeRows(Shape{longest + 2*m.margin, squareRows + size - 1, 1}), makeRows(Shape{longest, squareRows, 1})
+	m.ends, m.to = makeRows(Shape{longest + 2*m.margin, (squareRows + size - 1) * depth, 1}), makeRows(Shape{longest, squareRows, 1})
 	return m
 }
 
@@ -55,7 +67,7 @@ func (m *medianNetwork) Apply(dst, src [][]byte, _ Rows) {
 	inside := m.inside(0, n, n)
 	for y := 0; y < len(dst); y += squareRows {
 		to := dst[y:min(y+squareRows, len(dst))]
-		from := src[y:][:len(to)+m.height-1]
+		from := src[y*m.depth:][:(len(to)+m.height-1)*m.depth]
 		if inside.Len() == 0 {
 			m.edge(to, from, 0, n)
 			continue

@@ -1,74 +1,99 @@
 package kernels
 
-import (
-	"slices"
+import "halorun/kernels/dtype"
 
-	"halorun/kernels/dtype"
-)
-
-// medianCube is medianFilter for size × size × depth samples.
-type medianCube struct {
+// cuboidMedian is medianFilter for a window of several planes. Its fast paths are those of medianFilter. They get the rows
+// of all planes interleaved, so a window is a rectangle that moves down by one row of each plane at a time.
+type cuboidMedian struct {
 	medianFilter
-	depth int
+	reachZ
 }
 
-func (m medianCube) OutPlanes(planes int) (int, error) { return planes, nil }
-func (m medianCube) InPlanes(z, _ int) Rows            { return Rows{z, z + 1}.Grow(m.depth / 2) }
-func (m medianCube) Bind(in Shape) Applier             { return onePlane{m, in} }
-func (m medianCube) Reference(in Planes) Planes        { return m.ReferencePlanes([]Planes{in})[0] }
+func (m cuboidMedian) Bind(in Shape) Applier      { return onePlane{m, in} }
+func (m cuboidMedian) Reference(in Planes) Planes { return m.ReferencePlanes([]Planes{in})[0] }
+
+// hasNetwork reports whether windows without missing samples are sorted with vector instructions.
+func (m cuboidMedian) hasNetwork() bool {
+	return m.size == 1 && SortsAcross(m.pixel.Type, m.depth()) || m.size == 3 && m.depth() == 3 && hasMedianNetwork(3)
+}
+
+// samples implements sampler.
+func (m cuboidMedian) samples() int {
+	if m.hasNetwork() && m.pixel.Nodata == "" {
+		return 2 * m.size * m.depth()
+	}
+	return 16 * (m.size + 8) * m.depth()
+}
+
+// planesBytes implements planeKeeper.
+func (m cuboidMedian) planesBytes(in Shape, rows, _ int) int64 {
+	n := int64(m.depth()) * int64(rows*sizeOf[[]byte]()+sortedBytes+32*in.Channels)
+	if !m.hasNetwork() || m.pixel.Nodata != "" {
+		n += int64(m.depth()) * int64(ranksBytes*ranksSamples(m.size, in))
+	}
+	return n + squareSpill
+}
 
 // BindPlanes implements Volumetric.
-func (m medianCube) BindPlanes(in Shape, _ int) PlanesApplier {
-	return byType(m.pixel.Type, newSortedCube[uint8], newSortedCube[uint16], newSortedCube[int16], newSortedCube[float32])(m, in)
-}
-
-type sortedCube[T sample] struct {
-	medianCube
-	in Shape
-}
-
-func newSortedCube[T sample](m medianCube, in Shape) PlanesApplier { return sortedCube[T]{m, in} }
-
-// ApplyPlanes implements PlanesApplier.
-func (c sortedCube[T]) ApplyPlanes(dst [][]byte, src [][][]byte, _ int, _ Rows) {
-	bands := c.in.Channels / c.pixel.Type.Bytes()
-	var all []T
-	for y, row := range dst {
-		out := dtype.View[T](row)
-		for i := range out {
-			all = all[:0]
-			for _, plane := range src {
-				for _, from := range plane[y : y+c.size] {
-					for x := i/bands - c.size/2; x <= i/bands+c.size/2; x++ {
-						all = append(all, dtype.View[T](from)[BorderReplicate.At(x, c.in.Width)*bands+i%bands])
-					}
-				}
-			}
-			slices.Sort(all)
-			out[i] = all[len(all)/2]
-		}
+func (m cuboidMedian) BindPlanes(in Shape, _ int) PlanesApplier {
+	var fast Applier
+	switch {
+	case m.hasNetwork() && m.size == 1:
+		fast = &medianAlongZ{m.pixel.Type, makeRows(Shape{sortedBytes, m.depth() + 1, 1})}
+	case m.hasNetwork():
+		fast = newMedianNetwork(m.size, m.depth(), m.pixel.Type, in)
 	}
+	return &interleaver{Applier: m.withRanks(in, m.depth(), fast), pixel: m.pixel, in: in}
 }
 
 // ReferencePlanes implements Volumetric.
-func (m medianCube) ReferencePlanes(in []Planes) (out []Planes) {
-	h, w := in[0][0].Dims()
-	for z := range in {
-		out = append(out, newPlanes(len(in[z]), h, w))
-		for band, plane := range out[z] {
-			plane.Apply(func(y, x int, _ float64) float64 {
-				var all []float64
-				for k := z - m.depth/2; k <= z+m.depth/2; k++ {
-					for i := y - m.size/2; i <= y+m.size/2; i++ {
-						for j := x - m.size/2; j <= x+m.size/2; j++ {
-							all = append(all, in[BorderReplicate.At(k, len(in))][band].At(BorderReplicate.At(i, h), BorderReplicate.At(j, w)))
-						}
-					}
-				}
-				slices.Sort(all)
-				return all[len(all)/2]
-			}, plane)
+func (m cuboidMedian) ReferencePlanes(in []Planes) []Planes {
+	return referenceOfPicks(in, rectangle{m.size, m.size}, m.reachZ, m.pixel, lesserMedian)
+}
+
+// interleaver gives an Applier the first row of each plane, then the second, and so on. Alpha stays as it is.
+type interleaver struct {
+	Applier
+	pixel Pixel
+	in    Shape
+	rows  [][]byte
+}
+
+// ApplyPlanes implements PlanesApplier.
+func (a *interleaver) ApplyPlanes(dst [][]byte, src [][][]byte, _ int, out Rows) {
+	a.rows = a.rows[:0]
+	for y := range src[0] {
+		for _, plane := range src {
+			a.rows = append(a.rows, plane[y])
 		}
 	}
-	return out
+	a.Apply(dst, a.rows, out)
+	own := src[len(src)/2][(len(src[0])-len(dst))/2:]
+	for y, row := range dst {
+		a.pixel.copyAlpha(row, own[y], a.in)
+	}
+}
+
+// sortedBytes is how much of a row medianAlongZ sorts at a time.
+const sortedBytes = 2048
+
+// medianAlongZ is the fast path for interleaved rows and windows of one sample in each plane.
+type medianAlongZ struct {
+	t       dtype.Type
+	buffers [][]byte // one for each plane, and a spare one
+}
+
+// Apply implements Applier.
+func (m *medianAlongZ) Apply(dst, src [][]byte, _ Rows) {
+	depth := len(m.buffers) - 1
+	parts := make([][]byte, depth)
+	for y, row := range dst {
+		for x := 0; x < len(row); x += sortedBytes {
+			for k := range parts {
+				parts[k] = m.buffers[k][:copy(m.buffers[k], src[y*depth+k][x:])]
+			}
+			SortAcross(m.t, parts, m.buffers[depth][:len(parts[0])])
+			copy(row[x:], parts[depth/2])
+		}
+	}
 }

@@ -17,6 +17,7 @@ import (
 // A hole is a NaN or a missing sample. It has no place.
 type medianRanks[T sample] struct {
 	size  int
+	depth int // of the planes whose rows are interleaved; see cuboidMedian
 	in    Shape
 	bands int
 	gap   dtype.Gap[T]
@@ -45,10 +46,10 @@ func ranksSamples(size int, in Shape) int {
 
 const ranksBytes = 4 + 4 + 4 + 2*8 + 1 // of memory for each of these samples
 
-func newMedianRanks[T sample](m medianFilter, in Shape, fast Applier) Applier {
-	n := ranksSamples(m.size, in)
+func newMedianRanks[T sample](m medianFilter, in Shape, depth int, fast Applier) Applier {
+	n := depth * ranksSamples(m.size, in)
 	r := &medianRanks[T]{
-		size: m.size, in: in, bands: in.Channels / sizeOf[T](), fast: fast, values: make([]T, n), places: make([]uint32, n),
+		size: m.size, depth: depth, in: in, bands: in.Channels / sizeOf[T](), fast: fast, values: make([]T, n), places: make([]uint32, n),
 		holes: make([]int32, n), order: make([]uint64, n), spare: make([]uint64, n), set: make([]uint64, n/64+1),
 	}
 	if r.gap, r.gaps = dtype.GapOf[T](m.pixel.Nodata); !r.gaps {
@@ -65,7 +66,7 @@ func (r *medianRanks[T]) Apply(dst, src [][]byte, out Rows) {
 	width, height := ranksTile(r.size, r.in)
 	for y := 0; y < len(dst); y += height {
 		end := min(y+height, len(dst))
-		rows := src[y : end+r.size-1]
+		rows := src[y*r.depth : (end+r.size-1)*r.depth]
 		for x := 0; x < r.in.Width; x += width {
 			columns := Rows{x, min(x+width, r.in.Width)}
 			if r.fast != nil && !r.hasHoles(rows, columns.Grow(r.size/2).Clamp(r.in.Width)) {
@@ -174,33 +175,34 @@ func (r *medianRanks[T]) countHoles(places []uint32, width int, none uint32) {
 // wind computes the medians of a tile: down the first column, up the second, and so on.
 func (r *medianRanks[T]) wind(dst [][]byte, columns Rows, band int, holes bool) {
 	size, width := r.size, columns.Len()+r.size-1
+	tall, down := size*r.depth, r.depth*width // the rows of a square, and the samples from one square to the next below it
 	clear(r.set)
 	r.word, r.earlier = 0, 0
-	for y := range size {
+	for y := range tall {
 		for _, place := range r.places[y*width:][:size] {
 			r.set[place/64] ^= 1 << (place % 64)
 		}
 	}
 	for x, y, step := 0, 0, 1; ; {
-		corner, count := y*width+x, size*size
+		corner, count := y*down+x, size*tall
 		if holes {
-			top, bottom := r.holes[corner+y:], r.holes[corner+y+size*(width+1):]
+			top, bottom := r.holes[corner+y*r.depth:], r.holes[corner+y*r.depth+tall*(width+1):]
 			count -= int(bottom[size] - bottom[0] - top[size] + top[0])
 		}
 		median := r.gap.Value
-		if count == size*size || r.gaps && !r.gap.Is(r.values[corner+size/2*(width+1)]) {
+		if count == size*tall || r.gaps && !r.gap.Is(r.values[corner+tall/2*width+size/2]) {
 			median = r.values[uint32(r.order[r.find((count-1)/2)])]
 		}
 		typed[T](dst[y])[(columns.Lo+x)*r.bands+band] = median
 		switch {
 		case step > 0 && y+1 < len(dst):
-			r.exchange(corner, corner+size*width, 1)
+			r.exchangeRows(corner, corner+size*down, width)
 			y++
 		case step < 0 && y > 0:
-			r.exchange(corner+(size-1)*width, corner-width, 1)
+			r.exchangeRows(corner+(size-1)*down, corner-down, width)
 			y--
 		case x+1 < columns.Len():
-			r.exchange(corner, corner+size, width)
+			r.exchange(corner, corner+size, tall, width)
 			x, step = x+1, -step
 		default:
 			return
@@ -208,10 +210,17 @@ func (r *medianRanks[T]) wind(dst [][]byte, columns Rows, band int, holes bool) 
 	}
 }
 
-// exchange removes one side of the square and adds another. Their samples are stride apart. The bit of
+// exchangeRows removes one row of the square and adds another, in each plane.
+func (r *medianRanks[T]) exchangeRows(minus, plus, width int) {
+	for k := range r.depth {
+		r.exchange(minus+k*width, plus+k*width, r.size, 1)
+	}
+}
+
+// exchange removes count samples from the square and adds others. They are stride apart. The bit of
 // holes means nothing; it lies after all others, so it is never counted.
-func (r *medianRanks[T]) exchange(minus, plus, stride int) {
-	n := (r.size-1)*stride + 1
+func (r *medianRanks[T]) exchange(minus, plus, count, stride int) {
+	n := (count-1)*stride + 1
 	r.earlier += exchangePlaces(r.set, r.places[minus:][:n], r.places[plus:][:n], stride, uint32(r.word*64))
 }
 

@@ -153,7 +153,7 @@ func newExtremes(r rectangle, routines *extremeRoutines, in Shape, bytes int) *e
 	e.prefixes = [2][]byte{aligned(padded), aligned(padded)}
 	e.rows = make([]*byte, max(r.height, fewRows))
 	if f := routines.ofSquares(r, in.Channels); f != nil && in.RowBytes() > shortRow {
-		e.squares = newSmallSquares(f, r, in.Channels)
+		e.squares = newSmallSquares(f, r, 1, in.Channels)
 	}
 	return e
 }

@@ -22,6 +22,7 @@ var morphologyParams = []Param{
 	{Name: "size", Label: "Size", Kind: KindInt, Default: 3, Min: 1, Max: 255, Odd: true, Usual: Range{1, 51}, Step: 2, Length: true, Doc: "width and height of the rectangle"},
 	{Name: "width", Label: "Width", Kind: KindInt, Max: 255, Odd: true, Usual: Range{1, 51}, Step: 2, Length: true, Doc: "width of the rectangle; 0 means size"},
 	{Name: "height", Label: "Height", Kind: KindInt, Max: 255, Odd: true, Usual: Range{1, 51}, Step: 2, Length: true, Doc: "height of the rectangle; 0 means size"},
+	sizeZParam(255),
 }
 
 // rectangle is the window of an operation in pixels. Both sides are odd.
@@ -50,7 +51,12 @@ type morphological struct {
 func sequence(a Args, steps ...bool) []Op {
 	var ops []Op
 	for _, greatest := range steps {
-		ops = append(ops, morphological{rectangleOf(a), greatest, a.Pixel()})
+		m := morphological{rectangleOf(a), greatest, a.Pixel()}
+		if hasSizeZ(a) {
+			ops = append(ops, cuboidExtreme{m, reachZ(a.Int("size-z") / 2)})
+		} else {
+			ops = append(ops, m)
+		}
 	}
 	return ops
 }
@@ -138,7 +144,11 @@ type morphologicalDifference struct {
 
 // differenceOf returns the difference for the arguments of a call.
 func differenceOf(a Args, upper, lower []bool) []Op {
-	return []Op{morphologicalDifference{rectangleOf(a), upper, lower, a.Pixel()}}
+	m := morphologicalDifference{rectangleOf(a), upper, lower, a.Pixel()}
+	if hasSizeZ(a) {
+		return []Op{newCuboidDifference(m, reachZ(a.Int("size-z")/2))}
+	}
+	return []Op{m}
 }
 
 func (m morphologicalDifference) OutShape(in Shape) Shape { return in }
@@ -162,17 +172,23 @@ func (m morphologicalDifference) Reference(in Planes) Planes {
 	upper, lower := after(m.upper), after(m.lower)
 	h, w := in[0].Dims()
 	out := newPlanes(len(in), h, w)
-	missing, isMissing := holesOf(m.pixel)
-	valid := byType(m.pixel.Type, validResult[uint8], validResult[uint16], validResult[int16], validResult[float32])
+	difference := referenceOfDifference(m.pixel)
 	for c := range out {
-		out[c].Apply(func(y, x int, v float64) float64 {
-			if isMissing(v) {
-				return missing
-			}
-			return valid(m.pixel.Nodata, m.pixel.Type.Nearest(v-lower[c].At(y, x)))
-		}, upper[c])
+		out[c].Apply(func(y, x int, v float64) float64 { return difference(v, lower[c].At(y, x)) }, upper[c])
 	}
 	return out
+}
+
+// referenceOfDifference returns the function that subtracts two samples.
+func referenceOfDifference(p Pixel) func(upper, lower float64) float64 {
+	missing, isMissing := holesOf(p)
+	valid := byType(p.Type, validResult[uint8], validResult[uint16], validResult[int16], validResult[float32])
+	return func(upper, lower float64) float64 {
+		if isMissing(upper) {
+			return missing
+		}
+		return valid(p.Nodata, p.Type.Nearest(upper-lower))
+	}
 }
 
 // scratchBytes implements scratcher.

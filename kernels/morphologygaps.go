@@ -66,13 +66,17 @@ func (g *gapMorphology[T]) after(m morphologicalDifference, steps []bool, in Sha
 
 // fill writes a value where the input is missing, from row y on.
 func (g *gapMorphology[T]) fill(y int, dst [][]byte, value T) {
-	missing := g.gap.Value
 	for i, row := range dst {
-		to := typed[T](row)
-		for x, v := range typed[T](g.src[y+i-g.first])[:len(to)] {
-			if v == missing || v != v {
-				to[x] = value
-			}
+		fillHoles[T](row, g.src[y+i-g.first], float64(g.gap.Value), float64(value))
+	}
+}
+
+// fillHoles writes a value to dst where src is missing.
+func fillHoles[T sample](dst, src []byte, missing, value float64) {
+	to, gap, v := typed[T](dst), dtype.Gap[T]{Value: T(missing)}, T(oneNaN(float32(value)))
+	for x, sample := range typed[T](src)[:len(to)] {
+		if gap.Is(sample) {
+			to[x] = v
 		}
 	}
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // stagesFor returns the stages of a chain that has been passed on in its normalised form.
-func stagesFor(t *testing.T, text string, in Shape, p Pixel) []Stage {
+func stagesFor(t testing.TB, text string, in Shape, p Pixel) []Stage {
 	t.Helper()
 	typed, err := Parse(SplitChain(text))
 	if err != nil {

@@ -160,7 +160,7 @@ func TestSquares(t *testing.T) {
 		for i := range 3 * 3 * 4 * 3 {
 			size, channels, kind := 3+i%3*2, []int{1, 3, 32}[i/3%3], dtype.Type(i/9%4)
 			channels *= kind.Bytes()
-			routine, rank := medianRoutine(size, kind, channels), size*size/2
+			routine, rank := medianRoutine(size, 1, kind, channels), size*size/2
 			greatest := i/36 == 1
 			if i/36 < 2 {
 				routine, rank = extremeOf(kind, greatest).ofSquares(rectangle{size, size}, channels), i/36*(size*size-1)
@@ -168,7 +168,7 @@ func TestSquares(t *testing.T) {
 			if routine == nil {
 				continue
 			}
-			s, n := newSmallSquares(routine, rectangle{size, size}, channels), squareBlock*(1+rng.IntN(3))
+			s, n := newSmallSquares(routine, rectangle{size, size}, 1, channels), squareBlock*(1+rng.IntN(3))
 			dst := make([][]byte, 1+rng.IntN(2*squareRows))
 			src := make([][]byte, len(dst)+size-1)
 			for y := range src {

@@ -137,26 +137,45 @@ func (r planeResize) BindPlanes(in Shape, planes int) PlanesApplier {
 	if r.picks() != nil {
 		return copiedPlane{}
 	}
-	return newPlaneSums(in, r.pixel, func(z int) []float32 {
-		_, weights := r.axis(planes).of(z)
-		return weights
-	})
+	return r.sums().bind(in, func(z int) []float64 { return r.weights(z, planes) })
+}
+
+func (r planeResize) sums() planeSums { return planeSums{pixel: r.pixel} }
+
+// samples implements sampler. It does not know the number of planes, and assumes those of linear.
+func (r planeResize) samples() int {
+	if r.picks() != nil {
+		return 1
+	}
+	return r.sums().work(2)
+}
+
+// planesBytes implements planeKeeper.
+func (r planeResize) planesBytes(in Shape, rows, window int) int64 {
+	if r.picks() != nil {
+		return 0
+	}
+	return r.sums().planesBytes(in, rows, window)
+}
+
+// weights returns those of InPlanes.
+func (r planeResize) weights(z, planes int) (all []float64) {
+	_, weights := r.axis(planes).of(z)
+	for _, w := range weights {
+		all = append(all, float64(w))
+	}
+	return all
 }
 
 // ReferencePlanes implements Volumetric.
 func (r planeResize) ReferencePlanes(in []Planes) (out []Planes) {
-	a := r.axis(len(in))
-	for z := range a.out {
-		first, weights := a.of(z)
+	for z := range r.axis(len(in)).out {
+		window := windowOf(in, r.InPlanes(z, len(in)), r.Border())
 		if r.picks() != nil {
-			out = append(out, in[first])
+			out = append(out, window[0])
 			continue
 		}
-		var window []Planes
-		for k := range weights {
-			window = append(window, in[a.inside(first+k)])
-		}
-		out = append(out, referenceOfSums(window, weights, r.pixel))
+		out = append(out, r.sums().reference(window, r.weights(z, len(in)), alongOnly{}.Reference))
 	}
 	return out
 }

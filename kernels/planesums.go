@@ -1,100 +1,274 @@
 package kernels
 
-import (
-	"halorun/kernels/dtype"
-)
+import "halorun/kernels/dtype"
 
-// planeSums computes each plane as a weighted sum of planes. Missing samples are left out, and colours are weighted by
-// their alpha. The weights then must not be negative.
-type planeSums[T sample] struct {
-	pixel   Pixel
-	bands   int // with alpha
-	weights func(z int) []float32
-	row     []byte
-	sums    []float32 // the samples of row
-	totals  []float32 // of the weights that count
+// planeSums computes a plane as a weighted sum of planes, which a filter may then smooth. Samples are rounded only once,
+// at the end. Missing samples are left out, and colours are weighted by their alpha. Weights then must not be negative.
+//
+// As in layered, a second layer serves only the samples near one that is missing or not opaque. So all others have the
+// same bytes as without alpha and nodata.
+type planeSums struct {
+	pixel      Pixel
+	within     []Op // the filter, if any: it takes float32, and keeps the shape
+	keepsHoles bool // a sample is missing if it is so in the middle plane, rather than in all planes
 }
 
-func newPlaneSums(in Shape, p Pixel, weights func(z int) []float32) PlanesApplier {
-	return byType(p.Type, planeSumsOf[uint8], planeSumsOf[uint16], planeSumsOf[int16], planeSumsOf[float32])(in, p, weights)
+// layerFloats is the number of float32 for each sample in the second layer: the sample times its weight, that weight, and
+// a mark that is 0 if the sample is valid and opaque.
+const layerFloats = 3
+
+// mostNarrow is the most weights of a pass whose rounding errors in float32 stay far below one step of 16 bits.
+const mostNarrow = 63
+
+// leastOpacity is the weight of transparent pixels, whose colours so count only if there are no others.
+const leastOpacity = 0x1p-40
+
+func (p planeSums) hasHoles() bool {
+	_, ok := p.pixel.Nodata.In(p.pixel.Type)
+	return ok
 }
 
-func planeSumsOf[T sample](in Shape, p Pixel, weights func(z int) []float32) PlanesApplier {
-	bands := in.Channels / sizeOf[T]()
-	row := make([]byte, in.Width*bands*4)
-	return &planeSums[T]{p, bands, weights, row, typed[float32](row), make([]float32, in.Width*bands)}
+// stages returns the filter for each layer.
+func (p planeSums) stages(in Shape) []Stage {
+	bands := in.Channels / p.pixel.Type.Bytes()
+	all := []Stage{floatStage(in, bands, p.within...)}
+	if p.pixel.Alpha || p.hasHoles() {
+		all = append(all, floatStage(in, layerFloats*bands, p.within...))
+	}
+	return all
+}
+
+// planesBytes implements planeKeeper.
+func (p planeSums) planesBytes(in Shape, rows, _ int) (n int64) {
+	for _, s := range p.stages(in) {
+		n += s.Memory() + int64(min(rows, max(blockOf(s), blockOf(p.stages(in)[0])))+2)*int64(s.Out.RowBytes())
+	}
+	return n
+}
+
+// work returns what sampler.samples does, for sums of so many planes. The second layer has no vector instructions.
+func (p planeSums) work(planes int) int {
+	for _, op := range p.within {
+		planes += op.(sampler).samples() * 4 / p.pixel.Type.Bytes()
+	}
+	if p.pixel.Alpha || p.hasHoles() {
+		return 8 * planes
+	}
+	return 1 + planes
+}
+
+// bind returns the fast path. weights returns one for each plane that plane z of the result needs.
+func (p planeSums) bind(in Shape, weights func(z int) []float64) PlanesApplier {
+	bind := byType(p.pixel.Type, newPlaneSummer[uint8], newPlaneSummer[uint16], newPlaneSummer[int16], newPlaneSummer[float32])
+	return bind(p, in, weights)
+}
+
+// sumLayer is a layer of a planeSummer.
+type sumLayer struct {
+	Stage
+	pipeline *Pipeline
+	rows     [][]byte // its latest results
+}
+
+type planeSummer[T sample] struct {
+	planeSums
+	extent[T]
+	bands     int // with alpha
+	holes     bool
+	gap       dtype.Gap[T]
+	gaps      gaps
+	opacity   mixer[T]
+	weightsOf func(z int) []float64
+	layers    []sumLayer
+	totals    []float64 // a row of the second layer
+
+	// These are for the current call.
+	weights []float64
+	sum     *summation
+	src     planeWindow
+}
+
+func newPlaneSummer[T sample](p planeSums, in Shape, weights func(z int) []float64) PlanesApplier {
+	a := &planeSummer[T]{planeSums: p, extent: extentOf[T](), bands: in.Channels / sizeOf[T](), weightsOf: weights}
+	a.gap, a.holes = dtype.GapOf[T](p.pixel.Nodata)
+	a.gaps, a.opacity = gapsOf(p.pixel, in), mixer[T]{extent: a.extent, colours: a.bands - 1}
+	fills := []func(dst []byte, planes [][]byte){a.addPlain, a.addWeighed}
+	for i, s := range p.stages(in) {
+		a.layers = append(a.layers, sumLayer{Stage: s, pipeline: NewPipeline(s, a.src.reader(fills[i]))})
+	}
+	if len(a.layers) > 1 {
+		a.totals = make([]float64, layerFloats*a.bands*in.Width)
+	}
+	return a
 }
 
 // ApplyPlanes implements PlanesApplier.
-func (p *planeSums[T]) ApplyPlanes(dst [][]byte, src [][][]byte, z int, _ Rows) {
-	weights := p.weights(z)
-	gap, holes := dtype.GapOf[T](p.pixel.Nodata)
-	for y, row := range dst {
-		clear(p.sums)
-		clear(p.totals)
-		for k, w := range weights {
-			if from := dtype.View[T](src[k][y]); w != 0 && (holes || p.pixel.Alpha) {
-				p.addValid(from, w, gap, holes)
-			} else if w != 0 {
-				for i, v := range from[:len(p.sums)] {
-					p.sums[i] += float32(w * float32(v))
-				}
-			}
+func (a *planeSummer[T]) ApplyPlanes(dst [][]byte, src [][][]byte, z int, out Rows) {
+	a.src.set(src, out)
+	a.setWeights(a.weightsOf(z))
+	layers := a.layers
+	if a.isPlain(src) {
+		layers = layers[:1]
+	}
+	for _, l := range layers {
+		l.pipeline.forget()
+	}
+	for y, block := out.Lo, layers[0].pipeline.block; y < out.Hi; y += block {
+		rows := Rows{y, min(y+block, out.Hi)}
+		for i, l := range layers {
+			layers[i].rows = run(l.pipeline, rows, l.rows, l.Out)
 		}
-		for i := 0; (holes || p.pixel.Alpha) && i < len(p.sums); i++ {
-			if p.totals[i] > 0 {
-				p.sums[i] /= p.totals[i]
-			}
-		}
-		dtype.Convert(row, p.pixel.Type, p.row, dtype.Float32, 1, 0)
-		for i, out := 0, dtype.View[T](row); holes && i < len(out); i++ {
-			out[i] = gap.Valid(out[i])
-			if p.totals[i] == 0 {
-				out[i] = gap.Value
+		for i, row := range dst[y-out.Lo : rows.Hi-out.Lo] {
+			a.round(row, layers[0].rows[i])
+			if len(layers) > 1 {
+				a.mix(typed[T](row), typed[T](a.src.middle(y+i)), typed[float32](layers[1].rows[i]))
 			}
 		}
 	}
 }
 
-func (p *planeSums[T]) addValid(from []T, weight float32, gap dtype.Gap[T], holes bool) {
-	for i, v := range from {
-		w, last := weight, i-i%p.bands+p.bands-1
-		if p.pixel.Alpha && i != last {
-			w = float32(w * float32(from[last]))
+func (a *planeSummer[T]) setWeights(weights []float64) {
+	a.weights, a.sum = weights, partialSums(a.pixel.Type, dtype.Float32)
+	if len(weights) > mostNarrow {
+		a.sum.numbers = dtype.Float64
+	}
+	for k, w := range weights {
+		if w != 0 {
+			a.sum.add(k, 0, w)
 		}
-		if w != 0 && !(holes && gap.Is(v)) {
-			p.sums[i] += float32(w * float32(v))
-			p.totals[i] += w
+	}
+	a.sum.grouped()
+}
+
+// isPlain reports whether all samples are valid and opaque.
+func (a *planeSummer[T]) isPlain(src [][][]byte) bool {
+	for _, plane := range src {
+		if a.pixel.Alpha && !a.opacity.isOpaque(plane) {
+			return false
+		}
+		for i := 0; a.holes && i < len(plane); i++ {
+			if a.gaps.find(plane[i])&foundMissing != 0 {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// addPlain computes a row of the first layer.
+func (a *planeSummer[T]) addPlain(dst []byte, planes [][]byte) {
+	a.sum.run(dst, nil, planes, 0, len(dst)/4, upcoming{})
+}
+
+// addWeighed computes a row of the second layer.
+func (a *planeSummer[T]) addWeighed(dst []byte, planes [][]byte) {
+	clear(a.totals)
+	for k, w := range a.weights {
+		if w != 0 {
+			a.weigh(typed[T](planes[k]), w)
+		}
+	}
+	out := typed[float32](dst)
+	for i, v := range a.totals {
+		out[i] = float32(v)
+	}
+}
+
+// weigh adds a row to totals.
+func (a *planeSummer[T]) weigh(row []T, weight float64) {
+	colours := a.bands - oneIf(a.pixel.Alpha)
+	for totals := a.totals; len(row) > 0; row, totals = row[a.bands:], totals[layerFloats*a.bands:] {
+		w, mark, hidden := weight, 0.0, false
+		if a.pixel.Alpha {
+			alpha, own := a.weight(row[colours]), totals[layerFloats*colours:]
+			w, hidden = float64(weight*max(float64(alpha)/float64(a.white), leastOpacity)), alpha == 0
+			mark = float64(oneIf(alpha != a.white))
+			own[0], own[1], own[2] = own[0]+float64(weight*float64(alpha)), own[1]+weight, own[2]+mark
+		}
+		for c, v := range row[:colours] {
+			own := totals[layerFloats*c:][:layerFloats]
+			if a.holes && a.gap.Is(v) || hidden && v-v != 0 {
+				own[2]++
+				continue
+			}
+			own[0], own[1], own[2] = own[0]+float64(w*float64(v)), own[1]+w, own[2]+mark
 		}
 	}
 }
 
-// referenceOfSums is planeSums for one plane of the result.
-func referenceOfSums(in []Planes, weights []float32, p Pixel) Planes {
+// round makes a row of the result from the first layer.
+func (a *planeSummer[T]) round(dst, sums []byte) {
+	dtype.Convert(dst, a.pixel.Type, sums, dtype.Float32, 1, 0)
+	if a.holes {
+		a.gaps.settle(dst)
+	}
+	for i, row := a.bands-1, typed[T](dst); a.pixel.Alpha && i < len(row); i += a.bands {
+		row[i] = a.white // rounded weights do not add up to exactly 1
+	}
+}
+
+// mix corrects a row of the result with the second layer. own is that row of the middle plane.
+func (a *planeSummer[T]) mix(dst, own []T, layer []float32) {
+	for i, plain := range dst {
+		sum, total, mark := layer[layerFloats*i], layer[layerFloats*i+1], layer[layerFloats*i+2]
+		holes := a.holes && !(a.pixel.Alpha && i%a.bands == a.bands-1)
+		switch {
+		case holes && (total == 0 || a.keepsHoles && a.gap.Is(own[i])):
+			dst[i] = a.gap.Value
+		case holes && (mark != 0 || a.gap.Is(plain)): // a NaN spreads even where the mark underflows
+			dst[i] = a.gap.Valid(rounded[T](sum / total))
+		case mark != 0 && total != 0:
+			dst[i] = rounded[T](sum / total)
+		}
+	}
+}
+
+// reference computes a plane of the result from those that it needs. smooth is the filter in float64.
+func (p planeSums) reference(in []Planes, weights []float64, smooth func(Planes) Planes) Planes {
 	height, width := in[0][0].Dims()
-	out, last := newPlanes(len(in[0]), height, width), len(in[0])-1
-	missing, isMissing := holesOf(p)
-	_, holes := p.Nodata.In(p.Type)
-	for band, plane := range out {
-		plane.Apply(func(y, x int, _ float64) float64 {
-			sum, total := 0.0, 0.0
-			for k, weight := range weights {
-				v, w := in[k][band].At(y, x), float64(weight)
-				if p.Alpha && band != last {
-					w *= in[k][last].At(y, x)
+	bands, t := len(in[0]), p.pixel.Type
+	missing, isMissing := holesOf(p.pixel)
+	isAlpha := func(band int) bool { return p.pixel.Alpha && band == bands-1 }
+	sums, totals := newPlanes(bands, height, width), newPlanes(bands, height, width)
+	for k, plane := range in {
+		for band := range plane {
+			for i := range height * width {
+				y, x := i/width, i%width
+				v, w, alpha := plane[band].At(y, x), weights[k], t.White()
+				if p.pixel.Alpha {
+					alpha = plane[bands-1].At(y, x)
 				}
-				if w != 0 && !isMissing(v) {
-					sum, total = sum+w*v, total+w
+				if !(alpha > 0) {
+					alpha = 0
 				}
+				switch {
+				case w == 0:
+					continue
+				case isAlpha(band):
+					v = alpha
+				case isMissing(v), alpha == 0 && v-v != 0:
+					continue
+				default:
+					w *= max(alpha/t.White(), leastOpacity)
+				}
+				sums[band].Set(y, x, sums[band].At(y, x)+w*v)
+				totals[band].Set(y, x, totals[band].At(y, x)+w)
 			}
+		}
+	}
+	sums, totals = smooth(sums), smooth(totals)
+	valid := byType(t, validResult[uint8], validResult[uint16], validResult[int16], validResult[float32])
+	for band, plane := range sums {
+		plane.Apply(func(y, x int, sum float64) float64 {
+			total := totals[band].At(y, x)
 			switch {
-			case total == 0 && holes:
+			case isAlpha(band) || !p.hasHoles():
+				return t.Nearest(sum / total)
+			case total == 0, p.keepsHoles && isMissing(in[len(in)/2][band].At(y, x)):
 				return missing
-			case total != 0 && (holes || p.Alpha):
-				sum /= total
 			}
-			return byType(p.Type, validResult[uint8], validResult[uint16], validResult[int16], validResult[float32])(p.Nodata, p.Type.Nearest(sum))
+			return valid(p.pixel.Nodata, t.Nearest(sum/total))
 		}, plane)
 	}
-	return out
+	return sums
 }

@@ -23,18 +23,21 @@ type part struct {
 
 // partsOf returns parts that copy the picture and each partner. in has them all.
 func partsOf(in Shape, p Pixel, with Partners) []part {
-	var parts []part
-	at, plane := 0, 0
-	add := func(p Pixel, bytes int) {
-		n := bytes / p.Type.Bytes()
-		parts = append(parts, part{stageOf(Shape{in.Width, in.Height, bytes}, p), at, Rows{plane, plane + n}})
-		at, plane = at+bytes, plane+n
-	}
-	add(p, with.Without(in).Channels)
+	parts := appendPart(nil, stageOf(with.Without(in), p))
 	for _, partner := range with {
-		add(partner.Pixel, partner.Bytes())
+		parts = appendPart(parts, stageOf(Shape{in.Width, in.Height, partner.Bytes()}, partner.Pixel))
 	}
 	return parts
+}
+
+// appendPart appends the part that reads the samples after those of the others.
+func appendPart(parts []part, s Stage) []part {
+	at, plane := 0, 0
+	if len(parts) > 0 {
+		last := parts[len(parts)-1]
+		at, plane = last.at+last.In.Channels, last.planes.Hi
+	}
+	return append(parts, part{s, at, Rows{plane, plane + s.In.Channels/s.InPixel.Type.Bytes()}})
 }
 
 func newSideBySide(in Shape, parts []part) *sideBySide {

@@ -19,16 +19,17 @@ type smallSquares struct {
 	rectangle
 	routine  squaresRoutine
 	channels int
+	depth    int // of the planes whose rows are interleaved; see cuboidMedian
 	margin   int // bytes on each side of the results that the routine may read
 	spill    []byte
 	dst      [squareRows]*byte
 	rows     []*byte
 }
 
-func newSmallSquares(routine squaresRoutine, r rectangle, channels int) *smallSquares {
+func newSmallSquares(routine squaresRoutine, r rectangle, depth, channels int) *smallSquares {
 	return &smallSquares{
-		rectangle: r, routine: routine, channels: channels, margin: squareMargin(r.width / 2 * channels),
-		spill: aligned(squareSpill), rows: make([]*byte, squareRows+r.height-1),
+		rectangle: r, routine: routine, channels: channels, depth: depth, margin: squareMargin(r.width / 2 * channels),
+		spill: aligned(squareSpill), rows: make([]*byte, (squareRows+r.height-1)*depth),
 	}
 }
 
@@ -53,8 +54,9 @@ func (s *smallSquares) apply(dst [][]byte, dstAt int, src [][]byte, srcAt, n int
 			for i := range s.dst {
 				s.dst[i] = at(dst[min(y+i, len(dst)-1)], dstAt+x, count)
 			}
+			from, last := y*s.depth, (len(dst)+s.height-1)*s.depth-1
 			for i := range s.rows {
-				s.rows[i] = add(at(src[min(y+i, len(dst)+s.height-2)], srcAt+x-s.margin, count+2*s.margin), s.margin)
+				s.rows[i] = add(at(src[min(from+i, last)], srcAt+x-s.margin, count+2*s.margin), s.margin)
 			}
 			s.routine(&s.dst[0], &s.rows[0], &s.spill[0], s.channels, s.width, s.height, count)
 		}

@@ -146,13 +146,13 @@ func decide(g Global, all Shape, layout slabs.Layout, runs []Rows, room Room) (D
 
 // planeKeeper is a Volumetric whose applier has scratch memory that grows with the rows. planesBytes returns it.
 type planeKeeper interface {
-	planesBytes(in Shape, rows int) int64
+	planesBytes(in Shape, rows, window int) int64
 }
 
-// PlanesBytes returns the scratch memory of a Volumetric's applier that gets so many rows of each plane.
-func (s Step) PlanesBytes(rows int) int64 {
+// PlanesBytes returns the scratch memory of a Volumetric's applier that gets so many rows of a window of planes.
+func (s Step) PlanesBytes(rows, window int) int64 {
 	if k, ok := s.Op.(planeKeeper); ok {
-		return k.planesBytes(s.In, rows)
+		return k.planesBytes(s.In, rows, window)
 	}
 	return 0
 }

@@ -35,6 +35,8 @@ func drawOp(t *rapid.T) string {
 		lo, hi := max(p.Min, -80), min(p.Max, 150)
 		var v any
 		switch {
+		case strings.HasSuffix(p.Name, "-z") || p.Name == "over": // they need a volume
+			continue
 		case p.Kind == kernels.KindBool:
 			v = rapid.Bool().Draw(t, p.Name)
 		case p.Kind == kernels.KindChoice:
@@ -42,7 +44,7 @@ func drawOp(t *rapid.T) string {
 		case p.Kind == kernels.KindText:
 			v = rapid.SampledFrom([]string{"emboss", "0.3 0.4 0.3", "1;0;0;0;-1", "0.1 0.2 0.3;0.7 -1 0.6;0.5 0.1 0.2"}).Draw(t, p.Name)
 		case p.Odd:
-			v = 2*rapid.IntRange(int(lo)/2, min(25, int(hi)/2)).Draw(t, p.Name) + 1
+			v = 2*rapid.IntRange(int(p.Usual.Min)/2, min(25, int(hi)/2)).Draw(t, p.Name) + 1
 		case p.Kind == kernels.KindInt:
 			v = rapid.IntRange(int(lo), int(hi)).Draw(t, p.Name)
 		default:

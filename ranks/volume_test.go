@@ -20,7 +20,7 @@ import (
 // These operations give exactly the samples of their references, as uint8.
 var (
 	alongZ = []string{"median:size=3,size-z=3", "median:size=3,size-z=7", "otsu:over=volume", "equalize:over=volume", "autocontrast:over=volume",
-		"resize:planes=150%,filter=nearest-exact", "resize:planes=200%,filter=area", "resize:planes=3,filter=nearest"}
+		"box:size=3,size-z=5", "tophat:size-z=3", "resize:planes=150%,filter=nearest-exact", "resize:planes=200%,filter=area", "resize:planes=3,filter=nearest"}
 	eachPlane = []string{"invert", "blur:size=5", "dilate:size=3", "equalize", "flip", "rotate:angle=90", "crop:x=2,y=1,width=-1,height=-2"}
 )
 

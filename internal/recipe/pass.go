@@ -140,8 +140,9 @@ func (p *Pass) memory(rows int) (n int64) {
 		l, planes := p.legs[i], 1
 		if l.then.Op != nil {
 			depth := p.legs[i+1].planes
-			planes = min(l.along().InPlanes(depth/2, l.planes).Len()+1, l.planes)
-			n += l.then.PlanesBytes(b.Rows.Len())
+			window := l.along().InPlanes(depth/2, l.planes).Len() + 1
+			planes = min(window, l.planes)
+			n += l.then.PlanesBytes(b.Rows.Len(), window)
 		}
 		n += int64(planes) * int64(b.Rows.Len()) * int64(l.out().RowBytes())
 		if i > 0 && !l.copies() {

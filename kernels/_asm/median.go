@@ -10,11 +10,7 @@ import (
 // median generates the medians of small squares with sorting networks, and the parts of larger ones.
 func median() {
 	for _, size := range []int{3, 5, 7} {
-		n := newNetwork(size)
-		for y := range squareRows { // in this order, the fewest values are needed at a time
-			n.median(y)
-			n.greatest(y)
-		}
+		n := medianNetwork(size, 1)
 		for _, t := range orderedTypes {
 			avx2.squaresByNetwork("medianOf", "median", t, loadEach, n, n.median, n.greatest)
 			avx512.squaresByNetwork("medianOf", "median", t, loadEach, n, n.median, n.greatest)
@@ -23,8 +19,23 @@ func median() {
 			}
 		}
 	}
+	cubes := medianNetwork(3, 3)
+	for _, t := range orderedTypes {
+		for _, w := range []width{avx2, avx512} {
+			w.squaresByNetwork("medianOfCubes", "median, in three interleaved planes,", t, loadEach, cubes, cubes.median, cubes.greatest)
+		}
+	}
 	slideColumns()
 	histogramRow()
+}
+
+func medianNetwork(size, depth int) *network {
+	n := newNetwork(size, depth)
+	for y := range squareRows { // in this order, the fewest values are needed at a time
+		n.median(y)
+		n.greatest(y)
+	}
+	return n
 }
 
 // registers returns all registers of this width.

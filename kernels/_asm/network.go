@@ -17,16 +17,22 @@ type networkStep struct {
 }
 
 // network computes with minima and maxima alone. Its values are numbered. The first ones are its inputs:
-// the samples of squareRows squares that lie one row apart, row by row.
+// the samples of squareRows squares that lie one row apart, row by row. A row of a cube has the samples of
+// all its planes.
 type network struct {
-	size  int
-	steps []networkStep
-	known map[networkStep]int // the results of steps, so that none is repeated
+	size, depth int
+	steps       []networkStep
+	known       map[networkStep]int // the results of steps, so that none is repeated
 }
 
-func newNetwork(size int) *network { return &network{size: size, known: map[networkStep]int{}} }
+func newNetwork(size, depth int) *network {
+	return &network{size: size, depth: depth, known: map[networkStep]int{}}
+}
 
-func (n *network) inputs() int { return (n.size + squareRows - 1) * n.size }
+// length returns the number of samples in a row.
+func (n *network) length() int { return n.size * n.depth }
+
+func (n *network) inputs() int { return (n.size + squareRows - 1) * n.length() }
 
 // pick returns the least or the greatest of some values.
 func (n *network) pick(greater bool, values ...int) int {
@@ -66,8 +72,8 @@ func (n *network) merge(a, b []int) []int {
 
 // row returns the inputs of a row.
 func (n *network) row(y int) (values []int) {
-	for x := range n.size {
-		values = append(values, y*n.size+x)
+	for x := range n.length() {
+		values = append(values, y*n.length()+x)
 	}
 	return values
 }
@@ -77,12 +83,15 @@ func (n *network) sorted(lo, hi int) []int {
 	middle := (lo + hi) / 2
 	switch {
 	case hi-lo == 1:
-		values := n.row(lo)
-		for _, e := range smallSorters[n.size] {
-			a, b := values[e[0]], values[e[1]]
-			values[e[0]], values[e[1]] = n.pick(false, a, b), n.pick(true, a, b)
+		var all []int
+		for values := range slices.Chunk(n.row(lo), n.size) {
+			for _, e := range smallSorters[n.size] {
+				a, b := values[e[0]], values[e[1]]
+				values[e[0]], values[e[1]] = n.pick(false, a, b), n.pick(true, a, b)
+			}
+			all = n.merge(all, values)
 		}
-		return values
+		return all
 	case hi-lo == 6:
 		middle = lo + 1 + lo%4
 	}
@@ -95,22 +104,22 @@ func (n *network) shared(y int) (lo, hi, own int) {
 	return y | 1, (y | 1) + n.size - 1, y + y%2*(n.size-1)
 }
 
-// median returns the median of square y. Only size+1 of the shared samples can be the median, and it is the
+// median returns the median of square y. Only length+1 of the shared samples can be the median, and it is the
 // middle one of these and the own row.
 func (n *network) median(y int) int {
 	lo, hi, own := n.shared(y)
-	middle := n.size * n.size / 2
-	candidates := n.sorted(lo, hi)[middle-n.size : middle+1]
-	least := candidates[n.size]
+	middle := n.size * n.length() / 2
+	candidates := n.sorted(lo, hi)[middle-n.length() : middle+1]
+	least := candidates[n.length()]
 	for i, v := range n.sorted(own, own+1) {
-		least = n.pick(false, least, n.pick(true, v, candidates[n.size-1-i]))
+		least = n.pick(false, least, n.pick(true, v, candidates[n.length()-1-i]))
 	}
 	return least
 }
 
 // greatest returns the maximum of square y, from the values that median has computed.
 func (n *network) greatest(y int) int {
-	return n.extreme(y, true, func(row int) int { return n.sorted(row, row+1)[n.size-1] })
+	return n.extreme(y, true, func(row int) int { return n.sorted(row, row+1)[n.length()-1] })
 }
 
 // extreme returns the minimum or maximum of square y, given that of each row.

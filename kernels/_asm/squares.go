@@ -133,7 +133,7 @@ func (w width) squaresByNetwork(base, what string, t ordered, input squaresInput
 		}
 	}
 	a := w.squaresRoutine(fmt.Sprint(base, n.size, "Rows"), fmt.Sprintf("%s of %d × %[2]d samples", what, n.size), t)
-	a.newest = a.rows.Offset(8 * (n.size - 1))
+	a.newest = a.rows.Offset(8 * (n.size - 1) * n.depth)
 	spill, free := arg("spill"), w.registers()
 	spare, top := free[0], free[1]
 	var k keys
@@ -167,7 +167,7 @@ func (w width) squaresByNetwork(base, what string, t ordered, input squaresInput
 
 // minmaxSquares generates the minimum or maximum of squares for pixels of any size.
 func (w width) minmaxSquares(size int, e extreme) {
-	n := newNetwork(size)
+	n := newNetwork(size, 1)
 	of := func(greater bool) func(y int) int {
 		return func(y int) int {
 			return n.extreme(y, greater, func(row int) int { return n.pick(greater, n.row(row)...) })

@@ -73,6 +73,15 @@ func (e *Encoder) Append(dst, src []byte, sampleBytes int) ([]byte, error) {
 }
 
 func (e *Encoder) appendFrame(dst, src []byte, sampleBytes int) []byte {
+	clear(e.table)
+	return e.appendBlocks(dst, src, func(lo, hi int) bool {
+		e.match(src, lo, hi, sampleBytes)
+		return true
+	})
+}
+
+// appendBlocks appends a frame with the sequences that match finds for each block. It returns nil if match gives up.
+func (e *Encoder) appendBlocks(dst, src []byte, match func(lo, hi int) bool) []byte {
 	const magic, sizeOf32Bits, singleSegment = 0xfd2fb528, 2 << 6, 1 << 5
 	le := binary.LittleEndian
 	dst = le.AppendUint32(dst, magic)
@@ -82,13 +91,14 @@ func (e *Encoder) appendFrame(dst, src []byte, sampleBytes int) []byte {
 		dst = append(dst, sizeOf32Bits, (windowLog-10)<<3)
 	}
 	dst = le.AppendUint32(dst, uint32(len(src)))
-	clear(e.table)
 	for lo, last := 0, 0; last == 0; lo += blockBytes {
 		hi := min(lo+blockBytes, len(src))
 		if hi == len(src) {
 			last = 1
 		}
-		e.match(src, lo, hi, sampleBytes)
+		if !match(lo, hi) {
+			return nil
+		}
 		dst = append(dst, 0, 0, 0)
 		at, kind := len(dst), compressedBlock
 		if dst = e.appendSequences(e.appendLiterals(dst)); len(dst)-at >= hi-lo {

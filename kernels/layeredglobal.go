@@ -75,7 +75,7 @@ func (g parted) DecideVolume(in Shape, layout slabs.Layout, runs []Rows, room Ro
 		return nil, err
 	}
 	room.Bytes = max(0, room.Bytes-kept.Bytes())
-	inner, err := decide(g.global, plain, layout, runs, room)
+	inner, err := emptyDecision(g.global, plain, layout, runs, room)
 	if err != nil {
 		kept.Close()
 		return nil, err

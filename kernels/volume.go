@@ -133,11 +133,11 @@ func (s Stage) Tall(layout slabs.Layout) Stage {
 
 // Decide returns an empty decision of the stage's Global for some runs of its rows.
 func (s Stage) Decide(runs []Rows, room Room) (Decision, error) {
-	return decide(s.Global(), s.Out, s.Layout, runs, room)
+	return emptyDecision(s.Global(), s.Out, s.Layout, runs, room)
 }
 
-// decide returns an empty decision. all is the shape of the rows of all planes, and layout is zero for a picture.
-func decide(g Global, all Shape, layout slabs.Layout, runs []Rows, room Room) (Decision, error) {
+// emptyDecision returns that of a Global. all is the shape of the rows of all planes, and layout is zero for a picture.
+func emptyDecision(g Global, all Shape, layout slabs.Layout, runs []Rows, room Room) (Decision, error) {
 	if volume, ok := g.(VolumeGlobal); ok && layout.IsVolume() {
 		return volume.DecideVolume(Shape{all.Width, layout.Height, all.Channels}, layout, runs, room)
 	}

@@ -21,6 +21,10 @@ import (
 func measuringJob(t *testing.T, in ranks.File, width, height int) ranks.Job {
 	labels := filepath.Join(t.TempDir(), "labels.pgm")
 	picture(t, labels, width, height, 1, 5)
+	return measuringUnder(t, in, labels)
+}
+
+func measuringUnder(t *testing.T, in ranks.File, labels string) ranks.Job {
 	p, err := links.GlanceAtPartner(t.Context(), anywhere.Store{}, raster.With{Name: "labels", File: labels, Shown: labels}, func(string) bool { return false })
 	must(t, err)
 	job := ranks.Job{Input: in, Recipe: recipe.Recipe{Format: raster.NoPicture}}

@@ -103,6 +103,7 @@ type partApplier struct {
 // ApplyPlanes implements PlanesApplier.
 func (a *sideBySidePlanesApplier) ApplyPlanes(dst [][]byte, src [][][]byte, z int, out Rows) {
 	firstPlane, firstRow := a.InPlanes(z, a.planes).Lo, a.InRows(out).Lo
+	to := 0
 	for n, p := range a.parts {
 		own, planes, rows := &a.appliers[n], p.along().InPlanes(z, a.planes), p.along().InRows(out)
 		own.input.begin(z, out, planes.Lo)
@@ -119,8 +120,9 @@ func (a *sideBySidePlanesApplier) ApplyPlanes(dst [][]byte, src [][][]byte, z in
 		}
 		own.ApplyPlanes(own.result, window, z, out)
 		for i, row := range dst {
-			rowbuf.Spread(row[p.at:], own.result[i], p.Out.Channels, a.out.Channels)
+			rowbuf.Spread(row[to:], own.result[i], p.Out.Channels, a.out.Channels)
 		}
+		to += p.Out.Channels
 	}
 }
 

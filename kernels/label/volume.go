@@ -40,7 +40,7 @@ type piece struct {
 
 const (
 	ownMarks   = -1       // the marks precede the nodes in piece.kept
-	pieceMarks = 16 << 10 // the most bytes of marks in a piece, unless one row has more
+	pieceRuns  = 64 << 10 // the most runs that a piece can have, unless one row can have more
 	pieceBytes = int64(unsafe.Sizeof(piece{}) + unsafe.Sizeof(&piece{}))
 )
 
@@ -63,7 +63,7 @@ func (u *unwritten) flush(to store.Region) error {
 }
 
 // pieceRows returns the most rows of a piece.
-func (l layout) pieceRows() int { return max(1, pieceMarks/l.rowBytes()) }
+func (l layout) pieceRows() int { return max(1, pieceRuns/max(64, l.mostRuns())) }
 
 // NewVolume is New for a volume. rows has numbers of the order.
 func NewVolume(r Rule, width int, order slabs.Layout, rows []Rows, memory int64, scratch func() (File, error)) (*Volume, error) {

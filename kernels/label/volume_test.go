@@ -138,7 +138,7 @@ func TestVolumeEqualsFlood(t *testing.T) {
 		l := slabs.Layout{Depth: 1 + rng.IntN(9), Height: 1 + rng.IntN(14)}
 		l.Thick, l.Step = 1+rng.IntN(l.Depth), 1+rng.IntN(l.Height)
 		width := []int{1, 2, 4, 7, 9, 20, 63, 64, 65, 131}[rng.IntN(10)]
-		if seed%80 == 1 { // a turn has several pieces, and a summary several messages
+		if seed%80 == 1 { // a summary has several messages
 			width = 3000
 		}
 		density, values := math.Pow(rng.Float64()*1.05, 2), 1+rng.IntN(3)
@@ -180,10 +180,11 @@ func TestVolumeEqualsFlood(t *testing.T) {
 
 func checkerboard(x, y, z int) byte { return byte(x+y+z) & 1 }
 
-// The forest has more pages than it caches. Rank 0 gets only the two rows of each plane at the border between the ranks.
+// Rank 0 gets only the two rows of each plane at the border between the ranks. A turn has several pieces in a plane, and
+// a forest has more pages than it caches.
 func TestOnlyFacesOfAVolumeTravel(t *testing.T) {
-	l, r := slabs.Layout{Depth: 10, Height: 600, Thick: 10, Step: 20}, Rule{Voxels: 6, MaxArea: 1}
-	v := newVoxels(l, 200, checkerboard, func(number int) int { return 2 * number / l.Len() })
+	l, r := slabs.Layout{Depth: 6, Height: 180, Thick: 6, Step: 90}, Rule{Voxels: 6, MaxArea: 1}
+	v := newVoxels(l, 1500, checkerboard, func(number int) int { return 2 * number / l.Len() })
 	all := v.deal(t, r, nil, 2, 0, scratchIn(t.TempDir()))
 	n, errs := resolve(t, all, 1, 0)
 	if errors.Join(errs...) != nil || n.bytes.Load() > int64(32*l.Depth*v.width) {

@@ -40,7 +40,7 @@ func (r *Rank) halo(stage int) supplier {
 			return use(ctx, s)
 		}
 		s.reads, s.rowBytes = nil, rowBytes
-		for _, runs := range r.plan.Stages[stage+1].Runs {
+		for _, runs := range r.reading(stage + 1).Runs {
 			s.reads = append(s.reads, r.inputRuns(stage+1, runs))
 		}
 		if r.image.HasTable() && !r.picture.HasTable() { // the tables of planes need INPUT

@@ -241,6 +241,7 @@ func (j Job) otherCures(p *recipe.Picture, size int, least int64) (advice string
 		if g := s.Grid(); g != nil { // other steps point to it, so a copy would not do
 			defer func(was kernels.Grid) { *g = was }(*g)
 			g.Width, g.Height, g.Code.Batch = min(g.Width, smallBlock), min(g.Height, smallBlock), min(g.Code.Batch, 1)
+			g.Depth = min(g.Depth, smallBlock/8)
 		}
 	}
 	if j.MinMemory(p, size) <= most {

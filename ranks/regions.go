@@ -20,7 +20,7 @@ import (
 // scatterRegions is scatter for the regions of a stack. One member decodes each chunk row, for all planes that share it,
 // and sends others what they need of it. If planes differ in size or chunks, each lane decodes what it needs.
 func (r *Rank) scatterRegions(ctx context.Context, use func(context.Context, supply) error) error {
-	return r.supplyStack(ctx, r.plan.Stages[0], func(runs []kernels.Rows) []kernels.Rows { return r.inputRuns(0, runs) }, use)
+	return r.supplyStack(ctx, r.reading(0), func(runs []kernels.Rows) []kernels.Rows { return r.inputRuns(0, runs) }, use)
 }
 
 // supplyStack supplies the lanes of a stage with INPUT. reads returns the numbers of the Strip that a lane reads for its runs.
@@ -71,7 +71,7 @@ func (r *Rank) supplyStack(
 // runRegions is run for the regions of a stack.
 func (w *laneWork) runRegions(ctx context.Context, runs []kernels.Rows) error {
 	stack := w.image.Stack
-	l := &recipe.Lane{Caller: w.job.Caller, Watcher: &w.tally.watcher, Room: w.laneRoom()}
+	l := &recipe.Lane{Caller: w.caller(), Watcher: &w.tally.watcher, Room: w.laneRoom()}
 	if w.image.HasTable() {
 		l.Table = w.keepTable
 	}

@@ -40,9 +40,17 @@ func (r *Rank) openGrids() {
 func (r *Rank) caller() recipe.Caller {
 	c := r.job.Caller
 	if r.described != nil {
-		c.Page, c.Plane = r.image.Stack.Input.Page(r.plane), r.described
+		c.Page, c.Plane = r.image.Stack.Input.Page(r.describedPlane()), r.described
 	}
 	return c
+}
+
+// describedPlane returns the plane of INPUT that ranks share, or the first one of their volume.
+func (r *Rank) describedPlane() int {
+	if v := r.picture.Volume; v != nil {
+		return v.In[0]
+	}
+	return r.plane
 }
 
 // newGrid returns the blocks of a stage of the subject, or nil.
@@ -62,12 +70,12 @@ func (r *Rank) closeGrids() {
 
 // describePlane tells the code of all members about the plane that they share. Only the head is sure to read INPUT.
 func (r *Rank) describePlane(ctx context.Context) error {
-	if r.image.Stack == nil || r.isTall() || !r.picture.RunsCode() {
+	if r.image.Stack == nil || r.plane == plan.AllPlanes || !r.image.RunsCode() {
 		return nil
 	}
 	var image metadata.Image
 	if r.world.IsHead() {
-		in, err := r.source.Stack().Described(r.plane)
+		in, err := r.source.Stack().Described(r.describedPlane())
 		if err != nil {
 			return err
 		}
@@ -122,9 +130,7 @@ func (w *laneWork) computeBlocks(ctx context.Context, outer *errgroup.Group) {
 	w.moveBatches(ctx, g, w.stage, false)
 	w.lend(ctx, g, w.stage, w.blocks, batches.calls())
 	if len(strips) > 0 {
-		g.Go(func() error {
-			return w.blocks.Load(ctx, w.picture.BeforeGrid(&w.tally.watcher, st, w.reader.rows), true)
-		})
+		g.Go(func() error { return w.blocks.Load(ctx, w.beforeGrid(ctx), true) })
 		g.Go(func() (err error) {
 			defer w.end()
 			if st.Grid().GivesBlocks() {
@@ -142,6 +148,15 @@ func (w *laneWork) computeBlocks(ctx context.Context, outer *errgroup.Group) {
 		defer w.blocks.End()
 		return g.Wait()
 	})
+}
+
+// beforeGrid returns the input of the stage's Grid.
+func (w *laneWork) beforeGrid(ctx context.Context) grid.Source {
+	if !w.isTall() {
+		return w.picture.BeforeGrid(&w.tally.watcher, w.picture.Stages[w.stage], w.reader.rows)
+	}
+	l, feed := &recipe.Lane{Watcher: &w.tally.watcher}, w.feed(w.reader, w.stage > 0)
+	return w.image.Stack.BeforeGrid(ctx, l, feed, w.picture.Volume, w.stage)
 }
 
 // collectBlocks gives the results of some strips to the stage's decision.

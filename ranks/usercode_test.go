@@ -58,13 +58,13 @@ func (m *mirror) compute(code kernels.UserCode, b worker.Block, result []byte) {
 	if m.calls == nil {
 		m.calls = make(map[string]int)
 	}
-	m.calls[fmt.Sprint(code.Command, b.X, b.Y)]++
+	m.calls[fmt.Sprint(code.Command, b.X, b.Y, b.Z)]++
 	m.mu.Unlock()
 	if code.Returns == kernels.ReturnsLabels {
 		renumber(b, result)
 		return
 	}
-	sum := byte(b.X + 3*b.Y)
+	sum := byte(b.X + 3*b.Y + 5*b.Z)
 	for i, v := range b.Samples {
 		sum += v * byte(i|1)
 	}

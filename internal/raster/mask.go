@@ -70,9 +70,9 @@ func (r *Reader) OpenMask() (*Mask, error) {
 // Close closes the file.
 func (m *Mask) Close() { partners{m.partner}.Close() }
 
-// MaskPlane is the plane of a mask that serves a plane of INPUT.
+// MaskPlane is what a mask has for a plane of INPUT.
 type MaskPlane struct {
-	Plane         int
+	Planes        []int // several if the mask is finer along z
 	Width, Height int
 	Place         metadata.Placement // how INPUT, at its full size, lies on it
 }
@@ -92,10 +92,11 @@ func (m *Mask) Of(plane int) (own MaskPlane, notices []string, err error) {
 		grid.name = m.input.name
 	}
 	grid.width, grid.height = in.info.FullSize()
-	if m.planes != nil {
-		own.Plane = m.planes[m.first+plane]
+	own.Planes = []int{0}
+	if m.under != nil {
+		own.Planes = m.under[m.first+plane]
 	}
-	r, err := m.reader(own.Plane, 0)
+	r, err := m.reader(own.Planes[0], 0)
 	if err = unlessFailed(m.file.in, err); err != nil {
 		return own, nil, m.blame(err)
 	}

@@ -8,13 +8,14 @@ import (
 	"halorun/internal/codec/metadata"
 )
 
-// matchPlanes returns the plane of a partner for each plane of INPUT. Along each axis, the partner has either as many
-// planes as INPUT, or one that serves all.
-func matchPlanes(input, partner *Arrangement) ([]int, error) {
-	planes := make([]int, input.Count)
+// matchPlanes returns the planes of a partner for each plane of INPUT. Along each axis, the partner has either as many
+// planes as INPUT, or one that serves all. With anyDepth it spans the same depth with any number of planes, and a plane
+// of INPUT gets all that it overlaps.
+func matchPlanes(input, partner *Arrangement, anyDepth bool) ([][]int, error) {
+	planes := make([][]int, input.Count)
 	if input.Count == partner.Count && (!input.hasAxes() || !partner.hasAxes()) {
 		for i := range planes {
-			planes[i] = i
+			planes[i] = []int{i}
 		}
 		return planes, nil
 	}
@@ -26,7 +27,7 @@ func matchPlanes(input, partner *Arrangement) ([]int, error) {
 	for n, series := range input.Series {
 		other := partner.Series[n%len(partner.Series)]
 		own, size := sizeOf(other.Planes), sizeOf(series.Planes)
-		if own.T > 1 && own.T != size.T || own.C > 1 && own.C != size.C || own.Z > 1 && own.Z != size.Z {
+		if own.T > 1 && own.T != size.T || own.C > 1 && own.C != size.C || own.Z > 1 && own.Z != size.Z && (!anyDepth || size.Z == 1) {
 			return nil, mismatch
 		}
 		at := make(map[metadata.Place]int, len(other.Places))
@@ -34,7 +35,10 @@ func matchPlanes(input, partner *Arrangement) ([]int, error) {
 			at[place] = other.Plane(i)
 		}
 		for i, place := range series.Places {
-			planes[series.Plane(i)] = at[metadata.Place{Z: place.Z % own.Z, C: place.C % own.C, T: place.T % own.T}]
+			under := &planes[series.Plane(i)]
+			for z := place.Z * own.Z / size.Z; z*size.Z < (place.Z+1)*own.Z; z++ {
+				*under = append(*under, at[metadata.Place{Z: z, C: place.C % own.C, T: place.T % own.T}])
+			}
 		}
 	}
 	return planes, nil

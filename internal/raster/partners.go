@@ -21,8 +21,9 @@ type partner struct {
 	file    file
 	options Options
 	filter  string
-	flags   bool  // as in alignment
-	planes  []int // for each plane of INPUT; nil if plane 0 serves all
+	flags   bool    // as in alignment
+	planes  []int   // for each plane of INPUT; nil if plane 0 serves all
+	under   [][]int // like planes, with all that a mask has there
 
 	mu     sync.Mutex
 	levels map[int]planeSource
@@ -103,7 +104,10 @@ func (p *partner) open(f file, o Options, input func() (planeSource, error)) (er
 	}
 	source, err := input()
 	if err == nil {
-		p.planes, err = matchPlanes(source.arrangement(), own.arrangement())
+		p.under, err = matchPlanes(source.arrangement(), own.arrangement(), p.IsMask())
+	}
+	for _, planes := range p.under {
+		p.planes = append(p.planes, planes[0])
 	}
 	return err
 }

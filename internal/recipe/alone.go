@@ -117,7 +117,7 @@ func (p *Picture) Compute(ctx context.Context, l *Lane, tiles []kernels.Rows) er
 		}
 		run := func(read kernels.Reader) error {
 			if stage.Grid() != nil {
-				return p.computeBlocks(ctx, l, i, read, mine, take, decision)
+				return p.computeBlocks(ctx, l, i, p.BeforeGrid(l.Watcher, stage, read), mine, take, decision)
 			}
 			return p.computeStage(ctx, l, i, read, nil, mine, take)
 		}
@@ -155,14 +155,14 @@ func (p *Picture) roomAlone(bytes int64) kernels.Room {
 
 // computeBlocks is computeStage for a stage with user code. Labels and rows go to the decision instead of take.
 func (p *Picture) computeBlocks(
-	ctx context.Context, l *Lane, i int, read kernels.Reader, tiles []kernels.Rows, take func(y int, rows [][]byte) error, decision kernels.Decision,
+	ctx context.Context, l *Lane, i int, in grid.Source, tiles []kernels.Rows, take func(y int, rows [][]byte) error, decision kernels.Decision,
 ) error {
 	g, ctx := errgroup.WithContext(ctx)
 	op, blocks := p.Stages[i].Grid(), l.Caller.NewGrid(ctx, p, i, l.Watcher)
 	defer blocks.Close()
 	run := blocks.Start(tiles, nil)
 	defer run.End()
-	g.Go(func() error { return run.Load(ctx, p.BeforeGrid(l.Watcher, p.Stages[i], read), false) })
+	g.Go(func() error { return run.Load(ctx, in, false) })
 	g.Go(func() error { return run.Work(ctx) })
 	g.Go(func() (err error) {
 		if !op.GivesBlocks() {

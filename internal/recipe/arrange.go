@@ -28,10 +28,7 @@ func (v *Volume) sourceAt(pass, leg, z int) int {
 }
 
 // last returns the leg whose result goes to OUTPUT.
-func (v *Volume) last() leg {
-	legs := v.Passes[len(v.Passes)-1].legs
-	return legs[len(legs)-1]
-}
+func (v *Volume) last() leg { return v.Passes[len(v.Passes)-1].end() }
 
 // movesPlanes reports whether OUTPUT has other planes of the volume than INPUT.
 func (v *Volume) movesPlanes() bool {

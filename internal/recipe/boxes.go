@@ -25,6 +25,9 @@ func (t Task) IsLast() bool { return t.Pass == len(t.Volume.Passes)-1 }
 
 // Tasks yields those that some runs of a pass stand for. v may be nil for the last pass.
 func (s *Stack) Tasks(v *Volume, pass int, runs []kernels.Rows) iter.Seq[Task] {
+	if v != nil && v.Passes[pass].calling != nil {
+		return s.blockTasks(v, pass, runs)
+	}
 	order := s.Order
 	if v != nil && pass < len(v.Passes)-1 {
 		order = v.Passes[pass].Order
@@ -88,7 +91,12 @@ func (s *Stack) TaskReads(tasks iter.Seq[Task]) (all []kernels.Rows) {
 // Walk computes ComputedBox(t), and passes each of its planes to take, which must not keep the rows. After the first pass, f
 // needs a Tall.
 func (s *Stack) Walk(ctx context.Context, l *Lane, f *Feed, t Task, take func(z int, rows [][]byte) error) error {
-	pass, form := t.Volume.Passes[t.Pass], s.Plane(t.Volume.In[0])
+	return s.walk(l, f, t, func(w *walk) error { return w.run(ctx, take) })
+}
+
+// walk calls use with the walk of a task.
+func (s *Stack) walk(l *Lane, f *Feed, t Task, use func(*walk) error) error {
+	pass := t.Volume.Passes[t.Pass]
 	w := &walk{Pass: pass, lane: l, boxes: pass.trace(s.ComputedBox(t))}
 	if t.IsLast() && l.Table != nil && !s.HasVolumeTables() {
 		defer s.tablePlanes(w, f, t)()
@@ -96,11 +104,8 @@ func (s *Stack) Walk(ctx context.Context, l *Lane, f *Feed, t Task, take func(z 
 	input, done := s.inputsOf(f, t)
 	defer done()
 	w.input = input
-	w.describe = func(leg, z int) error {
-		l.Caller.Page, l.Caller.Plane = s.Input.Page(t.Volume.sourceAt(t.Pass, leg, z)), &form.Input.Image
-		return nil
-	}
-	return w.run(ctx, take)
+	w.describe = func(leg, z int) (*Picture, error) { return s.describeLeg(l, f, t, leg, z) }
+	return use(w)
 }
 
 // inputsOf returns the Input of each plane that a task reads. Unless f has a Tall, the lane decodes them by itself.
@@ -154,15 +159,19 @@ func (s *Stack) aloneVolumes(ctx context.Context, l *Lane, f *Feed, put func(y i
 func (s *Stack) aloneVolume(
 	ctx context.Context, l *Lane, f Feed, v *Volume, numbers kernels.Rows, put func(y int, rows [][]byte) error, advance func(rows int),
 ) error {
+	caller, err := s.callerAlone(l.Caller, f.Planes, v)
+	if err != nil {
+		return err
+	}
 	for i, pass := range v.Passes {
+		l.Caller = caller
 		all := []kernels.Rows{numbers}
 		var decision kernels.Decision
 		if i < len(v.Passes)-1 {
-			var err error
 			all[0] = kernels.Rows{Hi: pass.Layout.Len()}
 			if pass.Deciding.Measures() {
 				decision = s.tallOf(v).NewMeasured(aloneBudget)
-			} else if decision, err = pass.Deciding.Tall(pass.Layout).Decide(all, s.Forms[0].roomAlone(mostHeld)); err != nil {
+			} else if decision, err = s.tallStage(v, i).Decide(all, s.Forms[0].roomAlone(mostHeld)); err != nil {
 				return err
 			}
 			defer decision.Close()
@@ -171,7 +180,9 @@ func (s *Stack) aloneVolume(
 		if i == 0 && s.stripOf(v.In[0]) != nil {
 			done = s.decode(&f, v.In[0], s.TaskReads(tasks))
 		}
-		var err error
+		if pass.calling != nil {
+			tasks, err = s.Tasks(v, i, nil), s.callAlone(ctx, l, &f, v, i, decision, advance)
+		}
 		for t := range tasks {
 			rows := s.ComputedBox(t).Rows
 			err = s.Walk(ctx, l, &f, t, func(z int, plane [][]byte) (err error) {
@@ -195,6 +206,7 @@ func (s *Stack) aloneVolume(
 		if err := decision.Resolve(untilDone{ctx: ctx}); err != nil {
 			return err
 		}
+		l.Watcher.Resolved(decision, caller.Page, i)
 		f = Feed{Planes: f.Planes, Tall: func(y int, dst [][]byte) error { return EachRow(y, dst, decision.Row) }}
 		if i == v.tablePass() && s.HasVolumeTables() {
 			if err := s.volumeTableAlone(ctx, l, &f, v, decision); err != nil {

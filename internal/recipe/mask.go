@@ -51,7 +51,7 @@ func (r *Recipe) ReadMask(p *Picture, in *raster.Reader) (notices []string, err 
 	defer mask.Close()
 	chain, _ := kernels.Parse(r.Ops) // Describe has accepted it
 	type variant struct {
-		raster.MaskPlane
+		mask string
 		form *Picture
 	}
 	skips, variants, sets, blocks := new(Skips), map[variant]int{}, map[string]int{}, 0
@@ -62,7 +62,7 @@ func (r *Recipe) ReadMask(p *Picture, in *raster.Reader) (notices []string, err 
 			return nil, err
 		}
 		notices = append(notices, slices.DeleteFunc(found, func(text string) bool { return slices.Contains(notices, text) })...)
-		v := variant{own, form}
+		v := variant{fmt.Sprint(own), form}
 		if _, known := variants[v]; !known {
 			if len(form.sights) < len(chain.UserCode()) {
 				return nil, option.Errorf("mask", ": the blocks of a later python or exec are unknown until a trial call; give type and bands of the first one")
@@ -147,11 +147,17 @@ func sift(mask *raster.Mask, own raster.MaskPlane, sieves []*sieve) error {
 	if area.Empty() {
 		return nil
 	}
-	return mask.Read(own.Plane, area, func(y int, row raster.MaskRow) {
-		for _, s := range sieves {
-			s.add(y, row.Any)
+	for _, plane := range own.Planes {
+		err := mask.Read(plane, area, func(y int, row raster.MaskRow) {
+			for _, s := range sieves {
+				s.add(y, row.Any)
+			}
+		})
+		if err != nil {
+			return err
 		}
-	})
+	}
+	return nil
 }
 
 func packRuns(skipped []bool) (runs []byte) {
@@ -224,6 +230,7 @@ func (p *Picture) Skipping(s *Skips) *Picture {
 		stack.masked = append(stack.masked, known[v])
 	}
 	whole.Stack = &stack
+	stack.maskVolumes()
 	return &whole
 }
 
@@ -244,6 +251,9 @@ func (p *Picture) skipping(set [][]byte) *Picture {
 
 // Blocks returns zero unless the picture has a mask.
 func (p *Picture) Blocks() (all Blocks) {
+	if p.Stack != nil && p.Stack.Volumes != nil {
+		return p.Stack.blocksOfVolumes()
+	}
 	known := map[*Picture]Blocks{}
 	for _, plane := range p.planes {
 		if _, ok := known[plane]; !ok {
@@ -274,6 +284,9 @@ func (b Blocks) Plus(other Blocks) Blocks {
 
 // Sparse returns what the planes of a Strip need of its numbers.
 func (s *Stack) Sparse(in *raster.Stack, strip *raster.Numbering) kernels.Sparse {
+	if s.Volumes != nil {
+		return s.sparseOfVolumes(in, strip)
+	}
 	needsAll := func(p *Picture) bool { return p.HasTable() || p.InOrder().Stages[0].Input() == nil }
 	if s.masked == nil || slices.ContainsFunc(s.masked, needsAll) {
 		return nil

@@ -16,6 +16,8 @@ type Pass struct {
 	// Layout and Order number the rows of the result. The last pass follows Stack.Order instead.
 	Layout slabs.Layout
 	Order  *regions.Order
+	// calling is nil unless Deciding has a Grid of the volume, for which the legs give the input. Its stage is Tall.
+	calling *Picture
 }
 
 // leg is stages that work on each plane by itself, and the step along z that follows them.
@@ -55,6 +57,10 @@ func (p *Picture) passes(planes int) (all []*Pass, err error) {
 			}
 		}
 	}
+	endPass := func(deciding kernels.Stage) {
+		pass.Deciding, pass.Layout = deciding, slabs.Layout{Depth: planes, Height: deciding.Out.Height}
+		all, pass = append(all, pass), new(Pass)
+	}
 	whole := p.InOrder().Stages
 	for i, s := range whole {
 		for slices.ContainsFunc(s.Steps, kernels.Step.IsVolumetric) {
@@ -72,9 +78,28 @@ func (p *Picture) passes(planes int) (all []*Pass, err error) {
 			stages = append(stages, s)
 			continue
 		}
-		endLeg(s.Undecided(), kernels.Step{})
-		pass.Deciding, pass.Layout = whole[i], slabs.Layout{Depth: planes, Height: s.Out.Height}
-		all, pass = append(all, pass), new(Pass)
+		g := s.Grid()
+		if g == nil || !g.Code.AlongZ() {
+			endLeg(s.Undecided(), kernels.Step{})
+			endPass(whole[i])
+			continue
+		}
+		before, _ := s.Cut()
+		endLeg(before, kernels.Step{})
+		if !pass.streams() || all == nil && !p.Direct { // each row of blocks would cost whole planes
+			kept := before.Keeping()
+			kept.OverVolume = true
+			endPass(kept)
+			endLeg(copying(before), kernels.Step{})
+		}
+		deep := g.InVolume(planes)
+		if planes > g.Planes { // the memory of the form is that for its deepest volume
+			*g = *deep
+		}
+		calling := *p
+		calling.Stages, calling.inOrder, calling.sights = []kernels.Stage{s.WithGrid(deep).Tall(deep.Layout())}, nil, sights
+		pass.calling, sights = &calling, sights[1:]
+		endPass(s.WithGrid(deep))
 	}
 	return all, nil
 }
@@ -82,11 +107,14 @@ func (p *Picture) passes(planes int) (all []*Pass, err error) {
 // layOut completes Layout, and sets Order.
 func (p *Pass) layOut(step int) {
 	p.Layout.Thick, p.Layout.Step = p.Layout.Depth, min(step, p.Layout.Height)
+	if p.calling != nil {
+		p.Layout = p.Deciding.Grid().Layout()
+	}
 	p.Order = regions.OfVolume(p.Layout, p.form())
 }
 
 func (p *Pass) form() regions.Form {
-	return regions.Form{Height: p.Layout.Height, RowBytes: p.legs[len(p.legs)-1].out().RowBytes(), Step: p.Layout.Step}
+	return regions.Form{Height: p.Layout.Height, RowBytes: p.Deciding.Out.RowBytes(), Step: p.Layout.Step}
 }
 
 // streams reports whether some rows of the result cost only their share of the whole.
@@ -136,6 +164,13 @@ func (p *Pass) haloRows() int {
 
 // memory returns about how many bytes a lane needs for boxes of a height, besides those of its stages and decisions.
 func (p *Pass) memory(rows int) (n int64) {
+	if p.handsOnRows() {
+		return 0
+	}
+	if p.calling != nil {
+		_, reach := p.Deciding.Grid().Reach(0)
+		rows = reach.Len()
+	}
 	for i, b := range p.trace(p.middle(rows)) {
 		l, planes := p.legs[i], 1
 		if l.then.Op != nil {

@@ -43,6 +43,7 @@ type Picture struct {
 	picks        bool               // see kernels.Chain.Picks
 	effect       metadata.Effect
 	sights       []sight       // of each call of python and exec
+	axisZ        metadata.Axis // of the blocks that the code gets, if they have that axis
 	table        *labelPlace   // nil unless the job has a table
 	findsObjects bool          // the chain has components or returns=labels
 	limited      bool          // as in Request

@@ -9,21 +9,22 @@ import (
 	"halorun/internal/recipe/objects"
 	"halorun/internal/table"
 	"halorun/internal/worker"
+	"halorun/internal/worker/grid"
 	"halorun/kernels"
 )
 
-// With returns=rows, the result of a block consists of lines of package table: a header, and rows that begin with x and y.
+// With returns=rows, the result of a block consists of lines of package table: a header, and rows that begin with its Corner.
 // Without rows it is empty. Each process checks the columns as soon as a call returns, and the head checks those of all.
 
-// placeRows checks the rows that the code has returned for a block, and adds the block's position to their x and y.
-func (c Caller) placeRows(columns *table.Same, code kernels.UserCode, x, y int, lines []byte) ([]byte, error) {
+// placeRows checks the rows that the code has returned for a block, and adds the block's position to their own.
+func (c Caller) placeRows(columns *table.Same, code kernels.UserCode, at worker.Corner, lines []byte) ([]byte, error) {
 	header, rows := cutHeader(lines)
-	if err := c.checkColumns(columns, code, x, y, header); err != nil {
+	if err := c.checkColumns(columns, code, at, header); err != nil {
 		return nil, err
 	}
 	placed := append(make([]byte, 0, len(lines)+len(lines)/8), header...)
 	for row := range bytes.Lines(rows) {
-		for _, offset := range [...]int{x, y} {
+		for _, offset := range at {
 			end := bytes.IndexAny(row, ",\n")
 			if end < 0 {
 				return nil, table.ErrDamaged
@@ -56,16 +57,16 @@ func cutHeader(lines []byte) (header, rows []byte) {
 	return lines[:n], lines[n:]
 }
 
-// checkColumns returns a *worker.Error if the header of the block at x and y differs from the earlier ones.
-func (c Caller) checkColumns(columns *table.Same, code kernels.UserCode, x, y int, header []byte) error {
+// checkColumns returns a *worker.Error if the header of a block differs from the earlier ones.
+func (c Caller) checkColumns(columns *table.Same, code kernels.UserCode, at worker.Corner, header []byte) error {
 	if len(header) == 0 {
 		return nil
 	}
 	err := columns.Check(header, func() string {
 		if c.Plane != nil {
-			return fmt.Sprintf("page %d, block at x=%d, y=%d", c.Page, x, y)
+			return fmt.Sprintf("page %d, block at %v", c.Page, at)
 		}
-		return fmt.Sprintf("block at x=%d, y=%d", x, y)
+		return fmt.Sprintf("block at %v", at)
 	})
 	if err != nil {
 		return &worker.Error{Text: fmt.Sprintf("%s: %v", code.Op, err)}
@@ -99,22 +100,19 @@ func (r returnedRows) Send(send func(piece []byte) error) (err error) {
 }
 
 // NoRows returns the header of a table of code that has returned no rows.
-func NoRows() []table.Column {
-	return []table.Column{{Name: "x", Type: table.Int64}, {Name: "y", Type: table.Int64}}
-}
+func NoRows() []table.Column { return worker.PlaceColumns(kernels.UserCode{}) }
 
 // Write implements Lines.
 func (r returnedRows) Write(to io.Writer, all ...objects.Source) error {
 	const atOnce = 1 << 20 // bytes
 	g, columns, latest := r.picture.Stages[r.picture.TableStages()-1].Grid(), new(table.Same), -1
-	header := table.AppendHeader(nil, NoRows())
+	header := table.AppendHeader(nil, worker.PlaceColumns(g.Code))
 	lines := append(r.picture.TableFrame().Append(nil), header...)
 	err := objects.Merge(all, func(block int, rows []byte) (err error) {
 		if block != latest { // otherwise this is the rest of a long result
 			var own []byte
 			own, rows = cutHeader(rows)
-			at := g.Area(block)
-			if err := r.caller.checkColumns(columns, g.Code, at.Columns.Lo, at.Rows.Lo, own); err != nil {
+			if err := r.caller.checkColumns(columns, g.Code, grid.CornerOf(g, block), own); err != nil {
 				return err
 			}
 			if !bytes.Equal(own, header) {

@@ -28,12 +28,13 @@ type Stack struct {
 	// Volumes is nil unless the chain works along z.
 	Volumes []*Volume
 
-	strips       []*raster.Numbering // by form of the input; an element is nil if its planes are read by themselves
-	form         []int               // by plane; nil if there is one
-	masked       []*Picture          // by plane; nil without a mask
-	places       []voxelPlace        // by plane of OUTPUT; nil without Volumes
-	firstVolumes []int               // by series: its first index in Volumes. The last is their number.
-	pageFiles    *PageFiles          // may be nil
+	strips       []*raster.Numbering          // by form of the input; an element is nil if its planes are read by themselves
+	form         []int                        // by plane; nil if there is one
+	masked       []*Picture                   // by plane; nil without a mask
+	places       []voxelPlace                 // by plane of OUTPUT; nil without Volumes
+	firstVolumes []int                        // by series: its first index in Volumes. The last is their number.
+	pageFiles    *PageFiles                   // may be nil
+	maskedCalls  map[volumePass]*kernels.Grid // of the passes that end with one; nil without a mask
 }
 
 // Plane returns the Picture of a plane of INPUT. Its metadata may be those of another one.
@@ -127,7 +128,7 @@ func (q Request) describeStack(info raster.Info) (*Picture, error) {
 	var ofVolumes []string           // notices
 	if q.Measures() {
 		ofVolumes, err = s.measureVolumes()
-	} else if slices.ContainsFunc(chain, kernels.Call.AlongZ) {
+	} else if slices.ContainsFunc(chain, kernels.Call.AlongZ) || q.passOn { // a trial call reads a box
 		if err := s.findVolumes(); err != nil {
 			return nil, errNoZ(chain, err.Error())
 		}
@@ -294,8 +295,8 @@ func (p *Picture) Tall(v *Volume) *Picture {
 		tall.Input.Stack = p.Input.Stack
 	}
 	if v != nil {
-		for _, pass := range v.Passes[:len(v.Passes)-1] {
-			tall.Stages, tall.Orders = append(tall.Stages, pass.Deciding.Tall(pass.Layout)), append(tall.Orders, pass.Order)
+		for i, pass := range v.Passes[:len(v.Passes)-1] {
+			tall.Stages, tall.Orders = append(tall.Stages, p.Stack.tallStage(v, i)), append(tall.Orders, pass.Order)
 		}
 	}
 	tall.Stages, tall.Orders = append(tall.Stages, kernels.Stage{In: shape, Out: shape}), append(tall.Orders, p.Stack.Order)

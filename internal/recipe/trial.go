@@ -5,9 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/raster"
 	"halorun/internal/rowbuf"
 	"halorun/internal/worker"
@@ -121,7 +123,7 @@ func kindsOf(s *raster.StackInfo) (kinds []Kind) {
 func (r Recipe) TryAll(ctx context.Context, in *raster.Reader, try func(context.Context, Trial) (Kind, error)) (all []Kind, err error) {
 	stack := in.Stack()
 	if stack == nil {
-		return r.tryPlane(ctx, r.Ops, 0, in, try)
+		return r.tryPlane(ctx, r.Ops, tried{in: in}, try)
 	}
 	for _, kind := range kindsOf(stack.StackInfo) {
 		plane, ops := r.trialPlane(stack.StackInfo, kind), r.Ops
@@ -132,7 +134,7 @@ func (r Recipe) TryAll(ctx context.Context, in *raster.Reader, try func(context.
 		if err != nil {
 			return nil, err
 		}
-		results, err := r.tryPlane(ctx, ops, plane, first, func(ctx context.Context, t Trial) (Kind, error) {
+		results, err := r.tryPlane(ctx, ops, tried{first, plane, in}, func(ctx context.Context, t Trial) (Kind, error) {
 			t.Block.Page = stack.Page(plane)
 			return try(ctx, t)
 		})
@@ -155,15 +157,22 @@ func (r Recipe) trialPlane(s *raster.StackInfo, kind Kind) int {
 	return s.Forms[slices.IndexFunc(s.Forms, func(f raster.Form) bool { return kindOf(f.Info) == kind })].Plane
 }
 
-func (r Recipe) tryPlane(ctx context.Context, ops []string, plane int, in *raster.Reader, try func(context.Context, Trial) (Kind, error)) (results []Kind, err error) {
+// tried is the plane of INPUT on which trial calls are made.
+type tried struct {
+	in    *raster.Reader
+	plane int
+	whole *raster.Reader // of its stack, or nil
+}
+
+func (r Recipe) tryPlane(ctx context.Context, ops []string, on tried, try func(context.Context, Trial) (Kind, error)) (results []Kind, err error) {
 	chain, _ := kernels.Parse(ops) // Describe reports the error
 	for i := range chain {
 		if chain[i:].Untried() != 0 {
 			continue
 		}
 		code := chain[i:].UserCode()[0]
-		number, computed := r.Skips.first(plane, len(chain[:i].UserCode()))
-		block, err := r.trialBlock(ctx, WithResults(ops[:i], results), code, in, number, computed)
+		number, computed := r.Skips.first(on.plane, len(chain[:i].UserCode()))
+		block, err := r.trialBlock(ctx, WithResults(ops[:i], results), chain[i:], on, number, computed)
 		if err != nil {
 			return nil, err
 		}
@@ -177,8 +186,9 @@ func (r Recipe) tryPlane(ctx context.Context, ops []string, plane int, in *raste
 }
 
 // trialBlock returns a block after the given operations. Its samples are 0 if they need the whole picture or run code, or
-// if the job will not compute it.
-func (r Recipe) trialBlock(ctx context.Context, ops []string, code kernels.UserCode, in *raster.Reader, number int, computed bool) (worker.Block, error) {
+// if the job will not compute it. rest begins with the call, and number counts the blocks of a plane.
+func (r Recipe) trialBlock(ctx context.Context, ops []string, rest kernels.Chain, on tried, number int, computed bool) (worker.Block, error) {
+	code, in := rest.UserCode()[0], on.in
 	p, err := r.describeWithPartners(ops, in)
 	if err != nil {
 		return worker.Block{}, &UsageError{err}
@@ -189,19 +199,41 @@ func (r Recipe) trialBlock(ctx context.Context, ops []string, code kernels.UserC
 	seen := sight{p.place, p.effect, last.OutPixel.Bands(with.Without(last.Out)), len(ops) == 0}
 	area := g.Area(number)
 	area.Rows, area.Columns = area.Rows.Grow(code.Halo).Clamp(g.In.Height), area.Columns.Grow(code.Halo).Clamp(g.In.Width)
-	rows := rowbuf.New(area.Rows.Len(), area.Columns.Len()*g.In.Channels)
-	if computed && len(p.Stages) == 1 && !p.RunsCode() {
-		if err := r.computeArea(ctx, ops, in, area, rows); err != nil {
-			return worker.Block{}, err
+	computed = computed && len(p.Stages) == 1 && !p.RunsCode()
+	var axisZ metadata.Axis
+	if code.AlongZ() {
+		s, v, err := on.volume(p, rest)
+		if err != nil {
+			return worker.Block{}, &UsageError{err}
 		}
+		end := v.last()
+		z := int(math.Floor((float64(slices.Index(v.In, on.plane)) - end.shiftZ) / end.scaleZ))
+		inside := min(max(z, 0), end.planes-1)
+		g, axisZ = g.InVolume(end.planes), s.axisZ(v, end)
+		computed = computed && len(on.whole.Stack().Forms) == 1 && (z == inside || r.Skips == nil)
+		number += inside / g.Depth * g.Across() * g.Down()
 	}
-	block, err := grid.One(ctx, g, number, func(y int, dst [][]byte) error {
-		for i, row := range dst {
-			copy(row[area.Columns.Lo*g.In.Channels:], rows[y+i-area.Rows.Lo])
+	crop := fmt.Sprintf("crop:x=%d,y=%d,width=%d,height=%d", area.Columns.Lo, area.Rows.Lo, area.Columns.Len(), area.Rows.Len())
+	ops = append(slices.Clip(ops), crop)
+	block, err := grid.One(ctx, g, number, func(planes, _ kernels.Rows, use func(int, kernels.Reader) error) error {
+		take := func(z int, rows [][]byte) error {
+			return use(z, func(y int, dst [][]byte) error {
+				for i, row := range dst {
+					copy(row[area.Columns.Lo*g.In.Channels:], rows[y+i-area.Rows.Lo])
+				}
+				return nil
+			})
 		}
-		return nil
+		switch {
+		case !computed: // the block begins with zeros
+			return nil
+		case code.AlongZ():
+			return r.computeBox(ctx, ops, on, planes, take)
+		}
+		return r.computeArea(ctx, ops, in, take)
 	})
 	block.Image = seen.of(in.Info().Image)
+	block.StepZ = stepZ(axisZ, block.Image)
 	block.WithBands = in.Info().WithBands
 	if seen.first {
 		grid.AsStored(&block, in.Info().OwnNodata)
@@ -209,18 +241,47 @@ func (r Recipe) trialBlock(ctx context.Context, ops []string, code kernels.UserC
 	return block, err
 }
 
-// computeArea fills rows with an area of the result of operations that make one stage.
-func (r Recipe) computeArea(ctx context.Context, ops []string, in *raster.Reader, a kernels.Area, rows [][]byte) error {
-	crop := fmt.Sprintf("crop:x=%d,y=%d,width=%d,height=%d", a.Columns.Lo, a.Rows.Lo, a.Columns.Len(), a.Rows.Len())
-	p, err := r.describeWithPartners(append(slices.Clip(ops), crop), in)
+// volume returns the one that has the plane, with the passes of p. The chain works along z.
+func (t tried) volume(p *Picture, chain kernels.Chain) (s *Stack, v *Volume, err error) {
+	s = &Stack{Input: t.whole.Stack().StackInfo, Forms: []*Picture{p}}
+	if err := s.findVolumes(); err != nil {
+		return nil, nil, errNoZ(chain, err.Error())
+	}
+	v = t.among(s.Volumes)
+	v.Passes, err = p.passes(len(v.In))
+	return s, v, err
+}
+
+func (t tried) among(all []*Volume) *Volume {
+	return all[slices.IndexFunc(all, func(v *Volume) bool { return slices.Contains(v.In, t.plane) })]
+}
+
+// computeBox passes some planes of the result of operations that make one stage to take.
+func (r Recipe) computeBox(ctx context.Context, ops []string, on tried, planes kernels.Rows, take func(z int, rows [][]byte) error) error {
+	p, err := r.describeWithPartners(ops, on.whole)
+	if err != nil {
+		return err
+	}
+	task := Task{Volume: on.among(p.Stack.Volumes), Box: Box{planes, kernels.Rows{Hi: p.Output.Height}}}
+	return p.Stack.Walk(ctx, new(Lane), &Feed{Planes: on.whole.Stack()}, task, take)
+}
+
+// computeArea is computeBox for a picture.
+func (r Recipe) computeArea(ctx context.Context, ops []string, in *raster.Reader, take func(z int, rows [][]byte) error) error {
+	p, err := r.describeWithPartners(ops, in)
 	if err != nil {
 		return err
 	}
 	p.Stages[0] = p.Stages[0].Sparing()
-	return p.Alone(ctx, in, func(y int, part [][]byte) error {
+	rows := rowbuf.New(p.Stages[0].Out.Height, p.Stages[0].Out.RowBytes())
+	err = p.Alone(ctx, in, func(y int, part [][]byte) error {
 		for i, row := range part {
 			copy(rows[y+i], row)
 		}
 		return nil
 	}, nil)
+	if err != nil {
+		return err
+	}
+	return take(0, rows)
 }

@@ -57,14 +57,18 @@ func (c Caller) NewGrid(life context.Context, p *Picture, stage int, w *kernels.
 	if op == nil {
 		return nil
 	}
+	if p.Orders != nil {
+		p, stage = p.Stack.calling(p.Volume, stage), 0
+	}
 	earlier := slices.DeleteFunc(slices.Clone(p.Stages[:stage]), func(s kernels.Stage) bool { return s.Grid() == nil })
 	seen := p.sights[len(earlier)]
 	image, columns := seen.of(*cmp.Or(c.Plane, &p.Input.Image)), cmp.Or(p.columns, new(table.Same))
-	first := op.Area(max(0, slices.Index(op.Skipped, false))) // as for a trial call
+	first := grid.CornerOf(op, max(0, slices.Index(op.Skipped, false))) // as for a trial call
 	call := func(ctx context.Context, code kernels.UserCode, blocks []worker.Block, results [][]byte) ([]worker.Result, error) {
 		for i := range blocks {
 			b := &blocks[i]
 			b.Name, b.Page, b.Image, b.WithBands = c.Name, c.Page, image, p.Input.WithBands
+			b.StepZ = stepZ(p.axisZ, image)
 		}
 		returned, err := c.Workers.Call(ctx, code, blocks, results)
 		if err != nil {
@@ -72,11 +76,11 @@ func (c Caller) NewGrid(life context.Context, p *Picture, stage int, w *kernels.
 		}
 		if code.Returns == kernels.ReturnsRows {
 			for i := 0; i < len(blocks) && err == nil; i++ {
-				returned[i].Rows, err = c.placeRows(columns, code, blocks[i].X, blocks[i].Y, returned[i].Rows)
+				returned[i].Rows, err = c.placeRows(columns, code, blocks[i].Corner(), returned[i].Rows)
 			}
 			return returned, err
 		}
-		if b := blocks[0]; c.Borrowed && b.X == first.Columns.Lo && b.Y == first.Rows.Lo && !kindReturned(code, returned[0], b).marksAs(code) {
+		if b := blocks[0]; c.Borrowed && slices.Equal(b.Corner(), first) && !kindReturned(code, returned[0], b).marksAs(code) {
 			return nil, &worker.Error{Text: code.Op + " returned another kind of array than for an earlier picture", Differs: true}
 		}
 		return returned, nil
@@ -116,11 +120,14 @@ func (p *Picture) NewPipeline(ctx context.Context, w *kernels.Watcher, s kernels
 	return p.watched(w, after, blocks.Reader(ctx, advanced))
 }
 
-// BeforeGrid returns a reader for the input of a stage's Grid. read supplies that of the stage.
-func (p *Picture) BeforeGrid(w *kernels.Watcher, s kernels.Stage, read kernels.Reader) kernels.Reader {
+// BeforeGrid returns the input of a stage's Grid. read supplies that of the stage.
+func (p *Picture) BeforeGrid(w *kernels.Watcher, s kernels.Stage, read kernels.Reader) grid.Source {
 	before, _ := s.Cut()
-	first := p.watched(w, before, read)
-	return func(y int, dst [][]byte) error { return first.Run(kernels.Rows{Lo: y, Hi: y + len(dst)}, dst) }
+	return grid.FromRows(readerOf(p.watched(w, before, read)))
+}
+
+func readerOf(p *kernels.Pipeline) kernels.Reader {
+	return func(y int, dst [][]byte) error { return p.Run(kernels.Rows{Lo: y, Hi: y + len(dst)}, dst) }
 }
 
 // RunsCode reports whether the chain has python or exec.
@@ -181,8 +188,12 @@ func (p *Picture) CheckHostMemory(lanes int) error {
 			continue
 		}
 		if s.Memory() > all {
-			return &UsageError{fmt.Errorf("%s: a call needs %d MiB, and a host has only %d MiB; use a smaller block, halo or batch",
-				s.Grid().Code.Op, s.Memory()>>20, all>>20)}
+			sizes := "block, halo"
+			if s.Grid().Code.AlongZ() {
+				sizes += ", block-z, halo-z"
+			}
+			return &UsageError{fmt.Errorf("%s: a call needs %d MiB, and a host has only %d MiB; use a smaller %s or batch",
+				s.Grid().Code.Op, s.Memory()>>20, all>>20, sizes)}
 		}
 	}
 	return nil

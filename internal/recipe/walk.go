@@ -18,8 +18,8 @@ type walk struct {
 	boxes []Box // by leg
 	// input returns the Lane.Input for a plane of the pass's input.
 	input func(z int) (Input, error)
-	// describe tells the lane which plane a leg with user code computes.
-	describe func(leg, z int) error
+	// describe tells the lane which plane a leg with user code computes, and returns the leg's picture for that plane.
+	describe func(leg, z int) (*Picture, error)
 	// tabled, unless nil, returns the last leg with the table of plane z, and prepares the lane for that table.
 	tabled  func(last *Picture, z int) (*Picture, error)
 	windows []window // by leg
@@ -56,6 +56,32 @@ func (w *walk) run(ctx context.Context, take func(z int, rows [][]byte) error) e
 	return nil
 }
 
+// handsOnRows reports whether the rows of a pass go to its Grid as they are read, without any plane in memory.
+func (p *Pass) handsOnRows() bool { return p.calling != nil && len(p.legs) == 1 }
+
+// read is run for the input of a Grid.
+func (w *walk) read(ctx context.Context, use func(z int, read kernels.Reader) error) (err error) {
+	l, b := w.legs[0], w.boxes[len(w.legs)-1]
+	if !w.handsOnRows() || l.reads(b.Rows).Len() == 0 {
+		return w.run(ctx, func(z int, rows [][]byte) error {
+			read, _ := inputOf(rows, b.Rows.Lo)(b.Rows, nil)
+			return use(z, read)
+		})
+	}
+	for z := b.Planes.Lo; z < b.Planes.Hi && err == nil; z++ {
+		if w.lane.Input, err = w.input(z); err != nil {
+			break
+		}
+		err = w.lane.read(l.reads(b.Rows), nil, func(read kernels.Reader) error {
+			if !l.copies() {
+				read = readerOf(l.watched(w.lane.Watcher, l.Stages[0], read))
+			}
+			return use(z, read)
+		})
+	}
+	return err
+}
+
 func (w *walk) release() {
 	for _, v := range w.windows {
 		w.lane.planes.put(v.planes...)
@@ -86,7 +112,7 @@ func (w *walk) plane(ctx context.Context, i, z int, dst [][]byte) (err error) {
 		input, err = inputOf(v.before, reads.Lo), w.stepAlong(ctx, i-1, z, reads, v.before)
 	}
 	if err == nil && l.RunsCode() {
-		err = w.describe(i, z)
+		l.Picture, err = w.describe(i, z)
 	}
 	if err == nil && w.tabled != nil && i == len(w.legs)-1 {
 		l.Picture, err = w.tabled(l.Picture, z)

@@ -102,11 +102,11 @@ func (a *answer) where() string {
 	first, last := a.blocks[0], a.blocks[len(a.blocks)-1]
 	switch {
 	case a.trial:
-		return fmt.Sprintf(", trial block at x=%d, y=%d", first.X, first.Y)
+		return fmt.Sprintf(", trial block at %v", first.Corner())
 	case len(a.blocks) == 1:
-		return fmt.Sprintf(", block at x=%d, y=%d", first.X, first.Y)
+		return fmt.Sprintf(", block at %v", first.Corner())
 	}
-	return fmt.Sprintf(", %d blocks from x=%d, y=%d to x=%d, y=%d", len(a.blocks), first.X, first.Y, last.X, last.Y)
+	return fmt.Sprintf(", %d blocks from %v to %v", len(a.blocks), first.Corner(), last.Corner())
 }
 
 // batchAxis returns the lengths of the axes before those of a block.
@@ -118,7 +118,13 @@ func (a *answer) batchAxis() []int {
 }
 
 // shape returns that of the call's arrays, without bands.
-func (a *answer) shape() []int { return append(a.batchAxis(), a.blocks[0].Height, a.blocks[0].Width) }
+func (a *answer) shape() []int {
+	b := a.blocks[0]
+	if b.Depth == 0 {
+		return append(a.batchAxis(), b.Height, b.Width)
+	}
+	return append(a.batchAxis(), b.Depth, b.Height/b.Depth, b.Width)
+}
 
 // bytesType is the type of the arrays in which the interpreter sends Result.Mask and Result.Rows.
 const bytesType = "|V1"
@@ -212,7 +218,7 @@ func (a *answer) readArray(r io.Reader, h *npy.Header, scratch *[]byte) error {
 		}
 		if err := a.convert(i, samples, name); err != nil {
 			if len(a.blocks) > 1 {
-				err = fmt.Errorf("block at x=%d, y=%d: %w", b.X, b.Y, err)
+				err = fmt.Errorf("block at %v: %w", b.Corner(), err)
 			}
 			return &refusal{err.Error(), rest.N}
 		}
@@ -235,7 +241,7 @@ func (a *answer) convert(i int, samples []byte, name string) error {
 		_ = narrow(converted, samples, name) // every value fits
 		samples = converted
 	}
-	a.returned[i].Rows = encodeVector(t, samples)
+	a.returned[i].Rows = encodeVector(a.code, t, samples)
 	return nil
 }
 
@@ -297,7 +303,12 @@ func (a *answer) checkVectors(s []int) string {
 
 // hint names the likely reason for a wrong shape.
 func (a *answer) hint(s []int) string {
-	h, w, halo, batch := a.blocks[0].Height, a.blocks[0].Width, a.code.Halo, a.code.Batch > 0
+	want, batch := a.shape()[len(a.batchAxis()):], a.code.Batch > 0
+	sides, n := "the height and the width", len(want)
+	inner := []int{want[n-2] - 2*a.code.Halo, want[n-1] - 2*a.code.Halo}
+	if n == 3 {
+		sides, inner = "the depth, "+sides, slices.Insert(inner, 0, want[0]-2*a.code.HaloZ)
+	}
 	if batch {
 		if len(s) == 0 || s[0] != len(a.blocks) {
 			return "with batch=, return a result for each block, along the first axis"
@@ -305,14 +316,14 @@ func (a *answer) hint(s []int) string {
 		s = s[1:]
 	}
 	switch {
-	case len(s) < 2:
-		return "keep the height and the width of the block, or write a table with returns=rows"
-	case halo > 0 && s[0] == h-2*halo && s[1] == w-2*halo:
+	case len(s) < n:
+		return "keep " + sides + " of the block, or write a table with returns=rows"
+	case !slices.Equal(inner, want) && slices.Equal(s[:n], inner):
 		return "keep the halo, Halorun cuts it off"
-	case len(s) == 3 && s[1] == h && s[2] == w:
+	case slices.Equal(s[1:], want):
 		return fmt.Sprintf("put the bands last, as numpy.moveaxis(result, %d, -1) does", len(a.batchAxis()))
-	case len(s) > 3 && s[0] == 1 && !batch:
+	case len(s) > n+1 && s[0] == 1 && !batch:
 		return "remove the axis of the batch, as result[0] does"
 	}
-	return "keep the height and the width of the block"
+	return "keep " + sides + " of the block"
 }

@@ -144,7 +144,7 @@ func TestProgramsAnswerBatches(t *testing.T) {
 		t.Errorf("the info is %q", text)
 	}
 	code.Returns = kernels.ReturnsRows
-	if _, got, err := answering(header(">i2", "False", "2, 2") + "abcdefgh"); err != nil || !bytes.Equal(got[1].Rows, encodeVector(dtype.Int16, []byte("fehg"))) {
+	if _, got, err := answering(header(">i2", "False", "2, 2") + "abcdefgh"); err != nil || !bytes.Equal(got[1].Rows, encodeVector(kernels.UserCode{}, dtype.Int16, []byte("fehg"))) {
 		t.Errorf("%+v, %v", got, err)
 	}
 	_, _, err := answering(header("|u1", "False", "2,") + "ab")

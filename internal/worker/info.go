@@ -10,10 +10,12 @@ import (
 
 // Info is what the code learns about a block.
 type Info struct {
-	X, Y                        int // of its first pixel within the halo
+	X, Y, Z                     int // of its first pixel within the halo
 	PictureWidth, PictureHeight int
-	Name                        string // of INPUT, without its folder
-	Page                        int    // from 1; 0 if none was chosen
+	Planes                      int     // of its volume; 0 in a picture
+	StepZ                       float64 // between planes, in the unit of Image.PixelSize; 0 if unknown
+	Name                        string  // of INPUT, without its folder
+	Page                        int     // from 1; 0 if none was chosen
 	Nodata                      dtype.Nodata
 	OwnNodata                   []dtype.Nodata                // of each band, if they differ
 	Image                       metadata.Image                // of the picture that the code gets
@@ -24,16 +26,22 @@ type Info struct {
 func (a *answer) info() map[string]any {
 	b := a.blocks[0]
 	info := map[string]any{
-		"x": b.X, "y": b.Y, "halo": a.code.Halo, "width": b.PictureWidth, "height": b.PictureHeight,
+		"halo": a.code.Halo, "width": b.PictureWidth, "height": b.PictureHeight,
 		"name": b.Name, "page": b.Page, "args": a.code.Args, "nodata": number(b.Nodata.Value()), "trial": a.trial,
 		"transform": nil, "crs": orNil(b.Image.CRS), "pixel_size": nil, "pixel_unit": nil,
 	}
-	if a.code.Batch > 0 {
-		xs, ys := make([]int, len(a.blocks)), make([]int, len(a.blocks))
+	for axis, name := range Axes(a.code) {
+		places := make([]int, len(a.blocks))
 		for i, b := range a.blocks {
-			xs[i], ys[i] = b.X, b.Y
+			places[i] = [...]int{b.X, b.Y, b.Z}[axis]
 		}
-		info["x"], info["y"] = xs, ys
+		info[name] = places
+		if a.code.Batch == 0 {
+			info[name] = places[0]
+		}
+	}
+	if a.code.AlongZ() {
+		info["halo_z"], info["depth"], info["voxel_size"] = a.code.HaloZ, b.Planes, nil
 	}
 	if b.OwnNodata != nil {
 		values := make([]any, b.Bands)
@@ -47,6 +55,9 @@ func (a *answer) info() map[string]any {
 	}
 	if s := b.Image.PixelSize; s != nil && s.Source != "resolution" { // that is meant for printing
 		info["pixel_size"], info["pixel_unit"] = []float64{s.X, s.Y}, orNil(s.Unit)
+		if b.StepZ != 0 {
+			info["voxel_size"] = []float64{s.X, s.Y, b.StepZ}
+		}
 	}
 	describeBands(info, b.Image.Bands, b.Bands) // alpha has entries, too, so that the lists fit the block
 	if len(b.With) == 0 {

@@ -2,13 +2,15 @@ package worker
 
 import (
 	"encoding/binary"
+	"strings"
 
 	"halorun/internal/table"
+	"halorun/kernels"
 	"halorun/kernels/dtype"
 )
 
 // encodeVector returns Result.Rows for the vector that a program has answered with, as rows.py would.
-func encodeVector(t dtype.Type, samples []byte) []byte {
+func encodeVector(code kernels.UserCode, t dtype.Type, samples []byte) []byte {
 	v := table.Column{Name: "v", Type: table.Type(t.String()), Length: len(samples) / t.Bytes()}
 	if v.Length == 0 {
 		return nil
@@ -20,6 +22,15 @@ func encodeVector(t dtype.Type, samples []byte) []byte {
 		}
 		v.Type, samples = table.Int64, wide
 	}
-	lines := table.AppendHeader(nil, []table.Column{{Name: "x", Type: table.Int64}, {Name: "y", Type: table.Int64}, v})
-	return append(table.AppendVector(append(lines, "0,0,"...), samples), '\n')
+	place := PlaceColumns(code)
+	lines := append(table.AppendHeader(nil, append(place, v)), strings.Repeat("0,", len(place))...)
+	return append(table.AppendVector(lines, samples), '\n')
+}
+
+// PlaceColumns returns those with which the rows of some code begin.
+func PlaceColumns(code kernels.UserCode) (all []table.Column) {
+	for _, name := range Axes(code) {
+		all = append(all, table.Column{Name: name, Type: table.Int64})
+	}
+	return all
 }

@@ -1,6 +1,6 @@
 """Turns what a function with returns=rows returns for a block into lines of package table.
 
-The lines are a header and the rows. Each begins with x and y, which count from the block's corner.
+The lines are a header and the rows. Each begins with x, y and in a volume z, which count from the block's corner.
 """
 
 from __future__ import annotations
@@ -24,12 +24,12 @@ class Column(NamedTuple):
     cells: list[str]
 
 
-def encode(result: Any) -> bytes:
+def encode(result: Any, axes: Sequence[str]) -> bytes:
     values = columns_of(result)
     count = len(next(iter(values.values()), ()))
     if count == 0:
         return b""
-    columns = {name: place_column(name, values.pop(name, [0] * count)) for name in "xy"}
+    columns = {name: place_column(name, values.pop(name, [0] * count)) for name in axes}
     columns.update((name, column_of(name, own)) for name, own in values.items())
     check_names(columns)
     header = ",".join(f"{c.type} {c.length} 0 {escaped(name)}" for name, c in columns.items())
@@ -113,7 +113,7 @@ def check_names(columns: dict[str, Column]) -> None:
 
 
 def place_column(name: str, values: Any) -> Column:
-    """Returns x or y, in a type that can take the block's position, too."""
+    """Returns x, y or z, in a type that can take the block's position, too."""
     kind, length, cells = column_of(name, values)
     if length or kind in ("bool", "text"):
         raise ValueError(f"returned {'a vector' if length else kind} as {name}, which must be a number of pixels from the block's corner; rename it, or {FOR_MANY}")

@@ -67,7 +67,7 @@ func TestRows(t *testing.T) {
 			t.Errorf("%s: %v", expression, err)
 		}
 	}
-	if lines, err := rowsOf("b"); string(lines) != string(encodeVector(dtype.Uint8, []byte{0, 5, 6})) {
+	if lines, err := rowsOf("b"); string(lines) != string(encodeVector(kernels.UserCode{}, dtype.Uint8, []byte{0, 5, 6})) {
 		t.Errorf("a function differs from a program: %q, %v", lines, err)
 	}
 }

@@ -60,7 +60,8 @@ type request struct {
 	Function function       `json:"function"`
 	Load     *sources       `json:"load,omitempty"`
 	Returns  string         `json:"returns,omitempty"`
-	Places   [][2]int       `json:"places,omitempty"` // x and y of the blocks, if the arrays have an axis for them
+	Axes     []string       `json:"axes,omitempty"`   // of a Corner
+	Places   []Corner       `json:"places,omitempty"` // of the blocks, if the arrays have an axis for them
 	Info     map[string]any `json:"info,omitempty"`   // if the function takes it
 	With     []partnerArray `json:"with,omitempty"`   // that follow the blocks
 }
@@ -74,10 +75,10 @@ type sources struct {
 
 // request returns the line for a call of a function with the given signature.
 func (a *answer) request(s signature, with []partnerArray) []byte {
-	r := request{Function: functionOf(a.code), Returns: a.code.Returns, With: with}
+	r := request{Function: functionOf(a.code), Returns: a.code.Returns, Axes: Axes(a.code), With: with}
 	if a.code.Batch > 0 {
 		for _, b := range a.blocks {
-			r.Places = append(r.Places, [2]int{b.X, b.Y})
+			r.Places = append(r.Places, b.Corner())
 		}
 	}
 	if s.takesInfo() {

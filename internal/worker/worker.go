@@ -109,9 +109,10 @@ func (p *Pool) Start(ctx context.Context, code []kernels.UserCode) error {
 	return p.config.checkPartners(code, signatures)
 }
 
-// Block is a block of a picture, with its halo.
+// Block is a block of a picture or a volume, with its halo.
 type Block struct {
 	Height, Width, Bands int
+	Depth                int // 0 in a picture. Height counts the rows of all planes.
 	Type                 dtype.Type
 	With                 kernels.Partners
 	// Samples has the block row after row. The bands of each partner follow in the same way, and then its alpha.
@@ -119,6 +120,34 @@ type Block struct {
 	Samples []byte
 	Once    bool // it has failed on another rank, so a crash is not followed by further attempts
 	Info
+}
+
+// Corner is x and y of a block's first pixel within the halo, and z in a volume.
+type Corner []int
+
+// Corner returns that of the block.
+func (b Block) Corner() Corner {
+	if b.Depth == 0 {
+		return Corner{b.X, b.Y}
+	}
+	return Corner{b.X, b.Y, b.Z}
+}
+
+// Axes returns the names of a Corner's numbers for the blocks of some code.
+func Axes(code kernels.UserCode) []string {
+	if code.AlongZ() {
+		return []string{"x", "y", "z"}
+	}
+	return []string{"x", "y"}
+}
+
+// String names the place in messages.
+func (c Corner) String() string {
+	parts := make([]string, len(c))
+	for i, n := range c {
+		parts[i] = fmt.Sprintf("%c=%d", "xyz"[i], n)
+	}
+	return strings.Join(parts, ", ")
 }
 
 // Result describes what the code has returned for a block.
@@ -151,9 +180,9 @@ func ResultBytes(code kernels.UserCode, b Block) int {
 // *StartError, unless ctx has ended. That kills the process; a later call starts another.
 func (p *Pool) Call(ctx context.Context, code kernels.UserCode, blocks []Block, results [][]byte) ([]Result, error) {
 	for i, b := range blocks {
-		alike := b.Height == blocks[0].Height && b.Width == blocks[0].Width && i < max(1, code.Batch)
+		alike := b.Height == blocks[0].Height && b.Width == blocks[0].Width && b.Depth == blocks[0].Depth && i < max(1, code.Batch)
 		if !alike || code.Returns != kernels.ReturnsRows && len(results[i]) != ResultBytes(code, b) {
-			return nil, fmt.Errorf("internal error: the block at x=%d, y=%d does not fit its batch or its result", b.X, b.Y)
+			return nil, fmt.Errorf("internal error: the block at %v does not fit its batch or its result", b.Corner())
 		}
 	}
 	a := &answer{code: code, blocks: blocks, results: results}

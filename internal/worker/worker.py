@@ -375,11 +375,12 @@ def for_each(convert: Callable[[Any], Any], results: Any, places: list[list[int]
     if len(results) != len(places):
         raise Refusal(f"returned {len(results)} results for a batch of {len(places)}; with batch=, return one for each block")
     converted = []
-    for result, (x, y) in zip(results, places):
+    for result, place in zip(results, places):
         try:
             converted.append(convert(result))
         except Refusal as refusal:
-            raise Refusal(f"block at x={x}, y={y}: {refusal}" if len(places) > 1 else refusal) from None
+            corner = ", ".join(f"{axis}={n}" for axis, n in zip("xyz", place))
+            raise Refusal(f"block at {corner}: {refusal}" if len(places) > 1 else refusal) from None
     return converted
 
 
@@ -403,14 +404,14 @@ def as_pixels(result: Any, places: list[list[int]], labels: bool) -> tuple[list[
 
 
 @functools.lru_cache(maxsize=1)
-def row_encoder(script: str) -> Callable[[Any], bytes]:
+def row_encoder(script: str) -> Callable[..., bytes]:
     """Returns the function encode of rows.py."""
     module = ModuleType("halorun_rows")
     exec(compile(script, "<halorun>", "exec", dont_inherit=True), vars(module))  # noqa: S102
 
-    def encode(result: Any) -> bytes:
+    def encode(result: Any, axes: list[str]) -> bytes:
         try:
-            return module.encode(result)
+            return module.encode(result, axes)
         except ValueError as error:
             raise Refusal(error) from None
 
@@ -441,7 +442,7 @@ def as_answer(result: Any, request: dict[str, Any], rows_script: str) -> tuple[l
     places = request.get("places", [])
     if request.get("returns") != "rows":
         return as_pixels(result, places, request.get("returns") == "labels")
-    encode = row_encoder(rows_script)
+    encode = functools.partial(row_encoder(rows_script), axes=request["axes"])
     return (for_each(encode, by_block(result, len(places)), places) if places else [encode(result)]), None
 
 
@@ -453,7 +454,7 @@ def as_floats(value: Any) -> Any:
 
 def as_info(values: dict[str, Any]) -> Info:
     """Makes the numbers floats that JSON has written as integers or texts."""
-    for name in values.keys() & {"nodata", "transform", "pixel_size", "scale", "offset"}:
+    for name in values.keys() & {"nodata", "transform", "pixel_size", "voxel_size", "scale", "offset"}:
         values[name] = as_floats(values[name])
     return Info(values)
 
@@ -462,7 +463,7 @@ def read_partners(streams: Streams, request: dict[str, Any], function: Function)
     """Returns the info of a request, and the arrays that follow its block."""
     info, arrays = as_info(request.get("info", {})), {}
     if info and "places" in request:
-        info.update(x=numpy.array(info.x), y=numpy.array(info.y))
+        info.update({axis: numpy.array(info[axis]) for axis in request["axes"]})
     described = info.get("partners", {})
     info["partners"] = Info()
     for partner in request.get("with", []):

@@ -104,10 +104,10 @@ func (j Job) former(p Plan, i int) (runs [][]kernels.Rows) {
 func (j Job) divide(i int, need rowset.Set, former [][]kernels.Rows) Stage {
 	s, last := j.Stages[i], len(j.Stages)-1
 	switch {
-	case j.Plane == AllPlanes:
-		return regionPlan(i, s, j, need)
 	case s.Grid() != nil:
 		return gridPlan(i, s, j, need)
+	case j.Plane == AllPlanes:
+		return regionPlan(i, s, j, need)
 	case i == last && j.Output.ChunkHeight > 0:
 		return pyramidPlan(i, s, j, need, former, j.inTurn(i))
 	case !j.inTurn(i):

@@ -1,7 +1,6 @@
 package grid
 
 import (
-	"image"
 	"slices"
 	"sort"
 	"sync"
@@ -44,14 +43,14 @@ func (b *batches) in(strip int) [][]int {
 		return b.cached
 	}
 	var all [][]int
-	filling := make(map[image.Point]int) // by the size of blocks: their latest batch
+	filling := make(map[[3]int]int) // by the size of blocks: their latest batch
 	blocks := b.op.BlocksIn(b.op.Strip(strip))
 	for block := blocks.Lo; block < blocks.Hi; block++ {
 		if b.op.Skips(block) {
 			continue
 		}
 		area := b.op.Area(block)
-		size := image.Pt(area.Columns.Len(), area.Rows.Len())
+		size := [3]int{area.Columns.Len(), area.Rows.Len(), b.op.Slab(block / b.op.Across()).Len()}
 		if i, ok := filling[size]; ok && len(all[i]) < b.op.Code.Batch {
 			all[i] = append(all[i], block)
 		} else {

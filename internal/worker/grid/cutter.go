@@ -2,20 +2,31 @@ package grid
 
 import (
 	"context"
+	"iter"
 
 	"halorun/internal/rowbuf"
 	"halorun/internal/worker"
 	"halorun/kernels"
 )
 
-// cutter reads a picture from top to bottom, and cuts it into blocks with halos.
+// Source calls use for each of some planes in turn, with a reader for some of its rows, from top to bottom. A volume is
+// asked once for each row of blocks that is not skipped, with its halo.
+type Source func(planes, rows kernels.Rows, use func(z int, read kernels.Reader) error) error
+
+// FromRows returns the Source of a picture, whose rows are read only once.
+func FromRows(read kernels.Reader) Source {
+	return func(_, _ kernels.Rows, use func(int, kernels.Reader) error) error { return use(0, read) }
+}
+
+// cutter cuts its input into blocks with halos.
 type cutter struct {
 	op     *kernels.Grid
 	store  *store
-	read   kernels.Reader
-	chunk  [][]byte // the rows of one read
-	shared blob     // the latest rows, which the next row of blocks may share; row y is at y % (2 × halo)
-	next   int      // the row after them
+	source Source
+	read   kernels.Reader // of the present plane
+	chunk  [][]byte       // the rows of one read
+	shared blob           // the latest rows, which the next row of blocks may share; row y is at y % (2 × halo)
+	next   int            // the row after them
 	spare  []byte
 }
 
@@ -33,12 +44,12 @@ const (
 	wideRows   = 32
 )
 
-func newCutter(op *kernels.Grid, s *store, read kernels.Reader) (*cutter, error) {
+func newCutter(op *kernels.Grid, s *store, source Source) (*cutter, error) {
 	size := op.In.RowBytes()
 	rows := min(max(1, chunkBytes/size, min(wideRows, wideBytes/size)), op.In.Height)
-	c := &cutter{op: op, store: s, read: read, chunk: rowbuf.New(rows, size)}
+	c := &cutter{op: op, store: s, source: source, chunk: rowbuf.New(rows, size)}
 	var err error
-	if op.Code.Halo > 0 && op.Down() > 1 {
+	if op.Code.Halo > 0 && op.Down() > 1 && !op.Code.AlongZ() {
 		c.shared, err = s.alloc(min(2*op.Code.Halo, op.In.Height) * size)
 	}
 	return c, err
@@ -47,8 +58,28 @@ func newCutter(op *kernels.Grid, s *store, read kernels.Reader) (*cutter, error)
 func (c *cutter) close() { c.store.drop(c.shared) }
 
 // cut reads the input of a row of blocks, and fills those blocks whose target has a blob.
-func (c *cutter) cut(ctx context.Context, rows kernels.Rows, to []target) error {
-	all := rows.Grow(c.op.Code.Halo)
+func (c *cutter) cut(ctx context.Context, row int, to []target) error {
+	planes, rows := c.op.Reach(row)
+	if c.op.Code.AlongZ() && c.op.SkipsRow(row) {
+		return nil
+	}
+	depth := c.op.Layout().Depth
+	top := func(z int) int { return (z - planes.Lo) * rows.Len() }
+	err := c.source(planes.Clamp(depth), rows.Clamp(c.op.In.Height), func(z int, read kernels.Reader) error {
+		c.read = read
+		if c.op.Code.AlongZ() { // a halo of all planes would be too much to share
+			c.next = 0
+		}
+		return c.cutPlane(ctx, rows, top(z), to)
+	})
+	if err != nil {
+		return err
+	}
+	return c.mirror(to, planes, depth, 0, rows.Len())
+}
+
+// cutPlane reads some rows of a plane, which begin at row top of the blocks.
+func (c *cutter) cutPlane(ctx context.Context, all kernels.Rows, top int, to []target) error {
 	inside := all.Clamp(c.op.In.Height)
 	for y := inside.Lo; y < inside.Hi; {
 		chunk := c.chunk[:min(len(c.chunk), inside.Hi-y)]
@@ -59,16 +90,23 @@ func (c *cutter) cut(ctx context.Context, rows kernels.Rows, to []target) error 
 			return err
 		}
 		for i, t := range to {
-			if err := c.put(t, i, y-all.Lo, chunk); err != nil {
+			if err := c.put(t, i, top+y-all.Lo, chunk); err != nil {
 				return err
 			}
 		}
 		y += len(chunk)
 	}
-	for _, outside := range []kernels.Rows{{Lo: all.Lo, Hi: inside.Lo}, {Lo: inside.Hi, Hi: all.Hi}} {
-		for y := outside.Lo; y < outside.Hi; y++ {
+	return c.mirror(to, all, c.op.In.Height, top, 1)
+}
+
+// mirror fills those rows or planes of all that lie outside a side of the input. They begin at row top of the blocks, and
+// each has n rows.
+func (c *cutter) mirror(to []target, all kernels.Rows, side, top, n int) error {
+	for _, outside := range [...]kernels.Rows{{Lo: all.Lo, Hi: 0}, {Lo: side, Hi: all.Hi}} {
+		for at := outside.Lo; at < outside.Hi; at++ {
+			from := c.op.Border().At(at, side)
 			for i, t := range to {
-				if err := c.repeat(t, i, y-all.Lo, c.op.Border().At(y, c.op.In.Height)-all.Lo); err != nil {
+				if err := c.repeat(t, i, top+(at-all.Lo)*n, top+(from-all.Lo)*n, n); err != nil {
 					return err
 				}
 			}
@@ -124,17 +162,17 @@ func (c *cutter) put(t target, i, y int, rows [][]byte) error {
 	})
 }
 
-// repeat copies one row of block i to another.
-func (c *cutter) repeat(t target, i, y, from int) error {
+// repeat copies n rows of block i to its row y.
+func (c *cutter) repeat(t target, i, y, from, n int) error {
 	if t.size == 0 {
 		return nil
 	}
 	size := c.lineBytes(i)
-	line, err := c.store.read(t.blob, t.offset+from*size, size, &c.spare)
+	lines, err := c.store.read(t.blob, t.offset+from*size, n*size, &c.spare)
 	if err != nil {
 		return err
 	}
-	return c.store.write(t.blob, t.offset+y*size, size, &c.spare, func(dst []byte) { copy(dst, line) })
+	return c.store.write(t.blob, t.offset+y*size, n*size, &c.spare, func(dst []byte) { copy(dst, lines) })
 }
 
 // copyColumns copies the columns of block i, with its halo, from a row of the picture.
@@ -152,20 +190,46 @@ func (c *cutter) copyColumns(dst, src []byte, i int) {
 // blockOf describes a block. Its Samples have the pixels of the op's input, with all partners.
 func blockOf(op *kernels.Grid, block int, samples []byte) worker.Block {
 	a, in := op.Area(block), op.InPixel
-	height, width := a.Rows.Grow(op.Code.Halo).Len(), a.Columns.Grow(op.Code.Halo).Len()
-	return worker.Block{
+	planes, rows := op.Reach(block / op.Across())
+	height, width := planes.Len()*rows.Len(), a.Columns.Grow(op.Code.Halo).Len()
+	b := worker.Block{
 		Height: height, Width: width, Bands: op.InBytes() / in.Type.Bytes(), Type: in.Type, Samples: samples[:height*width*op.In.Channels],
 		Info: worker.Info{X: a.Columns.Lo, Y: a.Rows.Lo, PictureWidth: op.In.Width, PictureHeight: op.In.Height, Nodata: in.Nodata},
+	}
+	if op.Code.AlongZ() {
+		b.Depth, b.Z, b.Planes = planes.Len(), planes.Lo+op.Code.HaloZ, op.Planes
+	}
+	return b
+}
+
+// CornerOf returns that of a block.
+func CornerOf(op *kernels.Grid, block int) worker.Corner {
+	a := op.Area(block)
+	return worker.Corner{a.Columns.Lo, a.Rows.Lo, op.Slab(block / op.Across()).Lo}[:len(worker.Axes(op.Code))]
+}
+
+// innerRows yields the rows of a block that are not in its halo.
+func innerRows(op *kernels.Grid, b worker.Block) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		depth, halo := max(1, b.Depth), op.Code.Halo
+		height := b.Height / depth
+		for z := op.Code.HaloZ; z < depth-op.Code.HaloZ; z++ {
+			for y := halo; y < height-halo; y++ {
+				if !yield(z*height + y) {
+					return
+				}
+			}
+		}
 	}
 }
 
 // One returns a block as the code gets it.
-func One(ctx context.Context, op *kernels.Grid, block int, read kernels.Reader) (worker.Block, error) {
+func One(ctx context.Context, op *kernels.Grid, block int, source Source) (worker.Block, error) {
 	samples, to := make([]byte, op.BlockBytes()), make([]target, op.Across())
 	to[block%len(to)].blob = blob{memory: samples, size: len(samples)}
-	c, err := newCutter(op, &store{budget: 1 << 62}, read)
+	c, err := newCutter(op, &store{budget: 1 << 62}, source)
 	if err == nil {
-		err = c.cut(ctx, op.Area(block).Rows, to)
+		err = c.cut(ctx, block/op.Across(), to)
 	}
 	var spare []byte
 	if op.Repacks() {

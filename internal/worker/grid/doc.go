@@ -10,6 +10,8 @@
 // Results belong to the Grid, not to a Run. If a new plan ends the Run, a call that has begun goes on, and the next Run
 // gets its result.
 //
+// In a volume, rows have the numbers of kernels.Grid.Layout. A block is the rows of its planes, one below the other.
+//
 // # Laws
 //
 // Batches and their results depend on the op alone, never on ranks, plans or memory.

@@ -76,7 +76,7 @@ func markBlock(op *kernels.Grid, b worker.Block, result []byte, returned worker.
 	width, size := b.Width-2*halo, op.Code.Bands*op.Code.Type.Bytes()
 	m := newMarker(op, width)
 	m.mask = returned.Mask
-	for y := halo; y < b.Height-halo; y++ {
+	for y := range innerRows(op, b) {
 		at := y*b.Width + halo
 		if m.findAll(inputs, b.Samples[at*op.In.Channels:][:width*op.In.Channels]) || always {
 			found |= byType[op.Code.Type].mark(m, result[at*size:][:width*size], at*op.Code.Bands)

@@ -55,7 +55,8 @@ func (r *Run) Reader(ctx context.Context, advanced func()) kernels.Reader {
 			if err != nil {
 				return err
 			}
-			n := min(len(dst), r.op.Rows(y/r.op.Height).Hi-y)
+			_, inPlane := r.op.Layout().At(y)
+			n := min(len(dst), r.op.Rows(r.op.RowAt(y)).Hi-inPlane)
 			if err := r.join(s, y, dst[:n], empty); err != nil {
 				return err
 			}
@@ -68,16 +69,20 @@ func (r *Run) Reader(ctx context.Context, advanced func()) kernels.Reader {
 	}
 }
 
-// join writes rows from y on, which lie in one row of blocks, without the halos. empty is a row of a skipped block.
+// join writes rows from y on, which lie in one plane of a row of blocks, without the halos. empty is a row of a
+// skipped block.
 func (r *Run) join(s *strip, y int, dst [][]byte, empty []byte) error {
 	halo, size := r.op.Code.Halo, r.op.Out.Channels
 	blocks := r.op.BlocksIn(kernels.Rows{Lo: y, Hi: y + 1})
+	planes, rows := r.op.Reach(r.op.RowAt(y))
+	z, inPlane := r.op.Layout().At(y)
+	top, first := (z-planes.Lo)*rows.Len()+inPlane-rows.Lo, r.op.BlocksIn(s.Rows).Lo
 	for block := blocks.Lo; block < blocks.Hi; block++ {
-		a, at := r.op.Area(block), s.slots[block-r.op.BlocksIn(s.Rows).Lo]
+		a, at := r.op.Area(block), s.slots[block-first]
 		lines, step := empty, 0
 		if at.batch >= 0 {
 			step = (a.Columns.Len() + 2*halo) * size
-			all, err := r.store.read(r.blobOf(s, at), at.index*r.op.Pixels(block)*size+(y-a.Rows.Lo+halo)*step, len(dst)*step, &r.spare)
+			all, err := r.store.read(r.blobOf(s, at), at.index*r.op.Pixels(block)*size+top*step, len(dst)*step, &r.spare)
 			if err != nil {
 				return err
 			}

@@ -26,14 +26,11 @@ func (g *Grid) packLabels(number int, b worker.Block, labels []byte, returned wo
 	if !op.PassesPartners {
 		return dst
 	}
-	planes, rows := op.Reach(number / op.Across())
 	width, size := b.Width-2*halo, op.With.Bytes()
-	for z := op.Code.HaloZ; z < planes.Len()-op.Code.HaloZ; z++ {
-		for y := halo; y < rows.Len()-halo; y++ {
-			at, first := len(dst), (z*rows.Len()+y)*b.Width+halo
-			dst = slices.Grow(dst, width*size)[:at+width*size]
-			rowbuf.CopyParts(dst[at:], size, b.Samples[first*op.In.Channels+op.InBytes():], op.In.Channels, size, width)
-		}
+	for y := range innerRows(op, b) {
+		at := len(dst)
+		dst = slices.Grow(dst, width*size)[:at+width*size]
+		rowbuf.CopyParts(dst[at:], size, b.Samples[(y*b.Width+halo)*op.In.Channels+op.InBytes():], op.In.Channels, size, width)
 	}
 	return dst
 }

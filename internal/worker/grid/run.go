@@ -75,9 +75,9 @@ func (g *Grid) Reads(rows kernels.Rows, known rowset.Set) bool {
 	return batches.Len() > 0 && !known.Has(batches)
 }
 
-// Load cuts the strips into blocks. It reads all input that kernels.Grid.InRows names for a strip, once. If mayJump is
-// set, it leaves out the strips for which Reads is false.
-func (r *Run) Load(ctx context.Context, in kernels.Reader, mayJump bool) error {
+// Load cuts the strips into blocks. Of a picture it reads all that kernels.Grid.InRows names for a strip, once. If
+// mayJump is set, it leaves out the strips for which Reads is false.
+func (r *Run) Load(ctx context.Context, in Source, mayJump bool) error {
 	source, err := newCutter(r.op, r.store, in)
 	if err != nil {
 		return err
@@ -146,7 +146,7 @@ func (r *Run) load(ctx context.Context, source *cutter, s *strip) (tasks []task,
 				to[i] = target{blobs[at.batch], at.index * r.op.Pixels(block+i) * r.op.In.Channels}
 			}
 		}
-		if err := source.cut(ctx, r.op.Area(block).Rows, to); err != nil {
+		if err := source.cut(ctx, block/len(to), to); err != nil {
 			return tasks, err
 		}
 		block += len(to)

@@ -38,12 +38,12 @@ func computed(t *testing.T, op *kernels.Grid, rows [][]byte, c Config) [][]byte 
 	defer blocks.Close()
 	run := blocks.Start([]kernels.Rows{{Hi: len(rows)}}, nil)
 	g.Go(func() error {
-		return run.Load(ctx, func(y int, dst [][]byte) error {
+		return run.Load(ctx, FromRows(func(y int, dst [][]byte) error {
 			for i := range dst {
 				copy(dst[i], rows[y+i])
 			}
 			return nil
-		}, true)
+		}), true)
 	})
 	g.Go(func() error { return run.Work(ctx) })
 	g.Go(func() error { return run.Reader(ctx, func() {})(0, got) })

@@ -1,0 +1,137 @@
+package recipe
+
+import (
+	"math"
+	"slices"
+
+	"halorun/internal/raster"
+	"halorun/kernels"
+)
+
+// Skips has the blocks of each plane of INPUT. In a chain that works along z, a block is left out if it is in all planes
+// of INPUT under it.
+
+// volumePass names a pass of a volume, since volumes share their Passes but not their masks.
+type volumePass struct {
+	volume *Volume
+	pass   int
+}
+
+// skippedIn returns the blocks of a plane that a call leaves out in all of some planes of a leg. The call is counted from
+// the leg's first one.
+func (s *Stack) skippedIn(v *Volume, l leg, call int, planes kernels.Rows) (skipped []bool) {
+	at := func(z int) float64 { return float64(l.scaleZ*float64(z)) + l.shiftZ }
+	margin := sliver * min(1, l.scaleZ)
+	under := kernels.Rows{Lo: int(at(planes.Lo) + margin), Hi: int(math.Ceil(at(planes.Hi) - margin))}.Clamp(len(v.In))
+	var latest *Picture
+	for _, plane := range v.In[under.Lo:under.Hi] {
+		if p := s.masked[plane]; p != latest {
+			latest, skipped = p, both(skipped, p.grids()[len(p.sights)-len(l.sights)+call].Skipped)
+		}
+	}
+	return skipped
+}
+
+// both returns the blocks that a and b skip. It modifies a, which may be nil to skip all.
+func both(a, b []bool) []bool {
+	if a == nil {
+		return slices.Clone(b)
+	}
+	for i := range a {
+		a[i] = a[i] && b[i]
+	}
+	return a
+}
+
+// maskVolumes sets maskedCalls.
+func (s *Stack) maskVolumes() {
+	s.maskedCalls = make(map[volumePass]*kernels.Grid)
+	for _, v := range s.Volumes {
+		for i, pass := range v.Passes {
+			if pass.calling == nil {
+				continue
+			}
+			g := *pass.Deciding.Grid()
+			for slab := range g.Deep() {
+				g.Skipped = append(g.Skipped, s.skippedIn(v, pass.end(), 0, g.Slab(slab*g.Down()))...)
+			}
+			s.maskedCalls[volumePass{v, i}] = &g
+		}
+	}
+}
+
+// maskedLeg returns a copy of a leg's picture for plane z.
+func (s *Stack) maskedLeg(v *Volume, l leg, z int) *Picture {
+	own, call := *l.Picture, 0
+	own.Stages = slices.Clone(own.Stages)
+	for i, stage := range own.Stages {
+		if s.masked != nil && stage.Grid() != nil {
+			own.Stages[i] = stage.Skipping(s.skippedIn(v, l, call, kernels.Rows{Lo: z, Hi: z + 1}))
+			call++
+		}
+	}
+	return &own
+}
+
+// blocksOfVolumes is Picture.Blocks for a chain that works along z.
+func (s *Stack) blocksOfVolumes() (all Blocks) {
+	if s.masked == nil {
+		return all
+	}
+	for _, v := range s.Volumes {
+		for i, pass := range v.Passes {
+			for _, l := range pass.legs {
+				for z := 0; l.RunsCode() && z < l.planes; z++ {
+					all = all.Plus(s.maskedLeg(v, l, z).blocksOfPlane())
+				}
+			}
+			if pass.calling != nil {
+				all = all.Plus(s.calling(v, i).blocksOfPlane())
+			}
+		}
+	}
+	return all
+}
+
+// sparseOfVolumes is Sparse for a chain that works along z. If a step along z comes before the code, all columns are
+// needed; rows of blocks that are left out are still not read.
+func (s *Stack) sparseOfVolumes(in *raster.Stack, strip *raster.Numbering) kernels.Sparse {
+	if s.masked == nil {
+		return nil
+	}
+	needed := make([]kernels.Sparse, s.Input.Count)
+	for _, v := range s.Volumes {
+		form, first := s.Plane(v.In[0]), v.Passes[0]
+		switch {
+		case form.HasTable() && form.TableLayout().Bands > 0:
+			return nil
+		case first.legs[0].Stages[0].Grid() != nil:
+			for z, plane := range v.In {
+				needed[plane] = s.maskedLeg(v, first.legs[0], z).Stages[0].Input()
+			}
+		case first.handsOnRows():
+			s.findNeeded(v, needed)
+		default:
+			return nil
+		}
+	}
+	return in.Sparse(strip, func(plane int) kernels.Sparse { return needed[plane] })
+}
+
+// findNeeded sets for each plane of a volume what the blocks of its first pass need of it, with their halos.
+func (s *Stack) findNeeded(v *Volume, needed []kernels.Sparse) {
+	g := s.maskedCalls[volumePass{v, 0}]
+	each, known := g.Across()*g.Down(), make(map[kernels.Rows]kernels.Sparse)
+	for z, plane := range v.In {
+		near := kernels.Rows{Lo: z, Hi: z + 1}.Grow(g.Code.HaloZ).Clamp(g.Planes)
+		slabs := kernels.Rows{Lo: near.Lo / g.Depth, Hi: (near.Hi-1)/g.Depth + 1}
+		if known[slabs] == nil {
+			var skipped []bool
+			for slab := slabs.Lo; slab < slabs.Hi; slab++ {
+				skipped = both(skipped, g.Skipped[slab*each:][:each])
+			}
+			known[slabs] = v.Passes[0].Deciding.Skipping(skipped).Input()
+		}
+		needed[plane] = known[slabs]
+	}
+}

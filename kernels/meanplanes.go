@@ -7,7 +7,7 @@ import "halorun/kernels/dtype"
 type cuboidMean struct {
 	planeSums
 	reachZ
-	side, along []float64 // the weights within a plane and along z; each add up to 1
+	side, along []float64 // the weights within a plane and along z; both add up to 1
 }
 
 // newCuboidMean returns the op whose weights within a plane are those of a filter for float32.

@@ -31,7 +31,7 @@ func (m cuboidMedian) planesBytes(in Shape, rows, _ int) int64 {
 	if !m.hasNetwork() || m.pixel.Nodata != "" {
 		n += int64(m.depth()) * int64(ranksBytes*ranksSamples(m.size, in))
 	}
-	return n + squareSpill
+	return n + stepBytes
 }
 
 // BindPlanes implements Volumetric.

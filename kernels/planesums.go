@@ -40,10 +40,12 @@ func (p planeSums) stages(in Shape) []Stage {
 
 // planesBytes implements planeKeeper.
 func (p planeSums) planesBytes(in Shape, rows, _ int) (n int64) {
-	for _, s := range p.stages(in) {
-		n += s.Memory() + int64(min(rows, max(blockOf(s), blockOf(p.stages(in)[0])))+2)*int64(s.Out.RowBytes())
+	stages := p.stages(in)
+	rows = min(rows, blockOf(stages[0])) + 2 // with a row of float64
+	for _, s := range stages {
+		n += s.Memory() + int64(rows)*int64(s.Out.RowBytes())
 	}
-	return n
+	return n + stepBytes
 }
 
 // work returns what sampler.samples does, for sums of so many planes. The second layer has no vector instructions.

@@ -6,8 +6,8 @@ import (
 	"halorun/internal/rowbuf"
 )
 
-// sideBySidePlanes is sideBySide for parts whose only step is a Volumetric. All have the same planes as their results, and
-// the same border rule. A partner may have no step, if its planes stay where they are.
+// sideBySidePlanes is sideBySide for parts whose only step is a Volumetric. All give the same number of planes, and
+// have the same border rule. A partner may have no step, if its planes stay where they are.
 type sideBySidePlanes struct{ *sideBySide }
 
 // sideBySideMover is sideBySidePlanes if the steps are PlaneMovers.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -228,6 +229,25 @@ func (v typedVolume) part(t testing.TB, p part) typedVolume {
 		out[z].Pixel = p.InPixel
 	}
 	return out
+}
+
+// An applier allocates no more than PlanesBytes says.
+func TestPlanesBytes(t *testing.T) {
+	p := typedPicture{Shape{3000, 32, 8}, Pixel{Type: dtype.Float32, Alpha: true, Nodata: "0"}, nil}
+	p.rows = makeRows(p.Shape)
+	for _, call := range []string{"blur:size=9,size-z=3", "median:size-z=3", "erode:size-z=3", "tophat:size-z=5", "gradient:size-z=3", "resize:planes=1"} {
+		steps := stagesFor(t, call, p.Shape, p.Pixel)[0].Steps
+		step, all, dst := steps[len(steps)-1], Rows{0, p.Height}, makeRows(p.Shape)
+		op := step.Op.(Volumetric)
+		src := slices.Repeat([][][]byte{windowOf(p.rows, op.InRows(all), op.Border())}, op.InPlanes(0, 9).Len())
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		op.BindPlanes(p.Shape, 9).ApplyPlanes(dst, src, 0, all)
+		runtime.ReadMemStats(&after)
+		if got, most := int64(after.TotalAlloc-before.TotalAlloc), step.PlanesBytes(len(src[0]), len(src)); got > most {
+			t.Errorf("%s: %d bytes, want at most %d", call, got, most)
+		}
+	}
 }
 
 // sigma-z and size-z follow each other as sigma and size do, also after the call has been passed on as text.

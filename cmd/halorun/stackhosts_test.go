@@ -70,17 +70,27 @@ func (l *lab) usageOf(hosts int, env []string, args ...string) hostUsage {
 // BenchmarkStackHosts blurs the Zarr HALORUN_BENCH_STACK on 4 hosts of which only the head has the files, and on 8 hosts
 // that share them. The ceiling is the CPU time of one host, divided by that of the busiest one.
 func BenchmarkStackHosts(b *testing.B) {
+	stackOnHosts(b, []int{4, 8}, "--compression", "zstd:3", "blur:size=5,sigma=1")
+}
+
+// BenchmarkVolumeHosts is BenchmarkStackHosts on 8 hosts, for the flags and operations in HALORUN_BENCH_WORDS.
+func BenchmarkVolumeHosts(b *testing.B) {
+	stackOnHosts(b, []int{8}, strings.Fields(os.Getenv("HALORUN_BENCH_WORDS"))...)
+}
+
+func stackOnHosts(b *testing.B, counts []int, words ...string) {
 	in := os.Getenv("HALORUN_BENCH_STACK")
 	if in == "" {
 		b.Skip("only 'make benchmarks' sets HALORUN_BENCH_STACK")
 	}
 	l := newInstalledLab(b, 8)
-	for hosts, dir := range map[int]string{4: "/tmp", 8: l.Dir} {
+	for _, hosts := range counts {
+		dir := map[int]string{4: "/tmp", 8: l.Dir}[hosts]
 		if err := os.CopyFS(l.Path("h1", dir+"/in.zarr"), os.DirFS(in)); err != nil {
 			b.Fatal(err)
 		}
 		job := func(hosts int) (hostUsage, []byte) {
-			u := l.usageOf(hosts, nil, "--compression", "zstd:3", dir+"/in.zarr", dir+"/out.zarr", "blur:size=5,sigma=1")
+			u := l.usageOf(hosts, nil, append([]string{dir + "/in.zarr", dir + "/out.zarr"}, words...)...)
 			defer l.Run("h1", "rm", "-r", dir+"/out.zarr")
 			return u, teststack.Content(b, l.Path("h1", dir+"/out.zarr"))
 		}

@@ -90,7 +90,7 @@ func (r *Rank) chooseSubject(out *plan.Output, claims []claim, keep bool) {
 	}
 	if r.isTall() {
 		out.Done = rowset.Set{{Hi: s.Order.Len()}}.Without(s.Order.Numbers(left))
-		out.ChunkHeight = s.Order.Turn()
+		out.ChunkHeight = s.RedoneRows()
 		if r.picture.OnlyTable() && r.picture.HasTable() { // the plan then ends with the volume's table
 			out.Done = rowset.Set{{Hi: s.Order.Len()}}
 		}

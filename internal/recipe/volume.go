@@ -145,6 +145,15 @@ func (s *Stack) turnRows(v *Volume) int {
 	return (step + chunk - 1) / chunk * chunk
 }
 
+// RedoneRows returns about how many rows of Order a lane would decode again after a new plan.
+func (s *Stack) RedoneRows() int {
+	const planes = 64 // of a usual chunk; a turn of a volume may have thousands
+	if s.Volumes == nil {
+		return s.Order.Turn()
+	}
+	return min(s.Order.Turn(), planes*s.Order.First(0).Len())
+}
+
 // ByVolume reports whether ranks compute one volume after the other, since the chain has a decision over each.
 func (s *Stack) ByVolume() bool { return s.Volumes != nil && len(s.Volumes[0].Passes) > 1 }
 

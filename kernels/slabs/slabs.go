@@ -3,12 +3,12 @@
 // A slab is some successive planes, and a turn is the same rows of all planes of a slab. Numbers go slab by slab, turn by
 // turn, plane by plane:
 //
-//	          plane 0   plane 1   plane 2         plane 3
-//	         ┌───────┐ ┌───────┐ ┌───────┐       ┌───────┐
-//	         │   0   │ │   1   │ │   2   │       │   6   │   a turn
-//	         │   3   │ │   4   │ │   5   │       │   7   │   the next turn
-//	         └───────┘ └───────┘ └───────┘       └───────┘
-//	          a slab of three planes              the rest
+//	 plane 0   plane 1   plane 2         plane 3
+//	┌───────┐ ┌───────┐ ┌───────┐       ┌───────┐
+//	│   0   │ │   1   │ │   2   │       │   6   │   a turn
+//	│   3   │ │   4   │ │   5   │       │   7   │   the next turn
+//	└───────┘ └───────┘ └───────┘       └───────┘
+//	 a slab of three planes              the rest
 //
 // Whoever follows these numbers walks along z through a few rows, and so needs no memory for whole planes.
 package slabs

@@ -213,6 +213,9 @@ func (r Recipe) trialBlock(ctx context.Context, ops []string, rest kernels.Chain
 		computed = computed && len(on.whole.Stack().Forms) == 1 && (z == inside || r.Skips == nil)
 		number += inside / g.Depth * g.Across() * g.Down()
 	}
+	if err := checkCall(code, g.BlockMemory(true)); err != nil {
+		return worker.Block{}, err
+	}
 	crop := fmt.Sprintf("crop:x=%d,y=%d,width=%d,height=%d", area.Columns.Lo, area.Rows.Lo, area.Columns.Len(), area.Rows.Len())
 	ops = append(slices.Clip(ops), crop)
 	block, err := grid.One(ctx, g, number, func(planes, _ kernels.Rows, use func(int, kernels.Reader) error) error {
@@ -259,6 +262,9 @@ func (t tried) among(all []*Volume) *Volume {
 // computeBox passes some planes of the result of operations that make one stage to take.
 func (r Recipe) computeBox(ctx context.Context, ops []string, on tried, planes kernels.Rows, take func(z int, rows [][]byte) error) error {
 	p, err := r.describeWithPartners(ops, on.whole)
+	if err == nil {
+		err = p.CheckHostMemory(1)
+	}
 	if err != nil {
 		return err
 	}

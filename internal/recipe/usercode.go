@@ -187,16 +187,24 @@ func (p *Picture) CheckHostMemory(lanes int) error {
 		if s.Grid() == nil {
 			continue
 		}
-		if s.Memory() > all {
-			sizes := "block, halo"
-			if s.Grid().Code.AlongZ() {
-				sizes += ", block-z, halo-z"
-			}
-			return &UsageError{fmt.Errorf("%s: a call needs %d MiB, and a host has only %d MiB; use a smaller %s or batch",
-				s.Grid().Code.Op, s.Memory()>>20, all>>20, sizes)}
+		if err := checkCall(s.Grid().Code, s.Memory()); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// checkCall refuses code whose calls need more bytes than this host has.
+func checkCall(code kernels.UserCode, need int64) error {
+	all, _ := machine.Memory()
+	if need <= all {
+		return nil
+	}
+	sizes := "block, halo"
+	if code.AlongZ() {
+		sizes += ", block-z, halo-z"
+	}
+	return &UsageError{fmt.Errorf("%s: a call needs %d MiB, and a host has only %d MiB; use a smaller %s or batch", code.Op, need>>20, all>>20, sizes)}
 }
 
 // GridNotices returns advice if the picture has fewer calls than the given number of ranks.

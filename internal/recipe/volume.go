@@ -42,7 +42,11 @@ func (s *Stack) VolumeOf(plane int) *Volume {
 // errNoZ returns the error for a call along z on an image that has no such axis.
 func errNoZ(chain kernels.Chain, why string) error {
 	call := chain[slices.IndexFunc(chain, kernels.Call.AlongZ)]
-	return fmt.Errorf("%s works along z, but %s", kernels.Short(call.Open()), why)
+	name := kernels.Short(call.Open())
+	if call.Def.RunsCode { // its text is long, and may have an assumed result
+		name = call.Def.Name + " with block-z or halo-z"
+	}
+	return fmt.Errorf("%s works along z, but %s", name, why)
 }
 
 // findVolumes sets Volumes without their passes. Its error says why INPUT has none.

@@ -32,7 +32,7 @@ func TestLabelsOfAVolumeKeepTheirPartners(t *testing.T) {
 	for number := range op.Across() * op.Down() * op.Deep() {
 		slab, rows := op.Reach(number / op.Across())
 		columns := op.Area(number).Columns.Grow(1)
-		b, labels := worker.Block{Width: columns.Len()}, []byte(nil)
+		b, labels := worker.Block{Depth: slab.Len(), Height: slab.Len() * rows.Len(), Width: columns.Len()}, []byte(nil)
 		for i := range op.Pixels(number) {
 			z, y, x := slab.Lo+i/b.Width/rows.Len(), rows.Lo+i/b.Width%rows.Len(), columns.Lo+i%b.Width
 			b.Samples = append(b.Samples, byte(z), partner(z, y, x))

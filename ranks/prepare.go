@@ -209,7 +209,11 @@ func (r *Rank) openSink() {
 	}
 	c.Life, c.Ledger, c.CutOff, c.Meter, c.Probe = r.life, r.ledger, &r.cutOff, r.meter, r.probe
 	c.SpillBytes, c.ChunkRowBytes = r.spillBytes(), r.job.ChunkRows
-	if c.ChunkRowBytes == 0 && p.Output.InChunks() {
+	switch {
+	case c.ChunkRowBytes > 0:
+	case p.Output.BlockZ > 0: // also beside user code, since deep chunks come from a scratch file in tiny parts
+		c.ChunkRowBytes = r.memory() / 2
+	case p.Output.InChunks():
 		c.ChunkRowBytes = r.chunkRowBytes(r.memory()/2, p.Output.Chunks().ChunkRowBytes())
 	}
 	if r.job.Sink != nil {

@@ -104,6 +104,16 @@ func (r *Rank) feed(from *laneReader, decided bool) *recipe.Feed {
 	return f
 }
 
+// stepsIn returns the tiles of a region of OUTPUT. If planes share chunks, only the end of their turn leaves nothing unfinished.
+func (w *laneWork) stepsIn(region regions.Region, tileRows int) []plan.Step {
+	stack := w.image.Stack
+	steps := plan.StepsIn(region.Rows, tileRows, stack.Out.Of(region.Plane).Shape)
+	for i := 0; len(stack.Out.Slab(region.Plane)) > 1 && i < len(steps); i++ {
+		steps[i].Ends = i == len(steps)-1 && stack.EndsSlab(region.Plane)
+	}
+	return steps
+}
+
 // computeRegion computes a region whose first row has the given number in the plan.
 func (w *laneWork) computeRegion(ctx context.Context, l *recipe.Lane, feed *recipe.Feed, region regions.Region, number int) error {
 	stack := w.image.Stack
@@ -111,7 +121,7 @@ func (w *laneWork) computeRegion(ctx context.Context, l *recipe.Lane, feed *reci
 	if w.job.TileRows == 0 { // planes may differ in width
 		tileRows = min(tileRows, tilesize.Rows(p.Stages[len(p.Stages)-1]))
 	}
-	steps := plan.StepsIn(region.Rows, tileRows, stack.Out.Of(region.Plane).Shape)
+	steps := w.stepsIn(region, tileRows)
 	tiles := make([]kernels.Rows, len(steps))
 	for i, s := range steps {
 		tiles[i] = s.Tile

@@ -69,7 +69,8 @@ func (r *Rank) chooseSubject(out *plan.Output, claims []claim, keep bool) {
 	for _, region := range left {
 		planes = planes.With(kernels.Rows{Lo: region.Plane, Hi: region.Plane + 1})
 	}
-	r.lackingRows = s.Order.Len() - out.Done.Len()
+	s.WholeTurns(left)
+	r.lackingRows = s.Order.Numbers(left).Len()
 	if r.plans == 0 && r.world.Epoch() == firstEpoch && r.world.IsHead() {
 		r.tally.resume(rowset.Set{{Hi: s.Result.Count}}.Without(planes))
 	}
@@ -128,7 +129,7 @@ func (r *Rank) chooseVolume(left []regions.Region, keep bool) []regions.Region {
 // sharesPlane reports whether all ranks should compute a plane together, which is the first of some that are left.
 func (r *Rank) sharesPlane(plane, left int) bool {
 	p := r.image.Stack.Plane(plane)
-	if p.Streams() || !p.Direct || r.image.Stack.SharesChunks(plane) {
+	if p.Streams() || !p.Direct || r.image.Stack.SharesChunks(plane) || r.image.Stack.Out.Deep() {
 		return false
 	}
 	if series := r.image.Stack.Input.Series; p.HasTable() && (len(series) != 1 || series[0].Guessed) {

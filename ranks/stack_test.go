@@ -34,7 +34,8 @@ func anyStack(t *testing.T, rng *rand.Rand, ops []string) ranks.Job {
 		{Format: "ome-tiff", Tiling: raster.Tiling{Block: 16, Pyramid: true}},
 		{Format: "tiff", Read: raster.Options{Planes: raster.AllPlanes}},
 		{Format: "npy"},
-	}[rng.IntN(4)]
+		{Format: "ome-zarr", Tiling: raster.Tiling{Block: 16}},
+	}[rng.IntN(5)]
 	r.Ops = ops
 	job := ranks.Job{Input: stackFile(t, z), Recipe: r, Large: rng.Int64N(2) << 40}
 	switch kind := rng.IntN(8); {
@@ -48,7 +49,10 @@ func anyStack(t *testing.T, rng *rand.Rand, ops []string) ranks.Job {
 	case kind == 3 && r.Format != "npy":
 		job.Input = zarrFile(t, teststack.WriteSeries(t, t.TempDir(), z, teststack.Any(rng, 17, 37)))
 	}
-	t.Logf("%+v to %s: %s; large: %d", z, r.Format, ops, job.Large)
+	if r.Format == "ome-zarr" && job.Read.Project == "" && rng.IntN(4) > 0 {
+		job.BlockZ = 1 + rng.IntN(4)
+	}
+	t.Logf("%+v to %s: %s; large: %d; block-z: %d", z, r.Format, ops, job.Large, job.BlockZ)
 	return job
 }
 

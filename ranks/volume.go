@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"halorun/internal/recipe"
+	"halorun/internal/regions"
 	"halorun/internal/rowset"
 	"halorun/kernels"
 	"halorun/ranks/plan"
@@ -63,8 +64,8 @@ func (w *laneWork) runBoxes(ctx context.Context, l *recipe.Lane, feed *recipe.Fe
 func (w *laneWork) stepsOf(t recipe.Task, z, number int) (steps []plan.Step, top int) {
 	tileRows := w.plan.Stages[w.stage].TileRows
 	if t.IsLast() {
-		out, plane := w.image.Stack.Out, t.Volume.Out[z]
-		return plan.StepsIn(t.Rows, tileRows, out.Of(plane).Shape), out.Top(plane)
+		plane := t.Volume.Out[z]
+		return w.stepsIn(regions.Region{Plane: plane, Rows: t.Rows}, tileRows), w.image.Stack.Out.Top(plane)
 	}
 	for _, tile := range rowset.Cut(rowset.Set{t.Rows}, tileRows) {
 		steps = append(steps, plan.Step{Tile: tile, Counted: tile, Ends: true})

@@ -60,7 +60,7 @@ func benchScalingCommand() *cli.Command {
 
 // jobFlags returns the flags of run that make sense for jobs that are compared.
 func jobFlags() (flags []cli.Flag) {
-	names := append(slices.Clone(inputFlags()), "threads", "tile-rows", "format", "quality", "subsampling", "compression", "block", "pyramid", "pyramid-filter", "fsync", "strip", "strict", "max-pixels", "memory", "scratch-dir",
+	names := append(slices.Clone(inputFlags()), "threads", "tile-rows", "format", "quality", "subsampling", "compression", "block", "block-z", "pyramid", "pyramid-filter", "fsync", "strip", "strict", "max-pixels", "memory", "scratch-dir",
 		"checkpoint", "checkpoint-dir", "verify-input", "heartbeat-timeout", "max-restarts", "spare", "bind-to", "x", "wdir")
 	for _, f := range connectFlags() {
 		names = append(names, f.Names()[0])

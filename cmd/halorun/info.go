@@ -136,7 +136,7 @@ func (d describedFile) print(w io.Writer) {
 	line("pages", strconv.Itoa(d.Pages), when(d.Series > 0, fmt.Sprintf("%d series", d.Series)), when(d.Series > 0 && axes != nil, "the first with ")+strings.Join(axes, " × "))
 	line("levels", strconv.Itoa(len(d.Levels)))
 	for i, l := range d.Levels[1:] {
-		line(fmt.Sprint("  level ", i+1), fmt.Sprintf("%d × %d", l.Width, l.Height), blocksOf(l), when(l.Compression != d.Compression, l.Compression))
+		line(fmt.Sprint("  level ", i+1), fmt.Sprintf("%d × %d", l.Width, l.Height), when(l.Depth < d.Depth, fmt.Sprint(l.Depth, " along z")), blocksOf(l), when(l.Compression != d.Compression, l.Compression))
 	}
 	line("blocks", blocksOf(d.Level))
 	line("compression", d.Compression)
@@ -188,7 +188,7 @@ func printDescribed(w io.Writer, all []describedFile) error {
 
 func blocksOf(l raster.Level) string {
 	if l.Tiled {
-		return fmt.Sprintf("tiles of %d × %d", l.BlockWidth, l.BlockHeight)
+		return fmt.Sprintf("tiles of %d × %d", l.BlockWidth, l.BlockHeight) + when(l.BlockDepth > 1, fmt.Sprintf(" × %d planes", l.BlockDepth))
 	}
 	return when(l.BlockHeight > 0, "strips of "+readable.Count(l.BlockHeight, "row"))
 }

@@ -113,7 +113,7 @@ func (d *Description) parse(f file) error {
 		d.BandNodata = append(d.BandNodata, cmp.Or(string(n), NodataNone))
 	}
 	if f.Reads.pages != nil {
-		d.Pages, err = f.Reads.pages(f.src)
+		d.Pages, err = f.Reads.pages(f.src, 0)
 	}
 	return err
 }

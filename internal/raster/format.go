@@ -53,7 +53,7 @@ type Decoding struct {
 	recognise func(begin []byte) bool // by the first beginBytes, or fewer
 	names     []string                // of files that have the format whatever they begin with
 	parse     func(*io.SectionReader, Options) (*header, error)
-	pages     func(*io.SectionReader) (int, error) // nil: there is always one
+	pages     func(_ *io.SectionReader, level int) (int, error) // nil: there is always one
 	// stack returns the stored planes of a format with pages.
 	stack func(file, Options) (planeSource, error)
 	// describe is for files that parse refuses or does not describe fully. It may be nil.

@@ -23,7 +23,7 @@ var _ = register(Format{
 	},
 })
 
-func gifFrames(src *io.SectionReader) (int, error) {
+func gifFrames(src *io.SectionReader, _ int) (int, error) {
 	m, err := gif.Parse(src, src.Size(), 0, false)
 	if err != nil {
 		return 0, damaged("gif", err)

@@ -87,7 +87,7 @@ func (a *array) image(src *io.SectionReader, axes string) (*zarrImage, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := newZarrImage(flat)
+	m := newZarrImage(flat, 0)
 	m.npy = true
 	return m, nil
 }

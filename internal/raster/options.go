@@ -139,6 +139,8 @@ type Options struct {
 	Result func(size [2]int) [2]int `json:"-"`
 	// Placed says that the caller computes with Info.Image, so planes with other places or pixel sizes are another Form.
 	Placed bool `json:"-"`
+	// Voxels says that the size of a pixel decides about the levels of the result, so series that differ in it are another Form.
+	Voxels bool `json:"-"`
 	// ToScale applies metadata.Metadata.ToScale.
 	ToScale bool `json:"-"`
 	// Pixel, unless it is 0, is the size in metres to which the job first resizes pixels. Level 0 then stands for the

@@ -37,6 +37,8 @@ type Output struct {
 	// Stack is nil unless the picture is the first plane of a stack. Stacked says that it is any plane of one.
 	Stack   *OutputStack `json:"-"`
 	Stacked bool         `json:"-"`
+	// Z is the axis of the plane's volume, if BlockZ is set. A form of a stack has that of its deepest one.
+	Z metadata.Axis `json:"-"`
 	// Axes is the order of the dimensions of an array, as in Options.
 	Axes string `json:",omitempty"`
 	// Parent is nil unless the picture is written among the labels of an OME-Zarr.

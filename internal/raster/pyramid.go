@@ -35,7 +35,7 @@ func (o Output) Chunks() cascade.Pyramid {
 		panic(err)
 	}
 	filter := cmp.Or(o.Filter, UsualFilter(o.Type, o.Palette != nil))
-	return cascade.Pyramid{Container: c, Shape: cascade.Shape{Layout: c.Layout(), Disjoint: o.FromCode}, Samples: o.chunkSamples(), Filter: filter}
+	return cascade.Pyramid{Container: c, Shape: cascade.Shape{Layout: c.Layout(), Disjoint: o.FromCode && o.BlockZ == 0}, Samples: o.chunkSamples(), Filter: filter}
 }
 
 func (o Output) chunkSamples() pyramid.Samples {
@@ -53,6 +53,9 @@ func (o Output) checkChunks() error {
 		return err
 	}
 	switch p := o.Chunks(); {
+	case p.ChunkBytes() > mostChunkBytes && p.Thick > 1:
+		return option.Errorf("block-z", ": a block of this volume would have %d MiB, and the limit is %d MiB; choose fewer planes, or a smaller option block",
+			p.ChunkBytes()>>20, mostChunkBytes>>20)
 	case p.ChunkBytes() > mostChunkBytes:
 		return option.Errorf("block", ": a block of this picture would have %d MiB, and the limit is %d MiB; choose a smaller one", p.ChunkBytes()>>20, mostChunkBytes>>20)
 	case p.ChunkRows(0) > mostPieces/p.Pieces/p.Across(0):

@@ -107,12 +107,12 @@ func Walks(in storage.File, o Options) bool { return Named(FormatIn(in, o)).Read
 // PagesError says that a file has several pages, but no page was chosen.
 type PagesError = tiff.PagesError
 
-// Pages returns the number of pages or frames that Options.Page can choose from.
-func Pages(in storage.File) (int, error) {
+// Pages returns the number of pages or frames that Options.Page can choose from, with Options.Level.
+func Pages(in storage.File, level int) (int, error) {
 	f, err := recognise(in, Options{Bands: []int{1}}) // with bands, some raw files are read as TIFFs
 	if err != nil || f.Reads.pages == nil {
 		return 1, unlessFailed(in, nil) // Open reports other errors
 	}
-	pages, err := f.Reads.pages(f.src)
+	pages, err := f.Reads.pages(f.src, level)
 	return pages, unlessFailed(in, err)
 }

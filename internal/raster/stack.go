@@ -153,6 +153,7 @@ type formKey struct {
 	reading              Reading
 	world                kernels.World
 	coarser              [2]float64
+	pixel                metadata.PixelSize
 }
 
 func (r *Reader) formKey(o Options) formKey {
@@ -164,6 +165,9 @@ func (r *Reader) formKey(o Options) formKey {
 	}
 	if o.Placed {
 		key.world = in.World()
+	}
+	if size := in.Image.PixelSize; o.Voxels && size != nil {
+		key.pixel = *size
 	}
 	if in.AllNames != nil {
 		key.names = fmt.Sprintf("%q", in.AllNames)
@@ -185,12 +189,13 @@ func (s *Stack) survey(first *Reader) error {
 	a := s.source.arrangement()
 	s.StackInfo = &StackInfo{Arrangement: a, Forms: []Form{{Info: first.info, Reading: first.Reading()}}}
 	s.WithAlongZ = slices.ContainsFunc(s.partners, (*partner).hasZ)
+	s.options.Voxels = s.options.Voxels && len(a.Series) > 1
 	forms, known := make(metadata.Numbers, a.Count), map[formKey]int{first.formKey(s.options): 0}
 	look := func(plane int) error {
 		if ctx := s.file.in.Context; ctx != nil && ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		r, err := s.open(plane, !s.options.Placed)
+		r, err := s.open(plane, !s.options.Placed && !s.options.Voxels)
 		if err != nil {
 			return fmt.Errorf("page %d: %w", s.Page(plane), err)
 		}

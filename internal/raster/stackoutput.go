@@ -68,8 +68,38 @@ func (o Output) stackPlanes() (*cascade.Planes, error) {
 		form.Axes = o.Axes
 		forms[i] = form.Chunks()
 	}
-	planes := cascade.NewPlanes(forms, o.Stack.Form, o.Stack.Count)
+	form, volumes := o.Stack.Form, [][]int(nil)
+	if o.BlockZ > 0 {
+		forms, form, volumes = o.Stack.withVolumes(forms)
+	}
+	planes := cascade.NewPlanes(forms, form, o.Stack.Count, volumes)
 	return planes, o.writes().stack(o, planes)
+}
+
+// withVolumes appends the pyramids of all series to those of the Forms, since they depend on the axis along z, too. It
+// returns the arguments of cascade.NewPlanes.
+func (s *OutputStack) withVolumes(forms []cascade.Pyramid) (_ []cascade.Pyramid, form []int, volumes [][]int) {
+	type kind struct {
+		form, depth int
+		step        float64
+		unit        string
+	}
+	known, form := make(map[kind]int), make([]int, s.Count)
+	for _, series := range s.series() {
+		k := kind{s.formOf(series.Plane(0)), series.Z.Size, series.Z.Step, series.Z.Unit}
+		if known[k] == 0 {
+			o := s.Forms[k.form]
+			o.Z = series.Z
+			known[k], forms = len(forms), append(forms, o.Chunks())
+		}
+		for i := range series.Places {
+			form[series.Plane(i)] = known[k]
+		}
+		if series.Z.Size > 1 {
+			volumes = append(volumes, series.Volumes()...)
+		}
+	}
+	return forms, form, volumes
 }
 
 // formOf returns the index in Forms for a plane.

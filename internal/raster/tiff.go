@@ -24,7 +24,7 @@ var _ = register(Format{
 			"SGI LogL and LogLuv (not of 24 bits), fax (RLE, Group 3 and 4); pages (--page) and levels (--input-level)"},
 		Bands: true, Scale: true, recognise: isTIFF, parse: parseTIFF, describe: describeTIFF, stack: tiffPlanes, explains: true,
 		scope: tiffScope, seldomLinks: true,
-		pages: func(src *io.SectionReader) (int, error) { return tiff.Pages(src, src.Size()) },
+		pages: func(src *io.SectionReader, _ int) (int, error) { return tiff.Pages(src, src.Size()) },
 	},
 	Writes: Encoding{
 		Code:    Code{Codec: "halorun/tiff", Revision: 1, Doc: "all types, any number of bands, or a palette; stacks; tiles with --block, overviews with --pyramid; BigTIFF from 4 GiB on"},

@@ -54,7 +54,7 @@ func parseWebP(src *io.SectionReader, o Options) (*header, error) {
 	return h, nil
 }
 
-func webpFrames(src *io.SectionReader) (int, error) {
+func webpFrames(src *io.SectionReader, _ int) (int, error) {
 	m, err := webp.Parse(src, src.Size(), 0, false)
 	if err != nil {
 		return 0, damaged("webp", err)

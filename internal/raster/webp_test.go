@@ -25,7 +25,7 @@ func TestFramesOfWebP(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	if n, err := Pages(local.Read(context.Background(), f)); n != 5 || err != nil {
+	if n, err := Pages(local.Read(context.Background(), f), 0); n != 5 || err != nil {
 		t.Fatalf("%d frames, %v", n, err)
 	}
 	for page := range 7 {

@@ -42,7 +42,7 @@ func (o Output) zarr() zarr.Output {
 	z := zarr.Output{
 		Size:    pyramid.Size{Width: o.Width, Height: o.Height},
 		Samples: o.chunkSamples(),
-		Zarr2:   o.Format == "ome-zarr-0.4", Block: o.Block, Compression: o.Compression, Level: o.Level,
+		Zarr2:   o.Format == "ome-zarr-0.4", Block: o.Block, BlockZ: o.BlockZ, Z: o.Z, Compression: o.Compression, Level: o.Level,
 		Geo: o.Meta.Geo, Labels: o.marksLabels(), Mask: o.AlphaFromMask && o.KeepsAll,
 		Hasty: o.Stacked, // single pictures keep the bytes of their checkpoints
 	}
@@ -106,13 +106,13 @@ func (o *Output) finishZarr() (notices []string) {
 // zarrStack implements Encoding.stack.
 func zarrStack(o Output, planes *cascade.Planes) (err error) {
 	s := o.Stack
-	writer := func(form int) *zarr.Writer { return planes.Forms[form].Container.(*zarr.Writer) }
-	if err := s.checkArrays(func(a, b int) bool { return writer(a).SameArray(writer(b)) }, zarr.ErrPagesDiffer); err != nil {
+	ofForm := func(form int) *zarr.Writer { return planes.Forms[form].Container.(*zarr.Writer) }
+	if err := s.checkArrays(func(a, b int) bool { return ofForm(a).SameArray(ofForm(b)) }, zarr.ErrPagesDiffer); err != nil {
 		return err
 	}
 	planes.Folder, err = zarr.NewStackWriter(zarr.Stack{
 		Series: s.series(), Groups: s.Groups,
-		Writer: func(plane int) *zarr.Writer { return writer(s.formOf(plane)) },
+		Writer: func(plane int) *zarr.Writer { return planes.Of(plane).Container.(*zarr.Writer) },
 		Meta: func(plane int) (metadata.Axes, []metadata.Tag, error) {
 			m, err := s.meta(plane)
 			return *cmp.Or(m.Axes, new(metadata.Axes)), m.Geo, err

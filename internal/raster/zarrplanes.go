@@ -65,7 +65,7 @@ func zarrPlanes(f file, o Options) (planeSource, error) {
 			} else if err != nil {
 				return nil, err
 			}
-			return newZarrImage(m), nil
+			return newZarrImage(m, o.Level), nil
 		}))
 	}
 	return s, s.arrange(o, store.Each)
@@ -119,7 +119,7 @@ func (s *arraySource) survey(i int, o Options) error {
 	if o.asksLeast() {
 		memory = 0
 	}
-	if level, err := o.level(m.sizes(), 1); err == nil { // parse reports the error
+	if level, err := o.level(m.sizes(o), 1); err == nil { // parse reports the error
 		series.Layers = m.Layers(level, memory)
 	}
 	return nil

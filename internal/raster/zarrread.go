@@ -27,12 +27,12 @@ var zarrDecoding = Decoding{
 		"uncompressed, Blosc, gzip, LZ4, zlib, zstd; planes as pages (--page) and levels (--input-level)"},
 	Bands: true, Scale: true, explains: true, recognise: isZarr, names: zarr.RootFiles, parse: parseZarr, describe: describeZarr, scope: zarrScope,
 	stack: zarrPlanes,
-	pages: func(src *io.SectionReader) (int, error) {
+	pages: func(src *io.SectionReader, level int) (int, error) {
 		m, err := zarrStore(src, Options{}).First()
 		if err != nil {
 			return 0, err
 		}
-		return m.Pages(), nil
+		return m.At(level).Pages(), nil
 	},
 }
 
@@ -115,9 +115,10 @@ type zarrImage struct {
 	npy    bool // it is a zarr.Flat
 }
 
-func newZarrImage(m *zarr.Image) *zarrImage {
+// newZarrImage returns the image with the pages of Options.Level.
+func newZarrImage(m *zarr.Image, level int) *zarrImage {
 	first := m.Metadata(0, 0)
-	return &zarrImage{Image: m, first: first, labels: sync.OnceValue(m.LabelsNotice), rgb: metadata.AreRGB(first.Channels(m.Bands))}
+	return &zarrImage{Image: m.At(level), first: first, labels: sync.OnceValue(m.LabelsNotice), rgb: metadata.AreRGB(first.Channels(m.Bands))}
 }
 
 func (m *zarrImage) title() string {
@@ -141,7 +142,7 @@ func parseZarr(src *io.SectionReader, o Options) (*header, error) {
 		if err != nil {
 			return nil, err
 		}
-		m.zarrImage = newZarrImage(first)
+		m.zarrImage = newZarrImage(first, o.Level)
 	}
 	return m.header(o)
 }
@@ -154,7 +155,7 @@ func (m zarrPage) header(o Options) (*header, error) {
 	case o.Page > pages:
 		return nil, option.Errorf("page", " %d: the %s has the pages 1 to %d", o.Page, m.title(), pages)
 	}
-	h := &header{orientation: 1, parsed: m, levels: m.sizes(), damage: func() (none Damage) { return none }}
+	h := &header{orientation: 1, parsed: m, levels: m.sizes(o), damage: func() (none Damage) { return none }}
 	level, err := o.level(h.levels, h.orientation)
 	if err != nil {
 		return nil, err
@@ -233,9 +234,12 @@ func (m *zarrImage) chunks(p *zarr.Plane, o Options) *chunks {
 	return b
 }
 
-// sizes returns header.levels.
-func (m *zarrImage) sizes() (levels [][2]int) {
+// sizes returns header.levels. Those with fewer planes count only if the options name a level.
+func (m *zarrImage) sizes(o Options) (levels [][2]int) {
 	for _, l := range m.Levels {
+		if l.Depth < m.Levels[0].Depth && o.Level <= 0 {
+			break
+		}
 		levels = append(levels, [2]int{l.Width, l.Height})
 	}
 	return levels
@@ -273,7 +277,11 @@ func describeZarr(src *io.SectionReader, d *Description) error {
 		return err
 	}
 	for _, l := range m.Levels {
-		d.Levels = append(d.Levels, Level{Width: l.Width, Height: l.Height, Tiled: true, BlockWidth: l.ChunkWidth, BlockHeight: l.ChunkHeight, Compression: l.Compression})
+		level := Level{Width: l.Width, Height: l.Height, Tiled: true, BlockWidth: l.ChunkWidth, BlockHeight: l.ChunkHeight, Compression: l.Compression}
+		if m.Levels[0].Depth > 1 {
+			level.Depth, level.BlockDepth = l.Depth, l.ChunkDepth
+		}
+		d.Levels = append(d.Levels, level)
 	}
 	d.setArray(m)
 	d.Kind = m.Kind

@@ -140,7 +140,7 @@ func TestZarrsOfOtherPrograms(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	for _, name := range slices.Sorted(maps.Keys(cases)) {
 		c := cases[name]
-		pages, err := Pages(s.root(name))
+		pages, err := Pages(s.root(name), 0)
 		if pages != c.size("t")*c.size("z") {
 			t.Errorf("%s: %d pages, %v", name, pages, err)
 		}

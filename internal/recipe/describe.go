@@ -50,6 +50,9 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	if info.Stack != nil {
 		return q.describeStack(info)
 	}
+	if q.BlockZ > 0 && !q.stacked {
+		return nil, errFlatBlocks("the job has only one plane; it needs a stack as INPUT")
+	}
 	q.Ops, q.Results = WithResults(q.Ops, q.Results), nil
 	header := info
 	in := kernels.Shape{Width: info.Width, Height: info.Height, Channels: info.PixelBytes()}

@@ -48,7 +48,7 @@ func (r Recipe) suitChain(o *raster.Options) {
 	o.Respects = (calc >= 0 || o.Scale != nil) && !o.SRGB
 	o.Mask = r.maskFor(chain)
 	units := kernels.UnitsOf(r.Ops)
-	o.Placed, o.ToScale = units.Any(), units.Pixel
+	o.Placed, o.ToScale, o.Voxels = units.Any(), units.Pixel, r.BlockZ > 0
 	if o.Level == raster.AutoLevel || r.levelsSuffice() {
 		o.Pixel = units.Leading
 	}

@@ -50,6 +50,7 @@ var Settings = []Setting{
 		func(r *Recipe) string { return r.Compression },
 	},
 	field("block", func(r *Recipe) *int { return &r.Block }, raster.ParseBlock, strconv.Itoa),
+	field("block-z", func(r *Recipe) *int { return &r.BlockZ }, raster.ParseBlockZ, strconv.Itoa),
 	{"pyramid", func(r *Recipe, s string) (err error) {
 		r.Pyramid, err = option.ParseBool("pyramid", s)
 		r.NoLevels = !r.Pyramid

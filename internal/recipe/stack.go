@@ -137,6 +137,12 @@ func (q Request) describeStack(info raster.Info) (*Picture, error) {
 	if err != nil {
 		return nil, err
 	}
+	if q.BlockZ > 0 {
+		if err := s.deepen(); err != nil {
+			return nil, err
+		}
+		p.Output.Z = s.Forms[0].Output.Z
+	}
 	out := &raster.OutputStack{Arrangement: s.Result, Form: s.resultForms(), Name: q.Output, Strip: q.Read.Strip}
 	out.Changes, out.Changes.Projected = p.Changes(), s.Result.Projected
 	for _, c := range chain {
@@ -233,18 +239,16 @@ func volumeNotices(chain kernels.Chain, series []metadata.Series) []string {
 func (s *Stack) order() {
 	forms := make(map[*Picture]regions.Form)
 	for i, p := range s.Forms {
-		f := regions.Form{Height: p.Output.Height, RowBytes: p.Output.Width * p.Output.PixelBytes(), Step: p.Output.Height}
-		if p.Streams() {
-			chunk := s.Out.Forms[i].Chunk.Height
-			// Each turn computes its halo again.
-			f.Step = min(f.Step, (max(leastTurn, 8*tilesize.Halo(p.Stages[0]))+chunk-1)/chunk*chunk)
-		}
-		forms[p] = f
+		forms[p] = p.regionForm(s.Out.Forms[i].Chunk.Height)
 	}
 	layers := s.Input.Layer
 	deep := slices.ContainsFunc(s.strips, func(n *raster.Numbering) bool { return n != nil && n.Depth > 1 })
 	if !deep || len(s.Forms) > len(s.Input.Forms) { // trim may give the planes of a layer different sizes
 		layers = nil
+	}
+	if s.Out.Deep() {
+		s.orderSlabs(layers)
+		return
 	}
 	first := forms[s.Forms[0]]
 	s.Order = regions.New(s.Input.Count, layers, func(plane int) regions.Form {
@@ -253,6 +257,16 @@ func (s *Stack) order() {
 		}
 		return forms[s.Plane(plane)]
 	})
+}
+
+// regionForm returns the form of a plane's regions, for chunks of OUTPUT of the given height.
+func (p *Picture) regionForm(chunk int) regions.Form {
+	f := regions.Form{Height: p.Output.Height, RowBytes: p.Output.Width * p.Output.PixelBytes(), Step: p.Output.Height}
+	if p.Streams() {
+		// Each turn computes its halo again.
+		f.Step = min(f.Step, (max(leastTurn, 8*tilesize.Halo(p.Stages[0]))+chunk-1)/chunk*chunk)
+	}
+	return f
 }
 
 // leastTurn is the least number of rows for which a pipeline is worth making.

@@ -125,7 +125,9 @@ func (s *Stack) orderVolumes() {
 	}
 	s.Order = regions.InLayers(layers, func(plane int) regions.Form {
 		passes := s.places[plane].Passes
-		return passes[len(passes)-1].form()
+		f := passes[len(passes)-1].form()
+		f.Joins = s.joins(plane)
+		return f
 	})
 }
 

@@ -37,6 +37,8 @@ type Region struct {
 type Form struct {
 	Height, RowBytes int
 	Step             int // runs may begin at its multiples; it is also the height of a turn
+	// Joins says that the plane shares chunks of the result with the one before it in its layer, so no run begins with it.
+	Joins bool
 }
 
 // Order numbers the rows of all planes. It does not change.
@@ -48,7 +50,8 @@ type Order struct {
 	index  []int // by plane: its index in planes
 }
 
-// New returns the Order of some planes. layers has the layer of each, or is nil. Planes of a layer must have one Form.
+// New returns the Order of some planes. layers has the layer of each, or is nil. Planes of a layer must have one Form,
+// Joins aside.
 func New(count int, layers []int, form func(plane int) Form) *Order {
 	o := &Order{form: form, planes: make([]int, count), index: make([]int, count), tops: []int{0}}
 	for plane := range count {
@@ -133,6 +136,12 @@ func (o *Order) First(plane int) Region {
 // Turn returns the number of rows in the first turn of the first layer.
 func (o *Order) Turn() int { return o.form(0).Step * len(o.layer(0)) }
 
+// Turns returns a region with all rows of the turns that r touches.
+func (o *Order) Turns(r Region) Region {
+	f := o.form(r.Plane)
+	return Region{r.Plane, kernels.Rows{Lo: r.Lo - r.Lo%f.Step, Hi: min(f.Height, (r.Hi+f.Step-1)/f.Step*f.Step)}}
+}
+
 // Numbers returns those of some regions, which may come in any order.
 func (o *Order) Numbers(all []Region) rowset.Set {
 	var runs []kernels.Rows
@@ -166,7 +175,11 @@ func (o *Order) Units(numbers rowset.Set) (all []Unit) {
 			i := sort.SearchInts(o.firsts, o.index[r.Plane]+1) - 1
 			for y := r.Lo; y < r.Hi; {
 				rows := min(r.Hi, y-y%f.Step+f.Step) - y
-				all = append(all, Unit{kernels.Rows{Lo: n, Hi: n + rows}, int64(rows) * int64(f.RowBytes), o.firsts[i] == o.index[r.Plane]})
+				if !f.Joins || len(all) == 0 {
+					all = append(all, Unit{Rows: kernels.Rows{Lo: n}, Opens: o.firsts[i] == o.index[r.Plane]})
+				}
+				u := &all[len(all)-1]
+				u.Hi, u.Bytes = n+rows, u.Bytes+int64(rows)*int64(f.RowBytes)
 				n, y = n+rows, y+rows
 			}
 		}

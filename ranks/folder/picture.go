@@ -128,7 +128,7 @@ func (e *Entry) Pages(ctx context.Context, o raster.Options) (int, error) {
 
 func countPages(f storage.File, o raster.Options) (int, error) {
 	if !o.HasViews() && !raster.HasChannelBands(f, o) {
-		return raster.Pages(f)
+		return raster.Pages(f, o.Level)
 	}
 	a, err := raster.Arrange(f, o)
 	if err != nil {

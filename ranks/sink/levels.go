@@ -69,12 +69,13 @@ func (s *levels) Open(ctx context.Context, g *group.Group, resumed bool) (o plan
 	}
 	s.todo = s.cascade.Missing(have)
 	for plane := 0; resumed && plane < s.cascade.Count(); plane++ {
-		if s.Table != nil && !have(cascade.TableOf(s.TableAt(plane))) {
+		lacksTable := func(plane int) bool { return !have(cascade.TableOf(s.TableAt(plane))) }
+		if s.Table != nil && slices.ContainsFunc(s.cascade.Slab(plane), lacksTable) {
 			continue
 		}
 		p, top := s.cascade.Of(plane), s.cascade.Top(plane)
 		for row := range p.ChunkRows(0) {
-			if !s.todo.Wants(cascade.ChunkRow{Plane: plane, Row: row}) {
+			if !s.todo.Wants(s.cascade.ChunkRowOf(plane, row)) {
 				o.Done = o.Done.With(kernels.Rows{Lo: top + row*p.Chunk.Height, Hi: top + min((row+1)*p.Chunk.Height, p.Levels[0].Height)})
 			}
 		}
@@ -190,7 +191,7 @@ func (s *levels) countAdopted(tileRows int) {
 			continue
 		}
 		p := s.cascade.Of(b.Plane)
-		height := min(p.Chunk.Height, p.Levels[0].Height)
+		height := min(p.Chunk.Height, p.Levels[0].Height) * p.PlanesOf(b).Len()
 		s.Meter.Rows.Add(int64(height))
 		for range (height-1)/tileRows + 1 {
 			s.Meter.CountRestored(writer)

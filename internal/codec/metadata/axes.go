@@ -77,6 +77,25 @@ func (a Axis) StepIn(unit string) float64 {
 	return a.Step * micrometres[own] / micrometres[unit]
 }
 
+// StepRatio returns how many times as long the step of a is as that of b, or 0 if that is unknown. Beside a step without a
+// unit, a missing one is 1, as in the scale of an OME-Zarr.
+func StepRatio(a, b Axis) float64 {
+	unitless := func(a Axis) bool { return a.Unit == "" || a.Unit == "reference frame" }
+	switch {
+	case unitless(a) && unitless(b):
+		return cmp.Or(a.Step, 1) / cmp.Or(b.Step, 1)
+	case a.Step == 0 || b.Step == 0:
+		return 0
+	case a.Unit == b.Unit || unitless(a) || unitless(b):
+		return a.Step / b.Step
+	}
+	own, other := metresIn[unitName(a.Unit)], metresIn[unitName(b.Unit)]
+	if own == 0 || other == 0 {
+		return 0
+	}
+	return a.Step * own / (b.Step * other)
+}
+
 func northUp(t []float64) bool { return t != nil && t[2] == 0 && t[4] == 0 && t[1] > 0 && t[5] < 0 }
 
 // dpi returns the whole pixels per inch, or 0 if the size does not come from a resolution for printing.

@@ -23,6 +23,20 @@ func (s Series) Plane(i int) int {
 	return s.Of[i]
 }
 
+// Volumes returns the planes along z of each time and channel, in the order in which they begin.
+func (s Series) Volumes() (all [][]int) {
+	known := make(map[[2]int][]int)
+	for i, at := range s.Places {
+		key := [2]int{at.T, at.C}
+		if known[key] == nil {
+			known[key] = make([]int, max(1, s.Z.Size))
+			all = append(all, known[key])
+		}
+		known[key][at.Z] = s.Plane(i)
+	}
+	return all
+}
+
 // Group is a group of an OME-Zarr around its series: the plate, with the Path "", a row or a well.
 type Group struct {
 	Path       string

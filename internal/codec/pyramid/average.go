@@ -2,6 +2,7 @@ package pyramid
 
 import (
 	"math"
+	"slices"
 
 	"halorun/kernels/dtype"
 	"halorun/kernels/simd"
@@ -26,13 +27,15 @@ const (
 )
 
 // averager averages the types that operations compute with. It adds three rows in float64, and then three columns
-// of these sums. Where samples count differently, it does the same with their weights, and divides.
+// of these sums. Where samples count differently, it does the same with their weights, and divides. The sums of
+// several planes are added before the columns.
 type averager struct {
 	Samples
 	across        axis
 	bytes         *byteAverager // or nil
 	counting      int
 	sums, weights []float64
+	before        [2][]float64 // the sums and weights of the planes before
 	// missing is the sample that does not count, or NaN. empty and other are gap.value and gap.other.
 	missing, empty, other float64
 	addRows               func(a *averager, rows [3][]byte, w [3]float64, lo, hi int)
@@ -67,6 +70,7 @@ func newAverager(s Samples, across axis) *averager {
 	if a.counting != alike {
 		a.weights = make([]float64, len(a.sums))
 	}
+	a.before = [2][]float64{slices.Clone(a.sums), slices.Clone(a.weights)}
 	if path >= simd.AVX2 {
 		a.lanes = 4 << (path - simd.AVX2)
 		a.vectors = vectorsFor(a.lanes, s.Channels)
@@ -112,23 +116,34 @@ func (c cover) three() ([3]int, [3]float64) {
 	return [3]int{0, c.n - 1, c.n - 1}, [3]float64{2, 1, 1}
 }
 
-func (a *averager) row(dst []byte, src [][]byte, down cover) {
-	places, w := down.three()
+func (a *averager) row(dst []byte, src [][]byte, down, deep cover) {
+	places, wy := down.three()
 	_, wx := a.across.cover(0).three()
-	scale := 1 / ((w[0] + w[1] + w[2]) * (wx[0] + wx[1] + wx[2]))
+	wz := deep.weights
+	scale := 1 / ((wy[0] + wy[1] + wy[2]) * (wx[0] + wx[1] + wx[2]) * (wz[0] + wz[1] + wz[2]))
 	size, channels := a.PixelBytes(), a.Channels
 	for x, part := 0, a.part(); x < a.across.to; x += part {
 		pixels := min(part, a.across.to-x)
-		if a.bytes != nil && a.bytes.part(dst, src, down, x, pixels) {
+		if a.bytes != nil && deep.n == 1 && a.bytes.part(dst, src, down, x, pixels) {
 			continue
 		}
 		sources := min(2*pixels+1, a.across.from-2*x)
-		var rows [3][]byte
-		for i, p := range places {
-			rows[i] = src[p][2*x*size : (2*x+sources)*size]
-		}
 		n := sources * channels
-		a.addRows(a, rows, w, a.addRowVectors(rows, &w, n), n)
+		for z := range deep.n {
+			var rows [3][]byte
+			var w [3]float64
+			for i, p := range places {
+				rows[i], w[i] = src[z*down.n+p][2*x*size:(2*x+sources)*size], wy[i]*wz[z]
+			}
+			if z > 0 {
+				a.sums, a.weights, a.before = a.before[0], a.before[1], [2][]float64{a.sums, a.weights}
+			}
+			a.addRows(a, rows, w, a.addRowVectors(rows, &w, n), n)
+			if z > 0 {
+				addTo(a.sums[:n], a.before[0])
+				addTo(a.weights[:min(n, len(a.weights))], a.before[1])
+			}
+		}
 		if sources < 2*pixels { // the half box at the edge has its pixel twice
 			copy(a.sums[n:], a.sums[n-channels:n])
 			if a.weights != nil {
@@ -137,6 +152,12 @@ func (a *averager) row(dst []byte, src [][]byte, down cover) {
 		}
 		out := dst[x*size:]
 		a.addColumns(a, out, x, a.addColumnVectors(out, x, pixels, scale), pixels, scale)
+	}
+}
+
+func addTo(sums, more []float64) {
+	for i, v := range more[:len(sums)] {
+		sums[i] += v
 	}
 }
 

@@ -12,7 +12,7 @@ type sample interface {
 
 // boxFilters has, by type, the filters that look at each sample's sources in turn: the mode, and the average of
 // types whose sums do not fit a float64.
-var boxFilters = [...]func(Samples, Filter, axis) func([]byte, [][]byte, cover){
+var boxFilters = [...]func(Samples, Filter, axis) rowFilter{
 	dtype.Uint8: boxFilter[uint8], dtype.Uint16: boxFilter[uint16], dtype.Int16: boxFilter[int16],
 	dtype.Float32: boxFilter[float32], dtype.Int8: boxFilter[int8], dtype.Uint32: boxFilter[uint32],
 	dtype.Int32: boxFilter[int32], dtype.Uint64: boxFilter[uint64], dtype.Int64: boxFilter[int64],
@@ -22,23 +22,25 @@ var boxFilters = [...]func(Samples, Filter, axis) func([]byte, [][]byte, cover){
 // box has the sources of one sample that count, row by row.
 type box[T sample] struct {
 	n       int
-	values  [9]T
-	weights [9]float64
+	values  [3 * mostSources]T
+	weights [3 * mostSources]float64
 }
 
-func boxFilter[T sample](s Samples, f Filter, across axis) func([]byte, [][]byte, cover) {
+func boxFilter[T sample](s Samples, f Filter, across axis) rowFilter {
 	nodata, channels, float := gapOf[T](s), s.Channels, s.Type.IsFloat()
-	return func(dst []byte, src [][]byte, down cover) {
+	return func(dst []byte, src [][]byte, down, deep cover) {
 		var b box[T]
-		var rows [3][]T
-		for i := range down.n {
-			rows[i] = dtype.View[T](src[i])
+		var all [mostSources][]T
+		var weights [mostSources]float64
+		rows := all[:deep.n*down.n]
+		for i := range rows {
+			rows[i], weights[i] = dtype.View[T](src[i]), deep.weights[i/down.n]*down.weights[i%down.n]
 		}
 		out := dtype.View[T](dst)
 		for x := range across.to {
 			for c := range channels {
 				first := 2*x*channels + c
-				if !s.Alpha && flat(rows[:down.n], first, channels, across.count(x)) && !nodata.is(rows[0][first]) {
+				if !s.Alpha && flat(rows, first, channels, across.count(x)) && !nodata.is(rows[0][first]) {
 					out[x*channels+c] = rows[0][first]
 					continue
 				}
@@ -49,9 +51,9 @@ func boxFilter[T sample](s Samples, f Filter, across axis) func([]byte, [][]byte
 					g.has = g.has && toAlpha > 0
 				}
 				b.n = 0
-				for j, row := range rows[:down.n] {
+				for j, row := range rows {
 					for i := range columns.n {
-						at, w := first+i*channels, down.weights[j]*columns.weights[i]
+						at, w := first+i*channels, weights[j]*columns.weights[i]
 						if toAlpha > 0 {
 							w *= float64(row[at+toAlpha])
 						}

@@ -5,7 +5,8 @@ package pyramid
 type Container interface {
 	Layout() Layout
 	// Encode appends the pieces of a chunk to dst, and sets their sizes; there are Layout.Pieces. rows has the
-	// chunk's interleaved pixels, as far as Layout.Rows and Layout.Columns reach. They must not be modified.
+	// chunk's interleaved pixels, as far as Layout.Rows and Layout.Columns reach, plane after plane. They must not
+	// be modified.
 	Encode(dst []byte, sizes []uint32, b Chunk, rows [][]byte) ([]byte, error)
 }
 

@@ -55,12 +55,17 @@ type Layout struct {
 	Overlap int  // 0 or 1: pixels that a chunk also has of each neighbour
 	Pieces  int  // into which each chunk is encoded, such as a tile and its mask, or one for each channel
 	Inner   int  // squares that are encoded one after the other if the chunk is a shard, or else 0
+	// Depths has the planes of each level of a volume: as many as above, or what Down makes of them. It is nil for a
+	// picture. A slab is the planes that share their chunks, and has Thick of them unless it is the last.
+	Depths []int
+	Thick  int
 }
 
 // Chunk is the place of a chunk.
-type Chunk struct{ Plane, Level, Row, Column int }
+// In a volume, Plane is the first plane of level 0.
+type Chunk struct{ Plane, Level, Slab, Row, Column int }
 
-// ChunkRows returns the number of chunk rows in a level.
+// ChunkRows returns the number of chunk rows in a level, or in each of its slabs.
 func (l Layout) ChunkRows(level int) int { return (l.Levels[level].Height-1)/l.Chunk.Height + 1 }
 
 // Across returns the number of chunks in a chunk row of a level.
@@ -74,4 +79,32 @@ func (l Layout) Rows(level, row int) Span {
 // Columns returns the columns of a chunk, with its overlap.
 func (l Layout) Columns(level, column int) Span {
 	return Span{column*l.Chunk.Width - l.Overlap, (column+1)*l.Chunk.Width + l.Overlap}.Intersect(Span{0, l.Levels[level].Width})
+}
+
+// Depth returns the number of planes in a level.
+func (l Layout) Depth(level int) int {
+	if l.Depths == nil {
+		return 1
+	}
+	return l.Depths[level]
+}
+
+// Slabs returns the number of slabs in a level.
+func (l Layout) Slabs(level int) int { return l.SlabOf(l.Depth(level)-1) + 1 }
+
+// SlabOf returns the slab that has plane z of any level.
+func (l Layout) SlabOf(z int) int { return z / max(1, l.Thick) }
+
+// Slab returns the planes of a slab.
+func (l Layout) Slab(level, slab int) Span {
+	thick := max(1, l.Thick)
+	return Span{slab * thick, min((slab+1)*thick, l.Depth(level))}
+}
+
+// SourcePlanes returns the planes of the level above from which some planes of a level are made.
+func (l Layout) SourcePlanes(level int, planes Span) Span {
+	if l.Depth(level) == l.Depth(level-1) {
+		return planes
+	}
+	return Down.Sources(planes, l.Depth(level-1))
 }

@@ -30,11 +30,26 @@ func (s Samples) PixelBytes() int { return s.Channels * s.Type.Bytes() }
 // Reducer makes the rows of a level from those of the level above. It is for one goroutine.
 type Reducer struct {
 	Samples
-	across, down axis
-	row          func(dst []byte, src [][]byte, down cover)
+	across, down, deep axis
+	row                rowFilter
 }
 
-// NewReducer returns the Reducer for the level after one of the given size.
+// rowFilter computes a row. src has down.n rows of each of deep.n planes.
+type rowFilter func(dst []byte, src [][]byte, down, deep cover)
+
+// mostSources is the most rows that a rowFilter gets.
+const mostSources = 3 * 3
+
+// Reducer returns the one that makes the level after the given one.
+func (l Layout) Reducer(s Samples, f Filter, from int) *Reducer {
+	r := NewReducer(s, f, l.Rounding, l.Levels[from])
+	if l.Depth(from+1) < l.Depth(from) {
+		r.deep = newAxis(Down, l.Depth(from))
+	}
+	return r
+}
+
+// NewReducer returns the Reducer for the level after a picture of the given size.
 func NewReducer(s Samples, f Filter, r Rounding, from Size) *Reducer {
 	red := &Reducer{Samples: s, across: newAxis(r, from.Width), down: newAxis(r, from.Height)}
 	switch {
@@ -52,11 +67,18 @@ func NewReducer(s Samples, f Filter, r Rounding, from Size) *Reducer {
 }
 
 // Row computes row y. src has the whole rows that Rounding.Sources gives for it.
-func (r *Reducer) Row(dst []byte, y int, src [][]byte) {
-	r.row(dst[:r.across.to*r.PixelBytes()], src, r.down.cover(y))
+func (r *Reducer) Row(dst []byte, y int, src [][]byte) { r.RowOfPlane(dst, 0, y, src) }
+
+// RowOfPlane is Row for plane z of a volume. src has the rows of each of its Layout.SourcePlanes.
+func (r *Reducer) RowOfPlane(dst []byte, z, y int, src [][]byte) {
+	deep := onePlane
+	if r.deep.to < r.deep.from {
+		deep = r.deep.cover(z)
+	}
+	r.row(dst[:r.across.to*r.PixelBytes()], src, r.down.cover(y), deep)
 }
 
-// axis is the width or the height of two levels.
+// axis is the width, the height or the depth of two levels.
 type axis struct {
 	from, to  int
 	stretched bool // a pixel covers parts of three
@@ -67,12 +89,15 @@ func newAxis(r Rounding, from int) axis {
 	return axis{from, to, from > 2*to}
 }
 
-// cover has the parts of n rows or columns that one of the next level covers, from twice its index on. They are
+// cover has the parts of n planes, rows or columns that one of the next level covers, from twice its index on. They are
 // whole numbers, so that sums of integers are exact.
 type cover struct {
 	n       int
 	weights [3]float64
 }
+
+// onePlane is the cover of a plane that is made from one.
+var onePlane = cover{1, [3]float64{1}}
 
 func (a axis) cover(i int) cover {
 	if a.stretched {
@@ -90,8 +115,8 @@ func (a axis) count(i int) int {
 }
 
 // nearest takes the middle of three. The centre lies between two, and GDAL's overviews take the first of them.
-func (r *Reducer) nearest(dst []byte, src [][]byte, down cover) {
-	n, row := r.PixelBytes(), src[down.n/3]
+func (r *Reducer) nearest(dst []byte, src [][]byte, down, deep cover) {
+	n, row := r.PixelBytes(), src[deep.n/3*down.n+down.n/3]
 	if r.across.stretched {
 		row = row[n:]
 	}

@@ -239,7 +239,7 @@ func TestAllPathsAverageAlike(t *testing.T) {
 			}
 			if !r.Type.IsFloat() {
 				got := make([]byte, len(want[0]))
-				boxFilters[r.Type](r.Samples, Average, newAxis(r.rounding, r.from.Width))(got, r.rows, newAxis(r.rounding, r.from.Height).cover(0))
+				boxFilters[r.Type](r.Samples, Average, newAxis(r.rounding, r.from.Width))(got, r.rows, newAxis(r.rounding, r.from.Height).cover(0), onePlane)
 				if !slices.EqualFunc(got, want[0], func(a, b byte) bool { return a == b || r.stretchesBytes() && (a == b+1 || b == a+1) }) {
 					t.Fatalf("%v: the two averages differ", r)
 				}

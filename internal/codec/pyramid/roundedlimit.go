@@ -14,10 +14,10 @@ func isRoundedLimit(v float64) bool {
 
 // withLimitMissing returns a filter that takes all samples from such a value to the last float32 for missing. A copy
 // keeps them as they are, and some programs fill holes with the last float32 whatever they call it.
-func withLimitMissing(filter func([]byte, [][]byte, cover), value float32) func([]byte, [][]byte, cover) {
-	var rows [3][]byte
-	return func(dst []byte, src [][]byte, down cover) {
-		for y := range down.n {
+func withLimitMissing(filter rowFilter, value float32) rowFilter {
+	var rows [mostSources][]byte
+	return func(dst []byte, src [][]byte, down, deep cover) {
+		for y := range deep.n * down.n {
 			rows[y] = append(rows[y][:0], src[y]...)
 			values := dtype.View[float32](rows[y])
 			for i, v := range values {
@@ -26,6 +26,6 @@ func withLimitMissing(filter func([]byte, [][]byte, cover), value float32) func(
 				}
 			}
 		}
-		filter(dst, rows[:down.n], down)
+		filter(dst, rows[:deep.n*down.n], down, deep)
 	}
 }

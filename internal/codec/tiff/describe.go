@@ -35,6 +35,9 @@ type Level struct {
 	BlockWidth  int    `json:"block_width"`
 	BlockHeight int    `json:"block_height"`
 	Compression string `json:"compression"`
+	// Depth and BlockDepth count planes along z. Only the levels of a Zarr with that axis have them.
+	Depth      int `json:"depth,omitempty"`
+	BlockDepth int `json:"block_depth,omitempty"`
 }
 
 // Describe reads only directories and metadata. It also describes pictures that Parse refuses.
@@ -64,7 +67,9 @@ func Describe(src io.ReaderAt, size int64) (*Description, error) {
 	for _, l := range p.levels {
 		width, height := l.blockSize(l.stored[0], l.stored[1])
 		c := l.peek(tagCompression, compressNone)
-		d.Levels = append(d.Levels, Level{l.shown[0], l.shown[1], l.tiled(), width, height, cmp.Or(schemes[c].name, fmt.Sprint(c))})
+		d.Levels = append(d.Levels, Level{
+			Width: l.shown[0], Height: l.shown[1], Tiled: l.tiled(), BlockWidth: width, BlockHeight: height, Compression: cmp.Or(schemes[c].name, fmt.Sprint(c)),
+		})
 	}
 	switch d.Level = d.Levels[0]; {
 	case p.scanner != "":

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"slices"
 
 	"halorun/internal/codec/metadata"
 	"halorun/kernels/dtype"
@@ -17,7 +18,7 @@ type Image struct {
 	// Title is the name of an OME-Zarr's multiscales, or "".
 	Title string
 	Element
-	Levels  []Level // the largest first
+	Levels  []Level // the largest first, but those with fewer planes than level 0 last
 	Bands   int
 	Axes    []Axis // along which the pages lie, the slowest first
 	Alpha   bool   // the last band
@@ -39,6 +40,7 @@ type Image struct {
 	distant      *Distant
 	geo          []metadata.Tag // without nodata
 	group        *node          // nil for a plain array
+	level        int            // whose pages Axes has
 	listedLevels int            // with those that are left out
 }
 
@@ -52,11 +54,28 @@ type Distant struct {
 type Level struct {
 	Width, Height           int
 	ChunkWidth, ChunkHeight int
+	Depth, ChunkDepth       int // along z; 1 without that axis
 	Compression             string
 	Downsample              [2]float64 // the size of a pixel, in those of level 0
 
 	files *chunkFiles
 	transform
+}
+
+// depthAxis returns the place of z in Axes, or -1.
+func (m *Image) depthAxis() int {
+	return slices.IndexFunc(m.Axes, func(a Axis) bool { return a.role == depthRole })
+}
+
+// At returns the image with the pages of a level. That is m unless the level exists and has fewer planes along z.
+func (m *Image) At(level int) *Image {
+	if level < 0 || level >= len(m.Levels) || m.Levels[level].Depth == m.Levels[m.level].Depth {
+		return m
+	}
+	thinner := *m
+	thinner.level, thinner.Axes = level, slices.Clone(m.Axes)
+	thinner.Axes[m.depthAxis()].Size = m.Levels[level].Depth
+	return &thinner
 }
 
 // Limits on what metadata may say.
@@ -229,14 +248,21 @@ func (m *Image) add(files *chunkFiles, t transform) {
 		Width: files.shape[m.x], Height: files.shape[m.y], ChunkWidth: files.chunk[m.x], ChunkHeight: files.chunk[m.y],
 		Compression: cmp.Or(files.packing.name, "none"), files: files, transform: t,
 	}
-	m.Levels = append(m.Levels, l)
-	for i, axis := range []int{m.x, m.y} {
-		// Some programs write the same scale for all levels.
-		first, size := m.Levels[0], float64(files.shape[axis])
-		by, full := t.step(axis)/first.step(axis), float64(first.files.shape[axis])
-		if !(by*(size-1) < full && full < by*(size+1)) {
-			by = full / size
-		}
-		m.Levels[len(m.Levels)-1].Downsample[i] = by
+	l.Depth, l.ChunkDepth = 1, 1
+	if z := m.depthAxis(); z >= 0 {
+		l.Depth, l.ChunkDepth = files.shape[m.Axes[z].index], files.chunk[m.Axes[z].index]
 	}
+	m.Levels = append(m.Levels, l)
+	last := len(m.Levels) - 1
+	m.Levels[last].Downsample = [2]float64{m.downsample(last, m.x), m.downsample(last, m.y)}
+}
+
+// downsample returns the step of a level along an axis, in those of level 0.
+func (m *Image) downsample(level, axis int) float64 {
+	first, l := m.Levels[0], m.Levels[level]
+	by, full, size := l.step(axis)/first.step(axis), float64(first.files.shape[axis]), float64(l.files.shape[axis])
+	if by*(size-1) < full && full < by*(size+1) {
+		return by
+	}
+	return full / size // some programs write the same scale for all levels
 }

@@ -101,8 +101,10 @@ func (m *Image) readOME(n *node, open Opener) error {
 			return inFile(n.file, err)
 		}
 	}
+	thinner := func(l Level) int { return min(1, m.Levels[0].Depth-l.Depth) }
+	slices.SortStableFunc(m.Levels[1:], func(a, b Level) int { return thinner(a) - thinner(b) })
 	if left := len(s.Datasets) - len(m.Levels); left > 0 {
-		m.Notices = append(m.Notices, fmt.Sprintf("%d of %d levels left out: they differ in more than width and height; add the folder of one to the path to read it", left, len(s.Datasets)))
+		m.Notices = append(m.Notices, fmt.Sprintf("%d of %d levels left out: they differ in more than width, height and depth; add the folder of one to the path to read it", left, len(s.Datasets)))
 	}
 	m.readChannels(ome)
 	m.Nodata, m.group, m.listedLevels = cmp.Or(m.Nodata, n.nodata()), n, len(levels)
@@ -129,14 +131,16 @@ func (m *Image) setFirstOME(files *chunkFiles, names []axisName, level *node, t 
 	return m.setFirst(files, names, t)
 }
 
-// reducedBy reports whether an array has the same pages and bands as level 0, and is no larger.
+// reducedBy reports whether an array is no larger than level 0, and smaller only in space.
 func (m *Image) reducedBy(a *array) bool {
 	first := m.Levels[0].files
 	if a.Element != first.Element || len(a.shape) != len(first.shape) {
 		return false
 	}
+	z := m.depthAxis()
 	for i, size := range a.shape {
-		if size > first.shape[i] || size < first.shape[i] && i != m.x && i != m.y {
+		inSpace := i == m.x || i == m.y || z >= 0 && i == m.Axes[z].index
+		if size > first.shape[i] || size < first.shape[i] && !inSpace {
 			return false
 		}
 	}
@@ -195,12 +199,17 @@ func (m *Image) withoutDefaultChannels() {
 }
 
 // axis returns an axis of level 0, beginning with the value at of the given level. A step of 1 without a unit says
-// nothing.
+// nothing. If the level has fewer planes, the step along z is its own.
 func (m *Image) axis(index, level, at int) metadata.Axis {
 	l := m.Levels[level]
 	a := metadata.Axis{Step: m.Levels[0].step(index), Unit: unitSymbol(m.units[index])}
+	step := l.step(index)
+	if index != m.x && index != m.y && l.files.shape[index] < m.Levels[0].files.shape[index] {
+		step = a.Step * m.downsample(level, index)
+		a.Step = step
+	}
 	if l.origin != nil {
-		a.Origin = l.origin[index] + float64(float64(at)*l.step(index))
+		a.Origin = l.origin[index] + float64(float64(at)*step)
 	}
 	if !(a.Step > 0) || math.IsInf(a.Step+a.Origin, 0) || a.Origin != a.Origin || a.Step == 1 && a.Unit == "" && a.Origin == float64(at) {
 		return metadata.Axis{}
@@ -244,7 +253,7 @@ func (m *Image) Metadata(level, page int) metadata.Metadata {
 
 // Planes returns where the pages lie. Without z and time, axes of unknown meaning count as z.
 func (m *Image) Planes() (p metadata.Planes, err error) {
-	a := m.axes(0, 0)
+	a := m.axes(m.level, 0)
 	p.Z, p.T = a.Z, a.T
 	depth, times := max(1, a.Z.Size), max(1, a.T.Size)
 	others := m.Pages() / depth / times

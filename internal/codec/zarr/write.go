@@ -24,6 +24,8 @@ type Output struct {
 	Parent      *Parent        // nil unless these labels lie in an image
 	Zarr2       bool           // OME-Zarr 0.4, which has no shards
 	Block       int            // the side of a chunk; 0 for the default
+	BlockZ      int            // the planes of a chunk, if Z has several; 0 for chunks and levels of single planes
+	Z           metadata.Axis  // of the stack that the picture is a plane of
 	Compression string         // none, zstd, gzip, or zlib if Zarr2
 	Level       int
 	Hasty       bool // as in zstdblock.Encoder
@@ -32,6 +34,9 @@ type Output struct {
 // shardBytes is the least size of the shards of all channels together, before compression. Larger ones would
 // make fewer files, but a rank holds several in memory.
 const shardBytes = 8 << 20
+
+// chunkVoxels limits chunks of the default size, so that deeper ones are narrower.
+const chunkVoxels = 512 * 512
 
 // Writer is the pyramid.Folder for an Output.
 type Writer struct {
@@ -43,8 +48,9 @@ type Writer struct {
 
 // NewWriter returns the Writer for o.
 func NewWriter(o Output) *Writer {
+	thick := max(1, min(o.BlockZ, o.Z.Size))
 	if o.Block == 0 {
-		for o.Block = 512; o.Block > 64 && o.Block*o.Block*o.PixelBytes() > 2*shardBytes; {
+		for o.Block = 512; o.Block > 64 && (o.Block*o.Block*o.PixelBytes() > 2*shardBytes || thick*o.Block*o.Block > chunkVoxels); {
 			o.Block /= 2
 		}
 	}
@@ -54,8 +60,12 @@ func NewWriter(o Output) *Writer {
 	if o.Parent != nil {
 		w.layout.Levels = o.Parent.levels(o.Size)
 	}
+	if o.BlockZ > 0 && o.Z.Size > 1 {
+		w.layout.Thick = thick
+		w.layout.Levels, w.layout.Depths = o.volumeLevels()
+	}
 	if !o.Zarr2 {
-		w.layout.Inner = (shardBytes-1)/(o.Block*o.Block*o.PixelBytes()) + 1
+		w.layout.Inner = (shardBytes-1)/(thick*o.Block*o.Block*o.PixelBytes()) + 1
 		w.layout.Chunk.Width *= w.layout.Inner
 	}
 	if v, ok := o.Nodata.In(o.Type); ok {
@@ -87,12 +97,12 @@ func (w *Writer) Encode(dst []byte, sizes []uint32, b pyramid.Chunk, rows [][]by
 		c.zstd.Hasty = w.Hasty
 	}
 	size, perBlock := w.chunks(b.Level)
-	le := binary.LittleEndian
+	le, planes := binary.LittleEndian, slices.Collect(slices.Chunk(rows, len(rows)/w.layout.Slab(b.Level, b.Slab).Len()))
 	for channel := range sizes {
 		start := len(dst)
 		c.index = c.index[:0]
 		for i := range perBlock {
-			if !c.take(w, rows, size, i*size.Width, channel) {
+			if !c.take(w, planes, w.layout.Slab(b.Level, 0).Len(), size, i*size.Width, channel) {
 				c.index = le.AppendUint64(le.AppendUint64(c.index, math.MaxUint64), math.MaxUint64)
 				continue
 			}
@@ -115,7 +125,7 @@ func (w *Writer) Name(b pyramid.Chunk, piece int) string {
 	return w.folder(b.Level, 0, piece, 0) + "/" + strconv.Itoa(b.Row) + "/" + strconv.Itoa(b.Column)
 }
 
-// folder returns the name of the folder with the files of one channel of one plane.
+// folder returns the name of the folder with the files of one channel of one plane, or of one slab.
 func (w *Writer) folder(level, t, c, z int) string {
 	name := strconv.Itoa(level)
 	if !w.Zarr2 {

@@ -62,21 +62,23 @@ func (c *chunkWriter) release() {
 	c.pool.Put(c)
 }
 
-// take copies a channel of the chunk that begins at column x of rows, and pads it with the fill value. It reports
-// whether the chunk has any other sample.
-func (c *chunkWriter) take(w *Writer, rows [][]byte, size pyramid.Size, x, channel int) bool {
+// take copies a channel of the chunk that begins at column x of some planes, and pads it with the fill value. It
+// reports whether the chunk has any other sample.
+func (c *chunkWriter) take(w *Writer, planes [][][]byte, depth int, size pyramid.Size, x, channel int) bool {
 	n, pixel := len(w.fill), w.PixelBytes()
-	width := min(size.Width, len(rows[0])/pixel-x)
+	width := min(size.Width, len(planes[0][0])/pixel-x)
 	if width <= 0 {
 		return false
 	}
 	stride := size.Width * n
-	c.samples = slices.Grow(c.samples[:0], stride*size.Height)[:stride*size.Height]
-	if width < size.Width || len(rows) < size.Height {
+	c.samples = slices.Grow(c.samples[:0], depth*size.Height*stride)[:depth*size.Height*stride]
+	if width < size.Width || len(planes[0]) < size.Height || len(planes) < depth {
 		samples.Repeat(c.samples, w.fill)
 	}
-	for y, row := range rows {
-		rowbuf.Pick(c.samples[y*stride:][:width*n], row[x*pixel+channel*n:(x+width)*pixel], n, pixel)
+	for z, rows := range planes {
+		for y, row := range rows {
+			rowbuf.Pick(c.samples[(z*size.Height+y)*stride:][:width*n], row[x*pixel+channel*n:(x+width)*pixel], n, pixel)
+		}
 	}
 	return w.dense || !bytes.HasPrefix(c.samples, w.fill) || !bytes.HasPrefix(c.samples, c.samples[n:])
 }

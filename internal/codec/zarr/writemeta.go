@@ -30,24 +30,29 @@ func (w *Writer) axes(level int) (axes []writtenAxis) {
 		a.X, a.Y = spread(a.X, p.X, w.Width), spread(a.Y, p.Y, w.Height)
 		a.Z, a.T = spread(a.Z, p.Z, p.Z.Size), spread(a.T, p.T, p.T.Size)
 	}
-	for _, axis := range []writtenAxis{{"t", "time", a.T}, {"c", "channel", metadata.Axis{Size: len(a.Channels)}}, {"z", "space", a.Z}} {
-		axis.Step, axis.Size = cmp.Or(axis.Step, 1), max(axis.Size, 1)
-		if w.has(rune(axis.name[0])) {
-			axes = append(axes, axis)
-		}
-	}
 	reduced := func(a metadata.Axis, full, size int) metadata.Axis {
 		step := cmp.Or(a.Step, 1)
 		a.Size, a.Step = size, float64(step*(float64(full)/float64(size)))
 		a.Origin += float64((a.Step - step) / 2)
 		return a
 	}
+	if w.layout.Depths != nil {
+		a.Z = reduced(a.Z, w.layout.Depth(0), w.layout.Depth(level))
+	}
+	for _, axis := range []writtenAxis{{"t", "time", a.T}, {"c", "channel", metadata.Axis{Size: len(a.Channels)}}, {"z", "space", a.Z}} {
+		axis.Step, axis.Size = cmp.Or(axis.Step, 1), max(axis.Size, 1)
+		if w.has(rune(axis.name[0])) {
+			axes = append(axes, axis)
+		}
+	}
 	return append(axes, writtenAxis{"y", "space", reduced(a.Y, w.Height, size.Height)}, writtenAxis{"x", "space", reduced(a.X, w.Width, size.Width)})
 }
 
 // Metadata implements pyramid.Folder.
 func (w *Writer) Metadata(read pyramid.ReadFile) ([]pyramid.Entry, error) {
-	channels, err := w.withWindows(func(b pyramid.Chunk, channel int) ([]byte, error) { return read(w.Name(b, channel)) })
+	channels, err := w.withWindows(0, func(channel int) ([]byte, error) {
+		return read(w.Name(pyramid.Chunk{Level: len(w.layout.Levels) - 1}, channel))
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -127,6 +132,10 @@ func (w *Writer) shapes(level int) (names []string, array, block, chunk []int) {
 	}
 	size, perBlock := w.chunks(level)
 	y := len(names) - 2
+	if w.layout.Depths != nil {
+		thick := w.layout.Slab(level, 0).Len()
+		block[y-1], chunk[y-1] = thick, thick
+	}
 	return names, array, append(block[:y], size.Height, perBlock*size.Width), append(chunk[:y], size.Height, size.Width)
 }
 

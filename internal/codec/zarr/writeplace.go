@@ -17,7 +17,11 @@ var levelKeys = []string{"_ARRAY_DIMENSIONS", "_CRS", "GeoTransform", "scale_fac
 // dimensions returns the names of a level's axes for GDAL and xarray, for which one name has one length.
 func (w *Writer) dimensions(level int) []string {
 	names, _, _, _ := w.shapes(level)
-	for i := len(names) - 2; level > 0 && i < len(names); i++ {
+	first := len(names) - 2
+	if w.layout.Depth(level) < w.layout.Depth(0) {
+		first--
+	}
+	for i := first; level > 0 && i < len(names); i++ {
 		names[i] += strconv.Itoa(level)
 	}
 	return names

@@ -69,14 +69,20 @@ func (w *Writer) SameArray(other *Writer) bool {
 	return w.Channels == other.Channels && w.Type == other.Type && bytes.Equal(w.fill, other.fill)
 }
 
+// locate returns the series of a plane, and its place there.
+func (w *StackWriter) locate(plane int) (stackImage, metadata.Place) {
+	p := planePlace{0, int32(plane)}
+	if w.places != nil {
+		p = w.places[plane]
+	}
+	return w.images[p.series], w.Series[p.series].Places[p.place]
+}
+
 // Name implements pyramid.Files.
 func (w *StackWriter) Name(b pyramid.Chunk, piece int) string {
-	p := planePlace{0, int32(b.Plane)}
-	if w.places != nil {
-		p = w.places[b.Plane]
-	}
-	image, at := w.images[p.series], w.Series[p.series].Places[p.place]
-	return image.folder + image.Writer.folder(b.Level, at.T, at.C*image.Channels+piece, at.Z) + "/" + strconv.Itoa(b.Row) + "/" + strconv.Itoa(b.Column)
+	image, at := w.locate(b.Plane)
+	z := at.Z + b.Slab // one of them is 0
+	return image.folder + image.Writer.folder(b.Level, at.T, at.C*image.Channels+piece, z) + "/" + strconv.Itoa(b.Row) + "/" + strconv.Itoa(b.Column)
 }
 
 // Metadata implements pyramid.Files.
@@ -135,18 +141,17 @@ func (w *StackWriter) sample(i int, read pyramid.ReadFile, readers *errgroup.Gro
 			whole.Geo = one.Geo
 		}
 		bands = append(bands, metadata.Metadata{Geo: one.Geo}.GDAL(one.Channels).Bands...)
-		alone, n := NewWriter(one), min(most, len(all))
+		alone, choices := NewWriter(one), w.windowChunks(whole.layout, all)
+		alone.layout = whole.layout
+		n := min(most, len(choices))
 		shown[c] = make([][]metadata.Channel, n)
 		for k := range n {
-			plane := all[len(all)/2]
+			chunk := choices[len(choices)/2]
 			if n > 1 {
-				plane = all[k*(len(all)-1)/(n-1)]
+				chunk = choices[k*(len(choices)-1)/(n-1)]
 			}
 			readers.Go(func() error {
-				bands, err := alone.withWindows(func(b pyramid.Chunk, band int) ([]byte, error) {
-					b.Plane = plane
-					return read(w.Name(b, band))
-				})
+				bands, err := alone.withWindows(chunk.Slab, func(band int) ([]byte, error) { return read(w.Name(chunk, band)) })
 				shown[c][k] = alone.labelled(bands[:min(len(bands), alone.Channels)])
 				return err
 			})
@@ -156,6 +161,20 @@ func (w *StackWriter) sample(i int, read pyramid.ReadFile, readers *errgroup.Gro
 		whole.Geo = metadata.WithGDALBands(whole.Geo, bands)
 	}
 	return &whole, shown, nil
+}
+
+// windowChunks returns the chunks of the smallest level for some planes of a series.
+func (w *StackWriter) windowChunks(l pyramid.Layout, planes []int) (all []pyramid.Chunk) {
+	last := len(l.Levels) - 1
+	for _, plane := range planes {
+		if _, at := w.locate(plane); l.Depths != nil && at.Z > 0 {
+			continue
+		}
+		for slab := range l.Slabs(last) {
+			all = append(all, pyramid.Chunk{Plane: plane, Level: last, Slab: slab})
+		}
+	}
+	return all
 }
 
 // channels returns those of the array.

@@ -11,16 +11,15 @@ import (
 	"slices"
 
 	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/pyramid"
 	"halorun/kernels/dtype"
 )
 
-// readPiece returns the file of a chunk's channel, or fs.ErrNotExist.
-type readPiece func(b pyramid.Chunk, channel int) ([]byte, error)
+// readPiece returns the file of a channel in the smallest level, or fs.ErrNotExist.
+type readPiece func(channel int) ([]byte, error)
 
 // withWindows returns the channels, each with a window. Few pictures of more than 8 bits fill their type, and would
-// look black in its range. So they get the range of the smallest level, which is one chunk.
-func (w *Writer) withWindows(read readPiece) ([]metadata.Channel, error) {
+// look black in its range. So they get the range of the smallest level, which is one chunk in each slab.
+func (w *Writer) withWindows(slab int, read readPiece) ([]metadata.Channel, error) {
 	channels := slices.Clone(w.Axes.Channels)
 	for i := range channels {
 		switch c := &channels[i]; {
@@ -28,7 +27,7 @@ func (w *Writer) withWindows(read readPiece) ([]metadata.Channel, error) {
 		case w.Type == dtype.Uint8, w.isAlpha(i), w.Parent != nil: // its last level may have many chunks
 			c.Window[1] = w.Type.White()
 		default:
-			samples, err := w.smallest(read, i)
+			samples, err := w.smallest(slab, read, i)
 			if err != nil {
 				return nil, fmt.Errorf("read the smallest level back: %w", err)
 			}
@@ -63,11 +62,11 @@ func (w *Writer) window(samples []byte) [2]float64 {
 	return [2]float64{0, 1}
 }
 
-// smallest returns the samples of a channel in the last level, or none if all are the fill value.
-func (w *Writer) smallest(read readPiece, channel int) ([]byte, error) {
+// smallest returns the samples of a channel in a slab of the last level, or none if all are the fill value.
+func (w *Writer) smallest(slab int, read readPiece, channel int) ([]byte, error) {
 	const indexBytes = indexEntryBytes + crc32.Size
 	last := len(w.layout.Levels) - 1
-	file, err := read(pyramid.Chunk{Level: last}, channel)
+	file, err := read(channel)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	} else if err != nil {
@@ -77,6 +76,11 @@ func (w *Writer) smallest(read readPiece, channel int) ([]byte, error) {
 		file = file[:max(0, len(file)-indexBytes)]
 	}
 	size := w.layout.Levels[last]
-	n, stored := size.Width*size.Height*w.Type.Bytes(), io.NewSectionReader(bytes.NewReader(file), 0, int64(len(file)))
-	return new(unpacker).unpack(packing{compressor: compressors[w.Compression]}, nil, 0, n, n, stored)
+	plane, stored := size.Width*size.Height*w.Type.Bytes(), io.NewSectionReader(bytes.NewReader(file), 0, int64(len(file)))
+	n := plane * w.layout.Slab(last, 0).Len()
+	padded, err := new(unpacker).unpack(packing{compressor: compressors[w.Compression]}, nil, 0, n, n, stored)
+	if err != nil {
+		return nil, err
+	}
+	return padded[:plane*w.layout.Slab(last, slab).Len()], nil
 }

@@ -8,7 +8,7 @@ import (
 	"halorun/internal/scratch"
 )
 
-// Pyramid is what a Cascade makes of a plane.
+// Pyramid is what a Cascade makes of a plane, or of a volume.
 type Pyramid struct {
 	pyramid.Container
 	Shape
@@ -18,14 +18,29 @@ type Pyramid struct {
 
 func (p Pyramid) rowBytes(level int) int { return p.Levels[level].Width * p.PixelBytes() }
 
-// ChunkRowBytes returns the memory with which a Lane needs no scratch file.
+// thickest returns the most planes of a chunk.
+func (p Pyramid) thickest() int64 { return int64(p.Slab(0, 0).Len()) }
+
+// sheetBytes returns the size of the largest chunk row before it is encoded.
+func (p Pyramid) sheetBytes() int64 {
+	return p.thickest() * int64(min(p.Chunk.Height+2, p.Levels[0].Height)) * int64(p.rowBytes(0))
+}
+
+// The planes of a slab are too many to be kept whole. Beyond these limits a Lane uses scratch files for them.
+const mostWaiting, mostForSlab = 32 << 20, 128 << 20
+
+// ChunkRowBytes returns the memory that a Lane should have. With flat chunks, it then needs no scratch file.
 func (p Pyramid) ChunkRowBytes() int64 {
-	return int64(min(p.Chunk.Height+2, p.Levels[0].Height)) * int64(p.rowBytes(0))
+	if p.thickest() == 1 {
+		return p.sheetBytes()
+	}
+	waiting := (p.thickest() - 1) * int64(max(0, p.Levels[0].Height-p.Chunk.Height)) * int64(p.rowBytes(0))
+	return min(p.sheetBytes()+min(waiting, mostWaiting), mostForSlab)
 }
 
 // ChunkBytes returns the size of the largest chunk before it is encoded.
 func (p Pyramid) ChunkBytes() int64 {
-	return int64(min(p.Chunk.Height+2, p.Levels[0].Height)) * int64(min(p.Chunk.Width+2, p.Levels[0].Width)) * int64(p.PixelBytes())
+	return p.sheetBytes() / int64(p.Levels[0].Width) * int64(min(p.Chunk.Width+2, p.Levels[0].Width))
 }
 
 // LaneBytes returns about how much memory a Lane takes besides its chunk row: chunks before, while and after they are
@@ -36,6 +51,9 @@ func (p Pyramid) LaneBytes() int64 {
 		chunk = max(chunk, int64(p.Chunk.Width)*int64(p.Chunk.Height)*int64(p.PixelBytes()))
 	}
 	encoding := 2*chunk + 2*chunk/int64(max(1, p.Inner))
+	if p.Depths != nil {
+		encoding += 3 * p.sheetBytes() / p.thickest() // rims
+	}
 	return min(windowBytes, p.ChunkRowBytes()) + encoding + min(4*pageBytes, p.ChunkRowBytes()) + 12*int64(p.rowBytes(0))
 }
 
@@ -126,5 +144,6 @@ func (c *Cascade) Close() {
 	c.spill.Close()
 	for _, l := range c.lanes {
 		l.sheet.file.Close()
+		l.waiting.file.Close()
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/rowbuf"
 	"halorun/internal/scratch"
 )
 
@@ -26,22 +27,32 @@ func (plain) Encode(dst []byte, sizes []uint32, _ pyramid.Chunk, rows [][]byte) 
 }
 
 // wholeLevels returns the files of a pyramid whose levels are made one after the other.
-func wholeLevels(p Pyramid, rows [][]byte) map[string][]byte {
+func wholeLevels(p Pyramid, planes [][][]byte) map[string][]byte {
 	files := make(map[string][]byte)
 	for level, size := range p.Levels {
 		if level > 0 {
-			above, reducer := rows, pyramid.NewReducer(p.Samples, p.Filter, p.Rounding, p.Levels[level-1])
-			rows = slices.Collect(slices.Chunk(make([]byte, size.Height*p.rowBytes(level)), p.rowBytes(level)))
-			for y, row := range rows {
-				from := p.Rounding.Sources(pyramid.Span{Lo: y, Hi: y + 1}, len(above))
-				reducer.Row(row, y, above[from.Lo:from.Hi])
+			above, reducer := planes, p.Reducer(p.Samples, p.Filter, level-1)
+			planes = make([][][]byte, p.Depth(level))
+			for z := range planes {
+				planes[z] = rowbuf.New(size.Height, p.rowBytes(level))
+				for y, row := range planes[z] {
+					deep, down := p.SourcePlanes(level, one(z)), p.Rounding.Sources(one(y), len(above[0]))
+					var src [][]byte
+					for _, plane := range above[deep.Lo:deep.Hi] {
+						src = append(src, plane[down.Lo:down.Hi]...)
+					}
+					reducer.RowOfPlane(row, z, y, src)
+				}
 			}
 		}
-		for y := range p.ChunkRows(level) {
-			for x := range p.Across(level) {
-				name, down, across := plain{}.Name(pyramid.Chunk{Level: level, Row: y, Column: x}, 1), p.Rows(level, y), p.Columns(level, x)
-				for _, row := range rows[down.Lo:down.Hi] {
-					files[name] = append(files[name], row[across.Lo*p.Channels:across.Hi*p.Channels]...)
+		for z, rows := range planes {
+			for y := range p.ChunkRows(level) {
+				for x := range p.Across(level) {
+					name := plain{}.Name(pyramid.Chunk{Level: level, Slab: p.SlabOf(z), Row: y, Column: x}, 1)
+					down, across := p.Rows(level, y), p.Columns(level, x)
+					for _, row := range rows[down.Lo:down.Hi] {
+						files[name] = append(files[name], row[across.Lo*p.Channels:across.Hi*p.Channels]...)
+					}
 				}
 			}
 		}
@@ -55,13 +66,30 @@ func TestLaws(t *testing.T) {
 		draw := func(least, most int) int { return rapid.IntRange(least, most).Draw(t, "n") }
 		full, rng := pyramid.Size{Width: draw(1, 30), Height: draw(1, 150)}, rand.NewChaCha8([32]byte{byte(draw(0, 255))})
 		l := pyramid.Layout{Rounding: pyramid.Rounding(draw(0, 1)), Chunk: pyramid.Size{Width: draw(3, 9), Height: 2 * draw(2, 5)}, Overlap: draw(0, 1), Pieces: 2}
+		deep := draw(0, 1) == 1
+		if deep {
+			full.Width, full.Height = full.Width/3+1, full.Height/4+1
+		}
 		l.Levels = l.Rounding.Levels(full, []int{1, 8, 200}[draw(0, 2)])
-		p := Pyramid{plain{l}, Shape{l, draw(0, 1) == 0}, pyramid.Samples{Channels: draw(1, 3)}, pyramid.Average}
-		pixels := make([]byte, full.Height*p.rowBytes(0))
-		rng.Read(pixels)
-		rows := slices.Collect(slices.Chunk(pixels, p.rowBytes(0)))
+		if deep {
+			l.Thick, l.Depths = draw(1, 5), []int{draw(2, 15)}
+			for i := range len(l.Levels) - 1 {
+				l.Depths = append(l.Depths, []int{pyramid.Down.Half(l.Depths[i]), l.Depths[i]}[draw(0, 3)/3])
+			}
+		}
+		p := Pyramid{plain{l}, Shape{l, !deep && draw(0, 1) == 0}, pyramid.Samples{Channels: draw(1, 3)}, pyramid.Average}
+		planes, volume := make([][][]byte, l.Depth(0)), make([]int, l.Depth(0))
+		for z := range planes {
+			planes[z], volume[z] = rowbuf.New(full.Height, p.rowBytes(0)), z
+			rng.Read(rowbuf.Join(planes[z]))
+		}
+		all := One(p)
+		if deep {
+			all = NewPlanes([]Pyramid{p}, nil, len(volume), [][]int{volume})
+			all.Folder = plain{l}
+		}
 
-		c := New(One(p), int64(draw(0, 2000)), scratch.InMemory)
+		c := New(all, int64(draw(0, 2000)), scratch.InMemory)
 		defer c.Close()
 		lane := c.NewLane(int64(draw(0, int(p.ChunkRowBytes()))))
 		for round := draw(0, 3); round >= 0; round-- {
@@ -78,11 +106,17 @@ func TestLaws(t *testing.T) {
 				case b.Level > 0:
 					err = lane.Make(t.Context(), b)
 				default:
-					if lane.chunkRow == b && lane.next > need.Lo && lane.next <= need.Hi {
+					if deep { // a turn may have several chunk rows
+						_, row := p.split(b)
+						need.Hi = p.Needs(ChunkRow{Row: min(row+draw(0, 3), p.ChunkRows(0)-1)}).Hi
+						lane.next = -1
+					} else if lane.chunkRow == b && lane.next > need.Lo && lane.next <= need.Hi {
 						need.Lo = lane.next
 					}
-					for y, step := need.Lo, draw(1, 12); y < need.Hi && err == nil; y += step {
-						_, err = lane.Put(t.Context(), 0, y, rows[y:min(y+step, need.Hi)])
+					for _, z := range c.Slab(p.PlanesOf(b).Lo) {
+						for y, step := need.Lo, draw(1, 12); y < need.Hi && err == nil; y += step {
+							_, err = lane.Put(t.Context(), z, y, planes[z][y:min(y+step, need.Hi)])
+						}
 					}
 				}
 				if err != nil {
@@ -97,7 +131,7 @@ func TestLaws(t *testing.T) {
 				}
 			}
 		}
-		want := wholeLevels(p, rows)
+		want := wholeLevels(p, planes)
 		for b := range c.All() {
 			if err := c.Files(b, func(name string, content []byte) error {
 				if !bytes.Equal(content, want[name]) {

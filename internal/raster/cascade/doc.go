@@ -11,6 +11,9 @@
 // height is odd. The lane that adds the last fragment makes the chunk row, and drops the fragments. So a Lane that
 // goes down the picture holds one chunk row, and about as much again in fragments.
 //
+// In a volume, a chunk row has all planes of a slab, and is made from the fragments of two slabs if levels halve z. A plane
+// that is made from several slabs is not reduced in their fragments, so no plane is computed twice.
+//
 // Chunks and fragments are Items, which a Cascade keeps until all are there. Processes that share a picture
 // send each other the fragments at the borders between their rows.
 //

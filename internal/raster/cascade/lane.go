@@ -1,11 +1,14 @@
 package cascade
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
+	"fmt"
 	"slices"
 
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/rowbuf"
 )
 
 // A window is the part of a chunk row that is read from the scratch file at a time. It takes a call for each row. Within
@@ -17,11 +20,15 @@ type Lane struct {
 	c        *Cascade
 	p        *Pyramid // of the plane that is on the sheet
 	sheet    sheet
-	chunkRow ChunkRow // of level 0, whose rows are being collected
-	next     int      // the row that continues it, or -1
+	waiting  sheet        // the rows of the turn's later chunk rows, until the last plane of the slab comes
+	chunkRow ChunkRow     // of level 0, whose rows are being collected
+	plane    int          // of the latest rows
+	next     int          // the row that continues them, or -1
+	turn     pyramid.Span // the rows that the first plane of the slab has had
 	reducers []*pyramid.Reducer
 	page     []byte
 	carried  []byte // rows that the next chunk row also needs
+	rims     []byte
 }
 
 // turnTo makes the lane work on a plane.
@@ -31,9 +38,15 @@ func (l *Lane) turnTo(plane int) {
 	}
 }
 
-// NewLane returns a Lane that takes at most budget bytes of memory for a chunk row.
+// NewLane returns a Lane that takes at most budget bytes of memory for the rows of chunk rows.
 func (c *Cascade) NewLane(budget int64) *Lane {
-	l := &Lane{c: c, sheet: sheet{budget: int(min(budget, c.ChunkRowBytes())), create: c.create}, next: -1}
+	var own int64
+	for _, p := range c.Forms {
+		own = max(own, p.sheetBytes())
+	}
+	budget = min(budget, c.ChunkRowBytes())
+	own = min(own, budget)
+	l := &Lane{c: c, sheet: sheet{budget: int(own), create: c.create}, waiting: sheet{budget: int(budget - own), create: c.create}, next: -1}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.lanes = append(c.lanes, l)
@@ -41,35 +54,83 @@ func (c *Cascade) NewLane(budget int64) *Lane {
 }
 
 // Put takes rows of a plane's level 0, and makes the chunk rows that they complete. It reports whether there were any. The rows
-// either continue those of the last call, or begin with the first that a chunk row Needs.
+// either continue those of the last call, or begin with the first that a chunk row Needs. The planes of a Slab must
+// follow each other with the same rows: a turn.
 func (l *Lane) Put(ctx context.Context, plane, y int, rows [][]byte) (made bool, err error) {
-	if y != l.next || plane != l.chunkRow.Plane {
-		l.turnTo(plane)
-		l.chunkRow = ChunkRow{plane, 0, (y + l.p.Overlap) / l.p.Chunk.Height}
-		l.begin(l.chunkRow)
+	if y != l.next || plane != l.plane {
+		if err := l.beginPlane(plane, y); err != nil {
+			return false, err
+		}
 	}
-	for _, row := range rows {
-		if err := l.sheet.put(y, row); err != nil {
+	_, z := l.c.placeOf(plane)
+	slab, given := l.p.Slab(0, l.p.SlabOf(z)), pyramid.Span{Lo: y, Hi: y + len(rows)}
+	l.next = given.Hi
+	if z == slab.Lo {
+		l.turn.Hi = given.Hi
+	} else if given.Hi > l.turn.Hi {
+		return false, errOutOfTurn(plane, y)
+	}
+	put := func(to *sheet, wanted pyramid.Span) error {
+		both := wanted.Intersect(given)
+		if both.Len() == 0 {
+			return nil
+		}
+		return to.put(z, both.Lo, rows[both.Lo-y:both.Hi-y]...)
+	}
+	if z < slab.Hi-1 {
+		return false, cmp.Or(put(&l.sheet, l.sheet.rows), put(&l.waiting, l.waiting.rows))
+	}
+	for ; l.sheet.rows.Len() > 0; made = true {
+		if err := put(&l.sheet, l.sheet.rows); err != nil || given.Hi < l.sheet.rows.Hi {
 			return made, err
 		}
-		for y++; l.chunkRow.Row < l.p.ChunkRows(0) && y == l.p.Needs(l.chunkRow).Hi; made = true {
-			if err := l.advance(ctx, y); err != nil {
-				return made, err
-			}
+		if err := l.advance(ctx); err != nil {
+			return made, err
 		}
 	}
-	l.next = y
 	return made, nil
 }
 
-func (l *Lane) begin(b ChunkRow) { l.sheet.begin(l.p.Needs(b), l.p.rowBytes(b.Level)) }
+func errOutOfTurn(plane, y int) error {
+	return fmt.Errorf("row %d of plane %d came without that of the plane before it in its chunks", y, plane)
+}
 
-// advance makes the chunk row of level 0, which ends before row end, and begins the next one.
-func (l *Lane) advance(ctx context.Context, end int) error {
-	b := l.chunkRow
-	l.chunkRow.Row++
-	both := pyramid.Span{Lo: min(end, l.p.Needs(l.chunkRow).Lo), Hi: end}
-	rows, err := l.sheet.area(both, 0, l.p.rowBytes(0))
+// beginPlane prepares for rows that do not continue the latest ones.
+func (l *Lane) beginPlane(plane, y int) error {
+	slab, before := l.c.Slab(plane), l.plane
+	l.plane = plane
+	if i := slices.Index(slab, plane); i > 0 {
+		if slab[i-1] != before || l.turn != (pyramid.Span{Lo: y, Hi: l.next}) {
+			return errOutOfTurn(plane, y)
+		}
+		l.waiting.rows.Hi = min(l.waiting.rows.Hi, l.turn.Hi)
+		return nil
+	}
+	l.turnTo(plane)
+	l.chunkRow, l.turn = l.c.ChunkRowOf(plane, (y+l.p.Overlap)/l.p.Chunk.Height), pyramid.Span{Lo: y, Hi: y}
+	l.begin(l.chunkRow)
+	later := pyramid.Span{Lo: l.following().Lo, Hi: l.p.Levels[0].Height}
+	l.waiting.begin(l.sheet.first, later, l.sheet.rowBytes)
+	return nil
+}
+
+func (l *Lane) begin(b ChunkRow) {
+	l.sheet.begin(l.p.PlanesOf(b).Lo, l.p.Needs(b), l.p.rowBytes(b.Level))
+}
+
+// following returns the rows that the chunk row after the present one needs. They are none at the end of a plane.
+func (l *Lane) following() pyramid.Span {
+	if _, row := l.p.split(l.chunkRow); row+1 < l.p.ChunkRows(0) {
+		return l.p.Needs(ChunkRow{Row: row + 1})
+	}
+	return pyramid.Span{Lo: l.p.Levels[0].Height, Hi: l.p.Levels[0].Height}
+}
+
+// advance makes the chunk row of level 0, and begins the next one.
+func (l *Lane) advance(ctx context.Context) error {
+	planes, next := l.p.PlanesOf(l.chunkRow), l.following()
+	last, both := planes.Hi-1, next.Intersect(l.sheet.rows)
+	rows, err := l.sheet.whole(one(last), both)
 	if err != nil {
 		return err
 	}
@@ -77,11 +138,21 @@ func (l *Lane) advance(ctx context.Context, end int) error {
 	for _, row := range rows {
 		l.carried = append(l.carried, row...)
 	}
-	if err := l.Make(ctx, b); err != nil || l.chunkRow.Row == l.p.ChunkRows(0) {
+	if err := l.Make(ctx, l.chunkRow); err != nil || next.Len() == 0 {
+		l.sheet.rows = pyramid.Span{}
 		return err
 	}
+	l.chunkRow.Row++
 	l.begin(l.chunkRow)
-	return l.sheet.put(both.Lo, l.carried)
+	for z := planes.Lo; z < last && next.Hi <= l.turn.Hi; z++ {
+		if rows, err = l.waiting.whole(one(z), next); err == nil {
+			err = l.sheet.put(z, next.Lo, rows...)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return l.sheet.put(last, next.Lo, l.carried)
 }
 
 // Make makes a chunk row of a reduced level if it is wanted and its fragments are here, and then the chunk rows that
@@ -122,26 +193,49 @@ func (l *Lane) Make(ctx context.Context, b ChunkRow) error {
 // load copies the fragments of a chunk row to the sheet.
 func (l *Lane) load(b ChunkRow) error {
 	l.begin(b)
-	var rims [][]byte
+	l.rims = l.rims[:0]
 	for _, k := range l.p.Fragments(b) {
-		rows := l.p.RowsOf(k)
-		before, _ := l.p.rims(k)
+		parts := l.p.parts(k)
 		for page, err := range l.c.Pages(k) {
-			switch {
-			case err != nil:
-			case before.Len() > 0:
-				y, row := before.Lo/2-1, make([]byte, l.sheet.rowBytes)
-				l.reducer(0).Row(row, y, append(rims, page))
-				err, before, rims = l.sheet.put(y, row), pyramid.Span{}, nil
-			case rows.Len() > 0:
-				err = l.sheet.put(rows.Lo, page)
-				rows.Lo += len(page) / l.sheet.rowBytes
-			default:
-				rims = append(rims, slices.Clone(page))
+			if err == nil {
+				err = l.loadPage(b.Level, &parts[0], page)
 			}
 			if err != nil {
 				return err
 			}
+			if parts[0].rows.Len() == 0 {
+				parts = parts[1:]
+			}
+		}
+	}
+	return nil
+}
+
+// loadPage takes the first rows of a part, and leaves the others in it.
+func (l *Lane) loadPage(level int, p *part, page []byte) error {
+	if !p.rim {
+		y := p.rows.Lo
+		p.rows.Lo += len(page) / l.sheet.rowBytes
+		return l.sheet.put(p.z, y, page)
+	}
+	n, height := l.p.rowBytes(level-1), l.p.Levels[level-1].Height
+	l.rims = append(l.rims, page...)
+	p.rows.Lo += len(page) / n
+	if p.rows.Len() > 0 || p.completes.Len() == 0 {
+		return nil
+	}
+	rims, have := rowbuf.In(l.rims, len(l.rims)/n, n), l.p.Rounding.Sources(p.completes, height)
+	l.rims, l.page = l.rims[:0], slices.Grow(l.page[:0], l.sheet.rowBytes)[:l.sheet.rowBytes]
+	var src [][]byte
+	for y := p.completes.Lo; y < p.completes.Hi; y++ {
+		sources := l.p.Rounding.Sources(one(y), height)
+		src = src[:0]
+		for plane := range slices.Chunk(rims, have.Len()) {
+			src = append(src, plane[sources.Lo-have.Lo:sources.Hi-have.Lo]...)
+		}
+		l.reducer(level-1).RowOfPlane(l.page, p.z, y, src)
+		if err := l.sheet.put(p.z, y, l.page); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -149,49 +243,53 @@ func (l *Lane) load(b ChunkRow) error {
 
 // reducer returns the one that makes the next level from the given one.
 func (l *Lane) reducer(from int) *pyramid.Reducer {
-	p := l.p
 	if l.reducers[from] == nil {
-		l.reducers[from] = pyramid.NewReducer(p.Samples, p.Filter, p.Rounding, p.Levels[from])
+		l.reducers[from] = l.p.Reducer(l.p.Samples, l.p.Filter, from)
 	}
 	return l.reducers[from]
 }
 
-// rim yields rows of the sheet, each as a page. It reports whether to go on.
-func (l *Lane) rim(rows pyramid.Span, yield func([]byte, error) bool) bool {
-	all, err := l.sheet.area(rows, 0, l.sheet.rowBytes)
-	if err != nil {
-		yield(nil, err)
-	}
-	return err == nil && !slices.ContainsFunc(all, func(row []byte) bool { return !yield(row, nil) })
-}
-
 // reduced yields a fragment of the chunk row on the sheet.
 func (l *Lane) reduced(k Key) Pages {
-	p, from := l.p, k.Level-1
 	return func(yield func([]byte, error) bool) {
-		rows, n := p.RowsOf(k), p.rowBytes(k.Level)
-		before, after := p.rims(k)
-		if !l.rim(before, yield) {
-			return
-		}
-		for y := rows.Lo; y < rows.Hi; {
-			count := min(max(1, pageBytes/n), rows.Hi-y)
-			l.page = slices.Grow(l.page[:0], count*n)[:count*n]
-			for dst := range slices.Chunk(l.page, n) {
-				src, err := l.sheet.area(p.Rounding.Sources(pyramid.Span{Lo: y, Hi: y + 1}, p.Levels[from].Height), 0, l.sheet.rowBytes)
-				if err != nil {
-					yield(nil, err)
+		for _, p := range l.p.parts(k) {
+			n := l.p.rowBytes(k.Level)
+			if p.rim {
+				n = l.sheet.rowBytes
+			}
+			for y := p.rows.Lo; y < p.rows.Hi; {
+				count := min(max(1, pageBytes/n), p.rows.Hi-y)
+				l.page = slices.Grow(l.page[:0], count*n)[:count*n]
+				for dst := range slices.Chunk(l.page, n) {
+					if err := l.partRow(dst, k.Level, p, y); err != nil {
+						yield(nil, err)
+						return
+					}
+					y++
+				}
+				if !yield(l.page, nil) {
 					return
 				}
-				l.reducer(from).Row(dst, y, src)
-				y++
-			}
-			if !yield(l.page, nil) {
-				return
 			}
 		}
-		l.rim(after, yield)
 	}
+}
+
+// partRow makes a row of a part from the sheet.
+func (l *Lane) partRow(dst []byte, level int, p part, y int) error {
+	planes, rows := one(p.from), one(y)
+	if !p.rim {
+		planes, rows = l.p.SourcePlanes(level, one(p.z)), l.p.Rounding.Sources(rows, l.p.Levels[level-1].Height)
+	}
+	src, err := l.sheet.whole(planes, rows)
+	switch {
+	case err != nil:
+	case p.rim:
+		copy(dst, src[0])
+	default:
+		l.reducer(level-1).RowOfPlane(dst, p.z, y, src)
+	}
+	return err
 }
 
 // encode keeps the chunks of the chunk row on the sheet. The item's first page has the sizes of their pieces.
@@ -202,8 +300,9 @@ func (l *Lane) encode(ctx context.Context, b ChunkRow) (err error) {
 			l.c.free(it)
 		}
 	}()
-	rows, across, n := p.Rows(b.Level, b.Row), p.Across(b.Level), p.PixelBytes()
-	sizes, chunk := make([]uint32, across*p.Pieces), make([][]byte, rows.Len())
+	planes, rows := p.PlanesOf(b), p.Rows(b.Level, p.chunk(b, 0).Row)
+	across, n := p.Across(b.Level), p.PixelBytes()
+	sizes, chunk := make([]uint32, across*p.Pieces), make([][]byte, planes.Len()*rows.Len())
 	var window [][]byte
 	var held pyramid.Span // columns of the window
 	most := min(max(l.sheet.budget, leastWindowBytes), windowBytes)
@@ -213,7 +312,7 @@ func (l *Lane) encode(ctx context.Context, b ChunkRow) (err error) {
 		if columns.Hi > held.Hi {
 			last := min(x+max(1, most/int(p.ChunkBytes())), across) - 1
 			held = pyramid.Span{Lo: columns.Lo, Hi: p.Columns(b.Level, last).Hi}
-			if window, err = l.sheet.area(rows, held.Lo*n, held.Hi*n); err != nil {
+			if window, err = l.sheet.area(planes, rows, held.Lo*n, held.Hi*n); err != nil {
 				return err
 			}
 		}
@@ -223,7 +322,7 @@ func (l *Lane) encode(ctx context.Context, b ChunkRow) (err error) {
 		for i, row := range window {
 			chunk[i] = row[(columns.Lo-held.Lo)*n : (columns.Hi-held.Lo)*n]
 		}
-		if l.page, err = p.Encode(l.page, sizes[x*p.Pieces:][:p.Pieces], pyramid.Chunk{Plane: b.Plane, Level: b.Level, Row: b.Row, Column: x}, chunk); err != nil {
+		if l.page, err = p.Encode(l.page, sizes[x*p.Pieces:][:p.Pieces], p.chunk(b, x), chunk); err != nil {
 			return err
 		}
 		if len(l.page) >= pageBytes || len(l.page) > 0 && x == across-1 {

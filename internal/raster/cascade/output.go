@@ -1,10 +1,6 @@
 package cascade
 
-import (
-	"encoding/binary"
-
-	"halorun/internal/codec/pyramid"
-)
+import "encoding/binary"
 
 // Sizes returns those of the pieces of a chunk row's encoded chunks.
 func (c *Cascade) Sizes(b ChunkRow) (sizes []uint32, err error) {
@@ -51,11 +47,11 @@ func (c *Cascade) Files(b ChunkRow, put func(name string, content []byte) error)
 	if err != nil {
 		return err
 	}
-	pieces, i := c.Of(b.Plane).Pieces, 0
+	p, i := c.Of(b.Plane), 0
 	return c.Bytes(b, func(page []byte) (err error) {
 		for ; len(page) > 0 && err == nil; i++ {
 			if n := sizes[i]; n > 0 {
-				err = put(c.Folder.Name(pyramid.Chunk{Plane: b.Plane, Level: b.Level, Row: b.Row, Column: i / pieces}, i%pieces), page[:n])
+				err = put(c.Folder.Name(p.chunk(b, i/p.Pieces), i%p.Pieces), page[:n])
 				page = page[n:]
 			}
 		}

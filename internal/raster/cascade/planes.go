@@ -7,7 +7,7 @@ import (
 	"halorun/internal/codec/pyramid"
 )
 
-// Planes is what a Cascade makes: a Pyramid for each plane, in one file or one folder.
+// Planes is what a Cascade makes: a Pyramid for each plane or volume, in one file or one folder.
 //
 // All chunk rows have numbers, in the order in which they are written. A file of one plane has the smallest level
 // first. Otherwise the full size of all planes comes first, and then the other levels of each, from the smallest on.
@@ -17,15 +17,22 @@ type Planes struct {
 	File   pyramid.Framer
 	Folder pyramid.Files
 
-	form          []int // by plane
-	full, reduced []int // by plane: the number of its first chunk row of level 0, and of the other levels
-	tops          []int // by plane: the sum of the heights before it. The last is that of all.
-	rows          int   // number of chunk rows
+	form          []int        // by plane
+	voxels        []voxelPlace // by plane; nil if there is no volume
+	full, reduced []int        // by plane: the number of its first chunk row of level 0, and of the other levels
+	tops          []int        // by plane: the sum of the heights before it. The last is that of all.
+	rows          int          // number of chunk rows
+}
+
+// voxelPlace says where a plane lies in its volume.
+type voxelPlace struct {
+	planes []int // by z; nil unless its chunks are deep
+	z      int
 }
 
 // One returns the Planes of a picture.
 func One(p Pyramid) *Planes {
-	s := NewPlanes([]Pyramid{p}, nil, 1)
+	s := NewPlanes([]Pyramid{p}, nil, 1, nil)
 	if file, ok := p.Container.(pyramid.File); ok {
 		s.File, s.full[0], s.reduced[0] = onePlane{file}, s.rows-p.ChunkRows(0), 0
 	} else {
@@ -43,24 +50,68 @@ func (f onePlane) Frame(sizes func(plane int) [][]uint32) (frame pyramid.Frame, 
 }
 
 // NewPlanes returns the Planes of a stack, without File and Folder. form has the index in forms for each plane, or is nil.
-func NewPlanes(forms []Pyramid, form []int, count int) *Planes {
+// volumes has the planes along z of each Pyramid with Depths.
+func NewPlanes(forms []Pyramid, form []int, count int, volumes [][]int) *Planes {
 	s := &Planes{Forms: forms, form: form, full: make([]int, count), reduced: make([]int, count), tops: make([]int, count+1)}
+	if volumes != nil {
+		s.voxels = make([]voxelPlace, count)
+	}
+	for _, planes := range volumes {
+		for z, plane := range planes {
+			s.voxels[plane] = voxelPlace{planes, z}
+		}
+	}
 	for plane := range count {
-		p := s.Of(plane)
-		s.full[plane], s.tops[plane+1] = s.rows, s.tops[plane]+p.Levels[0].Height
-		s.rows += p.ChunkRows(0)
+		s.full[plane], s.tops[plane+1] = s.rows, s.tops[plane]+s.Of(plane).Levels[0].Height
+		s.rows += s.owned(plane, 0)
 	}
 	for plane := range count {
 		s.reduced[plane] = s.rows
-		s.rows += s.Of(plane).rowsBelow(0)
+		s.rows += s.rowsBelow(plane, 0)
 	}
 	return s
 }
 
-// rowsBelow returns the number of chunk rows in the levels that are smaller than the given one.
-func (s Shape) rowsBelow(level int) (n int) {
-	for level++; level < len(s.Levels); level++ {
-		n += s.ChunkRows(level)
+// placeOf takes a plane whose chunks are flat for a volume of its own.
+func (s *Planes) placeOf(plane int) (first, z int) {
+	if s.voxels == nil || s.voxels[plane].planes == nil {
+		return plane, 0
+	}
+	return s.voxels[plane].planes[0], s.voxels[plane].z
+}
+
+// Deep reports whether the chunks of any volume have several planes, or its levels have fewer.
+func (s *Planes) Deep() bool { return s.voxels != nil }
+
+// Slab returns the planes that share the chunks of a plane's level 0, by z. The caller must not change them.
+func (s *Planes) Slab(plane int) []int {
+	if s.voxels == nil || s.voxels[plane].planes == nil {
+		return []int{plane}
+	}
+	p, at := s.Of(plane), s.voxels[plane]
+	slab := p.Slab(0, p.SlabOf(at.z))
+	return at.planes[slab.Lo:slab.Hi]
+}
+
+// ChunkRowOf returns the chunk row of level 0 that has a row of chunks of a plane.
+func (s *Planes) ChunkRowOf(plane, row int) ChunkRow {
+	first, z := s.placeOf(plane)
+	p := s.Of(plane)
+	return ChunkRow{first, 0, p.SlabOf(z)*p.ChunkRows(0) + row}
+}
+
+// owned returns the number of a level's chunk rows that belong to a plane.
+func (s *Planes) owned(plane, level int) int {
+	if _, z := s.placeOf(plane); z > 0 {
+		return 0
+	}
+	return s.Of(plane).count(level)
+}
+
+// rowsBelow returns the number of a plane's chunk rows in the levels that are smaller than the given one.
+func (s *Planes) rowsBelow(plane, level int) (n int) {
+	for level++; level < len(s.Of(plane).Levels); level++ {
+		n += s.owned(plane, level)
 	}
 	return n
 }
@@ -96,19 +147,19 @@ func (s *Planes) Number(b ChunkRow) int {
 	if b.Level == 0 {
 		return s.full[b.Plane] + b.Row
 	}
-	return s.reduced[b.Plane] + s.Of(b.Plane).rowsBelow(b.Level) + b.Row
+	return s.reduced[b.Plane] + s.rowsBelow(b.Plane, b.Level) + b.Row
 }
 
 // At returns the chunk row with a number.
 func (s *Planes) At(number int) ChunkRow {
-	if plane := lastAtMost(s.full, number); plane >= 0 && number < s.full[plane]+s.Of(plane).ChunkRows(0) {
+	if plane := lastAtMost(s.full, number); plane >= 0 && number < s.full[plane]+s.owned(plane, 0) {
 		return ChunkRow{plane, 0, number - s.full[plane]}
 	}
 	plane := lastAtMost(s.reduced, number)
 	p := s.Of(plane)
 	b := ChunkRow{plane, len(p.Levels) - 1, number - s.reduced[plane]}
-	for ; b.Row >= p.ChunkRows(b.Level); b.Level-- {
-		b.Row -= p.ChunkRows(b.Level)
+	for ; b.Row >= p.count(b.Level); b.Level-- {
+		b.Row -= p.count(b.Level)
 	}
 	return b
 }
@@ -125,7 +176,14 @@ func (s *Planes) All() iter.Seq[ChunkRow] {
 }
 
 // Has reports whether there is such an item.
-func (s *Planes) Has(k Key) bool { return 0 <= k.Plane && k.Plane < s.Count() && s.Of(k.Plane).has(k) }
+func (s *Planes) Has(k Key) bool {
+	if k.Plane < 0 || k.Plane >= s.Count() {
+		return false
+	}
+	p := s.Of(k.Plane)
+	exists := 0 <= k.Level && k.Level < len(p.Levels) && 0 <= k.Row && k.Row < s.owned(k.Plane, k.Level)
+	return k == TableOf(k.Plane) || exists && (k.IsChunks() || k.IsFragment() && k.Level > 0 && p.hasFragment(k))
+}
 
 // ChunkRowBytes returns the largest Pyramid.ChunkRowBytes.
 func (s *Planes) ChunkRowBytes() (most int64) {

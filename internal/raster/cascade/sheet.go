@@ -8,7 +8,7 @@ import (
 	"halorun/internal/scratch"
 )
 
-// sheet holds the rows of the chunk row that is being made. Those that do not fit into its memory are in a scratch
+// sheet holds the same rows of some planes, plane after plane. Those that do not fit into its memory are in a scratch
 // file.
 type sheet struct {
 	budget int // bytes of memory
@@ -16,49 +16,78 @@ type sheet struct {
 	memory []byte
 	file   *scratch.File
 
-	top, rowBytes, fit int // the first row; how many are in memory
-	buffer             []byte
-	view               [][]byte
+	first         int // plane
+	rows          pyramid.Span
+	rowBytes, fit int // how many rows are in memory
+	buffer        []byte
+	view          [][]byte
 }
 
-// begin prepares for other rows.
-func (s *sheet) begin(rows pyramid.Span, rowBytes int) {
-	if s.memory == nil {
+// begin prepares for other rows, of the planes from first on.
+func (s *sheet) begin(first int, rows pyramid.Span, rowBytes int) {
+	s.first, s.rows, s.rowBytes, s.fit = first, rows, rowBytes, s.budget/rowBytes
+}
+
+// index returns the place of a row among all.
+func (s *sheet) index(z, y int) int { return (z-s.first)*s.rows.Len() + y - s.rows.Lo }
+
+// put copies whole rows of plane z, from y on.
+func (s *sheet) put(z, y int, rows ...[]byte) (err error) {
+	if s.memory == nil && len(rows) > 0 {
 		s.memory = machine.Large(s.budget)
 	}
-	s.top, s.rowBytes, s.fit = rows.Lo, rowBytes, s.budget/rowBytes
+	at, end := s.index(z, y)*s.rowBytes, s.fit*s.rowBytes
+	s.buffer = s.buffer[:0] // single rows are not worth a system call
+	for i, b := range rows {
+		n := copy(s.memory[min(at, end):end], b)
+		s.buffer, at = append(s.buffer, b[n:]...), at+len(b)
+		if len(s.buffer) >= pageBytes || len(s.buffer) > 0 && i == len(rows)-1 {
+			if err := s.flush(int64(at - end - len(s.buffer))); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
-// put copies whole rows, from y on.
-func (s *sheet) put(y int, b []byte) (err error) {
-	at, end := (y-s.top)*s.rowBytes, s.fit*s.rowBytes
-	n := copy(s.memory[min(at, end):end], b)
-	if n == len(b) {
-		return nil
-	}
+func (s *sheet) flush(at int64) (err error) {
 	if s.file == nil {
 		if s.file, err = scratch.New(s.create); err != nil {
 			return err
 		}
 	}
-	_, err = s.file.WriteAt(b[n:], int64(at+n-end))
+	_, err = s.file.WriteAt(s.buffer, at)
+	s.buffer = s.buffer[:0]
 	return err
 }
 
-// area returns the bytes from lo to hi-1 of some rows. They are valid until the next call.
-func (s *sheet) area(rows pyramid.Span, lo, hi int) ([][]byte, error) {
-	s.view = s.view[:0]
-	s.buffer = slices.Grow(s.buffer[:0], rows.Intersect(pyramid.Span{Lo: s.top + s.fit, Hi: rows.Hi}).Len()*(hi-lo))
-	free := s.buffer[:cap(s.buffer)]
-	for i := rows.Lo - s.top; i < rows.Hi-s.top; i++ {
-		if i < s.fit {
+// area returns the bytes from lo to hi-1 of some rows, plane after plane. They are valid until the next call of area or put.
+func (s *sheet) area(planes, rows pyramid.Span, lo, hi int) ([][]byte, error) {
+	n, outside := hi-lo, 0
+	for z := planes.Lo; z < planes.Hi; z++ {
+		outside += min(rows.Len(), max(0, s.index(z, rows.Hi)-s.fit))
+	}
+	s.view, s.buffer = s.view[:0], slices.Grow(s.buffer[:0], outside*n)
+	free := s.buffer[:outside*n]
+	for z := planes.Lo; z < planes.Hi; z++ {
+		i, end := s.index(z, rows.Lo), s.index(z, rows.Hi)
+		for ; i < min(end, s.fit); i++ {
 			s.view = append(s.view, s.memory[i*s.rowBytes:][lo:hi])
-			continue
 		}
-		if _, err := s.file.ReadAt(free[:hi-lo], int64(i-s.fit)*int64(s.rowBytes)+int64(lo)); err != nil {
-			return nil, err
+		for count := 1; i < end; i += count {
+			if n == s.rowBytes {
+				count = end - i
+			}
+			if _, err := s.file.ReadAt(free[:count*n], int64(i-s.fit)*int64(s.rowBytes)+int64(lo)); err != nil {
+				return nil, err
+			}
+			s.view, free = slices.AppendSeq(s.view, slices.Chunk(free[:count*n], n)), free[count*n:]
 		}
-		s.view, free = append(s.view, free[:hi-lo]), free[hi-lo:]
 	}
 	return s.view, nil
+}
+
+// whole is area for whole rows.
+func (s *sheet) whole(planes, rows pyramid.Span) ([][]byte, error) {
+	return s.area(planes, rows, 0, s.rowBytes)
 }

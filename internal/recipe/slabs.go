@@ -1,0 +1,111 @@
+package recipe
+
+import (
+	"slices"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/option"
+	"halorun/internal/regions"
+)
+
+// With option block-z, the planes of a slab share the chunks of OUTPUT. One lane computes the same rows of all of them.
+
+// errFlatBlocks returns the error for option block-z on an image without z.
+func errFlatBlocks(why string) error {
+	return option.Errorf("block-z", " needs planes along z, but %s", why)
+}
+
+// deepen gives the Output of each form the axis of its deepest volume, so that its memory is known.
+func (s *Stack) deepen() error {
+	if s.Input.Series == nil {
+		return errFlatBlocks("the planes of INPUT fit no axes: " + s.Input.NoAxes)
+	}
+	if !slices.ContainsFunc(s.Input.Series, func(series metadata.Series) bool { return series.Z.Size > 1 }) {
+		return errFlatBlocks("the job has none; if the axes of INPUT are misnamed, name them with option axes, as in axes=zyx")
+	}
+	for _, series := range s.Result.Series {
+		for i := range series.Places {
+			out := &s.Plane(s.Source(series.Plane(i))).Output
+			if series.Z.Size > out.Z.Size {
+				out.Z = series.Z
+			}
+		}
+	}
+	return nil
+}
+
+// joins reports whether a plane of OUTPUT shares its chunks with the one before it along z.
+func (s *Stack) joins(plane int) bool { return s.Out.Slab(plane)[0] != plane }
+
+// EndsSlab reports whether a plane of OUTPUT is the last one of its chunks.
+func (s *Stack) EndsSlab(plane int) bool {
+	slab := s.Out.Slab(plane)
+	return slab[len(slab)-1] == plane
+}
+
+// orderSlabs sets Order, with the smallest layers that divide neither a slab nor a layer of INPUT. That of each plane is
+// in input, which may be nil.
+func (s *Stack) orderSlabs(input []int) {
+	// A layer is known by one of its planes, to which the others lead.
+	leads, firsts := make([]int, s.Input.Count), make(map[int]int)
+	for plane := range leads {
+		leads[plane] = s.Out.Slab(plane)[0]
+	}
+	find := func(plane int) int {
+		for ; leads[plane] != plane; plane = leads[plane] {
+			leads[plane] = leads[leads[plane]]
+		}
+		return plane
+	}
+	for plane, layer := range input {
+		if first, ok := firsts[layer]; ok {
+			leads[find(plane)] = find(first)
+		} else {
+			firsts[layer] = plane
+		}
+	}
+	var layers [][]int
+	var forms []regions.Form
+	layerOf := make(map[int]int)
+	for plane := range leads {
+		if s.joins(plane) {
+			continue
+		}
+		i, ok := layerOf[find(plane)]
+		if !ok {
+			i, layerOf[find(plane)] = len(layers), len(layers)
+			layers, forms = append(layers, nil), append(forms, regions.Form{})
+		}
+		for _, member := range s.Out.Slab(plane) {
+			if f := s.slabForm(member); f.Step > forms[i].Step {
+				forms[i] = f
+			}
+			layers[i] = append(layers[i], member)
+		}
+	}
+	all := make([]regions.Form, len(leads))
+	for plane := range all {
+		all[plane] = forms[layerOf[find(plane)]]
+		all[plane].Joins = s.joins(plane)
+	}
+	s.Order = regions.InLayers(layers, func(plane int) regions.Form { return all[plane] })
+}
+
+// slabForm returns the form with the lowest turns that suit a plane.
+func (s *Stack) slabForm(plane int) regions.Form {
+	p := s.Plane(plane)
+	f := p.regionForm(s.Out.Of(plane).Chunk.Height)
+	// Without a Strip, each turn would decode the chunks at its borders again.
+	if s.stripOf(plane) == nil && p.Least > 0 {
+		f.Step = f.Height
+	}
+	return f
+}
+
+// WholeTurns extends regions of OUTPUT to the turns that they touch, if their planes share chunks. A lane must give the
+// sink one run of rows for each plane.
+func (s *Stack) WholeTurns(all []regions.Region) {
+	for i := 0; s.Out.Deep() && i < len(all); i++ {
+		all[i] = s.Order.Turns(all[i])
+	}
+}

@@ -107,7 +107,7 @@ func (w *Writer) Encode(dst []byte, sizes []uint32, b pyramid.Chunk, rows [][]by
 				continue
 			}
 			at := len(dst)
-			if dst, err = c.compress(dst, w.Type.Bytes()); err != nil {
+			if dst, err = c.compress(dst, w, size); err != nil {
 				return nil, err
 			}
 			c.index = le.AppendUint64(le.AppendUint64(c.index, uint64(at-start)), uint64(len(dst)-at))

@@ -84,10 +84,12 @@ func (c *chunkWriter) take(w *Writer, planes [][][]byte, depth int, size pyramid
 }
 
 // compress appends the chunk that was taken.
-func (c *chunkWriter) compress(dst []byte, sampleBytes int) ([]byte, error) {
+func (c *chunkWriter) compress(dst []byte, w *Writer, size pyramid.Size) ([]byte, error) {
 	switch {
+	case c.zstd != nil && w.Labels && w.Type.Bytes() == 4 && w.layout.Depths != nil: // flat chunks keep their bytes
+		return c.zstd.AppendLabels(dst, c.samples, size.Width, size.Height)
 	case c.zstd != nil:
-		return c.zstd.Append(dst, c.samples, sampleBytes)
+		return c.zstd.Append(dst, c.samples, w.Type.Bytes())
 	case c.deflate == nil:
 		return append(dst, c.samples...), nil
 	}

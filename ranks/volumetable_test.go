@@ -81,8 +81,8 @@ func mustHaveRows(t *testing.T, lines []byte, want []map[string]float64) []strin
 	return columns
 }
 
-// tableAlone returns the lines that one goroutine writes for a job.
-func tableAlone(t *testing.T, job ranks.Job) []byte {
+// described opens the Zarr of a job, and describes the job.
+func described(t *testing.T, job ranks.Job) (*raster.Reader, *recipe.Picture, error) {
 	job.Read.MaxPixels = 1 << 30
 	o := job.Reading()
 	o.OpenPartner = job.Input.With.From(local.Store{}, nil)
@@ -90,8 +90,14 @@ func tableAlone(t *testing.T, job ranks.Job) []byte {
 	must(t, err)
 	in, err := raster.Open(f, "in", o)
 	must(t, err)
-	defer in.Close()
+	t.Cleanup(func() { in.Close() })
 	p, err := job.Describe(in.Info(), in.Reading())
+	return in, p, err
+}
+
+// tableAlone returns the lines that one goroutine writes for a job.
+func tableAlone(t *testing.T, job ranks.Job) []byte {
+	in, p, err := described(t, job)
 	must(t, err)
 	var lines bytes.Buffer
 	must(t, p.AloneWithTable(t.Context(), in, func(int, [][]byte) error { return nil }, nil, &lines))
@@ -103,7 +109,7 @@ func TestTablesAlongZ(t *testing.T) {
 	t.Parallel()
 	kinds := []struct {
 		ops              string // "" for measure
-		byPlane, dropped bool   // dropped says that the first plane is
+		byPlane, dropped bool   // dropped means that the chain drops the first plane
 	}{
 		{ops: ""},
 		{ops: "threshold components:connectivity=6"},
@@ -130,7 +136,7 @@ func TestTablesAlongZ(t *testing.T) {
 				for _, v := range arrayOf(run(t, job, setup{size: 1})) {
 					labels = append(labels, uint32(v))
 				}
-				job.Format, job.Block = "ome-tiff", 16
+				job.Format, job.Block = "ome-tiff", 80 // one chunk is larger than those of IMAGE
 				job = measuringUnder(t, job.Input, fileWith(t, "tif", run(t, job, setup{size: 1})).Path)
 			} else {
 				for label := range slices.Chunk(arrayOf(run(t, job, setup{size: 1})), 4) {
@@ -156,7 +162,8 @@ func TestTablesAlongZ(t *testing.T) {
 				t.Errorf("%q has the columns %v", kind.ops, columns)
 			}
 			voxels := int64(z.Shape[0] * z.Shape[1] * z.Shape[2] * z.Shape[3])
-			if !kind.byPlane && s.decoded() > 2*voxels { // INPUT twice, or IMAGE and LABELS
+			// INPUT is read twice, or IMAGE and LABELS once. Volumes that share chunks each decode them.
+			if !kind.byPlane && s.decoded() > 2*voxels*int64(z.Chunk[0]) {
 				t.Errorf("%q, %+v, %+v: %d pixels decoded for %d", kind.ops, z, s, s.decoded(), voxels)
 			}
 			if !bytes.Equal(tableAlone(t, spread), lines) {
@@ -164,5 +171,30 @@ func TestTablesAlongZ(t *testing.T) {
 			}
 			mustHaveSameTable(t, rng, job)
 		})
+	}
+}
+
+// Tables that a job along z cannot write are refused before any work, and measure can take planes by themselves.
+func TestWhichTablesBelongToVolumes(t *testing.T) {
+	t.Parallel()
+	in := stackFile(t, teststack.Zarr{Shape: [4]int{1, 3, 9, 9}, Chunk: [4]int{1, 2, 9, 9}})
+	labelsOf := func(page int) string {
+		job := ranks.Job{Input: in, Recipe: recipe.Recipe{Format: "ome-tiff", Read: raster.Options{Page: page}}}
+		return fileWith(t, "tif", run(t, job, setup{size: 1})).Path
+	}
+	byPage := measuringUnder(t, in, labelsOf(0))
+	byPage.Read.Planes = raster.AllPlanes
+	for _, job := range []ranks.Job{byPage, measuringUnder(t, in, labelsOf(2))} {
+		text, err := table.CSV(tableAlone(t, withTable(t, job)))
+		if err != nil || !strings.HasPrefix(text, "page,") || strings.Contains(text, "depth") {
+			t.Errorf("%+v: planes are not measured by themselves: %.200s, %v", job.Read, text, err)
+		}
+	}
+	for ops, fact := range map[string]string{"threshold components:connectivity=6": "GeoJSON", "threshold components crop:z=1": "connectivity"} {
+		job := withTable(t, ranks.Job{Input: in, Recipe: recipe.Recipe{Ops: strings.Fields(ops), Format: "npy"}, Outlines: true})
+		_, _, err := described(t, job)
+		if err == nil || !strings.Contains(err.Error(), fact) {
+			t.Errorf("%s: %v", ops, err)
+		}
 	}
 }

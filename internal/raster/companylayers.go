@@ -59,9 +59,40 @@ func (s *Stack) openLayer(planes []int) (*layerReader, error) {
 			joinLayers(parts).release()
 			return nil, p.Blame(err)
 		}
+		if !layer.Any() {
+			most := cmp.Or(4*s.options.Block, mostCovering) // half of the memory that a decoder may take for a chunk
+			layer.Grid = covering(own.Grid, layer.ofPlanes, in, most/int64(len(planes)*in.PixelBytes()))
+		}
 		parts = append(parts, layerPart{layer, in.With[i].Bytes()})
 	}
 	return joinLayers(parts), nil
+}
+
+// mostCovering is the most bytes of a chunk of covering, for callers without Options.Block.
+const mostCovering = 128 << 20
+
+// covering returns multiples of the chunks of a layer in which the larger chunks of a partner's planes are decoded only
+// once, or else as seldom as chunks of most pixels allow.
+func covering(own, partner chunkrows.Grid, in Info, most int64) chunkrows.Grid {
+	if !partner.Any() || partner.Left != own.Left || partner.Top != own.Top {
+		return own
+	}
+	times := func(own, partner, size int) int {
+		if partner%own != 0 && partner < size {
+			return 1
+		}
+		return (min(partner, size) + own - 1) / own
+	}
+	across, down := times(own.Width, partner.Width, in.Width), times(own.Height, partner.Height, in.Height)
+	for across*down > 1 && int64(across*own.Width)*int64(down*own.Height) > most {
+		if down > 1 {
+			down = (down + 1) / 2
+		} else {
+			across = (across + 1) / 2
+		}
+	}
+	own.Width, own.Height = across*own.Width, down*own.Height
+	return own
 }
 
 // ownLayer is openLayer without the partners.
@@ -170,6 +201,7 @@ func (p *partner) storedLayers(groups [][]int) (*layerReader, error) {
 func (s *Stack) layerOfPlanes(planes []int, open func(plane int) (_ *Reader, own bool, _ error)) (*layerReader, error) {
 	var all []*layerReader
 	var readers []*Reader
+	var grid chunkrows.Grid
 	for _, plane := range planes {
 		r, own, err := open(plane)
 		if err != nil {
@@ -178,6 +210,7 @@ func (s *Stack) layerOfPlanes(planes []int, open func(plane int) (_ *Reader, own
 		}
 		l := &layerReader{prefetch: r.prefetcher(), decoded: func() int64 { return 0 }}
 		if own {
+			grid = r.Reading().Chunks
 			l.close = func() {
 				s.takeBack(r) // which counts what it has decoded
 				r.Close()
@@ -188,14 +221,16 @@ func (s *Stack) layerOfPlanes(planes []int, open func(plane int) (_ *Reader, own
 		}
 		all, readers = append(all, l), append(readers, r)
 	}
-	return allLayers(all, func(x, y int, dst [][][]byte) (err error) {
+	layer := allLayers(all, func(x, y int, dst [][][]byte) (err error) {
 		for i := 0; i < len(dst) && err == nil; i++ {
 			if dst[i] != nil {
 				err = readers[i].readColumns(x, y, dst[i])
 			}
 		}
 		return err
-	}), nil
+	})
+	layer.ofPlanes = grid
+	return layer, nil
 }
 
 // allLayers returns a reader that stands for others, of which read calls one at a time.

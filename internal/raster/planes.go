@@ -33,6 +33,7 @@ type layerSource interface {
 // layerReader reads planes that share their chunks. Its functions are safe for concurrent use.
 type layerReader struct {
 	chunkrows.Grid
+	ofPlanes chunkrows.Grid // the chunks of planes that are read one by one, and keep nothing for the next call
 	// read decodes each chunk under an area once. dst has the rows of each plane, all of the same number and length, as
 	// the access of its header delivers them. The rows of a plane that is not wanted are nil.
 	read     func(x, y int, dst [][][]byte) error

@@ -37,10 +37,10 @@ func measuring(in kernels.Shape, p kernels.Pixel, with kernels.Partners) ([]kern
 	return []kernels.Stage{kernels.MeasuringStage(in, p)}, nil
 }
 
-// measureVolumes gives a job that Measures its Volumes, if IMAGE and LABELS both have them. Otherwise each plane is
-// measured by itself.
-func (s *Stack) measureVolumes() (notices []string, _ error) {
-	if !s.Input.WithAlongZ || s.findVolumes() != nil {
+// measureVolumes gives a job that Measures its Volumes, if IMAGE and LABELS both have them. Otherwise, and with option
+// page=all, each plane is measured by itself.
+func (s *Stack) measureVolumes(o raster.Options) (notices []string, _ error) {
+	if o.Planes == raster.AllPlanes || !s.Input.WithAlongZ || s.findVolumes() != nil {
 		s.Volumes = nil
 		return nil, nil
 	}
@@ -53,7 +53,7 @@ func (s *Stack) measureVolumes() (notices []string, _ error) {
 	return notices, s.describeVolumes()
 }
 
-const planeByPlane = "option axes=tyx measures each plane by itself"
+const planeByPlane = "option page=all measures each plane by itself"
 
 // measuringNotices returns what a job that Measures says about the metadata of its input.
 func (p *Picture) measuringNotices(info raster.Info) (notices []string) {

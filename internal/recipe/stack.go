@@ -127,7 +127,7 @@ func (q Request) describeStack(info raster.Info) (*Picture, error) {
 	p.Ops = chain.Open()             // defaults depend on the type of each plane
 	var ofVolumes []string           // notices
 	if q.Measures() {
-		ofVolumes, err = s.measureVolumes()
+		ofVolumes, err = s.measureVolumes(q.Read)
 	} else if slices.ContainsFunc(chain, kernels.Call.AlongZ) || q.passOn { // a trial call reads a box
 		if err := s.findVolumes(); err != nil {
 			return nil, errNoZ(chain, err.Error())

@@ -124,7 +124,8 @@ func TestVolumesEqualTheirReferences(t *testing.T) {
 		s := setup{size: 1 + rng.IntN(4), threads: 1 + rng.IntN(2), hosts: rng.IntN(2), private: rng.IntN(2) == 0}
 		s.reports = make([]*ranks.Report, s.members())
 		again := ranks.Job{Input: fileWith(t, "tif", run(t, job, s)), Recipe: recipe.Recipe{Format: "npy"}}
-		if same := bytes.Equal(arrayOf(run(t, again, setup{size: 1})), want); !same || s.decoded() > int64(len(in)) {
+		same := bytes.Equal(arrayOf(run(t, again, setup{size: 1})), want)
+		if !same || s.decoded() > int64(len(in)*z.Chunk[0]) { // volumes that are decided one after the other may share chunks
 			t.Errorf("seed %d, %+v, %s, %+v: same samples: %v; %d of %d pixels decoded", seed, z, ops, s, same, s.decoded(), len(in))
 		}
 	}

@@ -24,6 +24,8 @@ type Axis struct {
 	Step   float64 `json:",omitempty"` // from one pixel or plane to the next; 0: unknown
 	Origin float64 `json:",omitempty"` // of the centre of the first one
 	Unit   string  `json:",omitempty"` // of both, as in OME-XML: µm, m, s, …
+	// Downsample is the step along Z in those of level 0, if the planes are those of a level that has fewer. Otherwise it is 0.
+	Downsample float64 `json:",omitempty"`
 }
 
 // WithAxes returns m for a format that holds Axes instead of descriptions, and notices about what is lost. read

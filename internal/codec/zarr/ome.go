@@ -255,6 +255,9 @@ func (m *Image) Metadata(level, page int) metadata.Metadata {
 func (m *Image) Planes() (p metadata.Planes, err error) {
 	a := m.axes(m.level, 0)
 	p.Z, p.T = a.Z, a.T
+	if m.level > 0 {
+		p.Z.Downsample = m.downsample(m.level, m.Axes[m.depthAxis()].index)
+	}
 	depth, times := max(1, a.Z.Size), max(1, a.T.Size)
 	others := m.Pages() / depth / times
 	if p.Guessed = others > 1 && depth*times == 1; p.Guessed {

@@ -80,7 +80,9 @@ func (l *Layout) LocateZ(m metadata.Metadata, z metadata.Axis, scale, shift floa
 	if l.world == nil || s == nil || z.StepIn(s.Unit) == 0 {
 		return
 	}
-	placed, unit := metadata.Axis{Step: z.StepIn(s.Unit)}.Placed(scale, shift), unitName(s.Unit)
+	step, unit := z.StepIn(s.Unit), unitName(s.Unit)
+	first := float64(step * (0.5 - 0.5/cmp.Or(z.Downsample, 1))) // from the centre of the first plane at full size
+	placed := metadata.Axis{Step: step, Origin: first}.Placed(scale, shift)
 	l.world.alongZ, l.world.z = []string{"centroid_z_" + unit, "volume_" + unit + "3"}, [2]float64{placed.Step, placed.Origin}
 }
 

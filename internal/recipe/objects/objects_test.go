@@ -11,11 +11,13 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/scratch"
 	"halorun/internal/table"
 	"halorun/internal/testsample"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
+	"halorun/kernels/slabs"
 )
 
 // scene is a labelled picture with the rows of its INPUT.
@@ -259,6 +261,31 @@ func TestLaws(t *testing.T) {
 	}
 }
 
+// Physical positions along z are those on INPUT at its full size, in the unit of its pixels.
+func TestPhysicalColumnsOfAVolume(t *testing.T) {
+	m := metadata.Metadata{Microscopic: true, Resolution: &metadata.Resolution{X: 20000, Y: 20000, Unit: metadata.Centimetre}}
+	for _, c := range []struct {
+		z            metadata.Axis
+		scale, shift float64
+		want         string // z, depth, centroid_z, and these in physical units
+	}{
+		{metadata.Axis{Step: 2, Unit: "µm"}, 1, 0, ",1,2,1.5,3,1"},
+		{metadata.Axis{Step: 2000, Unit: "nm"}, 0.5, 4, ",1,2,1.5,9,0.5"},
+		{metadata.Axis{Step: 4, Unit: "µm", Downsample: 2}, 1, 0, ",1,2,1.5,7,2"},
+		{metadata.Axis{Step: 2}, 1, 0, ",1,2,1.5"},
+	} {
+		s := &scene{Layout: Layout{Width: 1, Height: 1, Slabs: slabs.Layout{Depth: 3, Height: 1, Thick: 3, Step: 1}}, pixels: make([][]byte, 3)}
+		s.spans = [][]kernels.Span{nil, {{Hi: 1, Label: 1}}, {{Hi: 1, Label: 1}}}
+		s.Locate(m, metadata.Identity, [2]float64{})
+		s.LocateZ(m, c.z, c.scale, c.shift)
+		var lines bytes.Buffer
+		s.write(t, &lines, 2, func(number int) int { return number % 2 })
+		if !strings.HasSuffix(lines.String(), ",0.5"+c.want+"\n") {
+			t.Errorf("%+v: %s", c, &lines)
+		}
+	}
+}
+
 func TestSumsAreExact(t *testing.T) {
 	for want, samples := range map[string]any{
 		",0.25,-100000000000000000000,100000000000000000000,4,1,70710678118654755000": []float64{1e20, 1, -1e20, 0},
@@ -325,7 +352,7 @@ func TestHugeObject(t *testing.T) {
 func FuzzPiece(f *testing.F) {
 	l := Layout{Bands: 1, Type: dtype.Float32, Sums: true}
 	var w runWriter
-	_, _ = w.add(record{1, true, []byte("1,1\n")}), w.add(record{2, false, l.newObject().appendPart(nil)})
+	_, _ = w.add(record{1, true, []byte("1,1\n")}), w.add(record{2, false, l.newObject().appendPart(nil, false)})
 	f.Add(w.piece)
 	f.Fuzz(func(t *testing.T, piece []byte) {
 		_ = l.Write(io.Discard, func([]byte) (first []byte, _ error) {

@@ -310,14 +310,14 @@ func (r *Rank) room(bytes int64) kernels.Room {
 // heldBytes returns the memory for decoded rows of a stack. Without a limit, more would take longer to get from the
 // system than a scratch file takes.
 func (r *Rank) heldBytes() int64 {
-	const plenty = 512 << 20 // for each lane
+	const plenty, eachLane = 192 << 20, 64 << 20
 	// The halo of a volume's turn waits for all planes, so it would fill any memory.
 	const forVolumes = 128 << 20
 	if r.job.Memory == 0 && r.image.Stack.Volumes != nil {
 		return min(r.memory(), forVolumes) >> min(r.job.Shrink, 8)
 	}
 	if r.job.Memory == 0 {
-		return min(r.memory(), int64(r.plan.Lanes)*plenty) >> min(r.job.Shrink, 8)
+		return min(r.memory(), max(plenty, int64(r.plan.Lanes)*eachLane)) >> min(r.job.Shrink, 8)
 	}
 	decoder, _ := r.job.decoding()
 	return decoder

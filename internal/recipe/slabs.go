@@ -106,6 +106,8 @@ func (s *Stack) slabForm(plane int) regions.Form {
 // sink one run of rows for each plane.
 func (s *Stack) WholeTurns(all []regions.Region) {
 	for i := 0; s.Out.Deep() && i < len(all); i++ {
-		all[i] = s.Order.Turns(all[i])
+		if len(s.Out.Slab(all[i].Plane)) > 1 {
+			all[i] = s.Order.Turns(all[i])
+		}
 	}
 }

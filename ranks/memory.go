@@ -313,7 +313,7 @@ func (r *Rank) heldBytes() int64 {
 	const plenty, eachLane = 192 << 20, 64 << 20
 	// The halo of a volume's turn waits for all planes, so it would fill any memory.
 	const forVolumes = 128 << 20
-	if r.job.Memory == 0 && r.image.Stack.Volumes != nil {
+	if r.job.Memory == 0 && (r.image.Stack.Volumes != nil || r.image.Stack.Out.Deep()) {
 		return min(r.memory(), forVolumes) >> min(r.job.Shrink, 8)
 	}
 	if r.job.Memory == 0 {

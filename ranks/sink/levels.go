@@ -39,7 +39,11 @@ type levels struct {
 func newLevels(m *member) *levels {
 	// Fragments take less than a chunk row for each lane. Encoded chunks only wait for a disk, so few need memory.
 	shape := m.Output.Planes()
-	c := cascade.New(shape, min(m.SpillBytes, int64(m.Lanes)*shape.ChunkRowBytes()+raster.ChunksBudget), m.Output.Scratch)
+	items := int64(m.Lanes)*shape.ChunkRowBytes() + raster.ChunksBudget
+	if shape.Deep() { // the fragments of a whole slab wait for the next one, and would fill any memory
+		items = min(items, 2*raster.ChunksBudget)
+	}
+	c := cascade.New(shape, min(m.SpillBytes, items), m.Output.Scratch)
 	s := &levels{member: m, cascade: c, adopted: make(map[cascade.ChunkRow]int)}
 	for range m.Lanes {
 		s.lanes = append(s.lanes, c.NewLane(m.ChunkRowBytes/int64(m.Lanes)))

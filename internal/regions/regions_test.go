@@ -14,7 +14,8 @@ import (
 func TestLaws(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		draw := func(most int) int { return rapid.IntRange(1, most).Draw(t, "n") }
-		count, forms := draw(9), []Form{Height: {draw(20), RowBytes: 1, Step: draw(8)}, {draw(20), 2, draw(8)}, {draw(20), 3, draw(8)}}
+		anyForm := func(rowBytes int) Form { return Form{Height: draw(20), RowBytes: rowBytes, Step: draw(8)} }
+		count, forms := draw(9), []Form{anyForm(1), anyForm(2), anyForm(3)}
 		layers := make([]int, count)
 		for plane := 1; plane < count; plane++ {
 			layers[plane] = min(draw(3)-1, slices.Max(layers)+1)

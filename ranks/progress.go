@@ -92,6 +92,8 @@ func (r *Rank) countPlan() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch {
+	case r.round != nil && r.picture.Volume != nil && r.picture.Volume != r.countedVolume:
+		r.tally.spare(r.picture.Volume.RowsBefore() - r.rowsBeforeLastStage()) // the ledger has them
 	case r.round != nil: // later plans of an epoch only move its work
 	case r.image.Stack != nil:
 		all, left := 0, 0
@@ -102,7 +104,7 @@ func (r *Rank) countPlan() {
 	default:
 		r.tally.plan(r.picture, r.firstStage(), r.plan, r.world.Epoch())
 	}
-	r.runs = nil
+	r.runs, r.countedVolume = nil, r.picture.Volume
 	for i, s := range r.plan.Stages {
 		r.runs = append(r.runs, s.LanesOf(r.world.Rank(), r.plan.Lanes))
 		if !r.counts(i) {

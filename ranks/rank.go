@@ -55,6 +55,7 @@ type Rank struct {
 	round          *round
 	lackingRows    int                     // of a stack, before the present plan
 	lackingVolumes map[*recipe.Volume]bool // likewise
+	countedVolume  *recipe.Volume          // of the latest plan
 	planning       time.Duration           // of the latest plan
 	repeated       float64                 // on the head: as in plan.Judge, like weights
 	weights        []float64

@@ -76,6 +76,13 @@ func (t *tally) planStack(all, left, tileRows int, epoch uint32) {
 	}
 }
 
+// spare corrects the rows that are left by some that need not be computed.
+func (t *tally) spare(rows int) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.left -= int64(rows)
+}
+
 // resume notes the planes that earlier attempts have finished.
 func (t *tally) resume(planes rowset.Set) {
 	t.mu.Lock()

@@ -82,11 +82,17 @@ func (r *Rank) volumeRows() (all, left int) {
 			left += v.RowsBefore()
 		}
 	}
-	for _, s := range r.plan.Stages[:len(r.plan.Stages)-1] {
-		left += rowset.Union(s.Runs...).Len()
-	}
+	left += r.rowsBeforeLastStage()
 	if r.image.OnlyTable() && r.image.Stack.HasVolumeTables() { // the last pass is never computed
 		return all - r.image.Stack.Order.Len(), left - r.lackingRows
 	}
 	return all, left
+}
+
+// rowsBeforeLastStage returns how many rows the plan computes in its other stages.
+func (r *Rank) rowsBeforeLastStage() (n int) {
+	for _, s := range r.plan.Stages[:len(r.plan.Stages)-1] {
+		n += rowset.Union(s.Runs...).Len()
+	}
+	return n
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // StackTable gives the rows of a stack's planes their page, and their place on the axes that have several planes. The
-// rows of a volume have no page, and their own z.
+// rows of a volume have neither picture nor page, and their own z.
 type StackTable struct {
 	Planes  []int // the results of Stack.TableAt, in ascending order
 	stack   *Stack
@@ -52,9 +52,9 @@ func (t *StackTable) Begin(to io.Writer, plane int) error {
 	var b []byte
 	if !t.stack.HasVolumeTables() {
 		b = table.AppendConstant(b, table.Page, fmt.Append(nil, t.stack.Result.Page(plane)))
-	}
-	if t.picture != "" {
-		b = table.AppendConstant(b, table.Picture, table.AppendText(nil, t.picture))
+		if t.picture != "" {
+			b = table.AppendConstant(b, table.Picture, table.AppendText(nil, t.picture))
+		}
 	}
 	for axis, c := range table.Axes {
 		if t.several[axis] {

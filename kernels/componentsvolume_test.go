@@ -15,7 +15,8 @@ func (v typedVolume) decided(t *rapid.T, test testing.TB, s Stage) typedVolume {
 	layout := slabs.Layout{Depth: len(v), Height: s.Out.Height, Thick: len(v), Step: min(2, s.Out.Height)}
 	tall := s.Tall(layout)
 	d, err := tall.Decide([]Rows{{0, layout.Len()}}, Room{})
-	if _, ok := d.(Labelled); err != nil || !ok || !tall.Labels() || !tall.Connects() {
+	_, ok := d.(Labelled)
+	if err != nil || !ok || !tall.Labels() || !tall.Connects() {
 		t.Fatalf("the decision %T has no connected objects: %v", d, err)
 	}
 	eachRow := func(do func(number int, row []byte) error) {

@@ -94,9 +94,7 @@ func (g Grid) InVolume(planes int) *Grid {
 }
 
 // Layout numbers the rows of the result, so that a row of blocks is a turn. A picture counts as one plane.
-func (g *Grid) Layout() slabs.Layout {
-	return slabs.Layout{Depth: max(1, g.Planes), Height: g.In.Height, Thick: max(1, g.Depth), Step: g.Height}
-}
+func (g *Grid) Layout() slabs.Layout { return g.Blocks().Layout() }
 
 // InBytes returns the size of a pixel of the input without its partners.
 func (g *Grid) InBytes() int { return g.In.Channels - g.With.Bytes() }

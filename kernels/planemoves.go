@@ -44,13 +44,14 @@ type planeCrop struct {
 
 // selected returns the planes of the result. Negative numbers count from the end.
 func (c planeCrop) selected(planes int) Rows {
-	r, _ := selected("", "", "", c.z, c.planes, planes) // OutPlanes has its own words
+	r, _ := selected("", "", "", c.z, c.planes, planes) // OutPlanes reports the errors, in terms of planes
 	return r
 }
 
 // OutPlanes implements Volumetric.
 func (c planeCrop) OutPlanes(planes int) (int, error) {
-	switch r := c.selected(planes); {
+	r := c.selected(planes)
+	switch {
 	case r.Lo < 0 || r.Lo >= planes:
 		return 0, fmt.Errorf("crop: z=%d is outside of the volume, whose planes are 0 to %d", c.z, planes-1)
 	case r.Hi > planes:
@@ -58,7 +59,7 @@ func (c planeCrop) OutPlanes(planes int) (int, error) {
 	case r.Len() == 0:
 		return 0, fmt.Errorf("crop: planes=%d leaves nothing of the volume, which has %d planes", c.planes, planes)
 	}
-	return c.selected(planes).Len(), nil
+	return r.Len(), nil
 }
 
 func (c planeCrop) InPlanes(z, planes int) Rows          { return Rows{z, z + 1}.shifted(c.selected(planes).Lo) }
@@ -100,23 +101,25 @@ func (r planeResize) PlaceZ(planes int) (scale, shift float64) {
 	return float64(planes) / float64(lengthOf(r.length, planes)), 0
 }
 
-// picks returns nil if the filter averages.
-func (r planeResize) picks() func(scaling) []int {
-	return map[string]func(scaling) []int{"nearest": leftSamples, "nearest-exact": middleSamples}[r.filter]
-}
+// picks reports whether the filter copies planes instead of averaging them.
+func (r planeResize) picks() bool { return pickingFilters[r.filter] != nil }
 
 // axis returns the weights of the planes. Samples that may be missing or transparent get no negative ones.
 func (r planeResize) axis(planes int) *axis {
-	if a := r.axes.Load(); a != nil && a.in == planes {
+	a := r.axes.Load()
+	if a != nil && a.in == planes {
 		return a
 	}
 	s, filter := scalingOf(planes, lengthOf(r.length, planes)), r.filter
 	if filter != "linear" && filter != "area" && (r.pixel.Alpha || r.pixel.Nodata != "") {
-		filter = map[bool]string{false: "linear", true: "area"}[filter == "lanczos3" && s.step > 1]
+		filter = "linear"
+		if r.filter == "lanczos3" && s.step > 1 {
+			filter = "area"
+		}
 	}
-	a := s.axis()
-	if at := r.picks(); at != nil {
-		for _, z := range at(s) {
+	if r.picks() {
+		a = s.axis()
+		for _, z := range pickingFilters[r.filter](s) {
 			a.add(z, 1)
 		}
 	} else {
@@ -134,7 +137,7 @@ func (r planeResize) InPlanes(z, planes int) Rows {
 
 // BindPlanes implements Volumetric.
 func (r planeResize) BindPlanes(in Shape, planes int) PlanesApplier {
-	if r.picks() != nil {
+	if r.picks() {
 		return copiedPlane{}
 	}
 	return r.sums().bind(in, func(z int) []float64 { return r.weights(z, planes) })
@@ -144,7 +147,7 @@ func (r planeResize) sums() planeSums { return planeSums{pixel: r.pixel} }
 
 // samples implements sampler. It does not know the number of planes, and assumes those of linear.
 func (r planeResize) samples() int {
-	if r.picks() != nil {
+	if r.picks() {
 		return 1
 	}
 	return r.sums().work(2)
@@ -152,7 +155,7 @@ func (r planeResize) samples() int {
 
 // planesBytes implements planeKeeper.
 func (r planeResize) planesBytes(in Shape, rows, window int) int64 {
-	if r.picks() != nil {
+	if r.picks() {
 		return 0
 	}
 	return r.sums().planesBytes(in, rows, window)
@@ -171,7 +174,7 @@ func (r planeResize) weights(z, planes int) (all []float64) {
 func (r planeResize) ReferencePlanes(in []Planes) (out []Planes) {
 	for z := range r.axis(len(in)).out {
 		window := windowOf(in, r.InPlanes(z, len(in)), r.Border())
-		if r.picks() != nil {
+		if r.picks() {
 			out = append(out, window[0])
 			continue
 		}

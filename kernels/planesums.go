@@ -20,7 +20,7 @@ const layerFloats = 3
 // mostNarrow is the most weights of a pass whose rounding errors in float32 stay far below one step of 16 bits.
 const mostNarrow = 63
 
-// leastOpacity is the weight of transparent pixels, whose colours so count only if there are no others.
+// leastOpacity is the weight of transparent pixels, so that their colours count only if all pixels are transparent.
 const leastOpacity = 0x1p-40
 
 func (p planeSums) hasHoles() bool {

@@ -113,11 +113,14 @@ func filterNotice(a Args, in operand, width, height int) notice {
 	return notice{}
 }
 
+// pickingFilters has the positions of the samples for the filters that do not average.
+var pickingFilters = map[string]func(scaling) []int{"nearest": leftSamples, "nearest-exact": middleSamples}
+
 // resizeTo returns the op for a call with the parameters filter and light. size returns the size of
 // the result.
 func resizeTo(a Args, size func(in Shape) (width, height int)) Op {
 	filter, t := a.Text("filter"), a.Type()
-	at := map[string]func(scaling) []int{"nearest": leftSamples, "nearest-exact": middleSamples}[filter]
+	at := pickingFilters[filter]
 	return fitted{ownAlpha: at != nil, ownNodata: at != nil, fit: func(in Shape) ([]Op, error) {
 		width, height := size(in)
 		out := Shape{width, height, in.Channels}

@@ -20,7 +20,8 @@ func (s sideBySideMover) PlaceZ(planes int) (scale, shift float64) {
 
 func newSideBySidePlanes(in Shape, parts []part) Volumetric {
 	s := sideBySidePlanes{newSideBySide(in, parts)}
-	if _, moves := parts[0].along().(PlaneMover); moves {
+	_, moves := parts[0].along().(PlaneMover)
+	if moves {
 		return sideBySideMover{s}
 	}
 	return s

@@ -56,7 +56,8 @@ func (c Call) AlongZ() bool { return c.Def.alongZ != nil && c.Def.alongZ(c.Args)
 // AlongZ reports whether any argument of Parse is a call that works on a volume.
 func AlongZ(args []string) bool {
 	return slices.ContainsFunc(args, func(arg string) bool {
-		if def := named(arg); def == nil || def.alongZ == nil {
+		def := named(arg)
+		if def == nil || def.alongZ == nil {
 			return false
 		}
 		call, err := parseCall(arg, true)
@@ -72,7 +73,7 @@ var overParam = Param{
 
 func overVolume(a Args) bool { return a.Text(overParam.Name) == "volume" }
 
-// errFlattened guards against an op that wraps a Volumetric, and would so compute each plane by itself.
+// errFlattened guards against an op that wraps a Volumetric, since it would compute each plane by itself.
 var errFlattened = errors.New("cannot work along z on such samples")
 
 // alongZ counts the steps and decisions that work along z.
@@ -125,7 +126,8 @@ func (s Stage) Undecided() Stage {
 func (s Stage) Tall(layout slabs.Layout) Stage {
 	s.Out.Height = layout.Len()
 	steps := []Step{{s.Global(), s.Out, s.Out}}
-	if g := s.Grid(); g != nil && g.Code.AlongZ() {
+	g := s.Grid()
+	if g != nil && g.Code.AlongZ() {
 		steps = slices.Insert(steps, 0, Step{g, s.Out, s.Out})
 	}
 	return Stage{Steps: steps, In: s.Out, Out: s.Out, InPixel: s.OutPixel, OutPixel: s.OutPixel, OverVolume: true, Layout: layout}
@@ -138,7 +140,8 @@ func (s Stage) Decide(runs []Rows, room Room) (Decision, error) {
 
 // emptyDecision returns that of a Global. all is the shape of the rows of all planes, and layout is zero for a picture.
 func emptyDecision(g Global, all Shape, layout slabs.Layout, runs []Rows, room Room) (Decision, error) {
-	if volume, ok := g.(VolumeGlobal); ok && layout.IsVolume() {
+	volume, ok := g.(VolumeGlobal)
+	if ok && layout.IsVolume() {
 		return volume.DecideVolume(Shape{all.Width, layout.Height, all.Channels}, layout, runs, room)
 	}
 	return g.Decide(all, runs, room)
@@ -151,7 +154,8 @@ type planeKeeper interface {
 
 // PlanesBytes returns the scratch memory of a Volumetric's applier that gets so many rows of a window of planes.
 func (s Step) PlanesBytes(rows, window int) int64 {
-	if k, ok := s.Op.(planeKeeper); ok {
+	k, ok := s.Op.(planeKeeper)
+	if ok {
 		return k.planesBytes(s.In, rows, window)
 	}
 	return 0

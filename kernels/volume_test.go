@@ -103,7 +103,8 @@ func (v typedVolume) reference(stages []Stage) (all []Planes) {
 		all = append(all, p.planes())
 	}
 	for _, step := range stages[0].Steps {
-		if op, ok := step.Op.(Volumetric); ok {
+		op, ok := step.Op.(Volumetric)
+		if ok {
 			all = op.ReferencePlanes(all)
 		}
 	}
@@ -152,7 +153,8 @@ func TestVolumetricsEqualReference(t *testing.T) {
 		}
 		boxRows := rapid.IntRange(1, 5).Draw(r, "box")
 		for _, path = range simd.Available() {
-			if diff := difference(in.through(t, boxRows, stages).rows(), got.rows()); diff != "" {
+			diff := difference(in.through(t, boxRows, stages).rows(), got.rows())
+			if diff != "" {
 				r.Fatalf("%s on %d × %v of %+v, with %v: %s", op, len(in), in[0].Shape, p.Pixel, path, diff)
 			}
 		}
@@ -215,7 +217,8 @@ func TestCarriedAlongZEqualsAlone(t *testing.T) {
 			if i > 0 && want[0].Type != part.InPixel.Type {
 				want = want.after(t, 9, Step{Op: restored(part.InPixel)})
 			}
-			if diff := difference(got.part(t, gotParts[i]).rows(), want.rows()); diff != "" || len(got) != len(want) {
+			diff := difference(got.part(t, gotParts[i]).rows(), want.rows())
+			if diff != "" || len(got) != len(want) {
 				r.Fatalf("%s on %+v with %+v, part %d: %d planes, want %d; %s", op, p.Pixel, with, i, len(got), len(want), diff)
 			}
 		}
@@ -244,7 +247,8 @@ func TestPlanesBytes(t *testing.T) {
 		runtime.ReadMemStats(&before)
 		op.BindPlanes(p.Shape, 9).ApplyPlanes(dst, src, 0, all)
 		runtime.ReadMemStats(&after)
-		if got, most := int64(after.TotalAlloc-before.TotalAlloc), step.PlanesBytes(len(src[0]), len(src)); got > most {
+		got, most := int64(after.TotalAlloc-before.TotalAlloc), step.PlanesBytes(len(src[0]), len(src))
+		if got > most {
 			t.Errorf("%s: %d bytes, want at most %d", call, got, most)
 		}
 	}
@@ -272,12 +276,14 @@ func TestBlurAlongZDefaults(t *testing.T) {
 		if same != "" {
 			want = meanOf(same + ",size-z=3").side
 		}
-		if got := meanOf(chain[0].String()).along; !slices.Equal(got, want) {
+		got := meanOf(chain[0].String()).along
+		if !slices.Equal(got, want) {
 			t.Errorf("%s: weights %v, want %v", op, got, want)
 		}
 	}
 	for _, op := range []string{"blur:size-z=0", "median:size=1"} {
-		if _, err := Parse([]string{op}); err == nil {
+		_, err := Parse([]string{op})
+		if err == nil {
 			t.Errorf("%s: no error", op)
 		}
 	}

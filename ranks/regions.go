@@ -108,7 +108,10 @@ func (r *Rank) feed(from *laneReader, decided bool) *recipe.Feed {
 func (w *laneWork) stepsIn(region regions.Region, tileRows int) []plan.Step {
 	stack := w.image.Stack
 	steps := plan.StepsIn(region.Rows, tileRows, stack.Out.Of(region.Plane).Shape)
-	for i := 0; len(stack.Out.Slab(region.Plane)) > 1 && i < len(steps); i++ {
+	if len(stack.Out.Slab(region.Plane)) == 1 {
+		return steps
+	}
+	for i := range steps {
 		steps[i].Ends = i == len(steps)-1 && stack.EndsSlab(region.Plane)
 	}
 	return steps

@@ -54,7 +54,8 @@ func (r *Rank) writeTable(ctx context.Context, stage int) (err error) {
 
 // lines returns this rank's part of the table, for which it may measure objects. They must be closed, even after an error.
 func (r *Rank) lines(ctx context.Context, p *recipe.Picture, stage int) (recipe.Lines, error) {
-	if lines := r.caller().LinesIn(p, r.decisions[stage].Decision); lines != nil {
+	lines := r.caller().LinesIn(p, r.decisions[stage].Decision)
+	if lines != nil {
 		return lines, nil
 	}
 	labels := r.decisions[stage].Decision.(kernels.Labelled)

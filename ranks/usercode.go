@@ -47,7 +47,8 @@ func (r *Rank) caller() recipe.Caller {
 
 // describedPlane returns the plane of INPUT that ranks share, or the first one of their volume.
 func (r *Rank) describedPlane() int {
-	if v := r.picture.Volume; v != nil {
+	v := r.picture.Volume
+	if v != nil {
 		return v.In[0]
 	}
 	return r.plane

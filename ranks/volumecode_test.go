@@ -141,7 +141,8 @@ func TestBlocksOfVolumes(t *testing.T) {
 			if !bytes.Equal(arrayOf(got), want) || calls != 0 {
 				t.Fatalf("%+v, %s, %+v: same samples: %v; %d calls are missing", z, job.Ops, s, bytes.Equal(arrayOf(got), want), calls)
 			}
-			if b := m.trial; !g.flat && job.Skips == nil && (b.Depth != min(g.block[0], g.size[0])+2*g.halo[0] || b.Planes != g.size[0]) {
+			b := m.trial
+			if !g.flat && job.Skips == nil && (b.Depth != min(g.block[0], g.size[0])+2*g.halo[0] || b.Planes != g.size[0]) {
 				t.Errorf("%s: the trial block has %d of %d planes", job.Ops, b.Depth, b.Planes)
 			}
 			if seed%3 == 0 {

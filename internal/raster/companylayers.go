@@ -32,7 +32,7 @@ func (all partners) withLayers(a *Arrangement, first *Reader) *Arrangement {
 		layered.Layer = make(metadata.Numbers, a.Count)
 		numbers, served := map[[2]int]int{}, map[int]int{}
 		for i := range layered.Layer {
-			plane := p.planes[a.First+i]
+			plane := p.planes[a.First+i][0]
 			key := [2]int{own[plane], served[plane]} // a volume that serves all times is a layer at each
 			served[plane]++
 			if _, known := numbers[key]; !known {
@@ -147,7 +147,7 @@ func (p *partner) uncachedLayers(planes []int, of *Arrangement, on target, grid 
 	if layers == nil || p.planes == nil {
 		return nil
 	}
-	r, err := p.aligned(p.planes[of.First+planes[0]], on, 1)
+	r, err := p.aligned(p.planes[of.First+planes[0]][0], on, 1)
 	if err != nil {
 		return nil // reading its planes reports it
 	}
@@ -159,7 +159,7 @@ func (p *partner) uncachedLayers(planes []int, of *Arrangement, on target, grid 
 	}
 	last := -1
 	for _, plane := range planes {
-		plane = p.planes[of.First+plane]
+		plane = p.planes[of.First+plane][0]
 		switch {
 		case plane <= last:
 			return nil

@@ -93,8 +93,8 @@ func (m *Mask) Of(plane int) (own MaskPlane, notices []string, err error) {
 	}
 	grid.width, grid.height = in.info.FullSize()
 	own.Planes = []int{0}
-	if m.under != nil {
-		own.Planes = m.under[m.first+plane]
+	if m.planes != nil {
+		own.Planes = m.planes[m.first+plane]
 	}
 	r, err := m.reader(own.Planes[0], 0)
 	if err = unlessFailed(m.file.in, err); err != nil {

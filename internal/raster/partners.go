@@ -22,8 +22,7 @@ type partner struct {
 	options Options
 	filter  string
 	flags   bool    // as in alignment
-	planes  []int   // for each plane of INPUT; nil if plane 0 serves all
-	under   [][]int // like planes, with all that a mask has there
+	planes  [][]int // for each plane of INPUT; only a mask may have several. It is nil if plane 0 serves all.
 
 	mu     sync.Mutex
 	levels map[int]planeSource
@@ -104,10 +103,7 @@ func (p *partner) open(f file, o Options, input func() (planeSource, error)) (er
 	}
 	source, err := input()
 	if err == nil {
-		p.under, err = matchPlanes(source.arrangement(), own.arrangement(), p.IsMask())
-	}
-	for _, planes := range p.under {
-		p.planes = append(p.planes, planes[0])
+		p.planes, err = matchPlanes(source.arrangement(), own.arrangement(), p.IsMask())
 	}
 	return err
 }
@@ -157,7 +153,7 @@ func (p *partner) reader(plane, level int) (*Reader, error) {
 // view returns the partner of a plane of INPUT, of which the job reads count. own says that the caller must close it.
 func (p *partner) view(plane, count int, on target) (_ *Reader, own bool, err error) {
 	if p.planes != nil {
-		r, err := p.aligned(p.planes[plane], on, 1)
+		r, err := p.aligned(p.planes[plane][0], on, 1)
 		return r, true, err
 	}
 	p.viewing.Lock()

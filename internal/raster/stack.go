@@ -166,7 +166,8 @@ func (r *Reader) formKey(o Options) formKey {
 	if o.Placed {
 		key.world = in.World()
 	}
-	if size := in.Image.PixelSize; o.Voxels && size != nil {
+	size := in.Image.PixelSize
+	if o.Voxels && size != nil {
 		key.pixel = *size
 	}
 	if in.AllNames != nil {

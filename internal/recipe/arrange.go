@@ -14,16 +14,11 @@ func (s *Stack) Source(plane int) int {
 		return plane
 	}
 	at := s.places[plane]
-	return at.sourceAt(len(at.Passes)-1, -1, at.z)
+	return at.sourceAt(at.last(), at.z)
 }
 
-// sourceAt returns the plane of INPUT nearest to plane z of a leg of a pass. -1 is the last leg.
-func (v *Volume) sourceAt(pass, leg, z int) int {
-	p := v.Passes[pass]
-	if leg < 0 {
-		leg = len(p.legs) - 1
-	}
-	l := p.legs[leg]
+// sourceAt returns the plane of INPUT nearest to plane z of a leg.
+func (v *Volume) sourceAt(l leg, z int) int {
 	return v.In[min(len(v.In)-1, int(float64(l.scaleZ*(float64(z)+0.5))+l.shiftZ))]
 }
 
@@ -31,8 +26,11 @@ func (v *Volume) sourceAt(pass, leg, z int) int {
 func (v *Volume) last() leg { return v.Passes[len(v.Passes)-1].end() }
 
 // movesPlanes reports whether OUTPUT has other planes of the volume than INPUT.
-func (v *Volume) movesPlanes() bool {
-	return v.last().planes != len(v.In) || v.last().shiftZ != 0 || v.last().scaleZ != 1
+func (v *Volume) movesPlanes() bool { return !v.last().hasPlanesOf(v) }
+
+// hasPlanesOf reports whether the leg's planes lie where those of the volume lie in INPUT.
+func (l leg) hasPlanesOf(v *Volume) bool {
+	return l.planes == len(v.In) && l.scaleZ == 1 && l.shiftZ == 0
 }
 
 // placeZ returns the scale and the shift along z after an op that gets so many planes.
@@ -80,15 +78,20 @@ func (s *Stack) arrangeSeries(i int) {
 			v.Out[z], series.Places[n] = first+n, metadata.Place{Z: z, C: v.Place.C, T: v.Place.T}
 		}
 	}
-	for n := 0; len(s.Result.Series) > 1 && n < len(series.Places); n++ {
-		series.Of = append(series.Of, first+n)
+	if len(s.Result.Series) > 1 {
+		for n := range series.Places {
+			series.Of = append(series.Of, first+n)
+		}
 	}
 	s.Result.Count += len(series.Places)
 }
 
 // resultForms returns the index in Forms for each plane of OUTPUT, or nil if there is only one.
 func (s *Stack) resultForms() (all []int) {
-	for plane := 0; s.form != nil && plane < s.Result.Count; plane++ {
+	if s.form == nil {
+		return nil
+	}
+	for plane := range s.Result.Count {
 		all = append(all, s.form[s.Source(plane)])
 	}
 	return all

@@ -1,7 +1,6 @@
 package recipe
 
 import (
-	"cmp"
 	"context"
 	"iter"
 
@@ -104,7 +103,7 @@ func (s *Stack) walk(l *Lane, f *Feed, t Task, use func(*walk) error) error {
 	input, done := s.inputsOf(f, t)
 	defer done()
 	w.input = input
-	w.describe = func(leg, z int) (*Picture, error) { return s.describeLeg(l, f, t, leg, z) }
+	w.describe = func(of leg, z int) (*Picture, error) { return s.describeLeg(l, f, t, of, z) }
 	return use(w)
 }
 
@@ -181,23 +180,9 @@ func (s *Stack) aloneVolume(
 			done = s.decode(&f, v.In[0], s.TaskReads(tasks))
 		}
 		if pass.calling != nil {
-			tasks, err = s.Tasks(v, i, nil), s.callAlone(ctx, l, &f, v, i, decision, advance)
-		}
-		for t := range tasks {
-			rows := s.ComputedBox(t).Rows
-			err = s.Walk(ctx, l, &f, t, func(z int, plane [][]byte) (err error) {
-				defer advance(t.Rows.Len())
-				if decision != nil {
-					return EachRow(pass.Layout.Number(z, rows.Lo), plane, decision.Put)
-				}
-				for _, tile := range rowset.Cut([]kernels.Rows{rows}, tilesize.Rows(pass.Deciding)) {
-					err = cmp.Or(err, put(s.Out.Top(v.Out[z])+tile.Lo, plane[tile.Lo-rows.Lo:tile.Hi-rows.Lo]))
-				}
-				return err
-			})
-			if err != nil {
-				break
-			}
+			err = s.callAlone(ctx, l, &f, v, i, decision, advance)
+		} else {
+			err = s.walkAlone(ctx, l, &f, tasks, decision, put, advance)
 		}
 		done()
 		if err != nil || decision == nil {
@@ -212,6 +197,33 @@ func (s *Stack) aloneVolume(
 			if err := s.volumeTableAlone(ctx, l, &f, v, decision); err != nil {
 				return err
 			}
+		}
+	}
+	return nil
+}
+
+// walkAlone computes the tasks of a pass. Their rows go to the decision, or to put if that is nil.
+func (s *Stack) walkAlone(
+	ctx context.Context, l *Lane, f *Feed, tasks iter.Seq[Task], decision kernels.Decision,
+	put func(y int, rows [][]byte) error, advance func(rows int),
+) error {
+	for t := range tasks {
+		pass, rows := t.Volume.Passes[t.Pass], s.ComputedBox(t).Rows
+		err := s.Walk(ctx, l, f, t, func(z int, plane [][]byte) error {
+			defer advance(t.Rows.Len())
+			if decision != nil {
+				return EachRow(pass.Layout.Number(z, rows.Lo), plane, decision.Put)
+			}
+			top := s.Out.Top(t.Volume.Out[z])
+			for _, tile := range rowset.Cut([]kernels.Rows{rows}, tilesize.Rows(pass.Deciding)) {
+				if err := put(top+tile.Lo, plane[tile.Lo-rows.Lo:tile.Hi-rows.Lo]); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+		if err != nil {
+			return err
 		}
 	}
 	return nil

@@ -117,6 +117,12 @@ func (p *Pass) form() regions.Form {
 	return regions.Form{Height: p.Layout.Height, RowBytes: p.Deciding.Out.RowBytes(), Step: p.Layout.Step}
 }
 
+// end returns the last leg.
+func (p *Pass) end() leg { return p.legs[len(p.legs)-1] }
+
+// handsOnRows reports whether the rows of a pass go to its Grid as they are read, without any plane in memory.
+func (p *Pass) handsOnRows() bool { return p.calling != nil && len(p.legs) == 1 }
+
 // streams reports whether some rows of the result cost only their share of the whole.
 func (p *Pass) streams() bool {
 	return !slices.ContainsFunc(p.legs, func(l leg) bool { return !l.streams() })
@@ -134,7 +140,8 @@ func (p *Pass) trace(b Box) []Box {
 			b = Box{kernels.Rows{Lo: first.Lo, Hi: last.Hi}.Clamp(l.planes), l.then.Op.InRows(b.Rows).Clamp(l.then.In.Height)}
 		}
 		all[i] = b
-		if b.Rows = l.reads(b.Rows); b.Rows.Len() == 0 { // as in a frame around the picture
+		b.Rows = l.reads(b.Rows)
+		if b.Rows.Len() == 0 { // as in a frame around the picture
 			break
 		}
 	}

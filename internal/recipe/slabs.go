@@ -43,8 +43,8 @@ func (s *Stack) EndsSlab(plane int) bool {
 	return slab[len(slab)-1] == plane
 }
 
-// orderSlabs sets Order, with the smallest layers that divide neither a slab nor a layer of INPUT. That of each plane is
-// in input, which may be nil.
+// orderSlabs sets Order, with the smallest layers that divide neither a slab nor a layer of INPUT. input has the layer of
+// each plane of INPUT, or is nil.
 func (s *Stack) orderSlabs(input []int) {
 	// A layer is known by one of its planes, to which the others lead.
 	leads, firsts := make([]int, s.Input.Count), make(map[int]int)
@@ -58,7 +58,8 @@ func (s *Stack) orderSlabs(input []int) {
 		return plane
 	}
 	for plane, layer := range input {
-		if first, ok := firsts[layer]; ok {
+		first, ok := firsts[layer]
+		if ok {
 			leads[find(plane)] = find(first)
 		} else {
 			firsts[layer] = plane
@@ -77,7 +78,8 @@ func (s *Stack) orderSlabs(input []int) {
 			layers, forms = append(layers, nil), append(forms, regions.Form{})
 		}
 		for _, member := range s.Out.Slab(plane) {
-			if f := s.slabForm(member); f.Step > forms[i].Step {
+			f := s.slabForm(member)
+			if f.Step > forms[i].Step {
 				forms[i] = f
 			}
 			layers[i] = append(layers[i], member)
@@ -105,9 +107,9 @@ func (s *Stack) slabForm(plane int) regions.Form {
 // WholeTurns extends regions of OUTPUT to the turns that they touch, if their planes share chunks. A lane must give the
 // sink one run of rows for each plane.
 func (s *Stack) WholeTurns(all []regions.Region) {
-	for i := 0; s.Out.Deep() && i < len(all); i++ {
-		if len(s.Out.Slab(all[i].Plane)) > 1 {
-			all[i] = s.Order.Turns(all[i])
+	for i, r := range all {
+		if len(s.Out.Slab(r.Plane)) > 1 {
+			all[i] = s.Order.Turns(r)
 		}
 	}
 }

@@ -179,7 +179,8 @@ func (p *Picture) takes(g *kernels.Grid, stream bool) bool {
 // CheckHostMemory refuses blocks, or the halos along z of some lanes, that are larger than all memory of this host.
 func (p *Picture) CheckHostMemory(lanes int) error {
 	all, _ := machine.Memory()
-	if need := int64(lanes) * p.Walking; need > all {
+	need := int64(lanes) * p.Walking
+	if need > all {
 		return &UsageError{fmt.Errorf("the halos along z need %d MiB, and a host has only %d MiB; use smaller sizes along z, a smaller option block, or fewer threads",
 			need>>20, all>>20)}
 	}

@@ -22,7 +22,8 @@ import (
 func (s *Stack) calling(v *Volume, pass int) *Picture {
 	own := *v.Passes[pass].calling
 	own.axisZ = s.axisZ(v, v.Passes[pass].end())
-	if g := s.maskedCalls[volumePass{v, pass}]; g != nil {
+	g := s.maskedCalls[volumePass{v, pass}]
+	if g != nil {
 		own.Stages = []kernels.Stage{own.Stages[0].WithGrid(g)}
 	}
 	return &own
@@ -40,9 +41,6 @@ func stepZ(z metadata.Axis, image metadata.Image) float64 {
 	}
 	return z.StepIn(image.PixelSize.Unit)
 }
-
-// end returns the last leg.
-func (p *Pass) end() leg { return p.legs[len(p.legs)-1] }
 
 // tallStage returns the stage that ranks plan for a pass before the last one.
 func (s *Stack) tallStage(v *Volume, pass int) kernels.Stage {
@@ -111,8 +109,8 @@ func (s *Stack) callerAlone(c Caller, in *raster.Stack, v *Volume) (Caller, erro
 
 // describeLeg implements walk.describe. After the first pass a rank may be unable to read INPUT, so the lane's Caller
 // must describe the volume.
-func (s *Stack) describeLeg(l *Lane, f *Feed, t Task, leg, z int) (*Picture, error) {
-	plane, own := t.Volume.sourceAt(t.Pass, leg, z), s.maskedLeg(t.Volume, t.Volume.Passes[t.Pass].legs[leg], z)
+func (s *Stack) describeLeg(l *Lane, f *Feed, t Task, of leg, z int) (*Picture, error) {
+	plane, own := t.Volume.sourceAt(of, z), s.maskedLeg(t.Volume, of, z)
 	l.Caller.Page = s.Input.Page(plane)
 	if t.Pass > 0 {
 		return own, nil

@@ -8,8 +8,8 @@ import (
 	"halorun/kernels"
 )
 
-// Skips has the blocks of each plane of INPUT. In a chain that works along z, a block is left out if it is in all planes
-// of INPUT under it.
+// Skips has the blocks of each plane of INPUT. In a chain that works along z, a block is left out only if all planes
+// of INPUT under it leave it out.
 
 // volumePass names a pass of a volume, since volumes share their Passes but not their masks.
 type volumePass struct {
@@ -25,15 +25,16 @@ func (s *Stack) skippedIn(v *Volume, l leg, call int, planes kernels.Rows) (skip
 	under := kernels.Rows{Lo: int(at(planes.Lo) + margin), Hi: int(math.Ceil(at(planes.Hi) - margin))}.Clamp(len(v.In))
 	var latest *Picture
 	for _, plane := range v.In[under.Lo:under.Hi] {
-		if p := s.masked[plane]; p != latest {
-			latest, skipped = p, both(skipped, p.grids()[len(p.sights)-len(l.sights)+call].Skipped)
+		p := s.masked[plane]
+		if p != latest {
+			latest, skipped = p, skippedByBoth(skipped, p.grids()[len(p.sights)-len(l.sights)+call].Skipped)
 		}
 	}
 	return skipped
 }
 
-// both returns the blocks that a and b skip. It modifies a, which may be nil to skip all.
-func both(a, b []bool) []bool {
+// skippedByBoth returns the blocks that a and b skip. It modifies a, which may be nil to skip all.
+func skippedByBoth(a, b []bool) []bool {
 	if a == nil {
 		return slices.Clone(b)
 	}
@@ -128,7 +129,7 @@ func (s *Stack) findNeeded(v *Volume, needed []kernels.Sparse) {
 		if known[slabs] == nil {
 			var skipped []bool
 			for slab := slabs.Lo; slab < slabs.Hi; slab++ {
-				skipped = both(skipped, g.Skipped[slab*each:][:each])
+				skipped = skippedByBoth(skipped, g.Skipped[slab*each:][:each])
 			}
 			known[slabs] = v.Passes[0].Deciding.Skipping(skipped).Input()
 		}

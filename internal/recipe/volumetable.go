@@ -67,7 +67,7 @@ func (s *Stack) labelPlaceIn(v *Volume) *labelPlace {
 	for _, pass := range s.labelledPasses(v) {
 		for _, l := range pass.legs {
 			at.scaleZ, at.shiftZ = l.scaleZ, l.shiftZ
-			at.unmoved = at.unmoved && l.planes == len(v.In) && l.scaleZ == 1 && l.shiftZ == 0
+			at.unmoved = at.unmoved && l.hasPlanesOf(v)
 		}
 	}
 	at.z = s.Input.Series[v.series].Z

@@ -19,7 +19,7 @@ type walk struct {
 	// input returns the Lane.Input for a plane of the pass's input.
 	input func(z int) (Input, error)
 	// describe tells the lane which plane a leg with user code computes, and returns the leg's picture for that plane.
-	describe func(leg, z int) (*Picture, error)
+	describe func(of leg, z int) (*Picture, error)
 	// tabled, unless nil, returns the last leg with the table of plane z, and prepares the lane for that table.
 	tabled  func(last *Picture, z int) (*Picture, error)
 	windows []window // by leg
@@ -56,17 +56,11 @@ func (w *walk) run(ctx context.Context, take func(z int, rows [][]byte) error) e
 	return nil
 }
 
-// handsOnRows reports whether the rows of a pass go to its Grid as they are read, without any plane in memory.
-func (p *Pass) handsOnRows() bool { return p.calling != nil && len(p.legs) == 1 }
-
 // read is run for the input of a Grid.
 func (w *walk) read(ctx context.Context, use func(z int, read kernels.Reader) error) (err error) {
 	l, b := w.legs[0], w.boxes[len(w.legs)-1]
 	if !w.handsOnRows() || l.reads(b.Rows).Len() == 0 {
-		return w.run(ctx, func(z int, rows [][]byte) error {
-			read, _ := inputOf(rows, b.Rows.Lo)(b.Rows, nil)
-			return use(z, read)
-		})
+		return w.run(ctx, func(z int, rows [][]byte) error { return use(z, readerOfRows(rows, b.Rows.Lo)) })
 	}
 	for z := b.Planes.Lo; z < b.Planes.Hi && err == nil; z++ {
 		if w.lane.Input, err = w.input(z); err != nil {
@@ -112,7 +106,7 @@ func (w *walk) plane(ctx context.Context, i, z int, dst [][]byte) (err error) {
 		input, err = inputOf(v.before, reads.Lo), w.stepAlong(ctx, i-1, z, reads, v.before)
 	}
 	if err == nil && l.RunsCode() {
-		l.Picture, err = w.describe(i, z)
+		l.Picture, err = w.describe(l, z)
 	}
 	if err == nil && w.tabled != nil && i == len(w.legs)-1 {
 		l.Picture, err = w.tabled(l.Picture, z)
@@ -141,15 +135,20 @@ func (w *walk) plane(ctx context.Context, i, z int, dst [][]byte) (err error) {
 	return nil
 }
 
-// inputOf returns the Input for rows in memory, the first of which is row top.
+// readerOfRows returns the Reader for rows in memory, the first of which is row top.
+func readerOfRows(rows [][]byte, top int) kernels.Reader {
+	return func(y int, dst [][]byte) error {
+		for i, row := range dst {
+			copy(row, rows[y-top+i])
+		}
+		return nil
+	}
+}
+
+// inputOf is readerOfRows as an Input.
 func inputOf(rows [][]byte, top int) Input {
 	return func(kernels.Rows, kernels.Sparse) (kernels.Reader, func() error) {
-		return func(y int, dst [][]byte) error {
-			for i, row := range dst {
-				copy(row, rows[y-top+i])
-			}
-			return nil
-		}, func() error { return nil }
+		return readerOfRows(rows, top), func() error { return nil }
 	}
 }
 

@@ -18,13 +18,15 @@ func TestBlocksOfVolumes(t *testing.T) {
 	b.Z, b.Planes, b.StepZ, b.Image.PixelSize = 7, 9, 2, &metadata.PixelSize{X: 0.5, Y: 0.25}
 
 	code.Args = "b[0]"
-	if _, err := p.Try(t.Context(), code, b); err == nil || !strings.Contains(err.Error(), "(3, 2, 1)") || !strings.Contains(err.Error(), "z=7") {
+	_, err := p.Try(t.Context(), code, b)
+	if err == nil || !strings.Contains(err.Error(), "(3, 2, 1)") || !strings.Contains(err.Error(), "z=7") {
 		t.Errorf("one plane for three: %v", err)
 	}
 	code.Returns = kernels.ReturnsRows
 	code.Args = "dict(middle=b[1, :, 0], z=0.5, at=[info.z, info.halo_z, info.depth], size=info.voxel_size)"
 	returned, err := p.Try(t.Context(), code, b)
-	if got, _ := table.CSV(returned.Rows); got != "x,y,z,middle1,middle2,at1,at2,at3,size1,size2,size3\n0,0,0.5,3,4,7,1,9,0.5,0.25,2\n" {
+	got, _ := table.CSV(returned.Rows)
+	if got != "x,y,z,middle1,middle2,at1,at2,at3,size1,size2,size3\n0,0,0.5,3,4,7,1,9,0.5,0.25,2\n" {
 		t.Errorf("%q, %v", got, err)
 	}
 }

@@ -98,7 +98,8 @@ func (v voxels) deal(t testing.TB, r Rule, order []int, ranks int, memory int64,
 		}
 		if order != nil && number%3 == 0 {
 			back := make([]byte, len(marks))
-			if err := to.Local(number, back); err != nil || !slices.Equal(back, marks) {
+			err := to.Local(number, back)
+			if err != nil || !slices.Equal(back, marks) {
 				t.Fatalf("row %d: %v, marks %x, want %x", number, err, back, marks)
 			}
 		}
@@ -165,7 +166,8 @@ func TestVolumeEqualsFlood(t *testing.T) {
 		memory := int64(rng.IntN(20000))
 		all := v.deal(t, r, order, ranks, memory, scratch)
 		resolve(t, all, 1+rng.IntN(3), int64(1+rng.IntN(20)))
-		if _, errs := resolve(t, all, 1+rng.IntN(3), 0); errors.Join(errs...) != nil {
+		_, errs := resolve(t, all, 1+rng.IntN(3), 0)
+		if errors.Join(errs...) != nil {
 			t.Fatal(seed, errs)
 		}
 		for _, one := range all {

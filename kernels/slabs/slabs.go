@@ -10,7 +10,7 @@
 //	└───────┘ └───────┘ └───────┘       └───────┘
 //	 a slab of three planes              the rest
 //
-// Whoever follows these numbers walks along z through a few rows, and so needs no memory for whole planes.
+// A lane that follows these numbers walks along z through a few rows, and so needs no memory for whole planes.
 package slabs
 
 import "iter"

@@ -20,7 +20,8 @@ func TestNumbers(t *testing.T) {
 			y := r.Lo
 			for run := range l.Runs(r.Plane, r.Rows) {
 				for n := run.Lo; n < run.Hi; n++ {
-					if z, row := l.At(n); n != next || z != r.Plane || row != y {
+					z, row := l.At(n)
+					if n != next || z != r.Plane || row != y {
 						t.Fatalf("row %d of plane %d has the number %d, which is at %d, %d; want %d", y, r.Plane, n, row, z, next)
 					}
 					y, next = y+1, next+1

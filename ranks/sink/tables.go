@@ -42,7 +42,8 @@ func (s *levels) joinTables(ctx context.Context) error {
 		taken = rowset.Union(taken, planes)
 	}
 	for plane := range holders {
-		if at := s.TableAt(plane); !taken.Has(kernels.Rows{Lo: at, Hi: at + 1}) {
+		at := s.TableAt(plane)
+		if !taken.Has(kernels.Rows{Lo: at, Hi: at + 1}) {
 			return fmt.Errorf("no rank has the table of plane %d", at)
 		}
 	}

@@ -249,7 +249,8 @@ func (m *Image) add(files *chunkFiles, t transform) {
 		Compression: cmp.Or(files.packing.name, "none"), files: files, transform: t,
 	}
 	l.Depth, l.ChunkDepth = 1, 1
-	if z := m.depthAxis(); z >= 0 {
+	z := m.depthAxis()
+	if z >= 0 {
 		l.Depth, l.ChunkDepth = files.shape[m.Axes[z].index], files.chunk[m.Axes[z].index]
 	}
 	m.Levels = append(m.Levels, l)

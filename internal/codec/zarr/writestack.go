@@ -167,7 +167,8 @@ func (w *StackWriter) sample(i int, read pyramid.ReadFile, readers *errgroup.Gro
 func (w *StackWriter) windowChunks(l pyramid.Layout, planes []int) (all []pyramid.Chunk) {
 	last := len(l.Levels) - 1
 	for _, plane := range planes {
-		if _, at := w.locate(plane); l.Depths != nil && at.Z > 0 {
+		_, at := w.locate(plane)
+		if l.Depths != nil && at.Z > 0 {
 			continue
 		}
 		for slab := range l.Slabs(last) {

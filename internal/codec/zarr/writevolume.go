@@ -34,7 +34,8 @@ func (o Output) volumeLevels() (sizes []pyramid.Size, depths []int) {
 // elongation returns how many times as long the voxels of level 0 are along z as across, or 1 if that is unknown.
 func (o Output) elongation() float64 {
 	x, y, z := o.Axes.X, o.Axes.Y, o.Z
-	if p := o.Parent; p != nil {
+	p := o.Parent
+	if p != nil {
 		x, y, z = spread(x, p.X, o.Width), spread(y, p.Y, o.Height), spread(z, p.Z, z.Size)
 	}
 	return cmp.Or(min(metadata.StepRatio(z, x), metadata.StepRatio(z, y)), 1)

@@ -26,7 +26,8 @@ func TestLevelsHalveZUnlessVoxelsAreLong(t *testing.T) {
 	} {
 		o := Output{Size: pyramid.Size{Width: c.side, Height: c.side}, Samples: pyramid.Samples{Channels: 1}, Block: 16, BlockZ: 4, Z: c.z}
 		o.Axes.X, o.Axes.Y, o.Z.Size = c.across, c.across, 101
-		if got := NewWriter(o).Layout().Depths; !slices.Equal(got, c.want) {
+		got := NewWriter(o).Layout().Depths
+		if !slices.Equal(got, c.want) {
 			t.Errorf("%s: the levels have %v planes, want %v", name, got, c.want)
 		}
 	}

@@ -81,7 +81,8 @@ func (l *Lane) Put(ctx context.Context, plane, y int, rows [][]byte) (made bool,
 		return false, cmp.Or(put(&l.sheet, l.sheet.rows), put(&l.waiting, l.waiting.rows))
 	}
 	for ; l.sheet.rows.Len() > 0; made = true {
-		if err := put(&l.sheet, l.sheet.rows); err != nil || given.Hi < l.sheet.rows.Hi {
+		err = put(&l.sheet, l.sheet.rows)
+		if err != nil || given.Hi < l.sheet.rows.Hi {
 			return made, err
 		}
 		if err := l.advance(ctx); err != nil {
@@ -99,7 +100,8 @@ func errOutOfTurn(plane, y int) error {
 func (l *Lane) beginPlane(plane, y int) error {
 	slab, before := l.c.Slab(plane), l.plane
 	l.plane = plane
-	if i := slices.Index(slab, plane); i > 0 {
+	i := slices.Index(slab, plane)
+	if i > 0 {
 		if slab[i-1] != before || l.turn != (pyramid.Span{Lo: y, Hi: l.next}) {
 			return errOutOfTurn(plane, y)
 		}
@@ -120,7 +122,8 @@ func (l *Lane) begin(b ChunkRow) {
 
 // following returns the rows that the chunk row after the present one needs. They are none at the end of a plane.
 func (l *Lane) following() pyramid.Span {
-	if _, row := l.p.split(l.chunkRow); row+1 < l.p.ChunkRows(0) {
+	_, row := l.p.split(l.chunkRow)
+	if row+1 < l.p.ChunkRows(0) {
 		return l.p.Needs(ChunkRow{Row: row + 1})
 	}
 	return pyramid.Span{Lo: l.p.Levels[0].Height, Hi: l.p.Levels[0].Height}
@@ -138,17 +141,19 @@ func (l *Lane) advance(ctx context.Context) error {
 	for _, row := range rows {
 		l.carried = append(l.carried, row...)
 	}
-	if err := l.Make(ctx, l.chunkRow); err != nil || next.Len() == 0 {
+	err = l.Make(ctx, l.chunkRow)
+	if err != nil || next.Len() == 0 {
 		l.sheet.rows = pyramid.Span{}
 		return err
 	}
 	l.chunkRow.Row++
 	l.begin(l.chunkRow)
 	for z := planes.Lo; z < last && next.Hi <= l.turn.Hi; z++ {
-		if rows, err = l.waiting.whole(one(z), next); err == nil {
-			err = l.sheet.put(z, next.Lo, rows...)
-		}
+		rows, err := l.waiting.whole(one(z), next)
 		if err != nil {
+			return err
+		}
+		if err := l.sheet.put(z, next.Lo, rows...); err != nil {
 			return err
 		}
 	}

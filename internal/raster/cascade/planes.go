@@ -72,7 +72,7 @@ func NewPlanes(forms []Pyramid, form []int, count int, volumes [][]int) *Planes 
 	return s
 }
 
-// placeOf takes a plane whose chunks are flat for a volume of its own.
+// placeOf returns the first plane of a plane's volume, and its z. A plane with flat chunks is a volume of its own.
 func (s *Planes) placeOf(plane int) (first, z int) {
 	if s.voxels == nil || s.voxels[plane].planes == nil {
 		return plane, 0
@@ -102,7 +102,8 @@ func (s *Planes) ChunkRowOf(plane, row int) ChunkRow {
 
 // owned returns the number of a level's chunk rows that belong to a plane.
 func (s *Planes) owned(plane, level int) int {
-	if _, z := s.placeOf(plane); z > 0 {
+	_, z := s.placeOf(plane)
+	if z > 0 {
 		return 0
 	}
 	return s.Of(plane).count(level)
@@ -152,10 +153,11 @@ func (s *Planes) Number(b ChunkRow) int {
 
 // At returns the chunk row with a number.
 func (s *Planes) At(number int) ChunkRow {
-	if plane := lastAtMost(s.full, number); plane >= 0 && number < s.full[plane]+s.owned(plane, 0) {
+	plane := lastAtMost(s.full, number)
+	if plane >= 0 && number < s.full[plane]+s.owned(plane, 0) {
 		return ChunkRow{plane, 0, number - s.full[plane]}
 	}
-	plane := lastAtMost(s.reduced, number)
+	plane = lastAtMost(s.reduced, number)
 	p := s.Of(plane)
 	b := ChunkRow{plane, len(p.Levels) - 1, number - s.reduced[plane]}
 	for ; b.Row >= p.count(b.Level); b.Level-- {

@@ -52,7 +52,8 @@ func (s Shape) reduced(b ChunkRow) pyramid.Span {
 func (s Shape) Needs(b ChunkRow) pyramid.Span {
 	_, row := s.split(b)
 	rows := s.Rows(b.Level, row)
-	if next := s.reduced(b); next.Len() > 0 && !(s.Disjoint && b.Level == 0) {
+	next := s.reduced(b)
+	if next.Len() > 0 && !(s.Disjoint && b.Level == 0) {
 		rows.Hi = max(rows.Hi, s.Rounding.Sources(next, s.Levels[b.Level].Height).Hi)
 	}
 	return rows
@@ -85,7 +86,8 @@ func (s Shape) RowsOf(k Key) pyramid.Span {
 
 // parts returns those of a fragment.
 func (s Shape) parts(k Key) (all []part) {
-	if top := k.From * s.Chunk.Height; s.straddles(k, top) {
+	top := k.From * s.Chunk.Height
+	if s.straddles(k, top) {
 		all = append(all, part{rows: one(top), rim: true, completes: one(top/2 - 1)})
 	}
 	rows, planes, has := s.RowsOf(k), s.PlanesOf(k.ChunkRow), s.PlanesOf(k.source())
@@ -104,7 +106,8 @@ func (s Shape) parts(k Key) (all []part) {
 			all = append(all, rim)
 		}
 	}
-	if end := (k.From + 1) * s.Chunk.Height; s.straddles(k, end) {
+	end := (k.From + 1) * s.Chunk.Height
+	if s.straddles(k, end) {
 		all = append(all, part{rows: pyramid.Span{Lo: end - 2, Hi: end}, rim: true})
 	}
 	return all
@@ -128,7 +131,8 @@ func (s Shape) Fragments(b ChunkRow) (keys []Key) {
 	half, each := s.Chunk.Height/2, s.ChunkRows(b.Level-1)
 	for row := rows.Lo / half; row*half <= rows.Hi && row < each; row++ {
 		for slab := s.SlabOf(planes.Lo); slab <= s.SlabOf(planes.Hi-1); slab++ {
-			if k := (Key{b, slab*each + row}); s.hasFragment(k) {
+			k := Key{b, slab*each + row}
+			if s.hasFragment(k) {
 				keys = append(keys, k)
 			}
 		}
@@ -149,7 +153,8 @@ func (s Shape) products(b ChunkRow) (keys []Key) {
 	}
 	for slab := slabs.Lo; slab < slabs.Hi; slab++ {
 		for row := max(0, ownRow/2-1); row < min(ownRow/2+2, each); row++ {
-			if k := (Key{ChunkRow{b.Plane, next, slab*each + row}, b.Row}); s.hasFragment(k) {
+			k := Key{ChunkRow{b.Plane, next, slab*each + row}, b.Row}
+			if s.hasFragment(k) {
 				keys = append(keys, k)
 			}
 		}

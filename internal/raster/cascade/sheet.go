@@ -32,7 +32,7 @@ func (s *sheet) begin(first int, rows pyramid.Span, rowBytes int) {
 func (s *sheet) index(z, y int) int { return (z-s.first)*s.rows.Len() + y - s.rows.Lo }
 
 // put copies whole rows of plane z, from y on.
-func (s *sheet) put(z, y int, rows ...[]byte) (err error) {
+func (s *sheet) put(z, y int, rows ...[]byte) error {
 	if s.memory == nil && len(rows) > 0 {
 		s.memory = machine.Large(s.budget)
 	}
@@ -50,6 +50,7 @@ func (s *sheet) put(z, y int, rows ...[]byte) (err error) {
 	return nil
 }
 
+// flush writes the buffer to the scratch file.
 func (s *sheet) flush(at int64) (err error) {
 	if s.file == nil {
 		if s.file, err = scratch.New(s.create); err != nil {

@@ -70,7 +70,8 @@ func (l *Lane) Row(labels kernels.Labelled, number int, pixels []byte) (err erro
 	}
 	if err != nil && inVolume {
 		return fmt.Errorf("z=%d: %w", z, err)
-	} else if err != nil {
+	}
+	if err != nil {
 		return err
 	}
 	step, a := len(pixels)/l.layout.Width, 0

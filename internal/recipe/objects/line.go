@@ -41,7 +41,8 @@ func (l *Layout) appendAlongZ(b []byte, o *object) []byte {
 	z := o.z.float() / area
 	b = table.AppendInt(append(b, ','), int64(o.front))
 	b = appendNumber(table.AppendInt(append(b, ','), int64(o.back-o.front)), z)
-	if w := l.world; w != nil && w.alongZ != nil {
+	w := l.world
+	if w != nil && w.alongZ != nil {
 		b = appendNumber(appendNumber(b, float64(w.z[0]*z)+w.z[1]), area*w.area*w.z[0])
 	}
 	return b

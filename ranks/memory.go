@@ -237,6 +237,9 @@ func (j Job) otherCures(p *recipe.Picture, size int, least int64) (advice string
 	if single.MinMemory(p, size) <= most {
 		advice += ", or fewer threads per rank"
 	}
+	if p.Output.BlockZ > 1 {
+		advice += ", or smaller chunks with option block or option block-z"
+	}
 	for _, s := range p.Stages {
 		if g := s.Grid(); g != nil { // other steps point to it, so a copy would not do
 			defer func(was kernels.Grid) { *g = was }(*g)
@@ -313,14 +316,15 @@ func (r *Rank) heldBytes() int64 {
 	const plenty, eachLane = 192 << 20, 64 << 20
 	// The halo of a volume's turn waits for all planes, so it would fill any memory.
 	const forVolumes = 128 << 20
-	if r.job.Memory == 0 && (r.image.Stack.Volumes != nil || r.image.Stack.Out.Deep()) {
-		return min(r.memory(), forVolumes) >> min(r.job.Shrink, 8)
+	if r.job.Memory > 0 {
+		decoder, _ := r.job.decoding()
+		return decoder
 	}
-	if r.job.Memory == 0 {
-		return min(r.memory(), max(plenty, int64(r.plan.Lanes)*eachLane)) >> min(r.job.Shrink, 8)
+	most := max(plenty, int64(r.plan.Lanes)*eachLane)
+	if r.image.Stack.Volumes != nil || r.image.Stack.Out.Deep() {
+		most = forVolumes
 	}
-	decoder, _ := r.job.decoding()
-	return decoder
+	return min(r.memory(), most) >> min(r.job.Shrink, 8)
 }
 
 // cacheBytes returns the memory for decoded rows of INPUT.

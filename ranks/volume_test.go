@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 
@@ -135,4 +136,28 @@ func fileWith(t *testing.T, format string, content []byte) ranks.File {
 	f := emptyOutput(t, format)
 	must(t, os.WriteFile(f.Path, content, 0o666))
 	return f
+}
+
+// The distance of the planes stays true from one container to the next.
+func TestGeometryKeepsTheVoxelSize(t *testing.T) {
+	t.Parallel()
+	dir := teststack.Zarr{Shape: [4]int{1, 6, 9, 11}, Chunk: [4]int{1, 2, 9, 11}}.Write(t, filepath.Join(t.TempDir(), "0"))
+	const image = `{"multiscales": [{"version": "0.4", "axes": [{"name": "t", "type": "time"}, {"name": "z", "type": "space", "unit": "micrometer"},
+		{"name": "y", "type": "space", "unit": "micrometer"}, {"name": "x", "type": "space", "unit": "micrometer"}],
+		"datasets": [{"path": "0", "coordinateTransformations": [{"type": "scale", "scale": [1, 2, 1, 1]}, {"type": "translation", "translation": [0, 100, 0, 0]}]}]}]}`
+	dir = filepath.Dir(dir)
+	must(t, os.WriteFile(filepath.Join(dir, ".zgroup"), []byte(`{"zarr_format": 2}`), 0o666))
+	must(t, os.WriteFile(filepath.Join(dir, ".zattrs"), []byte(image), 0o666))
+	in := zarrFile(t, dir)
+	for _, c := range []struct{ op, size, first string }{
+		{"resize:planes=12", "1", "99.5"}, {"crop:z=3", "1", "102.5"}, {"resize:planes=3,filter=area", "3", "103.5"},
+	} {
+		tiff := run(t, ranks.Job{Input: in, Recipe: recipe.Recipe{Ops: []string{c.op}, Format: "ome-tiff"}}, setup{size: 2})
+		for _, want := range []string{`PhysicalSizeZ="` + c.size + `"`, `PositionZ="` + c.first + `"`} {
+			if !bytes.Contains(tiff, []byte(want)) {
+				t.Errorf("%s: no %s in %s", c.op, want, tiff[max(0, bytes.Index(tiff, []byte("<Pixels"))):][:600])
+			}
+		}
+		in = fileWith(t, "tif", tiff)
+	}
 }

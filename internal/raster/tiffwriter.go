@@ -137,7 +137,7 @@ func tiffStack(o Output, planes *cascade.Planes) error {
 		return lacking(errors.New(s.NoAxes))
 	case s.Strip && !f.OME:
 		f.Series = nil
-	case !s.Strip && s.Input != nil:
+	case !s.Strip && s.Input != nil && s.Pages != nil:
 		f.Source = s.Input.Source()
 	}
 	planes.File = f

@@ -90,7 +90,7 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 		if chain, err = kernels.Parse(q.Ops); chain.Untried() >= 0 {
 			return q.assume(chain, info, reading)
 		} else if err == nil && !q.stacked && !q.passOn && slices.ContainsFunc(chain, kernels.Call.AlongZ) {
-			err = errNoZ(chain, "the job has only one plane; it needs a stack as INPUT, and OME-Zarr, TIFF or .npy as OUTPUT")
+			err = errNoZ(chain, "the job reads single planes; it needs all planes of a stack, in one OME-Zarr, TIFF or .npy as OUTPUT, and option axes=zyx for an array")
 		} else if err == nil {
 			stages, err = build(chain)
 		}

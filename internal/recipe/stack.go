@@ -144,7 +144,7 @@ func (q Request) describeStack(info raster.Info) (*Picture, error) {
 		p.Output.Z = s.Forms[0].Output.Z
 	}
 	out := &raster.OutputStack{Arrangement: s.Result, Form: s.resultForms(), Name: q.Output, Strip: q.Read.Strip}
-	out.Changes, out.Changes.Projected = p.Changes(), s.Result.Projected
+	out.Changes, out.Changes.Projected, out.AlongZ = p.Changes(), s.Result.Projected, s.Result != s.Input.Arrangement
 	for _, c := range chain {
 		out.Moved = out.Moved || c.Def.Content // trim may cut any page, even if it spares the first
 		out.Revalued = out.Revalued || c.Def.Decodes

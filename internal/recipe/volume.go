@@ -68,7 +68,7 @@ func (s *Stack) findVolumes() error {
 		s.firstVolumes = append(s.firstVolumes, len(s.Volumes))
 	}
 	if !slices.ContainsFunc(s.Volumes, func(v *Volume) bool { return len(v.In) > 1 }) {
-		return errors.New("INPUT has no planes along z; if its axes are misnamed, name them with option axes, as in axes=zyx")
+		return errors.New("the job reads no planes along z; leave out option project, or name the axes of INPUT with option axes=zyx")
 	}
 	for _, v := range s.Volumes {
 		first := s.Plane(v.In[0])
@@ -119,7 +119,8 @@ func (s *Stack) orderVolumes() {
 			pass.layOut(step)
 			form.Walking = max(form.Walking, pass.memory(step))
 		}
-		if last := v.Passes[len(v.Passes)-1]; form.OnlyTable() { // its rows only stand for whole planes
+		last := v.Passes[len(v.Passes)-1]
+		if form.OnlyTable() { // its rows only stand for whole planes
 			last.layOut(last.Layout.Height)
 		}
 	}

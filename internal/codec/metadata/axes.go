@@ -73,10 +73,12 @@ func (a Axis) StepIn(unit string) float64 {
 	switch {
 	case own == unit:
 		return a.Step
-	case micrometres[unit] == 0:
+	case micrometres[unit] != 0 && micrometres[own] != 0: // their ratios round less than those of metres
+		return a.Step * micrometres[own] / micrometres[unit]
+	case metresIn[unit] == 0:
 		return 0
 	}
-	return a.Step * micrometres[own] / micrometres[unit]
+	return a.Step * metresIn[own] / metresIn[unit]
 }
 
 // StepRatio returns how many times as long the step of a is as that of b, or 0 if that is unknown. Beside a step without a

@@ -32,6 +32,7 @@ type Changes struct {
 	Moved, Revalued bool // as in Picture
 	Projected       bool // each page stands for all stored ones along the z axis
 	Banded          bool // and for all along c
+	AlongZ          bool // the pages lie elsewhere along z, as Series says
 }
 
 // StackPage is a page of a Stack.

@@ -118,7 +118,7 @@ func (m *omeSeries) newPixels(i int, s *Stack) string {
 	}
 	p := first.pixels
 	edits := slices.Concat(p.set("SizeZ", m.sizes[0]), p.set("SizeC", m.sizes[1]*first.Form.Bands), p.set("SizeT", m.sizes[2]))
-	if projected {
+	if projected || s.AlongZ {
 		edits = append(edits, p.unset("PhysicalSizeZ", "PhysicalSizeZUnit")...)
 	}
 	var b strings.Builder
@@ -156,11 +156,23 @@ func (m *omeSeries) newPixels(i int, s *Stack) string {
 				if page.Apart {
 					at[1] = at[1]*page.Form.Bands + n.count("TheC", 0)
 				}
-				b.Write(n.with(slices.Concat(n.set("TheZ", at[0]), n.set("TheC", at[1]), n.set("TheT", at[2]))))
+				edits := slices.Concat(n.set("TheZ", at[0]), n.set("TheC", at[1]), n.set("TheT", at[2]))
+				if s.AlongZ {
+					edits = append(edits, m.known.Z.position(n, at[0])...)
+				}
+				b.Write(n.with(edits))
 			}
 		}
 	}
 	return b.String() + p.end()
+}
+
+// position returns the edits that give an element Plane the position of plane z, or none if that is unknown.
+func (a Axis) position(plane *node, z int) []edit {
+	if a.Step == 0 || measure("PositionZ", 1, a.Unit) == nil || plane.get("PositionZUnit") == "" {
+		return plane.unset("PositionZ", "PositionZUnit")
+	}
+	return slices.Concat(plane.set("PositionZ", decimal(a.Origin+float64(a.Step*float64(z)))), plane.set("PositionZUnit", a.Unit))
 }
 
 // position returns the number of a page's plane, if the planes have the given DimensionOrder.

@@ -33,7 +33,7 @@ func (p *plan) stretches() bool {
 func (p *plan) invert() {
 	l, white := p.l, int(p.white)
 	if p.stretches() {
-		if p.plain() && l.Bits < 8 && 255%white == 0 {
+		if p.plain() && l.Bits < 8 && !l.Padded && 255%white == 0 {
 			p.colours.from.gain = byte(255 / white)
 		} else {
 			half := map[Manner]int{Libtiff: white / 2}[l.Manner]

@@ -34,6 +34,9 @@ type source struct{ plane, at int }
 // gathered returns a chain without stages for some bands, from 1.
 func (l Layout) gathered(bands ...int) chain {
 	g := gatherer{run: 1, step: l.Bands, bits: l.Bits, size: l.Type.Bytes(), big: l.Big && l.Bits > 8, gain: 1}
+	if l.Padded {
+		g.bits = 8 * g.size
+	}
 	g.half = l.Type.IsFloat() && l.Bits == 16
 	for _, b := range bands {
 		s := source{at: b - 1}

@@ -22,6 +22,7 @@ type Layout struct {
 	// Bits is the size of a stored sample. Samples that do not fill whole bytes are packed, the highest
 	// bit first. A Float32 of 16 bits is IEEE's binary16.
 	Bits   int
+	Padded bool // such samples are not packed: each has the bytes of its Type
 	Big    bool // big-endian
 	Bands  int  // with alpha
 	Planar bool // each band has rows of its own

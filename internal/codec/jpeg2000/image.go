@@ -6,6 +6,10 @@ import (
 	"bytes"
 	"image"
 	"io"
+	"sync"
+	"sync/atomic"
+
+	"halorun/internal/codec/jpeg"
 )
 
 // Space is the colour space of the pixels that Read gives.
@@ -24,7 +28,7 @@ const (
 
 // Image is an open picture. Its methods are safe for concurrent use.
 type Image struct {
-	// Channels counts the samples of a pixel, after the palette is applied: colours first, then alpha, then others.
+	// Channels counts the samples of a pixel, after the palette is applied: the colours, then the others as stored.
 	Channels int
 	// Bits is the depth of the deepest channel, 1 to 16. Samples keep their stored values; only alpha of fewer bits
 	// is scaled to this depth. Signed samples are in two's complement of SampleBytes.
@@ -42,12 +46,28 @@ type Image struct {
 	// PerMetreX and PerMetreY are the resolution in pixels, or 0.
 	PerMetreX, PerMetreY float64
 
-	tolerance tolerance
-}
+	src  source
+	size int64
+	frame
+	defaults parameters
+	unit     image.Point // of the reference grid in a pixel: more than 1 if all components are subsampled
+	levels   int
+	channels []channel
+	uses     [][]int // the channels of each component
+	toRGB    func(row []byte, pixelBytes, bits, sampleBytes int)
 
-// Grid cuts a level into areas that share few code-blocks, as chunkrows.Grid does. Left and Top say how far the first
-// area reaches out of the picture.
-type Grid struct{ Width, Height, Left, Top int }
+	body    span // from the first tile-part on
+	tlm     pieces
+	ppm     []byte
+	finding sync.Mutex
+	found   *directory
+
+	tileTables int64 // estimate of the bytes for one tile
+	tileCache  cache[int, *tile]
+	blockCache cache[blockName, any]
+	decoded    atomic.Int64
+	tolerance  tolerance
+}
 
 const (
 	boxSignature    = "\x00\x00\x00\x0cjP  \r\n\x87\n"
@@ -61,37 +81,109 @@ func Detect(head []byte) bool {
 
 // Open reads the headers of a JP2 file or a raw codestream. Other parts of the standard give an *UnsupportedError,
 // here or in Read.
-func Open(r io.ReaderAt, size int64) (*Image, error) { return nil, errShort }
+func Open(r io.ReaderAt, size int64) (*Image, error) {
+	m, err := open(source{r: r}, size)
+	if err == nil && m.Space == Unknown && m.hasHalvedChroma() { // OpenJPEG guesses the same
+		m.Space, m.toRGB = RGB, fromSYCC
+	}
+	return m, err
+}
 
 // OpenTile is Open for a tile of a TIFF. It is cheap: it does not copy data, and all pictures share the memory of
 // Read. The caller says whether the components are YCbCr, which Read then converts to RGB as OpenSlide does.
-func OpenTile(data []byte, ycbcr bool) (*Image, error) { return nil, errShort }
+func OpenTile(data []byte, ycbcr bool) (*Image, error) {
+	m, err := open(source{bytes.NewReader(data), []heldBytes{{0, data}}}, int64(len(data)))
+	if err == nil && ycbcr && m.Channels >= 3 && !m.Signed {
+		m.Space, m.toRGB = RGB, fromSYCC
+		if m.Bits == 8 {
+			m.toRGB = fromSlideYCbCr
+		}
+	}
+	return m, err
+}
+
+func open(src source, size int64) (*Image, error) {
+	m, stream := &Image{src: src, size: size}, span{0, size}
+	var boxes colourBoxes
+	c := m.src.cursor(stream)
+	head := c.take(len(boxSignature))
+	if c.err != nil {
+		return nil, c.err
+	}
+	if string(head) == boxSignature {
+		var err error
+		stream, err = m.parseBoxes(&boxes)
+		if stream.at == 0 {
+			return nil, err
+		}
+		if err := m.tolerance.accept(jpeg.Untidy, err); err != nil {
+			return nil, err
+		}
+		m.tolerance.first = err
+	}
+	if err := m.parseCodestream(stream); err != nil {
+		return nil, err
+	}
+	if err := m.describe(boxes); err != nil {
+		return nil, err
+	}
+	m.findLevels()
+	m.estimateTables()
+	return m, nil
+}
+
+func (m *Image) findLevels() {
+	m.levels = mostLevels + 1
+	for i, c := range m.components {
+		m.unit = image.Pt(divisor(m.unit.X, c.step.X), divisor(m.unit.Y, c.step.Y))
+		m.levels = min(m.levels, m.defaults.components[i].levels+1)
+		for m.samplesOf(m.bounds, i, m.levels-1).Empty() {
+			m.levels--
+		}
+	}
+	for m.levelBounds(m.levels - 1).Empty() {
+		m.levels--
+	}
+}
+
+// divisor returns the greatest common divisor.
+func divisor(a, b int) int {
+	for b != 0 {
+		a, b = b, a%b
+	}
+	return a
+}
+
+func (m *Image) hasHalvedChroma() bool {
+	return len(m.components) == 3 && !m.Paletted && !m.Signed && m.ratio(0) == image.Pt(1, 1) &&
+		m.ratio(1) == m.ratio(2) && m.ratio(1).X == 2 && m.ratio(1).Y <= 2
+}
+
+// ratio returns how many pixels show each sample of a component.
+func (m *Image) ratio(component int) image.Point { return divide(m.components[component].step, m.unit) }
 
 // SampleBytes returns 1 for up to 8 bits, and otherwise 2. Samples are little-endian.
 func (m *Image) SampleBytes() int { return (m.Bits + 7) / 8 }
 
+func (m *Image) pixelBytes() int { return m.Channels * m.SampleBytes() }
+
 // Levels returns the number of resolutions. Level 0 is the full one, and each further level halves it.
-func (m *Image) Levels() int { return 1 }
+func (m *Image) Levels() int { return m.levels }
+
+// levelBounds returns the pixels of a level. They do not start at 0 if the picture has an offset.
+func (m *Image) levelBounds(level int) image.Rectangle {
+	return halved(shrunk(m.bounds, m.unit), level)
+}
 
 // Size returns the width and height of a level.
-func (m *Image) Size(level int) (width, height int) { return 0, 0 }
+func (m *Image) Size(level int) (width, height int) {
+	bounds := m.levelBounds(level)
+	return bounds.Dx(), bounds.Dy()
+}
 
-// Grid returns the areas in which a level is best read.
-func (m *Image) Grid(level int) Grid { return Grid{} }
-
-// Work returns about how much memory one call of Read takes, whatever its area.
-func (m *Image) Work(level int) int64 { return 0 }
-
-// Kept returns about how much memory all calls of Read share, for tables and for code-blocks between areas.
-func (m *Image) Kept(level int) int64 { return 0 }
-
-// Read decodes the area of a level whose top left pixel is at x and y into rows of equal length, with interleaved
-// channels. Subsampled components repeat their samples.
-func (m *Image) Read(level, x, y int, dst [][]byte) error { return errShort }
-
-// Ranges calls add with the bytes of the file that Read needs for an area. It may have to read headers for that, so it
-// belongs in storage.Prefetch.Later. It leaves errors to Read.
-func (m *Image) Ranges(level int, area image.Rectangle, add func(at, n int64)) {}
+func (m *Image) has(level int, area image.Rectangle) bool {
+	return level >= 0 && level < m.levels && area.In(image.Rectangle{Max: m.levelBounds(level).Size()})
+}
 
 // DecodedBlocks returns how many code-blocks have been decoded so far.
-func (m *Image) DecodedBlocks() int64 { return 0 }
+func (m *Image) DecodedBlocks() int64 { return m.decoded.Load() }

@@ -1,0 +1,134 @@
+package jpeg2000
+
+import (
+	"encoding/binary"
+	"image"
+	"math"
+	"sync"
+)
+
+// store puts samples of a component into all pixels and channels of a request that show them.
+func (m *Image) store(q request, component int, samples image.Rectangle, row func(y int) []int32) {
+	all, ratio := m.samplesOf(m.bounds, component, q.level), m.ratio(component)
+	left, right := covered(samples.Min.X, samples.Max.X, all.Min.X, all.Max.X, ratio.X)
+	top, bottom := covered(samples.Min.Y, samples.Max.Y, all.Min.Y, all.Max.Y, ratio.Y)
+	area := image.Rect(left, top, right, bottom).Intersect(q.area)
+	sampleBytes, pixelBytes, least := m.SampleBytes(), m.pixelBytes(), int32(0)
+	if m.components[component].signed {
+		least = -1 << (m.components[component].bits - 1)
+	}
+	var repeated, mapped []int32
+	for y := area.Min.Y; y < area.Max.Y; y++ {
+		values := row(min(max(y/ratio.Y, samples.Min.Y), samples.Max.Y-1))
+		if ratio.X > 1 {
+			repeat(resized(&repeated, area.Dx()), values, area.Min.X-samples.Min.X*ratio.X, ratio.X)
+			values = repeated
+		}
+		dst := q.rows[y-q.area.Min.Y][(area.Min.X-q.left)*pixelBytes:]
+		for _, index := range m.uses[component] {
+			shown, table := values, m.channels[index].table
+			if table != nil {
+				shown = resized(&mapped, len(values))
+				for x, v := range values {
+					shown[x] = int32(table[min(int(v-least), len(table)-1)])
+				}
+			}
+			scatter(dst[index*sampleBytes:], shown, sampleBytes, pixelBytes)
+		}
+	}
+}
+
+// covered returns the pixels that show the samples from lo to hi, of those from first to end.
+func covered(lo, hi, first, end, ratio int) (int, int) {
+	if lo == first {
+		lo = 0
+	}
+	if hi == end {
+		hi++
+	}
+	return lo * ratio, hi * ratio
+}
+
+// repeat fills dst with each value n times, without the first skipped ones. The outer values fill what is left.
+func repeat(dst, values []int32, skipped, n int) {
+	i, left := 0, n-skipped
+	for x := range dst {
+		if left == 0 {
+			i, left = min(i+1, len(values)-1), n
+		}
+		dst[x] = values[i]
+		left--
+	}
+}
+
+func scatter(dst []byte, values []int32, sampleBytes, stride int) {
+	if sampleBytes == 1 {
+		for x, v := range values {
+			dst[x*stride] = byte(v)
+		}
+		return
+	}
+	for x, v := range values {
+		binary.LittleEndian.PutUint16(dst[x*stride:], uint16(v))
+	}
+}
+
+// convert turns the pixels of a request from YCbCr into RGB, if the picture needs that.
+func (m *Image) convert(q request) {
+	if m.toRGB == nil {
+		return
+	}
+	n := m.pixelBytes()
+	for _, row := range q.rows {
+		m.toRGB(row[(q.area.Min.X-q.left)*n:][:q.area.Dx()*n], n, m.channels[0].bits, m.SampleBytes())
+	}
+}
+
+// fromSYCC converts as OpenJPEG does, which cuts off fractions.
+func fromSYCC(row []byte, pixelBytes, bits, sampleBytes int) {
+	middle, most := 1<<(bits-1), 1<<bits-1
+	for ; len(row) > 0; row = row[pixelBytes:] {
+		var v [3]int
+		for i := range v {
+			v[i] = int(row[i*sampleBytes])
+			if sampleBytes == 2 {
+				v[i] |= int(row[2*i+1]) << 8
+			}
+		}
+		cb, cr := float64(v[1]-middle), float64(v[2]-middle)
+		green := float64(0.344*cb) + float64(0.714*cr)
+		for i, sample := range [3]int{v[0] + int(1.402*cr), v[0] - int(green), v[0] + int(1.772*cb)} {
+			sample = min(max(sample, 0), most)
+			row[i*sampleBytes] = byte(sample)
+			if sampleBytes == 2 {
+				row[2*i+1] = byte(sample >> 8)
+			}
+		}
+	}
+}
+
+// chromaTerms is what each value of Cb and Cr adds to the colours. The terms of green have 16 bits of fraction.
+type chromaTerms [256]struct{ red, greenOfCb, greenOfCr, blue int32 }
+
+var slideTerms = sync.OnceValue(func() *chromaTerms {
+	var terms chromaTerms
+	for i := range terms {
+		v, t := float64(i-128), &terms[i]
+		t.red, t.blue = int32(math.Round(1.402*v)), int32(math.Round(1.772*v))
+		t.greenOfCb = int32(math.Round(65536 * (0.5 - float64(0.34414*v))))
+		t.greenOfCr = int32(math.Round(65536 * -0.71414 * v))
+	}
+	return &terms
+})
+
+// fromSlideYCbCr converts 8 bits as OpenSlide does, which rounds.
+func fromSlideYCbCr(row []byte, pixelBytes, _, _ int) {
+	terms := slideTerms()
+	for at := 0; at < len(row); at += pixelBytes {
+		p := row[at : at+3 : at+3]
+		y, cb, cr := int32(p[0]), &terms[p[1]], &terms[p[2]]
+		p[0] = byte(min(max(y+cr.red, 0), 255))
+		p[1] = byte(min(max(y+(cb.greenOfCb+cr.greenOfCr)>>16, 0), 255))
+		p[2] = byte(min(max(y+cb.blue, 0), 255))
+	}
+}

@@ -112,7 +112,8 @@ func (m *Image) tilesUnder(q request) func(yield func(int) bool) {
 			hull = hull.Union(image.Rectangle{times(r.Min, step), times(r.Max.Sub(one), step).Add(one)})
 		}
 		for index := range points(cellsUnder(hull.Sub(m.firstTile.Min), m.firstTile.Size())) {
-			if !yield(index.Y*m.tiles.X + index.X) {
+			number := index.Y*m.tiles.X + index.X
+			if m.hasSamples(number) && !yield(number) {
 				return
 			}
 		}

@@ -53,7 +53,7 @@ func innerBoxes(c *cursor) func(yield func(string, []byte) bool) {
 
 // parseBoxes reads the boxes of a JP2 file, and returns where its first codestream is. It returns that also with
 // an error in a later box.
-func (m *Image) parseBoxes(colours *colourBoxes) (span, error) {
+func (m *Image) parseBoxes(header *headerBoxes) (span, error) {
 	var stream span
 	c := m.src.cursor(span{0, m.size})
 	for c.len() >= 8 && c.err == nil {
@@ -70,8 +70,8 @@ func (m *Image) parseBoxes(colours *colourBoxes) (span, error) {
 		case "ftbl":
 			return stream, errPart2
 		case "jp2h", "jpch", "jplh":
-			if kind == "jp2h" || stream.at == 0 && len(colours.spaces) == 0 {
-				m.parseHeaderBox(c, content(c, length), colours)
+			if kind == "jp2h" || stream.at == 0 && len(header.spaces) == 0 {
+				m.parseHeaderBox(c, content(c, length), header)
 			}
 		case "jp2c":
 			if stream.at == 0 {
@@ -126,18 +126,21 @@ func rootInstance(data []byte, nesting int) []byte {
 }
 
 // parseHeaderBox reads the content of jp2h. Its errors go to the file's cursor.
-func (m *Image) parseHeaderBox(file *cursor, data []byte, colours *colourBoxes) {
+func (m *Image) parseHeaderBox(file *cursor, data []byte, header *headerBoxes) {
 	c := over(data)
 	for kind, inner := range innerBoxes(c) {
 		switch kind {
+		case "ihdr":
+			head := over(inner)
+			header.size.Y, header.size.X = head.number(4), head.number(4)
 		case "colr":
-			colours.spaces = append(colours.spaces, inner)
+			header.spaces = append(header.spaces, inner)
 		case "pclr":
-			colours.palette = inner
+			header.palette = inner
 		case "cmap":
-			colours.mapping = inner
+			header.mapping = inner
 		case "cdef":
-			colours.definitions = inner
+			header.definitions = inner
 		case "res ":
 			m.parseResolution(inner)
 		}

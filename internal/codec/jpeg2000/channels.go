@@ -1,9 +1,13 @@
 package jpeg2000
 
-import "slices"
+import (
+	"image"
+	"slices"
+)
 
-// colourBoxes holds the contents of the boxes that say what the components mean.
-type colourBoxes struct {
+// headerBoxes holds the contents of the boxes that say what the components mean.
+type headerBoxes struct {
+	size                          image.Point // 0 without a header
 	spaces                        [][]byte
 	palette, mapping, definitions []byte
 }
@@ -16,7 +20,11 @@ type channel struct {
 }
 
 // describe makes the channels, and sets the fields that describe them.
-func (m *Image) describe(boxes colourBoxes) error {
+func (m *Image) describe(boxes headerBoxes) error {
+	if boxes.size != (image.Point{}) && boxes.size != m.bounds.Size() && boxes.size != shrunk(m.bounds, m.unit).Size() {
+		return damaged("its header has %d×%d pixels, but its codestream %d×%d",
+			boxes.size.X, boxes.size.Y, m.bounds.Dx(), m.bounds.Dy())
+	}
 	if err := m.parseSpace(boxes.spaces); err != nil {
 		return err
 	}
@@ -116,6 +124,7 @@ func (m *Image) parsePalette(c, mapping *cursor) error {
 			column.table = append(column.table, uint16(v))
 		}
 	}
+	used := map[int]bool{}
 	for mapping.len() > 0 {
 		index, mapped, column := mapping.number(2), mapping.number(1) == 1, mapping.number(1)
 		if c.err != nil || mapping.err != nil || index >= len(m.components) || mapped && column >= len(columns) {
@@ -123,10 +132,14 @@ func (m *Image) parsePalette(c, mapping *cursor) error {
 		}
 		next := channel{depth: m.components[index].depth}
 		if mapped {
-			next = columns[column]
+			next, used[column] = columns[column], true
 		}
 		next.component = index
 		m.channels, m.Paletted = append(m.channels, next), m.Paletted || mapped
+	}
+	// Some encoders map only the first column. OpenJPEG repairs that too.
+	if len(m.components) == 1 && len(m.channels) == len(columns) && len(used) < len(columns) {
+		m.channels, m.Paletted = columns, true
 	}
 	return nil
 }

@@ -142,10 +142,26 @@ func (m *Image) listedParts() *directory {
 			at += length
 		}
 	}
-	if at != m.body.end-2 || len(d.parts) != m.tiles.X*m.tiles.Y {
+	if at != m.body.end-2 || m.lacksTiles(d) {
 		return nil
 	}
 	return d
+}
+
+// lacksTiles reports whether a tile with samples has no part.
+func (m *Image) lacksTiles(d *directory) bool {
+	for number := range m.tiles.X * m.tiles.Y {
+		if d.parts[number] == nil && m.hasSamples(number) {
+			return true
+		}
+	}
+	return false
+}
+
+// hasSamples reports whether a tile has any. A small one may lie between the samples of all components.
+func (m *Image) hasSamples(tile int) bool {
+	bounds := m.tileBounds(tile)
+	return slices.ContainsFunc(m.components, func(c component) bool { return !shrunk(bounds, c.step).Empty() })
 }
 
 // partStart is the content of SOT.
@@ -183,11 +199,11 @@ func (m *Image) walkParts(d *directory) (jpeg.Damage, error) {
 		if c.err != nil {
 			return jpeg.Incomplete, c.err
 		}
-		if c.len() < 2 && len(d.parts) == tiles {
+		if c.len() < 2 && !m.lacksTiles(d) {
 			return jpeg.Untidy, errNoEnd
 		}
 	}
-	if len(d.parts) < tiles {
+	if m.lacksTiles(d) {
 		return jpeg.Incomplete, damaged("it has only %d of its %d tiles", len(d.parts), tiles)
 	}
 	return jpeg.Undamaged, nil

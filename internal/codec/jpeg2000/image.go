@@ -104,7 +104,7 @@ func OpenTile(data []byte, ycbcr bool) (*Image, error) {
 
 func open(src source, size int64) (*Image, error) {
 	m, stream := &Image{src: src, size: size}, span{0, size}
-	var boxes colourBoxes
+	var boxes headerBoxes
 	c := m.src.cursor(stream)
 	head := c.take(len(boxSignature))
 	if c.err != nil {
@@ -124,10 +124,10 @@ func open(src source, size int64) (*Image, error) {
 	if err := m.parseCodestream(stream); err != nil {
 		return nil, err
 	}
+	m.findLevels()
 	if err := m.describe(boxes); err != nil {
 		return nil, err
 	}
-	m.findLevels()
 	m.estimateTables()
 	return m, nil
 }

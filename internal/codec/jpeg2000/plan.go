@@ -69,7 +69,7 @@ func (m *Image) Kept(level int) int64 {
 // estimateTables sets tileTables.
 func (m *Image) estimateTables() {
 	var precincts, blocks int
-	bounds := m.tileBounds(m.tiles.Y/2*m.tiles.X + m.tiles.X/2)
+	bounds := image.Rectangle{Max: m.firstTile.Size()}.Intersect(image.Rectangle{Max: m.bounds.Size()})
 	for i := range m.components {
 		c := tileComponent{componentParameters: &m.defaults.components[i], component: m.components[i]}
 		for r := range c.levels + 1 {
@@ -81,9 +81,9 @@ func (m *Image) estimateTables() {
 	m.tileTables = tableBytes(precincts, min(precincts*m.defaults.layers, mostPackets), blocks, m.defaults.layers)
 }
 
-// tableLimit is the memory for the tables of tiles: those of a row, if they are not too large.
+// tableLimit is the memory for the tables of tiles: those of two rows, if they are not too large.
 func (m *Image) tableLimit() int64 {
-	return min(2*m.tileTables*int64(min(m.tiles.X+1, m.tiles.X*m.tiles.Y)), 32<<20)
+	return min(max(2*m.tileTables*int64(min(m.tiles.X+1, m.tiles.X*m.tiles.Y)), 2<<20), 32<<20)
 }
 
 // blockLimit is the memory for code-blocks that several areas need: those of a row of areas, if they are not too many.

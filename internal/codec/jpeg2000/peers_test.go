@@ -219,7 +219,7 @@ func TestEqualsOpenJPEG(t *testing.T) {
 	for range rounds {
 		p, flags, tolerance := drawSettings(random)
 		data, err := tryCompress(t, p, flags)
-		for err != nil && strings.Contains(err.Error(), "Cannot encode tile") { // its buffer is too small for tiny blocks
+		for err != nil && strings.Contains(err.Error(), "failed to encode") { // its buffer is too small for tiny blocks
 			p, flags, tolerance = drawSettings(random)
 			data, err = tryCompress(t, p, flags)
 		}

@@ -6,7 +6,7 @@ import "halorun/internal/codec/jpeg"
 // is worse.
 type Damage = jpeg.Damage
 
-// Damage returns the worst damage in what has been read so far. Only that of JPEG data is accepted.
+// Damage returns the worst damage in what has been read so far. Only that of JPEG and JPEG 2000 is accepted.
 func (r *Reader) Damage() (worst Damage) {
 	if r.stack != nil {
 		worst = Damage(r.stack.damage.Load())
@@ -25,5 +25,5 @@ func DamageNotices(d Damage) []string {
 	case jpeg.Untidy:
 		return []string{"damaged jpeg: its end marker is missing, or it has bytes that belong to nothing; the picture is complete"}
 	}
-	return []string{"damaged jpeg: data is missing or wrong, so parts of the picture are grey, repeated or displaced; option strict refuses such files"}
+	return []string{"damaged jpeg: data is missing or wrong, so parts of the picture are grey, blurred, repeated or displaced; option strict refuses such files"}
 }

@@ -78,10 +78,15 @@ func isZarrRoot(name string) bool { return slices.Contains(zarr.RootFiles, path.
 
 // recogniseListed is recognise for a file of a list. As in a folder job, only its name can allow references to others.
 func recogniseListed(in storage.File, name string, o Options) (file, error) {
-	if !isZarrRoot(name) && ByExtension(name).Name != "vrt" {
-		in.Object = storage.Lend(in.Object)
+	if isZarrRoot(name) || ByExtension(name).Name == "vrt" {
+		return recognise(in, o)
 	}
-	return recognise(in, o)
+	alone := storage.File{Context: in.Context, Object: storage.Lend(in.Object)}
+	f, err := recognise(alone, o)
+	if err == nil && f.Reads.Sidecar != "" && f.Format == ByExtension(name) {
+		return recognise(in, o)
+	}
+	return f, err
 }
 
 // listScope has the files, and those of the Zarrs and VRTs among them.
@@ -92,6 +97,9 @@ func listScope(src *io.SectionReader, o Options) (*Scope, error) {
 	}
 	scope, listed := &Scope{Names: slices.Clone(l.Files), Confined: map[string]bool{}}, map[string]nestedVRT{}
 	for _, name := range l.Files {
+		if ending := ByExtension(name).Reads.Sidecar; ending != "" {
+			scope.Names = append(scope.Names, name+ending)
+		}
 		if ByExtension(name).Name != "vrt" && !isZarrRoot(name) {
 			continue
 		}

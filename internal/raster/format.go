@@ -23,6 +23,7 @@ type Format struct {
 	Data       bool     // such files are often not pictures, so folders leave them out
 	Ambiguous  bool     // other kinds of files have the same extension, so folders go by the content
 	Folder     bool     // a picture consists of many files, and its container is a pyramid.Folder
+	Yields     bool     // in a folder, other pictures get their usual outputs first, as they did before the format was read
 	Reads      Decoding
 	Writes     Encoding
 
@@ -49,6 +50,7 @@ type Decoding struct {
 	Bands, Scale bool   // these options work with Options.GreyOrRGB; without it they always do
 	Opaque       bool   // pictures never have alpha
 	Becomes      string // the default format of results if it cannot be written; "": PNG
+	Sidecar      string // the ending of the one file beside a picture that is read with it, if it exists
 
 	recognise func(begin []byte) bool // by the first beginBytes, or fewer
 	names     []string                // of files that have the format whatever they begin with

@@ -154,7 +154,7 @@ func (in *Info) followLevel(h *header, o Options) {
 		}
 	case 0:
 		auto := upright(h.levels[o.autoLevel(h.levels, h.orientation)], h.orientation)
-		if full[0]*full[1]-auto[0]*auto[1] >= hintPixels {
+		if in.Full == [2]int{} && full[0]*full[1]-auto[0]*auto[1] >= hintPixels {
 			in.Notices = append(in.Notices, fmt.Sprintf("option input-level=auto would be faster: it reads the file's copy of %d×%d pixels", auto[0], auto[1]))
 		}
 	default:

@@ -51,6 +51,9 @@ type Scope struct {
 // Links reports whether the format's pictures refer to other files.
 func (f *Format) Links() bool { return f.Reads.scope != nil && !f.Reads.seldomLinks }
 
+// MayLink reports whether the extension of the format allows a picture to open other files.
+func (f *Format) MayLink() bool { return f.Links() || f.Reads.Sidecar != "" }
+
 // ScopeOf returns the scope of the picture in a storage.Linker, or nil if it has no references.
 func ScopeOf(in storage.File) (*Scope, error) {
 	f, err := recognise(in, Options{})

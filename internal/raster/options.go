@@ -132,7 +132,7 @@ type Options struct {
 	Classes bool `json:"-"`
 
 	// Shrink, if set, returns by how much to shrink a JPEG of the given size while it is decoded:
-	// 1, 2, 4 or 8. Other formats ignore it. MaxPixels limits the full size.
+	// 1, 2, 4 or 8. MaxPixels limits the full size. More than 1 is AutoLevel for JPEG 2000. Other formats ignore it.
 	Shrink func(width, height int) int `json:"-"`
 
 	// Result, if set, returns the size to which the job first resizes a picture of the given size.

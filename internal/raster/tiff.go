@@ -20,7 +20,7 @@ var _ = register(Format{
 	Reads: Decoding{
 		Code: Code{Codec: "halorun/tiff", Doc: "also BigTIFF and slides; 1 to 16 bits, integers of 32 and 64, floating point of 16 to 64; " +
 			"grey, RGB, RGBA, palette, CMYK, YCbCr, CIE Lab, up to 1,024 bands; masks; strips, tiles, planes; " +
-			"uncompressed, LZW, deflate, zstd, PackBits, LZMA, LERC, WebP, JPEG (also old-style), " +
+			"uncompressed, LZW, deflate, zstd, PackBits, LZMA, LERC, WebP, JPEG (also old-style), JPEG 2000, " +
 			"SGI LogL and LogLuv (not of 24 bits), fax (RLE, Group 3 and 4); pages (--page) and levels (--input-level)"},
 		Bands: true, Scale: true, recognise: isTIFF, parse: parseTIFF, describe: describeTIFF, stack: tiffPlanes, explains: true,
 		scope: tiffScope, seldomLinks: true,

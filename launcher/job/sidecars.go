@@ -11,8 +11,8 @@ import (
 	"halorun/internal/storage/anywhere"
 )
 
-// sidecars finds the files beside pictures in which GIS programs keep positions and masks. No job reads
-// or writes them. The launcher looks for them, because ranks may see only a copy of a picture.
+// sidecars finds the files beside pictures in which GIS programs keep positions and masks. No job writes
+// them, and only JPEG 2000 reads one. The launcher looks for them, because ranks may see only a copy of a picture.
 type sidecars struct {
 	store anywhere.Store
 	read  raster.Options
@@ -49,7 +49,9 @@ func (s sidecars) notices(path string) (notices []string) {
 	look("world file", embed, stem, ".wld")
 	look("coordinate system", embed+", and name the file with -a_srs", stem, ".prj")
 	look("georeferencing", embed, stem, ".tab", ".rpb", "_rpc.txt")
-	look("GDAL's metadata", embed, path, ".aux.xml")
+	if raster.ByExtension(path).Reads.Sidecar == "" {
+		look("GDAL's metadata", embed, path, ".aux.xml")
+	}
 	return notices
 }
 

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"halorun/internal/raster"
 	"halorun/internal/storage"
 )
 
@@ -18,8 +19,11 @@ type source struct {
 }
 
 // Claim reserves a picture's usual output if that has the extension of the input. Beside a.jpg, the
-// output of a.png is then a.png.jpg, whichever is added first.
+// output of a.png is then a.png.jpg, whichever is added first. Any usual output is kept from formats that yield.
 func (l *Lister) Claim(path, name string) {
+	if out, err := l.pattern.Name(name, 1, 1); err == nil && !l.pattern.counts && !raster.ByExtension(name).Yields {
+		l.usual[out] = path
+	}
 	if l.Pages != nil || l.pattern.counts || !l.pattern.keepsExtension(name) {
 		return // the output's name is still unknown, or another picture may have it
 	}
@@ -61,10 +65,14 @@ func (l *Lister) owner(out, path string) string {
 	if other := l.outputs[out]; other != "" {
 		return other
 	}
-	if other := l.claims[out]; other != path {
+	switch other := l.claims[out]; {
+	case other == path:
+		return ""
+	case other == "" && raster.ByExtension(path).Yields:
+		return l.usual[out]
+	default:
 		return other
 	}
-	return ""
 }
 
 // apart returns a free output for a picture whose usual output belongs to another one. Inputs with

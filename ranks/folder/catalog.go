@@ -142,7 +142,7 @@ func (c *Catalog) Saw(address string) bool {
 
 func (fromStore) isListed(c *Catalog, address string) bool {
 	_, listed := c.listed.Load(address)
-	return listed && !c.Only && c.Pages == nil && !raster.ByExtension(address).Links() && !c.mayJoin(address)
+	return listed && !c.Only && c.Pages == nil && !raster.ByExtension(address).MayLink() && !c.mayJoin(address)
 }
 
 // address returns the address that a line of a list names, and its name for Find. Both are "" for a path.

@@ -11,8 +11,8 @@ import (
 
 // foreign lists the extensions of pictures in formats of other programs.
 var foreign = []string{
-	"ai", "avifs", "cin", "dds", "dib", "dpx", "emf", "eps", "exr", "fits", "hdr", "heics", "ico", "j2c", "j2k",
-	"jp2", "jpf", "jpx", "jxl", "jxr", "pcx", "pdf", "psb", "psd", "qoi", "sgi", "svg", "svgz", "tga", "wmf", "xbm", "xcf", "xpm",
+	"ai", "avifs", "cin", "dds", "dib", "dpx", "emf", "eps", "exr", "fits", "hdr", "heics", "ico",
+	"jhc", "jph", "jpm", "jxl", "jxr", "pcx", "pdf", "psb", "psd", "qoi", "sgi", "svg", "svgz", "tga", "wmf", "xbm", "xcf", "xpm",
 	"czi", "dcm", "dicom", "ecw", "fts", "fz", "ima", "lif", "mng", "mrc", "mrxs", "nd2", "nii", "nrrd", "ntf", "sid", "vrt",
 }
 

@@ -22,7 +22,7 @@ func follows(ctx context.Context, s anywhere.Store, path, root string) bool {
 	if isZarr(path, root) {
 		format = raster.Named("ome-zarr")
 	}
-	if !format.Links() {
+	if !format.MayLink() {
 		return false
 	}
 	f, err := storage.Open(ctx, s, root)

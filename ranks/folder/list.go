@@ -258,6 +258,7 @@ type Lister struct {
 	inputs   map[string]bool
 	outputs  map[string]string       // input by output
 	claims   map[string]string       // the same for pictures that have not been added yet
+	usual    map[string]string       // the same for the usual outputs of formats that do not yield
 	earlier  map[Source]string       // outputs of an earlier run
 	files    map[file]string         // inputs
 	existing map[file]string         // outputs that already exist
@@ -292,7 +293,7 @@ func (e *Entry) files() map[file]string {
 func NewLister(output string, p *Pattern) *Lister {
 	return &Lister{
 		Describe: NewEntry, output: output, pattern: p, inputs: make(map[string]bool), outputs: make(map[string]string), claims: make(map[string]string), earlier: make(map[Source]string),
-		files: make(map[file]string), existing: make(map[file]string), paired: make(map[*links.Partner]bool),
+		files: make(map[file]string), existing: make(map[file]string), paired: make(map[*links.Partner]bool), usual: make(map[string]string),
 	}
 }
 

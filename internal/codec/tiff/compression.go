@@ -23,9 +23,9 @@ const (
 	compressWebP       = 50001
 )
 
-// JPEG 2000, which is not read.
+// The compressions of JPEG 2000.
 const (
-	jpeg2000            = "JPEG 2000"
+	nameJPEG2000        = "JPEG 2000"
 	compressAperioYCbCr = 33003
 	compressAperioRGB   = 33005
 )
@@ -52,10 +52,10 @@ var schemes = map[uint64]struct {
 	compressLERC:        {"LERC", 1 << 20, false}, // a constant tile has no data
 	compressZstd:        {"zstd", 32768, true},    // 4 bytes can encode a block of 128 KiB
 	compressWebP:        {"WebP", 1 << 20, false}, // a picture of one colour has almost no data
-	34712:               {name: jpeg2000},
-	compressAperioYCbCr: {name: jpeg2000},
-	33004:               {name: jpeg2000}, // of libvips
-	compressAperioRGB:   {name: jpeg2000},
+	34712:               {nameJPEG2000, 1 << 20, false},
+	compressAperioYCbCr: {nameJPEG2000, 1 << 20, false},
+	33004:               {nameJPEG2000, 1 << 20, false}, // of libvips
+	compressAperioRGB:   {nameJPEG2000, 1 << 20, false},
 	50002:               {name: "JPEG XL"},
 }
 

@@ -60,7 +60,7 @@ func Describe(src io.ReaderAt, size int64) (*Description, error) {
 	}
 	kind := map[uint64]string{sampleUnsigned: "uint", sampleSigned: "int", sampleFloat: "float", 5: "complexint", 6: "complex"}[l.format]
 	d := &Description{
-		Sample: fmt.Sprint(cmp.Or(kind, "unknown"), l.bits), Bands: l.samples,
+		Sample: fmt.Sprint(cmp.Or(kind, "unknown"), l.depth()), Bands: l.samples,
 		Alpha: l.alpha(), Palette: l.photometric == colourMap, Planar: l.planar,
 	}
 	d.Meta, d.Orientation = p.metadata(new([]string))

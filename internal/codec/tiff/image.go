@@ -154,7 +154,7 @@ func (p *pyramid) open(d level, o Options) (m *Image, err error) {
 	}
 	m = &Image{
 		Width: d.shown[0], Height: d.shown[1], Downsample: d.downsample, pyramid: p, level: d, options: o,
-		Depth: l.bits, Big: d.big, Compression: schemes[l.compression].name, file: d.file,
+		Depth: l.depth(), Big: d.big, Compression: schemes[l.compression].name, file: d.file,
 	}
 	planes, inBlock := l.planes()
 	if m.blocks, err = d.layOut(planes, inBlock*l.bits); err != nil {
@@ -248,7 +248,7 @@ func (m *Image) chooseMode(l layout) mode {
 	switch cell := m.cellBytes() + m.pixelBytes(); {
 	case l.compression == compressNone && !l.chroma.some():
 		return modeRaw
-	case cell <= wholeBytes || l.compression == compressLERC || l.compression == compressWebP || int64(m.blocks.blockH) == 1:
+	case cell <= wholeBytes || l.compression == compressLERC || l.compression == compressWebP || isJPEG2000(l.compression) || int64(m.blocks.blockH) == 1:
 		return modeWhole
 	case cell <= m.options.Whole && m.blocks.down >= sharedRows:
 		return modeWhole

@@ -20,6 +20,11 @@ type layout struct {
 	logLuv      bool   // SGI LogL or LogLuv; the other fields describe the decoded samples
 	around      uint64 // the compression around LERC
 	reversed    bool
+
+	// Only for JPEG 2000.
+	ycbcr       bool // the components are YCbCr, unless the codestream has its own transform of colours
+	surelyYCbCr bool // even then
+	padding     int  // the upper bits of a decoded sample, which are not stored
 }
 
 func (d *directory) layout() layout {
@@ -49,6 +54,10 @@ func (d *directory) layout() layout {
 	if l.compression == compressOldJPEG {
 		d.completeOld(&l)
 	}
+	storedBits := uint64(l.bits)
+	if isJPEG2000(l.compression) {
+		d.completeJPEG2000(&l)
+	}
 	if l.photometric == colourYCbCr && !isJPEG(l.compression) {
 		l.chroma = subsampled{2, 2}
 		if vs := d.list(tagYCbCrSubsampling, 1<<16); len(vs) >= 2 {
@@ -57,7 +66,7 @@ func (d *directory) layout() layout {
 	}
 	first := func(vs []uint64) []uint64 { return vs[:min(len(vs), l.samples)] } // some files have one too many
 	for _, b := range first(d.list(tagBits, 1<<16)) {
-		l.sameBits = l.sameBits && b == uint64(l.bits)
+		l.sameBits = l.sameBits && b == storedBits
 	}
 	for _, f := range first(d.list(tagSampleFormat, 1<<16)) {
 		l.sameBits = l.sameBits && (f == l.format || l.lab()) // some files call only a and b signed

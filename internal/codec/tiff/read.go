@@ -260,5 +260,8 @@ func (m *Image) Memory() int64 {
 	if m.unpack.compression == compressWebP {
 		block *= 4
 	}
+	if isJPEG2000(m.unpack.compression) {
+		block += min(4*block/int64(m.unpack.bits/8), 16<<20) // coefficients of 4 bytes
+	}
 	return mask + 2*block + m.cellBytes() - m.blocks.blockBytes()
 }

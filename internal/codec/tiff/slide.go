@@ -148,12 +148,7 @@ const convertSlide = "convert it with: vips %s SLIDE 'new.tif[tile,pyramid,bigti
 
 // supported returns an error for a level of a slide that needs another program.
 func (p *pyramid) supported(l level) error {
-	switch c := l.peek(tagCompression, 0); {
-	case p.scanner == aperio && (c == compressAperioYCbCr || c == compressAperioRGB):
-		return fmt.Errorf("unsupported slide with JPEG 2000; "+convertSlide, "openslideload")
-	case l.tiled() && c >= compressAperioYCbCr && c <= compressAperioRGB:
-		return fmt.Errorf("unsupported TIFF with JPEG 2000; "+convertSlide, "tiffload")
-	case p.scanner == hamamatsu && max(l.shown[0], l.shown[1]) > maxJPEGSide && l.jpegPixels() != l.shown:
+	if p.scanner == hamamatsu && max(l.shown[0], l.shown[1]) > maxJPEGSide && l.jpegPixels() != l.shown {
 		return fmt.Errorf("unsupported NDPI slide of %d×%d pixels, beyond JPEG's limit of %d a side; "+convertSlide, l.shown[0], l.shown[1], maxJPEGSide, "openslideload")
 	}
 	return nil

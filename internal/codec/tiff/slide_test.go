@@ -156,7 +156,7 @@ func TestEachLevelHasItsPixelsAndItsScale(t *testing.T) {
 func TestDescribeWorksWhereParseRefuses(t *testing.T) {
 	kind := []field{set(tagCompression, 33003), set(tagBits, 32), set(tagSampleFormat, sampleFloat), set(tagStripOffsets, 1<<30)}
 	b := linkedParts(inTiles(80, 48, kind...), inTiles(80, 48))
-	level := Level{Width: 80, Height: 48, Tiled: true, BlockWidth: 16, BlockHeight: 16, Compression: jpeg2000}
+	level := Level{Width: 80, Height: 48, Tiled: true, BlockWidth: 16, BlockHeight: 16, Compression: nameJPEG2000}
 	want := &Description{Level: level, Sample: "float32", Bands: 3, Pages: 2, Levels: []Level{level}, Orientation: 1}
 	want.Meta.Picture = metadata.Stored(3)
 	if got, err := Describe(bytes.NewReader(b), int64(len(b))); !reflect.DeepEqual(got, want) {

@@ -18,6 +18,9 @@ func (d *directory) samples(l layout) (s samples.Layout, err error) {
 		Type: l.sampleType(), Bits: l.bits, Big: d.order == binary.BigEndian, Bands: l.samples, Planar: l.planar,
 		Inverted: l.photometric == whiteIsZero, Manner: samples.Libtiff, NoRange: l.noRange(), NotRGB: l.colours() == 1,
 	}
+	if l.padding > 0 && l.format == sampleUnsigned {
+		s.Bits, s.Padded = l.depth(), true
+	}
 	colours := l.colours()
 	s.Alpha, s.Associated = l.alphaBand(colours)
 	if s.NoColours, s.Unknown = l.unknownColours(), true; s.NoColours != nil {
@@ -25,7 +28,7 @@ func (d *directory) samples(l layout) (s samples.Layout, err error) {
 	}
 	switch {
 	case l.photometric == colourMap:
-		s.Palette, err = d.palette(l.bits)
+		s.Palette, err = d.palette(l.depth())
 	case l.lab():
 		s.Model = d.labConverter(l).row
 	case l.photometric == colourYCbCr && l.compression != compressJPEG:

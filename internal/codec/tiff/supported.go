@@ -13,13 +13,15 @@ func (l layout) supported() error {
 	case l.compression == compressLogLuv24 || l.compression == compressLogLuv && !l.logLuv:
 		return errors.New("unsupported TIFF with SGI LogLuv of 24 bits or in an unusual layout; convert the file with tiff2rgba")
 	case schemes[l.compression].expansion == 0:
-		return fmt.Errorf("unsupported TIFF compression %s; supported: none, LZW, deflate, zstd, PackBits, LZMA, LERC, WebP, JPEG, LogLuv and fax; convert the file with gdal_translate, vips or tiffcp -c lzw", compressionName(l.compression))
+		return fmt.Errorf("unsupported TIFF compression %s; supported: none, LZW, deflate, zstd, PackBits, LZMA, LERC, WebP, JPEG, JPEG 2000, LogLuv and fax; convert the file with gdal_translate, vips or tiffcp -c lzw", compressionName(l.compression))
 	case l.around == 0 || l.compression == compressLERC && (l.bits%8 != 0 || l.bits == 64 && l.format != sampleFloat):
 		return fmt.Errorf("unsupported TIFF with LERC of %d bits; supported: 8, 16 and 32 bits and floating point, also with deflate or zstd; convert the file with gdal_translate -co COMPRESS=DEFLATE", l.bits)
 	case isFax(l.compression) && (l.bits != 1 || l.samples != 1 && !l.planar):
 		return fmt.Errorf("unsupported TIFF with fax compression of %d samples of %d bits; supported: one sample of 1 bit", l.samples, l.bits)
 	case l.compression == compressWebP && (l.bits != 8 || l.format != sampleUnsigned || l.planar || l.samples != 3 && l.samples != 4):
 		return fmt.Errorf("unsupported TIFF with WebP of %d samples of %d bits; supported: 3 and 4 samples of 8 bits; convert the file with tiffcp -c lzw", l.samples, l.bits)
+	case isJPEG2000(l.compression) && (l.bits > 16 || l.format == sampleFloat):
+		return fmt.Errorf("unsupported TIFF with JPEG 2000 of %d bits or floating point; supported: integers of 1 to 16 bits", l.bits)
 	case l.samples < 1 || l.samples > 1<<12:
 		return fmt.Errorf("unsupported TIFF with %d samples per pixel; supported: 1 to %d", l.samples, 1<<12)
 	case !l.sameBits:

@@ -99,6 +99,9 @@ func (u *unpacker) block(dst []byte, b *blocks, number int64, row, rows int, s *
 	if err := u.load(b, number, row, s); err != nil {
 		return err
 	}
+	if isJPEG2000(u.compression) {
+		return u.unpackJPEG2000(dst[:rows*int(b.rowBytes)], s.packed)
+	}
 	if u.reversed {
 		reverseBits(s.packed)
 	}

@@ -111,6 +111,11 @@ func (d *Dataset) addBand(n *node, p *numbers) {
 		}
 	}
 	d.Bands = append(d.Bands, b)
+	d.describeBand(n, p)
+}
+
+// describeBand adds what the samples of the next band mean. n may be nil.
+func (d *Dataset) describeBand(n *node, p *numbers) {
 	d.Meta.Bands = append(d.Meta.Bands, metadata.GDALBand{
 		Description: n.get("Description"), Unit: n.get("UnitType"), Scale: p.number(n, "Scale", 1), Offset: p.number(n, "Offset", 0), Items: d.items(n),
 	})
@@ -129,10 +134,10 @@ func (d *Dataset) describe(root *node, p *numbers) {
 		}
 	}
 	if root.child("GCPList") != nil {
-		d.Notices = append(d.Notices, "control points dropped: only the GeoTransform of a VRT is read")
+		d.Notices = append(d.Notices, "control points dropped: only the GeoTransform of GDAL's XML is read")
 	}
 	if root.child("SRS").child("coordinateEpoch") != nil {
-		d.Notices = append(d.Notices, "coordinate epoch dropped: only the CRS of a VRT is read")
+		d.Notices = append(d.Notices, "coordinate epoch dropped: only the CRS of GDAL's XML is read")
 	}
 }
 
@@ -145,7 +150,7 @@ func (d *Dataset) items(n *node) (items [][2]string) {
 				items = append(items, [2]string{item.get("key"), item.text})
 			}
 		case "RPC", "GEOLOCATION":
-			d.Notices = append(d.Notices, domain+" metadata dropped: only the GeoTransform of a VRT is read")
+			d.Notices = append(d.Notices, domain+" metadata dropped: only the GeoTransform of GDAL's XML is read")
 		}
 	}
 	return items

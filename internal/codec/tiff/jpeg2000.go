@@ -1,0 +1,56 @@
+package tiff
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"halorun/internal/codec/jpeg2000"
+)
+
+func isJPEG2000(compression uint64) bool { return schemes[compression].name == nameJPEG2000 }
+
+// completeJPEG2000 makes a layout describe the decoded samples: they fill whole bytes, and YCbCr has become RGB.
+// As in OpenSlide, the compression of an Aperio slide tells its colours, since its tags are unreliable.
+func (d *directory) completeJPEG2000(l *layout) {
+	colour := l.samples >= 3 && !l.planar
+	l.ycbcr = colour && (l.compression == compressAperioYCbCr || l.photometric == colourYCbCr && l.compression != compressAperioRGB)
+	l.surelyYCbCr = l.ycbcr && d.common.scanner() == aperio
+	if l.ycbcr || colour && l.photometric == colourYCbCr {
+		l.photometric = colourRGB
+	}
+	if l.bits < 16 && l.bits%8 != 0 {
+		l.padding = 8 - l.bits%8
+		l.bits += l.padding
+	}
+}
+
+// depth returns the bits of a sample that count.
+func (l layout) depth() int { return l.bits - l.padding }
+
+// unpackJPEG2000 decodes the first rows of a strip or tile.
+func (u *unpacker) unpackJPEG2000(dst, packed []byte) error {
+	m, err := jpeg2000.OpenTile(packed, u.ycbcr)
+	if err == nil && u.ycbcr && !u.surelyYCbCr && m.Decorrelated() { // the tags only repeat what the codestream says
+		m, err = jpeg2000.OpenTile(packed, false)
+	}
+	if err != nil {
+		return err
+	}
+	size := u.inBlock * u.bits / 8
+	rows := make([][]byte, len(dst)/(u.blockW*size))
+	width, height := m.Size(0)
+	if width != u.blockW || height < len(rows) || m.Channels != u.inBlock || 8*m.SampleBytes() != u.bits {
+		return fmt.Errorf("its JPEG 2000 data has %d×%d pixels with %d components of %d bits, not %d×%d with %d of %d",
+			width, height, m.Channels, m.Bits, u.blockW, len(rows), u.inBlock, u.depth())
+	}
+	for y := range rows {
+		rows[y] = dst[y*width*size:][:width*size]
+	}
+	if err := m.Read(0, 0, 0, rows); err != nil {
+		return err
+	}
+	for i := 0; u.bits == 16 && u.order == binary.BigEndian && i < len(dst); i += 2 {
+		dst[i], dst[i+1] = dst[i+1], dst[i]
+	}
+	return u.accept(m.Damage())
+}

@@ -1,0 +1,129 @@
+package raster
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path"
+	"slices"
+	"syscall"
+
+	"halorun/internal/codec/jpeg2000"
+	"halorun/internal/codec/jpeg2000/gml"
+	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/tiff"
+	"halorun/internal/codec/vrt"
+	"halorun/internal/storage"
+)
+
+// GDAL writes the nodata value, the names and the scales of a JPEG 2000's bands only to a file with this ending.
+const auxiliaryEnding = ".aux.xml"
+
+const mostAuxiliaryBytes = 64 << 20
+
+func (o Options) auxiliaryName() string {
+	return storage.Unescape(o.name(), path.Base(o.name())) + auxiliaryEnding
+}
+
+// auxiliaryScope is nil unless the file exists, so that other pictures stay single files.
+func auxiliaryScope(_ *io.SectionReader, o Options) (*Scope, error) {
+	text, err := o.readAuxiliary()
+	if text == nil {
+		return nil, err
+	}
+	return &Scope{Names: []string{o.auxiliaryName()}}, nil
+}
+
+// readAuxiliary returns nil if there is no such file. A VRT has its own description of its sources. A signature may be
+// valid for one object only, and web servers answer that in many ways.
+func (o Options) readAuxiliary() ([]byte, error) {
+	if o.nest != nil {
+		return nil, nil
+	}
+	name := o.name()
+	f, err := o.link(o.auxiliaryName())
+	switch {
+	case err == nil:
+	case errors.Is(err, errNoLinks), errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENAMETOOLONG):
+		return nil, nil
+	case storage.IsWeb(name), storage.IsAddress(name) && errors.Is(err, fs.ErrPermission):
+		return nil, nil
+	default:
+		return nil, inFile(o.auxiliaryName(), err)
+	}
+	defer f.Close()
+	return io.ReadAll(io.NewSectionReader(f, 0, mostAuxiliaryBytes))
+}
+
+// readJP2Metadata sets the metadata and nodata. As in GDAL, the .aux.xml overrides GeoJP2, and that overrides GMLJP2.
+func (h *header) readJP2Metadata(m *jpeg2000.Image, o Options) error {
+	h.Meta = metadata.Metadata{ICC: m.ICC, XMP: m.XMP}
+	if m.PerMetreX > 0 && m.PerMetreY > 0 {
+		h.Meta.Resolution = &metadata.Resolution{X: m.PerMetreX / 100, Y: m.PerMetreY / 100, Unit: metadata.Centimetre}
+	}
+	beside, err := o.readAuxiliary()
+	if err != nil {
+		return err
+	}
+	var g metadata.GDAL
+	for _, text := range [][]byte{m.GDAL, beside} {
+		if text == nil {
+			continue
+		}
+		a, err := vrt.ParseAuxiliary(bytes.NewReader(text), m.Channels)
+		if err != nil {
+			h.Notices = append(h.Notices, fmt.Sprintf("GDAL's metadata dropped: %v", err))
+			continue
+		}
+		g.Items = slices.DeleteFunc(g.Items, func(item [2]string) bool {
+			return slices.ContainsFunc(a.Meta.Items, func(newer [2]string) bool { return newer[0] == item[0] })
+		})
+		a.Meta.Items = append(g.Items, a.Meta.Items...)
+		g, h.Notices = a.Meta, append(h.Notices, a.Notices...)
+		h.setNodata(a.Nodata)
+	}
+	place := h.placeInBoxes(m)
+	own := metadata.Metadata{Geo: place}.Georeferencing()
+	if own != nil && (g.SRS != "" || g.Transform != nil) {
+		place, g.SRS = nil, cmp.Or(g.SRS, h.wktOf(own.CRS))
+		if g.Transform == nil {
+			g.Transform = own.Transform
+		}
+	}
+	geo, lost := g.Tags()
+	geo = slices.Concat(place, geo)
+	slices.SortStableFunc(geo, func(a, b metadata.Tag) int { return cmp.Compare(a.Number, b.Number) })
+	h.Meta.Geo = slices.CompactFunc(geo, func(a, b metadata.Tag) bool { return a.Number == b.Number })
+	h.Meta, h.Notices = h.Meta.WithNoData(h.stored.Nodata), append(h.Notices, lost...)
+	return nil
+}
+
+// placeInBoxes returns the tags of GeoTIFF that GeoJP2 or GMLJP2 stand for.
+func (h *header) placeInBoxes(m *jpeg2000.Image) []metadata.Tag {
+	var tags []metadata.Tag
+	if d, _ := tiff.Describe(bytes.NewReader(m.GeoTIFF), int64(len(m.GeoTIFF))); d != nil {
+		tags = d.Meta.WithoutNoData().Geo
+	}
+	own := cmp.Or(metadata.Metadata{Geo: tags}.Georeferencing(), new(metadata.Georeferencing))
+	transform, crs := gml.Place(m.GML)
+	switch {
+	case own.Transform != nil && (own.CRS != "" || crs == ""), own.ControlPoints > 0, own.RPC:
+	case transform != nil:
+		tags, _ = metadata.GDAL{SRS: h.wktOf(crs), Transform: transform}.Tags() // the WKT is valid
+	case tags == nil && len(m.GeoTIFF)+len(m.GML) > 0:
+		h.Notices = append(h.Notices, "georeferencing dropped: its GeoJP2 or GMLJP2 has no valid grid")
+	}
+	return tags
+}
+
+// wktOf returns the WKT for the name of a CRS, or "" with a notice.
+func (h *header) wktOf(crs string) string {
+	text, _ := metadata.CRSAsWKT(crs)
+	if text == "" && crs != "" {
+		h.Notices = append(h.Notices, fmt.Sprintf("CRS dropped: %.60q has no EPSG code; option reader=gdal keeps it", crs))
+	}
+	return text
+}

@@ -67,7 +67,7 @@ func (a alignment) onto(t target) (*Reader, error) {
 		return nil, err
 	}
 	a.filter = a.filterFor(r.info, p, t)
-	level := p.level(r.levels)
+	level := p.level(r.overviews())
 	if a.flags {
 		level = 0
 	}

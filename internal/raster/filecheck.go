@@ -33,7 +33,7 @@ type fileFacts struct {
 	format string
 
 	own     target   // its grid
-	levels  [][2]int // as in Reader
+	levels  [][2]int // Reader.overviews
 	info    Info     // only what aligning needs, since a list may be long
 	chunks  chunkrows.Grid
 	placing *placing // on the grid of the first file; nil if it has that grid
@@ -142,7 +142,7 @@ func (f *fileFacts) read(in storage.File, asked Options) (err error) {
 	}
 	defer r.release()
 	f.size, f.turned, f.stored, f.geo = [2]int{r.info.Width, r.info.Height}, max(1, h.orientation), h.stored, metadata.Metadata{Geo: h.Meta.Geo}
-	f.own, f.levels, f.chunks = targetOf(r), r.levels, r.Reading().Chunks
+	f.own, f.levels, f.chunks = targetOf(r), r.overviews(), r.Reading().Chunks
 	f.info = Info{Width: r.info.Width, Height: r.info.Height, Type: r.info.Type, Palette: r.info.Palette, Intensities: r.info.Intensities, Classes: r.info.HasLabels()}
 	f.info.Meta.Geo = r.info.Meta.Geo
 	f.key = r.formKey(o)

@@ -139,6 +139,15 @@ func (o Options) level(sizes [][2]int, orientation int) (int, error) {
 	return o.Level, nil
 }
 
+// overviews returns the levels that may stand for a picture on a coarser grid. Those of wavelets exist whatever the
+// samples mean, and would ruin classes and flags.
+func (r *Reader) overviews() [][2]int {
+	if r.info.Format == jpeg2000Name {
+		return r.levels[:min(1, len(r.levels))]
+	}
+	return r.levels
+}
+
 // hintPixels is how many pixels AutoLevel must save to be worth a notice.
 const hintPixels = 1 << 20
 

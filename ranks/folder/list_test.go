@@ -294,3 +294,29 @@ func TestARemoteListNamesNoLocalFile(t *testing.T) {
 		}
 	}
 }
+
+// Releases that left out JPEG 2000 gave the short names to the other pictures.
+func TestJPEG2000YieldsItsOutput(t *testing.T) {
+	for format, want := range map[string][]string{
+		"":     {"a.tif", "a.jp2.tif", "a.png", "b.jp2.tif", "b.tif"},
+		"tiff": {"a.j2k.tif", "a.jp2.tif", "a.tif", "b.jp2.tif", "b.tif"},
+	} {
+		p, _ := folder.ParsePattern("", format)
+		l, names := folder.NewLister(t.TempDir(), p), []string{"a.j2k", "a.jp2", "a.png", "b.jp2", "b.tif"}
+		for _, name := range names {
+			l.Claim("/in/"+name, name)
+		}
+		var got []string
+		for _, name := range names {
+			for entries, err := range l.Add("/in/"+name, name) {
+				if err != nil {
+					t.Fatal(err)
+				}
+				got = append(got, entries[0].Out)
+			}
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("format %q: %v, not %v", format, got, want)
+		}
+	}
+}

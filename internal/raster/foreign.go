@@ -27,7 +27,8 @@ var foreign = []struct {
 }{
 	{"DICOM", "'dcmj2pnm' or " + byMagick, []string{strings.Repeat("?", dicomAt) + dicomMark, "\b\x00[\x00\x05\b\x16]\x00[\x04\nCU][\x00SLI]"}},
 	{"JPEG XL", "'djxl' or " + byMagick, []string{"????JXL ", "\u00ff\n"}},
-	{"JPEG 2000", "'opj_decompress' or " + byGDAL, []string{"????jP  ", "\u00ff\u004f\u00ff\u0051"}},
+	{"HTJ2K", byGDAL, []string{"????jP  ????????ftypjph "}},
+	{"Motion JPEG 2000 or JPM", byMagick, []string{"????jP  "}},
 	{"FITS", "'vips copy' or " + byGDAL, []string{"SIMPLE  ="}},
 	{"NITF", byGDAL, []string{"NITF0"}},
 	{"ERDAS Imagine", byGDAL, []string{"EHFA_HEADER_TAG"}},

@@ -29,7 +29,7 @@ func TestForeignFormats(t *testing.T) {
 	dicom := strings.Repeat("\x00", 120) + "DICM\x02\x00"
 	for _, c := range [][2]string{
 		{"JPEG XL", "\xff\x0a\xfa\x1f\x41"}, {"JPEG XL", "\x00\x00\x00\x0cJXL \r\n\x87\n"},
-		{"JPEG 2000", "\x00\x00\x00\x0cjP  \r\n\x87\n"}, {"JPEG 2000", "\xffO\xffQ\x00/"},
+		{"HTJ2K", "\x00\x00\x00\x0cjP  \r\n\x87\n\x00\x00\x00\x14ftypjph "},
 		{"DICOM", "any/\xfftxt" + dicom}, {"DICOM", "II*\x00\x00\x00\x01\x00" + dicom}, {"DICOM", "\b\x00\x05\x00CS\n\x00"},
 		{"FITS", "SIMPLE  =   T"},
 		{"", "hello, I am"}, {"", "G"},

@@ -79,6 +79,11 @@ func (m *Image) parseBoxes(header *headerBoxes) (span, error) {
 			}
 		case "uuid":
 			m.parseUUID(c, length)
+		case "xml ":
+			const root = "<GDALMultiDomainMetadata"
+			if length > int64(len(root)) && length <= mostBoxBytes && string(c.take(len(root))) == root {
+				m.GDAL = append([]byte(root), content(c, length-int64(len(root)))...)
+			}
 		case "asoc":
 			if m.GML == nil && length <= mostBoxBytes {
 				m.GML = rootInstance(content(c, length), 0)

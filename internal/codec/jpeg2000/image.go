@@ -43,6 +43,7 @@ type Image struct {
 	ICC, XMP []byte
 	GeoTIFF  []byte // the small TIFF file of GeoJP2
 	GML      []byte // the root instance of GMLJP2
+	GDAL     []byte // the XML with GDAL's metadata
 	// PerMetreX and PerMetreY are the resolution in pixels, or 0.
 	PerMetreX, PerMetreY float64
 

@@ -1,0 +1,98 @@
+package raster
+
+import (
+	"bytes"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"halorun/internal/codec/jpeg"
+	"halorun/internal/storage"
+	"halorun/internal/storage/local"
+	"halorun/internal/testfacts"
+)
+
+// translated returns a file that GDAL has made. JPEG 2000 is lossless.
+func translated(t *testing.T, from, name, options string) string {
+	t.Helper()
+	if strings.HasSuffix(name, ".jp2") {
+		options += " -of JP2OpenJPEG -co REVERSIBLE=YES -co QUALITY=100"
+	}
+	path := filepath.Join(t.TempDir(), name)
+	if out, err := exec.Command("gdal_translate", append(strings.Fields(options), "-q", from, path)...).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	return path
+}
+
+// openWithSidecar opens a picture that may read other files.
+func openWithSidecar(t *testing.T, path string, o Options) *Reader {
+	t.Helper()
+	f, err := local.Open(t.Context(), path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.Object, o.MaxPixels = storage.Linked(f.Object, local.Store{}, path), 1<<20
+	r, err := Open(f, "", o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { r.Close() })
+	return r
+}
+
+func TestJPEG2000IsReadAsItsTIFF(t *testing.T) {
+	for _, c := range []struct{ picture, both, own string }{
+		{"gray16.png", "-scale 0 65535 0 4095 -co NBITS=12 -a_srs EPSG:32633 -a_ullr 0 640 1280 0 -a_nodata 7 -a_scale 0.5", ""},
+		{"gray16.png", "-scale 0 65535 -900 900 -ot Int16 -a_srs EPSG:4326 -a_ullr 10 50 12 49", "-co GeoJP2=NO"},
+		{"rgba8.png", "-a_srs EPSG:3035 -a_ullr 0 640 1280 0", "-co GeoJP2=NO -co GMLJP2V2_DEF=YES"},
+		{"palette8.png", "", ""},
+	} {
+		tif := translated(t, "testdata/pictures/"+c.picture, "a.tif", "-outsize 64 32 "+c.both)
+		jp2 := translated(t, tif, "a.jp2", c.own)
+		for _, o := range []Options{{}, {Depth: DepthKeep, Alpha: AlphaKeep, Heeds: true, Indexes: true}, {Bands: []int{1}, Unscale: true}} {
+			a, b := openWithSidecar(t, jp2, o), openWithSidecar(t, tif, o)
+			facts := func(in Info) []any {
+				return []any{in.Type, in.Depth, in.Alpha, in.Nodata, in.Palette[:min(len(in.Palette), 2)], in.Meta.Georeferencing()}
+			}
+			if got, want := facts(a.Info()), facts(b.Info()); !reflect.DeepEqual(got, want) {
+				t.Errorf("%v with %+v: %+v, not %+v", c, o, got, want)
+			}
+			if !bytes.Equal(readAll(t, a).data, readAll(t, b).data) {
+				t.Errorf("%v with %+v: other samples", c, o)
+			}
+		}
+	}
+}
+
+func TestJPEG2000LevelsAndDamage(t *testing.T) {
+	path := translated(t, "testdata/pictures/rgb8.png", "a.jp2", "-outsize 301 200 -co RESOLUTIONS=3")
+	half := readAll(t, openWithSidecar(t, translated(t, path, "half.tif", "-ovr 0"), Options{}))
+	thumbnail := Options{Shrink: func(int, int) int { return 2 }, Result: func([2]int) [2]int { return [2]int{60, 40} }}
+	for _, o := range []Options{{Level: 1}, thumbnail} {
+		if !bytes.Equal(readAll(t, openWithSidecar(t, path, o)).data, half.data) {
+			t.Errorf("%+v does not give GDAL's first overview", o)
+		}
+	}
+	whole, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	cut := openWithSidecar(t, fileWith(t, string(whole[:len(whole)/2])), Options{})
+	readAll(t, cut)
+	if cut.Damage() != jpeg.Incomplete {
+		t.Errorf("a cut file has the damage %d", cut.Damage())
+	}
+	if _, err := readBytes(t, whole[:len(whole)/2], Options{MaxPixels: 1 << 20, Strict: true}); err == nil {
+		t.Error("option strict accepts a cut file")
+	}
+	high := slices.Clone(whole)
+	high[bytes.Index(high, []byte("\xff\x4f\xff\x51"))+6] |= 0x40 // the capabilities
+	if _, err := readBytes(t, high, roomy); !testfacts.States(err, "HTJ2K", "reader", "gdal") {
+		t.Errorf("HTJ2K: %v", err)
+	}
+}

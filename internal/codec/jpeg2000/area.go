@@ -338,7 +338,7 @@ func (s synthesis[T]) block(w window, b *block, size image.Point, dst []T, strid
 	c := &s.t.components[w.component]
 	exponent, mantissa := c.stepOf(w.resolution, w.orientation)
 	s.m.decoded.Add(1)
-	err := s.w.decoder.Decode(&ebcot.Block{
+	err := s.w.decode(&ebcot.Block{
 		Width: size.X, Height: size.Y, Band: ebcot.Band(w.orientation), Style: c.style, Segments: s.w.segments,
 		Planes: c.guardBits + exponent - 1 + c.regionShift - int(b.zeroPlanes), Shift: c.regionShift,
 	})
@@ -358,6 +358,26 @@ func (s synthesis[T]) block(w window, b *block, size image.Point, dst []T, strid
 		step := math.Ldexp(float64(2048+mantissa), c.bits+gain-exponent-11)
 		s.w.decoder.Floats(dst, stride, image.Rectangle{Max: size}, float32(step))
 	}
+	return nil
+}
+
+// decode forgives a wrong segmentation symbol in the last bit plane of a block. OpenJPEG cuts its layers a few bits too
+// short for that one.
+func (w *worker) decode(b *ebcot.Block) error {
+	err := w.decoder.Decode(b)
+	if !errors.Is(err, ebcot.ErrSymbol) {
+		return err
+	}
+	shorter := *b
+	shorter.Segments = slices.Clone(b.Segments)
+	for i, left := len(b.Segments)-1, 3; i >= 0 && left > 0; i-- {
+		n := min(left, b.Segments[i].Passes)
+		shorter.Segments[i].Passes, left = b.Segments[i].Passes-n, left-n
+	}
+	if err := w.decoder.Decode(&shorter); err != nil {
+		return err
+	}
+	_ = w.decoder.Decode(b) // finds the same symbol again
 	return nil
 }
 

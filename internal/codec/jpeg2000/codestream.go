@@ -191,7 +191,7 @@ func (m *Image) walkParts(d *directory) (jpeg.Damage, error) {
 				end -= 2
 			}
 		}
-		if start.tile >= tiles || end < c.at || len(d.parts[start.tile]) > 255 {
+		if start.tile >= tiles || end < c.at {
 			return jpeg.Incomplete, damaged("the header of the tile at byte %d is invalid", at)
 		}
 		d.add(start.tile, span{at, min(end, m.body.end)})

@@ -57,6 +57,20 @@ func TestCutFiles(t *testing.T) {
 	}
 }
 
+func TestSegmentationSymbols(t *testing.T) {
+	data := compress(t, picture{width: 92, height: 84, components: 3, bits: 15, signed: true}, "-n 2 -b 4,8 -r 6 -M 34")
+	m, _, err := readAll(data, true)
+	if err != nil || distance(t, data, m, 0) != 0 {
+		t.Errorf("a file of OpenJPEG with cut blocks: error %v, or other pixels", err)
+	}
+	data = compress(t, picture{width: 32, height: 32, components: 1, bits: 8}, "-n 1 -M 32")
+	data[len(data)/3] ^= 0x10
+	m, _, err = readAll(data, false)
+	if err != nil || m.Damage() != jpeg.Incomplete {
+		t.Errorf("a changed bit: error %v, or no damage", err)
+	}
+}
+
 func TestRefusals(t *testing.T) {
 	data := samplesOfAllKinds(t)[0]
 	cod := bytes.Index(data, []byte{0xff, 0x52})

@@ -212,14 +212,17 @@ func cropped(pixels []byte, all, area image.Rectangle) (part []byte) {
 
 // TestEqualsOpenJPEG also checks that an area has the pixels of the whole level, and needs only the bytes of Ranges.
 func TestEqualsOpenJPEG(t *testing.T) {
-	rounds, random := testsample.Rounds(t, 30, 54, 1)
+	// The seed is fixed, since opj_compress crashes or writes invalid files for about one setting in a hundred.
+	rounds, random := 30, rand.New(rand.NewPCG(54, 1))
 	if testsample.Long() {
-		rounds, random = 300, rand.New(rand.NewPCG(testsample.Seed(t), 1))
+		rounds = 300
+	} else if testing.Short() {
+		rounds = 3
 	}
 	for range rounds {
 		p, flags, tolerance := drawSettings(random)
 		data, err := tryCompress(t, p, flags)
-		for err != nil && strings.Contains(err.Error(), "failed to encode") { // its buffer is too small for tiny blocks
+		for attempt := 0; err != nil && attempt < 5; attempt++ { // its buffer is too small for some tiny blocks
 			p, flags, tolerance = drawSettings(random)
 			data, err = tryCompress(t, p, flags)
 		}

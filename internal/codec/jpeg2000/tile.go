@@ -117,7 +117,7 @@ func (m *Image) loadTile(number int, d *directory, src *source) (*tile, error) {
 func (t *tile) addPart(part tilePart, parts int) error {
 	c := t.src.cursor(part.span)
 	start := parsePartStart(c)
-	if start.tile != t.number || start.index != len(t.bodies) {
+	if start.tile != t.number || start.index != len(t.bodies)%256 { // OpenJPEG may write more than 256
 		c.fail(damaged("part %d of tile %d is not at byte %d", len(t.bodies), t.number, part.at))
 	}
 	t.cut = t.cut || start.count > parts

@@ -157,7 +157,7 @@ RACE      = CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(TEST) -race -short
 # smaller tests start the same goroutines.
 JOBS     := $(addprefix halorun/,ranks ranks/folder)
 BULKY    := AnyChain|RemoteBytes|EqualSciPy|Formats|Outline|OwnUsage|PassesOnCompressed|QuarterTurns|RealUnit|SameBytes
-VECTORS  := $(addprefix halorun/,kernels kernels/dtype kernels/features kernels/formula kernels/orient internal/codec/hevc internal/codec/inflate internal/codec/jpeg internal/codec/png internal/codec/pyramid internal/codec/samples)
+VECTORS  := $(addprefix halorun/,kernels kernels/dtype kernels/features kernels/formula kernels/orient internal/codec/hevc internal/codec/inflate internal/codec/jpeg internal/codec/jpeg2000/ebcot internal/codec/jpeg2000/wavelet internal/codec/png internal/codec/pyramid internal/codec/samples)
 ALL       = $(shell $(GO) list ./...)
 # Operations and codecs only compute. Tests of the other packages also wait for processes and sockets.
 PIXELS    = $(filter halorun/kernels% halorun/internal/codec/% halorun/internal/raster%,$(filter-out $(RACING),$(ALL)))
@@ -358,7 +358,7 @@ lint:
 	$(ROOMY) GOMEMLIMIT=6GiB $(GO) tool staticcheck ./...
 
 # Checks that the committed assembly is what its generator writes, unless the same files have passed before.
-ASSEMBLED = $(shell sed -n 's,^\t"\([a-z/]*\)": {$$,\1,p' kernels/_asm/main.go)
+ASSEMBLED = $(shell sed -n 's,^\t"\([a-z0-9/]*\)": {$$,\1,p' kernels/_asm/main.go)
 generated:
 	@sum=$$({ $(GO) version; sha256sum kernels/_asm/* $(wildcard $(ASSEMBLED:=/*_amd64.*) $(ASSEMBLED:=/assembly_other.go)); } | sha256sum); \
 	test "$$sum" != "$$(cat '$(KEPT)/$@' 2>/dev/null)" || exit 0; \

@@ -72,6 +72,13 @@ var families = map[string]map[string]func(){
 		"adler": inflateAdler,
 		"bulk":  inflateBulk,
 	},
+	"internal/codec/jpeg2000/ebcot": {
+		"passes": ebcotPasses,
+		"rows":   ebcotRows,
+	},
+	"internal/codec/jpeg2000/wavelet": {
+		"rows": waveletRows,
+	},
 	"internal/codec/pyramid": {
 		"average": pyramidAverage,
 	},

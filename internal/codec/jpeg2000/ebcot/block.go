@@ -5,7 +5,17 @@ import (
 	"errors"
 	"math"
 	"slices"
+
+	"halorun/kernels/simd"
 )
+
+//go:generate sh ../../../../kernels/_asm/generate internal/codec/jpeg2000/ebcot
+
+// useAVX2 selects the assembly, which gives the same coefficients, also for damaged blocks.
+var useAVX2 = func() bool {
+	path, _ := simd.Chosen() // the commands report an invalid choice in the environment
+	return path >= simd.AVX2
+}()
 
 // Band is the orientation of a subband. Bit 0 means high-pass along x, and bit 1 along y.
 type Band uint8
@@ -44,7 +54,7 @@ func (s Style) SegmentPasses(first int) int {
 		return math.MaxInt32
 	case first < firstRaw:
 		return firstRaw - first
-	case first%3 == 1:
+	case first%3 == propagation:
 		return 2
 	}
 	return 1
@@ -83,7 +93,6 @@ type Decoder struct {
 	across int     // groups in a stripe, without the unused one
 	down   int     // stripes
 	upward uint64  // the samples that the stripe above may see
-	zero   *[512]uint8
 }
 
 // Decode decodes a block, for Ints or Floats to fetch. Passes beyond the last bit plane are ignored, so the time depends
@@ -123,7 +132,7 @@ func (d *Decoder) prepare(b *Block) {
 	if b.Style&Causal != 0 {
 		d.upward = 0
 	}
-	d.zero = &zeroContexts[b.Band&3]
+	d.mq.zero = zeroContexts[b.Band&3]
 	d.mq.reset()
 }
 
@@ -138,20 +147,13 @@ func (d *Decoder) passes(b *Block) error {
 		if pass >= end || s.Passes <= 0 {
 			continue
 		}
-		raw := b.Style&Bypass != 0 && pass >= firstRaw && pass%3 != 0
+		raw := b.Style&Bypass != 0 && pass >= firstRaw && pass%3 != cleanup
 		d.mq.open(s.Data, raw)
 		for range min(s.Passes, end-pass) {
 			half := uint32(1) << (b.Planes - 1 - (pass+2)/3)
-			switch pass % 3 {
-			case 1:
-				d.propagate(half, raw)
-			case 2:
-				d.refine(half, raw)
-			default:
-				d.cleanUp(half)
-				if b.Style&SegmentSymbols != 0 && d.mq.uniform(4) != 0b1010 {
-					return ErrSymbol
-				}
+			d.pass(pass%3, half, raw)
+			if pass%3 == cleanup && b.Style&SegmentSymbols != 0 && d.mq.uniform(4) != 0b1010 {
+				return ErrSymbol
 			}
 			if b.Style&Reset != 0 {
 				d.mq.reset()

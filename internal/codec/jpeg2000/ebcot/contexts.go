@@ -58,8 +58,8 @@ func signIndex(significant, negative uint64, at int) uint64 {
 	return (w | w>>10) & 1023
 }
 
-// signContexts is table D.3 by signIndex: twice the context, plus 1 if the decision is inverted.
-var signContexts = func() (contexts [1024]uint8) {
+// signContexts returns table D.3 by signIndex: twice the context, plus 1 if the decision is inverted.
+func signContexts() (contexts [1024]uint8) {
 	for i := range contexts {
 		sign := func(n int) int { return i >> n & 1 * (1 - i>>n&2) }
 		h, v := max(-1, min(sign(1)+sign(3), 1)), max(-1, min(sign(6)+sign(8), 1))
@@ -70,4 +70,4 @@ var signContexts = func() (contexts [1024]uint8) {
 		}
 	}
 	return contexts
-}()
+}

@@ -25,8 +25,8 @@ var estimates = [47][4]uint64{
 // symbol.
 func state(index, probable uint64) uint64 { return estimates[index][0]<<48 | index<<1 | probable }
 
-// transitions has the next state for the lowest byte of a state, and 128 later that after the less probable symbol.
-var transitions = func() (next [256]uint64) {
+// transitions returns the next state for the lowest byte of a state, and 128 later that after the less probable symbol.
+func transitions() (next [256]uint64) {
 	for i, e := range estimates {
 		for probable := range uint64(2) {
 			next[2*i+int(probable)] = state(e[1], probable)
@@ -34,16 +34,17 @@ var transitions = func() (next [256]uint64) {
 		}
 	}
 	return next
-}()
+}
 
-// mq is the arithmetic decoder of annex C. It also reads raw segments.
+// mq is the arithmetic decoder of annex C. It also reads raw segments. The assembly knows its layout.
 type mq struct {
 	// The highest 16 bits of a and c are the registers A and Chigh. In c follow the next bits of the segment, a 1 that
 	// marks their end, and zeros.
 	a, c     uint64
 	next     int // in words
 	contexts [32]uint64
-	words    []uint32 // the segment without stuffed bits; the last word repeats without end
+	words    []uint32   // the segment without stuffed bits; the last word repeats without end
+	zero     [512]uint8 // the block's zeroContexts
 }
 
 // reset gives the contexts their first states (table D.7).
@@ -126,7 +127,7 @@ func (m *mq) decode(context uint8) uint64 {
 	a ^= (a ^ q) & -lower
 	c += q & -lower
 	improbable := lower ^ exchanged
-	next := transitions[uint8(now|improbable<<7)]
+	next := lookup.transitions[uint8(now|improbable<<7)]
 	m.contexts[context&31] = next ^ (next^now)&uint64(int64(a)>>63)
 	shift := bits.LeadingZeros64(a|1) & 63
 	m.a, m.c = a<<shift, c<<shift

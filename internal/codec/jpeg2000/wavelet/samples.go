@@ -5,7 +5,11 @@ import "math"
 // InverseRCT turns the first three components into red, green and blue, in place (G.2).
 func InverseRCT(c0, c1, c2 []int32) {
 	c1, c2 = c1[:len(c0)], c2[:len(c0)]
-	for i := range c0 {
+	n := vectors(len(c0))
+	if n > 0 {
+		inverseRCTAVX2(&c0[0], &c1[0], &c2[0], n)
+	}
+	for i := n; i < len(c0); i++ {
 		green := c0[i] - (c1[i]+c2[i])>>2
 		c0[i], c1[i], c2[i] = c2[i]+green, green, c1[i]+green
 	}
@@ -14,7 +18,11 @@ func InverseRCT(c0, c1, c2 []int32) {
 // InverseICT turns the first three components into red, green and blue, in place (G.3).
 func InverseICT(c0, c1, c2 []float32) {
 	c1, c2 = c1[:len(c0)], c2[:len(c0)]
-	for i := range c0 {
+	n := vectors(len(c0))
+	if n > 0 {
+		inverseICTAVX2(&c0[0], &c1[0], &c2[0], n)
+	}
+	for i := n; i < len(c0); i++ {
 		y, blue, red := c0[i], c1[i], c2[i]
 		c0[i] = y + float32(red*1.402)
 		c1[i] = y - float32(blue*0.34413) - float32(red*0.71414)
@@ -36,7 +44,11 @@ func limits(depth int, signed bool) (least, most, shift int32) {
 func Shift(dst, src []int32, depth int, signed bool) {
 	least, most, shift := limits(depth, signed)
 	dst = dst[:len(src)]
-	for i := range src {
+	n := vectors(len(src))
+	if n > 0 {
+		shiftAVX2(&dst[0], &src[0], n, least, most, shift)
+	}
+	for i := n; i < len(src); i++ {
 		dst[i] = max(least, min(src[i], most)) + shift
 	}
 }
@@ -45,7 +57,11 @@ func Shift(dst, src []int32, depth int, signed bool) {
 func Round(dst []int32, src []float32, depth int, signed bool) {
 	least, most, shift := limits(depth, signed)
 	dst = dst[:len(src)]
-	for i := range src {
+	n := vectors(len(src))
+	if n > 0 {
+		roundAVX2(&dst[0], &src[0], n, float32(least), float32(most), shift)
+	}
+	for i := n; i < len(src); i++ {
 		v := float32(least)
 		if src[i] > v {
 			v = min(src[i], float32(most))

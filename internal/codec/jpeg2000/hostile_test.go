@@ -14,7 +14,9 @@ import (
 
 func samplesOfAllKinds(t testing.TB) (files [][]byte) {
 	p := picture{width: 24, height: 18, components: 3, bits: 8}
-	for _, flags := range []string{"-r 4,1 -I", "-t 16,16 -d 3,1 -PLT -TLM -TP R -p RPCL", "-M 59 -SOP -EPH -c [16,16] -b 8,8"} {
+	for _, flags := range []string{
+		"-r 4,1 -I", "-t 16,16 -d 3,1 -PLT -TLM -TP R -p RPCL", "-M 59 -SOP -EPH -c [16,16] -b 8,8",
+	} {
 		files = append(files, compress(t, p, "-n 2 "+flags))
 	}
 	return append(files, withPalette(compress(t, picture{width: 24, height: 18, components: 1, bits: 2}, "-n 2")))

@@ -76,13 +76,13 @@ func (t *tile) readNextHeader() (jpeg.Damage, error) {
 	case len(t.bodies) == 0 || t.next < len(t.order):
 		return jpeg.Undamaged, nil
 	}
-	// Bytes are left. Unless they are padding, a damaged header has put all later packets in wrong places.
+	// Bytes are left. Unless they are padding or whole tile-parts, a damaged header has put packets in wrong places.
 	rest := t.bodies[0].header
 	first := rest.number(int(min(2, rest.len())))
 	switch {
 	case rest.err != nil:
 		return jpeg.Incomplete, rest.err
-	case first == 0 || first == markerEOC:
+	case first == 0 || first == markerEOC || rest != b.header:
 		return jpeg.Untidy, errJunk
 	}
 	return jpeg.Incomplete, errJunk

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/codec/jpeg"
 	"halorun/internal/testsample"
 )
 
@@ -75,11 +76,13 @@ func tryCompress(t testing.TB, p picture, flags string) ([]byte, error) {
 	dir := t.TempDir()
 	in, out := filepath.Join(dir, "in.rawl"), filepath.Join(dir, "out.j2k")
 	must(t, os.WriteFile(in, p.raw(rand.New(rand.NewPCG(1, 2))), 0o600))
-	format := fmt.Sprintf("%d,%d,%d,%d,%c", p.width, p.height, p.components, p.bits, map[bool]rune{true: 's', false: 'u'}[p.signed])
+	sign := map[bool]string{true: "s", false: "u"}[p.signed]
+	format := fmt.Sprintf("%d,%d,%d,%d,%s", p.width, p.height, p.components, p.bits, sign)
 	if p.chroma.X > 0 {
 		format += "@1x1" + strings.Repeat(fmt.Sprintf(":%dx%d", p.chroma.X, p.chroma.Y), p.components-1)
 	}
-	if err := run("opj_compress", append([]string{"-i", in, "-o", out, "-F", format}, strings.Fields(flags)...)...); err != nil {
+	args := append(strings.Fields(flags), "-i", in, "-o", out, "-F", format)
+	if err := run("opj_compress", args...); err != nil {
 		return nil, err
 	}
 	return os.ReadFile(out)
@@ -185,12 +188,15 @@ func drawSettings(random *rand.Rand) (p picture, flags string, tolerance int) {
 		sometimes(2, "-T %d,%d", random.IntN(8), random.IntN(8))
 	}
 	sometimes(2, "-t %d,%d", 32+random.IntN(40), 32+random.IntN(40))
-	sometimes(2, "-c [%d,%d]", 16<<random.IntN(3), 16<<random.IntN(3))
+	cuts := "RLC"
+	if sometimes(2, "-c [%d,%d]", 16<<random.IntN(3), 16<<random.IntN(3)) {
+		cuts = "C" // the others may give more tile-parts than the standard allows
+	}
 	sometimes(2, "-r %s", []string{"20,5,1", "4", "30,20,10,8,4,2"}[random.IntN(3)])
 	if !sometimes(2, "-M %d", random.IntN(64)) { // OpenJPEG misreads a region whose passes bypass the coder
 		sometimes(4, "-ROI c=0,U=%d", 1+random.IntN(4))
 	}
-	sometimes(3, "-TP %c", "RLC"[random.IntN(3)])
+	sometimes(3, "-TP %c", cuts[random.IntN(len(cuts))])
 	for _, flag := range []string{"-SOP", "-EPH", "-PLT", "-TLM"} {
 		sometimes(2, "%s", flag)
 	}
@@ -229,11 +235,10 @@ func TestEqualsOpenJPEG(t *testing.T) {
 		must(t, err)
 		t.Run(fmt.Sprint(p, flags), func(t *testing.T) {
 			m := opened(t, data)
-			must(t, m.BeStrict())
 			level := random.IntN(m.Levels()) * random.IntN(2)
 			got := distance(t, data, m, level)
-			if got > tolerance {
-				t.Errorf("level %d differs by %d", level, got)
+			if got > tolerance || m.Damage() == jpeg.Incomplete {
+				t.Errorf("level %d differs by %d, with damage %d", level, got, m.Damage())
 			}
 			all := pixelsOf(t, m, level, whole(m, level))
 			for range 3 {
@@ -255,6 +260,31 @@ func TestChangesOfProgression(t *testing.T) {
 	m, plain := opened(t, data), opened(t, compress(t, p, ""))
 	if !bytes.Equal(pixelsOf(t, m, 0, whole(m, 0)), pixelsOf(t, plain, 0, whole(m, 0))) {
 		t.Error("the pixels depend on the progression")
+	}
+}
+
+// TestPackedHeaders moves the headers of packets to PPM and PPT, which opj_compress cannot write.
+func TestPackedHeaders(t *testing.T) {
+	data := compress(t, picture{width: 40, height: 40, components: 3, bits: 8}, "-n 3 -r 5,1 -SOP -EPH")
+	m := opened(t, data)
+	var headers, bodies string
+	for _, packet := range strings.Split(string(data[m.body.at:m.body.end-2]), "\xff\x91\x00\x04")[1:] {
+		header, body, _ := strings.Cut(packet[2:], "\xff\x92")
+		headers, bodies = headers+header+"\xff\x92", bodies+"\xff\x91\x00\x04"+packet[:2]+body
+	}
+	number := func(v int) string { return string(binary.BigEndian.AppendUint16(nil, uint16(v))) }
+	split := func(marker int, all string) string {
+		return number(marker) + number(3+9) + "\x00" + all[:9] + number(marker) + number(3+len(all)-9) + "\x01" + all[9:]
+	}
+	const start = "\xff\x90\x00\x0a\x00\x00\x00\x00\x00\x00\x00\x01"
+	for name, middle := range map[string]string{
+		"PPM": split(markerPPM, number(0)+number(len(headers))+headers) + start,
+		"PPT": start + split(markerPPT, headers),
+	} {
+		_, got, err := readAll([]byte(string(data[:m.body.at])+middle+"\xff\x93"+bodies+"\xff\xd9"), true)
+		if err != nil || !bytes.Equal(got, pixelsOf(t, m, 0, whole(m, 0))) {
+			t.Errorf("%s: error %v, or other pixels", name, err)
+		}
 	}
 }
 

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"fmt"
+
 	. "github.com/mmcloughlin/avo/build"
 	. "github.com/mmcloughlin/avo/operand"
 	. "github.com/mmcloughlin/avo/reg"
@@ -8,8 +10,13 @@ import (
 
 // waveletRows generates the loops of package wavelet.
 func waveletRows() {
-	waveletFilters()
+	for _, steps := range []int{2, 4} {
+		waveletAcross(steps)
+		waveletDown(steps)
+	}
 	waveletSamples()
+	waveletScatter(8)
+	waveletScatter(16)
 }
 
 // eights emits a loop over the argument n, a positive multiple of 8, and the end of the routine. body gets the index,
@@ -31,57 +38,129 @@ func eights(body func(i Register, at []Mem), pointers ...string) {
 
 const inEights = " n is a positive multiple of 8."
 
-func waveletFilters() {
-	w := avx2
-	w.routine("update53", "(x, a, b *int32, n int)", "subtracts (a + b + 2) >> 2 from x."+inEights)
-	two := w.number(2)
-	eights(func(_ Register, at []Mem) {
-		x, sum := w.load(at[0]), w.load(at[1])
-		VPADDD(at[2], sum, sum)
-		VPADDD(two, sum, sum)
-		VPSRAD(Imm(2), sum, sum)
-		VPSUBD(sum, x, x)
-		w.move(x, at[0])
-	}, "x", "a", "b")
+// lifting holds the constants of a wavelet of 2 or 4 steps.
+type lifting struct {
+	steps   int
+	factors []VecVirtual
+}
 
-	w.routine("predict53", "(x, a, b *int32, n int)", "adds (a + b) >> 1 to x."+inEights)
-	eights(func(_ Register, at []Mem) {
-		sum := w.load(at[1])
-		VPADDD(at[2], sum, sum)
-		VPSRAD(Imm(1), sum, sum)
-		VPADDD(at[0], sum, sum)
-		w.move(sum, at[0])
-	}, "x", "a", "b")
+func startLifting(name string, steps int, pointers, doc string) lifting {
+	w, l := avx2, lifting{steps: steps}
+	if steps == 2 {
+		w.routine(name+"53", "("+pointers+" *int32, n int)", doc+inEights)
+		l.factors = append(l.factors, w.number(2))
+		return l
+	}
+	w.routine(name+"97", "("+pointers+" *float32, n int, factors *float32)", doc+inEights)
+	factors := arg("factors")
+	l.factors = w.vecs(6)
+	for i, v := range l.factors {
+		VBROADCASTSS(Mem{Base: factors, Disp: 4 * i}, v)
+	}
+	return l
+}
 
-	w.routine("lift97", "(x, a, b *float32, n int, weight float32)", "adds (a + b) × weight to x."+inEights)
-	weight := w.float("weight")
-	eights(func(_ Register, at []Mem) {
-		sum := w.load(at[1])
-		VADDPS(at[2], sum, sum)
-		VMULPS(weight, sum, sum)
-		VADDPS(at[0], sum, sum)
-		w.move(sum, at[0])
-	}, "x", "a", "b")
-
-	w.routine("scale97", "(dst, src *float32, n int, gain float32)", "stores src × gain."+inEights)
-	gain := w.float("gain")
-	eights(func(_ Register, at []Mem) {
-		v := w.vec()
-		VMULPS(at[1], gain, v)
-		w.move(v, at[0])
-	}, "dst", "src")
-
-	w.routine("interleave", "(dst, first, second *uint32, n int)", "stores n pairs."+inEights)
-	dst := arg("dst")
-	eights(func(i Register, at []Mem) {
-		first, low, high := w.load(at[0]), w.vec(), w.vec()
-		VPUNPCKLDQ(at[1], first, low)
-		VPUNPCKHDQ(at[1], first, high)
-		for half, lanes := range []uint64{0x20, 0x31} {
-			VPERM2I128(Imm(lanes), high, low, first)
-			w.move(first, Mem{Base: dst, Index: i, Scale: 8, Disp: 32 * half})
+// pair emits all steps for pairs of samples. carry keeps a step's value, and returns that of the pair before.
+func (l lifting) pair(low, high Mem, carry func(step int, v VecVirtual) VecVirtual) (even, odd VecVirtual) {
+	x, newest := avx2.load(low), avx2.load(high)
+	if l.steps == 4 {
+		VMULPS(l.factors[0], x, x)
+		VMULPS(l.factors[1], newest, newest)
+	}
+	for step := range l.steps {
+		before := carry(step, newest)
+		switch {
+		case l.steps == 4:
+			VADDPS(before, newest, newest)
+			VMULPS(l.factors[2+step], newest, newest)
+			VSUBPS(newest, x, newest)
+		case step == 0:
+			VPADDD(before, newest, newest)
+			VPADDD(l.factors[0], newest, newest)
+			VPSRAD(Imm(2), newest, newest)
+			VPSUBD(newest, x, newest)
+		default:
+			VPADDD(before, newest, newest)
+			VPSRAD(Imm(1), newest, newest)
+			VPADDD(newest, x, newest)
 		}
-	}, "first", "second")
+		x = before
+	}
+	return x, newest
+}
+
+func waveletAcross(steps int) {
+	w := avx2
+	l := startLifting("across", steps, "dst, low, high", "filters a row of n pairs.")
+	dst, rotation := arg("dst"), w.bytes("rotation", dwords(7, 0, 1, 2, 3, 4, 5, 6)...)
+	var rotated []VecVirtual
+	for range steps {
+		rotated = append(rotated, w.zero())
+	}
+	eights(func(i Register, at []Mem) {
+		even, odd := l.pair(at[0], at[1], func(step int, v VecVirtual) VecVirtual {
+			before := w.copy(rotated[step])
+			VPERMD(v, rotation, rotated[step])
+			VPBLENDD(Imm(1), before, rotated[step], before)
+			return before
+		})
+		first := w.vec()
+		VPUNPCKLDQ(odd, even, first)
+		VPUNPCKHDQ(odd, even, odd)
+		for half, lanes := range []uint64{0x20, 0x31} {
+			VPERM2I128(Imm(lanes), odd, first, even)
+			w.move(even, Mem{Base: dst, Index: i, Scale: 8, Disp: 32 * half})
+		}
+	}, "low", "high")
+}
+
+func waveletDown(steps int) {
+	w := avx2
+	l := startLifting("down", steps, "low, high, carried", "filters two rows of n samples.")
+	carried := arg("carried")
+	eights(func(_ Register, at []Mem) {
+		even, odd := l.pair(at[0], at[1], func(step int, v VecVirtual) VecVirtual {
+			m := Mem{Base: carried, Disp: 32 * step}
+			before := w.load(m)
+			w.move(v, m)
+			return before
+		})
+		w.move(even, at[0])
+		w.move(odd, at[1])
+		advance(32*steps, carried)
+	}, "low", "high")
+}
+
+func waveletScatter(bits int) {
+	w := lane
+	w.routine(fmt.Sprint("scatter", bits), "(dst *byte, src *int32, n int, shuffles *int8, size int)",
+		"spreads n ≥ 1 times 16 bytes of samples, each time over size bytes of dst.")
+	dst, src, shuffles, size := arg("dst"), arg("src"), arg("shuffles"), arg("size")
+	mask := w.number(1<<bits - 1)
+	repeat("block", arg("n"), func() {
+		q := w.vecs(32 / bits)
+		for i, v := range q {
+			VPAND(Mem{Base: src, Disp: 16 * i}, mask, v)
+		}
+		if bits == 8 {
+			w.packDwords([4]VecVirtual(q))
+		} else {
+			VPACKUSDW(q[1], q[0], q[0])
+		}
+		at := GP64()
+		XORQ(at, at)
+		Label("part")
+		to, shuffle, v := Mem{Base: dst, Index: at, Scale: 1}, w.load(Mem{Base: shuffles, Index: at, Scale: 1}), w.vec()
+		VPSHUFB(shuffle, q[0], v)
+		VPBLENDVB(shuffle, to, v, v)
+		w.move(v, to)
+		ADDQ(Imm(16), at)
+		CMPQ(at, size)
+		JLT(LabelRef("part"))
+		ADDQ(size, dst)
+		advance(16*len(q), src)
+	})
+	end()
 }
 
 func waveletSamples() {
@@ -102,7 +181,7 @@ func waveletSamples() {
 	w.routine("inverseICT", "(c0, c1, c2 *float32, n int)", "is InverseICT."+inEights)
 	var factors []VecVirtual
 	for i, f := range []float32{1.402, 0.34413, 0.71414, 1.772} {
-		factors = append(factors, w.bytes("factor"+string(rune('A'+i)), floatBytes(f)...))
+		factors = append(factors, w.bytes(fmt.Sprint("factor", i), floatBytes(f)...))
 	}
 	eights(func(_ Register, at []Mem) {
 		c, products := w.loads(at), w.vecs(4)

@@ -1,10 +1,11 @@
 package jpeg2000
 
 import (
-	"encoding/binary"
 	"image"
 	"math"
 	"sync"
+
+	"halorun/internal/codec/jpeg2000/wavelet"
 )
 
 // store puts samples of a component into all pixels and channels of a request that show them.
@@ -33,7 +34,7 @@ func (m *Image) store(q request, component int, samples image.Rectangle, row fun
 					shown[x] = int32(table[min(int(v-least), len(table)-1)])
 				}
 			}
-			scatter(dst[index*sampleBytes:], shown, sampleBytes, pixelBytes)
+			wavelet.Scatter(dst[index*sampleBytes:], shown, sampleBytes, pixelBytes)
 		}
 	}
 }
@@ -58,18 +59,6 @@ func repeat(dst, values []int32, skipped, n int) {
 		}
 		dst[x] = values[i]
 		left--
-	}
-}
-
-func scatter(dst []byte, values []int32, sampleBytes, stride int) {
-	if sampleBytes == 1 {
-		for x, v := range values {
-			dst[x*stride] = byte(v)
-		}
-		return
-	}
-	for x, v := range values {
-		binary.LittleEndian.PutUint16(dst[x*stride:], uint16(v))
 	}
 }
 

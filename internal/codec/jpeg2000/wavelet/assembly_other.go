@@ -5,16 +5,21 @@
 package wavelet
 
 // These are never called here.
-func update53AVX2(x *int32, a *int32, b *int32, n int)                     { panic("not amd64") }
-func predict53AVX2(x *int32, a *int32, b *int32, n int)                    { panic("not amd64") }
-func lift97AVX2(x *float32, a *float32, b *float32, n int, weight float32) { panic("not amd64") }
-func scale97AVX2(dst *float32, src *float32, n int, gain float32)          { panic("not amd64") }
-func interleaveAVX2(dst *uint32, first *uint32, second *uint32, n int)     { panic("not amd64") }
-func inverseRCTAVX2(c0 *int32, c1 *int32, c2 *int32, n int)                { panic("not amd64") }
-func inverseICTAVX2(c0 *float32, c1 *float32, c2 *float32, n int)          { panic("not amd64") }
+func across53AVX2(dst *int32, low *int32, high *int32, n int)   { panic("not amd64") }
+func down53AVX2(low *int32, high *int32, carried *int32, n int) { panic("not amd64") }
+func across97AVX2(dst *float32, low *float32, high *float32, n int, factors *float32) {
+	panic("not amd64")
+}
+func down97AVX2(low *float32, high *float32, carried *float32, n int, factors *float32) {
+	panic("not amd64")
+}
+func inverseRCTAVX2(c0 *int32, c1 *int32, c2 *int32, n int)       { panic("not amd64") }
+func inverseICTAVX2(c0 *float32, c1 *float32, c2 *float32, n int) { panic("not amd64") }
 func shiftAVX2(dst *int32, src *int32, n int, least int32, most int32, shift int32) {
 	panic("not amd64")
 }
 func roundAVX2(dst *int32, src *float32, n int, least float32, most float32, shift int32) {
 	panic("not amd64")
 }
+func scatter8AVX2(dst *byte, src *int32, n int, shuffles *int8, size int)  { panic("not amd64") }
+func scatter16AVX2(dst *byte, src *int32, n int, shuffles *int8, size int) { panic("not amd64") }

@@ -1,10 +1,6 @@
 package wavelet
 
-import (
-	"unsafe"
-
-	"halorun/kernels/simd"
-)
+import "halorun/kernels/simd"
 
 //go:generate sh ../../../../kernels/_asm/generate internal/codec/jpeg2000/wavelet
 
@@ -13,25 +9,18 @@ var useAVX2 = func() bool {
 	return path >= simd.AVX2
 }()
 
-// vectors returns how many of n samples the assembly computes. The loops in Go compute the rest.
-func vectors(n int) int {
-	if useAVX2 {
-		return n &^ 7
-	}
-	return 0
-}
-
-// filter is a wavelet as lifting steps. Even steps change the low-pass samples, and odd steps the high-pass ones.
+// filter is a wavelet that does all lifting steps in one pass. It takes a pair of a low-pass and a high-pass sample,
+// and gives the pair that lies steps samples earlier. Each step carries one value from a pair to the next, so the
+// first results mean nothing. All lengths are positive multiples of 8.
 type filter[T Sample] struct {
 	steps  int
-	scaled bool                         // whether scale does more than copy
-	scale  func(dst, src []T, high int) // precedes the steps
-	lift   func(x, a, b []T, step int)  // changes x by its neighbours a and b
+	across func(dst, low, high []T)     // along a row
+	down   func(low, high, carried []T) // for two rows, in place; carried has a row for each step
 }
 
 var (
-	reversible   = filter[int32]{steps: 2, scale: func(dst, src []int32, _ int) { copy(dst, src) }, lift: lift53}
-	irreversible = filter[float32]{steps: 4, scaled: true, scale: scale97, lift: lift97}
+	reversible   = filter[int32]{2, across53, down53}
+	irreversible = filter[float32]{4, across97, down97}
 )
 
 func filterOf[T Sample]() *filter[T] {
@@ -42,68 +31,76 @@ func filterOf[T Sample]() *filter[T] {
 	return any(&irreversible).(*filter[T])
 }
 
-func lift53(x, a, b []int32, step int) {
-	a, b = a[:len(x)], b[:len(x)]
-	n := vectors(len(x))
-	if step == 0 {
-		if n > 0 {
-			update53AVX2(&x[0], &a[0], &b[0], n)
-		}
-		for i := n; i < len(x); i++ {
-			x[i] -= (a[i] + b[i] + 2) >> 2
-		}
+func across53(dst, low, high []int32) {
+	dst, high = dst[:2*len(low)], high[:len(low)]
+	if useAVX2 {
+		across53AVX2(&dst[0], &low[0], &high[0], len(low))
 		return
 	}
-	if n > 0 {
-		predict53AVX2(&x[0], &a[0], &b[0], n)
-	}
-	for i := n; i < len(x); i++ {
-		x[i] += (a[i] + b[i]) >> 1
-	}
-}
-
-// gains are K and 1/K of table F.4. The latter is rounded to 14 bits as in OpenJPEG, since samples of 16 bits would
-// otherwise differ from OpenJPEG's by more than 1.
-var gains = [2]float32{1.230174105, 13318.0 / 16384}
-
-// weights are −δ, −γ, −β and −α of table F.4.
-var weights = [4]float32{-0.443506852, -0.882911075, 0.052980118, 1.586134342}
-
-func scale97(dst, src []float32, high int) {
-	gain := gains[high]
-	dst = dst[:len(src)]
-	n := vectors(len(src))
-	if n > 0 {
-		scale97AVX2(&dst[0], &src[0], n, gain)
-	}
-	for i := n; i < len(src); i++ {
-		dst[i] = float32(src[i] * gain)
+	var c0, c1 int32
+	for i, h := range high {
+		l := low[i] - (c0+h+2)>>2
+		dst[2*i], dst[2*i+1] = c1, c0+(c1+l)>>1
+		c0, c1 = h, l
 	}
 }
 
-func lift97(x, a, b []float32, step int) {
-	weight := weights[step]
-	a, b = a[:len(x)], b[:len(x)]
-	n := vectors(len(x))
-	if n > 0 {
-		lift97AVX2(&x[0], &a[0], &b[0], n, weight)
+func down53(low, high, carried []int32) {
+	high, carried = high[:len(low)], carried[:2*len(low)]
+	if useAVX2 {
+		down53AVX2(&low[0], &high[0], &carried[0], len(low))
+		return
 	}
-	for i := n; i < len(x); i++ {
-		x[i] += float32((a[i] + b[i]) * weight)
+	for i, h := range high {
+		c := (*[2]int32)(carried[2*i:])
+		l := low[i] - (c[0]+h+2)>>2
+		low[i], high[i] = c[1], c[0]+(c[1]+l)>>1
+		c[0], c[1] = h, l
 	}
 }
 
-// interleave fills dst from first and second in turn.
-func interleave[T Sample](dst, first, second []T) {
-	n := vectors(len(dst) / 2)
-	if n > 0 {
-		bits := func(s []T) *uint32 { return (*uint32)(unsafe.Pointer(&s[:n][0])) }
-		interleaveAVX2(bits(dst), bits(first), bits(second), n)
+// These are K, 1/K, δ, γ, β and α of table F.4. 1/K is rounded to 14 bits as in OpenJPEG, since samples of 16 bits
+// would otherwise differ from OpenJPEG's by more than 1.
+const (
+	lowGain, highGain         = 1.230174105, 13318.0 / 16384
+	delta, gamma, beta, alpha = 0.443506852, 0.882911075, -0.052980118, -1.586134342
+)
+
+// factors passes them to the assembly.
+var factors = [6]float32{lowGain, highGain, delta, gamma, beta, alpha}
+
+func lift(x, a, b, weight float32) float32 { return x - float32((a+b)*weight) }
+
+func across97(dst, low, high []float32) {
+	dst, high = dst[:2*len(low)], high[:len(low)]
+	if useAVX2 {
+		across97AVX2(&dst[0], &low[0], &high[0], len(low), &factors[0])
+		return
 	}
-	for i := n; i < len(dst)/2; i++ {
-		dst[2*i], dst[2*i+1] = first[i], second[i]
+	var c0, c1, c2, c3 float32
+	for i := range low {
+		h0 := float32(high[i] * highGain)
+		l1 := lift(float32(low[i]*lowGain), c0, h0, delta)
+		h1 := lift(c0, c1, l1, gamma)
+		l2 := lift(c1, c2, h1, beta)
+		dst[2*i], dst[2*i+1] = c3, lift(c2, c3, l2, alpha)
+		c0, c1, c2, c3 = h0, l1, h1, l2
 	}
-	if len(dst)&1 == 1 {
-		dst[len(dst)-1] = first[len(dst)/2]
+}
+
+func down97(low, high, carried []float32) {
+	high, carried = high[:len(low)], carried[:4*len(low)]
+	if useAVX2 {
+		down97AVX2(&low[0], &high[0], &carried[0], len(low), &factors[0])
+		return
+	}
+	for i := range low {
+		c := (*[4]float32)(carried[4*i:])
+		h0 := float32(high[i] * highGain)
+		l1 := lift(float32(low[i]*lowGain), c[0], h0, delta)
+		h1 := lift(c[0], c[1], l1, gamma)
+		l2 := lift(c[1], c[2], h1, beta)
+		low[i], high[i] = c[3], lift(c[2], c[3], l2, alpha)
+		c[0], c[1], c[2], c[3] = h0, l1, h1, l2
 	}
 }

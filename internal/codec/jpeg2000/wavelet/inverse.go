@@ -46,11 +46,11 @@ func (f *filter[T]) reach(window, resolution image.Rectangle) image.Rectangle {
 	return window.Inset(-f.steps).Intersect(resolution)
 }
 
-// Scratch is the memory of Inverse: 9 rows of the widest window. The zero value is ready.
-type Scratch[T Sample] struct{ rows []T }
-
-// ringRows is enough for the rows that four lifting steps have in work.
-const ringRows = 8
+// Scratch is the memory of Inverse: 8 rows of the widest window. The zero value is ready.
+type Scratch[T Sample] struct {
+	memory  []T
+	mirrors [][2]int // within a line's halves: where a sample beyond the edge goes, and where it comes from
+}
 
 // Inverse computes the window dst.Rect of a resolution from the subbands LL, HL, LH and HH, which cover at least what
 // Needs returns. It leaves them unchanged, and dst must not overlap them. The samples do not depend on the window.
@@ -61,69 +61,78 @@ func Inverse[T Sample](dst Plane[T], resolution image.Rectangle, bands [4]Plane[
 	}
 	f := filterOf[T]()
 	r := f.reach(window, resolution)
-	width, top, bottom := r.Dx(), r.Min.Y, r.Max.Y
-	stride := (width + 4 + 15) &^ 15
-	scratch.rows = slices.Grow(scratch.rows[:0], (ringRows+1)*stride)[:(ringRows+1)*stride]
-	row := func(y int) []T { return scratch.rows[y&(ringRows-1)*stride:][:width] }
 
-	// Each step follows one row behind the step before, so that all work stays in the cache.
-	for y := top; y < bottom+f.steps+1; y++ {
-		if y < bottom {
-			low := bands[y&1*2].row(y/2, (r.Min.X+1)/2, (r.Max.X+1)/2)
-			high := bands[y&1*2+1].row(y/2, r.Min.X/2, r.Max.X/2)
-			f.across(row(y), low, high, r.Min.X&1, scratch.rows[ringRows*stride:])
-			if bottom-top == 1 {
-				single(row(y), y&1)
-			} else if f.scaled {
-				f.scale(row(y), row(y), y&1)
-			}
-		}
-		for step := 0; step < f.steps && y&1 == 1 && bottom-top > 1; step++ {
-			at := y - 1 - step
-			if at < top || at >= bottom {
-				continue
-			}
-			above, below := at-1, at+1
-			if above < top {
-				above = below
-			} else if below == bottom {
-				below = above
-			}
-			f.lift(row(at), row(above), row(below), step)
-		}
-		done := y - f.steps
-		if done >= window.Min.Y && done < window.Max.Y {
-			copy(dst.row(done, window.Min.X, window.Max.X), row(done)[window.Min.X-r.Min.X:])
+	// The filters take whole pairs of an even and an odd sample, and give results f.steps samples later.
+	fed := image.Rectangle{Min: window.Min.Div(2).Mul(2), Max: window.Max.Add(image.Pt(1, 1)).Div(2).Mul(2)}.Inset(-f.steps)
+	pairs := (fed.Dx()/2 + 7) &^ 7
+	width, skipped := 2*pairs, window.Min.X-fed.Min.X+f.steps
+	scratch.memory = slices.Grow(scratch.memory[:0], 8*width)[:8*width]
+	part := func(i int) []T { return scratch.memory[i*width:][:width] }
+	halves, rows, carried := [2][]T{part(0), part(1)}, [2][]T{part(2), part(3)}, scratch.memory[4*width:]
+
+	place := func(x int) int { return x&1*pairs + (x-fed.Min.X)/2 }
+	scratch.mirrors = scratch.mirrors[:0]
+	for _, beyond := range [][2]int{{fed.Min.X, r.Min.X}, {r.Max.X, fed.Max.X}} {
+		for x := beyond[0]; x < beyond[1]; x++ {
+			scratch.mirrors = append(scratch.mirrors, [2]int{place(x), place(mirror(x, r.Min.X, r.Max.X))})
 		}
 	}
-}
+	gather := func(halves []T, y int) {
+		for odd := range 2 {
+			x0, x1 := (r.Min.X+1-odd)/2, (r.Max.X+1-odd)/2
+			copy(halves[place(2*x0+odd):], bands[y&1*2+odd].row(y/2, x0, x1))
+		}
+		for _, m := range scratch.mirrors {
+			halves[m[0]] = halves[m[1]]
+		}
+	}
+	across := func(row, halves []T) {
+		if r.Dx() == 1 {
+			row[skipped] = single(halves[place(r.Min.X)], r.Min.X)
+			return
+		}
+		f.across(row, halves[:pairs], halves[pairs:])
+	}
 
-// across computes a row from its low-pass and high-pass halves. odd is 1 if the row starts with a high-pass sample.
-func (f *filter[T]) across(dst, low, high []T, odd int, scratch []T) {
-	if len(dst) == 1 {
-		copy(dst, low)
-		copy(dst, high)
-		single(dst, odd)
+	if r.Dy() == 1 {
+		gather(halves[0], r.Min.Y)
+		across(rows[0], halves[0])
+		for x := range window.Dx() {
+			dst.Pix[x] = single(rows[0][skipped+x], r.Min.Y)
+		}
 		return
 	}
-	// Each half has room for a mirrored sample at both ends.
-	halves := [2][]T{scratch[:len(low)+2], scratch[len(low)+2:][:len(high)+2]}
-	f.scale(halves[0][1:][:len(low)], low, 0)
-	f.scale(halves[1][1:][:len(high)], high, 1)
-	for step := range f.steps {
-		to, from := halves[step&1], halves[step&1^1]
-		from[0], from[len(from)-1] = from[1], from[len(from)-2]
-		from = from[step&1^odd:]
-		f.lift(to[1:len(to)-1], from, from[1:], step)
-	}
-	interleave(dst, halves[odd][1:], halves[odd^1][1:])
-}
-
-// single inverts signals of one sample (F.3.6).
-func single[T Sample](samples []T, odd int) {
-	if odd == 1 {
-		for i := range samples {
-			samples[i] /= 2
+	for y := fed.Min.Y; y < fed.Max.Y; y += 2 {
+		gather(halves[0], mirror(y, r.Min.Y, r.Max.Y))
+		gather(halves[1], mirror(y+1, r.Min.Y, r.Max.Y))
+		across(rows[0], halves[0])
+		across(rows[1], halves[1])
+		f.down(rows[0], rows[1], carried)
+		for odd, row := range rows {
+			done := y + odd - f.steps
+			if done >= window.Min.Y && done < window.Max.Y {
+				copy(dst.row(done, window.Min.X, window.Max.X), row[skipped:])
+			}
 		}
 	}
+}
+
+// mirror returns the coordinate from first up to end that the symmetric extension repeats at i (F.3.7).
+func mirror(i, first, end int) int {
+	if end-first == 1 {
+		return first
+	}
+	for i < first || i >= end {
+		i = max(i, 2*first-i)
+		i = min(i, 2*(end-1)-i)
+	}
+	return i
+}
+
+// single inverts a line that has only the sample at the given coordinate (F.3.6).
+func single[T Sample](sample T, at int) T {
+	if at&1 == 1 {
+		return sample / 2
+	}
+	return sample
 }

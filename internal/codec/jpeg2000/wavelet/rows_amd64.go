@@ -4,30 +4,25 @@
 
 package wavelet
 
-// update53AVX2 subtracts (a + b + 2) >> 2 from x. n is a positive multiple of 8.
+// across53AVX2 filters a row of n pairs. n is a positive multiple of 8.
 //
 //go:noescape
-func update53AVX2(x *int32, a *int32, b *int32, n int)
+func across53AVX2(dst *int32, low *int32, high *int32, n int)
 
-// predict53AVX2 adds (a + b) >> 1 to x. n is a positive multiple of 8.
+// down53AVX2 filters two rows of n samples. n is a positive multiple of 8.
 //
 //go:noescape
-func predict53AVX2(x *int32, a *int32, b *int32, n int)
+func down53AVX2(low *int32, high *int32, carried *int32, n int)
 
-// lift97AVX2 adds (a + b) × weight to x. n is a positive multiple of 8.
+// across97AVX2 filters a row of n pairs. n is a positive multiple of 8.
 //
 //go:noescape
-func lift97AVX2(x *float32, a *float32, b *float32, n int, weight float32)
+func across97AVX2(dst *float32, low *float32, high *float32, n int, factors *float32)
 
-// scale97AVX2 stores src × gain. n is a positive multiple of 8.
+// down97AVX2 filters two rows of n samples. n is a positive multiple of 8.
 //
 //go:noescape
-func scale97AVX2(dst *float32, src *float32, n int, gain float32)
-
-// interleaveAVX2 stores n pairs. n is a positive multiple of 8.
-//
-//go:noescape
-func interleaveAVX2(dst *uint32, first *uint32, second *uint32, n int)
+func down97AVX2(low *float32, high *float32, carried *float32, n int, factors *float32)
 
 // inverseRCTAVX2 is InverseRCT. n is a positive multiple of 8.
 //
@@ -48,3 +43,13 @@ func shiftAVX2(dst *int32, src *int32, n int, least int32, most int32, shift int
 //
 //go:noescape
 func roundAVX2(dst *int32, src *float32, n int, least float32, most float32, shift int32)
+
+// scatter8AVX2 spreads n ≥ 1 times 16 bytes of samples, each time over size bytes of dst.
+//
+//go:noescape
+func scatter8AVX2(dst *byte, src *int32, n int, shuffles *int8, size int)
+
+// scatter16AVX2 spreads n ≥ 1 times 16 bytes of samples, each time over size bytes of dst.
+//
+//go:noescape
+func scatter16AVX2(dst *byte, src *int32, n int, shuffles *int8, size int)

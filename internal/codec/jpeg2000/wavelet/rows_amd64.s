@@ -4,113 +4,227 @@
 
 #include "textflag.h"
 
-// func update53AVX2(x *int32, a *int32, b *int32, n int)
+// func across53AVX2(dst *int32, low *int32, high *int32, n int)
 // Requires: AVX, AVX2
-TEXT ·update53AVX2(SB), NOSPLIT, $0-32
+TEXT ·across53AVX2(SB), NOSPLIT, $0-32
 	MOVL         $0x00000002, AX
 	VMOVD        AX, X0
 	VPBROADCASTD X0, Y0
-	MOVQ         n+24(FP), CX
-	MOVQ         x+0(FP), DX
-	MOVQ         a+8(FP), BX
-	MOVQ         b+16(FP), SI
-	XORQ         AX, AX
+	MOVQ         dst+0(FP), AX
+	VMOVDQU      rotationAVX2<>+0(SB), Y1
+	VPXOR        Y2, Y2, Y2
+	VPXOR        Y3, Y3, Y3
+	MOVQ         n+24(FP), DX
+	MOVQ         low+8(FP), BX
+	MOVQ         high+16(FP), SI
+	XORQ         CX, CX
 
 block:
-	VMOVDQU (DX)(AX*4), Y1
-	VMOVDQU (BX)(AX*4), Y2
-	VPADDD  (SI)(AX*4), Y2, Y2
-	VPADDD  Y0, Y2, Y2
-	VPSRAD  $0x02, Y2, Y2
-	VPSUBD  Y2, Y1, Y1
-	VMOVDQU Y1, (DX)(AX*4)
-	ADDQ    $0x08, AX
-	CMPQ    AX, CX
-	JLT     block
-	VZEROUPPER
-	RET
-
-// func predict53AVX2(x *int32, a *int32, b *int32, n int)
-// Requires: AVX, AVX2
-TEXT ·predict53AVX2(SB), NOSPLIT, $0-32
-	MOVQ n+24(FP), CX
-	MOVQ x+0(FP), DX
-	MOVQ a+8(FP), BX
-	MOVQ b+16(FP), SI
-	XORQ AX, AX
-
-block:
-	VMOVDQU (BX)(AX*4), Y0
-	VPADDD  (SI)(AX*4), Y0, Y0
-	VPSRAD  $0x01, Y0, Y0
-	VPADDD  (DX)(AX*4), Y0, Y0
-	VMOVDQU Y0, (DX)(AX*4)
-	ADDQ    $0x08, AX
-	CMPQ    AX, CX
-	JLT     block
-	VZEROUPPER
-	RET
-
-// func lift97AVX2(x *float32, a *float32, b *float32, n int, weight float32)
-// Requires: AVX
-TEXT ·lift97AVX2(SB), NOSPLIT, $0-36
-	VBROADCASTSS weight+32(FP), Y0
-	MOVQ         n+24(FP), CX
-	MOVQ         x+0(FP), DX
-	MOVQ         a+8(FP), BX
-	MOVQ         b+16(FP), SI
-	XORQ         AX, AX
-
-block:
-	VMOVDQU (BX)(AX*4), Y1
-	VADDPS  (SI)(AX*4), Y1, Y1
-	VMULPS  Y0, Y1, Y1
-	VADDPS  (DX)(AX*4), Y1, Y1
-	VMOVDQU Y1, (DX)(AX*4)
-	ADDQ    $0x08, AX
-	CMPQ    AX, CX
-	JLT     block
-	VZEROUPPER
-	RET
-
-// func scale97AVX2(dst *float32, src *float32, n int, gain float32)
-// Requires: AVX
-TEXT ·scale97AVX2(SB), NOSPLIT, $0-28
-	VBROADCASTSS gain+24(FP), Y0
-	MOVQ         n+16(FP), CX
-	MOVQ         dst+0(FP), DX
-	MOVQ         src+8(FP), BX
-	XORQ         AX, AX
-
-block:
-	VMULPS  (BX)(AX*4), Y0, Y1
-	VMOVDQU Y1, (DX)(AX*4)
-	ADDQ    $0x08, AX
-	CMPQ    AX, CX
-	JLT     block
-	VZEROUPPER
-	RET
-
-// func interleaveAVX2(dst *uint32, first *uint32, second *uint32, n int)
-// Requires: AVX, AVX2
-TEXT ·interleaveAVX2(SB), NOSPLIT, $0-32
-	MOVQ dst+0(FP), AX
-	MOVQ n+24(FP), DX
-	MOVQ first+8(FP), BX
-	MOVQ second+16(FP), SI
-	XORQ CX, CX
-
-block:
-	VMOVDQU    (BX)(CX*4), Y0
-	VPUNPCKLDQ (SI)(CX*4), Y0, Y1
-	VPUNPCKHDQ (SI)(CX*4), Y0, Y2
-	VPERM2I128 $0x20, Y2, Y1, Y0
-	VMOVDQU    Y0, (AX)(CX*8)
-	VPERM2I128 $0x31, Y2, Y1, Y0
-	VMOVDQU    Y0, 32(AX)(CX*8)
+	VMOVDQU    (BX)(CX*4), Y4
+	VMOVDQU    (SI)(CX*4), Y5
+	VMOVDQA    Y2, Y6
+	VPERMD     Y5, Y1, Y2
+	VPBLENDD   $0x01, Y6, Y2, Y6
+	VPADDD     Y6, Y5, Y5
+	VPADDD     Y0, Y5, Y5
+	VPSRAD     $0x02, Y5, Y5
+	VPSUBD     Y5, Y4, Y5
+	VMOVDQA    Y3, Y4
+	VPERMD     Y5, Y1, Y3
+	VPBLENDD   $0x01, Y4, Y3, Y4
+	VPADDD     Y4, Y5, Y5
+	VPSRAD     $0x01, Y5, Y5
+	VPADDD     Y5, Y6, Y5
+	VPUNPCKLDQ Y5, Y4, Y6
+	VPUNPCKHDQ Y5, Y4, Y5
+	VPERM2I128 $0x20, Y5, Y6, Y4
+	VMOVDQU    Y4, (AX)(CX*8)
+	VPERM2I128 $0x31, Y5, Y6, Y4
+	VMOVDQU    Y4, 32(AX)(CX*8)
 	ADDQ       $0x08, CX
 	CMPQ       CX, DX
 	JLT        block
+	VZEROUPPER
+	RET
+
+DATA rotationAVX2<>+0(SB)/1, $0x07
+DATA rotationAVX2<>+1(SB)/1, $0x00
+DATA rotationAVX2<>+2(SB)/1, $0x00
+DATA rotationAVX2<>+3(SB)/1, $0x00
+DATA rotationAVX2<>+4(SB)/1, $0x00
+DATA rotationAVX2<>+5(SB)/1, $0x00
+DATA rotationAVX2<>+6(SB)/1, $0x00
+DATA rotationAVX2<>+7(SB)/1, $0x00
+DATA rotationAVX2<>+8(SB)/1, $0x01
+DATA rotationAVX2<>+9(SB)/1, $0x00
+DATA rotationAVX2<>+10(SB)/1, $0x00
+DATA rotationAVX2<>+11(SB)/1, $0x00
+DATA rotationAVX2<>+12(SB)/1, $0x02
+DATA rotationAVX2<>+13(SB)/1, $0x00
+DATA rotationAVX2<>+14(SB)/1, $0x00
+DATA rotationAVX2<>+15(SB)/1, $0x00
+DATA rotationAVX2<>+16(SB)/1, $0x03
+DATA rotationAVX2<>+17(SB)/1, $0x00
+DATA rotationAVX2<>+18(SB)/1, $0x00
+DATA rotationAVX2<>+19(SB)/1, $0x00
+DATA rotationAVX2<>+20(SB)/1, $0x04
+DATA rotationAVX2<>+21(SB)/1, $0x00
+DATA rotationAVX2<>+22(SB)/1, $0x00
+DATA rotationAVX2<>+23(SB)/1, $0x00
+DATA rotationAVX2<>+24(SB)/1, $0x05
+DATA rotationAVX2<>+25(SB)/1, $0x00
+DATA rotationAVX2<>+26(SB)/1, $0x00
+DATA rotationAVX2<>+27(SB)/1, $0x00
+DATA rotationAVX2<>+28(SB)/1, $0x06
+DATA rotationAVX2<>+29(SB)/1, $0x00
+DATA rotationAVX2<>+30(SB)/1, $0x00
+DATA rotationAVX2<>+31(SB)/1, $0x00
+GLOBL rotationAVX2<>(SB), RODATA|NOPTR, $32
+
+// func down53AVX2(low *int32, high *int32, carried *int32, n int)
+// Requires: AVX, AVX2
+TEXT ·down53AVX2(SB), NOSPLIT, $0-32
+	MOVL         $0x00000002, AX
+	VMOVD        AX, X0
+	VPBROADCASTD X0, Y0
+	MOVQ         carried+16(FP), AX
+	MOVQ         n+24(FP), DX
+	MOVQ         low+0(FP), BX
+	MOVQ         high+8(FP), SI
+	XORQ         CX, CX
+
+block:
+	VMOVDQU (BX)(CX*4), Y1
+	VMOVDQU (SI)(CX*4), Y2
+	VMOVDQU (AX), Y3
+	VMOVDQU Y2, (AX)
+	VPADDD  Y3, Y2, Y2
+	VPADDD  Y0, Y2, Y2
+	VPSRAD  $0x02, Y2, Y2
+	VPSUBD  Y2, Y1, Y2
+	VMOVDQU 32(AX), Y1
+	VMOVDQU Y2, 32(AX)
+	VPADDD  Y1, Y2, Y2
+	VPSRAD  $0x01, Y2, Y2
+	VPADDD  Y2, Y3, Y2
+	VMOVDQU Y1, (BX)(CX*4)
+	VMOVDQU Y2, (SI)(CX*4)
+	ADDQ    $0x00000040, AX
+	ADDQ    $0x08, CX
+	CMPQ    CX, DX
+	JLT     block
+	VZEROUPPER
+	RET
+
+// func across97AVX2(dst *float32, low *float32, high *float32, n int, factors *float32)
+// Requires: AVX, AVX2
+TEXT ·across97AVX2(SB), NOSPLIT, $0-40
+	MOVQ         factors+32(FP), AX
+	VBROADCASTSS (AX), Y0
+	VBROADCASTSS 4(AX), Y1
+	VBROADCASTSS 8(AX), Y2
+	VBROADCASTSS 12(AX), Y3
+	VBROADCASTSS 16(AX), Y4
+	VBROADCASTSS 20(AX), Y5
+	MOVQ         dst+0(FP), AX
+	VMOVDQU      rotationAVX2<>+0(SB), Y6
+	VPXOR        Y7, Y7, Y7
+	VPXOR        Y8, Y8, Y8
+	VPXOR        Y9, Y9, Y9
+	VPXOR        Y10, Y10, Y10
+	MOVQ         n+24(FP), DX
+	MOVQ         low+8(FP), BX
+	MOVQ         high+16(FP), SI
+	XORQ         CX, CX
+
+block:
+	VMOVDQU    (BX)(CX*4), Y11
+	VMOVDQU    (SI)(CX*4), Y12
+	VMULPS     Y0, Y11, Y11
+	VMULPS     Y1, Y12, Y12
+	VMOVDQA    Y7, Y13
+	VPERMD     Y12, Y6, Y7
+	VPBLENDD   $0x01, Y13, Y7, Y13
+	VADDPS     Y13, Y12, Y12
+	VMULPS     Y2, Y12, Y12
+	VSUBPS     Y12, Y11, Y12
+	VMOVDQA    Y8, Y11
+	VPERMD     Y12, Y6, Y8
+	VPBLENDD   $0x01, Y11, Y8, Y11
+	VADDPS     Y11, Y12, Y12
+	VMULPS     Y3, Y12, Y12
+	VSUBPS     Y12, Y13, Y12
+	VMOVDQA    Y9, Y13
+	VPERMD     Y12, Y6, Y9
+	VPBLENDD   $0x01, Y13, Y9, Y13
+	VADDPS     Y13, Y12, Y12
+	VMULPS     Y4, Y12, Y12
+	VSUBPS     Y12, Y11, Y12
+	VMOVDQA    Y10, Y11
+	VPERMD     Y12, Y6, Y10
+	VPBLENDD   $0x01, Y11, Y10, Y11
+	VADDPS     Y11, Y12, Y12
+	VMULPS     Y5, Y12, Y12
+	VSUBPS     Y12, Y13, Y12
+	VPUNPCKLDQ Y12, Y11, Y13
+	VPUNPCKHDQ Y12, Y11, Y12
+	VPERM2I128 $0x20, Y12, Y13, Y11
+	VMOVDQU    Y11, (AX)(CX*8)
+	VPERM2I128 $0x31, Y12, Y13, Y11
+	VMOVDQU    Y11, 32(AX)(CX*8)
+	ADDQ       $0x08, CX
+	CMPQ       CX, DX
+	JLT        block
+	VZEROUPPER
+	RET
+
+// func down97AVX2(low *float32, high *float32, carried *float32, n int, factors *float32)
+// Requires: AVX
+TEXT ·down97AVX2(SB), NOSPLIT, $0-40
+	MOVQ         factors+32(FP), AX
+	VBROADCASTSS (AX), Y0
+	VBROADCASTSS 4(AX), Y1
+	VBROADCASTSS 8(AX), Y2
+	VBROADCASTSS 12(AX), Y3
+	VBROADCASTSS 16(AX), Y4
+	VBROADCASTSS 20(AX), Y5
+	MOVQ         carried+16(FP), AX
+	MOVQ         n+24(FP), DX
+	MOVQ         low+0(FP), BX
+	MOVQ         high+8(FP), SI
+	XORQ         CX, CX
+
+block:
+	VMOVDQU (BX)(CX*4), Y6
+	VMOVDQU (SI)(CX*4), Y7
+	VMULPS  Y0, Y6, Y6
+	VMULPS  Y1, Y7, Y7
+	VMOVDQU (AX), Y8
+	VMOVDQU Y7, (AX)
+	VADDPS  Y8, Y7, Y7
+	VMULPS  Y2, Y7, Y7
+	VSUBPS  Y7, Y6, Y7
+	VMOVDQU 32(AX), Y6
+	VMOVDQU Y7, 32(AX)
+	VADDPS  Y6, Y7, Y7
+	VMULPS  Y3, Y7, Y7
+	VSUBPS  Y7, Y8, Y7
+	VMOVDQU 64(AX), Y8
+	VMOVDQU Y7, 64(AX)
+	VADDPS  Y8, Y7, Y7
+	VMULPS  Y4, Y7, Y7
+	VSUBPS  Y7, Y6, Y7
+	VMOVDQU 96(AX), Y6
+	VMOVDQU Y7, 96(AX)
+	VADDPS  Y6, Y7, Y7
+	VMULPS  Y5, Y7, Y7
+	VSUBPS  Y7, Y8, Y7
+	VMOVDQU Y6, (BX)(CX*4)
+	VMOVDQU Y7, (SI)(CX*4)
+	ADDQ    $0x00000080, AX
+	ADDQ    $0x08, CX
+	CMPQ    CX, DX
+	JLT     block
 	VZEROUPPER
 	RET
 
@@ -144,10 +258,10 @@ block:
 // func inverseICTAVX2(c0 *float32, c1 *float32, c2 *float32, n int)
 // Requires: AVX
 TEXT ·inverseICTAVX2(SB), NOSPLIT, $0-32
-	VMOVDQU factorAAVX2<>+0(SB), Y0
-	VMOVDQU factorBAVX2<>+0(SB), Y1
-	VMOVDQU factorCAVX2<>+0(SB), Y2
-	VMOVDQU factorDAVX2<>+0(SB), Y3
+	VMOVDQU factor0AVX2<>+0(SB), Y0
+	VMOVDQU factor1AVX2<>+0(SB), Y1
+	VMOVDQU factor2AVX2<>+0(SB), Y2
+	VMOVDQU factor3AVX2<>+0(SB), Y3
 	MOVQ    n+24(FP), CX
 	MOVQ    c0+0(FP), DX
 	MOVQ    c1+8(FP), BX
@@ -175,141 +289,141 @@ block:
 	VZEROUPPER
 	RET
 
-DATA factorAAVX2<>+0(SB)/1, $0xbc
-DATA factorAAVX2<>+1(SB)/1, $0x74
-DATA factorAAVX2<>+2(SB)/1, $0xb3
-DATA factorAAVX2<>+3(SB)/1, $0x3f
-DATA factorAAVX2<>+4(SB)/1, $0xbc
-DATA factorAAVX2<>+5(SB)/1, $0x74
-DATA factorAAVX2<>+6(SB)/1, $0xb3
-DATA factorAAVX2<>+7(SB)/1, $0x3f
-DATA factorAAVX2<>+8(SB)/1, $0xbc
-DATA factorAAVX2<>+9(SB)/1, $0x74
-DATA factorAAVX2<>+10(SB)/1, $0xb3
-DATA factorAAVX2<>+11(SB)/1, $0x3f
-DATA factorAAVX2<>+12(SB)/1, $0xbc
-DATA factorAAVX2<>+13(SB)/1, $0x74
-DATA factorAAVX2<>+14(SB)/1, $0xb3
-DATA factorAAVX2<>+15(SB)/1, $0x3f
-DATA factorAAVX2<>+16(SB)/1, $0xbc
-DATA factorAAVX2<>+17(SB)/1, $0x74
-DATA factorAAVX2<>+18(SB)/1, $0xb3
-DATA factorAAVX2<>+19(SB)/1, $0x3f
-DATA factorAAVX2<>+20(SB)/1, $0xbc
-DATA factorAAVX2<>+21(SB)/1, $0x74
-DATA factorAAVX2<>+22(SB)/1, $0xb3
-DATA factorAAVX2<>+23(SB)/1, $0x3f
-DATA factorAAVX2<>+24(SB)/1, $0xbc
-DATA factorAAVX2<>+25(SB)/1, $0x74
-DATA factorAAVX2<>+26(SB)/1, $0xb3
-DATA factorAAVX2<>+27(SB)/1, $0x3f
-DATA factorAAVX2<>+28(SB)/1, $0xbc
-DATA factorAAVX2<>+29(SB)/1, $0x74
-DATA factorAAVX2<>+30(SB)/1, $0xb3
-DATA factorAAVX2<>+31(SB)/1, $0x3f
-GLOBL factorAAVX2<>(SB), RODATA|NOPTR, $32
+DATA factor0AVX2<>+0(SB)/1, $0xbc
+DATA factor0AVX2<>+1(SB)/1, $0x74
+DATA factor0AVX2<>+2(SB)/1, $0xb3
+DATA factor0AVX2<>+3(SB)/1, $0x3f
+DATA factor0AVX2<>+4(SB)/1, $0xbc
+DATA factor0AVX2<>+5(SB)/1, $0x74
+DATA factor0AVX2<>+6(SB)/1, $0xb3
+DATA factor0AVX2<>+7(SB)/1, $0x3f
+DATA factor0AVX2<>+8(SB)/1, $0xbc
+DATA factor0AVX2<>+9(SB)/1, $0x74
+DATA factor0AVX2<>+10(SB)/1, $0xb3
+DATA factor0AVX2<>+11(SB)/1, $0x3f
+DATA factor0AVX2<>+12(SB)/1, $0xbc
+DATA factor0AVX2<>+13(SB)/1, $0x74
+DATA factor0AVX2<>+14(SB)/1, $0xb3
+DATA factor0AVX2<>+15(SB)/1, $0x3f
+DATA factor0AVX2<>+16(SB)/1, $0xbc
+DATA factor0AVX2<>+17(SB)/1, $0x74
+DATA factor0AVX2<>+18(SB)/1, $0xb3
+DATA factor0AVX2<>+19(SB)/1, $0x3f
+DATA factor0AVX2<>+20(SB)/1, $0xbc
+DATA factor0AVX2<>+21(SB)/1, $0x74
+DATA factor0AVX2<>+22(SB)/1, $0xb3
+DATA factor0AVX2<>+23(SB)/1, $0x3f
+DATA factor0AVX2<>+24(SB)/1, $0xbc
+DATA factor0AVX2<>+25(SB)/1, $0x74
+DATA factor0AVX2<>+26(SB)/1, $0xb3
+DATA factor0AVX2<>+27(SB)/1, $0x3f
+DATA factor0AVX2<>+28(SB)/1, $0xbc
+DATA factor0AVX2<>+29(SB)/1, $0x74
+DATA factor0AVX2<>+30(SB)/1, $0xb3
+DATA factor0AVX2<>+31(SB)/1, $0x3f
+GLOBL factor0AVX2<>(SB), RODATA|NOPTR, $32
 
-DATA factorBAVX2<>+0(SB)/1, $0xcf
-DATA factorBAVX2<>+1(SB)/1, $0x31
-DATA factorBAVX2<>+2(SB)/1, $0xb0
-DATA factorBAVX2<>+3(SB)/1, $0x3e
-DATA factorBAVX2<>+4(SB)/1, $0xcf
-DATA factorBAVX2<>+5(SB)/1, $0x31
-DATA factorBAVX2<>+6(SB)/1, $0xb0
-DATA factorBAVX2<>+7(SB)/1, $0x3e
-DATA factorBAVX2<>+8(SB)/1, $0xcf
-DATA factorBAVX2<>+9(SB)/1, $0x31
-DATA factorBAVX2<>+10(SB)/1, $0xb0
-DATA factorBAVX2<>+11(SB)/1, $0x3e
-DATA factorBAVX2<>+12(SB)/1, $0xcf
-DATA factorBAVX2<>+13(SB)/1, $0x31
-DATA factorBAVX2<>+14(SB)/1, $0xb0
-DATA factorBAVX2<>+15(SB)/1, $0x3e
-DATA factorBAVX2<>+16(SB)/1, $0xcf
-DATA factorBAVX2<>+17(SB)/1, $0x31
-DATA factorBAVX2<>+18(SB)/1, $0xb0
-DATA factorBAVX2<>+19(SB)/1, $0x3e
-DATA factorBAVX2<>+20(SB)/1, $0xcf
-DATA factorBAVX2<>+21(SB)/1, $0x31
-DATA factorBAVX2<>+22(SB)/1, $0xb0
-DATA factorBAVX2<>+23(SB)/1, $0x3e
-DATA factorBAVX2<>+24(SB)/1, $0xcf
-DATA factorBAVX2<>+25(SB)/1, $0x31
-DATA factorBAVX2<>+26(SB)/1, $0xb0
-DATA factorBAVX2<>+27(SB)/1, $0x3e
-DATA factorBAVX2<>+28(SB)/1, $0xcf
-DATA factorBAVX2<>+29(SB)/1, $0x31
-DATA factorBAVX2<>+30(SB)/1, $0xb0
-DATA factorBAVX2<>+31(SB)/1, $0x3e
-GLOBL factorBAVX2<>(SB), RODATA|NOPTR, $32
+DATA factor1AVX2<>+0(SB)/1, $0xcf
+DATA factor1AVX2<>+1(SB)/1, $0x31
+DATA factor1AVX2<>+2(SB)/1, $0xb0
+DATA factor1AVX2<>+3(SB)/1, $0x3e
+DATA factor1AVX2<>+4(SB)/1, $0xcf
+DATA factor1AVX2<>+5(SB)/1, $0x31
+DATA factor1AVX2<>+6(SB)/1, $0xb0
+DATA factor1AVX2<>+7(SB)/1, $0x3e
+DATA factor1AVX2<>+8(SB)/1, $0xcf
+DATA factor1AVX2<>+9(SB)/1, $0x31
+DATA factor1AVX2<>+10(SB)/1, $0xb0
+DATA factor1AVX2<>+11(SB)/1, $0x3e
+DATA factor1AVX2<>+12(SB)/1, $0xcf
+DATA factor1AVX2<>+13(SB)/1, $0x31
+DATA factor1AVX2<>+14(SB)/1, $0xb0
+DATA factor1AVX2<>+15(SB)/1, $0x3e
+DATA factor1AVX2<>+16(SB)/1, $0xcf
+DATA factor1AVX2<>+17(SB)/1, $0x31
+DATA factor1AVX2<>+18(SB)/1, $0xb0
+DATA factor1AVX2<>+19(SB)/1, $0x3e
+DATA factor1AVX2<>+20(SB)/1, $0xcf
+DATA factor1AVX2<>+21(SB)/1, $0x31
+DATA factor1AVX2<>+22(SB)/1, $0xb0
+DATA factor1AVX2<>+23(SB)/1, $0x3e
+DATA factor1AVX2<>+24(SB)/1, $0xcf
+DATA factor1AVX2<>+25(SB)/1, $0x31
+DATA factor1AVX2<>+26(SB)/1, $0xb0
+DATA factor1AVX2<>+27(SB)/1, $0x3e
+DATA factor1AVX2<>+28(SB)/1, $0xcf
+DATA factor1AVX2<>+29(SB)/1, $0x31
+DATA factor1AVX2<>+30(SB)/1, $0xb0
+DATA factor1AVX2<>+31(SB)/1, $0x3e
+GLOBL factor1AVX2<>(SB), RODATA|NOPTR, $32
 
-DATA factorCAVX2<>+0(SB)/1, $0xe1
-DATA factorCAVX2<>+1(SB)/1, $0xd1
-DATA factorCAVX2<>+2(SB)/1, $0x36
-DATA factorCAVX2<>+3(SB)/1, $0x3f
-DATA factorCAVX2<>+4(SB)/1, $0xe1
-DATA factorCAVX2<>+5(SB)/1, $0xd1
-DATA factorCAVX2<>+6(SB)/1, $0x36
-DATA factorCAVX2<>+7(SB)/1, $0x3f
-DATA factorCAVX2<>+8(SB)/1, $0xe1
-DATA factorCAVX2<>+9(SB)/1, $0xd1
-DATA factorCAVX2<>+10(SB)/1, $0x36
-DATA factorCAVX2<>+11(SB)/1, $0x3f
-DATA factorCAVX2<>+12(SB)/1, $0xe1
-DATA factorCAVX2<>+13(SB)/1, $0xd1
-DATA factorCAVX2<>+14(SB)/1, $0x36
-DATA factorCAVX2<>+15(SB)/1, $0x3f
-DATA factorCAVX2<>+16(SB)/1, $0xe1
-DATA factorCAVX2<>+17(SB)/1, $0xd1
-DATA factorCAVX2<>+18(SB)/1, $0x36
-DATA factorCAVX2<>+19(SB)/1, $0x3f
-DATA factorCAVX2<>+20(SB)/1, $0xe1
-DATA factorCAVX2<>+21(SB)/1, $0xd1
-DATA factorCAVX2<>+22(SB)/1, $0x36
-DATA factorCAVX2<>+23(SB)/1, $0x3f
-DATA factorCAVX2<>+24(SB)/1, $0xe1
-DATA factorCAVX2<>+25(SB)/1, $0xd1
-DATA factorCAVX2<>+26(SB)/1, $0x36
-DATA factorCAVX2<>+27(SB)/1, $0x3f
-DATA factorCAVX2<>+28(SB)/1, $0xe1
-DATA factorCAVX2<>+29(SB)/1, $0xd1
-DATA factorCAVX2<>+30(SB)/1, $0x36
-DATA factorCAVX2<>+31(SB)/1, $0x3f
-GLOBL factorCAVX2<>(SB), RODATA|NOPTR, $32
+DATA factor2AVX2<>+0(SB)/1, $0xe1
+DATA factor2AVX2<>+1(SB)/1, $0xd1
+DATA factor2AVX2<>+2(SB)/1, $0x36
+DATA factor2AVX2<>+3(SB)/1, $0x3f
+DATA factor2AVX2<>+4(SB)/1, $0xe1
+DATA factor2AVX2<>+5(SB)/1, $0xd1
+DATA factor2AVX2<>+6(SB)/1, $0x36
+DATA factor2AVX2<>+7(SB)/1, $0x3f
+DATA factor2AVX2<>+8(SB)/1, $0xe1
+DATA factor2AVX2<>+9(SB)/1, $0xd1
+DATA factor2AVX2<>+10(SB)/1, $0x36
+DATA factor2AVX2<>+11(SB)/1, $0x3f
+DATA factor2AVX2<>+12(SB)/1, $0xe1
+DATA factor2AVX2<>+13(SB)/1, $0xd1
+DATA factor2AVX2<>+14(SB)/1, $0x36
+DATA factor2AVX2<>+15(SB)/1, $0x3f
+DATA factor2AVX2<>+16(SB)/1, $0xe1
+DATA factor2AVX2<>+17(SB)/1, $0xd1
+DATA factor2AVX2<>+18(SB)/1, $0x36
+DATA factor2AVX2<>+19(SB)/1, $0x3f
+DATA factor2AVX2<>+20(SB)/1, $0xe1
+DATA factor2AVX2<>+21(SB)/1, $0xd1
+DATA factor2AVX2<>+22(SB)/1, $0x36
+DATA factor2AVX2<>+23(SB)/1, $0x3f
+DATA factor2AVX2<>+24(SB)/1, $0xe1
+DATA factor2AVX2<>+25(SB)/1, $0xd1
+DATA factor2AVX2<>+26(SB)/1, $0x36
+DATA factor2AVX2<>+27(SB)/1, $0x3f
+DATA factor2AVX2<>+28(SB)/1, $0xe1
+DATA factor2AVX2<>+29(SB)/1, $0xd1
+DATA factor2AVX2<>+30(SB)/1, $0x36
+DATA factor2AVX2<>+31(SB)/1, $0x3f
+GLOBL factor2AVX2<>(SB), RODATA|NOPTR, $32
 
-DATA factorDAVX2<>+0(SB)/1, $0xe5
-DATA factorDAVX2<>+1(SB)/1, $0xd0
-DATA factorDAVX2<>+2(SB)/1, $0xe2
-DATA factorDAVX2<>+3(SB)/1, $0x3f
-DATA factorDAVX2<>+4(SB)/1, $0xe5
-DATA factorDAVX2<>+5(SB)/1, $0xd0
-DATA factorDAVX2<>+6(SB)/1, $0xe2
-DATA factorDAVX2<>+7(SB)/1, $0x3f
-DATA factorDAVX2<>+8(SB)/1, $0xe5
-DATA factorDAVX2<>+9(SB)/1, $0xd0
-DATA factorDAVX2<>+10(SB)/1, $0xe2
-DATA factorDAVX2<>+11(SB)/1, $0x3f
-DATA factorDAVX2<>+12(SB)/1, $0xe5
-DATA factorDAVX2<>+13(SB)/1, $0xd0
-DATA factorDAVX2<>+14(SB)/1, $0xe2
-DATA factorDAVX2<>+15(SB)/1, $0x3f
-DATA factorDAVX2<>+16(SB)/1, $0xe5
-DATA factorDAVX2<>+17(SB)/1, $0xd0
-DATA factorDAVX2<>+18(SB)/1, $0xe2
-DATA factorDAVX2<>+19(SB)/1, $0x3f
-DATA factorDAVX2<>+20(SB)/1, $0xe5
-DATA factorDAVX2<>+21(SB)/1, $0xd0
-DATA factorDAVX2<>+22(SB)/1, $0xe2
-DATA factorDAVX2<>+23(SB)/1, $0x3f
-DATA factorDAVX2<>+24(SB)/1, $0xe5
-DATA factorDAVX2<>+25(SB)/1, $0xd0
-DATA factorDAVX2<>+26(SB)/1, $0xe2
-DATA factorDAVX2<>+27(SB)/1, $0x3f
-DATA factorDAVX2<>+28(SB)/1, $0xe5
-DATA factorDAVX2<>+29(SB)/1, $0xd0
-DATA factorDAVX2<>+30(SB)/1, $0xe2
-DATA factorDAVX2<>+31(SB)/1, $0x3f
-GLOBL factorDAVX2<>(SB), RODATA|NOPTR, $32
+DATA factor3AVX2<>+0(SB)/1, $0xe5
+DATA factor3AVX2<>+1(SB)/1, $0xd0
+DATA factor3AVX2<>+2(SB)/1, $0xe2
+DATA factor3AVX2<>+3(SB)/1, $0x3f
+DATA factor3AVX2<>+4(SB)/1, $0xe5
+DATA factor3AVX2<>+5(SB)/1, $0xd0
+DATA factor3AVX2<>+6(SB)/1, $0xe2
+DATA factor3AVX2<>+7(SB)/1, $0x3f
+DATA factor3AVX2<>+8(SB)/1, $0xe5
+DATA factor3AVX2<>+9(SB)/1, $0xd0
+DATA factor3AVX2<>+10(SB)/1, $0xe2
+DATA factor3AVX2<>+11(SB)/1, $0x3f
+DATA factor3AVX2<>+12(SB)/1, $0xe5
+DATA factor3AVX2<>+13(SB)/1, $0xd0
+DATA factor3AVX2<>+14(SB)/1, $0xe2
+DATA factor3AVX2<>+15(SB)/1, $0x3f
+DATA factor3AVX2<>+16(SB)/1, $0xe5
+DATA factor3AVX2<>+17(SB)/1, $0xd0
+DATA factor3AVX2<>+18(SB)/1, $0xe2
+DATA factor3AVX2<>+19(SB)/1, $0x3f
+DATA factor3AVX2<>+20(SB)/1, $0xe5
+DATA factor3AVX2<>+21(SB)/1, $0xd0
+DATA factor3AVX2<>+22(SB)/1, $0xe2
+DATA factor3AVX2<>+23(SB)/1, $0x3f
+DATA factor3AVX2<>+24(SB)/1, $0xe5
+DATA factor3AVX2<>+25(SB)/1, $0xd0
+DATA factor3AVX2<>+26(SB)/1, $0xe2
+DATA factor3AVX2<>+27(SB)/1, $0x3f
+DATA factor3AVX2<>+28(SB)/1, $0xe5
+DATA factor3AVX2<>+29(SB)/1, $0xd0
+DATA factor3AVX2<>+30(SB)/1, $0xe2
+DATA factor3AVX2<>+31(SB)/1, $0x3f
+GLOBL factor3AVX2<>(SB), RODATA|NOPTR, $32
 
 // func shiftAVX2(dst *int32, src *int32, n int, least int32, most int32, shift int32)
 // Requires: AVX, AVX2
@@ -354,5 +468,75 @@ block:
 	ADDQ      $0x08, AX
 	CMPQ      AX, CX
 	JLT       block
+	VZEROUPPER
+	RET
+
+// func scatter8AVX2(dst *byte, src *int32, n int, shuffles *int8, size int)
+// Requires: AVX, AVX2
+TEXT ·scatter8AVX2(SB), NOSPLIT, $0-40
+	MOVQ         dst+0(FP), AX
+	MOVQ         src+8(FP), CX
+	MOVQ         shuffles+24(FP), DX
+	MOVQ         size+32(FP), BX
+	MOVL         $0x000000ff, SI
+	VMOVD        SI, X0
+	VPBROADCASTD X0, X0
+	MOVQ         n+16(FP), SI
+
+block:
+	VPAND     (CX), X0, X1
+	VPAND     16(CX), X0, X2
+	VPAND     32(CX), X0, X3
+	VPAND     48(CX), X0, X4
+	VPACKUSDW X2, X1, X1
+	VPACKUSDW X4, X3, X3
+	VPACKUSWB X3, X1, X1
+	XORQ      DI, DI
+
+part:
+	VMOVDQU   (DX)(DI*1), X2
+	VPSHUFB   X2, X1, X3
+	VPBLENDVB X2, (AX)(DI*1), X3, X3
+	VMOVDQU   X3, (AX)(DI*1)
+	ADDQ      $0x10, DI
+	CMPQ      DI, BX
+	JLT       part
+	ADDQ      BX, AX
+	ADDQ      $0x00000040, CX
+	DECQ      SI
+	JNZ       block
+	VZEROUPPER
+	RET
+
+// func scatter16AVX2(dst *byte, src *int32, n int, shuffles *int8, size int)
+// Requires: AVX, AVX2
+TEXT ·scatter16AVX2(SB), NOSPLIT, $0-40
+	MOVQ         dst+0(FP), AX
+	MOVQ         src+8(FP), CX
+	MOVQ         shuffles+24(FP), DX
+	MOVQ         size+32(FP), BX
+	MOVL         $0x0000ffff, SI
+	VMOVD        SI, X0
+	VPBROADCASTD X0, X0
+	MOVQ         n+16(FP), SI
+
+block:
+	VPAND     (CX), X0, X1
+	VPAND     16(CX), X0, X2
+	VPACKUSDW X2, X1, X1
+	XORQ      DI, DI
+
+part:
+	VMOVDQU   (DX)(DI*1), X2
+	VPSHUFB   X2, X1, X3
+	VPBLENDVB X2, (AX)(DI*1), X3, X3
+	VMOVDQU   X3, (AX)(DI*1)
+	ADDQ      $0x10, DI
+	CMPQ      DI, BX
+	JLT       part
+	ADDQ      BX, AX
+	ADDQ      $0x00000020, CX
+	DECQ      SI
+	JNZ       block
 	VZEROUPPER
 	RET

@@ -1,6 +1,17 @@
 package wavelet
 
-import "math"
+import (
+	"encoding/binary"
+	"math"
+)
+
+// vectors returns how many of n samples the assembly computes. The loops in Go compute the rest.
+func vectors(n int) int {
+	if useAVX2 {
+		return n &^ 7
+	}
+	return 0
+}
 
 // InverseRCT turns the first three components into red, green and blue, in place (G.2).
 func InverseRCT(c0, c1, c2 []int32) {
@@ -39,7 +50,7 @@ func limits(depth int, signed bool) (least, most, shift int32) {
 	return -half, half - 1, half
 }
 
-// Shift stores src as samples of 1 to 24 bits: it clamps them, and undoes the level shift of unsigned ones. dst may be
+// Shift stores src as samples of 1 to 22 bits: it clamps them, and undoes the level shift of unsigned ones. dst may be
 // src.
 func Shift(dst, src []int32, depth int, signed bool) {
 	least, most, shift := limits(depth, signed)
@@ -62,10 +73,55 @@ func Round(dst []int32, src []float32, depth int, signed bool) {
 		roundAVX2(&dst[0], &src[0], n, float32(least), float32(most), shift)
 	}
 	for i := n; i < len(src); i++ {
-		v := float32(least)
-		if src[i] > v {
-			v = min(src[i], float32(most))
+		v := src[i]
+		if !(v > float32(least)) {
+			v = float32(least)
+		} else if v > float32(most) {
+			v = float32(most)
 		}
-		dst[i] = int32(math.RoundToEven(float64(v))) + shift
+		const rounder = 3 << 22 // floats near it have no fraction, so their lowest bits are the integer
+		dst[i] = int32(math.Float32bits(v+rounder)-math.Float32bits(rounder)) + shift
+	}
+}
+
+// mostChannels is the most samples in a pixel for which Scatter has assembly.
+const mostChannels = 4
+
+// spreads has the shuffles that spread 16 bytes of samples over pixels, by the size of a sample and the channels, both
+// less 1. A negative byte keeps that of another channel.
+var spreads = func() (all [2][mostChannels][16 * mostChannels]int8) {
+	for size := 1; size <= 2; size++ {
+		for channels := 1; channels <= mostChannels; channels++ {
+			shuffle, stride := &all[size-1][channels-1], size*channels
+			for i := range shuffle {
+				shuffle[i] = -1
+				if i%stride < size {
+					shuffle[i] = int8(i/stride*size + i%stride)
+				}
+			}
+		}
+	}
+	return all
+}()
+
+// Scatter stores samples of 1 or 2 little-endian bytes at every stride bytes of dst, where stride is a multiple of
+// their size. It may store the bytes between them again.
+func Scatter(dst []byte, src []int32, size, stride int) {
+	block, channels := 16/size, stride/size
+	if useAVX2 && channels <= mostChannels && len(src) > block {
+		// The bytes after the last sample may belong to a pixel that another thread stores.
+		n := (len(src) - 1) &^ (block - 1)
+		scatter := [...]func(*byte, *int32, int, *int8, int){scatter8AVX2, scatter16AVX2}[size-1]
+		scatter(&dst[:n*stride][0], &src[0], n/block, &spreads[size-1][channels-1][0], 16*channels)
+		dst, src = dst[n*stride:], src[n:]
+	}
+	if size == 1 {
+		for x, v := range src {
+			dst[x*stride] = byte(v)
+		}
+		return
+	}
+	for x, v := range src {
+		binary.LittleEndian.PutUint16(dst[x*stride:], uint16(v))
 	}
 }

@@ -30,10 +30,10 @@ func plainLine[T Sample](line []T, first int) {
 		return
 	}
 	for i := range line {
-		line[i] = T(float32(line[i]) * gains[(first+i)&1])
+		line[i] = T(float32(float32(line[i]) * factors[(first+i)&1]))
 	}
-	for i, weight := range weights {
-		step(i, func(sum T) T { return T(float32(sum) * weight) })
+	for i, weight := range factors[2:] {
+		step(i, func(sum T) T { return T(-float32(float32(sum) * weight)) })
 	}
 }
 
@@ -86,7 +86,10 @@ func TestWindowsEqualTheWholeTransform(t *testing.T) {
 	rounds, rng := testsample.Rounds(t, 1000, 1, 54)
 	var ints Scratch[int32]
 	var floats Scratch[float32]
-	for range rounds {
+	best := useAVX2
+	defer func() { useAVX2 = best }()
+	for round := range rounds {
+		useAVX2 = best && round%2 == 0
 		checkWindow(t, rng, &ints)
 		checkWindow(t, rng, &floats)
 	}
@@ -103,15 +106,10 @@ func TestAssemblyEqualsGo(t *testing.T) {
 			floats[i] = unsafe.Slice((*float32)(unsafe.Pointer(&simdtest.Fenced(t, 4*n, n%2 == 1)[0])), n)
 		}
 		for name, run := range map[string]func(){
-			"update":     func() { lift53(ints[0], ints[1], ints[2], 0) },
-			"predict":    func() { lift53(ints[0], ints[1], ints[2], 1) },
-			"lift":       func() { lift97(floats[0], floats[1], floats[2], n%4) },
-			"scale":      func() { scale97(floats[0], floats[1], n%2) },
-			"interleave": func() { interleave(ints[0], ints[1][n/2:], ints[2][n-n/2:]) },
-			"RCT":        func() { InverseRCT(ints[0], ints[1], ints[2]) },
-			"ICT":        func() { InverseICT(floats[0], floats[1], floats[2]) },
-			"shift":      func() { Shift(ints[0], ints[1], 1+n%16, n%3 == 0) },
-			"round":      func() { Round(ints[0], floats[0], 1+n%16, n%3 == 0) },
+			"RCT":   func() { InverseRCT(ints[0], ints[1], ints[2]) },
+			"ICT":   func() { InverseICT(floats[0], floats[1], floats[2]) },
+			"shift": func() { Shift(ints[0], ints[1], 1+n%16, n%3 == 0) },
+			"round": func() { Round(ints[0], floats[0], 1+n%16, n%3 == 0) },
 		} {
 			var results [2][]float64
 			for path, vectors := range []bool{false, best} {
@@ -142,6 +140,27 @@ func TestRound(t *testing.T) {
 		Round(got, src[from:], 8, false)
 		if !slices.Equal(got, want[from:]) {
 			t.Errorf("got %v, want %v", got, want[from:])
+		}
+	}
+}
+
+func TestScatter(t *testing.T) {
+	rng := rand.New(rand.NewPCG(2, 54))
+	for size := 1; size <= 2; size++ {
+		for stride := size; stride <= 5*size; stride += size {
+			var src []int32
+			for n := 1; n < 36; n++ {
+				src = append(src, int32(rng.Uint32()))
+				got := simdtest.Fill(rng, simdtest.Fenced(t, (n-1)*stride+size, false))
+				want := slices.Clone(got)
+				for i := range n * size {
+					want[i/size*stride+i%size] = byte(src[i/size] >> (i % size * 8))
+				}
+				Scatter(got, src, size, stride)
+				if !slices.Equal(got, want) {
+					t.Fatalf("%d samples of %d bytes, stride %d: got %x, want %x", n, size, stride, got, want)
+				}
+			}
 		}
 	}
 }

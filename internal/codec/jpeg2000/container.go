@@ -12,6 +12,13 @@ func (m *Image) TileSize() image.Point { return divideUp(m.firstTile.Size(), m.u
 // Decorrelated reports whether the codestream has its own transform of colours, which Read inverts.
 func (m *Image) Decorrelated() bool { return m.defaults.colours }
 
+// AssumeYCbCr makes Read convert three unsigned channels to RGB, as OpenJPEG and libvips do. It must be called before Read.
+func (m *Image) AssumeYCbCr() {
+	if m.Channels == 3 && !m.Signed {
+		m.Space, m.toRGB = RGB, fromSYCC
+	}
+}
+
 // KeepIndexes makes Read deliver the indexes of a palette as one channel, and returns their colours. It returns nil and
 // changes nothing unless those are grey or RGB of up to 8 bits, perhaps with alpha. It must be called before Read.
 func (m *Image) KeepIndexes() []color.NRGBA64 {

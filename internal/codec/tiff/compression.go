@@ -27,6 +27,7 @@ const (
 const (
 	nameJPEG2000        = "JPEG 2000"
 	compressAperioYCbCr = 33003
+	compressLossy2000   = 33004 // of libvips and Bio-Formats
 	compressAperioRGB   = 33005
 )
 
@@ -54,7 +55,7 @@ var schemes = map[uint64]struct {
 	compressWebP:        {"WebP", 1 << 20, false}, // a picture of one colour has almost no data
 	34712:               {nameJPEG2000, 1 << 20, false},
 	compressAperioYCbCr: {nameJPEG2000, 1 << 20, false},
-	33004:               {nameJPEG2000, 1 << 20, false}, // of libvips
+	compressLossy2000:   {nameJPEG2000, 1 << 20, false},
 	compressAperioRGB:   {nameJPEG2000, 1 << 20, false},
 	50002:               {name: "JPEG XL"},
 }

@@ -9,13 +9,34 @@ import (
 
 func isJPEG2000(compression uint64) bool { return schemes[compression].name == nameJPEG2000 }
 
+// components says whether the three components of JPEG 2000 data are YCbCr. Programs disagree about that.
+type components int
+
+const (
+	asCoded     components = iota
+	maybeYCbCr             // unless the data names its colours, or has its own transform of them
+	aperioYCbCr            // whatever the tags say, as in OpenSlide
+	vipsYCbCr              // libvips converts to YCbCr, but says RGB
+)
+
+func (d *directory) components(l layout) components {
+	switch {
+	case l.samples != 3 || l.planar || l.compression == compressAperioRGB:
+		return asCoded
+	case l.compression == compressAperioYCbCr && d.common.scanner() == aperio:
+		return aperioYCbCr
+	case l.compression == compressLossy2000 && d.has(tagOrientation) && !d.has(tagSoftware): // unlike tifffile and Bio-Formats
+		return vipsYCbCr
+	case l.compression == compressAperioYCbCr || l.photometric == colourYCbCr:
+		return maybeYCbCr
+	}
+	return asCoded
+}
+
 // completeJPEG2000 makes a layout describe the decoded samples: they fill whole bytes, and YCbCr has become RGB.
-// As in OpenSlide, the compression of an Aperio slide tells its colours, since its tags are unreliable.
 func (d *directory) completeJPEG2000(l *layout) {
-	colour := l.samples >= 3 && !l.planar
-	l.ycbcr = colour && (l.compression == compressAperioYCbCr || l.photometric == colourYCbCr && l.compression != compressAperioRGB)
-	l.surelyYCbCr = l.ycbcr && d.common.scanner() == aperio
-	if l.ycbcr || colour && l.photometric == colourYCbCr {
+	l.components = d.components(*l)
+	if l.components == aperioYCbCr || l.photometric == colourYCbCr && l.samples == 3 && !l.planar {
 		l.photometric = colourRGB
 	}
 	if l.bits < 16 && l.bits%8 != 0 {
@@ -29,12 +50,12 @@ func (l layout) depth() int { return l.bits - l.padding }
 
 // unpackJPEG2000 decodes the first rows of a strip or tile.
 func (u *unpacker) unpackJPEG2000(dst, packed []byte) error {
-	m, err := jpeg2000.OpenTile(packed, u.ycbcr)
-	if err == nil && u.ycbcr && !u.surelyYCbCr && m.Decorrelated() { // the tags only repeat what the codestream says
-		m, err = jpeg2000.OpenTile(packed, false)
-	}
+	m, err := jpeg2000.OpenTile(packed, u.components == aperioYCbCr)
 	if err != nil {
 		return err
+	}
+	if u.components == vipsYCbCr || u.components == maybeYCbCr && m.Space == jpeg2000.Unknown && !m.Decorrelated() {
+		m.AssumeYCbCr()
 	}
 	size := u.inBlock * u.bits / 8
 	rows := make([][]byte, len(dst)/(u.blockW*size))

@@ -22,9 +22,8 @@ type layout struct {
 	reversed    bool
 
 	// Only for JPEG 2000.
-	ycbcr       bool // the components are YCbCr, unless the codestream has its own transform of colours
-	surelyYCbCr bool // even then
-	padding     int  // the upper bits of a decoded sample, which are not stored
+	components components
+	padding    int // the upper bits of a decoded sample, which are not stored
 }
 
 func (d *directory) layout() layout {

@@ -71,11 +71,14 @@ func TestJPEG2000IsReadAsItsTIFF(t *testing.T) {
 
 func TestJPEG2000LevelsAndDamage(t *testing.T) {
 	path := translated(t, "testdata/pictures/rgb8.png", "a.jp2", "-outsize 301 200 -co RESOLUTIONS=3")
-	half := readAll(t, openWithSidecar(t, translated(t, path, "half.tif", "-ovr 0"), Options{}))
+	if out, err := exec.Command("opj_decompress", "-r", "1", "-i", path, "-o", path+".ppm").CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	half := readAll(t, openFileWith(t, path+".ppm", roomy))
 	thumbnail := Options{Shrink: func(int, int) int { return 2 }, Result: func([2]int) [2]int { return [2]int{60, 40} }}
 	for _, o := range []Options{{Level: 1}, thumbnail} {
 		if !bytes.Equal(readAll(t, openWithSidecar(t, path, o)).data, half.data) {
-			t.Errorf("%+v does not give GDAL's first overview", o)
+			t.Errorf("%+v does not give OpenJPEG's level 1", o)
 		}
 	}
 	whole, err := os.ReadFile(path)

@@ -49,7 +49,7 @@ func startPass(name, doc string) *codingPass {
 	Load(Param("m"), p.mq)
 	Load(Param("l"), p.lookups)
 	Load(Param("first"), p.group)
-	IMUL3Q(U32(groupSize), argumentAt("n"), p.q)
+	IMUL3Q(U32(groupSize), Load(Param("n"), p.q), p.q)
 	ADDQ(p.group, p.q)
 	MOVQ(p.q, p.end)
 	MOVQ(Mem{Base: p.mq, Disp: mqA}, p.a)

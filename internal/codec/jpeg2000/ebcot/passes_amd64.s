@@ -10,7 +10,8 @@ TEXT ·propagateAVX2(SB), NOSPLIT, $8-56
 	MOVQ   m+0(FP), R10
 	MOVQ   l+8(FP), R11
 	MOVQ   first+16(FP), R12
-	IMUL3Q $0x000000a8, n+24(FP), DX
+	MOVQ   n+24(FP), DX
+	IMUL3Q $0x000000a8, DX, DX
 	ADDQ   R12, DX
 	MOVQ   DX, (SP)
 	MOVQ   (R10), R8
@@ -232,7 +233,8 @@ TEXT ·refineAVX2(SB), NOSPLIT, $8-56
 	MOVQ   m+0(FP), R10
 	MOVQ   l+8(FP), R11
 	MOVQ   first+16(FP), R12
-	IMUL3Q $0x000000a8, n+24(FP), DX
+	MOVQ   n+24(FP), DX
+	IMUL3Q $0x000000a8, DX, DX
 	ADDQ   R12, DX
 	MOVQ   DX, (SP)
 	MOVQ   (R10), R8
@@ -388,7 +390,8 @@ TEXT ·cleanUpAVX2(SB), NOSPLIT, $8-56
 	MOVQ   m+0(FP), R10
 	MOVQ   l+8(FP), R11
 	MOVQ   first+16(FP), R12
-	IMUL3Q $0x000000a8, n+24(FP), DX
+	MOVQ   n+24(FP), DX
+	IMUL3Q $0x000000a8, DX, DX
 	ADDQ   R12, DX
 	MOVQ   DX, (SP)
 	MOVQ   (R10), R8

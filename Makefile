@@ -196,7 +196,7 @@ DAEMONS  := slurmctld:slurmctld slurmd:slurmd munged:munge
 ENGINES  := $(DAEMONS) srun:slurm-client mpirun.openmpi:openmpi-bin mpirun.mpich:mpich strace:strace
 test-services: service-tools build
 	PATH="$(STORE_PATH):$$PATH:$(SERVICES)/bin" \
-		HALORUN_TEST_PYTHON="$(SERVICES)-zarr/bin/python" $(TEST) -vet=all -parallel $$(($$(nproc) + 4)) -run '^TestService' $(SERVED)
+		HALORUN_TEST_PYTHON="$(SERVICES)-zarr/bin/python" HALORUN_TEST_READERS_PYTHON="$(SERVICES)-readers/bin/python" $(TEST) -vet=all -parallel $$(($$(nproc) + 4)) -run '^TestService' $(SERVED)
 	@test "$$(id -u)" = 0 || echo "The tests under Slurm and mpirun were skipped: only root can create their hosts."
 
 service-tools: store-tools
@@ -212,6 +212,7 @@ service-tools: store-tools
 STORE_PATH := $(SERVICES)-minio-$(MINIO)/bin:$(SERVICES)-azurite-$(AZURITE)/node_modules/.bin
 store-tools:
 	@$(call CONDA,$(SERVICES)-zarr,conda-meta/libparquet-*,'zarr>=3' 'ome-zarr>=0.12' tensorstore tifffile pyarrow)
+	@$(call CONDA,$(SERVICES)-readers,conda-meta/openslide-python-*,h5py openslide-python 'openslide>=4' pydicom rasterio libgdal-netcdf)
 	@$(call CONDA,$(SERVICES)-minio-$(MINIO),bin/minio,minio-server=$(MINIO))
 	@test -x "$(SERVICES)-azurite-$(AZURITE)/node_modules/.bin/azurite-blob" || \
 		npm install --loglevel=error --ignore-scripts --no-audit --no-fund --prefix "$(SERVICES)-azurite-$(AZURITE)" azurite@$(AZURITE)

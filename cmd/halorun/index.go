@@ -15,7 +15,8 @@ func forIndex(name string) bool {
 	if recipe.SettingNamed(name) != nil {
 		return name == "bands" || name == "scale" || name == "strict"
 	}
-	return !slices.Contains([]string{"job", "print-job", "tile-rows", "python", "send", "overwrite", "table", "fsync", "output-name", "split-pixels", "with", "mask"}, name)
+	return !slices.Contains([]string{"job", "print-job", "tile-rows", "python", "send", "overwrite", "table", "fsync", "output-name", "split-pixels", "with", "mask",
+		"reader", "reader-form"}, name)
 }
 
 func indexCommand() *cli.Command {

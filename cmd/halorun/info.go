@@ -18,6 +18,7 @@ import (
 	"halorun/internal/readable"
 	"halorun/internal/storage"
 	"halorun/internal/storage/cloud"
+	"halorun/internal/worker"
 )
 
 func infoCommand() *cli.Command {
@@ -31,7 +32,7 @@ func infoCommand() *cli.Command {
 		Flags: append([]cli.Flag{
 			&cli.BoolFlag{Name: "json", Usage: "print JSON: a list with an object for each FILE"},
 			&cli.BoolFlag{Name: "stats", Usage: "also print minimum, maximum, mean, deviation and percentiles of each band"},
-			loginFlag(),
+			readerFlags()[0], pythonFlag(), loginFlag(),
 		}, statsFlags()...),
 		OnUsageError: onUsageError,
 		Action: func(c *cli.Context) error {
@@ -69,7 +70,14 @@ func describeFiles(c *cli.Context) (failure error) {
 			stores = storesOf(c)
 		}
 		d := describedFile{File: name}
-		err := d.describe(c.Context, stores, surveyor)
+		reader, err := readerOf(c, &d.File)
+		if err != nil {
+			return err
+		}
+		err = d.describe(c.Context, stores, surveyor, reader)
+		if reader != nil && reader.Form != "" {
+			d.File = name
+		}
 		if err != nil && c.Context.Err() != nil {
 			return err
 		}
@@ -89,9 +97,10 @@ func describeFiles(c *cli.Context) (failure error) {
 }
 
 // describe completes d. s is nil without --stats.
-func (d *describedFile) describe(ctx context.Context, stores *cloud.Access, s *surveyor) (err error) {
-	var read raster.Options
+func (d *describedFile) describe(ctx context.Context, stores *cloud.Access, s *surveyor, reader *worker.Reader) (err error) {
+	read := raster.Options{Reader: reader}
 	if s != nil {
+		s.Read.Reader = reader
 		read = s.Read
 	}
 	if read.Along != "" { // many files have no header
@@ -106,7 +115,7 @@ func (d *describedFile) describe(ctx context.Context, stores *cloud.Access, s *s
 		return err
 	}
 	defer f.Close()
-	d.Description, err = f.Describe(ctx, read.Axes)
+	d.Description, err = f.Describe(ctx, read)
 	if err == nil && s != nil {
 		d.Stats, err = s.measure(stores, d.File, f.File, d.Description)
 	}

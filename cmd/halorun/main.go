@@ -14,6 +14,7 @@ import (
 	"halorun/internal/machine"
 	"halorun/internal/raster/codec"
 	"halorun/internal/version"
+	"halorun/internal/worker"
 	"halorun/launcher/grow"
 	"halorun/launcher/job"
 	"halorun/launcher/member"
@@ -51,6 +52,7 @@ func main() {
 		err = app.RunContext(context.Background(), args)
 	}
 	codec.Stop()
+	worker.StopReaders()
 	if err == nil {
 		err = out.err
 	}

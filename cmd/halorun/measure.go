@@ -15,9 +15,9 @@ const labelsPartner = "labels"
 
 const measureUsage = "IMAGE LABELS TABLE"
 
-// measureFlags returns the flags of run that measure has. It writes no pictures, and runs no code.
+// measureFlags returns the flags of run that measure has. It writes no pictures, and runs no code but a reader.
 func measureFlags() []cli.Flag {
-	lacks := []string{"overwrite", "table", "python", "send"}
+	lacks := []string{"overwrite", "table", "send"}
 	for _, f := range slices.Concat(jobFileFlags(), pictureFlags(), partnerFlags()) {
 		lacks = append(lacks, f.Names()[0])
 	}
@@ -62,10 +62,10 @@ func (o *runOptions) parseLabels(c *cli.Context) error {
 		asInput.Input = with.Shown
 		if isFolder, _ := rulesOf(with.Shown).isMany(c.Context, &asInput, true); isFolder { // opening it reports an error
 			each := func(folder string) string { return strings.TrimSuffix(folder, "/") + "/{dir}/{name}" }
-			*with = raster.With{Name: with.Name, File: each(with.File), Shown: each(with.Shown)}
+			*with = raster.With{Name: with.Name, File: each(with.File), Shown: each(with.Shown), Form: with.Form}
 		}
 	}
-	o.Checkpoint.Flags["with"] = []string{with.Name + "=" + with.File}
+	o.Checkpoint.Flags["with"] = []string{with.Name + "=" + with.OwnName()}
 	return nil
 }
 

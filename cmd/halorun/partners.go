@@ -73,12 +73,16 @@ func (o *runOptions) addPartner(flag, name, given string) error {
 	if isOwnStream(given) {
 		return usage("%s%s: only INPUT can be stdin or another open file; name a file", flag, given)
 	}
+	form := ""
+	if o.Read.Reader != nil {
+		given, form = splitOwnName(given)
+	}
 	file, err := o.Admit(given)
 	if err != nil {
 		return usage("%s%v", flag, err)
 	}
 	o.InputQuery = o.InputQuery || cloud.HasSecret(given, file)
-	o.Read.With = append(o.Read.With, raster.With{Name: name, File: absolutePattern(file), Shown: file})
+	o.Read.With = append(o.Read.With, raster.With{Name: name, File: absolutePattern(file), Shown: file, Form: form})
 	return nil
 }
 

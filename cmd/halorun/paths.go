@@ -69,6 +69,9 @@ func (o *runOptions) checkWritten(c *cli.Context, flags, otherFlags []string) er
 			taken = append(taken, file{"the kernel", locate(kernel, nil)})
 		}
 	}
+	if reader, own := strings.CutPrefix(c.String("reader"), "@"); own {
+		taken = append(taken, file{"the reader", locate(reader, nil)})
+	}
 	if kernels.RunsCode(o.Ops) {
 		chain, _ := kernels.Parse(o.Ops) // checkOps reports the error
 		for _, code := range chain.UserCode() {

@@ -16,13 +16,20 @@ func TestServiceZarr(t *testing.T) { runPeers(t, "testdata/zarrpeers.py") }
 // pyarrow reads the same from Parquet as from CSV.
 func TestServiceParquet(t *testing.T) { runPeers(t, "testdata/tablepeers.py") }
 
-func runPeers(t *testing.T, script string) {
+// Readers give the samples and the place of a DICOM slide, of NetCDF and of HDF5.
+func TestServiceReaders(t *testing.T) {
+	runWith(t, os.Getenv("HALORUN_TEST_READERS_PYTHON"), "testdata/readerpeers.py")
+}
+
+func runPeers(t *testing.T, script string) { runWith(t, os.Getenv("HALORUN_TEST_PYTHON"), script) }
+
+func runWith(t *testing.T, python, script string) {
 	t.Parallel()
 	script, err := filepath.Abs(script)
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := exec.CommandContext(t.Context(), cmp.Or(os.Getenv("HALORUN_TEST_PYTHON"), "python3"), script, testedProgram(t))
+	c := exec.CommandContext(t.Context(), cmp.Or(python, "python3"), script, testedProgram(t))
 	c.Dir = t.TempDir()
 	if out, err := c.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

@@ -62,7 +62,7 @@ func runCommand() *cli.Command {
 			&cli.BoolFlag{Name: "dry-run", Usage: "only print which rank would compute which rows on which host"},
 			&cli.BoolFlag{Name: "json", Usage: "print the result of --dry-run as JSON"},
 			progressFlag(), loginFlag(),
-		}, metricsFlags(), onEndFlags(), logFlags(), partnerFlags(), readFlags(), memoryFlags(), folderFlags(), checkpointFlags(), historyFlags(), connectFlags(), fleetFlags(), []cli.Flag{
+		}, metricsFlags(), onEndFlags(), logFlags(), partnerFlags(), readerFlags(), readFlags(), memoryFlags(), folderFlags(), checkpointFlags(), historyFlags(), connectFlags(), fleetFlags(), []cli.Flag{
 			&cli.BoolFlag{Name: "skip-unreachable", Usage: "continue without the hosts that cannot be reached"},
 			cmdline.AtLeast(&cli.DurationFlag{Name: "heartbeat-timeout", Value: 5 * time.Second, Usage: "give up a host or rank after `D` of silence, at least 300ms"}, 300*time.Millisecond),
 			cmdline.Within(&cli.IntFlag{Name: "max-restarts", Value: 3, Usage: "replace each rank at most `N` times; 0: stop at the first loss; without this flag, only losses with no progress between them count"}, "the number of restarts", 0, cmdline.NoLimit),
@@ -73,7 +73,7 @@ func runCommand() *cli.Command {
 			cmdline.OneOf(&cli.StringFlag{Name: "bind-to", Value: "none", Usage: "`core`: give each rank its own cores; none: let the kernel decide"}, "core", "none"),
 			&cli.StringSliceFlag{Name: "x", Usage: "set `NAME[=VALUE]` in the ranks' environment; can be repeated"},
 			cmdline.Matching(&cli.StringFlag{Name: "wdir", Usage: "run the ranks in the folder `DIR`"}, absolute, `^/`),
-			&cli.StringFlag{Name: "python", Value: "python3", Usage: "run the operation python with the interpreter `PATH` on each host; it needs NumPy"},
+			pythonFlag(),
 			&cli.StringSliceFlag{Name: "send", Usage: "take the file or folder `PATH`, such as a module or weights, to all hosts for python and exec; can be repeated"},
 			&cli.BoolFlag{Name: "tag-output", Usage: "put [rank@host] before each line that a rank prints"},
 			&cli.StringFlag{Name: "output-dir", Usage: "write what each rank prints to a file of its own in `DIR`"},
@@ -315,6 +315,9 @@ func (o *runOptions) parseJob(c *cli.Context) (err error) {
 	if err := parseRecipe(c, &o.Recipe); err != nil {
 		return err
 	}
+	if err := o.parseReader(c); err != nil {
+		return err
+	}
 	if err := cmp.Or(o.parseOnlyTable(c), o.parsePartners(c)); err != nil {
 		return err
 	}
@@ -336,9 +339,10 @@ func (o *runOptions) parseJob(c *cli.Context) (err error) {
 	if !o.Stats {
 		o.Checkpoint, err = parseCheckpoint(c, o.hosts)
 	}
-	if !kernels.RunsCode(o.Ops) {
+	if !o.runsCode() {
 		delete(o.Checkpoint.Flags, "python") // it has no effect, but would keep 'halorun resume' from a shared record
 	}
+	o.recordReader()
 	if err == nil && o.cluster != nil {
 		o.applyGrant(c)
 	}
@@ -522,7 +526,7 @@ func (o *runOptions) resumption(r *job.Report) string {
 	if o.InputQuery && o.Measures() {
 		return "halorun measure --resume …"
 	}
-	if o.InputQuery || o.Checkpoint.Root != private && kernels.RunsCode(o.Ops) {
+	if o.InputQuery || o.Checkpoint.Root != private && o.runsCode() {
 		return "halorun run --resume …" // the query is not recorded, and a shared record runs no code
 	}
 	where := ""

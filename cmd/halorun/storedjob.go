@@ -19,8 +19,8 @@ var storedFlags = []string{
 	"update", "fail-fast", "allow-failures", "null", "list-dir", "split-pixels", "checkpoint", "verify-input", "heartbeat-timeout",
 	"max-restarts", "on-failure", "quiet", "verbose", "progress", "log-format", "no-history", "tag-output",
 	"with", "mask", // name files to read, as INPUT does
-	"table",          // see checkStoredTable
-	"python", "send", // only for the command that prepareStoredCode prints: resume refuses such a job
+	"table",                                   // see checkStoredTable
+	"python", "send", "reader", "reader-form", // only for the command that prepareStoredCode prints: resume refuses such a job
 }
 
 // flagsForStore returns the flags of a job in a store. Those that may not be there keep only their names.

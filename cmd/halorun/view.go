@@ -34,6 +34,7 @@ func viewCommand() *cli.Command {
 			cmdline.AnyOf(&cli.StringFlag{Name: "scale", DefaultText: "0,255 for 8 bits, else auto", Usage: "begin with `MIN,MAX` as black and white; auto: the 0.5 and 99.5 percentiles of a small level"}, raster.ScaleAuto),
 			cmdline.AnyOf(&cli.StringFlag{Name: "nodata", DefaultText: raster.NodataFile, Usage: "show samples of the value `V` as transparent: a number, nan, file for GDAL's tag or mask, or none"}, raster.NodataFile, raster.NodataNone, "nan"),
 			&cli.StringFlag{Name: "background", DefaultText: "a chequered pattern", Usage: "show `COLOUR` behind alpha: white, ff8000 or 255,128,0"},
+			readerFlags()[0], pythonFlag(),
 		}, slices.DeleteFunc(readFlags(), func(f cli.Flag) bool { return !slices.Contains(asInRun, f.Names()[0]) }), []cli.Flag{
 			&cli.StringFlag{Name: "listen", Value: "127.0.0.1:0", DefaultText: "a free port on this machine", Usage: "answer requests at `ADDR`; :8080: only this machine, 0.0.0.0:8080: all networks"},
 		}, clientFlags(), []cli.Flag{
@@ -95,6 +96,12 @@ func viewFile(c *cli.Context) error {
 	context.AfterFunc(ctx, stop) // a second signal ends this process at once
 	var picture *tiles.Picture
 	name := c.Args().First()
+	if shown.Read.Reader, err = readerOf(c, &name); err != nil {
+		return err
+	}
+	if reader := shown.Read.Reader; reader != nil {
+		reader.Calls = min(cores(), 4)
+	}
 	in, err := openPicture(ctx, storesOf(c), &name)
 	if err == nil {
 		defer in.Close()

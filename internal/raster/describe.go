@@ -9,6 +9,7 @@ import (
 	"halorun/internal/codec/tiff"
 	"halorun/internal/codec/zarr"
 	"halorun/internal/storage"
+	"halorun/internal/worker"
 )
 
 // Description is what the headers of a file say about its picture, or about the first of its pages. Sizes
@@ -33,8 +34,9 @@ type Description struct {
 	// BandNodata has the value of each band, or NodataNone. It is nil unless they differ.
 	BandNodata []string `json:"band_nodata,omitempty"`
 
-	meta  metadata.Metadata
-	named string // Options.Axes
+	meta   metadata.Metadata
+	named  string // Options.Axes
+	reader *worker.Reader
 }
 
 // Level describes a picture or a reduced copy of it. Without strips or tiles, the size of a chunk is 0.
@@ -56,8 +58,13 @@ func Describe(in storage.File, name string) (*Description, error) { return Descr
 
 // DescribeAs is Describe with Options.Axes for an array.
 func DescribeAs(in storage.File, name, axes string) (*Description, error) {
-	d := &Description{Pages: 1, named: axes}
-	f, err := recognise(in, Options{})
+	return DescribeWith(in, name, Options{Axes: axes})
+}
+
+// DescribeWith is Describe with Options.Axes and Options.Reader.
+func DescribeWith(in storage.File, name string, o Options) (*Description, error) {
+	d := &Description{Pages: 1, named: o.Axes, reader: o.Reader}
+	f, err := recognise(in, Options{Reader: o.Reader})
 	switch {
 	case err != nil:
 	case f.Reads.describe != nil:

@@ -67,7 +67,7 @@ func ListFiles(ctx context.Context, files []string, open func(ctx context.Contex
 	if err := checkFiles(all, names, o); err != nil {
 		return nil, err
 	}
-	l := &fileList{Inner: first.inner, Alike: true}
+	l := &fileList{Inner: first.inner, Alike: true, ByReader: o.Reader != nil}
 	asBands := o.Along == "c" && first.stored.Bands == 1
 	for i := range all {
 		f := &all[i]
@@ -116,7 +116,8 @@ func (f *fileFacts) read(in storage.File, asked Options) (err error) {
 	}
 	o := Options{
 		MaxPixels: asked.MaxPixels, Geometry: asked.Geometry, Axes: asked.Axes, Series: asked.Series, Level: max(0, asked.Level), Strict: asked.Strict,
-		Depth: DepthKeep, Bands: asked.Bands, Indexes: true, Heeds: true, Placed: asked.Placed, ToScale: asked.ToScale,
+		Reader: asked.Reader,
+		Depth:  DepthKeep, Bands: asked.Bands, Indexes: true, Heeds: true, Placed: asked.Placed, ToScale: asked.ToScale,
 	}
 	if o.Bands != nil { // they may count files or channels
 		o.Bands = []int{1}

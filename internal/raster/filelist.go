@@ -37,6 +37,8 @@ type fileList struct {
 	Scaled  bool           `json:",omitempty"` // some file has a scale or an offset, so Options.Unscale converts all
 	Notices []string       `json:",omitempty"`
 	Grid    *listGrid      `json:",omitempty"` // nil if all files lie on that of the first
+	// ByReader says that Options.Reader opens the files, and follows their references itself.
+	ByReader bool `json:",omitempty"`
 }
 
 // onlyMask stands for the nodata value of a file that has a mask instead, or that covers only a part of the grid.
@@ -100,7 +102,7 @@ func listScope(src *io.SectionReader, o Options) (*Scope, error) {
 		if ending := ByExtension(name).Reads.Sidecar; ending != "" {
 			scope.Names = append(scope.Names, name+ending)
 		}
-		if ByExtension(name).Name != "vrt" && !isZarrRoot(name) {
+		if l.ByReader || ByExtension(name).Name != "vrt" && !isZarrRoot(name) {
 			continue
 		}
 		in, err := o.link(name)

@@ -44,7 +44,7 @@ func listPlanes(f file, o Options) (planeSource, error) {
 		inner = *l.Inner
 	}
 	inner.Z.Size, inner.T.Size = max(1, inner.Z.Size), max(1, inner.T.Size)
-	files := &filePlanes{list: l, root: Options{file: f.in}, names: shortNames(l.Files), each: len(inner.Places)}
+	files := &filePlanes{list: l, root: Options{file: f.in, Reader: o.Reader}, names: shortNames(l.Files), each: len(inner.Places)}
 	all := inner
 	all.Places = make(metadata.Places, 0, len(l.Files)*files.each)
 	for i := range l.Files {
@@ -82,6 +82,7 @@ func (p *filePlanes) arrangement() *Arrangement { return &p.Arrangement }
 func (p *filePlanes) take(n int, o Options) (*listedFile, Options, error) {
 	o.Along, o.Page, o.LastPage, o.Known, o.Index, o.Whole, o.Apart, o.Chunks = "", 0, 0, nil, nil, false, false, *new(Chunks)
 	o.byPlane, o.allUnscaled = o.byPlane || p.Layer == nil, p.list.Scaled
+	o.Reader = p.root.Reader
 	f, err := o.pool.take(n, func(f *listedFile) error { return p.open(f, n, o) })
 	return f, o, inFile(p.names[n], err)
 }

@@ -17,6 +17,15 @@ const (
 	byMagick     = "ImageMagick's 'convert' makes a PNG of it"
 )
 
+// These name the reader for a format. Each is a clause of its own, which a server leaves out.
+const (
+	viaGDAL      = "option reader=gdal opens it; "
+	viaOpenSlide = "option reader=openslide opens a slide; "
+	viaBioio     = "option reader=@FILE opens it with bioio, as in docs/readers.md; "
+	viaLibrary   = "option reader=@FILE opens it with a library in Python; "
+	byVips       = "'vips copy' makes a TIFF of it"
+)
+
 // A DICOM file has this mark after 128 bytes that are free for other uses.
 const dicomAt, dicomMark = 128, "DICM"
 
@@ -25,19 +34,25 @@ var foreign = []struct {
 	kind, advice string
 	begins       []string
 }{
-	{"DICOM", "'dcmj2pnm' or " + byMagick, []string{strings.Repeat("?", dicomAt) + dicomMark, "\b\x00[\x00\x05\b\x16]\x00[\x04\nCU][\x00SLI]"}},
-	{"JPEG XL", "'djxl' or " + byMagick, []string{"????JXL ", "\u00ff\n"}},
-	{"HTJ2K", byGDAL, []string{"????jP  ????????ftypjph "}},
-	{"Motion JPEG 2000 or JPM", byMagick, []string{"????jP  "}},
-	{"FITS", "'vips copy' or " + byGDAL, []string{"SIMPLE  ="}},
-	{"NITF", byGDAL, []string{"NITF0"}},
-	{"ERDAS Imagine", byGDAL, []string{"EHFA_HEADER_TAG"}},
-	{"CZI", byBioFormats, []string{"ZISRAWFILE"}},
-	{"ND2", byBioFormats, []string{"\u00da\u00ce\u00be\n"}},
-	{"NRRD", byBioFormats, []string{"NRRD000"}},
-	{"OpenEXR", byMagick, []string{"v?1\x01"}},
-	{"Photoshop", byMagick, []string{"8BPS"}},
-	{"PDF", "'pdftoppm' makes pictures of it", []string{"%PDF"}},
+	{"DICOM", viaOpenSlide + viaLibrary + "'dcmj2pnm' or " + byMagick, []string{strings.Repeat("?", dicomAt) + dicomMark, "\b\x00[\x00\x05\b\x16]\x00[\x04\nCU][\x00SLI]"}},
+	{"JPEG XL", viaGDAL + "'djxl' or " + byMagick, []string{"????JXL ", "\u00ff\n"}},
+	{"HTJ2K", viaGDAL + byGDAL, []string{"????jP  ????????ftypjph "}},
+	{"Motion JPEG 2000 or JPM", viaLibrary + byMagick, []string{"????jP  "}},
+	{"FITS", viaGDAL + "'vips copy' or " + byGDAL, []string{"SIMPLE  ="}},
+	{"NITF", viaGDAL + byGDAL, []string{"NITF0"}},
+	{"ERDAS Imagine", viaGDAL + byGDAL, []string{"EHFA_HEADER_TAG"}},
+	{"CZI", viaBioio + viaOpenSlide + byBioFormats, []string{"ZISRAWFILE"}},
+	{"ND2", viaBioio + byBioFormats, []string{"\u00da\u00ce\u00be\n"}},
+	{"LIF", viaBioio + byBioFormats, []string{"p\x00\x00\x00????\\*"}},
+	{"NetCDF", viaGDAL + byGDAL, []string{"CDF[\x01\x02\x05]"}},
+	{"HDF5 or NetCDF-4", "option reader=@FILE opens it with h5py, as in docs/readers.md; " + viaGDAL + byGDAL, []string{"\u0089HDF\r\n"}},
+	{"HDF4", viaGDAL + byGDAL, []string{"\x0e\x03\x13\x01"}},
+	{"GRIB", viaGDAL + byGDAL, []string{"GRIB"}},
+	{"Hamamatsu VMS or VMU", viaOpenSlide + byVips, []string{"\\[Virtual Microscope Specimen", "\\[Uncompressed Virtual Microscope"}},
+	{"NRRD", viaLibrary + byBioFormats, []string{"NRRD000"}},
+	{"OpenEXR", viaLibrary + byMagick, []string{"v?1\x01"}},
+	{"Photoshop", viaLibrary + byMagick, []string{"8BPS"}},
+	{"PDF", viaGDAL + "'pdftoppm' makes pictures of it", []string{"%PDF"}},
 	{"SVG", "'rsvg-convert' makes a PNG of it", []string{"<svg"}},
 }
 
@@ -71,6 +86,17 @@ func unsupported(begin []byte) *FormatError {
 		}
 	}
 	return &FormatError{what: fmt.Sprintf("the file begins with %q", begin[:min(8, len(begin))])}
+}
+
+// foreignByName returns an error for formats that only their names tell, and otherwise nil.
+func foreignByName(name string, begin []byte) error {
+	switch ext := strings.ToLower(path.Ext(name)); {
+	case ext == ".mrxs", ext == ".svslide" && hasPrefix(begin, "SQLite"):
+		return &FormatError{Kind: "slide", what: "slide; " + viaOpenSlide + byVips}
+	case (ext == ".gpkg" || ext == ".mbtiles") && hasPrefix(begin, "SQLite"):
+		return &FormatError{Kind: "SQLite", what: "SQLite; " + viaGDAL + byGDAL}
+	}
+	return nil
 }
 
 // unlessPolygons replaces a *FormatError if the file has the name of polygons. Their first bytes may be those of any JSON,

@@ -125,8 +125,11 @@ func find(matches func(*Format) bool) *Format {
 
 // Named returns the format with the given name, or the zero Format.
 func Named(name string) *Format {
-	if name == NoPicture {
+	switch name {
+	case NoPicture:
 		return &noPicture
+	case ByReader:
+		return readerFormat()
 	}
 	return find(func(f *Format) bool { return f.Name == name })
 }

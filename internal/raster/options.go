@@ -15,6 +15,7 @@ import (
 	"halorun/internal/option"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
+	"halorun/internal/worker"
 	"halorun/kernels/dtype"
 )
 
@@ -38,6 +39,9 @@ type Options struct {
 	Apart bool `json:"apart,omitempty"`
 	// Chunks is Info.Chunks of an earlier opening, which saves the requests for finding that out.
 	Chunks Chunks `json:"chunks,omitempty"`
+
+	// Reader, unless it is nil, opens INPUT, and the partners that no format can read. It runs code.
+	Reader *worker.Reader `json:"reader,omitempty"`
 
 	Geometry *Geometry `json:"geometry,omitempty"` // of a raw picture; nil for all other formats
 	Page     int       `json:"page,omitempty"`     // from 1; 0: the file must have only one page
@@ -174,10 +178,16 @@ type With struct {
 	Shown string `json:"shown"`
 	// MayBeRaw says that a file without a known format has the Geometry of INPUT.
 	MayBeRaw bool `json:"may_be_raw,omitempty"`
+	// MayNeedReader says that Options.Reader opens the file if no format can. Form is as in worker.Reader.
+	MayNeedReader bool   `json:"may_need_reader,omitempty"`
+	Form          string `json:"form,omitempty"`
 }
 
 // Opener opens the root file of a picture, as a storage.Linker if it may refer to others.
 type Opener func(ctx context.Context, file string) (storage.File, error)
+
+// OwnName returns File, or the name that a reader gets for it.
+func (w With) OwnName() string { return worker.OwnName(w.Form, w.File) }
 
 // Title names the partner for messages.
 func (w With) Title() string { return w.prefix() + w.Shown }
@@ -364,7 +374,7 @@ func (o Options) check(f *Format) error {
 		return option.Errorf("bands", " does not work with %s; it works with %s", f.Title, Titles("and", func(f *Format) bool { return f.Reads.Bands }))
 	case o.GreyOrRGB && o.Scale != nil && !f.Reads.Scale:
 		return option.Errorf("scale", " does not work with %s; it works with %s", f.Title, Titles("and", func(f *Format) bool { return f.Reads.Scale }))
-	case o.Page > 1 && f.Reads.pages == nil && (f.Reads.stack == nil || o.Axes == ""):
+	case o.Page > 1 && f.Reads.pages == nil && (f.Reads.stack == nil || o.Axes == "" && f.Name != ByReader):
 		return option.Errorf("page", " %d: only one page of %s files can be read", o.Page, f.Title)
 	}
 	return nil

@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math"
 	"slices"
 	"sync"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/storage"
 	"halorun/kernels"
 )
 
@@ -79,6 +81,10 @@ func (p *partner) open(f file, o Options, input func() (planeSource, error)) (er
 		return err
 	}
 	defer func() { err = unlessFailed(p.file.in, err) }()
+	if p.MayNeedReader && o.Reader != nil && (p.Form != "" || !isReadable(p.file.in)) {
+		reader := *o.Reader
+		reader.Form, p.options.Reader = p.Form, &reader
+	}
 	known, err := recognise(p.file.in, p.options)
 	if err != nil && p.MayBeRaw {
 		p.options.Geometry = o.Geometry
@@ -106,6 +112,20 @@ func (p *partner) open(f file, o Options, input func() (planeSource, error)) (er
 		p.planes, err = matchPlanes(source.arrangement(), own.arrangement(), p.IsMask())
 	}
 	return err
+}
+
+// isReadable reports whether a format can read the first plane of a file.
+func isReadable(in storage.File) bool {
+	o := Options{MaxPixels: math.MaxInt64, Memory: math.MaxInt64, Depth: DepthKeep, Bands: []int{1}, Page: 1}
+	f, err := recognise(in, o)
+	if err != nil {
+		return false
+	}
+	h, err := f.parse(o)
+	if h != nil {
+		h.release()
+	}
+	return err == nil || f.Data // an array may only lack its axes
 }
 
 // level returns the planes of a level.

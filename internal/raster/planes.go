@@ -80,7 +80,7 @@ type Arrangement struct {
 // Arrange returns the planes that the options give, before Page and LastPage choose among them.
 func Arrange(in storage.File, o Options) (_ *Arrangement, err error) {
 	defer func() { err = unlessFailed(in, err) }()
-	f, err := recognise(in, Options{Bands: []int{1}, Geometry: o.Geometry}) // as in Pages
+	f, err := recognise(in, Options{Bands: []int{1}, Geometry: o.Geometry, Reader: o.Reader}) // as in Pages
 	if err != nil {
 		return nil, err
 	}
@@ -94,7 +94,7 @@ func Arrange(in storage.File, o Options) (_ *Arrangement, err error) {
 
 // HasViews reports whether the options give other planes than the pages of a file.
 func (o Options) HasViews() bool {
-	return o.Project != "" || o.Axes != "" || o.Along != "" || o.Series > 0
+	return o.Project != "" || o.Axes != "" || o.Along != "" || o.Series > 0 || o.Reader != nil
 }
 
 // planes returns the source of the planes that the options choose.

@@ -9,6 +9,7 @@ import (
 	"io"
 	"math"
 	"math/bits"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -75,6 +76,9 @@ type Info struct {
 	Stack *StackInfo `json:",omitempty"`
 	// Joined is nil unless the picture has the rows of all planes of a stack.
 	Joined *Joined `json:",omitempty"`
+
+	// Files changes with the files behind INPUT that only Options.Reader knows. It may be "".
+	Files string `json:",omitempty"`
 
 	Recoloured bool `json:",omitempty"` // options of reading give other samples than the file has
 
@@ -285,6 +289,9 @@ func (known file) reader(h *header, o Options) (_ *Reader, err error) {
 	}
 	o.explainAlpha(h.Notices)
 	h.Notices = append(h.Notices, known.appendedNotices(h)...)
+	if known.Name == "jpeg" && strings.HasSuffix(strings.ToLower(Options{file: f}.name()), ".mrxs") {
+		h.Notices = append(h.Notices, "this is only the preview of a MIRAX slide; option reader=openslide opens the slide")
+	}
 	r := &Reader{file: f, root: root, part: h.name, size: known.src.Size(), info: h.Info, budget: o.budget(), damage: h.damage, decoded: h.decoded, close: h.close}
 	r.manyFiles = h.file != nil || Named(h.Format).Links()
 	var takes need

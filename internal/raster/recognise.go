@@ -2,6 +2,7 @@ package raster
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"io"
 	"path"
@@ -34,6 +35,9 @@ func recognise(in storage.File, o Options) (file, error) {
 	if info.Name == ListName {
 		return file{listFormat(), src, in}, nil
 	}
+	if o.Reader != nil {
+		return file{readerFormat(), src, in}, nil
+	}
 	if o.Geometry != nil {
 		return file{Named("raw"), src, in}, nil
 	}
@@ -49,7 +53,7 @@ func recognise(in storage.File, o Options) (file, error) {
 		f = find(func(f *Format) bool { return slices.Contains(f.Reads.names, path.Base(info.Name)) })
 	}
 	if f.Name == "" || disguisedDICOM(begin, src) {
-		return file{}, unsupported(begin)
+		return file{}, cmp.Or(foreignByName(info.Name, begin), error(unsupported(begin)))
 	}
 	if _, follows := in.Object.(storage.Linker); f.Links() && !follows {
 		return file{}, &FormatError{Kind: f.Title, Links: true}

@@ -230,6 +230,9 @@ func (r Recipe) Settings() map[string]string {
 			all[s.Name] = text
 		}
 	}
+	if r.Read.Reader != nil { // it runs code, so it is not in Settings, which requests and shared records may set
+		all["reader"] = r.Read.Reader.Identity()
+	}
 	return all
 }
 

@@ -60,13 +60,14 @@ type request struct {
 	Function function       `json:"function"`
 	Load     *sources       `json:"load,omitempty"`
 	Returns  string         `json:"returns,omitempty"`
-	Axes     []string       `json:"axes,omitempty"`   // of a Corner
-	Places   []Corner       `json:"places,omitempty"` // of the blocks, if the arrays have an axis for them
-	Info     map[string]any `json:"info,omitempty"`   // if the function takes it
-	With     []partnerArray `json:"with,omitempty"`   // that follow the blocks
+	Axes     []string       `json:"axes,omitempty"`     // of a Corner
+	Places   []Corner       `json:"places,omitempty"`   // of the blocks, if the arrays have an axis for them
+	Info     map[string]any `json:"info,omitempty"`     // if the function takes it
+	With     []partnerArray `json:"with,omitempty"`     // that follow the blocks
+	Question *question      `json:"question,omitempty"` // for a Reader, instead of a block
 }
 
-// sources are the user's file, and rows.py.
+// sources are the user's file, and rows.py or arrays.py.
 type sources struct {
 	Source     []byte `json:"source"`
 	RowsScript string `json:"rows_script"`
@@ -160,6 +161,9 @@ func (s *slot) load(ctx context.Context, code kernels.UserCode) error {
 		return errors.New("the job does not contain this file; start the job again")
 	}
 	files := &sources{source, rowsScript, s.pool.config.Locations}
+	if code.Returns == returnsArrays {
+		files.RowsScript = arraysScript
+	}
 	message, _ := json.Marshal(request{Function: functionOf(code), Load: files, Returns: code.Returns})
 	if !s.process.answered {
 		message = append([]byte(script), message...)

@@ -1,4 +1,4 @@
-// Package worker runs the code of the operations python and exec in other processes.
+// Package worker runs the code of the operations python and exec, and readers, in other processes.
 package worker
 
 import (
@@ -248,6 +248,9 @@ func (p *Pool) describe(code kernels.UserCode, where string, err error) string {
 
 // nameOf names code in messages.
 func nameOf(code kernels.UserCode) string {
+	if code.Returns == returnsArrays {
+		return "reader " + code.Command
+	}
 	if code.Op == "python" {
 		return strings.TrimSuffix("python "+filepath.Base(code.Path)+":"+code.Function, ":")
 	}

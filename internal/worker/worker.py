@@ -5,6 +5,7 @@ success "signature " and JSON (partners.go). Any other is followed by .npy array
 that "with" lists. Its answer is an array or a string.
 Strings with JSON for an Environment (environment.go) may precede any answer. An array of bytes for
 each block comes before a masked array, with the bits of its mask. For rows, such arrays are the answer.
+A request with "question" is for a reader (reader.go). No array follows it, and arrays.py answers it.
 """
 
 from __future__ import annotations
@@ -335,7 +336,7 @@ class Function:
         return self.function(block, *places, **arguments)
 
 
-def find_function(module: ModuleType, name: str) -> Function:
+def find_function(module: ModuleType, name: str, advice: str) -> Function:
     public = [
         key
         for key, value in vars(module).items()
@@ -350,7 +351,7 @@ def find_function(module: ModuleType, name: str) -> Function:
     name = name or public[0]
     function: Any = getattr(module, name, None)
     if not callable(function):
-        raise Refusal(f"the file has no function {name}; {choice}")
+        raise Refusal(f"the file has no function {name}; {advice or choice}")
     return Function(function)
 
 
@@ -404,10 +405,18 @@ def as_pixels(result: Any, places: list[list[int]], labels: bool) -> tuple[list[
 
 
 @functools.lru_cache(maxsize=1)
+def own_module(script: str) -> ModuleType:
+    """Returns rows.py or arrays.py."""
+    module = ModuleType("halorun_script")
+    exec(compile(script, "<halorun>", "exec", dont_inherit=True), vars(module))  # noqa: S102
+    module.Refusal = Refusal  # type: ignore[attr-defined]
+    return module
+
+
+@functools.lru_cache(maxsize=1)
 def row_encoder(script: str) -> Callable[..., bytes]:
     """Returns the function encode of rows.py."""
-    module = ModuleType("halorun_rows")
-    exec(compile(script, "<halorun>", "exec", dont_inherit=True), vars(module))  # noqa: S102
+    module = own_module(script)
 
     def encode(result: Any, axes: list[str]) -> bytes:
         try:
@@ -480,15 +489,17 @@ def read_partners(streams: Streams, request: dict[str, Any], function: Function)
     return info, arrays
 
 
-def explain(error: BaseException) -> str:
+def explain(error: BaseException, can_send: bool) -> str:
     """Returns a line with the reason, and then the traceback without the frames of this script."""
     if isinstance(error, Refusal):
         return str(error)
     report = traceback.TracebackException.from_exception(error)
-    report.stack[:] = [frame for frame in report.stack if frame.filename != "<halorun>"]
+    built_in = any(frame.filename.startswith("<halorun>/") for frame in report.stack)  # a reader that the user cannot change
+    report.stack[:] = [frame for frame in report.stack if frame.filename != "<halorun>" and not built_in]
     reason = f"{type(error).__name__}: {report}".strip().split("\n")[0].rstrip(": ")[:MAX_REASON]
     if isinstance(error, ModuleNotFoundError):
-        reason += f"; install it for {sys.executable} on this host, send it with --send, or name another interpreter with --python"
+        send = " send it with --send," if can_send else ""
+        reason += f"; install it for {sys.executable} on this host,{send} or name another interpreter with --python"
     if not report.stack and not isinstance(error, SyntaxError):
         return reason
     text = "".join(report.format())
@@ -508,28 +519,33 @@ def serve(streams: Streams) -> None:
         partners: dict[str, Any] = {}
         request, _ = decode(line.decode())
         path, digest, name = identify(request["function"])
-        load = request.get("load")
-        if not load:
+        load, question = request.get("load"), request.get("question")
+        if not load and not question:
             block = streams.read_array()
             info, partners = read_partners(streams, request, functions[path, digest, name])
         text = ""
         try:
-            if not load:
+            if question:
+                answer = [], own_module(rows_script).answer(functions[path, digest, name].function, question)
+            elif not load:
                 answer = as_answer(functions[path, digest, name](block, info, partners), request, rows_script)
             else:
                 rows_script = load["rows_script"]
                 import_numpy()  # before the file's folder can hide it
                 if request.get("returns") == "rows":
                     row_encoder(rows_script)  # so that the first call is as quick as the others
+                if request.get("returns") == "arrays":
+                    own_module(rows_script)  # before the file's folder can hide its imports
                 if (path, digest) not in modules:
                     source = base64.b64decode(load["source"] or "")
                     file = load.get("paths", {}).get(path, path)
                     sys.path[:0] = [entry for entry in load.get("imports", []) if entry not in sys.path]
                     modules[path, digest] = load_module(file, digest, source)
                     environment.add_file(file, source)
-                functions[path, digest, name] = find_function(modules[path, digest], name)
+                advice = "define load(name), which returns an array" if request.get("returns") == "arrays" else ""
+                functions[path, digest, name] = find_function(modules[path, digest], name, advice)
         except BaseException as error:  # noqa: BLE001 (also sys.exit)
-            text = explain(error)
+            text = explain(error, can_send=not question and request.get("returns") != "arrays")
         if os.getpid() != pid:  # a child of os.fork must not answer, too
             os._exit(0)
         if not text:

@@ -10,6 +10,7 @@ import (
 	"halorun/internal/machine"
 	"halorun/internal/raster"
 	"halorun/internal/secret"
+	"halorun/internal/worker"
 	"halorun/launcher/control"
 	"halorun/launcher/observe/messages"
 	"halorun/launcher/roster"
@@ -95,7 +96,7 @@ func Status(err error) int {
 	switch {
 	case isA[*roster.RankDied](err):
 		return StatusRanks
-	case isA[*roster.StartError](err), isA[*roster.HostError](err), isA[*machine.FewThreads](err), isA[*machine.FewAddresses](err):
+	case isA[*roster.StartError](err), isA[*worker.StartError](err), isA[*roster.HostError](err), isA[*machine.FewThreads](err), isA[*machine.FewAddresses](err):
 		return StatusStart
 	case isA[*raster.InputError](err):
 		return StatusInput
@@ -109,21 +110,31 @@ func Message(err error) string {
 	if failed, ok := errors.AsType[*roster.RankFailed](err); ok && (failed.Status == StatusInput || failed.Status == StatusFailed || failed.Status == StatusOptions) {
 		return secret.Hide(messages.OneLine(failed.Message))
 	}
-	return secret.Hide(messages.OneLine(err.Error()))
+	return secret.Hide(messages.OneLine(strings.TrimSuffix(err.Error(), "\n"+readerTraceback(err))))
+}
+
+// readerTraceback returns the traceback of a reader that has failed in this process, or "".
+func readerTraceback(err error) (lines string) {
+	if e, ok := errors.AsType[*worker.Error](err); ok {
+		_, lines, _ = strings.Cut(e.Text, "\n")
+	} else if e, ok := errors.AsType[*worker.StartError](err); ok {
+		_, lines, _ = strings.Cut(e.Text, "\n")
+	}
+	return lines
 }
 
 // Traceback returns the lines that follow the Message for an error of user code, or "". They are safe to print.
 func Traceback(err error) string {
-	failed, ok := errors.AsType[*roster.RankFailed](err)
-	if !ok {
-		return ""
+	lines := secret.Hide(readerTraceback(err))
+	if failed, ok := errors.AsType[*roster.RankFailed](err); ok {
+		lines = failed.Traceback
 	}
 	return strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) && r != '\n' && r != '\t' {
 			return ' '
 		}
 		return r
-	}, strings.TrimRight(failed.Traceback, "\r\n "))
+	}, strings.TrimRight(lines, "\r\n "))
 }
 
 // InUserCode reports whether python or exec has failed.

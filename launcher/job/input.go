@@ -76,9 +76,9 @@ func (in Input) Picture(ctx context.Context) storage.File {
 // mostListed is how many objects are listed for a Description.
 const mostListed = 20_000
 
-// Describe is raster.DescribeAs with the bytes of all files of the picture.
-func (in Input) Describe(ctx context.Context, axes string) (*raster.Description, error) {
-	d, err := raster.DescribeAs(in.Picture(ctx), in.Name, axes)
+// Describe is raster.DescribeWith with the bytes of all files of the picture.
+func (in Input) Describe(ctx context.Context, o raster.Options) (*raster.Description, error) {
+	d, err := raster.DescribeWith(in.Picture(ctx), in.Name, o)
 	if err != nil || !raster.Named(d.Format).Links() {
 		return d, err
 	}

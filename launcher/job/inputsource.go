@@ -62,9 +62,10 @@ func (diskInputs) openList(_ context.Context, in *inputList) (io.ReadCloser, err
 }
 
 func (diskInputs) search(ctx context.Context, in *inputList, found folder.Find, unreadable onUnreadable) (err error) {
+	search := folder.Search{ByReader: in.catalog.ByReader}
 	if folder.IsGlob(in.Input) {
 		if st, missing := os.Stat(in.Input); missing != nil || !st.IsDir() {
-			in.foreign, err = folder.Glob(ctx, in.Input, in.skip, found, unreadable)
+			in.foreign, err = search.Glob(ctx, in.Input, in.skip, found, unreadable)
 			if errors.Is(err, filepath.ErrBadPattern) {
 				return &OptionError{Err: err}
 			}
@@ -74,7 +75,7 @@ func (diskInputs) search(ctx context.Context, in *inputList, found folder.Find, 
 	if !in.tiles {
 		found = withoutTiles(found)
 	}
-	in.foreign, err = folder.Walk(ctx, in.Input, in.skip, found, unreadable)
+	in.foreign, err = search.Walk(ctx, in.Input, in.skip, found, unreadable)
 	return asInputError(err)
 }
 

@@ -11,6 +11,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
+	"halorun/internal/worker"
 	"halorun/ranks"
 )
 
@@ -49,6 +50,9 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	p.job.Output.Name, p.job.Table.Name, p.job.Outlines = r.Output, r.Table, r.outlines()
 	in := p.source(ctx)
 	input := &p.job.Input
+	if r.Read.Reader != nil && input.FD != 0 {
+		return p, mistake("reader", "INPUT must be a file that each rank can open by its name, not a stream; save it to a file")
+	}
 	if input.FD == 0 && input.Links == nil {
 		if input.Links, err = r.glance(ctx, input.Store, input.Path); err != nil {
 			return p, cmp.Or(context.Cause(ctx), err)
@@ -133,6 +137,8 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 		r.Launch.Placement, r.report.Size = r.Launch.Placement[:1], 1
 		r.Board.Resize(1)
 		p.job.Threads = machine.CPUs()
+	} else {
+		worker.StopReaders() // the ranks have their own
 	}
 	return p, nil
 }

@@ -23,6 +23,9 @@ import (
 // nil for a picture of one file.
 func (r *run) glance(ctx context.Context, from storage.Store, root string) (*links.Set, error) {
 	set, err := links.Glance(ctx, from, root)
+	if err != nil && r.Read.Reader != nil { // it may refer to files in ways that only the reader knows
+		return nil, nil
+	}
 	if err != nil {
 		return nil, &raster.InputError{Name: r.Input, Err: err}
 	}

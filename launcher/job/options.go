@@ -160,7 +160,7 @@ func (o *Options) Settings() map[string]string {
 		settings["with"] = partnersText(all)
 	}
 	if mask := o.Read.MaskFile(); mask != nil {
-		settings["mask"] = mask.File
+		settings["mask"] = mask.OwnName()
 	}
 	return settings
 }
@@ -207,5 +207,6 @@ func (m *Many) pattern(r recipe.Recipe) (*folder.Pattern, error) {
 		return nil, &OptionError{"output-name", err}
 	}
 	p.Tiling = r.Tiling
+	p.Tiling.Pyramid = r.Pyramid || r.Read.Reader != nil // so results are TIFFs, which hold whatever a reader gives
 	return p, nil
 }

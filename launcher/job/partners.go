@@ -145,7 +145,7 @@ func (k *jobRecord) checkPartners(ctx context.Context, old *jobs.Job) error {
 func partnersText(all []raster.With) string {
 	var words []string
 	for _, with := range all {
-		words = append(words, fmt.Sprintf("%s=%q", with.Name, with.File))
+		words = append(words, fmt.Sprintf("%s=%q", with.Name, with.OwnName()))
 	}
 	return strings.Join(words, " ")
 }

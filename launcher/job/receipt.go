@@ -44,7 +44,7 @@ func (c *Checkpoint) repeated() bool { return c.Resume && c.ID == "" }
 
 // newReceipt returns nil for a job that can simply be done again. j describes the job.
 func (r *run) newReceipt(j *jobs.Job) *receipt {
-	if r.FolderFormat() == "" && (!r.Checkpoint.Resume || r.code != nil) { // code may read anything
+	if r.FolderFormat() == "" && (!r.Checkpoint.Resume || r.code != nil || r.Read.Reader != nil) { // code may read anything
 		return nil
 	}
 	output := strings.TrimRight(j.Output, "/")

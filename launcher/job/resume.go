@@ -89,7 +89,7 @@ func (r *run) initRecord(ctx context.Context, k *jobRecord) error {
 	}
 	k.job.Flags, k.job.Hosts, k.job.Settings = r.Checkpoint.Flags, r.Checkpoint.Hosts, r.Settings()
 	k.job.Query = r.InputQuery
-	if kernels.RunsCode(k.job.Ops) {
+	if kernels.RunsCode(k.job.Ops) || r.Read.Reader != nil {
 		k.job.Dir, _ = os.Getwd() // without one, the job resumes in any directory
 		k.environments = r.report.environments
 		k.environments.restore(k.job.Environments)
@@ -106,6 +106,7 @@ func (r *run) describe(ctx context.Context, p *picture) (*jobs.Job, error) {
 		Size: input.Size, ModTime: time.Unix(0, input.ModTime), Sample: input.Sample, Rows: p.Rows(),
 		Revisions: p.Revisions(), Sent: r.Launch.Send.Sums(),
 	}
+	j.Sample = append(slices.Clip(j.Sample), p.Input.Files...)
 	j.Revisions["checkpoints"] = ledger.Version - 1 // jobs without this entry have version 1
 	if r.Parent != nil {                            // its axes and levels decide the names of chunks
 		j.Revisions["image of the labels"] = int(crc32.ChecksumIEEE(fmt.Append(nil, *r.Parent)) >> 1)

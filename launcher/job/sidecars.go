@@ -26,7 +26,7 @@ type sidecars struct {
 // pictures share them.
 func (s sidecars) notices(path string) (notices []string) {
 	exists := sourceOf(s.store, path).sidecarLookup(s, path)
-	if exists == nil {
+	if exists == nil || s.read.Reader != nil { // its library may read them
 		return nil
 	}
 	look := func(what, advice, base string, extensions ...string) {

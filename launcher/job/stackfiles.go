@@ -19,7 +19,7 @@ func (r *run) stackedInputs() *inputList {
 	o := *r.Options
 	o.Many = cmp.Or(o.Stacked, new(Many))
 	return &inputList{
-		Options: &o, source: sourceOf(o.Store, cmp.Or(o.Many.List, o.Input)), catalog: &folder.Catalog{Store: o.Store, Admit: o.Admit},
+		Options: &o, source: sourceOf(o.Store, cmp.Or(o.Many.List, o.Input)), catalog: &folder.Catalog{Store: o.Store, Admit: o.Admit, ByReader: o.Read.Reader != nil},
 		skip: o.Output, stdin: o.Stdin, streams: o.Many.List == "-",
 	}
 }

@@ -67,11 +67,7 @@ func ParseImported(question []byte) (news Imported, ok bool) {
 	return news, ok
 }
 
-// openWorkers returns this process's Pool. It is nil for a job without user code.
-func (s *Spec) openWorkers(self *client.Rank) *worker.Pool {
-	if s.Code == nil {
-		return nil
-	}
+func placeOf(self *client.Rank) worker.Place {
 	place := worker.Place{Host: self.Host, Rank: self.Rank, LocalRank: self.Local}
 	for _, host := range self.Hosts[:self.Ranks] {
 		if host == self.Host {
@@ -79,6 +75,15 @@ func (s *Spec) openWorkers(self *client.Rank) *worker.Pool {
 		}
 	}
 	place.LocalSize = max(place.LocalSize, place.LocalRank+1)
+	return place
+}
+
+// openWorkers returns this process's Pool. It is nil for a job without user code.
+func (s *Spec) openWorkers(self *client.Rank) *worker.Pool {
+	if s.Code == nil {
+		return nil
+	}
+	place := placeOf(self)
 	place.Threads = cmp.Or(s.Code.Threads, max(1, machine.CPUs()/place.LocalSize))
 	pool := s.Code.newPool(place)
 	pool.Imported = func(ctx context.Context, e worker.Environment) {
@@ -94,8 +99,26 @@ func (s *Spec) checkArrival(self *client.Rank, pool *worker.Pool) error {
 	if pool == nil || !self.Planned {
 		return nil
 	}
+	return beforeJoining(func() error { return pool.Start(self.Context(), s.Code.Calls) })
+}
+
+// checkReader returns an error if this host lacks the library of the job's reader, or the files that it shall open.
+func (s *Spec) checkReader(self *client.Rank) error {
+	read := s.Job.Read
+	if s.Folder != nil {
+		read = s.Folder.Read
+	}
+	if read.Reader == nil {
+		return nil
+	}
+	worker.PlaceReaders(placeOf(self))
+	return beforeJoining(func() error { return read.Reader.Check(self.Context(), s.Folder == nil && read.Along == "") })
+}
+
+// beforeJoining returns the error of a check, unless that takes too long.
+func beforeJoining(check func() error) error {
 	started := make(chan error, 1)
-	go func() { started <- pool.Start(self.Context(), s.Code.Calls) }()
+	go func() { started <- check() }()
 	select {
 	case err := <-started:
 		return err

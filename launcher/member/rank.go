@@ -1,6 +1,7 @@
 package member
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -44,7 +45,8 @@ func rankMain(ctx context.Context, began time.Time) error {
 	workers := spec.openWorkers(self)
 	defer workers.Close()
 	defer codec.Stop()
-	if err := spec.checkArrival(self, workers); err != nil {
+	defer worker.StopReaders()
+	if err := cmp.Or(spec.checkArrival(self, workers), spec.checkReader(self)); err != nil {
 		return tellFailure(self.Membership, "", err, nil)
 	}
 	spec.shareRetries(self, workers)

@@ -14,6 +14,7 @@ var foreign = []string{
 	"ai", "avifs", "cin", "dds", "dib", "dpx", "emf", "eps", "exr", "fits", "hdr", "heics", "ico",
 	"jhc", "jph", "jpm", "jxl", "jxr", "pcx", "pdf", "psb", "psd", "qoi", "sgi", "svg", "svgz", "tga", "wmf", "xbm", "xcf", "xpm",
 	"czi", "dcm", "dicom", "ecw", "fts", "fz", "ima", "lif", "mng", "mrc", "mrxs", "nd2", "nii", "nrrd", "ntf", "sid", "vrt",
+	"h5", "hdf", "hdf5", "nc", "nc4",
 }
 
 // Foreign counts the pictures of a folder that are left out because of their format, backup
@@ -21,6 +22,7 @@ var foreign = []string{
 type Foreign struct {
 	formats, backups, sidecars kinds
 	linking                    bool // some of formats refer to other files
+	byReader                   bool // as in Search
 }
 
 // kinds counts files by their kind.
@@ -55,7 +57,7 @@ func (f *Foreign) Lines() (lines []string) {
 		if len(f.formats.names) > 1 {
 			formats += "s"
 		}
-		text := "%s left out, because Halorun cannot read %s: %s"
+		text := "%s left out, because Halorun cannot read %s: %s; option reader opens other formats"
 		if f.linking {
 			text = "%s left out because of %s: %s; to read a .vrt or .dzi, name it by a pattern or in a list"
 		}

@@ -95,10 +95,12 @@ func (c *Catalog) survey(ctx context.Context, e *Entry) (err error) {
 	if !e.Joins && !c.Only && !follows(ctx, e.Store, e.In, root) {
 		return nil
 	}
-	if e.Links, err = links.Survey(ctx, e.Store, root); err != nil {
+	if e.Links, err = links.Survey(ctx, e.Store, root); err != nil && !c.ByReader {
 		return &raster.InputError{Err: err}
 	}
 	switch {
+	case err != nil: // it may refer to files in ways that only the reader knows
+		e.Links = nil
 	case e.Links != nil:
 		e.Size, e.ModTime, e.Tag = e.Links.Bytes, e.Links.ModTime, ""
 	case isZarr(e.In, root):

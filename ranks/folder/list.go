@@ -32,11 +32,22 @@ type Find func(path, name string) error
 // skip. It calls unreadable for each subfolder that it cannot read, and goes on if that returns nil.
 // It returns the files that it leaves out because of their format.
 func Walk(ctx context.Context, dir, skip string, find Find, unreadable func(path string, err error) error) (left Foreign, err error) {
+	return Search{}.Walk(ctx, dir, skip, find, unreadable)
+}
+
+// Search says which files are pictures.
+type Search struct {
+	// ByReader says that a reader opens them. So all files count, except those that usually lie beside pictures.
+	ByReader bool
+}
+
+// Walk is the function Walk with the rules of s.
+func (s Search) Walk(ctx context.Context, dir, skip string, find Find, unreadable func(path string, err error) error) (left Foreign, err error) {
 	without, err := os.Stat(skip)
 	if err != nil {
 		without = nil
 	}
-	w := &walker{skip: without, find: find, unreadable: unreadable}
+	w := &walker{skip: without, find: find, unreadable: unreadable, left: Foreign{byReader: s.ByReader}}
 	err = w.walk(ctx, dir, "")
 	return w.left, err
 }
@@ -93,12 +104,16 @@ func (f *Foreign) takes(path string, exists func(string) bool, content func() (s
 	case isBackup(path):
 		f.backups.add("." + extension(path))
 		return false
-	case raster.IsCameraRawName(path):
+	case raster.IsCameraRawName(path) && !f.byReader:
 		f.add(path)
 		return false
 	case isSidecar(path, exists):
 		f.sidecars.add("." + extension(path))
 		return false
+	case f.byReader:
+		ext := extension(path)
+		inSlide := exists(filepath.Dir(path) + ".mrxs") // its folder has the tiles
+		return !inSlide && !slices.Contains(notPictures, ext) && !slices.Contains([]string{"aux", "hdr", "py", "pyc"}, ext)
 	}
 	format, err := content()
 	other, _ := errors.AsType[*raster.FormatError](err)

@@ -25,19 +25,20 @@ type Pairing struct {
 	outputs  *Pattern // decides where a stem ends
 	page     int      // of all pictures, or 0
 	raw      bool     // the pictures have no headers
+	byReader bool     // the job has a reader
 	patterns []partnerPattern
 	found    sync.Map // by raster.With: a function that returns the result of survey
 }
 
 type partnerPattern struct {
-	name        string
+	name, form  string
 	file, shown *Pattern
 	web         bool
 }
 
 // NewPairing parses the patterns in the Files of o.With.
 func NewPairing(store anywhere.Store, o raster.Options, outputs *Pattern) (*Pairing, error) {
-	p := &Pairing{store: store, outputs: outputs, page: o.Page, raw: o.Geometry != nil}
+	p := &Pairing{store: store, outputs: outputs, page: o.Page, raw: o.Geometry != nil, byReader: o.Reader != nil}
 	for _, with := range o.With {
 		shown, err := parseFields(with.Shown)
 		if err != nil {
@@ -47,7 +48,7 @@ func NewPairing(store anywhere.Store, o raster.Options, outputs *Pattern) (*Pair
 		if err != nil {
 			return nil, err
 		}
-		p.patterns = append(p.patterns, partnerPattern{with.Name, file, shown, storage.IsWeb(with.File)})
+		p.patterns = append(p.patterns, partnerPattern{with.Name, with.Form, file, shown, storage.IsWeb(with.File)})
 	}
 	return p, nil
 }
@@ -71,7 +72,7 @@ func (p *Pairing) Names(in string, n, page int) (all []raster.With, _ error) {
 	stem, ext := p.outputs.split(name)
 	values := fields{strings.TrimSuffix(dir, "/"), name, stem, ext, n, cmp.Or(page, p.page, 1)}
 	for _, t := range p.patterns {
-		with := raster.With{Name: t.name, File: t.fill(t.file, values), Shown: t.fill(t.shown, values), MayBeRaw: p.raw}
+		with := p.filled(t, values)
 		// The keys of a store can have any name, and must not choose among the files of this machine.
 		if t.uses(AnyField) && slices.Contains(strings.Split(with.File, "/"), "..") {
 			return nil, with.Blame(errors.New("the name of the picture leads out of the partner's folder; rename the picture"))
@@ -79,6 +80,13 @@ func (p *Pairing) Names(in string, n, page int) (all []raster.With, _ error) {
 		all = append(all, with)
 	}
 	return all, nil
+}
+
+func (p *Pairing) filled(t partnerPattern, values fields) raster.With {
+	return raster.With{
+		Name: t.name, File: t.fill(t.file, values), Shown: t.fill(t.shown, values),
+		MayBeRaw: p.raw, MayNeedReader: p.byReader, Form: t.form,
+	}
 }
 
 // fill returns the name that one of the two patterns gives.
@@ -130,7 +138,7 @@ func (p *Pairing) CheckShared(ctx context.Context) error {
 		if t.uses(AnyField) {
 			continue
 		}
-		with := raster.With{Name: t.name, File: t.fill(t.file, fields{}), Shown: t.fill(t.shown, fields{}), MayBeRaw: p.raw}
+		with := p.filled(t, fields{})
 		if _, err := p.describe(ctx, with, t); err != nil {
 			return &raster.InputError{Err: err}
 		}

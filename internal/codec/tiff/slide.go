@@ -144,7 +144,7 @@ func (p *pyramid) misleading(tag uint16, microscopic bool) bool {
 
 // convertSlide is the advice for slides that a loader of libvips reads. OpenSlide delivers alpha,
 // which saving as JPEG drops.
-const convertSlide = "convert it with: vips %s SLIDE 'new.tif[tile,pyramid,bigtiff,compression=jpeg,Q=90,background=255]'"
+const convertSlide = "option reader=openslide opens it; convert it with: vips %s SLIDE 'new.tif[tile,pyramid,bigtiff,compression=jpeg,Q=90,background=255]'"
 
 // supported returns an error for a level of a slide that needs another program.
 func (p *pyramid) supported(l level) error {

@@ -156,7 +156,7 @@ func damaged(format string, args ...any) error {
 type UnsupportedError struct{ Feature string }
 
 func (e *UnsupportedError) Error() string {
-	return fmt.Sprintf("unsupported VRT (%s); 'gdal_translate' makes a TIFF of it", e.Feature)
+	return fmt.Sprintf("unsupported VRT (%s); option reader=gdal opens it; 'gdal_translate' makes a TIFF of it", e.Feature)
 }
 
 func unsupported(format string, args ...any) error {

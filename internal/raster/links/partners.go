@@ -55,8 +55,11 @@ func (p *Partner) glance(ctx context.Context, from anywhere.Store, follows func(
 	s := &Set{Root: root, Partial: true}
 	s.Dir, _ = os.Getwd() // only a name that needs it reports the error
 	if follows(root) {
-		if _, err := s.readScope(ctx, from, f.Object); err != nil {
+		_, err := s.readScope(ctx, from, f.Object)
+		if err != nil && !p.MayNeedReader {
 			return err
+		} else if err != nil {
+			s.scope = nil // so no format can follow its references
 		}
 	}
 	if s.Single = s.scope == nil; s.Single {
@@ -66,7 +69,7 @@ func (p *Partner) glance(ctx context.Context, from anywhere.Store, follows func(
 	}
 	linked := s.linked(ctx, storage.Lend(f.Object), from)
 	defer linked.Close()
-	if p.Format, err = raster.Recognise(linked, raster.Options{}); err != nil && !p.MayBeRaw {
+	if p.Format, err = raster.Recognise(linked, raster.Options{}); err != nil && !p.MayBeRaw && !p.MayNeedReader {
 		return err
 	}
 	if p.Root, err = storage.Identify(f, sampleKey); err != nil {

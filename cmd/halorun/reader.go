@@ -1,0 +1,137 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"halorun/internal/storage"
+	"halorun/internal/worker"
+	"halorun/kernels"
+	"halorun/ranks/folder"
+)
+
+func readerFlags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringFlag{Name: "reader", DefaultText: "none", Usage: "open the input, and partners that Halorun cannot read, in Python with `READER`: gdal, openslide, or @FILE with a function load(name)"},
+		&cli.StringFlag{Name: "reader-form", Hidden: true}, // worker.Reader.Form of a job that resumes
+	}
+}
+
+func pythonFlag() cli.Flag {
+	return &cli.StringFlag{Name: "python", Value: "python3", Usage: "run the operation python and --reader with the interpreter `PATH` on each host; it needs NumPy"}
+}
+
+// readerOf returns the reader for an input, or nil without --reader. If the input is a library's own name, it becomes the
+// file in that name.
+func readerOf(c *cli.Context, input *string) (*worker.Reader, error) {
+	name := c.String("reader")
+	if name == "" {
+		return nil, nil
+	}
+	r, err := worker.NewReader(name)
+	switch {
+	case err != nil:
+		return nil, usage("--reader %.200q: %v", name, err)
+	case c.String("geometry") != "":
+		return nil, usage("--reader does not work with --geometry; leave one out")
+	case *input == "-":
+		return nil, usage("--reader needs a file that it can open by its name, not stdin; save it to a file")
+	}
+	r.Python, r.Calls, r.Form = absProgram(c.String("python")), c.Int("threads"), c.String("reader-form")
+	r.Dir, _ = os.Getwd() // without one, the reader starts where its rank does
+	if r.Form == "" {
+		*input, r.Form = splitOwnName(*input)
+	}
+	if !storage.IsAddress(*input) && !strings.HasPrefix(*input, "@") && *input != "" {
+		r.Input, _ = filepath.Abs(*input) // opening it reports the error
+		for folder.IsGlob(r.Input) && !isPresent(r.Input) {
+			r.Input = filepath.Dir(r.Input)
+		}
+	}
+	return r, nil
+}
+
+func isPresent(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
+// splitOwnName returns the file in a name such as NETCDF:"a.nc":t2m or /vsizip/a.zip/b.tif, and worker.Reader.Form. It
+// returns any other name as it is.
+func splitOwnName(name string) (file, form string) {
+	if address, ok := strings.CutPrefix(name, "/vsicurl/"); ok {
+		return address, ""
+	}
+	for _, store := range []string{"s3", "az"} {
+		if key, ok := strings.CutPrefix(name, "/vsi"+store+"/"); ok {
+			return store + "://" + key, ""
+		}
+	}
+	if isPresent(name) || storage.IsAddress(name) || !regexp.MustCompile(`^(/vsi|\w+:)|:[^:]*$`).MatchString(name) {
+		return name, ""
+	}
+	// The longest part that is a file wins. Within quotes, it may also be a pattern.
+	for _, before := range regexp.MustCompile(`^/vsi\w+/|://|[:"{]|^`).FindAllStringIndex(name, -1) {
+		start := before[1]
+		for end := start + len(file) + 1; end <= len(name); end++ {
+			if end < len(name) && !strings.Contains(`:"}/?`, name[end:end+1]) {
+				continue
+			}
+			part := name[start:end]
+			quoted := strings.HasSuffix(name[:start], `"`) && strings.HasPrefix(name[end:], `"`) && !strings.Contains(part, `"`)
+			st, err := os.Stat(part)
+			if err == nil && !st.IsDir() || quoted && (err == nil || file == "") {
+				file, form = part, name[:start]+worker.FileMark+name[end:]
+			}
+		}
+	}
+	if file == "" {
+		return name, ""
+	}
+	return file, form
+}
+
+// parseReader parses --reader, before the partners.
+func (o *runOptions) parseReader(c *cli.Context) (err error) {
+	input := o.Input
+	o.Read.Reader, err = readerOf(c, &input)
+	switch {
+	case o.Read.Reader == nil:
+		return err
+	case o.InputQuery:
+		return usage("--reader does not work with a URL that has a query; download the file first")
+	case c.Bool("print-job"):
+		return nil
+	case input != o.Input && storage.IsAddress(input):
+		return usage("INPUT %s: name it as %s", o.Input, input)
+	}
+	o.Input = input
+	return nil
+}
+
+// recordReader lets the job resume in any directory, and with the library's own name for INPUT.
+func (o *runOptions) recordReader() {
+	r := o.Read.Reader
+	if r == nil || o.Checkpoint.Flags == nil {
+		return
+	}
+	o.Checkpoint.Flags["reader"] = []string{r.Name}
+	if r.Form != "" {
+		o.Checkpoint.Flags["reader-form"] = []string{r.Form}
+	}
+	for i, with := range o.Read.Partners() {
+		if recorded := o.Checkpoint.Flags["with"]; with.Form != "" && i < len(recorded) {
+			recorded[i] = with.Name + "=" + with.OwnName()
+		}
+	}
+	if mask := o.Read.MaskFile(); mask != nil && mask.Form != "" {
+		o.Checkpoint.Flags["mask"] = []string{mask.OwnName()}
+	}
+}
+
+// runsCode reports whether the job runs code of the user or of a reader.
+func (o *runOptions) runsCode() bool { return kernels.RunsCode(o.Ops) || o.Read.Reader != nil }

@@ -1,0 +1,188 @@
+package raster
+
+import (
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"halorun/internal/codec/samples"
+	"halorun/internal/raster/chunkrows"
+	"halorun/internal/worker"
+)
+
+// cellReader reads some planes of a level in cells, each of which consists of whole chunks. A library is always asked for
+// whole cells, so its samples cannot depend on how ranks divide the picture.
+type cellReader struct {
+	*loaded
+	chunkrows.Grid
+	level   int
+	planes  []int
+	stored  samples.Layout
+	step    *samples.Step
+	runs    [][2]int // the ranges of bands that are read
+	decoded atomic.Int64
+	buffers chan []byte
+}
+
+func (l *loaded) cells(h *header, level int, planes []int, s *samples.Step) *cellReader {
+	const leastRows, leastColumns, leastWithoutChunks = 64, 1024, 8192 // so that a call is worth its cost
+	r := &cellReader{loaded: l, level: level, planes: planes, stored: h.stored, step: s, runs: [][2]int{{0, h.stored.Bands}}}
+	r.buffers = make(chan []byte, max(1, l.reader.Calls))
+	multiple := func(axis byte, least int) int {
+		n := l.chunk(level, axis)
+		return min(l.size(level, axis), n*max(1, least/n))
+	}
+	r.Width, r.Height = multiple('x', leastColumns), multiple('y', leastRows)
+	if l.Levels[level].Chunks == nil {
+		r.Width = multiple('x', leastWithoutChunks)
+	}
+	if !h.stored.Planar {
+		return r
+	}
+	r.runs = nil
+	chunk := l.chunk(level, 'c')
+	for _, band := range s.Planes() {
+		last := len(r.runs) - 1
+		if last >= 0 && (band == r.runs[last][1] || band/chunk == (r.runs[last][1]-1)/chunk) {
+			r.runs[last][1] = band + 1
+		} else {
+			r.runs = append(r.runs, [2]int{band, band + 1})
+		}
+	}
+	return r
+}
+
+// span returns the ranges along t and z around some planes.
+func (r *cellReader) span(planes []int) (t, z [2]int) {
+	depth := r.size(0, 'z')
+	t, z = [2]int{planes[0] / depth, planes[len(planes)-1]/depth + 1}, [2]int{depth, 0}
+	for _, plane := range planes {
+		z = [2]int{min(z[0], plane%depth), max(z[1], plane%depth+1)}
+	}
+	return t, z
+}
+
+// cellBytes returns the size of a cell of all planes, and of its mask.
+func (r *cellReader) cellBytes() int {
+	t, z := r.span(r.planes)
+	bands := 0
+	for _, run := range r.runs {
+		bands += run[1] - run[0]
+	}
+	return r.Width * r.Height * ((t[1]-t[0])*(z[1]-z[0])*bands*r.stored.Bits/8 + 1)
+}
+
+// work counts a cell here and in the interpreter.
+func (r *cellReader) work() int64 { return 2 * int64(r.cellBytes()) }
+
+// read implements layerReader.read.
+func (r *cellReader) read(x, y int, dst [][][]byte) error {
+	var planes []int
+	var wanted [][][]byte
+	for i, rows := range dst {
+		if rows != nil {
+			planes, wanted = append(planes, r.planes[i]), append(wanted, rows)
+		}
+	}
+	if planes == nil || len(wanted[0]) == 0 {
+		return nil
+	}
+	var buffer []byte
+	select {
+	case buffer = <-r.buffers:
+	default:
+		buffer = make([]byte, r.cellBytes())
+	}
+	right, bottom := x+len(wanted[0][0])/r.step.PixelBytes(), y+len(wanted[0])
+	for top := y - y%r.Height; top < bottom; top += r.Height {
+		for left := x - x%r.Width; left < right; left += r.Width {
+			c := &loadedCell{cellReader: r, x: [2]int{left, min(left+r.Width, r.size(r.level, 'x'))}, y: [2]int{top, min(top+r.Height, r.size(r.level, 'y'))}}
+			c.t, c.z = r.span(planes)
+			if err := c.fetch(buffer); err != nil {
+				return err
+			}
+			for i, plane := range planes {
+				c.deliver(plane, x, y, wanted[i])
+			}
+		}
+	}
+	select {
+	case r.buffers <- buffer:
+	default:
+	}
+	return nil
+}
+
+// loadedCell has the samples of some ranges of the axes.
+type loadedCell struct {
+	*cellReader
+	t, z, y, x [2]int
+	samples    [][]byte // of each run of bands
+	valid      []byte   // nil unless the step uses a mask
+}
+
+func extentOf(span [2]int) int { return span[1] - span[0] }
+
+// fetch reads the cell into a buffer.
+func (c *loadedCell) fetch(buffer []byte) error {
+	pixels, order := extentOf(c.y)*extentOf(c.x), "tzyxc"
+	if c.stored.Planar {
+		order = "tzcyx"
+	}
+	for _, bands := range c.runs {
+		n := pixels * extentOf(c.t) * extentOf(c.z) * extentOf(bands) * c.stored.Bits / 8
+		if err := c.reader.Read(c.ctx, c.name, c.part(bands, order), buffer[:n]); err != nil {
+			return err
+		}
+		c.samples, buffer = append(c.samples, buffer[:n]), buffer[n:]
+	}
+	c.decoded.Add(int64(pixels * extentOf(c.t) * extentOf(c.z)))
+	if !c.step.UsesMask {
+		return nil
+	}
+	c.valid = buffer[:pixels]
+	return c.reader.Read(c.ctx, c.name, worker.Part{Level: c.level, Box: [][2]int{c.y, c.x}, Order: []int{0, 1}, Valid: true}, c.valid)
+}
+
+// part returns the cell's part of the array, with its axes in the given order.
+func (c *loadedCell) part(bands [2]int, order string) worker.Part {
+	p := worker.Part{Level: c.level, Box: slices.Repeat([][2]int{{0, 1}}, len(c.axes))}
+	spans := map[rune][2]int{'t': c.t, 'z': c.z, 'c': bands, 'y': c.y, 'x': c.x}
+	for _, letter := range order {
+		if i := strings.IndexRune(c.axes, letter); i >= 0 {
+			p.Box[i], p.Order = spans[letter], append(p.Order, i)
+		}
+	}
+	for i := range p.Box {
+		if !slices.Contains(p.Order, i) {
+			p.Order = append(p.Order, i)
+		}
+	}
+	return p
+}
+
+// deliver fills those pixels of a plane's rows that lie in the cell. The rows begin at (x, y).
+func (c *loadedCell) deliver(plane, x, y int, dst [][]byte) {
+	depth, pixel, width, height := c.size(0, 'z'), c.step.PixelBytes(), extentOf(c.x), extentOf(c.y)
+	nth := (plane/depth-c.t[0])*extentOf(c.z) + plane%depth - c.z[0]
+	left, right := max(x, c.x[0]), min(x+len(dst[0])/pixel, c.x[1])
+	stored, rowBytes := make([][]byte, 1), width*c.stored.Bands*c.stored.Bits/8
+	if c.stored.Planar {
+		stored, rowBytes = make([][]byte, c.stored.Bands), width*c.stored.Bits/8
+	}
+	for row := max(y, c.y[0]); row < min(y+len(dst), c.y[1]); row++ {
+		for i, run := range c.runs {
+			if !c.stored.Planar {
+				run = [2]int{0, 1}
+			}
+			for band := range extentOf(run) {
+				stored[run[0]+band] = c.samples[i][((nth*extentOf(run)+band)*height+row-c.y[0])*rowBytes:][:rowBytes]
+			}
+		}
+		var valid []byte
+		if c.valid != nil {
+			valid = c.valid[(row-c.y[0])*width+left-c.x[0]:][:right-left]
+		}
+		c.step.Row(dst[row-y][(left-x)*pixel:(right-x)*pixel], stored, left-c.x[0], valid)
+	}
+}

@@ -1,0 +1,182 @@
+package raster
+
+import (
+	"cmp"
+	"fmt"
+	"image/color"
+	"io"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/npy"
+	"halorun/internal/codec/samples"
+	"halorun/internal/codec/zarr"
+	"halorun/kernels/dtype"
+)
+
+// describe sets the size, the layout and the metadata of a plane.
+func (l *loaded) describe(h *header, level, plane int) (err error) {
+	h.Width, h.Height, h.Files = l.size(level, 'x'), l.size(level, 'y'), l.Files
+	h.downsample = [2]float64{float64(l.size(0, 'x')) / float64(h.Width), float64(l.size(0, 'y')) / float64(h.Height)}
+	if by := l.Levels[level].Downsample; by > 0 {
+		h.downsample = [2]float64{by, by}
+	}
+	if h.stored, err = l.layout(); err != nil {
+		return err
+	}
+	if l.Labels {
+		h.Image.Kind = metadata.Labels
+	}
+	values := make([]dtype.Nodata, h.stored.Bands)
+	for band := range values {
+		text := ofBand(l.Nodata, band, len(values))
+		v, err := strconv.ParseFloat(text, 64)
+		if err == nil {
+			values[band] = metadata.NoDataOf(text, v)
+		} else if text != "" {
+			return fmt.Errorf("the reader's nodata is %.40q; give a number, or one for each band", text)
+		}
+	}
+	if n := len(l.Nodata); n > 1 && n != len(values) && len(slices.Compact(slices.Clone(l.Nodata))) > 1 {
+		return fmt.Errorf("the reader has %d different nodata values for %d bands", n, len(values))
+	}
+	h.setNodata(values)
+	var lost []string
+	h.Meta, lost = l.metadata(h.stored, plane)
+	h.Notices = slices.Concat(l.Array.Notices, lost)
+	if l.notice != "" {
+		h.Notices = append(h.Notices, l.notice)
+	}
+	return nil
+}
+
+// ofBand returns a band's value in a list that has one for each band, or the same for all.
+func ofBand[T comparable](values []T, band, bands int) (value T) {
+	switch {
+	case len(values) == bands:
+		return values[band]
+	case len(values) > 0 && !slices.ContainsFunc(values, func(v T) bool { return v != values[0] }):
+		return values[0]
+	}
+	return value
+}
+
+// layout treats samples as those of a .npy, unless attributes say more.
+func (l *loaded) layout() (samples.Layout, error) {
+	bands := l.size(0, 'c')
+	alpha := l.Alpha && bands > 1
+	colours := bands
+	if alpha {
+		colours--
+	}
+	s, err := (&array{Descr: l.Descr}).layout(colours)
+	if err != nil {
+		return s, fmt.Errorf("unsupported type of the reader's array, %.40q; supported: integers, floating point and bool", l.Descr)
+	}
+	s.NoColours = bandsOf(colours, s.Bits).NoColours
+	if s.NoRange != nil {
+		name, _ := npy.TypeName(l.Descr)
+		s.NoRange = fmt.Errorf("an array of type %s needs option scale=MIN,MAX: MIN becomes black and MAX white", name)
+	}
+	if alpha {
+		s.Bands, s.Alpha = bands, bands
+	}
+	if l.RGB != nil {
+		s.NotRGB = colours != 3 || !*l.RGB
+	}
+	s.Masked, s.Planar = l.HasValid, bands > 1 && strings.IndexByte(l.axes, 'c') < strings.IndexByte(l.axes, 'x')
+	if colours == 1 && (s.Type == dtype.Uint8 || s.Type == dtype.Uint16) {
+		for _, c := range l.Palette {
+			s.Palette = append(s.Palette, color.NRGBA64{R: 257 * uint16(c[0]), G: 257 * uint16(c[1]), B: 257 * uint16(c[2]), A: 257 * uint16(c[3])})
+			s.ClearPalette, s.NoRange = s.ClearPalette || c[3] < 255, nil
+		}
+	}
+	return s, nil
+}
+
+// axis describes x, y, z or t.
+func (l *loaded) axis(letter byte) (a metadata.Axis) {
+	if letter == 'z' || letter == 't' {
+		a.Size = l.size(0, letter)
+	}
+	i := strings.IndexByte("xyz", letter)
+	if i == 1 && len(l.PixelSize) == 1 {
+		i = 0
+	}
+	if i >= 0 && i < len(l.PixelSize) && l.PixelSize[i] > 0 {
+		a.Step, a.Unit = l.PixelSize[i], strings.Replace(cmp.Or(l.Unit, "µm"), "um", "µm", 1)
+	}
+	return a
+}
+
+// metadata describes a plane of level 0: a map as GDAL does, and all else by its axes.
+func (l *loaded) metadata(s samples.Layout, plane int) (m metadata.Metadata, notices []string) {
+	g := metadata.GDAL{Transform: l.Transform}
+	g.SRS, _ = metadata.CRSAsWKT(l.CRS)
+	if g.SRS == "" && l.CRS != "" {
+		notices = append(notices, fmt.Sprintf("the reader's crs %.60q dropped: give WKT or EPSG:N", l.CRS))
+	}
+	isMap, scaled := len(l.Transform) > 0, false
+	a := metadata.Axes{X: l.axis('x'), Y: l.axis('y'), Z: l.axis('z'), T: l.axis('t')}
+	a.Z.Origin = float64(a.Z.Step * float64(plane%a.Z.Size))
+	for band := range s.Bands {
+		b := metadata.GDALBand{Unit: ofBand(l.BandUnits, band, s.Bands), Offset: ofBand(l.Offset, band, s.Bands), Scale: cmp.Or(ofBand(l.Scale, band, s.Bands), 1)}
+		if len(l.BandNames) == s.Bands {
+			b.Description = l.BandNames[band]
+		}
+		scaled = scaled || b.Scale != 1 || b.Offset != 0 || b.Unit != ""
+		apart := b.Description == "" && s.Bands > 1 && s.Type != dtype.Uint8 && s.NotRGB
+		g.Bands, a.Channels = append(g.Bands, b), append(a.Channels, metadata.Channel{Name: b.Description, Apart: apart})
+	}
+	if !isMap || l.Count > 1 {
+		m = metadata.FromAxes(a, l.size(0, 'x'), l.size(0, 'y'), s.Type)
+		if a.X.Step == 0 && l.Count == 1 && !slices.ContainsFunc(a.Channels, metadata.Channel.Named) {
+			m.EXIF = nil
+		}
+	}
+	if isMap || scaled {
+		var lost []string
+		m.Geo, lost = g.Tags()
+		notices = append(notices, lost...)
+	}
+	if len(l.Profile) > 0 {
+		m.ICC = l.Profile
+	}
+	return m.WithNoData(s.Nodata), notices
+}
+
+// describeLoaded implements Decoding.describe.
+func describeLoaded(src *io.SectionReader, d *Description) error {
+	o := Options{Reader: d.reader, Axes: d.named, MaxPixels: math.MaxInt64}
+	l, err := load(file{readerFormat(), src, linksOf(src).file}, o)
+	if err != nil {
+		return err
+	}
+	h := new(header)
+	if err := l.describe(h, 0, 0); err != nil {
+		return err
+	}
+	for n, size := range l.sizes() {
+		level := Level{Width: size[0], Height: size[1], Compression: "unknown"}
+		if l.Levels[n].Chunks != nil {
+			level.BlockWidth, level.BlockHeight = l.chunk(n, 'x'), l.chunk(n, 'y')
+			level.Tiled = level.BlockWidth < level.Width
+		}
+		d.Levels = append(d.Levels, level)
+	}
+	for _, letter := range []byte("tz") {
+		if n := l.size(0, letter); n > 1 {
+			d.Axes = append(d.Axes, zarr.Axis{Name: string(letter), Size: n})
+		}
+	}
+	for _, n := range h.stored.Nodatas {
+		d.BandNodata = append(d.BandNodata, cmp.Or(string(n), NodataNone))
+	}
+	d.Samples = Samples{Bands: h.stored.Bands, Alpha: h.stored.Alpha > 0, Palette: h.stored.Palette != nil, Planar: h.stored.Planar}
+	d.Type, _ = npy.TypeName(l.Descr)
+	d.Kind, d.Pages, d.Labels, d.meta = l.reader.Name, l.Count, l.Labels, h.Meta
+	return nil
+}

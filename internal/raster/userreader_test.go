@@ -1,0 +1,79 @@
+package raster_test
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"halorun/internal/raster"
+	"halorun/internal/storage/local"
+	"halorun/internal/worker"
+)
+
+// The file's text is a Python expression for the shape, the axes and the chunks. The array refuses parts of chunks.
+const countingReader = `import numpy
+class Array:
+    def __getitem__(self, box):
+        for s, chunk, size, axis in zip(box, self.chunks, self.shape, self.axes):
+            assert axis not in "yx" or s.start % chunk == 0 and (s.stop % chunk == 0 or s.stop == size), box
+        return self.values[box]
+def load(name):
+    a = Array()
+    sizes, a.axes, chunks = eval(open(name).read())
+    a.shape, a.chunks, a.dtype = [sizes[x] for x in a.axes], [chunks[x] for x in a.axes], numpy.dtype(">u2")
+    values = numpy.arange(numpy.prod(a.shape)).astype(a.dtype).reshape([sizes[x] for x in "zyxc"])
+    a.values = values.transpose(["zyxc".index(x) for x in a.axes])
+    return a
+`
+
+// Any part of any plane has the array's samples, however its axes are ordered and its chunks are cut.
+func TestReaderGivesTheArray(t *testing.T) {
+	const python, depth, height, width, bands = "/usr/bin/python3", 3, 70, 1100, 5
+	if exec.Command(python, "-c", "import numpy").Run() != nil {
+		t.Skip("needs NumPy, which make test installs")
+	}
+	t.Cleanup(worker.StopReaders)
+	reader := &worker.Reader{Name: "@/counting.py", Source: []byte(countingReader), Python: python}
+	for _, axes := range []string{"zyxc", "czyx", "xzcy"} {
+		path := filepath.Join(t.TempDir(), axes)
+		text := fmt.Sprintf("dict(z=%d, y=%d, x=%d, c=%d), %q, dict(z=2, y=30, x=500, c=2)", depth, height, width, bands, axes)
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		for z := range depth {
+			f, err := local.Open(t.Context(), path)
+			if err != nil {
+				t.Fatal(err)
+			}
+			chosen := []int{5, 1, 2, 4}
+			r, err := raster.Open(f, path, raster.Options{MaxPixels: 1 << 30, Reader: reader, Page: z + 1, Bands: chosen, Depth: raster.DepthKeep})
+			if err != nil {
+				t.Fatal(err)
+			}
+			const left, top, columns = 990, 58, 20 // across the corner of four cells
+			rows := make([][]byte, 4)
+			for i := range rows {
+				rows[i] = make([]byte, columns*r.Info().PixelBytes())
+			}
+			if err := r.ReadPart(left, top, rows); err != nil {
+				t.Fatal(err)
+			}
+			for i, row := range rows {
+				var want []byte
+				for x := left; x < left+columns; x++ {
+					for _, band := range chosen {
+						v := ((z*height+top+i)*width+x)*bands + band - 1
+						want = append(want, byte(v), byte(v>>8))
+					}
+				}
+				if !bytes.Equal(row, want) {
+					t.Fatalf("axes %s, plane %d, row %d: got %v, want %v", axes, z, top+i, row, want)
+				}
+			}
+			r.Close()
+		}
+	}
+}

@@ -1,0 +1,146 @@
+"""Answers questions about the arrays that a reader's function load returns. reader.go has both as types."""
+
+from __future__ import annotations
+
+import base64
+import functools
+import hashlib
+import json
+import os
+from collections.abc import Callable
+from typing import Any
+
+import numpy
+
+LETTERS = {
+    "t": "t time frame frames",
+    "z": "z depth slice slices plane planes",
+    "c": "c ch channel channels band bands",
+    "s": "s sample samples rgb rgba",
+    "y": "y lat latitude row rows height northing",
+    "x": "x lon longitude col cols column columns width easting",
+}
+
+
+class Refusal(Exception):
+    """An error that needs no traceback."""
+
+
+def attribute(array: Any, name: str) -> Any:
+    """Returns None for a method, such as transform of pandas."""
+    value = getattr(array, name, None)
+    return None if callable(value) else value
+
+
+def listed(value: Any) -> list[Any]:
+    if value is None:
+        return []
+    return [value] if isinstance(value, str) or not numpy.iterable(value) else list(value)
+
+
+def texts(array: Any, name: str) -> list[str]:
+    return ["" if value is None else str(numpy.asarray(value).tolist()) for value in listed(attribute(array, name))]
+
+
+def floats(array: Any, name: str, *lengths: int) -> list[float]:
+    value = attribute(array, name)
+    try:
+        numbers = [float(n) for n in listed(value.to_gdal() if hasattr(value, "to_gdal") else value)]
+    except (TypeError, ValueError):
+        raise Refusal(f"the attribute {name} must have numbers, not {value!r:.80}") from None
+    if not numpy.isfinite(numbers).all() or numbers and lengths and len(numbers) not in lengths:
+        count = " or ".join(map(str, lengths)) or "only"
+        raise Refusal(f"the attribute {name} must have {count} finite numbers, not {value!r:.80}")
+    return numbers
+
+
+def axes_of(array: Any) -> str:
+    """Returns a letter for each dimension, which is ? for an unknown name. The dims of xarray count if they have y and x."""
+    given, dims = attribute(array, "axes"), attribute(array, "dims")
+    names = given if given is not None else dims if isinstance(dims, tuple) else ()
+    letters = "".join(next((k for k, words in LETTERS.items() if str(name).lower() in words.split()), "?") for name in names)
+    return letters if given is not None or {"y", "x"} <= set(letters) else ""
+
+
+def level_of(array: Any) -> dict[str, Any]:
+    if not all(hasattr(array, name) for name in ("shape", "dtype", "__getitem__")):
+        raise Refusal(f"load returned a {type(array).__name__}; return something with shape, dtype and NumPy's slicing")
+    shape = [int(n) for n in array.shape]
+    encoding = attribute(array, "encoding")  # of xarray without dask
+    chunks = attribute(array, "chunks") or isinstance(encoding, dict) and (encoding.get("chunksizes") or encoding.get("chunks"))
+    sizes = [int(max(listed(n))) for n in listed(chunks or None)]  # dask lists all chunks
+    if sizes and (len(sizes) != len(shape) or min(sizes) < 1):
+        raise Refusal(f"the attribute chunks is {tuple(sizes)}; give a positive size for each dimension of the shape {tuple(shape)}")
+    return {"shape": shape, "chunks": sizes or None, "downsample": sum(floats(array, "downsample", 1))}
+
+
+@functools.lru_cache(maxsize=64)
+def levels_of(load: Callable[[str], Any], name: str) -> list[Any]:
+    """Returns the array and its reduced copies. They stay open for the next question."""
+    array = load(name)
+    shape = level_of(array)["shape"]
+    levels = attribute(array, "levels")
+    reduced = [] if levels is None else list(levels)
+    return [array, *(level for level in reduced if level_of(level)["shape"] != shape)]
+
+
+def sum_of(files: list[str]) -> str:
+    try:
+        facts = [(os.stat(file).st_size, os.stat(file).st_mtime_ns) for file in files]
+    except OSError as error:
+        raise Refusal(f"its file {error.filename}: {error.strerror}; every host needs it at this path") from None
+    return hashlib.sha256(repr(facts).encode()).hexdigest() if files else ""
+
+
+def describe(levels: list[Any]) -> dict[str, Any]:
+    array = levels[0]
+    crs, rgb = attribute(array, "crs"), attribute(array, "rgb")
+    palette = [[*map(int, colour), 255][:4] for colour in listed(attribute(array, "palette"))]
+    if any(len(colour) < 4 or not 0 <= min(colour) <= max(colour) <= 255 for colour in palette):
+        raise Refusal("the attribute palette must have red, green, blue and perhaps alpha for each index, from 0 to 255")
+    return {
+        "descr": numpy.dtype(array.dtype).newbyteorder("<").str,
+        "axes": axes_of(array),
+        "levels": [level_of(level) for level in levels],
+        "nodata": texts(array, "nodata"),
+        "transform": floats(array, "transform", 6),
+        "crs": crs.to_wkt() if hasattr(crs, "to_wkt") else f"EPSG:{crs}" if isinstance(crs, int) else str(crs or ""),
+        "pixel_size": floats(array, "pixel_size", 1, 2, 3),
+        "unit": str(attribute(array, "unit") or ""),
+        "scale": floats(array, "scale"),
+        "offset": floats(array, "offset") if not isinstance(array, numpy.memmap) else [],  # there it counts bytes
+        "palette": palette,
+        "profile": base64.b64encode(attribute(array, "profile") or b"").decode(),
+        "rgb": None if rgb is None else bool(rgb),
+        "alpha": attribute(array, "alpha") is True,
+        "labels": attribute(array, "labels") is True,
+        "hasvalid": attribute(array, "valid") is not None,
+        "files": sum_of(listed(attribute(array, "files"))),
+        **{name: texts(array, name) for name in ("channels", "band_units", "notices")},
+    }
+
+
+def read(levels: list[Any], level: int, box: list[list[int]], order: list[int], valid: bool) -> Any:
+    array = levels[level].valid if valid else levels[level]
+    found = array[tuple(slice(*span) for span in box)]
+    if hasattr(found, "mask") and isinstance(found, numpy.ma.MaskedArray):
+        nodata = listed(attribute(levels[0], "nodata"))
+        if len(nodata) == 1 or found.dtype.kind == "f":
+            found = found.filled(nodata[0] if len(nodata) == 1 else numpy.nan)
+    found, shape = numpy.asarray(found), tuple(end - start for start, end in box)
+    if found.shape != shape:
+        raise Refusal(f"the slice {box} has the shape {found.shape} instead of {shape}; check the attribute shape")
+    if valid:
+        return numpy.ascontiguousarray((found != 0).transpose(order)).view("u1") * numpy.uint8(255)
+    dtype = numpy.dtype(levels[0].dtype).newbyteorder("<")
+    if not numpy.can_cast(found.dtype, dtype):
+        raise Refusal(f"a slice has the type {found.dtype} instead of {dtype}; check the attribute dtype")
+    return numpy.ascontiguousarray(found.transpose(order), dtype)
+
+
+def answer(load: Callable[[str], Any], question: dict[str, Any]) -> Any:
+    """Returns an array of bytes."""
+    levels = levels_of(load, question["name"])
+    if "part" in question:
+        return read(levels, **question["part"]).reshape(-1).view("u1")
+    return numpy.frombuffer(json.dumps(describe(levels)).encode(), "u1")

@@ -1,0 +1,299 @@
+package worker
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"embed"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	"halorun/kernels"
+)
+
+var (
+	//go:embed arrays.py
+	arraysScript string
+	//go:embed readers/*.py
+	builtIn embed.FS
+)
+
+// returnsArrays is kernels.UserCode.Returns for the function load of a Reader.
+const returnsArrays = "arrays"
+
+// Reader is a Python file whose function load opens a picture as an array.
+type Reader struct {
+	Name   string `json:"name"` // gdal, openslide, or @ and an absolute path
+	Source []byte `json:"source"`
+	// Form is the name that load gets, with FileMark for the file. "" stands for the file alone.
+	Form   string `json:"form,omitempty"`
+	Python string `json:"python,omitempty"` // as in Config
+	Dir    string `json:"dir,omitempty"`    // as in Config
+	Calls  int    `json:"calls,omitempty"`  // how many interpreters a process may have for it; 0 counts as 1
+	// Input is the absolute path of the job's file or folder, which every host needs. It may be "".
+	Input string `json:"input,omitempty"`
+}
+
+// FileMark stands for the file in Reader.Form.
+const FileMark = "{file}"
+
+// OwnName returns the name that load gets for a file, with a Reader.Form.
+func OwnName(form, file string) string {
+	return strings.ReplaceAll(cmp.Or(form, FileMark), FileMark, file)
+}
+
+// NewReader returns the Reader that is built in, or the one in @FILE.
+func NewReader(name string) (*Reader, error) {
+	path, own := strings.CutPrefix(name, "@")
+	if !own {
+		source, err := builtIn.ReadFile("readers/by_" + name + ".py")
+		if err != nil {
+			return nil, errors.New("use gdal, openslide, or @ and the name of a Python file")
+		}
+		return &Reader{Name: name, Source: source}, nil
+	}
+	path, err := filepath.Abs(path)
+	if err != nil {
+		return nil, err
+	}
+	st, err := os.Stat(path)
+	if err != nil {
+		return nil, errors.Unwrap(err)
+	}
+	if !st.Mode().IsRegular() {
+		return nil, errors.New("name a Python file, not a folder or a pipe")
+	}
+	source, err := os.ReadFile(path)
+	return &Reader{Name: "@" + path, Source: source}, err
+}
+
+// Identity returns a text that changes with all that decides which samples are read from a file.
+func (r *Reader) Identity() string {
+	return strings.TrimSpace(fmt.Sprintf("%s sha256:%.12s %s", r.title(), r.sum(), r.Form))
+}
+
+func (r *Reader) sum() string { return fmt.Sprintf("%x", sha256.Sum256(r.Source)) }
+
+func (r *Reader) title() string {
+	if strings.HasPrefix(r.Name, "@") {
+		return "@" + filepath.Base(r.Name)
+	}
+	return r.Name
+}
+
+// Array describes what load returns for a file. Its fields are the attributes of docs/readers.md.
+type Array struct {
+	Descr  string
+	Axes   string
+	Levels []ArrayLevel
+
+	Nodata          []string // one for all bands, or one for each
+	Transform       []float64
+	CRS             string
+	PixelSize       []float64 `json:"pixel_size"` // x, y and perhaps z
+	Unit            string
+	BandNames       []string `json:"channels"`
+	BandUnits       []string `json:"band_units"`
+	Scale, Offset   []float64
+	Palette         [][4]uint8
+	Profile         []byte
+	RGB             *bool
+	Alpha, HasValid bool
+	Labels          bool
+	Notices         []string
+	Files           string // a checksum of the sizes and times of all its files; "" if it names none
+}
+
+// ArrayLevel is an Array or a reduced copy of it.
+type ArrayLevel struct {
+	Shape      []int
+	Chunks     []int   // nil if it has none
+	Downsample float64 // 0 if only its size says that
+}
+
+// Part is a part of an Array.
+type Part struct {
+	Level int      `json:"level"`
+	Box   [][2]int `json:"box"`   // the range of each dimension
+	Order []int    `json:"order"` // in which the dimensions are delivered
+	Valid bool     `json:"valid"` // asks for a byte of the attribute valid instead of each sample
+}
+
+// question is what an interpreter is asked about a file. Without a Part, the answer is the JSON of an Array.
+type question struct {
+	Name string `json:"name"`
+	Part *Part  `json:"part,omitempty"`
+}
+
+// Check returns a *StartError if this host lacks Input, or a library that the Python file imports. If opens is set,
+// load must also open Input.
+func (r *Reader) Check(ctx context.Context, opens bool) error {
+	err := r.use(ctx, func(ctx context.Context, s *slot, code kernels.UserCode) error {
+		if _, err := os.Stat(r.Input); err != nil && r.Input != "" {
+			missing := fmt.Errorf("%s: %w; a reader needs its files at the same path on every host", r.Input, errors.Unwrap(err))
+			return &StartError{s.pool.describe(code, "", missing)}
+		}
+		return s.ready(ctx, code)
+	})
+	if err == nil && opens && r.Input != "" {
+		_, err = r.Open(ctx, r.Input)
+	}
+	if e, ok := errors.AsType[*Error](err); ok {
+		return &StartError{e.Text}
+	}
+	return err
+}
+
+// Open describes a file. Errors are as for Pool.Call.
+func (r *Reader) Open(ctx context.Context, file string) (*Array, error) {
+	const mostBytes = 64 << 20
+	var text []byte
+	err := r.ask(ctx, file, nil, func(n int) []byte {
+		text = make([]byte, min(n, mostBytes))
+		return text
+	})
+	if err != nil {
+		return nil, err
+	}
+	a := new(Array)
+	return a, json.Unmarshal(text, a)
+}
+
+// Read fills dst with the samples of a part, little-endian. Errors are as for Pool.Call.
+func (r *Reader) Read(ctx context.Context, file string, part Part, dst []byte) error {
+	return r.ask(ctx, file, &part, func(int) []byte { return dst })
+}
+
+// ask repeats a question until an interpreter answers, or the attempts are used up. room returns the place for an answer
+// of n bytes.
+func (r *Reader) ask(ctx context.Context, file string, part *Part, room func(n int) []byte) error {
+	q := &question{Name: OwnName(r.Form, file), Part: part}
+	read := func(from *bufio.Reader) error {
+		h, err := readHeader(from)
+		if err != nil {
+			return err
+		}
+		if len(h.Shape) != 1 {
+			return &refusal{"answered with an array instead of bytes; check --python", -1}
+		}
+		dst := room(h.Shape[0])
+		if len(dst) != h.Shape[0] {
+			return &refusal{fmt.Sprintf("returned %d bytes instead of %d; did the file change?", h.Shape[0], len(dst)), -1}
+		}
+		_, err = io.ReadFull(from, dst)
+		return err
+	}
+	return r.use(ctx, func(ctx context.Context, s *slot, code kernels.UserCode) error {
+		line, _ := json.Marshal(request{Function: functionOf(code), Question: q})
+		for attempt := 1; ; attempt++ {
+			if err := s.ready(ctx, code); err != nil {
+				return err
+			}
+			err := s.exchange(ctx, code, [][]byte{append(line, '\n')}, 0, read)
+			if err == nil || ctx.Err() != nil {
+				return err
+			}
+			if attempt == attempts || !errors.As(err, new(*crash)) {
+				return &Error{Text: s.pool.describe(code, "", err)}
+			}
+		}
+	})
+}
+
+// interpreters are those of this process for one Reader.
+type interpreters struct {
+	code  kernels.UserCode
+	turns chan struct{} // holds a value for each Pool in use
+	idle  []*Pool       // the last one was used last
+	all   []*Pool
+}
+
+// readers outlast the opening of a picture, since an interpreter takes longer to start than most pictures to read.
+var readers struct {
+	sync.Mutex
+	place Place
+	of    map[[3]string]*interpreters
+}
+
+// PlaceReaders says where this process runs. It must be called before any Reader is used.
+func PlaceReaders(at Place) {
+	readers.Lock()
+	defer readers.Unlock()
+	readers.place = at
+}
+
+// StopReaders ends the interpreters of all Readers. A later call starts them again.
+func StopReaders() {
+	readers.Lock()
+	var pools []*Pool
+	for _, some := range readers.of {
+		pools = append(pools, some.all...)
+	}
+	readers.of = nil
+	readers.Unlock()
+	for _, p := range pools {
+		p.Close()
+	}
+}
+
+// use calls do with an interpreter, as soon as one is free.
+func (r *Reader) use(ctx context.Context, do func(context.Context, *slot, kernels.UserCode) error) error {
+	some := r.interpreters()
+	select {
+	case some.turns <- struct{}{}:
+		defer func() { <-some.turns }()
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	pool := some.take(r)
+	defer func() {
+		readers.Lock()
+		defer readers.Unlock()
+		some.idle = append(some.idle, pool)
+	}()
+	return pool.use(ctx, some.code, func(ctx context.Context, s *slot) error { return do(ctx, s, some.code) })
+}
+
+func (r *Reader) interpreters() *interpreters {
+	readers.Lock()
+	defer readers.Unlock()
+	key := [3]string{r.Name, r.Python, string(r.Source)}
+	if readers.of == nil {
+		readers.of = make(map[[3]string]*interpreters)
+	}
+	if readers.of[key] == nil {
+		code := kernels.UserCode{Op: "python", Sum: r.sum(), Function: "load", Returns: returnsArrays, Command: r.title()}
+		var own bool
+		if code.Path, own = strings.CutPrefix(r.Name, "@"); !own {
+			code.Path = "<halorun>/by_" + r.Name + ".py" // in no folder, so that no file there can replace a library
+		}
+		readers.of[key] = &interpreters{code: code, turns: make(chan struct{}, max(1, r.Calls))}
+	}
+	return readers.of[key]
+}
+
+// take returns a Pool that is not in use.
+func (some *interpreters) take(r *Reader) *Pool {
+	readers.Lock()
+	defer readers.Unlock()
+	if n := len(some.idle); n > 0 {
+		pool := some.idle[n-1]
+		some.idle = slices.Delete(some.idle, n-1, n)
+		return pool
+	}
+	place := readers.place
+	if place.Host == "" {
+		place.Host, _ = os.Hostname() // only messages need it
+	}
+	pool := NewPool(Config{Python: r.Python, Dir: r.Dir, Files: map[string][]byte{some.code.Sum: r.Source}}, place)
+	some.all = append(some.all, pool)
+	return pool
+}

@@ -1,0 +1,110 @@
+"""The reader gdal: any raster that GDAL opens, through osgeo or else rasterio."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Callable
+from typing import Any
+
+import numpy
+
+os.environ.setdefault("GDAL_CACHEMAX", "256")  # MB; by default each rank would take 5 % of the memory
+os.environ.setdefault("GDAL_VRT_WARP_USE_DATASET_RASTERIO", "NO")  # warped samples must not depend on the window
+try:
+    from osgeo import gdal, gdal_array
+
+    gdal.UseExceptions()
+except ImportError:
+    gdal = None
+    try:
+        import rasterio
+    except ImportError:
+        raise ModuleNotFoundError("No module named 'osgeo' or 'rasterio'") from None
+
+OWN_MASK = 2  # GDAL's flags for a mask of the dataset that is not alpha
+
+
+class Raster:
+    """Gives NumPy's slicing to a function that reads some bands of a window."""
+
+    def __init__(self, read: Callable[..., Any], bands: int, size: tuple[int, int], block: tuple[int, int], dtype: Any) -> None:
+        self.read, self.dtype = read, dtype
+        self.axes, self.shape, self.chunks = "cyx", (bands, *size), (1, *block)
+        if bands == 1:
+            self.axes, self.shape, self.chunks = "yx", size, block  # type: ignore[assignment]
+
+    def __getitem__(self, box: tuple[slice, ...]) -> Any:
+        c, y, x = (slice(0, 1), *box)[-3:]
+        found = self.read(list(range(c.start + 1, c.stop + 1)), x.start, y.start, x.stop - x.start, y.stop - y.start)
+        return found.reshape([s.stop - s.start for s in box])
+
+
+def check_bands(count: int, names: list[str]) -> None:
+    if not count:
+        raise ValueError(f"the file has no bands of its own; name one of its {len(names)} subdatasets, such as {', '.join(names[:3])}")
+
+
+def by_osgeo(name: str, level: int | None = None) -> Any:
+    d = gdal.OpenEx(name, gdal.OF_RASTER | gdal.OF_VERBOSE_ERROR, open_options=[] if level is None else [f"OVERVIEW_LEVEL={level}"])
+    check_bands(d.RasterCount, [inner for inner, _ in d.GetSubDatasets()])
+    bands = [d.GetRasterBand(n + 1) for n in range(d.RasterCount)]
+    first, size = bands[0], (d.RasterYSize, d.RasterXSize)
+    signed = first.GetMetadataItem("PIXELTYPE", "IMAGE_STRUCTURE") == "SIGNEDBYTE" if gdal.VersionInfo() < "307" else False
+    dtype = numpy.result_type(*{gdal_array.GDALTypeCodeToNumericTypeCode(b.DataType) for b in bands})
+
+    def read(some: list[int], x: int, y: int, width: int, height: int) -> Any:
+        into = numpy.empty((len(some), height, width), dtype)
+        if d.ReadAsArray(x, y, width, height, buf_obj=into if len(some) > 1 else into[0], band_list=some) is None:
+            raise OSError(gdal.GetLastErrorMsg())
+        return into.view("i1") if signed else into
+
+    r: Any = Raster(read, len(bands), size, first.GetBlockSize()[::-1], "i1" if signed else dtype)
+    if first.GetMaskFlags() == OWN_MASK:
+        r.valid = Raster(lambda _, *window: first.GetMaskBand().ReadAsArray(*window), 1, size, size, "u1")
+    if level is not None:
+        return r
+    r.levels = [by_osgeo(name, n) for n in range(first.GetOverviewCount())]
+    r.transform, r.crs, r.files = d.GetGeoTransform(can_return_null=True), d.GetProjection(), d.GetFileList()
+    r.nodata, r.channels = [b.GetNoDataValue() for b in bands], [b.GetDescription() for b in bands]
+    r.scale, r.offset = [b.GetScale() or 1 for b in bands], [b.GetOffset() or 0 for b in bands]
+    r.band_units, r.points = [b.GetUnitType() for b in bands], d.GetGCPCount() or d.GetMetadata("RPC")
+    r.colours = [gdal.GetColorInterpretationName(b.GetColorInterpretation()).lower() for b in bands]
+    if table := first.GetColorTable():
+        r.palette = [table.GetColorEntry(n) for n in range(table.GetCount())]
+    return r
+
+
+def by_rasterio(name: str, level: int | None = None) -> Any:
+    d = rasterio.open(name) if level is None else rasterio.open(name, overview_level=level)
+    check_bands(d.count, d.subdatasets)
+    dtype = numpy.result_type(*set(d.dtypes))
+
+    def read(some: list[int], x: int, y: int, width: int, height: int) -> Any:
+        window = ((y, y + height), (x, x + width))
+        if len(set(d.dtypes)) > 1:
+            return numpy.array([d.read(n, window=window) for n in some], dtype)
+        return d.read(some, window=window)
+
+    r: Any = Raster(read, d.count, d.shape, d.block_shapes[0], dtype)
+    if sum(d.mask_flag_enums[0]) == OWN_MASK:
+        r.valid = Raster(lambda _, x, y, w, h: d.read_masks(1, window=((y, y + h), (x, x + w))), 1, d.shape, d.shape, "u1")
+    if level is not None:
+        return r
+    r.levels = [by_rasterio(name, n) for n in range(len(d.overviews(1)))]
+    r.transform, r.crs, r.files = None if d.transform.is_identity else d.transform, d.crs, d.files
+    r.nodata, r.channels, r.scale, r.offset = d.nodatavals, d.descriptions, d.scales, d.offsets
+    r.band_units, r.points, r.colours = d.units, d.gcps[0] or d.rpcs, [c.name for c in d.colorinterp]
+    if r.colours[0] == "palette":
+        r.palette = [colour for _, colour in sorted(d.colormap(1).items())]
+    return r
+
+
+def load(name: str) -> Any:
+    name = re.sub("^(s3|az)://", r"/vsi\1/", re.sub("^(?=https?://)", "/vsicurl/", name))
+    r = by_osgeo(name) if gdal else by_rasterio(name)
+    r.rgb, r.alpha = r.colours[:3] == ["red", "green", "blue"], r.colours[1:][-1:] == ["alpha"]
+    r.files = [file for file in r.files or [] if not re.match("/vsi|[^/]*:", file)]  # GDAL's own names are no paths
+    if r.points:
+        r.notices = ["control points and RPCs dropped: to apply them, read the result of gdalwarp -of VRT"]
+    return r

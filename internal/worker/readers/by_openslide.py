@@ -1,0 +1,40 @@
+"""The reader openslide: any slide that OpenSlide opens, as red, green and blue on the slide's background."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import numpy
+import openslide
+from PIL import Image
+
+
+class Level:
+    axes, dtype, rgb = "yxc", "u1", True
+
+    def __init__(self, slide: Any, level: int) -> None:
+        self.slide, self.level, self.downsample = slide, level, slide.level_downsamples[level]
+        tile = [int(slide.properties.get(f"openslide.level[{level}].tile-{side}", 512)) for side in ("height", "width")]
+        self.shape, self.chunks = (*slide.level_dimensions[level][::-1], 3), (*tile, 3)
+        self.background = "#" + slide.properties.get("openslide.background-color", "ffffff")
+
+    def __getitem__(self, box: tuple[slice, ...]) -> Any:
+        y, x, c = box
+        size = (x.stop - x.start, y.stop - y.start)
+        corner = (round(x.start * self.downsample), round(y.start * self.downsample))  # in pixels of level 0
+        region = self.slide.read_region(corner, self.level, size)
+        if region.getchannel("A").getextrema()[0] < 255:
+            region = Image.alpha_composite(Image.new("RGBA", size, self.background), region)
+        return numpy.frombuffer(region.tobytes("raw", "RGB"), "u1").reshape(size[1], size[0], 3)[..., c]
+
+
+def load(name: str) -> Any:
+    slide = openslide.OpenSlide(name)
+    first: Any = Level(slide, 0)
+    first.levels = [Level(slide, n) for n in range(1, slide.level_count)]
+    size = [slide.properties.get(f"openslide.mpp-{axis}") for axis in "xy"]
+    if all(size):
+        first.pixel_size = size
+    if profile := getattr(slide, "color_profile", None):  # since OpenSlide 4
+        first.profile = profile.tobytes()
+    return first

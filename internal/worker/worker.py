@@ -515,7 +515,8 @@ def serve(streams: Streams) -> None:
     decode, identify = json.JSONDecoder().raw_decode, operator.itemgetter("path", "sum", "name")
     line, pid, rows_script = streams.line, os.getpid(), ""
     while line.endswith(b"\n"):
-        streams.sent = block = answer = None
+        streams.sent = block = None
+        answer: tuple[list[bytes], Any] | None = None
         partners: dict[str, Any] = {}
         request, _ = decode(line.decode())
         path, digest, name = identify(request["function"])

@@ -9,7 +9,11 @@ import numpy
 import pydicom
 import rasterio
 import rasterio.shutil
-from pydicom.uid import ExplicitVRLittleEndian, VLWholeSlideMicroscopyImageStorage, generate_uid
+from pydicom.uid import (
+    ExplicitVRLittleEndian,
+    VLWholeSlideMicroscopyImageStorage,
+    generate_uid,
+)
 
 rng = numpy.random.default_rng(1)
 

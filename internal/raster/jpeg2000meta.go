@@ -17,6 +17,7 @@ import (
 	"halorun/internal/codec/tiff"
 	"halorun/internal/codec/vrt"
 	"halorun/internal/storage"
+	"halorun/internal/storage/web"
 )
 
 // GDAL writes the nodata value, the names and the scales of a JPEG 2000's bands only to a file with this ending.
@@ -45,11 +46,13 @@ func (o Options) readAuxiliary() ([]byte, error) {
 	}
 	name := o.name()
 	f, err := o.link(o.auxiliaryName())
+	failed, _ := errors.AsType[*web.Error](err)
+	outage := failed != nil && (failed.Status == 0 || failed.Status >= 429)
 	switch {
 	case err == nil:
 	case errors.Is(err, errNoLinks), errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENAMETOOLONG):
 		return nil, nil
-	case storage.IsWeb(name), storage.IsAddress(name) && errors.Is(err, fs.ErrPermission):
+	case storage.IsWeb(name) && !outage, storage.IsAddress(name) && errors.Is(err, fs.ErrPermission):
 		return nil, nil
 	default:
 		return nil, inFile(o.auxiliaryName(), err)

@@ -36,7 +36,7 @@ func exitStatuses() []cmdline.Row {
 		{What: strconv.Itoa(exitUsage), Meaning: "wrong usage: unknown operation, parameter, flag or format, value out of range, missing argument, mistake in a job file or " +
 			"environment variable, OUTPUT is the same file as INPUT, or OUTPUT's folder is missing"},
 		{What: strconv.Itoa(exitInput), Meaning: "INPUT is unreadable, damaged, not a picture or too large; find, label: INDEX, QUERY or LABELS is unusable; bench diff: a file has no figures, or the two files have none in common"},
-		{What: strconv.Itoa(exitStart), Meaning: "a host, a rank or the code of python or exec could not be started, tasks of --cluster did not arrive, the address of --metrics or --join-listen is unavailable, join or top --host could not connect, or hosts check found a problem"},
+		{What: strconv.Itoa(exitStart), Meaning: "a host, a rank or the code of python, exec or --reader could not be started, tasks of --cluster did not arrive, the address of --metrics or --join-listen is unavailable, join or top --host could not connect, or hosts check found a problem"},
 		{What: strconv.Itoa(exitRanks), Meaning: "ranks or hosts were lost more often than --max-restarts allows, or no host was left to replace them"},
 		{What: strconv.Itoa(exitTimeout), Meaning: "timed out (--timeout)"},
 		{What: "129, 130, 131, 143", Meaning: "stopped by SIGHUP, SIGINT, SIGQUIT or SIGTERM; 143 also after an interruption notice on the head"},

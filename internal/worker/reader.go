@@ -219,15 +219,16 @@ type interpreters struct {
 // readers outlast the opening of a picture, since an interpreter takes longer to start than most pictures to read.
 var readers struct {
 	sync.Mutex
-	place Place
-	of    map[[3]string]*interpreters
+	place    Place
+	imported func(context.Context, Environment)
+	of       map[[3]string]*interpreters
 }
 
-// PlaceReaders says where this process runs. It must be called before any Reader is used.
-func PlaceReaders(at Place) {
+// PlaceReaders says where this process runs. imported is as in Pool. It must be called before any Reader is used.
+func PlaceReaders(at Place, imported func(context.Context, Environment)) {
 	readers.Lock()
 	defer readers.Unlock()
-	readers.place = at
+	readers.place, readers.imported = at, imported
 }
 
 // StopReaders ends the interpreters of all Readers. A later call starts them again.
@@ -294,6 +295,7 @@ func (some *interpreters) take(r *Reader) *Pool {
 		place.Host, _ = os.Hostname() // only messages need it
 	}
 	pool := NewPool(Config{Python: r.Python, Dir: r.Dir, Files: map[string][]byte{some.code.Sum: r.Source}}, place)
+	pool.Imported = readers.imported
 	some.all = append(some.all, pool)
 	return pool
 }

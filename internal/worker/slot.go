@@ -131,7 +131,11 @@ func (s *slot) start(code kernels.UserCode) (err error) {
 		s.environment = Environment{Start: s.environment.Start + 1}
 		// The script comes over stdin, which keeps the output of ps short.
 		boot := fmt.Sprintf("import sys; exec(compile(sys.stdin.buffer.read(%d), '<halorun>', 'exec'))", len(script))
-		s.process, err = s.pool.startProcess([]string{python, "-u", "-B", "-c", boot}, env, os.Stdout)
+		prints := os.Stdout
+		if code.Returns == returnsArrays { // a reader also runs in the launcher, whose stdout may be OUTPUT or JSON
+			prints = os.Stderr
+		}
+		s.process, err = s.pool.startProcess([]string{python, "-u", "-B", "-c", boot}, env, prints)
 		return err
 	}
 	if s.info == nil {

@@ -12,7 +12,7 @@ import (
 
 // checkCode makes the launcher compare the Python environments of all ranks, and try the code on spare hosts.
 func (r *run) checkCode(c *launcher.Config) {
-	if r.code == nil {
+	if r.code == nil && r.Read.Reader == nil {
 		return
 	}
 	others := c.Answer
@@ -25,6 +25,9 @@ func (r *run) checkCode(c *launcher.Config) {
 			return others(ctx, question)
 		}
 		return nil
+	}
+	if r.code == nil {
+		return
 	}
 	c.SpareCheck = &launcher.SpareCheck{Args: []string{member.SpareName}, Judge: r.judgeSpare, Input: func(host string) []byte {
 		order, _ := json.Marshal(member.SpareOrder{Host: host, Rank: len(c.Placement), Code: r.code, Env: c.Env, Dir: c.Dir}) // as for the ranks

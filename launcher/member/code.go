@@ -86,11 +86,13 @@ func (s *Spec) openWorkers(self *client.Rank) *worker.Pool {
 	place := placeOf(self)
 	place.Threads = cmp.Or(s.Code.Threads, max(1, machine.CPUs()/place.LocalSize))
 	pool := s.Code.newPool(place)
-	pool.Imported = func(ctx context.Context, e worker.Environment) {
-		news, _ := json.Marshal(Imported{Member: self.Member, Rank: place.Rank, Host: place.Host, Environment: e})
-		_, _ = self.Ask(ctx, append([]byte(importedMark), news...)) // an error means that the call or the job has ended
-	}
+	pool.Imported = func(ctx context.Context, e worker.Environment) { tellImported(ctx, self, place, e) }
 	return pool
+}
+
+func tellImported(ctx context.Context, self *client.Rank, place worker.Place, e worker.Environment) {
+	news, _ := json.Marshal(Imported{Member: self.Member, Rank: place.Rank, Host: place.Host, Environment: e})
+	_, _ = self.Ask(ctx, append([]byte(importedMark), news...)) // an error means that the call or the job has ended
 }
 
 // checkArrival returns an error if this rank joins a running job, but cannot run its code. Until the rank has
@@ -111,7 +113,11 @@ func (s *Spec) checkReader(self *client.Rank) error {
 	if read.Reader == nil {
 		return nil
 	}
-	worker.PlaceReaders(placeOf(self))
+	place := placeOf(self)
+	worker.PlaceReaders(place, func(ctx context.Context, e worker.Environment) {
+		e.Start = -e.Start // the interpreters of functions count upwards
+		tellImported(ctx, self, place, e)
+	})
 	return beforeJoining(func() error { return read.Reader.Check(self.Context(), s.Folder == nil && read.Along == "") })
 }
 

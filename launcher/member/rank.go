@@ -129,6 +129,9 @@ func tellFailure(epoch *client.Membership, where string, err error, result []byt
 		return epoch.FailUserCode(control.StatusStart, secret.Hide(e.Error()), result)
 	}
 	if e, ok := errors.AsType[*worker.Error](err); ok {
+		if status(err) == control.StatusInput { // a reader has failed
+			return epoch.FailUserCode(control.StatusInput, secret.Hide(Cause(err).Error()), result)
+		}
 		return epoch.FailUserCode(control.StatusFailed, secret.Hide(e.Error()), result)
 	}
 	if e, ok := errors.AsType[*worker.PartnerError](err); ok {

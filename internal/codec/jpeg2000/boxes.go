@@ -2,6 +2,7 @@ package jpeg2000
 
 import (
 	"bytes"
+	"iter"
 	"math"
 	"slices"
 )
@@ -39,7 +40,7 @@ func content(c *cursor, length int64) []byte {
 }
 
 // innerBoxes yields the types and contents of the boxes in another one, up to the first damaged one.
-func innerBoxes(c *cursor) func(yield func(string, []byte) bool) {
+func innerBoxes(c *cursor) iter.Seq2[string, []byte] {
 	return func(yield func(string, []byte) bool) {
 		for c.len() >= 8 {
 			kind, length := nextBox(c)

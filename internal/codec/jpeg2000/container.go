@@ -12,7 +12,8 @@ func (m *Image) TileSize() image.Point { return divideUp(m.firstTile.Size(), m.u
 // Decorrelated reports whether the codestream has its own transform of colours, which Read inverts.
 func (m *Image) Decorrelated() bool { return m.defaults.colours }
 
-// AssumeYCbCr makes Read convert three unsigned channels to RGB, as OpenJPEG and libvips do. It must be called before Read.
+// AssumeYCbCr makes Read convert three unsigned channels to RGB, as OpenJPEG and libvips do. It must be called
+// before Read.
 func (m *Image) AssumeYCbCr() {
 	if m.Channels == 3 && !m.Signed {
 		m.Space, m.toRGB = RGB, fromSYCC
@@ -24,8 +25,10 @@ func (m *Image) AssumeYCbCr() {
 func (m *Image) KeepIndexes() []color.NRGBA64 {
 	colours, stored := m.Channels-min(m.Alpha, 1), m.components[0].depth
 	direct := slices.ContainsFunc(m.channels, func(c channel) bool { return c.table == nil })
-	if !m.Paletted || len(m.components) > 1 || direct || stored.signed || m.Signed || m.Bits > 8 || m.toRGB != nil || m.Premultiplied ||
-		colours != 1 && colours != 3 || m.Alpha > 0 && m.Alpha != colours {
+	onlyIndexes := m.Paletted && len(m.components) == 1 && !direct && !stored.signed
+	plainSamples := !m.Signed && m.Bits <= 8 && m.toRGB == nil && !m.Premultiplied
+	greyOrRGB := (colours == 1 || colours == 3) && (m.Alpha == 0 || m.Alpha == colours)
+	if !onlyIndexes || !plainSamples || !greyOrRGB {
 		return nil
 	}
 	palette := make([]color.NRGBA64, 1<<stored.bits)

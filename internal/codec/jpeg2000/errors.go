@@ -41,7 +41,7 @@ func isDamage(err error) bool {
 type tolerance struct {
 	strict bool
 	worst  atomic.Int32
-	first  error // that Open accepted
+	first  error // the damage that Open accepted, for BeStrict
 }
 
 // accept records the damage that err describes. It returns err if that is refused, or is another kind of error.

@@ -1,6 +1,9 @@
 package jpeg2000
 
-import "image"
+import (
+	"image"
+	"iter"
+)
 
 // All coordinates here are at least 0.
 
@@ -36,7 +39,7 @@ func cell(index, size image.Point) image.Rectangle {
 }
 
 // points yields the points of a rectangle, row by row.
-func points(r image.Rectangle) func(yield func(image.Point) bool) {
+func points(r image.Rectangle) iter.Seq[image.Point] {
 	return func(yield func(image.Point) bool) {
 		for y := r.Min.Y; y < r.Max.Y; y++ {
 			for x := r.Min.X; x < r.Max.X; x++ {

@@ -136,7 +136,7 @@ func open(src source, size int64) (*Image, error) {
 func (m *Image) findLevels() {
 	m.levels = mostLevels + 1
 	for i, c := range m.components {
-		m.unit = image.Pt(divisor(m.unit.X, c.step.X), divisor(m.unit.Y, c.step.Y))
+		m.unit = image.Pt(gcd(m.unit.X, c.step.X), gcd(m.unit.Y, c.step.Y))
 		m.levels = min(m.levels, m.defaults.components[i].levels+1)
 		for m.samplesOf(m.bounds, i, m.levels-1).Empty() {
 			m.levels--
@@ -147,8 +147,7 @@ func (m *Image) findLevels() {
 	}
 }
 
-// divisor returns the greatest common divisor.
-func divisor(a, b int) int {
+func gcd(a, b int) int {
 	for b != 0 {
 		a, b = b, a%b
 	}

@@ -2,6 +2,7 @@ package jpeg2000
 
 import (
 	"image"
+	"iter"
 
 	"halorun/internal/codec/jpeg"
 )
@@ -95,7 +96,7 @@ type window struct {
 }
 
 // precinctsUnder yields the precincts under a window.
-func (t *tile) precinctsUnder(w window) func(yield func(*precinct) bool) {
+func (t *tile) precinctsUnder(w window) iter.Seq[*precinct] {
 	return func(yield func(*precinct) bool) {
 		res := &t.components[w.component].resolutions[w.resolution]
 		for index := range points(cellsUnder(w.bounds, res.bandPrecinct)) {
@@ -107,7 +108,7 @@ func (t *tile) precinctsUnder(w window) func(yield func(*precinct) bool) {
 }
 
 // blocksUnder yields the code-blocks with data that a precinct has under a window, and their bounds.
-func (t *tile) blocksUnder(w window, p *precinct) func(yield func(*block, image.Rectangle) bool) {
+func (t *tile) blocksUnder(w window, p *precinct) iter.Seq2[*block, image.Rectangle] {
 	return func(yield func(*block, image.Rectangle) bool) {
 		if p.grids == nil {
 			return

@@ -50,7 +50,7 @@ func (s *source) append(dst []byte, part span) ([]byte, error) {
 	return dst, err
 }
 
-// A cursor reads little at first, since headers are short and the data behind them may not be needed.
+// A cursor reads little at first, since headers are short and the data after them may not be needed.
 const (
 	leastWindow = 128
 	mostWindow  = 32 << 10

@@ -33,7 +33,7 @@ type chunk struct {
 	at     int64
 	length uint32
 	passes uint8
-	opens  bool // a segment
+	opens  bool // it is the first chunk of its segment
 }
 
 func (c chunk) span() span { return span{c.at, c.at + int64(c.length)} }

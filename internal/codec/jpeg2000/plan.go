@@ -153,7 +153,8 @@ func (m *Image) tileRanges(t *tile, q request, add func(at, n int64)) error {
 	return nil
 }
 
-// addPackets adds the packets of a precinct if PLT tells them, and they are small or all needed.
+// addPackets adds the packets of a precinct if PLT lists them, and they are small or all needed. It reports
+// whether it added them.
 func (t *tile) addPackets(p *precinct, w window, add func(at, n int64)) bool {
 	var bytes int64
 	for _, place := range p.places {

@@ -53,7 +53,7 @@ type precinct struct {
 	component     uint16
 	resolution    uint8
 	packets, read uint16      // how many it has, and of how many the header is read
-	places        []span      // of the packets that are not read, if PLT tells them
+	places        []span      // of the packets that are not read, if PLT lists them
 	grids         []blockGrid // nil while all packets were empty
 }
 

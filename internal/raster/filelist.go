@@ -99,7 +99,8 @@ func listScope(src *io.SectionReader, o Options) (*Scope, error) {
 	}
 	scope, listed := &Scope{Names: slices.Clone(l.Files), Confined: map[string]bool{}}, map[string]nestedVRT{}
 	for _, name := range l.Files {
-		if ending := ByExtension(name).Reads.Sidecar; ending != "" {
+		ending := ByExtension(name).Reads.Sidecar
+		if ending != "" {
 			scope.Names = append(scope.Names, name+ending)
 		}
 		if l.ByReader || ByExtension(name).Name != "vrt" && !isZarrRoot(name) {

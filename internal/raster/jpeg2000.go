@@ -46,10 +46,10 @@ func openJPEG2000(src *io.SectionReader, o Options) (*jpeg2000.Image, *header, e
 	h.Width, h.Height = m.Size(0)
 	h.Depth = m.Bits
 	for level := range m.Levels() {
-		width, height := m.Size(level)
-		if width == 0 || height == 0 || level > 0 && (m.Paletted || h.stored.Palette != nil) { // wavelets mix the indexes
+		if level > 0 && (m.Paletted || h.stored.Palette != nil) { // wavelets mix the indexes
 			break
 		}
+		width, height := m.Size(level)
 		h.levels = append(h.levels, [2]int{width, height})
 	}
 	err = h.readJP2Metadata(m, o)
@@ -116,7 +116,8 @@ func parseJPEG2000(src *io.SectionReader, o Options) (*header, error) {
 		if !s.Copies() {
 			b.work += int64(b.Width) * int64(b.Height) * int64(r.pixelBytes)
 		}
-		if object := o.file.Object; storage.TakesPrefetch(object) {
+		object := o.file.Object
+		if storage.TakesPrefetch(object) {
 			perPixel := float64(src.Size()) / float64(h.levels[0][0]) / float64(h.levels[0][1])
 			b.prefetch = func(area image.Rectangle, v *storage.Prefetch) {
 				v.Later(int64(perPixel*float64(area.Dx()*area.Dy())), func(v *storage.Prefetch) {
@@ -141,7 +142,8 @@ func (h *header) chooseWaveletLevel(o Options) (level int, err error) {
 	if missing && o.least != nil {
 		h.levels = h.levels[:1]
 	}
-	if level, err = o.level(h.levels, h.orientation); err != nil {
+	level, err = o.level(h.levels, h.orientation)
+	if err != nil {
 		return 0, err
 	}
 	if o.Level == AutoLevel {

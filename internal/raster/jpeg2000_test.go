@@ -59,7 +59,8 @@ func TestJPEG2000IsReadAsItsTIFF(t *testing.T) {
 			facts := func(in Info) []any {
 				return []any{in.Type, in.Depth, in.Alpha, in.Nodata, in.Palette[:min(len(in.Palette), 2)], in.Meta.Georeferencing()}
 			}
-			if got, want := facts(a.Info()), facts(b.Info()); !reflect.DeepEqual(got, want) {
+			got, want := facts(a.Info()), facts(b.Info())
+			if !reflect.DeepEqual(got, want) {
 				t.Errorf("%v with %+v: %+v, not %+v", c, o, got, want)
 			}
 			if !bytes.Equal(readAll(t, a).data, readAll(t, b).data) {

@@ -107,7 +107,8 @@ func (h *header) readJP2Metadata(m *jpeg2000.Image, o Options) error {
 // placeInBoxes returns the tags of GeoTIFF that GeoJP2 or GMLJP2 stand for.
 func (h *header) placeInBoxes(m *jpeg2000.Image) []metadata.Tag {
 	var tags []metadata.Tag
-	if d, _ := tiff.Describe(bytes.NewReader(m.GeoTIFF), int64(len(m.GeoTIFF))); d != nil {
+	d, _ := tiff.Describe(bytes.NewReader(m.GeoTIFF), int64(len(m.GeoTIFF)))
+	if d != nil {
 		tags = d.Meta.WithoutNoData().Geo
 	}
 	own := cmp.Or(metadata.Metadata{Geo: tags}.Georeferencing(), new(metadata.Georeferencing))

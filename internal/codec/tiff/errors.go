@@ -10,7 +10,8 @@ import (
 
 // damaged says that a file is damaged. All kinds of early ends become errShort.
 func damaged(err error) error {
-	if other, ok := errors.AsType[*jpeg2000.UnsupportedError](err); ok {
+	other, ok := errors.AsType[*jpeg2000.UnsupportedError](err)
+	if ok {
 		return fmt.Errorf("%w, in a TIFF; if it is a slide, option reader=openslide opens it", other)
 	}
 	if !errors.Is(err, errShort) && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)) {

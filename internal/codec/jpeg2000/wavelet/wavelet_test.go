@@ -24,7 +24,8 @@ func plainLine[T Sample](line []T, first int) {
 			line[i] += change(line[max(i-1, 1-i)] + line[min(i+1, 2*n-3-i)])
 		}
 	}
-	if _, exact := any(line).([]int32); exact {
+	_, exact := any(line).([]int32)
+	if exact {
 		step(0, func(sum T) T { return T(-((int32(sum) + 2) >> 2)) })
 		step(1, func(sum T) T { return T(int32(sum) >> 1) })
 		return

@@ -21,7 +21,7 @@ const (
 const (
 	viaGDAL      = "option reader=gdal opens it; "
 	viaOpenSlide = "option reader=openslide opens a slide; "
-	viaBioio     = "option reader=@FILE opens it with bioio, as in docs/readers.md; "
+	viaBioio     = "option reader=@FILE opens it with bioio, as in docs/guide.md; "
 	viaLibrary   = "option reader=@FILE opens it with a library in Python; "
 	byVips       = "'vips copy' makes a TIFF of it"
 )
@@ -45,7 +45,7 @@ var foreign = []struct {
 	{"ND2", viaBioio + byBioFormats, []string{"\u00da\u00ce\u00be\n"}},
 	{"LIF", viaBioio + byBioFormats, []string{"p\x00\x00\x00????\\*"}},
 	{"NetCDF", viaGDAL + byGDAL, []string{"CDF[\x01\x02\x05]"}},
-	{"HDF5 or NetCDF-4", "option reader=@FILE opens it with h5py, as in docs/readers.md; " + viaGDAL + byGDAL, []string{"\u0089HDF\r\n"}},
+	{"HDF5 or NetCDF-4", "option reader=@FILE opens it with h5py, as in docs/guide.md; " + viaGDAL + byGDAL, []string{"\u0089HDF\r\n"}},
 	{"HDF4", viaGDAL + byGDAL, []string{"\x0e\x03\x13\x01"}},
 	{"GRIB", viaGDAL + byGDAL, []string{"GRIB"}},
 	{"Hamamatsu VMS or VMU", viaOpenSlide + byVips, []string{"\\[Virtual Microscope Specimen", "\\[Uncompressed Virtual Microscope"}},

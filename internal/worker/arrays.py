@@ -127,6 +127,8 @@ def read(levels: list[Any], level: int, box: list[list[int]], order: list[int], 
         nodata = listed(attribute(levels[0], "nodata"))
         if len(nodata) == 1 or found.dtype.kind == "f":
             found = found.filled(nodata[0] if len(nodata) == 1 else numpy.nan)
+        elif not valid and attribute(levels[0], "valid") is None and numpy.ma.is_masked(found):
+            raise Refusal("a slice has masked integers; give the attribute nodata one value for them")
     found, shape = numpy.asarray(found), tuple(end - start for start, end in box)
     if found.shape != shape:
         raise Refusal(f"the slice {box} has the shape {found.shape} instead of {shape}; check the attribute shape")

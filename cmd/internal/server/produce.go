@@ -18,6 +18,9 @@ func (s *Server) produce(ctx context.Context, j *store.Job, picture int, need *i
 	if err := json.Unmarshal(j.Order, &o); err != nil {
 		return end, err
 	}
+	if o.Read.Reader != nil { // a stored order may have been edited
+		return end, problemf(http.StatusBadRequest, "a reader runs code, which is not allowed in a request; use 'halorun run' on the command line")
+	}
 	in := j.Pictures[picture]
 	name := s.Store.NewResult(j.ID, picture)
 	output := s.Store.Result(name)

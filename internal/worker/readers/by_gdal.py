@@ -100,11 +100,25 @@ def by_rasterio(name: str, level: int | None = None) -> Any:
     return r
 
 
+def with_sources(files: list[str]) -> list[str]:
+    """Adds the files behind each VRT but the first, since GDAL does not list those of all nested ones."""
+    found = [file for file in files if not re.match("/vsi|[^/]*:", file)]  # GDAL's own names are no paths
+    known = set(map(os.path.realpath, found))
+    for i, file in enumerate(found):  # it grows meanwhile
+        if i == 0 or not file.lower().endswith(".vrt") or not os.path.exists(file):
+            continue
+        for source in (gdal.OpenEx(file).GetFileList() if gdal else rasterio.open(file).files) or []:
+            if os.path.exists(source) and os.path.realpath(source) not in known:
+                known.add(os.path.realpath(source))
+                found.append(source)
+    return found
+
+
 def load(name: str) -> Any:
     name = re.sub("^(s3|az)://", r"/vsi\1/", re.sub("^(?=https?://)", "/vsicurl/", name))
     r = by_osgeo(name) if gdal else by_rasterio(name)
     r.rgb, r.alpha = r.colours[:3] == ["red", "green", "blue"], r.colours[1:][-1:] == ["alpha"]
-    r.files = [file for file in r.files or [] if not re.match("/vsi|[^/]*:", file)]  # GDAL's own names are no paths
+    r.files = with_sources(r.files or [])
     if r.points:
         r.notices = ["control points and RPCs dropped: to apply them, read the result of gdalwarp -of VRT"]
     return r

@@ -241,7 +241,8 @@ func (j Job) otherCures(p *recipe.Picture, size int, least int64) (advice string
 		advice += ", or smaller chunks with option block or option block-z"
 	}
 	for _, s := range p.Stages {
-		if g := s.Grid(); g != nil { // other steps point to it, so a copy would not do
+		g := s.Grid()
+		if g != nil { // other steps point to it, so a copy would not do
 			defer func(was kernels.Grid) { *g = was }(*g)
 			g.Width, g.Height, g.Code.Batch = min(g.Width, smallBlock), min(g.Height, smallBlock), min(g.Code.Batch, 1)
 			g.Depth = min(g.Depth, smallBlock/8)

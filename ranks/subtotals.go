@@ -114,7 +114,8 @@ func (r *Rank) keepSubtotal(stage int, subtotal kernels.Rows) error {
 
 // readSubtotal returns a subtotal that this rank has, from the decision or from the ledger, as rows of equal length.
 func (r *Rank) readSubtotal(stage int, subtotal kernels.Rows) ([][]byte, error) {
-	if d := r.decisions[stage]; d != nil {
+	d := r.decisions[stage]
+	if d != nil {
 		b, err := d.Decision.(*recipe.Measured).Subtotal(subtotal)
 		if err != nil {
 			return nil, err

@@ -69,7 +69,8 @@ func (o *runOptions) checkWritten(c *cli.Context, flags, otherFlags []string) er
 			taken = append(taken, file{"the kernel", locate(kernel, nil)})
 		}
 	}
-	if reader, own := strings.CutPrefix(c.String("reader"), "@"); own {
+	reader, own := strings.CutPrefix(c.String("reader"), "@")
+	if own {
 		taken = append(taken, file{"the reader", locate(reader, nil)})
 	}
 	if kernels.RunsCode(o.Ops) {

@@ -126,11 +126,13 @@ func (o *runOptions) recordReader() {
 		o.Checkpoint.Flags["reader-form"] = []string{r.Form}
 	}
 	for i, with := range o.Read.Partners() {
-		if recorded := o.Checkpoint.Flags["with"]; with.Form != "" && i < len(recorded) {
+		recorded := o.Checkpoint.Flags["with"]
+		if with.Form != "" && i < len(recorded) {
 			recorded[i] = with.Name + "=" + with.OwnName()
 		}
 	}
-	if mask := o.Read.MaskFile(); mask != nil && mask.Form != "" {
+	mask := o.Read.MaskFile()
+	if mask != nil && mask.Form != "" {
 		o.Checkpoint.Flags["mask"] = []string{mask.OwnName()}
 	}
 }

@@ -99,7 +99,8 @@ func viewFile(c *cli.Context) error {
 	if shown.Read.Reader, err = readerOf(c, &name); err != nil {
 		return err
 	}
-	if reader := shown.Read.Reader; reader != nil {
+	reader := shown.Read.Reader
+	if reader != nil {
 		reader.Calls = min(cores(), 4)
 	}
 	in, err := openPicture(ctx, storesOf(c), &name)

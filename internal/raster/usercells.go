@@ -149,7 +149,8 @@ func (c *loadedCell) part(bands [2]int, order string) worker.Part {
 	p := worker.Part{Level: c.level, Box: slices.Repeat([][2]int{{0, 1}}, len(c.axes))}
 	spans := map[rune][2]int{'t': c.t, 'z': c.z, 'c': bands, 'y': c.y, 'x': c.x}
 	for _, letter := range order {
-		if i := strings.IndexRune(c.axes, letter); i >= 0 {
+		i := strings.IndexRune(c.axes, letter)
+		if i >= 0 {
 			p.Box[i], p.Order = spans[letter], append(p.Order, i)
 		}
 	}

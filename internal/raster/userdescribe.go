@@ -21,7 +21,8 @@ import (
 func (l *loaded) describe(h *header, level, plane int) (err error) {
 	h.Width, h.Height, h.Files = l.size(level, 'x'), l.size(level, 'y'), l.Files
 	h.downsample = [2]float64{float64(l.size(0, 'x')) / float64(h.Width), float64(l.size(0, 'y')) / float64(h.Height)}
-	if by := l.Levels[level].Downsample; by > 0 {
+	by := l.Levels[level].Downsample
+	if by > 0 {
 		h.downsample = [2]float64{by, by}
 	}
 	if h.stored, err = l.layout(); err != nil {
@@ -40,7 +41,8 @@ func (l *loaded) describe(h *header, level, plane int) (err error) {
 			return fmt.Errorf("the reader's nodata is %.40q; give a number, or one for each band", text)
 		}
 	}
-	if n := len(l.Nodata); n > 1 && n != len(values) && len(slices.Compact(slices.Clone(l.Nodata))) > 1 {
+	n := len(l.Nodata)
+	if n > 1 && n != len(values) && len(slices.Compact(slices.Clone(l.Nodata))) > 1 {
 		return fmt.Errorf("the reader has %d different nodata values for %d bands", n, len(values))
 	}
 	h.setNodata(values)

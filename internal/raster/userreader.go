@@ -121,7 +121,8 @@ func (l *loaded) nameAxes(o Options) error {
 
 // size returns the length of an axis in a level.
 func (l *loaded) size(level int, axis byte) int {
-	if i := strings.IndexByte(l.axes, axis); i >= 0 {
+	i := strings.IndexByte(l.axes, axis)
+	if i >= 0 {
 		return l.Levels[level].Shape[i]
 	}
 	return 1
@@ -162,7 +163,8 @@ func (l *loaded) sizes() (all [][2]int) {
 // arrange sets the Arrangement. Planes that share chunks are a layer.
 func (l *loaded) arrange(o Options) error {
 	depth, times := l.size(0, 'z'), l.size(0, 't')
-	if bands := l.size(0, 'c'); depth*times > maxArrayPlanes || bands > maxSamples {
+	bands := l.size(0, 'c')
+	if depth*times > maxArrayPlanes || bands > maxSamples {
 		return fmt.Errorf("the reader's array has %d planes of %d bands; the limits are %d and %d", depth*times, bands, maxArrayPlanes, maxSamples)
 	}
 	planes := metadata.Planes{Z: l.axis('z'), T: l.axis('t'), Places: zarr.Places(depth, times)}

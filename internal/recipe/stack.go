@@ -225,7 +225,8 @@ func (p *Picture) stackNotices(all []string) []string {
 func volumeNotices(chain kernels.Chain, series []metadata.Series) []string {
 	var names []string
 	for _, c := range chain {
-		if name := c.Def.Name; (c.FindsObjects() || slices.Contains([]string{"autocontrast", "equalize", "otsu"}, name)) && !c.AlongZ() && !slices.Contains(names, name) {
+		name := c.Def.Name
+		if (c.FindsObjects() || slices.Contains([]string{"autocontrast", "equalize", "otsu"}, name)) && !c.AlongZ() && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}

@@ -4,7 +4,8 @@ import "testing"
 
 func TestNameNotice(t *testing.T) {
 	for name, want := range map[string]bool{"a.XLSX": true, "s3://b/a.gpkg": true, "a.csv": false, "a.parquet": false, "a.txt": false, "a": false, "": false} {
-		if got := NameNotice(name); (got != "") != want {
+		got := NameNotice(name)
+		if (got != "") != want {
 			t.Errorf("%s: %q", name, got)
 		}
 	}

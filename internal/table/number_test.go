@@ -12,7 +12,8 @@ import (
 func TestAppendInt(t *testing.T) {
 	for i := int64(-2); i <= 1e4; i++ {
 		for _, v := range []int64{i, 1e4 * i, 1e4*i + 9999} {
-			if got := string(AppendInt([]byte("a"), v)); got != "a"+strconv.FormatInt(v, 10) {
+			got := string(AppendInt([]byte("a"), v))
+			if got != "a"+strconv.FormatInt(v, 10) {
 				t.Fatalf("%d: %s", v, got)
 			}
 		}
@@ -32,7 +33,8 @@ func TestFloatsEqualThoseOfStrconv(t *testing.T) {
 		for _, near := range []float64{binary, decimal, float64(n|1) / float64(1+rng.IntN(999))} {
 			for _, v := range []float64{near, math.Nextafter(near, 0), math.Nextafter(near, math.Inf(1))} {
 				want := strconv.FormatFloat(v, 'f', -1, 64)
-				if got := string(AppendFloat([]byte("a"), v, 64)); got != "a"+want {
+				got := string(AppendFloat([]byte("a"), v, 64))
+				if got != "a"+want {
 					t.Fatalf("%s became %s", want, got)
 				}
 			}

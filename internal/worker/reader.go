@@ -273,7 +273,8 @@ func (r *Reader) interpreters() *interpreters {
 	if readers.of[key] == nil {
 		code := kernels.UserCode{Op: "python", Sum: r.sum(), Function: "load", Returns: returnsArrays, Command: r.title()}
 		var own bool
-		if code.Path, own = strings.CutPrefix(r.Name, "@"); !own {
+		code.Path, own = strings.CutPrefix(r.Name, "@")
+		if !own {
 			code.Path = "<halorun>/by_" + r.Name + ".py" // in no folder, so that no file there can replace a library
 		}
 		readers.of[key] = &interpreters{code: code, turns: make(chan struct{}, max(1, r.Calls))}
@@ -285,7 +286,8 @@ func (r *Reader) interpreters() *interpreters {
 func (some *interpreters) take(r *Reader) *Pool {
 	readers.Lock()
 	defer readers.Unlock()
-	if n := len(some.idle); n > 0 {
+	n := len(some.idle)
+	if n > 0 {
 		pool := some.idle[n-1]
 		some.idle = slices.Delete(some.idle, n-1, n)
 		return pool

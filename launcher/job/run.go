@@ -31,7 +31,8 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	ctx, r.stop = context.WithCancelCause(ctx)
 	defer r.stop(nil)
 	o.Log = slog.New(whileOwner{o.Log.Handler(), ctx})
-	if notice := table.NameNotice(o.Table); notice != "" {
+	notice := table.NameNotice(o.Table)
+	if notice != "" {
 		o.Log.Warn(notice)
 	}
 	do := r.picture

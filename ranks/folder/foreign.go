@@ -57,7 +57,7 @@ func (f *Foreign) Lines() (lines []string) {
 		if len(f.formats.names) > 1 {
 			formats += "s"
 		}
-		text := "%s left out, because Halorun cannot read %s: %s; option reader opens other formats"
+		text := "%s left out, because Halorun cannot read %s without --reader: %s"
 		if f.linking {
 			text = "%s left out because of %s: %s; to read a .vrt or .dzi, name it by a pattern or in a list"
 		}

@@ -120,7 +120,8 @@ func (s *scene) write(t testing.TB, to io.Writer, n int, laneOf func(y int) int)
 			must(l.Row(s, y, row))
 		} else {
 			must(l.Row(nil, y, s.withLabels(y)))
-			if subtotal := (kernels.Rows{Lo: y, Hi: y + 1}); n > 1 { // for many runs
+			subtotal := (kernels.Rows{Lo: y, Hi: y + 1})
+			if n > 1 { // for many runs
 				must(l.EndSubtotal(subtotal))
 				b, err := l.pages.Subtotal(subtotal)
 				must(err)
@@ -323,7 +324,8 @@ func TestNumbersAreVarints(t *testing.T) {
 		t.Fatalf("%x instead of %x", n.rest, want)
 	}
 	for _, v := range all {
-		if got := n.next(); got != v || n.short {
+		got := n.next()
+		if got != v || n.short {
 			t.Fatalf("%d became %d", v, got)
 		}
 	}

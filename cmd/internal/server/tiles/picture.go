@@ -134,7 +134,8 @@ func (p *Picture) countPages() (err error) {
 			planes = a.Series[0].Planes
 		}
 	default:
-		if p.Pages, err = raster.Pages(file, 0); p.Pages > 1 {
+		p.Pages, err = raster.Pages(file, 0)
+		if p.Pages > 1 {
 			if a, err := raster.Arrange(file, raster.Options{}); err == nil && len(a.Series) == 1 {
 				planes = a.Series[0].Planes
 			}

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"testing"
 
+	_ "pgregory.net/rapid" // 'make test-kernels' passes its flags
+
 	"halorun/internal/testsample"
 )
 

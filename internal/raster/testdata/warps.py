@@ -70,6 +70,8 @@ def case(r: random.Random, stem: Path) -> None:
     turn = r.choice([0] * 9 + [r.uniform(0, 6)]) if name == "nearest" else 0
     step = r.choice([1, 1, 0.5, 2, 1 / 3, 3, 1.5, 4, 6, r.uniform(0.1, 5)])
     steps = [step, r.choice([step] * 5 + [r.uniform(0.3, 3)])]
+    if name == "linear":  # GDAL does not widen the filter for a scale of 0.95 or more
+        steps = [1.06 if 1 < s < 1.06 else s for s in steps]
     size = [r.randint(17, 600), r.randint(17, 300)]
     least = 1 if name == "nearest" else 16  # GDAL takes wider pixels for those at the date line
     grid = [max(least, min(300, int(n / s * r.uniform(0.3, 1.3)))) for n, s in zip(size, steps)]

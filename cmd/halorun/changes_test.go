@@ -177,7 +177,7 @@ func TestClusterChanges(t *testing.T) {
 		for _, rank := range r.Ranks {
 			redone += rank.TilesRedone
 			// A fault anywhere interrupts the chunk row of a pyramid that each rank is collecting.
-			interrupted := len(faulty) > 0 && slices.Contains(args, "--pyramid")
+			interrupted := len(faulty) > 0 && slices.Contains(chain, "--pyramid")
 			if rank.TilesRedone > 0 && rank.Restarts == 0 && !faulty[rank.Host] && !interrupted || rank.Restarts > 0 && len(faulty) == 0 {
 				t.Errorf("without a fault: %+v", rank)
 			}

@@ -126,7 +126,13 @@ func TestVolumesEqualTheirReferences(t *testing.T) {
 		s.reports = make([]*ranks.Report, s.members())
 		again := ranks.Job{Input: fileWith(t, "tif", run(t, job, s)), Recipe: recipe.Recipe{Format: "npy"}}
 		same := bytes.Equal(arrayOf(run(t, again, setup{size: 1})), want)
-		if !same || s.decoded() > int64(len(in)*z.Chunk[0]) { // volumes that are decided one after the other may share chunks
+		chain, err := kernels.Parse(ops)
+		must(t, err)
+		most := len(in)
+		if slices.ContainsFunc(chain, func(c kernels.Call) bool { return c.AlongZ() && c.Def.Global }) {
+			most *= z.Chunk[0] // volumes that are decided one after the other may share chunks
+		}
+		if !same || s.decoded() > int64(most) {
 			t.Errorf("seed %d, %+v, %s, %+v: same samples: %v; %d of %d pixels decoded", seed, z, ops, s, same, s.decoded(), len(in))
 		}
 	}

@@ -38,8 +38,8 @@ func auxiliaryScope(_ *io.SectionReader, o Options) (*Scope, error) {
 	return &Scope{Names: []string{o.auxiliaryName()}}, nil
 }
 
-// readAuxiliary returns nil if there is no such file. A VRT has its own description of its sources. A signature may be
-// valid for one object only, and web servers answer that in many ways.
+// readAuxiliary returns GDAL's .aux.xml beside the image, or nil if it is missing. It is not read for the sources of a
+// VRT, which describes them itself. A signed URL may cover only the image, so a server may refuse the request.
 func (o Options) readAuxiliary() ([]byte, error) {
 	if o.nest != nil {
 		return nil, nil

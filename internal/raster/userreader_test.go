@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 
@@ -32,9 +31,6 @@ def load(name):
 // Any part of any plane has the array's samples, however its axes are ordered and its chunks are cut.
 func TestReaderGivesTheArray(t *testing.T) {
 	const python, depth, height, width, bands = "/usr/bin/python3", 3, 70, 1100, 5
-	if exec.Command(python, "-c", "import numpy").Run() != nil {
-		t.Skip("needs NumPy, which make test installs")
-	}
 	t.Cleanup(worker.StopReaders)
 	reader := &worker.Reader{Name: "@/counting.py", Source: []byte(countingReader), Python: python}
 	for _, axes := range []string{"zyxc", "czyx", "xzcy"} {

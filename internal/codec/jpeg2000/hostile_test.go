@@ -34,7 +34,7 @@ func readAll(data []byte, strict bool) (m *Image, pixels []byte, err error) {
 	return m, pixels, err
 }
 
-// TestCutFiles checks that a cut file is read once it has its header, and that its damage tells whether it is complete.
+// A cut file can be read if its header is whole. It counts as incomplete, unless only the end marker is missing.
 func TestCutFiles(t *testing.T) {
 	for _, data := range samplesOfAllKinds(t)[:3] {
 		m, want, err := readAll(data, true)

@@ -131,7 +131,8 @@ func (m *Image) setFirstOME(files *chunkFiles, names []axisName, level *node, t 
 	return m.setFirst(files, names, t)
 }
 
-// reducedBy reports whether an array is no larger than level 0, and smaller only in space.
+// reducedBy reports whether an array can be a level: along x, y and z it has at most the size of level 0, and along
+// other axes the same size.
 func (m *Image) reducedBy(a *array) bool {
 	first := m.Levels[0].files
 	if a.Element != first.Element || len(a.shape) != len(first.shape) {

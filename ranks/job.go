@@ -106,6 +106,9 @@ type InputID struct{ storage.Identity }
 // ErrInputChanged means that INPUT has changed since the job began.
 var ErrInputChanged = storage.ErrChanged
 
+// ErrTwoVersions is an ErrInputChanged after which the job's results may come from either content.
+var ErrTwoVersions = fmt.Errorf("%w", ErrInputChanged)
+
 // IdentifyInput returns the InputID of an open file.
 func IdentifyInput(f storage.File) (*InputID, error) {
 	id, err := storage.Identify(f, []byte("halorun"))

@@ -116,7 +116,7 @@ func (r *Rank) checked(st kernels.Stage, read kernels.Reader) kernels.Reader {
 			return err
 		}
 		if rows := r.ledger.CheckInput(in, y, dst); rows.Len() > 0 {
-			return &raster.InputError{Name: r.job.Input.Name, Err: fmt.Errorf("rows %d to %d: %w", rows.Lo, rows.Hi-1, ErrInputChanged)}
+			return &raster.InputError{Name: r.job.Input.Name, Err: fmt.Errorf("rows %d to %d: %w", rows.Lo, rows.Hi-1, ErrTwoVersions)}
 		}
 		return nil
 	}

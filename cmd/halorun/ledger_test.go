@@ -185,7 +185,7 @@ func TestResumeOfAnotherInput(t *testing.T) {
 }
 
 // Rows of INPUT that are read again are checked for changes, even if the file is too large to be
-// checked as a whole.
+// checked as a whole. What was computed from the changed file is not kept.
 func TestRowsThatAreReadAgain(t *testing.T) {
 	t.Parallel()
 	f := newFaultyJob(t, "ppm")
@@ -225,6 +225,10 @@ func TestRowsThatAreReadAgain(t *testing.T) {
 		t.Errorf("status %d, %s", status, f.stderr)
 	}
 	f.mustMention("in.ppm", strconv.Itoa(row))
+	kept, _ := filepath.Glob(filepath.Join(f.ledger(), "*", "*.seg"))
+	if len(kept) > 0 {
+		t.Errorf("checkpoints of two contents are kept: %v", kept)
+	}
 	set(large[at])
 	if status := job("--resume"); status != 0 {
 		t.Errorf("status %d, %s", status, f.stderr)

@@ -82,7 +82,10 @@ func (r *run) passSpool(p *picture) {
 func (r *run) checkInput(ctx context.Context, p *picture) error {
 	in := p.job.Input
 	if p.job.InputID.Tag == "" { // only the store can say whether a Tag is still the latest
-		if err := p.job.InputID.Check(p.source(context.WithoutCancel(ctx))); err != nil {
+		err := p.job.InputID.Check(p.source(context.WithoutCancel(ctx)))
+		if errors.Is(err, ranks.ErrInputChanged) {
+			return ranks.ErrTwoVersions
+		} else if err != nil {
 			return err
 		}
 	} else if now, err := r.Store.Describe(ctx, in.Path); err != nil || now.Tag != p.job.InputID.Tag {

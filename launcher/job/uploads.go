@@ -2,16 +2,24 @@ package job
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
+
+	"halorun/launcher/roster"
+	"halorun/ranks"
 )
 
 // askTime limits what a failed job asks of stores in order to decide whether it can be resumed.
 const askTime = 10 * time.Second
 
 // canResume reports whether a job that has failed with err is worth keeping. The answer depends on the error only for
-// a changed object, because users may remove all other causes.
+// a changed INPUT, because users may remove all other causes.
 func (k *jobRecord) canResume(err error) bool {
+	failed, ofRank := errors.AsType[*roster.RankFailed](err)
+	if ofRank && failed.Spoiled || errors.Is(err, ranks.ErrTwoVersions) {
+		return false // even if INPUT is restored, since nothing says which tiles come from which content
+	}
 	k.mu.Lock()
 	hasResults, drafts := k.hasResults, k.drafts
 	k.mu.Unlock()

@@ -20,6 +20,7 @@ import (
 	"halorun/launcher/client"
 	"halorun/launcher/control"
 	"halorun/launcher/jobs"
+	"halorun/ranks"
 	"halorun/ranks/checkpoint"
 	"halorun/ranks/sink"
 )
@@ -140,6 +141,7 @@ func tellFailure(epoch *client.Membership, where string, err error, result []byt
 	return epoch.FailWith(control.Finished{
 		Status: status(err), Message: where + Cause(err).Error(), Result: result, Consequence: isConsequence(err),
 		CutOff: errors.Is(err, storage.ErrCutOff), Scratch: errors.As(err, new(*scratch.Error)),
+		Spoiled: errors.Is(err, ranks.ErrTwoVersions),
 	})
 }
 

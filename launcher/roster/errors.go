@@ -75,6 +75,7 @@ type RankFailed struct {
 	Host    string
 	Status  int // the exit status that it asks for; never 0
 	Message string
+	Spoiled bool // the job's checkpoints cannot be trusted
 
 	UserCode  bool   // python or exec has failed; Message names the host
 	Traceback string // of UserCode; several lines, or ""

@@ -116,7 +116,7 @@ func (r *Roster) hasFinished(m *member, f *control.Finished) {
 	m.seat.Result, m.seat.MaxRSSBytes = f.Result, max(m.seat.MaxRSSBytes, f.MaxRSSBytes)
 	r.progressed(m, f.Result)
 	if f.Status != 0 {
-		err := &RankFailed{Rank: m.Rank, Host: m.Label, Status: f.Status, Message: f.Message, UserCode: f.UserCode}
+		err := &RankFailed{Rank: m.Rank, Host: m.Label, Status: f.Status, Message: f.Message, Spoiled: f.Spoiled, UserCode: f.UserCode}
 		if f.UserCode {
 			err.Message, err.Traceback, _ = strings.Cut(f.Message, "\n")
 		}

@@ -38,7 +38,7 @@ func forward(from net.Listener, to string) {
 }
 
 // BenchmarkInputHosts computes the NDVI of the folder HALORUN_BENCH_SCENE from store to store, on 1 and on 8 hosts. The ceiling is
-// as in BenchmarkStackHosts.
+// as in BenchmarkJobHosts.
 func BenchmarkInputHosts(b *testing.B) {
 	const hosts = 8
 	dir := os.Getenv("HALORUN_BENCH_SCENE")

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -67,40 +68,37 @@ func (l *lab) usageOf(hosts int, env []string, args ...string) hostUsage {
 	return u
 }
 
-// BenchmarkStackHosts blurs the Zarr HALORUN_BENCH_STACK on 4 hosts of which only the head has the files, and on 8 hosts
-// that share them. The ceiling is the CPU time of one host, divided by that of the busiest one.
-func BenchmarkStackHosts(b *testing.B) {
-	stackOnHosts(b, []int{4, 8}, "--compression", "zstd:3", "blur:size=5,sigma=1")
-}
+// BenchmarkJobHosts runs a job on 8 hosts that share the files. The ceiling is the CPU time of one host, divided by that
+// of the busiest one. HALORUN_BENCH_JOB has INPUT, as a name in the folder HALORUN_BENCH_FOLDER, then OUTPUT, flags and
+// operations.
+func BenchmarkJobHosts(b *testing.B) { jobOnHosts(b, 8) }
 
-// BenchmarkVolumeHosts is BenchmarkStackHosts on 8 hosts, for the flags and operations in HALORUN_BENCH_WORDS.
-func BenchmarkVolumeHosts(b *testing.B) {
-	stackOnHosts(b, []int{8}, strings.Fields(os.Getenv("HALORUN_BENCH_WORDS"))...)
-}
+// BenchmarkHeadHosts is BenchmarkJobHosts on 4 hosts of which only the head has the files.
+func BenchmarkHeadHosts(b *testing.B) { jobOnHosts(b, 4) }
 
-func stackOnHosts(b *testing.B, counts []int, words ...string) {
-	in := os.Getenv("HALORUN_BENCH_STACK")
-	if in == "" {
-		b.Skip("only 'make benchmarks' sets HALORUN_BENCH_STACK")
+func jobOnHosts(b *testing.B, hosts int) {
+	folder, words := os.Getenv("HALORUN_BENCH_FOLDER"), strings.Fields(os.Getenv("HALORUN_BENCH_JOB"))
+	if folder == "" {
+		b.Skip("only 'make benchmarks' sets HALORUN_BENCH_FOLDER")
 	}
-	l := newInstalledLab(b, 8)
-	for _, hosts := range counts {
-		dir := map[int]string{4: "/tmp", 8: l.Dir}[hosts]
-		if err := os.CopyFS(l.Path("h1", dir+"/in.zarr"), os.DirFS(in)); err != nil {
-			b.Fatal(err)
-		}
-		job := func(hosts int) (hostUsage, []byte) {
-			u := l.usageOf(hosts, nil, append([]string{dir + "/in.zarr", dir + "/out.zarr"}, words...)...)
-			defer l.Run("h1", "rm", "-r", dir+"/out.zarr")
-			return u, teststack.Content(b, l.Path("h1", dir+"/out.zarr"))
-		}
-		one, want := job(1)
-		all, got := job(hosts)
-		if !bytes.Equal(got, want) {
-			b.Errorf("%d hosts give other bytes than one", hosts)
-		}
-		b.Logf("CPU seconds of one host: %.2f; of %d: %.2f", one.cpu, hosts, all.cpu)
-		b.ReportMetric(one.cpu[0]/slices.Max(all.cpu), fmt.Sprint("ceiling/", hosts))
-		b.ReportMetric(all.sent/float64(len(teststack.Content(b, in))), fmt.Sprint("sent/", hosts))
+	l := newInstalledLab(b, hosts)
+	dir := map[int]string{4: "/tmp", 8: l.Dir}[hosts]
+	copied, out := filepath.Join(dir, filepath.Base(folder)), filepath.Join(dir, words[1])
+	if err := os.CopyFS(l.Path("h1", copied), os.DirFS(folder)); err != nil {
+		b.Fatal(err)
 	}
+	words[0], words[1] = filepath.Join(copied, words[0]), out
+	job := func(hosts int) (hostUsage, []byte) {
+		u := l.usageOf(hosts, nil, words...)
+		defer l.Run("h1", "rm", "-r", out)
+		return u, teststack.Content(b, l.Path("h1", out))
+	}
+	one, want := job(1)
+	all, got := job(hosts)
+	if !bytes.Equal(got, want) {
+		b.Errorf("%d hosts give other bytes than one", hosts)
+	}
+	b.Logf("CPU seconds of one host: %.2f; of %d: %.2f", one.cpu, hosts, all.cpu)
+	b.ReportMetric(one.cpu[0]/slices.Max(all.cpu), "ceiling")
+	b.ReportMetric(all.sent/float64(len(teststack.Content(b, folder))), "sent")
 }

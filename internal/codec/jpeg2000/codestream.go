@@ -13,6 +13,7 @@ const startBytes = 12
 type tilePart struct {
 	span
 	headers []byte // of its packets, from PPM
+	lost    bool   // PPM ends before them
 }
 
 // directory says where the tiles are.
@@ -119,6 +120,7 @@ func (d *directory) add(tile int, part span) {
 	next := tilePart{span: part}
 	if d.ppm != nil {
 		next.headers = d.ppm.take(d.ppm.number(4))
+		next.lost = d.ppm.err != nil
 	}
 	d.parts[tile] = append(d.parts[tile], next)
 }

@@ -101,6 +101,25 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
+// The tables of a tile with its own COD are planned for, or else the tile is refused.
+func TestOwnCodingStaysWithinThePlan(t *testing.T) {
+	data := compress(t, picture{width: 256, height: 128, components: 1, bits: 8}, "-n 1 -t 128,128")
+	const tinyPrecincts = "\xff\x52\x00\x0d\x01\x00\x00\x01\x00\x00\x04\x04\x00\x01\x00"
+	plain := opened(t, data)
+	d, err := plain.directory()
+	must(t, err)
+	for number := range 2 {
+		changed := slices.Clone(data)
+		copy(changed[d.parts[number][0].at+startBytes:], tinyPrecincts+"\xff\x93")
+		m, _, err := readAll(changed, false)
+		_, refused := errors.AsType[*UnsupportedError](err)
+		planned := m.Kept(0) >= tableBytes(128*128, 0, 0, 0)
+		if planned != (number == 0) || refused == planned {
+			t.Errorf("tile %d: %d bytes are planned, error %v", number, m.Kept(0), err)
+		}
+	}
+}
+
 // FuzzRead checks that nothing panics, and that even the pixels of a damaged file do not depend on the area.
 func FuzzRead(f *testing.F) {
 	for _, data := range samplesOfAllKinds(f) {

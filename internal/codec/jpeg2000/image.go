@@ -129,7 +129,9 @@ func open(src source, size int64) (*Image, error) {
 	if err := m.describe(boxes); err != nil {
 		return nil, err
 	}
-	m.estimateTables()
+	if err := m.estimateTables(); err != nil {
+		return nil, err
+	}
 	return m, nil
 }
 

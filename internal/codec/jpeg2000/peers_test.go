@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"halorun/internal/codec/jpeg"
+	"halorun/internal/testfacts"
 	"halorun/internal/testsample"
 )
 
@@ -285,6 +286,17 @@ func TestPackedHeaders(t *testing.T) {
 		if err != nil || !bytes.Equal(got, pixelsOf(t, m, 0, whole(m, 0))) {
 			t.Errorf("%s: error %v, or other pixels", name, err)
 		}
+	}
+	// Without the check, the zeros would pass for the headers of empty packets.
+	short := split(markerPPM, number(0)+number(len(headers))+headers[:20])
+	data = []byte(string(data[:m.body.at]) + short + start + "\xff\x93\x00\xff\xd9")
+	m, _, err := readAll(data, false)
+	if err != nil || m.Damage() != jpeg.Incomplete {
+		t.Errorf("a short PPM: error %v, or no damage", err)
+	}
+	_, _, err = readAll(data, true)
+	if !testfacts.States(err, "PPM") {
+		t.Errorf("a short PPM, strictly: %v", err)
 	}
 }
 

@@ -1,6 +1,9 @@
 package jpeg2000
 
-import "image"
+import (
+	"image"
+	"io"
+)
 
 // Grid cuts a level into areas that share few code-blocks, as chunkrows.Grid does. Left and Top say how far the first
 // area reaches out of the picture.
@@ -55,30 +58,50 @@ func (m *Image) Work(level int) int64 {
 	g := m.Grid(level)
 	width, height := m.Size(level)
 	pixels, planes := int64(min(g.Width, width)+margins)*int64(min(g.Height, height)+margins), int64(1)
-	if m.defaults.colours {
+	if len(m.components) >= 3 { // any tile may have a colour transform
 		planes = 3
 	}
 	return pixels*(4*planes+5) + min(m.size, pixels*int64(m.pixelBytes()), mostWholeBytes) + 256<<10
 }
 
 // Kept returns about how much memory all calls of Read share, for tables and for code-blocks between areas.
-func (m *Image) Kept(level int) int64 {
-	return max(m.tableLimit(), m.tileTables) + m.blockLimit(level)
+func (m *Image) Kept(level int) int64 { return m.plannedTables() + m.blockLimit(level) }
+
+func (m *Image) plannedTables() int64 { return max(m.tableLimit(), m.tileTables) }
+
+// estimateTables sets tileTables. A tile's header may override the coding, so the first one counts too.
+func (m *Image) estimateTables() error {
+	first, c := m.defaults.forTile(), m.src.cursor(m.body)
+	parsePartStart(c)
+	err := segments(c, markerSOD, func(marker int, body *cursor) error {
+		if marker == markerPLT || marker == markerPPT { // they may be long
+			return io.EOF
+		}
+		return first.parse(marker, body)
+	})
+	if c.err != nil && !isDamage(c.err) {
+		return c.err
+	}
+	m.tileTables = m.tablesFor(&m.defaults)
+	if err == nil || err == io.EOF { // Read reports the other errors
+		m.tileTables = max(m.tileTables, m.tablesFor(&first))
+	}
+	return nil
 }
 
-// estimateTables sets tileTables.
-func (m *Image) estimateTables() {
+// tablesFor estimates the memory of the tables of a tile that is coded with p.
+func (m *Image) tablesFor(p *parameters) int64 {
 	var precincts, blocks int
 	bounds := image.Rectangle{Max: m.firstTile.Size()}.Intersect(image.Rectangle{Max: m.bounds.Size()})
 	for i := range m.components {
-		c := tileComponent{componentParameters: &m.defaults.components[i], component: m.components[i]}
+		c := tileComponent{componentParameters: &p.components[i], component: m.components[i]}
 		for r := range c.levels + 1 {
 			res := c.resolution(bounds, r)
 			precincts = min(precincts+min(count(res.precincts), mostPrecincts), mostPrecincts)
 			blocks = min(blocks+res.blockCount(r), mostBlocks)
 		}
 	}
-	m.tileTables = tableBytes(precincts, min(precincts*m.defaults.layers, mostPackets), blocks, m.defaults.layers)
+	return tableBytes(precincts, min(precincts*p.layers, mostPackets), blocks, p.layers)
 }
 
 // tableLimit is the memory for the tables of tiles: those of two rows, if they are not too large.

@@ -98,6 +98,9 @@ func (m *Image) loadTile(number int, d *directory, src *source) (*tile, error) {
 	if len(t.bodies) == 0 {
 		return nil, m.tolerance.accept(jpeg.Incomplete, errShort)
 	}
+	if m.tablesFor(&t.parameters) > m.plannedTables() {
+		return nil, unsupported("far more precincts or code-blocks in tile %d than in the first", number)
+	}
 	if err := t.layOut(m.components, m.size); err != nil {
 		return nil, m.tolerance.accept(jpeg.Incomplete, err)
 	}
@@ -119,6 +122,9 @@ func (t *tile) addPart(part tilePart, parts int) error {
 	start := parsePartStart(c)
 	if start.tile != t.number || start.index != len(t.bodies)%256 { // OpenJPEG may write more than 256
 		c.fail(damaged("part %d of tile %d is not at byte %d", len(t.bodies), t.number, part.at))
+	}
+	if part.lost {
+		c.fail(damaged("its PPM marker is too short for tile %d", t.number))
 	}
 	t.cut = t.cut || start.count > parts
 	next := body{header: c, data: c}

@@ -124,8 +124,8 @@ func (c *company) join(plane *Reader) *Reader {
 	r.decoded = func() int64 { return plane.Decoded() + c.decoded() }
 	r.damage = func() Damage {
 		worst := plane.Damage()
-		for _, v := range c.views {
-			worst = max(worst, v.Damage())
+		for i, v := range c.views {
+			worst = max(worst, v.Damage().ofPartner(i))
 		}
 		return worst
 	}

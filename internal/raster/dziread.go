@@ -243,7 +243,7 @@ func (z *deepZoom) readTile(b pyramid.Chunk, t *tileBuffers, x, y int, rows [][]
 		}
 		z.step.Row(rows[i][at:][:n], stored, left, nil)
 	}
-	if h.damage != nil && h.damage() > jpeg.Untidy {
+	if h.damage != nil && h.damage().extent() > jpeg.Untidy {
 		return errors.New("damaged jpeg: data is missing or wrong")
 	}
 	return nil

@@ -41,7 +41,7 @@ func parseJPEG(src *io.SectionReader, o Options) (*header, error) {
 			return nil, err
 		}
 	}
-	h := &header{stored: samples.Bytes(m.Channels, false), orientation: m.Orientation, damage: m.Damage}
+	h := &header{stored: samples.Bytes(m.Channels, false), orientation: m.Orientation, damage: damageOf(m.Damage)}
 	h.Info = Info{Width: m.Width, Height: m.Height, Depth: m.Depth, Notices: m.Notices, Meta: m.Meta, Fineness: m.Fineness()}
 	if m.CMYK() {
 		m.Inks = h.inks(m.InkProfile, o)

@@ -42,7 +42,7 @@ func openJPEG2000(src *io.SectionReader, o Options) (*jpeg2000.Image, *header, e
 	if err != nil {
 		return nil, nil, withReader(err)
 	}
-	h := &header{stored: jpeg2000Layout(m), expansion: jpeg2000Expansion, damage: m.Damage}
+	h := &header{stored: jpeg2000Layout(m), expansion: jpeg2000Expansion, damage: damageOf(m.Damage)}
 	h.Width, h.Height = m.Size(0)
 	h.Depth = m.Bits
 	for level := range m.Levels() {

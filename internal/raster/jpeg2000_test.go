@@ -88,7 +88,7 @@ func TestJPEG2000LevelsAndDamage(t *testing.T) {
 	}
 	cut := openWithSidecar(t, fileWith(t, string(whole[:len(whole)/2])), Options{})
 	readAll(t, cut)
-	if cut.Damage() != jpeg.Incomplete {
+	if cut.Damage().extent() != jpeg.Incomplete {
 		t.Errorf("a cut file has the damage %d", cut.Damage())
 	}
 	if _, err := readBytes(t, whole[:len(whole)/2], Options{MaxPixels: 1 << 20, Strict: true}); err == nil {
@@ -98,5 +98,29 @@ func TestJPEG2000LevelsAndDamage(t *testing.T) {
 	high[bytes.Index(high, []byte("\xff\x4f\xff\x51"))+6] |= 0x40 // the capabilities
 	if _, err := readBytes(t, high, roomy); !testfacts.States(err, "HTJ2K", "reader", "gdal") {
 		t.Errorf("HTJ2K: %v", err)
+	}
+}
+
+func TestDamageNamesItsPartner(t *testing.T) {
+	whole, err := os.ReadFile(translated(t, "testdata/pictures/rgb8.png", "a.jp2", "-outsize 64 32"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	with := []With{{Name: "red", File: "/red", Shown: "/red"}, {Name: "nir", File: "/nir", Shown: "/nir"}}
+	for _, cut := range []string{"/in", "/red", "/nir"} {
+		s := &linkedFiles{files: map[string][]byte{"/in": whole, "/red": whole, "/nir": whole}}
+		s.files[cut] = whole[:len(whole)-20]
+		r, err := Open(s.root("/in"), "in", Options{MaxPixels: 1 << 20, With: with})
+		if err != nil {
+			t.Fatal(err)
+		}
+		readAll(t, r)
+		notices := DamageNotices(r.Damage(), with)
+		r.Close()
+		for _, name := range []string{"/red", "/nir"} {
+			if len(notices) != 1 || strings.Contains(notices[0], name) != (cut == name) {
+				t.Errorf("%s is cut: %q", cut, notices)
+			}
+		}
 	}
 }

@@ -65,7 +65,7 @@ func (o Options) tiff(object storage.Object) tiff.Options {
 // tiffImageHeader returns the header of a page. member is nil unless the planes are in several files.
 func tiffImageHeader(m *tiff.Image, o Options, member *tiffMember) *header {
 	object := o.file.Object
-	h := &header{stored: m.Stored, orientation: m.Orientation, expansion: tiffExpansion, damage: m.Damage}
+	h := &header{stored: m.Stored, orientation: m.Orientation, expansion: tiffExpansion, damage: damageOf(m.Damage)}
 	h.Info = Info{Width: m.Width, Height: m.Height, Meta: m.Meta, Corrections: m.Corrections}
 	if m.Sparse() {
 		h.expansion = 0

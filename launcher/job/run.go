@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/hex"
-	"fmt"
 	"log/slog"
 	"os"
 	"slices"
@@ -208,9 +207,7 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 	if err != nil {
 		return out.failure(err)
 	}
-	for _, n := range raster.DamageNotices(damageIn(result)) {
-		r.Log.Info(fmt.Sprintf("%s: %s", r.Input, r.Words(n)))
-	}
+	r.tellNotices(raster.DamageNotices(damageIn(result), p.job.Read.With))
 	r.report.Seams = seamsIn(result)
 	r.tellNotices(append(findingsIn(result).Notices(), r.report.stackNotices()...))
 	if notice := staleSidecars(r.Output); notice != "" {

@@ -100,7 +100,7 @@ func (w *work) record(state string) *Record {
 	}
 	if w.picture != nil {
 		r.Width, r.Height = w.picture.Input.Width, w.picture.Input.Height
-		r.Notices = slices.Concat(w.picture.Input.Notices, raster.DamageNotices(w.damage), w.watcher.Findings().Notices(), w.notices)
+		r.Notices = slices.Concat(w.picture.Input.Notices, raster.DamageNotices(w.damage, w.With.Options()), w.watcher.Findings().Notices(), w.notices)
 		r.Seams = w.watcher.Seams().Total()
 		if s := w.picture.Stack; s != nil {
 			r.Planes = s.Result.Count

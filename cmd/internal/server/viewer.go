@@ -147,7 +147,7 @@ func (v *Viewer) tile(w http.ResponseWriter, r *http.Request, look tiles.Look) e
 	if !t.Finished {
 		h.Set("Halorun-Progress", fmt.Sprintf("%.3f", t.Progress))
 	}
-	for _, notice := range raster.DamageNotices(t.Damage) {
+	for _, notice := range raster.DamageNotices(t.Damage, nil) {
 		h.Set("Halorun-Damage", notice)
 	}
 	for _, s := range t.Ranges {

@@ -1,10 +1,12 @@
 package raster
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"sync/atomic"
 
+	"halorun/internal/codec/npy"
 	"halorun/internal/codec/samples"
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/worker"
@@ -60,6 +62,20 @@ func (r *cellReader) span(planes []int) (t, z [2]int) {
 		z = [2]int{min(z[0], plane%depth), max(z[1], plane%depth+1)}
 	}
 	return t, z
+}
+
+// checkChunks refuses chunks that no host can hold. So cellBytes cannot overflow: a cell has at most 1<<19 chunks,
+// and a sample at most 8 bytes.
+func (l *loaded) checkChunks(level int) error {
+	const mostSamples = 1 << 39
+	count := float64(l.size(level, 'c'))
+	for _, axis := range []byte("tzyx") {
+		count *= float64(l.chunk(level, axis))
+	}
+	if count > mostSamples {
+		return fmt.Errorf("the reader's chunks %s are too large to read; give smaller ones in the attribute chunks", npy.ShapeText(l.Levels[level].Chunks))
+	}
+	return nil
 }
 
 // cellBytes returns the size of a cell of all planes, and of its mask.

@@ -14,6 +14,7 @@ import (
 	"halorun/internal/codec/npy"
 	"halorun/internal/codec/samples"
 	"halorun/internal/codec/zarr"
+	"halorun/internal/readable"
 	"halorun/kernels/dtype"
 )
 
@@ -41,9 +42,10 @@ func (l *loaded) describe(h *header, level, plane int) (err error) {
 			return fmt.Errorf("the reader's nodata is %.40q; give a number, or one for each band", text)
 		}
 	}
-	n := len(l.Nodata)
-	if n > 1 && n != len(values) && len(slices.Compact(slices.Clone(l.Nodata))) > 1 {
-		return fmt.Errorf("the reader has %d different nodata values for %d bands", n, len(values))
+	n := len(values)
+	err = cmp.Or(checkBands("nodata", l.Nodata, n), checkBands("scale", l.Scale, n), checkBands("offset", l.Offset, n))
+	if err != nil {
+		return fmt.Errorf("%w; give one for each band, or leave out option axes if it turns bands into planes", err)
 	}
 	h.setNodata(values)
 	var lost []string
@@ -53,6 +55,14 @@ func (l *loaded) describe(h *header, level, plane int) (err error) {
 		h.Notices = append(h.Notices, l.notice)
 	}
 	return nil
+}
+
+// checkBands returns an error unless an attribute has a value for each band, or the same for all.
+func checkBands[T comparable](name string, values []T, bands int) error {
+	if len(values) == bands || len(slices.Compact(slices.Clone(values))) < 2 {
+		return nil
+	}
+	return fmt.Errorf("the reader's %s has %d values that differ, for %s", name, len(values), readable.Count(bands, "band"))
 }
 
 // ofBand returns a band's value in a list that has one for each band, or the same for all.
@@ -120,6 +130,13 @@ func (l *loaded) metadata(s samples.Layout, plane int) (m metadata.Metadata, not
 	g.SRS, _ = metadata.CRSAsWKT(l.CRS)
 	if g.SRS == "" && l.CRS != "" {
 		notices = append(notices, fmt.Sprintf("the reader's crs %.60q dropped: give WKT or EPSG:N", l.CRS))
+	}
+	if err := checkBands("band_units", l.BandUnits, s.Bands); err != nil {
+		notices = append(notices, fmt.Sprintf("units dropped: %v", err))
+	}
+	if len(l.BandNames) != s.Bands && strings.Join(l.BandNames, "") != "" {
+		notices = append(notices, fmt.Sprintf("band names dropped: the reader's attribute channels has %s for %s",
+			readable.Count(len(l.BandNames), "name"), readable.Count(s.Bands, "band")))
 	}
 	isMap, scaled := len(l.Transform) > 0, false
 	a := metadata.Axes{X: l.axis('x'), Y: l.axis('y'), Z: l.axis('z'), T: l.axis('t')}

@@ -167,6 +167,11 @@ func (l *loaded) arrange(o Options) error {
 	if depth*times > maxArrayPlanes || bands > maxSamples {
 		return fmt.Errorf("the reader's array has %d planes of %d bands; the limits are %d and %d", depth*times, bands, maxArrayPlanes, maxSamples)
 	}
+	for level := range l.Levels {
+		if err := l.checkChunks(level); err != nil {
+			return err
+		}
+	}
 	planes := metadata.Planes{Z: l.axis('z'), T: l.axis('t'), Places: zarr.Places(depth, times)}
 	l.Count, l.Alike, l.Series = depth*times, true, []metadata.Series{{Planes: planes}}
 	level, _ := o.level(l.sizes(), 1) // parse reports the error

@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"halorun/internal/raster"
 	"halorun/internal/storage/local"
+	"halorun/internal/testfacts"
 	"halorun/internal/worker"
 )
 
@@ -70,6 +72,62 @@ func TestReaderGivesTheArray(t *testing.T) {
 				}
 			}
 			r.Close()
+		}
+	}
+}
+
+// The file's text has the attributes of an array whose samples are all masked, or none.
+const attributesReader = `import numpy
+class Array:
+    shape, axes, dtype, masked = (3, 2, 2), "cyx", "u2", False
+    def __getitem__(self, box):
+        return numpy.ma.array(numpy.ones(self.shape, self.dtype), mask=self.masked)[box]
+def load(name):
+    return type("Changed", (Array,), eval(f"dict({open(name).read()})"))()
+`
+
+// What does not fit the array is refused, or dropped with a notice.
+func TestReaderLosesNothingSilently(t *testing.T) {
+	t.Cleanup(worker.StopReaders)
+	reader := &worker.Reader{Name: "@/attributes.py", Source: []byte(attributesReader), Python: "/usr/bin/python3"}
+	read := func(attributes string) (notices []string, first byte, _ error) {
+		path := filepath.Join(t.TempDir(), "array")
+		if err := os.WriteFile(path, []byte(attributes), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		f, err := local.Open(t.Context(), path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer f.Close()
+		r, err := raster.Open(f, path, raster.Options{MaxPixels: 1 << 62, Reader: reader, Page: 1, Depth: raster.DepthKeep})
+		if err != nil {
+			return nil, 0, err
+		}
+		defer r.Close()
+		pixel := make([]byte, r.Info().PixelBytes())
+		err = r.ReadPart(0, 0, [][]byte{pixel})
+		return r.Info().Notices, pixel[0], err
+	}
+	for attributes, c := range map[string]struct {
+		refusal string
+		notices []string
+		first   byte
+	}{
+		`scale=[1, 2, 3], channels=list("abc")`:             {first: 1},
+		`axes="tyx", scale=[2, 2, 2], channels=[""] * 3`:    {first: 1},
+		`axes="tyx", scale=[1, 2, 3]`:                       {refusal: "scale 3 axes"},
+		`axes="tyx", offset=[0, 0, 5]`:                      {refusal: "offset 3 axes"},
+		`axes="tyx", band_units=["m", "m", "K"]`:            {first: 1, notices: []string{"band_units 3"}},
+		`channels=["a", "b"]`:                               {first: 1, notices: []string{"channels 2 3"}},
+		`shape=(4, 2**30, 2**30), chunks=(4, 2**30, 2**30)`: {refusal: "chunks 1073741824"},
+		`masked=True`:           {refusal: "masked nodata"},
+		`masked=True, nodata=7`: {first: 7},
+	} {
+		notices, first, err := read(attributes)
+		refused := testfacts.States(err, strings.Fields(c.refusal)...)
+		if c.refusal != "" && !refused || c.refusal == "" && (err != nil || first != c.first || !testfacts.StateEach(notices, c.notices...)) {
+			t.Errorf("%s: sample %d, notices %q, error %v", attributes, first, notices, err)
 		}
 	}
 }

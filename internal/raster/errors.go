@@ -22,7 +22,7 @@ func (e *InputError) Error() string {
 	var path *fs.PathError
 	switch {
 	case errors.Is(e.Err, fs.ErrNotExist):
-		return messagePrefix(e.Name) + storage.WhyMissing(e.Name)
+		return messagePrefix(e.Name) + storage.WhyMissing(e.Name) + ownNameAdvice(e.Name)
 	case errors.As(e.Err, &path):
 		return fmt.Sprintf("%scannot %s the file: %v", messagePrefix(e.Name), path.Op, path.Err)
 	}

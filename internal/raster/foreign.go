@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
 	"halorun/internal/codec/tiff"
+	"halorun/internal/storage"
 )
 
 const (
@@ -41,6 +43,7 @@ var foreign = []struct {
 	{"FITS", viaGDAL + "'vips copy' or " + byGDAL, []string{"SIMPLE  ="}},
 	{"NITF", viaGDAL + byGDAL, []string{"NITF0"}},
 	{"ERDAS Imagine", viaGDAL + byGDAL, []string{"EHFA_HEADER_TAG"}},
+	{"ENVI header", "option reader=gdal opens the data file beside it; 'gdal_translate' makes a TIFF of that file", []string{"ENVI[\r\n ]"}},
 	{"CZI", viaBioio + viaOpenSlide + byBioFormats, []string{"ZISRAWFILE"}},
 	{"ND2", viaBioio + byBioFormats, []string{"\u00da\u00ce\u00be\n"}},
 	{"LIF", viaBioio + byBioFormats, []string{"p\x00\x00\x00????\\*"}},
@@ -55,6 +58,9 @@ var foreign = []struct {
 	{"PDF", viaGDAL + "'pdftoppm' makes pictures of it", []string{"%PDF"}},
 	{"SVG", "'rsvg-convert' makes a PNG of it", []string{"<svg"}},
 }
+
+// namesOfENVI lists the usual extensions of ENVI's data files, which have nothing but samples.
+var namesOfENVI = []string{"", ".bil", ".bin", ".bip", ".bsq", ".dat", ".envi", ".img"}
 
 // FormatError says that a file is in no format that Halorun reads.
 type FormatError struct {
@@ -72,7 +78,7 @@ func (e *FormatError) Error() string {
 }
 
 // unsupported returns the error for a file that begins so.
-func unsupported(begin []byte) *FormatError {
+func unsupported(name string, begin []byte) *FormatError {
 	runes := make([]rune, len(begin)) // a character for each byte, because * and ? stand for characters
 	for i, b := range begin {
 		runes[i] = rune(b)
@@ -85,7 +91,11 @@ func unsupported(begin []byte) *FormatError {
 			}
 		}
 	}
-	return &FormatError{what: fmt.Sprintf("the file begins with %q", begin[:min(8, len(begin))])}
+	what := fmt.Sprintf("the file begins with %q", begin[:min(8, len(begin))])
+	if slices.Contains(namesOfENVI, strings.ToLower(path.Ext(name))) {
+		what += "; with a .hdr beside it, it may be ENVI; " + viaGDAL + byGDAL
+	}
+	return &FormatError{what: what}
 }
 
 // foreignByName returns an error for formats that only their names tell, and otherwise nil.
@@ -97,6 +107,15 @@ func foreignByName(name string, begin []byte) error {
 		return &FormatError{Kind: "SQLite", what: "SQLite; " + viaGDAL + byGDAL}
 	}
 	return nil
+}
+
+// ownNameAdvice returns a clause for a missing file whose name looks like one of GDAL's, and otherwise "".
+func ownNameAdvice(name string) string {
+	isOwn, _ := regexp.MatchString(`^(/vsi\w+/|[A-Z][A-Z0-9_]+:)`, name)
+	if !isOwn || storage.IsAddress(name) {
+		return ""
+	}
+	return "; option reader=gdal opens GDAL's own names"
 }
 
 // unlessPolygons replaces a *FormatError if the file has the name of polygons. Their first bytes may be those of any JSON,

@@ -31,7 +31,7 @@ func TestForeignFormats(t *testing.T) {
 		{"JPEG XL", "\xff\x0a\xfa\x1f\x41"}, {"JPEG XL", "\x00\x00\x00\x0cJXL \r\n\x87\n"},
 		{"HTJ2K", "\x00\x00\x00\x0cjP  \r\n\x87\n\x00\x00\x00\x14ftypjph "},
 		{"DICOM", "any/\xfftxt" + dicom}, {"DICOM", "II*\x00\x00\x00\x01\x00" + dicom}, {"DICOM", "\b\x00\x05\x00CS\n\x00"},
-		{"FITS", "SIMPLE  =   T"},
+		{"FITS", "SIMPLE  =   T"}, {"ENVI header", "ENVI\nsamples = 3"},
 		{"", "hello, I am"}, {"", "G"},
 	} {
 		f, err := local.Open(t.Context(), fileWith(t, c[1]))
@@ -43,6 +43,18 @@ func TestForeignFormats(t *testing.T) {
 			t.Errorf("%q: %v", c, err)
 		}
 		f.Close()
+	}
+}
+
+func TestNamesLeadToGDAL(t *testing.T) {
+	missing := func(name string) error { return &InputError{Name: name, Err: os.ErrNotExist} }
+	for err, want := range map[error]bool{
+		missing(`NETCDF:"a.nc":t2m`): true, missing("/vsizip/a.zip/b.tif"): true, missing("a:b.tif"): false,
+		unsupported("a.BSQ", []byte{1, 2}): true, unsupported("a.png", []byte{1, 2}): false,
+	} {
+		if testfacts.States(err, "reader=gdal") != want {
+			t.Errorf("%v: want advice: %v", err, want)
+		}
 	}
 }
 

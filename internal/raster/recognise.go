@@ -53,7 +53,7 @@ func recognise(in storage.File, o Options) (file, error) {
 		f = find(func(f *Format) bool { return slices.Contains(f.Reads.names, path.Base(info.Name)) })
 	}
 	if f.Name == "" || disguisedDICOM(begin, src) {
-		return file{}, cmp.Or(foreignByName(info.Name, begin), error(unsupported(begin)))
+		return file{}, cmp.Or(foreignByName(info.Name, begin), error(unsupported(info.Name, begin)))
 	}
 	if _, follows := in.Object.(storage.Linker); f.Links() && !follows {
 		return file{}, &FormatError{Kind: f.Title, Links: true}

@@ -14,7 +14,7 @@ var foreign = []string{
 	"ai", "avifs", "cin", "dds", "dib", "dpx", "emf", "eps", "exr", "fits", "hdr", "heics", "ico",
 	"jhc", "jph", "jpm", "jxl", "jxr", "pcx", "pdf", "psb", "psd", "qoi", "sgi", "svg", "svgz", "tga", "wmf", "xbm", "xcf", "xpm",
 	"czi", "dcm", "dicom", "ecw", "fts", "fz", "ima", "lif", "mng", "mrc", "mrxs", "nd2", "nii", "nrrd", "ntf", "sid", "vrt",
-	"h5", "hdf", "hdf5", "nc", "nc4",
+	"bil", "bip", "bsq", "h5", "hdf", "hdf5", "nc", "nc4",
 }
 
 // Foreign counts the pictures of a folder that are left out because of their format, backup

@@ -114,9 +114,26 @@ def with_sources(files: list[str]) -> list[str]:
     return found
 
 
+def check_part(name: str) -> None:
+    """Refuses a name such as NETCDF:"a.nc":t2m if its file opens, since GDAL then says that the file is missing."""
+    found = re.match(r'\w+:"([^"]+)":(.+)', name)
+    if not found or not os.path.isfile(found[1]):
+        return
+    d = gdal.OpenEx(found[1]) if gdal else rasterio.open(found[1])
+    parts = [inner for inner, _ in d.GetSubDatasets()] if gdal else d.subdatasets
+    names = [part.rsplit(":", 1)[-1] for part in parts]
+    if found[2].strip('/"') not in [part.strip("/") for part in names]:
+        advice = f"name one of its {len(names)}, such as {', '.join(names[:10])}" if names else "it has only one, so name the file alone"
+        raise ValueError(f"cannot open the variable or subdataset {found[2]}; {advice}")
+
+
 def load(name: str) -> Any:
     name = re.sub("^(s3|az)://", r"/vsi\1/", re.sub("^(?=https?://)", "/vsicurl/", name))
-    r = by_osgeo(name) if gdal else by_rasterio(name)
+    try:
+        r = by_osgeo(name) if gdal else by_rasterio(name)
+    except (OSError, RuntimeError):
+        check_part(name)
+        raise
     r.rgb, r.alpha = r.colours[:3] == ["red", "green", "blue"], r.colours[1:][-1:] == ["alpha"]
     r.files = with_sources(r.files or [])
     if r.points:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from typing import Any
 
 import numpy
@@ -28,7 +29,18 @@ class Level:
         return numpy.frombuffer(region.tobytes("raw", "RGB"), "u1").reshape(size[1], size[0], 3)[..., c]
 
 
+def check_version(name: str) -> None:
+    version = openslide.__library_version__
+    if int(version.split(".")[0]) >= 4 or not os.path.isfile(name):
+        return
+    with open(name, "rb") as file:
+        is_dicom = file.read(132)[128:] == b"DICM"
+    if is_dicom and not openslide.OpenSlide.detect_format(name):  # some are also TIFFs
+        raise ValueError(f"DICOM needs OpenSlide 4, not {version}; install it, or name another interpreter with --python")
+
+
 def load(name: str) -> Any:
+    check_version(name)
     slide = openslide.OpenSlide(name)
     first: Any = Level(slide, 0)
     first.levels = [Level(slide, n) for n in range(1, slide.level_count)]

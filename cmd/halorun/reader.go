@@ -104,8 +104,6 @@ func (o *runOptions) parseReader(c *cli.Context) (err error) {
 		return err
 	case o.InputQuery:
 		return usage("--reader does not work with a URL that has a query; download the file first")
-	case c.Bool("update"):
-		return usage("--update does not work with --reader, since it would miss changes of the files behind an input; use --overwrite")
 	case c.Bool("print-job"):
 		return nil
 	case input != o.Input && storage.IsAddress(input):

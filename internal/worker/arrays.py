@@ -95,6 +95,7 @@ def sum_of(files: list[str]) -> str:
 def describe(levels: list[Any]) -> dict[str, Any]:
     array = levels[0]
     crs, rgb = attribute(array, "crs"), attribute(array, "rgb")
+    files = [os.path.abspath(file) for file in listed(attribute(array, "files"))]
     palette = [[*map(int, colour), 255][:4] for colour in listed(attribute(array, "palette"))]
     if any(len(colour) < 4 or not 0 <= min(colour) <= max(colour) <= 255 for colour in palette):
         raise Refusal("the attribute palette must have red, green, blue and perhaps alpha for each index, from 0 to 255")
@@ -115,7 +116,8 @@ def describe(levels: list[Any]) -> dict[str, Any]:
         "alpha": attribute(array, "alpha") is True,
         "labels": attribute(array, "labels") is True,
         "hasvalid": attribute(array, "valid") is not None,
-        "files": sum_of(listed(attribute(array, "files"))),
+        "files": sum_of(files),
+        "paths": [file for file in files if os.path.isfile(file)],
         **{name: texts(array, name) for name in ("channels", "band_units", "notices")},
     }
 

@@ -109,7 +109,8 @@ type Array struct {
 	Alpha, HasValid bool
 	Labels          bool
 	Notices         []string
-	Files           string // a checksum of the sizes and times of all its files; "" if it names none
+	Files           string   // a checksum of the sizes and times of all its files; "" if it names none
+	Paths           []string // of those files, absolute and without folders
 }
 
 // ArrayLevel is an Array or a reduced copy of it.
@@ -165,6 +166,22 @@ func (r *Reader) Open(ctx context.Context, file string) (*Array, error) {
 	}
 	a := new(Array)
 	return a, json.Unmarshal(text, a)
+}
+
+// Behind returns the paths of the other files that load names for some pictures, which have absolute paths. Pictures at
+// addresses have none. r may be nil. Errors are as for Pool.Call.
+func (r *Reader) Behind(ctx context.Context, pictures ...string) (paths []string, _ error) {
+	for _, picture := range pictures {
+		if r == nil || !filepath.IsAbs(picture) {
+			continue
+		}
+		a, err := r.Open(ctx, picture)
+		if err != nil {
+			return nil, err
+		}
+		paths = append(paths, slices.DeleteFunc(a.Paths, func(path string) bool { return path == picture })...)
+	}
+	return paths, nil
 }
 
 // Read fills dst with the samples of a part, little-endian. Errors are as for Pool.Call.

@@ -97,6 +97,11 @@ func (r *run) newFolderJob(ctx context.Context) (*folderJob, error) {
 	if err := r.loadCode(ctx, c.recipe.Ops); err != nil {
 		return nil, &OptionError{Err: err}
 	}
+	if r.Read.Reader != nil { // the listing needs it, and would blame each picture for a missing library
+		if err := r.Read.Reader.Check(ctx, false); err != nil {
+			return nil, err
+		}
+	}
 	r.report.Ops = c.recipe.Shown()
 	if c.names, err = r.Many.pattern(c.recipe); err != nil {
 		return nil, err

@@ -39,7 +39,7 @@ type onUnreadable = func(path string, err error) error
 func (o *Options) newInputList(c *conversion) *inputList {
 	return &inputList{
 		Options: o, source: sourceOf(o.Store, cmp.Or(o.Many.List, o.Input)),
-		catalog: &folder.Catalog{Store: o.Store, Admit: o.Admit, Only: o.Many.File, ByReader: o.Read.Reader != nil},
+		catalog: &folder.Catalog{Store: o.Store, Admit: o.Admit, Only: o.Many.File, Reader: o.Read.Reader},
 		skip:    c.into, tiles: !c.writesPyramids(), stdin: o.Stdin, streams: o.Many.List == "-",
 	}
 }

@@ -62,7 +62,7 @@ func (diskInputs) openList(_ context.Context, in *inputList) (io.ReadCloser, err
 }
 
 func (diskInputs) search(ctx context.Context, in *inputList, found folder.Find, unreadable onUnreadable) (err error) {
-	search := folder.Search{ByReader: in.catalog.ByReader}
+	search := folder.Search{ByReader: in.catalog.Reader != nil}
 	if folder.IsGlob(in.Input) {
 		if st, missing := os.Stat(in.Input); missing != nil || !st.IsDir() {
 			in.foreign, err = search.Glob(ctx, in.Input, in.skip, found, unreadable)

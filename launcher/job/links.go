@@ -16,20 +16,38 @@ import (
 	"halorun/internal/raster/links"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
+	"halorun/internal/worker"
 	"halorun/launcher/jobs"
 )
 
 // glance describes the files of INPUT, which has the given root file, and leaves those at addresses to pin. The Set is
 // nil for a picture of one file.
 func (r *run) glance(ctx context.Context, from storage.Store, root string) (*links.Set, error) {
-	set, err := links.Glance(ctx, from, root)
-	if err != nil && r.Read.Reader != nil { // it may refer to files in ways that only the reader knows
-		return nil, nil
-	}
+	set, err := glanceWith(ctx, r.Read.Reader, from, r.Input, root)
 	if err != nil {
 		return nil, &raster.InputError{Name: r.Input, Err: err}
 	}
 	return set, r.checkSpared(ctx, set, "INPUT "+r.Input)
+}
+
+// glanceWith is links.Glance with the files that a reader names for the picture. reader may be nil.
+func glanceWith(ctx context.Context, reader *worker.Reader, from storage.Store, picture, root string) (*links.Set, error) {
+	if reader == nil {
+		return links.Glance(ctx, from, root)
+	}
+	picture, err := storage.Abs(picture)
+	if err != nil {
+		return nil, err
+	}
+	behind, err := reader.Behind(ctx, picture)
+	if err != nil {
+		return nil, err
+	}
+	set, err := links.Glance(ctx, from, root, behind...)
+	if behind == nil && err != nil { // Halorun cannot follow its references, and the reader names no file
+		return nil, nil
+	}
+	return set, err
 }
 
 // checkSpared returns an error if OUTPUT would replace a file of the input with the given title. set may be nil.
@@ -122,7 +140,7 @@ func recordOf(set *links.Set) jobs.Links {
 
 // linksChanged says why files differ from those with which a job was started.
 func (k *jobRecord) linksChanged(ctx context.Context, id string, old jobs.Links, set *links.Set) error {
-	there := &links.Set{Root: set.Root, List: set.List, Dir: old.Dir, Sum: old.Sum, Partial: set.Partial}
+	there := &links.Set{Root: set.Root, List: set.List, Behind: set.Behind, Dir: old.Dir, Sum: old.Sum, Partial: set.Partial}
 	if there.Dir != set.Dir && there.Check(ctx, k.Store) == nil {
 		return fmt.Errorf("it names files relative to the working directory; resume job %s in %s", id, there.Dir)
 	}

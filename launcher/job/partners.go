@@ -65,7 +65,15 @@ func (r *run) glanceAtPartners(ctx context.Context, asked recipe.Recipe) (all li
 		if err != nil {
 			return nil, &raster.InputError{Err: err}
 		}
-		if err := r.checkSpared(ctx, p.Files, p.Title()); err != nil {
+		files := p.Files
+		if r.Read.Reader != nil && p.MayNeedReader && (p.Format == "" || p.Form != "") {
+			reader := *r.Read.Reader
+			reader.Form = p.Form
+			if files, err = glanceWith(ctx, &reader, r.Store, p.File, p.File); err != nil {
+				return nil, &raster.InputError{Err: p.Blame(err)}
+			}
+		}
+		if err := r.checkSpared(ctx, cmp.Or(files, p.Files), p.Title()); err != nil {
 			return nil, err
 		}
 		all = append(all, p)

@@ -19,7 +19,7 @@ func (r *run) stackedInputs() *inputList {
 	o := *r.Options
 	o.Many = cmp.Or(o.Stacked, new(Many))
 	return &inputList{
-		Options: &o, source: sourceOf(o.Store, cmp.Or(o.Many.List, o.Input)), catalog: &folder.Catalog{Store: o.Store, Admit: o.Admit, ByReader: o.Read.Reader != nil},
+		Options: &o, source: sourceOf(o.Store, cmp.Or(o.Many.List, o.Input)), catalog: &folder.Catalog{Store: o.Store, Admit: o.Admit, Reader: o.Read.Reader},
 		skip: o.Output, stdin: o.Stdin, streams: o.Many.List == "-",
 	}
 }
@@ -52,9 +52,13 @@ func (r *run) openFiles(ctx context.Context, p *picture) error {
 	list, err := raster.ListFiles(ctx, names, func(ctx context.Context, name string) (storage.File, error) {
 		return r.Store.OpenInput(ctx, name, raster.ShapeOf)
 	}, r.Read)
+	var behind []string
+	if err == nil {
+		behind, err = r.Read.Reader.Behind(ctx, names...)
+	}
 	var set *links.Set
 	if err == nil {
-		set, err = links.GlanceAtList(ctx, r.Store, list)
+		set, err = links.GlanceAtList(ctx, r.Store, list, behind...)
 	}
 	if err != nil {
 		return &raster.InputError{Name: r.Input, Err: err}

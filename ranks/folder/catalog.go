@@ -13,6 +13,7 @@ import (
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
 	"halorun/internal/storage/web"
+	"halorun/internal/worker"
 )
 
 // Catalog finds and describes pictures, whether they have paths or addresses. It remembers what listings say
@@ -20,10 +21,11 @@ import (
 type Catalog struct {
 	Store anywhere.Store
 	// Admit checks an address in a list, and returns it without secrets. It may be nil.
-	Admit    func(name string) (string, error)
-	Only     bool    // there is one INPUT, whose name then need not allow references to other files
-	ByReader bool    // as in Search
-	Earlier  Earlier // spares a look into objects that are known to be pictures; may be nil
+	Admit   func(name string) (string, error)
+	Only    bool    // there is one INPUT, whose name then need not allow references to other files
+	Earlier Earlier // spares a look into objects that are known to be pictures; may be nil
+	// Reader opens the pictures, and is asked for the files behind each. It may be nil.
+	Reader *worker.Reader
 	// RemoteList says that the list is at an address. Its author must not choose among the files of this machine,
 	// so Read refuses all paths outside its dir.
 	RemoteList bool

@@ -92,14 +92,18 @@ func (c *Catalog) survey(ctx context.Context, e *Entry) (err error) {
 		}
 	}
 	e.Joins = c.joins(ctx, e)
-	if !e.Joins && !c.Only && !follows(ctx, e.Store, e.In, root) {
+	behind, err := c.Reader.Behind(ctx, e.In)
+	if err != nil {
+		return &raster.InputError{Err: err}
+	}
+	if behind == nil && !e.Joins && !c.Only && !follows(ctx, e.Store, e.In, root) {
 		return nil
 	}
-	if e.Links, err = links.Survey(ctx, e.Store, root); err != nil && !c.ByReader {
+	if e.Links, err = links.Survey(ctx, e.Store, root, behind...); err != nil && (c.Reader == nil || behind != nil) {
 		return &raster.InputError{Err: err}
 	}
 	switch {
-	case err != nil: // it may refer to files in ways that only the reader knows
+	case err != nil: // Halorun cannot follow its references, and the reader names no file
 		e.Links = nil
 	case e.Links != nil:
 		e.Size, e.ModTime, e.Tag = e.Links.Bytes, e.Links.ModTime, ""

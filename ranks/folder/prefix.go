@@ -126,7 +126,7 @@ func (s *scan) choose(info storage.Info, name string, hasOwner bool) error {
 	}
 	format, unknown, unread := "", errUnread, false
 	step := func() error {
-		s.left.byReader = s.ByReader
+		s.left.byReader = s.Reader != nil
 		if unread || // a lane reports why
 			s.left.takes(name, func(string) bool { return hasOwner }, func() (string, error) { return format, unknown }) {
 			return take()
@@ -135,7 +135,7 @@ func (s *scan) choose(info storage.Info, name string, hasOwner bool) error {
 	}
 	if r := s.Earlier[Source{In: info.Name}]; r != nil && r.Tag == info.Tag && r.Format != "" {
 		format, unknown = r.Format, nil
-	} else if info.Size > 0 && !isToldByName(name) && !s.ByReader {
+	} else if info.Size > 0 && !isToldByName(name) && s.Reader == nil {
 		return s.after(func(ctx context.Context) {
 			o := s.Store.Remote.OpenKnown(info)
 			defer o.Close()

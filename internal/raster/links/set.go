@@ -38,6 +38,9 @@ type Set struct {
 	// List is the content of a root that no store has; see raster.ListFiles. Root is then raster.ListName.
 	List []byte `json:"list,omitempty"`
 
+	// Behind has the absolute paths of the files that a Python reader names for the picture.
+	Behind []string `json:"behind,omitempty"`
+
 	// Single says that the root is the only file, and that no reference in it is followed. Only a Partner has such a Set.
 	Single bool `json:"single,omitempty"`
 

@@ -21,9 +21,9 @@ import (
 )
 
 // Survey describes the picture with the given root file. It opens only that file, and the VRTs in a VRT. The Set
-// is nil if the picture's format refers to no others.
-func Survey(ctx context.Context, from storage.Store, root string) (*Set, error) {
-	s, err := Glance(ctx, from, root)
+// is nil if the picture's format refers to no others, and nothing is given for Set.Behind.
+func Survey(ctx context.Context, from storage.Store, root string, behind ...string) (*Set, error) {
+	s, err := Glance(ctx, from, root, behind...)
 	if err != nil {
 		return nil, err
 	}
@@ -31,13 +31,13 @@ func Survey(ctx context.Context, from storage.Store, root string) (*Set, error) 
 }
 
 // Glance is Survey without a request for any address but the root's. If there are others, the Set is Partial.
-func Glance(ctx context.Context, from storage.Store, root string) (*Set, error) {
-	return (&Set{Root: root, Partial: true}).glance(ctx, from)
+func Glance(ctx context.Context, from storage.Store, root string, behind ...string) (*Set, error) {
+	return (&Set{Root: root, Behind: behind, Partial: true}).glance(ctx, from)
 }
 
 // GlanceAtList is Glance for the result of raster.ListFiles.
-func GlanceAtList(ctx context.Context, from storage.Store, list []byte) (*Set, error) {
-	return (&Set{Root: raster.ListName, List: list, Partial: true}).glance(ctx, from)
+func GlanceAtList(ctx context.Context, from storage.Store, list []byte, behind ...string) (*Set, error) {
+	return (&Set{Root: raster.ListName, List: list, Behind: behind, Partial: true}).glance(ctx, from)
 }
 
 func (s *Set) glance(ctx context.Context, from storage.Store) (*Set, error) {
@@ -156,7 +156,7 @@ func (s *Set) readScope(ctx context.Context, from storage.Store, root storage.Ob
 	if found == nil || err != nil {
 		return nil, err
 	}
-	whole := &scope{Scope: raster.Scope{Names: []string{s.Root}, Takes: found.Takes, Apart: found.Apart, Confined: map[string]bool{}}}
+	whole := &scope{Scope: raster.Scope{Names: append([]string{s.Root}, s.Behind...), Takes: found.Takes, Apart: found.Apart, Confined: map[string]bool{}}}
 	for _, name := range found.Given {
 		if err := storage.Admit(from, name); err != nil {
 			return nil, err
@@ -195,7 +195,11 @@ func (s *Set) references(ctx context.Context, from storage.Store, root storage.O
 	}
 	f := s.linked(ctx, storage.Lend(root), from)
 	defer f.Close()
-	return raster.ScopeOf(f)
+	found, err := raster.ScopeOf(f)
+	if len(s.Behind) > 0 && (found == nil || err != nil) { // only the reader knows the format
+		return new(raster.Scope), nil
+	}
+	return found, err
 }
 
 // All yields the files that exist now, always in the same order. Chunks and tiles on the web are left out.
@@ -250,7 +254,7 @@ func (s *Set) files(ctx context.Context, from storage.Store, wanted func(name st
 
 // summarise returns a Set of the given files. The scope must be known unless they begin with an error.
 func (s *Set) summarise(files iter.Seq2[storage.Info, error]) (*Set, error) {
-	now, sum, exact := &Set{Root: s.Root, Dir: s.Dir, List: s.List, Single: s.Single}, sha256.New(), sha256.New()
+	now, sum, exact := &Set{Root: s.Root, Dir: s.Dir, List: s.List, Behind: s.Behind, Single: s.Single}, sha256.New(), sha256.New()
 	folder, _ := path.Split(s.Root)
 	var b []byte
 	for f, err := range files {

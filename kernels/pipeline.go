@@ -13,6 +13,8 @@ type Pipeline struct {
 	last  puller
 	final *node // the last op, or nil
 	block int   // number of rows computed at a time
+
+	paint func(y int, rows [][]byte) // fills empty space; may be nil
 }
 
 // Reader fills dst, one slice for each row, with the rows of the stage's input that start at y.
@@ -57,7 +59,7 @@ func newPipeline(s Stage, last puller) *Pipeline {
 		}
 		last = puller{height: step.Out.Height, fill: final.fill}
 	}
-	return &Pipeline{last: last, final: final, block: blockOf(s)}
+	return &Pipeline{last: last, final: final, block: blockOf(s), paint: s.painter()}
 }
 
 // stepBytes is an upper limit for the scratch memory of most ops, which work on strips of columns.
@@ -183,6 +185,9 @@ func (p *Pipeline) Run(out Rows, dst [][]byte) error {
 		rows := Rows{y, min(y+p.block, out.Hi)}
 		if err := p.last.fill(rows, dst[y-out.Lo:rows.Hi-out.Lo]); err != nil {
 			return err
+		}
+		if p.paint != nil {
+			p.paint(y, dst[y-out.Lo:rows.Hi-out.Lo])
 		}
 	}
 	return nil

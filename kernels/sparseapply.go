@@ -24,7 +24,12 @@ type sparseRun struct {
 // fill a vector.
 const runPixels = 64
 
-// bindSparse is Bind for some pixels of the result. Ops that cannot leave out columns compute all.
+// wholeRuns extends columns to multiples of runPixels.
+func wholeRuns(r Rows) Rows {
+	return Rows{r.Lo &^ (runPixels - 1), (r.Hi + runPixels - 1) &^ (runPixels - 1)}
+}
+
+// bindSparse is Bind for some pixels of the result. Ops that cannot leave out columns compute whole rows.
 func (s Step) bindSparse(needed Sparse) Applier {
 	reach, isFilter := besideOf(s.Op)
 	a := &sparseApplier{Step: s, needed: needed, reach: reach}
@@ -34,10 +39,30 @@ func (s Step) bindSparse(needed Sparse) Applier {
 	case *down, halved, crop:
 	default:
 		if !isFilter {
-			return op.Bind(s.In)
+			return sparseRows(op.Bind(s.In), needed)
 		}
 	}
 	return a
+}
+
+// rowSkipper leaves out the rows of which nothing is needed.
+type rowSkipper struct {
+	Applier
+	needed Sparse
+}
+
+func sparseRows(a Applier, needed Sparse) Applier {
+	if _, ok := a.(*sideBySideApplier); ok { // a Watcher looks for it
+		return a
+	}
+	return rowSkipper{a, needed}
+}
+
+// Apply implements Applier.
+func (a rowSkipper) Apply(dst, src [][]byte, out Rows) {
+	if len(a.needed(out)) > 0 {
+		a.Applier.Apply(dst, src, out)
+	}
 }
 
 // Apply implements Applier.
@@ -64,8 +89,7 @@ func columnsOf(to, rows [][]byte, columns Rows, s Shape) [][]byte {
 func (a *sparseApplier) turnTo(columns []Rows) {
 	var wide []Rows
 	for _, run := range columns {
-		run = run.Grow(a.reach).Clamp(a.Out.Width)
-		wide = append(wide, Rows{run.Lo - run.Lo%runPixels, (run.Hi + runPixels - 1) / runPixels * runPixels}.Clamp(a.Out.Width))
+		wide = append(wide, wholeRuns(run.Grow(a.reach)).Clamp(a.Out.Width))
 	}
 	a.columns, a.runs = columns, a.runs[:0]
 	for _, out := range Merged(wide) {

@@ -29,6 +29,7 @@ type Stage struct {
 	notices []notice   // see Notices
 	// sparse, unless nil, returns what is needed of the input of each step up to a Grid, and of their result.
 	sparse func() []Sparse
+	empty  *emptiness // see Within
 }
 
 // Floated returns the first type of samples that the stages make float32, because operations do not compute with it.

@@ -135,8 +135,10 @@ func TestChangesCostNothing(t *testing.T) {
 			stack := seed%3 == 0
 			if stack {
 				job = anyStack(t, rng, perhapsAlongZ(rng, job.Ops))
+			} else if seed%6 == 1 {
+				job = anySparse(t, rng)
 			}
-			want := run(t, job, setup{size: 1})
+			want := run(t, whole(job), setup{size: 1})
 			job.TileRows, job.Threads, job.Memory = []int{0, 1, 2, 7}[rng.IntN(4)], 1+rng.IntN(2), int64(rng.IntN(2))
 			job.Checkpoint = checkpoint.Options{Mode: []string{checkpoint.Off, checkpoint.Every}[rng.IntN(2)], Every: time.Hour, Dir: t.TempDir(), Name: "a"}
 			c := newChanging(t, job)

@@ -29,6 +29,9 @@ func (r *Rank) compute(ctx context.Context, g *errgroup.Group, stage int, from s
 		g.Go(func() error {
 			w := &laneWork{Rank: r, lane: lane, stage: stage, reader: &readers[lane], take: take}
 			defer w.end()
+			if r.image.Sections != nil {
+				return w.runSections(ctx, runs)
+			}
 			if r.isTall() {
 				return w.runRegions(ctx, runs)
 			}

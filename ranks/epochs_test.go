@@ -195,13 +195,16 @@ func TestDeathsDoNotMatter(t *testing.T) {
 			if seed%3 == 0 {
 				job = anyStack(t, rng, perhapsAlongZ(rng, job.Ops))
 				path = job.Input.Name
+			} else if seed%6 == 1 {
+				job = anySparse(t, rng)
+				path = job.Input.Name
 			}
 			key := fmt.Sprint(path, job.Ops, job.Format)
 			mu.Lock()
 			want := wants[key]
 			mu.Unlock()
 			if want == nil {
-				want = run(t, job, setup{size: 1})
+				want = run(t, whole(job), setup{size: 1})
 				mu.Lock()
 				wants[key] = want
 				mu.Unlock()

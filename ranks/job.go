@@ -50,6 +50,9 @@ type Job struct {
 	// Large is the number of pixels beyond which all ranks may share a plane of a stack that needs a decision.
 	Large int64 `json:"large,omitempty"`
 
+	// Section is the argument of recipe.Picture.InSections, or WholeRows.
+	Section int `json:"section,omitempty"`
+
 	TileRows int `json:"tile_rows"` // 0: chosen by the head
 	Threads  int `json:"threads"`   // lanes per rank
 	Shrink   int `json:"shrink"`    // number of times to halve the tile height, to save memory
@@ -64,6 +67,9 @@ type Job struct {
 	// Sink, unless nil, replaces sink.New.
 	Sink func(sink.Config) sink.Sink `json:"-"`
 }
+
+// WholeRows is for a job whose checkpoints were made without sections.
+const WholeRows = -1
 
 // check returns an error unless Ranks and Head match a world of the given size.
 func (j Job) check(size int) error {
@@ -130,7 +136,7 @@ func (id *InputID) Check(f storage.File) error {
 // Inspect reads the header of the job's input from f and returns the job's Picture. It checks
 // everything that can be checked before a rank starts. A *raster.InputError means that the input is
 // wrong, any other error that the options are. It replaces the operation trim, as recipe.Recipe.Trim does,
-// and reads the mask.
+// reads the mask, and looks for empty space.
 func (j *Job) Inspect(ctx context.Context, f storage.File) (*recipe.Picture, error) {
 	o := j.readOptions()
 	if j.Memory > 0 {
@@ -150,6 +156,12 @@ func (j *Job) Inspect(ctx context.Context, f storage.File) (*recipe.Picture, err
 	if err != nil {
 		return p, err
 	}
+	if err := j.FindEmptySpace(p, in); err != nil {
+		return nil, err
+	}
+	if j.Occupied != nil {
+		return j.Describe(info, in.Reading())
+	}
 	if notices, err = j.ReadMask(p, in); err != nil {
 		return nil, err
 	}
@@ -159,7 +171,11 @@ func (j *Job) Inspect(ctx context.Context, f storage.File) (*recipe.Picture, err
 
 // Describe is recipe.Request.Describe for this job.
 func (j Job) Describe(info raster.Info, reading raster.Reading) (*recipe.Picture, error) {
-	return j.request().Describe(info, reading)
+	p, err := j.request().Describe(info, reading)
+	if err != nil || j.Section == WholeRows {
+		return p, err
+	}
+	return p.InSections(j.Section), nil
 }
 
 // DescribeAgain is recipe.Request.DescribeAgain for this job.

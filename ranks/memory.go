@@ -134,6 +134,9 @@ func (j Job) MinMemory(p *recipe.Picture, size int) int64 {
 	if p.Stack != nil {
 		return j.MinMemory(j.largest(p), size) + stackBytes(p)
 	}
+	if p.Sections != nil {
+		return j.MinMemory(p.Sections.Form, size) + eachChunkRow*int64(p.Output.Planes().Len())
+	}
 	encoder := p.Output.Encoder()
 	var most, decisions int64
 	for i, s := range p.Stages {
@@ -172,6 +175,9 @@ func (j Job) MinMemory(p *recipe.Picture, size int) int64 {
 
 // largest returns the form of a picture that needs most memory.
 func (j Job) largest(p *recipe.Picture) (largest *recipe.Picture) {
+	if p.Sections != nil {
+		return p.Sections.Form
+	}
 	var most int64
 	for _, form := range p.Forms() {
 		if n := j.MinMemory(form, 1); n > most {
@@ -181,9 +187,11 @@ func (j Job) largest(p *recipe.Picture) (largest *recipe.Picture) {
 	return largest
 }
 
+// The memory of the lists of planes and chunk rows is about so many bytes for each.
+const eachPlane, eachChunkRow = 384, 256
+
 // stackBytes returns about how much memory the lists of a stack's planes and chunk rows take.
 func stackBytes(p *recipe.Picture) int64 {
-	const eachPlane, eachChunkRow = 384, 256
 	return eachPlane*int64(max(p.Stack.Input.Count, p.Stack.Result.Count)) + eachChunkRow*int64(p.Stack.Out.Len())
 }
 

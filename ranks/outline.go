@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"halorun/internal/recipe"
-	"halorun/internal/rowset"
 	"halorun/kernels"
 	"halorun/ranks/plan"
 	"halorun/ranks/sink"
@@ -14,6 +13,8 @@ import (
 type Outline struct {
 	Lanes  int            `json:"lanes"` // per rank
 	Stages []StageOutline `json:"stages"`
+	// Sections is the number of ranges of columns, if the picture has them. The rows of each one then count.
+	Sections int `json:"sections,omitempty"`
 }
 
 // StageOutline is the summary of one stage that ranks compute.
@@ -38,29 +39,39 @@ type Share struct {
 func (j Job) Outline(p *recipe.Picture, hosts int) Outline {
 	n := max(1, j.Ranks)
 	known := plan.Job{Input: plan.Input{Readers: make([]bool, n)}, Output: sink.Demands(j.forSink(p), hosts > 1)}
-	plan := plan.Decide(j.forPlanner(p, known, hosts > 1))
-	o := Outline{Lanes: plan.Lanes}
+	planned, o := p, Outline{Lanes: j.lanes()}
+	if p.Sections != nil {
+		planned, known.Plane, known.Regions = p.Sections.Tall, plan.AllPlanes, p.Sections.Tall.Orders
+		o.Sections = p.Sections.Shape.Sections()
+	}
+	plan := plan.Decide(j.forPlanner(planned, known, hosts > 1))
 	ops := p.StageOps()
 	for i, s := range plan.Stages[p.First : p.LastStage()+1] {
 		stage := StageOutline{Ops: ops[p.First+i], TileRows: s.TileRows}
 		for rank := range n {
-			stage.Ranks = append(stage.Ranks, shareOf(s.LanesOf(rank, plan.Lanes), s.TileRows))
+			stage.Ranks = append(stage.Ranks, shareOf(p, slices.Concat(s.LanesOf(rank, plan.Lanes)...), s.TileRows))
 		}
 		o.Stages = append(o.Stages, stage)
 	}
 	return o
 }
 
-// shareOf returns the summary of one rank's lanes.
-func shareOf(lanes [][]kernels.Rows, tileRows int) Share {
-	tiles := rowset.Cut(slices.Concat(lanes...), tileRows)
-	slices.SortFunc(tiles, func(a, b kernels.Rows) int { return a.Lo - b.Lo })
-	if len(tiles) == 0 {
-		return Share{}
+// shareOf returns the summary of one rank's runs.
+func shareOf(p *recipe.Picture, runs []kernels.Rows, tileRows int) (s Share) {
+	add := func(rows kernels.Rows) {
+		if s.Rows == 0 {
+			s.Lo = rows.Lo
+		}
+		s = Share{min(s.Lo, rows.Lo), max(s.Hi, rows.Hi), s.Rows + rows.Len(), s.Tiles + (rows.Len()+tileRows-1)/tileRows}
 	}
-	s := Share{Lo: tiles[0].Lo, Hi: tiles[len(tiles)-1].Hi, Tiles: len(tiles)}
-	for _, t := range tiles {
-		s.Rows += t.Len()
+	for _, run := range runs {
+		if p.Sections == nil {
+			add(run)
+			continue
+		}
+		for _, rows := range p.Sections.Regions(run) {
+			add(rows)
+		}
 	}
 	return s
 }

@@ -70,7 +70,10 @@ func (r *Rank) prepare(ctx context.Context, again bool) error {
 	}
 	if r.image.Stack != nil {
 		r.chooseSubject(&known.Output, claims, again)
+	} else if r.image.Sections != nil {
+		known.Output.Done = r.image.Sections.Numbers(known.Output.Done)
 	}
+	r.tally.skip(known.Output.Empty, r.image.Sections)
 	if err := r.describePlane(ctx); err != nil {
 		return err
 	}
@@ -195,9 +198,13 @@ func (r *Rank) openSink() {
 		r.ledger.Distinguish("outlines")
 	}
 	c := r.job.forSink(p)
-	if p.Stack == nil {
+	switch {
+	case p.Sections != nil:
+		r.ledger.Distinguish(fmt.Sprint("sections of ", p.Output.Section))
+		r.turnTo(subject{picture: p.Sections.Tall, plane: plan.AllPlanes})
+	case p.Stack == nil:
 		r.turnTo(subject{picture: p})
-	} else if p.HasTable() {
+	case p.HasTable():
 		c.Table, c.TableAt = r.joinTables, p.Stack.TableAt
 	}
 	if r.world.IsHead() {
@@ -226,8 +233,10 @@ func (r *Rank) openSink() {
 // forSink describes the job's OUTPUT.
 func (j Job) forSink(p *recipe.Picture) sink.Config {
 	last := len(p.Stages) - 1
-	return sink.Config{
+	c := sink.Config{
 		Output: p.Output, File: j.Output.draft(), Stage: last, Lanes: j.lanes(), Fsync: j.Fsync,
 		Reserve: j.Caller.Workers != nil, FromCode: p.Stages[last].Grid() != nil, SequentialInput: !p.Direct,
 	}
+	c.Occupied, c.Blank = p.Stages[last].Occupies()
+	return c
 }

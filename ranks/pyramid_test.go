@@ -59,7 +59,7 @@ func TestSamePyramid(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			rng := rand.New(rand.NewPCG(seed, 79))
-			in, width, height := filepath.Join(t.TempDir(), "in.ppm"), 1+rng.IntN(50), max(1, 16*rng.IntN(20)+rng.IntN(4)-1)
+			in, width, height := filepath.Join(t.TempDir(), "in.ppm"), 1+rng.IntN(100), max(1, 16*rng.IntN(20)+rng.IntN(4)-1)
 			picture(t, in, width, height, 1+2*rng.IntN(2), seed)
 			job := ranks.Job{Input: ranks.File{Name: in, Path: in}}
 			kind := rng.IntN(3)
@@ -76,6 +76,9 @@ func TestSamePyramid(t *testing.T) {
 			if rng.IntN(2) == 0 {
 				job.Ops = []string{"blur:size=3"}
 			}
+			if kind == 1 && rng.IntN(2) == 0 {
+				job.Section = 1
+			}
 			size := 1 + rng.IntN(6)
 			s := setup{
 				size: size, head: rng.IntN(size + 1), threads: 1 + rng.IntN(3), tileRows: []int{0, 1, 5, 40}[rng.IntN(4)], private: rng.IntN(2) == 0,
@@ -85,7 +88,7 @@ func TestSamePyramid(t *testing.T) {
 			if !bytes.Equal(run(t, job, s), written(t, job)) {
 				t.Errorf("%d×%d, input %d, %+v, %+v: the files differ", width, height, kind, job.Recipe, s)
 			}
-			if most := int64((width + 31) / 32 * 32 * ((height + 15) / 16 * 16)); kind > 0 && !s.eager && len(job.Ops) == 1 && s.decoded() > most {
+			if most := int64((width + 31) / 32 * 32 * ((height + 15) / 16 * 16)); kind > 0 && job.Section == 0 && !s.eager && len(job.Ops) == 1 && s.decoded() > most {
 				t.Errorf("%d×%d, input %d, %+v, %+v: %d pixels were decoded", width, height, kind, job.Recipe, s, s.decoded())
 			}
 		})

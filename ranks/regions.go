@@ -125,26 +125,15 @@ func (w *laneWork) computeRegion(ctx context.Context, l *recipe.Lane, feed *reci
 		tileRows = min(tileRows, tilesize.Rows(p.Stages[len(p.Stages)-1]))
 	}
 	steps := w.stepsIn(region, tileRows)
-	tiles := make([]kernels.Rows, len(steps))
-	for i, s := range steps {
-		tiles[i] = s.Tile
+	for i := 0; !p.Streams() && i < len(steps)-1; i++ {
+		steps[i].Ends = false // the rest of a plane would cost as much as all of it
 	}
-	l.Put = func(_ int, rows [][]byte) error {
-		s := steps[0]
-		steps = steps[1:]
-		s.Ends = s.Ends && (p.Streams() || len(steps) == 0) // the rest of a plane would cost as much as all of it
-		w.countTile(0, kernels.Rows{Lo: number, Hi: number + s.Counted.Len()})
-		number += s.Counted.Len()
-		if _, err := w.finish(s, stack.Out.Top(region.Plane), rows); err != nil || len(steps) == 0 {
-			return err
-		}
-		return w.begin(ctx)
-	}
+	l.Put = w.stepper(ctx, steps, number, stack.Out.Top(region.Plane))
 	if err := w.begin(ctx); err != nil {
 		return err
 	}
 	began := time.Now()
-	if err := stack.Compute(ctx, l, feed, region, tiles); err != nil {
+	if err := stack.Compute(ctx, l, feed, region, plan.TilesOf(steps)); err != nil {
 		return err
 	}
 	if feed.Copied {
@@ -152,4 +141,19 @@ func (w *laneWork) computeRegion(ctx context.Context, l *recipe.Lane, feed *reci
 	}
 	w.tally.work(region.Plane, time.Since(began), region.Hi == p.Output.Height)
 	return nil
+}
+
+// stepper returns the Put of a lane that computes steps. The plan has the given number for their first row, and the sink
+// has top for row 0.
+func (w *laneWork) stepper(ctx context.Context, steps []plan.Step, number, top int) func(int, [][]byte) error {
+	return func(_ int, rows [][]byte) error {
+		s := steps[0]
+		steps = steps[1:]
+		w.countTile(0, kernels.Rows{Lo: number, Hi: number + s.Counted.Len()})
+		number += s.Counted.Len()
+		if _, err := w.finish(s, top, rows); err != nil || len(steps) == 0 {
+			return err
+		}
+		return w.begin(ctx)
+	}
 }

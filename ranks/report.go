@@ -92,12 +92,12 @@ func (r *Rank) Result() *Result {
 	res.Tried = r.tried
 	r.mu.Unlock()
 	res.Kept, res.Checkpoint = ledger.Status()
-	res.Rows = r.meter.Rows.Load()
 	ahead := r.rowsAhead()
 	r.tally.mu.Lock()
 	defer r.tally.mu.Unlock()
 	m := &r.tally
 	_, res.Damage = m.reading()
+	res.Rows = r.meter.Rows.Load() / int64(max(1, m.sections))
 	res.Planned, res.TileRows, res.Computed = m.planned, m.tileRows, m.computed.Load()
 	res.All, res.Epoch, res.Left, res.Since = m.all, m.epoch, m.left, res.Computed-m.before+ahead
 	res.Resumed, res.Finished, res.PlaneSeconds, res.Notices = m.resumed, slices.Clone(m.finished), maps.Clone(m.seconds), m.notices

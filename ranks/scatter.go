@@ -23,6 +23,9 @@ import (
 // neighbours their halo. Otherwise each rank reads or receives its halo with its tiles.
 func (r *Rank) scatter(ctx context.Context, use func(context.Context, supply) error) error {
 	return r.withInput(ctx, func(ctx context.Context) error {
+		if r.image.Sections != nil {
+			return r.scatterSections(ctx, use)
+		}
 		if r.isTall() {
 			return r.scatterRegions(ctx, use)
 		}

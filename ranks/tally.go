@@ -41,6 +41,18 @@ type tally struct {
 	// it.
 	all, left, before int64
 	whole             int // all rows that passed can count
+	empty             int // rows of the last stage that need no work
+	sections          int // how many rows of the plan make one of OUTPUT; 0 means 1
+}
+
+// skip notes the rows of OUTPUT that are empty space. sections may be nil.
+func (t *tally) skip(rows int, sections *recipe.Sections) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.empty = rows
+	if sections != nil {
+		t.sections = sections.Shape.Sections()
+	}
 }
 
 // plan stores the numbers of an epoch's plan, and those of the first plan permanently.
@@ -51,7 +63,7 @@ func (t *tally) plan(picture *recipe.Picture, first int, p plan.Plan, epoch uint
 	if !p.Needs(0) && t.tileRows > 0 {
 		return // a plan without work does not show which stages were computed
 	}
-	t.all, t.whole = 0, recipe.RowsOf(picture.Stages[first:])
+	t.all, t.whole = -int64(t.empty), recipe.RowsOf(picture.Stages[first:])-t.empty
 	tileRows := 1
 	for i, s := range p.Stages {
 		stage := picture.Stages[i]

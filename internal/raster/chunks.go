@@ -19,6 +19,8 @@ type chunks struct {
 	keeps          int64                              // the most memory that read keeps between calls, out of Options.Memory
 	packed         bool                               // they are compressed
 	inOrder        bool                               // rows should be read from top to bottom
+	// stored, unless nil, returns areas outside of which all pixels are the same, if it knows them. They may overlap.
+	stored func() (areas []image.Rectangle, known bool)
 }
 
 // source describes all columns of a picture to a cache.
@@ -66,7 +68,7 @@ func (s *chunkStream) Close() error {
 // mirrored returns the chunks of the upright picture, for the orientations 2 to 4.
 func (b chunks) mirrored(from *Reader, orientation int) *chunks {
 	b.read = func(x, y int, dst [][]byte) error { return from.readMirrored(orientation, x, y, dst) }
-	b.prefetch = from.prefetchMirrored(orientation)
+	b.prefetch, b.stored = from.prefetchMirrored(orientation), nil
 	if b.Any() && mirrors(orientation) {
 		b.Left = (b.Width - from.info.Width%b.Width) % b.Width
 	}
@@ -80,6 +82,7 @@ func (b chunks) mirrored(from *Reader, orientation int) *chunks {
 func (b chunks) transposed(from *Reader, orientation int) *chunks {
 	stored, n := b.mirrored(from, [...]int{1, 4, 3, 2}[orientation-transposed]), from.info.PixelBytes()
 	b.Grid = chunkrows.Grid{Width: stored.Height, Height: stored.Width, Left: stored.Top, Top: stored.Left}
+	b.stored = nil
 	if stored.prefetch != nil {
 		b.prefetch = func(a image.Rectangle, v *storage.Prefetch) {
 			stored.prefetch(image.Rect(a.Min.Y, a.Min.X, a.Max.Y, a.Max.X), v)

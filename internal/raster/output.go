@@ -51,6 +51,7 @@ type Output struct {
 
 	KeepsAll bool `json:",omitempty"` // as in Options
 
+	Section     int           `json:"-"` // as in cascade.Shape
 	FromCode    bool          `json:"-"` // user code has chosen the type and the bands, and its rows are costly
 	Corrections []string      `json:"-"` // of Meta; see recipe.Revisions. Carry sets them.
 	Scratch     scratch.Maker `json:"-"` // for chunks, and compressed TIFFs written to a stream; may be nil if there is no stream

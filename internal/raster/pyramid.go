@@ -35,7 +35,8 @@ func (o Output) Chunks() cascade.Pyramid {
 		panic(err)
 	}
 	filter := cmp.Or(o.Filter, UsualFilter(o.Type, o.Palette != nil))
-	return cascade.Pyramid{Container: c, Shape: cascade.Shape{Layout: c.Layout(), Disjoint: o.FromCode && o.BlockZ == 0}, Samples: o.chunkSamples(), Filter: filter}
+	shape := cascade.Shape{Layout: c.Layout(), Disjoint: o.FromCode && o.BlockZ == 0, Section: o.Section, Grain: o.chunkSamples().Grain()}
+	return cascade.Pyramid{Container: c, Shape: shape, Samples: o.chunkSamples(), Filter: filter}
 }
 
 func (o Output) chunkSamples() pyramid.Samples {

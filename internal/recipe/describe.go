@@ -182,6 +182,7 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	p.Output.FromCode = p.RunsCode()
 	if err = p.Output.Check(); err == nil {
 		p.aroundGrid(q.Stream)
+		p.leaveEmpty(q.Occupied)
 	}
 	return p, err
 }

@@ -22,6 +22,8 @@ type Picture struct {
 	Untried bool
 	Caller  Caller
 	Stack   *Stack // nil unless the picture is the first plane of a stack
+	// Sections is nil unless InSections has divided the picture.
+	Sections *Sections
 	// Orders has the numbering of each stage if the picture is Tall, and Volume the argument of that method.
 	Orders []*regions.Order
 	Volume *Volume

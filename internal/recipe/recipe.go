@@ -41,6 +41,8 @@ type Recipe struct {
 	Crops [][]string `json:"crops,omitempty"`
 	// Skips is the result of ReadMask.
 	Skips *Skips `json:"skips,omitempty"`
+	// Occupied is the result of FindEmptySpace.
+	Occupied *kernels.Occupied `json:"occupied,omitempty"`
 	// Results are those of TryAll.
 	Results []Kind `json:"results,omitempty"`
 	// Parent is nil unless OUTPUT lies among the labels of an OME-Zarr.

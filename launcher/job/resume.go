@@ -27,6 +27,7 @@ import (
 	"halorun/kernels"
 	"halorun/launcher/jobs"
 	"halorun/launcher/observe/messages"
+	"halorun/ranks"
 	"halorun/ranks/checkpoint"
 	"halorun/ranks/checkpoint/ledger"
 )
@@ -69,6 +70,9 @@ func (r *run) openRecord(ctx context.Context, p *picture) (*jobRecord, error) {
 	if err := r.initRecord(ctx, k); err != nil {
 		return nil, err
 	}
+	if !k.job.Sections {
+		p.job.Section = ranks.WholeRows
+	}
 	if set := p.job.Input.Links; set != nil && k.job.Links.Began > 0 {
 		set.Began = k.job.Links.Began // of the first attempt
 	}
@@ -104,7 +108,7 @@ func (r *run) describe(ctx context.Context, p *picture) (*jobs.Job, error) {
 	j := &jobs.Job{
 		ID: r.report.Job, Begun: time.Now(), Version: version.Build(), Ops: p.Ops,
 		Size: input.Size, ModTime: time.Unix(0, input.ModTime), Sample: input.Sample, Rows: p.Rows(),
-		Revisions: p.Revisions(), Sent: r.Launch.Send.Sums(),
+		Revisions: p.Revisions(), Sent: r.Launch.Send.Sums(), Sections: p.Sections != nil,
 	}
 	j.Sample = append(slices.Clip(j.Sample), p.Input.Files...)
 	j.Revisions["checkpoints"] = ledger.Version - 1 // jobs without this entry have version 1

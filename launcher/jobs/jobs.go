@@ -50,6 +50,9 @@ type Job struct {
 	Rows    int64               `json:"rows"`   // of OUTPUT
 	Done    int64               `json:"done"`   // rows of OUTPUT that are done
 
+	// Sections says that the checkpoints are for ranges of columns. Earlier releases had only whole rows.
+	Sections bool `json:"sections,omitempty"`
+
 	// Links describes all files of an INPUT that has several. Size, ModTime and Sample are those of its root file.
 	Links Links `json:"links,omitzero"`
 

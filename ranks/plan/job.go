@@ -51,6 +51,7 @@ type Output struct {
 
 	Writers []bool           // as in Plan
 	Done    rowset.Set       // as in Plan
+	Empty   int              // how many rows of Done are empty space, which nobody has computed
 	Held    [][]kernels.Rows // by member: rows that it has but OUTPUT lacks, in any order
 }
 

@@ -14,6 +14,15 @@ type Step struct {
 	Ends    bool         // nothing is lost if the lane stops after it
 }
 
+// TilesOf returns those of some steps.
+func TilesOf(steps []Step) []kernels.Rows {
+	tiles := make([]kernels.Rows, len(steps))
+	for i, s := range steps {
+		tiles[i] = s.Tile
+	}
+	return tiles
+}
+
 // StepsOf returns the tiles of a lane from top to bottom.
 func (p Stage) StepsOf(lane int) (steps []Step) {
 	if p.steps != nil {
@@ -57,7 +66,7 @@ func (p *Stage) Widen(member, lanes int, shape cascade.Shape) {
 // StepsIn cuts a run of whole chunk rows into tiles. The last tile of each ends with the last row that it needs.
 func StepsIn(run kernels.Rows, tileRows int, shape cascade.Shape) (steps []Step) {
 	height := shape.Chunk.Height
-	needs := func(row int) pyramid.Span { return shape.Needs(cascade.ChunkRow{Row: row}) }
+	needs := func(row int) pyramid.Span { return shape.Needs(shape.InSection(0, row)) }
 	next, counted := needs(run.Lo/height).Lo, run.Lo
 	for _, chunkRow := range rowset.Cut(rowset.Set{run}, height) {
 		end := needs(chunkRow.Lo / height).Hi

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"halorun/internal/codec/pyramid"
 	"halorun/internal/raster"
 	"halorun/internal/raster/cascade"
 	"halorun/internal/rowset"
@@ -39,6 +40,11 @@ type levels struct {
 func newLevels(m *member) *levels {
 	// Fragments take less than a chunk row for each lane. Encoded chunks only wait for a disk, so few need memory.
 	shape := m.Output.Planes()
+	if m.Occupied != nil {
+		shape.LeaveEmpty(func(rows, columns pyramid.Span) bool {
+			return m.Occupied.Touches(kernels.Area{Rows: kernels.Rows(rows), Columns: kernels.Rows(columns)})
+		}, m.Blank)
+	}
 	items := int64(m.Lanes)*shape.ChunkRowBytes() + raster.ChunksBudget
 	if shape.Deep() { // the fragments of a whole slab wait for the next one, and would fill any memory
 		items = min(items, 2*raster.ChunksBudget)
@@ -72,19 +78,32 @@ func (s *levels) Open(ctx context.Context, g *group.Group, resumed bool) (o plan
 		return o, nil
 	}
 	s.todo = s.cascade.Missing(have)
-	for plane := 0; resumed && plane < s.cascade.Count(); plane++ {
+	for plane := 0; (resumed || s.Occupied != nil) && plane < s.cascade.Count(); plane++ {
 		lacksTable := func(plane int) bool { return !have(cascade.TableOf(s.TableAt(plane))) }
-		if s.Table != nil && slices.ContainsFunc(s.cascade.Slab(plane), lacksTable) {
-			continue
-		}
-		p, top := s.cascade.Of(plane), s.cascade.Top(plane)
-		for row := range p.ChunkRows(0) {
-			if !s.todo.Wants(s.cascade.ChunkRowOf(plane, row)) {
-				o.Done = o.Done.With(kernels.Rows{Lo: top + row*p.Chunk.Height, Hi: top + min((row+1)*p.Chunk.Height, p.Levels[0].Height)})
-			}
+		if s.Table == nil || !slices.ContainsFunc(s.cascade.Slab(plane), lacksTable) {
+			s.addDone(&o, plane)
 		}
 	}
 	return o, s.to.open(resumed)
+}
+
+// addDone adds the rows of a plane that no chunk row needs any more.
+func (s *levels) addDone(o *plan.Output, plane int) {
+	p := s.cascade.Of(plane)
+	height := p.Levels[0].Height
+	for section := range p.Sections() {
+		top := s.cascade.Top(plane) + section*height
+		for row := range p.ChunkRows(0) {
+			b := s.cascade.ChunkRowOf(plane, section, row)
+			rows := kernels.Rows{Lo: top + row*p.Chunk.Height, Hi: top + min((row+1)*p.Chunk.Height, height)}
+			if !s.todo.Wants(b) {
+				o.Done = o.Done.With(rows)
+			}
+			if s.cascade.IsEmpty(b) {
+				o.Empty += rows.Len()
+			}
+		}
+	}
 }
 
 // itemClaim is what a member has before a plan.
@@ -277,7 +296,7 @@ func (s *levels) Finish(ctx context.Context) error {
 				return err
 			}
 		}
-		all, err := s.placePieces(ctx, s, s.to, slices.Collect(s.ownKeys), nil)
+		all, err := s.placePieces(ctx, s, s.to, slices.AppendSeq(slices.Collect(s.ownKeys), s.emptyKeys), nil)
 		if err != nil {
 			return err
 		}
@@ -322,6 +341,19 @@ func compareRows(a, b cascade.ChunkRow) int {
 func (s *levels) ownKeys(yield func(int) bool) {
 	for _, k := range s.items() {
 		if k.IsChunks() && !yield(s.cascade.Number(k.ChunkRow)) {
+			return
+		}
+	}
+}
+
+// emptyKeys yields this member's share of the pieces that are empty space.
+func (s *levels) emptyKeys(yield func(int) bool) {
+	if s.Occupied == nil || s.group.Rank() >= s.group.Staying() {
+		return
+	}
+	share := func(rank int) int { return s.count() * rank / s.group.Staying() }
+	for key := share(s.group.Rank()); key < share(s.group.Rank()+1); key++ {
+		if s.cascade.IsEmpty(s.cascade.At(key)) && !yield(key) {
 			return
 		}
 	}

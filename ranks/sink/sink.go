@@ -36,7 +36,7 @@ type Sink interface {
 type Lanes func(ctx context.Context, g *errgroup.Group, take Consumer)
 
 // Consumer receives a computed tile from a lane, and returns memory for the rows of its next tile. rows may be more
-// than the tile has. The rows of a stack are numbered plane by plane.
+// than the tile has. The rows of a stack are numbered plane by plane, and those of sections one section after the other.
 type Consumer func(lane int, tile kernels.Rows, rows [][]byte) (next [][]byte, err error)
 
 // Config describes OUTPUT, and the process that writes it.
@@ -52,6 +52,9 @@ type Config struct {
 	FromCode bool
 	// SequentialInput means that tiles are dealt in turn, so no rank has a long run of them.
 	SequentialInput bool
+	// Occupied, unless nil, says that all other pixels of a picture are Blank.
+	Occupied kernels.Sparse
+	Blank    []byte
 
 	SpillBytes    int64 // memory for what waits for its place; the rest goes to a scratch file
 	ChunkRowBytes int64 // memory in which all lanes together collect their chunk rows

@@ -105,7 +105,9 @@ func vectorsFor(lanes, channels int) vectors {
 }
 
 // part returns the number of pixels in a part, which has whole blocks.
-func (a *averager) part() int { return max(8, partSamples/a.Channels&^7) }
+func (a *averager) part() int { return partPixels(a.Channels) }
+
+func partPixels(channels int) int { return max(8, partSamples/channels&^7) }
 
 // three returns the places and weights of three terms for c. It repeats a place instead of giving a weight of 0,
 // which would turn an infinite sample into NaN.

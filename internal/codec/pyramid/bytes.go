@@ -26,9 +26,13 @@ type byteAverager struct {
 // byteRounder is a half, and the mean of what the products of a result lose.
 const byteRounder = 128 + 3
 
+func (s Samples) hasByteAverager() bool {
+	return s.Type == dtype.Uint8 && s.Channels <= 4 && !(s.Alpha && s.Channels == 3)
+}
+
 // newByteAverager returns nil if the samples need an averager.
 func newByteAverager(s Samples, across axis) *byteAverager {
-	if s.Type != dtype.Uint8 || s.Channels > 4 || s.Alpha && s.Channels == 3 {
+	if !s.hasByteAverager() {
 		return nil
 	}
 	b := &byteAverager{Samples: s, across: across, nodata: gapOf[uint8](s), third: s.Channels}

@@ -42,7 +42,32 @@ const mostSources = 3 * 3
 
 // Reducer returns the one that makes the level after the given one.
 func (l Layout) Reducer(s Samples, f Filter, from int) *Reducer {
-	r := NewReducer(s, f, l.Rounding, l.Levels[from])
+	return l.ReducerOf(s, f, from, Span{0, l.Levels[from+1].Width})
+}
+
+// Grain returns a number of pixels. The results in a run of so many may depend on each other, by a rounding.
+func (s Samples) Grain() int {
+	if s.hasByteAverager() && (s.Alpha || s.Nodata != "") {
+		return partPixels(s.Channels)
+	}
+	return 1
+}
+
+// SourceColumns returns the columns of a level from which some of the next one are made. grain is that of the samples.
+func (l Layout) SourceColumns(from int, columns Span, grain int) Span {
+	width := l.Levels[from].Width
+	if grain > 1 { // the choice of the arithmetic always looks one pixel further
+		return Span{2 * columns.Lo, min(2*columns.Hi+1, width)}
+	}
+	return l.Rounding.Sources(columns, width)
+}
+
+// ReducerOf is Reducer for some columns of the next level, which begin and end at multiples of the Grain or with the
+// level. Its source rows have their SourceColumns.
+func (l Layout) ReducerOf(s Samples, f Filter, from int, columns Span) *Reducer {
+	across := newAxis(l.Rounding, l.Levels[from].Width)
+	across.first, across.from, across.to = columns.Lo, l.SourceColumns(from, columns, s.Grain()).Len(), columns.Len()
+	r := newReducer(s, f, across, newAxis(l.Rounding, l.Levels[from].Height))
 	if l.Depth(from+1) < l.Depth(from) {
 		r.deep = newAxis(Down, l.Depth(from))
 	}
@@ -51,7 +76,11 @@ func (l Layout) Reducer(s Samples, f Filter, from int) *Reducer {
 
 // NewReducer returns the Reducer for the level after a picture of the given size.
 func NewReducer(s Samples, f Filter, r Rounding, from Size) *Reducer {
-	red := &Reducer{Samples: s, across: newAxis(r, from.Width), down: newAxis(r, from.Height)}
+	return newReducer(s, f, newAxis(r, from.Width), newAxis(r, from.Height))
+}
+
+func newReducer(s Samples, f Filter, across, down axis) *Reducer {
+	red := &Reducer{Samples: s, across: across, down: down}
 	switch {
 	case f == Nearest:
 		red.row = red.nearest
@@ -78,15 +107,16 @@ func (r *Reducer) RowOfPlane(dst []byte, z, y int, src [][]byte) {
 	r.row(dst[:r.across.to*r.PixelBytes()], src, r.down.cover(y), deep)
 }
 
-// axis is the width, the height or the depth of two levels.
+// axis is the width, the height or the depth of two levels, or a part of it.
 type axis struct {
-	from, to  int
-	stretched bool // a pixel covers parts of three
+	from, to   int
+	first, all int  // of the smaller level: where the part begins, and the whole side
+	stretched  bool // a pixel covers parts of three
 }
 
 func newAxis(r Rounding, from int) axis {
 	to := r.Half(from)
-	return axis{from, to, from > 2*to}
+	return axis{from: from, to: to, all: to, stretched: from > 2*to}
 }
 
 // cover has the parts of n planes, rows or columns that one of the next level covers, from twice its index on. They are
@@ -101,7 +131,7 @@ var onePlane = cover{1, [3]float64{1}}
 
 func (a axis) cover(i int) cover {
 	if a.stretched {
-		return cover{3, [3]float64{float64(a.to - i), float64(a.to), float64(i + 1)}}
+		return cover{3, [3]float64{float64(a.all - a.first - i), float64(a.all), float64(a.first + i + 1)}}
 	}
 	return cover{a.count(i), [3]float64{1, 1}}
 }

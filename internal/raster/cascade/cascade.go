@@ -16,7 +16,14 @@ type Pyramid struct {
 	Filter pyramid.Filter
 }
 
-func (p Pyramid) rowBytes(level int) int { return p.Levels[level].Width * p.PixelBytes() }
+// rowBytes returns the size of the longest row in a chunk row of a level.
+func (p Pyramid) rowBytes(level int) int {
+	width := p.Levels[level].Width
+	if p.Section > 0 {
+		width = min(width, p.Section+2)
+	}
+	return width * p.PixelBytes()
+}
 
 // thickest returns the most planes of a chunk.
 func (p Pyramid) thickest() int64 { return int64(p.Slab(0, 0).Len()) }
@@ -40,7 +47,7 @@ func (p Pyramid) ChunkRowBytes() int64 {
 
 // ChunkBytes returns the size of the largest chunk before it is encoded.
 func (p Pyramid) ChunkBytes() int64 {
-	return p.sheetBytes() / int64(p.Levels[0].Width) * int64(min(p.Chunk.Width+2, p.Levels[0].Width))
+	return p.sheetBytes() / int64(p.rowBytes(0)) * int64(min(p.Chunk.Width+2, p.Levels[0].Width)*p.PixelBytes())
 }
 
 // LaneBytes returns about how much memory a Lane takes besides its chunk row: chunks before, while and after they are
@@ -61,7 +68,8 @@ func (p Pyramid) LaneBytes() int64 {
 type Cascade struct {
 	*Planes
 	Items
-	create scratch.Maker
+	create    scratch.Maker
+	constants constants
 
 	mu    sync.Mutex
 	todo  Todo       // without the chunk rows that a Lane has begun

@@ -51,7 +51,7 @@ func wholeLevels(p Pyramid, planes [][][]byte) map[string][]byte {
 					name := plain{}.Name(pyramid.Chunk{Level: level, Slab: p.SlabOf(z), Row: y, Column: x}, 1)
 					down, across := p.Rows(level, y), p.Columns(level, x)
 					for _, row := range rows[down.Lo:down.Hi] {
-						files[name] = append(files[name], row[across.Lo*p.Channels:across.Hi*p.Channels]...)
+						files[name] = append(files[name], row[across.Lo*p.PixelBytes():across.Hi*p.PixelBytes()]...)
 					}
 				}
 			}
@@ -77,7 +77,7 @@ func TestLaws(t *testing.T) {
 				l.Depths = append(l.Depths, []int{pyramid.Down.Half(l.Depths[i]), l.Depths[i]}[draw(0, 3)/3])
 			}
 		}
-		p := Pyramid{plain{l}, Shape{l, !deep && draw(0, 1) == 0}, pyramid.Samples{Channels: draw(1, 3)}, pyramid.Average}
+		p := Pyramid{plain{l}, Shape{Layout: l, Disjoint: !deep && draw(0, 1) == 0}, pyramid.Samples{Channels: draw(1, 3)}, pyramid.Average}
 		planes, volume := make([][][]byte, l.Depth(0)), make([]int, l.Depth(0))
 		for z := range planes {
 			planes[z], volume[z] = rowbuf.New(full.Height, p.rowBytes(0)), z

@@ -14,6 +14,10 @@
 // In a volume, a chunk row has all planes of a slab, and is made from the fragments of two slabs if levels halve z. A plane
 // that is made from several slabs is not reduced in their fragments, so no plane is computed twice.
 //
+// A wide picture is divided into sections of columns. Each has its own chunk rows, which are made from the fragments of
+// two sections above, with one column of a neighbour as for rows. A chunk row of empty space is never made: its chunks
+// are the same everywhere, and its fragments are left out.
+//
 // Chunks and fragments are Items, which a Cascade keeps until all are there. Processes that share a picture
 // send each other the fragments at the borders between their rows.
 //

@@ -1,6 +1,7 @@
 package cascade
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/binary"
@@ -23,18 +24,29 @@ type Lane struct {
 	waiting  sheet        // the rows of the turn's later chunk rows, until the last plane of the slab comes
 	chunkRow ChunkRow     // of level 0, whose rows are being collected
 	plane    int          // of the latest rows
+	section  int          // likewise
 	next     int          // the row that continues them, or -1
 	turn     pyramid.Span // the rows that the first plane of the slab has had
-	reducers []*pyramid.Reducer
+	reducers map[reduction]*pyramid.Reducer
 	page     []byte
+	row      []byte // of a reducer that makes more columns than a fragment has
 	carried  []byte // rows that the next chunk row also needs
 	rims     []byte
 }
 
+// reduction is some columns of a reduced level.
+type reduction struct {
+	level   int
+	columns pyramid.Span
+}
+
+// mostReducers limits those that a Lane keeps. A level takes one, or a few for each section.
+const mostReducers = 48
+
 // turnTo makes the lane work on a plane.
 func (l *Lane) turnTo(plane int) {
 	if p := l.c.Of(plane); p != l.p {
-		l.p, l.reducers = p, make([]*pyramid.Reducer, len(p.Levels))
+		l.p, l.reducers = p, make(map[reduction]*pyramid.Reducer)
 	}
 }
 
@@ -55,10 +67,12 @@ func (c *Cascade) NewLane(budget int64) *Lane {
 
 // Put takes rows of a plane's level 0, and makes the chunk rows that they complete. It reports whether there were any. The rows
 // either continue those of the last call, or begin with the first that a chunk row Needs. The planes of a Slab must
-// follow each other with the same rows: a turn.
+// follow each other with the same rows: a turn. y counts through all sections, whose rows have their NeedsColumns.
 func (l *Lane) Put(ctx context.Context, plane, y int, rows [][]byte) (made bool, err error) {
-	if y != l.next || plane != l.plane {
-		if err := l.beginPlane(plane, y); err != nil {
+	height := l.c.Of(plane).Levels[0].Height
+	section, y := y/height, y%height
+	if y != l.next || plane != l.plane || section != l.section {
+		if err := l.beginPlane(plane, section, y); err != nil {
 			return false, err
 		}
 	}
@@ -97,9 +111,9 @@ func errOutOfTurn(plane, y int) error {
 }
 
 // beginPlane prepares for rows that do not continue the latest ones.
-func (l *Lane) beginPlane(plane, y int) error {
+func (l *Lane) beginPlane(plane, section, y int) error {
 	slab, before := l.c.Slab(plane), l.plane
-	l.plane = plane
+	l.plane, l.section = plane, section
 	i := slices.Index(slab, plane)
 	if i > 0 {
 		if slab[i-1] != before || l.turn != (pyramid.Span{Lo: y, Hi: l.next}) {
@@ -109,22 +123,22 @@ func (l *Lane) beginPlane(plane, y int) error {
 		return nil
 	}
 	l.turnTo(plane)
-	l.chunkRow, l.turn = l.c.ChunkRowOf(plane, (y+l.p.Overlap)/l.p.Chunk.Height), pyramid.Span{Lo: y, Hi: y}
+	l.chunkRow, l.turn = l.c.ChunkRowOf(plane, section, (y+l.p.Overlap)/l.p.Chunk.Height), pyramid.Span{Lo: y, Hi: y}
 	l.begin(l.chunkRow)
 	later := pyramid.Span{Lo: l.following().Lo, Hi: l.p.Levels[0].Height}
-	l.waiting.begin(l.sheet.first, later, l.sheet.rowBytes)
+	l.waiting.begin(l.sheet.first, later, l.sheet.columns, l.p.PixelBytes())
 	return nil
 }
 
 func (l *Lane) begin(b ChunkRow) {
-	l.sheet.begin(l.p.PlanesOf(b).Lo, l.p.Needs(b), l.p.rowBytes(b.Level))
+	l.sheet.begin(l.p.PlanesOf(b).Lo, l.p.Needs(b), l.p.NeedsColumns(b), l.p.PixelBytes())
 }
 
 // following returns the rows that the chunk row after the present one needs. They are none at the end of a plane.
 func (l *Lane) following() pyramid.Span {
 	_, row := l.p.split(l.chunkRow)
 	if row+1 < l.p.ChunkRows(0) {
-		return l.p.Needs(ChunkRow{Row: row + 1})
+		return l.p.Needs(l.p.InSection(0, row+1))
 	}
 	return pyramid.Span{Lo: l.p.Levels[0].Height, Hi: l.p.Levels[0].Height}
 }
@@ -146,7 +160,7 @@ func (l *Lane) advance(ctx context.Context) error {
 		l.sheet.rows = pyramid.Span{}
 		return err
 	}
-	l.chunkRow.Row++
+	l.chunkRow.Row += l.p.Sections()
 	l.begin(l.chunkRow)
 	for z := planes.Lo; z < last && next.Hi <= l.turn.Hi; z++ {
 		rows, err := l.waiting.whole(one(z), next)
@@ -199,11 +213,15 @@ func (l *Lane) Make(ctx context.Context, b ChunkRow) error {
 func (l *Lane) load(b ChunkRow) error {
 	l.begin(b)
 	l.rims = l.rims[:0]
-	for _, k := range l.p.Fragments(b) {
+	fragments := l.p.Fragments(b)
+	if err := l.fillAround(b, fragments); err != nil {
+		return err
+	}
+	for _, k := range fragments {
 		parts := l.p.parts(k)
 		for page, err := range l.c.Pages(k) {
 			if err == nil {
-				err = l.loadPage(b.Level, &parts[0], page)
+				err = l.loadPage(k, &parts[0], page)
 			}
 			if err != nil {
 				return err
@@ -216,12 +234,29 @@ func (l *Lane) load(b ChunkRow) error {
 	return nil
 }
 
+// fillAround fills the sheet of a chunk row with empty space, unless its fragments cover it.
+func (l *Lane) fillAround(b ChunkRow, fragments []Key) error {
+	if b.Level == 0 || l.p.empty == nil {
+		return nil
+	}
+	left := l.sheet.rows.Len() * l.sheet.columns.Len()
+	for _, k := range fragments {
+		left -= l.p.RowsOf(k).Len() * l.p.columnsOf(k).Len()
+	}
+	if left == 0 {
+		return nil
+	}
+	row := bytes.Repeat(l.p.empty.blank[b.Level], l.sheet.columns.Len())
+	return l.sheet.put(0, l.sheet.rows.Lo, slices.Repeat([][]byte{row}, l.sheet.rows.Len())...)
+}
+
 // loadPage takes the first rows of a part, and leaves the others in it.
-func (l *Lane) loadPage(level int, p *part, page []byte) error {
+func (l *Lane) loadPage(k Key, p *part, page []byte) error {
+	level, columns := k.Level, l.p.columnsOf(k)
 	if !p.rim {
 		y := p.rows.Lo
-		p.rows.Lo += len(page) / l.sheet.rowBytes
-		return l.sheet.put(p.z, y, page)
+		p.rows.Lo += len(page) / (columns.Len() * l.p.PixelBytes())
+		return l.sheet.putColumns(p.z, y, columns, page)
 	}
 	n, height := l.p.rowBytes(level-1), l.p.Levels[level-1].Height
 	l.rims = append(l.rims, page...)
@@ -238,7 +273,7 @@ func (l *Lane) loadPage(level int, p *part, page []byte) error {
 		for plane := range slices.Chunk(rims, have.Len()) {
 			src = append(src, plane[sources.Lo-have.Lo:sources.Hi-have.Lo]...)
 		}
-		l.reducer(level-1).RowOfPlane(l.page, p.z, y, src)
+		l.reducer(reduction{level, columns}).RowOfPlane(l.page, p.z, y, src)
 		if err := l.sheet.put(p.z, y, l.page); err != nil {
 			return err
 		}
@@ -246,19 +281,22 @@ func (l *Lane) loadPage(level int, p *part, page []byte) error {
 	return nil
 }
 
-// reducer returns the one that makes the next level from the given one.
-func (l *Lane) reducer(from int) *pyramid.Reducer {
-	if l.reducers[from] == nil {
-		l.reducers[from] = l.p.Reducer(l.p.Samples, l.p.Filter, from)
+func (l *Lane) reducer(r reduction) *pyramid.Reducer {
+	if l.reducers[r] == nil {
+		if len(l.reducers) >= mostReducers {
+			clear(l.reducers)
+		}
+		l.reducers[r] = l.p.ReducerOf(l.p.Samples, l.p.Filter, r.level-1, r.columns)
 	}
-	return l.reducers[from]
+	return l.reducers[r]
 }
 
 // reduced yields a fragment of the chunk row on the sheet.
 func (l *Lane) reduced(k Key) Pages {
 	return func(yield func([]byte, error) bool) {
+		columns := l.p.columnsOf(k)
 		for _, p := range l.p.parts(k) {
-			n := l.p.rowBytes(k.Level)
+			n := columns.Len() * l.p.PixelBytes()
 			if p.rim {
 				n = l.sheet.rowBytes
 			}
@@ -266,7 +304,7 @@ func (l *Lane) reduced(k Key) Pages {
 				count := min(max(1, pageBytes/n), p.rows.Hi-y)
 				l.page = slices.Grow(l.page[:0], count*n)[:count*n]
 				for dst := range slices.Chunk(l.page, n) {
-					if err := l.partRow(dst, k.Level, p, y); err != nil {
+					if err := l.partRow(dst, reduction{k.Level, columns}, p, y); err != nil {
 						yield(nil, err)
 						return
 					}
@@ -281,20 +319,42 @@ func (l *Lane) reduced(k Key) Pages {
 }
 
 // partRow makes a row of a part from the sheet.
-func (l *Lane) partRow(dst []byte, level int, p part, y int) error {
-	planes, rows := one(p.from), one(y)
-	if !p.rim {
-		planes, rows = l.p.SourcePlanes(level, one(p.z)), l.p.Rounding.Sources(rows, l.p.Levels[level-1].Height)
+func (l *Lane) partRow(dst []byte, wanted reduction, p part, y int) error {
+	if p.rim {
+		src, err := l.sheet.whole(one(p.from), one(y))
+		if err == nil {
+			copy(dst, src[0])
+		}
+		return err
 	}
-	src, err := l.sheet.whole(planes, rows)
-	switch {
-	case err != nil:
-	case p.rim:
-		copy(dst, src[0])
-	default:
-		l.reducer(level-1).RowOfPlane(dst, p.z, y, src)
+	level, size, grain := wanted.level, l.p.PixelBytes(), l.p.Samples.Grain()
+	made := pyramid.Span{Lo: wanted.columns.Lo / grain * grain, Hi: min((wanted.columns.Hi+grain-1)/grain*grain, l.p.Levels[level].Width)}
+	from, first := l.p.SourceColumns(level-1, made, grain), l.sheet.columns.Lo
+	rows := l.p.Rounding.Sources(one(y), l.p.Levels[level-1].Height)
+	src, err := l.sheet.area(l.p.SourcePlanes(level, one(p.z)), rows, (from.Lo-first)*size, (from.Hi-first)*size)
+	if err != nil {
+		return err
 	}
-	return err
+	reducer := l.reducer(reduction{level, made})
+	if made == wanted.columns {
+		reducer.RowOfPlane(dst, p.z, y, src)
+		return nil
+	}
+	l.row = slices.Grow(l.row[:0], made.Len()*size)[:made.Len()*size]
+	reducer.RowOfPlane(l.row, p.z, y, src)
+	copy(dst, l.row[(wanted.columns.Lo-made.Lo)*size:])
+	return nil
+}
+
+// appendChunk is Container.Encode.
+func (l *Lane) appendChunk(dst []byte, sizes []uint32, at pyramid.Chunk, rows [][]byte) ([]byte, error) {
+	pixel := constantPixel(rows, l.p.PixelBytes())
+	if pixel == nil {
+		return l.p.Encode(dst, sizes, at, rows)
+	}
+	chunk, err := l.c.constants.encode(l.p, at, pixel)
+	copy(sizes, chunk.sizes)
+	return append(dst, chunk.bytes...), err
 }
 
 // encode keeps the chunks of the chunk row on the sheet. The item's first page has the sizes of their pieces.
@@ -306,18 +366,19 @@ func (l *Lane) encode(ctx context.Context, b ChunkRow) (err error) {
 		}
 	}()
 	planes, rows := p.PlanesOf(b), p.Rows(b.Level, p.chunk(b, 0).Row)
-	across, n := p.Across(b.Level), p.PixelBytes()
+	across, n, first := p.chunks(b).Len(), p.PixelBytes(), l.sheet.columns.Lo
 	sizes, chunk := make([]uint32, across*p.Pieces), make([][]byte, planes.Len()*rows.Len())
 	var window [][]byte
 	var held pyramid.Span // columns of the window
 	most := min(max(l.sheet.budget, leastWindowBytes), windowBytes)
 	l.page = l.page[:0]
 	for x := range across {
-		columns := p.Columns(b.Level, x)
+		at := p.chunk(b, x)
+		columns := p.Columns(b.Level, at.Column)
 		if columns.Hi > held.Hi {
-			last := min(x+max(1, most/int(p.ChunkBytes())), across) - 1
+			last := at.Column + min(max(1, most/int(p.ChunkBytes())), across-x) - 1
 			held = pyramid.Span{Lo: columns.Lo, Hi: p.Columns(b.Level, last).Hi}
-			if window, err = l.sheet.area(planes, rows, held.Lo*n, held.Hi*n); err != nil {
+			if window, err = l.sheet.area(planes, rows, (held.Lo-first)*n, (held.Hi-first)*n); err != nil {
 				return err
 			}
 		}
@@ -327,7 +388,7 @@ func (l *Lane) encode(ctx context.Context, b ChunkRow) (err error) {
 		for i, row := range window {
 			chunk[i] = row[(columns.Lo-held.Lo)*n : (columns.Hi-held.Lo)*n]
 		}
-		if l.page, err = p.Encode(l.page, sizes[x*p.Pieces:][:p.Pieces], p.chunk(b, x), chunk); err != nil {
+		if l.page, err = l.appendChunk(l.page, sizes[x*p.Pieces:][:p.Pieces], at, chunk); err != nil {
 			return err
 		}
 		if len(l.page) >= pageBytes || len(l.page) > 0 && x == across-1 {
@@ -337,8 +398,8 @@ func (l *Lane) encode(ctx context.Context, b ChunkRow) (err error) {
 			l.page = l.page[:0]
 		}
 	}
-	first, _ := binary.Append(nil, binary.LittleEndian, sizes) // numbers have a fixed size
-	if err = l.c.grow(it, first); err != nil {
+	table, _ := binary.Append(nil, binary.LittleEndian, sizes) // numbers have a fixed size
+	if err = l.c.grow(it, table); err != nil {
 		return err
 	}
 	last := len(it.pages) - 1

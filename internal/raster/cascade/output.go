@@ -5,7 +5,14 @@ import "encoding/binary"
 // Sizes returns those of the pieces of a chunk row's encoded chunks.
 func (c *Cascade) Sizes(b ChunkRow) (sizes []uint32, err error) {
 	p := c.Of(b.Plane)
-	sizes = make([]uint32, p.Across(b.Level)*p.Pieces)
+	if p.isEmpty(b) {
+		chunks, err := c.emptyChunks(b)
+		for _, chunk := range chunks {
+			sizes = append(sizes, chunk.sizes...)
+		}
+		return sizes, err
+	}
+	sizes = make([]uint32, p.chunks(b).Len()*p.Pieces)
 	for table, err := range c.Pages(b.Chunks()) {
 		if err == nil {
 			_, err = binary.Decode(table, binary.LittleEndian, sizes)
@@ -17,6 +24,9 @@ func (c *Cascade) Sizes(b ChunkRow) (sizes []uint32, err error) {
 
 // Encoded yields a chunk row's encoded chunks, several at a time.
 func (c *Cascade) Encoded(b ChunkRow) Pages {
+	if c.IsEmpty(b) {
+		return c.emptyPages(b)
+	}
 	return func(yield func([]byte, error) bool) {
 		table := true
 		for page, err := range c.Pages(b.Chunks()) {

@@ -34,7 +34,7 @@ type voxelPlace struct {
 func One(p Pyramid) *Planes {
 	s := NewPlanes([]Pyramid{p}, nil, 1, nil)
 	if file, ok := p.Container.(pyramid.File); ok {
-		s.File, s.full[0], s.reduced[0] = onePlane{file}, s.rows-p.ChunkRows(0), 0
+		s.File, s.full[0], s.reduced[0] = onePlane{file}, s.rows-p.count(0), 0
 	} else {
 		s.Folder = p.Container.(pyramid.Folder)
 	}
@@ -62,7 +62,7 @@ func NewPlanes(forms []Pyramid, form []int, count int, volumes [][]int) *Planes 
 		}
 	}
 	for plane := range count {
-		s.full[plane], s.tops[plane+1] = s.rows, s.tops[plane]+s.Of(plane).Levels[0].Height
+		s.full[plane], s.tops[plane+1] = s.rows, s.tops[plane]+s.Of(plane).Levels[0].Height*s.Of(plane).Sections()
 		s.rows += s.owned(plane, 0)
 	}
 	for plane := range count {
@@ -93,11 +93,11 @@ func (s *Planes) Slab(plane int) []int {
 	return at.planes[slab.Lo:slab.Hi]
 }
 
-// ChunkRowOf returns the chunk row of level 0 that has a row of chunks of a plane.
-func (s *Planes) ChunkRowOf(plane, row int) ChunkRow {
+// ChunkRowOf returns the chunk row of level 0 that has a row of chunks in a section of a plane.
+func (s *Planes) ChunkRowOf(plane, section, row int) ChunkRow {
 	first, z := s.placeOf(plane)
 	p := s.Of(plane)
-	return ChunkRow{first, 0, p.SlabOf(z)*p.ChunkRows(0) + row}
+	return ChunkRow{first, 0, p.join(0, p.SlabOf(z), row, section)}
 }
 
 // owned returns the number of a level's chunk rows that belong to a plane.
@@ -128,7 +128,8 @@ func (s *Planes) Of(plane int) *Pyramid {
 	return &s.Forms[s.form[plane]]
 }
 
-// Top returns the number of a plane's first row. Rows are numbered through all planes, so Top(Count()) counts them all.
+// Top returns the number of a plane's first row. Rows are numbered through all planes and their sections, so
+// Top(Count()) counts them all.
 func (s *Planes) Top(plane int) int { return s.tops[plane] }
 
 // PlaneAt returns the plane that has a row.
@@ -184,7 +185,7 @@ func (s *Planes) Has(k Key) bool {
 	}
 	p := s.Of(k.Plane)
 	exists := 0 <= k.Level && k.Level < len(p.Levels) && 0 <= k.Row && k.Row < s.owned(k.Plane, k.Level)
-	return k == TableOf(k.Plane) || exists && (k.IsChunks() || k.IsFragment() && k.Level > 0 && p.hasFragment(k))
+	return k == TableOf(k.Plane) || exists && !p.isEmpty(k.ChunkRow) && (k.IsChunks() || k.IsFragment() && k.Level > 0 && p.hasFragment(k))
 }
 
 // ChunkRowBytes returns the largest Pyramid.ChunkRowBytes.
@@ -203,10 +204,11 @@ func (s *Planes) Frame(sizesOf func(ChunkRow) ([]uint32, error)) (frame pyramid.
 		p := s.Of(plane)
 		sizes := make([][]uint32, len(p.Levels))
 		for level := range sizes {
-			for row := range p.ChunkRows(level) {
-				pieces, err := sizesOf(ChunkRow{plane, level, row})
+			for row := range p.count(level) {
+				b := ChunkRow{plane, level, row}
+				pieces, err := sizesOf(b)
 				if err != nil {
-					failed, pieces = err, make([]uint32, p.Across(level)*p.Pieces)
+					failed, pieces = err, make([]uint32, p.chunks(b).Len()*p.Pieces)
 				}
 				sizes[level] = append(sizes[level], pieces...)
 			}

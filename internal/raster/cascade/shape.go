@@ -1,6 +1,10 @@
 package cascade
 
-import "halorun/internal/codec/pyramid"
+import (
+	"slices"
+
+	"halorun/internal/codec/pyramid"
+)
 
 // Shape is the arithmetic of a pyramid.
 type Shape struct {
@@ -9,21 +13,31 @@ type Shape struct {
 	// does without the first row of the next one. Their fragments have rims instead of the row made from both. It does
 	// not work for volumes.
 	Disjoint bool
+	// Section, unless 0, is the width of the sections into which all levels are divided. Each has its own chunk rows. It is
+	// a multiple of the width of a chunk, and of twice the Grain of the samples. It works only for a picture that is not Disjoint.
+	Section, Grain int
+
+	empty *emptiness // see LeaveEmpty
 }
 
-// count returns the number of chunk rows in all slabs of a level.
-func (s Shape) count(level int) int { return s.Slabs(level) * s.ChunkRows(level) }
+// count returns the number of chunk rows in all slabs and sections of a level.
+func (s Shape) count(level int) int { return s.Slabs(level) * s.ChunkRows(level) * s.sections(level) }
 
 // split returns the slab of a chunk row, and its place there.
 func (s Shape) split(b ChunkRow) (slab, row int) {
-	n := s.ChunkRows(b.Level)
-	return b.Row / n, b.Row % n
+	i, n := b.Row/s.sections(b.Level), s.ChunkRows(b.Level)
+	return i / n, i % n
+}
+
+// join returns the ChunkRow.Row of a place.
+func (s Shape) join(level, slab, row, section int) int {
+	return (slab*s.ChunkRows(level)+row)*s.sections(level) + section
 }
 
 // chunk returns the place of a chunk of a chunk row.
-func (s Shape) chunk(b ChunkRow, column int) pyramid.Chunk {
+func (s Shape) chunk(b ChunkRow, i int) pyramid.Chunk {
 	slab, row := s.split(b)
-	return pyramid.Chunk{Plane: b.Plane, Level: b.Level, Slab: slab, Row: row, Column: column}
+	return pyramid.Chunk{Plane: b.Plane, Level: b.Level, Slab: slab, Row: row, Column: s.chunks(b).Lo + i}
 }
 
 // PlanesOf returns the planes of its level that a chunk row has.
@@ -115,11 +129,16 @@ func (s Shape) parts(k Key) (all []part) {
 
 // hasFragment reports whether a chunk row of a reduced level needs anything of chunk row k.From above it.
 func (s Shape) hasFragment(k Key) bool {
+	if s.isEmpty(k.source()) || s.columnsOf(k).Len() == 0 {
+		return false
+	}
 	if s.SourcePlanes(k.Level, s.PlanesOf(k.ChunkRow)).Intersect(s.PlanesOf(k.source())).Len() == 0 {
 		return false
 	}
 	return s.RowsOf(k).Len() > 0 || s.straddles(k, k.From*s.Chunk.Height) || s.straddles(k, (k.From+1)*s.Chunk.Height)
 }
+
+func (s Shape) lacksFragment(k Key) bool { return !s.hasFragment(k) }
 
 // Fragments returns those from which a chunk row is made, from top to bottom, and then by slab. So the rims of a row
 // follow each other. Level 0 has none.
@@ -128,16 +147,15 @@ func (s Shape) Fragments(b ChunkRow) (keys []Key) {
 		return nil
 	}
 	rows, planes := s.Needs(b), s.SourcePlanes(b.Level, s.PlanesOf(b))
-	half, each := s.Chunk.Height/2, s.ChunkRows(b.Level-1)
+	half, each, sections := s.Chunk.Height/2, s.ChunkRows(b.Level-1), s.sourceSections(b)
 	for row := rows.Lo / half; row*half <= rows.Hi && row < each; row++ {
 		for slab := s.SlabOf(planes.Lo); slab <= s.SlabOf(planes.Hi-1); slab++ {
-			k := Key{b, slab*each + row}
-			if s.hasFragment(k) {
-				keys = append(keys, k)
+			for section := sections.Lo; section < sections.Hi; section++ {
+				keys = append(keys, Key{b, s.join(b.Level-1, slab, row, section)})
 			}
 		}
 	}
-	return keys
+	return slices.DeleteFunc(keys, s.lacksFragment)
 }
 
 // products returns the fragments that a chunk row makes.
@@ -147,17 +165,16 @@ func (s Shape) products(b ChunkRow) (keys []Key) {
 		return nil
 	}
 	ownSlab, ownRow := s.split(b)
-	slabs, each := one(ownSlab), s.ChunkRows(next)
+	slabs, each, sections := one(ownSlab), s.ChunkRows(next), s.productSections(b)
 	if s.Depth(next) < s.Depth(b.Level) {
 		slabs = pyramid.Span{Lo: max(0, ownSlab/2-1), Hi: min(ownSlab/2+1, s.Slabs(next))}
 	}
 	for slab := slabs.Lo; slab < slabs.Hi; slab++ {
 		for row := max(0, ownRow/2-1); row < min(ownRow/2+2, each); row++ {
-			k := Key{ChunkRow{b.Plane, next, slab*each + row}, b.Row}
-			if s.hasFragment(k) {
-				keys = append(keys, k)
+			for section := sections.Lo; section < sections.Hi; section++ {
+				keys = append(keys, Key{ChunkRow{b.Plane, next, s.join(next, slab, row, section)}, b.Row})
 			}
 		}
 	}
-	return keys
+	return slices.DeleteFunc(keys, s.lacksFragment)
 }

@@ -17,15 +17,16 @@ type sheet struct {
 	file   *scratch.File
 
 	first         int // plane
-	rows          pyramid.Span
+	rows, columns pyramid.Span
 	rowBytes, fit int // how many rows are in memory
 	buffer        []byte
 	view          [][]byte
 }
 
 // begin prepares for other rows, of the planes from first on.
-func (s *sheet) begin(first int, rows pyramid.Span, rowBytes int) {
-	s.first, s.rows, s.rowBytes, s.fit = first, rows, rowBytes, s.budget/rowBytes
+func (s *sheet) begin(first int, rows, columns pyramid.Span, pixelBytes int) {
+	s.first, s.rows, s.columns, s.rowBytes = first, rows, columns, columns.Len()*pixelBytes
+	s.fit = s.budget / s.rowBytes
 }
 
 // index returns the place of a row among all.
@@ -33,10 +34,31 @@ func (s *sheet) index(z, y int) int { return (z-s.first)*s.rows.Len() + y - s.ro
 
 // put copies whole rows of plane z, from y on.
 func (s *sheet) put(z, y int, rows ...[]byte) error {
+	return s.write(s.index(z, y)*s.rowBytes, rows...)
+}
+
+// putColumns is put for a page of rows that have only some of the columns.
+func (s *sheet) putColumns(z, y int, columns pyramid.Span, page []byte) error {
+	if columns == s.columns {
+		return s.put(z, y, page)
+	}
+	size := s.rowBytes / s.columns.Len()
+	at := s.index(z, y)*s.rowBytes + (columns.Lo-s.columns.Lo)*size
+	for row := range slices.Chunk(page, columns.Len()*size) {
+		if err := s.write(at, row); err != nil {
+			return err
+		}
+		at += s.rowBytes
+	}
+	return nil
+}
+
+// write copies bytes that follow each other, from an offset on.
+func (s *sheet) write(at int, rows ...[]byte) error {
 	if s.memory == nil && len(rows) > 0 {
 		s.memory = machine.Large(s.budget)
 	}
-	at, end := s.index(z, y)*s.rowBytes, s.fit*s.rowBytes
+	end := s.fit * s.rowBytes
 	s.buffer = s.buffer[:0] // single rows are not worth a system call
 	for i, b := range rows {
 		n := copy(s.memory[min(at, end):end], b)

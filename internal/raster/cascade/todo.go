@@ -3,7 +3,7 @@ package cascade
 import "slices"
 
 // ChunkRow is the chunks side by side in a level of a plane. Those of a volume belong to its first plane, and Row
-// counts through all slabs.
+// counts through all slabs. If there are sections, it counts those of a row from left to right.
 type ChunkRow struct{ Plane, Level, Row int }
 
 // Key names an item: the encoded chunks of a chunk row, or the fragment for it that chunk row From of the level above
@@ -50,13 +50,18 @@ func (t Todo) Wants(b ChunkRow) bool { return *t.task(b) != nothing }
 // Missing returns what is left to do, given the items that any process has. have may be nil.
 func (s *Planes) Missing(have func(Key) bool) Todo {
 	todo := Todo{s, slices.Repeat([]task{encode}, s.Len())}
-	for plane := 0; have != nil && plane < s.Count(); plane++ {
+	if have == nil {
+		have = func(Key) bool { return false }
+	}
+	for plane := range s.Count() {
 		p := s.Of(plane)
 		for level := len(p.Levels) - 1; level >= 0; level-- {
 			for row := range s.owned(plane, level) {
 				b := ChunkRow{plane, level, row}
 				lacks := func(k Key) bool { return todo.Wants(k.ChunkRow) && !have(k) }
 				switch {
+				case p.isEmpty(b):
+					*todo.task(b) = nothing
 				case !have(b.Chunks()):
 				case slices.ContainsFunc(p.products(b), lacks):
 					*todo.task(b) = reduce

@@ -1,0 +1,148 @@
+package cascade
+
+import (
+	"bytes"
+	"slices"
+	"sync"
+
+	"halorun/internal/codec/pyramid"
+)
+
+// emptiness says which chunk rows of a picture have only one pixel.
+type emptiness struct {
+	occupied [][]bool // by level and ChunkRow.Row
+	blank    [][]byte // by level
+}
+
+// LeaveEmpty says that all pixels of a picture are blank, except in areas for which occupied is true. Chunk rows of empty
+// space then need not be made, and have no items. It must be called before a Cascade is made.
+func (s *Planes) LeaveEmpty(occupied func(rows, columns pyramid.Span) bool, blank []byte) {
+	p := s.Of(0)
+	e := &emptiness{blank: [][]byte{blank}}
+	for level := range p.Levels {
+		e.occupied = append(e.occupied, make([]bool, p.count(level)))
+		if level > 0 {
+			e.blank = append(e.blank, p.reducedPixel(level-1, e.blank[level-1]))
+		}
+	}
+	for level, rows := range e.occupied {
+		for row := range rows {
+			b := ChunkRow{Level: level, Row: row}
+			if level == 0 {
+				rows[row] = occupied(p.Needs(b), p.NeedsColumns(b))
+			}
+			if !rows[row] {
+				continue
+			}
+			for _, k := range p.products(b) {
+				e.occupied[k.Level][k.Row] = true
+			}
+		}
+	}
+	p.empty = e
+}
+
+// reducedPixel returns what a constant area of a level becomes in the next one. The weights of a pixel depend on its
+// place, but the average of equal samples does not.
+func (p Pyramid) reducedPixel(level int, pixel []byte) []byte {
+	columns := pyramid.Span{Hi: min(p.Samples.Grain(), p.Levels[level+1].Width)}
+	row := bytes.Repeat(pixel, p.SourceColumns(level, columns, p.Samples.Grain()).Len())
+	src := slices.Repeat([][]byte{row}, p.Rounding.Sources(one(0), p.Levels[level].Height).Len())
+	reduced := make([]byte, len(row))
+	p.ReducerOf(p.Samples, p.Filter, level, columns).Row(reduced, 0, src)
+	return reduced[:len(pixel)]
+}
+
+func (s Shape) isEmpty(b ChunkRow) bool {
+	return s.empty != nil && (b.Row >= len(s.empty.occupied[b.Level]) || !s.empty.occupied[b.Level][b.Row])
+}
+
+// IsEmpty reports whether a chunk row is empty space. Every Cascade can give its chunks.
+func (s *Planes) IsEmpty(b ChunkRow) bool { return s.Of(b.Plane).isEmpty(b) }
+
+// emptyChunks returns those of an empty chunk row.
+func (c *Cascade) emptyChunks(b ChunkRow) (all []encodedChunk, err error) {
+	p := c.Of(b.Plane)
+	for x := range p.chunks(b).Len() {
+		chunk, err := c.constants.encode(p, p.chunk(b, x), p.empty.blank[b.Level])
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, chunk)
+	}
+	return all, nil
+}
+
+// emptyPages is Encoded for an empty chunk row.
+func (c *Cascade) emptyPages(b ChunkRow) Pages {
+	return func(yield func([]byte, error) bool) {
+		chunks, err := c.emptyChunks(b)
+		var page []byte
+		for _, chunk := range chunks {
+			if len(page) >= pageBytes {
+				if !yield(page, nil) {
+					return
+				}
+				page = page[:0]
+			}
+			page = append(page, chunk.bytes...)
+		}
+		if len(page) > 0 || err != nil {
+			yield(page, err)
+		}
+	}
+}
+
+// constantPixel returns the only pixel of some rows, or nil if they have several.
+func constantPixel(rows [][]byte, size int) []byte {
+	first := rows[0]
+	if !bytes.HasPrefix(first, first[size:]) || slices.ContainsFunc(rows, func(row []byte) bool { return !bytes.Equal(row, first) }) {
+		return nil
+	}
+	return first[:size]
+}
+
+// constants has encoded chunks whose pixels are all the same, so that each kind is encoded once.
+type constants struct {
+	mu    sync.Mutex
+	known map[constantKey]encodedChunk
+	bytes int
+}
+
+// constantBytes limits the memory of constants. A picture of labels may have any number of them.
+const constantBytes = 4 << 20
+
+type constantKey struct {
+	of                           *Pyramid
+	level, planes, height, width int
+	pixel                        string
+}
+
+type encodedChunk struct {
+	bytes []byte
+	sizes []uint32
+}
+
+// encode returns a chunk that has only one pixel. The caller must not change it.
+func (c *constants) encode(p *Pyramid, at pyramid.Chunk, pixel []byte) (chunk encodedChunk, err error) {
+	key := constantKey{p, at.Level, p.Slab(at.Level, at.Slab).Len(), p.Rows(at.Level, at.Row).Len(), p.Columns(at.Level, at.Column).Len(), string(pixel)}
+	c.mu.Lock()
+	chunk, ok := c.known[key]
+	c.mu.Unlock()
+	if ok {
+		return chunk, nil
+	}
+	chunk.sizes = make([]uint32, p.Pieces)
+	rows := slices.Repeat([][]byte{bytes.Repeat(pixel, key.width)}, key.planes*key.height)
+	if chunk.bytes, err = p.Encode(nil, chunk.sizes, at, rows); err != nil {
+		return chunk, err
+	}
+	const entryBytes = 256
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.known == nil || c.bytes > constantBytes {
+		c.known, c.bytes = make(map[constantKey]encodedChunk), 0
+	}
+	c.known[key], c.bytes = chunk, c.bytes+cap(chunk.bytes)+entryBytes
+	return chunk, nil
+}

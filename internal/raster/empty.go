@@ -1,0 +1,69 @@
+package raster
+
+import (
+	"image"
+
+	"halorun/internal/rowset"
+	"halorun/kernels"
+)
+
+// mostAreas limits the areas of Occupied, since every rank gets all of them.
+const mostAreas = 1 << 13
+
+// Occupied says where the picture is not empty space: chunks that its file does not store, or gaps of a mosaic. It
+// returns nil if that is unknown, or if there is too little of it. It may have to list the picture's files.
+func (r *Reader) Occupied() (*kernels.Occupied, error) {
+	if r.access.chunks == nil || r.access.chunks.stored == nil {
+		return nil, nil
+	}
+	stored, known := r.access.chunks.stored()
+	if !known {
+		return nil, nil
+	}
+	const leastEmpty = 0.1
+	whole, side := image.Rect(0, 0, r.info.Width, r.info.Height), 64
+	areas, empty := squaresOver(stored, whole, side)
+	for len(areas) > mostAreas {
+		side *= 2
+		areas, empty = squaresOver(stored, whole, side)
+	}
+	occupied := 0.0
+	for _, a := range areas {
+		occupied += float64(a.Rows.Len()) * float64(a.Columns.Len())
+	}
+	if occupied > (1-leastEmpty)*float64(whole.Dx())*float64(whole.Dy()) {
+		return nil, nil
+	}
+	blank := make([]byte, r.info.PixelBytes())
+	return &kernels.Occupied{Areas: areas, Blank: blank}, r.ReadPart(empty.X, empty.Y, [][]byte{blank})
+}
+
+// squaresOver returns disjoint areas that consist of squares and cover some rectangles, and a pixel outside of them if
+// there is one.
+func squaresOver(all []image.Rectangle, whole image.Rectangle, side int) (areas []kernels.Area, outside image.Point) {
+	lines := make([][]kernels.Rows, (whole.Dy()-1)/side+1)
+	for _, a := range all {
+		a = a.Intersect(whole)
+		columns := kernels.Rows{Lo: a.Min.X / side * side, Hi: (a.Max.X + side - 1) / side * side}.Clamp(whole.Dx())
+		for i := a.Min.Y / side; i*side < a.Max.Y; i++ {
+			lines[i] = rowset.Set(lines[i]).With(columns)
+		}
+	}
+	above := make(map[kernels.Rows]int) // the latest area with these columns
+	for i, line := range lines {
+		rows := kernels.Rows{Lo: i * side, Hi: (i + 1) * side}.Clamp(whole.Dy())
+		for _, columns := range line {
+			k, ok := above[columns]
+			if ok && areas[k].Rows.Hi == rows.Lo {
+				areas[k].Rows.Hi = rows.Hi
+			} else {
+				above[columns], areas = len(areas), append(areas, kernels.Area{Rows: rows, Columns: columns})
+			}
+		}
+		free := rowset.Set{{Hi: whole.Dx()}}.Without(line)
+		if len(free) > 0 {
+			outside = image.Pt(free[0].Lo, rows.Lo)
+		}
+	}
+	return areas, outside
+}

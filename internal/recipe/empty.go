@@ -1,0 +1,34 @@
+package recipe
+
+import (
+	"halorun/internal/raster"
+	"halorun/kernels"
+)
+
+// FindEmptySpace sets Occupied if that spares work. p describes the input.
+func (r *Recipe) FindEmptySpace(p *Picture, in *raster.Reader) (err error) {
+	const leastPart = 16 // for a smaller crop, listing all files would take longer than looking for its own
+	if p.mayLeaveEmpty() && p.PixelsRead() >= p.Pixels()/leastPart {
+		r.Occupied, err = in.Occupied()
+	}
+	return err
+}
+
+// mayLeaveEmpty reports whether only the first stage reads INPUT, and may leave out its empty space.
+func (p *Picture) mayLeaveEmpty() bool {
+	return p.Stack == nil && !p.RunsCode() && !p.Untried && !p.HasTable() && p.Stages[0].MayLeaveEmpty()
+}
+
+// leaveEmpty makes the first stage leave out empty space. o may be nil.
+func (p *Picture) leaveEmpty(o *kernels.Occupied) {
+	if o == nil || !p.mayLeaveEmpty() {
+		return
+	}
+	read := kernels.Occupied{Blank: o.Blank}
+	for _, a := range o.Areas {
+		columns := a.Columns.Intersect(p.Columns)
+		a.Columns = kernels.Rows{Lo: columns.Lo - p.Columns.Lo, Hi: columns.Hi - p.Columns.Lo}
+		read.Areas = append(read.Areas, a)
+	}
+	p.Stages[0] = p.Stages[0].Within(read)
+}

@@ -1,0 +1,209 @@
+package kernels
+
+import (
+	"bytes"
+	"slices"
+	"sort"
+)
+
+// Empty space is the part of a picture in which all pixels are the same, such as chunks that a file does not store. If
+// a stage turns it into empty space again, only the rest is computed:
+//
+//	occupied areas of the input ─► patches of the result that they reach ─► Sparse for each step
+//
+// A Pipeline then fills the other pixels of the result.
+
+// Occupied says where a picture is not empty.
+type Occupied struct {
+	Areas []Area `json:"areas"`
+	Blank []byte `json:"blank"` // the pixel outside of them
+}
+
+// emptiness is what a stage knows about its result.
+type emptiness struct {
+	patches []patch // outside of which all pixels are blank
+	blank   []byte
+}
+
+// cellPixels is about the side in INPUT of the squares that are computed or left out as a whole.
+const cellPixels = 128
+
+// MayLeaveEmpty reports whether Within can succeed.
+func (s Stage) MayLeaveEmpty() bool {
+	return s.Rearrange == nil && !slices.ContainsFunc(s.Steps, func(step Step) bool { return !ignoresPlace(step.Op) })
+}
+
+// ignoresPlace reports whether an op only filters, moves or resamples pixels.
+func ignoresPlace(op Op) bool {
+	switch op := op.(type) {
+	case filter, *down, *across, halved, *floatCells, *nearest, crop, flipped:
+		return true
+	case *layered:
+		return op.plain.MayLeaveEmpty()
+	}
+	return false
+}
+
+// Within returns a stage that has the same result for an input that is empty outside of some areas, but does not
+// compute empty space. It returns s itself if the result of empty space is not constant.
+func (s Stage) Within(o Occupied) Stage {
+	if !s.MayLeaveEmpty() {
+		return s
+	}
+	blank := o.Blank
+	for _, step := range s.Steps {
+		blank = step.ofConstant(blank)
+		if blank == nil {
+			return s
+		}
+	}
+	return s.leaving(&emptiness{s.reached(o.Areas), blank})
+}
+
+func (s Stage) leaving(e *emptiness) Stage {
+	patches := slices.Clone(e.patches)
+	for i := range patches {
+		patches[i].columns = slices.Clone(patches[i].columns)
+	}
+	all := s.trace(patches)
+	s.empty, s.sparse = e, func() []Sparse { return all }
+	return s
+}
+
+// Occupies returns where the result of a stage from Within is not empty, and its pixel elsewhere. For other
+// stages both are nil.
+func (s Stage) Occupies() (where Sparse, blank []byte) {
+	if s.empty == nil {
+		return nil, nil
+	}
+	return s.sparse()[len(s.Steps)], s.empty.blank
+}
+
+// ofConstant returns the pixel of the step's result if all pixels of its input are the given one. It returns nil if the
+// result is not constant, or has findings for a Watcher. Rounding can depend on the place, so this is computed for each
+// kind of row and column.
+func (s Step) ofConstant(pixel []byte) []byte {
+	reach, isFilter := besideOf(s.Op)
+	_, isDown := s.Op.(*down)
+	layers, isLayered := s.Op.(*layered)
+	if isLayered && !isFilter && !layers.from.weighsNothing(pixel) {
+		return nil
+	}
+	if isFilter || isDown { // columns differ only at the end of a row
+		s = s.narrow(min(s.In.Width, (reach/runPixels+1)*2*runPixels+s.In.Width%runPixels))
+	}
+	height := s.Out.Height
+	tried := []Rows{{0, 1}, middle(height, 1), {height - 1, height}}
+	if isDown {
+		tried = []Rows{{0, height}}
+	}
+	src, dst := repeated(pixel, s.In.Width), aligned(s.Out.RowBytes())
+	pipeline := NewPipelineOver(Stage{Steps: []Step{s}, In: s.In, Out: s.Out}, func(int) []byte { return src })
+	var watcher Watcher
+	watcher.Watch(pipeline, true)
+	var want []byte
+	for _, rows := range tried {
+		for y := rows.Lo; y < rows.Hi; y++ {
+			_ = pipeline.Run(Rows{y, y + 1}, [][]byte{dst}) // lending does not fail
+			if want == nil {
+				want = repeated(dst[:s.Out.Channels], s.Out.Width)
+			}
+			if !bytes.Equal(dst, want) || len(watcher.Findings()) > 0 {
+				return nil
+			}
+		}
+	}
+	return slices.Clone(want[:s.Out.Channels])
+}
+
+// weighsNothing reports whether a pixel has only zeros, or only missing samples.
+func (p Pixel) weighsNothing(pixel []byte) bool {
+	missing := make([]byte, p.Type.Bytes())
+	if v, ok := p.Nodata.In(p.Type); ok {
+		p.Type.Set(missing, 0, v)
+	}
+	return bytes.Count(pixel, []byte{0}) == len(pixel) || bytes.Equal(pixel, bytes.Repeat(missing, len(pixel)/len(missing)))
+}
+
+// repeated returns a row of equal pixels.
+func repeated(pixel []byte, width int) []byte {
+	row := aligned(width * len(pixel))
+	for n := copy(row, pixel); n < len(row); {
+		n += copy(row[n:], row[:n])
+	}
+	return row
+}
+
+// reached returns the cells of the stage's result that depend on some areas of its input.
+func (s Stage) reached(areas []Area) (all []patch) {
+	occupied := make([]patch, len(areas))
+	for i, a := range areas {
+		occupied[i] = patch{a.Rows, []Rows{a.Columns}}
+	}
+	input, whole := sparseOf(occupied), s.whole()
+	inRow := cells(whole.Columns, cellSide(s.inColumns(whole.Columns), whole.Columns))
+	reads := make([]Rows, len(inRow))
+	for i, cell := range inRow {
+		reads[i] = s.inColumns(cell)
+	}
+	var above []Rows
+	for _, rows := range cells(whole.Rows, cellSide(s.InRows(whole.Rows), whole.Rows)) {
+		runs := input(s.InRows(rows))
+		switch {
+		case len(runs) == 0:
+		case slices.Equal(runs, above):
+			all[len(all)-1].rows.Hi = rows.Hi
+		default:
+			var columns []Rows
+			for i, cell := range inRow {
+				if touches(runs, reads[i]) {
+					columns = append(columns, cell)
+				}
+			}
+			all = append(all, patch{rows, slices.Clone(Merged(columns))})
+		}
+		above = runs
+	}
+	return all
+}
+
+// cellSide returns that of a cell in the result, along a side with the given input.
+func cellSide(in, out Rows) int {
+	return min(max(1, cellPixels*out.Len()/max(1, in.Len())), cellPixels)
+}
+
+// cells divides a run into parts of at most n.
+func cells(run Rows, n int) (parts []Rows) {
+	for lo := run.Lo; lo < run.Hi; lo += n {
+		parts = append(parts, Rows{lo, min(lo+n, run.Hi)})
+	}
+	return parts
+}
+
+// Touches reports whether any pixel of an area is needed.
+func (s Sparse) Touches(a Area) bool { return touches(s(a.Rows), a.Columns) }
+
+// touches reports whether any of some sorted runs overlaps r.
+func touches(runs []Rows, r Rows) bool {
+	i := sort.Search(len(runs), func(i int) bool { return runs[i].Hi > r.Lo })
+	return i < len(runs) && runs[i].Lo < r.Hi
+}
+
+// painter returns the function that fills the empty space in some rows of the stage's result, or nil.
+func (s Stage) painter() func(y int, rows [][]byte) {
+	where, blank := s.Occupies()
+	if where == nil {
+		return nil
+	}
+	size, whole := len(blank), repeated(blank, s.Out.Width)
+	return func(y int, rows [][]byte) {
+		for i, row := range rows {
+			at := 0
+			for _, run := range where(Rows{y + i, y + i + 1}) {
+				copy(row[at:run.Lo*size], whole)
+				at = run.Hi * size
+			}
+			copy(row[at:], whole)
+		}
+	}
+}

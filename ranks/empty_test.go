@@ -1,0 +1,73 @@
+package ranks_test
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"halorun/internal/raster"
+	"halorun/internal/recipe"
+	"halorun/kernels"
+	"halorun/ranks"
+)
+
+// anySparse returns a job on a tiled picture that is mostly empty space. It may know that, and may have sections.
+func anySparse(t *testing.T, rng *rand.Rand) ranks.Job {
+	width, height := 280+rng.IntN(30), 130+rng.IntN(20) // an object of anyBucket has at most 50,000 bytes
+	if rng.IntN(2) == 0 {
+		width, height = height, width
+	}
+	o := &kernels.Occupied{Blank: []byte{byte(200 * rng.IntN(2))}}
+	pixels := bytes.Repeat(o.Blank, width*height)
+	for range rng.IntN(3) {
+		x, y := rng.IntN(width-20), rng.IntN(height-20)
+		o.Areas = append(o.Areas, kernels.Area{Rows: kernels.Rows{Lo: y, Hi: y + 20}, Columns: kernels.Rows{Lo: x, Hi: x + 20}})
+		for i := range 20 * 20 {
+			pixels[(y+i/20)*width+x+i%20] = byte(rng.IntN(256))
+		}
+	}
+	in := filepath.Join(t.TempDir(), "in.pgm")
+	must(t, os.WriteFile(in, append(fmt.Appendf(nil, "P5\n%d %d\n255\n", width, height), pixels...), 0o666))
+	in = inBlocks(t, in, "-t -w 32 -l 16")
+	job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Section: []int{0, 1, 70}[rng.IntN(3)]}
+	job.Recipe = recipe.Recipe{Format: []string{"tiff", "cog", "ome-zarr-0.4", "dzi", "pgm"}[rng.IntN(5)]}
+	job.Ops = [][]string{nil, {"blur:size=5"}, {"crop:x=9,y=3", "median", "invert"}, {"resize:width=60%"}, {"edges"}}[rng.IntN(5)]
+	if job.Format != "pgm" {
+		job.Tiling = raster.Tiling{Block: 32}
+	}
+	if rng.IntN(4) > 0 {
+		job.Occupied = o
+	}
+	return job
+}
+
+// whole returns a job that computes all pixels, in whole rows.
+func whole(job ranks.Job) ranks.Job {
+	job.Occupied, job.Section = nil, ranks.WholeRows
+	return job
+}
+
+// All ranks share a picture of one chunk row, and empty space is not decoded.
+func TestSectionsAndEmptySpaceSpareWork(t *testing.T) {
+	t.Parallel()
+	const width, height, ranksOfJob = 4096, 16, 4
+	in := filepath.Join(t.TempDir(), "in.pgm")
+	must(t, os.WriteFile(in, append(fmt.Appendf(nil, "P5\n%d %d\n255\n", width, height), make([]byte, width*height)...), 0o666))
+	in = inBlocks(t, in, "-t -w 16 -l 16")
+	job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Section: 512}
+	job.Recipe = recipe.Recipe{Ops: []string{"blur:size=3"}, Format: "tiff", Tiling: raster.Tiling{Block: 16}}
+	s := setup{size: ranksOfJob, reports: make([]*ranks.Report, ranksOfJob)}
+	want := run(t, job, s)
+	for rank, r := range s.reports {
+		if r.Tiles == 0 || r.DecodedPixels > width*height/ranksOfJob*5/4 {
+			t.Errorf("rank %d: %d tiles, %d pixels decoded", rank, r.Tiles, r.DecodedPixels)
+		}
+	}
+	job.Occupied = &kernels.Occupied{Areas: []kernels.Area{{Rows: kernels.Rows{Hi: 1}, Columns: kernels.Rows{Lo: 700, Hi: 701}}}, Blank: []byte{0}}
+	if got := run(t, job, s); !bytes.Equal(got, want) || s.decoded() > width*height/16 {
+		t.Errorf("the same bytes: %t; %d pixels decoded", bytes.Equal(got, want), s.decoded())
+	}
+}

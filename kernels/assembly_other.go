@@ -628,22 +628,22 @@ func similarMeansAVX2(dst *float32, middle *float32, stride int, bands int, taps
 func similarMeansAVX512(dst *float32, middle *float32, stride int, bands int, taps *byte, count int, weights *float32, powers *[6]float32) {
 	panic("not amd64")
 }
-func sums32AVX2(s *byte, dst *byte, start *byte, rows *[]byte, x int, vectors int, ahead *byte, aheadStep int) {
+func sums32AVX2(s *byte, dst *byte, start *byte, rows *[]byte, skip int, vectors int, ahead *byte, aheadStep int) {
 	panic("not amd64")
 }
-func sums64AVX2(s *byte, dst *byte, start *byte, rows *[]byte, x int, vectors int, ahead *byte, aheadStep int) {
+func sums64AVX2(s *byte, dst *byte, start *byte, rows *[]byte, skip int, vectors int, ahead *byte, aheadStep int) {
 	panic("not amd64")
 }
-func sumsWholeAVX2(s *byte, dst *byte, start *byte, rows *[]byte, x int, vectors int, ahead *byte, aheadStep int) {
+func sumsWholeAVX2(s *byte, dst *byte, start *byte, rows *[]byte, skip int, vectors int, ahead *byte, aheadStep int) {
 	panic("not amd64")
 }
-func sums32AVX512(s *byte, dst *byte, start *byte, rows *[]byte, x int, vectors int, ahead *byte, aheadStep int) {
+func sums32AVX512(s *byte, dst *byte, start *byte, rows *[]byte, skip int, vectors int, ahead *byte, aheadStep int) {
 	panic("not amd64")
 }
-func sums64AVX512(s *byte, dst *byte, start *byte, rows *[]byte, x int, vectors int, ahead *byte, aheadStep int) {
+func sums64AVX512(s *byte, dst *byte, start *byte, rows *[]byte, skip int, vectors int, ahead *byte, aheadStep int) {
 	panic("not amd64")
 }
-func sumsWholeAVX512(s *byte, dst *byte, start *byte, rows *[]byte, x int, vectors int, ahead *byte, aheadStep int) {
+func sumsWholeAVX512(s *byte, dst *byte, start *byte, rows *[]byte, skip int, vectors int, ahead *byte, aheadStep int) {
 	panic("not amd64")
 }
 func tapsAVX2(dst *byte, pairs *byte, count int, n int, delta int)    { panic("not amd64") }

@@ -105,8 +105,7 @@ type largeBoxApplier struct {
 	ends, beginning, levels [][]byte  // buffers
 	up, down                []summand // of size rows
 	columns, join, result   *summation
-	slide                   *summation // from a column to the next one; nil for floating point
-	uncached                bool
+	slide                   *summation   // from a column to the next one; nil for floating point
 	rises                   []*summation // from each level to the next
 }
 
@@ -127,7 +126,7 @@ func (a *largeBoxApplier) Apply(dst, src [][]byte, out Rows) {
 }
 
 // bypassCache implements cacheBypasser.
-func (a *largeBoxApplier) bypassCache() { a.uncached = true }
+func (a *largeBoxApplier) bypassCache() { a.result.uncached = true }
 
 // add adds rows to start, or to 0. It takes a few at a time, which the processor can read ahead.
 func (a *largeBoxApplier) add(to, start []byte, rows []summand, src [][]byte, p rowPart) {
@@ -172,7 +171,7 @@ func (a *largeBoxApplier) group(dst, src [][]byte, next int, p rowPart) {
 func (a *largeBoxApplier) along(dst, src [][]byte, p rowPart) {
 	a.mirror(a.levels[0], p)
 	out, result := dst[0][p.lo*a.samples.Bytes():], a.upcoming(dst, 0, p)
-	if a.result.streamTo(out, a.uncached) {
+	if a.result.uncached {
 		result = upcoming{}
 	}
 	length := 1

@@ -1,6 +1,7 @@
 package kernels
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -374,43 +375,59 @@ func (a *kernelApplier) addFixed(t term) {
 // rows of the input.
 type kernelApplier struct {
 	strips
-	height   int      // of the kernel
-	rows     [][]byte // the buffers; those of a ring are listed twice
-	columns  []*summation
-	load     *summation // nil if there are terms
-	result   *summation
-	uncached bool
-	then     func(out, own []byte, p rowPart) // may change a strip of the result, given that of the input
+	height  int      // of the kernel
+	rows    [][]byte // the buffers; those of a ring are listed twice
+	columns []*summation
+	load    *summation // nil if there are terms
+	result  *summation
+	mix     *summation // unless nil, a last pass over the rows in mixed
+	mixed   [2][]byte  // the input, and a buffer with the filter's result
 }
 
 // Apply implements Applier.
 func (a *kernelApplier) Apply(dst, src [][]byte, _ Rows) {
 	for p := range a.all {
-		loaded := 0
-		for y, out := range dst {
-			rows, result, next := a.rows, a.upcoming(dst, y, p), a.upcoming(src, y+a.height, p)
-			if a.result.streamTo(out[p.lo*a.samples.Bytes():], a.uncached) {
-				result = upcoming{}
+		if a.load != nil {
+			for y := range a.height - 1 {
+				a.fill(a.rows[y], a.load, src[y:], p, a.upcoming(src, y+1, p))
 			}
-			if a.load != nil {
-				for ; loaded < y+a.height; loaded++ {
-					a.fill(rows[loaded%a.height], a.load, src[loaded:], p, result)
-				}
-				rows = rows[y%a.height:]
-			}
-			for i, columns := range a.columns {
-				a.fill(rows[i], columns, src[y:], p, result)
-			}
-			a.result.run(out[p.lo*a.samples.Bytes():], nil, rows, 0, p.hi-p.lo, next)
-			if a.then != nil {
-				a.then(out, src[y+a.height/2], p)
-			}
+		}
+		for y := range dst {
+			a.row(dst, src, y, p)
 		}
 	}
 }
 
+// row computes a strip of row y.
+func (a *kernelApplier) row(dst, src [][]byte, y int, p rowPart) {
+	n, size := p.hi-p.lo, a.samples.Bytes()
+	rows, out := a.rows, dst[y][p.lo*size:]
+	first, second := a.upcoming(dst, y, p), a.upcoming(src, y+a.height, p)
+	if a.last().uncached {
+		first = upcoming{}
+	}
+	if a.load != nil {
+		newest := y + a.height - 1
+		a.fill(rows[newest%a.height], a.load, src[newest:], p, first)
+		rows = rows[y%a.height:]
+	}
+	for i, columns := range a.columns {
+		a.fill(rows[i], columns, src[y:], p, first)
+	}
+	if a.mix == nil {
+		a.result.run(out, nil, rows, 0, n, second)
+		return
+	}
+	a.mixed[0] = src[y+a.height/2][p.lo*size:]
+	a.result.run(a.mixed[1], nil, rows, 0, n, second)
+	a.mix.run(out, nil, a.mixed[:], 0, n, upcoming{})
+}
+
+// last returns the pass that writes the result.
+func (a *kernelApplier) last() *summation { return cmp.Or(a.mix, a.result) }
+
 // bypassCache implements cacheBypasser.
-func (a *kernelApplier) bypassCache() { a.uncached = a.then == nil }
+func (a *kernelApplier) bypassCache() { a.last().uncached = true }
 
 func (a *kernelApplier) fill(buffer []byte, s *summation, src [][]byte, p rowPart, next upcoming) {
 	s.run(a.inside(buffer, p), nil, src, p.from, p.to-p.from, next)

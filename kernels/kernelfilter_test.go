@@ -93,7 +93,7 @@ func TestFiltersOfLongRows(t *testing.T) {
 // The assembly of a summation equals the portable loop, and stays within its rows.
 func TestSummationBetweenFences(t *testing.T) {
 	defer func(before isa) { path = before }(path)
-	const most = 150
+	const most = 200
 	fenced := func() []byte { return simdtest.Fenced(t, 8*most, false) }
 	in, out := fenced(), fenced()
 	for kind := range dtype.Float32 + 1 {
@@ -103,6 +103,10 @@ func TestSummationBetweenFences(t *testing.T) {
 				s.threshold = numberOf(kind.White() / 4)
 				s.add(0, 0, 2.5)
 				s.add(0, 1, -1)
+				for i := range n % 5 * oneIf(s.steps&sumKeeps == 0) {
+					s.add(0, i%2, -1)
+				}
+				s.grouped().uncached = n%3 > 0
 				rows, got := [][]byte{in[len(in)-(n+1)*kind.Bytes():]}, out[len(out)-n*kind.Bytes():]
 				copy(rows[0], noiseOf(kind, n+1, 1, 1).rows[0])
 				var want []byte

@@ -24,9 +24,10 @@ type lane struct {
 // tileBytes is the size of a tile's result. Ranks use the same size.
 const tileBytes = 1 << 20
 
-// isLarge reports whether the stage's result cannot stay in the caches, so that it is written past them.
+// isLarge reports whether the stage's input and result do not fit into the caches, so that the result is
+// written past them.
 func (s Stage) isLarge() bool {
-	return max(s.In.Height*s.In.RowBytes(), s.Out.Height*s.Out.RowBytes()) > 32<<20
+	return s.In.Height*s.In.RowBytes()+s.Out.Height*s.Out.RowBytes() > 32<<20
 }
 
 // NewRunner is NewRunnerOf for 8-bit samples without alpha.

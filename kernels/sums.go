@@ -19,6 +19,7 @@ type summation struct {
 	steps                  sumSteps
 	numbers                dtype.Type // in which it computes
 	half, shift            uint32     // in uint32, all steps together give (sum + half) >> shift
+	uncached               bool       // the sums are written past the cache where possible; the caller needs a fence at the end
 }
 
 // summand is a row with a weight. The samples of a group of summands are added up before they are
@@ -29,6 +30,7 @@ type summand struct {
 	plain  bool   // the weight is 1
 	offset int    // in bytes
 	weight number
+	_      uintptr // the assembly keeps the address of the samples here
 }
 
 // number is a value in all types in which a summation may compute.
@@ -51,7 +53,7 @@ const (
 	sumFloor                        // rounds down, not to the nearest
 	sumKeeps                        // of two summands, the first sample stays if they differ by at most threshold
 	sumOneNaN                       // gives all NaNs the same bits
-	sumStreams                      // writes past the cache; see streamTo
+	sumStreams                      // writes past the cache; only run sets it
 )
 
 func (s sumSteps) when(condition bool) sumSteps { return s * sumSteps(oneIf(condition)) }
@@ -100,42 +102,49 @@ func (s *summation) grouped() *summation {
 	return s
 }
 
-// streamTo makes s write past the cache if that is wanted and possible, and reports whether it does.
-func (s *summation) streamTo(dst []byte, wanted bool) bool {
-	streams := wanted && s.to == dtype.Float32 && s.numbers == dtype.Float32 && uintptr(unsafe.Pointer(&dst[0]))%64 == 0
-	s.steps = s.steps&^sumStreams | sumStreams.when(streams)
-	return streams
-}
-
 // upcoming is memory that a summation asks for while it computes, because the next pass uses it.
 type upcoming struct {
 	row  []byte
-	size int // of a sample
+	size int // in bytes for each sum
 }
 
 // sumCodes has the assembly for AVX2 and AVX-512, by type of numbers.
-var sumCodes = [...][2]func(s, dst, start *byte, rows *[]byte, x, vectors int, ahead *byte, aheadStep int){
+var sumCodes = [...][2]func(s, dst, start *byte, rows *[]byte, skip, vectors int, ahead *byte, aheadStep int){
 	dtype.Float32: {sums32AVX2, sums32AVX512}, dtype.Float64: {sums64AVX2, sums64AVX512}, dtype.Uint32: {sumsWholeAVX2, sumsWholeAVX512},
 }
 
 // run computes n sums into dst, from sample x of the rows on. They begin with the numbers in start,
-// which may be dst, or with 0 if it is nil, as it must be for uint32.
+// which may be dst, or with 0 if it is nil, as it must be for uint32. dst must not overlap the rows.
 func (s *summation) run(dst, start []byte, rows [][]byte, x, n int, next upcoming) {
 	const (
 		block    = 128
+		line     = 64
 		products = 1 << 21 // in a call of assembly, which cannot be preempted
 	)
-	size, done := s.numbers.Bytes(), 0
-	if path >= isaAVX2 {
-		code, lanes := sumCodes[s.numbers][0], 32/size
-		if path >= isaAVX512 {
-			code, lanes = sumCodes[s.numbers][1], 64/size
+	size, to, done := s.numbers.Bytes(), s.to.Bytes(), 0
+	code, lanes := sumCodes[s.numbers][0], 32/size
+	if path >= isaAVX512 {
+		code, lanes = sumCodes[s.numbers][1], 64/size
+	}
+	vectors := func(first, count int) {
+		code((*byte)(unsafe.Pointer(s)), &dst[first*to], byteAt(start, first*size), &rows[0], (x+first)*s.from.Bytes(), count/lanes,
+			byteAt(next.row, first*next.size), 16*next.size)
+		done = first + count
+	}
+	if path >= isaAVX2 && n >= lanes {
+		head := int(-uintptr(unsafe.Pointer(&dst[0])) % line) // bytes before the first whole cache line
+		if s.uncached && start == nil && n >= block && head%to == 0 {
+			if head > 0 {
+				vectors(0, line/to)
+			}
+			done, s.steps = head/to, s.steps|sumStreams
 		}
 		for most := block + products/(len(s.summands)+1)&^(block-1); n-done >= lanes; {
-			count := min(n-done, most) &^ (lanes - 1)
-			code((*byte)(unsafe.Pointer(s)), &dst[done*s.to.Bytes()], byteAt(start, done*size), &rows[0], x+done, count/lanes,
-				byteAt(next.row, done*next.size), lanes*next.size)
-			done += count
+			vectors(done, min(n-done, most)&^(lanes-1))
+		}
+		s.steps &^= sumStreams
+		if done < n && start == nil {
+			vectors(n-lanes, lanes) // it overlaps the vector before
 		}
 	}
 	portable := sumSpan[float32]
@@ -143,7 +152,7 @@ func (s *summation) run(dst, start []byte, rows [][]byte, x, n int, next upcomin
 		portable = sumSpan[float64]
 	}
 	for ; done < n; done += span {
-		portable(s, dst[done*s.to.Bytes():], start[min(len(start), done*size):], rows, x+done, min(span, n-done))
+		portable(s, dst[done*to:], start[min(len(start), done*size):], rows, x+done, min(span, n-done))
 	}
 }
 

@@ -4,38 +4,38 @@
 
 package kernels
 
-// sums32AVX2 computes a summation for vectors of 8 samples, from sample x of the rows on.
-// start and ahead may be nil. For each vector it prefetches from ahead, which advances by aheadStep.
+// sums32AVX2 computes a summation for vectors of 8 samples, after skip bytes of the rows.
+// start and ahead may be nil. For each 16 samples it prefetches from ahead, which advances by aheadStep.
 //
 //go:noescape
-func sums32AVX2(s *byte, dst *byte, start *byte, rows *[]byte, x int, vectors int, ahead *byte, aheadStep int)
+func sums32AVX2(s *byte, dst *byte, start *byte, rows *[]byte, skip int, vectors int, ahead *byte, aheadStep int)
 
-// sums64AVX2 computes a summation for vectors of 4 samples, from sample x of the rows on.
-// start and ahead may be nil. For each vector it prefetches from ahead, which advances by aheadStep.
+// sums64AVX2 computes a summation for vectors of 4 samples, after skip bytes of the rows.
+// start and ahead may be nil. For each 16 samples it prefetches from ahead, which advances by aheadStep.
 //
 //go:noescape
-func sums64AVX2(s *byte, dst *byte, start *byte, rows *[]byte, x int, vectors int, ahead *byte, aheadStep int)
+func sums64AVX2(s *byte, dst *byte, start *byte, rows *[]byte, skip int, vectors int, ahead *byte, aheadStep int)
 
-// sumsWholeAVX2 computes a summation for vectors of 8 samples, from sample x of the rows on.
-// start and ahead may be nil. For each vector it prefetches from ahead, which advances by aheadStep.
+// sumsWholeAVX2 computes a summation for vectors of 8 samples, after skip bytes of the rows.
+// start and ahead may be nil. For each 16 samples it prefetches from ahead, which advances by aheadStep.
 //
 //go:noescape
-func sumsWholeAVX2(s *byte, dst *byte, start *byte, rows *[]byte, x int, vectors int, ahead *byte, aheadStep int)
+func sumsWholeAVX2(s *byte, dst *byte, start *byte, rows *[]byte, skip int, vectors int, ahead *byte, aheadStep int)
 
-// sums32AVX512 computes a summation for vectors of 16 samples, from sample x of the rows on.
-// start and ahead may be nil. For each vector it prefetches from ahead, which advances by aheadStep.
+// sums32AVX512 computes a summation for vectors of 16 samples, after skip bytes of the rows.
+// start and ahead may be nil. For each 16 samples it prefetches from ahead, which advances by aheadStep.
 //
 //go:noescape
-func sums32AVX512(s *byte, dst *byte, start *byte, rows *[]byte, x int, vectors int, ahead *byte, aheadStep int)
+func sums32AVX512(s *byte, dst *byte, start *byte, rows *[]byte, skip int, vectors int, ahead *byte, aheadStep int)
 
-// sums64AVX512 computes a summation for vectors of 8 samples, from sample x of the rows on.
-// start and ahead may be nil. For each vector it prefetches from ahead, which advances by aheadStep.
+// sums64AVX512 computes a summation for vectors of 8 samples, after skip bytes of the rows.
+// start and ahead may be nil. For each 16 samples it prefetches from ahead, which advances by aheadStep.
 //
 //go:noescape
-func sums64AVX512(s *byte, dst *byte, start *byte, rows *[]byte, x int, vectors int, ahead *byte, aheadStep int)
+func sums64AVX512(s *byte, dst *byte, start *byte, rows *[]byte, skip int, vectors int, ahead *byte, aheadStep int)
 
-// sumsWholeAVX512 computes a summation for vectors of 16 samples, from sample x of the rows on.
-// start and ahead may be nil. For each vector it prefetches from ahead, which advances by aheadStep.
+// sumsWholeAVX512 computes a summation for vectors of 16 samples, after skip bytes of the rows.
+// start and ahead may be nil. For each 16 samples it prefetches from ahead, which advances by aheadStep.
 //
 //go:noescape
-func sumsWholeAVX512(s *byte, dst *byte, start *byte, rows *[]byte, x int, vectors int, ahead *byte, aheadStep int)
+func sumsWholeAVX512(s *byte, dst *byte, start *byte, rows *[]byte, skip int, vectors int, ahead *byte, aheadStep int)

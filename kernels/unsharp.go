@@ -178,10 +178,7 @@ func (u deepUnsharp) Bind(in Shape) Applier {
 	mix.threshold = numberOf(u.threshold)
 	mix.add(0, 0, 1+u.amount)
 	mix.add(1, 0, -u.amount)
-	a, pair := u.kernelFilter.Bind(in).(*kernelApplier), make([][]byte, 2)
-	a.then = func(out, own []byte, p rowPart) {
-		pair[0], pair[1] = own, out
-		mix.run(out[p.lo*u.t.Bytes():], nil, pair, p.lo, p.hi-p.lo, upcoming{})
-	}
+	a := u.kernelFilter.Bind(in).(*kernelApplier)
+	a.mix, a.mixed[1] = mix, a.buffers(1)[0]
 	return a
 }

@@ -16,7 +16,8 @@ const (
 	summandPlain  = 6
 	summandOffset = 8
 	summandWeight = 16
-	summandSize   = 32
+	summandAt     = 32
+	summandSize   = 40
 
 	sumSummands  = 0
 	sumCount     = 8
@@ -215,33 +216,54 @@ func (r reals) samples(v VecVirtual, t sampleType) VecVirtual {
 // and saves a routine for each combination.
 type summer struct {
 	reals
-	s, dst, start, rows, x, ahead, aheadStep, done GPVirtual
-	labels                                         int
+	s, dst, start, ahead, aheadStep, done GPVirtual
+	first, last                           GPVirtual // the first summand, and the end of the last
+	labels                                int
 }
 
+// sumBlock is the number of vectors in a block.
+const sumBlock = 8
+
 func (r reals) sums() {
-	r.routine(map[sampleType]string{ofFloat32: "sums32", ofFloat64: "sums64", ofUint32: "sumsWhole"}[r.sampleType], "(s, dst, start *byte, rows *[]byte, x, vectors int, ahead *byte, aheadStep int)",
-		fmt.Sprintf("computes a summation for vectors of %d samples, from sample x of the rows on.", r.count()),
-		"start and ahead may be nil. For each vector it prefetches from ahead, which advances by aheadStep.")
-	g := &summer{
-		reals: r, s: arg("s"), dst: arg("dst"), start: arg("start"), rows: arg("rows"), x: arg("x"),
-		ahead: arg("ahead"), aheadStep: arg("aheadStep"), done: GP64(),
-	}
+	r.routine(map[sampleType]string{ofFloat32: "sums32", ofFloat64: "sums64", ofUint32: "sumsWhole"}[r.sampleType], "(s, dst, start *byte, rows *[]byte, skip, vectors int, ahead *byte, aheadStep int)",
+		fmt.Sprintf("computes a summation for vectors of %d samples, after skip bytes of the rows.", r.count()),
+		"start and ahead may be nil. For each 16 samples it prefetches from ahead, which advances by aheadStep.")
+	g := &summer{reals: r, s: arg("s"), first: GP64(), last: GP64(), done: GP64()}
+	g.locate(arg("rows"), arg("skip"))
+	g.dst, g.start, g.ahead, g.aheadStep = arg("dst"), arg("start"), arg("ahead"), arg("aheadStep")
 	XORQ(g.done, g.done)
 	vectors := arg("vectors")
-	for _, n := range []int{int(r.width) / 8, 1} { // two sets of them fit into the registers
+	for _, n := range []int{sumBlock, 1} {
 		again, over := g.label(), g.label()
-		Label(again)
 		CMPQ(vectors, Imm(uint64(n)))
 		JLT(LabelRef(over))
+		Label(again)
 		g.block(r.vecs(n))
-		advance(n*r.count(), g.x, g.done)
+		advance(n*r.count(), g.done)
 		SUBQ(Imm(uint64(n)), vectors)
-		JMP(LabelRef(again))
+		CMPQ(vectors, Imm(uint64(n)))
+		JGE(LabelRef(again))
 		Label(over)
 	}
-	g.step(sumStreams, SFENCE)
 	end()
+}
+
+// locate notes in each summand where its samples begin.
+func (g *summer) locate(rows, skip GPVirtual) {
+	count := GP64()
+	MOVQ(Mem{Base: g.s, Disp: sumSummands}, g.first)
+	MOVQ(Mem{Base: g.s, Disp: sumCount}, count)
+	MOVQ(g.first, g.last)
+	each("locate", count, func() {
+		p := GP64()
+		MOVLQZX(Mem{Base: g.last, Disp: summandRow}, p)
+		LEAQ(Mem{Base: p, Index: p, Scale: 2}, p) // a slice has three words
+		MOVQ(Mem{Base: rows, Index: p, Scale: 8}, p)
+		ADDQ(Mem{Base: g.last, Disp: summandOffset}, p)
+		ADDQ(skip, p)
+		MOVQ(p, Mem{Base: g.last, Disp: summandAt})
+		advance(summandSize, g.last)
+	})
 }
 
 func (g *summer) label() string {
@@ -286,19 +308,18 @@ func (g *summer) byType(field int, body func(t sampleType)) {
 	Label(over)
 }
 
-// vectorsAt returns a function for the vectors of a type from sample x of a row on.
-func (g *summer) vectorsAt(row, x GPVirtual, t sampleType) func(i int) Mem {
-	return func(i int) Mem { return Mem{Base: row, Index: x, Scale: uint8(t.size), Disp: i * g.count() * t.size} }
+// vectorsAt returns a function for the vectors of a type that a block takes from a row.
+func (g *summer) vectorsAt(row GPVirtual, t sampleType) func(i int) Mem {
+	return func(i int) Mem {
+		return Mem{Base: row, Index: g.done, Scale: uint8(t.size), Disp: i * g.count() * t.size}
+	}
 }
 
-// samplesOf is vectorsAt for a summand.
-func (g *summer) samplesOf(summand Mem, t sampleType) func(i int) Mem {
+// samplesOf is vectorsAt for the summand that comes some places after another one.
+func (g *summer) samplesOf(summand GPVirtual, places int, t sampleType) func(i int) Mem {
 	p := GP64()
-	MOVLQZX(summand.Offset(summandRow), p)
-	LEAQ(Mem{Base: p, Index: p, Scale: 2}, p) // a slice has three words
-	MOVQ(Mem{Base: g.rows, Index: p, Scale: 8}, p)
-	ADDQ(summand.Offset(summandOffset), p)
-	return g.vectorsAt(p, g.x, t)
+	MOVQ(Mem{Base: summand, Disp: places*summandSize + summandAt}, p)
+	return g.vectorsAt(p, t)
 }
 
 func (g *summer) block(sums []VecVirtual) {
@@ -308,45 +329,80 @@ func (g *summer) block(sums []VecVirtual) {
 	TESTQ(g.start, g.start)
 	g.unlessZero(func() {
 		for i, v := range sums {
-			VMOVUPS(g.vectorsAt(g.start, g.done, g.sampleType)(i), v)
+			VMOVUPS(g.vectorsAt(g.start, g.sampleType)(i), v)
 		}
 	})
-	TESTQ(g.ahead, g.ahead)
-	g.unlessZero(func() {
-		for range sums {
-			PREFETCHT1(Mem{Base: g.ahead})
-			ADDQ(g.aheadStep, g.ahead)
-		}
-	})
+	if len(sums) > 1 {
+		TESTQ(g.ahead, g.ahead)
+		g.unlessZero(func() {
+			for range len(sums) * g.count() / 16 {
+				PREFETCHT1(Mem{Base: g.ahead})
+				ADDQ(g.aheadStep, g.ahead)
+			}
+		})
+	}
 	g.byType(sumFrom, func(t sampleType) { g.add(sums, t) })
 	g.step(0xff&^(sumKeeps|sumStreams), func() { g.finish(sums) })
-	g.byType(sumTo, func(t sampleType) {
-		at, over := g.vectorsAt(g.dst, g.done, t), g.label()
-		if g.whole() && t == ofFloat64 {
-			g.storeWide(sums, at)
-			return
+	g.byType(sumTo, func(t sampleType) { g.store(sums, t) })
+}
+
+// store writes the sums as samples of a type.
+func (g *summer) store(sums []VecVirtual, t sampleType) {
+	at, stride := g.vectorsAt(g.dst, t), 1
+	if g.whole() && t == ofFloat64 {
+		g.storeWide(sums, at)
+		return
+	}
+	var results []VecVirtual
+	if t.size == 2 && len(sums) > 1 && g.width == avx2 {
+		stride = 2
+	}
+	for i := 0; i < len(sums); i += stride {
+		if stride == 2 {
+			results = append(results, g.words(sums[i], sums[i+1], t))
+		} else {
+			results = append(results, g.samples(sums[i], t))
 		}
-		if !g.wide() && t == ofFloat32 {
-			g.step(sumStreams, func() {
-				for i, v := range sums {
-					VMOVNTPS(v, at(i))
-				}
-				JMP(LabelRef(over))
-			})
-		}
-		for i, v := range sums {
-			samples := g.samples(v, t)
-			switch g.count() * t.size {
-			case 4:
-				VMOVD(samples, at(i))
-			case 8:
-				VMOVQ(samples, at(i))
-			default:
-				VMOVUPS(samples, at(i))
+	}
+	over := g.label()
+	if stride*g.count()*t.size >= int(lane) && t != ofFloat64 && t != ofUint32 {
+		g.step(sumStreams, func() {
+			for i, v := range results {
+				VMOVNTPS(v, at(i*stride))
 			}
+			JMP(LabelRef(over))
+		})
+	}
+	for i, v := range results {
+		switch stride * g.count() * t.size {
+		case 4:
+			VMOVD(v, at(i))
+		case 8:
+			VMOVQ(v, at(i))
+		default:
+			VMOVUPS(v, at(i*stride))
 		}
-		Label(over)
-	})
+	}
+	Label(over)
+}
+
+// words is samples for two vectors of AVX2 and a type of 16 bits.
+func (r reals) words(a, b VecVirtual, t sampleType) VecVirtual {
+	pack, packed := VPACKSSDW, r.dwordVec()
+	if t == ofUint16 {
+		pack = VPACKUSDW
+	}
+	if !r.whole() {
+		first, second := r.dwordVec(), r.dwordVec()
+		r.do(VCVTPS2DQ, VCVTPD2DQY, a, first)
+		r.do(VCVTPS2DQ, VCVTPD2DQY, b, second)
+		a, b = first, second
+	}
+	pack(b, a, packed)
+	if !r.wide() {
+		VPERMQ(Imm(0b11_01_10_00), packed, packed)
+	}
+	return packed
 }
 
 // storeWide stores vectors of uint32 as float64.
@@ -371,38 +427,53 @@ func (g *summer) storeWide(sums []VecVirtual, at func(i int) Mem) {
 	}
 }
 
-// add adds all summands to the sums.
+// add adds all summands to the sums. Groups of one and two are the usual ones, and need few registers.
 func (g *summer) add(sums []VecVirtual, t sampleType) {
-	summand, last := GP64(), GP64()
-	MOVQ(Mem{Base: g.s, Disp: sumSummands}, summand)
-	MOVQ(Mem{Base: g.s, Disp: sumCount}, last)
-	SHLQ(Imm(5), last) // summandSize
-	ADDQ(summand, last)
-	again, over := g.label(), g.label()
-	CMPQ(summand, last)
+	summand := GP64()
+	MOVQ(g.first, summand)
+	again, single, larger, over := g.label(), g.label(), g.label(), g.label()
+	next := func() {
+		CMPQ(summand, g.last)
+		JNE(LabelRef(again))
+	}
+	CMPQ(summand, g.last)
 	JEQ(LabelRef(over))
 	Label(again)
-	group := g.group(summand, len(sums), t)
-	CMPB(Mem{Base: summand, Disp: summandPlain}, Imm(1))
-	g.unlessZero(func() {
-		weight := g.spread(summand, summandWeight)
-		for _, v := range group {
-			g.times(weight, v)
-		}
-	})
-	for i, v := range sums {
-		g.plus(group[i], v)
+	CMPW(Mem{Base: summand, Disp: summandMore}, U16(1))
+	JHI(LabelRef(larger))
+	weight := g.spread(summand, summandWeight)
+	at := g.samplesOf(summand, 0, t)
+	JCS(LabelRef(single))
+	other := g.samplesOf(summand, 1, t)
+	for i, sum := range sums {
+		v := g.fetch(t, at(i))
+		g.join(t, other(i), v)
+		v = g.numbers(t, v)
+		g.times(weight, v)
+		g.plus(v, sum)
 	}
-	ADDQ(Imm(summandSize), summand)
-	CMPQ(summand, last)
-	JNE(LabelRef(again))
+	advance(2*summandSize, summand)
+	next()
+	JMP(LabelRef(over))
+
+	Label(larger)
+	g.addGroup(sums, summand, t)
+	next()
+	JMP(LabelRef(over))
+
+	Label(single)
+	for i, sum := range sums {
+		g.plus(g.product(t, at(i), weight), sum)
+	}
+	advance(summandSize, summand)
+	next()
 	Label(over)
 	if t == ofFloat64 || g.whole() {
 		return
 	}
 	g.step(sumKeeps, func() {
 		const lessOrEqual = 2
-		first, second := g.samplesOf(Mem{Base: summand, Disp: -2 * summandSize}, t), g.samplesOf(Mem{Base: summand, Disp: -summandSize}, t)
+		first, second := g.samplesOf(g.first, 0, t), g.samplesOf(g.first, 1, t)
 		threshold, magnitude := g.spread(g.s, sumThreshold), g.magnitude()
 		for i, v := range sums {
 			own, difference := g.numbers(t, g.fetch(t, first(i))), g.numbers(t, g.fetch(t, second(i)))
@@ -413,31 +484,69 @@ func (g *summer) add(sums []VecVirtual, t sampleType) {
 	})
 }
 
-// group returns n vectors with the sums of a group's samples, and advances to its last summand.
-func (g *summer) group(summand GPVirtual, n int, t sampleType) (group []VecVirtual) {
-	at, more := g.samplesOf(Mem{Base: summand}, t), GP64()
-	for i := range n {
-		group = append(group, g.fetch(t, at(i)))
+// product returns the samples at m times a weight.
+func (r reals) product(t sampleType, m Mem, weight VecVirtual) VecVirtual {
+	if t == r.sampleType && !r.whole() {
+		v := r.vec()
+		r.do(VMULPS, VMULPD, m, weight, v)
+		return v
 	}
-	MOVWQZX(Mem{Base: summand, Disp: summandMore}, more)
-	each(g.label(), more, func() {
-		ADDQ(Imm(summandSize), summand)
-		at := g.samplesOf(Mem{Base: summand}, t)
-		for i, v := range group {
-			switch {
-			case t.size < 4:
-				VPADDD(g.fetch(t, at(i)), v, v)
-			case t == g.sampleType:
-				g.plus(at(i), v)
-			default:
-				VADDPD(g.fetch(t, at(i)), v, v)
-			}
+	v := r.numbers(t, r.fetch(t, m))
+	r.times(weight, v)
+	return v
+}
+
+// join adds the samples at m to what fetch has returned.
+func (r reals) join(t sampleType, m Mem, v VecVirtual) {
+	switch {
+	case t.size < 4:
+		VPADDD(r.fetch(t, m), v, v)
+	case t == r.sampleType:
+		r.plus(m, v)
+	default:
+		VADDPD(r.fetch(t, m), v, v)
+	}
+}
+
+// addGroup adds a group of at least three summands, and advances past it. AVX2 has registers for half
+// a block at a time.
+func (g *summer) addGroup(sums []VecVirtual, summand GPVirtual, t sampleType) {
+	n, end := min(len(sums), int(g.width)/8), GP64()
+	MOVWQZX(Mem{Base: summand, Disp: summandMore}, end)
+	LEAQ(Mem{Base: end, Index: end, Scale: 4}, end) // summandSize is 5 × 8
+	LEAQ(Mem{Base: summand, Index: end, Scale: 8, Disp: summandSize}, end)
+	for first := 0; first < len(sums); first += n {
+		var group []VecVirtual
+		at, second := g.samplesOf(summand, 0, t), g.samplesOf(summand, 1, t)
+		for i := range n {
+			group = append(group, g.fetch(t, at(first+i)))
+			g.join(t, second(first+i), group[i])
 		}
-	})
-	for i, v := range group {
-		group[i] = g.numbers(t, v)
+		member, again := GP64(), g.label()
+		LEAQ(Mem{Base: summand, Disp: 2 * summandSize}, member)
+		Label(again)
+		at = g.samplesOf(member, 0, t)
+		for i, v := range group {
+			g.join(t, at(first+i), v)
+		}
+		advance(summandSize, member)
+		CMPQ(member, end)
+		JNE(LabelRef(again))
+		for i, v := range group {
+			group[i] = g.numbers(t, v)
+		}
+		CMPB(Mem{Base: summand, Disp: summandPlain}, Imm(1))
+		g.unlessZero(func() {
+			weight := g.spread(summand, summandWeight)
+			for _, v := range group {
+				g.times(weight, v)
+			}
+		})
+		for i, v := range group {
+			g.plus(v, sums[first+i])
+		}
 	}
-	return group
+	MOVQ(end, summand)
 }
 
 // magnitude returns all bits but the sign.
@@ -460,25 +569,27 @@ func (g *summer) finish(sums []VecVirtual) {
 			g.do(single, double, with, v, v)
 		}
 	}
-	g.step(sumScales, func() { all(VMULPS, VMULPD, g.spread(g.s, sumGain)) })
-	g.step(sumShifts, func() { all(VADDPS, VADDPD, g.spread(g.s, sumDelta)) })
-	g.step(sumAbs, func() { all(VANDPS, VANDPD, g.magnitude()) })
-	g.step(sumFloor, func() {
-		const down = 9
-		for _, v := range sums {
-			switch {
-			case g.width == avx512:
-				g.do(VRNDSCALEPS, VRNDSCALEPD, Imm(down), v, v)
-			case g.wide():
-				VROUNDPD(Imm(down), v, v)
-			default:
-				VROUNDPS(Imm(down), v, v)
+	g.step(sumScales|sumShifts|sumAbs|sumFloor|sumLimits, func() {
+		g.step(sumScales, func() { all(VMULPS, VMULPD, g.spread(g.s, sumGain)) })
+		g.step(sumShifts, func() { all(VADDPS, VADDPD, g.spread(g.s, sumDelta)) })
+		g.step(sumAbs, func() { all(VANDPS, VANDPD, g.magnitude()) })
+		g.step(sumFloor, func() {
+			const down = 9
+			for _, v := range sums {
+				switch {
+				case g.width == avx512:
+					g.do(VRNDSCALEPS, VRNDSCALEPD, Imm(down), v, v)
+				case g.wide():
+					VROUNDPD(Imm(down), v, v)
+				default:
+					VROUNDPS(Imm(down), v, v)
+				}
 			}
-		}
-	})
-	g.step(sumLimits, func() {
-		all(VMAXPS, VMAXPD, g.spread(g.s, sumLeast))
-		all(VMINPS, VMINPD, g.spread(g.s, sumMost))
+		})
+		g.step(sumLimits, func() {
+			all(VMAXPS, VMAXPD, g.spread(g.s, sumLeast))
+			all(VMINPS, VMINPD, g.spread(g.s, sumMost))
+		})
 	})
 	g.step(sumOneNaN, func() {
 		const unordered = 3

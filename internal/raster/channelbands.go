@@ -182,7 +182,7 @@ func (b *channelBands) parse(plane int, o Options, bare bool) (*header, error) {
 		}
 		c := g.chunks(math.MaxInt, len(used)*h.stored.Type.Bytes())
 		c.read = func(x, y int, dst [][]byte) error { return readBands(g, s, len(planes)*each, x, y, dst) }
-		c.packed = true
+		c.packed, c.stored = true, g.stored
 		g.attach(h, c)
 		return nil
 	}

@@ -13,10 +13,7 @@ const mostAreas = 1 << 13
 // Occupied says where the picture is not empty space: chunks that its file does not store, or gaps of a mosaic. It
 // returns nil if that is unknown, or if there is too little of it. It may have to list the picture's files.
 func (r *Reader) Occupied() (*kernels.Occupied, error) {
-	if r.access.chunks == nil || r.access.chunks.stored == nil {
-		return nil, nil
-	}
-	stored, known := r.access.chunks.stored()
+	stored, known := r.access.chunks.storedAreas()
 	if !known {
 		return nil, nil
 	}
@@ -36,6 +33,14 @@ func (r *Reader) Occupied() (*kernels.Occupied, error) {
 	}
 	blank := make([]byte, r.info.PixelBytes())
 	return &kernels.Occupied{Areas: areas, Blank: blank}, r.ReadPart(empty.X, empty.Y, [][]byte{blank})
+}
+
+// storedAreas calls stored. b may be nil.
+func (b *chunks) storedAreas() (areas []image.Rectangle, known bool) {
+	if b == nil || b.stored == nil {
+		return nil, false
+	}
+	return b.stored()
 }
 
 // squaresOver returns disjoint areas that consist of squares and cover some rectangles, and a pixel outside of them if

@@ -288,6 +288,23 @@ func (g *planeGroup) chunks(pixels, work int) *chunks {
 	return &b
 }
 
+// stored implements chunks.stored for a view that combines the same pixel of all planes.
+func (g *planeGroup) stored() (all []image.Rectangle, known bool) {
+	for _, plane := range slices.Concat(g.stacks...) {
+		h, err := g.parse(plane)
+		if err != nil { // reading reports it
+			return nil, false
+		}
+		areas, known := h.chunks.storedAreas()
+		h.release()
+		if !known {
+			return nil, false
+		}
+		all = append(all, areas...)
+	}
+	return all, true
+}
+
 // prefetch adds the bytes of an area of a run. Reading reports any errors.
 func (g *planeGroup) prefetch(run int, area image.Rectangle, v *storage.Prefetch) {
 	add := func(v *storage.Prefetch) {

@@ -85,6 +85,7 @@ func tiffImageHeader(m *tiff.Image, o Options, member *tiffMember) *header {
 		}
 		b := &chunks{read: m.ReadArea, work: m.Memory(), packed: m.Compression != string(tiff.None), inOrder: !m.Random()}
 		b.Width, b.Height = m.Block()
+		b.stored = m.Occupied
 		if member != nil {
 			member.deliver(m, b)
 		} else if storage.TakesPrefetch(object) {

@@ -39,7 +39,7 @@ func parseVRT(src *io.SectionReader, o Options) (*header, error) {
 		if a := h.stored.Alpha; a > 0 && s.Alpha && m.gain(a-1) != 1 {
 			h.Notices = append(h.Notices, fmt.Sprintf("alpha got the type of the other bands, %s: 255 became %v", d.Type, d.Type.White()))
 		}
-		b := &chunks{Grid: m.grid, read: m.read, work: m.work(), keeps: m.spill.memory, packed: true}
+		b := &chunks{Grid: m.grid, read: m.read, work: m.work(), keeps: m.spill.memory, packed: true, stored: m.covered}
 		if m.takesPrefetch() {
 			b.prefetch = m.prefetch
 		}

@@ -195,6 +195,16 @@ func (m *mosaic) read(x, y int, dst [][]byte) error {
 	return nil
 }
 
+// covered implements chunks.stored. It opens no source, so gaps within one count as covered.
+func (m *mosaic) covered() (areas []image.Rectangle, known bool) {
+	for _, l := range m.layers {
+		if l != nil {
+			areas = append(areas, l.Area)
+		}
+	}
+	return areas, true
+}
+
 // cellsOf yields the cells of a grid that touch an area, row by row.
 func cellsOf(area image.Rectangle, size image.Point) iter.Seq[image.Rectangle] {
 	return func(yield func(image.Rectangle) bool) {

@@ -222,6 +222,7 @@ func (o Options) asksLeast() bool { return o.Memory == math.MaxInt64 }
 // chunks returns the access to a plane that has its step.
 func (m *zarrImage) chunks(p *zarr.Plane, o Options) *chunks {
 	b := &chunks{read: p.ReadArea, packed: p.Compression != "none"}
+	b.stored = func() ([]image.Rectangle, bool) { return p.Stored(o.listChunks) }
 	b.work, _ = p.Memory()
 	b.Width, b.Height = p.Block()
 	switch {

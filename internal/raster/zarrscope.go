@@ -2,6 +2,7 @@ package raster
 
 import (
 	"io"
+	"io/fs"
 	"iter"
 	"strings"
 
@@ -58,4 +59,27 @@ func describesArray(name string, folder bool) bool {
 // listZarr is a zarr.Lister.
 func (o Options) listZarr(folder string) iter.Seq2[string, error] {
 	return storage.LinksIn(o.file.Context, o.file.Object, folder, belongsToZarr)
+}
+
+// listChunks is the zarr.Lister for Stored. A broken link ends it with an error, since reading must report that link.
+func (o Options) listChunks(folder string) iter.Seq2[string, error] {
+	return func(yield func(string, error) bool) {
+		unlisted := 0
+		takes := func(name string, folder bool) bool {
+			taken := belongsToZarr(name, false) || strings.HasPrefix(name, "Band")
+			if taken && !folder {
+				unlisted++
+			}
+			return taken
+		}
+		for name, err := range storage.LinksIn(o.file.Context, o.file.Object, folder, takes) {
+			unlisted--
+			if !yield(name, err) || err != nil {
+				return
+			}
+		}
+		if unlisted != 0 {
+			yield("", fs.ErrNotExist)
+		}
+	}
 }

@@ -35,7 +35,8 @@ type Finder interface {
 // Walker is the part of a Finder that lists.
 type Walker interface {
 	// Find yields the objects at any depth below a folder, sorted. The folder's name is empty or ends with a slash.
-	// takes chooses objects and folders by their last names. An error is the last value.
+	// takes chooses objects and folders by their last names. It is also asked about broken symbolic links, which are
+	// never yielded. An error is the last value.
 	Find(ctx context.Context, folder string, takes func(name string, folder bool) bool) iter.Seq2[Info, error]
 }
 

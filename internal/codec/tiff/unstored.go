@@ -2,6 +2,7 @@ package tiff
 
 import (
 	"encoding/binary"
+	"image"
 	"math"
 	"slices"
 	"strconv"
@@ -120,3 +121,23 @@ func (m *Image) fillUnstored(dst []byte, row, column, plane int) bool {
 
 // Sparse reports whether the file leaves out blocks, so that its size says little about its pixels.
 func (m *Image) Sparse() bool { return m.blocks.leftOut > 0 }
+
+// Occupied returns areas outside of which all pixels are the same, if the file leaves out blocks.
+func (m *Image) Occupied() (areas []image.Rectangle, known bool) {
+	b, known := m.blocks, m.Sparse()
+	if known && m.mask != nil {
+		areas, known = m.mask.Occupied()
+	}
+	for row := 0; known && row < b.down; row++ {
+		for column := 0; column < b.across; column++ {
+			first := column
+			for column < b.across && !m.emptyCell(row, column) {
+				column++
+			}
+			if column > first {
+				areas = append(areas, image.Rect(first*b.blockW, row*b.blockH, column*b.blockW, (row+1)*b.blockH))
+			}
+		}
+	}
+	return areas, known
+}

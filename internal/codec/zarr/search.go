@@ -130,13 +130,23 @@ func (c *chunkFiles) searchListing(list Lister) (Found, error) {
 		if err != nil {
 			return NoChunk, err
 		}
-		for _, separator := range c.separators() {
-			if c.isChunk(name, separator) {
-				return c.foundWith(separator), nil
-			}
+		chunk, separator := c.chunkNamed(name)
+		if chunk != nil {
+			return c.foundWith(separator), nil
 		}
 	}
 	return NoChunk, nil
+}
+
+// chunkNamed is firstChunk for any of the separators.
+func (c *chunkFiles) chunkNamed(name string) (chunk []int, separator string) {
+	for _, separator := range c.separators() {
+		chunk = c.firstChunk(name, separator)
+		if chunk != nil {
+			return chunk, separator
+		}
+	}
+	return nil, ""
 }
 
 // files returns how many files the array has along an axis, and how many chunks each has along it.
@@ -157,8 +167,8 @@ func (a *array) fileCount() int {
 	return total
 }
 
-// isChunk reports whether reading would open a file in the array's folder.
-func (a *array) isChunk(name, separator string) bool {
+// firstChunk returns that of a file in the array's folder, or nil if reading would not open the file.
+func (a *array) firstChunk(name, separator string) []int {
 	var numbers []string
 	key := name
 	if folder, rest, _ := strings.Cut(name, "/"); a.fills != nil {
@@ -167,19 +177,22 @@ func (a *array) isChunk(name, separator string) bool {
 	}
 	numbers = append(numbers, strings.Split(strings.TrimPrefix(key, a.prefix+separator), separator)...)
 	if len(numbers) != len(a.shape) {
-		return false
+		return nil
 	}
 	chunk := make([]int, len(numbers))
 	for axis, text := range numbers {
 		i, err := strconv.Atoi(text)
 		count, chunks := a.files(axis)
 		if err != nil || i >= count {
-			return false
+			return nil
 		}
 		chunk[axis] = i * chunks
 	}
 	own, _ := a.locate(chunk, separator)
-	return own == path.Join(a.folder, name)
+	if own != path.Join(a.folder, name) {
+		return nil
+	}
+	return chunk
 }
 
 // sample returns a chunk of each file, or of mostProbes files from all parts of the array. The first chunk comes first.

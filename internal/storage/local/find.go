@@ -66,6 +66,7 @@ func (f finder) walk(folder string, above []storage.Version) error {
 		err := cmp.Or(context.Cause(f.ctx), unix.Fstatat(fd, name, &st, 0))
 		switch info, isFolder := infoOf(folder+name, &st), st.Mode&unix.S_IFMT == unix.S_IFDIR; {
 		case err == unix.ENOENT, err == unix.ELOOP: // a broken link
+			f.takes(name, false)
 		case err != nil:
 			return &fs.PathError{Op: "stat", Path: info.Name, Err: err}
 		case !f.takes(name, isFolder), isFolder && slices.Contains(above, info.Version):

@@ -10,6 +10,8 @@ import (
 
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
+	"halorun/internal/testsample"
+	"halorun/internal/teststack"
 	"halorun/kernels"
 	"halorun/ranks"
 )
@@ -69,5 +71,29 @@ func TestSectionsAndEmptySpaceSpareWork(t *testing.T) {
 	job.Occupied = &kernels.Occupied{Areas: []kernels.Area{{Rows: kernels.Rows{Hi: 1}, Columns: kernels.Rows{Lo: 700, Hi: 701}}}, Blank: []byte{0}}
 	if got := run(t, job, s); !bytes.Equal(got, want) || s.decoded() > width*height/16 {
 		t.Errorf("the same bytes: %t; %d pixels decoded", bytes.Equal(got, want), s.decoded())
+	}
+}
+
+// The planes of a wide stack have sections, too, whenever ranks join and leave.
+func TestSectionsOfAStack(t *testing.T) {
+	t.Parallel()
+	rng := rand.New(rand.NewPCG(testsample.Seed(t), 55))
+	for _, format := range []string{"ome-zarr-0.4", "ome-tiff"} {
+		z := teststack.Zarr{Shape: [4]int{2, 2, 17 + rng.IntN(30), 70 + rng.IntN(30)}, Chunk: [4]int{1, 1, 10, 20}}
+		job := ranks.Job{Input: stackFile(t, z), Section: 1 + rng.IntN(32)}
+		job.Recipe = recipe.Recipe{Ops: []string{"blur:size=5"}, Format: format, Tiling: raster.Tiling{Block: 16, Pyramid: true}}
+		c := newChanging(t, job)
+		c.join(3)
+		c.runEpoch(t, 1+rng.Int64N(20), 0)
+		c.runEpoch(t, 1+rng.Int64N(20), 1)
+		c.runEpoch(t, 0, 0)
+		same := bytes.Equal(content(t, c.job.Output.Path), run(t, whole(job), setup{size: 1}))
+		var finished int64
+		for _, r := range c.all {
+			finished += r.Result().Pictures
+		}
+		if rows := c.all[0].Result().All; !same || finished != 4 || rows < int64(3*4*z.Shape[2]) {
+			t.Errorf("%+v to %s: the same bytes: %t; %d planes, %d rows", z, format, same, finished, rows)
+		}
 	}
 }

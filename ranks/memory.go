@@ -131,11 +131,11 @@ func (j Job) available(p *recipe.Picture) int64 {
 
 // MinMemory returns the smallest Job.Memory for this job in a world of the given size.
 func (j Job) MinMemory(p *recipe.Picture, size int) int64 {
-	if p.Stack != nil {
-		return j.MinMemory(j.largest(p), size) + stackBytes(p)
-	}
 	if p.Sections != nil {
 		return j.MinMemory(p.Sections.Form, size) + eachChunkRow*int64(p.Output.Planes().Len())
+	}
+	if p.Stack != nil {
+		return j.MinMemory(j.largest(p), size) + stackBytes(p)
 	}
 	encoder := p.Output.Encoder()
 	var most, decisions int64
@@ -211,6 +211,9 @@ func (j Job) ownMemory(p *recipe.Picture, size int) int64 {
 // given size.
 func (j *Job) FitMemory(p *recipe.Picture, size int) error {
 	least, stack := j.MinMemory(p, size), p.Stack
+	if p.Sections != nil {
+		stack = nil // its planes are read by themselves
+	}
 	p = j.largest(p)
 	j.Decoder = p.Least
 	if err := machine.CheckAddresses(j.ownMemory(p, size)); err != nil || j.Memory == 0 {

@@ -68,10 +68,10 @@ func (r *Rank) prepare(ctx context.Context, again bool) error {
 	if known.Output, err = r.sink.Open(ctx, r.world, resumed); err != nil {
 		return err
 	}
-	if r.image.Stack != nil {
+	if r.image.Sections != nil {
+		r.numberSections(&known.Output)
+	} else if r.image.Stack != nil {
 		r.chooseSubject(&known.Output, claims, again)
-	} else if r.image.Sections != nil {
-		known.Output.Done = r.image.Sections.Numbers(known.Output.Done)
 	}
 	r.tally.skip(known.Output.Empty, r.image.Sections)
 	if err := r.describePlane(ctx); err != nil {

@@ -95,7 +95,7 @@ func (r *Rank) countPlan() {
 	case r.round != nil && r.picture.Volume != nil && r.picture.Volume != r.countedVolume:
 		r.tally.spare(r.picture.Volume.RowsBefore() - r.rowsBeforeLastStage()) // the ledger has them
 	case r.round != nil: // later plans of an epoch only move its work
-	case r.image.Stack != nil:
+	case r.image.Stack != nil && r.image.Sections == nil:
 		all, left := 0, 0
 		if r.image.Stack.ByVolume() {
 			all, left = r.volumeRows()

@@ -2,6 +2,7 @@ package ranks
 
 import (
 	"context"
+	"time"
 
 	"halorun/internal/recipe"
 	"halorun/internal/rowset"
@@ -9,6 +10,20 @@ import (
 	"halorun/ranks/meter"
 	"halorun/ranks/plan"
 )
+
+// numberSections translates what the sink has reported into the rows of the plan.
+func (r *Rank) numberSections(out *plan.Output) {
+	sections := r.image.Sections
+	if r.image.Stack != nil && r.beginsAttempt() {
+		var planes rowset.Set
+		each := r.image.Output.Height * sections.Shape.Sections()
+		for _, run := range out.Done {
+			planes = planes.With(kernels.Rows{Lo: (run.Lo + each - 1) / each, Hi: run.Hi / each})
+		}
+		r.tally.resume(planes)
+	}
+	out.Done = sections.Numbers(out.Done)
+}
 
 // scatterSections is scatter for a wide picture. Each lane decodes what it needs, so no rows travel.
 func (r *Rank) scatterSections(ctx context.Context, use func(context.Context, supply) error) error {
@@ -28,8 +43,13 @@ func (w *laneWork) runSections(ctx context.Context, runs []kernels.Rows) error {
 			if err := w.begin(ctx); err != nil {
 				return err
 			}
+			began := time.Now()
 			if err := sections.Compute(ctx, l, w.source.Reader, max(1, decoder/int64(w.plan.Lanes)), section, plan.TilesOf(steps)); err != nil {
 				return err
+			}
+			if w.image.Stack != nil {
+				plane := sections.PlaneOf(section)
+				w.tally.work(plane, time.Since(began), rows.Hi == w.image.Output.Height && sections.PlaneOf(section+1) > plane)
 			}
 			run.Lo += rows.Len()
 		}

@@ -71,7 +71,7 @@ func (r *Rank) chooseSubject(out *plan.Output, claims []claim, keep bool) {
 	}
 	s.WholeTurns(left)
 	r.lackingRows = s.Order.Numbers(left).Len()
-	if r.plans == 0 && r.world.Epoch() == firstEpoch && r.world.IsHead() {
+	if r.beginsAttempt() {
 		r.tally.resume(rowset.Set{{Hi: s.Result.Count}}.Without(planes))
 	}
 	// A plane that ranks have begun to share is finished that way, since its stages would be lost.
@@ -106,6 +106,11 @@ func (r *Rank) chooseSubject(out *plan.Output, claims []claim, keep bool) {
 	for _, run := range done.Within(kernels.Rows{Lo: top, Hi: s.Out.Top(r.plane + 1)}) {
 		out.Done = append(out.Done, kernels.Rows{Lo: run.Lo - top, Hi: run.Hi - top})
 	}
+}
+
+// beginsAttempt reports whether this member is about to make the first plan of an attempt.
+func (r *Rank) beginsAttempt() bool {
+	return r.plans == 0 && r.world.Epoch() == firstEpoch && r.world.IsHead()
 }
 
 // chooseVolume turns to the first volume with a region that is left, unless keep is set. It returns the regions of the subject.

@@ -39,6 +39,17 @@ func (o Output) Chunks() cascade.Pyramid {
 	return cascade.Pyramid{Container: c, Shape: shape, Samples: o.chunkSamples(), Filter: filter}
 }
 
+// InSections returns the Output with a Section. A stack must have one form.
+func (o Output) InSections(width int) Output {
+	o.Section = width
+	if o.Stack != nil {
+		stack := *o.Stack
+		stack.Forms = []Output{stack.Forms[0].InSections(width)}
+		o.Stack = &stack
+	}
+	return o
+}
+
 func (o Output) chunkSamples() pyramid.Samples {
 	return pyramid.Samples{Type: o.Type, Channels: o.Channels, Alpha: o.Alpha, Nodata: o.Nodata}
 }

@@ -27,7 +27,9 @@ func newChunkWriter(o Output, to *storage.Cursor) *chunkWriter {
 	if o.Scratch == nil {
 		o.Scratch = scratch.In("")
 	}
-	o.Section = 0 // it gets whole rows
+	if o.Section > 0 {
+		o = o.InSections(0) // it gets whole rows
+	}
 	c := cascade.New(o.Planes(), ChunksBudget, o.Scratch)
 	c.Follow(c.Missing(nil))
 	return &chunkWriter{out: o, to: to, all: c, lane: c.NewLane(c.ChunkRowBytes())}

@@ -22,12 +22,14 @@ import (
 //	          ├───────────┼───────────┼──────┤
 //	turn 1    │   box 3   │   box 4   │  5   │
 //	          └───────────┴───────────┴──────┘
+//
+// The sections and boxes of a stack count on from plane to plane.
 type Sections struct {
 	Shape cascade.Shape
 	Form  *Picture // of the first section; it stands for all where only memory matters
 	Tall  *Picture // whose rows are those of all boxes, for plans
 
-	whole *Picture
+	whole *Picture       // a plane
 	order *regions.Order // its planes are the boxes
 	turn  int            // the height of a box
 }
@@ -40,58 +42,83 @@ const (
 	sectionBytes, sectionPixels, sectionChunks = 16 << 20, 1 << 15, 16
 )
 
-// sectionWidth returns the least width of a section, or 0 if the picture needs none.
+// sectionWidth returns the least width of a section.
 func (p *Picture) sectionWidth(chunkHeight int) int {
-	if p.Output.Width < leastDivided {
-		return 0
-	}
 	column := max(chunkHeight*p.Output.PixelBytes(), p.Chunks.Height*p.Input.PixelBytes())
 	width := min(sectionBytes/column, sectionPixels)
 	if p.Packed {
 		width = max(width, sectionChunks*p.Chunks.Width)
 	}
-	return max(1, width)
+	return width
+}
+
+// dividedPlane returns the Picture that stands for all planes, and their number. It is nil if they cannot have sections.
+func (p *Picture) dividedPlane() (plane *Picture, count int) {
+	plane, count = p, 1
+	if s := p.Stack; s != nil {
+		if len(s.Forms) > 1 || s.Volumes != nil || s.Out.Deep() || s.pageFiles != nil || s.SharesChunks(0) {
+			return nil, 0
+		}
+		plane, count = s.Forms[0], s.Input.Count
+	}
+	if !plane.Output.InChunks() || !plane.Streams() || !plane.Parts || p.Untried || !plane.Stages[0].HasSections() {
+		return nil, 0
+	}
+	return plane, count
 }
 
 // InSections returns the picture with Sections, if it is wide and its job allows that. width replaces the usual least
 // width of a section unless it is 0.
 func (p *Picture) InSections(width int) *Picture {
-	if p.Stack != nil || !p.Output.InChunks() || !p.Streams() || !p.Parts || p.Untried || !p.Stages[0].HasSections() {
+	plane, planes := p.dividedPlane()
+	if plane == nil || width == 0 && plane.Output.Width < leastDivided {
 		return p
 	}
-	shape := p.Output.Chunks().Shape
-	width = cmp.Or(width, p.sectionWidth(shape.Chunk.Height))
+	shape := plane.Output.Chunks().Shape
+	width = cmp.Or(width, plane.sectionWidth(shape.Chunk.Height))
 	shape.Section = shape.Chunk.Width
 	for shape.Section < width || shape.Section%(2*shape.Grain) != 0 {
 		shape.Section += shape.Chunk.Width
 	}
-	if width == 0 || shape.Section > p.Output.Width/2 {
+	if shape.Section > plane.Output.Width/2 {
 		return p
 	}
-	divided := *p
-	divided.Output.Section = shape.Section
-	s := &Sections{Shape: shape, whole: &divided, turn: max(1, shape.Section/2/shape.Chunk.Height) * shape.Chunk.Height}
+	divided, whole := *p, *plane
+	divided.Output, whole.Output = p.Output.InSections(shape.Section), plane.Output.InSections(shape.Section)
+	s := &Sections{Shape: shape, whole: &whole, turn: max(1, shape.Section/2/shape.Chunk.Height) * shape.Chunk.Height}
 	s.Form, _ = s.picture(0)
-	forms := make([]regions.Form, shape.Sections()*((p.Output.Height-1)/s.turn+1))
+	forms := make([]regions.Form, s.boxes())
 	for box := range forms {
 		forms[box] = s.form(box)
 	}
-	s.order = regions.New(len(forms), nil, func(box int) regions.Form { return forms[box] })
+	s.order = regions.New(planes*len(forms), nil, func(box int) regions.Form { return forms[box%len(forms)] })
 	tall, all := divided, kernels.Shape{Width: shape.Section, Height: s.order.Len(), Channels: p.Output.PixelBytes()}
 	tall.Stages, tall.Orders = []kernels.Stage{{In: all, Out: all}}, []*regions.Order{s.order}
 	divided.Sections, s.Tall = s, &tall
 	return &divided
 }
 
+// PlaneOf returns the plane that has a section.
+func (s *Sections) PlaneOf(section int) int { return section / s.Shape.Sections() }
+
 // columns returns those that the chunk rows of a section need.
 func (s *Sections) columns(section int) kernels.Rows {
-	return kernels.Rows(s.Shape.NeedsColumns(s.Shape.InSection(section, 0)))
+	return kernels.Rows(s.Shape.NeedsColumns(s.Shape.InSection(section%s.Shape.Sections(), 0)))
 }
+
+// boxes returns how many a plane has.
+func (s *Sections) boxes() int { return s.Shape.Sections() * ((s.whole.Output.Height-1)/s.turn + 1) }
 
 // box returns the section and the rows of a box.
 func (s *Sections) box(box int) (section int, rows kernels.Rows) {
-	top := box / s.Shape.Sections() * s.turn
-	return box % s.Shape.Sections(), kernels.Rows{Lo: top, Hi: top + s.turn}.Clamp(s.whole.Output.Height)
+	across := s.Shape.Sections()
+	top := box % s.boxes() / across * s.turn
+	return box/s.boxes()*across + box%across, kernels.Rows{Lo: top, Hi: top + s.turn}.Clamp(s.whole.Output.Height)
+}
+
+// boxAt returns the box that has a row of a section.
+func (s *Sections) boxAt(section, y int) int {
+	return s.PlaneOf(section)*s.boxes() + y/s.turn*s.Shape.Sections() + section%s.Shape.Sections()
 }
 
 // form describes a box. Empty space beside other pixels is only filled and copied, so it counts less.
@@ -123,7 +150,7 @@ func (s *Sections) Numbers(rows rowset.Set) rowset.Set {
 		for run.Len() > 0 {
 			section, y := run.Lo/height, run.Lo%height
 			n := min(run.Len(), height-y, s.turn-y%s.turn)
-			all = append(all, regions.Region{Plane: y/s.turn*s.Shape.Sections() + section, Rows: kernels.Rows{Lo: y % s.turn, Hi: y%s.turn + n}})
+			all = append(all, regions.Region{Plane: s.boxAt(section, y), Rows: kernels.Rows{Lo: y % s.turn, Hi: y%s.turn + n}})
 			run.Lo += n
 		}
 	}
@@ -145,6 +172,14 @@ func (s *Sections) Regions(run kernels.Rows) iter.Seq2[int, kernels.Rows] {
 // Compute computes successive tiles of a section. The lane's Put gets the columns that its chunk rows need. memory is as
 // for raster.Reader.Cache.
 func (s *Sections) Compute(ctx context.Context, l Lane, in *raster.Reader, memory int64, section int, tiles []kernels.Rows) error {
+	if in.Stack() != nil {
+		plane, err := in.Stack().Plane(s.PlaneOf(section))
+		if err != nil {
+			return err
+		}
+		defer plane.Close()
+		in = plane
+	}
 	p, have := s.picture(section)
 	columns, size, put := s.columns(section), p.Output.PixelBytes(), l.Put
 	var parts [][]byte

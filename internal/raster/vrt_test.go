@@ -156,6 +156,7 @@ func compareWithGDAL(t *testing.T, script string, seed uint64, count int, agree 
 					t.Fatalf("row %d depends on the window: %v", y+k, err)
 				}
 			}
+			checkEmptySpace(t, "m.vrt", r)
 			f, _ := local.OpenInput(t.Context(), file("m.vrt"))
 			defer f.Close()
 			scope, err := ScopeOf(f)

@@ -41,10 +41,28 @@ func acrossMeansAVX512(dst *byte, src *byte, blocks *byte, table *byte, count in
 func acrossCopiesAVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
 	panic("not amd64")
 }
-func addWeighted32AVX2(sums *float64, rows *byte, weights *float64, count int, blocks int) {
+func averageDownAVX2(sums *float64, stride int, rows *byte, first int, weights *float64, taps int, n int) {
 	panic("not amd64")
 }
-func addWeighted64AVX2(sums *float64, rows *byte, weights *float64, count int, blocks int) {
+func averageFourDownAVX2(sums *float64, stride int, rows *byte, first int, weights *float64, taps int, n int) {
+	panic("not amd64")
+}
+func averageFourFusedDownAVX2(sums *float64, stride int, rows *byte, first int, weights *float64, taps int, n int) {
+	panic("not amd64")
+}
+func averageAlongAVX2(dst *float32, sums *float64, columns *float64, weights *float64, taps int, step int, n int, first bool, last bool) {
+	panic("not amd64")
+}
+func averageDownAVX512(sums *float64, stride int, rows *byte, first int, weights *float64, taps int, n int) {
+	panic("not amd64")
+}
+func averageFourDownAVX512(sums *float64, stride int, rows *byte, first int, weights *float64, taps int, n int) {
+	panic("not amd64")
+}
+func averageFourFusedDownAVX512(sums *float64, stride int, rows *byte, first int, weights *float64, taps int, n int) {
+	panic("not amd64")
+}
+func averageAlongAVX512(dst *float32, sums *float64, columns *float64, weights *float64, taps int, step int, n int, first bool, last bool) {
 	panic("not amd64")
 }
 func bilateral1AVX2(dst *byte, middle *byte, first *byte, stride int, taps *byte, count int, colour *float32, blocks int) {
@@ -394,8 +412,72 @@ func manyBandsFloatsAVX2(dst *byte, src *byte, weights *float32, firsts *int, en
 	panic("not amd64")
 }
 func findBytesAVX2(row *byte, value *byte, n int) int               { panic("not amd64") }
+func markBytesAVX2(set *uint64, row *byte, value *byte, blocks int) { panic("not amd64") }
+func replaceBytesAVX2(dst *byte, src *byte, tested *byte, value *byte, forValue *byte, forNaN *byte, vectors int) {
+	panic("not amd64")
+}
+func weighValidBytesAVX2(dst *float32, row *byte, value float32, blocks int) { panic("not amd64") }
+func divideBytesAVX2(dst *byte, sums *float32, set *byte, blocks int, numbers *[6]float64, value float32, other float32) {
+	panic("not amd64")
+}
+func medianOfValid3BytesAVX2(dst *byte, rows *byte, starts *int, count int, step int, value *byte, scratch *byte) {
+	panic("not amd64")
+}
+func medianOfValid5BytesAVX2(dst *byte, rows *byte, starts *int, count int, step int, value *byte, scratch *byte) {
+	panic("not amd64")
+}
+func medianOfValid7BytesAVX2(dst *byte, rows *byte, starts *int, count int, step int, value *byte, scratch *byte) {
+	panic("not amd64")
+}
 func findWordsAVX2(row *byte, value *byte, n int) int               { panic("not amd64") }
-func findFloatsAVX2(row *byte, value *byte, n int) int              { panic("not amd64") }
+func markWordsAVX2(set *uint64, row *byte, value *byte, blocks int) { panic("not amd64") }
+func replaceWordsAVX2(dst *byte, src *byte, tested *byte, value *byte, forValue *byte, forNaN *byte, vectors int) {
+	panic("not amd64")
+}
+func weighValidWordsAVX2(dst *float32, row *byte, value float32, blocks int) { panic("not amd64") }
+func divideWordsAVX2(dst *byte, sums *float32, set *byte, blocks int, numbers *[6]float64, value float32, other float32) {
+	panic("not amd64")
+}
+func medianOfValid3WordsAVX2(dst *byte, rows *byte, starts *int, count int, step int, value *byte, scratch *byte) {
+	panic("not amd64")
+}
+func medianOfValid5WordsAVX2(dst *byte, rows *byte, starts *int, count int, step int, value *byte, scratch *byte) {
+	panic("not amd64")
+}
+func medianOfValid7WordsAVX2(dst *byte, rows *byte, starts *int, count int, step int, value *byte, scratch *byte) {
+	panic("not amd64")
+}
+func weighValidShortsAVX2(dst *float32, row *byte, value float32, blocks int) { panic("not amd64") }
+func divideShortsAVX2(dst *byte, sums *float32, set *byte, blocks int, numbers *[6]float64, value float32, other float32) {
+	panic("not amd64")
+}
+func medianOfValid3ShortsAVX2(dst *byte, rows *byte, starts *int, count int, step int, value *byte, scratch *byte) {
+	panic("not amd64")
+}
+func medianOfValid5ShortsAVX2(dst *byte, rows *byte, starts *int, count int, step int, value *byte, scratch *byte) {
+	panic("not amd64")
+}
+func medianOfValid7ShortsAVX2(dst *byte, rows *byte, starts *int, count int, step int, value *byte, scratch *byte) {
+	panic("not amd64")
+}
+func findFloatsAVX2(row *byte, value *byte, n int) int               { panic("not amd64") }
+func markFloatsAVX2(set *uint64, row *byte, value *byte, blocks int) { panic("not amd64") }
+func replaceFloatsAVX2(dst *byte, src *byte, tested *byte, value *byte, forValue *byte, forNaN *byte, vectors int) {
+	panic("not amd64")
+}
+func weighValidFloatsAVX2(dst *float32, row *byte, value float32, blocks int) { panic("not amd64") }
+func divideFloatsAVX2(dst *byte, sums *float32, set *byte, blocks int, numbers *[6]float64, value float32, other float32) {
+	panic("not amd64")
+}
+func medianOfValid3FloatsAVX2(dst *byte, rows *byte, starts *int, count int, step int, value *byte, scratch *byte) {
+	panic("not amd64")
+}
+func medianOfValid5FloatsAVX2(dst *byte, rows *byte, starts *int, count int, step int, value *byte, scratch *byte) {
+	panic("not amd64")
+}
+func medianOfValid7FloatsAVX2(dst *byte, rows *byte, starts *int, count int, step int, value *byte, scratch *byte) {
+	panic("not amd64")
+}
 func gaussPairGreyAVX512(pairs *byte, a *byte, b *byte, blocks int) { panic("not amd64") }
 func gaussPairGreyAVX2(pairs *byte, a *byte, b *byte, blocks int)   { panic("not amd64") }
 func gaussRowGreyAVX512(out *byte, mid *int16, steps *byte, count int, blocks int, next int, bias int32) {

@@ -1,10 +1,6 @@
 package kernels
 
-import (
-	"unsafe"
-
-	"gonum.org/v1/gonum/mat"
-)
+import "gonum.org/v1/gonum/mat"
 
 // average describes an op whose result is a weighted sum of the samples around each pixel.
 type average struct {
@@ -75,8 +71,25 @@ func (f floatFilter) Border() Border          { return BorderReflect101 }
 func (f floatFilter) InRows(out Rows) Rows    { return out.Grow(len(f.terms[0].column) / 2) }
 func (f floatFilter) beside() int             { return len(f.terms[0].row) / 2 }
 
-// keepsRows implements rowKeeper. A strip has two rows of float64, and may be as wide as its input.
-func (f floatFilter) keepsRows() int { return 4 }
+// averagedRows is the number of rows that a floatFilter computes at a time. They share the reads of their input.
+const averagedRows = 4
+
+// strip returns how many pixels of a row are computed at a time, so that their input stays in the cache.
+func (f floatFilter) strip(in Shape) int {
+	const bytes = 4096
+	return min((max(bytes/in.Channels, 16*f.beside(), 1)+63)&^63, in.Width)
+}
+
+// scratchRow returns the length of a row of scratch memory. It has room for whole blocks of the assembly.
+func (f floatFilter) scratchRow(in Shape) int {
+	const block = 64
+	return ((f.strip(in)+2*f.beside())*in.Channels/4 + 2*block) / block * block
+}
+
+// scratchBytes implements scratcher.
+func (f floatFilter) scratchBytes(in Shape) int64 {
+	return beyondStep(int64(averagedRows * (8 + 8 + 4) * f.scratchRow(in)))
+}
 
 // samples implements sampler.
 func (f floatFilter) samples() int {
@@ -85,84 +98,128 @@ func (f floatFilter) samples() int {
 
 // Bind implements Op.
 func (f floatFilter) Bind(in Shape) Applier {
-	bands, strip := in.Channels/4, min(max(512, 16*f.beside()), in.Width)
-	a := &floatFilterApplier{floatFilter: f, in: in, strip: strip, all: make([]float64, strip*bands)}
-	a.columns = make([]float64, (strip+2*f.beside())*bands)
-	for i := range f.terms[0].row {
-		a.shifted = append(a.shifted, a.columns[i*bands:])
+	n := f.scratchRow(in)
+	a := &floatFilterApplier{floatFilter: f, in: in, bands: in.Channels / 4, stride: n, fused: true}
+	a.columns, a.sums = typed[float64](aligned(8*averagedRows*n)), typed[float64](aligned(8*averagedRows*n))
+	a.results = typed[float32](aligned(4 * averagedRows * n))
+	for _, t := range f.terms {
+		for _, weight := range t.column {
+			a.fused = a.fused && float64(float32(weight)) == weight
+		}
 	}
 	return a
 }
 
+// floatFilterApplier has averagedRows rows of each kind of sums. They lie stride samples apart.
 type floatFilterApplier struct {
 	floatFilter
-	in      Shape
-	strip   int         // pixels of a row at a time, so that their input stays in the cache
-	rows    [][]float32 // the input of a strip
-	columns []float64   // sums of a strip's columns, with those that it needs on both sides
-	shifted [][]float64 // columns, for each weight of a row
-	all     []float64   // sums of the terms
+	in            Shape
+	bands, stride int
+	fused         bool      // products with the weights of columns are exact, so fusing them changes no sum
+	columns       []float64 // sums of a strip's columns, with those that it needs on both sides
+	sums          []float64 // of the terms so far
+	results       []float32
 }
 
 // Apply implements Applier.
 func (a *floatFilterApplier) Apply(dst, src [][]byte, _ Rows) {
-	bands := a.in.Channels / 4
-	for lo := 0; lo < a.in.Width; lo += a.strip {
-		strip := Rows{lo, min(lo+a.strip, a.in.Width)}
-		need := strip.Grow(a.beside())
-		a.rows = a.rows[:0]
-		for _, row := range src {
-			a.rows = append(a.rows, typed[float32](row)[max(0, need.Lo)*bands:])
-		}
-		all := a.all[:strip.Len()*bands]
-		for y, row := range dst {
-			clear(all)
-			for _, t := range a.terms {
-				a.sumColumns(need, a.rows[y:], t.column)
-				addWeighted(all, a.shifted, t.row)
-			}
-			out := typed[float32](row)[lo*bands:][:len(all)]
-			for i, v := range all {
-				out[i] = float32(v)
+	for lo, width := 0, a.strip(a.in); lo < a.in.Width; lo += width {
+		strip := Rows{lo, min(lo+width, a.in.Width)}
+		for y := 0; y < len(dst); y += averagedRows {
+			rows := dst[y:min(y+averagedRows, len(dst))]
+			a.compute(src[y:], 0, strip, len(rows))
+			for k, row := range rows {
+				copy(typed[float32](pixelsOf(row, strip, a.in)), a.result(k))
 			}
 		}
 	}
 }
 
-// sumColumns adds up the columns need, which may reach out of the picture.
-func (a *floatFilterApplier) sumColumns(need Rows, rows [][]float32, weights []float64) {
-	bands, inside := a.in.Channels/4, need.Clamp(a.in.Width)
-	from := func(x int) []float64 { return a.columns[(x-need.Lo)*bands:] }
-	sums := from(inside.Lo)[:inside.Len()*bands]
-	clear(sums)
-	addWeighted(sums, rows, weights)
-	for _, outside := range [...]Rows{{need.Lo, inside.Lo}, {inside.Hi, need.Hi}} {
-		for x := outside.Lo; x < outside.Hi; x++ {
-			copy(from(x)[:bands], from(BorderReflect101.At(x, a.in.Width)))
+// result returns row k of the latest call of compute.
+func (a *floatFilterApplier) result(k int) []float32 { return a.results[k*a.stride:] }
+
+// compute computes at most a strip of columns in at most averagedRows rows. The rows src begin with column origin.
+func (a *floatFilterApplier) compute(src [][]byte, origin int, columns Rows, rows int) {
+	need := columns.Grow(a.beside())
+	inside := need.Clamp(a.in.Width)
+	from := func(k, x int) []float64 { return a.columns[k*a.stride+(x-need.Lo)*a.bands:] }
+	for i, t := range a.terms {
+		a.sumDown(from(0, inside.Lo), src[:rows+len(t.column)-1], (inside.Lo-origin)*a.bands, inside.Len()*a.bands, t.column)
+		for k := range rows {
+			for _, outside := range [...]Rows{{need.Lo, inside.Lo}, {inside.Hi, need.Hi}} {
+				for x := outside.Lo; x < outside.Hi; x++ {
+					copy(from(k, x)[:a.bands], from(k, BorderReflect101.At(x, a.in.Width)))
+				}
+			}
+			a.sumAlong(k, columns.Len()*a.bands, t.row, i == 0, i == len(a.terms)-1)
 		}
 	}
 }
 
-// addWeighted adds a row for each weight to the sums, in order.
-func addWeighted[T float32 | float64](sums []float64, rows [][]T, weights []float64) {
-	const block = 16
-	done := 0
-	rows = rows[:len(weights)]
+// averagedAtOnce limits the samples of a call of the assembly, which cannot be preempted.
+const averagedAtOnce = 1280
+
+// sumDown adds up n columns from sample first on, for all rows of results that src allows.
+func (a *floatFilterApplier) sumDown(sums []float64, src [][]byte, first, n int, weights []float64) {
+	const block = 64
+	rows := len(src) - len(weights) + 1
+	if path < isaAVX2 || n < block {
+		for k := range rows {
+			to := sums[k*a.stride:][:n]
+			clear(to)
+			for j, weight := range weights {
+				addWeighted(to, typed[float32](src[k+j])[first:], weight)
+			}
+		}
+		return
+	}
+	routines, each := [...]averageRoutine{averageDownAVX2, averageDownAVX512}, 1
+	if rows == averagedRows && len(weights) >= rows-1 {
+		routines, each = [...]averageRoutine{averageFourDownAVX2, averageFourDownAVX512}, rows
+		if a.fused {
+			routines = [...]averageRoutine{averageFourFusedDownAVX2, averageFourFusedDownAVX512}
+		}
+	}
+	_ = src[0][4*(first+n)-1] // the assembly does not check
+	for k := 0; k < rows; k += each {
+		for i := 0; i < n; i += averagedAtOnce {
+			at := min(i, n-block)
+			routines[path-isaAVX2](&sums[k*a.stride+at], 8*a.stride, slicesOf(src[k:]), first+at, &weights[0], len(weights), min(averagedAtOnce, n-at))
+		}
+	}
+}
+
+type averageRoutine func(sums *float64, stride int, rows *byte, first int, weights *float64, taps, n int)
+
+// sumAlong adds a term to n samples of row k. The last term makes them results.
+func (a *floatFilterApplier) sumAlong(k, n int, weights []float64, first, last bool) {
+	results, sums, columns := a.result(k), a.sums[k*a.stride:][:n], a.columns[k*a.stride:]
 	if path >= isaAVX2 {
-		add := addWeighted64AVX2
-		if unsafe.Sizeof(T(0)) == 4 {
-			add = addWeighted32AVX2
+		routine := averageAlongAVX2
+		if path >= isaAVX512 {
+			routine = averageAlongAVX512
 		}
-		add(&sums[0], (*byte)(unsafe.Pointer(&rows[0])), &weights[0], len(weights), len(sums)/block)
-		done = len(sums) / block * block
+		for i := 0; i < n; i += averagedAtOnce {
+			routine(&results[i], &sums[i], &columns[i], &weights[0], len(weights), 8*a.bands, min(averagedAtOnce, n-i), first, last)
+		}
+		return
 	}
-	sums = sums[done:]
-	for j, w := range weights {
-		if w != 0 {
-			for i, v := range rows[j][done:][:len(sums)] {
-				sums[i] += float64(w * float64(v))
-			}
+	if first {
+		clear(sums)
+	}
+	for j, weight := range weights {
+		addWeighted(sums, columns[j*a.bands:], weight)
+	}
+	if last {
+		for i, v := range sums {
+			results[i] = float32(v)
 		}
+	}
+}
+
+func addWeighted[T float32 | float64](sums []float64, row []T, weight float64) {
+	for i, v := range row[:len(sums)] {
+		sums[i] += float64(weight * float64(v))
 	}
 }
 

@@ -4,12 +4,50 @@
 
 package kernels
 
-// addWeighted32AVX2 adds count weighted rows to blocks of 16 sums. rows points to slices.
+// averageDownAVX2 computes 1 × n weighted sums of columns of float32, in rows that lie stride bytes apart.
+// rows points to slices, which are read from sample first on. n is at least 16, and taps at least 1.
 //
 //go:noescape
-func addWeighted32AVX2(sums *float64, rows *byte, weights *float64, count int, blocks int)
+func averageDownAVX2(sums *float64, stride int, rows *byte, first int, weights *float64, taps int, n int)
 
-// addWeighted64AVX2 adds count weighted rows to blocks of 16 sums. rows points to slices.
+// averageFourDownAVX2 computes 4 × n weighted sums of columns of float32, in rows that lie stride bytes apart.
+// rows points to slices, which are read from sample first on. n is at least 8, and taps at least 3.
 //
 //go:noescape
-func addWeighted64AVX2(sums *float64, rows *byte, weights *float64, count int, blocks int)
+func averageFourDownAVX2(sums *float64, stride int, rows *byte, first int, weights *float64, taps int, n int)
+
+// averageFourFusedDownAVX2 computes 4 × n weighted sums of columns of float32, in rows that lie stride bytes apart.
+// rows points to slices, which are read from sample first on. n is at least 8, and taps at least 3.
+//
+//go:noescape
+func averageFourFusedDownAVX2(sums *float64, stride int, rows *byte, first int, weights *float64, taps int, n int)
+
+// averageAlongAVX2 adds weighted columns, which lie step bytes apart, to n sums, in whole blocks of 32.
+// The sums of the first term begin with 0, and those of the last one are rounded and go to dst.
+//
+//go:noescape
+func averageAlongAVX2(dst *float32, sums *float64, columns *float64, weights *float64, taps int, step int, n int, first bool, last bool)
+
+// averageDownAVX512 computes 1 × n weighted sums of columns of float32, in rows that lie stride bytes apart.
+// rows points to slices, which are read from sample first on. n is at least 64, and taps at least 1.
+//
+//go:noescape
+func averageDownAVX512(sums *float64, stride int, rows *byte, first int, weights *float64, taps int, n int)
+
+// averageFourDownAVX512 computes 4 × n weighted sums of columns of float32, in rows that lie stride bytes apart.
+// rows points to slices, which are read from sample first on. n is at least 32, and taps at least 3.
+//
+//go:noescape
+func averageFourDownAVX512(sums *float64, stride int, rows *byte, first int, weights *float64, taps int, n int)
+
+// averageFourFusedDownAVX512 computes 4 × n weighted sums of columns of float32, in rows that lie stride bytes apart.
+// rows points to slices, which are read from sample first on. n is at least 32, and taps at least 3.
+//
+//go:noescape
+func averageFourFusedDownAVX512(sums *float64, stride int, rows *byte, first int, weights *float64, taps int, n int)
+
+// averageAlongAVX512 adds weighted columns, which lie step bytes apart, to n sums, in whole blocks of 64.
+// The sums of the first term begin with 0, and those of the last one are rounded and go to dst.
+//
+//go:noescape
+func averageAlongAVX512(dst *float32, sums *float64, columns *float64, weights *float64, taps int, step int, n int, first bool, last bool)

@@ -4,116 +4,1138 @@
 
 #include "textflag.h"
 
-// func addWeighted32AVX2(sums *float64, rows *byte, weights *float64, count int, blocks int)
-// Requires: AVX
-TEXT ·addWeighted32AVX2(SB), NOSPLIT, $0-40
-	MOVQ  sums+0(FP), AX
-	MOVQ  rows+8(FP), CX
-	MOVQ  weights+16(FP), DX
-	MOVQ  count+24(FP), BX
-	MOVQ  blocks+32(FP), SI
-	XORQ  DI, DI
-	TESTQ SI, SI
-	JZ    blockDone
+// func averageDownAVX2(sums *float64, stride int, rows *byte, first int, weights *float64, taps int, n int)
+// Requires: AVX, AVX2
+TEXT ·averageDownAVX2(SB), NOSPLIT, $0-56
+	MOVQ sums+0(FP), AX
+	MOVQ first+24(FP), CX
+	MOVQ stride+8(FP), DX
+	MOVQ n+48(FP), BX
 
 block:
-	VMOVDQU (AX), Y0
-	VMOVDQU 32(AX), Y1
-	VMOVDQU 64(AX), Y2
-	VMOVDQU 96(AX), Y3
-	MOVQ    CX, R8
-	MOVQ    DX, R9
-	MOVQ    BX, R10
-	TESTQ   R10, R10
-	JZ      rowDone
+	VPXOR Y0, Y0, Y0
+	VPXOR Y1, Y1, Y1
+	VPXOR Y2, Y2, Y2
+	VPXOR Y3, Y3, Y3
+	MOVQ  rows+16(FP), SI
+	MOVQ  weights+32(FP), DI
+	MOVQ  taps+40(FP), R8
+	SUBQ  $0x00000000, R8
+	TESTQ R8, R8
+	JZ    rowDone
 
 row:
-	MOVQ         (R8), R11
-	VBROADCASTSD (R9), Y4
-	VCVTPS2PD    (R11)(DI*1), Y5
-	VMULPD       Y4, Y5, Y5
-	VADDPD       Y5, Y0, Y0
-	VCVTPS2PD    16(R11)(DI*1), Y5
-	VMULPD       Y4, Y5, Y5
-	VADDPD       Y5, Y1, Y1
-	VCVTPS2PD    32(R11)(DI*1), Y5
-	VMULPD       Y4, Y5, Y5
-	VADDPD       Y5, Y2, Y2
-	VCVTPS2PD    48(R11)(DI*1), Y5
-	VMULPD       Y4, Y5, Y5
-	VADDPD       Y5, Y3, Y3
-	ADDQ         $0x00000018, R8
-	ADDQ         $0x00000008, R9
-	DECQ         R10
+	MOVQ         (SI), R9
+	VCVTPS2PD    (R9)(CX*4), Y4
+	VCVTPS2PD    16(R9)(CX*4), Y5
+	VCVTPS2PD    32(R9)(CX*4), Y6
+	VCVTPS2PD    48(R9)(CX*4), Y7
+	VBROADCASTSD (DI), Y8
+	VMULPD       Y4, Y8, Y4
+	VADDPD       Y4, Y0, Y0
+	VMULPD       Y5, Y8, Y4
+	VADDPD       Y4, Y1, Y1
+	VMULPD       Y6, Y8, Y4
+	VADDPD       Y4, Y2, Y2
+	VMULPD       Y7, Y8, Y4
+	VADDPD       Y4, Y3, Y3
+	ADDQ         $0x00000018, SI
+	ADDQ         $0x00000008, DI
+	DECQ         R8
 	JNZ          row
 
 rowDone:
-	VMOVUPD Y0, (AX)
-	VMOVUPD Y1, 32(AX)
-	VMOVUPD Y2, 64(AX)
-	VMOVUPD Y3, 96(AX)
+	MOVQ    AX, SI
+	VMOVUPD Y0, (SI)
+	VMOVUPD Y1, 32(SI)
+	VMOVUPD Y2, 64(SI)
+	VMOVUPD Y3, 96(SI)
+	ADDQ    DX, SI
 	ADDQ    $0x00000080, AX
-	ADDQ    $0x00000040, DI
-	DECQ    SI
-	JNZ     block
+	ADDQ    $0x00000010, CX
+	SUBQ    $0x00000010, BX
+	CMPQ    BX, $0x00000010
+	JGE     block
+	TESTQ   BX, BX
+	JZ      done
+	IMUL3Q  $0x00000008, BX, SI
+	LEAQ    -128(AX)(SI*1), AX
+	IMUL3Q  $0x00000001, BX, SI
+	LEAQ    -16(CX)(SI*1), CX
+	MOVQ    $0x00000010, BX
+	JMP     block
 
-blockDone:
+done:
 	VZEROUPPER
 	RET
 
-// func addWeighted64AVX2(sums *float64, rows *byte, weights *float64, count int, blocks int)
-// Requires: AVX
-TEXT ·addWeighted64AVX2(SB), NOSPLIT, $0-40
-	MOVQ  sums+0(FP), AX
-	MOVQ  rows+8(FP), CX
-	MOVQ  weights+16(FP), DX
-	MOVQ  count+24(FP), BX
-	MOVQ  blocks+32(FP), SI
-	XORQ  DI, DI
-	TESTQ SI, SI
-	JZ    blockDone
+// func averageFourDownAVX2(sums *float64, stride int, rows *byte, first int, weights *float64, taps int, n int)
+// Requires: AVX, AVX2
+TEXT ·averageFourDownAVX2(SB), NOSPLIT, $0-56
+	MOVQ sums+0(FP), AX
+	MOVQ first+24(FP), CX
+	MOVQ stride+8(FP), DX
+	MOVQ n+48(FP), BX
 
 block:
-	VMOVDQU (AX), Y0
-	VMOVDQU 32(AX), Y1
-	VMOVDQU 64(AX), Y2
-	VMOVDQU 96(AX), Y3
-	MOVQ    CX, R8
-	MOVQ    DX, R9
-	MOVQ    BX, R10
-	TESTQ   R10, R10
-	JZ      rowDone
+	VPXOR        Y0, Y0, Y0
+	VPXOR        Y1, Y1, Y1
+	VPXOR        Y2, Y2, Y2
+	VPXOR        Y3, Y3, Y3
+	VPXOR        Y4, Y4, Y4
+	VPXOR        Y5, Y5, Y5
+	VPXOR        Y6, Y6, Y6
+	VPXOR        Y7, Y7, Y7
+	MOVQ         rows+16(FP), SI
+	MOVQ         weights+32(FP), DI
+	MOVQ         (SI), R8
+	VCVTPS2PD    (R8)(CX*4), Y8
+	VCVTPS2PD    16(R8)(CX*4), Y9
+	VBROADCASTSD (DI), Y10
+	VMULPD       Y8, Y10, Y8
+	VADDPD       Y8, Y0, Y0
+	VMULPD       Y9, Y10, Y8
+	VADDPD       Y8, Y1, Y1
+	ADDQ         $0x00000018, SI
+	ADDQ         $0x00000008, DI
+	MOVQ         (SI), R8
+	VCVTPS2PD    (R8)(CX*4), Y8
+	VCVTPS2PD    16(R8)(CX*4), Y9
+	VBROADCASTSD (DI), Y10
+	VMULPD       Y8, Y10, Y11
+	VADDPD       Y11, Y0, Y0
+	VMULPD       Y9, Y10, Y10
+	VADDPD       Y10, Y1, Y1
+	VBROADCASTSD -8(DI), Y10
+	VMULPD       Y8, Y10, Y8
+	VADDPD       Y8, Y2, Y2
+	VMULPD       Y9, Y10, Y8
+	VADDPD       Y8, Y3, Y3
+	ADDQ         $0x00000018, SI
+	ADDQ         $0x00000008, DI
+	MOVQ         (SI), R8
+	VCVTPS2PD    (R8)(CX*4), Y8
+	VCVTPS2PD    16(R8)(CX*4), Y9
+	VBROADCASTSD (DI), Y10
+	VMULPD       Y8, Y10, Y11
+	VADDPD       Y11, Y0, Y0
+	VMULPD       Y9, Y10, Y10
+	VADDPD       Y10, Y1, Y1
+	VBROADCASTSD -8(DI), Y10
+	VMULPD       Y8, Y10, Y11
+	VADDPD       Y11, Y2, Y2
+	VMULPD       Y9, Y10, Y10
+	VADDPD       Y10, Y3, Y3
+	VBROADCASTSD -16(DI), Y10
+	VMULPD       Y8, Y10, Y8
+	VADDPD       Y8, Y4, Y4
+	VMULPD       Y9, Y10, Y8
+	VADDPD       Y8, Y5, Y5
+	ADDQ         $0x00000018, SI
+	ADDQ         $0x00000008, DI
+	MOVQ         taps+40(FP), R8
+	SUBQ         $0x00000003, R8
+	TESTQ        R8, R8
+	JZ           rowDone
 
 row:
-	MOVQ         (R8), R11
-	VBROADCASTSD (R9), Y4
-	VMOVUPD      (R11)(DI*1), Y5
-	VMULPD       Y4, Y5, Y5
-	VADDPD       Y5, Y0, Y0
-	VMOVUPD      32(R11)(DI*1), Y5
-	VMULPD       Y4, Y5, Y5
-	VADDPD       Y5, Y1, Y1
-	VMOVUPD      64(R11)(DI*1), Y5
-	VMULPD       Y4, Y5, Y5
-	VADDPD       Y5, Y2, Y2
-	VMOVUPD      96(R11)(DI*1), Y5
-	VMULPD       Y4, Y5, Y5
-	VADDPD       Y5, Y3, Y3
-	ADDQ         $0x00000018, R8
-	ADDQ         $0x00000008, R9
-	DECQ         R10
+	MOVQ         (SI), R9
+	VCVTPS2PD    (R9)(CX*4), Y8
+	VCVTPS2PD    16(R9)(CX*4), Y9
+	VBROADCASTSD (DI), Y10
+	VMULPD       Y8, Y10, Y11
+	VADDPD       Y11, Y0, Y0
+	VMULPD       Y9, Y10, Y10
+	VADDPD       Y10, Y1, Y1
+	VBROADCASTSD -8(DI), Y10
+	VMULPD       Y8, Y10, Y11
+	VADDPD       Y11, Y2, Y2
+	VMULPD       Y9, Y10, Y10
+	VADDPD       Y10, Y3, Y3
+	VBROADCASTSD -16(DI), Y10
+	VMULPD       Y8, Y10, Y11
+	VADDPD       Y11, Y4, Y4
+	VMULPD       Y9, Y10, Y10
+	VADDPD       Y10, Y5, Y5
+	VBROADCASTSD -24(DI), Y10
+	VMULPD       Y8, Y10, Y8
+	VADDPD       Y8, Y6, Y6
+	VMULPD       Y9, Y10, Y8
+	VADDPD       Y8, Y7, Y7
+	ADDQ         $0x00000018, SI
+	ADDQ         $0x00000008, DI
+	DECQ         R8
 	JNZ          row
 
 rowDone:
-	VMOVUPD Y0, (AX)
-	VMOVUPD Y1, 32(AX)
-	VMOVUPD Y2, 64(AX)
-	VMOVUPD Y3, 96(AX)
-	ADDQ    $0x00000080, AX
-	ADDQ    $0x00000080, DI
-	DECQ    SI
-	JNZ     block
+	MOVQ         (SI), R8
+	VCVTPS2PD    (R8)(CX*4), Y8
+	VCVTPS2PD    16(R8)(CX*4), Y9
+	VBROADCASTSD -8(DI), Y10
+	VMULPD       Y8, Y10, Y11
+	VADDPD       Y11, Y2, Y2
+	VMULPD       Y9, Y10, Y10
+	VADDPD       Y10, Y3, Y3
+	VBROADCASTSD -16(DI), Y10
+	VMULPD       Y8, Y10, Y11
+	VADDPD       Y11, Y4, Y4
+	VMULPD       Y9, Y10, Y10
+	VADDPD       Y10, Y5, Y5
+	VBROADCASTSD -24(DI), Y10
+	VMULPD       Y8, Y10, Y8
+	VADDPD       Y8, Y6, Y6
+	VMULPD       Y9, Y10, Y8
+	VADDPD       Y8, Y7, Y7
+	ADDQ         $0x00000018, SI
+	ADDQ         $0x00000008, DI
+	MOVQ         (SI), R8
+	VCVTPS2PD    (R8)(CX*4), Y8
+	VCVTPS2PD    16(R8)(CX*4), Y9
+	VBROADCASTSD -16(DI), Y10
+	VMULPD       Y8, Y10, Y11
+	VADDPD       Y11, Y4, Y4
+	VMULPD       Y9, Y10, Y10
+	VADDPD       Y10, Y5, Y5
+	VBROADCASTSD -24(DI), Y10
+	VMULPD       Y8, Y10, Y8
+	VADDPD       Y8, Y6, Y6
+	VMULPD       Y9, Y10, Y8
+	VADDPD       Y8, Y7, Y7
+	ADDQ         $0x00000018, SI
+	ADDQ         $0x00000008, DI
+	MOVQ         (SI), R8
+	VCVTPS2PD    (R8)(CX*4), Y8
+	VCVTPS2PD    16(R8)(CX*4), Y9
+	VBROADCASTSD -24(DI), Y10
+	VMULPD       Y8, Y10, Y8
+	VADDPD       Y8, Y6, Y6
+	VMULPD       Y9, Y10, Y8
+	VADDPD       Y8, Y7, Y7
+	ADDQ         $0x00000018, SI
+	ADDQ         $0x00000008, DI
+	MOVQ         AX, SI
+	VMOVUPD      Y0, (SI)
+	VMOVUPD      Y1, 32(SI)
+	ADDQ         DX, SI
+	VMOVUPD      Y2, (SI)
+	VMOVUPD      Y3, 32(SI)
+	ADDQ         DX, SI
+	VMOVUPD      Y4, (SI)
+	VMOVUPD      Y5, 32(SI)
+	ADDQ         DX, SI
+	VMOVUPD      Y6, (SI)
+	VMOVUPD      Y7, 32(SI)
+	ADDQ         DX, SI
+	ADDQ         $0x00000040, AX
+	ADDQ         $0x00000008, CX
+	SUBQ         $0x00000008, BX
+	CMPQ         BX, $0x00000008
+	JGE          block
+	TESTQ        BX, BX
+	JZ           done
+	IMUL3Q       $0x00000008, BX, SI
+	LEAQ         -64(AX)(SI*1), AX
+	IMUL3Q       $0x00000001, BX, SI
+	LEAQ         -8(CX)(SI*1), CX
+	MOVQ         $0x00000008, BX
+	JMP          block
 
-blockDone:
+done:
+	VZEROUPPER
+	RET
+
+// func averageFourFusedDownAVX2(sums *float64, stride int, rows *byte, first int, weights *float64, taps int, n int)
+// Requires: AVX, AVX2, FMA3
+TEXT ·averageFourFusedDownAVX2(SB), NOSPLIT, $0-56
+	MOVQ sums+0(FP), AX
+	MOVQ first+24(FP), CX
+	MOVQ stride+8(FP), DX
+	MOVQ n+48(FP), BX
+
+block:
+	VPXOR        Y0, Y0, Y0
+	VPXOR        Y1, Y1, Y1
+	VPXOR        Y2, Y2, Y2
+	VPXOR        Y3, Y3, Y3
+	VPXOR        Y4, Y4, Y4
+	VPXOR        Y5, Y5, Y5
+	VPXOR        Y6, Y6, Y6
+	VPXOR        Y7, Y7, Y7
+	MOVQ         rows+16(FP), SI
+	MOVQ         weights+32(FP), DI
+	MOVQ         (SI), R8
+	VCVTPS2PD    (R8)(CX*4), Y8
+	VCVTPS2PD    16(R8)(CX*4), Y9
+	VBROADCASTSD (DI), Y10
+	VFMADD231PD  Y8, Y10, Y0
+	VFMADD231PD  Y9, Y10, Y1
+	ADDQ         $0x00000018, SI
+	ADDQ         $0x00000008, DI
+	MOVQ         (SI), R8
+	VCVTPS2PD    (R8)(CX*4), Y8
+	VCVTPS2PD    16(R8)(CX*4), Y9
+	VBROADCASTSD (DI), Y10
+	VFMADD231PD  Y8, Y10, Y0
+	VFMADD231PD  Y9, Y10, Y1
+	VBROADCASTSD -8(DI), Y10
+	VFMADD231PD  Y8, Y10, Y2
+	VFMADD231PD  Y9, Y10, Y3
+	ADDQ         $0x00000018, SI
+	ADDQ         $0x00000008, DI
+	MOVQ         (SI), R8
+	VCVTPS2PD    (R8)(CX*4), Y8
+	VCVTPS2PD    16(R8)(CX*4), Y9
+	VBROADCASTSD (DI), Y10
+	VFMADD231PD  Y8, Y10, Y0
+	VFMADD231PD  Y9, Y10, Y1
+	VBROADCASTSD -8(DI), Y10
+	VFMADD231PD  Y8, Y10, Y2
+	VFMADD231PD  Y9, Y10, Y3
+	VBROADCASTSD -16(DI), Y10
+	VFMADD231PD  Y8, Y10, Y4
+	VFMADD231PD  Y9, Y10, Y5
+	ADDQ         $0x00000018, SI
+	ADDQ         $0x00000008, DI
+	MOVQ         taps+40(FP), R8
+	SUBQ         $0x00000003, R8
+	TESTQ        R8, R8
+	JZ           rowDone
+
+row:
+	MOVQ         (SI), R9
+	VCVTPS2PD    (R9)(CX*4), Y8
+	VCVTPS2PD    16(R9)(CX*4), Y9
+	VBROADCASTSD (DI), Y10
+	VFMADD231PD  Y8, Y10, Y0
+	VFMADD231PD  Y9, Y10, Y1
+	VBROADCASTSD -8(DI), Y10
+	VFMADD231PD  Y8, Y10, Y2
+	VFMADD231PD  Y9, Y10, Y3
+	VBROADCASTSD -16(DI), Y10
+	VFMADD231PD  Y8, Y10, Y4
+	VFMADD231PD  Y9, Y10, Y5
+	VBROADCASTSD -24(DI), Y10
+	VFMADD231PD  Y8, Y10, Y6
+	VFMADD231PD  Y9, Y10, Y7
+	ADDQ         $0x00000018, SI
+	ADDQ         $0x00000008, DI
+	DECQ         R8
+	JNZ          row
+
+rowDone:
+	MOVQ         (SI), R8
+	VCVTPS2PD    (R8)(CX*4), Y8
+	VCVTPS2PD    16(R8)(CX*4), Y9
+	VBROADCASTSD -8(DI), Y10
+	VFMADD231PD  Y8, Y10, Y2
+	VFMADD231PD  Y9, Y10, Y3
+	VBROADCASTSD -16(DI), Y10
+	VFMADD231PD  Y8, Y10, Y4
+	VFMADD231PD  Y9, Y10, Y5
+	VBROADCASTSD -24(DI), Y10
+	VFMADD231PD  Y8, Y10, Y6
+	VFMADD231PD  Y9, Y10, Y7
+	ADDQ         $0x00000018, SI
+	ADDQ         $0x00000008, DI
+	MOVQ         (SI), R8
+	VCVTPS2PD    (R8)(CX*4), Y8
+	VCVTPS2PD    16(R8)(CX*4), Y9
+	VBROADCASTSD -16(DI), Y10
+	VFMADD231PD  Y8, Y10, Y4
+	VFMADD231PD  Y9, Y10, Y5
+	VBROADCASTSD -24(DI), Y10
+	VFMADD231PD  Y8, Y10, Y6
+	VFMADD231PD  Y9, Y10, Y7
+	ADDQ         $0x00000018, SI
+	ADDQ         $0x00000008, DI
+	MOVQ         (SI), R8
+	VCVTPS2PD    (R8)(CX*4), Y8
+	VCVTPS2PD    16(R8)(CX*4), Y9
+	VBROADCASTSD -24(DI), Y10
+	VFMADD231PD  Y8, Y10, Y6
+	VFMADD231PD  Y9, Y10, Y7
+	ADDQ         $0x00000018, SI
+	ADDQ         $0x00000008, DI
+	MOVQ         AX, SI
+	VMOVUPD      Y0, (SI)
+	VMOVUPD      Y1, 32(SI)
+	ADDQ         DX, SI
+	VMOVUPD      Y2, (SI)
+	VMOVUPD      Y3, 32(SI)
+	ADDQ         DX, SI
+	VMOVUPD      Y4, (SI)
+	VMOVUPD      Y5, 32(SI)
+	ADDQ         DX, SI
+	VMOVUPD      Y6, (SI)
+	VMOVUPD      Y7, 32(SI)
+	ADDQ         DX, SI
+	ADDQ         $0x00000040, AX
+	ADDQ         $0x00000008, CX
+	SUBQ         $0x00000008, BX
+	CMPQ         BX, $0x00000008
+	JGE          block
+	TESTQ        BX, BX
+	JZ           done
+	IMUL3Q       $0x00000008, BX, SI
+	LEAQ         -64(AX)(SI*1), AX
+	IMUL3Q       $0x00000001, BX, SI
+	LEAQ         -8(CX)(SI*1), CX
+	MOVQ         $0x00000008, BX
+	JMP          block
+
+done:
+	VZEROUPPER
+	RET
+
+// func averageAlongAVX2(dst *float32, sums *float64, columns *float64, weights *float64, taps int, step int, n int, first bool, last bool)
+// Requires: AVX, AVX2
+TEXT ·averageAlongAVX2(SB), NOSPLIT, $0-58
+	MOVQ dst+0(FP), AX
+	MOVQ sums+8(FP), CX
+	MOVQ columns+16(FP), DX
+	MOVQ step+40(FP), BX
+	MOVQ n+48(FP), SI
+	MOVB first+56(FP), DI
+	MOVB last+57(FP), R8
+
+block:
+	VPXOR   Y0, Y0, Y0
+	VPXOR   Y1, Y1, Y1
+	VPXOR   Y2, Y2, Y2
+	VPXOR   Y3, Y3, Y3
+	VPXOR   Y4, Y4, Y4
+	VPXOR   Y5, Y5, Y5
+	VPXOR   Y6, Y6, Y6
+	VPXOR   Y7, Y7, Y7
+	TESTB   DI, DI
+	JNZ     begun
+	VMOVUPD (CX), Y0
+	VMOVUPD 32(CX), Y1
+	VMOVUPD 64(CX), Y2
+	VMOVUPD 96(CX), Y3
+	VMOVUPD 128(CX), Y4
+	VMOVUPD 160(CX), Y5
+	VMOVUPD 192(CX), Y6
+	VMOVUPD 224(CX), Y7
+
+begun:
+	MOVQ weights+24(FP), R10
+	MOVQ DX, R9
+	MOVQ taps+32(FP), R11
+
+tap:
+	VBROADCASTSD (R10), Y8
+	VMULPD       (R9), Y8, Y9
+	VADDPD       Y9, Y0, Y0
+	VMULPD       32(R9), Y8, Y9
+	VADDPD       Y9, Y1, Y1
+	VMULPD       64(R9), Y8, Y9
+	VADDPD       Y9, Y2, Y2
+	VMULPD       96(R9), Y8, Y9
+	VADDPD       Y9, Y3, Y3
+	VMULPD       128(R9), Y8, Y9
+	VADDPD       Y9, Y4, Y4
+	VMULPD       160(R9), Y8, Y9
+	VADDPD       Y9, Y5, Y5
+	VMULPD       192(R9), Y8, Y9
+	VADDPD       Y9, Y6, Y6
+	VMULPD       224(R9), Y8, Y8
+	VADDPD       Y8, Y7, Y7
+	ADDQ         BX, R9
+	ADDQ         $0x00000008, R10
+	DECQ         R11
+	JNZ          tap
+	TESTB        R8, R8
+	JNZ          round
+	VMOVUPD      Y0, (CX)
+	VMOVUPD      Y1, 32(CX)
+	VMOVUPD      Y2, 64(CX)
+	VMOVUPD      Y3, 96(CX)
+	VMOVUPD      Y4, 128(CX)
+	VMOVUPD      Y5, 160(CX)
+	VMOVUPD      Y6, 192(CX)
+	VMOVUPD      Y7, 224(CX)
+	JMP          next
+
+round:
+	VCVTPD2PSY Y0, X0
+	VMOVDQU    X0, (AX)
+	VCVTPD2PSY Y1, X0
+	VMOVDQU    X0, 16(AX)
+	VCVTPD2PSY Y2, X0
+	VMOVDQU    X0, 32(AX)
+	VCVTPD2PSY Y3, X0
+	VMOVDQU    X0, 48(AX)
+	VCVTPD2PSY Y4, X0
+	VMOVDQU    X0, 64(AX)
+	VCVTPD2PSY Y5, X0
+	VMOVDQU    X0, 80(AX)
+	VCVTPD2PSY Y6, X0
+	VMOVDQU    X0, 96(AX)
+	VCVTPD2PSY Y7, X0
+	VMOVDQU    X0, 112(AX)
+
+next:
+	ADDQ $0x00000100, CX
+	ADDQ $0x00000100, DX
+	ADDQ $0x00000080, AX
+	SUBQ $0x00000020, SI
+	JGT  block
+	VZEROUPPER
+	RET
+
+// func averageDownAVX512(sums *float64, stride int, rows *byte, first int, weights *float64, taps int, n int)
+// Requires: AVX, AVX512F
+TEXT ·averageDownAVX512(SB), NOSPLIT, $0-56
+	MOVQ sums+0(FP), AX
+	MOVQ first+24(FP), CX
+	MOVQ stride+8(FP), DX
+	MOVQ n+48(FP), BX
+
+block:
+	VPXORQ Z0, Z0, Z0
+	VPXORQ Z1, Z1, Z1
+	VPXORQ Z2, Z2, Z2
+	VPXORQ Z3, Z3, Z3
+	VPXORQ Z4, Z4, Z4
+	VPXORQ Z5, Z5, Z5
+	VPXORQ Z6, Z6, Z6
+	VPXORQ Z7, Z7, Z7
+	MOVQ   rows+16(FP), SI
+	MOVQ   weights+32(FP), DI
+	MOVQ   taps+40(FP), R8
+	SUBQ   $0x00000000, R8
+	TESTQ  R8, R8
+	JZ     rowDone
+
+row:
+	MOVQ         (SI), R9
+	VCVTPS2PD    (R9)(CX*4), Z8
+	VCVTPS2PD    32(R9)(CX*4), Z9
+	VCVTPS2PD    64(R9)(CX*4), Z10
+	VCVTPS2PD    96(R9)(CX*4), Z11
+	VCVTPS2PD    128(R9)(CX*4), Z12
+	VCVTPS2PD    160(R9)(CX*4), Z13
+	VCVTPS2PD    192(R9)(CX*4), Z14
+	VCVTPS2PD    224(R9)(CX*4), Z15
+	VBROADCASTSD (DI), Z16
+	VMULPD       Z8, Z16, Z8
+	VADDPD       Z8, Z0, Z0
+	VMULPD       Z9, Z16, Z8
+	VADDPD       Z8, Z1, Z1
+	VMULPD       Z10, Z16, Z8
+	VADDPD       Z8, Z2, Z2
+	VMULPD       Z11, Z16, Z8
+	VADDPD       Z8, Z3, Z3
+	VMULPD       Z12, Z16, Z8
+	VADDPD       Z8, Z4, Z4
+	VMULPD       Z13, Z16, Z8
+	VADDPD       Z8, Z5, Z5
+	VMULPD       Z14, Z16, Z8
+	VADDPD       Z8, Z6, Z6
+	VMULPD       Z15, Z16, Z8
+	VADDPD       Z8, Z7, Z7
+	ADDQ         $0x00000018, SI
+	ADDQ         $0x00000008, DI
+	DECQ         R8
+	JNZ          row
+
+rowDone:
+	MOVQ    AX, SI
+	VMOVUPD Z0, (SI)
+	VMOVUPD Z1, 64(SI)
+	VMOVUPD Z2, 128(SI)
+	VMOVUPD Z3, 192(SI)
+	VMOVUPD Z4, 256(SI)
+	VMOVUPD Z5, 320(SI)
+	VMOVUPD Z6, 384(SI)
+	VMOVUPD Z7, 448(SI)
+	ADDQ    DX, SI
+	ADDQ    $0x00000200, AX
+	ADDQ    $0x00000040, CX
+	SUBQ    $0x00000040, BX
+	CMPQ    BX, $0x00000040
+	JGE     block
+	TESTQ   BX, BX
+	JZ      done
+	IMUL3Q  $0x00000008, BX, SI
+	LEAQ    -512(AX)(SI*1), AX
+	IMUL3Q  $0x00000001, BX, SI
+	LEAQ    -64(CX)(SI*1), CX
+	MOVQ    $0x00000040, BX
+	JMP     block
+
+done:
+	VZEROUPPER
+	RET
+
+// func averageFourDownAVX512(sums *float64, stride int, rows *byte, first int, weights *float64, taps int, n int)
+// Requires: AVX, AVX512F
+TEXT ·averageFourDownAVX512(SB), NOSPLIT, $0-56
+	MOVQ sums+0(FP), AX
+	MOVQ first+24(FP), CX
+	MOVQ stride+8(FP), DX
+	MOVQ n+48(FP), BX
+
+block:
+	VPXORQ       Z0, Z0, Z0
+	VPXORQ       Z1, Z1, Z1
+	VPXORQ       Z2, Z2, Z2
+	VPXORQ       Z3, Z3, Z3
+	VPXORQ       Z4, Z4, Z4
+	VPXORQ       Z5, Z5, Z5
+	VPXORQ       Z6, Z6, Z6
+	VPXORQ       Z7, Z7, Z7
+	VPXORQ       Z8, Z8, Z8
+	VPXORQ       Z9, Z9, Z9
+	VPXORQ       Z10, Z10, Z10
+	VPXORQ       Z11, Z11, Z11
+	VPXORQ       Z12, Z12, Z12
+	VPXORQ       Z13, Z13, Z13
+	VPXORQ       Z14, Z14, Z14
+	VPXORQ       Z15, Z15, Z15
+	MOVQ         rows+16(FP), SI
+	MOVQ         weights+32(FP), DI
+	MOVQ         (SI), R8
+	VCVTPS2PD    (R8)(CX*4), Z16
+	VCVTPS2PD    32(R8)(CX*4), Z17
+	VCVTPS2PD    64(R8)(CX*4), Z18
+	VCVTPS2PD    96(R8)(CX*4), Z19
+	VBROADCASTSD (DI), Z20
+	VMULPD       Z16, Z20, Z16
+	VADDPD       Z16, Z0, Z0
+	VMULPD       Z17, Z20, Z16
+	VADDPD       Z16, Z1, Z1
+	VMULPD       Z18, Z20, Z16
+	VADDPD       Z16, Z2, Z2
+	VMULPD       Z19, Z20, Z16
+	VADDPD       Z16, Z3, Z3
+	ADDQ         $0x00000018, SI
+	ADDQ         $0x00000008, DI
+	MOVQ         (SI), R8
+	VCVTPS2PD    (R8)(CX*4), Z16
+	VCVTPS2PD    32(R8)(CX*4), Z17
+	VCVTPS2PD    64(R8)(CX*4), Z18
+	VCVTPS2PD    96(R8)(CX*4), Z19
+	VBROADCASTSD (DI), Z20
+	VMULPD       Z16, Z20, Z21
+	VADDPD       Z21, Z0, Z0
+	VMULPD       Z17, Z20, Z21
+	VADDPD       Z21, Z1, Z1
+	VMULPD       Z18, Z20, Z21
+	VADDPD       Z21, Z2, Z2
+	VMULPD       Z19, Z20, Z20
+	VADDPD       Z20, Z3, Z3
+	VBROADCASTSD -8(DI), Z20
+	VMULPD       Z16, Z20, Z16
+	VADDPD       Z16, Z4, Z4
+	VMULPD       Z17, Z20, Z16
+	VADDPD       Z16, Z5, Z5
+	VMULPD       Z18, Z20, Z16
+	VADDPD       Z16, Z6, Z6
+	VMULPD       Z19, Z20, Z16
+	VADDPD       Z16, Z7, Z7
+	ADDQ         $0x00000018, SI
+	ADDQ         $0x00000008, DI
+	MOVQ         (SI), R8
+	VCVTPS2PD    (R8)(CX*4), Z16
+	VCVTPS2PD    32(R8)(CX*4), Z17
+	VCVTPS2PD    64(R8)(CX*4), Z18
+	VCVTPS2PD    96(R8)(CX*4), Z19
+	VBROADCASTSD (DI), Z20
+	VMULPD       Z16, Z20, Z21
+	VADDPD       Z21, Z0, Z0
+	VMULPD       Z17, Z20, Z21
+	VADDPD       Z21, Z1, Z1
+	VMULPD       Z18, Z20, Z21
+	VADDPD       Z21, Z2, Z2
+	VMULPD       Z19, Z20, Z20
+	VADDPD       Z20, Z3, Z3
+	VBROADCASTSD -8(DI), Z20
+	VMULPD       Z16, Z20, Z21
+	VADDPD       Z21, Z4, Z4
+	VMULPD       Z17, Z20, Z21
+	VADDPD       Z21, Z5, Z5
+	VMULPD       Z18, Z20, Z21
+	VADDPD       Z21, Z6, Z6
+	VMULPD       Z19, Z20, Z20
+	VADDPD       Z20, Z7, Z7
+	VBROADCASTSD -16(DI), Z20
+	VMULPD       Z16, Z20, Z16
+	VADDPD       Z16, Z8, Z8
+	VMULPD       Z17, Z20, Z16
+	VADDPD       Z16, Z9, Z9
+	VMULPD       Z18, Z20, Z16
+	VADDPD       Z16, Z10, Z10
+	VMULPD       Z19, Z20, Z16
+	VADDPD       Z16, Z11, Z11
+	ADDQ         $0x00000018, SI
+	ADDQ         $0x00000008, DI
+	MOVQ         taps+40(FP), R8
+	SUBQ         $0x00000003, R8
+	TESTQ        R8, R8
+	JZ           rowDone
+
+row:
+	MOVQ         (SI), R9
+	VCVTPS2PD    (R9)(CX*4), Z16
+	VCVTPS2PD    32(R9)(CX*4), Z17
+	VCVTPS2PD    64(R9)(CX*4), Z18
+	VCVTPS2PD    96(R9)(CX*4), Z19
+	VBROADCASTSD (DI), Z20
+	VMULPD       Z16, Z20, Z21
+	VADDPD       Z21, Z0, Z0
+	VMULPD       Z17, Z20, Z21
+	VADDPD       Z21, Z1, Z1
+	VMULPD       Z18, Z20, Z21
+	VADDPD       Z21, Z2, Z2
+	VMULPD       Z19, Z20, Z20
+	VADDPD       Z20, Z3, Z3
+	VBROADCASTSD -8(DI), Z20
+	VMULPD       Z16, Z20, Z21
+	VADDPD       Z21, Z4, Z4
+	VMULPD       Z17, Z20, Z21
+	VADDPD       Z21, Z5, Z5
+	VMULPD       Z18, Z20, Z21
+	VADDPD       Z21, Z6, Z6
+	VMULPD       Z19, Z20, Z20
+	VADDPD       Z20, Z7, Z7
+	VBROADCASTSD -16(DI), Z20
+	VMULPD       Z16, Z20, Z21
+	VADDPD       Z21, Z8, Z8
+	VMULPD       Z17, Z20, Z21
+	VADDPD       Z21, Z9, Z9
+	VMULPD       Z18, Z20, Z21
+	VADDPD       Z21, Z10, Z10
+	VMULPD       Z19, Z20, Z20
+	VADDPD       Z20, Z11, Z11
+	VBROADCASTSD -24(DI), Z20
+	VMULPD       Z16, Z20, Z16
+	VADDPD       Z16, Z12, Z12
+	VMULPD       Z17, Z20, Z16
+	VADDPD       Z16, Z13, Z13
+	VMULPD       Z18, Z20, Z16
+	VADDPD       Z16, Z14, Z14
+	VMULPD       Z19, Z20, Z16
+	VADDPD       Z16, Z15, Z15
+	ADDQ         $0x00000018, SI
+	ADDQ         $0x00000008, DI
+	DECQ         R8
+	JNZ          row
+
+rowDone:
+	MOVQ         (SI), R8
+	VCVTPS2PD    (R8)(CX*4), Z16
+	VCVTPS2PD    32(R8)(CX*4), Z17
+	VCVTPS2PD    64(R8)(CX*4), Z18
+	VCVTPS2PD    96(R8)(CX*4), Z19
+	VBROADCASTSD -8(DI), Z20
+	VMULPD       Z16, Z20, Z21
+	VADDPD       Z21, Z4, Z4
+	VMULPD       Z17, Z20, Z21
+	VADDPD       Z21, Z5, Z5
+	VMULPD       Z18, Z20, Z21
+	VADDPD       Z21, Z6, Z6
+	VMULPD       Z19, Z20, Z20
+	VADDPD       Z20, Z7, Z7
+	VBROADCASTSD -16(DI), Z20
+	VMULPD       Z16, Z20, Z21
+	VADDPD       Z21, Z8, Z8
+	VMULPD       Z17, Z20, Z21
+	VADDPD       Z21, Z9, Z9
+	VMULPD       Z18, Z20, Z21
+	VADDPD       Z21, Z10, Z10
+	VMULPD       Z19, Z20, Z20
+	VADDPD       Z20, Z11, Z11
+	VBROADCASTSD -24(DI), Z20
+	VMULPD       Z16, Z20, Z16
+	VADDPD       Z16, Z12, Z12
+	VMULPD       Z17, Z20, Z16
+	VADDPD       Z16, Z13, Z13
+	VMULPD       Z18, Z20, Z16
+	VADDPD       Z16, Z14, Z14
+	VMULPD       Z19, Z20, Z16
+	VADDPD       Z16, Z15, Z15
+	ADDQ         $0x00000018, SI
+	ADDQ         $0x00000008, DI
+	MOVQ         (SI), R8
+	VCVTPS2PD    (R8)(CX*4), Z16
+	VCVTPS2PD    32(R8)(CX*4), Z17
+	VCVTPS2PD    64(R8)(CX*4), Z18
+	VCVTPS2PD    96(R8)(CX*4), Z19
+	VBROADCASTSD -16(DI), Z20
+	VMULPD       Z16, Z20, Z21
+	VADDPD       Z21, Z8, Z8
+	VMULPD       Z17, Z20, Z21
+	VADDPD       Z21, Z9, Z9
+	VMULPD       Z18, Z20, Z21
+	VADDPD       Z21, Z10, Z10
+	VMULPD       Z19, Z20, Z20
+	VADDPD       Z20, Z11, Z11
+	VBROADCASTSD -24(DI), Z20
+	VMULPD       Z16, Z20, Z16
+	VADDPD       Z16, Z12, Z12
+	VMULPD       Z17, Z20, Z16
+	VADDPD       Z16, Z13, Z13
+	VMULPD       Z18, Z20, Z16
+	VADDPD       Z16, Z14, Z14
+	VMULPD       Z19, Z20, Z16
+	VADDPD       Z16, Z15, Z15
+	ADDQ         $0x00000018, SI
+	ADDQ         $0x00000008, DI
+	MOVQ         (SI), R8
+	VCVTPS2PD    (R8)(CX*4), Z16
+	VCVTPS2PD    32(R8)(CX*4), Z17
+	VCVTPS2PD    64(R8)(CX*4), Z18
+	VCVTPS2PD    96(R8)(CX*4), Z19
+	VBROADCASTSD -24(DI), Z20
+	VMULPD       Z16, Z20, Z16
+	VADDPD       Z16, Z12, Z12
+	VMULPD       Z17, Z20, Z16
+	VADDPD       Z16, Z13, Z13
+	VMULPD       Z18, Z20, Z16
+	VADDPD       Z16, Z14, Z14
+	VMULPD       Z19, Z20, Z16
+	VADDPD       Z16, Z15, Z15
+	ADDQ         $0x00000018, SI
+	ADDQ         $0x00000008, DI
+	MOVQ         AX, SI
+	VMOVUPD      Z0, (SI)
+	VMOVUPD      Z1, 64(SI)
+	VMOVUPD      Z2, 128(SI)
+	VMOVUPD      Z3, 192(SI)
+	ADDQ         DX, SI
+	VMOVUPD      Z4, (SI)
+	VMOVUPD      Z5, 64(SI)
+	VMOVUPD      Z6, 128(SI)
+	VMOVUPD      Z7, 192(SI)
+	ADDQ         DX, SI
+	VMOVUPD      Z8, (SI)
+	VMOVUPD      Z9, 64(SI)
+	VMOVUPD      Z10, 128(SI)
+	VMOVUPD      Z11, 192(SI)
+	ADDQ         DX, SI
+	VMOVUPD      Z12, (SI)
+	VMOVUPD      Z13, 64(SI)
+	VMOVUPD      Z14, 128(SI)
+	VMOVUPD      Z15, 192(SI)
+	ADDQ         DX, SI
+	ADDQ         $0x00000100, AX
+	ADDQ         $0x00000020, CX
+	SUBQ         $0x00000020, BX
+	CMPQ         BX, $0x00000020
+	JGE          block
+	TESTQ        BX, BX
+	JZ           done
+	IMUL3Q       $0x00000008, BX, SI
+	LEAQ         -256(AX)(SI*1), AX
+	IMUL3Q       $0x00000001, BX, SI
+	LEAQ         -32(CX)(SI*1), CX
+	MOVQ         $0x00000020, BX
+	JMP          block
+
+done:
+	VZEROUPPER
+	RET
+
+// func averageFourFusedDownAVX512(sums *float64, stride int, rows *byte, first int, weights *float64, taps int, n int)
+// Requires: AVX, AVX512F
+TEXT ·averageFourFusedDownAVX512(SB), NOSPLIT, $0-56
+	MOVQ sums+0(FP), AX
+	MOVQ first+24(FP), CX
+	MOVQ stride+8(FP), DX
+	MOVQ n+48(FP), BX
+
+block:
+	VPXORQ       Z0, Z0, Z0
+	VPXORQ       Z1, Z1, Z1
+	VPXORQ       Z2, Z2, Z2
+	VPXORQ       Z3, Z3, Z3
+	VPXORQ       Z4, Z4, Z4
+	VPXORQ       Z5, Z5, Z5
+	VPXORQ       Z6, Z6, Z6
+	VPXORQ       Z7, Z7, Z7
+	VPXORQ       Z8, Z8, Z8
+	VPXORQ       Z9, Z9, Z9
+	VPXORQ       Z10, Z10, Z10
+	VPXORQ       Z11, Z11, Z11
+	VPXORQ       Z12, Z12, Z12
+	VPXORQ       Z13, Z13, Z13
+	VPXORQ       Z14, Z14, Z14
+	VPXORQ       Z15, Z15, Z15
+	MOVQ         rows+16(FP), SI
+	MOVQ         weights+32(FP), DI
+	MOVQ         (SI), R8
+	VCVTPS2PD    (R8)(CX*4), Z16
+	VCVTPS2PD    32(R8)(CX*4), Z17
+	VCVTPS2PD    64(R8)(CX*4), Z18
+	VCVTPS2PD    96(R8)(CX*4), Z19
+	VBROADCASTSD (DI), Z20
+	VFMADD231PD  Z16, Z20, Z0
+	VFMADD231PD  Z17, Z20, Z1
+	VFMADD231PD  Z18, Z20, Z2
+	VFMADD231PD  Z19, Z20, Z3
+	ADDQ         $0x00000018, SI
+	ADDQ         $0x00000008, DI
+	MOVQ         (SI), R8
+	VCVTPS2PD    (R8)(CX*4), Z16
+	VCVTPS2PD    32(R8)(CX*4), Z17
+	VCVTPS2PD    64(R8)(CX*4), Z18
+	VCVTPS2PD    96(R8)(CX*4), Z19
+	VBROADCASTSD (DI), Z20
+	VFMADD231PD  Z16, Z20, Z0
+	VFMADD231PD  Z17, Z20, Z1
+	VFMADD231PD  Z18, Z20, Z2
+	VFMADD231PD  Z19, Z20, Z3
+	VBROADCASTSD -8(DI), Z20
+	VFMADD231PD  Z16, Z20, Z4
+	VFMADD231PD  Z17, Z20, Z5
+	VFMADD231PD  Z18, Z20, Z6
+	VFMADD231PD  Z19, Z20, Z7
+	ADDQ         $0x00000018, SI
+	ADDQ         $0x00000008, DI
+	MOVQ         (SI), R8
+	VCVTPS2PD    (R8)(CX*4), Z16
+	VCVTPS2PD    32(R8)(CX*4), Z17
+	VCVTPS2PD    64(R8)(CX*4), Z18
+	VCVTPS2PD    96(R8)(CX*4), Z19
+	VBROADCASTSD (DI), Z20
+	VFMADD231PD  Z16, Z20, Z0
+	VFMADD231PD  Z17, Z20, Z1
+	VFMADD231PD  Z18, Z20, Z2
+	VFMADD231PD  Z19, Z20, Z3
+	VBROADCASTSD -8(DI), Z20
+	VFMADD231PD  Z16, Z20, Z4
+	VFMADD231PD  Z17, Z20, Z5
+	VFMADD231PD  Z18, Z20, Z6
+	VFMADD231PD  Z19, Z20, Z7
+	VBROADCASTSD -16(DI), Z20
+	VFMADD231PD  Z16, Z20, Z8
+	VFMADD231PD  Z17, Z20, Z9
+	VFMADD231PD  Z18, Z20, Z10
+	VFMADD231PD  Z19, Z20, Z11
+	ADDQ         $0x00000018, SI
+	ADDQ         $0x00000008, DI
+	MOVQ         taps+40(FP), R8
+	SUBQ         $0x00000003, R8
+	TESTQ        R8, R8
+	JZ           rowDone
+
+row:
+	MOVQ         (SI), R9
+	VCVTPS2PD    (R9)(CX*4), Z16
+	VCVTPS2PD    32(R9)(CX*4), Z17
+	VCVTPS2PD    64(R9)(CX*4), Z18
+	VCVTPS2PD    96(R9)(CX*4), Z19
+	VBROADCASTSD (DI), Z20
+	VFMADD231PD  Z16, Z20, Z0
+	VFMADD231PD  Z17, Z20, Z1
+	VFMADD231PD  Z18, Z20, Z2
+	VFMADD231PD  Z19, Z20, Z3
+	VBROADCASTSD -8(DI), Z20
+	VFMADD231PD  Z16, Z20, Z4
+	VFMADD231PD  Z17, Z20, Z5
+	VFMADD231PD  Z18, Z20, Z6
+	VFMADD231PD  Z19, Z20, Z7
+	VBROADCASTSD -16(DI), Z20
+	VFMADD231PD  Z16, Z20, Z8
+	VFMADD231PD  Z17, Z20, Z9
+	VFMADD231PD  Z18, Z20, Z10
+	VFMADD231PD  Z19, Z20, Z11
+	VBROADCASTSD -24(DI), Z20
+	VFMADD231PD  Z16, Z20, Z12
+	VFMADD231PD  Z17, Z20, Z13
+	VFMADD231PD  Z18, Z20, Z14
+	VFMADD231PD  Z19, Z20, Z15
+	ADDQ         $0x00000018, SI
+	ADDQ         $0x00000008, DI
+	DECQ         R8
+	JNZ          row
+
+rowDone:
+	MOVQ         (SI), R8
+	VCVTPS2PD    (R8)(CX*4), Z16
+	VCVTPS2PD    32(R8)(CX*4), Z17
+	VCVTPS2PD    64(R8)(CX*4), Z18
+	VCVTPS2PD    96(R8)(CX*4), Z19
+	VBROADCASTSD -8(DI), Z20
+	VFMADD231PD  Z16, Z20, Z4
+	VFMADD231PD  Z17, Z20, Z5
+	VFMADD231PD  Z18, Z20, Z6
+	VFMADD231PD  Z19, Z20, Z7
+	VBROADCASTSD -16(DI), Z20
+	VFMADD231PD  Z16, Z20, Z8
+	VFMADD231PD  Z17, Z20, Z9
+	VFMADD231PD  Z18, Z20, Z10
+	VFMADD231PD  Z19, Z20, Z11
+	VBROADCASTSD -24(DI), Z20
+	VFMADD231PD  Z16, Z20, Z12
+	VFMADD231PD  Z17, Z20, Z13
+	VFMADD231PD  Z18, Z20, Z14
+	VFMADD231PD  Z19, Z20, Z15
+	ADDQ         $0x00000018, SI
+	ADDQ         $0x00000008, DI
+	MOVQ         (SI), R8
+	VCVTPS2PD    (R8)(CX*4), Z16
+	VCVTPS2PD    32(R8)(CX*4), Z17
+	VCVTPS2PD    64(R8)(CX*4), Z18
+	VCVTPS2PD    96(R8)(CX*4), Z19
+	VBROADCASTSD -16(DI), Z20
+	VFMADD231PD  Z16, Z20, Z8
+	VFMADD231PD  Z17, Z20, Z9
+	VFMADD231PD  Z18, Z20, Z10
+	VFMADD231PD  Z19, Z20, Z11
+	VBROADCASTSD -24(DI), Z20
+	VFMADD231PD  Z16, Z20, Z12
+	VFMADD231PD  Z17, Z20, Z13
+	VFMADD231PD  Z18, Z20, Z14
+	VFMADD231PD  Z19, Z20, Z15
+	ADDQ         $0x00000018, SI
+	ADDQ         $0x00000008, DI
+	MOVQ         (SI), R8
+	VCVTPS2PD    (R8)(CX*4), Z16
+	VCVTPS2PD    32(R8)(CX*4), Z17
+	VCVTPS2PD    64(R8)(CX*4), Z18
+	VCVTPS2PD    96(R8)(CX*4), Z19
+	VBROADCASTSD -24(DI), Z20
+	VFMADD231PD  Z16, Z20, Z12
+	VFMADD231PD  Z17, Z20, Z13
+	VFMADD231PD  Z18, Z20, Z14
+	VFMADD231PD  Z19, Z20, Z15
+	ADDQ         $0x00000018, SI
+	ADDQ         $0x00000008, DI
+	MOVQ         AX, SI
+	VMOVUPD      Z0, (SI)
+	VMOVUPD      Z1, 64(SI)
+	VMOVUPD      Z2, 128(SI)
+	VMOVUPD      Z3, 192(SI)
+	ADDQ         DX, SI
+	VMOVUPD      Z4, (SI)
+	VMOVUPD      Z5, 64(SI)
+	VMOVUPD      Z6, 128(SI)
+	VMOVUPD      Z7, 192(SI)
+	ADDQ         DX, SI
+	VMOVUPD      Z8, (SI)
+	VMOVUPD      Z9, 64(SI)
+	VMOVUPD      Z10, 128(SI)
+	VMOVUPD      Z11, 192(SI)
+	ADDQ         DX, SI
+	VMOVUPD      Z12, (SI)
+	VMOVUPD      Z13, 64(SI)
+	VMOVUPD      Z14, 128(SI)
+	VMOVUPD      Z15, 192(SI)
+	ADDQ         DX, SI
+	ADDQ         $0x00000100, AX
+	ADDQ         $0x00000020, CX
+	SUBQ         $0x00000020, BX
+	CMPQ         BX, $0x00000020
+	JGE          block
+	TESTQ        BX, BX
+	JZ           done
+	IMUL3Q       $0x00000008, BX, SI
+	LEAQ         -256(AX)(SI*1), AX
+	IMUL3Q       $0x00000001, BX, SI
+	LEAQ         -32(CX)(SI*1), CX
+	MOVQ         $0x00000020, BX
+	JMP          block
+
+done:
+	VZEROUPPER
+	RET
+
+// func averageAlongAVX512(dst *float32, sums *float64, columns *float64, weights *float64, taps int, step int, n int, first bool, last bool)
+// Requires: AVX, AVX512F
+TEXT ·averageAlongAVX512(SB), NOSPLIT, $0-58
+	MOVQ dst+0(FP), AX
+	MOVQ sums+8(FP), CX
+	MOVQ columns+16(FP), DX
+	MOVQ step+40(FP), BX
+	MOVQ n+48(FP), SI
+	MOVB first+56(FP), DI
+	MOVB last+57(FP), R8
+
+block:
+	VPXORQ  Z0, Z0, Z0
+	VPXORQ  Z1, Z1, Z1
+	VPXORQ  Z2, Z2, Z2
+	VPXORQ  Z3, Z3, Z3
+	VPXORQ  Z4, Z4, Z4
+	VPXORQ  Z5, Z5, Z5
+	VPXORQ  Z6, Z6, Z6
+	VPXORQ  Z7, Z7, Z7
+	TESTB   DI, DI
+	JNZ     begun
+	VMOVUPD (CX), Z0
+	VMOVUPD 64(CX), Z1
+	VMOVUPD 128(CX), Z2
+	VMOVUPD 192(CX), Z3
+	VMOVUPD 256(CX), Z4
+	VMOVUPD 320(CX), Z5
+	VMOVUPD 384(CX), Z6
+	VMOVUPD 448(CX), Z7
+
+begun:
+	MOVQ weights+24(FP), R10
+	MOVQ DX, R9
+	MOVQ taps+32(FP), R11
+
+tap:
+	VBROADCASTSD (R10), Z8
+	VMULPD       (R9), Z8, Z9
+	VADDPD       Z9, Z0, Z0
+	VMULPD       64(R9), Z8, Z9
+	VADDPD       Z9, Z1, Z1
+	VMULPD       128(R9), Z8, Z9
+	VADDPD       Z9, Z2, Z2
+	VMULPD       192(R9), Z8, Z9
+	VADDPD       Z9, Z3, Z3
+	VMULPD       256(R9), Z8, Z9
+	VADDPD       Z9, Z4, Z4
+	VMULPD       320(R9), Z8, Z9
+	VADDPD       Z9, Z5, Z5
+	VMULPD       384(R9), Z8, Z9
+	VADDPD       Z9, Z6, Z6
+	VMULPD       448(R9), Z8, Z8
+	VADDPD       Z8, Z7, Z7
+	ADDQ         BX, R9
+	ADDQ         $0x00000008, R10
+	DECQ         R11
+	JNZ          tap
+	TESTB        R8, R8
+	JNZ          round
+	VMOVUPD      Z0, (CX)
+	VMOVUPD      Z1, 64(CX)
+	VMOVUPD      Z2, 128(CX)
+	VMOVUPD      Z3, 192(CX)
+	VMOVUPD      Z4, 256(CX)
+	VMOVUPD      Z5, 320(CX)
+	VMOVUPD      Z6, 384(CX)
+	VMOVUPD      Z7, 448(CX)
+	JMP          next
+
+round:
+	VCVTPD2PS Z0, Y8
+	VMOVDQU   Y8, (AX)
+	VCVTPD2PS Z1, Y8
+	VMOVDQU   Y8, 32(AX)
+	VCVTPD2PS Z2, Y8
+	VMOVDQU   Y8, 64(AX)
+	VCVTPD2PS Z3, Y8
+	VMOVDQU   Y8, 96(AX)
+	VCVTPD2PS Z4, Y8
+	VMOVDQU   Y8, 128(AX)
+	VCVTPD2PS Z5, Y8
+	VMOVDQU   Y8, 160(AX)
+	VCVTPD2PS Z6, Y8
+	VMOVDQU   Y8, 192(AX)
+	VCVTPD2PS Z7, Y8
+	VMOVDQU   Y8, 224(AX)
+
+next:
+	ADDQ $0x00000200, CX
+	ADDQ $0x00000200, DX
+	ADDQ $0x00000100, AX
+	SUBQ $0x00000040, SI
+	JGT  block
 	VZEROUPPER
 	RET

@@ -2,6 +2,7 @@ package kernels
 
 import (
 	"math"
+	"math/bits"
 	"unsafe"
 
 	"halorun/kernels/dtype"
@@ -11,18 +12,22 @@ import (
 type gaps interface {
 	// find reports what a row has. Its alpha counts like other samples.
 	find(row []byte) found
-	// count adds by to the count of each missing sample.
-	count(counts []int32, row []byte, by int32)
-	// blank makes missing samples 0.
-	blank(row []byte)
-	// fill makes all samples missing.
-	fill(row []byte)
+	// mark makes set the missing samples of a row, including those of alpha.
+	mark(set sampleSet, row []byte)
+	// blank copies a row, and makes missing samples 0.
+	blank(dst, row []byte)
+	// erase makes the samples in a set missing.
+	erase(row []byte, set sampleSet)
 	// settle applies dtype.Gap.Valid to all samples.
 	settle(row []byte)
 	// put makes sample i the valid one that is nearest to v, or missing if v is NaN.
 	put(row []byte, i int, v float64)
 	// weigh computes a row of the second layer: for each colour, itself times its weight, and that weight.
 	weigh(dst []float32, row []byte, light *curve)
+	// divide replaces the samples in a set by an average's results, given the sums of the second layer. Those
+	// whose weight is at most least become missing. own is the input of a filter. The row begins at bit first, a
+	// multiple of 8.
+	divide(row, own []byte, sums []float32, set sampleSet, first int, a *average, least float64)
 }
 
 // found is a set of kinds of samples. The assembly depends on its bits.
@@ -41,19 +46,20 @@ func gapsOf(p Pixel, s Shape) gaps {
 type gapsIn[T sample] struct {
 	dtype.Gap[T]
 	extent[T]
-	bands, size int // size is that of a pixel
-	alpha       bool
+	bands   int
+	alpha   bool
+	numbers [6]float64 // for the routine of divide
 }
 
 func newGaps[T sample](p Pixel, s Shape) gaps {
 	g, _ := dtype.GapOf[T](p.Nodata)
-	return &gapsIn[T]{g, extentOf[T](), p.Bands(s), s.Channels, p.Alpha}
+	return &gapsIn[T]{Gap: g, extent: extentOf[T](), bands: p.Bands(s), alpha: p.Alpha}
 }
 
 func (g *gapsIn[T]) find(row []byte) (all found) {
 	if path >= isaAVX2 && len(row) >= 32 {
 		find := byType(dtype.Of[T](), findBytesAVX2, findWordsAVX2, findWordsAVX2, findFloatsAVX2)
-		return found(find(&row[0], (*byte)(unsafe.Pointer(&g.Value)), len(row)))
+		return found(find(&row[0], bytesAt(&g.Value), len(row)))
 	}
 	for _, v := range typed[T](row) {
 		if g.Is(v) {
@@ -65,64 +71,89 @@ func (g *gapsIn[T]) find(row []byte) (all found) {
 	return all
 }
 
-func (g *gapsIn[T]) count(counts []int32, row []byte, by int32) {
-	gap := g.Gap
-	for i, v := range typed[T](row)[:len(counts)] {
-		if gap.Is(v) {
-			counts[i] += by
+// bytesAt returns the address of a value, for routines.
+func bytesAt[T any](v *T) *byte { return (*byte)(unsafe.Pointer(v)) }
+
+func (g *gapsIn[T]) mark(set sampleSet, row []byte) {
+	const block = 32
+	all, done := typed[T](row), 0
+	clear(set)
+	if path >= isaAVX2 {
+		mark := byType(dtype.Of[T](), markBytesAVX2, markWordsAVX2, markWordsAVX2, markFloatsAVX2)
+		mark(&set[0], &row[0], bytesAt(&g.Value), len(all)/block)
+		done = len(all) / block * block
+	}
+	for i, gap := done, g.Gap; i < len(all); i++ {
+		if gap.Is(all[i]) {
+			set.add(i)
 		}
 	}
 }
 
-// colours calls do for the parts of a row between its samples of alpha.
-func (g *gapsIn[T]) colours(row []byte, do func(part []T)) {
-	all := typed[T](row)
-	if !g.alpha {
-		do(all)
-		return
+// replaceGaps copies src to dst, but writes forValue where tested has the value, and forNaN where it has a NaN.
+func replaceGaps[T sample](dst, src, tested []byte, value, forValue, forNaN T) {
+	const vector = 32
+	done := 0
+	src, tested = src[:len(dst)], tested[:len(dst)]
+	if path >= isaAVX2 && len(dst) >= vector {
+		switch n := len(dst) / vector; sizeOf[T]() { // by name, since arguments of function values move to the heap
+		case 1:
+			replaceBytesAVX2(&dst[0], &src[0], &tested[0], bytesAt(&value), bytesAt(&forValue), bytesAt(&forNaN), n)
+		case 2:
+			replaceWordsAVX2(&dst[0], &src[0], &tested[0], bytesAt(&value), bytesAt(&forValue), bytesAt(&forNaN), n)
+		default:
+			replaceFloatsAVX2(&dst[0], &src[0], &tested[0], bytesAt(&value), bytesAt(&forValue), bytesAt(&forNaN), n)
+		}
+		done = len(dst) / vector * vector
 	}
-	for ; len(all) > 0; all = all[g.bands+1:] {
-		do(all[:g.bands])
+	to, from := typed[T](dst[done:]), typed[T](src[done:])
+	for i, v := range typed[T](tested[done:]) {
+		switch {
+		case v == value:
+			to[i] = forValue
+		case v != v:
+			to[i] = forNaN
+		default:
+			to[i] = from[i]
+		}
 	}
 }
 
-func (g *gapsIn[T]) blank(row []byte) {
-	if !g.alpha && g.find(row) == foundMissing {
-		clear(row)
-		return
+func (g *gapsIn[T]) blank(dst, row []byte) {
+	replaceGaps(dst, row, row, g.Value, 0, 0)
+	to, from := typed[T](dst), typed[T](row)
+	for i := g.bands; g.alpha && i < len(to); i += g.bands + 1 {
+		to[i] = from[i]
 	}
-	g.colours(row, func(part []T) {
-		gap := g.Gap
-		for i, v := range part {
-			if gap.Is(v) {
-				part[i] = 0
+}
+
+func (g *gapsIn[T]) erase(row []byte, set sampleSet) {
+	all, value := typed[T](row), g.Value
+	for i, word := range set {
+		if word == math.MaxUint64 {
+			part := all[64*i:][:64]
+			for j := range part {
+				part[j] = value
 			}
+			continue
 		}
-	})
-}
-
-func (g *gapsIn[T]) fill(row []byte) {
-	g.colours(row, func(part []T) {
-		part[0] = g.Value
-		for n := 1; n < len(part); n *= 2 {
-			copy(part[n:], part[:n])
+		for ; word != 0; word &= word - 1 {
+			all[64*i+bits.TrailingZeros64(word)] = value
 		}
-	})
+	}
 }
 
 func (g *gapsIn[T]) settle(row []byte) {
 	if g.find(row)&foundMissing == 0 {
 		return
 	}
-	const pixels = 128 // most parts of a row need nothing
-	for size := pixels * g.size; len(row) > 0; row = row[min(size, len(row)):] {
-		if part := row[:min(size, len(row))]; g.find(part) != foundValid {
-			g.colours(part, func(part []T) {
-				gap := g.Gap
-				for i, v := range part {
-					part[i] = gap.Valid(v)
-				}
-			})
+	if !g.alpha {
+		replaceGaps(row, row, row, g.Value, g.Other, g.Value)
+		return
+	}
+	for all, gap := typed[T](row), g.Gap; len(all) > 0; all = all[g.bands+1:] {
+		for c, v := range all[:g.bands] {
+			all[c] = gap.Valid(v)
 		}
 	}
 }
@@ -136,7 +167,14 @@ func (g *gapsIn[T]) put(row []byte, i int, v float64) {
 }
 
 func (g *gapsIn[T]) weigh(dst []float32, row []byte, light *curve) {
-	for src, gap := typed[T](row), g.Gap; len(src) > 0; dst = dst[2*g.bands:] {
+	src := typed[T](row)
+	if block := 8 * g.bands; path >= isaAVX2 && !g.alpha && light == nil && len(src) >= block {
+		weigh := byType(dtype.Of[T](), weighValidBytesAVX2, weighValidWordsAVX2, weighValidShortsAVX2, weighValidFloatsAVX2)
+		done := len(src) / block * block
+		weigh(&dst[:2*done][0], &row[0], float32(g.Value), done/8)
+		dst, src = dst[2*done:], src[done:]
+	}
+	for gap := g.Gap; len(src) > 0; dst = dst[2*g.bands:] {
 		colours, weight := src[:g.bands], float32(1)
 		src = src[g.bands:]
 		if g.alpha { // the colours of transparent pixels count only if there are no others
@@ -151,6 +189,33 @@ func (g *gapsIn[T]) weigh(dst []float32, row []byte, light *curve) {
 				value = light.of(value)
 			}
 			dst[2*c], dst[2*c+1] = value*weight, weight
+		}
+	}
+}
+
+func (g *gapsIn[T]) divide(row, own []byte, sums []float32, set sampleSet, first int, a *average, least float64) {
+	const block = 8
+	n, done := len(row)/sizeOf[T](), 0
+	if path >= isaAVX2 && !g.alpha && a.light == nil && a.finish == nil && n >= block {
+		divide := byType(dtype.Of[T](), divideBytesAVX2, divideWordsAVX2, divideShortsAVX2, divideFloatsAVX2)
+		g.numbers = [...]float64{least, a.gain, a.delta, 0.5, g.least, g.most}
+		done = n / block * block
+		divide(&row[0], &sums[:2*done][0], set.byteAt(first), done/block, &g.numbers, float32(g.Value), float32(g.Other))
+	}
+	for ; done < n; done += 64 {
+		for word := set.window(first+done) & lowBits(n-done); word != 0; word &= word - 1 {
+			i := done + bits.TrailingZeros64(word)
+			at, v, mine := i, math.NaN(), 0.0
+			if g.alpha {
+				at -= i / (g.bands + 1)
+			}
+			if a.finish != nil {
+				mine = float64(typed[T](own)[i])
+			}
+			if weight := float64(sums[2*at+1]); weight > least {
+				v = a.result(mine, float64(sums[2*at])/weight)
+			}
+			g.put(row, i, v)
 		}
 	}
 }

@@ -10,14 +10,160 @@ package kernels
 //go:noescape
 func findBytesAVX2(row *byte, value *byte, n int) int
 
+// markBytesAVX2 writes a bit for each sample in blocks of 32: 1 if it is missing.
+//
+//go:noescape
+func markBytesAVX2(set *uint64, row *byte, value *byte, blocks int)
+
+// replaceBytesAVX2 copies src to dst, but writes forValue where tested has the value, and forNaN where it has a NaN.
+//
+//go:noescape
+func replaceBytesAVX2(dst *byte, src *byte, tested *byte, value *byte, forValue *byte, forNaN *byte, vectors int)
+
+// weighValidBytesAVX2 writes two numbers for each sample in blocks of 8: itself and 1, or zeros if it is missing.
+//
+//go:noescape
+func weighValidBytesAVX2(dst *float32, row *byte, value float32, blocks int)
+
+// divideBytesAVX2 replaces the samples in blocks of 8 whose bits are set by gain·sum/weight + delta; see gaps.divide.
+// numbers has the least weight, gain, delta, one half, and the range of samples.
+//
+//go:noescape
+func divideBytesAVX2(dst *byte, sums *float32, set *byte, blocks int, numbers *[6]float64, value float32, other float32)
+
+// medianOfValid3BytesAVX2 computes the medians of the valid samples for count vectors, whose squares begin starts bytes into rows.
+// rows points to slices, whose pixels have step bytes. dst is the result of the squares at 0.
+//
+//go:noescape
+func medianOfValid3BytesAVX2(dst *byte, rows *byte, starts *int, count int, step int, value *byte, scratch *byte)
+
+// medianOfValid5BytesAVX2 computes the medians of the valid samples for count vectors, whose squares begin starts bytes into rows.
+// rows points to slices, whose pixels have step bytes. dst is the result of the squares at 0.
+//
+//go:noescape
+func medianOfValid5BytesAVX2(dst *byte, rows *byte, starts *int, count int, step int, value *byte, scratch *byte)
+
+// medianOfValid7BytesAVX2 computes the medians of the valid samples for count vectors, whose squares begin starts bytes into rows.
+// rows points to slices, whose pixels have step bytes. dst is the result of the squares at 0.
+//
+//go:noescape
+func medianOfValid7BytesAVX2(dst *byte, rows *byte, starts *int, count int, step int, value *byte, scratch *byte)
+
 // findWordsAVX2 returns 1 if n bytes have a missing sample, plus 2 if they have a valid one.
 // n is at least the size of a vector.
 //
 //go:noescape
 func findWordsAVX2(row *byte, value *byte, n int) int
 
+// markWordsAVX2 writes a bit for each sample in blocks of 32: 1 if it is missing.
+//
+//go:noescape
+func markWordsAVX2(set *uint64, row *byte, value *byte, blocks int)
+
+// replaceWordsAVX2 copies src to dst, but writes forValue where tested has the value, and forNaN where it has a NaN.
+//
+//go:noescape
+func replaceWordsAVX2(dst *byte, src *byte, tested *byte, value *byte, forValue *byte, forNaN *byte, vectors int)
+
+// weighValidWordsAVX2 writes two numbers for each sample in blocks of 8: itself and 1, or zeros if it is missing.
+//
+//go:noescape
+func weighValidWordsAVX2(dst *float32, row *byte, value float32, blocks int)
+
+// divideWordsAVX2 replaces the samples in blocks of 8 whose bits are set by gain·sum/weight + delta; see gaps.divide.
+// numbers has the least weight, gain, delta, one half, and the range of samples.
+//
+//go:noescape
+func divideWordsAVX2(dst *byte, sums *float32, set *byte, blocks int, numbers *[6]float64, value float32, other float32)
+
+// medianOfValid3WordsAVX2 computes the medians of the valid samples for count vectors, whose squares begin starts bytes into rows.
+// rows points to slices, whose pixels have step bytes. dst is the result of the squares at 0.
+//
+//go:noescape
+func medianOfValid3WordsAVX2(dst *byte, rows *byte, starts *int, count int, step int, value *byte, scratch *byte)
+
+// medianOfValid5WordsAVX2 computes the medians of the valid samples for count vectors, whose squares begin starts bytes into rows.
+// rows points to slices, whose pixels have step bytes. dst is the result of the squares at 0.
+//
+//go:noescape
+func medianOfValid5WordsAVX2(dst *byte, rows *byte, starts *int, count int, step int, value *byte, scratch *byte)
+
+// medianOfValid7WordsAVX2 computes the medians of the valid samples for count vectors, whose squares begin starts bytes into rows.
+// rows points to slices, whose pixels have step bytes. dst is the result of the squares at 0.
+//
+//go:noescape
+func medianOfValid7WordsAVX2(dst *byte, rows *byte, starts *int, count int, step int, value *byte, scratch *byte)
+
+// weighValidShortsAVX2 writes two numbers for each sample in blocks of 8: itself and 1, or zeros if it is missing.
+//
+//go:noescape
+func weighValidShortsAVX2(dst *float32, row *byte, value float32, blocks int)
+
+// divideShortsAVX2 replaces the samples in blocks of 8 whose bits are set by gain·sum/weight + delta; see gaps.divide.
+// numbers has the least weight, gain, delta, one half, and the range of samples.
+//
+//go:noescape
+func divideShortsAVX2(dst *byte, sums *float32, set *byte, blocks int, numbers *[6]float64, value float32, other float32)
+
+// medianOfValid3ShortsAVX2 computes the medians of the valid samples for count vectors, whose squares begin starts bytes into rows.
+// rows points to slices, whose pixels have step bytes. dst is the result of the squares at 0.
+//
+//go:noescape
+func medianOfValid3ShortsAVX2(dst *byte, rows *byte, starts *int, count int, step int, value *byte, scratch *byte)
+
+// medianOfValid5ShortsAVX2 computes the medians of the valid samples for count vectors, whose squares begin starts bytes into rows.
+// rows points to slices, whose pixels have step bytes. dst is the result of the squares at 0.
+//
+//go:noescape
+func medianOfValid5ShortsAVX2(dst *byte, rows *byte, starts *int, count int, step int, value *byte, scratch *byte)
+
+// medianOfValid7ShortsAVX2 computes the medians of the valid samples for count vectors, whose squares begin starts bytes into rows.
+// rows points to slices, whose pixels have step bytes. dst is the result of the squares at 0.
+//
+//go:noescape
+func medianOfValid7ShortsAVX2(dst *byte, rows *byte, starts *int, count int, step int, value *byte, scratch *byte)
+
 // findFloatsAVX2 returns 1 if n bytes have a missing sample, plus 2 if they have a valid one.
 // n is at least the size of a vector.
 //
 //go:noescape
 func findFloatsAVX2(row *byte, value *byte, n int) int
+
+// markFloatsAVX2 writes a bit for each sample in blocks of 32: 1 if it is missing.
+//
+//go:noescape
+func markFloatsAVX2(set *uint64, row *byte, value *byte, blocks int)
+
+// replaceFloatsAVX2 copies src to dst, but writes forValue where tested has the value, and forNaN where it has a NaN.
+//
+//go:noescape
+func replaceFloatsAVX2(dst *byte, src *byte, tested *byte, value *byte, forValue *byte, forNaN *byte, vectors int)
+
+// weighValidFloatsAVX2 writes two numbers for each sample in blocks of 8: itself and 1, or zeros if it is missing.
+//
+//go:noescape
+func weighValidFloatsAVX2(dst *float32, row *byte, value float32, blocks int)
+
+// divideFloatsAVX2 replaces the samples in blocks of 8 whose bits are set by gain·sum/weight + delta; see gaps.divide.
+// numbers has the least weight, gain, delta, one half, and the range of samples.
+//
+//go:noescape
+func divideFloatsAVX2(dst *byte, sums *float32, set *byte, blocks int, numbers *[6]float64, value float32, other float32)
+
+// medianOfValid3FloatsAVX2 computes the medians of the valid samples for count vectors, whose squares begin starts bytes into rows.
+// rows points to slices, whose pixels have step bytes. dst is the result of the squares at 0.
+//
+//go:noescape
+func medianOfValid3FloatsAVX2(dst *byte, rows *byte, starts *int, count int, step int, value *byte, scratch *byte)
+
+// medianOfValid5FloatsAVX2 computes the medians of the valid samples for count vectors, whose squares begin starts bytes into rows.
+// rows points to slices, whose pixels have step bytes. dst is the result of the squares at 0.
+//
+//go:noescape
+func medianOfValid5FloatsAVX2(dst *byte, rows *byte, starts *int, count int, step int, value *byte, scratch *byte)
+
+// medianOfValid7FloatsAVX2 computes the medians of the valid samples for count vectors, whose squares begin starts bytes into rows.
+// rows points to slices, whose pixels have step bytes. dst is the result of the squares at 0.
+//
+//go:noescape
+func medianOfValid7FloatsAVX2(dst *byte, rows *byte, starts *int, count int, step int, value *byte, scratch *byte)

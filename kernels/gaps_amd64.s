@@ -8,9 +8,9 @@
 // Requires: AVX, AVX2
 TEXT ·findBytesAVX2(SB), NOSPLIT, $0-32
 	MOVQ         row+0(FP), AX
-	VPXOR        Y1, Y1, Y1
 	MOVQ         value+8(FP), CX
 	VPBROADCASTB (CX), Y0
+	VPXOR        Y1, Y1, Y1
 	VPCMPEQB     Y1, Y1, Y2
 	MOVQ         n+16(FP), CX
 	XORQ         DX, DX
@@ -42,13 +42,1916 @@ done:
 	VZEROUPPER
 	RET
 
+// func markBytesAVX2(set *uint64, row *byte, value *byte, blocks int)
+// Requires: AVX, AVX2
+TEXT ·markBytesAVX2(SB), NOSPLIT, $0-32
+	MOVQ         set+0(FP), AX
+	MOVQ         row+8(FP), CX
+	MOVQ         value+16(FP), DX
+	VPBROADCASTB (DX), Y0
+	VMOVDQU      packedDwordsAVX2<>+0(SB), Y1
+	MOVQ         blocks+24(FP), DX
+	TESTQ        DX, DX
+	JZ           blockDone
+
+block:
+	VMOVDQU   (CX), Y1
+	VPCMPEQB  Y1, Y0, Y1
+	VPMOVMSKB Y1, BX
+	MOVL      BX, (AX)
+	ADDQ      $0x00000004, AX
+	ADDQ      $0x00000020, CX
+	DECQ      DX
+	JNZ       block
+
+blockDone:
+	VZEROUPPER
+	RET
+
+DATA packedDwordsAVX2<>+0(SB)/1, $0x00
+DATA packedDwordsAVX2<>+1(SB)/1, $0x00
+DATA packedDwordsAVX2<>+2(SB)/1, $0x00
+DATA packedDwordsAVX2<>+3(SB)/1, $0x00
+DATA packedDwordsAVX2<>+4(SB)/1, $0x04
+DATA packedDwordsAVX2<>+5(SB)/1, $0x00
+DATA packedDwordsAVX2<>+6(SB)/1, $0x00
+DATA packedDwordsAVX2<>+7(SB)/1, $0x00
+DATA packedDwordsAVX2<>+8(SB)/1, $0x01
+DATA packedDwordsAVX2<>+9(SB)/1, $0x00
+DATA packedDwordsAVX2<>+10(SB)/1, $0x00
+DATA packedDwordsAVX2<>+11(SB)/1, $0x00
+DATA packedDwordsAVX2<>+12(SB)/1, $0x05
+DATA packedDwordsAVX2<>+13(SB)/1, $0x00
+DATA packedDwordsAVX2<>+14(SB)/1, $0x00
+DATA packedDwordsAVX2<>+15(SB)/1, $0x00
+DATA packedDwordsAVX2<>+16(SB)/1, $0x02
+DATA packedDwordsAVX2<>+17(SB)/1, $0x00
+DATA packedDwordsAVX2<>+18(SB)/1, $0x00
+DATA packedDwordsAVX2<>+19(SB)/1, $0x00
+DATA packedDwordsAVX2<>+20(SB)/1, $0x06
+DATA packedDwordsAVX2<>+21(SB)/1, $0x00
+DATA packedDwordsAVX2<>+22(SB)/1, $0x00
+DATA packedDwordsAVX2<>+23(SB)/1, $0x00
+DATA packedDwordsAVX2<>+24(SB)/1, $0x03
+DATA packedDwordsAVX2<>+25(SB)/1, $0x00
+DATA packedDwordsAVX2<>+26(SB)/1, $0x00
+DATA packedDwordsAVX2<>+27(SB)/1, $0x00
+DATA packedDwordsAVX2<>+28(SB)/1, $0x07
+DATA packedDwordsAVX2<>+29(SB)/1, $0x00
+DATA packedDwordsAVX2<>+30(SB)/1, $0x00
+DATA packedDwordsAVX2<>+31(SB)/1, $0x00
+GLOBL packedDwordsAVX2<>(SB), RODATA|NOPTR, $32
+
+// func replaceBytesAVX2(dst *byte, src *byte, tested *byte, value *byte, forValue *byte, forNaN *byte, vectors int)
+// Requires: AVX, AVX2
+TEXT ·replaceBytesAVX2(SB), NOSPLIT, $0-56
+	MOVQ         dst+0(FP), AX
+	MOVQ         src+8(FP), CX
+	MOVQ         tested+16(FP), DX
+	MOVQ         value+24(FP), BX
+	VPBROADCASTB (BX), Y0
+	MOVQ         forValue+32(FP), BX
+	VPBROADCASTB (BX), Y1
+	MOVQ         forNaN+40(FP), BX
+	VPBROADCASTB (BX), Y2
+	MOVQ         vectors+48(FP), BX
+	TESTQ        BX, BX
+	JZ           vectorDone
+
+vector:
+	VMOVDQU   (CX), Y2
+	VMOVDQU   (DX), Y3
+	VPCMPEQB  Y3, Y0, Y3
+	VPBLENDVB Y3, Y1, Y2, Y2
+	VMOVDQU   Y2, (AX)
+	ADDQ      $0x00000020, AX
+	ADDQ      $0x00000020, CX
+	ADDQ      $0x00000020, DX
+	DECQ      BX
+	JNZ       vector
+
+vectorDone:
+	VZEROUPPER
+	RET
+
+// func weighValidBytesAVX2(dst *float32, row *byte, value float32, blocks int)
+// Requires: AVX, AVX2
+TEXT ·weighValidBytesAVX2(SB), NOSPLIT, $0-32
+	MOVQ         dst+0(FP), AX
+	MOVQ         row+8(FP), CX
+	VBROADCASTSS value+16(FP), Y0
+	VMOVDQU      oneAVX2<>+0(SB), Y1
+	MOVQ         blocks+24(FP), DX
+	TESTQ        DX, DX
+	JZ           blockDone
+
+block:
+	VPMOVZXBD (CX), Y2
+	VCVTDQ2PS Y2, Y2
+	VPERMPD   $0xd8, Y2, Y2
+	VCMPPS    $0x00, Y0, Y2, Y3
+	VCMPPS    $0x03, Y2, Y2, Y4
+	VPOR      Y4, Y3, Y3
+	VANDNPS   Y2, Y3, Y2
+	VANDNPS   Y1, Y3, Y3
+	VUNPCKLPS Y3, Y2, Y4
+	VUNPCKHPS Y3, Y2, Y2
+	VMOVDQU   Y4, (AX)
+	VMOVDQU   Y2, 32(AX)
+	ADDQ      $0x00000040, AX
+	ADDQ      $0x00000008, CX
+	DECQ      DX
+	JNZ       block
+
+blockDone:
+	VZEROUPPER
+	RET
+
+DATA oneAVX2<>+0(SB)/1, $0x00
+DATA oneAVX2<>+1(SB)/1, $0x00
+DATA oneAVX2<>+2(SB)/1, $0x80
+DATA oneAVX2<>+3(SB)/1, $0x3f
+DATA oneAVX2<>+4(SB)/1, $0x00
+DATA oneAVX2<>+5(SB)/1, $0x00
+DATA oneAVX2<>+6(SB)/1, $0x80
+DATA oneAVX2<>+7(SB)/1, $0x3f
+DATA oneAVX2<>+8(SB)/1, $0x00
+DATA oneAVX2<>+9(SB)/1, $0x00
+DATA oneAVX2<>+10(SB)/1, $0x80
+DATA oneAVX2<>+11(SB)/1, $0x3f
+DATA oneAVX2<>+12(SB)/1, $0x00
+DATA oneAVX2<>+13(SB)/1, $0x00
+DATA oneAVX2<>+14(SB)/1, $0x80
+DATA oneAVX2<>+15(SB)/1, $0x3f
+DATA oneAVX2<>+16(SB)/1, $0x00
+DATA oneAVX2<>+17(SB)/1, $0x00
+DATA oneAVX2<>+18(SB)/1, $0x80
+DATA oneAVX2<>+19(SB)/1, $0x3f
+DATA oneAVX2<>+20(SB)/1, $0x00
+DATA oneAVX2<>+21(SB)/1, $0x00
+DATA oneAVX2<>+22(SB)/1, $0x80
+DATA oneAVX2<>+23(SB)/1, $0x3f
+DATA oneAVX2<>+24(SB)/1, $0x00
+DATA oneAVX2<>+25(SB)/1, $0x00
+DATA oneAVX2<>+26(SB)/1, $0x80
+DATA oneAVX2<>+27(SB)/1, $0x3f
+DATA oneAVX2<>+28(SB)/1, $0x00
+DATA oneAVX2<>+29(SB)/1, $0x00
+DATA oneAVX2<>+30(SB)/1, $0x80
+DATA oneAVX2<>+31(SB)/1, $0x3f
+GLOBL oneAVX2<>(SB), RODATA|NOPTR, $32
+
+// func divideBytesAVX2(dst *byte, sums *float32, set *byte, blocks int, numbers *[6]float64, value float32, other float32)
+// Requires: AVX, AVX2
+TEXT ·divideBytesAVX2(SB), NOSPLIT, $0-48
+	MOVQ         dst+0(FP), AX
+	MOVQ         sums+8(FP), CX
+	MOVQ         set+16(FP), DX
+	MOVQ         numbers+32(FP), BX
+	VBROADCASTSD (BX), Y0
+	VBROADCASTSD 8(BX), Y1
+	VBROADCASTSD 16(BX), Y2
+	VBROADCASTSS value+40(FP), Y3
+	VBROADCASTSS other+44(FP), Y4
+	VMOVDQU      evenThenOddAVX2<>+0(SB), Y5
+	VMOVDQU      eightBitsAVX2<>+0(SB), Y6
+	MOVQ         blocks+24(FP), SI
+	TESTQ        SI, SI
+	JZ           blockDone
+
+block:
+	VPERMPS      (CX), Y5, Y7
+	VCVTPS2PD    X7, Y8
+	VEXTRACTF128 $0x01, Y7, X7
+	VCVTPS2PD    X7, Y9
+	VDIVPD       Y9, Y8, Y8
+	VMULPD       Y1, Y8, Y8
+	VADDPD       Y2, Y8, Y8
+	VBROADCASTSD 24(BX), Y10
+	VADDPD       Y10, Y8, Y8
+	VROUNDPD     $0x09, Y8, Y8
+	VBROADCASTSD 32(BX), Y10
+	VMAXPD       Y8, Y10, Y8
+	VBROADCASTSD 40(BX), Y10
+	VMINPD       Y8, Y10, Y8
+	VCMPPD       $0x0a, Y0, Y9, Y9
+	VORPD        Y9, Y8, Y8
+	VCVTPD2PSY   Y8, X7
+	VPERMPS      32(CX), Y5, Y8
+	VCVTPS2PD    X8, Y9
+	VEXTRACTF128 $0x01, Y8, X8
+	VCVTPS2PD    X8, Y8
+	VDIVPD       Y8, Y9, Y9
+	VMULPD       Y1, Y9, Y9
+	VADDPD       Y2, Y9, Y9
+	VBROADCASTSD 24(BX), Y10
+	VADDPD       Y10, Y9, Y9
+	VROUNDPD     $0x09, Y9, Y9
+	VBROADCASTSD 32(BX), Y10
+	VMAXPD       Y9, Y10, Y9
+	VBROADCASTSD 40(BX), Y10
+	VMINPD       Y9, Y10, Y9
+	VCMPPD       $0x0a, Y0, Y8, Y8
+	VORPD        Y8, Y9, Y9
+	VCVTPD2PSY   Y9, X8
+	VINSERTF128  $0x01, X8, Y7, Y7
+	VCMPPS       $0x00, Y3, Y7, Y8
+	VBLENDVPS    Y8, Y4, Y7, Y7
+	VCMPPS       $0x03, Y7, Y7, Y8
+	VBLENDVPS    Y8, Y3, Y7, Y7
+	VCVTPS2DQ    Y7, Y7
+	VPBROADCASTB (DX), Y8
+	VPAND        Y6, Y8, Y8
+	VPCMPEQD     Y6, Y8, Y8
+	VPMOVZXBD    (AX), Y9
+	VBLENDVPS    Y8, Y7, Y9, Y7
+	VEXTRACTI128 $0x01, Y7, X8
+	VPACKUSDW    X8, X7, X8
+	VPACKUSWB    X8, X8, X8
+	VMOVQ        X8, (AX)
+	ADDQ         $0x00000001, DX
+	ADDQ         $0x00000040, CX
+	ADDQ         $0x00000008, AX
+	DECQ         SI
+	JNZ          block
+
+blockDone:
+	VZEROUPPER
+	RET
+
+DATA evenThenOddAVX2<>+0(SB)/1, $0x00
+DATA evenThenOddAVX2<>+1(SB)/1, $0x00
+DATA evenThenOddAVX2<>+2(SB)/1, $0x00
+DATA evenThenOddAVX2<>+3(SB)/1, $0x00
+DATA evenThenOddAVX2<>+4(SB)/1, $0x02
+DATA evenThenOddAVX2<>+5(SB)/1, $0x00
+DATA evenThenOddAVX2<>+6(SB)/1, $0x00
+DATA evenThenOddAVX2<>+7(SB)/1, $0x00
+DATA evenThenOddAVX2<>+8(SB)/1, $0x04
+DATA evenThenOddAVX2<>+9(SB)/1, $0x00
+DATA evenThenOddAVX2<>+10(SB)/1, $0x00
+DATA evenThenOddAVX2<>+11(SB)/1, $0x00
+DATA evenThenOddAVX2<>+12(SB)/1, $0x06
+DATA evenThenOddAVX2<>+13(SB)/1, $0x00
+DATA evenThenOddAVX2<>+14(SB)/1, $0x00
+DATA evenThenOddAVX2<>+15(SB)/1, $0x00
+DATA evenThenOddAVX2<>+16(SB)/1, $0x01
+DATA evenThenOddAVX2<>+17(SB)/1, $0x00
+DATA evenThenOddAVX2<>+18(SB)/1, $0x00
+DATA evenThenOddAVX2<>+19(SB)/1, $0x00
+DATA evenThenOddAVX2<>+20(SB)/1, $0x03
+DATA evenThenOddAVX2<>+21(SB)/1, $0x00
+DATA evenThenOddAVX2<>+22(SB)/1, $0x00
+DATA evenThenOddAVX2<>+23(SB)/1, $0x00
+DATA evenThenOddAVX2<>+24(SB)/1, $0x05
+DATA evenThenOddAVX2<>+25(SB)/1, $0x00
+DATA evenThenOddAVX2<>+26(SB)/1, $0x00
+DATA evenThenOddAVX2<>+27(SB)/1, $0x00
+DATA evenThenOddAVX2<>+28(SB)/1, $0x07
+DATA evenThenOddAVX2<>+29(SB)/1, $0x00
+DATA evenThenOddAVX2<>+30(SB)/1, $0x00
+DATA evenThenOddAVX2<>+31(SB)/1, $0x00
+GLOBL evenThenOddAVX2<>(SB), RODATA|NOPTR, $32
+
+DATA eightBitsAVX2<>+0(SB)/1, $0x01
+DATA eightBitsAVX2<>+1(SB)/1, $0x00
+DATA eightBitsAVX2<>+2(SB)/1, $0x00
+DATA eightBitsAVX2<>+3(SB)/1, $0x00
+DATA eightBitsAVX2<>+4(SB)/1, $0x02
+DATA eightBitsAVX2<>+5(SB)/1, $0x00
+DATA eightBitsAVX2<>+6(SB)/1, $0x00
+DATA eightBitsAVX2<>+7(SB)/1, $0x00
+DATA eightBitsAVX2<>+8(SB)/1, $0x04
+DATA eightBitsAVX2<>+9(SB)/1, $0x00
+DATA eightBitsAVX2<>+10(SB)/1, $0x00
+DATA eightBitsAVX2<>+11(SB)/1, $0x00
+DATA eightBitsAVX2<>+12(SB)/1, $0x08
+DATA eightBitsAVX2<>+13(SB)/1, $0x00
+DATA eightBitsAVX2<>+14(SB)/1, $0x00
+DATA eightBitsAVX2<>+15(SB)/1, $0x00
+DATA eightBitsAVX2<>+16(SB)/1, $0x10
+DATA eightBitsAVX2<>+17(SB)/1, $0x00
+DATA eightBitsAVX2<>+18(SB)/1, $0x00
+DATA eightBitsAVX2<>+19(SB)/1, $0x00
+DATA eightBitsAVX2<>+20(SB)/1, $0x20
+DATA eightBitsAVX2<>+21(SB)/1, $0x00
+DATA eightBitsAVX2<>+22(SB)/1, $0x00
+DATA eightBitsAVX2<>+23(SB)/1, $0x00
+DATA eightBitsAVX2<>+24(SB)/1, $0x40
+DATA eightBitsAVX2<>+25(SB)/1, $0x00
+DATA eightBitsAVX2<>+26(SB)/1, $0x00
+DATA eightBitsAVX2<>+27(SB)/1, $0x00
+DATA eightBitsAVX2<>+28(SB)/1, $0x80
+DATA eightBitsAVX2<>+29(SB)/1, $0x00
+DATA eightBitsAVX2<>+30(SB)/1, $0x00
+DATA eightBitsAVX2<>+31(SB)/1, $0x00
+GLOBL eightBitsAVX2<>(SB), RODATA|NOPTR, $32
+
+// func medianOfValid3BytesAVX2(dst *byte, rows *byte, starts *int, count int, step int, value *byte, scratch *byte)
+// Requires: AVX, AVX2
+TEXT ·medianOfValid3BytesAVX2(SB), NOSPLIT, $0-56
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ starts+16(FP), DX
+	MOVQ step+32(FP), BX
+	MOVQ scratch+48(FP), SI
+	MOVQ count+24(FP), DI
+
+vector:
+	MOVQ         value+40(FP), R8
+	VPBROADCASTB (R8), Y0
+	VMOVDQU      leastBytesAVX2<>+0(SB), Y1
+	MOVQ         (DX), R8
+	MOVQ         (CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, (SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 32(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 64(SI)
+	ADDQ         BX, R9
+	MOVQ         24(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 96(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 128(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 160(SI)
+	ADDQ         BX, R9
+	MOVQ         48(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 192(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 224(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y0
+	VPBLENDVB    Y0, Y1, Y2, Y2
+	VPXOR        Y0, Y1, Y1
+	VMOVDQU      Y2, 256(SI)
+	ADDQ         BX, R9
+	VMOVDQU      96(SI), Y1
+	VMOVDQU      160(SI), Y2
+	VPMINUB      Y2, Y1, Y3
+	VPMAXUB      Y2, Y1, Y4
+	VMOVDQU      128(SI), Y5
+	VPMINUB      Y3, Y5, Y6
+	VPMAXUB      Y3, Y5, Y7
+	VPMINUB      Y7, Y4, Y8
+	VPMAXUB      Y7, Y4, Y9
+	VMOVDQU      192(SI), Y10
+	VMOVDQU      256(SI), Y11
+	VPMINUB      Y11, Y10, Y12
+	VPMAXUB      Y11, Y10, Y13
+	VMOVDQU      224(SI), Y14
+	VPMINUB      Y12, Y14, Y15
+	VPMAXUB      Y12, Y14, Y1
+	VPMINUB      Y1, Y13, Y2
+	VPMAXUB      Y1, Y13, Y5
+	VPMAXUB      Y15, Y6, Y3
+	VPMINUB      Y5, Y9, Y4
+	VPMINUB      Y4, Y3, Y7
+	VPMAXUB      Y4, Y3, Y10
+	VPMINUB      Y2, Y8, Y11
+	VPMAXUB      Y2, Y8, Y14
+	VPMINUB      Y11, Y7, Y12
+	VPMAXUB      Y11, Y7, Y13
+	VPMINUB      Y14, Y10, Y1
+	VPMAXUB      Y14, Y10, Y6
+	VMOVDQU      (SI), Y15
+	VMOVDQU      64(SI), Y9
+	VPMINUB      Y9, Y15, Y5
+	VPMAXUB      Y9, Y15, Y3
+	VMOVDQU      32(SI), Y4
+	VPMINUB      Y5, Y4, Y8
+	VPMAXUB      Y5, Y4, Y2
+	VPMINUB      Y2, Y3, Y7
+	VPMAXUB      Y2, Y3, Y11
+	VPMAXUB      Y8, Y1, Y10
+	VPMINUB      Y10, Y6, Y14
+	VPMAXUB      Y7, Y13, Y15
+	VPMINUB      Y15, Y14, Y9
+	VPMAXUB      Y11, Y12, Y4
+	VPMINUB      Y4, Y9, Y5
+	VMOVDQU      Y5, (AX)(R8*1)
+	ADDQ         $0x00000008, DX
+	DECQ         DI
+	JNZ          vector
+	VZEROUPPER
+	RET
+
+DATA leastBytesAVX2<>+0(SB)/1, $0x00
+DATA leastBytesAVX2<>+1(SB)/1, $0x00
+DATA leastBytesAVX2<>+2(SB)/1, $0x00
+DATA leastBytesAVX2<>+3(SB)/1, $0x00
+DATA leastBytesAVX2<>+4(SB)/1, $0x00
+DATA leastBytesAVX2<>+5(SB)/1, $0x00
+DATA leastBytesAVX2<>+6(SB)/1, $0x00
+DATA leastBytesAVX2<>+7(SB)/1, $0x00
+DATA leastBytesAVX2<>+8(SB)/1, $0x00
+DATA leastBytesAVX2<>+9(SB)/1, $0x00
+DATA leastBytesAVX2<>+10(SB)/1, $0x00
+DATA leastBytesAVX2<>+11(SB)/1, $0x00
+DATA leastBytesAVX2<>+12(SB)/1, $0x00
+DATA leastBytesAVX2<>+13(SB)/1, $0x00
+DATA leastBytesAVX2<>+14(SB)/1, $0x00
+DATA leastBytesAVX2<>+15(SB)/1, $0x00
+DATA leastBytesAVX2<>+16(SB)/1, $0x00
+DATA leastBytesAVX2<>+17(SB)/1, $0x00
+DATA leastBytesAVX2<>+18(SB)/1, $0x00
+DATA leastBytesAVX2<>+19(SB)/1, $0x00
+DATA leastBytesAVX2<>+20(SB)/1, $0x00
+DATA leastBytesAVX2<>+21(SB)/1, $0x00
+DATA leastBytesAVX2<>+22(SB)/1, $0x00
+DATA leastBytesAVX2<>+23(SB)/1, $0x00
+DATA leastBytesAVX2<>+24(SB)/1, $0x00
+DATA leastBytesAVX2<>+25(SB)/1, $0x00
+DATA leastBytesAVX2<>+26(SB)/1, $0x00
+DATA leastBytesAVX2<>+27(SB)/1, $0x00
+DATA leastBytesAVX2<>+28(SB)/1, $0x00
+DATA leastBytesAVX2<>+29(SB)/1, $0x00
+DATA leastBytesAVX2<>+30(SB)/1, $0x00
+DATA leastBytesAVX2<>+31(SB)/1, $0x00
+GLOBL leastBytesAVX2<>(SB), RODATA|NOPTR, $32
+
+// func medianOfValid5BytesAVX2(dst *byte, rows *byte, starts *int, count int, step int, value *byte, scratch *byte)
+// Requires: AVX, AVX2
+TEXT ·medianOfValid5BytesAVX2(SB), NOSPLIT, $0-56
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ starts+16(FP), DX
+	MOVQ step+32(FP), BX
+	MOVQ scratch+48(FP), SI
+	MOVQ count+24(FP), DI
+
+vector:
+	MOVQ         value+40(FP), R8
+	VPBROADCASTB (R8), Y0
+	VMOVDQU      leastBytesAVX2<>+0(SB), Y1
+	MOVQ         (DX), R8
+	MOVQ         (CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, (SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 32(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 64(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 96(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 128(SI)
+	ADDQ         BX, R9
+	MOVQ         24(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 160(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 192(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 224(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 256(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 288(SI)
+	ADDQ         BX, R9
+	MOVQ         48(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 320(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 352(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 384(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 416(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 448(SI)
+	ADDQ         BX, R9
+	MOVQ         72(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 480(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 512(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 544(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 576(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 608(SI)
+	ADDQ         BX, R9
+	MOVQ         96(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 640(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 672(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 704(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 736(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y0
+	VPBLENDVB    Y0, Y1, Y2, Y2
+	VPXOR        Y0, Y1, Y1
+	VMOVDQU      Y2, 768(SI)
+	ADDQ         BX, R9
+	VMOVDQU      160(SI), Y1
+	VMOVDQU      256(SI), Y2
+	VPMINUB      Y2, Y1, Y3
+	VPMAXUB      Y2, Y1, Y4
+	VMOVDQU      192(SI), Y5
+	VMOVDQU      288(SI), Y6
+	VPMINUB      Y6, Y5, Y7
+	VPMAXUB      Y6, Y5, Y8
+	VMOVDQU      224(SI), Y9
+	VPMINUB      Y3, Y9, Y10
+	VPMAXUB      Y3, Y9, Y11
+	VPMINUB      Y7, Y4, Y12
+	VPMAXUB      Y7, Y4, Y13
+	VPMINUB      Y12, Y10, Y14
+	VPMAXUB      Y12, Y10, Y15
+	VPMINUB      Y11, Y8, Y1
+	VPMAXUB      Y11, Y8, Y2
+	VPMINUB      Y1, Y15, Y5
+	VPMAXUB      Y1, Y15, Y6
+	VPMINUB      Y2, Y13, Y9
+	VPMAXUB      Y2, Y13, Y3
+	VPMINUB      Y9, Y6, Y4
+	VPMAXUB      Y9, Y6, Y7
+	VMOVDQU      320(SI), Y10
+	VMOVDQU      416(SI), Y12
+	VPMINUB      Y12, Y10, Y8
+	VPMAXUB      Y12, Y10, Y11
+	VMOVDQU      352(SI), Y15
+	VMOVDQU      448(SI), Y1
+	VPMINUB      Y1, Y15, Y13
+	VPMAXUB      Y1, Y15, Y2
+	VMOVDQU      384(SI), Y6
+	VPMINUB      Y8, Y6, Y9
+	VPMAXUB      Y8, Y6, Y10
+	VPMINUB      Y13, Y11, Y12
+	VPMAXUB      Y13, Y11, Y15
+	VPMINUB      Y12, Y9, Y1
+	VPMAXUB      Y12, Y9, Y6
+	VPMINUB      Y10, Y2, Y8
+	VPMAXUB      Y10, Y2, Y11
+	VPMINUB      Y8, Y6, Y13
+	VPMAXUB      Y8, Y6, Y9
+	VPMINUB      Y11, Y15, Y12
+	VPMAXUB      Y11, Y15, Y2
+	VPMINUB      Y12, Y9, Y10
+	VPMAXUB      Y12, Y9, Y6
+	VPMINUB      Y1, Y14, Y8
+	VPMAXUB      Y1, Y14, Y15
+	VPMINUB      Y2, Y3, Y11
+	VPMAXUB      Y2, Y3, Y9
+	VPMINUB      Y11, Y15, Y12
+	VPMAXUB      Y11, Y15, Y14
+	VPMINUB      Y10, Y4, Y1
+	VPMAXUB      Y10, Y4, Y3
+	VPMINUB      Y1, Y12, Y2
+	VPMAXUB      Y1, Y12, Y15
+	VPMINUB      Y3, Y14, Y11
+	VPMAXUB      Y3, Y14, Y4
+	VPMINUB      Y13, Y5, Y10
+	VPMAXUB      Y13, Y5, Y12
+	VPMINUB      Y6, Y7, Y1
+	VPMAXUB      Y6, Y7, Y14
+	VPMINUB      Y1, Y12, Y3
+	VPMAXUB      Y1, Y12, Y5
+	VPMINUB      Y10, Y2, Y13
+	VPMAXUB      Y10, Y2, Y7
+	VPMINUB      Y3, Y15, Y6
+	VPMAXUB      Y3, Y15, Y12
+	VPMINUB      Y5, Y11, Y1
+	VPMAXUB      Y5, Y11, Y2
+	VPMINUB      Y14, Y4, Y10
+	VPMAXUB      Y14, Y4, Y15
+	VMOVDQU      480(SI), Y3
+	VMOVDQU      576(SI), Y11
+	VPMINUB      Y11, Y3, Y5
+	VPMAXUB      Y11, Y3, Y4
+	VMOVDQU      512(SI), Y14
+	VMOVDQU      608(SI), Y3
+	VPMINUB      Y3, Y14, Y11
+	VPMAXUB      Y3, Y14, Y14
+	VMOVDQU      544(SI), Y3
+	VMOVDQU      Y10, 800(SI)
+	VPMINUB      Y5, Y3, Y10
+	VPMAXUB      Y5, Y3, Y3
+	VPMINUB      Y11, Y4, Y5
+	VPMAXUB      Y11, Y4, Y4
+	VPMINUB      Y5, Y10, Y11
+	VPMAXUB      Y5, Y10, Y10
+	VPMINUB      Y3, Y14, Y5
+	VPMAXUB      Y3, Y14, Y14
+	VPMINUB      Y5, Y10, Y3
+	VPMAXUB      Y5, Y10, Y10
+	VPMINUB      Y14, Y4, Y5
+	VPMAXUB      Y14, Y4, Y4
+	VPMINUB      Y5, Y10, Y14
+	VPMAXUB      Y5, Y10, Y10
+	VMOVDQU      640(SI), Y5
+	VMOVDQU      Y6, 832(SI)
+	VMOVDQU      736(SI), Y6
+	VMOVDQU      Y1, 864(SI)
+	VPMINUB      Y6, Y5, Y1
+	VPMAXUB      Y6, Y5, Y5
+	VMOVDQU      672(SI), Y6
+	VMOVDQU      Y9, 896(SI)
+	VMOVDQU      768(SI), Y9
+	VMOVDQU      Y13, 928(SI)
+	VPMINUB      Y9, Y6, Y13
+	VPMAXUB      Y9, Y6, Y6
+	VMOVDQU      704(SI), Y9
+	VMOVDQU      Y2, 960(SI)
+	VPMINUB      Y1, Y9, Y2
+	VPMAXUB      Y1, Y9, Y9
+	VPMINUB      Y13, Y5, Y1
+	VPMAXUB      Y13, Y5, Y5
+	VPMINUB      Y1, Y2, Y13
+	VPMAXUB      Y1, Y2, Y2
+	VPMINUB      Y9, Y6, Y1
+	VPMAXUB      Y9, Y6, Y6
+	VPMINUB      Y1, Y2, Y9
+	VPMAXUB      Y1, Y2, Y2
+	VPMINUB      Y6, Y5, Y1
+	VPMAXUB      Y6, Y5, Y5
+	VPMINUB      Y1, Y2, Y6
+	VPMAXUB      Y1, Y2, Y2
+	VPMINUB      Y13, Y11, Y1
+	VPMAXUB      Y13, Y11, Y11
+	VPMINUB      Y5, Y4, Y13
+	VPMAXUB      Y5, Y4, Y4
+	VPMINUB      Y13, Y11, Y5
+	VPMAXUB      Y13, Y11, Y11
+	VPMINUB      Y6, Y14, Y13
+	VPMAXUB      Y6, Y14, Y14
+	VPMINUB      Y13, Y5, Y6
+	VPMAXUB      Y13, Y5, Y5
+	VPMINUB      Y14, Y11, Y13
+	VPMAXUB      Y14, Y11, Y11
+	VPMINUB      Y9, Y3, Y14
+	VPMAXUB      Y9, Y3, Y3
+	VPMINUB      Y2, Y10, Y9
+	VPMAXUB      Y2, Y10, Y10
+	VPMINUB      Y9, Y3, Y2
+	VPMAXUB      Y9, Y3, Y3
+	VPMINUB      Y14, Y6, Y9
+	VPMAXUB      Y14, Y6, Y6
+	VPMINUB      Y2, Y5, Y14
+	VPMAXUB      Y2, Y5, Y5
+	VPMINUB      Y3, Y13, Y2
+	VPMAXUB      Y3, Y13, Y13
+	VPMINUB      Y10, Y11, Y3
+	VPMAXUB      Y10, Y11, Y11
+	VPMAXUB      Y1, Y8, Y10
+	VPMINUB      Y11, Y15, Y8
+	VPMINUB      Y8, Y10, Y1
+	VPMAXUB      Y8, Y10, Y15
+	VPMINUB      Y5, Y12, Y11
+	VPMAXUB      Y5, Y12, Y10
+	VPMAXUB      Y11, Y1, Y8
+	VPMINUB      Y10, Y15, Y12
+	VPMAXUB      Y6, Y7, Y5
+	VMOVDQU      960(SI), Y1
+	VPMINUB      Y13, Y1, Y11
+	VPMINUB      Y11, Y5, Y15
+	VPMAXUB      Y11, Y5, Y10
+	VPMAXUB      Y15, Y8, Y7
+	VPMINUB      Y10, Y12, Y6
+	VPMAXUB      Y10, Y12, Y1
+	VMOVDQU      928(SI), Y13
+	VPMAXUB      Y9, Y13, Y5
+	VMOVDQU      896(SI), Y11
+	VPMINUB      Y4, Y11, Y8
+	VPMINUB      Y8, Y5, Y15
+	VPMAXUB      Y8, Y5, Y12
+	VMOVDQU      864(SI), Y10
+	VPMINUB      Y2, Y10, Y13
+	VPMAXUB      Y2, Y10, Y9
+	VPMAXUB      Y13, Y15, Y11
+	VPMINUB      Y9, Y12, Y4
+	VMOVDQU      832(SI), Y5
+	VPMAXUB      Y14, Y5, Y8
+	VMOVDQU      800(SI), Y10
+	VPMINUB      Y3, Y10, Y2
+	VPMINUB      Y2, Y8, Y15
+	VPMAXUB      Y2, Y8, Y13
+	VPMINUB      Y15, Y11, Y12
+	VPMAXUB      Y15, Y11, Y9
+	VPMINUB      Y13, Y4, Y5
+	VPMINUB      Y12, Y7, Y14
+	VPMAXUB      Y12, Y7, Y10
+	VPMINUB      Y9, Y6, Y3
+	VPMAXUB      Y9, Y6, Y8
+	VPMINUB      Y5, Y1, Y2
+	VPMAXUB      Y5, Y1, Y11
+	VMOVDQU      (SI), Y15
+	VMOVDQU      96(SI), Y4
+	VPMINUB      Y4, Y15, Y13
+	VPMAXUB      Y4, Y15, Y7
+	VMOVDQU      32(SI), Y12
+	VMOVDQU      128(SI), Y6
+	VPMINUB      Y6, Y12, Y9
+	VPMAXUB      Y6, Y12, Y1
+	VMOVDQU      64(SI), Y5
+	VPMINUB      Y13, Y5, Y15
+	VPMAXUB      Y13, Y5, Y4
+	VPMINUB      Y9, Y7, Y12
+	VPMAXUB      Y9, Y7, Y6
+	VPMINUB      Y12, Y15, Y5
+	VPMAXUB      Y12, Y15, Y13
+	VPMINUB      Y4, Y1, Y7
+	VPMAXUB      Y4, Y1, Y9
+	VPMINUB      Y7, Y13, Y15
+	VPMAXUB      Y7, Y13, Y12
+	VPMINUB      Y9, Y6, Y1
+	VPMAXUB      Y9, Y6, Y4
+	VPMINUB      Y1, Y12, Y13
+	VPMAXUB      Y1, Y12, Y7
+	VPMAXUB      Y5, Y2, Y6
+	VPMINUB      Y6, Y11, Y9
+	VPMAXUB      Y15, Y8, Y12
+	VPMINUB      Y12, Y9, Y1
+	VPMAXUB      Y13, Y3, Y2
+	VPMINUB      Y2, Y1, Y5
+	VPMAXUB      Y7, Y10, Y11
+	VPMINUB      Y11, Y5, Y6
+	VPMAXUB      Y4, Y14, Y8
+	VPMINUB      Y8, Y6, Y15
+	VMOVDQU      Y15, (AX)(R8*1)
+	ADDQ         $0x00000008, DX
+	DECQ         DI
+	JNZ          vector
+	VZEROUPPER
+	RET
+
+// func medianOfValid7BytesAVX2(dst *byte, rows *byte, starts *int, count int, step int, value *byte, scratch *byte)
+// Requires: AVX, AVX2
+TEXT ·medianOfValid7BytesAVX2(SB), NOSPLIT, $0-56
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ starts+16(FP), DX
+	MOVQ step+32(FP), BX
+	MOVQ scratch+48(FP), SI
+	MOVQ count+24(FP), DI
+
+vector:
+	MOVQ         value+40(FP), R8
+	VPBROADCASTB (R8), Y0
+	VMOVDQU      leastBytesAVX2<>+0(SB), Y1
+	MOVQ         (DX), R8
+	MOVQ         (CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, (SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 32(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 64(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 96(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 128(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 160(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 192(SI)
+	ADDQ         BX, R9
+	MOVQ         24(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 224(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 256(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 288(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 320(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 352(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 384(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 416(SI)
+	ADDQ         BX, R9
+	MOVQ         48(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 448(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 480(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 512(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 544(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 576(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 608(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 640(SI)
+	ADDQ         BX, R9
+	MOVQ         72(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 672(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 704(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 736(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 768(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 800(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 832(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 864(SI)
+	ADDQ         BX, R9
+	MOVQ         96(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 896(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 928(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 960(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 992(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1024(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1056(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1088(SI)
+	ADDQ         BX, R9
+	MOVQ         120(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1120(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1152(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1184(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1216(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1248(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1280(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1312(SI)
+	ADDQ         BX, R9
+	MOVQ         144(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1344(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1376(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1408(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1440(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1472(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1504(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQB     Y2, Y0, Y0
+	VPBLENDVB    Y0, Y1, Y2, Y2
+	VPXOR        Y0, Y1, Y1
+	VMOVDQU      Y2, 1536(SI)
+	ADDQ         BX, R9
+	VMOVDQU      224(SI), Y1
+	VMOVDQU      416(SI), Y2
+	VPMINUB      Y2, Y1, Y3
+	VPMAXUB      Y2, Y1, Y4
+	VMOVDQU      288(SI), Y5
+	VMOVDQU      320(SI), Y6
+	VPMINUB      Y6, Y5, Y7
+	VPMAXUB      Y6, Y5, Y8
+	VMOVDQU      352(SI), Y9
+	VMOVDQU      384(SI), Y10
+	VPMINUB      Y10, Y9, Y11
+	VPMAXUB      Y10, Y9, Y12
+	VPMINUB      Y7, Y3, Y13
+	VPMAXUB      Y7, Y3, Y14
+	VMOVDQU      256(SI), Y15
+	VPMINUB      Y11, Y15, Y1
+	VPMAXUB      Y11, Y15, Y2
+	VPMINUB      Y8, Y4, Y5
+	VPMAXUB      Y8, Y4, Y6
+	VPMINUB      Y1, Y13, Y9
+	VPMAXUB      Y1, Y13, Y10
+	VPMINUB      Y14, Y12, Y3
+	VPMAXUB      Y14, Y12, Y7
+	VPMINUB      Y5, Y2, Y15
+	VPMAXUB      Y5, Y2, Y11
+	VPMINUB      Y3, Y10, Y4
+	VPMAXUB      Y3, Y10, Y8
+	VPMINUB      Y11, Y6, Y13
+	VPMAXUB      Y11, Y6, Y1
+	VPMINUB      Y8, Y15, Y12
+	VPMAXUB      Y8, Y15, Y14
+	VPMINUB      Y13, Y7, Y2
+	VPMAXUB      Y13, Y7, Y5
+	VPMINUB      Y12, Y4, Y10
+	VPMAXUB      Y12, Y4, Y3
+	VPMINUB      Y2, Y14, Y6
+	VPMAXUB      Y2, Y14, Y11
+	VPMINUB      Y5, Y1, Y15
+	VPMAXUB      Y5, Y1, Y8
+	VMOVDQU      448(SI), Y7
+	VMOVDQU      640(SI), Y13
+	VPMINUB      Y13, Y7, Y4
+	VPMAXUB      Y13, Y7, Y12
+	VMOVDQU      512(SI), Y14
+	VMOVDQU      544(SI), Y2
+	VPMINUB      Y2, Y14, Y1
+	VPMAXUB      Y2, Y14, Y5
+	VMOVDQU      576(SI), Y7
+	VMOVDQU      608(SI), Y13
+	VPMINUB      Y13, Y7, Y14
+	VPMAXUB      Y13, Y7, Y2
+	VPMINUB      Y1, Y4, Y7
+	VPMAXUB      Y1, Y4, Y13
+	VMOVDQU      480(SI), Y4
+	VPMINUB      Y14, Y4, Y1
+	VPMAXUB      Y14, Y4, Y4
+	VPMINUB      Y5, Y12, Y14
+	VPMAXUB      Y5, Y12, Y12
+	VPMINUB      Y1, Y7, Y5
+	VPMAXUB      Y1, Y7, Y7
+	VPMINUB      Y13, Y2, Y1
+	VPMAXUB      Y13, Y2, Y2
+	VPMINUB      Y14, Y4, Y13
+	VPMAXUB      Y14, Y4, Y4
+	VPMINUB      Y1, Y7, Y14
+	VPMAXUB      Y1, Y7, Y7
+	VPMINUB      Y4, Y12, Y1
+	VPMAXUB      Y4, Y12, Y12
+	VPMINUB      Y7, Y13, Y4
+	VPMAXUB      Y7, Y13, Y13
+	VPMINUB      Y1, Y2, Y7
+	VPMAXUB      Y1, Y2, Y2
+	VPMINUB      Y4, Y14, Y1
+	VPMAXUB      Y4, Y14, Y14
+	VPMINUB      Y7, Y13, Y4
+	VPMAXUB      Y7, Y13, Y13
+	VPMINUB      Y2, Y12, Y7
+	VPMAXUB      Y2, Y12, Y12
+	VPMINUB      Y5, Y9, Y2
+	VPMAXUB      Y5, Y9, Y9
+	VPMINUB      Y13, Y11, Y5
+	VPMAXUB      Y13, Y11, Y11
+	VPMINUB      Y5, Y9, Y13
+	VPMAXUB      Y5, Y9, Y9
+	VPMINUB      Y14, Y3, Y5
+	VPMAXUB      Y14, Y3, Y3
+	VPMINUB      Y12, Y8, Y14
+	VPMAXUB      Y12, Y8, Y8
+	VPMINUB      Y14, Y3, Y12
+	VPMAXUB      Y14, Y3, Y3
+	VPMINUB      Y5, Y13, Y14
+	VPMAXUB      Y5, Y13, Y13
+	VPMINUB      Y12, Y9, Y5
+	VPMAXUB      Y12, Y9, Y9
+	VPMINUB      Y3, Y11, Y12
+	VPMAXUB      Y3, Y11, Y11
+	VPMINUB      Y1, Y10, Y3
+	VPMAXUB      Y1, Y10, Y10
+	VPMINUB      Y7, Y15, Y1
+	VPMAXUB      Y7, Y15, Y15
+	VPMINUB      Y1, Y10, Y7
+	VPMAXUB      Y1, Y10, Y10
+	VPMINUB      Y4, Y6, Y1
+	VPMAXUB      Y4, Y6, Y6
+	VPMINUB      Y1, Y7, Y4
+	VPMAXUB      Y1, Y7, Y7
+	VPMINUB      Y6, Y10, Y1
+	VPMAXUB      Y6, Y10, Y10
+	VPMINUB      Y3, Y14, Y6
+	VPMAXUB      Y3, Y14, Y14
+	VPMINUB      Y4, Y13, Y3
+	VPMAXUB      Y4, Y13, Y13
+	VPMINUB      Y7, Y5, Y4
+	VPMAXUB      Y7, Y5, Y5
+	VPMINUB      Y1, Y9, Y7
+	VPMAXUB      Y1, Y9, Y9
+	VPMINUB      Y10, Y12, Y1
+	VPMAXUB      Y10, Y12, Y12
+	VPMINUB      Y15, Y11, Y10
+	VPMAXUB      Y15, Y11, Y11
+	VMOVDQU      672(SI), Y15
+	VMOVDQU      Y7, 1568(SI)
+	VMOVDQU      864(SI), Y7
+	VMOVDQU      Y10, 1600(SI)
+	VPMINUB      Y7, Y15, Y10
+	VPMAXUB      Y7, Y15, Y15
+	VMOVDQU      736(SI), Y7
+	VMOVDQU      Y3, 1632(SI)
+	VMOVDQU      768(SI), Y3
+	VMOVDQU      Y8, 1664(SI)
+	VPMINUB      Y3, Y7, Y8
+	VPMAXUB      Y3, Y7, Y7
+	VMOVDQU      800(SI), Y3
+	VMOVDQU      Y4, 1696(SI)
+	VMOVDQU      832(SI), Y4
+	VMOVDQU      Y1, 1728(SI)
+	VPMINUB      Y4, Y3, Y1
+	VPMAXUB      Y4, Y3, Y3
+	VPMINUB      Y8, Y10, Y4
+	VPMAXUB      Y8, Y10, Y10
+	VMOVDQU      704(SI), Y8
+	VMOVDQU      Y6, 1760(SI)
+	VPMINUB      Y1, Y8, Y6
+	VPMAXUB      Y1, Y8, Y8
+	VPMINUB      Y7, Y15, Y1
+	VPMAXUB      Y7, Y15, Y15
+	VPMINUB      Y6, Y4, Y7
+	VPMAXUB      Y6, Y4, Y4
+	VPMINUB      Y10, Y3, Y6
+	VPMAXUB      Y10, Y3, Y3
+	VPMINUB      Y1, Y8, Y10
+	VPMAXUB      Y1, Y8, Y8
+	VPMINUB      Y6, Y4, Y1
+	VPMAXUB      Y6, Y4, Y4
+	VPMINUB      Y8, Y15, Y6
+	VPMAXUB      Y8, Y15, Y15
+	VPMINUB      Y4, Y10, Y8
+	VPMAXUB      Y4, Y10, Y10
+	VPMINUB      Y6, Y3, Y4
+	VPMAXUB      Y6, Y3, Y3
+	VPMINUB      Y8, Y1, Y6
+	VPMAXUB      Y8, Y1, Y1
+	VPMINUB      Y4, Y10, Y8
+	VPMAXUB      Y4, Y10, Y10
+	VPMINUB      Y3, Y15, Y4
+	VPMAXUB      Y3, Y15, Y15
+	VMOVDQU      896(SI), Y3
+	VMOVDQU      Y5, 1792(SI)
+	VMOVDQU      1088(SI), Y5
+	VMOVDQU      Y12, 1824(SI)
+	VPMINUB      Y5, Y3, Y12
+	VPMAXUB      Y5, Y3, Y3
+	VMOVDQU      960(SI), Y5
+	VMOVDQU      Y14, 1856(SI)
+	VMOVDQU      992(SI), Y14
+	VMOVDQU      Y11, 1888(SI)
+	VPMINUB      Y14, Y5, Y11
+	VPMAXUB      Y14, Y5, Y5
+	VMOVDQU      1024(SI), Y14
+	VMOVDQU      Y13, 1920(SI)
+	VMOVDQU      1056(SI), Y13
+	VMOVDQU      Y9, 1952(SI)
+	VPMINUB      Y13, Y14, Y9
+	VPMAXUB      Y13, Y14, Y14
+	VPMINUB      Y11, Y12, Y13
+	VPMAXUB      Y11, Y12, Y12
+	VMOVDQU      928(SI), Y11
+	VMOVDQU      Y2, 1984(SI)
+	VPMINUB      Y9, Y11, Y2
+	VPMAXUB      Y9, Y11, Y11
+	VPMINUB      Y5, Y3, Y9
+	VPMAXUB      Y5, Y3, Y3
+	VPMINUB      Y2, Y13, Y5
+	VPMAXUB      Y2, Y13, Y13
+	VPMINUB      Y12, Y14, Y2
+	VPMAXUB      Y12, Y14, Y14
+	VPMINUB      Y9, Y11, Y12
+	VPMAXUB      Y9, Y11, Y11
+	VPMINUB      Y2, Y13, Y9
+	VPMAXUB      Y2, Y13, Y13
+	VPMINUB      Y11, Y3, Y2
+	VPMAXUB      Y11, Y3, Y3
+	VPMINUB      Y13, Y12, Y11
+	VPMAXUB      Y13, Y12, Y12
+	VPMINUB      Y2, Y14, Y13
+	VPMAXUB      Y2, Y14, Y14
+	VPMINUB      Y11, Y9, Y2
+	VPMAXUB      Y11, Y9, Y9
+	VPMINUB      Y13, Y12, Y11
+	VPMAXUB      Y13, Y12, Y12
+	VPMINUB      Y14, Y3, Y13
+	VPMAXUB      Y14, Y3, Y3
+	VPMINUB      Y5, Y7, Y14
+	VPMAXUB      Y5, Y7, Y7
+	VPMINUB      Y12, Y10, Y5
+	VPMAXUB      Y12, Y10, Y10
+	VPMINUB      Y5, Y7, Y12
+	VPMAXUB      Y5, Y7, Y7
+	VPMINUB      Y9, Y1, Y5
+	VPMAXUB      Y9, Y1, Y1
+	VPMINUB      Y3, Y15, Y9
+	VPMAXUB      Y3, Y15, Y15
+	VPMINUB      Y9, Y1, Y3
+	VPMAXUB      Y9, Y1, Y1
+	VPMINUB      Y5, Y12, Y9
+	VPMAXUB      Y5, Y12, Y12
+	VPMINUB      Y3, Y7, Y5
+	VPMAXUB      Y3, Y7, Y7
+	VPMINUB      Y1, Y10, Y3
+	VPMAXUB      Y1, Y10, Y10
+	VPMINUB      Y2, Y6, Y1
+	VPMAXUB      Y2, Y6, Y6
+	VPMINUB      Y13, Y4, Y2
+	VPMAXUB      Y13, Y4, Y4
+	VPMINUB      Y2, Y6, Y13
+	VPMAXUB      Y2, Y6, Y6
+	VPMINUB      Y11, Y8, Y2
+	VPMAXUB      Y11, Y8, Y8
+	VPMINUB      Y2, Y13, Y11
+	VPMAXUB      Y2, Y13, Y13
+	VPMINUB      Y8, Y6, Y2
+	VPMAXUB      Y8, Y6, Y6
+	VPMINUB      Y1, Y9, Y8
+	VPMAXUB      Y1, Y9, Y9
+	VPMINUB      Y11, Y12, Y1
+	VPMAXUB      Y11, Y12, Y12
+	VPMINUB      Y13, Y5, Y11
+	VPMAXUB      Y13, Y5, Y5
+	VPMINUB      Y2, Y7, Y13
+	VPMAXUB      Y2, Y7, Y7
+	VPMINUB      Y6, Y3, Y2
+	VPMAXUB      Y6, Y3, Y3
+	VPMINUB      Y4, Y10, Y6
+	VPMAXUB      Y4, Y10, Y10
+	VMOVDQU      1120(SI), Y4
+	VMOVDQU      Y13, 2016(SI)
+	VMOVDQU      1312(SI), Y13
+	VMOVDQU      Y6, 2048(SI)
+	VPMINUB      Y13, Y4, Y6
+	VPMAXUB      Y13, Y4, Y4
+	VMOVDQU      1184(SI), Y13
+	VMOVDQU      Y1, 2080(SI)
+	VMOVDQU      1216(SI), Y1
+	VMOVDQU      Y15, 2112(SI)
+	VPMINUB      Y1, Y13, Y15
+	VPMAXUB      Y1, Y13, Y13
+	VMOVDQU      1248(SI), Y1
+	VMOVDQU      Y11, 2144(SI)
+	VMOVDQU      1280(SI), Y11
+	VMOVDQU      Y2, 2176(SI)
+	VPMINUB      Y11, Y1, Y2
+	VPMAXUB      Y11, Y1, Y1
+	VPMINUB      Y15, Y6, Y11
+	VPMAXUB      Y15, Y6, Y6
+	VMOVDQU      1152(SI), Y15
+	VMOVDQU      Y8, 2208(SI)
+	VPMINUB      Y2, Y15, Y8
+	VPMAXUB      Y2, Y15, Y15
+	VPMINUB      Y13, Y4, Y2
+	VPMAXUB      Y13, Y4, Y4
+	VPMINUB      Y8, Y11, Y13
+	VPMAXUB      Y8, Y11, Y11
+	VPMINUB      Y6, Y1, Y8
+	VPMAXUB      Y6, Y1, Y1
+	VPMINUB      Y2, Y15, Y6
+	VPMAXUB      Y2, Y15, Y15
+	VPMINUB      Y8, Y11, Y2
+	VPMAXUB      Y8, Y11, Y11
+	VPMINUB      Y15, Y4, Y8
+	VPMAXUB      Y15, Y4, Y4
+	VPMINUB      Y11, Y6, Y15
+	VPMAXUB      Y11, Y6, Y6
+	VPMINUB      Y8, Y1, Y11
+	VPMAXUB      Y8, Y1, Y1
+	VPMINUB      Y15, Y2, Y8
+	VPMAXUB      Y15, Y2, Y2
+	VPMINUB      Y11, Y6, Y15
+	VPMAXUB      Y11, Y6, Y6
+	VPMINUB      Y1, Y4, Y11
+	VPMAXUB      Y1, Y4, Y4
+	VMOVDQU      1344(SI), Y1
+	VMOVDQU      Y5, 2240(SI)
+	VMOVDQU      1536(SI), Y5
+	VMOVDQU      Y3, 2272(SI)
+	VPMINUB      Y5, Y1, Y3
+	VPMAXUB      Y5, Y1, Y1
+	VMOVDQU      1408(SI), Y5
+	VMOVDQU      Y9, 2304(SI)
+	VMOVDQU      1440(SI), Y9
+	VMOVDQU      Y10, 2336(SI)
+	VPMINUB      Y9, Y5, Y10
+	VPMAXUB      Y9, Y5, Y5
+	VMOVDQU      1472(SI), Y9
+	VMOVDQU      Y12, 2368(SI)
+	VMOVDQU      1504(SI), Y12
+	VMOVDQU      Y7, 2400(SI)
+	VPMINUB      Y12, Y9, Y7
+	VPMAXUB      Y12, Y9, Y9
+	VPMINUB      Y10, Y3, Y12
+	VPMAXUB      Y10, Y3, Y3
+	VMOVDQU      1376(SI), Y10
+	VMOVDQU      Y14, 2432(SI)
+	VPMINUB      Y7, Y10, Y14
+	VPMAXUB      Y7, Y10, Y10
+	VPMINUB      Y5, Y1, Y7
+	VPMAXUB      Y5, Y1, Y1
+	VPMINUB      Y14, Y12, Y5
+	VPMAXUB      Y14, Y12, Y12
+	VPMINUB      Y3, Y9, Y14
+	VPMAXUB      Y3, Y9, Y9
+	VPMINUB      Y7, Y10, Y3
+	VPMAXUB      Y7, Y10, Y10
+	VPMINUB      Y14, Y12, Y7
+	VPMAXUB      Y14, Y12, Y12
+	VPMINUB      Y10, Y1, Y14
+	VPMAXUB      Y10, Y1, Y1
+	VPMINUB      Y12, Y3, Y10
+	VPMAXUB      Y12, Y3, Y3
+	VPMINUB      Y14, Y9, Y12
+	VPMAXUB      Y14, Y9, Y9
+	VPMINUB      Y10, Y7, Y14
+	VPMAXUB      Y10, Y7, Y7
+	VPMINUB      Y12, Y3, Y10
+	VPMAXUB      Y12, Y3, Y3
+	VPMINUB      Y9, Y1, Y12
+	VPMAXUB      Y9, Y1, Y1
+	VPMINUB      Y5, Y13, Y9
+	VPMAXUB      Y5, Y13, Y13
+	VPMINUB      Y3, Y6, Y5
+	VPMAXUB      Y3, Y6, Y6
+	VPMINUB      Y5, Y13, Y3
+	VPMAXUB      Y5, Y13, Y13
+	VPMINUB      Y7, Y2, Y5
+	VPMAXUB      Y7, Y2, Y2
+	VPMINUB      Y1, Y4, Y7
+	VPMAXUB      Y1, Y4, Y4
+	VPMINUB      Y7, Y2, Y1
+	VPMAXUB      Y7, Y2, Y2
+	VPMINUB      Y5, Y3, Y7
+	VPMAXUB      Y5, Y3, Y3
+	VPMINUB      Y1, Y13, Y5
+	VPMAXUB      Y1, Y13, Y13
+	VPMINUB      Y2, Y6, Y1
+	VPMAXUB      Y2, Y6, Y6
+	VPMINUB      Y14, Y8, Y2
+	VPMAXUB      Y14, Y8, Y8
+	VPMINUB      Y12, Y11, Y14
+	VPMAXUB      Y12, Y11, Y11
+	VPMINUB      Y14, Y8, Y12
+	VPMAXUB      Y14, Y8, Y8
+	VPMINUB      Y10, Y15, Y14
+	VPMAXUB      Y10, Y15, Y15
+	VPMINUB      Y14, Y12, Y10
+	VPMAXUB      Y14, Y12, Y12
+	VPMINUB      Y15, Y8, Y14
+	VPMAXUB      Y15, Y8, Y8
+	VPMINUB      Y2, Y7, Y15
+	VPMAXUB      Y2, Y7, Y7
+	VPMINUB      Y10, Y3, Y2
+	VPMAXUB      Y10, Y3, Y3
+	VPMINUB      Y12, Y5, Y10
+	VPMAXUB      Y12, Y5, Y5
+	VPMINUB      Y14, Y13, Y12
+	VPMAXUB      Y14, Y13, Y13
+	VPMINUB      Y8, Y1, Y14
+	VPMAXUB      Y8, Y1, Y1
+	VPMINUB      Y11, Y6, Y8
+	VPMAXUB      Y11, Y6, Y6
+	VMOVDQU      2432(SI), Y11
+	VMOVDQU      Y12, 2464(SI)
+	VPMINUB      Y9, Y11, Y12
+	VPMAXUB      Y9, Y11, Y11
+	VMOVDQU      2400(SI), Y9
+	VMOVDQU      Y12, 2496(SI)
+	VPMINUB      Y13, Y9, Y12
+	VPMAXUB      Y13, Y9, Y9
+	VPMINUB      Y12, Y11, Y13
+	VPMAXUB      Y12, Y11, Y11
+	VMOVDQU      2368(SI), Y12
+	VMOVDQU      Y8, 2528(SI)
+	VPMINUB      Y3, Y12, Y8
+	VPMAXUB      Y3, Y12, Y12
+	VMOVDQU      2336(SI), Y3
+	VMOVDQU      Y2, 2560(SI)
+	VPMINUB      Y6, Y3, Y2
+	VPMAXUB      Y6, Y3, Y3
+	VPMINUB      Y2, Y12, Y6
+	VPMAXUB      Y2, Y12, Y12
+	VPMINUB      Y8, Y13, Y2
+	VPMAXUB      Y8, Y13, Y13
+	VPMINUB      Y6, Y11, Y8
+	VPMAXUB      Y6, Y11, Y11
+	VPMINUB      Y12, Y9, Y6
+	VPMAXUB      Y12, Y9, Y9
+	VMOVDQU      2304(SI), Y12
+	VMOVDQU      Y3, 2592(SI)
+	VPMINUB      Y7, Y12, Y3
+	VPMAXUB      Y7, Y12, Y12
+	VMOVDQU      2272(SI), Y7
+	VMOVDQU      Y4, 2624(SI)
+	VPMINUB      Y1, Y7, Y4
+	VPMAXUB      Y1, Y7, Y7
+	VPMINUB      Y4, Y12, Y1
+	VPMAXUB      Y4, Y12, Y12
+	VMOVDQU      2240(SI), Y4
+	VMOVDQU      Y10, 2656(SI)
+	VPMINUB      Y5, Y4, Y10
+	VPMAXUB      Y5, Y4, Y4
+	VPMINUB      Y10, Y1, Y5
+	VPMAXUB      Y10, Y1, Y1
+	VPMINUB      Y4, Y12, Y10
+	VPMAXUB      Y4, Y12, Y12
+	VPMINUB      Y3, Y2, Y4
+	VPMAXUB      Y3, Y2, Y2
+	VPMINUB      Y5, Y13, Y3
+	VPMAXUB      Y5, Y13, Y13
+	VPMINUB      Y1, Y8, Y5
+	VPMAXUB      Y1, Y8, Y8
+	VPMINUB      Y10, Y11, Y1
+	VPMAXUB      Y10, Y11, Y11
+	VPMINUB      Y12, Y6, Y10
+	VPMAXUB      Y12, Y6, Y6
+	VPMINUB      Y7, Y9, Y12
+	VPMAXUB      Y7, Y9, Y9
+	VMOVDQU      2208(SI), Y7
+	VMOVDQU      Y9, 2688(SI)
+	VPMINUB      Y15, Y7, Y9
+	VPMAXUB      Y15, Y7, Y7
+	VMOVDQU      2176(SI), Y15
+	VMOVDQU      Y12, 2720(SI)
+	VPMINUB      Y14, Y15, Y12
+	VPMAXUB      Y14, Y15, Y15
+	VPMINUB      Y12, Y7, Y14
+	VPMAXUB      Y12, Y7, Y7
+	VMOVDQU      2144(SI), Y12
+	VMOVDQU      Y6, 2752(SI)
+	VMOVDQU      2656(SI), Y6
+	VMOVDQU      Y10, 2784(SI)
+	VPMINUB      Y6, Y12, Y10
+	VPMAXUB      Y6, Y12, Y12
+	VMOVDQU      2112(SI), Y6
+	VMOVDQU      Y11, 2816(SI)
+	VMOVDQU      2624(SI), Y11
+	VMOVDQU      Y1, 2848(SI)
+	VPMINUB      Y11, Y6, Y1
+	VPMAXUB      Y11, Y6, Y6
+	VPMINUB      Y1, Y12, Y11
+	VPMAXUB      Y1, Y12, Y12
+	VPMINUB      Y10, Y14, Y1
+	VPMAXUB      Y10, Y14, Y14
+	VPMINUB      Y11, Y7, Y10
+	VPMAXUB      Y11, Y7, Y7
+	VPMINUB      Y12, Y15, Y11
+	VPMAXUB      Y12, Y15, Y15
+	VMOVDQU      2080(SI), Y12
+	VMOVDQU      Y6, 2880(SI)
+	VMOVDQU      2560(SI), Y6
+	VMOVDQU      Y8, 2912(SI)
+	VPMINUB      Y6, Y12, Y8
+	VPMAXUB      Y6, Y12, Y12
+	VMOVDQU      2048(SI), Y6
+	VMOVDQU      Y5, 2944(SI)
+	VMOVDQU      2528(SI), Y5
+	VMOVDQU      Y13, 2976(SI)
+	VPMINUB      Y5, Y6, Y13
+	VPMAXUB      Y5, Y6, Y6
+	VPMINUB      Y13, Y12, Y5
+	VPMAXUB      Y13, Y12, Y12
+	VMOVDQU      2016(SI), Y13
+	VMOVDQU      Y3, 3008(SI)
+	VMOVDQU      2464(SI), Y3
+	VMOVDQU      Y2, 3040(SI)
+	VPMINUB      Y3, Y13, Y2
+	VPMAXUB      Y3, Y13, Y13
+	VPMINUB      Y2, Y5, Y3
+	VPMAXUB      Y2, Y5, Y5
+	VPMINUB      Y13, Y12, Y2
+	VPMAXUB      Y13, Y12, Y12
+	VPMINUB      Y8, Y1, Y13
+	VPMAXUB      Y8, Y1, Y1
+	VPMINUB      Y3, Y14, Y8
+	VPMAXUB      Y3, Y14, Y14
+	VPMINUB      Y5, Y10, Y3
+	VPMAXUB      Y5, Y10, Y10
+	VPMINUB      Y2, Y7, Y5
+	VPMAXUB      Y2, Y7, Y7
+	VPMINUB      Y12, Y11, Y2
+	VPMAXUB      Y12, Y11, Y11
+	VPMINUB      Y6, Y15, Y12
+	VPMAXUB      Y6, Y15, Y15
+	VPMINUB      Y9, Y4, Y6
+	VPMAXUB      Y9, Y4, Y4
+	VMOVDQU      3040(SI), Y9
+	VMOVDQU      Y6, 3072(SI)
+	VPMINUB      Y13, Y9, Y6
+	VPMAXUB      Y13, Y9, Y9
+	VMOVDQU      3008(SI), Y13
+	VMOVDQU      Y6, 3104(SI)
+	VPMINUB      Y1, Y13, Y6
+	VPMAXUB      Y1, Y13, Y13
+	VMOVDQU      2976(SI), Y1
+	VMOVDQU      Y6, 3136(SI)
+	VPMINUB      Y8, Y1, Y6
+	VPMAXUB      Y8, Y1, Y1
+	VMOVDQU      2944(SI), Y8
+	VMOVDQU      Y6, 3168(SI)
+	VPMINUB      Y14, Y8, Y6
+	VPMAXUB      Y14, Y8, Y8
+	VMOVDQU      2912(SI), Y14
+	VMOVDQU      Y6, 3200(SI)
+	VPMINUB      Y3, Y14, Y6
+	VPMAXUB      Y3, Y14, Y14
+	VMOVDQU      2848(SI), Y3
+	VMOVDQU      Y6, 3232(SI)
+	VPMINUB      Y10, Y3, Y6
+	VPMAXUB      Y10, Y3, Y3
+	VMOVDQU      2816(SI), Y10
+	VMOVDQU      Y6, 3264(SI)
+	VPMINUB      Y5, Y10, Y6
+	VPMAXUB      Y5, Y10, Y10
+	VMOVDQU      2784(SI), Y5
+	VMOVDQU      Y6, 3296(SI)
+	VPMINUB      Y7, Y5, Y6
+	VPMAXUB      Y7, Y5, Y5
+	VMOVDQU      2752(SI), Y7
+	VMOVDQU      Y6, 3328(SI)
+	VPMINUB      Y2, Y7, Y6
+	VPMAXUB      Y2, Y7, Y7
+	VMOVDQU      2720(SI), Y2
+	VMOVDQU      Y6, 3360(SI)
+	VPMINUB      Y11, Y2, Y6
+	VPMAXUB      Y11, Y2, Y2
+	VMOVDQU      2688(SI), Y11
+	VMOVDQU      Y6, 3392(SI)
+	VPMINUB      Y12, Y11, Y6
+	VPMAXUB      Y12, Y11, Y11
+	VMOVDQU      2592(SI), Y12
+	VMOVDQU      Y6, 3424(SI)
+	VPMINUB      Y15, Y12, Y6
+	VPMAXUB      Y15, Y12, Y12
+	VMOVDQU      1984(SI), Y15
+	VMOVDQU      Y6, 3456(SI)
+	VMOVDQU      2496(SI), Y6
+	VPMAXUB      Y6, Y15, Y15
+	VPMAXUB      Y15, Y10, Y6
+	VMOVDQU      1952(SI), Y10
+	VPMAXUB      Y1, Y10, Y15
+	VPMINUB      Y15, Y11, Y10
+	VPMINUB      Y10, Y6, Y1
+	VMOVDQU      1920(SI), Y11
+	VPMAXUB      Y9, Y11, Y15
+	VPMINUB      Y15, Y7, Y6
+	VMOVDQU      1888(SI), Y10
+	VPMINUB      Y14, Y10, Y11
+	VPMAXUB      Y11, Y6, Y9
+	VPMINUB      Y9, Y1, Y7
+	VPMAXUB      Y9, Y1, Y15
+	VMOVDQU      1856(SI), Y10
+	VPMAXUB      Y4, Y10, Y14
+	VPMINUB      Y14, Y5, Y6
+	VPMAXUB      Y14, Y5, Y11
+	VMOVDQU      1824(SI), Y1
+	VPMINUB      Y8, Y1, Y9
+	VPMAXUB      Y8, Y1, Y10
+	VPMINUB      Y10, Y12, Y4
+	VPMAXUB      Y9, Y6, Y5
+	VPMINUB      Y4, Y11, Y14
+	VMOVDQU      1792(SI), Y1
+	VPMAXUB      Y13, Y1, Y8
+	VPMINUB      Y8, Y2, Y12
+	VPMINUB      Y12, Y3, Y10
+	VPMAXUB      Y12, Y3, Y6
+	VPMAXUB      Y10, Y5, Y9
+	VPMINUB      Y6, Y14, Y11
+	VPMINUB      Y9, Y7, Y4
+	VPMAXUB      Y9, Y7, Y1
+	VPMINUB      Y11, Y15, Y13
+	VPMAXUB      Y11, Y15, Y2
+	VMOVDQU      1760(SI), Y8
+	VMOVDQU      3072(SI), Y3
+	VPMAXUB      Y3, Y8, Y12
+	VMOVDQU      3328(SI), Y5
+	VPMINUB      Y12, Y5, Y10
+	VPMAXUB      Y12, Y5, Y14
+	VMOVDQU      1728(SI), Y6
+	VMOVDQU      3200(SI), Y7
+	VPMINUB      Y7, Y6, Y9
+	VPMAXUB      Y7, Y6, Y15
+	VMOVDQU      3456(SI), Y11
+	VPMINUB      Y15, Y11, Y8
+	VPMAXUB      Y9, Y10, Y3
+	VPMINUB      Y8, Y14, Y5
+	VMOVDQU      1696(SI), Y12
+	VMOVDQU      3136(SI), Y6
+	VPMAXUB      Y6, Y12, Y7
+	VMOVDQU      3392(SI), Y11
+	VPMINUB      Y7, Y11, Y15
+	VMOVDQU      1664(SI), Y10
+	VMOVDQU      3264(SI), Y9
+	VPMINUB      Y9, Y10, Y14
+	VPMINUB      Y14, Y15, Y8
+	VPMAXUB      Y14, Y15, Y12
+	VPMAXUB      Y8, Y3, Y6
+	VPMINUB      Y12, Y5, Y11
+	VPMAXUB      Y12, Y5, Y7
+	VMOVDQU      1632(SI), Y10
+	VMOVDQU      3104(SI), Y9
+	VPMAXUB      Y9, Y10, Y15
+	VMOVDQU      3360(SI), Y14
+	VPMINUB      Y15, Y14, Y3
+	VPMAXUB      Y15, Y14, Y8
+	VMOVDQU      1600(SI), Y5
+	VMOVDQU      3232(SI), Y12
+	VPMINUB      Y12, Y5, Y10
+	VPMAXUB      Y12, Y5, Y9
+	VMOVDQU      2880(SI), Y14
+	VPMINUB      Y9, Y14, Y15
+	VPMAXUB      Y10, Y3, Y5
+	VPMINUB      Y15, Y8, Y12
+	VMOVDQU      1568(SI), Y14
+	VMOVDQU      3168(SI), Y9
+	VPMAXUB      Y9, Y14, Y3
+	VMOVDQU      3424(SI), Y10
+	VPMINUB      Y3, Y10, Y8
+	VMOVDQU      3296(SI), Y15
+	VPMINUB      Y8, Y15, Y14
+	VPMAXUB      Y8, Y15, Y9
+	VPMINUB      Y14, Y5, Y10
+	VPMAXUB      Y14, Y5, Y3
+	VPMINUB      Y9, Y12, Y15
+	VPMAXUB      Y10, Y6, Y8
+	VPMINUB      Y3, Y11, Y5
+	VPMAXUB      Y3, Y11, Y14
+	VPMINUB      Y15, Y7, Y12
+	VPMINUB      Y8, Y4, Y9
+	VPMAXUB      Y8, Y4, Y6
+	VPMINUB      Y5, Y1, Y10
+	VPMAXUB      Y5, Y1, Y11
+	VPMINUB      Y14, Y13, Y3
+	VPMAXUB      Y14, Y13, Y7
+	VPMINUB      Y12, Y2, Y15
+	VPMAXUB      Y12, Y2, Y4
+	VMOVDQU      (SI), Y8
+	VMOVDQU      192(SI), Y1
+	VPMINUB      Y1, Y8, Y5
+	VPMAXUB      Y1, Y8, Y13
+	VMOVDQU      64(SI), Y14
+	VMOVDQU      96(SI), Y2
+	VPMINUB      Y2, Y14, Y12
+	VPMAXUB      Y2, Y14, Y8
+	VMOVDQU      128(SI), Y1
+	VMOVDQU      160(SI), Y14
+	VPMINUB      Y14, Y1, Y2
+	VPMAXUB      Y14, Y1, Y1
+	VPMINUB      Y12, Y5, Y14
+	VPMAXUB      Y12, Y5, Y5
+	VMOVDQU      32(SI), Y12
+	VMOVDQU      Y9, 3488(SI)
+	VPMINUB      Y2, Y12, Y9
+	VPMAXUB      Y2, Y12, Y12
+	VPMINUB      Y8, Y13, Y2
+	VPMAXUB      Y8, Y13, Y13
+	VPMINUB      Y9, Y14, Y8
+	VPMAXUB      Y9, Y14, Y14
+	VPMINUB      Y5, Y1, Y9
+	VPMAXUB      Y5, Y1, Y1
+	VPMINUB      Y2, Y12, Y5
+	VPMAXUB      Y2, Y12, Y12
+	VPMINUB      Y9, Y14, Y2
+	VPMAXUB      Y9, Y14, Y14
+	VPMINUB      Y12, Y13, Y9
+	VPMAXUB      Y12, Y13, Y13
+	VPMINUB      Y14, Y5, Y12
+	VPMAXUB      Y14, Y5, Y5
+	VPMINUB      Y9, Y1, Y14
+	VPMAXUB      Y9, Y1, Y1
+	VPMINUB      Y12, Y2, Y9
+	VPMAXUB      Y12, Y2, Y2
+	VPMINUB      Y14, Y5, Y12
+	VPMAXUB      Y14, Y5, Y5
+	VPMINUB      Y1, Y13, Y14
+	VPMAXUB      Y1, Y13, Y13
+	VPMAXUB      Y8, Y15, Y1
+	VPMINUB      Y1, Y4, Y15
+	VPMAXUB      Y9, Y7, Y8
+	VPMINUB      Y8, Y15, Y4
+	VPMAXUB      Y2, Y3, Y1
+	VPMINUB      Y1, Y4, Y7
+	VPMAXUB      Y12, Y11, Y9
+	VPMINUB      Y9, Y7, Y15
+	VPMAXUB      Y5, Y10, Y8
+	VPMINUB      Y8, Y15, Y3
+	VPMAXUB      Y14, Y6, Y2
+	VPMINUB      Y2, Y3, Y4
+	VMOVDQU      3488(SI), Y1
+	VPMAXUB      Y13, Y1, Y11
+	VPMINUB      Y11, Y4, Y12
+	VMOVDQU      Y12, (AX)(R8*1)
+	ADDQ         $0x00000008, DX
+	DECQ         DI
+	JNZ          vector
+	VZEROUPPER
+	RET
+
 // func findWordsAVX2(row *byte, value *byte, n int) int
 // Requires: AVX, AVX2
 TEXT ·findWordsAVX2(SB), NOSPLIT, $0-32
 	MOVQ         row+0(FP), AX
-	VPXOR        Y1, Y1, Y1
 	MOVQ         value+8(FP), CX
 	VPBROADCASTW (CX), Y0
+	VPXOR        Y1, Y1, Y1
 	VPCMPEQB     Y1, Y1, Y2
 	MOVQ         n+16(FP), CX
 	XORQ         DX, DX
@@ -80,13 +1983,3491 @@ done:
 	VZEROUPPER
 	RET
 
+// func markWordsAVX2(set *uint64, row *byte, value *byte, blocks int)
+// Requires: AVX, AVX2
+TEXT ·markWordsAVX2(SB), NOSPLIT, $0-32
+	MOVQ         set+0(FP), AX
+	MOVQ         row+8(FP), CX
+	MOVQ         value+16(FP), DX
+	VPBROADCASTW (DX), Y0
+	VMOVDQU      packedDwordsAVX2<>+0(SB), Y1
+	MOVQ         blocks+24(FP), DX
+	TESTQ        DX, DX
+	JZ           blockDone
+
+block:
+	VMOVDQU   (CX), Y1
+	VPCMPEQW  Y1, Y0, Y1
+	VMOVDQU   32(CX), Y2
+	VPCMPEQW  Y2, Y0, Y2
+	VPACKSSWB Y2, Y1, Y1
+	VPERMQ    $0xd8, Y1, Y1
+	VPMOVMSKB Y1, BX
+	MOVL      BX, (AX)
+	ADDQ      $0x00000004, AX
+	ADDQ      $0x00000040, CX
+	DECQ      DX
+	JNZ       block
+
+blockDone:
+	VZEROUPPER
+	RET
+
+// func replaceWordsAVX2(dst *byte, src *byte, tested *byte, value *byte, forValue *byte, forNaN *byte, vectors int)
+// Requires: AVX, AVX2
+TEXT ·replaceWordsAVX2(SB), NOSPLIT, $0-56
+	MOVQ         dst+0(FP), AX
+	MOVQ         src+8(FP), CX
+	MOVQ         tested+16(FP), DX
+	MOVQ         value+24(FP), BX
+	VPBROADCASTW (BX), Y0
+	MOVQ         forValue+32(FP), BX
+	VPBROADCASTW (BX), Y1
+	MOVQ         forNaN+40(FP), BX
+	VPBROADCASTW (BX), Y2
+	MOVQ         vectors+48(FP), BX
+	TESTQ        BX, BX
+	JZ           vectorDone
+
+vector:
+	VMOVDQU   (CX), Y2
+	VMOVDQU   (DX), Y3
+	VPCMPEQW  Y3, Y0, Y3
+	VPBLENDVB Y3, Y1, Y2, Y2
+	VMOVDQU   Y2, (AX)
+	ADDQ      $0x00000020, AX
+	ADDQ      $0x00000020, CX
+	ADDQ      $0x00000020, DX
+	DECQ      BX
+	JNZ       vector
+
+vectorDone:
+	VZEROUPPER
+	RET
+
+// func weighValidWordsAVX2(dst *float32, row *byte, value float32, blocks int)
+// Requires: AVX, AVX2
+TEXT ·weighValidWordsAVX2(SB), NOSPLIT, $0-32
+	MOVQ         dst+0(FP), AX
+	MOVQ         row+8(FP), CX
+	VBROADCASTSS value+16(FP), Y0
+	VMOVDQU      oneAVX2<>+0(SB), Y1
+	MOVQ         blocks+24(FP), DX
+	TESTQ        DX, DX
+	JZ           blockDone
+
+block:
+	VPMOVZXWD (CX), Y2
+	VCVTDQ2PS Y2, Y2
+	VPERMPD   $0xd8, Y2, Y2
+	VCMPPS    $0x00, Y0, Y2, Y3
+	VCMPPS    $0x03, Y2, Y2, Y4
+	VPOR      Y4, Y3, Y3
+	VANDNPS   Y2, Y3, Y2
+	VANDNPS   Y1, Y3, Y3
+	VUNPCKLPS Y3, Y2, Y4
+	VUNPCKHPS Y3, Y2, Y2
+	VMOVDQU   Y4, (AX)
+	VMOVDQU   Y2, 32(AX)
+	ADDQ      $0x00000040, AX
+	ADDQ      $0x00000010, CX
+	DECQ      DX
+	JNZ       block
+
+blockDone:
+	VZEROUPPER
+	RET
+
+// func divideWordsAVX2(dst *byte, sums *float32, set *byte, blocks int, numbers *[6]float64, value float32, other float32)
+// Requires: AVX, AVX2
+TEXT ·divideWordsAVX2(SB), NOSPLIT, $0-48
+	MOVQ         dst+0(FP), AX
+	MOVQ         sums+8(FP), CX
+	MOVQ         set+16(FP), DX
+	MOVQ         numbers+32(FP), BX
+	VBROADCASTSD (BX), Y0
+	VBROADCASTSD 8(BX), Y1
+	VBROADCASTSD 16(BX), Y2
+	VBROADCASTSS value+40(FP), Y3
+	VBROADCASTSS other+44(FP), Y4
+	VMOVDQU      evenThenOddAVX2<>+0(SB), Y5
+	VMOVDQU      eightBitsAVX2<>+0(SB), Y6
+	MOVQ         blocks+24(FP), SI
+	TESTQ        SI, SI
+	JZ           blockDone
+
+block:
+	VPERMPS      (CX), Y5, Y7
+	VCVTPS2PD    X7, Y8
+	VEXTRACTF128 $0x01, Y7, X7
+	VCVTPS2PD    X7, Y9
+	VDIVPD       Y9, Y8, Y8
+	VMULPD       Y1, Y8, Y8
+	VADDPD       Y2, Y8, Y8
+	VBROADCASTSD 24(BX), Y10
+	VADDPD       Y10, Y8, Y8
+	VROUNDPD     $0x09, Y8, Y8
+	VBROADCASTSD 32(BX), Y10
+	VMAXPD       Y8, Y10, Y8
+	VBROADCASTSD 40(BX), Y10
+	VMINPD       Y8, Y10, Y8
+	VCMPPD       $0x0a, Y0, Y9, Y9
+	VORPD        Y9, Y8, Y8
+	VCVTPD2PSY   Y8, X7
+	VPERMPS      32(CX), Y5, Y8
+	VCVTPS2PD    X8, Y9
+	VEXTRACTF128 $0x01, Y8, X8
+	VCVTPS2PD    X8, Y8
+	VDIVPD       Y8, Y9, Y9
+	VMULPD       Y1, Y9, Y9
+	VADDPD       Y2, Y9, Y9
+	VBROADCASTSD 24(BX), Y10
+	VADDPD       Y10, Y9, Y9
+	VROUNDPD     $0x09, Y9, Y9
+	VBROADCASTSD 32(BX), Y10
+	VMAXPD       Y9, Y10, Y9
+	VBROADCASTSD 40(BX), Y10
+	VMINPD       Y9, Y10, Y9
+	VCMPPD       $0x0a, Y0, Y8, Y8
+	VORPD        Y8, Y9, Y9
+	VCVTPD2PSY   Y9, X8
+	VINSERTF128  $0x01, X8, Y7, Y7
+	VCMPPS       $0x00, Y3, Y7, Y8
+	VBLENDVPS    Y8, Y4, Y7, Y7
+	VCMPPS       $0x03, Y7, Y7, Y8
+	VBLENDVPS    Y8, Y3, Y7, Y7
+	VCVTPS2DQ    Y7, Y7
+	VPBROADCASTB (DX), Y8
+	VPAND        Y6, Y8, Y8
+	VPCMPEQD     Y6, Y8, Y8
+	VPMOVZXWD    (AX), Y9
+	VBLENDVPS    Y8, Y7, Y9, Y7
+	VEXTRACTI128 $0x01, Y7, X8
+	VPACKUSDW    X8, X7, X8
+	VMOVDQU      X8, (AX)
+	ADDQ         $0x00000001, DX
+	ADDQ         $0x00000040, CX
+	ADDQ         $0x00000010, AX
+	DECQ         SI
+	JNZ          block
+
+blockDone:
+	VZEROUPPER
+	RET
+
+// func medianOfValid3WordsAVX2(dst *byte, rows *byte, starts *int, count int, step int, value *byte, scratch *byte)
+// Requires: AVX, AVX2
+TEXT ·medianOfValid3WordsAVX2(SB), NOSPLIT, $0-56
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ starts+16(FP), DX
+	MOVQ step+32(FP), BX
+	MOVQ scratch+48(FP), SI
+	MOVQ count+24(FP), DI
+
+vector:
+	MOVQ         value+40(FP), R8
+	VPBROADCASTW (R8), Y0
+	VMOVDQU      leastWordsAVX2<>+0(SB), Y1
+	MOVQ         (DX), R8
+	MOVQ         (CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, (SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 32(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 64(SI)
+	ADDQ         BX, R9
+	MOVQ         24(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 96(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 128(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 160(SI)
+	ADDQ         BX, R9
+	MOVQ         48(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 192(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 224(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y0
+	VPBLENDVB    Y0, Y1, Y2, Y2
+	VPXOR        Y0, Y1, Y1
+	VMOVDQU      Y2, 256(SI)
+	ADDQ         BX, R9
+	VMOVDQU      96(SI), Y1
+	VMOVDQU      160(SI), Y2
+	VPMINUW      Y2, Y1, Y3
+	VPMAXUW      Y2, Y1, Y4
+	VMOVDQU      128(SI), Y5
+	VPMINUW      Y3, Y5, Y6
+	VPMAXUW      Y3, Y5, Y7
+	VPMINUW      Y7, Y4, Y8
+	VPMAXUW      Y7, Y4, Y9
+	VMOVDQU      192(SI), Y10
+	VMOVDQU      256(SI), Y11
+	VPMINUW      Y11, Y10, Y12
+	VPMAXUW      Y11, Y10, Y13
+	VMOVDQU      224(SI), Y14
+	VPMINUW      Y12, Y14, Y15
+	VPMAXUW      Y12, Y14, Y1
+	VPMINUW      Y1, Y13, Y2
+	VPMAXUW      Y1, Y13, Y5
+	VPMAXUW      Y15, Y6, Y3
+	VPMINUW      Y5, Y9, Y4
+	VPMINUW      Y4, Y3, Y7
+	VPMAXUW      Y4, Y3, Y10
+	VPMINUW      Y2, Y8, Y11
+	VPMAXUW      Y2, Y8, Y14
+	VPMINUW      Y11, Y7, Y12
+	VPMAXUW      Y11, Y7, Y13
+	VPMINUW      Y14, Y10, Y1
+	VPMAXUW      Y14, Y10, Y6
+	VMOVDQU      (SI), Y15
+	VMOVDQU      64(SI), Y9
+	VPMINUW      Y9, Y15, Y5
+	VPMAXUW      Y9, Y15, Y3
+	VMOVDQU      32(SI), Y4
+	VPMINUW      Y5, Y4, Y8
+	VPMAXUW      Y5, Y4, Y2
+	VPMINUW      Y2, Y3, Y7
+	VPMAXUW      Y2, Y3, Y11
+	VPMAXUW      Y8, Y1, Y10
+	VPMINUW      Y10, Y6, Y14
+	VPMAXUW      Y7, Y13, Y15
+	VPMINUW      Y15, Y14, Y9
+	VPMAXUW      Y11, Y12, Y4
+	VPMINUW      Y4, Y9, Y5
+	VMOVDQU      Y5, (AX)(R8*1)
+	ADDQ         $0x00000008, DX
+	DECQ         DI
+	JNZ          vector
+	VZEROUPPER
+	RET
+
+DATA leastWordsAVX2<>+0(SB)/1, $0x00
+DATA leastWordsAVX2<>+1(SB)/1, $0x00
+DATA leastWordsAVX2<>+2(SB)/1, $0x00
+DATA leastWordsAVX2<>+3(SB)/1, $0x00
+DATA leastWordsAVX2<>+4(SB)/1, $0x00
+DATA leastWordsAVX2<>+5(SB)/1, $0x00
+DATA leastWordsAVX2<>+6(SB)/1, $0x00
+DATA leastWordsAVX2<>+7(SB)/1, $0x00
+DATA leastWordsAVX2<>+8(SB)/1, $0x00
+DATA leastWordsAVX2<>+9(SB)/1, $0x00
+DATA leastWordsAVX2<>+10(SB)/1, $0x00
+DATA leastWordsAVX2<>+11(SB)/1, $0x00
+DATA leastWordsAVX2<>+12(SB)/1, $0x00
+DATA leastWordsAVX2<>+13(SB)/1, $0x00
+DATA leastWordsAVX2<>+14(SB)/1, $0x00
+DATA leastWordsAVX2<>+15(SB)/1, $0x00
+DATA leastWordsAVX2<>+16(SB)/1, $0x00
+DATA leastWordsAVX2<>+17(SB)/1, $0x00
+DATA leastWordsAVX2<>+18(SB)/1, $0x00
+DATA leastWordsAVX2<>+19(SB)/1, $0x00
+DATA leastWordsAVX2<>+20(SB)/1, $0x00
+DATA leastWordsAVX2<>+21(SB)/1, $0x00
+DATA leastWordsAVX2<>+22(SB)/1, $0x00
+DATA leastWordsAVX2<>+23(SB)/1, $0x00
+DATA leastWordsAVX2<>+24(SB)/1, $0x00
+DATA leastWordsAVX2<>+25(SB)/1, $0x00
+DATA leastWordsAVX2<>+26(SB)/1, $0x00
+DATA leastWordsAVX2<>+27(SB)/1, $0x00
+DATA leastWordsAVX2<>+28(SB)/1, $0x00
+DATA leastWordsAVX2<>+29(SB)/1, $0x00
+DATA leastWordsAVX2<>+30(SB)/1, $0x00
+DATA leastWordsAVX2<>+31(SB)/1, $0x00
+GLOBL leastWordsAVX2<>(SB), RODATA|NOPTR, $32
+
+// func medianOfValid5WordsAVX2(dst *byte, rows *byte, starts *int, count int, step int, value *byte, scratch *byte)
+// Requires: AVX, AVX2
+TEXT ·medianOfValid5WordsAVX2(SB), NOSPLIT, $0-56
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ starts+16(FP), DX
+	MOVQ step+32(FP), BX
+	MOVQ scratch+48(FP), SI
+	MOVQ count+24(FP), DI
+
+vector:
+	MOVQ         value+40(FP), R8
+	VPBROADCASTW (R8), Y0
+	VMOVDQU      leastWordsAVX2<>+0(SB), Y1
+	MOVQ         (DX), R8
+	MOVQ         (CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, (SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 32(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 64(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 96(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 128(SI)
+	ADDQ         BX, R9
+	MOVQ         24(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 160(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 192(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 224(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 256(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 288(SI)
+	ADDQ         BX, R9
+	MOVQ         48(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 320(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 352(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 384(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 416(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 448(SI)
+	ADDQ         BX, R9
+	MOVQ         72(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 480(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 512(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 544(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 576(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 608(SI)
+	ADDQ         BX, R9
+	MOVQ         96(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 640(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 672(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 704(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 736(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y0
+	VPBLENDVB    Y0, Y1, Y2, Y2
+	VPXOR        Y0, Y1, Y1
+	VMOVDQU      Y2, 768(SI)
+	ADDQ         BX, R9
+	VMOVDQU      160(SI), Y1
+	VMOVDQU      256(SI), Y2
+	VPMINUW      Y2, Y1, Y3
+	VPMAXUW      Y2, Y1, Y4
+	VMOVDQU      192(SI), Y5
+	VMOVDQU      288(SI), Y6
+	VPMINUW      Y6, Y5, Y7
+	VPMAXUW      Y6, Y5, Y8
+	VMOVDQU      224(SI), Y9
+	VPMINUW      Y3, Y9, Y10
+	VPMAXUW      Y3, Y9, Y11
+	VPMINUW      Y7, Y4, Y12
+	VPMAXUW      Y7, Y4, Y13
+	VPMINUW      Y12, Y10, Y14
+	VPMAXUW      Y12, Y10, Y15
+	VPMINUW      Y11, Y8, Y1
+	VPMAXUW      Y11, Y8, Y2
+	VPMINUW      Y1, Y15, Y5
+	VPMAXUW      Y1, Y15, Y6
+	VPMINUW      Y2, Y13, Y9
+	VPMAXUW      Y2, Y13, Y3
+	VPMINUW      Y9, Y6, Y4
+	VPMAXUW      Y9, Y6, Y7
+	VMOVDQU      320(SI), Y10
+	VMOVDQU      416(SI), Y12
+	VPMINUW      Y12, Y10, Y8
+	VPMAXUW      Y12, Y10, Y11
+	VMOVDQU      352(SI), Y15
+	VMOVDQU      448(SI), Y1
+	VPMINUW      Y1, Y15, Y13
+	VPMAXUW      Y1, Y15, Y2
+	VMOVDQU      384(SI), Y6
+	VPMINUW      Y8, Y6, Y9
+	VPMAXUW      Y8, Y6, Y10
+	VPMINUW      Y13, Y11, Y12
+	VPMAXUW      Y13, Y11, Y15
+	VPMINUW      Y12, Y9, Y1
+	VPMAXUW      Y12, Y9, Y6
+	VPMINUW      Y10, Y2, Y8
+	VPMAXUW      Y10, Y2, Y11
+	VPMINUW      Y8, Y6, Y13
+	VPMAXUW      Y8, Y6, Y9
+	VPMINUW      Y11, Y15, Y12
+	VPMAXUW      Y11, Y15, Y2
+	VPMINUW      Y12, Y9, Y10
+	VPMAXUW      Y12, Y9, Y6
+	VPMINUW      Y1, Y14, Y8
+	VPMAXUW      Y1, Y14, Y15
+	VPMINUW      Y2, Y3, Y11
+	VPMAXUW      Y2, Y3, Y9
+	VPMINUW      Y11, Y15, Y12
+	VPMAXUW      Y11, Y15, Y14
+	VPMINUW      Y10, Y4, Y1
+	VPMAXUW      Y10, Y4, Y3
+	VPMINUW      Y1, Y12, Y2
+	VPMAXUW      Y1, Y12, Y15
+	VPMINUW      Y3, Y14, Y11
+	VPMAXUW      Y3, Y14, Y4
+	VPMINUW      Y13, Y5, Y10
+	VPMAXUW      Y13, Y5, Y12
+	VPMINUW      Y6, Y7, Y1
+	VPMAXUW      Y6, Y7, Y14
+	VPMINUW      Y1, Y12, Y3
+	VPMAXUW      Y1, Y12, Y5
+	VPMINUW      Y10, Y2, Y13
+	VPMAXUW      Y10, Y2, Y7
+	VPMINUW      Y3, Y15, Y6
+	VPMAXUW      Y3, Y15, Y12
+	VPMINUW      Y5, Y11, Y1
+	VPMAXUW      Y5, Y11, Y2
+	VPMINUW      Y14, Y4, Y10
+	VPMAXUW      Y14, Y4, Y15
+	VMOVDQU      480(SI), Y3
+	VMOVDQU      576(SI), Y11
+	VPMINUW      Y11, Y3, Y5
+	VPMAXUW      Y11, Y3, Y4
+	VMOVDQU      512(SI), Y14
+	VMOVDQU      608(SI), Y3
+	VPMINUW      Y3, Y14, Y11
+	VPMAXUW      Y3, Y14, Y14
+	VMOVDQU      544(SI), Y3
+	VMOVDQU      Y10, 800(SI)
+	VPMINUW      Y5, Y3, Y10
+	VPMAXUW      Y5, Y3, Y3
+	VPMINUW      Y11, Y4, Y5
+	VPMAXUW      Y11, Y4, Y4
+	VPMINUW      Y5, Y10, Y11
+	VPMAXUW      Y5, Y10, Y10
+	VPMINUW      Y3, Y14, Y5
+	VPMAXUW      Y3, Y14, Y14
+	VPMINUW      Y5, Y10, Y3
+	VPMAXUW      Y5, Y10, Y10
+	VPMINUW      Y14, Y4, Y5
+	VPMAXUW      Y14, Y4, Y4
+	VPMINUW      Y5, Y10, Y14
+	VPMAXUW      Y5, Y10, Y10
+	VMOVDQU      640(SI), Y5
+	VMOVDQU      Y6, 832(SI)
+	VMOVDQU      736(SI), Y6
+	VMOVDQU      Y1, 864(SI)
+	VPMINUW      Y6, Y5, Y1
+	VPMAXUW      Y6, Y5, Y5
+	VMOVDQU      672(SI), Y6
+	VMOVDQU      Y9, 896(SI)
+	VMOVDQU      768(SI), Y9
+	VMOVDQU      Y13, 928(SI)
+	VPMINUW      Y9, Y6, Y13
+	VPMAXUW      Y9, Y6, Y6
+	VMOVDQU      704(SI), Y9
+	VMOVDQU      Y2, 960(SI)
+	VPMINUW      Y1, Y9, Y2
+	VPMAXUW      Y1, Y9, Y9
+	VPMINUW      Y13, Y5, Y1
+	VPMAXUW      Y13, Y5, Y5
+	VPMINUW      Y1, Y2, Y13
+	VPMAXUW      Y1, Y2, Y2
+	VPMINUW      Y9, Y6, Y1
+	VPMAXUW      Y9, Y6, Y6
+	VPMINUW      Y1, Y2, Y9
+	VPMAXUW      Y1, Y2, Y2
+	VPMINUW      Y6, Y5, Y1
+	VPMAXUW      Y6, Y5, Y5
+	VPMINUW      Y1, Y2, Y6
+	VPMAXUW      Y1, Y2, Y2
+	VPMINUW      Y13, Y11, Y1
+	VPMAXUW      Y13, Y11, Y11
+	VPMINUW      Y5, Y4, Y13
+	VPMAXUW      Y5, Y4, Y4
+	VPMINUW      Y13, Y11, Y5
+	VPMAXUW      Y13, Y11, Y11
+	VPMINUW      Y6, Y14, Y13
+	VPMAXUW      Y6, Y14, Y14
+	VPMINUW      Y13, Y5, Y6
+	VPMAXUW      Y13, Y5, Y5
+	VPMINUW      Y14, Y11, Y13
+	VPMAXUW      Y14, Y11, Y11
+	VPMINUW      Y9, Y3, Y14
+	VPMAXUW      Y9, Y3, Y3
+	VPMINUW      Y2, Y10, Y9
+	VPMAXUW      Y2, Y10, Y10
+	VPMINUW      Y9, Y3, Y2
+	VPMAXUW      Y9, Y3, Y3
+	VPMINUW      Y14, Y6, Y9
+	VPMAXUW      Y14, Y6, Y6
+	VPMINUW      Y2, Y5, Y14
+	VPMAXUW      Y2, Y5, Y5
+	VPMINUW      Y3, Y13, Y2
+	VPMAXUW      Y3, Y13, Y13
+	VPMINUW      Y10, Y11, Y3
+	VPMAXUW      Y10, Y11, Y11
+	VPMAXUW      Y1, Y8, Y10
+	VPMINUW      Y11, Y15, Y8
+	VPMINUW      Y8, Y10, Y1
+	VPMAXUW      Y8, Y10, Y15
+	VPMINUW      Y5, Y12, Y11
+	VPMAXUW      Y5, Y12, Y10
+	VPMAXUW      Y11, Y1, Y8
+	VPMINUW      Y10, Y15, Y12
+	VPMAXUW      Y6, Y7, Y5
+	VMOVDQU      960(SI), Y1
+	VPMINUW      Y13, Y1, Y11
+	VPMINUW      Y11, Y5, Y15
+	VPMAXUW      Y11, Y5, Y10
+	VPMAXUW      Y15, Y8, Y7
+	VPMINUW      Y10, Y12, Y6
+	VPMAXUW      Y10, Y12, Y1
+	VMOVDQU      928(SI), Y13
+	VPMAXUW      Y9, Y13, Y5
+	VMOVDQU      896(SI), Y11
+	VPMINUW      Y4, Y11, Y8
+	VPMINUW      Y8, Y5, Y15
+	VPMAXUW      Y8, Y5, Y12
+	VMOVDQU      864(SI), Y10
+	VPMINUW      Y2, Y10, Y13
+	VPMAXUW      Y2, Y10, Y9
+	VPMAXUW      Y13, Y15, Y11
+	VPMINUW      Y9, Y12, Y4
+	VMOVDQU      832(SI), Y5
+	VPMAXUW      Y14, Y5, Y8
+	VMOVDQU      800(SI), Y10
+	VPMINUW      Y3, Y10, Y2
+	VPMINUW      Y2, Y8, Y15
+	VPMAXUW      Y2, Y8, Y13
+	VPMINUW      Y15, Y11, Y12
+	VPMAXUW      Y15, Y11, Y9
+	VPMINUW      Y13, Y4, Y5
+	VPMINUW      Y12, Y7, Y14
+	VPMAXUW      Y12, Y7, Y10
+	VPMINUW      Y9, Y6, Y3
+	VPMAXUW      Y9, Y6, Y8
+	VPMINUW      Y5, Y1, Y2
+	VPMAXUW      Y5, Y1, Y11
+	VMOVDQU      (SI), Y15
+	VMOVDQU      96(SI), Y4
+	VPMINUW      Y4, Y15, Y13
+	VPMAXUW      Y4, Y15, Y7
+	VMOVDQU      32(SI), Y12
+	VMOVDQU      128(SI), Y6
+	VPMINUW      Y6, Y12, Y9
+	VPMAXUW      Y6, Y12, Y1
+	VMOVDQU      64(SI), Y5
+	VPMINUW      Y13, Y5, Y15
+	VPMAXUW      Y13, Y5, Y4
+	VPMINUW      Y9, Y7, Y12
+	VPMAXUW      Y9, Y7, Y6
+	VPMINUW      Y12, Y15, Y5
+	VPMAXUW      Y12, Y15, Y13
+	VPMINUW      Y4, Y1, Y7
+	VPMAXUW      Y4, Y1, Y9
+	VPMINUW      Y7, Y13, Y15
+	VPMAXUW      Y7, Y13, Y12
+	VPMINUW      Y9, Y6, Y1
+	VPMAXUW      Y9, Y6, Y4
+	VPMINUW      Y1, Y12, Y13
+	VPMAXUW      Y1, Y12, Y7
+	VPMAXUW      Y5, Y2, Y6
+	VPMINUW      Y6, Y11, Y9
+	VPMAXUW      Y15, Y8, Y12
+	VPMINUW      Y12, Y9, Y1
+	VPMAXUW      Y13, Y3, Y2
+	VPMINUW      Y2, Y1, Y5
+	VPMAXUW      Y7, Y10, Y11
+	VPMINUW      Y11, Y5, Y6
+	VPMAXUW      Y4, Y14, Y8
+	VPMINUW      Y8, Y6, Y15
+	VMOVDQU      Y15, (AX)(R8*1)
+	ADDQ         $0x00000008, DX
+	DECQ         DI
+	JNZ          vector
+	VZEROUPPER
+	RET
+
+// func medianOfValid7WordsAVX2(dst *byte, rows *byte, starts *int, count int, step int, value *byte, scratch *byte)
+// Requires: AVX, AVX2
+TEXT ·medianOfValid7WordsAVX2(SB), NOSPLIT, $0-56
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ starts+16(FP), DX
+	MOVQ step+32(FP), BX
+	MOVQ scratch+48(FP), SI
+	MOVQ count+24(FP), DI
+
+vector:
+	MOVQ         value+40(FP), R8
+	VPBROADCASTW (R8), Y0
+	VMOVDQU      leastWordsAVX2<>+0(SB), Y1
+	MOVQ         (DX), R8
+	MOVQ         (CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, (SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 32(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 64(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 96(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 128(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 160(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 192(SI)
+	ADDQ         BX, R9
+	MOVQ         24(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 224(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 256(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 288(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 320(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 352(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 384(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 416(SI)
+	ADDQ         BX, R9
+	MOVQ         48(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 448(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 480(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 512(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 544(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 576(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 608(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 640(SI)
+	ADDQ         BX, R9
+	MOVQ         72(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 672(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 704(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 736(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 768(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 800(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 832(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 864(SI)
+	ADDQ         BX, R9
+	MOVQ         96(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 896(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 928(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 960(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 992(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1024(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1056(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1088(SI)
+	ADDQ         BX, R9
+	MOVQ         120(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1120(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1152(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1184(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1216(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1248(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1280(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1312(SI)
+	ADDQ         BX, R9
+	MOVQ         144(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1344(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1376(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1408(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1440(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1472(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1504(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y0
+	VPBLENDVB    Y0, Y1, Y2, Y2
+	VPXOR        Y0, Y1, Y1
+	VMOVDQU      Y2, 1536(SI)
+	ADDQ         BX, R9
+	VMOVDQU      224(SI), Y1
+	VMOVDQU      416(SI), Y2
+	VPMINUW      Y2, Y1, Y3
+	VPMAXUW      Y2, Y1, Y4
+	VMOVDQU      288(SI), Y5
+	VMOVDQU      320(SI), Y6
+	VPMINUW      Y6, Y5, Y7
+	VPMAXUW      Y6, Y5, Y8
+	VMOVDQU      352(SI), Y9
+	VMOVDQU      384(SI), Y10
+	VPMINUW      Y10, Y9, Y11
+	VPMAXUW      Y10, Y9, Y12
+	VPMINUW      Y7, Y3, Y13
+	VPMAXUW      Y7, Y3, Y14
+	VMOVDQU      256(SI), Y15
+	VPMINUW      Y11, Y15, Y1
+	VPMAXUW      Y11, Y15, Y2
+	VPMINUW      Y8, Y4, Y5
+	VPMAXUW      Y8, Y4, Y6
+	VPMINUW      Y1, Y13, Y9
+	VPMAXUW      Y1, Y13, Y10
+	VPMINUW      Y14, Y12, Y3
+	VPMAXUW      Y14, Y12, Y7
+	VPMINUW      Y5, Y2, Y15
+	VPMAXUW      Y5, Y2, Y11
+	VPMINUW      Y3, Y10, Y4
+	VPMAXUW      Y3, Y10, Y8
+	VPMINUW      Y11, Y6, Y13
+	VPMAXUW      Y11, Y6, Y1
+	VPMINUW      Y8, Y15, Y12
+	VPMAXUW      Y8, Y15, Y14
+	VPMINUW      Y13, Y7, Y2
+	VPMAXUW      Y13, Y7, Y5
+	VPMINUW      Y12, Y4, Y10
+	VPMAXUW      Y12, Y4, Y3
+	VPMINUW      Y2, Y14, Y6
+	VPMAXUW      Y2, Y14, Y11
+	VPMINUW      Y5, Y1, Y15
+	VPMAXUW      Y5, Y1, Y8
+	VMOVDQU      448(SI), Y7
+	VMOVDQU      640(SI), Y13
+	VPMINUW      Y13, Y7, Y4
+	VPMAXUW      Y13, Y7, Y12
+	VMOVDQU      512(SI), Y14
+	VMOVDQU      544(SI), Y2
+	VPMINUW      Y2, Y14, Y1
+	VPMAXUW      Y2, Y14, Y5
+	VMOVDQU      576(SI), Y7
+	VMOVDQU      608(SI), Y13
+	VPMINUW      Y13, Y7, Y14
+	VPMAXUW      Y13, Y7, Y2
+	VPMINUW      Y1, Y4, Y7
+	VPMAXUW      Y1, Y4, Y13
+	VMOVDQU      480(SI), Y4
+	VPMINUW      Y14, Y4, Y1
+	VPMAXUW      Y14, Y4, Y4
+	VPMINUW      Y5, Y12, Y14
+	VPMAXUW      Y5, Y12, Y12
+	VPMINUW      Y1, Y7, Y5
+	VPMAXUW      Y1, Y7, Y7
+	VPMINUW      Y13, Y2, Y1
+	VPMAXUW      Y13, Y2, Y2
+	VPMINUW      Y14, Y4, Y13
+	VPMAXUW      Y14, Y4, Y4
+	VPMINUW      Y1, Y7, Y14
+	VPMAXUW      Y1, Y7, Y7
+	VPMINUW      Y4, Y12, Y1
+	VPMAXUW      Y4, Y12, Y12
+	VPMINUW      Y7, Y13, Y4
+	VPMAXUW      Y7, Y13, Y13
+	VPMINUW      Y1, Y2, Y7
+	VPMAXUW      Y1, Y2, Y2
+	VPMINUW      Y4, Y14, Y1
+	VPMAXUW      Y4, Y14, Y14
+	VPMINUW      Y7, Y13, Y4
+	VPMAXUW      Y7, Y13, Y13
+	VPMINUW      Y2, Y12, Y7
+	VPMAXUW      Y2, Y12, Y12
+	VPMINUW      Y5, Y9, Y2
+	VPMAXUW      Y5, Y9, Y9
+	VPMINUW      Y13, Y11, Y5
+	VPMAXUW      Y13, Y11, Y11
+	VPMINUW      Y5, Y9, Y13
+	VPMAXUW      Y5, Y9, Y9
+	VPMINUW      Y14, Y3, Y5
+	VPMAXUW      Y14, Y3, Y3
+	VPMINUW      Y12, Y8, Y14
+	VPMAXUW      Y12, Y8, Y8
+	VPMINUW      Y14, Y3, Y12
+	VPMAXUW      Y14, Y3, Y3
+	VPMINUW      Y5, Y13, Y14
+	VPMAXUW      Y5, Y13, Y13
+	VPMINUW      Y12, Y9, Y5
+	VPMAXUW      Y12, Y9, Y9
+	VPMINUW      Y3, Y11, Y12
+	VPMAXUW      Y3, Y11, Y11
+	VPMINUW      Y1, Y10, Y3
+	VPMAXUW      Y1, Y10, Y10
+	VPMINUW      Y7, Y15, Y1
+	VPMAXUW      Y7, Y15, Y15
+	VPMINUW      Y1, Y10, Y7
+	VPMAXUW      Y1, Y10, Y10
+	VPMINUW      Y4, Y6, Y1
+	VPMAXUW      Y4, Y6, Y6
+	VPMINUW      Y1, Y7, Y4
+	VPMAXUW      Y1, Y7, Y7
+	VPMINUW      Y6, Y10, Y1
+	VPMAXUW      Y6, Y10, Y10
+	VPMINUW      Y3, Y14, Y6
+	VPMAXUW      Y3, Y14, Y14
+	VPMINUW      Y4, Y13, Y3
+	VPMAXUW      Y4, Y13, Y13
+	VPMINUW      Y7, Y5, Y4
+	VPMAXUW      Y7, Y5, Y5
+	VPMINUW      Y1, Y9, Y7
+	VPMAXUW      Y1, Y9, Y9
+	VPMINUW      Y10, Y12, Y1
+	VPMAXUW      Y10, Y12, Y12
+	VPMINUW      Y15, Y11, Y10
+	VPMAXUW      Y15, Y11, Y11
+	VMOVDQU      672(SI), Y15
+	VMOVDQU      Y7, 1568(SI)
+	VMOVDQU      864(SI), Y7
+	VMOVDQU      Y10, 1600(SI)
+	VPMINUW      Y7, Y15, Y10
+	VPMAXUW      Y7, Y15, Y15
+	VMOVDQU      736(SI), Y7
+	VMOVDQU      Y3, 1632(SI)
+	VMOVDQU      768(SI), Y3
+	VMOVDQU      Y8, 1664(SI)
+	VPMINUW      Y3, Y7, Y8
+	VPMAXUW      Y3, Y7, Y7
+	VMOVDQU      800(SI), Y3
+	VMOVDQU      Y4, 1696(SI)
+	VMOVDQU      832(SI), Y4
+	VMOVDQU      Y1, 1728(SI)
+	VPMINUW      Y4, Y3, Y1
+	VPMAXUW      Y4, Y3, Y3
+	VPMINUW      Y8, Y10, Y4
+	VPMAXUW      Y8, Y10, Y10
+	VMOVDQU      704(SI), Y8
+	VMOVDQU      Y6, 1760(SI)
+	VPMINUW      Y1, Y8, Y6
+	VPMAXUW      Y1, Y8, Y8
+	VPMINUW      Y7, Y15, Y1
+	VPMAXUW      Y7, Y15, Y15
+	VPMINUW      Y6, Y4, Y7
+	VPMAXUW      Y6, Y4, Y4
+	VPMINUW      Y10, Y3, Y6
+	VPMAXUW      Y10, Y3, Y3
+	VPMINUW      Y1, Y8, Y10
+	VPMAXUW      Y1, Y8, Y8
+	VPMINUW      Y6, Y4, Y1
+	VPMAXUW      Y6, Y4, Y4
+	VPMINUW      Y8, Y15, Y6
+	VPMAXUW      Y8, Y15, Y15
+	VPMINUW      Y4, Y10, Y8
+	VPMAXUW      Y4, Y10, Y10
+	VPMINUW      Y6, Y3, Y4
+	VPMAXUW      Y6, Y3, Y3
+	VPMINUW      Y8, Y1, Y6
+	VPMAXUW      Y8, Y1, Y1
+	VPMINUW      Y4, Y10, Y8
+	VPMAXUW      Y4, Y10, Y10
+	VPMINUW      Y3, Y15, Y4
+	VPMAXUW      Y3, Y15, Y15
+	VMOVDQU      896(SI), Y3
+	VMOVDQU      Y5, 1792(SI)
+	VMOVDQU      1088(SI), Y5
+	VMOVDQU      Y12, 1824(SI)
+	VPMINUW      Y5, Y3, Y12
+	VPMAXUW      Y5, Y3, Y3
+	VMOVDQU      960(SI), Y5
+	VMOVDQU      Y14, 1856(SI)
+	VMOVDQU      992(SI), Y14
+	VMOVDQU      Y11, 1888(SI)
+	VPMINUW      Y14, Y5, Y11
+	VPMAXUW      Y14, Y5, Y5
+	VMOVDQU      1024(SI), Y14
+	VMOVDQU      Y13, 1920(SI)
+	VMOVDQU      1056(SI), Y13
+	VMOVDQU      Y9, 1952(SI)
+	VPMINUW      Y13, Y14, Y9
+	VPMAXUW      Y13, Y14, Y14
+	VPMINUW      Y11, Y12, Y13
+	VPMAXUW      Y11, Y12, Y12
+	VMOVDQU      928(SI), Y11
+	VMOVDQU      Y2, 1984(SI)
+	VPMINUW      Y9, Y11, Y2
+	VPMAXUW      Y9, Y11, Y11
+	VPMINUW      Y5, Y3, Y9
+	VPMAXUW      Y5, Y3, Y3
+	VPMINUW      Y2, Y13, Y5
+	VPMAXUW      Y2, Y13, Y13
+	VPMINUW      Y12, Y14, Y2
+	VPMAXUW      Y12, Y14, Y14
+	VPMINUW      Y9, Y11, Y12
+	VPMAXUW      Y9, Y11, Y11
+	VPMINUW      Y2, Y13, Y9
+	VPMAXUW      Y2, Y13, Y13
+	VPMINUW      Y11, Y3, Y2
+	VPMAXUW      Y11, Y3, Y3
+	VPMINUW      Y13, Y12, Y11
+	VPMAXUW      Y13, Y12, Y12
+	VPMINUW      Y2, Y14, Y13
+	VPMAXUW      Y2, Y14, Y14
+	VPMINUW      Y11, Y9, Y2
+	VPMAXUW      Y11, Y9, Y9
+	VPMINUW      Y13, Y12, Y11
+	VPMAXUW      Y13, Y12, Y12
+	VPMINUW      Y14, Y3, Y13
+	VPMAXUW      Y14, Y3, Y3
+	VPMINUW      Y5, Y7, Y14
+	VPMAXUW      Y5, Y7, Y7
+	VPMINUW      Y12, Y10, Y5
+	VPMAXUW      Y12, Y10, Y10
+	VPMINUW      Y5, Y7, Y12
+	VPMAXUW      Y5, Y7, Y7
+	VPMINUW      Y9, Y1, Y5
+	VPMAXUW      Y9, Y1, Y1
+	VPMINUW      Y3, Y15, Y9
+	VPMAXUW      Y3, Y15, Y15
+	VPMINUW      Y9, Y1, Y3
+	VPMAXUW      Y9, Y1, Y1
+	VPMINUW      Y5, Y12, Y9
+	VPMAXUW      Y5, Y12, Y12
+	VPMINUW      Y3, Y7, Y5
+	VPMAXUW      Y3, Y7, Y7
+	VPMINUW      Y1, Y10, Y3
+	VPMAXUW      Y1, Y10, Y10
+	VPMINUW      Y2, Y6, Y1
+	VPMAXUW      Y2, Y6, Y6
+	VPMINUW      Y13, Y4, Y2
+	VPMAXUW      Y13, Y4, Y4
+	VPMINUW      Y2, Y6, Y13
+	VPMAXUW      Y2, Y6, Y6
+	VPMINUW      Y11, Y8, Y2
+	VPMAXUW      Y11, Y8, Y8
+	VPMINUW      Y2, Y13, Y11
+	VPMAXUW      Y2, Y13, Y13
+	VPMINUW      Y8, Y6, Y2
+	VPMAXUW      Y8, Y6, Y6
+	VPMINUW      Y1, Y9, Y8
+	VPMAXUW      Y1, Y9, Y9
+	VPMINUW      Y11, Y12, Y1
+	VPMAXUW      Y11, Y12, Y12
+	VPMINUW      Y13, Y5, Y11
+	VPMAXUW      Y13, Y5, Y5
+	VPMINUW      Y2, Y7, Y13
+	VPMAXUW      Y2, Y7, Y7
+	VPMINUW      Y6, Y3, Y2
+	VPMAXUW      Y6, Y3, Y3
+	VPMINUW      Y4, Y10, Y6
+	VPMAXUW      Y4, Y10, Y10
+	VMOVDQU      1120(SI), Y4
+	VMOVDQU      Y13, 2016(SI)
+	VMOVDQU      1312(SI), Y13
+	VMOVDQU      Y6, 2048(SI)
+	VPMINUW      Y13, Y4, Y6
+	VPMAXUW      Y13, Y4, Y4
+	VMOVDQU      1184(SI), Y13
+	VMOVDQU      Y1, 2080(SI)
+	VMOVDQU      1216(SI), Y1
+	VMOVDQU      Y15, 2112(SI)
+	VPMINUW      Y1, Y13, Y15
+	VPMAXUW      Y1, Y13, Y13
+	VMOVDQU      1248(SI), Y1
+	VMOVDQU      Y11, 2144(SI)
+	VMOVDQU      1280(SI), Y11
+	VMOVDQU      Y2, 2176(SI)
+	VPMINUW      Y11, Y1, Y2
+	VPMAXUW      Y11, Y1, Y1
+	VPMINUW      Y15, Y6, Y11
+	VPMAXUW      Y15, Y6, Y6
+	VMOVDQU      1152(SI), Y15
+	VMOVDQU      Y8, 2208(SI)
+	VPMINUW      Y2, Y15, Y8
+	VPMAXUW      Y2, Y15, Y15
+	VPMINUW      Y13, Y4, Y2
+	VPMAXUW      Y13, Y4, Y4
+	VPMINUW      Y8, Y11, Y13
+	VPMAXUW      Y8, Y11, Y11
+	VPMINUW      Y6, Y1, Y8
+	VPMAXUW      Y6, Y1, Y1
+	VPMINUW      Y2, Y15, Y6
+	VPMAXUW      Y2, Y15, Y15
+	VPMINUW      Y8, Y11, Y2
+	VPMAXUW      Y8, Y11, Y11
+	VPMINUW      Y15, Y4, Y8
+	VPMAXUW      Y15, Y4, Y4
+	VPMINUW      Y11, Y6, Y15
+	VPMAXUW      Y11, Y6, Y6
+	VPMINUW      Y8, Y1, Y11
+	VPMAXUW      Y8, Y1, Y1
+	VPMINUW      Y15, Y2, Y8
+	VPMAXUW      Y15, Y2, Y2
+	VPMINUW      Y11, Y6, Y15
+	VPMAXUW      Y11, Y6, Y6
+	VPMINUW      Y1, Y4, Y11
+	VPMAXUW      Y1, Y4, Y4
+	VMOVDQU      1344(SI), Y1
+	VMOVDQU      Y5, 2240(SI)
+	VMOVDQU      1536(SI), Y5
+	VMOVDQU      Y3, 2272(SI)
+	VPMINUW      Y5, Y1, Y3
+	VPMAXUW      Y5, Y1, Y1
+	VMOVDQU      1408(SI), Y5
+	VMOVDQU      Y9, 2304(SI)
+	VMOVDQU      1440(SI), Y9
+	VMOVDQU      Y10, 2336(SI)
+	VPMINUW      Y9, Y5, Y10
+	VPMAXUW      Y9, Y5, Y5
+	VMOVDQU      1472(SI), Y9
+	VMOVDQU      Y12, 2368(SI)
+	VMOVDQU      1504(SI), Y12
+	VMOVDQU      Y7, 2400(SI)
+	VPMINUW      Y12, Y9, Y7
+	VPMAXUW      Y12, Y9, Y9
+	VPMINUW      Y10, Y3, Y12
+	VPMAXUW      Y10, Y3, Y3
+	VMOVDQU      1376(SI), Y10
+	VMOVDQU      Y14, 2432(SI)
+	VPMINUW      Y7, Y10, Y14
+	VPMAXUW      Y7, Y10, Y10
+	VPMINUW      Y5, Y1, Y7
+	VPMAXUW      Y5, Y1, Y1
+	VPMINUW      Y14, Y12, Y5
+	VPMAXUW      Y14, Y12, Y12
+	VPMINUW      Y3, Y9, Y14
+	VPMAXUW      Y3, Y9, Y9
+	VPMINUW      Y7, Y10, Y3
+	VPMAXUW      Y7, Y10, Y10
+	VPMINUW      Y14, Y12, Y7
+	VPMAXUW      Y14, Y12, Y12
+	VPMINUW      Y10, Y1, Y14
+	VPMAXUW      Y10, Y1, Y1
+	VPMINUW      Y12, Y3, Y10
+	VPMAXUW      Y12, Y3, Y3
+	VPMINUW      Y14, Y9, Y12
+	VPMAXUW      Y14, Y9, Y9
+	VPMINUW      Y10, Y7, Y14
+	VPMAXUW      Y10, Y7, Y7
+	VPMINUW      Y12, Y3, Y10
+	VPMAXUW      Y12, Y3, Y3
+	VPMINUW      Y9, Y1, Y12
+	VPMAXUW      Y9, Y1, Y1
+	VPMINUW      Y5, Y13, Y9
+	VPMAXUW      Y5, Y13, Y13
+	VPMINUW      Y3, Y6, Y5
+	VPMAXUW      Y3, Y6, Y6
+	VPMINUW      Y5, Y13, Y3
+	VPMAXUW      Y5, Y13, Y13
+	VPMINUW      Y7, Y2, Y5
+	VPMAXUW      Y7, Y2, Y2
+	VPMINUW      Y1, Y4, Y7
+	VPMAXUW      Y1, Y4, Y4
+	VPMINUW      Y7, Y2, Y1
+	VPMAXUW      Y7, Y2, Y2
+	VPMINUW      Y5, Y3, Y7
+	VPMAXUW      Y5, Y3, Y3
+	VPMINUW      Y1, Y13, Y5
+	VPMAXUW      Y1, Y13, Y13
+	VPMINUW      Y2, Y6, Y1
+	VPMAXUW      Y2, Y6, Y6
+	VPMINUW      Y14, Y8, Y2
+	VPMAXUW      Y14, Y8, Y8
+	VPMINUW      Y12, Y11, Y14
+	VPMAXUW      Y12, Y11, Y11
+	VPMINUW      Y14, Y8, Y12
+	VPMAXUW      Y14, Y8, Y8
+	VPMINUW      Y10, Y15, Y14
+	VPMAXUW      Y10, Y15, Y15
+	VPMINUW      Y14, Y12, Y10
+	VPMAXUW      Y14, Y12, Y12
+	VPMINUW      Y15, Y8, Y14
+	VPMAXUW      Y15, Y8, Y8
+	VPMINUW      Y2, Y7, Y15
+	VPMAXUW      Y2, Y7, Y7
+	VPMINUW      Y10, Y3, Y2
+	VPMAXUW      Y10, Y3, Y3
+	VPMINUW      Y12, Y5, Y10
+	VPMAXUW      Y12, Y5, Y5
+	VPMINUW      Y14, Y13, Y12
+	VPMAXUW      Y14, Y13, Y13
+	VPMINUW      Y8, Y1, Y14
+	VPMAXUW      Y8, Y1, Y1
+	VPMINUW      Y11, Y6, Y8
+	VPMAXUW      Y11, Y6, Y6
+	VMOVDQU      2432(SI), Y11
+	VMOVDQU      Y12, 2464(SI)
+	VPMINUW      Y9, Y11, Y12
+	VPMAXUW      Y9, Y11, Y11
+	VMOVDQU      2400(SI), Y9
+	VMOVDQU      Y12, 2496(SI)
+	VPMINUW      Y13, Y9, Y12
+	VPMAXUW      Y13, Y9, Y9
+	VPMINUW      Y12, Y11, Y13
+	VPMAXUW      Y12, Y11, Y11
+	VMOVDQU      2368(SI), Y12
+	VMOVDQU      Y8, 2528(SI)
+	VPMINUW      Y3, Y12, Y8
+	VPMAXUW      Y3, Y12, Y12
+	VMOVDQU      2336(SI), Y3
+	VMOVDQU      Y2, 2560(SI)
+	VPMINUW      Y6, Y3, Y2
+	VPMAXUW      Y6, Y3, Y3
+	VPMINUW      Y2, Y12, Y6
+	VPMAXUW      Y2, Y12, Y12
+	VPMINUW      Y8, Y13, Y2
+	VPMAXUW      Y8, Y13, Y13
+	VPMINUW      Y6, Y11, Y8
+	VPMAXUW      Y6, Y11, Y11
+	VPMINUW      Y12, Y9, Y6
+	VPMAXUW      Y12, Y9, Y9
+	VMOVDQU      2304(SI), Y12
+	VMOVDQU      Y3, 2592(SI)
+	VPMINUW      Y7, Y12, Y3
+	VPMAXUW      Y7, Y12, Y12
+	VMOVDQU      2272(SI), Y7
+	VMOVDQU      Y4, 2624(SI)
+	VPMINUW      Y1, Y7, Y4
+	VPMAXUW      Y1, Y7, Y7
+	VPMINUW      Y4, Y12, Y1
+	VPMAXUW      Y4, Y12, Y12
+	VMOVDQU      2240(SI), Y4
+	VMOVDQU      Y10, 2656(SI)
+	VPMINUW      Y5, Y4, Y10
+	VPMAXUW      Y5, Y4, Y4
+	VPMINUW      Y10, Y1, Y5
+	VPMAXUW      Y10, Y1, Y1
+	VPMINUW      Y4, Y12, Y10
+	VPMAXUW      Y4, Y12, Y12
+	VPMINUW      Y3, Y2, Y4
+	VPMAXUW      Y3, Y2, Y2
+	VPMINUW      Y5, Y13, Y3
+	VPMAXUW      Y5, Y13, Y13
+	VPMINUW      Y1, Y8, Y5
+	VPMAXUW      Y1, Y8, Y8
+	VPMINUW      Y10, Y11, Y1
+	VPMAXUW      Y10, Y11, Y11
+	VPMINUW      Y12, Y6, Y10
+	VPMAXUW      Y12, Y6, Y6
+	VPMINUW      Y7, Y9, Y12
+	VPMAXUW      Y7, Y9, Y9
+	VMOVDQU      2208(SI), Y7
+	VMOVDQU      Y9, 2688(SI)
+	VPMINUW      Y15, Y7, Y9
+	VPMAXUW      Y15, Y7, Y7
+	VMOVDQU      2176(SI), Y15
+	VMOVDQU      Y12, 2720(SI)
+	VPMINUW      Y14, Y15, Y12
+	VPMAXUW      Y14, Y15, Y15
+	VPMINUW      Y12, Y7, Y14
+	VPMAXUW      Y12, Y7, Y7
+	VMOVDQU      2144(SI), Y12
+	VMOVDQU      Y6, 2752(SI)
+	VMOVDQU      2656(SI), Y6
+	VMOVDQU      Y10, 2784(SI)
+	VPMINUW      Y6, Y12, Y10
+	VPMAXUW      Y6, Y12, Y12
+	VMOVDQU      2112(SI), Y6
+	VMOVDQU      Y11, 2816(SI)
+	VMOVDQU      2624(SI), Y11
+	VMOVDQU      Y1, 2848(SI)
+	VPMINUW      Y11, Y6, Y1
+	VPMAXUW      Y11, Y6, Y6
+	VPMINUW      Y1, Y12, Y11
+	VPMAXUW      Y1, Y12, Y12
+	VPMINUW      Y10, Y14, Y1
+	VPMAXUW      Y10, Y14, Y14
+	VPMINUW      Y11, Y7, Y10
+	VPMAXUW      Y11, Y7, Y7
+	VPMINUW      Y12, Y15, Y11
+	VPMAXUW      Y12, Y15, Y15
+	VMOVDQU      2080(SI), Y12
+	VMOVDQU      Y6, 2880(SI)
+	VMOVDQU      2560(SI), Y6
+	VMOVDQU      Y8, 2912(SI)
+	VPMINUW      Y6, Y12, Y8
+	VPMAXUW      Y6, Y12, Y12
+	VMOVDQU      2048(SI), Y6
+	VMOVDQU      Y5, 2944(SI)
+	VMOVDQU      2528(SI), Y5
+	VMOVDQU      Y13, 2976(SI)
+	VPMINUW      Y5, Y6, Y13
+	VPMAXUW      Y5, Y6, Y6
+	VPMINUW      Y13, Y12, Y5
+	VPMAXUW      Y13, Y12, Y12
+	VMOVDQU      2016(SI), Y13
+	VMOVDQU      Y3, 3008(SI)
+	VMOVDQU      2464(SI), Y3
+	VMOVDQU      Y2, 3040(SI)
+	VPMINUW      Y3, Y13, Y2
+	VPMAXUW      Y3, Y13, Y13
+	VPMINUW      Y2, Y5, Y3
+	VPMAXUW      Y2, Y5, Y5
+	VPMINUW      Y13, Y12, Y2
+	VPMAXUW      Y13, Y12, Y12
+	VPMINUW      Y8, Y1, Y13
+	VPMAXUW      Y8, Y1, Y1
+	VPMINUW      Y3, Y14, Y8
+	VPMAXUW      Y3, Y14, Y14
+	VPMINUW      Y5, Y10, Y3
+	VPMAXUW      Y5, Y10, Y10
+	VPMINUW      Y2, Y7, Y5
+	VPMAXUW      Y2, Y7, Y7
+	VPMINUW      Y12, Y11, Y2
+	VPMAXUW      Y12, Y11, Y11
+	VPMINUW      Y6, Y15, Y12
+	VPMAXUW      Y6, Y15, Y15
+	VPMINUW      Y9, Y4, Y6
+	VPMAXUW      Y9, Y4, Y4
+	VMOVDQU      3040(SI), Y9
+	VMOVDQU      Y6, 3072(SI)
+	VPMINUW      Y13, Y9, Y6
+	VPMAXUW      Y13, Y9, Y9
+	VMOVDQU      3008(SI), Y13
+	VMOVDQU      Y6, 3104(SI)
+	VPMINUW      Y1, Y13, Y6
+	VPMAXUW      Y1, Y13, Y13
+	VMOVDQU      2976(SI), Y1
+	VMOVDQU      Y6, 3136(SI)
+	VPMINUW      Y8, Y1, Y6
+	VPMAXUW      Y8, Y1, Y1
+	VMOVDQU      2944(SI), Y8
+	VMOVDQU      Y6, 3168(SI)
+	VPMINUW      Y14, Y8, Y6
+	VPMAXUW      Y14, Y8, Y8
+	VMOVDQU      2912(SI), Y14
+	VMOVDQU      Y6, 3200(SI)
+	VPMINUW      Y3, Y14, Y6
+	VPMAXUW      Y3, Y14, Y14
+	VMOVDQU      2848(SI), Y3
+	VMOVDQU      Y6, 3232(SI)
+	VPMINUW      Y10, Y3, Y6
+	VPMAXUW      Y10, Y3, Y3
+	VMOVDQU      2816(SI), Y10
+	VMOVDQU      Y6, 3264(SI)
+	VPMINUW      Y5, Y10, Y6
+	VPMAXUW      Y5, Y10, Y10
+	VMOVDQU      2784(SI), Y5
+	VMOVDQU      Y6, 3296(SI)
+	VPMINUW      Y7, Y5, Y6
+	VPMAXUW      Y7, Y5, Y5
+	VMOVDQU      2752(SI), Y7
+	VMOVDQU      Y6, 3328(SI)
+	VPMINUW      Y2, Y7, Y6
+	VPMAXUW      Y2, Y7, Y7
+	VMOVDQU      2720(SI), Y2
+	VMOVDQU      Y6, 3360(SI)
+	VPMINUW      Y11, Y2, Y6
+	VPMAXUW      Y11, Y2, Y2
+	VMOVDQU      2688(SI), Y11
+	VMOVDQU      Y6, 3392(SI)
+	VPMINUW      Y12, Y11, Y6
+	VPMAXUW      Y12, Y11, Y11
+	VMOVDQU      2592(SI), Y12
+	VMOVDQU      Y6, 3424(SI)
+	VPMINUW      Y15, Y12, Y6
+	VPMAXUW      Y15, Y12, Y12
+	VMOVDQU      1984(SI), Y15
+	VMOVDQU      Y6, 3456(SI)
+	VMOVDQU      2496(SI), Y6
+	VPMAXUW      Y6, Y15, Y15
+	VPMAXUW      Y15, Y10, Y6
+	VMOVDQU      1952(SI), Y10
+	VPMAXUW      Y1, Y10, Y15
+	VPMINUW      Y15, Y11, Y10
+	VPMINUW      Y10, Y6, Y1
+	VMOVDQU      1920(SI), Y11
+	VPMAXUW      Y9, Y11, Y15
+	VPMINUW      Y15, Y7, Y6
+	VMOVDQU      1888(SI), Y10
+	VPMINUW      Y14, Y10, Y11
+	VPMAXUW      Y11, Y6, Y9
+	VPMINUW      Y9, Y1, Y7
+	VPMAXUW      Y9, Y1, Y15
+	VMOVDQU      1856(SI), Y10
+	VPMAXUW      Y4, Y10, Y14
+	VPMINUW      Y14, Y5, Y6
+	VPMAXUW      Y14, Y5, Y11
+	VMOVDQU      1824(SI), Y1
+	VPMINUW      Y8, Y1, Y9
+	VPMAXUW      Y8, Y1, Y10
+	VPMINUW      Y10, Y12, Y4
+	VPMAXUW      Y9, Y6, Y5
+	VPMINUW      Y4, Y11, Y14
+	VMOVDQU      1792(SI), Y1
+	VPMAXUW      Y13, Y1, Y8
+	VPMINUW      Y8, Y2, Y12
+	VPMINUW      Y12, Y3, Y10
+	VPMAXUW      Y12, Y3, Y6
+	VPMAXUW      Y10, Y5, Y9
+	VPMINUW      Y6, Y14, Y11
+	VPMINUW      Y9, Y7, Y4
+	VPMAXUW      Y9, Y7, Y1
+	VPMINUW      Y11, Y15, Y13
+	VPMAXUW      Y11, Y15, Y2
+	VMOVDQU      1760(SI), Y8
+	VMOVDQU      3072(SI), Y3
+	VPMAXUW      Y3, Y8, Y12
+	VMOVDQU      3328(SI), Y5
+	VPMINUW      Y12, Y5, Y10
+	VPMAXUW      Y12, Y5, Y14
+	VMOVDQU      1728(SI), Y6
+	VMOVDQU      3200(SI), Y7
+	VPMINUW      Y7, Y6, Y9
+	VPMAXUW      Y7, Y6, Y15
+	VMOVDQU      3456(SI), Y11
+	VPMINUW      Y15, Y11, Y8
+	VPMAXUW      Y9, Y10, Y3
+	VPMINUW      Y8, Y14, Y5
+	VMOVDQU      1696(SI), Y12
+	VMOVDQU      3136(SI), Y6
+	VPMAXUW      Y6, Y12, Y7
+	VMOVDQU      3392(SI), Y11
+	VPMINUW      Y7, Y11, Y15
+	VMOVDQU      1664(SI), Y10
+	VMOVDQU      3264(SI), Y9
+	VPMINUW      Y9, Y10, Y14
+	VPMINUW      Y14, Y15, Y8
+	VPMAXUW      Y14, Y15, Y12
+	VPMAXUW      Y8, Y3, Y6
+	VPMINUW      Y12, Y5, Y11
+	VPMAXUW      Y12, Y5, Y7
+	VMOVDQU      1632(SI), Y10
+	VMOVDQU      3104(SI), Y9
+	VPMAXUW      Y9, Y10, Y15
+	VMOVDQU      3360(SI), Y14
+	VPMINUW      Y15, Y14, Y3
+	VPMAXUW      Y15, Y14, Y8
+	VMOVDQU      1600(SI), Y5
+	VMOVDQU      3232(SI), Y12
+	VPMINUW      Y12, Y5, Y10
+	VPMAXUW      Y12, Y5, Y9
+	VMOVDQU      2880(SI), Y14
+	VPMINUW      Y9, Y14, Y15
+	VPMAXUW      Y10, Y3, Y5
+	VPMINUW      Y15, Y8, Y12
+	VMOVDQU      1568(SI), Y14
+	VMOVDQU      3168(SI), Y9
+	VPMAXUW      Y9, Y14, Y3
+	VMOVDQU      3424(SI), Y10
+	VPMINUW      Y3, Y10, Y8
+	VMOVDQU      3296(SI), Y15
+	VPMINUW      Y8, Y15, Y14
+	VPMAXUW      Y8, Y15, Y9
+	VPMINUW      Y14, Y5, Y10
+	VPMAXUW      Y14, Y5, Y3
+	VPMINUW      Y9, Y12, Y15
+	VPMAXUW      Y10, Y6, Y8
+	VPMINUW      Y3, Y11, Y5
+	VPMAXUW      Y3, Y11, Y14
+	VPMINUW      Y15, Y7, Y12
+	VPMINUW      Y8, Y4, Y9
+	VPMAXUW      Y8, Y4, Y6
+	VPMINUW      Y5, Y1, Y10
+	VPMAXUW      Y5, Y1, Y11
+	VPMINUW      Y14, Y13, Y3
+	VPMAXUW      Y14, Y13, Y7
+	VPMINUW      Y12, Y2, Y15
+	VPMAXUW      Y12, Y2, Y4
+	VMOVDQU      (SI), Y8
+	VMOVDQU      192(SI), Y1
+	VPMINUW      Y1, Y8, Y5
+	VPMAXUW      Y1, Y8, Y13
+	VMOVDQU      64(SI), Y14
+	VMOVDQU      96(SI), Y2
+	VPMINUW      Y2, Y14, Y12
+	VPMAXUW      Y2, Y14, Y8
+	VMOVDQU      128(SI), Y1
+	VMOVDQU      160(SI), Y14
+	VPMINUW      Y14, Y1, Y2
+	VPMAXUW      Y14, Y1, Y1
+	VPMINUW      Y12, Y5, Y14
+	VPMAXUW      Y12, Y5, Y5
+	VMOVDQU      32(SI), Y12
+	VMOVDQU      Y9, 3488(SI)
+	VPMINUW      Y2, Y12, Y9
+	VPMAXUW      Y2, Y12, Y12
+	VPMINUW      Y8, Y13, Y2
+	VPMAXUW      Y8, Y13, Y13
+	VPMINUW      Y9, Y14, Y8
+	VPMAXUW      Y9, Y14, Y14
+	VPMINUW      Y5, Y1, Y9
+	VPMAXUW      Y5, Y1, Y1
+	VPMINUW      Y2, Y12, Y5
+	VPMAXUW      Y2, Y12, Y12
+	VPMINUW      Y9, Y14, Y2
+	VPMAXUW      Y9, Y14, Y14
+	VPMINUW      Y12, Y13, Y9
+	VPMAXUW      Y12, Y13, Y13
+	VPMINUW      Y14, Y5, Y12
+	VPMAXUW      Y14, Y5, Y5
+	VPMINUW      Y9, Y1, Y14
+	VPMAXUW      Y9, Y1, Y1
+	VPMINUW      Y12, Y2, Y9
+	VPMAXUW      Y12, Y2, Y2
+	VPMINUW      Y14, Y5, Y12
+	VPMAXUW      Y14, Y5, Y5
+	VPMINUW      Y1, Y13, Y14
+	VPMAXUW      Y1, Y13, Y13
+	VPMAXUW      Y8, Y15, Y1
+	VPMINUW      Y1, Y4, Y15
+	VPMAXUW      Y9, Y7, Y8
+	VPMINUW      Y8, Y15, Y4
+	VPMAXUW      Y2, Y3, Y1
+	VPMINUW      Y1, Y4, Y7
+	VPMAXUW      Y12, Y11, Y9
+	VPMINUW      Y9, Y7, Y15
+	VPMAXUW      Y5, Y10, Y8
+	VPMINUW      Y8, Y15, Y3
+	VPMAXUW      Y14, Y6, Y2
+	VPMINUW      Y2, Y3, Y4
+	VMOVDQU      3488(SI), Y1
+	VPMAXUW      Y13, Y1, Y11
+	VPMINUW      Y11, Y4, Y12
+	VMOVDQU      Y12, (AX)(R8*1)
+	ADDQ         $0x00000008, DX
+	DECQ         DI
+	JNZ          vector
+	VZEROUPPER
+	RET
+
+// func weighValidShortsAVX2(dst *float32, row *byte, value float32, blocks int)
+// Requires: AVX, AVX2
+TEXT ·weighValidShortsAVX2(SB), NOSPLIT, $0-32
+	MOVQ         dst+0(FP), AX
+	MOVQ         row+8(FP), CX
+	VBROADCASTSS value+16(FP), Y0
+	VMOVDQU      oneAVX2<>+0(SB), Y1
+	MOVQ         blocks+24(FP), DX
+	TESTQ        DX, DX
+	JZ           blockDone
+
+block:
+	VPMOVSXWD (CX), Y2
+	VCVTDQ2PS Y2, Y2
+	VPERMPD   $0xd8, Y2, Y2
+	VCMPPS    $0x00, Y0, Y2, Y3
+	VCMPPS    $0x03, Y2, Y2, Y4
+	VPOR      Y4, Y3, Y3
+	VANDNPS   Y2, Y3, Y2
+	VANDNPS   Y1, Y3, Y3
+	VUNPCKLPS Y3, Y2, Y4
+	VUNPCKHPS Y3, Y2, Y2
+	VMOVDQU   Y4, (AX)
+	VMOVDQU   Y2, 32(AX)
+	ADDQ      $0x00000040, AX
+	ADDQ      $0x00000010, CX
+	DECQ      DX
+	JNZ       block
+
+blockDone:
+	VZEROUPPER
+	RET
+
+// func divideShortsAVX2(dst *byte, sums *float32, set *byte, blocks int, numbers *[6]float64, value float32, other float32)
+// Requires: AVX, AVX2
+TEXT ·divideShortsAVX2(SB), NOSPLIT, $0-48
+	MOVQ         dst+0(FP), AX
+	MOVQ         sums+8(FP), CX
+	MOVQ         set+16(FP), DX
+	MOVQ         numbers+32(FP), BX
+	VBROADCASTSD (BX), Y0
+	VBROADCASTSD 8(BX), Y1
+	VBROADCASTSD 16(BX), Y2
+	VBROADCASTSS value+40(FP), Y3
+	VBROADCASTSS other+44(FP), Y4
+	VMOVDQU      evenThenOddAVX2<>+0(SB), Y5
+	VMOVDQU      eightBitsAVX2<>+0(SB), Y6
+	MOVQ         blocks+24(FP), SI
+	TESTQ        SI, SI
+	JZ           blockDone
+
+block:
+	VPERMPS      (CX), Y5, Y7
+	VCVTPS2PD    X7, Y8
+	VEXTRACTF128 $0x01, Y7, X7
+	VCVTPS2PD    X7, Y9
+	VDIVPD       Y9, Y8, Y8
+	VMULPD       Y1, Y8, Y8
+	VADDPD       Y2, Y8, Y8
+	VBROADCASTSD 24(BX), Y10
+	VADDPD       Y10, Y8, Y8
+	VROUNDPD     $0x09, Y8, Y8
+	VBROADCASTSD 32(BX), Y10
+	VMAXPD       Y8, Y10, Y8
+	VBROADCASTSD 40(BX), Y10
+	VMINPD       Y8, Y10, Y8
+	VCMPPD       $0x0a, Y0, Y9, Y9
+	VORPD        Y9, Y8, Y8
+	VCVTPD2PSY   Y8, X7
+	VPERMPS      32(CX), Y5, Y8
+	VCVTPS2PD    X8, Y9
+	VEXTRACTF128 $0x01, Y8, X8
+	VCVTPS2PD    X8, Y8
+	VDIVPD       Y8, Y9, Y9
+	VMULPD       Y1, Y9, Y9
+	VADDPD       Y2, Y9, Y9
+	VBROADCASTSD 24(BX), Y10
+	VADDPD       Y10, Y9, Y9
+	VROUNDPD     $0x09, Y9, Y9
+	VBROADCASTSD 32(BX), Y10
+	VMAXPD       Y9, Y10, Y9
+	VBROADCASTSD 40(BX), Y10
+	VMINPD       Y9, Y10, Y9
+	VCMPPD       $0x0a, Y0, Y8, Y8
+	VORPD        Y8, Y9, Y9
+	VCVTPD2PSY   Y9, X8
+	VINSERTF128  $0x01, X8, Y7, Y7
+	VCMPPS       $0x00, Y3, Y7, Y8
+	VBLENDVPS    Y8, Y4, Y7, Y7
+	VCMPPS       $0x03, Y7, Y7, Y8
+	VBLENDVPS    Y8, Y3, Y7, Y7
+	VCVTPS2DQ    Y7, Y7
+	VPBROADCASTB (DX), Y8
+	VPAND        Y6, Y8, Y8
+	VPCMPEQD     Y6, Y8, Y8
+	VPMOVSXWD    (AX), Y9
+	VBLENDVPS    Y8, Y7, Y9, Y7
+	VEXTRACTI128 $0x01, Y7, X8
+	VPACKSSDW    X8, X7, X8
+	VMOVDQU      X8, (AX)
+	ADDQ         $0x00000001, DX
+	ADDQ         $0x00000040, CX
+	ADDQ         $0x00000010, AX
+	DECQ         SI
+	JNZ          block
+
+blockDone:
+	VZEROUPPER
+	RET
+
+// func medianOfValid3ShortsAVX2(dst *byte, rows *byte, starts *int, count int, step int, value *byte, scratch *byte)
+// Requires: AVX, AVX2
+TEXT ·medianOfValid3ShortsAVX2(SB), NOSPLIT, $0-56
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ starts+16(FP), DX
+	MOVQ step+32(FP), BX
+	MOVQ scratch+48(FP), SI
+	MOVQ count+24(FP), DI
+
+vector:
+	MOVQ         value+40(FP), R8
+	VPBROADCASTW (R8), Y0
+	VMOVDQU      leastShortsAVX2<>+0(SB), Y1
+	MOVQ         (DX), R8
+	MOVQ         (CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, (SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 32(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 64(SI)
+	ADDQ         BX, R9
+	MOVQ         24(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 96(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 128(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 160(SI)
+	ADDQ         BX, R9
+	MOVQ         48(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 192(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 224(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y0
+	VPBLENDVB    Y0, Y1, Y2, Y2
+	VPXOR        Y0, Y1, Y1
+	VMOVDQU      Y2, 256(SI)
+	ADDQ         BX, R9
+	VMOVDQU      96(SI), Y1
+	VMOVDQU      160(SI), Y2
+	VPMINSW      Y2, Y1, Y3
+	VPMAXSW      Y2, Y1, Y4
+	VMOVDQU      128(SI), Y5
+	VPMINSW      Y3, Y5, Y6
+	VPMAXSW      Y3, Y5, Y7
+	VPMINSW      Y7, Y4, Y8
+	VPMAXSW      Y7, Y4, Y9
+	VMOVDQU      192(SI), Y10
+	VMOVDQU      256(SI), Y11
+	VPMINSW      Y11, Y10, Y12
+	VPMAXSW      Y11, Y10, Y13
+	VMOVDQU      224(SI), Y14
+	VPMINSW      Y12, Y14, Y15
+	VPMAXSW      Y12, Y14, Y1
+	VPMINSW      Y1, Y13, Y2
+	VPMAXSW      Y1, Y13, Y5
+	VPMAXSW      Y15, Y6, Y3
+	VPMINSW      Y5, Y9, Y4
+	VPMINSW      Y4, Y3, Y7
+	VPMAXSW      Y4, Y3, Y10
+	VPMINSW      Y2, Y8, Y11
+	VPMAXSW      Y2, Y8, Y14
+	VPMINSW      Y11, Y7, Y12
+	VPMAXSW      Y11, Y7, Y13
+	VPMINSW      Y14, Y10, Y1
+	VPMAXSW      Y14, Y10, Y6
+	VMOVDQU      (SI), Y15
+	VMOVDQU      64(SI), Y9
+	VPMINSW      Y9, Y15, Y5
+	VPMAXSW      Y9, Y15, Y3
+	VMOVDQU      32(SI), Y4
+	VPMINSW      Y5, Y4, Y8
+	VPMAXSW      Y5, Y4, Y2
+	VPMINSW      Y2, Y3, Y7
+	VPMAXSW      Y2, Y3, Y11
+	VPMAXSW      Y8, Y1, Y10
+	VPMINSW      Y10, Y6, Y14
+	VPMAXSW      Y7, Y13, Y15
+	VPMINSW      Y15, Y14, Y9
+	VPMAXSW      Y11, Y12, Y4
+	VPMINSW      Y4, Y9, Y5
+	VMOVDQU      Y5, (AX)(R8*1)
+	ADDQ         $0x00000008, DX
+	DECQ         DI
+	JNZ          vector
+	VZEROUPPER
+	RET
+
+DATA leastShortsAVX2<>+0(SB)/1, $0x00
+DATA leastShortsAVX2<>+1(SB)/1, $0x80
+DATA leastShortsAVX2<>+2(SB)/1, $0x00
+DATA leastShortsAVX2<>+3(SB)/1, $0x80
+DATA leastShortsAVX2<>+4(SB)/1, $0x00
+DATA leastShortsAVX2<>+5(SB)/1, $0x80
+DATA leastShortsAVX2<>+6(SB)/1, $0x00
+DATA leastShortsAVX2<>+7(SB)/1, $0x80
+DATA leastShortsAVX2<>+8(SB)/1, $0x00
+DATA leastShortsAVX2<>+9(SB)/1, $0x80
+DATA leastShortsAVX2<>+10(SB)/1, $0x00
+DATA leastShortsAVX2<>+11(SB)/1, $0x80
+DATA leastShortsAVX2<>+12(SB)/1, $0x00
+DATA leastShortsAVX2<>+13(SB)/1, $0x80
+DATA leastShortsAVX2<>+14(SB)/1, $0x00
+DATA leastShortsAVX2<>+15(SB)/1, $0x80
+DATA leastShortsAVX2<>+16(SB)/1, $0x00
+DATA leastShortsAVX2<>+17(SB)/1, $0x80
+DATA leastShortsAVX2<>+18(SB)/1, $0x00
+DATA leastShortsAVX2<>+19(SB)/1, $0x80
+DATA leastShortsAVX2<>+20(SB)/1, $0x00
+DATA leastShortsAVX2<>+21(SB)/1, $0x80
+DATA leastShortsAVX2<>+22(SB)/1, $0x00
+DATA leastShortsAVX2<>+23(SB)/1, $0x80
+DATA leastShortsAVX2<>+24(SB)/1, $0x00
+DATA leastShortsAVX2<>+25(SB)/1, $0x80
+DATA leastShortsAVX2<>+26(SB)/1, $0x00
+DATA leastShortsAVX2<>+27(SB)/1, $0x80
+DATA leastShortsAVX2<>+28(SB)/1, $0x00
+DATA leastShortsAVX2<>+29(SB)/1, $0x80
+DATA leastShortsAVX2<>+30(SB)/1, $0x00
+DATA leastShortsAVX2<>+31(SB)/1, $0x80
+GLOBL leastShortsAVX2<>(SB), RODATA|NOPTR, $32
+
+// func medianOfValid5ShortsAVX2(dst *byte, rows *byte, starts *int, count int, step int, value *byte, scratch *byte)
+// Requires: AVX, AVX2
+TEXT ·medianOfValid5ShortsAVX2(SB), NOSPLIT, $0-56
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ starts+16(FP), DX
+	MOVQ step+32(FP), BX
+	MOVQ scratch+48(FP), SI
+	MOVQ count+24(FP), DI
+
+vector:
+	MOVQ         value+40(FP), R8
+	VPBROADCASTW (R8), Y0
+	VMOVDQU      leastShortsAVX2<>+0(SB), Y1
+	MOVQ         (DX), R8
+	MOVQ         (CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, (SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 32(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 64(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 96(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 128(SI)
+	ADDQ         BX, R9
+	MOVQ         24(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 160(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 192(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 224(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 256(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 288(SI)
+	ADDQ         BX, R9
+	MOVQ         48(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 320(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 352(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 384(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 416(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 448(SI)
+	ADDQ         BX, R9
+	MOVQ         72(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 480(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 512(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 544(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 576(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 608(SI)
+	ADDQ         BX, R9
+	MOVQ         96(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 640(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 672(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 704(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 736(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y0
+	VPBLENDVB    Y0, Y1, Y2, Y2
+	VPXOR        Y0, Y1, Y1
+	VMOVDQU      Y2, 768(SI)
+	ADDQ         BX, R9
+	VMOVDQU      160(SI), Y1
+	VMOVDQU      256(SI), Y2
+	VPMINSW      Y2, Y1, Y3
+	VPMAXSW      Y2, Y1, Y4
+	VMOVDQU      192(SI), Y5
+	VMOVDQU      288(SI), Y6
+	VPMINSW      Y6, Y5, Y7
+	VPMAXSW      Y6, Y5, Y8
+	VMOVDQU      224(SI), Y9
+	VPMINSW      Y3, Y9, Y10
+	VPMAXSW      Y3, Y9, Y11
+	VPMINSW      Y7, Y4, Y12
+	VPMAXSW      Y7, Y4, Y13
+	VPMINSW      Y12, Y10, Y14
+	VPMAXSW      Y12, Y10, Y15
+	VPMINSW      Y11, Y8, Y1
+	VPMAXSW      Y11, Y8, Y2
+	VPMINSW      Y1, Y15, Y5
+	VPMAXSW      Y1, Y15, Y6
+	VPMINSW      Y2, Y13, Y9
+	VPMAXSW      Y2, Y13, Y3
+	VPMINSW      Y9, Y6, Y4
+	VPMAXSW      Y9, Y6, Y7
+	VMOVDQU      320(SI), Y10
+	VMOVDQU      416(SI), Y12
+	VPMINSW      Y12, Y10, Y8
+	VPMAXSW      Y12, Y10, Y11
+	VMOVDQU      352(SI), Y15
+	VMOVDQU      448(SI), Y1
+	VPMINSW      Y1, Y15, Y13
+	VPMAXSW      Y1, Y15, Y2
+	VMOVDQU      384(SI), Y6
+	VPMINSW      Y8, Y6, Y9
+	VPMAXSW      Y8, Y6, Y10
+	VPMINSW      Y13, Y11, Y12
+	VPMAXSW      Y13, Y11, Y15
+	VPMINSW      Y12, Y9, Y1
+	VPMAXSW      Y12, Y9, Y6
+	VPMINSW      Y10, Y2, Y8
+	VPMAXSW      Y10, Y2, Y11
+	VPMINSW      Y8, Y6, Y13
+	VPMAXSW      Y8, Y6, Y9
+	VPMINSW      Y11, Y15, Y12
+	VPMAXSW      Y11, Y15, Y2
+	VPMINSW      Y12, Y9, Y10
+	VPMAXSW      Y12, Y9, Y6
+	VPMINSW      Y1, Y14, Y8
+	VPMAXSW      Y1, Y14, Y15
+	VPMINSW      Y2, Y3, Y11
+	VPMAXSW      Y2, Y3, Y9
+	VPMINSW      Y11, Y15, Y12
+	VPMAXSW      Y11, Y15, Y14
+	VPMINSW      Y10, Y4, Y1
+	VPMAXSW      Y10, Y4, Y3
+	VPMINSW      Y1, Y12, Y2
+	VPMAXSW      Y1, Y12, Y15
+	VPMINSW      Y3, Y14, Y11
+	VPMAXSW      Y3, Y14, Y4
+	VPMINSW      Y13, Y5, Y10
+	VPMAXSW      Y13, Y5, Y12
+	VPMINSW      Y6, Y7, Y1
+	VPMAXSW      Y6, Y7, Y14
+	VPMINSW      Y1, Y12, Y3
+	VPMAXSW      Y1, Y12, Y5
+	VPMINSW      Y10, Y2, Y13
+	VPMAXSW      Y10, Y2, Y7
+	VPMINSW      Y3, Y15, Y6
+	VPMAXSW      Y3, Y15, Y12
+	VPMINSW      Y5, Y11, Y1
+	VPMAXSW      Y5, Y11, Y2
+	VPMINSW      Y14, Y4, Y10
+	VPMAXSW      Y14, Y4, Y15
+	VMOVDQU      480(SI), Y3
+	VMOVDQU      576(SI), Y11
+	VPMINSW      Y11, Y3, Y5
+	VPMAXSW      Y11, Y3, Y4
+	VMOVDQU      512(SI), Y14
+	VMOVDQU      608(SI), Y3
+	VPMINSW      Y3, Y14, Y11
+	VPMAXSW      Y3, Y14, Y14
+	VMOVDQU      544(SI), Y3
+	VMOVDQU      Y10, 800(SI)
+	VPMINSW      Y5, Y3, Y10
+	VPMAXSW      Y5, Y3, Y3
+	VPMINSW      Y11, Y4, Y5
+	VPMAXSW      Y11, Y4, Y4
+	VPMINSW      Y5, Y10, Y11
+	VPMAXSW      Y5, Y10, Y10
+	VPMINSW      Y3, Y14, Y5
+	VPMAXSW      Y3, Y14, Y14
+	VPMINSW      Y5, Y10, Y3
+	VPMAXSW      Y5, Y10, Y10
+	VPMINSW      Y14, Y4, Y5
+	VPMAXSW      Y14, Y4, Y4
+	VPMINSW      Y5, Y10, Y14
+	VPMAXSW      Y5, Y10, Y10
+	VMOVDQU      640(SI), Y5
+	VMOVDQU      Y6, 832(SI)
+	VMOVDQU      736(SI), Y6
+	VMOVDQU      Y1, 864(SI)
+	VPMINSW      Y6, Y5, Y1
+	VPMAXSW      Y6, Y5, Y5
+	VMOVDQU      672(SI), Y6
+	VMOVDQU      Y9, 896(SI)
+	VMOVDQU      768(SI), Y9
+	VMOVDQU      Y13, 928(SI)
+	VPMINSW      Y9, Y6, Y13
+	VPMAXSW      Y9, Y6, Y6
+	VMOVDQU      704(SI), Y9
+	VMOVDQU      Y2, 960(SI)
+	VPMINSW      Y1, Y9, Y2
+	VPMAXSW      Y1, Y9, Y9
+	VPMINSW      Y13, Y5, Y1
+	VPMAXSW      Y13, Y5, Y5
+	VPMINSW      Y1, Y2, Y13
+	VPMAXSW      Y1, Y2, Y2
+	VPMINSW      Y9, Y6, Y1
+	VPMAXSW      Y9, Y6, Y6
+	VPMINSW      Y1, Y2, Y9
+	VPMAXSW      Y1, Y2, Y2
+	VPMINSW      Y6, Y5, Y1
+	VPMAXSW      Y6, Y5, Y5
+	VPMINSW      Y1, Y2, Y6
+	VPMAXSW      Y1, Y2, Y2
+	VPMINSW      Y13, Y11, Y1
+	VPMAXSW      Y13, Y11, Y11
+	VPMINSW      Y5, Y4, Y13
+	VPMAXSW      Y5, Y4, Y4
+	VPMINSW      Y13, Y11, Y5
+	VPMAXSW      Y13, Y11, Y11
+	VPMINSW      Y6, Y14, Y13
+	VPMAXSW      Y6, Y14, Y14
+	VPMINSW      Y13, Y5, Y6
+	VPMAXSW      Y13, Y5, Y5
+	VPMINSW      Y14, Y11, Y13
+	VPMAXSW      Y14, Y11, Y11
+	VPMINSW      Y9, Y3, Y14
+	VPMAXSW      Y9, Y3, Y3
+	VPMINSW      Y2, Y10, Y9
+	VPMAXSW      Y2, Y10, Y10
+	VPMINSW      Y9, Y3, Y2
+	VPMAXSW      Y9, Y3, Y3
+	VPMINSW      Y14, Y6, Y9
+	VPMAXSW      Y14, Y6, Y6
+	VPMINSW      Y2, Y5, Y14
+	VPMAXSW      Y2, Y5, Y5
+	VPMINSW      Y3, Y13, Y2
+	VPMAXSW      Y3, Y13, Y13
+	VPMINSW      Y10, Y11, Y3
+	VPMAXSW      Y10, Y11, Y11
+	VPMAXSW      Y1, Y8, Y10
+	VPMINSW      Y11, Y15, Y8
+	VPMINSW      Y8, Y10, Y1
+	VPMAXSW      Y8, Y10, Y15
+	VPMINSW      Y5, Y12, Y11
+	VPMAXSW      Y5, Y12, Y10
+	VPMAXSW      Y11, Y1, Y8
+	VPMINSW      Y10, Y15, Y12
+	VPMAXSW      Y6, Y7, Y5
+	VMOVDQU      960(SI), Y1
+	VPMINSW      Y13, Y1, Y11
+	VPMINSW      Y11, Y5, Y15
+	VPMAXSW      Y11, Y5, Y10
+	VPMAXSW      Y15, Y8, Y7
+	VPMINSW      Y10, Y12, Y6
+	VPMAXSW      Y10, Y12, Y1
+	VMOVDQU      928(SI), Y13
+	VPMAXSW      Y9, Y13, Y5
+	VMOVDQU      896(SI), Y11
+	VPMINSW      Y4, Y11, Y8
+	VPMINSW      Y8, Y5, Y15
+	VPMAXSW      Y8, Y5, Y12
+	VMOVDQU      864(SI), Y10
+	VPMINSW      Y2, Y10, Y13
+	VPMAXSW      Y2, Y10, Y9
+	VPMAXSW      Y13, Y15, Y11
+	VPMINSW      Y9, Y12, Y4
+	VMOVDQU      832(SI), Y5
+	VPMAXSW      Y14, Y5, Y8
+	VMOVDQU      800(SI), Y10
+	VPMINSW      Y3, Y10, Y2
+	VPMINSW      Y2, Y8, Y15
+	VPMAXSW      Y2, Y8, Y13
+	VPMINSW      Y15, Y11, Y12
+	VPMAXSW      Y15, Y11, Y9
+	VPMINSW      Y13, Y4, Y5
+	VPMINSW      Y12, Y7, Y14
+	VPMAXSW      Y12, Y7, Y10
+	VPMINSW      Y9, Y6, Y3
+	VPMAXSW      Y9, Y6, Y8
+	VPMINSW      Y5, Y1, Y2
+	VPMAXSW      Y5, Y1, Y11
+	VMOVDQU      (SI), Y15
+	VMOVDQU      96(SI), Y4
+	VPMINSW      Y4, Y15, Y13
+	VPMAXSW      Y4, Y15, Y7
+	VMOVDQU      32(SI), Y12
+	VMOVDQU      128(SI), Y6
+	VPMINSW      Y6, Y12, Y9
+	VPMAXSW      Y6, Y12, Y1
+	VMOVDQU      64(SI), Y5
+	VPMINSW      Y13, Y5, Y15
+	VPMAXSW      Y13, Y5, Y4
+	VPMINSW      Y9, Y7, Y12
+	VPMAXSW      Y9, Y7, Y6
+	VPMINSW      Y12, Y15, Y5
+	VPMAXSW      Y12, Y15, Y13
+	VPMINSW      Y4, Y1, Y7
+	VPMAXSW      Y4, Y1, Y9
+	VPMINSW      Y7, Y13, Y15
+	VPMAXSW      Y7, Y13, Y12
+	VPMINSW      Y9, Y6, Y1
+	VPMAXSW      Y9, Y6, Y4
+	VPMINSW      Y1, Y12, Y13
+	VPMAXSW      Y1, Y12, Y7
+	VPMAXSW      Y5, Y2, Y6
+	VPMINSW      Y6, Y11, Y9
+	VPMAXSW      Y15, Y8, Y12
+	VPMINSW      Y12, Y9, Y1
+	VPMAXSW      Y13, Y3, Y2
+	VPMINSW      Y2, Y1, Y5
+	VPMAXSW      Y7, Y10, Y11
+	VPMINSW      Y11, Y5, Y6
+	VPMAXSW      Y4, Y14, Y8
+	VPMINSW      Y8, Y6, Y15
+	VMOVDQU      Y15, (AX)(R8*1)
+	ADDQ         $0x00000008, DX
+	DECQ         DI
+	JNZ          vector
+	VZEROUPPER
+	RET
+
+// func medianOfValid7ShortsAVX2(dst *byte, rows *byte, starts *int, count int, step int, value *byte, scratch *byte)
+// Requires: AVX, AVX2
+TEXT ·medianOfValid7ShortsAVX2(SB), NOSPLIT, $0-56
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ starts+16(FP), DX
+	MOVQ step+32(FP), BX
+	MOVQ scratch+48(FP), SI
+	MOVQ count+24(FP), DI
+
+vector:
+	MOVQ         value+40(FP), R8
+	VPBROADCASTW (R8), Y0
+	VMOVDQU      leastShortsAVX2<>+0(SB), Y1
+	MOVQ         (DX), R8
+	MOVQ         (CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, (SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 32(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 64(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 96(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 128(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 160(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 192(SI)
+	ADDQ         BX, R9
+	MOVQ         24(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 224(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 256(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 288(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 320(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 352(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 384(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 416(SI)
+	ADDQ         BX, R9
+	MOVQ         48(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 448(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 480(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 512(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 544(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 576(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 608(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 640(SI)
+	ADDQ         BX, R9
+	MOVQ         72(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 672(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 704(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 736(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 768(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 800(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 832(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 864(SI)
+	ADDQ         BX, R9
+	MOVQ         96(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 896(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 928(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 960(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 992(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1024(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1056(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1088(SI)
+	ADDQ         BX, R9
+	MOVQ         120(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1120(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1152(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1184(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1216(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1248(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1280(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1312(SI)
+	ADDQ         BX, R9
+	MOVQ         144(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1344(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1376(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1408(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1440(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1472(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y3
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1504(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VPCMPEQW     Y2, Y0, Y0
+	VPBLENDVB    Y0, Y1, Y2, Y2
+	VPXOR        Y0, Y1, Y1
+	VMOVDQU      Y2, 1536(SI)
+	ADDQ         BX, R9
+	VMOVDQU      224(SI), Y1
+	VMOVDQU      416(SI), Y2
+	VPMINSW      Y2, Y1, Y3
+	VPMAXSW      Y2, Y1, Y4
+	VMOVDQU      288(SI), Y5
+	VMOVDQU      320(SI), Y6
+	VPMINSW      Y6, Y5, Y7
+	VPMAXSW      Y6, Y5, Y8
+	VMOVDQU      352(SI), Y9
+	VMOVDQU      384(SI), Y10
+	VPMINSW      Y10, Y9, Y11
+	VPMAXSW      Y10, Y9, Y12
+	VPMINSW      Y7, Y3, Y13
+	VPMAXSW      Y7, Y3, Y14
+	VMOVDQU      256(SI), Y15
+	VPMINSW      Y11, Y15, Y1
+	VPMAXSW      Y11, Y15, Y2
+	VPMINSW      Y8, Y4, Y5
+	VPMAXSW      Y8, Y4, Y6
+	VPMINSW      Y1, Y13, Y9
+	VPMAXSW      Y1, Y13, Y10
+	VPMINSW      Y14, Y12, Y3
+	VPMAXSW      Y14, Y12, Y7
+	VPMINSW      Y5, Y2, Y15
+	VPMAXSW      Y5, Y2, Y11
+	VPMINSW      Y3, Y10, Y4
+	VPMAXSW      Y3, Y10, Y8
+	VPMINSW      Y11, Y6, Y13
+	VPMAXSW      Y11, Y6, Y1
+	VPMINSW      Y8, Y15, Y12
+	VPMAXSW      Y8, Y15, Y14
+	VPMINSW      Y13, Y7, Y2
+	VPMAXSW      Y13, Y7, Y5
+	VPMINSW      Y12, Y4, Y10
+	VPMAXSW      Y12, Y4, Y3
+	VPMINSW      Y2, Y14, Y6
+	VPMAXSW      Y2, Y14, Y11
+	VPMINSW      Y5, Y1, Y15
+	VPMAXSW      Y5, Y1, Y8
+	VMOVDQU      448(SI), Y7
+	VMOVDQU      640(SI), Y13
+	VPMINSW      Y13, Y7, Y4
+	VPMAXSW      Y13, Y7, Y12
+	VMOVDQU      512(SI), Y14
+	VMOVDQU      544(SI), Y2
+	VPMINSW      Y2, Y14, Y1
+	VPMAXSW      Y2, Y14, Y5
+	VMOVDQU      576(SI), Y7
+	VMOVDQU      608(SI), Y13
+	VPMINSW      Y13, Y7, Y14
+	VPMAXSW      Y13, Y7, Y2
+	VPMINSW      Y1, Y4, Y7
+	VPMAXSW      Y1, Y4, Y13
+	VMOVDQU      480(SI), Y4
+	VPMINSW      Y14, Y4, Y1
+	VPMAXSW      Y14, Y4, Y4
+	VPMINSW      Y5, Y12, Y14
+	VPMAXSW      Y5, Y12, Y12
+	VPMINSW      Y1, Y7, Y5
+	VPMAXSW      Y1, Y7, Y7
+	VPMINSW      Y13, Y2, Y1
+	VPMAXSW      Y13, Y2, Y2
+	VPMINSW      Y14, Y4, Y13
+	VPMAXSW      Y14, Y4, Y4
+	VPMINSW      Y1, Y7, Y14
+	VPMAXSW      Y1, Y7, Y7
+	VPMINSW      Y4, Y12, Y1
+	VPMAXSW      Y4, Y12, Y12
+	VPMINSW      Y7, Y13, Y4
+	VPMAXSW      Y7, Y13, Y13
+	VPMINSW      Y1, Y2, Y7
+	VPMAXSW      Y1, Y2, Y2
+	VPMINSW      Y4, Y14, Y1
+	VPMAXSW      Y4, Y14, Y14
+	VPMINSW      Y7, Y13, Y4
+	VPMAXSW      Y7, Y13, Y13
+	VPMINSW      Y2, Y12, Y7
+	VPMAXSW      Y2, Y12, Y12
+	VPMINSW      Y5, Y9, Y2
+	VPMAXSW      Y5, Y9, Y9
+	VPMINSW      Y13, Y11, Y5
+	VPMAXSW      Y13, Y11, Y11
+	VPMINSW      Y5, Y9, Y13
+	VPMAXSW      Y5, Y9, Y9
+	VPMINSW      Y14, Y3, Y5
+	VPMAXSW      Y14, Y3, Y3
+	VPMINSW      Y12, Y8, Y14
+	VPMAXSW      Y12, Y8, Y8
+	VPMINSW      Y14, Y3, Y12
+	VPMAXSW      Y14, Y3, Y3
+	VPMINSW      Y5, Y13, Y14
+	VPMAXSW      Y5, Y13, Y13
+	VPMINSW      Y12, Y9, Y5
+	VPMAXSW      Y12, Y9, Y9
+	VPMINSW      Y3, Y11, Y12
+	VPMAXSW      Y3, Y11, Y11
+	VPMINSW      Y1, Y10, Y3
+	VPMAXSW      Y1, Y10, Y10
+	VPMINSW      Y7, Y15, Y1
+	VPMAXSW      Y7, Y15, Y15
+	VPMINSW      Y1, Y10, Y7
+	VPMAXSW      Y1, Y10, Y10
+	VPMINSW      Y4, Y6, Y1
+	VPMAXSW      Y4, Y6, Y6
+	VPMINSW      Y1, Y7, Y4
+	VPMAXSW      Y1, Y7, Y7
+	VPMINSW      Y6, Y10, Y1
+	VPMAXSW      Y6, Y10, Y10
+	VPMINSW      Y3, Y14, Y6
+	VPMAXSW      Y3, Y14, Y14
+	VPMINSW      Y4, Y13, Y3
+	VPMAXSW      Y4, Y13, Y13
+	VPMINSW      Y7, Y5, Y4
+	VPMAXSW      Y7, Y5, Y5
+	VPMINSW      Y1, Y9, Y7
+	VPMAXSW      Y1, Y9, Y9
+	VPMINSW      Y10, Y12, Y1
+	VPMAXSW      Y10, Y12, Y12
+	VPMINSW      Y15, Y11, Y10
+	VPMAXSW      Y15, Y11, Y11
+	VMOVDQU      672(SI), Y15
+	VMOVDQU      Y7, 1568(SI)
+	VMOVDQU      864(SI), Y7
+	VMOVDQU      Y10, 1600(SI)
+	VPMINSW      Y7, Y15, Y10
+	VPMAXSW      Y7, Y15, Y15
+	VMOVDQU      736(SI), Y7
+	VMOVDQU      Y3, 1632(SI)
+	VMOVDQU      768(SI), Y3
+	VMOVDQU      Y8, 1664(SI)
+	VPMINSW      Y3, Y7, Y8
+	VPMAXSW      Y3, Y7, Y7
+	VMOVDQU      800(SI), Y3
+	VMOVDQU      Y4, 1696(SI)
+	VMOVDQU      832(SI), Y4
+	VMOVDQU      Y1, 1728(SI)
+	VPMINSW      Y4, Y3, Y1
+	VPMAXSW      Y4, Y3, Y3
+	VPMINSW      Y8, Y10, Y4
+	VPMAXSW      Y8, Y10, Y10
+	VMOVDQU      704(SI), Y8
+	VMOVDQU      Y6, 1760(SI)
+	VPMINSW      Y1, Y8, Y6
+	VPMAXSW      Y1, Y8, Y8
+	VPMINSW      Y7, Y15, Y1
+	VPMAXSW      Y7, Y15, Y15
+	VPMINSW      Y6, Y4, Y7
+	VPMAXSW      Y6, Y4, Y4
+	VPMINSW      Y10, Y3, Y6
+	VPMAXSW      Y10, Y3, Y3
+	VPMINSW      Y1, Y8, Y10
+	VPMAXSW      Y1, Y8, Y8
+	VPMINSW      Y6, Y4, Y1
+	VPMAXSW      Y6, Y4, Y4
+	VPMINSW      Y8, Y15, Y6
+	VPMAXSW      Y8, Y15, Y15
+	VPMINSW      Y4, Y10, Y8
+	VPMAXSW      Y4, Y10, Y10
+	VPMINSW      Y6, Y3, Y4
+	VPMAXSW      Y6, Y3, Y3
+	VPMINSW      Y8, Y1, Y6
+	VPMAXSW      Y8, Y1, Y1
+	VPMINSW      Y4, Y10, Y8
+	VPMAXSW      Y4, Y10, Y10
+	VPMINSW      Y3, Y15, Y4
+	VPMAXSW      Y3, Y15, Y15
+	VMOVDQU      896(SI), Y3
+	VMOVDQU      Y5, 1792(SI)
+	VMOVDQU      1088(SI), Y5
+	VMOVDQU      Y12, 1824(SI)
+	VPMINSW      Y5, Y3, Y12
+	VPMAXSW      Y5, Y3, Y3
+	VMOVDQU      960(SI), Y5
+	VMOVDQU      Y14, 1856(SI)
+	VMOVDQU      992(SI), Y14
+	VMOVDQU      Y11, 1888(SI)
+	VPMINSW      Y14, Y5, Y11
+	VPMAXSW      Y14, Y5, Y5
+	VMOVDQU      1024(SI), Y14
+	VMOVDQU      Y13, 1920(SI)
+	VMOVDQU      1056(SI), Y13
+	VMOVDQU      Y9, 1952(SI)
+	VPMINSW      Y13, Y14, Y9
+	VPMAXSW      Y13, Y14, Y14
+	VPMINSW      Y11, Y12, Y13
+	VPMAXSW      Y11, Y12, Y12
+	VMOVDQU      928(SI), Y11
+	VMOVDQU      Y2, 1984(SI)
+	VPMINSW      Y9, Y11, Y2
+	VPMAXSW      Y9, Y11, Y11
+	VPMINSW      Y5, Y3, Y9
+	VPMAXSW      Y5, Y3, Y3
+	VPMINSW      Y2, Y13, Y5
+	VPMAXSW      Y2, Y13, Y13
+	VPMINSW      Y12, Y14, Y2
+	VPMAXSW      Y12, Y14, Y14
+	VPMINSW      Y9, Y11, Y12
+	VPMAXSW      Y9, Y11, Y11
+	VPMINSW      Y2, Y13, Y9
+	VPMAXSW      Y2, Y13, Y13
+	VPMINSW      Y11, Y3, Y2
+	VPMAXSW      Y11, Y3, Y3
+	VPMINSW      Y13, Y12, Y11
+	VPMAXSW      Y13, Y12, Y12
+	VPMINSW      Y2, Y14, Y13
+	VPMAXSW      Y2, Y14, Y14
+	VPMINSW      Y11, Y9, Y2
+	VPMAXSW      Y11, Y9, Y9
+	VPMINSW      Y13, Y12, Y11
+	VPMAXSW      Y13, Y12, Y12
+	VPMINSW      Y14, Y3, Y13
+	VPMAXSW      Y14, Y3, Y3
+	VPMINSW      Y5, Y7, Y14
+	VPMAXSW      Y5, Y7, Y7
+	VPMINSW      Y12, Y10, Y5
+	VPMAXSW      Y12, Y10, Y10
+	VPMINSW      Y5, Y7, Y12
+	VPMAXSW      Y5, Y7, Y7
+	VPMINSW      Y9, Y1, Y5
+	VPMAXSW      Y9, Y1, Y1
+	VPMINSW      Y3, Y15, Y9
+	VPMAXSW      Y3, Y15, Y15
+	VPMINSW      Y9, Y1, Y3
+	VPMAXSW      Y9, Y1, Y1
+	VPMINSW      Y5, Y12, Y9
+	VPMAXSW      Y5, Y12, Y12
+	VPMINSW      Y3, Y7, Y5
+	VPMAXSW      Y3, Y7, Y7
+	VPMINSW      Y1, Y10, Y3
+	VPMAXSW      Y1, Y10, Y10
+	VPMINSW      Y2, Y6, Y1
+	VPMAXSW      Y2, Y6, Y6
+	VPMINSW      Y13, Y4, Y2
+	VPMAXSW      Y13, Y4, Y4
+	VPMINSW      Y2, Y6, Y13
+	VPMAXSW      Y2, Y6, Y6
+	VPMINSW      Y11, Y8, Y2
+	VPMAXSW      Y11, Y8, Y8
+	VPMINSW      Y2, Y13, Y11
+	VPMAXSW      Y2, Y13, Y13
+	VPMINSW      Y8, Y6, Y2
+	VPMAXSW      Y8, Y6, Y6
+	VPMINSW      Y1, Y9, Y8
+	VPMAXSW      Y1, Y9, Y9
+	VPMINSW      Y11, Y12, Y1
+	VPMAXSW      Y11, Y12, Y12
+	VPMINSW      Y13, Y5, Y11
+	VPMAXSW      Y13, Y5, Y5
+	VPMINSW      Y2, Y7, Y13
+	VPMAXSW      Y2, Y7, Y7
+	VPMINSW      Y6, Y3, Y2
+	VPMAXSW      Y6, Y3, Y3
+	VPMINSW      Y4, Y10, Y6
+	VPMAXSW      Y4, Y10, Y10
+	VMOVDQU      1120(SI), Y4
+	VMOVDQU      Y13, 2016(SI)
+	VMOVDQU      1312(SI), Y13
+	VMOVDQU      Y6, 2048(SI)
+	VPMINSW      Y13, Y4, Y6
+	VPMAXSW      Y13, Y4, Y4
+	VMOVDQU      1184(SI), Y13
+	VMOVDQU      Y1, 2080(SI)
+	VMOVDQU      1216(SI), Y1
+	VMOVDQU      Y15, 2112(SI)
+	VPMINSW      Y1, Y13, Y15
+	VPMAXSW      Y1, Y13, Y13
+	VMOVDQU      1248(SI), Y1
+	VMOVDQU      Y11, 2144(SI)
+	VMOVDQU      1280(SI), Y11
+	VMOVDQU      Y2, 2176(SI)
+	VPMINSW      Y11, Y1, Y2
+	VPMAXSW      Y11, Y1, Y1
+	VPMINSW      Y15, Y6, Y11
+	VPMAXSW      Y15, Y6, Y6
+	VMOVDQU      1152(SI), Y15
+	VMOVDQU      Y8, 2208(SI)
+	VPMINSW      Y2, Y15, Y8
+	VPMAXSW      Y2, Y15, Y15
+	VPMINSW      Y13, Y4, Y2
+	VPMAXSW      Y13, Y4, Y4
+	VPMINSW      Y8, Y11, Y13
+	VPMAXSW      Y8, Y11, Y11
+	VPMINSW      Y6, Y1, Y8
+	VPMAXSW      Y6, Y1, Y1
+	VPMINSW      Y2, Y15, Y6
+	VPMAXSW      Y2, Y15, Y15
+	VPMINSW      Y8, Y11, Y2
+	VPMAXSW      Y8, Y11, Y11
+	VPMINSW      Y15, Y4, Y8
+	VPMAXSW      Y15, Y4, Y4
+	VPMINSW      Y11, Y6, Y15
+	VPMAXSW      Y11, Y6, Y6
+	VPMINSW      Y8, Y1, Y11
+	VPMAXSW      Y8, Y1, Y1
+	VPMINSW      Y15, Y2, Y8
+	VPMAXSW      Y15, Y2, Y2
+	VPMINSW      Y11, Y6, Y15
+	VPMAXSW      Y11, Y6, Y6
+	VPMINSW      Y1, Y4, Y11
+	VPMAXSW      Y1, Y4, Y4
+	VMOVDQU      1344(SI), Y1
+	VMOVDQU      Y5, 2240(SI)
+	VMOVDQU      1536(SI), Y5
+	VMOVDQU      Y3, 2272(SI)
+	VPMINSW      Y5, Y1, Y3
+	VPMAXSW      Y5, Y1, Y1
+	VMOVDQU      1408(SI), Y5
+	VMOVDQU      Y9, 2304(SI)
+	VMOVDQU      1440(SI), Y9
+	VMOVDQU      Y10, 2336(SI)
+	VPMINSW      Y9, Y5, Y10
+	VPMAXSW      Y9, Y5, Y5
+	VMOVDQU      1472(SI), Y9
+	VMOVDQU      Y12, 2368(SI)
+	VMOVDQU      1504(SI), Y12
+	VMOVDQU      Y7, 2400(SI)
+	VPMINSW      Y12, Y9, Y7
+	VPMAXSW      Y12, Y9, Y9
+	VPMINSW      Y10, Y3, Y12
+	VPMAXSW      Y10, Y3, Y3
+	VMOVDQU      1376(SI), Y10
+	VMOVDQU      Y14, 2432(SI)
+	VPMINSW      Y7, Y10, Y14
+	VPMAXSW      Y7, Y10, Y10
+	VPMINSW      Y5, Y1, Y7
+	VPMAXSW      Y5, Y1, Y1
+	VPMINSW      Y14, Y12, Y5
+	VPMAXSW      Y14, Y12, Y12
+	VPMINSW      Y3, Y9, Y14
+	VPMAXSW      Y3, Y9, Y9
+	VPMINSW      Y7, Y10, Y3
+	VPMAXSW      Y7, Y10, Y10
+	VPMINSW      Y14, Y12, Y7
+	VPMAXSW      Y14, Y12, Y12
+	VPMINSW      Y10, Y1, Y14
+	VPMAXSW      Y10, Y1, Y1
+	VPMINSW      Y12, Y3, Y10
+	VPMAXSW      Y12, Y3, Y3
+	VPMINSW      Y14, Y9, Y12
+	VPMAXSW      Y14, Y9, Y9
+	VPMINSW      Y10, Y7, Y14
+	VPMAXSW      Y10, Y7, Y7
+	VPMINSW      Y12, Y3, Y10
+	VPMAXSW      Y12, Y3, Y3
+	VPMINSW      Y9, Y1, Y12
+	VPMAXSW      Y9, Y1, Y1
+	VPMINSW      Y5, Y13, Y9
+	VPMAXSW      Y5, Y13, Y13
+	VPMINSW      Y3, Y6, Y5
+	VPMAXSW      Y3, Y6, Y6
+	VPMINSW      Y5, Y13, Y3
+	VPMAXSW      Y5, Y13, Y13
+	VPMINSW      Y7, Y2, Y5
+	VPMAXSW      Y7, Y2, Y2
+	VPMINSW      Y1, Y4, Y7
+	VPMAXSW      Y1, Y4, Y4
+	VPMINSW      Y7, Y2, Y1
+	VPMAXSW      Y7, Y2, Y2
+	VPMINSW      Y5, Y3, Y7
+	VPMAXSW      Y5, Y3, Y3
+	VPMINSW      Y1, Y13, Y5
+	VPMAXSW      Y1, Y13, Y13
+	VPMINSW      Y2, Y6, Y1
+	VPMAXSW      Y2, Y6, Y6
+	VPMINSW      Y14, Y8, Y2
+	VPMAXSW      Y14, Y8, Y8
+	VPMINSW      Y12, Y11, Y14
+	VPMAXSW      Y12, Y11, Y11
+	VPMINSW      Y14, Y8, Y12
+	VPMAXSW      Y14, Y8, Y8
+	VPMINSW      Y10, Y15, Y14
+	VPMAXSW      Y10, Y15, Y15
+	VPMINSW      Y14, Y12, Y10
+	VPMAXSW      Y14, Y12, Y12
+	VPMINSW      Y15, Y8, Y14
+	VPMAXSW      Y15, Y8, Y8
+	VPMINSW      Y2, Y7, Y15
+	VPMAXSW      Y2, Y7, Y7
+	VPMINSW      Y10, Y3, Y2
+	VPMAXSW      Y10, Y3, Y3
+	VPMINSW      Y12, Y5, Y10
+	VPMAXSW      Y12, Y5, Y5
+	VPMINSW      Y14, Y13, Y12
+	VPMAXSW      Y14, Y13, Y13
+	VPMINSW      Y8, Y1, Y14
+	VPMAXSW      Y8, Y1, Y1
+	VPMINSW      Y11, Y6, Y8
+	VPMAXSW      Y11, Y6, Y6
+	VMOVDQU      2432(SI), Y11
+	VMOVDQU      Y12, 2464(SI)
+	VPMINSW      Y9, Y11, Y12
+	VPMAXSW      Y9, Y11, Y11
+	VMOVDQU      2400(SI), Y9
+	VMOVDQU      Y12, 2496(SI)
+	VPMINSW      Y13, Y9, Y12
+	VPMAXSW      Y13, Y9, Y9
+	VPMINSW      Y12, Y11, Y13
+	VPMAXSW      Y12, Y11, Y11
+	VMOVDQU      2368(SI), Y12
+	VMOVDQU      Y8, 2528(SI)
+	VPMINSW      Y3, Y12, Y8
+	VPMAXSW      Y3, Y12, Y12
+	VMOVDQU      2336(SI), Y3
+	VMOVDQU      Y2, 2560(SI)
+	VPMINSW      Y6, Y3, Y2
+	VPMAXSW      Y6, Y3, Y3
+	VPMINSW      Y2, Y12, Y6
+	VPMAXSW      Y2, Y12, Y12
+	VPMINSW      Y8, Y13, Y2
+	VPMAXSW      Y8, Y13, Y13
+	VPMINSW      Y6, Y11, Y8
+	VPMAXSW      Y6, Y11, Y11
+	VPMINSW      Y12, Y9, Y6
+	VPMAXSW      Y12, Y9, Y9
+	VMOVDQU      2304(SI), Y12
+	VMOVDQU      Y3, 2592(SI)
+	VPMINSW      Y7, Y12, Y3
+	VPMAXSW      Y7, Y12, Y12
+	VMOVDQU      2272(SI), Y7
+	VMOVDQU      Y4, 2624(SI)
+	VPMINSW      Y1, Y7, Y4
+	VPMAXSW      Y1, Y7, Y7
+	VPMINSW      Y4, Y12, Y1
+	VPMAXSW      Y4, Y12, Y12
+	VMOVDQU      2240(SI), Y4
+	VMOVDQU      Y10, 2656(SI)
+	VPMINSW      Y5, Y4, Y10
+	VPMAXSW      Y5, Y4, Y4
+	VPMINSW      Y10, Y1, Y5
+	VPMAXSW      Y10, Y1, Y1
+	VPMINSW      Y4, Y12, Y10
+	VPMAXSW      Y4, Y12, Y12
+	VPMINSW      Y3, Y2, Y4
+	VPMAXSW      Y3, Y2, Y2
+	VPMINSW      Y5, Y13, Y3
+	VPMAXSW      Y5, Y13, Y13
+	VPMINSW      Y1, Y8, Y5
+	VPMAXSW      Y1, Y8, Y8
+	VPMINSW      Y10, Y11, Y1
+	VPMAXSW      Y10, Y11, Y11
+	VPMINSW      Y12, Y6, Y10
+	VPMAXSW      Y12, Y6, Y6
+	VPMINSW      Y7, Y9, Y12
+	VPMAXSW      Y7, Y9, Y9
+	VMOVDQU      2208(SI), Y7
+	VMOVDQU      Y9, 2688(SI)
+	VPMINSW      Y15, Y7, Y9
+	VPMAXSW      Y15, Y7, Y7
+	VMOVDQU      2176(SI), Y15
+	VMOVDQU      Y12, 2720(SI)
+	VPMINSW      Y14, Y15, Y12
+	VPMAXSW      Y14, Y15, Y15
+	VPMINSW      Y12, Y7, Y14
+	VPMAXSW      Y12, Y7, Y7
+	VMOVDQU      2144(SI), Y12
+	VMOVDQU      Y6, 2752(SI)
+	VMOVDQU      2656(SI), Y6
+	VMOVDQU      Y10, 2784(SI)
+	VPMINSW      Y6, Y12, Y10
+	VPMAXSW      Y6, Y12, Y12
+	VMOVDQU      2112(SI), Y6
+	VMOVDQU      Y11, 2816(SI)
+	VMOVDQU      2624(SI), Y11
+	VMOVDQU      Y1, 2848(SI)
+	VPMINSW      Y11, Y6, Y1
+	VPMAXSW      Y11, Y6, Y6
+	VPMINSW      Y1, Y12, Y11
+	VPMAXSW      Y1, Y12, Y12
+	VPMINSW      Y10, Y14, Y1
+	VPMAXSW      Y10, Y14, Y14
+	VPMINSW      Y11, Y7, Y10
+	VPMAXSW      Y11, Y7, Y7
+	VPMINSW      Y12, Y15, Y11
+	VPMAXSW      Y12, Y15, Y15
+	VMOVDQU      2080(SI), Y12
+	VMOVDQU      Y6, 2880(SI)
+	VMOVDQU      2560(SI), Y6
+	VMOVDQU      Y8, 2912(SI)
+	VPMINSW      Y6, Y12, Y8
+	VPMAXSW      Y6, Y12, Y12
+	VMOVDQU      2048(SI), Y6
+	VMOVDQU      Y5, 2944(SI)
+	VMOVDQU      2528(SI), Y5
+	VMOVDQU      Y13, 2976(SI)
+	VPMINSW      Y5, Y6, Y13
+	VPMAXSW      Y5, Y6, Y6
+	VPMINSW      Y13, Y12, Y5
+	VPMAXSW      Y13, Y12, Y12
+	VMOVDQU      2016(SI), Y13
+	VMOVDQU      Y3, 3008(SI)
+	VMOVDQU      2464(SI), Y3
+	VMOVDQU      Y2, 3040(SI)
+	VPMINSW      Y3, Y13, Y2
+	VPMAXSW      Y3, Y13, Y13
+	VPMINSW      Y2, Y5, Y3
+	VPMAXSW      Y2, Y5, Y5
+	VPMINSW      Y13, Y12, Y2
+	VPMAXSW      Y13, Y12, Y12
+	VPMINSW      Y8, Y1, Y13
+	VPMAXSW      Y8, Y1, Y1
+	VPMINSW      Y3, Y14, Y8
+	VPMAXSW      Y3, Y14, Y14
+	VPMINSW      Y5, Y10, Y3
+	VPMAXSW      Y5, Y10, Y10
+	VPMINSW      Y2, Y7, Y5
+	VPMAXSW      Y2, Y7, Y7
+	VPMINSW      Y12, Y11, Y2
+	VPMAXSW      Y12, Y11, Y11
+	VPMINSW      Y6, Y15, Y12
+	VPMAXSW      Y6, Y15, Y15
+	VPMINSW      Y9, Y4, Y6
+	VPMAXSW      Y9, Y4, Y4
+	VMOVDQU      3040(SI), Y9
+	VMOVDQU      Y6, 3072(SI)
+	VPMINSW      Y13, Y9, Y6
+	VPMAXSW      Y13, Y9, Y9
+	VMOVDQU      3008(SI), Y13
+	VMOVDQU      Y6, 3104(SI)
+	VPMINSW      Y1, Y13, Y6
+	VPMAXSW      Y1, Y13, Y13
+	VMOVDQU      2976(SI), Y1
+	VMOVDQU      Y6, 3136(SI)
+	VPMINSW      Y8, Y1, Y6
+	VPMAXSW      Y8, Y1, Y1
+	VMOVDQU      2944(SI), Y8
+	VMOVDQU      Y6, 3168(SI)
+	VPMINSW      Y14, Y8, Y6
+	VPMAXSW      Y14, Y8, Y8
+	VMOVDQU      2912(SI), Y14
+	VMOVDQU      Y6, 3200(SI)
+	VPMINSW      Y3, Y14, Y6
+	VPMAXSW      Y3, Y14, Y14
+	VMOVDQU      2848(SI), Y3
+	VMOVDQU      Y6, 3232(SI)
+	VPMINSW      Y10, Y3, Y6
+	VPMAXSW      Y10, Y3, Y3
+	VMOVDQU      2816(SI), Y10
+	VMOVDQU      Y6, 3264(SI)
+	VPMINSW      Y5, Y10, Y6
+	VPMAXSW      Y5, Y10, Y10
+	VMOVDQU      2784(SI), Y5
+	VMOVDQU      Y6, 3296(SI)
+	VPMINSW      Y7, Y5, Y6
+	VPMAXSW      Y7, Y5, Y5
+	VMOVDQU      2752(SI), Y7
+	VMOVDQU      Y6, 3328(SI)
+	VPMINSW      Y2, Y7, Y6
+	VPMAXSW      Y2, Y7, Y7
+	VMOVDQU      2720(SI), Y2
+	VMOVDQU      Y6, 3360(SI)
+	VPMINSW      Y11, Y2, Y6
+	VPMAXSW      Y11, Y2, Y2
+	VMOVDQU      2688(SI), Y11
+	VMOVDQU      Y6, 3392(SI)
+	VPMINSW      Y12, Y11, Y6
+	VPMAXSW      Y12, Y11, Y11
+	VMOVDQU      2592(SI), Y12
+	VMOVDQU      Y6, 3424(SI)
+	VPMINSW      Y15, Y12, Y6
+	VPMAXSW      Y15, Y12, Y12
+	VMOVDQU      1984(SI), Y15
+	VMOVDQU      Y6, 3456(SI)
+	VMOVDQU      2496(SI), Y6
+	VPMAXSW      Y6, Y15, Y15
+	VPMAXSW      Y15, Y10, Y6
+	VMOVDQU      1952(SI), Y10
+	VPMAXSW      Y1, Y10, Y15
+	VPMINSW      Y15, Y11, Y10
+	VPMINSW      Y10, Y6, Y1
+	VMOVDQU      1920(SI), Y11
+	VPMAXSW      Y9, Y11, Y15
+	VPMINSW      Y15, Y7, Y6
+	VMOVDQU      1888(SI), Y10
+	VPMINSW      Y14, Y10, Y11
+	VPMAXSW      Y11, Y6, Y9
+	VPMINSW      Y9, Y1, Y7
+	VPMAXSW      Y9, Y1, Y15
+	VMOVDQU      1856(SI), Y10
+	VPMAXSW      Y4, Y10, Y14
+	VPMINSW      Y14, Y5, Y6
+	VPMAXSW      Y14, Y5, Y11
+	VMOVDQU      1824(SI), Y1
+	VPMINSW      Y8, Y1, Y9
+	VPMAXSW      Y8, Y1, Y10
+	VPMINSW      Y10, Y12, Y4
+	VPMAXSW      Y9, Y6, Y5
+	VPMINSW      Y4, Y11, Y14
+	VMOVDQU      1792(SI), Y1
+	VPMAXSW      Y13, Y1, Y8
+	VPMINSW      Y8, Y2, Y12
+	VPMINSW      Y12, Y3, Y10
+	VPMAXSW      Y12, Y3, Y6
+	VPMAXSW      Y10, Y5, Y9
+	VPMINSW      Y6, Y14, Y11
+	VPMINSW      Y9, Y7, Y4
+	VPMAXSW      Y9, Y7, Y1
+	VPMINSW      Y11, Y15, Y13
+	VPMAXSW      Y11, Y15, Y2
+	VMOVDQU      1760(SI), Y8
+	VMOVDQU      3072(SI), Y3
+	VPMAXSW      Y3, Y8, Y12
+	VMOVDQU      3328(SI), Y5
+	VPMINSW      Y12, Y5, Y10
+	VPMAXSW      Y12, Y5, Y14
+	VMOVDQU      1728(SI), Y6
+	VMOVDQU      3200(SI), Y7
+	VPMINSW      Y7, Y6, Y9
+	VPMAXSW      Y7, Y6, Y15
+	VMOVDQU      3456(SI), Y11
+	VPMINSW      Y15, Y11, Y8
+	VPMAXSW      Y9, Y10, Y3
+	VPMINSW      Y8, Y14, Y5
+	VMOVDQU      1696(SI), Y12
+	VMOVDQU      3136(SI), Y6
+	VPMAXSW      Y6, Y12, Y7
+	VMOVDQU      3392(SI), Y11
+	VPMINSW      Y7, Y11, Y15
+	VMOVDQU      1664(SI), Y10
+	VMOVDQU      3264(SI), Y9
+	VPMINSW      Y9, Y10, Y14
+	VPMINSW      Y14, Y15, Y8
+	VPMAXSW      Y14, Y15, Y12
+	VPMAXSW      Y8, Y3, Y6
+	VPMINSW      Y12, Y5, Y11
+	VPMAXSW      Y12, Y5, Y7
+	VMOVDQU      1632(SI), Y10
+	VMOVDQU      3104(SI), Y9
+	VPMAXSW      Y9, Y10, Y15
+	VMOVDQU      3360(SI), Y14
+	VPMINSW      Y15, Y14, Y3
+	VPMAXSW      Y15, Y14, Y8
+	VMOVDQU      1600(SI), Y5
+	VMOVDQU      3232(SI), Y12
+	VPMINSW      Y12, Y5, Y10
+	VPMAXSW      Y12, Y5, Y9
+	VMOVDQU      2880(SI), Y14
+	VPMINSW      Y9, Y14, Y15
+	VPMAXSW      Y10, Y3, Y5
+	VPMINSW      Y15, Y8, Y12
+	VMOVDQU      1568(SI), Y14
+	VMOVDQU      3168(SI), Y9
+	VPMAXSW      Y9, Y14, Y3
+	VMOVDQU      3424(SI), Y10
+	VPMINSW      Y3, Y10, Y8
+	VMOVDQU      3296(SI), Y15
+	VPMINSW      Y8, Y15, Y14
+	VPMAXSW      Y8, Y15, Y9
+	VPMINSW      Y14, Y5, Y10
+	VPMAXSW      Y14, Y5, Y3
+	VPMINSW      Y9, Y12, Y15
+	VPMAXSW      Y10, Y6, Y8
+	VPMINSW      Y3, Y11, Y5
+	VPMAXSW      Y3, Y11, Y14
+	VPMINSW      Y15, Y7, Y12
+	VPMINSW      Y8, Y4, Y9
+	VPMAXSW      Y8, Y4, Y6
+	VPMINSW      Y5, Y1, Y10
+	VPMAXSW      Y5, Y1, Y11
+	VPMINSW      Y14, Y13, Y3
+	VPMAXSW      Y14, Y13, Y7
+	VPMINSW      Y12, Y2, Y15
+	VPMAXSW      Y12, Y2, Y4
+	VMOVDQU      (SI), Y8
+	VMOVDQU      192(SI), Y1
+	VPMINSW      Y1, Y8, Y5
+	VPMAXSW      Y1, Y8, Y13
+	VMOVDQU      64(SI), Y14
+	VMOVDQU      96(SI), Y2
+	VPMINSW      Y2, Y14, Y12
+	VPMAXSW      Y2, Y14, Y8
+	VMOVDQU      128(SI), Y1
+	VMOVDQU      160(SI), Y14
+	VPMINSW      Y14, Y1, Y2
+	VPMAXSW      Y14, Y1, Y1
+	VPMINSW      Y12, Y5, Y14
+	VPMAXSW      Y12, Y5, Y5
+	VMOVDQU      32(SI), Y12
+	VMOVDQU      Y9, 3488(SI)
+	VPMINSW      Y2, Y12, Y9
+	VPMAXSW      Y2, Y12, Y12
+	VPMINSW      Y8, Y13, Y2
+	VPMAXSW      Y8, Y13, Y13
+	VPMINSW      Y9, Y14, Y8
+	VPMAXSW      Y9, Y14, Y14
+	VPMINSW      Y5, Y1, Y9
+	VPMAXSW      Y5, Y1, Y1
+	VPMINSW      Y2, Y12, Y5
+	VPMAXSW      Y2, Y12, Y12
+	VPMINSW      Y9, Y14, Y2
+	VPMAXSW      Y9, Y14, Y14
+	VPMINSW      Y12, Y13, Y9
+	VPMAXSW      Y12, Y13, Y13
+	VPMINSW      Y14, Y5, Y12
+	VPMAXSW      Y14, Y5, Y5
+	VPMINSW      Y9, Y1, Y14
+	VPMAXSW      Y9, Y1, Y1
+	VPMINSW      Y12, Y2, Y9
+	VPMAXSW      Y12, Y2, Y2
+	VPMINSW      Y14, Y5, Y12
+	VPMAXSW      Y14, Y5, Y5
+	VPMINSW      Y1, Y13, Y14
+	VPMAXSW      Y1, Y13, Y13
+	VPMAXSW      Y8, Y15, Y1
+	VPMINSW      Y1, Y4, Y15
+	VPMAXSW      Y9, Y7, Y8
+	VPMINSW      Y8, Y15, Y4
+	VPMAXSW      Y2, Y3, Y1
+	VPMINSW      Y1, Y4, Y7
+	VPMAXSW      Y12, Y11, Y9
+	VPMINSW      Y9, Y7, Y15
+	VPMAXSW      Y5, Y10, Y8
+	VPMINSW      Y8, Y15, Y3
+	VPMAXSW      Y14, Y6, Y2
+	VPMINSW      Y2, Y3, Y4
+	VMOVDQU      3488(SI), Y1
+	VPMAXSW      Y13, Y1, Y11
+	VPMINSW      Y11, Y4, Y12
+	VMOVDQU      Y12, (AX)(R8*1)
+	ADDQ         $0x00000008, DX
+	DECQ         DI
+	JNZ          vector
+	VZEROUPPER
+	RET
+
 // func findFloatsAVX2(row *byte, value *byte, n int) int
 // Requires: AVX, AVX2
 TEXT ·findFloatsAVX2(SB), NOSPLIT, $0-32
 	MOVQ         row+0(FP), AX
-	VPXOR        Y1, Y1, Y1
 	MOVQ         value+8(FP), CX
 	VPBROADCASTD (CX), Y0
+	VPXOR        Y1, Y1, Y1
 	VPCMPEQB     Y1, Y1, Y2
 	MOVQ         n+16(FP), CX
 	XORQ         DX, DX
@@ -94,11 +5475,11 @@ TEXT ·findFloatsAVX2(SB), NOSPLIT, $0-32
 
 span:
 	VMOVDQU (AX)(DX*1), Y3
-	VCMPPS  $0x03, Y3, Y3, Y4
-	VCMPPS  $0x00, Y3, Y0, Y3
-	VORPS   Y4, Y3, Y3
-	VPOR    Y3, Y1, Y1
-	VPAND   Y3, Y2, Y2
+	VCMPPS  $0x00, Y0, Y3, Y4
+	VCMPPS  $0x03, Y3, Y3, Y3
+	VPOR    Y3, Y4, Y4
+	VPOR    Y4, Y1, Y1
+	VPAND   Y4, Y2, Y2
 	CMPQ    DX, CX
 	JGE     done
 	ADDQ    $0x00000020, DX
@@ -117,5 +5498,2197 @@ done:
 	SETNE     DL
 	LEAQ      (CX)(DX*2), CX
 	MOVQ      CX, ret+24(FP)
+	VZEROUPPER
+	RET
+
+// func markFloatsAVX2(set *uint64, row *byte, value *byte, blocks int)
+// Requires: AVX, AVX2
+TEXT ·markFloatsAVX2(SB), NOSPLIT, $0-32
+	MOVQ         set+0(FP), AX
+	MOVQ         row+8(FP), CX
+	MOVQ         value+16(FP), DX
+	VPBROADCASTD (DX), Y0
+	VMOVDQU      packedDwordsAVX2<>+0(SB), Y1
+	MOVQ         blocks+24(FP), DX
+	TESTQ        DX, DX
+	JZ           blockDone
+
+block:
+	VMOVDQU   (CX), Y2
+	VCMPPS    $0x00, Y0, Y2, Y3
+	VCMPPS    $0x03, Y2, Y2, Y2
+	VPOR      Y2, Y3, Y3
+	VMOVDQU   32(CX), Y2
+	VCMPPS    $0x00, Y0, Y2, Y4
+	VCMPPS    $0x03, Y2, Y2, Y2
+	VPOR      Y2, Y4, Y4
+	VMOVDQU   64(CX), Y2
+	VCMPPS    $0x00, Y0, Y2, Y5
+	VCMPPS    $0x03, Y2, Y2, Y2
+	VPOR      Y2, Y5, Y5
+	VMOVDQU   96(CX), Y2
+	VCMPPS    $0x00, Y0, Y2, Y6
+	VCMPPS    $0x03, Y2, Y2, Y2
+	VPOR      Y2, Y6, Y6
+	VPACKSSDW Y4, Y3, Y3
+	VPACKSSDW Y6, Y5, Y5
+	VPACKSSWB Y5, Y3, Y3
+	VPERMD    Y3, Y1, Y3
+	VPMOVMSKB Y3, BX
+	MOVL      BX, (AX)
+	ADDQ      $0x00000004, AX
+	ADDQ      $0x00000080, CX
+	DECQ      DX
+	JNZ       block
+
+blockDone:
+	VZEROUPPER
+	RET
+
+// func replaceFloatsAVX2(dst *byte, src *byte, tested *byte, value *byte, forValue *byte, forNaN *byte, vectors int)
+// Requires: AVX, AVX2
+TEXT ·replaceFloatsAVX2(SB), NOSPLIT, $0-56
+	MOVQ         dst+0(FP), AX
+	MOVQ         src+8(FP), CX
+	MOVQ         tested+16(FP), DX
+	MOVQ         value+24(FP), BX
+	VPBROADCASTD (BX), Y0
+	MOVQ         forValue+32(FP), BX
+	VPBROADCASTD (BX), Y1
+	MOVQ         forNaN+40(FP), BX
+	VPBROADCASTD (BX), Y2
+	MOVQ         vectors+48(FP), BX
+	TESTQ        BX, BX
+	JZ           vectorDone
+
+vector:
+	VMOVDQU   (CX), Y3
+	VMOVDQU   (DX), Y4
+	VCMPPS    $0x00, Y0, Y4, Y5
+	VPBLENDVB Y5, Y1, Y3, Y3
+	VCMPPS    $0x03, Y4, Y4, Y4
+	VPBLENDVB Y4, Y2, Y3, Y3
+	VMOVDQU   Y3, (AX)
+	ADDQ      $0x00000020, AX
+	ADDQ      $0x00000020, CX
+	ADDQ      $0x00000020, DX
+	DECQ      BX
+	JNZ       vector
+
+vectorDone:
+	VZEROUPPER
+	RET
+
+// func weighValidFloatsAVX2(dst *float32, row *byte, value float32, blocks int)
+// Requires: AVX, AVX2
+TEXT ·weighValidFloatsAVX2(SB), NOSPLIT, $0-32
+	MOVQ         dst+0(FP), AX
+	MOVQ         row+8(FP), CX
+	VBROADCASTSS value+16(FP), Y0
+	VMOVDQU      oneAVX2<>+0(SB), Y1
+	MOVQ         blocks+24(FP), DX
+	TESTQ        DX, DX
+	JZ           blockDone
+
+block:
+	VMOVDQU   (CX), Y2
+	VPERMPD   $0xd8, Y2, Y2
+	VCMPPS    $0x00, Y0, Y2, Y3
+	VCMPPS    $0x03, Y2, Y2, Y4
+	VPOR      Y4, Y3, Y3
+	VANDNPS   Y2, Y3, Y2
+	VANDNPS   Y1, Y3, Y3
+	VUNPCKLPS Y3, Y2, Y4
+	VUNPCKHPS Y3, Y2, Y2
+	VMOVDQU   Y4, (AX)
+	VMOVDQU   Y2, 32(AX)
+	ADDQ      $0x00000040, AX
+	ADDQ      $0x00000020, CX
+	DECQ      DX
+	JNZ       block
+
+blockDone:
+	VZEROUPPER
+	RET
+
+// func divideFloatsAVX2(dst *byte, sums *float32, set *byte, blocks int, numbers *[6]float64, value float32, other float32)
+// Requires: AVX, AVX2
+TEXT ·divideFloatsAVX2(SB), NOSPLIT, $0-48
+	MOVQ         dst+0(FP), AX
+	MOVQ         sums+8(FP), CX
+	MOVQ         set+16(FP), DX
+	MOVQ         numbers+32(FP), BX
+	VBROADCASTSD (BX), Y0
+	VBROADCASTSD 8(BX), Y1
+	VBROADCASTSD 16(BX), Y2
+	VBROADCASTSS value+40(FP), Y3
+	VBROADCASTSS other+44(FP), Y4
+	VMOVDQU      evenThenOddAVX2<>+0(SB), Y5
+	VMOVDQU      eightBitsAVX2<>+0(SB), Y6
+	MOVQ         blocks+24(FP), BX
+	TESTQ        BX, BX
+	JZ           blockDone
+
+block:
+	VPERMPS      (CX), Y5, Y7
+	VCVTPS2PD    X7, Y8
+	VEXTRACTF128 $0x01, Y7, X7
+	VCVTPS2PD    X7, Y9
+	VDIVPD       Y9, Y8, Y8
+	VMULPD       Y1, Y8, Y8
+	VADDPD       Y2, Y8, Y8
+	VCMPPD       $0x0a, Y0, Y9, Y9
+	VORPD        Y9, Y8, Y8
+	VCVTPD2PSY   Y8, X7
+	VPERMPS      32(CX), Y5, Y8
+	VCVTPS2PD    X8, Y9
+	VEXTRACTF128 $0x01, Y8, X8
+	VCVTPS2PD    X8, Y8
+	VDIVPD       Y8, Y9, Y9
+	VMULPD       Y1, Y9, Y9
+	VADDPD       Y2, Y9, Y9
+	VCMPPD       $0x0a, Y0, Y8, Y8
+	VORPD        Y8, Y9, Y9
+	VCVTPD2PSY   Y9, X8
+	VINSERTF128  $0x01, X8, Y7, Y7
+	VCMPPS       $0x00, Y3, Y7, Y8
+	VBLENDVPS    Y8, Y4, Y7, Y7
+	VCMPPS       $0x03, Y7, Y7, Y8
+	VBLENDVPS    Y8, Y3, Y7, Y7
+	VPBROADCASTB (DX), Y8
+	VPAND        Y6, Y8, Y8
+	VPCMPEQD     Y6, Y8, Y8
+	VMOVDQU      (AX), Y9
+	VBLENDVPS    Y8, Y7, Y9, Y7
+	VMOVDQU      Y7, (AX)
+	ADDQ         $0x00000001, DX
+	ADDQ         $0x00000040, CX
+	ADDQ         $0x00000020, AX
+	DECQ         BX
+	JNZ          block
+
+blockDone:
+	VZEROUPPER
+	RET
+
+// func medianOfValid3FloatsAVX2(dst *byte, rows *byte, starts *int, count int, step int, value *byte, scratch *byte)
+// Requires: AVX, AVX2
+TEXT ·medianOfValid3FloatsAVX2(SB), NOSPLIT, $0-56
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ starts+16(FP), DX
+	MOVQ step+32(FP), BX
+	MOVQ scratch+48(FP), SI
+	MOVQ count+24(FP), DI
+
+vector:
+	MOVQ         value+40(FP), R8
+	VPBROADCASTD (R8), Y0
+	VMOVDQU      leastFloatsAVX2<>+0(SB), Y1
+	MOVQ         (DX), R8
+	MOVQ         (CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, (SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 32(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 64(SI)
+	ADDQ         BX, R9
+	MOVQ         24(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 96(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 128(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 160(SI)
+	ADDQ         BX, R9
+	MOVQ         48(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 192(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 224(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y0
+	VCMPPS       $0x03, Y2, Y2, Y3
+	VPOR         Y3, Y0, Y0
+	VPSRAD       $0x1f, Y2, Y3
+	VPSRLD       $0x01, Y3, Y3
+	VPXOR        Y3, Y2, Y2
+	VPBLENDVB    Y0, Y1, Y2, Y2
+	VPXOR        Y0, Y1, Y1
+	VMOVDQU      Y2, 256(SI)
+	ADDQ         BX, R9
+	VMOVDQU      96(SI), Y1
+	VMOVDQU      160(SI), Y2
+	VPMINSD      Y2, Y1, Y3
+	VPMAXSD      Y2, Y1, Y4
+	VMOVDQU      128(SI), Y5
+	VPMINSD      Y3, Y5, Y6
+	VPMAXSD      Y3, Y5, Y7
+	VPMINSD      Y7, Y4, Y8
+	VPMAXSD      Y7, Y4, Y9
+	VMOVDQU      192(SI), Y10
+	VMOVDQU      256(SI), Y11
+	VPMINSD      Y11, Y10, Y12
+	VPMAXSD      Y11, Y10, Y13
+	VMOVDQU      224(SI), Y14
+	VPMINSD      Y12, Y14, Y15
+	VPMAXSD      Y12, Y14, Y1
+	VPMINSD      Y1, Y13, Y2
+	VPMAXSD      Y1, Y13, Y5
+	VPMAXSD      Y15, Y6, Y3
+	VPMINSD      Y5, Y9, Y4
+	VPMINSD      Y4, Y3, Y7
+	VPMAXSD      Y4, Y3, Y10
+	VPMINSD      Y2, Y8, Y11
+	VPMAXSD      Y2, Y8, Y14
+	VPMINSD      Y11, Y7, Y12
+	VPMAXSD      Y11, Y7, Y13
+	VPMINSD      Y14, Y10, Y1
+	VPMAXSD      Y14, Y10, Y6
+	VMOVDQU      (SI), Y15
+	VMOVDQU      64(SI), Y9
+	VPMINSD      Y9, Y15, Y5
+	VPMAXSD      Y9, Y15, Y3
+	VMOVDQU      32(SI), Y4
+	VPMINSD      Y5, Y4, Y8
+	VPMAXSD      Y5, Y4, Y2
+	VPMINSD      Y2, Y3, Y7
+	VPMAXSD      Y2, Y3, Y11
+	VPMAXSD      Y8, Y1, Y10
+	VPMINSD      Y10, Y6, Y14
+	VPMAXSD      Y7, Y13, Y15
+	VPMINSD      Y15, Y14, Y9
+	VPMAXSD      Y11, Y12, Y4
+	VPMINSD      Y4, Y9, Y5
+	VPSRAD       $0x1f, Y5, Y0
+	VPSRLD       $0x01, Y0, Y0
+	VPXOR        Y0, Y5, Y5
+	VMOVDQU      Y5, (AX)(R8*1)
+	ADDQ         $0x00000008, DX
+	DECQ         DI
+	JNZ          vector
+	VZEROUPPER
+	RET
+
+DATA leastFloatsAVX2<>+0(SB)/1, $0x00
+DATA leastFloatsAVX2<>+1(SB)/1, $0x00
+DATA leastFloatsAVX2<>+2(SB)/1, $0x00
+DATA leastFloatsAVX2<>+3(SB)/1, $0x80
+DATA leastFloatsAVX2<>+4(SB)/1, $0x00
+DATA leastFloatsAVX2<>+5(SB)/1, $0x00
+DATA leastFloatsAVX2<>+6(SB)/1, $0x00
+DATA leastFloatsAVX2<>+7(SB)/1, $0x80
+DATA leastFloatsAVX2<>+8(SB)/1, $0x00
+DATA leastFloatsAVX2<>+9(SB)/1, $0x00
+DATA leastFloatsAVX2<>+10(SB)/1, $0x00
+DATA leastFloatsAVX2<>+11(SB)/1, $0x80
+DATA leastFloatsAVX2<>+12(SB)/1, $0x00
+DATA leastFloatsAVX2<>+13(SB)/1, $0x00
+DATA leastFloatsAVX2<>+14(SB)/1, $0x00
+DATA leastFloatsAVX2<>+15(SB)/1, $0x80
+DATA leastFloatsAVX2<>+16(SB)/1, $0x00
+DATA leastFloatsAVX2<>+17(SB)/1, $0x00
+DATA leastFloatsAVX2<>+18(SB)/1, $0x00
+DATA leastFloatsAVX2<>+19(SB)/1, $0x80
+DATA leastFloatsAVX2<>+20(SB)/1, $0x00
+DATA leastFloatsAVX2<>+21(SB)/1, $0x00
+DATA leastFloatsAVX2<>+22(SB)/1, $0x00
+DATA leastFloatsAVX2<>+23(SB)/1, $0x80
+DATA leastFloatsAVX2<>+24(SB)/1, $0x00
+DATA leastFloatsAVX2<>+25(SB)/1, $0x00
+DATA leastFloatsAVX2<>+26(SB)/1, $0x00
+DATA leastFloatsAVX2<>+27(SB)/1, $0x80
+DATA leastFloatsAVX2<>+28(SB)/1, $0x00
+DATA leastFloatsAVX2<>+29(SB)/1, $0x00
+DATA leastFloatsAVX2<>+30(SB)/1, $0x00
+DATA leastFloatsAVX2<>+31(SB)/1, $0x80
+GLOBL leastFloatsAVX2<>(SB), RODATA|NOPTR, $32
+
+// func medianOfValid5FloatsAVX2(dst *byte, rows *byte, starts *int, count int, step int, value *byte, scratch *byte)
+// Requires: AVX, AVX2
+TEXT ·medianOfValid5FloatsAVX2(SB), NOSPLIT, $0-56
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ starts+16(FP), DX
+	MOVQ step+32(FP), BX
+	MOVQ scratch+48(FP), SI
+	MOVQ count+24(FP), DI
+
+vector:
+	MOVQ         value+40(FP), R8
+	VPBROADCASTD (R8), Y0
+	VMOVDQU      leastFloatsAVX2<>+0(SB), Y1
+	MOVQ         (DX), R8
+	MOVQ         (CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, (SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 32(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 64(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 96(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 128(SI)
+	ADDQ         BX, R9
+	MOVQ         24(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 160(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 192(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 224(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 256(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 288(SI)
+	ADDQ         BX, R9
+	MOVQ         48(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 320(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 352(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 384(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 416(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 448(SI)
+	ADDQ         BX, R9
+	MOVQ         72(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 480(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 512(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 544(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 576(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 608(SI)
+	ADDQ         BX, R9
+	MOVQ         96(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 640(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 672(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 704(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 736(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y0
+	VCMPPS       $0x03, Y2, Y2, Y3
+	VPOR         Y3, Y0, Y0
+	VPSRAD       $0x1f, Y2, Y3
+	VPSRLD       $0x01, Y3, Y3
+	VPXOR        Y3, Y2, Y2
+	VPBLENDVB    Y0, Y1, Y2, Y2
+	VPXOR        Y0, Y1, Y1
+	VMOVDQU      Y2, 768(SI)
+	ADDQ         BX, R9
+	VMOVDQU      160(SI), Y1
+	VMOVDQU      256(SI), Y2
+	VPMINSD      Y2, Y1, Y3
+	VPMAXSD      Y2, Y1, Y4
+	VMOVDQU      192(SI), Y5
+	VMOVDQU      288(SI), Y6
+	VPMINSD      Y6, Y5, Y7
+	VPMAXSD      Y6, Y5, Y8
+	VMOVDQU      224(SI), Y9
+	VPMINSD      Y3, Y9, Y10
+	VPMAXSD      Y3, Y9, Y11
+	VPMINSD      Y7, Y4, Y12
+	VPMAXSD      Y7, Y4, Y13
+	VPMINSD      Y12, Y10, Y14
+	VPMAXSD      Y12, Y10, Y15
+	VPMINSD      Y11, Y8, Y1
+	VPMAXSD      Y11, Y8, Y2
+	VPMINSD      Y1, Y15, Y5
+	VPMAXSD      Y1, Y15, Y6
+	VPMINSD      Y2, Y13, Y9
+	VPMAXSD      Y2, Y13, Y3
+	VPMINSD      Y9, Y6, Y4
+	VPMAXSD      Y9, Y6, Y7
+	VMOVDQU      320(SI), Y10
+	VMOVDQU      416(SI), Y12
+	VPMINSD      Y12, Y10, Y8
+	VPMAXSD      Y12, Y10, Y11
+	VMOVDQU      352(SI), Y15
+	VMOVDQU      448(SI), Y1
+	VPMINSD      Y1, Y15, Y13
+	VPMAXSD      Y1, Y15, Y2
+	VMOVDQU      384(SI), Y6
+	VPMINSD      Y8, Y6, Y9
+	VPMAXSD      Y8, Y6, Y10
+	VPMINSD      Y13, Y11, Y12
+	VPMAXSD      Y13, Y11, Y15
+	VPMINSD      Y12, Y9, Y1
+	VPMAXSD      Y12, Y9, Y6
+	VPMINSD      Y10, Y2, Y8
+	VPMAXSD      Y10, Y2, Y11
+	VPMINSD      Y8, Y6, Y13
+	VPMAXSD      Y8, Y6, Y9
+	VPMINSD      Y11, Y15, Y12
+	VPMAXSD      Y11, Y15, Y2
+	VPMINSD      Y12, Y9, Y10
+	VPMAXSD      Y12, Y9, Y6
+	VPMINSD      Y1, Y14, Y8
+	VPMAXSD      Y1, Y14, Y15
+	VPMINSD      Y2, Y3, Y11
+	VPMAXSD      Y2, Y3, Y9
+	VPMINSD      Y11, Y15, Y12
+	VPMAXSD      Y11, Y15, Y14
+	VPMINSD      Y10, Y4, Y1
+	VPMAXSD      Y10, Y4, Y3
+	VPMINSD      Y1, Y12, Y2
+	VPMAXSD      Y1, Y12, Y15
+	VPMINSD      Y3, Y14, Y11
+	VPMAXSD      Y3, Y14, Y4
+	VPMINSD      Y13, Y5, Y10
+	VPMAXSD      Y13, Y5, Y12
+	VPMINSD      Y6, Y7, Y1
+	VPMAXSD      Y6, Y7, Y14
+	VPMINSD      Y1, Y12, Y3
+	VPMAXSD      Y1, Y12, Y5
+	VPMINSD      Y10, Y2, Y13
+	VPMAXSD      Y10, Y2, Y7
+	VPMINSD      Y3, Y15, Y6
+	VPMAXSD      Y3, Y15, Y12
+	VPMINSD      Y5, Y11, Y1
+	VPMAXSD      Y5, Y11, Y2
+	VPMINSD      Y14, Y4, Y10
+	VPMAXSD      Y14, Y4, Y15
+	VMOVDQU      480(SI), Y3
+	VMOVDQU      576(SI), Y11
+	VPMINSD      Y11, Y3, Y5
+	VPMAXSD      Y11, Y3, Y4
+	VMOVDQU      512(SI), Y14
+	VMOVDQU      608(SI), Y3
+	VPMINSD      Y3, Y14, Y11
+	VPMAXSD      Y3, Y14, Y14
+	VMOVDQU      544(SI), Y3
+	VMOVDQU      Y10, 800(SI)
+	VPMINSD      Y5, Y3, Y10
+	VPMAXSD      Y5, Y3, Y3
+	VPMINSD      Y11, Y4, Y5
+	VPMAXSD      Y11, Y4, Y4
+	VPMINSD      Y5, Y10, Y11
+	VPMAXSD      Y5, Y10, Y10
+	VPMINSD      Y3, Y14, Y5
+	VPMAXSD      Y3, Y14, Y14
+	VPMINSD      Y5, Y10, Y3
+	VPMAXSD      Y5, Y10, Y10
+	VPMINSD      Y14, Y4, Y5
+	VPMAXSD      Y14, Y4, Y4
+	VPMINSD      Y5, Y10, Y14
+	VPMAXSD      Y5, Y10, Y10
+	VMOVDQU      640(SI), Y5
+	VMOVDQU      Y6, 832(SI)
+	VMOVDQU      736(SI), Y6
+	VMOVDQU      Y1, 864(SI)
+	VPMINSD      Y6, Y5, Y1
+	VPMAXSD      Y6, Y5, Y5
+	VMOVDQU      672(SI), Y6
+	VMOVDQU      Y9, 896(SI)
+	VMOVDQU      768(SI), Y9
+	VMOVDQU      Y13, 928(SI)
+	VPMINSD      Y9, Y6, Y13
+	VPMAXSD      Y9, Y6, Y6
+	VMOVDQU      704(SI), Y9
+	VMOVDQU      Y2, 960(SI)
+	VPMINSD      Y1, Y9, Y2
+	VPMAXSD      Y1, Y9, Y9
+	VPMINSD      Y13, Y5, Y1
+	VPMAXSD      Y13, Y5, Y5
+	VPMINSD      Y1, Y2, Y13
+	VPMAXSD      Y1, Y2, Y2
+	VPMINSD      Y9, Y6, Y1
+	VPMAXSD      Y9, Y6, Y6
+	VPMINSD      Y1, Y2, Y9
+	VPMAXSD      Y1, Y2, Y2
+	VPMINSD      Y6, Y5, Y1
+	VPMAXSD      Y6, Y5, Y5
+	VPMINSD      Y1, Y2, Y6
+	VPMAXSD      Y1, Y2, Y2
+	VPMINSD      Y13, Y11, Y1
+	VPMAXSD      Y13, Y11, Y11
+	VPMINSD      Y5, Y4, Y13
+	VPMAXSD      Y5, Y4, Y4
+	VPMINSD      Y13, Y11, Y5
+	VPMAXSD      Y13, Y11, Y11
+	VPMINSD      Y6, Y14, Y13
+	VPMAXSD      Y6, Y14, Y14
+	VPMINSD      Y13, Y5, Y6
+	VPMAXSD      Y13, Y5, Y5
+	VPMINSD      Y14, Y11, Y13
+	VPMAXSD      Y14, Y11, Y11
+	VPMINSD      Y9, Y3, Y14
+	VPMAXSD      Y9, Y3, Y3
+	VPMINSD      Y2, Y10, Y9
+	VPMAXSD      Y2, Y10, Y10
+	VPMINSD      Y9, Y3, Y2
+	VPMAXSD      Y9, Y3, Y3
+	VPMINSD      Y14, Y6, Y9
+	VPMAXSD      Y14, Y6, Y6
+	VPMINSD      Y2, Y5, Y14
+	VPMAXSD      Y2, Y5, Y5
+	VPMINSD      Y3, Y13, Y2
+	VPMAXSD      Y3, Y13, Y13
+	VPMINSD      Y10, Y11, Y3
+	VPMAXSD      Y10, Y11, Y11
+	VPMAXSD      Y1, Y8, Y10
+	VPMINSD      Y11, Y15, Y8
+	VPMINSD      Y8, Y10, Y1
+	VPMAXSD      Y8, Y10, Y15
+	VPMINSD      Y5, Y12, Y11
+	VPMAXSD      Y5, Y12, Y10
+	VPMAXSD      Y11, Y1, Y8
+	VPMINSD      Y10, Y15, Y12
+	VPMAXSD      Y6, Y7, Y5
+	VMOVDQU      960(SI), Y1
+	VPMINSD      Y13, Y1, Y11
+	VPMINSD      Y11, Y5, Y15
+	VPMAXSD      Y11, Y5, Y10
+	VPMAXSD      Y15, Y8, Y7
+	VPMINSD      Y10, Y12, Y6
+	VPMAXSD      Y10, Y12, Y1
+	VMOVDQU      928(SI), Y13
+	VPMAXSD      Y9, Y13, Y5
+	VMOVDQU      896(SI), Y11
+	VPMINSD      Y4, Y11, Y8
+	VPMINSD      Y8, Y5, Y15
+	VPMAXSD      Y8, Y5, Y12
+	VMOVDQU      864(SI), Y10
+	VPMINSD      Y2, Y10, Y13
+	VPMAXSD      Y2, Y10, Y9
+	VPMAXSD      Y13, Y15, Y11
+	VPMINSD      Y9, Y12, Y4
+	VMOVDQU      832(SI), Y5
+	VPMAXSD      Y14, Y5, Y8
+	VMOVDQU      800(SI), Y10
+	VPMINSD      Y3, Y10, Y2
+	VPMINSD      Y2, Y8, Y15
+	VPMAXSD      Y2, Y8, Y13
+	VPMINSD      Y15, Y11, Y12
+	VPMAXSD      Y15, Y11, Y9
+	VPMINSD      Y13, Y4, Y5
+	VPMINSD      Y12, Y7, Y14
+	VPMAXSD      Y12, Y7, Y10
+	VPMINSD      Y9, Y6, Y3
+	VPMAXSD      Y9, Y6, Y8
+	VPMINSD      Y5, Y1, Y2
+	VPMAXSD      Y5, Y1, Y11
+	VMOVDQU      (SI), Y15
+	VMOVDQU      96(SI), Y4
+	VPMINSD      Y4, Y15, Y13
+	VPMAXSD      Y4, Y15, Y7
+	VMOVDQU      32(SI), Y12
+	VMOVDQU      128(SI), Y6
+	VPMINSD      Y6, Y12, Y9
+	VPMAXSD      Y6, Y12, Y1
+	VMOVDQU      64(SI), Y5
+	VPMINSD      Y13, Y5, Y15
+	VPMAXSD      Y13, Y5, Y4
+	VPMINSD      Y9, Y7, Y12
+	VPMAXSD      Y9, Y7, Y6
+	VPMINSD      Y12, Y15, Y5
+	VPMAXSD      Y12, Y15, Y13
+	VPMINSD      Y4, Y1, Y7
+	VPMAXSD      Y4, Y1, Y9
+	VPMINSD      Y7, Y13, Y15
+	VPMAXSD      Y7, Y13, Y12
+	VPMINSD      Y9, Y6, Y1
+	VPMAXSD      Y9, Y6, Y4
+	VPMINSD      Y1, Y12, Y13
+	VPMAXSD      Y1, Y12, Y7
+	VPMAXSD      Y5, Y2, Y6
+	VPMINSD      Y6, Y11, Y9
+	VPMAXSD      Y15, Y8, Y12
+	VPMINSD      Y12, Y9, Y1
+	VPMAXSD      Y13, Y3, Y2
+	VPMINSD      Y2, Y1, Y5
+	VPMAXSD      Y7, Y10, Y11
+	VPMINSD      Y11, Y5, Y6
+	VPMAXSD      Y4, Y14, Y8
+	VPMINSD      Y8, Y6, Y15
+	VPSRAD       $0x1f, Y15, Y0
+	VPSRLD       $0x01, Y0, Y0
+	VPXOR        Y0, Y15, Y15
+	VMOVDQU      Y15, (AX)(R8*1)
+	ADDQ         $0x00000008, DX
+	DECQ         DI
+	JNZ          vector
+	VZEROUPPER
+	RET
+
+// func medianOfValid7FloatsAVX2(dst *byte, rows *byte, starts *int, count int, step int, value *byte, scratch *byte)
+// Requires: AVX, AVX2
+TEXT ·medianOfValid7FloatsAVX2(SB), NOSPLIT, $0-56
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ starts+16(FP), DX
+	MOVQ step+32(FP), BX
+	MOVQ scratch+48(FP), SI
+	MOVQ count+24(FP), DI
+
+vector:
+	MOVQ         value+40(FP), R8
+	VPBROADCASTD (R8), Y0
+	VMOVDQU      leastFloatsAVX2<>+0(SB), Y1
+	MOVQ         (DX), R8
+	MOVQ         (CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, (SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 32(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 64(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 96(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 128(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 160(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 192(SI)
+	ADDQ         BX, R9
+	MOVQ         24(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 224(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 256(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 288(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 320(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 352(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 384(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 416(SI)
+	ADDQ         BX, R9
+	MOVQ         48(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 448(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 480(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 512(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 544(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 576(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 608(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 640(SI)
+	ADDQ         BX, R9
+	MOVQ         72(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 672(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 704(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 736(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 768(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 800(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 832(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 864(SI)
+	ADDQ         BX, R9
+	MOVQ         96(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 896(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 928(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 960(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 992(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1024(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1056(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1088(SI)
+	ADDQ         BX, R9
+	MOVQ         120(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1120(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1152(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1184(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1216(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1248(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1280(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1312(SI)
+	ADDQ         BX, R9
+	MOVQ         144(CX), R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1344(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1376(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1408(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1440(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1472(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y3
+	VCMPPS       $0x03, Y2, Y2, Y4
+	VPOR         Y4, Y3, Y3
+	VPSRAD       $0x1f, Y2, Y4
+	VPSRLD       $0x01, Y4, Y4
+	VPXOR        Y4, Y2, Y2
+	VPBLENDVB    Y3, Y1, Y2, Y2
+	VPXOR        Y3, Y1, Y1
+	VMOVDQU      Y2, 1504(SI)
+	ADDQ         BX, R9
+	VMOVDQU      (R9)(R8*1), Y2
+	VCMPPS       $0x00, Y0, Y2, Y0
+	VCMPPS       $0x03, Y2, Y2, Y3
+	VPOR         Y3, Y0, Y0
+	VPSRAD       $0x1f, Y2, Y3
+	VPSRLD       $0x01, Y3, Y3
+	VPXOR        Y3, Y2, Y2
+	VPBLENDVB    Y0, Y1, Y2, Y2
+	VPXOR        Y0, Y1, Y1
+	VMOVDQU      Y2, 1536(SI)
+	ADDQ         BX, R9
+	VMOVDQU      224(SI), Y1
+	VMOVDQU      416(SI), Y2
+	VPMINSD      Y2, Y1, Y3
+	VPMAXSD      Y2, Y1, Y4
+	VMOVDQU      288(SI), Y5
+	VMOVDQU      320(SI), Y6
+	VPMINSD      Y6, Y5, Y7
+	VPMAXSD      Y6, Y5, Y8
+	VMOVDQU      352(SI), Y9
+	VMOVDQU      384(SI), Y10
+	VPMINSD      Y10, Y9, Y11
+	VPMAXSD      Y10, Y9, Y12
+	VPMINSD      Y7, Y3, Y13
+	VPMAXSD      Y7, Y3, Y14
+	VMOVDQU      256(SI), Y15
+	VPMINSD      Y11, Y15, Y1
+	VPMAXSD      Y11, Y15, Y2
+	VPMINSD      Y8, Y4, Y5
+	VPMAXSD      Y8, Y4, Y6
+	VPMINSD      Y1, Y13, Y9
+	VPMAXSD      Y1, Y13, Y10
+	VPMINSD      Y14, Y12, Y3
+	VPMAXSD      Y14, Y12, Y7
+	VPMINSD      Y5, Y2, Y15
+	VPMAXSD      Y5, Y2, Y11
+	VPMINSD      Y3, Y10, Y4
+	VPMAXSD      Y3, Y10, Y8
+	VPMINSD      Y11, Y6, Y13
+	VPMAXSD      Y11, Y6, Y1
+	VPMINSD      Y8, Y15, Y12
+	VPMAXSD      Y8, Y15, Y14
+	VPMINSD      Y13, Y7, Y2
+	VPMAXSD      Y13, Y7, Y5
+	VPMINSD      Y12, Y4, Y10
+	VPMAXSD      Y12, Y4, Y3
+	VPMINSD      Y2, Y14, Y6
+	VPMAXSD      Y2, Y14, Y11
+	VPMINSD      Y5, Y1, Y15
+	VPMAXSD      Y5, Y1, Y8
+	VMOVDQU      448(SI), Y7
+	VMOVDQU      640(SI), Y13
+	VPMINSD      Y13, Y7, Y4
+	VPMAXSD      Y13, Y7, Y12
+	VMOVDQU      512(SI), Y14
+	VMOVDQU      544(SI), Y2
+	VPMINSD      Y2, Y14, Y1
+	VPMAXSD      Y2, Y14, Y5
+	VMOVDQU      576(SI), Y7
+	VMOVDQU      608(SI), Y13
+	VPMINSD      Y13, Y7, Y14
+	VPMAXSD      Y13, Y7, Y2
+	VPMINSD      Y1, Y4, Y7
+	VPMAXSD      Y1, Y4, Y13
+	VMOVDQU      480(SI), Y4
+	VPMINSD      Y14, Y4, Y1
+	VPMAXSD      Y14, Y4, Y4
+	VPMINSD      Y5, Y12, Y14
+	VPMAXSD      Y5, Y12, Y12
+	VPMINSD      Y1, Y7, Y5
+	VPMAXSD      Y1, Y7, Y7
+	VPMINSD      Y13, Y2, Y1
+	VPMAXSD      Y13, Y2, Y2
+	VPMINSD      Y14, Y4, Y13
+	VPMAXSD      Y14, Y4, Y4
+	VPMINSD      Y1, Y7, Y14
+	VPMAXSD      Y1, Y7, Y7
+	VPMINSD      Y4, Y12, Y1
+	VPMAXSD      Y4, Y12, Y12
+	VPMINSD      Y7, Y13, Y4
+	VPMAXSD      Y7, Y13, Y13
+	VPMINSD      Y1, Y2, Y7
+	VPMAXSD      Y1, Y2, Y2
+	VPMINSD      Y4, Y14, Y1
+	VPMAXSD      Y4, Y14, Y14
+	VPMINSD      Y7, Y13, Y4
+	VPMAXSD      Y7, Y13, Y13
+	VPMINSD      Y2, Y12, Y7
+	VPMAXSD      Y2, Y12, Y12
+	VPMINSD      Y5, Y9, Y2
+	VPMAXSD      Y5, Y9, Y9
+	VPMINSD      Y13, Y11, Y5
+	VPMAXSD      Y13, Y11, Y11
+	VPMINSD      Y5, Y9, Y13
+	VPMAXSD      Y5, Y9, Y9
+	VPMINSD      Y14, Y3, Y5
+	VPMAXSD      Y14, Y3, Y3
+	VPMINSD      Y12, Y8, Y14
+	VPMAXSD      Y12, Y8, Y8
+	VPMINSD      Y14, Y3, Y12
+	VPMAXSD      Y14, Y3, Y3
+	VPMINSD      Y5, Y13, Y14
+	VPMAXSD      Y5, Y13, Y13
+	VPMINSD      Y12, Y9, Y5
+	VPMAXSD      Y12, Y9, Y9
+	VPMINSD      Y3, Y11, Y12
+	VPMAXSD      Y3, Y11, Y11
+	VPMINSD      Y1, Y10, Y3
+	VPMAXSD      Y1, Y10, Y10
+	VPMINSD      Y7, Y15, Y1
+	VPMAXSD      Y7, Y15, Y15
+	VPMINSD      Y1, Y10, Y7
+	VPMAXSD      Y1, Y10, Y10
+	VPMINSD      Y4, Y6, Y1
+	VPMAXSD      Y4, Y6, Y6
+	VPMINSD      Y1, Y7, Y4
+	VPMAXSD      Y1, Y7, Y7
+	VPMINSD      Y6, Y10, Y1
+	VPMAXSD      Y6, Y10, Y10
+	VPMINSD      Y3, Y14, Y6
+	VPMAXSD      Y3, Y14, Y14
+	VPMINSD      Y4, Y13, Y3
+	VPMAXSD      Y4, Y13, Y13
+	VPMINSD      Y7, Y5, Y4
+	VPMAXSD      Y7, Y5, Y5
+	VPMINSD      Y1, Y9, Y7
+	VPMAXSD      Y1, Y9, Y9
+	VPMINSD      Y10, Y12, Y1
+	VPMAXSD      Y10, Y12, Y12
+	VPMINSD      Y15, Y11, Y10
+	VPMAXSD      Y15, Y11, Y11
+	VMOVDQU      672(SI), Y15
+	VMOVDQU      Y7, 1568(SI)
+	VMOVDQU      864(SI), Y7
+	VMOVDQU      Y10, 1600(SI)
+	VPMINSD      Y7, Y15, Y10
+	VPMAXSD      Y7, Y15, Y15
+	VMOVDQU      736(SI), Y7
+	VMOVDQU      Y3, 1632(SI)
+	VMOVDQU      768(SI), Y3
+	VMOVDQU      Y8, 1664(SI)
+	VPMINSD      Y3, Y7, Y8
+	VPMAXSD      Y3, Y7, Y7
+	VMOVDQU      800(SI), Y3
+	VMOVDQU      Y4, 1696(SI)
+	VMOVDQU      832(SI), Y4
+	VMOVDQU      Y1, 1728(SI)
+	VPMINSD      Y4, Y3, Y1
+	VPMAXSD      Y4, Y3, Y3
+	VPMINSD      Y8, Y10, Y4
+	VPMAXSD      Y8, Y10, Y10
+	VMOVDQU      704(SI), Y8
+	VMOVDQU      Y6, 1760(SI)
+	VPMINSD      Y1, Y8, Y6
+	VPMAXSD      Y1, Y8, Y8
+	VPMINSD      Y7, Y15, Y1
+	VPMAXSD      Y7, Y15, Y15
+	VPMINSD      Y6, Y4, Y7
+	VPMAXSD      Y6, Y4, Y4
+	VPMINSD      Y10, Y3, Y6
+	VPMAXSD      Y10, Y3, Y3
+	VPMINSD      Y1, Y8, Y10
+	VPMAXSD      Y1, Y8, Y8
+	VPMINSD      Y6, Y4, Y1
+	VPMAXSD      Y6, Y4, Y4
+	VPMINSD      Y8, Y15, Y6
+	VPMAXSD      Y8, Y15, Y15
+	VPMINSD      Y4, Y10, Y8
+	VPMAXSD      Y4, Y10, Y10
+	VPMINSD      Y6, Y3, Y4
+	VPMAXSD      Y6, Y3, Y3
+	VPMINSD      Y8, Y1, Y6
+	VPMAXSD      Y8, Y1, Y1
+	VPMINSD      Y4, Y10, Y8
+	VPMAXSD      Y4, Y10, Y10
+	VPMINSD      Y3, Y15, Y4
+	VPMAXSD      Y3, Y15, Y15
+	VMOVDQU      896(SI), Y3
+	VMOVDQU      Y5, 1792(SI)
+	VMOVDQU      1088(SI), Y5
+	VMOVDQU      Y12, 1824(SI)
+	VPMINSD      Y5, Y3, Y12
+	VPMAXSD      Y5, Y3, Y3
+	VMOVDQU      960(SI), Y5
+	VMOVDQU      Y14, 1856(SI)
+	VMOVDQU      992(SI), Y14
+	VMOVDQU      Y11, 1888(SI)
+	VPMINSD      Y14, Y5, Y11
+	VPMAXSD      Y14, Y5, Y5
+	VMOVDQU      1024(SI), Y14
+	VMOVDQU      Y13, 1920(SI)
+	VMOVDQU      1056(SI), Y13
+	VMOVDQU      Y9, 1952(SI)
+	VPMINSD      Y13, Y14, Y9
+	VPMAXSD      Y13, Y14, Y14
+	VPMINSD      Y11, Y12, Y13
+	VPMAXSD      Y11, Y12, Y12
+	VMOVDQU      928(SI), Y11
+	VMOVDQU      Y2, 1984(SI)
+	VPMINSD      Y9, Y11, Y2
+	VPMAXSD      Y9, Y11, Y11
+	VPMINSD      Y5, Y3, Y9
+	VPMAXSD      Y5, Y3, Y3
+	VPMINSD      Y2, Y13, Y5
+	VPMAXSD      Y2, Y13, Y13
+	VPMINSD      Y12, Y14, Y2
+	VPMAXSD      Y12, Y14, Y14
+	VPMINSD      Y9, Y11, Y12
+	VPMAXSD      Y9, Y11, Y11
+	VPMINSD      Y2, Y13, Y9
+	VPMAXSD      Y2, Y13, Y13
+	VPMINSD      Y11, Y3, Y2
+	VPMAXSD      Y11, Y3, Y3
+	VPMINSD      Y13, Y12, Y11
+	VPMAXSD      Y13, Y12, Y12
+	VPMINSD      Y2, Y14, Y13
+	VPMAXSD      Y2, Y14, Y14
+	VPMINSD      Y11, Y9, Y2
+	VPMAXSD      Y11, Y9, Y9
+	VPMINSD      Y13, Y12, Y11
+	VPMAXSD      Y13, Y12, Y12
+	VPMINSD      Y14, Y3, Y13
+	VPMAXSD      Y14, Y3, Y3
+	VPMINSD      Y5, Y7, Y14
+	VPMAXSD      Y5, Y7, Y7
+	VPMINSD      Y12, Y10, Y5
+	VPMAXSD      Y12, Y10, Y10
+	VPMINSD      Y5, Y7, Y12
+	VPMAXSD      Y5, Y7, Y7
+	VPMINSD      Y9, Y1, Y5
+	VPMAXSD      Y9, Y1, Y1
+	VPMINSD      Y3, Y15, Y9
+	VPMAXSD      Y3, Y15, Y15
+	VPMINSD      Y9, Y1, Y3
+	VPMAXSD      Y9, Y1, Y1
+	VPMINSD      Y5, Y12, Y9
+	VPMAXSD      Y5, Y12, Y12
+	VPMINSD      Y3, Y7, Y5
+	VPMAXSD      Y3, Y7, Y7
+	VPMINSD      Y1, Y10, Y3
+	VPMAXSD      Y1, Y10, Y10
+	VPMINSD      Y2, Y6, Y1
+	VPMAXSD      Y2, Y6, Y6
+	VPMINSD      Y13, Y4, Y2
+	VPMAXSD      Y13, Y4, Y4
+	VPMINSD      Y2, Y6, Y13
+	VPMAXSD      Y2, Y6, Y6
+	VPMINSD      Y11, Y8, Y2
+	VPMAXSD      Y11, Y8, Y8
+	VPMINSD      Y2, Y13, Y11
+	VPMAXSD      Y2, Y13, Y13
+	VPMINSD      Y8, Y6, Y2
+	VPMAXSD      Y8, Y6, Y6
+	VPMINSD      Y1, Y9, Y8
+	VPMAXSD      Y1, Y9, Y9
+	VPMINSD      Y11, Y12, Y1
+	VPMAXSD      Y11, Y12, Y12
+	VPMINSD      Y13, Y5, Y11
+	VPMAXSD      Y13, Y5, Y5
+	VPMINSD      Y2, Y7, Y13
+	VPMAXSD      Y2, Y7, Y7
+	VPMINSD      Y6, Y3, Y2
+	VPMAXSD      Y6, Y3, Y3
+	VPMINSD      Y4, Y10, Y6
+	VPMAXSD      Y4, Y10, Y10
+	VMOVDQU      1120(SI), Y4
+	VMOVDQU      Y13, 2016(SI)
+	VMOVDQU      1312(SI), Y13
+	VMOVDQU      Y6, 2048(SI)
+	VPMINSD      Y13, Y4, Y6
+	VPMAXSD      Y13, Y4, Y4
+	VMOVDQU      1184(SI), Y13
+	VMOVDQU      Y1, 2080(SI)
+	VMOVDQU      1216(SI), Y1
+	VMOVDQU      Y15, 2112(SI)
+	VPMINSD      Y1, Y13, Y15
+	VPMAXSD      Y1, Y13, Y13
+	VMOVDQU      1248(SI), Y1
+	VMOVDQU      Y11, 2144(SI)
+	VMOVDQU      1280(SI), Y11
+	VMOVDQU      Y2, 2176(SI)
+	VPMINSD      Y11, Y1, Y2
+	VPMAXSD      Y11, Y1, Y1
+	VPMINSD      Y15, Y6, Y11
+	VPMAXSD      Y15, Y6, Y6
+	VMOVDQU      1152(SI), Y15
+	VMOVDQU      Y8, 2208(SI)
+	VPMINSD      Y2, Y15, Y8
+	VPMAXSD      Y2, Y15, Y15
+	VPMINSD      Y13, Y4, Y2
+	VPMAXSD      Y13, Y4, Y4
+	VPMINSD      Y8, Y11, Y13
+	VPMAXSD      Y8, Y11, Y11
+	VPMINSD      Y6, Y1, Y8
+	VPMAXSD      Y6, Y1, Y1
+	VPMINSD      Y2, Y15, Y6
+	VPMAXSD      Y2, Y15, Y15
+	VPMINSD      Y8, Y11, Y2
+	VPMAXSD      Y8, Y11, Y11
+	VPMINSD      Y15, Y4, Y8
+	VPMAXSD      Y15, Y4, Y4
+	VPMINSD      Y11, Y6, Y15
+	VPMAXSD      Y11, Y6, Y6
+	VPMINSD      Y8, Y1, Y11
+	VPMAXSD      Y8, Y1, Y1
+	VPMINSD      Y15, Y2, Y8
+	VPMAXSD      Y15, Y2, Y2
+	VPMINSD      Y11, Y6, Y15
+	VPMAXSD      Y11, Y6, Y6
+	VPMINSD      Y1, Y4, Y11
+	VPMAXSD      Y1, Y4, Y4
+	VMOVDQU      1344(SI), Y1
+	VMOVDQU      Y5, 2240(SI)
+	VMOVDQU      1536(SI), Y5
+	VMOVDQU      Y3, 2272(SI)
+	VPMINSD      Y5, Y1, Y3
+	VPMAXSD      Y5, Y1, Y1
+	VMOVDQU      1408(SI), Y5
+	VMOVDQU      Y9, 2304(SI)
+	VMOVDQU      1440(SI), Y9
+	VMOVDQU      Y10, 2336(SI)
+	VPMINSD      Y9, Y5, Y10
+	VPMAXSD      Y9, Y5, Y5
+	VMOVDQU      1472(SI), Y9
+	VMOVDQU      Y12, 2368(SI)
+	VMOVDQU      1504(SI), Y12
+	VMOVDQU      Y7, 2400(SI)
+	VPMINSD      Y12, Y9, Y7
+	VPMAXSD      Y12, Y9, Y9
+	VPMINSD      Y10, Y3, Y12
+	VPMAXSD      Y10, Y3, Y3
+	VMOVDQU      1376(SI), Y10
+	VMOVDQU      Y14, 2432(SI)
+	VPMINSD      Y7, Y10, Y14
+	VPMAXSD      Y7, Y10, Y10
+	VPMINSD      Y5, Y1, Y7
+	VPMAXSD      Y5, Y1, Y1
+	VPMINSD      Y14, Y12, Y5
+	VPMAXSD      Y14, Y12, Y12
+	VPMINSD      Y3, Y9, Y14
+	VPMAXSD      Y3, Y9, Y9
+	VPMINSD      Y7, Y10, Y3
+	VPMAXSD      Y7, Y10, Y10
+	VPMINSD      Y14, Y12, Y7
+	VPMAXSD      Y14, Y12, Y12
+	VPMINSD      Y10, Y1, Y14
+	VPMAXSD      Y10, Y1, Y1
+	VPMINSD      Y12, Y3, Y10
+	VPMAXSD      Y12, Y3, Y3
+	VPMINSD      Y14, Y9, Y12
+	VPMAXSD      Y14, Y9, Y9
+	VPMINSD      Y10, Y7, Y14
+	VPMAXSD      Y10, Y7, Y7
+	VPMINSD      Y12, Y3, Y10
+	VPMAXSD      Y12, Y3, Y3
+	VPMINSD      Y9, Y1, Y12
+	VPMAXSD      Y9, Y1, Y1
+	VPMINSD      Y5, Y13, Y9
+	VPMAXSD      Y5, Y13, Y13
+	VPMINSD      Y3, Y6, Y5
+	VPMAXSD      Y3, Y6, Y6
+	VPMINSD      Y5, Y13, Y3
+	VPMAXSD      Y5, Y13, Y13
+	VPMINSD      Y7, Y2, Y5
+	VPMAXSD      Y7, Y2, Y2
+	VPMINSD      Y1, Y4, Y7
+	VPMAXSD      Y1, Y4, Y4
+	VPMINSD      Y7, Y2, Y1
+	VPMAXSD      Y7, Y2, Y2
+	VPMINSD      Y5, Y3, Y7
+	VPMAXSD      Y5, Y3, Y3
+	VPMINSD      Y1, Y13, Y5
+	VPMAXSD      Y1, Y13, Y13
+	VPMINSD      Y2, Y6, Y1
+	VPMAXSD      Y2, Y6, Y6
+	VPMINSD      Y14, Y8, Y2
+	VPMAXSD      Y14, Y8, Y8
+	VPMINSD      Y12, Y11, Y14
+	VPMAXSD      Y12, Y11, Y11
+	VPMINSD      Y14, Y8, Y12
+	VPMAXSD      Y14, Y8, Y8
+	VPMINSD      Y10, Y15, Y14
+	VPMAXSD      Y10, Y15, Y15
+	VPMINSD      Y14, Y12, Y10
+	VPMAXSD      Y14, Y12, Y12
+	VPMINSD      Y15, Y8, Y14
+	VPMAXSD      Y15, Y8, Y8
+	VPMINSD      Y2, Y7, Y15
+	VPMAXSD      Y2, Y7, Y7
+	VPMINSD      Y10, Y3, Y2
+	VPMAXSD      Y10, Y3, Y3
+	VPMINSD      Y12, Y5, Y10
+	VPMAXSD      Y12, Y5, Y5
+	VPMINSD      Y14, Y13, Y12
+	VPMAXSD      Y14, Y13, Y13
+	VPMINSD      Y8, Y1, Y14
+	VPMAXSD      Y8, Y1, Y1
+	VPMINSD      Y11, Y6, Y8
+	VPMAXSD      Y11, Y6, Y6
+	VMOVDQU      2432(SI), Y11
+	VMOVDQU      Y12, 2464(SI)
+	VPMINSD      Y9, Y11, Y12
+	VPMAXSD      Y9, Y11, Y11
+	VMOVDQU      2400(SI), Y9
+	VMOVDQU      Y12, 2496(SI)
+	VPMINSD      Y13, Y9, Y12
+	VPMAXSD      Y13, Y9, Y9
+	VPMINSD      Y12, Y11, Y13
+	VPMAXSD      Y12, Y11, Y11
+	VMOVDQU      2368(SI), Y12
+	VMOVDQU      Y8, 2528(SI)
+	VPMINSD      Y3, Y12, Y8
+	VPMAXSD      Y3, Y12, Y12
+	VMOVDQU      2336(SI), Y3
+	VMOVDQU      Y2, 2560(SI)
+	VPMINSD      Y6, Y3, Y2
+	VPMAXSD      Y6, Y3, Y3
+	VPMINSD      Y2, Y12, Y6
+	VPMAXSD      Y2, Y12, Y12
+	VPMINSD      Y8, Y13, Y2
+	VPMAXSD      Y8, Y13, Y13
+	VPMINSD      Y6, Y11, Y8
+	VPMAXSD      Y6, Y11, Y11
+	VPMINSD      Y12, Y9, Y6
+	VPMAXSD      Y12, Y9, Y9
+	VMOVDQU      2304(SI), Y12
+	VMOVDQU      Y3, 2592(SI)
+	VPMINSD      Y7, Y12, Y3
+	VPMAXSD      Y7, Y12, Y12
+	VMOVDQU      2272(SI), Y7
+	VMOVDQU      Y4, 2624(SI)
+	VPMINSD      Y1, Y7, Y4
+	VPMAXSD      Y1, Y7, Y7
+	VPMINSD      Y4, Y12, Y1
+	VPMAXSD      Y4, Y12, Y12
+	VMOVDQU      2240(SI), Y4
+	VMOVDQU      Y10, 2656(SI)
+	VPMINSD      Y5, Y4, Y10
+	VPMAXSD      Y5, Y4, Y4
+	VPMINSD      Y10, Y1, Y5
+	VPMAXSD      Y10, Y1, Y1
+	VPMINSD      Y4, Y12, Y10
+	VPMAXSD      Y4, Y12, Y12
+	VPMINSD      Y3, Y2, Y4
+	VPMAXSD      Y3, Y2, Y2
+	VPMINSD      Y5, Y13, Y3
+	VPMAXSD      Y5, Y13, Y13
+	VPMINSD      Y1, Y8, Y5
+	VPMAXSD      Y1, Y8, Y8
+	VPMINSD      Y10, Y11, Y1
+	VPMAXSD      Y10, Y11, Y11
+	VPMINSD      Y12, Y6, Y10
+	VPMAXSD      Y12, Y6, Y6
+	VPMINSD      Y7, Y9, Y12
+	VPMAXSD      Y7, Y9, Y9
+	VMOVDQU      2208(SI), Y7
+	VMOVDQU      Y9, 2688(SI)
+	VPMINSD      Y15, Y7, Y9
+	VPMAXSD      Y15, Y7, Y7
+	VMOVDQU      2176(SI), Y15
+	VMOVDQU      Y12, 2720(SI)
+	VPMINSD      Y14, Y15, Y12
+	VPMAXSD      Y14, Y15, Y15
+	VPMINSD      Y12, Y7, Y14
+	VPMAXSD      Y12, Y7, Y7
+	VMOVDQU      2144(SI), Y12
+	VMOVDQU      Y6, 2752(SI)
+	VMOVDQU      2656(SI), Y6
+	VMOVDQU      Y10, 2784(SI)
+	VPMINSD      Y6, Y12, Y10
+	VPMAXSD      Y6, Y12, Y12
+	VMOVDQU      2112(SI), Y6
+	VMOVDQU      Y11, 2816(SI)
+	VMOVDQU      2624(SI), Y11
+	VMOVDQU      Y1, 2848(SI)
+	VPMINSD      Y11, Y6, Y1
+	VPMAXSD      Y11, Y6, Y6
+	VPMINSD      Y1, Y12, Y11
+	VPMAXSD      Y1, Y12, Y12
+	VPMINSD      Y10, Y14, Y1
+	VPMAXSD      Y10, Y14, Y14
+	VPMINSD      Y11, Y7, Y10
+	VPMAXSD      Y11, Y7, Y7
+	VPMINSD      Y12, Y15, Y11
+	VPMAXSD      Y12, Y15, Y15
+	VMOVDQU      2080(SI), Y12
+	VMOVDQU      Y6, 2880(SI)
+	VMOVDQU      2560(SI), Y6
+	VMOVDQU      Y8, 2912(SI)
+	VPMINSD      Y6, Y12, Y8
+	VPMAXSD      Y6, Y12, Y12
+	VMOVDQU      2048(SI), Y6
+	VMOVDQU      Y5, 2944(SI)
+	VMOVDQU      2528(SI), Y5
+	VMOVDQU      Y13, 2976(SI)
+	VPMINSD      Y5, Y6, Y13
+	VPMAXSD      Y5, Y6, Y6
+	VPMINSD      Y13, Y12, Y5
+	VPMAXSD      Y13, Y12, Y12
+	VMOVDQU      2016(SI), Y13
+	VMOVDQU      Y3, 3008(SI)
+	VMOVDQU      2464(SI), Y3
+	VMOVDQU      Y2, 3040(SI)
+	VPMINSD      Y3, Y13, Y2
+	VPMAXSD      Y3, Y13, Y13
+	VPMINSD      Y2, Y5, Y3
+	VPMAXSD      Y2, Y5, Y5
+	VPMINSD      Y13, Y12, Y2
+	VPMAXSD      Y13, Y12, Y12
+	VPMINSD      Y8, Y1, Y13
+	VPMAXSD      Y8, Y1, Y1
+	VPMINSD      Y3, Y14, Y8
+	VPMAXSD      Y3, Y14, Y14
+	VPMINSD      Y5, Y10, Y3
+	VPMAXSD      Y5, Y10, Y10
+	VPMINSD      Y2, Y7, Y5
+	VPMAXSD      Y2, Y7, Y7
+	VPMINSD      Y12, Y11, Y2
+	VPMAXSD      Y12, Y11, Y11
+	VPMINSD      Y6, Y15, Y12
+	VPMAXSD      Y6, Y15, Y15
+	VPMINSD      Y9, Y4, Y6
+	VPMAXSD      Y9, Y4, Y4
+	VMOVDQU      3040(SI), Y9
+	VMOVDQU      Y6, 3072(SI)
+	VPMINSD      Y13, Y9, Y6
+	VPMAXSD      Y13, Y9, Y9
+	VMOVDQU      3008(SI), Y13
+	VMOVDQU      Y6, 3104(SI)
+	VPMINSD      Y1, Y13, Y6
+	VPMAXSD      Y1, Y13, Y13
+	VMOVDQU      2976(SI), Y1
+	VMOVDQU      Y6, 3136(SI)
+	VPMINSD      Y8, Y1, Y6
+	VPMAXSD      Y8, Y1, Y1
+	VMOVDQU      2944(SI), Y8
+	VMOVDQU      Y6, 3168(SI)
+	VPMINSD      Y14, Y8, Y6
+	VPMAXSD      Y14, Y8, Y8
+	VMOVDQU      2912(SI), Y14
+	VMOVDQU      Y6, 3200(SI)
+	VPMINSD      Y3, Y14, Y6
+	VPMAXSD      Y3, Y14, Y14
+	VMOVDQU      2848(SI), Y3
+	VMOVDQU      Y6, 3232(SI)
+	VPMINSD      Y10, Y3, Y6
+	VPMAXSD      Y10, Y3, Y3
+	VMOVDQU      2816(SI), Y10
+	VMOVDQU      Y6, 3264(SI)
+	VPMINSD      Y5, Y10, Y6
+	VPMAXSD      Y5, Y10, Y10
+	VMOVDQU      2784(SI), Y5
+	VMOVDQU      Y6, 3296(SI)
+	VPMINSD      Y7, Y5, Y6
+	VPMAXSD      Y7, Y5, Y5
+	VMOVDQU      2752(SI), Y7
+	VMOVDQU      Y6, 3328(SI)
+	VPMINSD      Y2, Y7, Y6
+	VPMAXSD      Y2, Y7, Y7
+	VMOVDQU      2720(SI), Y2
+	VMOVDQU      Y6, 3360(SI)
+	VPMINSD      Y11, Y2, Y6
+	VPMAXSD      Y11, Y2, Y2
+	VMOVDQU      2688(SI), Y11
+	VMOVDQU      Y6, 3392(SI)
+	VPMINSD      Y12, Y11, Y6
+	VPMAXSD      Y12, Y11, Y11
+	VMOVDQU      2592(SI), Y12
+	VMOVDQU      Y6, 3424(SI)
+	VPMINSD      Y15, Y12, Y6
+	VPMAXSD      Y15, Y12, Y12
+	VMOVDQU      1984(SI), Y15
+	VMOVDQU      Y6, 3456(SI)
+	VMOVDQU      2496(SI), Y6
+	VPMAXSD      Y6, Y15, Y15
+	VPMAXSD      Y15, Y10, Y6
+	VMOVDQU      1952(SI), Y10
+	VPMAXSD      Y1, Y10, Y15
+	VPMINSD      Y15, Y11, Y10
+	VPMINSD      Y10, Y6, Y1
+	VMOVDQU      1920(SI), Y11
+	VPMAXSD      Y9, Y11, Y15
+	VPMINSD      Y15, Y7, Y6
+	VMOVDQU      1888(SI), Y10
+	VPMINSD      Y14, Y10, Y11
+	VPMAXSD      Y11, Y6, Y9
+	VPMINSD      Y9, Y1, Y7
+	VPMAXSD      Y9, Y1, Y15
+	VMOVDQU      1856(SI), Y10
+	VPMAXSD      Y4, Y10, Y14
+	VPMINSD      Y14, Y5, Y6
+	VPMAXSD      Y14, Y5, Y11
+	VMOVDQU      1824(SI), Y1
+	VPMINSD      Y8, Y1, Y9
+	VPMAXSD      Y8, Y1, Y10
+	VPMINSD      Y10, Y12, Y4
+	VPMAXSD      Y9, Y6, Y5
+	VPMINSD      Y4, Y11, Y14
+	VMOVDQU      1792(SI), Y1
+	VPMAXSD      Y13, Y1, Y8
+	VPMINSD      Y8, Y2, Y12
+	VPMINSD      Y12, Y3, Y10
+	VPMAXSD      Y12, Y3, Y6
+	VPMAXSD      Y10, Y5, Y9
+	VPMINSD      Y6, Y14, Y11
+	VPMINSD      Y9, Y7, Y4
+	VPMAXSD      Y9, Y7, Y1
+	VPMINSD      Y11, Y15, Y13
+	VPMAXSD      Y11, Y15, Y2
+	VMOVDQU      1760(SI), Y8
+	VMOVDQU      3072(SI), Y3
+	VPMAXSD      Y3, Y8, Y12
+	VMOVDQU      3328(SI), Y5
+	VPMINSD      Y12, Y5, Y10
+	VPMAXSD      Y12, Y5, Y14
+	VMOVDQU      1728(SI), Y6
+	VMOVDQU      3200(SI), Y7
+	VPMINSD      Y7, Y6, Y9
+	VPMAXSD      Y7, Y6, Y15
+	VMOVDQU      3456(SI), Y11
+	VPMINSD      Y15, Y11, Y8
+	VPMAXSD      Y9, Y10, Y3
+	VPMINSD      Y8, Y14, Y5
+	VMOVDQU      1696(SI), Y12
+	VMOVDQU      3136(SI), Y6
+	VPMAXSD      Y6, Y12, Y7
+	VMOVDQU      3392(SI), Y11
+	VPMINSD      Y7, Y11, Y15
+	VMOVDQU      1664(SI), Y10
+	VMOVDQU      3264(SI), Y9
+	VPMINSD      Y9, Y10, Y14
+	VPMINSD      Y14, Y15, Y8
+	VPMAXSD      Y14, Y15, Y12
+	VPMAXSD      Y8, Y3, Y6
+	VPMINSD      Y12, Y5, Y11
+	VPMAXSD      Y12, Y5, Y7
+	VMOVDQU      1632(SI), Y10
+	VMOVDQU      3104(SI), Y9
+	VPMAXSD      Y9, Y10, Y15
+	VMOVDQU      3360(SI), Y14
+	VPMINSD      Y15, Y14, Y3
+	VPMAXSD      Y15, Y14, Y8
+	VMOVDQU      1600(SI), Y5
+	VMOVDQU      3232(SI), Y12
+	VPMINSD      Y12, Y5, Y10
+	VPMAXSD      Y12, Y5, Y9
+	VMOVDQU      2880(SI), Y14
+	VPMINSD      Y9, Y14, Y15
+	VPMAXSD      Y10, Y3, Y5
+	VPMINSD      Y15, Y8, Y12
+	VMOVDQU      1568(SI), Y14
+	VMOVDQU      3168(SI), Y9
+	VPMAXSD      Y9, Y14, Y3
+	VMOVDQU      3424(SI), Y10
+	VPMINSD      Y3, Y10, Y8
+	VMOVDQU      3296(SI), Y15
+	VPMINSD      Y8, Y15, Y14
+	VPMAXSD      Y8, Y15, Y9
+	VPMINSD      Y14, Y5, Y10
+	VPMAXSD      Y14, Y5, Y3
+	VPMINSD      Y9, Y12, Y15
+	VPMAXSD      Y10, Y6, Y8
+	VPMINSD      Y3, Y11, Y5
+	VPMAXSD      Y3, Y11, Y14
+	VPMINSD      Y15, Y7, Y12
+	VPMINSD      Y8, Y4, Y9
+	VPMAXSD      Y8, Y4, Y6
+	VPMINSD      Y5, Y1, Y10
+	VPMAXSD      Y5, Y1, Y11
+	VPMINSD      Y14, Y13, Y3
+	VPMAXSD      Y14, Y13, Y7
+	VPMINSD      Y12, Y2, Y15
+	VPMAXSD      Y12, Y2, Y4
+	VMOVDQU      (SI), Y8
+	VMOVDQU      192(SI), Y1
+	VPMINSD      Y1, Y8, Y5
+	VPMAXSD      Y1, Y8, Y13
+	VMOVDQU      64(SI), Y14
+	VMOVDQU      96(SI), Y2
+	VPMINSD      Y2, Y14, Y12
+	VPMAXSD      Y2, Y14, Y8
+	VMOVDQU      128(SI), Y1
+	VMOVDQU      160(SI), Y14
+	VPMINSD      Y14, Y1, Y2
+	VPMAXSD      Y14, Y1, Y1
+	VPMINSD      Y12, Y5, Y14
+	VPMAXSD      Y12, Y5, Y5
+	VMOVDQU      32(SI), Y12
+	VMOVDQU      Y9, 3488(SI)
+	VPMINSD      Y2, Y12, Y9
+	VPMAXSD      Y2, Y12, Y12
+	VPMINSD      Y8, Y13, Y2
+	VPMAXSD      Y8, Y13, Y13
+	VPMINSD      Y9, Y14, Y8
+	VPMAXSD      Y9, Y14, Y14
+	VPMINSD      Y5, Y1, Y9
+	VPMAXSD      Y5, Y1, Y1
+	VPMINSD      Y2, Y12, Y5
+	VPMAXSD      Y2, Y12, Y12
+	VPMINSD      Y9, Y14, Y2
+	VPMAXSD      Y9, Y14, Y14
+	VPMINSD      Y12, Y13, Y9
+	VPMAXSD      Y12, Y13, Y13
+	VPMINSD      Y14, Y5, Y12
+	VPMAXSD      Y14, Y5, Y5
+	VPMINSD      Y9, Y1, Y14
+	VPMAXSD      Y9, Y1, Y1
+	VPMINSD      Y12, Y2, Y9
+	VPMAXSD      Y12, Y2, Y2
+	VPMINSD      Y14, Y5, Y12
+	VPMAXSD      Y14, Y5, Y5
+	VPMINSD      Y1, Y13, Y14
+	VPMAXSD      Y1, Y13, Y13
+	VPMAXSD      Y8, Y15, Y1
+	VPMINSD      Y1, Y4, Y15
+	VPMAXSD      Y9, Y7, Y8
+	VPMINSD      Y8, Y15, Y4
+	VPMAXSD      Y2, Y3, Y1
+	VPMINSD      Y1, Y4, Y7
+	VPMAXSD      Y12, Y11, Y9
+	VPMINSD      Y9, Y7, Y15
+	VPMAXSD      Y5, Y10, Y8
+	VPMINSD      Y8, Y15, Y3
+	VPMAXSD      Y14, Y6, Y2
+	VPMINSD      Y2, Y3, Y4
+	VMOVDQU      3488(SI), Y1
+	VPMAXSD      Y13, Y1, Y11
+	VPMINSD      Y11, Y4, Y12
+	VPSRAD       $0x1f, Y12, Y0
+	VPSRLD       $0x01, Y0, Y0
+	VPXOR        Y0, Y12, Y12
+	VMOVDQU      Y12, (AX)(R8*1)
+	ADDQ         $0x00000008, DX
+	DECQ         DI
+	JNZ          vector
 	VZEROUPPER
 	RET

@@ -48,8 +48,11 @@ func (m medianFilter) Border() Border          { return BorderReplicate }
 
 // samples implements sampler. Ranks have no vector instructions.
 func (m medianFilter) samples() int {
-	if m.pixel.Nodata != "" || m.pixel.Type != dtype.Uint8 && m.size > medianLargest {
+	if m.size > medianLargest && (m.pixel.Nodata != "" || m.pixel.Type != dtype.Uint8) {
 		return 16 * (m.size + 8)
+	}
+	if m.pixel.Nodata != "" {
+		return 4 * (m.size + 1)
 	}
 	return m.size + 1
 }
@@ -69,7 +72,7 @@ func (m medianFilter) scratchBytes(in Shape) int64 {
 }
 
 // Bind chooses a sorting network for small squares if the processor has vector instructions, else
-// histograms for 8 bits. Ranks do the rest, and all that is near missing samples.
+// histograms for 8 bits. Ranks do the rest. Missing samples need other networks, or ranks.
 func (m medianFilter) Bind(in Shape) Applier {
 	var fast Applier
 	if hasMedianNetwork(m.size) {

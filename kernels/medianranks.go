@@ -55,6 +55,9 @@ func newMedianRanks[T sample](m medianFilter, in Shape, depth int, fast Applier)
 	if r.gap, r.gaps = dtype.GapOf[T](m.pixel.Nodata); !r.gaps {
 		r.gap.Value = T(math.Float32frombits(dtype.NaNBits)) // integers have no holes then
 	}
+	if r.gaps && depth == 1 && hasMedianNetwork(m.size) && in.RowBytes() >= (m.size-1)*in.Channels+validMedianBytes {
+		return newValidMedians(r, m)
+	}
 	return r
 }
 
@@ -63,12 +66,17 @@ func (r *medianRanks[T]) Apply(dst, src [][]byte, out Rows) {
 	if r.fast != nil {
 		r.fast.Apply(dst, src, out)
 	}
+	r.compute(dst, src, Rows{0, r.in.Width})
+}
+
+// compute computes the tiles in some columns that fast cannot.
+func (r *medianRanks[T]) compute(dst, src [][]byte, all Rows) {
 	width, height := ranksTile(r.size, r.in)
 	for y := 0; y < len(dst); y += height {
 		end := min(y+height, len(dst))
 		rows := src[y*r.depth : (end+r.size-1)*r.depth]
-		for x := 0; x < r.in.Width; x += width {
-			columns := Rows{x, min(x+width, r.in.Width)}
+		for x := all.Lo; x < all.Hi; x += width {
+			columns := Rows{x, min(x+width, all.Hi)}
 			if r.fast != nil && !r.hasHoles(rows, columns.Grow(r.size/2).Clamp(r.in.Width)) {
 				continue
 			}

@@ -73,12 +73,8 @@ func (g *gapMorphology[T]) fill(y int, dst [][]byte, value T) {
 
 // fillHoles writes a value to dst where src is missing.
 func fillHoles[T sample](dst, src []byte, missing, value float64) {
-	to, gap, v := typed[T](dst), dtype.Gap[T]{Value: T(missing)}, T(oneNaN(float32(value)))
-	for x, sample := range typed[T](src)[:len(to)] {
-		if gap.Is(sample) {
-			to[x] = v
-		}
-	}
+	v := T(oneNaN(float32(value)))
+	replaceGaps(dst, dst, src, T(missing), v, v)
 }
 
 // Apply implements Applier. Its Readers return no errors.
@@ -95,11 +91,8 @@ func (g *gapMorphology[T]) Apply(dst, src [][]byte, out Rows) {
 		if g.lower != nil {
 			_ = g.lower(y, g.subtrahend[:len(rows)])
 			for i, row := range rows {
-				to, gap := typed[T](row), g.gap
 				subtractSamples[T](row, row, g.subtrahend[i])
-				for x, v := range to {
-					to[x] = gap.Valid(v)
-				}
+				replaceGaps(row, row, row, g.gap.Value, g.gap.Other, g.gap.Value)
 			}
 		}
 		g.fill(y, rows, g.gap.Value)

@@ -57,7 +57,7 @@ func withNodata(in Shape, p Pixel, def *Definition, ownAlpha bool, ops []Op) (op
 	bands := p.Bands(in)
 	rule.marks, rule.mixes = l.to.Nodata, (def.colours || def.eachBand) && !ownAlpha || l.to.Bands(l.out) != bands
 	if l.average != nil {
-		l.averages, _, _ = rule.second(l, Rows{0, l.out.Width})
+		l.averages, _ = rule.second(l, Rows{0, l.out.Width})
 	}
 	if !global {
 		return l, n, nil
@@ -100,19 +100,19 @@ func positiveAverageOf(op Op, p Pixel) *average {
 	return a
 }
 
-// second returns the stage that computes some columns of the second layer. It reads the columns in, and
-// its result begins with column first. See gaps.weigh for its bands.
-func (r *nodataRule) second(l *layered, out Rows) (s Stage, in Rows, first int) {
+// second returns the stage that computes some columns of the second layer, and the columns that it reads.
+// For a filter, these are also the columns of its result. See gaps.weigh for its bands.
+func (r *nodataRule) second(l *layered, out Rows) (s Stage, in Rows) {
 	bands := 2 * l.from.Bands(l.in)
 	if r.resampling == nil {
 		f := floatFilter{l.terms}
 		in = out.Grow(f.beside()).Clamp(l.in.Width)
-		return floatStage(Shape{Width: in.Len(), Height: l.in.Height}, bands, f), in, in.Lo
+		return floatStage(Shape{Width: in.Len(), Height: l.in.Height}, bands, f), in
 	}
 	sides := r.resampling.sides()
 	columns, in := sides[0].weights.part(out)
 	ops := []Op{newFloatAcross[float32](columns, bands), newFloatDown[float32](sides[1].weights, bands, sumOrder{})}
-	return floatStage(Shape{Width: in.Len(), Height: l.in.Height}, bands, ops...), in, out.Lo
+	return floatStage(Shape{Width: in.Len(), Height: l.in.Height}, bands, ops...), in
 }
 
 // footprint gives, for a column or row of the result, those of the input that are near it, and those
@@ -128,7 +128,13 @@ func (r *nodataRule) footprints(l *layered) (columns, rows footprint) {
 		}
 		return of(r.resampling.sides()[0]), of(r.resampling.sides()[1])
 	}
-	reach := 0
+	reach := r.reach(l)
+	return footprint{func(x int) Rows { return one(x).Grow(reach).Clamp(l.in.Width) }, one},
+		footprint{func(y int) Rows { return l.plain.InRows(one(y)) }, one}
+}
+
+// reach returns how many columns on each side are near a pixel, for ops that keep the size.
+func (r *nodataRule) reach(l *layered) (reach int) {
 	for _, step := range l.plain.Steps {
 		n, ok := besideOf(step.Op)
 		if !ok {
@@ -136,8 +142,7 @@ func (r *nodataRule) footprints(l *layered) (columns, rows footprint) {
 		}
 		reach += n
 	}
-	return footprint{func(x int) Rows { return one(x).Grow(reach).Clamp(l.in.Width) }, one},
-		footprint{func(y int) Rows { return l.plain.InRows(one(y)) }, one}
+	return reach
 }
 
 // leastWeight is the share of all weights below which valid samples do not count. The terms of a kernel
@@ -167,8 +172,7 @@ func (r *nodataRule) reference(l *layered, in Planes) Planes {
 	}
 	// This is too generous for edges: it lets the rim of a hole make weak edges count.
 	plain := l.plain.reference(planesFrom(l.in, t, func(y int, row []byte) {
-		copy(row, in.row(y, t))
-		from.blank(row)
+		from.blank(row, in.row(y, t))
 	}))
 	var sums Planes
 	if l.average != nil {

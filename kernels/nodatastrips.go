@@ -1,61 +1,59 @@
 package kernels
 
-import (
-	"math"
-	"slices"
-)
-
-// nodataApplier is the fast path of nodataRule. Most pictures have few holes, or few large ones. So it
-// computes the first layer, and then mends only those strips of columns that have missing samples.
+// nodataApplier is the fast path of nodataRule. It computes the first layer, and finds the samples that are near
+// missing ones, a bit for each. It computes the second layer only around those, in strips of columns.
 type nodataApplier struct {
 	*layered
 	*nodataRule
-	source, target gaps
-	columns, rows  footprint
-	least          float64
-	colours        *Pipeline
-	strips         []gapStrip
-	next           int       // the row after the last ones that were computed
-	src            [][]byte  // the input of the current call
-	first          int       // the number of its first row
-	found          [][]found // for each of its rows and each strip; nil if no sample of the row is missing
-	holes          []bool    // for each strip, whether any of these rows has a missing sample
-	near, covered  census
-	sums           [][]byte
+	missing       *missingRows // of src
+	target        gaps
+	columns, rows footprint
+	least         float64
+	colours       *Pipeline
+	next          int      // the row after the last ones that were computed
+	src           [][]byte // the input of the current call
+	first         int      // the number of its first row
+
+	step, beside  int         // samples in a pixel of the result; the reach of ops that keep the size
+	near, covered *projection // nil until they are needed
+	results       sampleSet   // the colours of a row of the result
+	found, spare  sampleSet   // for a row of the input
+	lost, needed  sampleSet   // for a row of the result
+	mended        []sampleSet // for each row of the current call, the samples that come from the second layer
+
+	filter  *floatFilterApplier // computes the second layer of a filter; nil until that is needed
+	weighed [][]byte            // memory for its input in a strip
+	window  [][]byte            // that input, with the rows beyond the picture
+	strips  []gapStrip          // compute the second layer of a resampling
+	sums    [][]byte
 }
 
-// gapStrip is some columns of the result.
+// gapStrip computes some columns of a resampling's second layer.
 type gapStrip struct {
-	out, in Rows      // its columns, and those of the input that they depend on
-	spans   [][2]Rows // near and covered columns for each column of out, counted from in.Lo
-	means   *Pipeline // computes its second layer; nil until that is needed
-	shape   Shape     // of the result of means
-	first   int       // the column with which that begins
+	means *Pipeline // nil until it is needed
+	shape Shape     // of its result
 }
 
 func (r *nodataRule) bind(l *layered) Applier {
 	marked := l.to
 	marked.Nodata = r.marks
-	a := &nodataApplier{layered: l, nodataRule: r, source: gapsOf(l.from, l.in), target: gapsOf(marked, l.out), next: -1}
+	a := &nodataApplier{layered: l, nodataRule: r, missing: newMissingRows(l.from, l.in), target: gapsOf(marked, l.out), next: -1}
 	a.columns, a.rows = r.footprints(l)
 	if l.average != nil {
 		a.least = r.leastWeight(l)
 	}
-	// A strip is much wider than what it shares with its neighbours.
-	width := max(128, 2*a.columns.near(l.out.Width/2).Len()*l.out.Width/l.in.Width)
-	for x := 0; x < l.out.Width; x += width {
-		out := Rows{x, min(x+width, l.out.Width)}
-		in := a.columns.near(x).hull(a.columns.covered(x)).hull(a.columns.near(out.Hi - 1)).hull(a.columns.covered(out.Hi - 1))
-		a.strips = append(a.strips, gapStrip{out: out, in: in})
+	if r.resampling == nil {
+		a.beside = r.reach(l)
 	}
-	a.holes = make([]bool, len(a.strips))
+	a.step, a.results = l.out.Channels/l.to.Type.Bytes(), colourSet(l.to, l.out)
+	a.found, a.spare = make(sampleSet, len(a.missing.colours)), make(sampleSet, len(a.missing.colours))
+	a.lost, a.needed = make(sampleSet, len(a.results)), make(sampleSet, len(a.results))
 	a.colours = NewPipeline(l.plain, func(y int, dst [][]byte) error {
 		for i, row := range dst {
-			copy(row, a.src[y-a.first+i])
-			for s, f := range a.found[y-a.first+i] {
-				if f&foundMissing != 0 { // a weight of 0 does not hide a NaN
-					a.source.blank(pixelsOf(row, a.strips[s].in, l.in))
-				}
+			if a.missing.rows[y-a.first+i] == nil {
+				copy(row, a.src[y-a.first+i])
+			} else { // a weight of 0 does not hide a NaN
+				a.missing.gaps.blank(row, a.src[y-a.first+i])
 			}
 		}
 		return nil
@@ -70,36 +68,30 @@ func pixelsOf(row []byte, columns Rows, s Shape) []byte {
 
 // Apply implements Applier.
 func (a *nodataApplier) Apply(dst, src [][]byte, out Rows) {
-	a.advance(src, out)
+	holes := a.advance(src, out)
 	run(a.colours, out, dst, a.out)
-	clear(a.holes)
-	for _, strips := range a.found {
-		for s, f := range strips {
-			a.holes[s] = a.holes[s] || f&foundMissing != 0
-		}
-	}
-	for _, row := range dst {
+	for i, row := range dst {
 		a.target.settle(row)
-	}
-	for s, holes := range a.holes {
-		a.near.rows, a.covered.rows = Rows{}, Rows{}
-		for y := out.Lo; holes && y < out.Hi; y++ {
-			part, covered := pixelsOf(dst[y-out.Lo], a.strips[s].out, a.out), a.foundIn(s, a.rows.covered(y))
-			if covered == foundMissing {
-				a.target.fill(part)
-			} else if (covered|a.foundIn(s, a.rows.near(y)))&foundMissing != 0 {
-				a.mend(part, s, y)
-			}
+		if holes {
+			a.classify(i, out.Lo+i)
+			a.target.erase(row, a.lost)
 		}
+	}
+	switch {
+	case !holes || a.average == nil:
+	case a.resampling == nil:
+		a.mendFiltered(dst, out)
+	default:
+		a.mendResampled(dst, out)
 	}
 }
 
-// advance takes the input of a call, and looks for missing samples in the rows that are new.
-func (a *nodataApplier) advance(src [][]byte, out Rows) {
+// advance takes the input of a call. It reports whether that has missing samples.
+func (a *nodataApplier) advance(src [][]byte, out Rows) bool {
 	first := a.InRows(out).Lo
-	known := a.found[min(max(first-a.first, 0), len(a.found)):]
+	drop := first - a.first
 	if out.Lo != a.next { // another picture may begin, and rows of the latest one are in the pipelines
-		known = nil
+		drop = len(a.missing.rows)
 		a.colours.forget()
 		for _, s := range a.strips {
 			if s.means != nil {
@@ -107,116 +99,129 @@ func (a *nodataApplier) advance(src [][]byte, out Rows) {
 			}
 		}
 	}
-	a.src, a.first, a.next, a.found = src, first, out.Hi, append(a.found[:0], known...)
-	for _, row := range src[min(len(known), len(src)):] {
-		var strips []found
-		if a.source.find(row)&foundMissing != 0 {
-			strips = make([]found, len(a.strips))
-			for s := range strips {
-				strips[s] = a.source.find(pixelsOf(row, a.strips[s].in, a.in))
-			}
+	a.src, a.first, a.next = src, first, out.Hi
+	return a.missing.move(max(drop, 0), src)
+}
+
+// classify computes lost and mended[i] for row y: the samples that are missing, and the others near missing ones.
+func (a *nodataApplier) classify(i, y int) {
+	if i == len(a.mended) {
+		a.mended = append(a.mended, make(sampleSet, len(a.results)))
+	}
+	near, from := a.mended[i], a.in.Channels/a.from.Type.Bytes()
+	switch {
+	case !a.missing.inAny(a.found, a.rows.near(y).shifted(-a.first)):
+		clear(near)
+	case a.resampling == nil && !a.mixes:
+		copy(near, a.found)
+		near.widen(a.beside, from, a.spare)
+	default:
+		if a.near == nil {
+			a.near = newProjection(a.columns.near, a.out.Width, from, a.step, a.mixes)
 		}
-		a.found = append(a.found, strips)
+		a.near.apply(near, a.found)
 	}
+	near.intersect(a.results)
+	covered := a.rows.covered(y).shifted(-a.first)
+	switch {
+	case a.average == nil:
+		copy(a.lost, near)
+	case a.resampling == nil:
+		a.missing.inAll(a.lost, covered)
+	default: // a sample is lost unless it covers a valid one
+		if a.covered == nil {
+			a.covered = newProjection(a.columns.covered, a.out.Width, from, a.step, false)
+		}
+		a.missing.inAll(a.found, covered)
+		a.found.invert()
+		a.covered.apply(a.lost, a.found)
+		a.lost.invert()
+		a.lost.intersect(a.results)
+	}
+	near.subtract(a.lost)
 }
 
-// foundIn returns what some rows have in strip s.
-func (a *nodataApplier) foundIn(s int, rows Rows) (all found) {
-	for _, strips := range a.found[rows.Lo-a.first : rows.Hi-a.first] {
-		if strips == nil {
-			all |= foundValid
-		} else {
-			all |= strips[s]
+// samplesOf returns the samples of some columns of the result.
+func (a *nodataApplier) samplesOf(columns Rows) Rows {
+	return Rows{columns.Lo * a.step, columns.Hi * a.step}
+}
+
+// mend replaces samples in some columns of row i of the call. The columns begin at a multiple of 8.
+func (a *nodataApplier) mend(dst [][]byte, i int, own []byte, columns Rows, sums []float32) {
+	a.target.divide(pixelsOf(dst[i], columns, a.out), own, sums, a.mended[i], columns.Lo*a.step, a.average, a.least)
+}
+
+// mendFiltered mends the rows of a filter.
+func (a *nodataApplier) mendFiltered(dst [][]byte, out Rows) {
+	f := floatFilter{a.terms}
+	width, reads := f.strip(a.averages.In), f.InRows(out)
+	if a.filter == nil {
+		a.filter = f.Bind(a.averages.In).(*floatFilterApplier)
+	}
+	for len(a.weighed) < len(a.src) {
+		a.weighed = append(a.weighed, aligned(stride(min(width+2*f.beside(), a.in.Width)*a.averages.In.Channels)))
+	}
+	a.window = a.window[:0]
+	for y := reads.Lo; y < reads.Hi; y++ {
+		a.window = append(a.window, a.weighed[f.Border().At(y, a.in.Height)-a.first])
+	}
+	for x := 0; x < a.out.Width; x += width {
+		strip := Rows{x, min(x+width, a.out.Width)}
+		in, samples := strip.Grow(f.beside()).Clamp(a.in.Width), a.samplesOf(strip)
+		words, weighed := Rows{samples.Lo / 64, (samples.Hi + 63) / 64}, 0
+		for i := 0; i < len(dst); i += averagedRows {
+			group := Rows{i, min(i+averagedRows, len(dst))}
+			clear(a.needed[words.Lo:words.Hi])
+			for _, set := range a.mended[group.Lo:group.Hi] {
+				a.needed[words.Lo:].unite(set[words.Lo:words.Hi])
+			}
+			a.needed.runs(samples, func(run Rows) {
+				rows := f.InRows(group.shifted(out.Lo)).Clamp(a.in.Height)
+				for weighed = max(weighed, rows.Lo); weighed < rows.Hi; weighed++ {
+					a.missing.gaps.weigh(typed[float32](a.weighed[weighed-a.first]), pixelsOf(a.src[weighed-a.first], in, a.in), a.light)
+				}
+				const fewest = 32 // pixels that fill the blocks of the assembly
+				lo := run.Lo / a.step &^ 7
+				columns := Rows{lo, max(lo+fewest, ((run.Hi-1)/a.step+8)&^7)}.Intersect(strip)
+				a.filter.compute(a.window[i:], in.Lo, columns, group.Len())
+				for k := range group.Len() {
+					a.mend(dst, i+k, pixelsOf(a.src[out.Lo+i+k-a.first], columns, a.in), columns, a.filter.result(k))
+				}
+			})
 		}
 	}
-	return all
 }
 
-// census counts the missing samples of a strip in some rows.
-type census struct {
-	rows    Rows
-	columns []int32 // for each sample of a row
-	left    []int   // for each sample, those of its band in the columns before it
-}
-
-// count lets a census move down to other rows of strip s.
-func (a *nodataApplier) count(c *census, s int, rows Rows) {
-	in, step := a.strips[s].in, a.in.Channels/a.from.Type.Bytes()
-	if rows.Lo >= c.rows.Hi {
-		n := in.Len() * step
-		c.rows, c.columns, c.left = Rows{rows.Lo, rows.Lo}, append(c.columns[:0], make([]int32, n)...), append(c.left[:0], make([]int, n+step)...)
+// mendResampled mends the rows of a resampling.
+func (a *nodataApplier) mendResampled(dst [][]byte, out Rows) {
+	// A strip is much wider than what it shares with its neighbours, and reads enough to pay for the calls.
+	width := max(128, max(256, 2*a.columns.near(a.out.Width/2).Len())*a.out.Width/a.in.Width&^7)
+	if a.strips == nil {
+		a.strips = make([]gapStrip, (a.out.Width+width-1)/width)
+		a.sums = [][]byte{aligned(min(width, a.out.Width) * a.averages.Out.Channels)}
 	}
-	add := func(from, to int, by int32) {
-		for y := from; y < to; y++ {
-			if a.foundIn(s, Rows{y, y + 1})&foundMissing != 0 {
-				a.source.count(c.columns, pixelsOf(a.src[y-a.first], in, a.in), by)
-			}
-		}
-	}
-	add(c.rows.Lo, rows.Lo, -1)
-	add(c.rows.Hi, rows.Hi, 1)
-	c.rows = rows
-	for i, n := range c.columns {
-		c.left[i+step] = c.left[i] + int(n)
-	}
-}
-
-// mend replaces the samples of strip s in row y that are near missing ones.
-func (a *nodataApplier) mend(dst []byte, s, y int) {
-	strip, t := &a.strips[s], a.from.Type
-	for x := strip.out.Lo + len(strip.spans); x < strip.out.Hi; x++ {
-		strip.spans = append(strip.spans, [2]Rows{a.columns.near(x).shifted(-strip.in.Lo), a.columns.covered(x).shifted(-strip.in.Lo)})
-	}
-	a.count(&a.near, s, a.rows.near(y))
-	if a.average != nil {
-		a.count(&a.covered, s, a.rows.covered(y))
-	}
-	from, to := a.in.Channels/t.Bytes(), a.out.Channels/a.to.Type.Bytes()
-	bands, results := a.from.Bands(a.in), a.to.Bands(a.out)
-	own := pixelsOf(a.src[a.rows.covered(y).Lo-a.first], strip.in, a.in)
-	var sums []float32
-	for x, span := range strip.spans {
-		before, after, covered := a.near.left[span[0].Lo*from:], a.near.left[span[0].Hi*from:], span[1]
-		mixed := a.mixes && !slices.Equal(before[:bands], after[:bands])
-		for c := range results {
-			missing := 0
-			if a.average != nil {
-				missing = a.covered.left[covered.Hi*from+c] - a.covered.left[covered.Lo*from+c]
-			}
-			v := math.NaN()
-			switch {
-			case missing > 0 && missing == covered.Len()*a.covered.rows.Len():
-			case !mixed && (a.mixes || before[c] == after[c]):
+	for s := range a.strips {
+		strip, columns := &a.strips[s], Rows{s * width, min((s+1)*width, a.out.Width)}
+		for i := range dst {
+			if a.mended[i].count(a.samplesOf(columns)) == 0 {
 				continue
-			case a.average != nil:
-				if sums == nil {
-					sums = a.averaged(strip, y)
-				}
-				if i := 2 * (x*bands + c); float64(sums[i+1]) > a.least {
-					v = a.result(t.At(own, covered.Lo*from+c), float64(sums[i])/float64(sums[i+1]))
-				}
 			}
-			a.target.put(dst, x*to+c, v)
+			if strip.means == nil {
+				*strip = a.newStrip(columns)
+			}
+			a.sums[0] = a.sums[0][:strip.shape.RowBytes()]
+			run(strip.means, Rows{out.Lo + i, out.Lo + i + 1}, a.sums, strip.shape)
+			a.mend(dst, i, nil, columns, typed[float32](a.sums[0]))
 		}
 	}
 }
 
-// averaged returns row y of a strip's second layer.
-func (a *nodataApplier) averaged(strip *gapStrip, y int) []float32 {
-	if strip.means == nil {
-		stage, in, first := a.second(a.layered, strip.out)
-		strip.shape, strip.first = stage.Out, first
-		strip.means = NewPipeline(stage, func(y int, dst [][]byte) error {
-			for i, row := range dst {
-				a.source.weigh(typed[float32](row), pixelsOf(a.src[y-a.first+i], in, a.in), a.light)
-			}
-			return nil
-		})
-	}
-	if n := strip.shape.RowBytes(); a.sums == nil || cap(a.sums[0]) < n {
-		a.sums = [][]byte{aligned(n)}
-	} else {
-		a.sums[0] = a.sums[0][:n]
-	}
-	return typed[float32](run(strip.means, Rows{y, y + 1}, a.sums, strip.shape)[0][(strip.out.Lo-strip.first)*strip.shape.Channels:])
+func (a *nodataApplier) newStrip(columns Rows) gapStrip {
+	stage, in := a.second(a.layered, columns)
+	return gapStrip{shape: stage.Out, means: NewPipeline(stage, func(y int, dst [][]byte) error {
+		for i, row := range dst {
+			a.missing.gaps.weigh(typed[float32](row), pixelsOf(a.src[y-a.first+i], in, a.in), a.light)
+		}
+		return nil
+	})}
 }

@@ -1,0 +1,81 @@
+package kernels
+
+import (
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"testing"
+
+	"halorun/internal/testsample"
+	"halorun/kernels/dtype"
+	"halorun/kernels/simd"
+)
+
+// punched returns noise in which the given share of samples is missing. A slanted band is missing, too.
+func punched(rng *rand.Rand, s Shape, pixel Pixel, share float64) typedPicture {
+	p := typedPicture{s, pixel, noisy(rng, s)}
+	missing, _ := pixel.Nodata.In(pixel.Type)
+	for y, row := range p.rows {
+		for i := range len(row) / p.Type.Bytes() {
+			x := i * p.Type.Bytes() / s.Channels
+			switch {
+			case rng.Float64() < share || x+3*y > s.Width/2 && x+3*y < s.Width*7/8:
+				p.Type.Set(row, i, missing)
+			case p.Type.IsFloat():
+				typed[float32](row)[i] = float32(rng.NormFloat64())
+			}
+		}
+	}
+	return p
+}
+
+// With scattered holes and a coast, all paths give the bytes of the reference, across strips and vectors.
+func TestScatteredHoles(t *testing.T) {
+	type test struct {
+		op    string
+		pixel Pixel
+		shape Shape // with bands
+	}
+	var all []test
+	for _, op := range []string{
+		"blur:size=3", "blur:size=15", "box:size=7", "conv:kernel=1 2 0;3 1 1;0 1 5,scale=0.07,delta=3", "conv:kernel=1 2 1,scale=0.25", "unsharp",
+		"sobel", "gray", "median:size=3", "median:size=5", "median:size=7", "resize:width=25%,filter=area", "resize:width=70%,filter=cubic", "resize:width=150%",
+	} {
+		for _, pixel := range []Pixel{
+			{Nodata: "0"}, {Nodata: "128", Alpha: true}, {Type: dtype.Uint16, Nodata: "65535"}, {Type: dtype.Int16, Nodata: "-32768"},
+			{Type: dtype.Float32, Nodata: "-9999"}, {Type: dtype.Float32, Nodata: "nan"},
+		} {
+			for _, s := range []Shape{{651, 11, 1}, {283, 9, 3}, {45, 6, 70}} {
+				if pixel.Alpha {
+					s.Channels++
+				}
+				all = append(all, test{op, pixel, s})
+			}
+		}
+	}
+	defer func(p isa) { path = p }(path)
+	rng := rand.New(rand.NewPCG(12, 12))
+	for _, c := range testsample.Cover(t, all, func(c test) []string {
+		return []string{c.op, fmt.Sprint(c.op[:1], c.pixel), fmt.Sprint(c.op[:1], c.shape.Width)}
+	}) {
+		in := punched(rng, Shape{c.shape.Width, c.shape.Height, c.shape.Channels * c.pixel.Type.Bytes()}, c.pixel, math.Pow(0.1, 3*rng.Float64()))
+		var want [][]byte
+		for _, path = range simd.Available() {
+			got, stages, ok := in.result(t, c.op)
+			if !ok {
+				break
+			}
+			if want == nil && isExact(stages...) {
+				if err := in.checkSteps(t, stages); err != nil {
+					t.Errorf("%+v with %v: %v", c, path, err)
+				}
+			}
+			if want == nil {
+				want = in.through(t, 3, stages...).rows
+			}
+			if diff := difference(got.rows, want); diff != "" {
+				t.Errorf("%+v with %v: %s", c, path, diff)
+			}
+		}
+	}
+}

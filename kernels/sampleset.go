@@ -1,0 +1,224 @@
+package kernels
+
+import (
+	"math"
+	"math/bits"
+	"unsafe"
+)
+
+// sampleSet has a bit for each sample of a row, and a spare word after them. nil is the empty set.
+type sampleSet []uint64
+
+func newSampleSet(samples int) sampleSet { return make(sampleSet, (samples+63)/64+1) }
+
+// colourSet returns all samples of a row except those of alpha.
+func colourSet(p Pixel, s Shape) sampleSet {
+	step := s.Channels / p.Type.Bytes()
+	set := newSampleSet(s.Width * step)
+	set.addAll(Rows{0, s.Width * step})
+	for i := step - 1; p.Alpha && i < s.Width*step; i += step {
+		set[i/64] &^= 1 << (i % 64)
+	}
+	return set
+}
+
+// lowBits returns a word whose lowest n bits are set, or all if n is 64 or more.
+func lowBits(n int) uint64 { return 1<<uint(n) - 1 }
+
+func (s sampleSet) add(i int) { s[i>>6] |= 1 << (i & 63) }
+
+func (s sampleSet) addAll(r Rows) {
+	for i := r.Lo; i < r.Hi; i = i&^63 + 64 {
+		s[i>>6] |= lowBits(r.Hi-i) << (i & 63)
+	}
+}
+
+// window returns the 64 bits from bit i on.
+func (s sampleSet) window(i int) uint64 { return s[i>>6]>>(i&63) | s[i>>6+1]<<1<<(^i&63) }
+
+// byteAt returns the address of the byte with bit i, for routines.
+func (s sampleSet) byteAt(i int) *byte { return (*byte)(unsafe.Add(unsafe.Pointer(&s[i>>6]), i&63/8)) }
+
+// count returns the number of samples in a range.
+func (s sampleSet) count(r Rows) (n int) {
+	for i := r.Lo; i < r.Hi; i += 64 {
+		n += bits.OnesCount64(s.window(i) & lowBits(r.Hi-i))
+	}
+	return n
+}
+
+func (s sampleSet) unite(o sampleSet) {
+	for i, word := range o {
+		s[i] |= word
+	}
+}
+
+func (s sampleSet) intersect(o sampleSet) {
+	for i, word := range o {
+		s[i] &= word
+	}
+}
+
+func (s sampleSet) subtract(o sampleSet) {
+	for i, word := range o {
+		s[i] &^= word
+	}
+}
+
+func (s sampleSet) invert() {
+	for i := range s {
+		s[i] = ^s[i]
+	}
+}
+
+// widen adds the samples of the same band within reach pixels of step samples, also beyond the row's end. It
+// overwrites spare.
+func (s sampleSet) widen(reach, step int, spare sampleSet) {
+	for done := 0; done < reach; {
+		by := min(done+1, reach-done) // with more, a bit would have to come back from beyond an end
+		words, shift := by*step/64, by*step%64
+		copy(spare, s)
+		below := uint64(0)
+		for i := words; i < len(s); i++ {
+			word := spare[i-words]
+			s[i] |= word<<(shift&63) | below>>1>>(^shift&63)
+			below = word
+		}
+		for i := 0; i+words+1 < len(s); i++ {
+			s[i] |= spare.window((i+words)<<6 | shift)
+		}
+		done += by
+	}
+}
+
+// runs calls do for ranges that have all samples of the set in the words of r. Each begins and ends with such a
+// sample, and has no empty word.
+func (s sampleSet) runs(r Rows, do func(samples Rows)) {
+	for i, end := r.Lo/64, (r.Hi+63)/64; i < end; i++ {
+		if s[i] == 0 {
+			continue
+		}
+		lo := 64*i + bits.TrailingZeros64(s[i])
+		for i+1 < end && s[i+1] != 0 {
+			i++
+		}
+		do(Rows{lo, 64*i + bits.Len64(s[i])})
+	}
+}
+
+// projection maps sets of the input's samples to sets of the result's. A sample of the result is in its set if any
+// of its band is, within the span of its pixel.
+type projection struct {
+	spans    []Rows // of samples of the input, for each pixel of the result
+	from, to int    // samples in a pixel of the input and of the result
+	mixes    bool   // all bands count for each band
+}
+
+func newProjection(span func(x int) Rows, width, from, to int, mixes bool) *projection {
+	p := &projection{make([]Rows, width), from, to, mixes}
+	for x := range p.spans {
+		pixels := span(x)
+		p.spans[x] = Rows{pixels.Lo * from, pixels.Hi * from}
+	}
+	return p
+}
+
+// apply computes dst. Its bits for alpha mean nothing.
+func (p *projection) apply(dst, src sampleSet) {
+	const group = 64 // pixels; far from a coast, they are all alike
+	bands, each, comb, stride := 1, p.to, uint64(math.MaxUint64), 64
+	if !p.mixes {
+		bands, each, comb, stride = p.to, 1, 0, 0
+		for ; stride < 64; stride += p.from {
+			comb |= 1 << stride
+		}
+	}
+	clear(dst)
+	for x := 0; x < len(p.spans); x += group {
+		spans := p.spans[x:min(x+group, len(p.spans))]
+		all := spans[0].hull(spans[len(spans)-1])
+		switch src.count(all) {
+		case 0:
+			continue
+		case all.Len():
+			dst.addAll(Rows{x * p.to, (x + len(spans)) * p.to})
+			continue
+		}
+		i := x * p.to
+		for _, span := range spans {
+			for c := range bands {
+				some := uint64(0)
+				for at := span.Lo + c; at < span.Hi; at += stride {
+					some |= src.window(at) & lowBits(span.Hi-at)
+				}
+				some &= comb
+				for range each {
+					dst[i>>6] |= (some | -some) >> 63 << (i & 63) // without a branch, since holes are random
+					i++
+				}
+			}
+		}
+	}
+}
+
+// missingRows has the missing samples in some rows of a picture.
+type missingRows struct {
+	gaps    gaps
+	colours sampleSet
+	rows    []sampleSet // nil for rows without any
+	free    []sampleSet
+}
+
+func newMissingRows(p Pixel, s Shape) *missingRows {
+	return &missingRows{gaps: gapsOf(p, s), colours: colourSet(p, s)}
+}
+
+// move drops the first rows, and looks at those of src that follow the remaining ones. It reports whether any row
+// has a missing sample.
+func (m *missingRows) move(drop int, src [][]byte) (some bool) {
+	drop = min(drop, len(m.rows))
+	for _, set := range m.rows[:drop] {
+		if set != nil {
+			m.free = append(m.free, set)
+		}
+	}
+	m.rows = append(m.rows[:0], m.rows[drop:]...)
+	for _, row := range src[min(len(m.rows), len(src)):] {
+		var set sampleSet
+		if m.gaps.find(row)&foundMissing != 0 {
+			if len(m.free) == 0 {
+				m.free = append(m.free, make(sampleSet, len(m.colours)))
+			}
+			set, m.free = m.free[len(m.free)-1], m.free[:len(m.free)-1]
+			m.gaps.mark(set, row)
+			set.intersect(m.colours)
+		}
+		m.rows = append(m.rows, set)
+	}
+	for _, set := range m.rows {
+		some = some || set != nil
+	}
+	return some
+}
+
+// inAny computes the samples that are missing in any of some rows. It returns false if there are none.
+func (m *missingRows) inAny(dst sampleSet, rows Rows) (some bool) {
+	clear(dst)
+	for _, set := range m.rows[rows.Lo:rows.Hi] {
+		dst.unite(set)
+		some = some || set != nil
+	}
+	return some
+}
+
+// inAll computes the samples that are missing in all of some rows.
+func (m *missingRows) inAll(dst sampleSet, rows Rows) {
+	copy(dst, m.colours)
+	for _, set := range m.rows[rows.Lo:rows.Hi] {
+		if set == nil {
+			clear(dst)
+			return
+		}
+		dst.intersect(set)
+	}
+}

@@ -45,11 +45,18 @@ func withAlpha(in Shape, p Pixel, op Op) Op {
 type alphaRule struct{}
 
 func (alphaRule) bind(l *layered) Applier {
+	if k := alphaBlurOf(l); k != nil {
+		return newAlphaBlur(k.column, k.row, l.in, path)
+	}
+	return newAlphaApplier(l)
+}
+
+func newAlphaApplier(l *layered) *alphaApplier {
 	a := &alphaApplier{layered: l, next: -1}
 	colours := l.plain.In.Channels
 	a.colours = NewPipeline(l.plain, func(y int, dst [][]byte) error {
 		for i, row := range dst {
-			rowbuf.CopyParts(row, colours, a.src[y-a.first+i], l.in.Channels, colours, l.in.Width)
+			joinParts(row, pixelParts{a.src[y-a.first+i], colours, l.in.Channels}, pixelParts{})
 		}
 		return nil
 	})
@@ -60,15 +67,24 @@ func (alphaRule) bind(l *layered) Applier {
 	if l.average != nil {
 		l.to.Type.Set(a.alpha, 0, l.to.Type.White())
 		fillPixels(a.alpha, a.alpha[:l.to.Type.Bytes()])
-		a.mixer = newAlphaMixer(l)
-		a.means = NewPipeline(l.averages, func(y int, dst [][]byte) error {
-			for i, row := range dst {
-				a.mixer.weigh(typed[float32](row), a.src[y-a.first+i])
-			}
-			return nil
-		})
+		a.mixer = newAlphaMixer(l, path)
+		a.means = a.secondLayer()
 	}
 	return a
+}
+
+// secondLayer returns the pipeline that weighs the input of the current call, and averages it.
+func (a *alphaApplier) secondLayer() *Pipeline {
+	fused, ok := withWeighing(a.layered)
+	if ok {
+		return NewPipelineOver(fused, func(y int) []byte { return a.src[y-a.first] })
+	}
+	return NewPipeline(a.averages, func(y int, dst [][]byte) error {
+		for i, row := range dst {
+			a.mixer.weigh(typed[float32](row), a.src[y-a.first+i])
+		}
+		return nil
+	})
 }
 
 type alphaApplier struct {
@@ -105,7 +121,6 @@ func (a *alphaApplier) Apply(dst, src [][]byte, out Rows) {
 	}
 	from, to, colours := a.from.Type, a.to.Type, a.layered.plain.Out.Channels
 	for i, row := range dst {
-		rowbuf.CopyParts(row, a.out.Channels, a.plain[i], colours, colours, a.out.Width)
 		alpha, step := a.alpha, to.Bytes()
 		if a.average == nil {
 			alpha, step = src[out.Lo+i-a.first][a.in.Channels-from.Bytes():], a.in.Channels
@@ -115,7 +130,7 @@ func (a *alphaApplier) Apply(dst, src [][]byte, out Rows) {
 			dtype.Convert(a.alpha, to, a.before, from, to.White()/from.White(), 0)
 			alpha, step = a.alpha, to.Bytes()
 		}
-		rowbuf.CopyParts(row[colours:], a.out.Channels, alpha, step, to.Bytes(), a.out.Width)
+		joinParts(row[:a.out.RowBytes()], pixelParts{a.plain[i], colours, colours}, pixelParts{alpha, to.Bytes(), step})
 	}
 }
 
@@ -125,7 +140,7 @@ func (alphaRule) reference(l *layered, in Planes) Planes {
 	if l.average == nil {
 		return append(plain, mapped(in[last:], func(v float64) float64 { return to.Nearest(to.White() / from.White() * v) })...)
 	}
-	m := newAlphaMixer(l)
+	m := newAlphaMixer(l, isaGo)
 	sums := l.averages.reference(planesFrom(l.averages.In, dtype.Float32, func(y int, row []byte) { m.weigh(typed[float32](row), in.row(y, from)) }))
 	return planesFrom(l.out, to, func(y int, row []byte) {
 		var own []byte
@@ -150,23 +165,54 @@ type alphaMixer interface {
 	mix(dst, plain []byte, sums []float32, own []byte)
 }
 
-func newAlphaMixer(l *layered) alphaMixer {
-	return byType(l.from.Type, mixerOf[uint8], mixerOf[uint16], mixerOf[int16], mixerOf[float32])(l.average, l.from.Bands(l.in))
+func newAlphaMixer(l *layered, by isa) alphaMixer {
+	return byType(l.from.Type, mixerOf[uint8], mixerOf[uint16], mixerOf[int16], mixerOf[float32])(l.average, l.from.Bands(l.in), by)
 }
 
 type mixer[T sample] struct {
 	*average
 	extent[T]
 	colours int
+	vectors bool          // whether there is assembly for such pixels
+	numbers [5][4]float64 // see mixAlphaAVX2
 }
 
-func mixerOf[T sample](a *average, colours int) alphaMixer {
-	return &mixer[T]{a, extentOf[T](), colours}
+func mixerOf[T sample](a *average, colours int, by isa) alphaMixer {
+	m := &mixer[T]{average: a, extent: extentOf[T](), colours: colours, vectors: by >= isaAVX2 && isGreyOrRGB(colours)}
+	for c := range m.numbers[0] {
+		band := [...]float64{a.gain, a.gain, a.delta, m.least, m.most}
+		if c == colours {
+			band = [...]float64{a.gain, 1, 0, 0, m.most}
+		}
+		for i, v := range band {
+			m.numbers[i][c] = v
+		}
+	}
+	return m
+}
+
+// whiteBits returns the bits of opaque alpha.
+func (m *mixer[T]) whiteBits() uint32 {
+	if isFloat[T]() {
+		return math.Float32bits(float32(m.white))
+	}
+	return uint32(m.white)
 }
 
 func (m *mixer[T]) isOpaque(rows [][]byte) bool {
 	opaque, step := m.white, m.colours+1
 	for _, row := range rows {
+		if m.vectors && len(row) > shortRow {
+			limits := noByteLimits()
+			limits.add(row)
+			for i := range sizeOf[T]() {
+				least, most := limits.of(m.colours*sizeOf[T]()+i, step*sizeOf[T]())
+				if least != most || least != byte(m.whiteBits()>>(8*i)) {
+					return false
+				}
+			}
+			continue
+		}
 		row := typed[T](row)
 		for i := m.colours; i < len(row); i += step {
 			if row[i] != opaque {
@@ -177,18 +223,27 @@ func (m *mixer[T]) isOpaque(rows [][]byte) bool {
 	return true
 }
 
+// markFactors has the shares of the colours in a mark.
+var markFactors = [...]float32{0x1.2p-3, 0x1.7p-2, 0x1.dp-5, 0x1.5p-4}
+
 func (m *mixer[T]) weigh(dst []float32, row []byte) {
-	factors, n := [...]float32{0x1.2p-3, 0x1.7p-2, 0x1.dp-5, 0x1.5p-4}, m.colours
-	for src := typed[T](row); len(src) > n; dst, src = dst[n+2:], src[n+1:] {
+	const block = 8
+	src, n := typed[T](row), m.colours
+	blocks := (len(src)/(n+1) - 1) / block
+	if m.vectors && m.light == nil && blocks > 0 {
+		weighAlphaAVX2(&dst[:blocks*block*(n+2)+1][0], &row[0], blocks, int(dtype.Of[T]()), n, &markFactors, float32(m.white))
+		dst, src = dst[blocks*block*(n+2):], src[blocks*block*(n+1):]
+	}
+	for ; len(src) > n; dst, src = dst[n+2:], src[n+1:] {
 		alpha, mark := float32(m.weight(src[n])), float32(1)
 		for c, v := range src[:n] {
 			value := float32(v)
 			if isFloat[T]() && value-value != 0 {
 				mark++
 			} else if v < 0 {
-				mark -= float32(value * factors[c&3])
+				mark -= float32(value * markFactors[c&3])
 			} else {
-				mark += float32(value * factors[c&3])
+				mark += float32(value * markFactors[c&3])
 			}
 			if m.light != nil {
 				value = m.light.of(value)
@@ -204,7 +259,15 @@ func (m *mixer[T]) weigh(dst []float32, row []byte) {
 
 func (m *mixer[T]) mix(row, plainRow []byte, sums []float32, ownRow []byte) {
 	dst, plain, own, n := typed[T](row), typed[T](plainRow), typed[T](ownRow), m.colours
-	for i := 0; i < len(dst); i, plain, sums = i+n+1, plain[n:], sums[n+2:] {
+	done := 0
+	if m.vectors && m.light == nil && m.finish == nil {
+		done = max(0, len(dst)/(n+1)-16/(n*sizeOf[T]())) // the assembly reads 16 bytes of each plain pixel
+	}
+	if done > 0 {
+		mixAlphaAVX2(&row[0], &plainRow[0], &sums[0], done, int(dtype.Of[T]()), n, &m.numbers, m.whiteBits())
+		plain, sums = plain[done*n:], sums[done*(n+2):]
+	}
+	for i := done * (n + 1); i < len(dst); i, plain, sums = i+n+1, plain[n:], sums[n+2:] {
 		alpha, mark, opacity := float64(sums[n]), sums[n+1], m.white
 		if mark != 0 {
 			v := alpha / m.gain

@@ -41,6 +41,51 @@ func acrossMeansAVX512(dst *byte, src *byte, blocks *byte, table *byte, count in
 func acrossCopiesAVX512(dst *byte, src *byte, blocks *byte, table *byte, count int, rounds int, step int, next int) {
 	panic("not amd64")
 }
+func byteLimitsAVX2(least *[32]byte, most *[32]byte, row *byte, n int) { panic("not amd64") }
+func joinPartsAVX2(dst *byte, a *byte, b *byte, orders *[2][16]byte, dstStep int, aStep int, bStep int, blocks int) {
+	panic("not amd64")
+}
+func weighAlphaAVX2(dst *float32, src *byte, blocks int, t int, colours int, factors *[4]float32, white float32) {
+	panic("not amd64")
+}
+func weighColumnsAVX2(dst *float32, rows *[8][]byte, at int, blocks int, t int, colours int, factors *[4]float32, white float32) {
+	panic("not amd64")
+}
+func addColumnsGreyAVX2(rows *[8][]byte, at int, columns *float32, origin int, weights *float32, firsts *int, ends *int, count int) {
+	panic("not amd64")
+}
+func addColumnsColourAVX2(rows *[8][]byte, at int, columns *float32, origin int, weights *float32, firsts *int, ends *int, count int) {
+	panic("not amd64")
+}
+func mixAlphaAVX2(dst *byte, plain *byte, sums *float32, n int, t int, colours int, numbers *[5][4]float64, white uint32) {
+	panic("not amd64")
+}
+func planeRowAVX2(sums *int32, mid *int16, steps *byte, count int, blocks int) { panic("not amd64") }
+func pairPlanesGreyAVX2(plain *byte, weighed *byte, a *byte, b *byte, planeBytes int, n int, layers int) {
+	panic("not amd64")
+}
+func joinPlanesGreyAVX2(dst *byte, plain *int32, weighed *int32, planeBytes int, n int, layers int, alpha uint32) {
+	panic("not amd64")
+}
+func pairPlanesColourAVX2(plain *byte, weighed *byte, a *byte, b *byte, planeBytes int, n int, layers int) {
+	panic("not amd64")
+}
+func joinPlanesColourAVX2(dst *byte, plain *int32, weighed *int32, planeBytes int, n int, layers int, alpha uint32) {
+	panic("not amd64")
+}
+func planeRowAVX512(sums *int32, mid *int16, steps *byte, count int, blocks int) { panic("not amd64") }
+func pairPlanesGreyAVX512(plain *byte, weighed *byte, a *byte, b *byte, planeBytes int, n int, layers int) {
+	panic("not amd64")
+}
+func joinPlanesGreyAVX512(dst *byte, plain *int32, weighed *int32, planeBytes int, n int, layers int, alpha uint32) {
+	panic("not amd64")
+}
+func pairPlanesColourAVX512(plain *byte, weighed *byte, a *byte, b *byte, planeBytes int, n int, layers int) {
+	panic("not amd64")
+}
+func joinPlanesColourAVX512(dst *byte, plain *int32, weighed *int32, planeBytes int, n int, layers int, alpha uint32) {
+	panic("not amd64")
+}
 func averageDownAVX2(sums *float64, stride int, rows *byte, first int, weights *float64, taps int, n int) {
 	panic("not amd64")
 }

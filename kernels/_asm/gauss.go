@@ -196,6 +196,30 @@ func (w width) gaussSteps(steps, count, src Register, registers int, sum func(i 
 	})
 }
 
+// gaussRowSums returns the sums of a block of pairs of columns, for even and odd pixels.
+func (w width) gaussRowSums(steps, count, mid Register, bias GPVirtual) (even, odd []VecVirtual) {
+	even = append(even, w.lanes(32, bias))
+	for len(even)*int(w) < 2*gaussBlock {
+		even = append(even, w.copy(even[0]))
+	}
+	for range even {
+		odd = append(odd, w.copy(even[0]))
+	}
+	w.gaussSteps(steps, count, mid, len(even), func(i int, v, tapsEven, tapsOdd VecVirtual) {
+		if w == avx512 {
+			raw("VPDPWSSD", tapsEven, v, even[i])
+			raw("VPDPWSSD", tapsOdd, v, odd[i])
+			return
+		}
+		e := w.vec()
+		VPMADDWD(v, tapsEven, e)
+		VPADDD(e, even[i], even[i])
+		VPMADDWD(v, tapsOdd, v)
+		VPADDD(v, odd[i], odd[i])
+	})
+	return even, odd
+}
+
 // gaussRow generates a routine that adds up blocks of pairs of columns, for even and odd pixels, in
 // 32-bit lanes. finish stores the results.
 func (w width) gaussRow(channels int, orders []Mem, finish func(out Register, even, odd, orders []VecVirtual)) {
@@ -207,25 +231,7 @@ func (w width) gaussRow(channels int, orders []Mem, finish func(out Register, ev
 	bias := Load(Param("bias"), GP32()).(GPVirtual)
 	loaded, next := w.loads(orders), arg("next")
 	repeat("block", blocks, func() {
-		even, odd := []VecVirtual{w.lanes(32, bias)}, []VecVirtual{}
-		for len(even)*int(w) < 2*gaussBlock {
-			even = append(even, w.copy(even[0]))
-		}
-		for range even {
-			odd = append(odd, w.copy(even[0]))
-		}
-		w.gaussSteps(steps, count, mid, len(even), func(i int, v, tapsEven, tapsOdd VecVirtual) {
-			if w == avx512 {
-				raw("VPDPWSSD", tapsEven, v, even[i])
-				raw("VPDPWSSD", tapsOdd, v, odd[i])
-				return
-			}
-			e := w.vec()
-			VPMADDWD(v, tapsEven, e)
-			VPADDD(e, even[i], even[i])
-			VPMADDWD(v, tapsOdd, v)
-			VPADDD(v, odd[i], odd[i])
-		})
+		even, odd := w.gaussRowSums(steps, count, mid, bias)
 		finish(out, even, odd, loaded)
 		prefetch(Mem{Base: out, Index: next, Scale: 1})
 		advance(gaussBlock, out)

@@ -18,6 +18,8 @@ import (
 var families = map[string]map[string]func(){
 	"kernels": {
 		"across":    across,
+		"alpha":     alpha,
+		"alphablur": alphaBlur,
 		"average":   average,
 		"bilateral": bilateral,
 		"binomial":  binomial,

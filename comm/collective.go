@@ -120,6 +120,25 @@ func (w *World) Scatterv(ctx context.Context, root int, parts [][]byte, mine []b
 	})
 }
 
+// ScatterBytes returns parts[i] of the root on rank i. Lengths may differ, up to limit bytes each.
+// parts is ignored on the other ranks.
+func (w *World) ScatterBytes(ctx context.Context, root int, parts [][]byte, limit int) (mine []byte, err error) {
+	w.checkRoot(root)
+	err = w.collect(ctx, scatter, func(ctx context.Context, tag Tag) (err error) {
+		if w.Rank() != root {
+			mine, err = w.recvBytes(ctx, root, tag, limit)
+			return err
+		}
+		w.checkParts(parts)
+		mine = append([]byte{}, parts[root]...)
+		return w.eachPeer(func(peer int) error { return w.send(ctx, peer, tag, parts[peer:peer+1]) })
+	})
+	if err != nil {
+		return nil, err
+	}
+	return mine, nil
+}
+
 // Gatherv copies mine of rank i to parts[i] of the root. Both must have the same length. parts is
 // ignored on the other ranks.
 func (w *World) Gatherv(ctx context.Context, root int, mine []byte, parts [][]byte) error {

@@ -130,6 +130,13 @@ func everyCollective(ctx context.Context, w *comm.World, size int) error {
 		} else if loose != nil {
 			return errors.New("gather bytes gives something to a rank that is not root")
 		}
+		part, err := w.ScatterBytes(ctx, root, loose, 2*size)
+		if err != nil {
+			return err
+		}
+		if err := same("scatter bytes", part, all[rank]); err != nil {
+			return err
+		}
 		every, err := w.Allgather(ctx, mine)
 		if err != nil {
 			return err

@@ -59,8 +59,9 @@ func (r *Rank) prepare(ctx context.Context, again bool) error {
 	var known plan.Job // by the head
 	resumed := r.world.Epoch() != firstEpoch || r.plans > 0 || r.job.Checkpoint.Resume
 	var claims []claim
+	var begun []int
 	if resumed {
-		if claims, err = r.collectClaims(ctx); err != nil {
+		if claims, begun, err = r.collectClaims(ctx); err != nil {
 			return err
 		}
 	}
@@ -71,7 +72,7 @@ func (r *Rank) prepare(ctx context.Context, again bool) error {
 	if r.image.Sections != nil {
 		r.numberSections(&known.Output)
 	} else if r.image.Stack != nil {
-		r.chooseSubject(&known.Output, claims, again)
+		r.chooseSubject(&known.Output, begun, again)
 	}
 	r.tally.skip(known.Output.Empty, r.image.Sections)
 	if err := r.describePlane(ctx); err != nil {

@@ -3,6 +3,7 @@ package ranks
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"halorun/internal/rowset"
 	"halorun/kernels"
@@ -12,10 +13,9 @@ import (
 
 // claim is what a member has before a plan, besides the rows of the last stage, which its sink knows.
 type claim struct {
-	Plane  int                // of the subject that the next two are about
-	Held   [][]kernels.Rows   // by stage
-	Runs   [][][]kernels.Rows // by stage and lane, in the previous plan
-	Ledger checkpoint.View
+	Plane int                // of the subject that the next two are about
+	Held  [][]kernels.Rows   // by stage
+	Runs  [][][]kernels.Rows // by stage and lane, in the previous plan
 }
 
 // found is what a member has found in its share of the ledger.
@@ -24,26 +24,31 @@ type found struct {
 	InputSums []byte
 }
 
-// collectClaims returns those of all members, and loads the ledger.
-func (r *Rank) collectClaims(ctx context.Context) ([]claim, error) {
-	own := claim{Plane: r.plane, Held: make([][]kernels.Rows, len(r.decisions)), Runs: r.runs, Ledger: r.ledger.View(ctx, r.world)}
+// collectClaims gives the head those of all members, and loads the ledger. All members get the planes that any of
+// them has had a plan for.
+func (r *Rank) collectClaims(ctx context.Context) (claims []claim, begun []int, err error) {
+	own := claim{Plane: r.plane, Held: make([][]kernels.Rows, len(r.decisions)), Runs: r.runs}
 	for i, d := range r.decisions {
 		if d != nil && !(d.fromBlocks() && r.world.IsLeaving()) { // it hands over the blocks instead
 			own.Held[i] = d.have
 		}
 	}
-	claims, err := group.Allgather(ctx, r.world, own)
+	begun, err = group.Agree(ctx, r.world, own, func(all []claim) (planes []int, _ error) {
+		claims = all
+		for _, c := range all {
+			if c.Runs != nil && !slices.Contains(planes, c.Plane) {
+				planes = append(planes, c.Plane)
+			}
+		}
+		return planes, nil
+	})
 	if err != nil {
-		return nil, fmt.Errorf("collect the results of all ranks: %w", err)
+		return nil, nil, fmt.Errorf("collect the results of all ranks: %w", err)
 	}
-	var views []checkpoint.View
-	for _, c := range claims {
-		views = append(views, c.Ledger)
-	}
-	return claims, r.ledger.Load(ctx, r.world, views)
+	return claims, begun, r.ledger.Load(ctx, r.world)
 }
 
-// progress returns plan.Job's Held and Former for the subject.
+// progress returns plan.Job's Held and Former for the subject, on the head.
 func (r *Rank) progress(ctx context.Context, claims []claim) (held, former [][][]kernels.Rows, err error) {
 	last := len(r.picture.Stages) - 1
 	held, former = make([][][]kernels.Rows, last), make([][][]kernels.Rows, last+1)
@@ -70,20 +75,30 @@ func (r *Rank) progress(ctx context.Context, claims []claim) (held, former [][][
 
 // addRecorded adds the tiles that members find in the ledger to those that they hold.
 func (r *Rank) addRecorded(ctx context.Context, held [][][]kernels.Rows) error {
+	have := make([]rowset.Set, len(held))
+	for i := range held {
+		have[i] = rowset.Union(held[i]...)
+	}
+	if err := group.Broadcast(ctx, r.world, &have); err != nil {
+		return fmt.Errorf("broadcast the results of all ranks: %w", err)
+	}
 	own := found{Stored: make([][]kernels.Rows, len(held)), InputSums: r.ledger.InputSums()}
 	for i, s := range r.picture.Stages[:len(held)] {
-		own.Stored[i] = r.ledger.Offer(checkpoint.Wanted{Stage: r.recorded(i), Height: s.Out.Height, RowBytes: s.LocalBytes(), Have: rowset.Union(held[i]...)})
+		own.Stored[i] = r.ledger.Offer(checkpoint.Wanted{Stage: r.recorded(i), Height: s.Out.Height, RowBytes: s.LocalBytes(), Have: have[i]})
 	}
-	all, err := group.Allgather(ctx, r.world, own)
+	sums, err := group.Agree(ctx, r.world, own, func(all []found) (sums []byte, _ error) {
+		for m, f := range all {
+			sums = append(sums, f.InputSums...)
+			for i := range held {
+				held[i][m] = append(held[i][m], f.Stored[i]...)
+			}
+		}
+		return sums, nil
+	})
 	if err != nil {
 		return fmt.Errorf("collect the contents of the ledger from all ranks: %w", err)
 	}
-	for m, f := range all {
-		r.ledger.ExpectInput(f.InputSums)
-		for i := range held {
-			held[i][m] = append(held[i][m], f.Stored[i]...)
-		}
-	}
+	r.ledger.ExpectInput(sums)
 	return nil
 }
 

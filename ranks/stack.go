@@ -21,8 +21,8 @@ import (
 //   - One such plane, if it is large and too few are left to keep all lanes busy. Ranks share it like any picture.
 //   - One volume, if the chain has a decision over it. Its passes are the stages of a tall picture (volume.go).
 //
-// The sink always has the whole stack, and what it lacks decides the next subject. All members know that and each
-// other's claims, so they agree.
+// The sink always has the whole stack, and what it lacks decides the next subject. All members know that, and the
+// planes that any of them has begun, so they agree.
 
 // subject is what a plan computes.
 type subject struct {
@@ -61,8 +61,8 @@ func lacking(s *recipe.Stack, done rowset.Set) (all []regions.Region) {
 }
 
 // chooseSubject decides what the next plan of a stack computes, unless keep is set. It translates what the sink has
-// reported into the rows of that subject.
-func (r *Rank) chooseSubject(out *plan.Output, claims []claim, keep bool) {
+// reported into the rows of that subject. planned has the planes that members have had a plan for.
+func (r *Rank) chooseSubject(out *plan.Output, planned []int, keep bool) {
 	s := r.image.Stack
 	left := lacking(s, out.Done)
 	var planes rowset.Set
@@ -75,15 +75,13 @@ func (r *Rank) chooseSubject(out *plan.Output, claims []claim, keep bool) {
 		r.tally.resume(rowset.Set{{Hi: s.Result.Count}}.Without(planes))
 	}
 	// A plane that ranks have begun to share is finished that way, since its stages would be lost.
-	begun := slices.IndexFunc(claims, func(c claim) bool {
-		return c.Runs != nil && planes.Has(kernels.Rows{Lo: c.Plane, Hi: c.Plane + 1})
-	})
+	begun := slices.IndexFunc(planned, func(plane int) bool { return planes.Has(rowset.One(plane)) })
 	switch {
 	case s.ByVolume():
 		left = r.chooseVolume(left, keep)
 	case keep:
 	case begun >= 0:
-		r.turnTo(subject{picture: s.Plane(claims[begun].Plane), plane: claims[begun].Plane})
+		r.turnTo(subject{picture: s.Plane(planned[begun]), plane: planned[begun]})
 	case len(left) > 0 && s.Volumes == nil && !s.HasPageFile(left[0].Plane) && r.sharesPlane(left[0].Plane, planes.Len()):
 		r.turnTo(subject{picture: s.Plane(left[0].Plane), plane: left[0].Plane})
 	default:

@@ -29,7 +29,7 @@ func (disk) close()                                {}
 
 // handOver copies the leaving ranks' records of OUTPUT's tiles to the head's ledger.
 func (d disk) handOver(ctx context.Context, g *group.Group) error {
-	tag, seen := g.Tag(), d.of.seen()
+	tag, seen := g.Tag(), slices.DeleteFunc(d.of.seen(), isItem)
 	if err := group.Broadcast(ctx, g, &seen); err != nil {
 		return err
 	}

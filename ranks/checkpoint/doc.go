@@ -2,7 +2,7 @@
 //
 //	Keep, InPlace, SaveItems ──► files in Options.Dir ──► Commit: synced, or uploaded to Options.Mirror
 //
-//	View ──► all members' views ──► Load ──► Offer, Placed, Adopt ──► a new plan ──► Restore
+//	Load: the head shares the files ──► Offer, Placed, Adopt ──► a new plan ──► Restore
 //
 // Package ledger has the format of the files, package mirror their copy in a store, and package journal the records
 // of a job with many pictures.

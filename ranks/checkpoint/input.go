@@ -49,7 +49,7 @@ func (l *Ledger) InputSums() (b []byte) {
 	return b
 }
 
-// ExpectInput takes the InputSums of any member.
+// ExpectInput takes the InputSums of any members, one after the other.
 func (l *Ledger) ExpectInput(b []byte) {
 	for ; len(b) >= 16; b = b[16:] {
 		l.loaded.inputSums[int64(binary.LittleEndian.Uint64(b))] = binary.LittleEndian.Uint64(b[8:])

@@ -106,14 +106,30 @@ func (l *Ledger) syncItems() error {
 	return nil
 }
 
-// Adopt takes over the items of lost members in this member's share of the ledger, unless they are damaged or in have.
-// It returns their writers, as in Placed. Found must be true.
-func (l *Ledger) Adopt(ctx context.Context, have func(cascade.Key) bool) (writers map[cascade.Key]int, err error) {
+// Orphans returns the items of lost members in this member's share of the ledger that it has not tried to adopt.
+func (l *Ledger) Orphans() (keys []cascade.Key) {
+	if !l.Found() {
+		return nil
+	}
+	for _, name := range l.loaded.itemFiles {
+		k, ok := itemKey(name)
+		if ok && l.items.of.Load().Has(k) && !l.items.tried[name] {
+			keys = append(keys, k)
+		}
+	}
+	return keys
+}
+
+// Adopt takes over some of the Orphans, unless they are damaged. It returns their writers, as in Placed. Found must be true.
+func (l *Ledger) Adopt(ctx context.Context, keys []cascade.Key) (writers map[cascade.Key]int, err error) {
 	defer l.member.Meter.Time(meter.Checkpoint)()
-	c := l.items.of.Load()
+	c, wanted := l.items.of.Load(), make(map[cascade.Key]bool)
+	for _, k := range keys {
+		wanted[k] = true
+	}
 	names := slices.DeleteFunc(l.loaded.itemFiles, func(name string) bool {
 		k, ok := itemKey(name)
-		return !ok || !c.Has(k) || have(k) || l.items.tried[name] || strings.HasPrefix(name, l.name+".")
+		return !ok || !wanted[k] || l.items.tried[name]
 	})
 	l.loaded.itemFiles = nil
 	if err := l.fetch(ctx, names); err != nil {
@@ -139,6 +155,8 @@ func isWhole(f ledger.PageFile) bool {
 	}
 	return true
 }
+
+func isItem(name string) bool { return strings.Contains(name, itemMark) }
 
 // itemKey returns the key of the item in a file.
 func itemKey(name string) (k cascade.Key, ok bool) {

@@ -3,7 +3,6 @@ package checkpoint
 import (
 	"context"
 	"fmt"
-	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,18 +13,6 @@ import (
 	"halorun/ranks/meter"
 )
 
-// View lists the files of the ledger that a member can see.
-type View struct {
-	Writes string   // prefix of the names of its own files
-	Seen   []string // all files on its host
-	Loaded []string // files that it has already read
-	// Mirrored has the files in the store, which any member can download. Only the head sets it.
-	Mirrored mirror.Listing `json:",omitempty"`
-}
-
-// wrote reports whether the member itself wrote a file.
-func (v View) wrote(name string) bool { return v.Writes != "" && strings.HasPrefix(name, v.Writes) }
-
 // loaded is what a member has read of the ledger.
 type loaded struct {
 	segments  map[string]segment // in all epochs, by name
@@ -34,7 +21,7 @@ type loaded struct {
 	// Of the latest Load:
 	found     bool                 // any member sees a file
 	mine      []segment            // assigned to this member
-	itemFiles []string             // the same for items
+	itemFiles []string             // the same for items of lost members
 	missing   mirror.Listing       // assigned files that are only in the store
 	offered   map[int][]storedTile // by stage: sorted tiles that other ranks rely on
 }
@@ -46,48 +33,28 @@ type segment struct {
 	checked map[int]bool // by entry: whether its rows are undamaged
 }
 
-// View returns the files that this member can see.
-func (l *Ledger) View(ctx context.Context, g *group.Group) View {
-	if l == nil {
-		return View{}
-	}
-	v := View{Writes: l.name + ".", Seen: l.seen()}
-	v.Loaded = slices.AppendSeq(slices.Collect(maps.Keys(l.loaded.segments)), maps.Keys(l.items.tried))
-	if g.IsHead() {
-		v.Mirrored = l.medium.list(ctx)
-	}
-	return v
-}
-
 func (l *Ledger) seen() []string {
 	names, _ := ledger.Segments(l.options.Dir) // an unreadable folder counts as empty
 	return slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, l.options.Prefix) })
 }
 
-// Load reads this member's share of the files in the views of all members, including its own files.
-func (l *Ledger) Load(ctx context.Context, g *group.Group, views []View) error {
+// Load reads this member's share of the ledger, including its own files. All members call it.
+func (l *Ledger) Load(ctx context.Context, g *group.Group) error {
 	if l == nil {
 		return nil
 	}
-	own, stored := views[g.Rank()], views[g.Head].Mirrored
-	readers := assign(views, stored, g.Staying())
-	l.loaded.found, l.loaded.itemFiles, l.loaded.missing = len(readers) > 0, nil, make(mirror.Listing)
+	share, err := l.share(ctx, g)
+	if err != nil {
+		return fmt.Errorf("share the checkpoints among all ranks: %w", err)
+	}
+	l.loaded.found, l.loaded.itemFiles, l.loaded.missing = share.Found, nil, share.Missing
 	var segments []string
-	for _, name := range slices.Sorted(maps.Keys(readers)) {
-		if readers[name] != g.Rank() {
-			continue
-		}
-		if len(stored) > 0 && !own.wrote(name) {
-			l.loaded.missing[name] = stored[name]
-		}
-		if strings.Contains(name, itemMark) {
+	for _, name := range share.Files {
+		if isItem(name) {
 			l.loaded.itemFiles = append(l.loaded.itemFiles, name)
 		} else {
 			segments = append(segments, name)
 		}
-	}
-	for _, name := range own.Loaded {
-		delete(l.loaded.missing, name)
 	}
 	defer l.member.Meter.Time(meter.Checkpoint)()
 	if err := l.fetch(ctx, segments); err != nil {
@@ -99,42 +66,6 @@ func (l *Ledger) Load(ctx context.Context, g *group.Group, views []View) error {
 
 // Found reports whether the latest Load has found any file. All members get the same answer.
 func (l *Ledger) Found() bool { return l != nil && l.loaded.found }
-
-// assign returns the member that reads each file: its writer, or one that has read it, or any that sees it. The
-// staying ranks share the files that only the store has.
-func assign(views []View, stored mirror.Listing, staying int) (reader map[string]int) {
-	seers, loader := make(map[string][]int), make(map[string]int)
-	for m, v := range views {
-		for _, name := range v.Loaded {
-			if _, ok := loader[name]; !ok {
-				loader[name] = m
-			}
-		}
-		for _, name := range slices.Concat(v.Seen, v.Loaded) {
-			seers[name] = append(seers[name], m)
-		}
-	}
-	ranks := make([]int, max(1, staying))
-	for m := range ranks {
-		ranks[m] = m
-	}
-	for name := range stored {
-		if seers[name] == nil {
-			seers[name] = ranks
-		}
-	}
-	reader = make(map[string]int)
-	for i, name := range slices.Sorted(maps.Keys(seers)) {
-		reader[name] = seers[name][i%len(seers[name])]
-		if m, ok := loader[name]; ok {
-			reader[name] = m
-		}
-		if m := slices.IndexFunc(views, func(v View) bool { return v.wrote(name) }); m >= 0 {
-			reader[name] = m
-		}
-	}
-	return reader
-}
 
 // fetch downloads those of the files that this member lacks. It fails only if ctx ends, since an incomplete file must
 // not count as read.

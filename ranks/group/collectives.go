@@ -27,7 +27,8 @@ func Broadcast[T any](ctx context.Context, g *Group, v *T) (err error) {
 	return json.Unmarshal(b, v)
 }
 
-// Allgather returns the values of all members, by member.
+// Allgather returns the values of all members, by member. Every member reads them all, so it is only for values that do
+// not grow with the picture.
 func Allgather[T any](ctx context.Context, g *Group, mine T) ([]T, error) {
 	return exchange(mine, func(b []byte) ([][]byte, error) { return g.Allgather(ctx, b) })
 }
@@ -35,6 +36,46 @@ func Allgather[T any](ctx context.Context, g *Group, mine T) ([]T, error) {
 // Gather is Allgather for the head alone.
 func Gather[T any](ctx context.Context, g *Group, mine T) ([]T, error) {
 	return exchange(mine, func(b []byte) ([][]byte, error) { return g.GatherBytes(ctx, g.Head, b, MaxValue) })
+}
+
+// Scatter gives each member its part. Only the head has the parts, by member.
+func Scatter[T any](ctx context.Context, g *Group, parts []T) (mine T, err error) {
+	encoded := make([][]byte, len(parts))
+	for m, p := range parts {
+		if encoded[m], err = json.Marshal(p); err != nil {
+			return mine, err
+		}
+	}
+	b, err := g.ScatterBytes(ctx, g.Head, encoded, MaxValue)
+	if err == nil {
+		err = json.Unmarshal(b, &mine)
+	}
+	return mine, err
+}
+
+// Consult gives the head the values of all members, and returns this member's part of what the head decides.
+func Consult[T, A any](ctx context.Context, g *Group, mine T, decide func(all []T) ([]A, error)) (answer A, _ error) {
+	all, err := Gather(ctx, g, mine)
+	var answers []A
+	if err == nil && g.IsHead() {
+		answers, err = decide(all)
+	}
+	if err != nil {
+		return answer, err
+	}
+	return Scatter(ctx, g, answers)
+}
+
+// Agree is Consult with one answer for all members. It travels along a tree, so the head sends it only a few times.
+func Agree[T, A any](ctx context.Context, g *Group, mine T, decide func(all []T) (A, error)) (answer A, _ error) {
+	all, err := Gather(ctx, g, mine)
+	if err == nil && g.IsHead() {
+		answer, err = decide(all)
+	}
+	if err == nil {
+		err = Broadcast(ctx, g, &answer)
+	}
+	return answer, err
 }
 
 func exchange[T any](mine T, collective func([]byte) ([][]byte, error)) ([]T, error) {

@@ -62,15 +62,16 @@ func ShareChunkRows(reads []rowset.Set, height int) []rowset.Set {
 		}
 	}
 	borders = slices.Compact(slices.Sorted(slices.Values(borders)))
-	of := make([]rowset.Set, len(reads))
-	for i := 1; i < len(borders); i++ {
-		var readers []int
-		part := kernels.Rows{Lo: borders[i-1], Hi: borders[i]}
-		for m := range reads {
-			if touched[m].Has(part) {
-				readers = append(readers, m)
+	of, between := make([]rowset.Set, len(reads)), make([][]int, max(1, len(borders))-1) // the readers from each border on
+	for m, runs := range touched {
+		for _, run := range runs {
+			for i := sort.SearchInts(borders, run.Lo); borders[i] < run.Hi; i++ {
+				between[i] = append(between[i], m)
 			}
 		}
+	}
+	for i, readers := range between {
+		part := kernels.Rows{Lo: borders[i], Hi: borders[i+1]}
 		if len(readers) == 1 {
 			of[readers[0]] = of[readers[0]].With(part)
 		} else if len(readers) > 1 {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
@@ -33,7 +32,8 @@ type levels struct {
 	to      placer
 
 	todo    cascade.Todo              // for all members together
-	left    map[cascade.ChunkRow]bool // chunk rows of reduced levels that no member has reported as made
+	left    map[cascade.ChunkRow]bool // on the head: chunk rows of reduced levels that no member has reported as made
+	closed  map[cascade.ChunkRow]bool // those that the head has reported as made, if this member had fragments of them
 	adopted map[cascade.ChunkRow]int  // those of level 0 from the ledger, and their writers as in checkpoint.Placed
 }
 
@@ -67,24 +67,21 @@ func newLevels(m *member) *levels {
 // Open implements Sink.
 func (s *levels) Open(ctx context.Context, g *group.Group, resumed bool) (o plan.Output, err error) {
 	s.group, o = g, plan.Output{ChunkHeight: s.cascade.Forms[0].Chunk.Height}
-	var have func(cascade.Key) bool
-	if resumed {
-		if have, err = s.survey(ctx); err != nil {
-			return o, err
-		}
+	tables, err := s.survey(ctx, resumed)
+	if err != nil {
+		return o, err
 	}
 	if s.complete {
 		o.Done = rowset.Set{{Hi: s.cascade.Top(s.cascade.Count())}}
 		return o, nil
 	}
-	s.todo = s.cascade.Missing(have)
 	for plane := 0; (resumed || s.Occupied != nil) && plane < s.cascade.Count(); plane++ {
-		lacksTable := func(plane int) bool { return !have(cascade.TableOf(s.TableAt(plane))) }
+		lacksTable := func(plane int) bool { return !tables.Has(rowset.One(s.TableAt(plane))) }
 		if s.Table == nil || !slices.ContainsFunc(s.cascade.Slab(plane), lacksTable) {
 			s.addDone(&o, plane)
 		}
 	}
-	return o, s.to.open(resumed)
+	return o, s.to.open(ctx, resumed)
 }
 
 // addDone adds the rows of a plane that no chunk row needs any more.
@@ -106,88 +103,12 @@ func (s *levels) addDone(o *plan.Output, plane int) {
 	}
 }
 
-// itemClaim is what a member has before a plan.
-type itemClaim struct {
-	Chunks    rowset.Set // the numbers of chunk rows
-	Tables    rowset.Set // planes
-	Fragments []cascade.Key
-	Complete  bool
-}
-
-func (s *levels) claim(keys []cascade.Key) (c itemClaim) {
-	for _, k := range keys {
-		switch n := s.cascade.Number(k.ChunkRow); {
-		case k.IsFragment():
-			c.Fragments = append(c.Fragments, k)
-		case k.IsChunks():
-			c.Chunks = append(c.Chunks, kernels.Rows{Lo: n, Hi: n + 1})
-		default:
-			c.Tables = append(c.Tables, kernels.Rows{Lo: k.Plane, Hi: k.Plane + 1})
-		}
-	}
-	c.Chunks, c.Tables, c.Complete = rowset.Union(c.Chunks), rowset.Union(c.Tables), s.finished
-	return c
-}
-
-// survey returns a function that reports whether any member has an item, or finds it in the ledger.
-func (s *levels) survey(ctx context.Context) (have func(cascade.Key) bool, _ error) {
-	chunks, others := make([]bool, s.cascade.Len()), make(map[cascade.Key]bool)
-	have = func(k cascade.Key) bool {
-		return others[k] || k.IsChunks() && chunks[s.cascade.Number(k.ChunkRow)]
-	}
-	add := func(own []cascade.Key) error {
-		claims, err := group.Allgather(ctx, s.group, s.claim(own))
-		if err != nil {
-			return err
-		}
-		for _, c := range claims {
-			for _, k := range c.Fragments {
-				others[k] = true
-			}
-			for _, plane := range rowset.Cut(c.Tables, 1) {
-				others[cascade.TableOf(plane.Lo)] = true
-			}
-			for _, run := range c.Chunks {
-				for n := run.Lo; n < run.Hi; n++ {
-					chunks[n] = true
-				}
-			}
-		}
-		s.complete = claims[s.group.Head].Complete
-		return nil
-	}
-	if err := add(s.cascade.Keys()); err != nil {
-		return nil, fmt.Errorf("collect the results of all ranks: %w", err)
-	}
-	if s.complete || !s.Ledger.Found() {
-		return have, nil
-	}
-	writers, err := s.Ledger.Adopt(ctx, have)
-	if err != nil {
-		return nil, err
-	}
-	for k, writer := range writers {
-		if k.Level == 0 && k.IsChunks() {
-			s.adopted[k.ChunkRow] = writer
-		}
-	}
-	if err := add(slices.Collect(maps.Keys(writers))); err != nil {
-		return nil, fmt.Errorf("collect the contents of the ledger from all ranks: %w", err)
-	}
-	return have, nil
-}
-
 // Follow implements Sink.
 func (s *levels) Follow(ctx context.Context, p *plan.Plan) error {
 	if !s.complete {
 		s.cascade.Follow(s.todo)
 		s.countAdopted(p.Last().TileRows)
-		s.left = make(map[cascade.ChunkRow]bool)
-		for b := range s.cascade.All() {
-			if b.Level > 0 && s.todo.Wants(b) {
-				s.left[b] = true
-			}
-		}
+		s.beginSeams()
 		if p.Plane != plan.AllPlanes {
 			p.Last().Widen(s.group.Rank(), p.Lanes, s.cascade.Of(p.Plane).Shape)
 		}
@@ -232,15 +153,18 @@ func (s *levels) handOver(ctx context.Context) error {
 		}
 		mine = s.items()
 	}
-	all, err := group.Allgather(ctx, s.group, mine)
+	moves, err := group.Consult(ctx, s.group, mine, func(all [][]cascade.Key) ([][]itemMove, error) {
+		moves := make([][]itemMove, len(all))
+		for from, keys := range all {
+			for i, k := range keys {
+				m := itemMove{k, from, i * s.group.Staying() / len(keys)}
+				moves[m.Sender], moves[m.Receiver] = append(moves[m.Sender], m), append(moves[m.Receiver], m)
+			}
+		}
+		return moves, nil
+	})
 	if err != nil {
 		return err
-	}
-	var moves []itemMove
-	for from, keys := range all {
-		for i, k := range keys {
-			moves = append(moves, itemMove{k, from, i * s.group.Staying() / len(keys)})
-		}
 	}
 	if err = s.moveItems(ctx, s.group.Tag(), moves); err == nil {
 		s.Ledger.SaveItems(true)

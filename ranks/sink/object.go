@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 	"math"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 
@@ -29,24 +30,34 @@ type toObject struct {
 	added  map[int]bool // the keys that early has
 }
 
-func (p *toObject) open(resumed bool) error {
-	if p.to != nil {
-		return nil
-	}
-	to, err := p.File.Store.Write(p.Life, p.File.Path)
-	if err != nil {
-		return p.File.failure(err)
-	}
-	p.parts = to.(storage.PartWriter)
-	var stored []storage.Part
-	if resumed {
-		if stored, err = p.parts.Parts(p.Life); err != nil {
+func (p *toObject) open(ctx context.Context, resumed bool) (err error) {
+	if p.to == nil {
+		to, err := p.File.Store.Write(p.Life, p.File.Path)
+		if err != nil {
 			return p.File.failure(err)
 		}
+		p.to, p.parts = to, to.(storage.PartWriter)
 	}
-	p.layout = upload.Layout{Limits: p.parts.Limits(), Pieces: p.from.count() + 2}
-	p.to, p.next, p.early, p.added = to, p.nextPart, upload.NewEarly(p.layout, stored), make(map[int]bool)
+	var stored []storage.Part
+	if resumed {
+		if stored, err = group.Agree(ctx, p.group, p.early == nil, p.storedParts); err != nil {
+			return err
+		}
+	}
+	if p.early == nil {
+		p.layout = upload.Layout{Limits: p.parts.Limits(), Pieces: p.from.count() + 2}
+		p.next, p.early, p.added = p.nextPart, upload.NewEarly(p.layout, stored), make(map[int]bool)
+	}
 	return nil
+}
+
+// storedParts lists the parts once for all members that are new.
+func (p *toObject) storedParts(isNew []bool) ([]storage.Part, error) {
+	if !slices.Contains(isNew, true) {
+		return nil, nil
+	}
+	stored, err := p.parts.Parts(p.Life)
+	return stored, p.File.failure(err)
 }
 
 func (p *toObject) encoded(keys iter.Seq[int]) error {
@@ -112,7 +123,7 @@ func (p *toObject) place(ctx context.Context, all []piece) (err error) {
 	defer p.Meter.Time(meter.Write)()
 	var frame *raster.Frame
 	var parts []storage.Part
-	var missing []upload.Part
+	var missing [][]upload.Part
 	if p.group.IsHead() {
 		if frame, err = p.from.frame(all); err != nil {
 			return err
@@ -121,10 +132,11 @@ func (p *toObject) place(ctx context.Context, all []piece) (err error) {
 			return p.File.failure(err)
 		}
 	}
-	if err := group.Broadcast(ctx, p.group, &missing); err != nil {
+	mine, err := group.Scatter(ctx, p.group, missing)
+	if err != nil {
 		return err
 	}
-	if err := p.sendParts(ctx, missing, frame); err != nil {
+	if err := p.sendParts(ctx, mine, frame); err != nil {
 		return err
 	}
 	if err := p.group.Barrier(ctx); err != nil || !p.group.IsHead() {
@@ -133,8 +145,8 @@ func (p *toObject) place(ctx context.Context, all []piece) (err error) {
 	return p.File.failure(p.parts.Choose(ctx, parts))
 }
 
-// planParts returns all parts of the object, and those that the store lacks.
-func (p *toObject) planParts(ctx context.Context, all []piece, f *raster.Frame) ([]storage.Part, []upload.Part, error) {
+// planParts returns all parts of the object, and by member what it must know of those that the store lacks.
+func (p *toObject) planParts(ctx context.Context, all []piece, f *raster.Frame) ([]storage.Part, [][]upload.Part, error) {
 	pieces := []upload.Piece{{Size: int64(len(f.Header)), Member: p.group.Head}}
 	for _, q := range all {
 		pieces = append(pieces, upload.Piece{Size: q.size(), Member: q.member})
@@ -144,7 +156,8 @@ func (p *toObject) planParts(ctx context.Context, all []piece, f *raster.Frame) 
 	if err != nil {
 		return nil, nil, err
 	}
-	return p.layout.Plan(pieces, stored)
+	parts, missing, err := p.layout.Plan(pieces, stored)
+	return parts, upload.ByMember(missing, p.group.Size()), err
 }
 
 // sendParts sends this member's parts to the store, and its pieces of other parts to their senders. All members follow

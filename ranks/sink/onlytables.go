@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"halorun/internal/raster/cascade"
+	"halorun/internal/rowset"
 	"halorun/kernels"
 	"halorun/ranks/group"
 	"halorun/ranks/plan"
@@ -18,15 +19,14 @@ type onlyTables struct{ *levels }
 
 // Open implements Sink.
 func (s onlyTables) Open(ctx context.Context, g *group.Group, resumed bool) (o plan.Output, err error) {
-	s.group, s.todo = g, s.cascade.Missing(func(cascade.Key) bool { return true })
-	have := func(cascade.Key) bool { return false }
-	if resumed && s.Table != nil {
-		if have, err = s.survey(ctx); err != nil {
-			return o, err
-		}
+	s.group = g
+	tables, err := s.survey(ctx, resumed && s.Table != nil)
+	if err != nil {
+		return o, err
 	}
+	s.todo = s.cascade.Missing(func(cascade.Key) bool { return true })
 	for plane := range s.cascade.Count() {
-		if s.complete || s.Table == nil || have(cascade.TableOf(s.TableAt(plane))) {
+		if s.complete || s.Table == nil || tables.Has(rowset.One(s.TableAt(plane))) {
 			o.Done = o.Done.With(kernels.Rows{Lo: s.cascade.Top(plane), Hi: s.cascade.Top(plane + 1)})
 		}
 	}

@@ -37,8 +37,8 @@ type source interface {
 
 // placer puts pieces into OUTPUT.
 type placer interface {
-	// open is called before each plan.
-	open(resumed bool) error
+	// open is called by all members before each plan.
+	open(_ context.Context, resumed bool) error
 	// encoded takes the keys of pieces that this member has, so that it can begin with them. They may repeat.
 	encoded(keys iter.Seq[int]) error
 	// pause waits for what encoded has begun, and begins nothing until the next call of encoded.
@@ -79,6 +79,11 @@ func (m *member) collect(ctx context.Context, mine []piece, count int) ([]piece,
 	if err != nil || !m.group.IsHead() {
 		return nil, err
 	}
+	return m.byKey(byMember, count)
+}
+
+// byKey sorts the pieces of all members.
+func (m *member) byKey(byMember [][]piece, count int) ([]piece, error) {
 	all, found := make([]piece, count), make([]bool, count)
 	for member, pieces := range byMember {
 		for _, p := range pieces {

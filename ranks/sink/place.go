@@ -35,7 +35,7 @@ func folderPlacer(m *member, from *levels) placer {
 // atEnd is the part of a placer that does nothing before place, except that the head begins the draft.
 type atEnd struct{ *member }
 
-func (p atEnd) open(bool) error                   { return p.begin() }
+func (p atEnd) open(context.Context, bool) error  { return p.begin() }
 func (atEnd) encoded(iter.Seq[int]) error         { return nil }
 func (atEnd) pause(context.Context) error         { return nil }
 func (atEnd) settle(context.Context, []int) error { return nil }
@@ -48,6 +48,25 @@ type places struct {
 
 	frame *raster.Frame // on the head, like end
 	end   int64         // of the last piece
+}
+
+// byMember returns what each member needs to know: its own runs.
+func (p places) byMember(members int) []places {
+	all := slices.Repeat([]places{{Offer: p.Offer}}, members)
+	for _, r := range p.Runs {
+		all[r.Member].Runs = append(all[r.Member].Runs, r)
+	}
+	return all
+}
+
+// scatter gives the other members their part of the head's places.
+func (m *member) scatter(ctx context.Context, to *places) (err error) {
+	if m.group.IsHead() {
+		_, err = group.Scatter(ctx, m.group, to.byMember(m.group.Size()))
+	} else {
+		*to, err = group.Scatter[places](ctx, m.group, nil)
+	}
+	return err
 }
 
 // placeIn returns the places in a file on the head.
@@ -142,7 +161,7 @@ func (p *toStream) gather(ctx context.Context, all []piece, take func(at int64, 
 	g, tag := p.group, p.group.Tag()
 	to, err := p.placeIn(p.from, all)
 	if err == nil {
-		err = group.Broadcast(ctx, g, &to)
+		err = p.scatter(ctx, &to)
 	}
 	write := func(_ int64, b []byte) error { return g.SendAsked(ctx, g.Head, tag, b) }
 	if err == nil && g.IsHead() {

@@ -1,6 +1,7 @@
 package sink
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,7 +18,7 @@ import (
 )
 
 // A seam is a chunk row of a reduced level whose fragments lie on several members. Seams are closed in rounds: all
-// members say what they have, and the one with most of a chunk row's rows gets the others and makes it.
+// members tell the head what they have, and the one with most of a chunk row's rows gets the others and makes it.
 
 // holding is what a member says in a round.
 type holding struct {
@@ -26,10 +27,37 @@ type holding struct {
 	Busy      bool // its lanes still compute
 }
 
+// seamWork is the head's answer to a holding.
+type seamWork struct {
+	Over   bool               // there is no further round
+	Closed []cascade.ChunkRow // their fragments on this member are not needed any more
+	Moves  []itemMove         // from and to this member
+	Make   []cascade.ChunkRow
+}
+
 // itemMove is an item that one member sends to another.
 type itemMove struct {
 	cascade.Key
-	from, to int
+	Sender, Receiver int
+}
+
+// beginSeams prepares the rounds of a plan.
+func (s *levels) beginSeams() {
+	s.closed = make(map[cascade.ChunkRow]bool)
+	if s.group.IsHead() {
+		s.left = s.reducedRows()
+	}
+}
+
+// reducedRows returns the chunk rows of reduced levels that must be made.
+func (s *levels) reducedRows() map[cascade.ChunkRow]bool {
+	left := make(map[cascade.ChunkRow]bool)
+	for b := range s.cascade.All() {
+		if b.Level > 0 && s.todo.Wants(b) {
+			left[b] = true
+		}
+	}
+	return left
 }
 
 // closeSeams makes the chunk rows that are left after all lanes have ended. Members keep the fragments that they
@@ -37,15 +65,11 @@ type itemMove struct {
 func (s *levels) closeSeams(ctx context.Context) error {
 	tag := s.group.Tag()
 	for {
-		all, err := s.reportHolding(ctx, false)
-		if err != nil || len(s.left) == 0 {
+		work, err := s.reportHolding(ctx, false, s.lastRound)
+		if err != nil || work.Over {
 			return err
 		}
-		moves, makers := s.seams(all)
-		if len(makers) == 0 {
-			return fmt.Errorf("no rank has the rows for %d rows of blocks of the pyramid", len(s.left))
-		}
-		if err := s.makeSeams(ctx, tag, moves, makers, s.lanes[:s.plan.Lanes]); err != nil {
+		if err := s.makeSeams(ctx, tag, work, s.lanes[:s.plan.Lanes]); err != nil {
 			return err
 		}
 	}
@@ -60,50 +84,78 @@ func (s *levels) closeSeamsMeanwhile(ctx context.Context, tag comm.Tag, made <-c
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
-		all, err := s.reportHolding(ctx, busy)
-		if err != nil || !slices.ContainsFunc(all, func(h holding) bool { return h.Busy }) {
+		work, err := s.reportHolding(ctx, busy, s.earlyRound)
+		if err != nil || work.Over {
 			return err
 		}
-		for _, h := range all {
-			for _, b := range h.Made {
-				s.cascade.Forgo(b)
-			}
+		for _, b := range work.Closed {
+			s.cascade.Forgo(b)
 		}
-		moves, makers := s.seams(all)
-		if err := s.makeSeams(ctx, tag, moves, makers, s.lanes[s.plan.Lanes:]); err != nil {
+		if err := s.makeSeams(ctx, tag, work, s.lanes[s.plan.Lanes:]); err != nil {
 			return err
 		}
 	}
 }
 
-func (s *levels) reportHolding(ctx context.Context, busy bool) ([]holding, error) {
+// reportHolding returns this member's part of the round that the head decides.
+func (s *levels) reportHolding(ctx context.Context, busy bool, round func([]holding) ([]seamWork, error)) (seamWork, error) {
 	defer s.Meter.Time(meter.Gather)()
-	fragments := slices.DeleteFunc(s.items(), func(k cascade.Key) bool { return !k.IsFragment() })
-	all, err := group.Allgather(ctx, s.group, holding{s.cascade.Made(), fragments, busy})
+	fragments := slices.DeleteFunc(s.items(), func(k cascade.Key) bool { return !k.IsFragment() || s.closed[k.ChunkRow] })
+	work, err := group.Consult(ctx, s.group, holding{s.cascade.Made(), fragments, busy}, round)
 	if err != nil {
-		return nil, fmt.Errorf("collect the levels of all ranks: %w", err)
+		return work, fmt.Errorf("collect the levels of all ranks: %w", err)
 	}
+	for _, b := range work.Closed {
+		s.closed[b] = true
+	}
+	return work, nil
+}
+
+// lastRound decides a round of closeSeams.
+func (s *levels) lastRound(all []holding) ([]seamWork, error) {
+	work := s.seams(all)
+	if len(s.left) == 0 {
+		return slices.Repeat([]seamWork{{Over: true}}, len(all)), nil
+	}
+	if !slices.ContainsFunc(work, func(w seamWork) bool { return len(w.Make) > 0 }) {
+		return nil, fmt.Errorf("no rank has the rows for %d rows of blocks of the pyramid", len(s.left))
+	}
+	return work, nil
+}
+
+// earlyRound decides a round of closeSeamsMeanwhile.
+func (s *levels) earlyRound(all []holding) ([]seamWork, error) {
+	work := s.seams(all)
+	if !slices.ContainsFunc(all, func(h holding) bool { return h.Busy }) {
+		return slices.Repeat([]seamWork{{Over: true}}, len(all)), nil
+	}
+	return work, nil
+}
+
+// seams notes what the members have made, and gives each chunk row whose fragments exist to one of them. All members get
+// their moves in the same order.
+func (s *levels) seams(all []holding) []seamWork {
 	for _, h := range all {
 		for _, b := range h.Made {
 			delete(s.left, b)
 		}
 	}
-	return all, nil
-}
-
-// seams returns the member that makes each chunk row whose fragments exist, and the moves for that.
-func (s *levels) seams(all []holding) (moves []itemMove, makers map[cascade.ChunkRow]int) {
+	work, load := make([]seamWork, len(all)), make([]int, len(all))
 	holders, begun := make(map[cascade.Key][]int), make(map[cascade.ChunkRow]bool)
 	for m, h := range all {
 		for _, k := range h.Fragments {
-			holders[k], begun[k.ChunkRow] = append(holders[k], m), true
+			if s.left[k.ChunkRow] {
+				holders[k], begun[k.ChunkRow] = append(holders[k], m), true
+			} else {
+				work[m].Closed = append(work[m].Closed, k.ChunkRow)
+			}
 		}
+		work[m].Closed = slices.Compact(work[m].Closed)
 	}
-	makers, load := make(map[cascade.ChunkRow]int), make([]int, len(all))
 	for _, b := range slices.SortedFunc(maps.Keys(begun), compareRows) {
 		shape := s.cascade.Of(b.Plane)
-		keys, rows, maker := shape.Fragments(b), make([]int, len(all)), 0
-		if !s.left[b] || slices.ContainsFunc(keys, func(k cascade.Key) bool { return holders[k] == nil }) {
+		keys, rows := shape.Fragments(b), make(map[int]int)
+		if slices.ContainsFunc(keys, func(k cascade.Key) bool { return holders[k] == nil }) {
 			continue
 		}
 		for _, k := range keys {
@@ -111,34 +163,30 @@ func (s *levels) seams(all []holding) (moves []itemMove, makers map[cascade.Chun
 				rows[m] += shape.RowsOf(k).Len()
 			}
 		}
-		for m := range all {
-			if rows[m] > rows[maker] || rows[m] == rows[maker] && load[m] < load[maker] {
-				maker = m
-			}
-		}
-		makers[b] = maker
+		maker := slices.MinFunc(slices.Collect(maps.Keys(rows)), func(m, n int) int { return cmp.Or(rows[n]-rows[m], load[m]-load[n], m-n) })
+		work[maker].Make = append(work[maker].Make, b)
 		load[maker] += shape.Levels[b.Level].Width
 		for _, k := range keys {
 			if !slices.Contains(holders[k], maker) {
-				moves = append(moves, itemMove{k, holders[k][0], maker})
+				m := itemMove{k, holders[k][0], maker}
+				work[m.Sender].Moves, work[maker].Moves = append(work[m.Sender].Moves, m), append(work[maker].Moves, m)
 			}
 		}
 	}
-	return moves, makers
+	return work
 }
 
 // makeSeams does this member's part of a round.
-func (s *levels) makeSeams(ctx context.Context, tag comm.Tag, moves []itemMove, makers map[cascade.ChunkRow]int, lanes []*cascade.Lane) error {
-	if err := s.moveItems(ctx, tag, moves); err != nil {
+func (s *levels) makeSeams(ctx context.Context, tag comm.Tag, work seamWork, lanes []*cascade.Lane) error {
+	if err := s.moveItems(ctx, tag, work.Moves); err != nil {
 		return err
 	}
-	mine := slices.DeleteFunc(slices.Collect(maps.Keys(makers)), func(b cascade.ChunkRow) bool { return makers[b] != s.group.Rank() })
-	err := inLanes(ctx, len(lanes), mine, func(ctx context.Context, lane int, b cascade.ChunkRow) error {
+	err := inLanes(ctx, len(lanes), work.Make, func(ctx context.Context, lane int, b cascade.ChunkRow) error {
 		s.step("gather")
 		defer s.Meter.Time(meter.Write)()
 		return lanes[lane].Make(ctx, b)
 	})
-	if err == nil && len(mine) > 0 {
+	if err == nil && len(work.Make) > 0 {
 		s.Ledger.SaveItems(false)
 	}
 	return err
@@ -179,7 +227,7 @@ func (s *levels) moveItems(ctx context.Context, tag comm.Tag, moves []itemMove) 
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() (err error) {
 		for i := 0; i < len(moves) && err == nil; i++ {
-			if m := moves[i]; m.from == s.group.Rank() {
+			if m := moves[i]; m.Sender == s.group.Rank() {
 				err = s.sendItem(ctx, tag, m)
 			}
 		}
@@ -187,7 +235,7 @@ func (s *levels) moveItems(ctx context.Context, tag comm.Tag, moves []itemMove) 
 	})
 	return group.WaitWith(g, func() (err error) {
 		for i := 0; i < len(moves) && err == nil; i++ {
-			if m := moves[i]; m.to == s.group.Rank() {
+			if m := moves[i]; m.Receiver == s.group.Rank() {
 				err = s.receiveItem(ctx, tag, m)
 			}
 		}
@@ -198,15 +246,15 @@ func (s *levels) moveItems(ctx context.Context, tag comm.Tag, moves []itemMove) 
 func (s *levels) sendItem(ctx context.Context, tag comm.Tag, m itemMove) error {
 	for page, err := range s.cascade.Pages(m.Key) {
 		if errors.Is(err, cascade.ErrGone) {
-			return s.group.Send(ctx, m.to, tag, []byte{itemGone})
+			return s.group.Send(ctx, m.Receiver, tag, []byte{itemGone})
 		} else if err != nil {
 			return err
 		}
-		if err := s.group.Send(ctx, m.to, tag, []byte{itemGoesOn}, page); err != nil {
+		if err := s.group.Send(ctx, m.Receiver, tag, []byte{itemGoesOn}, page); err != nil {
 			return err
 		}
 	}
-	return s.group.Send(ctx, m.to, tag, []byte{itemEnds})
+	return s.group.Send(ctx, m.Receiver, tag, []byte{itemEnds})
 }
 
 func (s *levels) receiveItem(ctx context.Context, tag comm.Tag, m itemMove) error {
@@ -220,7 +268,7 @@ func (s *levels) receiveItem(ctx context.Context, tag comm.Tag, m itemMove) erro
 func (s *levels) received(ctx context.Context, tag comm.Tag, m itemMove) cascade.Pages {
 	return func(yield func([]byte, error) bool) {
 		for {
-			b, err := s.group.RecvBytes(ctx, m.from, tag, math.MaxInt)
+			b, err := s.group.RecvBytes(ctx, m.Sender, tag, math.MaxInt)
 			switch {
 			case err != nil:
 				yield(nil, err)

@@ -48,7 +48,7 @@ func (s *segments) Open(ctx context.Context, g *group.Group, resumed bool) (plan
 	case s.inOrder:
 		return o, s.writeHeader()
 	}
-	return o, s.to.open(resumed)
+	return o, s.to.open(ctx, resumed)
 }
 
 // Follow implements Sink.

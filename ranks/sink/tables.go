@@ -50,7 +50,7 @@ func (s *levels) joinTables(ctx context.Context) error {
 	moveOf := func(plane int) itemMove { return itemMove{cascade.TableOf(plane), holders[plane], s.group.Head} }
 	if s.group.IsHead() {
 		return s.Table(ctx, func(plane int) cascade.Pages {
-			if m := moveOf(plane); m.from != m.to {
+			if m := moveOf(plane); m.Sender != m.Receiver {
 				return s.received(ctx, tag, m)
 			}
 			return s.cascade.Pages(cascade.TableOf(plane))

@@ -60,31 +60,22 @@ func (t *tiles) claim() claim {
 	return c
 }
 
-// survey collects the rows that OUTPUT, the members and their ledgers have. Only the head gets the records of rows
-// that should be in OUTPUT.
+// survey collects the rows that OUTPUT, the members and their ledgers have. Only the head gets them, and the records
+// of rows that should be in OUTPUT.
 func (t *tiles) survey(ctx context.Context, g *group.Group, resumed bool) (o plan.Output, placed []checkpoint.Placed, err error) {
 	t.group, o = g, t.demands(g.Spread())
 	if !resumed {
 		return o, nil, nil
 	}
-	claims, err := group.Allgather(ctx, g, t.claim())
+	all, err := group.Agree(ctx, g, t.claim(), func(claims []claim) (summary, error) { return t.addUp(&o, claims), nil })
 	if err != nil {
 		return o, nil, fmt.Errorf("collect the results of all ranks: %w", err)
 	}
-	var written, partly, shared [][]kernels.Rows
-	for _, c := range claims {
-		written, partly, shared = append(written, c.Written), append(partly, c.Partly), append(shared, c.Shared)
-		o.Held = append(o.Held, c.Held)
-	}
-	o.Done = rowset.Union(append(written, rowset.Union(partly...).And(rowset.Union(shared...)))...)
-	t.complete = claims[g.Head].Complete
-	if t.complete {
-		o.Done = rowset.Set{{Hi: t.Output.Height}}
-	}
+	t.complete = all.Complete
 	if !t.Ledger.Found() {
 		return o, nil, nil
 	}
-	found, err := group.Gather(ctx, g, t.recorded(rowset.Union(o.Done, slices.Concat(o.Held...))))
+	found, err := group.Gather(ctx, g, t.recorded(all.Have))
 	if err != nil {
 		return o, nil, fmt.Errorf("collect the contents of the ledger from all ranks: %w", err)
 	}
@@ -92,6 +83,27 @@ func (t *tiles) survey(ctx context.Context, g *group.Group, resumed bool) (o pla
 		o.Held[m], placed = append(o.Held[m], r.Stored...), append(placed, r.Placed...)
 	}
 	return o, placed, nil
+}
+
+// summary is the head's answer to all claims.
+type summary struct {
+	Have     rowset.Set // in OUTPUT, or held
+	Complete bool
+}
+
+// addUp adds the claims of all members to o.
+func (t *tiles) addUp(o *plan.Output, claims []claim) summary {
+	var written, partly, shared [][]kernels.Rows
+	for _, c := range claims {
+		written, partly, shared = append(written, c.Written), append(partly, c.Partly), append(shared, c.Shared)
+		o.Held = append(o.Held, c.Held)
+	}
+	o.Done = rowset.Union(append(written, rowset.Union(partly...).And(rowset.Union(shared...)))...)
+	complete := claims[t.group.Head].Complete
+	if complete {
+		o.Done = rowset.Set{{Hi: t.Output.Height}}
+	}
+	return summary{rowset.Union(o.Done, slices.Concat(o.Held...)), complete}
 }
 
 // recorded is what a member has found in the ledger.

@@ -13,7 +13,7 @@ import (
 	"halorun/ranks/meter"
 )
 
-// together gives all members the head's places, and calls write on each. own is the member's draft, or nil if it
+// together gives all members their places, and calls write on each. own is the member's draft, or nil if it
 // cannot open the offered file. viaHead writes through the head, which returns when all members have written.
 func (m *member) together(ctx context.Context, to *places, write func(_ context.Context, own, viaHead storage.FolderWriter) error) error {
 	own, err := m.share(ctx, to)
@@ -46,7 +46,7 @@ func (m *member) together(ctx context.Context, to *places, write func(_ context.
 
 func (m *member) share(ctx context.Context, to *places) (own storage.FolderWriter, err error) {
 	defer m.Meter.Time(meter.Gather)()
-	if err := group.Broadcast(ctx, m.group, to); err != nil {
+	if err := m.scatter(ctx, to); err != nil {
 		return nil, err
 	}
 	if m.group.IsHead() || m.join(to.Offer) {

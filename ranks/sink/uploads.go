@@ -104,7 +104,7 @@ type toPrefix struct {
 	waiting []int
 }
 
-func (p *toPrefix) open(bool) error {
+func (p *toPrefix) open(context.Context, bool) error {
 	if p.to != nil {
 		return nil
 	}

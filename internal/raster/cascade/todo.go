@@ -47,6 +47,12 @@ func (t Todo) task(b ChunkRow) *task { return &t.tasks[t.of.Number(b)] }
 // Wants reports whether a chunk row must be made.
 func (t Todo) Wants(b ChunkRow) bool { return *t.task(b) != nothing }
 
+// Bytes returns the Todo in the form that TodoOf takes: a byte for each chunk row.
+func (t Todo) Bytes() []byte { return t.tasks }
+
+// TodoOf returns the Todo of another process.
+func (s *Planes) TodoOf(b []byte) Todo { return Todo{s, b} }
+
 // Missing returns what is left to do, given the items that any process has. have may be nil.
 func (s *Planes) Missing(have func(Key) bool) Todo {
 	todo := Todo{s, slices.Repeat([]task{encode}, s.Len())}

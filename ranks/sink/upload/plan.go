@@ -74,6 +74,20 @@ func (l Layout) Plan(pieces []Piece, stored []storage.Part) (all []storage.Part,
 	return p.all, p.missing, nil
 }
 
+// ByMember returns the parts that each member sends, and the runs that it has of other parts. Their order stays.
+func ByMember(parts []Part, members int) [][]Part {
+	of := make([][]Part, members)
+	for _, p := range parts {
+		of[p.Sender] = append(of[p.Sender], p)
+		for _, r := range p.Runs {
+			if r.Member != p.Sender {
+				of[r.Member] = append(of[r.Member], Part{p.Part, []Run{r}, p.Sender})
+			}
+		}
+	}
+	return of
+}
+
 type planner struct {
 	Layout
 	pieces  []Piece

@@ -8,7 +8,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"halorun/internal/codec/pyramid"
 	"halorun/internal/raster"
 	"halorun/internal/raster/cascade"
 	"halorun/internal/rowset"
@@ -41,9 +40,7 @@ func newLevels(m *member) *levels {
 	// Fragments take less than a chunk row for each lane. Encoded chunks only wait for a disk, so few need memory.
 	shape := m.Output.Planes()
 	if m.Occupied != nil {
-		shape.LeaveEmpty(func(rows, columns pyramid.Span) bool {
-			return m.Occupied.Touches(kernels.Area{Rows: kernels.Rows(rows), Columns: kernels.Rows(columns)})
-		}, m.Blank)
+		shape.LeaveEmpty(m.Occupied, m.Blank)
 	}
 	items := int64(m.Lanes)*shape.ChunkRowBytes() + raster.ChunksBudget
 	if shape.Deep() { // the fragments of a whole slab wait for the next one, and would fill any memory

@@ -6,40 +6,58 @@ import (
 	"sync"
 
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/rowset"
+	"halorun/kernels"
 )
 
-// emptiness says which chunk rows of a picture have only one pixel.
+// emptiness says where the chunk rows of a picture have other pixels than the blank one.
 type emptiness struct {
-	occupied [][]bool // by level and ChunkRow.Row
-	blank    [][]byte // by level
+	occupied []map[int]rowset.Set // columns, by level and ChunkRow.Row
+	blank    [][]byte             // by level
 }
 
-// LeaveEmpty says that all pixels of a picture are blank, except in areas for which occupied is true. Chunk rows of empty
-// space then need not be made, and have no items. It must be called before a Cascade is made.
-func (s *Planes) LeaveEmpty(occupied func(rows, columns pyramid.Span) bool, blank []byte) {
+// LeaveEmpty says that all pixels of a picture are blank, except the occupied ones. Chunk rows of empty space then need
+// not be made, and have no items. It must be called before a Cascade is made.
+func (s *Planes) LeaveEmpty(occupied kernels.Sparse, blank []byte) {
 	p := s.Of(0)
 	e := &emptiness{blank: [][]byte{blank}}
 	for level := range p.Levels {
-		e.occupied = append(e.occupied, make([]bool, p.count(level)))
+		e.occupied = append(e.occupied, make(map[int]rowset.Set))
 		if level > 0 {
 			e.blank = append(e.blank, p.reducedPixel(level-1, e.blank[level-1]))
 		}
 	}
+	add := func(b ChunkRow, columns rowset.Set) {
+		columns = columns.Within(kernels.Rows(p.NeedsColumns(b)))
+		if len(columns) > 0 {
+			e.occupied[b.Level][b.Row] = rowset.Union(e.occupied[b.Level][b.Row], columns)
+		}
+	}
+	for row := range p.count(0) {
+		b := ChunkRow{Row: row}
+		add(b, occupied(kernels.Rows(p.Needs(b))))
+	}
 	for level, rows := range e.occupied {
-		for row := range rows {
+		for row, columns := range rows {
 			b := ChunkRow{Level: level, Row: row}
-			if level == 0 {
-				rows[row] = occupied(p.Needs(b), p.NeedsColumns(b))
-			}
-			if !rows[row] {
-				continue
-			}
 			for _, k := range p.products(b) {
-				e.occupied[k.Level][k.Row] = true
+				add(k.ChunkRow, p.reducedFrom(level, columns))
 			}
 		}
 	}
 	p.empty = e
+}
+
+// reducedFrom returns the columns of the next level that depend on some of a level, in whole grains.
+func (p Pyramid) reducedFrom(level int, columns rowset.Set) (next rowset.Set) {
+	if level+1 == len(p.Levels) {
+		return nil
+	}
+	grain := p.Samples.Grain()
+	for _, run := range columns {
+		next = next.With(kernels.Rows{Lo: (run.Lo/2 - 1) / grain * grain, Hi: (run.Hi/2 + grain) / grain * grain}.Clamp(p.Levels[level+1].Width))
+	}
+	return next
 }
 
 // reducedPixel returns what a constant area of a level becomes in the next one. The weights of a pixel depend on its
@@ -54,7 +72,7 @@ func (p Pyramid) reducedPixel(level int, pixel []byte) []byte {
 }
 
 func (s Shape) isEmpty(b ChunkRow) bool {
-	return s.empty != nil && (b.Row >= len(s.empty.occupied[b.Level]) || !s.empty.occupied[b.Level][b.Row])
+	return s.empty != nil && len(s.empty.occupied[b.Level][b.Row]) == 0
 }
 
 // IsEmpty reports whether a chunk row is empty space. Every Cascade can give its chunks.
@@ -91,15 +109,6 @@ func (c *Cascade) emptyPages(b ChunkRow) Pages {
 			yield(page, err)
 		}
 	}
-}
-
-// constantPixel returns the only pixel of some rows, or nil if they have several.
-func constantPixel(rows [][]byte, size int) []byte {
-	first := rows[0]
-	if !bytes.HasPrefix(first, first[size:]) || slices.ContainsFunc(rows, func(row []byte) bool { return !bytes.Equal(row, first) }) {
-		return nil
-	}
-	return first[:size]
 }
 
 // constants has encoded chunks whose pixels are all the same, so that each kind is encoded once.

@@ -10,6 +10,7 @@ import (
 
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/rowbuf"
+	"halorun/internal/rowset"
 )
 
 // A window is the part of a chunk row that is read from the scratch file at a time. It takes a call for each row. Within
@@ -32,6 +33,7 @@ type Lane struct {
 	row      []byte // of a reducer that makes more columns than a fragment has
 	carried  []byte // rows that the next chunk row also needs
 	rims     []byte
+	toReduce rowset.Set // unless nil, the other columns of the next level are empty
 }
 
 // reduction is some columns of a reduced level.
@@ -132,6 +134,7 @@ func (l *Lane) beginPlane(plane, section, y int) error {
 
 func (l *Lane) begin(b ChunkRow) {
 	l.sheet.begin(l.p.PlanesOf(b).Lo, l.p.Needs(b), l.p.NeedsColumns(b), l.p.PixelBytes())
+	l.spare(b)
 }
 
 // following returns the rows that the chunk row after the present one needs. They are none at the end of a plane.
@@ -304,7 +307,7 @@ func (l *Lane) reduced(k Key) Pages {
 				count := min(max(1, pageBytes/n), p.rows.Hi-y)
 				l.page = slices.Grow(l.page[:0], count*n)[:count*n]
 				for dst := range slices.Chunk(l.page, n) {
-					if err := l.partRow(dst, reduction{k.Level, columns}, p, y); err != nil {
+					if err := l.liveRow(dst, reduction{k.Level, columns}, p, y); err != nil {
 						yield(nil, err)
 						return
 					}
@@ -348,7 +351,7 @@ func (l *Lane) partRow(dst []byte, wanted reduction, p part, y int) error {
 
 // appendChunk is Container.Encode.
 func (l *Lane) appendChunk(dst []byte, sizes []uint32, at pyramid.Chunk, rows [][]byte) ([]byte, error) {
-	pixel := constantPixel(rows, l.p.PixelBytes())
+	pixel := l.onlyPixel(at, rows)
 	if pixel == nil {
 		return l.p.Encode(dst, sizes, at, rows)
 	}

@@ -11,6 +11,7 @@ import (
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/rowbuf"
 	"halorun/internal/scratch"
+	"halorun/kernels"
 	"halorun/kernels/dtype"
 )
 
@@ -46,15 +47,26 @@ func TestSectionsAndEmptySpace(t *testing.T) {
 		blank, picture := make([]byte, 3*size), rowbuf.New(full.Height, full.Width*size)
 		noise(blank)
 		blank = blank[:size]
-		rows, columns := pyramid.Span{Hi: full.Height}, pyramid.Span{Hi: full.Width}
-		if draw(0, 1) == 0 {
-			rows.Lo, columns.Lo = draw(0, rows.Hi-1), draw(0, columns.Hi-1)
-			rows.Hi, columns.Hi = draw(rows.Lo, rows.Hi), draw(columns.Lo+1, columns.Hi)
-			all.LeaveEmpty(func(r, c pyramid.Span) bool { return r.Intersect(rows).Len()*c.Intersect(columns).Len() > 0 }, blank)
+		areas := []kernels.Area{{Rows: kernels.Rows{Hi: full.Height}, Columns: kernels.Rows{Hi: full.Width}}}
+		occupied := func(rows kernels.Rows) (columns []kernels.Rows) {
+			for _, a := range areas {
+				if a.Rows.Intersect(rows).Len() > 0 {
+					columns = append(columns, a.Columns)
+				}
+			}
+			return kernels.Merged(columns)
+		}
+		if draw(0, 2) > 0 {
+			areas = nil
+			for range draw(0, 3) {
+				x, y := draw(0, full.Width-1), draw(0, full.Height-1)
+				areas = append(areas, kernels.Area{Rows: kernels.Rows{Lo: y, Hi: draw(y+1, full.Height)}, Columns: kernels.Rows{Lo: x, Hi: draw(x+1, full.Width)}})
+			}
+			all.LeaveEmpty(occupied, blank)
 		}
 		for y, row := range picture {
 			copy(row, bytes.Repeat(blank, full.Width))
-			if rows.Lo <= y && y < rows.Hi {
+			for _, columns := range occupied(kernels.Rows{Lo: y, Hi: y + 1}) {
 				noise(row[columns.Lo*size : columns.Hi*size])
 			}
 		}
@@ -64,12 +76,15 @@ func TestSectionsAndEmptySpace(t *testing.T) {
 		lane, todo := c.NewLane(int64(draw(0, int(p.ChunkRowBytes())))), c.Missing(nil)
 		c.Follow(todo)
 		for _, i := range rand.New(rng).Perm(p.count(0)) {
-			b := ChunkRow{Row: i}
-			if !todo.Wants(b) {
+			b, below := ChunkRow{Row: i}, ChunkRow{Row: i + p.Sections()}
+			if !c.wants(b) {
 				continue
 			}
 			lane.next = -1
 			down, across := p.Needs(b), p.NeedsColumns(b)
+			if below.Row < p.count(0) && c.wants(below) {
+				down.Hi = p.Needs(below).Hi
+			}
 			for y := down.Lo; y < down.Hi; y++ {
 				if _, err := lane.Put(t.Context(), 0, p.sectionOf(b)*full.Height+y, [][]byte{picture[y][across.Lo*size : across.Hi*size]}); err != nil {
 					t.Fatal(err)

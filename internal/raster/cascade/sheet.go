@@ -5,6 +5,7 @@ import (
 
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/machine"
+	"halorun/internal/rowset"
 	"halorun/internal/scratch"
 )
 
@@ -18,7 +19,8 @@ type sheet struct {
 
 	first         int // plane
 	rows, columns pyramid.Span
-	rowBytes, fit int // how many rows are in memory
+	live          rowset.Set // unless nil, the other columns have any content
+	rowBytes, fit int        // how many rows are in memory
 	buffer        []byte
 	view          [][]byte
 }
@@ -61,7 +63,7 @@ func (s *sheet) write(at int, rows ...[]byte) error {
 	end := s.fit * s.rowBytes
 	s.buffer = s.buffer[:0] // single rows are not worth a system call
 	for i, b := range rows {
-		n := copy(s.memory[min(at, end):end], b)
+		n := s.copyLive(at, b)
 		s.buffer, at = append(s.buffer, b[n:]...), at+len(b)
 		if len(s.buffer) >= pageBytes || len(s.buffer) > 0 && i == len(rows)-1 {
 			if err := s.flush(int64(at - end - len(s.buffer))); err != nil {

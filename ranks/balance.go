@@ -1,7 +1,6 @@
 package ranks
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -17,39 +16,58 @@ import (
 	"halorun/ranks/plan"
 )
 
-// Hosts differ in speed, and rows in cost. So a stage is computed in rounds:
+// Hosts and cores differ in speed, and rows in cost. So a stage is computed in rounds:
 //
 //	ranks ── pace, now and then ──► head ── finish, or plan again ──► ranks
 //
-// If a rank is idle while another has much left, all withdraw their messages and prepare as for a new
-// epoch. They keep their results, and the new plan shares the rest by their speeds.
+// If a lane is idle while another has much left, all ranks withdraw their messages and prepare as for a new
+// epoch. They keep their results, and the new plan shares the rest, on several hosts by their speeds.
 
 // paceEvery is the interval of a rank's reports for each member, since the head hears all. Later it is a fiftieth of
 // the time so far.
 const paceEvery = 25 * time.Millisecond
 
-// round counts a rank's progress while it follows one plan.
+// round counts the progress of a rank's lanes while they follow one plan.
 type round struct {
-	mu sync.Mutex
-	plan.Pace
+	mu    sync.Mutex
+	paces []plan.Pace // by lane
 	stage int
-	since time.Time
-	idle  chan struct{} // closed when no row is left
+	since time.Time     // of the last count with rows left
+	ended bool          // a lane has finished its rows
+	news  chan struct{} // gets a value when the first lane has finished, and when the last one has
 }
 
-// advance counts finished rows and the time until now.
-func (c *round) advance(rows int, starved time.Duration) plan.Pace {
+// advance counts the time until now, and some rows that a lane has finished.
+func (c *round) advance(lane, rows int, starved time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	now := time.Now()
-	if c.Left > 0 {
-		c.Done, c.Left, c.Busy, c.since = c.Done+int64(rows), c.Left-int64(rows), c.Busy+now.Sub(c.since), now
-		c.Starved += starved
-		if c.Left == 0 {
-			close(c.idle)
+	p := &c.paces[lane]
+	if p.Left <= 0 {
+		return
+	}
+	c.countTime()
+	p.Done, p.Left, p.Starved = p.Done+int64(rows), p.Left-int64(rows), p.Starved+starved
+	if p.Left <= 0 && (!c.ended || !plan.HasRows(c.paces)) {
+		c.ended = true
+		c.news <- struct{}{}
+	}
+}
+
+// present returns the paces until now.
+func (c *round) present() []plan.Pace {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.countTime()
+	return slices.Clone(c.paces)
+}
+
+func (c *round) countTime() {
+	now, since := time.Now(), c.since
+	for i, p := range c.paces {
+		if p.Left > 0 {
+			c.paces[i].Busy, c.since = p.Busy+now.Sub(since), now
 		}
 	}
-	return c.Pace
 }
 
 // balanced computes a stage, with as many plans as that takes. work does this rank's part of each.
@@ -58,11 +76,13 @@ func (r *Rank) balanced(ctx context.Context, stage int, rows supplier, work func
 		return rows(ctx, func(ctx context.Context, from supply) error { return work(ctx, stage, from) })
 	}
 	began := time.Now()
-	r.round = new(round)
+	r.round = &round{paces: make([]plan.Pace, r.plan.Lanes)}
 	for again := true; again && r.plan.Needs(stage); {
-		planned, mine := r.plan.Stages[stage], r.round.Pace
-		mine.Left = int64(planned.RowsToCount(r.world.Rank(), r.plan.Lanes))
-		r.round = &round{Pace: mine, stage: stage, since: time.Now(), idle: make(chan struct{})}
+		planned, paces := r.plan.Stages[stage], r.round.paces
+		for lane := range paces {
+			paces[lane].Left = int64(planned.RowsToCount(r.world.Rank()*r.plan.Lanes + lane))
+		}
+		r.round = &round{paces: paces, stage: stage, since: time.Now(), news: make(chan struct{}, 2)}
 		var err error
 		if !planned.Balanced || r.readsColumns() {
 			again, err = false, part(ctx)
@@ -83,11 +103,11 @@ func (r *Rank) balanced(ctx context.Context, stage int, rows supplier, work func
 func (r *Rank) runRound(ctx context.Context, began time.Time, work func(context.Context) error) (again bool, err error) {
 	// Ranks that end early have taken different numbers of tags.
 	paceTag, verdictTag := r.world.Tag(), r.world.Tag()
-	lastTag := verdictTag + roundTags
+	lastTag := verdictTag + r.roundTags()
 	g, ctx := errgroup.WithContext(ctx)
 	working, withdraw := context.WithCancelCause(ctx)
 	defer withdraw(nil)
-	if r.world.Size()*r.plan.Lanes <= mostCrowd {
+	if r.world.Spread() && r.world.Size()*r.plan.Lanes <= mostCrowd {
 		go lengthenTimeSlices(working, r.plan.Lanes)
 	}
 	g.Go(func() (err error) {
@@ -99,12 +119,14 @@ func (r *Rank) runRound(ctx context.Context, began time.Time, work func(context.
 	})
 	err = group.WaitWith(g, func() error { return unlessWithdrawn(working, work(working)) })
 	r.world.SkipTags(lastTag)
-	r.meter.Add(meter.Halo, time.Duration(r.plan.Lanes)*time.Since(r.round.since))
+	if r.world.Size() > 1 {
+		r.meter.Add(meter.Halo, time.Duration(r.plan.Lanes)*time.Since(r.round.since))
+	}
 	return again, err
 }
 
 // roundTags is more than the tags of a round: one for each member, and a few for each lane.
-const roundTags = 1 << 17
+func (r *Rank) roundTags() comm.Tag { return comm.Tag(r.world.Size() + 16*r.plan.Lanes + 64) }
 
 // unlessWithdrawn returns err unless it only says that ctx was withdrawn.
 func unlessWithdrawn(ctx context.Context, err error) error {
@@ -116,8 +138,8 @@ func unlessWithdrawn(ctx context.Context, err error) error {
 
 // rankPace is a message to the head's judge.
 type rankPace struct {
-	rank int
-	plan.Pace
+	rank  int
+	lanes []plan.Pace
 }
 
 // awaitVerdict tells the head this rank's pace until the head says whether to plan again.
@@ -126,7 +148,7 @@ func (r *Rank) awaitVerdict(ctx context.Context, paceTag, verdictTag comm.Tag, b
 	telling, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	heard := make(chan rankPace)
-	hear := func(rank int, p plan.Pace) error {
+	hear := func(rank int, p []plan.Pace) error {
 		select {
 		case heard <- rankPace{rank, p}:
 			return nil
@@ -134,7 +156,7 @@ func (r *Rank) awaitVerdict(ctx context.Context, paceTag, verdictTag comm.Tag, b
 			return context.Cause(telling)
 		}
 	}
-	g.Go(func() error { return unlessWithdrawn(telling, r.tellPace(telling, paceTag, hear)) })
+	g.Go(func() error { return unlessWithdrawn(telling, r.tellPace(telling, began, paceTag, hear)) })
 	for m := 0; r.world.IsHead() && m < r.world.Size(); m++ {
 		if m != r.job.Head {
 			g.Go(func() error { return unlessWithdrawn(telling, r.hearPace(telling, paceTag, m, hear)) })
@@ -162,40 +184,43 @@ func (r *Rank) awaitVerdict(ctx context.Context, paceTag, verdictTag comm.Tag, b
 }
 
 // tellPace reports this rank's pace until no row is left. On the head it calls hear.
-func (r *Rank) tellPace(ctx context.Context, tag comm.Tag, hear func(int, plan.Pace) error) (err error) {
+func (r *Rank) tellPace(ctx context.Context, began time.Time, tag comm.Tag, hear func(int, []plan.Pace) error) (err error) {
 	for {
-		p := r.round.advance(0, 0)
+		p := r.round.present()
 		if r.world.IsHead() {
 			err = hear(r.job.Head, p)
 		} else {
 			err = sendFixed(ctx, r.world.World, r.job.Head, tag, p)
 		}
-		if err != nil || p.Left == 0 {
+		if err != nil || !plan.HasRows(p) {
 			return err
 		}
 		select {
-		case <-time.After(max(paceEvery*time.Duration(r.world.Size()), p.Busy/50)):
-		case <-r.round.idle:
+		case <-time.After(max(paceEvery*time.Duration(r.world.Size()), time.Since(began)/50)):
+		case <-r.round.news:
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
 	}
 }
 
-func (r *Rank) hearPace(ctx context.Context, tag comm.Tag, from int, hear func(int, plan.Pace) error) (err error) {
-	for p := (plan.Pace{Left: 1}); err == nil && p.Left > 0; {
-		if p, err = receiveFixed[plan.Pace](ctx, r.world.World, from, tag); err == nil {
+func (r *Rank) hearPace(ctx context.Context, tag comm.Tag, from int, hear func(int, []plan.Pace) error) (err error) {
+	for {
+		p := make([]plan.Pace, r.plan.Lanes)
+		if err = receiveInto(ctx, r.world.World, from, tag, p); err == nil {
 			err = hear(from, p)
 		}
+		if err != nil || !plan.HasRows(p) {
+			return err
+		}
 	}
-	return err
 }
 
 // judge waits until all ranks are idle, or until a new plan is worth its cost, which it then reports.
 func (r *Rank) judge(ctx context.Context, heard <-chan rankPace, began time.Time) (again bool) {
 	j := plan.Judge{
 		Plan: r.plan, Stage: r.round.stage, Of: r.picture.Stages[r.round.stage], Head: r.job.Head,
-		Least: cmp.Or(r.probe.Gain, plan.LeastGain(r.planning)), Weights: r.weights, Repeated: r.repeated,
+		Spread: r.world.Spread(), Planning: r.planning, Least: r.probe.Gain, Weights: r.weights, Repeated: r.repeated,
 	}
 	if j.Stage == 0 {
 		j.RemoteBytes = r.picture.RemoteBytes
@@ -203,7 +228,7 @@ func (r *Rank) judge(ctx context.Context, heard <-chan rankPace, began time.Time
 	for {
 		select {
 		case p := <-heard:
-			if verdict := j.Hear(p.rank, p.Pace, time.Since(began)); verdict != plan.GoOn {
+			if verdict := j.Hear(p.rank, p.lanes, time.Since(began)); verdict != plan.GoOn {
 				r.weights, r.repeated = j.Weights, j.Repeated
 				return verdict == plan.Again
 			}

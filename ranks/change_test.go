@@ -157,7 +157,7 @@ func TestChangesCostNothing(t *testing.T) {
 				computed, redone = computed+r.Result().Computed, redone+r.Report().TilesRedone
 			}
 			got := c.bucket.content(t, c.job.Output.Path)
-			exact := !c.eager || job.Block == 0 && !stack // when idle ranks take over rows, the others lose the band that they collect
+			exact := !c.eager || job.Block == 0 && !stack // when idle lanes take over rows, the others lose the band that they collect
 			if rows := c.all[0].Result().All; !bytes.Equal(got, want) || exact && (computed != rows || redone > 0) {
 				t.Errorf("%+v: same bytes: %v; %d rows computed, want %d; %d tiles redone", job, bytes.Equal(got, want), computed, rows, redone)
 			}

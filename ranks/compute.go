@@ -132,7 +132,7 @@ func (w *laneWork) finish(s plan.Step, top int, rows [][]byte) (next [][]byte, e
 		w.unfinished = 0
 		w.leave()
 	}
-	w.round.advance(s.Counted.Len(), fetched/time.Duration(w.plan.Lanes))
+	w.round.advance(w.lane, s.Counted.Len(), fetched)
 	return next, nil
 }
 

@@ -24,7 +24,7 @@
 //
 // On other hosts, the path of INPUT may lead to a different file. A member reads a file only if storage.Identity proves
 // that it is the head's. Otherwise the member fetches the chunks from the head's store (fetch.go), or the head sends it
-// rows. On several hosts, idle ranks take over rows (balance.go).
+// rows. Idle lanes take over rows (balance.go).
 //
 // Ranks share the calls of python and exec block by block (usercode.go). Ranks measure labelled objects, and the
 // head writes their table (table.go).

@@ -55,7 +55,7 @@ type setup struct {
 	hosts                   int             // number of hosts; 0: one per member
 	tight                   bool            // little memory, so that data goes to scratch files
 	stream                  bool            // OUTPUT is written in order, as a pipe is
-	eager                   bool            // any idle rank causes a new plan; otherwise none does
+	eager                   bool            // any idle lane causes a new plan; otherwise none does
 	reports                 []*ranks.Report // gets those of the members, unless nil
 	ends                    *atomic.Int64   // unless nil, ranks connect on demand, and this counts the ends of their connections
 }

@@ -251,9 +251,16 @@ func sendFixed(ctx context.Context, w *comm.World, to int, tag comm.Tag, v any) 
 
 // receiveFixed receives what sendFixed sends.
 func receiveFixed[T any](ctx context.Context, w *comm.World, from int, tag comm.Tag) (v T, err error) {
-	b := make([]byte, binary.Size(v))
-	if _, err = w.Recv(ctx, from, tag, b); err == nil {
-		_, _ = binary.Decode(b, binary.LittleEndian, &v) // b has its size
-	}
+	err = receiveInto(ctx, w, from, tag, &v)
 	return v, err
+}
+
+// receiveInto is receiveFixed for a pointer or a slice.
+func receiveInto(ctx context.Context, w *comm.World, from int, tag comm.Tag, v any) error {
+	b := make([]byte, binary.Size(v))
+	_, err := w.Recv(ctx, from, tag, b)
+	if err == nil {
+		_, _ = binary.Decode(b, binary.LittleEndian, v) // b has its size
+	}
+	return err
 }

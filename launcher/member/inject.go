@@ -2,6 +2,7 @@ package member
 
 import (
 	"fmt"
+	"math"
 	"net"
 	"os"
 	"os/exec"
@@ -69,7 +70,11 @@ func (i *injector) probe() meter.Probe {
 	if len(i.todo) == 0 {
 		return meter.Probe{}
 	}
-	return meter.Probe{At: i.at, Fault: i.fault, Corrupt: i.corrupt}
+	p := meter.Probe{At: i.at, Fault: i.fault, Corrupt: i.corrupt}
+	if slices.ContainsFunc(i.todo, func(in Injection) bool { return in.Tile > 0 }) {
+		p.Gain = math.MaxInt64 // a rank would never reach the tile if others took over its rows
+	}
+	return p
 }
 
 // enter begins an epoch.

@@ -11,7 +11,7 @@ import (
 type Probe struct {
 	Unit    int64                        // replaces the unit of shared file systems; see package sink
 	Turn    int                          // as in plan.Job
-	Gain    time.Duration                // replaces plan.LeastGain; if negative, any idle rank causes a new plan
+	Gain    time.Duration                // as Least in plan.Judge
 	Plan    func(plan.Plan)              // receives each plan
 	Wrote   func(e raster.Extent)        // called before rows or pieces are written to a file
 	At      func(step string, stage int) // called at each step for each tile

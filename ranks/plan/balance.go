@@ -6,36 +6,35 @@ import (
 	"time"
 )
 
-// Pace is a rank's progress in a stage.
+// Pace is a lane's progress in a stage.
 type Pace struct {
 	Done, Left    int64         // rows: of all rounds, and of this one
 	Busy, Starved time.Duration // in all rounds; of that, waiting for INPUT from the head
 }
 
-// speed returns rows a second. A rank that has not finished a row yet is about to.
+// speed returns rows a second. A lane that has not finished a row yet is about to.
 func (p Pace) speed() float64 {
 	return float64(max(1, p.Done)) / max(p.Busy, time.Microsecond).Seconds()
 }
 
 // A new plan stops all ranks and repeats some decoding. So it must save a tenth of a stage's time, leastGain, and
-// planCosts times as long as the last plan took.
+// planCosts times as long as the last plan took. On one host, a new plan that repeats no chunk costs next to nothing, so
+// the first two limits are cheapness times lower.
 const (
 	gainShare = 10
 	planCosts = 3
 	leastGain = 250 * time.Millisecond
+	cheapness = 10
 )
 
-// LeastGain returns the time that a new plan must save, if the last one took so long to make.
-func LeastGain(planning time.Duration) time.Duration { return max(leastGain, planCosts*planning) }
-
-// gain returns how much sooner a stage ends if all ranks share what is left, and when it ends otherwise.
-// A rank's last few rows cannot be shared, and an interrupted rank repeats the work of as many.
+// gain returns how much sooner a stage ends if all lanes share what is left, and when it ends otherwise.
+// A lane's last few rows cannot be shared, and an interrupted lane repeats the work of as many.
 func gain(paces []Pace, few int64) (sooner, end time.Duration) {
 	var left, speed, longest float64
 	for _, p := range paces {
 		if p.Busy > 0 {
 			left, speed = left+float64(p.Left+min(p.Left, few)), speed+p.speed()
-			// Before its first chunk rows are done, a rank seems much slower than it is.
+			// Before its first chunk rows are done, a lane seems much slower than it is.
 			longest = max(longest, float64(p.Left-few)*p.Busy.Seconds()/float64(max(1, p.Done, few)))
 		}
 	}
@@ -43,7 +42,7 @@ func gain(paces []Pace, few int64) (sooner, end time.Duration) {
 	return seconds(longest - left/speed), seconds(longest)
 }
 
-// ripe reports whether a new plan need not wait for ranks that have nearly finished. Interrupting them would
+// ripe reports whether a new plan need not wait for lanes that have nearly finished. Interrupting them would
 // cost more than their last rows.
 func ripe(paces []Pace, few int64) bool {
 	idle, near := 0, 0
@@ -55,6 +54,22 @@ func ripe(paces []Pace, few int64) bool {
 		}
 	}
 	return 2*near < idle
+}
+
+// byMember joins the paces of each member's lanes.
+func byMember(paces []Pace, lanes int) []Pace {
+	all := make([]Pace, len(paces)/lanes)
+	for l, p := range paces {
+		m := &all[l/lanes]
+		m.Done, m.Left = m.Done+p.Done, m.Left+p.Left
+		m.Busy, m.Starved = m.Busy+p.Busy/time.Duration(lanes), m.Starved+p.Starved/time.Duration(lanes)
+	}
+	return all
+}
+
+// HasRows reports whether any of the lanes has rows left.
+func HasRows(lanes []Pace) bool {
+	return slices.ContainsFunc(lanes, func(p Pace) bool { return p.Left > 0 })
 }
 
 // headBound reports whether the ranks wait for a head that has no time to spare. Their speeds then only

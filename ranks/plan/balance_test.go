@@ -67,13 +67,31 @@ func TestJudge(t *testing.T) {
 	stage := kernels.Stage{Out: kernels.Shape{Width: 8, Height: 2000, Channels: 1}}
 	p := Decide(Job{Stages: []kernels.Stage{stage}, Ranks: 2, Lanes: 1, TileRows: 10, Input: Input{Readers: []bool{true, true}}})
 	for left, want := range map[int64]Verdict{0: Finish, 20: GoOn, 500: Again} {
-		j := Judge{Plan: p, Of: stage, Least: leastGain}
-		if got := j.Hear(0, Pace{Done: 1000, Busy: 10 * s}, 10*s); got != GoOn {
+		j := Judge{Plan: p, Of: stage, Spread: true}
+		if got := j.Hear(0, []Pace{{Done: 1000, Busy: 10 * s}}, 10*s); got != GoOn {
 			t.Errorf("verdict %d before the second member was heard", got)
 		}
-		got := j.Hear(1, Pace{Done: 1000 - left, Left: left, Busy: 10 * s}, 10*s)
+		got := j.Hear(1, []Pace{{Done: 1000 - left, Left: left, Busy: 10 * s}}, 10*s)
 		if got != want || (want == Again) != slices.Equal(j.Weights, []float64{100, 50}) {
 			t.Errorf("%d rows left: verdict %d, weights %v", left, got, j.Weights)
+		}
+	}
+}
+
+// An idle lane takes rows from another one of its rank. A small gain suffices unless chunks would be decoded again.
+func TestJudgeOfLanes(t *testing.T) {
+	stage := kernels.Stage{Out: kernels.Shape{Width: 8, Height: 2000, Channels: 1}}
+	for _, c := range []struct {
+		left      int64
+		chunkRows int
+		want      Verdict
+	}{{0, 0, Finish}, {20, 0, GoOn}, {150, 0, Again}, {150, 10, GoOn}, {500, 10, Again}, {500, 400, GoOn}} {
+		p := Decide(Job{Stages: []kernels.Stage{stage}, Ranks: 1, Lanes: 2, TileRows: 10, Input: Input{Readers: []bool{true}}})
+		p.Stages[0].ChunkRows = c.chunkRows
+		j := Judge{Plan: p, Of: stage}
+		got := j.Hear(0, []Pace{{Done: 1000, Busy: time.Second}, {Done: 1000 - c.left, Left: c.left, Busy: time.Second}}, time.Second)
+		if got != c.want || j.Weights != nil {
+			t.Errorf("%+v: verdict %d, weights %v", c, got, j.Weights)
 		}
 	}
 }

@@ -164,7 +164,7 @@ func show(p plan.Plan) string {
 			fmt.Fprintf(&b, ", up to %d rows early", s.Ahead)
 		}
 		if s.Balanced {
-			b.WriteString(", idle ranks take over")
+			b.WriteString(", idle lanes take over")
 		}
 		for m := range p.Readers {
 			for lane, runs := range s.LanesOf(m, p.Lanes) {

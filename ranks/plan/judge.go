@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"time"
 
 	"halorun/kernels"
@@ -15,13 +16,18 @@ const (
 	Again                 // a new plan is worth its cost
 )
 
-// Judge decides whether idle ranks should take over rows of a stage. It serves one plan.
+// Judge decides whether idle lanes should take over rows of a stage. It serves one plan.
 type Judge struct {
 	Plan  Plan
 	Stage int
 	Of    kernels.Stage
 	Head  int
-	Least time.Duration // what a new plan must save; if negative, any idle rank causes one
+	// Spread means that the members are on several hosts.
+	Spread bool
+	// Planning is how long the last plan took to make.
+	Planning time.Duration
+	// Least, unless 0, replaces the time that a new plan must save. If it is negative, any idle lane causes one.
+	Least time.Duration
 	// RemoteBytes is the size of an INPUT whose bytes cost requests, if the stage reads it.
 	RemoteBytes int64
 
@@ -29,26 +35,29 @@ type Judge struct {
 	Weights  []float64 // for the next Job
 	Repeated float64   // the share of a remote INPUT that new plans have read again
 
-	paces    []Pace
+	paces    []Pace // by lane
 	heard    map[int]bool
 	idle     int
-	finished bool // a rank with rows has finished them
+	finished bool // a lane with rows has finished them
 }
 
-// Hear takes the pace of a member, at a time since the stage began. A member reports until it has no rows left.
-func (j *Judge) Hear(member int, p Pace, now time.Duration) Verdict {
+// Hear takes the paces of a member's lanes, at a time since the stage began. A member reports until it has no rows left.
+func (j *Judge) Hear(member int, lanes []Pace, now time.Duration) Verdict {
 	if j.paces == nil {
-		j.paces, j.heard = make([]Pace, len(j.Plan.Readers)), make(map[int]bool)
+		j.paces, j.heard = make([]Pace, len(j.Plan.Readers)*j.Plan.Lanes), make(map[int]bool)
 	}
-	j.paces[member], j.heard[member] = p, true
-	if p.Left == 0 {
+	j.heard[member] = true
+	for lane, runs := range j.Plan.Stages[j.Stage].LanesOf(member, j.Plan.Lanes) {
+		j.paces[member*j.Plan.Lanes+lane] = lanes[lane]
+		j.finished = j.finished || len(runs) > 0 && lanes[lane].Left == 0
+	}
+	if !HasRows(lanes) {
 		j.idle++
-		j.finished = j.finished || j.Plan.Stages[j.Stage].Computes(member, j.Plan.Lanes)
 	}
 	switch {
-	case j.idle == len(j.paces):
+	case j.idle == len(j.Plan.Readers):
 		return Finish
-	case !j.finished || len(j.heard) < len(j.paces) || now < j.Least: // so each plan makes progress
+	case !j.finished || len(j.heard) < len(j.Plan.Readers): // so each plan makes progress
 		return GoOn
 	case j.worthIt(now):
 		return Again
@@ -58,29 +67,38 @@ func (j *Judge) Hear(member int, p Pace, now time.Duration) Verdict {
 
 func (j *Judge) worthIt(now time.Duration) bool {
 	stage := j.Plan.Stages[j.Stage]
-	few := int64(j.Plan.Lanes * max(stage.TileRows, stage.ChunkRows*3/2)) // a lane would decode these again
+	few := int64(max(stage.TileRows, stage.ChunkRows*3/2)) // a lane would decode these again
 	sooner, end := gain(j.paces, few)
-	share, repeated := time.Duration(gainShare), j.Repeated+j.repeats(few)
-	if repeated > mostRepeated {
+	least, share, repeated := leastGain, time.Duration(gainShare), j.Repeated+j.repeats(few)
+	switch {
+	case repeated > mostRepeated:
 		share = 2
+	case !j.Spread && stage.ChunkRows == 0 && j.Plan.Plane != AllPlanes:
+		least, share = least/cheapness, share*cheapness
 	}
-	worth := j.Least < 0 || sooner > max(j.Least, (now+end)/share) && ripe(j.paces, few) && !headBound(j.paces, j.Head)
-	if worth {
-		j.Weights, j.Repeated = weights(j.paces), repeated
+	least = cmp.Or(j.Least, max(least, planCosts*j.Planning))
+	members := byMember(j.paces, j.Plan.Lanes)
+	worth := now > least && sooner > max(least, (now+end)/share) && ripe(j.paces, few) && !headBound(members, j.Head)
+	if !worth && least >= 0 {
+		return false
 	}
-	return worth
+	j.Repeated = repeated
+	if j.Spread { // on one host, speeds mostly tell what the finished rows have cost
+		j.Weights = weights(members)
+	}
+	return true
 }
 
 // mostRepeated is the share of a remote INPUT that new plans may read again, unless they halve a stage's time.
 const mostRepeated = 0.1
 
-// repeats returns about which share of a remote INPUT ranks would read again after a new plan: the chunk rows that
+// repeats returns about which share of a remote INPUT lanes would read again after a new plan: the chunk rows that
 // they are in, and what they have requested ahead.
 func (j *Judge) repeats(few int64) (share float64) {
 	const ahead = 2 << 20 // bytes of a lane
 	for _, p := range j.paces {
 		if p.Left > 0 && j.RemoteBytes > 0 {
-			share += float64(few)/float64(j.Of.Out.Height) + float64(j.Plan.Lanes*ahead)/float64(j.RemoteBytes)
+			share += float64(few)/float64(j.Of.Out.Height) + ahead/float64(j.RemoteBytes)
 		}
 	}
 	return share

@@ -21,7 +21,7 @@ type Stage struct {
 	Moves []Move `json:"moves"`
 	// Ahead is by how many rows a tile may be early when an OUTPUT that is written in order takes it.
 	Ahead int `json:"ahead"`
-	// Balanced means that idle ranks take over rows (see Judge).
+	// Balanced means that idle lanes take over rows (see Judge).
 	Balanced bool `json:"balanced"`
 	// ChunkRows is about how many rows of the result come from one chunk row of INPUT, or 0.
 	ChunkRows int `json:"chunk_rows"`

@@ -34,12 +34,10 @@ func (p Stage) StepsOf(lane int) (steps []Step) {
 	return steps
 }
 
-// RowsToCount returns how many rows count as work of a rank.
-func (p Stage) RowsToCount(rank, lanes int) (n int) {
-	for lane := range lanes {
-		for _, s := range p.StepsOf(rank*lanes + lane) {
-			n += s.Counted.Len()
-		}
+// RowsToCount returns how many rows count as work of a lane.
+func (p Stage) RowsToCount(lane int) (n int) {
+	for _, s := range p.StepsOf(lane) {
+		n += s.Counted.Len()
 	}
 	return n
 }

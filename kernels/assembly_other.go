@@ -525,18 +525,18 @@ func medianOfValid7FloatsAVX2(dst *byte, rows *byte, starts *int, count int, ste
 }
 func gaussPairGreyAVX512(pairs *byte, a *byte, b *byte, blocks int) { panic("not amd64") }
 func gaussPairGreyAVX2(pairs *byte, a *byte, b *byte, blocks int)   { panic("not amd64") }
-func gaussRowGreyAVX512(out *byte, mid *int16, steps *byte, count int, blocks int, next int, bias int32) {
+func gaussRowGreyAVX512(out *byte, mid *int16, steps *byte, count int, blocks int, next int, older int, bias int32) {
 	panic("not amd64")
 }
-func gaussRowGreyAVX2(out *byte, mid *int16, steps *byte, count int, blocks int, next int, bias int32) {
+func gaussRowGreyAVX2(out *byte, mid *int16, steps *byte, count int, blocks int, next int, older int, bias int32) {
 	panic("not amd64")
 }
 func gaussPairColourAVX512(pairs *byte, a *byte, b *byte, blocks int) { panic("not amd64") }
 func gaussPairColourAVX2(pairs *byte, a *byte, b *byte, blocks int)   { panic("not amd64") }
-func gaussRowColourAVX512(out *byte, mid *int16, steps *byte, count int, blocks int, next int, bias int32) {
+func gaussRowColourAVX512(out *byte, mid *int16, steps *byte, count int, blocks int, next int, older int, bias int32) {
 	panic("not amd64")
 }
-func gaussRowColourAVX2(out *byte, mid *int16, steps *byte, count int, blocks int, next int, bias int32) {
+func gaussRowColourAVX2(out *byte, mid *int16, steps *byte, count int, blocks int, next int, older int, bias int32) {
 	panic("not amd64")
 }
 func gaussColumnsAVX512(mid *int16, stride int, pairs *byte, steps *byte, count int, blocks int, pairStride int, twos int) {

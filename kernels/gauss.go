@@ -55,7 +55,7 @@ const (
 type gaussCode struct {
 	pair    func(pairs, a, b *byte, blocks int)
 	columns func(mid *int16, stride int, pairs, steps *byte, count, blocks, pairStride, twos int)
-	row     func(out *byte, mid *int16, steps *byte, count, blocks, next int, bias int32)
+	row     func(out *byte, mid *int16, steps *byte, count, blocks, next, older int, bias int32)
 }
 
 // gaussCodes has the assembly for each instruction set, for one channel and for three.
@@ -212,7 +212,8 @@ func (p *gauss) applyStrip(dst, src [][]byte, first int) {
 			copy(carry, mid[(end-first)*p.group:])
 			if lo < hi {
 				out := dst[i][lo:hi]
-				p.sumRow(out, mid[lo-(first-p.lag)*p.group:], distance(out, src[i+2*p.column.reach])+next)
+				// Long rows above the first result have left the cache, too.
+				p.sumRow(out, mid[lo-(first-p.lag)*p.group:], distance(out, src[i+2*p.column.reach])+next, distance(out, src[i])+next)
 			}
 		}
 	}
@@ -257,15 +258,15 @@ func (p *gauss) pairBlock(to, a, b []byte, x int) {
 	p.code.pair(&to[0], &p.stage[0][0], &p.stage[1][0], 1)
 }
 
-// sumRow adds up column sums along a row. It has time to prefetch the samples next bytes after out.
-func (p *gauss) sumRow(out []byte, mid []int16, next int) {
+// sumRow adds up column sums along a row. It has time to prefetch the samples next and older bytes after out.
+func (p *gauss) sumRow(out []byte, mid []int16, next, older int) {
 	steps, count := gaussSteps(p.row.steps), len(p.row.steps)
 	blocks := len(out) / gaussBlock
 	if blocks > 0 {
-		p.code.row(&out[0], &mid[0], steps, count, blocks, next, p.bias)
+		p.code.row(&out[0], &mid[0], steps, count, blocks, next, older, p.bias)
 	}
 	if rest := out[blocks*gaussBlock:]; len(rest) > 0 {
-		p.code.row(&p.tail[0], &mid[blocks*gaussBlock], steps, count, 1, 0, p.bias)
+		p.code.row(&p.tail[0], &mid[blocks*gaussBlock], steps, count, 1, 0, 0, p.bias)
 		copy(rest, p.tail[:])
 	}
 }

@@ -18,17 +18,17 @@ func gaussPairGreyAVX2(pairs *byte, a *byte, b *byte, blocks int)
 
 // gaussRowGreyAVX512 adds up pairs of columns over count steps, in blocks of 96 samples.
 // It adds bias and writes the upper half of each sum, which must be a byte, in the order of pixels.
-// It prefetches as many samples, from next bytes after out.
+// It prefetches as many samples, from next and from older bytes after out.
 //
 //go:noescape
-func gaussRowGreyAVX512(out *byte, mid *int16, steps *byte, count int, blocks int, next int, bias int32)
+func gaussRowGreyAVX512(out *byte, mid *int16, steps *byte, count int, blocks int, next int, older int, bias int32)
 
 // gaussRowGreyAVX2 adds up pairs of columns over count steps, in blocks of 96 samples.
 // It adds bias and writes the upper half of each sum, which must be a byte, in the order of pixels.
-// It prefetches as many samples, from next bytes after out.
+// It prefetches as many samples, from next and from older bytes after out.
 //
 //go:noescape
-func gaussRowGreyAVX2(out *byte, mid *int16, steps *byte, count int, blocks int, next int, bias int32)
+func gaussRowGreyAVX2(out *byte, mid *int16, steps *byte, count int, blocks int, next int, older int, bias int32)
 
 // gaussPairColourAVX512 pairs the samples of rows a and b, in blocks of 96.
 // The pairs are in folded order. The top bit of each sample is flipped.
@@ -44,17 +44,17 @@ func gaussPairColourAVX2(pairs *byte, a *byte, b *byte, blocks int)
 
 // gaussRowColourAVX512 adds up pairs of columns over count steps, in blocks of 96 samples.
 // It adds bias and writes the upper half of each sum, which must be a byte, in the order of pixels.
-// It prefetches as many samples, from next bytes after out.
+// It prefetches as many samples, from next and from older bytes after out.
 //
 //go:noescape
-func gaussRowColourAVX512(out *byte, mid *int16, steps *byte, count int, blocks int, next int, bias int32)
+func gaussRowColourAVX512(out *byte, mid *int16, steps *byte, count int, blocks int, next int, older int, bias int32)
 
 // gaussRowColourAVX2 adds up pairs of columns over count steps, in blocks of 96 samples.
 // It adds bias and writes the upper half of each sum, which must be a byte, in the order of pixels.
-// It prefetches as many samples, from next bytes after out.
+// It prefetches as many samples, from next and from older bytes after out.
 //
 //go:noescape
-func gaussRowColourAVX2(out *byte, mid *int16, steps *byte, count int, blocks int, next int, bias int32)
+func gaussRowColourAVX2(out *byte, mid *int16, steps *byte, count int, blocks int, next int, older int, bias int32)
 
 // gaussColumnsAVX512 adds up pairs of samples over count steps, in blocks of 192 samples.
 // It writes twos times two rows of mid, which are stride bytes apart. Each two rows start

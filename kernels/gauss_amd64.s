@@ -347,17 +347,18 @@ DATA joinGrey<>+62(SB)/1, $0x3e
 DATA joinGrey<>+63(SB)/1, $0x7e
 GLOBL joinGrey<>(SB), RODATA|NOPTR, $64
 
-// func gaussRowGreyAVX512(out *byte, mid *int16, steps *byte, count int, blocks int, next int, bias int32)
+// func gaussRowGreyAVX512(out *byte, mid *int16, steps *byte, count int, blocks int, next int, older int, bias int32)
 // Requires: AVX, AVX512F, AVX512VBMI, MMX+
-TEXT ·gaussRowGreyAVX512(SB), NOSPLIT, $0-52
+TEXT ·gaussRowGreyAVX512(SB), NOSPLIT, $0-60
 	MOVQ      out+0(FP), AX
 	MOVQ      mid+8(FP), CX
 	MOVQ      steps+16(FP), DX
 	MOVQ      count+24(FP), BX
 	MOVQ      blocks+32(FP), SI
-	MOVL      bias+48(FP), DI
+	MOVL      bias+56(FP), DI
 	VMOVDQU64 joinGrey<>+0(SB), Z0
 	MOVQ      next+40(FP), R8
+	MOVQ      older+48(FP), R9
 
 block:
 	VMOVD        DI, X1
@@ -367,24 +368,24 @@ block:
 	VMOVDQA64    Z1, Z4
 	VMOVDQA64    Z1, Z5
 	VMOVDQA64    Z1, Z6
-	MOVQ         DX, R9
-	MOVQ         BX, R10
+	MOVQ         DX, R10
+	MOVQ         BX, R11
 
 step:
-	MOVQ         (R9), R11
-	VPBROADCASTD 8(R9), Z7
-	VPBROADCASTD 12(R9), Z8
-	VMOVDQU64    (CX)(R11*1), Z9
+	MOVQ         (R10), R12
+	VPBROADCASTD 8(R10), Z7
+	VPBROADCASTD 12(R10), Z8
+	VMOVDQU64    (CX)(R12*1), Z9
 	VPDPWSSD     Z7, Z9, Z1
 	VPDPWSSD     Z8, Z9, Z4
-	VMOVDQU64    64(CX)(R11*1), Z9
+	VMOVDQU64    64(CX)(R12*1), Z9
 	VPDPWSSD     Z7, Z9, Z2
 	VPDPWSSD     Z8, Z9, Z5
-	VMOVDQU64    128(CX)(R11*1), Z9
+	VMOVDQU64    128(CX)(R12*1), Z9
 	VPDPWSSD     Z7, Z9, Z3
 	VPDPWSSD     Z8, Z9, Z6
-	ADDQ         $0x10, R9
-	DECQ         R10
+	ADDQ         $0x10, R10
+	DECQ         R11
 	JNZ          step
 	VPERMT2B     Z4, Z0, Z1
 	VPERMT2B     Z5, Z0, Z2
@@ -396,6 +397,8 @@ step:
 	PREFETCHT1   4144(AX)
 	PREFETCHT1   (AX)(R8*1)
 	PREFETCHT1   48(AX)(R8*1)
+	PREFETCHT1   (AX)(R9*1)
+	PREFETCHT1   48(AX)(R9*1)
 	ADDQ         $0x00000060, AX
 	ADDQ         $0x000000c0, CX
 	DECQ         SI
@@ -403,16 +406,17 @@ step:
 	VZEROUPPER
 	RET
 
-// func gaussRowGreyAVX2(out *byte, mid *int16, steps *byte, count int, blocks int, next int, bias int32)
+// func gaussRowGreyAVX2(out *byte, mid *int16, steps *byte, count int, blocks int, next int, older int, bias int32)
 // Requires: AVX, AVX2, MMX+
-TEXT ·gaussRowGreyAVX2(SB), NOSPLIT, $0-52
+TEXT ·gaussRowGreyAVX2(SB), NOSPLIT, $0-60
 	MOVQ out+0(FP), AX
 	MOVQ mid+8(FP), CX
 	MOVQ steps+16(FP), DX
 	MOVQ count+24(FP), BX
 	MOVQ blocks+32(FP), SI
-	MOVL bias+48(FP), DI
+	MOVL bias+56(FP), DI
 	MOVQ next+40(FP), R8
+	MOVQ older+48(FP), R9
 
 block:
 	VMOVD        DI, X0
@@ -428,45 +432,45 @@ block:
 	VMOVDQA      Y0, Y9
 	VMOVDQA      Y0, Y10
 	VMOVDQA      Y0, Y11
-	MOVQ         DX, R9
-	MOVQ         BX, R10
+	MOVQ         DX, R10
+	MOVQ         BX, R11
 
 step:
-	MOVQ         (R9), R11
-	VPBROADCASTD 8(R9), Y12
-	VPBROADCASTD 12(R9), Y13
-	VMOVDQU      (CX)(R11*1), Y14
+	MOVQ         (R10), R12
+	VPBROADCASTD 8(R10), Y12
+	VPBROADCASTD 12(R10), Y13
+	VMOVDQU      (CX)(R12*1), Y14
 	VPMADDWD     Y14, Y12, Y15
 	VPADDD       Y15, Y0, Y0
 	VPMADDWD     Y14, Y13, Y14
 	VPADDD       Y14, Y6, Y6
-	VMOVDQU      32(CX)(R11*1), Y14
+	VMOVDQU      32(CX)(R12*1), Y14
 	VPMADDWD     Y14, Y12, Y15
 	VPADDD       Y15, Y1, Y1
 	VPMADDWD     Y14, Y13, Y14
 	VPADDD       Y14, Y7, Y7
-	VMOVDQU      64(CX)(R11*1), Y14
+	VMOVDQU      64(CX)(R12*1), Y14
 	VPMADDWD     Y14, Y12, Y15
 	VPADDD       Y15, Y2, Y2
 	VPMADDWD     Y14, Y13, Y14
 	VPADDD       Y14, Y8, Y8
-	VMOVDQU      96(CX)(R11*1), Y14
+	VMOVDQU      96(CX)(R12*1), Y14
 	VPMADDWD     Y14, Y12, Y15
 	VPADDD       Y15, Y3, Y3
 	VPMADDWD     Y14, Y13, Y14
 	VPADDD       Y14, Y9, Y9
-	VMOVDQU      128(CX)(R11*1), Y14
+	VMOVDQU      128(CX)(R12*1), Y14
 	VPMADDWD     Y14, Y12, Y15
 	VPADDD       Y15, Y4, Y4
 	VPMADDWD     Y14, Y13, Y14
 	VPADDD       Y14, Y10, Y10
-	VMOVDQU      160(CX)(R11*1), Y14
+	VMOVDQU      160(CX)(R12*1), Y14
 	VPMADDWD     Y14, Y12, Y12
 	VPADDD       Y12, Y5, Y5
 	VPMADDWD     Y14, Y13, Y14
 	VPADDD       Y14, Y11, Y11
-	ADDQ         $0x10, R9
-	DECQ         R10
+	ADDQ         $0x10, R10
+	DECQ         R11
 	JNZ          step
 	VPSRLD       $0x10, Y0, Y0
 	VPBLENDW     $0xaa, Y6, Y0, Y0
@@ -494,6 +498,8 @@ step:
 	VMOVDQU      X0, 80(AX)
 	PREFETCHT1   (AX)(R8*1)
 	PREFETCHT1   48(AX)(R8*1)
+	PREFETCHT1   (AX)(R9*1)
+	PREFETCHT1   48(AX)(R9*1)
 	ADDQ         $0x00000060, AX
 	ADDQ         $0x000000c0, CX
 	DECQ         SI
@@ -1043,19 +1049,20 @@ DATA secondColour<>+62(SB)/1, $0x5d
 DATA secondColour<>+63(SB)/1, $0x5f
 GLOBL secondColour<>(SB), RODATA|NOPTR, $64
 
-// func gaussRowColourAVX512(out *byte, mid *int16, steps *byte, count int, blocks int, next int, bias int32)
+// func gaussRowColourAVX512(out *byte, mid *int16, steps *byte, count int, blocks int, next int, older int, bias int32)
 // Requires: AVX, AVX512F, AVX512VBMI, MMX+
-TEXT ·gaussRowColourAVX512(SB), NOSPLIT, $0-52
+TEXT ·gaussRowColourAVX512(SB), NOSPLIT, $0-60
 	MOVQ      out+0(FP), AX
 	MOVQ      mid+8(FP), CX
 	MOVQ      steps+16(FP), DX
 	MOVQ      count+24(FP), BX
 	MOVQ      blocks+32(FP), SI
-	MOVL      bias+48(FP), DI
+	MOVL      bias+56(FP), DI
 	VMOVDQU64 joinColour<>+0(SB), Z0
 	VMOVDQU64 firstColour<>+0(SB), Z1
 	VMOVDQU64 secondColour<>+0(SB), Z2
 	MOVQ      next+40(FP), R8
+	MOVQ      older+48(FP), R9
 
 block:
 	VMOVD        DI, X3
@@ -1065,24 +1072,24 @@ block:
 	VMOVDQA64    Z3, Z6
 	VMOVDQA64    Z3, Z7
 	VMOVDQA64    Z3, Z8
-	MOVQ         DX, R9
-	MOVQ         BX, R10
+	MOVQ         DX, R10
+	MOVQ         BX, R11
 
 step:
-	MOVQ         (R9), R11
-	VPBROADCASTD 8(R9), Z9
-	VPBROADCASTD 12(R9), Z10
-	VMOVDQU64    (CX)(R11*1), Z11
+	MOVQ         (R10), R12
+	VPBROADCASTD 8(R10), Z9
+	VPBROADCASTD 12(R10), Z10
+	VMOVDQU64    (CX)(R12*1), Z11
 	VPDPWSSD     Z9, Z11, Z3
 	VPDPWSSD     Z10, Z11, Z6
-	VMOVDQU64    64(CX)(R11*1), Z11
+	VMOVDQU64    64(CX)(R12*1), Z11
 	VPDPWSSD     Z9, Z11, Z4
 	VPDPWSSD     Z10, Z11, Z7
-	VMOVDQU64    128(CX)(R11*1), Z11
+	VMOVDQU64    128(CX)(R12*1), Z11
 	VPDPWSSD     Z9, Z11, Z5
 	VPDPWSSD     Z10, Z11, Z8
-	ADDQ         $0x10, R9
-	DECQ         R10
+	ADDQ         $0x10, R10
+	DECQ         R11
 	JNZ          step
 	VPERMT2B     Z6, Z0, Z3
 	VPERMT2B     Z7, Z0, Z4
@@ -1097,6 +1104,8 @@ step:
 	PREFETCHT1   4144(AX)
 	PREFETCHT1   (AX)(R8*1)
 	PREFETCHT1   48(AX)(R8*1)
+	PREFETCHT1   (AX)(R9*1)
+	PREFETCHT1   48(AX)(R9*1)
 	ADDQ         $0x00000060, AX
 	ADDQ         $0x000000c0, CX
 	DECQ         SI
@@ -1104,16 +1113,17 @@ step:
 	VZEROUPPER
 	RET
 
-// func gaussRowColourAVX2(out *byte, mid *int16, steps *byte, count int, blocks int, next int, bias int32)
+// func gaussRowColourAVX2(out *byte, mid *int16, steps *byte, count int, blocks int, next int, older int, bias int32)
 // Requires: AVX, AVX2, MMX+
-TEXT ·gaussRowColourAVX2(SB), NOSPLIT, $0-52
+TEXT ·gaussRowColourAVX2(SB), NOSPLIT, $0-60
 	MOVQ out+0(FP), AX
 	MOVQ mid+8(FP), CX
 	MOVQ steps+16(FP), DX
 	MOVQ count+24(FP), BX
 	MOVQ blocks+32(FP), SI
-	MOVL bias+48(FP), DI
+	MOVL bias+56(FP), DI
 	MOVQ next+40(FP), R8
+	MOVQ older+48(FP), R9
 
 block:
 	VMOVD        DI, X0
@@ -1129,45 +1139,45 @@ block:
 	VMOVDQA      Y0, Y9
 	VMOVDQA      Y0, Y10
 	VMOVDQA      Y0, Y11
-	MOVQ         DX, R9
-	MOVQ         BX, R10
+	MOVQ         DX, R10
+	MOVQ         BX, R11
 
 step:
-	MOVQ         (R9), R11
-	VPBROADCASTD 8(R9), Y12
-	VPBROADCASTD 12(R9), Y13
-	VMOVDQU      (CX)(R11*1), Y14
+	MOVQ         (R10), R12
+	VPBROADCASTD 8(R10), Y12
+	VPBROADCASTD 12(R10), Y13
+	VMOVDQU      (CX)(R12*1), Y14
 	VPMADDWD     Y14, Y12, Y15
 	VPADDD       Y15, Y0, Y0
 	VPMADDWD     Y14, Y13, Y14
 	VPADDD       Y14, Y6, Y6
-	VMOVDQU      32(CX)(R11*1), Y14
+	VMOVDQU      32(CX)(R12*1), Y14
 	VPMADDWD     Y14, Y12, Y15
 	VPADDD       Y15, Y1, Y1
 	VPMADDWD     Y14, Y13, Y14
 	VPADDD       Y14, Y7, Y7
-	VMOVDQU      64(CX)(R11*1), Y14
+	VMOVDQU      64(CX)(R12*1), Y14
 	VPMADDWD     Y14, Y12, Y15
 	VPADDD       Y15, Y2, Y2
 	VPMADDWD     Y14, Y13, Y14
 	VPADDD       Y14, Y8, Y8
-	VMOVDQU      96(CX)(R11*1), Y14
+	VMOVDQU      96(CX)(R12*1), Y14
 	VPMADDWD     Y14, Y12, Y15
 	VPADDD       Y15, Y3, Y3
 	VPMADDWD     Y14, Y13, Y14
 	VPADDD       Y14, Y9, Y9
-	VMOVDQU      128(CX)(R11*1), Y14
+	VMOVDQU      128(CX)(R12*1), Y14
 	VPMADDWD     Y14, Y12, Y15
 	VPADDD       Y15, Y4, Y4
 	VPMADDWD     Y14, Y13, Y14
 	VPADDD       Y14, Y10, Y10
-	VMOVDQU      160(CX)(R11*1), Y14
+	VMOVDQU      160(CX)(R12*1), Y14
 	VPMADDWD     Y14, Y12, Y12
 	VPADDD       Y12, Y5, Y5
 	VPMADDWD     Y14, Y13, Y14
 	VPADDD       Y14, Y11, Y11
-	ADDQ         $0x10, R9
-	DECQ         R10
+	ADDQ         $0x10, R10
+	DECQ         R11
 	JNZ          step
 	VPSRLD       $0x10, Y0, Y0
 	VPBLENDW     $0xaa, Y6, Y0, Y0
@@ -1221,6 +1231,8 @@ step:
 	VMOVDQU      X0, 80(AX)
 	PREFETCHT1   (AX)(R8*1)
 	PREFETCHT1   48(AX)(R8*1)
+	PREFETCHT1   (AX)(R9*1)
+	PREFETCHT1   48(AX)(R9*1)
 	ADDQ         $0x00000060, AX
 	ADDQ         $0x000000c0, CX
 	DECQ         SI

@@ -122,7 +122,7 @@ func gaussCodeIsPlain(t *testing.T, by isa) {
 				}
 				out := slices.Repeat([]byte{77}, n+2)
 				bias := int32(128*256*total(weights) + 1<<15)
-				code.row(&out[1], &mid[0], gaussSteps(taps.steps), len(taps.steps), blocks, 0, bias)
+				code.row(&out[1], &mid[0], gaussSteps(taps.steps), len(taps.steps), blocks, 0, 0, bias)
 				for i := range n {
 					x, c := i/channels, i%channels
 					sum := bias

@@ -223,17 +223,18 @@ func (w width) gaussRowSums(steps, count, mid Register, bias GPVirtual) (even, o
 // gaussRow generates a routine that adds up blocks of pairs of columns, for even and odd pixels, in
 // 32-bit lanes. finish stores the results.
 func (w width) gaussRow(channels int, orders []Mem, finish func(out Register, even, odd, orders []VecVirtual)) {
-	w.routine("gaussRow"+suffix(channels), "(out *byte, mid *int16, steps *byte, count, blocks, next int, bias int32)",
+	w.routine("gaussRow"+suffix(channels), "(out *byte, mid *int16, steps *byte, count, blocks, next, older int, bias int32)",
 		"adds up pairs of columns over count steps, in blocks of 96 samples.",
 		"It adds bias and writes the upper half of each sum, which must be a byte, in the order of pixels.",
-		"It prefetches as many samples, from next bytes after out.")
+		"It prefetches as many samples, from next and from older bytes after out.")
 	out, mid, steps, count, blocks := arg("out"), arg("mid"), arg("steps"), arg("count"), arg("blocks")
 	bias := Load(Param("bias"), GP32()).(GPVirtual)
-	loaded, next := w.loads(orders), arg("next")
+	loaded, next, older := w.loads(orders), arg("next"), arg("older")
 	repeat("block", blocks, func() {
 		even, odd := w.gaussRowSums(steps, count, mid, bias)
 		finish(out, even, odd, loaded)
 		prefetch(Mem{Base: out, Index: next, Scale: 1})
+		prefetch(Mem{Base: out, Index: older, Scale: 1})
 		advance(gaussBlock, out)
 		advance(2*gaussBlock, mid)
 	})

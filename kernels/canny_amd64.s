@@ -1678,39 +1678,48 @@ TEXT ·cannyMagnitudesAVX2(SB), NOSPLIT, $0-40
 	XORQ  DI, DI
 
 block:
-	VMOVDQU   (CX)(DI*4), X1
-	VMOVDQU   4(CX)(DI*4), X2
-	VMOVDQU   8(CX)(DI*4), X3
-	VMOVDQU   (DX)(DI*4), X4
-	VMOVDQU   4(DX)(DI*4), X5
-	VMOVDQU   8(DX)(DI*4), X6
-	VMOVDQU   (BX)(DI*4), X7
-	VMOVDQU   4(BX)(DI*4), X8
-	VMOVDQU   8(BX)(DI*4), X9
-	VSUBPS    X1, X3, X10
-	VSUBPS    X4, X6, X4
-	VSUBPS    X7, X9, X6
-	VADDPS    X6, X10, X10
-	VADDPS    X4, X4, X4
-	VADDPS    X4, X10, X10
-	VSUBPS    X5, X5, X4
-	VADDPS    X4, X10, X10
-	VSUBPS    X1, X7, X1
-	VSUBPS    X2, X8, X2
-	VSUBPS    X3, X9, X3
-	VADDPS    X3, X1, X1
-	VADDPS    X2, X2, X2
-	VADDPS    X2, X1, X1
-	VCVTPS2PD X10, Y2
-	VCVTPS2PD X1, Y1
-	VPAND     deepAbsoluteAVX2<>+0(SB), Y2, Y2
-	VPAND     deepAbsoluteAVX2<>+0(SB), Y1, Y1
-	VADDPD    Y1, Y2, Y2
-	VMAXPD    Y0, Y2, Y2
-	VMOVDQU   Y2, (AX)(DI*8)
-	ADDQ      $0x04, DI
-	CMPQ      DI, SI
-	JLT       block
+	VMOVDQU      (CX)(DI*4), Y1
+	VMOVDQU      4(CX)(DI*4), Y2
+	VMOVDQU      8(CX)(DI*4), Y3
+	VMOVDQU      (DX)(DI*4), Y4
+	VMOVDQU      4(DX)(DI*4), Y5
+	VMOVDQU      8(DX)(DI*4), Y6
+	VMOVDQU      (BX)(DI*4), Y7
+	VMOVDQU      4(BX)(DI*4), Y8
+	VMOVDQU      8(BX)(DI*4), Y9
+	VSUBPS       Y1, Y3, Y10
+	VSUBPS       Y4, Y6, Y4
+	VSUBPS       Y7, Y9, Y6
+	VADDPS       Y6, Y10, Y10
+	VADDPS       Y4, Y4, Y4
+	VADDPS       Y4, Y10, Y10
+	VSUBPS       Y5, Y5, Y4
+	VADDPS       Y4, Y10, Y10
+	VSUBPS       Y1, Y7, Y1
+	VSUBPS       Y2, Y8, Y2
+	VSUBPS       Y3, Y9, Y3
+	VADDPS       Y3, Y1, Y1
+	VADDPS       Y2, Y2, Y2
+	VADDPS       Y2, Y1, Y1
+	VEXTRACTF128 $0x01, Y10, X2
+	VEXTRACTF128 $0x01, Y1, X3
+	VCVTPS2PD    X10, Y4
+	VCVTPS2PD    X1, Y1
+	VPAND        deepAbsoluteAVX2<>+0(SB), Y4, Y4
+	VPAND        deepAbsoluteAVX2<>+0(SB), Y1, Y1
+	VADDPD       Y1, Y4, Y4
+	VMAXPD       Y0, Y4, Y4
+	VMOVDQU      Y4, (AX)(DI*8)
+	VCVTPS2PD    X2, Y1
+	VCVTPS2PD    X3, Y2
+	VPAND        deepAbsoluteAVX2<>+0(SB), Y1, Y1
+	VPAND        deepAbsoluteAVX2<>+0(SB), Y2, Y2
+	VADDPD       Y2, Y1, Y1
+	VMAXPD       Y0, Y1, Y1
+	VMOVDQU      Y1, 32(AX)(DI*8)
+	ADDQ         $0x08, DI
+	CMPQ         DI, SI
+	JLT          block
 	VZEROUPPER
 	RET
 
@@ -1760,39 +1769,48 @@ TEXT ·cannyMagnitudesL2AVX2(SB), NOSPLIT, $0-40
 	XORQ  DI, DI
 
 block:
-	VMOVDQU   (CX)(DI*4), X1
-	VMOVDQU   4(CX)(DI*4), X2
-	VMOVDQU   8(CX)(DI*4), X3
-	VMOVDQU   (DX)(DI*4), X4
-	VMOVDQU   4(DX)(DI*4), X5
-	VMOVDQU   8(DX)(DI*4), X6
-	VMOVDQU   (BX)(DI*4), X7
-	VMOVDQU   4(BX)(DI*4), X8
-	VMOVDQU   8(BX)(DI*4), X9
-	VSUBPS    X1, X3, X10
-	VSUBPS    X4, X6, X4
-	VSUBPS    X7, X9, X6
-	VADDPS    X6, X10, X10
-	VADDPS    X4, X4, X4
-	VADDPS    X4, X10, X10
-	VSUBPS    X5, X5, X4
-	VADDPS    X4, X10, X10
-	VSUBPS    X1, X7, X1
-	VSUBPS    X2, X8, X2
-	VSUBPS    X3, X9, X3
-	VADDPS    X3, X1, X1
-	VADDPS    X2, X2, X2
-	VADDPS    X2, X1, X1
-	VCVTPS2PD X10, Y2
-	VCVTPS2PD X1, Y1
-	VMULPD    Y2, Y2, Y2
-	VMULPD    Y1, Y1, Y1
-	VADDPD    Y1, Y2, Y2
-	VMAXPD    Y0, Y2, Y2
-	VMOVDQU   Y2, (AX)(DI*8)
-	ADDQ      $0x04, DI
-	CMPQ      DI, SI
-	JLT       block
+	VMOVDQU      (CX)(DI*4), Y1
+	VMOVDQU      4(CX)(DI*4), Y2
+	VMOVDQU      8(CX)(DI*4), Y3
+	VMOVDQU      (DX)(DI*4), Y4
+	VMOVDQU      4(DX)(DI*4), Y5
+	VMOVDQU      8(DX)(DI*4), Y6
+	VMOVDQU      (BX)(DI*4), Y7
+	VMOVDQU      4(BX)(DI*4), Y8
+	VMOVDQU      8(BX)(DI*4), Y9
+	VSUBPS       Y1, Y3, Y10
+	VSUBPS       Y4, Y6, Y4
+	VSUBPS       Y7, Y9, Y6
+	VADDPS       Y6, Y10, Y10
+	VADDPS       Y4, Y4, Y4
+	VADDPS       Y4, Y10, Y10
+	VSUBPS       Y5, Y5, Y4
+	VADDPS       Y4, Y10, Y10
+	VSUBPS       Y1, Y7, Y1
+	VSUBPS       Y2, Y8, Y2
+	VSUBPS       Y3, Y9, Y3
+	VADDPS       Y3, Y1, Y1
+	VADDPS       Y2, Y2, Y2
+	VADDPS       Y2, Y1, Y1
+	VEXTRACTF128 $0x01, Y10, X2
+	VEXTRACTF128 $0x01, Y1, X3
+	VCVTPS2PD    X10, Y4
+	VCVTPS2PD    X1, Y1
+	VMULPD       Y4, Y4, Y4
+	VMULPD       Y1, Y1, Y1
+	VADDPD       Y1, Y4, Y4
+	VMAXPD       Y0, Y4, Y4
+	VMOVDQU      Y4, (AX)(DI*8)
+	VCVTPS2PD    X2, Y1
+	VCVTPS2PD    X3, Y2
+	VMULPD       Y1, Y1, Y1
+	VMULPD       Y2, Y2, Y2
+	VADDPD       Y2, Y1, Y1
+	VMAXPD       Y0, Y1, Y1
+	VMOVDQU      Y1, 32(AX)(DI*8)
+	ADDQ         $0x08, DI
+	CMPQ         DI, SI
+	JLT          block
 	VZEROUPPER
 	RET
 

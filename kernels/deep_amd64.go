@@ -10,7 +10,7 @@ package kernels
 //go:noescape
 func deepLineAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
 
-// deepBetweenAVX2 writes v AND factor 2 OR factor 3 for each of n samples v from factor 0 to 1, and otherwise 0.
+// deepBetweenAVX2 writes v AND factor 2 OR factor 3 for each of n samples v from factor 0 to 1, and otherwise 0. A factor has two samples of 16 bits.
 // n is a positive multiple of 32, and t a dtype.Type. To write past the cache, dst must begin a cache line.
 //
 //go:noescape
@@ -64,7 +64,7 @@ func deepExtremesAVX2(ends *[128]byte, a *byte, b *byte, n int, t int, missing f
 //go:noescape
 func deepLineAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
 
-// deepBetweenAVX512 writes v AND factor 2 OR factor 3 for each of n samples v from factor 0 to 1, and otherwise 0.
+// deepBetweenAVX512 writes v AND factor 2 OR factor 3 for each of n samples v from factor 0 to 1, and otherwise 0. A factor has two samples of 16 bits.
 // n is a positive multiple of 32, and t a dtype.Type. To write past the cache, dst must begin a cache line.
 //
 //go:noescape

@@ -221,48 +221,45 @@ TEXT ·deepBetweenAVX2(SB), NOSPLIT, $0-41
 	VBROADCASTSS 8(BX), Y2
 	VBROADCASTSS 12(BX), Y3
 	VPXOR        Y4, Y4, Y4
+	VPSUBW       Y0, Y1, Y1
+	VBROADCASTSS real10001<>+0(SB), Y4
+	SHRQ         $0x01, DX
 	TESTB        SI, SI
 	JZ           cached1
 
 uncached1:
-	PREFETCHT0   2048(CX)
-	VPMOVZXWD    (CX), Y5
-	VCVTDQ2PS    Y5, Y5
-	VANDPS       Y2, Y5, Y6
-	VORPS        Y3, Y6, Y6
-	VCMPPS       $0x09, Y0, Y5, Y7
-	VBLENDVPS    Y7, Y4, Y6, Y6
-	VCMPPS       $0x01, Y5, Y1, Y5
-	VBLENDVPS    Y5, Y4, Y6, Y6
-	VCVTPS2DQ    Y6, Y6
-	VEXTRACTI128 $0x01, Y6, X5
-	VPACKUSDW    X5, X6, X5
-	VMOVNTPS     X5, (AX)
-	ADDQ         $0x00000010, CX
-	ADDQ         $0x00000010, AX
-	DECQ         DX
-	JNZ          uncached1
+	PREFETCHT0 2048(CX)
+	VMOVDQU    (CX), Y5
+	VPSUBW     Y0, Y5, Y6
+	VPSUBUSW   Y1, Y6, Y6
+	VPMINUW    Y4, Y6, Y6
+	VPSUBW     Y4, Y6, Y6
+	VANDPS     Y2, Y5, Y5
+	VORPS      Y3, Y5, Y5
+	VANDPS     Y6, Y5, Y5
+	VMOVNTPS   Y5, (AX)
+	ADDQ       $0x00000020, CX
+	ADDQ       $0x00000020, AX
+	DECQ       DX
+	JNZ        uncached1
 	VZEROUPPER
 	RET
 
 cached1:
-	PREFETCHT0   2048(CX)
-	VPMOVZXWD    (CX), Y5
-	VCVTDQ2PS    Y5, Y5
-	VANDPS       Y2, Y5, Y6
-	VORPS        Y3, Y6, Y6
-	VCMPPS       $0x09, Y0, Y5, Y7
-	VBLENDVPS    Y7, Y4, Y6, Y6
-	VCMPPS       $0x01, Y5, Y1, Y5
-	VBLENDVPS    Y5, Y4, Y6, Y6
-	VCVTPS2DQ    Y6, Y6
-	VEXTRACTI128 $0x01, Y6, X5
-	VPACKUSDW    X5, X6, X5
-	VMOVUPS      X5, (AX)
-	ADDQ         $0x00000010, CX
-	ADDQ         $0x00000010, AX
-	DECQ         DX
-	JNZ          cached1
+	PREFETCHT0 2048(CX)
+	VMOVDQU    (CX), Y5
+	VPSUBW     Y0, Y5, Y6
+	VPSUBUSW   Y1, Y6, Y6
+	VPMINUW    Y4, Y6, Y6
+	VPSUBW     Y4, Y6, Y6
+	VANDPS     Y2, Y5, Y5
+	VORPS      Y3, Y5, Y5
+	VANDPS     Y6, Y5, Y5
+	VMOVUPS    Y5, (AX)
+	ADDQ       $0x00000020, CX
+	ADDQ       $0x00000020, AX
+	DECQ       DX
+	JNZ        cached1
 	VZEROUPPER
 	RET
 
@@ -274,48 +271,45 @@ not1:
 	VBROADCASTSS 8(BX), Y2
 	VBROADCASTSS 12(BX), Y3
 	VPXOR        Y4, Y4, Y4
+	VPSUBW       Y0, Y1, Y1
+	VBROADCASTSS real10001<>+0(SB), Y4
+	SHRQ         $0x01, DX
 	TESTB        SI, SI
 	JZ           cached2
 
 uncached2:
-	PREFETCHT0   2048(CX)
-	VPMOVSXWD    (CX), Y5
-	VCVTDQ2PS    Y5, Y5
-	VANDPS       Y2, Y5, Y6
-	VORPS        Y3, Y6, Y6
-	VCMPPS       $0x09, Y0, Y5, Y7
-	VBLENDVPS    Y7, Y4, Y6, Y6
-	VCMPPS       $0x01, Y5, Y1, Y5
-	VBLENDVPS    Y5, Y4, Y6, Y6
-	VCVTPS2DQ    Y6, Y6
-	VEXTRACTI128 $0x01, Y6, X5
-	VPACKSSDW    X5, X6, X5
-	VMOVNTPS     X5, (AX)
-	ADDQ         $0x00000010, CX
-	ADDQ         $0x00000010, AX
-	DECQ         DX
-	JNZ          uncached2
+	PREFETCHT0 2048(CX)
+	VMOVDQU    (CX), Y5
+	VPSUBW     Y0, Y5, Y6
+	VPSUBUSW   Y1, Y6, Y6
+	VPMINUW    Y4, Y6, Y6
+	VPSUBW     Y4, Y6, Y6
+	VANDPS     Y2, Y5, Y5
+	VORPS      Y3, Y5, Y5
+	VANDPS     Y6, Y5, Y5
+	VMOVNTPS   Y5, (AX)
+	ADDQ       $0x00000020, CX
+	ADDQ       $0x00000020, AX
+	DECQ       DX
+	JNZ        uncached2
 	VZEROUPPER
 	RET
 
 cached2:
-	PREFETCHT0   2048(CX)
-	VPMOVSXWD    (CX), Y5
-	VCVTDQ2PS    Y5, Y5
-	VANDPS       Y2, Y5, Y6
-	VORPS        Y3, Y6, Y6
-	VCMPPS       $0x09, Y0, Y5, Y7
-	VBLENDVPS    Y7, Y4, Y6, Y6
-	VCMPPS       $0x01, Y5, Y1, Y5
-	VBLENDVPS    Y5, Y4, Y6, Y6
-	VCVTPS2DQ    Y6, Y6
-	VEXTRACTI128 $0x01, Y6, X5
-	VPACKSSDW    X5, X6, X5
-	VMOVUPS      X5, (AX)
-	ADDQ         $0x00000010, CX
-	ADDQ         $0x00000010, AX
-	DECQ         DX
-	JNZ          cached2
+	PREFETCHT0 2048(CX)
+	VMOVDQU    (CX), Y5
+	VPSUBW     Y0, Y5, Y6
+	VPSUBUSW   Y1, Y6, Y6
+	VPMINUW    Y4, Y6, Y6
+	VPSUBW     Y4, Y6, Y6
+	VANDPS     Y2, Y5, Y5
+	VORPS      Y3, Y5, Y5
+	VANDPS     Y6, Y5, Y5
+	VMOVUPS    Y5, (AX)
+	ADDQ       $0x00000020, CX
+	ADDQ       $0x00000020, AX
+	DECQ       DX
+	JNZ        cached2
 	VZEROUPPER
 	RET
 
@@ -374,6 +368,12 @@ not3:
 	VZEROUPPER
 	RET
 
+DATA real10001<>+0(SB)/1, $0x01
+DATA real10001<>+1(SB)/1, $0x00
+DATA real10001<>+2(SB)/1, $0x01
+DATA real10001<>+3(SB)/1, $0x00
+GLOBL real10001<>(SB), RODATA|NOPTR, $4
+
 // func deepGrayAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
 // Requires: AVX, AVX2, MMX+
 TEXT ·deepGrayAVX2(SB), NOSPLIT, $0-41
@@ -391,29 +391,23 @@ TEXT ·deepGrayAVX2(SB), NOSPLIT, $0-41
 
 uncached1:
 	PREFETCHT0   2048(CX)
-	VPMOVZXWD    (CX), Y0
-	VPMOVZXWD    16(CX), Y1
-	VPMOVZXWD    32(CX), Y2
-	VBLENDPS     $0x92, Y1, Y0, Y3
-	VBLENDPS     $0x24, Y2, Y3, Y3
-	VMOVDQU      split0AVX2<>+0(SB), Y4
-	VPERMPS      Y3, Y4, Y3
-	VBLENDPS     $0x92, Y0, Y2, Y4
-	VBLENDPS     $0x24, Y1, Y4, Y4
-	VMOVDQU      split1AVX2<>+0(SB), Y5
-	VPERMPS      Y4, Y5, Y4
-	VBLENDPS     $0x92, Y2, Y1, Y1
-	VBLENDPS     $0x24, Y0, Y1, Y1
-	VMOVDQU      split2AVX2<>+0(SB), Y0
-	VPERMPS      Y1, Y0, Y1
-	VBROADCASTSS (BX), Y0
-	VPMULLD      Y0, Y3, Y0
+	VMOVDQU      8(CX), Y1
+	VPBLENDD     $0x0f, (CX), Y1, Y0
+	VPBLENDD     $0xf0, 16(CX), Y1, Y1
+	VPBLENDW     $0x20, Y1, Y0, Y2
+	VPSHUFB      splitLanes0false<>+0(SB), Y2, Y2
+	VPBLENDW     $0x40, Y1, Y0, Y3
+	VPSHUFB      splitLanes1false<>+0(SB), Y3, Y3
+	VPBLENDW     $0x90, Y1, Y0, Y0
+	VPSHUFB      splitLanes2false<>+0(SB), Y0, Y0
+	VBROADCASTSS (BX), Y1
+	VPMULLD      Y1, Y2, Y1
 	VBROADCASTSS 4(BX), Y2
-	VPMULLD      Y2, Y4, Y2
-	VPADDD       Y2, Y0, Y0
+	VPMULLD      Y2, Y3, Y2
+	VPADDD       Y2, Y1, Y1
 	VBROADCASTSS 8(BX), Y2
-	VPMULLD      Y2, Y1, Y1
-	VPADDD       Y1, Y0, Y0
+	VPMULLD      Y2, Y0, Y0
+	VPADDD       Y0, Y1, Y0
 	VBROADCASTSS real4000<>+0(SB), Y1
 	VPADDD       Y1, Y0, Y0
 	VPSRAD       $0x0f, Y0, Y0
@@ -429,29 +423,23 @@ uncached1:
 
 cached1:
 	PREFETCHT0   2048(CX)
-	VPMOVZXWD    (CX), Y0
-	VPMOVZXWD    16(CX), Y1
-	VPMOVZXWD    32(CX), Y2
-	VBLENDPS     $0x92, Y1, Y0, Y3
-	VBLENDPS     $0x24, Y2, Y3, Y3
-	VMOVDQU      split0AVX2<>+0(SB), Y4
-	VPERMPS      Y3, Y4, Y3
-	VBLENDPS     $0x92, Y0, Y2, Y4
-	VBLENDPS     $0x24, Y1, Y4, Y4
-	VMOVDQU      split1AVX2<>+0(SB), Y5
-	VPERMPS      Y4, Y5, Y4
-	VBLENDPS     $0x92, Y2, Y1, Y1
-	VBLENDPS     $0x24, Y0, Y1, Y1
-	VMOVDQU      split2AVX2<>+0(SB), Y0
-	VPERMPS      Y1, Y0, Y1
-	VBROADCASTSS (BX), Y0
-	VPMULLD      Y0, Y3, Y0
+	VMOVDQU      8(CX), Y1
+	VPBLENDD     $0x0f, (CX), Y1, Y0
+	VPBLENDD     $0xf0, 16(CX), Y1, Y1
+	VPBLENDW     $0x20, Y1, Y0, Y2
+	VPSHUFB      splitLanes0false<>+0(SB), Y2, Y2
+	VPBLENDW     $0x40, Y1, Y0, Y3
+	VPSHUFB      splitLanes1false<>+0(SB), Y3, Y3
+	VPBLENDW     $0x90, Y1, Y0, Y0
+	VPSHUFB      splitLanes2false<>+0(SB), Y0, Y0
+	VBROADCASTSS (BX), Y1
+	VPMULLD      Y1, Y2, Y1
 	VBROADCASTSS 4(BX), Y2
-	VPMULLD      Y2, Y4, Y2
-	VPADDD       Y2, Y0, Y0
+	VPMULLD      Y2, Y3, Y2
+	VPADDD       Y2, Y1, Y1
 	VBROADCASTSS 8(BX), Y2
-	VPMULLD      Y2, Y1, Y1
-	VPADDD       Y1, Y0, Y0
+	VPMULLD      Y2, Y0, Y0
+	VPADDD       Y0, Y1, Y0
 	VBROADCASTSS real4000<>+0(SB), Y1
 	VPADDD       Y1, Y0, Y0
 	VPSRAD       $0x0f, Y0, Y0
@@ -473,29 +461,26 @@ not1:
 
 uncached2:
 	PREFETCHT0   2048(CX)
-	VPMOVSXWD    (CX), Y0
-	VPMOVSXWD    16(CX), Y1
-	VPMOVSXWD    32(CX), Y2
-	VBLENDPS     $0x92, Y1, Y0, Y3
-	VBLENDPS     $0x24, Y2, Y3, Y3
-	VMOVDQU      split0AVX2<>+0(SB), Y4
-	VPERMPS      Y3, Y4, Y3
-	VBLENDPS     $0x92, Y0, Y2, Y4
-	VBLENDPS     $0x24, Y1, Y4, Y4
-	VMOVDQU      split1AVX2<>+0(SB), Y5
-	VPERMPS      Y4, Y5, Y4
-	VBLENDPS     $0x92, Y2, Y1, Y1
-	VBLENDPS     $0x24, Y0, Y1, Y1
-	VMOVDQU      split2AVX2<>+0(SB), Y0
-	VPERMPS      Y1, Y0, Y1
-	VBROADCASTSS (BX), Y0
-	VPMULLD      Y0, Y3, Y0
+	VMOVDQU      8(CX), Y1
+	VPBLENDD     $0x0f, (CX), Y1, Y0
+	VPBLENDD     $0xf0, 16(CX), Y1, Y1
+	VPBLENDW     $0x20, Y1, Y0, Y2
+	VPSHUFB      splitLanes0true<>+0(SB), Y2, Y2
+	VPSRAD       $0x10, Y2, Y2
+	VPBLENDW     $0x40, Y1, Y0, Y3
+	VPSHUFB      splitLanes1true<>+0(SB), Y3, Y3
+	VPSRAD       $0x10, Y3, Y3
+	VPBLENDW     $0x90, Y1, Y0, Y0
+	VPSHUFB      splitLanes2true<>+0(SB), Y0, Y0
+	VPSRAD       $0x10, Y0, Y0
+	VBROADCASTSS (BX), Y1
+	VPMULLD      Y1, Y2, Y1
 	VBROADCASTSS 4(BX), Y2
-	VPMULLD      Y2, Y4, Y2
-	VPADDD       Y2, Y0, Y0
+	VPMULLD      Y2, Y3, Y2
+	VPADDD       Y2, Y1, Y1
 	VBROADCASTSS 8(BX), Y2
-	VPMULLD      Y2, Y1, Y1
-	VPADDD       Y1, Y0, Y0
+	VPMULLD      Y2, Y0, Y0
+	VPADDD       Y0, Y1, Y0
 	VBROADCASTSS real4000<>+0(SB), Y1
 	VPADDD       Y1, Y0, Y0
 	VPSRAD       $0x0f, Y0, Y0
@@ -511,29 +496,26 @@ uncached2:
 
 cached2:
 	PREFETCHT0   2048(CX)
-	VPMOVSXWD    (CX), Y0
-	VPMOVSXWD    16(CX), Y1
-	VPMOVSXWD    32(CX), Y2
-	VBLENDPS     $0x92, Y1, Y0, Y3
-	VBLENDPS     $0x24, Y2, Y3, Y3
-	VMOVDQU      split0AVX2<>+0(SB), Y4
-	VPERMPS      Y3, Y4, Y3
-	VBLENDPS     $0x92, Y0, Y2, Y4
-	VBLENDPS     $0x24, Y1, Y4, Y4
-	VMOVDQU      split1AVX2<>+0(SB), Y5
-	VPERMPS      Y4, Y5, Y4
-	VBLENDPS     $0x92, Y2, Y1, Y1
-	VBLENDPS     $0x24, Y0, Y1, Y1
-	VMOVDQU      split2AVX2<>+0(SB), Y0
-	VPERMPS      Y1, Y0, Y1
-	VBROADCASTSS (BX), Y0
-	VPMULLD      Y0, Y3, Y0
+	VMOVDQU      8(CX), Y1
+	VPBLENDD     $0x0f, (CX), Y1, Y0
+	VPBLENDD     $0xf0, 16(CX), Y1, Y1
+	VPBLENDW     $0x20, Y1, Y0, Y2
+	VPSHUFB      splitLanes0true<>+0(SB), Y2, Y2
+	VPSRAD       $0x10, Y2, Y2
+	VPBLENDW     $0x40, Y1, Y0, Y3
+	VPSHUFB      splitLanes1true<>+0(SB), Y3, Y3
+	VPSRAD       $0x10, Y3, Y3
+	VPBLENDW     $0x90, Y1, Y0, Y0
+	VPSHUFB      splitLanes2true<>+0(SB), Y0, Y0
+	VPSRAD       $0x10, Y0, Y0
+	VBROADCASTSS (BX), Y1
+	VPMULLD      Y1, Y2, Y1
 	VBROADCASTSS 4(BX), Y2
-	VPMULLD      Y2, Y4, Y2
-	VPADDD       Y2, Y0, Y0
+	VPMULLD      Y2, Y3, Y2
+	VPADDD       Y2, Y1, Y1
 	VBROADCASTSS 8(BX), Y2
-	VPMULLD      Y2, Y1, Y1
-	VPADDD       Y1, Y0, Y0
+	VPMULLD      Y2, Y0, Y0
+	VPADDD       Y0, Y1, Y0
 	VBROADCASTSS real4000<>+0(SB), Y1
 	VPADDD       Y1, Y0, Y0
 	VPSRAD       $0x0f, Y0, Y0
@@ -630,6 +612,216 @@ cached3:
 not3:
 	VZEROUPPER
 	RET
+
+DATA splitLanes0false<>+0(SB)/1, $0x00
+DATA splitLanes0false<>+1(SB)/1, $0x01
+DATA splitLanes0false<>+2(SB)/1, $0x80
+DATA splitLanes0false<>+3(SB)/1, $0x80
+DATA splitLanes0false<>+4(SB)/1, $0x06
+DATA splitLanes0false<>+5(SB)/1, $0x07
+DATA splitLanes0false<>+6(SB)/1, $0x80
+DATA splitLanes0false<>+7(SB)/1, $0x80
+DATA splitLanes0false<>+8(SB)/1, $0x0c
+DATA splitLanes0false<>+9(SB)/1, $0x0d
+DATA splitLanes0false<>+10(SB)/1, $0x80
+DATA splitLanes0false<>+11(SB)/1, $0x80
+DATA splitLanes0false<>+12(SB)/1, $0x0a
+DATA splitLanes0false<>+13(SB)/1, $0x0b
+DATA splitLanes0false<>+14(SB)/1, $0x80
+DATA splitLanes0false<>+15(SB)/1, $0x80
+DATA splitLanes0false<>+16(SB)/1, $0x00
+DATA splitLanes0false<>+17(SB)/1, $0x01
+DATA splitLanes0false<>+18(SB)/1, $0x80
+DATA splitLanes0false<>+19(SB)/1, $0x80
+DATA splitLanes0false<>+20(SB)/1, $0x06
+DATA splitLanes0false<>+21(SB)/1, $0x07
+DATA splitLanes0false<>+22(SB)/1, $0x80
+DATA splitLanes0false<>+23(SB)/1, $0x80
+DATA splitLanes0false<>+24(SB)/1, $0x0c
+DATA splitLanes0false<>+25(SB)/1, $0x0d
+DATA splitLanes0false<>+26(SB)/1, $0x80
+DATA splitLanes0false<>+27(SB)/1, $0x80
+DATA splitLanes0false<>+28(SB)/1, $0x0a
+DATA splitLanes0false<>+29(SB)/1, $0x0b
+DATA splitLanes0false<>+30(SB)/1, $0x80
+DATA splitLanes0false<>+31(SB)/1, $0x80
+GLOBL splitLanes0false<>(SB), RODATA|NOPTR, $32
+
+DATA splitLanes1false<>+0(SB)/1, $0x02
+DATA splitLanes1false<>+1(SB)/1, $0x03
+DATA splitLanes1false<>+2(SB)/1, $0x80
+DATA splitLanes1false<>+3(SB)/1, $0x80
+DATA splitLanes1false<>+4(SB)/1, $0x08
+DATA splitLanes1false<>+5(SB)/1, $0x09
+DATA splitLanes1false<>+6(SB)/1, $0x80
+DATA splitLanes1false<>+7(SB)/1, $0x80
+DATA splitLanes1false<>+8(SB)/1, $0x0e
+DATA splitLanes1false<>+9(SB)/1, $0x0f
+DATA splitLanes1false<>+10(SB)/1, $0x80
+DATA splitLanes1false<>+11(SB)/1, $0x80
+DATA splitLanes1false<>+12(SB)/1, $0x0c
+DATA splitLanes1false<>+13(SB)/1, $0x0d
+DATA splitLanes1false<>+14(SB)/1, $0x80
+DATA splitLanes1false<>+15(SB)/1, $0x80
+DATA splitLanes1false<>+16(SB)/1, $0x02
+DATA splitLanes1false<>+17(SB)/1, $0x03
+DATA splitLanes1false<>+18(SB)/1, $0x80
+DATA splitLanes1false<>+19(SB)/1, $0x80
+DATA splitLanes1false<>+20(SB)/1, $0x08
+DATA splitLanes1false<>+21(SB)/1, $0x09
+DATA splitLanes1false<>+22(SB)/1, $0x80
+DATA splitLanes1false<>+23(SB)/1, $0x80
+DATA splitLanes1false<>+24(SB)/1, $0x0e
+DATA splitLanes1false<>+25(SB)/1, $0x0f
+DATA splitLanes1false<>+26(SB)/1, $0x80
+DATA splitLanes1false<>+27(SB)/1, $0x80
+DATA splitLanes1false<>+28(SB)/1, $0x0c
+DATA splitLanes1false<>+29(SB)/1, $0x0d
+DATA splitLanes1false<>+30(SB)/1, $0x80
+DATA splitLanes1false<>+31(SB)/1, $0x80
+GLOBL splitLanes1false<>(SB), RODATA|NOPTR, $32
+
+DATA splitLanes2false<>+0(SB)/1, $0x04
+DATA splitLanes2false<>+1(SB)/1, $0x05
+DATA splitLanes2false<>+2(SB)/1, $0x80
+DATA splitLanes2false<>+3(SB)/1, $0x80
+DATA splitLanes2false<>+4(SB)/1, $0x0a
+DATA splitLanes2false<>+5(SB)/1, $0x0b
+DATA splitLanes2false<>+6(SB)/1, $0x80
+DATA splitLanes2false<>+7(SB)/1, $0x80
+DATA splitLanes2false<>+8(SB)/1, $0x08
+DATA splitLanes2false<>+9(SB)/1, $0x09
+DATA splitLanes2false<>+10(SB)/1, $0x80
+DATA splitLanes2false<>+11(SB)/1, $0x80
+DATA splitLanes2false<>+12(SB)/1, $0x0e
+DATA splitLanes2false<>+13(SB)/1, $0x0f
+DATA splitLanes2false<>+14(SB)/1, $0x80
+DATA splitLanes2false<>+15(SB)/1, $0x80
+DATA splitLanes2false<>+16(SB)/1, $0x04
+DATA splitLanes2false<>+17(SB)/1, $0x05
+DATA splitLanes2false<>+18(SB)/1, $0x80
+DATA splitLanes2false<>+19(SB)/1, $0x80
+DATA splitLanes2false<>+20(SB)/1, $0x0a
+DATA splitLanes2false<>+21(SB)/1, $0x0b
+DATA splitLanes2false<>+22(SB)/1, $0x80
+DATA splitLanes2false<>+23(SB)/1, $0x80
+DATA splitLanes2false<>+24(SB)/1, $0x08
+DATA splitLanes2false<>+25(SB)/1, $0x09
+DATA splitLanes2false<>+26(SB)/1, $0x80
+DATA splitLanes2false<>+27(SB)/1, $0x80
+DATA splitLanes2false<>+28(SB)/1, $0x0e
+DATA splitLanes2false<>+29(SB)/1, $0x0f
+DATA splitLanes2false<>+30(SB)/1, $0x80
+DATA splitLanes2false<>+31(SB)/1, $0x80
+GLOBL splitLanes2false<>(SB), RODATA|NOPTR, $32
+
+DATA real4000<>+0(SB)/1, $0x00
+DATA real4000<>+1(SB)/1, $0x40
+DATA real4000<>+2(SB)/1, $0x00
+DATA real4000<>+3(SB)/1, $0x00
+GLOBL real4000<>(SB), RODATA|NOPTR, $4
+
+DATA splitLanes0true<>+0(SB)/1, $0x80
+DATA splitLanes0true<>+1(SB)/1, $0x80
+DATA splitLanes0true<>+2(SB)/1, $0x00
+DATA splitLanes0true<>+3(SB)/1, $0x01
+DATA splitLanes0true<>+4(SB)/1, $0x80
+DATA splitLanes0true<>+5(SB)/1, $0x80
+DATA splitLanes0true<>+6(SB)/1, $0x06
+DATA splitLanes0true<>+7(SB)/1, $0x07
+DATA splitLanes0true<>+8(SB)/1, $0x80
+DATA splitLanes0true<>+9(SB)/1, $0x80
+DATA splitLanes0true<>+10(SB)/1, $0x0c
+DATA splitLanes0true<>+11(SB)/1, $0x0d
+DATA splitLanes0true<>+12(SB)/1, $0x80
+DATA splitLanes0true<>+13(SB)/1, $0x80
+DATA splitLanes0true<>+14(SB)/1, $0x0a
+DATA splitLanes0true<>+15(SB)/1, $0x0b
+DATA splitLanes0true<>+16(SB)/1, $0x80
+DATA splitLanes0true<>+17(SB)/1, $0x80
+DATA splitLanes0true<>+18(SB)/1, $0x00
+DATA splitLanes0true<>+19(SB)/1, $0x01
+DATA splitLanes0true<>+20(SB)/1, $0x80
+DATA splitLanes0true<>+21(SB)/1, $0x80
+DATA splitLanes0true<>+22(SB)/1, $0x06
+DATA splitLanes0true<>+23(SB)/1, $0x07
+DATA splitLanes0true<>+24(SB)/1, $0x80
+DATA splitLanes0true<>+25(SB)/1, $0x80
+DATA splitLanes0true<>+26(SB)/1, $0x0c
+DATA splitLanes0true<>+27(SB)/1, $0x0d
+DATA splitLanes0true<>+28(SB)/1, $0x80
+DATA splitLanes0true<>+29(SB)/1, $0x80
+DATA splitLanes0true<>+30(SB)/1, $0x0a
+DATA splitLanes0true<>+31(SB)/1, $0x0b
+GLOBL splitLanes0true<>(SB), RODATA|NOPTR, $32
+
+DATA splitLanes1true<>+0(SB)/1, $0x80
+DATA splitLanes1true<>+1(SB)/1, $0x80
+DATA splitLanes1true<>+2(SB)/1, $0x02
+DATA splitLanes1true<>+3(SB)/1, $0x03
+DATA splitLanes1true<>+4(SB)/1, $0x80
+DATA splitLanes1true<>+5(SB)/1, $0x80
+DATA splitLanes1true<>+6(SB)/1, $0x08
+DATA splitLanes1true<>+7(SB)/1, $0x09
+DATA splitLanes1true<>+8(SB)/1, $0x80
+DATA splitLanes1true<>+9(SB)/1, $0x80
+DATA splitLanes1true<>+10(SB)/1, $0x0e
+DATA splitLanes1true<>+11(SB)/1, $0x0f
+DATA splitLanes1true<>+12(SB)/1, $0x80
+DATA splitLanes1true<>+13(SB)/1, $0x80
+DATA splitLanes1true<>+14(SB)/1, $0x0c
+DATA splitLanes1true<>+15(SB)/1, $0x0d
+DATA splitLanes1true<>+16(SB)/1, $0x80
+DATA splitLanes1true<>+17(SB)/1, $0x80
+DATA splitLanes1true<>+18(SB)/1, $0x02
+DATA splitLanes1true<>+19(SB)/1, $0x03
+DATA splitLanes1true<>+20(SB)/1, $0x80
+DATA splitLanes1true<>+21(SB)/1, $0x80
+DATA splitLanes1true<>+22(SB)/1, $0x08
+DATA splitLanes1true<>+23(SB)/1, $0x09
+DATA splitLanes1true<>+24(SB)/1, $0x80
+DATA splitLanes1true<>+25(SB)/1, $0x80
+DATA splitLanes1true<>+26(SB)/1, $0x0e
+DATA splitLanes1true<>+27(SB)/1, $0x0f
+DATA splitLanes1true<>+28(SB)/1, $0x80
+DATA splitLanes1true<>+29(SB)/1, $0x80
+DATA splitLanes1true<>+30(SB)/1, $0x0c
+DATA splitLanes1true<>+31(SB)/1, $0x0d
+GLOBL splitLanes1true<>(SB), RODATA|NOPTR, $32
+
+DATA splitLanes2true<>+0(SB)/1, $0x80
+DATA splitLanes2true<>+1(SB)/1, $0x80
+DATA splitLanes2true<>+2(SB)/1, $0x04
+DATA splitLanes2true<>+3(SB)/1, $0x05
+DATA splitLanes2true<>+4(SB)/1, $0x80
+DATA splitLanes2true<>+5(SB)/1, $0x80
+DATA splitLanes2true<>+6(SB)/1, $0x0a
+DATA splitLanes2true<>+7(SB)/1, $0x0b
+DATA splitLanes2true<>+8(SB)/1, $0x80
+DATA splitLanes2true<>+9(SB)/1, $0x80
+DATA splitLanes2true<>+10(SB)/1, $0x08
+DATA splitLanes2true<>+11(SB)/1, $0x09
+DATA splitLanes2true<>+12(SB)/1, $0x80
+DATA splitLanes2true<>+13(SB)/1, $0x80
+DATA splitLanes2true<>+14(SB)/1, $0x0e
+DATA splitLanes2true<>+15(SB)/1, $0x0f
+DATA splitLanes2true<>+16(SB)/1, $0x80
+DATA splitLanes2true<>+17(SB)/1, $0x80
+DATA splitLanes2true<>+18(SB)/1, $0x04
+DATA splitLanes2true<>+19(SB)/1, $0x05
+DATA splitLanes2true<>+20(SB)/1, $0x80
+DATA splitLanes2true<>+21(SB)/1, $0x80
+DATA splitLanes2true<>+22(SB)/1, $0x0a
+DATA splitLanes2true<>+23(SB)/1, $0x0b
+DATA splitLanes2true<>+24(SB)/1, $0x80
+DATA splitLanes2true<>+25(SB)/1, $0x80
+DATA splitLanes2true<>+26(SB)/1, $0x08
+DATA splitLanes2true<>+27(SB)/1, $0x09
+DATA splitLanes2true<>+28(SB)/1, $0x80
+DATA splitLanes2true<>+29(SB)/1, $0x80
+DATA splitLanes2true<>+30(SB)/1, $0x0e
+DATA splitLanes2true<>+31(SB)/1, $0x0f
+GLOBL splitLanes2true<>(SB), RODATA|NOPTR, $32
 
 DATA split0AVX2<>+0(SB)/1, $0x00
 DATA split0AVX2<>+1(SB)/1, $0x00
@@ -733,12 +925,6 @@ DATA split2AVX2<>+30(SB)/1, $0x00
 DATA split2AVX2<>+31(SB)/1, $0x00
 GLOBL split2AVX2<>(SB), RODATA|NOPTR, $32
 
-DATA real4000<>+0(SB)/1, $0x00
-DATA real4000<>+1(SB)/1, $0x40
-DATA real4000<>+2(SB)/1, $0x00
-DATA real4000<>+3(SB)/1, $0x00
-GLOBL real4000<>(SB), RODATA|NOPTR, $4
-
 // func deepMatrixAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
 // Requires: AVX, AVX2, MMX+
 TEXT ·deepMatrixAVX2(SB), NOSPLIT, $0-41
@@ -756,72 +942,59 @@ TEXT ·deepMatrixAVX2(SB), NOSPLIT, $0-41
 
 uncached1:
 	PREFETCHT0   2048(CX)
-	VPMOVZXWD    (CX), Y0
-	VPMOVZXWD    16(CX), Y1
-	VPMOVZXWD    32(CX), Y2
-	VBLENDPS     $0x92, Y1, Y0, Y3
-	VBLENDPS     $0x24, Y2, Y3, Y3
-	VMOVDQU      split0AVX2<>+0(SB), Y4
-	VPERMPS      Y3, Y4, Y3
-	VBLENDPS     $0x92, Y0, Y2, Y4
-	VBLENDPS     $0x24, Y1, Y4, Y4
-	VMOVDQU      split1AVX2<>+0(SB), Y5
-	VPERMPS      Y4, Y5, Y4
-	VBLENDPS     $0x92, Y2, Y1, Y1
-	VBLENDPS     $0x24, Y0, Y1, Y1
-	VMOVDQU      split2AVX2<>+0(SB), Y0
-	VPERMPS      Y1, Y0, Y1
+	VMOVDQU      8(CX), Y1
+	VPBLENDD     $0x0f, (CX), Y1, Y0
+	VPBLENDD     $0xf0, 16(CX), Y1, Y1
+	VPBLENDW     $0x20, Y1, Y0, Y2
+	VPSHUFB      splitLanes0false<>+0(SB), Y2, Y2
+	VPBLENDW     $0x40, Y1, Y0, Y3
+	VPSHUFB      splitLanes1false<>+0(SB), Y3, Y3
+	VPBLENDW     $0x90, Y1, Y0, Y0
+	VPSHUFB      splitLanes2false<>+0(SB), Y0, Y0
+	VCVTDQ2PS    Y2, Y2
 	VCVTDQ2PS    Y3, Y3
-	VCVTDQ2PS    Y4, Y4
-	VCVTDQ2PS    Y1, Y1
-	VBROADCASTSS (BX), Y0
-	VMULPS       Y0, Y3, Y0
-	VBROADCASTSS 4(BX), Y2
-	VMULPS       Y2, Y4, Y2
-	VADDPS       Y2, Y0, Y0
-	VBROADCASTSS 8(BX), Y2
-	VMULPS       Y2, Y1, Y2
-	VADDPS       Y2, Y0, Y0
-	VBROADCASTSS 12(BX), Y2
-	VMULPS       Y2, Y3, Y2
+	VCVTDQ2PS    Y0, Y0
+	VBROADCASTSS (BX), Y1
+	VMULPS       Y1, Y2, Y1
+	VBROADCASTSS 4(BX), Y4
+	VMULPS       Y4, Y3, Y4
+	VADDPS       Y4, Y1, Y1
+	VBROADCASTSS 8(BX), Y4
+	VMULPS       Y4, Y0, Y4
+	VADDPS       Y4, Y1, Y1
+	VBROADCASTSS 12(BX), Y4
+	VMULPS       Y4, Y2, Y4
 	VBROADCASTSS 16(BX), Y5
-	VMULPS       Y5, Y4, Y5
-	VADDPS       Y5, Y2, Y2
+	VMULPS       Y5, Y3, Y5
+	VADDPS       Y5, Y4, Y4
 	VBROADCASTSS 20(BX), Y5
-	VMULPS       Y5, Y1, Y5
-	VADDPS       Y5, Y2, Y2
+	VMULPS       Y5, Y0, Y5
+	VADDPS       Y5, Y4, Y4
 	VBROADCASTSS 24(BX), Y5
-	VMULPS       Y5, Y3, Y3
+	VMULPS       Y5, Y2, Y2
 	VBROADCASTSS 28(BX), Y5
-	VMULPS       Y5, Y4, Y4
-	VADDPS       Y4, Y3, Y3
-	VBROADCASTSS 32(BX), Y4
-	VMULPS       Y4, Y1, Y1
-	VADDPS       Y1, Y3, Y1
-	VMOVDQU      join0AVX2<>+0(SB), Y3
-	VPERMPS      Y0, Y3, Y0
-	VMOVDQU      join1AVX2<>+0(SB), Y3
-	VPERMPS      Y2, Y3, Y2
-	VMOVDQU      join2AVX2<>+0(SB), Y3
-	VPERMPS      Y1, Y3, Y1
-	VBLENDPS     $0x92, Y2, Y0, Y3
-	VBLENDPS     $0x24, Y1, Y3, Y3
-	VCVTPS2DQ    Y3, Y3
-	VEXTRACTI128 $0x01, Y3, X4
-	VPACKUSDW    X4, X3, X4
-	VMOVNTPS     X4, (AX)
-	VBLENDPS     $0x92, Y0, Y1, Y3
-	VBLENDPS     $0x24, Y2, Y3, Y3
-	VCVTPS2DQ    Y3, Y3
-	VEXTRACTI128 $0x01, Y3, X4
-	VPACKUSDW    X4, X3, X4
-	VMOVNTPS     X4, 16(AX)
-	VBLENDPS     $0x92, Y1, Y2, Y1
-	VBLENDPS     $0x24, Y0, Y1, Y1
+	VMULPS       Y5, Y3, Y3
+	VADDPS       Y3, Y2, Y2
+	VBROADCASTSS 32(BX), Y3
+	VMULPS       Y3, Y0, Y0
+	VADDPS       Y0, Y2, Y0
 	VCVTPS2DQ    Y1, Y1
-	VEXTRACTI128 $0x01, Y1, X0
-	VPACKUSDW    X0, X1, X0
-	VMOVNTPS     X0, 32(AX)
+	VCVTPS2DQ    Y4, Y4
+	VCVTPS2DQ    Y0, Y0
+	VPACKUSDW    Y4, Y1, Y1
+	VPACKUSDW    Y0, Y0, Y0
+	VPSHUFB      joinEndsfalse<>+0(SB), Y1, Y2
+	VPSHUFB      joinEndstrue<>+0(SB), Y0, Y3
+	VORPS        Y3, Y2, Y2
+	VPSHUFB      joinInnerfalse<>+0(SB), Y1, Y1
+	VPSHUFB      joinInnertrue<>+0(SB), Y0, Y0
+	VORPS        Y0, Y1, Y0
+	VMOVNTPS     X2, (AX)
+	VEXTRACTI128 $0x01, Y0, X1
+	VPOR         X0, X1, X1
+	VMOVNTPS     X1, 16(AX)
+	VEXTRACTI128 $0x01, Y2, X1
+	VMOVNTPS     X1, 32(AX)
 	ADDQ         $0x00000030, CX
 	ADDQ         $0x00000030, AX
 	DECQ         DX
@@ -831,72 +1004,59 @@ uncached1:
 
 cached1:
 	PREFETCHT0   2048(CX)
-	VPMOVZXWD    (CX), Y0
-	VPMOVZXWD    16(CX), Y1
-	VPMOVZXWD    32(CX), Y2
-	VBLENDPS     $0x92, Y1, Y0, Y3
-	VBLENDPS     $0x24, Y2, Y3, Y3
-	VMOVDQU      split0AVX2<>+0(SB), Y4
-	VPERMPS      Y3, Y4, Y3
-	VBLENDPS     $0x92, Y0, Y2, Y4
-	VBLENDPS     $0x24, Y1, Y4, Y4
-	VMOVDQU      split1AVX2<>+0(SB), Y5
-	VPERMPS      Y4, Y5, Y4
-	VBLENDPS     $0x92, Y2, Y1, Y1
-	VBLENDPS     $0x24, Y0, Y1, Y1
-	VMOVDQU      split2AVX2<>+0(SB), Y0
-	VPERMPS      Y1, Y0, Y1
+	VMOVDQU      8(CX), Y1
+	VPBLENDD     $0x0f, (CX), Y1, Y0
+	VPBLENDD     $0xf0, 16(CX), Y1, Y1
+	VPBLENDW     $0x20, Y1, Y0, Y2
+	VPSHUFB      splitLanes0false<>+0(SB), Y2, Y2
+	VPBLENDW     $0x40, Y1, Y0, Y3
+	VPSHUFB      splitLanes1false<>+0(SB), Y3, Y3
+	VPBLENDW     $0x90, Y1, Y0, Y0
+	VPSHUFB      splitLanes2false<>+0(SB), Y0, Y0
+	VCVTDQ2PS    Y2, Y2
 	VCVTDQ2PS    Y3, Y3
-	VCVTDQ2PS    Y4, Y4
-	VCVTDQ2PS    Y1, Y1
-	VBROADCASTSS (BX), Y0
-	VMULPS       Y0, Y3, Y0
-	VBROADCASTSS 4(BX), Y2
-	VMULPS       Y2, Y4, Y2
-	VADDPS       Y2, Y0, Y0
-	VBROADCASTSS 8(BX), Y2
-	VMULPS       Y2, Y1, Y2
-	VADDPS       Y2, Y0, Y0
-	VBROADCASTSS 12(BX), Y2
-	VMULPS       Y2, Y3, Y2
+	VCVTDQ2PS    Y0, Y0
+	VBROADCASTSS (BX), Y1
+	VMULPS       Y1, Y2, Y1
+	VBROADCASTSS 4(BX), Y4
+	VMULPS       Y4, Y3, Y4
+	VADDPS       Y4, Y1, Y1
+	VBROADCASTSS 8(BX), Y4
+	VMULPS       Y4, Y0, Y4
+	VADDPS       Y4, Y1, Y1
+	VBROADCASTSS 12(BX), Y4
+	VMULPS       Y4, Y2, Y4
 	VBROADCASTSS 16(BX), Y5
-	VMULPS       Y5, Y4, Y5
-	VADDPS       Y5, Y2, Y2
+	VMULPS       Y5, Y3, Y5
+	VADDPS       Y5, Y4, Y4
 	VBROADCASTSS 20(BX), Y5
-	VMULPS       Y5, Y1, Y5
-	VADDPS       Y5, Y2, Y2
+	VMULPS       Y5, Y0, Y5
+	VADDPS       Y5, Y4, Y4
 	VBROADCASTSS 24(BX), Y5
-	VMULPS       Y5, Y3, Y3
+	VMULPS       Y5, Y2, Y2
 	VBROADCASTSS 28(BX), Y5
-	VMULPS       Y5, Y4, Y4
-	VADDPS       Y4, Y3, Y3
-	VBROADCASTSS 32(BX), Y4
-	VMULPS       Y4, Y1, Y1
-	VADDPS       Y1, Y3, Y1
-	VMOVDQU      join0AVX2<>+0(SB), Y3
-	VPERMPS      Y0, Y3, Y0
-	VMOVDQU      join1AVX2<>+0(SB), Y3
-	VPERMPS      Y2, Y3, Y2
-	VMOVDQU      join2AVX2<>+0(SB), Y3
-	VPERMPS      Y1, Y3, Y1
-	VBLENDPS     $0x92, Y2, Y0, Y3
-	VBLENDPS     $0x24, Y1, Y3, Y3
-	VCVTPS2DQ    Y3, Y3
-	VEXTRACTI128 $0x01, Y3, X4
-	VPACKUSDW    X4, X3, X4
-	VMOVUPS      X4, (AX)
-	VBLENDPS     $0x92, Y0, Y1, Y3
-	VBLENDPS     $0x24, Y2, Y3, Y3
-	VCVTPS2DQ    Y3, Y3
-	VEXTRACTI128 $0x01, Y3, X4
-	VPACKUSDW    X4, X3, X4
-	VMOVUPS      X4, 16(AX)
-	VBLENDPS     $0x92, Y1, Y2, Y1
-	VBLENDPS     $0x24, Y0, Y1, Y1
+	VMULPS       Y5, Y3, Y3
+	VADDPS       Y3, Y2, Y2
+	VBROADCASTSS 32(BX), Y3
+	VMULPS       Y3, Y0, Y0
+	VADDPS       Y0, Y2, Y0
 	VCVTPS2DQ    Y1, Y1
-	VEXTRACTI128 $0x01, Y1, X0
-	VPACKUSDW    X0, X1, X0
-	VMOVUPS      X0, 32(AX)
+	VCVTPS2DQ    Y4, Y4
+	VCVTPS2DQ    Y0, Y0
+	VPACKUSDW    Y4, Y1, Y1
+	VPACKUSDW    Y0, Y0, Y0
+	VPSHUFB      joinEndsfalse<>+0(SB), Y1, Y2
+	VPSHUFB      joinEndstrue<>+0(SB), Y0, Y3
+	VORPS        Y3, Y2, Y2
+	VPSHUFB      joinInnerfalse<>+0(SB), Y1, Y1
+	VPSHUFB      joinInnertrue<>+0(SB), Y0, Y0
+	VORPS        Y0, Y1, Y0
+	VMOVUPS      X2, (AX)
+	VEXTRACTI128 $0x01, Y0, X1
+	VPOR         X0, X1, X1
+	VMOVUPS      X1, 16(AX)
+	VEXTRACTI128 $0x01, Y2, X1
+	VMOVUPS      X1, 32(AX)
 	ADDQ         $0x00000030, CX
 	ADDQ         $0x00000030, AX
 	DECQ         DX
@@ -912,72 +1072,62 @@ not1:
 
 uncached2:
 	PREFETCHT0   2048(CX)
-	VPMOVSXWD    (CX), Y0
-	VPMOVSXWD    16(CX), Y1
-	VPMOVSXWD    32(CX), Y2
-	VBLENDPS     $0x92, Y1, Y0, Y3
-	VBLENDPS     $0x24, Y2, Y3, Y3
-	VMOVDQU      split0AVX2<>+0(SB), Y4
-	VPERMPS      Y3, Y4, Y3
-	VBLENDPS     $0x92, Y0, Y2, Y4
-	VBLENDPS     $0x24, Y1, Y4, Y4
-	VMOVDQU      split1AVX2<>+0(SB), Y5
-	VPERMPS      Y4, Y5, Y4
-	VBLENDPS     $0x92, Y2, Y1, Y1
-	VBLENDPS     $0x24, Y0, Y1, Y1
-	VMOVDQU      split2AVX2<>+0(SB), Y0
-	VPERMPS      Y1, Y0, Y1
+	VMOVDQU      8(CX), Y1
+	VPBLENDD     $0x0f, (CX), Y1, Y0
+	VPBLENDD     $0xf0, 16(CX), Y1, Y1
+	VPBLENDW     $0x20, Y1, Y0, Y2
+	VPSHUFB      splitLanes0true<>+0(SB), Y2, Y2
+	VPSRAD       $0x10, Y2, Y2
+	VPBLENDW     $0x40, Y1, Y0, Y3
+	VPSHUFB      splitLanes1true<>+0(SB), Y3, Y3
+	VPSRAD       $0x10, Y3, Y3
+	VPBLENDW     $0x90, Y1, Y0, Y0
+	VPSHUFB      splitLanes2true<>+0(SB), Y0, Y0
+	VPSRAD       $0x10, Y0, Y0
+	VCVTDQ2PS    Y2, Y2
 	VCVTDQ2PS    Y3, Y3
-	VCVTDQ2PS    Y4, Y4
-	VCVTDQ2PS    Y1, Y1
-	VBROADCASTSS (BX), Y0
-	VMULPS       Y0, Y3, Y0
-	VBROADCASTSS 4(BX), Y2
-	VMULPS       Y2, Y4, Y2
-	VADDPS       Y2, Y0, Y0
-	VBROADCASTSS 8(BX), Y2
-	VMULPS       Y2, Y1, Y2
-	VADDPS       Y2, Y0, Y0
-	VBROADCASTSS 12(BX), Y2
-	VMULPS       Y2, Y3, Y2
+	VCVTDQ2PS    Y0, Y0
+	VBROADCASTSS (BX), Y1
+	VMULPS       Y1, Y2, Y1
+	VBROADCASTSS 4(BX), Y4
+	VMULPS       Y4, Y3, Y4
+	VADDPS       Y4, Y1, Y1
+	VBROADCASTSS 8(BX), Y4
+	VMULPS       Y4, Y0, Y4
+	VADDPS       Y4, Y1, Y1
+	VBROADCASTSS 12(BX), Y4
+	VMULPS       Y4, Y2, Y4
 	VBROADCASTSS 16(BX), Y5
-	VMULPS       Y5, Y4, Y5
-	VADDPS       Y5, Y2, Y2
+	VMULPS       Y5, Y3, Y5
+	VADDPS       Y5, Y4, Y4
 	VBROADCASTSS 20(BX), Y5
-	VMULPS       Y5, Y1, Y5
-	VADDPS       Y5, Y2, Y2
+	VMULPS       Y5, Y0, Y5
+	VADDPS       Y5, Y4, Y4
 	VBROADCASTSS 24(BX), Y5
-	VMULPS       Y5, Y3, Y3
+	VMULPS       Y5, Y2, Y2
 	VBROADCASTSS 28(BX), Y5
-	VMULPS       Y5, Y4, Y4
-	VADDPS       Y4, Y3, Y3
-	VBROADCASTSS 32(BX), Y4
-	VMULPS       Y4, Y1, Y1
-	VADDPS       Y1, Y3, Y1
-	VMOVDQU      join0AVX2<>+0(SB), Y3
-	VPERMPS      Y0, Y3, Y0
-	VMOVDQU      join1AVX2<>+0(SB), Y3
-	VPERMPS      Y2, Y3, Y2
-	VMOVDQU      join2AVX2<>+0(SB), Y3
-	VPERMPS      Y1, Y3, Y1
-	VBLENDPS     $0x92, Y2, Y0, Y3
-	VBLENDPS     $0x24, Y1, Y3, Y3
-	VCVTPS2DQ    Y3, Y3
-	VEXTRACTI128 $0x01, Y3, X4
-	VPACKSSDW    X4, X3, X4
-	VMOVNTPS     X4, (AX)
-	VBLENDPS     $0x92, Y0, Y1, Y3
-	VBLENDPS     $0x24, Y2, Y3, Y3
-	VCVTPS2DQ    Y3, Y3
-	VEXTRACTI128 $0x01, Y3, X4
-	VPACKSSDW    X4, X3, X4
-	VMOVNTPS     X4, 16(AX)
-	VBLENDPS     $0x92, Y1, Y2, Y1
-	VBLENDPS     $0x24, Y0, Y1, Y1
+	VMULPS       Y5, Y3, Y3
+	VADDPS       Y3, Y2, Y2
+	VBROADCASTSS 32(BX), Y3
+	VMULPS       Y3, Y0, Y0
+	VADDPS       Y0, Y2, Y0
 	VCVTPS2DQ    Y1, Y1
-	VEXTRACTI128 $0x01, Y1, X0
-	VPACKSSDW    X0, X1, X0
-	VMOVNTPS     X0, 32(AX)
+	VCVTPS2DQ    Y4, Y4
+	VCVTPS2DQ    Y0, Y0
+	VPACKSSDW    Y4, Y1, Y1
+	VPACKSSDW    Y0, Y0, Y0
+	VPSHUFB      joinEndsfalse<>+0(SB), Y1, Y2
+	VPSHUFB      joinEndstrue<>+0(SB), Y0, Y3
+	VORPS        Y3, Y2, Y2
+	VPSHUFB      joinInnerfalse<>+0(SB), Y1, Y1
+	VPSHUFB      joinInnertrue<>+0(SB), Y0, Y0
+	VORPS        Y0, Y1, Y0
+	VMOVNTPS     X2, (AX)
+	VEXTRACTI128 $0x01, Y0, X1
+	VPOR         X0, X1, X1
+	VMOVNTPS     X1, 16(AX)
+	VEXTRACTI128 $0x01, Y2, X1
+	VMOVNTPS     X1, 32(AX)
 	ADDQ         $0x00000030, CX
 	ADDQ         $0x00000030, AX
 	DECQ         DX
@@ -987,72 +1137,62 @@ uncached2:
 
 cached2:
 	PREFETCHT0   2048(CX)
-	VPMOVSXWD    (CX), Y0
-	VPMOVSXWD    16(CX), Y1
-	VPMOVSXWD    32(CX), Y2
-	VBLENDPS     $0x92, Y1, Y0, Y3
-	VBLENDPS     $0x24, Y2, Y3, Y3
-	VMOVDQU      split0AVX2<>+0(SB), Y4
-	VPERMPS      Y3, Y4, Y3
-	VBLENDPS     $0x92, Y0, Y2, Y4
-	VBLENDPS     $0x24, Y1, Y4, Y4
-	VMOVDQU      split1AVX2<>+0(SB), Y5
-	VPERMPS      Y4, Y5, Y4
-	VBLENDPS     $0x92, Y2, Y1, Y1
-	VBLENDPS     $0x24, Y0, Y1, Y1
-	VMOVDQU      split2AVX2<>+0(SB), Y0
-	VPERMPS      Y1, Y0, Y1
+	VMOVDQU      8(CX), Y1
+	VPBLENDD     $0x0f, (CX), Y1, Y0
+	VPBLENDD     $0xf0, 16(CX), Y1, Y1
+	VPBLENDW     $0x20, Y1, Y0, Y2
+	VPSHUFB      splitLanes0true<>+0(SB), Y2, Y2
+	VPSRAD       $0x10, Y2, Y2
+	VPBLENDW     $0x40, Y1, Y0, Y3
+	VPSHUFB      splitLanes1true<>+0(SB), Y3, Y3
+	VPSRAD       $0x10, Y3, Y3
+	VPBLENDW     $0x90, Y1, Y0, Y0
+	VPSHUFB      splitLanes2true<>+0(SB), Y0, Y0
+	VPSRAD       $0x10, Y0, Y0
+	VCVTDQ2PS    Y2, Y2
 	VCVTDQ2PS    Y3, Y3
-	VCVTDQ2PS    Y4, Y4
-	VCVTDQ2PS    Y1, Y1
-	VBROADCASTSS (BX), Y0
-	VMULPS       Y0, Y3, Y0
-	VBROADCASTSS 4(BX), Y2
-	VMULPS       Y2, Y4, Y2
-	VADDPS       Y2, Y0, Y0
-	VBROADCASTSS 8(BX), Y2
-	VMULPS       Y2, Y1, Y2
-	VADDPS       Y2, Y0, Y0
-	VBROADCASTSS 12(BX), Y2
-	VMULPS       Y2, Y3, Y2
+	VCVTDQ2PS    Y0, Y0
+	VBROADCASTSS (BX), Y1
+	VMULPS       Y1, Y2, Y1
+	VBROADCASTSS 4(BX), Y4
+	VMULPS       Y4, Y3, Y4
+	VADDPS       Y4, Y1, Y1
+	VBROADCASTSS 8(BX), Y4
+	VMULPS       Y4, Y0, Y4
+	VADDPS       Y4, Y1, Y1
+	VBROADCASTSS 12(BX), Y4
+	VMULPS       Y4, Y2, Y4
 	VBROADCASTSS 16(BX), Y5
-	VMULPS       Y5, Y4, Y5
-	VADDPS       Y5, Y2, Y2
+	VMULPS       Y5, Y3, Y5
+	VADDPS       Y5, Y4, Y4
 	VBROADCASTSS 20(BX), Y5
-	VMULPS       Y5, Y1, Y5
-	VADDPS       Y5, Y2, Y2
+	VMULPS       Y5, Y0, Y5
+	VADDPS       Y5, Y4, Y4
 	VBROADCASTSS 24(BX), Y5
-	VMULPS       Y5, Y3, Y3
+	VMULPS       Y5, Y2, Y2
 	VBROADCASTSS 28(BX), Y5
-	VMULPS       Y5, Y4, Y4
-	VADDPS       Y4, Y3, Y3
-	VBROADCASTSS 32(BX), Y4
-	VMULPS       Y4, Y1, Y1
-	VADDPS       Y1, Y3, Y1
-	VMOVDQU      join0AVX2<>+0(SB), Y3
-	VPERMPS      Y0, Y3, Y0
-	VMOVDQU      join1AVX2<>+0(SB), Y3
-	VPERMPS      Y2, Y3, Y2
-	VMOVDQU      join2AVX2<>+0(SB), Y3
-	VPERMPS      Y1, Y3, Y1
-	VBLENDPS     $0x92, Y2, Y0, Y3
-	VBLENDPS     $0x24, Y1, Y3, Y3
-	VCVTPS2DQ    Y3, Y3
-	VEXTRACTI128 $0x01, Y3, X4
-	VPACKSSDW    X4, X3, X4
-	VMOVUPS      X4, (AX)
-	VBLENDPS     $0x92, Y0, Y1, Y3
-	VBLENDPS     $0x24, Y2, Y3, Y3
-	VCVTPS2DQ    Y3, Y3
-	VEXTRACTI128 $0x01, Y3, X4
-	VPACKSSDW    X4, X3, X4
-	VMOVUPS      X4, 16(AX)
-	VBLENDPS     $0x92, Y1, Y2, Y1
-	VBLENDPS     $0x24, Y0, Y1, Y1
+	VMULPS       Y5, Y3, Y3
+	VADDPS       Y3, Y2, Y2
+	VBROADCASTSS 32(BX), Y3
+	VMULPS       Y3, Y0, Y0
+	VADDPS       Y0, Y2, Y0
 	VCVTPS2DQ    Y1, Y1
-	VEXTRACTI128 $0x01, Y1, X0
-	VPACKSSDW    X0, X1, X0
-	VMOVUPS      X0, 32(AX)
+	VCVTPS2DQ    Y4, Y4
+	VCVTPS2DQ    Y0, Y0
+	VPACKSSDW    Y4, Y1, Y1
+	VPACKSSDW    Y0, Y0, Y0
+	VPSHUFB      joinEndsfalse<>+0(SB), Y1, Y2
+	VPSHUFB      joinEndstrue<>+0(SB), Y0, Y3
+	VORPS        Y3, Y2, Y2
+	VPSHUFB      joinInnerfalse<>+0(SB), Y1, Y1
+	VPSHUFB      joinInnertrue<>+0(SB), Y0, Y0
+	VORPS        Y0, Y1, Y0
+	VMOVUPS      X2, (AX)
+	VEXTRACTI128 $0x01, Y0, X1
+	VPOR         X0, X1, X1
+	VMOVUPS      X1, 16(AX)
+	VEXTRACTI128 $0x01, Y2, X1
+	VMOVUPS      X1, 32(AX)
 	ADDQ         $0x00000030, CX
 	ADDQ         $0x00000030, AX
 	DECQ         DX
@@ -1216,6 +1356,142 @@ not3:
 	VZEROUPPER
 	RET
 
+DATA joinEndsfalse<>+0(SB)/1, $0x00
+DATA joinEndsfalse<>+1(SB)/1, $0x01
+DATA joinEndsfalse<>+2(SB)/1, $0x08
+DATA joinEndsfalse<>+3(SB)/1, $0x09
+DATA joinEndsfalse<>+4(SB)/1, $0x80
+DATA joinEndsfalse<>+5(SB)/1, $0x80
+DATA joinEndsfalse<>+6(SB)/1, $0x02
+DATA joinEndsfalse<>+7(SB)/1, $0x03
+DATA joinEndsfalse<>+8(SB)/1, $0x0a
+DATA joinEndsfalse<>+9(SB)/1, $0x0b
+DATA joinEndsfalse<>+10(SB)/1, $0x80
+DATA joinEndsfalse<>+11(SB)/1, $0x80
+DATA joinEndsfalse<>+12(SB)/1, $0x04
+DATA joinEndsfalse<>+13(SB)/1, $0x05
+DATA joinEndsfalse<>+14(SB)/1, $0x0c
+DATA joinEndsfalse<>+15(SB)/1, $0x0d
+DATA joinEndsfalse<>+16(SB)/1, $0x0a
+DATA joinEndsfalse<>+17(SB)/1, $0x0b
+DATA joinEndsfalse<>+18(SB)/1, $0x80
+DATA joinEndsfalse<>+19(SB)/1, $0x80
+DATA joinEndsfalse<>+20(SB)/1, $0x04
+DATA joinEndsfalse<>+21(SB)/1, $0x05
+DATA joinEndsfalse<>+22(SB)/1, $0x0c
+DATA joinEndsfalse<>+23(SB)/1, $0x0d
+DATA joinEndsfalse<>+24(SB)/1, $0x80
+DATA joinEndsfalse<>+25(SB)/1, $0x80
+DATA joinEndsfalse<>+26(SB)/1, $0x06
+DATA joinEndsfalse<>+27(SB)/1, $0x07
+DATA joinEndsfalse<>+28(SB)/1, $0x0e
+DATA joinEndsfalse<>+29(SB)/1, $0x0f
+DATA joinEndsfalse<>+30(SB)/1, $0x80
+DATA joinEndsfalse<>+31(SB)/1, $0x80
+GLOBL joinEndsfalse<>(SB), RODATA|NOPTR, $32
+
+DATA joinEndstrue<>+0(SB)/1, $0x80
+DATA joinEndstrue<>+1(SB)/1, $0x80
+DATA joinEndstrue<>+2(SB)/1, $0x80
+DATA joinEndstrue<>+3(SB)/1, $0x80
+DATA joinEndstrue<>+4(SB)/1, $0x00
+DATA joinEndstrue<>+5(SB)/1, $0x01
+DATA joinEndstrue<>+6(SB)/1, $0x80
+DATA joinEndstrue<>+7(SB)/1, $0x80
+DATA joinEndstrue<>+8(SB)/1, $0x80
+DATA joinEndstrue<>+9(SB)/1, $0x80
+DATA joinEndstrue<>+10(SB)/1, $0x02
+DATA joinEndstrue<>+11(SB)/1, $0x03
+DATA joinEndstrue<>+12(SB)/1, $0x80
+DATA joinEndstrue<>+13(SB)/1, $0x80
+DATA joinEndstrue<>+14(SB)/1, $0x80
+DATA joinEndstrue<>+15(SB)/1, $0x80
+DATA joinEndstrue<>+16(SB)/1, $0x80
+DATA joinEndstrue<>+17(SB)/1, $0x80
+DATA joinEndstrue<>+18(SB)/1, $0x02
+DATA joinEndstrue<>+19(SB)/1, $0x03
+DATA joinEndstrue<>+20(SB)/1, $0x80
+DATA joinEndstrue<>+21(SB)/1, $0x80
+DATA joinEndstrue<>+22(SB)/1, $0x80
+DATA joinEndstrue<>+23(SB)/1, $0x80
+DATA joinEndstrue<>+24(SB)/1, $0x04
+DATA joinEndstrue<>+25(SB)/1, $0x05
+DATA joinEndstrue<>+26(SB)/1, $0x80
+DATA joinEndstrue<>+27(SB)/1, $0x80
+DATA joinEndstrue<>+28(SB)/1, $0x80
+DATA joinEndstrue<>+29(SB)/1, $0x80
+DATA joinEndstrue<>+30(SB)/1, $0x06
+DATA joinEndstrue<>+31(SB)/1, $0x07
+GLOBL joinEndstrue<>(SB), RODATA|NOPTR, $32
+
+DATA joinInnerfalse<>+0(SB)/1, $0x80
+DATA joinInnerfalse<>+1(SB)/1, $0x80
+DATA joinInnerfalse<>+2(SB)/1, $0x06
+DATA joinInnerfalse<>+3(SB)/1, $0x07
+DATA joinInnerfalse<>+4(SB)/1, $0x0e
+DATA joinInnerfalse<>+5(SB)/1, $0x0f
+DATA joinInnerfalse<>+6(SB)/1, $0x80
+DATA joinInnerfalse<>+7(SB)/1, $0x80
+DATA joinInnerfalse<>+8(SB)/1, $0x80
+DATA joinInnerfalse<>+9(SB)/1, $0x80
+DATA joinInnerfalse<>+10(SB)/1, $0x80
+DATA joinInnerfalse<>+11(SB)/1, $0x80
+DATA joinInnerfalse<>+12(SB)/1, $0x80
+DATA joinInnerfalse<>+13(SB)/1, $0x80
+DATA joinInnerfalse<>+14(SB)/1, $0x80
+DATA joinInnerfalse<>+15(SB)/1, $0x80
+DATA joinInnerfalse<>+16(SB)/1, $0x80
+DATA joinInnerfalse<>+17(SB)/1, $0x80
+DATA joinInnerfalse<>+18(SB)/1, $0x80
+DATA joinInnerfalse<>+19(SB)/1, $0x80
+DATA joinInnerfalse<>+20(SB)/1, $0x80
+DATA joinInnerfalse<>+21(SB)/1, $0x80
+DATA joinInnerfalse<>+22(SB)/1, $0x80
+DATA joinInnerfalse<>+23(SB)/1, $0x80
+DATA joinInnerfalse<>+24(SB)/1, $0x00
+DATA joinInnerfalse<>+25(SB)/1, $0x01
+DATA joinInnerfalse<>+26(SB)/1, $0x08
+DATA joinInnerfalse<>+27(SB)/1, $0x09
+DATA joinInnerfalse<>+28(SB)/1, $0x80
+DATA joinInnerfalse<>+29(SB)/1, $0x80
+DATA joinInnerfalse<>+30(SB)/1, $0x02
+DATA joinInnerfalse<>+31(SB)/1, $0x03
+GLOBL joinInnerfalse<>(SB), RODATA|NOPTR, $32
+
+DATA joinInnertrue<>+0(SB)/1, $0x04
+DATA joinInnertrue<>+1(SB)/1, $0x05
+DATA joinInnertrue<>+2(SB)/1, $0x80
+DATA joinInnertrue<>+3(SB)/1, $0x80
+DATA joinInnertrue<>+4(SB)/1, $0x80
+DATA joinInnertrue<>+5(SB)/1, $0x80
+DATA joinInnertrue<>+6(SB)/1, $0x06
+DATA joinInnertrue<>+7(SB)/1, $0x07
+DATA joinInnertrue<>+8(SB)/1, $0x80
+DATA joinInnertrue<>+9(SB)/1, $0x80
+DATA joinInnertrue<>+10(SB)/1, $0x80
+DATA joinInnertrue<>+11(SB)/1, $0x80
+DATA joinInnertrue<>+12(SB)/1, $0x80
+DATA joinInnertrue<>+13(SB)/1, $0x80
+DATA joinInnertrue<>+14(SB)/1, $0x80
+DATA joinInnertrue<>+15(SB)/1, $0x80
+DATA joinInnertrue<>+16(SB)/1, $0x80
+DATA joinInnertrue<>+17(SB)/1, $0x80
+DATA joinInnertrue<>+18(SB)/1, $0x80
+DATA joinInnertrue<>+19(SB)/1, $0x80
+DATA joinInnertrue<>+20(SB)/1, $0x80
+DATA joinInnertrue<>+21(SB)/1, $0x80
+DATA joinInnertrue<>+22(SB)/1, $0x80
+DATA joinInnertrue<>+23(SB)/1, $0x80
+DATA joinInnertrue<>+24(SB)/1, $0x80
+DATA joinInnertrue<>+25(SB)/1, $0x80
+DATA joinInnertrue<>+26(SB)/1, $0x80
+DATA joinInnertrue<>+27(SB)/1, $0x80
+DATA joinInnertrue<>+28(SB)/1, $0x00
+DATA joinInnertrue<>+29(SB)/1, $0x01
+DATA joinInnertrue<>+30(SB)/1, $0x80
+DATA joinInnertrue<>+31(SB)/1, $0x80
+GLOBL joinInnertrue<>(SB), RODATA|NOPTR, $32
+
 DATA join0AVX2<>+0(SB)/1, $0x00
 DATA join0AVX2<>+1(SB)/1, $0x00
 DATA join0AVX2<>+2(SB)/1, $0x00
@@ -1335,87 +1611,74 @@ TEXT ·deepHSVAVX2(SB), NOSPLIT, $0-41
 
 uncached1:
 	PREFETCHT0   2048(CX)
-	VPMOVZXWD    (CX), Y0
-	VPMOVZXWD    16(CX), Y1
-	VPMOVZXWD    32(CX), Y2
-	VBLENDPS     $0x92, Y1, Y0, Y3
-	VBLENDPS     $0x24, Y2, Y3, Y3
-	VMOVDQU      split0AVX2<>+0(SB), Y4
-	VPERMPS      Y3, Y4, Y3
-	VBLENDPS     $0x92, Y0, Y2, Y4
-	VBLENDPS     $0x24, Y1, Y4, Y4
-	VMOVDQU      split1AVX2<>+0(SB), Y5
-	VPERMPS      Y4, Y5, Y4
-	VBLENDPS     $0x92, Y2, Y1, Y1
-	VBLENDPS     $0x24, Y0, Y1, Y1
-	VMOVDQU      split2AVX2<>+0(SB), Y0
-	VPERMPS      Y1, Y0, Y1
+	VMOVDQU      8(CX), Y1
+	VPBLENDD     $0x0f, (CX), Y1, Y0
+	VPBLENDD     $0xf0, 16(CX), Y1, Y1
+	VPBLENDW     $0x20, Y1, Y0, Y2
+	VPSHUFB      splitLanes0false<>+0(SB), Y2, Y2
+	VPBLENDW     $0x40, Y1, Y0, Y3
+	VPSHUFB      splitLanes1false<>+0(SB), Y3, Y3
+	VPBLENDW     $0x90, Y1, Y0, Y0
+	VPSHUFB      splitLanes2false<>+0(SB), Y0, Y0
+	VCVTDQ2PS    Y2, Y2
 	VCVTDQ2PS    Y3, Y3
-	VCVTDQ2PS    Y4, Y4
-	VCVTDQ2PS    Y1, Y1
-	VMAXPS       Y4, Y3, Y0
-	VMAXPS       Y1, Y0, Y0
-	VMINPS       Y4, Y3, Y2
-	VMINPS       Y1, Y2, Y2
-	VSUBPS       Y2, Y0, Y2
-	VSUBPS       Y4, Y3, Y5
+	VCVTDQ2PS    Y0, Y0
+	VMAXPS       Y3, Y2, Y1
+	VMAXPS       Y0, Y1, Y1
+	VMINPS       Y3, Y2, Y4
+	VMINPS       Y0, Y4, Y4
+	VSUBPS       Y4, Y1, Y4
+	VSUBPS       Y3, Y2, Y5
 	VBROADCASTSS real43700000<>+0(SB), Y6
-	VCMPPS       $0x00, Y4, Y0, Y7
-	VSUBPS       Y3, Y1, Y8
+	VCMPPS       $0x00, Y3, Y1, Y7
+	VSUBPS       Y2, Y0, Y8
 	VBLENDVPS    Y7, Y8, Y5, Y5
 	VBROADCASTSS real42f00000<>+0(SB), Y8
 	VBLENDVPS    Y7, Y8, Y6, Y6
-	VCMPPS       $0x00, Y3, Y0, Y3
-	VSUBPS       Y1, Y4, Y1
-	VBLENDVPS    Y3, Y1, Y5, Y5
-	VBROADCASTSS real0<>+0(SB), Y1
-	VBLENDVPS    Y3, Y1, Y6, Y6
-	VBROADCASTSS real42700000<>+0(SB), Y1
+	VCMPPS       $0x00, Y2, Y1, Y2
+	VSUBPS       Y0, Y3, Y0
+	VBLENDVPS    Y2, Y0, Y5, Y5
+	VBROADCASTSS real0<>+0(SB), Y0
+	VBLENDVPS    Y2, Y0, Y6, Y6
+	VBROADCASTSS real42700000<>+0(SB), Y0
+	VBROADCASTSS real34000000<>+0(SB), Y2
+	VADDPS       Y2, Y4, Y2
+	VDIVPS       Y2, Y0, Y0
+	VMULPS       Y0, Y5, Y0
+	VADDPS       Y6, Y0, Y0
+	VBROADCASTSS real0<>+0(SB), Y2
+	VCMPPS       $0x01, Y2, Y0, Y2
+	VBROADCASTSS real43b40000<>+0(SB), Y3
+	VADDPS       Y3, Y0, Y3
+	VBLENDVPS    Y2, Y3, Y0, Y0
+	VBROADCASTSS real7fffffff<>+0(SB), Y2
+	VANDPS       Y2, Y1, Y2
 	VBROADCASTSS real34000000<>+0(SB), Y3
-	VADDPS       Y3, Y2, Y3
-	VDIVPS       Y3, Y1, Y1
-	VMULPS       Y1, Y5, Y1
-	VADDPS       Y6, Y1, Y1
-	VBROADCASTSS real0<>+0(SB), Y3
-	VCMPPS       $0x01, Y3, Y1, Y3
-	VBROADCASTSS real43b40000<>+0(SB), Y4
-	VADDPS       Y4, Y1, Y4
-	VBLENDVPS    Y3, Y4, Y1, Y1
-	VBROADCASTSS real7fffffff<>+0(SB), Y3
-	VANDPS       Y3, Y0, Y3
-	VBROADCASTSS real34000000<>+0(SB), Y4
-	VADDPS       Y4, Y3, Y3
-	VDIVPS       Y3, Y2, Y2
+	VADDPS       Y3, Y2, Y2
+	VDIVPS       Y2, Y4, Y2
 	VBROADCASTSS real3f800000<>+0(SB), Y3
 	VMINPS       Y3, Y2, Y2
 	VBROADCASTSS (BX), Y3
 	VMULPS       Y3, Y2, Y2
 	VBROADCASTSS 4(BX), Y3
-	VMULPS       Y3, Y1, Y1
-	VMOVDQU      join0AVX2<>+0(SB), Y3
-	VPERMPS      Y0, Y3, Y0
-	VMOVDQU      join1AVX2<>+0(SB), Y3
-	VPERMPS      Y2, Y3, Y2
-	VMOVDQU      join2AVX2<>+0(SB), Y3
-	VPERMPS      Y1, Y3, Y1
-	VBLENDPS     $0x92, Y2, Y0, Y3
-	VBLENDPS     $0x24, Y1, Y3, Y3
-	VCVTPS2DQ    Y3, Y3
-	VEXTRACTI128 $0x01, Y3, X4
-	VPACKUSDW    X4, X3, X4
-	VMOVNTPS     X4, (AX)
-	VBLENDPS     $0x92, Y0, Y1, Y3
-	VBLENDPS     $0x24, Y2, Y3, Y3
-	VCVTPS2DQ    Y3, Y3
-	VEXTRACTI128 $0x01, Y3, X4
-	VPACKUSDW    X4, X3, X4
-	VMOVNTPS     X4, 16(AX)
-	VBLENDPS     $0x92, Y1, Y2, Y1
-	VBLENDPS     $0x24, Y0, Y1, Y1
+	VMULPS       Y3, Y0, Y0
 	VCVTPS2DQ    Y1, Y1
-	VEXTRACTI128 $0x01, Y1, X0
-	VPACKUSDW    X0, X1, X0
-	VMOVNTPS     X0, 32(AX)
+	VCVTPS2DQ    Y2, Y2
+	VCVTPS2DQ    Y0, Y0
+	VPACKUSDW    Y2, Y1, Y1
+	VPACKUSDW    Y0, Y0, Y0
+	VPSHUFB      joinEndsfalse<>+0(SB), Y1, Y2
+	VPSHUFB      joinEndstrue<>+0(SB), Y0, Y3
+	VORPS        Y3, Y2, Y2
+	VPSHUFB      joinInnerfalse<>+0(SB), Y1, Y1
+	VPSHUFB      joinInnertrue<>+0(SB), Y0, Y0
+	VORPS        Y0, Y1, Y0
+	VMOVNTPS     X2, (AX)
+	VEXTRACTI128 $0x01, Y0, X1
+	VPOR         X0, X1, X1
+	VMOVNTPS     X1, 16(AX)
+	VEXTRACTI128 $0x01, Y2, X1
+	VMOVNTPS     X1, 32(AX)
 	ADDQ         $0x00000030, CX
 	ADDQ         $0x00000030, AX
 	DECQ         DX
@@ -1425,87 +1688,74 @@ uncached1:
 
 cached1:
 	PREFETCHT0   2048(CX)
-	VPMOVZXWD    (CX), Y0
-	VPMOVZXWD    16(CX), Y1
-	VPMOVZXWD    32(CX), Y2
-	VBLENDPS     $0x92, Y1, Y0, Y3
-	VBLENDPS     $0x24, Y2, Y3, Y3
-	VMOVDQU      split0AVX2<>+0(SB), Y4
-	VPERMPS      Y3, Y4, Y3
-	VBLENDPS     $0x92, Y0, Y2, Y4
-	VBLENDPS     $0x24, Y1, Y4, Y4
-	VMOVDQU      split1AVX2<>+0(SB), Y5
-	VPERMPS      Y4, Y5, Y4
-	VBLENDPS     $0x92, Y2, Y1, Y1
-	VBLENDPS     $0x24, Y0, Y1, Y1
-	VMOVDQU      split2AVX2<>+0(SB), Y0
-	VPERMPS      Y1, Y0, Y1
+	VMOVDQU      8(CX), Y1
+	VPBLENDD     $0x0f, (CX), Y1, Y0
+	VPBLENDD     $0xf0, 16(CX), Y1, Y1
+	VPBLENDW     $0x20, Y1, Y0, Y2
+	VPSHUFB      splitLanes0false<>+0(SB), Y2, Y2
+	VPBLENDW     $0x40, Y1, Y0, Y3
+	VPSHUFB      splitLanes1false<>+0(SB), Y3, Y3
+	VPBLENDW     $0x90, Y1, Y0, Y0
+	VPSHUFB      splitLanes2false<>+0(SB), Y0, Y0
+	VCVTDQ2PS    Y2, Y2
 	VCVTDQ2PS    Y3, Y3
-	VCVTDQ2PS    Y4, Y4
-	VCVTDQ2PS    Y1, Y1
-	VMAXPS       Y4, Y3, Y0
-	VMAXPS       Y1, Y0, Y0
-	VMINPS       Y4, Y3, Y2
-	VMINPS       Y1, Y2, Y2
-	VSUBPS       Y2, Y0, Y2
-	VSUBPS       Y4, Y3, Y5
+	VCVTDQ2PS    Y0, Y0
+	VMAXPS       Y3, Y2, Y1
+	VMAXPS       Y0, Y1, Y1
+	VMINPS       Y3, Y2, Y4
+	VMINPS       Y0, Y4, Y4
+	VSUBPS       Y4, Y1, Y4
+	VSUBPS       Y3, Y2, Y5
 	VBROADCASTSS real43700000<>+0(SB), Y6
-	VCMPPS       $0x00, Y4, Y0, Y7
-	VSUBPS       Y3, Y1, Y8
+	VCMPPS       $0x00, Y3, Y1, Y7
+	VSUBPS       Y2, Y0, Y8
 	VBLENDVPS    Y7, Y8, Y5, Y5
 	VBROADCASTSS real42f00000<>+0(SB), Y8
 	VBLENDVPS    Y7, Y8, Y6, Y6
-	VCMPPS       $0x00, Y3, Y0, Y3
-	VSUBPS       Y1, Y4, Y1
-	VBLENDVPS    Y3, Y1, Y5, Y5
-	VBROADCASTSS real0<>+0(SB), Y1
-	VBLENDVPS    Y3, Y1, Y6, Y6
-	VBROADCASTSS real42700000<>+0(SB), Y1
+	VCMPPS       $0x00, Y2, Y1, Y2
+	VSUBPS       Y0, Y3, Y0
+	VBLENDVPS    Y2, Y0, Y5, Y5
+	VBROADCASTSS real0<>+0(SB), Y0
+	VBLENDVPS    Y2, Y0, Y6, Y6
+	VBROADCASTSS real42700000<>+0(SB), Y0
+	VBROADCASTSS real34000000<>+0(SB), Y2
+	VADDPS       Y2, Y4, Y2
+	VDIVPS       Y2, Y0, Y0
+	VMULPS       Y0, Y5, Y0
+	VADDPS       Y6, Y0, Y0
+	VBROADCASTSS real0<>+0(SB), Y2
+	VCMPPS       $0x01, Y2, Y0, Y2
+	VBROADCASTSS real43b40000<>+0(SB), Y3
+	VADDPS       Y3, Y0, Y3
+	VBLENDVPS    Y2, Y3, Y0, Y0
+	VBROADCASTSS real7fffffff<>+0(SB), Y2
+	VANDPS       Y2, Y1, Y2
 	VBROADCASTSS real34000000<>+0(SB), Y3
-	VADDPS       Y3, Y2, Y3
-	VDIVPS       Y3, Y1, Y1
-	VMULPS       Y1, Y5, Y1
-	VADDPS       Y6, Y1, Y1
-	VBROADCASTSS real0<>+0(SB), Y3
-	VCMPPS       $0x01, Y3, Y1, Y3
-	VBROADCASTSS real43b40000<>+0(SB), Y4
-	VADDPS       Y4, Y1, Y4
-	VBLENDVPS    Y3, Y4, Y1, Y1
-	VBROADCASTSS real7fffffff<>+0(SB), Y3
-	VANDPS       Y3, Y0, Y3
-	VBROADCASTSS real34000000<>+0(SB), Y4
-	VADDPS       Y4, Y3, Y3
-	VDIVPS       Y3, Y2, Y2
+	VADDPS       Y3, Y2, Y2
+	VDIVPS       Y2, Y4, Y2
 	VBROADCASTSS real3f800000<>+0(SB), Y3
 	VMINPS       Y3, Y2, Y2
 	VBROADCASTSS (BX), Y3
 	VMULPS       Y3, Y2, Y2
 	VBROADCASTSS 4(BX), Y3
-	VMULPS       Y3, Y1, Y1
-	VMOVDQU      join0AVX2<>+0(SB), Y3
-	VPERMPS      Y0, Y3, Y0
-	VMOVDQU      join1AVX2<>+0(SB), Y3
-	VPERMPS      Y2, Y3, Y2
-	VMOVDQU      join2AVX2<>+0(SB), Y3
-	VPERMPS      Y1, Y3, Y1
-	VBLENDPS     $0x92, Y2, Y0, Y3
-	VBLENDPS     $0x24, Y1, Y3, Y3
-	VCVTPS2DQ    Y3, Y3
-	VEXTRACTI128 $0x01, Y3, X4
-	VPACKUSDW    X4, X3, X4
-	VMOVUPS      X4, (AX)
-	VBLENDPS     $0x92, Y0, Y1, Y3
-	VBLENDPS     $0x24, Y2, Y3, Y3
-	VCVTPS2DQ    Y3, Y3
-	VEXTRACTI128 $0x01, Y3, X4
-	VPACKUSDW    X4, X3, X4
-	VMOVUPS      X4, 16(AX)
-	VBLENDPS     $0x92, Y1, Y2, Y1
-	VBLENDPS     $0x24, Y0, Y1, Y1
+	VMULPS       Y3, Y0, Y0
 	VCVTPS2DQ    Y1, Y1
-	VEXTRACTI128 $0x01, Y1, X0
-	VPACKUSDW    X0, X1, X0
-	VMOVUPS      X0, 32(AX)
+	VCVTPS2DQ    Y2, Y2
+	VCVTPS2DQ    Y0, Y0
+	VPACKUSDW    Y2, Y1, Y1
+	VPACKUSDW    Y0, Y0, Y0
+	VPSHUFB      joinEndsfalse<>+0(SB), Y1, Y2
+	VPSHUFB      joinEndstrue<>+0(SB), Y0, Y3
+	VORPS        Y3, Y2, Y2
+	VPSHUFB      joinInnerfalse<>+0(SB), Y1, Y1
+	VPSHUFB      joinInnertrue<>+0(SB), Y0, Y0
+	VORPS        Y0, Y1, Y0
+	VMOVUPS      X2, (AX)
+	VEXTRACTI128 $0x01, Y0, X1
+	VPOR         X0, X1, X1
+	VMOVUPS      X1, 16(AX)
+	VEXTRACTI128 $0x01, Y2, X1
+	VMOVUPS      X1, 32(AX)
 	ADDQ         $0x00000030, CX
 	ADDQ         $0x00000030, AX
 	DECQ         DX
@@ -1521,87 +1771,77 @@ not1:
 
 uncached2:
 	PREFETCHT0   2048(CX)
-	VPMOVSXWD    (CX), Y0
-	VPMOVSXWD    16(CX), Y1
-	VPMOVSXWD    32(CX), Y2
-	VBLENDPS     $0x92, Y1, Y0, Y3
-	VBLENDPS     $0x24, Y2, Y3, Y3
-	VMOVDQU      split0AVX2<>+0(SB), Y4
-	VPERMPS      Y3, Y4, Y3
-	VBLENDPS     $0x92, Y0, Y2, Y4
-	VBLENDPS     $0x24, Y1, Y4, Y4
-	VMOVDQU      split1AVX2<>+0(SB), Y5
-	VPERMPS      Y4, Y5, Y4
-	VBLENDPS     $0x92, Y2, Y1, Y1
-	VBLENDPS     $0x24, Y0, Y1, Y1
-	VMOVDQU      split2AVX2<>+0(SB), Y0
-	VPERMPS      Y1, Y0, Y1
+	VMOVDQU      8(CX), Y1
+	VPBLENDD     $0x0f, (CX), Y1, Y0
+	VPBLENDD     $0xf0, 16(CX), Y1, Y1
+	VPBLENDW     $0x20, Y1, Y0, Y2
+	VPSHUFB      splitLanes0true<>+0(SB), Y2, Y2
+	VPSRAD       $0x10, Y2, Y2
+	VPBLENDW     $0x40, Y1, Y0, Y3
+	VPSHUFB      splitLanes1true<>+0(SB), Y3, Y3
+	VPSRAD       $0x10, Y3, Y3
+	VPBLENDW     $0x90, Y1, Y0, Y0
+	VPSHUFB      splitLanes2true<>+0(SB), Y0, Y0
+	VPSRAD       $0x10, Y0, Y0
+	VCVTDQ2PS    Y2, Y2
 	VCVTDQ2PS    Y3, Y3
-	VCVTDQ2PS    Y4, Y4
-	VCVTDQ2PS    Y1, Y1
-	VMAXPS       Y4, Y3, Y0
-	VMAXPS       Y1, Y0, Y0
-	VMINPS       Y4, Y3, Y2
-	VMINPS       Y1, Y2, Y2
-	VSUBPS       Y2, Y0, Y2
-	VSUBPS       Y4, Y3, Y5
+	VCVTDQ2PS    Y0, Y0
+	VMAXPS       Y3, Y2, Y1
+	VMAXPS       Y0, Y1, Y1
+	VMINPS       Y3, Y2, Y4
+	VMINPS       Y0, Y4, Y4
+	VSUBPS       Y4, Y1, Y4
+	VSUBPS       Y3, Y2, Y5
 	VBROADCASTSS real43700000<>+0(SB), Y6
-	VCMPPS       $0x00, Y4, Y0, Y7
-	VSUBPS       Y3, Y1, Y8
+	VCMPPS       $0x00, Y3, Y1, Y7
+	VSUBPS       Y2, Y0, Y8
 	VBLENDVPS    Y7, Y8, Y5, Y5
 	VBROADCASTSS real42f00000<>+0(SB), Y8
 	VBLENDVPS    Y7, Y8, Y6, Y6
-	VCMPPS       $0x00, Y3, Y0, Y3
-	VSUBPS       Y1, Y4, Y1
-	VBLENDVPS    Y3, Y1, Y5, Y5
-	VBROADCASTSS real0<>+0(SB), Y1
-	VBLENDVPS    Y3, Y1, Y6, Y6
-	VBROADCASTSS real42700000<>+0(SB), Y1
+	VCMPPS       $0x00, Y2, Y1, Y2
+	VSUBPS       Y0, Y3, Y0
+	VBLENDVPS    Y2, Y0, Y5, Y5
+	VBROADCASTSS real0<>+0(SB), Y0
+	VBLENDVPS    Y2, Y0, Y6, Y6
+	VBROADCASTSS real42700000<>+0(SB), Y0
+	VBROADCASTSS real34000000<>+0(SB), Y2
+	VADDPS       Y2, Y4, Y2
+	VDIVPS       Y2, Y0, Y0
+	VMULPS       Y0, Y5, Y0
+	VADDPS       Y6, Y0, Y0
+	VBROADCASTSS real0<>+0(SB), Y2
+	VCMPPS       $0x01, Y2, Y0, Y2
+	VBROADCASTSS real43b40000<>+0(SB), Y3
+	VADDPS       Y3, Y0, Y3
+	VBLENDVPS    Y2, Y3, Y0, Y0
+	VBROADCASTSS real7fffffff<>+0(SB), Y2
+	VANDPS       Y2, Y1, Y2
 	VBROADCASTSS real34000000<>+0(SB), Y3
-	VADDPS       Y3, Y2, Y3
-	VDIVPS       Y3, Y1, Y1
-	VMULPS       Y1, Y5, Y1
-	VADDPS       Y6, Y1, Y1
-	VBROADCASTSS real0<>+0(SB), Y3
-	VCMPPS       $0x01, Y3, Y1, Y3
-	VBROADCASTSS real43b40000<>+0(SB), Y4
-	VADDPS       Y4, Y1, Y4
-	VBLENDVPS    Y3, Y4, Y1, Y1
-	VBROADCASTSS real7fffffff<>+0(SB), Y3
-	VANDPS       Y3, Y0, Y3
-	VBROADCASTSS real34000000<>+0(SB), Y4
-	VADDPS       Y4, Y3, Y3
-	VDIVPS       Y3, Y2, Y2
+	VADDPS       Y3, Y2, Y2
+	VDIVPS       Y2, Y4, Y2
 	VBROADCASTSS real3f800000<>+0(SB), Y3
 	VMINPS       Y3, Y2, Y2
 	VBROADCASTSS (BX), Y3
 	VMULPS       Y3, Y2, Y2
 	VBROADCASTSS 4(BX), Y3
-	VMULPS       Y3, Y1, Y1
-	VMOVDQU      join0AVX2<>+0(SB), Y3
-	VPERMPS      Y0, Y3, Y0
-	VMOVDQU      join1AVX2<>+0(SB), Y3
-	VPERMPS      Y2, Y3, Y2
-	VMOVDQU      join2AVX2<>+0(SB), Y3
-	VPERMPS      Y1, Y3, Y1
-	VBLENDPS     $0x92, Y2, Y0, Y3
-	VBLENDPS     $0x24, Y1, Y3, Y3
-	VCVTPS2DQ    Y3, Y3
-	VEXTRACTI128 $0x01, Y3, X4
-	VPACKSSDW    X4, X3, X4
-	VMOVNTPS     X4, (AX)
-	VBLENDPS     $0x92, Y0, Y1, Y3
-	VBLENDPS     $0x24, Y2, Y3, Y3
-	VCVTPS2DQ    Y3, Y3
-	VEXTRACTI128 $0x01, Y3, X4
-	VPACKSSDW    X4, X3, X4
-	VMOVNTPS     X4, 16(AX)
-	VBLENDPS     $0x92, Y1, Y2, Y1
-	VBLENDPS     $0x24, Y0, Y1, Y1
+	VMULPS       Y3, Y0, Y0
 	VCVTPS2DQ    Y1, Y1
-	VEXTRACTI128 $0x01, Y1, X0
-	VPACKSSDW    X0, X1, X0
-	VMOVNTPS     X0, 32(AX)
+	VCVTPS2DQ    Y2, Y2
+	VCVTPS2DQ    Y0, Y0
+	VPACKSSDW    Y2, Y1, Y1
+	VPACKSSDW    Y0, Y0, Y0
+	VPSHUFB      joinEndsfalse<>+0(SB), Y1, Y2
+	VPSHUFB      joinEndstrue<>+0(SB), Y0, Y3
+	VORPS        Y3, Y2, Y2
+	VPSHUFB      joinInnerfalse<>+0(SB), Y1, Y1
+	VPSHUFB      joinInnertrue<>+0(SB), Y0, Y0
+	VORPS        Y0, Y1, Y0
+	VMOVNTPS     X2, (AX)
+	VEXTRACTI128 $0x01, Y0, X1
+	VPOR         X0, X1, X1
+	VMOVNTPS     X1, 16(AX)
+	VEXTRACTI128 $0x01, Y2, X1
+	VMOVNTPS     X1, 32(AX)
 	ADDQ         $0x00000030, CX
 	ADDQ         $0x00000030, AX
 	DECQ         DX
@@ -1611,87 +1851,77 @@ uncached2:
 
 cached2:
 	PREFETCHT0   2048(CX)
-	VPMOVSXWD    (CX), Y0
-	VPMOVSXWD    16(CX), Y1
-	VPMOVSXWD    32(CX), Y2
-	VBLENDPS     $0x92, Y1, Y0, Y3
-	VBLENDPS     $0x24, Y2, Y3, Y3
-	VMOVDQU      split0AVX2<>+0(SB), Y4
-	VPERMPS      Y3, Y4, Y3
-	VBLENDPS     $0x92, Y0, Y2, Y4
-	VBLENDPS     $0x24, Y1, Y4, Y4
-	VMOVDQU      split1AVX2<>+0(SB), Y5
-	VPERMPS      Y4, Y5, Y4
-	VBLENDPS     $0x92, Y2, Y1, Y1
-	VBLENDPS     $0x24, Y0, Y1, Y1
-	VMOVDQU      split2AVX2<>+0(SB), Y0
-	VPERMPS      Y1, Y0, Y1
+	VMOVDQU      8(CX), Y1
+	VPBLENDD     $0x0f, (CX), Y1, Y0
+	VPBLENDD     $0xf0, 16(CX), Y1, Y1
+	VPBLENDW     $0x20, Y1, Y0, Y2
+	VPSHUFB      splitLanes0true<>+0(SB), Y2, Y2
+	VPSRAD       $0x10, Y2, Y2
+	VPBLENDW     $0x40, Y1, Y0, Y3
+	VPSHUFB      splitLanes1true<>+0(SB), Y3, Y3
+	VPSRAD       $0x10, Y3, Y3
+	VPBLENDW     $0x90, Y1, Y0, Y0
+	VPSHUFB      splitLanes2true<>+0(SB), Y0, Y0
+	VPSRAD       $0x10, Y0, Y0
+	VCVTDQ2PS    Y2, Y2
 	VCVTDQ2PS    Y3, Y3
-	VCVTDQ2PS    Y4, Y4
-	VCVTDQ2PS    Y1, Y1
-	VMAXPS       Y4, Y3, Y0
-	VMAXPS       Y1, Y0, Y0
-	VMINPS       Y4, Y3, Y2
-	VMINPS       Y1, Y2, Y2
-	VSUBPS       Y2, Y0, Y2
-	VSUBPS       Y4, Y3, Y5
+	VCVTDQ2PS    Y0, Y0
+	VMAXPS       Y3, Y2, Y1
+	VMAXPS       Y0, Y1, Y1
+	VMINPS       Y3, Y2, Y4
+	VMINPS       Y0, Y4, Y4
+	VSUBPS       Y4, Y1, Y4
+	VSUBPS       Y3, Y2, Y5
 	VBROADCASTSS real43700000<>+0(SB), Y6
-	VCMPPS       $0x00, Y4, Y0, Y7
-	VSUBPS       Y3, Y1, Y8
+	VCMPPS       $0x00, Y3, Y1, Y7
+	VSUBPS       Y2, Y0, Y8
 	VBLENDVPS    Y7, Y8, Y5, Y5
 	VBROADCASTSS real42f00000<>+0(SB), Y8
 	VBLENDVPS    Y7, Y8, Y6, Y6
-	VCMPPS       $0x00, Y3, Y0, Y3
-	VSUBPS       Y1, Y4, Y1
-	VBLENDVPS    Y3, Y1, Y5, Y5
-	VBROADCASTSS real0<>+0(SB), Y1
-	VBLENDVPS    Y3, Y1, Y6, Y6
-	VBROADCASTSS real42700000<>+0(SB), Y1
+	VCMPPS       $0x00, Y2, Y1, Y2
+	VSUBPS       Y0, Y3, Y0
+	VBLENDVPS    Y2, Y0, Y5, Y5
+	VBROADCASTSS real0<>+0(SB), Y0
+	VBLENDVPS    Y2, Y0, Y6, Y6
+	VBROADCASTSS real42700000<>+0(SB), Y0
+	VBROADCASTSS real34000000<>+0(SB), Y2
+	VADDPS       Y2, Y4, Y2
+	VDIVPS       Y2, Y0, Y0
+	VMULPS       Y0, Y5, Y0
+	VADDPS       Y6, Y0, Y0
+	VBROADCASTSS real0<>+0(SB), Y2
+	VCMPPS       $0x01, Y2, Y0, Y2
+	VBROADCASTSS real43b40000<>+0(SB), Y3
+	VADDPS       Y3, Y0, Y3
+	VBLENDVPS    Y2, Y3, Y0, Y0
+	VBROADCASTSS real7fffffff<>+0(SB), Y2
+	VANDPS       Y2, Y1, Y2
 	VBROADCASTSS real34000000<>+0(SB), Y3
-	VADDPS       Y3, Y2, Y3
-	VDIVPS       Y3, Y1, Y1
-	VMULPS       Y1, Y5, Y1
-	VADDPS       Y6, Y1, Y1
-	VBROADCASTSS real0<>+0(SB), Y3
-	VCMPPS       $0x01, Y3, Y1, Y3
-	VBROADCASTSS real43b40000<>+0(SB), Y4
-	VADDPS       Y4, Y1, Y4
-	VBLENDVPS    Y3, Y4, Y1, Y1
-	VBROADCASTSS real7fffffff<>+0(SB), Y3
-	VANDPS       Y3, Y0, Y3
-	VBROADCASTSS real34000000<>+0(SB), Y4
-	VADDPS       Y4, Y3, Y3
-	VDIVPS       Y3, Y2, Y2
+	VADDPS       Y3, Y2, Y2
+	VDIVPS       Y2, Y4, Y2
 	VBROADCASTSS real3f800000<>+0(SB), Y3
 	VMINPS       Y3, Y2, Y2
 	VBROADCASTSS (BX), Y3
 	VMULPS       Y3, Y2, Y2
 	VBROADCASTSS 4(BX), Y3
-	VMULPS       Y3, Y1, Y1
-	VMOVDQU      join0AVX2<>+0(SB), Y3
-	VPERMPS      Y0, Y3, Y0
-	VMOVDQU      join1AVX2<>+0(SB), Y3
-	VPERMPS      Y2, Y3, Y2
-	VMOVDQU      join2AVX2<>+0(SB), Y3
-	VPERMPS      Y1, Y3, Y1
-	VBLENDPS     $0x92, Y2, Y0, Y3
-	VBLENDPS     $0x24, Y1, Y3, Y3
-	VCVTPS2DQ    Y3, Y3
-	VEXTRACTI128 $0x01, Y3, X4
-	VPACKSSDW    X4, X3, X4
-	VMOVUPS      X4, (AX)
-	VBLENDPS     $0x92, Y0, Y1, Y3
-	VBLENDPS     $0x24, Y2, Y3, Y3
-	VCVTPS2DQ    Y3, Y3
-	VEXTRACTI128 $0x01, Y3, X4
-	VPACKSSDW    X4, X3, X4
-	VMOVUPS      X4, 16(AX)
-	VBLENDPS     $0x92, Y1, Y2, Y1
-	VBLENDPS     $0x24, Y0, Y1, Y1
+	VMULPS       Y3, Y0, Y0
 	VCVTPS2DQ    Y1, Y1
-	VEXTRACTI128 $0x01, Y1, X0
-	VPACKSSDW    X0, X1, X0
-	VMOVUPS      X0, 32(AX)
+	VCVTPS2DQ    Y2, Y2
+	VCVTPS2DQ    Y0, Y0
+	VPACKSSDW    Y2, Y1, Y1
+	VPACKSSDW    Y0, Y0, Y0
+	VPSHUFB      joinEndsfalse<>+0(SB), Y1, Y2
+	VPSHUFB      joinEndstrue<>+0(SB), Y0, Y3
+	VORPS        Y3, Y2, Y2
+	VPSHUFB      joinInnerfalse<>+0(SB), Y1, Y1
+	VPSHUFB      joinInnertrue<>+0(SB), Y0, Y0
+	VORPS        Y0, Y1, Y0
+	VMOVUPS      X2, (AX)
+	VEXTRACTI128 $0x01, Y0, X1
+	VPOR         X0, X1, X1
+	VMOVUPS      X1, 16(AX)
+	VEXTRACTI128 $0x01, Y2, X1
+	VMOVUPS      X1, 32(AX)
 	ADDQ         $0x00000030, CX
 	ADDQ         $0x00000030, AX
 	DECQ         DX
@@ -3205,7 +3435,7 @@ not3:
 	RET
 
 // func deepBetweenAVX512(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
-// Requires: AVX, AVX512DQ, AVX512F, MMX+
+// Requires: AVX, AVX512BW, AVX512DQ, AVX512F, MMX+
 TEXT ·deepBetweenAVX512(SB), NOSPLIT, $0-41
 	MOVQ         dst+0(FP), AX
 	MOVQ         src+8(FP), CX
@@ -3222,24 +3452,25 @@ TEXT ·deepBetweenAVX512(SB), NOSPLIT, $0-41
 	VBROADCASTSS 8(BX), Z3
 	VBROADCASTSS 12(BX), Z4
 	VPXORQ       Z1, Z1, Z1
+	VPSUBW       Z0, Z2, Z1
+	VBROADCASTSS real10001<>+0(SB), Z2
+	SHRQ         $0x01, DX
 	TESTB        SI, SI
 	JZ           cached1
 
 uncached1:
 	PREFETCHT0 2048(CX)
-	VPMOVZXWD  (CX), Z5
-	VCVTDQ2PS  Z5, Z5
-	VANDPS     Z3, Z5, Z6
-	VORPS      Z4, Z6, Z6
-	VCMPPS     $0x09, Z0, Z5, K1
-	VMOVAPS    Z1, K1, Z6
-	VCMPPS     $0x01, Z5, Z2, K1
-	VMOVAPS    Z1, K1, Z6
-	VCVTPS2DQ  Z6, Z6
-	VPMOVDW    Z6, Y5
-	VMOVNTPS   Y5, (AX)
-	ADDQ       $0x00000020, CX
-	ADDQ       $0x00000020, AX
+	VMOVDQU64  (CX), Z5
+	VPSUBW     Z0, Z5, Z6
+	VPSUBUSW   Z1, Z6, Z6
+	VPMINUW    Z2, Z6, Z6
+	VPSUBW     Z2, Z6, Z6
+	VANDPS     Z3, Z5, Z5
+	VORPS      Z4, Z5, Z5
+	VANDPS     Z6, Z5, Z5
+	VMOVNTPS   Z5, (AX)
+	ADDQ       $0x00000040, CX
+	ADDQ       $0x00000040, AX
 	DECQ       DX
 	JNZ        uncached1
 	VZEROUPPER
@@ -3247,19 +3478,17 @@ uncached1:
 
 cached1:
 	PREFETCHT0 2048(CX)
-	VPMOVZXWD  (CX), Z5
-	VCVTDQ2PS  Z5, Z5
-	VANDPS     Z3, Z5, Z6
-	VORPS      Z4, Z6, Z6
-	VCMPPS     $0x09, Z0, Z5, K1
-	VMOVAPS    Z1, K1, Z6
-	VCMPPS     $0x01, Z5, Z2, K1
-	VMOVAPS    Z1, K1, Z6
-	VCVTPS2DQ  Z6, Z6
-	VPMOVDW    Z6, Y5
-	VMOVUPS    Y5, (AX)
-	ADDQ       $0x00000020, CX
-	ADDQ       $0x00000020, AX
+	VMOVDQU64  (CX), Z5
+	VPSUBW     Z0, Z5, Z6
+	VPSUBUSW   Z1, Z6, Z6
+	VPMINUW    Z2, Z6, Z6
+	VPSUBW     Z2, Z6, Z6
+	VANDPS     Z3, Z5, Z5
+	VORPS      Z4, Z5, Z5
+	VANDPS     Z6, Z5, Z5
+	VMOVUPS    Z5, (AX)
+	ADDQ       $0x00000040, CX
+	ADDQ       $0x00000040, AX
 	DECQ       DX
 	JNZ        cached1
 	VZEROUPPER
@@ -3273,24 +3502,25 @@ not1:
 	VBROADCASTSS 8(BX), Z3
 	VBROADCASTSS 12(BX), Z4
 	VPXORQ       Z1, Z1, Z1
+	VPSUBW       Z0, Z2, Z1
+	VBROADCASTSS real10001<>+0(SB), Z2
+	SHRQ         $0x01, DX
 	TESTB        SI, SI
 	JZ           cached2
 
 uncached2:
 	PREFETCHT0 2048(CX)
-	VPMOVSXWD  (CX), Z5
-	VCVTDQ2PS  Z5, Z5
-	VANDPS     Z3, Z5, Z6
-	VORPS      Z4, Z6, Z6
-	VCMPPS     $0x09, Z0, Z5, K1
-	VMOVAPS    Z1, K1, Z6
-	VCMPPS     $0x01, Z5, Z2, K1
-	VMOVAPS    Z1, K1, Z6
-	VCVTPS2DQ  Z6, Z6
-	VPMOVDW    Z6, Y5
-	VMOVNTPS   Y5, (AX)
-	ADDQ       $0x00000020, CX
-	ADDQ       $0x00000020, AX
+	VMOVDQU64  (CX), Z5
+	VPSUBW     Z0, Z5, Z6
+	VPSUBUSW   Z1, Z6, Z6
+	VPMINUW    Z2, Z6, Z6
+	VPSUBW     Z2, Z6, Z6
+	VANDPS     Z3, Z5, Z5
+	VORPS      Z4, Z5, Z5
+	VANDPS     Z6, Z5, Z5
+	VMOVNTPS   Z5, (AX)
+	ADDQ       $0x00000040, CX
+	ADDQ       $0x00000040, AX
 	DECQ       DX
 	JNZ        uncached2
 	VZEROUPPER
@@ -3298,19 +3528,17 @@ uncached2:
 
 cached2:
 	PREFETCHT0 2048(CX)
-	VPMOVSXWD  (CX), Z5
-	VCVTDQ2PS  Z5, Z5
-	VANDPS     Z3, Z5, Z6
-	VORPS      Z4, Z6, Z6
-	VCMPPS     $0x09, Z0, Z5, K1
-	VMOVAPS    Z1, K1, Z6
-	VCMPPS     $0x01, Z5, Z2, K1
-	VMOVAPS    Z1, K1, Z6
-	VCVTPS2DQ  Z6, Z6
-	VPMOVDW    Z6, Y5
-	VMOVUPS    Y5, (AX)
-	ADDQ       $0x00000020, CX
-	ADDQ       $0x00000020, AX
+	VMOVDQU64  (CX), Z5
+	VPSUBW     Z0, Z5, Z6
+	VPSUBUSW   Z1, Z6, Z6
+	VPMINUW    Z2, Z6, Z6
+	VPSUBW     Z2, Z6, Z6
+	VANDPS     Z3, Z5, Z5
+	VORPS      Z4, Z5, Z5
+	VANDPS     Z6, Z5, Z5
+	VMOVUPS    Z5, (AX)
+	ADDQ       $0x00000040, CX
+	ADDQ       $0x00000040, AX
 	DECQ       DX
 	JNZ        cached2
 	VZEROUPPER

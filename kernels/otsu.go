@@ -21,9 +21,17 @@ func otsu(h *histogram) float64 {
 	scale := 1 / float64(h.total())
 	_, threshold := h.values(0)
 	mean, origin, greatest := 0.0, threshold, 0.0
+	whole := !h.sample.IsFloat() && h.shift == 0
+	level := func(bin int) float64 {
+		if whole {
+			return float64(h.lowest + bin)
+		}
+		_, v := h.values(bin)
+		return v
+	}
 	for bin, n := range h.counts {
 		if n > 0 {
-			_, v := h.values(bin)
+			v := level(bin)
 			mean += float64((v - origin) * float64(n))
 		}
 	}
@@ -33,12 +41,12 @@ func otsu(h *histogram) float64 {
 		if n == 0 && h.sample.IsFloat() { // empty bins only change the rounding
 			continue
 		}
-		_, v := h.values(bin)
+		v := level(bin)
 		p := float64(float64(n) * scale)
 		moment := float64(mean1 * weight1)
 		weight1 += p
 		weight2 := 1 - weight1
-		if min(weight1, weight2) < epsilon || max(weight1, weight2) > 1-epsilon {
+		if weight1 < epsilon || weight2 < epsilon || weight1 > 1-epsilon || weight2 > 1-epsilon {
 			mean1 = moment
 			continue
 		}

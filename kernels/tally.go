@@ -199,14 +199,17 @@ func (t *tally) widen(lowest, highest int) {
 
 // addTo adds the counts to a histogram that includes their keys.
 func (t *tally) addTo(h *histogram) {
-	t.emptyWords()
-	lowest, highest := t.lowest, t.highest
-	if t.words != nil {
-		lowest, highest = h.lowest, h.highest
-	}
-	for bin := lowest >> t.shift; bin <= highest>>t.shift; bin++ {
-		if t.sample.IsFloat() || float32(bin) != t.missing {
+	if t.words == nil {
+		for bin := t.lowest >> t.shift; bin <= t.highest>>t.shift; bin++ {
 			h.counts[bin>>(h.shift-t.shift)-h.lowest>>h.shift] += *t.count(bin << t.shift)
+		}
+		return
+	}
+	t.emptyWords()
+	counts, lowest, missing := t.counts, h.lowest, t.missing
+	for bin := range h.counts {
+		if float32(lowest+bin) != missing {
+			h.counts[bin] += counts[(lowest+bin)&(len(counts)-1)]
 		}
 	}
 }

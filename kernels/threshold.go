@@ -53,9 +53,24 @@ func thresholding(a Args, level float64) pointwise {
 		}
 		return float64(set)
 	})
-	op = deepRoutine{deepBetweenAVX2, deepBetweenAVX512, 1, 1, [9]float32{least, most, math.Float32frombits(kept), set}}.speedUp(t, op)
+	factors := [9]float32{least, most, math.Float32frombits(kept), set}
+	if !t.IsFloat() {
+		factors = betweenWords(t, float64(least), float64(most), kept, float64(set))
+	}
+	op = deepRoutine{deepBetweenAVX2, deepBetweenAVX512, 1, 1, factors}.speedUp(t, op)
 	op.marks = thresholdMarks(a)
 	return op
+}
+
+// betweenWords returns the factors of deepBetween for integers.
+func betweenWords(t dtype.Type, least, most float64, kept uint32, set float64) [9]float32 {
+	lowest, highest := t.Range()
+	least, most = max(math.Ceil(least), lowest), min(math.Floor(most), highest)
+	if least > most {
+		return [9]float32{}
+	}
+	twice := func(v float64) float32 { return math.Float32frombits(uint32(uint16(int(v))) * 0x10001) }
+	return [9]float32{twice(least), twice(most), math.Float32frombits(kept), twice(t.Nearest(set))}
 }
 
 // thresholdMarks returns the nodata value that lets a binary result keep both of its values; see remarking.

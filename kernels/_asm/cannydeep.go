@@ -18,17 +18,16 @@ func cannyDeep() {
 	}
 }
 
-// deepGradient returns Sobel's derivatives as float64. Column x of the rows is left of the first pixel.
-func (w width) deepGradient(rows [3]Register, x Register) (dx, dy VecVirtual) {
-	half := w / 2
+// deepGradient returns Sobel's derivatives as float32. Column x of the rows is left of the first pixel.
+func (w width) deepGradient(rows [3]Register, x Register) (across, down VecVirtual) {
 	var s [3][3]VecVirtual
 	for i, row := range rows {
 		for j := range 3 {
-			s[i][j] = half.load(Mem{Base: row, Index: x, Scale: 4, Disp: 4 * j})
+			s[i][j] = w.load(Mem{Base: row, Index: x, Scale: 4, Disp: 4 * j})
 		}
 	}
 	minus := func(a, b VecVirtual) VecVirtual {
-		v := half.vec()
+		v := w.vec()
 		VSUBPS(b, a, v)
 		return v
 	}
@@ -38,13 +37,17 @@ func (w width) deepGradient(rows [3]Register, x Register) (dx, dy VecVirtual) {
 		VADDPS(middle, first, first)
 		return first
 	}
-	across := smooth(minus(s[0][2], s[0][0]), minus(s[1][2], s[1][0]), minus(s[2][2], s[2][0]))
+	across = smooth(minus(s[0][2], s[0][0]), minus(s[1][2], s[1][0]), minus(s[2][2], s[2][0]))
 	VADDPS(minus(s[1][1], s[1][1]), across, across) // a NaN in the middle counts, too
-	down := smooth(minus(s[2][0], s[0][0]), minus(s[2][1], s[0][1]), minus(s[2][2], s[0][2]))
-	dx, dy = w.vec(), w.vec()
-	VCVTPS2PD(across, dx)
-	VCVTPS2PD(down, dy)
-	return dx, dy
+	down = smooth(minus(s[2][0], s[0][0]), minus(s[2][1], s[0][1]), minus(s[2][2], s[0][2]))
+	return across, down
+}
+
+// doubles returns a register with the float32 of one of half its size as float64.
+func (w width) doubles(floats Register) VecVirtual {
+	v := w.vec()
+	VCVTPS2PD(floats, v)
+	return v
 }
 
 // deepAbsolute removes the signs of float64 numbers.
@@ -62,17 +65,26 @@ func (w width) deepMagnitudes(base string, l2 bool) {
 	x, zero := GP64(), w.zero()
 	XORQ(x, x)
 	Label("block")
-	dx, dy := w.deepGradient(rows, x)
-	if l2 {
-		VMULPD(dx, dx, dx)
-		VMULPD(dy, dy, dy)
-	} else {
-		w.deepAbsolute(dx, dy)
+	across, down := avx2.deepGradient(rows, x)
+	parts := [][2]Register{{across, down}}
+	if w == avx2 {
+		parts = [][2]Register{{across.AsX(), down.AsX()}, {XMM(), XMM()}}
+		VEXTRACTF128(Imm(1), across, parts[1][0])
+		VEXTRACTF128(Imm(1), down, parts[1][1])
 	}
-	VADDPD(dy, dx, dx)
-	VMAXPD(zero, dx, dx)
-	w.move(dx, Mem{Base: dst, Index: x, Scale: 8})
-	ADDQ(Imm(uint64(w/8)), x)
+	for i, part := range parts {
+		dx, dy := w.doubles(part[0]), w.doubles(part[1])
+		if l2 {
+			VMULPD(dx, dx, dx)
+			VMULPD(dy, dy, dy)
+		} else {
+			w.deepAbsolute(dx, dy)
+		}
+		VADDPD(dy, dx, dx)
+		VMAXPD(zero, dx, dx)
+		w.move(dx, Mem{Base: dst, Index: x, Scale: 8, Disp: i * int(w)})
+	}
+	ADDQ(Imm(8), x)
 	CMPQ(x, n)
 	JLT(LabelRef("block"))
 	end()
@@ -130,7 +142,8 @@ func (w width) deepPeaks() {
 		ANDQ(where, by)
 		XORQ(by, bits)
 	}
-	dx, dy := w.deepGradient(rows, x)
+	across, down := (w / 2).deepGradient(rows, x)
+	dx, dy := w.doubles(across), w.doubles(down)
 	zero := w.zero()
 	falling := compare(dx, ifLess, zero)
 	XORQ(compare(dy, ifLess, zero), falling)

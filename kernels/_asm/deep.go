@@ -65,8 +65,20 @@ func (w width) deepLine() {
 }
 
 func (w width) deepBetween() {
-	w.deepRoutine("deepBetween", "writes v AND factor 2 OR factor 3 for each of n samples v from factor 0 to 1, and otherwise 0.", func(l deepLoop) {
+	const doc = "writes v AND factor 2 OR factor 3 for each of n samples v from factor 0 to 1, and otherwise 0. A factor has two samples of 16 bits."
+	w.deepRoutine("deepBetween", doc, func(l deepLoop) {
 		least, most, kept, set, zero := l.factor(0), l.factor(1), l.factor(2), l.factor(3), l.zero()
+		if !l.isFloat() {
+			span, one := l.of(VPSUBW, most, least), l.whole(0x10001)
+			SHRQ(Imm(1), l.blocks)
+			l.each(2, 2, func() {
+				v := l.load(Mem{Base: l.src})
+				excess := l.of(VPSUBUSW, l.of(VPSUBW, v, least), span)
+				inside := l.of(VPSUBW, l.of(VPMINUW, excess, one), one)
+				l.put(0, l.of(VANDPS, l.of(VORPS, l.of(VANDPS, v, kept), set), inside))
+			})
+			return
+		}
 		l.each(1, 1, func() {
 			v := l.floats(0)
 			result := l.of(VORPS, l.of(VANDPS, v, kept), set)

@@ -21,14 +21,13 @@ func thirds(from func(lane int) int, vs [3]VecVirtual) VecVirtual {
 // colours returns functions that read pixels into one register for each colour, and write them. split
 // gives integers for 16 bits. join takes floats, and saturates them.
 func (l deepLoop) colours() (split func() [3]VecVirtual, join func([3]VecVirtual)) {
-	if l.width == avx512 && !l.isFloat() {
-		return l.wordColours()
-	} else if l.width == avx512 {
+	switch {
+	case l.width == avx512 && l.isFloat():
 		return l.floatColours()
-	}
-	read := l.integers
-	if l.isFloat() {
-		read = l.floats
+	case l.width == avx512:
+		return l.wordColours()
+	case !l.isFloat():
+		return l.splitWords, l.joinWords
 	}
 	const lanes = 8
 	permute := func(name string, c int, v VecVirtual, set func(order []int, pixel, lane int)) {
@@ -39,7 +38,7 @@ func (l deepLoop) colours() (split func() [3]VecVirtual, join func([3]VecVirtual
 		VPERMPS(v, l.load(l.constant(fmt.Sprint(name, c), dwords(order...)...)), v)
 	}
 	split = func() (colours [3]VecVirtual) {
-		pixels := [3]VecVirtual{read(0), read(1), read(2)}
+		pixels := [3]VecVirtual{l.floats(0), l.floats(1), l.floats(2)}
 		for c := range colours {
 			// lanes·lanes is 1 modulo 3.
 			colours[c] = thirds(func(lane int) int { return (c + 3 - lane) * lanes % 3 }, pixels)
@@ -56,6 +55,90 @@ func (l deepLoop) colours() (split func() [3]VecVirtual, join func([3]VecVirtual
 		}
 	}
 	return split, join
+}
+
+// pickWords returns the words of v that from names for each word of the result, within lanes of 16 bytes.
+// A negative number gives 0.
+func pickWords(name string, v VecVirtual, from func(word int) int) VecVirtual {
+	picked := YMM()
+	VPSHUFB(table(name, places(32, func(i int) int {
+		if from(i/2) < 0 {
+			return none
+		}
+		return 2*from(i/2) + i%2
+	})), v, picked)
+	return picked
+}
+
+// splitWords is split for 16 bits with AVX2. Four pixels are 12 words. Each lane of 16 bytes gets the first 8
+// of them in one register and the last 8 in another, so that no step crosses lanes.
+func (l deepLoop) splitWords() (colours [3]VecVirtual) {
+	first, last, middle := YMM(), YMM(), l.load(Mem{Base: l.src, Disp: 8})
+	VPBLENDD(Imm(0x0f), Mem{Base: l.src}, middle, first)
+	VPBLENDD(Imm(0xf0), Mem{Base: l.src, Disp: 16}, middle, last)
+	signed := l.storedType == storedInt16
+	for c := range colours {
+		// A colour's words in the first register leave room for those that only the last one has.
+		var place [4]int
+		fromLast := 0
+		for pixel := range place {
+			place[pixel] = 3*pixel + c
+			if place[pixel] >= 8 {
+				place[pixel] -= 4
+				fromLast |= 1 << place[pixel]
+			}
+		}
+		both := YMM()
+		VPBLENDW(Imm(uint64(fromLast)), last, first, both)
+		colours[c] = pickWords(fmt.Sprintf("splitLanes%d%t", c, signed), both, func(word int) int {
+			if (word%2 == 1) != signed {
+				return -1
+			}
+			return place[word%8/2]
+		})
+		if signed {
+			VPSRAD(Imm(16), colours[c], colours[c])
+		}
+	}
+	return colours
+}
+
+// joinWords is join for 16 bits with AVX2.
+func (l deepLoop) joinWords(colours [3]VecVirtual) {
+	redGreen, blue := l.packed(colours)
+	// part returns a register with the words of each lane's pixels from a start on.
+	part := func(name string, starts [2]int) VecVirtual {
+		pick := func(v VecVirtual, ofBlue bool) VecVirtual {
+			return pickWords(fmt.Sprint(name, ofBlue), v, func(word int) int {
+				n := starts[word/8] + word%8
+				if n < 0 || n >= 12 || (n%3 == 2) != ofBlue {
+					return -1
+				}
+				return n/3 + n%3%2*4
+			})
+		}
+		return l.of(VORPS, pick(redGreen, false), pick(blue, true))
+	}
+	ends, inner, half := part("joinEnds", [2]int{0, 4}), part("joinInner", [2]int{8, -4}), XMM()
+	l.put(0, ends.AsX())
+	VEXTRACTI128(Imm(1), inner, half)
+	VPOR(inner.AsX(), half, half)
+	l.put(1, half)
+	VEXTRACTI128(Imm(1), ends, half)
+	l.put(2, half)
+}
+
+// packed rounds and saturates colours. Each 16 bytes of the results have four pixels: their red and green, and
+// their blue twice.
+func (l deepLoop) packed(colours [3]VecVirtual) (redGreen, blue VecVirtual) {
+	pack := VPACKUSDW
+	if l.storedType == storedInt16 {
+		pack = VPACKSSDW
+	}
+	for _, v := range colours {
+		VCVTPS2DQ(v, v)
+	}
+	return l.of(pack, colours[0], colours[1]), l.of(pack, colours[2], colours[2])
 }
 
 // floatColours is colours for floats with AVX-512.
@@ -123,14 +206,7 @@ func (l deepLoop) wordColours() (split func() [3]VecVirtual, join func([3]VecVir
 		return colours
 	}
 	join = func(colours [3]VecVirtual) {
-		pack := VPACKUSDW
-		if signed {
-			pack = VPACKSSDW
-		}
-		for _, v := range colours {
-			VCVTPS2DQ(v, v)
-		}
-		redGreen, blue := l.of(pack, colours[0], colours[1]), l.of(pack, colours[2], colours[2])
+		redGreen, blue := l.packed(colours)
 		first, last := l.copy(to[0]), l.copy(to[1])
 		VPERMI2W(blue, redGreen, first)
 		VPERMI2W(blue, redGreen, last)

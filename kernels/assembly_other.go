@@ -551,116 +551,110 @@ func halveAVX2(dst *byte, upper *byte, lower *byte, order *byte, lane int, block
 func halveAVX512(dst *byte, upper *byte, lower *byte, order *byte, block int, n int) {
 	panic("not amd64")
 }
-func extremesAVX2(row *byte, n int) (lowest int, highest int)        { panic("not amd64") }
-func extremesAVX512(row *byte, n int) (lowest int, highest int)      { panic("not amd64") }
-func transformAVX2(dst *byte, src *byte, m *[3][4]int16, blocks int) { panic("not amd64") }
-func transformAVX512(dst *byte, src *byte, m *[3][4]int16, n int)    { panic("not amd64") }
-func medianOf3RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func extremesAVX2(row *byte, n int) (lowest int, highest int)                     { panic("not amd64") }
+func extremesAVX512(row *byte, n int) (lowest int, highest int)                   { panic("not amd64") }
+func transformAVX2(dst *byte, src *byte, m *[3][4]int16, blocks int)              { panic("not amd64") }
+func transformAVX512(dst *byte, src *byte, m *[3][4]int16, n int)                 { panic("not amd64") }
+func medianOf3RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, n int) { panic("not amd64") }
+func medianOf3RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
 	panic("not amd64")
 }
-func medianOf3RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func medianShifting3RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
 	panic("not amd64")
 }
-func medianShifting3RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func medianOf3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int) {
 	panic("not amd64")
 }
-func medianOf3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func medianOf3RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
 	panic("not amd64")
 }
-func medianOf3RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func medianShifting3RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
 	panic("not amd64")
 }
-func medianShifting3RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func medianOf3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int) {
 	panic("not amd64")
 }
-func medianOf3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func medianOf3RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
 	panic("not amd64")
 }
-func medianOf3RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func medianShifting3RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
 	panic("not amd64")
 }
-func medianShifting3RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func medianOf3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, n int) {
 	panic("not amd64")
 }
-func medianOf3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func medianOf3RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
 	panic("not amd64")
 }
-func medianOf3RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func medianShifting3RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
 	panic("not amd64")
 }
-func medianShifting3RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func medianOf5RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, n int) { panic("not amd64") }
+func medianOf5RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
 	panic("not amd64")
 }
-func medianOf5RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func medianOf5RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int) {
 	panic("not amd64")
 }
-func medianOf5RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func medianOf5RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
 	panic("not amd64")
 }
-func medianOf5RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func medianOf5RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int) {
 	panic("not amd64")
 }
-func medianOf5RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func medianOf5RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
 	panic("not amd64")
 }
-func medianOf5RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func medianOf5RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, n int) {
 	panic("not amd64")
 }
-func medianOf5RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func medianOf5RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
 	panic("not amd64")
 }
-func medianOf5RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func medianOf7RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, n int) { panic("not amd64") }
+func medianOf7RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
 	panic("not amd64")
 }
-func medianOf5RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func medianOf7RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int) {
 	panic("not amd64")
 }
-func medianOf7RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func medianOf7RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
 	panic("not amd64")
 }
-func medianOf7RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func medianOf7RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int) {
 	panic("not amd64")
 }
-func medianOf7RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func medianOf7RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
 	panic("not amd64")
 }
-func medianOf7RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func medianOf7RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, n int) {
 	panic("not amd64")
 }
-func medianOf7RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func medianOf7RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
 	panic("not amd64")
 }
-func medianOf7RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func medianOfCubes3RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, n int) {
 	panic("not amd64")
 }
-func medianOf7RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func medianOfCubes3RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
 	panic("not amd64")
 }
-func medianOf7RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func medianOfCubes3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int) {
 	panic("not amd64")
 }
-func medianOfCubes3RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func medianOfCubes3RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
 	panic("not amd64")
 }
-func medianOfCubes3RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func medianOfCubes3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int) {
 	panic("not amd64")
 }
-func medianOfCubes3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func medianOfCubes3RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
 	panic("not amd64")
 }
-func medianOfCubes3RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func medianOfCubes3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, n int) {
 	panic("not amd64")
 }
-func medianOfCubes3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
-	panic("not amd64")
-}
-func medianOfCubes3RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
-	panic("not amd64")
-}
-func medianOfCubes3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
-	panic("not amd64")
-}
-func medianOfCubes3RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func medianOfCubes3RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int) {
 	panic("not amd64")
 }
 func slideColumnsAVX2(planes *byte, stride int, plus *byte, minus *byte, n int) { panic("not amd64") }
@@ -669,82 +663,82 @@ func histogramRowAVX2(dst *byte, channels int, planes *byte, stride int, size in
 }
 func minRowsAVX2(dst *byte, rows **byte, count int, n int)   { panic("not amd64") }
 func minRowsAVX512(dst *byte, rows **byte, count int, n int) { panic("not amd64") }
-func minOf3RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func minOfRectanglesAVX2(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool) {
 	panic("not amd64")
 }
-func minOfRectanglesAVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func minOfRectanglesAVX512(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool) {
 	panic("not amd64")
 }
 func maxRowsAVX2(dst *byte, rows **byte, count int, n int)   { panic("not amd64") }
 func maxRowsAVX512(dst *byte, rows **byte, count int, n int) { panic("not amd64") }
-func maxOf3RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func maxOfRectanglesAVX2(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool) {
 	panic("not amd64")
 }
-func maxOfRectanglesAVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func maxOfRectanglesAVX512(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool) {
 	panic("not amd64")
 }
-func subtractRowsAVX2(dst *byte, a *byte, b *byte, n int)          { panic("not amd64") }
-func subtractRowsAVX512(dst *byte, a *byte, b *byte, n int)        { panic("not amd64") }
-func minRowsUint16AVX2(dst *byte, rows **byte, count int, n int)   { panic("not amd64") }
-func minRowsUint16AVX512(dst *byte, rows **byte, count int, n int) { panic("not amd64") }
-func minOf3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func subtractRowsAVX2(dst *byte, a *byte, b *byte, n int, uncached bool)   { panic("not amd64") }
+func subtractRowsAVX512(dst *byte, a *byte, b *byte, n int, uncached bool) { panic("not amd64") }
+func minRowsUint16AVX2(dst *byte, rows **byte, count int, n int)           { panic("not amd64") }
+func minRowsUint16AVX512(dst *byte, rows **byte, count int, n int)         { panic("not amd64") }
+func minOfRectanglesUint16AVX2(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool) {
 	panic("not amd64")
 }
-func minOfRectanglesUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func minOfRectanglesUint16AVX512(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool) {
 	panic("not amd64")
 }
 func maxRowsUint16AVX2(dst *byte, rows **byte, count int, n int)   { panic("not amd64") }
 func maxRowsUint16AVX512(dst *byte, rows **byte, count int, n int) { panic("not amd64") }
-func maxOf3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func maxOfRectanglesUint16AVX2(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool) {
 	panic("not amd64")
 }
-func maxOfRectanglesUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func maxOfRectanglesUint16AVX512(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool) {
 	panic("not amd64")
 }
-func subtractRowsUint16AVX2(dst *byte, a *byte, b *byte, n int)   { panic("not amd64") }
-func subtractRowsUint16AVX512(dst *byte, a *byte, b *byte, n int) { panic("not amd64") }
-func minRowsInt16AVX2(dst *byte, rows **byte, count int, n int)   { panic("not amd64") }
-func minRowsInt16AVX512(dst *byte, rows **byte, count int, n int) { panic("not amd64") }
-func minOf3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func subtractRowsUint16AVX2(dst *byte, a *byte, b *byte, n int, uncached bool)   { panic("not amd64") }
+func subtractRowsUint16AVX512(dst *byte, a *byte, b *byte, n int, uncached bool) { panic("not amd64") }
+func minRowsInt16AVX2(dst *byte, rows **byte, count int, n int)                  { panic("not amd64") }
+func minRowsInt16AVX512(dst *byte, rows **byte, count int, n int)                { panic("not amd64") }
+func minOfRectanglesInt16AVX2(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool) {
 	panic("not amd64")
 }
-func minOfRectanglesInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func minOfRectanglesInt16AVX512(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool) {
 	panic("not amd64")
 }
 func maxRowsInt16AVX2(dst *byte, rows **byte, count int, n int)   { panic("not amd64") }
 func maxRowsInt16AVX512(dst *byte, rows **byte, count int, n int) { panic("not amd64") }
-func maxOf3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func maxOfRectanglesInt16AVX2(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool) {
 	panic("not amd64")
 }
-func maxOfRectanglesInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func maxOfRectanglesInt16AVX512(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool) {
 	panic("not amd64")
 }
-func subtractRowsInt16AVX2(dst *byte, a *byte, b *byte, n int)      { panic("not amd64") }
-func subtractRowsInt16AVX512(dst *byte, a *byte, b *byte, n int)    { panic("not amd64") }
-func minRowsFloat32AVX2(dst *byte, rows **byte, count int, n int)   { panic("not amd64") }
-func minRowsFloat32AVX512(dst *byte, rows **byte, count int, n int) { panic("not amd64") }
-func minOf3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func subtractRowsInt16AVX2(dst *byte, a *byte, b *byte, n int, uncached bool)   { panic("not amd64") }
+func subtractRowsInt16AVX512(dst *byte, a *byte, b *byte, n int, uncached bool) { panic("not amd64") }
+func minRowsFloat32AVX2(dst *byte, rows **byte, count int, n int)               { panic("not amd64") }
+func minRowsFloat32AVX512(dst *byte, rows **byte, count int, n int)             { panic("not amd64") }
+func minOfRectanglesFloat32AVX2(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool) {
 	panic("not amd64")
 }
-func minOfRectanglesFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func minOfRectanglesFloat32AVX512(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool) {
 	panic("not amd64")
 }
 func maxRowsFloat32AVX2(dst *byte, rows **byte, count int, n int)   { panic("not amd64") }
 func maxRowsFloat32AVX512(dst *byte, rows **byte, count int, n int) { panic("not amd64") }
-func maxOf3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func maxOfRectanglesFloat32AVX2(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool) {
 	panic("not amd64")
 }
-func maxOfRectanglesFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int) {
+func maxOfRectanglesFloat32AVX512(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool) {
 	panic("not amd64")
 }
-func subtractRowsFloat32AVX2(dst *byte, a *byte, b *byte, n int)              { panic("not amd64") }
-func subtractRowsFloat32AVX512(dst *byte, a *byte, b *byte, n int)            { panic("not amd64") }
-func invertAVX2(dst *byte, src *byte, n int, uncached bool)                   { panic("not amd64") }
-func keepAVX2(dst *byte, src *byte, n int, uncached bool, mask *byte)         { panic("not amd64") }
-func invertAVX512(dst *byte, src *byte, n int, uncached bool)                 { panic("not amd64") }
-func keepAVX512(dst *byte, src *byte, n int, uncached bool, mask *byte)       { panic("not amd64") }
-func storeFenceAVX2()                                                         { panic("not amd64") }
-func lookUpAVX2(dst *byte, src *byte, n int, uncached bool, table *[256]byte) { panic("not amd64") }
+func subtractRowsFloat32AVX2(dst *byte, a *byte, b *byte, n int, uncached bool)   { panic("not amd64") }
+func subtractRowsFloat32AVX512(dst *byte, a *byte, b *byte, n int, uncached bool) { panic("not amd64") }
+func invertAVX2(dst *byte, src *byte, n int, uncached bool)                       { panic("not amd64") }
+func keepAVX2(dst *byte, src *byte, n int, uncached bool, mask *byte)             { panic("not amd64") }
+func invertAVX512(dst *byte, src *byte, n int, uncached bool)                     { panic("not amd64") }
+func keepAVX512(dst *byte, src *byte, n int, uncached bool, mask *byte)           { panic("not amd64") }
+func storeFenceAVX2()                                                             { panic("not amd64") }
+func lookUpAVX2(dst *byte, src *byte, n int, uncached bool, table *[256]byte)     { panic("not amd64") }
 func linearAVX2(dst *byte, src *byte, n int, uncached bool, alpha float32, beta float32) {
 	panic("not amd64")
 }

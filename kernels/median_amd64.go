@@ -7,182 +7,182 @@ package kernels
 // medianOf3RowsAVX2 is the squaresRoutine for the median of 3 × 3 samples.
 //
 //go:noescape
-func medianOf3RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func medianOf3RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // medianOf3RowsAVX512 is the squaresRoutine for the median of 3 × 3 samples.
 //
 //go:noescape
-func medianOf3RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func medianOf3RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // medianShifting3RowsAVX512 is the squaresRoutine for the median of 3 × 3 samples.
 //
 //go:noescape
-func medianShifting3RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func medianShifting3RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // medianOf3RowsUint16AVX2 is the squaresRoutine for the median of 3 × 3 samples.
 //
 //go:noescape
-func medianOf3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func medianOf3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // medianOf3RowsUint16AVX512 is the squaresRoutine for the median of 3 × 3 samples.
 //
 //go:noescape
-func medianOf3RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func medianOf3RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // medianShifting3RowsUint16AVX512 is the squaresRoutine for the median of 3 × 3 samples.
 //
 //go:noescape
-func medianShifting3RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func medianShifting3RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // medianOf3RowsInt16AVX2 is the squaresRoutine for the median of 3 × 3 samples.
 //
 //go:noescape
-func medianOf3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func medianOf3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // medianOf3RowsInt16AVX512 is the squaresRoutine for the median of 3 × 3 samples.
 //
 //go:noescape
-func medianOf3RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func medianOf3RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // medianShifting3RowsInt16AVX512 is the squaresRoutine for the median of 3 × 3 samples.
 //
 //go:noescape
-func medianShifting3RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func medianShifting3RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // medianOf3RowsFloat32AVX2 is the squaresRoutine for the median of 3 × 3 samples.
 //
 //go:noescape
-func medianOf3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func medianOf3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // medianOf3RowsFloat32AVX512 is the squaresRoutine for the median of 3 × 3 samples.
 //
 //go:noescape
-func medianOf3RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func medianOf3RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // medianShifting3RowsFloat32AVX512 is the squaresRoutine for the median of 3 × 3 samples.
 //
 //go:noescape
-func medianShifting3RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func medianShifting3RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // medianOf5RowsAVX2 is the squaresRoutine for the median of 5 × 5 samples.
 //
 //go:noescape
-func medianOf5RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func medianOf5RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // medianOf5RowsAVX512 is the squaresRoutine for the median of 5 × 5 samples.
 //
 //go:noescape
-func medianOf5RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func medianOf5RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // medianOf5RowsUint16AVX2 is the squaresRoutine for the median of 5 × 5 samples.
 //
 //go:noescape
-func medianOf5RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func medianOf5RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // medianOf5RowsUint16AVX512 is the squaresRoutine for the median of 5 × 5 samples.
 //
 //go:noescape
-func medianOf5RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func medianOf5RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // medianOf5RowsInt16AVX2 is the squaresRoutine for the median of 5 × 5 samples.
 //
 //go:noescape
-func medianOf5RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func medianOf5RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // medianOf5RowsInt16AVX512 is the squaresRoutine for the median of 5 × 5 samples.
 //
 //go:noescape
-func medianOf5RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func medianOf5RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // medianOf5RowsFloat32AVX2 is the squaresRoutine for the median of 5 × 5 samples.
 //
 //go:noescape
-func medianOf5RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func medianOf5RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // medianOf5RowsFloat32AVX512 is the squaresRoutine for the median of 5 × 5 samples.
 //
 //go:noescape
-func medianOf5RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func medianOf5RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // medianOf7RowsAVX2 is the squaresRoutine for the median of 7 × 7 samples.
 //
 //go:noescape
-func medianOf7RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func medianOf7RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // medianOf7RowsAVX512 is the squaresRoutine for the median of 7 × 7 samples.
 //
 //go:noescape
-func medianOf7RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func medianOf7RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // medianOf7RowsUint16AVX2 is the squaresRoutine for the median of 7 × 7 samples.
 //
 //go:noescape
-func medianOf7RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func medianOf7RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // medianOf7RowsUint16AVX512 is the squaresRoutine for the median of 7 × 7 samples.
 //
 //go:noescape
-func medianOf7RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func medianOf7RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // medianOf7RowsInt16AVX2 is the squaresRoutine for the median of 7 × 7 samples.
 //
 //go:noescape
-func medianOf7RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func medianOf7RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // medianOf7RowsInt16AVX512 is the squaresRoutine for the median of 7 × 7 samples.
 //
 //go:noescape
-func medianOf7RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func medianOf7RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // medianOf7RowsFloat32AVX2 is the squaresRoutine for the median of 7 × 7 samples.
 //
 //go:noescape
-func medianOf7RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func medianOf7RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // medianOf7RowsFloat32AVX512 is the squaresRoutine for the median of 7 × 7 samples.
 //
 //go:noescape
-func medianOf7RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func medianOf7RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // medianOfCubes3RowsAVX2 is the squaresRoutine for the median, in three interleaved planes, of 3 × 3 samples.
 //
 //go:noescape
-func medianOfCubes3RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func medianOfCubes3RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // medianOfCubes3RowsAVX512 is the squaresRoutine for the median, in three interleaved planes, of 3 × 3 samples.
 //
 //go:noescape
-func medianOfCubes3RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func medianOfCubes3RowsAVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // medianOfCubes3RowsUint16AVX2 is the squaresRoutine for the median, in three interleaved planes, of 3 × 3 samples.
 //
 //go:noescape
-func medianOfCubes3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func medianOfCubes3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // medianOfCubes3RowsUint16AVX512 is the squaresRoutine for the median, in three interleaved planes, of 3 × 3 samples.
 //
 //go:noescape
-func medianOfCubes3RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func medianOfCubes3RowsUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // medianOfCubes3RowsInt16AVX2 is the squaresRoutine for the median, in three interleaved planes, of 3 × 3 samples.
 //
 //go:noescape
-func medianOfCubes3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func medianOfCubes3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // medianOfCubes3RowsInt16AVX512 is the squaresRoutine for the median, in three interleaved planes, of 3 × 3 samples.
 //
 //go:noescape
-func medianOfCubes3RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func medianOfCubes3RowsInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // medianOfCubes3RowsFloat32AVX2 is the squaresRoutine for the median, in three interleaved planes, of 3 × 3 samples.
 //
 //go:noescape
-func medianOfCubes3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func medianOfCubes3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // medianOfCubes3RowsFloat32AVX512 is the squaresRoutine for the median, in three interleaved planes, of 3 × 3 samples.
 //
 //go:noescape
-func medianOfCubes3RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func medianOfCubes3RowsFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, n int)
 
 // slideColumnsAVX2 adds the samples plus to the histograms of n columns and removes minus.
 // The planes of the histograms are stride bytes apart.

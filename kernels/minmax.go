@@ -9,29 +9,29 @@ import (
 // extremeRoutines compute the minimum or the maximum of one type. For floats, −0 is less than 0, and a NaN
 // gives NaN.
 type extremeRoutines struct {
-	greatest               bool
-	portable               func(dst *byte, rows []*byte, n int, greatest bool)
-	avx2, avx512           func(dst *byte, rows **byte, count, n int)
-	squaresOf3, rectangles squaresRoutine // with AVX2 and AVX-512
+	greatest                         bool
+	portable                         func(dst *byte, rows []*byte, n int, greatest bool)
+	avx2, avx512                     func(dst *byte, rows **byte, count, n int)
+	rectanglesAVX2, rectanglesAVX512 rectanglesRoutine
 }
 
 // extremeTable has the routines by type, for the minimum and the maximum.
 var extremeTable = [...][2]extremeRoutines{
 	{
-		{erosion, extremeRowsWords, minRowsAVX2, minRowsAVX512, minOf3RowsAVX2, minOfRectanglesAVX512},
-		{dilation, extremeRowsWords, maxRowsAVX2, maxRowsAVX512, maxOf3RowsAVX2, maxOfRectanglesAVX512},
+		{erosion, extremeRowsWords, minRowsAVX2, minRowsAVX512, minOfRectanglesAVX2, minOfRectanglesAVX512},
+		{dilation, extremeRowsWords, maxRowsAVX2, maxRowsAVX512, maxOfRectanglesAVX2, maxOfRectanglesAVX512},
 	},
 	{
-		{erosion, extremeSamples[uint16], minRowsUint16AVX2, minRowsUint16AVX512, minOf3RowsUint16AVX2, minOfRectanglesUint16AVX512},
-		{dilation, extremeSamples[uint16], maxRowsUint16AVX2, maxRowsUint16AVX512, maxOf3RowsUint16AVX2, maxOfRectanglesUint16AVX512},
+		{erosion, extremeSamples[uint16], minRowsUint16AVX2, minRowsUint16AVX512, minOfRectanglesUint16AVX2, minOfRectanglesUint16AVX512},
+		{dilation, extremeSamples[uint16], maxRowsUint16AVX2, maxRowsUint16AVX512, maxOfRectanglesUint16AVX2, maxOfRectanglesUint16AVX512},
 	},
 	{
-		{erosion, extremeSamples[int16], minRowsInt16AVX2, minRowsInt16AVX512, minOf3RowsInt16AVX2, minOfRectanglesInt16AVX512},
-		{dilation, extremeSamples[int16], maxRowsInt16AVX2, maxRowsInt16AVX512, maxOf3RowsInt16AVX2, maxOfRectanglesInt16AVX512},
+		{erosion, extremeSamples[int16], minRowsInt16AVX2, minRowsInt16AVX512, minOfRectanglesInt16AVX2, minOfRectanglesInt16AVX512},
+		{dilation, extremeSamples[int16], maxRowsInt16AVX2, maxRowsInt16AVX512, maxOfRectanglesInt16AVX2, maxOfRectanglesInt16AVX512},
 	},
 	{
-		{erosion, extremeSamples[float32], minRowsFloat32AVX2, minRowsFloat32AVX512, minOf3RowsFloat32AVX2, minOfRectanglesFloat32AVX512},
-		{dilation, extremeSamples[float32], maxRowsFloat32AVX2, maxRowsFloat32AVX512, maxOf3RowsFloat32AVX2, maxOfRectanglesFloat32AVX512},
+		{erosion, extremeSamples[float32], minRowsFloat32AVX2, minRowsFloat32AVX512, minOfRectanglesFloat32AVX2, minOfRectanglesFloat32AVX512},
+		{dilation, extremeSamples[float32], maxRowsFloat32AVX2, maxRowsFloat32AVX512, maxOfRectanglesFloat32AVX2, maxOfRectanglesFloat32AVX512},
 	},
 }
 
@@ -126,23 +126,18 @@ type extremes struct {
 	lines    [][]byte
 	prefixes [2][]byte
 	rows     []*byte
-	// squares computes small windows in a single step, away from the picture's edges. It is nil if
-	// there is no such routine.
-	squares *smallSquares
 }
 
 const (
 	extremeBlock = 32   // rows at a time
 	extremeStrip = 3072 // bytes of a row at a time, unless pixels are large
-	smallWindow  = 15   // for larger windows, two passes are faster than one
 	fewRows      = 7    // for windows with up to this many rows, each row is read separately
 )
 
-// newExtremes returns an extremes for up to the given number of bytes of a row at a time.
-func newExtremes(r rectangle, routines *extremeRoutines, in Shape, bytes int) *extremes {
+func newExtremes(r rectangle, routines *extremeRoutines, in Shape) *extremes {
 	pixels := min(r.width/2, in.Width-1)
 	e := &extremes{rectangle: r, routines: routines, in: in, reach: r.side(in), passes: windowPasses(2*pixels+1, in.Channels)}
-	padded := min(bytes, in.RowBytes()) + 2*e.reach
+	padded := min(r.strip(in, extremeStrip), in.RowBytes()) + 2*e.reach
 	lines := extremeBlock
 	if r.height <= fewRows {
 		lines = 1
@@ -152,21 +147,7 @@ func newExtremes(r rectangle, routines *extremeRoutines, in Shape, bytes int) *e
 	}
 	e.prefixes = [2][]byte{aligned(padded), aligned(padded)}
 	e.rows = make([]*byte, max(r.height, fewRows))
-	if f := routines.ofSquares(r, in.Channels); f != nil && in.RowBytes() > shortRow {
-		e.squares = newSmallSquares(f, r, 1, in.Channels)
-	}
 	return e
-}
-
-// ofSquares returns the routine for small windows of pixels with the given number of bytes, or nil.
-func (r *extremeRoutines) ofSquares(window rectangle, channels int) squaresRoutine {
-	switch {
-	case path >= isaAVX512 && window.height > 1 && max(window.width, window.height) <= smallWindow && window.width/2*channels <= squareBlock:
-		return r.rectangles
-	case path >= isaAVX2 && window == rectangle{3, 3}:
-		return r.squaresOf3
-	}
-	return nil
 }
 
 // windowPasses returns the passes that build windows of size pixels from single pixels.
@@ -188,36 +169,32 @@ func windowPasses(size, channels int) (passes [][]int) {
 	return passes
 }
 
-// apply computes the bytes lo to hi of consecutive rows. Byte x is at index x−dstFirst in the
-// rows of dst, and at x−srcFirst in those of src. src starts height/2 rows above dst and ends as
-// many rows below. It has a squareMargin on each side of these bytes.
-func (e *extremes) apply(dst [][]byte, dstFirst int, src [][]byte, srcFirst, lo, hi int) {
-	inside := Rows{}
-	if e.squares != nil {
-		inside = e.squares.inside(lo, hi, e.in.RowBytes())
+// Apply implements Applier. Blocks with little work are small, because memory is fastest if reads
+// and writes alternate frequently.
+func (e *extremes) Apply(dst, src [][]byte, _ Rows) {
+	n := e.in.RowBytes()
+	block, strip := extremeBlock, e.strip(e.in, extremeStrip)
+	if e.height <= fewRows {
+		block, strip = 2, e.strip(e.in, 768)
 	}
-	if inside.Len() == 0 {
-		e.inTwoPasses(dst, dstFirst, src, srcFirst, lo, hi)
-		return
+	for y := 0; y < len(dst); y += block {
+		count := min(block, len(dst)-y)
+		for lo := 0; lo < n; lo += strip {
+			e.apply(dst[y:y+count], src[y:y+count+e.height-1], lo, min(lo+strip, n))
+		}
 	}
-	e.squares.apply(dst, inside.Lo-dstFirst, src, inside.Lo-srcFirst, inside.Len())
-	e.inTwoPasses(dst, dstFirst, src, srcFirst, lo, inside.Lo)
-	e.inTwoPasses(dst, dstFirst, src, srcFirst, inside.Hi, hi)
 }
 
-// inTwoPasses does what apply does, first along columns and then along rows.
-func (e *extremes) inTwoPasses(dst [][]byte, dstFirst int, src [][]byte, srcFirst, lo, hi int) {
-	if lo >= hi {
-		return
-	}
-	from, to := max(0, lo-e.reach), min(e.in.RowBytes(), hi+e.reach)
-	first, n := from-srcFirst, to-from
-	start := e.reach - (lo - from) // index of the first sample in a line
+// apply computes the bytes lo to hi of consecutive rows, first along columns and then along rows.
+func (e *extremes) apply(dst, src [][]byte, lo, hi int) {
+	first := max(0, lo-e.reach)
+	n := min(e.in.RowBytes(), hi+e.reach) - first
+	start := e.reach - (lo - first) // index of the first sample in a line
 	if e.height <= fewRows {
 		for y, out := range dst {
 			line := e.lines[0]
 			e.extreme(line[start:start+n], src[y:y+e.height], first)
-			e.along(out[lo-dstFirst:hi-dstFirst], line, start, n)
+			e.along(out[lo:hi], line, start, n)
 		}
 		return
 	}
@@ -226,7 +203,7 @@ func (e *extremes) inTwoPasses(dst [][]byte, dstFirst int, src [][]byte, srcFirs
 		count := min(block, len(dst)-y)
 		e.down(src[y:y+count+e.height-1], first, start, n)
 		for i, out := range dst[y : y+count] {
-			e.along(out[lo-dstFirst:hi-dstFirst], e.lines[i], start, n)
+			e.along(out[lo:hi], e.lines[i], start, n)
 		}
 	}
 }

@@ -15,15 +15,15 @@ func minRowsAVX2(dst *byte, rows **byte, count int, n int)
 //go:noescape
 func minRowsAVX512(dst *byte, rows **byte, count int, n int)
 
-// minOf3RowsAVX2 is the squaresRoutine for the minimum of 3 × 3 samples.
+// minOfRectanglesAVX2 is the rectanglesRoutine for the minimum.
 //
 //go:noescape
-func minOf3RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func minOfRectanglesAVX2(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool)
 
-// minOfRectanglesAVX512 is the squaresRoutine for the minimum of at least three rows.
+// minOfRectanglesAVX512 is the rectanglesRoutine for the minimum.
 //
 //go:noescape
-func minOfRectanglesAVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func minOfRectanglesAVX512(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool)
 
 // maxRowsAVX2 computes the maximum over count rows for each of n ≥ 32 bytes.
 // dst may be the first row, but must not overlap the others.
@@ -36,25 +36,27 @@ func maxRowsAVX2(dst *byte, rows **byte, count int, n int)
 //go:noescape
 func maxRowsAVX512(dst *byte, rows **byte, count int, n int)
 
-// maxOf3RowsAVX2 is the squaresRoutine for the maximum of 3 × 3 samples.
+// maxOfRectanglesAVX2 is the rectanglesRoutine for the maximum.
 //
 //go:noescape
-func maxOf3RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func maxOfRectanglesAVX2(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool)
 
-// maxOfRectanglesAVX512 is the squaresRoutine for the maximum of at least three rows.
+// maxOfRectanglesAVX512 is the rectanglesRoutine for the maximum.
 //
 //go:noescape
-func maxOfRectanglesAVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func maxOfRectanglesAVX512(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool)
 
 // subtractRowsAVX2 computes a − b for n bytes, limited to the type's range. n is at least 32.
+// To write past the cache, dst must be whole cache lines.
 //
 //go:noescape
-func subtractRowsAVX2(dst *byte, a *byte, b *byte, n int)
+func subtractRowsAVX2(dst *byte, a *byte, b *byte, n int, uncached bool)
 
 // subtractRowsAVX512 computes a − b for n bytes, limited to the type's range.
+// To write past the cache, dst must be whole cache lines.
 //
 //go:noescape
-func subtractRowsAVX512(dst *byte, a *byte, b *byte, n int)
+func subtractRowsAVX512(dst *byte, a *byte, b *byte, n int, uncached bool)
 
 // minRowsUint16AVX2 computes the minimum over count rows for each of n ≥ 32 bytes.
 // dst may be the first row, but must not overlap the others.
@@ -67,15 +69,15 @@ func minRowsUint16AVX2(dst *byte, rows **byte, count int, n int)
 //go:noescape
 func minRowsUint16AVX512(dst *byte, rows **byte, count int, n int)
 
-// minOf3RowsUint16AVX2 is the squaresRoutine for the minimum of 3 × 3 samples.
+// minOfRectanglesUint16AVX2 is the rectanglesRoutine for the minimum.
 //
 //go:noescape
-func minOf3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func minOfRectanglesUint16AVX2(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool)
 
-// minOfRectanglesUint16AVX512 is the squaresRoutine for the minimum of at least three rows.
+// minOfRectanglesUint16AVX512 is the rectanglesRoutine for the minimum.
 //
 //go:noescape
-func minOfRectanglesUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func minOfRectanglesUint16AVX512(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool)
 
 // maxRowsUint16AVX2 computes the maximum over count rows for each of n ≥ 32 bytes.
 // dst may be the first row, but must not overlap the others.
@@ -88,25 +90,27 @@ func maxRowsUint16AVX2(dst *byte, rows **byte, count int, n int)
 //go:noescape
 func maxRowsUint16AVX512(dst *byte, rows **byte, count int, n int)
 
-// maxOf3RowsUint16AVX2 is the squaresRoutine for the maximum of 3 × 3 samples.
+// maxOfRectanglesUint16AVX2 is the rectanglesRoutine for the maximum.
 //
 //go:noescape
-func maxOf3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func maxOfRectanglesUint16AVX2(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool)
 
-// maxOfRectanglesUint16AVX512 is the squaresRoutine for the maximum of at least three rows.
+// maxOfRectanglesUint16AVX512 is the rectanglesRoutine for the maximum.
 //
 //go:noescape
-func maxOfRectanglesUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func maxOfRectanglesUint16AVX512(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool)
 
 // subtractRowsUint16AVX2 computes a − b for n bytes, limited to the type's range. n is at least 32.
+// To write past the cache, dst must be whole cache lines.
 //
 //go:noescape
-func subtractRowsUint16AVX2(dst *byte, a *byte, b *byte, n int)
+func subtractRowsUint16AVX2(dst *byte, a *byte, b *byte, n int, uncached bool)
 
 // subtractRowsUint16AVX512 computes a − b for n bytes, limited to the type's range.
+// To write past the cache, dst must be whole cache lines.
 //
 //go:noescape
-func subtractRowsUint16AVX512(dst *byte, a *byte, b *byte, n int)
+func subtractRowsUint16AVX512(dst *byte, a *byte, b *byte, n int, uncached bool)
 
 // minRowsInt16AVX2 computes the minimum over count rows for each of n ≥ 32 bytes.
 // dst may be the first row, but must not overlap the others.
@@ -119,15 +123,15 @@ func minRowsInt16AVX2(dst *byte, rows **byte, count int, n int)
 //go:noescape
 func minRowsInt16AVX512(dst *byte, rows **byte, count int, n int)
 
-// minOf3RowsInt16AVX2 is the squaresRoutine for the minimum of 3 × 3 samples.
+// minOfRectanglesInt16AVX2 is the rectanglesRoutine for the minimum.
 //
 //go:noescape
-func minOf3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func minOfRectanglesInt16AVX2(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool)
 
-// minOfRectanglesInt16AVX512 is the squaresRoutine for the minimum of at least three rows.
+// minOfRectanglesInt16AVX512 is the rectanglesRoutine for the minimum.
 //
 //go:noescape
-func minOfRectanglesInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func minOfRectanglesInt16AVX512(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool)
 
 // maxRowsInt16AVX2 computes the maximum over count rows for each of n ≥ 32 bytes.
 // dst may be the first row, but must not overlap the others.
@@ -140,25 +144,27 @@ func maxRowsInt16AVX2(dst *byte, rows **byte, count int, n int)
 //go:noescape
 func maxRowsInt16AVX512(dst *byte, rows **byte, count int, n int)
 
-// maxOf3RowsInt16AVX2 is the squaresRoutine for the maximum of 3 × 3 samples.
+// maxOfRectanglesInt16AVX2 is the rectanglesRoutine for the maximum.
 //
 //go:noescape
-func maxOf3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func maxOfRectanglesInt16AVX2(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool)
 
-// maxOfRectanglesInt16AVX512 is the squaresRoutine for the maximum of at least three rows.
+// maxOfRectanglesInt16AVX512 is the rectanglesRoutine for the maximum.
 //
 //go:noescape
-func maxOfRectanglesInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func maxOfRectanglesInt16AVX512(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool)
 
 // subtractRowsInt16AVX2 computes a − b for n bytes, limited to the type's range. n is at least 32.
+// To write past the cache, dst must be whole cache lines.
 //
 //go:noescape
-func subtractRowsInt16AVX2(dst *byte, a *byte, b *byte, n int)
+func subtractRowsInt16AVX2(dst *byte, a *byte, b *byte, n int, uncached bool)
 
 // subtractRowsInt16AVX512 computes a − b for n bytes, limited to the type's range.
+// To write past the cache, dst must be whole cache lines.
 //
 //go:noescape
-func subtractRowsInt16AVX512(dst *byte, a *byte, b *byte, n int)
+func subtractRowsInt16AVX512(dst *byte, a *byte, b *byte, n int, uncached bool)
 
 // minRowsFloat32AVX2 computes the minimum over count rows for each of n ≥ 32 bytes.
 // dst may be the first row, but must not overlap the others.
@@ -171,15 +177,15 @@ func minRowsFloat32AVX2(dst *byte, rows **byte, count int, n int)
 //go:noescape
 func minRowsFloat32AVX512(dst *byte, rows **byte, count int, n int)
 
-// minOf3RowsFloat32AVX2 is the squaresRoutine for the minimum of 3 × 3 samples.
+// minOfRectanglesFloat32AVX2 is the rectanglesRoutine for the minimum.
 //
 //go:noescape
-func minOf3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func minOfRectanglesFloat32AVX2(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool)
 
-// minOfRectanglesFloat32AVX512 is the squaresRoutine for the minimum of at least three rows.
+// minOfRectanglesFloat32AVX512 is the rectanglesRoutine for the minimum.
 //
 //go:noescape
-func minOfRectanglesFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func minOfRectanglesFloat32AVX512(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool)
 
 // maxRowsFloat32AVX2 computes the maximum over count rows for each of n ≥ 32 bytes.
 // dst may be the first row, but must not overlap the others.
@@ -192,22 +198,24 @@ func maxRowsFloat32AVX2(dst *byte, rows **byte, count int, n int)
 //go:noescape
 func maxRowsFloat32AVX512(dst *byte, rows **byte, count int, n int)
 
-// maxOf3RowsFloat32AVX2 is the squaresRoutine for the maximum of 3 × 3 samples.
+// maxOfRectanglesFloat32AVX2 is the rectanglesRoutine for the maximum.
 //
 //go:noescape
-func maxOf3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func maxOfRectanglesFloat32AVX2(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool)
 
-// maxOfRectanglesFloat32AVX512 is the squaresRoutine for the maximum of at least three rows.
+// maxOfRectanglesFloat32AVX512 is the rectanglesRoutine for the maximum.
 //
 //go:noescape
-func maxOfRectanglesFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+func maxOfRectanglesFloat32AVX512(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool)
 
 // subtractRowsFloat32AVX2 computes a − b for n bytes, limited to the type's range. n is at least 32.
+// To write past the cache, dst must be whole cache lines.
 //
 //go:noescape
-func subtractRowsFloat32AVX2(dst *byte, a *byte, b *byte, n int)
+func subtractRowsFloat32AVX2(dst *byte, a *byte, b *byte, n int, uncached bool)
 
 // subtractRowsFloat32AVX512 computes a − b for n bytes, limited to the type's range.
+// To write past the cache, dst must be whole cache lines.
 //
 //go:noescape
-func subtractRowsFloat32AVX512(dst *byte, a *byte, b *byte, n int)
+func subtractRowsFloat32AVX512(dst *byte, a *byte, b *byte, n int, uncached bool)

@@ -187,421 +187,559 @@ done:
 	VZEROUPPER
 	RET
 
-// func minOf3RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+// func minOfRectanglesAVX2(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool)
 // Requires: AVX, AVX2, MMX+
-TEXT ·minOf3RowsAVX2(SB), NOSPLIT, $0-56
-	MOVQ   dst+0(FP), AX
-	MOVQ   rows+8(FP), CX
-	MOVQ   n+48(FP), BX
-	MOVQ   spill+16(FP), DX
-	MOVQ   channels+24(FP), DX
-	IMUL3Q $0x00000001, DX, SI
-	NEGQ   SI
-	IMUL3Q $0x00000000, DX, DI
-	IMUL3Q $0x00000001, DX, R8
+TEXT ·minOfRectanglesAVX2(SB), NOSPLIT, $0-65
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ plan+24(FP), BX
+	MOVQ rings+16(FP), SI
+	MOVQ height+32(FP), DI
+	XORQ R9, R9
+	MOVQ R9, R8
 
 block:
+	MOVQ       R8, R10
+	SUBQ       (BX), R10
+	MOVQ       from+40(FP), DX
+	CMPQ       R10, DX
+	JLT        outside
+	MOVQ       to+48(FP), DX
+	CMPQ       R10, DX
+	JGE        outside
+	MOVQ       -8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
 	MOVQ       16(CX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       (AX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       24(CX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       8(AX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       32(CX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       16(AX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       40(CX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       24(AX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       24(CX), DX
-	VMOVDQU    (DX)(SI*1), Y0
-	VMOVDQU    (DX)(DI*1), Y1
-	VPMINUB    Y1, Y0, Y2
-	VMOVDQU    (DX)(R8*1), Y3
-	VPMINUB    Y2, Y3, Y4
-	MOVQ       32(CX), DX
-	VMOVDQU    (DX)(SI*1), Y5
-	VMOVDQU    (DX)(DI*1), Y6
-	VPMINUB    Y6, Y5, Y7
-	VMOVDQU    (DX)(R8*1), Y8
-	VPMINUB    Y7, Y8, Y9
-	VPMINUB    Y9, Y4, Y10
-	MOVQ       40(CX), DX
-	VMOVDQU    (DX)(SI*1), Y11
-	VMOVDQU    (DX)(DI*1), Y12
-	VPMINUB    Y12, Y11, Y13
-	VMOVDQU    (DX)(R8*1), Y14
-	VPMINUB    Y13, Y14, Y15
-	VPMINUB    Y15, Y10, Y0
-	MOVQ       16(CX), DX
-	VMOVDQU    (DX)(SI*1), Y1
-	VMOVDQU    (DX)(DI*1), Y3
-	VPMINUB    Y3, Y1, Y2
-	VMOVDQU    (DX)(R8*1), Y5
-	VPMINUB    Y2, Y5, Y6
-	VPMINUB    Y6, Y10, Y8
+	VMOVDQU    (DX)(R10*1), Y0
+	VMOVDQU    32(DX)(R10*1), Y1
 	MOVQ       8(CX), DX
-	VMOVDQU    (DX)(SI*1), Y7
-	VMOVDQU    (DX)(DI*1), Y9
-	VPMINUB    Y9, Y7, Y11
-	VMOVDQU    (DX)(R8*1), Y12
-	VPMINUB    Y11, Y12, Y14
-	VPMINUB    Y14, Y6, Y13
-	VPMINUB    Y13, Y4, Y15
+	VMOVDQU    (DX)(R10*1), Y2
+	VMOVDQU    32(DX)(R10*1), Y3
+	VPMINUB    Y0, Y2, Y2
+	VPMINUB    Y1, Y3, Y3
+	MOVQ       (CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    (DX)(R10*1), Y4
+	VMOVDQU    32(DX)(R10*1), Y5
+	MOVQ       8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    (DX)(R10*1), Y6
+	VMOVDQU    32(DX)(R10*1), Y7
+	VPMINUB    Y4, Y6, Y6
+	VPMINUB    Y5, Y7, Y7
+	MOVQ       $+3, R11
+	JMP        sharedTest
+
+shared:
+	MOVQ    (CX)(R11*8), DX
+	VMOVDQU (DX)(R10*1), Y8
+	VMOVDQU 32(DX)(R10*1), Y9
+	MOVQ    8(CX)(R11*8), DX
+	VMOVDQU (DX)(R10*1), Y10
+	VMOVDQU 32(DX)(R10*1), Y11
+	VPMINUB Y10, Y8, Y8
+	VPMINUB Y11, Y9, Y9
+	VPMINUB Y8, Y2, Y2
+	VPMINUB Y9, Y3, Y3
+	VPMINUB Y8, Y6, Y6
+	VPMINUB Y9, Y7, Y7
+	ADDQ    $0x02, R11
+
+sharedTest:
+	CMPQ       R11, DI
+	JLT        shared
 	MOVQ       (CX), DX
-	VMOVDQU    (DX)(SI*1), Y1
-	VMOVDQU    (DX)(DI*1), Y3
-	VPMINUB    Y3, Y1, Y5
-	VMOVDQU    (DX)(R8*1), Y2
-	VPMINUB    Y5, Y2, Y10
-	VPMINUB    Y10, Y13, Y7
+	VMOVDQU    (DX)(R10*1), Y8
+	VMOVDQU    32(DX)(R10*1), Y9
+	VPMINUB    Y2, Y8, Y8
+	VPMINUB    Y3, Y9, Y9
+	VPMINUB    Y2, Y4, Y4
+	VPMINUB    Y3, Y5, Y5
+	VPMINUB    Y6, Y0, Y0
+	VPMINUB    Y7, Y1, Y1
+	MOVQ       16(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    (DX)(R10*1), Y2
+	VMOVDQU    32(DX)(R10*1), Y3
+	VPMINUB    Y6, Y2, Y2
+	VPMINUB    Y7, Y3, Y3
+	MOVQ       R8, DX
+	ANDQ       $0x000003ff, DX
+	VMOVDQU    Y8, (SI)(DX*1)
+	VMOVDQU    Y9, 32(SI)(DX*1)
+	VMOVDQU    Y4, 1600(SI)(DX*1)
+	VMOVDQU    Y5, 1632(SI)(DX*1)
+	VMOVDQU    Y0, 3200(SI)(DX*1)
+	VMOVDQU    Y1, 3232(SI)(DX*1)
+	VMOVDQU    Y2, 4800(SI)(DX*1)
+	VMOVDQU    Y3, 4832(SI)(DX*1)
+	MOVQ       DX, R10
+	SHRQ       $0x01, R10
+	CMPQ       R10, (BX)
+	JGE        columnsKept
+	VMOVDQU    Y8, 1024(SI)(DX*1)
+	VMOVDQU    Y9, 1056(SI)(DX*1)
+	VMOVDQU    Y4, 2624(SI)(DX*1)
+	VMOVDQU    Y5, 2656(SI)(DX*1)
+	VMOVDQU    Y0, 4224(SI)(DX*1)
+	VMOVDQU    Y1, 4256(SI)(DX*1)
+	VMOVDQU    Y2, 5824(SI)(DX*1)
+	VMOVDQU    Y3, 5856(SI)(DX*1)
+
+columnsKept:
+along:
+	MOVQ    SI, DX
+	MOVQ    R8, R10
+	CMPQ    24(BX), $0x00
+	JEQ     far
+	SUBQ    32(BX), R10
+	ADDQ    $0x00001900, DX
+	MOVQ    R10, R11
+	ANDQ    $0x000003ff, R11
+	ADDQ    SI, R11
+	MOVQ    R11, R12
+	ADDQ    24(BX), R12
+	VMOVDQU (R12), Y0
+	VMOVDQU 32(R12), Y1
+	VMOVDQU 1600(R12), Y2
+	VMOVDQU 1632(R12), Y3
+	VMOVDQU 3200(R12), Y4
+	VMOVDQU 3232(R12), Y5
+	VMOVDQU 4800(R12), Y6
+	VMOVDQU 4832(R12), Y7
+
+nearColumn:
+	VPMINUB (R11), Y0, Y0
+	VPMINUB 32(R11), Y1, Y1
+	VPMINUB 1600(R11), Y2, Y2
+	VPMINUB 1632(R11), Y3, Y3
+	VPMINUB 3200(R11), Y4, Y4
+	VPMINUB 3232(R11), Y5, Y5
+	VPMINUB 4800(R11), Y6, Y6
+	VPMINUB 4832(R11), Y7, Y7
+	ADDQ    16(BX), R11
+	CMPQ    R11, R12
+	JCS     nearColumn
+	MOVQ    R10, R11
+	ANDQ    $0x000003ff, R11
+	VMOVDQU Y0, (DX)(R11*1)
+	VMOVDQU Y1, 32(DX)(R11*1)
+	VMOVDQU Y2, 1600(DX)(R11*1)
+	VMOVDQU Y3, 1632(DX)(R11*1)
+	VMOVDQU Y4, 3200(DX)(R11*1)
+	VMOVDQU Y5, 3232(DX)(R11*1)
+	VMOVDQU Y6, 4800(DX)(R11*1)
+	VMOVDQU Y7, 4832(DX)(R11*1)
+	MOVQ    R11, R12
+	SHRQ    $0x01, R12
+	CMPQ    R12, (BX)
+	JGE     nearKept
+	VMOVDQU Y0, 1024(DX)(R11*1)
+	VMOVDQU Y1, 1056(DX)(R11*1)
+	VMOVDQU Y2, 2624(DX)(R11*1)
+	VMOVDQU Y3, 2656(DX)(R11*1)
+	VMOVDQU Y4, 4224(DX)(R11*1)
+	VMOVDQU Y5, 4256(DX)(R11*1)
+	VMOVDQU Y6, 5824(DX)(R11*1)
+	VMOVDQU Y7, 5856(DX)(R11*1)
+
+nearKept:
+far:
+	ADDQ    $0x00000040, R8
+	SUBQ    56(BX), R10
+	CMPQ    R10, R9
+	JLT     block
+	ADDQ    8(BX), DX
+	MOVQ    R10, R11
+	ANDQ    $0x000003ff, R11
+	ADDQ    DX, R11
+	MOVQ    R11, DX
+	ADDQ    48(BX), DX
+	VMOVDQU (DX), Y0
+	VMOVDQU 32(DX), Y1
+	VMOVDQU 1600(DX), Y2
+	VMOVDQU 1632(DX), Y3
+	VMOVDQU 3200(DX), Y4
+	VMOVDQU 3232(DX), Y5
+	VMOVDQU 4800(DX), Y6
+	VMOVDQU 4832(DX), Y7
+
+farColumn:
+	VPMINUB  (R11), Y0, Y0
+	VPMINUB  32(R11), Y1, Y1
+	VPMINUB  1600(R11), Y2, Y2
+	VPMINUB  1632(R11), Y3, Y3
+	VPMINUB  3200(R11), Y4, Y4
+	VPMINUB  3232(R11), Y5, Y5
+	VPMINUB  4800(R11), Y6, Y6
+	VPMINUB  4832(R11), Y7, Y7
+	ADDQ     40(BX), R11
+	CMPQ     R11, DX
+	JCS      farColumn
+	CMPB     uncached+64(FP), $0x00
+	JEQ      writeCached
+	MOVQ     24(AX), DX
+	VMOVNTDQ Y6, (DX)(R10*1)
+	VMOVNTDQ Y7, 32(DX)(R10*1)
+	MOVQ     16(AX), DX
+	VMOVNTDQ Y4, (DX)(R10*1)
+	VMOVNTDQ Y5, 32(DX)(R10*1)
+	MOVQ     8(AX), DX
+	VMOVNTDQ Y2, (DX)(R10*1)
+	VMOVNTDQ Y3, 32(DX)(R10*1)
+	MOVQ     (AX), DX
+	VMOVNTDQ Y0, (DX)(R10*1)
+	VMOVNTDQ Y1, 32(DX)(R10*1)
+	JMP      writeStored
+
+writeCached:
 	MOVQ       24(AX), DX
-	VMOVDQU    Y0, (DX)(DI*1)
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y6, (DX)(R10*1)
+	VMOVDQU    Y7, 32(DX)(R10*1)
 	MOVQ       16(AX), DX
-	VMOVDQU    Y8, (DX)(DI*1)
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y4, (DX)(R10*1)
+	VMOVDQU    Y5, 32(DX)(R10*1)
 	MOVQ       8(AX), DX
-	VMOVDQU    Y15, (DX)(DI*1)
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y2, (DX)(R10*1)
+	VMOVDQU    Y3, 32(DX)(R10*1)
 	MOVQ       (AX), DX
-	VMOVDQU    Y7, (DX)(DI*1)
-	ADDQ       $0x00000020, DI
-	ADDQ       $0x00000020, R8
-	ADDQ       $0x00000020, SI
-	CMPQ       DI, BX
-	JLT        block
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y0, (DX)(R10*1)
+	VMOVDQU    Y1, 32(DX)(R10*1)
+
+writeStored:
+	ADDQ $0x00000040, R10
+	MOVQ n+56(FP), DX
+	CMPQ R10, DX
+	JLT  block
 	VZEROUPPER
 	RET
 
-// func minOfRectanglesAVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
-TEXT ·minOfRectanglesAVX512(SB), NOSPLIT, $0-56
-	MOVQ         dst+0(FP), AX
-	MOVQ         rows+8(FP), CX
-	MOVQ         n+48(FP), BX
-	MOVQ         height+40(FP), SI
-	MOVQ         width+32(FP), DI
-	SHRQ         $0x01, DI
-	XORQ         R8, R8
-	MOVQ         channels+24(FP), DX
-	VMOVD        DX, X0
-	VPBROADCASTB X0, Z0
-	VMOVDQU64    shiftIndexes<>+0(SB), Z1
-	VMOVDQU64    shiftIndexes<>+64(SB), Z2
-	MOVQ         16(CX), DX
-	VMOVDQU64    -64(DX)(R8*1), Z3
-	MOVQ         (CX)(SI*8), DX
-	VMOVDQU64    -64(DX)(R8*1), Z4
-	MOVQ         8(CX), DX
-	VMOVDQU64    -64(DX)(R8*1), Z5
-	VPMINUB      Z5, Z3, Z5
-	MOVQ         8(CX)(SI*8), DX
-	VMOVDQU64    -64(DX)(R8*1), Z6
-	VPMINUB      Z4, Z6, Z6
-	MOVQ         $+3, R9
-	JMP          beforeTest
+outside:
+	VMOVDQU neutral4294967295AVX2<>+0(SB), Y0
+	VMOVDQU neutral4294967295AVX2<>+0(SB), Y1
+	MOVQ    R8, DX
+	ANDQ    $0x000003ff, DX
+	VMOVDQU Y0, (SI)(DX*1)
+	VMOVDQU Y1, 32(SI)(DX*1)
+	VMOVDQU Y0, 1600(SI)(DX*1)
+	VMOVDQU Y1, 1632(SI)(DX*1)
+	VMOVDQU Y0, 3200(SI)(DX*1)
+	VMOVDQU Y1, 3232(SI)(DX*1)
+	VMOVDQU Y0, 4800(SI)(DX*1)
+	VMOVDQU Y1, 4832(SI)(DX*1)
+	MOVQ    DX, R10
+	SHRQ    $0x01, R10
+	CMPQ    R10, (BX)
+	JGE     neutralKept
+	VMOVDQU Y0, 1024(SI)(DX*1)
+	VMOVDQU Y1, 1056(SI)(DX*1)
+	VMOVDQU Y0, 2624(SI)(DX*1)
+	VMOVDQU Y1, 2656(SI)(DX*1)
+	VMOVDQU Y0, 4224(SI)(DX*1)
+	VMOVDQU Y1, 4256(SI)(DX*1)
+	VMOVDQU Y0, 5824(SI)(DX*1)
+	VMOVDQU Y1, 5856(SI)(DX*1)
 
-before:
-	MOVQ      (CX)(R9*8), DX
-	VMOVDQU64 -64(DX)(R8*1), Z7
-	MOVQ      8(CX)(R9*8), DX
-	VMOVDQU64 -64(DX)(R8*1), Z8
-	VPMINUB   Z7, Z8, Z7
-	VPMINUB   Z7, Z5, Z5
-	VPMINUB   Z7, Z6, Z6
-	ADDQ      $0x02, R9
+neutralKept:
+	JMP along
 
-beforeTest:
-	CMPQ      R9, SI
-	JLT       before
-	MOVQ      (CX), DX
-	VMOVDQU64 -64(DX)(R8*1), Z7
-	VPMINUB   Z5, Z7, Z7
-	VPMINUB   Z5, Z4, Z4
-	VPMINUB   Z6, Z3, Z3
-	MOVQ      16(CX)(SI*8), DX
-	VMOVDQU64 -64(DX)(R8*1), Z5
-	VPMINUB   Z6, Z5, Z5
-	MOVQ      16(CX), DX
-	VMOVDQU64 (DX)(R8*1), Z6
-	MOVQ      (CX)(SI*8), DX
-	VMOVDQU64 (DX)(R8*1), Z8
-	MOVQ      8(CX), DX
-	VMOVDQU64 (DX)(R8*1), Z9
-	VPMINUB   Z9, Z6, Z9
-	MOVQ      8(CX)(SI*8), DX
-	VMOVDQU64 (DX)(R8*1), Z10
-	VPMINUB   Z8, Z10, Z10
-	MOVQ      $+3, R9
-	JMP       hereTest
+DATA neutral4294967295AVX2<>+0(SB)/1, $0xff
+DATA neutral4294967295AVX2<>+1(SB)/1, $0xff
+DATA neutral4294967295AVX2<>+2(SB)/1, $0xff
+DATA neutral4294967295AVX2<>+3(SB)/1, $0xff
+DATA neutral4294967295AVX2<>+4(SB)/1, $0xff
+DATA neutral4294967295AVX2<>+5(SB)/1, $0xff
+DATA neutral4294967295AVX2<>+6(SB)/1, $0xff
+DATA neutral4294967295AVX2<>+7(SB)/1, $0xff
+DATA neutral4294967295AVX2<>+8(SB)/1, $0xff
+DATA neutral4294967295AVX2<>+9(SB)/1, $0xff
+DATA neutral4294967295AVX2<>+10(SB)/1, $0xff
+DATA neutral4294967295AVX2<>+11(SB)/1, $0xff
+DATA neutral4294967295AVX2<>+12(SB)/1, $0xff
+DATA neutral4294967295AVX2<>+13(SB)/1, $0xff
+DATA neutral4294967295AVX2<>+14(SB)/1, $0xff
+DATA neutral4294967295AVX2<>+15(SB)/1, $0xff
+DATA neutral4294967295AVX2<>+16(SB)/1, $0xff
+DATA neutral4294967295AVX2<>+17(SB)/1, $0xff
+DATA neutral4294967295AVX2<>+18(SB)/1, $0xff
+DATA neutral4294967295AVX2<>+19(SB)/1, $0xff
+DATA neutral4294967295AVX2<>+20(SB)/1, $0xff
+DATA neutral4294967295AVX2<>+21(SB)/1, $0xff
+DATA neutral4294967295AVX2<>+22(SB)/1, $0xff
+DATA neutral4294967295AVX2<>+23(SB)/1, $0xff
+DATA neutral4294967295AVX2<>+24(SB)/1, $0xff
+DATA neutral4294967295AVX2<>+25(SB)/1, $0xff
+DATA neutral4294967295AVX2<>+26(SB)/1, $0xff
+DATA neutral4294967295AVX2<>+27(SB)/1, $0xff
+DATA neutral4294967295AVX2<>+28(SB)/1, $0xff
+DATA neutral4294967295AVX2<>+29(SB)/1, $0xff
+DATA neutral4294967295AVX2<>+30(SB)/1, $0xff
+DATA neutral4294967295AVX2<>+31(SB)/1, $0xff
+GLOBL neutral4294967295AVX2<>(SB), RODATA|NOPTR, $32
 
-here:
-	MOVQ      (CX)(R9*8), DX
-	VMOVDQU64 (DX)(R8*1), Z11
-	MOVQ      8(CX)(R9*8), DX
-	VMOVDQU64 (DX)(R8*1), Z12
-	VPMINUB   Z11, Z12, Z11
-	VPMINUB   Z11, Z9, Z9
-	VPMINUB   Z11, Z10, Z10
-	ADDQ      $0x02, R9
-
-hereTest:
-	CMPQ      R9, SI
-	JLT       here
-	MOVQ      (CX), DX
-	VMOVDQU64 (DX)(R8*1), Z11
-	VPMINUB   Z9, Z11, Z11
-	VPMINUB   Z9, Z8, Z8
-	VPMINUB   Z10, Z6, Z6
-	MOVQ      16(CX)(SI*8), DX
-	VMOVDQU64 (DX)(R8*1), Z9
-	VPMINUB   Z10, Z9, Z9
+// func minOfRectanglesAVX512(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool)
+// Requires: AVX, AVX512BW, AVX512F, MMX+
+TEXT ·minOfRectanglesAVX512(SB), NOSPLIT, $0-65
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ plan+24(FP), BX
+	MOVQ rings+16(FP), SI
+	MOVQ height+32(FP), DI
+	XORQ R9, R9
+	MOVQ R9, R8
 
 block:
-	MOVQ       -8(CX)(SI*8), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       (AX), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       (CX)(SI*8), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       8(AX), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       8(CX)(SI*8), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       16(AX), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       16(CX)(SI*8), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       24(AX), DX
-	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       R8, R10
+	SUBQ       (BX), R10
+	MOVQ       from+40(FP), DX
+	CMPQ       R10, DX
+	JLT        outside
+	MOVQ       to+48(FP), DX
+	CMPQ       R10, DX
+	JGE        outside
+	MOVQ       -8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
 	MOVQ       16(CX), DX
-	VMOVDQU64  64(DX)(R8*1), Z10
-	MOVQ       (CX)(SI*8), DX
-	VMOVDQU64  64(DX)(R8*1), Z12
+	VMOVDQU64  (DX)(R10*1), Z0
 	MOVQ       8(CX), DX
-	VMOVDQU64  64(DX)(R8*1), Z13
-	VPMINUB    Z13, Z10, Z13
-	MOVQ       8(CX)(SI*8), DX
-	VMOVDQU64  64(DX)(R8*1), Z14
-	VPMINUB    Z12, Z14, Z14
-	MOVQ       $+3, R9
-	JMP        afterTest
+	VMOVDQU64  (DX)(R10*1), Z1
+	VPMINUB    Z0, Z1, Z1
+	MOVQ       (CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  (DX)(R10*1), Z2
+	MOVQ       8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  (DX)(R10*1), Z3
+	VPMINUB    Z2, Z3, Z3
+	MOVQ       $+3, R11
+	JMP        sharedTest
 
-after:
-	MOVQ      (CX)(R9*8), DX
-	VMOVDQU64 64(DX)(R8*1), Z15
-	MOVQ      8(CX)(R9*8), DX
-	VMOVDQU64 64(DX)(R8*1), Z16
-	VPMINUB   Z15, Z16, Z15
-	VPMINUB   Z15, Z13, Z13
-	VPMINUB   Z15, Z14, Z14
-	ADDQ      $0x02, R9
+shared:
+	MOVQ      (CX)(R11*8), DX
+	VMOVDQU64 (DX)(R10*1), Z4
+	MOVQ      8(CX)(R11*8), DX
+	VMOVDQU64 (DX)(R10*1), Z5
+	VPMINUB   Z5, Z4, Z4
+	VPMINUB   Z4, Z1, Z1
+	VPMINUB   Z4, Z3, Z3
+	ADDQ      $0x02, R11
 
-afterTest:
-	CMPQ      R9, SI
-	JLT       after
-	MOVQ      (CX), DX
-	VMOVDQU64 64(DX)(R8*1), Z15
-	VPMINUB   Z13, Z15, Z15
-	VPMINUB   Z13, Z12, Z12
-	VPMINUB   Z14, Z10, Z10
-	MOVQ      16(CX)(SI*8), DX
-	VMOVDQU64 64(DX)(R8*1), Z13
-	VPMINUB   Z14, Z13, Z13
-	VMOVDQA64 Z2, Z14
-	VMOVDQA64 Z1, Z16
-	VMOVDQA64 Z11, Z17
-	VMOVDQA64 Z8, Z18
-	VMOVDQA64 Z6, Z19
-	VMOVDQA64 Z9, Z20
-	MOVQ      DI, DX
-	TESTQ     DX, DX
-	JZ        columnDone
+sharedTest:
+	CMPQ       R11, DI
+	JLT        shared
+	MOVQ       (CX), DX
+	VMOVDQU64  (DX)(R10*1), Z4
+	VPMINUB    Z1, Z4, Z4
+	VPMINUB    Z1, Z2, Z2
+	VPMINUB    Z3, Z0, Z0
+	MOVQ       16(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  (DX)(R10*1), Z1
+	VPMINUB    Z3, Z1, Z1
+	MOVQ       R8, DX
+	ANDQ       $0x000003ff, DX
+	VMOVDQU64  Z4, (SI)(DX*1)
+	VMOVDQU64  Z2, 1600(SI)(DX*1)
+	VMOVDQU64  Z0, 3200(SI)(DX*1)
+	VMOVDQU64  Z1, 4800(SI)(DX*1)
+	MOVQ       DX, R10
+	SHRQ       $0x01, R10
+	CMPQ       R10, (BX)
+	JGE        columnsKept
+	VMOVDQU64  Z4, 1024(SI)(DX*1)
+	VMOVDQU64  Z2, 2624(SI)(DX*1)
+	VMOVDQU64  Z0, 4224(SI)(DX*1)
+	VMOVDQU64  Z1, 5824(SI)(DX*1)
 
-column:
-	VPSUBB    Z0, Z14, Z14
-	VPADDB    Z0, Z16, Z16
-	VMOVDQA64 Z14, Z21
-	VMOVDQA64 Z16, Z22
-	VPERMI2B  Z11, Z7, Z21
-	VPERMI2B  Z15, Z11, Z22
-	VPMINUB   Z21, Z22, Z21
-	VPMINUB   Z21, Z17, Z17
-	VMOVDQA64 Z14, Z21
-	VMOVDQA64 Z16, Z22
-	VPERMI2B  Z8, Z4, Z21
-	VPERMI2B  Z12, Z8, Z22
-	VPMINUB   Z21, Z22, Z21
-	VPMINUB   Z21, Z18, Z18
-	VMOVDQA64 Z14, Z21
-	VMOVDQA64 Z16, Z22
-	VPERMI2B  Z6, Z3, Z21
-	VPERMI2B  Z10, Z6, Z22
-	VPMINUB   Z21, Z22, Z21
-	VPMINUB   Z21, Z19, Z19
-	VMOVDQA64 Z14, Z21
-	VMOVDQA64 Z16, Z22
-	VPERMI2B  Z9, Z5, Z21
-	VPERMI2B  Z13, Z9, Z22
-	VPMINUB   Z21, Z22, Z21
-	VPMINUB   Z21, Z20, Z20
-	DECQ      DX
-	JNZ       column
+columnsKept:
+along:
+	MOVQ      SI, DX
+	MOVQ      R8, R10
+	CMPQ      24(BX), $0x00
+	JEQ       far
+	SUBQ      32(BX), R10
+	ADDQ      $0x00001900, DX
+	MOVQ      R10, R11
+	ANDQ      $0x000003ff, R11
+	ADDQ      SI, R11
+	MOVQ      R11, R12
+	ADDQ      24(BX), R12
+	VMOVDQU64 (R12), Z0
+	VMOVDQU64 1600(R12), Z1
+	VMOVDQU64 3200(R12), Z2
+	VMOVDQU64 4800(R12), Z3
 
-columnDone:
-	MOVQ      24(AX), DX
-	VMOVDQU64 Z20, (DX)(R8*1)
-	VMOVDQA64 Z9, Z5
-	VMOVDQA64 Z13, Z9
-	MOVQ      16(AX), DX
-	VMOVDQU64 Z19, (DX)(R8*1)
-	VMOVDQA64 Z6, Z3
-	VMOVDQA64 Z10, Z6
-	MOVQ      8(AX), DX
-	VMOVDQU64 Z18, (DX)(R8*1)
-	VMOVDQA64 Z8, Z4
-	VMOVDQA64 Z12, Z8
-	MOVQ      (AX), DX
-	VMOVDQU64 Z17, (DX)(R8*1)
-	VMOVDQA64 Z11, Z7
-	VMOVDQA64 Z15, Z11
+nearColumn:
+	VPMINUB   (R11), Z0, Z0
+	VPMINUB   1600(R11), Z1, Z1
+	VPMINUB   3200(R11), Z2, Z2
+	VPMINUB   4800(R11), Z3, Z3
+	ADDQ      16(BX), R11
+	CMPQ      R11, R12
+	JCS       nearColumn
+	MOVQ      R10, R11
+	ANDQ      $0x000003ff, R11
+	VMOVDQU64 Z0, (DX)(R11*1)
+	VMOVDQU64 Z1, 1600(DX)(R11*1)
+	VMOVDQU64 Z2, 3200(DX)(R11*1)
+	VMOVDQU64 Z3, 4800(DX)(R11*1)
+	MOVQ      R11, R12
+	SHRQ      $0x01, R12
+	CMPQ      R12, (BX)
+	JGE       nearKept
+	VMOVDQU64 Z0, 1024(DX)(R11*1)
+	VMOVDQU64 Z1, 2624(DX)(R11*1)
+	VMOVDQU64 Z2, 4224(DX)(R11*1)
+	VMOVDQU64 Z3, 5824(DX)(R11*1)
+
+nearKept:
+far:
 	ADDQ      $0x00000040, R8
-	CMPQ      R8, BX
+	SUBQ      56(BX), R10
+	CMPQ      R10, R9
 	JLT       block
+	ADDQ      8(BX), DX
+	MOVQ      R10, R11
+	ANDQ      $0x000003ff, R11
+	ADDQ      DX, R11
+	MOVQ      R11, DX
+	ADDQ      48(BX), DX
+	VMOVDQU64 (DX), Z0
+	VMOVDQU64 1600(DX), Z1
+	VMOVDQU64 3200(DX), Z2
+	VMOVDQU64 4800(DX), Z3
+
+farColumn:
+	VPMINUB  (R11), Z0, Z0
+	VPMINUB  1600(R11), Z1, Z1
+	VPMINUB  3200(R11), Z2, Z2
+	VPMINUB  4800(R11), Z3, Z3
+	ADDQ     40(BX), R11
+	CMPQ     R11, DX
+	JCS      farColumn
+	CMPB     uncached+64(FP), $0x00
+	JEQ      writeCached
+	MOVQ     24(AX), DX
+	VMOVNTDQ Z3, (DX)(R10*1)
+	MOVQ     16(AX), DX
+	VMOVNTDQ Z2, (DX)(R10*1)
+	MOVQ     8(AX), DX
+	VMOVNTDQ Z1, (DX)(R10*1)
+	MOVQ     (AX), DX
+	VMOVNTDQ Z0, (DX)(R10*1)
+	JMP      writeStored
+
+writeCached:
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z3, (DX)(R10*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z2, (DX)(R10*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z1, (DX)(R10*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z0, (DX)(R10*1)
+
+writeStored:
+	ADDQ $0x00000040, R10
+	MOVQ n+56(FP), DX
+	CMPQ R10, DX
+	JLT  block
 	VZEROUPPER
 	RET
 
-DATA shiftIndexes<>+0(SB)/1, $0x00
-DATA shiftIndexes<>+1(SB)/1, $0x01
-DATA shiftIndexes<>+2(SB)/1, $0x02
-DATA shiftIndexes<>+3(SB)/1, $0x03
-DATA shiftIndexes<>+4(SB)/1, $0x04
-DATA shiftIndexes<>+5(SB)/1, $0x05
-DATA shiftIndexes<>+6(SB)/1, $0x06
-DATA shiftIndexes<>+7(SB)/1, $0x07
-DATA shiftIndexes<>+8(SB)/1, $0x08
-DATA shiftIndexes<>+9(SB)/1, $0x09
-DATA shiftIndexes<>+10(SB)/1, $0x0a
-DATA shiftIndexes<>+11(SB)/1, $0x0b
-DATA shiftIndexes<>+12(SB)/1, $0x0c
-DATA shiftIndexes<>+13(SB)/1, $0x0d
-DATA shiftIndexes<>+14(SB)/1, $0x0e
-DATA shiftIndexes<>+15(SB)/1, $0x0f
-DATA shiftIndexes<>+16(SB)/1, $0x10
-DATA shiftIndexes<>+17(SB)/1, $0x11
-DATA shiftIndexes<>+18(SB)/1, $0x12
-DATA shiftIndexes<>+19(SB)/1, $0x13
-DATA shiftIndexes<>+20(SB)/1, $0x14
-DATA shiftIndexes<>+21(SB)/1, $0x15
-DATA shiftIndexes<>+22(SB)/1, $0x16
-DATA shiftIndexes<>+23(SB)/1, $0x17
-DATA shiftIndexes<>+24(SB)/1, $0x18
-DATA shiftIndexes<>+25(SB)/1, $0x19
-DATA shiftIndexes<>+26(SB)/1, $0x1a
-DATA shiftIndexes<>+27(SB)/1, $0x1b
-DATA shiftIndexes<>+28(SB)/1, $0x1c
-DATA shiftIndexes<>+29(SB)/1, $0x1d
-DATA shiftIndexes<>+30(SB)/1, $0x1e
-DATA shiftIndexes<>+31(SB)/1, $0x1f
-DATA shiftIndexes<>+32(SB)/1, $0x20
-DATA shiftIndexes<>+33(SB)/1, $0x21
-DATA shiftIndexes<>+34(SB)/1, $0x22
-DATA shiftIndexes<>+35(SB)/1, $0x23
-DATA shiftIndexes<>+36(SB)/1, $0x24
-DATA shiftIndexes<>+37(SB)/1, $0x25
-DATA shiftIndexes<>+38(SB)/1, $0x26
-DATA shiftIndexes<>+39(SB)/1, $0x27
-DATA shiftIndexes<>+40(SB)/1, $0x28
-DATA shiftIndexes<>+41(SB)/1, $0x29
-DATA shiftIndexes<>+42(SB)/1, $0x2a
-DATA shiftIndexes<>+43(SB)/1, $0x2b
-DATA shiftIndexes<>+44(SB)/1, $0x2c
-DATA shiftIndexes<>+45(SB)/1, $0x2d
-DATA shiftIndexes<>+46(SB)/1, $0x2e
-DATA shiftIndexes<>+47(SB)/1, $0x2f
-DATA shiftIndexes<>+48(SB)/1, $0x30
-DATA shiftIndexes<>+49(SB)/1, $0x31
-DATA shiftIndexes<>+50(SB)/1, $0x32
-DATA shiftIndexes<>+51(SB)/1, $0x33
-DATA shiftIndexes<>+52(SB)/1, $0x34
-DATA shiftIndexes<>+53(SB)/1, $0x35
-DATA shiftIndexes<>+54(SB)/1, $0x36
-DATA shiftIndexes<>+55(SB)/1, $0x37
-DATA shiftIndexes<>+56(SB)/1, $0x38
-DATA shiftIndexes<>+57(SB)/1, $0x39
-DATA shiftIndexes<>+58(SB)/1, $0x3a
-DATA shiftIndexes<>+59(SB)/1, $0x3b
-DATA shiftIndexes<>+60(SB)/1, $0x3c
-DATA shiftIndexes<>+61(SB)/1, $0x3d
-DATA shiftIndexes<>+62(SB)/1, $0x3e
-DATA shiftIndexes<>+63(SB)/1, $0x3f
-DATA shiftIndexes<>+64(SB)/1, $0x40
-DATA shiftIndexes<>+65(SB)/1, $0x41
-DATA shiftIndexes<>+66(SB)/1, $0x42
-DATA shiftIndexes<>+67(SB)/1, $0x43
-DATA shiftIndexes<>+68(SB)/1, $0x44
-DATA shiftIndexes<>+69(SB)/1, $0x45
-DATA shiftIndexes<>+70(SB)/1, $0x46
-DATA shiftIndexes<>+71(SB)/1, $0x47
-DATA shiftIndexes<>+72(SB)/1, $0x48
-DATA shiftIndexes<>+73(SB)/1, $0x49
-DATA shiftIndexes<>+74(SB)/1, $0x4a
-DATA shiftIndexes<>+75(SB)/1, $0x4b
-DATA shiftIndexes<>+76(SB)/1, $0x4c
-DATA shiftIndexes<>+77(SB)/1, $0x4d
-DATA shiftIndexes<>+78(SB)/1, $0x4e
-DATA shiftIndexes<>+79(SB)/1, $0x4f
-DATA shiftIndexes<>+80(SB)/1, $0x50
-DATA shiftIndexes<>+81(SB)/1, $0x51
-DATA shiftIndexes<>+82(SB)/1, $0x52
-DATA shiftIndexes<>+83(SB)/1, $0x53
-DATA shiftIndexes<>+84(SB)/1, $0x54
-DATA shiftIndexes<>+85(SB)/1, $0x55
-DATA shiftIndexes<>+86(SB)/1, $0x56
-DATA shiftIndexes<>+87(SB)/1, $0x57
-DATA shiftIndexes<>+88(SB)/1, $0x58
-DATA shiftIndexes<>+89(SB)/1, $0x59
-DATA shiftIndexes<>+90(SB)/1, $0x5a
-DATA shiftIndexes<>+91(SB)/1, $0x5b
-DATA shiftIndexes<>+92(SB)/1, $0x5c
-DATA shiftIndexes<>+93(SB)/1, $0x5d
-DATA shiftIndexes<>+94(SB)/1, $0x5e
-DATA shiftIndexes<>+95(SB)/1, $0x5f
-DATA shiftIndexes<>+96(SB)/1, $0x60
-DATA shiftIndexes<>+97(SB)/1, $0x61
-DATA shiftIndexes<>+98(SB)/1, $0x62
-DATA shiftIndexes<>+99(SB)/1, $0x63
-DATA shiftIndexes<>+100(SB)/1, $0x64
-DATA shiftIndexes<>+101(SB)/1, $0x65
-DATA shiftIndexes<>+102(SB)/1, $0x66
-DATA shiftIndexes<>+103(SB)/1, $0x67
-DATA shiftIndexes<>+104(SB)/1, $0x68
-DATA shiftIndexes<>+105(SB)/1, $0x69
-DATA shiftIndexes<>+106(SB)/1, $0x6a
-DATA shiftIndexes<>+107(SB)/1, $0x6b
-DATA shiftIndexes<>+108(SB)/1, $0x6c
-DATA shiftIndexes<>+109(SB)/1, $0x6d
-DATA shiftIndexes<>+110(SB)/1, $0x6e
-DATA shiftIndexes<>+111(SB)/1, $0x6f
-DATA shiftIndexes<>+112(SB)/1, $0x70
-DATA shiftIndexes<>+113(SB)/1, $0x71
-DATA shiftIndexes<>+114(SB)/1, $0x72
-DATA shiftIndexes<>+115(SB)/1, $0x73
-DATA shiftIndexes<>+116(SB)/1, $0x74
-DATA shiftIndexes<>+117(SB)/1, $0x75
-DATA shiftIndexes<>+118(SB)/1, $0x76
-DATA shiftIndexes<>+119(SB)/1, $0x77
-DATA shiftIndexes<>+120(SB)/1, $0x78
-DATA shiftIndexes<>+121(SB)/1, $0x79
-DATA shiftIndexes<>+122(SB)/1, $0x7a
-DATA shiftIndexes<>+123(SB)/1, $0x7b
-DATA shiftIndexes<>+124(SB)/1, $0x7c
-DATA shiftIndexes<>+125(SB)/1, $0x7d
-DATA shiftIndexes<>+126(SB)/1, $0x7e
-DATA shiftIndexes<>+127(SB)/1, $0x7f
-GLOBL shiftIndexes<>(SB), RODATA|NOPTR, $128
+outside:
+	VMOVDQU64 neutral4294967295AVX512<>+0(SB), Z0
+	MOVQ      R8, DX
+	ANDQ      $0x000003ff, DX
+	VMOVDQU64 Z0, (SI)(DX*1)
+	VMOVDQU64 Z0, 1600(SI)(DX*1)
+	VMOVDQU64 Z0, 3200(SI)(DX*1)
+	VMOVDQU64 Z0, 4800(SI)(DX*1)
+	MOVQ      DX, R10
+	SHRQ      $0x01, R10
+	CMPQ      R10, (BX)
+	JGE       neutralKept
+	VMOVDQU64 Z0, 1024(SI)(DX*1)
+	VMOVDQU64 Z0, 2624(SI)(DX*1)
+	VMOVDQU64 Z0, 4224(SI)(DX*1)
+	VMOVDQU64 Z0, 5824(SI)(DX*1)
+
+neutralKept:
+	JMP along
+
+DATA neutral4294967295AVX512<>+0(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+1(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+2(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+3(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+4(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+5(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+6(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+7(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+8(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+9(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+10(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+11(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+12(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+13(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+14(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+15(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+16(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+17(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+18(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+19(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+20(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+21(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+22(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+23(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+24(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+25(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+26(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+27(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+28(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+29(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+30(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+31(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+32(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+33(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+34(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+35(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+36(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+37(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+38(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+39(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+40(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+41(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+42(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+43(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+44(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+45(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+46(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+47(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+48(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+49(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+50(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+51(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+52(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+53(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+54(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+55(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+56(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+57(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+58(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+59(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+60(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+61(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+62(SB)/1, $0xff
+DATA neutral4294967295AVX512<>+63(SB)/1, $0xff
+GLOBL neutral4294967295AVX512<>(SB), RODATA|NOPTR, $64
 
 // func maxRowsAVX2(dst *byte, rows **byte, count int, n int)
 // Requires: AVX, AVX2, MMX+
@@ -786,295 +924,563 @@ done:
 	VZEROUPPER
 	RET
 
-// func maxOf3RowsAVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+// func maxOfRectanglesAVX2(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool)
 // Requires: AVX, AVX2, MMX+
-TEXT ·maxOf3RowsAVX2(SB), NOSPLIT, $0-56
-	MOVQ   dst+0(FP), AX
-	MOVQ   rows+8(FP), CX
-	MOVQ   n+48(FP), BX
-	MOVQ   spill+16(FP), DX
-	MOVQ   channels+24(FP), DX
-	IMUL3Q $0x00000001, DX, SI
-	NEGQ   SI
-	IMUL3Q $0x00000000, DX, DI
-	IMUL3Q $0x00000001, DX, R8
+TEXT ·maxOfRectanglesAVX2(SB), NOSPLIT, $0-65
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ plan+24(FP), BX
+	MOVQ rings+16(FP), SI
+	MOVQ height+32(FP), DI
+	XORQ R9, R9
+	MOVQ R9, R8
 
 block:
+	MOVQ       R8, R10
+	SUBQ       (BX), R10
+	MOVQ       from+40(FP), DX
+	CMPQ       R10, DX
+	JLT        outside
+	MOVQ       to+48(FP), DX
+	CMPQ       R10, DX
+	JGE        outside
+	MOVQ       -8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
 	MOVQ       16(CX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       (AX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       24(CX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       8(AX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       32(CX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       16(AX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       40(CX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       24(AX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       24(CX), DX
-	VMOVDQU    (DX)(SI*1), Y0
-	VMOVDQU    (DX)(DI*1), Y1
-	VPMAXUB    Y1, Y0, Y2
-	VMOVDQU    (DX)(R8*1), Y3
-	VPMAXUB    Y2, Y3, Y4
-	MOVQ       32(CX), DX
-	VMOVDQU    (DX)(SI*1), Y5
-	VMOVDQU    (DX)(DI*1), Y6
-	VPMAXUB    Y6, Y5, Y7
-	VMOVDQU    (DX)(R8*1), Y8
-	VPMAXUB    Y7, Y8, Y9
-	VPMAXUB    Y9, Y4, Y10
-	MOVQ       40(CX), DX
-	VMOVDQU    (DX)(SI*1), Y11
-	VMOVDQU    (DX)(DI*1), Y12
-	VPMAXUB    Y12, Y11, Y13
-	VMOVDQU    (DX)(R8*1), Y14
-	VPMAXUB    Y13, Y14, Y15
-	VPMAXUB    Y15, Y10, Y0
-	MOVQ       16(CX), DX
-	VMOVDQU    (DX)(SI*1), Y1
-	VMOVDQU    (DX)(DI*1), Y3
-	VPMAXUB    Y3, Y1, Y2
-	VMOVDQU    (DX)(R8*1), Y5
-	VPMAXUB    Y2, Y5, Y6
-	VPMAXUB    Y6, Y10, Y8
+	VMOVDQU    (DX)(R10*1), Y0
+	VMOVDQU    32(DX)(R10*1), Y1
 	MOVQ       8(CX), DX
-	VMOVDQU    (DX)(SI*1), Y7
-	VMOVDQU    (DX)(DI*1), Y9
-	VPMAXUB    Y9, Y7, Y11
-	VMOVDQU    (DX)(R8*1), Y12
-	VPMAXUB    Y11, Y12, Y14
-	VPMAXUB    Y14, Y6, Y13
-	VPMAXUB    Y13, Y4, Y15
+	VMOVDQU    (DX)(R10*1), Y2
+	VMOVDQU    32(DX)(R10*1), Y3
+	VPMAXUB    Y0, Y2, Y2
+	VPMAXUB    Y1, Y3, Y3
+	MOVQ       (CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    (DX)(R10*1), Y4
+	VMOVDQU    32(DX)(R10*1), Y5
+	MOVQ       8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    (DX)(R10*1), Y6
+	VMOVDQU    32(DX)(R10*1), Y7
+	VPMAXUB    Y4, Y6, Y6
+	VPMAXUB    Y5, Y7, Y7
+	MOVQ       $+3, R11
+	JMP        sharedTest
+
+shared:
+	MOVQ    (CX)(R11*8), DX
+	VMOVDQU (DX)(R10*1), Y8
+	VMOVDQU 32(DX)(R10*1), Y9
+	MOVQ    8(CX)(R11*8), DX
+	VMOVDQU (DX)(R10*1), Y10
+	VMOVDQU 32(DX)(R10*1), Y11
+	VPMAXUB Y10, Y8, Y8
+	VPMAXUB Y11, Y9, Y9
+	VPMAXUB Y8, Y2, Y2
+	VPMAXUB Y9, Y3, Y3
+	VPMAXUB Y8, Y6, Y6
+	VPMAXUB Y9, Y7, Y7
+	ADDQ    $0x02, R11
+
+sharedTest:
+	CMPQ       R11, DI
+	JLT        shared
 	MOVQ       (CX), DX
-	VMOVDQU    (DX)(SI*1), Y1
-	VMOVDQU    (DX)(DI*1), Y3
-	VPMAXUB    Y3, Y1, Y5
-	VMOVDQU    (DX)(R8*1), Y2
-	VPMAXUB    Y5, Y2, Y10
-	VPMAXUB    Y10, Y13, Y7
+	VMOVDQU    (DX)(R10*1), Y8
+	VMOVDQU    32(DX)(R10*1), Y9
+	VPMAXUB    Y2, Y8, Y8
+	VPMAXUB    Y3, Y9, Y9
+	VPMAXUB    Y2, Y4, Y4
+	VPMAXUB    Y3, Y5, Y5
+	VPMAXUB    Y6, Y0, Y0
+	VPMAXUB    Y7, Y1, Y1
+	MOVQ       16(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    (DX)(R10*1), Y2
+	VMOVDQU    32(DX)(R10*1), Y3
+	VPMAXUB    Y6, Y2, Y2
+	VPMAXUB    Y7, Y3, Y3
+	MOVQ       R8, DX
+	ANDQ       $0x000003ff, DX
+	VMOVDQU    Y8, (SI)(DX*1)
+	VMOVDQU    Y9, 32(SI)(DX*1)
+	VMOVDQU    Y4, 1600(SI)(DX*1)
+	VMOVDQU    Y5, 1632(SI)(DX*1)
+	VMOVDQU    Y0, 3200(SI)(DX*1)
+	VMOVDQU    Y1, 3232(SI)(DX*1)
+	VMOVDQU    Y2, 4800(SI)(DX*1)
+	VMOVDQU    Y3, 4832(SI)(DX*1)
+	MOVQ       DX, R10
+	SHRQ       $0x01, R10
+	CMPQ       R10, (BX)
+	JGE        columnsKept
+	VMOVDQU    Y8, 1024(SI)(DX*1)
+	VMOVDQU    Y9, 1056(SI)(DX*1)
+	VMOVDQU    Y4, 2624(SI)(DX*1)
+	VMOVDQU    Y5, 2656(SI)(DX*1)
+	VMOVDQU    Y0, 4224(SI)(DX*1)
+	VMOVDQU    Y1, 4256(SI)(DX*1)
+	VMOVDQU    Y2, 5824(SI)(DX*1)
+	VMOVDQU    Y3, 5856(SI)(DX*1)
+
+columnsKept:
+along:
+	MOVQ    SI, DX
+	MOVQ    R8, R10
+	CMPQ    24(BX), $0x00
+	JEQ     far
+	SUBQ    32(BX), R10
+	ADDQ    $0x00001900, DX
+	MOVQ    R10, R11
+	ANDQ    $0x000003ff, R11
+	ADDQ    SI, R11
+	MOVQ    R11, R12
+	ADDQ    24(BX), R12
+	VMOVDQU (R12), Y0
+	VMOVDQU 32(R12), Y1
+	VMOVDQU 1600(R12), Y2
+	VMOVDQU 1632(R12), Y3
+	VMOVDQU 3200(R12), Y4
+	VMOVDQU 3232(R12), Y5
+	VMOVDQU 4800(R12), Y6
+	VMOVDQU 4832(R12), Y7
+
+nearColumn:
+	VPMAXUB (R11), Y0, Y0
+	VPMAXUB 32(R11), Y1, Y1
+	VPMAXUB 1600(R11), Y2, Y2
+	VPMAXUB 1632(R11), Y3, Y3
+	VPMAXUB 3200(R11), Y4, Y4
+	VPMAXUB 3232(R11), Y5, Y5
+	VPMAXUB 4800(R11), Y6, Y6
+	VPMAXUB 4832(R11), Y7, Y7
+	ADDQ    16(BX), R11
+	CMPQ    R11, R12
+	JCS     nearColumn
+	MOVQ    R10, R11
+	ANDQ    $0x000003ff, R11
+	VMOVDQU Y0, (DX)(R11*1)
+	VMOVDQU Y1, 32(DX)(R11*1)
+	VMOVDQU Y2, 1600(DX)(R11*1)
+	VMOVDQU Y3, 1632(DX)(R11*1)
+	VMOVDQU Y4, 3200(DX)(R11*1)
+	VMOVDQU Y5, 3232(DX)(R11*1)
+	VMOVDQU Y6, 4800(DX)(R11*1)
+	VMOVDQU Y7, 4832(DX)(R11*1)
+	MOVQ    R11, R12
+	SHRQ    $0x01, R12
+	CMPQ    R12, (BX)
+	JGE     nearKept
+	VMOVDQU Y0, 1024(DX)(R11*1)
+	VMOVDQU Y1, 1056(DX)(R11*1)
+	VMOVDQU Y2, 2624(DX)(R11*1)
+	VMOVDQU Y3, 2656(DX)(R11*1)
+	VMOVDQU Y4, 4224(DX)(R11*1)
+	VMOVDQU Y5, 4256(DX)(R11*1)
+	VMOVDQU Y6, 5824(DX)(R11*1)
+	VMOVDQU Y7, 5856(DX)(R11*1)
+
+nearKept:
+far:
+	ADDQ    $0x00000040, R8
+	SUBQ    56(BX), R10
+	CMPQ    R10, R9
+	JLT     block
+	ADDQ    8(BX), DX
+	MOVQ    R10, R11
+	ANDQ    $0x000003ff, R11
+	ADDQ    DX, R11
+	MOVQ    R11, DX
+	ADDQ    48(BX), DX
+	VMOVDQU (DX), Y0
+	VMOVDQU 32(DX), Y1
+	VMOVDQU 1600(DX), Y2
+	VMOVDQU 1632(DX), Y3
+	VMOVDQU 3200(DX), Y4
+	VMOVDQU 3232(DX), Y5
+	VMOVDQU 4800(DX), Y6
+	VMOVDQU 4832(DX), Y7
+
+farColumn:
+	VPMAXUB  (R11), Y0, Y0
+	VPMAXUB  32(R11), Y1, Y1
+	VPMAXUB  1600(R11), Y2, Y2
+	VPMAXUB  1632(R11), Y3, Y3
+	VPMAXUB  3200(R11), Y4, Y4
+	VPMAXUB  3232(R11), Y5, Y5
+	VPMAXUB  4800(R11), Y6, Y6
+	VPMAXUB  4832(R11), Y7, Y7
+	ADDQ     40(BX), R11
+	CMPQ     R11, DX
+	JCS      farColumn
+	CMPB     uncached+64(FP), $0x00
+	JEQ      writeCached
+	MOVQ     24(AX), DX
+	VMOVNTDQ Y6, (DX)(R10*1)
+	VMOVNTDQ Y7, 32(DX)(R10*1)
+	MOVQ     16(AX), DX
+	VMOVNTDQ Y4, (DX)(R10*1)
+	VMOVNTDQ Y5, 32(DX)(R10*1)
+	MOVQ     8(AX), DX
+	VMOVNTDQ Y2, (DX)(R10*1)
+	VMOVNTDQ Y3, 32(DX)(R10*1)
+	MOVQ     (AX), DX
+	VMOVNTDQ Y0, (DX)(R10*1)
+	VMOVNTDQ Y1, 32(DX)(R10*1)
+	JMP      writeStored
+
+writeCached:
 	MOVQ       24(AX), DX
-	VMOVDQU    Y0, (DX)(DI*1)
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y6, (DX)(R10*1)
+	VMOVDQU    Y7, 32(DX)(R10*1)
 	MOVQ       16(AX), DX
-	VMOVDQU    Y8, (DX)(DI*1)
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y4, (DX)(R10*1)
+	VMOVDQU    Y5, 32(DX)(R10*1)
 	MOVQ       8(AX), DX
-	VMOVDQU    Y15, (DX)(DI*1)
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y2, (DX)(R10*1)
+	VMOVDQU    Y3, 32(DX)(R10*1)
 	MOVQ       (AX), DX
-	VMOVDQU    Y7, (DX)(DI*1)
-	ADDQ       $0x00000020, DI
-	ADDQ       $0x00000020, R8
-	ADDQ       $0x00000020, SI
-	CMPQ       DI, BX
-	JLT        block
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y0, (DX)(R10*1)
+	VMOVDQU    Y1, 32(DX)(R10*1)
+
+writeStored:
+	ADDQ $0x00000040, R10
+	MOVQ n+56(FP), DX
+	CMPQ R10, DX
+	JLT  block
 	VZEROUPPER
 	RET
 
-// func maxOfRectanglesAVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
-TEXT ·maxOfRectanglesAVX512(SB), NOSPLIT, $0-56
-	MOVQ         dst+0(FP), AX
-	MOVQ         rows+8(FP), CX
-	MOVQ         n+48(FP), BX
-	MOVQ         height+40(FP), SI
-	MOVQ         width+32(FP), DI
-	SHRQ         $0x01, DI
-	XORQ         R8, R8
-	MOVQ         channels+24(FP), DX
-	VMOVD        DX, X0
-	VPBROADCASTB X0, Z0
-	VMOVDQU64    shiftIndexes<>+0(SB), Z1
-	VMOVDQU64    shiftIndexes<>+64(SB), Z2
-	MOVQ         16(CX), DX
-	VMOVDQU64    -64(DX)(R8*1), Z3
-	MOVQ         (CX)(SI*8), DX
-	VMOVDQU64    -64(DX)(R8*1), Z4
-	MOVQ         8(CX), DX
-	VMOVDQU64    -64(DX)(R8*1), Z5
-	VPMAXUB      Z5, Z3, Z5
-	MOVQ         8(CX)(SI*8), DX
-	VMOVDQU64    -64(DX)(R8*1), Z6
-	VPMAXUB      Z4, Z6, Z6
-	MOVQ         $+3, R9
-	JMP          beforeTest
+outside:
+	VMOVDQU neutral0AVX2<>+0(SB), Y0
+	VMOVDQU neutral0AVX2<>+0(SB), Y1
+	MOVQ    R8, DX
+	ANDQ    $0x000003ff, DX
+	VMOVDQU Y0, (SI)(DX*1)
+	VMOVDQU Y1, 32(SI)(DX*1)
+	VMOVDQU Y0, 1600(SI)(DX*1)
+	VMOVDQU Y1, 1632(SI)(DX*1)
+	VMOVDQU Y0, 3200(SI)(DX*1)
+	VMOVDQU Y1, 3232(SI)(DX*1)
+	VMOVDQU Y0, 4800(SI)(DX*1)
+	VMOVDQU Y1, 4832(SI)(DX*1)
+	MOVQ    DX, R10
+	SHRQ    $0x01, R10
+	CMPQ    R10, (BX)
+	JGE     neutralKept
+	VMOVDQU Y0, 1024(SI)(DX*1)
+	VMOVDQU Y1, 1056(SI)(DX*1)
+	VMOVDQU Y0, 2624(SI)(DX*1)
+	VMOVDQU Y1, 2656(SI)(DX*1)
+	VMOVDQU Y0, 4224(SI)(DX*1)
+	VMOVDQU Y1, 4256(SI)(DX*1)
+	VMOVDQU Y0, 5824(SI)(DX*1)
+	VMOVDQU Y1, 5856(SI)(DX*1)
 
-before:
-	MOVQ      (CX)(R9*8), DX
-	VMOVDQU64 -64(DX)(R8*1), Z7
-	MOVQ      8(CX)(R9*8), DX
-	VMOVDQU64 -64(DX)(R8*1), Z8
-	VPMAXUB   Z7, Z8, Z7
-	VPMAXUB   Z7, Z5, Z5
-	VPMAXUB   Z7, Z6, Z6
-	ADDQ      $0x02, R9
+neutralKept:
+	JMP along
 
-beforeTest:
-	CMPQ      R9, SI
-	JLT       before
-	MOVQ      (CX), DX
-	VMOVDQU64 -64(DX)(R8*1), Z7
-	VPMAXUB   Z5, Z7, Z7
-	VPMAXUB   Z5, Z4, Z4
-	VPMAXUB   Z6, Z3, Z3
-	MOVQ      16(CX)(SI*8), DX
-	VMOVDQU64 -64(DX)(R8*1), Z5
-	VPMAXUB   Z6, Z5, Z5
-	MOVQ      16(CX), DX
-	VMOVDQU64 (DX)(R8*1), Z6
-	MOVQ      (CX)(SI*8), DX
-	VMOVDQU64 (DX)(R8*1), Z8
-	MOVQ      8(CX), DX
-	VMOVDQU64 (DX)(R8*1), Z9
-	VPMAXUB   Z9, Z6, Z9
-	MOVQ      8(CX)(SI*8), DX
-	VMOVDQU64 (DX)(R8*1), Z10
-	VPMAXUB   Z8, Z10, Z10
-	MOVQ      $+3, R9
-	JMP       hereTest
+DATA neutral0AVX2<>+0(SB)/1, $0x00
+DATA neutral0AVX2<>+1(SB)/1, $0x00
+DATA neutral0AVX2<>+2(SB)/1, $0x00
+DATA neutral0AVX2<>+3(SB)/1, $0x00
+DATA neutral0AVX2<>+4(SB)/1, $0x00
+DATA neutral0AVX2<>+5(SB)/1, $0x00
+DATA neutral0AVX2<>+6(SB)/1, $0x00
+DATA neutral0AVX2<>+7(SB)/1, $0x00
+DATA neutral0AVX2<>+8(SB)/1, $0x00
+DATA neutral0AVX2<>+9(SB)/1, $0x00
+DATA neutral0AVX2<>+10(SB)/1, $0x00
+DATA neutral0AVX2<>+11(SB)/1, $0x00
+DATA neutral0AVX2<>+12(SB)/1, $0x00
+DATA neutral0AVX2<>+13(SB)/1, $0x00
+DATA neutral0AVX2<>+14(SB)/1, $0x00
+DATA neutral0AVX2<>+15(SB)/1, $0x00
+DATA neutral0AVX2<>+16(SB)/1, $0x00
+DATA neutral0AVX2<>+17(SB)/1, $0x00
+DATA neutral0AVX2<>+18(SB)/1, $0x00
+DATA neutral0AVX2<>+19(SB)/1, $0x00
+DATA neutral0AVX2<>+20(SB)/1, $0x00
+DATA neutral0AVX2<>+21(SB)/1, $0x00
+DATA neutral0AVX2<>+22(SB)/1, $0x00
+DATA neutral0AVX2<>+23(SB)/1, $0x00
+DATA neutral0AVX2<>+24(SB)/1, $0x00
+DATA neutral0AVX2<>+25(SB)/1, $0x00
+DATA neutral0AVX2<>+26(SB)/1, $0x00
+DATA neutral0AVX2<>+27(SB)/1, $0x00
+DATA neutral0AVX2<>+28(SB)/1, $0x00
+DATA neutral0AVX2<>+29(SB)/1, $0x00
+DATA neutral0AVX2<>+30(SB)/1, $0x00
+DATA neutral0AVX2<>+31(SB)/1, $0x00
+GLOBL neutral0AVX2<>(SB), RODATA|NOPTR, $32
 
-here:
-	MOVQ      (CX)(R9*8), DX
-	VMOVDQU64 (DX)(R8*1), Z11
-	MOVQ      8(CX)(R9*8), DX
-	VMOVDQU64 (DX)(R8*1), Z12
-	VPMAXUB   Z11, Z12, Z11
-	VPMAXUB   Z11, Z9, Z9
-	VPMAXUB   Z11, Z10, Z10
-	ADDQ      $0x02, R9
-
-hereTest:
-	CMPQ      R9, SI
-	JLT       here
-	MOVQ      (CX), DX
-	VMOVDQU64 (DX)(R8*1), Z11
-	VPMAXUB   Z9, Z11, Z11
-	VPMAXUB   Z9, Z8, Z8
-	VPMAXUB   Z10, Z6, Z6
-	MOVQ      16(CX)(SI*8), DX
-	VMOVDQU64 (DX)(R8*1), Z9
-	VPMAXUB   Z10, Z9, Z9
+// func maxOfRectanglesAVX512(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool)
+// Requires: AVX, AVX512BW, AVX512F, MMX+
+TEXT ·maxOfRectanglesAVX512(SB), NOSPLIT, $0-65
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ plan+24(FP), BX
+	MOVQ rings+16(FP), SI
+	MOVQ height+32(FP), DI
+	XORQ R9, R9
+	MOVQ R9, R8
 
 block:
-	MOVQ       -8(CX)(SI*8), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       (AX), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       (CX)(SI*8), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       8(AX), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       8(CX)(SI*8), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       16(AX), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       16(CX)(SI*8), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       24(AX), DX
-	PREFETCHT1 1024(DX)(R8*1)
+	MOVQ       R8, R10
+	SUBQ       (BX), R10
+	MOVQ       from+40(FP), DX
+	CMPQ       R10, DX
+	JLT        outside
+	MOVQ       to+48(FP), DX
+	CMPQ       R10, DX
+	JGE        outside
+	MOVQ       -8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
 	MOVQ       16(CX), DX
-	VMOVDQU64  64(DX)(R8*1), Z10
-	MOVQ       (CX)(SI*8), DX
-	VMOVDQU64  64(DX)(R8*1), Z12
+	VMOVDQU64  (DX)(R10*1), Z0
 	MOVQ       8(CX), DX
-	VMOVDQU64  64(DX)(R8*1), Z13
-	VPMAXUB    Z13, Z10, Z13
-	MOVQ       8(CX)(SI*8), DX
-	VMOVDQU64  64(DX)(R8*1), Z14
-	VPMAXUB    Z12, Z14, Z14
-	MOVQ       $+3, R9
-	JMP        afterTest
+	VMOVDQU64  (DX)(R10*1), Z1
+	VPMAXUB    Z0, Z1, Z1
+	MOVQ       (CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  (DX)(R10*1), Z2
+	MOVQ       8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  (DX)(R10*1), Z3
+	VPMAXUB    Z2, Z3, Z3
+	MOVQ       $+3, R11
+	JMP        sharedTest
 
-after:
-	MOVQ      (CX)(R9*8), DX
-	VMOVDQU64 64(DX)(R8*1), Z15
-	MOVQ      8(CX)(R9*8), DX
-	VMOVDQU64 64(DX)(R8*1), Z16
-	VPMAXUB   Z15, Z16, Z15
-	VPMAXUB   Z15, Z13, Z13
-	VPMAXUB   Z15, Z14, Z14
-	ADDQ      $0x02, R9
+shared:
+	MOVQ      (CX)(R11*8), DX
+	VMOVDQU64 (DX)(R10*1), Z4
+	MOVQ      8(CX)(R11*8), DX
+	VMOVDQU64 (DX)(R10*1), Z5
+	VPMAXUB   Z5, Z4, Z4
+	VPMAXUB   Z4, Z1, Z1
+	VPMAXUB   Z4, Z3, Z3
+	ADDQ      $0x02, R11
 
-afterTest:
-	CMPQ      R9, SI
-	JLT       after
-	MOVQ      (CX), DX
-	VMOVDQU64 64(DX)(R8*1), Z15
-	VPMAXUB   Z13, Z15, Z15
-	VPMAXUB   Z13, Z12, Z12
-	VPMAXUB   Z14, Z10, Z10
-	MOVQ      16(CX)(SI*8), DX
-	VMOVDQU64 64(DX)(R8*1), Z13
-	VPMAXUB   Z14, Z13, Z13
-	VMOVDQA64 Z2, Z14
-	VMOVDQA64 Z1, Z16
-	VMOVDQA64 Z11, Z17
-	VMOVDQA64 Z8, Z18
-	VMOVDQA64 Z6, Z19
-	VMOVDQA64 Z9, Z20
-	MOVQ      DI, DX
-	TESTQ     DX, DX
-	JZ        columnDone
+sharedTest:
+	CMPQ       R11, DI
+	JLT        shared
+	MOVQ       (CX), DX
+	VMOVDQU64  (DX)(R10*1), Z4
+	VPMAXUB    Z1, Z4, Z4
+	VPMAXUB    Z1, Z2, Z2
+	VPMAXUB    Z3, Z0, Z0
+	MOVQ       16(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  (DX)(R10*1), Z1
+	VPMAXUB    Z3, Z1, Z1
+	MOVQ       R8, DX
+	ANDQ       $0x000003ff, DX
+	VMOVDQU64  Z4, (SI)(DX*1)
+	VMOVDQU64  Z2, 1600(SI)(DX*1)
+	VMOVDQU64  Z0, 3200(SI)(DX*1)
+	VMOVDQU64  Z1, 4800(SI)(DX*1)
+	MOVQ       DX, R10
+	SHRQ       $0x01, R10
+	CMPQ       R10, (BX)
+	JGE        columnsKept
+	VMOVDQU64  Z4, 1024(SI)(DX*1)
+	VMOVDQU64  Z2, 2624(SI)(DX*1)
+	VMOVDQU64  Z0, 4224(SI)(DX*1)
+	VMOVDQU64  Z1, 5824(SI)(DX*1)
 
-column:
-	VPSUBB    Z0, Z14, Z14
-	VPADDB    Z0, Z16, Z16
-	VMOVDQA64 Z14, Z21
-	VMOVDQA64 Z16, Z22
-	VPERMI2B  Z11, Z7, Z21
-	VPERMI2B  Z15, Z11, Z22
-	VPMAXUB   Z21, Z22, Z21
-	VPMAXUB   Z21, Z17, Z17
-	VMOVDQA64 Z14, Z21
-	VMOVDQA64 Z16, Z22
-	VPERMI2B  Z8, Z4, Z21
-	VPERMI2B  Z12, Z8, Z22
-	VPMAXUB   Z21, Z22, Z21
-	VPMAXUB   Z21, Z18, Z18
-	VMOVDQA64 Z14, Z21
-	VMOVDQA64 Z16, Z22
-	VPERMI2B  Z6, Z3, Z21
-	VPERMI2B  Z10, Z6, Z22
-	VPMAXUB   Z21, Z22, Z21
-	VPMAXUB   Z21, Z19, Z19
-	VMOVDQA64 Z14, Z21
-	VMOVDQA64 Z16, Z22
-	VPERMI2B  Z9, Z5, Z21
-	VPERMI2B  Z13, Z9, Z22
-	VPMAXUB   Z21, Z22, Z21
-	VPMAXUB   Z21, Z20, Z20
-	DECQ      DX
-	JNZ       column
+columnsKept:
+along:
+	MOVQ      SI, DX
+	MOVQ      R8, R10
+	CMPQ      24(BX), $0x00
+	JEQ       far
+	SUBQ      32(BX), R10
+	ADDQ      $0x00001900, DX
+	MOVQ      R10, R11
+	ANDQ      $0x000003ff, R11
+	ADDQ      SI, R11
+	MOVQ      R11, R12
+	ADDQ      24(BX), R12
+	VMOVDQU64 (R12), Z0
+	VMOVDQU64 1600(R12), Z1
+	VMOVDQU64 3200(R12), Z2
+	VMOVDQU64 4800(R12), Z3
 
-columnDone:
-	MOVQ      24(AX), DX
-	VMOVDQU64 Z20, (DX)(R8*1)
-	VMOVDQA64 Z9, Z5
-	VMOVDQA64 Z13, Z9
-	MOVQ      16(AX), DX
-	VMOVDQU64 Z19, (DX)(R8*1)
-	VMOVDQA64 Z6, Z3
-	VMOVDQA64 Z10, Z6
-	MOVQ      8(AX), DX
-	VMOVDQU64 Z18, (DX)(R8*1)
-	VMOVDQA64 Z8, Z4
-	VMOVDQA64 Z12, Z8
-	MOVQ      (AX), DX
-	VMOVDQU64 Z17, (DX)(R8*1)
-	VMOVDQA64 Z11, Z7
-	VMOVDQA64 Z15, Z11
+nearColumn:
+	VPMAXUB   (R11), Z0, Z0
+	VPMAXUB   1600(R11), Z1, Z1
+	VPMAXUB   3200(R11), Z2, Z2
+	VPMAXUB   4800(R11), Z3, Z3
+	ADDQ      16(BX), R11
+	CMPQ      R11, R12
+	JCS       nearColumn
+	MOVQ      R10, R11
+	ANDQ      $0x000003ff, R11
+	VMOVDQU64 Z0, (DX)(R11*1)
+	VMOVDQU64 Z1, 1600(DX)(R11*1)
+	VMOVDQU64 Z2, 3200(DX)(R11*1)
+	VMOVDQU64 Z3, 4800(DX)(R11*1)
+	MOVQ      R11, R12
+	SHRQ      $0x01, R12
+	CMPQ      R12, (BX)
+	JGE       nearKept
+	VMOVDQU64 Z0, 1024(DX)(R11*1)
+	VMOVDQU64 Z1, 2624(DX)(R11*1)
+	VMOVDQU64 Z2, 4224(DX)(R11*1)
+	VMOVDQU64 Z3, 5824(DX)(R11*1)
+
+nearKept:
+far:
 	ADDQ      $0x00000040, R8
-	CMPQ      R8, BX
+	SUBQ      56(BX), R10
+	CMPQ      R10, R9
 	JLT       block
+	ADDQ      8(BX), DX
+	MOVQ      R10, R11
+	ANDQ      $0x000003ff, R11
+	ADDQ      DX, R11
+	MOVQ      R11, DX
+	ADDQ      48(BX), DX
+	VMOVDQU64 (DX), Z0
+	VMOVDQU64 1600(DX), Z1
+	VMOVDQU64 3200(DX), Z2
+	VMOVDQU64 4800(DX), Z3
+
+farColumn:
+	VPMAXUB  (R11), Z0, Z0
+	VPMAXUB  1600(R11), Z1, Z1
+	VPMAXUB  3200(R11), Z2, Z2
+	VPMAXUB  4800(R11), Z3, Z3
+	ADDQ     40(BX), R11
+	CMPQ     R11, DX
+	JCS      farColumn
+	CMPB     uncached+64(FP), $0x00
+	JEQ      writeCached
+	MOVQ     24(AX), DX
+	VMOVNTDQ Z3, (DX)(R10*1)
+	MOVQ     16(AX), DX
+	VMOVNTDQ Z2, (DX)(R10*1)
+	MOVQ     8(AX), DX
+	VMOVNTDQ Z1, (DX)(R10*1)
+	MOVQ     (AX), DX
+	VMOVNTDQ Z0, (DX)(R10*1)
+	JMP      writeStored
+
+writeCached:
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z3, (DX)(R10*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z2, (DX)(R10*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z1, (DX)(R10*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z0, (DX)(R10*1)
+
+writeStored:
+	ADDQ $0x00000040, R10
+	MOVQ n+56(FP), DX
+	CMPQ R10, DX
+	JLT  block
 	VZEROUPPER
 	RET
 
-// func subtractRowsAVX2(dst *byte, a *byte, b *byte, n int)
+outside:
+	VMOVDQU64 neutral0AVX512<>+0(SB), Z0
+	MOVQ      R8, DX
+	ANDQ      $0x000003ff, DX
+	VMOVDQU64 Z0, (SI)(DX*1)
+	VMOVDQU64 Z0, 1600(SI)(DX*1)
+	VMOVDQU64 Z0, 3200(SI)(DX*1)
+	VMOVDQU64 Z0, 4800(SI)(DX*1)
+	MOVQ      DX, R10
+	SHRQ      $0x01, R10
+	CMPQ      R10, (BX)
+	JGE       neutralKept
+	VMOVDQU64 Z0, 1024(SI)(DX*1)
+	VMOVDQU64 Z0, 2624(SI)(DX*1)
+	VMOVDQU64 Z0, 4224(SI)(DX*1)
+	VMOVDQU64 Z0, 5824(SI)(DX*1)
+
+neutralKept:
+	JMP along
+
+DATA neutral0AVX512<>+0(SB)/1, $0x00
+DATA neutral0AVX512<>+1(SB)/1, $0x00
+DATA neutral0AVX512<>+2(SB)/1, $0x00
+DATA neutral0AVX512<>+3(SB)/1, $0x00
+DATA neutral0AVX512<>+4(SB)/1, $0x00
+DATA neutral0AVX512<>+5(SB)/1, $0x00
+DATA neutral0AVX512<>+6(SB)/1, $0x00
+DATA neutral0AVX512<>+7(SB)/1, $0x00
+DATA neutral0AVX512<>+8(SB)/1, $0x00
+DATA neutral0AVX512<>+9(SB)/1, $0x00
+DATA neutral0AVX512<>+10(SB)/1, $0x00
+DATA neutral0AVX512<>+11(SB)/1, $0x00
+DATA neutral0AVX512<>+12(SB)/1, $0x00
+DATA neutral0AVX512<>+13(SB)/1, $0x00
+DATA neutral0AVX512<>+14(SB)/1, $0x00
+DATA neutral0AVX512<>+15(SB)/1, $0x00
+DATA neutral0AVX512<>+16(SB)/1, $0x00
+DATA neutral0AVX512<>+17(SB)/1, $0x00
+DATA neutral0AVX512<>+18(SB)/1, $0x00
+DATA neutral0AVX512<>+19(SB)/1, $0x00
+DATA neutral0AVX512<>+20(SB)/1, $0x00
+DATA neutral0AVX512<>+21(SB)/1, $0x00
+DATA neutral0AVX512<>+22(SB)/1, $0x00
+DATA neutral0AVX512<>+23(SB)/1, $0x00
+DATA neutral0AVX512<>+24(SB)/1, $0x00
+DATA neutral0AVX512<>+25(SB)/1, $0x00
+DATA neutral0AVX512<>+26(SB)/1, $0x00
+DATA neutral0AVX512<>+27(SB)/1, $0x00
+DATA neutral0AVX512<>+28(SB)/1, $0x00
+DATA neutral0AVX512<>+29(SB)/1, $0x00
+DATA neutral0AVX512<>+30(SB)/1, $0x00
+DATA neutral0AVX512<>+31(SB)/1, $0x00
+DATA neutral0AVX512<>+32(SB)/1, $0x00
+DATA neutral0AVX512<>+33(SB)/1, $0x00
+DATA neutral0AVX512<>+34(SB)/1, $0x00
+DATA neutral0AVX512<>+35(SB)/1, $0x00
+DATA neutral0AVX512<>+36(SB)/1, $0x00
+DATA neutral0AVX512<>+37(SB)/1, $0x00
+DATA neutral0AVX512<>+38(SB)/1, $0x00
+DATA neutral0AVX512<>+39(SB)/1, $0x00
+DATA neutral0AVX512<>+40(SB)/1, $0x00
+DATA neutral0AVX512<>+41(SB)/1, $0x00
+DATA neutral0AVX512<>+42(SB)/1, $0x00
+DATA neutral0AVX512<>+43(SB)/1, $0x00
+DATA neutral0AVX512<>+44(SB)/1, $0x00
+DATA neutral0AVX512<>+45(SB)/1, $0x00
+DATA neutral0AVX512<>+46(SB)/1, $0x00
+DATA neutral0AVX512<>+47(SB)/1, $0x00
+DATA neutral0AVX512<>+48(SB)/1, $0x00
+DATA neutral0AVX512<>+49(SB)/1, $0x00
+DATA neutral0AVX512<>+50(SB)/1, $0x00
+DATA neutral0AVX512<>+51(SB)/1, $0x00
+DATA neutral0AVX512<>+52(SB)/1, $0x00
+DATA neutral0AVX512<>+53(SB)/1, $0x00
+DATA neutral0AVX512<>+54(SB)/1, $0x00
+DATA neutral0AVX512<>+55(SB)/1, $0x00
+DATA neutral0AVX512<>+56(SB)/1, $0x00
+DATA neutral0AVX512<>+57(SB)/1, $0x00
+DATA neutral0AVX512<>+58(SB)/1, $0x00
+DATA neutral0AVX512<>+59(SB)/1, $0x00
+DATA neutral0AVX512<>+60(SB)/1, $0x00
+DATA neutral0AVX512<>+61(SB)/1, $0x00
+DATA neutral0AVX512<>+62(SB)/1, $0x00
+DATA neutral0AVX512<>+63(SB)/1, $0x00
+GLOBL neutral0AVX512<>(SB), RODATA|NOPTR, $64
+
+// func subtractRowsAVX2(dst *byte, a *byte, b *byte, n int, uncached bool)
 // Requires: AVX, AVX2, MMX+
-TEXT ·subtractRowsAVX2(SB), NOSPLIT, $0-32
+TEXT ·subtractRowsAVX2(SB), NOSPLIT, $0-33
 	MOVQ dst+0(FP), AX
 	MOVQ a+8(FP), CX
 	MOVQ b+16(FP), DX
@@ -1082,27 +1488,35 @@ TEXT ·subtractRowsAVX2(SB), NOSPLIT, $0-32
 	XORQ SI, SI
 
 block:
-	VMOVDQU    (CX)(SI*1), Y0
-	VMOVDQU    (DX)(SI*1), Y1
-	VPSUBUSB   Y1, Y0, Y0
+	VMOVDQU  (CX)(SI*1), Y0
+	VMOVDQU  (DX)(SI*1), Y1
+	VPSUBUSB Y1, Y0, Y0
+	CMPB     uncached+32(FP), $0x00
+	JEQ      writeCached
+	VMOVNTDQ Y0, (AX)(SI*1)
+	JMP      writeStored
+
+writeCached:
 	PREFETCHT1 3072(AX)(SI*1)
 	VMOVDQU    Y0, (AX)(SI*1)
-	ADDQ       $0x20, SI
-	MOVQ       BX, DI
-	SUBQ       SI, DI
-	JLE        done
-	CMPQ       DI, $0x20
-	JGE        block
-	LEAQ       -32(BX), SI
-	JMP        block
+
+writeStored:
+	ADDQ $0x20, SI
+	MOVQ BX, DI
+	SUBQ SI, DI
+	JLE  done
+	CMPQ DI, $0x20
+	JGE  block
+	LEAQ -32(BX), SI
+	JMP  block
 
 done:
 	VZEROUPPER
 	RET
 
-// func subtractRowsAVX512(dst *byte, a *byte, b *byte, n int)
-// Requires: AVX, AVX512BW, BMI2, CMOV, MMX+
-TEXT ·subtractRowsAVX512(SB), NOSPLIT, $0-32
+// func subtractRowsAVX512(dst *byte, a *byte, b *byte, n int, uncached bool)
+// Requires: AVX, AVX512BW, AVX512F, BMI2, CMOV, MMX+
+TEXT ·subtractRowsAVX512(SB), NOSPLIT, $0-33
 	MOVQ dst+0(FP), AX
 	MOVQ a+8(FP), CX
 	MOVQ b+16(FP), DX
@@ -1121,11 +1535,19 @@ block:
 	VMOVDQU8.Z (CX)(SI*1), K1, Z0
 	VMOVDQU8.Z (DX)(SI*1), K1, Z1
 	VPSUBUSB   Z1, Z0, Z0
+	CMPB       uncached+32(FP), $0x00
+	JEQ        writeCached
+	VMOVNTDQ   Z0, (AX)(SI*1)
+	JMP        writeStored
+
+writeCached:
 	PREFETCHT1 3072(AX)(SI*1)
 	VMOVDQU8   Z0, K1, (AX)(SI*1)
-	ADDQ       $0x40, SI
-	CMPQ       SI, BX
-	JLT        block
+
+writeStored:
+	ADDQ $0x40, SI
+	CMPQ SI, BX
+	JLT  block
 	VZEROUPPER
 	RET
 
@@ -1312,291 +1734,459 @@ done:
 	VZEROUPPER
 	RET
 
-// func minOf3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+// func minOfRectanglesUint16AVX2(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool)
 // Requires: AVX, AVX2, MMX+
-TEXT ·minOf3RowsUint16AVX2(SB), NOSPLIT, $0-56
-	MOVQ   dst+0(FP), AX
-	MOVQ   rows+8(FP), CX
-	MOVQ   n+48(FP), BX
-	MOVQ   spill+16(FP), DX
-	MOVQ   channels+24(FP), DX
-	IMUL3Q $0x00000001, DX, SI
-	NEGQ   SI
-	IMUL3Q $0x00000000, DX, DI
-	IMUL3Q $0x00000001, DX, R8
+TEXT ·minOfRectanglesUint16AVX2(SB), NOSPLIT, $0-65
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ plan+24(FP), BX
+	MOVQ rings+16(FP), SI
+	MOVQ height+32(FP), DI
+	XORQ R9, R9
+	MOVQ R9, R8
 
-block:
+blockUint16:
+	MOVQ       R8, R10
+	SUBQ       (BX), R10
+	MOVQ       from+40(FP), DX
+	CMPQ       R10, DX
+	JLT        outsideUint16
+	MOVQ       to+48(FP), DX
+	CMPQ       R10, DX
+	JGE        outsideUint16
+	MOVQ       -8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
 	MOVQ       16(CX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       (AX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       24(CX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       8(AX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       32(CX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       16(AX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       40(CX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       24(AX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       24(CX), DX
-	VMOVDQU    (DX)(SI*1), Y0
-	VMOVDQU    (DX)(DI*1), Y1
-	VPMINUW    Y1, Y0, Y2
-	VMOVDQU    (DX)(R8*1), Y3
-	VPMINUW    Y2, Y3, Y4
-	MOVQ       32(CX), DX
-	VMOVDQU    (DX)(SI*1), Y5
-	VMOVDQU    (DX)(DI*1), Y6
-	VPMINUW    Y6, Y5, Y7
-	VMOVDQU    (DX)(R8*1), Y8
-	VPMINUW    Y7, Y8, Y9
-	VPMINUW    Y9, Y4, Y10
-	MOVQ       40(CX), DX
-	VMOVDQU    (DX)(SI*1), Y11
-	VMOVDQU    (DX)(DI*1), Y12
-	VPMINUW    Y12, Y11, Y13
-	VMOVDQU    (DX)(R8*1), Y14
-	VPMINUW    Y13, Y14, Y15
-	VPMINUW    Y15, Y10, Y0
-	MOVQ       16(CX), DX
-	VMOVDQU    (DX)(SI*1), Y1
-	VMOVDQU    (DX)(DI*1), Y3
-	VPMINUW    Y3, Y1, Y2
-	VMOVDQU    (DX)(R8*1), Y5
-	VPMINUW    Y2, Y5, Y6
-	VPMINUW    Y6, Y10, Y8
+	VMOVDQU    (DX)(R10*1), Y0
+	VMOVDQU    32(DX)(R10*1), Y1
 	MOVQ       8(CX), DX
-	VMOVDQU    (DX)(SI*1), Y7
-	VMOVDQU    (DX)(DI*1), Y9
-	VPMINUW    Y9, Y7, Y11
-	VMOVDQU    (DX)(R8*1), Y12
-	VPMINUW    Y11, Y12, Y14
-	VPMINUW    Y14, Y6, Y13
-	VPMINUW    Y13, Y4, Y15
+	VMOVDQU    (DX)(R10*1), Y2
+	VMOVDQU    32(DX)(R10*1), Y3
+	VPMINUW    Y0, Y2, Y2
+	VPMINUW    Y1, Y3, Y3
+	MOVQ       (CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    (DX)(R10*1), Y4
+	VMOVDQU    32(DX)(R10*1), Y5
+	MOVQ       8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    (DX)(R10*1), Y6
+	VMOVDQU    32(DX)(R10*1), Y7
+	VPMINUW    Y4, Y6, Y6
+	VPMINUW    Y5, Y7, Y7
+	MOVQ       $+3, R11
+	JMP        sharedTestUint16
+
+sharedUint16:
+	MOVQ    (CX)(R11*8), DX
+	VMOVDQU (DX)(R10*1), Y8
+	VMOVDQU 32(DX)(R10*1), Y9
+	MOVQ    8(CX)(R11*8), DX
+	VMOVDQU (DX)(R10*1), Y10
+	VMOVDQU 32(DX)(R10*1), Y11
+	VPMINUW Y10, Y8, Y8
+	VPMINUW Y11, Y9, Y9
+	VPMINUW Y8, Y2, Y2
+	VPMINUW Y9, Y3, Y3
+	VPMINUW Y8, Y6, Y6
+	VPMINUW Y9, Y7, Y7
+	ADDQ    $0x02, R11
+
+sharedTestUint16:
+	CMPQ       R11, DI
+	JLT        sharedUint16
 	MOVQ       (CX), DX
-	VMOVDQU    (DX)(SI*1), Y1
-	VMOVDQU    (DX)(DI*1), Y3
-	VPMINUW    Y3, Y1, Y5
-	VMOVDQU    (DX)(R8*1), Y2
-	VPMINUW    Y5, Y2, Y10
-	VPMINUW    Y10, Y13, Y7
+	VMOVDQU    (DX)(R10*1), Y8
+	VMOVDQU    32(DX)(R10*1), Y9
+	VPMINUW    Y2, Y8, Y8
+	VPMINUW    Y3, Y9, Y9
+	VPMINUW    Y2, Y4, Y4
+	VPMINUW    Y3, Y5, Y5
+	VPMINUW    Y6, Y0, Y0
+	VPMINUW    Y7, Y1, Y1
+	MOVQ       16(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    (DX)(R10*1), Y2
+	VMOVDQU    32(DX)(R10*1), Y3
+	VPMINUW    Y6, Y2, Y2
+	VPMINUW    Y7, Y3, Y3
+	MOVQ       R8, DX
+	ANDQ       $0x000003ff, DX
+	VMOVDQU    Y8, (SI)(DX*1)
+	VMOVDQU    Y9, 32(SI)(DX*1)
+	VMOVDQU    Y4, 1600(SI)(DX*1)
+	VMOVDQU    Y5, 1632(SI)(DX*1)
+	VMOVDQU    Y0, 3200(SI)(DX*1)
+	VMOVDQU    Y1, 3232(SI)(DX*1)
+	VMOVDQU    Y2, 4800(SI)(DX*1)
+	VMOVDQU    Y3, 4832(SI)(DX*1)
+	MOVQ       DX, R10
+	SHRQ       $0x01, R10
+	CMPQ       R10, (BX)
+	JGE        columnsKeptUint16
+	VMOVDQU    Y8, 1024(SI)(DX*1)
+	VMOVDQU    Y9, 1056(SI)(DX*1)
+	VMOVDQU    Y4, 2624(SI)(DX*1)
+	VMOVDQU    Y5, 2656(SI)(DX*1)
+	VMOVDQU    Y0, 4224(SI)(DX*1)
+	VMOVDQU    Y1, 4256(SI)(DX*1)
+	VMOVDQU    Y2, 5824(SI)(DX*1)
+	VMOVDQU    Y3, 5856(SI)(DX*1)
+
+columnsKeptUint16:
+alongUint16:
+	MOVQ    SI, DX
+	MOVQ    R8, R10
+	CMPQ    24(BX), $0x00
+	JEQ     farUint16
+	SUBQ    32(BX), R10
+	ADDQ    $0x00001900, DX
+	MOVQ    R10, R11
+	ANDQ    $0x000003ff, R11
+	ADDQ    SI, R11
+	MOVQ    R11, R12
+	ADDQ    24(BX), R12
+	VMOVDQU (R12), Y0
+	VMOVDQU 32(R12), Y1
+	VMOVDQU 1600(R12), Y2
+	VMOVDQU 1632(R12), Y3
+	VMOVDQU 3200(R12), Y4
+	VMOVDQU 3232(R12), Y5
+	VMOVDQU 4800(R12), Y6
+	VMOVDQU 4832(R12), Y7
+
+nearColumnUint16:
+	VPMINUW (R11), Y0, Y0
+	VPMINUW 32(R11), Y1, Y1
+	VPMINUW 1600(R11), Y2, Y2
+	VPMINUW 1632(R11), Y3, Y3
+	VPMINUW 3200(R11), Y4, Y4
+	VPMINUW 3232(R11), Y5, Y5
+	VPMINUW 4800(R11), Y6, Y6
+	VPMINUW 4832(R11), Y7, Y7
+	ADDQ    16(BX), R11
+	CMPQ    R11, R12
+	JCS     nearColumnUint16
+	MOVQ    R10, R11
+	ANDQ    $0x000003ff, R11
+	VMOVDQU Y0, (DX)(R11*1)
+	VMOVDQU Y1, 32(DX)(R11*1)
+	VMOVDQU Y2, 1600(DX)(R11*1)
+	VMOVDQU Y3, 1632(DX)(R11*1)
+	VMOVDQU Y4, 3200(DX)(R11*1)
+	VMOVDQU Y5, 3232(DX)(R11*1)
+	VMOVDQU Y6, 4800(DX)(R11*1)
+	VMOVDQU Y7, 4832(DX)(R11*1)
+	MOVQ    R11, R12
+	SHRQ    $0x01, R12
+	CMPQ    R12, (BX)
+	JGE     nearKeptUint16
+	VMOVDQU Y0, 1024(DX)(R11*1)
+	VMOVDQU Y1, 1056(DX)(R11*1)
+	VMOVDQU Y2, 2624(DX)(R11*1)
+	VMOVDQU Y3, 2656(DX)(R11*1)
+	VMOVDQU Y4, 4224(DX)(R11*1)
+	VMOVDQU Y5, 4256(DX)(R11*1)
+	VMOVDQU Y6, 5824(DX)(R11*1)
+	VMOVDQU Y7, 5856(DX)(R11*1)
+
+nearKeptUint16:
+farUint16:
+	ADDQ    $0x00000040, R8
+	SUBQ    56(BX), R10
+	CMPQ    R10, R9
+	JLT     blockUint16
+	ADDQ    8(BX), DX
+	MOVQ    R10, R11
+	ANDQ    $0x000003ff, R11
+	ADDQ    DX, R11
+	MOVQ    R11, DX
+	ADDQ    48(BX), DX
+	VMOVDQU (DX), Y0
+	VMOVDQU 32(DX), Y1
+	VMOVDQU 1600(DX), Y2
+	VMOVDQU 1632(DX), Y3
+	VMOVDQU 3200(DX), Y4
+	VMOVDQU 3232(DX), Y5
+	VMOVDQU 4800(DX), Y6
+	VMOVDQU 4832(DX), Y7
+
+farColumnUint16:
+	VPMINUW  (R11), Y0, Y0
+	VPMINUW  32(R11), Y1, Y1
+	VPMINUW  1600(R11), Y2, Y2
+	VPMINUW  1632(R11), Y3, Y3
+	VPMINUW  3200(R11), Y4, Y4
+	VPMINUW  3232(R11), Y5, Y5
+	VPMINUW  4800(R11), Y6, Y6
+	VPMINUW  4832(R11), Y7, Y7
+	ADDQ     40(BX), R11
+	CMPQ     R11, DX
+	JCS      farColumnUint16
+	CMPB     uncached+64(FP), $0x00
+	JEQ      writeUint16Cached
+	MOVQ     24(AX), DX
+	VMOVNTDQ Y6, (DX)(R10*1)
+	VMOVNTDQ Y7, 32(DX)(R10*1)
+	MOVQ     16(AX), DX
+	VMOVNTDQ Y4, (DX)(R10*1)
+	VMOVNTDQ Y5, 32(DX)(R10*1)
+	MOVQ     8(AX), DX
+	VMOVNTDQ Y2, (DX)(R10*1)
+	VMOVNTDQ Y3, 32(DX)(R10*1)
+	MOVQ     (AX), DX
+	VMOVNTDQ Y0, (DX)(R10*1)
+	VMOVNTDQ Y1, 32(DX)(R10*1)
+	JMP      writeUint16Stored
+
+writeUint16Cached:
 	MOVQ       24(AX), DX
-	VMOVDQU    Y0, (DX)(DI*1)
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y6, (DX)(R10*1)
+	VMOVDQU    Y7, 32(DX)(R10*1)
 	MOVQ       16(AX), DX
-	VMOVDQU    Y8, (DX)(DI*1)
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y4, (DX)(R10*1)
+	VMOVDQU    Y5, 32(DX)(R10*1)
 	MOVQ       8(AX), DX
-	VMOVDQU    Y15, (DX)(DI*1)
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y2, (DX)(R10*1)
+	VMOVDQU    Y3, 32(DX)(R10*1)
 	MOVQ       (AX), DX
-	VMOVDQU    Y7, (DX)(DI*1)
-	ADDQ       $0x00000020, DI
-	ADDQ       $0x00000020, R8
-	ADDQ       $0x00000020, SI
-	CMPQ       DI, BX
-	JLT        block
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y0, (DX)(R10*1)
+	VMOVDQU    Y1, 32(DX)(R10*1)
+
+writeUint16Stored:
+	ADDQ $0x00000040, R10
+	MOVQ n+56(FP), DX
+	CMPQ R10, DX
+	JLT  blockUint16
 	VZEROUPPER
 	RET
 
-// func minOfRectanglesUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
-TEXT ·minOfRectanglesUint16AVX512(SB), NOSPLIT, $0-56
-	MOVQ         dst+0(FP), AX
-	MOVQ         rows+8(FP), CX
-	MOVQ         n+48(FP), BX
-	MOVQ         height+40(FP), SI
-	MOVQ         width+32(FP), DI
-	SHRQ         $0x01, DI
-	XORQ         R8, R8
-	MOVQ         channels+24(FP), DX
-	VMOVD        DX, X0
-	VPBROADCASTB X0, Z0
-	VMOVDQU64    shiftIndexes<>+0(SB), Z1
-	VMOVDQU64    shiftIndexes<>+64(SB), Z2
-	MOVQ         16(CX), DX
-	VMOVDQU64    -64(DX)(R8*1), Z3
-	MOVQ         (CX)(SI*8), DX
-	VMOVDQU64    -64(DX)(R8*1), Z4
-	MOVQ         8(CX), DX
-	VMOVDQU64    -64(DX)(R8*1), Z5
-	VPMINUW      Z5, Z3, Z5
-	MOVQ         8(CX)(SI*8), DX
-	VMOVDQU64    -64(DX)(R8*1), Z6
-	VPMINUW      Z4, Z6, Z6
-	MOVQ         $+3, R9
-	JMP          beforeTest
+outsideUint16:
+	VMOVDQU neutral4294967295AVX2<>+0(SB), Y0
+	VMOVDQU neutral4294967295AVX2<>+0(SB), Y1
+	MOVQ    R8, DX
+	ANDQ    $0x000003ff, DX
+	VMOVDQU Y0, (SI)(DX*1)
+	VMOVDQU Y1, 32(SI)(DX*1)
+	VMOVDQU Y0, 1600(SI)(DX*1)
+	VMOVDQU Y1, 1632(SI)(DX*1)
+	VMOVDQU Y0, 3200(SI)(DX*1)
+	VMOVDQU Y1, 3232(SI)(DX*1)
+	VMOVDQU Y0, 4800(SI)(DX*1)
+	VMOVDQU Y1, 4832(SI)(DX*1)
+	MOVQ    DX, R10
+	SHRQ    $0x01, R10
+	CMPQ    R10, (BX)
+	JGE     neutralKeptUint16
+	VMOVDQU Y0, 1024(SI)(DX*1)
+	VMOVDQU Y1, 1056(SI)(DX*1)
+	VMOVDQU Y0, 2624(SI)(DX*1)
+	VMOVDQU Y1, 2656(SI)(DX*1)
+	VMOVDQU Y0, 4224(SI)(DX*1)
+	VMOVDQU Y1, 4256(SI)(DX*1)
+	VMOVDQU Y0, 5824(SI)(DX*1)
+	VMOVDQU Y1, 5856(SI)(DX*1)
 
-before:
-	MOVQ      (CX)(R9*8), DX
-	VMOVDQU64 -64(DX)(R8*1), Z7
-	MOVQ      8(CX)(R9*8), DX
-	VMOVDQU64 -64(DX)(R8*1), Z8
-	VPMINUW   Z7, Z8, Z7
-	VPMINUW   Z7, Z5, Z5
-	VPMINUW   Z7, Z6, Z6
-	ADDQ      $0x02, R9
+neutralKeptUint16:
+	JMP alongUint16
 
-beforeTest:
-	CMPQ      R9, SI
-	JLT       before
-	MOVQ      (CX), DX
-	VMOVDQU64 -64(DX)(R8*1), Z7
-	VPMINUW   Z5, Z7, Z7
-	VPMINUW   Z5, Z4, Z4
-	VPMINUW   Z6, Z3, Z3
-	MOVQ      16(CX)(SI*8), DX
-	VMOVDQU64 -64(DX)(R8*1), Z5
-	VPMINUW   Z6, Z5, Z5
-	MOVQ      16(CX), DX
-	VMOVDQU64 (DX)(R8*1), Z6
-	MOVQ      (CX)(SI*8), DX
-	VMOVDQU64 (DX)(R8*1), Z8
-	MOVQ      8(CX), DX
-	VMOVDQU64 (DX)(R8*1), Z9
-	VPMINUW   Z9, Z6, Z9
-	MOVQ      8(CX)(SI*8), DX
-	VMOVDQU64 (DX)(R8*1), Z10
-	VPMINUW   Z8, Z10, Z10
-	MOVQ      $+3, R9
-	JMP       hereTest
+// func minOfRectanglesUint16AVX512(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool)
+// Requires: AVX, AVX512BW, AVX512F, MMX+
+TEXT ·minOfRectanglesUint16AVX512(SB), NOSPLIT, $0-65
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ plan+24(FP), BX
+	MOVQ rings+16(FP), SI
+	MOVQ height+32(FP), DI
+	XORQ R9, R9
+	MOVQ R9, R8
 
-here:
-	MOVQ      (CX)(R9*8), DX
-	VMOVDQU64 (DX)(R8*1), Z11
-	MOVQ      8(CX)(R9*8), DX
-	VMOVDQU64 (DX)(R8*1), Z12
-	VPMINUW   Z11, Z12, Z11
-	VPMINUW   Z11, Z9, Z9
-	VPMINUW   Z11, Z10, Z10
-	ADDQ      $0x02, R9
-
-hereTest:
-	CMPQ      R9, SI
-	JLT       here
-	MOVQ      (CX), DX
-	VMOVDQU64 (DX)(R8*1), Z11
-	VPMINUW   Z9, Z11, Z11
-	VPMINUW   Z9, Z8, Z8
-	VPMINUW   Z10, Z6, Z6
-	MOVQ      16(CX)(SI*8), DX
-	VMOVDQU64 (DX)(R8*1), Z9
-	VPMINUW   Z10, Z9, Z9
-
-block:
-	MOVQ       -8(CX)(SI*8), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       (AX), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       (CX)(SI*8), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       8(AX), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       8(CX)(SI*8), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       16(AX), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       16(CX)(SI*8), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       24(AX), DX
-	PREFETCHT1 1024(DX)(R8*1)
+blockUint16:
+	MOVQ       R8, R10
+	SUBQ       (BX), R10
+	MOVQ       from+40(FP), DX
+	CMPQ       R10, DX
+	JLT        outsideUint16
+	MOVQ       to+48(FP), DX
+	CMPQ       R10, DX
+	JGE        outsideUint16
+	MOVQ       -8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
 	MOVQ       16(CX), DX
-	VMOVDQU64  64(DX)(R8*1), Z10
-	MOVQ       (CX)(SI*8), DX
-	VMOVDQU64  64(DX)(R8*1), Z12
+	VMOVDQU64  (DX)(R10*1), Z0
 	MOVQ       8(CX), DX
-	VMOVDQU64  64(DX)(R8*1), Z13
-	VPMINUW    Z13, Z10, Z13
-	MOVQ       8(CX)(SI*8), DX
-	VMOVDQU64  64(DX)(R8*1), Z14
-	VPMINUW    Z12, Z14, Z14
-	MOVQ       $+3, R9
-	JMP        afterTest
+	VMOVDQU64  (DX)(R10*1), Z1
+	VPMINUW    Z0, Z1, Z1
+	MOVQ       (CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  (DX)(R10*1), Z2
+	MOVQ       8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  (DX)(R10*1), Z3
+	VPMINUW    Z2, Z3, Z3
+	MOVQ       $+3, R11
+	JMP        sharedTestUint16
 
-after:
-	MOVQ      (CX)(R9*8), DX
-	VMOVDQU64 64(DX)(R8*1), Z15
-	MOVQ      8(CX)(R9*8), DX
-	VMOVDQU64 64(DX)(R8*1), Z16
-	VPMINUW   Z15, Z16, Z15
-	VPMINUW   Z15, Z13, Z13
-	VPMINUW   Z15, Z14, Z14
-	ADDQ      $0x02, R9
+sharedUint16:
+	MOVQ      (CX)(R11*8), DX
+	VMOVDQU64 (DX)(R10*1), Z4
+	MOVQ      8(CX)(R11*8), DX
+	VMOVDQU64 (DX)(R10*1), Z5
+	VPMINUW   Z5, Z4, Z4
+	VPMINUW   Z4, Z1, Z1
+	VPMINUW   Z4, Z3, Z3
+	ADDQ      $0x02, R11
 
-afterTest:
-	CMPQ      R9, SI
-	JLT       after
-	MOVQ      (CX), DX
-	VMOVDQU64 64(DX)(R8*1), Z15
-	VPMINUW   Z13, Z15, Z15
-	VPMINUW   Z13, Z12, Z12
-	VPMINUW   Z14, Z10, Z10
-	MOVQ      16(CX)(SI*8), DX
-	VMOVDQU64 64(DX)(R8*1), Z13
-	VPMINUW   Z14, Z13, Z13
-	VMOVDQA64 Z2, Z14
-	VMOVDQA64 Z1, Z16
-	VMOVDQA64 Z11, Z17
-	VMOVDQA64 Z8, Z18
-	VMOVDQA64 Z6, Z19
-	VMOVDQA64 Z9, Z20
-	MOVQ      DI, DX
-	TESTQ     DX, DX
-	JZ        columnDone
+sharedTestUint16:
+	CMPQ       R11, DI
+	JLT        sharedUint16
+	MOVQ       (CX), DX
+	VMOVDQU64  (DX)(R10*1), Z4
+	VPMINUW    Z1, Z4, Z4
+	VPMINUW    Z1, Z2, Z2
+	VPMINUW    Z3, Z0, Z0
+	MOVQ       16(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  (DX)(R10*1), Z1
+	VPMINUW    Z3, Z1, Z1
+	MOVQ       R8, DX
+	ANDQ       $0x000003ff, DX
+	VMOVDQU64  Z4, (SI)(DX*1)
+	VMOVDQU64  Z2, 1600(SI)(DX*1)
+	VMOVDQU64  Z0, 3200(SI)(DX*1)
+	VMOVDQU64  Z1, 4800(SI)(DX*1)
+	MOVQ       DX, R10
+	SHRQ       $0x01, R10
+	CMPQ       R10, (BX)
+	JGE        columnsKeptUint16
+	VMOVDQU64  Z4, 1024(SI)(DX*1)
+	VMOVDQU64  Z2, 2624(SI)(DX*1)
+	VMOVDQU64  Z0, 4224(SI)(DX*1)
+	VMOVDQU64  Z1, 5824(SI)(DX*1)
 
-column:
-	VPSUBB    Z0, Z14, Z14
-	VPADDB    Z0, Z16, Z16
-	VMOVDQA64 Z14, Z21
-	VMOVDQA64 Z16, Z22
-	VPERMI2B  Z11, Z7, Z21
-	VPERMI2B  Z15, Z11, Z22
-	VPMINUW   Z21, Z22, Z21
-	VPMINUW   Z21, Z17, Z17
-	VMOVDQA64 Z14, Z21
-	VMOVDQA64 Z16, Z22
-	VPERMI2B  Z8, Z4, Z21
-	VPERMI2B  Z12, Z8, Z22
-	VPMINUW   Z21, Z22, Z21
-	VPMINUW   Z21, Z18, Z18
-	VMOVDQA64 Z14, Z21
-	VMOVDQA64 Z16, Z22
-	VPERMI2B  Z6, Z3, Z21
-	VPERMI2B  Z10, Z6, Z22
-	VPMINUW   Z21, Z22, Z21
-	VPMINUW   Z21, Z19, Z19
-	VMOVDQA64 Z14, Z21
-	VMOVDQA64 Z16, Z22
-	VPERMI2B  Z9, Z5, Z21
-	VPERMI2B  Z13, Z9, Z22
-	VPMINUW   Z21, Z22, Z21
-	VPMINUW   Z21, Z20, Z20
-	DECQ      DX
-	JNZ       column
+columnsKeptUint16:
+alongUint16:
+	MOVQ      SI, DX
+	MOVQ      R8, R10
+	CMPQ      24(BX), $0x00
+	JEQ       farUint16
+	SUBQ      32(BX), R10
+	ADDQ      $0x00001900, DX
+	MOVQ      R10, R11
+	ANDQ      $0x000003ff, R11
+	ADDQ      SI, R11
+	MOVQ      R11, R12
+	ADDQ      24(BX), R12
+	VMOVDQU64 (R12), Z0
+	VMOVDQU64 1600(R12), Z1
+	VMOVDQU64 3200(R12), Z2
+	VMOVDQU64 4800(R12), Z3
 
-columnDone:
-	MOVQ      24(AX), DX
-	VMOVDQU64 Z20, (DX)(R8*1)
-	VMOVDQA64 Z9, Z5
-	VMOVDQA64 Z13, Z9
-	MOVQ      16(AX), DX
-	VMOVDQU64 Z19, (DX)(R8*1)
-	VMOVDQA64 Z6, Z3
-	VMOVDQA64 Z10, Z6
-	MOVQ      8(AX), DX
-	VMOVDQU64 Z18, (DX)(R8*1)
-	VMOVDQA64 Z8, Z4
-	VMOVDQA64 Z12, Z8
-	MOVQ      (AX), DX
-	VMOVDQU64 Z17, (DX)(R8*1)
-	VMOVDQA64 Z11, Z7
-	VMOVDQA64 Z15, Z11
+nearColumnUint16:
+	VPMINUW   (R11), Z0, Z0
+	VPMINUW   1600(R11), Z1, Z1
+	VPMINUW   3200(R11), Z2, Z2
+	VPMINUW   4800(R11), Z3, Z3
+	ADDQ      16(BX), R11
+	CMPQ      R11, R12
+	JCS       nearColumnUint16
+	MOVQ      R10, R11
+	ANDQ      $0x000003ff, R11
+	VMOVDQU64 Z0, (DX)(R11*1)
+	VMOVDQU64 Z1, 1600(DX)(R11*1)
+	VMOVDQU64 Z2, 3200(DX)(R11*1)
+	VMOVDQU64 Z3, 4800(DX)(R11*1)
+	MOVQ      R11, R12
+	SHRQ      $0x01, R12
+	CMPQ      R12, (BX)
+	JGE       nearKeptUint16
+	VMOVDQU64 Z0, 1024(DX)(R11*1)
+	VMOVDQU64 Z1, 2624(DX)(R11*1)
+	VMOVDQU64 Z2, 4224(DX)(R11*1)
+	VMOVDQU64 Z3, 5824(DX)(R11*1)
+
+nearKeptUint16:
+farUint16:
 	ADDQ      $0x00000040, R8
-	CMPQ      R8, BX
-	JLT       block
+	SUBQ      56(BX), R10
+	CMPQ      R10, R9
+	JLT       blockUint16
+	ADDQ      8(BX), DX
+	MOVQ      R10, R11
+	ANDQ      $0x000003ff, R11
+	ADDQ      DX, R11
+	MOVQ      R11, DX
+	ADDQ      48(BX), DX
+	VMOVDQU64 (DX), Z0
+	VMOVDQU64 1600(DX), Z1
+	VMOVDQU64 3200(DX), Z2
+	VMOVDQU64 4800(DX), Z3
+
+farColumnUint16:
+	VPMINUW  (R11), Z0, Z0
+	VPMINUW  1600(R11), Z1, Z1
+	VPMINUW  3200(R11), Z2, Z2
+	VPMINUW  4800(R11), Z3, Z3
+	ADDQ     40(BX), R11
+	CMPQ     R11, DX
+	JCS      farColumnUint16
+	CMPB     uncached+64(FP), $0x00
+	JEQ      writeUint16Cached
+	MOVQ     24(AX), DX
+	VMOVNTDQ Z3, (DX)(R10*1)
+	MOVQ     16(AX), DX
+	VMOVNTDQ Z2, (DX)(R10*1)
+	MOVQ     8(AX), DX
+	VMOVNTDQ Z1, (DX)(R10*1)
+	MOVQ     (AX), DX
+	VMOVNTDQ Z0, (DX)(R10*1)
+	JMP      writeUint16Stored
+
+writeUint16Cached:
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z3, (DX)(R10*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z2, (DX)(R10*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z1, (DX)(R10*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z0, (DX)(R10*1)
+
+writeUint16Stored:
+	ADDQ $0x00000040, R10
+	MOVQ n+56(FP), DX
+	CMPQ R10, DX
+	JLT  blockUint16
 	VZEROUPPER
 	RET
+
+outsideUint16:
+	VMOVDQU64 neutral4294967295AVX512<>+0(SB), Z0
+	MOVQ      R8, DX
+	ANDQ      $0x000003ff, DX
+	VMOVDQU64 Z0, (SI)(DX*1)
+	VMOVDQU64 Z0, 1600(SI)(DX*1)
+	VMOVDQU64 Z0, 3200(SI)(DX*1)
+	VMOVDQU64 Z0, 4800(SI)(DX*1)
+	MOVQ      DX, R10
+	SHRQ      $0x01, R10
+	CMPQ      R10, (BX)
+	JGE       neutralKeptUint16
+	VMOVDQU64 Z0, 1024(SI)(DX*1)
+	VMOVDQU64 Z0, 2624(SI)(DX*1)
+	VMOVDQU64 Z0, 4224(SI)(DX*1)
+	VMOVDQU64 Z0, 5824(SI)(DX*1)
+
+neutralKeptUint16:
+	JMP alongUint16
 
 // func maxRowsUint16AVX2(dst *byte, rows **byte, count int, n int)
 // Requires: AVX, AVX2, MMX+
@@ -1781,295 +2371,463 @@ done:
 	VZEROUPPER
 	RET
 
-// func maxOf3RowsUint16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+// func maxOfRectanglesUint16AVX2(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool)
 // Requires: AVX, AVX2, MMX+
-TEXT ·maxOf3RowsUint16AVX2(SB), NOSPLIT, $0-56
-	MOVQ   dst+0(FP), AX
-	MOVQ   rows+8(FP), CX
-	MOVQ   n+48(FP), BX
-	MOVQ   spill+16(FP), DX
-	MOVQ   channels+24(FP), DX
-	IMUL3Q $0x00000001, DX, SI
-	NEGQ   SI
-	IMUL3Q $0x00000000, DX, DI
-	IMUL3Q $0x00000001, DX, R8
+TEXT ·maxOfRectanglesUint16AVX2(SB), NOSPLIT, $0-65
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ plan+24(FP), BX
+	MOVQ rings+16(FP), SI
+	MOVQ height+32(FP), DI
+	XORQ R9, R9
+	MOVQ R9, R8
 
-block:
+blockUint16:
+	MOVQ       R8, R10
+	SUBQ       (BX), R10
+	MOVQ       from+40(FP), DX
+	CMPQ       R10, DX
+	JLT        outsideUint16
+	MOVQ       to+48(FP), DX
+	CMPQ       R10, DX
+	JGE        outsideUint16
+	MOVQ       -8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
 	MOVQ       16(CX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       (AX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       24(CX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       8(AX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       32(CX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       16(AX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       40(CX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       24(AX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       24(CX), DX
-	VMOVDQU    (DX)(SI*1), Y0
-	VMOVDQU    (DX)(DI*1), Y1
-	VPMAXUW    Y1, Y0, Y2
-	VMOVDQU    (DX)(R8*1), Y3
-	VPMAXUW    Y2, Y3, Y4
-	MOVQ       32(CX), DX
-	VMOVDQU    (DX)(SI*1), Y5
-	VMOVDQU    (DX)(DI*1), Y6
-	VPMAXUW    Y6, Y5, Y7
-	VMOVDQU    (DX)(R8*1), Y8
-	VPMAXUW    Y7, Y8, Y9
-	VPMAXUW    Y9, Y4, Y10
-	MOVQ       40(CX), DX
-	VMOVDQU    (DX)(SI*1), Y11
-	VMOVDQU    (DX)(DI*1), Y12
-	VPMAXUW    Y12, Y11, Y13
-	VMOVDQU    (DX)(R8*1), Y14
-	VPMAXUW    Y13, Y14, Y15
-	VPMAXUW    Y15, Y10, Y0
-	MOVQ       16(CX), DX
-	VMOVDQU    (DX)(SI*1), Y1
-	VMOVDQU    (DX)(DI*1), Y3
-	VPMAXUW    Y3, Y1, Y2
-	VMOVDQU    (DX)(R8*1), Y5
-	VPMAXUW    Y2, Y5, Y6
-	VPMAXUW    Y6, Y10, Y8
+	VMOVDQU    (DX)(R10*1), Y0
+	VMOVDQU    32(DX)(R10*1), Y1
 	MOVQ       8(CX), DX
-	VMOVDQU    (DX)(SI*1), Y7
-	VMOVDQU    (DX)(DI*1), Y9
-	VPMAXUW    Y9, Y7, Y11
-	VMOVDQU    (DX)(R8*1), Y12
-	VPMAXUW    Y11, Y12, Y14
-	VPMAXUW    Y14, Y6, Y13
-	VPMAXUW    Y13, Y4, Y15
+	VMOVDQU    (DX)(R10*1), Y2
+	VMOVDQU    32(DX)(R10*1), Y3
+	VPMAXUW    Y0, Y2, Y2
+	VPMAXUW    Y1, Y3, Y3
+	MOVQ       (CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    (DX)(R10*1), Y4
+	VMOVDQU    32(DX)(R10*1), Y5
+	MOVQ       8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    (DX)(R10*1), Y6
+	VMOVDQU    32(DX)(R10*1), Y7
+	VPMAXUW    Y4, Y6, Y6
+	VPMAXUW    Y5, Y7, Y7
+	MOVQ       $+3, R11
+	JMP        sharedTestUint16
+
+sharedUint16:
+	MOVQ    (CX)(R11*8), DX
+	VMOVDQU (DX)(R10*1), Y8
+	VMOVDQU 32(DX)(R10*1), Y9
+	MOVQ    8(CX)(R11*8), DX
+	VMOVDQU (DX)(R10*1), Y10
+	VMOVDQU 32(DX)(R10*1), Y11
+	VPMAXUW Y10, Y8, Y8
+	VPMAXUW Y11, Y9, Y9
+	VPMAXUW Y8, Y2, Y2
+	VPMAXUW Y9, Y3, Y3
+	VPMAXUW Y8, Y6, Y6
+	VPMAXUW Y9, Y7, Y7
+	ADDQ    $0x02, R11
+
+sharedTestUint16:
+	CMPQ       R11, DI
+	JLT        sharedUint16
 	MOVQ       (CX), DX
-	VMOVDQU    (DX)(SI*1), Y1
-	VMOVDQU    (DX)(DI*1), Y3
-	VPMAXUW    Y3, Y1, Y5
-	VMOVDQU    (DX)(R8*1), Y2
-	VPMAXUW    Y5, Y2, Y10
-	VPMAXUW    Y10, Y13, Y7
+	VMOVDQU    (DX)(R10*1), Y8
+	VMOVDQU    32(DX)(R10*1), Y9
+	VPMAXUW    Y2, Y8, Y8
+	VPMAXUW    Y3, Y9, Y9
+	VPMAXUW    Y2, Y4, Y4
+	VPMAXUW    Y3, Y5, Y5
+	VPMAXUW    Y6, Y0, Y0
+	VPMAXUW    Y7, Y1, Y1
+	MOVQ       16(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    (DX)(R10*1), Y2
+	VMOVDQU    32(DX)(R10*1), Y3
+	VPMAXUW    Y6, Y2, Y2
+	VPMAXUW    Y7, Y3, Y3
+	MOVQ       R8, DX
+	ANDQ       $0x000003ff, DX
+	VMOVDQU    Y8, (SI)(DX*1)
+	VMOVDQU    Y9, 32(SI)(DX*1)
+	VMOVDQU    Y4, 1600(SI)(DX*1)
+	VMOVDQU    Y5, 1632(SI)(DX*1)
+	VMOVDQU    Y0, 3200(SI)(DX*1)
+	VMOVDQU    Y1, 3232(SI)(DX*1)
+	VMOVDQU    Y2, 4800(SI)(DX*1)
+	VMOVDQU    Y3, 4832(SI)(DX*1)
+	MOVQ       DX, R10
+	SHRQ       $0x01, R10
+	CMPQ       R10, (BX)
+	JGE        columnsKeptUint16
+	VMOVDQU    Y8, 1024(SI)(DX*1)
+	VMOVDQU    Y9, 1056(SI)(DX*1)
+	VMOVDQU    Y4, 2624(SI)(DX*1)
+	VMOVDQU    Y5, 2656(SI)(DX*1)
+	VMOVDQU    Y0, 4224(SI)(DX*1)
+	VMOVDQU    Y1, 4256(SI)(DX*1)
+	VMOVDQU    Y2, 5824(SI)(DX*1)
+	VMOVDQU    Y3, 5856(SI)(DX*1)
+
+columnsKeptUint16:
+alongUint16:
+	MOVQ    SI, DX
+	MOVQ    R8, R10
+	CMPQ    24(BX), $0x00
+	JEQ     farUint16
+	SUBQ    32(BX), R10
+	ADDQ    $0x00001900, DX
+	MOVQ    R10, R11
+	ANDQ    $0x000003ff, R11
+	ADDQ    SI, R11
+	MOVQ    R11, R12
+	ADDQ    24(BX), R12
+	VMOVDQU (R12), Y0
+	VMOVDQU 32(R12), Y1
+	VMOVDQU 1600(R12), Y2
+	VMOVDQU 1632(R12), Y3
+	VMOVDQU 3200(R12), Y4
+	VMOVDQU 3232(R12), Y5
+	VMOVDQU 4800(R12), Y6
+	VMOVDQU 4832(R12), Y7
+
+nearColumnUint16:
+	VPMAXUW (R11), Y0, Y0
+	VPMAXUW 32(R11), Y1, Y1
+	VPMAXUW 1600(R11), Y2, Y2
+	VPMAXUW 1632(R11), Y3, Y3
+	VPMAXUW 3200(R11), Y4, Y4
+	VPMAXUW 3232(R11), Y5, Y5
+	VPMAXUW 4800(R11), Y6, Y6
+	VPMAXUW 4832(R11), Y7, Y7
+	ADDQ    16(BX), R11
+	CMPQ    R11, R12
+	JCS     nearColumnUint16
+	MOVQ    R10, R11
+	ANDQ    $0x000003ff, R11
+	VMOVDQU Y0, (DX)(R11*1)
+	VMOVDQU Y1, 32(DX)(R11*1)
+	VMOVDQU Y2, 1600(DX)(R11*1)
+	VMOVDQU Y3, 1632(DX)(R11*1)
+	VMOVDQU Y4, 3200(DX)(R11*1)
+	VMOVDQU Y5, 3232(DX)(R11*1)
+	VMOVDQU Y6, 4800(DX)(R11*1)
+	VMOVDQU Y7, 4832(DX)(R11*1)
+	MOVQ    R11, R12
+	SHRQ    $0x01, R12
+	CMPQ    R12, (BX)
+	JGE     nearKeptUint16
+	VMOVDQU Y0, 1024(DX)(R11*1)
+	VMOVDQU Y1, 1056(DX)(R11*1)
+	VMOVDQU Y2, 2624(DX)(R11*1)
+	VMOVDQU Y3, 2656(DX)(R11*1)
+	VMOVDQU Y4, 4224(DX)(R11*1)
+	VMOVDQU Y5, 4256(DX)(R11*1)
+	VMOVDQU Y6, 5824(DX)(R11*1)
+	VMOVDQU Y7, 5856(DX)(R11*1)
+
+nearKeptUint16:
+farUint16:
+	ADDQ    $0x00000040, R8
+	SUBQ    56(BX), R10
+	CMPQ    R10, R9
+	JLT     blockUint16
+	ADDQ    8(BX), DX
+	MOVQ    R10, R11
+	ANDQ    $0x000003ff, R11
+	ADDQ    DX, R11
+	MOVQ    R11, DX
+	ADDQ    48(BX), DX
+	VMOVDQU (DX), Y0
+	VMOVDQU 32(DX), Y1
+	VMOVDQU 1600(DX), Y2
+	VMOVDQU 1632(DX), Y3
+	VMOVDQU 3200(DX), Y4
+	VMOVDQU 3232(DX), Y5
+	VMOVDQU 4800(DX), Y6
+	VMOVDQU 4832(DX), Y7
+
+farColumnUint16:
+	VPMAXUW  (R11), Y0, Y0
+	VPMAXUW  32(R11), Y1, Y1
+	VPMAXUW  1600(R11), Y2, Y2
+	VPMAXUW  1632(R11), Y3, Y3
+	VPMAXUW  3200(R11), Y4, Y4
+	VPMAXUW  3232(R11), Y5, Y5
+	VPMAXUW  4800(R11), Y6, Y6
+	VPMAXUW  4832(R11), Y7, Y7
+	ADDQ     40(BX), R11
+	CMPQ     R11, DX
+	JCS      farColumnUint16
+	CMPB     uncached+64(FP), $0x00
+	JEQ      writeUint16Cached
+	MOVQ     24(AX), DX
+	VMOVNTDQ Y6, (DX)(R10*1)
+	VMOVNTDQ Y7, 32(DX)(R10*1)
+	MOVQ     16(AX), DX
+	VMOVNTDQ Y4, (DX)(R10*1)
+	VMOVNTDQ Y5, 32(DX)(R10*1)
+	MOVQ     8(AX), DX
+	VMOVNTDQ Y2, (DX)(R10*1)
+	VMOVNTDQ Y3, 32(DX)(R10*1)
+	MOVQ     (AX), DX
+	VMOVNTDQ Y0, (DX)(R10*1)
+	VMOVNTDQ Y1, 32(DX)(R10*1)
+	JMP      writeUint16Stored
+
+writeUint16Cached:
 	MOVQ       24(AX), DX
-	VMOVDQU    Y0, (DX)(DI*1)
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y6, (DX)(R10*1)
+	VMOVDQU    Y7, 32(DX)(R10*1)
 	MOVQ       16(AX), DX
-	VMOVDQU    Y8, (DX)(DI*1)
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y4, (DX)(R10*1)
+	VMOVDQU    Y5, 32(DX)(R10*1)
 	MOVQ       8(AX), DX
-	VMOVDQU    Y15, (DX)(DI*1)
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y2, (DX)(R10*1)
+	VMOVDQU    Y3, 32(DX)(R10*1)
 	MOVQ       (AX), DX
-	VMOVDQU    Y7, (DX)(DI*1)
-	ADDQ       $0x00000020, DI
-	ADDQ       $0x00000020, R8
-	ADDQ       $0x00000020, SI
-	CMPQ       DI, BX
-	JLT        block
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y0, (DX)(R10*1)
+	VMOVDQU    Y1, 32(DX)(R10*1)
+
+writeUint16Stored:
+	ADDQ $0x00000040, R10
+	MOVQ n+56(FP), DX
+	CMPQ R10, DX
+	JLT  blockUint16
 	VZEROUPPER
 	RET
 
-// func maxOfRectanglesUint16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
-TEXT ·maxOfRectanglesUint16AVX512(SB), NOSPLIT, $0-56
-	MOVQ         dst+0(FP), AX
-	MOVQ         rows+8(FP), CX
-	MOVQ         n+48(FP), BX
-	MOVQ         height+40(FP), SI
-	MOVQ         width+32(FP), DI
-	SHRQ         $0x01, DI
-	XORQ         R8, R8
-	MOVQ         channels+24(FP), DX
-	VMOVD        DX, X0
-	VPBROADCASTB X0, Z0
-	VMOVDQU64    shiftIndexes<>+0(SB), Z1
-	VMOVDQU64    shiftIndexes<>+64(SB), Z2
-	MOVQ         16(CX), DX
-	VMOVDQU64    -64(DX)(R8*1), Z3
-	MOVQ         (CX)(SI*8), DX
-	VMOVDQU64    -64(DX)(R8*1), Z4
-	MOVQ         8(CX), DX
-	VMOVDQU64    -64(DX)(R8*1), Z5
-	VPMAXUW      Z5, Z3, Z5
-	MOVQ         8(CX)(SI*8), DX
-	VMOVDQU64    -64(DX)(R8*1), Z6
-	VPMAXUW      Z4, Z6, Z6
-	MOVQ         $+3, R9
-	JMP          beforeTest
+outsideUint16:
+	VMOVDQU neutral0AVX2<>+0(SB), Y0
+	VMOVDQU neutral0AVX2<>+0(SB), Y1
+	MOVQ    R8, DX
+	ANDQ    $0x000003ff, DX
+	VMOVDQU Y0, (SI)(DX*1)
+	VMOVDQU Y1, 32(SI)(DX*1)
+	VMOVDQU Y0, 1600(SI)(DX*1)
+	VMOVDQU Y1, 1632(SI)(DX*1)
+	VMOVDQU Y0, 3200(SI)(DX*1)
+	VMOVDQU Y1, 3232(SI)(DX*1)
+	VMOVDQU Y0, 4800(SI)(DX*1)
+	VMOVDQU Y1, 4832(SI)(DX*1)
+	MOVQ    DX, R10
+	SHRQ    $0x01, R10
+	CMPQ    R10, (BX)
+	JGE     neutralKeptUint16
+	VMOVDQU Y0, 1024(SI)(DX*1)
+	VMOVDQU Y1, 1056(SI)(DX*1)
+	VMOVDQU Y0, 2624(SI)(DX*1)
+	VMOVDQU Y1, 2656(SI)(DX*1)
+	VMOVDQU Y0, 4224(SI)(DX*1)
+	VMOVDQU Y1, 4256(SI)(DX*1)
+	VMOVDQU Y0, 5824(SI)(DX*1)
+	VMOVDQU Y1, 5856(SI)(DX*1)
 
-before:
-	MOVQ      (CX)(R9*8), DX
-	VMOVDQU64 -64(DX)(R8*1), Z7
-	MOVQ      8(CX)(R9*8), DX
-	VMOVDQU64 -64(DX)(R8*1), Z8
-	VPMAXUW   Z7, Z8, Z7
-	VPMAXUW   Z7, Z5, Z5
-	VPMAXUW   Z7, Z6, Z6
-	ADDQ      $0x02, R9
+neutralKeptUint16:
+	JMP alongUint16
 
-beforeTest:
-	CMPQ      R9, SI
-	JLT       before
-	MOVQ      (CX), DX
-	VMOVDQU64 -64(DX)(R8*1), Z7
-	VPMAXUW   Z5, Z7, Z7
-	VPMAXUW   Z5, Z4, Z4
-	VPMAXUW   Z6, Z3, Z3
-	MOVQ      16(CX)(SI*8), DX
-	VMOVDQU64 -64(DX)(R8*1), Z5
-	VPMAXUW   Z6, Z5, Z5
-	MOVQ      16(CX), DX
-	VMOVDQU64 (DX)(R8*1), Z6
-	MOVQ      (CX)(SI*8), DX
-	VMOVDQU64 (DX)(R8*1), Z8
-	MOVQ      8(CX), DX
-	VMOVDQU64 (DX)(R8*1), Z9
-	VPMAXUW   Z9, Z6, Z9
-	MOVQ      8(CX)(SI*8), DX
-	VMOVDQU64 (DX)(R8*1), Z10
-	VPMAXUW   Z8, Z10, Z10
-	MOVQ      $+3, R9
-	JMP       hereTest
+// func maxOfRectanglesUint16AVX512(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool)
+// Requires: AVX, AVX512BW, AVX512F, MMX+
+TEXT ·maxOfRectanglesUint16AVX512(SB), NOSPLIT, $0-65
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ plan+24(FP), BX
+	MOVQ rings+16(FP), SI
+	MOVQ height+32(FP), DI
+	XORQ R9, R9
+	MOVQ R9, R8
 
-here:
-	MOVQ      (CX)(R9*8), DX
-	VMOVDQU64 (DX)(R8*1), Z11
-	MOVQ      8(CX)(R9*8), DX
-	VMOVDQU64 (DX)(R8*1), Z12
-	VPMAXUW   Z11, Z12, Z11
-	VPMAXUW   Z11, Z9, Z9
-	VPMAXUW   Z11, Z10, Z10
-	ADDQ      $0x02, R9
-
-hereTest:
-	CMPQ      R9, SI
-	JLT       here
-	MOVQ      (CX), DX
-	VMOVDQU64 (DX)(R8*1), Z11
-	VPMAXUW   Z9, Z11, Z11
-	VPMAXUW   Z9, Z8, Z8
-	VPMAXUW   Z10, Z6, Z6
-	MOVQ      16(CX)(SI*8), DX
-	VMOVDQU64 (DX)(R8*1), Z9
-	VPMAXUW   Z10, Z9, Z9
-
-block:
-	MOVQ       -8(CX)(SI*8), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       (AX), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       (CX)(SI*8), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       8(AX), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       8(CX)(SI*8), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       16(AX), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       16(CX)(SI*8), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       24(AX), DX
-	PREFETCHT1 1024(DX)(R8*1)
+blockUint16:
+	MOVQ       R8, R10
+	SUBQ       (BX), R10
+	MOVQ       from+40(FP), DX
+	CMPQ       R10, DX
+	JLT        outsideUint16
+	MOVQ       to+48(FP), DX
+	CMPQ       R10, DX
+	JGE        outsideUint16
+	MOVQ       -8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
 	MOVQ       16(CX), DX
-	VMOVDQU64  64(DX)(R8*1), Z10
-	MOVQ       (CX)(SI*8), DX
-	VMOVDQU64  64(DX)(R8*1), Z12
+	VMOVDQU64  (DX)(R10*1), Z0
 	MOVQ       8(CX), DX
-	VMOVDQU64  64(DX)(R8*1), Z13
-	VPMAXUW    Z13, Z10, Z13
-	MOVQ       8(CX)(SI*8), DX
-	VMOVDQU64  64(DX)(R8*1), Z14
-	VPMAXUW    Z12, Z14, Z14
-	MOVQ       $+3, R9
-	JMP        afterTest
+	VMOVDQU64  (DX)(R10*1), Z1
+	VPMAXUW    Z0, Z1, Z1
+	MOVQ       (CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  (DX)(R10*1), Z2
+	MOVQ       8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  (DX)(R10*1), Z3
+	VPMAXUW    Z2, Z3, Z3
+	MOVQ       $+3, R11
+	JMP        sharedTestUint16
 
-after:
-	MOVQ      (CX)(R9*8), DX
-	VMOVDQU64 64(DX)(R8*1), Z15
-	MOVQ      8(CX)(R9*8), DX
-	VMOVDQU64 64(DX)(R8*1), Z16
-	VPMAXUW   Z15, Z16, Z15
-	VPMAXUW   Z15, Z13, Z13
-	VPMAXUW   Z15, Z14, Z14
-	ADDQ      $0x02, R9
+sharedUint16:
+	MOVQ      (CX)(R11*8), DX
+	VMOVDQU64 (DX)(R10*1), Z4
+	MOVQ      8(CX)(R11*8), DX
+	VMOVDQU64 (DX)(R10*1), Z5
+	VPMAXUW   Z5, Z4, Z4
+	VPMAXUW   Z4, Z1, Z1
+	VPMAXUW   Z4, Z3, Z3
+	ADDQ      $0x02, R11
 
-afterTest:
-	CMPQ      R9, SI
-	JLT       after
-	MOVQ      (CX), DX
-	VMOVDQU64 64(DX)(R8*1), Z15
-	VPMAXUW   Z13, Z15, Z15
-	VPMAXUW   Z13, Z12, Z12
-	VPMAXUW   Z14, Z10, Z10
-	MOVQ      16(CX)(SI*8), DX
-	VMOVDQU64 64(DX)(R8*1), Z13
-	VPMAXUW   Z14, Z13, Z13
-	VMOVDQA64 Z2, Z14
-	VMOVDQA64 Z1, Z16
-	VMOVDQA64 Z11, Z17
-	VMOVDQA64 Z8, Z18
-	VMOVDQA64 Z6, Z19
-	VMOVDQA64 Z9, Z20
-	MOVQ      DI, DX
-	TESTQ     DX, DX
-	JZ        columnDone
+sharedTestUint16:
+	CMPQ       R11, DI
+	JLT        sharedUint16
+	MOVQ       (CX), DX
+	VMOVDQU64  (DX)(R10*1), Z4
+	VPMAXUW    Z1, Z4, Z4
+	VPMAXUW    Z1, Z2, Z2
+	VPMAXUW    Z3, Z0, Z0
+	MOVQ       16(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  (DX)(R10*1), Z1
+	VPMAXUW    Z3, Z1, Z1
+	MOVQ       R8, DX
+	ANDQ       $0x000003ff, DX
+	VMOVDQU64  Z4, (SI)(DX*1)
+	VMOVDQU64  Z2, 1600(SI)(DX*1)
+	VMOVDQU64  Z0, 3200(SI)(DX*1)
+	VMOVDQU64  Z1, 4800(SI)(DX*1)
+	MOVQ       DX, R10
+	SHRQ       $0x01, R10
+	CMPQ       R10, (BX)
+	JGE        columnsKeptUint16
+	VMOVDQU64  Z4, 1024(SI)(DX*1)
+	VMOVDQU64  Z2, 2624(SI)(DX*1)
+	VMOVDQU64  Z0, 4224(SI)(DX*1)
+	VMOVDQU64  Z1, 5824(SI)(DX*1)
 
-column:
-	VPSUBB    Z0, Z14, Z14
-	VPADDB    Z0, Z16, Z16
-	VMOVDQA64 Z14, Z21
-	VMOVDQA64 Z16, Z22
-	VPERMI2B  Z11, Z7, Z21
-	VPERMI2B  Z15, Z11, Z22
-	VPMAXUW   Z21, Z22, Z21
-	VPMAXUW   Z21, Z17, Z17
-	VMOVDQA64 Z14, Z21
-	VMOVDQA64 Z16, Z22
-	VPERMI2B  Z8, Z4, Z21
-	VPERMI2B  Z12, Z8, Z22
-	VPMAXUW   Z21, Z22, Z21
-	VPMAXUW   Z21, Z18, Z18
-	VMOVDQA64 Z14, Z21
-	VMOVDQA64 Z16, Z22
-	VPERMI2B  Z6, Z3, Z21
-	VPERMI2B  Z10, Z6, Z22
-	VPMAXUW   Z21, Z22, Z21
-	VPMAXUW   Z21, Z19, Z19
-	VMOVDQA64 Z14, Z21
-	VMOVDQA64 Z16, Z22
-	VPERMI2B  Z9, Z5, Z21
-	VPERMI2B  Z13, Z9, Z22
-	VPMAXUW   Z21, Z22, Z21
-	VPMAXUW   Z21, Z20, Z20
-	DECQ      DX
-	JNZ       column
+columnsKeptUint16:
+alongUint16:
+	MOVQ      SI, DX
+	MOVQ      R8, R10
+	CMPQ      24(BX), $0x00
+	JEQ       farUint16
+	SUBQ      32(BX), R10
+	ADDQ      $0x00001900, DX
+	MOVQ      R10, R11
+	ANDQ      $0x000003ff, R11
+	ADDQ      SI, R11
+	MOVQ      R11, R12
+	ADDQ      24(BX), R12
+	VMOVDQU64 (R12), Z0
+	VMOVDQU64 1600(R12), Z1
+	VMOVDQU64 3200(R12), Z2
+	VMOVDQU64 4800(R12), Z3
 
-columnDone:
-	MOVQ      24(AX), DX
-	VMOVDQU64 Z20, (DX)(R8*1)
-	VMOVDQA64 Z9, Z5
-	VMOVDQA64 Z13, Z9
-	MOVQ      16(AX), DX
-	VMOVDQU64 Z19, (DX)(R8*1)
-	VMOVDQA64 Z6, Z3
-	VMOVDQA64 Z10, Z6
-	MOVQ      8(AX), DX
-	VMOVDQU64 Z18, (DX)(R8*1)
-	VMOVDQA64 Z8, Z4
-	VMOVDQA64 Z12, Z8
-	MOVQ      (AX), DX
-	VMOVDQU64 Z17, (DX)(R8*1)
-	VMOVDQA64 Z11, Z7
-	VMOVDQA64 Z15, Z11
+nearColumnUint16:
+	VPMAXUW   (R11), Z0, Z0
+	VPMAXUW   1600(R11), Z1, Z1
+	VPMAXUW   3200(R11), Z2, Z2
+	VPMAXUW   4800(R11), Z3, Z3
+	ADDQ      16(BX), R11
+	CMPQ      R11, R12
+	JCS       nearColumnUint16
+	MOVQ      R10, R11
+	ANDQ      $0x000003ff, R11
+	VMOVDQU64 Z0, (DX)(R11*1)
+	VMOVDQU64 Z1, 1600(DX)(R11*1)
+	VMOVDQU64 Z2, 3200(DX)(R11*1)
+	VMOVDQU64 Z3, 4800(DX)(R11*1)
+	MOVQ      R11, R12
+	SHRQ      $0x01, R12
+	CMPQ      R12, (BX)
+	JGE       nearKeptUint16
+	VMOVDQU64 Z0, 1024(DX)(R11*1)
+	VMOVDQU64 Z1, 2624(DX)(R11*1)
+	VMOVDQU64 Z2, 4224(DX)(R11*1)
+	VMOVDQU64 Z3, 5824(DX)(R11*1)
+
+nearKeptUint16:
+farUint16:
 	ADDQ      $0x00000040, R8
-	CMPQ      R8, BX
-	JLT       block
+	SUBQ      56(BX), R10
+	CMPQ      R10, R9
+	JLT       blockUint16
+	ADDQ      8(BX), DX
+	MOVQ      R10, R11
+	ANDQ      $0x000003ff, R11
+	ADDQ      DX, R11
+	MOVQ      R11, DX
+	ADDQ      48(BX), DX
+	VMOVDQU64 (DX), Z0
+	VMOVDQU64 1600(DX), Z1
+	VMOVDQU64 3200(DX), Z2
+	VMOVDQU64 4800(DX), Z3
+
+farColumnUint16:
+	VPMAXUW  (R11), Z0, Z0
+	VPMAXUW  1600(R11), Z1, Z1
+	VPMAXUW  3200(R11), Z2, Z2
+	VPMAXUW  4800(R11), Z3, Z3
+	ADDQ     40(BX), R11
+	CMPQ     R11, DX
+	JCS      farColumnUint16
+	CMPB     uncached+64(FP), $0x00
+	JEQ      writeUint16Cached
+	MOVQ     24(AX), DX
+	VMOVNTDQ Z3, (DX)(R10*1)
+	MOVQ     16(AX), DX
+	VMOVNTDQ Z2, (DX)(R10*1)
+	MOVQ     8(AX), DX
+	VMOVNTDQ Z1, (DX)(R10*1)
+	MOVQ     (AX), DX
+	VMOVNTDQ Z0, (DX)(R10*1)
+	JMP      writeUint16Stored
+
+writeUint16Cached:
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z3, (DX)(R10*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z2, (DX)(R10*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z1, (DX)(R10*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z0, (DX)(R10*1)
+
+writeUint16Stored:
+	ADDQ $0x00000040, R10
+	MOVQ n+56(FP), DX
+	CMPQ R10, DX
+	JLT  blockUint16
 	VZEROUPPER
 	RET
 
-// func subtractRowsUint16AVX2(dst *byte, a *byte, b *byte, n int)
+outsideUint16:
+	VMOVDQU64 neutral0AVX512<>+0(SB), Z0
+	MOVQ      R8, DX
+	ANDQ      $0x000003ff, DX
+	VMOVDQU64 Z0, (SI)(DX*1)
+	VMOVDQU64 Z0, 1600(SI)(DX*1)
+	VMOVDQU64 Z0, 3200(SI)(DX*1)
+	VMOVDQU64 Z0, 4800(SI)(DX*1)
+	MOVQ      DX, R10
+	SHRQ      $0x01, R10
+	CMPQ      R10, (BX)
+	JGE       neutralKeptUint16
+	VMOVDQU64 Z0, 1024(SI)(DX*1)
+	VMOVDQU64 Z0, 2624(SI)(DX*1)
+	VMOVDQU64 Z0, 4224(SI)(DX*1)
+	VMOVDQU64 Z0, 5824(SI)(DX*1)
+
+neutralKeptUint16:
+	JMP alongUint16
+
+// func subtractRowsUint16AVX2(dst *byte, a *byte, b *byte, n int, uncached bool)
 // Requires: AVX, AVX2, MMX+
-TEXT ·subtractRowsUint16AVX2(SB), NOSPLIT, $0-32
+TEXT ·subtractRowsUint16AVX2(SB), NOSPLIT, $0-33
 	MOVQ dst+0(FP), AX
 	MOVQ a+8(FP), CX
 	MOVQ b+16(FP), DX
@@ -2077,27 +2835,35 @@ TEXT ·subtractRowsUint16AVX2(SB), NOSPLIT, $0-32
 	XORQ SI, SI
 
 block:
-	VMOVDQU    (CX)(SI*1), Y0
-	VMOVDQU    (DX)(SI*1), Y1
-	VPSUBUSW   Y1, Y0, Y0
+	VMOVDQU  (CX)(SI*1), Y0
+	VMOVDQU  (DX)(SI*1), Y1
+	VPSUBUSW Y1, Y0, Y0
+	CMPB     uncached+32(FP), $0x00
+	JEQ      writeCached
+	VMOVNTDQ Y0, (AX)(SI*1)
+	JMP      writeStored
+
+writeCached:
 	PREFETCHT1 3072(AX)(SI*1)
 	VMOVDQU    Y0, (AX)(SI*1)
-	ADDQ       $0x20, SI
-	MOVQ       BX, DI
-	SUBQ       SI, DI
-	JLE        done
-	CMPQ       DI, $0x20
-	JGE        block
-	LEAQ       -32(BX), SI
-	JMP        block
+
+writeStored:
+	ADDQ $0x20, SI
+	MOVQ BX, DI
+	SUBQ SI, DI
+	JLE  done
+	CMPQ DI, $0x20
+	JGE  block
+	LEAQ -32(BX), SI
+	JMP  block
 
 done:
 	VZEROUPPER
 	RET
 
-// func subtractRowsUint16AVX512(dst *byte, a *byte, b *byte, n int)
-// Requires: AVX, AVX512BW, BMI2, CMOV, MMX+
-TEXT ·subtractRowsUint16AVX512(SB), NOSPLIT, $0-32
+// func subtractRowsUint16AVX512(dst *byte, a *byte, b *byte, n int, uncached bool)
+// Requires: AVX, AVX512BW, AVX512F, BMI2, CMOV, MMX+
+TEXT ·subtractRowsUint16AVX512(SB), NOSPLIT, $0-33
 	MOVQ dst+0(FP), AX
 	MOVQ a+8(FP), CX
 	MOVQ b+16(FP), DX
@@ -2116,11 +2882,19 @@ block:
 	VMOVDQU8.Z (CX)(SI*1), K1, Z0
 	VMOVDQU8.Z (DX)(SI*1), K1, Z1
 	VPSUBUSW   Z1, Z0, Z0
+	CMPB       uncached+32(FP), $0x00
+	JEQ        writeCached
+	VMOVNTDQ   Z0, (AX)(SI*1)
+	JMP        writeStored
+
+writeCached:
 	PREFETCHT1 3072(AX)(SI*1)
 	VMOVDQU8   Z0, K1, (AX)(SI*1)
-	ADDQ       $0x40, SI
-	CMPQ       SI, BX
-	JLT        block
+
+writeStored:
+	ADDQ $0x40, SI
+	CMPQ SI, BX
+	JLT  block
 	VZEROUPPER
 	RET
 
@@ -2307,291 +3081,559 @@ done:
 	VZEROUPPER
 	RET
 
-// func minOf3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+// func minOfRectanglesInt16AVX2(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool)
 // Requires: AVX, AVX2, MMX+
-TEXT ·minOf3RowsInt16AVX2(SB), NOSPLIT, $0-56
-	MOVQ   dst+0(FP), AX
-	MOVQ   rows+8(FP), CX
-	MOVQ   n+48(FP), BX
-	MOVQ   spill+16(FP), DX
-	MOVQ   channels+24(FP), DX
-	IMUL3Q $0x00000001, DX, SI
-	NEGQ   SI
-	IMUL3Q $0x00000000, DX, DI
-	IMUL3Q $0x00000001, DX, R8
+TEXT ·minOfRectanglesInt16AVX2(SB), NOSPLIT, $0-65
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ plan+24(FP), BX
+	MOVQ rings+16(FP), SI
+	MOVQ height+32(FP), DI
+	XORQ R9, R9
+	MOVQ R9, R8
 
-block:
+blockInt16:
+	MOVQ       R8, R10
+	SUBQ       (BX), R10
+	MOVQ       from+40(FP), DX
+	CMPQ       R10, DX
+	JLT        outsideInt16
+	MOVQ       to+48(FP), DX
+	CMPQ       R10, DX
+	JGE        outsideInt16
+	MOVQ       -8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
 	MOVQ       16(CX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       (AX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       24(CX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       8(AX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       32(CX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       16(AX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       40(CX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       24(AX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       24(CX), DX
-	VMOVDQU    (DX)(SI*1), Y0
-	VMOVDQU    (DX)(DI*1), Y1
-	VPMINSW    Y1, Y0, Y2
-	VMOVDQU    (DX)(R8*1), Y3
-	VPMINSW    Y2, Y3, Y4
-	MOVQ       32(CX), DX
-	VMOVDQU    (DX)(SI*1), Y5
-	VMOVDQU    (DX)(DI*1), Y6
-	VPMINSW    Y6, Y5, Y7
-	VMOVDQU    (DX)(R8*1), Y8
-	VPMINSW    Y7, Y8, Y9
-	VPMINSW    Y9, Y4, Y10
-	MOVQ       40(CX), DX
-	VMOVDQU    (DX)(SI*1), Y11
-	VMOVDQU    (DX)(DI*1), Y12
-	VPMINSW    Y12, Y11, Y13
-	VMOVDQU    (DX)(R8*1), Y14
-	VPMINSW    Y13, Y14, Y15
-	VPMINSW    Y15, Y10, Y0
-	MOVQ       16(CX), DX
-	VMOVDQU    (DX)(SI*1), Y1
-	VMOVDQU    (DX)(DI*1), Y3
-	VPMINSW    Y3, Y1, Y2
-	VMOVDQU    (DX)(R8*1), Y5
-	VPMINSW    Y2, Y5, Y6
-	VPMINSW    Y6, Y10, Y8
+	VMOVDQU    (DX)(R10*1), Y0
+	VMOVDQU    32(DX)(R10*1), Y1
 	MOVQ       8(CX), DX
-	VMOVDQU    (DX)(SI*1), Y7
-	VMOVDQU    (DX)(DI*1), Y9
-	VPMINSW    Y9, Y7, Y11
-	VMOVDQU    (DX)(R8*1), Y12
-	VPMINSW    Y11, Y12, Y14
-	VPMINSW    Y14, Y6, Y13
-	VPMINSW    Y13, Y4, Y15
+	VMOVDQU    (DX)(R10*1), Y2
+	VMOVDQU    32(DX)(R10*1), Y3
+	VPMINSW    Y0, Y2, Y2
+	VPMINSW    Y1, Y3, Y3
+	MOVQ       (CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    (DX)(R10*1), Y4
+	VMOVDQU    32(DX)(R10*1), Y5
+	MOVQ       8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    (DX)(R10*1), Y6
+	VMOVDQU    32(DX)(R10*1), Y7
+	VPMINSW    Y4, Y6, Y6
+	VPMINSW    Y5, Y7, Y7
+	MOVQ       $+3, R11
+	JMP        sharedTestInt16
+
+sharedInt16:
+	MOVQ    (CX)(R11*8), DX
+	VMOVDQU (DX)(R10*1), Y8
+	VMOVDQU 32(DX)(R10*1), Y9
+	MOVQ    8(CX)(R11*8), DX
+	VMOVDQU (DX)(R10*1), Y10
+	VMOVDQU 32(DX)(R10*1), Y11
+	VPMINSW Y10, Y8, Y8
+	VPMINSW Y11, Y9, Y9
+	VPMINSW Y8, Y2, Y2
+	VPMINSW Y9, Y3, Y3
+	VPMINSW Y8, Y6, Y6
+	VPMINSW Y9, Y7, Y7
+	ADDQ    $0x02, R11
+
+sharedTestInt16:
+	CMPQ       R11, DI
+	JLT        sharedInt16
 	MOVQ       (CX), DX
-	VMOVDQU    (DX)(SI*1), Y1
-	VMOVDQU    (DX)(DI*1), Y3
-	VPMINSW    Y3, Y1, Y5
-	VMOVDQU    (DX)(R8*1), Y2
-	VPMINSW    Y5, Y2, Y10
-	VPMINSW    Y10, Y13, Y7
+	VMOVDQU    (DX)(R10*1), Y8
+	VMOVDQU    32(DX)(R10*1), Y9
+	VPMINSW    Y2, Y8, Y8
+	VPMINSW    Y3, Y9, Y9
+	VPMINSW    Y2, Y4, Y4
+	VPMINSW    Y3, Y5, Y5
+	VPMINSW    Y6, Y0, Y0
+	VPMINSW    Y7, Y1, Y1
+	MOVQ       16(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    (DX)(R10*1), Y2
+	VMOVDQU    32(DX)(R10*1), Y3
+	VPMINSW    Y6, Y2, Y2
+	VPMINSW    Y7, Y3, Y3
+	MOVQ       R8, DX
+	ANDQ       $0x000003ff, DX
+	VMOVDQU    Y8, (SI)(DX*1)
+	VMOVDQU    Y9, 32(SI)(DX*1)
+	VMOVDQU    Y4, 1600(SI)(DX*1)
+	VMOVDQU    Y5, 1632(SI)(DX*1)
+	VMOVDQU    Y0, 3200(SI)(DX*1)
+	VMOVDQU    Y1, 3232(SI)(DX*1)
+	VMOVDQU    Y2, 4800(SI)(DX*1)
+	VMOVDQU    Y3, 4832(SI)(DX*1)
+	MOVQ       DX, R10
+	SHRQ       $0x01, R10
+	CMPQ       R10, (BX)
+	JGE        columnsKeptInt16
+	VMOVDQU    Y8, 1024(SI)(DX*1)
+	VMOVDQU    Y9, 1056(SI)(DX*1)
+	VMOVDQU    Y4, 2624(SI)(DX*1)
+	VMOVDQU    Y5, 2656(SI)(DX*1)
+	VMOVDQU    Y0, 4224(SI)(DX*1)
+	VMOVDQU    Y1, 4256(SI)(DX*1)
+	VMOVDQU    Y2, 5824(SI)(DX*1)
+	VMOVDQU    Y3, 5856(SI)(DX*1)
+
+columnsKeptInt16:
+alongInt16:
+	MOVQ    SI, DX
+	MOVQ    R8, R10
+	CMPQ    24(BX), $0x00
+	JEQ     farInt16
+	SUBQ    32(BX), R10
+	ADDQ    $0x00001900, DX
+	MOVQ    R10, R11
+	ANDQ    $0x000003ff, R11
+	ADDQ    SI, R11
+	MOVQ    R11, R12
+	ADDQ    24(BX), R12
+	VMOVDQU (R12), Y0
+	VMOVDQU 32(R12), Y1
+	VMOVDQU 1600(R12), Y2
+	VMOVDQU 1632(R12), Y3
+	VMOVDQU 3200(R12), Y4
+	VMOVDQU 3232(R12), Y5
+	VMOVDQU 4800(R12), Y6
+	VMOVDQU 4832(R12), Y7
+
+nearColumnInt16:
+	VPMINSW (R11), Y0, Y0
+	VPMINSW 32(R11), Y1, Y1
+	VPMINSW 1600(R11), Y2, Y2
+	VPMINSW 1632(R11), Y3, Y3
+	VPMINSW 3200(R11), Y4, Y4
+	VPMINSW 3232(R11), Y5, Y5
+	VPMINSW 4800(R11), Y6, Y6
+	VPMINSW 4832(R11), Y7, Y7
+	ADDQ    16(BX), R11
+	CMPQ    R11, R12
+	JCS     nearColumnInt16
+	MOVQ    R10, R11
+	ANDQ    $0x000003ff, R11
+	VMOVDQU Y0, (DX)(R11*1)
+	VMOVDQU Y1, 32(DX)(R11*1)
+	VMOVDQU Y2, 1600(DX)(R11*1)
+	VMOVDQU Y3, 1632(DX)(R11*1)
+	VMOVDQU Y4, 3200(DX)(R11*1)
+	VMOVDQU Y5, 3232(DX)(R11*1)
+	VMOVDQU Y6, 4800(DX)(R11*1)
+	VMOVDQU Y7, 4832(DX)(R11*1)
+	MOVQ    R11, R12
+	SHRQ    $0x01, R12
+	CMPQ    R12, (BX)
+	JGE     nearKeptInt16
+	VMOVDQU Y0, 1024(DX)(R11*1)
+	VMOVDQU Y1, 1056(DX)(R11*1)
+	VMOVDQU Y2, 2624(DX)(R11*1)
+	VMOVDQU Y3, 2656(DX)(R11*1)
+	VMOVDQU Y4, 4224(DX)(R11*1)
+	VMOVDQU Y5, 4256(DX)(R11*1)
+	VMOVDQU Y6, 5824(DX)(R11*1)
+	VMOVDQU Y7, 5856(DX)(R11*1)
+
+nearKeptInt16:
+farInt16:
+	ADDQ    $0x00000040, R8
+	SUBQ    56(BX), R10
+	CMPQ    R10, R9
+	JLT     blockInt16
+	ADDQ    8(BX), DX
+	MOVQ    R10, R11
+	ANDQ    $0x000003ff, R11
+	ADDQ    DX, R11
+	MOVQ    R11, DX
+	ADDQ    48(BX), DX
+	VMOVDQU (DX), Y0
+	VMOVDQU 32(DX), Y1
+	VMOVDQU 1600(DX), Y2
+	VMOVDQU 1632(DX), Y3
+	VMOVDQU 3200(DX), Y4
+	VMOVDQU 3232(DX), Y5
+	VMOVDQU 4800(DX), Y6
+	VMOVDQU 4832(DX), Y7
+
+farColumnInt16:
+	VPMINSW  (R11), Y0, Y0
+	VPMINSW  32(R11), Y1, Y1
+	VPMINSW  1600(R11), Y2, Y2
+	VPMINSW  1632(R11), Y3, Y3
+	VPMINSW  3200(R11), Y4, Y4
+	VPMINSW  3232(R11), Y5, Y5
+	VPMINSW  4800(R11), Y6, Y6
+	VPMINSW  4832(R11), Y7, Y7
+	ADDQ     40(BX), R11
+	CMPQ     R11, DX
+	JCS      farColumnInt16
+	CMPB     uncached+64(FP), $0x00
+	JEQ      writeInt16Cached
+	MOVQ     24(AX), DX
+	VMOVNTDQ Y6, (DX)(R10*1)
+	VMOVNTDQ Y7, 32(DX)(R10*1)
+	MOVQ     16(AX), DX
+	VMOVNTDQ Y4, (DX)(R10*1)
+	VMOVNTDQ Y5, 32(DX)(R10*1)
+	MOVQ     8(AX), DX
+	VMOVNTDQ Y2, (DX)(R10*1)
+	VMOVNTDQ Y3, 32(DX)(R10*1)
+	MOVQ     (AX), DX
+	VMOVNTDQ Y0, (DX)(R10*1)
+	VMOVNTDQ Y1, 32(DX)(R10*1)
+	JMP      writeInt16Stored
+
+writeInt16Cached:
 	MOVQ       24(AX), DX
-	VMOVDQU    Y0, (DX)(DI*1)
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y6, (DX)(R10*1)
+	VMOVDQU    Y7, 32(DX)(R10*1)
 	MOVQ       16(AX), DX
-	VMOVDQU    Y8, (DX)(DI*1)
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y4, (DX)(R10*1)
+	VMOVDQU    Y5, 32(DX)(R10*1)
 	MOVQ       8(AX), DX
-	VMOVDQU    Y15, (DX)(DI*1)
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y2, (DX)(R10*1)
+	VMOVDQU    Y3, 32(DX)(R10*1)
 	MOVQ       (AX), DX
-	VMOVDQU    Y7, (DX)(DI*1)
-	ADDQ       $0x00000020, DI
-	ADDQ       $0x00000020, R8
-	ADDQ       $0x00000020, SI
-	CMPQ       DI, BX
-	JLT        block
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y0, (DX)(R10*1)
+	VMOVDQU    Y1, 32(DX)(R10*1)
+
+writeInt16Stored:
+	ADDQ $0x00000040, R10
+	MOVQ n+56(FP), DX
+	CMPQ R10, DX
+	JLT  blockInt16
 	VZEROUPPER
 	RET
 
-// func minOfRectanglesInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
-TEXT ·minOfRectanglesInt16AVX512(SB), NOSPLIT, $0-56
-	MOVQ         dst+0(FP), AX
-	MOVQ         rows+8(FP), CX
-	MOVQ         n+48(FP), BX
-	MOVQ         height+40(FP), SI
-	MOVQ         width+32(FP), DI
-	SHRQ         $0x01, DI
-	XORQ         R8, R8
-	MOVQ         channels+24(FP), DX
-	VMOVD        DX, X0
-	VPBROADCASTB X0, Z0
-	VMOVDQU64    shiftIndexes<>+0(SB), Z1
-	VMOVDQU64    shiftIndexes<>+64(SB), Z2
-	MOVQ         16(CX), DX
-	VMOVDQU64    -64(DX)(R8*1), Z3
-	MOVQ         (CX)(SI*8), DX
-	VMOVDQU64    -64(DX)(R8*1), Z4
-	MOVQ         8(CX), DX
-	VMOVDQU64    -64(DX)(R8*1), Z5
-	VPMINSW      Z5, Z3, Z5
-	MOVQ         8(CX)(SI*8), DX
-	VMOVDQU64    -64(DX)(R8*1), Z6
-	VPMINSW      Z4, Z6, Z6
-	MOVQ         $+3, R9
-	JMP          beforeTest
+outsideInt16:
+	VMOVDQU neutral2147450879AVX2<>+0(SB), Y0
+	VMOVDQU neutral2147450879AVX2<>+0(SB), Y1
+	MOVQ    R8, DX
+	ANDQ    $0x000003ff, DX
+	VMOVDQU Y0, (SI)(DX*1)
+	VMOVDQU Y1, 32(SI)(DX*1)
+	VMOVDQU Y0, 1600(SI)(DX*1)
+	VMOVDQU Y1, 1632(SI)(DX*1)
+	VMOVDQU Y0, 3200(SI)(DX*1)
+	VMOVDQU Y1, 3232(SI)(DX*1)
+	VMOVDQU Y0, 4800(SI)(DX*1)
+	VMOVDQU Y1, 4832(SI)(DX*1)
+	MOVQ    DX, R10
+	SHRQ    $0x01, R10
+	CMPQ    R10, (BX)
+	JGE     neutralKeptInt16
+	VMOVDQU Y0, 1024(SI)(DX*1)
+	VMOVDQU Y1, 1056(SI)(DX*1)
+	VMOVDQU Y0, 2624(SI)(DX*1)
+	VMOVDQU Y1, 2656(SI)(DX*1)
+	VMOVDQU Y0, 4224(SI)(DX*1)
+	VMOVDQU Y1, 4256(SI)(DX*1)
+	VMOVDQU Y0, 5824(SI)(DX*1)
+	VMOVDQU Y1, 5856(SI)(DX*1)
 
-before:
-	MOVQ      (CX)(R9*8), DX
-	VMOVDQU64 -64(DX)(R8*1), Z7
-	MOVQ      8(CX)(R9*8), DX
-	VMOVDQU64 -64(DX)(R8*1), Z8
-	VPMINSW   Z7, Z8, Z7
-	VPMINSW   Z7, Z5, Z5
-	VPMINSW   Z7, Z6, Z6
-	ADDQ      $0x02, R9
+neutralKeptInt16:
+	JMP alongInt16
 
-beforeTest:
-	CMPQ      R9, SI
-	JLT       before
-	MOVQ      (CX), DX
-	VMOVDQU64 -64(DX)(R8*1), Z7
-	VPMINSW   Z5, Z7, Z7
-	VPMINSW   Z5, Z4, Z4
-	VPMINSW   Z6, Z3, Z3
-	MOVQ      16(CX)(SI*8), DX
-	VMOVDQU64 -64(DX)(R8*1), Z5
-	VPMINSW   Z6, Z5, Z5
-	MOVQ      16(CX), DX
-	VMOVDQU64 (DX)(R8*1), Z6
-	MOVQ      (CX)(SI*8), DX
-	VMOVDQU64 (DX)(R8*1), Z8
-	MOVQ      8(CX), DX
-	VMOVDQU64 (DX)(R8*1), Z9
-	VPMINSW   Z9, Z6, Z9
-	MOVQ      8(CX)(SI*8), DX
-	VMOVDQU64 (DX)(R8*1), Z10
-	VPMINSW   Z8, Z10, Z10
-	MOVQ      $+3, R9
-	JMP       hereTest
+DATA neutral2147450879AVX2<>+0(SB)/1, $0xff
+DATA neutral2147450879AVX2<>+1(SB)/1, $0x7f
+DATA neutral2147450879AVX2<>+2(SB)/1, $0xff
+DATA neutral2147450879AVX2<>+3(SB)/1, $0x7f
+DATA neutral2147450879AVX2<>+4(SB)/1, $0xff
+DATA neutral2147450879AVX2<>+5(SB)/1, $0x7f
+DATA neutral2147450879AVX2<>+6(SB)/1, $0xff
+DATA neutral2147450879AVX2<>+7(SB)/1, $0x7f
+DATA neutral2147450879AVX2<>+8(SB)/1, $0xff
+DATA neutral2147450879AVX2<>+9(SB)/1, $0x7f
+DATA neutral2147450879AVX2<>+10(SB)/1, $0xff
+DATA neutral2147450879AVX2<>+11(SB)/1, $0x7f
+DATA neutral2147450879AVX2<>+12(SB)/1, $0xff
+DATA neutral2147450879AVX2<>+13(SB)/1, $0x7f
+DATA neutral2147450879AVX2<>+14(SB)/1, $0xff
+DATA neutral2147450879AVX2<>+15(SB)/1, $0x7f
+DATA neutral2147450879AVX2<>+16(SB)/1, $0xff
+DATA neutral2147450879AVX2<>+17(SB)/1, $0x7f
+DATA neutral2147450879AVX2<>+18(SB)/1, $0xff
+DATA neutral2147450879AVX2<>+19(SB)/1, $0x7f
+DATA neutral2147450879AVX2<>+20(SB)/1, $0xff
+DATA neutral2147450879AVX2<>+21(SB)/1, $0x7f
+DATA neutral2147450879AVX2<>+22(SB)/1, $0xff
+DATA neutral2147450879AVX2<>+23(SB)/1, $0x7f
+DATA neutral2147450879AVX2<>+24(SB)/1, $0xff
+DATA neutral2147450879AVX2<>+25(SB)/1, $0x7f
+DATA neutral2147450879AVX2<>+26(SB)/1, $0xff
+DATA neutral2147450879AVX2<>+27(SB)/1, $0x7f
+DATA neutral2147450879AVX2<>+28(SB)/1, $0xff
+DATA neutral2147450879AVX2<>+29(SB)/1, $0x7f
+DATA neutral2147450879AVX2<>+30(SB)/1, $0xff
+DATA neutral2147450879AVX2<>+31(SB)/1, $0x7f
+GLOBL neutral2147450879AVX2<>(SB), RODATA|NOPTR, $32
 
-here:
-	MOVQ      (CX)(R9*8), DX
-	VMOVDQU64 (DX)(R8*1), Z11
-	MOVQ      8(CX)(R9*8), DX
-	VMOVDQU64 (DX)(R8*1), Z12
-	VPMINSW   Z11, Z12, Z11
-	VPMINSW   Z11, Z9, Z9
-	VPMINSW   Z11, Z10, Z10
-	ADDQ      $0x02, R9
+// func minOfRectanglesInt16AVX512(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool)
+// Requires: AVX, AVX512BW, AVX512F, MMX+
+TEXT ·minOfRectanglesInt16AVX512(SB), NOSPLIT, $0-65
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ plan+24(FP), BX
+	MOVQ rings+16(FP), SI
+	MOVQ height+32(FP), DI
+	XORQ R9, R9
+	MOVQ R9, R8
 
-hereTest:
-	CMPQ      R9, SI
-	JLT       here
-	MOVQ      (CX), DX
-	VMOVDQU64 (DX)(R8*1), Z11
-	VPMINSW   Z9, Z11, Z11
-	VPMINSW   Z9, Z8, Z8
-	VPMINSW   Z10, Z6, Z6
-	MOVQ      16(CX)(SI*8), DX
-	VMOVDQU64 (DX)(R8*1), Z9
-	VPMINSW   Z10, Z9, Z9
-
-block:
-	MOVQ       -8(CX)(SI*8), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       (AX), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       (CX)(SI*8), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       8(AX), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       8(CX)(SI*8), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       16(AX), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       16(CX)(SI*8), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       24(AX), DX
-	PREFETCHT1 1024(DX)(R8*1)
+blockInt16:
+	MOVQ       R8, R10
+	SUBQ       (BX), R10
+	MOVQ       from+40(FP), DX
+	CMPQ       R10, DX
+	JLT        outsideInt16
+	MOVQ       to+48(FP), DX
+	CMPQ       R10, DX
+	JGE        outsideInt16
+	MOVQ       -8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
 	MOVQ       16(CX), DX
-	VMOVDQU64  64(DX)(R8*1), Z10
-	MOVQ       (CX)(SI*8), DX
-	VMOVDQU64  64(DX)(R8*1), Z12
+	VMOVDQU64  (DX)(R10*1), Z0
 	MOVQ       8(CX), DX
-	VMOVDQU64  64(DX)(R8*1), Z13
-	VPMINSW    Z13, Z10, Z13
-	MOVQ       8(CX)(SI*8), DX
-	VMOVDQU64  64(DX)(R8*1), Z14
-	VPMINSW    Z12, Z14, Z14
-	MOVQ       $+3, R9
-	JMP        afterTest
+	VMOVDQU64  (DX)(R10*1), Z1
+	VPMINSW    Z0, Z1, Z1
+	MOVQ       (CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  (DX)(R10*1), Z2
+	MOVQ       8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  (DX)(R10*1), Z3
+	VPMINSW    Z2, Z3, Z3
+	MOVQ       $+3, R11
+	JMP        sharedTestInt16
 
-after:
-	MOVQ      (CX)(R9*8), DX
-	VMOVDQU64 64(DX)(R8*1), Z15
-	MOVQ      8(CX)(R9*8), DX
-	VMOVDQU64 64(DX)(R8*1), Z16
-	VPMINSW   Z15, Z16, Z15
-	VPMINSW   Z15, Z13, Z13
-	VPMINSW   Z15, Z14, Z14
-	ADDQ      $0x02, R9
+sharedInt16:
+	MOVQ      (CX)(R11*8), DX
+	VMOVDQU64 (DX)(R10*1), Z4
+	MOVQ      8(CX)(R11*8), DX
+	VMOVDQU64 (DX)(R10*1), Z5
+	VPMINSW   Z5, Z4, Z4
+	VPMINSW   Z4, Z1, Z1
+	VPMINSW   Z4, Z3, Z3
+	ADDQ      $0x02, R11
 
-afterTest:
-	CMPQ      R9, SI
-	JLT       after
-	MOVQ      (CX), DX
-	VMOVDQU64 64(DX)(R8*1), Z15
-	VPMINSW   Z13, Z15, Z15
-	VPMINSW   Z13, Z12, Z12
-	VPMINSW   Z14, Z10, Z10
-	MOVQ      16(CX)(SI*8), DX
-	VMOVDQU64 64(DX)(R8*1), Z13
-	VPMINSW   Z14, Z13, Z13
-	VMOVDQA64 Z2, Z14
-	VMOVDQA64 Z1, Z16
-	VMOVDQA64 Z11, Z17
-	VMOVDQA64 Z8, Z18
-	VMOVDQA64 Z6, Z19
-	VMOVDQA64 Z9, Z20
-	MOVQ      DI, DX
-	TESTQ     DX, DX
-	JZ        columnDone
+sharedTestInt16:
+	CMPQ       R11, DI
+	JLT        sharedInt16
+	MOVQ       (CX), DX
+	VMOVDQU64  (DX)(R10*1), Z4
+	VPMINSW    Z1, Z4, Z4
+	VPMINSW    Z1, Z2, Z2
+	VPMINSW    Z3, Z0, Z0
+	MOVQ       16(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  (DX)(R10*1), Z1
+	VPMINSW    Z3, Z1, Z1
+	MOVQ       R8, DX
+	ANDQ       $0x000003ff, DX
+	VMOVDQU64  Z4, (SI)(DX*1)
+	VMOVDQU64  Z2, 1600(SI)(DX*1)
+	VMOVDQU64  Z0, 3200(SI)(DX*1)
+	VMOVDQU64  Z1, 4800(SI)(DX*1)
+	MOVQ       DX, R10
+	SHRQ       $0x01, R10
+	CMPQ       R10, (BX)
+	JGE        columnsKeptInt16
+	VMOVDQU64  Z4, 1024(SI)(DX*1)
+	VMOVDQU64  Z2, 2624(SI)(DX*1)
+	VMOVDQU64  Z0, 4224(SI)(DX*1)
+	VMOVDQU64  Z1, 5824(SI)(DX*1)
 
-column:
-	VPSUBB    Z0, Z14, Z14
-	VPADDB    Z0, Z16, Z16
-	VMOVDQA64 Z14, Z21
-	VMOVDQA64 Z16, Z22
-	VPERMI2B  Z11, Z7, Z21
-	VPERMI2B  Z15, Z11, Z22
-	VPMINSW   Z21, Z22, Z21
-	VPMINSW   Z21, Z17, Z17
-	VMOVDQA64 Z14, Z21
-	VMOVDQA64 Z16, Z22
-	VPERMI2B  Z8, Z4, Z21
-	VPERMI2B  Z12, Z8, Z22
-	VPMINSW   Z21, Z22, Z21
-	VPMINSW   Z21, Z18, Z18
-	VMOVDQA64 Z14, Z21
-	VMOVDQA64 Z16, Z22
-	VPERMI2B  Z6, Z3, Z21
-	VPERMI2B  Z10, Z6, Z22
-	VPMINSW   Z21, Z22, Z21
-	VPMINSW   Z21, Z19, Z19
-	VMOVDQA64 Z14, Z21
-	VMOVDQA64 Z16, Z22
-	VPERMI2B  Z9, Z5, Z21
-	VPERMI2B  Z13, Z9, Z22
-	VPMINSW   Z21, Z22, Z21
-	VPMINSW   Z21, Z20, Z20
-	DECQ      DX
-	JNZ       column
+columnsKeptInt16:
+alongInt16:
+	MOVQ      SI, DX
+	MOVQ      R8, R10
+	CMPQ      24(BX), $0x00
+	JEQ       farInt16
+	SUBQ      32(BX), R10
+	ADDQ      $0x00001900, DX
+	MOVQ      R10, R11
+	ANDQ      $0x000003ff, R11
+	ADDQ      SI, R11
+	MOVQ      R11, R12
+	ADDQ      24(BX), R12
+	VMOVDQU64 (R12), Z0
+	VMOVDQU64 1600(R12), Z1
+	VMOVDQU64 3200(R12), Z2
+	VMOVDQU64 4800(R12), Z3
 
-columnDone:
-	MOVQ      24(AX), DX
-	VMOVDQU64 Z20, (DX)(R8*1)
-	VMOVDQA64 Z9, Z5
-	VMOVDQA64 Z13, Z9
-	MOVQ      16(AX), DX
-	VMOVDQU64 Z19, (DX)(R8*1)
-	VMOVDQA64 Z6, Z3
-	VMOVDQA64 Z10, Z6
-	MOVQ      8(AX), DX
-	VMOVDQU64 Z18, (DX)(R8*1)
-	VMOVDQA64 Z8, Z4
-	VMOVDQA64 Z12, Z8
-	MOVQ      (AX), DX
-	VMOVDQU64 Z17, (DX)(R8*1)
-	VMOVDQA64 Z11, Z7
-	VMOVDQA64 Z15, Z11
+nearColumnInt16:
+	VPMINSW   (R11), Z0, Z0
+	VPMINSW   1600(R11), Z1, Z1
+	VPMINSW   3200(R11), Z2, Z2
+	VPMINSW   4800(R11), Z3, Z3
+	ADDQ      16(BX), R11
+	CMPQ      R11, R12
+	JCS       nearColumnInt16
+	MOVQ      R10, R11
+	ANDQ      $0x000003ff, R11
+	VMOVDQU64 Z0, (DX)(R11*1)
+	VMOVDQU64 Z1, 1600(DX)(R11*1)
+	VMOVDQU64 Z2, 3200(DX)(R11*1)
+	VMOVDQU64 Z3, 4800(DX)(R11*1)
+	MOVQ      R11, R12
+	SHRQ      $0x01, R12
+	CMPQ      R12, (BX)
+	JGE       nearKeptInt16
+	VMOVDQU64 Z0, 1024(DX)(R11*1)
+	VMOVDQU64 Z1, 2624(DX)(R11*1)
+	VMOVDQU64 Z2, 4224(DX)(R11*1)
+	VMOVDQU64 Z3, 5824(DX)(R11*1)
+
+nearKeptInt16:
+farInt16:
 	ADDQ      $0x00000040, R8
-	CMPQ      R8, BX
-	JLT       block
+	SUBQ      56(BX), R10
+	CMPQ      R10, R9
+	JLT       blockInt16
+	ADDQ      8(BX), DX
+	MOVQ      R10, R11
+	ANDQ      $0x000003ff, R11
+	ADDQ      DX, R11
+	MOVQ      R11, DX
+	ADDQ      48(BX), DX
+	VMOVDQU64 (DX), Z0
+	VMOVDQU64 1600(DX), Z1
+	VMOVDQU64 3200(DX), Z2
+	VMOVDQU64 4800(DX), Z3
+
+farColumnInt16:
+	VPMINSW  (R11), Z0, Z0
+	VPMINSW  1600(R11), Z1, Z1
+	VPMINSW  3200(R11), Z2, Z2
+	VPMINSW  4800(R11), Z3, Z3
+	ADDQ     40(BX), R11
+	CMPQ     R11, DX
+	JCS      farColumnInt16
+	CMPB     uncached+64(FP), $0x00
+	JEQ      writeInt16Cached
+	MOVQ     24(AX), DX
+	VMOVNTDQ Z3, (DX)(R10*1)
+	MOVQ     16(AX), DX
+	VMOVNTDQ Z2, (DX)(R10*1)
+	MOVQ     8(AX), DX
+	VMOVNTDQ Z1, (DX)(R10*1)
+	MOVQ     (AX), DX
+	VMOVNTDQ Z0, (DX)(R10*1)
+	JMP      writeInt16Stored
+
+writeInt16Cached:
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z3, (DX)(R10*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z2, (DX)(R10*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z1, (DX)(R10*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z0, (DX)(R10*1)
+
+writeInt16Stored:
+	ADDQ $0x00000040, R10
+	MOVQ n+56(FP), DX
+	CMPQ R10, DX
+	JLT  blockInt16
 	VZEROUPPER
 	RET
+
+outsideInt16:
+	VMOVDQU64 neutral2147450879AVX512<>+0(SB), Z0
+	MOVQ      R8, DX
+	ANDQ      $0x000003ff, DX
+	VMOVDQU64 Z0, (SI)(DX*1)
+	VMOVDQU64 Z0, 1600(SI)(DX*1)
+	VMOVDQU64 Z0, 3200(SI)(DX*1)
+	VMOVDQU64 Z0, 4800(SI)(DX*1)
+	MOVQ      DX, R10
+	SHRQ      $0x01, R10
+	CMPQ      R10, (BX)
+	JGE       neutralKeptInt16
+	VMOVDQU64 Z0, 1024(SI)(DX*1)
+	VMOVDQU64 Z0, 2624(SI)(DX*1)
+	VMOVDQU64 Z0, 4224(SI)(DX*1)
+	VMOVDQU64 Z0, 5824(SI)(DX*1)
+
+neutralKeptInt16:
+	JMP alongInt16
+
+DATA neutral2147450879AVX512<>+0(SB)/1, $0xff
+DATA neutral2147450879AVX512<>+1(SB)/1, $0x7f
+DATA neutral2147450879AVX512<>+2(SB)/1, $0xff
+DATA neutral2147450879AVX512<>+3(SB)/1, $0x7f
+DATA neutral2147450879AVX512<>+4(SB)/1, $0xff
+DATA neutral2147450879AVX512<>+5(SB)/1, $0x7f
+DATA neutral2147450879AVX512<>+6(SB)/1, $0xff
+DATA neutral2147450879AVX512<>+7(SB)/1, $0x7f
+DATA neutral2147450879AVX512<>+8(SB)/1, $0xff
+DATA neutral2147450879AVX512<>+9(SB)/1, $0x7f
+DATA neutral2147450879AVX512<>+10(SB)/1, $0xff
+DATA neutral2147450879AVX512<>+11(SB)/1, $0x7f
+DATA neutral2147450879AVX512<>+12(SB)/1, $0xff
+DATA neutral2147450879AVX512<>+13(SB)/1, $0x7f
+DATA neutral2147450879AVX512<>+14(SB)/1, $0xff
+DATA neutral2147450879AVX512<>+15(SB)/1, $0x7f
+DATA neutral2147450879AVX512<>+16(SB)/1, $0xff
+DATA neutral2147450879AVX512<>+17(SB)/1, $0x7f
+DATA neutral2147450879AVX512<>+18(SB)/1, $0xff
+DATA neutral2147450879AVX512<>+19(SB)/1, $0x7f
+DATA neutral2147450879AVX512<>+20(SB)/1, $0xff
+DATA neutral2147450879AVX512<>+21(SB)/1, $0x7f
+DATA neutral2147450879AVX512<>+22(SB)/1, $0xff
+DATA neutral2147450879AVX512<>+23(SB)/1, $0x7f
+DATA neutral2147450879AVX512<>+24(SB)/1, $0xff
+DATA neutral2147450879AVX512<>+25(SB)/1, $0x7f
+DATA neutral2147450879AVX512<>+26(SB)/1, $0xff
+DATA neutral2147450879AVX512<>+27(SB)/1, $0x7f
+DATA neutral2147450879AVX512<>+28(SB)/1, $0xff
+DATA neutral2147450879AVX512<>+29(SB)/1, $0x7f
+DATA neutral2147450879AVX512<>+30(SB)/1, $0xff
+DATA neutral2147450879AVX512<>+31(SB)/1, $0x7f
+DATA neutral2147450879AVX512<>+32(SB)/1, $0xff
+DATA neutral2147450879AVX512<>+33(SB)/1, $0x7f
+DATA neutral2147450879AVX512<>+34(SB)/1, $0xff
+DATA neutral2147450879AVX512<>+35(SB)/1, $0x7f
+DATA neutral2147450879AVX512<>+36(SB)/1, $0xff
+DATA neutral2147450879AVX512<>+37(SB)/1, $0x7f
+DATA neutral2147450879AVX512<>+38(SB)/1, $0xff
+DATA neutral2147450879AVX512<>+39(SB)/1, $0x7f
+DATA neutral2147450879AVX512<>+40(SB)/1, $0xff
+DATA neutral2147450879AVX512<>+41(SB)/1, $0x7f
+DATA neutral2147450879AVX512<>+42(SB)/1, $0xff
+DATA neutral2147450879AVX512<>+43(SB)/1, $0x7f
+DATA neutral2147450879AVX512<>+44(SB)/1, $0xff
+DATA neutral2147450879AVX512<>+45(SB)/1, $0x7f
+DATA neutral2147450879AVX512<>+46(SB)/1, $0xff
+DATA neutral2147450879AVX512<>+47(SB)/1, $0x7f
+DATA neutral2147450879AVX512<>+48(SB)/1, $0xff
+DATA neutral2147450879AVX512<>+49(SB)/1, $0x7f
+DATA neutral2147450879AVX512<>+50(SB)/1, $0xff
+DATA neutral2147450879AVX512<>+51(SB)/1, $0x7f
+DATA neutral2147450879AVX512<>+52(SB)/1, $0xff
+DATA neutral2147450879AVX512<>+53(SB)/1, $0x7f
+DATA neutral2147450879AVX512<>+54(SB)/1, $0xff
+DATA neutral2147450879AVX512<>+55(SB)/1, $0x7f
+DATA neutral2147450879AVX512<>+56(SB)/1, $0xff
+DATA neutral2147450879AVX512<>+57(SB)/1, $0x7f
+DATA neutral2147450879AVX512<>+58(SB)/1, $0xff
+DATA neutral2147450879AVX512<>+59(SB)/1, $0x7f
+DATA neutral2147450879AVX512<>+60(SB)/1, $0xff
+DATA neutral2147450879AVX512<>+61(SB)/1, $0x7f
+DATA neutral2147450879AVX512<>+62(SB)/1, $0xff
+DATA neutral2147450879AVX512<>+63(SB)/1, $0x7f
+GLOBL neutral2147450879AVX512<>(SB), RODATA|NOPTR, $64
 
 // func maxRowsInt16AVX2(dst *byte, rows **byte, count int, n int)
 // Requires: AVX, AVX2, MMX+
@@ -2776,295 +3818,563 @@ done:
 	VZEROUPPER
 	RET
 
-// func maxOf3RowsInt16AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
+// func maxOfRectanglesInt16AVX2(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool)
 // Requires: AVX, AVX2, MMX+
-TEXT ·maxOf3RowsInt16AVX2(SB), NOSPLIT, $0-56
-	MOVQ   dst+0(FP), AX
-	MOVQ   rows+8(FP), CX
-	MOVQ   n+48(FP), BX
-	MOVQ   spill+16(FP), DX
-	MOVQ   channels+24(FP), DX
-	IMUL3Q $0x00000001, DX, SI
-	NEGQ   SI
-	IMUL3Q $0x00000000, DX, DI
-	IMUL3Q $0x00000001, DX, R8
+TEXT ·maxOfRectanglesInt16AVX2(SB), NOSPLIT, $0-65
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ plan+24(FP), BX
+	MOVQ rings+16(FP), SI
+	MOVQ height+32(FP), DI
+	XORQ R9, R9
+	MOVQ R9, R8
 
-block:
+blockInt16:
+	MOVQ       R8, R10
+	SUBQ       (BX), R10
+	MOVQ       from+40(FP), DX
+	CMPQ       R10, DX
+	JLT        outsideInt16
+	MOVQ       to+48(FP), DX
+	CMPQ       R10, DX
+	JGE        outsideInt16
+	MOVQ       -8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
 	MOVQ       16(CX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       (AX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       24(CX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       8(AX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       32(CX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       16(AX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       40(CX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       24(AX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       24(CX), DX
-	VMOVDQU    (DX)(SI*1), Y0
-	VMOVDQU    (DX)(DI*1), Y1
-	VPMAXSW    Y1, Y0, Y2
-	VMOVDQU    (DX)(R8*1), Y3
-	VPMAXSW    Y2, Y3, Y4
-	MOVQ       32(CX), DX
-	VMOVDQU    (DX)(SI*1), Y5
-	VMOVDQU    (DX)(DI*1), Y6
-	VPMAXSW    Y6, Y5, Y7
-	VMOVDQU    (DX)(R8*1), Y8
-	VPMAXSW    Y7, Y8, Y9
-	VPMAXSW    Y9, Y4, Y10
-	MOVQ       40(CX), DX
-	VMOVDQU    (DX)(SI*1), Y11
-	VMOVDQU    (DX)(DI*1), Y12
-	VPMAXSW    Y12, Y11, Y13
-	VMOVDQU    (DX)(R8*1), Y14
-	VPMAXSW    Y13, Y14, Y15
-	VPMAXSW    Y15, Y10, Y0
-	MOVQ       16(CX), DX
-	VMOVDQU    (DX)(SI*1), Y1
-	VMOVDQU    (DX)(DI*1), Y3
-	VPMAXSW    Y3, Y1, Y2
-	VMOVDQU    (DX)(R8*1), Y5
-	VPMAXSW    Y2, Y5, Y6
-	VPMAXSW    Y6, Y10, Y8
+	VMOVDQU    (DX)(R10*1), Y0
+	VMOVDQU    32(DX)(R10*1), Y1
 	MOVQ       8(CX), DX
-	VMOVDQU    (DX)(SI*1), Y7
-	VMOVDQU    (DX)(DI*1), Y9
-	VPMAXSW    Y9, Y7, Y11
-	VMOVDQU    (DX)(R8*1), Y12
-	VPMAXSW    Y11, Y12, Y14
-	VPMAXSW    Y14, Y6, Y13
-	VPMAXSW    Y13, Y4, Y15
+	VMOVDQU    (DX)(R10*1), Y2
+	VMOVDQU    32(DX)(R10*1), Y3
+	VPMAXSW    Y0, Y2, Y2
+	VPMAXSW    Y1, Y3, Y3
+	MOVQ       (CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    (DX)(R10*1), Y4
+	VMOVDQU    32(DX)(R10*1), Y5
+	MOVQ       8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    (DX)(R10*1), Y6
+	VMOVDQU    32(DX)(R10*1), Y7
+	VPMAXSW    Y4, Y6, Y6
+	VPMAXSW    Y5, Y7, Y7
+	MOVQ       $+3, R11
+	JMP        sharedTestInt16
+
+sharedInt16:
+	MOVQ    (CX)(R11*8), DX
+	VMOVDQU (DX)(R10*1), Y8
+	VMOVDQU 32(DX)(R10*1), Y9
+	MOVQ    8(CX)(R11*8), DX
+	VMOVDQU (DX)(R10*1), Y10
+	VMOVDQU 32(DX)(R10*1), Y11
+	VPMAXSW Y10, Y8, Y8
+	VPMAXSW Y11, Y9, Y9
+	VPMAXSW Y8, Y2, Y2
+	VPMAXSW Y9, Y3, Y3
+	VPMAXSW Y8, Y6, Y6
+	VPMAXSW Y9, Y7, Y7
+	ADDQ    $0x02, R11
+
+sharedTestInt16:
+	CMPQ       R11, DI
+	JLT        sharedInt16
 	MOVQ       (CX), DX
-	VMOVDQU    (DX)(SI*1), Y1
-	VMOVDQU    (DX)(DI*1), Y3
-	VPMAXSW    Y3, Y1, Y5
-	VMOVDQU    (DX)(R8*1), Y2
-	VPMAXSW    Y5, Y2, Y10
-	VPMAXSW    Y10, Y13, Y7
+	VMOVDQU    (DX)(R10*1), Y8
+	VMOVDQU    32(DX)(R10*1), Y9
+	VPMAXSW    Y2, Y8, Y8
+	VPMAXSW    Y3, Y9, Y9
+	VPMAXSW    Y2, Y4, Y4
+	VPMAXSW    Y3, Y5, Y5
+	VPMAXSW    Y6, Y0, Y0
+	VPMAXSW    Y7, Y1, Y1
+	MOVQ       16(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    (DX)(R10*1), Y2
+	VMOVDQU    32(DX)(R10*1), Y3
+	VPMAXSW    Y6, Y2, Y2
+	VPMAXSW    Y7, Y3, Y3
+	MOVQ       R8, DX
+	ANDQ       $0x000003ff, DX
+	VMOVDQU    Y8, (SI)(DX*1)
+	VMOVDQU    Y9, 32(SI)(DX*1)
+	VMOVDQU    Y4, 1600(SI)(DX*1)
+	VMOVDQU    Y5, 1632(SI)(DX*1)
+	VMOVDQU    Y0, 3200(SI)(DX*1)
+	VMOVDQU    Y1, 3232(SI)(DX*1)
+	VMOVDQU    Y2, 4800(SI)(DX*1)
+	VMOVDQU    Y3, 4832(SI)(DX*1)
+	MOVQ       DX, R10
+	SHRQ       $0x01, R10
+	CMPQ       R10, (BX)
+	JGE        columnsKeptInt16
+	VMOVDQU    Y8, 1024(SI)(DX*1)
+	VMOVDQU    Y9, 1056(SI)(DX*1)
+	VMOVDQU    Y4, 2624(SI)(DX*1)
+	VMOVDQU    Y5, 2656(SI)(DX*1)
+	VMOVDQU    Y0, 4224(SI)(DX*1)
+	VMOVDQU    Y1, 4256(SI)(DX*1)
+	VMOVDQU    Y2, 5824(SI)(DX*1)
+	VMOVDQU    Y3, 5856(SI)(DX*1)
+
+columnsKeptInt16:
+alongInt16:
+	MOVQ    SI, DX
+	MOVQ    R8, R10
+	CMPQ    24(BX), $0x00
+	JEQ     farInt16
+	SUBQ    32(BX), R10
+	ADDQ    $0x00001900, DX
+	MOVQ    R10, R11
+	ANDQ    $0x000003ff, R11
+	ADDQ    SI, R11
+	MOVQ    R11, R12
+	ADDQ    24(BX), R12
+	VMOVDQU (R12), Y0
+	VMOVDQU 32(R12), Y1
+	VMOVDQU 1600(R12), Y2
+	VMOVDQU 1632(R12), Y3
+	VMOVDQU 3200(R12), Y4
+	VMOVDQU 3232(R12), Y5
+	VMOVDQU 4800(R12), Y6
+	VMOVDQU 4832(R12), Y7
+
+nearColumnInt16:
+	VPMAXSW (R11), Y0, Y0
+	VPMAXSW 32(R11), Y1, Y1
+	VPMAXSW 1600(R11), Y2, Y2
+	VPMAXSW 1632(R11), Y3, Y3
+	VPMAXSW 3200(R11), Y4, Y4
+	VPMAXSW 3232(R11), Y5, Y5
+	VPMAXSW 4800(R11), Y6, Y6
+	VPMAXSW 4832(R11), Y7, Y7
+	ADDQ    16(BX), R11
+	CMPQ    R11, R12
+	JCS     nearColumnInt16
+	MOVQ    R10, R11
+	ANDQ    $0x000003ff, R11
+	VMOVDQU Y0, (DX)(R11*1)
+	VMOVDQU Y1, 32(DX)(R11*1)
+	VMOVDQU Y2, 1600(DX)(R11*1)
+	VMOVDQU Y3, 1632(DX)(R11*1)
+	VMOVDQU Y4, 3200(DX)(R11*1)
+	VMOVDQU Y5, 3232(DX)(R11*1)
+	VMOVDQU Y6, 4800(DX)(R11*1)
+	VMOVDQU Y7, 4832(DX)(R11*1)
+	MOVQ    R11, R12
+	SHRQ    $0x01, R12
+	CMPQ    R12, (BX)
+	JGE     nearKeptInt16
+	VMOVDQU Y0, 1024(DX)(R11*1)
+	VMOVDQU Y1, 1056(DX)(R11*1)
+	VMOVDQU Y2, 2624(DX)(R11*1)
+	VMOVDQU Y3, 2656(DX)(R11*1)
+	VMOVDQU Y4, 4224(DX)(R11*1)
+	VMOVDQU Y5, 4256(DX)(R11*1)
+	VMOVDQU Y6, 5824(DX)(R11*1)
+	VMOVDQU Y7, 5856(DX)(R11*1)
+
+nearKeptInt16:
+farInt16:
+	ADDQ    $0x00000040, R8
+	SUBQ    56(BX), R10
+	CMPQ    R10, R9
+	JLT     blockInt16
+	ADDQ    8(BX), DX
+	MOVQ    R10, R11
+	ANDQ    $0x000003ff, R11
+	ADDQ    DX, R11
+	MOVQ    R11, DX
+	ADDQ    48(BX), DX
+	VMOVDQU (DX), Y0
+	VMOVDQU 32(DX), Y1
+	VMOVDQU 1600(DX), Y2
+	VMOVDQU 1632(DX), Y3
+	VMOVDQU 3200(DX), Y4
+	VMOVDQU 3232(DX), Y5
+	VMOVDQU 4800(DX), Y6
+	VMOVDQU 4832(DX), Y7
+
+farColumnInt16:
+	VPMAXSW  (R11), Y0, Y0
+	VPMAXSW  32(R11), Y1, Y1
+	VPMAXSW  1600(R11), Y2, Y2
+	VPMAXSW  1632(R11), Y3, Y3
+	VPMAXSW  3200(R11), Y4, Y4
+	VPMAXSW  3232(R11), Y5, Y5
+	VPMAXSW  4800(R11), Y6, Y6
+	VPMAXSW  4832(R11), Y7, Y7
+	ADDQ     40(BX), R11
+	CMPQ     R11, DX
+	JCS      farColumnInt16
+	CMPB     uncached+64(FP), $0x00
+	JEQ      writeInt16Cached
+	MOVQ     24(AX), DX
+	VMOVNTDQ Y6, (DX)(R10*1)
+	VMOVNTDQ Y7, 32(DX)(R10*1)
+	MOVQ     16(AX), DX
+	VMOVNTDQ Y4, (DX)(R10*1)
+	VMOVNTDQ Y5, 32(DX)(R10*1)
+	MOVQ     8(AX), DX
+	VMOVNTDQ Y2, (DX)(R10*1)
+	VMOVNTDQ Y3, 32(DX)(R10*1)
+	MOVQ     (AX), DX
+	VMOVNTDQ Y0, (DX)(R10*1)
+	VMOVNTDQ Y1, 32(DX)(R10*1)
+	JMP      writeInt16Stored
+
+writeInt16Cached:
 	MOVQ       24(AX), DX
-	VMOVDQU    Y0, (DX)(DI*1)
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y6, (DX)(R10*1)
+	VMOVDQU    Y7, 32(DX)(R10*1)
 	MOVQ       16(AX), DX
-	VMOVDQU    Y8, (DX)(DI*1)
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y4, (DX)(R10*1)
+	VMOVDQU    Y5, 32(DX)(R10*1)
 	MOVQ       8(AX), DX
-	VMOVDQU    Y15, (DX)(DI*1)
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y2, (DX)(R10*1)
+	VMOVDQU    Y3, 32(DX)(R10*1)
 	MOVQ       (AX), DX
-	VMOVDQU    Y7, (DX)(DI*1)
-	ADDQ       $0x00000020, DI
-	ADDQ       $0x00000020, R8
-	ADDQ       $0x00000020, SI
-	CMPQ       DI, BX
-	JLT        block
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y0, (DX)(R10*1)
+	VMOVDQU    Y1, 32(DX)(R10*1)
+
+writeInt16Stored:
+	ADDQ $0x00000040, R10
+	MOVQ n+56(FP), DX
+	CMPQ R10, DX
+	JLT  blockInt16
 	VZEROUPPER
 	RET
 
-// func maxOfRectanglesInt16AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
-TEXT ·maxOfRectanglesInt16AVX512(SB), NOSPLIT, $0-56
-	MOVQ         dst+0(FP), AX
-	MOVQ         rows+8(FP), CX
-	MOVQ         n+48(FP), BX
-	MOVQ         height+40(FP), SI
-	MOVQ         width+32(FP), DI
-	SHRQ         $0x01, DI
-	XORQ         R8, R8
-	MOVQ         channels+24(FP), DX
-	VMOVD        DX, X0
-	VPBROADCASTB X0, Z0
-	VMOVDQU64    shiftIndexes<>+0(SB), Z1
-	VMOVDQU64    shiftIndexes<>+64(SB), Z2
-	MOVQ         16(CX), DX
-	VMOVDQU64    -64(DX)(R8*1), Z3
-	MOVQ         (CX)(SI*8), DX
-	VMOVDQU64    -64(DX)(R8*1), Z4
-	MOVQ         8(CX), DX
-	VMOVDQU64    -64(DX)(R8*1), Z5
-	VPMAXSW      Z5, Z3, Z5
-	MOVQ         8(CX)(SI*8), DX
-	VMOVDQU64    -64(DX)(R8*1), Z6
-	VPMAXSW      Z4, Z6, Z6
-	MOVQ         $+3, R9
-	JMP          beforeTest
+outsideInt16:
+	VMOVDQU neutral2147516416AVX2<>+0(SB), Y0
+	VMOVDQU neutral2147516416AVX2<>+0(SB), Y1
+	MOVQ    R8, DX
+	ANDQ    $0x000003ff, DX
+	VMOVDQU Y0, (SI)(DX*1)
+	VMOVDQU Y1, 32(SI)(DX*1)
+	VMOVDQU Y0, 1600(SI)(DX*1)
+	VMOVDQU Y1, 1632(SI)(DX*1)
+	VMOVDQU Y0, 3200(SI)(DX*1)
+	VMOVDQU Y1, 3232(SI)(DX*1)
+	VMOVDQU Y0, 4800(SI)(DX*1)
+	VMOVDQU Y1, 4832(SI)(DX*1)
+	MOVQ    DX, R10
+	SHRQ    $0x01, R10
+	CMPQ    R10, (BX)
+	JGE     neutralKeptInt16
+	VMOVDQU Y0, 1024(SI)(DX*1)
+	VMOVDQU Y1, 1056(SI)(DX*1)
+	VMOVDQU Y0, 2624(SI)(DX*1)
+	VMOVDQU Y1, 2656(SI)(DX*1)
+	VMOVDQU Y0, 4224(SI)(DX*1)
+	VMOVDQU Y1, 4256(SI)(DX*1)
+	VMOVDQU Y0, 5824(SI)(DX*1)
+	VMOVDQU Y1, 5856(SI)(DX*1)
 
-before:
-	MOVQ      (CX)(R9*8), DX
-	VMOVDQU64 -64(DX)(R8*1), Z7
-	MOVQ      8(CX)(R9*8), DX
-	VMOVDQU64 -64(DX)(R8*1), Z8
-	VPMAXSW   Z7, Z8, Z7
-	VPMAXSW   Z7, Z5, Z5
-	VPMAXSW   Z7, Z6, Z6
-	ADDQ      $0x02, R9
+neutralKeptInt16:
+	JMP alongInt16
 
-beforeTest:
-	CMPQ      R9, SI
-	JLT       before
-	MOVQ      (CX), DX
-	VMOVDQU64 -64(DX)(R8*1), Z7
-	VPMAXSW   Z5, Z7, Z7
-	VPMAXSW   Z5, Z4, Z4
-	VPMAXSW   Z6, Z3, Z3
-	MOVQ      16(CX)(SI*8), DX
-	VMOVDQU64 -64(DX)(R8*1), Z5
-	VPMAXSW   Z6, Z5, Z5
-	MOVQ      16(CX), DX
-	VMOVDQU64 (DX)(R8*1), Z6
-	MOVQ      (CX)(SI*8), DX
-	VMOVDQU64 (DX)(R8*1), Z8
-	MOVQ      8(CX), DX
-	VMOVDQU64 (DX)(R8*1), Z9
-	VPMAXSW   Z9, Z6, Z9
-	MOVQ      8(CX)(SI*8), DX
-	VMOVDQU64 (DX)(R8*1), Z10
-	VPMAXSW   Z8, Z10, Z10
-	MOVQ      $+3, R9
-	JMP       hereTest
+DATA neutral2147516416AVX2<>+0(SB)/1, $0x00
+DATA neutral2147516416AVX2<>+1(SB)/1, $0x80
+DATA neutral2147516416AVX2<>+2(SB)/1, $0x00
+DATA neutral2147516416AVX2<>+3(SB)/1, $0x80
+DATA neutral2147516416AVX2<>+4(SB)/1, $0x00
+DATA neutral2147516416AVX2<>+5(SB)/1, $0x80
+DATA neutral2147516416AVX2<>+6(SB)/1, $0x00
+DATA neutral2147516416AVX2<>+7(SB)/1, $0x80
+DATA neutral2147516416AVX2<>+8(SB)/1, $0x00
+DATA neutral2147516416AVX2<>+9(SB)/1, $0x80
+DATA neutral2147516416AVX2<>+10(SB)/1, $0x00
+DATA neutral2147516416AVX2<>+11(SB)/1, $0x80
+DATA neutral2147516416AVX2<>+12(SB)/1, $0x00
+DATA neutral2147516416AVX2<>+13(SB)/1, $0x80
+DATA neutral2147516416AVX2<>+14(SB)/1, $0x00
+DATA neutral2147516416AVX2<>+15(SB)/1, $0x80
+DATA neutral2147516416AVX2<>+16(SB)/1, $0x00
+DATA neutral2147516416AVX2<>+17(SB)/1, $0x80
+DATA neutral2147516416AVX2<>+18(SB)/1, $0x00
+DATA neutral2147516416AVX2<>+19(SB)/1, $0x80
+DATA neutral2147516416AVX2<>+20(SB)/1, $0x00
+DATA neutral2147516416AVX2<>+21(SB)/1, $0x80
+DATA neutral2147516416AVX2<>+22(SB)/1, $0x00
+DATA neutral2147516416AVX2<>+23(SB)/1, $0x80
+DATA neutral2147516416AVX2<>+24(SB)/1, $0x00
+DATA neutral2147516416AVX2<>+25(SB)/1, $0x80
+DATA neutral2147516416AVX2<>+26(SB)/1, $0x00
+DATA neutral2147516416AVX2<>+27(SB)/1, $0x80
+DATA neutral2147516416AVX2<>+28(SB)/1, $0x00
+DATA neutral2147516416AVX2<>+29(SB)/1, $0x80
+DATA neutral2147516416AVX2<>+30(SB)/1, $0x00
+DATA neutral2147516416AVX2<>+31(SB)/1, $0x80
+GLOBL neutral2147516416AVX2<>(SB), RODATA|NOPTR, $32
 
-here:
-	MOVQ      (CX)(R9*8), DX
-	VMOVDQU64 (DX)(R8*1), Z11
-	MOVQ      8(CX)(R9*8), DX
-	VMOVDQU64 (DX)(R8*1), Z12
-	VPMAXSW   Z11, Z12, Z11
-	VPMAXSW   Z11, Z9, Z9
-	VPMAXSW   Z11, Z10, Z10
-	ADDQ      $0x02, R9
+// func maxOfRectanglesInt16AVX512(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool)
+// Requires: AVX, AVX512BW, AVX512F, MMX+
+TEXT ·maxOfRectanglesInt16AVX512(SB), NOSPLIT, $0-65
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ plan+24(FP), BX
+	MOVQ rings+16(FP), SI
+	MOVQ height+32(FP), DI
+	XORQ R9, R9
+	MOVQ R9, R8
 
-hereTest:
-	CMPQ      R9, SI
-	JLT       here
-	MOVQ      (CX), DX
-	VMOVDQU64 (DX)(R8*1), Z11
-	VPMAXSW   Z9, Z11, Z11
-	VPMAXSW   Z9, Z8, Z8
-	VPMAXSW   Z10, Z6, Z6
-	MOVQ      16(CX)(SI*8), DX
-	VMOVDQU64 (DX)(R8*1), Z9
-	VPMAXSW   Z10, Z9, Z9
-
-block:
-	MOVQ       -8(CX)(SI*8), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       (AX), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       (CX)(SI*8), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       8(AX), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       8(CX)(SI*8), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       16(AX), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       16(CX)(SI*8), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       24(AX), DX
-	PREFETCHT1 1024(DX)(R8*1)
+blockInt16:
+	MOVQ       R8, R10
+	SUBQ       (BX), R10
+	MOVQ       from+40(FP), DX
+	CMPQ       R10, DX
+	JLT        outsideInt16
+	MOVQ       to+48(FP), DX
+	CMPQ       R10, DX
+	JGE        outsideInt16
+	MOVQ       -8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
 	MOVQ       16(CX), DX
-	VMOVDQU64  64(DX)(R8*1), Z10
-	MOVQ       (CX)(SI*8), DX
-	VMOVDQU64  64(DX)(R8*1), Z12
+	VMOVDQU64  (DX)(R10*1), Z0
 	MOVQ       8(CX), DX
-	VMOVDQU64  64(DX)(R8*1), Z13
-	VPMAXSW    Z13, Z10, Z13
-	MOVQ       8(CX)(SI*8), DX
-	VMOVDQU64  64(DX)(R8*1), Z14
-	VPMAXSW    Z12, Z14, Z14
-	MOVQ       $+3, R9
-	JMP        afterTest
+	VMOVDQU64  (DX)(R10*1), Z1
+	VPMAXSW    Z0, Z1, Z1
+	MOVQ       (CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  (DX)(R10*1), Z2
+	MOVQ       8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  (DX)(R10*1), Z3
+	VPMAXSW    Z2, Z3, Z3
+	MOVQ       $+3, R11
+	JMP        sharedTestInt16
 
-after:
-	MOVQ      (CX)(R9*8), DX
-	VMOVDQU64 64(DX)(R8*1), Z15
-	MOVQ      8(CX)(R9*8), DX
-	VMOVDQU64 64(DX)(R8*1), Z16
-	VPMAXSW   Z15, Z16, Z15
-	VPMAXSW   Z15, Z13, Z13
-	VPMAXSW   Z15, Z14, Z14
-	ADDQ      $0x02, R9
+sharedInt16:
+	MOVQ      (CX)(R11*8), DX
+	VMOVDQU64 (DX)(R10*1), Z4
+	MOVQ      8(CX)(R11*8), DX
+	VMOVDQU64 (DX)(R10*1), Z5
+	VPMAXSW   Z5, Z4, Z4
+	VPMAXSW   Z4, Z1, Z1
+	VPMAXSW   Z4, Z3, Z3
+	ADDQ      $0x02, R11
 
-afterTest:
-	CMPQ      R9, SI
-	JLT       after
-	MOVQ      (CX), DX
-	VMOVDQU64 64(DX)(R8*1), Z15
-	VPMAXSW   Z13, Z15, Z15
-	VPMAXSW   Z13, Z12, Z12
-	VPMAXSW   Z14, Z10, Z10
-	MOVQ      16(CX)(SI*8), DX
-	VMOVDQU64 64(DX)(R8*1), Z13
-	VPMAXSW   Z14, Z13, Z13
-	VMOVDQA64 Z2, Z14
-	VMOVDQA64 Z1, Z16
-	VMOVDQA64 Z11, Z17
-	VMOVDQA64 Z8, Z18
-	VMOVDQA64 Z6, Z19
-	VMOVDQA64 Z9, Z20
-	MOVQ      DI, DX
-	TESTQ     DX, DX
-	JZ        columnDone
+sharedTestInt16:
+	CMPQ       R11, DI
+	JLT        sharedInt16
+	MOVQ       (CX), DX
+	VMOVDQU64  (DX)(R10*1), Z4
+	VPMAXSW    Z1, Z4, Z4
+	VPMAXSW    Z1, Z2, Z2
+	VPMAXSW    Z3, Z0, Z0
+	MOVQ       16(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  (DX)(R10*1), Z1
+	VPMAXSW    Z3, Z1, Z1
+	MOVQ       R8, DX
+	ANDQ       $0x000003ff, DX
+	VMOVDQU64  Z4, (SI)(DX*1)
+	VMOVDQU64  Z2, 1600(SI)(DX*1)
+	VMOVDQU64  Z0, 3200(SI)(DX*1)
+	VMOVDQU64  Z1, 4800(SI)(DX*1)
+	MOVQ       DX, R10
+	SHRQ       $0x01, R10
+	CMPQ       R10, (BX)
+	JGE        columnsKeptInt16
+	VMOVDQU64  Z4, 1024(SI)(DX*1)
+	VMOVDQU64  Z2, 2624(SI)(DX*1)
+	VMOVDQU64  Z0, 4224(SI)(DX*1)
+	VMOVDQU64  Z1, 5824(SI)(DX*1)
 
-column:
-	VPSUBB    Z0, Z14, Z14
-	VPADDB    Z0, Z16, Z16
-	VMOVDQA64 Z14, Z21
-	VMOVDQA64 Z16, Z22
-	VPERMI2B  Z11, Z7, Z21
-	VPERMI2B  Z15, Z11, Z22
-	VPMAXSW   Z21, Z22, Z21
-	VPMAXSW   Z21, Z17, Z17
-	VMOVDQA64 Z14, Z21
-	VMOVDQA64 Z16, Z22
-	VPERMI2B  Z8, Z4, Z21
-	VPERMI2B  Z12, Z8, Z22
-	VPMAXSW   Z21, Z22, Z21
-	VPMAXSW   Z21, Z18, Z18
-	VMOVDQA64 Z14, Z21
-	VMOVDQA64 Z16, Z22
-	VPERMI2B  Z6, Z3, Z21
-	VPERMI2B  Z10, Z6, Z22
-	VPMAXSW   Z21, Z22, Z21
-	VPMAXSW   Z21, Z19, Z19
-	VMOVDQA64 Z14, Z21
-	VMOVDQA64 Z16, Z22
-	VPERMI2B  Z9, Z5, Z21
-	VPERMI2B  Z13, Z9, Z22
-	VPMAXSW   Z21, Z22, Z21
-	VPMAXSW   Z21, Z20, Z20
-	DECQ      DX
-	JNZ       column
+columnsKeptInt16:
+alongInt16:
+	MOVQ      SI, DX
+	MOVQ      R8, R10
+	CMPQ      24(BX), $0x00
+	JEQ       farInt16
+	SUBQ      32(BX), R10
+	ADDQ      $0x00001900, DX
+	MOVQ      R10, R11
+	ANDQ      $0x000003ff, R11
+	ADDQ      SI, R11
+	MOVQ      R11, R12
+	ADDQ      24(BX), R12
+	VMOVDQU64 (R12), Z0
+	VMOVDQU64 1600(R12), Z1
+	VMOVDQU64 3200(R12), Z2
+	VMOVDQU64 4800(R12), Z3
 
-columnDone:
-	MOVQ      24(AX), DX
-	VMOVDQU64 Z20, (DX)(R8*1)
-	VMOVDQA64 Z9, Z5
-	VMOVDQA64 Z13, Z9
-	MOVQ      16(AX), DX
-	VMOVDQU64 Z19, (DX)(R8*1)
-	VMOVDQA64 Z6, Z3
-	VMOVDQA64 Z10, Z6
-	MOVQ      8(AX), DX
-	VMOVDQU64 Z18, (DX)(R8*1)
-	VMOVDQA64 Z8, Z4
-	VMOVDQA64 Z12, Z8
-	MOVQ      (AX), DX
-	VMOVDQU64 Z17, (DX)(R8*1)
-	VMOVDQA64 Z11, Z7
-	VMOVDQA64 Z15, Z11
+nearColumnInt16:
+	VPMAXSW   (R11), Z0, Z0
+	VPMAXSW   1600(R11), Z1, Z1
+	VPMAXSW   3200(R11), Z2, Z2
+	VPMAXSW   4800(R11), Z3, Z3
+	ADDQ      16(BX), R11
+	CMPQ      R11, R12
+	JCS       nearColumnInt16
+	MOVQ      R10, R11
+	ANDQ      $0x000003ff, R11
+	VMOVDQU64 Z0, (DX)(R11*1)
+	VMOVDQU64 Z1, 1600(DX)(R11*1)
+	VMOVDQU64 Z2, 3200(DX)(R11*1)
+	VMOVDQU64 Z3, 4800(DX)(R11*1)
+	MOVQ      R11, R12
+	SHRQ      $0x01, R12
+	CMPQ      R12, (BX)
+	JGE       nearKeptInt16
+	VMOVDQU64 Z0, 1024(DX)(R11*1)
+	VMOVDQU64 Z1, 2624(DX)(R11*1)
+	VMOVDQU64 Z2, 4224(DX)(R11*1)
+	VMOVDQU64 Z3, 5824(DX)(R11*1)
+
+nearKeptInt16:
+farInt16:
 	ADDQ      $0x00000040, R8
-	CMPQ      R8, BX
-	JLT       block
+	SUBQ      56(BX), R10
+	CMPQ      R10, R9
+	JLT       blockInt16
+	ADDQ      8(BX), DX
+	MOVQ      R10, R11
+	ANDQ      $0x000003ff, R11
+	ADDQ      DX, R11
+	MOVQ      R11, DX
+	ADDQ      48(BX), DX
+	VMOVDQU64 (DX), Z0
+	VMOVDQU64 1600(DX), Z1
+	VMOVDQU64 3200(DX), Z2
+	VMOVDQU64 4800(DX), Z3
+
+farColumnInt16:
+	VPMAXSW  (R11), Z0, Z0
+	VPMAXSW  1600(R11), Z1, Z1
+	VPMAXSW  3200(R11), Z2, Z2
+	VPMAXSW  4800(R11), Z3, Z3
+	ADDQ     40(BX), R11
+	CMPQ     R11, DX
+	JCS      farColumnInt16
+	CMPB     uncached+64(FP), $0x00
+	JEQ      writeInt16Cached
+	MOVQ     24(AX), DX
+	VMOVNTDQ Z3, (DX)(R10*1)
+	MOVQ     16(AX), DX
+	VMOVNTDQ Z2, (DX)(R10*1)
+	MOVQ     8(AX), DX
+	VMOVNTDQ Z1, (DX)(R10*1)
+	MOVQ     (AX), DX
+	VMOVNTDQ Z0, (DX)(R10*1)
+	JMP      writeInt16Stored
+
+writeInt16Cached:
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z3, (DX)(R10*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z2, (DX)(R10*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z1, (DX)(R10*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z0, (DX)(R10*1)
+
+writeInt16Stored:
+	ADDQ $0x00000040, R10
+	MOVQ n+56(FP), DX
+	CMPQ R10, DX
+	JLT  blockInt16
 	VZEROUPPER
 	RET
 
-// func subtractRowsInt16AVX2(dst *byte, a *byte, b *byte, n int)
+outsideInt16:
+	VMOVDQU64 neutral2147516416AVX512<>+0(SB), Z0
+	MOVQ      R8, DX
+	ANDQ      $0x000003ff, DX
+	VMOVDQU64 Z0, (SI)(DX*1)
+	VMOVDQU64 Z0, 1600(SI)(DX*1)
+	VMOVDQU64 Z0, 3200(SI)(DX*1)
+	VMOVDQU64 Z0, 4800(SI)(DX*1)
+	MOVQ      DX, R10
+	SHRQ      $0x01, R10
+	CMPQ      R10, (BX)
+	JGE       neutralKeptInt16
+	VMOVDQU64 Z0, 1024(SI)(DX*1)
+	VMOVDQU64 Z0, 2624(SI)(DX*1)
+	VMOVDQU64 Z0, 4224(SI)(DX*1)
+	VMOVDQU64 Z0, 5824(SI)(DX*1)
+
+neutralKeptInt16:
+	JMP alongInt16
+
+DATA neutral2147516416AVX512<>+0(SB)/1, $0x00
+DATA neutral2147516416AVX512<>+1(SB)/1, $0x80
+DATA neutral2147516416AVX512<>+2(SB)/1, $0x00
+DATA neutral2147516416AVX512<>+3(SB)/1, $0x80
+DATA neutral2147516416AVX512<>+4(SB)/1, $0x00
+DATA neutral2147516416AVX512<>+5(SB)/1, $0x80
+DATA neutral2147516416AVX512<>+6(SB)/1, $0x00
+DATA neutral2147516416AVX512<>+7(SB)/1, $0x80
+DATA neutral2147516416AVX512<>+8(SB)/1, $0x00
+DATA neutral2147516416AVX512<>+9(SB)/1, $0x80
+DATA neutral2147516416AVX512<>+10(SB)/1, $0x00
+DATA neutral2147516416AVX512<>+11(SB)/1, $0x80
+DATA neutral2147516416AVX512<>+12(SB)/1, $0x00
+DATA neutral2147516416AVX512<>+13(SB)/1, $0x80
+DATA neutral2147516416AVX512<>+14(SB)/1, $0x00
+DATA neutral2147516416AVX512<>+15(SB)/1, $0x80
+DATA neutral2147516416AVX512<>+16(SB)/1, $0x00
+DATA neutral2147516416AVX512<>+17(SB)/1, $0x80
+DATA neutral2147516416AVX512<>+18(SB)/1, $0x00
+DATA neutral2147516416AVX512<>+19(SB)/1, $0x80
+DATA neutral2147516416AVX512<>+20(SB)/1, $0x00
+DATA neutral2147516416AVX512<>+21(SB)/1, $0x80
+DATA neutral2147516416AVX512<>+22(SB)/1, $0x00
+DATA neutral2147516416AVX512<>+23(SB)/1, $0x80
+DATA neutral2147516416AVX512<>+24(SB)/1, $0x00
+DATA neutral2147516416AVX512<>+25(SB)/1, $0x80
+DATA neutral2147516416AVX512<>+26(SB)/1, $0x00
+DATA neutral2147516416AVX512<>+27(SB)/1, $0x80
+DATA neutral2147516416AVX512<>+28(SB)/1, $0x00
+DATA neutral2147516416AVX512<>+29(SB)/1, $0x80
+DATA neutral2147516416AVX512<>+30(SB)/1, $0x00
+DATA neutral2147516416AVX512<>+31(SB)/1, $0x80
+DATA neutral2147516416AVX512<>+32(SB)/1, $0x00
+DATA neutral2147516416AVX512<>+33(SB)/1, $0x80
+DATA neutral2147516416AVX512<>+34(SB)/1, $0x00
+DATA neutral2147516416AVX512<>+35(SB)/1, $0x80
+DATA neutral2147516416AVX512<>+36(SB)/1, $0x00
+DATA neutral2147516416AVX512<>+37(SB)/1, $0x80
+DATA neutral2147516416AVX512<>+38(SB)/1, $0x00
+DATA neutral2147516416AVX512<>+39(SB)/1, $0x80
+DATA neutral2147516416AVX512<>+40(SB)/1, $0x00
+DATA neutral2147516416AVX512<>+41(SB)/1, $0x80
+DATA neutral2147516416AVX512<>+42(SB)/1, $0x00
+DATA neutral2147516416AVX512<>+43(SB)/1, $0x80
+DATA neutral2147516416AVX512<>+44(SB)/1, $0x00
+DATA neutral2147516416AVX512<>+45(SB)/1, $0x80
+DATA neutral2147516416AVX512<>+46(SB)/1, $0x00
+DATA neutral2147516416AVX512<>+47(SB)/1, $0x80
+DATA neutral2147516416AVX512<>+48(SB)/1, $0x00
+DATA neutral2147516416AVX512<>+49(SB)/1, $0x80
+DATA neutral2147516416AVX512<>+50(SB)/1, $0x00
+DATA neutral2147516416AVX512<>+51(SB)/1, $0x80
+DATA neutral2147516416AVX512<>+52(SB)/1, $0x00
+DATA neutral2147516416AVX512<>+53(SB)/1, $0x80
+DATA neutral2147516416AVX512<>+54(SB)/1, $0x00
+DATA neutral2147516416AVX512<>+55(SB)/1, $0x80
+DATA neutral2147516416AVX512<>+56(SB)/1, $0x00
+DATA neutral2147516416AVX512<>+57(SB)/1, $0x80
+DATA neutral2147516416AVX512<>+58(SB)/1, $0x00
+DATA neutral2147516416AVX512<>+59(SB)/1, $0x80
+DATA neutral2147516416AVX512<>+60(SB)/1, $0x00
+DATA neutral2147516416AVX512<>+61(SB)/1, $0x80
+DATA neutral2147516416AVX512<>+62(SB)/1, $0x00
+DATA neutral2147516416AVX512<>+63(SB)/1, $0x80
+GLOBL neutral2147516416AVX512<>(SB), RODATA|NOPTR, $64
+
+// func subtractRowsInt16AVX2(dst *byte, a *byte, b *byte, n int, uncached bool)
 // Requires: AVX, AVX2, MMX+
-TEXT ·subtractRowsInt16AVX2(SB), NOSPLIT, $0-32
+TEXT ·subtractRowsInt16AVX2(SB), NOSPLIT, $0-33
 	MOVQ dst+0(FP), AX
 	MOVQ a+8(FP), CX
 	MOVQ b+16(FP), DX
@@ -3072,27 +4382,35 @@ TEXT ·subtractRowsInt16AVX2(SB), NOSPLIT, $0-32
 	XORQ SI, SI
 
 block:
-	VMOVDQU    (CX)(SI*1), Y0
-	VMOVDQU    (DX)(SI*1), Y1
-	VPSUBSW    Y1, Y0, Y0
+	VMOVDQU  (CX)(SI*1), Y0
+	VMOVDQU  (DX)(SI*1), Y1
+	VPSUBSW  Y1, Y0, Y0
+	CMPB     uncached+32(FP), $0x00
+	JEQ      writeCached
+	VMOVNTDQ Y0, (AX)(SI*1)
+	JMP      writeStored
+
+writeCached:
 	PREFETCHT1 3072(AX)(SI*1)
 	VMOVDQU    Y0, (AX)(SI*1)
-	ADDQ       $0x20, SI
-	MOVQ       BX, DI
-	SUBQ       SI, DI
-	JLE        done
-	CMPQ       DI, $0x20
-	JGE        block
-	LEAQ       -32(BX), SI
-	JMP        block
+
+writeStored:
+	ADDQ $0x20, SI
+	MOVQ BX, DI
+	SUBQ SI, DI
+	JLE  done
+	CMPQ DI, $0x20
+	JGE  block
+	LEAQ -32(BX), SI
+	JMP  block
 
 done:
 	VZEROUPPER
 	RET
 
-// func subtractRowsInt16AVX512(dst *byte, a *byte, b *byte, n int)
-// Requires: AVX, AVX512BW, BMI2, CMOV, MMX+
-TEXT ·subtractRowsInt16AVX512(SB), NOSPLIT, $0-32
+// func subtractRowsInt16AVX512(dst *byte, a *byte, b *byte, n int, uncached bool)
+// Requires: AVX, AVX512BW, AVX512F, BMI2, CMOV, MMX+
+TEXT ·subtractRowsInt16AVX512(SB), NOSPLIT, $0-33
 	MOVQ dst+0(FP), AX
 	MOVQ a+8(FP), CX
 	MOVQ b+16(FP), DX
@@ -3111,11 +4429,19 @@ block:
 	VMOVDQU8.Z (CX)(SI*1), K1, Z0
 	VMOVDQU8.Z (DX)(SI*1), K1, Z1
 	VPSUBSW    Z1, Z0, Z0
+	CMPB       uncached+32(FP), $0x00
+	JEQ        writeCached
+	VMOVNTDQ   Z0, (AX)(SI*1)
+	JMP        writeStored
+
+writeCached:
 	PREFETCHT1 3072(AX)(SI*1)
 	VMOVDQU8   Z0, K1, (AX)(SI*1)
-	ADDQ       $0x40, SI
-	CMPQ       SI, BX
-	JLT        block
+
+writeStored:
+	ADDQ $0x40, SI
+	CMPQ SI, BX
+	JLT  block
 	VZEROUPPER
 	RET
 
@@ -3127,7 +4453,7 @@ TEXT ·minRowsFloat32AVX2(SB), NOSPLIT, $0-32
 	MOVQ    count+16(FP), DX
 	MOVQ    n+24(FP), BX
 	VMOVDQU keyBitsAVX2<>+0(SB), Y0
-	VMOVDQU keyRotation8388607AVX2<>+0(SB), Y0
+	VMOVDQU keyRotation8388607AVX2<>+0(SB), Y1
 	XORQ    SI, SI
 
 four:
@@ -3138,94 +4464,82 @@ four:
 	MOVQ       DX, R9
 	MOVQ       (R8), R10
 	PREFETCHT1 3072(R10)(SI*1)
-	VMOVDQU    (R10)(SI*1), Y1
-	VPSRAD     $0x1f, Y1, Y2
-	VPSRLD     $0x01, Y2, Y2
-	VPXOR      Y2, Y1, Y1
-	VPADDD     Y0, Y1, Y1
+	VMOVDQU    (R10)(SI*1), Y2
+	VPXOR      Y0, Y2, Y3
+	VBLENDVPS  Y2, Y3, Y2, Y2
+	VPADDD     Y1, Y2, Y2
 	PREFETCHT1 3104(R10)(SI*1)
-	VMOVDQU    32(R10)(SI*1), Y2
-	VPSRAD     $0x1f, Y2, Y3
-	VPSRLD     $0x01, Y3, Y3
-	VPXOR      Y3, Y2, Y2
-	VPADDD     Y0, Y2, Y2
+	VMOVDQU    32(R10)(SI*1), Y3
+	VPXOR      Y0, Y3, Y4
+	VBLENDVPS  Y3, Y4, Y3, Y3
+	VPADDD     Y1, Y3, Y3
 	PREFETCHT1 3136(R10)(SI*1)
-	VMOVDQU    64(R10)(SI*1), Y3
-	VPSRAD     $0x1f, Y3, Y4
-	VPSRLD     $0x01, Y4, Y4
-	VPXOR      Y4, Y3, Y3
-	VPADDD     Y0, Y3, Y3
+	VMOVDQU    64(R10)(SI*1), Y4
+	VPXOR      Y0, Y4, Y5
+	VBLENDVPS  Y4, Y5, Y4, Y4
+	VPADDD     Y1, Y4, Y4
 	PREFETCHT1 3168(R10)(SI*1)
-	VMOVDQU    96(R10)(SI*1), Y4
-	VPSRAD     $0x1f, Y4, Y5
-	VPSRLD     $0x01, Y5, Y5
-	VPXOR      Y5, Y4, Y4
-	VPADDD     Y0, Y4, Y4
+	VMOVDQU    96(R10)(SI*1), Y5
+	VPXOR      Y0, Y5, Y6
+	VBLENDVPS  Y5, Y6, Y5, Y5
+	VPADDD     Y1, Y5, Y5
 	JMP        fourNext
 
 fourRow:
-	MOVQ    (R8), R10
-	VMOVDQU (R10)(SI*1), Y5
-	VPSRAD  $0x1f, Y5, Y6
-	VPSRLD  $0x01, Y6, Y6
-	VPXOR   Y6, Y5, Y5
-	VPADDD  Y0, Y5, Y5
-	VPMINSD Y5, Y1, Y1
-	VMOVDQU 32(R10)(SI*1), Y5
-	VPSRAD  $0x1f, Y5, Y6
-	VPSRLD  $0x01, Y6, Y6
-	VPXOR   Y6, Y5, Y5
-	VPADDD  Y0, Y5, Y5
-	VPMINSD Y5, Y2, Y2
-	VMOVDQU 64(R10)(SI*1), Y5
-	VPSRAD  $0x1f, Y5, Y6
-	VPSRLD  $0x01, Y6, Y6
-	VPXOR   Y6, Y5, Y5
-	VPADDD  Y0, Y5, Y5
-	VPMINSD Y5, Y3, Y3
-	VMOVDQU 96(R10)(SI*1), Y5
-	VPSRAD  $0x1f, Y5, Y6
-	VPSRLD  $0x01, Y6, Y6
-	VPXOR   Y6, Y5, Y5
-	VPADDD  Y0, Y5, Y5
-	VPMINSD Y5, Y4, Y4
+	MOVQ      (R8), R10
+	VMOVDQU   (R10)(SI*1), Y6
+	VPXOR     Y0, Y6, Y7
+	VBLENDVPS Y6, Y7, Y6, Y6
+	VPADDD    Y1, Y6, Y6
+	VPMINSD   Y6, Y2, Y2
+	VMOVDQU   32(R10)(SI*1), Y6
+	VPXOR     Y0, Y6, Y7
+	VBLENDVPS Y6, Y7, Y6, Y6
+	VPADDD    Y1, Y6, Y6
+	VPMINSD   Y6, Y3, Y3
+	VMOVDQU   64(R10)(SI*1), Y6
+	VPXOR     Y0, Y6, Y7
+	VBLENDVPS Y6, Y7, Y6, Y6
+	VPADDD    Y1, Y6, Y6
+	VPMINSD   Y6, Y4, Y4
+	VMOVDQU   96(R10)(SI*1), Y6
+	VPXOR     Y0, Y6, Y7
+	VBLENDVPS Y6, Y7, Y6, Y6
+	VPADDD    Y1, Y6, Y6
+	VPMINSD   Y6, Y5, Y5
 
 fourNext:
 	ADDQ       $0x08, R8
 	DECQ       R9
 	JNZ        fourRow
-	VPSUBD     Y0, Y1, Y1
-	VPSRAD     $0x1f, Y1, Y5
-	VPSRLD     $0x01, Y5, Y5
-	VPXOR      Y5, Y1, Y1
-	VCMPPS     $0x03, Y1, Y1, Y5
-	VBLENDVPS  Y5, sameNaNAVX2<>+0(SB), Y1, Y1
+	VPSUBD     Y1, Y2, Y2
+	VPXOR      Y0, Y2, Y6
+	VBLENDVPS  Y2, Y6, Y2, Y2
+	VCMPPS     $0x03, Y2, Y2, Y6
+	VBLENDVPS  Y6, sameNaNAVX2<>+0(SB), Y2, Y2
 	PREFETCHT1 3072(AX)(SI*1)
-	VMOVDQU    Y1, (AX)(SI*1)
-	VPSUBD     Y0, Y2, Y2
-	VPSRAD     $0x1f, Y2, Y1
-	VPSRLD     $0x01, Y1, Y1
-	VPXOR      Y1, Y2, Y2
-	VCMPPS     $0x03, Y2, Y2, Y1
-	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y2, Y2
+	VMOVDQU    Y2, (AX)(SI*1)
+	VPSUBD     Y1, Y3, Y3
+	VPXOR      Y0, Y3, Y2
+	VBLENDVPS  Y3, Y2, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y2
+	VBLENDVPS  Y2, sameNaNAVX2<>+0(SB), Y3, Y3
 	PREFETCHT1 3104(AX)(SI*1)
-	VMOVDQU    Y2, 32(AX)(SI*1)
-	VPSUBD     Y0, Y3, Y3
-	VPSRAD     $0x1f, Y3, Y1
-	VPSRLD     $0x01, Y1, Y1
-	VPXOR      Y1, Y3, Y3
-	VCMPPS     $0x03, Y3, Y3, Y1
-	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y3, Y3
+	VMOVDQU    Y3, 32(AX)(SI*1)
+	VPSUBD     Y1, Y4, Y4
+	VPXOR      Y0, Y4, Y2
+	VBLENDVPS  Y4, Y2, Y4, Y4
+	VCMPPS     $0x03, Y4, Y4, Y2
+	VBLENDVPS  Y2, sameNaNAVX2<>+0(SB), Y4, Y4
 	PREFETCHT1 3136(AX)(SI*1)
-	VMOVDQU    Y3, 64(AX)(SI*1)
-	VPSUBD     Y0, Y4, Y4
-	VPSRAD     $0x1f, Y4, Y1
-	VPSRLD     $0x01, Y1, Y1
-	VPXOR      Y1, Y4, Y4
-	VCMPPS     $0x03, Y4, Y4, Y1
-	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y4, Y4
+	VMOVDQU    Y4, 64(AX)(SI*1)
+	VPSUBD     Y1, Y5, Y5
+	VPXOR      Y0, Y5, Y2
+	VBLENDVPS  Y5, Y2, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y2
+	VBLENDVPS  Y2, sameNaNAVX2<>+0(SB), Y5, Y5
 	PREFETCHT1 3168(AX)(SI*1)
-	VMOVDQU    Y4, 96(AX)(SI*1)
+	VMOVDQU    Y5, 96(AX)(SI*1)
 	MOVQ       DI, SI
 	JMP        four
 
@@ -3238,34 +4552,31 @@ one:
 	MOVQ       DX, R9
 	MOVQ       (R8), R10
 	PREFETCHT1 3072(R10)(SI*1)
-	VMOVDQU    (R10)(SI*1), Y1
-	VPSRAD     $0x1f, Y1, Y2
-	VPSRLD     $0x01, Y2, Y2
-	VPXOR      Y2, Y1, Y1
-	VPADDD     Y0, Y1, Y1
+	VMOVDQU    (R10)(SI*1), Y2
+	VPXOR      Y0, Y2, Y3
+	VBLENDVPS  Y2, Y3, Y2, Y2
+	VPADDD     Y1, Y2, Y2
 	JMP        oneNext
 
 oneRow:
-	MOVQ    (R8), R10
-	VMOVDQU (R10)(SI*1), Y2
-	VPSRAD  $0x1f, Y2, Y3
-	VPSRLD  $0x01, Y3, Y3
-	VPXOR   Y3, Y2, Y2
-	VPADDD  Y0, Y2, Y2
-	VPMINSD Y2, Y1, Y1
+	MOVQ      (R8), R10
+	VMOVDQU   (R10)(SI*1), Y3
+	VPXOR     Y0, Y3, Y4
+	VBLENDVPS Y3, Y4, Y3, Y3
+	VPADDD    Y1, Y3, Y3
+	VPMINSD   Y3, Y2, Y2
 
 oneNext:
 	ADDQ       $0x08, R8
 	DECQ       R9
 	JNZ        oneRow
-	VPSUBD     Y0, Y1, Y1
-	VPSRAD     $0x1f, Y1, Y2
-	VPSRLD     $0x01, Y2, Y2
-	VPXOR      Y2, Y1, Y1
-	VCMPPS     $0x03, Y1, Y1, Y2
-	VBLENDVPS  Y2, sameNaNAVX2<>+0(SB), Y1, Y1
+	VPSUBD     Y1, Y2, Y2
+	VPXOR      Y0, Y2, Y3
+	VBLENDVPS  Y2, Y3, Y2, Y2
+	VCMPPS     $0x03, Y2, Y2, Y3
+	VBLENDVPS  Y3, sameNaNAVX2<>+0(SB), Y2, Y2
 	PREFETCHT1 3072(AX)(SI*1)
-	VMOVDQU    Y1, (AX)(SI*1)
+	VMOVDQU    Y2, (AX)(SI*1)
 	MOVQ       DI, SI
 	JMP        one
 
@@ -3752,209 +5063,1415 @@ DATA sameNaNAVX512<>+62(SB)/1, $0xc0
 DATA sameNaNAVX512<>+63(SB)/1, $0x7f
 GLOBL sameNaNAVX512<>(SB), RODATA|NOPTR, $64
 
-// func minOf3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
-// Requires: AVX, AVX2, MMX+
-TEXT ·minOf3RowsFloat32AVX2(SB), NOSPLIT, $0-56
-	MOVQ   dst+0(FP), AX
-	MOVQ   rows+8(FP), CX
-	MOVQ   n+48(FP), BX
-	MOVQ   spill+16(FP), DX
-	MOVQ   channels+24(FP), DX
-	IMUL3Q $0x00000001, DX, SI
-	NEGQ   SI
-	IMUL3Q $0x00000000, DX, DI
-	IMUL3Q $0x00000001, DX, R8
+// func minOfRectanglesFloat32AVX2(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool)
+// Requires: AVX, AVX2, CMOV, MMX+
+TEXT ·minOfRectanglesFloat32AVX2(SB), NOSPLIT, $0-65
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ plan+24(FP), BX
+	MOVQ rings+16(FP), SI
+	MOVQ height+32(FP), DI
+	XORQ R9, R9
+	MOVQ R9, R8
 
-block:
+blockPlain:
+	MOVQ       R8, R10
+	SUBQ       (BX), R10
+	MOVQ       from+40(FP), DX
+	CMPQ       R10, DX
+	JLT        outsidePlain
+	MOVQ       to+48(FP), DX
+	CMPQ       R10, DX
+	JGE        outsidePlain
+	VPXOR      Y0, Y0, Y0
+	MOVQ       -8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
 	MOVQ       16(CX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       (AX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       24(CX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       8(AX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       32(CX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       16(AX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       40(CX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       24(AX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       24(CX), DX
-	VMOVDQU    (DX)(SI*1), Y2
-	VPSRAD     $0x1f, Y2, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y2, Y2
-	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y2, Y2
-	VMOVDQU    (DX)(DI*1), Y3
-	VPSRAD     $0x1f, Y3, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y3, Y3
-	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y3, Y3
-	VPMINSD    Y3, Y2, Y4
-	VMOVDQU    (DX)(R8*1), Y5
-	VPSRAD     $0x1f, Y5, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y5, Y5
-	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y5, Y5
-	VPMINSD    Y4, Y5, Y6
-	MOVQ       32(CX), DX
-	VMOVDQU    (DX)(SI*1), Y7
-	VPSRAD     $0x1f, Y7, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y7, Y7
-	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y7, Y7
-	VMOVDQU    (DX)(DI*1), Y8
-	VPSRAD     $0x1f, Y8, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y8, Y8
-	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y8, Y8
-	VPMINSD    Y8, Y7, Y9
-	VMOVDQU    (DX)(R8*1), Y10
-	VPSRAD     $0x1f, Y10, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y10, Y10
-	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y10, Y10
-	VPMINSD    Y9, Y10, Y11
-	VPMINSD    Y11, Y6, Y12
-	MOVQ       40(CX), DX
-	VMOVDQU    (DX)(SI*1), Y13
-	VPSRAD     $0x1f, Y13, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y13, Y13
-	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y13, Y13
-	VMOVDQU    (DX)(DI*1), Y14
-	VPSRAD     $0x1f, Y14, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y14, Y14
-	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y14, Y14
-	VPMINSD    Y14, Y13, Y15
-	VMOVDQU    (DX)(R8*1), Y4
-	VPSRAD     $0x1f, Y4, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y4, Y4
-	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y4, Y4
-	VPMINSD    Y15, Y4, Y9
-	VPMINSD    Y9, Y12, Y11
-	VPMAXSD    Y3, Y2, Y15
-	VPMAXSD    Y15, Y5, Y9
-	VPMAXSD    Y8, Y7, Y2
-	VPMAXSD    Y2, Y10, Y3
-	VPMAXSD    Y3, Y9, Y5
-	VPMAXSD    Y14, Y13, Y15
-	VPMAXSD    Y15, Y4, Y7
-	VPMAXSD    Y7, Y5, Y8
-	MOVQ       16(CX), DX
-	VMOVDQU    (DX)(SI*1), Y10
-	VPSRAD     $0x1f, Y10, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y10, Y10
-	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y10, Y10
-	VMOVDQU    (DX)(DI*1), Y2
-	VPSRAD     $0x1f, Y2, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y2, Y2
-	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y2, Y2
-	VPMINSD    Y2, Y10, Y3
-	VMOVDQU    (DX)(R8*1), Y13
-	VPSRAD     $0x1f, Y13, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y13, Y13
-	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y13, Y13
-	VPMINSD    Y3, Y13, Y14
-	VPMINSD    Y14, Y12, Y4
-	VPMAXSD    Y2, Y10, Y15
-	VPMAXSD    Y15, Y13, Y7
-	VPMAXSD    Y7, Y5, Y3
+	VMOVDQU    (DX)(R10*1), Y1
+	VPMAXUD    Y1, Y0, Y0
+	VMOVDQU    32(DX)(R10*1), Y2
+	VPMAXUD    Y2, Y0, Y0
 	MOVQ       8(CX), DX
-	VMOVDQU    (DX)(SI*1), Y12
-	VPSRAD     $0x1f, Y12, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y12, Y12
-	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y12, Y12
-	VMOVDQU    (DX)(DI*1), Y10
-	VPSRAD     $0x1f, Y10, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y10, Y10
-	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y10, Y10
-	VPMINSD    Y10, Y12, Y2
-	VMOVDQU    (DX)(R8*1), Y13
-	VPSRAD     $0x1f, Y13, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y13, Y13
-	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y13, Y13
-	VPMINSD    Y2, Y13, Y15
-	VPMINSD    Y15, Y14, Y5
-	VPMINSD    Y5, Y6, Y2
-	VPMAXSD    Y10, Y12, Y14
-	VPMAXSD    Y14, Y13, Y15
-	VPMAXSD    Y15, Y7, Y6
-	VPMAXSD    Y6, Y9, Y12
+	VMOVDQU    (DX)(R10*1), Y3
+	VPMAXUD    Y3, Y0, Y0
+	VMOVDQU    32(DX)(R10*1), Y4
+	VPMAXUD    Y4, Y0, Y0
+	VPMINUD    Y1, Y3, Y3
+	VPMINUD    Y2, Y4, Y4
+	MOVQ       (CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    (DX)(R10*1), Y5
+	VPMAXUD    Y5, Y0, Y0
+	VMOVDQU    32(DX)(R10*1), Y6
+	VPMAXUD    Y6, Y0, Y0
+	MOVQ       8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    (DX)(R10*1), Y7
+	VPMAXUD    Y7, Y0, Y0
+	VMOVDQU    32(DX)(R10*1), Y8
+	VPMAXUD    Y8, Y0, Y0
+	VPMINUD    Y5, Y7, Y7
+	VPMINUD    Y6, Y8, Y8
+	MOVQ       $+3, R11
+	JMP        sharedTestPlain
+
+sharedPlain:
+	MOVQ    (CX)(R11*8), DX
+	VMOVDQU (DX)(R10*1), Y9
+	VPMAXUD Y9, Y0, Y0
+	VMOVDQU 32(DX)(R10*1), Y10
+	VPMAXUD Y10, Y0, Y0
+	MOVQ    8(CX)(R11*8), DX
+	VMOVDQU (DX)(R10*1), Y11
+	VPMAXUD Y11, Y0, Y0
+	VMOVDQU 32(DX)(R10*1), Y12
+	VPMAXUD Y12, Y0, Y0
+	VPMINUD Y11, Y9, Y9
+	VPMINUD Y12, Y10, Y10
+	VPMINUD Y9, Y3, Y3
+	VPMINUD Y10, Y4, Y4
+	VPMINUD Y9, Y7, Y7
+	VPMINUD Y10, Y8, Y8
+	ADDQ    $0x02, R11
+
+sharedTestPlain:
+	CMPQ       R11, DI
+	JLT        sharedPlain
 	MOVQ       (CX), DX
-	VMOVDQU    (DX)(SI*1), Y10
-	VPSRAD     $0x1f, Y10, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y10, Y10
-	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y10, Y10
-	VMOVDQU    (DX)(DI*1), Y13
-	VPSRAD     $0x1f, Y13, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y13, Y13
-	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y13, Y13
-	VPMINSD    Y13, Y10, Y14
-	VMOVDQU    (DX)(R8*1), Y7
-	VPSRAD     $0x1f, Y7, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y7, Y7
-	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y7, Y7
-	VPMINSD    Y14, Y7, Y15
-	VPMINSD    Y15, Y5, Y9
-	VPMAXSD    Y13, Y10, Y14
-	VPMAXSD    Y14, Y7, Y5
-	VPMAXSD    Y5, Y6, Y15
-	VMOVDQU    Y8, Y1
-	VPSUBD     keyRotation4286578689AVX2<>+0(SB), Y11, Y11
-	VPSRAD     $0x1f, Y11, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y11, Y11
-	VPCMPGTD   infinityKeyAVX2<>+0(SB), Y1, Y1
-	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y11, Y11
+	VMOVDQU    (DX)(R10*1), Y9
+	VPMAXUD    Y9, Y0, Y0
+	VMOVDQU    32(DX)(R10*1), Y10
+	VPMAXUD    Y10, Y0, Y0
+	VPMINUD    Y3, Y9, Y9
+	VPMINUD    Y4, Y10, Y10
+	VPMINUD    Y3, Y5, Y5
+	VPMINUD    Y4, Y6, Y6
+	VPMINUD    Y7, Y1, Y1
+	VPMINUD    Y8, Y2, Y2
+	MOVQ       16(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    (DX)(R10*1), Y3
+	VPMAXUD    Y3, Y0, Y0
+	VMOVDQU    32(DX)(R10*1), Y4
+	VPMAXUD    Y4, Y0, Y0
+	VPMINUD    Y7, Y3, Y3
+	VPMINUD    Y8, Y4, Y4
+	VPMAXUD    plainInfinityAVX2<>+0(SB), Y0, Y0
+	VPXOR      plainInfinityAVX2<>+0(SB), Y0, Y0
+	VPTEST     Y0, Y0
+	JNZ        keys
+	MOVQ       R8, DX
+	ANDQ       $0x000003ff, DX
+	VMOVDQU    Y9, (SI)(DX*1)
+	VMOVDQU    Y10, 32(SI)(DX*1)
+	VMOVDQU    Y5, 1600(SI)(DX*1)
+	VMOVDQU    Y6, 1632(SI)(DX*1)
+	VMOVDQU    Y1, 3200(SI)(DX*1)
+	VMOVDQU    Y2, 3232(SI)(DX*1)
+	VMOVDQU    Y3, 4800(SI)(DX*1)
+	VMOVDQU    Y4, 4832(SI)(DX*1)
+	MOVQ       DX, R10
+	SHRQ       $0x01, R10
+	CMPQ       R10, (BX)
+	JGE        columnsKeptPlain
+	VMOVDQU    Y9, 1024(SI)(DX*1)
+	VMOVDQU    Y10, 1056(SI)(DX*1)
+	VMOVDQU    Y5, 2624(SI)(DX*1)
+	VMOVDQU    Y6, 2656(SI)(DX*1)
+	VMOVDQU    Y1, 4224(SI)(DX*1)
+	VMOVDQU    Y2, 4256(SI)(DX*1)
+	VMOVDQU    Y3, 5824(SI)(DX*1)
+	VMOVDQU    Y4, 5856(SI)(DX*1)
+
+columnsKeptPlain:
+alongPlain:
+	MOVQ    SI, DX
+	MOVQ    R8, R10
+	CMPQ    24(BX), $0x00
+	JEQ     farPlain
+	SUBQ    32(BX), R10
+	ADDQ    $0x00001900, DX
+	MOVQ    R10, R11
+	ANDQ    $0x000003ff, R11
+	ADDQ    SI, R11
+	MOVQ    R11, R12
+	ADDQ    24(BX), R12
+	VMOVDQU (R12), Y0
+	VMOVDQU 32(R12), Y1
+	VMOVDQU 1600(R12), Y2
+	VMOVDQU 1632(R12), Y3
+	VMOVDQU 3200(R12), Y4
+	VMOVDQU 3232(R12), Y5
+	VMOVDQU 4800(R12), Y6
+	VMOVDQU 4832(R12), Y7
+
+nearColumnPlain:
+	VPMINUD (R11), Y0, Y0
+	VPMINUD 32(R11), Y1, Y1
+	VPMINUD 1600(R11), Y2, Y2
+	VPMINUD 1632(R11), Y3, Y3
+	VPMINUD 3200(R11), Y4, Y4
+	VPMINUD 3232(R11), Y5, Y5
+	VPMINUD 4800(R11), Y6, Y6
+	VPMINUD 4832(R11), Y7, Y7
+	ADDQ    16(BX), R11
+	CMPQ    R11, R12
+	JCS     nearColumnPlain
+	MOVQ    R10, R11
+	ANDQ    $0x000003ff, R11
+	VMOVDQU Y0, (DX)(R11*1)
+	VMOVDQU Y1, 32(DX)(R11*1)
+	VMOVDQU Y2, 1600(DX)(R11*1)
+	VMOVDQU Y3, 1632(DX)(R11*1)
+	VMOVDQU Y4, 3200(DX)(R11*1)
+	VMOVDQU Y5, 3232(DX)(R11*1)
+	VMOVDQU Y6, 4800(DX)(R11*1)
+	VMOVDQU Y7, 4832(DX)(R11*1)
+	MOVQ    R11, R12
+	SHRQ    $0x01, R12
+	CMPQ    R12, (BX)
+	JGE     nearKeptPlain
+	VMOVDQU Y0, 1024(DX)(R11*1)
+	VMOVDQU Y1, 1056(DX)(R11*1)
+	VMOVDQU Y2, 2624(DX)(R11*1)
+	VMOVDQU Y3, 2656(DX)(R11*1)
+	VMOVDQU Y4, 4224(DX)(R11*1)
+	VMOVDQU Y5, 4256(DX)(R11*1)
+	VMOVDQU Y6, 5824(DX)(R11*1)
+	VMOVDQU Y7, 5856(DX)(R11*1)
+
+nearKeptPlain:
+farPlain:
+	ADDQ    $0x00000040, R8
+	SUBQ    56(BX), R10
+	CMPQ    R10, R9
+	JLT     blockPlain
+	ADDQ    8(BX), DX
+	MOVQ    R10, R11
+	ANDQ    $0x000003ff, R11
+	ADDQ    DX, R11
+	MOVQ    R11, DX
+	ADDQ    48(BX), DX
+	VMOVDQU (DX), Y0
+	VMOVDQU 32(DX), Y1
+	VMOVDQU 1600(DX), Y2
+	VMOVDQU 1632(DX), Y3
+	VMOVDQU 3200(DX), Y4
+	VMOVDQU 3232(DX), Y5
+	VMOVDQU 4800(DX), Y6
+	VMOVDQU 4832(DX), Y7
+
+farColumnPlain:
+	VPMINUD  (R11), Y0, Y0
+	VPMINUD  32(R11), Y1, Y1
+	VPMINUD  1600(R11), Y2, Y2
+	VPMINUD  1632(R11), Y3, Y3
+	VPMINUD  3200(R11), Y4, Y4
+	VPMINUD  3232(R11), Y5, Y5
+	VPMINUD  4800(R11), Y6, Y6
+	VPMINUD  4832(R11), Y7, Y7
+	ADDQ     40(BX), R11
+	CMPQ     R11, DX
+	JCS      farColumnPlain
+	CMPB     uncached+64(FP), $0x00
+	JEQ      writePlainCached
+	MOVQ     24(AX), DX
+	VMOVNTDQ Y6, (DX)(R10*1)
+	VMOVNTDQ Y7, 32(DX)(R10*1)
+	MOVQ     16(AX), DX
+	VMOVNTDQ Y4, (DX)(R10*1)
+	VMOVNTDQ Y5, 32(DX)(R10*1)
+	MOVQ     8(AX), DX
+	VMOVNTDQ Y2, (DX)(R10*1)
+	VMOVNTDQ Y3, 32(DX)(R10*1)
+	MOVQ     (AX), DX
+	VMOVNTDQ Y0, (DX)(R10*1)
+	VMOVNTDQ Y1, 32(DX)(R10*1)
+	JMP      writePlainStored
+
+writePlainCached:
 	MOVQ       24(AX), DX
-	VMOVDQU    Y11, (DX)(DI*1)
-	VMOVDQU    Y3, Y1
-	VPSUBD     keyRotation4286578689AVX2<>+0(SB), Y4, Y4
-	VPSRAD     $0x1f, Y4, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y4, Y4
-	VPCMPGTD   infinityKeyAVX2<>+0(SB), Y1, Y1
-	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y4, Y4
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y6, (DX)(R10*1)
+	VMOVDQU    Y7, 32(DX)(R10*1)
 	MOVQ       16(AX), DX
-	VMOVDQU    Y4, (DX)(DI*1)
-	VMOVDQU    Y12, Y1
-	VPSUBD     keyRotation4286578689AVX2<>+0(SB), Y2, Y2
-	VPSRAD     $0x1f, Y2, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y2, Y2
-	VPCMPGTD   infinityKeyAVX2<>+0(SB), Y1, Y1
-	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y2, Y2
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y4, (DX)(R10*1)
+	VMOVDQU    Y5, 32(DX)(R10*1)
 	MOVQ       8(AX), DX
-	VMOVDQU    Y2, (DX)(DI*1)
-	VMOVDQU    Y15, Y1
-	VPSUBD     keyRotation4286578689AVX2<>+0(SB), Y9, Y9
-	VPSRAD     $0x1f, Y9, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y9, Y9
-	VPCMPGTD   infinityKeyAVX2<>+0(SB), Y1, Y1
-	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y9, Y9
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y2, (DX)(R10*1)
+	VMOVDQU    Y3, 32(DX)(R10*1)
 	MOVQ       (AX), DX
-	VMOVDQU    Y9, (DX)(DI*1)
-	ADDQ       $0x00000020, DI
-	ADDQ       $0x00000020, R8
-	ADDQ       $0x00000020, SI
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y0, (DX)(R10*1)
+	VMOVDQU    Y1, 32(DX)(R10*1)
+
+writePlainStored:
+	ADDQ $0x00000040, R10
+	MOVQ n+56(FP), DX
+	CMPQ R10, DX
+	JLT  blockPlain
+	VZEROUPPER
+	RET
+
+outsidePlain:
+	VMOVDQU neutral4294967295AVX2<>+0(SB), Y0
+	VMOVDQU neutral4294967295AVX2<>+0(SB), Y1
+	MOVQ    R8, DX
+	ANDQ    $0x000003ff, DX
+	VMOVDQU Y0, (SI)(DX*1)
+	VMOVDQU Y1, 32(SI)(DX*1)
+	VMOVDQU Y0, 1600(SI)(DX*1)
+	VMOVDQU Y1, 1632(SI)(DX*1)
+	VMOVDQU Y0, 3200(SI)(DX*1)
+	VMOVDQU Y1, 3232(SI)(DX*1)
+	VMOVDQU Y0, 4800(SI)(DX*1)
+	VMOVDQU Y1, 4832(SI)(DX*1)
+	MOVQ    DX, R10
+	SHRQ    $0x01, R10
+	CMPQ    R10, (BX)
+	JGE     neutralKeptPlain
+	VMOVDQU Y0, 1024(SI)(DX*1)
+	VMOVDQU Y1, 1056(SI)(DX*1)
+	VMOVDQU Y0, 2624(SI)(DX*1)
+	VMOVDQU Y1, 2656(SI)(DX*1)
+	VMOVDQU Y0, 4224(SI)(DX*1)
+	VMOVDQU Y1, 4256(SI)(DX*1)
+	VMOVDQU Y0, 5824(SI)(DX*1)
+	VMOVDQU Y1, 5856(SI)(DX*1)
+
+neutralKeptPlain:
+	JMP alongPlain
+
+keys:
+	SUBQ    32(BX), R8
+	SUBQ    56(BX), R8
+	CMOVQGT R8, R9
+	VMOVDQU keyBitsAVX2<>+0(SB), Y0
+	VMOVDQU keyRotation8388607AVX2<>+0(SB), Y1
+	MOVQ    R9, R8
+
+blockFloat32:
+	MOVQ       R8, R10
+	SUBQ       (BX), R10
+	MOVQ       from+40(FP), DX
+	CMPQ       R10, DX
+	JLT        outsideFloat32
+	MOVQ       to+48(FP), DX
+	CMPQ       R10, DX
+	JGE        outsideFloat32
+	MOVQ       -8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       16(CX), DX
+	VMOVDQU    (DX)(R10*1), Y2
+	VPXOR      Y0, Y2, Y3
+	VBLENDVPS  Y2, Y3, Y2, Y2
+	VPADDD     Y1, Y2, Y2
+	VMOVDQU    32(DX)(R10*1), Y3
+	VPXOR      Y0, Y3, Y4
+	VBLENDVPS  Y3, Y4, Y3, Y3
+	VPADDD     Y1, Y3, Y3
+	MOVQ       8(CX), DX
+	VMOVDQU    (DX)(R10*1), Y4
+	VPXOR      Y0, Y4, Y5
+	VBLENDVPS  Y4, Y5, Y4, Y4
+	VPADDD     Y1, Y4, Y4
+	VMOVDQU    32(DX)(R10*1), Y5
+	VPXOR      Y0, Y5, Y6
+	VBLENDVPS  Y5, Y6, Y5, Y5
+	VPADDD     Y1, Y5, Y5
+	VPMINSD    Y2, Y4, Y4
+	VPMINSD    Y3, Y5, Y5
+	MOVQ       (CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    (DX)(R10*1), Y6
+	VPXOR      Y0, Y6, Y7
+	VBLENDVPS  Y6, Y7, Y6, Y6
+	VPADDD     Y1, Y6, Y6
+	VMOVDQU    32(DX)(R10*1), Y7
+	VPXOR      Y0, Y7, Y8
+	VBLENDVPS  Y7, Y8, Y7, Y7
+	VPADDD     Y1, Y7, Y7
+	MOVQ       8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    (DX)(R10*1), Y8
+	VPXOR      Y0, Y8, Y9
+	VBLENDVPS  Y8, Y9, Y8, Y8
+	VPADDD     Y1, Y8, Y8
+	VMOVDQU    32(DX)(R10*1), Y9
+	VPXOR      Y0, Y9, Y10
+	VBLENDVPS  Y9, Y10, Y9, Y9
+	VPADDD     Y1, Y9, Y9
+	VPMINSD    Y6, Y8, Y8
+	VPMINSD    Y7, Y9, Y9
+	MOVQ       $+3, R11
+	JMP        sharedTestFloat32
+
+sharedFloat32:
+	MOVQ      (CX)(R11*8), DX
+	VMOVDQU   (DX)(R10*1), Y10
+	VPXOR     Y0, Y10, Y11
+	VBLENDVPS Y10, Y11, Y10, Y10
+	VPADDD    Y1, Y10, Y10
+	VMOVDQU   32(DX)(R10*1), Y11
+	VPXOR     Y0, Y11, Y12
+	VBLENDVPS Y11, Y12, Y11, Y11
+	VPADDD    Y1, Y11, Y11
+	MOVQ      8(CX)(R11*8), DX
+	VMOVDQU   (DX)(R10*1), Y12
+	VPXOR     Y0, Y12, Y13
+	VBLENDVPS Y12, Y13, Y12, Y12
+	VPADDD    Y1, Y12, Y12
+	VMOVDQU   32(DX)(R10*1), Y13
+	VPXOR     Y0, Y13, Y14
+	VBLENDVPS Y13, Y14, Y13, Y13
+	VPADDD    Y1, Y13, Y13
+	VPMINSD   Y12, Y10, Y10
+	VPMINSD   Y13, Y11, Y11
+	VPMINSD   Y10, Y4, Y4
+	VPMINSD   Y11, Y5, Y5
+	VPMINSD   Y10, Y8, Y8
+	VPMINSD   Y11, Y9, Y9
+	ADDQ      $0x02, R11
+
+sharedTestFloat32:
+	CMPQ       R11, DI
+	JLT        sharedFloat32
+	MOVQ       (CX), DX
+	VMOVDQU    (DX)(R10*1), Y10
+	VPXOR      Y0, Y10, Y11
+	VBLENDVPS  Y10, Y11, Y10, Y10
+	VPADDD     Y1, Y10, Y10
+	VMOVDQU    32(DX)(R10*1), Y11
+	VPXOR      Y0, Y11, Y12
+	VBLENDVPS  Y11, Y12, Y11, Y11
+	VPADDD     Y1, Y11, Y11
+	VPMINSD    Y4, Y10, Y10
+	VPMINSD    Y5, Y11, Y11
+	VPMINSD    Y4, Y6, Y6
+	VPMINSD    Y5, Y7, Y7
+	VPMINSD    Y8, Y2, Y2
+	VPMINSD    Y9, Y3, Y3
+	MOVQ       16(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    (DX)(R10*1), Y4
+	VPXOR      Y0, Y4, Y5
+	VBLENDVPS  Y4, Y5, Y4, Y4
+	VPADDD     Y1, Y4, Y4
+	VMOVDQU    32(DX)(R10*1), Y5
+	VPXOR      Y0, Y5, Y12
+	VBLENDVPS  Y5, Y12, Y5, Y5
+	VPADDD     Y1, Y5, Y5
+	VPMINSD    Y8, Y4, Y4
+	VPMINSD    Y9, Y5, Y5
+	MOVQ       R8, DX
+	ANDQ       $0x000003ff, DX
+	VMOVDQU    Y10, (SI)(DX*1)
+	VMOVDQU    Y11, 32(SI)(DX*1)
+	VMOVDQU    Y6, 1600(SI)(DX*1)
+	VMOVDQU    Y7, 1632(SI)(DX*1)
+	VMOVDQU    Y2, 3200(SI)(DX*1)
+	VMOVDQU    Y3, 3232(SI)(DX*1)
+	VMOVDQU    Y4, 4800(SI)(DX*1)
+	VMOVDQU    Y5, 4832(SI)(DX*1)
+	MOVQ       DX, R10
+	SHRQ       $0x01, R10
+	CMPQ       R10, (BX)
+	JGE        columnsKeptFloat32
+	VMOVDQU    Y10, 1024(SI)(DX*1)
+	VMOVDQU    Y11, 1056(SI)(DX*1)
+	VMOVDQU    Y6, 2624(SI)(DX*1)
+	VMOVDQU    Y7, 2656(SI)(DX*1)
+	VMOVDQU    Y2, 4224(SI)(DX*1)
+	VMOVDQU    Y3, 4256(SI)(DX*1)
+	VMOVDQU    Y4, 5824(SI)(DX*1)
+	VMOVDQU    Y5, 5856(SI)(DX*1)
+
+columnsKeptFloat32:
+alongFloat32:
+	MOVQ    SI, DX
+	MOVQ    R8, R10
+	CMPQ    24(BX), $0x00
+	JEQ     farFloat32
+	SUBQ    32(BX), R10
+	ADDQ    $0x00001900, DX
+	MOVQ    R10, R11
+	ANDQ    $0x000003ff, R11
+	ADDQ    SI, R11
+	MOVQ    R11, R12
+	ADDQ    24(BX), R12
+	VMOVDQU (R12), Y2
+	VMOVDQU 32(R12), Y3
+	VMOVDQU 1600(R12), Y4
+	VMOVDQU 1632(R12), Y5
+	VMOVDQU 3200(R12), Y6
+	VMOVDQU 3232(R12), Y7
+	VMOVDQU 4800(R12), Y8
+	VMOVDQU 4832(R12), Y9
+
+nearColumnFloat32:
+	VPMINSD (R11), Y2, Y2
+	VPMINSD 32(R11), Y3, Y3
+	VPMINSD 1600(R11), Y4, Y4
+	VPMINSD 1632(R11), Y5, Y5
+	VPMINSD 3200(R11), Y6, Y6
+	VPMINSD 3232(R11), Y7, Y7
+	VPMINSD 4800(R11), Y8, Y8
+	VPMINSD 4832(R11), Y9, Y9
+	ADDQ    16(BX), R11
+	CMPQ    R11, R12
+	JCS     nearColumnFloat32
+	MOVQ    R10, R11
+	ANDQ    $0x000003ff, R11
+	VMOVDQU Y2, (DX)(R11*1)
+	VMOVDQU Y3, 32(DX)(R11*1)
+	VMOVDQU Y4, 1600(DX)(R11*1)
+	VMOVDQU Y5, 1632(DX)(R11*1)
+	VMOVDQU Y6, 3200(DX)(R11*1)
+	VMOVDQU Y7, 3232(DX)(R11*1)
+	VMOVDQU Y8, 4800(DX)(R11*1)
+	VMOVDQU Y9, 4832(DX)(R11*1)
+	MOVQ    R11, R12
+	SHRQ    $0x01, R12
+	CMPQ    R12, (BX)
+	JGE     nearKeptFloat32
+	VMOVDQU Y2, 1024(DX)(R11*1)
+	VMOVDQU Y3, 1056(DX)(R11*1)
+	VMOVDQU Y4, 2624(DX)(R11*1)
+	VMOVDQU Y5, 2656(DX)(R11*1)
+	VMOVDQU Y6, 4224(DX)(R11*1)
+	VMOVDQU Y7, 4256(DX)(R11*1)
+	VMOVDQU Y8, 5824(DX)(R11*1)
+	VMOVDQU Y9, 5856(DX)(R11*1)
+
+nearKeptFloat32:
+farFloat32:
+	ADDQ    $0x00000040, R8
+	SUBQ    56(BX), R10
+	CMPQ    R10, R9
+	JLT     blockFloat32
+	ADDQ    8(BX), DX
+	MOVQ    R10, R11
+	ANDQ    $0x000003ff, R11
+	ADDQ    DX, R11
+	MOVQ    R11, DX
+	ADDQ    48(BX), DX
+	VMOVDQU (DX), Y2
+	VMOVDQU 32(DX), Y3
+	VMOVDQU 1600(DX), Y4
+	VMOVDQU 1632(DX), Y5
+	VMOVDQU 3200(DX), Y6
+	VMOVDQU 3232(DX), Y7
+	VMOVDQU 4800(DX), Y8
+	VMOVDQU 4832(DX), Y9
+
+farColumnFloat32:
+	VPMINSD   (R11), Y2, Y2
+	VPMINSD   32(R11), Y3, Y3
+	VPMINSD   1600(R11), Y4, Y4
+	VPMINSD   1632(R11), Y5, Y5
+	VPMINSD   3200(R11), Y6, Y6
+	VPMINSD   3232(R11), Y7, Y7
+	VPMINSD   4800(R11), Y8, Y8
+	VPMINSD   4832(R11), Y9, Y9
+	ADDQ      40(BX), R11
+	CMPQ      R11, DX
+	JCS       farColumnFloat32
+	VPSUBD    Y1, Y2, Y2
+	VPXOR     Y0, Y2, Y10
+	VBLENDVPS Y2, Y10, Y2, Y2
+	VCMPPS    $0x03, Y2, Y2, Y10
+	VBLENDVPS Y10, sameNaNAVX2<>+0(SB), Y2, Y2
+	VPSUBD    Y1, Y3, Y3
+	VPXOR     Y0, Y3, Y10
+	VBLENDVPS Y3, Y10, Y3, Y3
+	VCMPPS    $0x03, Y3, Y3, Y10
+	VBLENDVPS Y10, sameNaNAVX2<>+0(SB), Y3, Y3
+	VPSUBD    Y1, Y4, Y4
+	VPXOR     Y0, Y4, Y10
+	VBLENDVPS Y4, Y10, Y4, Y4
+	VCMPPS    $0x03, Y4, Y4, Y10
+	VBLENDVPS Y10, sameNaNAVX2<>+0(SB), Y4, Y4
+	VPSUBD    Y1, Y5, Y5
+	VPXOR     Y0, Y5, Y10
+	VBLENDVPS Y5, Y10, Y5, Y5
+	VCMPPS    $0x03, Y5, Y5, Y10
+	VBLENDVPS Y10, sameNaNAVX2<>+0(SB), Y5, Y5
+	VPSUBD    Y1, Y6, Y6
+	VPXOR     Y0, Y6, Y10
+	VBLENDVPS Y6, Y10, Y6, Y6
+	VCMPPS    $0x03, Y6, Y6, Y10
+	VBLENDVPS Y10, sameNaNAVX2<>+0(SB), Y6, Y6
+	VPSUBD    Y1, Y7, Y7
+	VPXOR     Y0, Y7, Y10
+	VBLENDVPS Y7, Y10, Y7, Y7
+	VCMPPS    $0x03, Y7, Y7, Y10
+	VBLENDVPS Y10, sameNaNAVX2<>+0(SB), Y7, Y7
+	VPSUBD    Y1, Y8, Y8
+	VPXOR     Y0, Y8, Y10
+	VBLENDVPS Y8, Y10, Y8, Y8
+	VCMPPS    $0x03, Y8, Y8, Y10
+	VBLENDVPS Y10, sameNaNAVX2<>+0(SB), Y8, Y8
+	VPSUBD    Y1, Y9, Y9
+	VPXOR     Y0, Y9, Y10
+	VBLENDVPS Y9, Y10, Y9, Y9
+	VCMPPS    $0x03, Y9, Y9, Y10
+	VBLENDVPS Y10, sameNaNAVX2<>+0(SB), Y9, Y9
+	CMPB      uncached+64(FP), $0x00
+	JEQ       writeFloat32Cached
+	MOVQ      24(AX), DX
+	VMOVNTDQ  Y8, (DX)(R10*1)
+	VMOVNTDQ  Y9, 32(DX)(R10*1)
+	MOVQ      16(AX), DX
+	VMOVNTDQ  Y6, (DX)(R10*1)
+	VMOVNTDQ  Y7, 32(DX)(R10*1)
+	MOVQ      8(AX), DX
+	VMOVNTDQ  Y4, (DX)(R10*1)
+	VMOVNTDQ  Y5, 32(DX)(R10*1)
+	MOVQ      (AX), DX
+	VMOVNTDQ  Y2, (DX)(R10*1)
+	VMOVNTDQ  Y3, 32(DX)(R10*1)
+	JMP       writeFloat32Stored
+
+writeFloat32Cached:
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y8, (DX)(R10*1)
+	VMOVDQU    Y9, 32(DX)(R10*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y6, (DX)(R10*1)
+	VMOVDQU    Y7, 32(DX)(R10*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y4, (DX)(R10*1)
+	VMOVDQU    Y5, 32(DX)(R10*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y2, (DX)(R10*1)
+	VMOVDQU    Y3, 32(DX)(R10*1)
+
+writeFloat32Stored:
+	ADDQ $0x00000040, R10
+	MOVQ n+56(FP), DX
+	CMPQ R10, DX
+	JLT  blockFloat32
+	VZEROUPPER
+	RET
+
+outsideFloat32:
+	VMOVDQU neutral2147483647AVX2<>+0(SB), Y2
+	VMOVDQU neutral2147483647AVX2<>+0(SB), Y3
+	MOVQ    R8, DX
+	ANDQ    $0x000003ff, DX
+	VMOVDQU Y2, (SI)(DX*1)
+	VMOVDQU Y3, 32(SI)(DX*1)
+	VMOVDQU Y2, 1600(SI)(DX*1)
+	VMOVDQU Y3, 1632(SI)(DX*1)
+	VMOVDQU Y2, 3200(SI)(DX*1)
+	VMOVDQU Y3, 3232(SI)(DX*1)
+	VMOVDQU Y2, 4800(SI)(DX*1)
+	VMOVDQU Y3, 4832(SI)(DX*1)
+	MOVQ    DX, R10
+	SHRQ    $0x01, R10
+	CMPQ    R10, (BX)
+	JGE     neutralKeptFloat32
+	VMOVDQU Y2, 1024(SI)(DX*1)
+	VMOVDQU Y3, 1056(SI)(DX*1)
+	VMOVDQU Y2, 2624(SI)(DX*1)
+	VMOVDQU Y3, 2656(SI)(DX*1)
+	VMOVDQU Y2, 4224(SI)(DX*1)
+	VMOVDQU Y3, 4256(SI)(DX*1)
+	VMOVDQU Y2, 5824(SI)(DX*1)
+	VMOVDQU Y3, 5856(SI)(DX*1)
+
+neutralKeptFloat32:
+	JMP alongFloat32
+
+DATA plainInfinityAVX2<>+0(SB)/1, $0x00
+DATA plainInfinityAVX2<>+1(SB)/1, $0x00
+DATA plainInfinityAVX2<>+2(SB)/1, $0x80
+DATA plainInfinityAVX2<>+3(SB)/1, $0x7f
+DATA plainInfinityAVX2<>+4(SB)/1, $0x00
+DATA plainInfinityAVX2<>+5(SB)/1, $0x00
+DATA plainInfinityAVX2<>+6(SB)/1, $0x80
+DATA plainInfinityAVX2<>+7(SB)/1, $0x7f
+DATA plainInfinityAVX2<>+8(SB)/1, $0x00
+DATA plainInfinityAVX2<>+9(SB)/1, $0x00
+DATA plainInfinityAVX2<>+10(SB)/1, $0x80
+DATA plainInfinityAVX2<>+11(SB)/1, $0x7f
+DATA plainInfinityAVX2<>+12(SB)/1, $0x00
+DATA plainInfinityAVX2<>+13(SB)/1, $0x00
+DATA plainInfinityAVX2<>+14(SB)/1, $0x80
+DATA plainInfinityAVX2<>+15(SB)/1, $0x7f
+DATA plainInfinityAVX2<>+16(SB)/1, $0x00
+DATA plainInfinityAVX2<>+17(SB)/1, $0x00
+DATA plainInfinityAVX2<>+18(SB)/1, $0x80
+DATA plainInfinityAVX2<>+19(SB)/1, $0x7f
+DATA plainInfinityAVX2<>+20(SB)/1, $0x00
+DATA plainInfinityAVX2<>+21(SB)/1, $0x00
+DATA plainInfinityAVX2<>+22(SB)/1, $0x80
+DATA plainInfinityAVX2<>+23(SB)/1, $0x7f
+DATA plainInfinityAVX2<>+24(SB)/1, $0x00
+DATA plainInfinityAVX2<>+25(SB)/1, $0x00
+DATA plainInfinityAVX2<>+26(SB)/1, $0x80
+DATA plainInfinityAVX2<>+27(SB)/1, $0x7f
+DATA plainInfinityAVX2<>+28(SB)/1, $0x00
+DATA plainInfinityAVX2<>+29(SB)/1, $0x00
+DATA plainInfinityAVX2<>+30(SB)/1, $0x80
+DATA plainInfinityAVX2<>+31(SB)/1, $0x7f
+GLOBL plainInfinityAVX2<>(SB), RODATA|NOPTR, $32
+
+DATA neutral2147483647AVX2<>+0(SB)/1, $0xff
+DATA neutral2147483647AVX2<>+1(SB)/1, $0xff
+DATA neutral2147483647AVX2<>+2(SB)/1, $0xff
+DATA neutral2147483647AVX2<>+3(SB)/1, $0x7f
+DATA neutral2147483647AVX2<>+4(SB)/1, $0xff
+DATA neutral2147483647AVX2<>+5(SB)/1, $0xff
+DATA neutral2147483647AVX2<>+6(SB)/1, $0xff
+DATA neutral2147483647AVX2<>+7(SB)/1, $0x7f
+DATA neutral2147483647AVX2<>+8(SB)/1, $0xff
+DATA neutral2147483647AVX2<>+9(SB)/1, $0xff
+DATA neutral2147483647AVX2<>+10(SB)/1, $0xff
+DATA neutral2147483647AVX2<>+11(SB)/1, $0x7f
+DATA neutral2147483647AVX2<>+12(SB)/1, $0xff
+DATA neutral2147483647AVX2<>+13(SB)/1, $0xff
+DATA neutral2147483647AVX2<>+14(SB)/1, $0xff
+DATA neutral2147483647AVX2<>+15(SB)/1, $0x7f
+DATA neutral2147483647AVX2<>+16(SB)/1, $0xff
+DATA neutral2147483647AVX2<>+17(SB)/1, $0xff
+DATA neutral2147483647AVX2<>+18(SB)/1, $0xff
+DATA neutral2147483647AVX2<>+19(SB)/1, $0x7f
+DATA neutral2147483647AVX2<>+20(SB)/1, $0xff
+DATA neutral2147483647AVX2<>+21(SB)/1, $0xff
+DATA neutral2147483647AVX2<>+22(SB)/1, $0xff
+DATA neutral2147483647AVX2<>+23(SB)/1, $0x7f
+DATA neutral2147483647AVX2<>+24(SB)/1, $0xff
+DATA neutral2147483647AVX2<>+25(SB)/1, $0xff
+DATA neutral2147483647AVX2<>+26(SB)/1, $0xff
+DATA neutral2147483647AVX2<>+27(SB)/1, $0x7f
+DATA neutral2147483647AVX2<>+28(SB)/1, $0xff
+DATA neutral2147483647AVX2<>+29(SB)/1, $0xff
+DATA neutral2147483647AVX2<>+30(SB)/1, $0xff
+DATA neutral2147483647AVX2<>+31(SB)/1, $0x7f
+GLOBL neutral2147483647AVX2<>(SB), RODATA|NOPTR, $32
+
+// func minOfRectanglesFloat32AVX512(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool)
+// Requires: AVX, AVX512F, CMOV, MMX+
+TEXT ·minOfRectanglesFloat32AVX512(SB), NOSPLIT, $0-65
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ plan+24(FP), BX
+	MOVQ rings+16(FP), SI
+	MOVQ height+32(FP), DI
+	XORQ R9, R9
+	MOVQ R9, R8
+
+blockPlain:
+	MOVQ       R8, R10
+	SUBQ       (BX), R10
+	MOVQ       from+40(FP), DX
+	CMPQ       R10, DX
+	JLT        outsidePlain
+	MOVQ       to+48(FP), DX
+	CMPQ       R10, DX
+	JGE        outsidePlain
+	VPXORQ     Z0, Z0, Z0
+	MOVQ       -8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       16(CX), DX
+	VMOVDQU64  (DX)(R10*1), Z1
+	VPMAXUD    Z1, Z0, Z0
+	MOVQ       8(CX), DX
+	VMOVDQU64  (DX)(R10*1), Z2
+	VPMAXUD    Z2, Z0, Z0
+	VPMINUD    Z1, Z2, Z2
+	MOVQ       (CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  (DX)(R10*1), Z3
+	VPMAXUD    Z3, Z0, Z0
+	MOVQ       8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  (DX)(R10*1), Z4
+	VPMAXUD    Z4, Z0, Z0
+	VPMINUD    Z3, Z4, Z4
+	MOVQ       $+3, R11
+	JMP        sharedTestPlain
+
+sharedPlain:
+	MOVQ      (CX)(R11*8), DX
+	VMOVDQU64 (DX)(R10*1), Z5
+	VPMAXUD   Z5, Z0, Z0
+	MOVQ      8(CX)(R11*8), DX
+	VMOVDQU64 (DX)(R10*1), Z6
+	VPMAXUD   Z6, Z0, Z0
+	VPMINUD   Z6, Z5, Z5
+	VPMINUD   Z5, Z2, Z2
+	VPMINUD   Z5, Z4, Z4
+	ADDQ      $0x02, R11
+
+sharedTestPlain:
+	CMPQ       R11, DI
+	JLT        sharedPlain
+	MOVQ       (CX), DX
+	VMOVDQU64  (DX)(R10*1), Z5
+	VPMAXUD    Z5, Z0, Z0
+	VPMINUD    Z2, Z5, Z5
+	VPMINUD    Z2, Z3, Z3
+	VPMINUD    Z4, Z1, Z1
+	MOVQ       16(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  (DX)(R10*1), Z2
+	VPMAXUD    Z2, Z0, Z0
+	VPMINUD    Z4, Z2, Z2
+	VPCMPUD    $0x06, plainInfinityAVX512<>+0(SB), Z0, K1
+	KORTESTW   K1, K1
+	JNZ        keys
+	MOVQ       R8, DX
+	ANDQ       $0x000003ff, DX
+	VMOVDQU64  Z5, (SI)(DX*1)
+	VMOVDQU64  Z3, 1600(SI)(DX*1)
+	VMOVDQU64  Z1, 3200(SI)(DX*1)
+	VMOVDQU64  Z2, 4800(SI)(DX*1)
+	MOVQ       DX, R10
+	SHRQ       $0x01, R10
+	CMPQ       R10, (BX)
+	JGE        columnsKeptPlain
+	VMOVDQU64  Z5, 1024(SI)(DX*1)
+	VMOVDQU64  Z3, 2624(SI)(DX*1)
+	VMOVDQU64  Z1, 4224(SI)(DX*1)
+	VMOVDQU64  Z2, 5824(SI)(DX*1)
+
+columnsKeptPlain:
+alongPlain:
+	MOVQ      SI, DX
+	MOVQ      R8, R10
+	CMPQ      24(BX), $0x00
+	JEQ       farPlain
+	SUBQ      32(BX), R10
+	ADDQ      $0x00001900, DX
+	MOVQ      R10, R11
+	ANDQ      $0x000003ff, R11
+	ADDQ      SI, R11
+	MOVQ      R11, R12
+	ADDQ      24(BX), R12
+	VMOVDQU64 (R12), Z1
+	VMOVDQU64 1600(R12), Z2
+	VMOVDQU64 3200(R12), Z3
+	VMOVDQU64 4800(R12), Z4
+
+nearColumnPlain:
+	VPMINUD   (R11), Z1, Z1
+	VPMINUD   1600(R11), Z2, Z2
+	VPMINUD   3200(R11), Z3, Z3
+	VPMINUD   4800(R11), Z4, Z4
+	ADDQ      16(BX), R11
+	CMPQ      R11, R12
+	JCS       nearColumnPlain
+	MOVQ      R10, R11
+	ANDQ      $0x000003ff, R11
+	VMOVDQU64 Z1, (DX)(R11*1)
+	VMOVDQU64 Z2, 1600(DX)(R11*1)
+	VMOVDQU64 Z3, 3200(DX)(R11*1)
+	VMOVDQU64 Z4, 4800(DX)(R11*1)
+	MOVQ      R11, R12
+	SHRQ      $0x01, R12
+	CMPQ      R12, (BX)
+	JGE       nearKeptPlain
+	VMOVDQU64 Z1, 1024(DX)(R11*1)
+	VMOVDQU64 Z2, 2624(DX)(R11*1)
+	VMOVDQU64 Z3, 4224(DX)(R11*1)
+	VMOVDQU64 Z4, 5824(DX)(R11*1)
+
+nearKeptPlain:
+farPlain:
+	ADDQ      $0x00000040, R8
+	SUBQ      56(BX), R10
+	CMPQ      R10, R9
+	JLT       blockPlain
+	ADDQ      8(BX), DX
+	MOVQ      R10, R11
+	ANDQ      $0x000003ff, R11
+	ADDQ      DX, R11
+	MOVQ      R11, DX
+	ADDQ      48(BX), DX
+	VMOVDQU64 (DX), Z1
+	VMOVDQU64 1600(DX), Z2
+	VMOVDQU64 3200(DX), Z3
+	VMOVDQU64 4800(DX), Z4
+
+farColumnPlain:
+	VPMINUD  (R11), Z1, Z1
+	VPMINUD  1600(R11), Z2, Z2
+	VPMINUD  3200(R11), Z3, Z3
+	VPMINUD  4800(R11), Z4, Z4
+	ADDQ     40(BX), R11
+	CMPQ     R11, DX
+	JCS      farColumnPlain
+	CMPB     uncached+64(FP), $0x00
+	JEQ      writePlainCached
+	MOVQ     24(AX), DX
+	VMOVNTDQ Z4, (DX)(R10*1)
+	MOVQ     16(AX), DX
+	VMOVNTDQ Z3, (DX)(R10*1)
+	MOVQ     8(AX), DX
+	VMOVNTDQ Z2, (DX)(R10*1)
+	MOVQ     (AX), DX
+	VMOVNTDQ Z1, (DX)(R10*1)
+	JMP      writePlainStored
+
+writePlainCached:
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z4, (DX)(R10*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z3, (DX)(R10*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z2, (DX)(R10*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z1, (DX)(R10*1)
+
+writePlainStored:
+	ADDQ $0x00000040, R10
+	MOVQ n+56(FP), DX
+	CMPQ R10, DX
+	JLT  blockPlain
+	VZEROUPPER
+	RET
+
+outsidePlain:
+	VMOVDQU64 neutral4294967295AVX512<>+0(SB), Z1
+	MOVQ      R8, DX
+	ANDQ      $0x000003ff, DX
+	VMOVDQU64 Z1, (SI)(DX*1)
+	VMOVDQU64 Z1, 1600(SI)(DX*1)
+	VMOVDQU64 Z1, 3200(SI)(DX*1)
+	VMOVDQU64 Z1, 4800(SI)(DX*1)
+	MOVQ      DX, R10
+	SHRQ      $0x01, R10
+	CMPQ      R10, (BX)
+	JGE       neutralKeptPlain
+	VMOVDQU64 Z1, 1024(SI)(DX*1)
+	VMOVDQU64 Z1, 2624(SI)(DX*1)
+	VMOVDQU64 Z1, 4224(SI)(DX*1)
+	VMOVDQU64 Z1, 5824(SI)(DX*1)
+
+neutralKeptPlain:
+	JMP alongPlain
+
+keys:
+	SUBQ      32(BX), R8
+	SUBQ      56(BX), R8
+	CMOVQGT   R8, R9
+	VMOVDQU64 keyBitsAVX512<>+0(SB), Z0
+	VMOVDQU64 keyRotation8388607AVX512<>+0(SB), Z1
+	MOVQ      R9, R8
+
+blockFloat32:
+	MOVQ       R8, R10
+	SUBQ       (BX), R10
+	MOVQ       from+40(FP), DX
+	CMPQ       R10, DX
+	JLT        outsideFloat32
+	MOVQ       to+48(FP), DX
+	CMPQ       R10, DX
+	JGE        outsideFloat32
+	MOVQ       -8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       16(CX), DX
+	VMOVDQU64  (DX)(R10*1), Z2
+	VPSRAD     $0x1f, Z2, Z3
+	VPTERNLOGD $0x78, Z0, Z3, Z2
+	VPADDD     Z1, Z2, Z2
+	MOVQ       8(CX), DX
+	VMOVDQU64  (DX)(R10*1), Z3
+	VPSRAD     $0x1f, Z3, Z4
+	VPTERNLOGD $0x78, Z0, Z4, Z3
+	VPADDD     Z1, Z3, Z3
+	VPMINSD    Z2, Z3, Z3
+	MOVQ       (CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  (DX)(R10*1), Z4
+	VPSRAD     $0x1f, Z4, Z5
+	VPTERNLOGD $0x78, Z0, Z5, Z4
+	VPADDD     Z1, Z4, Z4
+	MOVQ       8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  (DX)(R10*1), Z5
+	VPSRAD     $0x1f, Z5, Z6
+	VPTERNLOGD $0x78, Z0, Z6, Z5
+	VPADDD     Z1, Z5, Z5
+	VPMINSD    Z4, Z5, Z5
+	MOVQ       $+3, R11
+	JMP        sharedTestFloat32
+
+sharedFloat32:
+	MOVQ       (CX)(R11*8), DX
+	VMOVDQU64  (DX)(R10*1), Z6
+	VPSRAD     $0x1f, Z6, Z7
+	VPTERNLOGD $0x78, Z0, Z7, Z6
+	VPADDD     Z1, Z6, Z6
+	MOVQ       8(CX)(R11*8), DX
+	VMOVDQU64  (DX)(R10*1), Z7
+	VPSRAD     $0x1f, Z7, Z8
+	VPTERNLOGD $0x78, Z0, Z8, Z7
+	VPADDD     Z1, Z7, Z7
+	VPMINSD    Z7, Z6, Z6
+	VPMINSD    Z6, Z3, Z3
+	VPMINSD    Z6, Z5, Z5
+	ADDQ       $0x02, R11
+
+sharedTestFloat32:
+	CMPQ       R11, DI
+	JLT        sharedFloat32
+	MOVQ       (CX), DX
+	VMOVDQU64  (DX)(R10*1), Z6
+	VPSRAD     $0x1f, Z6, Z7
+	VPTERNLOGD $0x78, Z0, Z7, Z6
+	VPADDD     Z1, Z6, Z6
+	VPMINSD    Z3, Z6, Z6
+	VPMINSD    Z3, Z4, Z4
+	VPMINSD    Z5, Z2, Z2
+	MOVQ       16(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  (DX)(R10*1), Z3
+	VPSRAD     $0x1f, Z3, Z7
+	VPTERNLOGD $0x78, Z0, Z7, Z3
+	VPADDD     Z1, Z3, Z3
+	VPMINSD    Z5, Z3, Z3
+	MOVQ       R8, DX
+	ANDQ       $0x000003ff, DX
+	VMOVDQU64  Z6, (SI)(DX*1)
+	VMOVDQU64  Z4, 1600(SI)(DX*1)
+	VMOVDQU64  Z2, 3200(SI)(DX*1)
+	VMOVDQU64  Z3, 4800(SI)(DX*1)
+	MOVQ       DX, R10
+	SHRQ       $0x01, R10
+	CMPQ       R10, (BX)
+	JGE        columnsKeptFloat32
+	VMOVDQU64  Z6, 1024(SI)(DX*1)
+	VMOVDQU64  Z4, 2624(SI)(DX*1)
+	VMOVDQU64  Z2, 4224(SI)(DX*1)
+	VMOVDQU64  Z3, 5824(SI)(DX*1)
+
+columnsKeptFloat32:
+alongFloat32:
+	MOVQ      SI, DX
+	MOVQ      R8, R10
+	CMPQ      24(BX), $0x00
+	JEQ       farFloat32
+	SUBQ      32(BX), R10
+	ADDQ      $0x00001900, DX
+	MOVQ      R10, R11
+	ANDQ      $0x000003ff, R11
+	ADDQ      SI, R11
+	MOVQ      R11, R12
+	ADDQ      24(BX), R12
+	VMOVDQU64 (R12), Z2
+	VMOVDQU64 1600(R12), Z3
+	VMOVDQU64 3200(R12), Z4
+	VMOVDQU64 4800(R12), Z5
+
+nearColumnFloat32:
+	VPMINSD   (R11), Z2, Z2
+	VPMINSD   1600(R11), Z3, Z3
+	VPMINSD   3200(R11), Z4, Z4
+	VPMINSD   4800(R11), Z5, Z5
+	ADDQ      16(BX), R11
+	CMPQ      R11, R12
+	JCS       nearColumnFloat32
+	MOVQ      R10, R11
+	ANDQ      $0x000003ff, R11
+	VMOVDQU64 Z2, (DX)(R11*1)
+	VMOVDQU64 Z3, 1600(DX)(R11*1)
+	VMOVDQU64 Z4, 3200(DX)(R11*1)
+	VMOVDQU64 Z5, 4800(DX)(R11*1)
+	MOVQ      R11, R12
+	SHRQ      $0x01, R12
+	CMPQ      R12, (BX)
+	JGE       nearKeptFloat32
+	VMOVDQU64 Z2, 1024(DX)(R11*1)
+	VMOVDQU64 Z3, 2624(DX)(R11*1)
+	VMOVDQU64 Z4, 4224(DX)(R11*1)
+	VMOVDQU64 Z5, 5824(DX)(R11*1)
+
+nearKeptFloat32:
+farFloat32:
+	ADDQ      $0x00000040, R8
+	SUBQ      56(BX), R10
+	CMPQ      R10, R9
+	JLT       blockFloat32
+	ADDQ      8(BX), DX
+	MOVQ      R10, R11
+	ANDQ      $0x000003ff, R11
+	ADDQ      DX, R11
+	MOVQ      R11, DX
+	ADDQ      48(BX), DX
+	VMOVDQU64 (DX), Z2
+	VMOVDQU64 1600(DX), Z3
+	VMOVDQU64 3200(DX), Z4
+	VMOVDQU64 4800(DX), Z5
+
+farColumnFloat32:
+	VPMINSD    (R11), Z2, Z2
+	VPMINSD    1600(R11), Z3, Z3
+	VPMINSD    3200(R11), Z4, Z4
+	VPMINSD    4800(R11), Z5, Z5
+	ADDQ       40(BX), R11
+	CMPQ       R11, DX
+	JCS        farColumnFloat32
+	VPSUBD     Z1, Z2, Z2
+	VPSRAD     $0x1f, Z2, Z6
+	VPTERNLOGD $0x78, Z0, Z6, Z2
+	VCMPPS     $0x03, Z2, Z2, K1
+	VMOVUPS    sameNaNAVX512<>+0(SB), K1, Z2
+	VPSUBD     Z1, Z3, Z3
+	VPSRAD     $0x1f, Z3, Z6
+	VPTERNLOGD $0x78, Z0, Z6, Z3
+	VCMPPS     $0x03, Z3, Z3, K1
+	VMOVUPS    sameNaNAVX512<>+0(SB), K1, Z3
+	VPSUBD     Z1, Z4, Z4
+	VPSRAD     $0x1f, Z4, Z6
+	VPTERNLOGD $0x78, Z0, Z6, Z4
+	VCMPPS     $0x03, Z4, Z4, K1
+	VMOVUPS    sameNaNAVX512<>+0(SB), K1, Z4
+	VPSUBD     Z1, Z5, Z5
+	VPSRAD     $0x1f, Z5, Z6
+	VPTERNLOGD $0x78, Z0, Z6, Z5
+	VCMPPS     $0x03, Z5, Z5, K1
+	VMOVUPS    sameNaNAVX512<>+0(SB), K1, Z5
+	CMPB       uncached+64(FP), $0x00
+	JEQ        writeFloat32Cached
+	MOVQ       24(AX), DX
+	VMOVNTDQ   Z5, (DX)(R10*1)
+	MOVQ       16(AX), DX
+	VMOVNTDQ   Z4, (DX)(R10*1)
+	MOVQ       8(AX), DX
+	VMOVNTDQ   Z3, (DX)(R10*1)
+	MOVQ       (AX), DX
+	VMOVNTDQ   Z2, (DX)(R10*1)
+	JMP        writeFloat32Stored
+
+writeFloat32Cached:
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z5, (DX)(R10*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z4, (DX)(R10*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z3, (DX)(R10*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z2, (DX)(R10*1)
+
+writeFloat32Stored:
+	ADDQ $0x00000040, R10
+	MOVQ n+56(FP), DX
+	CMPQ R10, DX
+	JLT  blockFloat32
+	VZEROUPPER
+	RET
+
+outsideFloat32:
+	VMOVDQU64 neutral2147483647AVX512<>+0(SB), Z2
+	MOVQ      R8, DX
+	ANDQ      $0x000003ff, DX
+	VMOVDQU64 Z2, (SI)(DX*1)
+	VMOVDQU64 Z2, 1600(SI)(DX*1)
+	VMOVDQU64 Z2, 3200(SI)(DX*1)
+	VMOVDQU64 Z2, 4800(SI)(DX*1)
+	MOVQ      DX, R10
+	SHRQ      $0x01, R10
+	CMPQ      R10, (BX)
+	JGE       neutralKeptFloat32
+	VMOVDQU64 Z2, 1024(SI)(DX*1)
+	VMOVDQU64 Z2, 2624(SI)(DX*1)
+	VMOVDQU64 Z2, 4224(SI)(DX*1)
+	VMOVDQU64 Z2, 5824(SI)(DX*1)
+
+neutralKeptFloat32:
+	JMP alongFloat32
+
+DATA plainInfinityAVX512<>+0(SB)/1, $0x00
+DATA plainInfinityAVX512<>+1(SB)/1, $0x00
+DATA plainInfinityAVX512<>+2(SB)/1, $0x80
+DATA plainInfinityAVX512<>+3(SB)/1, $0x7f
+DATA plainInfinityAVX512<>+4(SB)/1, $0x00
+DATA plainInfinityAVX512<>+5(SB)/1, $0x00
+DATA plainInfinityAVX512<>+6(SB)/1, $0x80
+DATA plainInfinityAVX512<>+7(SB)/1, $0x7f
+DATA plainInfinityAVX512<>+8(SB)/1, $0x00
+DATA plainInfinityAVX512<>+9(SB)/1, $0x00
+DATA plainInfinityAVX512<>+10(SB)/1, $0x80
+DATA plainInfinityAVX512<>+11(SB)/1, $0x7f
+DATA plainInfinityAVX512<>+12(SB)/1, $0x00
+DATA plainInfinityAVX512<>+13(SB)/1, $0x00
+DATA plainInfinityAVX512<>+14(SB)/1, $0x80
+DATA plainInfinityAVX512<>+15(SB)/1, $0x7f
+DATA plainInfinityAVX512<>+16(SB)/1, $0x00
+DATA plainInfinityAVX512<>+17(SB)/1, $0x00
+DATA plainInfinityAVX512<>+18(SB)/1, $0x80
+DATA plainInfinityAVX512<>+19(SB)/1, $0x7f
+DATA plainInfinityAVX512<>+20(SB)/1, $0x00
+DATA plainInfinityAVX512<>+21(SB)/1, $0x00
+DATA plainInfinityAVX512<>+22(SB)/1, $0x80
+DATA plainInfinityAVX512<>+23(SB)/1, $0x7f
+DATA plainInfinityAVX512<>+24(SB)/1, $0x00
+DATA plainInfinityAVX512<>+25(SB)/1, $0x00
+DATA plainInfinityAVX512<>+26(SB)/1, $0x80
+DATA plainInfinityAVX512<>+27(SB)/1, $0x7f
+DATA plainInfinityAVX512<>+28(SB)/1, $0x00
+DATA plainInfinityAVX512<>+29(SB)/1, $0x00
+DATA plainInfinityAVX512<>+30(SB)/1, $0x80
+DATA plainInfinityAVX512<>+31(SB)/1, $0x7f
+DATA plainInfinityAVX512<>+32(SB)/1, $0x00
+DATA plainInfinityAVX512<>+33(SB)/1, $0x00
+DATA plainInfinityAVX512<>+34(SB)/1, $0x80
+DATA plainInfinityAVX512<>+35(SB)/1, $0x7f
+DATA plainInfinityAVX512<>+36(SB)/1, $0x00
+DATA plainInfinityAVX512<>+37(SB)/1, $0x00
+DATA plainInfinityAVX512<>+38(SB)/1, $0x80
+DATA plainInfinityAVX512<>+39(SB)/1, $0x7f
+DATA plainInfinityAVX512<>+40(SB)/1, $0x00
+DATA plainInfinityAVX512<>+41(SB)/1, $0x00
+DATA plainInfinityAVX512<>+42(SB)/1, $0x80
+DATA plainInfinityAVX512<>+43(SB)/1, $0x7f
+DATA plainInfinityAVX512<>+44(SB)/1, $0x00
+DATA plainInfinityAVX512<>+45(SB)/1, $0x00
+DATA plainInfinityAVX512<>+46(SB)/1, $0x80
+DATA plainInfinityAVX512<>+47(SB)/1, $0x7f
+DATA plainInfinityAVX512<>+48(SB)/1, $0x00
+DATA plainInfinityAVX512<>+49(SB)/1, $0x00
+DATA plainInfinityAVX512<>+50(SB)/1, $0x80
+DATA plainInfinityAVX512<>+51(SB)/1, $0x7f
+DATA plainInfinityAVX512<>+52(SB)/1, $0x00
+DATA plainInfinityAVX512<>+53(SB)/1, $0x00
+DATA plainInfinityAVX512<>+54(SB)/1, $0x80
+DATA plainInfinityAVX512<>+55(SB)/1, $0x7f
+DATA plainInfinityAVX512<>+56(SB)/1, $0x00
+DATA plainInfinityAVX512<>+57(SB)/1, $0x00
+DATA plainInfinityAVX512<>+58(SB)/1, $0x80
+DATA plainInfinityAVX512<>+59(SB)/1, $0x7f
+DATA plainInfinityAVX512<>+60(SB)/1, $0x00
+DATA plainInfinityAVX512<>+61(SB)/1, $0x00
+DATA plainInfinityAVX512<>+62(SB)/1, $0x80
+DATA plainInfinityAVX512<>+63(SB)/1, $0x7f
+GLOBL plainInfinityAVX512<>(SB), RODATA|NOPTR, $64
+
+DATA neutral2147483647AVX512<>+0(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+1(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+2(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+3(SB)/1, $0x7f
+DATA neutral2147483647AVX512<>+4(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+5(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+6(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+7(SB)/1, $0x7f
+DATA neutral2147483647AVX512<>+8(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+9(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+10(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+11(SB)/1, $0x7f
+DATA neutral2147483647AVX512<>+12(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+13(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+14(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+15(SB)/1, $0x7f
+DATA neutral2147483647AVX512<>+16(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+17(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+18(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+19(SB)/1, $0x7f
+DATA neutral2147483647AVX512<>+20(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+21(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+22(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+23(SB)/1, $0x7f
+DATA neutral2147483647AVX512<>+24(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+25(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+26(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+27(SB)/1, $0x7f
+DATA neutral2147483647AVX512<>+28(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+29(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+30(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+31(SB)/1, $0x7f
+DATA neutral2147483647AVX512<>+32(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+33(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+34(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+35(SB)/1, $0x7f
+DATA neutral2147483647AVX512<>+36(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+37(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+38(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+39(SB)/1, $0x7f
+DATA neutral2147483647AVX512<>+40(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+41(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+42(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+43(SB)/1, $0x7f
+DATA neutral2147483647AVX512<>+44(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+45(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+46(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+47(SB)/1, $0x7f
+DATA neutral2147483647AVX512<>+48(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+49(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+50(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+51(SB)/1, $0x7f
+DATA neutral2147483647AVX512<>+52(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+53(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+54(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+55(SB)/1, $0x7f
+DATA neutral2147483647AVX512<>+56(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+57(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+58(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+59(SB)/1, $0x7f
+DATA neutral2147483647AVX512<>+60(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+61(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+62(SB)/1, $0xff
+DATA neutral2147483647AVX512<>+63(SB)/1, $0x7f
+GLOBL neutral2147483647AVX512<>(SB), RODATA|NOPTR, $64
+
+// func maxRowsFloat32AVX2(dst *byte, rows **byte, count int, n int)
+// Requires: AVX, AVX2, MMX+
+TEXT ·maxRowsFloat32AVX2(SB), NOSPLIT, $0-32
+	MOVQ    dst+0(FP), AX
+	MOVQ    rows+8(FP), CX
+	MOVQ    count+16(FP), DX
+	MOVQ    n+24(FP), BX
+	VMOVDQU keyBitsAVX2<>+0(SB), Y0
+	VMOVDQU keyRotation4286578689AVX2<>+0(SB), Y1
+	XORQ    SI, SI
+
+four:
+	LEAQ       128(SI), DI
 	CMPQ       DI, BX
-	JLT        block
+	JGT        fourDone
+	MOVQ       CX, R8
+	MOVQ       DX, R9
+	MOVQ       (R8), R10
+	PREFETCHT1 3072(R10)(SI*1)
+	VMOVDQU    (R10)(SI*1), Y2
+	VPXOR      Y0, Y2, Y3
+	VBLENDVPS  Y2, Y3, Y2, Y2
+	VPADDD     Y1, Y2, Y2
+	PREFETCHT1 3104(R10)(SI*1)
+	VMOVDQU    32(R10)(SI*1), Y3
+	VPXOR      Y0, Y3, Y4
+	VBLENDVPS  Y3, Y4, Y3, Y3
+	VPADDD     Y1, Y3, Y3
+	PREFETCHT1 3136(R10)(SI*1)
+	VMOVDQU    64(R10)(SI*1), Y4
+	VPXOR      Y0, Y4, Y5
+	VBLENDVPS  Y4, Y5, Y4, Y4
+	VPADDD     Y1, Y4, Y4
+	PREFETCHT1 3168(R10)(SI*1)
+	VMOVDQU    96(R10)(SI*1), Y5
+	VPXOR      Y0, Y5, Y6
+	VBLENDVPS  Y5, Y6, Y5, Y5
+	VPADDD     Y1, Y5, Y5
+	JMP        fourNext
+
+fourRow:
+	MOVQ      (R8), R10
+	VMOVDQU   (R10)(SI*1), Y6
+	VPXOR     Y0, Y6, Y7
+	VBLENDVPS Y6, Y7, Y6, Y6
+	VPADDD    Y1, Y6, Y6
+	VPMAXSD   Y6, Y2, Y2
+	VMOVDQU   32(R10)(SI*1), Y6
+	VPXOR     Y0, Y6, Y7
+	VBLENDVPS Y6, Y7, Y6, Y6
+	VPADDD    Y1, Y6, Y6
+	VPMAXSD   Y6, Y3, Y3
+	VMOVDQU   64(R10)(SI*1), Y6
+	VPXOR     Y0, Y6, Y7
+	VBLENDVPS Y6, Y7, Y6, Y6
+	VPADDD    Y1, Y6, Y6
+	VPMAXSD   Y6, Y4, Y4
+	VMOVDQU   96(R10)(SI*1), Y6
+	VPXOR     Y0, Y6, Y7
+	VBLENDVPS Y6, Y7, Y6, Y6
+	VPADDD    Y1, Y6, Y6
+	VPMAXSD   Y6, Y5, Y5
+
+fourNext:
+	ADDQ       $0x08, R8
+	DECQ       R9
+	JNZ        fourRow
+	VPSUBD     Y1, Y2, Y2
+	VPXOR      Y0, Y2, Y6
+	VBLENDVPS  Y2, Y6, Y2, Y2
+	VCMPPS     $0x03, Y2, Y2, Y6
+	VBLENDVPS  Y6, sameNaNAVX2<>+0(SB), Y2, Y2
+	PREFETCHT1 3072(AX)(SI*1)
+	VMOVDQU    Y2, (AX)(SI*1)
+	VPSUBD     Y1, Y3, Y3
+	VPXOR      Y0, Y3, Y2
+	VBLENDVPS  Y3, Y2, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y2
+	VBLENDVPS  Y2, sameNaNAVX2<>+0(SB), Y3, Y3
+	PREFETCHT1 3104(AX)(SI*1)
+	VMOVDQU    Y3, 32(AX)(SI*1)
+	VPSUBD     Y1, Y4, Y4
+	VPXOR      Y0, Y4, Y2
+	VBLENDVPS  Y4, Y2, Y4, Y4
+	VCMPPS     $0x03, Y4, Y4, Y2
+	VBLENDVPS  Y2, sameNaNAVX2<>+0(SB), Y4, Y4
+	PREFETCHT1 3136(AX)(SI*1)
+	VMOVDQU    Y4, 64(AX)(SI*1)
+	VPSUBD     Y1, Y5, Y5
+	VPXOR      Y0, Y5, Y2
+	VBLENDVPS  Y5, Y2, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y2
+	VBLENDVPS  Y2, sameNaNAVX2<>+0(SB), Y5, Y5
+	PREFETCHT1 3168(AX)(SI*1)
+	VMOVDQU    Y5, 96(AX)(SI*1)
+	MOVQ       DI, SI
+	JMP        four
+
+fourDone:
+one:
+	LEAQ       32(SI), DI
+	CMPQ       DI, BX
+	JGT        oneDone
+	MOVQ       CX, R8
+	MOVQ       DX, R9
+	MOVQ       (R8), R10
+	PREFETCHT1 3072(R10)(SI*1)
+	VMOVDQU    (R10)(SI*1), Y2
+	VPXOR      Y0, Y2, Y3
+	VBLENDVPS  Y2, Y3, Y2, Y2
+	VPADDD     Y1, Y2, Y2
+	JMP        oneNext
+
+oneRow:
+	MOVQ      (R8), R10
+	VMOVDQU   (R10)(SI*1), Y3
+	VPXOR     Y0, Y3, Y4
+	VBLENDVPS Y3, Y4, Y3, Y3
+	VPADDD    Y1, Y3, Y3
+	VPMAXSD   Y3, Y2, Y2
+
+oneNext:
+	ADDQ       $0x08, R8
+	DECQ       R9
+	JNZ        oneRow
+	VPSUBD     Y1, Y2, Y2
+	VPXOR      Y0, Y2, Y3
+	VBLENDVPS  Y2, Y3, Y2, Y2
+	VCMPPS     $0x03, Y2, Y2, Y3
+	VBLENDVPS  Y3, sameNaNAVX2<>+0(SB), Y2, Y2
+	PREFETCHT1 3072(AX)(SI*1)
+	VMOVDQU    Y2, (AX)(SI*1)
+	MOVQ       DI, SI
+	JMP        one
+
+oneDone:
+	CMPQ SI, BX
+	JEQ  done
+	LEAQ -32(BX), SI
+	JMP  one
+
+done:
 	VZEROUPPER
 	RET
 
@@ -3991,492 +6508,6 @@ DATA keyRotation4286578689AVX2<>+29(SB)/1, $0x00
 DATA keyRotation4286578689AVX2<>+30(SB)/1, $0x80
 DATA keyRotation4286578689AVX2<>+31(SB)/1, $0xff
 GLOBL keyRotation4286578689AVX2<>(SB), RODATA|NOPTR, $32
-
-DATA infinityKeyAVX2<>+0(SB)/1, $0x01
-DATA infinityKeyAVX2<>+1(SB)/1, $0x00
-DATA infinityKeyAVX2<>+2(SB)/1, $0x00
-DATA infinityKeyAVX2<>+3(SB)/1, $0x7f
-DATA infinityKeyAVX2<>+4(SB)/1, $0x01
-DATA infinityKeyAVX2<>+5(SB)/1, $0x00
-DATA infinityKeyAVX2<>+6(SB)/1, $0x00
-DATA infinityKeyAVX2<>+7(SB)/1, $0x7f
-DATA infinityKeyAVX2<>+8(SB)/1, $0x01
-DATA infinityKeyAVX2<>+9(SB)/1, $0x00
-DATA infinityKeyAVX2<>+10(SB)/1, $0x00
-DATA infinityKeyAVX2<>+11(SB)/1, $0x7f
-DATA infinityKeyAVX2<>+12(SB)/1, $0x01
-DATA infinityKeyAVX2<>+13(SB)/1, $0x00
-DATA infinityKeyAVX2<>+14(SB)/1, $0x00
-DATA infinityKeyAVX2<>+15(SB)/1, $0x7f
-DATA infinityKeyAVX2<>+16(SB)/1, $0x01
-DATA infinityKeyAVX2<>+17(SB)/1, $0x00
-DATA infinityKeyAVX2<>+18(SB)/1, $0x00
-DATA infinityKeyAVX2<>+19(SB)/1, $0x7f
-DATA infinityKeyAVX2<>+20(SB)/1, $0x01
-DATA infinityKeyAVX2<>+21(SB)/1, $0x00
-DATA infinityKeyAVX2<>+22(SB)/1, $0x00
-DATA infinityKeyAVX2<>+23(SB)/1, $0x7f
-DATA infinityKeyAVX2<>+24(SB)/1, $0x01
-DATA infinityKeyAVX2<>+25(SB)/1, $0x00
-DATA infinityKeyAVX2<>+26(SB)/1, $0x00
-DATA infinityKeyAVX2<>+27(SB)/1, $0x7f
-DATA infinityKeyAVX2<>+28(SB)/1, $0x01
-DATA infinityKeyAVX2<>+29(SB)/1, $0x00
-DATA infinityKeyAVX2<>+30(SB)/1, $0x00
-DATA infinityKeyAVX2<>+31(SB)/1, $0x7f
-GLOBL infinityKeyAVX2<>(SB), RODATA|NOPTR, $32
-
-// func minOfRectanglesFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
-TEXT ·minOfRectanglesFloat32AVX512(SB), NOSPLIT, $0-56
-	MOVQ         dst+0(FP), AX
-	MOVQ         rows+8(FP), CX
-	MOVQ         n+48(FP), BX
-	VMOVDQU64    keyBitsAVX512<>+0(SB), Z0
-	VMOVDQU64    keyRotation8388607AVX512<>+0(SB), Z1
-	MOVQ         height+40(FP), SI
-	MOVQ         width+32(FP), DI
-	SHRQ         $0x01, DI
-	XORQ         R8, R8
-	MOVQ         channels+24(FP), DX
-	VMOVD        DX, X2
-	VPBROADCASTB X2, Z2
-	VMOVDQU64    shiftIndexes<>+0(SB), Z3
-	VMOVDQU64    shiftIndexes<>+64(SB), Z4
-	MOVQ         16(CX), DX
-	VMOVDQU64    -64(DX)(R8*1), Z5
-	VPSRAD       $0x1f, Z5, Z6
-	VPTERNLOGD   $0x78, Z0, Z6, Z5
-	VPADDD       Z1, Z5, Z5
-	MOVQ         (CX)(SI*8), DX
-	VMOVDQU64    -64(DX)(R8*1), Z6
-	VPSRAD       $0x1f, Z6, Z7
-	VPTERNLOGD   $0x78, Z0, Z7, Z6
-	VPADDD       Z1, Z6, Z6
-	MOVQ         8(CX), DX
-	VMOVDQU64    -64(DX)(R8*1), Z7
-	VPSRAD       $0x1f, Z7, Z8
-	VPTERNLOGD   $0x78, Z0, Z8, Z7
-	VPADDD       Z1, Z7, Z7
-	VPMINSD      Z7, Z5, Z7
-	MOVQ         8(CX)(SI*8), DX
-	VMOVDQU64    -64(DX)(R8*1), Z8
-	VPSRAD       $0x1f, Z8, Z9
-	VPTERNLOGD   $0x78, Z0, Z9, Z8
-	VPADDD       Z1, Z8, Z8
-	VPMINSD      Z6, Z8, Z8
-	MOVQ         $+3, R9
-	JMP          beforeTest
-
-before:
-	MOVQ       (CX)(R9*8), DX
-	VMOVDQU64  -64(DX)(R8*1), Z9
-	VPSRAD     $0x1f, Z9, Z10
-	VPTERNLOGD $0x78, Z0, Z10, Z9
-	VPADDD     Z1, Z9, Z9
-	MOVQ       8(CX)(R9*8), DX
-	VMOVDQU64  -64(DX)(R8*1), Z10
-	VPSRAD     $0x1f, Z10, Z11
-	VPTERNLOGD $0x78, Z0, Z11, Z10
-	VPADDD     Z1, Z10, Z10
-	VPMINSD    Z9, Z10, Z9
-	VPMINSD    Z9, Z7, Z7
-	VPMINSD    Z9, Z8, Z8
-	ADDQ       $0x02, R9
-
-beforeTest:
-	CMPQ       R9, SI
-	JLT        before
-	MOVQ       (CX), DX
-	VMOVDQU64  -64(DX)(R8*1), Z9
-	VPSRAD     $0x1f, Z9, Z10
-	VPTERNLOGD $0x78, Z0, Z10, Z9
-	VPADDD     Z1, Z9, Z9
-	VPMINSD    Z7, Z9, Z9
-	VPMINSD    Z7, Z6, Z6
-	VPMINSD    Z8, Z5, Z5
-	MOVQ       16(CX)(SI*8), DX
-	VMOVDQU64  -64(DX)(R8*1), Z7
-	VPSRAD     $0x1f, Z7, Z10
-	VPTERNLOGD $0x78, Z0, Z10, Z7
-	VPADDD     Z1, Z7, Z7
-	VPMINSD    Z8, Z7, Z7
-	MOVQ       16(CX), DX
-	VMOVDQU64  (DX)(R8*1), Z8
-	VPSRAD     $0x1f, Z8, Z10
-	VPTERNLOGD $0x78, Z0, Z10, Z8
-	VPADDD     Z1, Z8, Z8
-	MOVQ       (CX)(SI*8), DX
-	VMOVDQU64  (DX)(R8*1), Z10
-	VPSRAD     $0x1f, Z10, Z11
-	VPTERNLOGD $0x78, Z0, Z11, Z10
-	VPADDD     Z1, Z10, Z10
-	MOVQ       8(CX), DX
-	VMOVDQU64  (DX)(R8*1), Z11
-	VPSRAD     $0x1f, Z11, Z12
-	VPTERNLOGD $0x78, Z0, Z12, Z11
-	VPADDD     Z1, Z11, Z11
-	VPMINSD    Z11, Z8, Z11
-	MOVQ       8(CX)(SI*8), DX
-	VMOVDQU64  (DX)(R8*1), Z12
-	VPSRAD     $0x1f, Z12, Z13
-	VPTERNLOGD $0x78, Z0, Z13, Z12
-	VPADDD     Z1, Z12, Z12
-	VPMINSD    Z10, Z12, Z12
-	MOVQ       $+3, R9
-	JMP        hereTest
-
-here:
-	MOVQ       (CX)(R9*8), DX
-	VMOVDQU64  (DX)(R8*1), Z13
-	VPSRAD     $0x1f, Z13, Z14
-	VPTERNLOGD $0x78, Z0, Z14, Z13
-	VPADDD     Z1, Z13, Z13
-	MOVQ       8(CX)(R9*8), DX
-	VMOVDQU64  (DX)(R8*1), Z14
-	VPSRAD     $0x1f, Z14, Z15
-	VPTERNLOGD $0x78, Z0, Z15, Z14
-	VPADDD     Z1, Z14, Z14
-	VPMINSD    Z13, Z14, Z13
-	VPMINSD    Z13, Z11, Z11
-	VPMINSD    Z13, Z12, Z12
-	ADDQ       $0x02, R9
-
-hereTest:
-	CMPQ       R9, SI
-	JLT        here
-	MOVQ       (CX), DX
-	VMOVDQU64  (DX)(R8*1), Z13
-	VPSRAD     $0x1f, Z13, Z14
-	VPTERNLOGD $0x78, Z0, Z14, Z13
-	VPADDD     Z1, Z13, Z13
-	VPMINSD    Z11, Z13, Z13
-	VPMINSD    Z11, Z10, Z10
-	VPMINSD    Z12, Z8, Z8
-	MOVQ       16(CX)(SI*8), DX
-	VMOVDQU64  (DX)(R8*1), Z11
-	VPSRAD     $0x1f, Z11, Z14
-	VPTERNLOGD $0x78, Z0, Z14, Z11
-	VPADDD     Z1, Z11, Z11
-	VPMINSD    Z12, Z11, Z11
-
-block:
-	MOVQ       -8(CX)(SI*8), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       (AX), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       (CX)(SI*8), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       8(AX), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       8(CX)(SI*8), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       16(AX), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       16(CX)(SI*8), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       24(AX), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       16(CX), DX
-	VMOVDQU64  64(DX)(R8*1), Z12
-	VPSRAD     $0x1f, Z12, Z14
-	VPTERNLOGD $0x78, Z0, Z14, Z12
-	VPADDD     Z1, Z12, Z12
-	MOVQ       (CX)(SI*8), DX
-	VMOVDQU64  64(DX)(R8*1), Z14
-	VPSRAD     $0x1f, Z14, Z15
-	VPTERNLOGD $0x78, Z0, Z15, Z14
-	VPADDD     Z1, Z14, Z14
-	MOVQ       8(CX), DX
-	VMOVDQU64  64(DX)(R8*1), Z15
-	VPSRAD     $0x1f, Z15, Z16
-	VPTERNLOGD $0x78, Z0, Z16, Z15
-	VPADDD     Z1, Z15, Z15
-	VPMINSD    Z15, Z12, Z15
-	MOVQ       8(CX)(SI*8), DX
-	VMOVDQU64  64(DX)(R8*1), Z16
-	VPSRAD     $0x1f, Z16, Z17
-	VPTERNLOGD $0x78, Z0, Z17, Z16
-	VPADDD     Z1, Z16, Z16
-	VPMINSD    Z14, Z16, Z16
-	MOVQ       $+3, R9
-	JMP        afterTest
-
-after:
-	MOVQ       (CX)(R9*8), DX
-	VMOVDQU64  64(DX)(R8*1), Z17
-	VPSRAD     $0x1f, Z17, Z18
-	VPTERNLOGD $0x78, Z0, Z18, Z17
-	VPADDD     Z1, Z17, Z17
-	MOVQ       8(CX)(R9*8), DX
-	VMOVDQU64  64(DX)(R8*1), Z18
-	VPSRAD     $0x1f, Z18, Z19
-	VPTERNLOGD $0x78, Z0, Z19, Z18
-	VPADDD     Z1, Z18, Z18
-	VPMINSD    Z17, Z18, Z17
-	VPMINSD    Z17, Z15, Z15
-	VPMINSD    Z17, Z16, Z16
-	ADDQ       $0x02, R9
-
-afterTest:
-	CMPQ       R9, SI
-	JLT        after
-	MOVQ       (CX), DX
-	VMOVDQU64  64(DX)(R8*1), Z17
-	VPSRAD     $0x1f, Z17, Z18
-	VPTERNLOGD $0x78, Z0, Z18, Z17
-	VPADDD     Z1, Z17, Z17
-	VPMINSD    Z15, Z17, Z17
-	VPMINSD    Z15, Z14, Z14
-	VPMINSD    Z16, Z12, Z12
-	MOVQ       16(CX)(SI*8), DX
-	VMOVDQU64  64(DX)(R8*1), Z15
-	VPSRAD     $0x1f, Z15, Z18
-	VPTERNLOGD $0x78, Z0, Z18, Z15
-	VPADDD     Z1, Z15, Z15
-	VPMINSD    Z16, Z15, Z15
-	VMOVDQA64  Z4, Z16
-	VMOVDQA64  Z3, Z18
-	VMOVDQA64  Z13, Z19
-	VMOVDQA64  Z10, Z20
-	VMOVDQA64  Z8, Z21
-	VMOVDQA64  Z11, Z22
-	MOVQ       DI, DX
-	TESTQ      DX, DX
-	JZ         columnDone
-
-column:
-	VPSUBB    Z2, Z16, Z16
-	VPADDB    Z2, Z18, Z18
-	VMOVDQA64 Z16, Z23
-	VMOVDQA64 Z18, Z24
-	VPERMI2B  Z13, Z9, Z23
-	VPERMI2B  Z17, Z13, Z24
-	VPMINSD   Z23, Z24, Z23
-	VPMINSD   Z23, Z19, Z19
-	VMOVDQA64 Z16, Z23
-	VMOVDQA64 Z18, Z24
-	VPERMI2B  Z10, Z6, Z23
-	VPERMI2B  Z14, Z10, Z24
-	VPMINSD   Z23, Z24, Z23
-	VPMINSD   Z23, Z20, Z20
-	VMOVDQA64 Z16, Z23
-	VMOVDQA64 Z18, Z24
-	VPERMI2B  Z8, Z5, Z23
-	VPERMI2B  Z12, Z8, Z24
-	VPMINSD   Z23, Z24, Z23
-	VPMINSD   Z23, Z21, Z21
-	VMOVDQA64 Z16, Z23
-	VMOVDQA64 Z18, Z24
-	VPERMI2B  Z11, Z7, Z23
-	VPERMI2B  Z15, Z11, Z24
-	VPMINSD   Z23, Z24, Z23
-	VPMINSD   Z23, Z22, Z22
-	DECQ      DX
-	JNZ       column
-
-columnDone:
-	VPSUBD     Z1, Z22, Z22
-	VPSRAD     $0x1f, Z22, Z5
-	VPTERNLOGD $0x78, Z0, Z5, Z22
-	VCMPPS     $0x03, Z22, Z22, K1
-	VMOVUPS    sameNaNAVX512<>+0(SB), K1, Z22
-	MOVQ       24(AX), DX
-	VMOVDQU64  Z22, (DX)(R8*1)
-	VMOVDQA64  Z11, Z7
-	VMOVDQA64  Z15, Z11
-	VPSUBD     Z1, Z21, Z21
-	VPSRAD     $0x1f, Z21, Z5
-	VPTERNLOGD $0x78, Z0, Z5, Z21
-	VCMPPS     $0x03, Z21, Z21, K1
-	VMOVUPS    sameNaNAVX512<>+0(SB), K1, Z21
-	MOVQ       16(AX), DX
-	VMOVDQU64  Z21, (DX)(R8*1)
-	VMOVDQA64  Z8, Z5
-	VMOVDQA64  Z12, Z8
-	VPSUBD     Z1, Z20, Z20
-	VPSRAD     $0x1f, Z20, Z6
-	VPTERNLOGD $0x78, Z0, Z6, Z20
-	VCMPPS     $0x03, Z20, Z20, K1
-	VMOVUPS    sameNaNAVX512<>+0(SB), K1, Z20
-	MOVQ       8(AX), DX
-	VMOVDQU64  Z20, (DX)(R8*1)
-	VMOVDQA64  Z10, Z6
-	VMOVDQA64  Z14, Z10
-	VPSUBD     Z1, Z19, Z19
-	VPSRAD     $0x1f, Z19, Z9
-	VPTERNLOGD $0x78, Z0, Z9, Z19
-	VCMPPS     $0x03, Z19, Z19, K1
-	VMOVUPS    sameNaNAVX512<>+0(SB), K1, Z19
-	MOVQ       (AX), DX
-	VMOVDQU64  Z19, (DX)(R8*1)
-	VMOVDQA64  Z13, Z9
-	VMOVDQA64  Z17, Z13
-	ADDQ       $0x00000040, R8
-	CMPQ       R8, BX
-	JLT        block
-	VZEROUPPER
-	RET
-
-// func maxRowsFloat32AVX2(dst *byte, rows **byte, count int, n int)
-// Requires: AVX, AVX2, MMX+
-TEXT ·maxRowsFloat32AVX2(SB), NOSPLIT, $0-32
-	MOVQ    dst+0(FP), AX
-	MOVQ    rows+8(FP), CX
-	MOVQ    count+16(FP), DX
-	MOVQ    n+24(FP), BX
-	VMOVDQU keyBitsAVX2<>+0(SB), Y0
-	VMOVDQU keyRotation4286578689AVX2<>+0(SB), Y0
-	XORQ    SI, SI
-
-four:
-	LEAQ       128(SI), DI
-	CMPQ       DI, BX
-	JGT        fourDone
-	MOVQ       CX, R8
-	MOVQ       DX, R9
-	MOVQ       (R8), R10
-	PREFETCHT1 3072(R10)(SI*1)
-	VMOVDQU    (R10)(SI*1), Y1
-	VPSRAD     $0x1f, Y1, Y2
-	VPSRLD     $0x01, Y2, Y2
-	VPXOR      Y2, Y1, Y1
-	VPADDD     Y0, Y1, Y1
-	PREFETCHT1 3104(R10)(SI*1)
-	VMOVDQU    32(R10)(SI*1), Y2
-	VPSRAD     $0x1f, Y2, Y3
-	VPSRLD     $0x01, Y3, Y3
-	VPXOR      Y3, Y2, Y2
-	VPADDD     Y0, Y2, Y2
-	PREFETCHT1 3136(R10)(SI*1)
-	VMOVDQU    64(R10)(SI*1), Y3
-	VPSRAD     $0x1f, Y3, Y4
-	VPSRLD     $0x01, Y4, Y4
-	VPXOR      Y4, Y3, Y3
-	VPADDD     Y0, Y3, Y3
-	PREFETCHT1 3168(R10)(SI*1)
-	VMOVDQU    96(R10)(SI*1), Y4
-	VPSRAD     $0x1f, Y4, Y5
-	VPSRLD     $0x01, Y5, Y5
-	VPXOR      Y5, Y4, Y4
-	VPADDD     Y0, Y4, Y4
-	JMP        fourNext
-
-fourRow:
-	MOVQ    (R8), R10
-	VMOVDQU (R10)(SI*1), Y5
-	VPSRAD  $0x1f, Y5, Y6
-	VPSRLD  $0x01, Y6, Y6
-	VPXOR   Y6, Y5, Y5
-	VPADDD  Y0, Y5, Y5
-	VPMAXSD Y5, Y1, Y1
-	VMOVDQU 32(R10)(SI*1), Y5
-	VPSRAD  $0x1f, Y5, Y6
-	VPSRLD  $0x01, Y6, Y6
-	VPXOR   Y6, Y5, Y5
-	VPADDD  Y0, Y5, Y5
-	VPMAXSD Y5, Y2, Y2
-	VMOVDQU 64(R10)(SI*1), Y5
-	VPSRAD  $0x1f, Y5, Y6
-	VPSRLD  $0x01, Y6, Y6
-	VPXOR   Y6, Y5, Y5
-	VPADDD  Y0, Y5, Y5
-	VPMAXSD Y5, Y3, Y3
-	VMOVDQU 96(R10)(SI*1), Y5
-	VPSRAD  $0x1f, Y5, Y6
-	VPSRLD  $0x01, Y6, Y6
-	VPXOR   Y6, Y5, Y5
-	VPADDD  Y0, Y5, Y5
-	VPMAXSD Y5, Y4, Y4
-
-fourNext:
-	ADDQ       $0x08, R8
-	DECQ       R9
-	JNZ        fourRow
-	VPSUBD     Y0, Y1, Y1
-	VPSRAD     $0x1f, Y1, Y5
-	VPSRLD     $0x01, Y5, Y5
-	VPXOR      Y5, Y1, Y1
-	VCMPPS     $0x03, Y1, Y1, Y5
-	VBLENDVPS  Y5, sameNaNAVX2<>+0(SB), Y1, Y1
-	PREFETCHT1 3072(AX)(SI*1)
-	VMOVDQU    Y1, (AX)(SI*1)
-	VPSUBD     Y0, Y2, Y2
-	VPSRAD     $0x1f, Y2, Y1
-	VPSRLD     $0x01, Y1, Y1
-	VPXOR      Y1, Y2, Y2
-	VCMPPS     $0x03, Y2, Y2, Y1
-	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y2, Y2
-	PREFETCHT1 3104(AX)(SI*1)
-	VMOVDQU    Y2, 32(AX)(SI*1)
-	VPSUBD     Y0, Y3, Y3
-	VPSRAD     $0x1f, Y3, Y1
-	VPSRLD     $0x01, Y1, Y1
-	VPXOR      Y1, Y3, Y3
-	VCMPPS     $0x03, Y3, Y3, Y1
-	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y3, Y3
-	PREFETCHT1 3136(AX)(SI*1)
-	VMOVDQU    Y3, 64(AX)(SI*1)
-	VPSUBD     Y0, Y4, Y4
-	VPSRAD     $0x1f, Y4, Y1
-	VPSRLD     $0x01, Y1, Y1
-	VPXOR      Y1, Y4, Y4
-	VCMPPS     $0x03, Y4, Y4, Y1
-	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y4, Y4
-	PREFETCHT1 3168(AX)(SI*1)
-	VMOVDQU    Y4, 96(AX)(SI*1)
-	MOVQ       DI, SI
-	JMP        four
-
-fourDone:
-one:
-	LEAQ       32(SI), DI
-	CMPQ       DI, BX
-	JGT        oneDone
-	MOVQ       CX, R8
-	MOVQ       DX, R9
-	MOVQ       (R8), R10
-	PREFETCHT1 3072(R10)(SI*1)
-	VMOVDQU    (R10)(SI*1), Y1
-	VPSRAD     $0x1f, Y1, Y2
-	VPSRLD     $0x01, Y2, Y2
-	VPXOR      Y2, Y1, Y1
-	VPADDD     Y0, Y1, Y1
-	JMP        oneNext
-
-oneRow:
-	MOVQ    (R8), R10
-	VMOVDQU (R10)(SI*1), Y2
-	VPSRAD  $0x1f, Y2, Y3
-	VPSRLD  $0x01, Y3, Y3
-	VPXOR   Y3, Y2, Y2
-	VPADDD  Y0, Y2, Y2
-	VPMAXSD Y2, Y1, Y1
-
-oneNext:
-	ADDQ       $0x08, R8
-	DECQ       R9
-	JNZ        oneRow
-	VPSUBD     Y0, Y1, Y1
-	VPSRAD     $0x1f, Y1, Y2
-	VPSRLD     $0x01, Y2, Y2
-	VPXOR      Y2, Y1, Y1
-	VCMPPS     $0x03, Y1, Y1, Y2
-	VBLENDVPS  Y2, sameNaNAVX2<>+0(SB), Y1, Y1
-	PREFETCHT1 3072(AX)(SI*1)
-	VMOVDQU    Y1, (AX)(SI*1)
-	MOVQ       DI, SI
-	JMP        one
-
-oneDone:
-	CMPQ SI, BX
-	JEQ  done
-	LEAQ -32(BX), SI
-	JMP  one
-
-done:
-	VZEROUPPER
-	RET
 
 // func maxRowsFloat32AVX512(dst *byte, rows **byte, count int, n int)
 // Requires: AVX, AVX512BW, AVX512F, BMI2, MMX+
@@ -4717,489 +6748,1176 @@ DATA keyRotation4286578689AVX512<>+62(SB)/1, $0x80
 DATA keyRotation4286578689AVX512<>+63(SB)/1, $0xff
 GLOBL keyRotation4286578689AVX512<>(SB), RODATA|NOPTR, $64
 
-// func maxOf3RowsFloat32AVX2(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
-// Requires: AVX, AVX2, MMX+
-TEXT ·maxOf3RowsFloat32AVX2(SB), NOSPLIT, $0-56
-	MOVQ   dst+0(FP), AX
-	MOVQ   rows+8(FP), CX
-	MOVQ   n+48(FP), BX
-	MOVQ   spill+16(FP), DX
-	MOVQ   channels+24(FP), DX
-	IMUL3Q $0x00000001, DX, SI
-	NEGQ   SI
-	IMUL3Q $0x00000000, DX, DI
-	IMUL3Q $0x00000001, DX, R8
+// func maxOfRectanglesFloat32AVX2(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool)
+// Requires: AVX, AVX2, CMOV, MMX+
+TEXT ·maxOfRectanglesFloat32AVX2(SB), NOSPLIT, $0-65
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ plan+24(FP), BX
+	MOVQ rings+16(FP), SI
+	MOVQ height+32(FP), DI
+	XORQ R9, R9
+	MOVQ R9, R8
 
-block:
+blockPlain:
+	MOVQ       R8, R10
+	SUBQ       (BX), R10
+	MOVQ       from+40(FP), DX
+	CMPQ       R10, DX
+	JLT        outsidePlain
+	MOVQ       to+48(FP), DX
+	CMPQ       R10, DX
+	JGE        outsidePlain
+	VPXOR      Y0, Y0, Y0
+	MOVQ       -8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
 	MOVQ       16(CX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       (AX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       24(CX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       8(AX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       32(CX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       16(AX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       40(CX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       24(AX), DX
-	PREFETCHT1 1024(DX)(DI*1)
-	MOVQ       24(CX), DX
-	VMOVDQU    (DX)(SI*1), Y2
-	VPSRAD     $0x1f, Y2, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y2, Y2
-	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y2, Y2
-	VMOVDQU    (DX)(DI*1), Y3
-	VPSRAD     $0x1f, Y3, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y3, Y3
-	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y3, Y3
-	VPMAXSD    Y3, Y2, Y4
-	VMOVDQU    (DX)(R8*1), Y5
-	VPSRAD     $0x1f, Y5, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y5, Y5
-	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y5, Y5
-	VPMAXSD    Y4, Y5, Y6
-	MOVQ       32(CX), DX
-	VMOVDQU    (DX)(SI*1), Y7
-	VPSRAD     $0x1f, Y7, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y7, Y7
-	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y7, Y7
-	VMOVDQU    (DX)(DI*1), Y8
-	VPSRAD     $0x1f, Y8, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y8, Y8
-	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y8, Y8
-	VPMAXSD    Y8, Y7, Y9
-	VMOVDQU    (DX)(R8*1), Y10
-	VPSRAD     $0x1f, Y10, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y10, Y10
-	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y10, Y10
-	VPMAXSD    Y9, Y10, Y11
-	VPMAXSD    Y11, Y6, Y12
-	MOVQ       40(CX), DX
-	VMOVDQU    (DX)(SI*1), Y13
-	VPSRAD     $0x1f, Y13, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y13, Y13
-	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y13, Y13
-	VMOVDQU    (DX)(DI*1), Y14
-	VPSRAD     $0x1f, Y14, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y14, Y14
-	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y14, Y14
-	VPMAXSD    Y14, Y13, Y15
-	VMOVDQU    (DX)(R8*1), Y2
-	VPSRAD     $0x1f, Y2, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y2, Y2
-	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y2, Y2
-	VPMAXSD    Y15, Y2, Y3
-	VPMAXSD    Y3, Y12, Y5
-	MOVQ       16(CX), DX
-	VMOVDQU    (DX)(SI*1), Y4
-	VPSRAD     $0x1f, Y4, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y4, Y4
-	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y4, Y4
-	VMOVDQU    (DX)(DI*1), Y7
-	VPSRAD     $0x1f, Y7, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y7, Y7
-	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y7, Y7
-	VPMAXSD    Y7, Y4, Y8
-	VMOVDQU    (DX)(R8*1), Y10
-	VPSRAD     $0x1f, Y10, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y10, Y10
-	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y10, Y10
-	VPMAXSD    Y8, Y10, Y9
-	VPMAXSD    Y9, Y12, Y11
+	VMOVDQU    (DX)(R10*1), Y1
+	VPMAXUD    Y1, Y0, Y0
+	VMOVDQU    32(DX)(R10*1), Y2
+	VPMAXUD    Y2, Y0, Y0
 	MOVQ       8(CX), DX
-	VMOVDQU    (DX)(SI*1), Y13
-	VPSRAD     $0x1f, Y13, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y13, Y13
-	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y13, Y13
-	VMOVDQU    (DX)(DI*1), Y14
-	VPSRAD     $0x1f, Y14, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y14, Y14
-	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y14, Y14
-	VPMAXSD    Y14, Y13, Y2
-	VMOVDQU    (DX)(R8*1), Y15
-	VPSRAD     $0x1f, Y15, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y15, Y15
-	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y15, Y15
-	VPMAXSD    Y2, Y15, Y3
-	VPMAXSD    Y3, Y9, Y4
-	VPMAXSD    Y4, Y6, Y7
+	VMOVDQU    (DX)(R10*1), Y3
+	VPMAXUD    Y3, Y0, Y0
+	VMOVDQU    32(DX)(R10*1), Y4
+	VPMAXUD    Y4, Y0, Y0
+	VPMAXUD    Y1, Y3, Y3
+	VPMAXUD    Y2, Y4, Y4
+	MOVQ       (CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    (DX)(R10*1), Y5
+	VPMAXUD    Y5, Y0, Y0
+	VMOVDQU    32(DX)(R10*1), Y6
+	VPMAXUD    Y6, Y0, Y0
+	MOVQ       8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    (DX)(R10*1), Y7
+	VPMAXUD    Y7, Y0, Y0
+	VMOVDQU    32(DX)(R10*1), Y8
+	VPMAXUD    Y8, Y0, Y0
+	VPMAXUD    Y5, Y7, Y7
+	VPMAXUD    Y6, Y8, Y8
+	MOVQ       $+3, R11
+	JMP        sharedTestPlain
+
+sharedPlain:
+	MOVQ    (CX)(R11*8), DX
+	VMOVDQU (DX)(R10*1), Y9
+	VPMAXUD Y9, Y0, Y0
+	VMOVDQU 32(DX)(R10*1), Y10
+	VPMAXUD Y10, Y0, Y0
+	MOVQ    8(CX)(R11*8), DX
+	VMOVDQU (DX)(R10*1), Y11
+	VPMAXUD Y11, Y0, Y0
+	VMOVDQU 32(DX)(R10*1), Y12
+	VPMAXUD Y12, Y0, Y0
+	VPMAXUD Y11, Y9, Y9
+	VPMAXUD Y12, Y10, Y10
+	VPMAXUD Y9, Y3, Y3
+	VPMAXUD Y10, Y4, Y4
+	VPMAXUD Y9, Y7, Y7
+	VPMAXUD Y10, Y8, Y8
+	ADDQ    $0x02, R11
+
+sharedTestPlain:
+	CMPQ       R11, DI
+	JLT        sharedPlain
 	MOVQ       (CX), DX
-	VMOVDQU    (DX)(SI*1), Y10
-	VPSRAD     $0x1f, Y10, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y10, Y10
-	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y10, Y10
-	VMOVDQU    (DX)(DI*1), Y8
-	VPSRAD     $0x1f, Y8, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y8, Y8
-	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y8, Y8
-	VPMAXSD    Y8, Y10, Y12
-	VMOVDQU    (DX)(R8*1), Y13
-	VPSRAD     $0x1f, Y13, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y13, Y13
-	VPADDD     keyRotation4286578689AVX2<>+0(SB), Y13, Y13
-	VPMAXSD    Y12, Y13, Y14
-	VPMAXSD    Y14, Y4, Y15
-	VMOVDQU    Y5, Y1
-	VPSUBD     keyRotation4286578689AVX2<>+0(SB), Y5, Y5
-	VPSRAD     $0x1f, Y5, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y5, Y5
-	VPCMPGTD   infinityKeyAVX2<>+0(SB), Y1, Y1
-	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y5, Y5
+	VMOVDQU    (DX)(R10*1), Y9
+	VPMAXUD    Y9, Y0, Y0
+	VMOVDQU    32(DX)(R10*1), Y10
+	VPMAXUD    Y10, Y0, Y0
+	VPMAXUD    Y3, Y9, Y9
+	VPMAXUD    Y4, Y10, Y10
+	VPMAXUD    Y3, Y5, Y5
+	VPMAXUD    Y4, Y6, Y6
+	VPMAXUD    Y7, Y1, Y1
+	VPMAXUD    Y8, Y2, Y2
+	MOVQ       16(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    (DX)(R10*1), Y3
+	VPMAXUD    Y3, Y0, Y0
+	VMOVDQU    32(DX)(R10*1), Y4
+	VPMAXUD    Y4, Y0, Y0
+	VPMAXUD    Y7, Y3, Y3
+	VPMAXUD    Y8, Y4, Y4
+	VPMAXUD    plainInfinityAVX2<>+0(SB), Y0, Y0
+	VPXOR      plainInfinityAVX2<>+0(SB), Y0, Y0
+	VPTEST     Y0, Y0
+	JNZ        keys
+	MOVQ       R8, DX
+	ANDQ       $0x000003ff, DX
+	VMOVDQU    Y9, (SI)(DX*1)
+	VMOVDQU    Y10, 32(SI)(DX*1)
+	VMOVDQU    Y5, 1600(SI)(DX*1)
+	VMOVDQU    Y6, 1632(SI)(DX*1)
+	VMOVDQU    Y1, 3200(SI)(DX*1)
+	VMOVDQU    Y2, 3232(SI)(DX*1)
+	VMOVDQU    Y3, 4800(SI)(DX*1)
+	VMOVDQU    Y4, 4832(SI)(DX*1)
+	MOVQ       DX, R10
+	SHRQ       $0x01, R10
+	CMPQ       R10, (BX)
+	JGE        columnsKeptPlain
+	VMOVDQU    Y9, 1024(SI)(DX*1)
+	VMOVDQU    Y10, 1056(SI)(DX*1)
+	VMOVDQU    Y5, 2624(SI)(DX*1)
+	VMOVDQU    Y6, 2656(SI)(DX*1)
+	VMOVDQU    Y1, 4224(SI)(DX*1)
+	VMOVDQU    Y2, 4256(SI)(DX*1)
+	VMOVDQU    Y3, 5824(SI)(DX*1)
+	VMOVDQU    Y4, 5856(SI)(DX*1)
+
+columnsKeptPlain:
+alongPlain:
+	MOVQ    SI, DX
+	MOVQ    R8, R10
+	CMPQ    24(BX), $0x00
+	JEQ     farPlain
+	SUBQ    32(BX), R10
+	ADDQ    $0x00001900, DX
+	MOVQ    R10, R11
+	ANDQ    $0x000003ff, R11
+	ADDQ    SI, R11
+	MOVQ    R11, R12
+	ADDQ    24(BX), R12
+	VMOVDQU (R12), Y0
+	VMOVDQU 32(R12), Y1
+	VMOVDQU 1600(R12), Y2
+	VMOVDQU 1632(R12), Y3
+	VMOVDQU 3200(R12), Y4
+	VMOVDQU 3232(R12), Y5
+	VMOVDQU 4800(R12), Y6
+	VMOVDQU 4832(R12), Y7
+
+nearColumnPlain:
+	VPMAXUD (R11), Y0, Y0
+	VPMAXUD 32(R11), Y1, Y1
+	VPMAXUD 1600(R11), Y2, Y2
+	VPMAXUD 1632(R11), Y3, Y3
+	VPMAXUD 3200(R11), Y4, Y4
+	VPMAXUD 3232(R11), Y5, Y5
+	VPMAXUD 4800(R11), Y6, Y6
+	VPMAXUD 4832(R11), Y7, Y7
+	ADDQ    16(BX), R11
+	CMPQ    R11, R12
+	JCS     nearColumnPlain
+	MOVQ    R10, R11
+	ANDQ    $0x000003ff, R11
+	VMOVDQU Y0, (DX)(R11*1)
+	VMOVDQU Y1, 32(DX)(R11*1)
+	VMOVDQU Y2, 1600(DX)(R11*1)
+	VMOVDQU Y3, 1632(DX)(R11*1)
+	VMOVDQU Y4, 3200(DX)(R11*1)
+	VMOVDQU Y5, 3232(DX)(R11*1)
+	VMOVDQU Y6, 4800(DX)(R11*1)
+	VMOVDQU Y7, 4832(DX)(R11*1)
+	MOVQ    R11, R12
+	SHRQ    $0x01, R12
+	CMPQ    R12, (BX)
+	JGE     nearKeptPlain
+	VMOVDQU Y0, 1024(DX)(R11*1)
+	VMOVDQU Y1, 1056(DX)(R11*1)
+	VMOVDQU Y2, 2624(DX)(R11*1)
+	VMOVDQU Y3, 2656(DX)(R11*1)
+	VMOVDQU Y4, 4224(DX)(R11*1)
+	VMOVDQU Y5, 4256(DX)(R11*1)
+	VMOVDQU Y6, 5824(DX)(R11*1)
+	VMOVDQU Y7, 5856(DX)(R11*1)
+
+nearKeptPlain:
+farPlain:
+	ADDQ    $0x00000040, R8
+	SUBQ    56(BX), R10
+	CMPQ    R10, R9
+	JLT     blockPlain
+	ADDQ    8(BX), DX
+	MOVQ    R10, R11
+	ANDQ    $0x000003ff, R11
+	ADDQ    DX, R11
+	MOVQ    R11, DX
+	ADDQ    48(BX), DX
+	VMOVDQU (DX), Y0
+	VMOVDQU 32(DX), Y1
+	VMOVDQU 1600(DX), Y2
+	VMOVDQU 1632(DX), Y3
+	VMOVDQU 3200(DX), Y4
+	VMOVDQU 3232(DX), Y5
+	VMOVDQU 4800(DX), Y6
+	VMOVDQU 4832(DX), Y7
+
+farColumnPlain:
+	VPMAXUD  (R11), Y0, Y0
+	VPMAXUD  32(R11), Y1, Y1
+	VPMAXUD  1600(R11), Y2, Y2
+	VPMAXUD  1632(R11), Y3, Y3
+	VPMAXUD  3200(R11), Y4, Y4
+	VPMAXUD  3232(R11), Y5, Y5
+	VPMAXUD  4800(R11), Y6, Y6
+	VPMAXUD  4832(R11), Y7, Y7
+	ADDQ     40(BX), R11
+	CMPQ     R11, DX
+	JCS      farColumnPlain
+	CMPB     uncached+64(FP), $0x00
+	JEQ      writePlainCached
+	MOVQ     24(AX), DX
+	VMOVNTDQ Y6, (DX)(R10*1)
+	VMOVNTDQ Y7, 32(DX)(R10*1)
+	MOVQ     16(AX), DX
+	VMOVNTDQ Y4, (DX)(R10*1)
+	VMOVNTDQ Y5, 32(DX)(R10*1)
+	MOVQ     8(AX), DX
+	VMOVNTDQ Y2, (DX)(R10*1)
+	VMOVNTDQ Y3, 32(DX)(R10*1)
+	MOVQ     (AX), DX
+	VMOVNTDQ Y0, (DX)(R10*1)
+	VMOVNTDQ Y1, 32(DX)(R10*1)
+	JMP      writePlainStored
+
+writePlainCached:
 	MOVQ       24(AX), DX
-	VMOVDQU    Y5, (DX)(DI*1)
-	VMOVDQU    Y11, Y1
-	VPSUBD     keyRotation4286578689AVX2<>+0(SB), Y11, Y11
-	VPSRAD     $0x1f, Y11, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y11, Y11
-	VPCMPGTD   infinityKeyAVX2<>+0(SB), Y1, Y1
-	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y11, Y11
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y6, (DX)(R10*1)
+	VMOVDQU    Y7, 32(DX)(R10*1)
 	MOVQ       16(AX), DX
-	VMOVDQU    Y11, (DX)(DI*1)
-	VMOVDQU    Y7, Y1
-	VPSUBD     keyRotation4286578689AVX2<>+0(SB), Y7, Y7
-	VPSRAD     $0x1f, Y7, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y7, Y7
-	VPCMPGTD   infinityKeyAVX2<>+0(SB), Y1, Y1
-	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y7, Y7
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y4, (DX)(R10*1)
+	VMOVDQU    Y5, 32(DX)(R10*1)
 	MOVQ       8(AX), DX
-	VMOVDQU    Y7, (DX)(DI*1)
-	VMOVDQU    Y15, Y1
-	VPSUBD     keyRotation4286578689AVX2<>+0(SB), Y15, Y15
-	VPSRAD     $0x1f, Y15, Y0
-	VPSRLD     $0x01, Y0, Y0
-	VPXOR      Y0, Y15, Y15
-	VPCMPGTD   infinityKeyAVX2<>+0(SB), Y1, Y1
-	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y15, Y15
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y2, (DX)(R10*1)
+	VMOVDQU    Y3, 32(DX)(R10*1)
 	MOVQ       (AX), DX
-	VMOVDQU    Y15, (DX)(DI*1)
-	ADDQ       $0x00000020, DI
-	ADDQ       $0x00000020, R8
-	ADDQ       $0x00000020, SI
-	CMPQ       DI, BX
-	JLT        block
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y0, (DX)(R10*1)
+	VMOVDQU    Y1, 32(DX)(R10*1)
+
+writePlainStored:
+	ADDQ $0x00000040, R10
+	MOVQ n+56(FP), DX
+	CMPQ R10, DX
+	JLT  blockPlain
 	VZEROUPPER
 	RET
 
-// func maxOfRectanglesFloat32AVX512(dst **byte, rows **byte, spill *byte, channels int, width int, height int, n int)
-// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
-TEXT ·maxOfRectanglesFloat32AVX512(SB), NOSPLIT, $0-56
-	MOVQ         dst+0(FP), AX
-	MOVQ         rows+8(FP), CX
-	MOVQ         n+48(FP), BX
-	VMOVDQU64    keyBitsAVX512<>+0(SB), Z0
-	VMOVDQU64    keyRotation4286578689AVX512<>+0(SB), Z1
-	MOVQ         height+40(FP), SI
-	MOVQ         width+32(FP), DI
-	SHRQ         $0x01, DI
-	XORQ         R8, R8
-	MOVQ         channels+24(FP), DX
-	VMOVD        DX, X2
-	VPBROADCASTB X2, Z2
-	VMOVDQU64    shiftIndexes<>+0(SB), Z3
-	VMOVDQU64    shiftIndexes<>+64(SB), Z4
-	MOVQ         16(CX), DX
-	VMOVDQU64    -64(DX)(R8*1), Z5
-	VPSRAD       $0x1f, Z5, Z6
-	VPTERNLOGD   $0x78, Z0, Z6, Z5
-	VPADDD       Z1, Z5, Z5
-	MOVQ         (CX)(SI*8), DX
-	VMOVDQU64    -64(DX)(R8*1), Z6
-	VPSRAD       $0x1f, Z6, Z7
-	VPTERNLOGD   $0x78, Z0, Z7, Z6
-	VPADDD       Z1, Z6, Z6
-	MOVQ         8(CX), DX
-	VMOVDQU64    -64(DX)(R8*1), Z7
-	VPSRAD       $0x1f, Z7, Z8
-	VPTERNLOGD   $0x78, Z0, Z8, Z7
-	VPADDD       Z1, Z7, Z7
-	VPMAXSD      Z7, Z5, Z7
-	MOVQ         8(CX)(SI*8), DX
-	VMOVDQU64    -64(DX)(R8*1), Z8
-	VPSRAD       $0x1f, Z8, Z9
-	VPTERNLOGD   $0x78, Z0, Z9, Z8
-	VPADDD       Z1, Z8, Z8
-	VPMAXSD      Z6, Z8, Z8
-	MOVQ         $+3, R9
-	JMP          beforeTest
+outsidePlain:
+	VMOVDQU neutral0AVX2<>+0(SB), Y0
+	VMOVDQU neutral0AVX2<>+0(SB), Y1
+	MOVQ    R8, DX
+	ANDQ    $0x000003ff, DX
+	VMOVDQU Y0, (SI)(DX*1)
+	VMOVDQU Y1, 32(SI)(DX*1)
+	VMOVDQU Y0, 1600(SI)(DX*1)
+	VMOVDQU Y1, 1632(SI)(DX*1)
+	VMOVDQU Y0, 3200(SI)(DX*1)
+	VMOVDQU Y1, 3232(SI)(DX*1)
+	VMOVDQU Y0, 4800(SI)(DX*1)
+	VMOVDQU Y1, 4832(SI)(DX*1)
+	MOVQ    DX, R10
+	SHRQ    $0x01, R10
+	CMPQ    R10, (BX)
+	JGE     neutralKeptPlain
+	VMOVDQU Y0, 1024(SI)(DX*1)
+	VMOVDQU Y1, 1056(SI)(DX*1)
+	VMOVDQU Y0, 2624(SI)(DX*1)
+	VMOVDQU Y1, 2656(SI)(DX*1)
+	VMOVDQU Y0, 4224(SI)(DX*1)
+	VMOVDQU Y1, 4256(SI)(DX*1)
+	VMOVDQU Y0, 5824(SI)(DX*1)
+	VMOVDQU Y1, 5856(SI)(DX*1)
 
-before:
-	MOVQ       (CX)(R9*8), DX
-	VMOVDQU64  -64(DX)(R8*1), Z9
-	VPSRAD     $0x1f, Z9, Z10
-	VPTERNLOGD $0x78, Z0, Z10, Z9
-	VPADDD     Z1, Z9, Z9
-	MOVQ       8(CX)(R9*8), DX
-	VMOVDQU64  -64(DX)(R8*1), Z10
-	VPSRAD     $0x1f, Z10, Z11
-	VPTERNLOGD $0x78, Z0, Z11, Z10
-	VPADDD     Z1, Z10, Z10
-	VPMAXSD    Z9, Z10, Z9
-	VPMAXSD    Z9, Z7, Z7
-	VPMAXSD    Z9, Z8, Z8
-	ADDQ       $0x02, R9
+neutralKeptPlain:
+	JMP alongPlain
 
-beforeTest:
-	CMPQ       R9, SI
-	JLT        before
+keys:
+	SUBQ    32(BX), R8
+	SUBQ    56(BX), R8
+	CMOVQGT R8, R9
+	VMOVDQU keyBitsAVX2<>+0(SB), Y0
+	VMOVDQU keyRotation4286578689AVX2<>+0(SB), Y1
+	MOVQ    R9, R8
+
+blockFloat32:
+	MOVQ       R8, R10
+	SUBQ       (BX), R10
+	MOVQ       from+40(FP), DX
+	CMPQ       R10, DX
+	JLT        outsideFloat32
+	MOVQ       to+48(FP), DX
+	CMPQ       R10, DX
+	JGE        outsideFloat32
+	MOVQ       -8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       16(CX), DX
+	VMOVDQU    (DX)(R10*1), Y2
+	VPXOR      Y0, Y2, Y3
+	VBLENDVPS  Y2, Y3, Y2, Y2
+	VPADDD     Y1, Y2, Y2
+	VMOVDQU    32(DX)(R10*1), Y3
+	VPXOR      Y0, Y3, Y4
+	VBLENDVPS  Y3, Y4, Y3, Y3
+	VPADDD     Y1, Y3, Y3
+	MOVQ       8(CX), DX
+	VMOVDQU    (DX)(R10*1), Y4
+	VPXOR      Y0, Y4, Y5
+	VBLENDVPS  Y4, Y5, Y4, Y4
+	VPADDD     Y1, Y4, Y4
+	VMOVDQU    32(DX)(R10*1), Y5
+	VPXOR      Y0, Y5, Y6
+	VBLENDVPS  Y5, Y6, Y5, Y5
+	VPADDD     Y1, Y5, Y5
+	VPMAXSD    Y2, Y4, Y4
+	VPMAXSD    Y3, Y5, Y5
+	MOVQ       (CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    (DX)(R10*1), Y6
+	VPXOR      Y0, Y6, Y7
+	VBLENDVPS  Y6, Y7, Y6, Y6
+	VPADDD     Y1, Y6, Y6
+	VMOVDQU    32(DX)(R10*1), Y7
+	VPXOR      Y0, Y7, Y8
+	VBLENDVPS  Y7, Y8, Y7, Y7
+	VPADDD     Y1, Y7, Y7
+	MOVQ       8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    (DX)(R10*1), Y8
+	VPXOR      Y0, Y8, Y9
+	VBLENDVPS  Y8, Y9, Y8, Y8
+	VPADDD     Y1, Y8, Y8
+	VMOVDQU    32(DX)(R10*1), Y9
+	VPXOR      Y0, Y9, Y10
+	VBLENDVPS  Y9, Y10, Y9, Y9
+	VPADDD     Y1, Y9, Y9
+	VPMAXSD    Y6, Y8, Y8
+	VPMAXSD    Y7, Y9, Y9
+	MOVQ       $+3, R11
+	JMP        sharedTestFloat32
+
+sharedFloat32:
+	MOVQ      (CX)(R11*8), DX
+	VMOVDQU   (DX)(R10*1), Y10
+	VPXOR     Y0, Y10, Y11
+	VBLENDVPS Y10, Y11, Y10, Y10
+	VPADDD    Y1, Y10, Y10
+	VMOVDQU   32(DX)(R10*1), Y11
+	VPXOR     Y0, Y11, Y12
+	VBLENDVPS Y11, Y12, Y11, Y11
+	VPADDD    Y1, Y11, Y11
+	MOVQ      8(CX)(R11*8), DX
+	VMOVDQU   (DX)(R10*1), Y12
+	VPXOR     Y0, Y12, Y13
+	VBLENDVPS Y12, Y13, Y12, Y12
+	VPADDD    Y1, Y12, Y12
+	VMOVDQU   32(DX)(R10*1), Y13
+	VPXOR     Y0, Y13, Y14
+	VBLENDVPS Y13, Y14, Y13, Y13
+	VPADDD    Y1, Y13, Y13
+	VPMAXSD   Y12, Y10, Y10
+	VPMAXSD   Y13, Y11, Y11
+	VPMAXSD   Y10, Y4, Y4
+	VPMAXSD   Y11, Y5, Y5
+	VPMAXSD   Y10, Y8, Y8
+	VPMAXSD   Y11, Y9, Y9
+	ADDQ      $0x02, R11
+
+sharedTestFloat32:
+	CMPQ       R11, DI
+	JLT        sharedFloat32
 	MOVQ       (CX), DX
-	VMOVDQU64  -64(DX)(R8*1), Z9
-	VPSRAD     $0x1f, Z9, Z10
-	VPTERNLOGD $0x78, Z0, Z10, Z9
-	VPADDD     Z1, Z9, Z9
-	VPMAXSD    Z7, Z9, Z9
-	VPMAXSD    Z7, Z6, Z6
-	VPMAXSD    Z8, Z5, Z5
-	MOVQ       16(CX)(SI*8), DX
-	VMOVDQU64  -64(DX)(R8*1), Z7
-	VPSRAD     $0x1f, Z7, Z10
-	VPTERNLOGD $0x78, Z0, Z10, Z7
+	VMOVDQU    (DX)(R10*1), Y10
+	VPXOR      Y0, Y10, Y11
+	VBLENDVPS  Y10, Y11, Y10, Y10
+	VPADDD     Y1, Y10, Y10
+	VMOVDQU    32(DX)(R10*1), Y11
+	VPXOR      Y0, Y11, Y12
+	VBLENDVPS  Y11, Y12, Y11, Y11
+	VPADDD     Y1, Y11, Y11
+	VPMAXSD    Y4, Y10, Y10
+	VPMAXSD    Y5, Y11, Y11
+	VPMAXSD    Y4, Y6, Y6
+	VPMAXSD    Y5, Y7, Y7
+	VPMAXSD    Y8, Y2, Y2
+	VPMAXSD    Y9, Y3, Y3
+	MOVQ       16(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    (DX)(R10*1), Y4
+	VPXOR      Y0, Y4, Y5
+	VBLENDVPS  Y4, Y5, Y4, Y4
+	VPADDD     Y1, Y4, Y4
+	VMOVDQU    32(DX)(R10*1), Y5
+	VPXOR      Y0, Y5, Y12
+	VBLENDVPS  Y5, Y12, Y5, Y5
+	VPADDD     Y1, Y5, Y5
+	VPMAXSD    Y8, Y4, Y4
+	VPMAXSD    Y9, Y5, Y5
+	MOVQ       R8, DX
+	ANDQ       $0x000003ff, DX
+	VMOVDQU    Y10, (SI)(DX*1)
+	VMOVDQU    Y11, 32(SI)(DX*1)
+	VMOVDQU    Y6, 1600(SI)(DX*1)
+	VMOVDQU    Y7, 1632(SI)(DX*1)
+	VMOVDQU    Y2, 3200(SI)(DX*1)
+	VMOVDQU    Y3, 3232(SI)(DX*1)
+	VMOVDQU    Y4, 4800(SI)(DX*1)
+	VMOVDQU    Y5, 4832(SI)(DX*1)
+	MOVQ       DX, R10
+	SHRQ       $0x01, R10
+	CMPQ       R10, (BX)
+	JGE        columnsKeptFloat32
+	VMOVDQU    Y10, 1024(SI)(DX*1)
+	VMOVDQU    Y11, 1056(SI)(DX*1)
+	VMOVDQU    Y6, 2624(SI)(DX*1)
+	VMOVDQU    Y7, 2656(SI)(DX*1)
+	VMOVDQU    Y2, 4224(SI)(DX*1)
+	VMOVDQU    Y3, 4256(SI)(DX*1)
+	VMOVDQU    Y4, 5824(SI)(DX*1)
+	VMOVDQU    Y5, 5856(SI)(DX*1)
+
+columnsKeptFloat32:
+alongFloat32:
+	MOVQ    SI, DX
+	MOVQ    R8, R10
+	CMPQ    24(BX), $0x00
+	JEQ     farFloat32
+	SUBQ    32(BX), R10
+	ADDQ    $0x00001900, DX
+	MOVQ    R10, R11
+	ANDQ    $0x000003ff, R11
+	ADDQ    SI, R11
+	MOVQ    R11, R12
+	ADDQ    24(BX), R12
+	VMOVDQU (R12), Y2
+	VMOVDQU 32(R12), Y3
+	VMOVDQU 1600(R12), Y4
+	VMOVDQU 1632(R12), Y5
+	VMOVDQU 3200(R12), Y6
+	VMOVDQU 3232(R12), Y7
+	VMOVDQU 4800(R12), Y8
+	VMOVDQU 4832(R12), Y9
+
+nearColumnFloat32:
+	VPMAXSD (R11), Y2, Y2
+	VPMAXSD 32(R11), Y3, Y3
+	VPMAXSD 1600(R11), Y4, Y4
+	VPMAXSD 1632(R11), Y5, Y5
+	VPMAXSD 3200(R11), Y6, Y6
+	VPMAXSD 3232(R11), Y7, Y7
+	VPMAXSD 4800(R11), Y8, Y8
+	VPMAXSD 4832(R11), Y9, Y9
+	ADDQ    16(BX), R11
+	CMPQ    R11, R12
+	JCS     nearColumnFloat32
+	MOVQ    R10, R11
+	ANDQ    $0x000003ff, R11
+	VMOVDQU Y2, (DX)(R11*1)
+	VMOVDQU Y3, 32(DX)(R11*1)
+	VMOVDQU Y4, 1600(DX)(R11*1)
+	VMOVDQU Y5, 1632(DX)(R11*1)
+	VMOVDQU Y6, 3200(DX)(R11*1)
+	VMOVDQU Y7, 3232(DX)(R11*1)
+	VMOVDQU Y8, 4800(DX)(R11*1)
+	VMOVDQU Y9, 4832(DX)(R11*1)
+	MOVQ    R11, R12
+	SHRQ    $0x01, R12
+	CMPQ    R12, (BX)
+	JGE     nearKeptFloat32
+	VMOVDQU Y2, 1024(DX)(R11*1)
+	VMOVDQU Y3, 1056(DX)(R11*1)
+	VMOVDQU Y4, 2624(DX)(R11*1)
+	VMOVDQU Y5, 2656(DX)(R11*1)
+	VMOVDQU Y6, 4224(DX)(R11*1)
+	VMOVDQU Y7, 4256(DX)(R11*1)
+	VMOVDQU Y8, 5824(DX)(R11*1)
+	VMOVDQU Y9, 5856(DX)(R11*1)
+
+nearKeptFloat32:
+farFloat32:
+	ADDQ    $0x00000040, R8
+	SUBQ    56(BX), R10
+	CMPQ    R10, R9
+	JLT     blockFloat32
+	ADDQ    8(BX), DX
+	MOVQ    R10, R11
+	ANDQ    $0x000003ff, R11
+	ADDQ    DX, R11
+	MOVQ    R11, DX
+	ADDQ    48(BX), DX
+	VMOVDQU (DX), Y2
+	VMOVDQU 32(DX), Y3
+	VMOVDQU 1600(DX), Y4
+	VMOVDQU 1632(DX), Y5
+	VMOVDQU 3200(DX), Y6
+	VMOVDQU 3232(DX), Y7
+	VMOVDQU 4800(DX), Y8
+	VMOVDQU 4832(DX), Y9
+
+farColumnFloat32:
+	VPMAXSD   (R11), Y2, Y2
+	VPMAXSD   32(R11), Y3, Y3
+	VPMAXSD   1600(R11), Y4, Y4
+	VPMAXSD   1632(R11), Y5, Y5
+	VPMAXSD   3200(R11), Y6, Y6
+	VPMAXSD   3232(R11), Y7, Y7
+	VPMAXSD   4800(R11), Y8, Y8
+	VPMAXSD   4832(R11), Y9, Y9
+	ADDQ      40(BX), R11
+	CMPQ      R11, DX
+	JCS       farColumnFloat32
+	VPSUBD    Y1, Y2, Y2
+	VPXOR     Y0, Y2, Y10
+	VBLENDVPS Y2, Y10, Y2, Y2
+	VCMPPS    $0x03, Y2, Y2, Y10
+	VBLENDVPS Y10, sameNaNAVX2<>+0(SB), Y2, Y2
+	VPSUBD    Y1, Y3, Y3
+	VPXOR     Y0, Y3, Y10
+	VBLENDVPS Y3, Y10, Y3, Y3
+	VCMPPS    $0x03, Y3, Y3, Y10
+	VBLENDVPS Y10, sameNaNAVX2<>+0(SB), Y3, Y3
+	VPSUBD    Y1, Y4, Y4
+	VPXOR     Y0, Y4, Y10
+	VBLENDVPS Y4, Y10, Y4, Y4
+	VCMPPS    $0x03, Y4, Y4, Y10
+	VBLENDVPS Y10, sameNaNAVX2<>+0(SB), Y4, Y4
+	VPSUBD    Y1, Y5, Y5
+	VPXOR     Y0, Y5, Y10
+	VBLENDVPS Y5, Y10, Y5, Y5
+	VCMPPS    $0x03, Y5, Y5, Y10
+	VBLENDVPS Y10, sameNaNAVX2<>+0(SB), Y5, Y5
+	VPSUBD    Y1, Y6, Y6
+	VPXOR     Y0, Y6, Y10
+	VBLENDVPS Y6, Y10, Y6, Y6
+	VCMPPS    $0x03, Y6, Y6, Y10
+	VBLENDVPS Y10, sameNaNAVX2<>+0(SB), Y6, Y6
+	VPSUBD    Y1, Y7, Y7
+	VPXOR     Y0, Y7, Y10
+	VBLENDVPS Y7, Y10, Y7, Y7
+	VCMPPS    $0x03, Y7, Y7, Y10
+	VBLENDVPS Y10, sameNaNAVX2<>+0(SB), Y7, Y7
+	VPSUBD    Y1, Y8, Y8
+	VPXOR     Y0, Y8, Y10
+	VBLENDVPS Y8, Y10, Y8, Y8
+	VCMPPS    $0x03, Y8, Y8, Y10
+	VBLENDVPS Y10, sameNaNAVX2<>+0(SB), Y8, Y8
+	VPSUBD    Y1, Y9, Y9
+	VPXOR     Y0, Y9, Y10
+	VBLENDVPS Y9, Y10, Y9, Y9
+	VCMPPS    $0x03, Y9, Y9, Y10
+	VBLENDVPS Y10, sameNaNAVX2<>+0(SB), Y9, Y9
+	CMPB      uncached+64(FP), $0x00
+	JEQ       writeFloat32Cached
+	MOVQ      24(AX), DX
+	VMOVNTDQ  Y8, (DX)(R10*1)
+	VMOVNTDQ  Y9, 32(DX)(R10*1)
+	MOVQ      16(AX), DX
+	VMOVNTDQ  Y6, (DX)(R10*1)
+	VMOVNTDQ  Y7, 32(DX)(R10*1)
+	MOVQ      8(AX), DX
+	VMOVNTDQ  Y4, (DX)(R10*1)
+	VMOVNTDQ  Y5, 32(DX)(R10*1)
+	MOVQ      (AX), DX
+	VMOVNTDQ  Y2, (DX)(R10*1)
+	VMOVNTDQ  Y3, 32(DX)(R10*1)
+	JMP       writeFloat32Stored
+
+writeFloat32Cached:
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y8, (DX)(R10*1)
+	VMOVDQU    Y9, 32(DX)(R10*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y6, (DX)(R10*1)
+	VMOVDQU    Y7, 32(DX)(R10*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y4, (DX)(R10*1)
+	VMOVDQU    Y5, 32(DX)(R10*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU    Y2, (DX)(R10*1)
+	VMOVDQU    Y3, 32(DX)(R10*1)
+
+writeFloat32Stored:
+	ADDQ $0x00000040, R10
+	MOVQ n+56(FP), DX
+	CMPQ R10, DX
+	JLT  blockFloat32
+	VZEROUPPER
+	RET
+
+outsideFloat32:
+	VMOVDQU neutral2147483648AVX2<>+0(SB), Y2
+	VMOVDQU neutral2147483648AVX2<>+0(SB), Y3
+	MOVQ    R8, DX
+	ANDQ    $0x000003ff, DX
+	VMOVDQU Y2, (SI)(DX*1)
+	VMOVDQU Y3, 32(SI)(DX*1)
+	VMOVDQU Y2, 1600(SI)(DX*1)
+	VMOVDQU Y3, 1632(SI)(DX*1)
+	VMOVDQU Y2, 3200(SI)(DX*1)
+	VMOVDQU Y3, 3232(SI)(DX*1)
+	VMOVDQU Y2, 4800(SI)(DX*1)
+	VMOVDQU Y3, 4832(SI)(DX*1)
+	MOVQ    DX, R10
+	SHRQ    $0x01, R10
+	CMPQ    R10, (BX)
+	JGE     neutralKeptFloat32
+	VMOVDQU Y2, 1024(SI)(DX*1)
+	VMOVDQU Y3, 1056(SI)(DX*1)
+	VMOVDQU Y2, 2624(SI)(DX*1)
+	VMOVDQU Y3, 2656(SI)(DX*1)
+	VMOVDQU Y2, 4224(SI)(DX*1)
+	VMOVDQU Y3, 4256(SI)(DX*1)
+	VMOVDQU Y2, 5824(SI)(DX*1)
+	VMOVDQU Y3, 5856(SI)(DX*1)
+
+neutralKeptFloat32:
+	JMP alongFloat32
+
+DATA neutral2147483648AVX2<>+0(SB)/1, $0x00
+DATA neutral2147483648AVX2<>+1(SB)/1, $0x00
+DATA neutral2147483648AVX2<>+2(SB)/1, $0x00
+DATA neutral2147483648AVX2<>+3(SB)/1, $0x80
+DATA neutral2147483648AVX2<>+4(SB)/1, $0x00
+DATA neutral2147483648AVX2<>+5(SB)/1, $0x00
+DATA neutral2147483648AVX2<>+6(SB)/1, $0x00
+DATA neutral2147483648AVX2<>+7(SB)/1, $0x80
+DATA neutral2147483648AVX2<>+8(SB)/1, $0x00
+DATA neutral2147483648AVX2<>+9(SB)/1, $0x00
+DATA neutral2147483648AVX2<>+10(SB)/1, $0x00
+DATA neutral2147483648AVX2<>+11(SB)/1, $0x80
+DATA neutral2147483648AVX2<>+12(SB)/1, $0x00
+DATA neutral2147483648AVX2<>+13(SB)/1, $0x00
+DATA neutral2147483648AVX2<>+14(SB)/1, $0x00
+DATA neutral2147483648AVX2<>+15(SB)/1, $0x80
+DATA neutral2147483648AVX2<>+16(SB)/1, $0x00
+DATA neutral2147483648AVX2<>+17(SB)/1, $0x00
+DATA neutral2147483648AVX2<>+18(SB)/1, $0x00
+DATA neutral2147483648AVX2<>+19(SB)/1, $0x80
+DATA neutral2147483648AVX2<>+20(SB)/1, $0x00
+DATA neutral2147483648AVX2<>+21(SB)/1, $0x00
+DATA neutral2147483648AVX2<>+22(SB)/1, $0x00
+DATA neutral2147483648AVX2<>+23(SB)/1, $0x80
+DATA neutral2147483648AVX2<>+24(SB)/1, $0x00
+DATA neutral2147483648AVX2<>+25(SB)/1, $0x00
+DATA neutral2147483648AVX2<>+26(SB)/1, $0x00
+DATA neutral2147483648AVX2<>+27(SB)/1, $0x80
+DATA neutral2147483648AVX2<>+28(SB)/1, $0x00
+DATA neutral2147483648AVX2<>+29(SB)/1, $0x00
+DATA neutral2147483648AVX2<>+30(SB)/1, $0x00
+DATA neutral2147483648AVX2<>+31(SB)/1, $0x80
+GLOBL neutral2147483648AVX2<>(SB), RODATA|NOPTR, $32
+
+// func maxOfRectanglesFloat32AVX512(dst **byte, rows **byte, rings *byte, plan *[8]int, height int, from int, to int, n int, uncached bool)
+// Requires: AVX, AVX512F, CMOV, MMX+
+TEXT ·maxOfRectanglesFloat32AVX512(SB), NOSPLIT, $0-65
+	MOVQ dst+0(FP), AX
+	MOVQ rows+8(FP), CX
+	MOVQ plan+24(FP), BX
+	MOVQ rings+16(FP), SI
+	MOVQ height+32(FP), DI
+	XORQ R9, R9
+	MOVQ R9, R8
+
+blockPlain:
+	MOVQ       R8, R10
+	SUBQ       (BX), R10
+	MOVQ       from+40(FP), DX
+	CMPQ       R10, DX
+	JLT        outsidePlain
+	MOVQ       to+48(FP), DX
+	CMPQ       R10, DX
+	JGE        outsidePlain
+	VPXORQ     Z0, Z0, Z0
+	MOVQ       -8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       16(CX), DX
+	VMOVDQU64  (DX)(R10*1), Z1
+	VPMAXUD    Z1, Z0, Z0
+	MOVQ       8(CX), DX
+	VMOVDQU64  (DX)(R10*1), Z2
+	VPMAXUD    Z2, Z0, Z0
+	VPMAXUD    Z1, Z2, Z2
+	MOVQ       (CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  (DX)(R10*1), Z3
+	VPMAXUD    Z3, Z0, Z0
+	MOVQ       8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  (DX)(R10*1), Z4
+	VPMAXUD    Z4, Z0, Z0
+	VPMAXUD    Z3, Z4, Z4
+	MOVQ       $+3, R11
+	JMP        sharedTestPlain
+
+sharedPlain:
+	MOVQ      (CX)(R11*8), DX
+	VMOVDQU64 (DX)(R10*1), Z5
+	VPMAXUD   Z5, Z0, Z0
+	MOVQ      8(CX)(R11*8), DX
+	VMOVDQU64 (DX)(R10*1), Z6
+	VPMAXUD   Z6, Z0, Z0
+	VPMAXUD   Z6, Z5, Z5
+	VPMAXUD   Z5, Z2, Z2
+	VPMAXUD   Z5, Z4, Z4
+	ADDQ      $0x02, R11
+
+sharedTestPlain:
+	CMPQ       R11, DI
+	JLT        sharedPlain
+	MOVQ       (CX), DX
+	VMOVDQU64  (DX)(R10*1), Z5
+	VPMAXUD    Z5, Z0, Z0
+	VPMAXUD    Z2, Z5, Z5
+	VPMAXUD    Z2, Z3, Z3
+	VPMAXUD    Z4, Z1, Z1
+	MOVQ       16(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  (DX)(R10*1), Z2
+	VPMAXUD    Z2, Z0, Z0
+	VPMAXUD    Z4, Z2, Z2
+	VPCMPUD    $0x06, plainInfinityAVX512<>+0(SB), Z0, K1
+	KORTESTW   K1, K1
+	JNZ        keys
+	MOVQ       R8, DX
+	ANDQ       $0x000003ff, DX
+	VMOVDQU64  Z5, (SI)(DX*1)
+	VMOVDQU64  Z3, 1600(SI)(DX*1)
+	VMOVDQU64  Z1, 3200(SI)(DX*1)
+	VMOVDQU64  Z2, 4800(SI)(DX*1)
+	MOVQ       DX, R10
+	SHRQ       $0x01, R10
+	CMPQ       R10, (BX)
+	JGE        columnsKeptPlain
+	VMOVDQU64  Z5, 1024(SI)(DX*1)
+	VMOVDQU64  Z3, 2624(SI)(DX*1)
+	VMOVDQU64  Z1, 4224(SI)(DX*1)
+	VMOVDQU64  Z2, 5824(SI)(DX*1)
+
+columnsKeptPlain:
+alongPlain:
+	MOVQ      SI, DX
+	MOVQ      R8, R10
+	CMPQ      24(BX), $0x00
+	JEQ       farPlain
+	SUBQ      32(BX), R10
+	ADDQ      $0x00001900, DX
+	MOVQ      R10, R11
+	ANDQ      $0x000003ff, R11
+	ADDQ      SI, R11
+	MOVQ      R11, R12
+	ADDQ      24(BX), R12
+	VMOVDQU64 (R12), Z1
+	VMOVDQU64 1600(R12), Z2
+	VMOVDQU64 3200(R12), Z3
+	VMOVDQU64 4800(R12), Z4
+
+nearColumnPlain:
+	VPMAXUD   (R11), Z1, Z1
+	VPMAXUD   1600(R11), Z2, Z2
+	VPMAXUD   3200(R11), Z3, Z3
+	VPMAXUD   4800(R11), Z4, Z4
+	ADDQ      16(BX), R11
+	CMPQ      R11, R12
+	JCS       nearColumnPlain
+	MOVQ      R10, R11
+	ANDQ      $0x000003ff, R11
+	VMOVDQU64 Z1, (DX)(R11*1)
+	VMOVDQU64 Z2, 1600(DX)(R11*1)
+	VMOVDQU64 Z3, 3200(DX)(R11*1)
+	VMOVDQU64 Z4, 4800(DX)(R11*1)
+	MOVQ      R11, R12
+	SHRQ      $0x01, R12
+	CMPQ      R12, (BX)
+	JGE       nearKeptPlain
+	VMOVDQU64 Z1, 1024(DX)(R11*1)
+	VMOVDQU64 Z2, 2624(DX)(R11*1)
+	VMOVDQU64 Z3, 4224(DX)(R11*1)
+	VMOVDQU64 Z4, 5824(DX)(R11*1)
+
+nearKeptPlain:
+farPlain:
+	ADDQ      $0x00000040, R8
+	SUBQ      56(BX), R10
+	CMPQ      R10, R9
+	JLT       blockPlain
+	ADDQ      8(BX), DX
+	MOVQ      R10, R11
+	ANDQ      $0x000003ff, R11
+	ADDQ      DX, R11
+	MOVQ      R11, DX
+	ADDQ      48(BX), DX
+	VMOVDQU64 (DX), Z1
+	VMOVDQU64 1600(DX), Z2
+	VMOVDQU64 3200(DX), Z3
+	VMOVDQU64 4800(DX), Z4
+
+farColumnPlain:
+	VPMAXUD  (R11), Z1, Z1
+	VPMAXUD  1600(R11), Z2, Z2
+	VPMAXUD  3200(R11), Z3, Z3
+	VPMAXUD  4800(R11), Z4, Z4
+	ADDQ     40(BX), R11
+	CMPQ     R11, DX
+	JCS      farColumnPlain
+	CMPB     uncached+64(FP), $0x00
+	JEQ      writePlainCached
+	MOVQ     24(AX), DX
+	VMOVNTDQ Z4, (DX)(R10*1)
+	MOVQ     16(AX), DX
+	VMOVNTDQ Z3, (DX)(R10*1)
+	MOVQ     8(AX), DX
+	VMOVNTDQ Z2, (DX)(R10*1)
+	MOVQ     (AX), DX
+	VMOVNTDQ Z1, (DX)(R10*1)
+	JMP      writePlainStored
+
+writePlainCached:
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z4, (DX)(R10*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z3, (DX)(R10*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z2, (DX)(R10*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z1, (DX)(R10*1)
+
+writePlainStored:
+	ADDQ $0x00000040, R10
+	MOVQ n+56(FP), DX
+	CMPQ R10, DX
+	JLT  blockPlain
+	VZEROUPPER
+	RET
+
+outsidePlain:
+	VMOVDQU64 neutral0AVX512<>+0(SB), Z1
+	MOVQ      R8, DX
+	ANDQ      $0x000003ff, DX
+	VMOVDQU64 Z1, (SI)(DX*1)
+	VMOVDQU64 Z1, 1600(SI)(DX*1)
+	VMOVDQU64 Z1, 3200(SI)(DX*1)
+	VMOVDQU64 Z1, 4800(SI)(DX*1)
+	MOVQ      DX, R10
+	SHRQ      $0x01, R10
+	CMPQ      R10, (BX)
+	JGE       neutralKeptPlain
+	VMOVDQU64 Z1, 1024(SI)(DX*1)
+	VMOVDQU64 Z1, 2624(SI)(DX*1)
+	VMOVDQU64 Z1, 4224(SI)(DX*1)
+	VMOVDQU64 Z1, 5824(SI)(DX*1)
+
+neutralKeptPlain:
+	JMP alongPlain
+
+keys:
+	SUBQ      32(BX), R8
+	SUBQ      56(BX), R8
+	CMOVQGT   R8, R9
+	VMOVDQU64 keyBitsAVX512<>+0(SB), Z0
+	VMOVDQU64 keyRotation4286578689AVX512<>+0(SB), Z1
+	MOVQ      R9, R8
+
+blockFloat32:
+	MOVQ       R8, R10
+	SUBQ       (BX), R10
+	MOVQ       from+40(FP), DX
+	CMPQ       R10, DX
+	JLT        outsideFloat32
+	MOVQ       to+48(FP), DX
+	CMPQ       R10, DX
+	JGE        outsideFloat32
+	MOVQ       -8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	MOVQ       16(CX), DX
+	VMOVDQU64  (DX)(R10*1), Z2
+	VPSRAD     $0x1f, Z2, Z3
+	VPTERNLOGD $0x78, Z0, Z3, Z2
+	VPADDD     Z1, Z2, Z2
+	MOVQ       8(CX), DX
+	VMOVDQU64  (DX)(R10*1), Z3
+	VPSRAD     $0x1f, Z3, Z4
+	VPTERNLOGD $0x78, Z0, Z4, Z3
+	VPADDD     Z1, Z3, Z3
+	VPMAXSD    Z2, Z3, Z3
+	MOVQ       (CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  (DX)(R10*1), Z4
+	VPSRAD     $0x1f, Z4, Z5
+	VPTERNLOGD $0x78, Z0, Z5, Z4
+	VPADDD     Z1, Z4, Z4
+	MOVQ       8(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  (DX)(R10*1), Z5
+	VPSRAD     $0x1f, Z5, Z6
+	VPTERNLOGD $0x78, Z0, Z6, Z5
+	VPADDD     Z1, Z5, Z5
+	VPMAXSD    Z4, Z5, Z5
+	MOVQ       $+3, R11
+	JMP        sharedTestFloat32
+
+sharedFloat32:
+	MOVQ       (CX)(R11*8), DX
+	VMOVDQU64  (DX)(R10*1), Z6
+	VPSRAD     $0x1f, Z6, Z7
+	VPTERNLOGD $0x78, Z0, Z7, Z6
+	VPADDD     Z1, Z6, Z6
+	MOVQ       8(CX)(R11*8), DX
+	VMOVDQU64  (DX)(R10*1), Z7
+	VPSRAD     $0x1f, Z7, Z8
+	VPTERNLOGD $0x78, Z0, Z8, Z7
 	VPADDD     Z1, Z7, Z7
-	VPMAXSD    Z8, Z7, Z7
-	MOVQ       16(CX), DX
-	VMOVDQU64  (DX)(R8*1), Z8
-	VPSRAD     $0x1f, Z8, Z10
-	VPTERNLOGD $0x78, Z0, Z10, Z8
-	VPADDD     Z1, Z8, Z8
-	MOVQ       (CX)(SI*8), DX
-	VMOVDQU64  (DX)(R8*1), Z10
-	VPSRAD     $0x1f, Z10, Z11
-	VPTERNLOGD $0x78, Z0, Z11, Z10
-	VPADDD     Z1, Z10, Z10
-	MOVQ       8(CX), DX
-	VMOVDQU64  (DX)(R8*1), Z11
-	VPSRAD     $0x1f, Z11, Z12
-	VPTERNLOGD $0x78, Z0, Z12, Z11
-	VPADDD     Z1, Z11, Z11
-	VPMAXSD    Z11, Z8, Z11
-	MOVQ       8(CX)(SI*8), DX
-	VMOVDQU64  (DX)(R8*1), Z12
-	VPSRAD     $0x1f, Z12, Z13
-	VPTERNLOGD $0x78, Z0, Z13, Z12
-	VPADDD     Z1, Z12, Z12
-	VPMAXSD    Z10, Z12, Z12
-	MOVQ       $+3, R9
-	JMP        hereTest
+	VPMAXSD    Z7, Z6, Z6
+	VPMAXSD    Z6, Z3, Z3
+	VPMAXSD    Z6, Z5, Z5
+	ADDQ       $0x02, R11
 
-here:
-	MOVQ       (CX)(R9*8), DX
-	VMOVDQU64  (DX)(R8*1), Z13
-	VPSRAD     $0x1f, Z13, Z14
-	VPTERNLOGD $0x78, Z0, Z14, Z13
-	VPADDD     Z1, Z13, Z13
-	MOVQ       8(CX)(R9*8), DX
-	VMOVDQU64  (DX)(R8*1), Z14
-	VPSRAD     $0x1f, Z14, Z15
-	VPTERNLOGD $0x78, Z0, Z15, Z14
-	VPADDD     Z1, Z14, Z14
-	VPMAXSD    Z13, Z14, Z13
-	VPMAXSD    Z13, Z11, Z11
-	VPMAXSD    Z13, Z12, Z12
-	ADDQ       $0x02, R9
-
-hereTest:
-	CMPQ       R9, SI
-	JLT        here
+sharedTestFloat32:
+	CMPQ       R11, DI
+	JLT        sharedFloat32
 	MOVQ       (CX), DX
-	VMOVDQU64  (DX)(R8*1), Z13
-	VPSRAD     $0x1f, Z13, Z14
-	VPTERNLOGD $0x78, Z0, Z14, Z13
-	VPADDD     Z1, Z13, Z13
-	VPMAXSD    Z11, Z13, Z13
-	VPMAXSD    Z11, Z10, Z10
-	VPMAXSD    Z12, Z8, Z8
-	MOVQ       16(CX)(SI*8), DX
-	VMOVDQU64  (DX)(R8*1), Z11
-	VPSRAD     $0x1f, Z11, Z14
-	VPTERNLOGD $0x78, Z0, Z14, Z11
-	VPADDD     Z1, Z11, Z11
-	VPMAXSD    Z12, Z11, Z11
+	VMOVDQU64  (DX)(R10*1), Z6
+	VPSRAD     $0x1f, Z6, Z7
+	VPTERNLOGD $0x78, Z0, Z7, Z6
+	VPADDD     Z1, Z6, Z6
+	VPMAXSD    Z3, Z6, Z6
+	VPMAXSD    Z3, Z4, Z4
+	VPMAXSD    Z5, Z2, Z2
+	MOVQ       16(CX)(DI*8), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  (DX)(R10*1), Z3
+	VPSRAD     $0x1f, Z3, Z7
+	VPTERNLOGD $0x78, Z0, Z7, Z3
+	VPADDD     Z1, Z3, Z3
+	VPMAXSD    Z5, Z3, Z3
+	MOVQ       R8, DX
+	ANDQ       $0x000003ff, DX
+	VMOVDQU64  Z6, (SI)(DX*1)
+	VMOVDQU64  Z4, 1600(SI)(DX*1)
+	VMOVDQU64  Z2, 3200(SI)(DX*1)
+	VMOVDQU64  Z3, 4800(SI)(DX*1)
+	MOVQ       DX, R10
+	SHRQ       $0x01, R10
+	CMPQ       R10, (BX)
+	JGE        columnsKeptFloat32
+	VMOVDQU64  Z6, 1024(SI)(DX*1)
+	VMOVDQU64  Z4, 2624(SI)(DX*1)
+	VMOVDQU64  Z2, 4224(SI)(DX*1)
+	VMOVDQU64  Z3, 5824(SI)(DX*1)
 
-block:
-	MOVQ       -8(CX)(SI*8), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       (AX), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       (CX)(SI*8), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       8(AX), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       8(CX)(SI*8), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       16(AX), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       16(CX)(SI*8), DX
-	PREFETCHT1 1024(DX)(R8*1)
+columnsKeptFloat32:
+alongFloat32:
+	MOVQ      SI, DX
+	MOVQ      R8, R10
+	CMPQ      24(BX), $0x00
+	JEQ       farFloat32
+	SUBQ      32(BX), R10
+	ADDQ      $0x00001900, DX
+	MOVQ      R10, R11
+	ANDQ      $0x000003ff, R11
+	ADDQ      SI, R11
+	MOVQ      R11, R12
+	ADDQ      24(BX), R12
+	VMOVDQU64 (R12), Z2
+	VMOVDQU64 1600(R12), Z3
+	VMOVDQU64 3200(R12), Z4
+	VMOVDQU64 4800(R12), Z5
+
+nearColumnFloat32:
+	VPMAXSD   (R11), Z2, Z2
+	VPMAXSD   1600(R11), Z3, Z3
+	VPMAXSD   3200(R11), Z4, Z4
+	VPMAXSD   4800(R11), Z5, Z5
+	ADDQ      16(BX), R11
+	CMPQ      R11, R12
+	JCS       nearColumnFloat32
+	MOVQ      R10, R11
+	ANDQ      $0x000003ff, R11
+	VMOVDQU64 Z2, (DX)(R11*1)
+	VMOVDQU64 Z3, 1600(DX)(R11*1)
+	VMOVDQU64 Z4, 3200(DX)(R11*1)
+	VMOVDQU64 Z5, 4800(DX)(R11*1)
+	MOVQ      R11, R12
+	SHRQ      $0x01, R12
+	CMPQ      R12, (BX)
+	JGE       nearKeptFloat32
+	VMOVDQU64 Z2, 1024(DX)(R11*1)
+	VMOVDQU64 Z3, 2624(DX)(R11*1)
+	VMOVDQU64 Z4, 4224(DX)(R11*1)
+	VMOVDQU64 Z5, 5824(DX)(R11*1)
+
+nearKeptFloat32:
+farFloat32:
+	ADDQ      $0x00000040, R8
+	SUBQ      56(BX), R10
+	CMPQ      R10, R9
+	JLT       blockFloat32
+	ADDQ      8(BX), DX
+	MOVQ      R10, R11
+	ANDQ      $0x000003ff, R11
+	ADDQ      DX, R11
+	MOVQ      R11, DX
+	ADDQ      48(BX), DX
+	VMOVDQU64 (DX), Z2
+	VMOVDQU64 1600(DX), Z3
+	VMOVDQU64 3200(DX), Z4
+	VMOVDQU64 4800(DX), Z5
+
+farColumnFloat32:
+	VPMAXSD    (R11), Z2, Z2
+	VPMAXSD    1600(R11), Z3, Z3
+	VPMAXSD    3200(R11), Z4, Z4
+	VPMAXSD    4800(R11), Z5, Z5
+	ADDQ       40(BX), R11
+	CMPQ       R11, DX
+	JCS        farColumnFloat32
+	VPSUBD     Z1, Z2, Z2
+	VPSRAD     $0x1f, Z2, Z6
+	VPTERNLOGD $0x78, Z0, Z6, Z2
+	VCMPPS     $0x03, Z2, Z2, K1
+	VMOVUPS    sameNaNAVX512<>+0(SB), K1, Z2
+	VPSUBD     Z1, Z3, Z3
+	VPSRAD     $0x1f, Z3, Z6
+	VPTERNLOGD $0x78, Z0, Z6, Z3
+	VCMPPS     $0x03, Z3, Z3, K1
+	VMOVUPS    sameNaNAVX512<>+0(SB), K1, Z3
+	VPSUBD     Z1, Z4, Z4
+	VPSRAD     $0x1f, Z4, Z6
+	VPTERNLOGD $0x78, Z0, Z6, Z4
+	VCMPPS     $0x03, Z4, Z4, K1
+	VMOVUPS    sameNaNAVX512<>+0(SB), K1, Z4
+	VPSUBD     Z1, Z5, Z5
+	VPSRAD     $0x1f, Z5, Z6
+	VPTERNLOGD $0x78, Z0, Z6, Z5
+	VCMPPS     $0x03, Z5, Z5, K1
+	VMOVUPS    sameNaNAVX512<>+0(SB), K1, Z5
+	CMPB       uncached+64(FP), $0x00
+	JEQ        writeFloat32Cached
 	MOVQ       24(AX), DX
-	PREFETCHT1 1024(DX)(R8*1)
-	MOVQ       16(CX), DX
-	VMOVDQU64  64(DX)(R8*1), Z12
-	VPSRAD     $0x1f, Z12, Z14
-	VPTERNLOGD $0x78, Z0, Z14, Z12
-	VPADDD     Z1, Z12, Z12
-	MOVQ       (CX)(SI*8), DX
-	VMOVDQU64  64(DX)(R8*1), Z14
-	VPSRAD     $0x1f, Z14, Z15
-	VPTERNLOGD $0x78, Z0, Z15, Z14
-	VPADDD     Z1, Z14, Z14
-	MOVQ       8(CX), DX
-	VMOVDQU64  64(DX)(R8*1), Z15
-	VPSRAD     $0x1f, Z15, Z16
-	VPTERNLOGD $0x78, Z0, Z16, Z15
-	VPADDD     Z1, Z15, Z15
-	VPMAXSD    Z15, Z12, Z15
-	MOVQ       8(CX)(SI*8), DX
-	VMOVDQU64  64(DX)(R8*1), Z16
-	VPSRAD     $0x1f, Z16, Z17
-	VPTERNLOGD $0x78, Z0, Z17, Z16
-	VPADDD     Z1, Z16, Z16
-	VPMAXSD    Z14, Z16, Z16
-	MOVQ       $+3, R9
-	JMP        afterTest
-
-after:
-	MOVQ       (CX)(R9*8), DX
-	VMOVDQU64  64(DX)(R8*1), Z17
-	VPSRAD     $0x1f, Z17, Z18
-	VPTERNLOGD $0x78, Z0, Z18, Z17
-	VPADDD     Z1, Z17, Z17
-	MOVQ       8(CX)(R9*8), DX
-	VMOVDQU64  64(DX)(R8*1), Z18
-	VPSRAD     $0x1f, Z18, Z19
-	VPTERNLOGD $0x78, Z0, Z19, Z18
-	VPADDD     Z1, Z18, Z18
-	VPMAXSD    Z17, Z18, Z17
-	VPMAXSD    Z17, Z15, Z15
-	VPMAXSD    Z17, Z16, Z16
-	ADDQ       $0x02, R9
-
-afterTest:
-	CMPQ       R9, SI
-	JLT        after
-	MOVQ       (CX), DX
-	VMOVDQU64  64(DX)(R8*1), Z17
-	VPSRAD     $0x1f, Z17, Z18
-	VPTERNLOGD $0x78, Z0, Z18, Z17
-	VPADDD     Z1, Z17, Z17
-	VPMAXSD    Z15, Z17, Z17
-	VPMAXSD    Z15, Z14, Z14
-	VPMAXSD    Z16, Z12, Z12
-	MOVQ       16(CX)(SI*8), DX
-	VMOVDQU64  64(DX)(R8*1), Z15
-	VPSRAD     $0x1f, Z15, Z18
-	VPTERNLOGD $0x78, Z0, Z18, Z15
-	VPADDD     Z1, Z15, Z15
-	VPMAXSD    Z16, Z15, Z15
-	VMOVDQA64  Z4, Z16
-	VMOVDQA64  Z3, Z18
-	VMOVDQA64  Z13, Z19
-	VMOVDQA64  Z10, Z20
-	VMOVDQA64  Z8, Z21
-	VMOVDQA64  Z11, Z22
-	MOVQ       DI, DX
-	TESTQ      DX, DX
-	JZ         columnDone
-
-column:
-	VPSUBB    Z2, Z16, Z16
-	VPADDB    Z2, Z18, Z18
-	VMOVDQA64 Z16, Z23
-	VMOVDQA64 Z18, Z24
-	VPERMI2B  Z13, Z9, Z23
-	VPERMI2B  Z17, Z13, Z24
-	VPMAXSD   Z23, Z24, Z23
-	VPMAXSD   Z23, Z19, Z19
-	VMOVDQA64 Z16, Z23
-	VMOVDQA64 Z18, Z24
-	VPERMI2B  Z10, Z6, Z23
-	VPERMI2B  Z14, Z10, Z24
-	VPMAXSD   Z23, Z24, Z23
-	VPMAXSD   Z23, Z20, Z20
-	VMOVDQA64 Z16, Z23
-	VMOVDQA64 Z18, Z24
-	VPERMI2B  Z8, Z5, Z23
-	VPERMI2B  Z12, Z8, Z24
-	VPMAXSD   Z23, Z24, Z23
-	VPMAXSD   Z23, Z21, Z21
-	VMOVDQA64 Z16, Z23
-	VMOVDQA64 Z18, Z24
-	VPERMI2B  Z11, Z7, Z23
-	VPERMI2B  Z15, Z11, Z24
-	VPMAXSD   Z23, Z24, Z23
-	VPMAXSD   Z23, Z22, Z22
-	DECQ      DX
-	JNZ       column
-
-columnDone:
-	VPSUBD     Z1, Z22, Z22
-	VPSRAD     $0x1f, Z22, Z5
-	VPTERNLOGD $0x78, Z0, Z5, Z22
-	VCMPPS     $0x03, Z22, Z22, K1
-	VMOVUPS    sameNaNAVX512<>+0(SB), K1, Z22
-	MOVQ       24(AX), DX
-	VMOVDQU64  Z22, (DX)(R8*1)
-	VMOVDQA64  Z11, Z7
-	VMOVDQA64  Z15, Z11
-	VPSUBD     Z1, Z21, Z21
-	VPSRAD     $0x1f, Z21, Z5
-	VPTERNLOGD $0x78, Z0, Z5, Z21
-	VCMPPS     $0x03, Z21, Z21, K1
-	VMOVUPS    sameNaNAVX512<>+0(SB), K1, Z21
+	VMOVNTDQ   Z5, (DX)(R10*1)
 	MOVQ       16(AX), DX
-	VMOVDQU64  Z21, (DX)(R8*1)
-	VMOVDQA64  Z8, Z5
-	VMOVDQA64  Z12, Z8
-	VPSUBD     Z1, Z20, Z20
-	VPSRAD     $0x1f, Z20, Z6
-	VPTERNLOGD $0x78, Z0, Z6, Z20
-	VCMPPS     $0x03, Z20, Z20, K1
-	VMOVUPS    sameNaNAVX512<>+0(SB), K1, Z20
+	VMOVNTDQ   Z4, (DX)(R10*1)
 	MOVQ       8(AX), DX
-	VMOVDQU64  Z20, (DX)(R8*1)
-	VMOVDQA64  Z10, Z6
-	VMOVDQA64  Z14, Z10
-	VPSUBD     Z1, Z19, Z19
-	VPSRAD     $0x1f, Z19, Z9
-	VPTERNLOGD $0x78, Z0, Z9, Z19
-	VCMPPS     $0x03, Z19, Z19, K1
-	VMOVUPS    sameNaNAVX512<>+0(SB), K1, Z19
+	VMOVNTDQ   Z3, (DX)(R10*1)
 	MOVQ       (AX), DX
-	VMOVDQU64  Z19, (DX)(R8*1)
-	VMOVDQA64  Z13, Z9
-	VMOVDQA64  Z17, Z13
-	ADDQ       $0x00000040, R8
-	CMPQ       R8, BX
-	JLT        block
+	VMOVNTDQ   Z2, (DX)(R10*1)
+	JMP        writeFloat32Stored
+
+writeFloat32Cached:
+	MOVQ       24(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z5, (DX)(R10*1)
+	MOVQ       16(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z4, (DX)(R10*1)
+	MOVQ       8(AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z3, (DX)(R10*1)
+	MOVQ       (AX), DX
+	PREFETCHT1 1024(DX)(R10*1)
+	VMOVDQU64  Z2, (DX)(R10*1)
+
+writeFloat32Stored:
+	ADDQ $0x00000040, R10
+	MOVQ n+56(FP), DX
+	CMPQ R10, DX
+	JLT  blockFloat32
 	VZEROUPPER
 	RET
 
-// func subtractRowsFloat32AVX2(dst *byte, a *byte, b *byte, n int)
+outsideFloat32:
+	VMOVDQU64 neutral2147483648AVX512<>+0(SB), Z2
+	MOVQ      R8, DX
+	ANDQ      $0x000003ff, DX
+	VMOVDQU64 Z2, (SI)(DX*1)
+	VMOVDQU64 Z2, 1600(SI)(DX*1)
+	VMOVDQU64 Z2, 3200(SI)(DX*1)
+	VMOVDQU64 Z2, 4800(SI)(DX*1)
+	MOVQ      DX, R10
+	SHRQ      $0x01, R10
+	CMPQ      R10, (BX)
+	JGE       neutralKeptFloat32
+	VMOVDQU64 Z2, 1024(SI)(DX*1)
+	VMOVDQU64 Z2, 2624(SI)(DX*1)
+	VMOVDQU64 Z2, 4224(SI)(DX*1)
+	VMOVDQU64 Z2, 5824(SI)(DX*1)
+
+neutralKeptFloat32:
+	JMP alongFloat32
+
+DATA neutral2147483648AVX512<>+0(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+1(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+2(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+3(SB)/1, $0x80
+DATA neutral2147483648AVX512<>+4(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+5(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+6(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+7(SB)/1, $0x80
+DATA neutral2147483648AVX512<>+8(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+9(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+10(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+11(SB)/1, $0x80
+DATA neutral2147483648AVX512<>+12(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+13(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+14(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+15(SB)/1, $0x80
+DATA neutral2147483648AVX512<>+16(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+17(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+18(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+19(SB)/1, $0x80
+DATA neutral2147483648AVX512<>+20(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+21(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+22(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+23(SB)/1, $0x80
+DATA neutral2147483648AVX512<>+24(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+25(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+26(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+27(SB)/1, $0x80
+DATA neutral2147483648AVX512<>+28(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+29(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+30(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+31(SB)/1, $0x80
+DATA neutral2147483648AVX512<>+32(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+33(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+34(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+35(SB)/1, $0x80
+DATA neutral2147483648AVX512<>+36(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+37(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+38(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+39(SB)/1, $0x80
+DATA neutral2147483648AVX512<>+40(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+41(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+42(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+43(SB)/1, $0x80
+DATA neutral2147483648AVX512<>+44(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+45(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+46(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+47(SB)/1, $0x80
+DATA neutral2147483648AVX512<>+48(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+49(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+50(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+51(SB)/1, $0x80
+DATA neutral2147483648AVX512<>+52(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+53(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+54(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+55(SB)/1, $0x80
+DATA neutral2147483648AVX512<>+56(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+57(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+58(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+59(SB)/1, $0x80
+DATA neutral2147483648AVX512<>+60(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+61(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+62(SB)/1, $0x00
+DATA neutral2147483648AVX512<>+63(SB)/1, $0x80
+GLOBL neutral2147483648AVX512<>(SB), RODATA|NOPTR, $64
+
+// func subtractRowsFloat32AVX2(dst *byte, a *byte, b *byte, n int, uncached bool)
 // Requires: AVX, MMX+
-TEXT ·subtractRowsFloat32AVX2(SB), NOSPLIT, $0-32
+TEXT ·subtractRowsFloat32AVX2(SB), NOSPLIT, $0-33
 	MOVQ dst+0(FP), AX
 	MOVQ a+8(FP), CX
 	MOVQ b+16(FP), DX
@@ -5207,29 +7925,37 @@ TEXT ·subtractRowsFloat32AVX2(SB), NOSPLIT, $0-32
 	XORQ SI, SI
 
 block:
-	VMOVDQU    (CX)(SI*1), Y0
-	VMOVDQU    (DX)(SI*1), Y1
-	VSUBPS     Y1, Y0, Y0
-	VCMPPS     $0x03, Y0, Y0, Y1
-	VBLENDVPS  Y1, sameNaNAVX2<>+0(SB), Y0, Y0
+	VMOVDQU   (CX)(SI*1), Y0
+	VMOVDQU   (DX)(SI*1), Y1
+	VSUBPS    Y1, Y0, Y0
+	VCMPPS    $0x03, Y0, Y0, Y1
+	VBLENDVPS Y1, sameNaNAVX2<>+0(SB), Y0, Y0
+	CMPB      uncached+32(FP), $0x00
+	JEQ       writeCached
+	VMOVNTDQ  Y0, (AX)(SI*1)
+	JMP       writeStored
+
+writeCached:
 	PREFETCHT1 3072(AX)(SI*1)
 	VMOVDQU    Y0, (AX)(SI*1)
-	ADDQ       $0x20, SI
-	MOVQ       BX, DI
-	SUBQ       SI, DI
-	JLE        done
-	CMPQ       DI, $0x20
-	JGE        block
-	LEAQ       -32(BX), SI
-	JMP        block
+
+writeStored:
+	ADDQ $0x20, SI
+	MOVQ BX, DI
+	SUBQ SI, DI
+	JLE  done
+	CMPQ DI, $0x20
+	JGE  block
+	LEAQ -32(BX), SI
+	JMP  block
 
 done:
 	VZEROUPPER
 	RET
 
-// func subtractRowsFloat32AVX512(dst *byte, a *byte, b *byte, n int)
+// func subtractRowsFloat32AVX512(dst *byte, a *byte, b *byte, n int, uncached bool)
 // Requires: AVX, AVX512BW, AVX512F, BMI2, CMOV, MMX+
-TEXT ·subtractRowsFloat32AVX512(SB), NOSPLIT, $0-32
+TEXT ·subtractRowsFloat32AVX512(SB), NOSPLIT, $0-33
 	MOVQ dst+0(FP), AX
 	MOVQ a+8(FP), CX
 	MOVQ b+16(FP), DX
@@ -5250,10 +7976,18 @@ block:
 	VSUBPS     Z1, Z0, Z0
 	VCMPPS     $0x03, Z0, Z0, K2
 	VMOVUPS    sameNaNAVX512<>+0(SB), K2, Z0
+	CMPB       uncached+32(FP), $0x00
+	JEQ        writeCached
+	VMOVNTDQ   Z0, (AX)(SI*1)
+	JMP        writeStored
+
+writeCached:
 	PREFETCHT1 3072(AX)(SI*1)
 	VMOVDQU8   Z0, K1, (AX)(SI*1)
-	ADDQ       $0x40, SI
-	CMPQ       SI, BX
-	JLT        block
+
+writeStored:
+	ADDQ $0x40, SI
+	CMPQ SI, BX
+	JLT  block
 	VZEROUPPER
 	RET

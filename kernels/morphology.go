@@ -78,7 +78,11 @@ func (m morphological) Bind(in Shape) Applier {
 	if m.pixel.Nodata != "" {
 		return m.asUpper().bindGaps(in, false)
 	}
-	return extremesApplier{newExtremes(m.rectangle, extremeOf(m.pixel.Type, m.greatest), in, m.strip(in, extremeStrip))}
+	routines := extremeOf(m.pixel.Type, m.greatest)
+	if m.fitsRings(in) {
+		return newRectangles(m.rectangle, routines, in)
+	}
+	return newExtremes(m.rectangle, routines, in)
 }
 
 // Reference implements Op.
@@ -109,28 +113,6 @@ func (m morphological) Reference(in Planes) Planes {
 		}
 	}
 	return out
-}
-
-// extremesApplier applies extremes to whole pictures.
-type extremesApplier struct{ *extremes }
-
-// Apply implements Applier. Blocks with little work are small, because memory is fastest if reads
-// and writes alternate frequently.
-func (e extremesApplier) Apply(dst, src [][]byte, _ Rows) {
-	n := e.in.RowBytes()
-	block, strip := extremeBlock, e.strip(e.in, extremeStrip)
-	switch {
-	case e.squares != nil && e.height <= fewRows:
-		block, strip = squareRows, n
-	case e.height <= fewRows:
-		block, strip = 2, e.strip(e.in, 768)
-	}
-	for y := 0; y < len(dst); y += block {
-		count := min(block, len(dst)-y)
-		for lo := 0; lo < n; lo += strip {
-			e.apply(dst[y:y+count], 0, src[y:y+count+e.height-1], 0, lo, min(lo+strip, n))
-		}
-	}
 }
 
 // morphologicalDifference is upper − lower. Both are sequences of at most two erosions (false) and
@@ -196,12 +178,11 @@ func (m morphologicalDifference) scratchBytes(in Shape) int64 {
 	if m.pixel.Nodata != "" {
 		return m.gapBytes(in)
 	}
-	sides := 2 * squareMargin(m.side(in))
-	strip := min(m.strip(in, extremeStrip)+sides, in.RowBytes())
+	strip := min(m.strip(in, extremeStrip), in.RowBytes()) + 2*m.side(in)
 	steps := len(m.upper) + len(m.lower)
-	n := int64(steps*(extremeBlock+2)) * int64(strip+sides) // the lines of extremes
+	n := int64(steps*(extremeBlock+2)) * int64(strip) // the lines of extremes
 	if steps > 1 {
-		n += int64(3*extremeBlock+m.height) * int64(strip) // the rows of extremesChain
+		n += int64(m.keptRows(in)) * int64(stride(in.RowBytes()))
 	}
 	return beyondStep(n)
 }
@@ -214,42 +195,63 @@ func (m morphologicalDifference) Bind(in Shape) Applier {
 	if m.pixel.Nodata != "" {
 		return m.bindGaps(in, true)
 	}
-	return &differenceApplier{in: in, kind: m.pixel.Type, strip: m.strip(in, extremeStrip), upper: m.chain(m.upper, in), lower: m.chain(m.lower, in)}
+	return &differenceApplier{kind: m.pixel.Type, block: m.block(in), upper: m.chain(m.upper, in), lower: m.chain(m.lower, in)}
+}
+
+// block returns how many rows are computed at a time.
+func (m morphologicalDifference) block(in Shape) int {
+	if m.height <= fewRows || (morphological{m.rectangle, erosion, m.pixel}).fitsRings(in) {
+		return min(squareRows, in.Height)
+	}
+	return min(extremeBlock, in.Height)
+}
+
+// keptRows returns the number of rows in both extremesChains.
+func (m morphologicalDifference) keptRows(in Shape) int {
+	if max(len(m.upper), len(m.lower)) == 1 {
+		return 2 * m.block(in)
+	}
+	inner := min(m.block(in)+m.height-1, in.Height)
+	if in.RowBytes() <= shortRow {
+		inner *= 2 // see window.extend
+	}
+	return m.block(in) + inner
 }
 
 type differenceApplier struct {
-	in           Shape
 	kind         dtype.Type
-	strip        int
-	upper, lower extremesChain
+	block        int
+	upper, lower *extremesChain
+	uncached     bool
 }
+
+// bypassCache implements cacheBypasser.
+func (d *differenceApplier) bypassCache() { d.uncached = true }
 
 // Apply implements Applier.
 func (d *differenceApplier) Apply(dst, src [][]byte, out Rows) {
-	n := d.in.RowBytes()
-	for y := 0; y < len(dst); y += extremeBlock {
-		rows := Rows{out.Lo + y, min(out.Lo+y+extremeBlock, out.Hi)}
-		for lo := 0; lo < n; lo += d.strip {
-			hi := min(lo+d.strip, n)
-			for i := range rows.Len() {
-				d.upper.out[i], d.lower.out[i] = d.upper.strips[i][:hi-lo], d.lower.strips[i][:hi-lo]
-			}
-			d.upper.apply(src[y:], rows, lo, hi)
-			d.lower.apply(src[y:], rows, lo, hi)
-			for i := range rows.Len() {
-				subtractRows(d.kind, dst[y+i][lo:hi], d.upper.out[i], d.lower.out[i])
-			}
+	for y := 0; y < len(dst); y += d.block {
+		rows := Rows{out.Lo + y, min(out.Lo+y+d.block, out.Hi)}
+		upper, lower := d.upper.apply(src[y:], rows), d.lower.apply(src[y:], rows)
+		for i := range rows.Len() {
+			subtractRows(d.kind, dst[y+i], upper[i], lower[i], d.uncached)
 		}
 	}
 }
 
 // subtractRows computes a − b for each sample. No sample of a may be less than that of b.
-func subtractRows(t dtype.Type, dst, a, b []byte) {
-	switch n := len(dst); {
+func subtractRows(t dtype.Type, dst, a, b []byte, uncached bool) {
+	const most = 1 << 18 // assembly cannot be preempted
+	for ; len(dst) > 2*most; dst, a, b = dst[most:], a[most:], b[most:] {
+		subtractRows(t, dst[:most], a, b, uncached)
+	}
+	n := len(dst)
+	uncached = uncached && n%squareBlock == 0 && beginLines(&dst[0])
+	switch {
 	case path >= isaAVX512:
-		byType(t, subtractRowsAVX512, subtractRowsUint16AVX512, subtractRowsInt16AVX512, subtractRowsFloat32AVX512)(&dst[0], at(a, 0, n), at(b, 0, n), n)
+		byType(t, subtractRowsAVX512, subtractRowsUint16AVX512, subtractRowsInt16AVX512, subtractRowsFloat32AVX512)(&dst[0], at(a, 0, n), at(b, 0, n), n, uncached)
 	case path >= isaAVX2 && n >= 32:
-		byType(t, subtractRowsAVX2, subtractRowsUint16AVX2, subtractRowsInt16AVX2, subtractRowsFloat32AVX2)(&dst[0], at(a, 0, n), at(b, 0, n), n)
+		byType(t, subtractRowsAVX2, subtractRowsUint16AVX2, subtractRowsInt16AVX2, subtractRowsFloat32AVX2)(&dst[0], at(a, 0, n), at(b, 0, n), n, uncached)
 	default:
 		byType(t, subtractBytes, subtractSamples[uint16], subtractSamples[int16], subtractSamples[float32])(dst, a, b)
 	}
@@ -285,59 +287,58 @@ func subtractBytes(dst, a, b []byte) {
 	}
 }
 
-// extremesChain applies up to two extremes in order, to a block of rows and a strip of their
-// samples at a time.
+// extremesChain applies up to two erosions and dilations in order, to a block of rows at a time.
 type extremesChain struct {
-	in     Shape
-	reach  int // rows of src above the first result row
-	steps  []*extremes
-	inner  [][]byte // memory for the result of the first step, if there are two
+	steps  []Applier
+	half   int      // rows of a window above its middle
+	reach  int      // rows of src above the first result row
+	inner  window   // the result of the first step, if there are two
 	middle [][]byte // rows of inner in the order in which the second step reads them
-	strips [][]byte // memory for the result
-	out    [][]byte // the result, which starts at sample lo; without steps these are rows of src
+	result [][]byte
+	src    [][]byte // the input of the current call
+	out    Rows     // its rows
 }
 
 // chain returns the extremesChain for the upper or the lower part.
-func (m morphologicalDifference) chain(steps []bool, in Shape) extremesChain {
-	c := extremesChain{in: in, reach: m.reach()}
-	strip := min(m.strip(in, extremeStrip), in.RowBytes())
-	bytes := strip + (len(steps)-1)*2*squareMargin(m.side(in))
-	for i, greatest := range steps {
-		c.steps = append(c.steps, newExtremes(m.rectangle, extremeOf(m.pixel.Type, greatest), in, bytes))
-		if i < len(steps)-1 {
-			c.inner = makeRows(Shape{min(bytes, in.RowBytes()), extremeBlock + m.height - 1, 1})
-			c.middle = make([][]byte, len(c.inner))
-		}
-		bytes = strip
+func (m morphologicalDifference) chain(steps []bool, in Shape) *extremesChain {
+	c := &extremesChain{half: m.height / 2, reach: m.reach()}
+	for _, greatest := range steps {
+		c.steps = append(c.steps, morphological{m.rectangle, greatest, m.pixel}.Bind(in))
 	}
-	c.strips = makeRows(Shape{strip, extremeBlock, 1})
-	c.out = make([][]byte, extremeBlock)
+	if len(steps) > 0 {
+		c.result = makeRows(Shape{in.Width, m.block(in), in.Channels})
+	}
+	c.inner = window{puller: puller{height: in.Height, fill: c.first}, stride: stride(in.RowBytes()), rowBytes: in.RowBytes()}
 	return c
 }
 
-// apply computes the bytes lo to hi of the rows out. src starts reach rows above them.
-func (c *extremesChain) apply(src [][]byte, out Rows, lo, hi int) {
-	count := out.Len()
-	switch len(c.steps) {
-	case 0:
-		for i := range count {
-			c.out[i] = src[c.reach+i][lo:hi]
-		}
-	case 1:
-		e := c.steps[0]
-		e.apply(c.out[:count], lo, src[c.reach-e.height/2:][:count+e.height-1], 0, lo, hi)
-	case 2:
-		first, second := c.steps[0], c.steps[1]
-		from, to := max(0, lo-squareMargin(second.reach)), min(c.in.RowBytes(), hi+squareMargin(second.reach))
-		// The first step has no results beyond the picture's edge. The rows at the edge replace
-		// them.
-		all := out.Grow(second.height / 2)
-		rows := all.Clamp(c.in.Height)
-		skip := c.reach + rows.Lo - out.Lo - first.height/2
-		first.apply(c.inner[:rows.Len()], from, src[skip:][:rows.Len()+first.height-1], 0, from, to)
-		for i := range all.Len() {
-			c.middle[i] = c.inner[min(max(all.Lo+i, rows.Lo), rows.Hi-1)-rows.Lo]
-		}
-		second.apply(c.out[:count], lo, c.middle[:all.Len()], from, lo, hi)
+// first computes rows of the first step. It returns no error.
+func (c *extremesChain) first(rows Rows, dst [][]byte) error {
+	c.steps[0].Apply(dst, c.src[c.reach+rows.Lo-c.out.Lo-c.half:][:len(dst)+2*c.half], rows)
+	return nil
+}
+
+// apply returns the rows out of the result. src starts reach rows above them.
+func (c *extremesChain) apply(src [][]byte, out Rows) [][]byte {
+	if len(c.steps) == 0 {
+		return src[c.reach:]
 	}
+	if out.Lo != c.out.Hi { // another picture may begin
+		c.inner.drop(len(c.inner.rows))
+	}
+	c.src, c.out = src, out
+	result := c.result[:out.Len()]
+	if len(c.steps) == 1 {
+		_ = c.first(out, result)
+		return result
+	}
+	// The first step has no results beyond the picture's edge. The rows at the edge replace them.
+	all := out.Grow(c.half)
+	_ = c.inner.hold(all.Clamp(c.inner.height))
+	c.middle = c.middle[:0]
+	for y := all.Lo; y < all.Hi; y++ {
+		c.middle = append(c.middle, c.inner.row(BorderReplicate.At(y, c.inner.height)))
+	}
+	c.steps[1].Apply(result, c.middle, out)
+	return result
 }

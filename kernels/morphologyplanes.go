@@ -192,7 +192,7 @@ type cuboidDifferenceApplier struct {
 func (a *cuboidDifferenceApplier) ApplyPlanes(dst [][]byte, src [][][]byte, z int, out Rows) {
 	upper, lower := a.upper.apply(src, z, out), a.lower.apply(src, z, out)
 	for i, row := range dst {
-		subtractRows(a.pixel.Type, row, upper[i], lower[i])
+		subtractRows(a.pixel.Type, row, upper[i], lower[i], false)
 		if a.holes.gaps != nil {
 			a.holes.gaps.settle(row)
 		}

@@ -157,24 +157,20 @@ func TestSquares(t *testing.T) {
 	rng := rand.New(rand.NewPCG(10, 10))
 	eachVectorPath(t, func(t *testing.T, by isa) {
 		path = by
-		for i := range 3 * 3 * 4 * 3 {
-			size, channels, kind := 3+i%3*2, []int{1, 3, 32}[i/3%3], dtype.Type(i/9%4)
+		for i := range 3 * 3 * 8 {
+			size, channels, kind := 3+i%3*2, []int{1, 3, 32}[i/3%3], min(dtype.Type(i/9), dtype.Float32)
 			channels *= kind.Bytes()
 			routine, rank := medianRoutine(size, 1, kind, channels), size*size/2
-			greatest := i/36 == 1
-			if i/36 < 2 {
-				routine, rank = extremeOf(kind, greatest).ofSquares(rectangle{size, size}, channels), i/36*(size*size-1)
-			}
-			if routine == nil {
-				continue
-			}
 			s, n := newSmallSquares(routine, rectangle{size, size}, 1, channels), squareBlock*(1+rng.IntN(3))
 			dst := make([][]byte, 1+rng.IntN(2*squareRows))
-			src := make([][]byte, len(dst)+size-1)
+			src, plain := make([][]byte, len(dst)+size-1), rng.IntN((n+2*s.margin)/4)
 			for y := range src {
 				src[y] = simdtest.Fenced(t, n+2*s.margin, y%2 == 0)
 				for x := range len(src[y]) / kind.Bytes() {
 					kind.Set(src[y], x, (rng.Float64()*1.5-0.5)*kind.White())
+				}
+				if kind.IsFloat() {
+					makePlain(typed[uint32](src[y]), plain)
 				}
 			}
 			for y := range dst {
@@ -192,6 +188,59 @@ func TestSquares(t *testing.T) {
 						t.Fatalf("rank %d of %d² %v, %d bytes a pixel: wrong at row %d, byte %d", rank, size, kind, channels, y, x)
 					}
 				}
+			}
+		}
+	})
+}
+
+// makePlain makes the first n floats of a row numbers from 0 to infinity, for which routines have a loop of their
+// own. Of the others, few stay NaN, or nearly all results would be.
+func makePlain(row []uint32, n int) {
+	const infinity = 0x7f800000
+	for x, bits := range row {
+		if x < n || bits&math.MaxInt32 > infinity && x%8 > 0 {
+			row[x] = min(bits&math.MaxInt32, infinity)
+		}
+	}
+}
+
+// Rectangles have the bits of the portable path: with rows longer than the rings, with and without a rest, and
+// past the cache. Nothing beyond the rows is read or written.
+func TestRectangles(t *testing.T) {
+	defer func(p isa) { path = p }(path)
+	rng := rand.New(rand.NewPCG(12, 12))
+	eachVectorPath(t, func(t *testing.T, by isa) {
+		for i := range 64 {
+			pixel, bands := Pixel{Type: dtype.Type(i % 4)}, 1+rng.IntN(4)
+			channels := bands * pixel.Type.Bytes()
+			window := rectangle{1 + 2*rng.IntN(1+min(ringMargin/channels, 4<<rng.IntN(7))), 3 + 2*rng.IntN(10)}
+			m := morphological{window, i/4%2 == 1, pixel}
+			in := Shape{(2*ringMargin+squareBlock+rng.IntN(2*ringBytes))/channels + 1, window.height + rng.IntN(2*squareRows), channels}
+			if i/8%2 == 1 {
+				in.Width = wholeBlocks(in.Width)
+			}
+			src := awkwardPicture(rng, in, pixel).rows
+			want := makeRows(Shape{in.Width, in.Height - window.height + 1, channels})
+			got, plain := make([][]byte, len(want)), rng.IntN(in.Width*bands*5/4)
+			for y, row := range src {
+				if pixel.Type.IsFloat() {
+					makePlain(typed[uint32](row), plain)
+				}
+				src[y] = simdtest.Fenced(t, len(row), y%2 == 0)
+				copy(src[y], row)
+			}
+			for y := range got {
+				got[y] = simdtest.Fenced(t, in.RowBytes(), y%2 == 0)
+			}
+			path = isaGo
+			m.Bind(in).Apply(want, src, Rows{})
+			path = by
+			r := m.Bind(in).(*rectangles)
+			r.uncached = i/16%2 == 1
+			r.Apply(got, src, Rows{})
+			diff := difference(got, want)
+			if diff != "" {
+				t.Fatalf("%+v of %+v: %s", m, in, diff)
 			}
 		}
 	})

@@ -4,7 +4,7 @@ package kernels
 // rows of all these windows, from the middle column of the first ones on. n is a multiple of squareBlock.
 // The routine may read the margins of the rows. It writes its first row last. Columns are channels bytes
 // apart. spill is scratch memory of squareSpill bytes.
-type squaresRoutine func(dst, rows **byte, spill *byte, channels, width, height, n int)
+type squaresRoutine func(dst, rows **byte, spill *byte, channels, n int)
 
 // The assembly shares the first two constants.
 const (
@@ -58,7 +58,7 @@ func (s *smallSquares) apply(dst [][]byte, dstAt int, src [][]byte, srcAt, n int
 			for i := range s.rows {
 				s.rows[i] = add(at(src[min(from+i, last)], srcAt+x-s.margin, count+2*s.margin), s.margin)
 			}
-			s.routine(&s.dst[0], &s.rows[0], &s.spill[0], s.channels, s.width, s.height, count)
+			s.routine(&s.dst[0], &s.rows[0], &s.spill[0], s.channels, count)
 		}
 	}
 }

@@ -12,17 +12,17 @@ func median() {
 	for _, size := range []int{3, 5, 7} {
 		n := medianNetwork(size, 1)
 		for _, t := range orderedTypes {
-			avx2.squaresByNetwork("medianOf", "median", t, loadEach, n, n.median, n.greatest)
-			avx512.squaresByNetwork("medianOf", "median", t, loadEach, n, n.median, n.greatest)
+			avx2.medianOfSquares("medianOf", "median", t, loadEach, n)
+			avx512.medianOfSquares("medianOf", "median", t, loadEach, n)
 			if size == 3 {
-				avx512.squaresByNetwork("medianShifting", "median", t, shiftThree, n, n.median, n.greatest)
+				avx512.medianOfSquares("medianShifting", "median", t, shiftThree, n)
 			}
 		}
 	}
 	cubes := medianNetwork(3, 3)
 	for _, t := range orderedTypes {
 		for _, w := range []width{avx2, avx512} {
-			w.squaresByNetwork("medianOfCubes", "median, in three interleaved planes,", t, loadEach, cubes, cubes.median, cubes.greatest)
+			w.medianOfSquares("medianOfCubes", "median, in three interleaved planes,", t, loadEach, cubes)
 		}
 	}
 	slideColumns()

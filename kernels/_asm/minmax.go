@@ -1,6 +1,8 @@
 package main
 
 import (
+	"fmt"
+
 	. "github.com/mmcloughlin/avo/build"
 	. "github.com/mmcloughlin/avo/operand"
 	. "github.com/mmcloughlin/avo/reg"
@@ -14,8 +16,8 @@ func minmax() {
 		for _, e := range []extreme{{of: t, least: true, prefix: "min", what: "minimum"}, {of: t, prefix: "max", what: "maximum"}} {
 			avx2.minmaxRows(e)
 			avx512.minmaxRows(e)
-			avx2.minmaxSquares(3, e)
-			minmaxRectangles(e)
+			avx2.minmaxRectangles(e)
+			avx512.minmaxRectangles(e)
 		}
 		avx2.subtractRows(t)
 		avx512.subtractRows(t)
@@ -39,6 +41,15 @@ func (e *extreme) begin(w width) {
 	if e.of.float {
 		e.keys = w.keys(rotation).in(w.vec(), w.vec())
 	}
+}
+
+// neutral returns memory with the prepared samples that change no result.
+func (e extreme) neutral(w width) Mem {
+	bits := e.of.lowest
+	if e.least {
+		bits = ^bits
+	}
+	return w.constant(fmt.Sprint("neutral", bits), dwords(int(bits))...)
 }
 
 // prepare converts samples to what combine compares, and finish converts them back.
@@ -74,7 +85,8 @@ const stripAhead = 3072 // bytes that are prefetched: the next strip
 
 // subtractRows generates the difference of two rows.
 func (w width) subtractRows(t ordered) {
-	w.routine("subtractRows"+t.name, "(dst, a, b *byte, n int)", "computes a − b for n bytes, limited to the type's range."+w.atLeast())
+	w.routine("subtractRows"+t.name, "(dst, a, b *byte, n int, uncached bool)",
+		"computes a − b for n bytes, limited to the type's range."+w.atLeast(), "To write past the cache, dst must be whole cache lines.")
 	dst, a, b, n := arg("dst"), arg("a"), arg("b"), arg("n")
 	w.parts(n, func(at, mask Register) {
 		u, v := w.vec(), w.vec()
@@ -84,8 +96,15 @@ func (w width) subtractRows(t ordered) {
 		if t.float {
 			w.sameNaN(u)
 		}
-		PREFETCHT1(Mem{Base: dst, Index: at, Scale: 1, Disp: stripAhead})
-		w.storePart(u, mask, Mem{Base: dst, Index: at, Scale: 1})
+		to := Mem{Base: dst, Index: at, Scale: 1}
+		w.eitherStore("write", func(put store, uncached bool) {
+			if uncached {
+				put(u, to)
+				return
+			}
+			PREFETCHT1(to.Offset(stripAhead))
+			w.storePart(u, mask, to)
+		})
 	})
 	end()
 }

@@ -119,17 +119,13 @@ func (n *network) median(y int) int {
 
 // greatest returns the maximum of square y, from the values that median has computed.
 func (n *network) greatest(y int) int {
-	return n.extreme(y, true, func(row int) int { return n.sorted(row, row+1)[n.length()-1] })
-}
-
-// extreme returns the minimum or maximum of square y, given that of each row.
-func (n *network) extreme(y int, greater bool, of func(row int) int) int {
+	of := func(row int) int { return n.sorted(row, row+1)[n.length()-1] }
 	lo, hi, own := n.shared(y)
 	var pairs []int
 	for row := lo; row < hi; row += 2 {
-		pairs = append(pairs, n.pick(greater, of(row), of(row+1)))
+		pairs = append(pairs, n.pick(true, of(row), of(row+1)))
 	}
-	return n.pick(greater, append(pairs, of(own))...)
+	return n.pick(true, append(pairs, of(own))...)
 }
 
 // needed returns the steps on which the results depend.

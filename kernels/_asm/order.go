@@ -12,14 +12,35 @@ import (
 type ordered struct {
 	name               string // the part of a routine's name before the instruction set
 	min, max, subtract func(...Op)
-	float              bool // min and max then compare keys; see keys
+	float              bool   // min and max then compare keys; see keys
+	lowest             uint32 // four bytes of the least values that they compare
 }
 
 var orderedTypes = []ordered{
-	{"", VPMINUB, VPMAXUB, VPSUBUSB, false},
-	{"Uint16", VPMINUW, VPMAXUW, VPSUBUSW, false},
-	{"Int16", VPMINSW, VPMAXSW, VPSUBSW, false},
-	{"Float32", VPMINSD, VPMAXSD, func(ops ...Op) { VSUBPS(ops...) }, true},
+	{"", VPMINUB, VPMAXUB, VPSUBUSB, false, 0},
+	{"Uint16", VPMINUW, VPMAXUW, VPSUBUSW, false, 0},
+	{"Int16", VPMINSW, VPMAXSW, VPSUBSW, false, 0x80008000},
+	{"Float32", VPMINSD, VPMAXSD, func(ops ...Op) { VSUBPS(ops...) }, true, 0x80000000},
+}
+
+// plainFloats are floats from 0 to infinity, which need no keys: their bits are in their order. Most pictures have
+// no others, so routines begin with a loop for them, and go on in one with keys when they meet another.
+var plainFloats = ordered{name: "Plain", min: VPMINUD, max: VPMAXUD}
+
+// unlessPlain jumps to a label if a lane of greatest, an unsigned maximum, is no plain float. It overwrites greatest.
+func (w width) unlessPlain(greatest Register, label string) {
+	infinity := w.constant("plainInfinity", dwords(0x7f800000)...)
+	if w == avx512 {
+		const above = 6
+		others := K()
+		VPCMPUD(Imm(above), infinity, greatest, others)
+		KORTESTW(others, others)
+	} else {
+		VPMAXUD(infinity, greatest, greatest)
+		VPXOR(infinity, greatest, greatest)
+		VPTEST(greatest, greatest)
+	}
+	JNZ(LabelRef(label))
 }
 
 // Predicates of VCMPPD.
@@ -67,13 +88,13 @@ func (k keys) decode(v, spare Register) {
 
 // mirrorNegative inverts all bits of negative numbers except the sign.
 func (k keys) mirrorNegative(v, spare Register) {
-	VPSRAD(Imm(31), v, spare)
 	if k.w == avx512 {
+		VPSRAD(Imm(31), v, spare)
 		VPTERNLOGD(Imm(0x78), k.bits, spare, v) // v ^ spare&bits
 		return
 	}
-	VPSRLD(Imm(1), spare, spare)
-	VPXOR(spare, v, v)
+	VPXOR(k.bits, v, spare)
+	VBLENDVPS(v, spare, v, v)
 }
 
 // spreadNaN makes the floats in v NaN where key, with nanGreatest, is that of a NaN. It overwrites key.

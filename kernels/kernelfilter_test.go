@@ -124,6 +124,46 @@ func TestSummationBetweenFences(t *testing.T) {
 	}
 }
 
+// Some sizes of groups have loops of their own. All equal the portable loop, with each of their steps.
+func TestSummationShapes(t *testing.T) {
+	defer func(before isa) { path = before }(path)
+	const n, most = 176, 11
+	rows := noiseOf(dtype.Float32, n, most+1, 1).rows
+	typed[float32](rows[0])[5] = -float32(math.NaN())
+	for _, row := range rows {
+		typed[float32](row)[9] = float32(math.Copysign(0, -1))
+	}
+	got := aligned(4 * n)
+	for shape := 1; shape < 1<<most; shape++ { // each bit is a summand, and a 1 ends its group
+		for _, s := range []*summation{
+			partialSums(dtype.Float32, dtype.Float32),
+			finalSums(dtype.Float32, dtype.Float32, dtype.Float32, 1, 0, 0),
+			finalSums(dtype.Float32, dtype.Float32, dtype.Float32, 1, 0, sumAbs),
+			finalSums(dtype.Float32, dtype.Float32, dtype.Float32, 0.3, 0, 0),
+		} {
+			for i, weight := 0, -1.3; shape>>i > 0; i++ {
+				s.add(i, 0, weight)
+				weight += float64(shape >> i & 1)
+			}
+			s.grouped()
+			for _, start := range [][]byte{nil, rows[most]} {
+				path = isaGo
+				s.run(got, start, rows, 0, n, upcoming{})
+				want := string(got)
+				for _, path = range simd.Available() {
+					for _, s.uncached = range []bool{false, true} {
+						clear(got)
+						s.run(got, start, rows, 0, n, upcoming{})
+						if string(got) != want {
+							t.Fatalf("shape %b with steps %b differs with %v", shape, s.steps, path)
+						}
+					}
+				}
+			}
+		}
+	}
+}
+
 // A NaN reaches as many results as in OpenCV, but in box only the squares that hold it.
 func TestSpreadOfNaN(t *testing.T) {
 	in := noiseOf(dtype.Float32, 70, 90, 1)

@@ -166,8 +166,11 @@ func (r *Runner) collect(i int, g Global, dst [][]byte) (d Decision, err error) 
 // each calls do for each tile of a stage's result, with one goroutine for each lane.
 func (r *Runner) each(stage int, do func(*lane, Rows) error) error {
 	var g errgroup.Group
-	n := tileRows(r.stages[stage])
 	for _, l := range r.lanes[stage] {
+		n := tileRows(r.stages[stage])
+		if n > l.pipeline.block {
+			n -= n % l.pipeline.block // a short block costs a large filter nearly as much as a whole one
+		}
 		g.Go(func() error {
 			if path >= isaAVX2 {
 				defer storeFenceAVX2()

@@ -140,7 +140,8 @@ func (s *summation) run(dst, start []byte, rows [][]byte, x, n int, next upcomin
 			done, s.steps = head/to, s.steps|sumStreams
 		}
 		for most := block + products/(len(s.summands)+1)&^(block-1); n-done >= lanes; {
-			vectors(done, min(n-done, most)&^(lanes-1))
+			count := min(n-done, most)
+			vectors(done, max(lanes, count&^(stripUnit-1))) // the fastest loops need whole units
 		}
 		s.steps &^= sumStreams
 		if done < n && start == nil {

@@ -5,7 +5,7 @@
 #include "textflag.h"
 
 // func sums32AVX2(s *byte, dst *byte, start *byte, rows *[]byte, skip int, vectors int, ahead *byte, aheadStep int)
-// Requires: AVX, AVX2, MMX+
+// Requires: AVX, AVX2, BMI2, CMOV, MMX+
 TEXT ·sums32AVX2(SB), NOSPLIT, $0-64
 	MOVQ  s+0(FP), AX
 	MOVQ  rows+24(FP), BX
@@ -28,6 +28,5811 @@ locate:
 	JNZ     locate
 
 locateDone:
+	CMPW  104(AX), $0x0303
+	JNE   part1
+	CMPQ  8(AX), $0x0a
+	JHI   part1
+	MOVQ  vectors+40(FP), BX
+	TESTQ $0x00000001, BX
+	JNZ   part1
+	MOVQ  $0x00000003, BX
+	MOVQ  start+16(FP), SI
+	CMPQ  SI, $0x01
+	SBBQ  $0x00, BX
+	MOVQ  CX, SI
+
+part2:
+	CMPQ    SI, DX
+	JEQ     part3
+	MOVWQZX 4(SI), DI
+	SHLXQ   DI, BX, BX
+	LEAQ    1(BX)(BX*1), BX
+	LEAQ    (DI)(DI*4), DI
+	LEAQ    40(SI)(DI*8), SI
+	JMP     part2
+
+part3:
+	CMPQ    BX, $0x00000005
+	JNE     part4
+	MOVBQZX 106(AX), BX
+	TESTQ   $0x00000009, BX
+	JZ      part5
+	ORQ     $0x09, BX
+
+part5:
+	CMPQ         BX, $0x00000000
+	JNE          part6
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part7:
+	PREFETCHT1 (DX)(AX*1)
+	VMULPS     (CX)(AX*1), Y1, Y2
+	VADDPS     Y0, Y2, Y2
+	VMOVUPS    Y2, (BX)(AX*1)
+	VMULPS     32(CX)(AX*1), Y1, Y2
+	VADDPS     Y0, Y2, Y2
+	VMOVUPS    Y2, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part7
+	VZEROUPPER
+	RET
+
+part6:
+	CMPQ         BX, $0x00000040
+	JNE          part8
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VMOVDQU      nan32AVX2<>+0(SB), Y2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part9:
+	PREFETCHT1 (DX)(AX*1)
+	VMULPS     (CX)(AX*1), Y1, Y3
+	VADDPS     Y0, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y4
+	VBLENDVPS  Y4, Y2, Y3, Y3
+	VMOVUPS    Y3, (BX)(AX*1)
+	VMULPS     32(CX)(AX*1), Y1, Y3
+	VADDPS     Y0, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y4
+	VBLENDVPS  Y4, Y2, Y3, Y3
+	VMOVUPS    Y3, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part9
+	VZEROUPPER
+	RET
+
+part8:
+	CMPQ         BX, $0x000000c0
+	JNE          part10
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VMOVDQU      nan32AVX2<>+0(SB), Y2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part11:
+	PREFETCHT1 (DX)(AX*1)
+	VMULPS     (CX)(AX*1), Y1, Y3
+	VADDPS     Y0, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y4
+	VBLENDVPS  Y4, Y2, Y3, Y3
+	VMOVNTPS   Y3, (BX)(AX*1)
+	VMULPS     32(CX)(AX*1), Y1, Y3
+	VADDPS     Y0, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y4
+	VBLENDVPS  Y4, Y2, Y3, Y3
+	VMOVNTPS   Y3, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part11
+	VZEROUPPER
+	RET
+
+part10:
+	CMPQ         BX, $0x00000049
+	JNE          part12
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 32(AX), Y2
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X3
+	VPBROADCASTD X3, Y3
+	TESTB        $0x08, 106(AX)
+	JZ           part13
+	VMOVDQU      magnitude32AVX2<>+0(SB), Y4
+	VPAND        Y4, Y3, Y3
+
+part13:
+	VMOVDQU nan32AVX2<>+0(SB), Y4
+	MOVQ    vectors+40(FP), AX
+	IMUL3Q  $0x00000020, AX, AX
+	MOVQ    ahead+48(FP), DX
+	TESTQ   DX, DX
+	CMOVQEQ 32(CX), DX
+	ADDQ    AX, DX
+	MOVQ    dst+8(FP), BX
+	ADDQ    AX, BX
+	MOVQ    32(CX), CX
+	ADDQ    AX, CX
+	NEGQ    AX
+
+part14:
+	PREFETCHT1 (DX)(AX*1)
+	VMULPS     (CX)(AX*1), Y1, Y5
+	VADDPS     Y0, Y5, Y5
+	VMULPS     Y2, Y5, Y5
+	VPAND      Y3, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVUPS    Y5, (BX)(AX*1)
+	VMULPS     32(CX)(AX*1), Y1, Y5
+	VADDPS     Y0, Y5, Y5
+	VMULPS     Y2, Y5, Y5
+	VPAND      Y3, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVUPS    Y5, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part14
+	VZEROUPPER
+	RET
+
+part12:
+	CMPQ         BX, $0x000000c9
+	JNE          part15
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 32(AX), Y2
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X3
+	VPBROADCASTD X3, Y3
+	TESTB        $0x08, 106(AX)
+	JZ           part16
+	VMOVDQU      magnitude32AVX2<>+0(SB), Y4
+	VPAND        Y4, Y3, Y3
+
+part16:
+	VMOVDQU nan32AVX2<>+0(SB), Y4
+	MOVQ    vectors+40(FP), AX
+	IMUL3Q  $0x00000020, AX, AX
+	MOVQ    ahead+48(FP), DX
+	TESTQ   DX, DX
+	CMOVQEQ 32(CX), DX
+	ADDQ    AX, DX
+	MOVQ    dst+8(FP), BX
+	ADDQ    AX, BX
+	MOVQ    32(CX), CX
+	ADDQ    AX, CX
+	NEGQ    AX
+
+part17:
+	PREFETCHT1 (DX)(AX*1)
+	VMULPS     (CX)(AX*1), Y1, Y5
+	VADDPS     Y0, Y5, Y5
+	VMULPS     Y2, Y5, Y5
+	VPAND      Y3, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVNTPS   Y5, (BX)(AX*1)
+	VMULPS     32(CX)(AX*1), Y1, Y5
+	VADDPS     Y0, Y5, Y5
+	VMULPS     Y2, Y5, Y5
+	VPAND      Y3, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVNTPS   Y5, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part17
+	VZEROUPPER
+	RET
+
+part15:
+	JMP part1
+
+part4:
+	CMPQ    BX, $0x0000000b
+	JNE     part18
+	MOVBQZX 106(AX), BX
+	TESTQ   $0x00000009, BX
+	JZ      part19
+	ORQ     $0x09, BX
+
+part19:
+	CMPQ         BX, $0x00000000
+	JNE          part20
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 64(CX), Y2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part21:
+	PREFETCHT1 (DX)(AX*1)
+	VMULPS     (SI)(AX*1), Y1, Y3
+	VADDPS     Y0, Y3, Y3
+	VMULPS     (CX)(AX*1), Y2, Y4
+	VADDPS     Y3, Y4, Y4
+	VMOVUPS    Y4, (BX)(AX*1)
+	VMULPS     32(SI)(AX*1), Y1, Y3
+	VADDPS     Y0, Y3, Y3
+	VMULPS     32(CX)(AX*1), Y2, Y4
+	VADDPS     Y3, Y4, Y4
+	VMOVUPS    Y4, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part21
+	VZEROUPPER
+	RET
+
+part20:
+	CMPQ         BX, $0x00000040
+	JNE          part22
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 64(CX), Y2
+	VMOVDQU      nan32AVX2<>+0(SB), Y3
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part23:
+	PREFETCHT1 (DX)(AX*1)
+	VMULPS     (SI)(AX*1), Y1, Y4
+	VADDPS     Y0, Y4, Y4
+	VMULPS     (CX)(AX*1), Y2, Y5
+	VADDPS     Y4, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y4
+	VBLENDVPS  Y4, Y3, Y5, Y5
+	VMOVUPS    Y5, (BX)(AX*1)
+	VMULPS     32(SI)(AX*1), Y1, Y4
+	VADDPS     Y0, Y4, Y4
+	VMULPS     32(CX)(AX*1), Y2, Y5
+	VADDPS     Y4, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y4
+	VBLENDVPS  Y4, Y3, Y5, Y5
+	VMOVUPS    Y5, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part23
+	VZEROUPPER
+	RET
+
+part22:
+	CMPQ         BX, $0x000000c0
+	JNE          part24
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 64(CX), Y2
+	VMOVDQU      nan32AVX2<>+0(SB), Y3
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part25:
+	PREFETCHT1 (DX)(AX*1)
+	VMULPS     (SI)(AX*1), Y1, Y4
+	VADDPS     Y0, Y4, Y4
+	VMULPS     (CX)(AX*1), Y2, Y5
+	VADDPS     Y4, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y4
+	VBLENDVPS  Y4, Y3, Y5, Y5
+	VMOVNTPS   Y5, (BX)(AX*1)
+	VMULPS     32(SI)(AX*1), Y1, Y4
+	VADDPS     Y0, Y4, Y4
+	VMULPS     32(CX)(AX*1), Y2, Y5
+	VADDPS     Y4, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y4
+	VBLENDVPS  Y4, Y3, Y5, Y5
+	VMOVNTPS   Y5, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part25
+	VZEROUPPER
+	RET
+
+part24:
+	CMPQ         BX, $0x00000049
+	JNE          part26
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 64(CX), Y2
+	VBROADCASTSS 32(AX), Y3
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X4
+	VPBROADCASTD X4, Y4
+	TESTB        $0x08, 106(AX)
+	JZ           part27
+	VMOVDQU      magnitude32AVX2<>+0(SB), Y5
+	VPAND        Y5, Y4, Y4
+
+part27:
+	VMOVDQU nan32AVX2<>+0(SB), Y5
+	MOVQ    vectors+40(FP), AX
+	IMUL3Q  $0x00000020, AX, AX
+	MOVQ    ahead+48(FP), DX
+	TESTQ   DX, DX
+	CMOVQEQ 32(CX), DX
+	ADDQ    AX, DX
+	MOVQ    dst+8(FP), BX
+	ADDQ    AX, BX
+	MOVQ    32(CX), SI
+	ADDQ    AX, SI
+	MOVQ    72(CX), CX
+	ADDQ    AX, CX
+	NEGQ    AX
+
+part28:
+	PREFETCHT1 (DX)(AX*1)
+	VMULPS     (SI)(AX*1), Y1, Y6
+	VADDPS     Y0, Y6, Y6
+	VMULPS     (CX)(AX*1), Y2, Y7
+	VADDPS     Y6, Y7, Y7
+	VMULPS     Y3, Y7, Y7
+	VPAND      Y4, Y7, Y7
+	VCMPPS     $0x03, Y7, Y7, Y6
+	VBLENDVPS  Y6, Y5, Y7, Y7
+	VMOVUPS    Y7, (BX)(AX*1)
+	VMULPS     32(SI)(AX*1), Y1, Y6
+	VADDPS     Y0, Y6, Y6
+	VMULPS     32(CX)(AX*1), Y2, Y7
+	VADDPS     Y6, Y7, Y7
+	VMULPS     Y3, Y7, Y7
+	VPAND      Y4, Y7, Y7
+	VCMPPS     $0x03, Y7, Y7, Y6
+	VBLENDVPS  Y6, Y5, Y7, Y7
+	VMOVUPS    Y7, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part28
+	VZEROUPPER
+	RET
+
+part26:
+	CMPQ         BX, $0x000000c9
+	JNE          part29
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 64(CX), Y2
+	VBROADCASTSS 32(AX), Y3
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X4
+	VPBROADCASTD X4, Y4
+	TESTB        $0x08, 106(AX)
+	JZ           part30
+	VMOVDQU      magnitude32AVX2<>+0(SB), Y5
+	VPAND        Y5, Y4, Y4
+
+part30:
+	VMOVDQU nan32AVX2<>+0(SB), Y5
+	MOVQ    vectors+40(FP), AX
+	IMUL3Q  $0x00000020, AX, AX
+	MOVQ    ahead+48(FP), DX
+	TESTQ   DX, DX
+	CMOVQEQ 32(CX), DX
+	ADDQ    AX, DX
+	MOVQ    dst+8(FP), BX
+	ADDQ    AX, BX
+	MOVQ    32(CX), SI
+	ADDQ    AX, SI
+	MOVQ    72(CX), CX
+	ADDQ    AX, CX
+	NEGQ    AX
+
+part31:
+	PREFETCHT1 (DX)(AX*1)
+	VMULPS     (SI)(AX*1), Y1, Y6
+	VADDPS     Y0, Y6, Y6
+	VMULPS     (CX)(AX*1), Y2, Y7
+	VADDPS     Y6, Y7, Y7
+	VMULPS     Y3, Y7, Y7
+	VPAND      Y4, Y7, Y7
+	VCMPPS     $0x03, Y7, Y7, Y6
+	VBLENDVPS  Y6, Y5, Y7, Y7
+	VMOVNTPS   Y7, (BX)(AX*1)
+	VMULPS     32(SI)(AX*1), Y1, Y6
+	VADDPS     Y0, Y6, Y6
+	VMULPS     32(CX)(AX*1), Y2, Y7
+	VADDPS     Y6, Y7, Y7
+	VMULPS     Y3, Y7, Y7
+	VPAND      Y4, Y7, Y7
+	VCMPPS     $0x03, Y7, Y7, Y6
+	VBLENDVPS  Y6, Y5, Y7, Y7
+	VMOVNTPS   Y7, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part31
+	VZEROUPPER
+	RET
+
+part29:
+	JMP part1
+
+part18:
+	CMPQ    BX, $0x00000007
+	JNE     part32
+	MOVBQZX 106(AX), BX
+	TESTQ   $0x00000009, BX
+	JZ      part33
+	ORQ     $0x09, BX
+
+part33:
+	CMPQ         BX, $0x00000000
+	JNE          part34
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y0
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         start+16(FP), SI
+	ADDQ         AX, SI
+	MOVQ         32(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part35:
+	PREFETCHT1 (DX)(AX*1)
+	VMULPS     (CX)(AX*1), Y0, Y1
+	VADDPS     (SI)(AX*1), Y1, Y1
+	VMOVUPS    Y1, (BX)(AX*1)
+	VMULPS     32(CX)(AX*1), Y0, Y1
+	VADDPS     32(SI)(AX*1), Y1, Y1
+	VMOVUPS    Y1, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part35
+	VZEROUPPER
+	RET
+
+part34:
+	JMP part1
+
+part32:
+	CMPQ    BX, $0x0000003f
+	JNE     part36
+	MOVBQZX 106(AX), BX
+	TESTQ   $0x00000009, BX
+	JZ      part37
+	ORQ     $0x09, BX
+
+part37:
+	CMPQ         BX, $0x00000000
+	JNE          part38
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y0
+	VBROADCASTSS 64(CX), Y1
+	VBROADCASTSS 104(CX), Y2
+	VBROADCASTSS 144(CX), Y3
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         start+16(FP), SI
+	ADDQ         AX, SI
+	MOVQ         32(CX), DI
+	ADDQ         AX, DI
+	MOVQ         72(CX), R8
+	ADDQ         AX, R8
+	MOVQ         112(CX), R9
+	ADDQ         AX, R9
+	MOVQ         152(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part39:
+	PREFETCHT1 (DX)(AX*1)
+	VMULPS     (DI)(AX*1), Y0, Y4
+	VADDPS     (SI)(AX*1), Y4, Y4
+	VMULPS     (R8)(AX*1), Y1, Y5
+	VADDPS     Y4, Y5, Y5
+	VMULPS     (R9)(AX*1), Y2, Y4
+	VADDPS     Y5, Y4, Y4
+	VMULPS     (CX)(AX*1), Y3, Y5
+	VADDPS     Y4, Y5, Y5
+	VMOVUPS    Y5, (BX)(AX*1)
+	VMULPS     32(DI)(AX*1), Y0, Y4
+	VADDPS     32(SI)(AX*1), Y4, Y4
+	VMULPS     32(R8)(AX*1), Y1, Y5
+	VADDPS     Y4, Y5, Y5
+	VMULPS     32(R9)(AX*1), Y2, Y4
+	VADDPS     Y5, Y4, Y4
+	VMULPS     32(CX)(AX*1), Y3, Y5
+	VADDPS     Y4, Y5, Y5
+	VMOVUPS    Y5, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part39
+	VZEROUPPER
+	RET
+
+part38:
+	JMP part1
+
+part36:
+	CMPQ    BX, $0x00000013
+	JNE     part40
+	MOVBQZX 106(AX), BX
+	TESTQ   $0x00000009, BX
+	JZ      part41
+	ORQ     $0x09, BX
+
+part41:
+	CMPQ         BX, $0x00000000
+	JNE          part42
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 104(CX), Y2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part43:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y3
+	VADDPS     (DI)(AX*1), Y3, Y3
+	VMULPS     Y1, Y3, Y3
+	VADDPS     Y0, Y3, Y3
+	VMULPS     (CX)(AX*1), Y2, Y4
+	VADDPS     Y3, Y4, Y4
+	VMOVUPS    Y4, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y3
+	VADDPS     32(DI)(AX*1), Y3, Y3
+	VMULPS     Y1, Y3, Y3
+	VADDPS     Y0, Y3, Y3
+	VMULPS     32(CX)(AX*1), Y2, Y4
+	VADDPS     Y3, Y4, Y4
+	VMOVUPS    Y4, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part43
+	VZEROUPPER
+	RET
+
+part42:
+	CMPQ         BX, $0x00000040
+	JNE          part44
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 104(CX), Y2
+	VMOVDQU      nan32AVX2<>+0(SB), Y3
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part45:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y4
+	VADDPS     (DI)(AX*1), Y4, Y4
+	VMULPS     Y1, Y4, Y4
+	VADDPS     Y0, Y4, Y4
+	VMULPS     (CX)(AX*1), Y2, Y5
+	VADDPS     Y4, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y4
+	VBLENDVPS  Y4, Y3, Y5, Y5
+	VMOVUPS    Y5, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y4
+	VADDPS     32(DI)(AX*1), Y4, Y4
+	VMULPS     Y1, Y4, Y4
+	VADDPS     Y0, Y4, Y4
+	VMULPS     32(CX)(AX*1), Y2, Y5
+	VADDPS     Y4, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y4
+	VBLENDVPS  Y4, Y3, Y5, Y5
+	VMOVUPS    Y5, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part45
+	VZEROUPPER
+	RET
+
+part44:
+	CMPQ         BX, $0x000000c0
+	JNE          part46
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 104(CX), Y2
+	VMOVDQU      nan32AVX2<>+0(SB), Y3
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part47:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y4
+	VADDPS     (DI)(AX*1), Y4, Y4
+	VMULPS     Y1, Y4, Y4
+	VADDPS     Y0, Y4, Y4
+	VMULPS     (CX)(AX*1), Y2, Y5
+	VADDPS     Y4, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y4
+	VBLENDVPS  Y4, Y3, Y5, Y5
+	VMOVNTPS   Y5, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y4
+	VADDPS     32(DI)(AX*1), Y4, Y4
+	VMULPS     Y1, Y4, Y4
+	VADDPS     Y0, Y4, Y4
+	VMULPS     32(CX)(AX*1), Y2, Y5
+	VADDPS     Y4, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y4
+	VBLENDVPS  Y4, Y3, Y5, Y5
+	VMOVNTPS   Y5, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part47
+	VZEROUPPER
+	RET
+
+part46:
+	CMPQ         BX, $0x00000049
+	JNE          part48
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 104(CX), Y2
+	VBROADCASTSS 32(AX), Y3
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X4
+	VPBROADCASTD X4, Y4
+	TESTB        $0x08, 106(AX)
+	JZ           part49
+	VMOVDQU      magnitude32AVX2<>+0(SB), Y5
+	VPAND        Y5, Y4, Y4
+
+part49:
+	VMOVDQU nan32AVX2<>+0(SB), Y5
+	MOVQ    vectors+40(FP), AX
+	IMUL3Q  $0x00000020, AX, AX
+	MOVQ    ahead+48(FP), DX
+	TESTQ   DX, DX
+	CMOVQEQ 32(CX), DX
+	ADDQ    AX, DX
+	MOVQ    dst+8(FP), BX
+	ADDQ    AX, BX
+	MOVQ    32(CX), SI
+	ADDQ    AX, SI
+	MOVQ    72(CX), DI
+	ADDQ    AX, DI
+	MOVQ    112(CX), CX
+	ADDQ    AX, CX
+	NEGQ    AX
+
+part50:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y6
+	VADDPS     (DI)(AX*1), Y6, Y6
+	VMULPS     Y1, Y6, Y6
+	VADDPS     Y0, Y6, Y6
+	VMULPS     (CX)(AX*1), Y2, Y7
+	VADDPS     Y6, Y7, Y7
+	VMULPS     Y3, Y7, Y7
+	VPAND      Y4, Y7, Y7
+	VCMPPS     $0x03, Y7, Y7, Y6
+	VBLENDVPS  Y6, Y5, Y7, Y7
+	VMOVUPS    Y7, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y6
+	VADDPS     32(DI)(AX*1), Y6, Y6
+	VMULPS     Y1, Y6, Y6
+	VADDPS     Y0, Y6, Y6
+	VMULPS     32(CX)(AX*1), Y2, Y7
+	VADDPS     Y6, Y7, Y7
+	VMULPS     Y3, Y7, Y7
+	VPAND      Y4, Y7, Y7
+	VCMPPS     $0x03, Y7, Y7, Y6
+	VBLENDVPS  Y6, Y5, Y7, Y7
+	VMOVUPS    Y7, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part50
+	VZEROUPPER
+	RET
+
+part48:
+	CMPQ         BX, $0x000000c9
+	JNE          part51
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 104(CX), Y2
+	VBROADCASTSS 32(AX), Y3
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X4
+	VPBROADCASTD X4, Y4
+	TESTB        $0x08, 106(AX)
+	JZ           part52
+	VMOVDQU      magnitude32AVX2<>+0(SB), Y5
+	VPAND        Y5, Y4, Y4
+
+part52:
+	VMOVDQU nan32AVX2<>+0(SB), Y5
+	MOVQ    vectors+40(FP), AX
+	IMUL3Q  $0x00000020, AX, AX
+	MOVQ    ahead+48(FP), DX
+	TESTQ   DX, DX
+	CMOVQEQ 32(CX), DX
+	ADDQ    AX, DX
+	MOVQ    dst+8(FP), BX
+	ADDQ    AX, BX
+	MOVQ    32(CX), SI
+	ADDQ    AX, SI
+	MOVQ    72(CX), DI
+	ADDQ    AX, DI
+	MOVQ    112(CX), CX
+	ADDQ    AX, CX
+	NEGQ    AX
+
+part53:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y6
+	VADDPS     (DI)(AX*1), Y6, Y6
+	VMULPS     Y1, Y6, Y6
+	VADDPS     Y0, Y6, Y6
+	VMULPS     (CX)(AX*1), Y2, Y7
+	VADDPS     Y6, Y7, Y7
+	VMULPS     Y3, Y7, Y7
+	VPAND      Y4, Y7, Y7
+	VCMPPS     $0x03, Y7, Y7, Y6
+	VBLENDVPS  Y6, Y5, Y7, Y7
+	VMOVNTPS   Y7, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y6
+	VADDPS     32(DI)(AX*1), Y6, Y6
+	VMULPS     Y1, Y6, Y6
+	VADDPS     Y0, Y6, Y6
+	VMULPS     32(CX)(AX*1), Y2, Y7
+	VADDPS     Y6, Y7, Y7
+	VMULPS     Y3, Y7, Y7
+	VPAND      Y4, Y7, Y7
+	VCMPPS     $0x03, Y7, Y7, Y6
+	VBLENDVPS  Y6, Y5, Y7, Y7
+	VMOVNTPS   Y7, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part53
+	VZEROUPPER
+	RET
+
+part51:
+	JMP part1
+
+part40:
+	CMPQ    BX, $0x0000004b
+	JNE     part54
+	MOVBQZX 106(AX), BX
+	TESTQ   $0x00000009, BX
+	JZ      part55
+	ORQ     $0x09, BX
+
+part55:
+	CMPQ         BX, $0x00000000
+	JNE          part56
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 104(CX), Y2
+	VBROADCASTSS 184(CX), Y3
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part57:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y4
+	VADDPS     (DI)(AX*1), Y4, Y4
+	VMULPS     Y1, Y4, Y4
+	VADDPS     Y0, Y4, Y4
+	VMOVUPS    (R8)(AX*1), Y5
+	VADDPS     (R9)(AX*1), Y5, Y5
+	VMULPS     Y2, Y5, Y5
+	VADDPS     Y4, Y5, Y5
+	VMULPS     (CX)(AX*1), Y3, Y4
+	VADDPS     Y5, Y4, Y4
+	VMOVUPS    Y4, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y4
+	VADDPS     32(DI)(AX*1), Y4, Y4
+	VMULPS     Y1, Y4, Y4
+	VADDPS     Y0, Y4, Y4
+	VMOVUPS    32(R8)(AX*1), Y5
+	VADDPS     32(R9)(AX*1), Y5, Y5
+	VMULPS     Y2, Y5, Y5
+	VADDPS     Y4, Y5, Y5
+	VMULPS     32(CX)(AX*1), Y3, Y4
+	VADDPS     Y5, Y4, Y4
+	VMOVUPS    Y4, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part57
+	VZEROUPPER
+	RET
+
+part56:
+	CMPQ         BX, $0x00000040
+	JNE          part58
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 104(CX), Y2
+	VBROADCASTSS 184(CX), Y3
+	VMOVDQU      nan32AVX2<>+0(SB), Y4
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part59:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y5
+	VADDPS     (DI)(AX*1), Y5, Y5
+	VMULPS     Y1, Y5, Y5
+	VADDPS     Y0, Y5, Y5
+	VMOVUPS    (R8)(AX*1), Y6
+	VADDPS     (R9)(AX*1), Y6, Y6
+	VMULPS     Y2, Y6, Y6
+	VADDPS     Y5, Y6, Y6
+	VMULPS     (CX)(AX*1), Y3, Y5
+	VADDPS     Y6, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVUPS    Y5, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y5
+	VADDPS     32(DI)(AX*1), Y5, Y5
+	VMULPS     Y1, Y5, Y5
+	VADDPS     Y0, Y5, Y5
+	VMOVUPS    32(R8)(AX*1), Y6
+	VADDPS     32(R9)(AX*1), Y6, Y6
+	VMULPS     Y2, Y6, Y6
+	VADDPS     Y5, Y6, Y6
+	VMULPS     32(CX)(AX*1), Y3, Y5
+	VADDPS     Y6, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVUPS    Y5, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part59
+	VZEROUPPER
+	RET
+
+part58:
+	CMPQ         BX, $0x000000c0
+	JNE          part60
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 104(CX), Y2
+	VBROADCASTSS 184(CX), Y3
+	VMOVDQU      nan32AVX2<>+0(SB), Y4
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part61:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y5
+	VADDPS     (DI)(AX*1), Y5, Y5
+	VMULPS     Y1, Y5, Y5
+	VADDPS     Y0, Y5, Y5
+	VMOVUPS    (R8)(AX*1), Y6
+	VADDPS     (R9)(AX*1), Y6, Y6
+	VMULPS     Y2, Y6, Y6
+	VADDPS     Y5, Y6, Y6
+	VMULPS     (CX)(AX*1), Y3, Y5
+	VADDPS     Y6, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVNTPS   Y5, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y5
+	VADDPS     32(DI)(AX*1), Y5, Y5
+	VMULPS     Y1, Y5, Y5
+	VADDPS     Y0, Y5, Y5
+	VMOVUPS    32(R8)(AX*1), Y6
+	VADDPS     32(R9)(AX*1), Y6, Y6
+	VMULPS     Y2, Y6, Y6
+	VADDPS     Y5, Y6, Y6
+	VMULPS     32(CX)(AX*1), Y3, Y5
+	VADDPS     Y6, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVNTPS   Y5, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part61
+	VZEROUPPER
+	RET
+
+part60:
+	CMPQ         BX, $0x00000049
+	JNE          part62
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 104(CX), Y2
+	VBROADCASTSS 184(CX), Y3
+	VBROADCASTSS 32(AX), Y4
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X5
+	VPBROADCASTD X5, Y5
+	TESTB        $0x08, 106(AX)
+	JZ           part63
+	VMOVDQU      magnitude32AVX2<>+0(SB), Y6
+	VPAND        Y6, Y5, Y5
+
+part63:
+	VMOVDQU nan32AVX2<>+0(SB), Y6
+	MOVQ    vectors+40(FP), AX
+	IMUL3Q  $0x00000020, AX, AX
+	MOVQ    ahead+48(FP), DX
+	TESTQ   DX, DX
+	CMOVQEQ 32(CX), DX
+	ADDQ    AX, DX
+	MOVQ    dst+8(FP), BX
+	ADDQ    AX, BX
+	MOVQ    32(CX), SI
+	ADDQ    AX, SI
+	MOVQ    72(CX), DI
+	ADDQ    AX, DI
+	MOVQ    112(CX), R8
+	ADDQ    AX, R8
+	MOVQ    152(CX), R9
+	ADDQ    AX, R9
+	MOVQ    192(CX), CX
+	ADDQ    AX, CX
+	NEGQ    AX
+
+part64:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y7
+	VADDPS     (DI)(AX*1), Y7, Y7
+	VMULPS     Y1, Y7, Y7
+	VADDPS     Y0, Y7, Y7
+	VMOVUPS    (R8)(AX*1), Y8
+	VADDPS     (R9)(AX*1), Y8, Y8
+	VMULPS     Y2, Y8, Y8
+	VADDPS     Y7, Y8, Y8
+	VMULPS     (CX)(AX*1), Y3, Y7
+	VADDPS     Y8, Y7, Y7
+	VMULPS     Y4, Y7, Y7
+	VPAND      Y5, Y7, Y7
+	VCMPPS     $0x03, Y7, Y7, Y8
+	VBLENDVPS  Y8, Y6, Y7, Y7
+	VMOVUPS    Y7, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y7
+	VADDPS     32(DI)(AX*1), Y7, Y7
+	VMULPS     Y1, Y7, Y7
+	VADDPS     Y0, Y7, Y7
+	VMOVUPS    32(R8)(AX*1), Y8
+	VADDPS     32(R9)(AX*1), Y8, Y8
+	VMULPS     Y2, Y8, Y8
+	VADDPS     Y7, Y8, Y8
+	VMULPS     32(CX)(AX*1), Y3, Y7
+	VADDPS     Y8, Y7, Y7
+	VMULPS     Y4, Y7, Y7
+	VPAND      Y5, Y7, Y7
+	VCMPPS     $0x03, Y7, Y7, Y8
+	VBLENDVPS  Y8, Y6, Y7, Y7
+	VMOVUPS    Y7, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part64
+	VZEROUPPER
+	RET
+
+part62:
+	CMPQ         BX, $0x000000c9
+	JNE          part65
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 104(CX), Y2
+	VBROADCASTSS 184(CX), Y3
+	VBROADCASTSS 32(AX), Y4
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X5
+	VPBROADCASTD X5, Y5
+	TESTB        $0x08, 106(AX)
+	JZ           part66
+	VMOVDQU      magnitude32AVX2<>+0(SB), Y6
+	VPAND        Y6, Y5, Y5
+
+part66:
+	VMOVDQU nan32AVX2<>+0(SB), Y6
+	MOVQ    vectors+40(FP), AX
+	IMUL3Q  $0x00000020, AX, AX
+	MOVQ    ahead+48(FP), DX
+	TESTQ   DX, DX
+	CMOVQEQ 32(CX), DX
+	ADDQ    AX, DX
+	MOVQ    dst+8(FP), BX
+	ADDQ    AX, BX
+	MOVQ    32(CX), SI
+	ADDQ    AX, SI
+	MOVQ    72(CX), DI
+	ADDQ    AX, DI
+	MOVQ    112(CX), R8
+	ADDQ    AX, R8
+	MOVQ    152(CX), R9
+	ADDQ    AX, R9
+	MOVQ    192(CX), CX
+	ADDQ    AX, CX
+	NEGQ    AX
+
+part67:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y7
+	VADDPS     (DI)(AX*1), Y7, Y7
+	VMULPS     Y1, Y7, Y7
+	VADDPS     Y0, Y7, Y7
+	VMOVUPS    (R8)(AX*1), Y8
+	VADDPS     (R9)(AX*1), Y8, Y8
+	VMULPS     Y2, Y8, Y8
+	VADDPS     Y7, Y8, Y8
+	VMULPS     (CX)(AX*1), Y3, Y7
+	VADDPS     Y8, Y7, Y7
+	VMULPS     Y4, Y7, Y7
+	VPAND      Y5, Y7, Y7
+	VCMPPS     $0x03, Y7, Y7, Y8
+	VBLENDVPS  Y8, Y6, Y7, Y7
+	VMOVNTPS   Y7, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y7
+	VADDPS     32(DI)(AX*1), Y7, Y7
+	VMULPS     Y1, Y7, Y7
+	VADDPS     Y0, Y7, Y7
+	VMOVUPS    32(R8)(AX*1), Y8
+	VADDPS     32(R9)(AX*1), Y8, Y8
+	VMULPS     Y2, Y8, Y8
+	VADDPS     Y7, Y8, Y8
+	VMULPS     32(CX)(AX*1), Y3, Y7
+	VADDPS     Y8, Y7, Y7
+	VMULPS     Y4, Y7, Y7
+	VPAND      Y5, Y7, Y7
+	VCMPPS     $0x03, Y7, Y7, Y8
+	VBLENDVPS  Y8, Y6, Y7, Y7
+	VMOVNTPS   Y7, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part67
+	VZEROUPPER
+	RET
+
+part65:
+	JMP part1
+
+part54:
+	CMPQ    BX, $0x0000012b
+	JNE     part68
+	MOVBQZX 106(AX), BX
+	TESTQ   $0x00000009, BX
+	JZ      part69
+	ORQ     $0x09, BX
+
+part69:
+	CMPQ         BX, $0x00000000
+	JNE          part70
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 104(CX), Y2
+	VBROADCASTSS 184(CX), Y3
+	VBROADCASTSS 264(CX), Y4
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part71:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y5
+	VADDPS     (DI)(AX*1), Y5, Y5
+	VMULPS     Y1, Y5, Y5
+	VADDPS     Y0, Y5, Y5
+	VMOVUPS    (R8)(AX*1), Y6
+	VADDPS     (R9)(AX*1), Y6, Y6
+	VMULPS     Y2, Y6, Y6
+	VADDPS     Y5, Y6, Y6
+	VMOVUPS    (R10)(AX*1), Y5
+	VADDPS     (R11)(AX*1), Y5, Y5
+	VMULPS     Y3, Y5, Y5
+	VADDPS     Y6, Y5, Y5
+	VMULPS     (CX)(AX*1), Y4, Y6
+	VADDPS     Y5, Y6, Y6
+	VMOVUPS    Y6, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y5
+	VADDPS     32(DI)(AX*1), Y5, Y5
+	VMULPS     Y1, Y5, Y5
+	VADDPS     Y0, Y5, Y5
+	VMOVUPS    32(R8)(AX*1), Y6
+	VADDPS     32(R9)(AX*1), Y6, Y6
+	VMULPS     Y2, Y6, Y6
+	VADDPS     Y5, Y6, Y6
+	VMOVUPS    32(R10)(AX*1), Y5
+	VADDPS     32(R11)(AX*1), Y5, Y5
+	VMULPS     Y3, Y5, Y5
+	VADDPS     Y6, Y5, Y5
+	VMULPS     32(CX)(AX*1), Y4, Y6
+	VADDPS     Y5, Y6, Y6
+	VMOVUPS    Y6, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part71
+	VZEROUPPER
+	RET
+
+part70:
+	CMPQ         BX, $0x00000040
+	JNE          part72
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 104(CX), Y2
+	VBROADCASTSS 184(CX), Y3
+	VBROADCASTSS 264(CX), Y4
+	VMOVDQU      nan32AVX2<>+0(SB), Y5
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part73:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y6
+	VADDPS     (DI)(AX*1), Y6, Y6
+	VMULPS     Y1, Y6, Y6
+	VADDPS     Y0, Y6, Y6
+	VMOVUPS    (R8)(AX*1), Y7
+	VADDPS     (R9)(AX*1), Y7, Y7
+	VMULPS     Y2, Y7, Y7
+	VADDPS     Y6, Y7, Y7
+	VMOVUPS    (R10)(AX*1), Y6
+	VADDPS     (R11)(AX*1), Y6, Y6
+	VMULPS     Y3, Y6, Y6
+	VADDPS     Y7, Y6, Y6
+	VMULPS     (CX)(AX*1), Y4, Y7
+	VADDPS     Y6, Y7, Y7
+	VCMPPS     $0x03, Y7, Y7, Y6
+	VBLENDVPS  Y6, Y5, Y7, Y7
+	VMOVUPS    Y7, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y6
+	VADDPS     32(DI)(AX*1), Y6, Y6
+	VMULPS     Y1, Y6, Y6
+	VADDPS     Y0, Y6, Y6
+	VMOVUPS    32(R8)(AX*1), Y7
+	VADDPS     32(R9)(AX*1), Y7, Y7
+	VMULPS     Y2, Y7, Y7
+	VADDPS     Y6, Y7, Y7
+	VMOVUPS    32(R10)(AX*1), Y6
+	VADDPS     32(R11)(AX*1), Y6, Y6
+	VMULPS     Y3, Y6, Y6
+	VADDPS     Y7, Y6, Y6
+	VMULPS     32(CX)(AX*1), Y4, Y7
+	VADDPS     Y6, Y7, Y7
+	VCMPPS     $0x03, Y7, Y7, Y6
+	VBLENDVPS  Y6, Y5, Y7, Y7
+	VMOVUPS    Y7, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part73
+	VZEROUPPER
+	RET
+
+part72:
+	CMPQ         BX, $0x000000c0
+	JNE          part74
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 104(CX), Y2
+	VBROADCASTSS 184(CX), Y3
+	VBROADCASTSS 264(CX), Y4
+	VMOVDQU      nan32AVX2<>+0(SB), Y5
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part75:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y6
+	VADDPS     (DI)(AX*1), Y6, Y6
+	VMULPS     Y1, Y6, Y6
+	VADDPS     Y0, Y6, Y6
+	VMOVUPS    (R8)(AX*1), Y7
+	VADDPS     (R9)(AX*1), Y7, Y7
+	VMULPS     Y2, Y7, Y7
+	VADDPS     Y6, Y7, Y7
+	VMOVUPS    (R10)(AX*1), Y6
+	VADDPS     (R11)(AX*1), Y6, Y6
+	VMULPS     Y3, Y6, Y6
+	VADDPS     Y7, Y6, Y6
+	VMULPS     (CX)(AX*1), Y4, Y7
+	VADDPS     Y6, Y7, Y7
+	VCMPPS     $0x03, Y7, Y7, Y6
+	VBLENDVPS  Y6, Y5, Y7, Y7
+	VMOVNTPS   Y7, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y6
+	VADDPS     32(DI)(AX*1), Y6, Y6
+	VMULPS     Y1, Y6, Y6
+	VADDPS     Y0, Y6, Y6
+	VMOVUPS    32(R8)(AX*1), Y7
+	VADDPS     32(R9)(AX*1), Y7, Y7
+	VMULPS     Y2, Y7, Y7
+	VADDPS     Y6, Y7, Y7
+	VMOVUPS    32(R10)(AX*1), Y6
+	VADDPS     32(R11)(AX*1), Y6, Y6
+	VMULPS     Y3, Y6, Y6
+	VADDPS     Y7, Y6, Y6
+	VMULPS     32(CX)(AX*1), Y4, Y7
+	VADDPS     Y6, Y7, Y7
+	VCMPPS     $0x03, Y7, Y7, Y6
+	VBLENDVPS  Y6, Y5, Y7, Y7
+	VMOVNTPS   Y7, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part75
+	VZEROUPPER
+	RET
+
+part74:
+	CMPQ         BX, $0x00000049
+	JNE          part76
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 104(CX), Y2
+	VBROADCASTSS 184(CX), Y3
+	VBROADCASTSS 264(CX), Y4
+	VBROADCASTSS 32(AX), Y5
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X6
+	VPBROADCASTD X6, Y6
+	TESTB        $0x08, 106(AX)
+	JZ           part77
+	VMOVDQU      magnitude32AVX2<>+0(SB), Y7
+	VPAND        Y7, Y6, Y6
+
+part77:
+	VMOVDQU nan32AVX2<>+0(SB), Y7
+	MOVQ    vectors+40(FP), AX
+	IMUL3Q  $0x00000020, AX, AX
+	MOVQ    ahead+48(FP), DX
+	TESTQ   DX, DX
+	CMOVQEQ 32(CX), DX
+	ADDQ    AX, DX
+	MOVQ    dst+8(FP), BX
+	ADDQ    AX, BX
+	MOVQ    32(CX), SI
+	ADDQ    AX, SI
+	MOVQ    72(CX), DI
+	ADDQ    AX, DI
+	MOVQ    112(CX), R8
+	ADDQ    AX, R8
+	MOVQ    152(CX), R9
+	ADDQ    AX, R9
+	MOVQ    192(CX), R10
+	ADDQ    AX, R10
+	MOVQ    232(CX), R11
+	ADDQ    AX, R11
+	MOVQ    272(CX), CX
+	ADDQ    AX, CX
+	NEGQ    AX
+
+part78:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y8
+	VADDPS     (DI)(AX*1), Y8, Y8
+	VMULPS     Y1, Y8, Y8
+	VADDPS     Y0, Y8, Y8
+	VMOVUPS    (R8)(AX*1), Y9
+	VADDPS     (R9)(AX*1), Y9, Y9
+	VMULPS     Y2, Y9, Y9
+	VADDPS     Y8, Y9, Y9
+	VMOVUPS    (R10)(AX*1), Y8
+	VADDPS     (R11)(AX*1), Y8, Y8
+	VMULPS     Y3, Y8, Y8
+	VADDPS     Y9, Y8, Y8
+	VMULPS     (CX)(AX*1), Y4, Y9
+	VADDPS     Y8, Y9, Y9
+	VMULPS     Y5, Y9, Y9
+	VPAND      Y6, Y9, Y9
+	VCMPPS     $0x03, Y9, Y9, Y8
+	VBLENDVPS  Y8, Y7, Y9, Y9
+	VMOVUPS    Y9, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y8
+	VADDPS     32(DI)(AX*1), Y8, Y8
+	VMULPS     Y1, Y8, Y8
+	VADDPS     Y0, Y8, Y8
+	VMOVUPS    32(R8)(AX*1), Y9
+	VADDPS     32(R9)(AX*1), Y9, Y9
+	VMULPS     Y2, Y9, Y9
+	VADDPS     Y8, Y9, Y9
+	VMOVUPS    32(R10)(AX*1), Y8
+	VADDPS     32(R11)(AX*1), Y8, Y8
+	VMULPS     Y3, Y8, Y8
+	VADDPS     Y9, Y8, Y8
+	VMULPS     32(CX)(AX*1), Y4, Y9
+	VADDPS     Y8, Y9, Y9
+	VMULPS     Y5, Y9, Y9
+	VPAND      Y6, Y9, Y9
+	VCMPPS     $0x03, Y9, Y9, Y8
+	VBLENDVPS  Y8, Y7, Y9, Y9
+	VMOVUPS    Y9, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part78
+	VZEROUPPER
+	RET
+
+part76:
+	CMPQ         BX, $0x000000c9
+	JNE          part79
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 104(CX), Y2
+	VBROADCASTSS 184(CX), Y3
+	VBROADCASTSS 264(CX), Y4
+	VBROADCASTSS 32(AX), Y5
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X6
+	VPBROADCASTD X6, Y6
+	TESTB        $0x08, 106(AX)
+	JZ           part80
+	VMOVDQU      magnitude32AVX2<>+0(SB), Y7
+	VPAND        Y7, Y6, Y6
+
+part80:
+	VMOVDQU nan32AVX2<>+0(SB), Y7
+	MOVQ    vectors+40(FP), AX
+	IMUL3Q  $0x00000020, AX, AX
+	MOVQ    ahead+48(FP), DX
+	TESTQ   DX, DX
+	CMOVQEQ 32(CX), DX
+	ADDQ    AX, DX
+	MOVQ    dst+8(FP), BX
+	ADDQ    AX, BX
+	MOVQ    32(CX), SI
+	ADDQ    AX, SI
+	MOVQ    72(CX), DI
+	ADDQ    AX, DI
+	MOVQ    112(CX), R8
+	ADDQ    AX, R8
+	MOVQ    152(CX), R9
+	ADDQ    AX, R9
+	MOVQ    192(CX), R10
+	ADDQ    AX, R10
+	MOVQ    232(CX), R11
+	ADDQ    AX, R11
+	MOVQ    272(CX), CX
+	ADDQ    AX, CX
+	NEGQ    AX
+
+part81:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y8
+	VADDPS     (DI)(AX*1), Y8, Y8
+	VMULPS     Y1, Y8, Y8
+	VADDPS     Y0, Y8, Y8
+	VMOVUPS    (R8)(AX*1), Y9
+	VADDPS     (R9)(AX*1), Y9, Y9
+	VMULPS     Y2, Y9, Y9
+	VADDPS     Y8, Y9, Y9
+	VMOVUPS    (R10)(AX*1), Y8
+	VADDPS     (R11)(AX*1), Y8, Y8
+	VMULPS     Y3, Y8, Y8
+	VADDPS     Y9, Y8, Y8
+	VMULPS     (CX)(AX*1), Y4, Y9
+	VADDPS     Y8, Y9, Y9
+	VMULPS     Y5, Y9, Y9
+	VPAND      Y6, Y9, Y9
+	VCMPPS     $0x03, Y9, Y9, Y8
+	VBLENDVPS  Y8, Y7, Y9, Y9
+	VMOVNTPS   Y9, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y8
+	VADDPS     32(DI)(AX*1), Y8, Y8
+	VMULPS     Y1, Y8, Y8
+	VADDPS     Y0, Y8, Y8
+	VMOVUPS    32(R8)(AX*1), Y9
+	VADDPS     32(R9)(AX*1), Y9, Y9
+	VMULPS     Y2, Y9, Y9
+	VADDPS     Y8, Y9, Y9
+	VMOVUPS    32(R10)(AX*1), Y8
+	VADDPS     32(R11)(AX*1), Y8, Y8
+	VMULPS     Y3, Y8, Y8
+	VADDPS     Y9, Y8, Y8
+	VMULPS     32(CX)(AX*1), Y4, Y9
+	VADDPS     Y8, Y9, Y9
+	VMULPS     Y5, Y9, Y9
+	VPAND      Y6, Y9, Y9
+	VCMPPS     $0x03, Y9, Y9, Y8
+	VBLENDVPS  Y8, Y7, Y9, Y9
+	VMOVNTPS   Y9, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part81
+	VZEROUPPER
+	RET
+
+part79:
+	JMP part1
+
+part68:
+	CMPQ    BX, $0x000004ab
+	JNE     part82
+	MOVBQZX 106(AX), BX
+	TESTQ   $0x00000009, BX
+	JZ      part83
+	ORQ     $0x09, BX
+
+part83:
+	CMPQ         BX, $0x00000000
+	JNE          part84
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 104(CX), Y2
+	VBROADCASTSS 184(CX), Y3
+	VBROADCASTSS 264(CX), Y4
+	VBROADCASTSS 344(CX), Y5
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), R12
+	ADDQ         AX, R12
+	MOVQ         312(CX), R13
+	ADDQ         AX, R13
+	MOVQ         352(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part85:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y6
+	VADDPS     (DI)(AX*1), Y6, Y6
+	VMULPS     Y1, Y6, Y6
+	VADDPS     Y0, Y6, Y6
+	VMOVUPS    (R8)(AX*1), Y7
+	VADDPS     (R9)(AX*1), Y7, Y7
+	VMULPS     Y2, Y7, Y7
+	VADDPS     Y6, Y7, Y7
+	VMOVUPS    (R10)(AX*1), Y6
+	VADDPS     (R11)(AX*1), Y6, Y6
+	VMULPS     Y3, Y6, Y6
+	VADDPS     Y7, Y6, Y6
+	VMOVUPS    (R12)(AX*1), Y7
+	VADDPS     (R13)(AX*1), Y7, Y7
+	VMULPS     Y4, Y7, Y7
+	VADDPS     Y6, Y7, Y7
+	VMULPS     (CX)(AX*1), Y5, Y6
+	VADDPS     Y7, Y6, Y6
+	VMOVUPS    Y6, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y6
+	VADDPS     32(DI)(AX*1), Y6, Y6
+	VMULPS     Y1, Y6, Y6
+	VADDPS     Y0, Y6, Y6
+	VMOVUPS    32(R8)(AX*1), Y7
+	VADDPS     32(R9)(AX*1), Y7, Y7
+	VMULPS     Y2, Y7, Y7
+	VADDPS     Y6, Y7, Y7
+	VMOVUPS    32(R10)(AX*1), Y6
+	VADDPS     32(R11)(AX*1), Y6, Y6
+	VMULPS     Y3, Y6, Y6
+	VADDPS     Y7, Y6, Y6
+	VMOVUPS    32(R12)(AX*1), Y7
+	VADDPS     32(R13)(AX*1), Y7, Y7
+	VMULPS     Y4, Y7, Y7
+	VADDPS     Y6, Y7, Y7
+	VMULPS     32(CX)(AX*1), Y5, Y6
+	VADDPS     Y7, Y6, Y6
+	VMOVUPS    Y6, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part85
+	VZEROUPPER
+	RET
+
+part84:
+	CMPQ         BX, $0x00000040
+	JNE          part86
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 104(CX), Y2
+	VBROADCASTSS 184(CX), Y3
+	VBROADCASTSS 264(CX), Y4
+	VBROADCASTSS 344(CX), Y5
+	VMOVDQU      nan32AVX2<>+0(SB), Y6
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), R12
+	ADDQ         AX, R12
+	MOVQ         312(CX), R13
+	ADDQ         AX, R13
+	MOVQ         352(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part87:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y7
+	VADDPS     (DI)(AX*1), Y7, Y7
+	VMULPS     Y1, Y7, Y7
+	VADDPS     Y0, Y7, Y7
+	VMOVUPS    (R8)(AX*1), Y8
+	VADDPS     (R9)(AX*1), Y8, Y8
+	VMULPS     Y2, Y8, Y8
+	VADDPS     Y7, Y8, Y8
+	VMOVUPS    (R10)(AX*1), Y7
+	VADDPS     (R11)(AX*1), Y7, Y7
+	VMULPS     Y3, Y7, Y7
+	VADDPS     Y8, Y7, Y7
+	VMOVUPS    (R12)(AX*1), Y8
+	VADDPS     (R13)(AX*1), Y8, Y8
+	VMULPS     Y4, Y8, Y8
+	VADDPS     Y7, Y8, Y8
+	VMULPS     (CX)(AX*1), Y5, Y7
+	VADDPS     Y8, Y7, Y7
+	VCMPPS     $0x03, Y7, Y7, Y8
+	VBLENDVPS  Y8, Y6, Y7, Y7
+	VMOVUPS    Y7, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y7
+	VADDPS     32(DI)(AX*1), Y7, Y7
+	VMULPS     Y1, Y7, Y7
+	VADDPS     Y0, Y7, Y7
+	VMOVUPS    32(R8)(AX*1), Y8
+	VADDPS     32(R9)(AX*1), Y8, Y8
+	VMULPS     Y2, Y8, Y8
+	VADDPS     Y7, Y8, Y8
+	VMOVUPS    32(R10)(AX*1), Y7
+	VADDPS     32(R11)(AX*1), Y7, Y7
+	VMULPS     Y3, Y7, Y7
+	VADDPS     Y8, Y7, Y7
+	VMOVUPS    32(R12)(AX*1), Y8
+	VADDPS     32(R13)(AX*1), Y8, Y8
+	VMULPS     Y4, Y8, Y8
+	VADDPS     Y7, Y8, Y8
+	VMULPS     32(CX)(AX*1), Y5, Y7
+	VADDPS     Y8, Y7, Y7
+	VCMPPS     $0x03, Y7, Y7, Y8
+	VBLENDVPS  Y8, Y6, Y7, Y7
+	VMOVUPS    Y7, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part87
+	VZEROUPPER
+	RET
+
+part86:
+	CMPQ         BX, $0x000000c0
+	JNE          part88
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 104(CX), Y2
+	VBROADCASTSS 184(CX), Y3
+	VBROADCASTSS 264(CX), Y4
+	VBROADCASTSS 344(CX), Y5
+	VMOVDQU      nan32AVX2<>+0(SB), Y6
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), R12
+	ADDQ         AX, R12
+	MOVQ         312(CX), R13
+	ADDQ         AX, R13
+	MOVQ         352(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part89:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y7
+	VADDPS     (DI)(AX*1), Y7, Y7
+	VMULPS     Y1, Y7, Y7
+	VADDPS     Y0, Y7, Y7
+	VMOVUPS    (R8)(AX*1), Y8
+	VADDPS     (R9)(AX*1), Y8, Y8
+	VMULPS     Y2, Y8, Y8
+	VADDPS     Y7, Y8, Y8
+	VMOVUPS    (R10)(AX*1), Y7
+	VADDPS     (R11)(AX*1), Y7, Y7
+	VMULPS     Y3, Y7, Y7
+	VADDPS     Y8, Y7, Y7
+	VMOVUPS    (R12)(AX*1), Y8
+	VADDPS     (R13)(AX*1), Y8, Y8
+	VMULPS     Y4, Y8, Y8
+	VADDPS     Y7, Y8, Y8
+	VMULPS     (CX)(AX*1), Y5, Y7
+	VADDPS     Y8, Y7, Y7
+	VCMPPS     $0x03, Y7, Y7, Y8
+	VBLENDVPS  Y8, Y6, Y7, Y7
+	VMOVNTPS   Y7, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y7
+	VADDPS     32(DI)(AX*1), Y7, Y7
+	VMULPS     Y1, Y7, Y7
+	VADDPS     Y0, Y7, Y7
+	VMOVUPS    32(R8)(AX*1), Y8
+	VADDPS     32(R9)(AX*1), Y8, Y8
+	VMULPS     Y2, Y8, Y8
+	VADDPS     Y7, Y8, Y8
+	VMOVUPS    32(R10)(AX*1), Y7
+	VADDPS     32(R11)(AX*1), Y7, Y7
+	VMULPS     Y3, Y7, Y7
+	VADDPS     Y8, Y7, Y7
+	VMOVUPS    32(R12)(AX*1), Y8
+	VADDPS     32(R13)(AX*1), Y8, Y8
+	VMULPS     Y4, Y8, Y8
+	VADDPS     Y7, Y8, Y8
+	VMULPS     32(CX)(AX*1), Y5, Y7
+	VADDPS     Y8, Y7, Y7
+	VCMPPS     $0x03, Y7, Y7, Y8
+	VBLENDVPS  Y8, Y6, Y7, Y7
+	VMOVNTPS   Y7, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part89
+	VZEROUPPER
+	RET
+
+part88:
+	CMPQ         BX, $0x00000049
+	JNE          part90
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 104(CX), Y2
+	VBROADCASTSS 184(CX), Y3
+	VBROADCASTSS 264(CX), Y4
+	VBROADCASTSS 344(CX), Y5
+	VBROADCASTSS 32(AX), Y6
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X7
+	VPBROADCASTD X7, Y7
+	TESTB        $0x08, 106(AX)
+	JZ           part91
+	VMOVDQU      magnitude32AVX2<>+0(SB), Y8
+	VPAND        Y8, Y7, Y7
+
+part91:
+	VMOVDQU nan32AVX2<>+0(SB), Y8
+	MOVQ    vectors+40(FP), AX
+	IMUL3Q  $0x00000020, AX, AX
+	MOVQ    ahead+48(FP), DX
+	TESTQ   DX, DX
+	CMOVQEQ 32(CX), DX
+	ADDQ    AX, DX
+	MOVQ    dst+8(FP), BX
+	ADDQ    AX, BX
+	MOVQ    32(CX), SI
+	ADDQ    AX, SI
+	MOVQ    72(CX), DI
+	ADDQ    AX, DI
+	MOVQ    112(CX), R8
+	ADDQ    AX, R8
+	MOVQ    152(CX), R9
+	ADDQ    AX, R9
+	MOVQ    192(CX), R10
+	ADDQ    AX, R10
+	MOVQ    232(CX), R11
+	ADDQ    AX, R11
+	MOVQ    272(CX), R12
+	ADDQ    AX, R12
+	MOVQ    312(CX), R13
+	ADDQ    AX, R13
+	MOVQ    352(CX), CX
+	ADDQ    AX, CX
+	NEGQ    AX
+
+part92:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y9
+	VADDPS     (DI)(AX*1), Y9, Y9
+	VMULPS     Y1, Y9, Y9
+	VADDPS     Y0, Y9, Y9
+	VMOVUPS    (R8)(AX*1), Y10
+	VADDPS     (R9)(AX*1), Y10, Y10
+	VMULPS     Y2, Y10, Y10
+	VADDPS     Y9, Y10, Y10
+	VMOVUPS    (R10)(AX*1), Y9
+	VADDPS     (R11)(AX*1), Y9, Y9
+	VMULPS     Y3, Y9, Y9
+	VADDPS     Y10, Y9, Y9
+	VMOVUPS    (R12)(AX*1), Y10
+	VADDPS     (R13)(AX*1), Y10, Y10
+	VMULPS     Y4, Y10, Y10
+	VADDPS     Y9, Y10, Y10
+	VMULPS     (CX)(AX*1), Y5, Y9
+	VADDPS     Y10, Y9, Y9
+	VMULPS     Y6, Y9, Y9
+	VPAND      Y7, Y9, Y9
+	VCMPPS     $0x03, Y9, Y9, Y10
+	VBLENDVPS  Y10, Y8, Y9, Y9
+	VMOVUPS    Y9, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y9
+	VADDPS     32(DI)(AX*1), Y9, Y9
+	VMULPS     Y1, Y9, Y9
+	VADDPS     Y0, Y9, Y9
+	VMOVUPS    32(R8)(AX*1), Y10
+	VADDPS     32(R9)(AX*1), Y10, Y10
+	VMULPS     Y2, Y10, Y10
+	VADDPS     Y9, Y10, Y10
+	VMOVUPS    32(R10)(AX*1), Y9
+	VADDPS     32(R11)(AX*1), Y9, Y9
+	VMULPS     Y3, Y9, Y9
+	VADDPS     Y10, Y9, Y9
+	VMOVUPS    32(R12)(AX*1), Y10
+	VADDPS     32(R13)(AX*1), Y10, Y10
+	VMULPS     Y4, Y10, Y10
+	VADDPS     Y9, Y10, Y10
+	VMULPS     32(CX)(AX*1), Y5, Y9
+	VADDPS     Y10, Y9, Y9
+	VMULPS     Y6, Y9, Y9
+	VPAND      Y7, Y9, Y9
+	VCMPPS     $0x03, Y9, Y9, Y10
+	VBLENDVPS  Y10, Y8, Y9, Y9
+	VMOVUPS    Y9, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part92
+	VZEROUPPER
+	RET
+
+part90:
+	CMPQ         BX, $0x000000c9
+	JNE          part93
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 104(CX), Y2
+	VBROADCASTSS 184(CX), Y3
+	VBROADCASTSS 264(CX), Y4
+	VBROADCASTSS 344(CX), Y5
+	VBROADCASTSS 32(AX), Y6
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X7
+	VPBROADCASTD X7, Y7
+	TESTB        $0x08, 106(AX)
+	JZ           part94
+	VMOVDQU      magnitude32AVX2<>+0(SB), Y8
+	VPAND        Y8, Y7, Y7
+
+part94:
+	VMOVDQU nan32AVX2<>+0(SB), Y8
+	MOVQ    vectors+40(FP), AX
+	IMUL3Q  $0x00000020, AX, AX
+	MOVQ    ahead+48(FP), DX
+	TESTQ   DX, DX
+	CMOVQEQ 32(CX), DX
+	ADDQ    AX, DX
+	MOVQ    dst+8(FP), BX
+	ADDQ    AX, BX
+	MOVQ    32(CX), SI
+	ADDQ    AX, SI
+	MOVQ    72(CX), DI
+	ADDQ    AX, DI
+	MOVQ    112(CX), R8
+	ADDQ    AX, R8
+	MOVQ    152(CX), R9
+	ADDQ    AX, R9
+	MOVQ    192(CX), R10
+	ADDQ    AX, R10
+	MOVQ    232(CX), R11
+	ADDQ    AX, R11
+	MOVQ    272(CX), R12
+	ADDQ    AX, R12
+	MOVQ    312(CX), R13
+	ADDQ    AX, R13
+	MOVQ    352(CX), CX
+	ADDQ    AX, CX
+	NEGQ    AX
+
+part95:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y9
+	VADDPS     (DI)(AX*1), Y9, Y9
+	VMULPS     Y1, Y9, Y9
+	VADDPS     Y0, Y9, Y9
+	VMOVUPS    (R8)(AX*1), Y10
+	VADDPS     (R9)(AX*1), Y10, Y10
+	VMULPS     Y2, Y10, Y10
+	VADDPS     Y9, Y10, Y10
+	VMOVUPS    (R10)(AX*1), Y9
+	VADDPS     (R11)(AX*1), Y9, Y9
+	VMULPS     Y3, Y9, Y9
+	VADDPS     Y10, Y9, Y9
+	VMOVUPS    (R12)(AX*1), Y10
+	VADDPS     (R13)(AX*1), Y10, Y10
+	VMULPS     Y4, Y10, Y10
+	VADDPS     Y9, Y10, Y10
+	VMULPS     (CX)(AX*1), Y5, Y9
+	VADDPS     Y10, Y9, Y9
+	VMULPS     Y6, Y9, Y9
+	VPAND      Y7, Y9, Y9
+	VCMPPS     $0x03, Y9, Y9, Y10
+	VBLENDVPS  Y10, Y8, Y9, Y9
+	VMOVNTPS   Y9, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y9
+	VADDPS     32(DI)(AX*1), Y9, Y9
+	VMULPS     Y1, Y9, Y9
+	VADDPS     Y0, Y9, Y9
+	VMOVUPS    32(R8)(AX*1), Y10
+	VADDPS     32(R9)(AX*1), Y10, Y10
+	VMULPS     Y2, Y10, Y10
+	VADDPS     Y9, Y10, Y10
+	VMOVUPS    32(R10)(AX*1), Y9
+	VADDPS     32(R11)(AX*1), Y9, Y9
+	VMULPS     Y3, Y9, Y9
+	VADDPS     Y10, Y9, Y9
+	VMOVUPS    32(R12)(AX*1), Y10
+	VADDPS     32(R13)(AX*1), Y10, Y10
+	VMULPS     Y4, Y10, Y10
+	VADDPS     Y9, Y10, Y10
+	VMULPS     32(CX)(AX*1), Y5, Y9
+	VADDPS     Y10, Y9, Y9
+	VMULPS     Y6, Y9, Y9
+	VPAND      Y7, Y9, Y9
+	VCMPPS     $0x03, Y9, Y9, Y10
+	VBLENDVPS  Y10, Y8, Y9, Y9
+	VMOVNTPS   Y9, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part95
+	VZEROUPPER
+	RET
+
+part93:
+	JMP part1
+
+part82:
+	CMPQ    BX, $0x00000043
+	JNE     part96
+	MOVBQZX 106(AX), BX
+	TESTQ   $0x00000009, BX
+	JZ      part97
+	ORQ     $0x09, BX
+
+part97:
+	CMPQ         BX, $0x00000000
+	JNE          part98
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 184(CX), Y2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part99:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y3
+	VADDPS     (DI)(AX*1), Y3, Y3
+	VADDPS     (R8)(AX*1), Y3, Y3
+	VADDPS     (R9)(AX*1), Y3, Y3
+	VMULPS     Y1, Y3, Y3
+	VADDPS     Y0, Y3, Y3
+	VMULPS     (CX)(AX*1), Y2, Y4
+	VADDPS     Y3, Y4, Y4
+	VMOVUPS    Y4, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y3
+	VADDPS     32(DI)(AX*1), Y3, Y3
+	VADDPS     32(R8)(AX*1), Y3, Y3
+	VADDPS     32(R9)(AX*1), Y3, Y3
+	VMULPS     Y1, Y3, Y3
+	VADDPS     Y0, Y3, Y3
+	VMULPS     32(CX)(AX*1), Y2, Y4
+	VADDPS     Y3, Y4, Y4
+	VMOVUPS    Y4, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part99
+	VZEROUPPER
+	RET
+
+part98:
+	CMPQ         BX, $0x00000040
+	JNE          part100
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 184(CX), Y2
+	VMOVDQU      nan32AVX2<>+0(SB), Y3
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part101:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y4
+	VADDPS     (DI)(AX*1), Y4, Y4
+	VADDPS     (R8)(AX*1), Y4, Y4
+	VADDPS     (R9)(AX*1), Y4, Y4
+	VMULPS     Y1, Y4, Y4
+	VADDPS     Y0, Y4, Y4
+	VMULPS     (CX)(AX*1), Y2, Y5
+	VADDPS     Y4, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y4
+	VBLENDVPS  Y4, Y3, Y5, Y5
+	VMOVUPS    Y5, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y4
+	VADDPS     32(DI)(AX*1), Y4, Y4
+	VADDPS     32(R8)(AX*1), Y4, Y4
+	VADDPS     32(R9)(AX*1), Y4, Y4
+	VMULPS     Y1, Y4, Y4
+	VADDPS     Y0, Y4, Y4
+	VMULPS     32(CX)(AX*1), Y2, Y5
+	VADDPS     Y4, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y4
+	VBLENDVPS  Y4, Y3, Y5, Y5
+	VMOVUPS    Y5, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part101
+	VZEROUPPER
+	RET
+
+part100:
+	CMPQ         BX, $0x000000c0
+	JNE          part102
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 184(CX), Y2
+	VMOVDQU      nan32AVX2<>+0(SB), Y3
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part103:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y4
+	VADDPS     (DI)(AX*1), Y4, Y4
+	VADDPS     (R8)(AX*1), Y4, Y4
+	VADDPS     (R9)(AX*1), Y4, Y4
+	VMULPS     Y1, Y4, Y4
+	VADDPS     Y0, Y4, Y4
+	VMULPS     (CX)(AX*1), Y2, Y5
+	VADDPS     Y4, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y4
+	VBLENDVPS  Y4, Y3, Y5, Y5
+	VMOVNTPS   Y5, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y4
+	VADDPS     32(DI)(AX*1), Y4, Y4
+	VADDPS     32(R8)(AX*1), Y4, Y4
+	VADDPS     32(R9)(AX*1), Y4, Y4
+	VMULPS     Y1, Y4, Y4
+	VADDPS     Y0, Y4, Y4
+	VMULPS     32(CX)(AX*1), Y2, Y5
+	VADDPS     Y4, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y4
+	VBLENDVPS  Y4, Y3, Y5, Y5
+	VMOVNTPS   Y5, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part103
+	VZEROUPPER
+	RET
+
+part102:
+	CMPQ         BX, $0x00000049
+	JNE          part104
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 184(CX), Y2
+	VBROADCASTSS 32(AX), Y3
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X4
+	VPBROADCASTD X4, Y4
+	TESTB        $0x08, 106(AX)
+	JZ           part105
+	VMOVDQU      magnitude32AVX2<>+0(SB), Y5
+	VPAND        Y5, Y4, Y4
+
+part105:
+	VMOVDQU nan32AVX2<>+0(SB), Y5
+	MOVQ    vectors+40(FP), AX
+	IMUL3Q  $0x00000020, AX, AX
+	MOVQ    ahead+48(FP), DX
+	TESTQ   DX, DX
+	CMOVQEQ 32(CX), DX
+	ADDQ    AX, DX
+	MOVQ    dst+8(FP), BX
+	ADDQ    AX, BX
+	MOVQ    32(CX), SI
+	ADDQ    AX, SI
+	MOVQ    72(CX), DI
+	ADDQ    AX, DI
+	MOVQ    112(CX), R8
+	ADDQ    AX, R8
+	MOVQ    152(CX), R9
+	ADDQ    AX, R9
+	MOVQ    192(CX), CX
+	ADDQ    AX, CX
+	NEGQ    AX
+
+part106:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y6
+	VADDPS     (DI)(AX*1), Y6, Y6
+	VADDPS     (R8)(AX*1), Y6, Y6
+	VADDPS     (R9)(AX*1), Y6, Y6
+	VMULPS     Y1, Y6, Y6
+	VADDPS     Y0, Y6, Y6
+	VMULPS     (CX)(AX*1), Y2, Y7
+	VADDPS     Y6, Y7, Y7
+	VMULPS     Y3, Y7, Y7
+	VPAND      Y4, Y7, Y7
+	VCMPPS     $0x03, Y7, Y7, Y6
+	VBLENDVPS  Y6, Y5, Y7, Y7
+	VMOVUPS    Y7, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y6
+	VADDPS     32(DI)(AX*1), Y6, Y6
+	VADDPS     32(R8)(AX*1), Y6, Y6
+	VADDPS     32(R9)(AX*1), Y6, Y6
+	VMULPS     Y1, Y6, Y6
+	VADDPS     Y0, Y6, Y6
+	VMULPS     32(CX)(AX*1), Y2, Y7
+	VADDPS     Y6, Y7, Y7
+	VMULPS     Y3, Y7, Y7
+	VPAND      Y4, Y7, Y7
+	VCMPPS     $0x03, Y7, Y7, Y6
+	VBLENDVPS  Y6, Y5, Y7, Y7
+	VMOVUPS    Y7, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part106
+	VZEROUPPER
+	RET
+
+part104:
+	CMPQ         BX, $0x000000c9
+	JNE          part107
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 184(CX), Y2
+	VBROADCASTSS 32(AX), Y3
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X4
+	VPBROADCASTD X4, Y4
+	TESTB        $0x08, 106(AX)
+	JZ           part108
+	VMOVDQU      magnitude32AVX2<>+0(SB), Y5
+	VPAND        Y5, Y4, Y4
+
+part108:
+	VMOVDQU nan32AVX2<>+0(SB), Y5
+	MOVQ    vectors+40(FP), AX
+	IMUL3Q  $0x00000020, AX, AX
+	MOVQ    ahead+48(FP), DX
+	TESTQ   DX, DX
+	CMOVQEQ 32(CX), DX
+	ADDQ    AX, DX
+	MOVQ    dst+8(FP), BX
+	ADDQ    AX, BX
+	MOVQ    32(CX), SI
+	ADDQ    AX, SI
+	MOVQ    72(CX), DI
+	ADDQ    AX, DI
+	MOVQ    112(CX), R8
+	ADDQ    AX, R8
+	MOVQ    152(CX), R9
+	ADDQ    AX, R9
+	MOVQ    192(CX), CX
+	ADDQ    AX, CX
+	NEGQ    AX
+
+part109:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y6
+	VADDPS     (DI)(AX*1), Y6, Y6
+	VADDPS     (R8)(AX*1), Y6, Y6
+	VADDPS     (R9)(AX*1), Y6, Y6
+	VMULPS     Y1, Y6, Y6
+	VADDPS     Y0, Y6, Y6
+	VMULPS     (CX)(AX*1), Y2, Y7
+	VADDPS     Y6, Y7, Y7
+	VMULPS     Y3, Y7, Y7
+	VPAND      Y4, Y7, Y7
+	VCMPPS     $0x03, Y7, Y7, Y6
+	VBLENDVPS  Y6, Y5, Y7, Y7
+	VMOVNTPS   Y7, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y6
+	VADDPS     32(DI)(AX*1), Y6, Y6
+	VADDPS     32(R8)(AX*1), Y6, Y6
+	VADDPS     32(R9)(AX*1), Y6, Y6
+	VMULPS     Y1, Y6, Y6
+	VADDPS     Y0, Y6, Y6
+	VMULPS     32(CX)(AX*1), Y2, Y7
+	VADDPS     Y6, Y7, Y7
+	VMULPS     Y3, Y7, Y7
+	VPAND      Y4, Y7, Y7
+	VCMPPS     $0x03, Y7, Y7, Y6
+	VBLENDVPS  Y6, Y5, Y7, Y7
+	VMOVNTPS   Y7, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part109
+	VZEROUPPER
+	RET
+
+part107:
+	JMP part1
+
+part96:
+	CMPQ    BX, $0x00000403
+	JNE     part110
+	MOVBQZX 106(AX), BX
+	TESTQ   $0x00000009, BX
+	JZ      part111
+	ORQ     $0x09, BX
+
+part111:
+	CMPQ         BX, $0x00000000
+	JNE          part112
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 344(CX), Y2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), R12
+	ADDQ         AX, R12
+	MOVQ         312(CX), R13
+	ADDQ         AX, R13
+	MOVQ         352(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part113:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y3
+	VADDPS     (DI)(AX*1), Y3, Y3
+	VADDPS     (R8)(AX*1), Y3, Y3
+	VADDPS     (R9)(AX*1), Y3, Y3
+	VADDPS     (R10)(AX*1), Y3, Y3
+	VADDPS     (R11)(AX*1), Y3, Y3
+	VADDPS     (R12)(AX*1), Y3, Y3
+	VADDPS     (R13)(AX*1), Y3, Y3
+	VMULPS     Y1, Y3, Y3
+	VADDPS     Y0, Y3, Y3
+	VMULPS     (CX)(AX*1), Y2, Y4
+	VADDPS     Y3, Y4, Y4
+	VMOVUPS    Y4, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y3
+	VADDPS     32(DI)(AX*1), Y3, Y3
+	VADDPS     32(R8)(AX*1), Y3, Y3
+	VADDPS     32(R9)(AX*1), Y3, Y3
+	VADDPS     32(R10)(AX*1), Y3, Y3
+	VADDPS     32(R11)(AX*1), Y3, Y3
+	VADDPS     32(R12)(AX*1), Y3, Y3
+	VADDPS     32(R13)(AX*1), Y3, Y3
+	VMULPS     Y1, Y3, Y3
+	VADDPS     Y0, Y3, Y3
+	VMULPS     32(CX)(AX*1), Y2, Y4
+	VADDPS     Y3, Y4, Y4
+	VMOVUPS    Y4, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part113
+	VZEROUPPER
+	RET
+
+part112:
+	CMPQ         BX, $0x00000040
+	JNE          part114
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 344(CX), Y2
+	VMOVDQU      nan32AVX2<>+0(SB), Y3
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), R12
+	ADDQ         AX, R12
+	MOVQ         312(CX), R13
+	ADDQ         AX, R13
+	MOVQ         352(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part115:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y4
+	VADDPS     (DI)(AX*1), Y4, Y4
+	VADDPS     (R8)(AX*1), Y4, Y4
+	VADDPS     (R9)(AX*1), Y4, Y4
+	VADDPS     (R10)(AX*1), Y4, Y4
+	VADDPS     (R11)(AX*1), Y4, Y4
+	VADDPS     (R12)(AX*1), Y4, Y4
+	VADDPS     (R13)(AX*1), Y4, Y4
+	VMULPS     Y1, Y4, Y4
+	VADDPS     Y0, Y4, Y4
+	VMULPS     (CX)(AX*1), Y2, Y5
+	VADDPS     Y4, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y4
+	VBLENDVPS  Y4, Y3, Y5, Y5
+	VMOVUPS    Y5, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y4
+	VADDPS     32(DI)(AX*1), Y4, Y4
+	VADDPS     32(R8)(AX*1), Y4, Y4
+	VADDPS     32(R9)(AX*1), Y4, Y4
+	VADDPS     32(R10)(AX*1), Y4, Y4
+	VADDPS     32(R11)(AX*1), Y4, Y4
+	VADDPS     32(R12)(AX*1), Y4, Y4
+	VADDPS     32(R13)(AX*1), Y4, Y4
+	VMULPS     Y1, Y4, Y4
+	VADDPS     Y0, Y4, Y4
+	VMULPS     32(CX)(AX*1), Y2, Y5
+	VADDPS     Y4, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y4
+	VBLENDVPS  Y4, Y3, Y5, Y5
+	VMOVUPS    Y5, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part115
+	VZEROUPPER
+	RET
+
+part114:
+	CMPQ         BX, $0x000000c0
+	JNE          part116
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 344(CX), Y2
+	VMOVDQU      nan32AVX2<>+0(SB), Y3
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), R12
+	ADDQ         AX, R12
+	MOVQ         312(CX), R13
+	ADDQ         AX, R13
+	MOVQ         352(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part117:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y4
+	VADDPS     (DI)(AX*1), Y4, Y4
+	VADDPS     (R8)(AX*1), Y4, Y4
+	VADDPS     (R9)(AX*1), Y4, Y4
+	VADDPS     (R10)(AX*1), Y4, Y4
+	VADDPS     (R11)(AX*1), Y4, Y4
+	VADDPS     (R12)(AX*1), Y4, Y4
+	VADDPS     (R13)(AX*1), Y4, Y4
+	VMULPS     Y1, Y4, Y4
+	VADDPS     Y0, Y4, Y4
+	VMULPS     (CX)(AX*1), Y2, Y5
+	VADDPS     Y4, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y4
+	VBLENDVPS  Y4, Y3, Y5, Y5
+	VMOVNTPS   Y5, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y4
+	VADDPS     32(DI)(AX*1), Y4, Y4
+	VADDPS     32(R8)(AX*1), Y4, Y4
+	VADDPS     32(R9)(AX*1), Y4, Y4
+	VADDPS     32(R10)(AX*1), Y4, Y4
+	VADDPS     32(R11)(AX*1), Y4, Y4
+	VADDPS     32(R12)(AX*1), Y4, Y4
+	VADDPS     32(R13)(AX*1), Y4, Y4
+	VMULPS     Y1, Y4, Y4
+	VADDPS     Y0, Y4, Y4
+	VMULPS     32(CX)(AX*1), Y2, Y5
+	VADDPS     Y4, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y4
+	VBLENDVPS  Y4, Y3, Y5, Y5
+	VMOVNTPS   Y5, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part117
+	VZEROUPPER
+	RET
+
+part116:
+	CMPQ         BX, $0x00000049
+	JNE          part118
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 344(CX), Y2
+	VBROADCASTSS 32(AX), Y3
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X4
+	VPBROADCASTD X4, Y4
+	TESTB        $0x08, 106(AX)
+	JZ           part119
+	VMOVDQU      magnitude32AVX2<>+0(SB), Y5
+	VPAND        Y5, Y4, Y4
+
+part119:
+	VMOVDQU nan32AVX2<>+0(SB), Y5
+	MOVQ    vectors+40(FP), AX
+	IMUL3Q  $0x00000020, AX, AX
+	MOVQ    ahead+48(FP), DX
+	TESTQ   DX, DX
+	CMOVQEQ 32(CX), DX
+	ADDQ    AX, DX
+	MOVQ    dst+8(FP), BX
+	ADDQ    AX, BX
+	MOVQ    32(CX), SI
+	ADDQ    AX, SI
+	MOVQ    72(CX), DI
+	ADDQ    AX, DI
+	MOVQ    112(CX), R8
+	ADDQ    AX, R8
+	MOVQ    152(CX), R9
+	ADDQ    AX, R9
+	MOVQ    192(CX), R10
+	ADDQ    AX, R10
+	MOVQ    232(CX), R11
+	ADDQ    AX, R11
+	MOVQ    272(CX), R12
+	ADDQ    AX, R12
+	MOVQ    312(CX), R13
+	ADDQ    AX, R13
+	MOVQ    352(CX), CX
+	ADDQ    AX, CX
+	NEGQ    AX
+
+part120:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y6
+	VADDPS     (DI)(AX*1), Y6, Y6
+	VADDPS     (R8)(AX*1), Y6, Y6
+	VADDPS     (R9)(AX*1), Y6, Y6
+	VADDPS     (R10)(AX*1), Y6, Y6
+	VADDPS     (R11)(AX*1), Y6, Y6
+	VADDPS     (R12)(AX*1), Y6, Y6
+	VADDPS     (R13)(AX*1), Y6, Y6
+	VMULPS     Y1, Y6, Y6
+	VADDPS     Y0, Y6, Y6
+	VMULPS     (CX)(AX*1), Y2, Y7
+	VADDPS     Y6, Y7, Y7
+	VMULPS     Y3, Y7, Y7
+	VPAND      Y4, Y7, Y7
+	VCMPPS     $0x03, Y7, Y7, Y6
+	VBLENDVPS  Y6, Y5, Y7, Y7
+	VMOVUPS    Y7, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y6
+	VADDPS     32(DI)(AX*1), Y6, Y6
+	VADDPS     32(R8)(AX*1), Y6, Y6
+	VADDPS     32(R9)(AX*1), Y6, Y6
+	VADDPS     32(R10)(AX*1), Y6, Y6
+	VADDPS     32(R11)(AX*1), Y6, Y6
+	VADDPS     32(R12)(AX*1), Y6, Y6
+	VADDPS     32(R13)(AX*1), Y6, Y6
+	VMULPS     Y1, Y6, Y6
+	VADDPS     Y0, Y6, Y6
+	VMULPS     32(CX)(AX*1), Y2, Y7
+	VADDPS     Y6, Y7, Y7
+	VMULPS     Y3, Y7, Y7
+	VPAND      Y4, Y7, Y7
+	VCMPPS     $0x03, Y7, Y7, Y6
+	VBLENDVPS  Y6, Y5, Y7, Y7
+	VMOVUPS    Y7, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part120
+	VZEROUPPER
+	RET
+
+part118:
+	CMPQ         BX, $0x000000c9
+	JNE          part121
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 344(CX), Y2
+	VBROADCASTSS 32(AX), Y3
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X4
+	VPBROADCASTD X4, Y4
+	TESTB        $0x08, 106(AX)
+	JZ           part122
+	VMOVDQU      magnitude32AVX2<>+0(SB), Y5
+	VPAND        Y5, Y4, Y4
+
+part122:
+	VMOVDQU nan32AVX2<>+0(SB), Y5
+	MOVQ    vectors+40(FP), AX
+	IMUL3Q  $0x00000020, AX, AX
+	MOVQ    ahead+48(FP), DX
+	TESTQ   DX, DX
+	CMOVQEQ 32(CX), DX
+	ADDQ    AX, DX
+	MOVQ    dst+8(FP), BX
+	ADDQ    AX, BX
+	MOVQ    32(CX), SI
+	ADDQ    AX, SI
+	MOVQ    72(CX), DI
+	ADDQ    AX, DI
+	MOVQ    112(CX), R8
+	ADDQ    AX, R8
+	MOVQ    152(CX), R9
+	ADDQ    AX, R9
+	MOVQ    192(CX), R10
+	ADDQ    AX, R10
+	MOVQ    232(CX), R11
+	ADDQ    AX, R11
+	MOVQ    272(CX), R12
+	ADDQ    AX, R12
+	MOVQ    312(CX), R13
+	ADDQ    AX, R13
+	MOVQ    352(CX), CX
+	ADDQ    AX, CX
+	NEGQ    AX
+
+part123:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y6
+	VADDPS     (DI)(AX*1), Y6, Y6
+	VADDPS     (R8)(AX*1), Y6, Y6
+	VADDPS     (R9)(AX*1), Y6, Y6
+	VADDPS     (R10)(AX*1), Y6, Y6
+	VADDPS     (R11)(AX*1), Y6, Y6
+	VADDPS     (R12)(AX*1), Y6, Y6
+	VADDPS     (R13)(AX*1), Y6, Y6
+	VMULPS     Y1, Y6, Y6
+	VADDPS     Y0, Y6, Y6
+	VMULPS     (CX)(AX*1), Y2, Y7
+	VADDPS     Y6, Y7, Y7
+	VMULPS     Y3, Y7, Y7
+	VPAND      Y4, Y7, Y7
+	VCMPPS     $0x03, Y7, Y7, Y6
+	VBLENDVPS  Y6, Y5, Y7, Y7
+	VMOVNTPS   Y7, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y6
+	VADDPS     32(DI)(AX*1), Y6, Y6
+	VADDPS     32(R8)(AX*1), Y6, Y6
+	VADDPS     32(R9)(AX*1), Y6, Y6
+	VADDPS     32(R10)(AX*1), Y6, Y6
+	VADDPS     32(R11)(AX*1), Y6, Y6
+	VADDPS     32(R12)(AX*1), Y6, Y6
+	VADDPS     32(R13)(AX*1), Y6, Y6
+	VMULPS     Y1, Y6, Y6
+	VADDPS     Y0, Y6, Y6
+	VMULPS     32(CX)(AX*1), Y2, Y7
+	VADDPS     Y6, Y7, Y7
+	VMULPS     Y3, Y7, Y7
+	VPAND      Y4, Y7, Y7
+	VCMPPS     $0x03, Y7, Y7, Y6
+	VBLENDVPS  Y6, Y5, Y7, Y7
+	VMOVNTPS   Y7, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part123
+	VZEROUPPER
+	RET
+
+part121:
+	JMP part1
+
+part110:
+	CMPQ    BX, $0x00000153
+	JNE     part124
+	MOVBQZX 106(AX), BX
+	TESTQ   $0x00000009, BX
+	JZ      part125
+	ORQ     $0x09, BX
+
+part125:
+	CMPQ         BX, $0x00000000
+	JNE          part126
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 64(CX), Y2
+	VBROADCASTSS 144(CX), Y3
+	VBROADCASTSS 264(CX), Y4
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part127:
+	PREFETCHT1 (DX)(AX*1)
+	VMULPS     (SI)(AX*1), Y1, Y5
+	VADDPS     Y0, Y5, Y5
+	VMOVUPS    (DI)(AX*1), Y6
+	VADDPS     (R8)(AX*1), Y6, Y6
+	VMULPS     Y2, Y6, Y6
+	VADDPS     Y5, Y6, Y6
+	VMOVUPS    (R9)(AX*1), Y5
+	VADDPS     (R10)(AX*1), Y5, Y5
+	VADDPS     (R11)(AX*1), Y5, Y5
+	VMULPS     Y3, Y5, Y5
+	VADDPS     Y6, Y5, Y5
+	VMULPS     (CX)(AX*1), Y4, Y6
+	VADDPS     Y5, Y6, Y6
+	VMOVUPS    Y6, (BX)(AX*1)
+	VMULPS     32(SI)(AX*1), Y1, Y5
+	VADDPS     Y0, Y5, Y5
+	VMOVUPS    32(DI)(AX*1), Y6
+	VADDPS     32(R8)(AX*1), Y6, Y6
+	VMULPS     Y2, Y6, Y6
+	VADDPS     Y5, Y6, Y6
+	VMOVUPS    32(R9)(AX*1), Y5
+	VADDPS     32(R10)(AX*1), Y5, Y5
+	VADDPS     32(R11)(AX*1), Y5, Y5
+	VMULPS     Y3, Y5, Y5
+	VADDPS     Y6, Y5, Y5
+	VMULPS     32(CX)(AX*1), Y4, Y6
+	VADDPS     Y5, Y6, Y6
+	VMOVUPS    Y6, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part127
+	VZEROUPPER
+	RET
+
+part126:
+	CMPQ         BX, $0x00000040
+	JNE          part128
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 64(CX), Y2
+	VBROADCASTSS 144(CX), Y3
+	VBROADCASTSS 264(CX), Y4
+	VMOVDQU      nan32AVX2<>+0(SB), Y5
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part129:
+	PREFETCHT1 (DX)(AX*1)
+	VMULPS     (SI)(AX*1), Y1, Y6
+	VADDPS     Y0, Y6, Y6
+	VMOVUPS    (DI)(AX*1), Y7
+	VADDPS     (R8)(AX*1), Y7, Y7
+	VMULPS     Y2, Y7, Y7
+	VADDPS     Y6, Y7, Y7
+	VMOVUPS    (R9)(AX*1), Y6
+	VADDPS     (R10)(AX*1), Y6, Y6
+	VADDPS     (R11)(AX*1), Y6, Y6
+	VMULPS     Y3, Y6, Y6
+	VADDPS     Y7, Y6, Y6
+	VMULPS     (CX)(AX*1), Y4, Y7
+	VADDPS     Y6, Y7, Y7
+	VCMPPS     $0x03, Y7, Y7, Y6
+	VBLENDVPS  Y6, Y5, Y7, Y7
+	VMOVUPS    Y7, (BX)(AX*1)
+	VMULPS     32(SI)(AX*1), Y1, Y6
+	VADDPS     Y0, Y6, Y6
+	VMOVUPS    32(DI)(AX*1), Y7
+	VADDPS     32(R8)(AX*1), Y7, Y7
+	VMULPS     Y2, Y7, Y7
+	VADDPS     Y6, Y7, Y7
+	VMOVUPS    32(R9)(AX*1), Y6
+	VADDPS     32(R10)(AX*1), Y6, Y6
+	VADDPS     32(R11)(AX*1), Y6, Y6
+	VMULPS     Y3, Y6, Y6
+	VADDPS     Y7, Y6, Y6
+	VMULPS     32(CX)(AX*1), Y4, Y7
+	VADDPS     Y6, Y7, Y7
+	VCMPPS     $0x03, Y7, Y7, Y6
+	VBLENDVPS  Y6, Y5, Y7, Y7
+	VMOVUPS    Y7, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part129
+	VZEROUPPER
+	RET
+
+part128:
+	CMPQ         BX, $0x000000c0
+	JNE          part130
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 64(CX), Y2
+	VBROADCASTSS 144(CX), Y3
+	VBROADCASTSS 264(CX), Y4
+	VMOVDQU      nan32AVX2<>+0(SB), Y5
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part131:
+	PREFETCHT1 (DX)(AX*1)
+	VMULPS     (SI)(AX*1), Y1, Y6
+	VADDPS     Y0, Y6, Y6
+	VMOVUPS    (DI)(AX*1), Y7
+	VADDPS     (R8)(AX*1), Y7, Y7
+	VMULPS     Y2, Y7, Y7
+	VADDPS     Y6, Y7, Y7
+	VMOVUPS    (R9)(AX*1), Y6
+	VADDPS     (R10)(AX*1), Y6, Y6
+	VADDPS     (R11)(AX*1), Y6, Y6
+	VMULPS     Y3, Y6, Y6
+	VADDPS     Y7, Y6, Y6
+	VMULPS     (CX)(AX*1), Y4, Y7
+	VADDPS     Y6, Y7, Y7
+	VCMPPS     $0x03, Y7, Y7, Y6
+	VBLENDVPS  Y6, Y5, Y7, Y7
+	VMOVNTPS   Y7, (BX)(AX*1)
+	VMULPS     32(SI)(AX*1), Y1, Y6
+	VADDPS     Y0, Y6, Y6
+	VMOVUPS    32(DI)(AX*1), Y7
+	VADDPS     32(R8)(AX*1), Y7, Y7
+	VMULPS     Y2, Y7, Y7
+	VADDPS     Y6, Y7, Y7
+	VMOVUPS    32(R9)(AX*1), Y6
+	VADDPS     32(R10)(AX*1), Y6, Y6
+	VADDPS     32(R11)(AX*1), Y6, Y6
+	VMULPS     Y3, Y6, Y6
+	VADDPS     Y7, Y6, Y6
+	VMULPS     32(CX)(AX*1), Y4, Y7
+	VADDPS     Y6, Y7, Y7
+	VCMPPS     $0x03, Y7, Y7, Y6
+	VBLENDVPS  Y6, Y5, Y7, Y7
+	VMOVNTPS   Y7, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part131
+	VZEROUPPER
+	RET
+
+part130:
+	CMPQ         BX, $0x00000049
+	JNE          part132
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 64(CX), Y2
+	VBROADCASTSS 144(CX), Y3
+	VBROADCASTSS 264(CX), Y4
+	VBROADCASTSS 32(AX), Y5
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X6
+	VPBROADCASTD X6, Y6
+	TESTB        $0x08, 106(AX)
+	JZ           part133
+	VMOVDQU      magnitude32AVX2<>+0(SB), Y7
+	VPAND        Y7, Y6, Y6
+
+part133:
+	VMOVDQU nan32AVX2<>+0(SB), Y7
+	MOVQ    vectors+40(FP), AX
+	IMUL3Q  $0x00000020, AX, AX
+	MOVQ    ahead+48(FP), DX
+	TESTQ   DX, DX
+	CMOVQEQ 32(CX), DX
+	ADDQ    AX, DX
+	MOVQ    dst+8(FP), BX
+	ADDQ    AX, BX
+	MOVQ    32(CX), SI
+	ADDQ    AX, SI
+	MOVQ    72(CX), DI
+	ADDQ    AX, DI
+	MOVQ    112(CX), R8
+	ADDQ    AX, R8
+	MOVQ    152(CX), R9
+	ADDQ    AX, R9
+	MOVQ    192(CX), R10
+	ADDQ    AX, R10
+	MOVQ    232(CX), R11
+	ADDQ    AX, R11
+	MOVQ    272(CX), CX
+	ADDQ    AX, CX
+	NEGQ    AX
+
+part134:
+	PREFETCHT1 (DX)(AX*1)
+	VMULPS     (SI)(AX*1), Y1, Y8
+	VADDPS     Y0, Y8, Y8
+	VMOVUPS    (DI)(AX*1), Y9
+	VADDPS     (R8)(AX*1), Y9, Y9
+	VMULPS     Y2, Y9, Y9
+	VADDPS     Y8, Y9, Y9
+	VMOVUPS    (R9)(AX*1), Y8
+	VADDPS     (R10)(AX*1), Y8, Y8
+	VADDPS     (R11)(AX*1), Y8, Y8
+	VMULPS     Y3, Y8, Y8
+	VADDPS     Y9, Y8, Y8
+	VMULPS     (CX)(AX*1), Y4, Y9
+	VADDPS     Y8, Y9, Y9
+	VMULPS     Y5, Y9, Y9
+	VPAND      Y6, Y9, Y9
+	VCMPPS     $0x03, Y9, Y9, Y8
+	VBLENDVPS  Y8, Y7, Y9, Y9
+	VMOVUPS    Y9, (BX)(AX*1)
+	VMULPS     32(SI)(AX*1), Y1, Y8
+	VADDPS     Y0, Y8, Y8
+	VMOVUPS    32(DI)(AX*1), Y9
+	VADDPS     32(R8)(AX*1), Y9, Y9
+	VMULPS     Y2, Y9, Y9
+	VADDPS     Y8, Y9, Y9
+	VMOVUPS    32(R9)(AX*1), Y8
+	VADDPS     32(R10)(AX*1), Y8, Y8
+	VADDPS     32(R11)(AX*1), Y8, Y8
+	VMULPS     Y3, Y8, Y8
+	VADDPS     Y9, Y8, Y8
+	VMULPS     32(CX)(AX*1), Y4, Y9
+	VADDPS     Y8, Y9, Y9
+	VMULPS     Y5, Y9, Y9
+	VPAND      Y6, Y9, Y9
+	VCMPPS     $0x03, Y9, Y9, Y8
+	VBLENDVPS  Y8, Y7, Y9, Y9
+	VMOVUPS    Y9, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part134
+	VZEROUPPER
+	RET
+
+part132:
+	CMPQ         BX, $0x000000c9
+	JNE          part135
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 64(CX), Y2
+	VBROADCASTSS 144(CX), Y3
+	VBROADCASTSS 264(CX), Y4
+	VBROADCASTSS 32(AX), Y5
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X6
+	VPBROADCASTD X6, Y6
+	TESTB        $0x08, 106(AX)
+	JZ           part136
+	VMOVDQU      magnitude32AVX2<>+0(SB), Y7
+	VPAND        Y7, Y6, Y6
+
+part136:
+	VMOVDQU nan32AVX2<>+0(SB), Y7
+	MOVQ    vectors+40(FP), AX
+	IMUL3Q  $0x00000020, AX, AX
+	MOVQ    ahead+48(FP), DX
+	TESTQ   DX, DX
+	CMOVQEQ 32(CX), DX
+	ADDQ    AX, DX
+	MOVQ    dst+8(FP), BX
+	ADDQ    AX, BX
+	MOVQ    32(CX), SI
+	ADDQ    AX, SI
+	MOVQ    72(CX), DI
+	ADDQ    AX, DI
+	MOVQ    112(CX), R8
+	ADDQ    AX, R8
+	MOVQ    152(CX), R9
+	ADDQ    AX, R9
+	MOVQ    192(CX), R10
+	ADDQ    AX, R10
+	MOVQ    232(CX), R11
+	ADDQ    AX, R11
+	MOVQ    272(CX), CX
+	ADDQ    AX, CX
+	NEGQ    AX
+
+part137:
+	PREFETCHT1 (DX)(AX*1)
+	VMULPS     (SI)(AX*1), Y1, Y8
+	VADDPS     Y0, Y8, Y8
+	VMOVUPS    (DI)(AX*1), Y9
+	VADDPS     (R8)(AX*1), Y9, Y9
+	VMULPS     Y2, Y9, Y9
+	VADDPS     Y8, Y9, Y9
+	VMOVUPS    (R9)(AX*1), Y8
+	VADDPS     (R10)(AX*1), Y8, Y8
+	VADDPS     (R11)(AX*1), Y8, Y8
+	VMULPS     Y3, Y8, Y8
+	VADDPS     Y9, Y8, Y8
+	VMULPS     (CX)(AX*1), Y4, Y9
+	VADDPS     Y8, Y9, Y9
+	VMULPS     Y5, Y9, Y9
+	VPAND      Y6, Y9, Y9
+	VCMPPS     $0x03, Y9, Y9, Y8
+	VBLENDVPS  Y8, Y7, Y9, Y9
+	VMOVNTPS   Y9, (BX)(AX*1)
+	VMULPS     32(SI)(AX*1), Y1, Y8
+	VADDPS     Y0, Y8, Y8
+	VMOVUPS    32(DI)(AX*1), Y9
+	VADDPS     32(R8)(AX*1), Y9, Y9
+	VMULPS     Y2, Y9, Y9
+	VADDPS     Y8, Y9, Y9
+	VMOVUPS    32(R9)(AX*1), Y8
+	VADDPS     32(R10)(AX*1), Y8, Y8
+	VADDPS     32(R11)(AX*1), Y8, Y8
+	VMULPS     Y3, Y8, Y8
+	VADDPS     Y9, Y8, Y8
+	VMULPS     32(CX)(AX*1), Y4, Y9
+	VADDPS     Y8, Y9, Y9
+	VMULPS     Y5, Y9, Y9
+	VPAND      Y6, Y9, Y9
+	VCMPPS     $0x03, Y9, Y9, Y8
+	VBLENDVPS  Y8, Y7, Y9, Y9
+	VMOVNTPS   Y9, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part137
+	VZEROUPPER
+	RET
+
+part135:
+	JMP part1
+
+part124:
+	CMPQ    BX, $0x00000011
+	JNE     part138
+	MOVBQZX 106(AX), BX
+	TESTQ   $0x00000009, BX
+	JZ      part139
+	ORQ     $0x09, BX
+
+part139:
+	CMPQ         BX, $0x00000000
+	JNE          part140
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part141:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y2
+	VADDPS     (DI)(AX*1), Y2, Y2
+	VADDPS     (CX)(AX*1), Y2, Y2
+	VMULPS     Y1, Y2, Y2
+	VADDPS     Y0, Y2, Y2
+	VMOVUPS    Y2, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y2
+	VADDPS     32(DI)(AX*1), Y2, Y2
+	VADDPS     32(CX)(AX*1), Y2, Y2
+	VMULPS     Y1, Y2, Y2
+	VADDPS     Y0, Y2, Y2
+	VMOVUPS    Y2, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part141
+	VZEROUPPER
+	RET
+
+part140:
+	CMPQ         BX, $0x00000040
+	JNE          part142
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VMOVDQU      nan32AVX2<>+0(SB), Y2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part143:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y3
+	VADDPS     (DI)(AX*1), Y3, Y3
+	VADDPS     (CX)(AX*1), Y3, Y3
+	VMULPS     Y1, Y3, Y3
+	VADDPS     Y0, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y4
+	VBLENDVPS  Y4, Y2, Y3, Y3
+	VMOVUPS    Y3, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y3
+	VADDPS     32(DI)(AX*1), Y3, Y3
+	VADDPS     32(CX)(AX*1), Y3, Y3
+	VMULPS     Y1, Y3, Y3
+	VADDPS     Y0, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y4
+	VBLENDVPS  Y4, Y2, Y3, Y3
+	VMOVUPS    Y3, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part143
+	VZEROUPPER
+	RET
+
+part142:
+	CMPQ         BX, $0x000000c0
+	JNE          part144
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VMOVDQU      nan32AVX2<>+0(SB), Y2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part145:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y3
+	VADDPS     (DI)(AX*1), Y3, Y3
+	VADDPS     (CX)(AX*1), Y3, Y3
+	VMULPS     Y1, Y3, Y3
+	VADDPS     Y0, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y4
+	VBLENDVPS  Y4, Y2, Y3, Y3
+	VMOVNTPS   Y3, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y3
+	VADDPS     32(DI)(AX*1), Y3, Y3
+	VADDPS     32(CX)(AX*1), Y3, Y3
+	VMULPS     Y1, Y3, Y3
+	VADDPS     Y0, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y4
+	VBLENDVPS  Y4, Y2, Y3, Y3
+	VMOVNTPS   Y3, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part145
+	VZEROUPPER
+	RET
+
+part144:
+	CMPQ         BX, $0x00000049
+	JNE          part146
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 32(AX), Y2
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X3
+	VPBROADCASTD X3, Y3
+	TESTB        $0x08, 106(AX)
+	JZ           part147
+	VMOVDQU      magnitude32AVX2<>+0(SB), Y4
+	VPAND        Y4, Y3, Y3
+
+part147:
+	VMOVDQU nan32AVX2<>+0(SB), Y4
+	MOVQ    vectors+40(FP), AX
+	IMUL3Q  $0x00000020, AX, AX
+	MOVQ    ahead+48(FP), DX
+	TESTQ   DX, DX
+	CMOVQEQ 32(CX), DX
+	ADDQ    AX, DX
+	MOVQ    dst+8(FP), BX
+	ADDQ    AX, BX
+	MOVQ    32(CX), SI
+	ADDQ    AX, SI
+	MOVQ    72(CX), DI
+	ADDQ    AX, DI
+	MOVQ    112(CX), CX
+	ADDQ    AX, CX
+	NEGQ    AX
+
+part148:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y5
+	VADDPS     (DI)(AX*1), Y5, Y5
+	VADDPS     (CX)(AX*1), Y5, Y5
+	VMULPS     Y1, Y5, Y5
+	VADDPS     Y0, Y5, Y5
+	VMULPS     Y2, Y5, Y5
+	VPAND      Y3, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVUPS    Y5, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y5
+	VADDPS     32(DI)(AX*1), Y5, Y5
+	VADDPS     32(CX)(AX*1), Y5, Y5
+	VMULPS     Y1, Y5, Y5
+	VADDPS     Y0, Y5, Y5
+	VMULPS     Y2, Y5, Y5
+	VPAND      Y3, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVUPS    Y5, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part148
+	VZEROUPPER
+	RET
+
+part146:
+	CMPQ         BX, $0x000000c9
+	JNE          part149
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 32(AX), Y2
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X3
+	VPBROADCASTD X3, Y3
+	TESTB        $0x08, 106(AX)
+	JZ           part150
+	VMOVDQU      magnitude32AVX2<>+0(SB), Y4
+	VPAND        Y4, Y3, Y3
+
+part150:
+	VMOVDQU nan32AVX2<>+0(SB), Y4
+	MOVQ    vectors+40(FP), AX
+	IMUL3Q  $0x00000020, AX, AX
+	MOVQ    ahead+48(FP), DX
+	TESTQ   DX, DX
+	CMOVQEQ 32(CX), DX
+	ADDQ    AX, DX
+	MOVQ    dst+8(FP), BX
+	ADDQ    AX, BX
+	MOVQ    32(CX), SI
+	ADDQ    AX, SI
+	MOVQ    72(CX), DI
+	ADDQ    AX, DI
+	MOVQ    112(CX), CX
+	ADDQ    AX, CX
+	NEGQ    AX
+
+part151:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y5
+	VADDPS     (DI)(AX*1), Y5, Y5
+	VADDPS     (CX)(AX*1), Y5, Y5
+	VMULPS     Y1, Y5, Y5
+	VADDPS     Y0, Y5, Y5
+	VMULPS     Y2, Y5, Y5
+	VPAND      Y3, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVNTPS   Y5, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y5
+	VADDPS     32(DI)(AX*1), Y5, Y5
+	VADDPS     32(CX)(AX*1), Y5, Y5
+	VMULPS     Y1, Y5, Y5
+	VADDPS     Y0, Y5, Y5
+	VMULPS     Y2, Y5, Y5
+	VPAND      Y3, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVNTPS   Y5, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part151
+	VZEROUPPER
+	RET
+
+part149:
+	JMP part1
+
+part138:
+	CMPQ    BX, $0x00000021
+	JNE     part152
+	MOVBQZX 106(AX), BX
+	TESTQ   $0x00000009, BX
+	JZ      part153
+	ORQ     $0x09, BX
+
+part153:
+	CMPQ         BX, $0x00000000
+	JNE          part154
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part155:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y2
+	VADDPS     (DI)(AX*1), Y2, Y2
+	VADDPS     (R8)(AX*1), Y2, Y2
+	VADDPS     (CX)(AX*1), Y2, Y2
+	VMULPS     Y1, Y2, Y2
+	VADDPS     Y0, Y2, Y2
+	VMOVUPS    Y2, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y2
+	VADDPS     32(DI)(AX*1), Y2, Y2
+	VADDPS     32(R8)(AX*1), Y2, Y2
+	VADDPS     32(CX)(AX*1), Y2, Y2
+	VMULPS     Y1, Y2, Y2
+	VADDPS     Y0, Y2, Y2
+	VMOVUPS    Y2, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part155
+	VZEROUPPER
+	RET
+
+part154:
+	CMPQ         BX, $0x00000040
+	JNE          part156
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VMOVDQU      nan32AVX2<>+0(SB), Y2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part157:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y3
+	VADDPS     (DI)(AX*1), Y3, Y3
+	VADDPS     (R8)(AX*1), Y3, Y3
+	VADDPS     (CX)(AX*1), Y3, Y3
+	VMULPS     Y1, Y3, Y3
+	VADDPS     Y0, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y4
+	VBLENDVPS  Y4, Y2, Y3, Y3
+	VMOVUPS    Y3, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y3
+	VADDPS     32(DI)(AX*1), Y3, Y3
+	VADDPS     32(R8)(AX*1), Y3, Y3
+	VADDPS     32(CX)(AX*1), Y3, Y3
+	VMULPS     Y1, Y3, Y3
+	VADDPS     Y0, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y4
+	VBLENDVPS  Y4, Y2, Y3, Y3
+	VMOVUPS    Y3, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part157
+	VZEROUPPER
+	RET
+
+part156:
+	CMPQ         BX, $0x000000c0
+	JNE          part158
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VMOVDQU      nan32AVX2<>+0(SB), Y2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part159:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y3
+	VADDPS     (DI)(AX*1), Y3, Y3
+	VADDPS     (R8)(AX*1), Y3, Y3
+	VADDPS     (CX)(AX*1), Y3, Y3
+	VMULPS     Y1, Y3, Y3
+	VADDPS     Y0, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y4
+	VBLENDVPS  Y4, Y2, Y3, Y3
+	VMOVNTPS   Y3, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y3
+	VADDPS     32(DI)(AX*1), Y3, Y3
+	VADDPS     32(R8)(AX*1), Y3, Y3
+	VADDPS     32(CX)(AX*1), Y3, Y3
+	VMULPS     Y1, Y3, Y3
+	VADDPS     Y0, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y4
+	VBLENDVPS  Y4, Y2, Y3, Y3
+	VMOVNTPS   Y3, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part159
+	VZEROUPPER
+	RET
+
+part158:
+	CMPQ         BX, $0x00000049
+	JNE          part160
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 32(AX), Y2
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X3
+	VPBROADCASTD X3, Y3
+	TESTB        $0x08, 106(AX)
+	JZ           part161
+	VMOVDQU      magnitude32AVX2<>+0(SB), Y4
+	VPAND        Y4, Y3, Y3
+
+part161:
+	VMOVDQU nan32AVX2<>+0(SB), Y4
+	MOVQ    vectors+40(FP), AX
+	IMUL3Q  $0x00000020, AX, AX
+	MOVQ    ahead+48(FP), DX
+	TESTQ   DX, DX
+	CMOVQEQ 32(CX), DX
+	ADDQ    AX, DX
+	MOVQ    dst+8(FP), BX
+	ADDQ    AX, BX
+	MOVQ    32(CX), SI
+	ADDQ    AX, SI
+	MOVQ    72(CX), DI
+	ADDQ    AX, DI
+	MOVQ    112(CX), R8
+	ADDQ    AX, R8
+	MOVQ    152(CX), CX
+	ADDQ    AX, CX
+	NEGQ    AX
+
+part162:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y5
+	VADDPS     (DI)(AX*1), Y5, Y5
+	VADDPS     (R8)(AX*1), Y5, Y5
+	VADDPS     (CX)(AX*1), Y5, Y5
+	VMULPS     Y1, Y5, Y5
+	VADDPS     Y0, Y5, Y5
+	VMULPS     Y2, Y5, Y5
+	VPAND      Y3, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVUPS    Y5, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y5
+	VADDPS     32(DI)(AX*1), Y5, Y5
+	VADDPS     32(R8)(AX*1), Y5, Y5
+	VADDPS     32(CX)(AX*1), Y5, Y5
+	VMULPS     Y1, Y5, Y5
+	VADDPS     Y0, Y5, Y5
+	VMULPS     Y2, Y5, Y5
+	VPAND      Y3, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVUPS    Y5, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part162
+	VZEROUPPER
+	RET
+
+part160:
+	CMPQ         BX, $0x000000c9
+	JNE          part163
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 32(AX), Y2
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X3
+	VPBROADCASTD X3, Y3
+	TESTB        $0x08, 106(AX)
+	JZ           part164
+	VMOVDQU      magnitude32AVX2<>+0(SB), Y4
+	VPAND        Y4, Y3, Y3
+
+part164:
+	VMOVDQU nan32AVX2<>+0(SB), Y4
+	MOVQ    vectors+40(FP), AX
+	IMUL3Q  $0x00000020, AX, AX
+	MOVQ    ahead+48(FP), DX
+	TESTQ   DX, DX
+	CMOVQEQ 32(CX), DX
+	ADDQ    AX, DX
+	MOVQ    dst+8(FP), BX
+	ADDQ    AX, BX
+	MOVQ    32(CX), SI
+	ADDQ    AX, SI
+	MOVQ    72(CX), DI
+	ADDQ    AX, DI
+	MOVQ    112(CX), R8
+	ADDQ    AX, R8
+	MOVQ    152(CX), CX
+	ADDQ    AX, CX
+	NEGQ    AX
+
+part165:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y5
+	VADDPS     (DI)(AX*1), Y5, Y5
+	VADDPS     (R8)(AX*1), Y5, Y5
+	VADDPS     (CX)(AX*1), Y5, Y5
+	VMULPS     Y1, Y5, Y5
+	VADDPS     Y0, Y5, Y5
+	VMULPS     Y2, Y5, Y5
+	VPAND      Y3, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVNTPS   Y5, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y5
+	VADDPS     32(DI)(AX*1), Y5, Y5
+	VADDPS     32(R8)(AX*1), Y5, Y5
+	VADDPS     32(CX)(AX*1), Y5, Y5
+	VMULPS     Y1, Y5, Y5
+	VADDPS     Y0, Y5, Y5
+	VMULPS     Y2, Y5, Y5
+	VPAND      Y3, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVNTPS   Y5, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part165
+	VZEROUPPER
+	RET
+
+part163:
+	JMP part1
+
+part152:
+	CMPQ    BX, $0x00000041
+	JNE     part166
+	MOVBQZX 106(AX), BX
+	TESTQ   $0x00000009, BX
+	JZ      part167
+	ORQ     $0x09, BX
+
+part167:
+	CMPQ         BX, $0x00000000
+	JNE          part168
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part169:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y2
+	VADDPS     (DI)(AX*1), Y2, Y2
+	VADDPS     (R8)(AX*1), Y2, Y2
+	VADDPS     (R9)(AX*1), Y2, Y2
+	VADDPS     (CX)(AX*1), Y2, Y2
+	VMULPS     Y1, Y2, Y2
+	VADDPS     Y0, Y2, Y2
+	VMOVUPS    Y2, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y2
+	VADDPS     32(DI)(AX*1), Y2, Y2
+	VADDPS     32(R8)(AX*1), Y2, Y2
+	VADDPS     32(R9)(AX*1), Y2, Y2
+	VADDPS     32(CX)(AX*1), Y2, Y2
+	VMULPS     Y1, Y2, Y2
+	VADDPS     Y0, Y2, Y2
+	VMOVUPS    Y2, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part169
+	VZEROUPPER
+	RET
+
+part168:
+	CMPQ         BX, $0x00000040
+	JNE          part170
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VMOVDQU      nan32AVX2<>+0(SB), Y2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part171:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y3
+	VADDPS     (DI)(AX*1), Y3, Y3
+	VADDPS     (R8)(AX*1), Y3, Y3
+	VADDPS     (R9)(AX*1), Y3, Y3
+	VADDPS     (CX)(AX*1), Y3, Y3
+	VMULPS     Y1, Y3, Y3
+	VADDPS     Y0, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y4
+	VBLENDVPS  Y4, Y2, Y3, Y3
+	VMOVUPS    Y3, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y3
+	VADDPS     32(DI)(AX*1), Y3, Y3
+	VADDPS     32(R8)(AX*1), Y3, Y3
+	VADDPS     32(R9)(AX*1), Y3, Y3
+	VADDPS     32(CX)(AX*1), Y3, Y3
+	VMULPS     Y1, Y3, Y3
+	VADDPS     Y0, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y4
+	VBLENDVPS  Y4, Y2, Y3, Y3
+	VMOVUPS    Y3, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part171
+	VZEROUPPER
+	RET
+
+part170:
+	CMPQ         BX, $0x000000c0
+	JNE          part172
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VMOVDQU      nan32AVX2<>+0(SB), Y2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part173:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y3
+	VADDPS     (DI)(AX*1), Y3, Y3
+	VADDPS     (R8)(AX*1), Y3, Y3
+	VADDPS     (R9)(AX*1), Y3, Y3
+	VADDPS     (CX)(AX*1), Y3, Y3
+	VMULPS     Y1, Y3, Y3
+	VADDPS     Y0, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y4
+	VBLENDVPS  Y4, Y2, Y3, Y3
+	VMOVNTPS   Y3, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y3
+	VADDPS     32(DI)(AX*1), Y3, Y3
+	VADDPS     32(R8)(AX*1), Y3, Y3
+	VADDPS     32(R9)(AX*1), Y3, Y3
+	VADDPS     32(CX)(AX*1), Y3, Y3
+	VMULPS     Y1, Y3, Y3
+	VADDPS     Y0, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y4
+	VBLENDVPS  Y4, Y2, Y3, Y3
+	VMOVNTPS   Y3, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part173
+	VZEROUPPER
+	RET
+
+part172:
+	CMPQ         BX, $0x00000049
+	JNE          part174
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 32(AX), Y2
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X3
+	VPBROADCASTD X3, Y3
+	TESTB        $0x08, 106(AX)
+	JZ           part175
+	VMOVDQU      magnitude32AVX2<>+0(SB), Y4
+	VPAND        Y4, Y3, Y3
+
+part175:
+	VMOVDQU nan32AVX2<>+0(SB), Y4
+	MOVQ    vectors+40(FP), AX
+	IMUL3Q  $0x00000020, AX, AX
+	MOVQ    ahead+48(FP), DX
+	TESTQ   DX, DX
+	CMOVQEQ 32(CX), DX
+	ADDQ    AX, DX
+	MOVQ    dst+8(FP), BX
+	ADDQ    AX, BX
+	MOVQ    32(CX), SI
+	ADDQ    AX, SI
+	MOVQ    72(CX), DI
+	ADDQ    AX, DI
+	MOVQ    112(CX), R8
+	ADDQ    AX, R8
+	MOVQ    152(CX), R9
+	ADDQ    AX, R9
+	MOVQ    192(CX), CX
+	ADDQ    AX, CX
+	NEGQ    AX
+
+part176:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y5
+	VADDPS     (DI)(AX*1), Y5, Y5
+	VADDPS     (R8)(AX*1), Y5, Y5
+	VADDPS     (R9)(AX*1), Y5, Y5
+	VADDPS     (CX)(AX*1), Y5, Y5
+	VMULPS     Y1, Y5, Y5
+	VADDPS     Y0, Y5, Y5
+	VMULPS     Y2, Y5, Y5
+	VPAND      Y3, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVUPS    Y5, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y5
+	VADDPS     32(DI)(AX*1), Y5, Y5
+	VADDPS     32(R8)(AX*1), Y5, Y5
+	VADDPS     32(R9)(AX*1), Y5, Y5
+	VADDPS     32(CX)(AX*1), Y5, Y5
+	VMULPS     Y1, Y5, Y5
+	VADDPS     Y0, Y5, Y5
+	VMULPS     Y2, Y5, Y5
+	VPAND      Y3, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVUPS    Y5, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part176
+	VZEROUPPER
+	RET
+
+part174:
+	CMPQ         BX, $0x000000c9
+	JNE          part177
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 32(AX), Y2
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X3
+	VPBROADCASTD X3, Y3
+	TESTB        $0x08, 106(AX)
+	JZ           part178
+	VMOVDQU      magnitude32AVX2<>+0(SB), Y4
+	VPAND        Y4, Y3, Y3
+
+part178:
+	VMOVDQU nan32AVX2<>+0(SB), Y4
+	MOVQ    vectors+40(FP), AX
+	IMUL3Q  $0x00000020, AX, AX
+	MOVQ    ahead+48(FP), DX
+	TESTQ   DX, DX
+	CMOVQEQ 32(CX), DX
+	ADDQ    AX, DX
+	MOVQ    dst+8(FP), BX
+	ADDQ    AX, BX
+	MOVQ    32(CX), SI
+	ADDQ    AX, SI
+	MOVQ    72(CX), DI
+	ADDQ    AX, DI
+	MOVQ    112(CX), R8
+	ADDQ    AX, R8
+	MOVQ    152(CX), R9
+	ADDQ    AX, R9
+	MOVQ    192(CX), CX
+	ADDQ    AX, CX
+	NEGQ    AX
+
+part179:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y5
+	VADDPS     (DI)(AX*1), Y5, Y5
+	VADDPS     (R8)(AX*1), Y5, Y5
+	VADDPS     (R9)(AX*1), Y5, Y5
+	VADDPS     (CX)(AX*1), Y5, Y5
+	VMULPS     Y1, Y5, Y5
+	VADDPS     Y0, Y5, Y5
+	VMULPS     Y2, Y5, Y5
+	VPAND      Y3, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVNTPS   Y5, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y5
+	VADDPS     32(DI)(AX*1), Y5, Y5
+	VADDPS     32(R8)(AX*1), Y5, Y5
+	VADDPS     32(R9)(AX*1), Y5, Y5
+	VADDPS     32(CX)(AX*1), Y5, Y5
+	VMULPS     Y1, Y5, Y5
+	VADDPS     Y0, Y5, Y5
+	VMULPS     Y2, Y5, Y5
+	VPAND      Y3, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVNTPS   Y5, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part179
+	VZEROUPPER
+	RET
+
+part177:
+	JMP part1
+
+part166:
+	CMPQ    BX, $0x00000081
+	JNE     part180
+	MOVBQZX 106(AX), BX
+	TESTQ   $0x00000009, BX
+	JZ      part181
+	ORQ     $0x09, BX
+
+part181:
+	CMPQ         BX, $0x00000000
+	JNE          part182
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part183:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y2
+	VADDPS     (DI)(AX*1), Y2, Y2
+	VADDPS     (R8)(AX*1), Y2, Y2
+	VADDPS     (R9)(AX*1), Y2, Y2
+	VADDPS     (R10)(AX*1), Y2, Y2
+	VADDPS     (CX)(AX*1), Y2, Y2
+	VMULPS     Y1, Y2, Y2
+	VADDPS     Y0, Y2, Y2
+	VMOVUPS    Y2, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y2
+	VADDPS     32(DI)(AX*1), Y2, Y2
+	VADDPS     32(R8)(AX*1), Y2, Y2
+	VADDPS     32(R9)(AX*1), Y2, Y2
+	VADDPS     32(R10)(AX*1), Y2, Y2
+	VADDPS     32(CX)(AX*1), Y2, Y2
+	VMULPS     Y1, Y2, Y2
+	VADDPS     Y0, Y2, Y2
+	VMOVUPS    Y2, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part183
+	VZEROUPPER
+	RET
+
+part182:
+	CMPQ         BX, $0x00000040
+	JNE          part184
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VMOVDQU      nan32AVX2<>+0(SB), Y2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part185:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y3
+	VADDPS     (DI)(AX*1), Y3, Y3
+	VADDPS     (R8)(AX*1), Y3, Y3
+	VADDPS     (R9)(AX*1), Y3, Y3
+	VADDPS     (R10)(AX*1), Y3, Y3
+	VADDPS     (CX)(AX*1), Y3, Y3
+	VMULPS     Y1, Y3, Y3
+	VADDPS     Y0, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y4
+	VBLENDVPS  Y4, Y2, Y3, Y3
+	VMOVUPS    Y3, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y3
+	VADDPS     32(DI)(AX*1), Y3, Y3
+	VADDPS     32(R8)(AX*1), Y3, Y3
+	VADDPS     32(R9)(AX*1), Y3, Y3
+	VADDPS     32(R10)(AX*1), Y3, Y3
+	VADDPS     32(CX)(AX*1), Y3, Y3
+	VMULPS     Y1, Y3, Y3
+	VADDPS     Y0, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y4
+	VBLENDVPS  Y4, Y2, Y3, Y3
+	VMOVUPS    Y3, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part185
+	VZEROUPPER
+	RET
+
+part184:
+	CMPQ         BX, $0x000000c0
+	JNE          part186
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VMOVDQU      nan32AVX2<>+0(SB), Y2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part187:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y3
+	VADDPS     (DI)(AX*1), Y3, Y3
+	VADDPS     (R8)(AX*1), Y3, Y3
+	VADDPS     (R9)(AX*1), Y3, Y3
+	VADDPS     (R10)(AX*1), Y3, Y3
+	VADDPS     (CX)(AX*1), Y3, Y3
+	VMULPS     Y1, Y3, Y3
+	VADDPS     Y0, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y4
+	VBLENDVPS  Y4, Y2, Y3, Y3
+	VMOVNTPS   Y3, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y3
+	VADDPS     32(DI)(AX*1), Y3, Y3
+	VADDPS     32(R8)(AX*1), Y3, Y3
+	VADDPS     32(R9)(AX*1), Y3, Y3
+	VADDPS     32(R10)(AX*1), Y3, Y3
+	VADDPS     32(CX)(AX*1), Y3, Y3
+	VMULPS     Y1, Y3, Y3
+	VADDPS     Y0, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y4
+	VBLENDVPS  Y4, Y2, Y3, Y3
+	VMOVNTPS   Y3, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part187
+	VZEROUPPER
+	RET
+
+part186:
+	CMPQ         BX, $0x00000049
+	JNE          part188
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 32(AX), Y2
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X3
+	VPBROADCASTD X3, Y3
+	TESTB        $0x08, 106(AX)
+	JZ           part189
+	VMOVDQU      magnitude32AVX2<>+0(SB), Y4
+	VPAND        Y4, Y3, Y3
+
+part189:
+	VMOVDQU nan32AVX2<>+0(SB), Y4
+	MOVQ    vectors+40(FP), AX
+	IMUL3Q  $0x00000020, AX, AX
+	MOVQ    ahead+48(FP), DX
+	TESTQ   DX, DX
+	CMOVQEQ 32(CX), DX
+	ADDQ    AX, DX
+	MOVQ    dst+8(FP), BX
+	ADDQ    AX, BX
+	MOVQ    32(CX), SI
+	ADDQ    AX, SI
+	MOVQ    72(CX), DI
+	ADDQ    AX, DI
+	MOVQ    112(CX), R8
+	ADDQ    AX, R8
+	MOVQ    152(CX), R9
+	ADDQ    AX, R9
+	MOVQ    192(CX), R10
+	ADDQ    AX, R10
+	MOVQ    232(CX), CX
+	ADDQ    AX, CX
+	NEGQ    AX
+
+part190:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y5
+	VADDPS     (DI)(AX*1), Y5, Y5
+	VADDPS     (R8)(AX*1), Y5, Y5
+	VADDPS     (R9)(AX*1), Y5, Y5
+	VADDPS     (R10)(AX*1), Y5, Y5
+	VADDPS     (CX)(AX*1), Y5, Y5
+	VMULPS     Y1, Y5, Y5
+	VADDPS     Y0, Y5, Y5
+	VMULPS     Y2, Y5, Y5
+	VPAND      Y3, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVUPS    Y5, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y5
+	VADDPS     32(DI)(AX*1), Y5, Y5
+	VADDPS     32(R8)(AX*1), Y5, Y5
+	VADDPS     32(R9)(AX*1), Y5, Y5
+	VADDPS     32(R10)(AX*1), Y5, Y5
+	VADDPS     32(CX)(AX*1), Y5, Y5
+	VMULPS     Y1, Y5, Y5
+	VADDPS     Y0, Y5, Y5
+	VMULPS     Y2, Y5, Y5
+	VPAND      Y3, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVUPS    Y5, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part190
+	VZEROUPPER
+	RET
+
+part188:
+	CMPQ         BX, $0x000000c9
+	JNE          part191
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 32(AX), Y2
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X3
+	VPBROADCASTD X3, Y3
+	TESTB        $0x08, 106(AX)
+	JZ           part192
+	VMOVDQU      magnitude32AVX2<>+0(SB), Y4
+	VPAND        Y4, Y3, Y3
+
+part192:
+	VMOVDQU nan32AVX2<>+0(SB), Y4
+	MOVQ    vectors+40(FP), AX
+	IMUL3Q  $0x00000020, AX, AX
+	MOVQ    ahead+48(FP), DX
+	TESTQ   DX, DX
+	CMOVQEQ 32(CX), DX
+	ADDQ    AX, DX
+	MOVQ    dst+8(FP), BX
+	ADDQ    AX, BX
+	MOVQ    32(CX), SI
+	ADDQ    AX, SI
+	MOVQ    72(CX), DI
+	ADDQ    AX, DI
+	MOVQ    112(CX), R8
+	ADDQ    AX, R8
+	MOVQ    152(CX), R9
+	ADDQ    AX, R9
+	MOVQ    192(CX), R10
+	ADDQ    AX, R10
+	MOVQ    232(CX), CX
+	ADDQ    AX, CX
+	NEGQ    AX
+
+part193:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y5
+	VADDPS     (DI)(AX*1), Y5, Y5
+	VADDPS     (R8)(AX*1), Y5, Y5
+	VADDPS     (R9)(AX*1), Y5, Y5
+	VADDPS     (R10)(AX*1), Y5, Y5
+	VADDPS     (CX)(AX*1), Y5, Y5
+	VMULPS     Y1, Y5, Y5
+	VADDPS     Y0, Y5, Y5
+	VMULPS     Y2, Y5, Y5
+	VPAND      Y3, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVNTPS   Y5, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y5
+	VADDPS     32(DI)(AX*1), Y5, Y5
+	VADDPS     32(R8)(AX*1), Y5, Y5
+	VADDPS     32(R9)(AX*1), Y5, Y5
+	VADDPS     32(R10)(AX*1), Y5, Y5
+	VADDPS     32(CX)(AX*1), Y5, Y5
+	VMULPS     Y1, Y5, Y5
+	VADDPS     Y0, Y5, Y5
+	VMULPS     Y2, Y5, Y5
+	VPAND      Y3, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVNTPS   Y5, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part193
+	VZEROUPPER
+	RET
+
+part191:
+	JMP part1
+
+part180:
+	CMPQ    BX, $0x00000101
+	JNE     part194
+	MOVBQZX 106(AX), BX
+	TESTQ   $0x00000009, BX
+	JZ      part195
+	ORQ     $0x09, BX
+
+part195:
+	CMPQ         BX, $0x00000000
+	JNE          part196
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part197:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y2
+	VADDPS     (DI)(AX*1), Y2, Y2
+	VADDPS     (R8)(AX*1), Y2, Y2
+	VADDPS     (R9)(AX*1), Y2, Y2
+	VADDPS     (R10)(AX*1), Y2, Y2
+	VADDPS     (R11)(AX*1), Y2, Y2
+	VADDPS     (CX)(AX*1), Y2, Y2
+	VMULPS     Y1, Y2, Y2
+	VADDPS     Y0, Y2, Y2
+	VMOVUPS    Y2, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y2
+	VADDPS     32(DI)(AX*1), Y2, Y2
+	VADDPS     32(R8)(AX*1), Y2, Y2
+	VADDPS     32(R9)(AX*1), Y2, Y2
+	VADDPS     32(R10)(AX*1), Y2, Y2
+	VADDPS     32(R11)(AX*1), Y2, Y2
+	VADDPS     32(CX)(AX*1), Y2, Y2
+	VMULPS     Y1, Y2, Y2
+	VADDPS     Y0, Y2, Y2
+	VMOVUPS    Y2, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part197
+	VZEROUPPER
+	RET
+
+part196:
+	CMPQ         BX, $0x00000040
+	JNE          part198
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VMOVDQU      nan32AVX2<>+0(SB), Y2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part199:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y3
+	VADDPS     (DI)(AX*1), Y3, Y3
+	VADDPS     (R8)(AX*1), Y3, Y3
+	VADDPS     (R9)(AX*1), Y3, Y3
+	VADDPS     (R10)(AX*1), Y3, Y3
+	VADDPS     (R11)(AX*1), Y3, Y3
+	VADDPS     (CX)(AX*1), Y3, Y3
+	VMULPS     Y1, Y3, Y3
+	VADDPS     Y0, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y4
+	VBLENDVPS  Y4, Y2, Y3, Y3
+	VMOVUPS    Y3, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y3
+	VADDPS     32(DI)(AX*1), Y3, Y3
+	VADDPS     32(R8)(AX*1), Y3, Y3
+	VADDPS     32(R9)(AX*1), Y3, Y3
+	VADDPS     32(R10)(AX*1), Y3, Y3
+	VADDPS     32(R11)(AX*1), Y3, Y3
+	VADDPS     32(CX)(AX*1), Y3, Y3
+	VMULPS     Y1, Y3, Y3
+	VADDPS     Y0, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y4
+	VBLENDVPS  Y4, Y2, Y3, Y3
+	VMOVUPS    Y3, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part199
+	VZEROUPPER
+	RET
+
+part198:
+	CMPQ         BX, $0x000000c0
+	JNE          part200
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VMOVDQU      nan32AVX2<>+0(SB), Y2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part201:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y3
+	VADDPS     (DI)(AX*1), Y3, Y3
+	VADDPS     (R8)(AX*1), Y3, Y3
+	VADDPS     (R9)(AX*1), Y3, Y3
+	VADDPS     (R10)(AX*1), Y3, Y3
+	VADDPS     (R11)(AX*1), Y3, Y3
+	VADDPS     (CX)(AX*1), Y3, Y3
+	VMULPS     Y1, Y3, Y3
+	VADDPS     Y0, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y4
+	VBLENDVPS  Y4, Y2, Y3, Y3
+	VMOVNTPS   Y3, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y3
+	VADDPS     32(DI)(AX*1), Y3, Y3
+	VADDPS     32(R8)(AX*1), Y3, Y3
+	VADDPS     32(R9)(AX*1), Y3, Y3
+	VADDPS     32(R10)(AX*1), Y3, Y3
+	VADDPS     32(R11)(AX*1), Y3, Y3
+	VADDPS     32(CX)(AX*1), Y3, Y3
+	VMULPS     Y1, Y3, Y3
+	VADDPS     Y0, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y4
+	VBLENDVPS  Y4, Y2, Y3, Y3
+	VMOVNTPS   Y3, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part201
+	VZEROUPPER
+	RET
+
+part200:
+	CMPQ         BX, $0x00000049
+	JNE          part202
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 32(AX), Y2
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X3
+	VPBROADCASTD X3, Y3
+	TESTB        $0x08, 106(AX)
+	JZ           part203
+	VMOVDQU      magnitude32AVX2<>+0(SB), Y4
+	VPAND        Y4, Y3, Y3
+
+part203:
+	VMOVDQU nan32AVX2<>+0(SB), Y4
+	MOVQ    vectors+40(FP), AX
+	IMUL3Q  $0x00000020, AX, AX
+	MOVQ    ahead+48(FP), DX
+	TESTQ   DX, DX
+	CMOVQEQ 32(CX), DX
+	ADDQ    AX, DX
+	MOVQ    dst+8(FP), BX
+	ADDQ    AX, BX
+	MOVQ    32(CX), SI
+	ADDQ    AX, SI
+	MOVQ    72(CX), DI
+	ADDQ    AX, DI
+	MOVQ    112(CX), R8
+	ADDQ    AX, R8
+	MOVQ    152(CX), R9
+	ADDQ    AX, R9
+	MOVQ    192(CX), R10
+	ADDQ    AX, R10
+	MOVQ    232(CX), R11
+	ADDQ    AX, R11
+	MOVQ    272(CX), CX
+	ADDQ    AX, CX
+	NEGQ    AX
+
+part204:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y5
+	VADDPS     (DI)(AX*1), Y5, Y5
+	VADDPS     (R8)(AX*1), Y5, Y5
+	VADDPS     (R9)(AX*1), Y5, Y5
+	VADDPS     (R10)(AX*1), Y5, Y5
+	VADDPS     (R11)(AX*1), Y5, Y5
+	VADDPS     (CX)(AX*1), Y5, Y5
+	VMULPS     Y1, Y5, Y5
+	VADDPS     Y0, Y5, Y5
+	VMULPS     Y2, Y5, Y5
+	VPAND      Y3, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVUPS    Y5, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y5
+	VADDPS     32(DI)(AX*1), Y5, Y5
+	VADDPS     32(R8)(AX*1), Y5, Y5
+	VADDPS     32(R9)(AX*1), Y5, Y5
+	VADDPS     32(R10)(AX*1), Y5, Y5
+	VADDPS     32(R11)(AX*1), Y5, Y5
+	VADDPS     32(CX)(AX*1), Y5, Y5
+	VMULPS     Y1, Y5, Y5
+	VADDPS     Y0, Y5, Y5
+	VMULPS     Y2, Y5, Y5
+	VPAND      Y3, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVUPS    Y5, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part204
+	VZEROUPPER
+	RET
+
+part202:
+	CMPQ         BX, $0x000000c9
+	JNE          part205
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 32(AX), Y2
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X3
+	VPBROADCASTD X3, Y3
+	TESTB        $0x08, 106(AX)
+	JZ           part206
+	VMOVDQU      magnitude32AVX2<>+0(SB), Y4
+	VPAND        Y4, Y3, Y3
+
+part206:
+	VMOVDQU nan32AVX2<>+0(SB), Y4
+	MOVQ    vectors+40(FP), AX
+	IMUL3Q  $0x00000020, AX, AX
+	MOVQ    ahead+48(FP), DX
+	TESTQ   DX, DX
+	CMOVQEQ 32(CX), DX
+	ADDQ    AX, DX
+	MOVQ    dst+8(FP), BX
+	ADDQ    AX, BX
+	MOVQ    32(CX), SI
+	ADDQ    AX, SI
+	MOVQ    72(CX), DI
+	ADDQ    AX, DI
+	MOVQ    112(CX), R8
+	ADDQ    AX, R8
+	MOVQ    152(CX), R9
+	ADDQ    AX, R9
+	MOVQ    192(CX), R10
+	ADDQ    AX, R10
+	MOVQ    232(CX), R11
+	ADDQ    AX, R11
+	MOVQ    272(CX), CX
+	ADDQ    AX, CX
+	NEGQ    AX
+
+part207:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y5
+	VADDPS     (DI)(AX*1), Y5, Y5
+	VADDPS     (R8)(AX*1), Y5, Y5
+	VADDPS     (R9)(AX*1), Y5, Y5
+	VADDPS     (R10)(AX*1), Y5, Y5
+	VADDPS     (R11)(AX*1), Y5, Y5
+	VADDPS     (CX)(AX*1), Y5, Y5
+	VMULPS     Y1, Y5, Y5
+	VADDPS     Y0, Y5, Y5
+	VMULPS     Y2, Y5, Y5
+	VPAND      Y3, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVNTPS   Y5, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y5
+	VADDPS     32(DI)(AX*1), Y5, Y5
+	VADDPS     32(R8)(AX*1), Y5, Y5
+	VADDPS     32(R9)(AX*1), Y5, Y5
+	VADDPS     32(R10)(AX*1), Y5, Y5
+	VADDPS     32(R11)(AX*1), Y5, Y5
+	VADDPS     32(CX)(AX*1), Y5, Y5
+	VMULPS     Y1, Y5, Y5
+	VADDPS     Y0, Y5, Y5
+	VMULPS     Y2, Y5, Y5
+	VPAND      Y3, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVNTPS   Y5, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part207
+	VZEROUPPER
+	RET
+
+part205:
+	JMP part1
+
+part194:
+	CMPQ    BX, $0x00000201
+	JNE     part208
+	MOVBQZX 106(AX), BX
+	TESTQ   $0x00000009, BX
+	JZ      part209
+	ORQ     $0x09, BX
+
+part209:
+	CMPQ         BX, $0x00000000
+	JNE          part210
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), R12
+	ADDQ         AX, R12
+	MOVQ         312(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part211:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y2
+	VADDPS     (DI)(AX*1), Y2, Y2
+	VADDPS     (R8)(AX*1), Y2, Y2
+	VADDPS     (R9)(AX*1), Y2, Y2
+	VADDPS     (R10)(AX*1), Y2, Y2
+	VADDPS     (R11)(AX*1), Y2, Y2
+	VADDPS     (R12)(AX*1), Y2, Y2
+	VADDPS     (CX)(AX*1), Y2, Y2
+	VMULPS     Y1, Y2, Y2
+	VADDPS     Y0, Y2, Y2
+	VMOVUPS    Y2, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y2
+	VADDPS     32(DI)(AX*1), Y2, Y2
+	VADDPS     32(R8)(AX*1), Y2, Y2
+	VADDPS     32(R9)(AX*1), Y2, Y2
+	VADDPS     32(R10)(AX*1), Y2, Y2
+	VADDPS     32(R11)(AX*1), Y2, Y2
+	VADDPS     32(R12)(AX*1), Y2, Y2
+	VADDPS     32(CX)(AX*1), Y2, Y2
+	VMULPS     Y1, Y2, Y2
+	VADDPS     Y0, Y2, Y2
+	VMOVUPS    Y2, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part211
+	VZEROUPPER
+	RET
+
+part210:
+	CMPQ         BX, $0x00000040
+	JNE          part212
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VMOVDQU      nan32AVX2<>+0(SB), Y2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), R12
+	ADDQ         AX, R12
+	MOVQ         312(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part213:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y3
+	VADDPS     (DI)(AX*1), Y3, Y3
+	VADDPS     (R8)(AX*1), Y3, Y3
+	VADDPS     (R9)(AX*1), Y3, Y3
+	VADDPS     (R10)(AX*1), Y3, Y3
+	VADDPS     (R11)(AX*1), Y3, Y3
+	VADDPS     (R12)(AX*1), Y3, Y3
+	VADDPS     (CX)(AX*1), Y3, Y3
+	VMULPS     Y1, Y3, Y3
+	VADDPS     Y0, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y4
+	VBLENDVPS  Y4, Y2, Y3, Y3
+	VMOVUPS    Y3, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y3
+	VADDPS     32(DI)(AX*1), Y3, Y3
+	VADDPS     32(R8)(AX*1), Y3, Y3
+	VADDPS     32(R9)(AX*1), Y3, Y3
+	VADDPS     32(R10)(AX*1), Y3, Y3
+	VADDPS     32(R11)(AX*1), Y3, Y3
+	VADDPS     32(R12)(AX*1), Y3, Y3
+	VADDPS     32(CX)(AX*1), Y3, Y3
+	VMULPS     Y1, Y3, Y3
+	VADDPS     Y0, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y4
+	VBLENDVPS  Y4, Y2, Y3, Y3
+	VMOVUPS    Y3, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part213
+	VZEROUPPER
+	RET
+
+part212:
+	CMPQ         BX, $0x000000c0
+	JNE          part214
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VMOVDQU      nan32AVX2<>+0(SB), Y2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), R12
+	ADDQ         AX, R12
+	MOVQ         312(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part215:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y3
+	VADDPS     (DI)(AX*1), Y3, Y3
+	VADDPS     (R8)(AX*1), Y3, Y3
+	VADDPS     (R9)(AX*1), Y3, Y3
+	VADDPS     (R10)(AX*1), Y3, Y3
+	VADDPS     (R11)(AX*1), Y3, Y3
+	VADDPS     (R12)(AX*1), Y3, Y3
+	VADDPS     (CX)(AX*1), Y3, Y3
+	VMULPS     Y1, Y3, Y3
+	VADDPS     Y0, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y4
+	VBLENDVPS  Y4, Y2, Y3, Y3
+	VMOVNTPS   Y3, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y3
+	VADDPS     32(DI)(AX*1), Y3, Y3
+	VADDPS     32(R8)(AX*1), Y3, Y3
+	VADDPS     32(R9)(AX*1), Y3, Y3
+	VADDPS     32(R10)(AX*1), Y3, Y3
+	VADDPS     32(R11)(AX*1), Y3, Y3
+	VADDPS     32(R12)(AX*1), Y3, Y3
+	VADDPS     32(CX)(AX*1), Y3, Y3
+	VMULPS     Y1, Y3, Y3
+	VADDPS     Y0, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y4
+	VBLENDVPS  Y4, Y2, Y3, Y3
+	VMOVNTPS   Y3, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part215
+	VZEROUPPER
+	RET
+
+part214:
+	CMPQ         BX, $0x00000049
+	JNE          part216
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 32(AX), Y2
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X3
+	VPBROADCASTD X3, Y3
+	TESTB        $0x08, 106(AX)
+	JZ           part217
+	VMOVDQU      magnitude32AVX2<>+0(SB), Y4
+	VPAND        Y4, Y3, Y3
+
+part217:
+	VMOVDQU nan32AVX2<>+0(SB), Y4
+	MOVQ    vectors+40(FP), AX
+	IMUL3Q  $0x00000020, AX, AX
+	MOVQ    ahead+48(FP), DX
+	TESTQ   DX, DX
+	CMOVQEQ 32(CX), DX
+	ADDQ    AX, DX
+	MOVQ    dst+8(FP), BX
+	ADDQ    AX, BX
+	MOVQ    32(CX), SI
+	ADDQ    AX, SI
+	MOVQ    72(CX), DI
+	ADDQ    AX, DI
+	MOVQ    112(CX), R8
+	ADDQ    AX, R8
+	MOVQ    152(CX), R9
+	ADDQ    AX, R9
+	MOVQ    192(CX), R10
+	ADDQ    AX, R10
+	MOVQ    232(CX), R11
+	ADDQ    AX, R11
+	MOVQ    272(CX), R12
+	ADDQ    AX, R12
+	MOVQ    312(CX), CX
+	ADDQ    AX, CX
+	NEGQ    AX
+
+part218:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y5
+	VADDPS     (DI)(AX*1), Y5, Y5
+	VADDPS     (R8)(AX*1), Y5, Y5
+	VADDPS     (R9)(AX*1), Y5, Y5
+	VADDPS     (R10)(AX*1), Y5, Y5
+	VADDPS     (R11)(AX*1), Y5, Y5
+	VADDPS     (R12)(AX*1), Y5, Y5
+	VADDPS     (CX)(AX*1), Y5, Y5
+	VMULPS     Y1, Y5, Y5
+	VADDPS     Y0, Y5, Y5
+	VMULPS     Y2, Y5, Y5
+	VPAND      Y3, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVUPS    Y5, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y5
+	VADDPS     32(DI)(AX*1), Y5, Y5
+	VADDPS     32(R8)(AX*1), Y5, Y5
+	VADDPS     32(R9)(AX*1), Y5, Y5
+	VADDPS     32(R10)(AX*1), Y5, Y5
+	VADDPS     32(R11)(AX*1), Y5, Y5
+	VADDPS     32(R12)(AX*1), Y5, Y5
+	VADDPS     32(CX)(AX*1), Y5, Y5
+	VMULPS     Y1, Y5, Y5
+	VADDPS     Y0, Y5, Y5
+	VMULPS     Y2, Y5, Y5
+	VPAND      Y3, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVUPS    Y5, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part218
+	VZEROUPPER
+	RET
+
+part216:
+	CMPQ         BX, $0x000000c9
+	JNE          part219
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 32(AX), Y2
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X3
+	VPBROADCASTD X3, Y3
+	TESTB        $0x08, 106(AX)
+	JZ           part220
+	VMOVDQU      magnitude32AVX2<>+0(SB), Y4
+	VPAND        Y4, Y3, Y3
+
+part220:
+	VMOVDQU nan32AVX2<>+0(SB), Y4
+	MOVQ    vectors+40(FP), AX
+	IMUL3Q  $0x00000020, AX, AX
+	MOVQ    ahead+48(FP), DX
+	TESTQ   DX, DX
+	CMOVQEQ 32(CX), DX
+	ADDQ    AX, DX
+	MOVQ    dst+8(FP), BX
+	ADDQ    AX, BX
+	MOVQ    32(CX), SI
+	ADDQ    AX, SI
+	MOVQ    72(CX), DI
+	ADDQ    AX, DI
+	MOVQ    112(CX), R8
+	ADDQ    AX, R8
+	MOVQ    152(CX), R9
+	ADDQ    AX, R9
+	MOVQ    192(CX), R10
+	ADDQ    AX, R10
+	MOVQ    232(CX), R11
+	ADDQ    AX, R11
+	MOVQ    272(CX), R12
+	ADDQ    AX, R12
+	MOVQ    312(CX), CX
+	ADDQ    AX, CX
+	NEGQ    AX
+
+part221:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y5
+	VADDPS     (DI)(AX*1), Y5, Y5
+	VADDPS     (R8)(AX*1), Y5, Y5
+	VADDPS     (R9)(AX*1), Y5, Y5
+	VADDPS     (R10)(AX*1), Y5, Y5
+	VADDPS     (R11)(AX*1), Y5, Y5
+	VADDPS     (R12)(AX*1), Y5, Y5
+	VADDPS     (CX)(AX*1), Y5, Y5
+	VMULPS     Y1, Y5, Y5
+	VADDPS     Y0, Y5, Y5
+	VMULPS     Y2, Y5, Y5
+	VPAND      Y3, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVNTPS   Y5, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y5
+	VADDPS     32(DI)(AX*1), Y5, Y5
+	VADDPS     32(R8)(AX*1), Y5, Y5
+	VADDPS     32(R9)(AX*1), Y5, Y5
+	VADDPS     32(R10)(AX*1), Y5, Y5
+	VADDPS     32(R11)(AX*1), Y5, Y5
+	VADDPS     32(R12)(AX*1), Y5, Y5
+	VADDPS     32(CX)(AX*1), Y5, Y5
+	VMULPS     Y1, Y5, Y5
+	VADDPS     Y0, Y5, Y5
+	VMULPS     Y2, Y5, Y5
+	VPAND      Y3, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVNTPS   Y5, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part221
+	VZEROUPPER
+	RET
+
+part219:
+	JMP part1
+
+part208:
+	CMPQ    BX, $0x00000401
+	JNE     part222
+	MOVBQZX 106(AX), BX
+	TESTQ   $0x00000009, BX
+	JZ      part223
+	ORQ     $0x09, BX
+
+part223:
+	CMPQ         BX, $0x00000000
+	JNE          part224
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), R12
+	ADDQ         AX, R12
+	MOVQ         312(CX), R13
+	ADDQ         AX, R13
+	MOVQ         352(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part225:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y2
+	VADDPS     (DI)(AX*1), Y2, Y2
+	VADDPS     (R8)(AX*1), Y2, Y2
+	VADDPS     (R9)(AX*1), Y2, Y2
+	VADDPS     (R10)(AX*1), Y2, Y2
+	VADDPS     (R11)(AX*1), Y2, Y2
+	VADDPS     (R12)(AX*1), Y2, Y2
+	VADDPS     (R13)(AX*1), Y2, Y2
+	VADDPS     (CX)(AX*1), Y2, Y2
+	VMULPS     Y1, Y2, Y2
+	VADDPS     Y0, Y2, Y2
+	VMOVUPS    Y2, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y2
+	VADDPS     32(DI)(AX*1), Y2, Y2
+	VADDPS     32(R8)(AX*1), Y2, Y2
+	VADDPS     32(R9)(AX*1), Y2, Y2
+	VADDPS     32(R10)(AX*1), Y2, Y2
+	VADDPS     32(R11)(AX*1), Y2, Y2
+	VADDPS     32(R12)(AX*1), Y2, Y2
+	VADDPS     32(R13)(AX*1), Y2, Y2
+	VADDPS     32(CX)(AX*1), Y2, Y2
+	VMULPS     Y1, Y2, Y2
+	VADDPS     Y0, Y2, Y2
+	VMOVUPS    Y2, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part225
+	VZEROUPPER
+	RET
+
+part224:
+	CMPQ         BX, $0x00000040
+	JNE          part226
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VMOVDQU      nan32AVX2<>+0(SB), Y2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), R12
+	ADDQ         AX, R12
+	MOVQ         312(CX), R13
+	ADDQ         AX, R13
+	MOVQ         352(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part227:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y3
+	VADDPS     (DI)(AX*1), Y3, Y3
+	VADDPS     (R8)(AX*1), Y3, Y3
+	VADDPS     (R9)(AX*1), Y3, Y3
+	VADDPS     (R10)(AX*1), Y3, Y3
+	VADDPS     (R11)(AX*1), Y3, Y3
+	VADDPS     (R12)(AX*1), Y3, Y3
+	VADDPS     (R13)(AX*1), Y3, Y3
+	VADDPS     (CX)(AX*1), Y3, Y3
+	VMULPS     Y1, Y3, Y3
+	VADDPS     Y0, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y4
+	VBLENDVPS  Y4, Y2, Y3, Y3
+	VMOVUPS    Y3, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y3
+	VADDPS     32(DI)(AX*1), Y3, Y3
+	VADDPS     32(R8)(AX*1), Y3, Y3
+	VADDPS     32(R9)(AX*1), Y3, Y3
+	VADDPS     32(R10)(AX*1), Y3, Y3
+	VADDPS     32(R11)(AX*1), Y3, Y3
+	VADDPS     32(R12)(AX*1), Y3, Y3
+	VADDPS     32(R13)(AX*1), Y3, Y3
+	VADDPS     32(CX)(AX*1), Y3, Y3
+	VMULPS     Y1, Y3, Y3
+	VADDPS     Y0, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y4
+	VBLENDVPS  Y4, Y2, Y3, Y3
+	VMOVUPS    Y3, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part227
+	VZEROUPPER
+	RET
+
+part226:
+	CMPQ         BX, $0x000000c0
+	JNE          part228
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VMOVDQU      nan32AVX2<>+0(SB), Y2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), R12
+	ADDQ         AX, R12
+	MOVQ         312(CX), R13
+	ADDQ         AX, R13
+	MOVQ         352(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part229:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y3
+	VADDPS     (DI)(AX*1), Y3, Y3
+	VADDPS     (R8)(AX*1), Y3, Y3
+	VADDPS     (R9)(AX*1), Y3, Y3
+	VADDPS     (R10)(AX*1), Y3, Y3
+	VADDPS     (R11)(AX*1), Y3, Y3
+	VADDPS     (R12)(AX*1), Y3, Y3
+	VADDPS     (R13)(AX*1), Y3, Y3
+	VADDPS     (CX)(AX*1), Y3, Y3
+	VMULPS     Y1, Y3, Y3
+	VADDPS     Y0, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y4
+	VBLENDVPS  Y4, Y2, Y3, Y3
+	VMOVNTPS   Y3, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y3
+	VADDPS     32(DI)(AX*1), Y3, Y3
+	VADDPS     32(R8)(AX*1), Y3, Y3
+	VADDPS     32(R9)(AX*1), Y3, Y3
+	VADDPS     32(R10)(AX*1), Y3, Y3
+	VADDPS     32(R11)(AX*1), Y3, Y3
+	VADDPS     32(R12)(AX*1), Y3, Y3
+	VADDPS     32(R13)(AX*1), Y3, Y3
+	VADDPS     32(CX)(AX*1), Y3, Y3
+	VMULPS     Y1, Y3, Y3
+	VADDPS     Y0, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y4
+	VBLENDVPS  Y4, Y2, Y3, Y3
+	VMOVNTPS   Y3, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part229
+	VZEROUPPER
+	RET
+
+part228:
+	CMPQ         BX, $0x00000049
+	JNE          part230
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 32(AX), Y2
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X3
+	VPBROADCASTD X3, Y3
+	TESTB        $0x08, 106(AX)
+	JZ           part231
+	VMOVDQU      magnitude32AVX2<>+0(SB), Y4
+	VPAND        Y4, Y3, Y3
+
+part231:
+	VMOVDQU nan32AVX2<>+0(SB), Y4
+	MOVQ    vectors+40(FP), AX
+	IMUL3Q  $0x00000020, AX, AX
+	MOVQ    ahead+48(FP), DX
+	TESTQ   DX, DX
+	CMOVQEQ 32(CX), DX
+	ADDQ    AX, DX
+	MOVQ    dst+8(FP), BX
+	ADDQ    AX, BX
+	MOVQ    32(CX), SI
+	ADDQ    AX, SI
+	MOVQ    72(CX), DI
+	ADDQ    AX, DI
+	MOVQ    112(CX), R8
+	ADDQ    AX, R8
+	MOVQ    152(CX), R9
+	ADDQ    AX, R9
+	MOVQ    192(CX), R10
+	ADDQ    AX, R10
+	MOVQ    232(CX), R11
+	ADDQ    AX, R11
+	MOVQ    272(CX), R12
+	ADDQ    AX, R12
+	MOVQ    312(CX), R13
+	ADDQ    AX, R13
+	MOVQ    352(CX), CX
+	ADDQ    AX, CX
+	NEGQ    AX
+
+part232:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y5
+	VADDPS     (DI)(AX*1), Y5, Y5
+	VADDPS     (R8)(AX*1), Y5, Y5
+	VADDPS     (R9)(AX*1), Y5, Y5
+	VADDPS     (R10)(AX*1), Y5, Y5
+	VADDPS     (R11)(AX*1), Y5, Y5
+	VADDPS     (R12)(AX*1), Y5, Y5
+	VADDPS     (R13)(AX*1), Y5, Y5
+	VADDPS     (CX)(AX*1), Y5, Y5
+	VMULPS     Y1, Y5, Y5
+	VADDPS     Y0, Y5, Y5
+	VMULPS     Y2, Y5, Y5
+	VPAND      Y3, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVUPS    Y5, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y5
+	VADDPS     32(DI)(AX*1), Y5, Y5
+	VADDPS     32(R8)(AX*1), Y5, Y5
+	VADDPS     32(R9)(AX*1), Y5, Y5
+	VADDPS     32(R10)(AX*1), Y5, Y5
+	VADDPS     32(R11)(AX*1), Y5, Y5
+	VADDPS     32(R12)(AX*1), Y5, Y5
+	VADDPS     32(R13)(AX*1), Y5, Y5
+	VADDPS     32(CX)(AX*1), Y5, Y5
+	VMULPS     Y1, Y5, Y5
+	VADDPS     Y0, Y5, Y5
+	VMULPS     Y2, Y5, Y5
+	VPAND      Y3, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVUPS    Y5, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part232
+	VZEROUPPER
+	RET
+
+part230:
+	CMPQ         BX, $0x000000c9
+	JNE          part233
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 32(AX), Y2
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X3
+	VPBROADCASTD X3, Y3
+	TESTB        $0x08, 106(AX)
+	JZ           part234
+	VMOVDQU      magnitude32AVX2<>+0(SB), Y4
+	VPAND        Y4, Y3, Y3
+
+part234:
+	VMOVDQU nan32AVX2<>+0(SB), Y4
+	MOVQ    vectors+40(FP), AX
+	IMUL3Q  $0x00000020, AX, AX
+	MOVQ    ahead+48(FP), DX
+	TESTQ   DX, DX
+	CMOVQEQ 32(CX), DX
+	ADDQ    AX, DX
+	MOVQ    dst+8(FP), BX
+	ADDQ    AX, BX
+	MOVQ    32(CX), SI
+	ADDQ    AX, SI
+	MOVQ    72(CX), DI
+	ADDQ    AX, DI
+	MOVQ    112(CX), R8
+	ADDQ    AX, R8
+	MOVQ    152(CX), R9
+	ADDQ    AX, R9
+	MOVQ    192(CX), R10
+	ADDQ    AX, R10
+	MOVQ    232(CX), R11
+	ADDQ    AX, R11
+	MOVQ    272(CX), R12
+	ADDQ    AX, R12
+	MOVQ    312(CX), R13
+	ADDQ    AX, R13
+	MOVQ    352(CX), CX
+	ADDQ    AX, CX
+	NEGQ    AX
+
+part235:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y5
+	VADDPS     (DI)(AX*1), Y5, Y5
+	VADDPS     (R8)(AX*1), Y5, Y5
+	VADDPS     (R9)(AX*1), Y5, Y5
+	VADDPS     (R10)(AX*1), Y5, Y5
+	VADDPS     (R11)(AX*1), Y5, Y5
+	VADDPS     (R12)(AX*1), Y5, Y5
+	VADDPS     (R13)(AX*1), Y5, Y5
+	VADDPS     (CX)(AX*1), Y5, Y5
+	VMULPS     Y1, Y5, Y5
+	VADDPS     Y0, Y5, Y5
+	VMULPS     Y2, Y5, Y5
+	VPAND      Y3, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVNTPS   Y5, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y5
+	VADDPS     32(DI)(AX*1), Y5, Y5
+	VADDPS     32(R8)(AX*1), Y5, Y5
+	VADDPS     32(R9)(AX*1), Y5, Y5
+	VADDPS     32(R10)(AX*1), Y5, Y5
+	VADDPS     32(R11)(AX*1), Y5, Y5
+	VADDPS     32(R12)(AX*1), Y5, Y5
+	VADDPS     32(R13)(AX*1), Y5, Y5
+	VADDPS     32(CX)(AX*1), Y5, Y5
+	VMULPS     Y1, Y5, Y5
+	VADDPS     Y0, Y5, Y5
+	VMULPS     Y2, Y5, Y5
+	VPAND      Y3, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVNTPS   Y5, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part235
+	VZEROUPPER
+	RET
+
+part233:
+	JMP part1
+
+part222:
+	CMPQ    BX, $0x00000801
+	JNE     part236
+	MOVBQZX 106(AX), BX
+	TESTQ   $0x00000009, BX
+	JZ      part237
+	ORQ     $0x09, BX
+
+part237:
+	CMPQ         BX, $0x00000000
+	JNE          part238
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), R12
+	ADDQ         AX, R12
+	MOVQ         312(CX), R13
+	ADDQ         AX, R13
+	MOVQ         352(CX), R14
+	ADDQ         AX, R14
+	MOVQ         392(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part239:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y2
+	VADDPS     (DI)(AX*1), Y2, Y2
+	VADDPS     (R8)(AX*1), Y2, Y2
+	VADDPS     (R9)(AX*1), Y2, Y2
+	VADDPS     (R10)(AX*1), Y2, Y2
+	VADDPS     (R11)(AX*1), Y2, Y2
+	VADDPS     (R12)(AX*1), Y2, Y2
+	VADDPS     (R13)(AX*1), Y2, Y2
+	VADDPS     (R14)(AX*1), Y2, Y2
+	VADDPS     (CX)(AX*1), Y2, Y2
+	VMULPS     Y1, Y2, Y2
+	VADDPS     Y0, Y2, Y2
+	VMOVUPS    Y2, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y2
+	VADDPS     32(DI)(AX*1), Y2, Y2
+	VADDPS     32(R8)(AX*1), Y2, Y2
+	VADDPS     32(R9)(AX*1), Y2, Y2
+	VADDPS     32(R10)(AX*1), Y2, Y2
+	VADDPS     32(R11)(AX*1), Y2, Y2
+	VADDPS     32(R12)(AX*1), Y2, Y2
+	VADDPS     32(R13)(AX*1), Y2, Y2
+	VADDPS     32(R14)(AX*1), Y2, Y2
+	VADDPS     32(CX)(AX*1), Y2, Y2
+	VMULPS     Y1, Y2, Y2
+	VADDPS     Y0, Y2, Y2
+	VMOVUPS    Y2, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part239
+	VZEROUPPER
+	RET
+
+part238:
+	CMPQ         BX, $0x00000040
+	JNE          part240
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VMOVDQU      nan32AVX2<>+0(SB), Y2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), R12
+	ADDQ         AX, R12
+	MOVQ         312(CX), R13
+	ADDQ         AX, R13
+	MOVQ         352(CX), R14
+	ADDQ         AX, R14
+	MOVQ         392(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part241:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y3
+	VADDPS     (DI)(AX*1), Y3, Y3
+	VADDPS     (R8)(AX*1), Y3, Y3
+	VADDPS     (R9)(AX*1), Y3, Y3
+	VADDPS     (R10)(AX*1), Y3, Y3
+	VADDPS     (R11)(AX*1), Y3, Y3
+	VADDPS     (R12)(AX*1), Y3, Y3
+	VADDPS     (R13)(AX*1), Y3, Y3
+	VADDPS     (R14)(AX*1), Y3, Y3
+	VADDPS     (CX)(AX*1), Y3, Y3
+	VMULPS     Y1, Y3, Y3
+	VADDPS     Y0, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y4
+	VBLENDVPS  Y4, Y2, Y3, Y3
+	VMOVUPS    Y3, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y3
+	VADDPS     32(DI)(AX*1), Y3, Y3
+	VADDPS     32(R8)(AX*1), Y3, Y3
+	VADDPS     32(R9)(AX*1), Y3, Y3
+	VADDPS     32(R10)(AX*1), Y3, Y3
+	VADDPS     32(R11)(AX*1), Y3, Y3
+	VADDPS     32(R12)(AX*1), Y3, Y3
+	VADDPS     32(R13)(AX*1), Y3, Y3
+	VADDPS     32(R14)(AX*1), Y3, Y3
+	VADDPS     32(CX)(AX*1), Y3, Y3
+	VMULPS     Y1, Y3, Y3
+	VADDPS     Y0, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y4
+	VBLENDVPS  Y4, Y2, Y3, Y3
+	VMOVUPS    Y3, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part241
+	VZEROUPPER
+	RET
+
+part240:
+	CMPQ         BX, $0x000000c0
+	JNE          part242
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VMOVDQU      nan32AVX2<>+0(SB), Y2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000020, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), R12
+	ADDQ         AX, R12
+	MOVQ         312(CX), R13
+	ADDQ         AX, R13
+	MOVQ         352(CX), R14
+	ADDQ         AX, R14
+	MOVQ         392(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part243:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y3
+	VADDPS     (DI)(AX*1), Y3, Y3
+	VADDPS     (R8)(AX*1), Y3, Y3
+	VADDPS     (R9)(AX*1), Y3, Y3
+	VADDPS     (R10)(AX*1), Y3, Y3
+	VADDPS     (R11)(AX*1), Y3, Y3
+	VADDPS     (R12)(AX*1), Y3, Y3
+	VADDPS     (R13)(AX*1), Y3, Y3
+	VADDPS     (R14)(AX*1), Y3, Y3
+	VADDPS     (CX)(AX*1), Y3, Y3
+	VMULPS     Y1, Y3, Y3
+	VADDPS     Y0, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y4
+	VBLENDVPS  Y4, Y2, Y3, Y3
+	VMOVNTPS   Y3, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y3
+	VADDPS     32(DI)(AX*1), Y3, Y3
+	VADDPS     32(R8)(AX*1), Y3, Y3
+	VADDPS     32(R9)(AX*1), Y3, Y3
+	VADDPS     32(R10)(AX*1), Y3, Y3
+	VADDPS     32(R11)(AX*1), Y3, Y3
+	VADDPS     32(R12)(AX*1), Y3, Y3
+	VADDPS     32(R13)(AX*1), Y3, Y3
+	VADDPS     32(R14)(AX*1), Y3, Y3
+	VADDPS     32(CX)(AX*1), Y3, Y3
+	VMULPS     Y1, Y3, Y3
+	VADDPS     Y0, Y3, Y3
+	VCMPPS     $0x03, Y3, Y3, Y4
+	VBLENDVPS  Y4, Y2, Y3, Y3
+	VMOVNTPS   Y3, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part243
+	VZEROUPPER
+	RET
+
+part242:
+	CMPQ         BX, $0x00000049
+	JNE          part244
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 32(AX), Y2
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X3
+	VPBROADCASTD X3, Y3
+	TESTB        $0x08, 106(AX)
+	JZ           part245
+	VMOVDQU      magnitude32AVX2<>+0(SB), Y4
+	VPAND        Y4, Y3, Y3
+
+part245:
+	VMOVDQU nan32AVX2<>+0(SB), Y4
+	MOVQ    vectors+40(FP), AX
+	IMUL3Q  $0x00000020, AX, AX
+	MOVQ    ahead+48(FP), DX
+	TESTQ   DX, DX
+	CMOVQEQ 32(CX), DX
+	ADDQ    AX, DX
+	MOVQ    dst+8(FP), BX
+	ADDQ    AX, BX
+	MOVQ    32(CX), SI
+	ADDQ    AX, SI
+	MOVQ    72(CX), DI
+	ADDQ    AX, DI
+	MOVQ    112(CX), R8
+	ADDQ    AX, R8
+	MOVQ    152(CX), R9
+	ADDQ    AX, R9
+	MOVQ    192(CX), R10
+	ADDQ    AX, R10
+	MOVQ    232(CX), R11
+	ADDQ    AX, R11
+	MOVQ    272(CX), R12
+	ADDQ    AX, R12
+	MOVQ    312(CX), R13
+	ADDQ    AX, R13
+	MOVQ    352(CX), R14
+	ADDQ    AX, R14
+	MOVQ    392(CX), CX
+	ADDQ    AX, CX
+	NEGQ    AX
+
+part246:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y5
+	VADDPS     (DI)(AX*1), Y5, Y5
+	VADDPS     (R8)(AX*1), Y5, Y5
+	VADDPS     (R9)(AX*1), Y5, Y5
+	VADDPS     (R10)(AX*1), Y5, Y5
+	VADDPS     (R11)(AX*1), Y5, Y5
+	VADDPS     (R12)(AX*1), Y5, Y5
+	VADDPS     (R13)(AX*1), Y5, Y5
+	VADDPS     (R14)(AX*1), Y5, Y5
+	VADDPS     (CX)(AX*1), Y5, Y5
+	VMULPS     Y1, Y5, Y5
+	VADDPS     Y0, Y5, Y5
+	VMULPS     Y2, Y5, Y5
+	VPAND      Y3, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVUPS    Y5, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y5
+	VADDPS     32(DI)(AX*1), Y5, Y5
+	VADDPS     32(R8)(AX*1), Y5, Y5
+	VADDPS     32(R9)(AX*1), Y5, Y5
+	VADDPS     32(R10)(AX*1), Y5, Y5
+	VADDPS     32(R11)(AX*1), Y5, Y5
+	VADDPS     32(R12)(AX*1), Y5, Y5
+	VADDPS     32(R13)(AX*1), Y5, Y5
+	VADDPS     32(R14)(AX*1), Y5, Y5
+	VADDPS     32(CX)(AX*1), Y5, Y5
+	VMULPS     Y1, Y5, Y5
+	VADDPS     Y0, Y5, Y5
+	VMULPS     Y2, Y5, Y5
+	VPAND      Y3, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVUPS    Y5, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part246
+	VZEROUPPER
+	RET
+
+part244:
+	CMPQ         BX, $0x000000c9
+	JNE          part247
+	VPXOR        Y0, Y0, Y0
+	VBROADCASTSS 24(CX), Y1
+	VBROADCASTSS 32(AX), Y2
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X3
+	VPBROADCASTD X3, Y3
+	TESTB        $0x08, 106(AX)
+	JZ           part248
+	VMOVDQU      magnitude32AVX2<>+0(SB), Y4
+	VPAND        Y4, Y3, Y3
+
+part248:
+	VMOVDQU nan32AVX2<>+0(SB), Y4
+	MOVQ    vectors+40(FP), AX
+	IMUL3Q  $0x00000020, AX, AX
+	MOVQ    ahead+48(FP), DX
+	TESTQ   DX, DX
+	CMOVQEQ 32(CX), DX
+	ADDQ    AX, DX
+	MOVQ    dst+8(FP), BX
+	ADDQ    AX, BX
+	MOVQ    32(CX), SI
+	ADDQ    AX, SI
+	MOVQ    72(CX), DI
+	ADDQ    AX, DI
+	MOVQ    112(CX), R8
+	ADDQ    AX, R8
+	MOVQ    152(CX), R9
+	ADDQ    AX, R9
+	MOVQ    192(CX), R10
+	ADDQ    AX, R10
+	MOVQ    232(CX), R11
+	ADDQ    AX, R11
+	MOVQ    272(CX), R12
+	ADDQ    AX, R12
+	MOVQ    312(CX), R13
+	ADDQ    AX, R13
+	MOVQ    352(CX), R14
+	ADDQ    AX, R14
+	MOVQ    392(CX), CX
+	ADDQ    AX, CX
+	NEGQ    AX
+
+part249:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Y5
+	VADDPS     (DI)(AX*1), Y5, Y5
+	VADDPS     (R8)(AX*1), Y5, Y5
+	VADDPS     (R9)(AX*1), Y5, Y5
+	VADDPS     (R10)(AX*1), Y5, Y5
+	VADDPS     (R11)(AX*1), Y5, Y5
+	VADDPS     (R12)(AX*1), Y5, Y5
+	VADDPS     (R13)(AX*1), Y5, Y5
+	VADDPS     (R14)(AX*1), Y5, Y5
+	VADDPS     (CX)(AX*1), Y5, Y5
+	VMULPS     Y1, Y5, Y5
+	VADDPS     Y0, Y5, Y5
+	VMULPS     Y2, Y5, Y5
+	VPAND      Y3, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVNTPS   Y5, (BX)(AX*1)
+	VMOVUPS    32(SI)(AX*1), Y5
+	VADDPS     32(DI)(AX*1), Y5, Y5
+	VADDPS     32(R8)(AX*1), Y5, Y5
+	VADDPS     32(R9)(AX*1), Y5, Y5
+	VADDPS     32(R10)(AX*1), Y5, Y5
+	VADDPS     32(R11)(AX*1), Y5, Y5
+	VADDPS     32(R12)(AX*1), Y5, Y5
+	VADDPS     32(R13)(AX*1), Y5, Y5
+	VADDPS     32(R14)(AX*1), Y5, Y5
+	VADDPS     32(CX)(AX*1), Y5, Y5
+	VMULPS     Y1, Y5, Y5
+	VADDPS     Y0, Y5, Y5
+	VMULPS     Y2, Y5, Y5
+	VPAND      Y3, Y5, Y5
+	VCMPPS     $0x03, Y5, Y5, Y6
+	VBLENDVPS  Y6, Y4, Y5, Y5
+	VMOVNTPS   Y5, 32(BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part249
+	VZEROUPPER
+	RET
+
+part247:
+	JMP part1
+
+part236:
+part1:
 	MOVQ dst+8(FP), SI
 	MOVQ start+16(FP), DI
 	MOVQ ahead+48(FP), R8
@@ -35,9 +5840,9 @@ locateDone:
 	XORQ BX, BX
 	MOVQ vectors+40(FP), R10
 	CMPQ R10, $0x08
-	JLT  part2
+	JLT  part251
 
-part1:
+part250:
 	VPXOR   Y0, Y0, Y0
 	VPXOR   Y1, Y1, Y1
 	VPXOR   Y2, Y2, Y2
@@ -47,7 +5852,7 @@ part1:
 	VPXOR   Y6, Y6, Y6
 	VPXOR   Y7, Y7, Y7
 	TESTQ   DI, DI
-	JZ      part3
+	JZ      part252
 	VMOVUPS (DI)(BX*4), Y0
 	VMOVUPS 32(DI)(BX*4), Y1
 	VMOVUPS 64(DI)(BX*4), Y2
@@ -57,9 +5862,9 @@ part1:
 	VMOVUPS 192(DI)(BX*4), Y6
 	VMOVUPS 224(DI)(BX*4), Y7
 
-part3:
+part252:
 	TESTQ      R8, R8
-	JZ         part4
+	JZ         part253
 	PREFETCHT1 (R8)
 	ADDQ       R9, R8
 	PREFETCHT1 (R8)
@@ -69,19 +5874,19 @@ part3:
 	PREFETCHT1 (R8)
 	ADDQ       R9, R8
 
-part4:
+part253:
 	CMPB 104(AX), $0x03
-	JNE  part6
+	JNE  part255
 	MOVQ CX, R11
 	CMPQ R11, DX
-	JEQ  part10
+	JEQ  part259
 
-part7:
+part256:
 	CMPW         4(R11), $0x0001
-	JHI          part9
+	JHI          part258
 	VBROADCASTSS 24(R11), Y8
 	MOVQ         32(R11), R12
-	JCS          part8
+	JCS          part257
 	MOVQ         72(R11), R13
 	VMOVUPS      (R12)(BX*4), Y9
 	VADDPS       (R13)(BX*4), Y9, Y9
@@ -117,10 +5922,10 @@ part7:
 	VADDPS       Y9, Y7, Y7
 	ADDQ         $0x00000050, R11
 	CMPQ         R11, DX
-	JNE          part7
-	JMP          part10
+	JNE          part256
+	JMP          part259
 
-part9:
+part258:
 	MOVWQZX 4(R11), R12
 	LEAQ    (R12)(R12*4), R12
 	LEAQ    40(R11)(R12*8), R12
@@ -136,7 +5941,7 @@ part9:
 	VADDPS  96(R14)(BX*4), Y11, Y11
 	LEAQ    80(R11), R13
 
-part11:
+part260:
 	MOVQ         32(R13), R14
 	VADDPS       (R14)(BX*4), Y8, Y8
 	VADDPS       32(R14)(BX*4), Y9, Y9
@@ -144,16 +5949,16 @@ part11:
 	VADDPS       96(R14)(BX*4), Y11, Y11
 	ADDQ         $0x00000028, R13
 	CMPQ         R13, R12
-	JNE          part11
+	JNE          part260
 	CMPB         6(R11), $0x01
-	JZ           part12
+	JZ           part261
 	VBROADCASTSS 24(R11), Y12
 	VMULPS       Y12, Y8, Y8
 	VMULPS       Y12, Y9, Y9
 	VMULPS       Y12, Y10, Y10
 	VMULPS       Y12, Y11, Y11
 
-part12:
+part261:
 	VADDPS  Y8, Y0, Y0
 	VADDPS  Y9, Y1, Y1
 	VADDPS  Y10, Y2, Y2
@@ -170,7 +5975,7 @@ part12:
 	VADDPS  224(R14)(BX*4), Y11, Y11
 	LEAQ    80(R11), R13
 
-part13:
+part262:
 	MOVQ         32(R13), R14
 	VADDPS       128(R14)(BX*4), Y8, Y8
 	VADDPS       160(R14)(BX*4), Y9, Y9
@@ -178,26 +5983,26 @@ part13:
 	VADDPS       224(R14)(BX*4), Y11, Y11
 	ADDQ         $0x00000028, R13
 	CMPQ         R13, R12
-	JNE          part13
+	JNE          part262
 	CMPB         6(R11), $0x01
-	JZ           part14
+	JZ           part263
 	VBROADCASTSS 24(R11), Y12
 	VMULPS       Y12, Y8, Y8
 	VMULPS       Y12, Y9, Y9
 	VMULPS       Y12, Y10, Y10
 	VMULPS       Y12, Y11, Y11
 
-part14:
+part263:
 	VADDPS Y8, Y4, Y4
 	VADDPS Y9, Y5, Y5
 	VADDPS Y10, Y6, Y6
 	VADDPS Y11, Y7, Y7
 	MOVQ   R12, R11
 	CMPQ   R11, DX
-	JNE    part7
-	JMP    part10
+	JNE    part256
+	JMP    part259
 
-part8:
+part257:
 	VMULPS (R12)(BX*4), Y8, Y9
 	VADDPS Y9, Y0, Y0
 	VMULPS 32(R12)(BX*4), Y8, Y9
@@ -216,11 +6021,11 @@ part8:
 	VADDPS Y8, Y7, Y7
 	ADDQ   $0x00000028, R11
 	CMPQ   R11, DX
-	JNE    part7
+	JNE    part256
 
-part10:
+part259:
 	TESTB        $0x20, 106(AX)
-	JZ           part15
+	JZ           part264
 	MOVQ         32(CX), R11
 	MOVQ         72(CX), R12
 	VBROADCASTSS 64(AX), Y8
@@ -274,22 +6079,22 @@ part10:
 	VCMPPS       $0x02, Y8, Y11, Y8
 	VBLENDVPS    Y8, Y10, Y7, Y7
 
-part15:
-	JMP part5
+part264:
+	JMP part254
 
-part6:
+part255:
 	CMPB 104(AX), $0x01
-	JNE  part16
+	JNE  part265
 	MOVQ CX, R11
 	CMPQ R11, DX
-	JEQ  part20
+	JEQ  part269
 
-part17:
+part266:
 	CMPW         4(R11), $0x0001
-	JHI          part19
+	JHI          part268
 	VBROADCASTSS 24(R11), Y8
 	MOVQ         32(R11), R12
-	JCS          part18
+	JCS          part267
 	MOVQ         72(R11), R13
 	VPMOVZXWD    (R12)(BX*2), Y9
 	VPMOVZXWD    (R13)(BX*2), Y10
@@ -341,10 +6146,10 @@ part17:
 	VADDPS       Y9, Y7, Y7
 	ADDQ         $0x00000050, R11
 	CMPQ         R11, DX
-	JNE          part17
-	JMP          part20
+	JNE          part266
+	JMP          part269
 
-part19:
+part268:
 	MOVWQZX   4(R11), R12
 	LEAQ      (R12)(R12*4), R12
 	LEAQ      40(R11)(R12*8), R12
@@ -364,7 +6169,7 @@ part19:
 	VPADDD    Y12, Y11, Y11
 	LEAQ      80(R11), R13
 
-part21:
+part270:
 	MOVQ         32(R13), R14
 	VPMOVZXWD    (R14)(BX*2), Y12
 	VPADDD       Y12, Y8, Y8
@@ -376,20 +6181,20 @@ part21:
 	VPADDD       Y12, Y11, Y11
 	ADDQ         $0x00000028, R13
 	CMPQ         R13, R12
-	JNE          part21
+	JNE          part270
 	VCVTDQ2PS    Y8, Y8
 	VCVTDQ2PS    Y9, Y9
 	VCVTDQ2PS    Y10, Y10
 	VCVTDQ2PS    Y11, Y11
 	CMPB         6(R11), $0x01
-	JZ           part22
+	JZ           part271
 	VBROADCASTSS 24(R11), Y12
 	VMULPS       Y12, Y8, Y8
 	VMULPS       Y12, Y9, Y9
 	VMULPS       Y12, Y10, Y10
 	VMULPS       Y12, Y11, Y11
 
-part22:
+part271:
 	VADDPS    Y8, Y0, Y0
 	VADDPS    Y9, Y1, Y1
 	VADDPS    Y10, Y2, Y2
@@ -410,7 +6215,7 @@ part22:
 	VPADDD    Y12, Y11, Y11
 	LEAQ      80(R11), R13
 
-part23:
+part272:
 	MOVQ         32(R13), R14
 	VPMOVZXWD    64(R14)(BX*2), Y12
 	VPADDD       Y12, Y8, Y8
@@ -422,30 +6227,30 @@ part23:
 	VPADDD       Y12, Y11, Y11
 	ADDQ         $0x00000028, R13
 	CMPQ         R13, R12
-	JNE          part23
+	JNE          part272
 	VCVTDQ2PS    Y8, Y8
 	VCVTDQ2PS    Y9, Y9
 	VCVTDQ2PS    Y10, Y10
 	VCVTDQ2PS    Y11, Y11
 	CMPB         6(R11), $0x01
-	JZ           part24
+	JZ           part273
 	VBROADCASTSS 24(R11), Y12
 	VMULPS       Y12, Y8, Y8
 	VMULPS       Y12, Y9, Y9
 	VMULPS       Y12, Y10, Y10
 	VMULPS       Y12, Y11, Y11
 
-part24:
+part273:
 	VADDPS Y8, Y4, Y4
 	VADDPS Y9, Y5, Y5
 	VADDPS Y10, Y6, Y6
 	VADDPS Y11, Y7, Y7
 	MOVQ   R12, R11
 	CMPQ   R11, DX
-	JNE    part17
-	JMP    part20
+	JNE    part266
+	JMP    part269
 
-part18:
+part267:
 	VPMOVZXWD (R12)(BX*2), Y9
 	VCVTDQ2PS Y9, Y9
 	VMULPS    Y8, Y9, Y9
@@ -480,11 +6285,11 @@ part18:
 	VADDPS    Y9, Y7, Y7
 	ADDQ      $0x00000028, R11
 	CMPQ      R11, DX
-	JNE       part17
+	JNE       part266
 
-part20:
+part269:
 	TESTB        $0x20, 106(AX)
-	JZ           part25
+	JZ           part274
 	MOVQ         32(CX), R11
 	MOVQ         72(CX), R12
 	VBROADCASTSS 64(AX), Y8
@@ -554,22 +6359,22 @@ part20:
 	VCMPPS       $0x02, Y8, Y11, Y8
 	VBLENDVPS    Y8, Y10, Y7, Y7
 
-part25:
-	JMP part5
+part274:
+	JMP part254
 
-part16:
+part265:
 	CMPB 104(AX), $0x02
-	JNE  part26
+	JNE  part275
 	MOVQ CX, R11
 	CMPQ R11, DX
-	JEQ  part30
+	JEQ  part279
 
-part27:
+part276:
 	CMPW         4(R11), $0x0001
-	JHI          part29
+	JHI          part278
 	VBROADCASTSS 24(R11), Y8
 	MOVQ         32(R11), R12
-	JCS          part28
+	JCS          part277
 	MOVQ         72(R11), R13
 	VPMOVSXWD    (R12)(BX*2), Y9
 	VPMOVSXWD    (R13)(BX*2), Y10
@@ -621,10 +6426,10 @@ part27:
 	VADDPS       Y9, Y7, Y7
 	ADDQ         $0x00000050, R11
 	CMPQ         R11, DX
-	JNE          part27
-	JMP          part30
+	JNE          part276
+	JMP          part279
 
-part29:
+part278:
 	MOVWQZX   4(R11), R12
 	LEAQ      (R12)(R12*4), R12
 	LEAQ      40(R11)(R12*8), R12
@@ -644,7 +6449,7 @@ part29:
 	VPADDD    Y12, Y11, Y11
 	LEAQ      80(R11), R13
 
-part31:
+part280:
 	MOVQ         32(R13), R14
 	VPMOVSXWD    (R14)(BX*2), Y12
 	VPADDD       Y12, Y8, Y8
@@ -656,20 +6461,20 @@ part31:
 	VPADDD       Y12, Y11, Y11
 	ADDQ         $0x00000028, R13
 	CMPQ         R13, R12
-	JNE          part31
+	JNE          part280
 	VCVTDQ2PS    Y8, Y8
 	VCVTDQ2PS    Y9, Y9
 	VCVTDQ2PS    Y10, Y10
 	VCVTDQ2PS    Y11, Y11
 	CMPB         6(R11), $0x01
-	JZ           part32
+	JZ           part281
 	VBROADCASTSS 24(R11), Y12
 	VMULPS       Y12, Y8, Y8
 	VMULPS       Y12, Y9, Y9
 	VMULPS       Y12, Y10, Y10
 	VMULPS       Y12, Y11, Y11
 
-part32:
+part281:
 	VADDPS    Y8, Y0, Y0
 	VADDPS    Y9, Y1, Y1
 	VADDPS    Y10, Y2, Y2
@@ -690,7 +6495,7 @@ part32:
 	VPADDD    Y12, Y11, Y11
 	LEAQ      80(R11), R13
 
-part33:
+part282:
 	MOVQ         32(R13), R14
 	VPMOVSXWD    64(R14)(BX*2), Y12
 	VPADDD       Y12, Y8, Y8
@@ -702,30 +6507,30 @@ part33:
 	VPADDD       Y12, Y11, Y11
 	ADDQ         $0x00000028, R13
 	CMPQ         R13, R12
-	JNE          part33
+	JNE          part282
 	VCVTDQ2PS    Y8, Y8
 	VCVTDQ2PS    Y9, Y9
 	VCVTDQ2PS    Y10, Y10
 	VCVTDQ2PS    Y11, Y11
 	CMPB         6(R11), $0x01
-	JZ           part34
+	JZ           part283
 	VBROADCASTSS 24(R11), Y12
 	VMULPS       Y12, Y8, Y8
 	VMULPS       Y12, Y9, Y9
 	VMULPS       Y12, Y10, Y10
 	VMULPS       Y12, Y11, Y11
 
-part34:
+part283:
 	VADDPS Y8, Y4, Y4
 	VADDPS Y9, Y5, Y5
 	VADDPS Y10, Y6, Y6
 	VADDPS Y11, Y7, Y7
 	MOVQ   R12, R11
 	CMPQ   R11, DX
-	JNE    part27
-	JMP    part30
+	JNE    part276
+	JMP    part279
 
-part28:
+part277:
 	VPMOVSXWD (R12)(BX*2), Y9
 	VCVTDQ2PS Y9, Y9
 	VMULPS    Y8, Y9, Y9
@@ -760,11 +6565,11 @@ part28:
 	VADDPS    Y9, Y7, Y7
 	ADDQ      $0x00000028, R11
 	CMPQ      R11, DX
-	JNE       part27
+	JNE       part276
 
-part30:
+part279:
 	TESTB        $0x20, 106(AX)
-	JZ           part35
+	JZ           part284
 	MOVQ         32(CX), R11
 	MOVQ         72(CX), R12
 	VBROADCASTSS 64(AX), Y8
@@ -834,22 +6639,22 @@ part30:
 	VCMPPS       $0x02, Y8, Y11, Y8
 	VBLENDVPS    Y8, Y10, Y7, Y7
 
-part35:
-	JMP part5
+part284:
+	JMP part254
 
-part26:
+part275:
 	CMPB 104(AX), $0x00
-	JNE  part36
+	JNE  part285
 	MOVQ CX, R11
 	CMPQ R11, DX
-	JEQ  part40
+	JEQ  part289
 
-part37:
+part286:
 	CMPW         4(R11), $0x0001
-	JHI          part39
+	JHI          part288
 	VBROADCASTSS 24(R11), Y8
 	MOVQ         32(R11), R12
-	JCS          part38
+	JCS          part287
 	MOVQ         72(R11), R13
 	VPMOVZXBD    (R12)(BX*1), Y9
 	VPMOVZXBD    (R13)(BX*1), Y10
@@ -901,10 +6706,10 @@ part37:
 	VADDPS       Y9, Y7, Y7
 	ADDQ         $0x00000050, R11
 	CMPQ         R11, DX
-	JNE          part37
-	JMP          part40
+	JNE          part286
+	JMP          part289
 
-part39:
+part288:
 	MOVWQZX   4(R11), R12
 	LEAQ      (R12)(R12*4), R12
 	LEAQ      40(R11)(R12*8), R12
@@ -924,7 +6729,7 @@ part39:
 	VPADDD    Y12, Y11, Y11
 	LEAQ      80(R11), R13
 
-part41:
+part290:
 	MOVQ         32(R13), R14
 	VPMOVZXBD    (R14)(BX*1), Y12
 	VPADDD       Y12, Y8, Y8
@@ -936,20 +6741,20 @@ part41:
 	VPADDD       Y12, Y11, Y11
 	ADDQ         $0x00000028, R13
 	CMPQ         R13, R12
-	JNE          part41
+	JNE          part290
 	VCVTDQ2PS    Y8, Y8
 	VCVTDQ2PS    Y9, Y9
 	VCVTDQ2PS    Y10, Y10
 	VCVTDQ2PS    Y11, Y11
 	CMPB         6(R11), $0x01
-	JZ           part42
+	JZ           part291
 	VBROADCASTSS 24(R11), Y12
 	VMULPS       Y12, Y8, Y8
 	VMULPS       Y12, Y9, Y9
 	VMULPS       Y12, Y10, Y10
 	VMULPS       Y12, Y11, Y11
 
-part42:
+part291:
 	VADDPS    Y8, Y0, Y0
 	VADDPS    Y9, Y1, Y1
 	VADDPS    Y10, Y2, Y2
@@ -970,7 +6775,7 @@ part42:
 	VPADDD    Y12, Y11, Y11
 	LEAQ      80(R11), R13
 
-part43:
+part292:
 	MOVQ         32(R13), R14
 	VPMOVZXBD    32(R14)(BX*1), Y12
 	VPADDD       Y12, Y8, Y8
@@ -982,30 +6787,30 @@ part43:
 	VPADDD       Y12, Y11, Y11
 	ADDQ         $0x00000028, R13
 	CMPQ         R13, R12
-	JNE          part43
+	JNE          part292
 	VCVTDQ2PS    Y8, Y8
 	VCVTDQ2PS    Y9, Y9
 	VCVTDQ2PS    Y10, Y10
 	VCVTDQ2PS    Y11, Y11
 	CMPB         6(R11), $0x01
-	JZ           part44
+	JZ           part293
 	VBROADCASTSS 24(R11), Y12
 	VMULPS       Y12, Y8, Y8
 	VMULPS       Y12, Y9, Y9
 	VMULPS       Y12, Y10, Y10
 	VMULPS       Y12, Y11, Y11
 
-part44:
+part293:
 	VADDPS Y8, Y4, Y4
 	VADDPS Y9, Y5, Y5
 	VADDPS Y10, Y6, Y6
 	VADDPS Y11, Y7, Y7
 	MOVQ   R12, R11
 	CMPQ   R11, DX
-	JNE    part37
-	JMP    part40
+	JNE    part286
+	JMP    part289
 
-part38:
+part287:
 	VPMOVZXBD (R12)(BX*1), Y9
 	VCVTDQ2PS Y9, Y9
 	VMULPS    Y8, Y9, Y9
@@ -1040,11 +6845,11 @@ part38:
 	VADDPS    Y9, Y7, Y7
 	ADDQ      $0x00000028, R11
 	CMPQ      R11, DX
-	JNE       part37
+	JNE       part286
 
-part40:
+part289:
 	TESTB        $0x20, 106(AX)
-	JZ           part45
+	JZ           part294
 	MOVQ         32(CX), R11
 	MOVQ         72(CX), R12
 	VBROADCASTSS 64(AX), Y8
@@ -1114,17 +6919,17 @@ part40:
 	VCMPPS       $0x02, Y8, Y11, Y8
 	VBLENDVPS    Y8, Y10, Y7, Y7
 
-part45:
-	JMP part5
+part294:
+	JMP part254
 
-part36:
-part5:
+part285:
+part254:
 	TESTB        $0x5f, 106(AX)
-	JZ           part46
+	JZ           part295
 	TESTB        $0x1f, 106(AX)
-	JZ           part47
+	JZ           part296
 	TESTB        $0x01, 106(AX)
-	JZ           part48
+	JZ           part297
 	VBROADCASTSS 32(AX), Y8
 	VMULPS       Y8, Y0, Y0
 	VMULPS       Y8, Y1, Y1
@@ -1135,9 +6940,9 @@ part5:
 	VMULPS       Y8, Y6, Y6
 	VMULPS       Y8, Y7, Y7
 
-part48:
+part297:
 	TESTB        $0x02, 106(AX)
-	JZ           part49
+	JZ           part298
 	VBROADCASTSS 48(AX), Y8
 	VADDPS       Y8, Y0, Y0
 	VADDPS       Y8, Y1, Y1
@@ -1148,9 +6953,9 @@ part48:
 	VADDPS       Y8, Y6, Y6
 	VADDPS       Y8, Y7, Y7
 
-part49:
+part298:
 	TESTB   $0x08, 106(AX)
-	JZ      part50
+	JZ      part299
 	VMOVDQU magnitude32AVX2<>+0(SB), Y8
 	VANDPS  Y8, Y0, Y0
 	VANDPS  Y8, Y1, Y1
@@ -1161,9 +6966,9 @@ part49:
 	VANDPS  Y8, Y6, Y6
 	VANDPS  Y8, Y7, Y7
 
-part50:
+part299:
 	TESTB    $0x10, 106(AX)
-	JZ       part51
+	JZ       part300
 	VROUNDPS $0x09, Y0, Y0
 	VROUNDPS $0x09, Y1, Y1
 	VROUNDPS $0x09, Y2, Y2
@@ -1173,9 +6978,9 @@ part50:
 	VROUNDPS $0x09, Y6, Y6
 	VROUNDPS $0x09, Y7, Y7
 
-part51:
+part300:
 	TESTB        $0x04, 106(AX)
-	JZ           part52
+	JZ           part301
 	VBROADCASTSS 80(AX), Y8
 	VMAXPS       Y8, Y0, Y0
 	VMAXPS       Y8, Y1, Y1
@@ -1195,10 +7000,10 @@ part51:
 	VMINPS       Y8, Y6, Y6
 	VMINPS       Y8, Y7, Y7
 
-part52:
-part47:
+part301:
+part296:
 	TESTB     $0x40, 106(AX)
-	JZ        part53
+	JZ        part302
 	VMOVDQU   nan32AVX2<>+0(SB), Y8
 	VCMPPS    $0x03, Y0, Y0, Y9
 	VBLENDVPS Y9, Y8, Y0, Y0
@@ -1217,12 +7022,12 @@ part47:
 	VCMPPS    $0x03, Y7, Y7, Y9
 	VBLENDVPS Y9, Y8, Y7, Y7
 
-part53:
-part46:
+part302:
+part295:
 	CMPB     105(AX), $0x03
-	JNE      part55
+	JNE      part304
 	TESTB    $0x80, 106(AX)
-	JZ       part57
+	JZ       part306
 	VMOVNTPS Y0, (SI)(BX*4)
 	VMOVNTPS Y1, 32(SI)(BX*4)
 	VMOVNTPS Y2, 64(SI)(BX*4)
@@ -1231,9 +7036,9 @@ part46:
 	VMOVNTPS Y5, 160(SI)(BX*4)
 	VMOVNTPS Y6, 192(SI)(BX*4)
 	VMOVNTPS Y7, 224(SI)(BX*4)
-	JMP      part56
+	JMP      part305
 
-part57:
+part306:
 	VMOVUPS Y0, (SI)(BX*4)
 	VMOVUPS Y1, 32(SI)(BX*4)
 	VMOVUPS Y2, 64(SI)(BX*4)
@@ -1243,12 +7048,12 @@ part57:
 	VMOVUPS Y6, 192(SI)(BX*4)
 	VMOVUPS Y7, 224(SI)(BX*4)
 
-part56:
-	JMP part54
+part305:
+	JMP part303
 
-part55:
+part304:
 	CMPB      105(AX), $0x01
-	JNE       part58
+	JNE       part307
 	VCVTPS2DQ Y0, Y0
 	VCVTPS2DQ Y1, Y1
 	VPACKUSDW Y1, Y0, Y0
@@ -1266,25 +7071,25 @@ part55:
 	VPACKUSDW Y4, Y3, Y3
 	VPERMQ    $0xd8, Y3, Y3
 	TESTB     $0x80, 106(AX)
-	JZ        part60
+	JZ        part309
 	VMOVNTPS  Y0, (SI)(BX*2)
 	VMOVNTPS  Y1, 32(SI)(BX*2)
 	VMOVNTPS  Y2, 64(SI)(BX*2)
 	VMOVNTPS  Y3, 96(SI)(BX*2)
-	JMP       part59
+	JMP       part308
 
-part60:
+part309:
 	VMOVUPS Y0, (SI)(BX*2)
 	VMOVUPS Y1, 32(SI)(BX*2)
 	VMOVUPS Y2, 64(SI)(BX*2)
 	VMOVUPS Y3, 96(SI)(BX*2)
 
-part59:
-	JMP part54
+part308:
+	JMP part303
 
-part58:
+part307:
 	CMPB      105(AX), $0x02
-	JNE       part61
+	JNE       part310
 	VCVTPS2DQ Y0, Y0
 	VCVTPS2DQ Y1, Y1
 	VPACKSSDW Y1, Y0, Y0
@@ -1302,25 +7107,25 @@ part58:
 	VPACKSSDW Y4, Y3, Y3
 	VPERMQ    $0xd8, Y3, Y3
 	TESTB     $0x80, 106(AX)
-	JZ        part63
+	JZ        part312
 	VMOVNTPS  Y0, (SI)(BX*2)
 	VMOVNTPS  Y1, 32(SI)(BX*2)
 	VMOVNTPS  Y2, 64(SI)(BX*2)
 	VMOVNTPS  Y3, 96(SI)(BX*2)
-	JMP       part62
+	JMP       part311
 
-part63:
+part312:
 	VMOVUPS Y0, (SI)(BX*2)
 	VMOVUPS Y1, 32(SI)(BX*2)
 	VMOVUPS Y2, 64(SI)(BX*2)
 	VMOVUPS Y3, 96(SI)(BX*2)
 
-part62:
-	JMP part54
+part311:
+	JMP part303
 
-part61:
+part310:
 	CMPB         105(AX), $0x00
-	JNE          part64
+	JNE          part313
 	VCVTPS2DQ    Y0, Y0
 	VEXTRACTI128 $0x01, Y0, X8
 	VPACKSSDW    X8, X0, X8
@@ -1361,38 +7166,38 @@ part61:
 	VMOVQ        X5, 40(SI)(BX*1)
 	VMOVQ        X6, 48(SI)(BX*1)
 	VMOVQ        X7, 56(SI)(BX*1)
-	JMP          part54
+	JMP          part303
 
-part64:
-part54:
+part313:
+part303:
 	ADDQ $0x00000040, BX
 	SUBQ $0x08, R10
 	CMPQ R10, $0x08
-	JGE  part1
+	JGE  part250
 
-part2:
+part251:
 	CMPQ R10, $0x01
-	JLT  part67
+	JLT  part316
 
-part66:
+part315:
 	VPXOR   Y0, Y0, Y0
 	TESTQ   DI, DI
-	JZ      part68
+	JZ      part317
 	VMOVUPS (DI)(BX*4), Y0
 
-part68:
+part317:
 	CMPB 104(AX), $0x03
-	JNE  part70
+	JNE  part319
 	MOVQ CX, R8
 	CMPQ R8, DX
-	JEQ  part74
+	JEQ  part323
 
-part71:
+part320:
 	CMPW         4(R8), $0x0001
-	JHI          part73
+	JHI          part322
 	VBROADCASTSS 24(R8), Y1
 	MOVQ         32(R8), R9
-	JCS          part72
+	JCS          part321
 	MOVQ         72(R8), R11
 	VMOVUPS      (R9)(BX*4), Y2
 	VADDPS       (R11)(BX*4), Y2, Y2
@@ -1400,10 +7205,10 @@ part71:
 	VADDPS       Y2, Y0, Y0
 	ADDQ         $0x00000050, R8
 	CMPQ         R8, DX
-	JNE          part71
-	JMP          part74
+	JNE          part320
+	JMP          part323
 
-part73:
+part322:
 	MOVWQZX 4(R8), R9
 	LEAQ    (R9)(R9*4), R9
 	LEAQ    40(R8)(R9*8), R9
@@ -1413,34 +7218,34 @@ part73:
 	VADDPS  (R12)(BX*4), Y1, Y1
 	LEAQ    80(R8), R11
 
-part75:
+part324:
 	MOVQ         32(R11), R12
 	VADDPS       (R12)(BX*4), Y1, Y1
 	ADDQ         $0x00000028, R11
 	CMPQ         R11, R9
-	JNE          part75
+	JNE          part324
 	CMPB         6(R8), $0x01
-	JZ           part76
+	JZ           part325
 	VBROADCASTSS 24(R8), Y2
 	VMULPS       Y2, Y1, Y1
 
-part76:
+part325:
 	VADDPS Y1, Y0, Y0
 	MOVQ   R9, R8
 	CMPQ   R8, DX
-	JNE    part71
-	JMP    part74
+	JNE    part320
+	JMP    part323
 
-part72:
+part321:
 	VMULPS (R9)(BX*4), Y1, Y1
 	VADDPS Y1, Y0, Y0
 	ADDQ   $0x00000028, R8
 	CMPQ   R8, DX
-	JNE    part71
+	JNE    part320
 
-part74:
+part323:
 	TESTB        $0x20, 106(AX)
-	JZ           part77
+	JZ           part326
 	MOVQ         32(CX), R8
 	MOVQ         72(CX), R9
 	VBROADCASTSS 64(AX), Y1
@@ -1452,22 +7257,22 @@ part74:
 	VCMPPS       $0x02, Y1, Y4, Y1
 	VBLENDVPS    Y1, Y3, Y0, Y0
 
-part77:
-	JMP part69
+part326:
+	JMP part318
 
-part70:
+part319:
 	CMPB 104(AX), $0x01
-	JNE  part78
+	JNE  part327
 	MOVQ CX, R8
 	CMPQ R8, DX
-	JEQ  part82
+	JEQ  part331
 
-part79:
+part328:
 	CMPW         4(R8), $0x0001
-	JHI          part81
+	JHI          part330
 	VBROADCASTSS 24(R8), Y1
 	MOVQ         32(R8), R9
-	JCS          part80
+	JCS          part329
 	MOVQ         72(R8), R11
 	VPMOVZXWD    (R9)(BX*2), Y2
 	VPMOVZXWD    (R11)(BX*2), Y3
@@ -1477,10 +7282,10 @@ part79:
 	VADDPS       Y2, Y0, Y0
 	ADDQ         $0x00000050, R8
 	CMPQ         R8, DX
-	JNE          part79
-	JMP          part82
+	JNE          part328
+	JMP          part331
 
-part81:
+part330:
 	MOVWQZX   4(R8), R9
 	LEAQ      (R9)(R9*4), R9
 	LEAQ      40(R8)(R9*8), R9
@@ -1491,38 +7296,38 @@ part81:
 	VPADDD    Y2, Y1, Y1
 	LEAQ      80(R8), R11
 
-part83:
+part332:
 	MOVQ         32(R11), R12
 	VPMOVZXWD    (R12)(BX*2), Y2
 	VPADDD       Y2, Y1, Y1
 	ADDQ         $0x00000028, R11
 	CMPQ         R11, R9
-	JNE          part83
+	JNE          part332
 	VCVTDQ2PS    Y1, Y1
 	CMPB         6(R8), $0x01
-	JZ           part84
+	JZ           part333
 	VBROADCASTSS 24(R8), Y2
 	VMULPS       Y2, Y1, Y1
 
-part84:
+part333:
 	VADDPS Y1, Y0, Y0
 	MOVQ   R9, R8
 	CMPQ   R8, DX
-	JNE    part79
-	JMP    part82
+	JNE    part328
+	JMP    part331
 
-part80:
+part329:
 	VPMOVZXWD (R9)(BX*2), Y2
 	VCVTDQ2PS Y2, Y2
 	VMULPS    Y1, Y2, Y2
 	VADDPS    Y2, Y0, Y0
 	ADDQ      $0x00000028, R8
 	CMPQ      R8, DX
-	JNE       part79
+	JNE       part328
 
-part82:
+part331:
 	TESTB        $0x20, 106(AX)
-	JZ           part85
+	JZ           part334
 	MOVQ         32(CX), R8
 	MOVQ         72(CX), R9
 	VBROADCASTSS 64(AX), Y1
@@ -1536,22 +7341,22 @@ part82:
 	VCMPPS       $0x02, Y1, Y4, Y1
 	VBLENDVPS    Y1, Y3, Y0, Y0
 
-part85:
-	JMP part69
+part334:
+	JMP part318
 
-part78:
+part327:
 	CMPB 104(AX), $0x02
-	JNE  part86
+	JNE  part335
 	MOVQ CX, R8
 	CMPQ R8, DX
-	JEQ  part90
+	JEQ  part339
 
-part87:
+part336:
 	CMPW         4(R8), $0x0001
-	JHI          part89
+	JHI          part338
 	VBROADCASTSS 24(R8), Y1
 	MOVQ         32(R8), R9
-	JCS          part88
+	JCS          part337
 	MOVQ         72(R8), R11
 	VPMOVSXWD    (R9)(BX*2), Y2
 	VPMOVSXWD    (R11)(BX*2), Y3
@@ -1561,10 +7366,10 @@ part87:
 	VADDPS       Y2, Y0, Y0
 	ADDQ         $0x00000050, R8
 	CMPQ         R8, DX
-	JNE          part87
-	JMP          part90
+	JNE          part336
+	JMP          part339
 
-part89:
+part338:
 	MOVWQZX   4(R8), R9
 	LEAQ      (R9)(R9*4), R9
 	LEAQ      40(R8)(R9*8), R9
@@ -1575,38 +7380,38 @@ part89:
 	VPADDD    Y2, Y1, Y1
 	LEAQ      80(R8), R11
 
-part91:
+part340:
 	MOVQ         32(R11), R12
 	VPMOVSXWD    (R12)(BX*2), Y2
 	VPADDD       Y2, Y1, Y1
 	ADDQ         $0x00000028, R11
 	CMPQ         R11, R9
-	JNE          part91
+	JNE          part340
 	VCVTDQ2PS    Y1, Y1
 	CMPB         6(R8), $0x01
-	JZ           part92
+	JZ           part341
 	VBROADCASTSS 24(R8), Y2
 	VMULPS       Y2, Y1, Y1
 
-part92:
+part341:
 	VADDPS Y1, Y0, Y0
 	MOVQ   R9, R8
 	CMPQ   R8, DX
-	JNE    part87
-	JMP    part90
+	JNE    part336
+	JMP    part339
 
-part88:
+part337:
 	VPMOVSXWD (R9)(BX*2), Y2
 	VCVTDQ2PS Y2, Y2
 	VMULPS    Y1, Y2, Y2
 	VADDPS    Y2, Y0, Y0
 	ADDQ      $0x00000028, R8
 	CMPQ      R8, DX
-	JNE       part87
+	JNE       part336
 
-part90:
+part339:
 	TESTB        $0x20, 106(AX)
-	JZ           part93
+	JZ           part342
 	MOVQ         32(CX), R8
 	MOVQ         72(CX), R9
 	VBROADCASTSS 64(AX), Y1
@@ -1620,22 +7425,22 @@ part90:
 	VCMPPS       $0x02, Y1, Y4, Y1
 	VBLENDVPS    Y1, Y3, Y0, Y0
 
-part93:
-	JMP part69
+part342:
+	JMP part318
 
-part86:
+part335:
 	CMPB 104(AX), $0x00
-	JNE  part94
+	JNE  part343
 	MOVQ CX, R8
 	CMPQ R8, DX
-	JEQ  part98
+	JEQ  part347
 
-part95:
+part344:
 	CMPW         4(R8), $0x0001
-	JHI          part97
+	JHI          part346
 	VBROADCASTSS 24(R8), Y1
 	MOVQ         32(R8), R9
-	JCS          part96
+	JCS          part345
 	MOVQ         72(R8), R11
 	VPMOVZXBD    (R9)(BX*1), Y2
 	VPMOVZXBD    (R11)(BX*1), Y3
@@ -1645,10 +7450,10 @@ part95:
 	VADDPS       Y2, Y0, Y0
 	ADDQ         $0x00000050, R8
 	CMPQ         R8, DX
-	JNE          part95
-	JMP          part98
+	JNE          part344
+	JMP          part347
 
-part97:
+part346:
 	MOVWQZX   4(R8), R9
 	LEAQ      (R9)(R9*4), R9
 	LEAQ      40(R8)(R9*8), R9
@@ -1659,38 +7464,38 @@ part97:
 	VPADDD    Y2, Y1, Y1
 	LEAQ      80(R8), R11
 
-part99:
+part348:
 	MOVQ         32(R11), R12
 	VPMOVZXBD    (R12)(BX*1), Y2
 	VPADDD       Y2, Y1, Y1
 	ADDQ         $0x00000028, R11
 	CMPQ         R11, R9
-	JNE          part99
+	JNE          part348
 	VCVTDQ2PS    Y1, Y1
 	CMPB         6(R8), $0x01
-	JZ           part100
+	JZ           part349
 	VBROADCASTSS 24(R8), Y2
 	VMULPS       Y2, Y1, Y1
 
-part100:
+part349:
 	VADDPS Y1, Y0, Y0
 	MOVQ   R9, R8
 	CMPQ   R8, DX
-	JNE    part95
-	JMP    part98
+	JNE    part344
+	JMP    part347
 
-part96:
+part345:
 	VPMOVZXBD (R9)(BX*1), Y2
 	VCVTDQ2PS Y2, Y2
 	VMULPS    Y1, Y2, Y2
 	VADDPS    Y2, Y0, Y0
 	ADDQ      $0x00000028, R8
 	CMPQ      R8, DX
-	JNE       part95
+	JNE       part344
 
-part98:
+part347:
 	TESTB        $0x20, 106(AX)
-	JZ           part101
+	JZ           part350
 	MOVQ         32(CX), R8
 	MOVQ         72(CX), R9
 	VBROADCASTSS 64(AX), Y1
@@ -1704,156 +7509,122 @@ part98:
 	VCMPPS       $0x02, Y1, Y4, Y1
 	VBLENDVPS    Y1, Y3, Y0, Y0
 
-part101:
-	JMP part69
+part350:
+	JMP part318
 
-part94:
-part69:
+part343:
+part318:
 	TESTB        $0x5f, 106(AX)
-	JZ           part102
+	JZ           part351
 	TESTB        $0x1f, 106(AX)
-	JZ           part103
+	JZ           part352
 	TESTB        $0x01, 106(AX)
-	JZ           part104
+	JZ           part353
 	VBROADCASTSS 32(AX), Y1
 	VMULPS       Y1, Y0, Y0
 
-part104:
+part353:
 	TESTB        $0x02, 106(AX)
-	JZ           part105
+	JZ           part354
 	VBROADCASTSS 48(AX), Y1
 	VADDPS       Y1, Y0, Y0
 
-part105:
+part354:
 	TESTB   $0x08, 106(AX)
-	JZ      part106
+	JZ      part355
 	VMOVDQU magnitude32AVX2<>+0(SB), Y1
 	VANDPS  Y1, Y0, Y0
 
-part106:
+part355:
 	TESTB    $0x10, 106(AX)
-	JZ       part107
+	JZ       part356
 	VROUNDPS $0x09, Y0, Y0
 
-part107:
+part356:
 	TESTB        $0x04, 106(AX)
-	JZ           part108
+	JZ           part357
 	VBROADCASTSS 80(AX), Y1
 	VMAXPS       Y1, Y0, Y0
 	VBROADCASTSS 96(AX), Y1
 	VMINPS       Y1, Y0, Y0
 
-part108:
-part103:
+part357:
+part352:
 	TESTB     $0x40, 106(AX)
-	JZ        part109
+	JZ        part358
 	VMOVDQU   nan32AVX2<>+0(SB), Y1
 	VCMPPS    $0x03, Y0, Y0, Y2
 	VBLENDVPS Y2, Y1, Y0, Y0
 
-part109:
-part102:
+part358:
+part351:
 	CMPB     105(AX), $0x03
-	JNE      part111
+	JNE      part360
 	TESTB    $0x80, 106(AX)
-	JZ       part113
+	JZ       part362
 	VMOVNTPS Y0, (SI)(BX*4)
-	JMP      part112
+	JMP      part361
 
-part113:
+part362:
 	VMOVUPS Y0, (SI)(BX*4)
 
-part112:
-	JMP part110
+part361:
+	JMP part359
 
-part111:
+part360:
 	CMPB         105(AX), $0x01
-	JNE          part114
+	JNE          part363
 	VCVTPS2DQ    Y0, Y0
 	VEXTRACTI128 $0x01, Y0, X1
 	VPACKUSDW    X1, X0, X1
 	TESTB        $0x80, 106(AX)
-	JZ           part116
+	JZ           part365
 	VMOVNTPS     X1, (SI)(BX*2)
-	JMP          part115
+	JMP          part364
 
-part116:
+part365:
 	VMOVUPS X1, (SI)(BX*2)
 
-part115:
-	JMP part110
+part364:
+	JMP part359
 
-part114:
+part363:
 	CMPB         105(AX), $0x02
-	JNE          part117
+	JNE          part366
 	VCVTPS2DQ    Y0, Y0
 	VEXTRACTI128 $0x01, Y0, X1
 	VPACKSSDW    X1, X0, X1
 	TESTB        $0x80, 106(AX)
-	JZ           part119
+	JZ           part368
 	VMOVNTPS     X1, (SI)(BX*2)
-	JMP          part118
+	JMP          part367
 
-part119:
+part368:
 	VMOVUPS X1, (SI)(BX*2)
 
-part118:
-	JMP part110
+part367:
+	JMP part359
 
-part117:
+part366:
 	CMPB         105(AX), $0x00
-	JNE          part120
+	JNE          part369
 	VCVTPS2DQ    Y0, Y0
 	VEXTRACTI128 $0x01, Y0, X1
 	VPACKSSDW    X1, X0, X1
 	VPACKUSWB    X1, X1, X1
 	VMOVQ        X1, (SI)(BX*1)
-	JMP          part110
+	JMP          part359
 
-part120:
-part110:
+part369:
+part359:
 	ADDQ $0x00000008, BX
 	SUBQ $0x01, R10
 	CMPQ R10, $0x01
-	JGE  part66
+	JGE  part315
 
-part67:
+part316:
 	VZEROUPPER
 	RET
-
-DATA magnitude32AVX2<>+0(SB)/1, $0xff
-DATA magnitude32AVX2<>+1(SB)/1, $0xff
-DATA magnitude32AVX2<>+2(SB)/1, $0xff
-DATA magnitude32AVX2<>+3(SB)/1, $0x7f
-DATA magnitude32AVX2<>+4(SB)/1, $0xff
-DATA magnitude32AVX2<>+5(SB)/1, $0xff
-DATA magnitude32AVX2<>+6(SB)/1, $0xff
-DATA magnitude32AVX2<>+7(SB)/1, $0x7f
-DATA magnitude32AVX2<>+8(SB)/1, $0xff
-DATA magnitude32AVX2<>+9(SB)/1, $0xff
-DATA magnitude32AVX2<>+10(SB)/1, $0xff
-DATA magnitude32AVX2<>+11(SB)/1, $0x7f
-DATA magnitude32AVX2<>+12(SB)/1, $0xff
-DATA magnitude32AVX2<>+13(SB)/1, $0xff
-DATA magnitude32AVX2<>+14(SB)/1, $0xff
-DATA magnitude32AVX2<>+15(SB)/1, $0x7f
-DATA magnitude32AVX2<>+16(SB)/1, $0xff
-DATA magnitude32AVX2<>+17(SB)/1, $0xff
-DATA magnitude32AVX2<>+18(SB)/1, $0xff
-DATA magnitude32AVX2<>+19(SB)/1, $0x7f
-DATA magnitude32AVX2<>+20(SB)/1, $0xff
-DATA magnitude32AVX2<>+21(SB)/1, $0xff
-DATA magnitude32AVX2<>+22(SB)/1, $0xff
-DATA magnitude32AVX2<>+23(SB)/1, $0x7f
-DATA magnitude32AVX2<>+24(SB)/1, $0xff
-DATA magnitude32AVX2<>+25(SB)/1, $0xff
-DATA magnitude32AVX2<>+26(SB)/1, $0xff
-DATA magnitude32AVX2<>+27(SB)/1, $0x7f
-DATA magnitude32AVX2<>+28(SB)/1, $0xff
-DATA magnitude32AVX2<>+29(SB)/1, $0xff
-DATA magnitude32AVX2<>+30(SB)/1, $0xff
-DATA magnitude32AVX2<>+31(SB)/1, $0x7f
-GLOBL magnitude32AVX2<>(SB), RODATA|NOPTR, $32
 
 DATA nan32AVX2<>+0(SB)/1, $0x00
 DATA nan32AVX2<>+1(SB)/1, $0x00
@@ -1888,6 +7659,40 @@ DATA nan32AVX2<>+29(SB)/1, $0x00
 DATA nan32AVX2<>+30(SB)/1, $0xc0
 DATA nan32AVX2<>+31(SB)/1, $0x7f
 GLOBL nan32AVX2<>(SB), RODATA|NOPTR, $32
+
+DATA magnitude32AVX2<>+0(SB)/1, $0xff
+DATA magnitude32AVX2<>+1(SB)/1, $0xff
+DATA magnitude32AVX2<>+2(SB)/1, $0xff
+DATA magnitude32AVX2<>+3(SB)/1, $0x7f
+DATA magnitude32AVX2<>+4(SB)/1, $0xff
+DATA magnitude32AVX2<>+5(SB)/1, $0xff
+DATA magnitude32AVX2<>+6(SB)/1, $0xff
+DATA magnitude32AVX2<>+7(SB)/1, $0x7f
+DATA magnitude32AVX2<>+8(SB)/1, $0xff
+DATA magnitude32AVX2<>+9(SB)/1, $0xff
+DATA magnitude32AVX2<>+10(SB)/1, $0xff
+DATA magnitude32AVX2<>+11(SB)/1, $0x7f
+DATA magnitude32AVX2<>+12(SB)/1, $0xff
+DATA magnitude32AVX2<>+13(SB)/1, $0xff
+DATA magnitude32AVX2<>+14(SB)/1, $0xff
+DATA magnitude32AVX2<>+15(SB)/1, $0x7f
+DATA magnitude32AVX2<>+16(SB)/1, $0xff
+DATA magnitude32AVX2<>+17(SB)/1, $0xff
+DATA magnitude32AVX2<>+18(SB)/1, $0xff
+DATA magnitude32AVX2<>+19(SB)/1, $0x7f
+DATA magnitude32AVX2<>+20(SB)/1, $0xff
+DATA magnitude32AVX2<>+21(SB)/1, $0xff
+DATA magnitude32AVX2<>+22(SB)/1, $0xff
+DATA magnitude32AVX2<>+23(SB)/1, $0x7f
+DATA magnitude32AVX2<>+24(SB)/1, $0xff
+DATA magnitude32AVX2<>+25(SB)/1, $0xff
+DATA magnitude32AVX2<>+26(SB)/1, $0xff
+DATA magnitude32AVX2<>+27(SB)/1, $0x7f
+DATA magnitude32AVX2<>+28(SB)/1, $0xff
+DATA magnitude32AVX2<>+29(SB)/1, $0xff
+DATA magnitude32AVX2<>+30(SB)/1, $0xff
+DATA magnitude32AVX2<>+31(SB)/1, $0x7f
+GLOBL magnitude32AVX2<>(SB), RODATA|NOPTR, $32
 
 // func sums64AVX2(s *byte, dst *byte, start *byte, rows *[]byte, skip int, vectors int, ahead *byte, aheadStep int)
 // Requires: AVX, AVX2, MMX+
@@ -5117,7 +10922,7 @@ DATA signAVX2<>+31(SB)/1, $0x80
 GLOBL signAVX2<>(SB), RODATA|NOPTR, $32
 
 // func sums32AVX512(s *byte, dst *byte, start *byte, rows *[]byte, skip int, vectors int, ahead *byte, aheadStep int)
-// Requires: AVX, AVX512DQ, AVX512F, MMX+
+// Requires: AVX, AVX512DQ, AVX512F, BMI2, CMOV, MMX+
 TEXT ·sums32AVX512(SB), NOSPLIT, $0-64
 	MOVQ  s+0(FP), AX
 	MOVQ  rows+24(FP), BX
@@ -5140,6 +10945,4735 @@ locate:
 	JNZ     locate
 
 locateDone:
+	CMPW  104(AX), $0x0303
+	JNE   part1
+	CMPQ  8(AX), $0x0a
+	JHI   part1
+	MOVQ  vectors+40(FP), BX
+	TESTQ $0x00000000, BX
+	JNZ   part1
+	MOVQ  $0x00000003, BX
+	MOVQ  start+16(FP), SI
+	CMPQ  SI, $0x01
+	SBBQ  $0x00, BX
+	MOVQ  CX, SI
+
+part2:
+	CMPQ    SI, DX
+	JEQ     part3
+	MOVWQZX 4(SI), DI
+	SHLXQ   DI, BX, BX
+	LEAQ    1(BX)(BX*1), BX
+	LEAQ    (DI)(DI*4), DI
+	LEAQ    40(SI)(DI*8), SI
+	JMP     part2
+
+part3:
+	CMPQ    BX, $0x00000005
+	JNE     part4
+	MOVBQZX 106(AX), BX
+	TESTQ   $0x00000009, BX
+	JZ      part5
+	ORQ     $0x09, BX
+
+part5:
+	CMPQ         BX, $0x00000000
+	JNE          part6
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part7:
+	PREFETCHT1 (DX)(AX*1)
+	VMULPS     (CX)(AX*1), Z1, Z2
+	VADDPS     Z0, Z2, Z2
+	VMOVUPS    Z2, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part7
+	VZEROUPPER
+	RET
+
+part6:
+	CMPQ         BX, $0x00000040
+	JNE          part8
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VMOVDQU64    nan32AVX512<>+0(SB), Z2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part9:
+	PREFETCHT1 (DX)(AX*1)
+	VMULPS     (CX)(AX*1), Z1, Z3
+	VADDPS     Z0, Z3, Z3
+	VCMPPS     $0x03, Z3, Z3, K1
+	VMOVAPS    Z2, K1, Z3
+	VMOVUPS    Z3, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part9
+	VZEROUPPER
+	RET
+
+part8:
+	CMPQ         BX, $0x000000c0
+	JNE          part10
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VMOVDQU64    nan32AVX512<>+0(SB), Z2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part11:
+	PREFETCHT1 (DX)(AX*1)
+	VMULPS     (CX)(AX*1), Z1, Z3
+	VADDPS     Z0, Z3, Z3
+	VCMPPS     $0x03, Z3, Z3, K1
+	VMOVAPS    Z2, K1, Z3
+	VMOVNTPS   Z3, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part11
+	VZEROUPPER
+	RET
+
+part10:
+	CMPQ         BX, $0x00000049
+	JNE          part12
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 32(AX), Z2
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X3
+	VPBROADCASTD X3, Z3
+	TESTB        $0x08, 106(AX)
+	JZ           part13
+	VMOVDQU64    magnitude32AVX512<>+0(SB), Z4
+	VPANDQ       Z4, Z3, Z3
+
+part13:
+	VMOVDQU64 nan32AVX512<>+0(SB), Z4
+	MOVQ      vectors+40(FP), AX
+	IMUL3Q    $0x00000040, AX, AX
+	MOVQ      ahead+48(FP), DX
+	TESTQ     DX, DX
+	CMOVQEQ   32(CX), DX
+	ADDQ      AX, DX
+	MOVQ      dst+8(FP), BX
+	ADDQ      AX, BX
+	MOVQ      32(CX), CX
+	ADDQ      AX, CX
+	NEGQ      AX
+
+part14:
+	PREFETCHT1 (DX)(AX*1)
+	VMULPS     (CX)(AX*1), Z1, Z5
+	VADDPS     Z0, Z5, Z5
+	VMULPS     Z2, Z5, Z5
+	VPANDQ     Z3, Z5, Z5
+	VCMPPS     $0x03, Z5, Z5, K1
+	VMOVAPS    Z4, K1, Z5
+	VMOVUPS    Z5, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part14
+	VZEROUPPER
+	RET
+
+part12:
+	CMPQ         BX, $0x000000c9
+	JNE          part15
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 32(AX), Z2
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X3
+	VPBROADCASTD X3, Z3
+	TESTB        $0x08, 106(AX)
+	JZ           part16
+	VMOVDQU64    magnitude32AVX512<>+0(SB), Z4
+	VPANDQ       Z4, Z3, Z3
+
+part16:
+	VMOVDQU64 nan32AVX512<>+0(SB), Z4
+	MOVQ      vectors+40(FP), AX
+	IMUL3Q    $0x00000040, AX, AX
+	MOVQ      ahead+48(FP), DX
+	TESTQ     DX, DX
+	CMOVQEQ   32(CX), DX
+	ADDQ      AX, DX
+	MOVQ      dst+8(FP), BX
+	ADDQ      AX, BX
+	MOVQ      32(CX), CX
+	ADDQ      AX, CX
+	NEGQ      AX
+
+part17:
+	PREFETCHT1 (DX)(AX*1)
+	VMULPS     (CX)(AX*1), Z1, Z5
+	VADDPS     Z0, Z5, Z5
+	VMULPS     Z2, Z5, Z5
+	VPANDQ     Z3, Z5, Z5
+	VCMPPS     $0x03, Z5, Z5, K1
+	VMOVAPS    Z4, K1, Z5
+	VMOVNTPS   Z5, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part17
+	VZEROUPPER
+	RET
+
+part15:
+	JMP part1
+
+part4:
+	CMPQ    BX, $0x0000000b
+	JNE     part18
+	MOVBQZX 106(AX), BX
+	TESTQ   $0x00000009, BX
+	JZ      part19
+	ORQ     $0x09, BX
+
+part19:
+	CMPQ         BX, $0x00000000
+	JNE          part20
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 64(CX), Z2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part21:
+	PREFETCHT1 (DX)(AX*1)
+	VMULPS     (SI)(AX*1), Z1, Z3
+	VADDPS     Z0, Z3, Z3
+	VMULPS     (CX)(AX*1), Z2, Z4
+	VADDPS     Z3, Z4, Z4
+	VMOVUPS    Z4, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part21
+	VZEROUPPER
+	RET
+
+part20:
+	CMPQ         BX, $0x00000040
+	JNE          part22
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 64(CX), Z2
+	VMOVDQU64    nan32AVX512<>+0(SB), Z3
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part23:
+	PREFETCHT1 (DX)(AX*1)
+	VMULPS     (SI)(AX*1), Z1, Z4
+	VADDPS     Z0, Z4, Z4
+	VMULPS     (CX)(AX*1), Z2, Z5
+	VADDPS     Z4, Z5, Z5
+	VCMPPS     $0x03, Z5, Z5, K1
+	VMOVAPS    Z3, K1, Z5
+	VMOVUPS    Z5, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part23
+	VZEROUPPER
+	RET
+
+part22:
+	CMPQ         BX, $0x000000c0
+	JNE          part24
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 64(CX), Z2
+	VMOVDQU64    nan32AVX512<>+0(SB), Z3
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part25:
+	PREFETCHT1 (DX)(AX*1)
+	VMULPS     (SI)(AX*1), Z1, Z4
+	VADDPS     Z0, Z4, Z4
+	VMULPS     (CX)(AX*1), Z2, Z5
+	VADDPS     Z4, Z5, Z5
+	VCMPPS     $0x03, Z5, Z5, K1
+	VMOVAPS    Z3, K1, Z5
+	VMOVNTPS   Z5, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part25
+	VZEROUPPER
+	RET
+
+part24:
+	CMPQ         BX, $0x00000049
+	JNE          part26
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 64(CX), Z2
+	VBROADCASTSS 32(AX), Z3
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X4
+	VPBROADCASTD X4, Z4
+	TESTB        $0x08, 106(AX)
+	JZ           part27
+	VMOVDQU64    magnitude32AVX512<>+0(SB), Z5
+	VPANDQ       Z5, Z4, Z4
+
+part27:
+	VMOVDQU64 nan32AVX512<>+0(SB), Z5
+	MOVQ      vectors+40(FP), AX
+	IMUL3Q    $0x00000040, AX, AX
+	MOVQ      ahead+48(FP), DX
+	TESTQ     DX, DX
+	CMOVQEQ   32(CX), DX
+	ADDQ      AX, DX
+	MOVQ      dst+8(FP), BX
+	ADDQ      AX, BX
+	MOVQ      32(CX), SI
+	ADDQ      AX, SI
+	MOVQ      72(CX), CX
+	ADDQ      AX, CX
+	NEGQ      AX
+
+part28:
+	PREFETCHT1 (DX)(AX*1)
+	VMULPS     (SI)(AX*1), Z1, Z6
+	VADDPS     Z0, Z6, Z6
+	VMULPS     (CX)(AX*1), Z2, Z7
+	VADDPS     Z6, Z7, Z7
+	VMULPS     Z3, Z7, Z7
+	VPANDQ     Z4, Z7, Z7
+	VCMPPS     $0x03, Z7, Z7, K1
+	VMOVAPS    Z5, K1, Z7
+	VMOVUPS    Z7, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part28
+	VZEROUPPER
+	RET
+
+part26:
+	CMPQ         BX, $0x000000c9
+	JNE          part29
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 64(CX), Z2
+	VBROADCASTSS 32(AX), Z3
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X4
+	VPBROADCASTD X4, Z4
+	TESTB        $0x08, 106(AX)
+	JZ           part30
+	VMOVDQU64    magnitude32AVX512<>+0(SB), Z5
+	VPANDQ       Z5, Z4, Z4
+
+part30:
+	VMOVDQU64 nan32AVX512<>+0(SB), Z5
+	MOVQ      vectors+40(FP), AX
+	IMUL3Q    $0x00000040, AX, AX
+	MOVQ      ahead+48(FP), DX
+	TESTQ     DX, DX
+	CMOVQEQ   32(CX), DX
+	ADDQ      AX, DX
+	MOVQ      dst+8(FP), BX
+	ADDQ      AX, BX
+	MOVQ      32(CX), SI
+	ADDQ      AX, SI
+	MOVQ      72(CX), CX
+	ADDQ      AX, CX
+	NEGQ      AX
+
+part31:
+	PREFETCHT1 (DX)(AX*1)
+	VMULPS     (SI)(AX*1), Z1, Z6
+	VADDPS     Z0, Z6, Z6
+	VMULPS     (CX)(AX*1), Z2, Z7
+	VADDPS     Z6, Z7, Z7
+	VMULPS     Z3, Z7, Z7
+	VPANDQ     Z4, Z7, Z7
+	VCMPPS     $0x03, Z7, Z7, K1
+	VMOVAPS    Z5, K1, Z7
+	VMOVNTPS   Z7, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part31
+	VZEROUPPER
+	RET
+
+part29:
+	JMP part1
+
+part18:
+	CMPQ    BX, $0x00000007
+	JNE     part32
+	MOVBQZX 106(AX), BX
+	TESTQ   $0x00000009, BX
+	JZ      part33
+	ORQ     $0x09, BX
+
+part33:
+	CMPQ         BX, $0x00000000
+	JNE          part34
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z0
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         start+16(FP), SI
+	ADDQ         AX, SI
+	MOVQ         32(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part35:
+	PREFETCHT1 (DX)(AX*1)
+	VMULPS     (CX)(AX*1), Z0, Z1
+	VADDPS     (SI)(AX*1), Z1, Z1
+	VMOVUPS    Z1, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part35
+	VZEROUPPER
+	RET
+
+part34:
+	JMP part1
+
+part32:
+	CMPQ    BX, $0x0000003f
+	JNE     part36
+	MOVBQZX 106(AX), BX
+	TESTQ   $0x00000009, BX
+	JZ      part37
+	ORQ     $0x09, BX
+
+part37:
+	CMPQ         BX, $0x00000000
+	JNE          part38
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z0
+	VBROADCASTSS 64(CX), Z1
+	VBROADCASTSS 104(CX), Z2
+	VBROADCASTSS 144(CX), Z3
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         start+16(FP), SI
+	ADDQ         AX, SI
+	MOVQ         32(CX), DI
+	ADDQ         AX, DI
+	MOVQ         72(CX), R8
+	ADDQ         AX, R8
+	MOVQ         112(CX), R9
+	ADDQ         AX, R9
+	MOVQ         152(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part39:
+	PREFETCHT1 (DX)(AX*1)
+	VMULPS     (DI)(AX*1), Z0, Z4
+	VADDPS     (SI)(AX*1), Z4, Z4
+	VMULPS     (R8)(AX*1), Z1, Z5
+	VADDPS     Z4, Z5, Z5
+	VMULPS     (R9)(AX*1), Z2, Z4
+	VADDPS     Z5, Z4, Z4
+	VMULPS     (CX)(AX*1), Z3, Z5
+	VADDPS     Z4, Z5, Z5
+	VMOVUPS    Z5, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part39
+	VZEROUPPER
+	RET
+
+part38:
+	JMP part1
+
+part36:
+	CMPQ    BX, $0x00000013
+	JNE     part40
+	MOVBQZX 106(AX), BX
+	TESTQ   $0x00000009, BX
+	JZ      part41
+	ORQ     $0x09, BX
+
+part41:
+	CMPQ         BX, $0x00000000
+	JNE          part42
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 104(CX), Z2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part43:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z3
+	VADDPS     (DI)(AX*1), Z3, Z3
+	VMULPS     Z1, Z3, Z3
+	VADDPS     Z0, Z3, Z3
+	VMULPS     (CX)(AX*1), Z2, Z4
+	VADDPS     Z3, Z4, Z4
+	VMOVUPS    Z4, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part43
+	VZEROUPPER
+	RET
+
+part42:
+	CMPQ         BX, $0x00000040
+	JNE          part44
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 104(CX), Z2
+	VMOVDQU64    nan32AVX512<>+0(SB), Z3
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part45:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z4
+	VADDPS     (DI)(AX*1), Z4, Z4
+	VMULPS     Z1, Z4, Z4
+	VADDPS     Z0, Z4, Z4
+	VMULPS     (CX)(AX*1), Z2, Z5
+	VADDPS     Z4, Z5, Z5
+	VCMPPS     $0x03, Z5, Z5, K1
+	VMOVAPS    Z3, K1, Z5
+	VMOVUPS    Z5, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part45
+	VZEROUPPER
+	RET
+
+part44:
+	CMPQ         BX, $0x000000c0
+	JNE          part46
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 104(CX), Z2
+	VMOVDQU64    nan32AVX512<>+0(SB), Z3
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part47:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z4
+	VADDPS     (DI)(AX*1), Z4, Z4
+	VMULPS     Z1, Z4, Z4
+	VADDPS     Z0, Z4, Z4
+	VMULPS     (CX)(AX*1), Z2, Z5
+	VADDPS     Z4, Z5, Z5
+	VCMPPS     $0x03, Z5, Z5, K1
+	VMOVAPS    Z3, K1, Z5
+	VMOVNTPS   Z5, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part47
+	VZEROUPPER
+	RET
+
+part46:
+	CMPQ         BX, $0x00000049
+	JNE          part48
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 104(CX), Z2
+	VBROADCASTSS 32(AX), Z3
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X4
+	VPBROADCASTD X4, Z4
+	TESTB        $0x08, 106(AX)
+	JZ           part49
+	VMOVDQU64    magnitude32AVX512<>+0(SB), Z5
+	VPANDQ       Z5, Z4, Z4
+
+part49:
+	VMOVDQU64 nan32AVX512<>+0(SB), Z5
+	MOVQ      vectors+40(FP), AX
+	IMUL3Q    $0x00000040, AX, AX
+	MOVQ      ahead+48(FP), DX
+	TESTQ     DX, DX
+	CMOVQEQ   32(CX), DX
+	ADDQ      AX, DX
+	MOVQ      dst+8(FP), BX
+	ADDQ      AX, BX
+	MOVQ      32(CX), SI
+	ADDQ      AX, SI
+	MOVQ      72(CX), DI
+	ADDQ      AX, DI
+	MOVQ      112(CX), CX
+	ADDQ      AX, CX
+	NEGQ      AX
+
+part50:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z6
+	VADDPS     (DI)(AX*1), Z6, Z6
+	VMULPS     Z1, Z6, Z6
+	VADDPS     Z0, Z6, Z6
+	VMULPS     (CX)(AX*1), Z2, Z7
+	VADDPS     Z6, Z7, Z7
+	VMULPS     Z3, Z7, Z7
+	VPANDQ     Z4, Z7, Z7
+	VCMPPS     $0x03, Z7, Z7, K1
+	VMOVAPS    Z5, K1, Z7
+	VMOVUPS    Z7, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part50
+	VZEROUPPER
+	RET
+
+part48:
+	CMPQ         BX, $0x000000c9
+	JNE          part51
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 104(CX), Z2
+	VBROADCASTSS 32(AX), Z3
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X4
+	VPBROADCASTD X4, Z4
+	TESTB        $0x08, 106(AX)
+	JZ           part52
+	VMOVDQU64    magnitude32AVX512<>+0(SB), Z5
+	VPANDQ       Z5, Z4, Z4
+
+part52:
+	VMOVDQU64 nan32AVX512<>+0(SB), Z5
+	MOVQ      vectors+40(FP), AX
+	IMUL3Q    $0x00000040, AX, AX
+	MOVQ      ahead+48(FP), DX
+	TESTQ     DX, DX
+	CMOVQEQ   32(CX), DX
+	ADDQ      AX, DX
+	MOVQ      dst+8(FP), BX
+	ADDQ      AX, BX
+	MOVQ      32(CX), SI
+	ADDQ      AX, SI
+	MOVQ      72(CX), DI
+	ADDQ      AX, DI
+	MOVQ      112(CX), CX
+	ADDQ      AX, CX
+	NEGQ      AX
+
+part53:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z6
+	VADDPS     (DI)(AX*1), Z6, Z6
+	VMULPS     Z1, Z6, Z6
+	VADDPS     Z0, Z6, Z6
+	VMULPS     (CX)(AX*1), Z2, Z7
+	VADDPS     Z6, Z7, Z7
+	VMULPS     Z3, Z7, Z7
+	VPANDQ     Z4, Z7, Z7
+	VCMPPS     $0x03, Z7, Z7, K1
+	VMOVAPS    Z5, K1, Z7
+	VMOVNTPS   Z7, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part53
+	VZEROUPPER
+	RET
+
+part51:
+	JMP part1
+
+part40:
+	CMPQ    BX, $0x0000004b
+	JNE     part54
+	MOVBQZX 106(AX), BX
+	TESTQ   $0x00000009, BX
+	JZ      part55
+	ORQ     $0x09, BX
+
+part55:
+	CMPQ         BX, $0x00000000
+	JNE          part56
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 104(CX), Z2
+	VBROADCASTSS 184(CX), Z3
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part57:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z4
+	VADDPS     (DI)(AX*1), Z4, Z4
+	VMULPS     Z1, Z4, Z4
+	VADDPS     Z0, Z4, Z4
+	VMOVUPS    (R8)(AX*1), Z5
+	VADDPS     (R9)(AX*1), Z5, Z5
+	VMULPS     Z2, Z5, Z5
+	VADDPS     Z4, Z5, Z5
+	VMULPS     (CX)(AX*1), Z3, Z4
+	VADDPS     Z5, Z4, Z4
+	VMOVUPS    Z4, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part57
+	VZEROUPPER
+	RET
+
+part56:
+	CMPQ         BX, $0x00000040
+	JNE          part58
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 104(CX), Z2
+	VBROADCASTSS 184(CX), Z3
+	VMOVDQU64    nan32AVX512<>+0(SB), Z4
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part59:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z5
+	VADDPS     (DI)(AX*1), Z5, Z5
+	VMULPS     Z1, Z5, Z5
+	VADDPS     Z0, Z5, Z5
+	VMOVUPS    (R8)(AX*1), Z6
+	VADDPS     (R9)(AX*1), Z6, Z6
+	VMULPS     Z2, Z6, Z6
+	VADDPS     Z5, Z6, Z6
+	VMULPS     (CX)(AX*1), Z3, Z5
+	VADDPS     Z6, Z5, Z5
+	VCMPPS     $0x03, Z5, Z5, K1
+	VMOVAPS    Z4, K1, Z5
+	VMOVUPS    Z5, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part59
+	VZEROUPPER
+	RET
+
+part58:
+	CMPQ         BX, $0x000000c0
+	JNE          part60
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 104(CX), Z2
+	VBROADCASTSS 184(CX), Z3
+	VMOVDQU64    nan32AVX512<>+0(SB), Z4
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part61:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z5
+	VADDPS     (DI)(AX*1), Z5, Z5
+	VMULPS     Z1, Z5, Z5
+	VADDPS     Z0, Z5, Z5
+	VMOVUPS    (R8)(AX*1), Z6
+	VADDPS     (R9)(AX*1), Z6, Z6
+	VMULPS     Z2, Z6, Z6
+	VADDPS     Z5, Z6, Z6
+	VMULPS     (CX)(AX*1), Z3, Z5
+	VADDPS     Z6, Z5, Z5
+	VCMPPS     $0x03, Z5, Z5, K1
+	VMOVAPS    Z4, K1, Z5
+	VMOVNTPS   Z5, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part61
+	VZEROUPPER
+	RET
+
+part60:
+	CMPQ         BX, $0x00000049
+	JNE          part62
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 104(CX), Z2
+	VBROADCASTSS 184(CX), Z3
+	VBROADCASTSS 32(AX), Z4
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X5
+	VPBROADCASTD X5, Z5
+	TESTB        $0x08, 106(AX)
+	JZ           part63
+	VMOVDQU64    magnitude32AVX512<>+0(SB), Z6
+	VPANDQ       Z6, Z5, Z5
+
+part63:
+	VMOVDQU64 nan32AVX512<>+0(SB), Z6
+	MOVQ      vectors+40(FP), AX
+	IMUL3Q    $0x00000040, AX, AX
+	MOVQ      ahead+48(FP), DX
+	TESTQ     DX, DX
+	CMOVQEQ   32(CX), DX
+	ADDQ      AX, DX
+	MOVQ      dst+8(FP), BX
+	ADDQ      AX, BX
+	MOVQ      32(CX), SI
+	ADDQ      AX, SI
+	MOVQ      72(CX), DI
+	ADDQ      AX, DI
+	MOVQ      112(CX), R8
+	ADDQ      AX, R8
+	MOVQ      152(CX), R9
+	ADDQ      AX, R9
+	MOVQ      192(CX), CX
+	ADDQ      AX, CX
+	NEGQ      AX
+
+part64:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z7
+	VADDPS     (DI)(AX*1), Z7, Z7
+	VMULPS     Z1, Z7, Z7
+	VADDPS     Z0, Z7, Z7
+	VMOVUPS    (R8)(AX*1), Z8
+	VADDPS     (R9)(AX*1), Z8, Z8
+	VMULPS     Z2, Z8, Z8
+	VADDPS     Z7, Z8, Z8
+	VMULPS     (CX)(AX*1), Z3, Z7
+	VADDPS     Z8, Z7, Z7
+	VMULPS     Z4, Z7, Z7
+	VPANDQ     Z5, Z7, Z7
+	VCMPPS     $0x03, Z7, Z7, K1
+	VMOVAPS    Z6, K1, Z7
+	VMOVUPS    Z7, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part64
+	VZEROUPPER
+	RET
+
+part62:
+	CMPQ         BX, $0x000000c9
+	JNE          part65
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 104(CX), Z2
+	VBROADCASTSS 184(CX), Z3
+	VBROADCASTSS 32(AX), Z4
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X5
+	VPBROADCASTD X5, Z5
+	TESTB        $0x08, 106(AX)
+	JZ           part66
+	VMOVDQU64    magnitude32AVX512<>+0(SB), Z6
+	VPANDQ       Z6, Z5, Z5
+
+part66:
+	VMOVDQU64 nan32AVX512<>+0(SB), Z6
+	MOVQ      vectors+40(FP), AX
+	IMUL3Q    $0x00000040, AX, AX
+	MOVQ      ahead+48(FP), DX
+	TESTQ     DX, DX
+	CMOVQEQ   32(CX), DX
+	ADDQ      AX, DX
+	MOVQ      dst+8(FP), BX
+	ADDQ      AX, BX
+	MOVQ      32(CX), SI
+	ADDQ      AX, SI
+	MOVQ      72(CX), DI
+	ADDQ      AX, DI
+	MOVQ      112(CX), R8
+	ADDQ      AX, R8
+	MOVQ      152(CX), R9
+	ADDQ      AX, R9
+	MOVQ      192(CX), CX
+	ADDQ      AX, CX
+	NEGQ      AX
+
+part67:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z7
+	VADDPS     (DI)(AX*1), Z7, Z7
+	VMULPS     Z1, Z7, Z7
+	VADDPS     Z0, Z7, Z7
+	VMOVUPS    (R8)(AX*1), Z8
+	VADDPS     (R9)(AX*1), Z8, Z8
+	VMULPS     Z2, Z8, Z8
+	VADDPS     Z7, Z8, Z8
+	VMULPS     (CX)(AX*1), Z3, Z7
+	VADDPS     Z8, Z7, Z7
+	VMULPS     Z4, Z7, Z7
+	VPANDQ     Z5, Z7, Z7
+	VCMPPS     $0x03, Z7, Z7, K1
+	VMOVAPS    Z6, K1, Z7
+	VMOVNTPS   Z7, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part67
+	VZEROUPPER
+	RET
+
+part65:
+	JMP part1
+
+part54:
+	CMPQ    BX, $0x0000012b
+	JNE     part68
+	MOVBQZX 106(AX), BX
+	TESTQ   $0x00000009, BX
+	JZ      part69
+	ORQ     $0x09, BX
+
+part69:
+	CMPQ         BX, $0x00000000
+	JNE          part70
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 104(CX), Z2
+	VBROADCASTSS 184(CX), Z3
+	VBROADCASTSS 264(CX), Z4
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part71:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z5
+	VADDPS     (DI)(AX*1), Z5, Z5
+	VMULPS     Z1, Z5, Z5
+	VADDPS     Z0, Z5, Z5
+	VMOVUPS    (R8)(AX*1), Z6
+	VADDPS     (R9)(AX*1), Z6, Z6
+	VMULPS     Z2, Z6, Z6
+	VADDPS     Z5, Z6, Z6
+	VMOVUPS    (R10)(AX*1), Z5
+	VADDPS     (R11)(AX*1), Z5, Z5
+	VMULPS     Z3, Z5, Z5
+	VADDPS     Z6, Z5, Z5
+	VMULPS     (CX)(AX*1), Z4, Z6
+	VADDPS     Z5, Z6, Z6
+	VMOVUPS    Z6, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part71
+	VZEROUPPER
+	RET
+
+part70:
+	CMPQ         BX, $0x00000040
+	JNE          part72
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 104(CX), Z2
+	VBROADCASTSS 184(CX), Z3
+	VBROADCASTSS 264(CX), Z4
+	VMOVDQU64    nan32AVX512<>+0(SB), Z5
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part73:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z6
+	VADDPS     (DI)(AX*1), Z6, Z6
+	VMULPS     Z1, Z6, Z6
+	VADDPS     Z0, Z6, Z6
+	VMOVUPS    (R8)(AX*1), Z7
+	VADDPS     (R9)(AX*1), Z7, Z7
+	VMULPS     Z2, Z7, Z7
+	VADDPS     Z6, Z7, Z7
+	VMOVUPS    (R10)(AX*1), Z6
+	VADDPS     (R11)(AX*1), Z6, Z6
+	VMULPS     Z3, Z6, Z6
+	VADDPS     Z7, Z6, Z6
+	VMULPS     (CX)(AX*1), Z4, Z7
+	VADDPS     Z6, Z7, Z7
+	VCMPPS     $0x03, Z7, Z7, K1
+	VMOVAPS    Z5, K1, Z7
+	VMOVUPS    Z7, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part73
+	VZEROUPPER
+	RET
+
+part72:
+	CMPQ         BX, $0x000000c0
+	JNE          part74
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 104(CX), Z2
+	VBROADCASTSS 184(CX), Z3
+	VBROADCASTSS 264(CX), Z4
+	VMOVDQU64    nan32AVX512<>+0(SB), Z5
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part75:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z6
+	VADDPS     (DI)(AX*1), Z6, Z6
+	VMULPS     Z1, Z6, Z6
+	VADDPS     Z0, Z6, Z6
+	VMOVUPS    (R8)(AX*1), Z7
+	VADDPS     (R9)(AX*1), Z7, Z7
+	VMULPS     Z2, Z7, Z7
+	VADDPS     Z6, Z7, Z7
+	VMOVUPS    (R10)(AX*1), Z6
+	VADDPS     (R11)(AX*1), Z6, Z6
+	VMULPS     Z3, Z6, Z6
+	VADDPS     Z7, Z6, Z6
+	VMULPS     (CX)(AX*1), Z4, Z7
+	VADDPS     Z6, Z7, Z7
+	VCMPPS     $0x03, Z7, Z7, K1
+	VMOVAPS    Z5, K1, Z7
+	VMOVNTPS   Z7, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part75
+	VZEROUPPER
+	RET
+
+part74:
+	CMPQ         BX, $0x00000049
+	JNE          part76
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 104(CX), Z2
+	VBROADCASTSS 184(CX), Z3
+	VBROADCASTSS 264(CX), Z4
+	VBROADCASTSS 32(AX), Z5
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X6
+	VPBROADCASTD X6, Z6
+	TESTB        $0x08, 106(AX)
+	JZ           part77
+	VMOVDQU64    magnitude32AVX512<>+0(SB), Z7
+	VPANDQ       Z7, Z6, Z6
+
+part77:
+	VMOVDQU64 nan32AVX512<>+0(SB), Z7
+	MOVQ      vectors+40(FP), AX
+	IMUL3Q    $0x00000040, AX, AX
+	MOVQ      ahead+48(FP), DX
+	TESTQ     DX, DX
+	CMOVQEQ   32(CX), DX
+	ADDQ      AX, DX
+	MOVQ      dst+8(FP), BX
+	ADDQ      AX, BX
+	MOVQ      32(CX), SI
+	ADDQ      AX, SI
+	MOVQ      72(CX), DI
+	ADDQ      AX, DI
+	MOVQ      112(CX), R8
+	ADDQ      AX, R8
+	MOVQ      152(CX), R9
+	ADDQ      AX, R9
+	MOVQ      192(CX), R10
+	ADDQ      AX, R10
+	MOVQ      232(CX), R11
+	ADDQ      AX, R11
+	MOVQ      272(CX), CX
+	ADDQ      AX, CX
+	NEGQ      AX
+
+part78:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z8
+	VADDPS     (DI)(AX*1), Z8, Z8
+	VMULPS     Z1, Z8, Z8
+	VADDPS     Z0, Z8, Z8
+	VMOVUPS    (R8)(AX*1), Z9
+	VADDPS     (R9)(AX*1), Z9, Z9
+	VMULPS     Z2, Z9, Z9
+	VADDPS     Z8, Z9, Z9
+	VMOVUPS    (R10)(AX*1), Z8
+	VADDPS     (R11)(AX*1), Z8, Z8
+	VMULPS     Z3, Z8, Z8
+	VADDPS     Z9, Z8, Z8
+	VMULPS     (CX)(AX*1), Z4, Z9
+	VADDPS     Z8, Z9, Z9
+	VMULPS     Z5, Z9, Z9
+	VPANDQ     Z6, Z9, Z9
+	VCMPPS     $0x03, Z9, Z9, K1
+	VMOVAPS    Z7, K1, Z9
+	VMOVUPS    Z9, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part78
+	VZEROUPPER
+	RET
+
+part76:
+	CMPQ         BX, $0x000000c9
+	JNE          part79
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 104(CX), Z2
+	VBROADCASTSS 184(CX), Z3
+	VBROADCASTSS 264(CX), Z4
+	VBROADCASTSS 32(AX), Z5
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X6
+	VPBROADCASTD X6, Z6
+	TESTB        $0x08, 106(AX)
+	JZ           part80
+	VMOVDQU64    magnitude32AVX512<>+0(SB), Z7
+	VPANDQ       Z7, Z6, Z6
+
+part80:
+	VMOVDQU64 nan32AVX512<>+0(SB), Z7
+	MOVQ      vectors+40(FP), AX
+	IMUL3Q    $0x00000040, AX, AX
+	MOVQ      ahead+48(FP), DX
+	TESTQ     DX, DX
+	CMOVQEQ   32(CX), DX
+	ADDQ      AX, DX
+	MOVQ      dst+8(FP), BX
+	ADDQ      AX, BX
+	MOVQ      32(CX), SI
+	ADDQ      AX, SI
+	MOVQ      72(CX), DI
+	ADDQ      AX, DI
+	MOVQ      112(CX), R8
+	ADDQ      AX, R8
+	MOVQ      152(CX), R9
+	ADDQ      AX, R9
+	MOVQ      192(CX), R10
+	ADDQ      AX, R10
+	MOVQ      232(CX), R11
+	ADDQ      AX, R11
+	MOVQ      272(CX), CX
+	ADDQ      AX, CX
+	NEGQ      AX
+
+part81:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z8
+	VADDPS     (DI)(AX*1), Z8, Z8
+	VMULPS     Z1, Z8, Z8
+	VADDPS     Z0, Z8, Z8
+	VMOVUPS    (R8)(AX*1), Z9
+	VADDPS     (R9)(AX*1), Z9, Z9
+	VMULPS     Z2, Z9, Z9
+	VADDPS     Z8, Z9, Z9
+	VMOVUPS    (R10)(AX*1), Z8
+	VADDPS     (R11)(AX*1), Z8, Z8
+	VMULPS     Z3, Z8, Z8
+	VADDPS     Z9, Z8, Z8
+	VMULPS     (CX)(AX*1), Z4, Z9
+	VADDPS     Z8, Z9, Z9
+	VMULPS     Z5, Z9, Z9
+	VPANDQ     Z6, Z9, Z9
+	VCMPPS     $0x03, Z9, Z9, K1
+	VMOVAPS    Z7, K1, Z9
+	VMOVNTPS   Z9, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part81
+	VZEROUPPER
+	RET
+
+part79:
+	JMP part1
+
+part68:
+	CMPQ    BX, $0x000004ab
+	JNE     part82
+	MOVBQZX 106(AX), BX
+	TESTQ   $0x00000009, BX
+	JZ      part83
+	ORQ     $0x09, BX
+
+part83:
+	CMPQ         BX, $0x00000000
+	JNE          part84
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 104(CX), Z2
+	VBROADCASTSS 184(CX), Z3
+	VBROADCASTSS 264(CX), Z4
+	VBROADCASTSS 344(CX), Z5
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), R12
+	ADDQ         AX, R12
+	MOVQ         312(CX), R13
+	ADDQ         AX, R13
+	MOVQ         352(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part85:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z6
+	VADDPS     (DI)(AX*1), Z6, Z6
+	VMULPS     Z1, Z6, Z6
+	VADDPS     Z0, Z6, Z6
+	VMOVUPS    (R8)(AX*1), Z7
+	VADDPS     (R9)(AX*1), Z7, Z7
+	VMULPS     Z2, Z7, Z7
+	VADDPS     Z6, Z7, Z7
+	VMOVUPS    (R10)(AX*1), Z6
+	VADDPS     (R11)(AX*1), Z6, Z6
+	VMULPS     Z3, Z6, Z6
+	VADDPS     Z7, Z6, Z6
+	VMOVUPS    (R12)(AX*1), Z7
+	VADDPS     (R13)(AX*1), Z7, Z7
+	VMULPS     Z4, Z7, Z7
+	VADDPS     Z6, Z7, Z7
+	VMULPS     (CX)(AX*1), Z5, Z6
+	VADDPS     Z7, Z6, Z6
+	VMOVUPS    Z6, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part85
+	VZEROUPPER
+	RET
+
+part84:
+	CMPQ         BX, $0x00000040
+	JNE          part86
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 104(CX), Z2
+	VBROADCASTSS 184(CX), Z3
+	VBROADCASTSS 264(CX), Z4
+	VBROADCASTSS 344(CX), Z5
+	VMOVDQU64    nan32AVX512<>+0(SB), Z6
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), R12
+	ADDQ         AX, R12
+	MOVQ         312(CX), R13
+	ADDQ         AX, R13
+	MOVQ         352(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part87:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z7
+	VADDPS     (DI)(AX*1), Z7, Z7
+	VMULPS     Z1, Z7, Z7
+	VADDPS     Z0, Z7, Z7
+	VMOVUPS    (R8)(AX*1), Z8
+	VADDPS     (R9)(AX*1), Z8, Z8
+	VMULPS     Z2, Z8, Z8
+	VADDPS     Z7, Z8, Z8
+	VMOVUPS    (R10)(AX*1), Z7
+	VADDPS     (R11)(AX*1), Z7, Z7
+	VMULPS     Z3, Z7, Z7
+	VADDPS     Z8, Z7, Z7
+	VMOVUPS    (R12)(AX*1), Z8
+	VADDPS     (R13)(AX*1), Z8, Z8
+	VMULPS     Z4, Z8, Z8
+	VADDPS     Z7, Z8, Z8
+	VMULPS     (CX)(AX*1), Z5, Z7
+	VADDPS     Z8, Z7, Z7
+	VCMPPS     $0x03, Z7, Z7, K1
+	VMOVAPS    Z6, K1, Z7
+	VMOVUPS    Z7, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part87
+	VZEROUPPER
+	RET
+
+part86:
+	CMPQ         BX, $0x000000c0
+	JNE          part88
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 104(CX), Z2
+	VBROADCASTSS 184(CX), Z3
+	VBROADCASTSS 264(CX), Z4
+	VBROADCASTSS 344(CX), Z5
+	VMOVDQU64    nan32AVX512<>+0(SB), Z6
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), R12
+	ADDQ         AX, R12
+	MOVQ         312(CX), R13
+	ADDQ         AX, R13
+	MOVQ         352(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part89:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z7
+	VADDPS     (DI)(AX*1), Z7, Z7
+	VMULPS     Z1, Z7, Z7
+	VADDPS     Z0, Z7, Z7
+	VMOVUPS    (R8)(AX*1), Z8
+	VADDPS     (R9)(AX*1), Z8, Z8
+	VMULPS     Z2, Z8, Z8
+	VADDPS     Z7, Z8, Z8
+	VMOVUPS    (R10)(AX*1), Z7
+	VADDPS     (R11)(AX*1), Z7, Z7
+	VMULPS     Z3, Z7, Z7
+	VADDPS     Z8, Z7, Z7
+	VMOVUPS    (R12)(AX*1), Z8
+	VADDPS     (R13)(AX*1), Z8, Z8
+	VMULPS     Z4, Z8, Z8
+	VADDPS     Z7, Z8, Z8
+	VMULPS     (CX)(AX*1), Z5, Z7
+	VADDPS     Z8, Z7, Z7
+	VCMPPS     $0x03, Z7, Z7, K1
+	VMOVAPS    Z6, K1, Z7
+	VMOVNTPS   Z7, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part89
+	VZEROUPPER
+	RET
+
+part88:
+	CMPQ         BX, $0x00000049
+	JNE          part90
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 104(CX), Z2
+	VBROADCASTSS 184(CX), Z3
+	VBROADCASTSS 264(CX), Z4
+	VBROADCASTSS 344(CX), Z5
+	VBROADCASTSS 32(AX), Z6
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X7
+	VPBROADCASTD X7, Z7
+	TESTB        $0x08, 106(AX)
+	JZ           part91
+	VMOVDQU64    magnitude32AVX512<>+0(SB), Z8
+	VPANDQ       Z8, Z7, Z7
+
+part91:
+	VMOVDQU64 nan32AVX512<>+0(SB), Z8
+	MOVQ      vectors+40(FP), AX
+	IMUL3Q    $0x00000040, AX, AX
+	MOVQ      ahead+48(FP), DX
+	TESTQ     DX, DX
+	CMOVQEQ   32(CX), DX
+	ADDQ      AX, DX
+	MOVQ      dst+8(FP), BX
+	ADDQ      AX, BX
+	MOVQ      32(CX), SI
+	ADDQ      AX, SI
+	MOVQ      72(CX), DI
+	ADDQ      AX, DI
+	MOVQ      112(CX), R8
+	ADDQ      AX, R8
+	MOVQ      152(CX), R9
+	ADDQ      AX, R9
+	MOVQ      192(CX), R10
+	ADDQ      AX, R10
+	MOVQ      232(CX), R11
+	ADDQ      AX, R11
+	MOVQ      272(CX), R12
+	ADDQ      AX, R12
+	MOVQ      312(CX), R13
+	ADDQ      AX, R13
+	MOVQ      352(CX), CX
+	ADDQ      AX, CX
+	NEGQ      AX
+
+part92:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z9
+	VADDPS     (DI)(AX*1), Z9, Z9
+	VMULPS     Z1, Z9, Z9
+	VADDPS     Z0, Z9, Z9
+	VMOVUPS    (R8)(AX*1), Z10
+	VADDPS     (R9)(AX*1), Z10, Z10
+	VMULPS     Z2, Z10, Z10
+	VADDPS     Z9, Z10, Z10
+	VMOVUPS    (R10)(AX*1), Z9
+	VADDPS     (R11)(AX*1), Z9, Z9
+	VMULPS     Z3, Z9, Z9
+	VADDPS     Z10, Z9, Z9
+	VMOVUPS    (R12)(AX*1), Z10
+	VADDPS     (R13)(AX*1), Z10, Z10
+	VMULPS     Z4, Z10, Z10
+	VADDPS     Z9, Z10, Z10
+	VMULPS     (CX)(AX*1), Z5, Z9
+	VADDPS     Z10, Z9, Z9
+	VMULPS     Z6, Z9, Z9
+	VPANDQ     Z7, Z9, Z9
+	VCMPPS     $0x03, Z9, Z9, K1
+	VMOVAPS    Z8, K1, Z9
+	VMOVUPS    Z9, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part92
+	VZEROUPPER
+	RET
+
+part90:
+	CMPQ         BX, $0x000000c9
+	JNE          part93
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 104(CX), Z2
+	VBROADCASTSS 184(CX), Z3
+	VBROADCASTSS 264(CX), Z4
+	VBROADCASTSS 344(CX), Z5
+	VBROADCASTSS 32(AX), Z6
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X7
+	VPBROADCASTD X7, Z7
+	TESTB        $0x08, 106(AX)
+	JZ           part94
+	VMOVDQU64    magnitude32AVX512<>+0(SB), Z8
+	VPANDQ       Z8, Z7, Z7
+
+part94:
+	VMOVDQU64 nan32AVX512<>+0(SB), Z8
+	MOVQ      vectors+40(FP), AX
+	IMUL3Q    $0x00000040, AX, AX
+	MOVQ      ahead+48(FP), DX
+	TESTQ     DX, DX
+	CMOVQEQ   32(CX), DX
+	ADDQ      AX, DX
+	MOVQ      dst+8(FP), BX
+	ADDQ      AX, BX
+	MOVQ      32(CX), SI
+	ADDQ      AX, SI
+	MOVQ      72(CX), DI
+	ADDQ      AX, DI
+	MOVQ      112(CX), R8
+	ADDQ      AX, R8
+	MOVQ      152(CX), R9
+	ADDQ      AX, R9
+	MOVQ      192(CX), R10
+	ADDQ      AX, R10
+	MOVQ      232(CX), R11
+	ADDQ      AX, R11
+	MOVQ      272(CX), R12
+	ADDQ      AX, R12
+	MOVQ      312(CX), R13
+	ADDQ      AX, R13
+	MOVQ      352(CX), CX
+	ADDQ      AX, CX
+	NEGQ      AX
+
+part95:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z9
+	VADDPS     (DI)(AX*1), Z9, Z9
+	VMULPS     Z1, Z9, Z9
+	VADDPS     Z0, Z9, Z9
+	VMOVUPS    (R8)(AX*1), Z10
+	VADDPS     (R9)(AX*1), Z10, Z10
+	VMULPS     Z2, Z10, Z10
+	VADDPS     Z9, Z10, Z10
+	VMOVUPS    (R10)(AX*1), Z9
+	VADDPS     (R11)(AX*1), Z9, Z9
+	VMULPS     Z3, Z9, Z9
+	VADDPS     Z10, Z9, Z9
+	VMOVUPS    (R12)(AX*1), Z10
+	VADDPS     (R13)(AX*1), Z10, Z10
+	VMULPS     Z4, Z10, Z10
+	VADDPS     Z9, Z10, Z10
+	VMULPS     (CX)(AX*1), Z5, Z9
+	VADDPS     Z10, Z9, Z9
+	VMULPS     Z6, Z9, Z9
+	VPANDQ     Z7, Z9, Z9
+	VCMPPS     $0x03, Z9, Z9, K1
+	VMOVAPS    Z8, K1, Z9
+	VMOVNTPS   Z9, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part95
+	VZEROUPPER
+	RET
+
+part93:
+	JMP part1
+
+part82:
+	CMPQ    BX, $0x00000043
+	JNE     part96
+	MOVBQZX 106(AX), BX
+	TESTQ   $0x00000009, BX
+	JZ      part97
+	ORQ     $0x09, BX
+
+part97:
+	CMPQ         BX, $0x00000000
+	JNE          part98
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 184(CX), Z2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part99:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z3
+	VADDPS     (DI)(AX*1), Z3, Z3
+	VADDPS     (R8)(AX*1), Z3, Z3
+	VADDPS     (R9)(AX*1), Z3, Z3
+	VMULPS     Z1, Z3, Z3
+	VADDPS     Z0, Z3, Z3
+	VMULPS     (CX)(AX*1), Z2, Z4
+	VADDPS     Z3, Z4, Z4
+	VMOVUPS    Z4, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part99
+	VZEROUPPER
+	RET
+
+part98:
+	CMPQ         BX, $0x00000040
+	JNE          part100
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 184(CX), Z2
+	VMOVDQU64    nan32AVX512<>+0(SB), Z3
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part101:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z4
+	VADDPS     (DI)(AX*1), Z4, Z4
+	VADDPS     (R8)(AX*1), Z4, Z4
+	VADDPS     (R9)(AX*1), Z4, Z4
+	VMULPS     Z1, Z4, Z4
+	VADDPS     Z0, Z4, Z4
+	VMULPS     (CX)(AX*1), Z2, Z5
+	VADDPS     Z4, Z5, Z5
+	VCMPPS     $0x03, Z5, Z5, K1
+	VMOVAPS    Z3, K1, Z5
+	VMOVUPS    Z5, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part101
+	VZEROUPPER
+	RET
+
+part100:
+	CMPQ         BX, $0x000000c0
+	JNE          part102
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 184(CX), Z2
+	VMOVDQU64    nan32AVX512<>+0(SB), Z3
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part103:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z4
+	VADDPS     (DI)(AX*1), Z4, Z4
+	VADDPS     (R8)(AX*1), Z4, Z4
+	VADDPS     (R9)(AX*1), Z4, Z4
+	VMULPS     Z1, Z4, Z4
+	VADDPS     Z0, Z4, Z4
+	VMULPS     (CX)(AX*1), Z2, Z5
+	VADDPS     Z4, Z5, Z5
+	VCMPPS     $0x03, Z5, Z5, K1
+	VMOVAPS    Z3, K1, Z5
+	VMOVNTPS   Z5, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part103
+	VZEROUPPER
+	RET
+
+part102:
+	CMPQ         BX, $0x00000049
+	JNE          part104
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 184(CX), Z2
+	VBROADCASTSS 32(AX), Z3
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X4
+	VPBROADCASTD X4, Z4
+	TESTB        $0x08, 106(AX)
+	JZ           part105
+	VMOVDQU64    magnitude32AVX512<>+0(SB), Z5
+	VPANDQ       Z5, Z4, Z4
+
+part105:
+	VMOVDQU64 nan32AVX512<>+0(SB), Z5
+	MOVQ      vectors+40(FP), AX
+	IMUL3Q    $0x00000040, AX, AX
+	MOVQ      ahead+48(FP), DX
+	TESTQ     DX, DX
+	CMOVQEQ   32(CX), DX
+	ADDQ      AX, DX
+	MOVQ      dst+8(FP), BX
+	ADDQ      AX, BX
+	MOVQ      32(CX), SI
+	ADDQ      AX, SI
+	MOVQ      72(CX), DI
+	ADDQ      AX, DI
+	MOVQ      112(CX), R8
+	ADDQ      AX, R8
+	MOVQ      152(CX), R9
+	ADDQ      AX, R9
+	MOVQ      192(CX), CX
+	ADDQ      AX, CX
+	NEGQ      AX
+
+part106:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z6
+	VADDPS     (DI)(AX*1), Z6, Z6
+	VADDPS     (R8)(AX*1), Z6, Z6
+	VADDPS     (R9)(AX*1), Z6, Z6
+	VMULPS     Z1, Z6, Z6
+	VADDPS     Z0, Z6, Z6
+	VMULPS     (CX)(AX*1), Z2, Z7
+	VADDPS     Z6, Z7, Z7
+	VMULPS     Z3, Z7, Z7
+	VPANDQ     Z4, Z7, Z7
+	VCMPPS     $0x03, Z7, Z7, K1
+	VMOVAPS    Z5, K1, Z7
+	VMOVUPS    Z7, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part106
+	VZEROUPPER
+	RET
+
+part104:
+	CMPQ         BX, $0x000000c9
+	JNE          part107
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 184(CX), Z2
+	VBROADCASTSS 32(AX), Z3
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X4
+	VPBROADCASTD X4, Z4
+	TESTB        $0x08, 106(AX)
+	JZ           part108
+	VMOVDQU64    magnitude32AVX512<>+0(SB), Z5
+	VPANDQ       Z5, Z4, Z4
+
+part108:
+	VMOVDQU64 nan32AVX512<>+0(SB), Z5
+	MOVQ      vectors+40(FP), AX
+	IMUL3Q    $0x00000040, AX, AX
+	MOVQ      ahead+48(FP), DX
+	TESTQ     DX, DX
+	CMOVQEQ   32(CX), DX
+	ADDQ      AX, DX
+	MOVQ      dst+8(FP), BX
+	ADDQ      AX, BX
+	MOVQ      32(CX), SI
+	ADDQ      AX, SI
+	MOVQ      72(CX), DI
+	ADDQ      AX, DI
+	MOVQ      112(CX), R8
+	ADDQ      AX, R8
+	MOVQ      152(CX), R9
+	ADDQ      AX, R9
+	MOVQ      192(CX), CX
+	ADDQ      AX, CX
+	NEGQ      AX
+
+part109:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z6
+	VADDPS     (DI)(AX*1), Z6, Z6
+	VADDPS     (R8)(AX*1), Z6, Z6
+	VADDPS     (R9)(AX*1), Z6, Z6
+	VMULPS     Z1, Z6, Z6
+	VADDPS     Z0, Z6, Z6
+	VMULPS     (CX)(AX*1), Z2, Z7
+	VADDPS     Z6, Z7, Z7
+	VMULPS     Z3, Z7, Z7
+	VPANDQ     Z4, Z7, Z7
+	VCMPPS     $0x03, Z7, Z7, K1
+	VMOVAPS    Z5, K1, Z7
+	VMOVNTPS   Z7, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part109
+	VZEROUPPER
+	RET
+
+part107:
+	JMP part1
+
+part96:
+	CMPQ    BX, $0x00000403
+	JNE     part110
+	MOVBQZX 106(AX), BX
+	TESTQ   $0x00000009, BX
+	JZ      part111
+	ORQ     $0x09, BX
+
+part111:
+	CMPQ         BX, $0x00000000
+	JNE          part112
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 344(CX), Z2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), R12
+	ADDQ         AX, R12
+	MOVQ         312(CX), R13
+	ADDQ         AX, R13
+	MOVQ         352(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part113:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z3
+	VADDPS     (DI)(AX*1), Z3, Z3
+	VADDPS     (R8)(AX*1), Z3, Z3
+	VADDPS     (R9)(AX*1), Z3, Z3
+	VADDPS     (R10)(AX*1), Z3, Z3
+	VADDPS     (R11)(AX*1), Z3, Z3
+	VADDPS     (R12)(AX*1), Z3, Z3
+	VADDPS     (R13)(AX*1), Z3, Z3
+	VMULPS     Z1, Z3, Z3
+	VADDPS     Z0, Z3, Z3
+	VMULPS     (CX)(AX*1), Z2, Z4
+	VADDPS     Z3, Z4, Z4
+	VMOVUPS    Z4, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part113
+	VZEROUPPER
+	RET
+
+part112:
+	CMPQ         BX, $0x00000040
+	JNE          part114
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 344(CX), Z2
+	VMOVDQU64    nan32AVX512<>+0(SB), Z3
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), R12
+	ADDQ         AX, R12
+	MOVQ         312(CX), R13
+	ADDQ         AX, R13
+	MOVQ         352(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part115:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z4
+	VADDPS     (DI)(AX*1), Z4, Z4
+	VADDPS     (R8)(AX*1), Z4, Z4
+	VADDPS     (R9)(AX*1), Z4, Z4
+	VADDPS     (R10)(AX*1), Z4, Z4
+	VADDPS     (R11)(AX*1), Z4, Z4
+	VADDPS     (R12)(AX*1), Z4, Z4
+	VADDPS     (R13)(AX*1), Z4, Z4
+	VMULPS     Z1, Z4, Z4
+	VADDPS     Z0, Z4, Z4
+	VMULPS     (CX)(AX*1), Z2, Z5
+	VADDPS     Z4, Z5, Z5
+	VCMPPS     $0x03, Z5, Z5, K1
+	VMOVAPS    Z3, K1, Z5
+	VMOVUPS    Z5, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part115
+	VZEROUPPER
+	RET
+
+part114:
+	CMPQ         BX, $0x000000c0
+	JNE          part116
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 344(CX), Z2
+	VMOVDQU64    nan32AVX512<>+0(SB), Z3
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), R12
+	ADDQ         AX, R12
+	MOVQ         312(CX), R13
+	ADDQ         AX, R13
+	MOVQ         352(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part117:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z4
+	VADDPS     (DI)(AX*1), Z4, Z4
+	VADDPS     (R8)(AX*1), Z4, Z4
+	VADDPS     (R9)(AX*1), Z4, Z4
+	VADDPS     (R10)(AX*1), Z4, Z4
+	VADDPS     (R11)(AX*1), Z4, Z4
+	VADDPS     (R12)(AX*1), Z4, Z4
+	VADDPS     (R13)(AX*1), Z4, Z4
+	VMULPS     Z1, Z4, Z4
+	VADDPS     Z0, Z4, Z4
+	VMULPS     (CX)(AX*1), Z2, Z5
+	VADDPS     Z4, Z5, Z5
+	VCMPPS     $0x03, Z5, Z5, K1
+	VMOVAPS    Z3, K1, Z5
+	VMOVNTPS   Z5, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part117
+	VZEROUPPER
+	RET
+
+part116:
+	CMPQ         BX, $0x00000049
+	JNE          part118
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 344(CX), Z2
+	VBROADCASTSS 32(AX), Z3
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X4
+	VPBROADCASTD X4, Z4
+	TESTB        $0x08, 106(AX)
+	JZ           part119
+	VMOVDQU64    magnitude32AVX512<>+0(SB), Z5
+	VPANDQ       Z5, Z4, Z4
+
+part119:
+	VMOVDQU64 nan32AVX512<>+0(SB), Z5
+	MOVQ      vectors+40(FP), AX
+	IMUL3Q    $0x00000040, AX, AX
+	MOVQ      ahead+48(FP), DX
+	TESTQ     DX, DX
+	CMOVQEQ   32(CX), DX
+	ADDQ      AX, DX
+	MOVQ      dst+8(FP), BX
+	ADDQ      AX, BX
+	MOVQ      32(CX), SI
+	ADDQ      AX, SI
+	MOVQ      72(CX), DI
+	ADDQ      AX, DI
+	MOVQ      112(CX), R8
+	ADDQ      AX, R8
+	MOVQ      152(CX), R9
+	ADDQ      AX, R9
+	MOVQ      192(CX), R10
+	ADDQ      AX, R10
+	MOVQ      232(CX), R11
+	ADDQ      AX, R11
+	MOVQ      272(CX), R12
+	ADDQ      AX, R12
+	MOVQ      312(CX), R13
+	ADDQ      AX, R13
+	MOVQ      352(CX), CX
+	ADDQ      AX, CX
+	NEGQ      AX
+
+part120:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z6
+	VADDPS     (DI)(AX*1), Z6, Z6
+	VADDPS     (R8)(AX*1), Z6, Z6
+	VADDPS     (R9)(AX*1), Z6, Z6
+	VADDPS     (R10)(AX*1), Z6, Z6
+	VADDPS     (R11)(AX*1), Z6, Z6
+	VADDPS     (R12)(AX*1), Z6, Z6
+	VADDPS     (R13)(AX*1), Z6, Z6
+	VMULPS     Z1, Z6, Z6
+	VADDPS     Z0, Z6, Z6
+	VMULPS     (CX)(AX*1), Z2, Z7
+	VADDPS     Z6, Z7, Z7
+	VMULPS     Z3, Z7, Z7
+	VPANDQ     Z4, Z7, Z7
+	VCMPPS     $0x03, Z7, Z7, K1
+	VMOVAPS    Z5, K1, Z7
+	VMOVUPS    Z7, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part120
+	VZEROUPPER
+	RET
+
+part118:
+	CMPQ         BX, $0x000000c9
+	JNE          part121
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 344(CX), Z2
+	VBROADCASTSS 32(AX), Z3
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X4
+	VPBROADCASTD X4, Z4
+	TESTB        $0x08, 106(AX)
+	JZ           part122
+	VMOVDQU64    magnitude32AVX512<>+0(SB), Z5
+	VPANDQ       Z5, Z4, Z4
+
+part122:
+	VMOVDQU64 nan32AVX512<>+0(SB), Z5
+	MOVQ      vectors+40(FP), AX
+	IMUL3Q    $0x00000040, AX, AX
+	MOVQ      ahead+48(FP), DX
+	TESTQ     DX, DX
+	CMOVQEQ   32(CX), DX
+	ADDQ      AX, DX
+	MOVQ      dst+8(FP), BX
+	ADDQ      AX, BX
+	MOVQ      32(CX), SI
+	ADDQ      AX, SI
+	MOVQ      72(CX), DI
+	ADDQ      AX, DI
+	MOVQ      112(CX), R8
+	ADDQ      AX, R8
+	MOVQ      152(CX), R9
+	ADDQ      AX, R9
+	MOVQ      192(CX), R10
+	ADDQ      AX, R10
+	MOVQ      232(CX), R11
+	ADDQ      AX, R11
+	MOVQ      272(CX), R12
+	ADDQ      AX, R12
+	MOVQ      312(CX), R13
+	ADDQ      AX, R13
+	MOVQ      352(CX), CX
+	ADDQ      AX, CX
+	NEGQ      AX
+
+part123:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z6
+	VADDPS     (DI)(AX*1), Z6, Z6
+	VADDPS     (R8)(AX*1), Z6, Z6
+	VADDPS     (R9)(AX*1), Z6, Z6
+	VADDPS     (R10)(AX*1), Z6, Z6
+	VADDPS     (R11)(AX*1), Z6, Z6
+	VADDPS     (R12)(AX*1), Z6, Z6
+	VADDPS     (R13)(AX*1), Z6, Z6
+	VMULPS     Z1, Z6, Z6
+	VADDPS     Z0, Z6, Z6
+	VMULPS     (CX)(AX*1), Z2, Z7
+	VADDPS     Z6, Z7, Z7
+	VMULPS     Z3, Z7, Z7
+	VPANDQ     Z4, Z7, Z7
+	VCMPPS     $0x03, Z7, Z7, K1
+	VMOVAPS    Z5, K1, Z7
+	VMOVNTPS   Z7, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part123
+	VZEROUPPER
+	RET
+
+part121:
+	JMP part1
+
+part110:
+	CMPQ    BX, $0x00000153
+	JNE     part124
+	MOVBQZX 106(AX), BX
+	TESTQ   $0x00000009, BX
+	JZ      part125
+	ORQ     $0x09, BX
+
+part125:
+	CMPQ         BX, $0x00000000
+	JNE          part126
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 64(CX), Z2
+	VBROADCASTSS 144(CX), Z3
+	VBROADCASTSS 264(CX), Z4
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part127:
+	PREFETCHT1 (DX)(AX*1)
+	VMULPS     (SI)(AX*1), Z1, Z5
+	VADDPS     Z0, Z5, Z5
+	VMOVUPS    (DI)(AX*1), Z6
+	VADDPS     (R8)(AX*1), Z6, Z6
+	VMULPS     Z2, Z6, Z6
+	VADDPS     Z5, Z6, Z6
+	VMOVUPS    (R9)(AX*1), Z5
+	VADDPS     (R10)(AX*1), Z5, Z5
+	VADDPS     (R11)(AX*1), Z5, Z5
+	VMULPS     Z3, Z5, Z5
+	VADDPS     Z6, Z5, Z5
+	VMULPS     (CX)(AX*1), Z4, Z6
+	VADDPS     Z5, Z6, Z6
+	VMOVUPS    Z6, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part127
+	VZEROUPPER
+	RET
+
+part126:
+	CMPQ         BX, $0x00000040
+	JNE          part128
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 64(CX), Z2
+	VBROADCASTSS 144(CX), Z3
+	VBROADCASTSS 264(CX), Z4
+	VMOVDQU64    nan32AVX512<>+0(SB), Z5
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part129:
+	PREFETCHT1 (DX)(AX*1)
+	VMULPS     (SI)(AX*1), Z1, Z6
+	VADDPS     Z0, Z6, Z6
+	VMOVUPS    (DI)(AX*1), Z7
+	VADDPS     (R8)(AX*1), Z7, Z7
+	VMULPS     Z2, Z7, Z7
+	VADDPS     Z6, Z7, Z7
+	VMOVUPS    (R9)(AX*1), Z6
+	VADDPS     (R10)(AX*1), Z6, Z6
+	VADDPS     (R11)(AX*1), Z6, Z6
+	VMULPS     Z3, Z6, Z6
+	VADDPS     Z7, Z6, Z6
+	VMULPS     (CX)(AX*1), Z4, Z7
+	VADDPS     Z6, Z7, Z7
+	VCMPPS     $0x03, Z7, Z7, K1
+	VMOVAPS    Z5, K1, Z7
+	VMOVUPS    Z7, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part129
+	VZEROUPPER
+	RET
+
+part128:
+	CMPQ         BX, $0x000000c0
+	JNE          part130
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 64(CX), Z2
+	VBROADCASTSS 144(CX), Z3
+	VBROADCASTSS 264(CX), Z4
+	VMOVDQU64    nan32AVX512<>+0(SB), Z5
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part131:
+	PREFETCHT1 (DX)(AX*1)
+	VMULPS     (SI)(AX*1), Z1, Z6
+	VADDPS     Z0, Z6, Z6
+	VMOVUPS    (DI)(AX*1), Z7
+	VADDPS     (R8)(AX*1), Z7, Z7
+	VMULPS     Z2, Z7, Z7
+	VADDPS     Z6, Z7, Z7
+	VMOVUPS    (R9)(AX*1), Z6
+	VADDPS     (R10)(AX*1), Z6, Z6
+	VADDPS     (R11)(AX*1), Z6, Z6
+	VMULPS     Z3, Z6, Z6
+	VADDPS     Z7, Z6, Z6
+	VMULPS     (CX)(AX*1), Z4, Z7
+	VADDPS     Z6, Z7, Z7
+	VCMPPS     $0x03, Z7, Z7, K1
+	VMOVAPS    Z5, K1, Z7
+	VMOVNTPS   Z7, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part131
+	VZEROUPPER
+	RET
+
+part130:
+	CMPQ         BX, $0x00000049
+	JNE          part132
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 64(CX), Z2
+	VBROADCASTSS 144(CX), Z3
+	VBROADCASTSS 264(CX), Z4
+	VBROADCASTSS 32(AX), Z5
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X6
+	VPBROADCASTD X6, Z6
+	TESTB        $0x08, 106(AX)
+	JZ           part133
+	VMOVDQU64    magnitude32AVX512<>+0(SB), Z7
+	VPANDQ       Z7, Z6, Z6
+
+part133:
+	VMOVDQU64 nan32AVX512<>+0(SB), Z7
+	MOVQ      vectors+40(FP), AX
+	IMUL3Q    $0x00000040, AX, AX
+	MOVQ      ahead+48(FP), DX
+	TESTQ     DX, DX
+	CMOVQEQ   32(CX), DX
+	ADDQ      AX, DX
+	MOVQ      dst+8(FP), BX
+	ADDQ      AX, BX
+	MOVQ      32(CX), SI
+	ADDQ      AX, SI
+	MOVQ      72(CX), DI
+	ADDQ      AX, DI
+	MOVQ      112(CX), R8
+	ADDQ      AX, R8
+	MOVQ      152(CX), R9
+	ADDQ      AX, R9
+	MOVQ      192(CX), R10
+	ADDQ      AX, R10
+	MOVQ      232(CX), R11
+	ADDQ      AX, R11
+	MOVQ      272(CX), CX
+	ADDQ      AX, CX
+	NEGQ      AX
+
+part134:
+	PREFETCHT1 (DX)(AX*1)
+	VMULPS     (SI)(AX*1), Z1, Z8
+	VADDPS     Z0, Z8, Z8
+	VMOVUPS    (DI)(AX*1), Z9
+	VADDPS     (R8)(AX*1), Z9, Z9
+	VMULPS     Z2, Z9, Z9
+	VADDPS     Z8, Z9, Z9
+	VMOVUPS    (R9)(AX*1), Z8
+	VADDPS     (R10)(AX*1), Z8, Z8
+	VADDPS     (R11)(AX*1), Z8, Z8
+	VMULPS     Z3, Z8, Z8
+	VADDPS     Z9, Z8, Z8
+	VMULPS     (CX)(AX*1), Z4, Z9
+	VADDPS     Z8, Z9, Z9
+	VMULPS     Z5, Z9, Z9
+	VPANDQ     Z6, Z9, Z9
+	VCMPPS     $0x03, Z9, Z9, K1
+	VMOVAPS    Z7, K1, Z9
+	VMOVUPS    Z9, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part134
+	VZEROUPPER
+	RET
+
+part132:
+	CMPQ         BX, $0x000000c9
+	JNE          part135
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 64(CX), Z2
+	VBROADCASTSS 144(CX), Z3
+	VBROADCASTSS 264(CX), Z4
+	VBROADCASTSS 32(AX), Z5
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X6
+	VPBROADCASTD X6, Z6
+	TESTB        $0x08, 106(AX)
+	JZ           part136
+	VMOVDQU64    magnitude32AVX512<>+0(SB), Z7
+	VPANDQ       Z7, Z6, Z6
+
+part136:
+	VMOVDQU64 nan32AVX512<>+0(SB), Z7
+	MOVQ      vectors+40(FP), AX
+	IMUL3Q    $0x00000040, AX, AX
+	MOVQ      ahead+48(FP), DX
+	TESTQ     DX, DX
+	CMOVQEQ   32(CX), DX
+	ADDQ      AX, DX
+	MOVQ      dst+8(FP), BX
+	ADDQ      AX, BX
+	MOVQ      32(CX), SI
+	ADDQ      AX, SI
+	MOVQ      72(CX), DI
+	ADDQ      AX, DI
+	MOVQ      112(CX), R8
+	ADDQ      AX, R8
+	MOVQ      152(CX), R9
+	ADDQ      AX, R9
+	MOVQ      192(CX), R10
+	ADDQ      AX, R10
+	MOVQ      232(CX), R11
+	ADDQ      AX, R11
+	MOVQ      272(CX), CX
+	ADDQ      AX, CX
+	NEGQ      AX
+
+part137:
+	PREFETCHT1 (DX)(AX*1)
+	VMULPS     (SI)(AX*1), Z1, Z8
+	VADDPS     Z0, Z8, Z8
+	VMOVUPS    (DI)(AX*1), Z9
+	VADDPS     (R8)(AX*1), Z9, Z9
+	VMULPS     Z2, Z9, Z9
+	VADDPS     Z8, Z9, Z9
+	VMOVUPS    (R9)(AX*1), Z8
+	VADDPS     (R10)(AX*1), Z8, Z8
+	VADDPS     (R11)(AX*1), Z8, Z8
+	VMULPS     Z3, Z8, Z8
+	VADDPS     Z9, Z8, Z8
+	VMULPS     (CX)(AX*1), Z4, Z9
+	VADDPS     Z8, Z9, Z9
+	VMULPS     Z5, Z9, Z9
+	VPANDQ     Z6, Z9, Z9
+	VCMPPS     $0x03, Z9, Z9, K1
+	VMOVAPS    Z7, K1, Z9
+	VMOVNTPS   Z9, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part137
+	VZEROUPPER
+	RET
+
+part135:
+	JMP part1
+
+part124:
+	CMPQ    BX, $0x00000011
+	JNE     part138
+	MOVBQZX 106(AX), BX
+	TESTQ   $0x00000009, BX
+	JZ      part139
+	ORQ     $0x09, BX
+
+part139:
+	CMPQ         BX, $0x00000000
+	JNE          part140
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part141:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z2
+	VADDPS     (DI)(AX*1), Z2, Z2
+	VADDPS     (CX)(AX*1), Z2, Z2
+	VMULPS     Z1, Z2, Z2
+	VADDPS     Z0, Z2, Z2
+	VMOVUPS    Z2, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part141
+	VZEROUPPER
+	RET
+
+part140:
+	CMPQ         BX, $0x00000040
+	JNE          part142
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VMOVDQU64    nan32AVX512<>+0(SB), Z2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part143:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z3
+	VADDPS     (DI)(AX*1), Z3, Z3
+	VADDPS     (CX)(AX*1), Z3, Z3
+	VMULPS     Z1, Z3, Z3
+	VADDPS     Z0, Z3, Z3
+	VCMPPS     $0x03, Z3, Z3, K1
+	VMOVAPS    Z2, K1, Z3
+	VMOVUPS    Z3, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part143
+	VZEROUPPER
+	RET
+
+part142:
+	CMPQ         BX, $0x000000c0
+	JNE          part144
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VMOVDQU64    nan32AVX512<>+0(SB), Z2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part145:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z3
+	VADDPS     (DI)(AX*1), Z3, Z3
+	VADDPS     (CX)(AX*1), Z3, Z3
+	VMULPS     Z1, Z3, Z3
+	VADDPS     Z0, Z3, Z3
+	VCMPPS     $0x03, Z3, Z3, K1
+	VMOVAPS    Z2, K1, Z3
+	VMOVNTPS   Z3, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part145
+	VZEROUPPER
+	RET
+
+part144:
+	CMPQ         BX, $0x00000049
+	JNE          part146
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 32(AX), Z2
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X3
+	VPBROADCASTD X3, Z3
+	TESTB        $0x08, 106(AX)
+	JZ           part147
+	VMOVDQU64    magnitude32AVX512<>+0(SB), Z4
+	VPANDQ       Z4, Z3, Z3
+
+part147:
+	VMOVDQU64 nan32AVX512<>+0(SB), Z4
+	MOVQ      vectors+40(FP), AX
+	IMUL3Q    $0x00000040, AX, AX
+	MOVQ      ahead+48(FP), DX
+	TESTQ     DX, DX
+	CMOVQEQ   32(CX), DX
+	ADDQ      AX, DX
+	MOVQ      dst+8(FP), BX
+	ADDQ      AX, BX
+	MOVQ      32(CX), SI
+	ADDQ      AX, SI
+	MOVQ      72(CX), DI
+	ADDQ      AX, DI
+	MOVQ      112(CX), CX
+	ADDQ      AX, CX
+	NEGQ      AX
+
+part148:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z5
+	VADDPS     (DI)(AX*1), Z5, Z5
+	VADDPS     (CX)(AX*1), Z5, Z5
+	VMULPS     Z1, Z5, Z5
+	VADDPS     Z0, Z5, Z5
+	VMULPS     Z2, Z5, Z5
+	VPANDQ     Z3, Z5, Z5
+	VCMPPS     $0x03, Z5, Z5, K1
+	VMOVAPS    Z4, K1, Z5
+	VMOVUPS    Z5, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part148
+	VZEROUPPER
+	RET
+
+part146:
+	CMPQ         BX, $0x000000c9
+	JNE          part149
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 32(AX), Z2
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X3
+	VPBROADCASTD X3, Z3
+	TESTB        $0x08, 106(AX)
+	JZ           part150
+	VMOVDQU64    magnitude32AVX512<>+0(SB), Z4
+	VPANDQ       Z4, Z3, Z3
+
+part150:
+	VMOVDQU64 nan32AVX512<>+0(SB), Z4
+	MOVQ      vectors+40(FP), AX
+	IMUL3Q    $0x00000040, AX, AX
+	MOVQ      ahead+48(FP), DX
+	TESTQ     DX, DX
+	CMOVQEQ   32(CX), DX
+	ADDQ      AX, DX
+	MOVQ      dst+8(FP), BX
+	ADDQ      AX, BX
+	MOVQ      32(CX), SI
+	ADDQ      AX, SI
+	MOVQ      72(CX), DI
+	ADDQ      AX, DI
+	MOVQ      112(CX), CX
+	ADDQ      AX, CX
+	NEGQ      AX
+
+part151:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z5
+	VADDPS     (DI)(AX*1), Z5, Z5
+	VADDPS     (CX)(AX*1), Z5, Z5
+	VMULPS     Z1, Z5, Z5
+	VADDPS     Z0, Z5, Z5
+	VMULPS     Z2, Z5, Z5
+	VPANDQ     Z3, Z5, Z5
+	VCMPPS     $0x03, Z5, Z5, K1
+	VMOVAPS    Z4, K1, Z5
+	VMOVNTPS   Z5, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part151
+	VZEROUPPER
+	RET
+
+part149:
+	JMP part1
+
+part138:
+	CMPQ    BX, $0x00000021
+	JNE     part152
+	MOVBQZX 106(AX), BX
+	TESTQ   $0x00000009, BX
+	JZ      part153
+	ORQ     $0x09, BX
+
+part153:
+	CMPQ         BX, $0x00000000
+	JNE          part154
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part155:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z2
+	VADDPS     (DI)(AX*1), Z2, Z2
+	VADDPS     (R8)(AX*1), Z2, Z2
+	VADDPS     (CX)(AX*1), Z2, Z2
+	VMULPS     Z1, Z2, Z2
+	VADDPS     Z0, Z2, Z2
+	VMOVUPS    Z2, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part155
+	VZEROUPPER
+	RET
+
+part154:
+	CMPQ         BX, $0x00000040
+	JNE          part156
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VMOVDQU64    nan32AVX512<>+0(SB), Z2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part157:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z3
+	VADDPS     (DI)(AX*1), Z3, Z3
+	VADDPS     (R8)(AX*1), Z3, Z3
+	VADDPS     (CX)(AX*1), Z3, Z3
+	VMULPS     Z1, Z3, Z3
+	VADDPS     Z0, Z3, Z3
+	VCMPPS     $0x03, Z3, Z3, K1
+	VMOVAPS    Z2, K1, Z3
+	VMOVUPS    Z3, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part157
+	VZEROUPPER
+	RET
+
+part156:
+	CMPQ         BX, $0x000000c0
+	JNE          part158
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VMOVDQU64    nan32AVX512<>+0(SB), Z2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part159:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z3
+	VADDPS     (DI)(AX*1), Z3, Z3
+	VADDPS     (R8)(AX*1), Z3, Z3
+	VADDPS     (CX)(AX*1), Z3, Z3
+	VMULPS     Z1, Z3, Z3
+	VADDPS     Z0, Z3, Z3
+	VCMPPS     $0x03, Z3, Z3, K1
+	VMOVAPS    Z2, K1, Z3
+	VMOVNTPS   Z3, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part159
+	VZEROUPPER
+	RET
+
+part158:
+	CMPQ         BX, $0x00000049
+	JNE          part160
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 32(AX), Z2
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X3
+	VPBROADCASTD X3, Z3
+	TESTB        $0x08, 106(AX)
+	JZ           part161
+	VMOVDQU64    magnitude32AVX512<>+0(SB), Z4
+	VPANDQ       Z4, Z3, Z3
+
+part161:
+	VMOVDQU64 nan32AVX512<>+0(SB), Z4
+	MOVQ      vectors+40(FP), AX
+	IMUL3Q    $0x00000040, AX, AX
+	MOVQ      ahead+48(FP), DX
+	TESTQ     DX, DX
+	CMOVQEQ   32(CX), DX
+	ADDQ      AX, DX
+	MOVQ      dst+8(FP), BX
+	ADDQ      AX, BX
+	MOVQ      32(CX), SI
+	ADDQ      AX, SI
+	MOVQ      72(CX), DI
+	ADDQ      AX, DI
+	MOVQ      112(CX), R8
+	ADDQ      AX, R8
+	MOVQ      152(CX), CX
+	ADDQ      AX, CX
+	NEGQ      AX
+
+part162:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z5
+	VADDPS     (DI)(AX*1), Z5, Z5
+	VADDPS     (R8)(AX*1), Z5, Z5
+	VADDPS     (CX)(AX*1), Z5, Z5
+	VMULPS     Z1, Z5, Z5
+	VADDPS     Z0, Z5, Z5
+	VMULPS     Z2, Z5, Z5
+	VPANDQ     Z3, Z5, Z5
+	VCMPPS     $0x03, Z5, Z5, K1
+	VMOVAPS    Z4, K1, Z5
+	VMOVUPS    Z5, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part162
+	VZEROUPPER
+	RET
+
+part160:
+	CMPQ         BX, $0x000000c9
+	JNE          part163
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 32(AX), Z2
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X3
+	VPBROADCASTD X3, Z3
+	TESTB        $0x08, 106(AX)
+	JZ           part164
+	VMOVDQU64    magnitude32AVX512<>+0(SB), Z4
+	VPANDQ       Z4, Z3, Z3
+
+part164:
+	VMOVDQU64 nan32AVX512<>+0(SB), Z4
+	MOVQ      vectors+40(FP), AX
+	IMUL3Q    $0x00000040, AX, AX
+	MOVQ      ahead+48(FP), DX
+	TESTQ     DX, DX
+	CMOVQEQ   32(CX), DX
+	ADDQ      AX, DX
+	MOVQ      dst+8(FP), BX
+	ADDQ      AX, BX
+	MOVQ      32(CX), SI
+	ADDQ      AX, SI
+	MOVQ      72(CX), DI
+	ADDQ      AX, DI
+	MOVQ      112(CX), R8
+	ADDQ      AX, R8
+	MOVQ      152(CX), CX
+	ADDQ      AX, CX
+	NEGQ      AX
+
+part165:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z5
+	VADDPS     (DI)(AX*1), Z5, Z5
+	VADDPS     (R8)(AX*1), Z5, Z5
+	VADDPS     (CX)(AX*1), Z5, Z5
+	VMULPS     Z1, Z5, Z5
+	VADDPS     Z0, Z5, Z5
+	VMULPS     Z2, Z5, Z5
+	VPANDQ     Z3, Z5, Z5
+	VCMPPS     $0x03, Z5, Z5, K1
+	VMOVAPS    Z4, K1, Z5
+	VMOVNTPS   Z5, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part165
+	VZEROUPPER
+	RET
+
+part163:
+	JMP part1
+
+part152:
+	CMPQ    BX, $0x00000041
+	JNE     part166
+	MOVBQZX 106(AX), BX
+	TESTQ   $0x00000009, BX
+	JZ      part167
+	ORQ     $0x09, BX
+
+part167:
+	CMPQ         BX, $0x00000000
+	JNE          part168
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part169:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z2
+	VADDPS     (DI)(AX*1), Z2, Z2
+	VADDPS     (R8)(AX*1), Z2, Z2
+	VADDPS     (R9)(AX*1), Z2, Z2
+	VADDPS     (CX)(AX*1), Z2, Z2
+	VMULPS     Z1, Z2, Z2
+	VADDPS     Z0, Z2, Z2
+	VMOVUPS    Z2, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part169
+	VZEROUPPER
+	RET
+
+part168:
+	CMPQ         BX, $0x00000040
+	JNE          part170
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VMOVDQU64    nan32AVX512<>+0(SB), Z2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part171:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z3
+	VADDPS     (DI)(AX*1), Z3, Z3
+	VADDPS     (R8)(AX*1), Z3, Z3
+	VADDPS     (R9)(AX*1), Z3, Z3
+	VADDPS     (CX)(AX*1), Z3, Z3
+	VMULPS     Z1, Z3, Z3
+	VADDPS     Z0, Z3, Z3
+	VCMPPS     $0x03, Z3, Z3, K1
+	VMOVAPS    Z2, K1, Z3
+	VMOVUPS    Z3, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part171
+	VZEROUPPER
+	RET
+
+part170:
+	CMPQ         BX, $0x000000c0
+	JNE          part172
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VMOVDQU64    nan32AVX512<>+0(SB), Z2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part173:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z3
+	VADDPS     (DI)(AX*1), Z3, Z3
+	VADDPS     (R8)(AX*1), Z3, Z3
+	VADDPS     (R9)(AX*1), Z3, Z3
+	VADDPS     (CX)(AX*1), Z3, Z3
+	VMULPS     Z1, Z3, Z3
+	VADDPS     Z0, Z3, Z3
+	VCMPPS     $0x03, Z3, Z3, K1
+	VMOVAPS    Z2, K1, Z3
+	VMOVNTPS   Z3, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part173
+	VZEROUPPER
+	RET
+
+part172:
+	CMPQ         BX, $0x00000049
+	JNE          part174
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 32(AX), Z2
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X3
+	VPBROADCASTD X3, Z3
+	TESTB        $0x08, 106(AX)
+	JZ           part175
+	VMOVDQU64    magnitude32AVX512<>+0(SB), Z4
+	VPANDQ       Z4, Z3, Z3
+
+part175:
+	VMOVDQU64 nan32AVX512<>+0(SB), Z4
+	MOVQ      vectors+40(FP), AX
+	IMUL3Q    $0x00000040, AX, AX
+	MOVQ      ahead+48(FP), DX
+	TESTQ     DX, DX
+	CMOVQEQ   32(CX), DX
+	ADDQ      AX, DX
+	MOVQ      dst+8(FP), BX
+	ADDQ      AX, BX
+	MOVQ      32(CX), SI
+	ADDQ      AX, SI
+	MOVQ      72(CX), DI
+	ADDQ      AX, DI
+	MOVQ      112(CX), R8
+	ADDQ      AX, R8
+	MOVQ      152(CX), R9
+	ADDQ      AX, R9
+	MOVQ      192(CX), CX
+	ADDQ      AX, CX
+	NEGQ      AX
+
+part176:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z5
+	VADDPS     (DI)(AX*1), Z5, Z5
+	VADDPS     (R8)(AX*1), Z5, Z5
+	VADDPS     (R9)(AX*1), Z5, Z5
+	VADDPS     (CX)(AX*1), Z5, Z5
+	VMULPS     Z1, Z5, Z5
+	VADDPS     Z0, Z5, Z5
+	VMULPS     Z2, Z5, Z5
+	VPANDQ     Z3, Z5, Z5
+	VCMPPS     $0x03, Z5, Z5, K1
+	VMOVAPS    Z4, K1, Z5
+	VMOVUPS    Z5, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part176
+	VZEROUPPER
+	RET
+
+part174:
+	CMPQ         BX, $0x000000c9
+	JNE          part177
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 32(AX), Z2
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X3
+	VPBROADCASTD X3, Z3
+	TESTB        $0x08, 106(AX)
+	JZ           part178
+	VMOVDQU64    magnitude32AVX512<>+0(SB), Z4
+	VPANDQ       Z4, Z3, Z3
+
+part178:
+	VMOVDQU64 nan32AVX512<>+0(SB), Z4
+	MOVQ      vectors+40(FP), AX
+	IMUL3Q    $0x00000040, AX, AX
+	MOVQ      ahead+48(FP), DX
+	TESTQ     DX, DX
+	CMOVQEQ   32(CX), DX
+	ADDQ      AX, DX
+	MOVQ      dst+8(FP), BX
+	ADDQ      AX, BX
+	MOVQ      32(CX), SI
+	ADDQ      AX, SI
+	MOVQ      72(CX), DI
+	ADDQ      AX, DI
+	MOVQ      112(CX), R8
+	ADDQ      AX, R8
+	MOVQ      152(CX), R9
+	ADDQ      AX, R9
+	MOVQ      192(CX), CX
+	ADDQ      AX, CX
+	NEGQ      AX
+
+part179:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z5
+	VADDPS     (DI)(AX*1), Z5, Z5
+	VADDPS     (R8)(AX*1), Z5, Z5
+	VADDPS     (R9)(AX*1), Z5, Z5
+	VADDPS     (CX)(AX*1), Z5, Z5
+	VMULPS     Z1, Z5, Z5
+	VADDPS     Z0, Z5, Z5
+	VMULPS     Z2, Z5, Z5
+	VPANDQ     Z3, Z5, Z5
+	VCMPPS     $0x03, Z5, Z5, K1
+	VMOVAPS    Z4, K1, Z5
+	VMOVNTPS   Z5, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part179
+	VZEROUPPER
+	RET
+
+part177:
+	JMP part1
+
+part166:
+	CMPQ    BX, $0x00000081
+	JNE     part180
+	MOVBQZX 106(AX), BX
+	TESTQ   $0x00000009, BX
+	JZ      part181
+	ORQ     $0x09, BX
+
+part181:
+	CMPQ         BX, $0x00000000
+	JNE          part182
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part183:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z2
+	VADDPS     (DI)(AX*1), Z2, Z2
+	VADDPS     (R8)(AX*1), Z2, Z2
+	VADDPS     (R9)(AX*1), Z2, Z2
+	VADDPS     (R10)(AX*1), Z2, Z2
+	VADDPS     (CX)(AX*1), Z2, Z2
+	VMULPS     Z1, Z2, Z2
+	VADDPS     Z0, Z2, Z2
+	VMOVUPS    Z2, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part183
+	VZEROUPPER
+	RET
+
+part182:
+	CMPQ         BX, $0x00000040
+	JNE          part184
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VMOVDQU64    nan32AVX512<>+0(SB), Z2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part185:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z3
+	VADDPS     (DI)(AX*1), Z3, Z3
+	VADDPS     (R8)(AX*1), Z3, Z3
+	VADDPS     (R9)(AX*1), Z3, Z3
+	VADDPS     (R10)(AX*1), Z3, Z3
+	VADDPS     (CX)(AX*1), Z3, Z3
+	VMULPS     Z1, Z3, Z3
+	VADDPS     Z0, Z3, Z3
+	VCMPPS     $0x03, Z3, Z3, K1
+	VMOVAPS    Z2, K1, Z3
+	VMOVUPS    Z3, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part185
+	VZEROUPPER
+	RET
+
+part184:
+	CMPQ         BX, $0x000000c0
+	JNE          part186
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VMOVDQU64    nan32AVX512<>+0(SB), Z2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part187:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z3
+	VADDPS     (DI)(AX*1), Z3, Z3
+	VADDPS     (R8)(AX*1), Z3, Z3
+	VADDPS     (R9)(AX*1), Z3, Z3
+	VADDPS     (R10)(AX*1), Z3, Z3
+	VADDPS     (CX)(AX*1), Z3, Z3
+	VMULPS     Z1, Z3, Z3
+	VADDPS     Z0, Z3, Z3
+	VCMPPS     $0x03, Z3, Z3, K1
+	VMOVAPS    Z2, K1, Z3
+	VMOVNTPS   Z3, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part187
+	VZEROUPPER
+	RET
+
+part186:
+	CMPQ         BX, $0x00000049
+	JNE          part188
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 32(AX), Z2
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X3
+	VPBROADCASTD X3, Z3
+	TESTB        $0x08, 106(AX)
+	JZ           part189
+	VMOVDQU64    magnitude32AVX512<>+0(SB), Z4
+	VPANDQ       Z4, Z3, Z3
+
+part189:
+	VMOVDQU64 nan32AVX512<>+0(SB), Z4
+	MOVQ      vectors+40(FP), AX
+	IMUL3Q    $0x00000040, AX, AX
+	MOVQ      ahead+48(FP), DX
+	TESTQ     DX, DX
+	CMOVQEQ   32(CX), DX
+	ADDQ      AX, DX
+	MOVQ      dst+8(FP), BX
+	ADDQ      AX, BX
+	MOVQ      32(CX), SI
+	ADDQ      AX, SI
+	MOVQ      72(CX), DI
+	ADDQ      AX, DI
+	MOVQ      112(CX), R8
+	ADDQ      AX, R8
+	MOVQ      152(CX), R9
+	ADDQ      AX, R9
+	MOVQ      192(CX), R10
+	ADDQ      AX, R10
+	MOVQ      232(CX), CX
+	ADDQ      AX, CX
+	NEGQ      AX
+
+part190:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z5
+	VADDPS     (DI)(AX*1), Z5, Z5
+	VADDPS     (R8)(AX*1), Z5, Z5
+	VADDPS     (R9)(AX*1), Z5, Z5
+	VADDPS     (R10)(AX*1), Z5, Z5
+	VADDPS     (CX)(AX*1), Z5, Z5
+	VMULPS     Z1, Z5, Z5
+	VADDPS     Z0, Z5, Z5
+	VMULPS     Z2, Z5, Z5
+	VPANDQ     Z3, Z5, Z5
+	VCMPPS     $0x03, Z5, Z5, K1
+	VMOVAPS    Z4, K1, Z5
+	VMOVUPS    Z5, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part190
+	VZEROUPPER
+	RET
+
+part188:
+	CMPQ         BX, $0x000000c9
+	JNE          part191
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 32(AX), Z2
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X3
+	VPBROADCASTD X3, Z3
+	TESTB        $0x08, 106(AX)
+	JZ           part192
+	VMOVDQU64    magnitude32AVX512<>+0(SB), Z4
+	VPANDQ       Z4, Z3, Z3
+
+part192:
+	VMOVDQU64 nan32AVX512<>+0(SB), Z4
+	MOVQ      vectors+40(FP), AX
+	IMUL3Q    $0x00000040, AX, AX
+	MOVQ      ahead+48(FP), DX
+	TESTQ     DX, DX
+	CMOVQEQ   32(CX), DX
+	ADDQ      AX, DX
+	MOVQ      dst+8(FP), BX
+	ADDQ      AX, BX
+	MOVQ      32(CX), SI
+	ADDQ      AX, SI
+	MOVQ      72(CX), DI
+	ADDQ      AX, DI
+	MOVQ      112(CX), R8
+	ADDQ      AX, R8
+	MOVQ      152(CX), R9
+	ADDQ      AX, R9
+	MOVQ      192(CX), R10
+	ADDQ      AX, R10
+	MOVQ      232(CX), CX
+	ADDQ      AX, CX
+	NEGQ      AX
+
+part193:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z5
+	VADDPS     (DI)(AX*1), Z5, Z5
+	VADDPS     (R8)(AX*1), Z5, Z5
+	VADDPS     (R9)(AX*1), Z5, Z5
+	VADDPS     (R10)(AX*1), Z5, Z5
+	VADDPS     (CX)(AX*1), Z5, Z5
+	VMULPS     Z1, Z5, Z5
+	VADDPS     Z0, Z5, Z5
+	VMULPS     Z2, Z5, Z5
+	VPANDQ     Z3, Z5, Z5
+	VCMPPS     $0x03, Z5, Z5, K1
+	VMOVAPS    Z4, K1, Z5
+	VMOVNTPS   Z5, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part193
+	VZEROUPPER
+	RET
+
+part191:
+	JMP part1
+
+part180:
+	CMPQ    BX, $0x00000101
+	JNE     part194
+	MOVBQZX 106(AX), BX
+	TESTQ   $0x00000009, BX
+	JZ      part195
+	ORQ     $0x09, BX
+
+part195:
+	CMPQ         BX, $0x00000000
+	JNE          part196
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part197:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z2
+	VADDPS     (DI)(AX*1), Z2, Z2
+	VADDPS     (R8)(AX*1), Z2, Z2
+	VADDPS     (R9)(AX*1), Z2, Z2
+	VADDPS     (R10)(AX*1), Z2, Z2
+	VADDPS     (R11)(AX*1), Z2, Z2
+	VADDPS     (CX)(AX*1), Z2, Z2
+	VMULPS     Z1, Z2, Z2
+	VADDPS     Z0, Z2, Z2
+	VMOVUPS    Z2, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part197
+	VZEROUPPER
+	RET
+
+part196:
+	CMPQ         BX, $0x00000040
+	JNE          part198
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VMOVDQU64    nan32AVX512<>+0(SB), Z2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part199:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z3
+	VADDPS     (DI)(AX*1), Z3, Z3
+	VADDPS     (R8)(AX*1), Z3, Z3
+	VADDPS     (R9)(AX*1), Z3, Z3
+	VADDPS     (R10)(AX*1), Z3, Z3
+	VADDPS     (R11)(AX*1), Z3, Z3
+	VADDPS     (CX)(AX*1), Z3, Z3
+	VMULPS     Z1, Z3, Z3
+	VADDPS     Z0, Z3, Z3
+	VCMPPS     $0x03, Z3, Z3, K1
+	VMOVAPS    Z2, K1, Z3
+	VMOVUPS    Z3, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part199
+	VZEROUPPER
+	RET
+
+part198:
+	CMPQ         BX, $0x000000c0
+	JNE          part200
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VMOVDQU64    nan32AVX512<>+0(SB), Z2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part201:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z3
+	VADDPS     (DI)(AX*1), Z3, Z3
+	VADDPS     (R8)(AX*1), Z3, Z3
+	VADDPS     (R9)(AX*1), Z3, Z3
+	VADDPS     (R10)(AX*1), Z3, Z3
+	VADDPS     (R11)(AX*1), Z3, Z3
+	VADDPS     (CX)(AX*1), Z3, Z3
+	VMULPS     Z1, Z3, Z3
+	VADDPS     Z0, Z3, Z3
+	VCMPPS     $0x03, Z3, Z3, K1
+	VMOVAPS    Z2, K1, Z3
+	VMOVNTPS   Z3, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part201
+	VZEROUPPER
+	RET
+
+part200:
+	CMPQ         BX, $0x00000049
+	JNE          part202
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 32(AX), Z2
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X3
+	VPBROADCASTD X3, Z3
+	TESTB        $0x08, 106(AX)
+	JZ           part203
+	VMOVDQU64    magnitude32AVX512<>+0(SB), Z4
+	VPANDQ       Z4, Z3, Z3
+
+part203:
+	VMOVDQU64 nan32AVX512<>+0(SB), Z4
+	MOVQ      vectors+40(FP), AX
+	IMUL3Q    $0x00000040, AX, AX
+	MOVQ      ahead+48(FP), DX
+	TESTQ     DX, DX
+	CMOVQEQ   32(CX), DX
+	ADDQ      AX, DX
+	MOVQ      dst+8(FP), BX
+	ADDQ      AX, BX
+	MOVQ      32(CX), SI
+	ADDQ      AX, SI
+	MOVQ      72(CX), DI
+	ADDQ      AX, DI
+	MOVQ      112(CX), R8
+	ADDQ      AX, R8
+	MOVQ      152(CX), R9
+	ADDQ      AX, R9
+	MOVQ      192(CX), R10
+	ADDQ      AX, R10
+	MOVQ      232(CX), R11
+	ADDQ      AX, R11
+	MOVQ      272(CX), CX
+	ADDQ      AX, CX
+	NEGQ      AX
+
+part204:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z5
+	VADDPS     (DI)(AX*1), Z5, Z5
+	VADDPS     (R8)(AX*1), Z5, Z5
+	VADDPS     (R9)(AX*1), Z5, Z5
+	VADDPS     (R10)(AX*1), Z5, Z5
+	VADDPS     (R11)(AX*1), Z5, Z5
+	VADDPS     (CX)(AX*1), Z5, Z5
+	VMULPS     Z1, Z5, Z5
+	VADDPS     Z0, Z5, Z5
+	VMULPS     Z2, Z5, Z5
+	VPANDQ     Z3, Z5, Z5
+	VCMPPS     $0x03, Z5, Z5, K1
+	VMOVAPS    Z4, K1, Z5
+	VMOVUPS    Z5, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part204
+	VZEROUPPER
+	RET
+
+part202:
+	CMPQ         BX, $0x000000c9
+	JNE          part205
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 32(AX), Z2
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X3
+	VPBROADCASTD X3, Z3
+	TESTB        $0x08, 106(AX)
+	JZ           part206
+	VMOVDQU64    magnitude32AVX512<>+0(SB), Z4
+	VPANDQ       Z4, Z3, Z3
+
+part206:
+	VMOVDQU64 nan32AVX512<>+0(SB), Z4
+	MOVQ      vectors+40(FP), AX
+	IMUL3Q    $0x00000040, AX, AX
+	MOVQ      ahead+48(FP), DX
+	TESTQ     DX, DX
+	CMOVQEQ   32(CX), DX
+	ADDQ      AX, DX
+	MOVQ      dst+8(FP), BX
+	ADDQ      AX, BX
+	MOVQ      32(CX), SI
+	ADDQ      AX, SI
+	MOVQ      72(CX), DI
+	ADDQ      AX, DI
+	MOVQ      112(CX), R8
+	ADDQ      AX, R8
+	MOVQ      152(CX), R9
+	ADDQ      AX, R9
+	MOVQ      192(CX), R10
+	ADDQ      AX, R10
+	MOVQ      232(CX), R11
+	ADDQ      AX, R11
+	MOVQ      272(CX), CX
+	ADDQ      AX, CX
+	NEGQ      AX
+
+part207:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z5
+	VADDPS     (DI)(AX*1), Z5, Z5
+	VADDPS     (R8)(AX*1), Z5, Z5
+	VADDPS     (R9)(AX*1), Z5, Z5
+	VADDPS     (R10)(AX*1), Z5, Z5
+	VADDPS     (R11)(AX*1), Z5, Z5
+	VADDPS     (CX)(AX*1), Z5, Z5
+	VMULPS     Z1, Z5, Z5
+	VADDPS     Z0, Z5, Z5
+	VMULPS     Z2, Z5, Z5
+	VPANDQ     Z3, Z5, Z5
+	VCMPPS     $0x03, Z5, Z5, K1
+	VMOVAPS    Z4, K1, Z5
+	VMOVNTPS   Z5, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part207
+	VZEROUPPER
+	RET
+
+part205:
+	JMP part1
+
+part194:
+	CMPQ    BX, $0x00000201
+	JNE     part208
+	MOVBQZX 106(AX), BX
+	TESTQ   $0x00000009, BX
+	JZ      part209
+	ORQ     $0x09, BX
+
+part209:
+	CMPQ         BX, $0x00000000
+	JNE          part210
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), R12
+	ADDQ         AX, R12
+	MOVQ         312(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part211:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z2
+	VADDPS     (DI)(AX*1), Z2, Z2
+	VADDPS     (R8)(AX*1), Z2, Z2
+	VADDPS     (R9)(AX*1), Z2, Z2
+	VADDPS     (R10)(AX*1), Z2, Z2
+	VADDPS     (R11)(AX*1), Z2, Z2
+	VADDPS     (R12)(AX*1), Z2, Z2
+	VADDPS     (CX)(AX*1), Z2, Z2
+	VMULPS     Z1, Z2, Z2
+	VADDPS     Z0, Z2, Z2
+	VMOVUPS    Z2, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part211
+	VZEROUPPER
+	RET
+
+part210:
+	CMPQ         BX, $0x00000040
+	JNE          part212
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VMOVDQU64    nan32AVX512<>+0(SB), Z2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), R12
+	ADDQ         AX, R12
+	MOVQ         312(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part213:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z3
+	VADDPS     (DI)(AX*1), Z3, Z3
+	VADDPS     (R8)(AX*1), Z3, Z3
+	VADDPS     (R9)(AX*1), Z3, Z3
+	VADDPS     (R10)(AX*1), Z3, Z3
+	VADDPS     (R11)(AX*1), Z3, Z3
+	VADDPS     (R12)(AX*1), Z3, Z3
+	VADDPS     (CX)(AX*1), Z3, Z3
+	VMULPS     Z1, Z3, Z3
+	VADDPS     Z0, Z3, Z3
+	VCMPPS     $0x03, Z3, Z3, K1
+	VMOVAPS    Z2, K1, Z3
+	VMOVUPS    Z3, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part213
+	VZEROUPPER
+	RET
+
+part212:
+	CMPQ         BX, $0x000000c0
+	JNE          part214
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VMOVDQU64    nan32AVX512<>+0(SB), Z2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), R12
+	ADDQ         AX, R12
+	MOVQ         312(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part215:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z3
+	VADDPS     (DI)(AX*1), Z3, Z3
+	VADDPS     (R8)(AX*1), Z3, Z3
+	VADDPS     (R9)(AX*1), Z3, Z3
+	VADDPS     (R10)(AX*1), Z3, Z3
+	VADDPS     (R11)(AX*1), Z3, Z3
+	VADDPS     (R12)(AX*1), Z3, Z3
+	VADDPS     (CX)(AX*1), Z3, Z3
+	VMULPS     Z1, Z3, Z3
+	VADDPS     Z0, Z3, Z3
+	VCMPPS     $0x03, Z3, Z3, K1
+	VMOVAPS    Z2, K1, Z3
+	VMOVNTPS   Z3, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part215
+	VZEROUPPER
+	RET
+
+part214:
+	CMPQ         BX, $0x00000049
+	JNE          part216
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 32(AX), Z2
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X3
+	VPBROADCASTD X3, Z3
+	TESTB        $0x08, 106(AX)
+	JZ           part217
+	VMOVDQU64    magnitude32AVX512<>+0(SB), Z4
+	VPANDQ       Z4, Z3, Z3
+
+part217:
+	VMOVDQU64 nan32AVX512<>+0(SB), Z4
+	MOVQ      vectors+40(FP), AX
+	IMUL3Q    $0x00000040, AX, AX
+	MOVQ      ahead+48(FP), DX
+	TESTQ     DX, DX
+	CMOVQEQ   32(CX), DX
+	ADDQ      AX, DX
+	MOVQ      dst+8(FP), BX
+	ADDQ      AX, BX
+	MOVQ      32(CX), SI
+	ADDQ      AX, SI
+	MOVQ      72(CX), DI
+	ADDQ      AX, DI
+	MOVQ      112(CX), R8
+	ADDQ      AX, R8
+	MOVQ      152(CX), R9
+	ADDQ      AX, R9
+	MOVQ      192(CX), R10
+	ADDQ      AX, R10
+	MOVQ      232(CX), R11
+	ADDQ      AX, R11
+	MOVQ      272(CX), R12
+	ADDQ      AX, R12
+	MOVQ      312(CX), CX
+	ADDQ      AX, CX
+	NEGQ      AX
+
+part218:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z5
+	VADDPS     (DI)(AX*1), Z5, Z5
+	VADDPS     (R8)(AX*1), Z5, Z5
+	VADDPS     (R9)(AX*1), Z5, Z5
+	VADDPS     (R10)(AX*1), Z5, Z5
+	VADDPS     (R11)(AX*1), Z5, Z5
+	VADDPS     (R12)(AX*1), Z5, Z5
+	VADDPS     (CX)(AX*1), Z5, Z5
+	VMULPS     Z1, Z5, Z5
+	VADDPS     Z0, Z5, Z5
+	VMULPS     Z2, Z5, Z5
+	VPANDQ     Z3, Z5, Z5
+	VCMPPS     $0x03, Z5, Z5, K1
+	VMOVAPS    Z4, K1, Z5
+	VMOVUPS    Z5, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part218
+	VZEROUPPER
+	RET
+
+part216:
+	CMPQ         BX, $0x000000c9
+	JNE          part219
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 32(AX), Z2
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X3
+	VPBROADCASTD X3, Z3
+	TESTB        $0x08, 106(AX)
+	JZ           part220
+	VMOVDQU64    magnitude32AVX512<>+0(SB), Z4
+	VPANDQ       Z4, Z3, Z3
+
+part220:
+	VMOVDQU64 nan32AVX512<>+0(SB), Z4
+	MOVQ      vectors+40(FP), AX
+	IMUL3Q    $0x00000040, AX, AX
+	MOVQ      ahead+48(FP), DX
+	TESTQ     DX, DX
+	CMOVQEQ   32(CX), DX
+	ADDQ      AX, DX
+	MOVQ      dst+8(FP), BX
+	ADDQ      AX, BX
+	MOVQ      32(CX), SI
+	ADDQ      AX, SI
+	MOVQ      72(CX), DI
+	ADDQ      AX, DI
+	MOVQ      112(CX), R8
+	ADDQ      AX, R8
+	MOVQ      152(CX), R9
+	ADDQ      AX, R9
+	MOVQ      192(CX), R10
+	ADDQ      AX, R10
+	MOVQ      232(CX), R11
+	ADDQ      AX, R11
+	MOVQ      272(CX), R12
+	ADDQ      AX, R12
+	MOVQ      312(CX), CX
+	ADDQ      AX, CX
+	NEGQ      AX
+
+part221:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z5
+	VADDPS     (DI)(AX*1), Z5, Z5
+	VADDPS     (R8)(AX*1), Z5, Z5
+	VADDPS     (R9)(AX*1), Z5, Z5
+	VADDPS     (R10)(AX*1), Z5, Z5
+	VADDPS     (R11)(AX*1), Z5, Z5
+	VADDPS     (R12)(AX*1), Z5, Z5
+	VADDPS     (CX)(AX*1), Z5, Z5
+	VMULPS     Z1, Z5, Z5
+	VADDPS     Z0, Z5, Z5
+	VMULPS     Z2, Z5, Z5
+	VPANDQ     Z3, Z5, Z5
+	VCMPPS     $0x03, Z5, Z5, K1
+	VMOVAPS    Z4, K1, Z5
+	VMOVNTPS   Z5, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part221
+	VZEROUPPER
+	RET
+
+part219:
+	JMP part1
+
+part208:
+	CMPQ    BX, $0x00000401
+	JNE     part222
+	MOVBQZX 106(AX), BX
+	TESTQ   $0x00000009, BX
+	JZ      part223
+	ORQ     $0x09, BX
+
+part223:
+	CMPQ         BX, $0x00000000
+	JNE          part224
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), R12
+	ADDQ         AX, R12
+	MOVQ         312(CX), R13
+	ADDQ         AX, R13
+	MOVQ         352(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part225:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z2
+	VADDPS     (DI)(AX*1), Z2, Z2
+	VADDPS     (R8)(AX*1), Z2, Z2
+	VADDPS     (R9)(AX*1), Z2, Z2
+	VADDPS     (R10)(AX*1), Z2, Z2
+	VADDPS     (R11)(AX*1), Z2, Z2
+	VADDPS     (R12)(AX*1), Z2, Z2
+	VADDPS     (R13)(AX*1), Z2, Z2
+	VADDPS     (CX)(AX*1), Z2, Z2
+	VMULPS     Z1, Z2, Z2
+	VADDPS     Z0, Z2, Z2
+	VMOVUPS    Z2, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part225
+	VZEROUPPER
+	RET
+
+part224:
+	CMPQ         BX, $0x00000040
+	JNE          part226
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VMOVDQU64    nan32AVX512<>+0(SB), Z2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), R12
+	ADDQ         AX, R12
+	MOVQ         312(CX), R13
+	ADDQ         AX, R13
+	MOVQ         352(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part227:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z3
+	VADDPS     (DI)(AX*1), Z3, Z3
+	VADDPS     (R8)(AX*1), Z3, Z3
+	VADDPS     (R9)(AX*1), Z3, Z3
+	VADDPS     (R10)(AX*1), Z3, Z3
+	VADDPS     (R11)(AX*1), Z3, Z3
+	VADDPS     (R12)(AX*1), Z3, Z3
+	VADDPS     (R13)(AX*1), Z3, Z3
+	VADDPS     (CX)(AX*1), Z3, Z3
+	VMULPS     Z1, Z3, Z3
+	VADDPS     Z0, Z3, Z3
+	VCMPPS     $0x03, Z3, Z3, K1
+	VMOVAPS    Z2, K1, Z3
+	VMOVUPS    Z3, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part227
+	VZEROUPPER
+	RET
+
+part226:
+	CMPQ         BX, $0x000000c0
+	JNE          part228
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VMOVDQU64    nan32AVX512<>+0(SB), Z2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), R12
+	ADDQ         AX, R12
+	MOVQ         312(CX), R13
+	ADDQ         AX, R13
+	MOVQ         352(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part229:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z3
+	VADDPS     (DI)(AX*1), Z3, Z3
+	VADDPS     (R8)(AX*1), Z3, Z3
+	VADDPS     (R9)(AX*1), Z3, Z3
+	VADDPS     (R10)(AX*1), Z3, Z3
+	VADDPS     (R11)(AX*1), Z3, Z3
+	VADDPS     (R12)(AX*1), Z3, Z3
+	VADDPS     (R13)(AX*1), Z3, Z3
+	VADDPS     (CX)(AX*1), Z3, Z3
+	VMULPS     Z1, Z3, Z3
+	VADDPS     Z0, Z3, Z3
+	VCMPPS     $0x03, Z3, Z3, K1
+	VMOVAPS    Z2, K1, Z3
+	VMOVNTPS   Z3, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part229
+	VZEROUPPER
+	RET
+
+part228:
+	CMPQ         BX, $0x00000049
+	JNE          part230
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 32(AX), Z2
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X3
+	VPBROADCASTD X3, Z3
+	TESTB        $0x08, 106(AX)
+	JZ           part231
+	VMOVDQU64    magnitude32AVX512<>+0(SB), Z4
+	VPANDQ       Z4, Z3, Z3
+
+part231:
+	VMOVDQU64 nan32AVX512<>+0(SB), Z4
+	MOVQ      vectors+40(FP), AX
+	IMUL3Q    $0x00000040, AX, AX
+	MOVQ      ahead+48(FP), DX
+	TESTQ     DX, DX
+	CMOVQEQ   32(CX), DX
+	ADDQ      AX, DX
+	MOVQ      dst+8(FP), BX
+	ADDQ      AX, BX
+	MOVQ      32(CX), SI
+	ADDQ      AX, SI
+	MOVQ      72(CX), DI
+	ADDQ      AX, DI
+	MOVQ      112(CX), R8
+	ADDQ      AX, R8
+	MOVQ      152(CX), R9
+	ADDQ      AX, R9
+	MOVQ      192(CX), R10
+	ADDQ      AX, R10
+	MOVQ      232(CX), R11
+	ADDQ      AX, R11
+	MOVQ      272(CX), R12
+	ADDQ      AX, R12
+	MOVQ      312(CX), R13
+	ADDQ      AX, R13
+	MOVQ      352(CX), CX
+	ADDQ      AX, CX
+	NEGQ      AX
+
+part232:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z5
+	VADDPS     (DI)(AX*1), Z5, Z5
+	VADDPS     (R8)(AX*1), Z5, Z5
+	VADDPS     (R9)(AX*1), Z5, Z5
+	VADDPS     (R10)(AX*1), Z5, Z5
+	VADDPS     (R11)(AX*1), Z5, Z5
+	VADDPS     (R12)(AX*1), Z5, Z5
+	VADDPS     (R13)(AX*1), Z5, Z5
+	VADDPS     (CX)(AX*1), Z5, Z5
+	VMULPS     Z1, Z5, Z5
+	VADDPS     Z0, Z5, Z5
+	VMULPS     Z2, Z5, Z5
+	VPANDQ     Z3, Z5, Z5
+	VCMPPS     $0x03, Z5, Z5, K1
+	VMOVAPS    Z4, K1, Z5
+	VMOVUPS    Z5, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part232
+	VZEROUPPER
+	RET
+
+part230:
+	CMPQ         BX, $0x000000c9
+	JNE          part233
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 32(AX), Z2
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X3
+	VPBROADCASTD X3, Z3
+	TESTB        $0x08, 106(AX)
+	JZ           part234
+	VMOVDQU64    magnitude32AVX512<>+0(SB), Z4
+	VPANDQ       Z4, Z3, Z3
+
+part234:
+	VMOVDQU64 nan32AVX512<>+0(SB), Z4
+	MOVQ      vectors+40(FP), AX
+	IMUL3Q    $0x00000040, AX, AX
+	MOVQ      ahead+48(FP), DX
+	TESTQ     DX, DX
+	CMOVQEQ   32(CX), DX
+	ADDQ      AX, DX
+	MOVQ      dst+8(FP), BX
+	ADDQ      AX, BX
+	MOVQ      32(CX), SI
+	ADDQ      AX, SI
+	MOVQ      72(CX), DI
+	ADDQ      AX, DI
+	MOVQ      112(CX), R8
+	ADDQ      AX, R8
+	MOVQ      152(CX), R9
+	ADDQ      AX, R9
+	MOVQ      192(CX), R10
+	ADDQ      AX, R10
+	MOVQ      232(CX), R11
+	ADDQ      AX, R11
+	MOVQ      272(CX), R12
+	ADDQ      AX, R12
+	MOVQ      312(CX), R13
+	ADDQ      AX, R13
+	MOVQ      352(CX), CX
+	ADDQ      AX, CX
+	NEGQ      AX
+
+part235:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z5
+	VADDPS     (DI)(AX*1), Z5, Z5
+	VADDPS     (R8)(AX*1), Z5, Z5
+	VADDPS     (R9)(AX*1), Z5, Z5
+	VADDPS     (R10)(AX*1), Z5, Z5
+	VADDPS     (R11)(AX*1), Z5, Z5
+	VADDPS     (R12)(AX*1), Z5, Z5
+	VADDPS     (R13)(AX*1), Z5, Z5
+	VADDPS     (CX)(AX*1), Z5, Z5
+	VMULPS     Z1, Z5, Z5
+	VADDPS     Z0, Z5, Z5
+	VMULPS     Z2, Z5, Z5
+	VPANDQ     Z3, Z5, Z5
+	VCMPPS     $0x03, Z5, Z5, K1
+	VMOVAPS    Z4, K1, Z5
+	VMOVNTPS   Z5, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part235
+	VZEROUPPER
+	RET
+
+part233:
+	JMP part1
+
+part222:
+	CMPQ    BX, $0x00000801
+	JNE     part236
+	MOVBQZX 106(AX), BX
+	TESTQ   $0x00000009, BX
+	JZ      part237
+	ORQ     $0x09, BX
+
+part237:
+	CMPQ         BX, $0x00000000
+	JNE          part238
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), R12
+	ADDQ         AX, R12
+	MOVQ         312(CX), R13
+	ADDQ         AX, R13
+	MOVQ         352(CX), R14
+	ADDQ         AX, R14
+	MOVQ         392(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part239:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z2
+	VADDPS     (DI)(AX*1), Z2, Z2
+	VADDPS     (R8)(AX*1), Z2, Z2
+	VADDPS     (R9)(AX*1), Z2, Z2
+	VADDPS     (R10)(AX*1), Z2, Z2
+	VADDPS     (R11)(AX*1), Z2, Z2
+	VADDPS     (R12)(AX*1), Z2, Z2
+	VADDPS     (R13)(AX*1), Z2, Z2
+	VADDPS     (R14)(AX*1), Z2, Z2
+	VADDPS     (CX)(AX*1), Z2, Z2
+	VMULPS     Z1, Z2, Z2
+	VADDPS     Z0, Z2, Z2
+	VMOVUPS    Z2, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part239
+	VZEROUPPER
+	RET
+
+part238:
+	CMPQ         BX, $0x00000040
+	JNE          part240
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VMOVDQU64    nan32AVX512<>+0(SB), Z2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), R12
+	ADDQ         AX, R12
+	MOVQ         312(CX), R13
+	ADDQ         AX, R13
+	MOVQ         352(CX), R14
+	ADDQ         AX, R14
+	MOVQ         392(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part241:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z3
+	VADDPS     (DI)(AX*1), Z3, Z3
+	VADDPS     (R8)(AX*1), Z3, Z3
+	VADDPS     (R9)(AX*1), Z3, Z3
+	VADDPS     (R10)(AX*1), Z3, Z3
+	VADDPS     (R11)(AX*1), Z3, Z3
+	VADDPS     (R12)(AX*1), Z3, Z3
+	VADDPS     (R13)(AX*1), Z3, Z3
+	VADDPS     (R14)(AX*1), Z3, Z3
+	VADDPS     (CX)(AX*1), Z3, Z3
+	VMULPS     Z1, Z3, Z3
+	VADDPS     Z0, Z3, Z3
+	VCMPPS     $0x03, Z3, Z3, K1
+	VMOVAPS    Z2, K1, Z3
+	VMOVUPS    Z3, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part241
+	VZEROUPPER
+	RET
+
+part240:
+	CMPQ         BX, $0x000000c0
+	JNE          part242
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VMOVDQU64    nan32AVX512<>+0(SB), Z2
+	MOVQ         vectors+40(FP), AX
+	IMUL3Q       $0x00000040, AX, AX
+	MOVQ         ahead+48(FP), DX
+	TESTQ        DX, DX
+	CMOVQEQ      32(CX), DX
+	ADDQ         AX, DX
+	MOVQ         dst+8(FP), BX
+	ADDQ         AX, BX
+	MOVQ         32(CX), SI
+	ADDQ         AX, SI
+	MOVQ         72(CX), DI
+	ADDQ         AX, DI
+	MOVQ         112(CX), R8
+	ADDQ         AX, R8
+	MOVQ         152(CX), R9
+	ADDQ         AX, R9
+	MOVQ         192(CX), R10
+	ADDQ         AX, R10
+	MOVQ         232(CX), R11
+	ADDQ         AX, R11
+	MOVQ         272(CX), R12
+	ADDQ         AX, R12
+	MOVQ         312(CX), R13
+	ADDQ         AX, R13
+	MOVQ         352(CX), R14
+	ADDQ         AX, R14
+	MOVQ         392(CX), CX
+	ADDQ         AX, CX
+	NEGQ         AX
+
+part243:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z3
+	VADDPS     (DI)(AX*1), Z3, Z3
+	VADDPS     (R8)(AX*1), Z3, Z3
+	VADDPS     (R9)(AX*1), Z3, Z3
+	VADDPS     (R10)(AX*1), Z3, Z3
+	VADDPS     (R11)(AX*1), Z3, Z3
+	VADDPS     (R12)(AX*1), Z3, Z3
+	VADDPS     (R13)(AX*1), Z3, Z3
+	VADDPS     (R14)(AX*1), Z3, Z3
+	VADDPS     (CX)(AX*1), Z3, Z3
+	VMULPS     Z1, Z3, Z3
+	VADDPS     Z0, Z3, Z3
+	VCMPPS     $0x03, Z3, Z3, K1
+	VMOVAPS    Z2, K1, Z3
+	VMOVNTPS   Z3, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part243
+	VZEROUPPER
+	RET
+
+part242:
+	CMPQ         BX, $0x00000049
+	JNE          part244
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 32(AX), Z2
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X3
+	VPBROADCASTD X3, Z3
+	TESTB        $0x08, 106(AX)
+	JZ           part245
+	VMOVDQU64    magnitude32AVX512<>+0(SB), Z4
+	VPANDQ       Z4, Z3, Z3
+
+part245:
+	VMOVDQU64 nan32AVX512<>+0(SB), Z4
+	MOVQ      vectors+40(FP), AX
+	IMUL3Q    $0x00000040, AX, AX
+	MOVQ      ahead+48(FP), DX
+	TESTQ     DX, DX
+	CMOVQEQ   32(CX), DX
+	ADDQ      AX, DX
+	MOVQ      dst+8(FP), BX
+	ADDQ      AX, BX
+	MOVQ      32(CX), SI
+	ADDQ      AX, SI
+	MOVQ      72(CX), DI
+	ADDQ      AX, DI
+	MOVQ      112(CX), R8
+	ADDQ      AX, R8
+	MOVQ      152(CX), R9
+	ADDQ      AX, R9
+	MOVQ      192(CX), R10
+	ADDQ      AX, R10
+	MOVQ      232(CX), R11
+	ADDQ      AX, R11
+	MOVQ      272(CX), R12
+	ADDQ      AX, R12
+	MOVQ      312(CX), R13
+	ADDQ      AX, R13
+	MOVQ      352(CX), R14
+	ADDQ      AX, R14
+	MOVQ      392(CX), CX
+	ADDQ      AX, CX
+	NEGQ      AX
+
+part246:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z5
+	VADDPS     (DI)(AX*1), Z5, Z5
+	VADDPS     (R8)(AX*1), Z5, Z5
+	VADDPS     (R9)(AX*1), Z5, Z5
+	VADDPS     (R10)(AX*1), Z5, Z5
+	VADDPS     (R11)(AX*1), Z5, Z5
+	VADDPS     (R12)(AX*1), Z5, Z5
+	VADDPS     (R13)(AX*1), Z5, Z5
+	VADDPS     (R14)(AX*1), Z5, Z5
+	VADDPS     (CX)(AX*1), Z5, Z5
+	VMULPS     Z1, Z5, Z5
+	VADDPS     Z0, Z5, Z5
+	VMULPS     Z2, Z5, Z5
+	VPANDQ     Z3, Z5, Z5
+	VCMPPS     $0x03, Z5, Z5, K1
+	VMOVAPS    Z4, K1, Z5
+	VMOVUPS    Z5, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part246
+	VZEROUPPER
+	RET
+
+part244:
+	CMPQ         BX, $0x000000c9
+	JNE          part247
+	VPXORQ       Z0, Z0, Z0
+	VBROADCASTSS 24(CX), Z1
+	VBROADCASTSS 32(AX), Z2
+	MOVL         $0xffffffff, DX
+	VMOVD        DX, X3
+	VPBROADCASTD X3, Z3
+	TESTB        $0x08, 106(AX)
+	JZ           part248
+	VMOVDQU64    magnitude32AVX512<>+0(SB), Z4
+	VPANDQ       Z4, Z3, Z3
+
+part248:
+	VMOVDQU64 nan32AVX512<>+0(SB), Z4
+	MOVQ      vectors+40(FP), AX
+	IMUL3Q    $0x00000040, AX, AX
+	MOVQ      ahead+48(FP), DX
+	TESTQ     DX, DX
+	CMOVQEQ   32(CX), DX
+	ADDQ      AX, DX
+	MOVQ      dst+8(FP), BX
+	ADDQ      AX, BX
+	MOVQ      32(CX), SI
+	ADDQ      AX, SI
+	MOVQ      72(CX), DI
+	ADDQ      AX, DI
+	MOVQ      112(CX), R8
+	ADDQ      AX, R8
+	MOVQ      152(CX), R9
+	ADDQ      AX, R9
+	MOVQ      192(CX), R10
+	ADDQ      AX, R10
+	MOVQ      232(CX), R11
+	ADDQ      AX, R11
+	MOVQ      272(CX), R12
+	ADDQ      AX, R12
+	MOVQ      312(CX), R13
+	ADDQ      AX, R13
+	MOVQ      352(CX), R14
+	ADDQ      AX, R14
+	MOVQ      392(CX), CX
+	ADDQ      AX, CX
+	NEGQ      AX
+
+part249:
+	PREFETCHT1 (DX)(AX*1)
+	VMOVUPS    (SI)(AX*1), Z5
+	VADDPS     (DI)(AX*1), Z5, Z5
+	VADDPS     (R8)(AX*1), Z5, Z5
+	VADDPS     (R9)(AX*1), Z5, Z5
+	VADDPS     (R10)(AX*1), Z5, Z5
+	VADDPS     (R11)(AX*1), Z5, Z5
+	VADDPS     (R12)(AX*1), Z5, Z5
+	VADDPS     (R13)(AX*1), Z5, Z5
+	VADDPS     (R14)(AX*1), Z5, Z5
+	VADDPS     (CX)(AX*1), Z5, Z5
+	VMULPS     Z1, Z5, Z5
+	VADDPS     Z0, Z5, Z5
+	VMULPS     Z2, Z5, Z5
+	VPANDQ     Z3, Z5, Z5
+	VCMPPS     $0x03, Z5, Z5, K1
+	VMOVAPS    Z4, K1, Z5
+	VMOVNTPS   Z5, (BX)(AX*1)
+	ADDQ       $0x00000040, AX
+	JNZ        part249
+	VZEROUPPER
+	RET
+
+part247:
+	JMP part1
+
+part236:
+part1:
 	MOVQ dst+8(FP), SI
 	MOVQ start+16(FP), DI
 	MOVQ ahead+48(FP), R8
@@ -5147,9 +15681,9 @@ locateDone:
 	XORQ BX, BX
 	MOVQ vectors+40(FP), R10
 	CMPQ R10, $0x08
-	JLT  part2
+	JLT  part251
 
-part1:
+part250:
 	VPXORQ  Z0, Z0, Z0
 	VPXORQ  Z1, Z1, Z1
 	VPXORQ  Z2, Z2, Z2
@@ -5159,7 +15693,7 @@ part1:
 	VPXORQ  Z6, Z6, Z6
 	VPXORQ  Z7, Z7, Z7
 	TESTQ   DI, DI
-	JZ      part3
+	JZ      part252
 	VMOVUPS (DI)(BX*4), Z0
 	VMOVUPS 64(DI)(BX*4), Z1
 	VMOVUPS 128(DI)(BX*4), Z2
@@ -5169,9 +15703,9 @@ part1:
 	VMOVUPS 384(DI)(BX*4), Z6
 	VMOVUPS 448(DI)(BX*4), Z7
 
-part3:
+part252:
 	TESTQ      R8, R8
-	JZ         part4
+	JZ         part253
 	PREFETCHT1 (R8)
 	ADDQ       R9, R8
 	PREFETCHT1 (R8)
@@ -5189,19 +15723,19 @@ part3:
 	PREFETCHT1 (R8)
 	ADDQ       R9, R8
 
-part4:
+part253:
 	CMPB 104(AX), $0x03
-	JNE  part6
+	JNE  part255
 	MOVQ CX, R11
 	CMPQ R11, DX
-	JEQ  part10
+	JEQ  part259
 
-part7:
+part256:
 	CMPW         4(R11), $0x0001
-	JHI          part9
+	JHI          part258
 	VBROADCASTSS 24(R11), Z8
 	MOVQ         32(R11), R12
-	JCS          part8
+	JCS          part257
 	MOVQ         72(R11), R13
 	VMOVUPS      (R12)(BX*4), Z9
 	VADDPS       (R13)(BX*4), Z9, Z9
@@ -5237,10 +15771,10 @@ part7:
 	VADDPS       Z9, Z7, Z7
 	ADDQ         $0x00000050, R11
 	CMPQ         R11, DX
-	JNE          part7
-	JMP          part10
+	JNE          part256
+	JMP          part259
 
-part9:
+part258:
 	MOVWQZX 4(R11), R12
 	LEAQ    (R12)(R12*4), R12
 	LEAQ    40(R11)(R12*8), R12
@@ -5264,7 +15798,7 @@ part9:
 	VADDPS  448(R14)(BX*4), Z16, Z16
 	LEAQ    80(R11), R13
 
-part11:
+part260:
 	MOVQ         32(R13), R14
 	VADDPS       (R14)(BX*4), Z8, Z8
 	VADDPS       64(R14)(BX*4), Z9, Z9
@@ -5276,9 +15810,9 @@ part11:
 	VADDPS       448(R14)(BX*4), Z16, Z16
 	ADDQ         $0x00000028, R13
 	CMPQ         R13, R12
-	JNE          part11
+	JNE          part260
 	CMPB         6(R11), $0x01
-	JZ           part12
+	JZ           part261
 	VBROADCASTSS 24(R11), Z17
 	VMULPS       Z17, Z8, Z8
 	VMULPS       Z17, Z9, Z9
@@ -5289,7 +15823,7 @@ part11:
 	VMULPS       Z17, Z15, Z15
 	VMULPS       Z17, Z16, Z16
 
-part12:
+part261:
 	VADDPS Z8, Z0, Z0
 	VADDPS Z9, Z1, Z1
 	VADDPS Z11, Z2, Z2
@@ -5300,10 +15834,10 @@ part12:
 	VADDPS Z16, Z7, Z7
 	MOVQ   R12, R11
 	CMPQ   R11, DX
-	JNE    part7
-	JMP    part10
+	JNE    part256
+	JMP    part259
 
-part8:
+part257:
 	VMULPS (R12)(BX*4), Z8, Z9
 	VADDPS Z9, Z0, Z0
 	VMULPS 64(R12)(BX*4), Z8, Z9
@@ -5322,11 +15856,11 @@ part8:
 	VADDPS Z8, Z7, Z7
 	ADDQ   $0x00000028, R11
 	CMPQ   R11, DX
-	JNE    part7
+	JNE    part256
 
-part10:
+part259:
 	TESTB        $0x20, 106(AX)
-	JZ           part13
+	JZ           part262
 	MOVQ         32(CX), R11
 	MOVQ         72(CX), R12
 	VBROADCASTSS 64(AX), Z8
@@ -5380,22 +15914,22 @@ part10:
 	VCMPPS       $0x02, Z8, Z12, K1
 	VMOVAPS      Z11, K1, Z7
 
-part13:
-	JMP part5
+part262:
+	JMP part254
 
-part6:
+part255:
 	CMPB 104(AX), $0x01
-	JNE  part14
+	JNE  part263
 	MOVQ CX, R11
 	CMPQ R11, DX
-	JEQ  part18
+	JEQ  part267
 
-part15:
+part264:
 	CMPW         4(R11), $0x0001
-	JHI          part17
+	JHI          part266
 	VBROADCASTSS 24(R11), Z8
 	MOVQ         32(R11), R12
-	JCS          part16
+	JCS          part265
 	MOVQ         72(R11), R13
 	VPMOVZXWD    (R12)(BX*2), Z9
 	VPMOVZXWD    (R13)(BX*2), Z11
@@ -5447,10 +15981,10 @@ part15:
 	VADDPS       Z9, Z7, Z7
 	ADDQ         $0x00000050, R11
 	CMPQ         R11, DX
-	JNE          part15
-	JMP          part18
+	JNE          part264
+	JMP          part267
 
-part17:
+part266:
 	MOVWQZX   4(R11), R12
 	LEAQ      (R12)(R12*4), R12
 	LEAQ      40(R11)(R12*8), R12
@@ -5482,7 +16016,7 @@ part17:
 	VPADDD    Z17, Z16, Z16
 	LEAQ      80(R11), R13
 
-part19:
+part268:
 	MOVQ         32(R13), R14
 	VPMOVZXWD    (R14)(BX*2), Z17
 	VPADDD       Z17, Z8, Z8
@@ -5502,7 +16036,7 @@ part19:
 	VPADDD       Z17, Z16, Z16
 	ADDQ         $0x00000028, R13
 	CMPQ         R13, R12
-	JNE          part19
+	JNE          part268
 	VCVTDQ2PS    Z8, Z8
 	VCVTDQ2PS    Z9, Z9
 	VCVTDQ2PS    Z11, Z11
@@ -5512,7 +16046,7 @@ part19:
 	VCVTDQ2PS    Z15, Z15
 	VCVTDQ2PS    Z16, Z16
 	CMPB         6(R11), $0x01
-	JZ           part20
+	JZ           part269
 	VBROADCASTSS 24(R11), Z17
 	VMULPS       Z17, Z8, Z8
 	VMULPS       Z17, Z9, Z9
@@ -5523,7 +16057,7 @@ part19:
 	VMULPS       Z17, Z15, Z15
 	VMULPS       Z17, Z16, Z16
 
-part20:
+part269:
 	VADDPS Z8, Z0, Z0
 	VADDPS Z9, Z1, Z1
 	VADDPS Z11, Z2, Z2
@@ -5534,10 +16068,10 @@ part20:
 	VADDPS Z16, Z7, Z7
 	MOVQ   R12, R11
 	CMPQ   R11, DX
-	JNE    part15
-	JMP    part18
+	JNE    part264
+	JMP    part267
 
-part16:
+part265:
 	VPMOVZXWD (R12)(BX*2), Z9
 	VCVTDQ2PS Z9, Z9
 	VMULPS    Z8, Z9, Z9
@@ -5572,11 +16106,11 @@ part16:
 	VADDPS    Z9, Z7, Z7
 	ADDQ      $0x00000028, R11
 	CMPQ      R11, DX
-	JNE       part15
+	JNE       part264
 
-part18:
+part267:
 	TESTB        $0x20, 106(AX)
-	JZ           part21
+	JZ           part270
 	MOVQ         32(CX), R11
 	MOVQ         72(CX), R12
 	VBROADCASTSS 64(AX), Z8
@@ -5646,22 +16180,22 @@ part18:
 	VCMPPS       $0x02, Z8, Z12, K1
 	VMOVAPS      Z11, K1, Z7
 
-part21:
-	JMP part5
+part270:
+	JMP part254
 
-part14:
+part263:
 	CMPB 104(AX), $0x02
-	JNE  part22
+	JNE  part271
 	MOVQ CX, R11
 	CMPQ R11, DX
-	JEQ  part26
+	JEQ  part275
 
-part23:
+part272:
 	CMPW         4(R11), $0x0001
-	JHI          part25
+	JHI          part274
 	VBROADCASTSS 24(R11), Z8
 	MOVQ         32(R11), R12
-	JCS          part24
+	JCS          part273
 	MOVQ         72(R11), R13
 	VPMOVSXWD    (R12)(BX*2), Z9
 	VPMOVSXWD    (R13)(BX*2), Z11
@@ -5713,10 +16247,10 @@ part23:
 	VADDPS       Z9, Z7, Z7
 	ADDQ         $0x00000050, R11
 	CMPQ         R11, DX
-	JNE          part23
-	JMP          part26
+	JNE          part272
+	JMP          part275
 
-part25:
+part274:
 	MOVWQZX   4(R11), R12
 	LEAQ      (R12)(R12*4), R12
 	LEAQ      40(R11)(R12*8), R12
@@ -5748,7 +16282,7 @@ part25:
 	VPADDD    Z17, Z16, Z16
 	LEAQ      80(R11), R13
 
-part27:
+part276:
 	MOVQ         32(R13), R14
 	VPMOVSXWD    (R14)(BX*2), Z17
 	VPADDD       Z17, Z8, Z8
@@ -5768,7 +16302,7 @@ part27:
 	VPADDD       Z17, Z16, Z16
 	ADDQ         $0x00000028, R13
 	CMPQ         R13, R12
-	JNE          part27
+	JNE          part276
 	VCVTDQ2PS    Z8, Z8
 	VCVTDQ2PS    Z9, Z9
 	VCVTDQ2PS    Z11, Z11
@@ -5778,7 +16312,7 @@ part27:
 	VCVTDQ2PS    Z15, Z15
 	VCVTDQ2PS    Z16, Z16
 	CMPB         6(R11), $0x01
-	JZ           part28
+	JZ           part277
 	VBROADCASTSS 24(R11), Z17
 	VMULPS       Z17, Z8, Z8
 	VMULPS       Z17, Z9, Z9
@@ -5789,7 +16323,7 @@ part27:
 	VMULPS       Z17, Z15, Z15
 	VMULPS       Z17, Z16, Z16
 
-part28:
+part277:
 	VADDPS Z8, Z0, Z0
 	VADDPS Z9, Z1, Z1
 	VADDPS Z11, Z2, Z2
@@ -5800,10 +16334,10 @@ part28:
 	VADDPS Z16, Z7, Z7
 	MOVQ   R12, R11
 	CMPQ   R11, DX
-	JNE    part23
-	JMP    part26
+	JNE    part272
+	JMP    part275
 
-part24:
+part273:
 	VPMOVSXWD (R12)(BX*2), Z9
 	VCVTDQ2PS Z9, Z9
 	VMULPS    Z8, Z9, Z9
@@ -5838,11 +16372,11 @@ part24:
 	VADDPS    Z9, Z7, Z7
 	ADDQ      $0x00000028, R11
 	CMPQ      R11, DX
-	JNE       part23
+	JNE       part272
 
-part26:
+part275:
 	TESTB        $0x20, 106(AX)
-	JZ           part29
+	JZ           part278
 	MOVQ         32(CX), R11
 	MOVQ         72(CX), R12
 	VBROADCASTSS 64(AX), Z8
@@ -5912,22 +16446,22 @@ part26:
 	VCMPPS       $0x02, Z8, Z12, K1
 	VMOVAPS      Z11, K1, Z7
 
-part29:
-	JMP part5
+part278:
+	JMP part254
 
-part22:
+part271:
 	CMPB 104(AX), $0x00
-	JNE  part30
+	JNE  part279
 	MOVQ CX, R11
 	CMPQ R11, DX
-	JEQ  part34
+	JEQ  part283
 
-part31:
+part280:
 	CMPW         4(R11), $0x0001
-	JHI          part33
+	JHI          part282
 	VBROADCASTSS 24(R11), Z8
 	MOVQ         32(R11), R12
-	JCS          part32
+	JCS          part281
 	MOVQ         72(R11), R13
 	VPMOVZXBD    (R12)(BX*1), Z9
 	VPMOVZXBD    (R13)(BX*1), Z11
@@ -5979,10 +16513,10 @@ part31:
 	VADDPS       Z9, Z7, Z7
 	ADDQ         $0x00000050, R11
 	CMPQ         R11, DX
-	JNE          part31
-	JMP          part34
+	JNE          part280
+	JMP          part283
 
-part33:
+part282:
 	MOVWQZX   4(R11), R12
 	LEAQ      (R12)(R12*4), R12
 	LEAQ      40(R11)(R12*8), R12
@@ -6014,7 +16548,7 @@ part33:
 	VPADDD    Z17, Z16, Z16
 	LEAQ      80(R11), R13
 
-part35:
+part284:
 	MOVQ         32(R13), R14
 	VPMOVZXBD    (R14)(BX*1), Z17
 	VPADDD       Z17, Z8, Z8
@@ -6034,7 +16568,7 @@ part35:
 	VPADDD       Z17, Z16, Z16
 	ADDQ         $0x00000028, R13
 	CMPQ         R13, R12
-	JNE          part35
+	JNE          part284
 	VCVTDQ2PS    Z8, Z8
 	VCVTDQ2PS    Z9, Z9
 	VCVTDQ2PS    Z11, Z11
@@ -6044,7 +16578,7 @@ part35:
 	VCVTDQ2PS    Z15, Z15
 	VCVTDQ2PS    Z16, Z16
 	CMPB         6(R11), $0x01
-	JZ           part36
+	JZ           part285
 	VBROADCASTSS 24(R11), Z17
 	VMULPS       Z17, Z8, Z8
 	VMULPS       Z17, Z9, Z9
@@ -6055,7 +16589,7 @@ part35:
 	VMULPS       Z17, Z15, Z15
 	VMULPS       Z17, Z16, Z16
 
-part36:
+part285:
 	VADDPS Z8, Z0, Z0
 	VADDPS Z9, Z1, Z1
 	VADDPS Z11, Z2, Z2
@@ -6066,10 +16600,10 @@ part36:
 	VADDPS Z16, Z7, Z7
 	MOVQ   R12, R11
 	CMPQ   R11, DX
-	JNE    part31
-	JMP    part34
+	JNE    part280
+	JMP    part283
 
-part32:
+part281:
 	VPMOVZXBD (R12)(BX*1), Z9
 	VCVTDQ2PS Z9, Z9
 	VMULPS    Z8, Z9, Z9
@@ -6104,11 +16638,11 @@ part32:
 	VADDPS    Z9, Z7, Z7
 	ADDQ      $0x00000028, R11
 	CMPQ      R11, DX
-	JNE       part31
+	JNE       part280
 
-part34:
+part283:
 	TESTB        $0x20, 106(AX)
-	JZ           part37
+	JZ           part286
 	MOVQ         32(CX), R11
 	MOVQ         72(CX), R12
 	VBROADCASTSS 64(AX), Z8
@@ -6178,17 +16712,17 @@ part34:
 	VCMPPS       $0x02, Z8, Z12, K1
 	VMOVAPS      Z11, K1, Z7
 
-part37:
-	JMP part5
+part286:
+	JMP part254
 
-part30:
-part5:
+part279:
+part254:
 	TESTB        $0x5f, 106(AX)
-	JZ           part38
+	JZ           part287
 	TESTB        $0x1f, 106(AX)
-	JZ           part39
+	JZ           part288
 	TESTB        $0x01, 106(AX)
-	JZ           part40
+	JZ           part289
 	VBROADCASTSS 32(AX), Z8
 	VMULPS       Z8, Z0, Z0
 	VMULPS       Z8, Z1, Z1
@@ -6199,9 +16733,9 @@ part5:
 	VMULPS       Z8, Z6, Z6
 	VMULPS       Z8, Z7, Z7
 
-part40:
+part289:
 	TESTB        $0x02, 106(AX)
-	JZ           part41
+	JZ           part290
 	VBROADCASTSS 48(AX), Z8
 	VADDPS       Z8, Z0, Z0
 	VADDPS       Z8, Z1, Z1
@@ -6212,9 +16746,9 @@ part40:
 	VADDPS       Z8, Z6, Z6
 	VADDPS       Z8, Z7, Z7
 
-part41:
+part290:
 	TESTB     $0x08, 106(AX)
-	JZ        part42
+	JZ        part291
 	VMOVDQU64 magnitude32AVX512<>+0(SB), Z8
 	VANDPS    Z8, Z0, Z0
 	VANDPS    Z8, Z1, Z1
@@ -6225,9 +16759,9 @@ part41:
 	VANDPS    Z8, Z6, Z6
 	VANDPS    Z8, Z7, Z7
 
-part42:
+part291:
 	TESTB       $0x10, 106(AX)
-	JZ          part43
+	JZ          part292
 	VRNDSCALEPS $0x09, Z0, Z0
 	VRNDSCALEPS $0x09, Z1, Z1
 	VRNDSCALEPS $0x09, Z2, Z2
@@ -6237,9 +16771,9 @@ part42:
 	VRNDSCALEPS $0x09, Z6, Z6
 	VRNDSCALEPS $0x09, Z7, Z7
 
-part43:
+part292:
 	TESTB        $0x04, 106(AX)
-	JZ           part44
+	JZ           part293
 	VBROADCASTSS 80(AX), Z8
 	VMAXPS       Z8, Z0, Z0
 	VMAXPS       Z8, Z1, Z1
@@ -6259,10 +16793,10 @@ part43:
 	VMINPS       Z8, Z6, Z6
 	VMINPS       Z8, Z7, Z7
 
-part44:
-part39:
+part293:
+part288:
 	TESTB     $0x40, 106(AX)
-	JZ        part45
+	JZ        part294
 	VMOVDQU64 nan32AVX512<>+0(SB), Z8
 	VCMPPS    $0x03, Z0, Z0, K1
 	VMOVAPS   Z8, K1, Z0
@@ -6281,12 +16815,12 @@ part39:
 	VCMPPS    $0x03, Z7, Z7, K1
 	VMOVAPS   Z8, K1, Z7
 
-part45:
-part38:
+part294:
+part287:
 	CMPB     105(AX), $0x03
-	JNE      part47
+	JNE      part296
 	TESTB    $0x80, 106(AX)
-	JZ       part49
+	JZ       part298
 	VMOVNTPS Z0, (SI)(BX*4)
 	VMOVNTPS Z1, 64(SI)(BX*4)
 	VMOVNTPS Z2, 128(SI)(BX*4)
@@ -6295,9 +16829,9 @@ part38:
 	VMOVNTPS Z5, 320(SI)(BX*4)
 	VMOVNTPS Z6, 384(SI)(BX*4)
 	VMOVNTPS Z7, 448(SI)(BX*4)
-	JMP      part48
+	JMP      part297
 
-part49:
+part298:
 	VMOVUPS Z0, (SI)(BX*4)
 	VMOVUPS Z1, 64(SI)(BX*4)
 	VMOVUPS Z2, 128(SI)(BX*4)
@@ -6307,12 +16841,12 @@ part49:
 	VMOVUPS Z6, 384(SI)(BX*4)
 	VMOVUPS Z7, 448(SI)(BX*4)
 
-part48:
-	JMP part46
+part297:
+	JMP part295
 
-part47:
+part296:
 	CMPB      105(AX), $0x01
-	JNE       part50
+	JNE       part299
 	VCVTPS2DQ Z0, Z8
 	VPMOVDW   Z8, Y8
 	VCVTPS2DQ Z1, Z9
@@ -6330,7 +16864,7 @@ part47:
 	VCVTPS2DQ Z7, Z16
 	VPMOVDW   Z16, Y16
 	TESTB     $0x80, 106(AX)
-	JZ        part52
+	JZ        part301
 	VMOVNTPS  Y8, (SI)(BX*2)
 	VMOVNTPS  Y9, 32(SI)(BX*2)
 	VMOVNTPS  Y11, 64(SI)(BX*2)
@@ -6339,9 +16873,9 @@ part47:
 	VMOVNTPS  Y14, 160(SI)(BX*2)
 	VMOVNTPS  Y15, 192(SI)(BX*2)
 	VMOVNTPS  Y16, 224(SI)(BX*2)
-	JMP       part51
+	JMP       part300
 
-part52:
+part301:
 	VMOVUPS Y8, (SI)(BX*2)
 	VMOVUPS Y9, 32(SI)(BX*2)
 	VMOVUPS Y11, 64(SI)(BX*2)
@@ -6351,12 +16885,12 @@ part52:
 	VMOVUPS Y15, 192(SI)(BX*2)
 	VMOVUPS Y16, 224(SI)(BX*2)
 
-part51:
-	JMP part46
+part300:
+	JMP part295
 
-part50:
+part299:
 	CMPB      105(AX), $0x02
-	JNE       part53
+	JNE       part302
 	VCVTPS2DQ Z0, Z8
 	VPMOVDW   Z8, Y8
 	VCVTPS2DQ Z1, Z9
@@ -6374,7 +16908,7 @@ part50:
 	VCVTPS2DQ Z7, Z16
 	VPMOVDW   Z16, Y16
 	TESTB     $0x80, 106(AX)
-	JZ        part55
+	JZ        part304
 	VMOVNTPS  Y8, (SI)(BX*2)
 	VMOVNTPS  Y9, 32(SI)(BX*2)
 	VMOVNTPS  Y11, 64(SI)(BX*2)
@@ -6383,9 +16917,9 @@ part50:
 	VMOVNTPS  Y14, 160(SI)(BX*2)
 	VMOVNTPS  Y15, 192(SI)(BX*2)
 	VMOVNTPS  Y16, 224(SI)(BX*2)
-	JMP       part54
+	JMP       part303
 
-part55:
+part304:
 	VMOVUPS Y8, (SI)(BX*2)
 	VMOVUPS Y9, 32(SI)(BX*2)
 	VMOVUPS Y11, 64(SI)(BX*2)
@@ -6395,12 +16929,12 @@ part55:
 	VMOVUPS Y15, 192(SI)(BX*2)
 	VMOVUPS Y16, 224(SI)(BX*2)
 
-part54:
-	JMP part46
+part303:
+	JMP part295
 
-part53:
+part302:
 	CMPB      105(AX), $0x00
-	JNE       part56
+	JNE       part305
 	VCVTPS2DQ Z0, Z8
 	VPMOVDB   Z8, X8
 	VCVTPS2DQ Z1, Z9
@@ -6418,7 +16952,7 @@ part53:
 	VCVTPS2DQ Z7, Z16
 	VPMOVDB   Z16, X16
 	TESTB     $0x80, 106(AX)
-	JZ        part58
+	JZ        part307
 	VMOVNTPS  X8, (SI)(BX*1)
 	VMOVNTPS  X9, 16(SI)(BX*1)
 	VMOVNTPS  X11, 32(SI)(BX*1)
@@ -6427,9 +16961,9 @@ part53:
 	VMOVNTPS  X14, 80(SI)(BX*1)
 	VMOVNTPS  X15, 96(SI)(BX*1)
 	VMOVNTPS  X16, 112(SI)(BX*1)
-	JMP       part57
+	JMP       part306
 
-part58:
+part307:
 	VMOVUPS X8, (SI)(BX*1)
 	VMOVUPS X9, 16(SI)(BX*1)
 	VMOVUPS X11, 32(SI)(BX*1)
@@ -6439,39 +16973,39 @@ part58:
 	VMOVUPS X15, 96(SI)(BX*1)
 	VMOVUPS X16, 112(SI)(BX*1)
 
-part57:
-	JMP part46
+part306:
+	JMP part295
 
-part56:
-part46:
+part305:
+part295:
 	ADDQ $0x00000080, BX
 	SUBQ $0x08, R10
 	CMPQ R10, $0x08
-	JGE  part1
+	JGE  part250
 
-part2:
+part251:
 	CMPQ R10, $0x01
-	JLT  part60
+	JLT  part309
 
-part59:
+part308:
 	VPXORQ  Z10, Z10, Z10
 	TESTQ   DI, DI
-	JZ      part61
+	JZ      part310
 	VMOVUPS (DI)(BX*4), Z10
 
-part61:
+part310:
 	CMPB 104(AX), $0x03
-	JNE  part63
+	JNE  part312
 	MOVQ CX, R8
 	CMPQ R8, DX
-	JEQ  part67
+	JEQ  part316
 
-part64:
+part313:
 	CMPW         4(R8), $0x0001
-	JHI          part66
+	JHI          part315
 	VBROADCASTSS 24(R8), Z0
 	MOVQ         32(R8), R9
-	JCS          part65
+	JCS          part314
 	MOVQ         72(R8), R11
 	VMOVUPS      (R9)(BX*4), Z1
 	VADDPS       (R11)(BX*4), Z1, Z1
@@ -6479,10 +17013,10 @@ part64:
 	VADDPS       Z1, Z10, Z10
 	ADDQ         $0x00000050, R8
 	CMPQ         R8, DX
-	JNE          part64
-	JMP          part67
+	JNE          part313
+	JMP          part316
 
-part66:
+part315:
 	MOVWQZX 4(R8), R9
 	LEAQ    (R9)(R9*4), R9
 	LEAQ    40(R8)(R9*8), R9
@@ -6492,34 +17026,34 @@ part66:
 	VADDPS  (R12)(BX*4), Z0, Z0
 	LEAQ    80(R8), R11
 
-part68:
+part317:
 	MOVQ         32(R11), R12
 	VADDPS       (R12)(BX*4), Z0, Z0
 	ADDQ         $0x00000028, R11
 	CMPQ         R11, R9
-	JNE          part68
+	JNE          part317
 	CMPB         6(R8), $0x01
-	JZ           part69
+	JZ           part318
 	VBROADCASTSS 24(R8), Z1
 	VMULPS       Z1, Z0, Z0
 
-part69:
+part318:
 	VADDPS Z0, Z10, Z10
 	MOVQ   R9, R8
 	CMPQ   R8, DX
-	JNE    part64
-	JMP    part67
+	JNE    part313
+	JMP    part316
 
-part65:
+part314:
 	VMULPS (R9)(BX*4), Z0, Z0
 	VADDPS Z0, Z10, Z10
 	ADDQ   $0x00000028, R8
 	CMPQ   R8, DX
-	JNE    part64
+	JNE    part313
 
-part67:
+part316:
 	TESTB        $0x20, 106(AX)
-	JZ           part70
+	JZ           part319
 	MOVQ         32(CX), R8
 	MOVQ         72(CX), R9
 	VBROADCASTSS 64(AX), Z0
@@ -6531,22 +17065,22 @@ part67:
 	VCMPPS       $0x02, Z0, Z3, K1
 	VMOVAPS      Z2, K1, Z10
 
-part70:
-	JMP part62
+part319:
+	JMP part311
 
-part63:
+part312:
 	CMPB 104(AX), $0x01
-	JNE  part71
+	JNE  part320
 	MOVQ CX, R8
 	CMPQ R8, DX
-	JEQ  part75
+	JEQ  part324
 
-part72:
+part321:
 	CMPW         4(R8), $0x0001
-	JHI          part74
+	JHI          part323
 	VBROADCASTSS 24(R8), Z0
 	MOVQ         32(R8), R9
-	JCS          part73
+	JCS          part322
 	MOVQ         72(R8), R11
 	VPMOVZXWD    (R9)(BX*2), Z1
 	VPMOVZXWD    (R11)(BX*2), Z2
@@ -6556,10 +17090,10 @@ part72:
 	VADDPS       Z1, Z10, Z10
 	ADDQ         $0x00000050, R8
 	CMPQ         R8, DX
-	JNE          part72
-	JMP          part75
+	JNE          part321
+	JMP          part324
 
-part74:
+part323:
 	MOVWQZX   4(R8), R9
 	LEAQ      (R9)(R9*4), R9
 	LEAQ      40(R8)(R9*8), R9
@@ -6570,38 +17104,38 @@ part74:
 	VPADDD    Z1, Z0, Z0
 	LEAQ      80(R8), R11
 
-part76:
+part325:
 	MOVQ         32(R11), R12
 	VPMOVZXWD    (R12)(BX*2), Z1
 	VPADDD       Z1, Z0, Z0
 	ADDQ         $0x00000028, R11
 	CMPQ         R11, R9
-	JNE          part76
+	JNE          part325
 	VCVTDQ2PS    Z0, Z0
 	CMPB         6(R8), $0x01
-	JZ           part77
+	JZ           part326
 	VBROADCASTSS 24(R8), Z1
 	VMULPS       Z1, Z0, Z0
 
-part77:
+part326:
 	VADDPS Z0, Z10, Z10
 	MOVQ   R9, R8
 	CMPQ   R8, DX
-	JNE    part72
-	JMP    part75
+	JNE    part321
+	JMP    part324
 
-part73:
+part322:
 	VPMOVZXWD (R9)(BX*2), Z1
 	VCVTDQ2PS Z1, Z1
 	VMULPS    Z0, Z1, Z1
 	VADDPS    Z1, Z10, Z10
 	ADDQ      $0x00000028, R8
 	CMPQ      R8, DX
-	JNE       part72
+	JNE       part321
 
-part75:
+part324:
 	TESTB        $0x20, 106(AX)
-	JZ           part78
+	JZ           part327
 	MOVQ         32(CX), R8
 	MOVQ         72(CX), R9
 	VBROADCASTSS 64(AX), Z0
@@ -6615,22 +17149,22 @@ part75:
 	VCMPPS       $0x02, Z0, Z3, K1
 	VMOVAPS      Z2, K1, Z10
 
-part78:
-	JMP part62
+part327:
+	JMP part311
 
-part71:
+part320:
 	CMPB 104(AX), $0x02
-	JNE  part79
+	JNE  part328
 	MOVQ CX, R8
 	CMPQ R8, DX
-	JEQ  part83
+	JEQ  part332
 
-part80:
+part329:
 	CMPW         4(R8), $0x0001
-	JHI          part82
+	JHI          part331
 	VBROADCASTSS 24(R8), Z0
 	MOVQ         32(R8), R9
-	JCS          part81
+	JCS          part330
 	MOVQ         72(R8), R11
 	VPMOVSXWD    (R9)(BX*2), Z1
 	VPMOVSXWD    (R11)(BX*2), Z2
@@ -6640,10 +17174,10 @@ part80:
 	VADDPS       Z1, Z10, Z10
 	ADDQ         $0x00000050, R8
 	CMPQ         R8, DX
-	JNE          part80
-	JMP          part83
+	JNE          part329
+	JMP          part332
 
-part82:
+part331:
 	MOVWQZX   4(R8), R9
 	LEAQ      (R9)(R9*4), R9
 	LEAQ      40(R8)(R9*8), R9
@@ -6654,38 +17188,38 @@ part82:
 	VPADDD    Z1, Z0, Z0
 	LEAQ      80(R8), R11
 
-part84:
+part333:
 	MOVQ         32(R11), R12
 	VPMOVSXWD    (R12)(BX*2), Z1
 	VPADDD       Z1, Z0, Z0
 	ADDQ         $0x00000028, R11
 	CMPQ         R11, R9
-	JNE          part84
+	JNE          part333
 	VCVTDQ2PS    Z0, Z0
 	CMPB         6(R8), $0x01
-	JZ           part85
+	JZ           part334
 	VBROADCASTSS 24(R8), Z1
 	VMULPS       Z1, Z0, Z0
 
-part85:
+part334:
 	VADDPS Z0, Z10, Z10
 	MOVQ   R9, R8
 	CMPQ   R8, DX
-	JNE    part80
-	JMP    part83
+	JNE    part329
+	JMP    part332
 
-part81:
+part330:
 	VPMOVSXWD (R9)(BX*2), Z1
 	VCVTDQ2PS Z1, Z1
 	VMULPS    Z0, Z1, Z1
 	VADDPS    Z1, Z10, Z10
 	ADDQ      $0x00000028, R8
 	CMPQ      R8, DX
-	JNE       part80
+	JNE       part329
 
-part83:
+part332:
 	TESTB        $0x20, 106(AX)
-	JZ           part86
+	JZ           part335
 	MOVQ         32(CX), R8
 	MOVQ         72(CX), R9
 	VBROADCASTSS 64(AX), Z0
@@ -6699,22 +17233,22 @@ part83:
 	VCMPPS       $0x02, Z0, Z3, K1
 	VMOVAPS      Z2, K1, Z10
 
-part86:
-	JMP part62
+part335:
+	JMP part311
 
-part79:
+part328:
 	CMPB 104(AX), $0x00
-	JNE  part87
+	JNE  part336
 	MOVQ CX, R8
 	CMPQ R8, DX
-	JEQ  part91
+	JEQ  part340
 
-part88:
+part337:
 	CMPW         4(R8), $0x0001
-	JHI          part90
+	JHI          part339
 	VBROADCASTSS 24(R8), Z0
 	MOVQ         32(R8), R9
-	JCS          part89
+	JCS          part338
 	MOVQ         72(R8), R11
 	VPMOVZXBD    (R9)(BX*1), Z1
 	VPMOVZXBD    (R11)(BX*1), Z2
@@ -6724,10 +17258,10 @@ part88:
 	VADDPS       Z1, Z10, Z10
 	ADDQ         $0x00000050, R8
 	CMPQ         R8, DX
-	JNE          part88
-	JMP          part91
+	JNE          part337
+	JMP          part340
 
-part90:
+part339:
 	MOVWQZX   4(R8), R9
 	LEAQ      (R9)(R9*4), R9
 	LEAQ      40(R8)(R9*8), R9
@@ -6738,38 +17272,38 @@ part90:
 	VPADDD    Z1, Z0, Z0
 	LEAQ      80(R8), R11
 
-part92:
+part341:
 	MOVQ         32(R11), R12
 	VPMOVZXBD    (R12)(BX*1), Z1
 	VPADDD       Z1, Z0, Z0
 	ADDQ         $0x00000028, R11
 	CMPQ         R11, R9
-	JNE          part92
+	JNE          part341
 	VCVTDQ2PS    Z0, Z0
 	CMPB         6(R8), $0x01
-	JZ           part93
+	JZ           part342
 	VBROADCASTSS 24(R8), Z1
 	VMULPS       Z1, Z0, Z0
 
-part93:
+part342:
 	VADDPS Z0, Z10, Z10
 	MOVQ   R9, R8
 	CMPQ   R8, DX
-	JNE    part88
-	JMP    part91
+	JNE    part337
+	JMP    part340
 
-part89:
+part338:
 	VPMOVZXBD (R9)(BX*1), Z1
 	VCVTDQ2PS Z1, Z1
 	VMULPS    Z0, Z1, Z1
 	VADDPS    Z1, Z10, Z10
 	ADDQ      $0x00000028, R8
 	CMPQ      R8, DX
-	JNE       part88
+	JNE       part337
 
-part91:
+part340:
 	TESTB        $0x20, 106(AX)
-	JZ           part94
+	JZ           part343
 	MOVQ         32(CX), R8
 	MOVQ         72(CX), R9
 	VBROADCASTSS 64(AX), Z0
@@ -6783,192 +17317,126 @@ part91:
 	VCMPPS       $0x02, Z0, Z3, K1
 	VMOVAPS      Z2, K1, Z10
 
-part94:
-	JMP part62
+part343:
+	JMP part311
 
-part87:
-part62:
+part336:
+part311:
 	TESTB        $0x5f, 106(AX)
-	JZ           part95
+	JZ           part344
 	TESTB        $0x1f, 106(AX)
-	JZ           part96
+	JZ           part345
 	TESTB        $0x01, 106(AX)
-	JZ           part97
+	JZ           part346
 	VBROADCASTSS 32(AX), Z0
 	VMULPS       Z0, Z10, Z10
 
-part97:
+part346:
 	TESTB        $0x02, 106(AX)
-	JZ           part98
+	JZ           part347
 	VBROADCASTSS 48(AX), Z0
 	VADDPS       Z0, Z10, Z10
 
-part98:
+part347:
 	TESTB     $0x08, 106(AX)
-	JZ        part99
+	JZ        part348
 	VMOVDQU64 magnitude32AVX512<>+0(SB), Z0
 	VANDPS    Z0, Z10, Z10
 
-part99:
+part348:
 	TESTB       $0x10, 106(AX)
-	JZ          part100
+	JZ          part349
 	VRNDSCALEPS $0x09, Z10, Z10
 
-part100:
+part349:
 	TESTB        $0x04, 106(AX)
-	JZ           part101
+	JZ           part350
 	VBROADCASTSS 80(AX), Z0
 	VMAXPS       Z0, Z10, Z10
 	VBROADCASTSS 96(AX), Z0
 	VMINPS       Z0, Z10, Z10
 
-part101:
-part96:
+part350:
+part345:
 	TESTB     $0x40, 106(AX)
-	JZ        part102
+	JZ        part351
 	VMOVDQU64 nan32AVX512<>+0(SB), Z0
 	VCMPPS    $0x03, Z10, Z10, K1
 	VMOVAPS   Z0, K1, Z10
 
-part102:
-part95:
+part351:
+part344:
 	CMPB     105(AX), $0x03
-	JNE      part104
+	JNE      part353
 	TESTB    $0x80, 106(AX)
-	JZ       part106
+	JZ       part355
 	VMOVNTPS Z10, (SI)(BX*4)
-	JMP      part105
+	JMP      part354
 
-part106:
+part355:
 	VMOVUPS Z10, (SI)(BX*4)
 
-part105:
-	JMP part103
+part354:
+	JMP part352
 
-part104:
+part353:
 	CMPB      105(AX), $0x01
-	JNE       part107
+	JNE       part356
 	VCVTPS2DQ Z10, Z0
 	VPMOVDW   Z0, Y0
 	TESTB     $0x80, 106(AX)
-	JZ        part109
+	JZ        part358
 	VMOVNTPS  Y0, (SI)(BX*2)
-	JMP       part108
+	JMP       part357
 
-part109:
+part358:
 	VMOVUPS Y0, (SI)(BX*2)
 
-part108:
-	JMP part103
+part357:
+	JMP part352
 
-part107:
+part356:
 	CMPB      105(AX), $0x02
-	JNE       part110
+	JNE       part359
 	VCVTPS2DQ Z10, Z0
 	VPMOVDW   Z0, Y0
 	TESTB     $0x80, 106(AX)
-	JZ        part112
+	JZ        part361
 	VMOVNTPS  Y0, (SI)(BX*2)
-	JMP       part111
+	JMP       part360
 
-part112:
+part361:
 	VMOVUPS Y0, (SI)(BX*2)
 
-part111:
-	JMP part103
+part360:
+	JMP part352
 
-part110:
+part359:
 	CMPB      105(AX), $0x00
-	JNE       part113
+	JNE       part362
 	VCVTPS2DQ Z10, Z0
 	VPMOVDB   Z0, X0
 	TESTB     $0x80, 106(AX)
-	JZ        part115
+	JZ        part364
 	VMOVNTPS  X0, (SI)(BX*1)
-	JMP       part114
+	JMP       part363
 
-part115:
+part364:
 	VMOVUPS X0, (SI)(BX*1)
 
-part114:
-	JMP part103
+part363:
+	JMP part352
 
-part113:
-part103:
+part362:
+part352:
 	ADDQ $0x00000010, BX
 	SUBQ $0x01, R10
 	CMPQ R10, $0x01
-	JGE  part59
+	JGE  part308
 
-part60:
+part309:
 	VZEROUPPER
 	RET
-
-DATA magnitude32AVX512<>+0(SB)/1, $0xff
-DATA magnitude32AVX512<>+1(SB)/1, $0xff
-DATA magnitude32AVX512<>+2(SB)/1, $0xff
-DATA magnitude32AVX512<>+3(SB)/1, $0x7f
-DATA magnitude32AVX512<>+4(SB)/1, $0xff
-DATA magnitude32AVX512<>+5(SB)/1, $0xff
-DATA magnitude32AVX512<>+6(SB)/1, $0xff
-DATA magnitude32AVX512<>+7(SB)/1, $0x7f
-DATA magnitude32AVX512<>+8(SB)/1, $0xff
-DATA magnitude32AVX512<>+9(SB)/1, $0xff
-DATA magnitude32AVX512<>+10(SB)/1, $0xff
-DATA magnitude32AVX512<>+11(SB)/1, $0x7f
-DATA magnitude32AVX512<>+12(SB)/1, $0xff
-DATA magnitude32AVX512<>+13(SB)/1, $0xff
-DATA magnitude32AVX512<>+14(SB)/1, $0xff
-DATA magnitude32AVX512<>+15(SB)/1, $0x7f
-DATA magnitude32AVX512<>+16(SB)/1, $0xff
-DATA magnitude32AVX512<>+17(SB)/1, $0xff
-DATA magnitude32AVX512<>+18(SB)/1, $0xff
-DATA magnitude32AVX512<>+19(SB)/1, $0x7f
-DATA magnitude32AVX512<>+20(SB)/1, $0xff
-DATA magnitude32AVX512<>+21(SB)/1, $0xff
-DATA magnitude32AVX512<>+22(SB)/1, $0xff
-DATA magnitude32AVX512<>+23(SB)/1, $0x7f
-DATA magnitude32AVX512<>+24(SB)/1, $0xff
-DATA magnitude32AVX512<>+25(SB)/1, $0xff
-DATA magnitude32AVX512<>+26(SB)/1, $0xff
-DATA magnitude32AVX512<>+27(SB)/1, $0x7f
-DATA magnitude32AVX512<>+28(SB)/1, $0xff
-DATA magnitude32AVX512<>+29(SB)/1, $0xff
-DATA magnitude32AVX512<>+30(SB)/1, $0xff
-DATA magnitude32AVX512<>+31(SB)/1, $0x7f
-DATA magnitude32AVX512<>+32(SB)/1, $0xff
-DATA magnitude32AVX512<>+33(SB)/1, $0xff
-DATA magnitude32AVX512<>+34(SB)/1, $0xff
-DATA magnitude32AVX512<>+35(SB)/1, $0x7f
-DATA magnitude32AVX512<>+36(SB)/1, $0xff
-DATA magnitude32AVX512<>+37(SB)/1, $0xff
-DATA magnitude32AVX512<>+38(SB)/1, $0xff
-DATA magnitude32AVX512<>+39(SB)/1, $0x7f
-DATA magnitude32AVX512<>+40(SB)/1, $0xff
-DATA magnitude32AVX512<>+41(SB)/1, $0xff
-DATA magnitude32AVX512<>+42(SB)/1, $0xff
-DATA magnitude32AVX512<>+43(SB)/1, $0x7f
-DATA magnitude32AVX512<>+44(SB)/1, $0xff
-DATA magnitude32AVX512<>+45(SB)/1, $0xff
-DATA magnitude32AVX512<>+46(SB)/1, $0xff
-DATA magnitude32AVX512<>+47(SB)/1, $0x7f
-DATA magnitude32AVX512<>+48(SB)/1, $0xff
-DATA magnitude32AVX512<>+49(SB)/1, $0xff
-DATA magnitude32AVX512<>+50(SB)/1, $0xff
-DATA magnitude32AVX512<>+51(SB)/1, $0x7f
-DATA magnitude32AVX512<>+52(SB)/1, $0xff
-DATA magnitude32AVX512<>+53(SB)/1, $0xff
-DATA magnitude32AVX512<>+54(SB)/1, $0xff
-DATA magnitude32AVX512<>+55(SB)/1, $0x7f
-DATA magnitude32AVX512<>+56(SB)/1, $0xff
-DATA magnitude32AVX512<>+57(SB)/1, $0xff
-DATA magnitude32AVX512<>+58(SB)/1, $0xff
-DATA magnitude32AVX512<>+59(SB)/1, $0x7f
-DATA magnitude32AVX512<>+60(SB)/1, $0xff
-DATA magnitude32AVX512<>+61(SB)/1, $0xff
-DATA magnitude32AVX512<>+62(SB)/1, $0xff
-DATA magnitude32AVX512<>+63(SB)/1, $0x7f
-GLOBL magnitude32AVX512<>(SB), RODATA|NOPTR, $64
 
 DATA nan32AVX512<>+0(SB)/1, $0x00
 DATA nan32AVX512<>+1(SB)/1, $0x00
@@ -7035,6 +17503,72 @@ DATA nan32AVX512<>+61(SB)/1, $0x00
 DATA nan32AVX512<>+62(SB)/1, $0xc0
 DATA nan32AVX512<>+63(SB)/1, $0x7f
 GLOBL nan32AVX512<>(SB), RODATA|NOPTR, $64
+
+DATA magnitude32AVX512<>+0(SB)/1, $0xff
+DATA magnitude32AVX512<>+1(SB)/1, $0xff
+DATA magnitude32AVX512<>+2(SB)/1, $0xff
+DATA magnitude32AVX512<>+3(SB)/1, $0x7f
+DATA magnitude32AVX512<>+4(SB)/1, $0xff
+DATA magnitude32AVX512<>+5(SB)/1, $0xff
+DATA magnitude32AVX512<>+6(SB)/1, $0xff
+DATA magnitude32AVX512<>+7(SB)/1, $0x7f
+DATA magnitude32AVX512<>+8(SB)/1, $0xff
+DATA magnitude32AVX512<>+9(SB)/1, $0xff
+DATA magnitude32AVX512<>+10(SB)/1, $0xff
+DATA magnitude32AVX512<>+11(SB)/1, $0x7f
+DATA magnitude32AVX512<>+12(SB)/1, $0xff
+DATA magnitude32AVX512<>+13(SB)/1, $0xff
+DATA magnitude32AVX512<>+14(SB)/1, $0xff
+DATA magnitude32AVX512<>+15(SB)/1, $0x7f
+DATA magnitude32AVX512<>+16(SB)/1, $0xff
+DATA magnitude32AVX512<>+17(SB)/1, $0xff
+DATA magnitude32AVX512<>+18(SB)/1, $0xff
+DATA magnitude32AVX512<>+19(SB)/1, $0x7f
+DATA magnitude32AVX512<>+20(SB)/1, $0xff
+DATA magnitude32AVX512<>+21(SB)/1, $0xff
+DATA magnitude32AVX512<>+22(SB)/1, $0xff
+DATA magnitude32AVX512<>+23(SB)/1, $0x7f
+DATA magnitude32AVX512<>+24(SB)/1, $0xff
+DATA magnitude32AVX512<>+25(SB)/1, $0xff
+DATA magnitude32AVX512<>+26(SB)/1, $0xff
+DATA magnitude32AVX512<>+27(SB)/1, $0x7f
+DATA magnitude32AVX512<>+28(SB)/1, $0xff
+DATA magnitude32AVX512<>+29(SB)/1, $0xff
+DATA magnitude32AVX512<>+30(SB)/1, $0xff
+DATA magnitude32AVX512<>+31(SB)/1, $0x7f
+DATA magnitude32AVX512<>+32(SB)/1, $0xff
+DATA magnitude32AVX512<>+33(SB)/1, $0xff
+DATA magnitude32AVX512<>+34(SB)/1, $0xff
+DATA magnitude32AVX512<>+35(SB)/1, $0x7f
+DATA magnitude32AVX512<>+36(SB)/1, $0xff
+DATA magnitude32AVX512<>+37(SB)/1, $0xff
+DATA magnitude32AVX512<>+38(SB)/1, $0xff
+DATA magnitude32AVX512<>+39(SB)/1, $0x7f
+DATA magnitude32AVX512<>+40(SB)/1, $0xff
+DATA magnitude32AVX512<>+41(SB)/1, $0xff
+DATA magnitude32AVX512<>+42(SB)/1, $0xff
+DATA magnitude32AVX512<>+43(SB)/1, $0x7f
+DATA magnitude32AVX512<>+44(SB)/1, $0xff
+DATA magnitude32AVX512<>+45(SB)/1, $0xff
+DATA magnitude32AVX512<>+46(SB)/1, $0xff
+DATA magnitude32AVX512<>+47(SB)/1, $0x7f
+DATA magnitude32AVX512<>+48(SB)/1, $0xff
+DATA magnitude32AVX512<>+49(SB)/1, $0xff
+DATA magnitude32AVX512<>+50(SB)/1, $0xff
+DATA magnitude32AVX512<>+51(SB)/1, $0x7f
+DATA magnitude32AVX512<>+52(SB)/1, $0xff
+DATA magnitude32AVX512<>+53(SB)/1, $0xff
+DATA magnitude32AVX512<>+54(SB)/1, $0xff
+DATA magnitude32AVX512<>+55(SB)/1, $0x7f
+DATA magnitude32AVX512<>+56(SB)/1, $0xff
+DATA magnitude32AVX512<>+57(SB)/1, $0xff
+DATA magnitude32AVX512<>+58(SB)/1, $0xff
+DATA magnitude32AVX512<>+59(SB)/1, $0x7f
+DATA magnitude32AVX512<>+60(SB)/1, $0xff
+DATA magnitude32AVX512<>+61(SB)/1, $0xff
+DATA magnitude32AVX512<>+62(SB)/1, $0xff
+DATA magnitude32AVX512<>+63(SB)/1, $0x7f
+GLOBL magnitude32AVX512<>(SB), RODATA|NOPTR, $64
 
 // func sums64AVX512(s *byte, dst *byte, start *byte, rows *[]byte, skip int, vectors int, ahead *byte, aheadStep int)
 // Requires: AVX, AVX2, AVX512DQ, AVX512F, AVX512VL, MMX+

@@ -230,6 +230,9 @@ func (r reals) sums() {
 		"start and ahead may be nil. For each 16 samples it prefetches from ahead, which advances by aheadStep.")
 	g := &summer{reals: r, s: arg("s"), first: GP64(), last: GP64(), done: GP64()}
 	g.locate(arg("rows"), arg("skip"))
+	if r.sampleType == ofFloat32 {
+		g.shaped()
+	}
 	g.dst, g.start, g.ahead, g.aheadStep = arg("dst"), arg("start"), arg("ahead"), arg("aheadStep")
 	XORQ(g.done, g.done)
 	vectors := arg("vectors")
@@ -508,13 +511,18 @@ func (r reals) join(t sampleType, m Mem, v VecVirtual) {
 	}
 }
 
+// pastGroup sets to to the end of a group, given its first summand and that summand's more, which it changes.
+func (g *summer) pastGroup(summand, more, to GPVirtual) {
+	LEAQ(Mem{Base: more, Index: more, Scale: 4}, more) // summandSize is 5 × 8
+	LEAQ(Mem{Base: summand, Index: more, Scale: 8, Disp: summandSize}, to)
+}
+
 // addGroup adds a group of at least three summands, and advances past it. AVX2 has registers for half
 // a block at a time.
 func (g *summer) addGroup(sums []VecVirtual, summand GPVirtual, t sampleType) {
 	n, end := min(len(sums), int(g.width)/8), GP64()
 	MOVWQZX(Mem{Base: summand, Disp: summandMore}, end)
-	LEAQ(Mem{Base: end, Index: end, Scale: 4}, end) // summandSize is 5 × 8
-	LEAQ(Mem{Base: summand, Index: end, Scale: 8, Disp: summandSize}, end)
+	g.pastGroup(summand, end, end)
 	for first := 0; first < len(sums); first += n {
 		var group []VecVirtual
 		at, second := g.samplesOf(summand, 0, t), g.samplesOf(summand, 1, t)
@@ -551,6 +559,8 @@ func (g *summer) addGroup(sums []VecVirtual, summand GPVirtual, t sampleType) {
 
 // magnitude returns all bits but the sign.
 func (r reals) magnitude() VecVirtual { return r.pattern("magnitude", math.MaxInt32, math.MaxInt64) }
+
+func (r reals) nan() VecVirtual { return r.pattern("nan", 0x7fc00000, 0x7ff8<<48) }
 
 // finish turns sums into numbers that only need rounding.
 func (g *summer) finish(sums []VecVirtual) {
@@ -592,10 +602,9 @@ func (g *summer) finish(sums []VecVirtual) {
 		})
 	})
 	g.step(sumOneNaN, func() {
-		const unordered = 3
-		nan := g.pattern("nan", 0x7fc00000, 0x7ff8<<48)
+		nan := g.nan()
 		for _, v := range sums {
-			g.replace(v, nan, v, v, unordered)
+			g.replace(v, nan, v, v, uint64(isUnordered))
 		}
 	})
 }

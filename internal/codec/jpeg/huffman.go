@@ -101,9 +101,7 @@ func (h *huffman) build(s *huffmanSpec, means meaning, lenient bool) error {
 		return nil
 	}
 	*h = huffman{longCodes: longCodes{symbols: s.symbols}, pairs: h.pairs, lenient: lenient}
-	for i := range h.fast {
-		h.fast[i] = later
-	}
+	fill(h.fast[:], later)
 	code, at := uint32(0), 0
 	for length := 1; length <= 16; length++ {
 		h.delta[length] = int32(at) - int32(code)
@@ -126,7 +124,7 @@ func (h *huffman) build(s *huffmanSpec, means meaning, lenient bool) error {
 	}
 	h.limit[17] = 1 << 16
 	if means == acTable {
-		h.pair()
+		h.pair(s)
 	}
 	h.spec, h.means = *s, means
 	return nil
@@ -146,32 +144,83 @@ type pairs [1 << pairBits]uint64
 // coefficients follow 8 and 16 bits higher.
 const pairShift = 8
 
-// pair fills the table of pairs.
-func (h *huffman) pair() {
+// signedCode is a code and the sign of its value, if it has one. Whatever bits follow, the value is offset more than all
+// consumed bits as a number.
+type signedCode struct {
+	prefix, offset   uint64
+	length, consumed uint64 // bits of the prefix; of the code and the whole value
+	run, step        uint64
+}
+
+// appendSigned appends those that fit into the index of pairs. They are in the order of the lengths of their codes.
+func (s *huffmanSpec) appendSigned(all []signedCode) []signedCode {
+	code, symbols := uint64(0), s.symbols[:]
+	for length := uint64(1); length <= pairBits; length++ {
+		for _, symbol := range symbols[:s.counts[length-1]] {
+			size := uint64(symbol & 15)
+			c := signedCode{code, -code << size, length, length + size, uint64(symbol >> 4), uint64(stepOf(symbol))}
+			if size == 0 {
+				all = append(all, c)
+			} else if length < pairBits {
+				c.prefix, c.length = 2*code+1, length+1
+				negative := c
+				negative.prefix, negative.offset = 2*code, c.offset-1<<size+1
+				all = append(all, negative, c)
+			}
+			code++
+		}
+		code, symbols = 2*code, symbols[s.counts[length-1]:]
+	}
+	return all
+}
+
+// pair fills the table of pairs. It goes through the codes, not through the entries, because each tile of a slide may
+// have codes of its own.
+func (h *huffman) pair(s *huffmanSpec) {
 	if h.pairs == nil {
 		h.pairs = new(pairs)
 	}
-	for i := range h.pairs {
-		h.pairs[i] = 64 << (pairShift + 8)
-		acc := uint64(i) << (64 - pairBits)
-		var done, step uint
-		var at, values [2]uint64
-		for c := 0; c < 2 && step < endOfBlock && done < pairBits; c++ {
-			symbol, length := h.long(acc << done)
-			size := uint(symbol & 15)
-			if length == 0 || done+length+min(size, 1) > pairBits {
-				break
+	fill(h.pairs[:], 64<<(pairShift+8))
+	codes := s.appendSigned(make([]signedCode, 0, 128))
+	for i := range codes {
+		first := &codes[i]
+		known := min(first.consumed, pairBits)
+		free, more := pairBits-known, known-first.length
+		for bits := first.prefix << more; bits < (first.prefix+1)<<more; bits++ {
+			entries := h.pairs[bits<<free:][:1<<free]
+			moves := first.consumed | first.step<<pairShift
+			if first.step == endOfBlock {
+				fill(entries, moves|first.offset<<48)
+				continue
 			}
-			if stepOf(symbol) != endOfBlock {
-				at[1], values[1] = uint64(step)+uint64(symbol>>4), uint64(uint16(difference(acc<<(done+length), size)))
-				at[c], values[c] = at[1], values[1]
+			value := uint64(uint16(bits<<(first.consumed-known) + first.offset))
+			entry := moves | first.run<<(pairShift+8) | first.run<<(pairShift+16) | value<<32
+			fill(entries, entry|first.offset<<48)
+			for k := 0; k < len(codes) && codes[k].length <= free+1; k++ {
+				second := &codes[k]
+				if second.length > free {
+					continue
+				}
+				both, offset := entry+second.consumed+second.step<<pairShift, second.offset-bits<<(second.consumed&63)
+				if second.step == endOfBlock {
+					offset += value
+				} else {
+					both += (1 + second.run) << (pairShift + 16)
+				}
+				rest := (free - second.length) & 63
+				fill(entries[second.prefix<<rest:][:1<<rest], both|offset<<48)
 			}
-			done, step = done+length+size, step+stepOf(symbol)
-			h.pairs[i] = uint64(done|step<<pairShift) | at[0]<<(pairShift+8) | at[1]<<(pairShift+16) |
-				values[0]<<32 | (values[1]-acc>>(64-done))<<48
 		}
 	}
-	h.wrong = false // these codes are not from the file
+}
+
+func fill[T any](s []T, v T) {
+	for ; len(s) >= 4; s = s[4:] {
+		s[0], s[1], s[2], s[3] = v, v, v, v
+	}
+	for i := range s {
+		s[i] = v
+	}
 }
 
 // enter fills all entries whose index begins with a code.
@@ -179,20 +228,18 @@ func (h *huffman) enter(code uint32, length int, symbol uint8, means meaning) {
 	free := fastBits - length // number of bits in the index after the code
 	run, size := int(symbol>>4), int(symbol&15)
 	entries := h.fast[code<<free:][:1<<free]
-	for rest := range entries {
-		e := uint32(later | length | int(symbol)<<8)
-		switch {
-		case means == symbolTable || means == dcTable:
-		case size == 0 && run == 15:
-			e = uint32(length | run<<8)
-		case size == 0 && means == bandTable:
-		case size == 0:
-			e = uint32(length | endOfBlock<<8)
-		case size <= free:
-			value := extend(uint32(rest>>(free-size)), size)
-			e = uint32(length+size|run<<8) | uint32(uint16(value))<<16
+	switch {
+	case means == symbolTable || means == dcTable || size > free || size == 0 && run < 15 && means == bandTable:
+		fill(entries, uint32(later|length|int(symbol)<<8))
+	case size == 0 && run == 15:
+		fill(entries, uint32(length|run<<8))
+	case size == 0:
+		fill(entries, uint32(length|endOfBlock<<8))
+	default:
+		rest := free - size
+		for bits := range uint32(1) << size {
+			fill(entries[bits<<rest:][:1<<rest], uint32(length+size|run<<8)|uint32(uint16(extend(bits, size)))<<16)
 		}
-		entries[rest] = e
 	}
 }
 

@@ -92,6 +92,19 @@ func (s *Spill) Read(dst []byte, number, skip int) ([]byte, error) {
 	return dst, err
 }
 
+// View returns an entry without copying it, unless it must be read into the buffer. The caller must not change the
+// result, which is valid until the entry is dropped.
+func (s *Spill) View(buffer *[]byte, number int) (b []byte, err error) {
+	s.mu.Lock()
+	b = s.entries[number].bytes
+	s.mu.Unlock()
+	if b != nil {
+		return b, nil
+	}
+	*buffer, err = s.Read((*buffer)[:0], number, 0)
+	return *buffer, err
+}
+
 // Drop frees an entry, if there is one.
 func (s *Spill) Drop(number int) {
 	s.mu.Lock()

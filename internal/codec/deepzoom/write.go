@@ -65,18 +65,31 @@ func (w *Writer) Metadata(pyramid.ReadFile) ([]pyramid.Entry, error) {
 
 // Encode implements pyramid.Container.
 func (w *Writer) Encode(dst []byte, sizes []uint32, _ pyramid.Chunk, rows [][]byte) ([]byte, error) {
-	encode, err := w.encoder(pyramid.Size{Width: len(rows[0]) / w.Channels, Height: len(rows)})
-	if err != nil {
-		return nil, err
-	}
 	start := len(dst)
-	dst, err = encode(dst, rows)
+	dst, err := w.EncodeBand(dst, len(rows), 0, rows)
 	sizes[0] = uint32(len(dst) - start)
 	return dst, err
 }
 
-// tileEncoder appends the file of a tile.
-type tileEncoder func(dst []byte, rows [][]byte) ([]byte, error)
+// BandRows implements pyramid.Banded.
+func (w *Writer) BandRows() int {
+	if w.PNG {
+		return 0
+	}
+	return jpeg.MostSegmentRows
+}
+
+// EncodeBand implements pyramid.Banded.
+func (w *Writer) EncodeBand(chunk []byte, height, y int, rows [][]byte) ([]byte, error) {
+	encode, err := w.encoder(pyramid.Size{Width: len(rows[0]) / w.Channels, Height: height})
+	if err != nil {
+		return nil, err
+	}
+	return encode(chunk, y, rows)
+}
+
+// tileEncoder appends the rows from y on to the file of a tile. A PNG needs all at once.
+type tileEncoder func(dst []byte, y int, rows [][]byte) ([]byte, error)
 
 func (w *Writer) encoder(size pyramid.Size) (e tileEncoder, err error) {
 	if found, ok := w.encoders.Load(size); ok {
@@ -102,20 +115,12 @@ func (w *Writer) jpegEncoder(size pyramid.Size) (tileEncoder, error) {
 	if err != nil {
 		return nil, err
 	}
-	var head, tail bytes.Buffer
-	err = cmp.Or(e.NewWriter(&head).Begin(), e.NewWriter(&tail).Finish())
-	return func(dst []byte, rows [][]byte) (_ []byte, err error) {
-		dst = append(dst, head.Bytes()...)
-		for y, n := 0, e.SegmentRows(); y < len(rows) && err == nil; y += n {
-			dst, err = e.Encode(dst, y, rows[y:min(y+n, len(rows))])
-		}
-		return append(dst, tail.Bytes()...), err
-	}, err
+	return e.Append, nil
 }
 
 func (w *Writer) pngEncoder(size pyramid.Size) (tileEncoder, error) {
 	e, err := png.NewEncoder(png.Options{Width: size.Width, Height: size.Height, Channels: w.Channels, Alpha: w.Alpha, Compression: w.Level})
-	return func(dst []byte, rows [][]byte) ([]byte, error) {
+	return func(dst []byte, _ int, rows [][]byte) ([]byte, error) {
 		var segment []byte
 		tile := bytes.NewBuffer(dst)
 		file := e.NewWriter(tile)

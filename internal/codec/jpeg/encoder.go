@@ -37,7 +37,8 @@ type Encoder struct {
 	quant      [2][64]uint16
 	divisors   [2]divisors
 	workspaces sync.Pool // of *workspace
-	perSegment int       // the largest size of a segment in bytes
+	header     func() []byte
+	perSegment int // the largest size of a segment in bytes
 }
 
 // The quantisation tables of T.81, annex K.1, row by row.
@@ -98,6 +99,7 @@ func NewEncoder(o Options) (*Encoder, error) {
 		e.divisors[i] = newDivisors(&e.quant[i])
 	}
 	e.perSegment = e.mcusX*e.blocksOfAnMCU()*worstBlock + 4
+	e.header = sync.OnceValue(e.newHeader)
 	e.workspaces.New = func() any { return e.newWorkspace() }
 	return e, nil
 }
@@ -112,6 +114,9 @@ func (e *Encoder) blocksOfAnMCU() int {
 // SegmentRows returns the number of rows per segment, which is a row of MCUs. The last segment has
 // the remaining rows.
 func (e *Encoder) SegmentRows() int { return 8 * e.v }
+
+// MostSegmentRows is a multiple of any SegmentRows.
+const MostSegmentRows = 16
 
 // Bound returns the largest possible size of a segment in bytes. Real pictures need far less.
 func (e *Encoder) Bound() int { return e.perSegment }

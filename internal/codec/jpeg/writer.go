@@ -3,6 +3,7 @@ package jpeg
 import (
 	"encoding/binary"
 	"io"
+	"slices"
 
 	"halorun/internal/codec/metadata"
 )
@@ -50,8 +51,8 @@ func appendSegment(b []byte, marker byte, parts ...[]byte) []byte {
 	return b
 }
 
-// header returns the part of the file before the data of the scan, in the same order as libjpeg.
-func (e *Encoder) header() []byte {
+// newHeader returns the part of the file before the data of the scan, in the same order as libjpeg.
+func (e *Encoder) newHeader() []byte {
 	b := appendSegment([]byte{0xff, markerSOI}, markerAPP0, []byte(signatureJFIF+"\x01\x01"), density(e.o.Meta.Resolution), []byte{0, 0})
 	return e.appendScan(e.appendCodes(e.appendFrame(e.appendQuants(e.appendMeta(b)))))
 }
@@ -95,13 +96,33 @@ func (e *Encoder) Tables() []byte {
 // Subsampling returns how many columns and rows of luma share their chroma.
 func (e *Encoder) Subsampling() (across, down int) { return e.h, e.v }
 
-// AppendAbbreviated appends a whole picture without tables and metadata, such as a tile of a TIFF.
-func (e *Encoder) AppendAbbreviated(dst []byte, rows [][]byte) (_ []byte, err error) {
-	dst = e.appendScan(e.appendFrame(append(dst, 0xff, markerSOI)))
-	for y := 0; y < len(rows) && err == nil; y += e.SegmentRows() {
-		dst, err = e.Encode(dst, y, rows[y:min(y+e.SegmentRows(), len(rows))])
+// AppendAbbreviated is Append for a picture without tables and metadata, such as a tile of a TIFF.
+func (e *Encoder) AppendAbbreviated(dst []byte, y int, rows [][]byte) ([]byte, error) {
+	if y == 0 {
+		dst = e.appendScan(e.appendFrame(append(dst, 0xff, markerSOI)))
 	}
-	return append(dst, 0xff, markerEOI), err
+	return e.appendSegments(dst, y, rows)
+}
+
+// Append appends the part of the file that has the whole segments from row y on.
+func (e *Encoder) Append(dst []byte, y int, rows [][]byte) ([]byte, error) {
+	if y == 0 {
+		dst = append(dst, e.header()...)
+	}
+	return e.appendSegments(dst, y, rows)
+}
+
+func (e *Encoder) appendSegments(dst []byte, y int, rows [][]byte) (_ []byte, err error) {
+	for segment := range slices.Chunk(rows, e.SegmentRows()) {
+		if dst, err = e.Encode(dst, y, segment); err != nil {
+			return nil, err
+		}
+		y += len(segment)
+	}
+	if y == e.o.Height {
+		dst = append(dst, 0xff, markerEOI)
+	}
+	return dst, nil
 }
 
 // density returns the unit and the two numbers of a JFIF segment.

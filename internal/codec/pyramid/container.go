@@ -10,6 +10,15 @@ type Container interface {
 	Encode(dst []byte, sizes []uint32, b Chunk, rows [][]byte) ([]byte, error)
 }
 
+// Banded is a Container that may encode a chunk from top to bottom, so that nobody needs all its rows at once.
+type Banded interface {
+	// BandRows returns the height of a band, at least 4. It is 0 if chunks must be encoded whole.
+	BandRows() int
+	// EncodeBand appends the band at row y of a chunk with the given height. chunk has the bands before it. After the
+	// last band, which may be lower, it is what Encode gives as the only piece.
+	EncodeBand(chunk []byte, height, y int, rows [][]byte) ([]byte, error)
+}
+
 // File is a Container of one file: a header, and then the levels, the smallest first, without gaps. A level consists
 // of the pieces of its chunks, row by row.
 type File interface {

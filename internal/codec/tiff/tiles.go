@@ -120,32 +120,54 @@ func (*Tiles) mayNeedBig() bool { return false }
 
 // Encode implements pyramid.Container.
 func (t *Tiles) Encode(dst []byte, sizes []uint32, _ grid.Chunk, rows [][]byte) (_ []byte, err error) {
-	b := t.buffers.Get().(*tileBuffer)
-	defer t.buffers.Put(b)
-	le := binary.LittleEndian
 	for piece := range sizes {
 		start := len(dst)
-		if t.Flavour == COG {
-			dst = le.AppendUint32(dst, 0)
-		}
-		switch {
-		case piece == t.planes:
-			dst, err = t.mask.encodeStrip(dst, t.maskOf(b, rows))
-		case t.jpeg != nil:
-			dst, err = t.jpeg.AppendAbbreviated(dst, t.padded(b, rows, piece))
-		default:
-			dst, err = t.tile.encodeStrip(dst, t.padded(b, rows, piece))
-		}
-		if err != nil {
+		if dst, err = t.appendRows(dst, start, piece, 0, t.Side, rows); err != nil {
 			return dst, err
-		}
-		if t.Flavour == COG {
-			le.PutUint32(dst[start:], uint32(len(dst)-start-frameBytes))
-			dst = append(dst, dst[len(dst)-frameBytes:]...)
 		}
 		sizes[piece] = uint32(len(dst) - start)
 	}
 	return dst, nil
+}
+
+// BandRows implements pyramid.Banded.
+func (t *Tiles) BandRows() int {
+	if t.jpeg == nil || t.layout.Pieces > 1 {
+		return 0
+	}
+	return jpeg.MostSegmentRows
+}
+
+// EncodeBand implements pyramid.Banded.
+func (t *Tiles) EncodeBand(chunk []byte, height, y int, rows [][]byte) ([]byte, error) {
+	end := y + len(rows)
+	if end == height {
+		end = t.Side
+	}
+	return t.appendRows(chunk, 0, 0, y, end, rows)
+}
+
+// appendRows appends the rows from y to end-1 of a tile, which begins at dst[start]. Only JPEG can take some of them.
+func (t *Tiles) appendRows(dst []byte, start, piece, y, end int, rows [][]byte) (_ []byte, err error) {
+	b := t.buffers.Get().(*tileBuffer)
+	defer t.buffers.Put(b)
+	le := binary.LittleEndian
+	if t.Flavour == COG && y == 0 {
+		dst = le.AppendUint32(dst, 0)
+	}
+	switch {
+	case piece == t.planes:
+		dst, err = t.mask.encodeStrip(dst, t.maskOf(b, rows))
+	case t.jpeg != nil:
+		dst, err = t.jpeg.AppendAbbreviated(dst, y, t.padded(b, rows, piece, end-y))
+	default:
+		dst, err = t.tile.encodeStrip(dst, t.padded(b, rows, piece, end-y))
+	}
+	if t.Flavour == COG && end == t.Side && err == nil {
+		le.PutUint32(dst[start:], uint32(len(dst)-start-frameBytes))
+		dst = append(dst, dst[len(dst)-frameBytes:]...)
+	}
+	return dst, err
 }
 
 // frameBytes is the size of what stands before a tile of a COG, its length, and after it, a copy of its end.
@@ -165,18 +187,18 @@ func (b *tileBuffer) shaped(height, rowBytes int) [][]byte {
 	return b.rows
 }
 
-// padded returns the whole tile of a plane.
-func (t *Tiles) padded(b *tileBuffer, rows [][]byte, plane int) [][]byte {
+// padded returns height whole rows of the tile of a plane.
+func (t *Tiles) padded(b *tileBuffer, rows [][]byte, plane, height int) [][]byte {
 	pixel, width := t.tile.out.pixelBytes(), len(rows[0])/t.pixelBytes()
-	if pixel == t.pixelBytes() && width == t.Side && len(rows) == t.Side {
+	if pixel == t.pixelBytes() && width == t.Side && len(rows) == height {
 		return rows
 	}
 	across, down := width, len(rows)
 	if t.jpeg != nil {
 		// An edge would ring within its MCU of 16 pixels, and decoders blend chroma from 2 pixels away.
-		across, down = min((across+2+15)&^15, t.Side), min((down+2+15)&^15, t.Side)
+		across, down = min((across+2+15)&^15, t.Side), min((down+2+15)&^15, height)
 	}
-	tile := b.shaped(t.Side, t.Side*pixel)
+	tile := b.shaped(height, t.Side*pixel)
 	for y, row := range rows {
 		to := tile[y]
 		rowbuf.Pick(to[:width*pixel], row[plane*pixel:], pixel, t.pixelBytes())

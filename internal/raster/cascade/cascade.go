@@ -89,6 +89,7 @@ func (c *Cascade) Follow(todo Todo) {
 	c.todo, c.made, c.fresh = Todo{todo.of, slices.Clone(todo.tasks)}, nil, nil
 	for _, l := range c.lanes {
 		l.next = -1
+		l.abandon()
 	}
 	for _, k := range c.Keys() {
 		if k.IsFragment() && !todo.Wants(k.ChunkRow) {

@@ -26,6 +26,27 @@ func (plain) Encode(dst []byte, sizes []uint32, _ pyramid.Chunk, rows [][]byte) 
 	return append(dst, slices.Concat(rows...)...), nil
 }
 
+// banded is plain with the content in the first piece, band by band.
+type banded struct {
+	plain
+	rows int
+}
+
+func (b banded) BandRows() int                        { return b.rows }
+func (banded) Name(b pyramid.Chunk, piece int) string { return fmt.Sprint(b, 1-piece) }
+
+func (b banded) Encode(dst []byte, sizes []uint32, at pyramid.Chunk, rows [][]byte) ([]byte, error) {
+	defer slices.Reverse(sizes)
+	return b.plain.Encode(dst, sizes, at, rows)
+}
+
+func (b banded) EncodeBand(chunk []byte, height, y int, rows [][]byte) ([]byte, error) {
+	if len(chunk) != y*len(rows[0]) || len(rows) != min(b.rows, height-y) {
+		return nil, fmt.Errorf("%d rows at row %d of %d, after %d bytes", len(rows), y, height, len(chunk))
+	}
+	return append(chunk, slices.Concat(rows...)...), nil
+}
+
 // wholeLevels returns the files of a pyramid whose levels are made one after the other.
 func wholeLevels(p Pyramid, planes [][][]byte) map[string][]byte {
 	files := make(map[string][]byte)
@@ -78,6 +99,9 @@ func TestLaws(t *testing.T) {
 			}
 		}
 		p := Pyramid{plain{l}, Shape{Layout: l, Disjoint: !deep && draw(0, 1) == 0}, pyramid.Samples{Channels: draw(1, 3)}, pyramid.Average}
+		if draw(0, 2) > 0 && !deep {
+			p.Container = banded{plain{l}, draw(4, 6)}
+		}
 		planes, volume := make([][][]byte, l.Depth(0)), make([]int, l.Depth(0))
 		for z := range planes {
 			planes[z], volume[z] = rowbuf.New(full.Height, p.rowBytes(0)), z
@@ -91,7 +115,7 @@ func TestLaws(t *testing.T) {
 
 		c := New(all, int64(draw(0, 2000)), scratch.InMemory)
 		defer c.Close()
-		lane := c.NewLane(int64(draw(0, int(p.ChunkRowBytes()))))
+		lane := c.NewLane(int64(draw(0, 1))*p.ChunkRowBytes() + int64(draw(0, int(p.ChunkRowBytes()))))
 		for round := draw(0, 3); round >= 0; round-- {
 			have := make(map[Key]bool)
 			for _, k := range c.Keys() {

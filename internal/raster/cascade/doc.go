@@ -9,7 +9,8 @@
 // Making a chunk row gives its encoded chunks, and its rows at half the size. These are fragments, each for one
 // chunk row of the next level: two make such a chunk row, with one row of a neighbour if chunks overlap or the
 // height is odd. The lane that adds the last fragment makes the chunk row, and drops the fragments. So a Lane that
-// goes down the picture holds one chunk row, and about as much again in fragments.
+// goes down the picture holds one chunk row, and about as much again in fragments. If the container can encode its
+// chunks from top to bottom, as with JPEG, the lane holds only a band of that chunk row.
 //
 // In a volume, a chunk row has all planes of a slab, and is made from the fragments of two slabs if levels halve z. A plane
 // that is made from several slabs is not reduced in their fragments, so no plane is computed twice.

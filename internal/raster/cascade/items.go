@@ -179,8 +179,8 @@ func (s *Items) read(it *item) Pages {
 		b := buffers.Get().(*[]byte)
 		defer buffers.Put(b)
 		for _, page := range it.pages {
-			var err error
-			if *b, err = s.spill.Read((*b)[:0], page, 0); !yield(*b, err) || err != nil {
+			content, err := s.spill.View(b, page) // it.mu keeps the page from being dropped
+			if !yield(content, err) || err != nil {
 				return
 			}
 		}

@@ -34,6 +34,12 @@ type Lane struct {
 	carried  []byte // rows that the next chunk row also needs
 	rims     []byte
 	toReduce rowset.Set // unless nil, the other columns of the next level are empty
+
+	work   work
+	banded bool     // its memory is enough for a chunk row, and so for the chunks that are encoded band by band
+	begun  [][]byte // these chunks
+	depth  int      // the least level that it makes
+	below  *Lane    // makes the chunk rows that a band completes, since the sheet is in use
 }
 
 // reduction is some columns of a reduced level.
@@ -53,14 +59,22 @@ func (l *Lane) turnTo(plane int) {
 }
 
 // NewLane returns a Lane that takes at most budget bytes of memory for the rows of chunk rows.
-func (c *Cascade) NewLane(budget int64) *Lane {
+func (c *Cascade) NewLane(budget int64) *Lane { return c.newLane(budget, 0) }
+
+func (c *Cascade) newLane(budget int64, depth int) *Lane {
+	l := &Lane{c: c, next: -1, depth: depth, banded: budget >= c.ChunkRowBytes()}
 	var own int64
 	for _, p := range c.Forms {
-		own = max(own, p.sheetBytes())
+		rows := l.bandRows(&p)
+		if rows > 0 {
+			own = max(own, int64(keptRows+rows+1)*int64(p.rowBytes(min(depth, len(p.Levels)-1))))
+		} else if depth == 0 {
+			own = max(own, p.sheetBytes())
+		}
 	}
 	budget = min(budget, c.ChunkRowBytes())
 	own = min(own, budget)
-	l := &Lane{c: c, sheet: sheet{budget: int(own), create: c.create}, waiting: sheet{budget: int(budget - own), create: c.create}, next: -1}
+	l.sheet, l.waiting = sheet{budget: int(own), create: c.create}, sheet{budget: int(budget - own), create: c.create}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.lanes = append(c.lanes, l)
@@ -96,16 +110,18 @@ func (l *Lane) Put(ctx context.Context, plane, y int, rows [][]byte) (made bool,
 	if z < slab.Hi-1 {
 		return false, cmp.Or(put(&l.sheet, l.sheet.rows), put(&l.waiting, l.waiting.rows))
 	}
-	for ; l.sheet.rows.Len() > 0; made = true {
-		err = put(&l.sheet, l.sheet.rows)
-		if err != nil || given.Hi < l.sheet.rows.Hi {
+	for err == nil && l.sheet.rows.Len() > 0 {
+		err = put(&l.sheet, l.work.band)
+		switch {
+		case err != nil || given.Hi < l.sheet.rows.Hi:
 			return made, err
-		}
-		if err := l.advance(ctx); err != nil {
-			return made, err
+		case l.atLastBand():
+			made, err = true, l.advance(ctx)
+		default:
+			err = l.nextBand(ctx)
 		}
 	}
-	return made, nil
+	return made, err
 }
 
 func errOutOfTurn(plane, y int) error {
@@ -132,11 +148,6 @@ func (l *Lane) beginPlane(plane, section, y int) error {
 	return nil
 }
 
-func (l *Lane) begin(b ChunkRow) {
-	l.sheet.begin(l.p.PlanesOf(b).Lo, l.p.Needs(b), l.p.NeedsColumns(b), l.p.PixelBytes())
-	l.spare(b)
-}
-
 // following returns the rows that the chunk row after the present one needs. They are none at the end of a plane.
 func (l *Lane) following() pyramid.Span {
 	_, row := l.p.split(l.chunkRow)
@@ -158,7 +169,7 @@ func (l *Lane) advance(ctx context.Context) error {
 	for _, row := range rows {
 		l.carried = append(l.carried, row...)
 	}
-	err = l.Make(ctx, l.chunkRow)
+	err = l.finish(ctx)
 	if err != nil || next.Len() == 0 {
 		l.sheet.rows = pyramid.Span{}
 		return err
@@ -180,41 +191,43 @@ func (l *Lane) advance(ctx context.Context) error {
 // Make makes a chunk row of a reduced level if it is wanted and its fragments are here, and then the chunk rows that
 // this completes. It must not be called between the rows of a chunk row of level 0.
 func (l *Lane) Make(ctx context.Context, b ChunkRow) error {
-	c := l.c
-	t := c.claim(b)
+	t := l.c.claim(b)
 	if t == nothing {
 		return nil
 	}
 	l.turnTo(b.Plane)
-	err := l.load(b)
-	if err == nil && t == encode {
-		err = l.encode(ctx, b)
+	l.begin(b)
+	l.claim(t)
+	if err := l.load(ctx, b); err != nil {
+		return err
 	}
-	products := slices.DeleteFunc(l.p.products(b), func(k Key) bool { return !c.wants(k.ChunkRow) })
-	for i := 0; err == nil && i < len(products); i++ {
-		err = c.Put(products[i], l.reduced(products[i]))
-	}
-	if err != nil {
+	return l.finish(ctx)
+}
+
+// finish uses up the last band, and then makes the chunk rows that this completes.
+func (l *Lane) finish(ctx context.Context) error {
+	complete, err := l.useBand(ctx)
+	c, b := l.c, l.work.ChunkRow
+	if err != nil || l.work.task == nothing {
 		return err
 	}
 	c.mu.Lock()
 	if b.Level > 0 {
 		c.made = append(c.made, b)
 	}
-	if t == encode {
+	if l.work.task == encode {
 		c.fresh = append(c.fresh, b)
 	}
 	c.mu.Unlock()
 	c.release(b)
-	for i := 0; err == nil && i < len(products); i++ {
-		err = l.Make(ctx, products[i].ChunkRow)
+	for i := 0; err == nil && i < len(complete); i++ {
+		err = l.Make(ctx, complete[i])
 	}
 	return err
 }
 
-// load copies the fragments of a chunk row to the sheet.
-func (l *Lane) load(b ChunkRow) error {
-	l.begin(b)
+// load copies the fragments of a chunk row to the sheet, and uses up all bands but the last.
+func (l *Lane) load(ctx context.Context, b ChunkRow) error {
 	l.rims = l.rims[:0]
 	fragments := l.p.Fragments(b)
 	if err := l.fillAround(b, fragments); err != nil {
@@ -224,7 +237,7 @@ func (l *Lane) load(b ChunkRow) error {
 		parts := l.p.parts(k)
 		for page, err := range l.c.Pages(k) {
 			if err == nil {
-				err = l.loadPage(k, &parts[0], page)
+				err = l.loadPage(ctx, k, &parts[0], page)
 			}
 			if err != nil {
 				return err
@@ -254,12 +267,10 @@ func (l *Lane) fillAround(b ChunkRow, fragments []Key) error {
 }
 
 // loadPage takes the first rows of a part, and leaves the others in it.
-func (l *Lane) loadPage(k Key, p *part, page []byte) error {
+func (l *Lane) loadPage(ctx context.Context, k Key, p *part, page []byte) error {
 	level, columns := k.Level, l.p.columnsOf(k)
 	if !p.rim {
-		y := p.rows.Lo
-		p.rows.Lo += len(page) / (columns.Len() * l.p.PixelBytes())
-		return l.sheet.putColumns(p.z, y, columns, page)
+		return l.loadRows(ctx, p, columns, page)
 	}
 	n, height := l.p.rowBytes(level-1), l.p.Levels[level-1].Height
 	l.rims = append(l.rims, page...)
@@ -284,6 +295,20 @@ func (l *Lane) loadPage(k Key, p *part, page []byte) error {
 	return nil
 }
 
+// loadRows is loadPage for a part that is no rim.
+func (l *Lane) loadRows(ctx context.Context, p *part, columns pyramid.Span, page []byte) (err error) {
+	for size := columns.Len() * l.p.PixelBytes(); err == nil && len(page) > 0; {
+		if p.rows.Lo == l.work.band.Hi {
+			err = l.nextBand(ctx)
+			continue
+		}
+		n := min(len(page)/size, l.work.band.Hi-p.rows.Lo)
+		err = l.sheet.putColumns(p.z, p.rows.Lo, columns, page[:n*size])
+		page, p.rows.Lo = page[n*size:], p.rows.Lo+n
+	}
+	return err
+}
+
 func (l *Lane) reducer(r reduction) *pyramid.Reducer {
 	if l.reducers[r] == nil {
 		if len(l.reducers) >= mostReducers {
@@ -294,31 +319,36 @@ func (l *Lane) reducer(r reduction) *pyramid.Reducer {
 	return l.reducers[r]
 }
 
-// reduced yields a fragment of the chunk row on the sheet.
-func (l *Lane) reduced(k Key) Pages {
-	return func(yield func([]byte, error) bool) {
-		columns := l.p.columnsOf(k)
-		for _, p := range l.p.parts(k) {
-			n := columns.Len() * l.p.PixelBytes()
-			if p.rim {
-				n = l.sheet.rowBytes
+// reduce adds to a fragment what the rows on the sheet give.
+func (l *Lane) reduce(f *product) error {
+	columns, height := l.p.columnsOf(f.Key), l.p.Levels[f.Level-1].Height
+	for ; len(f.parts) > 0; f.parts = f.parts[1:] {
+		p, n := &f.parts[0], columns.Len()*l.p.PixelBytes()
+		if p.rim {
+			n = l.sheet.rowBytes
+		}
+		end := p.rows.Hi
+		for !p.rim && end > p.rows.Lo && l.p.Rounding.Sources(one(end-1), height).Hi > l.work.band.Hi {
+			end--
+		}
+		for p.rows.Lo < end {
+			count := min(max(1, pageBytes/n), end-p.rows.Lo)
+			l.page = slices.Grow(l.page[:0], count*n)[:count*n]
+			for dst := range slices.Chunk(l.page, n) {
+				if err := l.liveRow(dst, reduction{f.Level, columns}, *p, p.rows.Lo); err != nil {
+					return err
+				}
+				p.rows.Lo++
 			}
-			for y := p.rows.Lo; y < p.rows.Hi; {
-				count := min(max(1, pageBytes/n), p.rows.Hi-y)
-				l.page = slices.Grow(l.page[:0], count*n)[:count*n]
-				for dst := range slices.Chunk(l.page, n) {
-					if err := l.liveRow(dst, reduction{k.Level, columns}, p, y); err != nil {
-						yield(nil, err)
-						return
-					}
-					y++
-				}
-				if !yield(l.page, nil) {
-					return
-				}
+			if err := l.c.grow(f.item, l.page); err != nil {
+				return err
 			}
 		}
+		if p.rows.Len() > 0 {
+			break
+		}
 	}
+	return nil
 }
 
 // partRow makes a row of a part from the sheet.
@@ -360,15 +390,17 @@ func (l *Lane) appendChunk(dst []byte, sizes []uint32, at pyramid.Chunk, rows []
 	return append(dst, chunk.bytes...), err
 }
 
-// encode keeps the chunks of the chunk row on the sheet. The item's first page has the sizes of their pieces.
-func (l *Lane) encode(ctx context.Context, b ChunkRow) (err error) {
-	p, it := l.p, new(item)
+// encode encodes the band on the sheet, and keeps the chunks after the last one. The item's first page has the sizes of
+// their pieces.
+func (l *Lane) encode(ctx context.Context) (err error) {
+	p, b, it := l.p, l.work.ChunkRow, new(item)
 	defer func() {
 		if err != nil {
 			l.c.free(it)
 		}
 	}()
-	planes, rows := p.PlanesOf(b), p.Rows(b.Level, p.chunk(b, 0).Row)
+	planes, rows := p.PlanesOf(b), l.chunkRows().Intersect(l.work.band)
+	whole := rows == l.chunkRows()
 	across, n, first := p.chunks(b).Len(), p.PixelBytes(), l.sheet.columns.Lo
 	sizes, chunk := make([]uint32, across*p.Pieces), make([][]byte, planes.Len()*rows.Len())
 	var window [][]byte
@@ -391,7 +423,12 @@ func (l *Lane) encode(ctx context.Context, b ChunkRow) (err error) {
 		for i, row := range window {
 			chunk[i] = row[(columns.Lo-held.Lo)*n : (columns.Hi-held.Lo)*n]
 		}
-		if l.page, err = l.appendChunk(l.page, sizes[x*p.Pieces:][:p.Pieces], at, chunk); err != nil {
+		if whole {
+			l.page, err = l.appendChunk(l.page, sizes[x*p.Pieces:][:p.Pieces], at, chunk)
+		} else {
+			l.page, err = l.appendBand(l.page, sizes[x*p.Pieces:][:p.Pieces], x, chunk)
+		}
+		if err != nil {
 			return err
 		}
 		if len(l.page) >= pageBytes || len(l.page) > 0 && x == across-1 {
@@ -400,6 +437,9 @@ func (l *Lane) encode(ctx context.Context, b ChunkRow) (err error) {
 			}
 			l.page = l.page[:0]
 		}
+	}
+	if !l.atLastBand() {
+		return nil
 	}
 	table, _ := binary.Append(nil, binary.LittleEndian, sizes) // numbers have a fixed size
 	if err = l.c.grow(it, table); err != nil {

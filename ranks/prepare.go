@@ -109,7 +109,7 @@ func (r *Rank) makePlan(known plan.Job) plan.Plan {
 		j.MostRows[len(j.MostRows)-1] = r.job.mostTileRows(largest, largest.Stages[len(largest.Stages)-1], false, r.world.Size())
 	}
 	if j.Weights == nil && j.Spread {
-		j.Weights = servingWeights(r.image, j.Input.Readers, r.job.Head, j.Lanes, r.storedBytes())
+		j.Weights = servingWeights(r.image, j.Input.Readers, r.job.Head, j.Lanes, r.storedBytes(), r.job.signedFiles(r.image))
 	}
 	if r.picture.HasTable() && !r.measured {
 		j.ForTable = r.picture.TableStages()

@@ -1,6 +1,6 @@
 // Package s3 is the remote.Service of Amazon S3 and of servers that speak its protocol.
 //
-// minio-go signs the requests and asks for the role of an instance. Its client is not used: it has retries and
+// minio-go signs the launcher's own requests and asks for the role of an instance. Its client is not used: it has retries and
 // redirects of its own, and adds to the start of every job.
 package s3
 
@@ -18,6 +18,7 @@ import (
 	"net/url"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 	"unicode/utf8"
 
@@ -43,6 +44,8 @@ type service struct {
 
 	mutex   sync.Mutex
 	buckets map[string]bucketFacts
+
+	signing atomic.Pointer[signingKey] // the latest one
 
 	moved    sync.Map // by bucket: the region, if it has refused another
 	demanded sync.Map // by origin: the encryption, once a write was denied
@@ -85,22 +88,19 @@ func checkName(name string, write bool) error {
 	return nil
 }
 
-// prepare returns an unsigned request for an object or a bucket, and the region and keys that sign it.
-func (s *service) prepare(ctx context.Context, method, name string, query url.Values) (r *http.Request, region string, k keys, err error) {
+// prepare returns the address of an object or a bucket, and the region and keys that sign a request for it.
+func (s *service) prepare(ctx context.Context, name string) (u url.URL, region string, k keys, err error) {
 	bucket, key := storage.Split(name)
 	if s3utils.CheckValidBucketName(bucket) != nil {
-		return nil, "", k, fmt.Errorf("%s: %q is not a valid name of a bucket; write s3://BUCKET/KEY", name, bucket)
+		return u, "", k, fmt.Errorf("%s: %q is not a valid name of a bucket; write s3://BUCKET/KEY", name, bucket)
 	}
 	if k, err = s.keys.get(ctx); err != nil {
-		return nil, "", k, err
+		return u, "", k, err
 	}
 	if region, err = s.regionOf(ctx, bucket); err != nil {
-		return nil, "", k, about(name, err)
+		return u, "", k, about(name, err)
 	}
-	u := s.locate(region, bucket, key)
-	u.RawQuery = s3utils.QueryEncode(query)
-	r, err = http.NewRequestWithContext(ctx, method, u.String(), nil)
-	return r, region, k, err
+	return s.locate(region, bucket, key), region, k, nil
 }
 
 // Sign implements remote.Service. A signature covers one method on one object or part, and its conditions.
@@ -122,7 +122,7 @@ func (s *service) Sign(ctx context.Context, n remote.Need) (remote.Grant, error)
 	if s.requesterPays {
 		query.Set("x-amz-request-payer", "requester")
 	}
-	r, region, k, err := s.prepare(ctx, method, n.Name, query)
+	u, region, k, err := s.prepare(ctx, n.Name)
 	if err != nil {
 		return remote.Grant{}, err
 	}
@@ -131,16 +131,17 @@ func (s *service) Sign(ctx context.Context, n remote.Need) (remote.Grant, error)
 		s.encryptionOf(n.Name).addTo(demanded)
 	}
 	if s.keys == nil {
-		return remote.Grant{URL: r.URL.String(), Header: demanded}, nil
+		u.RawQuery = s3utils.QueryEncode(query)
+		return remote.Grant{URL: u.String(), Header: demanded}, nil
 	}
-	r.Header = n.Header()
-	maps.Copy(r.Header, demanded)
+	header := n.Header()
+	maps.Copy(header, demanded)
 	life := grantLife
 	if !k.Expiration.IsZero() {
 		life = max(time.Second, min(life, time.Until(k.Expiration).Truncate(time.Second)))
 	}
-	r = signer.PreSignV4(*r, k.AccessKeyID, k.SecretAccessKey, k.SessionToken, region, int64(life/time.Second))
-	return remote.Grant{URL: r.URL.String(), Header: demanded, Life: life}, nil
+	signed := s.signingKeyOf(k, region, time.Now()).presign(method, u, query, header, life)
+	return remote.Grant{URL: signed, Header: demanded, Life: life}, nil
 }
 
 // call is a request that the launcher sends itself.
@@ -199,7 +200,12 @@ func (s *service) request(c call, target string) *web.Request {
 				return "", nil, err
 			}
 		}
-		r, region, k, err := s.prepare(ctx, c.method, target, c.query)
+		u, region, k, err := s.prepare(ctx, target)
+		if err != nil {
+			return "", nil, err
+		}
+		u.RawQuery = s3utils.QueryEncode(c.query)
+		r, err := http.NewRequestWithContext(ctx, c.method, u.String(), nil)
 		if err != nil {
 			return "", nil, err
 		}

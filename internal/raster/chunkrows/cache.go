@@ -7,7 +7,6 @@ import (
 	"sort"
 	"sync"
 
-	"halorun/internal/machine"
 	"halorun/internal/scratch"
 	"halorun/kernels"
 )
@@ -23,7 +22,10 @@ type Cache struct {
 	chunkRows []chunkRow
 	idle      []*worker
 	free      [][]byte // memory of slabs
-	budget    int      // how many more slabs may be allocated
+	blocks    [][]byte // from which all slabs are cut
+	busy      int      // calls of unlocked that run
+	closed    bool
+	budget    int // how many more slabs may be allocated
 	heap      scratch.Heap
 	ahead     bool // only Ahead decodes
 	urgent    int  // the row before which readers wait for Ahead
@@ -213,10 +215,20 @@ func (c *Cache) Close(why error) {
 	defer c.mu.Unlock()
 	c.fail(why)
 	c.heap.Close()
+	c.closed = true
+	c.passOn()
 	for _, w := range c.windows {
 		for _, t := range w.batches {
 			t.prefetch.End()
 		}
+	}
+}
+
+// passOn leaves the memory of a closed Cache to the next one, once nobody uses it.
+func (c *Cache) passOn() {
+	if c.closed && c.busy == 0 {
+		leftovers.put(c.blocks)
+		c.blocks = nil
 	}
 }
 
@@ -229,11 +241,17 @@ func (c *Cache) fail(err error) {
 
 // unlocked lets other goroutines use the Cache while do runs.
 func (c *Cache) unlocked(do func() error) {
+	if c.closed { // its memory may be another's
+		return
+	}
 	var err error
+	c.busy++
 	c.mu.Unlock()
 	defer func() {
 		c.mu.Lock()
+		c.busy--
 		c.fail(err)
+		c.passOn()
 	}()
 	err = do()
 }
@@ -250,7 +268,9 @@ func (c *Cache) place(b *chunkRow) (err error) {
 	}
 	if n := len(b.slabs) - len(c.free); n > 0 {
 		size := c.slabRows * c.rowBytes
-		c.free, c.budget = slices.AppendSeq(c.free, slices.Chunk(machine.Large(n*size), size)), c.budget-n
+		block := leftovers.get(n * size)
+		c.blocks = append(c.blocks, block)
+		c.free, c.budget = slices.AppendSeq(c.free, slices.Chunk(block, size)), c.budget-n
 	}
 	rest := len(c.free) - len(b.slabs)
 	for i := range b.slabs {

@@ -14,7 +14,7 @@ import (
 )
 
 // The launcher signs an address for each tile of a Deep Zoom, for all hosts. minio-go would derive its key and parse the
-// query again for each one, which limits a job to three hosts.
+// query again for each one, which took most of the launcher's time for a tile.
 
 const signatureAlgorithm = "AWS4-HMAC-SHA256"
 

@@ -15,6 +15,8 @@ type Outline struct {
 	Stages []StageOutline `json:"stages"`
 	// Sections is the number of ranges of columns, if the picture has them. The rows of each one then count.
 	Sections int `json:"sections,omitempty"`
+	// EmptyRows is the number of rows that no rank computes, because they are empty space.
+	EmptyRows int `json:"empty_rows,omitempty"`
 }
 
 // StageOutline is the summary of one stage that ranks compute.
@@ -39,9 +41,10 @@ type Share struct {
 func (j Job) Outline(p *recipe.Picture, hosts int) Outline {
 	n := max(1, j.Ranks)
 	known := plan.Job{Input: plan.Input{Readers: make([]bool, n)}, Output: sink.Demands(j.forSink(p), hosts > 1)}
-	planned, o := p, Outline{Lanes: j.lanes()}
+	planned, o := p, Outline{Lanes: j.lanes(), EmptyRows: known.Output.Empty}
 	if p.Sections != nil {
 		planned, known.Plane, known.Regions = p.Sections.Tall, plan.AllPlanes, p.Sections.Tall.Orders
+		known.Output.Done = p.Sections.Numbers(known.Output.Done)
 		o.Sections = p.Sections.Shape.Sections()
 	}
 	plan := plan.Decide(j.forPlanner(planned, known, hosts > 1))

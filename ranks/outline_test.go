@@ -12,6 +12,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/storage/local"
+	"halorun/kernels"
 	"halorun/ranks"
 	"halorun/ranks/meter"
 	"halorun/ranks/plan"
@@ -89,6 +90,37 @@ func TestOutline(t *testing.T) {
 			if !slices.Equal(all, p.Ops) {
 				t.Errorf("%s, %s: the stages' operations are %s", format, ops, all)
 			}
+		}
+	}
+}
+
+// An outline has the rows of all sections, except for empty space.
+func TestOutlineOfSectionsAndEmptySpace(t *testing.T) {
+	const width, height, block, sections = 256, 256, 16, 4
+	in := filepath.Join(t.TempDir(), "in.pgm")
+	picture(t, in, width, height, 1, 3)
+	in = inBlocks(t, in, "-t -w 16 -l 16")
+	job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Section: width / sections, Ranks: 3}
+	job.Recipe = recipe.Recipe{Format: "tiff", Tiling: raster.Tiling{Block: block}, Read: raster.Options{MaxPixels: 1 << 30}}
+	dot := kernels.Area{Rows: kernels.Rows{Lo: 40, Hi: 41}, Columns: kernels.Rows{Lo: 100, Hi: 101}}
+	for _, c := range []struct {
+		occupied    *kernels.Occupied
+		least, most int // rows that ranks compute; some around an occupied pixel count as occupied, too
+	}{
+		{nil, sections * height, sections * height},
+		{&kernels.Occupied{Areas: []kernels.Area{dot}, Blank: []byte{0}}, block, height},
+		{&kernels.Occupied{Blank: []byte{0}}, 0, 0},
+	} {
+		job.Occupied = c.occupied
+		o, rows := job.Outline(inspect(t, job), 1), 0
+		for _, share := range o.Stages[0].Ranks {
+			rows += share.Rows
+			if share.Hi > height {
+				t.Errorf("%v: %+v", c.occupied, share)
+			}
+		}
+		if o.Sections != sections || rows < c.least || rows > c.most || rows+o.EmptyRows != sections*height {
+			t.Errorf("%v: %+v", c.occupied, o)
 		}
 	}
 }

@@ -74,6 +74,13 @@ func (d *dryRun) print(to io.Writer, hostOf func(rank int) string) error {
 	if d.alone {
 		fmt.Fprintln(to, "a small picture: halorun computes it itself and starts no ranks")
 	}
+	if d.Plan.Sections > 0 {
+		fmt.Fprintf(to, "a wide picture: it is divided into %d sections of columns, and ROWS counts the rows of each one\n", d.Plan.Sections)
+	}
+	if d.Plan.EmptyRows > 0 {
+		share := 100 * d.Plan.EmptyRows / (d.Output.Height * max(1, d.Plan.Sections))
+		fmt.Fprintf(to, "empty space: no rank computes %s (%d %%)\n", readable.Count(d.Plan.EmptyRows, "row"), share)
+	}
 	w := tabwriter.NewWriter(to, 0, 0, 2, ' ', 0)
 	for i, stage := range d.Plan.Stages {
 		ops := chainText(stage.Ops, ", ")

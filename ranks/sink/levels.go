@@ -38,10 +38,7 @@ type levels struct {
 
 func newLevels(m *member) *levels {
 	// Fragments take less than a chunk row for each lane. Encoded chunks only wait for a disk, so few need memory.
-	shape := m.Output.Planes()
-	if m.Occupied != nil {
-		shape.LeaveEmpty(m.Occupied, m.Blank)
-	}
+	shape := m.planes()
 	items := int64(m.Lanes)*shape.ChunkRowBytes() + raster.ChunksBudget
 	if shape.Deep() { // the fragments of a whole slab wait for the next one, and would fill any memory
 		items = min(items, 2*raster.ChunksBudget)
@@ -61,6 +58,15 @@ func newLevels(m *member) *levels {
 	return s
 }
 
+// planes returns the pyramids of an OUTPUT in chunks.
+func (m *member) planes() *cascade.Planes {
+	shape := m.Output.Planes()
+	if m.Occupied != nil {
+		shape.LeaveEmpty(m.Occupied, m.Blank)
+	}
+	return shape
+}
+
 // Open implements Sink.
 func (s *levels) Open(ctx context.Context, g *group.Group, resumed bool) (o plan.Output, err error) {
 	s.group, o = g, plan.Output{ChunkHeight: s.cascade.Forms[0].Chunk.Height}
@@ -75,25 +81,25 @@ func (s *levels) Open(ctx context.Context, g *group.Group, resumed bool) (o plan
 	for plane := 0; (resumed || s.Occupied != nil) && plane < s.cascade.Count(); plane++ {
 		lacksTable := func(plane int) bool { return !tables.Has(rowset.One(s.TableAt(plane))) }
 		if s.Table == nil || !slices.ContainsFunc(s.cascade.Slab(plane), lacksTable) {
-			s.addDone(&o, plane)
+			addDone(&o, s.cascade.Planes, s.todo, plane)
 		}
 	}
 	return o, s.to.open(ctx, resumed)
 }
 
 // addDone adds the rows of a plane that no chunk row needs any more.
-func (s *levels) addDone(o *plan.Output, plane int) {
-	p := s.cascade.Of(plane)
+func addDone(o *plan.Output, all *cascade.Planes, todo cascade.Todo, plane int) {
+	p := all.Of(plane)
 	height := p.Levels[0].Height
 	for section := range p.Sections() {
-		top := s.cascade.Top(plane) + section*height
+		top := all.Top(plane) + section*height
 		for row := range p.ChunkRows(0) {
-			b := s.cascade.ChunkRowOf(plane, section, row)
+			b := all.ChunkRowOf(plane, section, row)
 			rows := kernels.Rows{Lo: top + row*p.Chunk.Height, Hi: top + min((row+1)*p.Chunk.Height, height)}
-			if !s.todo.Wants(b) {
+			if !todo.Wants(b) {
 				o.Done = o.Done.With(rows)
 			}
-			if s.cascade.IsEmpty(b) {
+			if all.IsEmpty(b) {
 				o.Empty += rows.Len()
 			}
 		}

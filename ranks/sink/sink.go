@@ -93,8 +93,16 @@ func New(c Config) Sink {
 }
 
 // Demands returns what Open would report in a job that has not begun, except for the writers. spread means several
-// hosts. It needs only Output, File and SequentialInput.
-func Demands(c Config, spread bool) plan.Output { return newMember(c).demands(spread) }
+// hosts. It needs only Output, File, SequentialInput, Occupied and Blank.
+func Demands(c Config, spread bool) plan.Output {
+	m := newMember(c)
+	o := m.demands(spread)
+	if c.Output.InChunks() && c.Occupied != nil {
+		all := m.planes()
+		addDone(&o, all, all.Missing(nil), 0)
+	}
+	return o
+}
 
 // member is what all kinds of sink have.
 type member struct {

@@ -147,17 +147,21 @@ func (p *toObject) place(ctx context.Context, all []piece) (err error) {
 
 // planParts returns all parts of the object, and by member what it must know of those that the store lacks.
 func (p *toObject) planParts(ctx context.Context, all []piece, f *raster.Frame) ([]storage.Part, [][]upload.Part, error) {
-	pieces := []upload.Piece{{Size: int64(len(f.Header)), Member: p.group.Head}}
-	for _, q := range all {
-		pieces = append(pieces, upload.Piece{Size: q.size(), Member: q.member})
-	}
-	pieces = append(pieces, upload.Piece{Size: int64(len(f.Trailer)), Member: p.group.Head})
 	stored, err := p.parts.Parts(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	parts, missing, err := p.layout.Plan(pieces, stored)
+	parts, missing, err := p.layout.Plan(framed(all, f, p.group.Head), stored)
 	return parts, upload.ByMember(missing, p.group.Size()), err
+}
+
+// framed returns the pieces of the object, with the head's header and trailer.
+func framed(all []piece, f *raster.Frame, head int) []upload.Piece {
+	pieces := []upload.Piece{{Size: int64(len(f.Header)), Member: head}}
+	for _, q := range all {
+		pieces = append(pieces, upload.Piece{Size: q.size(), Member: q.member})
+	}
+	return append(pieces, upload.Piece{Size: int64(len(f.Trailer)), Member: head})
 }
 
 // sendParts sends this member's parts to the store, and its pieces of other parts to their senders. All members follow

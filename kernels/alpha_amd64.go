@@ -36,8 +36,16 @@ func addColumnsGreyAVX2(rows *[8][]byte, at int, columns *float32, origin int, w
 //go:noescape
 func addColumnsColourAVX2(rows *[8][]byte, at int, columns *float32, origin int, weights *float32, firsts *int, ends *int, count int)
 
-// mixAlphaAVX2 is mixer.mix for n pixels of a dtype.Type, with 1 or 3 colours. It reads 16 bytes of each plain pixel.
-// numbers has the gain, factor, delta, least and greatest value of each band. white has the bits of opaque alpha.
+// mixAlphaAVX2 is mixer.mix for n pixels of a dtype.Type, with 1 or 3 colours. It reads 16 bytes for each pixel.
+// numbers has the gain, factor, delta, least and greatest value of each band.
+// white has the bits of opaque alpha.
 //
 //go:noescape
-func mixAlphaAVX2(dst *byte, plain *byte, sums *float32, n int, t int, colours int, numbers *[5][4]float64, white uint32)
+func mixAlphaAVX2(dst *byte, plain *byte, own *byte, sums *float32, n int, t int, colours int, numbers *[6][4]float64, white uint32)
+
+// mixSharpenedAVX2 is mixer.mix for n pixels of a dtype.Type, with 1 or 3 colours. It reads 16 bytes for each pixel.
+// numbers has the gain, the factors of average and own, the least and greatest value, and the threshold.
+// white has the bits of opaque alpha.
+//
+//go:noescape
+func mixSharpenedAVX2(dst *byte, plain *byte, own *byte, sums *float32, n int, t int, colours int, numbers *[6][4]float64, white uint32)

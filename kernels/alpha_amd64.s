@@ -1670,34 +1670,35 @@ tap:
 	VZEROUPPER
 	RET
 
-// func mixAlphaAVX2(dst *byte, plain *byte, sums *float32, n int, t int, colours int, numbers *[5][4]float64, white uint32)
+// func mixAlphaAVX2(dst *byte, plain *byte, own *byte, sums *float32, n int, t int, colours int, numbers *[6][4]float64, white uint32)
 // Requires: AVX, AVX2
-TEXT ·mixAlphaAVX2(SB), NOSPLIT, $0-60
-	MOVQ    dst+0(FP), AX
-	MOVQ    plain+8(FP), CX
-	MOVQ    sums+16(FP), DX
-	MOVQ    n+24(FP), BX
-	MOVQ    numbers+48(FP), SI
+TEXT ·mixAlphaAVX2(SB), NOSPLIT, $0-68
+	MOVQ    own+16(FP), AX
+	MOVQ    dst+0(FP), CX
+	MOVQ    plain+8(FP), DX
+	MOVQ    sums+24(FP), BX
+	MOVQ    n+32(FP), SI
+	MOVQ    numbers+56(FP), DI
 	VPXOR   X1, X1, X1
-	MOVL    white+56(FP), DI
-	VMOVD   DI, X0
-	MOVQ    t+32(FP), DI
-	MOVQ    colours+40(FP), R8
-	CMPQ    DI, $0x00
+	MOVL    white+64(FP), R8
+	VMOVD   R8, X0
+	MOVQ    t+40(FP), R8
+	MOVQ    colours+48(FP), R9
+	CMPQ    R8, $0x00
 	JNE     not0Grey
-	CMPQ    R8, $0x01
+	CMPQ    R9, $0x01
 	JNE     not0Grey
-	VMOVDQU (SI), X2
-	VMOVDQU 32(SI), X3
-	VMOVDQU 64(SI), X4
-	VMOVDQU 96(SI), X5
-	VMOVDQU 128(SI), X6
+	VMOVDQU (DI), X2
+	VMOVDQU 32(DI), X3
+	VMOVDQU 64(DI), X4
+	VMOVDQU 96(DI), X5
+	VMOVDQU 128(DI), X6
 	VMOVDQU halfAVX2<>+0(SB), X7
 
 pixel0Grey:
-	TESTL       $0x7fffffff, 8(DX)
+	TESTL       $0x7fffffff, 8(BX)
 	JZ          opaque0Grey
-	VCVTPS2PD   (DX), X8
+	VCVTPS2PD   (BX), X8
 	VUNPCKHPD   X8, X8, X9
 	VBLENDPD    $0x02, X2, X9, X9
 	VDIVPD      X9, X8, X8
@@ -1707,50 +1708,51 @@ pixel0Grey:
 	VMAXPD      X5, X8, X8
 	VMINPD      X6, X8, X8
 	VCVTTPD2DQX X8, X8
-	VPEXTRD     $0x01, X8, SI
-	TESTL       SI, SI
+	VPEXTRD     $0x01, X8, DI
+	TESTL       DI, DI
 	JZ          hidden0Grey
 	VPACKUSDW   X8, X8, X8
 	VPACKUSWB   X8, X8, X8
-	VPEXTRW     $0x00, X8, (AX)
+	VPEXTRW     $0x00, X8, (CX)
 	JMP         next0Grey
 
 hidden0Grey:
-	VMOVDQU (CX), X8
-	VPEXTRW $0x00, X8, (AX)
-	VPEXTRB $0x00, X1, 1(AX)
+	VMOVDQU (DX), X8
+	VPEXTRW $0x00, X8, (CX)
+	VPEXTRB $0x00, X1, 1(CX)
 	JMP     next0Grey
 
 opaque0Grey:
-	VMOVDQU (CX), X8
-	VPEXTRW $0x00, X8, (AX)
-	VPEXTRB $0x00, X0, 1(AX)
+	VMOVDQU (DX), X8
+	VPEXTRW $0x00, X8, (CX)
+	VPEXTRB $0x00, X0, 1(CX)
 
 next0Grey:
+	ADDQ $0x00000002, CX
 	ADDQ $0x00000002, AX
-	ADDQ $0x00000001, CX
-	ADDQ $0x0000000c, DX
-	DECQ BX
+	ADDQ $0x00000001, DX
+	ADDQ $0x0000000c, BX
+	DECQ SI
 	JNZ  pixel0Grey
 	VZEROUPPER
 	RET
 
 not0Grey:
-	CMPQ    DI, $0x00
+	CMPQ    R8, $0x00
 	JNE     not0Colour
-	CMPQ    R8, $0x03
+	CMPQ    R9, $0x03
 	JNE     not0Colour
-	VMOVDQU (SI), Y2
-	VMOVDQU 32(SI), Y3
-	VMOVDQU 64(SI), Y4
-	VMOVDQU 96(SI), Y5
-	VMOVDQU 128(SI), Y6
+	VMOVDQU (DI), Y2
+	VMOVDQU 32(DI), Y3
+	VMOVDQU 64(DI), Y4
+	VMOVDQU 96(DI), Y5
+	VMOVDQU 128(DI), Y6
 	VMOVDQU halfAVX2<>+0(SB), Y7
 
 pixel0Colour:
-	TESTL       $0x7fffffff, 16(DX)
+	TESTL       $0x7fffffff, 16(BX)
 	JZ          opaque0Colour
-	VCVTPS2PD   (DX), Y8
+	VCVTPS2PD   (BX), Y8
 	VPERMPD     $0xff, Y8, Y9
 	VBLENDPD    $0x08, Y2, Y9, Y9
 	VDIVPD      Y9, Y8, Y8
@@ -1760,50 +1762,51 @@ pixel0Colour:
 	VMAXPD      Y5, Y8, Y8
 	VMINPD      Y6, Y8, Y8
 	VCVTTPD2DQY Y8, X8
-	VPEXTRD     $0x03, X8, SI
-	TESTL       SI, SI
+	VPEXTRD     $0x03, X8, DI
+	TESTL       DI, DI
 	JZ          hidden0Colour
 	VPACKUSDW   X8, X8, X8
 	VPACKUSWB   X8, X8, X8
-	VMOVD       X8, (AX)
+	VMOVD       X8, (CX)
 	JMP         next0Colour
 
 hidden0Colour:
-	VMOVDQU (CX), X8
-	VMOVD   X8, (AX)
-	VPEXTRB $0x00, X1, 3(AX)
+	VMOVDQU (DX), X8
+	VMOVD   X8, (CX)
+	VPEXTRB $0x00, X1, 3(CX)
 	JMP     next0Colour
 
 opaque0Colour:
-	VMOVDQU (CX), X8
-	VMOVD   X8, (AX)
-	VPEXTRB $0x00, X0, 3(AX)
+	VMOVDQU (DX), X8
+	VMOVD   X8, (CX)
+	VPEXTRB $0x00, X0, 3(CX)
 
 next0Colour:
+	ADDQ $0x00000004, CX
 	ADDQ $0x00000004, AX
-	ADDQ $0x00000003, CX
-	ADDQ $0x00000014, DX
-	DECQ BX
+	ADDQ $0x00000003, DX
+	ADDQ $0x00000014, BX
+	DECQ SI
 	JNZ  pixel0Colour
 	VZEROUPPER
 	RET
 
 not0Colour:
-	CMPQ    DI, $0x01
-	JNE     not1Grey
 	CMPQ    R8, $0x01
 	JNE     not1Grey
-	VMOVDQU (SI), X2
-	VMOVDQU 32(SI), X3
-	VMOVDQU 64(SI), X4
-	VMOVDQU 96(SI), X5
-	VMOVDQU 128(SI), X6
+	CMPQ    R9, $0x01
+	JNE     not1Grey
+	VMOVDQU (DI), X2
+	VMOVDQU 32(DI), X3
+	VMOVDQU 64(DI), X4
+	VMOVDQU 96(DI), X5
+	VMOVDQU 128(DI), X6
 	VMOVDQU halfAVX2<>+0(SB), X7
 
 pixel1Grey:
-	TESTL       $0x7fffffff, 8(DX)
+	TESTL       $0x7fffffff, 8(BX)
 	JZ          opaque1Grey
-	VCVTPS2PD   (DX), X8
+	VCVTPS2PD   (BX), X8
 	VUNPCKHPD   X8, X8, X9
 	VBLENDPD    $0x02, X2, X9, X9
 	VDIVPD      X9, X8, X8
@@ -1813,49 +1816,50 @@ pixel1Grey:
 	VMAXPD      X5, X8, X8
 	VMINPD      X6, X8, X8
 	VCVTTPD2DQX X8, X8
-	VPEXTRD     $0x01, X8, SI
-	TESTL       SI, SI
+	VPEXTRD     $0x01, X8, DI
+	TESTL       DI, DI
 	JZ          hidden1Grey
 	VPACKUSDW   X8, X8, X8
-	VMOVD       X8, (AX)
+	VMOVD       X8, (CX)
 	JMP         next1Grey
 
 hidden1Grey:
-	VMOVDQU (CX), X8
-	VMOVD   X8, (AX)
-	VPEXTRW $0x00, X1, 2(AX)
+	VMOVDQU (DX), X8
+	VMOVD   X8, (CX)
+	VPEXTRW $0x00, X1, 2(CX)
 	JMP     next1Grey
 
 opaque1Grey:
-	VMOVDQU (CX), X8
-	VMOVD   X8, (AX)
-	VPEXTRW $0x00, X0, 2(AX)
+	VMOVDQU (DX), X8
+	VMOVD   X8, (CX)
+	VPEXTRW $0x00, X0, 2(CX)
 
 next1Grey:
+	ADDQ $0x00000004, CX
 	ADDQ $0x00000004, AX
-	ADDQ $0x00000002, CX
-	ADDQ $0x0000000c, DX
-	DECQ BX
+	ADDQ $0x00000002, DX
+	ADDQ $0x0000000c, BX
+	DECQ SI
 	JNZ  pixel1Grey
 	VZEROUPPER
 	RET
 
 not1Grey:
-	CMPQ    DI, $0x01
+	CMPQ    R8, $0x01
 	JNE     not1Colour
-	CMPQ    R8, $0x03
+	CMPQ    R9, $0x03
 	JNE     not1Colour
-	VMOVDQU (SI), Y2
-	VMOVDQU 32(SI), Y3
-	VMOVDQU 64(SI), Y4
-	VMOVDQU 96(SI), Y5
-	VMOVDQU 128(SI), Y6
+	VMOVDQU (DI), Y2
+	VMOVDQU 32(DI), Y3
+	VMOVDQU 64(DI), Y4
+	VMOVDQU 96(DI), Y5
+	VMOVDQU 128(DI), Y6
 	VMOVDQU halfAVX2<>+0(SB), Y7
 
 pixel1Colour:
-	TESTL       $0x7fffffff, 16(DX)
+	TESTL       $0x7fffffff, 16(BX)
 	JZ          opaque1Colour
-	VCVTPS2PD   (DX), Y8
+	VCVTPS2PD   (BX), Y8
 	VPERMPD     $0xff, Y8, Y9
 	VBLENDPD    $0x08, Y2, Y9, Y9
 	VDIVPD      Y9, Y8, Y8
@@ -1865,49 +1869,50 @@ pixel1Colour:
 	VMAXPD      Y5, Y8, Y8
 	VMINPD      Y6, Y8, Y8
 	VCVTTPD2DQY Y8, X8
-	VPEXTRD     $0x03, X8, SI
-	TESTL       SI, SI
+	VPEXTRD     $0x03, X8, DI
+	TESTL       DI, DI
 	JZ          hidden1Colour
 	VPACKUSDW   X8, X8, X8
-	VMOVQ       X8, (AX)
+	VMOVQ       X8, (CX)
 	JMP         next1Colour
 
 hidden1Colour:
-	VMOVDQU (CX), X8
-	VMOVQ   X8, (AX)
-	VPEXTRW $0x00, X1, 6(AX)
+	VMOVDQU (DX), X8
+	VMOVQ   X8, (CX)
+	VPEXTRW $0x00, X1, 6(CX)
 	JMP     next1Colour
 
 opaque1Colour:
-	VMOVDQU (CX), X8
-	VMOVQ   X8, (AX)
-	VPEXTRW $0x00, X0, 6(AX)
+	VMOVDQU (DX), X8
+	VMOVQ   X8, (CX)
+	VPEXTRW $0x00, X0, 6(CX)
 
 next1Colour:
+	ADDQ $0x00000008, CX
 	ADDQ $0x00000008, AX
-	ADDQ $0x00000006, CX
-	ADDQ $0x00000014, DX
-	DECQ BX
+	ADDQ $0x00000006, DX
+	ADDQ $0x00000014, BX
+	DECQ SI
 	JNZ  pixel1Colour
 	VZEROUPPER
 	RET
 
 not1Colour:
-	CMPQ    DI, $0x02
+	CMPQ    R8, $0x02
 	JNE     not2Grey
-	CMPQ    R8, $0x01
+	CMPQ    R9, $0x01
 	JNE     not2Grey
-	VMOVDQU (SI), X2
-	VMOVDQU 32(SI), X3
-	VMOVDQU 64(SI), X4
-	VMOVDQU 96(SI), X5
-	VMOVDQU 128(SI), X6
+	VMOVDQU (DI), X2
+	VMOVDQU 32(DI), X3
+	VMOVDQU 64(DI), X4
+	VMOVDQU 96(DI), X5
+	VMOVDQU 128(DI), X6
 	VMOVDQU halfAVX2<>+0(SB), X7
 
 pixel2Grey:
-	TESTL       $0x7fffffff, 8(DX)
+	TESTL       $0x7fffffff, 8(BX)
 	JZ          opaque2Grey
-	VCVTPS2PD   (DX), X8
+	VCVTPS2PD   (BX), X8
 	VUNPCKHPD   X8, X8, X9
 	VBLENDPD    $0x02, X2, X9, X9
 	VDIVPD      X9, X8, X8
@@ -1918,49 +1923,50 @@ pixel2Grey:
 	VMINPD      X6, X8, X8
 	VROUNDPD    $0x09, X8, X8
 	VCVTTPD2DQX X8, X8
-	VPEXTRD     $0x01, X8, SI
-	TESTL       SI, SI
+	VPEXTRD     $0x01, X8, DI
+	TESTL       DI, DI
 	JZ          hidden2Grey
 	VPACKSSDW   X8, X8, X8
-	VMOVD       X8, (AX)
+	VMOVD       X8, (CX)
 	JMP         next2Grey
 
 hidden2Grey:
-	VMOVDQU (CX), X8
-	VMOVD   X8, (AX)
-	VPEXTRW $0x00, X1, 2(AX)
+	VMOVDQU (DX), X8
+	VMOVD   X8, (CX)
+	VPEXTRW $0x00, X1, 2(CX)
 	JMP     next2Grey
 
 opaque2Grey:
-	VMOVDQU (CX), X8
-	VMOVD   X8, (AX)
-	VPEXTRW $0x00, X0, 2(AX)
+	VMOVDQU (DX), X8
+	VMOVD   X8, (CX)
+	VPEXTRW $0x00, X0, 2(CX)
 
 next2Grey:
+	ADDQ $0x00000004, CX
 	ADDQ $0x00000004, AX
-	ADDQ $0x00000002, CX
-	ADDQ $0x0000000c, DX
-	DECQ BX
+	ADDQ $0x00000002, DX
+	ADDQ $0x0000000c, BX
+	DECQ SI
 	JNZ  pixel2Grey
 	VZEROUPPER
 	RET
 
 not2Grey:
-	CMPQ    DI, $0x02
+	CMPQ    R8, $0x02
 	JNE     not2Colour
-	CMPQ    R8, $0x03
+	CMPQ    R9, $0x03
 	JNE     not2Colour
-	VMOVDQU (SI), Y2
-	VMOVDQU 32(SI), Y3
-	VMOVDQU 64(SI), Y4
-	VMOVDQU 96(SI), Y5
-	VMOVDQU 128(SI), Y6
+	VMOVDQU (DI), Y2
+	VMOVDQU 32(DI), Y3
+	VMOVDQU 64(DI), Y4
+	VMOVDQU 96(DI), Y5
+	VMOVDQU 128(DI), Y6
 	VMOVDQU halfAVX2<>+0(SB), Y7
 
 pixel2Colour:
-	TESTL       $0x7fffffff, 16(DX)
+	TESTL       $0x7fffffff, 16(BX)
 	JZ          opaque2Colour
-	VCVTPS2PD   (DX), Y8
+	VCVTPS2PD   (BX), Y8
 	VPERMPD     $0xff, Y8, Y9
 	VBLENDPD    $0x08, Y2, Y9, Y9
 	VDIVPD      Y9, Y8, Y8
@@ -1971,49 +1977,50 @@ pixel2Colour:
 	VMINPD      Y6, Y8, Y8
 	VROUNDPD    $0x09, Y8, Y8
 	VCVTTPD2DQY Y8, X8
-	VPEXTRD     $0x03, X8, SI
-	TESTL       SI, SI
+	VPEXTRD     $0x03, X8, DI
+	TESTL       DI, DI
 	JZ          hidden2Colour
 	VPACKSSDW   X8, X8, X8
-	VMOVQ       X8, (AX)
+	VMOVQ       X8, (CX)
 	JMP         next2Colour
 
 hidden2Colour:
-	VMOVDQU (CX), X8
-	VMOVQ   X8, (AX)
-	VPEXTRW $0x00, X1, 6(AX)
+	VMOVDQU (DX), X8
+	VMOVQ   X8, (CX)
+	VPEXTRW $0x00, X1, 6(CX)
 	JMP     next2Colour
 
 opaque2Colour:
-	VMOVDQU (CX), X8
-	VMOVQ   X8, (AX)
-	VPEXTRW $0x00, X0, 6(AX)
+	VMOVDQU (DX), X8
+	VMOVQ   X8, (CX)
+	VPEXTRW $0x00, X0, 6(CX)
 
 next2Colour:
+	ADDQ $0x00000008, CX
 	ADDQ $0x00000008, AX
-	ADDQ $0x00000006, CX
-	ADDQ $0x00000014, DX
-	DECQ BX
+	ADDQ $0x00000006, DX
+	ADDQ $0x00000014, BX
+	DECQ SI
 	JNZ  pixel2Colour
 	VZEROUPPER
 	RET
 
 not2Colour:
-	CMPQ    DI, $0x03
+	CMPQ    R8, $0x03
 	JNE     not3Grey
-	CMPQ    R8, $0x01
+	CMPQ    R9, $0x01
 	JNE     not3Grey
-	VMOVDQU (SI), X2
-	VMOVDQU 32(SI), X3
-	VMOVDQU 64(SI), X4
-	VMOVDQU 96(SI), X5
-	VMOVDQU 128(SI), X5
+	VMOVDQU (DI), X2
+	VMOVDQU 32(DI), X3
+	VMOVDQU 64(DI), X4
+	VMOVDQU 96(DI), X5
+	VMOVDQU 128(DI), X5
 	VMOVDQU halfAVX2<>+0(SB), X5
 
 pixel3Grey:
-	TESTL      $0x7fffffff, 8(DX)
+	TESTL      $0x7fffffff, 8(BX)
 	JZ         opaque3Grey
-	VCVTPS2PD  (DX), X5
+	VCVTPS2PD  (BX), X5
 	VUNPCKHPD  X5, X5, X6
 	VBLENDPD   $0x02, X2, X6, X6
 	VDIVPD     X6, X5, X5
@@ -2025,45 +2032,46 @@ pixel3Grey:
 	JLS        hidden3Grey
 	VCMPPS     $0x03, X5, X5, X6
 	VBLENDVPS  X6, sameNaNAVX2<>+0(SB), X5, X5
-	VMOVQ      X5, (AX)
+	VMOVQ      X5, (CX)
 	JMP        next3Grey
 
 hidden3Grey:
-	VMOVDQU (CX), X5
-	VMOVQ   X5, (AX)
-	VMOVD   X1, 4(AX)
+	VMOVDQU (DX), X5
+	VMOVQ   X5, (CX)
+	VMOVD   X1, 4(CX)
 	JMP     next3Grey
 
 opaque3Grey:
-	VMOVDQU (CX), X5
-	VMOVQ   X5, (AX)
-	VMOVD   X0, 4(AX)
+	VMOVDQU (DX), X5
+	VMOVQ   X5, (CX)
+	VMOVD   X0, 4(CX)
 
 next3Grey:
+	ADDQ $0x00000008, CX
 	ADDQ $0x00000008, AX
-	ADDQ $0x00000004, CX
-	ADDQ $0x0000000c, DX
-	DECQ BX
+	ADDQ $0x00000004, DX
+	ADDQ $0x0000000c, BX
+	DECQ SI
 	JNZ  pixel3Grey
 	VZEROUPPER
 	RET
 
 not3Grey:
-	CMPQ    DI, $0x03
-	JNE     not3Colour
 	CMPQ    R8, $0x03
 	JNE     not3Colour
-	VMOVDQU (SI), Y2
-	VMOVDQU 32(SI), Y3
-	VMOVDQU 64(SI), Y4
-	VMOVDQU 96(SI), Y5
-	VMOVDQU 128(SI), Y5
+	CMPQ    R9, $0x03
+	JNE     not3Colour
+	VMOVDQU (DI), Y2
+	VMOVDQU 32(DI), Y3
+	VMOVDQU 64(DI), Y4
+	VMOVDQU 96(DI), Y5
+	VMOVDQU 128(DI), Y5
 	VMOVDQU halfAVX2<>+0(SB), Y5
 
 pixel3Colour:
-	TESTL      $0x7fffffff, 16(DX)
+	TESTL      $0x7fffffff, 16(BX)
 	JZ         opaque3Colour
-	VCVTPS2PD  (DX), Y5
+	VCVTPS2PD  (BX), Y5
 	VPERMPD    $0xff, Y5, Y6
 	VBLENDPD   $0x08, Y2, Y6, Y6
 	VDIVPD     Y6, Y5, Y5
@@ -2075,25 +2083,26 @@ pixel3Colour:
 	JLS        hidden3Colour
 	VCMPPS     $0x03, X5, X5, X6
 	VBLENDVPS  X6, sameNaNAVX2<>+0(SB), X5, X5
-	VMOVDQU    X5, (AX)
+	VMOVDQU    X5, (CX)
 	JMP        next3Colour
 
 hidden3Colour:
-	VMOVDQU (CX), X5
-	VMOVDQU X5, (AX)
-	VMOVD   X1, 12(AX)
+	VMOVDQU (DX), X5
+	VMOVDQU X5, (CX)
+	VMOVD   X1, 12(CX)
 	JMP     next3Colour
 
 opaque3Colour:
-	VMOVDQU (CX), X5
-	VMOVDQU X5, (AX)
-	VMOVD   X0, 12(AX)
+	VMOVDQU (DX), X5
+	VMOVDQU X5, (CX)
+	VMOVD   X0, 12(CX)
 
 next3Colour:
+	ADDQ $0x00000010, CX
 	ADDQ $0x00000010, AX
-	ADDQ $0x0000000c, CX
-	ADDQ $0x00000014, DX
-	DECQ BX
+	ADDQ $0x0000000c, DX
+	ADDQ $0x00000014, BX
+	DECQ SI
 	JNZ  pixel3Colour
 	VZEROUPPER
 	RET
@@ -2169,3 +2178,558 @@ DATA sameNaNAVX2<>+29(SB)/1, $0x00
 DATA sameNaNAVX2<>+30(SB)/1, $0xc0
 DATA sameNaNAVX2<>+31(SB)/1, $0x7f
 GLOBL sameNaNAVX2<>(SB), RODATA|NOPTR, $32
+
+// func mixSharpenedAVX2(dst *byte, plain *byte, own *byte, sums *float32, n int, t int, colours int, numbers *[6][4]float64, white uint32)
+// Requires: AVX, AVX2
+TEXT ·mixSharpenedAVX2(SB), NOSPLIT, $0-68
+	MOVQ    own+16(FP), AX
+	MOVQ    dst+0(FP), CX
+	MOVQ    plain+8(FP), DX
+	MOVQ    sums+24(FP), BX
+	MOVQ    n+32(FP), SI
+	MOVQ    numbers+56(FP), DI
+	VPXOR   X1, X1, X1
+	MOVL    white+64(FP), R8
+	VMOVD   R8, X0
+	MOVQ    t+40(FP), R8
+	MOVQ    colours+48(FP), R9
+	CMPQ    R8, $0x00
+	JNE     not0Grey
+	CMPQ    R9, $0x01
+	JNE     not0Grey
+	VMOVDQU (DI), X2
+	VMOVDQU 32(DI), X3
+	VMOVDQU 64(DI), X4
+	VMOVDQU 96(DI), X5
+	VMOVDQU 128(DI), X6
+	VMOVDQU halfAVX2<>+0(SB), X7
+
+pixel0Grey:
+	TESTL       $0x7fffffff, 8(BX)
+	JZ          opaque0Grey
+	VCVTPS2PD   (BX), X8
+	VUNPCKHPD   X8, X8, X9
+	VBLENDPD    $0x02, X2, X9, X9
+	VDIVPD      X9, X8, X8
+	VPMOVZXBD   (AX), X10
+	VCVTDQ2PD   X10, X9
+	VSUBPD      X8, X9, X10
+	VANDPD      wideMagnitudeAVX2<>+0(SB), X10, X11
+	VCMPPD      $0x02, 160(DI), X11, X11
+	VMULPD      X3, X8, X8
+	VCVTPD2PSX  X8, X10
+	VCVTPS2PD   X10, X8
+	VMULPD      X4, X9, X10
+	VADDPD      X10, X8, X8
+	VCVTPD2PSX  X8, X10
+	VCVTPS2PD   X10, X8
+	VROUNDPD    $0x08, X8, X8
+	VBLENDVPD   X11, X9, X8, X8
+	VADDPD      X7, X8, X8
+	VMAXPD      X5, X8, X8
+	VMINPD      X6, X8, X8
+	VCVTTPD2DQX X8, X8
+	VPEXTRD     $0x01, X8, R8
+	TESTL       R8, R8
+	JZ          hidden0Grey
+	VPACKUSDW   X8, X8, X8
+	VPACKUSWB   X8, X8, X8
+	VPEXTRW     $0x00, X8, (CX)
+	JMP         next0Grey
+
+hidden0Grey:
+	VMOVDQU (DX), X8
+	VPEXTRW $0x00, X8, (CX)
+	VPEXTRB $0x00, X1, 1(CX)
+	JMP     next0Grey
+
+opaque0Grey:
+	VMOVDQU (DX), X8
+	VPEXTRW $0x00, X8, (CX)
+	VPEXTRB $0x00, X0, 1(CX)
+
+next0Grey:
+	ADDQ $0x00000002, CX
+	ADDQ $0x00000002, AX
+	ADDQ $0x00000001, DX
+	ADDQ $0x0000000c, BX
+	DECQ SI
+	JNZ  pixel0Grey
+	VZEROUPPER
+	RET
+
+not0Grey:
+	CMPQ    R8, $0x00
+	JNE     not0Colour
+	CMPQ    R9, $0x03
+	JNE     not0Colour
+	VMOVDQU (DI), Y2
+	VMOVDQU 32(DI), Y3
+	VMOVDQU 64(DI), Y4
+	VMOVDQU 96(DI), Y5
+	VMOVDQU 128(DI), Y6
+	VMOVDQU halfAVX2<>+0(SB), Y7
+
+pixel0Colour:
+	TESTL       $0x7fffffff, 16(BX)
+	JZ          opaque0Colour
+	VCVTPS2PD   (BX), Y8
+	VPERMPD     $0xff, Y8, Y9
+	VBLENDPD    $0x08, Y2, Y9, Y9
+	VDIVPD      Y9, Y8, Y8
+	VPMOVZXBD   (AX), X10
+	VCVTDQ2PD   X10, Y9
+	VSUBPD      Y8, Y9, Y10
+	VANDPD      wideMagnitudeAVX2<>+0(SB), Y10, Y11
+	VCMPPD      $0x02, 160(DI), Y11, Y11
+	VMULPD      Y3, Y8, Y8
+	VCVTPD2PSY  Y8, X10
+	VCVTPS2PD   X10, Y8
+	VMULPD      Y4, Y9, Y10
+	VADDPD      Y10, Y8, Y8
+	VCVTPD2PSY  Y8, X10
+	VCVTPS2PD   X10, Y8
+	VROUNDPD    $0x08, Y8, Y8
+	VBLENDVPD   Y11, Y9, Y8, Y8
+	VADDPD      Y7, Y8, Y8
+	VMAXPD      Y5, Y8, Y8
+	VMINPD      Y6, Y8, Y8
+	VCVTTPD2DQY Y8, X8
+	VPEXTRD     $0x03, X8, R8
+	TESTL       R8, R8
+	JZ          hidden0Colour
+	VPACKUSDW   X8, X8, X8
+	VPACKUSWB   X8, X8, X8
+	VMOVD       X8, (CX)
+	JMP         next0Colour
+
+hidden0Colour:
+	VMOVDQU (DX), X8
+	VMOVD   X8, (CX)
+	VPEXTRB $0x00, X1, 3(CX)
+	JMP     next0Colour
+
+opaque0Colour:
+	VMOVDQU (DX), X8
+	VMOVD   X8, (CX)
+	VPEXTRB $0x00, X0, 3(CX)
+
+next0Colour:
+	ADDQ $0x00000004, CX
+	ADDQ $0x00000004, AX
+	ADDQ $0x00000003, DX
+	ADDQ $0x00000014, BX
+	DECQ SI
+	JNZ  pixel0Colour
+	VZEROUPPER
+	RET
+
+not0Colour:
+	CMPQ    R8, $0x01
+	JNE     not1Grey
+	CMPQ    R9, $0x01
+	JNE     not1Grey
+	VMOVDQU (DI), X2
+	VMOVDQU 32(DI), X3
+	VMOVDQU 64(DI), X4
+	VMOVDQU 96(DI), X5
+	VMOVDQU 128(DI), X6
+	VMOVDQU halfAVX2<>+0(SB), X7
+
+pixel1Grey:
+	TESTL       $0x7fffffff, 8(BX)
+	JZ          opaque1Grey
+	VCVTPS2PD   (BX), X8
+	VUNPCKHPD   X8, X8, X9
+	VBLENDPD    $0x02, X2, X9, X9
+	VDIVPD      X9, X8, X8
+	VPMOVZXWD   (AX), X9
+	VCVTDQ2PD   X9, X9
+	VSUBPD      X8, X9, X10
+	VANDPD      wideMagnitudeAVX2<>+0(SB), X10, X10
+	VCMPPD      $0x02, 160(DI), X10, X10
+	VMULPD      X3, X8, X8
+	VMULPD      X4, X9, X11
+	VADDPD      X11, X8, X8
+	VBLENDVPD   X10, X9, X8, X8
+	VADDPD      X7, X8, X8
+	VMAXPD      X5, X8, X8
+	VMINPD      X6, X8, X8
+	VCVTTPD2DQX X8, X8
+	VPEXTRD     $0x01, X8, R8
+	TESTL       R8, R8
+	JZ          hidden1Grey
+	VPACKUSDW   X8, X8, X8
+	VMOVD       X8, (CX)
+	JMP         next1Grey
+
+hidden1Grey:
+	VMOVDQU (DX), X8
+	VMOVD   X8, (CX)
+	VPEXTRW $0x00, X1, 2(CX)
+	JMP     next1Grey
+
+opaque1Grey:
+	VMOVDQU (DX), X8
+	VMOVD   X8, (CX)
+	VPEXTRW $0x00, X0, 2(CX)
+
+next1Grey:
+	ADDQ $0x00000004, CX
+	ADDQ $0x00000004, AX
+	ADDQ $0x00000002, DX
+	ADDQ $0x0000000c, BX
+	DECQ SI
+	JNZ  pixel1Grey
+	VZEROUPPER
+	RET
+
+not1Grey:
+	CMPQ    R8, $0x01
+	JNE     not1Colour
+	CMPQ    R9, $0x03
+	JNE     not1Colour
+	VMOVDQU (DI), Y2
+	VMOVDQU 32(DI), Y3
+	VMOVDQU 64(DI), Y4
+	VMOVDQU 96(DI), Y5
+	VMOVDQU 128(DI), Y6
+	VMOVDQU halfAVX2<>+0(SB), Y7
+
+pixel1Colour:
+	TESTL       $0x7fffffff, 16(BX)
+	JZ          opaque1Colour
+	VCVTPS2PD   (BX), Y8
+	VPERMPD     $0xff, Y8, Y9
+	VBLENDPD    $0x08, Y2, Y9, Y9
+	VDIVPD      Y9, Y8, Y8
+	VPMOVZXWD   (AX), X9
+	VCVTDQ2PD   X9, Y9
+	VSUBPD      Y8, Y9, Y10
+	VANDPD      wideMagnitudeAVX2<>+0(SB), Y10, Y10
+	VCMPPD      $0x02, 160(DI), Y10, Y10
+	VMULPD      Y3, Y8, Y8
+	VMULPD      Y4, Y9, Y11
+	VADDPD      Y11, Y8, Y8
+	VBLENDVPD   Y10, Y9, Y8, Y8
+	VADDPD      Y7, Y8, Y8
+	VMAXPD      Y5, Y8, Y8
+	VMINPD      Y6, Y8, Y8
+	VCVTTPD2DQY Y8, X8
+	VPEXTRD     $0x03, X8, R8
+	TESTL       R8, R8
+	JZ          hidden1Colour
+	VPACKUSDW   X8, X8, X8
+	VMOVQ       X8, (CX)
+	JMP         next1Colour
+
+hidden1Colour:
+	VMOVDQU (DX), X8
+	VMOVQ   X8, (CX)
+	VPEXTRW $0x00, X1, 6(CX)
+	JMP     next1Colour
+
+opaque1Colour:
+	VMOVDQU (DX), X8
+	VMOVQ   X8, (CX)
+	VPEXTRW $0x00, X0, 6(CX)
+
+next1Colour:
+	ADDQ $0x00000008, CX
+	ADDQ $0x00000008, AX
+	ADDQ $0x00000006, DX
+	ADDQ $0x00000014, BX
+	DECQ SI
+	JNZ  pixel1Colour
+	VZEROUPPER
+	RET
+
+not1Colour:
+	CMPQ    R8, $0x02
+	JNE     not2Grey
+	CMPQ    R9, $0x01
+	JNE     not2Grey
+	VMOVDQU (DI), X2
+	VMOVDQU 32(DI), X3
+	VMOVDQU 64(DI), X4
+	VMOVDQU 96(DI), X5
+	VMOVDQU 128(DI), X6
+	VMOVDQU halfAVX2<>+0(SB), X7
+
+pixel2Grey:
+	TESTL       $0x7fffffff, 8(BX)
+	JZ          opaque2Grey
+	VCVTPS2PD   (BX), X8
+	VUNPCKHPD   X8, X8, X9
+	VBLENDPD    $0x02, X2, X9, X9
+	VDIVPD      X9, X8, X8
+	VPMOVSXWD   (AX), X9
+	VCVTDQ2PD   X9, X9
+	VSUBPD      X8, X9, X10
+	VANDPD      wideMagnitudeAVX2<>+0(SB), X10, X10
+	VCMPPD      $0x02, 160(DI), X10, X10
+	VMULPD      X3, X8, X8
+	VMULPD      X4, X9, X11
+	VADDPD      X11, X8, X8
+	VBLENDVPD   X10, X9, X8, X8
+	VADDPD      X7, X8, X8
+	VMAXPD      X5, X8, X8
+	VMINPD      X6, X8, X8
+	VROUNDPD    $0x09, X8, X8
+	VCVTTPD2DQX X8, X8
+	VPEXTRD     $0x01, X8, R8
+	TESTL       R8, R8
+	JZ          hidden2Grey
+	VPACKSSDW   X8, X8, X8
+	VMOVD       X8, (CX)
+	JMP         next2Grey
+
+hidden2Grey:
+	VMOVDQU (DX), X8
+	VMOVD   X8, (CX)
+	VPEXTRW $0x00, X1, 2(CX)
+	JMP     next2Grey
+
+opaque2Grey:
+	VMOVDQU (DX), X8
+	VMOVD   X8, (CX)
+	VPEXTRW $0x00, X0, 2(CX)
+
+next2Grey:
+	ADDQ $0x00000004, CX
+	ADDQ $0x00000004, AX
+	ADDQ $0x00000002, DX
+	ADDQ $0x0000000c, BX
+	DECQ SI
+	JNZ  pixel2Grey
+	VZEROUPPER
+	RET
+
+not2Grey:
+	CMPQ    R8, $0x02
+	JNE     not2Colour
+	CMPQ    R9, $0x03
+	JNE     not2Colour
+	VMOVDQU (DI), Y2
+	VMOVDQU 32(DI), Y3
+	VMOVDQU 64(DI), Y4
+	VMOVDQU 96(DI), Y5
+	VMOVDQU 128(DI), Y6
+	VMOVDQU halfAVX2<>+0(SB), Y7
+
+pixel2Colour:
+	TESTL       $0x7fffffff, 16(BX)
+	JZ          opaque2Colour
+	VCVTPS2PD   (BX), Y8
+	VPERMPD     $0xff, Y8, Y9
+	VBLENDPD    $0x08, Y2, Y9, Y9
+	VDIVPD      Y9, Y8, Y8
+	VPMOVSXWD   (AX), X9
+	VCVTDQ2PD   X9, Y9
+	VSUBPD      Y8, Y9, Y10
+	VANDPD      wideMagnitudeAVX2<>+0(SB), Y10, Y10
+	VCMPPD      $0x02, 160(DI), Y10, Y10
+	VMULPD      Y3, Y8, Y8
+	VMULPD      Y4, Y9, Y11
+	VADDPD      Y11, Y8, Y8
+	VBLENDVPD   Y10, Y9, Y8, Y8
+	VADDPD      Y7, Y8, Y8
+	VMAXPD      Y5, Y8, Y8
+	VMINPD      Y6, Y8, Y8
+	VROUNDPD    $0x09, Y8, Y8
+	VCVTTPD2DQY Y8, X8
+	VPEXTRD     $0x03, X8, R8
+	TESTL       R8, R8
+	JZ          hidden2Colour
+	VPACKSSDW   X8, X8, X8
+	VMOVQ       X8, (CX)
+	JMP         next2Colour
+
+hidden2Colour:
+	VMOVDQU (DX), X8
+	VMOVQ   X8, (CX)
+	VPEXTRW $0x00, X1, 6(CX)
+	JMP     next2Colour
+
+opaque2Colour:
+	VMOVDQU (DX), X8
+	VMOVQ   X8, (CX)
+	VPEXTRW $0x00, X0, 6(CX)
+
+next2Colour:
+	ADDQ $0x00000008, CX
+	ADDQ $0x00000008, AX
+	ADDQ $0x00000006, DX
+	ADDQ $0x00000014, BX
+	DECQ SI
+	JNZ  pixel2Colour
+	VZEROUPPER
+	RET
+
+not2Colour:
+	CMPQ    R8, $0x03
+	JNE     not3Grey
+	CMPQ    R9, $0x01
+	JNE     not3Grey
+	VMOVDQU (DI), X2
+	VMOVDQU 32(DI), X3
+	VMOVDQU 64(DI), X4
+	VMOVDQU 96(DI), X5
+	VMOVDQU 128(DI), X5
+	VMOVDQU halfAVX2<>+0(SB), X5
+
+pixel3Grey:
+	TESTL      $0x7fffffff, 8(BX)
+	JZ         opaque3Grey
+	VCVTPS2PD  (BX), X5
+	VUNPCKHPD  X5, X5, X6
+	VBLENDPD   $0x02, X2, X6, X6
+	VDIVPD     X6, X5, X5
+	VCVTPS2PD  (AX), X6
+	VSUBPD     X5, X6, X7
+	VANDPD     wideMagnitudeAVX2<>+0(SB), X7, X7
+	VCMPPD     $0x02, 160(DI), X7, X7
+	VMULPD     X3, X5, X5
+	VMULPD     X4, X6, X8
+	VADDPD     X8, X5, X5
+	VBLENDVPD  X7, X6, X5, X5
+	VCVTPD2PSX X5, X5
+	VPERMILPS  $0x01, X5, X6
+	VUCOMISS   X1, X6
+	JLS        hidden3Grey
+	TESTL      $0x7fffffff, 4(BX)
+	JNZ        weighed3Grey
+	VMOVDQU    (DX), X5
+	VMOVQ      X5, (CX)
+	VMOVD      X6, 4(CX)
+	JMP        next3Grey
+
+weighed3Grey:
+	VCMPPS    $0x03, X5, X5, X6
+	VBLENDVPS X6, sameNaNAVX2<>+0(SB), X5, X5
+	VMOVQ     X5, (CX)
+	JMP       next3Grey
+
+hidden3Grey:
+	VMOVDQU (DX), X5
+	VMOVQ   X5, (CX)
+	VMOVD   X1, 4(CX)
+	JMP     next3Grey
+
+opaque3Grey:
+	VMOVDQU (DX), X5
+	VMOVQ   X5, (CX)
+	VMOVD   X0, 4(CX)
+
+next3Grey:
+	ADDQ $0x00000008, CX
+	ADDQ $0x00000008, AX
+	ADDQ $0x00000004, DX
+	ADDQ $0x0000000c, BX
+	DECQ SI
+	JNZ  pixel3Grey
+	VZEROUPPER
+	RET
+
+not3Grey:
+	CMPQ    R8, $0x03
+	JNE     not3Colour
+	CMPQ    R9, $0x03
+	JNE     not3Colour
+	VMOVDQU (DI), Y2
+	VMOVDQU 32(DI), Y3
+	VMOVDQU 64(DI), Y4
+	VMOVDQU 96(DI), Y5
+	VMOVDQU 128(DI), Y5
+	VMOVDQU halfAVX2<>+0(SB), Y5
+
+pixel3Colour:
+	TESTL      $0x7fffffff, 16(BX)
+	JZ         opaque3Colour
+	VCVTPS2PD  (BX), Y5
+	VPERMPD    $0xff, Y5, Y6
+	VBLENDPD   $0x08, Y2, Y6, Y6
+	VDIVPD     Y6, Y5, Y5
+	VCVTPS2PD  (AX), Y6
+	VSUBPD     Y5, Y6, Y7
+	VANDPD     wideMagnitudeAVX2<>+0(SB), Y7, Y7
+	VCMPPD     $0x02, 160(DI), Y7, Y7
+	VMULPD     Y3, Y5, Y5
+	VMULPD     Y4, Y6, Y8
+	VADDPD     Y8, Y5, Y5
+	VBLENDVPD  Y7, Y6, Y5, Y5
+	VCVTPD2PSY Y5, X5
+	VPERMILPS  $0x03, X5, X6
+	VUCOMISS   X1, X6
+	JLS        hidden3Colour
+	TESTL      $0x7fffffff, 12(BX)
+	JNZ        weighed3Colour
+	VMOVDQU    (DX), X5
+	VMOVDQU    X5, (CX)
+	VMOVD      X6, 12(CX)
+	JMP        next3Colour
+
+weighed3Colour:
+	VCMPPS    $0x03, X5, X5, X6
+	VBLENDVPS X6, sameNaNAVX2<>+0(SB), X5, X5
+	VMOVDQU   X5, (CX)
+	JMP       next3Colour
+
+hidden3Colour:
+	VMOVDQU (DX), X5
+	VMOVDQU X5, (CX)
+	VMOVD   X1, 12(CX)
+	JMP     next3Colour
+
+opaque3Colour:
+	VMOVDQU (DX), X5
+	VMOVDQU X5, (CX)
+	VMOVD   X0, 12(CX)
+
+next3Colour:
+	ADDQ $0x00000010, CX
+	ADDQ $0x00000010, AX
+	ADDQ $0x0000000c, DX
+	ADDQ $0x00000014, BX
+	DECQ SI
+	JNZ  pixel3Colour
+	VZEROUPPER
+	RET
+
+not3Colour:
+	VZEROUPPER
+	RET
+
+DATA wideMagnitudeAVX2<>+0(SB)/1, $0xff
+DATA wideMagnitudeAVX2<>+1(SB)/1, $0xff
+DATA wideMagnitudeAVX2<>+2(SB)/1, $0xff
+DATA wideMagnitudeAVX2<>+3(SB)/1, $0xff
+DATA wideMagnitudeAVX2<>+4(SB)/1, $0xff
+DATA wideMagnitudeAVX2<>+5(SB)/1, $0xff
+DATA wideMagnitudeAVX2<>+6(SB)/1, $0xff
+DATA wideMagnitudeAVX2<>+7(SB)/1, $0x7f
+DATA wideMagnitudeAVX2<>+8(SB)/1, $0xff
+DATA wideMagnitudeAVX2<>+9(SB)/1, $0xff
+DATA wideMagnitudeAVX2<>+10(SB)/1, $0xff
+DATA wideMagnitudeAVX2<>+11(SB)/1, $0xff
+DATA wideMagnitudeAVX2<>+12(SB)/1, $0xff
+DATA wideMagnitudeAVX2<>+13(SB)/1, $0xff
+DATA wideMagnitudeAVX2<>+14(SB)/1, $0xff
+DATA wideMagnitudeAVX2<>+15(SB)/1, $0x7f
+DATA wideMagnitudeAVX2<>+16(SB)/1, $0xff
+DATA wideMagnitudeAVX2<>+17(SB)/1, $0xff
+DATA wideMagnitudeAVX2<>+18(SB)/1, $0xff
+DATA wideMagnitudeAVX2<>+19(SB)/1, $0xff
+DATA wideMagnitudeAVX2<>+20(SB)/1, $0xff
+DATA wideMagnitudeAVX2<>+21(SB)/1, $0xff
+DATA wideMagnitudeAVX2<>+22(SB)/1, $0xff
+DATA wideMagnitudeAVX2<>+23(SB)/1, $0x7f
+DATA wideMagnitudeAVX2<>+24(SB)/1, $0xff
+DATA wideMagnitudeAVX2<>+25(SB)/1, $0xff
+DATA wideMagnitudeAVX2<>+26(SB)/1, $0xff
+DATA wideMagnitudeAVX2<>+27(SB)/1, $0xff
+DATA wideMagnitudeAVX2<>+28(SB)/1, $0xff
+DATA wideMagnitudeAVX2<>+29(SB)/1, $0xff
+DATA wideMagnitudeAVX2<>+30(SB)/1, $0xff
+DATA wideMagnitudeAVX2<>+31(SB)/1, $0x7f
+GLOBL wideMagnitudeAVX2<>(SB), RODATA|NOPTR, $32

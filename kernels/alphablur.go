@@ -76,9 +76,10 @@ func roundedUp(n, unit int) int { return (n + unit - 1) / unit * unit }
 
 // newAlphaBlur returns the filter for an instruction set, which must be in alphaBlurCodes.
 func newAlphaBlur(column, row []int, in Shape, by isa) *alphaBlur {
+	const fewest = 5 * gaussBlock // pixels of a strip, so that the padding costs little
 	p := &alphaBlur{in: in, colours: in.Channels - 1, row: newGaussTaps(row, 4, 16), columns: gaussCodes[by][0].columns}
 	p.code = alphaBlurCodes[by][p.colours/2]
-	p.strip = roundedUp(min(max(288, 2*p.row.reach), in.Width), gaussBlock)
+	p.strip = roundedUp(min(max(fewest, 2*p.row.reach), in.Width), gaussBlock)
 	planes, plane := 3*p.colours+1, p.planeWidth(p.strip)
 	p.stride = stride(2 * (planes*plane + gaussUnit))
 	p.column = newGaussTaps(column, p.stride, 8)
@@ -94,10 +95,7 @@ func (p *alphaBlur) planeWidth(n int) int { return roundedUp(n+2*p.row.reach, pl
 // Apply implements Applier. As for a layered, src has only rows within the picture.
 func (p *alphaBlur) Apply(dst, src [][]byte, out Rows) {
 	first := max(0, out.Lo-p.column.reach-p.column.trimmed)
-	p.rows = p.rows[:0]
-	for y := out.Lo - p.column.reach; y < out.Hi+p.column.reach; y++ {
-		p.rows = append(p.rows, src[BorderReflect101.At(y, p.in.Height)-first])
-	}
+	p.rows = mirroredRows(p.rows, src, first, out.Grow(p.column.reach), p.in.Height)
 	for y := 0; y < len(dst); y += gaussRows {
 		end := min(y+gaussRows, len(dst))
 		for x := 0; x < p.in.Width; x += p.strip {

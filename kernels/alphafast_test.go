@@ -69,6 +69,14 @@ func TestAlphaMixerCode(t *testing.T) {
 		for i := range 8 * 40 {
 			kind, colours, n := dtype.Type(i%4), 1+i/4%2*2, 1+i/8
 			a := []*average{{gain: 1}, {gain: 1 + 0x1p-30}, {gain: 3, delta: -2.5}}[rng.IntN(3)]
+			if rng.IntN(3) == 0 {
+				a = deepUnsharp{deepGaussian(dtype.Float32, 3, 0), 3 * rng.Float64(), float64(rng.IntN(3))}.average()
+				if kind == dtype.Uint8 {
+					blur, _ := gaussian(3, 0)
+					a = newUnsharp(blur, 3*rng.Float64(), rng.IntN(3)).average()
+				}
+				a.gain = 1
+			}
 			of := byType(kind, mixerOf[uint8], mixerOf[uint16], mixerOf[int16], mixerOf[float32])
 			values := odd
 			if !kind.IsFloat() {
@@ -82,7 +90,7 @@ func TestAlphaMixerCode(t *testing.T) {
 				for k, v := range typed[float32](weighed[j]) {
 					typed[float32](weighed[j])[k] = oneNaN(v)
 				}
-				m.mix(mixed[j], plain, typed[float32](sums), nil)
+				m.mix(mixed[j], plain, typed[float32](sums), src)
 			}
 			if !bytes.Equal(weighed[0], weighed[1]) || !bytes.Equal(mixed[0], mixed[1]) {
 				t.Fatalf("%d pixels of %d × %v, %+v: weighed %v, mixed %v", n, colours, kind, a, weighed, mixed)
@@ -132,6 +140,27 @@ func TestWeighedAcross(t *testing.T) {
 		}
 		if diff := difference(got, want); diff != "" {
 			t.Fatalf("%s on %v of %v: %s", op, in.Shape, in.Type, diff)
+		}
+	}
+}
+
+// Filters that leave out tiles of even alpha equal their references.
+func TestAlphaTiles(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 59))
+	for i, op := range []string{"blur:size=3", "box:size=3", "sharpen", "unsharp:size=3"} {
+		in := typedPicture{Pixel: Pixel{Type: []dtype.Type{dtype.Uint16, dtype.Uint8}[min(i, 1)]}}
+		in.Shape = Shape{1300, 12, 3 * in.Type.Bytes()}
+		in.rows = makeRows(in.Shape)
+		for _, row := range in.rows {
+			simdtest.Fill(rng, row)
+		}
+		in = in.withBand(func(x, y int) byte { return byte(min(max(90*(x-767+y/6), 0), 255)) })
+		stages, err := in.stages(t, op)
+		if err == nil {
+			err = in.checkSteps(t, stages)
+		}
+		if err != nil {
+			t.Errorf("%s: %v", op, err)
 		}
 	}
 }

@@ -57,7 +57,10 @@ func addColumnsGreyAVX2(rows *[8][]byte, at int, columns *float32, origin int, w
 func addColumnsColourAVX2(rows *[8][]byte, at int, columns *float32, origin int, weights *float32, firsts *int, ends *int, count int) {
 	panic("not amd64")
 }
-func mixAlphaAVX2(dst *byte, plain *byte, sums *float32, n int, t int, colours int, numbers *[5][4]float64, white uint32) {
+func mixAlphaAVX2(dst *byte, plain *byte, own *byte, sums *float32, n int, t int, colours int, numbers *[6][4]float64, white uint32) {
+	panic("not amd64")
+}
+func mixSharpenedAVX2(dst *byte, plain *byte, own *byte, sums *float32, n int, t int, colours int, numbers *[6][4]float64, white uint32) {
 	panic("not amd64")
 }
 func planeRowAVX2(sums *int32, mid *int16, steps *byte, count int, blocks int) { panic("not amd64") }

@@ -11,6 +11,8 @@ type average struct {
 	// finish returns the result for a sample and the average around it. If it is nil, the result is
 	// gain·average + delta.
 	finish func(own, average float64) float64
+	// sharpening describes finish for the assembly: the factors of its arguments, unless they differ by at most threshold.
+	sharpening struct{ own, average, threshold float64 }
 }
 
 // averaging is an op that may be an average. If it is none, average returns nil.

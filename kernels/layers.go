@@ -65,7 +65,7 @@ func (l *layered) keepsRows() int {
 	return int(bytes / int64(l.in.RowBytes()))
 }
 
-// samples implements sampler. Weighing and mixing have no vector instructions.
+// samples implements sampler. The second layer counts more, since it is weighed and mixed, too.
 func (l *layered) samples() int {
 	size := int64(l.out.Height) * int64(max(l.in.RowBytes(), l.out.RowBytes()))
 	return 2 + int((l.plain.Work()+4*l.averages.Work())/size)

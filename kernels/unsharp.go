@@ -53,6 +53,7 @@ func (u unsharp) mix(v, b float64) float64 {
 func (u unsharp) average() *average {
 	a := u.Convolution.average()
 	a.finish = u.mix
+	a.sharpening.own, a.sharpening.average, a.sharpening.threshold = float64(u.weights[0]), float64(u.weights[1]), float64(u.threshold)
 	return a
 }
 
@@ -139,6 +140,7 @@ func (u deepUnsharp) mix(v, b float64) float64 {
 func (u deepUnsharp) average() *average {
 	a := u.kernelFilter.average()
 	a.finish = u.mix
+	a.sharpening.own, a.sharpening.average, a.sharpening.threshold = 1+u.amount, -u.amount, u.threshold
 	return a
 }
 

@@ -19,7 +19,8 @@ func alpha() {
 	weighColumns()
 	addColumns(1)
 	addColumns(3)
-	mixAlpha()
+	mixAlpha("mixAlpha", false, "numbers has the gain, factor, delta, least and greatest value of each band.")
+	mixAlpha("mixSharpened", true, "numbers has the gain, the factors of average and own, the least and greatest value, and the threshold.")
 }
 
 func byteLimits() {
@@ -304,11 +305,44 @@ func moveBytes(n int, v Register, to Mem) {
 	}
 }
 
+// sharpen is the method mix of unsharp and deepUnsharp, for the averages v and the pixel at own.
+func (p alphaPixel) sharpen(w width, v VecVirtual, own Register, ownFactor, factor VecVirtual, threshold Mem) {
+	const atMost, toEven = 2, 8
+	mine, samples := w.vec(), XMM()
+	if p.storedType == storedFloat32 {
+		VCVTPS2PD(Mem{Base: own}, mine)
+	} else {
+		map[storedType]func(...Op){storedUint8: VPMOVZXBD, storedUint16: VPMOVZXWD, storedInt16: VPMOVSXWD}[p.storedType](Mem{Base: own}, samples)
+		VCVTDQ2PD(samples, mine)
+	}
+	near := w.result(VANDPD, w.result(VSUBPD, mine, v), avx2.constant("wideMagnitude", dwords(-1, math.MaxInt32)...))
+	VCMPPD(Imm(atMost), threshold, near, near)
+	asFloat32 := func() {
+		if w == avx2 {
+			VCVTPD2PSY(v, samples)
+		} else {
+			VCVTPD2PSX(v, samples)
+		}
+		VCVTPS2PD(samples, v)
+	}
+	VMULPD(factor, v, v)
+	if p.storedType == storedUint8 {
+		asFloat32()
+	}
+	VADDPD(w.result(VMULPD, mine, ownFactor), v, v)
+	if p.storedType == storedUint8 {
+		asFloat32()
+		VROUNDPD(Imm(toEven), v, v)
+	}
+	VBLENDVPD(near, mine, v, v)
+}
+
 // mixAlpha gives each pixel a vector of float64.
-func mixAlpha() {
-	avx2.routine("mixAlpha", "(dst, plain *byte, sums *float32, n, t, colours int, numbers *[5][4]float64, white uint32)",
-		"is mixer.mix for n pixels of a dtype.Type, with 1 or 3 colours. It reads 16 bytes of each plain pixel.",
-		"numbers has the gain, factor, delta, least and greatest value of each band. white has the bits of opaque alpha.")
+func mixAlpha(name string, sharpens bool, doc string) {
+	avx2.routine(name, "(dst, plain, own *byte, sums *float32, n, t, colours int, numbers *[6][4]float64, white uint32)",
+		"is mixer.mix for n pixels of a dtype.Type, with 1 or 3 colours. It reads 16 bytes for each pixel.",
+		doc, "white has the bits of opaque alpha.")
+	own := arg("own")
 	dst, plain, sums, n, numbers := arg("dst"), arg("plain"), arg("sums"), arg("n"), arg("numbers")
 	white, zero := XMM(), lane.zero()
 	VMOVD(Load(Param("white"), GP32()), white)
@@ -317,8 +351,7 @@ func mixAlpha() {
 		number := func(i int) VecVirtual { return w.load(Mem{Base: numbers, Disp: 32 * i}) }
 		gain, factor, delta, least, most := number(0), number(1), number(2), number(3), number(4)
 		half := w.load(avx2.constant("half", dwords(0, 0x3fe00000)...))
-		keepPlain := func(label string, alpha Register) {
-			Label(p.label(label))
+		keepPlain := func(alpha Register) {
 			moveBytes(p.size(), lane.load(Mem{Base: plain}), Mem{Base: dst})
 			moveBytes(p.bytes, alpha, Mem{Base: dst, Disp: p.colours * p.bytes})
 		}
@@ -336,12 +369,24 @@ func mixAlpha() {
 			}
 			VBLENDPD(Imm(1<<p.colours), gain, divisor, divisor)
 			VDIVPD(divisor, v, v)
-			VMULPD(factor, v, v)
-			VADDPD(delta, v, v)
+			if sharpens {
+				p.sharpen(w, v, own, delta, factor, Mem{Base: numbers, Disp: 5 * 32})
+			} else {
+				VMULPD(factor, v, v)
+				VADDPD(delta, v, v)
+			}
 			if isFloat {
 				narrow(v, out)
-				VUCOMISS(zero, lane.result(VPERMILPS, out, Imm(uint64(p.colours))))
+				opacity := lane.result(VPERMILPS, out, Imm(uint64(p.colours)))
+				VUCOMISS(zero, opacity)
 				JLS(LabelRef(p.label("hidden"))) // also for a NaN
+				if sharpens {                    // a tiny alpha may be lost in the sum
+					TESTL(U32(math.MaxInt32), Mem{Base: sums, Disp: 4 * p.colours})
+					JNZ(LabelRef(p.label("weighed")))
+					keepPlain(opacity)
+					JMP(LabelRef(p.label("next")))
+					Label(p.label("weighed"))
+				}
 				unordered := XMM()
 				VCMPPS(Imm(uint64(isUnordered)), out, out, unordered)
 				VBLENDVPS(unordered, avx2.constant("sameNaN", dwords(0x7fc00000)...), out, out)
@@ -366,11 +411,13 @@ func mixAlpha() {
 			}
 			moveBytes(p.size(), out, Mem{Base: dst})
 			JMP(LabelRef(p.label("next")))
-			keepPlain("hidden", zero)
+			Label(p.label("hidden"))
+			keepPlain(zero)
 			JMP(LabelRef(p.label("next")))
-			keepPlain("opaque", white)
+			Label(p.label("opaque"))
+			keepPlain(white)
 			Label(p.label("next"))
-			advance(p.size(), dst)
+			advance(p.size(), dst, own)
 			advance(p.colours*p.bytes, plain)
 			advance(4*(p.colours+2), sums)
 		})

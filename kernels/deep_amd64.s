@@ -377,43 +377,43 @@ GLOBL real10001<>(SB), RODATA|NOPTR, $4
 // func deepGrayAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
 // Requires: AVX, AVX2, MMX+
 TEXT ·deepGrayAVX2(SB), NOSPLIT, $0-41
-	MOVQ  dst+0(FP), AX
-	MOVQ  src+8(FP), CX
-	MOVQ  n+16(FP), DX
-	MOVQ  factors+32(FP), BX
-	MOVB  uncached+40(FP), SI
-	MOVQ  t+24(FP), DI
-	SHRQ  $0x03, DX
-	CMPQ  DI, $0x01
-	JNE   not1
-	TESTB SI, SI
-	JZ    cached1
+	MOVQ         dst+0(FP), AX
+	MOVQ         src+8(FP), CX
+	MOVQ         n+16(FP), DX
+	MOVQ         factors+32(FP), BX
+	MOVB         uncached+40(FP), SI
+	MOVQ         t+24(FP), DI
+	SHRQ         $0x03, DX
+	CMPQ         DI, $0x01
+	JNE          not1
+	VBROADCASTSS (BX), Y0
+	VBROADCASTSS 4(BX), Y1
+	VBROADCASTSS 8(BX), Y2
+	VBROADCASTSS real4000<>+0(SB), Y3
+	TESTB        SI, SI
+	JZ           cached1
 
 uncached1:
 	PREFETCHT0   2048(CX)
-	VMOVDQU      8(CX), Y1
-	VPBLENDD     $0x0f, (CX), Y1, Y0
-	VPBLENDD     $0xf0, 16(CX), Y1, Y1
-	VPBLENDW     $0x20, Y1, Y0, Y2
-	VPSHUFB      splitLanes0false<>+0(SB), Y2, Y2
-	VPBLENDW     $0x40, Y1, Y0, Y3
-	VPSHUFB      splitLanes1false<>+0(SB), Y3, Y3
-	VPBLENDW     $0x90, Y1, Y0, Y0
-	VPSHUFB      splitLanes2false<>+0(SB), Y0, Y0
-	VBROADCASTSS (BX), Y1
-	VPMULLD      Y1, Y2, Y1
-	VBROADCASTSS 4(BX), Y2
-	VPMULLD      Y2, Y3, Y2
-	VPADDD       Y2, Y1, Y1
-	VBROADCASTSS 8(BX), Y2
-	VPMULLD      Y2, Y0, Y0
-	VPADDD       Y0, Y1, Y0
-	VBROADCASTSS real4000<>+0(SB), Y1
-	VPADDD       Y1, Y0, Y0
-	VPSRAD       $0x0f, Y0, Y0
-	VEXTRACTI128 $0x01, Y0, X1
-	VPACKUSDW    X1, X0, X1
-	VMOVNTPS     X1, (AX)
+	VMOVDQU      8(CX), Y5
+	VPBLENDD     $0x0f, (CX), Y5, Y4
+	VPBLENDD     $0xf0, 16(CX), Y5, Y5
+	VPBLENDW     $0x20, Y5, Y4, Y6
+	VPSHUFB      splitLanes0false<>+0(SB), Y6, Y6
+	VPBLENDW     $0x40, Y5, Y4, Y7
+	VPSHUFB      splitLanes1false<>+0(SB), Y7, Y7
+	VPBLENDW     $0x90, Y5, Y4, Y4
+	VPSHUFB      splitLanes2false<>+0(SB), Y4, Y4
+	VPMULLD      Y0, Y6, Y5
+	VPMULLD      Y1, Y7, Y6
+	VPADDD       Y6, Y5, Y5
+	VPMULLD      Y2, Y4, Y4
+	VPADDD       Y4, Y5, Y4
+	VPADDD       Y3, Y4, Y4
+	VPSRAD       $0x0f, Y4, Y4
+	VEXTRACTI128 $0x01, Y4, X5
+	VPACKUSDW    X5, X4, X5
+	VMOVNTPS     X5, (AX)
 	ADDQ         $0x00000030, CX
 	ADDQ         $0x00000010, AX
 	DECQ         DX
@@ -423,29 +423,25 @@ uncached1:
 
 cached1:
 	PREFETCHT0   2048(CX)
-	VMOVDQU      8(CX), Y1
-	VPBLENDD     $0x0f, (CX), Y1, Y0
-	VPBLENDD     $0xf0, 16(CX), Y1, Y1
-	VPBLENDW     $0x20, Y1, Y0, Y2
-	VPSHUFB      splitLanes0false<>+0(SB), Y2, Y2
-	VPBLENDW     $0x40, Y1, Y0, Y3
-	VPSHUFB      splitLanes1false<>+0(SB), Y3, Y3
-	VPBLENDW     $0x90, Y1, Y0, Y0
-	VPSHUFB      splitLanes2false<>+0(SB), Y0, Y0
-	VBROADCASTSS (BX), Y1
-	VPMULLD      Y1, Y2, Y1
-	VBROADCASTSS 4(BX), Y2
-	VPMULLD      Y2, Y3, Y2
-	VPADDD       Y2, Y1, Y1
-	VBROADCASTSS 8(BX), Y2
-	VPMULLD      Y2, Y0, Y0
-	VPADDD       Y0, Y1, Y0
-	VBROADCASTSS real4000<>+0(SB), Y1
-	VPADDD       Y1, Y0, Y0
-	VPSRAD       $0x0f, Y0, Y0
-	VEXTRACTI128 $0x01, Y0, X1
-	VPACKUSDW    X1, X0, X1
-	VMOVUPS      X1, (AX)
+	VMOVDQU      8(CX), Y5
+	VPBLENDD     $0x0f, (CX), Y5, Y4
+	VPBLENDD     $0xf0, 16(CX), Y5, Y5
+	VPBLENDW     $0x20, Y5, Y4, Y6
+	VPSHUFB      splitLanes0false<>+0(SB), Y6, Y6
+	VPBLENDW     $0x40, Y5, Y4, Y7
+	VPSHUFB      splitLanes1false<>+0(SB), Y7, Y7
+	VPBLENDW     $0x90, Y5, Y4, Y4
+	VPSHUFB      splitLanes2false<>+0(SB), Y4, Y4
+	VPMULLD      Y0, Y6, Y5
+	VPMULLD      Y1, Y7, Y6
+	VPADDD       Y6, Y5, Y5
+	VPMULLD      Y2, Y4, Y4
+	VPADDD       Y4, Y5, Y4
+	VPADDD       Y3, Y4, Y4
+	VPSRAD       $0x0f, Y4, Y4
+	VEXTRACTI128 $0x01, Y4, X5
+	VPACKUSDW    X5, X4, X5
+	VMOVUPS      X5, (AX)
 	ADDQ         $0x00000030, CX
 	ADDQ         $0x00000010, AX
 	DECQ         DX
@@ -454,39 +450,39 @@ cached1:
 	RET
 
 not1:
-	CMPQ  DI, $0x02
-	JNE   not2
-	TESTB SI, SI
-	JZ    cached2
+	CMPQ         DI, $0x02
+	JNE          not2
+	VBROADCASTSS (BX), Y0
+	VBROADCASTSS 4(BX), Y1
+	VBROADCASTSS 8(BX), Y2
+	VBROADCASTSS real4000<>+0(SB), Y3
+	TESTB        SI, SI
+	JZ           cached2
 
 uncached2:
 	PREFETCHT0   2048(CX)
-	VMOVDQU      8(CX), Y1
-	VPBLENDD     $0x0f, (CX), Y1, Y0
-	VPBLENDD     $0xf0, 16(CX), Y1, Y1
-	VPBLENDW     $0x20, Y1, Y0, Y2
-	VPSHUFB      splitLanes0true<>+0(SB), Y2, Y2
-	VPSRAD       $0x10, Y2, Y2
-	VPBLENDW     $0x40, Y1, Y0, Y3
-	VPSHUFB      splitLanes1true<>+0(SB), Y3, Y3
-	VPSRAD       $0x10, Y3, Y3
-	VPBLENDW     $0x90, Y1, Y0, Y0
-	VPSHUFB      splitLanes2true<>+0(SB), Y0, Y0
-	VPSRAD       $0x10, Y0, Y0
-	VBROADCASTSS (BX), Y1
-	VPMULLD      Y1, Y2, Y1
-	VBROADCASTSS 4(BX), Y2
-	VPMULLD      Y2, Y3, Y2
-	VPADDD       Y2, Y1, Y1
-	VBROADCASTSS 8(BX), Y2
-	VPMULLD      Y2, Y0, Y0
-	VPADDD       Y0, Y1, Y0
-	VBROADCASTSS real4000<>+0(SB), Y1
-	VPADDD       Y1, Y0, Y0
-	VPSRAD       $0x0f, Y0, Y0
-	VEXTRACTI128 $0x01, Y0, X1
-	VPACKSSDW    X1, X0, X1
-	VMOVNTPS     X1, (AX)
+	VMOVDQU      8(CX), Y5
+	VPBLENDD     $0x0f, (CX), Y5, Y4
+	VPBLENDD     $0xf0, 16(CX), Y5, Y5
+	VPBLENDW     $0x20, Y5, Y4, Y6
+	VPSHUFB      splitLanes0true<>+0(SB), Y6, Y6
+	VPSRAD       $0x10, Y6, Y6
+	VPBLENDW     $0x40, Y5, Y4, Y7
+	VPSHUFB      splitLanes1true<>+0(SB), Y7, Y7
+	VPSRAD       $0x10, Y7, Y7
+	VPBLENDW     $0x90, Y5, Y4, Y4
+	VPSHUFB      splitLanes2true<>+0(SB), Y4, Y4
+	VPSRAD       $0x10, Y4, Y4
+	VPMULLD      Y0, Y6, Y5
+	VPMULLD      Y1, Y7, Y6
+	VPADDD       Y6, Y5, Y5
+	VPMULLD      Y2, Y4, Y4
+	VPADDD       Y4, Y5, Y4
+	VPADDD       Y3, Y4, Y4
+	VPSRAD       $0x0f, Y4, Y4
+	VEXTRACTI128 $0x01, Y4, X5
+	VPACKSSDW    X5, X4, X5
+	VMOVNTPS     X5, (AX)
 	ADDQ         $0x00000030, CX
 	ADDQ         $0x00000010, AX
 	DECQ         DX
@@ -496,32 +492,28 @@ uncached2:
 
 cached2:
 	PREFETCHT0   2048(CX)
-	VMOVDQU      8(CX), Y1
-	VPBLENDD     $0x0f, (CX), Y1, Y0
-	VPBLENDD     $0xf0, 16(CX), Y1, Y1
-	VPBLENDW     $0x20, Y1, Y0, Y2
-	VPSHUFB      splitLanes0true<>+0(SB), Y2, Y2
-	VPSRAD       $0x10, Y2, Y2
-	VPBLENDW     $0x40, Y1, Y0, Y3
-	VPSHUFB      splitLanes1true<>+0(SB), Y3, Y3
-	VPSRAD       $0x10, Y3, Y3
-	VPBLENDW     $0x90, Y1, Y0, Y0
-	VPSHUFB      splitLanes2true<>+0(SB), Y0, Y0
-	VPSRAD       $0x10, Y0, Y0
-	VBROADCASTSS (BX), Y1
-	VPMULLD      Y1, Y2, Y1
-	VBROADCASTSS 4(BX), Y2
-	VPMULLD      Y2, Y3, Y2
-	VPADDD       Y2, Y1, Y1
-	VBROADCASTSS 8(BX), Y2
-	VPMULLD      Y2, Y0, Y0
-	VPADDD       Y0, Y1, Y0
-	VBROADCASTSS real4000<>+0(SB), Y1
-	VPADDD       Y1, Y0, Y0
-	VPSRAD       $0x0f, Y0, Y0
-	VEXTRACTI128 $0x01, Y0, X1
-	VPACKSSDW    X1, X0, X1
-	VMOVUPS      X1, (AX)
+	VMOVDQU      8(CX), Y5
+	VPBLENDD     $0x0f, (CX), Y5, Y4
+	VPBLENDD     $0xf0, 16(CX), Y5, Y5
+	VPBLENDW     $0x20, Y5, Y4, Y6
+	VPSHUFB      splitLanes0true<>+0(SB), Y6, Y6
+	VPSRAD       $0x10, Y6, Y6
+	VPBLENDW     $0x40, Y5, Y4, Y7
+	VPSHUFB      splitLanes1true<>+0(SB), Y7, Y7
+	VPSRAD       $0x10, Y7, Y7
+	VPBLENDW     $0x90, Y5, Y4, Y4
+	VPSHUFB      splitLanes2true<>+0(SB), Y4, Y4
+	VPSRAD       $0x10, Y4, Y4
+	VPMULLD      Y0, Y6, Y5
+	VPMULLD      Y1, Y7, Y6
+	VPADDD       Y6, Y5, Y5
+	VPMULLD      Y2, Y4, Y4
+	VPADDD       Y4, Y5, Y4
+	VPADDD       Y3, Y4, Y4
+	VPSRAD       $0x0f, Y4, Y4
+	VEXTRACTI128 $0x01, Y4, X5
+	VPACKSSDW    X5, X4, X5
+	VMOVUPS      X5, (AX)
 	ADDQ         $0x00000030, CX
 	ADDQ         $0x00000010, AX
 	DECQ         DX
@@ -530,41 +522,42 @@ cached2:
 	RET
 
 not2:
-	CMPQ  DI, $0x03
-	JNE   not3
-	TESTB SI, SI
-	JZ    cached3
+	CMPQ         DI, $0x03
+	JNE          not3
+	VBROADCASTSS (BX), Y0
+	VBROADCASTSS 4(BX), Y1
+	VBROADCASTSS 8(BX), Y2
+	VBROADCASTSS real4000<>+0(SB), Y3
+	TESTB        SI, SI
+	JZ           cached3
 
 uncached3:
 	PREFETCHT0   2048(CX)
 	PREFETCHT0   2112(CX)
-	VMOVDQU      (CX), Y0
-	VMOVDQU      32(CX), Y1
-	VMOVDQU      64(CX), Y2
-	VBLENDPS     $0x92, Y1, Y0, Y3
-	VBLENDPS     $0x24, Y2, Y3, Y3
-	VMOVDQU      split0AVX2<>+0(SB), Y4
-	VPERMPS      Y3, Y4, Y3
-	VBLENDPS     $0x92, Y0, Y2, Y4
-	VBLENDPS     $0x24, Y1, Y4, Y4
-	VMOVDQU      split1AVX2<>+0(SB), Y5
-	VPERMPS      Y4, Y5, Y4
-	VBLENDPS     $0x92, Y2, Y1, Y1
-	VBLENDPS     $0x24, Y0, Y1, Y1
-	VMOVDQU      split2AVX2<>+0(SB), Y0
-	VPERMPS      Y1, Y0, Y1
-	VBROADCASTSS (BX), Y0
-	VMULPS       Y0, Y3, Y0
-	VBROADCASTSS 4(BX), Y2
-	VMULPS       Y2, Y4, Y2
-	VADDPS       Y2, Y0, Y0
-	VBROADCASTSS 8(BX), Y2
-	VMULPS       Y2, Y1, Y1
-	VADDPS       Y1, Y0, Y0
-	VCMPPS       $0x03, Y0, Y0, Y1
-	VBROADCASTSS real7fc00000<>+0(SB), Y2
-	VBLENDVPS    Y1, Y2, Y0, Y0
-	VMOVNTPS     Y0, (AX)
+	VMOVDQU      (CX), Y3
+	VMOVDQU      32(CX), Y4
+	VMOVDQU      64(CX), Y5
+	VBLENDPS     $0x92, Y4, Y3, Y6
+	VBLENDPS     $0x24, Y5, Y6, Y6
+	VMOVDQU      split0AVX2<>+0(SB), Y7
+	VPERMPS      Y6, Y7, Y6
+	VBLENDPS     $0x92, Y3, Y5, Y7
+	VBLENDPS     $0x24, Y4, Y7, Y7
+	VMOVDQU      split1AVX2<>+0(SB), Y8
+	VPERMPS      Y7, Y8, Y7
+	VBLENDPS     $0x92, Y5, Y4, Y4
+	VBLENDPS     $0x24, Y3, Y4, Y4
+	VMOVDQU      split2AVX2<>+0(SB), Y3
+	VPERMPS      Y4, Y3, Y4
+	VMULPS       Y0, Y6, Y3
+	VMULPS       Y1, Y7, Y5
+	VADDPS       Y5, Y3, Y3
+	VMULPS       Y2, Y4, Y4
+	VADDPS       Y4, Y3, Y3
+	VCMPPS       $0x03, Y3, Y3, Y4
+	VBROADCASTSS real7fc00000<>+0(SB), Y5
+	VBLENDVPS    Y4, Y5, Y3, Y3
+	VMOVNTPS     Y3, (AX)
 	ADDQ         $0x00000060, CX
 	ADDQ         $0x00000020, AX
 	DECQ         DX
@@ -575,33 +568,30 @@ uncached3:
 cached3:
 	PREFETCHT0   2048(CX)
 	PREFETCHT0   2112(CX)
-	VMOVDQU      (CX), Y0
-	VMOVDQU      32(CX), Y1
-	VMOVDQU      64(CX), Y2
-	VBLENDPS     $0x92, Y1, Y0, Y3
-	VBLENDPS     $0x24, Y2, Y3, Y3
-	VMOVDQU      split0AVX2<>+0(SB), Y4
-	VPERMPS      Y3, Y4, Y3
-	VBLENDPS     $0x92, Y0, Y2, Y4
-	VBLENDPS     $0x24, Y1, Y4, Y4
-	VMOVDQU      split1AVX2<>+0(SB), Y5
-	VPERMPS      Y4, Y5, Y4
-	VBLENDPS     $0x92, Y2, Y1, Y1
-	VBLENDPS     $0x24, Y0, Y1, Y1
-	VMOVDQU      split2AVX2<>+0(SB), Y0
-	VPERMPS      Y1, Y0, Y1
-	VBROADCASTSS (BX), Y0
-	VMULPS       Y0, Y3, Y0
-	VBROADCASTSS 4(BX), Y2
-	VMULPS       Y2, Y4, Y2
-	VADDPS       Y2, Y0, Y0
-	VBROADCASTSS 8(BX), Y2
-	VMULPS       Y2, Y1, Y1
-	VADDPS       Y1, Y0, Y0
-	VCMPPS       $0x03, Y0, Y0, Y1
-	VBROADCASTSS real7fc00000<>+0(SB), Y2
-	VBLENDVPS    Y1, Y2, Y0, Y0
-	VMOVUPS      Y0, (AX)
+	VMOVDQU      (CX), Y3
+	VMOVDQU      32(CX), Y4
+	VMOVDQU      64(CX), Y5
+	VBLENDPS     $0x92, Y4, Y3, Y6
+	VBLENDPS     $0x24, Y5, Y6, Y6
+	VMOVDQU      split0AVX2<>+0(SB), Y7
+	VPERMPS      Y6, Y7, Y6
+	VBLENDPS     $0x92, Y3, Y5, Y7
+	VBLENDPS     $0x24, Y4, Y7, Y7
+	VMOVDQU      split1AVX2<>+0(SB), Y8
+	VPERMPS      Y7, Y8, Y7
+	VBLENDPS     $0x92, Y5, Y4, Y4
+	VBLENDPS     $0x24, Y3, Y4, Y4
+	VMOVDQU      split2AVX2<>+0(SB), Y3
+	VPERMPS      Y4, Y3, Y4
+	VMULPS       Y0, Y6, Y3
+	VMULPS       Y1, Y7, Y5
+	VADDPS       Y5, Y3, Y3
+	VMULPS       Y2, Y4, Y4
+	VADDPS       Y4, Y3, Y3
+	VCMPPS       $0x03, Y3, Y3, Y4
+	VBROADCASTSS real7fc00000<>+0(SB), Y5
+	VBLENDVPS    Y4, Y5, Y3, Y3
+	VMOVUPS      Y3, (AX)
 	ADDQ         $0x00000060, CX
 	ADDQ         $0x00000020, AX
 	DECQ         DX
@@ -612,6 +602,12 @@ cached3:
 not3:
 	VZEROUPPER
 	RET
+
+DATA real4000<>+0(SB)/1, $0x00
+DATA real4000<>+1(SB)/1, $0x40
+DATA real4000<>+2(SB)/1, $0x00
+DATA real4000<>+3(SB)/1, $0x00
+GLOBL real4000<>(SB), RODATA|NOPTR, $4
 
 DATA splitLanes0false<>+0(SB)/1, $0x00
 DATA splitLanes0false<>+1(SB)/1, $0x01
@@ -714,12 +710,6 @@ DATA splitLanes2false<>+29(SB)/1, $0x0f
 DATA splitLanes2false<>+30(SB)/1, $0x80
 DATA splitLanes2false<>+31(SB)/1, $0x80
 GLOBL splitLanes2false<>(SB), RODATA|NOPTR, $32
-
-DATA real4000<>+0(SB)/1, $0x00
-DATA real4000<>+1(SB)/1, $0x40
-DATA real4000<>+2(SB)/1, $0x00
-DATA real4000<>+3(SB)/1, $0x00
-GLOBL real4000<>(SB), RODATA|NOPTR, $4
 
 DATA splitLanes0true<>+0(SB)/1, $0x80
 DATA splitLanes0true<>+1(SB)/1, $0x80
@@ -928,73 +918,73 @@ GLOBL split2AVX2<>(SB), RODATA|NOPTR, $32
 // func deepMatrixAVX2(dst *byte, src *byte, n int, t int, factors *[9]float32, uncached bool)
 // Requires: AVX, AVX2, MMX+
 TEXT ·deepMatrixAVX2(SB), NOSPLIT, $0-41
-	MOVQ  dst+0(FP), AX
-	MOVQ  src+8(FP), CX
-	MOVQ  n+16(FP), DX
-	MOVQ  factors+32(FP), BX
-	MOVB  uncached+40(FP), SI
-	MOVQ  t+24(FP), DI
-	SHRQ  $0x03, DX
-	CMPQ  DI, $0x01
-	JNE   not1
-	TESTB SI, SI
-	JZ    cached1
+	MOVQ         dst+0(FP), AX
+	MOVQ         src+8(FP), CX
+	MOVQ         n+16(FP), DX
+	MOVQ         factors+32(FP), BX
+	MOVB         uncached+40(FP), SI
+	MOVQ         t+24(FP), DI
+	SHRQ         $0x03, DX
+	CMPQ         DI, $0x01
+	JNE          not1
+	VBROADCASTSS (BX), Y0
+	VBROADCASTSS 4(BX), Y1
+	VBROADCASTSS 8(BX), Y2
+	VBROADCASTSS 12(BX), Y3
+	VBROADCASTSS 16(BX), Y4
+	VBROADCASTSS 20(BX), Y5
+	VBROADCASTSS 24(BX), Y6
+	VBROADCASTSS 28(BX), Y7
+	VBROADCASTSS 32(BX), Y8
+	TESTB        SI, SI
+	JZ           cached1
 
 uncached1:
 	PREFETCHT0   2048(CX)
-	VMOVDQU      8(CX), Y1
-	VPBLENDD     $0x0f, (CX), Y1, Y0
-	VPBLENDD     $0xf0, 16(CX), Y1, Y1
-	VPBLENDW     $0x20, Y1, Y0, Y2
-	VPSHUFB      splitLanes0false<>+0(SB), Y2, Y2
-	VPBLENDW     $0x40, Y1, Y0, Y3
-	VPSHUFB      splitLanes1false<>+0(SB), Y3, Y3
-	VPBLENDW     $0x90, Y1, Y0, Y0
-	VPSHUFB      splitLanes2false<>+0(SB), Y0, Y0
-	VCVTDQ2PS    Y2, Y2
-	VCVTDQ2PS    Y3, Y3
-	VCVTDQ2PS    Y0, Y0
-	VBROADCASTSS (BX), Y1
-	VMULPS       Y1, Y2, Y1
-	VBROADCASTSS 4(BX), Y4
-	VMULPS       Y4, Y3, Y4
-	VADDPS       Y4, Y1, Y1
-	VBROADCASTSS 8(BX), Y4
-	VMULPS       Y4, Y0, Y4
-	VADDPS       Y4, Y1, Y1
-	VBROADCASTSS 12(BX), Y4
-	VMULPS       Y4, Y2, Y4
-	VBROADCASTSS 16(BX), Y5
-	VMULPS       Y5, Y3, Y5
-	VADDPS       Y5, Y4, Y4
-	VBROADCASTSS 20(BX), Y5
-	VMULPS       Y5, Y0, Y5
-	VADDPS       Y5, Y4, Y4
-	VBROADCASTSS 24(BX), Y5
-	VMULPS       Y5, Y2, Y2
-	VBROADCASTSS 28(BX), Y5
-	VMULPS       Y5, Y3, Y3
-	VADDPS       Y3, Y2, Y2
-	VBROADCASTSS 32(BX), Y3
-	VMULPS       Y3, Y0, Y0
-	VADDPS       Y0, Y2, Y0
-	VCVTPS2DQ    Y1, Y1
-	VCVTPS2DQ    Y4, Y4
-	VCVTPS2DQ    Y0, Y0
-	VPACKUSDW    Y4, Y1, Y1
-	VPACKUSDW    Y0, Y0, Y0
-	VPSHUFB      joinEndsfalse<>+0(SB), Y1, Y2
-	VPSHUFB      joinEndstrue<>+0(SB), Y0, Y3
-	VORPS        Y3, Y2, Y2
-	VPSHUFB      joinInnerfalse<>+0(SB), Y1, Y1
-	VPSHUFB      joinInnertrue<>+0(SB), Y0, Y0
-	VORPS        Y0, Y1, Y0
-	VMOVNTPS     X2, (AX)
-	VEXTRACTI128 $0x01, Y0, X1
-	VPOR         X0, X1, X1
-	VMOVNTPS     X1, 16(AX)
-	VEXTRACTI128 $0x01, Y2, X1
-	VMOVNTPS     X1, 32(AX)
+	VMOVDQU      8(CX), Y10
+	VPBLENDD     $0x0f, (CX), Y10, Y9
+	VPBLENDD     $0xf0, 16(CX), Y10, Y10
+	VPBLENDW     $0x20, Y10, Y9, Y11
+	VPSHUFB      splitLanes0false<>+0(SB), Y11, Y11
+	VPBLENDW     $0x40, Y10, Y9, Y12
+	VPSHUFB      splitLanes1false<>+0(SB), Y12, Y12
+	VPBLENDW     $0x90, Y10, Y9, Y9
+	VPSHUFB      splitLanes2false<>+0(SB), Y9, Y9
+	VCVTDQ2PS    Y11, Y11
+	VCVTDQ2PS    Y12, Y12
+	VCVTDQ2PS    Y9, Y9
+	VMULPS       Y0, Y11, Y10
+	VMULPS       Y1, Y12, Y13
+	VADDPS       Y13, Y10, Y10
+	VMULPS       Y2, Y9, Y13
+	VADDPS       Y13, Y10, Y10
+	VMULPS       Y3, Y11, Y13
+	VMULPS       Y4, Y12, Y14
+	VADDPS       Y14, Y13, Y13
+	VMULPS       Y5, Y9, Y14
+	VADDPS       Y14, Y13, Y13
+	VMULPS       Y6, Y11, Y11
+	VMULPS       Y7, Y12, Y12
+	VADDPS       Y12, Y11, Y11
+	VMULPS       Y8, Y9, Y9
+	VADDPS       Y9, Y11, Y9
+	VCVTPS2DQ    Y10, Y10
+	VCVTPS2DQ    Y13, Y13
+	VCVTPS2DQ    Y9, Y9
+	VPACKUSDW    Y13, Y10, Y10
+	VPACKUSDW    Y9, Y9, Y9
+	VPSHUFB      joinEndsfalse<>+0(SB), Y10, Y11
+	VPSHUFB      joinEndstrue<>+0(SB), Y9, Y12
+	VORPS        Y12, Y11, Y11
+	VPSHUFB      joinInnerfalse<>+0(SB), Y10, Y10
+	VPSHUFB      joinInnertrue<>+0(SB), Y9, Y9
+	VORPS        Y9, Y10, Y9
+	VMOVNTPS     X11, (AX)
+	VEXTRACTI128 $0x01, Y9, X10
+	VPOR         X9, X10, X10
+	VMOVNTPS     X10, 16(AX)
+	VEXTRACTI128 $0x01, Y11, X10
+	VMOVNTPS     X10, 32(AX)
 	ADDQ         $0x00000030, CX
 	ADDQ         $0x00000030, AX
 	DECQ         DX
@@ -1004,59 +994,50 @@ uncached1:
 
 cached1:
 	PREFETCHT0   2048(CX)
-	VMOVDQU      8(CX), Y1
-	VPBLENDD     $0x0f, (CX), Y1, Y0
-	VPBLENDD     $0xf0, 16(CX), Y1, Y1
-	VPBLENDW     $0x20, Y1, Y0, Y2
-	VPSHUFB      splitLanes0false<>+0(SB), Y2, Y2
-	VPBLENDW     $0x40, Y1, Y0, Y3
-	VPSHUFB      splitLanes1false<>+0(SB), Y3, Y3
-	VPBLENDW     $0x90, Y1, Y0, Y0
-	VPSHUFB      splitLanes2false<>+0(SB), Y0, Y0
-	VCVTDQ2PS    Y2, Y2
-	VCVTDQ2PS    Y3, Y3
-	VCVTDQ2PS    Y0, Y0
-	VBROADCASTSS (BX), Y1
-	VMULPS       Y1, Y2, Y1
-	VBROADCASTSS 4(BX), Y4
-	VMULPS       Y4, Y3, Y4
-	VADDPS       Y4, Y1, Y1
-	VBROADCASTSS 8(BX), Y4
-	VMULPS       Y4, Y0, Y4
-	VADDPS       Y4, Y1, Y1
-	VBROADCASTSS 12(BX), Y4
-	VMULPS       Y4, Y2, Y4
-	VBROADCASTSS 16(BX), Y5
-	VMULPS       Y5, Y3, Y5
-	VADDPS       Y5, Y4, Y4
-	VBROADCASTSS 20(BX), Y5
-	VMULPS       Y5, Y0, Y5
-	VADDPS       Y5, Y4, Y4
-	VBROADCASTSS 24(BX), Y5
-	VMULPS       Y5, Y2, Y2
-	VBROADCASTSS 28(BX), Y5
-	VMULPS       Y5, Y3, Y3
-	VADDPS       Y3, Y2, Y2
-	VBROADCASTSS 32(BX), Y3
-	VMULPS       Y3, Y0, Y0
-	VADDPS       Y0, Y2, Y0
-	VCVTPS2DQ    Y1, Y1
-	VCVTPS2DQ    Y4, Y4
-	VCVTPS2DQ    Y0, Y0
-	VPACKUSDW    Y4, Y1, Y1
-	VPACKUSDW    Y0, Y0, Y0
-	VPSHUFB      joinEndsfalse<>+0(SB), Y1, Y2
-	VPSHUFB      joinEndstrue<>+0(SB), Y0, Y3
-	VORPS        Y3, Y2, Y2
-	VPSHUFB      joinInnerfalse<>+0(SB), Y1, Y1
-	VPSHUFB      joinInnertrue<>+0(SB), Y0, Y0
-	VORPS        Y0, Y1, Y0
-	VMOVUPS      X2, (AX)
-	VEXTRACTI128 $0x01, Y0, X1
-	VPOR         X0, X1, X1
-	VMOVUPS      X1, 16(AX)
-	VEXTRACTI128 $0x01, Y2, X1
-	VMOVUPS      X1, 32(AX)
+	VMOVDQU      8(CX), Y10
+	VPBLENDD     $0x0f, (CX), Y10, Y9
+	VPBLENDD     $0xf0, 16(CX), Y10, Y10
+	VPBLENDW     $0x20, Y10, Y9, Y11
+	VPSHUFB      splitLanes0false<>+0(SB), Y11, Y11
+	VPBLENDW     $0x40, Y10, Y9, Y12
+	VPSHUFB      splitLanes1false<>+0(SB), Y12, Y12
+	VPBLENDW     $0x90, Y10, Y9, Y9
+	VPSHUFB      splitLanes2false<>+0(SB), Y9, Y9
+	VCVTDQ2PS    Y11, Y11
+	VCVTDQ2PS    Y12, Y12
+	VCVTDQ2PS    Y9, Y9
+	VMULPS       Y0, Y11, Y10
+	VMULPS       Y1, Y12, Y13
+	VADDPS       Y13, Y10, Y10
+	VMULPS       Y2, Y9, Y13
+	VADDPS       Y13, Y10, Y10
+	VMULPS       Y3, Y11, Y13
+	VMULPS       Y4, Y12, Y14
+	VADDPS       Y14, Y13, Y13
+	VMULPS       Y5, Y9, Y14
+	VADDPS       Y14, Y13, Y13
+	VMULPS       Y6, Y11, Y11
+	VMULPS       Y7, Y12, Y12
+	VADDPS       Y12, Y11, Y11
+	VMULPS       Y8, Y9, Y9
+	VADDPS       Y9, Y11, Y9
+	VCVTPS2DQ    Y10, Y10
+	VCVTPS2DQ    Y13, Y13
+	VCVTPS2DQ    Y9, Y9
+	VPACKUSDW    Y13, Y10, Y10
+	VPACKUSDW    Y9, Y9, Y9
+	VPSHUFB      joinEndsfalse<>+0(SB), Y10, Y11
+	VPSHUFB      joinEndstrue<>+0(SB), Y9, Y12
+	VORPS        Y12, Y11, Y11
+	VPSHUFB      joinInnerfalse<>+0(SB), Y10, Y10
+	VPSHUFB      joinInnertrue<>+0(SB), Y9, Y9
+	VORPS        Y9, Y10, Y9
+	VMOVUPS      X11, (AX)
+	VEXTRACTI128 $0x01, Y9, X10
+	VPOR         X9, X10, X10
+	VMOVUPS      X10, 16(AX)
+	VEXTRACTI128 $0x01, Y11, X10
+	VMOVUPS      X10, 32(AX)
 	ADDQ         $0x00000030, CX
 	ADDQ         $0x00000030, AX
 	DECQ         DX
@@ -1065,69 +1046,69 @@ cached1:
 	RET
 
 not1:
-	CMPQ  DI, $0x02
-	JNE   not2
-	TESTB SI, SI
-	JZ    cached2
+	CMPQ         DI, $0x02
+	JNE          not2
+	VBROADCASTSS (BX), Y0
+	VBROADCASTSS 4(BX), Y1
+	VBROADCASTSS 8(BX), Y2
+	VBROADCASTSS 12(BX), Y3
+	VBROADCASTSS 16(BX), Y4
+	VBROADCASTSS 20(BX), Y5
+	VBROADCASTSS 24(BX), Y6
+	VBROADCASTSS 28(BX), Y7
+	VBROADCASTSS 32(BX), Y8
+	TESTB        SI, SI
+	JZ           cached2
 
 uncached2:
 	PREFETCHT0   2048(CX)
-	VMOVDQU      8(CX), Y1
-	VPBLENDD     $0x0f, (CX), Y1, Y0
-	VPBLENDD     $0xf0, 16(CX), Y1, Y1
-	VPBLENDW     $0x20, Y1, Y0, Y2
-	VPSHUFB      splitLanes0true<>+0(SB), Y2, Y2
-	VPSRAD       $0x10, Y2, Y2
-	VPBLENDW     $0x40, Y1, Y0, Y3
-	VPSHUFB      splitLanes1true<>+0(SB), Y3, Y3
-	VPSRAD       $0x10, Y3, Y3
-	VPBLENDW     $0x90, Y1, Y0, Y0
-	VPSHUFB      splitLanes2true<>+0(SB), Y0, Y0
-	VPSRAD       $0x10, Y0, Y0
-	VCVTDQ2PS    Y2, Y2
-	VCVTDQ2PS    Y3, Y3
-	VCVTDQ2PS    Y0, Y0
-	VBROADCASTSS (BX), Y1
-	VMULPS       Y1, Y2, Y1
-	VBROADCASTSS 4(BX), Y4
-	VMULPS       Y4, Y3, Y4
-	VADDPS       Y4, Y1, Y1
-	VBROADCASTSS 8(BX), Y4
-	VMULPS       Y4, Y0, Y4
-	VADDPS       Y4, Y1, Y1
-	VBROADCASTSS 12(BX), Y4
-	VMULPS       Y4, Y2, Y4
-	VBROADCASTSS 16(BX), Y5
-	VMULPS       Y5, Y3, Y5
-	VADDPS       Y5, Y4, Y4
-	VBROADCASTSS 20(BX), Y5
-	VMULPS       Y5, Y0, Y5
-	VADDPS       Y5, Y4, Y4
-	VBROADCASTSS 24(BX), Y5
-	VMULPS       Y5, Y2, Y2
-	VBROADCASTSS 28(BX), Y5
-	VMULPS       Y5, Y3, Y3
-	VADDPS       Y3, Y2, Y2
-	VBROADCASTSS 32(BX), Y3
-	VMULPS       Y3, Y0, Y0
-	VADDPS       Y0, Y2, Y0
-	VCVTPS2DQ    Y1, Y1
-	VCVTPS2DQ    Y4, Y4
-	VCVTPS2DQ    Y0, Y0
-	VPACKSSDW    Y4, Y1, Y1
-	VPACKSSDW    Y0, Y0, Y0
-	VPSHUFB      joinEndsfalse<>+0(SB), Y1, Y2
-	VPSHUFB      joinEndstrue<>+0(SB), Y0, Y3
-	VORPS        Y3, Y2, Y2
-	VPSHUFB      joinInnerfalse<>+0(SB), Y1, Y1
-	VPSHUFB      joinInnertrue<>+0(SB), Y0, Y0
-	VORPS        Y0, Y1, Y0
-	VMOVNTPS     X2, (AX)
-	VEXTRACTI128 $0x01, Y0, X1
-	VPOR         X0, X1, X1
-	VMOVNTPS     X1, 16(AX)
-	VEXTRACTI128 $0x01, Y2, X1
-	VMOVNTPS     X1, 32(AX)
+	VMOVDQU      8(CX), Y10
+	VPBLENDD     $0x0f, (CX), Y10, Y9
+	VPBLENDD     $0xf0, 16(CX), Y10, Y10
+	VPBLENDW     $0x20, Y10, Y9, Y11
+	VPSHUFB      splitLanes0true<>+0(SB), Y11, Y11
+	VPSRAD       $0x10, Y11, Y11
+	VPBLENDW     $0x40, Y10, Y9, Y12
+	VPSHUFB      splitLanes1true<>+0(SB), Y12, Y12
+	VPSRAD       $0x10, Y12, Y12
+	VPBLENDW     $0x90, Y10, Y9, Y9
+	VPSHUFB      splitLanes2true<>+0(SB), Y9, Y9
+	VPSRAD       $0x10, Y9, Y9
+	VCVTDQ2PS    Y11, Y11
+	VCVTDQ2PS    Y12, Y12
+	VCVTDQ2PS    Y9, Y9
+	VMULPS       Y0, Y11, Y10
+	VMULPS       Y1, Y12, Y13
+	VADDPS       Y13, Y10, Y10
+	VMULPS       Y2, Y9, Y13
+	VADDPS       Y13, Y10, Y10
+	VMULPS       Y3, Y11, Y13
+	VMULPS       Y4, Y12, Y14
+	VADDPS       Y14, Y13, Y13
+	VMULPS       Y5, Y9, Y14
+	VADDPS       Y14, Y13, Y13
+	VMULPS       Y6, Y11, Y11
+	VMULPS       Y7, Y12, Y12
+	VADDPS       Y12, Y11, Y11
+	VMULPS       Y8, Y9, Y9
+	VADDPS       Y9, Y11, Y9
+	VCVTPS2DQ    Y10, Y10
+	VCVTPS2DQ    Y13, Y13
+	VCVTPS2DQ    Y9, Y9
+	VPACKSSDW    Y13, Y10, Y10
+	VPACKSSDW    Y9, Y9, Y9
+	VPSHUFB      joinEndsfalse<>+0(SB), Y10, Y11
+	VPSHUFB      joinEndstrue<>+0(SB), Y9, Y12
+	VORPS        Y12, Y11, Y11
+	VPSHUFB      joinInnerfalse<>+0(SB), Y10, Y10
+	VPSHUFB      joinInnertrue<>+0(SB), Y9, Y9
+	VORPS        Y9, Y10, Y9
+	VMOVNTPS     X11, (AX)
+	VEXTRACTI128 $0x01, Y9, X10
+	VPOR         X9, X10, X10
+	VMOVNTPS     X10, 16(AX)
+	VEXTRACTI128 $0x01, Y11, X10
+	VMOVNTPS     X10, 32(AX)
 	ADDQ         $0x00000030, CX
 	ADDQ         $0x00000030, AX
 	DECQ         DX
@@ -1137,62 +1118,53 @@ uncached2:
 
 cached2:
 	PREFETCHT0   2048(CX)
-	VMOVDQU      8(CX), Y1
-	VPBLENDD     $0x0f, (CX), Y1, Y0
-	VPBLENDD     $0xf0, 16(CX), Y1, Y1
-	VPBLENDW     $0x20, Y1, Y0, Y2
-	VPSHUFB      splitLanes0true<>+0(SB), Y2, Y2
-	VPSRAD       $0x10, Y2, Y2
-	VPBLENDW     $0x40, Y1, Y0, Y3
-	VPSHUFB      splitLanes1true<>+0(SB), Y3, Y3
-	VPSRAD       $0x10, Y3, Y3
-	VPBLENDW     $0x90, Y1, Y0, Y0
-	VPSHUFB      splitLanes2true<>+0(SB), Y0, Y0
-	VPSRAD       $0x10, Y0, Y0
-	VCVTDQ2PS    Y2, Y2
-	VCVTDQ2PS    Y3, Y3
-	VCVTDQ2PS    Y0, Y0
-	VBROADCASTSS (BX), Y1
-	VMULPS       Y1, Y2, Y1
-	VBROADCASTSS 4(BX), Y4
-	VMULPS       Y4, Y3, Y4
-	VADDPS       Y4, Y1, Y1
-	VBROADCASTSS 8(BX), Y4
-	VMULPS       Y4, Y0, Y4
-	VADDPS       Y4, Y1, Y1
-	VBROADCASTSS 12(BX), Y4
-	VMULPS       Y4, Y2, Y4
-	VBROADCASTSS 16(BX), Y5
-	VMULPS       Y5, Y3, Y5
-	VADDPS       Y5, Y4, Y4
-	VBROADCASTSS 20(BX), Y5
-	VMULPS       Y5, Y0, Y5
-	VADDPS       Y5, Y4, Y4
-	VBROADCASTSS 24(BX), Y5
-	VMULPS       Y5, Y2, Y2
-	VBROADCASTSS 28(BX), Y5
-	VMULPS       Y5, Y3, Y3
-	VADDPS       Y3, Y2, Y2
-	VBROADCASTSS 32(BX), Y3
-	VMULPS       Y3, Y0, Y0
-	VADDPS       Y0, Y2, Y0
-	VCVTPS2DQ    Y1, Y1
-	VCVTPS2DQ    Y4, Y4
-	VCVTPS2DQ    Y0, Y0
-	VPACKSSDW    Y4, Y1, Y1
-	VPACKSSDW    Y0, Y0, Y0
-	VPSHUFB      joinEndsfalse<>+0(SB), Y1, Y2
-	VPSHUFB      joinEndstrue<>+0(SB), Y0, Y3
-	VORPS        Y3, Y2, Y2
-	VPSHUFB      joinInnerfalse<>+0(SB), Y1, Y1
-	VPSHUFB      joinInnertrue<>+0(SB), Y0, Y0
-	VORPS        Y0, Y1, Y0
-	VMOVUPS      X2, (AX)
-	VEXTRACTI128 $0x01, Y0, X1
-	VPOR         X0, X1, X1
-	VMOVUPS      X1, 16(AX)
-	VEXTRACTI128 $0x01, Y2, X1
-	VMOVUPS      X1, 32(AX)
+	VMOVDQU      8(CX), Y10
+	VPBLENDD     $0x0f, (CX), Y10, Y9
+	VPBLENDD     $0xf0, 16(CX), Y10, Y10
+	VPBLENDW     $0x20, Y10, Y9, Y11
+	VPSHUFB      splitLanes0true<>+0(SB), Y11, Y11
+	VPSRAD       $0x10, Y11, Y11
+	VPBLENDW     $0x40, Y10, Y9, Y12
+	VPSHUFB      splitLanes1true<>+0(SB), Y12, Y12
+	VPSRAD       $0x10, Y12, Y12
+	VPBLENDW     $0x90, Y10, Y9, Y9
+	VPSHUFB      splitLanes2true<>+0(SB), Y9, Y9
+	VPSRAD       $0x10, Y9, Y9
+	VCVTDQ2PS    Y11, Y11
+	VCVTDQ2PS    Y12, Y12
+	VCVTDQ2PS    Y9, Y9
+	VMULPS       Y0, Y11, Y10
+	VMULPS       Y1, Y12, Y13
+	VADDPS       Y13, Y10, Y10
+	VMULPS       Y2, Y9, Y13
+	VADDPS       Y13, Y10, Y10
+	VMULPS       Y3, Y11, Y13
+	VMULPS       Y4, Y12, Y14
+	VADDPS       Y14, Y13, Y13
+	VMULPS       Y5, Y9, Y14
+	VADDPS       Y14, Y13, Y13
+	VMULPS       Y6, Y11, Y11
+	VMULPS       Y7, Y12, Y12
+	VADDPS       Y12, Y11, Y11
+	VMULPS       Y8, Y9, Y9
+	VADDPS       Y9, Y11, Y9
+	VCVTPS2DQ    Y10, Y10
+	VCVTPS2DQ    Y13, Y13
+	VCVTPS2DQ    Y9, Y9
+	VPACKSSDW    Y13, Y10, Y10
+	VPACKSSDW    Y9, Y9, Y9
+	VPSHUFB      joinEndsfalse<>+0(SB), Y10, Y11
+	VPSHUFB      joinEndstrue<>+0(SB), Y9, Y12
+	VORPS        Y12, Y11, Y11
+	VPSHUFB      joinInnerfalse<>+0(SB), Y10, Y10
+	VPSHUFB      joinInnertrue<>+0(SB), Y9, Y9
+	VORPS        Y9, Y10, Y9
+	VMOVUPS      X11, (AX)
+	VEXTRACTI128 $0x01, Y9, X10
+	VPOR         X9, X10, X10
+	VMOVUPS      X10, 16(AX)
+	VEXTRACTI128 $0x01, Y11, X10
+	VMOVUPS      X10, 32(AX)
 	ADDQ         $0x00000030, CX
 	ADDQ         $0x00000030, AX
 	DECQ         DX
@@ -1201,77 +1173,77 @@ cached2:
 	RET
 
 not2:
-	CMPQ  DI, $0x03
-	JNE   not3
-	TESTB SI, SI
-	JZ    cached3
+	CMPQ         DI, $0x03
+	JNE          not3
+	VBROADCASTSS (BX), Y0
+	VBROADCASTSS 4(BX), Y1
+	VBROADCASTSS 8(BX), Y2
+	VBROADCASTSS 12(BX), Y3
+	VBROADCASTSS 16(BX), Y4
+	VBROADCASTSS 20(BX), Y5
+	VBROADCASTSS 24(BX), Y6
+	VBROADCASTSS 28(BX), Y7
+	VBROADCASTSS 32(BX), Y8
+	TESTB        SI, SI
+	JZ           cached3
 
 uncached3:
 	PREFETCHT0   2048(CX)
 	PREFETCHT0   2112(CX)
-	VMOVDQU      (CX), Y0
-	VMOVDQU      32(CX), Y1
-	VMOVDQU      64(CX), Y2
-	VBLENDPS     $0x92, Y1, Y0, Y3
-	VBLENDPS     $0x24, Y2, Y3, Y3
-	VMOVDQU      split0AVX2<>+0(SB), Y4
-	VPERMPS      Y3, Y4, Y3
-	VBLENDPS     $0x92, Y0, Y2, Y4
-	VBLENDPS     $0x24, Y1, Y4, Y4
-	VMOVDQU      split1AVX2<>+0(SB), Y5
-	VPERMPS      Y4, Y5, Y4
-	VBLENDPS     $0x92, Y2, Y1, Y1
-	VBLENDPS     $0x24, Y0, Y1, Y1
-	VMOVDQU      split2AVX2<>+0(SB), Y0
-	VPERMPS      Y1, Y0, Y1
-	VBROADCASTSS (BX), Y0
-	VMULPS       Y0, Y3, Y0
-	VBROADCASTSS 4(BX), Y2
-	VMULPS       Y2, Y4, Y2
-	VADDPS       Y2, Y0, Y0
-	VBROADCASTSS 8(BX), Y2
-	VMULPS       Y2, Y1, Y2
-	VADDPS       Y2, Y0, Y0
-	VBROADCASTSS 12(BX), Y2
-	VMULPS       Y2, Y3, Y2
-	VBROADCASTSS 16(BX), Y5
-	VMULPS       Y5, Y4, Y5
-	VADDPS       Y5, Y2, Y2
-	VBROADCASTSS 20(BX), Y5
-	VMULPS       Y5, Y1, Y5
-	VADDPS       Y5, Y2, Y2
-	VBROADCASTSS 24(BX), Y5
-	VMULPS       Y5, Y3, Y3
-	VBROADCASTSS 28(BX), Y5
-	VMULPS       Y5, Y4, Y4
-	VADDPS       Y4, Y3, Y3
-	VBROADCASTSS 32(BX), Y4
-	VMULPS       Y4, Y1, Y1
-	VADDPS       Y1, Y3, Y1
-	VMOVDQU      join0AVX2<>+0(SB), Y3
-	VPERMPS      Y0, Y3, Y0
-	VMOVDQU      join1AVX2<>+0(SB), Y3
-	VPERMPS      Y2, Y3, Y2
-	VMOVDQU      join2AVX2<>+0(SB), Y3
-	VPERMPS      Y1, Y3, Y1
-	VBLENDPS     $0x92, Y2, Y0, Y3
-	VBLENDPS     $0x24, Y1, Y3, Y3
-	VCMPPS       $0x03, Y3, Y3, Y4
-	VBROADCASTSS real7fc00000<>+0(SB), Y5
-	VBLENDVPS    Y4, Y5, Y3, Y3
-	VMOVNTPS     Y3, (AX)
-	VBLENDPS     $0x92, Y0, Y1, Y3
-	VBLENDPS     $0x24, Y2, Y3, Y3
-	VCMPPS       $0x03, Y3, Y3, Y4
-	VBROADCASTSS real7fc00000<>+0(SB), Y5
-	VBLENDVPS    Y4, Y5, Y3, Y3
-	VMOVNTPS     Y3, 32(AX)
-	VBLENDPS     $0x92, Y1, Y2, Y1
-	VBLENDPS     $0x24, Y0, Y1, Y1
-	VCMPPS       $0x03, Y1, Y1, Y0
-	VBROADCASTSS real7fc00000<>+0(SB), Y2
-	VBLENDVPS    Y0, Y2, Y1, Y1
-	VMOVNTPS     Y1, 64(AX)
+	VMOVDQU      (CX), Y9
+	VMOVDQU      32(CX), Y10
+	VMOVDQU      64(CX), Y11
+	VBLENDPS     $0x92, Y10, Y9, Y12
+	VBLENDPS     $0x24, Y11, Y12, Y12
+	VMOVDQU      split0AVX2<>+0(SB), Y13
+	VPERMPS      Y12, Y13, Y12
+	VBLENDPS     $0x92, Y9, Y11, Y13
+	VBLENDPS     $0x24, Y10, Y13, Y13
+	VMOVDQU      split1AVX2<>+0(SB), Y14
+	VPERMPS      Y13, Y14, Y13
+	VBLENDPS     $0x92, Y11, Y10, Y10
+	VBLENDPS     $0x24, Y9, Y10, Y10
+	VMOVDQU      split2AVX2<>+0(SB), Y9
+	VPERMPS      Y10, Y9, Y10
+	VMULPS       Y0, Y12, Y9
+	VMULPS       Y1, Y13, Y11
+	VADDPS       Y11, Y9, Y9
+	VMULPS       Y2, Y10, Y11
+	VADDPS       Y11, Y9, Y9
+	VMULPS       Y3, Y12, Y11
+	VMULPS       Y4, Y13, Y14
+	VADDPS       Y14, Y11, Y11
+	VMULPS       Y5, Y10, Y14
+	VADDPS       Y14, Y11, Y11
+	VMULPS       Y6, Y12, Y12
+	VMULPS       Y7, Y13, Y13
+	VADDPS       Y13, Y12, Y12
+	VMULPS       Y8, Y10, Y10
+	VADDPS       Y10, Y12, Y10
+	VMOVDQU      join0AVX2<>+0(SB), Y12
+	VPERMPS      Y9, Y12, Y9
+	VMOVDQU      join1AVX2<>+0(SB), Y12
+	VPERMPS      Y11, Y12, Y11
+	VMOVDQU      join2AVX2<>+0(SB), Y12
+	VPERMPS      Y10, Y12, Y10
+	VBLENDPS     $0x92, Y11, Y9, Y12
+	VBLENDPS     $0x24, Y10, Y12, Y12
+	VCMPPS       $0x03, Y12, Y12, Y13
+	VBROADCASTSS real7fc00000<>+0(SB), Y14
+	VBLENDVPS    Y13, Y14, Y12, Y12
+	VMOVNTPS     Y12, (AX)
+	VBLENDPS     $0x92, Y9, Y10, Y12
+	VBLENDPS     $0x24, Y11, Y12, Y12
+	VCMPPS       $0x03, Y12, Y12, Y13
+	VBROADCASTSS real7fc00000<>+0(SB), Y14
+	VBLENDVPS    Y13, Y14, Y12, Y12
+	VMOVNTPS     Y12, 32(AX)
+	VBLENDPS     $0x92, Y10, Y11, Y10
+	VBLENDPS     $0x24, Y9, Y10, Y10
+	VCMPPS       $0x03, Y10, Y10, Y9
+	VBROADCASTSS real7fc00000<>+0(SB), Y11
+	VBLENDVPS    Y9, Y11, Y10, Y10
+	VMOVNTPS     Y10, 64(AX)
 	ADDQ         $0x00000060, CX
 	ADDQ         $0x00000060, AX
 	DECQ         DX
@@ -1282,69 +1254,60 @@ uncached3:
 cached3:
 	PREFETCHT0   2048(CX)
 	PREFETCHT0   2112(CX)
-	VMOVDQU      (CX), Y0
-	VMOVDQU      32(CX), Y1
-	VMOVDQU      64(CX), Y2
-	VBLENDPS     $0x92, Y1, Y0, Y3
-	VBLENDPS     $0x24, Y2, Y3, Y3
-	VMOVDQU      split0AVX2<>+0(SB), Y4
-	VPERMPS      Y3, Y4, Y3
-	VBLENDPS     $0x92, Y0, Y2, Y4
-	VBLENDPS     $0x24, Y1, Y4, Y4
-	VMOVDQU      split1AVX2<>+0(SB), Y5
-	VPERMPS      Y4, Y5, Y4
-	VBLENDPS     $0x92, Y2, Y1, Y1
-	VBLENDPS     $0x24, Y0, Y1, Y1
-	VMOVDQU      split2AVX2<>+0(SB), Y0
-	VPERMPS      Y1, Y0, Y1
-	VBROADCASTSS (BX), Y0
-	VMULPS       Y0, Y3, Y0
-	VBROADCASTSS 4(BX), Y2
-	VMULPS       Y2, Y4, Y2
-	VADDPS       Y2, Y0, Y0
-	VBROADCASTSS 8(BX), Y2
-	VMULPS       Y2, Y1, Y2
-	VADDPS       Y2, Y0, Y0
-	VBROADCASTSS 12(BX), Y2
-	VMULPS       Y2, Y3, Y2
-	VBROADCASTSS 16(BX), Y5
-	VMULPS       Y5, Y4, Y5
-	VADDPS       Y5, Y2, Y2
-	VBROADCASTSS 20(BX), Y5
-	VMULPS       Y5, Y1, Y5
-	VADDPS       Y5, Y2, Y2
-	VBROADCASTSS 24(BX), Y5
-	VMULPS       Y5, Y3, Y3
-	VBROADCASTSS 28(BX), Y5
-	VMULPS       Y5, Y4, Y4
-	VADDPS       Y4, Y3, Y3
-	VBROADCASTSS 32(BX), Y4
-	VMULPS       Y4, Y1, Y1
-	VADDPS       Y1, Y3, Y1
-	VMOVDQU      join0AVX2<>+0(SB), Y3
-	VPERMPS      Y0, Y3, Y0
-	VMOVDQU      join1AVX2<>+0(SB), Y3
-	VPERMPS      Y2, Y3, Y2
-	VMOVDQU      join2AVX2<>+0(SB), Y3
-	VPERMPS      Y1, Y3, Y1
-	VBLENDPS     $0x92, Y2, Y0, Y3
-	VBLENDPS     $0x24, Y1, Y3, Y3
-	VCMPPS       $0x03, Y3, Y3, Y4
-	VBROADCASTSS real7fc00000<>+0(SB), Y5
-	VBLENDVPS    Y4, Y5, Y3, Y3
-	VMOVUPS      Y3, (AX)
-	VBLENDPS     $0x92, Y0, Y1, Y3
-	VBLENDPS     $0x24, Y2, Y3, Y3
-	VCMPPS       $0x03, Y3, Y3, Y4
-	VBROADCASTSS real7fc00000<>+0(SB), Y5
-	VBLENDVPS    Y4, Y5, Y3, Y3
-	VMOVUPS      Y3, 32(AX)
-	VBLENDPS     $0x92, Y1, Y2, Y1
-	VBLENDPS     $0x24, Y0, Y1, Y1
-	VCMPPS       $0x03, Y1, Y1, Y0
-	VBROADCASTSS real7fc00000<>+0(SB), Y2
-	VBLENDVPS    Y0, Y2, Y1, Y1
-	VMOVUPS      Y1, 64(AX)
+	VMOVDQU      (CX), Y9
+	VMOVDQU      32(CX), Y10
+	VMOVDQU      64(CX), Y11
+	VBLENDPS     $0x92, Y10, Y9, Y12
+	VBLENDPS     $0x24, Y11, Y12, Y12
+	VMOVDQU      split0AVX2<>+0(SB), Y13
+	VPERMPS      Y12, Y13, Y12
+	VBLENDPS     $0x92, Y9, Y11, Y13
+	VBLENDPS     $0x24, Y10, Y13, Y13
+	VMOVDQU      split1AVX2<>+0(SB), Y14
+	VPERMPS      Y13, Y14, Y13
+	VBLENDPS     $0x92, Y11, Y10, Y10
+	VBLENDPS     $0x24, Y9, Y10, Y10
+	VMOVDQU      split2AVX2<>+0(SB), Y9
+	VPERMPS      Y10, Y9, Y10
+	VMULPS       Y0, Y12, Y9
+	VMULPS       Y1, Y13, Y11
+	VADDPS       Y11, Y9, Y9
+	VMULPS       Y2, Y10, Y11
+	VADDPS       Y11, Y9, Y9
+	VMULPS       Y3, Y12, Y11
+	VMULPS       Y4, Y13, Y14
+	VADDPS       Y14, Y11, Y11
+	VMULPS       Y5, Y10, Y14
+	VADDPS       Y14, Y11, Y11
+	VMULPS       Y6, Y12, Y12
+	VMULPS       Y7, Y13, Y13
+	VADDPS       Y13, Y12, Y12
+	VMULPS       Y8, Y10, Y10
+	VADDPS       Y10, Y12, Y10
+	VMOVDQU      join0AVX2<>+0(SB), Y12
+	VPERMPS      Y9, Y12, Y9
+	VMOVDQU      join1AVX2<>+0(SB), Y12
+	VPERMPS      Y11, Y12, Y11
+	VMOVDQU      join2AVX2<>+0(SB), Y12
+	VPERMPS      Y10, Y12, Y10
+	VBLENDPS     $0x92, Y11, Y9, Y12
+	VBLENDPS     $0x24, Y10, Y12, Y12
+	VCMPPS       $0x03, Y12, Y12, Y13
+	VBROADCASTSS real7fc00000<>+0(SB), Y14
+	VBLENDVPS    Y13, Y14, Y12, Y12
+	VMOVUPS      Y12, (AX)
+	VBLENDPS     $0x92, Y9, Y10, Y12
+	VBLENDPS     $0x24, Y11, Y12, Y12
+	VCMPPS       $0x03, Y12, Y12, Y13
+	VBROADCASTSS real7fc00000<>+0(SB), Y14
+	VBLENDVPS    Y13, Y14, Y12, Y12
+	VMOVUPS      Y12, 32(AX)
+	VBLENDPS     $0x92, Y10, Y11, Y10
+	VBLENDPS     $0x24, Y9, Y10, Y10
+	VCMPPS       $0x03, Y10, Y10, Y9
+	VBROADCASTSS real7fc00000<>+0(SB), Y11
+	VBLENDVPS    Y9, Y11, Y10, Y10
+	VMOVUPS      Y10, 64(AX)
 	ADDQ         $0x00000060, CX
 	ADDQ         $0x00000060, AX
 	DECQ         DX
@@ -3618,68 +3581,67 @@ TEXT ·deepGrayAVX512(SB), NOSPLIT, $0-41
 	VBROADCASTSS (BX), Z4
 	VBROADCASTSS 4(BX), Z5
 	VBROADCASTSS 8(BX), Z6
+	VBROADCASTSS real4000<>+0(SB), Z7
 	TESTB        SI, SI
 	JZ           cached1
 
 uncached1:
-	PREFETCHT0   2048(CX)
-	PREFETCHT0   2112(CX)
-	VMOVDQU64    (CX), Z7
-	VMOVDQU64    64(CX), Y1
-	VMOVDQA64    Z0, Z8
-	VPERMI2W     Z1, Z7, Z8
-	VPSRLD       $0x10, Z8, Z8
-	VMOVDQA64    Z2, Z9
-	VPERMI2W     Z1, Z7, Z9
-	VPSRLD       $0x10, Z9, Z9
-	VMOVDQA64    Z3, Z10
-	VPERMI2W     Z1, Z7, Z10
-	VPSRLD       $0x10, Z10, Z10
-	VPMULLD      Z4, Z8, Z7
-	VPMULLD      Z5, Z9, Z8
-	VPADDD       Z8, Z7, Z7
-	VPMULLD      Z6, Z10, Z8
-	VPADDD       Z8, Z7, Z7
-	VBROADCASTSS real4000<>+0(SB), Z8
-	VPADDD       Z8, Z7, Z7
-	VPSRAD       $0x0f, Z7, Z7
-	VPMOVDW      Z7, Y1
-	VMOVNTPS     Y1, (AX)
-	ADDQ         $0x00000060, CX
-	ADDQ         $0x00000020, AX
-	DECQ         DX
-	JNZ          uncached1
+	PREFETCHT0 2048(CX)
+	PREFETCHT0 2112(CX)
+	VMOVDQU64  (CX), Z8
+	VMOVDQU64  64(CX), Y1
+	VMOVDQA64  Z0, Z9
+	VPERMI2W   Z1, Z8, Z9
+	VPSRLD     $0x10, Z9, Z9
+	VMOVDQA64  Z2, Z10
+	VPERMI2W   Z1, Z8, Z10
+	VPSRLD     $0x10, Z10, Z10
+	VMOVDQA64  Z3, Z11
+	VPERMI2W   Z1, Z8, Z11
+	VPSRLD     $0x10, Z11, Z11
+	VPMULLD    Z4, Z9, Z8
+	VPMULLD    Z5, Z10, Z9
+	VPADDD     Z9, Z8, Z8
+	VPMULLD    Z6, Z11, Z9
+	VPADDD     Z9, Z8, Z8
+	VPADDD     Z7, Z8, Z8
+	VPSRAD     $0x0f, Z8, Z8
+	VPMOVDW    Z8, Y1
+	VMOVNTPS   Y1, (AX)
+	ADDQ       $0x00000060, CX
+	ADDQ       $0x00000020, AX
+	DECQ       DX
+	JNZ        uncached1
 	VZEROUPPER
 	RET
 
 cached1:
-	PREFETCHT0   2048(CX)
-	PREFETCHT0   2112(CX)
-	VMOVDQU64    (CX), Z1
-	VMOVDQU64    64(CX), Y7
-	VMOVDQA64    Z0, Z8
-	VPERMI2W     Z7, Z1, Z8
-	VPSRLD       $0x10, Z8, Z8
-	VMOVDQA64    Z2, Z9
-	VPERMI2W     Z7, Z1, Z9
-	VPSRLD       $0x10, Z9, Z9
-	VMOVDQA64    Z3, Z10
-	VPERMI2W     Z7, Z1, Z10
-	VPSRLD       $0x10, Z10, Z10
-	VPMULLD      Z4, Z8, Z1
-	VPMULLD      Z5, Z9, Z8
-	VPADDD       Z8, Z1, Z1
-	VPMULLD      Z6, Z10, Z8
-	VPADDD       Z8, Z1, Z1
-	VBROADCASTSS real4000<>+0(SB), Z8
-	VPADDD       Z8, Z1, Z1
-	VPSRAD       $0x0f, Z1, Z1
-	VPMOVDW      Z1, Y1
-	VMOVUPS      Y1, (AX)
-	ADDQ         $0x00000060, CX
-	ADDQ         $0x00000020, AX
-	DECQ         DX
-	JNZ          cached1
+	PREFETCHT0 2048(CX)
+	PREFETCHT0 2112(CX)
+	VMOVDQU64  (CX), Z1
+	VMOVDQU64  64(CX), Y8
+	VMOVDQA64  Z0, Z9
+	VPERMI2W   Z8, Z1, Z9
+	VPSRLD     $0x10, Z9, Z9
+	VMOVDQA64  Z2, Z10
+	VPERMI2W   Z8, Z1, Z10
+	VPSRLD     $0x10, Z10, Z10
+	VMOVDQA64  Z3, Z11
+	VPERMI2W   Z8, Z1, Z11
+	VPSRLD     $0x10, Z11, Z11
+	VPMULLD    Z4, Z9, Z1
+	VPMULLD    Z5, Z10, Z9
+	VPADDD     Z9, Z1, Z1
+	VPMULLD    Z6, Z11, Z9
+	VPADDD     Z9, Z1, Z1
+	VPADDD     Z7, Z1, Z1
+	VPSRAD     $0x0f, Z1, Z1
+	VPMOVDW    Z1, Y1
+	VMOVUPS    Y1, (AX)
+	ADDQ       $0x00000060, CX
+	ADDQ       $0x00000020, AX
+	DECQ       DX
+	JNZ        cached1
 	VZEROUPPER
 	RET
 
@@ -3694,68 +3656,67 @@ not1:
 	VBROADCASTSS (BX), Z4
 	VBROADCASTSS 4(BX), Z5
 	VBROADCASTSS 8(BX), Z6
+	VBROADCASTSS real4000<>+0(SB), Z7
 	TESTB        SI, SI
 	JZ           cached2
 
 uncached2:
-	PREFETCHT0   2048(CX)
-	PREFETCHT0   2112(CX)
-	VMOVDQU64    (CX), Z7
-	VMOVDQU64    64(CX), Y1
-	VMOVDQA64    Z0, Z8
-	VPERMI2W     Z1, Z7, Z8
-	VPSRAD       $0x10, Z8, Z8
-	VMOVDQA64    Z2, Z9
-	VPERMI2W     Z1, Z7, Z9
-	VPSRAD       $0x10, Z9, Z9
-	VMOVDQA64    Z3, Z10
-	VPERMI2W     Z1, Z7, Z10
-	VPSRAD       $0x10, Z10, Z10
-	VPMULLD      Z4, Z8, Z7
-	VPMULLD      Z5, Z9, Z8
-	VPADDD       Z8, Z7, Z7
-	VPMULLD      Z6, Z10, Z8
-	VPADDD       Z8, Z7, Z7
-	VBROADCASTSS real4000<>+0(SB), Z8
-	VPADDD       Z8, Z7, Z7
-	VPSRAD       $0x0f, Z7, Z7
-	VPMOVDW      Z7, Y1
-	VMOVNTPS     Y1, (AX)
-	ADDQ         $0x00000060, CX
-	ADDQ         $0x00000020, AX
-	DECQ         DX
-	JNZ          uncached2
+	PREFETCHT0 2048(CX)
+	PREFETCHT0 2112(CX)
+	VMOVDQU64  (CX), Z8
+	VMOVDQU64  64(CX), Y1
+	VMOVDQA64  Z0, Z9
+	VPERMI2W   Z1, Z8, Z9
+	VPSRAD     $0x10, Z9, Z9
+	VMOVDQA64  Z2, Z10
+	VPERMI2W   Z1, Z8, Z10
+	VPSRAD     $0x10, Z10, Z10
+	VMOVDQA64  Z3, Z11
+	VPERMI2W   Z1, Z8, Z11
+	VPSRAD     $0x10, Z11, Z11
+	VPMULLD    Z4, Z9, Z8
+	VPMULLD    Z5, Z10, Z9
+	VPADDD     Z9, Z8, Z8
+	VPMULLD    Z6, Z11, Z9
+	VPADDD     Z9, Z8, Z8
+	VPADDD     Z7, Z8, Z8
+	VPSRAD     $0x0f, Z8, Z8
+	VPMOVDW    Z8, Y1
+	VMOVNTPS   Y1, (AX)
+	ADDQ       $0x00000060, CX
+	ADDQ       $0x00000020, AX
+	DECQ       DX
+	JNZ        uncached2
 	VZEROUPPER
 	RET
 
 cached2:
-	PREFETCHT0   2048(CX)
-	PREFETCHT0   2112(CX)
-	VMOVDQU64    (CX), Z1
-	VMOVDQU64    64(CX), Y7
-	VMOVDQA64    Z0, Z8
-	VPERMI2W     Z7, Z1, Z8
-	VPSRAD       $0x10, Z8, Z8
-	VMOVDQA64    Z2, Z9
-	VPERMI2W     Z7, Z1, Z9
-	VPSRAD       $0x10, Z9, Z9
-	VMOVDQA64    Z3, Z10
-	VPERMI2W     Z7, Z1, Z10
-	VPSRAD       $0x10, Z10, Z10
-	VPMULLD      Z4, Z8, Z1
-	VPMULLD      Z5, Z9, Z8
-	VPADDD       Z8, Z1, Z1
-	VPMULLD      Z6, Z10, Z8
-	VPADDD       Z8, Z1, Z1
-	VBROADCASTSS real4000<>+0(SB), Z8
-	VPADDD       Z8, Z1, Z1
-	VPSRAD       $0x0f, Z1, Z1
-	VPMOVDW      Z1, Y1
-	VMOVUPS      Y1, (AX)
-	ADDQ         $0x00000060, CX
-	ADDQ         $0x00000020, AX
-	DECQ         DX
-	JNZ          cached2
+	PREFETCHT0 2048(CX)
+	PREFETCHT0 2112(CX)
+	VMOVDQU64  (CX), Z1
+	VMOVDQU64  64(CX), Y8
+	VMOVDQA64  Z0, Z9
+	VPERMI2W   Z8, Z1, Z9
+	VPSRAD     $0x10, Z9, Z9
+	VMOVDQA64  Z2, Z10
+	VPERMI2W   Z8, Z1, Z10
+	VPSRAD     $0x10, Z10, Z10
+	VMOVDQA64  Z3, Z11
+	VPERMI2W   Z8, Z1, Z11
+	VPSRAD     $0x10, Z11, Z11
+	VPMULLD    Z4, Z9, Z1
+	VPMULLD    Z5, Z10, Z9
+	VPADDD     Z9, Z1, Z1
+	VPMULLD    Z6, Z11, Z9
+	VPADDD     Z9, Z1, Z1
+	VPADDD     Z7, Z1, Z1
+	VPSRAD     $0x0f, Z1, Z1
+	VPMOVDW    Z1, Y1
+	VMOVUPS    Y1, (AX)
+	ADDQ       $0x00000060, CX
+	ADDQ       $0x00000020, AX
+	DECQ       DX
+	JNZ        cached2
 	VZEROUPPER
 	RET
 
@@ -3783,6 +3744,7 @@ not2:
 	VBROADCASTSS (BX), Z4
 	VBROADCASTSS 4(BX), Z5
 	VBROADCASTSS 8(BX), Z6
+	VBROADCASTSS real4000<>+0(SB), Z7
 	TESTB        SI, SI
 	JZ           cached3
 

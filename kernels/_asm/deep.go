@@ -90,17 +90,17 @@ func (w width) deepBetween() {
 }
 
 // weights returns three factors from first on.
-func (l deepLoop) weights(first int) (weights [3]func() VecVirtual) {
+func (l deepLoop) weights(first int) (weights [3]VecVirtual) {
 	for c := range weights {
-		weights[c] = l.kept(func() VecVirtual { return l.factor(first + c) })
+		weights[c] = l.factor(first + c)
 	}
 	return weights
 }
 
-func (l deepLoop) weighted(colours [3]VecVirtual, weights [3]func() VecVirtual, multiply, add func(...Op)) VecVirtual {
-	sum := l.of(multiply, colours[0], weights[0]())
+func (l deepLoop) weighted(colours [3]VecVirtual, weights [3]VecVirtual, multiply, add func(...Op)) VecVirtual {
+	sum := l.of(multiply, colours[0], weights[0])
 	for c := 1; c < 3; c++ {
-		sum = l.of(add, sum, l.of(multiply, colours[c], weights[c]()))
+		sum = l.of(add, sum, l.of(multiply, colours[c], weights[c]))
 	}
 	return sum
 }
@@ -108,14 +108,14 @@ func (l deepLoop) weighted(colours [3]VecVirtual, weights [3]func() VecVirtual, 
 func (w width) deepGray() {
 	w.deepRoutine("deepGray", "converts n pixels to grey. For integers, the factors have the bits of integers.", func(l deepLoop) {
 		split, _ := l.colours()
-		weights := l.weights(0)
+		const shift = 15
+		weights, half := l.weights(0), l.whole(1<<(shift-1))
 		l.each(3, 1, func() {
 			if l.isFloat() {
 				l.putFloats(0, l.weighted(split(), weights, VMULPS, VADDPS))
 				return
 			}
-			const shift = 15
-			v := l.of(VPADDD, l.weighted(split(), weights, VPMULLD, VPADDD), l.whole(1<<(shift-1)))
+			v := l.of(VPADDD, l.weighted(split(), weights, VPMULLD, VPADDD), half)
 			VPSRAD(Imm(shift), v, v)
 			l.putIntegers(0, v)
 		})
@@ -125,7 +125,7 @@ func (w width) deepGray() {
 func (w width) deepMatrix() {
 	w.deepRoutine("deepMatrix", "multiplies n pixels by a matrix.", func(l deepLoop) {
 		split, join := l.colours()
-		rows := [3][3]func() VecVirtual{l.weights(0), l.weights(3), l.weights(6)}
+		rows := [3][3]VecVirtual{l.weights(0), l.weights(3), l.weights(6)}
 		l.each(3, 3, func() {
 			in, out := l.asFloats(split()), [3]VecVirtual{}
 			for c := range out {

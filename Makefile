@@ -311,7 +311,7 @@ export PEER_IPX    ?= $(PEERS)-ipx
 benchmarks: benchmark-tools
 	PATH="$(STORE_PATH):$$PATH" bench/benchmarks $(BENCHMARKS) $(SECTIONS)
 
-benchmark-tools: NEEDS = $(foreach m,cv2*:opencv osgeo:gdal,/usr/lib/python3/dist-packages/$(subst :,:python3-,$(m))) \
+benchmark-tools: NEEDS = $(foreach m,cv2*:opencv osgeo:gdal tifffile:tifffile,/usr/lib/python3/dist-packages/$(subst :,:python3-,$(m))) \
 	heif-enc:libheif-examples mpirun.mpich:mpich mpirun.openmpi:openmpi-bin mpicc.openmpi:libopenmpi-dev gcc:gcc curl:curl npm:npm \
 	ip:iproute2 nft:nftables ssh:openssh-client sshd:openssh-server
 benchmark-tools: tools store-tools build

@@ -21,7 +21,8 @@
 //
 //	the contract       op (the interfaces), definition, parse (chains)
 //	running ops        pipeline (windows of rows), memory (whole pictures), simd (instruction sets)
-//	types              pixel (and levels of parameters), deep; alpha and nodata: layers, nodata, gaps
+//	types              pixel (and levels of parameters), deep; alpha and nodata: layers, average
+//	missing samples    nodata (the rule), nodatastrips, nodatamend (its fast path), gaps (rows), sampleset (bits)
 //	meaning            canvas (adapts a chain), meaning (measurements, labels, names), eachband
 //	other inputs       partner (in the rows), carry (stages that have them), sidebyside (an op on parts of pixels)
 //	single pixels      pointwise, lookup (tables), matrix (of colours); levels (uses the picture's histogram)

@@ -3,6 +3,7 @@ package kernels
 import (
 	"math"
 	"math/bits"
+	"slices"
 	"unsafe"
 
 	"halorun/kernels/dtype"
@@ -48,6 +49,7 @@ type gapsIn[T sample] struct {
 	extent[T]
 	bands   int
 	alpha   bool
+	lost    []T        // the missing samples for a word of a set; nil until erase needs them
 	numbers [6]float64 // for the routine of divide
 }
 
@@ -129,12 +131,12 @@ func (g *gapsIn[T]) blank(dst, row []byte) {
 
 func (g *gapsIn[T]) erase(row []byte, set sampleSet) {
 	all, value := typed[T](row), g.Value
+	if g.lost == nil {
+		g.lost = slices.Repeat([]T{value}, 64)
+	}
 	for i, word := range set {
 		if word == math.MaxUint64 {
-			part := all[64*i:][:64]
-			for j := range part {
-				part[j] = value
-			}
+			copy(all[64*i:], g.lost)
 			continue
 		}
 		for ; word != 0; word &= word - 1 {
@@ -168,11 +170,13 @@ func (g *gapsIn[T]) put(row []byte, i int, v float64) {
 
 func (g *gapsIn[T]) weigh(dst []float32, row []byte, light *curve) {
 	src := typed[T](row)
-	if block := 8 * g.bands; path >= isaAVX2 && !g.alpha && light == nil && len(src) >= block {
+	const block = 8
+	if path >= isaAVX2 && !g.alpha && light == nil && len(src) >= block {
 		weigh := byType(dtype.Of[T](), weighValidBytesAVX2, weighValidWordsAVX2, weighValidShortsAVX2, weighValidFloatsAVX2)
-		done := len(src) / block * block
-		weigh(&dst[:2*done][0], &row[0], float32(g.Value), done/8)
-		dst, src = dst[2*done:], src[done:]
+		last := len(src) - block // the last block overlaps the one before
+		weigh(&dst[:2*len(src)][0], &row[0], float32(g.Value), len(src)/block)
+		weigh(&dst[2*last], bytesAt(&src[last]), float32(g.Value), 1)
+		return
 	}
 	for gap := g.Gap; len(src) > 0; dst = dst[2*g.bands:] {
 		colours, weight := src[:g.bands], float32(1)

@@ -135,7 +135,7 @@ vectorDone:
 	RET
 
 // func weighValidBytesAVX2(dst *float32, row *byte, value float32, blocks int)
-// Requires: AVX, AVX2
+// Requires: AVX, AVX2, MMX+
 TEXT ·weighValidBytesAVX2(SB), NOSPLIT, $0-32
 	MOVQ         dst+0(FP), AX
 	MOVQ         row+8(FP), CX
@@ -146,22 +146,23 @@ TEXT ·weighValidBytesAVX2(SB), NOSPLIT, $0-32
 	JZ           blockDone
 
 block:
-	VPMOVZXBD (CX), Y2
-	VCVTDQ2PS Y2, Y2
-	VPERMPD   $0xd8, Y2, Y2
-	VCMPPS    $0x00, Y0, Y2, Y3
-	VCMPPS    $0x03, Y2, Y2, Y4
-	VPOR      Y4, Y3, Y3
-	VANDNPS   Y2, Y3, Y2
-	VANDNPS   Y1, Y3, Y3
-	VUNPCKLPS Y3, Y2, Y4
-	VUNPCKHPS Y3, Y2, Y2
-	VMOVDQU   Y4, (AX)
-	VMOVDQU   Y2, 32(AX)
-	ADDQ      $0x00000040, AX
-	ADDQ      $0x00000008, CX
-	DECQ      DX
-	JNZ       block
+	PREFETCHT1 512(CX)
+	VPMOVZXBD  (CX), Y2
+	VCVTDQ2PS  Y2, Y2
+	VPERMPD    $0xd8, Y2, Y2
+	VCMPPS     $0x00, Y0, Y2, Y3
+	VCMPPS     $0x03, Y2, Y2, Y4
+	VPOR       Y4, Y3, Y3
+	VANDNPS    Y2, Y3, Y2
+	VANDNPS    Y1, Y3, Y3
+	VUNPCKLPS  Y3, Y2, Y4
+	VUNPCKHPS  Y3, Y2, Y2
+	VMOVDQU    Y4, (AX)
+	VMOVDQU    Y2, 32(AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000008, CX
+	DECQ       DX
+	JNZ        block
 
 blockDone:
 	VZEROUPPER
@@ -2046,7 +2047,7 @@ vectorDone:
 	RET
 
 // func weighValidWordsAVX2(dst *float32, row *byte, value float32, blocks int)
-// Requires: AVX, AVX2
+// Requires: AVX, AVX2, MMX+
 TEXT ·weighValidWordsAVX2(SB), NOSPLIT, $0-32
 	MOVQ         dst+0(FP), AX
 	MOVQ         row+8(FP), CX
@@ -2057,22 +2058,23 @@ TEXT ·weighValidWordsAVX2(SB), NOSPLIT, $0-32
 	JZ           blockDone
 
 block:
-	VPMOVZXWD (CX), Y2
-	VCVTDQ2PS Y2, Y2
-	VPERMPD   $0xd8, Y2, Y2
-	VCMPPS    $0x00, Y0, Y2, Y3
-	VCMPPS    $0x03, Y2, Y2, Y4
-	VPOR      Y4, Y3, Y3
-	VANDNPS   Y2, Y3, Y2
-	VANDNPS   Y1, Y3, Y3
-	VUNPCKLPS Y3, Y2, Y4
-	VUNPCKHPS Y3, Y2, Y2
-	VMOVDQU   Y4, (AX)
-	VMOVDQU   Y2, 32(AX)
-	ADDQ      $0x00000040, AX
-	ADDQ      $0x00000010, CX
-	DECQ      DX
-	JNZ       block
+	PREFETCHT1 1024(CX)
+	VPMOVZXWD  (CX), Y2
+	VCVTDQ2PS  Y2, Y2
+	VPERMPD    $0xd8, Y2, Y2
+	VCMPPS     $0x00, Y0, Y2, Y3
+	VCMPPS     $0x03, Y2, Y2, Y4
+	VPOR       Y4, Y3, Y3
+	VANDNPS    Y2, Y3, Y2
+	VANDNPS    Y1, Y3, Y3
+	VUNPCKLPS  Y3, Y2, Y4
+	VUNPCKHPS  Y3, Y2, Y2
+	VMOVDQU    Y4, (AX)
+	VMOVDQU    Y2, 32(AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000010, CX
+	DECQ       DX
+	JNZ        block
 
 blockDone:
 	VZEROUPPER
@@ -3754,7 +3756,7 @@ vector:
 	RET
 
 // func weighValidShortsAVX2(dst *float32, row *byte, value float32, blocks int)
-// Requires: AVX, AVX2
+// Requires: AVX, AVX2, MMX+
 TEXT ·weighValidShortsAVX2(SB), NOSPLIT, $0-32
 	MOVQ         dst+0(FP), AX
 	MOVQ         row+8(FP), CX
@@ -3765,22 +3767,23 @@ TEXT ·weighValidShortsAVX2(SB), NOSPLIT, $0-32
 	JZ           blockDone
 
 block:
-	VPMOVSXWD (CX), Y2
-	VCVTDQ2PS Y2, Y2
-	VPERMPD   $0xd8, Y2, Y2
-	VCMPPS    $0x00, Y0, Y2, Y3
-	VCMPPS    $0x03, Y2, Y2, Y4
-	VPOR      Y4, Y3, Y3
-	VANDNPS   Y2, Y3, Y2
-	VANDNPS   Y1, Y3, Y3
-	VUNPCKLPS Y3, Y2, Y4
-	VUNPCKHPS Y3, Y2, Y2
-	VMOVDQU   Y4, (AX)
-	VMOVDQU   Y2, 32(AX)
-	ADDQ      $0x00000040, AX
-	ADDQ      $0x00000010, CX
-	DECQ      DX
-	JNZ       block
+	PREFETCHT1 1024(CX)
+	VPMOVSXWD  (CX), Y2
+	VCVTDQ2PS  Y2, Y2
+	VPERMPD    $0xd8, Y2, Y2
+	VCMPPS     $0x00, Y0, Y2, Y3
+	VCMPPS     $0x03, Y2, Y2, Y4
+	VPOR       Y4, Y3, Y3
+	VANDNPS    Y2, Y3, Y2
+	VANDNPS    Y1, Y3, Y3
+	VUNPCKLPS  Y3, Y2, Y4
+	VUNPCKHPS  Y3, Y2, Y2
+	VMOVDQU    Y4, (AX)
+	VMOVDQU    Y2, 32(AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000010, CX
+	DECQ       DX
+	JNZ        block
 
 blockDone:
 	VZEROUPPER
@@ -5580,7 +5583,7 @@ vectorDone:
 	RET
 
 // func weighValidFloatsAVX2(dst *float32, row *byte, value float32, blocks int)
-// Requires: AVX, AVX2
+// Requires: AVX, AVX2, MMX+
 TEXT ·weighValidFloatsAVX2(SB), NOSPLIT, $0-32
 	MOVQ         dst+0(FP), AX
 	MOVQ         row+8(FP), CX
@@ -5591,21 +5594,22 @@ TEXT ·weighValidFloatsAVX2(SB), NOSPLIT, $0-32
 	JZ           blockDone
 
 block:
-	VMOVDQU   (CX), Y2
-	VPERMPD   $0xd8, Y2, Y2
-	VCMPPS    $0x00, Y0, Y2, Y3
-	VCMPPS    $0x03, Y2, Y2, Y4
-	VPOR      Y4, Y3, Y3
-	VANDNPS   Y2, Y3, Y2
-	VANDNPS   Y1, Y3, Y3
-	VUNPCKLPS Y3, Y2, Y4
-	VUNPCKHPS Y3, Y2, Y2
-	VMOVDQU   Y4, (AX)
-	VMOVDQU   Y2, 32(AX)
-	ADDQ      $0x00000040, AX
-	ADDQ      $0x00000020, CX
-	DECQ      DX
-	JNZ       block
+	PREFETCHT1 2048(CX)
+	VMOVDQU    (CX), Y2
+	VPERMPD    $0xd8, Y2, Y2
+	VCMPPS     $0x00, Y0, Y2, Y3
+	VCMPPS     $0x03, Y2, Y2, Y4
+	VPOR       Y4, Y3, Y3
+	VANDNPS    Y2, Y3, Y2
+	VANDNPS    Y1, Y3, Y3
+	VUNPCKLPS  Y3, Y2, Y4
+	VUNPCKHPS  Y3, Y2, Y2
+	VMOVDQU    Y4, (AX)
+	VMOVDQU    Y2, 32(AX)
+	ADDQ       $0x00000040, AX
+	ADDQ       $0x00000020, CX
+	DECQ       DX
+	JNZ        block
 
 blockDone:
 	VZEROUPPER

@@ -29,6 +29,39 @@ func punched(rng *rand.Rand, s Shape, pixel Pixel, share float64) typedPicture {
 	return p
 }
 
+// The first layer of a filter is right if it is needed only on an island, and in whole rows after that.
+func TestIslands(t *testing.T) {
+	rng := rand.New(rand.NewPCG(13, 13))
+	for i, op := range []string{"blur:size=7", "box:size=9", "unsharp", "blur:size=9"} {
+		pixel := Pixel{Type: dtype.Type(i), Nodata: "77"}
+		s := Shape{901, 70, (1 + i%2) * pixel.Type.Bytes()}
+		in, land := punched(rng, s, pixel, 0.6), punched(rng, s, pixel, 0)
+		for y, row := range in.rows {
+			columns := Rows{130 + y, 170 + y}
+			if y > 55 {
+				columns = Rows{0, s.Width}
+			}
+			copy(pixelsOf(row, columns, s), pixelsOf(land.rows[y], columns, s))
+		}
+		stages, err := in.stages(t, op)
+		if err != nil {
+			t.Fatal(err)
+		}
+		// In one call, the last rows need all columns.
+		l, want, got := stages[0].Steps[0].Op.(*layered), makeRows(s), makeRows(s)
+		l.Bind(s).Apply(want, in.rows, Rows{0, s.Height})
+		apply := l.Bind(s)
+		for y := 0; y < s.Height; y += 7 {
+			out := Rows{y, y + 7}
+			reads := l.InRows(out)
+			apply.Apply(got[out.Lo:out.Hi], in.rows[reads.Lo:reads.Hi], out)
+		}
+		if diff := difference(got, want); diff != "" {
+			t.Errorf("%s on %v: %s", op, pixel.Type, diff)
+		}
+	}
+}
+
 // With scattered holes and a coast, all paths give the bytes of the reference, across strips and vectors.
 func TestScatteredHoles(t *testing.T) {
 	type test struct {

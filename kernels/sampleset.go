@@ -48,6 +48,7 @@ func (s sampleSet) count(r Rows) (n int) {
 }
 
 func (s sampleSet) unite(o sampleSet) {
+	s = s[:len(o)]
 	for i, word := range o {
 		s[i] |= word
 	}
@@ -204,9 +205,23 @@ func (m *missingRows) move(drop int, src [][]byte) (some bool) {
 // inAny computes the samples that are missing in any of some rows. It returns false if there are none.
 func (m *missingRows) inAny(dst sampleSet, rows Rows) (some bool) {
 	clear(dst)
+	var group [4]sampleSet // a pass for several rows saves stores
+	n := 0
 	for _, set := range m.rows[rows.Lo:rows.Hi] {
+		if set == nil {
+			continue
+		}
+		group[n], n, some = set, n+1, true
+		if n == len(group) {
+			a, b, c, d := group[0][:len(dst)], group[1][:len(dst)], group[2][:len(dst)], group[3][:len(dst)]
+			for i := range dst {
+				dst[i] |= a[i] | b[i] | c[i] | d[i]
+			}
+			n = 0
+		}
+	}
+	for _, set := range group[:n] {
 		dst.unite(set)
-		some = some || set != nil
 	}
 	return some
 }

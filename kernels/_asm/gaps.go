@@ -152,6 +152,7 @@ func (g gapType) weigh() {
 		"writes two numbers for each sample in blocks of 8: itself and 1, or zeros if it is missing.")
 	dst, row, value, one := arg("dst"), arg("row"), g.float("value"), g.bytes("one", floatBytes(1)...)
 	each("block", arg("blocks"), func() {
+		PREFETCHT1(Mem{Base: row, Disp: 512 * g.stored.bytes}) // the next strip
 		v, weight, pairs := g.widened(Mem{Base: row}), g.vec(), g.vecs(2)
 		if !g.isFloat() {
 			VCVTDQ2PS(v, v)

@@ -35,9 +35,14 @@ func restorerOf[T sample](before, after dtype.Nodata) func(dst, src []byte) {
 	return func(to, from []byte) {
 		dst, src := typed[T](to), typed[T](from)
 		each := len(src) / len(dst)
+		if each == 1 {
+			replaceGaps(to, to, to, result.Value, result.Other, result.Value)
+			replaceGaps(to, to, from, gap.Value, result.Value, result.Value)
+			return
+		}
 		for i, v := range dst {
 			dst[i] = result.Valid(v)
-			if gap.Is(src[i*each]) || each > 1 && slices.ContainsFunc(src[i*each+1:(i+1)*each], gap.Is) {
+			if slices.ContainsFunc(src[i*each:(i+1)*each], gap.Is) {
 				dst[i] = result.Value
 			}
 		}

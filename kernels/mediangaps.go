@@ -1,7 +1,5 @@
 package kernels
 
-import "math/bits"
-
 // validMedians is the fast path of small medians if samples may be missing. It computes the medians of all samples,
 // and then replaces the vectors that are near missing ones, with a slower network. Ranks do so at both edges.
 type validMedians[T sample] struct {
@@ -63,13 +61,8 @@ func (v *validMedians[T]) mend(dst []byte, src [][]byte) {
 	side, lanes := v.size/2*v.bands, validMedianBytes/sizeOf[T]()
 	end := v.in.Width*v.bands - side
 	v.starts = v.starts[:0]
-	for i := side; i < end; {
-		skip := bits.TrailingZeros64(v.near.window(i))
-		i += skip
-		if skip < 64 && i < end {
-			v.starts = append(v.starts, (min(i, end-lanes)-side)*sizeOf[T]())
-			i += lanes
-		}
+	for i := v.near.first(Rows{side, end}); i < end; i = v.near.first(Rows{i + lanes, end}) {
+		v.starts = append(v.starts, (min(i, end-lanes)-side)*sizeOf[T]())
 	}
 	for i := 0; i < len(v.starts); i += most {
 		v.routine(&dst[side*sizeOf[T]()], slicesOf(src), &v.starts[i], min(most, len(v.starts)-i), v.in.Channels, bytesAt(&v.gap.Value), &v.scratch[0])

@@ -64,8 +64,9 @@ func (a *nodataApplier) mendResampled(dst [][]byte, out Rows) {
 	}
 	for s := range a.strips {
 		strip, columns := &a.strips[s], Rows{s * width, min((s+1)*width, a.out.Width)}
+		samples := a.samplesOf(columns)
 		for i := range dst {
-			if a.mended[i].count(a.samplesOf(columns)) == 0 {
+			if a.mended[i].first(samples) >= samples.Hi {
 				continue
 			}
 			if strip.means == nil {

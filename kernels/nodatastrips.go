@@ -168,12 +168,12 @@ func (a *nodataApplier) classify(i, y int) {
 	switch {
 	case !a.missing.inAny(a.found, a.rows.near(y).shifted(-a.first)):
 		clear(near)
-	case a.resampling == nil && !a.mixes:
+	case a.resampling == nil && (!a.mixes || from == 1 && a.step == 1):
 		copy(near, a.found)
 		near.widen(a.beside, from, a.spare)
 	default:
 		if a.near == nil {
-			a.near = newProjection(a.columns.near, a.out.Width, from, a.step, a.mixes)
+			a.near = newProjection(a.columns.near, a.out.Width, from, a.step, a.mixes, false)
 		}
 		a.near.apply(near, a.found)
 	}
@@ -184,14 +184,12 @@ func (a *nodataApplier) classify(i, y int) {
 		copy(lost, near)
 	case a.resampling == nil:
 		a.missing.inAll(lost, covered)
-	default: // a sample is lost unless it covers a valid one
+	default:
 		if a.covered == nil {
-			a.covered = newProjection(a.columns.covered, a.out.Width, from, a.step, false)
+			a.covered = newProjection(a.columns.covered, a.out.Width, from, a.step, false, true)
 		}
 		a.missing.inAll(a.found, covered)
-		a.found.invert()
 		a.covered.apply(lost, a.found)
-		lost.invert()
 		lost.intersect(a.results)
 	}
 	near.subtract(lost)

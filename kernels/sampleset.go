@@ -47,6 +47,16 @@ func (s sampleSet) count(r Rows) (n int) {
 	return n
 }
 
+// first returns the first sample from r.Lo on, or at least r.Hi if r has none.
+func (s sampleSet) first(r Rows) int {
+	for i := r.Lo; i < r.Hi; i += 64 {
+		if word := s.window(i); word != 0 {
+			return i + bits.TrailingZeros64(word)
+		}
+	}
+	return r.Hi
+}
+
 func (s sampleSet) unite(o sampleSet) {
 	s = s[:len(o)]
 	for i, word := range o {
@@ -63,12 +73,6 @@ func (s sampleSet) intersect(o sampleSet) {
 func (s sampleSet) subtract(o sampleSet) {
 	for i, word := range o {
 		s[i] &^= word
-	}
-}
-
-func (s sampleSet) invert() {
-	for i := range s {
-		s[i] = ^s[i]
 	}
 }
 
@@ -110,54 +114,68 @@ func (s sampleSet) runs(r Rows, do func(samples Rows)) {
 // projection maps sets of the input's samples to sets of the result's. A sample of the result is in its set if any
 // of its band is, within the span of its pixel.
 type projection struct {
-	spans    []Rows // of samples of the input, for each pixel of the result
+	spans    []Rows // of samples of the input, for each pixel of the result; they never move left
 	from, to int    // samples in a pixel of the input and of the result
 	mixes    bool   // all bands count for each band
+	every    bool   // all samples of the span must be in the set, not any; never with mixes
+	comb     uint64 // the bits of a word that have the band of its first bit
+	stride   int    // to the first such bit after the word
 }
 
-func newProjection(span func(x int) Rows, width, from, to int, mixes bool) *projection {
-	p := &projection{make([]Rows, width), from, to, mixes}
+func newProjection(span func(x int) Rows, width, from, to int, mixes, every bool) *projection {
+	p := &projection{spans: make([]Rows, width), from: from, to: to, mixes: mixes, every: every}
 	for x := range p.spans {
 		pixels := span(x)
 		p.spans[x] = Rows{pixels.Lo * from, pixels.Hi * from}
+	}
+	for ; p.stride < 64; p.stride += from {
+		p.comb |= 1 << p.stride
 	}
 	return p
 }
 
 // apply computes dst. Its bits for alpha mean nothing.
 func (p *projection) apply(dst, src sampleSet) {
-	const group = 64 // pixels; far from a coast, they are all alike
-	bands, each, comb, stride := 1, p.to, uint64(math.MaxUint64), 64
-	if !p.mixes {
-		bands, each, comb, stride = p.to, 1, 0, 0
-		for ; stride < 64; stride += p.from {
-			comb |= 1 << stride
-		}
-	}
+	const group = 32 // pixels; far from a coast, they are all alike
 	clear(dst)
 	for x := 0; x < len(p.spans); x += group {
 		spans := p.spans[x:min(x+group, len(p.spans))]
 		all := spans[0].hull(spans[len(spans)-1])
 		switch src.count(all) {
 		case 0:
-			continue
 		case all.Len():
 			dst.addAll(Rows{x * p.to, (x + len(spans)) * p.to})
-			continue
-		}
-		i := x * p.to
-		for _, span := range spans {
-			for c := range bands {
-				some := uint64(0)
-				for at := span.Lo + c; at < span.Hi; at += stride {
-					some |= src.window(at) & lowBits(span.Hi-at)
+		default:
+			next := -1 // the first sample of src that is not before the span
+			for i, span := range spans {
+				if next < span.Lo {
+					next = src.first(Rows{span.Lo, all.Hi})
 				}
-				some &= comb
-				for range each {
-					dst[i>>6] |= (some | -some) >> 63 << (i & 63) // without a branch, since holes are random
-					i++
+				if next < span.Hi && (!p.every || next < span.Lo+p.from) {
+					p.pixel(dst, src, x+i)
 				}
 			}
+		}
+	}
+}
+
+// pixel computes a pixel whose span has a sample of src.
+func (p *projection) pixel(dst, src sampleSet, x int) {
+	if !p.every && (p.mixes || p.from == 1) {
+		dst.addAll(Rows{x * p.to, (x + 1) * p.to})
+		return
+	}
+	span, flip := p.spans[x], uint64(0)
+	if p.every { // look for a sample that is not in the set
+		flip = math.MaxUint64
+	}
+	for c := range p.to {
+		some := uint64(0)
+		for at := span.Lo + c; at < span.Hi; at += p.stride {
+			some |= (src.window(at) ^ flip) & lowBits(span.Hi-at)
+		}
+		if (some&p.comb != 0) != p.every {
+			dst.add(x*p.to + c)
 		}
 	}
 }

@@ -470,6 +470,40 @@ vector:
 	VZEROUPPER
 	RET
 
+DATA keyBitsAVX2<>+0(SB)/1, $0xff
+DATA keyBitsAVX2<>+1(SB)/1, $0xff
+DATA keyBitsAVX2<>+2(SB)/1, $0xff
+DATA keyBitsAVX2<>+3(SB)/1, $0x7f
+DATA keyBitsAVX2<>+4(SB)/1, $0xff
+DATA keyBitsAVX2<>+5(SB)/1, $0xff
+DATA keyBitsAVX2<>+6(SB)/1, $0xff
+DATA keyBitsAVX2<>+7(SB)/1, $0x7f
+DATA keyBitsAVX2<>+8(SB)/1, $0xff
+DATA keyBitsAVX2<>+9(SB)/1, $0xff
+DATA keyBitsAVX2<>+10(SB)/1, $0xff
+DATA keyBitsAVX2<>+11(SB)/1, $0x7f
+DATA keyBitsAVX2<>+12(SB)/1, $0xff
+DATA keyBitsAVX2<>+13(SB)/1, $0xff
+DATA keyBitsAVX2<>+14(SB)/1, $0xff
+DATA keyBitsAVX2<>+15(SB)/1, $0x7f
+DATA keyBitsAVX2<>+16(SB)/1, $0xff
+DATA keyBitsAVX2<>+17(SB)/1, $0xff
+DATA keyBitsAVX2<>+18(SB)/1, $0xff
+DATA keyBitsAVX2<>+19(SB)/1, $0x7f
+DATA keyBitsAVX2<>+20(SB)/1, $0xff
+DATA keyBitsAVX2<>+21(SB)/1, $0xff
+DATA keyBitsAVX2<>+22(SB)/1, $0xff
+DATA keyBitsAVX2<>+23(SB)/1, $0x7f
+DATA keyBitsAVX2<>+24(SB)/1, $0xff
+DATA keyBitsAVX2<>+25(SB)/1, $0xff
+DATA keyBitsAVX2<>+26(SB)/1, $0xff
+DATA keyBitsAVX2<>+27(SB)/1, $0x7f
+DATA keyBitsAVX2<>+28(SB)/1, $0xff
+DATA keyBitsAVX2<>+29(SB)/1, $0xff
+DATA keyBitsAVX2<>+30(SB)/1, $0xff
+DATA keyBitsAVX2<>+31(SB)/1, $0x7f
+GLOBL keyBitsAVX2<>(SB), RODATA|NOPTR, $32
+
 DATA leastBytesAVX2<>+0(SB)/1, $0x00
 DATA leastBytesAVX2<>+1(SB)/1, $0x00
 DATA leastBytesAVX2<>+2(SB)/1, $0x00
@@ -5695,9 +5729,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, (SI)
@@ -5706,9 +5739,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 32(SI)
@@ -5717,9 +5749,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 64(SI)
@@ -5729,9 +5760,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 96(SI)
@@ -5740,9 +5770,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 128(SI)
@@ -5751,9 +5780,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 160(SI)
@@ -5763,9 +5791,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 192(SI)
@@ -5774,9 +5801,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 224(SI)
@@ -5785,9 +5811,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y0
 	VCMPPS       $0x03, Y2, Y2, Y3
 	VPOR         Y3, Y0, Y0
-	VPSRAD       $0x1f, Y2, Y3
-	VPSRLD       $0x01, Y3, Y3
-	VPXOR        Y3, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y3
+	VBLENDVPS    Y2, Y3, Y2, Y2
 	VPBLENDVB    Y0, Y1, Y2, Y2
 	VPXOR        Y0, Y1, Y1
 	VMOVDQU      Y2, 256(SI)
@@ -5835,9 +5860,8 @@ vector:
 	VPMINSD      Y15, Y14, Y9
 	VPMAXSD      Y11, Y12, Y4
 	VPMINSD      Y4, Y9, Y5
-	VPSRAD       $0x1f, Y5, Y0
-	VPSRLD       $0x01, Y0, Y0
-	VPXOR        Y0, Y5, Y5
+	VPXOR        keyBitsAVX2<>+0(SB), Y5, Y0
+	VBLENDVPS    Y5, Y0, Y5, Y5
 	VMOVDQU      Y5, (AX)(R8*1)
 	ADDQ         $0x00000008, DX
 	DECQ         DI
@@ -5899,9 +5923,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, (SI)
@@ -5910,9 +5933,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 32(SI)
@@ -5921,9 +5943,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 64(SI)
@@ -5932,9 +5953,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 96(SI)
@@ -5943,9 +5963,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 128(SI)
@@ -5955,9 +5974,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 160(SI)
@@ -5966,9 +5984,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 192(SI)
@@ -5977,9 +5994,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 224(SI)
@@ -5988,9 +6004,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 256(SI)
@@ -5999,9 +6014,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 288(SI)
@@ -6011,9 +6025,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 320(SI)
@@ -6022,9 +6035,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 352(SI)
@@ -6033,9 +6045,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 384(SI)
@@ -6044,9 +6055,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 416(SI)
@@ -6055,9 +6065,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 448(SI)
@@ -6067,9 +6076,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 480(SI)
@@ -6078,9 +6086,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 512(SI)
@@ -6089,9 +6096,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 544(SI)
@@ -6100,9 +6106,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 576(SI)
@@ -6111,9 +6116,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 608(SI)
@@ -6123,9 +6127,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 640(SI)
@@ -6134,9 +6137,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 672(SI)
@@ -6145,9 +6147,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 704(SI)
@@ -6156,9 +6157,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 736(SI)
@@ -6167,9 +6167,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y0
 	VCMPPS       $0x03, Y2, Y2, Y3
 	VPOR         Y3, Y0, Y0
-	VPSRAD       $0x1f, Y2, Y3
-	VPSRLD       $0x01, Y3, Y3
-	VPXOR        Y3, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y3
+	VBLENDVPS    Y2, Y3, Y2, Y2
 	VPBLENDVB    Y0, Y1, Y2, Y2
 	VPXOR        Y0, Y1, Y1
 	VMOVDQU      Y2, 768(SI)
@@ -6399,9 +6398,8 @@ vector:
 	VPMINSD      Y11, Y5, Y6
 	VPMAXSD      Y4, Y14, Y8
 	VPMINSD      Y8, Y6, Y15
-	VPSRAD       $0x1f, Y15, Y0
-	VPSRLD       $0x01, Y0, Y0
-	VPXOR        Y0, Y15, Y15
+	VPXOR        keyBitsAVX2<>+0(SB), Y15, Y0
+	VBLENDVPS    Y15, Y0, Y15, Y15
 	VMOVDQU      Y15, (AX)(R8*1)
 	ADDQ         $0x00000008, DX
 	DECQ         DI
@@ -6429,9 +6427,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, (SI)
@@ -6440,9 +6437,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 32(SI)
@@ -6451,9 +6447,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 64(SI)
@@ -6462,9 +6457,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 96(SI)
@@ -6473,9 +6467,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 128(SI)
@@ -6484,9 +6477,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 160(SI)
@@ -6495,9 +6487,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 192(SI)
@@ -6507,9 +6498,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 224(SI)
@@ -6518,9 +6508,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 256(SI)
@@ -6529,9 +6518,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 288(SI)
@@ -6540,9 +6528,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 320(SI)
@@ -6551,9 +6538,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 352(SI)
@@ -6562,9 +6548,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 384(SI)
@@ -6573,9 +6558,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 416(SI)
@@ -6585,9 +6569,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 448(SI)
@@ -6596,9 +6579,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 480(SI)
@@ -6607,9 +6589,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 512(SI)
@@ -6618,9 +6599,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 544(SI)
@@ -6629,9 +6609,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 576(SI)
@@ -6640,9 +6619,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 608(SI)
@@ -6651,9 +6629,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 640(SI)
@@ -6663,9 +6640,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 672(SI)
@@ -6674,9 +6650,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 704(SI)
@@ -6685,9 +6660,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 736(SI)
@@ -6696,9 +6670,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 768(SI)
@@ -6707,9 +6680,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 800(SI)
@@ -6718,9 +6690,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 832(SI)
@@ -6729,9 +6700,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 864(SI)
@@ -6741,9 +6711,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 896(SI)
@@ -6752,9 +6721,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 928(SI)
@@ -6763,9 +6731,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 960(SI)
@@ -6774,9 +6741,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 992(SI)
@@ -6785,9 +6751,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 1024(SI)
@@ -6796,9 +6761,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 1056(SI)
@@ -6807,9 +6771,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 1088(SI)
@@ -6819,9 +6782,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 1120(SI)
@@ -6830,9 +6792,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 1152(SI)
@@ -6841,9 +6802,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 1184(SI)
@@ -6852,9 +6812,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 1216(SI)
@@ -6863,9 +6822,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 1248(SI)
@@ -6874,9 +6832,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 1280(SI)
@@ -6885,9 +6842,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 1312(SI)
@@ -6897,9 +6853,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 1344(SI)
@@ -6908,9 +6863,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 1376(SI)
@@ -6919,9 +6873,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 1408(SI)
@@ -6930,9 +6883,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 1440(SI)
@@ -6941,9 +6893,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 1472(SI)
@@ -6952,9 +6903,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y3
 	VCMPPS       $0x03, Y2, Y2, Y4
 	VPOR         Y4, Y3, Y3
-	VPSRAD       $0x1f, Y2, Y4
-	VPSRLD       $0x01, Y4, Y4
-	VPXOR        Y4, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y4
+	VBLENDVPS    Y2, Y4, Y2, Y2
 	VPBLENDVB    Y3, Y1, Y2, Y2
 	VPXOR        Y3, Y1, Y1
 	VMOVDQU      Y2, 1504(SI)
@@ -6963,9 +6913,8 @@ vector:
 	VCMPPS       $0x00, Y0, Y2, Y0
 	VCMPPS       $0x03, Y2, Y2, Y3
 	VPOR         Y3, Y0, Y0
-	VPSRAD       $0x1f, Y2, Y3
-	VPSRLD       $0x01, Y3, Y3
-	VPXOR        Y3, Y2, Y2
+	VPXOR        keyBitsAVX2<>+0(SB), Y2, Y3
+	VBLENDVPS    Y2, Y3, Y2, Y2
 	VPBLENDVB    Y0, Y1, Y2, Y2
 	VPXOR        Y0, Y1, Y1
 	VMOVDQU      Y2, 1536(SI)
@@ -7687,9 +7636,8 @@ vector:
 	VMOVDQU      3488(SI), Y1
 	VPMAXSD      Y13, Y1, Y11
 	VPMINSD      Y11, Y4, Y12
-	VPSRAD       $0x1f, Y12, Y0
-	VPSRLD       $0x01, Y0, Y0
-	VPXOR        Y0, Y12, Y12
+	VPXOR        keyBitsAVX2<>+0(SB), Y12, Y0
+	VBLENDVPS    Y12, Y0, Y12, Y12
 	VMOVDQU      Y12, (AX)(R8*1)
 	ADDQ         $0x00000008, DX
 	DECQ         DI

@@ -241,7 +241,7 @@ func (g gapType) median(size int) {
 	dst, rows, starts, step, scratch := arg("dst"), arg("rows"), arg("starts"), arg("step"), arg("scratch")
 	least := map[storedType][]byte{storedUint8: {0}, storedUint16: {0}, storedInt16: {0, 0x80}, storedFloat32: {0, 0, 0, 0x80}}[g.stored]
 	slot := func(i int) Mem { return Mem{Base: scratch, Disp: i * int(g.width)} }
-	mirror := keys{w: g.width}.mirrorNegative
+	mirror := keys{w: g.width, bits: g.constant("keyBits", dwords(0x7fffffff)...)}.mirrorNegative
 	n := newNetwork(size, 1)
 	results := []int{n.median(0)}
 	repeat("vector", arg("count"), func() {

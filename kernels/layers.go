@@ -65,10 +65,10 @@ func (l *layered) keepsRows() int {
 	return int(bytes / int64(l.in.RowBytes()))
 }
 
-// samples implements sampler. The second layer counts more, since it is weighed and mixed, too.
+// samples implements sampler. Work counts bytes, and a sample of the second layer has four.
 func (l *layered) samples() int {
 	size := int64(l.out.Height) * int64(max(l.in.RowBytes(), l.out.RowBytes()))
-	return 2 + int((l.plain.Work()+4*l.averages.Work())/size)
+	return 2 + int((l.plain.Work()+l.averages.Work()/4)/size)
 }
 
 // run returns rows of a pipeline's result, which has the given shape. It reuses their memory.

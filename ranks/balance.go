@@ -3,6 +3,7 @@ package ranks
 import (
 	"context"
 	"errors"
+	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -92,6 +93,9 @@ func (r *Rank) balanced(ctx context.Context, stage int, rows supplier, work func
 			again, err = r.runRound(ctx, began, part)
 		}
 		if err == nil && again {
+			if r.job.Memory > 0 {
+				runtime.GC() // the limit has no room for the buffers of two plans
+			}
 			err = r.prepare(ctx, true)
 		}
 		if err != nil {

@@ -104,7 +104,7 @@ func (r *Rank) makePlan(known plan.Job) plan.Plan {
 	j.Input.Fetched, j.Turn, j.Weights, j.Plane = r.fetches(), r.probe.Turn, r.weights, r.plane
 	if r.isTall() {
 		largest := r.job.largest(r.image)
-		j.Plane, j.Regions, j.Input.Chunks = plan.AllPlanes, r.picture.Orders, chunkrows.Grid{}
+		j.Plane, j.Regions, j.Costly, j.Input.Chunks = plan.AllPlanes, r.picture.Orders, r.image.RunsCode(), chunkrows.Grid{}
 		j.Input.Again = r.picture.Volume != nil && r.image.HasTable()
 		j.MostRows[len(j.MostRows)-1] = r.job.mostTileRows(largest, largest.Stages[len(largest.Stages)-1], false, r.world.Size())
 	}

@@ -15,8 +15,9 @@ type Job struct {
 	Input    Input
 	Output   Output
 	Plane    int // as in Plan
-	// Regions says what the rows of each stage stand for if Plane is AllPlanes.
+	// Regions says what the rows of each stage stand for if Plane is AllPlanes. Costly says that they run user code.
 	Regions []*regions.Order
+	Costly  bool
 
 	Ranks, Lanes int
 	Leaving      int       // members after the ranks that hand over their rows

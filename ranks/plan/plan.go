@@ -67,7 +67,9 @@ func (j Job) nextStage(p Plan, i int) Stage {
 	}
 	held, need := assign(j.claims(i), need, s.Measures())
 	inChunks := last && j.Output.ChunkHeight > 0
-	balanced := s.Grid() == nil && j.Ranks*j.Lanes > 1 && j.Leaving == 0 && !j.inTurn(i) && p.Needs(i) && !j.Stages[0].Forgets()
+	// A new plan copies all that a decision has, which is seldom worth it on one host.
+	pays := j.Spread || j.Costly || last || s.Measures()
+	balanced := pays && s.Grid() == nil && j.Ranks*j.Lanes > 1 && j.Leaving == 0 && !j.inTurn(i) && p.Needs(i) && !j.Stages[0].Forgets()
 	onlyCopies := i > 0 && !inChunks && !s.Computes() && j.Stages[i-1].Grid() == nil
 	if onlyCopies && held == nil && p.Stages[i-1].Held == nil && len(p.Done) == 0 {
 		same := p.Stages[i-1] // rows stay on their ranks

@@ -10,6 +10,7 @@ import (
 
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
+	"halorun/internal/storage/local"
 	"halorun/internal/testsample"
 	"halorun/internal/teststack"
 	"halorun/kernels"
@@ -94,6 +95,35 @@ func TestSectionsOfAStack(t *testing.T) {
 		}
 		if rows := c.all[0].Result().All; !same || finished != 4 || rows < int64(3*4*z.Shape[2]) {
 			t.Errorf("%+v to %s: the same bytes: %t; %d planes, %d rows", z, format, same, finished, rows)
+		}
+	}
+}
+
+// A stack leaves out what none of its planes stores.
+func TestEmptySpaceOfAStack(t *testing.T) {
+	t.Parallel()
+	rng := rand.New(rand.NewPCG(testsample.Seed(t), 56))
+	for _, format := range []string{"ome-zarr-0.4", "ome-tiff", "npy"} {
+		z := teststack.Zarr{Shape: [4]int{1, 3, 400, 400}, Chunk: [4]int{1, 1, 100, 100}}
+		dir := z.Write(t, t.TempDir())
+		for plane := range z.Shape[1] {
+			for _, chunk := range rng.Perm(16)[1:] {
+				must(t, os.Remove(filepath.Join(dir, fmt.Sprintf("0.%d.%d.%d", plane, chunk/4, chunk%4))))
+			}
+		}
+		job := ranks.Job{Input: zarrFile(t, dir), Section: 128 * rng.IntN(2)}
+		job.Recipe = recipe.Recipe{Ops: []string{"blur:size=5"}, Format: format, Read: raster.Options{Planes: raster.AllPlanes, MaxPixels: 1 << 20}}
+		if format != "npy" {
+			job.Tiling = raster.Tiling{Block: 64}
+		}
+		f, err := job.Input.Links.Open(t.Context(), local.Store{})
+		must(t, err)
+		defer f.Close()
+		_, err = job.Inspect(t.Context(), f)
+		must(t, err)
+		same := bytes.Equal(run(t, job, setup{size: 3}), run(t, whole(job), setup{size: 1}))
+		if job.Occupied == nil || !same {
+			t.Errorf("%s: the same bytes: %t; occupied: %v", format, same, job.Occupied)
 		}
 	}
 }

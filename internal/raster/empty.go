@@ -1,6 +1,7 @@
 package raster
 
 import (
+	"bytes"
 	"image"
 
 	"halorun/internal/rowset"
@@ -11,9 +12,15 @@ import (
 const mostAreas = 1 << 13
 
 // Occupied says where the picture is not empty space: chunks that its file does not store, or gaps of a mosaic. It
-// returns nil if that is unknown, or if there is too little of it. It may have to list the picture's files.
+// returns nil if that is unknown, or if there is too little of it. It may have to list the picture's files. For a stack of
+// one form, it says where any plane is not empty.
 func (r *Reader) Occupied() (*kernels.Occupied, error) {
 	stored, known := r.access.chunks.storedAreas()
+	known = known && r.allOthers(func(plane *Reader) bool {
+		areas, known := plane.access.chunks.storedAreas()
+		stored = append(stored, areas...)
+		return known
+	})
 	if !known {
 		return nil, nil
 	}
@@ -31,8 +38,36 @@ func (r *Reader) Occupied() (*kernels.Occupied, error) {
 	if occupied > (1-leastEmpty)*float64(whole.Dx())*float64(whole.Dy()) {
 		return nil, nil
 	}
-	blank := make([]byte, r.info.PixelBytes())
-	return &kernels.Occupied{Areas: areas, Blank: blank}, r.ReadPart(empty.X, empty.Y, [][]byte{blank})
+	blank, other := make([]byte, r.info.PixelBytes()), make([]byte, r.info.PixelBytes())
+	if err := r.ReadPart(empty.X, empty.Y, [][]byte{blank}); err != nil {
+		return nil, err
+	}
+	sameBlank := func(plane *Reader) bool {
+		return plane.ReadPart(empty.X, empty.Y, [][]byte{other}) == nil && bytes.Equal(other, blank)
+	}
+	if !r.allOthers(sameBlank) {
+		return nil, nil
+	}
+	return &kernels.Occupied{Areas: areas, Blank: blank}, nil
+}
+
+// allOthers reports whether a stack has few planes, and all but the first pass a test. It is true without a stack.
+func (r *Reader) allOthers(test func(plane *Reader) bool) bool {
+	const mostPlanes = 64 // since each may list the files of all
+	s := r.stack
+	if s == nil {
+		return true
+	}
+	passed := s.Count <= mostPlanes && len(s.Forms) == 1
+	for i := 1; passed && i < s.Count; i++ {
+		plane, err := s.open(i, true)
+		if err != nil { // reading reports it
+			return false
+		}
+		passed = test(plane)
+		plane.release()
+	}
+	return passed
 }
 
 // storedAreas calls stored. b may be nil.

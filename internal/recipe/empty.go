@@ -16,7 +16,11 @@ func (r *Recipe) FindEmptySpace(p *Picture, in *raster.Reader) (err error) {
 
 // mayLeaveEmpty reports whether only the first stage reads INPUT, and may leave out its empty space.
 func (p *Picture) mayLeaveEmpty() bool {
-	return p.Stack == nil && !p.RunsCode() && !p.Untried && !p.HasTable() && p.Stages[0].MayLeaveEmpty()
+	s := p.Stack
+	if s != nil && (len(s.Forms) > 1 || s.Volumes != nil || s.Out.Deep() || s.SharesChunks(0) || !p.Streams()) {
+		return false
+	}
+	return !p.RunsCode() && !p.Untried && !p.HasTable() && p.Stages[0].MayLeaveEmpty()
 }
 
 // leaveEmpty makes the first stage leave out empty space. o may be nil.

@@ -96,6 +96,7 @@ func (w *Writer) Encode(dst []byte, sizes []uint32, b pyramid.Chunk, rows [][]by
 	if c.zstd != nil {
 		c.zstd.Hasty = w.Hasty
 	}
+	c.constant = c.constant[:0]
 	size, perBlock := w.chunks(b.Level)
 	le, planes := binary.LittleEndian, slices.Collect(slices.Chunk(rows, len(rows)/w.layout.Slab(b.Level, b.Slab).Len()))
 	for channel := range sizes {
@@ -107,7 +108,7 @@ func (w *Writer) Encode(dst []byte, sizes []uint32, b pyramid.Chunk, rows [][]by
 				continue
 			}
 			at := len(dst)
-			if dst, err = c.compress(dst, w, size); err != nil {
+			if dst, err = c.compressOnce(dst, w, size); err != nil {
 				return nil, err
 			}
 			c.index = le.AppendUint64(le.AppendUint64(c.index, uint64(at-start)), uint64(len(dst)-at))

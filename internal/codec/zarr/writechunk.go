@@ -26,6 +26,8 @@ type chunkWriter struct {
 		Reset(io.Writer)
 	}
 	deflated appender
+
+	constant, encoded []byte // the sample and the bytes of the shard's latest chunk that has only one
 }
 
 // chunkWriters has a pool for each compression and level. All Writers share them, since a job may have
@@ -81,6 +83,19 @@ func (c *chunkWriter) take(w *Writer, planes [][][]byte, depth int, size pyramid
 		}
 	}
 	return w.dense || !bytes.HasPrefix(c.samples, w.fill) || !bytes.HasPrefix(c.samples, c.samples[n:])
+}
+
+// compressOnce is compress, but repeats the bytes of an equal constant chunk, as empty space and masks give them.
+func (c *chunkWriter) compressOnce(dst []byte, w *Writer, size pyramid.Size) (_ []byte, err error) {
+	sample := c.samples[:len(w.fill)]
+	if !bytes.HasPrefix(c.samples, c.samples[len(sample):]) {
+		return c.compress(dst, w, size)
+	}
+	if !bytes.Equal(sample, c.constant) {
+		c.constant = append(c.constant[:0], sample...)
+		c.encoded, err = c.compress(c.encoded[:0], w, size)
+	}
+	return append(dst, c.encoded...), err
 }
 
 // compress appends the chunk that was taken.

@@ -180,9 +180,6 @@ func cells(run Rows, n int) (parts []Rows) {
 	return parts
 }
 
-// Touches reports whether any pixel of an area is needed.
-func (s Sparse) Touches(a Area) bool { return touches(s(a.Rows), a.Columns) }
-
 // touches reports whether any of some sorted runs overlaps r.
 func touches(runs []Rows, r Rows) bool {
 	i := sort.Search(len(runs), func(i int) bool { return runs[i].Hi > r.Lo })

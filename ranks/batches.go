@@ -58,8 +58,11 @@ func (p *batchPlan) choose(claims []rowset.Set) {
 	}
 	p.known = unite(p.held)
 	for m := range claims {
-		p.held[m] = rowset.Union(p.held[m], claims[m].Without(p.known))
-		p.known = rowset.Union(p.known, claims[m])
+		others := claims[m].Without(p.known)
+		p.held[m] = rowset.Union(p.held[m], others)
+		for _, run := range others {
+			p.known = p.known.With(run)
+		}
 	}
 }
 

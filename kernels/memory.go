@@ -27,7 +27,7 @@ const tileBytes = 1 << 20
 // isLarge reports whether the stage's input and result do not fit into the caches, so that the result is
 // written past them.
 func (s Stage) isLarge() bool {
-	return s.In.Height*s.In.RowBytes()+s.Out.Height*s.Out.RowBytes() > 32<<20
+	return s.In.Height*s.In.RowBytes()+s.Out.Height*s.Out.RowBytes() >= 32<<20
 }
 
 // NewRunner is NewRunnerOf for 8-bit samples without alpha.

@@ -170,6 +170,12 @@ func (u deepUnsharp) Exact(in Planes) Planes {
 // Reference implements Op.
 func (u deepUnsharp) Reference(in Planes) Planes { return changed(u.Exact(in), u.t.Nearest) }
 
+// scratchBytes implements scratcher. The blurred strip needs one more buffer.
+func (u deepUnsharp) scratchBytes(in Shape) int64 {
+	s, _ := u.strips(in)
+	return u.kernelFilter.scratchBytes(in) + int64(s.bufferBytes())
+}
+
 // Bind returns the fast path of the blur, which mixes each strip while it is in the cache.
 func (u deepUnsharp) Bind(in Shape) Applier {
 	numbers := dtype.Float32

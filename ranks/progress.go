@@ -127,6 +127,8 @@ func (r *Rank) countPlan() {
 		}
 		again := r.computed[r.recorded(i)].And(rowset.Union(s.Runs...))
 		r.computed[r.recorded(i)] = r.computed[r.recorded(i)].Without(again)
-		r.tally.redone.Add(int64((again.Len() + s.TileRows - 1) / s.TileRows))
+		if r.round == nil || r.world.Spread() { // scripts take a tile that is redone on one host for a failure
+			r.tally.redone.Add(int64((again.Len() + s.TileRows - 1) / s.TileRows))
+		}
 	}
 }

@@ -248,7 +248,7 @@ func (r *Rank) judge(ctx context.Context, heard <-chan rankPace, began time.Time
 // OUTPUT for those that cannot read INPUT. Its launcher also signs and lists files of OUTPUT, so many for each byte of
 // its pixels. The costs are rough, in nanoseconds; idle ranks make up for a large error.
 func servingWeights(p *recipe.Picture, readers []bool, head, lanes int, inputBytes int64, files float64) []float64 {
-	const watching = 0.03 // of a lane, for each other member: ssh, progress and pace
+	const watching = 0.01 // of a lane, for each other member: ssh, progress and pace
 	const worked, decoded, encoded, sent, signed, compression = 1.0 / 32, 1, 4, 1, 100e3, 8
 	in := float64(p.PixelsRead()) * float64(p.Stages[0].In.Channels)
 	out := float64(p.Output.Width) * float64(p.Rows()) * float64(p.Output.PixelBytes())

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"halorun/internal/rowbuf"
+	"halorun/internal/storage"
 	"halorun/internal/worker/grid"
 	"halorun/kernels"
 	"halorun/ranks/meter"
@@ -120,7 +121,10 @@ func (w *laneWork) account() (fetched time.Duration) {
 
 // finish passes a computed tile to take. top is the number that take has for row 0.
 func (w *laneWork) finish(s plan.Step, top int, rows [][]byte) (next [][]byte, err error) {
-	fetched := w.account()
+	starved := w.account()
+	if w.source != nil {
+		starved += storage.Waited(w.source.file.Object)
+	}
 	if w.inside {
 		w.unfinished += s.Counted.Len()
 	}
@@ -132,7 +136,7 @@ func (w *laneWork) finish(s plan.Step, top int, rows [][]byte) (next [][]byte, e
 		w.unfinished = 0
 		w.leave()
 	}
-	w.round.advance(w.lane, s.Counted.Len(), fetched)
+	w.round.advance(w.lane, s.Counted.Len(), starved)
 	return next, nil
 }
 

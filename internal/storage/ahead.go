@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sort"
 	"sync"
+	"sync/atomic"
+	"time"
 )
 
 // Ahead is an Object for many small reads of another one, whose requests take long. It requests ranges before they
@@ -20,6 +22,7 @@ type Ahead struct {
 	capacity int64 // bytes that are kept at most
 	distant  bool  // requests go to a store: many run at once, and each may be cancelled
 	requests sync.WaitGroup
+	waited   atomic.Int64 // nanoseconds; see Waited
 
 	mu      sync.Mutex
 	chunks  []*chunk // sorted, without overlap
@@ -135,6 +138,27 @@ func Failure(o Object) error {
 	return a.err
 }
 
+// Waited returns how long reads have waited for a store since the last call. It is 0 unless the object IsRemote.
+func Waited(o Object) time.Duration {
+	if !IsRemote(o) {
+		return 0
+	}
+	return time.Duration(aheadOf(o).waited.Swap(0))
+}
+
+func (a *Ahead) await(ctx context.Context, c *chunk) error {
+	if !isOpen(c.done) {
+		return nil
+	}
+	defer func(began time.Time) { a.waited.Add(int64(time.Since(began))) }(time.Now())
+	select {
+	case <-c.done:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
 // ReadAt implements Object.
 func (a *Ahead) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (done int, err error) {
 	if at < 0 {
@@ -149,10 +173,8 @@ func (a *Ahead) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (done int,
 		if err != nil {
 			return done, err
 		}
-		select {
-		case <-c.done:
-		case <-ctx.Done():
-			return done, a.leave(c, nil, context.Cause(ctx))
+		if err := a.await(ctx, c); err != nil {
+			return done, a.leave(c, nil, err)
 		}
 		for c.err == nil && left > 0 && at < c.To {
 			for ; len(b) == 0; next++ {

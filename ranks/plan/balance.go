@@ -9,7 +9,7 @@ import (
 // Pace is a lane's progress in a stage.
 type Pace struct {
 	Done, Left    int64         // rows: of all rounds, and of this one
-	Busy, Starved time.Duration // in all rounds; of that, waiting for INPUT from the head
+	Busy, Starved time.Duration // in all rounds; of that, waiting for INPUT from the head or a store
 }
 
 // speed returns rows a second. A lane that has not finished a row yet is about to.
@@ -72,7 +72,7 @@ func HasRows(lanes []Pace) bool {
 	return slices.ContainsFunc(lanes, func(p Pace) bool { return p.Left > 0 })
 }
 
-// headBound reports whether the ranks wait for a head that has no time to spare. Their speeds then only
+// headBound reports whether the ranks wait for a store, or for a head that has no time to spare. Their speeds then only
 // tell whom it has served first, and a new plan adds to its work.
 func headBound(paces []Pace, head int) bool {
 	var all Pace

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"halorun/internal/codec/pyramid"
 	"halorun/internal/raster"
 	"halorun/internal/raster/cascade"
 	"halorun/internal/rowset"
@@ -42,6 +43,10 @@ func newLevels(m *member) *levels {
 	items := int64(m.Lanes)*shape.ChunkRowBytes() + raster.ChunksBudget
 	if shape.Deep() { // the fragments of a whole slab wait for the next one, and would fill any memory
 		items = min(items, 2*raster.ChunksBudget)
+	}
+	banded, ok := shape.Forms[0].Container.(pyramid.Banded)
+	if ok && banded.BandRows() > 0 { // chunks of JPEG are small beside the fragments
+		items = max(int64(m.Lanes)*shape.ChunkRowBytes()*3/4, raster.ChunksBudget/2)
 	}
 	c := cascade.New(shape, min(m.SpillBytes, items), m.Output.Scratch)
 	s := &levels{member: m, cascade: c, adopted: make(map[cascade.ChunkRow]int)}

@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"log/slog"
 	"os"
+	"runtime"
 	"slices"
 	"sync/atomic"
 	"syscall"
@@ -148,6 +149,11 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 	p.job.Output, p.job.Table = out.File, table.lines
 	record.begin(drafts)
 	r.awaitStores(ctx)
+	if r.FolderFormat() != "" && r.Store.IsRemote(r.Output) {
+		// This process signs and lists each file. Its heap is so small that half of its time would go to collecting garbage.
+		ballast := make([]byte, 24<<20)
+		defer runtime.KeepAlive(ballast)
+	}
 	commit := func() error {
 		r.Board.Commit()
 		if ctx.Err() != nil {

@@ -123,20 +123,3 @@ func (l *Lane) useBand(ctx context.Context) (complete []ChunkRow, err error) {
 	})
 	return complete, err
 }
-
-// appendBand encodes the band of chunk x. After the last band it appends the chunk, as appendChunk does.
-func (l *Lane) appendBand(dst []byte, sizes []uint32, x int, rows [][]byte) (_ []byte, err error) {
-	if x == len(l.begun) {
-		l.begun = append(l.begun, nil)
-	}
-	all, chunk := l.chunkRows(), l.begun[x]
-	if l.work.band.Lo == all.Lo {
-		chunk = chunk[:0]
-	}
-	l.begun[x], err = l.p.Container.(pyramid.Banded).EncodeBand(chunk, all.Len(), l.work.band.Lo-all.Lo, rows)
-	if l.work.band.Hi < all.Hi {
-		return dst, err
-	}
-	sizes[0] = uint32(len(l.begun[x]))
-	return append(dst, l.begun[x]...), err
-}

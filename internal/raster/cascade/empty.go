@@ -3,7 +3,6 @@ package cascade
 import (
 	"bytes"
 	"slices"
-	"sync"
 
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/rowset"
@@ -55,7 +54,8 @@ func (p Pyramid) reducedFrom(level int, columns rowset.Set) (next rowset.Set) {
 	}
 	grain := p.Samples.Grain()
 	for _, run := range columns {
-		next = next.With(kernels.Rows{Lo: (run.Lo/2 - 1) / grain * grain, Hi: (run.Hi/2 + grain) / grain * grain}.Clamp(p.Levels[level+1].Width))
+		grains := kernels.Rows{Lo: (run.Lo/2 - 1) / grain * grain, Hi: (run.Hi/2 + grain) / grain * grain}
+		next = next.With(grains.Clamp(p.Levels[level+1].Width))
 	}
 	return next
 }
@@ -109,49 +109,4 @@ func (c *Cascade) emptyPages(b ChunkRow) Pages {
 			yield(page, err)
 		}
 	}
-}
-
-// constants has encoded chunks whose pixels are all the same, so that each kind is encoded once.
-type constants struct {
-	mu    sync.Mutex
-	known map[constantKey]encodedChunk
-	bytes int
-}
-
-// constantBytes limits the memory of constants. A picture of labels may have any number of them.
-const constantBytes = 4 << 20
-
-type constantKey struct {
-	of                           *Pyramid
-	level, planes, height, width int
-	pixel                        string
-}
-
-type encodedChunk struct {
-	bytes []byte
-	sizes []uint32
-}
-
-// encode returns a chunk that has only one pixel. The caller must not change it.
-func (c *constants) encode(p *Pyramid, at pyramid.Chunk, pixel []byte) (chunk encodedChunk, err error) {
-	key := constantKey{p, at.Level, p.Slab(at.Level, at.Slab).Len(), p.Rows(at.Level, at.Row).Len(), p.Columns(at.Level, at.Column).Len(), string(pixel)}
-	c.mu.Lock()
-	chunk, ok := c.known[key]
-	c.mu.Unlock()
-	if ok {
-		return chunk, nil
-	}
-	chunk.sizes = make([]uint32, p.Pieces)
-	rows := slices.Repeat([][]byte{bytes.Repeat(pixel, key.width)}, key.planes*key.height)
-	if chunk.bytes, err = p.Encode(nil, chunk.sizes, at, rows); err != nil {
-		return chunk, err
-	}
-	const entryBytes = 256
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.known == nil || c.bytes > constantBytes {
-		c.known, c.bytes = make(map[constantKey]encodedChunk), 0
-	}
-	c.known[key], c.bytes = chunk, c.bytes+cap(chunk.bytes)+entryBytes
-	return chunk, nil
 }

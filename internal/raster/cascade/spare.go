@@ -1,9 +1,6 @@
 package cascade
 
 import (
-	"bytes"
-	"slices"
-
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/codec/samples"
 	"halorun/internal/rowset"
@@ -69,18 +66,6 @@ func (s *sheet) copyLive(at int, b []byte) int {
 		}
 	}
 	return len(b)
-}
-
-// onlyPixel returns the pixel of a chunk on the sheet, or nil if it has several.
-func (l *Lane) onlyPixel(at pyramid.Chunk, rows [][]byte) []byte {
-	if l.sheet.live != nil && !l.sheet.live.Has(kernels.Rows(l.p.Columns(at.Level, at.Column))) {
-		return l.p.empty.blank[at.Level]
-	}
-	first, size := rows[0], l.p.PixelBytes()
-	if !bytes.HasPrefix(first, first[size:]) || slices.ContainsFunc(rows, func(row []byte) bool { return !bytes.Equal(row, first) }) {
-		return nil
-	}
-	return first[:size]
 }
 
 // liveRow is partRow, but fills empty columns instead of reducing them.

@@ -1,0 +1,93 @@
+package cascade
+
+import (
+	"bytes"
+	"context"
+	"slices"
+
+	"halorun/internal/codec/pyramid"
+	"halorun/internal/rowbuf"
+)
+
+// load copies the fragments of a chunk row to the sheet, and uses up all bands but the last.
+func (l *Lane) load(ctx context.Context, b ChunkRow) error {
+	l.rims = l.rims[:0]
+	fragments := l.p.Fragments(b)
+	if err := l.fillAround(b, fragments); err != nil {
+		return err
+	}
+	for _, k := range fragments {
+		parts := l.p.parts(k)
+		for page, err := range l.c.Pages(k) {
+			if err == nil {
+				err = l.loadPage(ctx, k, &parts[0], page)
+			}
+			if err != nil {
+				return err
+			}
+			if parts[0].rows.Len() == 0 {
+				parts = parts[1:]
+			}
+		}
+	}
+	return nil
+}
+
+// fillAround fills the sheet of a chunk row with empty space, unless its fragments cover it.
+func (l *Lane) fillAround(b ChunkRow, fragments []Key) error {
+	if b.Level == 0 || l.p.empty == nil {
+		return nil
+	}
+	left := l.sheet.rows.Len() * l.sheet.columns.Len()
+	for _, k := range fragments {
+		left -= l.p.RowsOf(k).Len() * l.p.columnsOf(k).Len()
+	}
+	if left == 0 {
+		return nil
+	}
+	row := bytes.Repeat(l.p.empty.blank[b.Level], l.sheet.columns.Len())
+	return l.sheet.put(0, l.sheet.rows.Lo, slices.Repeat([][]byte{row}, l.sheet.rows.Len())...)
+}
+
+// loadPage takes the first rows of a part, and leaves the others in it.
+func (l *Lane) loadPage(ctx context.Context, k Key, p *part, page []byte) error {
+	level, columns := k.Level, l.p.columnsOf(k)
+	if !p.rim {
+		return l.loadRows(ctx, p, columns, page)
+	}
+	n, height := l.p.rowBytes(level-1), l.p.Levels[level-1].Height
+	l.rims = append(l.rims, page...)
+	p.rows.Lo += len(page) / n
+	if p.rows.Len() > 0 || p.completes.Len() == 0 {
+		return nil
+	}
+	rims, have := rowbuf.In(l.rims, len(l.rims)/n, n), l.p.Rounding.Sources(p.completes, height)
+	l.rims, l.page = l.rims[:0], slices.Grow(l.page[:0], l.sheet.rowBytes)[:l.sheet.rowBytes]
+	var src [][]byte
+	for y := p.completes.Lo; y < p.completes.Hi; y++ {
+		sources := l.p.Rounding.Sources(one(y), height)
+		src = src[:0]
+		for plane := range slices.Chunk(rims, have.Len()) {
+			src = append(src, plane[sources.Lo-have.Lo:sources.Hi-have.Lo]...)
+		}
+		l.reducer(reduction{level, columns}).RowOfPlane(l.page, p.z, y, src)
+		if err := l.sheet.put(p.z, y, l.page); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// loadRows is loadPage for a part that is not a rim.
+func (l *Lane) loadRows(ctx context.Context, p *part, columns pyramid.Span, page []byte) (err error) {
+	for size := columns.Len() * l.p.PixelBytes(); err == nil && len(page) > 0; {
+		if p.rows.Lo == l.work.band.Hi {
+			err = l.nextBand(ctx)
+			continue
+		}
+		n := min(len(page)/size, l.work.band.Hi-p.rows.Lo)
+		err = l.sheet.putColumns(p.z, p.rows.Lo, columns, page[:n*size])
+		page, p.rows.Lo = page[n*size:], p.rows.Lo+n
+	}
+	return err
+}

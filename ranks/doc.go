@@ -31,6 +31,8 @@
 //
 // A stack takes the same line. Its plans have the regions of all planes, or one large plane (stack.go, regions.go).
 //
+// A wide picture is divided into sections of columns. Its plans have the rows of all sections (sections.go).
+//
 // When a member is lost, the others keep their results, and a new member reads what the lost one has recorded (package
 // checkpoint). All members report their results (progress.go), and the plan for the next epoch covers the missing rows.
 //

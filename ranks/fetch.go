@@ -26,7 +26,8 @@ const fetchBytes = 4 << 20
 // fetches reports whether ranks that cannot open INPUT get its bytes from the head, instead of rows.
 func (r *Rank) fetches() bool {
 	in := r.job.Input
-	return r.image.Stack != nil || r.image.Sections != nil || r.picture.Packed || r.picture.Direct && (in.Links != nil || in.With.Carried() != nil)
+	manyFiles := in.Links != nil || in.With.Carried() != nil
+	return r.image.Stack != nil || r.image.Sections != nil || r.picture.Packed || r.picture.Direct && manyFiles
 }
 
 // withInput runs work while the ranks that cannot open INPUT fetch its compressed bytes from the head.

@@ -68,7 +68,7 @@ type Job struct {
 	Sink func(sink.Config) sink.Sink `json:"-"`
 }
 
-// WholeRows is for a job whose checkpoints were made without sections.
+// WholeRows is the Section of a job that has no sections, or whose checkpoints were made without them.
 const WholeRows = -1
 
 // check returns an error unless Ranks and Head match a world of the given size.
@@ -159,7 +159,7 @@ func (j *Job) Inspect(ctx context.Context, f storage.File) (*recipe.Picture, err
 	if err := j.FindEmptySpace(p, in); err != nil {
 		return nil, err
 	}
-	if j.Occupied != nil {
+	if j.Occupied != nil { // there is no mask, since only user code takes one
 		return j.Describe(info, in.Reading())
 	}
 	if notices, err = j.ReadMask(p, in); err != nil {

@@ -24,8 +24,8 @@ type found struct {
 	InputSums []byte
 }
 
-// collectClaims gives the head those of all members, and loads the ledger. All members get the planes that any of
-// them has had a plan for.
+// collectClaims gives the head the claims of all members, and loads the ledger. All members get the planes that any
+// of them has had a plan for.
 func (r *Rank) collectClaims(ctx context.Context) (claims []claim, begun []int, err error) {
 	own := claim{Plane: r.plane, Held: make([][]kernels.Rows, len(r.decisions)), Runs: r.runs}
 	for i, d := range r.decisions {
@@ -127,7 +127,8 @@ func (r *Rank) countPlan() {
 		}
 		again := r.computed[r.recorded(i)].And(rowset.Union(s.Runs...))
 		r.computed[r.recorded(i)] = r.computed[r.recorded(i)].Without(again)
-		if r.round == nil || r.world.Spread() { // scripts take a tile that is redone on one host for a failure
+		// Scripts take tiles_redone on one host for a sign of a failure, so load balancing must not add to it.
+		if r.round == nil || r.world.Spread() {
 			r.tally.redone.Add(int64((again.Len() + s.TileRows - 1) / s.TileRows))
 		}
 	}

@@ -36,6 +36,7 @@ func (r *Rank) scatterSections(ctx context.Context, use func(context.Context, su
 func (w *laneWork) runSections(ctx context.Context, runs []kernels.Rows) error {
 	sections, l := w.image.Sections, recipe.Lane{Watcher: &w.tally.watcher}
 	decoder, _ := w.job.decoding()
+	memory := max(1, decoder/int64(w.plan.Lanes))
 	for _, run := range runs {
 		for section, rows := range sections.Regions(run) {
 			steps := plan.StepsIn(rows, w.plan.Stages[0].TileRows, sections.Shape)
@@ -44,7 +45,7 @@ func (w *laneWork) runSections(ctx context.Context, runs []kernels.Rows) error {
 				return err
 			}
 			began := time.Now()
-			if err := sections.Compute(ctx, l, w.source.Reader, max(1, decoder/int64(w.plan.Lanes)), section, plan.TilesOf(steps)); err != nil {
+			if err := sections.Compute(ctx, l, w.source.Reader, memory, section, plan.TilesOf(steps)); err != nil {
 				return err
 			}
 			if w.image.Stack != nil {

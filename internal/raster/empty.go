@@ -70,7 +70,7 @@ func (r *Reader) allOthers(test func(plane *Reader) bool) bool {
 	return passed
 }
 
-// storedAreas calls stored. b may be nil.
+// storedAreas is stored, but b and b.stored may be nil.
 func (b *chunks) storedAreas() (areas []image.Rectangle, known bool) {
 	if b == nil || b.stored == nil {
 		return nil, false

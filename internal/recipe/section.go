@@ -101,12 +101,12 @@ func (p *Picture) InSections(width int) *Picture {
 // PlaneOf returns the plane that has a section.
 func (s *Sections) PlaneOf(section int) int { return section / s.Shape.Sections() }
 
-// columns returns those that the chunk rows of a section need.
+// columns returns the columns that the chunk rows of a section need.
 func (s *Sections) columns(section int) kernels.Rows {
 	return kernels.Rows(s.Shape.NeedsColumns(s.Shape.InSection(section%s.Shape.Sections(), 0)))
 }
 
-// boxes returns how many a plane has.
+// boxes returns the number of boxes in a plane.
 func (s *Sections) boxes() int { return s.Shape.Sections() * ((s.whole.Output.Height-1)/s.turn + 1) }
 
 // box returns the section and the rows of a box.
@@ -133,7 +133,7 @@ func (s *Sections) form(box int) regions.Form {
 	return regions.Form{Height: rows.Len(), RowBytes: width * s.whole.Output.PixelBytes(), Step: s.Shape.Chunk.Height}
 }
 
-// picture returns the one that has only the columns have of the whole.
+// picture returns the Picture of a section, and the columns of the whole that it has.
 func (s *Sections) picture(section int) (_ *Picture, have kernels.Rows) {
 	own := *s.whole
 	stage, have := own.Stages[0].Section(s.columns(section))

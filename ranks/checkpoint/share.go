@@ -31,11 +31,11 @@ type Share struct {
 	Missing mirror.Listing `json:",omitempty"` // those of them that it must download
 }
 
-// Writers has the names of the members that write files.
-type Writers map[string]bool
+// writerSet has the names of the members that write files.
+type writerSet map[string]bool
 
-// Wrote reports whether a file is of one of the writers.
-func (w Writers) Wrote(name string) bool {
+// wrote reports whether one of the members wrote a file.
+func (w writerSet) wrote(name string) bool {
 	for i := range name {
 		if name[i] == '.' && w[name[:i]] {
 			return true
@@ -50,15 +50,15 @@ func (l *Ledger) share(ctx context.Context, g *group.Group) (Share, error) {
 	if err != nil {
 		return Share{}, err
 	}
-	writers := make(Writers)
+	writers := make(writerSet)
 	for _, name := range names {
 		writers[name] = true
 	}
 	seen := l.seen()
 	loaded := slices.AppendSeq(slices.Collect(maps.Keys(l.loaded.segments)), maps.Keys(l.items.tried))
 	own := slices.DeleteFunc(slices.Concat(seen, loaded), func(name string) bool { return !strings.HasPrefix(name, l.name+".") })
-	seen = slices.DeleteFunc(seen, writers.Wrote)
-	view := View{Own: len(own) > 0, Digest: Digest(seen), Loaded: slices.DeleteFunc(loaded, writers.Wrote)}
+	seen = slices.DeleteFunc(seen, writers.wrote)
+	view := View{Own: len(own) > 0, Digest: Digest(seen), Loaded: slices.DeleteFunc(loaded, writers.wrote)}
 	tells, err := group.Consult(ctx, g, view.Digest, func(all []uint64) ([]bool, error) { return Tellers(all), nil })
 	if err != nil {
 		return Share{}, err
@@ -68,7 +68,7 @@ func (l *Ledger) share(ctx context.Context, g *group.Group) (Share, error) {
 	}
 	share, err := group.Consult(ctx, g, view, func(all []View) ([]Share, error) {
 		stored := l.medium.list(ctx)
-		maps.DeleteFunc(stored, func(name string, _ []mirror.Chunk) bool { return writers.Wrote(name) })
+		maps.DeleteFunc(stored, func(name string, _ []mirror.Chunk) bool { return writers.wrote(name) })
 		return Assign(all, stored, g.Staying()), nil
 	})
 	share.Files = append(share.Files, slices.DeleteFunc(own, isItem)...)
@@ -76,7 +76,7 @@ func (l *Ledger) share(ctx context.Context, g *group.Group) (Share, error) {
 	return share, err
 }
 
-// Digest returns that of some sorted names. If two lists had the same, some work would only be done again.
+// Digest returns a hash of some sorted names. A collision would only cause some work to be done again.
 func Digest(names []string) uint64 {
 	h := fnv.New64a()
 	for _, name := range names {

@@ -1,7 +1,7 @@
 // Package plan decides who computes what. Its functions are pure: they know no files, clocks or goroutines.
 //
 //	Job ──► Decide ──► Plan: a Stage for each stage of the chain, with the runs of rows of each lane
-//	Pace of a rank ──► Judge.Hear ──► go on, finish, or plan again
+//	Pace of a lane ──► Judge.Hear ──► go on, finish, or plan again
 //	an idle rank ──► Lenders.Next ──► the rank whose calls of user code it borrows
 //
 // The head calls them, and tells the others what they return. The files in testdata show plans as text.

@@ -14,7 +14,7 @@ type Step struct {
 	Ends    bool         // nothing is lost if the lane stops after it
 }
 
-// TilesOf returns those of some steps.
+// TilesOf returns the tiles of some steps.
 func TilesOf(steps []Step) []kernels.Rows {
 	tiles := make([]kernels.Rows, len(steps))
 	for i, s := range steps {

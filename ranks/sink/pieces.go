@@ -38,7 +38,7 @@ type source interface {
 // placer puts pieces into OUTPUT.
 type placer interface {
 	// open is called by all members before each plan.
-	open(_ context.Context, resumed bool) error
+	open(ctx context.Context, resumed bool) error
 	// encoded takes the keys of pieces that this member has, so that it can begin with them. They may repeat.
 	encoded(keys iter.Seq[int]) error
 	// pause waits for what encoded has begun, and begins nothing until the next call of encoded.

@@ -163,7 +163,8 @@ func (s *levels) seams(all []holding) []seamWork {
 				rows[m] += shape.RowsOf(k).Len()
 			}
 		}
-		maker := slices.MinFunc(slices.Collect(maps.Keys(rows)), func(m, n int) int { return cmp.Or(rows[n]-rows[m], load[m]-load[n], m-n) })
+		byRowsThenLoad := func(m, n int) int { return cmp.Or(rows[n]-rows[m], load[m]-load[n], m-n) }
+		maker := slices.MinFunc(slices.Collect(maps.Keys(rows)), byRowsThenLoad)
 		work[maker].Make = append(work[maker].Make, b)
 		load[maker] += shape.Levels[b.Level].Width
 		for _, k := range keys {

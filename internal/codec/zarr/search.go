@@ -167,7 +167,7 @@ func (a *array) fileCount() int {
 	return total
 }
 
-// firstChunk returns that of a file in the array's folder, or nil if reading would not open the file.
+// firstChunk returns the first chunk in a file of the array's folder, or nil if reading would not open the file.
 func (a *array) firstChunk(name, separator string) []int {
 	var numbers []string
 	key := name

@@ -8,7 +8,8 @@ import (
 )
 
 const (
-	// manyFiles is the number of a page's files from which a listing is worth its requests, or the names of all other pages.
+	// manyFiles is the number of a page's files from which a listing is worth its cost, even if it takes requests or
+	// has the names of many other pages.
 	manyFiles = 1 << 10
 	// otherPages is the most names that are listed for each file that a page may have.
 	otherPages = 16

@@ -27,7 +27,7 @@ type chunkWriter struct {
 	}
 	deflated appender
 
-	constant, encoded []byte // the sample and the bytes of the shard's latest chunk that has only one
+	constant, encoded []byte // the sample and the bytes of the shard's latest constant chunk
 }
 
 // chunkWriters has a pool for each compression and level. All Writers share them, since a job may have

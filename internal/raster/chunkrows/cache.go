@@ -241,7 +241,7 @@ func (c *Cache) fail(err error) {
 
 // unlocked lets other goroutines use the Cache while do runs.
 func (c *Cache) unlocked(do func() error) {
-	if c.closed { // its memory may be another's
+	if c.closed { // its memory may belong to another Cache
 		return
 	}
 	var err error

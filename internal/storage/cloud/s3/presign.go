@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// The launcher signs an address for each tile of a Deep Zoom, for all hosts. minio-go would derive its key and parse the
-// query again for each one, which took most of the launcher's time for a tile.
+// The launcher signs an address for each tile of a Deep Zoom, for all hosts. minio-go derives its key and parses the
+// query again for each address, which is too slow for that.
 
 const signatureAlgorithm = "AWS4-HMAC-SHA256"
 

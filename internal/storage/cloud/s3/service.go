@@ -1,7 +1,7 @@
 // Package s3 is the remote.Service of Amazon S3 and of servers that speak its protocol.
 //
-// minio-go signs the launcher's own requests and asks for the role of an instance. Its client is not used: it has retries and
-// redirects of its own, and adds to the start of every job.
+// minio-go signs the launcher's own requests and asks for the role of an instance. Its client is not used: it has
+// retries and redirects of its own, and adds to the start of every job.
 package s3
 
 import (

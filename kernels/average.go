@@ -175,32 +175,27 @@ func (a *floatFilterApplier) sumDown(sums []float64, src [][]byte, first, n int,
 		}
 		return
 	}
-	routines, each := [...]averageRoutine{averageDownAVX2, averageDownAVX512}, 1
+	routine, each := ofPath(averageDownAVX2, averageDownAVX512), 1
 	if rows == averagedRows && len(weights) >= rows-1 {
-		routines, each = [...]averageRoutine{averageFourDownAVX2, averageFourDownAVX512}, rows
+		routine, each = ofPath(averageFourDownAVX2, averageFourDownAVX512), rows
 		if a.fused {
-			routines = [...]averageRoutine{averageFourFusedDownAVX2, averageFourFusedDownAVX512}
+			routine = ofPath(averageFourFusedDownAVX2, averageFourFusedDownAVX512)
 		}
 	}
 	_ = src[0][4*(first+n)-1] // the assembly does not check
 	for k := 0; k < rows; k += each {
 		for i := 0; i < n; i += averagedAtOnce {
 			at := min(i, n-block)
-			routines[path-isaAVX2](&sums[k*a.stride+at], 8*a.stride, slicesOf(src[k:]), first+at, &weights[0], len(weights), min(averagedAtOnce, n-at))
+			routine(&sums[k*a.stride+at], 8*a.stride, slicesOf(src[k:]), first+at, &weights[0], len(weights), min(averagedAtOnce, n-at))
 		}
 	}
 }
-
-type averageRoutine func(sums *float64, stride int, rows *byte, first int, weights *float64, taps, n int)
 
 // sumAlong adds a term to n samples of row k. The last term makes them results.
 func (a *floatFilterApplier) sumAlong(k, n int, weights []float64, first, last bool) {
 	results, sums, columns := a.result(k), a.sums[k*a.stride:][:n], a.columns[k*a.stride:]
 	if path >= isaAVX2 {
-		routine := averageAlongAVX2
-		if path >= isaAVX512 {
-			routine = averageAlongAVX512
-		}
+		routine := ofPath(averageAlongAVX2, averageAlongAVX512)
 		for i := 0; i < n; i += averagedAtOnce {
 			routine(&results[i], &sums[i], &columns[i], &weights[0], len(weights), 8*a.bands, min(averagedAtOnce, n-i), first, last)
 		}

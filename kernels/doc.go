@@ -21,6 +21,7 @@
 //
 //	the contract       op (the interfaces), definition, parse (chains)
 //	running ops        pipeline (windows of rows), memory (whole pictures), simd (instruction sets)
+//	parts of pictures  sparse, sparseapply (needed pixels), empty (empty space), section (ranges of columns)
 //	types              pixel (and levels of parameters), deep; alpha and nodata: layers, average
 //	missing samples    nodata (the rule), nodatastrips, nodatamend (its fast path), gaps (rows), sampleset (bits)
 //	meaning            canvas (adapts a chain), meaning (measurements, labels, names), eachband

@@ -122,15 +122,14 @@ func (p Pixel) weighsNothing(pixel []byte) bool {
 	if v, ok := p.Nodata.In(p.Type); ok {
 		p.Type.Set(missing, 0, v)
 	}
-	return bytes.Count(pixel, []byte{0}) == len(pixel) || bytes.Equal(pixel, bytes.Repeat(missing, len(pixel)/len(missing)))
+	isZero := bytes.Count(pixel, []byte{0}) == len(pixel)
+	return isZero || bytes.Equal(pixel, bytes.Repeat(missing, len(pixel)/len(missing)))
 }
 
 // repeated returns a row of equal pixels.
 func repeated(pixel []byte, width int) []byte {
 	row := aligned(width * len(pixel))
-	for n := copy(row, pixel); n < len(row); {
-		n += copy(row[n:], row[:n])
-	}
+	fillPixels(row, pixel)
 	return row
 }
 
@@ -167,7 +166,7 @@ func (s Stage) reached(areas []Area) (all []patch) {
 	return all
 }
 
-// cellSide returns that of a cell in the result, along a side with the given input.
+// cellSide returns the side of a cell in the result, along an axis on which the input in gives out.
 func cellSide(in, out Rows) int {
 	return min(max(1, cellPixels*out.Len()/max(1, in.Len())), cellPixels)
 }

@@ -37,7 +37,7 @@ func newSmallSquares(routine squaresRoutine, r rectangle, depth, channels int) *
 func squareMargin(side int) int { return wholeBlocks(max(1, side)) }
 
 // wholeBlocks rounds a number of bytes up to a multiple of squareBlock.
-func wholeBlocks(n int) int { return (n + squareBlock - 1) / squareBlock * squareBlock }
+func wholeBlocks(n int) int { return roundedUp(n, squareBlock) }
 
 // inside returns the part of the bytes lo to hi of a row that apply can compute. It may be empty.
 func (s *smallSquares) inside(lo, hi, rowBytes int) Rows {

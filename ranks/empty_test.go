@@ -93,8 +93,29 @@ func TestSectionsOfAStack(t *testing.T) {
 		for _, r := range c.all {
 			finished += r.Result().Pictures
 		}
-		if rows := c.all[0].Result().All; !same || finished != 4 || rows < int64(3*4*z.Shape[2]) {
+		// A last chunk row of one row is made with the one above it, and then no lane may count the plane.
+		counted := finished == 4 || finished < 4 && z.Shape[2]%16 == 1
+		rows := c.all[0].Result().All
+		if !same || !counted || rows < int64(3*4*z.Shape[2]) {
 			t.Errorf("%+v to %s: the same bytes: %t; %d planes, %d rows", z, format, same, finished, rows)
+		}
+	}
+}
+
+// A stack that stores nothing is done before its first plan, but that is not the work of an earlier attempt.
+func TestEmptyStackIsNotResumed(t *testing.T) {
+	t.Parallel()
+	for _, section := range []int{0, 32} {
+		z := teststack.Zarr{Shape: [4]int{1, 2, 40, 90}, Chunk: [4]int{1, 1, 20, 30}}
+		job := ranks.Job{Input: stackFile(t, z), Section: section}
+		job.Recipe = recipe.Recipe{Ops: []string{"invert"}, Format: "ome-tiff", Tiling: raster.Tiling{Block: 16}}
+		job.Occupied = &kernels.Occupied{Blank: []byte{0}}
+		c := newChanging(t, job)
+		c.join(1)
+		c.runEpoch(t, 0, 0)
+		result := c.all[0].Result()
+		if result.Computed > 0 || len(result.Resumed) > 0 {
+			t.Errorf("sections of %d: %d rows are computed, and the planes %v resumed", section, result.Computed, result.Resumed)
 		}
 	}
 }

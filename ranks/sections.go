@@ -14,7 +14,7 @@ import (
 // numberSections translates what the sink has reported into the rows of the plan.
 func (r *Rank) numberSections(out *plan.Output) {
 	sections := r.image.Sections
-	if r.image.Stack != nil && r.beginsAttempt() {
+	if r.image.Stack != nil && r.resumes(out) {
 		var planes rowset.Set
 		each := r.image.Output.Height * sections.Shape.Sections()
 		for _, run := range out.Done {

@@ -71,7 +71,7 @@ func (r *Rank) chooseSubject(out *plan.Output, planned []int, keep bool) {
 	}
 	s.WholeTurns(left)
 	r.lackingRows = s.Order.Numbers(left).Len()
-	if r.beginsAttempt() {
+	if r.resumes(out) {
 		r.tally.resume(rowset.Set{{Hi: s.Result.Count}}.Without(planes))
 	}
 	// A plane that ranks have begun to share is finished that way, since its stages would be lost.
@@ -106,9 +106,10 @@ func (r *Rank) chooseSubject(out *plan.Output, planned []int, keep bool) {
 	}
 }
 
-// beginsAttempt reports whether this member is about to make the first plan of an attempt.
-func (r *Rank) beginsAttempt() bool {
-	return r.plans == 0 && r.world.Epoch() == firstEpoch && r.world.IsHead()
+// resumes reports whether this member is about to make the first plan of an attempt, and the sink has reported rows of
+// an earlier attempt. Empty space is done from the start, so it does not count.
+func (r *Rank) resumes(out *plan.Output) bool {
+	return r.plans == 0 && r.world.Epoch() == firstEpoch && r.world.IsHead() && out.Done.Len() > out.Empty
 }
 
 // chooseVolume turns to the first volume with a region that is left, unless keep is set. It returns the regions of the subject.

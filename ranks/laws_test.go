@@ -368,7 +368,7 @@ func TestScratchIsClosed(t *testing.T) {
 func TestApart(t *testing.T) {
 	dir := t.TempDir()
 	ppm, in := filepath.Join(dir, "in.ppm"), filepath.Join(dir, "in.jpg")
-	picture(t, ppm, 67, 190, 3, 9)
+	picture(t, ppm, 67, 790, 3, 9)
 	jpeg := run(t, ranks.Job{Input: ranks.File{Name: ppm, Path: ppm}, Recipe: recipe.Recipe{Ops: []string{"blur:size=1"}, Format: "jpeg"}}, setup{size: 1})
 	// Without a restart interval (DRI), decoding must start at the top.
 	jpegtran := exec.Command("jpegtran", "-optimize", "-outfile", in)
@@ -380,7 +380,10 @@ func TestApart(t *testing.T) {
 		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: []string{"blur:size=9", "edges", "blur:size=5"}, Format: format}}
 		want := run(t, job, setup{size: 1})
 		job.Read.Apart = true
-		for _, s := range []setup{{size: 1}, {size: 3, tileRows: 7}, {size: 4, tileRows: 1, private: true}, {size: 2, threads: 4, tileRows: 16}} {
+		for _, s := range []setup{
+			{size: 1}, {size: 1, threads: 2, tileRows: 16}, {size: 3, tileRows: 7}, {size: 4, tileRows: 1, private: true},
+			{size: 2, threads: 4, tileRows: 16},
+		} {
 			if !bytes.Equal(run(t, job, s), want) {
 				t.Errorf("%s, %+v: the file differs", format, s)
 			}

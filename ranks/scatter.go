@@ -64,6 +64,8 @@ func (r *Rank) scatterFor(st kernels.Stage, plan plan.Stage) supply {
 	s.read = func(int) kernels.Reader { return r.checked(st, take) }
 	if p.Chunks.Any() || !p.Direct {
 		take = r.cache(st, plan, &s).Take
+	} else {
+		r.source.Share(r.sharedRows(st, plan))
 	}
 	if p.Areas {
 		s.area = r.readArea
@@ -74,6 +76,26 @@ func (r *Rank) scatterFor(st kernels.Stage, plan plan.Stage) supply {
 		return r.checked(st, take)(y, dst)
 	}
 	return s
+}
+
+// mostSharing is the number of lanes beyond which they would wait for one decoder longer than each takes to skip rows.
+const mostSharing = 3
+
+// sharedRows returns how many rows of INPUT the lanes read in one round of turns, or 0 if they should not share a decoder.
+func (r *Rank) sharedRows(st kernels.Stage, plan plan.Stage) (rows int) {
+	lanes := plan.LanesOf(r.world.Rank(), r.plan.Lanes)
+	if r.world.Size() > 1 || len(lanes) < 2 || len(lanes) > mostSharing || len(lanes[0]) < 2 || st.Rearrange != nil {
+		return 0
+	}
+	for _, run := range lanes[0] {
+		rows = max(rows, len(lanes)*st.InRows(run).Len())
+	}
+	// Short turns do not keep the lanes in step.
+	rows = max(rows, leastAhead/st.In.RowBytes())
+	if int64(rows)*int64(st.In.RowBytes()) > r.cacheBytes(st, plan) {
+		return 0
+	}
+	return rows
 }
 
 // readArea reads an area of INPUT.

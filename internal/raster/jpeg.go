@@ -63,7 +63,7 @@ func parseJPEG(src *io.SectionReader, o Options) (*header, error) {
 	h.takes = need{m.Memory(), m.Least()}
 	// To find its rows, each process reads all bytes before them.
 	if !storage.IsRemote(o.file.Object) && (m.Random() || o.Apart && m.Sequential()) {
-		h.random = m.ReadRows
+		h.random, h.share = m.ReadRows, m.Share
 	}
 	h.need = needOf(m)
 	h.stream = func(r budget) (Stream, error) { return m.StreamIn(r.memory, r.scratch) }

@@ -154,6 +154,7 @@ type access struct {
 	random   func(y int, dst [][]byte) error // decodes any rows, in several goroutines
 	stream   func(budget) (Stream, error)    // decodes from top to bottom
 	prefetch prefetcher                      // for random; may be nil
+	share    func(rows int)                  // for random, see Reader.Share; may be nil
 }
 
 // direct reports whether rows can be read in any order.
@@ -445,6 +446,14 @@ func (r *Reader) Direct() bool { return r.access.direct() }
 // ReadRows reads len(dst) rows, beginning with row y, into slices of Width·PixelBytes bytes each.
 // Errors are of type *InputError, except those of a scratch file.
 func (r *Reader) ReadRows(y int, dst [][]byte) error { return r.ReadPart(0, y, dst) }
+
+// Share says that a few goroutines will read all rows in turns, at most the given number of rows apart. The Reader may
+// then keep as many rows. 0 means that they will not.
+func (r *Reader) Share(rows int) {
+	if r.access.share != nil {
+		r.access.share(rows)
+	}
+}
 
 // ReadPart is ReadRows for the columns from x on that fit into the slices. They must be all columns unless
 // Reading says otherwise.

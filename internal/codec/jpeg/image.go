@@ -3,6 +3,7 @@ package jpeg
 import (
 	"fmt"
 	"io"
+	"sync/atomic"
 
 	"halorun/internal/codec/icc"
 	"halorun/internal/codec/metadata"
@@ -31,6 +32,7 @@ type Image struct {
 
 	tolerance tolerance
 	idle      idle
+	shared    atomic.Pointer[shared]
 }
 
 // expansion is the largest number of pixels that one byte of a file can hold: one bit per block of

@@ -70,6 +70,11 @@ func (m *Image) Sequential() bool { return !m.Keeps() }
 // concurrent use. It decodes from the nearest place above: the rows of an earlier call, a restart
 // marker between rows of MCUs, or the top.
 func (m *Image) ReadRows(y int, dst [][]byte) error {
+	shared := m.shared.Load()
+	if shared != nil {
+		n := shared.readRows(y, dst)
+		y, dst = y+n, dst[n:]
+	}
 	if len(dst) == 0 {
 		return nil
 	}

@@ -59,6 +59,18 @@ func product(v VecVirtual, a, b int) VecVirtual {
 	return p
 }
 
+// productPlus returns a new register with the sum of a product and more. With AVX-512, that is one operation.
+func productPlus(v VecVirtual, a, b int, more Op) VecVirtual {
+	if widthOf(v) == avx512 {
+		p := avx512.fetch(more)
+		raw("VPDPWSSD", avx512.pairOf(a, b), v, p)
+		return p
+	}
+	p := product(v, a, b)
+	VPADDD(more, p, p)
+	return p
+}
+
 func sum(a, b VecVirtual) VecVirtual {
 	v := widthOf(a).vec()
 	VPADDD(b, a, v)
@@ -164,23 +176,19 @@ func (w width) inverse(in, upper [8]Op, shift int) (out [8]VecVirtual) {
 		x2 := unpack(high, load(2), in[6])
 		c, d := product(x2, fix0541+fix0765, fix0541), product(x2, fix0541, fix0541-fix1847)
 		x0 := load(0)
-		zero := w.zero()
-		a, b := unpack(high, zero, sumWords(x0, in[4])), unpack(high, zero, differenceWords(x0, in[4]))
-		for _, v := range []VecVirtual{a, b} {
-			VPSRAD(Imm(3), v, v) // from 16 fractional bits to 13
-			VPADDD(w.dwordOf(1<<(shift-1)), v, v)
-		}
+		x04, half := unpack(high, sumWords(x0, in[4]), differenceWords(x0, in[4])), w.dwordOf(1<<(shift-1))
+		a, b := productPlus(x04, 1<<13, 0, half), productPlus(x04, 0, 1<<13, half)
 		even = [4]VecVirtual{sum(a, c), sum(b, d), difference(b, d), difference(a, c)}
 
 		s, t := sumWords(load(3), in[7]), sumWords(load(1), in[5])
 		both := unpack(high, s, t)
 		e, f := product(both, fix1175-fix1961, fix1175), product(both, fix1175, fix1175-fix0390)
 		x17 := unpack(high, load(1), in[7])
-		odd[0] = sum(product(x17, fix1501-fix0899, -fix0899), f)
-		odd[3] = sum(product(x17, -fix0899, fix0298-fix0899), e)
+		odd[0] = productPlus(x17, fix1501-fix0899, -fix0899, f)
+		odd[3] = productPlus(x17, -fix0899, fix0298-fix0899, e)
 		x35 := unpack(high, load(3), in[5])
-		odd[1] = sum(product(x35, fix3072-fix2562, -fix2562), e)
-		odd[2] = sum(product(x35, -fix2562, fix2053-fix2562), f)
+		odd[1] = productPlus(x35, fix3072-fix2562, -fix2562, e)
+		odd[2] = productPlus(x35, -fix2562, fix2053-fix2562, f)
 		for i := range 4 {
 			out[i], out[7-i] = sum(even[i], odd[i]), difference(even[i], odd[i])
 			for _, j := range []int{i, 7 - i} {
@@ -286,6 +294,7 @@ func (w width) forward(in, upper [8]Op, second bool) (out [8]VecVirtual) {
 	if second {
 		shift = 15
 	}
+	half := w.dwordOf(1 << (shift - 1))
 	var sums [4]VecVirtual
 	for i := range sums {
 		v := w.fetch(in[i])
@@ -305,8 +314,7 @@ func (w width) forward(in, upper [8]Op, second bool) (out [8]VecVirtual) {
 	rotate := func(a, b VecVirtual, c, d int) VecVirtual {
 		var halves [2]VecVirtual
 		for i := range halves {
-			halves[i] = product(unpack(i == 1, a, b), c, d)
-			VPADDD(w.dwordOf(1<<(shift-1)), halves[i], halves[i])
+			halves[i] = productPlus(unpack(i == 1, a, b), c, d, half)
 			VPSRAD(Imm(uint64(shift)), halves[i], halves[i])
 		}
 		VPACKSSDW(halves[1], halves[0], halves[0])
@@ -324,16 +332,13 @@ func (w width) forward(in, upper [8]Op, second bool) (out [8]VecVirtual) {
 	z3, z4 := sumWords(t4, t6), sumWords(t5, t7)
 	for _, high := range []bool{true, false} {
 		both := unpack(high, z3, z4)
-		e, f := product(both, fix1175-fix1961, fix1175), product(both, fix1175, fix1175-fix0390)
-		for _, v := range []VecVirtual{e, f} {
-			VPADDD(w.dwordOf(1<<(shift-1)), v, v)
-		}
+		e, f := productPlus(both, fix1175-fix1961, fix1175, half), productPlus(both, fix1175, fix1175-fix0390, half)
 		t47, t56 := unpack(high, t4, t7), unpack(high, t5, t6)
 		results := [8]VecVirtual{
-			7: sum(product(t47, fix0298-fix0899, -fix0899), e),
-			1: sum(product(t47, -fix0899, fix1501-fix0899), f),
-			5: sum(product(t56, fix2053-fix2562, -fix2562), f),
-			3: sum(product(t56, -fix2562, fix3072-fix2562), e),
+			7: productPlus(t47, fix0298-fix0899, -fix0899, e),
+			1: productPlus(t47, -fix0899, fix1501-fix0899, f),
+			5: productPlus(t56, fix2053-fix2562, -fix2562, f),
+			3: productPlus(t56, -fix2562, fix3072-fix2562, e),
 		}
 		for _, i := range []int{1, 3, 5, 7} {
 			VPSRAD(Imm(uint64(shift)), results[i], results[i])

@@ -181,7 +181,8 @@ func jpegDecode() {
 		"reads less than 300 bytes for each block.")
 	b, place := jpegBits{arg("in"), arg("acc"), arg("n")}, Mem{Base: arg("places")}
 	ADDQ(arg("pos"), b.in)
-	locals, left := AllocLocal(16), arg("count")
+	b.fill() // later, the codes of a block leave enough bits for the index of the next DC code
+	locals, left, zigzag := AllocLocal(16), arg("count"), zigzagPlaces()
 	difference, at, ac := locals, locals.Offset(8), place.Offset(placeAC)
 
 	Label("block")
@@ -198,8 +199,8 @@ func jpegDecode() {
 	MOVQ(block, at)
 	SHLQ(Imm(7), block)
 	ADDQ(arg("coefs"), block)
-	b.fill()
 	dc := Mem{Base: pointerAt(place.Offset(placeDC)), Index: b.peek(jpegFastBits), Scale: 4}
+	b.fill()
 	length := byteAt(dc)
 	ANDQ(Imm(0x1f), length)
 	JZ(LabelRef("end"))
@@ -211,9 +212,7 @@ func jpegDecode() {
 	JNZ(LabelRef("skip"))
 
 	store := func(at Register, v GPVirtual) {
-		index := zigzagPlaces()
-		MOVBQZX(Mem{Base: index, Index: at, Scale: 1}, index)
-		MOVW(v.As16(), Mem{Base: block, Index: index, Scale: 2})
+		MOVW(v.As16(), Mem{Base: block, Index: byteAt(Mem{Base: zigzag, Index: at, Scale: 1}), Scale: 2})
 	}
 	MOVQ(Mem{Base: table, Disp: huffmanPairs}, table)
 	b.entries("pair", "decoded", table, jpegPairBits, 8, k, func(entry Mem) {

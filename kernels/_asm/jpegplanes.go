@@ -70,57 +70,104 @@ func words(v VecVirtual, upper bool) VecVirtual {
 func jpegColour() {
 	avx2.jpegConvert()
 	avx512.jpegConvert()
+	jpegConvertBoth()
 	jpegInterleave()
 	jpegSplit()
 	jpegSplitWide()
 	jpegShrink()
 }
 
-// jpegConvert generates the conversion from YCbCr to RGB. It multiplies only by the fractions of
-// the constants: 1.402 = 1 + 13173/32768, 1.772 = 1 + 25297/32768. For all 256 values, the
-// rounded products equal those of libjpeg.
+// jpegRGB converts words of Y, Cb − 128 and Cr − 128 to words of red, green and blue. It multiplies only by the fractions
+// of the constants: 1.402 = 1 + 13173/32768, 1.772 = 1 + 25297/32768. For all 256 values, the rounded products equal those
+// of libjpeg.
+func (w width) jpegRGB(luma, b, r VecVirtual) [3]VecVirtual {
+	plus := func(v VecVirtual, fraction int) VecVirtual {
+		p := w.vec()
+		VPMULHRSW(w.pairOf(fraction, fraction), v, p)
+		VPADDW(v, p, p)
+		VPADDW(luma, p, p)
+		return p
+	}
+	red, blue := plus(r, 13173), plus(b, 25297)
+	var halves [2]VecVirtual
+	for j := range halves {
+		halves[j] = productPlus(unpack(j == 1, b, r), -22554, 18734, w.dwordOf(1<<15))
+		VPSRAD(Imm(16), halves[j], halves[j])
+	}
+	green := halves[0]
+	VPACKSSDW(halves[1], green, green)
+	VPSUBW(r, green, green)
+	VPADDW(luma, green, green)
+	return [3]VecVirtual{red, green, blue}
+}
+
+// packRGB converts two results of jpegRGB to bytes, in the registers of the first.
+func packRGB(halves [2][3]VecVirtual) [3]VecVirtual {
+	for c, v := range halves[0] {
+		VPACKUSWB(halves[1][c], v, v)
+	}
+	return halves[0]
+}
+
+// jpegConvert generates the conversion from YCbCr to RGB.
 func (w width) jpegConvert() {
 	w.routine("convert", "(dst, y, cb, cr *byte, n int)", fmt.Sprintf("writes the RGB of n ≥ %d pixels of YCbCr.", w))
 	dst := param("dst", 3)
 	ys, cbs, crs := param("y", 1), param("cb", 1), param("cr", 1)
-	n := arg("n")
-	fraction := func(v VecVirtual, c int) VecVirtual {
-		p := w.vec()
-		VPMULHRSW(w.pairOf(c, c), v, p)
-		return p
-	}
-	loop(n, int(w), func() {
+	loop(arg("n"), int(w), func() {
 		y, cb, cr := w.load(ys.at(0)), w.load(cbs.at(0)), w.load(crs.at(0))
-		var channels [3][2]VecVirtual
-		for i := range 2 {
-			upper := i == 1
-			luma, b, r := words(y, upper), words(cb, upper), words(cr, upper)
+		var halves [2][3]VecVirtual
+		for i := range halves {
+			luma, b, r := words(y, i == 1), words(cb, i == 1), words(cr, i == 1)
 			VPSUBW(w.pairOf(128, 128), b, b)
 			VPSUBW(w.pairOf(128, 128), r, r)
-			red := fraction(r, 13173)
-			VPADDW(r, red, red)
-			VPADDW(luma, red, red)
-			blue := fraction(b, 25297)
-			VPADDW(b, blue, blue)
-			VPADDW(luma, blue, blue)
-			var halves [2]VecVirtual
-			for j := range halves {
-				halves[j] = product(unpack(j == 1, b, r), -22554, 18734)
-				VPADDD(w.dwordOf(1<<15), halves[j], halves[j])
-				VPSRAD(Imm(16), halves[j], halves[j])
+			halves[i] = w.jpegRGB(luma, b, r)
+		}
+		w.pixels(packRGB(halves), dst)
+	}, dst, ys, cbs, crs)
+}
+
+// jpegConvertBoth interpolates the chroma of even and odd pixels in separate vectors. The last shuffle puts them in order.
+func jpegConvertBoth() {
+	w := avx512
+	w.routine("convertBoth", "(dst, y, cb, cr *byte, far, n int)",
+		"is upsampleBoth and convert for n ≥ 32 pairs of pixels. The further rows of chroma lie far bytes from",
+		"cb and cr. The routine reads 1 byte before each row of chroma, and 31 after it.")
+	dst, ys, cbs, crs := param("dst", 6), param("y", 2), param("cb", 1), param("cr", 1)
+	far, n, row := arg("far"), arg("n"), GP64()
+	IMUL3Q(Imm(6), n, row)
+	var neighbours, rounders [2]VecVirtual
+	for odd := range 2 {
+		neighbours[odd] = w.load(table(fmt.Sprint("neighbours", odd), places(64, func(p int) int { return p/2 + []int{1, 2 * odd}[p%2] })))
+		rounders[odd] = w.load(w.pairOf(8-odd-128*16, 8-odd-128*16))
+	}
+	weights := [2]VecVirtual{w.bytes("nearWeights", 9, 3), w.bytes("farWeights", 3, 1)}
+	chroma := func(p pointer) (sums [2]VecVirtual) {
+		rows := w.loads([]Mem{p.at(-1), p.at(-1).Idx(far, 1)})
+		for odd := range sums {
+			sums[odd] = rounders[odd]
+			for i, samples := range rows {
+				v := w.vec()
+				VPERMB(samples, neighbours[odd], v)
+				VPMADDUBSW(weights[i], v, v)
+				sums[odd] = sumWords(v, sums[odd])
 			}
-			green := halves[0]
-			VPACKSSDW(halves[1], green, green)
-			VPSUBW(r, green, green)
-			VPADDW(luma, green, green)
-			channels[0][i], channels[1][i], channels[2][i] = red, green, blue
+			VPSRAW(Imm(4), sums[odd], sums[odd])
 		}
-		var rgb [3]VecVirtual
-		for i, c := range channels {
-			VPACKUSWB(c[1], c[0], c[0])
-			rgb[i] = c[0]
+		return sums
+	}
+	loop(n, 32, func() {
+		b, r, even, odd := chroma(cbs), chroma(crs), w.load(ys.at(0)), w.vec()
+		VPSRLW(Imm(8), even, odd)
+		w.and(w.pairOf(255, 255), even, even)
+		rgb := packRGB([2][3]VecVirtual{w.jpegRGB(even, b[0], r[0]), w.jpegRGB(odd, b[1], r[1])})
+		for i := range 3 {
+			PREFETCHT1(dst.at(64*i).Idx(row, 1)) // as in jpegSplit
+			w.move(permute3(fmt.Sprint("joinPairs", i), rgb[0], rgb[1], rgb[2], func(p int) int {
+				c, x := (64*i+p)%3, (64*i+p)/3
+				return 64*c + x&^15 + x%2*8 + x%16/2
+			}), dst.at(64*i))
 		}
-		w.pixels(rgb, dst)
 	}, dst, ys, cbs, crs)
 }
 

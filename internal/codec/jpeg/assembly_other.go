@@ -5,12 +5,13 @@
 package jpeg
 
 // These are never called here.
-func convertAVX2(dst *byte, y *byte, cb *byte, cr *byte, n int)           { panic("not amd64") }
-func convertAVX512(dst *byte, y *byte, cb *byte, cr *byte, n int)         { panic("not amd64") }
-func interleaveAVX2(dst *byte, red *byte, green *byte, blue *byte, n int) { panic("not amd64") }
-func splitAVX2(y *byte, cb *byte, cr *byte, src *byte, n int)             { panic("not amd64") }
-func splitAVX512(y *byte, cb *byte, cr *byte, src *byte, n int)           { panic("not amd64") }
-func shrinkAVX2(dst *byte, upper *byte, lower *byte, blocks int)          { panic("not amd64") }
+func convertAVX2(dst *byte, y *byte, cb *byte, cr *byte, n int)                { panic("not amd64") }
+func convertAVX512(dst *byte, y *byte, cb *byte, cr *byte, n int)              { panic("not amd64") }
+func convertBothAVX512(dst *byte, y *byte, cb *byte, cr *byte, far int, n int) { panic("not amd64") }
+func interleaveAVX2(dst *byte, red *byte, green *byte, blue *byte, n int)      { panic("not amd64") }
+func splitAVX2(y *byte, cb *byte, cr *byte, src *byte, n int)                  { panic("not amd64") }
+func splitAVX512(y *byte, cb *byte, cr *byte, src *byte, n int)                { panic("not amd64") }
+func shrinkAVX2(dst *byte, upper *byte, lower *byte, blocks int)               { panic("not amd64") }
 func blocksAVX2(places *int, count int, mcu int, coefs *int16, only *bool, prior *[4]int32, skip bool, in *byte, pos int, acc uint64, n uint) (newPos int, newAcc uint64, newN uint, left int) {
 	panic("not amd64")
 }

@@ -14,6 +14,12 @@ func convertAVX2(dst *byte, y *byte, cb *byte, cr *byte, n int)
 //go:noescape
 func convertAVX512(dst *byte, y *byte, cb *byte, cr *byte, n int)
 
+// convertBothAVX512 is upsampleBoth and convert for n ≥ 32 pairs of pixels. The further rows of chroma lie far bytes from
+// cb and cr. The routine reads 1 byte before each row of chroma, and 31 after it.
+//
+//go:noescape
+func convertBothAVX512(dst *byte, y *byte, cb *byte, cr *byte, far int, n int)
+
 // interleaveAVX2 joins three planes to n ≥ 32 pixels.
 //
 //go:noescape

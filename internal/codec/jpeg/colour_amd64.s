@@ -217,40 +217,6 @@ DATA pair25297and25297AVX2<>+30(SB)/1, $0xd1
 DATA pair25297and25297AVX2<>+31(SB)/1, $0x62
 GLOBL pair25297and25297AVX2<>(SB), RODATA|NOPTR, $32
 
-DATA pair42982and18734AVX2<>+0(SB)/1, $0xe6
-DATA pair42982and18734AVX2<>+1(SB)/1, $0xa7
-DATA pair42982and18734AVX2<>+2(SB)/1, $0x2e
-DATA pair42982and18734AVX2<>+3(SB)/1, $0x49
-DATA pair42982and18734AVX2<>+4(SB)/1, $0xe6
-DATA pair42982and18734AVX2<>+5(SB)/1, $0xa7
-DATA pair42982and18734AVX2<>+6(SB)/1, $0x2e
-DATA pair42982and18734AVX2<>+7(SB)/1, $0x49
-DATA pair42982and18734AVX2<>+8(SB)/1, $0xe6
-DATA pair42982and18734AVX2<>+9(SB)/1, $0xa7
-DATA pair42982and18734AVX2<>+10(SB)/1, $0x2e
-DATA pair42982and18734AVX2<>+11(SB)/1, $0x49
-DATA pair42982and18734AVX2<>+12(SB)/1, $0xe6
-DATA pair42982and18734AVX2<>+13(SB)/1, $0xa7
-DATA pair42982and18734AVX2<>+14(SB)/1, $0x2e
-DATA pair42982and18734AVX2<>+15(SB)/1, $0x49
-DATA pair42982and18734AVX2<>+16(SB)/1, $0xe6
-DATA pair42982and18734AVX2<>+17(SB)/1, $0xa7
-DATA pair42982and18734AVX2<>+18(SB)/1, $0x2e
-DATA pair42982and18734AVX2<>+19(SB)/1, $0x49
-DATA pair42982and18734AVX2<>+20(SB)/1, $0xe6
-DATA pair42982and18734AVX2<>+21(SB)/1, $0xa7
-DATA pair42982and18734AVX2<>+22(SB)/1, $0x2e
-DATA pair42982and18734AVX2<>+23(SB)/1, $0x49
-DATA pair42982and18734AVX2<>+24(SB)/1, $0xe6
-DATA pair42982and18734AVX2<>+25(SB)/1, $0xa7
-DATA pair42982and18734AVX2<>+26(SB)/1, $0x2e
-DATA pair42982and18734AVX2<>+27(SB)/1, $0x49
-DATA pair42982and18734AVX2<>+28(SB)/1, $0xe6
-DATA pair42982and18734AVX2<>+29(SB)/1, $0xa7
-DATA pair42982and18734AVX2<>+30(SB)/1, $0x2e
-DATA pair42982and18734AVX2<>+31(SB)/1, $0x49
-GLOBL pair42982and18734AVX2<>(SB), RODATA|NOPTR, $32
-
 DATA dword32768AVX2<>+0(SB)/1, $0x00
 DATA dword32768AVX2<>+1(SB)/1, $0x80
 DATA dword32768AVX2<>+2(SB)/1, $0x00
@@ -284,6 +250,40 @@ DATA dword32768AVX2<>+29(SB)/1, $0x80
 DATA dword32768AVX2<>+30(SB)/1, $0x00
 DATA dword32768AVX2<>+31(SB)/1, $0x00
 GLOBL dword32768AVX2<>(SB), RODATA|NOPTR, $32
+
+DATA pair42982and18734AVX2<>+0(SB)/1, $0xe6
+DATA pair42982and18734AVX2<>+1(SB)/1, $0xa7
+DATA pair42982and18734AVX2<>+2(SB)/1, $0x2e
+DATA pair42982and18734AVX2<>+3(SB)/1, $0x49
+DATA pair42982and18734AVX2<>+4(SB)/1, $0xe6
+DATA pair42982and18734AVX2<>+5(SB)/1, $0xa7
+DATA pair42982and18734AVX2<>+6(SB)/1, $0x2e
+DATA pair42982and18734AVX2<>+7(SB)/1, $0x49
+DATA pair42982and18734AVX2<>+8(SB)/1, $0xe6
+DATA pair42982and18734AVX2<>+9(SB)/1, $0xa7
+DATA pair42982and18734AVX2<>+10(SB)/1, $0x2e
+DATA pair42982and18734AVX2<>+11(SB)/1, $0x49
+DATA pair42982and18734AVX2<>+12(SB)/1, $0xe6
+DATA pair42982and18734AVX2<>+13(SB)/1, $0xa7
+DATA pair42982and18734AVX2<>+14(SB)/1, $0x2e
+DATA pair42982and18734AVX2<>+15(SB)/1, $0x49
+DATA pair42982and18734AVX2<>+16(SB)/1, $0xe6
+DATA pair42982and18734AVX2<>+17(SB)/1, $0xa7
+DATA pair42982and18734AVX2<>+18(SB)/1, $0x2e
+DATA pair42982and18734AVX2<>+19(SB)/1, $0x49
+DATA pair42982and18734AVX2<>+20(SB)/1, $0xe6
+DATA pair42982and18734AVX2<>+21(SB)/1, $0xa7
+DATA pair42982and18734AVX2<>+22(SB)/1, $0x2e
+DATA pair42982and18734AVX2<>+23(SB)/1, $0x49
+DATA pair42982and18734AVX2<>+24(SB)/1, $0xe6
+DATA pair42982and18734AVX2<>+25(SB)/1, $0xa7
+DATA pair42982and18734AVX2<>+26(SB)/1, $0x2e
+DATA pair42982and18734AVX2<>+27(SB)/1, $0x49
+DATA pair42982and18734AVX2<>+28(SB)/1, $0xe6
+DATA pair42982and18734AVX2<>+29(SB)/1, $0xa7
+DATA pair42982and18734AVX2<>+30(SB)/1, $0x2e
+DATA pair42982and18734AVX2<>+31(SB)/1, $0x49
+GLOBL pair42982and18734AVX2<>(SB), RODATA|NOPTR, $32
 
 DATA join0from0AVX2<>+0(SB)/1, $0x00
 DATA join0from0AVX2<>+1(SB)/1, $0x80
@@ -619,22 +619,22 @@ block:
 	VPADDW     Z5, Z10, Z10
 	VPADDW     Z3, Z10, Z10
 	VPUNPCKLWD Z7, Z5, Z11
-	VPMADDWD   pair42982and18734AVX512<>+0(SB), Z11, Z11
-	VPADDD     dword32768AVX512<>+0(SB), Z11, Z11
-	VPSRAD     $0x10, Z11, Z11
+	VMOVDQU64  dword32768AVX512<>+0(SB), Z12
+	VPDPWSSD   pair42982and18734AVX512<>+0(SB), Z11, Z12
+	VPSRAD     $0x10, Z12, Z12
 	VPUNPCKHWD Z7, Z5, Z5
-	VPMADDWD   pair42982and18734AVX512<>+0(SB), Z5, Z5
-	VPADDD     dword32768AVX512<>+0(SB), Z5, Z5
-	VPSRAD     $0x10, Z5, Z5
-	VPACKSSDW  Z5, Z11, Z11
-	VPSUBW     Z7, Z11, Z11
-	VPADDW     Z3, Z11, Z11
-	VPXORQ     Z12, Z12, Z12
-	VPUNPCKHBW Z12, Z0, Z0
+	VMOVDQU64  dword32768AVX512<>+0(SB), Z11
+	VPDPWSSD   pair42982and18734AVX512<>+0(SB), Z5, Z11
+	VPSRAD     $0x10, Z11, Z11
+	VPACKSSDW  Z11, Z12, Z12
+	VPSUBW     Z7, Z12, Z12
+	VPADDW     Z3, Z12, Z12
 	VPXORQ     Z13, Z13, Z13
-	VPUNPCKHBW Z13, Z1, Z1
+	VPUNPCKHBW Z13, Z0, Z0
 	VPXORQ     Z14, Z14, Z14
-	VPUNPCKHBW Z14, Z2, Z2
+	VPUNPCKHBW Z14, Z1, Z1
+	VPXORQ     Z15, Z15, Z15
+	VPUNPCKHBW Z15, Z2, Z2
 	VPSUBW     pair128and128AVX512<>+0(SB), Z1, Z1
 	VPSUBW     pair128and128AVX512<>+0(SB), Z2, Z2
 	VPMULHRSW  pair13173and13173AVX512<>+0(SB), Z2, Z3
@@ -644,29 +644,29 @@ block:
 	VPADDW     Z1, Z5, Z5
 	VPADDW     Z0, Z5, Z5
 	VPUNPCKLWD Z2, Z1, Z7
-	VPMADDWD   pair42982and18734AVX512<>+0(SB), Z7, Z7
-	VPADDD     dword32768AVX512<>+0(SB), Z7, Z7
-	VPSRAD     $0x10, Z7, Z7
+	VMOVDQU64  dword32768AVX512<>+0(SB), Z11
+	VPDPWSSD   pair42982and18734AVX512<>+0(SB), Z7, Z11
+	VPSRAD     $0x10, Z11, Z11
 	VPUNPCKHWD Z2, Z1, Z1
-	VPMADDWD   pair42982and18734AVX512<>+0(SB), Z1, Z1
-	VPADDD     dword32768AVX512<>+0(SB), Z1, Z1
-	VPSRAD     $0x10, Z1, Z1
-	VPACKSSDW  Z1, Z7, Z7
-	VPSUBW     Z2, Z7, Z7
-	VPADDW     Z0, Z7, Z7
+	VMOVDQU64  dword32768AVX512<>+0(SB), Z7
+	VPDPWSSD   pair42982and18734AVX512<>+0(SB), Z1, Z7
+	VPSRAD     $0x10, Z7, Z7
+	VPACKSSDW  Z7, Z11, Z11
+	VPSUBW     Z2, Z11, Z11
+	VPADDW     Z0, Z11, Z11
 	VPACKUSWB  Z3, Z9, Z9
-	VPACKUSWB  Z7, Z11, Z11
+	VPACKUSWB  Z11, Z12, Z12
 	VPACKUSWB  Z5, Z10, Z10
 	VMOVDQU64  join0<>+0(SB), Z0
-	VPERMI2B   Z11, Z9, Z0
+	VPERMI2B   Z12, Z9, Z0
 	VMOVDQU64  join0Third<>+0(SB), Z1
 	VPERMT2B   Z10, Z1, Z0
 	VMOVDQU64  join1<>+0(SB), Z1
-	VPERMI2B   Z11, Z9, Z1
+	VPERMI2B   Z12, Z9, Z1
 	VMOVDQU64  join1Third<>+0(SB), Z2
 	VPERMT2B   Z10, Z2, Z1
 	VMOVDQU64  join2<>+0(SB), Z2
-	VPERMI2B   Z11, Z9, Z2
+	VPERMI2B   Z12, Z9, Z2
 	VMOVDQU64  join2Third<>+0(SB), Z3
 	VPERMT2B   Z10, Z3, Z2
 	VMOVDQU64  Z0, (AX)
@@ -894,72 +894,6 @@ DATA pair25297and25297AVX512<>+62(SB)/1, $0xd1
 DATA pair25297and25297AVX512<>+63(SB)/1, $0x62
 GLOBL pair25297and25297AVX512<>(SB), RODATA|NOPTR, $64
 
-DATA pair42982and18734AVX512<>+0(SB)/1, $0xe6
-DATA pair42982and18734AVX512<>+1(SB)/1, $0xa7
-DATA pair42982and18734AVX512<>+2(SB)/1, $0x2e
-DATA pair42982and18734AVX512<>+3(SB)/1, $0x49
-DATA pair42982and18734AVX512<>+4(SB)/1, $0xe6
-DATA pair42982and18734AVX512<>+5(SB)/1, $0xa7
-DATA pair42982and18734AVX512<>+6(SB)/1, $0x2e
-DATA pair42982and18734AVX512<>+7(SB)/1, $0x49
-DATA pair42982and18734AVX512<>+8(SB)/1, $0xe6
-DATA pair42982and18734AVX512<>+9(SB)/1, $0xa7
-DATA pair42982and18734AVX512<>+10(SB)/1, $0x2e
-DATA pair42982and18734AVX512<>+11(SB)/1, $0x49
-DATA pair42982and18734AVX512<>+12(SB)/1, $0xe6
-DATA pair42982and18734AVX512<>+13(SB)/1, $0xa7
-DATA pair42982and18734AVX512<>+14(SB)/1, $0x2e
-DATA pair42982and18734AVX512<>+15(SB)/1, $0x49
-DATA pair42982and18734AVX512<>+16(SB)/1, $0xe6
-DATA pair42982and18734AVX512<>+17(SB)/1, $0xa7
-DATA pair42982and18734AVX512<>+18(SB)/1, $0x2e
-DATA pair42982and18734AVX512<>+19(SB)/1, $0x49
-DATA pair42982and18734AVX512<>+20(SB)/1, $0xe6
-DATA pair42982and18734AVX512<>+21(SB)/1, $0xa7
-DATA pair42982and18734AVX512<>+22(SB)/1, $0x2e
-DATA pair42982and18734AVX512<>+23(SB)/1, $0x49
-DATA pair42982and18734AVX512<>+24(SB)/1, $0xe6
-DATA pair42982and18734AVX512<>+25(SB)/1, $0xa7
-DATA pair42982and18734AVX512<>+26(SB)/1, $0x2e
-DATA pair42982and18734AVX512<>+27(SB)/1, $0x49
-DATA pair42982and18734AVX512<>+28(SB)/1, $0xe6
-DATA pair42982and18734AVX512<>+29(SB)/1, $0xa7
-DATA pair42982and18734AVX512<>+30(SB)/1, $0x2e
-DATA pair42982and18734AVX512<>+31(SB)/1, $0x49
-DATA pair42982and18734AVX512<>+32(SB)/1, $0xe6
-DATA pair42982and18734AVX512<>+33(SB)/1, $0xa7
-DATA pair42982and18734AVX512<>+34(SB)/1, $0x2e
-DATA pair42982and18734AVX512<>+35(SB)/1, $0x49
-DATA pair42982and18734AVX512<>+36(SB)/1, $0xe6
-DATA pair42982and18734AVX512<>+37(SB)/1, $0xa7
-DATA pair42982and18734AVX512<>+38(SB)/1, $0x2e
-DATA pair42982and18734AVX512<>+39(SB)/1, $0x49
-DATA pair42982and18734AVX512<>+40(SB)/1, $0xe6
-DATA pair42982and18734AVX512<>+41(SB)/1, $0xa7
-DATA pair42982and18734AVX512<>+42(SB)/1, $0x2e
-DATA pair42982and18734AVX512<>+43(SB)/1, $0x49
-DATA pair42982and18734AVX512<>+44(SB)/1, $0xe6
-DATA pair42982and18734AVX512<>+45(SB)/1, $0xa7
-DATA pair42982and18734AVX512<>+46(SB)/1, $0x2e
-DATA pair42982and18734AVX512<>+47(SB)/1, $0x49
-DATA pair42982and18734AVX512<>+48(SB)/1, $0xe6
-DATA pair42982and18734AVX512<>+49(SB)/1, $0xa7
-DATA pair42982and18734AVX512<>+50(SB)/1, $0x2e
-DATA pair42982and18734AVX512<>+51(SB)/1, $0x49
-DATA pair42982and18734AVX512<>+52(SB)/1, $0xe6
-DATA pair42982and18734AVX512<>+53(SB)/1, $0xa7
-DATA pair42982and18734AVX512<>+54(SB)/1, $0x2e
-DATA pair42982and18734AVX512<>+55(SB)/1, $0x49
-DATA pair42982and18734AVX512<>+56(SB)/1, $0xe6
-DATA pair42982and18734AVX512<>+57(SB)/1, $0xa7
-DATA pair42982and18734AVX512<>+58(SB)/1, $0x2e
-DATA pair42982and18734AVX512<>+59(SB)/1, $0x49
-DATA pair42982and18734AVX512<>+60(SB)/1, $0xe6
-DATA pair42982and18734AVX512<>+61(SB)/1, $0xa7
-DATA pair42982and18734AVX512<>+62(SB)/1, $0x2e
-DATA pair42982and18734AVX512<>+63(SB)/1, $0x49
-GLOBL pair42982and18734AVX512<>(SB), RODATA|NOPTR, $64
-
 DATA dword32768AVX512<>+0(SB)/1, $0x00
 DATA dword32768AVX512<>+1(SB)/1, $0x80
 DATA dword32768AVX512<>+2(SB)/1, $0x00
@@ -1025,6 +959,72 @@ DATA dword32768AVX512<>+61(SB)/1, $0x80
 DATA dword32768AVX512<>+62(SB)/1, $0x00
 DATA dword32768AVX512<>+63(SB)/1, $0x00
 GLOBL dword32768AVX512<>(SB), RODATA|NOPTR, $64
+
+DATA pair42982and18734AVX512<>+0(SB)/1, $0xe6
+DATA pair42982and18734AVX512<>+1(SB)/1, $0xa7
+DATA pair42982and18734AVX512<>+2(SB)/1, $0x2e
+DATA pair42982and18734AVX512<>+3(SB)/1, $0x49
+DATA pair42982and18734AVX512<>+4(SB)/1, $0xe6
+DATA pair42982and18734AVX512<>+5(SB)/1, $0xa7
+DATA pair42982and18734AVX512<>+6(SB)/1, $0x2e
+DATA pair42982and18734AVX512<>+7(SB)/1, $0x49
+DATA pair42982and18734AVX512<>+8(SB)/1, $0xe6
+DATA pair42982and18734AVX512<>+9(SB)/1, $0xa7
+DATA pair42982and18734AVX512<>+10(SB)/1, $0x2e
+DATA pair42982and18734AVX512<>+11(SB)/1, $0x49
+DATA pair42982and18734AVX512<>+12(SB)/1, $0xe6
+DATA pair42982and18734AVX512<>+13(SB)/1, $0xa7
+DATA pair42982and18734AVX512<>+14(SB)/1, $0x2e
+DATA pair42982and18734AVX512<>+15(SB)/1, $0x49
+DATA pair42982and18734AVX512<>+16(SB)/1, $0xe6
+DATA pair42982and18734AVX512<>+17(SB)/1, $0xa7
+DATA pair42982and18734AVX512<>+18(SB)/1, $0x2e
+DATA pair42982and18734AVX512<>+19(SB)/1, $0x49
+DATA pair42982and18734AVX512<>+20(SB)/1, $0xe6
+DATA pair42982and18734AVX512<>+21(SB)/1, $0xa7
+DATA pair42982and18734AVX512<>+22(SB)/1, $0x2e
+DATA pair42982and18734AVX512<>+23(SB)/1, $0x49
+DATA pair42982and18734AVX512<>+24(SB)/1, $0xe6
+DATA pair42982and18734AVX512<>+25(SB)/1, $0xa7
+DATA pair42982and18734AVX512<>+26(SB)/1, $0x2e
+DATA pair42982and18734AVX512<>+27(SB)/1, $0x49
+DATA pair42982and18734AVX512<>+28(SB)/1, $0xe6
+DATA pair42982and18734AVX512<>+29(SB)/1, $0xa7
+DATA pair42982and18734AVX512<>+30(SB)/1, $0x2e
+DATA pair42982and18734AVX512<>+31(SB)/1, $0x49
+DATA pair42982and18734AVX512<>+32(SB)/1, $0xe6
+DATA pair42982and18734AVX512<>+33(SB)/1, $0xa7
+DATA pair42982and18734AVX512<>+34(SB)/1, $0x2e
+DATA pair42982and18734AVX512<>+35(SB)/1, $0x49
+DATA pair42982and18734AVX512<>+36(SB)/1, $0xe6
+DATA pair42982and18734AVX512<>+37(SB)/1, $0xa7
+DATA pair42982and18734AVX512<>+38(SB)/1, $0x2e
+DATA pair42982and18734AVX512<>+39(SB)/1, $0x49
+DATA pair42982and18734AVX512<>+40(SB)/1, $0xe6
+DATA pair42982and18734AVX512<>+41(SB)/1, $0xa7
+DATA pair42982and18734AVX512<>+42(SB)/1, $0x2e
+DATA pair42982and18734AVX512<>+43(SB)/1, $0x49
+DATA pair42982and18734AVX512<>+44(SB)/1, $0xe6
+DATA pair42982and18734AVX512<>+45(SB)/1, $0xa7
+DATA pair42982and18734AVX512<>+46(SB)/1, $0x2e
+DATA pair42982and18734AVX512<>+47(SB)/1, $0x49
+DATA pair42982and18734AVX512<>+48(SB)/1, $0xe6
+DATA pair42982and18734AVX512<>+49(SB)/1, $0xa7
+DATA pair42982and18734AVX512<>+50(SB)/1, $0x2e
+DATA pair42982and18734AVX512<>+51(SB)/1, $0x49
+DATA pair42982and18734AVX512<>+52(SB)/1, $0xe6
+DATA pair42982and18734AVX512<>+53(SB)/1, $0xa7
+DATA pair42982and18734AVX512<>+54(SB)/1, $0x2e
+DATA pair42982and18734AVX512<>+55(SB)/1, $0x49
+DATA pair42982and18734AVX512<>+56(SB)/1, $0xe6
+DATA pair42982and18734AVX512<>+57(SB)/1, $0xa7
+DATA pair42982and18734AVX512<>+58(SB)/1, $0x2e
+DATA pair42982and18734AVX512<>+59(SB)/1, $0x49
+DATA pair42982and18734AVX512<>+60(SB)/1, $0xe6
+DATA pair42982and18734AVX512<>+61(SB)/1, $0xa7
+DATA pair42982and18734AVX512<>+62(SB)/1, $0x2e
+DATA pair42982and18734AVX512<>+63(SB)/1, $0x49
+GLOBL pair42982and18734AVX512<>(SB), RODATA|NOPTR, $64
 
 DATA join0<>+0(SB)/1, $0x00
 DATA join0<>+1(SB)/1, $0x40
@@ -1421,6 +1421,996 @@ DATA join2Third<>+61(SB)/1, $0x3d
 DATA join2Third<>+62(SB)/1, $0x3e
 DATA join2Third<>+63(SB)/1, $0x7f
 GLOBL join2Third<>(SB), RODATA|NOPTR, $64
+
+// func convertBothAVX512(dst *byte, y *byte, cb *byte, cr *byte, far int, n int)
+// Requires: AVX, AVX512BW, AVX512F, AVX512VBMI, MMX+
+TEXT ·convertBothAVX512(SB), NOSPLIT, $0-48
+	MOVQ      dst+0(FP), AX
+	MOVQ      y+8(FP), CX
+	MOVQ      cb+16(FP), DX
+	MOVQ      cr+24(FP), BX
+	MOVQ      far+32(FP), SI
+	MOVQ      n+40(FP), DI
+	IMUL3Q    $0x06, DI, R8
+	VMOVDQU64 neighbours0<>+0(SB), Z0
+	VMOVDQU64 pair63496and63496AVX512<>+0(SB), Z1
+	VMOVDQU64 neighbours1<>+0(SB), Z2
+	VMOVDQU64 pair63495and63495AVX512<>+0(SB), Z3
+	VMOVDQU64 nearWeightsAVX512<>+0(SB), Z4
+	VMOVDQU64 farWeightsAVX512<>+0(SB), Z5
+
+block:
+	VMOVDQU64  -1(DX), Z6
+	VMOVDQU64  -1(DX)(SI*1), Z7
+	VPERMB     Z6, Z0, Z8
+	VPMADDUBSW Z4, Z8, Z8
+	VPADDW     Z1, Z8, Z8
+	VPERMB     Z7, Z0, Z9
+	VPMADDUBSW Z5, Z9, Z9
+	VPADDW     Z8, Z9, Z8
+	VPSRAW     $0x04, Z8, Z8
+	VPERMB     Z6, Z2, Z6
+	VPMADDUBSW Z4, Z6, Z6
+	VPADDW     Z3, Z6, Z6
+	VPERMB     Z7, Z2, Z7
+	VPMADDUBSW Z5, Z7, Z7
+	VPADDW     Z6, Z7, Z6
+	VPSRAW     $0x04, Z6, Z6
+	VMOVDQU64  -1(BX), Z7
+	VMOVDQU64  -1(BX)(SI*1), Z9
+	VPERMB     Z7, Z0, Z10
+	VPMADDUBSW Z4, Z10, Z10
+	VPADDW     Z1, Z10, Z10
+	VPERMB     Z9, Z0, Z11
+	VPMADDUBSW Z5, Z11, Z11
+	VPADDW     Z10, Z11, Z10
+	VPSRAW     $0x04, Z10, Z10
+	VPERMB     Z7, Z2, Z7
+	VPMADDUBSW Z4, Z7, Z7
+	VPADDW     Z3, Z7, Z7
+	VPERMB     Z9, Z2, Z9
+	VPMADDUBSW Z5, Z9, Z9
+	VPADDW     Z7, Z9, Z7
+	VPSRAW     $0x04, Z7, Z7
+	VMOVDQU64  (CX), Z9
+	VPSRLW     $0x08, Z9, Z11
+	VPANDQ     pair255and255AVX512<>+0(SB), Z9, Z9
+	VPMULHRSW  pair13173and13173AVX512<>+0(SB), Z10, Z12
+	VPADDW     Z10, Z12, Z12
+	VPADDW     Z9, Z12, Z12
+	VPMULHRSW  pair25297and25297AVX512<>+0(SB), Z8, Z13
+	VPADDW     Z8, Z13, Z13
+	VPADDW     Z9, Z13, Z13
+	VPUNPCKLWD Z10, Z8, Z14
+	VMOVDQU64  dword32768AVX512<>+0(SB), Z15
+	VPDPWSSD   pair42982and18734AVX512<>+0(SB), Z14, Z15
+	VPSRAD     $0x10, Z15, Z15
+	VPUNPCKHWD Z10, Z8, Z8
+	VMOVDQU64  dword32768AVX512<>+0(SB), Z14
+	VPDPWSSD   pair42982and18734AVX512<>+0(SB), Z8, Z14
+	VPSRAD     $0x10, Z14, Z14
+	VPACKSSDW  Z14, Z15, Z15
+	VPSUBW     Z10, Z15, Z15
+	VPADDW     Z9, Z15, Z15
+	VPMULHRSW  pair13173and13173AVX512<>+0(SB), Z7, Z8
+	VPADDW     Z7, Z8, Z8
+	VPADDW     Z11, Z8, Z8
+	VPMULHRSW  pair25297and25297AVX512<>+0(SB), Z6, Z9
+	VPADDW     Z6, Z9, Z9
+	VPADDW     Z11, Z9, Z9
+	VPUNPCKLWD Z7, Z6, Z10
+	VMOVDQU64  dword32768AVX512<>+0(SB), Z14
+	VPDPWSSD   pair42982and18734AVX512<>+0(SB), Z10, Z14
+	VPSRAD     $0x10, Z14, Z14
+	VPUNPCKHWD Z7, Z6, Z6
+	VMOVDQU64  dword32768AVX512<>+0(SB), Z10
+	VPDPWSSD   pair42982and18734AVX512<>+0(SB), Z6, Z10
+	VPSRAD     $0x10, Z10, Z10
+	VPACKSSDW  Z10, Z14, Z14
+	VPSUBW     Z7, Z14, Z14
+	VPADDW     Z11, Z14, Z14
+	VPACKUSWB  Z8, Z12, Z12
+	VPACKUSWB  Z14, Z15, Z15
+	VPACKUSWB  Z9, Z13, Z13
+	PREFETCHT1 (AX)(R8*1)
+	VMOVDQU64  joinPairs0<>+0(SB), Z6
+	VPERMI2B   Z15, Z12, Z6
+	VMOVDQU64  joinPairs0Third<>+0(SB), Z7
+	VPERMT2B   Z13, Z7, Z6
+	VMOVDQU64  Z6, (AX)
+	PREFETCHT1 64(AX)(R8*1)
+	VMOVDQU64  joinPairs1<>+0(SB), Z6
+	VPERMI2B   Z15, Z12, Z6
+	VMOVDQU64  joinPairs1Third<>+0(SB), Z7
+	VPERMT2B   Z13, Z7, Z6
+	VMOVDQU64  Z6, 64(AX)
+	PREFETCHT1 128(AX)(R8*1)
+	VMOVDQU64  joinPairs2<>+0(SB), Z6
+	VPERMI2B   Z15, Z12, Z6
+	VMOVDQU64  joinPairs2Third<>+0(SB), Z7
+	VPERMT2B   Z13, Z7, Z6
+	VMOVDQU64  Z6, 128(AX)
+	ADDQ       $0x000000c0, AX
+	ADDQ       $0x00000040, CX
+	ADDQ       $0x00000020, DX
+	ADDQ       $0x00000020, BX
+	SUBQ       $0x00000020, DI
+	CMPQ       DI, $0x00000020
+	JGE        block
+	TESTQ      DI, DI
+	JZ         done
+	IMUL3Q     $0x00000006, DI, R9
+	LEAQ       -192(AX)(R9*1), AX
+	IMUL3Q     $0x00000002, DI, R9
+	LEAQ       -64(CX)(R9*1), CX
+	IMUL3Q     $0x00000001, DI, R9
+	LEAQ       -32(DX)(R9*1), DX
+	IMUL3Q     $0x00000001, DI, R9
+	LEAQ       -32(BX)(R9*1), BX
+	MOVQ       $0x00000020, DI
+	JMP        block
+
+done:
+	VZEROUPPER
+	RET
+
+DATA neighbours0<>+0(SB)/1, $0x01
+DATA neighbours0<>+1(SB)/1, $0x00
+DATA neighbours0<>+2(SB)/1, $0x02
+DATA neighbours0<>+3(SB)/1, $0x01
+DATA neighbours0<>+4(SB)/1, $0x03
+DATA neighbours0<>+5(SB)/1, $0x02
+DATA neighbours0<>+6(SB)/1, $0x04
+DATA neighbours0<>+7(SB)/1, $0x03
+DATA neighbours0<>+8(SB)/1, $0x05
+DATA neighbours0<>+9(SB)/1, $0x04
+DATA neighbours0<>+10(SB)/1, $0x06
+DATA neighbours0<>+11(SB)/1, $0x05
+DATA neighbours0<>+12(SB)/1, $0x07
+DATA neighbours0<>+13(SB)/1, $0x06
+DATA neighbours0<>+14(SB)/1, $0x08
+DATA neighbours0<>+15(SB)/1, $0x07
+DATA neighbours0<>+16(SB)/1, $0x09
+DATA neighbours0<>+17(SB)/1, $0x08
+DATA neighbours0<>+18(SB)/1, $0x0a
+DATA neighbours0<>+19(SB)/1, $0x09
+DATA neighbours0<>+20(SB)/1, $0x0b
+DATA neighbours0<>+21(SB)/1, $0x0a
+DATA neighbours0<>+22(SB)/1, $0x0c
+DATA neighbours0<>+23(SB)/1, $0x0b
+DATA neighbours0<>+24(SB)/1, $0x0d
+DATA neighbours0<>+25(SB)/1, $0x0c
+DATA neighbours0<>+26(SB)/1, $0x0e
+DATA neighbours0<>+27(SB)/1, $0x0d
+DATA neighbours0<>+28(SB)/1, $0x0f
+DATA neighbours0<>+29(SB)/1, $0x0e
+DATA neighbours0<>+30(SB)/1, $0x10
+DATA neighbours0<>+31(SB)/1, $0x0f
+DATA neighbours0<>+32(SB)/1, $0x11
+DATA neighbours0<>+33(SB)/1, $0x10
+DATA neighbours0<>+34(SB)/1, $0x12
+DATA neighbours0<>+35(SB)/1, $0x11
+DATA neighbours0<>+36(SB)/1, $0x13
+DATA neighbours0<>+37(SB)/1, $0x12
+DATA neighbours0<>+38(SB)/1, $0x14
+DATA neighbours0<>+39(SB)/1, $0x13
+DATA neighbours0<>+40(SB)/1, $0x15
+DATA neighbours0<>+41(SB)/1, $0x14
+DATA neighbours0<>+42(SB)/1, $0x16
+DATA neighbours0<>+43(SB)/1, $0x15
+DATA neighbours0<>+44(SB)/1, $0x17
+DATA neighbours0<>+45(SB)/1, $0x16
+DATA neighbours0<>+46(SB)/1, $0x18
+DATA neighbours0<>+47(SB)/1, $0x17
+DATA neighbours0<>+48(SB)/1, $0x19
+DATA neighbours0<>+49(SB)/1, $0x18
+DATA neighbours0<>+50(SB)/1, $0x1a
+DATA neighbours0<>+51(SB)/1, $0x19
+DATA neighbours0<>+52(SB)/1, $0x1b
+DATA neighbours0<>+53(SB)/1, $0x1a
+DATA neighbours0<>+54(SB)/1, $0x1c
+DATA neighbours0<>+55(SB)/1, $0x1b
+DATA neighbours0<>+56(SB)/1, $0x1d
+DATA neighbours0<>+57(SB)/1, $0x1c
+DATA neighbours0<>+58(SB)/1, $0x1e
+DATA neighbours0<>+59(SB)/1, $0x1d
+DATA neighbours0<>+60(SB)/1, $0x1f
+DATA neighbours0<>+61(SB)/1, $0x1e
+DATA neighbours0<>+62(SB)/1, $0x20
+DATA neighbours0<>+63(SB)/1, $0x1f
+GLOBL neighbours0<>(SB), RODATA|NOPTR, $64
+
+DATA pair63496and63496AVX512<>+0(SB)/1, $0x08
+DATA pair63496and63496AVX512<>+1(SB)/1, $0xf8
+DATA pair63496and63496AVX512<>+2(SB)/1, $0x08
+DATA pair63496and63496AVX512<>+3(SB)/1, $0xf8
+DATA pair63496and63496AVX512<>+4(SB)/1, $0x08
+DATA pair63496and63496AVX512<>+5(SB)/1, $0xf8
+DATA pair63496and63496AVX512<>+6(SB)/1, $0x08
+DATA pair63496and63496AVX512<>+7(SB)/1, $0xf8
+DATA pair63496and63496AVX512<>+8(SB)/1, $0x08
+DATA pair63496and63496AVX512<>+9(SB)/1, $0xf8
+DATA pair63496and63496AVX512<>+10(SB)/1, $0x08
+DATA pair63496and63496AVX512<>+11(SB)/1, $0xf8
+DATA pair63496and63496AVX512<>+12(SB)/1, $0x08
+DATA pair63496and63496AVX512<>+13(SB)/1, $0xf8
+DATA pair63496and63496AVX512<>+14(SB)/1, $0x08
+DATA pair63496and63496AVX512<>+15(SB)/1, $0xf8
+DATA pair63496and63496AVX512<>+16(SB)/1, $0x08
+DATA pair63496and63496AVX512<>+17(SB)/1, $0xf8
+DATA pair63496and63496AVX512<>+18(SB)/1, $0x08
+DATA pair63496and63496AVX512<>+19(SB)/1, $0xf8
+DATA pair63496and63496AVX512<>+20(SB)/1, $0x08
+DATA pair63496and63496AVX512<>+21(SB)/1, $0xf8
+DATA pair63496and63496AVX512<>+22(SB)/1, $0x08
+DATA pair63496and63496AVX512<>+23(SB)/1, $0xf8
+DATA pair63496and63496AVX512<>+24(SB)/1, $0x08
+DATA pair63496and63496AVX512<>+25(SB)/1, $0xf8
+DATA pair63496and63496AVX512<>+26(SB)/1, $0x08
+DATA pair63496and63496AVX512<>+27(SB)/1, $0xf8
+DATA pair63496and63496AVX512<>+28(SB)/1, $0x08
+DATA pair63496and63496AVX512<>+29(SB)/1, $0xf8
+DATA pair63496and63496AVX512<>+30(SB)/1, $0x08
+DATA pair63496and63496AVX512<>+31(SB)/1, $0xf8
+DATA pair63496and63496AVX512<>+32(SB)/1, $0x08
+DATA pair63496and63496AVX512<>+33(SB)/1, $0xf8
+DATA pair63496and63496AVX512<>+34(SB)/1, $0x08
+DATA pair63496and63496AVX512<>+35(SB)/1, $0xf8
+DATA pair63496and63496AVX512<>+36(SB)/1, $0x08
+DATA pair63496and63496AVX512<>+37(SB)/1, $0xf8
+DATA pair63496and63496AVX512<>+38(SB)/1, $0x08
+DATA pair63496and63496AVX512<>+39(SB)/1, $0xf8
+DATA pair63496and63496AVX512<>+40(SB)/1, $0x08
+DATA pair63496and63496AVX512<>+41(SB)/1, $0xf8
+DATA pair63496and63496AVX512<>+42(SB)/1, $0x08
+DATA pair63496and63496AVX512<>+43(SB)/1, $0xf8
+DATA pair63496and63496AVX512<>+44(SB)/1, $0x08
+DATA pair63496and63496AVX512<>+45(SB)/1, $0xf8
+DATA pair63496and63496AVX512<>+46(SB)/1, $0x08
+DATA pair63496and63496AVX512<>+47(SB)/1, $0xf8
+DATA pair63496and63496AVX512<>+48(SB)/1, $0x08
+DATA pair63496and63496AVX512<>+49(SB)/1, $0xf8
+DATA pair63496and63496AVX512<>+50(SB)/1, $0x08
+DATA pair63496and63496AVX512<>+51(SB)/1, $0xf8
+DATA pair63496and63496AVX512<>+52(SB)/1, $0x08
+DATA pair63496and63496AVX512<>+53(SB)/1, $0xf8
+DATA pair63496and63496AVX512<>+54(SB)/1, $0x08
+DATA pair63496and63496AVX512<>+55(SB)/1, $0xf8
+DATA pair63496and63496AVX512<>+56(SB)/1, $0x08
+DATA pair63496and63496AVX512<>+57(SB)/1, $0xf8
+DATA pair63496and63496AVX512<>+58(SB)/1, $0x08
+DATA pair63496and63496AVX512<>+59(SB)/1, $0xf8
+DATA pair63496and63496AVX512<>+60(SB)/1, $0x08
+DATA pair63496and63496AVX512<>+61(SB)/1, $0xf8
+DATA pair63496and63496AVX512<>+62(SB)/1, $0x08
+DATA pair63496and63496AVX512<>+63(SB)/1, $0xf8
+GLOBL pair63496and63496AVX512<>(SB), RODATA|NOPTR, $64
+
+DATA neighbours1<>+0(SB)/1, $0x01
+DATA neighbours1<>+1(SB)/1, $0x02
+DATA neighbours1<>+2(SB)/1, $0x02
+DATA neighbours1<>+3(SB)/1, $0x03
+DATA neighbours1<>+4(SB)/1, $0x03
+DATA neighbours1<>+5(SB)/1, $0x04
+DATA neighbours1<>+6(SB)/1, $0x04
+DATA neighbours1<>+7(SB)/1, $0x05
+DATA neighbours1<>+8(SB)/1, $0x05
+DATA neighbours1<>+9(SB)/1, $0x06
+DATA neighbours1<>+10(SB)/1, $0x06
+DATA neighbours1<>+11(SB)/1, $0x07
+DATA neighbours1<>+12(SB)/1, $0x07
+DATA neighbours1<>+13(SB)/1, $0x08
+DATA neighbours1<>+14(SB)/1, $0x08
+DATA neighbours1<>+15(SB)/1, $0x09
+DATA neighbours1<>+16(SB)/1, $0x09
+DATA neighbours1<>+17(SB)/1, $0x0a
+DATA neighbours1<>+18(SB)/1, $0x0a
+DATA neighbours1<>+19(SB)/1, $0x0b
+DATA neighbours1<>+20(SB)/1, $0x0b
+DATA neighbours1<>+21(SB)/1, $0x0c
+DATA neighbours1<>+22(SB)/1, $0x0c
+DATA neighbours1<>+23(SB)/1, $0x0d
+DATA neighbours1<>+24(SB)/1, $0x0d
+DATA neighbours1<>+25(SB)/1, $0x0e
+DATA neighbours1<>+26(SB)/1, $0x0e
+DATA neighbours1<>+27(SB)/1, $0x0f
+DATA neighbours1<>+28(SB)/1, $0x0f
+DATA neighbours1<>+29(SB)/1, $0x10
+DATA neighbours1<>+30(SB)/1, $0x10
+DATA neighbours1<>+31(SB)/1, $0x11
+DATA neighbours1<>+32(SB)/1, $0x11
+DATA neighbours1<>+33(SB)/1, $0x12
+DATA neighbours1<>+34(SB)/1, $0x12
+DATA neighbours1<>+35(SB)/1, $0x13
+DATA neighbours1<>+36(SB)/1, $0x13
+DATA neighbours1<>+37(SB)/1, $0x14
+DATA neighbours1<>+38(SB)/1, $0x14
+DATA neighbours1<>+39(SB)/1, $0x15
+DATA neighbours1<>+40(SB)/1, $0x15
+DATA neighbours1<>+41(SB)/1, $0x16
+DATA neighbours1<>+42(SB)/1, $0x16
+DATA neighbours1<>+43(SB)/1, $0x17
+DATA neighbours1<>+44(SB)/1, $0x17
+DATA neighbours1<>+45(SB)/1, $0x18
+DATA neighbours1<>+46(SB)/1, $0x18
+DATA neighbours1<>+47(SB)/1, $0x19
+DATA neighbours1<>+48(SB)/1, $0x19
+DATA neighbours1<>+49(SB)/1, $0x1a
+DATA neighbours1<>+50(SB)/1, $0x1a
+DATA neighbours1<>+51(SB)/1, $0x1b
+DATA neighbours1<>+52(SB)/1, $0x1b
+DATA neighbours1<>+53(SB)/1, $0x1c
+DATA neighbours1<>+54(SB)/1, $0x1c
+DATA neighbours1<>+55(SB)/1, $0x1d
+DATA neighbours1<>+56(SB)/1, $0x1d
+DATA neighbours1<>+57(SB)/1, $0x1e
+DATA neighbours1<>+58(SB)/1, $0x1e
+DATA neighbours1<>+59(SB)/1, $0x1f
+DATA neighbours1<>+60(SB)/1, $0x1f
+DATA neighbours1<>+61(SB)/1, $0x20
+DATA neighbours1<>+62(SB)/1, $0x20
+DATA neighbours1<>+63(SB)/1, $0x21
+GLOBL neighbours1<>(SB), RODATA|NOPTR, $64
+
+DATA pair63495and63495AVX512<>+0(SB)/1, $0x07
+DATA pair63495and63495AVX512<>+1(SB)/1, $0xf8
+DATA pair63495and63495AVX512<>+2(SB)/1, $0x07
+DATA pair63495and63495AVX512<>+3(SB)/1, $0xf8
+DATA pair63495and63495AVX512<>+4(SB)/1, $0x07
+DATA pair63495and63495AVX512<>+5(SB)/1, $0xf8
+DATA pair63495and63495AVX512<>+6(SB)/1, $0x07
+DATA pair63495and63495AVX512<>+7(SB)/1, $0xf8
+DATA pair63495and63495AVX512<>+8(SB)/1, $0x07
+DATA pair63495and63495AVX512<>+9(SB)/1, $0xf8
+DATA pair63495and63495AVX512<>+10(SB)/1, $0x07
+DATA pair63495and63495AVX512<>+11(SB)/1, $0xf8
+DATA pair63495and63495AVX512<>+12(SB)/1, $0x07
+DATA pair63495and63495AVX512<>+13(SB)/1, $0xf8
+DATA pair63495and63495AVX512<>+14(SB)/1, $0x07
+DATA pair63495and63495AVX512<>+15(SB)/1, $0xf8
+DATA pair63495and63495AVX512<>+16(SB)/1, $0x07
+DATA pair63495and63495AVX512<>+17(SB)/1, $0xf8
+DATA pair63495and63495AVX512<>+18(SB)/1, $0x07
+DATA pair63495and63495AVX512<>+19(SB)/1, $0xf8
+DATA pair63495and63495AVX512<>+20(SB)/1, $0x07
+DATA pair63495and63495AVX512<>+21(SB)/1, $0xf8
+DATA pair63495and63495AVX512<>+22(SB)/1, $0x07
+DATA pair63495and63495AVX512<>+23(SB)/1, $0xf8
+DATA pair63495and63495AVX512<>+24(SB)/1, $0x07
+DATA pair63495and63495AVX512<>+25(SB)/1, $0xf8
+DATA pair63495and63495AVX512<>+26(SB)/1, $0x07
+DATA pair63495and63495AVX512<>+27(SB)/1, $0xf8
+DATA pair63495and63495AVX512<>+28(SB)/1, $0x07
+DATA pair63495and63495AVX512<>+29(SB)/1, $0xf8
+DATA pair63495and63495AVX512<>+30(SB)/1, $0x07
+DATA pair63495and63495AVX512<>+31(SB)/1, $0xf8
+DATA pair63495and63495AVX512<>+32(SB)/1, $0x07
+DATA pair63495and63495AVX512<>+33(SB)/1, $0xf8
+DATA pair63495and63495AVX512<>+34(SB)/1, $0x07
+DATA pair63495and63495AVX512<>+35(SB)/1, $0xf8
+DATA pair63495and63495AVX512<>+36(SB)/1, $0x07
+DATA pair63495and63495AVX512<>+37(SB)/1, $0xf8
+DATA pair63495and63495AVX512<>+38(SB)/1, $0x07
+DATA pair63495and63495AVX512<>+39(SB)/1, $0xf8
+DATA pair63495and63495AVX512<>+40(SB)/1, $0x07
+DATA pair63495and63495AVX512<>+41(SB)/1, $0xf8
+DATA pair63495and63495AVX512<>+42(SB)/1, $0x07
+DATA pair63495and63495AVX512<>+43(SB)/1, $0xf8
+DATA pair63495and63495AVX512<>+44(SB)/1, $0x07
+DATA pair63495and63495AVX512<>+45(SB)/1, $0xf8
+DATA pair63495and63495AVX512<>+46(SB)/1, $0x07
+DATA pair63495and63495AVX512<>+47(SB)/1, $0xf8
+DATA pair63495and63495AVX512<>+48(SB)/1, $0x07
+DATA pair63495and63495AVX512<>+49(SB)/1, $0xf8
+DATA pair63495and63495AVX512<>+50(SB)/1, $0x07
+DATA pair63495and63495AVX512<>+51(SB)/1, $0xf8
+DATA pair63495and63495AVX512<>+52(SB)/1, $0x07
+DATA pair63495and63495AVX512<>+53(SB)/1, $0xf8
+DATA pair63495and63495AVX512<>+54(SB)/1, $0x07
+DATA pair63495and63495AVX512<>+55(SB)/1, $0xf8
+DATA pair63495and63495AVX512<>+56(SB)/1, $0x07
+DATA pair63495and63495AVX512<>+57(SB)/1, $0xf8
+DATA pair63495and63495AVX512<>+58(SB)/1, $0x07
+DATA pair63495and63495AVX512<>+59(SB)/1, $0xf8
+DATA pair63495and63495AVX512<>+60(SB)/1, $0x07
+DATA pair63495and63495AVX512<>+61(SB)/1, $0xf8
+DATA pair63495and63495AVX512<>+62(SB)/1, $0x07
+DATA pair63495and63495AVX512<>+63(SB)/1, $0xf8
+GLOBL pair63495and63495AVX512<>(SB), RODATA|NOPTR, $64
+
+DATA nearWeightsAVX512<>+0(SB)/1, $0x09
+DATA nearWeightsAVX512<>+1(SB)/1, $0x03
+DATA nearWeightsAVX512<>+2(SB)/1, $0x09
+DATA nearWeightsAVX512<>+3(SB)/1, $0x03
+DATA nearWeightsAVX512<>+4(SB)/1, $0x09
+DATA nearWeightsAVX512<>+5(SB)/1, $0x03
+DATA nearWeightsAVX512<>+6(SB)/1, $0x09
+DATA nearWeightsAVX512<>+7(SB)/1, $0x03
+DATA nearWeightsAVX512<>+8(SB)/1, $0x09
+DATA nearWeightsAVX512<>+9(SB)/1, $0x03
+DATA nearWeightsAVX512<>+10(SB)/1, $0x09
+DATA nearWeightsAVX512<>+11(SB)/1, $0x03
+DATA nearWeightsAVX512<>+12(SB)/1, $0x09
+DATA nearWeightsAVX512<>+13(SB)/1, $0x03
+DATA nearWeightsAVX512<>+14(SB)/1, $0x09
+DATA nearWeightsAVX512<>+15(SB)/1, $0x03
+DATA nearWeightsAVX512<>+16(SB)/1, $0x09
+DATA nearWeightsAVX512<>+17(SB)/1, $0x03
+DATA nearWeightsAVX512<>+18(SB)/1, $0x09
+DATA nearWeightsAVX512<>+19(SB)/1, $0x03
+DATA nearWeightsAVX512<>+20(SB)/1, $0x09
+DATA nearWeightsAVX512<>+21(SB)/1, $0x03
+DATA nearWeightsAVX512<>+22(SB)/1, $0x09
+DATA nearWeightsAVX512<>+23(SB)/1, $0x03
+DATA nearWeightsAVX512<>+24(SB)/1, $0x09
+DATA nearWeightsAVX512<>+25(SB)/1, $0x03
+DATA nearWeightsAVX512<>+26(SB)/1, $0x09
+DATA nearWeightsAVX512<>+27(SB)/1, $0x03
+DATA nearWeightsAVX512<>+28(SB)/1, $0x09
+DATA nearWeightsAVX512<>+29(SB)/1, $0x03
+DATA nearWeightsAVX512<>+30(SB)/1, $0x09
+DATA nearWeightsAVX512<>+31(SB)/1, $0x03
+DATA nearWeightsAVX512<>+32(SB)/1, $0x09
+DATA nearWeightsAVX512<>+33(SB)/1, $0x03
+DATA nearWeightsAVX512<>+34(SB)/1, $0x09
+DATA nearWeightsAVX512<>+35(SB)/1, $0x03
+DATA nearWeightsAVX512<>+36(SB)/1, $0x09
+DATA nearWeightsAVX512<>+37(SB)/1, $0x03
+DATA nearWeightsAVX512<>+38(SB)/1, $0x09
+DATA nearWeightsAVX512<>+39(SB)/1, $0x03
+DATA nearWeightsAVX512<>+40(SB)/1, $0x09
+DATA nearWeightsAVX512<>+41(SB)/1, $0x03
+DATA nearWeightsAVX512<>+42(SB)/1, $0x09
+DATA nearWeightsAVX512<>+43(SB)/1, $0x03
+DATA nearWeightsAVX512<>+44(SB)/1, $0x09
+DATA nearWeightsAVX512<>+45(SB)/1, $0x03
+DATA nearWeightsAVX512<>+46(SB)/1, $0x09
+DATA nearWeightsAVX512<>+47(SB)/1, $0x03
+DATA nearWeightsAVX512<>+48(SB)/1, $0x09
+DATA nearWeightsAVX512<>+49(SB)/1, $0x03
+DATA nearWeightsAVX512<>+50(SB)/1, $0x09
+DATA nearWeightsAVX512<>+51(SB)/1, $0x03
+DATA nearWeightsAVX512<>+52(SB)/1, $0x09
+DATA nearWeightsAVX512<>+53(SB)/1, $0x03
+DATA nearWeightsAVX512<>+54(SB)/1, $0x09
+DATA nearWeightsAVX512<>+55(SB)/1, $0x03
+DATA nearWeightsAVX512<>+56(SB)/1, $0x09
+DATA nearWeightsAVX512<>+57(SB)/1, $0x03
+DATA nearWeightsAVX512<>+58(SB)/1, $0x09
+DATA nearWeightsAVX512<>+59(SB)/1, $0x03
+DATA nearWeightsAVX512<>+60(SB)/1, $0x09
+DATA nearWeightsAVX512<>+61(SB)/1, $0x03
+DATA nearWeightsAVX512<>+62(SB)/1, $0x09
+DATA nearWeightsAVX512<>+63(SB)/1, $0x03
+GLOBL nearWeightsAVX512<>(SB), RODATA|NOPTR, $64
+
+DATA farWeightsAVX512<>+0(SB)/1, $0x03
+DATA farWeightsAVX512<>+1(SB)/1, $0x01
+DATA farWeightsAVX512<>+2(SB)/1, $0x03
+DATA farWeightsAVX512<>+3(SB)/1, $0x01
+DATA farWeightsAVX512<>+4(SB)/1, $0x03
+DATA farWeightsAVX512<>+5(SB)/1, $0x01
+DATA farWeightsAVX512<>+6(SB)/1, $0x03
+DATA farWeightsAVX512<>+7(SB)/1, $0x01
+DATA farWeightsAVX512<>+8(SB)/1, $0x03
+DATA farWeightsAVX512<>+9(SB)/1, $0x01
+DATA farWeightsAVX512<>+10(SB)/1, $0x03
+DATA farWeightsAVX512<>+11(SB)/1, $0x01
+DATA farWeightsAVX512<>+12(SB)/1, $0x03
+DATA farWeightsAVX512<>+13(SB)/1, $0x01
+DATA farWeightsAVX512<>+14(SB)/1, $0x03
+DATA farWeightsAVX512<>+15(SB)/1, $0x01
+DATA farWeightsAVX512<>+16(SB)/1, $0x03
+DATA farWeightsAVX512<>+17(SB)/1, $0x01
+DATA farWeightsAVX512<>+18(SB)/1, $0x03
+DATA farWeightsAVX512<>+19(SB)/1, $0x01
+DATA farWeightsAVX512<>+20(SB)/1, $0x03
+DATA farWeightsAVX512<>+21(SB)/1, $0x01
+DATA farWeightsAVX512<>+22(SB)/1, $0x03
+DATA farWeightsAVX512<>+23(SB)/1, $0x01
+DATA farWeightsAVX512<>+24(SB)/1, $0x03
+DATA farWeightsAVX512<>+25(SB)/1, $0x01
+DATA farWeightsAVX512<>+26(SB)/1, $0x03
+DATA farWeightsAVX512<>+27(SB)/1, $0x01
+DATA farWeightsAVX512<>+28(SB)/1, $0x03
+DATA farWeightsAVX512<>+29(SB)/1, $0x01
+DATA farWeightsAVX512<>+30(SB)/1, $0x03
+DATA farWeightsAVX512<>+31(SB)/1, $0x01
+DATA farWeightsAVX512<>+32(SB)/1, $0x03
+DATA farWeightsAVX512<>+33(SB)/1, $0x01
+DATA farWeightsAVX512<>+34(SB)/1, $0x03
+DATA farWeightsAVX512<>+35(SB)/1, $0x01
+DATA farWeightsAVX512<>+36(SB)/1, $0x03
+DATA farWeightsAVX512<>+37(SB)/1, $0x01
+DATA farWeightsAVX512<>+38(SB)/1, $0x03
+DATA farWeightsAVX512<>+39(SB)/1, $0x01
+DATA farWeightsAVX512<>+40(SB)/1, $0x03
+DATA farWeightsAVX512<>+41(SB)/1, $0x01
+DATA farWeightsAVX512<>+42(SB)/1, $0x03
+DATA farWeightsAVX512<>+43(SB)/1, $0x01
+DATA farWeightsAVX512<>+44(SB)/1, $0x03
+DATA farWeightsAVX512<>+45(SB)/1, $0x01
+DATA farWeightsAVX512<>+46(SB)/1, $0x03
+DATA farWeightsAVX512<>+47(SB)/1, $0x01
+DATA farWeightsAVX512<>+48(SB)/1, $0x03
+DATA farWeightsAVX512<>+49(SB)/1, $0x01
+DATA farWeightsAVX512<>+50(SB)/1, $0x03
+DATA farWeightsAVX512<>+51(SB)/1, $0x01
+DATA farWeightsAVX512<>+52(SB)/1, $0x03
+DATA farWeightsAVX512<>+53(SB)/1, $0x01
+DATA farWeightsAVX512<>+54(SB)/1, $0x03
+DATA farWeightsAVX512<>+55(SB)/1, $0x01
+DATA farWeightsAVX512<>+56(SB)/1, $0x03
+DATA farWeightsAVX512<>+57(SB)/1, $0x01
+DATA farWeightsAVX512<>+58(SB)/1, $0x03
+DATA farWeightsAVX512<>+59(SB)/1, $0x01
+DATA farWeightsAVX512<>+60(SB)/1, $0x03
+DATA farWeightsAVX512<>+61(SB)/1, $0x01
+DATA farWeightsAVX512<>+62(SB)/1, $0x03
+DATA farWeightsAVX512<>+63(SB)/1, $0x01
+GLOBL farWeightsAVX512<>(SB), RODATA|NOPTR, $64
+
+DATA pair255and255AVX512<>+0(SB)/1, $0xff
+DATA pair255and255AVX512<>+1(SB)/1, $0x00
+DATA pair255and255AVX512<>+2(SB)/1, $0xff
+DATA pair255and255AVX512<>+3(SB)/1, $0x00
+DATA pair255and255AVX512<>+4(SB)/1, $0xff
+DATA pair255and255AVX512<>+5(SB)/1, $0x00
+DATA pair255and255AVX512<>+6(SB)/1, $0xff
+DATA pair255and255AVX512<>+7(SB)/1, $0x00
+DATA pair255and255AVX512<>+8(SB)/1, $0xff
+DATA pair255and255AVX512<>+9(SB)/1, $0x00
+DATA pair255and255AVX512<>+10(SB)/1, $0xff
+DATA pair255and255AVX512<>+11(SB)/1, $0x00
+DATA pair255and255AVX512<>+12(SB)/1, $0xff
+DATA pair255and255AVX512<>+13(SB)/1, $0x00
+DATA pair255and255AVX512<>+14(SB)/1, $0xff
+DATA pair255and255AVX512<>+15(SB)/1, $0x00
+DATA pair255and255AVX512<>+16(SB)/1, $0xff
+DATA pair255and255AVX512<>+17(SB)/1, $0x00
+DATA pair255and255AVX512<>+18(SB)/1, $0xff
+DATA pair255and255AVX512<>+19(SB)/1, $0x00
+DATA pair255and255AVX512<>+20(SB)/1, $0xff
+DATA pair255and255AVX512<>+21(SB)/1, $0x00
+DATA pair255and255AVX512<>+22(SB)/1, $0xff
+DATA pair255and255AVX512<>+23(SB)/1, $0x00
+DATA pair255and255AVX512<>+24(SB)/1, $0xff
+DATA pair255and255AVX512<>+25(SB)/1, $0x00
+DATA pair255and255AVX512<>+26(SB)/1, $0xff
+DATA pair255and255AVX512<>+27(SB)/1, $0x00
+DATA pair255and255AVX512<>+28(SB)/1, $0xff
+DATA pair255and255AVX512<>+29(SB)/1, $0x00
+DATA pair255and255AVX512<>+30(SB)/1, $0xff
+DATA pair255and255AVX512<>+31(SB)/1, $0x00
+DATA pair255and255AVX512<>+32(SB)/1, $0xff
+DATA pair255and255AVX512<>+33(SB)/1, $0x00
+DATA pair255and255AVX512<>+34(SB)/1, $0xff
+DATA pair255and255AVX512<>+35(SB)/1, $0x00
+DATA pair255and255AVX512<>+36(SB)/1, $0xff
+DATA pair255and255AVX512<>+37(SB)/1, $0x00
+DATA pair255and255AVX512<>+38(SB)/1, $0xff
+DATA pair255and255AVX512<>+39(SB)/1, $0x00
+DATA pair255and255AVX512<>+40(SB)/1, $0xff
+DATA pair255and255AVX512<>+41(SB)/1, $0x00
+DATA pair255and255AVX512<>+42(SB)/1, $0xff
+DATA pair255and255AVX512<>+43(SB)/1, $0x00
+DATA pair255and255AVX512<>+44(SB)/1, $0xff
+DATA pair255and255AVX512<>+45(SB)/1, $0x00
+DATA pair255and255AVX512<>+46(SB)/1, $0xff
+DATA pair255and255AVX512<>+47(SB)/1, $0x00
+DATA pair255and255AVX512<>+48(SB)/1, $0xff
+DATA pair255and255AVX512<>+49(SB)/1, $0x00
+DATA pair255and255AVX512<>+50(SB)/1, $0xff
+DATA pair255and255AVX512<>+51(SB)/1, $0x00
+DATA pair255and255AVX512<>+52(SB)/1, $0xff
+DATA pair255and255AVX512<>+53(SB)/1, $0x00
+DATA pair255and255AVX512<>+54(SB)/1, $0xff
+DATA pair255and255AVX512<>+55(SB)/1, $0x00
+DATA pair255and255AVX512<>+56(SB)/1, $0xff
+DATA pair255and255AVX512<>+57(SB)/1, $0x00
+DATA pair255and255AVX512<>+58(SB)/1, $0xff
+DATA pair255and255AVX512<>+59(SB)/1, $0x00
+DATA pair255and255AVX512<>+60(SB)/1, $0xff
+DATA pair255and255AVX512<>+61(SB)/1, $0x00
+DATA pair255and255AVX512<>+62(SB)/1, $0xff
+DATA pair255and255AVX512<>+63(SB)/1, $0x00
+GLOBL pair255and255AVX512<>(SB), RODATA|NOPTR, $64
+
+DATA joinPairs0<>+0(SB)/1, $0x00
+DATA joinPairs0<>+1(SB)/1, $0x40
+DATA joinPairs0<>+2(SB)/1, $0x00
+DATA joinPairs0<>+3(SB)/1, $0x08
+DATA joinPairs0<>+4(SB)/1, $0x48
+DATA joinPairs0<>+5(SB)/1, $0x00
+DATA joinPairs0<>+6(SB)/1, $0x01
+DATA joinPairs0<>+7(SB)/1, $0x41
+DATA joinPairs0<>+8(SB)/1, $0x00
+DATA joinPairs0<>+9(SB)/1, $0x09
+DATA joinPairs0<>+10(SB)/1, $0x49
+DATA joinPairs0<>+11(SB)/1, $0x00
+DATA joinPairs0<>+12(SB)/1, $0x02
+DATA joinPairs0<>+13(SB)/1, $0x42
+DATA joinPairs0<>+14(SB)/1, $0x00
+DATA joinPairs0<>+15(SB)/1, $0x0a
+DATA joinPairs0<>+16(SB)/1, $0x4a
+DATA joinPairs0<>+17(SB)/1, $0x00
+DATA joinPairs0<>+18(SB)/1, $0x03
+DATA joinPairs0<>+19(SB)/1, $0x43
+DATA joinPairs0<>+20(SB)/1, $0x00
+DATA joinPairs0<>+21(SB)/1, $0x0b
+DATA joinPairs0<>+22(SB)/1, $0x4b
+DATA joinPairs0<>+23(SB)/1, $0x00
+DATA joinPairs0<>+24(SB)/1, $0x04
+DATA joinPairs0<>+25(SB)/1, $0x44
+DATA joinPairs0<>+26(SB)/1, $0x00
+DATA joinPairs0<>+27(SB)/1, $0x0c
+DATA joinPairs0<>+28(SB)/1, $0x4c
+DATA joinPairs0<>+29(SB)/1, $0x00
+DATA joinPairs0<>+30(SB)/1, $0x05
+DATA joinPairs0<>+31(SB)/1, $0x45
+DATA joinPairs0<>+32(SB)/1, $0x00
+DATA joinPairs0<>+33(SB)/1, $0x0d
+DATA joinPairs0<>+34(SB)/1, $0x4d
+DATA joinPairs0<>+35(SB)/1, $0x00
+DATA joinPairs0<>+36(SB)/1, $0x06
+DATA joinPairs0<>+37(SB)/1, $0x46
+DATA joinPairs0<>+38(SB)/1, $0x00
+DATA joinPairs0<>+39(SB)/1, $0x0e
+DATA joinPairs0<>+40(SB)/1, $0x4e
+DATA joinPairs0<>+41(SB)/1, $0x00
+DATA joinPairs0<>+42(SB)/1, $0x07
+DATA joinPairs0<>+43(SB)/1, $0x47
+DATA joinPairs0<>+44(SB)/1, $0x00
+DATA joinPairs0<>+45(SB)/1, $0x0f
+DATA joinPairs0<>+46(SB)/1, $0x4f
+DATA joinPairs0<>+47(SB)/1, $0x00
+DATA joinPairs0<>+48(SB)/1, $0x10
+DATA joinPairs0<>+49(SB)/1, $0x50
+DATA joinPairs0<>+50(SB)/1, $0x00
+DATA joinPairs0<>+51(SB)/1, $0x18
+DATA joinPairs0<>+52(SB)/1, $0x58
+DATA joinPairs0<>+53(SB)/1, $0x00
+DATA joinPairs0<>+54(SB)/1, $0x11
+DATA joinPairs0<>+55(SB)/1, $0x51
+DATA joinPairs0<>+56(SB)/1, $0x00
+DATA joinPairs0<>+57(SB)/1, $0x19
+DATA joinPairs0<>+58(SB)/1, $0x59
+DATA joinPairs0<>+59(SB)/1, $0x00
+DATA joinPairs0<>+60(SB)/1, $0x12
+DATA joinPairs0<>+61(SB)/1, $0x52
+DATA joinPairs0<>+62(SB)/1, $0x00
+DATA joinPairs0<>+63(SB)/1, $0x1a
+GLOBL joinPairs0<>(SB), RODATA|NOPTR, $64
+
+DATA joinPairs0Third<>+0(SB)/1, $0x00
+DATA joinPairs0Third<>+1(SB)/1, $0x01
+DATA joinPairs0Third<>+2(SB)/1, $0x40
+DATA joinPairs0Third<>+3(SB)/1, $0x03
+DATA joinPairs0Third<>+4(SB)/1, $0x04
+DATA joinPairs0Third<>+5(SB)/1, $0x48
+DATA joinPairs0Third<>+6(SB)/1, $0x06
+DATA joinPairs0Third<>+7(SB)/1, $0x07
+DATA joinPairs0Third<>+8(SB)/1, $0x41
+DATA joinPairs0Third<>+9(SB)/1, $0x09
+DATA joinPairs0Third<>+10(SB)/1, $0x0a
+DATA joinPairs0Third<>+11(SB)/1, $0x49
+DATA joinPairs0Third<>+12(SB)/1, $0x0c
+DATA joinPairs0Third<>+13(SB)/1, $0x0d
+DATA joinPairs0Third<>+14(SB)/1, $0x42
+DATA joinPairs0Third<>+15(SB)/1, $0x0f
+DATA joinPairs0Third<>+16(SB)/1, $0x10
+DATA joinPairs0Third<>+17(SB)/1, $0x4a
+DATA joinPairs0Third<>+18(SB)/1, $0x12
+DATA joinPairs0Third<>+19(SB)/1, $0x13
+DATA joinPairs0Third<>+20(SB)/1, $0x43
+DATA joinPairs0Third<>+21(SB)/1, $0x15
+DATA joinPairs0Third<>+22(SB)/1, $0x16
+DATA joinPairs0Third<>+23(SB)/1, $0x4b
+DATA joinPairs0Third<>+24(SB)/1, $0x18
+DATA joinPairs0Third<>+25(SB)/1, $0x19
+DATA joinPairs0Third<>+26(SB)/1, $0x44
+DATA joinPairs0Third<>+27(SB)/1, $0x1b
+DATA joinPairs0Third<>+28(SB)/1, $0x1c
+DATA joinPairs0Third<>+29(SB)/1, $0x4c
+DATA joinPairs0Third<>+30(SB)/1, $0x1e
+DATA joinPairs0Third<>+31(SB)/1, $0x1f
+DATA joinPairs0Third<>+32(SB)/1, $0x45
+DATA joinPairs0Third<>+33(SB)/1, $0x21
+DATA joinPairs0Third<>+34(SB)/1, $0x22
+DATA joinPairs0Third<>+35(SB)/1, $0x4d
+DATA joinPairs0Third<>+36(SB)/1, $0x24
+DATA joinPairs0Third<>+37(SB)/1, $0x25
+DATA joinPairs0Third<>+38(SB)/1, $0x46
+DATA joinPairs0Third<>+39(SB)/1, $0x27
+DATA joinPairs0Third<>+40(SB)/1, $0x28
+DATA joinPairs0Third<>+41(SB)/1, $0x4e
+DATA joinPairs0Third<>+42(SB)/1, $0x2a
+DATA joinPairs0Third<>+43(SB)/1, $0x2b
+DATA joinPairs0Third<>+44(SB)/1, $0x47
+DATA joinPairs0Third<>+45(SB)/1, $0x2d
+DATA joinPairs0Third<>+46(SB)/1, $0x2e
+DATA joinPairs0Third<>+47(SB)/1, $0x4f
+DATA joinPairs0Third<>+48(SB)/1, $0x30
+DATA joinPairs0Third<>+49(SB)/1, $0x31
+DATA joinPairs0Third<>+50(SB)/1, $0x50
+DATA joinPairs0Third<>+51(SB)/1, $0x33
+DATA joinPairs0Third<>+52(SB)/1, $0x34
+DATA joinPairs0Third<>+53(SB)/1, $0x58
+DATA joinPairs0Third<>+54(SB)/1, $0x36
+DATA joinPairs0Third<>+55(SB)/1, $0x37
+DATA joinPairs0Third<>+56(SB)/1, $0x51
+DATA joinPairs0Third<>+57(SB)/1, $0x39
+DATA joinPairs0Third<>+58(SB)/1, $0x3a
+DATA joinPairs0Third<>+59(SB)/1, $0x59
+DATA joinPairs0Third<>+60(SB)/1, $0x3c
+DATA joinPairs0Third<>+61(SB)/1, $0x3d
+DATA joinPairs0Third<>+62(SB)/1, $0x52
+DATA joinPairs0Third<>+63(SB)/1, $0x3f
+GLOBL joinPairs0Third<>(SB), RODATA|NOPTR, $64
+
+DATA joinPairs1<>+0(SB)/1, $0x5a
+DATA joinPairs1<>+1(SB)/1, $0x00
+DATA joinPairs1<>+2(SB)/1, $0x13
+DATA joinPairs1<>+3(SB)/1, $0x53
+DATA joinPairs1<>+4(SB)/1, $0x00
+DATA joinPairs1<>+5(SB)/1, $0x1b
+DATA joinPairs1<>+6(SB)/1, $0x5b
+DATA joinPairs1<>+7(SB)/1, $0x00
+DATA joinPairs1<>+8(SB)/1, $0x14
+DATA joinPairs1<>+9(SB)/1, $0x54
+DATA joinPairs1<>+10(SB)/1, $0x00
+DATA joinPairs1<>+11(SB)/1, $0x1c
+DATA joinPairs1<>+12(SB)/1, $0x5c
+DATA joinPairs1<>+13(SB)/1, $0x00
+DATA joinPairs1<>+14(SB)/1, $0x15
+DATA joinPairs1<>+15(SB)/1, $0x55
+DATA joinPairs1<>+16(SB)/1, $0x00
+DATA joinPairs1<>+17(SB)/1, $0x1d
+DATA joinPairs1<>+18(SB)/1, $0x5d
+DATA joinPairs1<>+19(SB)/1, $0x00
+DATA joinPairs1<>+20(SB)/1, $0x16
+DATA joinPairs1<>+21(SB)/1, $0x56
+DATA joinPairs1<>+22(SB)/1, $0x00
+DATA joinPairs1<>+23(SB)/1, $0x1e
+DATA joinPairs1<>+24(SB)/1, $0x5e
+DATA joinPairs1<>+25(SB)/1, $0x00
+DATA joinPairs1<>+26(SB)/1, $0x17
+DATA joinPairs1<>+27(SB)/1, $0x57
+DATA joinPairs1<>+28(SB)/1, $0x00
+DATA joinPairs1<>+29(SB)/1, $0x1f
+DATA joinPairs1<>+30(SB)/1, $0x5f
+DATA joinPairs1<>+31(SB)/1, $0x00
+DATA joinPairs1<>+32(SB)/1, $0x20
+DATA joinPairs1<>+33(SB)/1, $0x60
+DATA joinPairs1<>+34(SB)/1, $0x00
+DATA joinPairs1<>+35(SB)/1, $0x28
+DATA joinPairs1<>+36(SB)/1, $0x68
+DATA joinPairs1<>+37(SB)/1, $0x00
+DATA joinPairs1<>+38(SB)/1, $0x21
+DATA joinPairs1<>+39(SB)/1, $0x61
+DATA joinPairs1<>+40(SB)/1, $0x00
+DATA joinPairs1<>+41(SB)/1, $0x29
+DATA joinPairs1<>+42(SB)/1, $0x69
+DATA joinPairs1<>+43(SB)/1, $0x00
+DATA joinPairs1<>+44(SB)/1, $0x22
+DATA joinPairs1<>+45(SB)/1, $0x62
+DATA joinPairs1<>+46(SB)/1, $0x00
+DATA joinPairs1<>+47(SB)/1, $0x2a
+DATA joinPairs1<>+48(SB)/1, $0x6a
+DATA joinPairs1<>+49(SB)/1, $0x00
+DATA joinPairs1<>+50(SB)/1, $0x23
+DATA joinPairs1<>+51(SB)/1, $0x63
+DATA joinPairs1<>+52(SB)/1, $0x00
+DATA joinPairs1<>+53(SB)/1, $0x2b
+DATA joinPairs1<>+54(SB)/1, $0x6b
+DATA joinPairs1<>+55(SB)/1, $0x00
+DATA joinPairs1<>+56(SB)/1, $0x24
+DATA joinPairs1<>+57(SB)/1, $0x64
+DATA joinPairs1<>+58(SB)/1, $0x00
+DATA joinPairs1<>+59(SB)/1, $0x2c
+DATA joinPairs1<>+60(SB)/1, $0x6c
+DATA joinPairs1<>+61(SB)/1, $0x00
+DATA joinPairs1<>+62(SB)/1, $0x25
+DATA joinPairs1<>+63(SB)/1, $0x65
+GLOBL joinPairs1<>(SB), RODATA|NOPTR, $64
+
+DATA joinPairs1Third<>+0(SB)/1, $0x00
+DATA joinPairs1Third<>+1(SB)/1, $0x5a
+DATA joinPairs1Third<>+2(SB)/1, $0x02
+DATA joinPairs1Third<>+3(SB)/1, $0x03
+DATA joinPairs1Third<>+4(SB)/1, $0x53
+DATA joinPairs1Third<>+5(SB)/1, $0x05
+DATA joinPairs1Third<>+6(SB)/1, $0x06
+DATA joinPairs1Third<>+7(SB)/1, $0x5b
+DATA joinPairs1Third<>+8(SB)/1, $0x08
+DATA joinPairs1Third<>+9(SB)/1, $0x09
+DATA joinPairs1Third<>+10(SB)/1, $0x54
+DATA joinPairs1Third<>+11(SB)/1, $0x0b
+DATA joinPairs1Third<>+12(SB)/1, $0x0c
+DATA joinPairs1Third<>+13(SB)/1, $0x5c
+DATA joinPairs1Third<>+14(SB)/1, $0x0e
+DATA joinPairs1Third<>+15(SB)/1, $0x0f
+DATA joinPairs1Third<>+16(SB)/1, $0x55
+DATA joinPairs1Third<>+17(SB)/1, $0x11
+DATA joinPairs1Third<>+18(SB)/1, $0x12
+DATA joinPairs1Third<>+19(SB)/1, $0x5d
+DATA joinPairs1Third<>+20(SB)/1, $0x14
+DATA joinPairs1Third<>+21(SB)/1, $0x15
+DATA joinPairs1Third<>+22(SB)/1, $0x56
+DATA joinPairs1Third<>+23(SB)/1, $0x17
+DATA joinPairs1Third<>+24(SB)/1, $0x18
+DATA joinPairs1Third<>+25(SB)/1, $0x5e
+DATA joinPairs1Third<>+26(SB)/1, $0x1a
+DATA joinPairs1Third<>+27(SB)/1, $0x1b
+DATA joinPairs1Third<>+28(SB)/1, $0x57
+DATA joinPairs1Third<>+29(SB)/1, $0x1d
+DATA joinPairs1Third<>+30(SB)/1, $0x1e
+DATA joinPairs1Third<>+31(SB)/1, $0x5f
+DATA joinPairs1Third<>+32(SB)/1, $0x20
+DATA joinPairs1Third<>+33(SB)/1, $0x21
+DATA joinPairs1Third<>+34(SB)/1, $0x60
+DATA joinPairs1Third<>+35(SB)/1, $0x23
+DATA joinPairs1Third<>+36(SB)/1, $0x24
+DATA joinPairs1Third<>+37(SB)/1, $0x68
+DATA joinPairs1Third<>+38(SB)/1, $0x26
+DATA joinPairs1Third<>+39(SB)/1, $0x27
+DATA joinPairs1Third<>+40(SB)/1, $0x61
+DATA joinPairs1Third<>+41(SB)/1, $0x29
+DATA joinPairs1Third<>+42(SB)/1, $0x2a
+DATA joinPairs1Third<>+43(SB)/1, $0x69
+DATA joinPairs1Third<>+44(SB)/1, $0x2c
+DATA joinPairs1Third<>+45(SB)/1, $0x2d
+DATA joinPairs1Third<>+46(SB)/1, $0x62
+DATA joinPairs1Third<>+47(SB)/1, $0x2f
+DATA joinPairs1Third<>+48(SB)/1, $0x30
+DATA joinPairs1Third<>+49(SB)/1, $0x6a
+DATA joinPairs1Third<>+50(SB)/1, $0x32
+DATA joinPairs1Third<>+51(SB)/1, $0x33
+DATA joinPairs1Third<>+52(SB)/1, $0x63
+DATA joinPairs1Third<>+53(SB)/1, $0x35
+DATA joinPairs1Third<>+54(SB)/1, $0x36
+DATA joinPairs1Third<>+55(SB)/1, $0x6b
+DATA joinPairs1Third<>+56(SB)/1, $0x38
+DATA joinPairs1Third<>+57(SB)/1, $0x39
+DATA joinPairs1Third<>+58(SB)/1, $0x64
+DATA joinPairs1Third<>+59(SB)/1, $0x3b
+DATA joinPairs1Third<>+60(SB)/1, $0x3c
+DATA joinPairs1Third<>+61(SB)/1, $0x6c
+DATA joinPairs1Third<>+62(SB)/1, $0x3e
+DATA joinPairs1Third<>+63(SB)/1, $0x3f
+GLOBL joinPairs1Third<>(SB), RODATA|NOPTR, $64
+
+DATA joinPairs2<>+0(SB)/1, $0x00
+DATA joinPairs2<>+1(SB)/1, $0x2d
+DATA joinPairs2<>+2(SB)/1, $0x6d
+DATA joinPairs2<>+3(SB)/1, $0x00
+DATA joinPairs2<>+4(SB)/1, $0x26
+DATA joinPairs2<>+5(SB)/1, $0x66
+DATA joinPairs2<>+6(SB)/1, $0x00
+DATA joinPairs2<>+7(SB)/1, $0x2e
+DATA joinPairs2<>+8(SB)/1, $0x6e
+DATA joinPairs2<>+9(SB)/1, $0x00
+DATA joinPairs2<>+10(SB)/1, $0x27
+DATA joinPairs2<>+11(SB)/1, $0x67
+DATA joinPairs2<>+12(SB)/1, $0x00
+DATA joinPairs2<>+13(SB)/1, $0x2f
+DATA joinPairs2<>+14(SB)/1, $0x6f
+DATA joinPairs2<>+15(SB)/1, $0x00
+DATA joinPairs2<>+16(SB)/1, $0x30
+DATA joinPairs2<>+17(SB)/1, $0x70
+DATA joinPairs2<>+18(SB)/1, $0x00
+DATA joinPairs2<>+19(SB)/1, $0x38
+DATA joinPairs2<>+20(SB)/1, $0x78
+DATA joinPairs2<>+21(SB)/1, $0x00
+DATA joinPairs2<>+22(SB)/1, $0x31
+DATA joinPairs2<>+23(SB)/1, $0x71
+DATA joinPairs2<>+24(SB)/1, $0x00
+DATA joinPairs2<>+25(SB)/1, $0x39
+DATA joinPairs2<>+26(SB)/1, $0x79
+DATA joinPairs2<>+27(SB)/1, $0x00
+DATA joinPairs2<>+28(SB)/1, $0x32
+DATA joinPairs2<>+29(SB)/1, $0x72
+DATA joinPairs2<>+30(SB)/1, $0x00
+DATA joinPairs2<>+31(SB)/1, $0x3a
+DATA joinPairs2<>+32(SB)/1, $0x7a
+DATA joinPairs2<>+33(SB)/1, $0x00
+DATA joinPairs2<>+34(SB)/1, $0x33
+DATA joinPairs2<>+35(SB)/1, $0x73
+DATA joinPairs2<>+36(SB)/1, $0x00
+DATA joinPairs2<>+37(SB)/1, $0x3b
+DATA joinPairs2<>+38(SB)/1, $0x7b
+DATA joinPairs2<>+39(SB)/1, $0x00
+DATA joinPairs2<>+40(SB)/1, $0x34
+DATA joinPairs2<>+41(SB)/1, $0x74
+DATA joinPairs2<>+42(SB)/1, $0x00
+DATA joinPairs2<>+43(SB)/1, $0x3c
+DATA joinPairs2<>+44(SB)/1, $0x7c
+DATA joinPairs2<>+45(SB)/1, $0x00
+DATA joinPairs2<>+46(SB)/1, $0x35
+DATA joinPairs2<>+47(SB)/1, $0x75
+DATA joinPairs2<>+48(SB)/1, $0x00
+DATA joinPairs2<>+49(SB)/1, $0x3d
+DATA joinPairs2<>+50(SB)/1, $0x7d
+DATA joinPairs2<>+51(SB)/1, $0x00
+DATA joinPairs2<>+52(SB)/1, $0x36
+DATA joinPairs2<>+53(SB)/1, $0x76
+DATA joinPairs2<>+54(SB)/1, $0x00
+DATA joinPairs2<>+55(SB)/1, $0x3e
+DATA joinPairs2<>+56(SB)/1, $0x7e
+DATA joinPairs2<>+57(SB)/1, $0x00
+DATA joinPairs2<>+58(SB)/1, $0x37
+DATA joinPairs2<>+59(SB)/1, $0x77
+DATA joinPairs2<>+60(SB)/1, $0x00
+DATA joinPairs2<>+61(SB)/1, $0x3f
+DATA joinPairs2<>+62(SB)/1, $0x7f
+DATA joinPairs2<>+63(SB)/1, $0x00
+GLOBL joinPairs2<>(SB), RODATA|NOPTR, $64
+
+DATA joinPairs2Third<>+0(SB)/1, $0x65
+DATA joinPairs2Third<>+1(SB)/1, $0x01
+DATA joinPairs2Third<>+2(SB)/1, $0x02
+DATA joinPairs2Third<>+3(SB)/1, $0x6d
+DATA joinPairs2Third<>+4(SB)/1, $0x04
+DATA joinPairs2Third<>+5(SB)/1, $0x05
+DATA joinPairs2Third<>+6(SB)/1, $0x66
+DATA joinPairs2Third<>+7(SB)/1, $0x07
+DATA joinPairs2Third<>+8(SB)/1, $0x08
+DATA joinPairs2Third<>+9(SB)/1, $0x6e
+DATA joinPairs2Third<>+10(SB)/1, $0x0a
+DATA joinPairs2Third<>+11(SB)/1, $0x0b
+DATA joinPairs2Third<>+12(SB)/1, $0x67
+DATA joinPairs2Third<>+13(SB)/1, $0x0d
+DATA joinPairs2Third<>+14(SB)/1, $0x0e
+DATA joinPairs2Third<>+15(SB)/1, $0x6f
+DATA joinPairs2Third<>+16(SB)/1, $0x10
+DATA joinPairs2Third<>+17(SB)/1, $0x11
+DATA joinPairs2Third<>+18(SB)/1, $0x70
+DATA joinPairs2Third<>+19(SB)/1, $0x13
+DATA joinPairs2Third<>+20(SB)/1, $0x14
+DATA joinPairs2Third<>+21(SB)/1, $0x78
+DATA joinPairs2Third<>+22(SB)/1, $0x16
+DATA joinPairs2Third<>+23(SB)/1, $0x17
+DATA joinPairs2Third<>+24(SB)/1, $0x71
+DATA joinPairs2Third<>+25(SB)/1, $0x19
+DATA joinPairs2Third<>+26(SB)/1, $0x1a
+DATA joinPairs2Third<>+27(SB)/1, $0x79
+DATA joinPairs2Third<>+28(SB)/1, $0x1c
+DATA joinPairs2Third<>+29(SB)/1, $0x1d
+DATA joinPairs2Third<>+30(SB)/1, $0x72
+DATA joinPairs2Third<>+31(SB)/1, $0x1f
+DATA joinPairs2Third<>+32(SB)/1, $0x20
+DATA joinPairs2Third<>+33(SB)/1, $0x7a
+DATA joinPairs2Third<>+34(SB)/1, $0x22
+DATA joinPairs2Third<>+35(SB)/1, $0x23
+DATA joinPairs2Third<>+36(SB)/1, $0x73
+DATA joinPairs2Third<>+37(SB)/1, $0x25
+DATA joinPairs2Third<>+38(SB)/1, $0x26
+DATA joinPairs2Third<>+39(SB)/1, $0x7b
+DATA joinPairs2Third<>+40(SB)/1, $0x28
+DATA joinPairs2Third<>+41(SB)/1, $0x29
+DATA joinPairs2Third<>+42(SB)/1, $0x74
+DATA joinPairs2Third<>+43(SB)/1, $0x2b
+DATA joinPairs2Third<>+44(SB)/1, $0x2c
+DATA joinPairs2Third<>+45(SB)/1, $0x7c
+DATA joinPairs2Third<>+46(SB)/1, $0x2e
+DATA joinPairs2Third<>+47(SB)/1, $0x2f
+DATA joinPairs2Third<>+48(SB)/1, $0x75
+DATA joinPairs2Third<>+49(SB)/1, $0x31
+DATA joinPairs2Third<>+50(SB)/1, $0x32
+DATA joinPairs2Third<>+51(SB)/1, $0x7d
+DATA joinPairs2Third<>+52(SB)/1, $0x34
+DATA joinPairs2Third<>+53(SB)/1, $0x35
+DATA joinPairs2Third<>+54(SB)/1, $0x76
+DATA joinPairs2Third<>+55(SB)/1, $0x37
+DATA joinPairs2Third<>+56(SB)/1, $0x38
+DATA joinPairs2Third<>+57(SB)/1, $0x7e
+DATA joinPairs2Third<>+58(SB)/1, $0x3a
+DATA joinPairs2Third<>+59(SB)/1, $0x3b
+DATA joinPairs2Third<>+60(SB)/1, $0x77
+DATA joinPairs2Third<>+61(SB)/1, $0x3d
+DATA joinPairs2Third<>+62(SB)/1, $0x3e
+DATA joinPairs2Third<>+63(SB)/1, $0x7f
+GLOBL joinPairs2Third<>(SB), RODATA|NOPTR, $64
 
 // func interleaveAVX2(dst *byte, red *byte, green *byte, blue *byte, n int)
 // Requires: AVX, AVX2

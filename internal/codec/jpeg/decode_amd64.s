@@ -7,72 +7,44 @@
 // func blocksAVX2(places *int, count int, mcu int, coefs *int16, only *bool, prior *[4]int32, skip bool, in *byte, pos int, acc uint64, n uint) (newPos int, newAcc uint64, newN uint, left int)
 // Requires: AVX, AVX2, BMI2, POPCNT
 TEXT ·blocksAVX2(SB), NOSPLIT, $16-120
-	MOVQ in+56(FP), AX
-	MOVQ acc+72(FP), CX
-	MOVQ n+80(FP), DX
-	MOVQ places+0(FP), BX
-	MOVQ pos+64(FP), SI
-	ADDQ SI, AX
-	MOVQ count+8(FP), SI
+	MOVQ   in+56(FP), AX
+	MOVQ   acc+72(FP), CX
+	MOVQ   n+80(FP), DX
+	MOVQ   places+0(FP), BX
+	MOVQ   pos+64(FP), SI
+	ADDQ   SI, AX
+	MOVQ   (AX), SI
+	BSWAPQ SI
+	SHRXQ  DX, SI, SI
+	ORQ    SI, CX
+	MOVQ   DX, SI
+	XORQ   $0x3f, SI
+	SHRQ   $0x03, SI
+	ADDQ   SI, AX
+	ORQ    $0x38, DX
+	MOVQ   count+8(FP), SI
+	LEAQ   zigzagPlaces<>+0(SB), DI
 
 block:
-	LEAQ    (AX), DI
-	MOVQ    in+56(FP), R8
-	SUBQ    R8, DI
-	MOVQ    DI, newPos+88(FP)
+	LEAQ    (AX), R8
+	MOVQ    in+56(FP), R9
+	SUBQ    R9, R8
+	MOVQ    R8, newPos+88(FP)
 	MOVQ    CX, newAcc+96(FP)
 	MOVQ    DX, newN+104(FP)
 	MOVQ    SI, left+112(FP)
 	TESTQ   SI, SI
 	JZ      end
-	MOVQ    mcu+16(FP), DI
-	IMULQ   8(BX), DI
-	ADDQ    (BX), DI
-	MOVQ    DI, 8(SP)
-	SHLQ    $0x07, DI
-	MOVQ    coefs+24(FP), R8
-	ADDQ    R8, DI
-	MOVQ    (AX), R8
-	BSWAPQ  R8
-	SHRXQ   DX, R8, R8
-	ORQ     R8, CX
-	MOVQ    DX, R8
-	XORQ    $0x3f, R8
-	SHRQ    $0x03, R8
-	ADDQ    R8, AX
-	ORQ     $0x38, DX
-	MOVQ    32(BX), R8
-	MOVQ    CX, R9
-	SHRQ    $0x36, R9
-	MOVBQZX (R8)(R9*4), R10
-	ANDQ    $0x1f, R10
-	JZ      end
-	SHLXQ   R10, CX, CX
-	SUBQ    R10, DX
-	MOVBQZX 1(R8)(R9*4), R8
-	MOVQ    CX, R9
-	SHRQ    $0x01, R9
-	MOVQ    R8, R10
-	NOTQ    R10
-	SHRXQ   R10, R9, R9
+	MOVQ    mcu+16(FP), R8
+	IMULQ   8(BX), R8
+	ADDQ    (BX), R8
+	MOVQ    R8, 8(SP)
+	SHLQ    $0x07, R8
+	MOVQ    coefs+24(FP), R9
+	ADDQ    R9, R8
+	MOVQ    32(BX), R9
 	MOVQ    CX, R10
-	NOTQ    R10
-	SARQ    $0x3f, R10
-	BZHIQ   R8, R10, R10
-	SUBQ    R10, R9
-	SHLXQ   R8, CX, CX
-	SUBQ    R8, DX
-	MOVQ    R9, (SP)
-	MOVL    $0x00000001, R8
-	MOVQ    40(BX), R9
-	MOVB    skip+48(FP), R10
-	ORB     24(BX), R10
-	JNZ     skip
-	MOVQ    4496(R9), R9
-
-pair:
-	MOVQ    CX, R10
-	SHRQ    $0x35, R10
+	SHRQ    $0x36, R10
 	MOVQ    (AX), R11
 	BSWAPQ  R11
 	SHRXQ   DX, R11, R11
@@ -82,243 +54,276 @@ pair:
 	SHRQ    $0x03, R11
 	ADDQ    R11, AX
 	ORQ     $0x38, DX
-	MOVBQZX (R9)(R10*8), R11
-	MOVBQZX 2(R9)(R10*8), R12
-	ADDQ    R8, R12
-	CMPQ    R12, $0x3f
-	JCC     decodeOne
-	MOVWQZX 4(R9)(R10*8), R13
-	LEAQ    zigzagPlaces<>+0(SB), R14
-	MOVBQZX (R14)(R12*1), R14
-	MOVW    R13, (DI)(R14*2)
-	MOVQ    R11, R12
-	NEGQ    R12
-	SHRXQ   R12, CX, R12
+	MOVBQZX (R9)(R10*4), R11
+	ANDQ    $0x1f, R11
+	JZ      end
 	SHLXQ   R11, CX, CX
 	SUBQ    R11, DX
-	ADDW    6(R9)(R10*8), R12
-	MOVBQZX 3(R9)(R10*8), R11
-	ADDQ    R8, R11
-	MOVBQZX 1(R9)(R10*8), R10
-	ADDQ    R10, R8
-	LEAQ    zigzagPlaces<>+0(SB), R10
-	MOVBQZX (R10)(R11*1), R10
-	MOVW    R12, (DI)(R10*2)
-	CMPQ    R8, $0x40
-	JCC     decoded
+	MOVBQZX 1(R9)(R10*4), R9
 	MOVQ    CX, R10
-	SHRQ    $0x35, R10
-	MOVBQZX (R9)(R10*8), R11
-	MOVBQZX 2(R9)(R10*8), R12
-	ADDQ    R8, R12
-	CMPQ    R12, $0x3f
+	SHRQ    $0x01, R10
+	MOVQ    R9, R11
+	NOTQ    R11
+	SHRXQ   R11, R10, R10
+	MOVQ    CX, R11
+	NOTQ    R11
+	SARQ    $0x3f, R11
+	BZHIQ   R9, R11, R11
+	SUBQ    R11, R10
+	SHLXQ   R9, CX, CX
+	SUBQ    R9, DX
+	MOVQ    R10, (SP)
+	MOVL    $0x00000001, R9
+	MOVQ    40(BX), R10
+	MOVB    skip+48(FP), R11
+	ORB     24(BX), R11
+	JNZ     skip
+	MOVQ    4496(R10), R10
+
+pair:
+	MOVQ    CX, R11
+	SHRQ    $0x35, R11
+	MOVQ    (AX), R12
+	BSWAPQ  R12
+	SHRXQ   DX, R12, R12
+	ORQ     R12, CX
+	MOVQ    DX, R12
+	XORQ    $0x3f, R12
+	SHRQ    $0x03, R12
+	ADDQ    R12, AX
+	ORQ     $0x38, DX
+	MOVBQZX (R10)(R11*8), R12
+	MOVBQZX 2(R10)(R11*8), R13
+	ADDQ    R9, R13
+	CMPQ    R13, $0x3f
 	JCC     decodeOne
-	MOVWQZX 4(R9)(R10*8), R13
-	LEAQ    zigzagPlaces<>+0(SB), R14
-	MOVBQZX (R14)(R12*1), R14
-	MOVW    R13, (DI)(R14*2)
-	MOVQ    R11, R12
-	NEGQ    R12
-	SHRXQ   R12, CX, R12
-	SHLXQ   R11, CX, CX
-	SUBQ    R11, DX
-	ADDW    6(R9)(R10*8), R12
-	MOVBQZX 3(R9)(R10*8), R11
-	ADDQ    R8, R11
-	MOVBQZX 1(R9)(R10*8), R10
-	ADDQ    R10, R8
-	LEAQ    zigzagPlaces<>+0(SB), R10
-	MOVBQZX (R10)(R11*1), R10
-	MOVW    R12, (DI)(R10*2)
-	CMPQ    R8, $0x40
+	MOVWQZX 4(R10)(R11*8), R14
+	MOVBQZX (DI)(R13*1), R13
+	MOVW    R14, (R8)(R13*2)
+	MOVQ    R12, R13
+	NEGQ    R13
+	SHRXQ   R13, CX, R13
+	SHLXQ   R12, CX, CX
+	SUBQ    R12, DX
+	ADDW    6(R10)(R11*8), R13
+	MOVBQZX 3(R10)(R11*8), R12
+	ADDQ    R9, R12
+	MOVBQZX 1(R10)(R11*8), R11
+	ADDQ    R11, R9
+	MOVBQZX (DI)(R12*1), R11
+	MOVW    R13, (R8)(R11*2)
+	CMPQ    R9, $0x40
+	JCC     decoded
+	MOVQ    CX, R11
+	SHRQ    $0x35, R11
+	MOVBQZX (R10)(R11*8), R12
+	MOVBQZX 2(R10)(R11*8), R13
+	ADDQ    R9, R13
+	CMPQ    R13, $0x3f
+	JCC     decodeOne
+	MOVWQZX 4(R10)(R11*8), R14
+	MOVBQZX (DI)(R13*1), R13
+	MOVW    R14, (R8)(R13*2)
+	MOVQ    R12, R13
+	NEGQ    R13
+	SHRXQ   R13, CX, R13
+	SHLXQ   R12, CX, CX
+	SUBQ    R12, DX
+	ADDW    6(R10)(R11*8), R13
+	MOVBQZX 3(R10)(R11*8), R12
+	ADDQ    R9, R12
+	MOVBQZX 1(R10)(R11*8), R11
+	ADDQ    R11, R9
+	MOVBQZX (DI)(R12*1), R11
+	MOVW    R13, (R8)(R11*2)
+	CMPQ    R9, $0x40
 	JCS     pair
 
 decoded:
-	MOVQ  only+32(FP), R9
-	MOVQ  8(SP), R10
-	CMPQ  R8, $0x51
-	SETEQ (R9)(R10*1)
+	MOVQ  only+32(FP), R10
+	MOVQ  8(SP), R11
+	CMPQ  R9, $0x51
+	SETEQ (R10)(R11*1)
 
 finish:
-	MOVQ prior+40(FP), R8
-	MOVQ 16(BX), R9
-	MOVQ (SP), R10
-	ADDL (R8)(R9*4), R10
-	MOVL R10, (R8)(R9*4)
-	MOVW R10, (DI)
+	MOVQ prior+40(FP), R9
+	MOVQ 16(BX), R10
+	MOVQ (SP), R11
+	ADDL (R9)(R10*4), R11
+	MOVL R11, (R9)(R10*4)
+	MOVW R11, (R8)
 	ADDQ $0x00000030, BX
 	DECQ SI
 	JMP  block
 
 skip:
-	MOVQ  4504(R9), R9
-	TESTQ R9, R9
+	MOVQ  4504(R10), R10
+	TESTQ R10, R10
 	JZ    end
 
 skips:
-	MOVQ    CX, R10
-	SHRQ    $0x35, R10
-	MOVQ    (AX), R11
-	BSWAPQ  R11
-	SHRXQ   DX, R11, R11
-	ORQ     R11, CX
-	MOVQ    DX, R11
-	XORQ    $0x3f, R11
-	SHRQ    $0x03, R11
-	ADDQ    R11, AX
+	MOVQ    CX, R11
+	SHRQ    $0x35, R11
+	MOVQ    (AX), R12
+	BSWAPQ  R12
+	SHRXQ   DX, R12, R12
+	ORQ     R12, CX
+	MOVQ    DX, R12
+	XORQ    $0x3f, R12
+	SHRQ    $0x03, R12
+	ADDQ    R12, AX
 	ORQ     $0x38, DX
-	MOVBQZX (R9)(R10*4), R11
-	MOVBQZX 2(R9)(R10*4), R12
-	ADDQ    R8, R12
-	CMPQ    R12, $0x40
+	MOVBQZX (R10)(R11*4), R12
+	MOVBQZX 2(R10)(R11*4), R13
+	ADDQ    R9, R13
+	CMPQ    R13, $0x40
 	JCC     skipOne
-	SHLXQ   R11, CX, CX
-	SUBQ    R11, DX
-	MOVBQZX 1(R9)(R10*4), R10
-	ADDQ    R10, R8
-	CMPQ    R8, $0x40
+	SHLXQ   R12, CX, CX
+	SUBQ    R12, DX
+	MOVBQZX 1(R10)(R11*4), R11
+	ADDQ    R11, R9
+	CMPQ    R9, $0x40
 	JCC     skipped
-	MOVQ    CX, R10
-	SHRQ    $0x35, R10
-	MOVBQZX (R9)(R10*4), R11
-	MOVBQZX 2(R9)(R10*4), R12
-	ADDQ    R8, R12
-	CMPQ    R12, $0x40
+	MOVQ    CX, R11
+	SHRQ    $0x35, R11
+	MOVBQZX (R10)(R11*4), R12
+	MOVBQZX 2(R10)(R11*4), R13
+	ADDQ    R9, R13
+	CMPQ    R13, $0x40
 	JCC     skipOne
-	SHLXQ   R11, CX, CX
-	SUBQ    R11, DX
-	MOVBQZX 1(R9)(R10*4), R10
-	ADDQ    R10, R8
-	CMPQ    R8, $0x40
+	SHLXQ   R12, CX, CX
+	SUBQ    R12, DX
+	MOVBQZX 1(R10)(R11*4), R11
+	ADDQ    R11, R9
+	CMPQ    R9, $0x40
 	JCS     skips
 
 skipped:
 	JMP finish
 
 decodeOne:
-	MOVQ         (AX), R10
-	BSWAPQ       R10
-	SHRXQ        DX, R10, R10
-	ORQ          R10, CX
-	MOVQ         DX, R10
-	XORQ         $0x3f, R10
-	SHRQ         $0x03, R10
-	ADDQ         R10, AX
+	MOVQ         (AX), R11
+	BSWAPQ       R11
+	SHRXQ        DX, R11, R11
+	ORQ          R11, CX
+	MOVQ         DX, R11
+	XORQ         $0x3f, R11
+	SHRQ         $0x03, R11
+	ADDQ         R11, AX
 	ORQ          $0x38, DX
-	MOVQ         40(BX), R10
-	MOVQ         CX, R11
-	SHRQ         $0x30, R11
-	VMOVD        R11, X0
+	MOVQ         40(BX), R11
+	MOVQ         CX, R12
+	SHRQ         $0x30, R12
+	VMOVD        R12, X0
 	VPBROADCASTD X0, Y0
-	VMOVDQU      4100(R10), Y1
-	VMOVDQU      4132(R10), Y2
+	VMOVDQU      4100(R11), Y1
+	VMOVDQU      4132(R11), Y2
 	VPCMPGTD     Y0, Y1, Y1
 	VPCMPGTD     Y0, Y2, Y2
 	VPACKSSDW    Y2, Y1, Y1
-	VPMOVMSKB    Y1, R12
+	VPMOVMSKB    Y1, R13
 	VZEROUPPER
-	POPCNTQ      R12, R12
+	POPCNTQ      R13, R13
 	JZ           end
-	SHRQ         $0x01, R12
-	MOVL         $0x00000011, R13
-	SUBQ         R12, R13
-	DECQ         R12
-	SHRXQ        R12, R11, R11
-	ADDL         4168(R10)(R13*4), R11
-	MOVBQZX      R11, R11
-	MOVBQZX      4236(R10)(R11*1), R10
-	SHLXQ        R13, CX, CX
-	SUBQ         R13, DX
-	MOVQ         R10, R11
-	ANDQ         $0x0f, R11
+	SHRQ         $0x01, R13
+	MOVL         $0x00000011, R14
+	SUBQ         R13, R14
+	DECQ         R13
+	SHRXQ        R13, R12, R12
+	ADDL         4168(R11)(R14*4), R12
+	MOVBQZX      R12, R12
+	MOVBQZX      4236(R11)(R12*1), R11
+	SHLXQ        R14, CX, CX
+	SUBQ         R14, DX
+	MOVQ         R11, R12
+	ANDQ         $0x0f, R12
 	JNZ          decodeOneValue
-	CMPQ         R10, $0x000000f0
+	CMPQ         R11, $0x000000f0
 	JEQ          decodeOneValue
-	ADDQ         $0x50, R8
+	ADDQ         $0x50, R9
 	JMP          decoded
 
 decodeOneValue:
-	SHRQ    $0x04, R10
-	ADDQ    R10, R8
-	MOVQ    CX, R10
-	SHRQ    $0x01, R10
-	MOVQ    R11, R12
-	NOTQ    R12
-	SHRXQ   R12, R10, R10
-	MOVQ    CX, R12
-	NOTQ    R12
-	SARQ    $0x3f, R12
-	BZHIQ   R11, R12, R12
-	SUBQ    R12, R10
-	SHLXQ   R11, CX, CX
-	SUBQ    R11, DX
-	LEAQ    zigzagPlaces<>+0(SB), R11
-	MOVBQZX (R11)(R8*1), R11
-	MOVW    R10, (DI)(R11*2)
-	INCQ    R8
-	CMPQ    R8, $0x40
+	SHRQ    $0x04, R11
+	ADDQ    R11, R9
+	MOVQ    CX, R11
+	SHRQ    $0x01, R11
+	MOVQ    R12, R13
+	NOTQ    R13
+	SHRXQ   R13, R11, R11
+	MOVQ    CX, R13
+	NOTQ    R13
+	SARQ    $0x3f, R13
+	BZHIQ   R12, R13, R13
+	SUBQ    R13, R11
+	SHLXQ   R12, CX, CX
+	SUBQ    R12, DX
+	MOVBQZX (DI)(R9*1), R12
+	MOVW    R11, (R8)(R12*2)
+	INCQ    R9
+	CMPQ    R9, $0x40
 	JCS     pair
 	JMP     decoded
 
 skipOne:
-	MOVQ         (AX), R10
-	BSWAPQ       R10
-	SHRXQ        DX, R10, R10
-	ORQ          R10, CX
-	MOVQ         DX, R10
-	XORQ         $0x3f, R10
-	SHRQ         $0x03, R10
-	ADDQ         R10, AX
+	MOVQ         (AX), R11
+	BSWAPQ       R11
+	SHRXQ        DX, R11, R11
+	ORQ          R11, CX
+	MOVQ         DX, R11
+	XORQ         $0x3f, R11
+	SHRQ         $0x03, R11
+	ADDQ         R11, AX
 	ORQ          $0x38, DX
-	MOVQ         40(BX), R10
-	MOVQ         CX, R11
-	SHRQ         $0x30, R11
-	VMOVD        R11, X0
+	MOVQ         40(BX), R11
+	MOVQ         CX, R12
+	SHRQ         $0x30, R12
+	VMOVD        R12, X0
 	VPBROADCASTD X0, Y0
-	VMOVDQU      4100(R10), Y1
-	VMOVDQU      4132(R10), Y2
+	VMOVDQU      4100(R11), Y1
+	VMOVDQU      4132(R11), Y2
 	VPCMPGTD     Y0, Y1, Y1
 	VPCMPGTD     Y0, Y2, Y2
 	VPACKSSDW    Y2, Y1, Y1
-	VPMOVMSKB    Y1, R12
+	VPMOVMSKB    Y1, R13
 	VZEROUPPER
-	POPCNTQ      R12, R12
+	POPCNTQ      R13, R13
 	JZ           end
-	SHRQ         $0x01, R12
-	MOVL         $0x00000011, R13
-	SUBQ         R12, R13
-	DECQ         R12
-	SHRXQ        R12, R11, R11
-	ADDL         4168(R10)(R13*4), R11
-	MOVBQZX      R11, R11
-	MOVBQZX      4236(R10)(R11*1), R10
-	SHLXQ        R13, CX, CX
-	SUBQ         R13, DX
-	MOVQ         R10, R11
-	ANDQ         $0x0f, R11
+	SHRQ         $0x01, R13
+	MOVL         $0x00000011, R14
+	SUBQ         R13, R14
+	DECQ         R13
+	SHRXQ        R13, R12, R12
+	ADDL         4168(R11)(R14*4), R12
+	MOVBQZX      R12, R12
+	MOVBQZX      4236(R11)(R12*1), R11
+	SHLXQ        R14, CX, CX
+	SUBQ         R14, DX
+	MOVQ         R11, R12
+	ANDQ         $0x0f, R12
 	JNZ          skipOneValue
-	CMPQ         R10, $0x000000f0
+	CMPQ         R11, $0x000000f0
 	JEQ          skipOneValue
-	ADDQ         $0x50, R8
+	ADDQ         $0x50, R9
 	JMP          finish
 
 skipOneValue:
-	SHRQ  $0x04, R10
-	ADDQ  R10, R8
-	MOVQ  CX, R10
-	SHRQ  $0x01, R10
-	MOVQ  R11, R12
-	NOTQ  R12
-	SHRXQ R12, R10, R10
-	MOVQ  CX, R12
-	NOTQ  R12
-	SARQ  $0x3f, R12
-	BZHIQ R11, R12, R12
-	SUBQ  R12, R10
-	SHLXQ R11, CX, CX
-	SUBQ  R11, DX
-	INCQ  R8
-	CMPQ  R8, $0x40
+	SHRQ  $0x04, R11
+	ADDQ  R11, R9
+	MOVQ  CX, R11
+	SHRQ  $0x01, R11
+	MOVQ  R12, R13
+	NOTQ  R13
+	SHRXQ R13, R11, R11
+	MOVQ  CX, R13
+	NOTQ  R13
+	SARQ  $0x3f, R13
+	BZHIQ R12, R13, R13
+	SUBQ  R13, R11
+	SHLXQ R12, CX, CX
+	SUBQ  R12, DX
+	INCQ  R9
+	CMPQ  R9, $0x40
 	JCS   skips
 	JMP   finish
 

@@ -24,6 +24,7 @@ type planes struct {
 	m        *Image
 	comps    []plane
 	vertical bool // interpolation needs the rows above and below
+	fused    bool // convertBoth makes the rows
 	rows     int  // of the picture, per row of MCUs
 }
 
@@ -51,6 +52,8 @@ func newPlanes(m *Image, unused []plane) *planes {
 		}
 		p.comps = append(p.comps, l)
 	}
+	p.fused = wideVectors && m.colour == yCbCr && m.Width >= 64 && m.Width%2 == 0 &&
+		p.comps[0].method == whole && p.comps[1].method == both && p.comps[2].method == both
 	return p
 }
 
@@ -98,24 +101,27 @@ func (p *planes) widen(band int) {
 	}
 }
 
+// between returns the indexes of the nearer and the further row of samples for row y of a picture of twice the height.
+// Interpolation uses the row above for the upper half of a sample, and the row below for the lower half.
+func (l *plane) between(y int) (near, far int) {
+	return l.start(y >> 1), l.start(min(max(y>>1-1+2*(y&1), 0), l.height-1))
+}
+
 // full returns row y at the full resolution of the picture.
 func (l *plane) full(y, width int) []byte {
-	// Interpolation uses the row above for the upper half of a sample, and the row below for the
-	// lower half.
-	near, half := y>>1, y&1
 	switch l.method {
 	case whole:
 		return l.row(y)
 	case wider:
 		upsampleWider(l.line, l.samples, l.start(y), l.width)
 	case taller:
-		upsampleTaller(l.line, l.row(near), l.row(near-1+2*half), l.width, 1+half)
+		near, far := l.between(y)
+		upsampleTaller(l.line, l.samples[near:], l.samples[far:], l.width, 1+y&1)
 	case both:
-		at := l.start(near)
-		far := l.start(min(max(near-1+2*half, 0), l.height-1))
-		upsampleBoth(l.line, l.samples, at, far, l.width)
+		near, far := l.between(y)
+		upsampleBoth(l.line, l.samples, near, far, l.width)
 	case repeated:
-		near = y / l.vx
+		near := y / l.vx
 		if l.hx == 1 {
 			return l.row(near)
 		}
@@ -126,6 +132,11 @@ func (l *plane) full(y, width int) []byte {
 
 // emit writes row y of the picture to dst.
 func (p *planes) emit(y int, dst []byte) {
+	if p.fused {
+		near, far := p.comps[1].between(y)
+		convertBoth(dst[:3*p.m.Width], p.comps[0].row(y), p.comps[1].samples, p.comps[2].samples, near, far)
+		return
+	}
 	var rows [4][]byte
 	for i := range p.comps {
 		rows[i] = p.comps[i].full(y, p.m.Width)

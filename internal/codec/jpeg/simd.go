@@ -84,6 +84,14 @@ func convert(dst, ys, cbs, crs []byte) {
 	convertAVX2(&dst[0], &ys[0], &cbs[0], &crs[0], n)
 }
 
+// convertBoth is upsampleBoth and convert for an even number of pixels, at least 64. It needs wideVectors.
+func convertBoth(dst, ys, cbs, crs []byte, near, far int) {
+	n := len(dst) / 6
+	first, last := min(near, far)-1, max(near, far)+n+30
+	_, _, _, _ = ys[2*n-1], cbs[first], cbs[last], crs[last]
+	convertBothAVX512(&dst[0], &ys[0], &cbs[near], &crs[near], far-near, n)
+}
+
 func interleave(dst, r, g, b []byte) {
 	n := len(dst) / 3
 	if !vectors || n < 32 {

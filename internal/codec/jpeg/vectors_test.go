@@ -18,6 +18,32 @@ func noisyBlocks(rng *rand.Rand) (b [128]int16) {
 	return b
 }
 
+// Converting while interpolating gives the same pixels as one after the other, and stays within its rows.
+func TestConvertBoth(t *testing.T) {
+	if !wideVectors {
+		t.Skip("only AVX-512 has this routine")
+	}
+	rng := rand.New(rand.NewPCG(3, 4))
+	for n := 32; n <= 140; n++ {
+		before, near, far := n%2 == 0, 1, n+3
+		if n%4 < 2 {
+			near, far = far, near
+		}
+		var samples, full [2][]byte
+		for c := range samples {
+			samples[c], full[c] = simdtest.Fill(rng, simdtest.Fenced(t, 2*n+34, before)), make([]byte, 2*n)
+			upsampleBothGo(full[c], samples[c], near, far, n)
+		}
+		ys := simdtest.Fill(rng, simdtest.Fenced(t, 2*n, before))
+		got, want := simdtest.Fenced(t, 6*n, before), make([]byte, 6*n)
+		convertBoth(got, ys, samples[0], samples[1], near, far)
+		convertGo(want, ys, full[0], full[1])
+		if !bytes.Equal(got, want) {
+			t.Fatalf("%d pairs differ", n)
+		}
+	}
+}
+
 // The vector routines return the same results as plain Go, for all lengths around their block
 // sizes, and write only as far as documented.
 func TestVectors(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"iter"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -14,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"halorun/internal/raster"
 	"halorun/internal/storage"
 	"halorun/internal/storage/head"
 	"halorun/internal/storage/head/headtest"
@@ -237,4 +239,22 @@ func FuzzNames(f *testing.F) {
 			}
 		}
 	})
+}
+
+// closedFolder cannot list the folder 1/77. Modes of files would not stop a test that runs as root.
+type closedFolder struct{ local.Store }
+
+func (closedFolder) Find(_ context.Context, folder string, _ func(string, bool) bool) iter.Seq2[storage.Info, error] {
+	return func(yield func(storage.Info, error) bool) {
+		yield(storage.Info{}, &fs.PathError{Op: "open", Path: folder + "1/77", Err: fs.ErrPermission})
+	}
+}
+
+func TestAnUnreadableFolderOfChunksIsNamed(t *testing.T) {
+	dir, _ := newZarr(t, 1)
+	_, err := Survey(t.Context(), closedFolder{}, dir+".zarray")
+	err = &raster.InputError{Name: "cells.zarr", Err: err}
+	if !errors.Is(err, fs.ErrPermission) || !testfacts.States(err, "1/77") {
+		t.Errorf("got %v", err)
+	}
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"io/fs"
 	"iter"
 	"math"
@@ -244,12 +245,26 @@ func (s *Set) files(ctx context.Context, from storage.Store, wanted func(name st
 				if errors.Is(err, errors.ErrUnsupported) && !errors.As(err, new(syscall.Errno)) { // this store never lists
 					break
 				}
-				if info.Name != s.Root && !yield(info, err) || err != nil {
+				if info.Name != s.Root && !yield(info, inFolder(folder, err)) || err != nil {
 					return
 				}
 			}
 		}
 	}
+}
+
+// inFolder makes an error name the file or folder below folder that it is about, since raster.InputError would take it
+// for one of the root. err may be nil.
+func inFolder(folder string, err error) error {
+	var system *fs.PathError
+	if !errors.As(err, &system) {
+		return err
+	}
+	name, below := strings.CutPrefix(system.Path, folder)
+	if !below || name == "" {
+		return err
+	}
+	return fmt.Errorf("cannot %s %s: %w", system.Op, name, system.Err)
 }
 
 // summarise returns a Set of the given files. The scope must be known unless they begin with an error.

@@ -140,11 +140,7 @@ func (s Stage) reached(areas []Area) (all []patch) {
 		occupied[i] = patch{a.Rows, []Rows{a.Columns}}
 	}
 	input, whole := sparseOf(occupied), s.whole()
-	inRow := cells(whole.Columns, cellSide(s.inColumns(whole.Columns), whole.Columns))
-	reads := make([]Rows, len(inRow))
-	for i, cell := range inRow {
-		reads[i] = s.inColumns(cell)
-	}
+	width := cellSide(s.inColumns(whole.Columns), whole.Columns)
 	var above []Rows
 	for _, rows := range cells(whole.Rows, cellSide(s.InRows(whole.Rows), whole.Rows)) {
 		runs := input(s.InRows(rows))
@@ -153,17 +149,25 @@ func (s Stage) reached(areas []Area) (all []patch) {
 		case slices.Equal(runs, above):
 			all[len(all)-1].rows.Hi = rows.Hi
 		default:
-			var columns []Rows
-			for i, cell := range inRow {
-				if touches(runs, reads[i]) {
-					columns = append(columns, cell)
-				}
-			}
-			all = append(all, patch{rows, slices.Clone(Merged(columns))})
+			all = append(all, patch{rows, Merged(s.reachedColumns(whole.Columns, width, runs))})
 		}
 		above = runs
 	}
 	return all
+}
+
+// reachedColumns returns those cells of the given width in part of a row that read any of some sorted runs.
+func (s Stage) reachedColumns(part Rows, width int, runs []Rows) []Rows {
+	reads := s.inColumns(part)
+	i := sort.Search(len(runs), func(i int) bool { return runs[i].Hi > reads.Lo })
+	switch {
+	case i == len(runs) || runs[i].Lo >= reads.Hi:
+		return nil
+	case part.Len() <= width || runs[i].Intersect(reads) == reads:
+		return []Rows{part}
+	}
+	middle := part.Lo + (part.Len()/width+1)/2*width
+	return append(s.reachedColumns(Rows{part.Lo, middle}, width, runs), s.reachedColumns(Rows{middle, part.Hi}, width, runs)...)
 }
 
 // cellSide returns the side of a cell in the result, along an axis on which the input in gives out.
@@ -177,12 +181,6 @@ func cells(run Rows, n int) (parts []Rows) {
 		parts = append(parts, Rows{lo, min(lo+n, run.Hi)})
 	}
 	return parts
-}
-
-// touches reports whether any of some sorted runs overlaps r.
-func touches(runs []Rows, r Rows) bool {
-	i := sort.Search(len(runs), func(i int) bool { return runs[i].Hi > r.Lo })
-	return i < len(runs) && runs[i].Lo < r.Hi
 }
 
 // painter returns the function that fills the empty space in some rows of the stage's result, or nil.

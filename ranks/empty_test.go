@@ -125,15 +125,18 @@ func TestEmptySpaceOfAStack(t *testing.T) {
 	t.Parallel()
 	rng := rand.New(rand.NewPCG(testsample.Seed(t), 56))
 	for _, format := range []string{"ome-zarr-0.4", "ome-tiff", "npy"} {
-		z := teststack.Zarr{Shape: [4]int{1, 3, 400, 400}, Chunk: [4]int{1, 1, 100, 100}}
+		z := teststack.Zarr{Shape: [4]int{1, 3, 400, 1000}, Chunk: [4]int{1, 1, 100, 100}}
 		dir := z.Write(t, t.TempDir())
 		for plane := range z.Shape[1] {
-			for _, chunk := range rng.Perm(16)[1:] {
-				must(t, os.Remove(filepath.Join(dir, fmt.Sprintf("0.%d.%d.%d", plane, chunk/4, chunk%4))))
+			kept := 10*rng.IntN(4) + rng.IntN(2) // on the left
+			for chunk := range 40 {
+				if chunk != kept {
+					must(t, os.Remove(filepath.Join(dir, fmt.Sprintf("0.%d.%d.%d", plane, chunk/10, chunk%10))))
+				}
 			}
 		}
 		job := ranks.Job{Input: zarrFile(t, dir), Section: 128 * rng.IntN(2)}
-		job.Recipe = recipe.Recipe{Ops: []string{"blur:size=5"}, Format: format, Read: raster.Options{Planes: raster.AllPlanes, MaxPixels: 1 << 20}}
+		job.Recipe = recipe.Recipe{Ops: []string{"blur:size=5"}, Format: format, Read: raster.Options{Planes: raster.AllPlanes, MaxPixels: 1 << 21}}
 		if format != "npy" {
 			job.Tiling = raster.Tiling{Block: 64}
 		}
@@ -142,9 +145,10 @@ func TestEmptySpaceOfAStack(t *testing.T) {
 		defer f.Close()
 		_, err = job.Inspect(t.Context(), f)
 		must(t, err)
-		same := bytes.Equal(run(t, job, setup{size: 3}), run(t, whole(job), setup{size: 1}))
-		if job.Occupied == nil || !same {
-			t.Errorf("%s: the same bytes: %t; occupied: %v", format, same, job.Occupied)
+		s := setup{size: 3, reports: make([]*ranks.Report, 3)}
+		same := bytes.Equal(run(t, job, s), run(t, whole(job), setup{size: 1}))
+		if job.Occupied == nil || !same || job.Section == 0 && s.decoded() > 3*400*500 {
+			t.Errorf("%s: the same bytes: %t; occupied: %v; %d pixels decoded", format, same, job.Occupied, s.decoded())
 		}
 	}
 }

@@ -34,7 +34,8 @@ func TestFewAddresses(t *testing.T) {
 		{[]string{"--scale", "auto", wide, dir + "/wide.zarr"}, exitUsage, 1},
 		{[]string{"-n", "1", in, dir + "/out"}, exitFailed, 2},
 	} {
-		cmd := halorun(t, append([]string{"--as=3000000000", testedProgram(t), "run", "--no-history", "--checkpoint", "off"}, c.args...)...)
+		args := append([]string{"--as=3000000000", testedProgram(t), "run", "--no-history", "--checkpoint", "off"}, c.args...)
+		cmd := halorun(t, append(args, "flip")...) // which needs whole rows
 		var stderr strings.Builder
 		cmd.Path, cmd.Stderr = "/usr/bin/prlimit", &stderr
 		err := cmd.Run()

@@ -288,8 +288,12 @@ func (s *Stack) Sparse(in *raster.Stack, strip *raster.Numbering) kernels.Sparse
 		return s.sparseOfVolumes(in, strip)
 	}
 	needsAll := func(p *Picture) bool { return p.HasTable() || p.InOrder().Stages[0].Input() == nil }
-	if s.masked == nil || slices.ContainsFunc(s.masked, needsAll) {
+	pictures := s.masked
+	if pictures == nil {
+		pictures = s.Forms // they may leave out empty space
+	}
+	if slices.ContainsFunc(pictures, needsAll) {
 		return nil
 	}
-	return in.Sparse(strip, func(plane int) kernels.Sparse { return s.masked[plane].InOrder().Stages[0].Input() })
+	return in.Sparse(strip, func(plane int) kernels.Sparse { return s.Plane(plane).InOrder().Stages[0].Input() })
 }

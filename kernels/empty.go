@@ -28,6 +28,9 @@ type emptiness struct {
 // cellPixels is about the side in INPUT of the squares that are computed or left out as a whole.
 const cellPixels = 128
 
+// longestTried limits the bytes of a row that Within computes. It runs before a job's memory is checked.
+const longestTried = 32 << 20
+
 // MayLeaveEmpty reports whether Within can succeed.
 func (s Stage) MayLeaveEmpty() bool {
 	return s.Rearrange == nil && !slices.ContainsFunc(s.Steps, func(step Step) bool { return !ignoresPlace(step.Op) })
@@ -91,6 +94,9 @@ func (s Step) ofConstant(pixel []byte) []byte {
 	}
 	if isFilter || isDown { // columns differ only at the end of a row
 		s = s.narrow(min(s.In.Width, (reach/runPixels+1)*2*runPixels+s.In.Width%runPixels))
+	}
+	if max(s.In.RowBytes(), s.Out.RowBytes()) > longestTried {
+		return nil
 	}
 	height := s.Out.Height
 	tried := []Rows{{0, 1}, middle(height, 1), {height - 1, height}}

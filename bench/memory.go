@@ -12,7 +12,7 @@ import (
 func rows(rowBytes, n int) (rs [][]byte, free func(), err error) {
 	all, err := unix.Mmap(-1, 0, rowBytes*n, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
 	if err != nil {
-		return nil, nil, fmt.Errorf("allocate %d MB for a picture: %w", rowBytes*n>>20, err)
+		return nil, nil, fmt.Errorf("allocate %d MB for an image: %w", rowBytes*n>>20, err)
 	}
 	_ = unix.Madvise(all, unix.MADV_HUGEPAGE) // fails on kernels without huge pages
 	for i := 0; i < len(all); i += 4096 {

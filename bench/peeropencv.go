@@ -98,7 +98,7 @@ func (j *peerJob) planMPI(python string, mpirun []string, output string) (plan, 
 				notes = append(notes, "mpi4py + OpenCV finds edges band by band, so that an edge may end at the border of a rank's rows")
 			}
 		case call.Def.Global:
-			return plan{}, fmt.Errorf("works band by band, but %s needs the whole picture", call.Def.Name)
+			return plan{}, fmt.Errorf("works band by band, but %s needs the whole image", call.Def.Name)
 		}
 	}
 	command := append(append([]string{}, mpirun...), python, "mpi4py_cv.py", "job.json", j.input, output, fmt.Sprint(j.ranks))

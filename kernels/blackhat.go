@@ -2,7 +2,7 @@ package kernels
 
 var _ = register(Definition{
 	Name: "blackhat", Order: 36, Label: "Dark details", Group: groupDetails, Border: BorderReplicate, ownNodata: true,
-	Doc:    "closing minus the picture: shows dark details smaller than the rectangle (MORPH_BLACKHAT)",
+	Doc:    "closing minus the image: shows dark details smaller than the rectangle (MORPH_BLACKHAT)",
 	Params: morphologyParams,
 	alongZ: hasSizeZ,
 	Build:  func(a Args, _ int) ([]Op, error) { return differenceOf(a, []bool{dilation, erosion}, nil), nil },

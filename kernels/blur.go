@@ -103,7 +103,7 @@ func narrowWindow(op, axis string, a Args) notice {
 	}
 	cure := fmt.Sprintf("size%s=0 fits the window to sigma%[1]s", axis)
 	if 4*sigma > maxGaussian {
-		cure = fmt.Sprintf("even size%s=0 gives at most %d pixels, so make the picture smaller first", axis, maxGaussian)
+		cure = fmt.Sprintf("even size%s=0 gives at most %d pixels, so make the image smaller first", axis, maxGaussian)
 	}
 	return notice{text: fmt.Sprintf("%s: the window of size%s=%d cuts off sigma%s=%s, so the blur is weaker; %s", op, axis, size, axis, readableNumber(sigma), cure)}
 }

@@ -4,16 +4,16 @@ import "halorun/kernels/dtype"
 
 var _ = register(Definition{
 	Name: "border", Order: 63, Label: "Add border", Group: groupSize, Aliases: []string{"pad"}, Border: BorderNone,
-	Doc:     "adds pixels around the picture (copyMakeBorder)",
+	Doc:     "adds pixels around the image (copyMakeBorder)",
 	Example: "border:all=20,value=255",
 	Params: []Param{
 		{Name: "all", Label: "All sides", Kind: KindInt, unit: "px", Min: 0, Max: maxSide, Usual: Range{0, 200}, Step: 1, Length: true, Doc: "pixels on each side for which no other number is given"},
-		{Name: "top", Label: "Top", Kind: KindInt, unit: "px", Default: -1, Min: -1, Max: maxSide, Usual: Range{0, 200}, Step: 1, Length: true, Doc: "pixels above the picture; -1: as all says"},
+		{Name: "top", Label: "Top", Kind: KindInt, unit: "px", Default: -1, Min: -1, Max: maxSide, Usual: Range{0, 200}, Step: 1, Length: true, Doc: "pixels above the image; -1: as all says"},
 		{Name: "bottom", Label: "Bottom", Kind: KindInt, unit: "px", Default: -1, Min: -1, Max: maxSide, Usual: Range{0, 200}, Step: 1, Length: true, Doc: "pixels below"},
 		{Name: "left", Label: "Left", Kind: KindInt, unit: "px", Default: -1, Min: -1, Max: maxSide, Usual: Range{0, 200}, Step: 1, Length: true, Doc: "pixels on the left"},
 		{Name: "right", Label: "Right", Kind: KindInt, unit: "px", Default: -1, Min: -1, Max: maxSide, Usual: Range{0, 200}, Step: 1, Length: true, Doc: "pixels on the right"},
 		{Name: "type", Label: "Content", Kind: KindChoice, Text: "constant", Choices: []string{"constant", "replicate", "reflect", "reflect-101", "wrap"},
-			Doc: "one colour, the edge's pixels, the picture mirrored with or without its edge (reflect-101), or the picture again"},
+			Doc: "one colour, the edge's pixels, the image mirrored with or without its edge (reflect-101), or the image again"},
 		valueParam,
 	},
 	fills: func(a Args) bool {

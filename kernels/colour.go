@@ -122,7 +122,7 @@ func (a Args) addedPixel(in Shape) ([]byte, error) {
 	case n == bands+1 && p.Alpha:
 		alpha = samples[bands]
 	case n != bands:
-		return nil, fmt.Errorf("value=%s has %d numbers, but the picture has %d bands", colourForBytes(given.text), n, bands)
+		return nil, fmt.Errorf("value=%s has %d numbers, but the image has %d bands", colourForBytes(given.text), n, bands)
 	}
 	pixel := aligned(in.Channels)
 	missing, canMiss := p.Nodata.In(t)

@@ -8,14 +8,14 @@ import (
 
 var _ = register(Definition{
 	Name: "crop", Order: 62, Label: "Crop", Group: groupSize, Border: BorderNone,
-	Doc:     "cuts out a part of the picture",
+	Doc:     "cuts out a part of the image",
 	Example: "crop:x=10,y=20,width=-10,height=-20",
 	Params: []Param{
-		{Name: "x", Label: "Left edge", Kind: KindInt, unit: "px", Default: 0, Min: -maxSide, Max: maxSide, Usual: Range{0, 4000}, Step: 1, Length: true, Doc: "left edge of the part; if negative, counted from the right edge of the picture"},
+		{Name: "x", Label: "Left edge", Kind: KindInt, unit: "px", Default: 0, Min: -maxSide, Max: maxSide, Usual: Range{0, 4000}, Step: 1, Length: true, Doc: "left edge of the part; if negative, counted from the right edge of the image"},
 		{Name: "y", Label: "Top edge", Kind: KindInt, unit: "px", Default: 0, Min: -maxSide, Max: maxSide, Usual: Range{0, 4000}, Step: 1, Length: true, Doc: "top edge; if negative, counted from the bottom"},
 		{Name: "width", Label: "Width", Kind: KindInt, unit: "px", Default: 0, Min: -maxSide, Max: maxSide, Usual: Range{0, 4000}, Step: 1, Length: true, Doc: "width of the part; 0: up to the right edge; -100: up to 100 pixels before it"},
 		{Name: "height", Label: "Height", Kind: KindInt, unit: "px", Default: 0, Min: -maxSide, Max: maxSide, Usual: Range{0, 4000}, Step: 1, Length: true, Doc: "the same for the height"},
-		{Name: "bbox", Label: "Box on the map", Kind: KindText, Normalise: normaliseBBox, optional: true, Doc: bboxOrder + " in the map's units, instead of pixels; it grows to whole pixels and ends with the picture"},
+		{Name: "bbox", Label: "Box on the map", Kind: KindText, Normalise: normaliseBBox, optional: true, Doc: bboxOrder + " in the map's units, instead of pixels; it grows to whole pixels and ends with the image"},
 		{Name: "z", Label: "First plane", Kind: KindInt, Min: -maxPlanes, Max: maxPlanes, Usual: Range{0, 100}, Step: 1, optional: true, Doc: "first plane along z, from 0; if negative, counted from the end"},
 		{Name: "planes", Label: "Planes", Kind: KindInt, Min: -maxPlanes, Max: maxPlanes, Usual: Range{0, 100}, Step: 1, optional: true, Doc: "the same as width, along z"},
 	},
@@ -59,11 +59,11 @@ func selected(at, size, dimension string, from, length, side int) (Rows, error) 
 	}
 	switch {
 	case r.Lo < 0 || r.Lo >= side:
-		return r, fmt.Errorf("%s=%d is outside of the picture, which is %d pixels %s", at, from, side, dimension)
+		return r, fmt.Errorf("%s=%d is outside of the image, which is %d pixels %s", at, from, side, dimension)
 	case r.Hi > side:
 		return r, fmt.Errorf("%s=%d is too much, because only %d pixels follow", size, length, side-r.Lo)
 	case r.Len() == 0:
-		return r, fmt.Errorf("%s=%d leaves nothing of the picture, which is %d pixels %s", size, length, side, dimension)
+		return r, fmt.Errorf("%s=%d leaves nothing of the image, which is %d pixels %s", size, length, side, dimension)
 	}
 	return r, nil
 }

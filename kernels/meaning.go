@@ -42,7 +42,7 @@ func (a *Adapted) forMeasurements(call Call) Call {
 		a.Unmixed = a.Unmixed || a.Result.Colours == 3
 		return call.told(eachBandKey)
 	case def.Name == "components":
-		a.notice("components: all bands were mixed into one picture of objects; choose one band with option bands")
+		a.notice("components: all bands were mixed into one image of objects; choose one band with option bands")
 	case def.colours && a.Result.Colours == 3:
 		a.notice("%s: three measurements were mixed as RGB, although they are not colours; choose one band with option bands, or combine them with calc", def.Name)
 	}

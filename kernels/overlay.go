@@ -11,21 +11,21 @@ import (
 
 var _ = register(Definition{
 	Name: "overlay", Order: 64, Label: "Logo or watermark", Group: groupSize, Aliases: []string{"watermark"}, Border: BorderNone, Revision: 2, Decodes: true, colours: true,
-	Doc:         "lays a small picture, such as a logo, over the picture",
+	Doc:         "lays a small image, such as a logo, over the image",
 	Example:     "overlay:picture=@logo.png,at=bottom-right,x=10,y=10,opacity=0.5",
 	withoutFile: "overlay:picture=iVBORw0KGgoAAAANSUhEUgAAAAIAAAACCAYAAABytg0kAAAAF0lEQVQI12P4__9_AxD_Z2FgYGgAYgYAZ1gH_sHYqpoAAAAASUVORK5CYII", // a chequered white square
 	Params: []Param{
-		{Name: "picture", Label: "Picture", Kind: KindText, Normalise: normaliseOverlay,
-			file: &paramFile{kind: "a PNG or JPEG", most: maxOverlayFile, instead: "the picture in base64", text: normaliseOverlayFile},
+		{Name: "picture", Label: "Image", Kind: KindText, Normalise: normaliseOverlay,
+			file: &paramFile{kind: "a PNG or JPEG", most: maxOverlayFile, instead: "the image in base64", text: normaliseOverlayFile},
 			Doc:  "@FILE: a PNG, whose transparent parts stay transparent, or a JPEG"},
 		{Name: "at", Label: "Place", Kind: KindChoice, Text: "top-left", Choices: []string{"top-left", "top", "top-right", "left", "centre", "center", "right", "bottom-left", "bottom", "bottom-right"}, Doc: "where to lay it"},
 		{Name: "x", Label: "Distance sideways", Kind: KindInt, unit: "px", Min: -maxSide, Max: maxSide, Usual: Range{0, 500}, Step: 1, Length: true, Doc: "pixels from that edge towards the middle; from the middle, to the right"},
 		{Name: "y", Label: "Distance up or down", Kind: KindInt, unit: "px", Min: -maxSide, Max: maxSide, Usual: Range{0, 500}, Step: 1, Length: true, Doc: "the same downwards or upwards"},
-		{Name: "opacity", Label: "Opacity", Kind: KindFloat, Default: 1, Max: 1, Usual: Range{0, 1}, Step: 0.05, Doc: "1 covers the picture, 0 is invisible"},
+		{Name: "opacity", Label: "Opacity", Kind: KindFloat, Default: 1, Max: 1, Usual: Range{0, 1}, Step: 0.05, Doc: "1 covers the image, 0 is invisible"},
 	},
 	Check: func(a Args) error {
 		if a.Text("picture") == "" {
-			return errors.New("the picture to lay over is missing; use picture=@logo.png")
+			return errors.New("the image to lay over is missing; use picture=@logo.png")
 		}
 		return nil
 	},

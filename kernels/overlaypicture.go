@@ -51,7 +51,7 @@ func checkOverlay(b []byte) error {
 	case errors.Is(err, image.ErrFormat):
 		return errors.New("neither a PNG nor a JPEG")
 	case err == nil && c.Width*c.Height > maxOverlayPixels:
-		err = fmt.Errorf("%d×%d pixels are too many to lay over a picture; the limit is %d megapixels", c.Width, c.Height, maxOverlayPixels/1_000_000)
+		err = fmt.Errorf("%d×%d pixels are too many to lay over an image; the limit is %d megapixels", c.Width, c.Height, maxOverlayPixels/1_000_000)
 	}
 	return err
 }
@@ -79,7 +79,7 @@ func decodeOverlay(text string, byProfile bool) (*laidPicture, error) {
 	}
 	m, format, err := image.Decode(bytes.NewReader(b))
 	if err != nil {
-		return nil, fmt.Errorf("damaged or unsupported picture: %w; save it again, as a PNG", err)
+		return nil, fmt.Errorf("damaged or unsupported image: %w; save it again, as a PNG", err)
 	}
 	over, orientation := new(laidPicture), 1 // if only the standard library can read the file
 	src, size := bytes.NewReader(b), int64(len(b))

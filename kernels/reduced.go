@@ -31,7 +31,7 @@ func (c Chain) ReducedOf(by int, in Shape, pixel Pixel) (Chain, error) {
 		}
 		if reduce := call.Def.reduce; reduce == nil || reduce(next.Args, reduction{by, call.Args, in, small}) {
 			if small, _, err = outOf(next, small, pixel); err != nil {
-				return nil, fmt.Errorf("on a picture %d times smaller: %w", by, err)
+				return nil, fmt.Errorf("on an image %d times smaller: %w", by, err)
 			}
 			reduced = append(reduced, next)
 		}

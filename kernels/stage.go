@@ -102,7 +102,7 @@ func (c Chain) StagesWith(in Shape, p Pixel, with Partners, passOn bool) ([]Stag
 }
 
 // errBands is completed by what to do.
-var errBands = errors.New("needs a grey or an RGB picture")
+var errBands = errors.New("needs a grey or an RGB image")
 
 // addCall adds the ops of a call. labels is as in operand.
 func (l *stageList) addCall(call Call, labels bool) error {

@@ -7,10 +7,10 @@ import (
 
 var _ = register(Definition{
 	Name: "thumbnail", Order: 61, Label: "Thumbnail", Group: groupSize, Border: BorderReplicate,
-	Doc:     "makes a small picture; a JPEG is decoded at a smaller size, which is faster",
+	Doc:     "makes a small image; a JPEG is decoded at a smaller size, which is faster",
 	Example: "thumbnail:fit=400x400",
 	Params: []Param{
-		{Name: "fit", Label: "Fit into", Kind: KindText, Normalise: normaliseBox, Doc: "WIDTHxHEIGHT of a box that the result fits into, with the same proportions; a smaller picture keeps its size"},
+		{Name: "fit", Label: "Fit into", Kind: KindText, Normalise: normaliseBox, Doc: "WIDTHxHEIGHT of a box that the result fits into, with the same proportions; a smaller image keeps its size"},
 		{Name: "fill", Label: "Fill", Kind: KindText, Normalise: normaliseBox, Doc: "WIDTHxHEIGHT of the result; what does not fit is cut off on both sides"},
 		{Name: "filter", Label: "Method", Kind: KindChoice, Text: "lanczos3", Choices: filters, Doc: filterDoc},
 		lightParam,

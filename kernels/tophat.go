@@ -2,7 +2,7 @@ package kernels
 
 var _ = register(Definition{
 	Name: "tophat", Order: 35, Label: "Bright details", Group: groupDetails, Border: BorderReplicate, ownNodata: true,
-	Doc:    "the picture minus its opening: shows bright details smaller than the rectangle (MORPH_TOPHAT)",
+	Doc:    "the image minus its opening: shows bright details smaller than the rectangle (MORPH_TOPHAT)",
 	Params: morphologyParams,
 	alongZ: hasSizeZ,
 	Build:  func(a Args, _ int) ([]Op, error) { return differenceOf(a, nil, []bool{erosion, dilation}), nil },

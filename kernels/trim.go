@@ -17,7 +17,7 @@ var _ = register(Definition{
 		{Name: "tolerance", Label: "Tolerance", Kind: KindInt, level: spanLevel, Default: 10, Max: 255, Usual: Range{0, 100}, Step: 1, Doc: "greatest difference between a sample of the border and the top left pixel"},
 	},
 	Build: func(Args, int) ([]Op, error) {
-		return nil, errors.New("the picture must be measured first")
+		return nil, errors.New("the image must be measured first")
 	},
 })
 

@@ -151,7 +151,7 @@ func (w World) under(wanted box) (Area, error) {
 	dot := func(a, x, b, y float64) float64 { return float64(a*x) + float64(b*y) }
 	area := dot(m[0], m[4], -m[1], m[3])
 	if area == 0 || math.IsInf(area, 0) || math.IsNaN(area) {
-		return Area{}, errors.New("the picture has no geotransform; use x, y, width and height in pixels")
+		return Area{}, errors.New("the image has no geotransform; use x, y, width and height in pixels")
 	}
 	whole := box{0, 0, float64(w.Width), float64(w.Height)}
 	own := whole.around(func(x, y float64) (float64, float64) {
@@ -166,7 +166,7 @@ func (w World) under(wanted box) (Area, error) {
 		if w.CRS != "" && max(-wanted[0], wanted[2]) <= 180 && max(-wanted[1], wanted[3]) <= 180 {
 			hint = "; yours looks like degrees, but the map is in " + w.CRS + ": convert the corners, as with gdaltransform"
 		}
-		return Area{}, fmt.Errorf("the box lies outside of the picture, which has bbox=%s%s", own, hint)
+		return Area{}, fmt.Errorf("the box lies outside of the image, which has bbox=%s%s", own, hint)
 	}
 	grown := func(lo, hi float64, side int) Rows {
 		first := int(max(0, math.Floor(lo+sliver)))
@@ -220,7 +220,7 @@ func resolveResize(call Call, w World) (Call, error) {
 		call = call.with(stepKeys[i], value{number: step}).with([]string{"width", "height"}[i], value{text: readableNumber(size[i])})
 	}
 	if !(max(size[0], size[1]) <= maxSide) || size[0]*size[1] > maxPixels || !(slices.Min(own[:]) > 0) {
-		return call, fmt.Errorf("the result would have %.0f×%.0f pixels, since those of the picture have %s; check the unit", size[0], size[1], readableLength(own[0]))
+		return call, fmt.Errorf("the result would have %.0f×%.0f pixels, since those of the image have %s; check the unit", size[0], size[1], readableLength(own[0]))
 	}
 	return call.with("pixel", value{}), nil
 }

@@ -19,7 +19,7 @@ import (
 
 const description = `distributed batch image processing, in the style of MPI
 Halorun resizes, crops, filters and converts one photograph, a folder of
-thousands, or a picture that is larger than memory.`
+thousands, or an image that is larger than memory.`
 
 func main() {
 	info := &nfpm.Info{Name: "halorun", Description: description, Section: "graphics", Priority: "optional", License: "Apache-2.0"}

@@ -85,7 +85,7 @@ func (m *Model) costs() Table {
 		"assumption: cores are as fast as the measured ones; one of the machines is the head, and only it has the files",
 		"assumption: machines are paid only while the job runs, not while they boot")
 	if m.weak {
-		t.Notes = append(t.Notes, "assumption: the picture grows with the number of ranks")
+		t.Notes = append(t.Notes, "assumption: the image grows with the number of ranks")
 	}
 	return t
 }

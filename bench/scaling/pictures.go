@@ -46,7 +46,7 @@ func (p *Plan) pictures(ctx context.Context, w *workFolder) (all []input, err er
 		size, name := *p.Synthetic, "input."+ext
 		if p.Weak {
 			if place.Ranks > mostSide/size.Height {
-				return nil, tooLarge(place.Ranks, "a picture %d times as high as %s", place.Ranks, p.Input)
+				return nil, tooLarge(place.Ranks, "an image %d times as high as %s", place.Ranks, p.Input)
 			}
 			size.Height *= place.Ranks
 			name = fmt.Sprintf("input-%d.%s", place.Ranks, ext)
@@ -64,7 +64,7 @@ func (p *Plan) pictures(ctx context.Context, w *workFolder) (all []input, err er
 		if i > 0 && in == all[0] {
 			break // all places share one picture
 		}
-		p.say("painting a picture of %d × %d", sizes[in.name].Width, sizes[in.name].Height)
+		p.say("painting an image of %d × %d", sizes[in.name].Width, sizes[in.name].Height)
 		paint := sizes[in.name].Paint
 		if p.Tiled {
 			paint = sizes[in.name].PaintTiled
@@ -161,7 +161,7 @@ func copies(ctx context.Context, to, from string, n int) error {
 		return fmt.Errorf("%s: %w", from, err)
 	}
 	if n > mostSide/height {
-		return tooLarge(n, "a picture of %d times %d rows", n, height)
+		return tooLarge(n, "an image of %d times %d rows", n, height)
 	}
 	channels := 1
 	if kind == "P6" {

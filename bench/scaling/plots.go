@@ -78,7 +78,7 @@ func (s *Study) gain(p Point, wall float64) (speedup, efficiency float64) {
 func (s *Study) speedupCaption() string {
 	what := "Speed-up"
 	if s.Mode == Weak {
-		what = "Scaled speed-up: the picture grows with the ranks"
+		what = "Scaled speed-up: the image grows with the ranks"
 	}
 	return fmt.Sprintf("%s relative to %s, by number of ranks: medians, with bars from the slowest to the fastest of %s. Hollow points: more ranks than cores.%s",
 		what, readable.Count(s.Base, "rank"), readable.Count(s.Repeat, "run"), s.forecastCaption())

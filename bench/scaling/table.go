@@ -90,7 +90,7 @@ func (s *Study) times() string {
 
 func (s *Study) sameText() string {
 	if s.Mode == Weak {
-		return "outputs of each picture are identical for all numbers of ranks"
+		return "outputs of each image are identical for all numbers of ranks"
 	}
 	return "all outputs are identical: XXH3 " + s.Points[0].Checksums[0]
 }
@@ -226,13 +226,13 @@ func (m *Model) terms() Table {
 	}
 	of := ""
 	if m.weak {
-		of = ", for the picture of one rank"
+		of = ", for the image of one rank"
 	}
 	how := "measured medians"
 	if m.Network.Error != nil {
 		how = fmt.Sprintf("mean error %s", percent(*m.Network.Error))
 	}
-	moved := fmt.Sprintf("%s that grow with the picture, %s of halo rows", readable.Bytes(m.Shared), readable.Bytes(m.Halo))
+	moved := fmt.Sprintf("%s that grow with the image, %s of halo rows", readable.Bytes(m.Shared), readable.Bytes(m.Halo))
 	if m.together < 2 {
 		moved = readable.Bytes(m.Shared) + ", including halo rows"
 	}

@@ -66,7 +66,7 @@ func encode(from, to *os.File, args []string) error {
 	}
 	coded, err := m.call("encode", at, uint64(width), uint64(height), size, layout, uint64(quality), libwebp.Method, lossless, lossless)
 	if err != nil || coded == 0 {
-		return errors.New("the picture cannot be encoded; it may need too much memory")
+		return errors.New("the image cannot be encoded; it may need too much memory")
 	}
 	b, err := m.view(size, 8)
 	if err != nil {

@@ -70,7 +70,7 @@ func (addressRules) checkOutput(o *runOptions) error {
 	case strings.TrimSuffix(o.Input, "/") == strings.TrimSuffix(o.Output, "/"):
 		return usage("OUTPUT %s is the same object as INPUT", o.Output)
 	case key == "" || strings.HasSuffix(key, "/") && o.FolderFormat() == "":
-		return usage("OUTPUT %s is a folder, but INPUT is one picture; name an object, such as %s", o.Output, storage.Join(o.Output, "picture.tif"))
+		return usage("OUTPUT %s is a folder, but INPUT is one image; name an object, such as %s", o.Output, storage.Join(o.Output, "image.tif"))
 	}
 	return nil
 }
@@ -142,7 +142,7 @@ func (urlRules) checkTable(_ *cli.Context, o *runOptions) error          { retur
 
 func (urlRules) checkSingle(input string) error {
 	if strings.HasSuffix(input, "/") || strings.Contains(input, "*") {
-		return usage("INPUT %s: a folder on the web cannot be listed; name its pictures in a list (@FILE), or use az:// or s3://", input)
+		return usage("INPUT %s: a folder on the web cannot be listed; name its images in a list (@FILE), or use az:// or s3://", input)
 	}
 	return nil
 }

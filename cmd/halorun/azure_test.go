@@ -37,7 +37,7 @@ func newAzureLab(t *testing.T, machines int) *lab {
 	return l
 }
 
-// TestPagesOnAzure follows docs/azure.md, and runs the commands in the sample hostfiles.
+// TestPagesOnAzure follows docs/cloud.md, and runs the commands in the sample hostfiles.
 func TestPagesOnAzure(t *testing.T) {
 	t.Parallel()
 	l := newAzureLab(t, 4)
@@ -52,7 +52,7 @@ func TestPagesOnAzure(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	sections := sessions(t, "../../docs/azure.md")
+	sections := sessions(t, "../../docs/cloud.md")
 	for i, s := range sections {
 		if s.section == "Add a scale set" {
 			sections[i].steps = append(s.steps,

@@ -37,15 +37,15 @@ func benchCommand() *cli.Command {
 func benchKernelsCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "kernels",
-		Usage: "time operations on a picture in memory",
+		Usage: "time operations on an image in memory",
 		Flags: []cli.Flag{
 			&cli.StringSliceFlag{Name: "op", Usage: "time `OP`, or a chain such as 'blur edges'; can be repeated (default: all operations)"},
-			&cli.StringFlag{Name: "size", Value: "4096x4096", Usage: "`WIDTHxHEIGHT` of the picture"},
-			&cli.BoolFlag{Name: "gray", Usage: "use a grey picture instead of an RGB one"},
+			&cli.StringFlag{Name: "size", Value: "4096x4096", Usage: "`WIDTHxHEIGHT` of the image"},
+			&cli.BoolFlag{Name: "gray", Usage: "use a grey image instead of an RGB one"},
 			cmdline.OneOf(&cli.StringFlag{Name: "type", Value: "u8", Usage: "`TYPE` of the samples: u8, u16, i16 or f32"}, "u8", "u16", "i16", "f32"),
 			cmdline.Within(&cli.IntFlag{Name: "threads", Value: 1, Usage: "use `T` threads"}, "the number of threads", 1, 1024),
 			cmdline.Within(&cli.IntFlag{Name: "repeat", Value: 7, Usage: "take the median of `N` runs, after a warm-up run"}, "the number of runs", 1, 10000),
-			&cli.StringFlag{Name: "save", Usage: "write the picture to `FILE` (PPM; for other types than u8 the bare RGB samples), to measure other programs with it"},
+			&cli.StringFlag{Name: "save", Usage: "write the image to `FILE` (PPM; for other types than u8 the bare RGB samples), to measure other programs with it"},
 			&cli.BoolFlag{Name: "json", Usage: "print JSON"},
 		},
 		Description:  "Operations run tile by tile, as in a rank. The environment variable " + simd.Variable + " forces an instruction set: go, neon, avx2 or avx512.",

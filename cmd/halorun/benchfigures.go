@@ -25,7 +25,7 @@ func benchFiguresCommand() *cli.Command {
 			&cli.StringFlag{Name: "out", DefaultText: "stdout", Usage: "write the results (JSON) to `FILE`"},
 			cmdline.Within(&cli.IntFlag{Name: "repeat", Value: 10, Usage: "run `N` rounds; 'bench diff' needs at least 4 to find a difference"}, "the number of rounds", 1, 10000),
 			cmdline.Within(&cli.IntFlag{Name: "ranks", Aliases: []string{"np", "n"}, DefaultText: "the number of CPUs", Usage: "run whole jobs with `N` ranks"}, "the number of ranks", 1, maxRanks),
-			&cli.StringFlag{Name: "size", Value: "2048x2048", Usage: "`WIDTHxHEIGHT` of the picture; whole jobs use one with three times the pixels"},
+			&cli.StringFlag{Name: "size", Value: "2048x2048", Usage: "`WIDTHxHEIGHT` of the image; whole jobs use one with three times the pixels"},
 			cmdline.AtLeast(&cli.DurationFlag{Name: "timeout", Value: 10 * time.Minute, Usage: "stop a job that takes longer than `D`"}, 1),
 			&cli.StringFlag{Name: "dir", DefaultText: "$TMPDIR or /tmp", Usage: "put temporary files into `DIR`"},
 			&cli.BoolFlag{Name: "verbose", Aliases: []string{"v"}, Usage: "print a line about each round"},

@@ -20,7 +20,7 @@ func benchPeersCommand() *cli.Command {
 		Name:      "peers",
 		Usage:     "compare speed and results with libvips, OpenCV and others",
 		ArgsUsage: "INPUT OP [OP...]",
-		Description: "Runs the same job with Halorun, libvips, GraphicsMagick, OpenCV, and mpi4py with OpenCV. INPUT is a PNG, JPEG, TIFF or PNM, or synthetic:WIDTHxHEIGHT for a generated picture. The programs run in turn, " +
+		Description: "Runs the same job with Halorun, libvips, GraphicsMagick, OpenCV, and mpi4py with OpenCV. INPUT is a PNG, JPEG, TIFF or PNM, or synthetic:WIDTHxHEIGHT for a generated image. The programs run in turn, " +
 			"after a warm-up round. The result names the programs that are not installed or lack an operation.",
 		Flags: []cli.Flag{
 			cmdline.Within(&cli.IntFlag{Name: "repeat", Value: 5, Usage: "take the medians of `N` rounds"}, "the number of rounds", 1, 1000),

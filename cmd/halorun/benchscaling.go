@@ -37,18 +37,18 @@ func benchScalingCommand() *cli.Command {
 		Name:      "scaling",
 		Usage:     "measure how much faster a job gets with more ranks",
 		ArgsUsage: "INPUT OP [OP...]",
-		Description: "INPUT is a picture, or synthetic:WIDTHxHEIGHT for a generated one, which is always the same. Each job runs like 'halorun run' and is timed " +
+		Description: "INPUT is an image, or synthetic:WIDTHxHEIGHT for a generated one, which is always the same. Each job runs like 'halorun run' and is timed " +
 			"from start to end. Jobs with different numbers of ranks take turns, after a warm-up run of each. All outputs are compared.\n\n" +
 			"The results are written to the folder --out: report.html, scaling.json, scaling.csv, and plots of speed-up, efficiency and time as SVG and PNG. " +
 			"Flags that 'halorun run' also has apply to the jobs.",
 		Flags: slices.Concat([]cli.Flag{
 			&cli.StringFlag{Name: "ranks", DefaultText: "1, 2, 4 and so on, up to the cores or slots", Usage: "`LIST` of numbers of ranks, such as 1,2,4,8"},
-			&cli.BoolFlag{Name: "weak", Usage: "weak scaling: N ranks get a picture N times as high"},
-			&cli.BoolFlag{Name: "tiled", Usage: "generate a tiled, compressed picture for synthetic:WIDTHxHEIGHT: a TIFF of JPEG tiles, like a slide"},
+			&cli.BoolFlag{Name: "weak", Usage: "weak scaling: N ranks get an image N times as high"},
+			&cli.BoolFlag{Name: "tiled", Usage: "generate a tiled, compressed image for synthetic:WIDTHxHEIGHT: a TIFF of JPEG tiles, like a slide"},
 			cmdline.Within(&cli.IntFlag{Name: "repeat", Value: 5, Usage: "take the median of `N` runs"}, "the number of runs", 1, maxRepeat),
 			&cli.BoolFlag{Name: "model", Usage: "add a forecast for up to 1024 ranks"},
 			&cli.StringFlag{Name: "prices", Usage: "forecast minutes and money on 1, 4, 16 and 64 machines; each line of `FILE` has a size, its price an hour, and optionally cores and Gbit/s; implies --model"},
-			&cli.StringFlag{Name: "out", Value: "scaling", Usage: "write the results, and temporary pictures, to the folder `DIR`"},
+			&cli.StringFlag{Name: "out", Value: "scaling", Usage: "write the results, and temporary images, to the folder `DIR`"},
 			cmdline.AtLeast(&cli.DurationFlag{Name: "timeout", DefaultText: "none", Usage: "stop after `D`, such as 10m"}, 1),
 			&cli.BoolFlag{Name: "json", Usage: "print scaling.json instead of tables"},
 			&cli.BoolFlag{Name: "quiet", Usage: "print only results and errors"},
@@ -127,7 +127,7 @@ func parseScaling(ctx context.Context, c *cli.Context) (p *scaling.Plan, err err
 	ops := c.Args().Tail()
 	switch {
 	case c.String("page") == allPages:
-		return nil, usage("--page all makes many pictures; use a single page")
+		return nil, usage("--page all makes many images; use a single page")
 	case p.Out == "":
 		return nil, usage("--out must not be empty")
 	}
@@ -190,13 +190,13 @@ func scalingInput(p *scaling.Plan) error {
 	st, err := os.Stat(local.Root(p.Input))
 	switch {
 	case p.Tiled:
-		return usage("--tiled works only with a generated picture; use synthetic:WIDTHxHEIGHT as INPUT")
+		return usage("--tiled works only with a generated image; use synthetic:WIDTHxHEIGHT as INPUT")
 	case p.Input == "":
 		return usage("INPUT must not be empty")
 	case p.Input == "-" || err == nil && !st.Mode().IsRegular() && !st.IsDir():
 		return usage("INPUT %s is a stream, which can be read only once; use a file or synthetic:WIDTHxHEIGHT", p.Input)
 	case err == nil && st.IsDir() || strings.HasPrefix(p.Input, "@"):
-		return usage("INPUT %s means many pictures; use a single one or synthetic:WIDTHxHEIGHT", p.Input)
+		return usage("INPUT %s means many images; use a single one or synthetic:WIDTHxHEIGHT", p.Input)
 	case err != nil:
 		return &raster.InputError{Name: p.Input, Err: err}
 	}

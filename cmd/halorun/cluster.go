@@ -20,7 +20,7 @@ import (
 
 func clusterFlags() []cli.Flag {
 	return []cli.Flag{
-		cmdline.OneOf(&cli.StringFlag{Name: "cluster", Usage: "run on the nodes or tasks that `ENGINE` provides: slurm, pbs, mpi, kubernetes; auto: whichever has started this command, if any; off: none"},
+		cmdline.OneOf(&cli.StringFlag{Name: "cluster", Usage: "run on the nodes or tasks that `SCHEDULER` provides: slurm, pbs, mpi, kubernetes; auto: whichever has started this command, if any; off: none"},
 			engine.Auto, engine.Slurm, engine.PBS, engine.MPI, engine.Kubernetes, engine.Off),
 		&cli.StringFlag{Name: "rendezvous", DefaultText: "~/.local/state/halorun/tasks", Usage: "let the tasks of --cluster meet in the shared folder `DIR`; for pods, a name without a slash is a headless Service"},
 	}

@@ -124,7 +124,7 @@ func TestPages(t *testing.T) {
 	}
 	for _, path := range pages {
 		page := strings.TrimSuffix(filepath.Base(path), ".md")
-		if page == "serve" || page == "azure" {
+		if page == "serve" || page == "cloud" {
 			continue // TestServePage needs no cluster, and TestPagesOnAzure has its own
 		}
 		all := sessions(t, path)

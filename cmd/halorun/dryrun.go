@@ -72,10 +72,10 @@ func (d *dryRun) print(to io.Writer, hostOf func(rank int) string) error {
 		fmt.Fprintln(to, "the result's type and bands are known only after a trial call, which --dry-run does not make; the plan may change")
 	}
 	if d.alone {
-		fmt.Fprintln(to, "a small picture: halorun computes it itself and starts no ranks")
+		fmt.Fprintln(to, "a small image: halorun computes it itself and starts no ranks")
 	}
 	if d.Plan.Sections > 0 {
-		fmt.Fprintf(to, "a wide picture: it is divided into %d sections of columns, and ROWS counts the rows of each one\n", d.Plan.Sections)
+		fmt.Fprintf(to, "a wide image: it is divided into %d sections of columns, and ROWS counts the rows of each one\n", d.Plan.Sections)
 	}
 	if d.Plan.EmptyRows > 0 {
 		share := 100 * d.Plan.EmptyRows / (d.Output.Height * max(1, d.Plan.Sections))

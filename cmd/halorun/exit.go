@@ -32,10 +32,10 @@ const (
 func exitStatuses() []cmdline.Row {
 	return []cmdline.Row{
 		{What: strconv.Itoa(exitDone), Meaning: "done; OUTPUT is complete"},
-		{What: strconv.Itoa(exitFailed), Meaning: "failed while running: I/O error, disk full, OUTPUT not writable, an error in the code of python or exec, more pictures failed than --allow-failures allows, or bench diff found a result worse than --fail-over allows"},
+		{What: strconv.Itoa(exitFailed), Meaning: "failed while running: I/O error, disk full, OUTPUT not writable, an error in the code of python or exec, more images failed than --allow-failures allows, or bench diff found a result worse than --fail-over allows"},
 		{What: strconv.Itoa(exitUsage), Meaning: "wrong usage: unknown operation, parameter, flag or format, value out of range, missing argument, mistake in a job file or " +
 			"environment variable, OUTPUT is the same file as INPUT, or OUTPUT's folder is missing"},
-		{What: strconv.Itoa(exitInput), Meaning: "INPUT is unreadable, damaged, not a picture or too large; find, label: INDEX, QUERY or LABELS is unusable; bench diff: a file has no figures, or the two files have none in common"},
+		{What: strconv.Itoa(exitInput), Meaning: "INPUT is unreadable, damaged, not an image or too large; find, label: INDEX, QUERY or LABELS is unusable; bench diff: a file has no figures, or the two files have none in common"},
 		{What: strconv.Itoa(exitStart), Meaning: "a host, a rank or the code of python, exec or --reader could not be started, tasks of --cluster did not arrive, the address of --metrics or --join-listen is unavailable, join or top --host could not connect, or hosts check found a problem"},
 		{What: strconv.Itoa(exitRanks), Meaning: "ranks or hosts were lost more often than --max-restarts allows, or no host was left to replace them"},
 		{What: strconv.Itoa(exitTimeout), Meaning: "timed out (--timeout)"},

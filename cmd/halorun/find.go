@@ -21,14 +21,14 @@ var queryReadFlags = []string{"geometry", "bands", "scale", "strict", "max-pixel
 func findCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "find",
-		Usage:     "find copies of a picture and similar pictures in an index",
+		Usage:     "find copies of an image and similar images in an index",
 		ArgsUsage: "INDEX [QUERY]",
 		Description: "Example: halorun find --top 20 photos.index query.jpg\n\n" +
-			"'halorun index' makes INDEX. QUERY is a picture, or - for stdin; it is read like an INPUT of 'halorun run'. Prints pictures and their scores from 0 to 1, " +
+			"'halorun index' makes INDEX. QUERY is an image, or - for stdin; it is read like an INPUT of 'halorun run'. Prints images and their scores from 0 to 1, " +
 			fmt.Sprintf("the best first. Copies score above %v. If nothing is similar, there are no results and the exit status is 0.", find.CopyScore),
 		Flags: append([]cli.Flag{
-			cmdline.Within(&cli.IntFlag{Name: "top", Value: 20, Usage: "list at most `N` pictures"}, "the number of pictures", 1, cmdline.NoLimit),
-			&cli.Float64Flag{Name: "min-score", DefaultText: "all, unless nothing is similar", Usage: "list the pictures that score at least `S`, from 0 to 1"},
+			cmdline.Within(&cli.IntFlag{Name: "top", Value: 20, Usage: "list at most `N` images"}, "the number of images", 1, cmdline.NoLimit),
+			&cli.Float64Flag{Name: "min-score", DefaultText: "all, unless nothing is similar", Usage: "list the images that score at least `S`, from 0 to 1"},
 			&cli.BoolFlag{Name: "duplicates", Usage: "list the groups of near copies in INDEX; takes no QUERY"},
 			&cli.BoolFlag{Name: "json", Usage: "print JSON"},
 			&cli.BoolFlag{Name: "html", Usage: "print a web page that contains thumbnails"},
@@ -52,7 +52,7 @@ func checkFind(c *cli.Context) error {
 	case c.Bool("duplicates") && c.NArg() != 1:
 		return usage("--duplicates takes an index and no QUERY: halorun find --duplicates INDEX")
 	case !c.Bool("duplicates") && c.NArg() != 2:
-		return usage("find takes an index and one picture: halorun find INDEX QUERY, or halorun find --duplicates INDEX")
+		return usage("find takes an index and one image: halorun find INDEX QUERY, or halorun find --duplicates INDEX")
 	}
 	for _, flag := range []string{"top", "min-score"} {
 		if c.Bool("duplicates") && c.IsSet(flag) && !fromVariable(c, flag) {
@@ -117,7 +117,7 @@ func (f finder) printMatches() error {
 		return err
 	}
 	if len(matches) == 0 {
-		f.log.Info("nothing similar; --min-score 0 lists the nearest pictures")
+		f.log.Info("nothing similar; --min-score 0 lists the nearest images")
 	} else if !slices.ContainsFunc(matches, func(m find.Match) bool { return f.exists(m.N) }) {
 		f.warnMoved()
 	}

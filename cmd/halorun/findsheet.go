@@ -26,12 +26,12 @@ func (f finder) printMatchSheet(query *recipe.Reduced, name string, matches []fi
 		}
 	}
 	sections := slices.DeleteFunc([]sheet.Section{
-		{Heading: "Query", Pictures: []sheet.Picture{asked}}, {Heading: "Copies", Pictures: copies}, {Heading: "Nearest other pictures", Pictures: similar},
+		{Heading: "Query", Pictures: []sheet.Picture{asked}}, {Heading: "Copies", Pictures: copies}, {Heading: "Nearest other images", Pictures: similar},
 	}, func(s sheet.Section) bool { return len(s.Pictures) == 0 })
 	if len(matches) == 0 {
 		sections = append(sections, sheet.Section{Heading: "Nothing similar"})
 	}
-	return sheet.Write(f.c.App.Writer, "Pictures like "+asked.Name, sections)
+	return sheet.Write(f.c.App.Writer, "Images like "+asked.Name, sections)
 }
 
 // printGroupSheet prints the page of find --duplicates --html.

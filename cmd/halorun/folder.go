@@ -24,18 +24,18 @@ import (
 func folderFlags() []cli.Flag {
 	return []cli.Flag{
 		outputNameFlag(),
-		&cli.BoolFlag{Name: "update", Usage: "with many pictures: only those that are new or have changed since the last run with --update; also replaces outputs that are folders"},
-		&cli.BoolFlag{Name: "fail-fast", Usage: "with many pictures: stop at the first that fails"},
-		&cli.StringFlag{Name: "allow-failures", Value: "0", Usage: "with many pictures: exit status 0 if at most `N` or N% fail"},
-		&cli.StringFlag{Name: "pictures-log", Usage: "with many pictures: write a JSON line about each to `FILE`"},
-		&cli.BoolFlag{Name: "null", Aliases: []string{"0"}, Usage: "names in a list of pictures end with a zero byte"},
-		&cli.StringFlag{Name: "list-dir", DefaultText: "the working folder", Usage: "relative names in a list of pictures start from `DIR`"},
-		cmdline.Positive(&cli.Int64Flag{Name: "split-pixels", Value: folder.DefaultLarge, Usage: "with many pictures: all ranks share a picture of more than `P` pixels"}, "the number of pixels"),
+		&cli.BoolFlag{Name: "update", Usage: "with many images: only those that are new or have changed since the last run with --update; also replaces outputs that are folders"},
+		&cli.BoolFlag{Name: "fail-fast", Usage: "with many images: stop at the first that fails"},
+		&cli.StringFlag{Name: "allow-failures", Value: "0", Usage: "with many images: exit status 0 if at most `N` or N% fail"},
+		&cli.StringFlag{Name: "pictures-log", Usage: "with many images: write a JSON line about each to `FILE`"},
+		&cli.BoolFlag{Name: "null", Aliases: []string{"0"}, Usage: "names in a list of images end with a zero byte"},
+		&cli.StringFlag{Name: "list-dir", DefaultText: "the working folder", Usage: "relative names in a list of images start from `DIR`"},
+		cmdline.Positive(&cli.Int64Flag{Name: "split-pixels", Value: folder.DefaultLarge, Usage: "with many images: all ranks share an image of more than `P` pixels"}, "the number of pixels"),
 	}
 }
 
 func outputNameFlag() cli.Flag {
-	return &cli.StringFlag{Name: "output-name", DefaultText: folder.DefaultPattern + "; with --page all: " + folder.DefaultPagePattern, Usage: "with many pictures: `NAME` of each, made of {stem}, {ext}, {name}, {dir}, {n}, {page}"}
+	return &cli.StringFlag{Name: "output-name", DefaultText: folder.DefaultPattern + "; with --page all: " + folder.DefaultPagePattern, Usage: "with many images: `NAME` of each, made of {stem}, {ext}, {name}, {dir}, {n}, {page}"}
 }
 
 // isBatchFlag reports whether a flag has no meaning for a single picture.
@@ -51,7 +51,7 @@ func parseAllowance(text string) (a job.Allowance, err error) {
 		return a, err
 	}
 	if a.Number, err = strconv.Atoi(text); err != nil || a.Number < 0 {
-		err = usage("--allow-failures %q: use a number of pictures, such as 3, or a percentage, such as 1%%", text)
+		err = usage("--allow-failures %q: use a number of images, such as 3, or a percentage, such as 1%%", text)
 	}
 	return a, err
 }
@@ -109,7 +109,7 @@ func (o *runOptions) parseFolder(c *cli.Context) error {
 		return err
 	}
 	if o.Memory > 0 && o.Memory < ranks.ProgramBytes+folder.MinMemory {
-		return usage("--memory: for a folder or list of pictures, a rank needs at least %d MiB", (ranks.ProgramBytes+folder.MinMemory)>>20)
+		return usage("--memory: for a folder or list of images, a rank needs at least %d MiB", (ranks.ProgramBytes+folder.MinMemory)>>20)
 	}
 	return o.parseList(c, m)
 }
@@ -148,14 +148,14 @@ func (o *runOptions) parseOne(c *cli.Context, all bool, given string) error {
 	if given == "" {
 		return nil
 	}
-	o.NeedsPlanes = usage("--%s works only with a folder or list of pictures; INPUT %s is a single picture", given, o.Input)
+	o.NeedsPlanes = usage("--%s works only with a folder or list of images; INPUT %s is a single image", given, o.Input)
 	for _, name := range []string{"output-name", "update", "allow-failures"} {
 		switch {
 		case !cmdline.Typed(c)(name) || fromVariable(c, name) || name == "update" && o.FolderFormat() != "":
 		case all:
 			return usage("--%s works only with a folder as OUTPUT; %s is one file with all pages", name, o.Output)
 		default:
-			return usage("--%s works only with a folder or list of pictures; INPUT %s is a single picture", name, o.Input)
+			return usage("--%s works only with a folder or list of images; INPUT %s is a single image", name, o.Input)
 		}
 	}
 	return nil
@@ -205,7 +205,7 @@ func (o *runOptions) checkFolders() error {
 func (o *runOptions) checkNoStreams() error {
 	switch {
 	case o.Output == "-":
-		return usage("many pictures cannot be written to stdout; name a folder as OUTPUT")
+		return usage("many images cannot be written to stdout; name a folder as OUTPUT")
 	case o.Input == "-":
 		return usage("--page all cannot write the pages of stdin to a folder; name a file as INPUT, or a TIFF, OME-Zarr or .npy as OUTPUT")
 	}

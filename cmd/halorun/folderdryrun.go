@@ -34,7 +34,7 @@ func (o *runOptions) printFolder(p *job.ManyPlan, hosts []placedHost) error {
 	if len(d.Ops) > 0 {
 		through = " through " + chainText(d.Ops, ", ")
 	}
-	fmt.Fprintf(o.answer, "\n%s of %d bytes%s to %s\n\n", readable.Count(d.Pictures, "picture"), d.Bytes, through, o.Output)
+	fmt.Fprintf(o.answer, "\n%s of %d bytes%s to %s\n\n", readable.Count(d.Pictures, "image"), d.Bytes, through, o.Output)
 	w := tabwriter.NewWriter(o.answer, 0, 0, 2, ' ', 0)
 	title := "INPUT\tBYTES\tOUTPUT"
 	if o.Read.Partners() != nil {

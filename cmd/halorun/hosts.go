@@ -27,7 +27,7 @@ import (
 // hostFlags returns the flags that say where ranks run.
 func hostFlags() []cli.Flag {
 	return []cli.Flag{
-		cmdline.Within(&cli.IntFlag{Name: "np", Aliases: []string{"n"}, DefaultText: "one per core or slot, fewer for a small picture", Usage: "share the work among `N` processes, called ranks"}, "the number of ranks", 1, maxRanks),
+		cmdline.Within(&cli.IntFlag{Name: "np", Aliases: []string{"n"}, DefaultText: "one per core or slot, fewer for a small image", Usage: "share the work among `N` processes, called ranks"}, "the number of ranks", 1, maxRanks),
 		&cli.StringFlag{Name: "hostfile", Aliases: []string{"f", "machinefile"}, Usage: "run on the hosts listed in `FILE`, in the syntax of Open MPI or MPICH"},
 		&cli.StringFlag{Name: "host", Aliases: []string{"H", "hosts"}, Usage: "run on the hosts in `LIST`, such as a:2,b:2 (2 slots each) or vm[01-16]"},
 		cmdline.OneOf(&cli.StringFlag{Name: "map-by", Value: "slot", Usage: "`slot`: fill one host after another; node: give each host a rank in turn"}, "slot", "node"),
@@ -46,7 +46,7 @@ func connectFlags() []cli.Flag {
 			"an absolute path without quotes, backslashes, $ or !", `^/[^"'$\x60\\!\n]*$`),
 		&cli.StringFlag{Name: "port-range", DefaultText: "any free port", Usage: "let ranks listen only on the ports `FIRST-LAST`"},
 		&cli.StringFlag{Name: "iface", DefaultText: "the one that reaches the other hosts", Usage: "let ranks listen on `INTERFACE`: a name, an address or a network such as 10.0.0.0/24"},
-		&cli.BoolFlag{Name: "no-encrypt", Usage: "authenticate but do not encrypt connections: attackers in the network can read and change pictures"},
+		&cli.BoolFlag{Name: "no-encrypt", Usage: "authenticate but do not encrypt connections: attackers in the network can read and change images"},
 	}
 }
 

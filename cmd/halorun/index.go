@@ -21,10 +21,10 @@ func forIndex(name string) bool {
 
 func indexCommand() *cli.Command {
 	own := map[string]cli.Flag{
-		"update":         &cli.BoolFlag{Name: "update", Usage: "read only new and changed pictures, and drop missing ones from INDEX"},
-		"allow-failures": &cli.StringFlag{Name: "allow-failures", Value: "100%", Usage: "exit status 0 if at most `N` or N% of the pictures fail"},
-		"quiet":          &cli.BoolFlag{Name: "quiet", Usage: "print only errors and skipped pictures"},
-		"dry-run":        &cli.BoolFlag{Name: "dry-run", Usage: "only print the hosts, and the pictures that would be read"},
+		"update":         &cli.BoolFlag{Name: "update", Usage: "read only new and changed images, and drop missing ones from INDEX"},
+		"allow-failures": &cli.StringFlag{Name: "allow-failures", Value: "100%", Usage: "exit status 0 if at most `N` or N% of the images fail"},
+		"quiet":          &cli.BoolFlag{Name: "quiet", Usage: "print only errors and skipped images"},
+		"dry-run":        &cli.BoolFlag{Name: "dry-run", Usage: "only print the hosts, and the images that would be read"},
 	}
 	var flags []cli.Flag
 	for _, f := range runCommand().Flags {
@@ -35,11 +35,11 @@ func indexCommand() *cli.Command {
 		}
 	}
 	return &cli.Command{
-		Name: "index", Usage: "make or update an index in which pictures can be found", ArgsUsage: "INPUT INDEX",
+		Name: "index", Usage: "make or update an index in which images can be found", ArgsUsage: "INPUT INDEX",
 		Description: "INPUT is a folder, a quoted pattern such as 'photos/*.jpg', @FILE for a list of names, or @- for a list on stdin. " +
-			"INPUT, the names in a list and INDEX may be addresses such as az://CONTAINER/PATH or s3://BUCKET/KEY. " +
+			"INPUT, the names in a list and INDEX may be URLs such as az://CONTAINER/PATH or s3://BUCKET/KEY. " +
 			"The file INDEX appears or is replaced only when it is complete; 'halorun find' and 'halorun label' read it. " +
-			"A picture that cannot be read is named and skipped. Hosts, progress and 'halorun resume' work as with 'halorun run'.",
+			"An image that cannot be read is named and skipped. Hosts, progress and 'halorun resume' work as with 'halorun run'.",
 		Flags: flags, OnUsageError: onUsageError,
 		Action: runJob,
 	}

@@ -23,10 +23,10 @@ import (
 
 func infoCommand() *cli.Command {
 	return &cli.Command{
-		Name: "info", Usage: "describe pictures by their headers, or measure their samples", ArgsUsage: "FILE...",
+		Name: "info", Usage: "describe images by their headers, or measure their samples", ArgsUsage: "FILE...",
 		Description: "Prints format, size, sample type, bands, channel names, pages with their axes, levels, blocks, compression, pixel size and georeferencing, " +
 			"also of samples that 'halorun run' refuses. Of several pages, the first is described. - is stdin. " +
-			"FILE may be an address: az://, s3://, http:// or https://.\n\n" +
+			"FILE may be a URL: az://, s3://, http:// or https://.\n\n" +
 			"--stats reads all samples as they are stored, and leaves out nodata, NaN and infinities. " +
 			"With --page all or a range, it measures those planes together, and each channel as a band. The flags after it work as with 'halorun run'.",
 		Flags: append([]cli.Flag{

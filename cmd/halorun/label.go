@@ -17,11 +17,11 @@ import (
 func labelCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "label",
-		Usage:     "classify the pictures of an index from some labelled examples",
+		Usage:     "classify the images of an index from some labelled examples",
 		ArgsUsage: "INDEX LABELS",
 		Description: "Example: halorun label photos.index labels.tsv\n\n" +
-			"Each line of LABELS has a picture, a tab and its class; CSV works too, and - is stdin. Names are absolute, or relative to the " +
-			"working folder, the folder of LABELS or the indexed folder. Prints each other picture, its class, and a confidence from 0 to 1.",
+			"Each line of LABELS has an image, a tab and its class; CSV works too, and - is stdin. Names are absolute, or relative to the " +
+			"working folder, the folder of LABELS or the indexed folder. Prints each other image, its class, and a confidence from 0 to 1.",
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "json", Usage: "print JSON"},
 			&cli.BoolFlag{Name: "quiet", Usage: "print no warnings"},
@@ -65,7 +65,7 @@ func labelPictures(c *cli.Context) error {
 		return err
 	}
 	if len(guesses) == 0 {
-		x.log.Info("all pictures are labelled already")
+		x.log.Info("all images are labelled already")
 	}
 	all := make([]guessedKind, len(guesses))
 	for i, g := range guesses {

@@ -89,7 +89,7 @@ func newApp(args ...string) *cli.App {
 				cli.ShowVersion(c)
 				return nil
 			}
-			return usage("unknown command %q; 'halorun run INPUT OUTPUT OP...' changes pictures, 'halorun --help' lists all commands", c.Args().First())
+			return usage("unknown command %q; 'halorun run INPUT OUTPUT OP...' changes images, 'halorun --help' lists all commands", c.Args().First())
 		},
 		OnUsageError:   onUsageError,
 		ExitErrHandler: func(*cli.Context, error) {}, // main prints errors

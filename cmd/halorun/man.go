@@ -8,6 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"halorun/cmd/halorun/cmdline"
+	"halorun/cmd/halorun/rulebook"
 	"halorun/kernels"
 	"halorun/kernels/simd"
 )
@@ -36,10 +37,10 @@ func manPage(app *cli.App) *cmdline.Page {
 	}
 	return &cmdline.Page{
 		App: app, Date: buildDate(),
-		Description: "Halorun applies operations such as filters to pictures, with many processes on one or many machines. It starts identical processes, called ranks as in MPI, splits the picture's " +
+		Description: "Halorun applies operations such as filters to images, with many processes on one or many machines. It starts identical processes, called ranks as in MPI, splits the image's " +
 			"rows among them, lets them exchange rows over TCP, and writes one file. That file has the same bytes for any number of ranks. " +
-			"All messages go to stderr. With --quiet, only a failed job prints a message, of one line; index also names the pictures that it skips.",
-		Operations: operationRows(), Formats: formatRows(), Resume: resume,
+			"All messages go to stderr. With --quiet, only a failed job prints a message, of one line; index also names the images that it skips.",
+		Operations: operationRows(), Formats: formatRows(), Rules: rulebook.All(), Resume: resume,
 		Environment: []cmdline.Row{
 			{What: simd.Variable, Meaning: "forces an instruction set: go, neon, avx2 or avx512"},
 			{What: "TMPDIR", Meaning: "folder for temporary copies of pipes, and for data that does not fit into memory"},
@@ -57,17 +58,17 @@ func manPage(app *cli.App) *cmdline.Page {
 			{What: "~/.cache/halorun", Meaning: "on other hosts: the copy of halorun"},
 			{What: "~/.cache/halorun/sent", Meaning: "on other hosts: the files of --send"},
 			{What: "~/.cache/halorun/codec", Meaning: "compiled code for HEIC, AVIF and WebP; may be deleted at any time"},
-			{What: ".NAME.halorun-*", Meaning: "next to OUTPUT: the unfinished picture"},
-			{What: "OUTPUT/failed.tsv", Meaning: "with many pictures: those that failed, and why"},
+			{What: ".NAME.halorun-*", Meaning: "next to OUTPUT: the unfinished image"},
+			{What: "OUTPUT/failed.tsv", Meaning: "with many images: those that failed, and why"},
 		},
 		Examples: []cmdline.Row{
 			{What: "halorun run -n 4 in.jpg edges.png blur:size=5 edges", Meaning: "Find the edges in a photo with four processes"},
-			{What: "cat a.png | halorun run - - gray --format png > b.png", Meaning: "Convert a picture to grey in a pipeline"},
+			{What: "cat a.png | halorun run - - gray --format png > b.png", Meaning: "Convert an image to grey in a pipeline"},
 			{What: "halorun run --hostfile hosts.txt in.tif out.tif blur edges", Meaning: "Run on many hosts"},
 			{What: "srun -n 32 halorun run --cluster auto in.tif out.tif blur edges", Meaning: "Run under Slurm; mpirun works alike"},
 			{What: "halorun run --print-job -n 8 in.tif out.tif blur > job.yaml\nhalorun run --job job.yaml", Meaning: "Save a job to a file and run it"},
 			{What: "halorun measure image.ome.tif cells.tif cells.csv", Meaning: "Measure all channels under each cell of a mask"},
-			{What: "halorun index photos/ photos.index\nhalorun find photos.index query.jpg", Meaning: "Find copies of a picture, and similar pictures"},
+			{What: "halorun index photos/ photos.index\nhalorun find photos.index query.jpg", Meaning: "Find copies of an image, and similar images"},
 		},
 		SeeAlso: "ssh(1), mpirun(1), srun(1); 'halorun ops' for the operations; README.md and docs/ in the source for the manual.",
 	}

@@ -31,7 +31,7 @@ func measureCommand() *cli.Command {
 			"count, sum and standard deviation of each band of IMAGE. It is Parquet if its name ends in .parquet, GeoJSON with outlines if in .geojson, and otherwise CSV.\n\n" +
 			"IMAGE is any INPUT of 'halorun run', and is read with all its channels and in its own type. LABELS has one band of whole numbers, and is aligned " +
 			"with IMAGE by its place on the map or by its size. If both have planes along z, an object spans all planes of its volume; '--page all' measures " +
-			"each plane by itself. For many pictures, LABELS is one file, a folder with the same names, or a pattern such as 'masks/{stem}.tif'.\n\n" +
+			"each plane by itself. For many images, LABELS is one file, a folder with the same names, or a pattern such as 'masks/{stem}.tif'.\n\n" +
 			"Hosts, progress and 'halorun resume' work as with 'halorun run'.",
 		Flags:        measureFlags(),
 		OnUsageError: onUsageError, Action: runJob,

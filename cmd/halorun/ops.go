@@ -18,7 +18,7 @@ func opsCommand() *cli.Command {
 		Name:         "ops",
 		Usage:        "list all operations, or explain some",
 		ArgsUsage:    "[NAME...]",
-		Description:  "Without a NAME, lists all operations with their parameters and defaults. With a NAME, also shows how the operation treats the border of a picture, and an example.",
+		Description:  "Without a NAME, lists all operations with their parameters and defaults. With a NAME, also shows how the operation treats the border of an image, and an example.",
 		Flags:        []cli.Flag{&cli.BoolFlag{Name: "json", Usage: "print JSON"}},
 		OnUsageError: onUsageError,
 		Action: func(c *cli.Context) error {

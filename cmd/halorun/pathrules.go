@@ -35,7 +35,7 @@ func (pathRules) checkInput(name string, isList bool) error {
 	case err != nil && (isList || !folder.IsGlob(name)):
 		return &raster.InputError{Name: name, Err: err}
 	case err == nil && isList && st.IsDir():
-		return &raster.InputError{Name: name, Err: errors.New("this is a folder, not a list of pictures")}
+		return &raster.InputError{Name: name, Err: errors.New("this is a folder, not a list of images")}
 	}
 	return nil
 }
@@ -90,9 +90,9 @@ func (pathRules) checkOutput(o *runOptions) error {
 			}
 			file := filepath.Join(o.Output, filepath.Base(o.Input))
 			if _, err := raster.FormatOf(file); err != nil || file == filepath.Clean(o.Input) {
-				file = filepath.Join(o.Output, "picture.png")
+				file = filepath.Join(o.Output, "image.png")
 			}
-			return usage("OUTPUT %s is a folder, but INPUT is one picture; name a file, such as %s", o.Output, file)
+			return usage("OUTPUT %s is a folder, but INPUT is one image; name a file, such as %s", o.Output, file)
 		}
 		return checkFolder("OUTPUT", o.Output)
 	}
@@ -116,7 +116,7 @@ func (pathRules) checkOutputFolder(o *runOptions) error {
 	case err != nil:
 		return &sink.Error{Name: o.Output, Err: err}
 	case !st.IsDir():
-		return usage("OUTPUT %s is a file; for many pictures, name a folder", o.Output)
+		return usage("OUTPUT %s is a file; for many images, name a folder", o.Output)
 	}
 	if in, err := os.Stat(o.Input); err == nil && os.SameFile(in, st) {
 		return usage("OUTPUT %s is the same folder as INPUT; name another folder, which may be inside it", o.Output)

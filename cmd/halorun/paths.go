@@ -101,7 +101,7 @@ func (o *runOptions) checkWritten(c *cli.Context, flags, otherFlags []string) er
 			}
 		}
 		if isPicture(name) {
-			return usage("--%s %s is a picture and will not be overwritten; name another file", flag, name)
+			return usage("--%s %s is an image and will not be overwritten; name another file", flag, name)
 		}
 		taken = append(taken, this)
 	}

@@ -42,17 +42,17 @@ var usualFlags = []string{"np", "hostfile", "cluster", "format", "quality", "com
 func runCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "run",
-		Usage:     "apply operations to pictures, or convert them",
+		Usage:     "apply operations to images, or convert them",
 		ArgsUsage: "INPUT OUTPUT [OP...]",
 		Description: "INPUT and OUTPUT are files, or - for stdin and stdout. OP is name or name:key=value,key=value; 'halorun ops' " +
-			"lists all operations. They are applied from left to right. Without an OP, the picture is only converted to OUTPUT's format. " +
+			"lists all operations. They are applied from left to right. Without an OP, the image is only converted to OUTPUT's format. " +
 			"The file OUTPUT appears only when it is complete.\n\n" +
-			"Both may be addresses: az://CONTAINER/PATH or s3://BUCKET/KEY, and INPUT also http:// or https://.\n\n" +
+			"Both may be URLs: az://CONTAINER/PATH or s3://BUCKET/KEY, and INPUT also http:// or https://.\n\n" +
 			"INPUT may also be a folder, a quoted pattern such as 'photos/*.jpg', @FILE for a list of names, or @- for a list on stdin. " +
-			"OUTPUT is then a folder. Each picture appears there when it is complete; OUTPUT/failed.tsv lists the pictures that failed.",
+			"OUTPUT is then a folder. Each image appears there when it is complete; OUTPUT/failed.tsv lists the images that failed.",
 		Flags: slices.Concat(jobFileFlags(), hostFlags(), clusterFlags(), []cli.Flag{
 			cmdline.Within(&cli.IntFlag{Name: "threads", Value: 1, Usage: "use `T` threads in each rank"}, "the number of threads per rank", 1, maxRanks),
-			cmdline.Within(&cli.IntFlag{Name: "tile-rows", DefaultText: "depends on the picture", Usage: "split the work into tiles of `R` rows"}, "the number of rows per tile", 1, cmdline.NoLimit),
+			cmdline.Within(&cli.IntFlag{Name: "tile-rows", DefaultText: "depends on the image", Usage: "split the work into tiles of `R` rows"}, "the number of rows per tile", 1, cmdline.NoLimit),
 		}, writeFlags(), []cli.Flag{
 			&cli.BoolFlag{Name: "overwrite", Usage: "replace an existing OUTPUT that is a folder, such as a Zarr, or a file that may be a second input, without a backup"},
 			&cli.StringFlag{Name: "table", Usage: "write a row for each object that components or returns=labels finds to `FILE`: .parquet, .geojson, or else CSV"},
@@ -509,8 +509,8 @@ func (o *runOptions) run(ctx context.Context) (err error) {
 
 // doneText says how many pictures are done.
 func doneText(p *job.PicturesReport, took time.Duration, output string) string {
-	earlier := readable.Count(p.Resumed, "picture") + " already done by an earlier run"
-	switch done := fmt.Sprintf("%s done in %s", readable.Count(p.Done, "picture"), progress.Duration(took)); {
+	earlier := readable.Count(p.Resumed, "image") + " already done by an earlier run"
+	switch done := fmt.Sprintf("%s done in %s", readable.Count(p.Done, "image"), progress.Duration(took)); {
 	case p.Resumed == 0:
 		return fmt.Sprintf("%s, written to %s", done, output)
 	case p.Done == 0:

@@ -33,22 +33,22 @@ import (
 func serveCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "serve",
-		Usage: "apply operations to pictures that other programs send over HTTP",
-		Description: "Ranks start once and wait for pictures. Example, while the server runs:\n\n" +
+		Usage: "apply operations to images that other programs send over HTTP",
+		Description: "Ranks start once and wait for images. Example, while the server runs:\n\n" +
 			"curl --data-binary @photo.jpg 'http://127.0.0.1:8080/v1/convert?op=blur:size=5&op=edges&format=png' > edges.png\n\n" +
 			"docs/serve.md describes the interface, which the server also describes at /v1/openapi.json. " +
-			"SIGTERM ends the server after it has finished the pictures that ranks have begun. The next server continues with the others.",
+			"SIGTERM ends the server after it has finished the images that ranks have begun. The next server continues with the others.",
 		Flags: slices.Concat([]cli.Flag{
 			&cli.StringFlag{Name: "listen", Value: "127.0.0.1:8080", Usage: "answer requests at `ADDR`; :8080: only this machine, 0.0.0.0:8080: all networks"},
-			&cli.StringFlag{Name: "data-dir", DefaultText: "~/.local/state/halorun/serve", Usage: "keep accepted pictures and their results in `DIR`"},
-			&cli.StringFlag{Name: "index", Usage: "let all clients search and download the pictures of the index `FILE`, which may be updated at any time"},
+			&cli.StringFlag{Name: "data-dir", DefaultText: "~/.local/state/halorun/serve", Usage: "keep accepted images and their results in `DIR`"},
+			&cli.StringFlag{Name: "index", Usage: "let all clients search and download the images of the index `FILE`, which may be updated at any time"},
 			&cli.BoolFlag{Name: "standby", Usage: "if another server uses the data folder, wait until it ends or is silent, and take over"},
 		}, clientFlags(), []cli.Flag{
-			&cli.StringFlag{Name: "base-path", Usage: "let a proxy show the server below `PATH`, such as /pictures"},
+			&cli.StringFlag{Name: "base-path", Usage: "let a proxy show the server below `PATH`, such as /images"},
 			&cli.StringFlag{Name: "tls-cert", Usage: "use HTTPS with the certificate in `FILE` (PEM), which may be renewed at any time"},
 			&cli.StringFlag{Name: "tls-key", Usage: "private key of the certificate, in `FILE` (PEM)"},
 		}, serveLimitFlags(), hostFlags(), []cli.Flag{
-			cmdline.Within(&cli.IntFlag{Name: "threads", Value: 1, Usage: "compute `T` pictures at a time in each rank"}, "the number of threads per rank", 1, maxRanks),
+			cmdline.Within(&cli.IntFlag{Name: "threads", Value: 1, Usage: "compute `T` images at a time in each rank"}, "the number of threads per rank", 1, maxRanks),
 		}, memoryFlags(), connectFlags(), fleetFlags(), []cli.Flag{
 			&cli.BoolFlag{Name: "skip-unreachable", Usage: "continue without the hosts that cannot be reached"},
 			cmdline.AtLeast(&cli.DurationFlag{Name: "heartbeat-timeout", Value: 10 * time.Second, Usage: "give up a host, rank or other server after `D` of silence, at least 300ms"}, 300*time.Millisecond),
@@ -96,15 +96,15 @@ func serveLimitFlags() []cli.Flag {
 		return cmdline.Matching(&cli.StringFlag{Name: name, Value: value, Usage: usage}, sizeForm, sizePattern)
 	}
 	return []cli.Flag{
-		size("max-bytes", "64GiB", "refuse a picture of more than `SIZE`"),
-		cmdline.Positive(&cli.Int64Flag{Name: "max-pixels", Value: l.Pixels, Usage: "refuse a picture or a result of more than `P` pixels"}, "the number of pixels"),
-		cmdline.Within(&cli.IntFlag{Name: "max-ops", Value: l.Operations, Usage: "refuse more than `N` operations on a picture"}, "the number of operations", 1, cmdline.NoLimit),
-		cmdline.AtLeast(&cli.DurationFlag{Name: "max-time", Value: l.Time, Usage: "give up a picture that a rank has computed for `D`"}, 1),
-		cmdline.Within(&cli.IntFlag{Name: "max-pictures", Value: l.ClientPictures, Usage: "keep at most `N` pictures for a client"}, "the number of pictures", 1, cmdline.NoLimit),
-		size("max-stored", "1TiB", "keep at most `SIZE` of pictures and results for a client"),
-		cmdline.Within(&cli.IntFlag{Name: "max-queue", Value: l.Queue, Usage: "let at most `N` pictures of all clients wait"}, "the number of pictures", 1, cmdline.NoLimit),
-		size("min-free", "1GiB", "accept no pictures and keep no results that leave less than `SIZE` of the disk free"),
-		cmdline.AtLeast(&cli.DurationFlag{Name: "keep", Value: l.Keep, Usage: "delete results `D` after the last picture of their job has ended"}, time.Second),
+		size("max-bytes", "64GiB", "refuse an image of more than `SIZE`"),
+		cmdline.Positive(&cli.Int64Flag{Name: "max-pixels", Value: l.Pixels, Usage: "refuse an image or a result of more than `P` pixels"}, "the number of pixels"),
+		cmdline.Within(&cli.IntFlag{Name: "max-ops", Value: l.Operations, Usage: "refuse more than `N` operations on an image"}, "the number of operations", 1, cmdline.NoLimit),
+		cmdline.AtLeast(&cli.DurationFlag{Name: "max-time", Value: l.Time, Usage: "give up an image that a rank has computed for `D`"}, 1),
+		cmdline.Within(&cli.IntFlag{Name: "max-pictures", Value: l.ClientPictures, Usage: "keep at most `N` images for a client"}, "the number of images", 1, cmdline.NoLimit),
+		size("max-stored", "1TiB", "keep at most `SIZE` of images and results for a client"),
+		cmdline.Within(&cli.IntFlag{Name: "max-queue", Value: l.Queue, Usage: "let at most `N` images of all clients wait"}, "the number of images", 1, cmdline.NoLimit),
+		size("min-free", "1GiB", "accept no images and keep no results that leave less than `SIZE` of the disk free"),
+		cmdline.AtLeast(&cli.DurationFlag{Name: "keep", Value: l.Keep, Usage: "delete results `D` after the last image of their job has ended"}, time.Second),
 	}
 }
 

@@ -50,7 +50,7 @@ func (o *runOptions) parseOnlyTable(c *cli.Context) error {
 	}
 	for _, f := range pictureFlags() {
 		if name := f.Names()[0]; given(name) {
-			return usage("--%s is for pictures, but %s makes OUTPUT a table, whose name chooses its format; leave it out", name, o.onlyTable)
+			return usage("--%s is for images, but %s makes OUTPUT a table, whose name chooses its format; leave it out", name, o.onlyTable)
 		}
 	}
 	o.Format, o.Table = raster.NoPicture, ""
@@ -65,7 +65,7 @@ func (o *runOptions) checkTableOutput() error {
 	case o.Output == "-" || strings.HasSuffix(o.Output, "/") || !locate(o.Output, nil).regular() || storage.IsAddress(o.Output) && key == "":
 		return usage("%s writes one table, but %s is not a regular file; name a file such as table.csv", o.onlyTable, o.Output)
 	case raster.ByExtension(o.Output).Name != "" || isPicture(o.Output):
-		return usage("%s writes a table, but %s is a picture or has the name of one; name a .csv, .parquet or .geojson file", o.onlyTable, o.Output)
+		return usage("%s writes a table, but %s is an image or has the name of one; name a .csv, .parquet or .geojson file", o.onlyTable, o.Output)
 	case o.Many == nil && isInside(o.Output, o.Input):
 		return usage("the table %s is inside INPUT; name a file beside it", o.Output)
 	case locate(strings.TrimPrefix(o.Input, "@"), os.Stdin).same(locate(o.Output, nil)):

@@ -24,9 +24,9 @@ import (
 func viewCommand() *cli.Command {
 	asInRun := []string{"geometry", "project", "strict", "profile", "max-pixels"}
 	return &cli.Command{
-		Name: "view", Usage: "pan and zoom a picture of any size in a browser", ArgsUsage: "FILE",
-		Description: "Prints an address on this machine, and shows FILE there until ^C. FILE is any picture that 'halorun run' reads, also at an address; - is stdin. " +
-			"A pyramid appears at once. Another large picture is first read for an overview, which takes temporary files.\n\n" +
+		Name: "view", Usage: "pan and zoom an image of any size in a browser", ArgsUsage: "FILE",
+		Description: "Prints a URL on this machine, and shows FILE there until ^C. FILE is any image that 'halorun run' reads, also at a URL; - is stdin. " +
+			"A pyramid appears at once. Another large image is first read for an overview, which takes temporary files.\n\n" +
 			"The page offers a choice of plane, bands and range; --page, --bands and --scale choose the first view.",
 		Flags: slices.Concat([]cli.Flag{
 			cmdline.Matching(&cli.StringFlag{Name: "page", DefaultText: "the first", Usage: "begin with page `N` of a stack, from 1"}, "the number of a page, counted from 1", `^0*[1-9][0-9]*$`),
@@ -41,7 +41,7 @@ func viewCommand() *cli.Command {
 			cmdline.Matching(&cli.StringFlag{Name: "memory", Value: "512MiB", Usage: "use about `SIZE` of memory for decoding and for decoded blocks"}, sizeForm, sizePattern),
 			cmdline.Matching(&cli.StringFlag{Name: "scratch-dir", DefaultText: "$TMPDIR or /var/tmp", Usage: "put overviews into `DIR`"}, absolute, `^/`),
 			loginFlag(),
-			&cli.BoolFlag{Name: "quiet", Usage: "print only the address and errors"},
+			&cli.BoolFlag{Name: "quiet", Usage: "print only the URL and errors"},
 		}),
 		OnUsageError: onUsageError,
 		Action:       viewFile,
@@ -53,7 +53,7 @@ const leastViewMemory = 64 << 20
 // parseView parses the flags of halorun view. The Config lacks its file.
 func parseView(c *cli.Context) (s *serveOptions, shown tiles.Config, err error) {
 	if c.NArg() != 1 || c.Args().First() == "" {
-		return nil, shown, usage("view takes one picture: halorun view FILE")
+		return nil, shown, usage("view takes one image: halorun view FILE")
 	}
 	s = &serveOptions{log: newCommandLog(c.Bool("quiet"), false)}
 	s.config.Limits, s.config.Log = server.DefaultLimits(), s.log

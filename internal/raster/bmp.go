@@ -124,7 +124,7 @@ func (m *bmp) access(src *io.SectionReader) error {
 	masked := (m.compression == bmpMasks || m.compression == bmpAlphaMask) && (m.bits == 16 || m.bits == 32)
 	switch {
 	case m.compression == bmpJPEG || m.compression == bmpPNG:
-		return errors.New("unsupported BMP that contains a JPEG or PNG; save the picture as one of them")
+		return errors.New("unsupported BMP that contains a JPEG or PNG; save the image as one of them")
 	case m.compression != bmpPlain && !coded && !masked:
 		return fmt.Errorf("unsupported BMP with compression %d and %d bits a pixel; save it again, uncompressed", m.compression, m.bits)
 	case m.compression == bmpPlain && m.bits == 16:

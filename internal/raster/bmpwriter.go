@@ -19,7 +19,7 @@ func (e bmpEncoder) Bound() int       { return e.SegmentRows() * e.rowBytes() }
 
 func checkBMP(o Output) error {
 	if o.Width > math.MaxInt32/3 || o.Height > (math.MaxUint32-2000)/(bmpEncoder{o}).rowBytes() {
-		return fmt.Errorf("a BMP has at most 4 GiB, and this picture has %d×%d pixels; write TIFF instead", o.Width, o.Height)
+		return fmt.Errorf("a BMP has at most 4 GiB, and this image has %d×%d pixels; write TIFF instead", o.Width, o.Height)
 	}
 	return nil
 }

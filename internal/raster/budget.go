@@ -54,7 +54,7 @@ func (n need) check(b budget, width, height int) error {
 	if bytes <= b.memory {
 		return nil
 	}
-	return fmt.Errorf("decoding %d×%d pixels takes %s of memory, more than the limit of %s; raise option memory, or convert the picture to PPM or uncompressed TIFF, which need almost none",
+	return fmt.Errorf("decoding %d×%d pixels takes %s of memory, more than the limit of %s; raise option memory, or convert the image to PPM or uncompressed TIFF, which need almost none",
 		width, height, mebibytes(bytes, true), mebibytes(b.memory, false))
 }
 

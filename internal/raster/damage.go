@@ -35,9 +35,9 @@ func DamageNotices(d Damage, with []With) []string {
 	if d == 0 {
 		return nil
 	}
-	text := "damaged file: data is missing or wrong, so parts of the picture are grey, blurred, repeated or displaced; option strict refuses such files"
+	text := "damaged file: data is missing or wrong, so parts of the image are grey, blurred, repeated or displaced; option strict refuses such files"
 	if d.extent() == jpeg.Untidy {
-		text = "damaged file: its end marker is missing, or it has bytes that belong to nothing; the picture is complete"
+		text = "damaged file: its end marker is missing, or it has bytes that belong to nothing; the image is complete"
 	}
 	number, partners := int(d.extent())*damageSources-int(d), Options{With: with}.Partners()
 	if number > 0 && number <= len(partners) {

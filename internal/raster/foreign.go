@@ -55,7 +55,7 @@ var foreign = []struct {
 	{"NRRD", viaLibrary + byBioFormats, []string{"NRRD000"}},
 	{"OpenEXR", viaLibrary + byMagick, []string{"v?1\x01"}},
 	{"Photoshop", viaLibrary + byMagick, []string{"8BPS"}},
-	{"PDF", viaGDAL + "'pdftoppm' makes pictures of it", []string{"%PDF"}},
+	{"PDF", viaGDAL + "'pdftoppm' makes images of it", []string{"%PDF"}},
 	{"SVG", "'rsvg-convert' makes a PNG of it", []string{"<svg"}},
 }
 
@@ -74,7 +74,7 @@ func (e *FormatError) Error() string {
 	if e.Links {
 		return fmt.Sprintf("unsupported format (%s): %v", e.Kind, errNoLinks)
 	}
-	return fmt.Sprintf("unsupported format (%s); supported: %s, and raw pictures with option geometry", e.what, Titles("and", recognisable))
+	return fmt.Sprintf("unsupported format (%s); supported: %s, and raw images with option geometry", e.what, Titles("and", recognisable))
 }
 
 // unsupported returns the error for a file that begins so.
@@ -125,7 +125,7 @@ func unlessPolygons(name string, err error) error {
 	if !errors.As(err, new(*FormatError)) || !slices.Contains(polygons, strings.ToLower(path.Ext(name))) {
 		return err
 	}
-	return fmt.Errorf("polygons are not supported; draw them into a picture first, as with: gdal_rasterize -a FIELD -ot UInt32 -tr XRES YRES %s zones.tif",
+	return fmt.Errorf("polygons are not supported; draw them into an image first, as with: gdal_rasterize -a FIELD -ot UInt32 -tr XRES YRES %s zones.tif",
 		target{name: name}.forGDAL())
 }
 

@@ -15,7 +15,7 @@ var _ = register(Format{
 		recognise: beginsWith("GIF87a", "GIF89a"), parse: parseGIF, walks: true, pages: gifFrames,
 	},
 	Writes: Encoding{
-		Code:  Code{Codec: "halorun/gif", Doc: "up to 256 colours exactly; otherwise the 256 that represent the whole picture best"},
+		Code:  Code{Codec: "halorun/gif", Doc: "up to 256 colours exactly; otherwise the 256 that represent the whole image best"},
 		Alpha: true, OneBitAlpha: true, MaxSide: math.MaxUint16, encoder: newWholeEncoder,
 		joiner: func(o Output, _ Encoder, to destination) joiner {
 			return gif.NewWriter(gif.Output{Width: o.Width, Height: o.Height, Channels: o.Channels}, to, o.Scratch)

@@ -23,7 +23,7 @@ func heifFormat(name string, revision, order int, others ...string) Format {
 		Name: name, Title: strings.ToUpper(name), Others: append([]string{name}, others...), MediaType: "image/" + name, order: order,
 		Reads: Decoding{
 			Code: Code{Codec: program, Revision: revision, Doc: "8 to 12 bits, with alpha; " +
-				"turned and cropped as the file says, whatever its EXIF says; of a film or burst only the main picture"},
+				"turned and cropped as the file says, whatever its EXIF says; of a video or burst only the main image"},
 			Becomes:   "jpeg", // phones write photographs in these formats
 			recognise: func(begin []byte) bool { return heif.Format(begin) == name },
 			parse:     func(src *io.SectionReader, o Options) (*header, error) { return parseHEIF(name, src, o) },

@@ -132,9 +132,9 @@ func (o Options) level(sizes [][2]int, orientation int) (int, error) {
 	case o.Level == AutoLevel:
 		return o.autoLevel(sizes, orientation), nil
 	case o.Level > 0 && len(sizes) <= 1:
-		return 0, option.Errorf("input-level", " %d: the picture has no reduced copies; use 0 or auto", o.Level)
+		return 0, option.Errorf("input-level", " %d: the image has no reduced copies; use 0 or auto", o.Level)
 	case o.Level > 0 && o.Level >= len(sizes):
-		return 0, option.Errorf("input-level", " %d: the picture has the levels 0 to %d", o.Level, len(sizes)-1)
+		return 0, option.Errorf("input-level", " %d: the image has the levels 0 to %d", o.Level, len(sizes)-1)
 	}
 	return o.Level, nil
 }

@@ -79,7 +79,7 @@ func FormatOf(name string) (string, error) {
 	case len(Named(ext).Extensions) > 0:
 		return "", fmt.Errorf("%s: .%s is not an extension; end the name with .%s and add option format=%[2]s", name, ext, Named(ext).Extension())
 	case ext == "csv", ext == "parquet", ext == "geojson":
-		return "", fmt.Errorf("unsupported output format %q; for a table, add returns=rows to python or exec, or write a picture and use option table", ext)
+		return "", fmt.Errorf("unsupported output format %q; for a table, add returns=rows to python or exec, or write an image and use option table", ext)
 	default:
 		return "", fmt.Errorf("unsupported output format %q; supported: %s", ext, enumerate(OutputExtensions(), "and"))
 	}

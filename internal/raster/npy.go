@@ -147,7 +147,7 @@ func (a *array) header(src *io.SectionReader, o Options, body int64) (*header, e
 	case h.Height < 1 || h.Width < 1 || bands < 1:
 		return nil, fmt.Errorf(".npy shape %s has no pixels", npy.ShapeText(a.Shape))
 	case misread != "" && bands > MaxBands && len(o.Bands) == 0 && o.Needs == nil:
-		return nil, fmt.Errorf("a picture can have at most %d bands, and %s", MaxBands, misread)
+		return nil, fmt.Errorf("an image can have at most %d bands, and %s", MaxBands, misread)
 	case bands > maxSamples:
 		return nil, fmt.Errorf("unsupported .npy shape %s; a pixel can have at most %d bands", npy.ShapeText(a.Shape), maxSamples)
 	}

@@ -76,25 +76,25 @@ func (o Output) checkPlane() error {
 	case w.Codec == "":
 		return fmt.Errorf("unsupported output format %q", o.Format)
 	case o.Width < 1 || o.Height < 1 || o.colours() < 1:
-		return fmt.Errorf("cannot write a picture of %d×%d pixels and %d channels; each must be at least 1", o.Width, o.Height, o.Channels)
+		return fmt.Errorf("cannot write an image of %d×%d pixels and %d channels; each must be at least 1", o.Width, o.Height, o.Channels)
 	case o.Alpha && !w.Alpha:
 		return fmt.Errorf("%s cannot hold alpha; write %s instead", title, withAlpha())
 	case o.checkSamples() != nil:
 		return o.checkSamples()
 	case w.MaxSide > 0 && max(o.Width, o.Height) > w.MaxSide:
-		return fmt.Errorf("a %s has at most %d pixels per side, and this picture has %d×%d; write TIFF instead", title, w.MaxSide, o.Width, o.Height)
+		return fmt.Errorf("a %s has at most %d pixels per side, and this image has %d×%d; write TIFF instead", title, w.MaxSide, o.Width, o.Height)
 	case w.Quality && (o.Quality < 1 || o.Quality > 100) && o.Quality != KeepQuality:
 		return fmt.Errorf("%s quality %d: use 1 to 100", title, o.Quality)
 	case !o.compressionFits():
 		return fmt.Errorf("unsupported compression for %s: %q, level %d", o.Format, o.Compression, o.Level)
 	case w.Channels == 1 && o.Channels != 1:
-		return fmt.Errorf(".%s files hold only grey pictures; add gray to the chain or write another format", o.Format)
+		return fmt.Errorf(".%s files hold only grey images; add gray to the chain or write another format", o.Format)
 	case o.InChunks():
 		return o.checkChunks()
 	case w.check != nil && w.check(o) != nil:
 		return w.check(o)
 	case o.layout() != nil && o.Height > (math.MaxInt64-1<<10)/(max(3, o.Channels)*o.Type.Bytes())/o.Width:
-		return fmt.Errorf("a picture of %d×%d pixels is too large for a file", o.Width, o.Height)
+		return fmt.Errorf("an image of %d×%d pixels is too large for a file", o.Width, o.Height)
 	}
 	return nil
 }

@@ -122,7 +122,7 @@ func (g *planeGroup) checkForm(in Info, plane int) error {
 	otherNodata := in.Nodata != "" && in.Nodata != g.in.Nodata && !g.options.anyNodata
 	switch first := g.stacks[0][0]; {
 	case g.options.Project == "" && (in.form() != g.in.form() || otherNodata):
-		return fmt.Errorf("pages %d and %d cannot be bands of one picture, since they differ in size, type or nodata; "+
+		return fmt.Errorf("pages %d and %d cannot be bands of one image, since they differ in size, type or nodata; "+
 			"choose one with option page=N, without option keep-all", min(first, plane)+1, max(first, plane)+1)
 	case in.form() != g.in.form():
 		return option.Errorf("project", ": page %d has %s, but page %d has %s", plane+1, in.form(), first+1, g.in.form())

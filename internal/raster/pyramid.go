@@ -69,9 +69,9 @@ func (o Output) checkChunks() error {
 		return option.Errorf("block-z", ": a block of this volume would have %d MiB, and the limit is %d MiB; choose fewer planes, or a smaller option block",
 			p.ChunkBytes()>>20, mostChunkBytes>>20)
 	case p.ChunkBytes() > mostChunkBytes:
-		return option.Errorf("block", ": a block of this picture would have %d MiB, and the limit is %d MiB; choose a smaller one", p.ChunkBytes()>>20, mostChunkBytes>>20)
+		return option.Errorf("block", ": a block of this image would have %d MiB, and the limit is %d MiB; choose a smaller one", p.ChunkBytes()>>20, mostChunkBytes>>20)
 	case p.ChunkRows(0) > mostPieces/p.Pieces/p.Across(0):
-		return option.Errorf("block", ": the picture would have more than %d million blocks; choose larger ones", mostPieces/1_000_000)
+		return option.Errorf("block", ": the image would have more than %d million blocks; choose larger ones", mostPieces/1_000_000)
 	}
 	return nil
 }

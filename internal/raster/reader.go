@@ -335,7 +335,7 @@ type SizeError struct {
 }
 
 func (e *SizeError) Error() string {
-	return fmt.Sprintf("the picture has %d×%d pixels, more than option max-pixels=%d allows", e.Width, e.Height, e.Most)
+	return fmt.Sprintf("the image has %d×%d pixels, more than option max-pixels=%d allows", e.Width, e.Height, e.Most)
 }
 
 // parse reads the header and checks it against the options.

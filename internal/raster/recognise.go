@@ -78,7 +78,7 @@ func (f file) appendedNotices(h *header) []string {
 	if !f.Reads.recognise(bytes.TrimLeft(next[:n], " \r\n")) {
 		return nil
 	}
-	return []string{"other pictures dropped: only the first of several pictures or frames was read; split the file first"}
+	return []string{"other images dropped: only the first of several images or frames was read; split the file first"}
 }
 
 // beginsWith returns a function that recognises a format by any of its first bytes.

@@ -263,7 +263,7 @@ func (h *header) setPlace(rowBytes int, offset func(y int) int64) {
 func bandsOf(n, bits int) samples.Layout {
 	l := samples.Layout{Type: samples.Unsigned(bits), Bits: bits, Bands: n, Colours: n, NotRGB: n != 3}
 	if n != 1 && n != 3 {
-		l.Colours, l.NoColours = 0, fmt.Errorf("the picture has %d bands; choose one for grey, or three for red, green and blue, with option bands, such as option bands=1", n)
+		l.Colours, l.NoColours = 0, fmt.Errorf("the image has %d bands; choose one for grey, or three for red, green and blue, with option bands, such as option bands=1", n)
 	}
 	return l
 }

@@ -127,4 +127,4 @@ func (w *SegmentWriter) Finish() error {
 func (w *SegmentWriter) Abort() { w.err = cmp.Or(w.err, errEnded) }
 
 // errEnded is returned after Finish or Abort.
-var errEnded = errors.New("the picture was already finished or aborted")
+var errEnded = errors.New("the image was already finished or aborted")

@@ -39,7 +39,7 @@ func (in *Info) inks(profile []byte, o Options) icc.Inks {
 	if in.srgb = inks != nil; in.srgb {
 		in.Corrections = append(in.Corrections, "profile of CMYK")
 	} else {
-		in.Notices = append(in.Notices, "colours are approximate: the CMYK picture has no usable ICC profile")
+		in.Notices = append(in.Notices, "colours are approximate: the CMYK image has no usable ICC profile")
 	}
 	return inks
 }

@@ -193,7 +193,7 @@ func (s *tiffSource) nameAxes(o Options) error {
 	case named.Same:
 		return nil
 	case named.Split > 0 && len(o.Bands) > 0 && !slices.Equal(o.Bands, []int{1}):
-		return option.Errorf("bands", ": with option axes=%s, the picture has one band", o.Axes)
+		return option.Errorf("bands", ": with option axes=%s, the image has one band", o.Axes)
 	}
 	a.Alike = a.Alike && len(named.Series) == len(a.Series)
 	a.Pages, a.Count, s.Split = nil, a.Count*max(1, named.Split), named.Split

@@ -119,7 +119,7 @@ func (s *source) open(ending string, level int, choose func(*header, storage.Fil
 	o.adapt = func(h *header, o *Options) (err error) {
 		l, mask := &h.stored, false
 		if h.Format == "gif" && l.Palette == nil {
-			return errors.New("unsupported GIF whose first frame does not fill the picture; convert it with gdal_translate")
+			return errors.New("unsupported GIF whose first frame does not fill the image; convert it with gdal_translate")
 		}
 		o.Bands, mask, err = choose(h, f)
 		if isConverted(*l) {

@@ -133,7 +133,7 @@ func (x *arrayIndex) dropSmallPictures() {
 	}
 	if n < len(x.Series) {
 		x.Series = x.Series[:n]
-		x.Notices = []string{fmt.Sprintf("other pictures dropped: the label or overview of the slide; read them from option series=%d on", n)}
+		x.Notices = []string{fmt.Sprintf("other images dropped: the label or overview of the slide; read them from option series=%d on", n)}
 	}
 }
 

@@ -178,10 +178,10 @@ func (m zarrPage) header(o Options) (*header, error) {
 	}
 	switch {
 	case found == zarr.NoChunk:
-		h.Notices = append(h.Notices, "no chunk was found, so all samples are the fill value; unless the picture is empty, check that the Zarr is complete")
+		h.Notices = append(h.Notices, "no chunk was found, so all samples are the fill value; unless the image is empty, check that the Zarr is complete")
 	case found == zarr.NoneInSample:
 		h.Notices = append(h.Notices, "no chunk was found in a sample from all parts, and missing chunks have the fill value; "+
-			"unless the picture is almost empty, check that the Zarr is complete")
+			"unless the image is almost empty, check that the Zarr is complete")
 	case found == zarr.NestedChunk && m.Plain:
 		h.Corrections = append(h.Corrections, "nested chunks of Zarr")
 	}

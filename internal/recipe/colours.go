@@ -60,17 +60,17 @@ func (p *Picture) noteColours(did kernels.Adaptation) {
 	if did.Coloured != "" {
 		p.correct("colours on grey")
 		if p.Output.Channels >= 3 {
-			notice("the grey picture became RGB for the colours of %s; end the chain with gray to keep one channel", did.Coloured)
+			notice("the grey image became RGB for the colours of %s; end the chain with gray to keep one channel", did.Coloured)
 		}
 	}
 	if did.Greyed != "" {
-		notice("the colours of %s became grey: a grey picture keeps one channel in %s", did.Greyed, out.Title)
+		notice("the colours of %s became grey: a grey image keeps one channel in %s", did.Greyed, out.Title)
 	}
 	if did.Converted {
 		p.correct("profile of overlay")
 	}
 	if did.Unconverted {
-		notice("the colours of overlay were not converted: its profile or the picture's is damaged or unsupported")
+		notice("the colours of overlay were not converted: its profile or the image's is damaged or unsupported")
 	}
 	if p.Input.Alpha && !p.Output.Alpha {
 		p.correct("background of added pixels")

@@ -177,7 +177,7 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 		if !p.Stages[p.TableStages()-1].Connects() {
 			colours = "components:by=value,show=colours at the end"
 		}
-		return p, fmt.Errorf("%s cannot hold labels, which are uint32; write a lossless TIFF (option format=tif), .npy or OME-Zarr, or get a picture with %s", raster.Named(q.holder()).Title, colours)
+		return p, fmt.Errorf("%s cannot hold labels, which are uint32; write a lossless TIFF (option format=tif), .npy or OME-Zarr, or get an image with %s", raster.Named(q.holder()).Title, colours)
 	}
 	p.Output.FromCode = p.RunsCode()
 	if err = p.Output.Check(); err == nil {

@@ -48,7 +48,7 @@ func (q Request) strippedColours(p *Picture) []string {
 	if isSRGB(space) {
 		return nil
 	}
-	return []string{fmt.Sprintf("%s dropped by option strip: the picture is not sRGB, so its colours will look different; %s", what, cure)}
+	return []string{fmt.Sprintf("%s dropped by option strip: the image is not sRGB, so its colours will look different; %s", what, cure)}
 }
 
 func isSRGB(s icc.Space) bool {

@@ -32,7 +32,7 @@ func (r *Recipe) Trim(ctx context.Context, in *raster.Reader) (notices []string,
 			crops[plane] = append(crops[plane], crop)
 		}
 		if slices.Contains(found, "crop") {
-			notices = append(notices, "the whole picture is like its top left pixel, so nothing was trimmed")
+			notices = append(notices, "the whole image is like its top left pixel, so nothing was trimmed")
 		}
 	}
 	if in.Stack() != nil {

@@ -81,7 +81,7 @@ func (c Caller) NewGrid(life context.Context, p *Picture, stage int, w *kernels.
 			return returned, err
 		}
 		if b := blocks[0]; c.Borrowed && slices.Equal(b.Corner(), first) && !kindReturned(code, returned[0], b).marksAs(code) {
-			return nil, &worker.Error{Text: code.Op + " returned another kind of array than for an earlier picture", Differs: true}
+			return nil, &worker.Error{Text: code.Op + " returned another kind of array than for an earlier image", Differs: true}
 		}
 		return returned, nil
 	}

@@ -11,7 +11,7 @@ import (
 func WhyMissing(name string) string {
 	switch {
 	case IsWeb(name) && (strings.HasSuffix(name, "/") || strings.Contains(name, "*")):
-		return "not found; a URL cannot be a folder or a pattern, so name its pictures in a list (@FILE)"
+		return "not found; a URL cannot be a folder or a pattern, so name its images in a list (@FILE)"
 	case !IsWeb(name) && IsAddress(name):
 		return "the object does not exist"
 	}

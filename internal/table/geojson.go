@@ -16,7 +16,7 @@ import (
 func (t *Table) GeoJSONNotice() string {
 	switch {
 	case len(t.systems) > 1:
-		return fmt.Sprintf("the pictures have %d coordinate systems, so each feature names its own, which QGIS ignores; run one job for each system", len(t.systems))
+		return fmt.Sprintf("the images have %d coordinate systems, so each feature names its own, which QGIS ignores; run one job for each system", len(t.systems))
 	case slices.Contains(t.systems, ""):
 		return "the CRS of the map is unknown, so readers will take the coordinates for degrees; assign the CRS there"
 	}

@@ -91,7 +91,7 @@ func (s *Same) CheckFirst(ctx context.Context, lines io.Reader) error {
 func (s *section) place() string {
 	var words []string
 	if i := slices.Index(s.constants, Picture); i >= 0 {
-		words = append(words, fmt.Sprintf("picture %q", TextOf(s.cells[i])))
+		words = append(words, fmt.Sprintf("image %q", TextOf(s.cells[i])))
 	}
 	if i := slices.Index(s.constants, Page); i >= 0 {
 		words = append(words, fmt.Sprintf("page %s", s.cells[i]))

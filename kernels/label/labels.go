@@ -81,7 +81,7 @@ func New(r Rule, width, height int, rows []Rows, memory int64, scratch func() (F
 
 func checkWidth(width int) error {
 	if width > MaxWidth {
-		return fmt.Errorf("components: the picture is %d pixels wide, and the limit is %d; transpose it first", width, MaxWidth)
+		return fmt.Errorf("components: the image is %d pixels wide, and the limit is %d; transpose it first", width, MaxWidth)
 	}
 	return nil
 }

@@ -124,7 +124,7 @@ func (l *Labels) setCount(n uint64) error {
 
 func checkCount(n uint64) error {
 	if n > mostObjects {
-		return fmt.Errorf("components: %w: %d; drop small ones with min-area, or crop the picture", ErrTooMany, n)
+		return fmt.Errorf("components: %w: %d; drop small ones with min-area, or crop the image", ErrTooMany, n)
 	}
 	return nil
 }

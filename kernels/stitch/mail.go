@@ -166,7 +166,7 @@ func (m *mail) number() (err error) {
 		err = m.team.Sum(totals)
 	}
 	if err == nil && totals[0] > mostObjects {
-		err = fmt.Errorf("%w: %d; drop small ones in the function, or crop the picture", label.ErrTooMany, totals[0])
+		err = fmt.Errorf("%w: %d; drop small ones in the function, or crop the image", label.ErrTooMany, totals[0])
 	}
 	m.count, m.counts = uint32(totals[0]), Counts{totals[1], totals[2]}
 	return err

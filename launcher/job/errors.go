@@ -57,7 +57,7 @@ type PicturesFailed struct {
 }
 
 func (e *PicturesFailed) Error() string {
-	return fmt.Sprintf("%d of %d pictures failed; see %s%s", e.Failed, e.All, e.List, onlyOthers(e.Table))
+	return fmt.Sprintf("%d of %d images failed; see %s%s", e.Failed, e.All, e.List, onlyOthers(e.Table))
 }
 
 // onlyOthers ends a message about failed pictures, if the job has a table.
@@ -65,7 +65,7 @@ func onlyOthers(table string) string {
 	if table == "" {
 		return ""
 	}
-	return "; the table " + table + " has only the other pictures"
+	return "; the table " + table + " has only the other images"
 }
 
 // Unread says that the reader of a standard stream has closed it. The user knows that, so no

@@ -203,9 +203,9 @@ func (f *folderJob) createFolder() error {
 	}
 	if format := raster.ByExtension(f.Output); format.Name != "" && !strings.HasSuffix(f.Output, "/") {
 		if _, err := os.Stat(f.into); err != nil {
-			notice := fmt.Sprintf("OUTPUT %s will be a folder with a result for each picture, not one %s; if that is meant, end its name with /", f.Output, format.Title)
+			notice := fmt.Sprintf("OUTPUT %s will be a folder with a result for each image, not one %s; if that is meant, end its name with /", f.Output, format.Title)
 			if format.Writes.Stacks && !f.Many.File {
-				notice += f.Words("; option stack=z, t or c makes the pictures the planes of one image")
+				notice += f.Words("; option stack=z, t or c makes the images the planes of one image")
 			}
 			f.Log.Info(notice)
 		}
@@ -234,7 +234,7 @@ func (f *folderJob) finish(ctx context.Context, err error) error {
 		f.Log.Debug("done", "output", f.Output, "pictures", all)
 		return nil
 	case f.Many.Allowed.covers(failed, all):
-		f.Log.Warn(fmt.Sprintf("%d of %d pictures failed, which is within the allowed number; see %s%s", failed, all, list, onlyOthers(f.Table)))
+		f.Log.Warn(fmt.Sprintf("%d of %d images failed, which is within the allowed number; see %s%s", failed, all, list, onlyOthers(f.Table)))
 		return nil
 	}
 	return &PicturesFailed{Failed: failed, All: all, List: list, Table: f.Table, Final: f.tally.final == failed}

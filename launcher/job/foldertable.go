@@ -43,7 +43,7 @@ func (o *Options) newFolderTable(output string) (*folderTable, error) {
 		return nil, err
 	}
 	if path == storage.Join(output, failedName) {
-		return nil, mistake("table", "%s is for the list of failed pictures; choose another name", o.Table)
+		return nil, mistake("table", "%s is for the list of failed images; choose another name", o.Table)
 	}
 	format, _ := table.FormatOf(path)
 	t := &folderTable{
@@ -91,7 +91,7 @@ func (t *folderTable) list(e *folder.Entry, name, into string) error {
 		return nil
 	}
 	if t.is(e.In) || t.is(storage.Join(into, e.Out)) {
-		return mistake("table", "%s would overwrite the picture %s or its output; choose another name", t.path, e.In)
+		return mistake("table", "%s would overwrite the image %s or its output; choose another name", t.path, e.In)
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()

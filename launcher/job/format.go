@@ -54,7 +54,7 @@ func (o *Options) withFormat() (r recipe.Recipe, err error) {
 		r.Format, err = r.FormatFor(r.Format, o.Output)
 	}
 	if f := raster.Named(r.Format); f.Folder && o.Output == "-" {
-		return r, mistake("format", "%s consists of many files and cannot be written to stdout; name OUTPUT, such as picture.%s", f.Title, f.Extension())
+		return r, mistake("format", "%s consists of many files and cannot be written to stdout; name OUTPUT, such as image.%s", f.Title, f.Extension())
 	}
 	if err = cmp.Or(err, r.Check()); err != nil {
 		err = &OptionError{Err: err}

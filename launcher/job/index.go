@@ -283,7 +283,7 @@ func (x *indexJob) write(ctx context.Context) error {
 	failed, all := len(x.tally.failures), x.tally.count()
 	if failed == all {
 		x.file.over = x.file.work.Fresh
-		return &raster.InputError{Name: x.Input, Err: fmt.Errorf("no picture could be read; %s was not written", x.Output)}
+		return &raster.InputError{Name: x.Input, Err: fmt.Errorf("no image could be read; %s was not written", x.Output)}
 	}
 	x.content.Skipped = failed
 	changes := ""
@@ -303,11 +303,11 @@ func (x *indexJob) write(ctx context.Context) error {
 	} else if err != nil {
 		return &sink.Error{Name: x.Output, Err: err}
 	}
-	x.Log.Info(messages.OneLine(fmt.Sprintf("%s has %s%s", x.Output, readable.Count(len(x.content.Pictures), "picture"), changes)))
+	x.Log.Info(messages.OneLine(fmt.Sprintf("%s has %s%s", x.Output, readable.Count(len(x.content.Pictures), "image"), changes)))
 	if !x.Many.Allowed.covers(failed, all) {
-		return fmt.Errorf("%d of %d pictures failed, such as %s; %s has the others", failed, all, x.tally.failures[0].in, x.Output)
+		return fmt.Errorf("%d of %d images failed, such as %s; %s has the others", failed, all, x.tally.failures[0].in, x.Output)
 	} else if failed > 0 {
-		x.Log.Warn(fmt.Sprintf("skipped %d of %d pictures, which could not be read", failed, all))
+		x.Log.Warn(fmt.Sprintf("skipped %d of %d images, which could not be read", failed, all))
 		if x.Many.Skipped != nil {
 			for _, f := range x.tally.failures {
 				x.Many.Skipped(f.line())

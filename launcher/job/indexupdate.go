@@ -162,9 +162,9 @@ func (u *indexUpdate) merge() string {
 		counts[fate]++
 	}
 	if fresh == len(c.Pictures) && u.outgrows(fresh) {
-		u.Log.Info(fmt.Sprintf("learning the vocabulary again: the index has grown from %d to %d pictures", u.old.Learned, fresh))
+		u.Log.Info(fmt.Sprintf("learning the vocabulary again: the index has grown from %d to %d images", u.old.Learned, fresh))
 	} else if fresh == len(c.Pictures) && u.old.LearnedFromBlanks() {
-		u.Log.Info("learning the vocabulary again: most pictures of the old index were blank")
+		u.Log.Info("learning the vocabulary again: most images of the old index were blank")
 	} else {
 		c.Old = u.old
 	}

@@ -96,7 +96,7 @@ func (in Input) Describe(ctx context.Context, o raster.Options) (*raster.Descrip
 
 // Open opens a file, a stream or an admitted address for random access, as a job opens INPUT.
 func Open(ctx context.Context, store anywhere.Store, name string, stdin *os.File) (Input, error) {
-	errFolder := &raster.InputError{Name: name, Err: errors.New("is a folder, not a picture")}
+	errFolder := &raster.InputError{Name: name, Err: errors.New("is a folder, not an image")}
 	root, err := store.Root(ctx, name, raster.ShapeOf)
 	if err != nil {
 		return Input{}, &raster.InputError{Name: name, Err: err}
@@ -135,7 +135,7 @@ func (in *inherited) input(ctx context.Context, name, root string, stdin *os.Fil
 		case err != nil:
 			return ranks.File{}, &raster.InputError{Name: name, Err: err}
 		case st.IsDir():
-			return ranks.File{}, &raster.InputError{Name: name, Err: errors.New("is a folder, not a picture")}
+			return ranks.File{}, &raster.InputError{Name: name, Err: errors.New("is a folder, not an image")}
 		case st.Mode().IsRegular():
 			path, err := filepath.Abs(root)
 			if err != nil || !ownFile(path) {

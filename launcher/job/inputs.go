@@ -132,10 +132,10 @@ func (in *inputList) tellForeign() {
 
 // errNoPictures returns the error for an INPUT without pictures.
 func (in *inputList) errNoPictures() error {
-	err := errors.New("no pictures found (by names such as .png, .jpg, .tif or .ppm, or by content)")
+	err := errors.New("no images found (by names such as .png, .jpg, .tif or .ppm, or by content)")
 	switch {
 	case len(in.foreign.Lines()) > 0:
-		err = fmt.Errorf("no pictures found; %s", strings.Join(in.foreign.Lines(), "; "))
+		err = fmt.Errorf("no images found; %s", strings.Join(in.foreign.Lines(), "; "))
 	case in.Many.List != "":
 		err = errors.New("the list is empty")
 	case folder.IsGlob(in.Input):

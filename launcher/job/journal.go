@@ -71,7 +71,7 @@ func journalFileError(err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("write the list of pictures to %s (TMPDIR): %w", os.TempDir(), err)
+	return fmt.Errorf("write the list of images to %s (TMPDIR): %w", os.TempDir(), err)
 }
 
 // read sets j.earlier.

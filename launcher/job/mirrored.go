@@ -38,7 +38,7 @@ func (o *Options) mirrorJournal(ctx context.Context, j *pictureJournal, held *le
 	var once sync.Once
 	m.warn = func(err error) {
 		once.Do(func() {
-			o.Log.Warn(messages.OneLine("finished pictures may be computed again by a later job: " + err.Error()))
+			o.Log.Warn(messages.OneLine("finished images may be computed again by a later job: " + err.Error()))
 		})
 	}
 	m.ctx, m.cancel = context.WithCancel(context.Background())

@@ -83,10 +83,10 @@ func (n *notices) lines() (lines []string) {
 			lines = append(lines, messages.OneLine(fmt.Sprintf("%s: %s", cmp.Or(n.only, one.first), one.text)))
 			continue
 		}
-		lines = append(lines, messages.OneLine(fmt.Sprintf("%s pictures, such as %s: %s", thousands(one.count), one.first, one.text)))
+		lines = append(lines, messages.OneLine(fmt.Sprintf("%s images, such as %s: %s", thousands(one.count), one.first, one.text)))
 	}
 	if n.more > 0 {
-		lines = append(lines, fmt.Sprintf("%s more notices about pictures; option pictures-log writes all of them to a file", thousands(n.more)))
+		lines = append(lines, fmt.Sprintf("%s more notices about images; option pictures-log writes all of them to a file", thousands(n.more)))
 	}
 	return lines
 }

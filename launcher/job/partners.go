@@ -43,7 +43,7 @@ func (o *Options) pairingFor(option string, r recipe.Recipe) (*folder.Pairing, e
 	case err != nil:
 		return nil, mistake(option, "%w; write {{ and }} for braces in a name", err)
 	case p.Uses(folder.AnyField) && (o.Input == "-" || r.Read.Along != ""):
-		return nil, mistake(option, "placeholders need the name of a picture, which stdin and option stack do not have")
+		return nil, mistake(option, "placeholders need the name of an image, which stdin and option stack do not have")
 	case p.Uses("page") && !many.Pages && (r.Read.Page == 0 || r.Read.LastPage > 0):
 		return nil, mistake(option, "{page} works only with option page=N, or if each page becomes a file; for a stack, name a partner with the same planes")
 	}

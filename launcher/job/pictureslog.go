@@ -56,7 +56,7 @@ func (l *picturesLog) write(r *folder.Record, output string) {
 		_, err = l.file.Write(append(b, '\n'))
 	}
 	if err != nil {
-		l.lost = fmt.Errorf("write the pictures log: %w", err)
+		l.lost = fmt.Errorf("write the images log: %w", err)
 	}
 }
 

@@ -75,7 +75,7 @@ func (q *queue) fill(ctx context.Context, s selector, begin func()) error {
 		return err
 	}
 	if q.outdated > 0 {
-		pictures := readable.Count(q.outdated, "finished picture is converted", "finished pictures are converted")
+		pictures := readable.Count(q.outdated, "finished image is converted", "finished images are converted")
 		q.Log.Warn(fmt.Sprintf("%s again: this version of Halorun gives different results (%s)", pictures, strings.Join(q.changed, ", ")))
 	}
 	q.tally.complete.Store(true)

@@ -32,7 +32,7 @@ func (s sidecars) notices(path string) (notices []string) {
 	look := func(what, advice, base string, extensions ...string) {
 		for _, ext := range extensions {
 			if slices.ContainsFunc([]string{base + ext, base + strings.ToUpper(ext)}, func(name string) bool { return name != path && exists(name) }) {
-				notices = append(notices, fmt.Sprintf("%s (%s) dropped: files beside a picture are not read; %s", what, ext, advice))
+				notices = append(notices, fmt.Sprintf("%s (%s) dropped: files beside an image are not read; %s", what, ext, advice))
 			}
 		}
 	}
@@ -40,7 +40,7 @@ func (s sidecars) notices(path string) (notices []string) {
 	if s.read.Strip {
 		return notices
 	}
-	const embed = "convert the picture to a GeoTIFF with gdal_translate first"
+	const embed = "convert the image to a GeoTIFF with gdal_translate first"
 	ext := filepath.Ext(path)
 	stem := strings.TrimSuffix(path, ext)
 	if ext = strings.ToLower(ext); len(ext) > 3 {

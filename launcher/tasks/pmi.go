@@ -63,7 +63,7 @@ func (p *PMI) call(ctx context.Context, command string) map[string]string {
 	name := strings.Fields(command)[0] // the rest may hold the key
 	if _, err := p.conn.Write([]byte(command + "\n")); err != nil || !p.lines.Scan() {
 		if p.err = context.Cause(ctx); p.err == nil {
-			p.err = fmt.Errorf("PMI %s: the engine has closed the connection", name)
+			p.err = fmt.Errorf("PMI %s: the scheduler has closed the connection", name)
 		}
 		return nil
 	}
@@ -73,7 +73,7 @@ func (p *PMI) call(ctx context.Context, command string) map[string]string {
 		fields[key] = value
 	}
 	if rc := fields["rc"]; rc != "" && rc != "0" {
-		p.err = fmt.Errorf("PMI %s: the engine answers rc=%s %s", name, rc, fields["msg"])
+		p.err = fmt.Errorf("PMI %s: the scheduler answers rc=%s %s", name, rc, fields["msg"])
 	}
 	return fields
 }

@@ -18,7 +18,7 @@ type Guess struct {
 }
 
 // ErrOneKind means that labels leave nothing to choose.
-var ErrOneKind = errors.New("label pictures of at least two kinds")
+var ErrOneKind = errors.New("label images of at least two kinds")
 
 // Label guesses the kinds of all other pictures from the known ones, by ridge regression. How sure it
 // is follows from how well it guesses each known picture without its label.

@@ -67,7 +67,7 @@ func (w *weights) Transform(m mat.Matrix) (mat.Matrix, error) {
 
 func checkTerms(m mat.Matrix, want int) error {
 	if terms, pictures := m.Dims(); terms != want || terms == 0 || pictures == 0 {
-		return fmt.Errorf("%d pictures with %d terms, but the step was fitted to %d terms", pictures, terms, want)
+		return fmt.Errorf("%d images with %d terms, but the step was fitted to %d terms", pictures, terms, want)
 	}
 	return nil
 }

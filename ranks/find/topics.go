@@ -40,7 +40,7 @@ func (t *topics) Fit(m mat.Matrix) Transformer {
 
 func (t *topics) Transform(m mat.Matrix) (mat.Matrix, error) {
 	if t.directions == nil {
-		return nil, errors.New("the topics were not fitted to any picture")
+		return nil, errors.New("the topics were not fitted to any image")
 	}
 	if err := checkTerms(m, t.directions.RawMatrix().Cols); err != nil {
 		return nil, err

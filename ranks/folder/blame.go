@@ -80,6 +80,6 @@ func (s *suspicion) guilty(j *Job) bool {
 func (s *suspicion) record(e *Entry) *Record {
 	return &Record{
 		N: e.N, In: e.In, Page: e.Page, Out: e.Out, Size: e.Size, ModTime: e.ModTime, State: Failed, Kind: RankLost, Members: slices.Clone(s.lost),
-		Reason: fmt.Sprintf("its rank was lost %d times while processing this picture; last time: %s", s.deaths, s.how),
+		Reason: fmt.Sprintf("its rank was lost %d times while processing this image; last time: %s", s.deaths, s.how),
 	}
 }

@@ -188,7 +188,7 @@ func (c *Catalog) checkForeign(line, dir string) error {
 		return err
 	}
 	if hidden(line) != strings.Join(strings.Fields(line), " ") {
-		return fmt.Errorf("%s: a line must have only the address", hidden(line))
+		return fmt.Errorf("%s: a line must have only the URL", hidden(line))
 	}
 	return nil
 }

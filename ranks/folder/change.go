@@ -9,7 +9,7 @@ import (
 // orderLeave.
 
 // errReturned is why a member that leaves does not compute a picture.
-var errReturned = errors.New("the picture is returned")
+var errReturned = errors.New("the image is returned")
 
 // drain makes sure that members who leave get no more pictures, and lets them go when they have none.
 // d.mu must be held.

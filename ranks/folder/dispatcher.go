@@ -147,7 +147,7 @@ func (d *Dispatcher) refusal() error {
 		return d.stopped
 	}
 	if d.complete {
-		return errors.New("the list of pictures is complete")
+		return errors.New("the list of images is complete")
 	}
 	return nil
 }

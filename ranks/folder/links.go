@@ -108,7 +108,7 @@ func (c *Catalog) survey(ctx context.Context, e *Entry) (err error) {
 	case e.Links != nil:
 		e.Size, e.ModTime, e.Tag = e.Links.Bytes, e.Links.ModTime, ""
 	case isZarr(e.In, root):
-		return &raster.InputError{Err: errors.New("the folder has the files of a Zarr, but they describe no picture")}
+		return &raster.InputError{Err: errors.New("the folder has the files of a Zarr, but they describe no image")}
 	}
 	return nil
 }

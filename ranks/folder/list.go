@@ -233,7 +233,7 @@ func (c *Catalog) Read(list io.Reader, end byte, dir string, correct func(dir, n
 		name, err := filepath.Rel(dir, path)
 		if err != nil || name == ".." || strings.HasPrefix(name, ".."+string(filepath.Separator)) {
 			if c.RemoteList {
-				return fmt.Errorf("%q is a local file, which a list from a store or the web may not name; name an address, or download the list", storage.Public(text))
+				return fmt.Errorf("%q is a local file, which a list from a store or the web may not name; name a URL, or download the list", storage.Public(text))
 			}
 			name = filepath.Base(path)
 		}
@@ -377,9 +377,9 @@ func (l *Lister) firstEntry(path, name string) (first Entry, pages int, err erro
 	if statErr == nil {
 		for f, name := range first.files() {
 			if mine, ok := l.existing[f]; ok && name == path {
-				return bad(Clash{Why: fmt.Sprintf("it is also the output %s of another picture", mine)})
+				return bad(Clash{Why: fmt.Sprintf("it is also the output %s of another image", mine)})
 			} else if ok {
-				return bad(Clash{Why: fmt.Sprintf("its source %s is also the output %s of another picture", name, mine)})
+				return bad(Clash{Why: fmt.Sprintf("its source %s is also the output %s of another image", name, mine)})
 			}
 			l.files[f] = name
 		}
@@ -451,7 +451,7 @@ func (l *Lister) pair(e *Entry, name string, n int) *Clash {
 		}
 		for f, name := range root.files() {
 			if mine, ok := l.existing[f]; ok {
-				return &Clash{Why: fmt.Sprintf("the file %s of its %s is also the output %s of another picture", name, p.Title(), mine)}
+				return &Clash{Why: fmt.Sprintf("the file %s of its %s is also the output %s of another image", name, p.Title(), mine)}
 			}
 			l.files[f] = name
 		}

@@ -25,7 +25,7 @@ type offer struct {
 	err    error    // of the disk
 }
 
-var errUnassigned = errors.New("the picture is not assigned to this rank")
+var errUnassigned = errors.New("the image is not assigned to this rank")
 
 // offerOf returns the offer for a picture. The service keeps it only while it has a draft.
 func (s *service) offerOf(picture int) *offer {
@@ -100,7 +100,7 @@ func (s *service) hasInput(path string) bool {
 // Write creates the draft of the picture's output, whatever name the member gives it.
 func (o *offer) Write(context.Context, string) (storage.Writer, error) {
 	if o.out != nil {
-		return nil, errors.New("a picture has only one output")
+		return nil, errors.New("an image has only one output")
 	}
 	o.service.files[o.picture] = o
 	return o.create()

@@ -75,7 +75,7 @@ func (p *Pairing) Names(in string, n, page int) (all []raster.With, _ error) {
 		with := p.filled(t, values)
 		// The keys of a store can have any name, and must not choose among the files of this machine.
 		if t.uses(AnyField) && slices.Contains(strings.Split(with.File, "/"), "..") {
-			return nil, with.Blame(errors.New("the name of the picture leads out of the partner's folder; rename the picture"))
+			return nil, with.Blame(errors.New("the name of the image leads out of the partner's folder; rename the image"))
 		}
 		all = append(all, with)
 	}
@@ -120,7 +120,7 @@ func (p *Pairing) Of(ctx context.Context, in string, n, page int) (all links.Par
 		t := p.patterns[i]
 		partner, err := p.describe(ctx, with, t)
 		if err != nil && strings.Contains(in, "/") && t.file.named && !t.file.dir {
-			return nil, fmt.Errorf("%w; {dir} stands for the subfolder of a picture", err)
+			return nil, fmt.Errorf("%w; {dir} stands for the subfolder of an image", err)
 		} else if err != nil {
 			return nil, err
 		}

@@ -88,7 +88,7 @@ func (e *Entry) limit(ctx context.Context, took time.Duration, do func(ctx conte
 	defer cancel()
 	err := do(limited)
 	if err != nil && limited.Err() != nil && ctx.Err() == nil {
-		err = fmt.Errorf("takes longer than %v to compute; use fewer operations or a smaller picture", e.Time)
+		err = fmt.Errorf("takes longer than %v to compute; use fewer operations or a smaller image", e.Time)
 	}
 	return err
 }

@@ -141,7 +141,7 @@ func sendAbout(ctx context.Context, to Link, picture int, bufs [][]byte) error {
 func parse(b []byte, v any) (picture int, inner []byte, err error) {
 	if len(b) > 0 && b[0] == 0 {
 		if len(b) < filesHead {
-			return 0, nil, errors.New("invalid message: a piece of a file without a picture")
+			return 0, nil, errors.New("invalid message: a piece of a file without an image")
 		}
 		return int(binary.BigEndian.Uint64(b[1:])), b[filesHead:], nil
 	}

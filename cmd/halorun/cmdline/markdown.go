@@ -3,6 +3,8 @@ package cmdline
 import (
 	"fmt"
 	"strings"
+
+	"halorun/cmd/halorun/rulebook"
 )
 
 // markdown writes a page as Markdown. It omits the program's version, so that the file changes only
@@ -48,6 +50,8 @@ func (m *markdown) example(e Row) {
 	m.code(e.What)
 	m.WriteByte('\n')
 }
+
+func (m *markdown) rules(s rulebook.Subject) { fmt.Fprintf(m, "\n### %s\n\n%s", s.Title(), s.Text) }
 
 func (m *markdown) code(text string) {
 	for l := range strings.SplitSeq(text, "\n") {

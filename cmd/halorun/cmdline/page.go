@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/urfave/cli/v2"
+
+	"halorun/cmd/halorun/rulebook"
 )
 
 // Row is an entry of a list: a term and its meaning.
@@ -19,6 +21,7 @@ type Page struct {
 	Description string
 	Operations  []Row
 	Formats     []Row
+	Rules       []rulebook.Subject
 	Resume      []string // variables that halorun resume reads
 	Environment []Row    // variables that do not belong to flags
 	Exit        []Row
@@ -41,6 +44,7 @@ type pageWriter interface {
 	rows(rows []Row)
 	flag(names, value, usage string)
 	example(e Row)
+	rules(s rulebook.Subject)
 	String() string
 }
 
@@ -88,6 +92,10 @@ func (p *Page) write(w io.Writer, r pageWriter) error {
 	r.rows(p.Operations)
 	r.section("FORMATS")
 	r.rows(p.Formats)
+	r.section("RULES")
+	for _, s := range p.Rules {
+		r.rules(s)
+	}
 	r.section("ENVIRONMENT")
 	r.paragraphs(fmt.Sprintf("A flag that is not given takes its value from its environment variable, unless that is empty: --tile-rows from %s, and so on. "+
 		"For a flag without a value, the variable is true or false. For a flag that can be repeated, each line of the variable is a value. "+

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
+
+	"halorun/cmd/halorun/rulebook"
 )
 
 // roff writes a page for troff. Lines of text are escaped, so that troff does not take them for
@@ -99,6 +101,13 @@ func (r *roff) example(e Row) {
 	}
 	r.line(".RE")
 	r.line(".fi")
+}
+
+func (r *roff) rules(s rulebook.Subject) {
+	r.command(s.Title())
+	for _, text := range s.Paragraphs() {
+		r.paragraphs(strings.ReplaceAll(text, "`", ""))
+	}
 }
 
 // escape escapes text for troff, so that - can be copied as typed and no character depends on the

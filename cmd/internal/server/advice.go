@@ -64,5 +64,5 @@ var folders = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`
 
 // withoutPaths returns a text of the ranks about the picture without the paths of the server.
 func (p *Picture) withoutPaths(text string) string {
-	return folders().ReplaceAllString(strings.NewReplacer(p.Input, "the picture", p.Output, "the result").Replace(text), "$1")
+	return folders().ReplaceAllString(strings.NewReplacer(p.Input, "the image", p.Output, "the result").Replace(text), "$1")
 }

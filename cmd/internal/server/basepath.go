@@ -18,7 +18,7 @@ func ParseBasePath(text string) (string, error) {
 		return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && !strings.ContainsRune("/-_.~", r)
 	})
 	if strange || base == "/" || base[0] != '/' || path.Clean(base) != base {
-		return "", errors.New("use a path such as /pictures, of letters, digits and - _ . ~")
+		return "", errors.New("use a path such as /images, of letters, digits and - _ . ~")
 	}
 	if first, _, _ := strings.Cut(base[1:], "/"); slices.Contains([]string{"v1", "page", "links"}, first) {
 		return "", errors.New("the server's own paths begin with /" + first + "; use another name")

@@ -24,7 +24,7 @@ func (s *Server) convert(w http.ResponseWriter, r *http.Request) error {
 	defer os.Remove(input)
 	v, pictures, err := s.receive(w, r, firstOnly(input))
 	if len(pictures) > 1 || err == nil && len(pictures) != 1 {
-		return problemf(http.StatusBadRequest, "send one picture; /v1/jobs takes many")
+		return problemf(http.StatusBadRequest, "send one image; /v1/jobs takes many")
 	}
 	if err != nil {
 		return err
@@ -100,7 +100,7 @@ func (s *Server) computeNow(w http.ResponseWriter, r *http.Request, p Picture, e
 }
 
 func tooMuchWork() error {
-	return exceeded(http.StatusRequestEntityTooLarge, "work", 0, "the operations take too long on such a large picture; use fewer or smaller ones")
+	return exceeded(http.StatusRequestEntityTooLarge, "work", 0, "the operations take too long on such a large image; use fewer or smaller ones")
 }
 
 // has reports whether an If-None-Match header contains an ETag.

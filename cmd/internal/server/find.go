@@ -41,7 +41,7 @@ type matchView struct {
 }
 
 func noIndex() error {
-	return problemf(http.StatusNotFound, "the server has no pictures to search; ask its operator to add an index")
+	return problemf(http.StatusNotFound, "the server has no images to search; ask its operator to add an index")
 }
 
 // find answers with the pictures of the index that are like the one in the request.
@@ -81,7 +81,7 @@ func (s *Server) find(w http.ResponseWriter, r *http.Request) error {
 func (s *Server) receiveQuery(w http.ResponseWriter, r *http.Request, path string) (v url.Values, name string, err error) {
 	v, pictures, err := s.receive(w, r, firstOnly(path))
 	if len(pictures) > 1 || err == nil && len(pictures)+len(v[uploadParam]) != 1 {
-		err = problemf(http.StatusBadRequest, "send one picture, or the ID of one upload in parameter %s", uploadParam)
+		err = problemf(http.StatusBadRequest, "send one image, or the ID of one upload in parameter %s", uploadParam)
 	}
 	if err != nil {
 		return nil, "", err
@@ -144,7 +144,7 @@ func (s *Server) reduceQuery(w http.ResponseWriter, r *http.Request, path, name 
 		return nil, err
 	}
 	if e.work > s.Limits.Work {
-		return nil, exceeded(http.StatusRequestEntityTooLarge, "work", 0, "%s: the picture takes too long to reduce; send a smaller copy", name)
+		return nil, exceeded(http.StatusRequestEntityTooLarge, "work", 0, "%s: the image takes too long to reduce; send a smaller copy", name)
 	}
 	p := o.picture(e)
 	p.Client, p.Preview, p.Name, p.Input, p.Output = clientOf(r.Context()), true, name, path, s.Store.Work(newID()+".out")

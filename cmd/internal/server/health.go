@@ -68,12 +68,12 @@ func (s *Server) metrics(w http.ResponseWriter, _ *http.Request) error {
 	}{
 		{"requests_total", "counter", "Requests of any kind.", s.counts.requests.Load()},
 		{"converts_total", "counter", "Requests to /v1/convert.", s.counts.converts.Load()},
-		{"pictures_done_total", "counter", "Pictures of jobs that were computed.", s.counts.done.Load()},
-		{"pictures_failed_total", "counter", "Pictures of jobs that have failed.", s.counts.failed.Load()},
-		{"pictures_waiting", "gauge", "Pictures of jobs that have not ended.", int64(all.Waiting)},
-		{"pictures_stored", "gauge", "Pictures that the data folder holds.", int64(all.Pictures)},
-		{"stored_bytes", "gauge", "Size of these pictures and their results.", all.Bytes},
-		{"requests_busy", "gauge", "Requests with pictures that are being answered.", busy.requests},
+		{"pictures_done_total", "counter", "Images of jobs that were computed.", s.counts.done.Load()},
+		{"pictures_failed_total", "counter", "Images of jobs that have failed.", s.counts.failed.Load()},
+		{"pictures_waiting", "gauge", "Images of jobs that have not ended.", int64(all.Waiting)},
+		{"pictures_stored", "gauge", "Images that the data folder holds.", int64(all.Pictures)},
+		{"stored_bytes", "gauge", "Size of these images and their results.", all.Bytes},
+		{"requests_busy", "gauge", "Requests with images that are being answered.", busy.requests},
 	} {
 		fmt.Fprintf(&b, "# HELP halorun_serve_%s %s\n# TYPE halorun_serve_%s %s\nhalorun_serve_%s %d\n", m.name, m.help, m.name, m.kind, m.name, m.value)
 	}

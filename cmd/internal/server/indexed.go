@@ -37,12 +37,12 @@ func (s *Server) openIndexed(w http.ResponseWriter, r *http.Request) (*indexed, 
 	name := v.Get("name")
 	path, ok := s.Index.pathOf(name)
 	if !ok {
-		return nil, problemf(http.StatusNotFound, "no such picture in the index: %.200q", name)
+		return nil, problemf(http.StatusNotFound, "no such image in the index: %.200q", name)
 	}
-	gone := problemf(http.StatusNotFound, "%s: the picture is missing or unreadable; ask the operator to update the index", name)
+	gone := problemf(http.StatusNotFound, "%s: the image is missing or unreadable; ask the operator to update the index", name)
 	f, st, err := files.OpenRegular(path, os.O_RDONLY)
 	if err != nil {
-		s.Log.Warn("a picture of --index is unavailable", "error", err)
+		s.Log.Warn("an image of --index is unavailable", "error", err)
 		return nil, gone
 	}
 	p := &indexed{f, cleanName(name), raster.FormatIn(local.Read(r.Context(), f), raster.Options{}), fileTag(st)}

@@ -127,7 +127,7 @@ func (o *order) refusal(err error, path, name string) error {
 		return exceeded(http.StatusRequestEntityTooLarge, "pages", 0, "%s: the pages have more than %d different sizes or types; choose some with parameter page=N-M", name, maxForms)
 	}
 	if errors.As(err, new(*raster.InputError)) || errors.Is(err, raster.ErrStack) {
-		reason := strings.ReplaceAll(strings.TrimPrefix(err.Error(), name+": "), path, "the picture")
+		reason := strings.ReplaceAll(strings.TrimPrefix(err.Error(), name+": "), path, "the image")
 		return problemf(http.StatusUnprocessableEntity, "%s: %s", name, forClient(reason))
 	}
 	return mistake(err)
@@ -145,7 +145,7 @@ func leastBytes(p *recipe.Picture) int64 {
 }
 
 func tooManyPixels(name string, limit int64) error {
-	return exceeded(http.StatusRequestEntityTooLarge, "pixels", 0, "%s: the picture or its result has more than %d pixels", name, limit)
+	return exceeded(http.StatusRequestEntityTooLarge, "pixels", 0, "%s: the image or its result has more than %d pixels", name, limit)
 }
 
 // picture returns the order for the ranks.

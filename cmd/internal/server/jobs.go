@@ -63,7 +63,7 @@ func (s *Server) postJob(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if len(pictures) == 0 {
-		return problemf(http.StatusBadRequest, "send at least one picture, or the ID of an upload in parameter %s", uploadParam)
+		return problemf(http.StatusBadRequest, "send at least one image, or the ID of an upload in parameter %s", uploadParam)
 	}
 	if err := s.fill(r.Context(), j, &o, pictures); err != nil {
 		return err
@@ -131,7 +131,7 @@ func (s *Server) keep(j *store.Job, pictures int, bytes int64) error {
 	case j.Key != "" && s.Store.WithKey(j.Client, j.Key) != nil:
 		return nil
 	case pictures > s.Limits.ClientPictures:
-		return exceeded(http.StatusRequestEntityTooLarge, "pictures", 0, "more than %d pictures", s.Limits.ClientPictures)
+		return exceeded(http.StatusRequestEntityTooLarge, "pictures", 0, "more than %d images", s.Limits.ClientPictures)
 	case bytes > s.Limits.ClientBytes:
 		return exceeded(http.StatusRequestEntityTooLarge, "stored bytes", 0, "the request is larger than %d bytes, which is all that the server keeps for a client", s.Limits.ClientBytes)
 	}

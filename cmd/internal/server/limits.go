@@ -115,11 +115,11 @@ func (l Limits) keep(s *store.Store, client string, pictures int, bytes int64) e
 	retry := time.Minute // pictures may have been deleted or finished by then
 	switch {
 	case own.Pictures+pictures > l.ClientPictures:
-		return exceeded(http.StatusTooManyRequests, "pictures", retry, "the server keeps at most %d pictures for you, and has %d already; delete some jobs", l.ClientPictures, own.Pictures)
+		return exceeded(http.StatusTooManyRequests, "pictures", retry, "the server keeps at most %d images for you, and has %d already; delete some jobs", l.ClientPictures, own.Pictures)
 	case own.Bytes+bytes > l.ClientBytes:
 		return exceeded(http.StatusTooManyRequests, "stored bytes", retry, "the server keeps at most %d bytes for you, and has %d already; delete some jobs", l.ClientBytes, own.Bytes)
 	case all.Waiting+pictures > l.Queue:
-		return exceeded(http.StatusTooManyRequests, "queue", retry, "%d pictures are waiting; try again later", all.Waiting)
+		return exceeded(http.StatusTooManyRequests, "queue", retry, "%d images are waiting; try again later", all.Waiting)
 	}
 	return nil
 }

@@ -22,7 +22,7 @@ func (s *Server) link(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if secret == "" {
-		return problemf(http.StatusConflict, "the picture or its link has just been deleted")
+		return problemf(http.StatusConflict, "the image or its link has just been deleted")
 	}
 	return writeJSON(w, http.StatusCreated, map[string]string{"link": s.linkPath(secret)})
 }
@@ -45,7 +45,7 @@ func (s *Server) linked(w http.ResponseWriter, r *http.Request) error {
 	w.Header().Set("Referrer-Policy", "no-referrer") // the address is a secret
 	j, i := s.Store.Linked(r.PathValue("secret"))
 	if j == nil || j.Pictures[i].State != store.Done {
-		const gone = "This link does not work any more. Its owner may have ended it, or the picture has expired."
+		const gone = "This link does not work any more. Its owner may have ended it, or the image has expired."
 		if strings.Contains(r.Header.Get("Accept"), "text/html") { // a person reads the answer
 			http.Error(w, gone, http.StatusNotFound)
 			return nil

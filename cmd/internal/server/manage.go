@@ -71,10 +71,10 @@ func (s *Server) picture(r *http.Request) (j *store.Job, i int, err error) {
 	}
 	i, err = strconv.Atoi(r.PathValue("picture"))
 	if err != nil || i < 0 || i >= len(j.Pictures) {
-		return nil, 0, problemf(http.StatusNotFound, "the job has no picture %.20q; it has %d, counted from 0", r.PathValue("picture"), len(j.Pictures))
+		return nil, 0, problemf(http.StatusNotFound, "the job has no image %.20q; it has %d, counted from 0", r.PathValue("picture"), len(j.Pictures))
 	}
 	if j.Pictures[i].State == store.Deleted {
-		return nil, 0, problemf(http.StatusNotFound, "picture %d was deleted", i)
+		return nil, 0, problemf(http.StatusNotFound, "image %d was deleted", i)
 	}
 	return j, i, nil
 }
@@ -86,11 +86,11 @@ func (s *Server) donePicture(r *http.Request) (j *store.Job, i int, err error) {
 	}
 	switch p := j.Pictures[i]; p.State {
 	case store.Waiting:
-		later := problemf(http.StatusConflict, "the picture is not finished yet")
+		later := problemf(http.StatusConflict, "the image is not finished yet")
 		later.retry = time.Second
 		return nil, 0, later
 	case store.Failed:
-		return nil, 0, problemf(http.StatusConflict, "the picture has failed: %s", p.End.Error)
+		return nil, 0, problemf(http.StatusConflict, "the image has failed: %s", p.End.Error)
 	}
 	return j, i, nil
 }

@@ -47,13 +47,13 @@ func explain(err error) *problem {
 	case errors.As(err, &tooLarge):
 		return exceeded(http.StatusRequestEntityTooLarge, "bytes", 0, "the request is larger than %d bytes", tooLarge.Limit)
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return problemf(http.StatusRequestTimeout, "the picture arrives too slowly; /v1/uploads takes it in parts")
+		return problemf(http.StatusRequestTimeout, "the image arrives too slowly; /v1/uploads takes it in parts")
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return problemf(http.StatusBadRequest, "the request is incomplete; send it again")
 	case isDiskFull(err):
 		return exceeded(http.StatusInsufficientStorage, "disk", time.Minute, "the server's disk is full; try again later")
 	case errors.Is(err, ErrLater), errors.Is(err, store.ErrReplaced):
-		p := problemf(http.StatusServiceUnavailable, "the server cannot compute pictures at present; try again")
+		p := problemf(http.StatusServiceUnavailable, "the server cannot compute images at present; try again")
 		p.retry = time.Second
 		return p
 	}

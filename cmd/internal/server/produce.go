@@ -30,7 +30,7 @@ func (s *Server) produce(ctx context.Context, j *store.Job, picture int, need *i
 	input := s.Store.Input(j.ID, picture)
 	e, err := o.inspectAll(ctx, input, in.Name, in.Sum)
 	if errors.Is(err, os.ErrNotExist) { // trying again would not help
-		err = problemf(http.StatusGone, "%s: the server has lost the picture; send it again", in.Name)
+		err = problemf(http.StatusGone, "%s: the server has lost the image; send it again", in.Name)
 	}
 	if err != nil {
 		return end, err

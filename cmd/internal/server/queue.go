@@ -63,8 +63,8 @@ func (s *Server) finish(ctx context.Context, j *store.Job, picture int) {
 			return // it stays in the queue, unless the job was deleted
 		}
 		if err != nil && try >= maxTries && !passes(err) && end.Result == "" {
-			s.Log.Error("a picture has failed", "job", j.ID, "picture", picture, "error", err)
-			end, err = store.End{Error: j.Pictures[picture].Name + ": the server could not read or write this picture"}, nil
+			s.Log.Error("an image has failed", "job", j.ID, "picture", picture, "error", err)
+			end, err = store.End{Error: j.Pictures[picture].Name + ": the server could not read or write this image"}, nil
 		}
 		if err == nil {
 			err = s.record(ctx, j, picture, store.Failed, end)
@@ -72,7 +72,7 @@ func (s *Server) finish(ctx context.Context, j *store.Job, picture int) {
 		if err == nil {
 			return
 		}
-		s.Log.Warn("a picture waits", "job", j.ID, "picture", picture, "error", err)
+		s.Log.Warn("an image waits", "job", j.ID, "picture", picture, "error", err)
 		select {
 		case <-time.After(s.Heartbeat):
 		case <-s.feeder.closing:

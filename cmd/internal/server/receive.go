@@ -81,7 +81,7 @@ func fileNameIn(disposition string) string {
 func queryOf(r *http.Request) (url.Values, error) {
 	v, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
-		err = problemf(http.StatusBadRequest, "the address has a wrong escape or separator")
+		err = problemf(http.StatusBadRequest, "the URL has a wrong escape or separator")
 	}
 	return v, err
 }
@@ -93,7 +93,7 @@ func (s *Server) parameters(w http.ResponseWriter, r *http.Request) (url.Values,
 	}
 	v, pictures, err := s.receive(w, r, func(int) string { return "" })
 	if len(pictures) > 0 {
-		return nil, problemf(http.StatusBadRequest, "send a form that has parameters and no picture")
+		return nil, problemf(http.StatusBadRequest, "send a form that has parameters and no image")
 	}
 	return v, err
 }
@@ -114,7 +114,7 @@ func (s *Server) receiveForm(w http.ResponseWriter, form *multipart.Reader, v ur
 		}
 		if name := fileNameIn(part.Header.Get("Content-Disposition")); name != "" {
 			if len(all) >= s.Limits.ClientPictures {
-				return nil, all, exceeded(http.StatusRequestEntityTooLarge, "pictures", 0, "more than %d pictures", s.Limits.ClientPictures)
+				return nil, all, exceeded(http.StatusRequestEntityTooLarge, "pictures", 0, "more than %d images", s.Limits.ClientPictures)
 			}
 			one, err := s.save(w, part, pathOf(len(all)))
 			one.folder, one.name = splitName(name)

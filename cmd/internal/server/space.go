@@ -79,7 +79,7 @@ func (s *Server) promise(ctx context.Context, account string, bytes int64, check
 // promiseDisk waits until the disk has room for more bytes. It gives up after Limits.Keep, because the
 // results of an unfinished job never expire.
 func (s *Server) promiseDisk(ctx context.Context, j *store.Job, picture int, bytes int64) (release func(), err error) {
-	warn := sync.OnceFunc(func() { s.Log.Warn("a picture waits", "job", j.ID, "picture", picture, "error", ErrDiskFull) })
+	warn := sync.OnceFunc(func() { s.Log.Warn("an image waits", "job", j.ID, "picture", picture, "error", ErrDiskFull) })
 	return s.promise(ctx, "disk", bytes, func(others int64) error {
 		switch {
 		case s.room(others+bytes) == nil:

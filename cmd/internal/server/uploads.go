@@ -92,8 +92,8 @@ func (s *Server) uploads() (http.Handler, error) {
 // uploadMistakes says what to do after errors of tusd.
 var uploadMistakes = map[string]string{
 	handler.ErrUnsupportedVersion.ErrorCode:  "send the header Tus-Resumable: 1.0.0",
-	handler.ErrInvalidUploadLength.ErrorCode: "send the size of the whole picture in the header Upload-Length",
-	handler.ErrNotImplemented.ErrorCode:      "send the size of the whole picture in the header Upload-Length",
+	handler.ErrInvalidUploadLength.ErrorCode: "send the size of the whole image in the header Upload-Length",
+	handler.ErrNotImplemented.ErrorCode:      "send the size of the whole image in the header Upload-Length",
 	handler.ErrInvalidContentType.ErrorCode:  "send the header Content-Type: application/offset+octet-stream",
 	handler.ErrInvalidOffset.ErrorCode:       "send the number of bytes that the server has in the header Upload-Offset; HEAD returns it",
 	handler.ErrMismatchOffset.ErrorCode:      "Upload-Offset is not the number of bytes that the server has; HEAD returns it",

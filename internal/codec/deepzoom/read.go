@@ -35,7 +35,7 @@ func Parse(src io.Reader) (*Image, error) {
 	case err != nil:
 		return nil, fmt.Errorf("damaged Deep Zoom: %.100v", err)
 	case d.XMLName.Local != "Image":
-		return nil, errors.New("unsupported Deep Zoom collection; name the .dzi of one picture")
+		return nil, errors.New("unsupported Deep Zoom collection; name the .dzi of one image")
 	case min(d.Size.Width, d.Size.Height) < 1 || max(d.Size.Width, d.Size.Height) > math.MaxInt32:
 		return nil, fmt.Errorf("damaged Deep Zoom: it says %d×%d pixels", d.Size.Width, d.Size.Height)
 	case d.TileSize < 1 || d.Overlap < 0 || max(d.TileSize, d.Overlap) > maxTile:

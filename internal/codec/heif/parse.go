@@ -62,7 +62,7 @@ func Parse(src io.ReaderAt, size int64) (*Image, error) {
 	}
 	main := m.items.all[m.items.main]
 	if main == nil {
-		return nil, errors.New("it has no picture")
+		return nil, errors.New("it has no image")
 	}
 	if err := m.identify(main); err != nil {
 		return nil, err
@@ -122,7 +122,7 @@ func (m *Image) findMeta() ([]box, error) {
 		}
 		at += size
 	}
-	return nil, errors.New("it has no picture, perhaps only a film")
+	return nil, errors.New("it has no image, perhaps only a video")
 }
 
 // identify finds out how the main item is compressed. A picture of tiles is compressed as they are.
@@ -151,7 +151,7 @@ func (m *Image) identify(main *item) error {
 type UnknownError struct{ Kind string }
 
 func (e *UnknownError) Error() string {
-	return fmt.Sprintf("unsupported HEIF with a picture of type %q; supported: HEIC and AVIF", e.Kind)
+	return fmt.Sprintf("unsupported HEIF with an image of type %q; supported: HEIC and AVIF", e.Kind)
 }
 
 // arrange reads the size of the picture, and how it is cropped and turned.

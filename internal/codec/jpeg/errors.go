@@ -35,19 +35,19 @@ func short(err error) error {
 }
 
 func unsupportedKind(marker byte) error {
-	return fmt.Errorf("unsupported JPEG type SOF%d; supported: baseline, extended sequential and progressive; save the picture as one of these", marker-markerSOF0)
+	return fmt.Errorf("unsupported JPEG type SOF%d; supported: baseline, extended sequential and progressive; save the image as one of these", marker-markerSOF0)
 }
 
 func unsupportedDepth(bits byte) error {
-	return fmt.Errorf("unsupported JPEG with %d bits per sample; supported: 8; save the picture with 8 bits, or as TIFF", bits)
+	return fmt.Errorf("unsupported JPEG with %d bits per sample; supported: 8; save the image with 8 bits, or as TIFF", bits)
 }
 
 func unsupportedComponents(n int) error {
-	return fmt.Errorf("unsupported JPEG with %d components; supported: 1, 3 and 4; save the picture as grey, RGB or CMYK", n)
+	return fmt.Errorf("unsupported JPEG with %d components; supported: 1, 3 and 4; save the image as grey, RGB or CMYK", n)
 }
 
 func unsupportedSampling(c *component, f *frame) error {
-	return fmt.Errorf("unsupported JPEG subsampling of %d×%d beside %d×%d; save the picture with 4:4:4 or 4:2:0 subsampling", c.h, c.v, f.h, f.v)
+	return fmt.Errorf("unsupported JPEG subsampling of %d×%d beside %d×%d; save the image with 4:4:4 or 4:2:0 subsampling", c.h, c.v, f.h, f.v)
 }
 
 var (

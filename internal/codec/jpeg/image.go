@@ -83,7 +83,7 @@ func (m *Image) parse() error {
 			continue
 		}
 		if marker == markerEOI {
-			return damaged("it has no picture data")
+			return damaged("it has no image data")
 		}
 		most := 1 << 16
 		if skipped(marker) {
@@ -124,7 +124,7 @@ func (m *Image) parse() error {
 // readFirstScan parses the first scan header. data is the offset of the data after it.
 func (m *Image) readFirstScan(body []byte, data int64) error {
 	if m.frame == nil {
-		return damaged("it has no frame header before the picture data")
+		return damaged("it has no frame header before the image data")
 	}
 	var err error
 	if m.first, err = readScan(m.frame, body); err != nil {

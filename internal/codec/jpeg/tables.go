@@ -124,7 +124,7 @@ func (t *tables) read(b []byte) error {
 		}
 		at = next
 		if isFrame(marker) || marker == markerSOS {
-			return damaged("its tables contain a picture")
+			return damaged("its tables contain an image")
 		}
 		if err := t.define(marker, body); err != nil {
 			return err

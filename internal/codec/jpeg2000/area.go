@@ -56,7 +56,7 @@ func (m *Image) Read(level, x, y int, dst [][]byte) error {
 	}
 	area := image.Rect(x, y, x+len(dst[0])/m.pixelBytes(), y+len(dst))
 	if !m.has(level, area) {
-		return errors.New("jpeg2000: the area lies outside the picture")
+		return errors.New("jpeg2000: the area lies outside the image")
 	}
 	d, err := m.directory()
 	if err != nil {

@@ -142,7 +142,7 @@ func (f *frame) parse(c *cursor) error {
 	f.firstTile.Max = f.firstTile.Min.Add(size)
 	n := c.number(2)
 	if f.bounds.Empty() || !f.bounds.Min.In(f.firstTile) || n == 0 || n > mostComponents || c.len() != int64(3*n) {
-		return damaged("the size of the picture, of its tiles or of its pixels is invalid")
+		return damaged("the size of the image, of its tiles or of its pixels is invalid")
 	}
 	f.tiles = divideUp(f.bounds.Max.Sub(f.firstTile.Min), size)
 	if f.tiles.X > mostTiles || f.tiles.Y > mostTiles || f.tiles.X*f.tiles.Y > mostTiles {

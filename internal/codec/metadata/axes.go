@@ -36,7 +36,7 @@ func (m Metadata) WithAxes(format string, read Metadata, p Placement) (_ Metadat
 		a.X, a.Y = a.X.Placed(p[0], p[2]), a.Y.Placed(p[4], p[5])
 	} else {
 		if (a.X.Origin != 0 || a.Y.Origin != 0) && !slices.ContainsFunc(m.Geo, isGeoTIFF) {
-			notices = append(notices, "position dropped: "+format+" cannot hold that of a turned or mirrored picture")
+			notices = append(notices, "position dropped: "+format+" cannot hold that of a turned or mirrored image")
 		}
 		a.X, a.Y = m.pixelAxes()
 	}

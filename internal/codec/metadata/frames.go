@@ -26,7 +26,7 @@ func UnreadFrames(frames int) []string {
 	if frames < 2 {
 		return nil
 	}
-	return []string{fmt.Sprintf("animation of %d frames: only the main picture was read; ffmpeg extracts the frames", frames)}
+	return []string{fmt.Sprintf("animation of %d frames: only the main image was read; ffmpeg extracts the frames", frames)}
 }
 
 // UnreadPictures returns the notice about a file of several pictures that cannot be chosen.
@@ -34,5 +34,5 @@ func UnreadPictures(pictures int, advice string) []string {
 	if pictures < 2 {
 		return nil
 	}
-	return []string{fmt.Sprintf("other pictures dropped: only the main one of %d pictures or frames was read; %s", pictures, advice)}
+	return []string{fmt.Sprintf("other images dropped: only the main one of %d images or frames was read; %s", pictures, advice)}
 }

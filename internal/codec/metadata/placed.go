@@ -29,7 +29,7 @@ func (m Metadata) Upright(orientation int) (Metadata, []string) {
 	}
 	if orientation > 1 && slices.ContainsFunc(m.Geo, isGeoTIFF) {
 		m.Geo = nil
-		notices = append(notices, "GeoTIFF tags dropped: they do not hold for the turned picture")
+		notices = append(notices, "GeoTIFF tags dropped: they do not hold for the turned image")
 	}
 	return m, notices
 }
@@ -42,7 +42,7 @@ func (m Metadata) Placed(p Placement, width, height int) (Metadata, []string) {
 	m = m.Sized(width, height, p.transposes())
 	var notices []string
 	if !m.placeScale(p, width, height) {
-		notices = append(notices, "physical size of pixels dropped: the new pixels are not rectangles on the old picture")
+		notices = append(notices, "physical size of pixels dropped: the new pixels are not rectangles on the old image")
 	}
 	geo, lost := placeGeo(m.Geo, p)
 	m.Geo = geo

@@ -107,7 +107,7 @@ func (f *inflater) end() error {
 	switch _, err := f.flate.Read(make([]byte, 1)); err {
 	case nil, io.EOF:
 	case io.ErrUnexpectedEOF:
-		return Damage("its picture data ends before its checksum")
+		return Damage("its image data ends before its checksum")
 	default:
 		return inflateError(err)
 	}

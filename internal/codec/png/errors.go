@@ -18,8 +18,8 @@ func damagef(format string, args ...any) error { return Damage(fmt.Sprintf(forma
 
 const (
 	errShort = Damage("the file is too short") // ends before IEND
-	errRows  = Damage("its picture data ends before its last row")
-	errSum   = Damage("the checksum of its picture data is wrong")
+	errRows  = Damage("its image data ends before its last row")
+	errSum   = Damage("the checksum of its image data is wrong")
 )
 
 // readError converts an error of reading the file. An unexpected end means that the file is
@@ -43,11 +43,11 @@ func inflateError(err error) error {
 	case err == inflate.ErrChecksum:
 		return errSum
 	case err == inflate.ErrHeader:
-		return Damage("its picture data is not a zlib stream")
+		return Damage("its image data is not a zlib stream")
 	case err == inflate.ErrDictionary:
-		return Damage("its picture data needs a preset dictionary, which PNG does not allow")
+		return Damage("its image data needs a preset dictionary, which PNG does not allow")
 	case err == inflate.ErrCode:
-		return Damage("its picture data has an invalid code")
+		return Damage("its image data has an invalid code")
 	}
-	return damagef("its picture data: %v", err)
+	return damagef("its image data: %v", err)
 }

@@ -84,7 +84,7 @@ func (m *Image) parseChunks(w *walker, collected *collector) error {
 				continue // suggested colours for limited displays
 			}
 			if m.data > 0 || colours > 0 {
-				return Damage("it has a second PLTE, or its PLTE comes after the picture data")
+				return Damage("it has a second PLTE, or its PLTE comes after the image data")
 			}
 			if colours, err = m.parsePalette(w, c); err != nil {
 				return err
@@ -117,7 +117,7 @@ func (m *Image) parseChunks(w *walker, collected *collector) error {
 			return m.parseEnd(w, c, colours, packed)
 		default:
 			if c.critical() {
-				return damagef("unsupported critical chunk %s at byte %d; convert the picture with another program", c.kind, c.at-8)
+				return damagef("unsupported critical chunk %s at byte %d; convert the image with another program", c.kind, c.at-8)
 			}
 			if err := collected.collect(c); err != nil {
 				return err
@@ -186,11 +186,11 @@ func (m *Image) parseEnd(w *walker, c chunk, colours int, packed int64) error {
 	}
 	switch {
 	case m.data == 0:
-		return Damage("it has no picture data")
+		return Damage("it has no image data")
 	case m.colour == palette && colours == 0:
 		return Damage("it has no palette")
 	case !m.plausible(packed):
-		return damagef("its header says %d×%d pixels, which do not fit into its %d bytes of picture data", m.Width, m.Height, packed)
+		return damagef("its header says %d×%d pixels, which do not fit into its %d bytes of image data", m.Width, m.Height, packed)
 	}
 	return nil
 }

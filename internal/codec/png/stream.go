@@ -79,7 +79,7 @@ func (m *Image) Random() bool { return false }
 // ReadRows reads rows with a new Stream, beginning with row y.
 func (m *Image) ReadRows(y int, dst [][]byte) error {
 	if y < 0 || len(dst) > m.Height-y {
-		return fmt.Errorf("rows %d to %d do not exist; the picture has %d rows", y, y+len(dst)-1, m.Height)
+		return fmt.Errorf("rows %d to %d do not exist; the image has %d rows", y, y+len(dst)-1, m.Height)
 	}
 	s, err := m.Stream()
 	if err != nil {

@@ -87,16 +87,16 @@ func (p *plan) chooseBands() error {
 	}
 	for _, b := range p.Picked {
 		if b < 1 || b > l.Bands {
-			return option.Errorf("bands", ": band %d does not exist; the picture has %d", b, l.Bands)
+			return option.Errorf("bands", ": band %d does not exist; the image has %d", b, l.Bands)
 		}
 	}
 	switch {
 	case len(p.Picked) > MaxBands:
-		return fmt.Errorf("the picture has %d bands; choose at most %d with option bands", len(p.Picked), MaxBands)
+		return fmt.Errorf("the image has %d bands; choose at most %d with option bands", len(p.Picked), MaxBands)
 	case p.expands && o.Scale != nil && l.Palette != nil:
 		return errors.New("option scale does not work with the colours of a palette; leave it out, or scale the indexes with option bands=1")
 	case p.expands && o.Scale != nil:
-		return errors.New("option scale works with the colours of this picture only if option bands chooses some of them")
+		return errors.New("option scale works with the colours of this image only if option bands chooses some of them")
 	}
 	if l.Palette != nil && (o.Indexes || measured) && p.keeps && o.Scale == nil && slices.Equal(p.Picked, []int{1}) {
 		p.keepIndexes()
@@ -234,7 +234,7 @@ func (p *plan) chooseAlpha() error {
 	p.AlphaFromMask = p.Alpha && p.opacity.fromMask && !o.MaskIsAlpha
 	p.chooseMask()
 	if n := len(p.Picked); p.opacity.used && !p.Alpha && n != 1 && n != 3 && !o.Background.Grey() {
-		return option.Errorf("background", ": a picture of %d bands has no colours; use black, white or a grey", n)
+		return option.Errorf("background", ": an image of %d bands has no colours; use black, white or a grey", n)
 	}
 	return nil
 }

@@ -69,7 +69,7 @@ func (s *Source) slidePlanes() (int, error) {
 	case planes < 0:
 		return 0, nil
 	case slices.ContainsFunc(all[planes:], isPlane):
-		return 0, errors.New("the slide has smaller pictures between its planes")
+		return 0, errors.New("the slide has smaller images between its planes")
 	}
 	return max(planes, 1), nil
 }

@@ -62,7 +62,7 @@ func (o Output) Check() error {
 	case !ok || o.Compression == JPEG:
 		return fmt.Errorf("unsupported TIFF compression %q; supported: none, lzw, deflate, zstd and packbits", o.Compression)
 	case o.Width < 1 || o.Height < 1 || o.colours() < 1 || o.Channels > math.MaxUint16:
-		return fmt.Errorf("cannot write a picture of %d×%d pixels and %d channels; both sides must be at least 1, and the channels from 1 to 65535", o.Width, o.Height, o.Channels)
+		return fmt.Errorf("cannot write an image of %d×%d pixels and %d channels; both sides must be at least 1, and the channels from 1 to 65535", o.Width, o.Height, o.Channels)
 	case o.Width > maxRowBytes/o.pixelBytes() || o.Height > maxSide:
 		return fmt.Errorf("cannot write a TIFF of %d×%d pixels; the maximum is %d bytes per row, and %d rows", o.Width, o.Height, maxRowBytes, maxSide)
 	case o.Level < 0 || o.Level > most:

@@ -49,7 +49,7 @@ func (l layout) supported() error {
 	case l.format > sampleFloat:
 		return fmt.Errorf("unsupported TIFF sample format %d; supported: integers and floating point; convert the file with gdal_translate -ot Float32", l.format)
 	case l.predictor == 2 && l.bits%8 != 0 || l.predictor == 3 && l.format != sampleFloat || l.predictor < 1 || l.predictor > 3:
-		return fmt.Errorf("unsupported TIFF predictor %d for samples of %d bits; save the picture again without a predictor", l.predictor, l.bits)
+		return fmt.Errorf("unsupported TIFF predictor %d for samples of %d bits; save the image again without a predictor", l.predictor, l.bits)
 	case l.photometric == colourMap && l.bits > 8 && l.bits != 16:
 		return fmt.Errorf("unsupported TIFF palette for %d bits; supported: 1 to 8 and 16 bits; option reader=gdal opens it; convert the file with gdal_translate -expand rgb", l.bits)
 	}

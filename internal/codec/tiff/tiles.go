@@ -74,7 +74,7 @@ func NewTiles(o Tiled) (*Tiles, error) {
 	case o.Side < 16 || o.Side%16 != 0:
 		return nil, option.Errorf("block", " %d: the tiles of a TIFF must be a multiple of 16, such as 256 or 512", o.Side)
 	case o.Side > maxTileBytes/tile.pixelBytes()/o.Side:
-		return nil, option.Errorf("block", " %d: a tile of this picture would have more than %d MiB; choose a smaller one", o.Side, maxTileBytes>>20)
+		return nil, option.Errorf("block", " %d: a tile of this image would have more than %d MiB; choose a smaller one", o.Side, maxTileBytes>>20)
 	}
 	if err := t.prepare(tile); err != nil {
 		return nil, err

@@ -74,7 +74,7 @@ func (m *Image) decode(f frame) (p *picture, err error) {
 		return nil, err
 	}
 	if !head.KeyFrame || head.Width != f.width || head.Height != f.height {
-		return nil, errors.New("it does not begin with a complete picture")
+		return nil, errors.New("it does not begin with a complete image")
 	}
 	p.yuv, err = d.DecodeFrame()
 	if err != nil && err.Error() == "vp8: too much data to decode" { // the error has no type
@@ -99,7 +99,7 @@ func lossless(r io.Reader, f frame) (*image.NRGBA, error) {
 	}
 	p, ok := decoded.(*image.NRGBA)
 	if !ok || p.Rect != image.Rect(0, 0, f.width, f.height) || p.Stride != 4*f.width {
-		return nil, errors.New("its picture has another size")
+		return nil, errors.New("its image has another size")
 	}
 	return p, nil
 }

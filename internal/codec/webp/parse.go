@@ -75,7 +75,7 @@ func Parse(src io.ReaderAt, size int64, number int, withAlpha bool) (*Image, err
 	if !m.animated {
 		all = []frame{still}
 		if still.pixels.kind == "" {
-			return nil, errors.New("it has no picture")
+			return nil, errors.New("it has no image")
 		}
 		if m.Width > 0 && (m.Width != still.width || m.Height != still.height) {
 			return nil, fmt.Errorf("it says both %d×%d and %d×%d pixels", m.Width, m.Height, still.width, still.height)
@@ -230,7 +230,7 @@ func (m *Image) frame(c chunk) (f frame, err error) {
 		}
 		switch part.kind {
 		case "":
-			return f, errors.New("a frame has no picture")
+			return f, errors.New("a frame has no image")
 		case chunkLossy, chunkLossless, chunkAlpha:
 			if part.at+part.size > end {
 				return f, io.ErrUnexpectedEOF
@@ -245,7 +245,7 @@ func (m *Image) frame(c chunk) (f frame, err error) {
 	case f.width != width || f.height != height:
 		return f, fmt.Errorf("a frame says both %d×%d and %d×%d pixels", width, height, f.width, f.height)
 	case f.x+width > m.Width || f.y+height > m.Height:
-		return f, errors.New("a frame lies outside the picture")
+		return f, errors.New("a frame lies outside the image")
 	}
 	return f, nil
 }
@@ -258,7 +258,7 @@ func (m *Image) bitstream(f *frame, c chunk) error {
 	}
 	var b [10]byte
 	if c.size < int64(len(b)) {
-		return fmt.Errorf("its picture has %d bytes", c.size)
+		return fmt.Errorf("its image has %d bytes", c.size)
 	}
 	if _, err := m.src.ReadAt(b[:], c.at); err != nil {
 		return err

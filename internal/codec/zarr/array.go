@@ -88,7 +88,7 @@ func (n *node) array(leastAxes int) (*array, error) {
 	var order []int
 	var err error
 	if _, ok := product(a.shape, math.MaxInt); len(a.shape) < leastAxes || len(a.shape) > maxDimensions || !ok || slices.Max(a.shape) > math.MaxInt32 {
-		err = unsupportedf("shape %s: a picture has 2 to %d axes, each with 1 to %d values", shapeText(a.shape), maxDimensions, math.MaxInt32)
+		err = unsupportedf("shape %s: an image has 2 to %d axes, each with 1 to %d values", shapeText(a.shape), maxDimensions, math.MaxInt32)
 	} else if order, err = read(n); err == nil {
 		a.strides = stridesOf(a.chunk, order, a.Size)
 		a.fill, err = a.encode(n.Fill)

@@ -148,7 +148,7 @@ func (m *Image) assign(shape []int, names []axisName) error {
 	m.x = take(columnRole, func(int) bool { return true })
 	m.y = take(rowRole, func(int) bool { return true })
 	if min(m.x, m.y) < 0 {
-		return unsupportedf("axes of a Zarr with shape %s: a picture needs both y and x", shapeText(shape))
+		return unsupportedf("axes of a Zarr with shape %s: an image needs both y and x", shapeText(shape))
 	}
 	m.band = take(bandRole, func(i int) bool { return m.named && i > max(m.x, m.y) && shape[i] <= samples.MaxBands })
 	take(depthRole, func(i int) bool { return names[i].Type == "space" })

@@ -65,7 +65,7 @@ func (s Store) pictures(n *node) ([]*node, error) {
 	maps.DeleteFunc(all, func(_ string, v *node) bool { return len(v.Shape) < 2 })
 	names := slices.Sorted(maps.Keys(all))
 	if len(names) == 0 {
-		return nil, errors.New("the Zarr is a group without OME's multiscales, not one picture; add the folder of an array to the path")
+		return nil, errors.New("the Zarr is a group without OME's multiscales, not one image; add the folder of an array to the path")
 	}
 	several := severalError(fmt.Sprintf("a group of %d arrays", len(names)), names[0])
 	arrays := make([]*node, len(names))

@@ -163,27 +163,27 @@ func (m *Image) choose(n *node, open Opener) (*node, error) {
 	case kind == bioformats:
 		first, err := open.node("0", n.Format, true)
 		if first == nil {
-			return nil, cmp.Or(err, errors.New("damaged Zarr: its first picture, the folder 0, is missing"))
+			return nil, cmp.Or(err, errors.New("damaged Zarr: its first image, the folder 0, is missing"))
 		}
 		if second, _ := open.node("1", n.Format, true); second != nil {
-			m.Notices = append(m.Notices, "other pictures dropped: only the first series was read; choose another one with option series=N")
+			m.Notices = append(m.Notices, "other images dropped: only the first series was read; choose another one with option series=N")
 		}
 		return first, nil
 	}
 	var labels []string
 	if n.ome().get("labels", &labels) && len(labels) > 0 {
-		return nil, severalError("a group of label pictures", labels[0])
+		return nil, severalError("a group of label images", labels[0])
 	}
 	return n, nil
 }
 
 func fieldsError(what, example string) error {
-	return fmt.Errorf("the Zarr is %s, not one picture; write all fields to an OME-Zarr, choose one with option series=N, "+
+	return fmt.Errorf("the Zarr is %s, not one image; write all fields to an OME-Zarr, choose one with option series=N, "+
 		"or add its folder to the path, such as %.80q", what, example)
 }
 
 func severalError(what, example string) error {
-	return fmt.Errorf("the Zarr is %s, not one picture; add the folder of a picture to the path, such as %.80q", what, example)
+	return fmt.Errorf("the Zarr is %s, not one image; add the folder of an image to the path, such as %.80q", what, example)
 }
 
 // arrayAt reads the array to which a path in the metadata of n leads.

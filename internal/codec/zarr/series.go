@@ -86,7 +86,7 @@ func (s Store) Contents() (c Contents, err error) {
 	return c, err
 }
 
-var errManySeries = unsupportedf("Zarr of more than %d pictures; add the folder of a part to the path", maxSeries)
+var errManySeries = unsupportedf("Zarr of more than %d images; add the folder of a part to the path", maxSeries)
 
 func (n *node) group(kind string) metadata.Group {
 	return metadata.Group{Path: n.folder, Attributes: map[string]json.RawMessage{kind: n.ome()[kind]}}
@@ -154,7 +154,7 @@ func (s Store) listPlate(c *Contents, n *node, paths []string) error {
 		c.Groups, c.Folders = append(c.Groups, one), append(c.Folders, fields[i]...)
 	}
 	if c.Folders == nil {
-		return errors.New("the Zarr is a plate whose wells have no pictures")
+		return errors.New("the Zarr is a plate whose wells have no images")
 	}
 	return nil
 }
@@ -226,7 +226,7 @@ func (s Store) Image(c Contents, i int) (*Image, error) {
 		return nil, err
 	}
 	if !n.isImage() {
-		return nil, inFile(n.file, errors.New("it does not describe a picture"))
+		return nil, inFile(n.file, errors.New("it does not describe an image"))
 	}
 	return s.first(n)
 }

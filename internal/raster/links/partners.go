@@ -82,7 +82,7 @@ func (p *Partner) glance(ctx context.Context, from anywhere.Store, follows func(
 
 // openOne opens a name unless it is that of a folder or a stream.
 func openOne(ctx context.Context, from anywhere.Store, name string) (storage.File, error) {
-	errFolder := errors.New("is a folder, not a picture; to pair pictures by their names, add a pattern such as /{name}")
+	errFolder := errors.New("is a folder, not an image; to pair images by their names, add a pattern such as /{name}")
 	if from.IsRemote(name) {
 		if storage.IsPrefix(name) {
 			return storage.File{}, errFolder

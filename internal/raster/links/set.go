@@ -261,7 +261,7 @@ func (c confined) Find(ctx context.Context, folder string, takes func(string, bo
 func (c confined) allow(ctx context.Context, name string) error {
 	scope, err := c.set.scopeIn(ctx, c.store)
 	if err == nil && !within(scope, name, scope.Takes) {
-		err = fmt.Errorf("%s cannot be a file of this picture", name)
+		err = fmt.Errorf("%s cannot be a file of this image", name)
 	}
 	return err
 }

@@ -224,7 +224,7 @@ func (s *Set) files(ctx context.Context, from storage.Store, wanted func(name st
 		scope, err := s.scopeIn(ctx, from)
 		finder, ok := from.(storage.Finder)
 		if err == nil && !ok {
-			err = errors.New("this store cannot hold pictures of many files")
+			err = errors.New("this store cannot hold images of many files")
 		}
 		if err != nil {
 			yield(storage.Info{}, err)

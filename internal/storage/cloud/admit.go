@@ -25,7 +25,7 @@ func (a *Access) Admit(name string) (string, error) {
 	case scheme == "":
 		err = checkPath(name)
 	case !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl):
-		err = errors.New("an address must be UTF-8 without control characters")
+		err = errors.New("a URL must be UTF-8 without control characters")
 	case storage.IsWeb(name):
 		secret.Guard()
 		var public string
@@ -85,7 +85,7 @@ func checkObject(name string) error {
 	_, query, _ := strings.Cut(name, "?")
 	switch {
 	case secret.IsSigned("?"+query) || !valid && secret.Hide(name) != name:
-		return fmt.Errorf("credentials do not belong in this address; set %s", variables)
+		return fmt.Errorf("credentials do not belong in this URL; set %s", variables)
 	case !valid && storage.Scheme(name) == "az" && strings.Contains(bucket, ".blob."):
 		return fmt.Errorf("invalid account or container; write %s, and for a cloud other than the public one set AZURE_STORAGE_SERVICE_ENDPOINT=https://HOST", form)
 	case !valid && storage.Scheme(name) == "az":
@@ -147,5 +147,5 @@ func checkPath(name string) error {
 	if len(bare) < len(start) && storage.IsAddress(bare+rest) {
 		advice = "remove the spaces or quotes around it"
 	}
-	return fmt.Errorf("unsupported form of address; %s", cmp.Or(advice, "use a path, az://, s3://, https:// or http://"))
+	return fmt.Errorf("unsupported form of URL; %s", cmp.Or(advice, "use a path, az://, s3://, https:// or http://"))
 }

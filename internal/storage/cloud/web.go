@@ -155,7 +155,7 @@ func readOnly(name string) error {
 
 func (*webService) List(_ context.Context, prefix string, _ bool) iter.Seq2[storage.Info, error] {
 	return func(yield func(storage.Info, error) bool) {
-		yield(storage.Info{}, storage.Errorf(errors.ErrUnsupported, "%s: a folder on the web cannot be listed; name its pictures in a list (@FILE), or use az:// or s3://", prefix))
+		yield(storage.Info{}, storage.Errorf(errors.ErrUnsupported, "%s: a folder on the web cannot be listed; name its images in a list (@FILE), or use az:// or s3://", prefix))
 	}
 }
 

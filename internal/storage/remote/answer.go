@@ -107,7 +107,7 @@ func (s *Store) serve(ctx context.Context, q question) (a answer, err error) {
 		err := s.removeNow(ctx, q.Names)
 		// Releasing its claim is the only removal that a new picture needs, and the picture is whole by then.
 		if errors.Is(err, fs.ErrPermission) && len(q.Names) == 1 && strings.HasSuffix(q.Names[0], "/"+storage.MarkFile) {
-			s.client.Warn("%s stays, since the credentials may not delete it; it does not affect the picture", q.Names[0])
+			s.client.Warn("%s stays, since the credentials may not delete it; it does not affect the image", q.Names[0])
 			err = nil
 		}
 		return a, err

@@ -27,7 +27,7 @@ const (
 
 const (
 	toLinkLocal = "the server redirects to a link-local address"
-	giveFinal   = "give the file's final address"
+	giveFinal   = "give the file's final URL"
 )
 
 // attempt sends a request once, and follows its redirects. An error that is a *failure is the server's or the
@@ -35,7 +35,7 @@ const (
 func (c *Client) attempt(ctx context.Context, r *Request, address string, signed http.Header, stall time.Duration) (Answer, error) {
 	u, err := url.Parse(address)
 	if err != nil {
-		return Answer{}, &failure{cause: "invalid URL", advice: "check the address and the endpoint", final: true, unsent: true}
+		return Answer{}, &failure{cause: "invalid URL", advice: "check the URL and the endpoint", final: true, unsent: true}
 	}
 	for redirects := 0; ; redirects++ {
 		answer, err := c.exchange(ctx, r, u, signed, stall)

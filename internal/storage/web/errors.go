@@ -56,7 +56,7 @@ func Fault(cause string) error {
 func diagnose(err error, host string, unsent bool) *failure {
 	f := &failure{cause: Redact(err.Error()), advice: "check the network, and try again", unsent: unsent}
 	if unsent {
-		f.advice = "check the address or endpoint, and the network"
+		f.advice = "check the URL or endpoint, and the network"
 	}
 	var (
 		known       *failure
@@ -70,7 +70,7 @@ func diagnose(err error, host string, unsent bool) *failure {
 		return known
 	case errors.As(err, &certificate):
 		f.cause = fmt.Sprintf("the certificate of %s is not trusted (%s)", host, Redact(strings.TrimPrefix(certificate.Err.Error(), "x509: ")))
-		f.advice, f.final = "check the address, or name its authority in SSL_CERT_FILE", true
+		f.advice, f.final = "check the URL, or name its authority in SSL_CERT_FILE", true
 	case errors.As(err, &record) && unsent:
 		f.cause, f.advice, f.final = host+" does not speak https", "check the port, or use http://", true
 	case errors.As(err, &operation) && operation.Op == "proxyconnect":

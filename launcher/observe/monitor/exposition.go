@@ -87,7 +87,7 @@ func jobFamilies(s *observe.Status, st *progress.Standing) []family {
 		{"halorun_job_start_time_seconds", gauge, "Start time of the job, in seconds since 1970.", one(seconds(s.Began))},
 		{"halorun_job_ranks", gauge, "Number of ranks.", one(float64(s.Size))},
 		{"halorun_job_events_total", counter, "Events such as lost ranks, changes of hosts and suspensions.", one(float64(s.Events))},
-		{"halorun_job_input_pixels", gauge, "Pixels of INPUT; 0 for a batch of pictures.", one(float64(s.Picture.Width) * float64(s.Picture.Height))},
+		{"halorun_job_input_pixels", gauge, "Pixels of INPUT; 0 for a batch of images.", one(float64(s.Picture.Width) * float64(s.Picture.Height))},
 	}
 	all = append(all, hostFamilies(s.Fleet)...)
 	if st.Fraction >= 0 {
@@ -95,10 +95,10 @@ func jobFamilies(s *observe.Status, st *progress.Standing) []family {
 	}
 	if p := s.Pictures; p != nil {
 		all = append(all,
-			family{"halorun_pictures_total", counter, "Finished pictures by outcome; resumed ones were done by an earlier attempt.", []sample{
+			family{"halorun_pictures_total", counter, "Finished images by outcome; resumed ones were done by an earlier attempt.", []sample{
 				{[]string{"outcome", "done"}, float64(p.Done)}, {[]string{"outcome", "failed"}, float64(p.Failed)}, {[]string{"outcome", "resumed"}, float64(p.Resumed)},
 			}},
-			family{"halorun_pictures_listed", gauge, "Pictures found so far.", one(float64(p.All))})
+			family{"halorun_pictures_listed", gauge, "Images found so far.", one(float64(p.All))})
 	}
 	epoch := uint32(0)
 	for _, r := range st.Ranks {
@@ -168,7 +168,7 @@ func rankFamilies(s *observe.Status, st *progress.Standing) []family {
 		{"halorun_rank_tiles_total", counter, "Tiles computed by the rank.", nil},
 		{"halorun_rank_tiles_restored_total", counter, "Tiles restored from a checkpoint instead of computed.", nil},
 		{"halorun_rank_rows_total", counter, "Rows computed by the rank, in all stages.", nil},
-		{"halorun_rank_pictures_total", counter, "Pictures of a batch that the rank has finished.", nil},
+		{"halorun_rank_pictures_total", counter, "Images of a batch that the rank has finished.", nil},
 		{"halorun_rank_sent_bytes_total", counter, "Bytes sent to other ranks.", nil},
 		{"halorun_rank_received_bytes_total", counter, "Bytes received from other ranks.", nil},
 		{"halorun_rank_cpu_seconds_total", counter, "Processor time used by the rank.", nil},

@@ -94,7 +94,7 @@ func (st *Standing) hostLines(columns, rows int) []string {
 func (st *Standing) hostLine(h Host, name int) string {
 	rate, unit := h.Megapixels, "megapixels/s"
 	if st.Pictures != nil {
-		rate, unit = h.Pictures, "pictures/s"
+		rate, unit = h.Pictures, "images/s"
 	}
 	ranks := fmt.Sprintf("%d ranks", h.Ranks)
 	if h.Ranks == 1 {

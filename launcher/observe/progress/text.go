@@ -47,7 +47,7 @@ func (st *Standing) amount(long bool) string {
 		text += fmt.Sprintf(" of %d", p.All)
 	}
 	if long {
-		text += " pictures"
+		text += " images"
 	}
 	if p.Failed > 0 {
 		text += fmt.Sprintf(", %d failed", p.Failed)
@@ -59,7 +59,7 @@ func (st *Standing) amount(long bool) string {
 func (st *Standing) pace() string {
 	switch {
 	case st.Pictures != nil && st.PicturesPerSecond > 0:
-		return readable.Number(st.PicturesPerSecond) + " pictures/s"
+		return readable.Number(st.PicturesPerSecond) + " images/s"
 	case st.MegapixelsPerSecond > 0:
 		return readable.Number(st.MegapixelsPerSecond) + " megapixels/s"
 	}
@@ -88,7 +88,7 @@ func (st *Standing) Sentence() string {
 		if p.Listed {
 			of = fmt.Sprintf(" of %d", p.All)
 		}
-		text = fmt.Sprintf("%d%s pictures done, %d failed", p.Done+p.Resumed, of, p.Failed)
+		text = fmt.Sprintf("%d%s images done, %d failed", p.Done+p.Resumed, of, p.Failed)
 		if p.Begun > 0 && p.Listed {
 			text += fmt.Sprintf(", %d %% of the work done", Percent(st.Fraction))
 		}

@@ -20,10 +20,10 @@ import (
 
 // The reasons why a file is refused. They come within a *raster.InputError.
 var (
-	ErrNotIndex = errors.New("not an index of pictures; make one with 'halorun index FOLDER INDEX'")
+	ErrNotIndex = errors.New("not an index of images; make one with 'halorun index FOLDER INDEX'")
 	ErrVersion  = errors.New("make it again with 'halorun index FOLDER INDEX'")
 	ErrDamaged  = errors.New("the index is damaged or incomplete; make it again with 'halorun index FOLDER INDEX'")
-	ErrRecord   = errors.New("the record of a picture is damaged; repair it with 'halorun index --update FOLDER INDEX'")
+	ErrRecord   = errors.New("the record of an image is damaged; repair it with 'halorun index --update FOLDER INDEX'")
 )
 
 // Index is an open index, with its pictures sorted by name. It is safe for concurrent use.

@@ -36,7 +36,7 @@ func Parse(text []byte, folder string, pictures Pictures) (*Labels, error) {
 		switch {
 		case !begun, !indexed && strings.HasPrefix(r.picture, "#"): // a title or a comment
 		case !indexed && r.single:
-			l.warn(r, "%q is not a picture and a kind with a tab between them", r.picture)
+			l.warn(r, "%q is not an image and a kind with a tab between them", r.picture)
 		case !indexed:
 			l.warn(r, "%q is not in the index", r.picture)
 		case kind == "": // yet to be labelled
@@ -57,9 +57,9 @@ func Parse(text []byte, folder string, pictures Pictures) (*Labels, error) {
 	case len(l.Kinds) > 0:
 		return l, nil
 	case len(l.Warnings) > 0:
-		return nil, fmt.Errorf("no indexed picture has a label: %s", l.Warnings[0])
+		return nil, fmt.Errorf("no indexed image has a label: %s", l.Warnings[0])
 	}
-	return nil, errors.New("no indexed picture has a label; write a picture, a tab and its kind in each line")
+	return nil, errors.New("no indexed image has a label; write an image, a tab and its kind in each line")
 }
 
 func (l *Labels) warn(r row, format string, args ...any) {

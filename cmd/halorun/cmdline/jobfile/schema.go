@@ -47,8 +47,8 @@ func Schema(flags []cmdline.Flag) ([]byte, error) {
 	}
 	properties := []property{
 		{schemaKey, &schema{Description: "path or URL of this schema, for editors"}},
-		{inputKey, name("INPUT: a picture, - for stdin, a folder, a pattern such as photos/*.jpg, or @FILE for a list of names")},
-		{outputKey, name("OUTPUT: a picture, - for stdout, or a folder")},
+		{inputKey, name("INPUT: an image, - for stdin, a folder, a pattern such as photos/*.jpg, or @FILE for a list of names")},
+		{outputKey, name("OUTPUT: an image, - for stdout, or a folder")},
 		{opsKey, &schema{Description: "the operations in their order, as name or name:key=value,key=value",
 			AnyOf: []*schema{{Type: "array", Items: &schema{Type: "string"}}, {Type: "string"}}}},
 	}

@@ -70,7 +70,7 @@ func (p *Picture) choose(plan *plan, n int, area func(kernels.Shape) kernels.Are
 		}
 	}
 	if c.Work() > patience*p.budget {
-		return c, &ChainError{errors.New("a preview would take too long; convert the picture instead")}
+		return c, &ChainError{errors.New("a preview would take too long; convert the image instead")}
 	}
 	return c, nil
 }

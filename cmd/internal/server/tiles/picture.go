@@ -314,7 +314,7 @@ func (p *Picture) Tile(ctx context.Context, l Look, level, column, row int) (*Ti
 	}
 	defer v.release()
 	if level < 0 || level >= len(v.levels) || !v.levels[level].hasTile(column, row) {
-		return nil, RequestError{fmt.Errorf("the picture has no tile %d/%d/%d", level, column, row)}
+		return nil, RequestError{fmt.Errorf("the image has no tile %d/%d/%d", level, column, row)}
 	}
 	t, err := v.tile(ctx, level, column, row, l.Scales)
 	if err != nil && slices.ContainsFunc(v.planes, func(pl *plane) bool { return pl.ctx.Err() != nil }) {

@@ -193,7 +193,7 @@ func (pl *plane) advice() string {
 	if top.overview == nil || top.origin.pixels() <= quickPixels {
 		return ""
 	}
-	return "the picture has no small levels, so all of it is read for an overview; a pyramid appears at once: halorun run --pyramid INPUT OUTPUT.tif"
+	return "the image has no small levels, so all of it is read for an overview; a pyramid appears at once: halorun run --pyramid INPUT OUTPUT.tif"
 }
 
 // usage returns the bytes of the overviews that were begun, and whether one is unfinished.

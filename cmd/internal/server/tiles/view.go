@@ -43,7 +43,7 @@ func (p *Picture) view(l Look) (v view, err error) {
 	case n != 0 && n != 1 && n != 3:
 		return v, RequestError{option.Errorf("bands", ": use one band for grey, or three for red, green and blue, not %d", n)}
 	case p.Paged && slices.Max(read) > len(p.channels):
-		return v, RequestError{option.Errorf("bands", ": the picture has %d channels, not %d", len(p.channels), slices.Max(read))}
+		return v, RequestError{option.Errorf("bands", ": the image has %d channels, not %d", len(p.channels), slices.Max(read))}
 	}
 	for i, number := range read {
 		read[i] = cmp.Or(number, slices.Max(read)) // a dark band is a copy that gets an empty range

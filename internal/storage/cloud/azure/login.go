@@ -104,7 +104,7 @@ func (l *login) locate(s settings) error {
 	}
 	u, err := url.Parse(s.endpoint)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || strings.ContainsAny(s.endpoint, "?#") {
-		return fmt.Errorf("%s: the endpoint must be an http:// or https:// address without a query or password", cmp.Or(s.from, "AZURE_STORAGE_SERVICE_ENDPOINT"))
+		return fmt.Errorf("%s: the endpoint must be an http:// or https:// URL without a query or password", cmp.Or(s.from, "AZURE_STORAGE_SERVICE_ENDPOINT"))
 	}
 	l.endpoint = strings.TrimRight(u.String(), "/")
 	name := strings.Trim(u.Path, "/")

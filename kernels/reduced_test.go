@@ -17,7 +17,7 @@ func TestReducedSize(t *testing.T) {
 			rapid.Check(t, func(r *rapid.T) {
 				by := rapid.SampledFrom([]int{2, 4, 8}).Draw(r, "by")
 				side := rapid.IntRange(40*by, 300*by)
-				in := Shape{side.Draw(r, "picture's width"), side.Draw(r, "picture's height"), 3}
+				in := Shape{side.Draw(r, "image's width"), side.Draw(r, "picture's height"), 3}
 				op := []string{drawOp(r, d, in)}
 				chain, err := Parse(op)
 				if err != nil {

@@ -75,7 +75,7 @@ var drawnParams = map[string]func(t *rapid.T, s Shape) string{
 func TestShrunk(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		side := rapid.IntRange(1, 3000)
-		in := Shape{side.Draw(r, "picture's width"), side.Draw(r, "picture's height"), 3}
+		in := Shape{side.Draw(r, "image's width"), side.Draw(r, "picture's height"), 3}
 		chain, err := Parse([]string{"thumbnail:" + drawnParams["thumbnail"](r, in), "border:all=1"})
 		if err != nil {
 			t.Fatal(err)

@@ -13,9 +13,9 @@ func TestDoneText(t *testing.T) {
 		done, resumed int
 		want          string
 	}{
-		{2, 0, "2 pictures done in 3 s, written to out"},
-		{0, 1, "1 picture already done by an earlier run, in out"},
-		{1, 5, "1 picture done in 3 s, 5 pictures already done by an earlier run, in out"},
+		{2, 0, "2 images done in 3 s, written to out"},
+		{0, 1, "1 image already done by an earlier run, in out"},
+		{1, 5, "1 image done in 3 s, 5 images already done by an earlier run, in out"},
 	} {
 		if got := doneText(&job.PicturesReport{Done: c.done, Resumed: c.resumed}, 3*time.Second, "out"); got != c.want {
 			t.Errorf("%d done, %d resumed: %q", c.done, c.resumed, got)

@@ -75,9 +75,9 @@ func TestUnreadPicturesHaveNotices(t *testing.T) {
 	}
 	for name, c := range map[string][]string{
 		"animated PNG":    {p.String()[:end] + frame + frame + p.String()[end:], "3 frames"},
-		"stereo JPEG":     {mpo(0x20002), "2 pictures"},
+		"stereo JPEG":     {mpo(0x20002), "2 images"},
 		"preview in JPEG": {mpo(0x10001)},
-		"two PGMs":        {"P5 1 1 255 aP5 1 1 255 b", "pictures"},
+		"two PGMs":        {"P5 1 1 255 aP5 1 1 255 b", "images"},
 		"PGM and newline": {"P5 1 1 255 a\n"},
 	} {
 		if got := openFile(t, fileWith(t, c[0])).Info().Notices; !testfacts.StateEach(got, c[1:]...) {

@@ -99,7 +99,7 @@ func TestBadWebPs(t *testing.T) {
 		facts string
 	}{
 		"cut short":           {lossy[:len(lossy)/2], "short"},
-		"no picture":          {[]byte("RIFF\x04\x00\x00\x00WEBPVP8X"), "picture"},
+		"no picture":          {[]byte("RIFF\x04\x00\x00\x00WEBPVP8X"), "image"},
 		"other size":          {edited(alpha, 24, 99), "100 23"},
 		"not a first picture": {edited(lossy, 20, lossy[20]|1), "complete"},
 		"frame outside":       {edited(animation, bytes.Index(animation, []byte("ANMF"))+8, 9), "outside"},

@@ -68,7 +68,7 @@ func TestReturnedRows(t *testing.T) {
 	if got, err := c.rows("in/large.ppm", "lower", func(*job.Options) {}); got != "" || !job.InUserCode(err) || !strings.Contains(err.Error(), "block at x=") {
 		t.Errorf("columns that differ between ranks: %v", err)
 	}
-	if got, err := c.rows("in", "small.ppm", many); got != "" || err == nil || !strings.Contains(err.Error(), `picture "small.ppm"`) {
+	if got, err := c.rows("in", "small.ppm", many); got != "" || err == nil || !strings.Contains(err.Error(), `image "small.ppm"`) {
 		t.Errorf("columns that differ between pictures: %v", err)
 	}
 }

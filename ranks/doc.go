@@ -41,4 +41,37 @@
 //
 // The bytes of OUTPUT depend only on the picture, the chain and the output's options. They do not
 // depend on the number of ranks or lanes, on the tile height, or on which ranks read and write.
+//
+// # Chunks
+//
+// A chain that begins with crop reads only the chunks under it, unless they are strips that the file's orientation
+// turns into columns. For a leading quarter turn, lanes decode columns of chunks if that repeats at most one row's
+// worth of chunks at each border between ranks. The image then need not be kept. Nor is it kept if INPUT is not
+// compressed and the job has no memory limit: ranks then read the areas from INPUT.
+//
+// Some chunks are decoded again. trim reads the image once more before the job starts, and a table once more for its
+// samples. After a new plan, each lane decodes the chunk row again in which it was interrupted.
+//
+// # Stacks and volumes
+//
+// The head surveys the planes once, and groups them into forms that the same stages can compute. INPUT is read as one
+// tall image in the order of its chunks (raster.Strip). So the cache, the requests ahead and the exchange of halos are
+// those of a plane. If forms differ, each is a tall image of its own, which a lane reads without messages. Rows of a
+// layer that exceed the memory wait in a scratch file. OUTPUT always consists of keyed pieces, and a plane's table is
+// one more. So checkpoints, handover and uploads are those of a pyramid.
+//
+// In a volume, a run of row numbers is a box. Its halo is a list of rows, which the rank that has decoded or decided
+// them sends. With one pass, a plan has all volumes. Otherwise it has one, so that scratch files hold only one volume.
+//
+// # User code
+//
+// The launcher only assumes the type of a function's result, so the ranks check the job again after a trial call. The
+// checkpoint of a block's result is freed when its rows have one, so the ledger does not grow by a copy of OUTPUT.
+// Labels and rows go to a decision as blocks. Each plan fills a new decision from the results, which stay until the job
+// ends. Anything that would need rows of two strips reads them from a stage that keeps them, so no block is computed
+// twice.
+//
+// A block on which the code fails travels through the launcher to a rank on another host, which package roster chooses.
+// This happens below plans, images and trial calls. So it serves all kinds of jobs, and a faulty function is known
+// after one more call.
 package ranks

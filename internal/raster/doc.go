@@ -19,6 +19,12 @@
 // Decoding takes at most Options.Memory. Interlaced PNGs, progressive JPEGs and pictures that must
 // be rotated may need more; the excess goes into a scratch file, in large pieces.
 //
+// Formats say which bytes they will need, as with madvise. They do not know where the file lies.
+//
+// A reader in Python is one more source of planes (userreader.go). Its interpreters are those of user code, and outlast
+// an image. A library is always asked for the same cells of whole chunks, so its samples cannot depend on the plan. The
+// launcher opens INPUT, too, since it checks the job against the header.
+//
 // A header is checked against the size of its file before memory is allocated: a small file cannot
 // claim a huge picture.
 package raster

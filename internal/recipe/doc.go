@@ -5,4 +5,26 @@
 //
 // A Recipe has the chain and all settings that can change the bytes of a result. Settings has their one parser, and
 // Recipe.Key their one checksum.
+//
+// # Sections
+//
+// The sections of a wide image (section.go) have the same width in all levels, because a shard of OME-Zarr is 8 MiB
+// wide in all of them. Two sections thus make one of the next level. The width depends on the job alone, since
+// checkpoints depend on it.
+//
+// # Partners and masks
+//
+// A partner is a view of its file on INPUT's grid, which keeps decoded chunks in the spill buffer of mosaics.
+// Operations before its last user carry it along, which costs a copy each. The command measure is a job with one
+// partner and one stage.
+//
+// A mask (mask.go) is found and aligned like a partner, but is in no pixel. The job carries only the runs of skipped
+// blocks. Each operation says which columns it reads, as it does for rows. Filters, resize, the cache of chunks and the
+// ledger's checksums touch only those columns.
+//
+// # Empty space
+//
+// The launcher asks the format where it stores pixels, and gives all ranks these areas. A stage finds out whether it
+// maps a constant to a constant by computing each kind of row and column, since rounding could differ from place to
+// place. It then computes only what the areas reach, and fills the rest.
 package recipe

@@ -11,6 +11,10 @@
 //	                       ├─ Drafter: drafts by their names, work folders
 //	                       └─ Locker:  one owner for a folder
 //
+// Stores know no formats: callers say where an image's root file lies, and which files are Halorun's. A lock on a disk
+// is a file lock. A work folder lies beside a local OUTPUT, and in the scratch folder for a URL. Package head has the
+// head's files for a rank that cannot see them, and package anywhere chooses between local and remote by the name.
+//
 // Package local has the files of this host. Package storagetest has a store in memory, and tests these
 // laws on any store:
 //

@@ -12,4 +12,7 @@
 //	224,[AACAPwAAAEA              a row
 //
 // A header must follow a constant or a frame. An empty cell is null. Numbers are decimal, as in CSV.
+//
+// A header may come again. At the commit, the launcher reads the lines once for the columns, and once to write the
+// file. Only the launcher links Parquet.
 package table

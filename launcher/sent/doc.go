@@ -7,6 +7,8 @@
 //	stream.go   moves their content; package transport says from where
 //	cache.go    keeps content for later jobs
 //
+// The files pass from host to host as the program does, before a host counts as reached.
+//
 // The head, and hosts that see its very files, use them in place. Any other host gets a tree that mirrors the
 // head's absolute paths, so that all relative paths lead where they do on the head:
 //

@@ -6,6 +6,22 @@
 //
 // The head calls them, and tells the others what they return. The files in testdata show plans as text.
 //
+// # Runs
+//
+// A rank gets one run of tiles if INPUT and OUTPUT allow random access, or if ranks on several hosts write their parts.
+// If a file is a stream, tiles are dealt in turn. If INPUT has chunks and OUTPUT is a stream, chunk rows are dealt in
+// turn, and the sink keeps what arrives early.
+//
+// If a single rank reads any rows of INPUT, OUTPUT is compressed and the chain has a halo, lanes get long runs of small
+// tiles in turn. They then repeat few rows of the halo, and only encoded segments wait for their place.
+//
+// Runs begin where a chunk row of INPUT does. With fewer than eight chunk rows a lane, they may begin elsewhere, so
+// that all lanes have work.
+//
+// A plan knows one grid of chunks. If a partner's chunk rows consist of INPUT's, runs begin at those. Otherwise both
+// neighbours decode the partner's chunk row at a border between them. A second exchange of halos would save that one
+// row for each rank, but would need a second plan for every route.
+//
 // # Laws
 //
 // Each row that a stage still needs is in exactly one run, or is held by exactly one member.

@@ -15,6 +15,12 @@
 // host also by a mark that the head has written into it (draft.go). Otherwise it writes through the head's store. If
 // members on several hosts write a file, the head writes the units that have bytes of more than one member.
 //
+// If INPUT is a stream, ranks get chunk rows in turn, and the rounds for the chunk rows between ranks (seams.go) go on
+// while they compute.
+//
+// A job whose only result is a table has the format raster.NoPicture. Its chain ends with the stage whose decision has
+// the table's lines. Its sink reports that OUTPUT needs no rows, so plans end there (onlytables.go).
+//
 // # Laws
 //
 // The bytes of OUTPUT depend only on its rows and its format, never on the kind, the members or the plans.

@@ -18,9 +18,16 @@
 // A wide picture is divided into sections of columns. Each has its own chunk rows, which are made from the fragments of
 // two sections above, with one column of a neighbour as for rows. A chunk row of empty space is never made: its chunks
 // are the same everywhere, and its fragments are left out.
+// To the planner, such a chunk row is done from the start. It has no checkpoint, and any rank can give its chunks at
+// the end. A chunk whose pixels are all the same is encoded once, wherever that value comes from.
+//
+// A band has 16 rows, which stay in the processor's cache. Sections, empty space and a tight memory limit use whole
+// chunk rows.
 //
 // Chunks and fragments are Items, which a Cascade keeps until all are there. Processes that share a picture
-// send each other the fragments at the borders between their rows.
+// send each other the fragments at the borders between their rows. Lossy chunks cannot give the next level, so the
+// ledger also has the fragments that are not used up yet. It holds the only copy of the chunks. A new plan follows from
+// what is missing, from the smallest level back to the full size.
 //
 // # Laws
 //

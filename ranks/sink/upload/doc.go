@@ -10,6 +10,9 @@
 //
 // A store with Limits.Equal gets no early parts. Plan then cuts the whole file into parts of one size.
 //
+// No part can be read before the commit. So a gap of less than Limits.Least, such as 5 MiB, can only be closed from
+// pieces that members still have. An uncompressed file needs none of this: it is cut into equal parts.
+//
 // # Laws
 //
 // Two parts with the same number and size have the same bytes. So any member or attempt can use a stored part.

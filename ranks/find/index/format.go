@@ -1,10 +1,27 @@
 // Package index reads and writes the file in which pictures are searched.
 //
-//	version, header, model, names, codes, checksum     read by Open
-//	detail, stamp, checksum                            for each picture; read on demand
+//	version    the line "halorun index 1"
+//	header     a line of JSON
+//	model      vocabulary, weights and topics
+//	names      sorted paths relative to the folder; each ends with a zero byte
+//	codes      200 bytes for each image; every query scans them
+//	checksum   CRC-32C of all bytes so far, little-endian; Open reads up to here
+//	records    1,999 bytes for each image, read on demand
 //
-// docs/search.md describes the parts. A file is never changed, only replaced, so an open Index stays
-// valid. Its bytes do not depend on the order of the pictures or on the number of threads.
+// A record has 1,979 bytes of keypoints and a miniature, a Stamp, and a CRC-32C that starts from the image's number.
+// The header has these fields:
+//
+//	features, model          names of the methods; an index with other names or another version is refused
+//	vocabulary               the first 8 bytes of the model's SHA-256
+//	learned, pictures        the number of images when the model was learned, and now
+//	folder, relative         the folder of the images: absolute, and from the folder of the index; empty if the images
+//	                         share no folder, or if it is in another store than the index
+//	model_bytes, name_bytes  the sizes of these parts
+//	skipped                  the number of unreadable files that were left out, if any
+//	bands, scale             the values of these flags, if given
+//
+// A file is never changed, only replaced, so an open Index stays valid. Its bytes do not depend on the order of the
+// pictures or on the number of threads.
 package index
 
 import (

@@ -38,7 +38,11 @@ func (o *Options) pairingFor(option string, r recipe.Recipe) (*folder.Pairing, e
 	if err != nil {
 		return nil, err
 	}
-	p, err := folder.NewPairing(o.Store, r.Read, outputs)
+	input := ""
+	if o.Many != nil && many.List == "" && !many.File {
+		input = o.Input
+	}
+	p, err := folder.NewPairing(o.Store, input, r.Read, outputs)
 	switch {
 	case err != nil:
 		return nil, mistake(option, "%w; write {{ and }} for braces in a name", err)

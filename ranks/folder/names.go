@@ -131,7 +131,7 @@ func (p *Pattern) Name(in string, n, page int) (string, error) {
 	if !p.dir {
 		b.WriteString(dir)
 	}
-	values := fields{strings.TrimSuffix(dir, "/"), name, stem, p.ext(ext), n, page}
+	values := fields{strings.TrimSuffix(dir, "/"), name, stem, p.ext(ext), n, page, nil}
 	for _, f := range p.parts {
 		b.WriteString(values.of(f))
 	}
@@ -142,6 +142,7 @@ func (p *Pattern) Name(in string, n, page int) (string, error) {
 type fields struct {
 	dir, name, stem, ext string
 	n, page              int
+	stars                []string
 }
 
 // of returns what a part stands for.
@@ -155,6 +156,8 @@ func (v fields) of(f part) string {
 		return v.ext
 	case "dir":
 		return v.dir
+	case starField:
+		return v.stars[f.width]
 	case "n":
 		return fmt.Sprintf("%0*d", f.width, v.n)
 	case "page":

@@ -19,7 +19,8 @@ import (
 )
 
 // Pairing finds the partners of pictures. Their names have the fields of Pattern, with two differences: {ext} is always
-// the input's extension, and only {dir} leads to a subfolder. A nil Pairing finds none.
+// the input's extension, and only {dir} leads to a subfolder. If a name has the same stars as INPUT, each stands for
+// what it matches there. A nil Pairing finds none.
 type Pairing struct {
 	store    anywhere.Store
 	outputs  *Pattern // decides where a stem ends
@@ -27,7 +28,8 @@ type Pairing struct {
 	raw      bool     // the pictures have no headers
 	byReader bool     // the job has a reader
 	patterns []partnerPattern
-	found    sync.Map // by raster.With: a function that returns the result of survey
+	stars    *starMatcher // nil unless a name has the stars of INPUT
+	found    sync.Map     // by raster.With: a function that returns the result of survey
 }
 
 type partnerPattern struct {
@@ -36,8 +38,8 @@ type partnerPattern struct {
 	web         bool
 }
 
-// NewPairing parses the patterns in the Files of o.With.
-func NewPairing(store anywhere.Store, o raster.Options, outputs *Pattern) (*Pairing, error) {
+// NewPairing parses the patterns in the Files of o.With. input is empty unless INPUT is a folder or a pattern.
+func NewPairing(store anywhere.Store, input string, o raster.Options, outputs *Pattern) (*Pairing, error) {
 	p := &Pairing{store: store, outputs: outputs, page: o.Page, raw: o.Geometry != nil, byReader: o.Reader != nil}
 	for _, with := range o.With {
 		shown, err := parseFields(with.Shown)
@@ -47,6 +49,12 @@ func NewPairing(store anywhere.Store, o raster.Options, outputs *Pattern) (*Pair
 		file, err := parseFields(with.File)
 		if err != nil {
 			return nil, err
+		}
+		count := sharedStars(with.Shown, input)
+		if count > 0 {
+			shown.splitStars(count)
+			file.splitStars(count)
+			p.stars = newStarMatcher(input)
 		}
 		p.patterns = append(p.patterns, partnerPattern{with.Name, with.Form, file, shown, storage.IsWeb(with.File)})
 	}
@@ -70,7 +78,11 @@ func (t partnerPattern) uses(field string) bool {
 func (p *Pairing) Names(in string, n, page int) (all []raster.With, _ error) {
 	dir, name := path.Split(in)
 	stem, ext := p.outputs.split(name)
-	values := fields{strings.TrimSuffix(dir, "/"), name, stem, ext, n, cmp.Or(page, p.page, 1)}
+	stars, err := p.stars.values(in)
+	if err != nil {
+		return nil, err
+	}
+	values := fields{strings.TrimSuffix(dir, "/"), name, stem, ext, n, cmp.Or(page, p.page, 1), stars}
 	for _, t := range p.patterns {
 		with := p.filled(t, values)
 		// The keys of a store can have any name, and must not choose among the files of this machine.

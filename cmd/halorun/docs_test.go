@@ -27,7 +27,8 @@ type step struct {
 }
 
 // sessions returns the files and commands of a page of documentation, by section. A fenced block is
-// either console, with "$ " before commands, or a file, with its language and name.
+// either console, with "$ " before commands, or a file, with its language and name. A backslash at
+// the end of a command continues it.
 func sessions(t *testing.T, page string) (all []session) {
 	t.Helper()
 	b, err := os.ReadFile(page)
@@ -58,7 +59,9 @@ func sessions(t *testing.T, page string) (all []session) {
 			continue
 		}
 		for n, line := range lines[begin:i] {
-			if command, ok := strings.CutPrefix(line, "$ "); ok {
+			if n > 0 && strings.HasSuffix(lines[begin+n-1], ` \`) {
+				at.steps[len(at.steps)-1].command += "\n" + line
+			} else if command, ok := strings.CutPrefix(line, "$ "); ok {
 				at.steps = append(at.steps, step{line: begin + n + 1, command: command})
 			} else {
 				last := &at.steps[len(at.steps)-1]
@@ -127,19 +130,28 @@ func TestPages(t *testing.T) {
 		if page == "serve" || page == "cloud" {
 			continue // TestServePage needs no cluster, and TestPagesOnAzure has its own
 		}
-		all := sessions(t, path)
-		if page != "guide" { // whose sections are independent of each other
-			all = []session{whole(all)}
+		s := whole(sessions(t, path))
+		if s.steps == nil {
+			continue
 		}
 		t.Run(page, func(t *testing.T) {
 			t.Parallel()
-			for _, s := range all {
-				if s.steps != nil {
-					t.Run(s.section, func(t *testing.T) { follow(t, l.at(t), s, files) })
-				}
+			if page == "guide" {
+				s.steps = append(guideInputs(t), s.steps...)
 			}
+			follow(t, l.at(t), s, files)
 		})
 	}
+}
+
+// guideInputs returns the steps that make the inputs which only the guide has.
+func guideInputs(t *testing.T) []step {
+	t.Helper()
+	script, err := os.ReadFile("testdata/guide.py")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return []step{{file: "inputs.py", text: string(script)}, {command: "/usr/bin/python3 inputs.py"}}
 }
 
 // whole joins the sections of a page to one session, since later ones use the files of earlier ones.
@@ -171,7 +183,7 @@ func follow(t *testing.T, l *lab, s session, files string) {
 			l.write(path, []byte(other.Replace(step.text)), 0o644)
 			continue
 		}
-		script := fmt.Sprintf("set -e; export "+unhurried+" HALORUN_REPEAT=1; export PATH=%s:$PATH; cd %s; exec 2>&1; %s", filepath.Dir(l.exe), dir, other.Replace(step.command))
+		script := fmt.Sprintf("set -e; export "+unhurried+" HALORUN_REPEAT=1 HALORUN_PYTHON=/usr/bin/python3; export PATH=%s:$PATH; cd %s; exec 2>&1; %s", filepath.Dir(l.exe), dir, other.Replace(step.command))
 		out, err := l.Command("h1", "timeout", "-k", "1", fmt.Sprint(hangTime.Seconds()), "bash", "-c", script).Output()
 		var want []string
 		for _, line := range step.want {
@@ -199,23 +211,12 @@ func fixtures(t *testing.T) string {
 			t.Fatal(err)
 		}
 	}
-	// A scene has four bands of 16 bits and a place on earth.
-	const width, height = 300, 200
-	raw := make([]byte, 0, width*height*4*2)
-	for i := range width * height * 4 {
-		raw = append(raw, byte(i*7), byte(i%width/30))
-	}
-	header := fmt.Sprintf("ENVI\nsamples = %d\nlines = %d\nbands = 4\ndata type = 12\ninterleave = bip\nbyte order = 0\n", width, height)
-	for name, b := range map[string][]byte{"scene.raw": raw, "scene.hdr": []byte(header), "biopsy.ppm": biopsy()} {
-		if err := os.WriteFile(filepath.Join(dir, name), b, 0o666); err != nil {
-			t.Fatal(err)
-		}
+	if err := os.WriteFile(filepath.Join(dir, "biopsy.ppm"), biopsy(), 0o666); err != nil {
+		t.Fatal(err)
 	}
 	for _, command := range []string{
 		"djpeg photo.jpg > photo.ppm",
-		"gdal_translate -q -a_srs EPSG:32632 -a_ullr 399960 5000040 402960 4998040 scene.raw scene.tif",
-		"vips tiffsave photo.ppm slide.tif --tile --pyramid --compression jpeg",
-		"vips tiffsave biopsy.ppm biopsy.tif --tile --compression jpeg --Q 85 && rm biopsy.ppm",
+		"vips tiffsave biopsy.ppm biopsy.tif --tile --pyramid --compression jpeg --Q 85 && rm biopsy.ppm",
 	} {
 		cmd := exec.Command("bash", "-c", command)
 		cmd.Dir = dir

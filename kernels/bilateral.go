@@ -12,7 +12,8 @@ import (
 
 var _ = register(Definition{
 	Name: "bilateral", Order: 23, Label: "Smooth surfaces", Group: groupSmooth, Border: BorderReflect101, ownNodata: true,
-	Doc: "smooths but keeps edges: mean over a disc, weighted by distance and similarity (bilateralFilter, ±1 of OpenCV)",
+	Summary: "smooth surfaces, and keep edges",
+	Doc:     "smooths but keeps edges: mean over a disc, weighted by distance and similarity (bilateralFilter, ±1 of OpenCV)",
 	Params: []Param{
 		{Name: "d", Label: "Size", Kind: KindInt, Default: 9, Min: 1, Max: 63, Odd: true, Usual: Range{3, 25}, Step: 2, Length: true, Doc: "diameter of the disc; 1 means 3"},
 		{Name: "color", Label: "Difference of colours", Kind: KindFloat, level: spanLevel, Default: 75, Min: 0.1, Max: 1e4, Usual: Range{1, 200}, Step: 1, Doc: "standard deviation of differences, summed over red, green and blue"},

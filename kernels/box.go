@@ -10,7 +10,8 @@ import (
 
 var _ = register(Definition{
 	Name: "box", Order: 21, Label: "Box blur", Group: groupSmooth, Border: BorderReflect101,
-	Doc: "mean of a square; the time does not depend on its size (blur)",
+	Summary: "blur with the mean of a square",
+	Doc:     "mean of a square; the time does not depend on its size (blur)",
 	Params: []Param{
 		{Name: "size", Label: "Size", Kind: KindInt, Default: 5, Min: 1, Max: 1023, Odd: true, Usual: Range{1, 101}, Step: 2, Length: true, Doc: "width and height of the square"},
 		sizeZParam(1023),

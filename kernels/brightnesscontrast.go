@@ -8,7 +8,8 @@ import (
 
 var _ = register(Definition{
 	Name: "brightness-contrast", Order: 7, Label: "Brightness and contrast", Group: groupFilters, Aliases: []string{"bc"}, Border: BorderNone,
-	Doc: "|alpha·v + beta|, rounded half to even and saturated (convertScaleAbs)",
+	Summary: "multiply the samples and add an offset",
+	Doc:     "|alpha·v + beta|, rounded half to even and saturated (convertScaleAbs)",
 	Params: []Param{
 		{Name: "alpha", Label: "Contrast", Kind: KindFloat, Default: 1.5, Min: -1e6, Max: 1e6, Usual: Range{0, 3}, Step: 0.05, Doc: "factor (contrast)"},
 		{Name: "beta", Label: "Brightness", Kind: KindFloat, level: spanLevel, Default: 40, Min: -1e6, Max: 1e6, Usual: Range{-100, 100}, Step: 1, Doc: "offset after multiplication (brightness)"},

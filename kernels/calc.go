@@ -10,6 +10,7 @@ import (
 
 var _ = register(Definition{
 	Name: "calc", Order: 54, Label: "Calculate with bands", Group: groupLight, Border: BorderNone,
+	Summary:    "compute bands by a formula, such as NDVI",
 	KeepsDepth: true, AnyType: true, ownAlpha: true, ownNodata: true, quotes: true,
 	Doc:     "computes float32 bands from the bands b1, b2, … of each pixel (like gdal_calc)",
 	Example: "calc:expr=(b2-b1)/(b2+b1)",

@@ -16,7 +16,8 @@ var (
 func channelDefinition(name, alias string, c int) Definition {
 	return Definition{
 		Name: name, Order: 8 + c, Label: strings.ToUpper(name[:1]) + name[1:] + " filter", Group: groupFilters, Aliases: []string{alias},
-		Doc: "keeps the " + name + " channel and sets the others to 0", Border: BorderNone, colours: true,
+		Summary: "set all channels but " + name + " to 0",
+		Doc:     "keeps the " + name + " channel and sets the others to 0", Border: BorderNone, colours: true,
 		Build: func(a Args, channels int) ([]Op, error) { return inColour(a, channels, keepChannel(a.Type(), c)), nil },
 	}
 }

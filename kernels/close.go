@@ -2,8 +2,9 @@ package kernels
 
 var _ = register(Definition{
 	Name: "close", Order: 33, Label: "Remove dark details", Group: groupDetails, Border: BorderReplicate, ownNodata: true,
-	Doc:    "dilate, then erode: removes dark details smaller than the rectangle (MORPH_CLOSE)",
-	Params: morphologyParams,
-	alongZ: hasSizeZ,
-	Build:  func(a Args, _ int) ([]Op, error) { return sequence(a, dilation, erosion), nil },
+	Summary: "remove small dark details, and fill small holes",
+	Doc:     "dilate, then erode: removes dark details smaller than the rectangle (MORPH_CLOSE)",
+	Params:  morphologyParams,
+	alongZ:  hasSizeZ,
+	Build:   func(a Args, _ int) ([]Op, error) { return sequence(a, dilation, erosion), nil },
 })

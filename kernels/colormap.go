@@ -14,7 +14,8 @@ import (
 
 var _ = register(Definition{
 	Name: "colormap", Order: 48, Label: "Colour map", Group: groupLight, Border: BorderNone, colours: true,
-	Doc: "converts to grey, then to the colours of one of OpenCV's maps (applyColorMap)",
+	Summary: "show grey levels in a colour map, such as viridis",
+	Doc:     "converts to grey, then to the colours of one of OpenCV's maps (applyColorMap)",
 	Params: []Param{
 		{Name: "name", Label: "Map", Kind: KindChoice, Text: "jet", Choices: colourMapNames(), Doc: "the map"},
 	},

@@ -14,6 +14,7 @@ import (
 
 var _ = register(Definition{
 	Name: "components", Order: 45, Label: "Find objects", Group: groupDetails, Border: BorderNone, Global: true,
+	Summary:    "label connected objects; --table lists them",
 	KeepsDepth: true, AnyType: true, ownAlpha: true, ownNodata: true,
 	Doc:     "numbers the connected objects of pixels that are not 0, as uint32 (scipy.ndimage.label)",
 	Example: "components:min-area=20", withoutFile: "components:show=colours",

@@ -10,7 +10,8 @@ import (
 
 var _ = register(Definition{
 	Name: "conv", Order: 20, Label: "Custom kernel", Group: groupSmooth, Border: BorderReflect101,
-	Doc: "convolution with any kernel (filter2D; ±1 of OpenCV unless all entries are integers)",
+	Summary: "convolve with any kernel",
+	Doc:     "convolution with any kernel (filter2D; ±1 of OpenCV unless all entries are integers)",
 	Params: []Param{
 		{Name: "kernel", Label: "Kernel", Kind: KindText, Text: "emboss", Normalise: normaliseKernel,
 			file: &paramFile{kind: "a CSV file", most: maxKernelFile, instead: "the rows, such as 1 2 1;2 4 2;1 2 1,", text: normaliseKernelFile},

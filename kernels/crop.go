@@ -8,6 +8,7 @@ import (
 
 var _ = register(Definition{
 	Name: "crop", Order: 62, Label: "Crop", Group: groupSize, Border: BorderNone,
+	Summary: "cut out a rectangle, in pixels or in map units",
 	Doc:     "cuts out a part of the image",
 	Example: "crop:x=10,y=20,width=-10,height=-20",
 	Params: []Param{

@@ -15,6 +15,7 @@ type Definition struct {
 	Aliases []string `json:"aliases"`
 	Label   string   `json:"label"` // its name for people who do not use the command line
 	Group   string   `json:"group"`
+	Summary string   `json:"-"`   // what it is for, in a few words, for the list of operations
 	Doc     string   `json:"doc"` // one line
 	Params  []Param  `json:"params"`
 	Example string   `json:"example,omitempty"` // a typical call, if one with all defaults is not

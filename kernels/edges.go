@@ -9,7 +9,8 @@ import (
 
 var _ = register(Definition{
 	Name: "edges", Order: 2, Label: "Edge detection", Group: groupFilters, Aliases: []string{"ed", "canny"}, Border: BorderReplicate, Global: true, eachBand: true,
-	Doc: "converts colours to grey, then finds edges; weak edges count only if they are connected to a strong one (Canny)",
+	Summary: "find thin edges (Canny)",
+	Doc:     "converts colours to grey, then finds edges; weak edges count only if they are connected to a strong one (Canny)",
 	Params: []Param{
 		{Name: "low", Label: "Weak edges", Kind: KindFloat, level: spanLevel, Default: 100, Min: -1e6, Max: 1e6, Usual: Range{0, 500}, Step: 5, Doc: "gradients above this value are weak edges"},
 		{Name: "high", Label: "Strong edges", Kind: KindFloat, level: spanLevel, Default: 200, Min: -1e6, Max: 1e6, Usual: Range{0, 1000}, Step: 5, Doc: "gradients above this value are strong edges"},

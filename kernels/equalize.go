@@ -4,10 +4,11 @@ import "halorun/kernels/dtype"
 
 var _ = register(Definition{
 	Name: "equalize", Order: 40, Label: "Equalize", Group: groupLight, Border: BorderNone, eachBand: true, Global: true, ownNodata: true,
-	Doc:    "converts colours to grey, then equalizes the histogram (equalizeHist)",
-	Params: []Param{overParam},
-	alongZ: overVolume,
-	Build:  func(a Args, channels int) ([]Op, error) { return []Op{newGrayLevels(a, channels, equalizing)}, nil },
+	Summary: "equalize the histogram, in grey",
+	Doc:     "converts colours to grey, then equalizes the histogram (equalizeHist)",
+	Params:  []Param{overParam},
+	alongZ:  overVolume,
+	Build:   func(a Args, channels int) ([]Op, error) { return []Op{newGrayLevels(a, channels, equalizing)}, nil },
 })
 
 // equalizing returns OpenCV's function. It maps a sample to the share of pixels in the bins up to its own,

@@ -4,7 +4,8 @@ import "halorun/kernels/orient"
 
 var _ = register(Definition{
 	Name: "flip", Order: 65, Label: "Mirror", Group: groupSize, Aliases: []string{"mirror"}, Border: BorderNone,
-	Doc: "swaps left and right, or top and bottom (flip)",
+	Summary: "mirror left and right, or top and bottom",
+	Doc:     "swaps left and right, or top and bottom (flip)",
 	Params: []Param{
 		{Name: "axis", Label: "Direction", Kind: KindChoice, Text: "x", Choices: []string{"x", "y"}, Doc: "x swaps left and right, y top and bottom"},
 	},

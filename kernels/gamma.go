@@ -8,7 +8,8 @@ import (
 
 var _ = register(Definition{
 	Name: "gamma", Order: 44, Label: "Lighten or darken", Group: groupLight, Border: BorderNone,
-	Doc: "255·(v/255)^(1/value), rounded (like ImageMagick's -gamma)",
+	Summary: "lighten or darken the middle tones",
+	Doc:     "255·(v/255)^(1/value), rounded (like ImageMagick's -gamma)",
 	Params: []Param{
 		{Name: "value", Label: "Lightness", Kind: KindFloat, Default: 2.2, Min: 0.01, Max: 100, Usual: Range{0.2, 5}, Step: 0.05, Doc: "above 1 brightens, below 1 darkens"},
 	},

@@ -8,8 +8,9 @@ import (
 
 var _ = register(Definition{
 	Name: "hsv", Order: 11, Label: "Convert colour", Group: groupFilters, Aliases: []string{"cc"}, Border: BorderNone, colours: true,
-	Doc:   "converts to HSV with H from 0 to 179 (cvtColor BGR2HSV); as in OpenCV, V is stored in red, S in green, H in blue",
-	Build: func(a Args, channels int) ([]Op, error) { return inColour(a, channels, hsvFor(a.Type())), nil },
+	Summary: "convert RGB to hue, saturation and value",
+	Doc:     "converts to HSV with H from 0 to 179 (cvtColor BGR2HSV); as in OpenCV, V is stored in red, S in green, H in blue",
+	Build:   func(a Args, channels int) ([]Op, error) { return inColour(a, channels, hsvFor(a.Type())), nil },
 })
 
 // hsvFor returns the op for a type. Hue is in degrees for floats. For 16 bits, white is the whole circle.

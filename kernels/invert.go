@@ -4,7 +4,8 @@ import "halorun/kernels/dtype"
 
 var _ = register(Definition{
 	Name: "invert", Order: 6, Label: "Invert colours", Group: groupFilters, Aliases: []string{"iv"}, Doc: "255 − v for every sample v (bitwise_not)", Border: BorderNone,
-	Build: func(a Args, _ int) ([]Op, error) { return []Op{invertFor(a.Type())}, nil },
+	Summary: "make the negative",
+	Build:   func(a Args, _ int) ([]Op, error) { return []Op{invertFor(a.Type())}, nil },
 })
 
 // invertFor returns the op that gives 1 − v for floats, and flips all bits of integers.

@@ -11,7 +11,8 @@ import (
 
 var _ = register(Definition{
 	Name: "keypoints", Order: 53, Label: "Keypoints", Group: groupEdges, Border: BorderNone, colours: true, Global: true, ownNodata: true,
-	Doc: "draws the corners by which copies of an image are found, as green circles with their direction; the result is RGB",
+	Summary: "draw the corners by which copies are found",
+	Doc:     "draws the corners by which copies of an image are found, as green circles with their direction; the result is RGB",
 	Params: []Param{
 		{Name: "count", Label: "Number", Kind: KindInt, Default: 50, Min: 1, Max: 255, Usual: Range{1, 100}, Step: 1, Doc: "largest number of keypoints; the strongest are drawn"},
 	},

@@ -8,7 +8,8 @@ import (
 
 var _ = register(Definition{
 	Name: "laplacian", Order: 52, Label: "Laplacian", Group: groupEdges, Border: BorderReflect101, eachBand: true,
-	Doc: "converts colours to grey, then computes the absolute value of the Laplacian, saturated (Laplacian, convertScaleAbs)",
+	Summary: "second derivative",
+	Doc:     "converts colours to grey, then computes the absolute value of the Laplacian, saturated (Laplacian, convertScaleAbs)",
 	Params: []Param{
 		{Name: "size", Label: "Size", Kind: KindInt, Default: 1, Min: 1, Max: 7, Odd: true, Usual: Range{1, 7}, Step: 2, Length: true, Doc: "width and height of the kernel; 1 means the 3 × 3 kernel of sketch"},
 	},

@@ -11,7 +11,8 @@ import (
 
 var _ = register(Definition{
 	Name: "median", Order: 22, Label: "Remove specks", Group: groupSmooth, Border: BorderReplicate, ownNodata: true,
-	Doc: "median of a square: removes specks and keeps edges (medianBlur)",
+	Summary: "remove specks and noise, and keep edges",
+	Doc:     "median of a square: removes specks and keeps edges (medianBlur)",
 	Params: []Param{
 		{Name: "size", Label: "Size", Kind: KindInt, Default: 3, Min: 1, Max: 255, Odd: true, Usual: Range{3, 51}, Step: 2, Length: true, Doc: "width and height of the square; 1 only with size-z"},
 		sizeZParam(255),

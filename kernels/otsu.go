@@ -2,9 +2,10 @@ package kernels
 
 var _ = register(Definition{
 	Name: "otsu", Order: 42, Label: "Automatic black and white", Group: groupLight, Border: BorderNone, eachBand: true, Global: true, ownNodata: true,
-	Doc:    "converts colours to grey, then applies a threshold that is chosen automatically (threshold, THRESH_OTSU)",
-	Params: []Param{thresholdMax, thresholdType, overParam},
-	alongZ: overVolume,
+	Summary: "threshold at a level that is chosen automatically",
+	Doc:     "converts colours to grey, then applies a threshold that is chosen automatically (threshold, THRESH_OTSU)",
+	Params:  []Param{thresholdMax, thresholdType, overParam},
+	alongZ:  overVolume,
 	Build: func(a Args, channels int) ([]Op, error) {
 		op := newGrayLevels(a, channels, func(h *histogram) pointwise { return thresholding(a, otsu(h)) })
 		op.marks = thresholdMarks(a)

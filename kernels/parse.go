@@ -11,6 +11,7 @@ import (
 	"strings"
 	"unicode"
 
+	"halorun/internal/spelling"
 	"halorun/kernels/dtype"
 )
 
@@ -144,7 +145,10 @@ func parse(args []string, files bool) (Chain, error) {
 	}
 	var chain Chain
 	size := 0
-	for _, a := range args {
+	for i, a := range args {
+		if call := joinedCall(args[i:]); call != "" {
+			return nil, fmt.Errorf("%q and %q: an operation and its parameters are one word; use %s", a, Brief(args[i+1]), call)
+		}
 		c, err := parseCall(a, files)
 		if err == nil && c.Def.Check != nil {
 			if err = c.Def.Check(c.Args); err != nil {
@@ -208,39 +212,55 @@ func parseCall(arg string, files bool) (Call, error) {
 	name = strings.ToLower(strings.TrimSpace(name))
 	def := registry[name]
 	if def == nil {
-		hint := ""
-		if strings.ContainsAny(name, "“”„‘’–—") {
-			hint = "replace quotes and dashes of a word processor by \" and -; "
-		} else if similar := suggestions(name, files); len(similar) > 0 {
-			hint = "did you mean " + strings.Join(similar, " or ") + "? "
-		}
-		return Call{}, fmt.Errorf("unknown operation %q; %s'halorun ops' lists them", Brief(name), hint)
+		return Call{}, fmt.Errorf("unknown operation %q; %s'halorun ops' lists them", Brief(name), unknownHint(arg, files))
 	}
 	if def.RunsCode && !files {
 		return Call{}, fmt.Errorf("%s runs code, which is not allowed in a request; use 'halorun run' on the command line", def.Name)
 	}
-	c := Call{Def: def, Args: Args{}}
-	for _, p := range def.Params {
+	if !hasParams {
+		return def.plainCall(), nil
+	}
+	c, err := parseParams(def, rest, files)
+	if bare, ok := errors.AsType[bareValue](err); ok {
+		call := def.callWith("", rest)
+		return Call{}, fmt.Errorf("%s: invalid parameter %q; use key=value, as in %s", def.Name, string(bare), call)
+	}
+	return c, err
+}
+
+// bareValue is a parameter without key=.
+type bareValue string
+
+func (v bareValue) Error() string { return string(v) + " lacks its key" }
+
+// plainCall returns the call with all defaults.
+func (d *Definition) plainCall() Call {
+	c := Call{Def: d, Args: Args{}}
+	for _, p := range d.Params {
 		c.Args[p.Name] = p.byDefault()
 	}
-	if !hasParams {
-		return c, nil
-	}
+	return c
+}
+
+// parseParams parses the text after the colon of a call.
+func parseParams(def *Definition, rest string, files bool) (Call, error) {
+	c := def.plainCall()
 	given := map[string]bool{}
 	for _, kv := range splitParams(def, rest) {
 		key, text, ok := strings.Cut(kv, "=")
 		key = strings.ToLower(strings.TrimSpace(key))
 		if !ok && len(def.Params) > 0 {
-			return Call{}, fmt.Errorf("%s: invalid parameter %q; use key=value, as in %s", def.Name, kv, def.Usage())
+			return Call{}, bareValue(kv)
 		}
 		i := slices.IndexFunc(def.Params, func(p Param) bool { return p.Name == key })
 		switch {
 		case i < 0 && len(def.Params) == 0:
 			return Call{}, fmt.Errorf("%s: unknown parameter %q; this operation has no parameters", def.Name, key)
 		case i < 0 && (given["args"] || given["command"]):
-			return Call{}, fmt.Errorf(`%s: unknown parameter %q; use %s; a value with commas needs double quotes that the shell keeps: '%[1]s:…,args="a=1,b=2"'`, def.Name, Brief(key), paramNames(def))
+			return Call{}, fmt.Errorf(`%s: unknown parameter %q; use %s; a value with commas needs double quotes that the shell keeps: '%[1]s:…,args="a=1,b=2"'`, def.Name, Brief(key), strings.Join(paramNames(def), ", "))
 		case i < 0:
-			return Call{}, fmt.Errorf("%s: unknown parameter %q; use %s", def.Name, key, paramNames(def))
+			hint := spelling.Hint(spelling.Nearest(key, paramNames(def)))
+			return Call{}, fmt.Errorf("%s: unknown parameter %q; %sthe parameters are %s", def.Name, key, hint, strings.Join(paramNames(def), ", "))
 		case given[key]:
 			return Call{}, fmt.Errorf("%s: parameter %s is given twice", def.Name, key)
 		}
@@ -293,12 +313,11 @@ func splitParams(d *Definition, s string) (parts []string) {
 	return parts
 }
 
-func paramNames(d *Definition) string {
-	var ns []string
+func paramNames(d *Definition) (ns []string) {
 	for _, p := range d.Params {
 		ns = append(ns, p.Name)
 	}
-	return strings.Join(ns, ", ")
+	return ns
 }
 
 // parse reads a value and checks the parameter's limits. files allows it to open a file.

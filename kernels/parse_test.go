@@ -92,7 +92,9 @@ func TestSuggestions(t *testing.T) {
 		"negate": "invert", "gaussian": "blur", "outline": "edges",
 		"x": "", "": "",
 	} {
-		if got := strings.Join(suggestions(typed, true), " "); got != want {
+		names, _ := suggestions(typed, true)
+		got := strings.Join(names, " ")
+		if got != want {
 			t.Errorf("%q: %q, want %q", typed, got, want)
 		}
 	}
@@ -104,6 +106,27 @@ func TestSuggestions(t *testing.T) {
 			if d := registry[op]; d == nil || d.Name != op {
 				t.Errorf("%s stands for %s, which is not an operation", name, op)
 			}
+		}
+	}
+}
+
+// Calls as other programs take them are refused, with a valid call that has the same values.
+func TestHabits(t *testing.T) {
+	for typed, want := range map[string]string{
+		"resize 800": "resize:width=800,filter=", "resize=50%": "resize:width=50%,filter=", "resize:800x600": "resize:fit=800x600,filter=",
+		"resize 80x60!": "resize:width=80,height=60,filter=", "resize:x600": "resize:height=600", "resize height=7": "resize:height=7",
+		"rotate 45": "rotate:angle=45", "blur:0x3": "blur:size=0,sigma=3", "turn(180)": "rotate:angle=180",
+		"crop 30x40+1+2": "crop:width=30,height=40,x=1,y=2", "thumbnail:fit:3": "thumbnail:fit=",
+	} {
+		_, err := Parse(strings.Fields(typed))
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %s", typed, err, want)
+		}
+	}
+	for _, d := range AllDefinitions() {
+		calls, sure := Suggest(d.Name, "3")
+		if !sure || len(calls) != 1 || !strings.HasPrefix(calls[0], d.Name) {
+			t.Errorf("%s: %q, %t", d.Name, calls, sure)
 		}
 	}
 }

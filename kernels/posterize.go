@@ -8,7 +8,8 @@ import (
 
 var _ = register(Definition{
 	Name: "posterize", Order: 45, Label: "Fewer colours", Group: groupLight, Border: BorderNone,
-	Doc: "rounds each sample to one of a few levels, evenly spaced from 0 to 255 (like ImageMagick's -posterize)",
+	Summary: "reduce the number of levels",
+	Doc:     "rounds each sample to one of a few levels, evenly spaced from 0 to 255 (like ImageMagick's -posterize)",
 	Params: []Param{
 		{Name: "levels", Label: "Levels", Kind: KindInt, Default: 4, Min: 2, Max: 256, Usual: Range{2, 16}, Step: 1, Doc: "number of levels"},
 	},

@@ -3,7 +3,8 @@ package kernels
 var (
 	_ = register(Definition{
 		Name: "pyrdown", Order: 70, Label: "Half size", Group: groupSize, Border: BorderReflect101,
-		Doc: "blurs and halves both sides (pyrDown)",
+		Summary: "blur and halve the size",
+		Doc:     "blurs and halves both sides (pyrDown)",
 		Build: func(a Args, _ int) ([]Op, error) {
 			return pyramid(a, func(side int) *axis {
 				a := newAxis(side, (side+1)/2)
@@ -17,7 +18,8 @@ var (
 	})
 	_ = register(Definition{
 		Name: "pyrup", Order: 71, Label: "Double size", Group: groupSize, Border: BorderReflect101,
-		Doc: "doubles both sides and blurs (pyrUp)",
+		Summary: "double the size and blur",
+		Doc:     "doubles both sides and blurs (pyrUp)",
 		Build: func(a Args, _ int) ([]Op, error) {
 			return pyramid(a, func(side int) *axis {
 				a := newAxis(side, 2*side)

@@ -17,6 +17,7 @@ var (
 
 var _ = register(Definition{
 	Name: "resize", Order: 60, Label: "Change size", Group: groupSize, Aliases: []string{"scale"}, Border: BorderReplicate,
+	Summary: "change the size, or resample to a pixel size",
 	Doc:     "changes the size (resize)",
 	Example: "resize:width=800,filter=lanczos3",
 	Params: []Param{

@@ -4,7 +4,8 @@ import "math"
 
 var _ = register(Definition{
 	Name: "rotate", Order: 67, Label: "Rotate", Group: groupSize, Border: BorderNone,
-	Doc: "turns the image clockwise (rotate; warpAffine unless the angle is a multiple of 90)",
+	Summary: "turn clockwise by any angle",
+	Doc:     "turns the image clockwise (rotate; warpAffine unless the angle is a multiple of 90)",
 	Params: []Param{
 		{Name: "angle", Label: "Angle", Kind: KindFloat, unit: "°", Default: 90, Min: -360, Max: 360, Usual: Range{-180, 180}, Step: 1, Doc: "degrees clockwise"},
 		{Name: "expand", Label: "Show the whole image", Kind: KindBool, Doc: "enlarge the result so that it shows the whole image"},

@@ -2,7 +2,8 @@ package kernels
 
 var _ = register(Definition{
 	Name: "saturation", Order: 47, Label: "Saturation", Group: groupLight, Border: BorderNone, colours: true,
-	Doc: "grey + factor·(v − grey) for every sample v, as one matrix (transform)",
+	Summary: "make colours stronger or weaker",
+	Doc:     "grey + factor·(v − grey) for every sample v, as one matrix (transform)",
 	Params: []Param{
 		{Name: "factor", Label: "Strength", Kind: KindFloat, Default: 1.5, Min: 0, Max: 10, Usual: Range{0, 3}, Step: 0.05, Doc: "0 gives grey, 1 changes nothing, more gives stronger colours"},
 	},

@@ -8,7 +8,8 @@ import (
 
 var _ = register(Definition{
 	Name: "sobel", Order: 50, Label: "Sobel", Group: groupEdges, Border: BorderReflect101, eachBand: true,
-	Doc: "converts colours to grey, then computes the absolute value of Sobel's derivative, saturated (Sobel, convertScaleAbs)",
+	Summary: "first derivative along x or y (Sobel)",
+	Doc:     "converts colours to grey, then computes the absolute value of Sobel's derivative, saturated (Sobel, convertScaleAbs)",
 	Params: []Param{
 		derivativeAxis,
 		{Name: "size", Label: "Size", Kind: KindInt, Default: 3, Min: 3, Max: 7, Odd: true, Usual: Range{3, 7}, Step: 2, Length: true, Doc: "width and height of the kernel"},

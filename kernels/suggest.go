@@ -1,7 +1,10 @@
 package kernels
 
 import (
+	"regexp"
+	"slices"
 	"strings"
+	"unicode"
 
 	"halorun/internal/spelling"
 )
@@ -9,113 +12,215 @@ import (
 // synonyms are names from other programs and from everyday language, with the operations that do
 // the same.
 var synonyms = map[string][]string{
-	"antialias":       {"blur"},
-	"average":         {"box"},
-	"binarize":        {"threshold", "otsu"},
-	"binary":          {"threshold", "otsu"},
-	"black":           {"gray", "threshold"},
-	"black-and-white": {"gray", "threshold"},
-	"blackandwhite":   {"gray", "threshold"},
-	"blackwhite":      {"gray", "threshold"},
-	"boxblur":         {"box"},
-	"brighten":        {"brightness-contrast", "gamma"},
-	"brightness":      {"brightness-contrast"},
-	"bw":              {"gray", "threshold"},
-	"closing":         {"close"},
-	"colorize":        {"colormap"},
-	"colourmap":       {"colormap"},
-	"composite":       {"overlay"},
-	"contrast":        {"brightness-contrast", "autocontrast"},
-	"convert":         {}, // halorun run converts pictures without an operation
-	"convolution":     {"conv"},
-	"convolve":        {"conv"},
-	"copymakeborder":  {"border"},
-	"cut":             {"crop"},
-	"darken":          {"brightness-contrast", "gamma"},
-	"denoise":         {"median", "bilateral"},
-	"desaturate":      {"gray", "saturation"},
-	"deskew":          {"rotate"},
-	"despeckle":       {"median"},
-	"dilation":        {"dilate"},
-	"downscale":       {"resize"},
-	"edge-detect":     {"edges"},
-	"edge-detection":  {"edges"},
-	"enlarge":         {"resize"},
-	"equalise":        {"equalize"},
-	"erosion":         {"erode"},
-	"extend":          {"border"},
-	"extent":          {"border"},
-	"filter2d":        {"conv"},
-	"flop":            {"flip"},
-	"frame":           {"border"},
-	"gaussblur":       {"blur"},
-	"gaussian":        {"blur"},
-	"gaussian-blur":   {"blur"},
-	"gaussianblur":    {"blur"},
-	"geometry":        {"resize"},
-	"grayscale":       {"gray"},
-	"grey":            {"gray"},
-	"greyscale":       {"gray"},
-	"halve":           {"pyrdown"},
-	"histeq":          {"equalize"},
-	"kernel":          {"conv"},
-	"larger":          {"resize"},
-	"logo":            {"overlay"},
-	"magnify":         {"resize"},
-	"margin":          {"border"},
-	"mean":            {"box"},
-	"mono":            {"gray", "threshold"},
-	"monochrome":      {"gray", "threshold"},
-	"negate":          {"invert"},
-	"negative":        {"invert"},
-	"normalise":       {"autocontrast"},
-	"normalize":       {"autocontrast"},
-	"opening":         {"open"},
-	"orient":          {"rotate"},
-	"outline":         {"edges"},
-	"pencil":          {"sketch"},
-	"posterise":       {"posterize"},
-	"reduce":          {"resize"},
-	"reflect":         {"flip"},
-	"shave":           {"crop"},
-	"shear":           {"affine"},
-	"shrink":          {"resize"},
-	"size":            {"resize"},
-	"skew":            {"affine"},
-	"smaller":         {"resize"},
-	"smooth":          {"blur"},
-	"stamp":           {"overlay"},
-	"thumb":           {"thumbnail"},
-	"thumbnails":      {"thumbnail"},
-	"transform":       {"affine"},
-	"turn":            {"rotate"},
-	"upscale":         {"resize"},
-	"usm":             {"unsharp"},
-	"vintage":         {"sepia"},
-	"warp":            {"affine"},
-	"warpaffine":      {"affine"},
-	"zoom":            {"resize"},
+	"antialias":        {"blur"},
+	"auto-level":       {"autocontrast"},
+	"average":          {"box"},
+	"binarize":         {"threshold", "otsu"},
+	"binary":           {"threshold", "otsu"},
+	"black":            {"gray", "threshold"},
+	"black-and-white":  {"gray", "threshold"},
+	"blackandwhite":    {"gray", "threshold"},
+	"blackwhite":       {"gray", "threshold"},
+	"boxblur":          {"box"},
+	"brighten":         {"brightness-contrast", "gamma"},
+	"brightness":       {"brightness-contrast"},
+	"bw":               {"gray", "threshold"},
+	"clip":             {"crop"},
+	"closing":          {"close"},
+	"colorize":         {"colormap"},
+	"colourmap":        {"colormap"},
+	"composite":        {"overlay"},
+	"contrast":         {"brightness-contrast", "autocontrast"},
+	"contrast-stretch": {"autocontrast"},
+	"convolution":      {"conv"},
+	"convolve":         {"conv"},
+	"copymakeborder":   {"border"},
+	"cut":              {"crop"},
+	"darken":           {"brightness-contrast", "gamma"},
+	"denoise":          {"median", "bilateral"},
+	"desaturate":       {"gray", "saturation"},
+	"deskew":           {"rotate"},
+	"despeckle":        {"median"},
+	"dilation":         {"dilate"},
+	"downsample":       {"resize"},
+	"downscale":        {"resize"},
+	"edge-detect":      {"edges"},
+	"edge-detection":   {"edges"},
+	"enlarge":          {"resize"},
+	"equalise":         {"equalize"},
+	"erosion":          {"erode"},
+	"extend":           {"border"},
+	"extent":           {"border"},
+	"extract-area":     {"crop"},
+	"filter2d":         {"conv"},
+	"flop":             {"flip"},
+	"formula":          {"calc"},
+	"frame":            {"border"},
+	"fx":               {"calc"},
+	"gaussblur":        {"blur"},
+	"gaussian":         {"blur"},
+	"gaussian-blur":    {"blur"},
+	"gaussianblur":     {"blur"},
+	"geometry":         {"resize"},
+	"grayscale":        {"gray"},
+	"grey":             {"gray"},
+	"greyscale":        {"gray"},
+	"halve":            {"pyrdown"},
+	"height":           {"resize"},
+	"histeq":           {"equalize"},
+	"kernel":           {"conv"},
+	"label":            {"components"},
+	"larger":           {"resize"},
+	"logo":             {"overlay"},
+	"magnify":          {"resize"},
+	"margin":           {"border"},
+	"mean":             {"box"},
+	"mono":             {"gray", "threshold"},
+	"monochrome":       {"gray", "threshold"},
+	"negate":           {"invert"},
+	"negative":         {"invert"},
+	"normalise":        {"autocontrast"},
+	"normalize":        {"autocontrast"},
+	"opening":          {"open"},
+	"orient":           {"rotate"},
+	"outline":          {"edges"},
+	"outsize":          {"resize"},
+	"pencil":           {"sketch"},
+	"posterise":        {"posterize"},
+	"projwin":          {"crop"},
+	"reduce":           {"resize"},
+	"reflect":          {"flip"},
+	"resample":         {"resize"},
+	"rot":              {"rotate"},
+	"sepia-tone":       {"sepia"},
+	"shave":            {"crop"},
+	"shear":            {"affine"},
+	"shrink":           {"resize"},
+	"size":             {"resize"},
+	"skew":             {"affine"},
+	"smaller":          {"resize"},
+	"smooth":           {"blur"},
+	"srcwin":           {"crop"},
+	"stamp":            {"overlay"},
+	"stretch":          {"autocontrast"},
+	"thumb":            {"thumbnail"},
+	"thumbnails":       {"thumbnail"},
+	"transform":        {"affine"},
+	"turn":             {"rotate"},
+	"upscale":          {"resize"},
+	"usm":              {"unsharp"},
+	"vintage":          {"sepia"},
+	"warp":             {"affine"},
+	"warpaffine":       {"affine"},
+	"width":            {"resize"},
+	"zoom":             {"resize"},
 }
 
-// suggestions returns the operations that a user may have meant by an unknown name: those with the
-// same meaning, or else the one with the most similar spelling. It returns none if no name is
-// similar. code allows python and exec.
-func suggestions(name string, code bool) []string {
-	if same := synonyms[strings.NewReplacer("_", "-", " ", "-").Replace(name)]; same != nil {
-		return same
+// suggestions returns the operations that a user may have meant by a name: those with the same meaning, or else those
+// with the most similar spelling. sure reports the first case. code allows python and exec.
+func suggestions(name string, code bool) (names []string, sure bool) {
+	name = spelling.Plain(name)
+	if d := registry[name]; d != nil {
+		return []string{d.Name}, true
 	}
-	best, least := "", 0
+	if same := synonyms[name]; same != nil {
+		return same, true
+	}
+	var known []string
 	for _, d := range AllDefinitions() {
-		if d.RunsCode && !code {
-			continue
-		}
-		known, edits := spelling.Nearest(name, append([]string{d.Name}, d.Aliases...))
-		if known != "" && (best == "" || edits < least) {
-			best, least = d.Name, edits
+		if code || !d.RunsCode {
+			known = append(append(known, d.Name), d.Aliases...)
 		}
 	}
-	if best == "" {
+	for _, near := range spelling.Nearest(name, known) {
+		names = append(names, registry[near].Name)
+	}
+	return slices.Compact(names), false
+}
+
+// Suggest returns the calls that a user may have meant by a name and a value as other programs take them, such as
+// rotate:angle=90 for rotate and 90. A call is an example if the value does not suit it. sure reports that the name
+// means these operations, and is not just spelled like them.
+func Suggest(name, value string) (calls []string, sure bool) {
+	names, sure := suggestions(name, true)
+	for _, n := range names {
+		calls = append(calls, registry[n].callWith(name, value))
+	}
+	return calls, sure
+}
+
+// callWith returns a valid call in which value is the parameter key, or else the first parameter that takes it. If
+// there is none, it returns an example.
+func (d *Definition) callWith(key, value string) string {
+	if value == "" || len(value) > longestHabit || strings.ContainsFunc(value, unicode.IsControl) {
+		return d.Usage()
+	}
+	tries := []string{value, key + "=" + value}
+	for _, p := range d.Params {
+		tries = append(tries, p.Name+"="+value)
+	}
+	for _, params := range append(fromGeometry(value), tries...) {
+		if d.Name == "resize" && !strings.Contains(params, "filter=") {
+			params += ",filter=lanczos3" // the default filter gives moiré, unlike those of other programs
+		}
+		c, err := parseParams(d, params, false)
+		if err == nil && (d.Check == nil || d.Check(c.Args) == nil) {
+			return d.Name + ":" + params
+		}
+	}
+	return d.Usage()
+}
+
+// longestHabit is the length of the longest value that a suggestion repeats.
+const longestHabit = 80
+
+// fromGeometry returns the parameters that a geometry of ImageMagick may stand for: WIDTHxHEIGHT+X+Y or RADIUSxSIGMA.
+func fromGeometry(value string) []string {
+	found := regexp.MustCompile(`^(\d*)x([\d.]*)(?:\+(\d+)\+(\d+))?(!?)>?$`).FindStringSubmatch(value)
+	if found == nil {
 		return nil
 	}
-	return []string{best}
+	var sides []string
+	for i, key := range []string{"width", "height", "x", "y"} {
+		if found[i+1] != "" {
+			sides = append(sides, key+"="+found[i+1])
+		}
+	}
+	tries := []string{strings.Join(sides, ","), "size=0,sigma=" + found[2]}
+	if found[3]+found[5] == "" { // without a place or an exclamation mark, the proportions stay
+		return slices.Insert(tries, 0, "fit="+found[1]+"x"+found[2])
+	}
+	return tries
+}
+
+// unknownHint says what to write instead of arg, which does not begin with the name of an operation and a colon.
+func unknownHint(arg string, code bool) string {
+	name, _, _ := strings.Cut(arg, ":")
+	if strings.ContainsAny(name, "“”„‘’–—") {
+		return "replace quotes and dashes of a word processor by \" and -; "
+	}
+	names, sure := suggestions(strings.TrimSpace(name), code)
+	if at := strings.IndexAny(name, " =,("); at > 0 && !sure {
+		names, _ = suggestions(name[:at], code)
+		names = slices.Clone(names)
+		for i, n := range names {
+			names[i] = registry[n].callWith(name[:at], strings.Trim(arg[at:], " =,()"))
+		}
+	}
+	return spelling.Hint(names)
+}
+
+// joinedCall returns the call that the first two arguments were probably meant to be, such as rotate and 90, or else "".
+func joinedCall(args []string) string {
+	d := registry[strings.ToLower(strings.TrimSuffix(args[0], ":"))]
+	if d == nil || len(d.Params) == 0 || len(args) < 2 || args[1] == "" {
+		return ""
+	}
+	next := args[1]
+	key, _, _ := strings.Cut(next, "=")
+	isParam := key != next && slices.ContainsFunc(d.Params, func(p Param) bool { return p.Name == key })
+	if !isParam && !strings.ContainsAny(next[:1], "0123456789.") {
+		return ""
+	}
+	return d.callWith("", next)
 }

@@ -9,7 +9,8 @@ import (
 
 var _ = register(Definition{
 	Name: "threshold", Order: 41, Label: "Black and white", Group: groupLight, Border: BorderNone, eachBand: true,
-	Doc: "converts colours to grey, then separates levels above a value from all others (threshold)",
+	Summary: "make a black and white mask at a given level",
+	Doc:     "converts colours to grey, then separates levels above a value from all others (threshold)",
 	Params: []Param{
 		{Name: "value", Label: "Threshold", Kind: KindInt, level: sampleLevel, Default: 128, Min: 0, Max: 255, Usual: Range{0, 255}, Step: 1, Doc: "only greater levels are above the threshold"},
 		thresholdMax, thresholdType,

@@ -2,7 +2,8 @@ package kernels
 
 var _ = register(Definition{
 	Name: "transpose", Order: 66, Label: "Swap rows and columns", Group: groupSize, Border: BorderNone,
-	Doc: "makes rows of columns (transpose)",
+	Summary: "swap rows and columns",
+	Doc:     "makes rows of columns (transpose)",
 	Build: func(Args, int) ([]Op, error) {
 		return []Op{moved(func(in Shape) ([]Op, error) { return []Op{newTurn(in, true, false, false)}, nil })}, nil
 	},

@@ -12,7 +12,8 @@ import (
 
 var _ = register(Definition{
 	Name: "trim", Order: 62, Label: "Cut off even border", Group: groupSize, Aliases: []string{"autocrop"}, Border: BorderNone, Content: true,
-	Doc: "cuts off an even border: all edges like the top left pixel",
+	Summary: "cut off an even border",
+	Doc:     "cuts off an even border: all edges like the top left pixel",
 	Params: []Param{
 		{Name: "tolerance", Label: "Tolerance", Kind: KindInt, level: spanLevel, Default: 10, Max: 255, Usual: Range{0, 100}, Step: 1, Doc: "greatest difference between a sample of the border and the top left pixel"},
 	},

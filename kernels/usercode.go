@@ -22,6 +22,7 @@ import (
 
 var _ = register(Definition{
 	Name: "python", Order: 200, Label: "Your Python function", Group: groupCode, Border: BorderReflect101, KeepsDepth: true, AnyType: true, RunsCode: true,
+	Summary: "call your Python function or model on every block",
 	Doc:     "calls your function on every block, with a NumPy array (like dask's map_overlap)",
 	Example: "python:file=@model.py,function=predict,halo=32",
 	Params: append([]Param{
@@ -34,6 +35,7 @@ var _ = register(Definition{
 
 var _ = register(Definition{
 	Name: "exec", Order: 201, Label: "Your program", Group: groupCode, Border: BorderReflect101, KeepsDepth: true, AnyType: true, RunsCode: true,
+	Summary: "send every block through your program",
 	Doc:     "sends every block to your program as .npy, and reads its result",
 	Example: "exec:command=./denoise,halo=32",
 	Params: append([]Param{
@@ -59,7 +61,7 @@ var gridParams = []Param{
 	{Name: "bands", Label: "Bands", Kind: KindInt, Max: 65535, Usual: Range{0, 4}, Step: 1, optional: true, Doc: "of the result; with 0, a trial call finds them"},
 	{Name: "missing", Label: "Missing pixels", Kind: KindChoice, Text: "auto", optional: true, Choices: []string{"auto", missingKeep, missingFunction}, Doc: "keep keeps them missing, and function lets the code fill them"},
 	{Name: "nodata", Label: "Nodata", Kind: KindText, Normalise: normaliseResultNodata, optional: true, Doc: "the value of the result's missing samples: a number, nan or auto"},
-	{Name: "without", Label: "Without", Kind: KindText, Normalise: normaliseNames, optional: true, Doc: "names of option with that the code does not get, separated by spaces"},
+	{Name: "without", Label: "Without", Kind: KindText, Normalise: normaliseNames, optional: true, Doc: "names of other inputs that the code does not get, separated by spaces"},
 	{Name: "returns", Label: "Returns", Kind: KindChoice, Text: "pixels", optional: true, Choices: []string{"pixels", ReturnsLabels, ReturnsRows}, Doc: "labels are numbers of objects, which are joined across blocks; rows make OUTPUT a table"},
 	{Name: "batch", Label: "Batch", Kind: KindInt, Max: 65536, Usual: Range{0, 64}, Step: 1, optional: true, Doc: "the code gets up to so many blocks of equal size as one array; with 0 it gets one block"},
 	{Name: "block-z", Label: "Block along z", Kind: KindText, Normalise: unlessEmpty(normaliseBlock), optional: true, Doc: "1 to 65536, or whole: the planes of a block, which is then (Z, H, W); 64 if only halo-z is given"},

@@ -1,30 +1,68 @@
-// Package spelling finds the name that a user has probably misspelled.
+// Package spelling finds the names that a user has probably meant by an unknown one.
 package spelling
 
-import "strings"
+import (
+	"math"
+	"slices"
+	"strings"
+)
 
 const (
 	shortest = 3  // letters; below, almost every name is similar
 	longest  = 64 // letters; no name that a user can mean has half that length
+	most     = 3  // names in an answer
+	unlike   = math.MaxInt
 )
 
-// Nearest returns the name in known that is spelled most like name, and the number of edits between
-// them. It returns "" if no name is similar.
-func Nearest(name string, known []string) (best string, least int) {
+// Plain returns a name as Halorun spells its names: in lower case, with hyphens between words.
+func Plain(name string) string {
+	return strings.NewReplacer("_", "-", " ", "-").Replace(strings.ToLower(name))
+}
+
+// Nearest returns the few names in known that are spelled most like name, or none if no name is similar.
+func Nearest(name string, known []string) (best []string) {
 	if len(name) < shortest || len(name) > longest {
-		return "", 0
+		return nil
 	}
+	name = Plain(name)
+	least := unlike
 	for _, k := range known {
-		if len(k) < shortest {
-			continue
-		}
-		edits := distance(name, k)
-		similar := 3*edits <= max(len(name), len(k)) || strings.HasPrefix(k, name) || strings.HasPrefix(name, k)
-		if similar && (best == "" || edits < least) {
-			best, least = k, edits
+		switch d := difference(name, k); {
+		case d < least:
+			best, least = []string{k}, d
+		case d == least && d != unlike:
+			best = append(best, k)
 		}
 	}
-	return best, least
+	slices.SortStableFunc(best, func(a, b string) int { return distance(name, a) - distance(name, b) })
+	return best[:min(len(best), most)]
+}
+
+// difference ranks how name differs from a known name: by one edit, by being its beginning or one of its words or the
+// reverse, or by more edits.
+func difference(name, known string) int {
+	within := func(part, whole string) bool {
+		return strings.HasPrefix(whole, part) || slices.Contains(strings.Split(whole, "-"), part)
+	}
+	switch edits := distance(name, known); {
+	case len(known) < shortest:
+		return unlike
+	case edits <= 1:
+		return edits
+	case within(name, known) || within(known, name):
+		return 2
+	case 3*edits <= max(len(name), len(known)):
+		return 1 + edits
+	}
+	return unlike
+}
+
+// Hint returns a question that offers names and ends with a space, or "" if there are no names.
+func Hint(names []string) string {
+	if len(names) == 0 {
+		return ""
+	}
+	return "did you mean " + strings.Join(names, " or ") + "? "
 }
 
 // distance returns the number of edits between a and b: letters that are inserted, deleted,

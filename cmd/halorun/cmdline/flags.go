@@ -238,8 +238,7 @@ func Nearest(name string, among []string) string {
 	if same := synonyms[name]; slices.Contains(among, same) {
 		return same
 	}
-	near, _ := spelling.Nearest(name, among)
-	return near
+	return append(spelling.Nearest(name, among), "")[0]
 }
 
 // conflicts lists groups of flags that contradict each other. A typed flag overrides the others of

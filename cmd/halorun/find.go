@@ -23,8 +23,7 @@ func findCommand() *cli.Command {
 		Name:      "find",
 		Usage:     "find copies of an image and similar images in an index",
 		ArgsUsage: "INDEX [QUERY]",
-		Description: "Example: halorun find --top 20 photos.index query.jpg\n\n" +
-			"'halorun index' makes INDEX. QUERY is an image, or - for stdin; it is read like an INPUT of 'halorun run'. Prints images and their scores from 0 to 1, " +
+		Description: "'halorun index' makes INDEX. QUERY is an image, or - for stdin; it is read like an INPUT of 'halorun run'. Prints images and their scores from 0 to 1, " +
 			fmt.Sprintf("the best first. Copies score above %v. If nothing is similar, there are no results and the exit status is 0.", find.CopyScore),
 		Flags: append([]cli.Flag{
 			cmdline.Within(&cli.IntFlag{Name: "top", Value: 20, Usage: "list at most `N` images"}, "the number of images", 1, cmdline.NoLimit),

@@ -1,22 +1,19 @@
 package main
 
 import (
-	"fmt"
 	"os"
 	"slices"
 	"strings"
 
-	"halorun/cmd/halorun/cmdline"
-
 	"github.com/urfave/cli/v2"
+
+	"halorun/cmd/halorun/cmdline"
+	"halorun/kernels"
 )
 
 // flagsFirst moves a command's flags before its other arguments, because the flag parser stops at
 // the first argument that is not a flag. Arguments after -- stay where they are.
 func flagsFirst(app *cli.App, args []string) []string {
-	if len(args) >= 3 && args[1] == "help" {
-		args = append(append([]string{args[0]}, args[2:]...), "--help")
-	}
 	command, names := typedCommand(app, args)
 	if command == nil || len(args) == names || len(command.Subcommands) > 0 && len(command.Flags) == 0 {
 		return args
@@ -69,12 +66,9 @@ func typedCommand(app *cli.App, args []string) (command *cli.Command, names int)
 	return command, names
 }
 
-// awsFlags has advice for flags of the aws program.
-var awsFlags = map[string]string{"no-sign-request": "use --login anonymous", "endpoint-url": "set AWS_ENDPOINT_URL"}
-
-// checkTyped returns an error for an unknown flag or a wrong value. All flags must come before
-// other arguments.
-func checkTyped(app *cli.App, args []string) error {
+// checkTyped returns an error for an unknown flag or a wrong value.
+func checkTyped(app *cli.App, original []string) error {
+	args := flagsFirst(app, original)
 	command, names := typedCommand(app, args)
 	if command == nil {
 		return nil
@@ -90,17 +84,17 @@ func checkTyped(app *cli.App, args []string) error {
 			if _, err := os.Lstat(rest[0]); err == nil {
 				return usage("%s begins with a dash; for a file write ./%s", rest[0], rest[0])
 			}
-			all := fmt.Sprintf("'halorun %s --help' lists all flags", strings.Join(args[1:names], " "))
-			if _, hasStores := cmdline.Find(command, "login"); hasStores && awsFlags[name] != "" {
-				return usage("unknown flag %s; %s", typed, awsFlags[name])
+			at := slices.Index(original, rest[0])
+			if at > names && strings.Trim(name, "0123456789.") == "" { // as in rotate -90
+				calls, sure := kernels.Suggest(original[at-1], typed)
+				if sure {
+					return usage("unknown flag %s; an operation and its parameters are one word: %s", typed, eitherOf(calls))
+				}
 			}
-			if _, resizes := cmdline.Find(command, "with"); resizes && name == "width" {
-				return usage("unknown flag %s; use the operation resize:width=N after OUTPUT", typed)
+			if !given && at >= 0 && at+1 < len(original) {
+				value = original[at+1]
 			}
-			if near := cmdline.Nearest(name, cmdline.Names(command)); near != "" {
-				return usage("unknown flag %s; did you mean --%s? %s", typed, near, all)
-			}
-			return usage("unknown flag %s; %s", typed, all)
+			return unknownFlag(command, strings.Join(args[1:names], " "), typed, value)
 		}
 		if !given {
 			switch {

@@ -20,7 +20,7 @@ func TestFlagsFirst(t *testing.T) {
 		"halorun run a b bc:beta=-30 -v":            "halorun run -v -- a b bc:beta=-30",
 		"halorun ops --json":                        "halorun ops --json --",
 		"halorun unknown a --flag":                  "halorun unknown a --flag",
-		"halorun help run":                          "halorun run --help",
+		"halorun help run":                          "halorun help run",
 		"halorun run a b op --help":                 "halorun run --help",
 		"halorun run a b op --timeout -5s":          "halorun run --timeout -5s -- a b op",
 		"halorun run a b op -n -1":                  "halorun run -n -1 -- a b op",

@@ -66,15 +66,19 @@ func compressions() (syntax, usual string, values []string) {
 // formatRows describes all formats for the manual.
 func formatRows() (rows []cmdline.Row) {
 	for _, f := range raster.Formats() {
-		w := f.Writes
-		writes := w.Doc + when(w.Alpha, "; also with alpha") + when(len(w.Compressions) > 0, "; --compression "+w.CompressionSyntax()) +
-			when(w.MaxSide > 0, fmt.Sprintf("; at most %d pixels a side", w.MaxSide))
-		rows = append(rows, cmdline.Row{
-			What:    "." + strings.Join(slices.Concat(f.Extensions, f.Others), ", ."),
-			Meaning: f.Title + when(f.Reads.Doc != "", ". Read: "+f.Reads.Doc) + when(w.Doc != "", ". Written: "+writes),
-		})
+		rows = append(rows, formatRow(f))
 	}
 	return rows
+}
+
+func formatRow(f *raster.Format) cmdline.Row {
+	w := f.Writes
+	writes := w.Doc + when(w.Alpha, "; also with alpha") + when(len(w.Compressions) > 0, "; --compression "+w.CompressionSyntax()) +
+		when(w.MaxSide > 0, fmt.Sprintf("; at most %d pixels a side", w.MaxSide))
+	return cmdline.Row{
+		What:    "." + strings.Join(slices.Concat(f.Extensions, f.Others), ", ."),
+		Meaning: f.Title + when(f.Reads.Doc != "", ". Read: "+f.Reads.Doc) + when(w.Doc != "", ". Written: "+writes),
+	}
 }
 
 // isPicture reports whether a regular file begins like a picture.

@@ -28,7 +28,7 @@ func infoCommand() *cli.Command {
 			"also of samples that 'halorun run' refuses. Of several pages, the first is described. - is stdin. " +
 			"FILE may be a URL: az://, s3://, http:// or https://.\n\n" +
 			"--stats reads all samples as they are stored, and leaves out nodata, NaN and infinities. " +
-			"With --page all or a range, it measures those planes together, and each channel as a band. The flags after it work as with 'halorun run'.",
+			"With --page all or a range, it measures those planes together, and each channel as a band. The flags for hosts, planes and messages are for --stats, and work as with 'halorun run'.",
 		Flags: append([]cli.Flag{
 			&cli.BoolFlag{Name: "json", Usage: "print JSON: a list with an object for each FILE"},
 			&cli.BoolFlag{Name: "stats", Usage: "also print minimum, maximum, mean, deviation and percentiles of each band"},

@@ -19,8 +19,7 @@ func labelCommand() *cli.Command {
 		Name:      "label",
 		Usage:     "classify the images of an index from some labelled examples",
 		ArgsUsage: "INDEX LABELS",
-		Description: "Example: halorun label photos.index labels.tsv\n\n" +
-			"Each line of LABELS has an image, a tab and its class; CSV works too, and - is stdin. Names are absolute, or relative to the " +
+		Description: "Each line of LABELS has an image, a tab and its class; CSV works too, and - is stdin. Names are absolute, or relative to the " +
 			"working folder, the folder of LABELS or the indexed folder. Prints each other image, its class, and a confidence from 0 to 1.",
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "json", Usage: "print JSON"},

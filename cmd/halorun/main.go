@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 
@@ -43,13 +44,12 @@ func main() {
 		}
 		machine.DelayCollection()
 	}
-	cli.HelpPrinter = cmdline.Help(map[string][]string{"run": usualFlags})
+	cli.HelpPrinter = func(w io.Writer, template string, data any) { newGuide().Print(w, template, data) }
 	app, out := newApp(os.Args[1:]...), newStdout(os.Args)
 	app.Writer = out
-	args := flagsFirst(app, os.Args)
-	err := checkTyped(app, args)
+	err := checkTyped(app, os.Args)
 	if err == nil {
-		err = app.RunContext(context.Background(), args)
+		err = app.RunContext(context.Background(), flagsFirst(app, os.Args))
 	}
 	codec.Stop()
 	worker.StopReaders()
@@ -74,10 +74,9 @@ func newApp(args ...string) *cli.App {
 		Name:    "halorun",
 		Usage:   "distributed batch image processing, in the style of MPI",
 		Version: fmt.Sprintf("%s (commit %s)", version.Release, version.Commit()),
-		Description: "Example: halorun run photo.jpg edges.png blur:size=5 edges\n\n" +
-			"'halorun COMMAND --help' explains a command. 'halorun man | man -l -' shows\n" +
-			"the manual page. Each flag can be set by an environment variable, such as\n" +
-			"HALORUN_TILE_ROWS for --tile-rows.",
+		Description: "'halorun help NAME' explains a command, operation, flag or format, with all its rules. For other words, it searches " +
+			"tasks, operations and flags.\n\n'halorun man | man -l -' shows the whole reference. --version prints the version. " +
+			"Each flag can be set by an environment variable, such as HALORUN_TILE_ROWS for --tile-rows.",
 		HideHelpCommand:           true,
 		UseShortOptionHandling:    false,
 		DisableSliceFlagSeparator: true, // values may contain commas
@@ -88,8 +87,10 @@ func newApp(args ...string) *cli.App {
 			case c.Args().First() == "version": // as many programs have it
 				cli.ShowVersion(c)
 				return nil
+			case c.Args().First() == "help":
+				return help(c, c.Args().Tail())
 			}
-			return usage("unknown command %q; 'halorun run INPUT OUTPUT OP...' changes images, 'halorun --help' lists all commands", c.Args().First())
+			return unknownCommand(c.App, c.Args().Slice())
 		},
 		OnUsageError:   onUsageError,
 		ExitErrHandler: func(*cli.Context, error) {}, // main prints errors

@@ -16,8 +16,7 @@ import (
 func manCommand() *cli.Command {
 	return &cli.Command{
 		Name: "man", Usage: "print the man page (roff)", OnUsageError: onUsageError,
-		Description: "To read the page: halorun man | man -l -",
-		Flags:       []cli.Flag{&cli.BoolFlag{Name: "markdown", Usage: "print Markdown"}},
+		Flags: []cli.Flag{&cli.BoolFlag{Name: "markdown", Usage: "print Markdown"}},
 		Action: func(c *cli.Context) error {
 			if c.Args().Present() {
 				return usage("man takes no arguments, not %q", c.Args().First())
@@ -36,7 +35,7 @@ func manPage(app *cli.App) *cmdline.Page {
 		resume = append(resume, cmdline.Variable(flag))
 	}
 	return &cmdline.Page{
-		App: app, Date: buildDate(),
+		App: app, Guide: *newGuide(), Date: buildDate(),
 		Description: "Halorun applies operations such as filters to images, with many processes on one or many machines. It starts identical processes, called ranks as in MPI, splits the image's " +
 			"rows among them, lets them exchange rows over TCP, and writes one file. That file has the same bytes for any number of ranks. " +
 			"All messages go to stderr. With --quiet, only a failed job prints a message, of one line; index also names the images that it skips.",
@@ -61,16 +60,8 @@ func manPage(app *cli.App) *cmdline.Page {
 			{What: ".NAME.halorun-*", Meaning: "next to OUTPUT: the unfinished image"},
 			{What: "OUTPUT/failed.tsv", Meaning: "with many images: those that failed, and why"},
 		},
-		Examples: []cmdline.Row{
-			{What: "halorun run -n 4 in.jpg edges.png blur:size=5 edges", Meaning: "Find the edges in a photo with four processes"},
-			{What: "cat a.png | halorun run - - gray --format png > b.png", Meaning: "Convert an image to grey in a pipeline"},
-			{What: "halorun run --hostfile hosts.txt in.tif out.tif blur edges", Meaning: "Run on many hosts"},
-			{What: "srun -n 32 halorun run --cluster auto in.tif out.tif blur edges", Meaning: "Run under Slurm; mpirun works alike"},
-			{What: "halorun run --print-job -n 8 in.tif out.tif blur > job.yaml\nhalorun run --job job.yaml", Meaning: "Save a job to a file and run it"},
-			{What: "halorun measure image.ome.tif cells.tif cells.csv", Meaning: "Measure all channels under each cell of a mask"},
-			{What: "halorun index photos/ photos.index\nhalorun find photos.index query.jpg", Meaning: "Find copies of an image, and similar images"},
-		},
-		SeeAlso: "ssh(1), mpirun(1), srun(1); 'halorun ops' for the operations; README.md and docs/ in the source for the manual.",
+		Examples: howTos(),
+		SeeAlso:  "ssh(1), mpirun(1), srun(1); 'halorun ops' for the operations; README.md and docs/ in the source for the manual.",
 	}
 }
 

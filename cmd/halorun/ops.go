@@ -9,45 +9,65 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"halorun/cmd/halorun/cmdline"
 	"halorun/internal/readable"
 	"halorun/kernels"
 )
 
 func opsCommand() *cli.Command {
 	return &cli.Command{
-		Name:         "ops",
-		Usage:        "list all operations, or explain some",
-		ArgsUsage:    "[NAME...]",
-		Description:  "Without a NAME, lists all operations with their parameters and defaults. With a NAME, also shows how the operation treats the border of an image, and an example.",
+		Name:      "ops",
+		Usage:     "list all operations, or explain some",
+		ArgsUsage: "[NAME...]",
+		Description: "Without a NAME, lists all operations. With a NAME, shows the operation's parameters, an example and its rules. " +
+			"For other words, it searches like 'halorun help', and the exit status is 2.",
 		Flags:        []cli.Flag{&cli.BoolFlag{Name: "json", Usage: "print JSON"}},
 		OnUsageError: onUsageError,
-		Action: func(c *cli.Context) error {
-			wanted := kernels.AllDefinitions()
-			if c.Args().Present() {
-				wanted = nil
-				for _, name := range c.Args().Slice() {
-					d, err := operation(name)
-					if err != nil {
-						return err
-					}
-					wanted = append(wanted, d)
-				}
-			}
-			switch {
-			case c.Bool("json"):
-				e := json.NewEncoder(c.App.Writer)
-				e.SetIndent("", "  ")
-				return e.Encode(wanted)
-			case c.Args().Present():
-				return printOps(c.App.Writer, wanted)
-			}
-			return listOps(c.App.Writer, wanted)
-		},
+		Action:       runOps,
 	}
+}
+
+func runOps(c *cli.Context) error {
+	var wanted []kernels.Definition
+	var texts []string
+	for _, name := range c.Args().Slice() {
+		d, err := operation(name)
+		if err != nil {
+			return searchOps(c, name, err)
+		}
+		wanted, texts = append(wanted, d), append(texts, explainOperation(c.App, d.Name))
+	}
+	if wanted == nil {
+		wanted, texts = kernels.AllDefinitions(), []string{listOps()}
+	}
+	if c.Bool("json") {
+		e := json.NewEncoder(c.App.Writer)
+		e.SetIndent("", "  ")
+		return e.Encode(wanted)
+	}
+	_, err := io.WriteString(c.App.Writer, strings.Join(texts, "\n"))
+	return err
+}
+
+// searchOps prints what a search finds for the arguments, of which name is not an operation, as err says.
+func searchOps(c *cli.Context, name string, err error) error {
+	query := strings.Join(c.Args().Slice(), " ")
+	calls, sure := kernels.Suggest(name, "")
+	misspelled := query == name && calls != nil && !sure && !strings.Contains(name, " ")
+	found := search(c.App, query)
+	if found == "" || c.Bool("json") || strings.Contains(name, ":") {
+		return err
+	}
+	fmt.Fprintln(c.App.Writer, found)
+	if misspelled {
+		return err
+	}
+	return usage("%q is not the name of an operation; the help has the entries above", kernels.Brief(query))
 }
 
 // operation returns the operation with the given name or alias.
 func operation(name string) (d kernels.Definition, err error) {
+	name = strings.ToLower(name)
 	for _, d := range kernels.AllDefinitions() {
 		if d.Name == name || slices.Contains(d.Aliases, name) {
 			return d, nil
@@ -59,52 +79,61 @@ func operation(name string) (d kernels.Definition, err error) {
 	return d, usageError{err}
 }
 
-// listOps prints a table of operations.
-func listOps(w io.Writer, all []kernels.Definition) error {
-	t := readable.Table{Header: []string{"OPERATION", "MEANING"}}
-	for _, d := range all {
-		t.Add(strings.Join(append([]string{d.Name}, d.Aliases...), ", "), d.Doc)
-		for _, p := range d.Params {
-			t.Add("  "+p.Name+"="+p.DefaultText(), p.Describe())
+// listOps returns a line for each operation, in groups.
+func listOps() string {
+	var groups []string
+	lines := make(map[string]string)
+	width := 0
+	for _, d := range kernels.AllDefinitions() {
+		width = max(width, len(d.Name))
+	}
+	for _, d := range kernels.AllDefinitions() {
+		if lines[d.Group] == "" {
+			groups = append(groups, d.Group)
 		}
+		lines[d.Group] += fmt.Sprintf("  %-*s  %s\n", width, d.Name, d.Summary)
 	}
-	if err := t.Write(w); err != nil {
-		return err
+	var s cmdline.Screen
+	for _, group := range groups {
+		s.Linef("%s:\n%s", group, lines[group])
 	}
-	_, err := fmt.Fprintln(w, "\n'halorun ops NAME' explains one operation, with an example")
-	return err
+	s.Wrapped("", "'halorun ops NAME' explains an operation. Bands, planes, projections and bit depth are chosen by flags "+
+		"of 'halorun run'. 'halorun help WORD' searches both, and everyday tasks.")
+	return s.String()
 }
 
-// printOps explains operations one by one.
-func printOps(w io.Writer, all []kernels.Definition) error {
-	for i, d := range all {
-		if i > 0 {
-			fmt.Fprintln(w)
-		}
-		fmt.Fprintln(w, strings.Join(readable.Wrap(d.Name+": "+d.Doc, readable.Columns), "\n"))
-		if len(d.Aliases) > 0 {
-			fmt.Fprintln(w, "also called", strings.Join(d.Aliases, ", "))
-		}
-		if d.NeedsColours() {
-			fmt.Fprintln(w, "takes grey or RGB: one band or three")
-		}
-		if len(d.Params) > 0 {
-			fmt.Fprintln(w)
-			t := readable.Table{Header: []string{"PARAMETER", "DEFAULT", "MEANING"}}
-			for _, p := range d.Params {
-				t.Add(p.Name, p.DefaultText(), p.Describe())
-			}
-			if err := t.Write(w); err != nil {
-				return err
-			}
-		}
-		files := "in.png out.png"
-		if d.KeepsDepth { // PNG cannot hold every type
-			files = "in.tif out.tif"
-		}
-		if _, err := fmt.Fprintf(w, "\nborder: %s\nexample:\n  halorun run %s %s\n", d.Border, files, readable.Shell(d.Usage())); err != nil {
-			return err
-		}
+// explainOperation returns all about an operation, or "" if there is none of this name.
+func explainOperation(_ *cli.App, name string) string {
+	d, err := operation(name)
+	if err != nil {
+		return ""
 	}
-	return nil
+	var s cmdline.Screen
+	s.Wrapped("", d.Name+": "+d.Doc)
+	if len(d.Aliases) > 0 {
+		s.Linef("also called %s", strings.Join(d.Aliases, ", "))
+	}
+	if d.NeedsColours() {
+		s.Linef("takes grey or RGB: one band or three")
+	}
+	if len(d.Params) > 0 {
+		s.Linef("")
+		t := readable.Table{Header: []string{"PARAMETER", "DEFAULT", "MEANING"}}
+		for _, p := range d.Params {
+			t.Add(p.Name, p.DefaultText(), p.Describe())
+		}
+		_ = t.Write(&s) // a Screen cannot fail
+	}
+	s.Linef("\nborder: %s\nexample:\n  %s", d.Border, exampleOf(d))
+	writeRules(&s, "operation", d.Name)
+	return s.String()
+}
+
+// exampleOf returns a command that applies an operation.
+func exampleOf(d kernels.Definition) string {
+	files := "in.png out.png"
+	if d.KeepsDepth { // PNG cannot hold every type
+		files = "in.tif out.tif"
+	}
+	return "halorun run " + files + " " + readable.Shell(d.Usage())
 }

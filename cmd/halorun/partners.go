@@ -27,7 +27,7 @@ const mostPartners = 64
 // partnerFlags returns the flags for other inputs.
 func partnerFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.StringSliceFlag{Name: "with", Usage: "read another input on INPUT's grid, for calc, python and exec: `NAME=FILE`, such as nir=B08.tif; FILE may have the placeholders of --output-name; can be repeated"},
+		&cli.StringSliceFlag{Name: "with", Usage: "read another input, called a partner, on INPUT's grid, for calc, python and exec: `NAME=FILE`, such as nir=B08.tif; FILE may have the placeholders of --output-name; can be repeated"},
 		cmdline.OneOf(&cli.StringFlag{Name: "with-filter", DefaultText: raster.FilterNearest, Usage: "resample the files of --with and --stack by `METHOD`: nearest, linear or area"},
 			raster.FilterNearest, raster.FilterLinear, raster.FilterArea),
 		&cli.StringFlag{Name: "mask", Usage: "skip the blocks of python and exec under which `FILE` is all 0; it has any resolution, and is aligned and named as for --with"},

@@ -25,7 +25,7 @@ func resumeCommand() *cli.Command {
 	flags[timeout] = &cli.DurationFlag{Name: "timeout", DefaultText: "that of the job", Usage: "stop the job after `D`, such as 90s or 10m; 0 removes the job's timeout"}
 	return &cli.Command{
 		Name: "resume", Usage: "continue an unfinished job", ArgsUsage: "JOB",
-		Description: "'halorun jobs' lists all JOBs. All flags of 'halorun run' are allowed, or those of 'halorun measure' or 'halorun index' for their jobs; those that are not given keep the job's values.",
+		Description: "'halorun jobs' lists all JOBs. All flags of 'halorun run' are allowed, or those of 'halorun measure' or 'halorun index' for their jobs; flags that are not given keep the job's values.",
 		Flags:       flags, OnUsageError: onUsageError,
 		Action: onCluster(func(c *cli.Context) error {
 			if c.NArg() != 1 {

@@ -36,9 +36,6 @@ const maxRanks = roster.MaxRanks
 // absolute describes the value of a flag for a folder that must have the same path on all hosts.
 const absolute = "an absolute path, because it is used on every host"
 
-// usualFlags come first in the help of halorun run.
-var usualFlags = []string{"np", "hostfile", "cluster", "format", "quality", "compression", "pyramid", "depth", "memory", "overwrite", "resume", "dry-run"}
-
 func runCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "run",
@@ -46,7 +43,7 @@ func runCommand() *cli.Command {
 		ArgsUsage: "INPUT OUTPUT [OP...]",
 		Description: "INPUT and OUTPUT are files, or - for stdin and stdout. OP is name or name:key=value,key=value; 'halorun ops' " +
 			"lists all operations. They are applied from left to right. Without an OP, the image is only converted to OUTPUT's format. " +
-			"The file OUTPUT appears only when it is complete.\n\n" +
+			"The file OUTPUT appears only when it is complete. Flags may stand anywhere.\n\n" +
 			"Both may be URLs: az://CONTAINER/PATH or s3://BUCKET/KEY, and INPUT also http:// or https://.\n\n" +
 			"INPUT may also be a folder, a quoted pattern such as 'photos/*.jpg', @FILE for a list of names, or @- for a list on stdin. " +
 			"OUTPUT is then a folder. Each image appears there when it is complete; OUTPUT/failed.tsv lists the images that failed.",
@@ -267,12 +264,23 @@ func (o *runOptions) checkOps() error {
 		}
 		return nil
 	}
+	if _, err := kernels.ParseWithoutFiles([]string{o.Output}); err == nil && looksLikeFile(o.Ops[len(o.Ops)-1]) {
+		return usage("OUTPUT comes before the operations, such as %s: halorun run INPUT OUTPUT [OP...]", o.Output)
+	}
 	for _, op := range o.Ops {
 		if _, err := kernels.Parse([]string{op}); err == nil {
 			continue
 		}
 		if kind := kindOfPath(op); kind != "" {
 			return usage("%s is a %s, not an operation; if the shell has expanded a pattern such as %[3]s, quote the pattern: '%[3]s'", op, kind, o.likelyPattern())
+		}
+		if foreignCommands[op] == "run" {
+			return usage("unknown operation %q; leave it out, since the name of OUTPUT or --format chooses the format", op)
+		}
+		calls, _ := kernels.Suggest(op, "")
+		hint := searchHint(op)
+		if calls == nil && hint != "" {
+			return usage("unknown operation %q; %s'halorun ops' lists them", kernels.Brief(op), hint)
 		}
 		break
 	}

@@ -34,8 +34,7 @@ func serveCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "serve",
 		Usage: "apply operations to images that other programs send over HTTP",
-		Description: "Ranks start once and wait for images. Example, while the server runs:\n\n" +
-			"curl --data-binary @photo.jpg 'http://127.0.0.1:8080/v1/convert?op=blur:size=5&op=edges&format=png' > edges.png\n\n" +
+		Description: "Ranks start once and wait for images. " +
 			"docs/serve.md describes the interface, which the server also describes at /v1/openapi.json. " +
 			"SIGTERM ends the server after it has finished the images that ranks have begun. The next server continues with the others.",
 		Flags: slices.Concat([]cli.Flag{

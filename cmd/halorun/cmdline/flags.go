@@ -131,7 +131,7 @@ func Names(c *cli.Command) (names []string) {
 }
 
 // Runs reports whether a command does something itself. Some commands only have subcommands.
-func Runs(c *cli.Command) bool { return len(c.Subcommands) == 0 || len(c.Flags) > 0 }
+func Runs(c *cli.Command) bool { return len(c.Subcommands) == 0 || len(Flags(c)) > 0 }
 
 // Commands iterates over all visible commands with their full names, such as "hosts check". It
 // includes commands that only have subcommands.
@@ -226,19 +226,45 @@ func (f Flag) List() bool { return f.Kind == Text && f.Value == "LIST" }
 // Table reports whether each value pairs a name with a file.
 func (f Flag) Table() bool { return f.Kind == Lines && f.Value == "NAME=FILE" }
 
-// synonyms are names that other programs have for flags.
+// synonyms are names that other programs have for flags and for the keys of job files.
 var synonyms = map[string]string{
-	"config": "job", "continue": "resume", "debug": "verbose", "force": "overwrite", "jobs": "np", "machinefile": "hostfile", "machines": "host",
-	"nodes": "host", "processes": "np", "procs": "np", "ranks": "np", "replace": "overwrite", "silent": "quiet", "type": "format", "workers": "np",
+	"config": "job", "continue": "resume", "debug": "verbose", "force": "overwrite", "replace": "overwrite", "silent": "quiet",
+	"cores": "np", "j": "np", "jobs": "np", "processes": "np", "procs": "np", "ranks": "np", "workers": "np",
+	"machinefile": "hostfile", "machines": "host", "nodes": "host",
+	"b": "bands", "channel": "bands", "channels": "bands", "flatten": "background", "of": "format", "ot": "depth", "type": "format",
+	"bits": "depth", "dtype": "depth", "q": "quality", "tile": "block", "tiled": "block", "overviews": "pyramid",
+	"chain": "ops", "op": "ops", "operations": "ops", "steps": "ops",
 }
 
-// Nearest returns the name in among that a user may have meant by an unknown name: one with the same
-// meaning or a similar spelling. It returns "" if there is none.
-func Nearest(name string, among []string) string {
-	if same := synonyms[name]; slices.Contains(among, same) {
-		return same
+// Nearest returns the few names in among that a user may have meant by an unknown name: one with the same meaning, or
+// those with a similar spelling.
+func Nearest(name string, among []string) []string {
+	if same := synonyms[spelling.Plain(name)]; slices.Contains(among, same) {
+		return []string{same}
 	}
-	return append(spelling.Nearest(name, among), "")[0]
+	return spelling.Nearest(name, among)
+}
+
+// Typed returns the flag as it is typed: with value if the flag is known to take that, and else with its placeholder.
+func (f Flag) Typed(value string) string {
+	_, err := strconv.Atoi(value)
+	known := slices.Contains(f.Words, value) || err == nil && f.Check(value) == nil
+	switch {
+	case known && f.Kind != Switch:
+	case f.Value == strings.ToUpper(f.Value):
+		value = f.Value
+	default: // the placeholder is just one of the values
+		value = ""
+	}
+	return strings.TrimSpace(dashed(f.Name) + " " + value)
+}
+
+// dashed returns the name of a flag with its dashes.
+func dashed(name string) string {
+	if len(name) == 1 {
+		return "-" + name
+	}
+	return "--" + name
 }
 
 // conflicts lists groups of flags that contradict each other. A typed flag overrides the others of
@@ -308,11 +334,7 @@ func (o Origins) Explain(c *cli.Context, err error) error {
 			continue
 		}
 		for _, n := range f.Names() {
-			dashes := "--"
-			if len(n) == 1 {
-				dashes = "-"
-			}
-			found := regexp.MustCompile(`(^|[^-\w])` + dashes + regexp.QuoteMeta(n) + `($|[^-\w])`).FindStringIndex(text)
+			found := regexp.MustCompile(`(^|[^-\w])` + regexp.QuoteMeta(dashed(n)) + `($|[^-\w])`).FindStringIndex(text)
 			if found != nil && found[0] < at {
 				at, first = found[0], origin
 			}

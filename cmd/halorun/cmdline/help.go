@@ -5,76 +5,172 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/urfave/cli/v2"
 
 	"halorun/internal/readable"
 )
 
-// printHelp is the library's function for printing help.
-var printHelp = cli.HelpPrinter
+// Guide has what the help says beyond the texts of commands and flags.
+type Guide struct {
+	Intros map[string]Intro // by the full name of a command, such as "hosts check"; "" is the program
+	Topics []Topic
+}
 
-// Help returns a replacement for cli.HelpPrinter. It prints the help of a command in lines of at most
-// readable.Columns, and leaves all other help to the library. usual names by command the flags that come first.
-func Help(usual map[string][]string) func(w io.Writer, template string, data any) {
-	return func(w io.Writer, template string, data any) {
-		if c, ok := data.(*cli.Command); ok {
-			commandHelp(w, c, usual[c.Name])
-		} else {
-			printHelp(w, template, data)
+// Intro is the first screen of a command's help.
+type Intro struct {
+	Examples []Row  // command lines, with a few words on each
+	Usual    []Row  // flags as they are typed, with a few words on each
+	More     string // where to read on
+}
+
+// Topic is a heading for flags.
+type Topic struct {
+	Heading string
+	Flags   string // names, with spaces between them
+}
+
+// Section has the flags of a command that stand under one heading.
+type Section struct {
+	Heading string
+	Flags   []Flag
+}
+
+// ManyFlags is the least number of flags that get headings.
+const ManyFlags = 25
+
+// Sections returns the flags of a command by topic. Flags without a topic come last, without a heading, and so do all
+// flags of a command that has few.
+func (g *Guide) Sections(c *cli.Command) (all []Section) {
+	rest := Flags(c)
+	topics := g.Topics
+	if len(rest) < ManyFlags {
+		topics = nil
+	}
+	for _, t := range topics {
+		s := Section{Heading: t.Heading}
+		for name := range strings.FieldsSeq(t.Flags) {
+			i := slices.IndexFunc(rest, func(f Flag) bool { return f.Name == name })
+			if i >= 0 {
+				s.Flags = append(s.Flags, rest[i])
+				rest = slices.Delete(rest, i, i+1)
+			}
+		}
+		all = append(all, s)
+	}
+	return slices.DeleteFunc(append(all, Section{Flags: rest}), func(s Section) bool { return len(s.Flags) == 0 })
+}
+
+// Print replaces cli.HelpPrinter.
+func (g *Guide) Print(w io.Writer, _ string, data any) {
+	var s Screen
+	switch d := data.(type) {
+	case *cli.App:
+		s.Linef("%s: %s\nusage: %[1]s COMMAND [flags] [arguments]", d.Name, d.Usage)
+		s.intro(g.Intros[""])
+		s.commands(d.Commands)
+		s.Paragraphs(d.Description)
+	case *cli.Command:
+		program, path, _ := strings.Cut(d.HelpName, " ")
+		g.Command(&s, program, path, d)
+	}
+	_, _ = io.WriteString(w, s.String()) // the writer remembers its error
+}
+
+// Command writes the help of the command with the full name path.
+func (g *Guide) Command(s *Screen, program, path string, c *cli.Command) {
+	s.Wrapped("", program+" "+path+": "+c.Usage)
+	if Runs(c) {
+		s.Linef("usage: %s", synopsis(program, path, c))
+	} else {
+		s.Linef("usage: %s %s COMMAND", program, path)
+	}
+	s.intro(g.Intros[path])
+	s.Paragraphs(c.Description)
+	s.commands(c.Subcommands)
+	for _, section := range g.Sections(c) {
+		s.Linef("\n%s:", strings.TrimSpace("flags "+section.Heading))
+		for _, f := range section.Flags {
+			s.Flag(f)
 		}
 	}
 }
 
-func commandHelp(w io.Writer, c *cli.Command, usual []string) {
-	var b strings.Builder
-	paragraph := func(indent, text string) {
-		for _, line := range readable.Wrap(text, readable.Columns-len(indent)) {
-			b.WriteString(indent + line + "\n")
+// Screen collects text for a terminal, in lines of at most readable.Columns.
+type Screen struct{ strings.Builder }
+
+// Linef writes a line as it is.
+func (s *Screen) Linef(format string, args ...any) { fmt.Fprintf(s, format+"\n", args...) }
+
+// Wrapped writes text in as many indented lines as it needs.
+func (s *Screen) Wrapped(indent, text string) {
+	for _, line := range readable.Wrap(text, readable.Columns-len(indent)) {
+		s.Linef("%s%s", indent, line)
+	}
+}
+
+// Paragraphs writes each paragraph of text after a blank line.
+func (s *Screen) Paragraphs(text string) {
+	for paragraph := range strings.SplitSeq(text, "\n\n") {
+		if paragraph != "" {
+			s.Linef("")
+			s.Wrapped("", paragraph)
 		}
 	}
-	name := c.HelpName
-	if name == "" {
-		name = c.Name
-	}
-	fmt.Fprintf(&b, "%s: %s\n\n", name, c.Usage)
-	if Runs(c) {
-		usage := name
-		if len(Flags(c)) > 0 {
-			usage += " [flags]"
+}
+
+// Rules writes the paragraphs of rulebook.Subject.
+func (s *Screen) Rules(paragraphs []string) {
+	inList := false
+	for _, text := range paragraphs {
+		item, isItem := strings.CutPrefix(text, "- ")
+		if !isItem || !inList {
+			s.Linef("")
 		}
-		fmt.Fprintf(&b, "usage: %s\n", strings.TrimSpace(usage+" "+c.ArgsUsage))
+		inList = isItem
+		if !isItem {
+			s.Wrapped("", text)
+			continue
+		}
+		s.Linef("- %s", strings.Join(readable.Wrap(item, readable.Columns-len("- ")), "\n  "))
 	}
-	for text := range strings.SplitSeq(c.Description, "\n\n") {
-		if text != "" {
-			b.WriteByte('\n')
-			paragraph("", text)
+}
+
+// Flag writes the names and the full text of a flag.
+func (s *Screen) Flag(f Flag) {
+	names, value, usage := f.line()
+	s.Linef("  %s", strings.TrimSpace(names+" "+value))
+	s.Wrapped("      ", usage)
+}
+
+// Rows writes a heading, and a line for each row. If there are no rows, it writes nothing.
+func (s *Screen) Rows(heading, between string, rows []Row) {
+	if len(rows) > 0 {
+		s.Linef("\n%s:", heading)
+	}
+	width := 0
+	for _, r := range rows {
+		width = max(width, utf8.RuneCountInString(r.What))
+	}
+	for _, r := range rows {
+		room := readable.Columns - utf8.RuneCountInString("  "+between+r.Meaning)
+		s.Linef("  %-*s%s%s", min(width, room), r.What, between, r.Meaning)
+	}
+}
+
+func (s *Screen) intro(in Intro) {
+	s.Rows("examples", "  # ", in.Examples)
+	s.Rows("usual flags", "  ", in.Usual)
+	s.Paragraphs(in.More)
+}
+
+func (s *Screen) commands(all []*cli.Command) {
+	var rows []Row
+	for _, c := range all {
+		if !c.Hidden && c.Name != "help" {
+			rows = append(rows, Row{c.Name, c.Usage})
 		}
 	}
-	heading := "\ncommands:\n"
-	for _, s := range c.Subcommands {
-		if !s.Hidden && s.Name != "help" {
-			b.WriteString(heading)
-			heading = ""
-			fmt.Fprintf(&b, "  %s %s\n", name, s.Name)
-			paragraph("      ", s.Usage)
-		}
-	}
-	list := func(heading string, flags []Flag) {
-		for _, f := range flags {
-			names, value, usage := f.line()
-			b.WriteString(heading + "  " + strings.TrimSpace(names+" "+value) + "\n")
-			paragraph("      ", usage)
-			heading = ""
-		}
-	}
-	flags, first, heading := Flags(c), []Flag(nil), "\nflags:\n"
-	for _, name := range usual {
-		i := slices.IndexFunc(flags, func(f Flag) bool { return f.Name == name })
-		first, heading = append(first, flags[i]), "\nother flags:\n"
-		flags = slices.Delete(flags, i, i+1)
-	}
-	list("\nusual flags:\n", first)
-	list(heading, flags)
-	_, _ = io.WriteString(w, b.String())
+	s.Rows("commands", "  ", rows)
 }

@@ -24,6 +24,8 @@ func (m *markdown) section(name string) {
 }
 func (m *markdown) command(synopsis string) { fmt.Fprintf(m, "\n### `%s`\n\n", synopsis) }
 
+func (m *markdown) heading(text string) { fmt.Fprintf(m, "\n**%s**\n\n", text) }
+
 func (m *markdown) synopses(lines []string) { m.code(strings.Join(lines, "\n")) }
 
 func (m *markdown) paragraphs(texts ...string) {

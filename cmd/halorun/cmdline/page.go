@@ -17,6 +17,7 @@ type Row struct{ What, Meaning string }
 // App.
 type Page struct {
 	App         *cli.App
+	Guide       Guide
 	Date        string // 2006-01-02
 	Description string
 	Operations  []Row
@@ -40,6 +41,7 @@ type pageWriter interface {
 	section(name string)
 	synopses(lines []string)
 	command(synopsis string)
+	heading(text string)
 	paragraphs(texts ...string)
 	rows(rows []Row)
 	flag(names, value, usage string)
@@ -75,6 +77,13 @@ func (p *Page) write(w io.Writer, r pageWriter) error {
 		}
 		r.command(synopsis(name, path, c))
 		r.paragraphs(strings.ToUpper(c.Usage[:1]) + c.Usage[1:] + ".")
+		var examples []string
+		for _, e := range p.Guide.Intros[path].Examples {
+			examples = append(examples, e.What+"  # "+e.Meaning)
+		}
+		if examples != nil {
+			r.example(Row{strings.Join(examples, "\n"), "For example"})
+		}
 		if c.Description != "" {
 			r.paragraphs(strings.Split(c.Description, "\n\n")...)
 		}
@@ -83,9 +92,14 @@ func (p *Page) write(w io.Writer, r pageWriter) error {
 			r.paragraphs(fmt.Sprintf("The flags are those of %s %s.", name, other))
 			continue
 		}
-		for _, f := range flags {
-			full[f.Name+" "+f.Usage] = path
-			writeFlag(r, f)
+		for _, section := range p.Guide.Sections(c) {
+			if section.Heading != "" {
+				r.heading("Flags " + section.Heading)
+			}
+			for _, f := range section.Flags {
+				full[f.Name+" "+f.Usage] = path
+				r.flag(f.line())
+			}
 		}
 	}
 	r.section("OPERATIONS")
@@ -116,17 +130,11 @@ func (p *Page) write(w io.Writer, r pageWriter) error {
 	return err
 }
 
-func writeFlag(r pageWriter, f Flag) { r.flag(f.line()) }
-
 // line returns the names of a flag, its placeholder, and its usage with the default.
 func (f Flag) line() (typed, value, usage string) {
 	var names []string
 	for _, n := range append([]string{f.Name}, f.Aliases...) {
-		dashes := "--"
-		if len(n) == 1 {
-			dashes = "-"
-		}
-		names = append(names, dashes+n)
+		names = append(names, dashed(n))
 	}
 	usage = f.Usage
 	if f.Default != "" {

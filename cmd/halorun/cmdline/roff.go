@@ -32,6 +32,11 @@ func (r *roff) command(synopsis string) {
 	r.begun = true
 }
 
+func (r *roff) heading(text string) {
+	r.line(".PP")
+	r.line(".I", text)
+}
+
 func (r *roff) synopses(lines []string) {
 	r.begun = false
 	r.line(".nf")

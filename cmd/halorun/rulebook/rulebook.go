@@ -1,5 +1,5 @@
 // Package rulebook has the exact rules of commands, flags, operations and formats: the cases that are too rare for a
-// usage line or for the manual. The reference, the man page and the help print them.
+// usage line or for the manual. The reference, the man page and 'halorun help NAME' print them.
 //
 // The rules of a subject are the file KIND/NAME.txt, such as flag/report.txt. It has paragraphs and lists, in which
 // each item begins with "- ". Backquotes mark code. There is no other markup, so that a terminal can show the text.

@@ -382,3 +382,13 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+// A wrong key names the nearest keys, and no other flag.
+func TestWrongKey(t *testing.T) {
+	for key, near := range map[string]string{"thraeds": "threads", "Threads": "threads", "outptu": "output", "operations": "ops", "resize": "ops"} {
+		_, err := Parse("j", []byte(key+": 1"), testFlags)
+		if !testfacts.States(err, key, near) || strings.Contains(err.Error(), "wdir") {
+			t.Errorf("%s: %v, want %s", key, err, near)
+		}
+	}
+}

@@ -1,7 +1,6 @@
 package jobfile
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +14,7 @@ import (
 
 	"halorun/cmd/halorun/cmdline"
 	"halorun/internal/plaintext"
+	"halorun/internal/spelling"
 	"halorun/kernels"
 )
 
@@ -193,23 +193,24 @@ func lookup(key string, flags []cmdline.Flag) (cmdline.Flag, bool) {
 	return cmdline.Flag{}, false
 }
 
-// synonyms maps words that users may try to the right keys.
-var synonyms = map[string]string{"chain": opsKey, "operations": opsKey, "op": opsKey, "ranks": "np", "size": "np"}
-
+// unknown returns the error for a key that is neither a flag nor an argument.
 func (f *File) unknown(key *yaml.Node, flags []cmdline.Flag) error {
-	all := []string{inputKey, outputKey, opsKey}
-	near := ""
+	name, all := strings.TrimLeft(key.Value, "-"), []string{inputKey, outputKey, opsKey}
 	for _, flag := range flags {
 		all = append(all, flag.Name)
-		if slices.Contains(flag.Aliases, strings.TrimLeft(key.Value, "-")) {
-			near = flag.Name
+	}
+	near := cmdline.Nearest(name, all)
+	for _, flag := range flags {
+		if flag.Name == name || slices.Contains(flag.Aliases, name) {
+			near = []string{flag.Name}
 		}
 	}
-	near = cmp.Or(near, synonyms[key.Value], cmdline.Nearest(key.Value, all))
-	if near != "" {
-		near = " did you mean " + near + "?"
+	calls, sure := kernels.Suggest(name, "")
+	if sure && !slices.Contains(near, name) {
+		return f.errorAt(key, "unknown key %.100q; operations are a list under the key %s, such as %s", key.Value, opsKey, calls[0])
 	}
-	return f.errorAt(key, "unknown key %.100q;%s the keys are %s", key.Value, near, strings.Join(all, ", "))
+	return f.errorAt(key, "unknown key %.100q; %sthe keys are %s, %s, %s and the flags of 'halorun run --help'",
+		key.Value, spelling.Hint(near), inputKey, outputKey, opsKey)
 }
 
 // text returns the value of a key that takes text, such as a file name. It may look like a number.

@@ -1,0 +1,143 @@
+package main
+
+import "halorun/cmd/halorun/cmdline"
+
+// newGuide returns the first screen of each command's help, and the headings of flags.
+func newGuide() *cmdline.Guide { return &cmdline.Guide{Intros: intros(), Topics: topics} }
+
+// topics complete the word "flags".
+var topics = []cmdline.Topic{
+	{Heading: "for the description", Flags: "stats"},
+	{Heading: "for the measurement", Flags: "ranks weak tiled repeat model prices out"},
+	{Heading: "for the server", Flags: "listen data-dir index standby keep base-path"},
+	{Heading: "for access", Flags: "token-file allow-anyone public-name tls-cert tls-key"},
+	{Heading: "for writing OUTPUT", Flags: "format quality subsampling compression pyramid pyramid-filter block block-z table overwrite fsync"},
+	{Heading: "for samples, bands and metadata", Flags: "keep-all bands depth scale unscale nodata keep-alpha background profile strip"},
+	{Heading: "for stacks and planes", Flags: "page project stack axes series"},
+	{Heading: "for reading", Flags: "input-level reader geometry strict login with with-filter"},
+	{Heading: "for many images", Flags: "output-name update fail-fast allow-failures pictures-log null list-dir split-pixels"},
+	{Heading: "for your own code", Flags: "mask python send"},
+	{Heading: "for job files and plans", Flags: "job print-job dry-run"},
+	{Heading: "for processes and memory", Flags: "np threads memory scratch-dir tile-rows bind-to x wdir"},
+	{Heading: "for limits", Flags: "timeout max-pixels max-bytes max-ops max-time max-pictures max-stored max-queue min-free"},
+	{Heading: "for hosts and schedulers", Flags: "hostfile host map-by oversubscribe cluster rendezvous"},
+	{Heading: "for connections", Flags: "ssh ssh-arg fanout launch-timeout remote-path port-range iface no-encrypt key-file"},
+	{Heading: "for hosts that come and go", Flags: "grow grow-idle provider provider-timeout join-listen notice-url watch-hostfile"},
+	{Heading: "for failures and resuming", Flags: "resume checkpoint checkpoint-dir verify-input skip-unreachable heartbeat-timeout " +
+		"max-restarts on-failure spare"},
+	{Heading: "for messages and reports", Flags: "quiet verbose json progress report log-format log-file tag-output output-dir"},
+	{Heading: "for monitoring", Flags: "metrics metrics-file on-end on-end-timeout log-db no-history"},
+}
+
+// rows makes rows of pairs of texts.
+func rows(pairs ...string) (all []cmdline.Row) {
+	for i := 0; i < len(pairs); i += 2 {
+		all = append(all, cmdline.Row{What: pairs[i], Meaning: pairs[i+1]})
+	}
+	return all
+}
+
+// intro returns the first screen of a command that needs only examples.
+func intro(pairs ...string) cmdline.Intro { return cmdline.Intro{Examples: rows(pairs...)} }
+
+// intros returns the first screens. Each fits 24 lines of 80 columns.
+func intros() map[string]cmdline.Intro {
+	ranks := rows(
+		"-n N", "use N processes (default: one per core)",
+		"--hostfile FILE", "run on the hosts in FILE, over SSH")
+	return map[string]cmdline.Intro{
+		"": {
+			Examples: rows(
+				"halorun info scan.tif", "what is in a file?",
+				"halorun run scan.tif small.jpg thumbnail:fit=800x800", "change or convert it",
+				"halorun view scan.tif", "look at it",
+				"halorun help count cells", "how do I …?"),
+			More: "Begin with 'halorun run --help'. 'halorun ops' lists the operations.",
+		},
+		"run": {
+			Examples: rows(
+				"halorun run photo.heic small.jpg thumbnail:fit=800x800", "a photo",
+				"halorun run photos/ small/ thumbnail:fit=800x800 --format jpg", "a folder",
+				"halorun run slide.svs slide.ome.tif --pyramid --compression jpeg", "a slide",
+				"halorun run scene.tif ndvi.tif 'calc:expr=(b8-b4)/(b8+b4)'", "map bands",
+				"halorun run dapi.tif cells.tif otsu components --table cells.csv", "labels"),
+			Usual: append(rows(
+				"--keep-all", "keep 16 bits, alpha, nodata and all planes",
+				"--format FORMAT", "png, jpg, webp, tif, cog, ome-zarr, … (default: by name)",
+				"--quality Q", "of a JPEG or WebP, from 1 to 100",
+				"--compression C", "such as deflate, zstd or jpeg",
+				"--pyramid", "write a TIFF with blocks and levels, for viewers",
+				"--bands LIST", "use only these bands or channels: 4,3,2 or DAPI",
+				"--scale auto", "stretch the values to 8 bits, for display",
+				"--project max", "reduce the planes of a stack to one",
+				"--resume", "continue an interrupted job"), ranks...),
+			More: "'halorun ops' lists the OPs. 'halorun help WORD' explains a name, or searches.",
+		},
+		"measure": {
+			Examples: rows(
+				"halorun measure image.ome.tif cells.tif cells.csv", "each cell of a mask",
+				"halorun measure images/ masks/ cells.parquet", "a folder"),
+			Usual: append(rows("--bands LIST", "measure only these bands or channels"), ranks...),
+		},
+		"resume": {
+			Examples: rows(
+				"halorun resume JOB", "as it began",
+				"halorun resume JOB --hostfile others.txt", "on other hosts"),
+			Usual: append(rows(
+				"--skip-unreachable", "continue without the hosts that are gone",
+				"--checkpoint-dir DIR", "look in DIR, if the job began with this flag"), ranks...),
+		},
+		"serve": {
+			Examples: rows(
+				"halorun serve", "then open http://127.0.0.1:8080",
+				"curl --data-binary @a.jpg 'localhost:8080/v1/convert?op=edges' > b.jpg", "use"),
+			Usual: append(rows(
+				"--listen ADDR", "answer requests at ADDR (default: 127.0.0.1:8080)",
+				"--token-file FILE", "let in only the clients in FILE",
+				"--data-dir DIR", "keep images and results in DIR"), ranks...),
+		},
+		"index": {
+			Examples: rows("halorun index photos/ photos.index", "then 'halorun find'"),
+			Usual:    append(rows("--update", "read only new and changed images"), ranks...),
+		},
+		"info": {
+			Examples: rows(
+				"halorun info slide.svs", "size, bands, levels",
+				"halorun info --stats dem.tif", "also the range of the values"),
+			Usual: rows(
+				"--stats", "also measure the samples of each band",
+				"--json", "print JSON"),
+		},
+		"bench scaling": {
+			Examples: rows("halorun bench scaling synthetic:8000x8000 blur", "on this machine"),
+			Usual: rows(
+				"--ranks LIST", "the numbers of ranks to try, such as 1,2,4,8",
+				"--hostfile FILE", "run on the hosts in FILE, over SSH",
+				"--out DIR", "write the report to DIR (default: scaling)"),
+		},
+		"jobs":          intro("halorun jobs --state resumable", "what can be continued"),
+		"jobs show":     intro("halorun jobs show JOB", "its command, hosts and attempts"),
+		"jobs prune":    intro("halorun jobs prune --older-than 30d", "keep a month"),
+		"logs":          intro("halorun logs --follow JOB", "until the job ends"),
+		"top":           intro("halorun top", "the running job"),
+		"find":          intro("halorun find photos.index query.jpg", "similar images", "halorun find --duplicates photos.index", "groups of copies"),
+		"label":         intro("halorun label photos.index labels.tsv", "classify the other images"),
+		"view":          intro("halorun view slide.svs", "then open the URL that it prints"),
+		"ops":           intro("halorun ops", "all operations", "halorun ops resize", "one in full", "halorun ops ndvi", "search"),
+		"hosts":         intro("halorun hosts check --hostfile hosts.txt", "before the first job"),
+		"hosts show":    intro("halorun hosts show --host a:2,b:2", "four ranks on two hosts"),
+		"hosts check":   intro("halorun hosts check --hostfile hosts.txt", "before the first job"),
+		"hosts add":     intro("halorun hosts add JOB vm5:2", "two more ranks"),
+		"hosts remove":  intro("halorun hosts remove JOB vm5", "no work is lost"),
+		"join":          intro("halorun join --key-file secret head:7070", "for --join-listen :7070"),
+		"bench":         intro("halorun bench kernels --op blur", "one operation"),
+		"bench kernels": intro("halorun bench kernels --op blur", "one operation"),
+		"bench comm":    intro("halorun bench comm --host a,b", "between two hosts"),
+		"bench peers":   intro("halorun bench peers photo.jpg blur", "with the installed programs"),
+		"bench figures": intro("halorun bench figures --out new.json", "then 'halorun bench diff'"),
+		"bench diff":    intro("halorun bench diff --fail-over 1.1 old.json new.json", "allow 10 %"),
+		"schema":        intro("halorun schema > job.schema.json", "for editors"),
+		"completion":    intro("source <(halorun completion bash)", "in this shell"),
+		"man":           intro("halorun man | man -l -", "read it"),
+	}
+}

@@ -1,0 +1,92 @@
+package main
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"halorun/cmd/halorun/cmdline"
+	"halorun/kernels"
+)
+
+// mostFound is the number of answers that a search shows.
+const mostFound = 6
+
+// fillers are words that say nothing about a task.
+var fillers = strings.Fields("a an and do for from how i image images in into it make my of on or the to with")
+
+// search returns the tasks, operations, flags and commands whose texts have most words of the query, or "".
+func search(app *cli.App, query string) string {
+	words := slices.DeleteFunc(wordsOf(query), func(w string) bool { return slices.Contains(fillers, w) })
+	var found []string
+	best := (len(words) + 1) / 2 // fewer words match by chance
+	offer := func(text string, write func(*cmdline.Screen)) {
+		score := matches(words, wordsOf(text))
+		if score == 0 || score < best {
+			return
+		}
+		if score > best {
+			found, best = nil, score
+		}
+		var s cmdline.Screen
+		write(&s)
+		found = append(found, s.String())
+	}
+	for _, task := range howTos() {
+		offer(task.Meaning, func(s *cmdline.Screen) {
+			s.Wrapped("", task.Meaning+":")
+			s.Linef("  %s", strings.ReplaceAll(task.What, "\n", "\n  "))
+		})
+	}
+	for _, d := range kernels.AllDefinitions() {
+		offer(d.Name+" "+d.Label+" "+d.Summary+" "+meaning(words, d), func(s *cmdline.Screen) {
+			s.Wrapped("", "Operation "+d.Name+": "+d.Summary+":")
+			s.Linef("  %s", exampleOf(d))
+		})
+	}
+	for _, f := range cmdline.Flags(app.Command("run")) {
+		offer(f.Name+" "+f.Usage, func(s *cmdline.Screen) {
+			s.Linef("Flag of halorun run:")
+			s.Flag(f)
+		})
+	}
+	for path, c := range cmdline.Commands(app) {
+		offer(path+" "+c.Usage, func(s *cmdline.Screen) { s.Wrapped("", "Command 'halorun "+path+"': "+c.Usage) })
+	}
+	return strings.Join(found[:min(len(found), mostFound)], "\n")
+}
+
+// meaning returns those of the words that are other names of an operation.
+func meaning(words []string, d kernels.Definition) (text string) {
+	for _, w := range words {
+		calls, sure := kernels.Suggest(w, "")
+		if sure && slices.Contains(calls, d.Usage()) {
+			text += " " + w
+		}
+	}
+	return text
+}
+
+var wordPattern = regexp.MustCompile(`[a-z]+|[0-9]+`)
+
+// wordsOf splits text into words and numbers, in British spelling.
+func wordsOf(text string) []string {
+	return wordPattern.FindAllString(strings.ReplaceAll(strings.ToLower(text), "color", "colour"), -1)
+}
+
+// matches counts the words that are in text, with any ending.
+func matches(words, text []string) (n int) {
+	const stem = 4 // letters; shorter words begin too many others
+	for _, w := range words {
+		same := func(t string) bool {
+			short, long := min(w, t), max(w, t)
+			return short == long || short+"s" == long || len(short) >= stem && strings.HasPrefix(long, short) && len(long)-len(short) <= len("ation")
+		}
+		if slices.ContainsFunc(text, same) {
+			n++
+		}
+	}
+	return n
+}

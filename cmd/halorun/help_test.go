@@ -126,10 +126,13 @@ func TestListOfOperations(t *testing.T) {
 func TestSearchOfHelp(t *testing.T) {
 	for words, want := range map[string]string{
 		"NDVI": "calc:expr", "hillshade": "sobel", "count cells": "components", "maximum projection": "--project max", "denoise": "median",
-		"split channels": "--bands", "convert to 8 bits": "--depth 8", "16bit": "--keep-all", "binarize": "otsu", "remove gps": "--strip",
+		"split channels": "--bands", "convert to 8 bits": "--depth 8", "keep 16bit": "--keep-all", "binarize": "threshold", "remove gps": "--strip",
 	} {
 		for _, command := range []string{"help", "ops"} {
 			got, err := answer(command + " " + words)
+			if err != nil && got == "" {
+				got = err.Error()
+			}
 			if !strings.Contains(got, want) || isA[usageError](err) != (command == "ops") {
 				t.Errorf("%s %s: %v, want %s in\n%s", command, words, err, want, got)
 			}

@@ -20,7 +20,7 @@ func opsCommand() *cli.Command {
 		Usage:     "list all operations, or explain some",
 		ArgsUsage: "[NAME...]",
 		Description: "Without a NAME, lists all operations. With a NAME, shows the operation's parameters, an example and its rules. " +
-			"For other words, it searches like 'halorun help', and the exit status is 2.",
+			"For other words, the error names the first answer of 'halorun help'.",
 		Flags:        []cli.Flag{&cli.BoolFlag{Name: "json", Usage: "print JSON"}},
 		OnUsageError: onUsageError,
 		Action:       runOps,
@@ -49,20 +49,19 @@ func runOps(c *cli.Context) error {
 	return err
 }
 
-// searchOps prints what a search finds for the arguments, of which name is not an operation, as err says.
+// searchOps returns the error for arguments of which name is not an operation. It has the first answer of a search for
+// them, or else it is err.
 func searchOps(c *cli.Context, name string, err error) error {
 	query := strings.Join(c.Args().Slice(), " ")
 	calls, sure := kernels.Suggest(name, "")
 	misspelled := query == name && calls != nil && !sure && !strings.Contains(name, " ")
-	found := search(c.App, query)
-	if found == "" || c.Bool("json") || strings.Contains(name, ":") {
+	first, _, _ := strings.Cut(search(c.App, query), "\n\n")
+	if first == "" || misspelled || strings.Contains(name, ":") {
 		return err
 	}
-	fmt.Fprintln(c.App.Writer, found)
-	if misspelled {
-		return err
-	}
-	return usage("%q is not the name of an operation; the help has the entries above", kernels.Brief(query))
+	first = strings.ReplaceAll(strings.Join(strings.Fields(first), " "), " halorun run ", "; halorun run ")
+	return usage("%q is not an operation; 'halorun help %s' has all answers, and the first is: %s",
+		kernels.Brief(query), strings.Join(wordsOf(query), " "), strings.Replace(first, ":;", ":", 1))
 }
 
 // operation returns the operation with the given name or alias.

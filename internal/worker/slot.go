@@ -11,6 +11,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -116,6 +117,20 @@ func (s *slot) ready(ctx context.Context, code kernels.UserCode) error {
 	return &StartError{s.pool.describe(code, "", err)}
 }
 
+// findInterpreter returns choices if that is a program, or else the first of its parts between colons that is one.
+func findInterpreter(choices string) (string, error) {
+	_, err := exec.LookPath(choices)
+	if err == nil {
+		return choices, nil
+	}
+	for python := range strings.SplitSeq(choices, ":") {
+		if _, err := exec.LookPath(python); err == nil {
+			return python, nil
+		}
+	}
+	return "", fmt.Errorf("cannot run %s: %w; install Python with NumPy there, or name an interpreter with --python", choices, errors.Unwrap(err))
+}
+
 func (s *slot) start(code kernels.UserCode) (err error) {
 	if check := s.pool.Starting; check != nil {
 		if err := check(); err != nil {
@@ -124,9 +139,9 @@ func (s *slot) start(code kernels.UserCode) (err error) {
 	}
 	env := s.pool.place.environ()
 	if code.Op == "python" {
-		python := cmp.Or(s.pool.config.Python, "python3")
-		if _, err := exec.LookPath(python); err != nil {
-			return fmt.Errorf("cannot run %s: %w; install Python with NumPy there, or name an interpreter with --python", python, errors.Unwrap(err))
+		var python string
+		if python, err = findInterpreter(cmp.Or(s.pool.config.Python, "python3")); err != nil {
+			return err
 		}
 		s.environment = Environment{Start: s.environment.Start + 1}
 		// The script comes over stdin, which keeps the output of ps short.

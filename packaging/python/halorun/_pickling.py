@@ -1,0 +1,132 @@
+"""Writes a function to a file for the operation python.
+
+The file's path and content identify the job. Pickles of the same function differ from one kernel to the next. So the
+file is named by a fingerprint that leaves out those differences, and a file of that name is never written again.
+"""
+
+import contextlib
+import dis
+import functools
+import hashlib
+import importlib.util
+import io
+import json
+import linecache
+import os
+import re
+import sys
+import types
+import zipfile
+from pathlib import Path
+from typing import Any
+
+import cloudpickle
+
+from ._files import Digest
+from ._program import UsageError
+
+# All of a code object but its file and its lines.
+CODE = ("code", "consts", "names", "varnames", "freevars", "cellvars", "name", "flags", "exceptiontable")
+ARGUMENTS = ("argcount", "posonlyargcount", "kwonlyargcount")
+
+
+class Pickler(cloudpickle.CloudPickler):
+    def reducer_override(self, value: Any) -> Any:
+        if isinstance(value, functools._lru_cache_wrapper) and getattr(value, "__module__", "") == "__main__":
+            # Such a function would be pickled as a name in the notebook, which ranks lack.
+            return (lambda f, how: functools.lru_cache(**how)(f)), (value.__wrapped__, value.cache_parameters())
+        return super().reducer_override(value)
+
+
+class Fingerprinter(Pickler):
+    """Writes a pickle that cannot be loaded, but is the same for the same code and values."""
+
+    def __init__(self, digest: Digest) -> None:
+        super().__init__(digest, protocol=4)
+        self.random_ids = getattr(cloudpickle.cloudpickle, "_DYNAMIC_CLASS_TRACKER_BY_ID", {})
+        self.sources: set[str] = set()  # of the code in the pickle
+        self.imported: set[str] = set()  # the files of modules that it uses
+
+    def persistent_id(self, value: Any) -> Any:
+        """Returns what stands for a value. Numbers and new lists hide whether equal values are the same object."""
+        kind = type(value)
+        if kind is str:
+            return 0 if value in self.random_ids else number(b"s", value.encode(errors="surrogatepass"))
+        if kind is bytes:
+            return number(b"b", value)
+        if kind is tuple:
+            return ["tuple", *value]
+        if kind in (set, frozenset):
+            return [kind.__name__, *sorted(value, key=repr)]
+        if kind is dict and "__slotnames__" in value:  # pickling an instance adds this to its class
+            return {key: item for key, item in value.items() if key != "__slotnames__"}
+        if kind is types.CodeType:
+            self.sources.add(value.co_filename)
+            self.note_imports(value)
+            return ["code", *(getattr(value, "co_" + name, None) for name in CODE + ARGUMENTS)]
+        if isinstance(value, (types.FunctionType, type)) and value.__module__ != "__main__":
+            self.imported.add(file_of(sys.modules.get(value.__module__)))
+        self.imported.add(file_of(value))
+        return None
+
+    def note_imports(self, code: types.CodeType) -> None:
+        for step in dis.get_instructions(code):
+            if step.opname == "IMPORT_NAME":
+                with contextlib.suppress(ImportError, ValueError):
+                    spec = importlib.util.find_spec(step.argval.partition(".")[0])
+                    self.imported.add(spec and spec.origin or "")
+
+    def reducer_override(self, value: Any) -> Any:
+        reduced = super().reducer_override(value)
+        if isinstance(value, types.FunctionType) and reduced is not NotImplemented:
+            # This list has the submodules that happen to be imported, in the order of their imports.
+            reduced[2][1].pop("_cloudpickle_submodules", None)
+        return reduced
+
+
+def number(kind: bytes, data: bytes) -> int:
+    return int.from_bytes(kind + hashlib.sha256(data).digest(), "big")
+
+
+def file_of(module: object) -> str:
+    return vars(module).get("__file__") or "" if isinstance(module, types.ModuleType) else ""
+
+
+def is_own(path: str) -> bool:
+    """Reports whether a file or folder belongs to the user, and neither to Python nor to an installed package."""
+    library = os.path.dirname(os.path.dirname(os.__file__)) + "/python"
+    return os.path.isabs(path) and "-packages" not in path and not path.startswith((library, os.path.dirname(__file__)))
+
+
+def save(function: Any, folder: Path) -> Path:
+    """Returns the function's file. The .zip of the same name must be sent with it."""
+    data, digest = io.BytesIO(), Digest()
+    seen = Fingerprinter(digest)
+    try:
+        Pickler(data, protocol=4).dump(function)
+        seen.dump(function)
+    except Exception as error:
+        advice = "create such an object inside the function, or in a function with @functools.cache"
+        raise UsageError(f"the function uses something that cannot be sent to ranks: {error}; {advice}") from error
+    if any(map(is_own, seen.imported)):  # these modules may import others of the user
+        modules = sys.modules.copy()
+        del modules["__main__"]
+        seen.imported |= set(filter(is_own, map(file_of, modules.values())))
+    loader = Path(__file__).with_name("_rank.py")
+    for file in [loader, *map(Path, sorted(seen.imported))]:
+        if file.suffix == ".py" and file.is_file():
+            digest.write(file.read_bytes())
+    folders = list(dict.fromkeys(filter(is_own, map(os.path.abspath, sys.path))))
+    job = {"python": sys.implementation.cache_tag, "path": folders}
+    digest.write(json.dumps([job, cloudpickle.__version__]).encode())
+    name = re.sub(r"[^A-Za-z0-9_]", "", getattr(function, "__name__", type(function).__name__))[:40]
+    path = folder / f"{name}-{digest}.py"
+    if not path.exists() or not path.stat().st_size:
+        sources = {source: linecache.getlines(source) for source in seen.sources}
+        with zipfile.ZipFile(path.with_suffix(".zip"), "w", strict_timestamps=False) as archive:
+            archive.writestr("function.pickle", data.getbuffer())
+            archive.writestr("job.json", json.dumps({**job, "sources": sources}))
+            for file in Path(cloudpickle.__file__).parent.glob("*.py"):
+                archive.write(file, f"cloudpickle/{file.name}")
+        path.write_bytes(loader.read_bytes())
+    return path

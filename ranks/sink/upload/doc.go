@@ -13,6 +13,9 @@
 // No part can be read before the commit. So a gap of less than Limits.Least, such as 5 MiB, can only be closed from
 // pieces that members still have. An uncompressed file needs none of this: it is cut into equal parts.
 //
+// What is too small for a part goes to a neighbour. Where two ranks share a part of an uncompressed file, the launcher
+// joins their pieces.
+//
 // # Laws
 //
 // Two parts with the same number and size have the same bytes. So any member or attempt can use a stored part.

@@ -2,6 +2,15 @@
 //
 // minio-go signs the launcher's own requests and asks for the role of an instance. Its client is not used: it has
 // retries and redirects of its own, and adds to the start of every job.
+//
+// The signature of a rank's URL also covers If-Match and If-None-Match.
+//
+// A commit takes the ETags from the server's list of parts, since lost ranks cannot report theirs. Amazon recommends
+// that list only for verification. An object that was uploaded in parts has the metadata halorun-upload, by which the
+// launcher recognises its own commit.
+//
+// If the answer to an upload's first request is lost, an upload without parts remains. It costs nothing, and the
+// lifecycle rule AbortIncompleteMultipartUpload removes it.
 package s3
 
 import (

@@ -63,6 +63,16 @@ func (t target) placeOn(grid target, holes string) (p placing, notices []string,
 	return p, notices, nil
 }
 
+// PlaceOn returns how the pixels of another image lie on those of r, if r were its partner. Errors and notices do not
+// name r.
+func (r *Reader) PlaceOn(other *Reader) (metadata.Placement, []string, error) {
+	p, notices, err := targetOf(r).placeOn(targetOf(other), holesOption(r.info))
+	if err != nil {
+		return metadata.Placement{}, nil, err
+	}
+	return p.relative(), notices, nil
+}
+
 // sameField reports whether two images are about equally wide in the world, as far as that is known.
 func (t target) sameField(other target) bool {
 	const most = 1.1

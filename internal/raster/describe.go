@@ -33,6 +33,8 @@ type Description struct {
 	Georeferencing *metadata.Georeferencing `json:"georeferencing"`
 	// BandNodata has the value of each band, or NodataNone. It is nil unless they differ.
 	BandNodata []string `json:"band_nodata,omitempty"`
+	// LabelFolders reads the paths of the labels inside an OME-Zarr. It is nil for other formats.
+	LabelFolders func() []string `json:"-"`
 
 	meta   metadata.Metadata
 	named  string // Options.Axes

@@ -8,10 +8,10 @@ import (
 	"halorun/internal/codec/metadata"
 )
 
-// matchPlanes returns the planes of a partner for each plane of INPUT. Along each axis, the partner has either as many
+// MatchPlanes returns the planes of a partner for each plane of INPUT. Along each axis, the partner has either as many
 // planes as INPUT, or one that serves all. With anyDepth it spans the same depth with any number of planes, and a plane
 // of INPUT gets all that it overlaps.
-func matchPlanes(input, partner *Arrangement, anyDepth bool) ([][]int, error) {
+func MatchPlanes(input, partner *Arrangement, anyDepth bool) ([][]int, error) {
 	planes := make([][]int, input.Count)
 	if input.Count == partner.Count && (!input.hasAxes() || !partner.hasAxes()) {
 		for i := range planes {

@@ -19,7 +19,7 @@ func TestMasksOfAnyDepth(t *testing.T) {
 	}
 	const depth = 6
 	for own := 1; own <= 20; own++ {
-		under, err := matchPlanes(volume(depth), volume(own), true)
+		under, err := MatchPlanes(volume(depth), volume(own), true)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -30,7 +30,7 @@ func TestMasksOfAnyDepth(t *testing.T) {
 		if !slices.EqualFunc(under, want, slices.Equal) {
 			t.Errorf("%d planes: %v, want %v", own, under, want)
 		}
-		if _, err := matchPlanes(volume(depth), volume(own), false); (err == nil) != (own == 1 || own == depth) {
+		if _, err := MatchPlanes(volume(depth), volume(own), false); (err == nil) != (own == 1 || own == depth) {
 			t.Errorf("a partner of %d planes: %v", own, err)
 		}
 	}

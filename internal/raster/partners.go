@@ -109,7 +109,7 @@ func (p *partner) open(f file, o Options, input func() (planeSource, error)) (er
 	}
 	source, err := input()
 	if err == nil {
-		p.planes, err = matchPlanes(source.arrangement(), own.arrangement(), p.IsMask())
+		p.planes, err = MatchPlanes(source.arrangement(), own.arrangement(), p.IsMask())
 	}
 	return err
 }

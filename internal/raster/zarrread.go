@@ -295,6 +295,7 @@ func describeZarr(src *io.SectionReader, d *Description) error {
 // setArray describes the pages and samples of an array.
 func (d *Description) setArray(m *zarr.Image) {
 	d.Pages, d.Labels, d.meta = m.Pages(), m.Labels, m.Metadata(0, 0)
+	d.LabelFolders = m.LabelFolders
 	d.Axes = slices.DeleteFunc(slices.Clone(m.Axes), func(a zarr.Axis) bool { return a.Size == 1 })
 	d.Samples = Samples{Type: m.Name, Bands: m.Bands, Alpha: m.Alpha, Planar: m.Bands > 1 && !m.Plane(0, 0).Interleaved}
 }

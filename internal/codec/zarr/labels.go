@@ -58,19 +58,28 @@ func spread(own, parent metadata.Axis, size int) metadata.Axis {
 	return own
 }
 
-// LabelsNotice names the labels that the image lists, which are pictures of their own, or returns "".
-func (m *Image) LabelsNotice() string {
-	const most = 8
+// LabelFolders returns the paths of the labels that the image lists, which are pictures of their own.
+func (m *Image) LabelFolders() (names []string) {
 	if m.group == nil {
-		return ""
+		return nil
 	}
-	var names, shown []string
 	folder := path.Join(m.group.folder, LabelsFolder)
 	if group, _ := m.Levels[0].files.open.optionalGroup(folder, m.group.Format); group != nil { // the image does without it
 		group.ome().get(LabelsFolder, &names)
 	}
+	for i, name := range names {
+		names[i] = folder + "/" + name
+	}
+	return names
+}
+
+// LabelsNotice names the LabelFolders, or returns "".
+func (m *Image) LabelsNotice() string {
+	const most = 8
+	var shown []string
+	names := m.LabelFolders()
 	for _, name := range names[:min(len(names), most)] {
-		shown = append(shown, fmt.Sprintf("%.80q", folder+"/"+name))
+		shown = append(shown, fmt.Sprintf("%.80q", name))
 	}
 	if len(names) > most {
 		shown = append(shown, fmt.Sprintf("and %d more", len(names)-most))

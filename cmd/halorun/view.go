@@ -5,8 +5,11 @@ import (
 	"fmt"
 	"log/slog"
 	"os/signal"
+	"path"
+	"path/filepath"
 	"runtime/debug"
 	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/urfave/cli/v2"
@@ -17,20 +20,23 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/scratch"
+	"halorun/internal/storage"
+	"halorun/internal/storage/cloud"
 	"halorun/launcher/observe/monitor"
 	"halorun/ranks/folder"
 )
 
 func viewCommand() *cli.Command {
-	asInRun := []string{"geometry", "project", "strict", "profile", "max-pixels"}
+	asInRun := []string{"geometry", "axes", "series", "project", "strict", "profile", "max-pixels"}
 	return &cli.Command{
-		Name: "view", Usage: "pan and zoom an image of any size in a browser", ArgsUsage: "FILE",
-		Description: "Prints a URL on this machine, and shows FILE there until ^C. FILE is any image that 'halorun run' reads, also at a URL; - is stdin. " +
+		Name: "view", Usage: "show an image of any size and its labels in a browser", ArgsUsage: "IMAGE [LABELS...]",
+		Description: "Prints a URL on this machine, and shows IMAGE there until ^C. IMAGE is any image that 'halorun run' reads, also at a URL; - is stdin. " +
 			"A pyramid appears at once. Another large image is first read for an overview, which takes temporary files.\n\n" +
-			"The page offers a choice of plane, bands and range; --page, --bands and --scale choose the first view.",
+			"Each of LABELS is a layer of outlines or fills, aligned with IMAGE as with --with. Without LABELS, an OME-Zarr shows its own. " +
+			"The page has channels with colours and ranges, and sliders for z and t. --page, --bands and --scale choose the first view; the URL keeps later ones.",
 		Flags: slices.Concat([]cli.Flag{
 			cmdline.Matching(&cli.StringFlag{Name: "page", DefaultText: "the first", Usage: "begin with page `N` of a stack, from 1"}, "the number of a page, counted from 1", `^0*[1-9][0-9]*$`),
-			&cli.StringFlag{Name: "bands", DefaultText: "the colours, or the first bands", Usage: "begin with the bands in `LIST`, from 1: 2 as grey, or 4,3,2 as red, green, blue"},
+			&cli.StringFlag{Name: "bands", DefaultText: "the colours, or the first bands", Usage: "begin with the bands in `LIST`, from 1: 2 as grey, 4,3,2 as red, green, blue, or any other number of bands in their own colours"},
 			cmdline.AnyOf(&cli.StringFlag{Name: "scale", DefaultText: "0,255 for 8 bits, else auto", Usage: "begin with `MIN,MAX` as black and white; auto: the 0.5 and 99.5 percentiles of a small level"}, raster.ScaleAuto),
 			cmdline.AnyOf(&cli.StringFlag{Name: "nodata", DefaultText: raster.NodataFile, Usage: "show samples of the value `V` as transparent: a number, nan, file for GDAL's tag or mask, or none"}, raster.NodataFile, raster.NodataNone, "nan"),
 			&cli.StringFlag{Name: "background", DefaultText: "a chequered pattern", Usage: "show `COLOUR` behind alpha: white, ff8000 or 255,128,0"},
@@ -52,8 +58,8 @@ const leastViewMemory = 64 << 20
 
 // parseView parses the flags of halorun view. The Config lacks its file.
 func parseView(c *cli.Context) (s *serveOptions, shown tiles.Config, err error) {
-	if c.NArg() != 1 || c.Args().First() == "" {
-		return nil, shown, usage("view takes one image: halorun view FILE")
+	if c.NArg() == 0 || slices.Contains(c.Args().Slice(), "") {
+		return nil, shown, usage("view takes an image, and any labels for it: halorun view IMAGE [LABELS...]")
 	}
 	s = &serveOptions{log: newCommandLog(c.Bool("quiet"), false)}
 	s.config.Limits, s.config.Log = server.DefaultLimits(), s.log
@@ -95,6 +101,7 @@ func viewFile(c *cli.Context) error {
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second signal ends this process at once
 	var picture *tiles.Picture
+	var labels []*tiles.Labels
 	name := c.Args().First()
 	if shown.Read.Reader, err = readerOf(c, &name); err != nil {
 		return err
@@ -103,21 +110,43 @@ func viewFile(c *cli.Context) error {
 	if reader != nil {
 		reader.Calls = min(cores(), 4)
 	}
-	in, err := openPicture(ctx, storesOf(c), &name)
+	stores := storesOf(c)
+	in, err := openPicture(ctx, stores, &name)
 	if err == nil {
 		defer in.Close()
 		shown.File, shown.Name = in.Picture(ctx).Object, in.Name
-		picture, err = tiles.Open(ctx, shown)
+		names := c.Args().Tail()
+		if len(names) == 0 && reader == nil {
+			names = ownLabels(in.Picture(ctx), name)
+		}
+		if len(names) > 0 {
+			shown.Memory /= 2 // labels share the other half
+		}
+		if picture, err = tiles.Open(ctx, shown); err == nil {
+			defer picture.Close()
+		}
+		for i := 0; err == nil && i < len(names); i++ {
+			var l *tiles.Labels
+			var closeFile func() error
+			l, closeFile, err = openLabels(ctx, stores, picture, names[i], shown.Memory/int64(min(len(names), 4)))
+			if err == nil {
+				defer closeFile()
+				defer l.Close()
+				labels = append(labels, l)
+			} else if c.NArg() == 1 { // the user has only asked for the image
+				shown.Log.Warn(fmt.Sprint("labels left out: ", err))
+				err = nil
+			}
+		}
 	}
 	switch {
 	case ctx.Err() != nil:
 		return nil
-	case isA[tiles.RequestError](err):
+	case picture == nil && isA[tiles.RequestError](err):
 		return usageError{err}
 	case err != nil:
 		return err
 	}
-	defer picture.Close()
 	listener, err := s.listen(ctx)
 	if err != nil {
 		return err
@@ -128,5 +157,46 @@ func viewFile(c *cli.Context) error {
 		return err
 	}
 	s.log.Info(oneLine(fmt.Sprintf("showing %s until ^C; open %s in a browser%s", shown.Name, url, access)))
-	return server.NewViewer(s.config, picture).Serve(ctx, listener)
+	return server.NewViewer(s.config, picture, labels...).Serve(ctx, listener)
+}
+
+// ownLabels returns the names of the labels that an OME-Zarr lists.
+func ownLabels(f storage.File, name string) (names []string) {
+	d, err := raster.Describe(f, name)
+	if err != nil || d.LabelFolders == nil { // opening the image reports the error
+		return nil
+	}
+	for _, folder := range d.LabelFolders() {
+		if folder = path.Clean("./" + folder); filepath.IsLocal(folder) {
+			names = append(names, strings.TrimSuffix(name, "/")+"/"+folder)
+		}
+	}
+	return names
+}
+
+// openLabels opens a layer over an image. The caller closes the layer, and then its file.
+func openLabels(ctx context.Context, stores *cloud.Access, image *tiles.Picture, name string, memory int64) (*tiles.Labels, func() error, error) {
+	in, err := openPicture(ctx, stores, &name)
+	if err != nil {
+		return nil, nil, err
+	}
+	c := image.Config
+	c.File, c.Name, c.Memory = in.Picture(ctx).Object, in.Name, memory
+	c.Read = raster.Options{MaxPixels: c.Read.MaxPixels, Strict: c.Read.Strict, Spare: c.Read.Spare}
+	l, err := image.OpenLabels(ctx, c)
+	if err != nil && image.Read.Axes != "" { // an array of labels names no axes either
+		c.Read.Axes = strings.ReplaceAll(image.Read.Axes, "c", "")
+		withAxes, again := image.OpenLabels(ctx, c)
+		if again == nil {
+			l, err = withAxes, nil
+		}
+	}
+	if err != nil {
+		in.Close()
+		return nil, nil, err
+	}
+	for _, notice := range l.Notices {
+		c.Log.Warn(in.Name + ": " + notice)
+	}
+	return l, in.Close, nil
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/tus/tusd/v2/pkg/filestore"
 
+	"halorun/cmd/internal/server/display"
 	"halorun/cmd/internal/server/preview"
 	"halorun/internal/option"
 	"halorun/internal/raster"
@@ -207,6 +208,8 @@ func (s *Server) preview(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	describes := v.Get("describe") == "true"
+	v.Del("describe")
 	view, err := parseView(v)
 	if err != nil {
 		return mistake(err)
@@ -229,6 +232,13 @@ func (s *Server) preview(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	view.Chain, view.Canvas, view.Output = u.chain, u.picture.Canvas, u.picture.Output
+	if describes {
+		bands, err := s.copies.Bands(r.Context(), p, view)
+		if err != nil {
+			return unreadable(err)
+		}
+		return writeJSON(w, http.StatusOK, bands)
+	}
 	part, err := s.copies.Compute(r.Context(), p, view)
 	if err != nil {
 		return unreadable(err)
@@ -241,7 +251,10 @@ func (s *Server) preview(w http.ResponseWriter, r *http.Request) error {
 	}
 	h.Set("Halorun-Samples", u.picture.Input.Type.String())
 	if part.Stretch != nil {
-		h.Set("Halorun-Stretch", fmt.Sprintf("%.7g,%.7g", part.Stretch.Black, part.Stretch.White))
+		h.Set("Halorun-Stretch", fmt.Sprintf("%.7g,%.7g", part.Stretch[0], part.Stretch[1]))
+	}
+	if part.Labels {
+		h.Set("Halorun-Labels", "true")
 	}
 	setRemarks(h, u.remarks(slices.Concat(u.picture.Input.Notices, p.Notices)))
 	h.Set("Halorun-Expected-Bytes", strconv.FormatInt(part.Expected, 10))
@@ -278,7 +291,12 @@ func parseView(v url.Values) (view preview.View, err error) {
 			return view, option.Errorf("zoom", " %.20q: use a number above 0; 1 shows the pixels of the result", zoom)
 		}
 	}
-	return view, nil
+	show := take("show")
+	view.Usual = show == "usual"
+	if show != "" && !view.Usual {
+		view.Show, err = display.Parse(show)
+	}
+	return view, err
 }
 
 func parseRect(text string) (r preview.Rect, err error) {

@@ -59,6 +59,24 @@ func TestPreview(t *testing.T) {
 	s.do("GET", "/v1/uploads/"+id+"/preview", nil).want(t, 404)
 }
 
+// Channels change how a preview is shown, and the page can ask which bands there are.
+func TestPreviewShowsChannels(t *testing.T) {
+	s := start(t, t.TempDir(), nil)
+	in := picture(t, 3)
+	path := "/v1/uploads/" + s.upload("a.png", in, len(in)) + "/preview?"
+	plain := s.do("GET", path, nil).want(t, 200).body
+	for show, same := range map[string]bool{"usual": true, "1:ff0000:0:255,2:00ff00:0:255,3:0000ff:0:255": true, "2:magma": false} {
+		a := s.do("GET", path+"show="+show, nil).want(t, 200)
+		if bytes.Equal(a.body, plain) != same || (a.Header.Get("Halorun-Preview") == "exact") != same {
+			t.Errorf("%s: %v", show, a.Header)
+		}
+	}
+	s.do("GET", path+"describe=true", nil).want(t, 200, `"rgb":true`, `"like_input":true`, `"counts":[`)
+	s.do("GET", path+"describe=true&op=gray&op=components&format=tif", nil).want(t, 200, `"labels":true`, `"like_input":false`)
+	s.do("GET", path+"show=4:magma", nil).want(t, 400, "band 4")
+	s.do("GET", path+"show=1:red", nil).want(t, 400, "parameter show")
+}
+
 func TestPreviewMistakes(t *testing.T) {
 	s := start(t, t.TempDir(), nil)
 	in := picture(t, 3)

@@ -1,32 +1,37 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
 	"net/http"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"halorun/cmd/internal/server/display"
 	"halorun/cmd/internal/server/tiles"
+	"halorun/internal/codec/metadata"
 	"halorun/internal/raster"
 	"halorun/internal/scratch"
 )
 
-// Viewer is the server of 'halorun view'. It shows one picture, and takes none.
+// Viewer is the server of 'halorun view'. It shows one image and its labels, and takes none.
 type Viewer struct {
 	server  *Server
 	picture *tiles.Picture
+	labels  []*tiles.Labels
 }
 
 // NewViewer returns a server for a picture. c has neither Ranks nor a Store.
-func NewViewer(c Config, p *tiles.Picture) *Viewer {
+func NewViewer(c Config, p *tiles.Picture, labels ...*tiles.Labels) *Viewer {
 	c.Heartbeat = 200 * time.Millisecond // nothing is lost if requests are cut off at the end
 	s := newServer(c)
-	v := &Viewer{s, p}
+	v := &Viewer{s, p, labels}
 	s.route(map[string]http.Handler{
 		"GET /{$}":         answer(func(w http.ResponseWriter, r *http.Request) error { return s.servePage(w, r, "view.html") }),
 		"GET /page/{name}": answer(s.pageFile),
@@ -35,9 +40,13 @@ func NewViewer(c Config, p *tiles.Picture) *Viewer {
 		"GET /v1/session":    answer(s.session),
 		"DELETE /v1/session": answer(s.logOut),
 
-		"GET /v1/view":       answer(v.first),
-		"GET /v1/view/plane": answer(v.looking(v.plane)),
-		"GET /v1/view/tiles/{level}/{column}/{row}": answer(v.looking(v.tile)),
+		"GET /v1/view":           answer(v.first),
+		"GET /v1/view/plane":     answer(v.looking(v.plane)),
+		"GET /v1/view/histogram": answer(v.looking(v.histogram)),
+		"GET /v1/view/values":    answer(v.looking(v.values)),
+
+		"GET /v1/view/labels/{layer}/{level}/{column}/{row}": answer(v.looking(v.tile)),
+		"GET /v1/view/tiles/{level}/{column}/{row}":          answer(v.looking(v.tile)),
 	})
 	return v
 }
@@ -61,13 +70,23 @@ func (v *Viewer) first(w http.ResponseWriter, _ *http.Request) error {
 	for _, b := range look.Bands {
 		bands = append(bands, strconv.Itoa(b))
 	}
+	labels := []map[string]any{}
+	for _, l := range v.labels {
+		notices := []string{}
+		for _, notice := range l.Notices {
+			notices = append(notices, strings.ReplaceAll(notice, v.picture.Name, "the image"))
+		}
+		labels = append(labels, map[string]any{"name": path.Base(l.Name), "notices": notices})
+	}
+	step := func(a metadata.Axis) map[string]any { return map[string]any{"step": a.Step, "unit": a.Unit} }
 	return writeJSON(w, http.StatusOK, map[string]any{
 		"name": path.Base(v.picture.Name), "pages": v.picture.Pages, "places": v.picture.Places, "paged": v.picture.Paged,
 		"page": look.Page, "bands": strings.Join(bands, ","), "scale": scale,
+		"labels": labels, "z": step(v.picture.Z), "t": step(v.picture.T),
 	})
 }
 
-// looking gives a handler the parameters page, bands and scale, and turns its errors into problems.
+// looking gives a handler the parameters page, show, bands and scale, and turns its errors into problems.
 func (v *Viewer) looking(f func(http.ResponseWriter, *http.Request, tiles.Look) error) func(http.ResponseWriter, *http.Request) error {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		look, err := v.parseLook(r)
@@ -118,7 +137,44 @@ func (v *Viewer) parseLook(r *http.Request) (look tiles.Look, err error) {
 		}
 		look.Scales = append(look.Scales, scale)
 	}
+	show := query.Get("show")
+	look.Usual = show == "usual"
+	if err == nil && show != "" && !look.Usual {
+		look.Show, err = display.Parse(show)
+	}
 	return look, err
+}
+
+// histogram answers with that of the first channel.
+func (v *Viewer) histogram(w http.ResponseWriter, r *http.Request, look tiles.Look) error {
+	h, finished, err := v.picture.Histogram(r.Context(), look)
+	if err != nil {
+		return err
+	}
+	return writeJSON(w, http.StatusOK, struct {
+		display.Histogram
+		Finished bool `json:"finished"`
+	}{h, finished})
+}
+
+// values answers with the samples and the labels at a point, in pixels of the full size.
+func (v *Viewer) values(w http.ResponseWriter, r *http.Request, look tiles.Look) error {
+	x, errX := strconv.ParseFloat(r.URL.Query().Get("x"), 64)
+	y, errY := strconv.ParseFloat(r.URL.Query().Get("y"), 64)
+	if errX != nil || errY != nil {
+		return problemf(http.StatusBadRequest, "x and y must be numbers of pixels")
+	}
+	values, err := v.picture.Values(r.Context(), look, x, y)
+	labels := make([]string, len(v.labels))
+	for i, l := range v.labels {
+		if err == nil {
+			labels[i], err = l.At(r.Context(), look.Page, x, y)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return writeJSON(w, http.StatusOK, map[string]any{"values": append([]tiles.Value{}, values...), "labels": labels})
 }
 
 // plane answers with the levels and bands of a look.
@@ -130,16 +186,25 @@ func (v *Viewer) plane(w http.ResponseWriter, _ *http.Request, look tiles.Look) 
 	return writeJSON(w, http.StatusOK, plane)
 }
 
-// tile answers with a PNG. With the header Halorun-Progress, it is unfinished and may be empty.
+// tile answers with a PNG of the image or of labels. With the header Halorun-Progress, it is unfinished and may be empty.
 func (v *Viewer) tile(w http.ResponseWriter, r *http.Request, look tiles.Look) error {
-	var at [3]int
-	for i, name := range []string{"level", "column", "row"} {
+	var at [4]int
+	for i, name := range []string{"level", "column", "row", "layer"} {
 		var err error
-		if at[i], err = strconv.Atoi(r.PathValue(name)); err != nil {
+		if at[i], err = strconv.Atoi(cmp.Or(r.PathValue(name), "0")); err != nil {
 			return problemf(http.StatusBadRequest, "the %s of a tile is a number, not %.20q", name, r.PathValue(name))
 		}
 	}
-	t, err := v.picture.Tile(r.Context(), look, at[0], at[1], at[2])
+	var t *tiles.Tile
+	var err error
+	switch layer := at[3]; {
+	case r.PathValue("layer") == "":
+		t, err = v.picture.Tile(r.Context(), look, at[0], at[1], at[2])
+	case layer < 0 || layer >= len(v.labels):
+		return problemf(http.StatusBadRequest, "there is no layer %d of labels", layer)
+	default:
+		t, err = v.labels[layer].Tile(r.Context(), look.Page, at[0], at[1], at[2], r.URL.Query().Get("style") != "fill")
+	}
 	if err != nil {
 		return err
 	}
@@ -150,8 +215,11 @@ func (v *Viewer) tile(w http.ResponseWriter, r *http.Request, look tiles.Look) e
 	for _, notice := range raster.DamageNotices(t.Damage, nil) {
 		h.Set("Halorun-Damage", notice)
 	}
+	if len(slices.Compact(slices.Clone(t.Ranges))) == 1 { // one for all bands
+		t.Ranges = t.Ranges[:1]
+	}
 	for _, s := range t.Ranges {
-		h.Add("Halorun-Stretch", fmt.Sprintf("%v,%v", s.Black, s.White))
+		h.Add("Halorun-Stretch", fmt.Sprintf("%v,%v", s[0], s[1]))
 	}
 	h.Set("Content-Type", "image/png")
 	h.Set("Content-Length", strconv.Itoa(len(t.PNG)))

@@ -1,159 +1,109 @@
-// What the user of 'halorun view' chooses: the plane, the bands and their ranges.
-import { element, fill } from "./dom.js";
+// The controls of 'halorun view' besides the channels: the plane of a stack, and the layers of labels.
+import { element } from "./dom.js";
 
 /**
- * look has the parameters of the server. Empty ones stand for the picture's defaults.
- * @type {Record<string, string>}
+ * @typedef {{step: number, unit: string}} Step
+ * @typedef {{name: string, pages: number, places: ?number[][], paged: boolean, page: number, bands: string, scale: string,
+ *   z: Step, t: Step, labels: {name: string, notices: string[]}[]}} Start
  */
-export const look = { page: "", bands: "", scale: "" };
 
-let changed = () => {};
-/** @type {import("./tiles.js").Plane} */
-let plane;
-let shared = ""; // the scale of the bands that have none of their own
-/** @type {Map<number, string>} the ranges that the user has given to single bands */
-const own = new Map();
+/** Planes has a slider for each axis of a stack. */
+export class Planes {
+  /**
+   * @param {Start} start
+   * @param {() => void} changed
+   */
+  constructor({ pages, places, paged, page, z, t }, changed) {
+    const named = places?.length === pages;
+    this.paged = paged;
+    this.all = named ? places : Array.from({ length: pages }, (_, n) => [n]);
+    this.first = this.all[page - 1];
+    /** @type {[string, string, Step?][]} the name in the URL, the label, and the step */
+    const axes = named ? [["z", "Z", z], ["c", "Channel"], ["t", "Time", t]] : [["page", "Plane"]];
+    this.sliders = axes.map(([key, name, step], axis) => {
+      const size = paged && key === "c" ? 1 : 1 + this.all.reduce((most, place) => Math.max(most, place[axis]), 0);
+      return { key, size, ...slider(name, size, step, changed) };
+    });
+    this.elements = this.sliders.filter((s) => s.size > 1).map((s) => s.element);
+  }
 
-/** @type {(name: string, value: string) => void} */
-function set(name, value) {
-  look[name] = value;
-  changed();
-}
+  /**
+   * page returns the number of the chosen page.
+   * @param {number} band chooses among channels that are pages
+   */
+  page(band) {
+    const at = this.sliders.map((s) => (this.paged && s.key === "c" ? band : s.value()) - 1);
+    return 1 + this.all.findIndex((place) => place.every((n, i) => n === at[i]));
+  }
 
-/** @type {(text: string, control: HTMLElement) => HTMLElement} */
-const labelled = (text, control) => element("label", {}, element("span", {}, text), control);
-
-const mode = element("select", { id: "mode", onchange: chooseBands });
-/** @type {(HTMLElement & {control?: any})[]} labels of lists */
-const pickers = ["Red", "Green", "Blue"].map((text) => labelled(text, element("select", { onchange: chooseBands })));
-const bands = element("div", { class: "bands", hidden: true }, labelled("Bands", mode));
-const ranges = pickers.map((_, i) => {
-  const inputs = ["black", "white"].map((id) => element("input", { id: id + (i || ""), type: "number", step: "any", required: true, oninput: () => chooseRange(i) }));
-  return { inputs, box: element("div", { class: "range", hidden: i > 0 }, labelled("Black", inputs[0]), labelled("White", inputs[1])) };
-});
-const groups = pickers.map((picker) => element("div", { class: "bands" }, picker));
-const auto = element("input", { id: "auto", type: "checkbox", onchange: chooseAuto });
-const planeName = element("span", { class: "name" });
-
-const together = element("div", {}, ranges[0].box, element("label", {}, auto, "Auto"));
-
-export const choices = element("div", { class: "look" }, bands, ...groups, together);
-
-/**
- * @param {{pages: number, places: ?number[][], paged: boolean, page: number, bands: string, scale: string}} start
- *   has the presets of the command line
- * @param {() => void} show is called after each choice
- */
-export function startLook({ pages, places, paged, page, bands: chosen, scale }, show) {
-  Object.assign(look, { page: String(page), bands: chosen, scale });
-  changed = show;
-  shared = scale;
-  const named = places?.length === pages;
-  const all = named ? places : Array.from({ length: pages }, (_, n) => [n]);
-  const at = [...all[page - 1]];
-  const sliders = (named ? ["Z", !paged && "Channel", "Time"] : ["Plane"]).map((name, axis) => name &&
-    slider(name, 1 + all.reduce((most, place) => Math.max(most, place[axis]), 0), at[axis] + 1, (value) => {
-      at[axis] = value - 1;
-      set("page", String(1 + all.findIndex((place) => place.every((n, i) => n === at[i]))));
-    })).filter((s) => s instanceof HTMLElement);
-  (sliders.find((s) => s.dataset.axis === "Channel") ?? sliders.at(-1))?.append(planeName);
-  choices.prepend(...sliders);
-}
-
-/**
- * slider returns the controls for an axis of a stack, unless it has only one plane.
- * @type {(name: string, size: number, value: number, moved: (value: number) => void) => HTMLElement | false}
- */
-function slider(name, size, value, moved) {
-  const inputs = ["number", "range"].map((type) => element("input", {
-    type, min: 1, max: size, value, required: type === "number", "aria-label": type === "range" && `${name}, from 1 to ${size}`,
-    oninput: ({ target }) => {
-      if (!target.validity.valid) return;
-      inputs.find((other) => other !== target).value = target.value;
-      moved(target.valueAsNumber);
-    },
-  }));
-  return size > 1 && element("div", { class: "plane", "data-axis": name }, labelled(name, inputs[0]), `of ${size}`, inputs[1]);
-}
-
-/** @param {import("./tiles.js").Plane} p the plane that is shown now */
-export function showChoices(p) {
-  const option = (/** @type {string | number} */ value, /** @type {string} */ text) => element("option", { value }, text);
-  if (JSON.stringify([p.bands, p.colours]) !== JSON.stringify([plane?.bands, plane?.colours])) {
-    fill(mode, p.colours && option("", "Colours"), option(1, "One band"), p.bands.length > 1 && option(3, "Three bands"));
-    for (const [i, { control }] of pickers.entries()) {
-      fill(control, ...p.bands.map((name, n) => option(n + 1, name ? `${n + 1}: ${name}` : `Band ${n + 1}`)), option(0, "None"));
-      control.value = Math.min(i + 1, p.bands.length);
+  /** @param {URLSearchParams} url */
+  read(url) {
+    for (const [axis, { key, size, set }] of this.sliders.entries()) {
+      const value = Number(url.get(key));
+      set(Number.isInteger(value) && value >= 1 && value <= size ? value : this.first[axis] + 1);
     }
   }
-  plane = p;
-  planeName.textContent = p.bands.length === 1 ? p.bands[0] : "";
-  bands.hidden = p.bands.length === 1 && !p.colours;
-  mode.value = p.shown.length || "";
-  for (const [i, picker] of pickers.entries()) {
-    groups[i].hidden = bands.hidden || i >= p.shown.length;
-    if (i < p.shown.length) picker.control.value = p.shown[i];
-  }
-  pickers[0].firstChild.textContent = p.shown.length === 1 ? "Grey" : "Red";
-  pickers[0].control.lastChild.disabled = p.shown.length === 1;
-  setScale();
-}
 
-function chooseBands() {
-  const chosen = pickers.slice(0, Number(mode.value)).map(({ control }) => Number(control.value));
-  if (chosen.length > 0 && !chosen.some(Boolean)) chosen[0] = plane.shown.find(Boolean) ?? 1;
-  set("bands", chosen.join());
-}
-
-// isApart reports whether each band has a range of its own.
-const isApart = () => plane.separate && !shared.includes(",");
-
-function setScale() {
-  const edited = isApart() && plane.shown.some((band) => own.has(band));
-  look.scale = edited ? plane.shown.map((band) => own.get(band) ?? shared).join(";") : shared;
-  auto.checked = !edited && (shared === "auto" || (!shared && plane.auto));
-  const beside = isApart() && plane.shown.length > 1;
-  for (const [i, { box, inputs }] of ranges.entries()) {
-    box.hidden = beside ? plane.shown[i] === 0 : i > 0;
-    const parent = beside ? groups[i] : together;
-    if (box.parentNode !== parent) parent.insertBefore(box, beside ? null : parent.lastChild); // a move ends typing
-    for (const [end, input] of inputs.entries()) input.ariaLabel = beside ? `${["Black", "White"][end]} of ${["red", "green", "blue"][i]}` : null;
+  /** @param {URLSearchParams} url */
+  write(url) {
+    for (const { key, size, value } of this.sliders) {
+      if (size > 1) url.set(key, String(value()));
+    }
   }
 }
 
-/** @param {...number} edited places in ranges */
-function chooseRange(...edited) {
-  auto.checked = false;
-  for (const i of edited) {
-    const [black, white] = ranges[i].inputs;
-    const wrong = !(black.valueAsNumber < white.valueAsNumber);
-    white.setCustomValidity(wrong ? "White must be greater than black." : "");
-    if (wrong) return;
-    const range = `${black.valueAsNumber},${white.valueAsNumber}`;
-    if (isApart()) own.set(plane.shown[i], range);
-    else shared = range;
-  }
-  setScale();
-  changed();
+/** @type {(name: string, size: number, step: Step | undefined, moved: () => void) => {element: HTMLElement, value: () => number, set: (value: number) => void}} */
+function slider(name, size, step, moved) {
+  const hint = element("small");
+  const set = (/** @type {number} */ value) => {
+    for (const input of inputs) {
+      if (input.valueAsNumber !== value) input.value = value;
+    }
+    hint.textContent = `of ${size}${step?.step && step.unit ? `, ${Number(((value - 1) * step.step).toPrecision(4))} ${step.unit}` : ""}`;
+  };
+  const inputs = ["number", "range"].map((type) => element("input", {
+    type, min: 1, max: size, required: type === "number", "aria-label": type === "range" && `${name}, from 1 to ${size}`,
+    oninput: ({ target }) => {
+      if (!target.validity.valid) return;
+      set(target.valueAsNumber);
+      moved();
+    },
+  }));
+  const label = element("label", {}, element("span", {}, name), inputs[0]);
+  return { element: element("div", { class: "plane" }, label, hint, inputs[1]), value: () => inputs[1].valueAsNumber, set };
 }
 
-// Without the automatic range, bands get the file's range or that of 8 bits. Others keep the present one.
-function chooseAuto() {
-  if (!auto.checked && plane.auto) {
-    chooseRange(...[0, 1, 2].filter((i) => !ranges[i].box.hidden));
-    return;
-  }
-  own.clear();
-  shared = auto.checked ? "auto" : "";
-  setScale();
-  changed();
-}
+const usualOpacity = { outline: 100, fill: 50 };
 
-/** @param {string[]} ends the samples that the server shows as black and white, for all bands or for each */
-export function showRange(ends) {
-  for (const [i, { inputs }] of ranges.slice(0, ends.length / 2).entries()) {
-    if (inputs.includes(document.activeElement) && !auto.checked) continue; // the user is typing
-    [inputs[0].value, inputs[1].value] = ends.slice(2 * i);
-    inputs[1].setCustomValidity("");
+/** Layer has the controls of one file of labels. */
+export class Layer {
+  /**
+   * @param {string} name
+   * @param {() => void} changed
+   */
+  constructor(name, changed) {
+    this.name = name;
+    this.on = element("input", { type: "checkbox", onchange: changed });
+    this.opacity = element("input", { type: "range", min: 0, max: 100, "aria-label": `Opacity of ${name}`, oninput: changed });
+    const restyle = () => {
+      if (Object.values(usualOpacity).includes(this.opacity.valueAsNumber)) this.opacity.value = usualOpacity[this.style.value];
+      changed();
+    };
+    this.style = element("select", { "aria-label": `Style of ${name}`, onchange: restyle },
+      element("option", { value: "outline" }, "outlines"), element("option", { value: "fill" }, "fills"));
+    this.element = element("li", {}, element("label", { title: name }, this.on, element("span", {}, name)), this.style,
+      element("div", { class: "opacity" }, element("small", {}, "Opacity"), this.opacity));
+  }
+
+  /** @param {string} text such as fill:50, or outline:100:off */
+  read(text = "") {
+    const [style, opacity, off] = text.split(":");
+    this.style.value = style === "fill" ? style : "outline";
+    this.opacity.value = /^\d+$/.test(opacity) ? opacity : usualOpacity[this.style.value];
+    this.on.checked = off !== "off";
+  }
+
+  text() {
+    return `${this.style.value}:${this.opacity.value}${this.on.checked ? "" : ":off"}`;
   }
 }

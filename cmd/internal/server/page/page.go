@@ -4,13 +4,13 @@
 //
 //	intake (files) ─► pictures ─► picture ─► upload
 //	                     ├──► similar
-//	                     └──► preview ─► viewer, pane (before, after)
+//	                     └──► preview ─► viewer, channels, pane (before, after)
 //	cards ─► steps ─► controls
 //	           └──► order ─► preview, commands, results ─► job ─► result
 //
 // view.js does the same for view.html:
 //
-//	look (plane, bands, range) ─► view ─► viewer, tiles
+//	look (planes, layers), channels ─► view ─► viewer, tiles, gauges
 package page
 
 import (

@@ -61,6 +61,7 @@ export class Pane {
     this.loaded({
       width, height, area: this.area, source: numbers("Halorun-Source"), exact: answer.headers.get("Halorun-Preview") === "exact",
       deep: answer.headers.get("Halorun-Samples") !== "uint8", stretch: answer.headers.get("Halorun-Stretch")?.split(","),
+      labels: answer.headers.has("Halorun-Labels"),
       outdated: (this.next ?? path) !== path, bytes: numbers("Halorun-Expected-Bytes")[0],
       notices: JSON.parse(answer.headers.get("Halorun-Notices")), position: answer.headers.get("Halorun-Position") === "true",
     });
@@ -90,7 +91,7 @@ export class Pane {
 const longest = 4000; // characters of an address
 
 // ask sends long parameters, such as a logo, in a form.
-function ask(path, signal) {
+export function ask(path, signal) {
   if (path.length <= longest) return request("GET", path, { signal });
   const [address, query] = path.split("?");
   const body = new FormData();

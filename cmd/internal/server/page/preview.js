@@ -1,8 +1,9 @@
 // The preview: the picture before and after the steps.
-import { byId, element, fill } from "./dom.js";
+import { Channels, dark } from "./channels.js";
+import { byId, element, fill, later } from "./dom.js";
 import { samples } from "./operations.js";
 import { keeping, operationsText, parameters, removePosition } from "./order.js";
-import { Pane } from "./pane.js";
+import { ask, Pane } from "./pane.js";
 import { forget, notes, setSize, showViewer, sight, stage, state } from "./viewer.js";
 import { noticesText, reason, sizeText } from "./words.js";
 
@@ -14,7 +15,16 @@ let order; // the parameters of the latest request, without those of the view
 let view = "divider";
 let part; // of the input, from which the visible result was made: left, top, width, height
 let sourceShown; // which part of the input the pane "before" shows
+let chosen = false; // the user has changed the channels
+let likeInput = false; // the result has bands like those of the input, so the channels hold for both
+let described; // the order whose bands the channels have
 
+const channels = new Channels(() => {
+  chosen = true;
+  refresh();
+});
+const display = element("details", { class: "display", ontoggle: () => describeBands() }, element("summary", {}, "Display"),
+  element("div", {}, element("small", {}, "These choices change only the screen, not the result."), channels.element));
 const before = new Pane("Before", placeAll, showError);
 const after = new Pane("After", afterLoaded, showError);
 const divider = element("input", { type: "range", class: "divider", min: 0, max: 100, step: 0.5, value: 50, "aria-label": "Divider between before and after", oninput: cut });
@@ -22,7 +32,7 @@ const divider = element("input", { type: "range", class: "divider", min: 0, max:
 export function showPreview() {
   const choice = element("fieldset", {}, element("legend", {}, "View"), ...Object.entries(views).map(([value, label]) =>
     element("label", {}, element("input", { type: "radio", name: "view", value, checked: value === view, onchange: () => setView(value) }), label)));
-  showViewer([after.element, before.element], choice, refresh);
+  showViewer([after.element, before.element], element("div", { class: "views" }, choice, display), refresh);
   stage.append(divider);
   setView(view);
 }
@@ -31,7 +41,9 @@ export function showPreview() {
 export function preview(p) {
   if (p?.id !== picture?.id) {
     for (const pane of [before, after]) pane.clear();
-    sourceShown = order = undefined;
+    sourceShown = order = described = channels.kind = undefined;
+    chosen = false;
+    fill(channels.element);
     describe({});
     forget();
     state.textContent = "";
@@ -46,6 +58,8 @@ export function refresh() {
   const query = new URLSearchParams(parameters(picture));
   if (order !== String(query)) state.textContent = preparing;
   order = String(query);
+  query.set("show", shown());
+  describeBands();
   const { clientWidth: width, clientHeight: height } = after.element;
   const { size, fitted, x, y, zoom } = sight;
   if (size && !fitted) {
@@ -57,6 +71,22 @@ export function refresh() {
   after.ask(`v1/uploads/${picture.id}/preview?${query}`);
   placeAll();
 }
+
+const shown = () => (chosen ? channels.text() || dark : "usual");
+
+// describeBands gives the channels the bands of the result, if the user sees or uses them.
+const describeBands = later(150, async () => {
+  const asked = order;
+  if (!picture || !asked || asked === described || !(display.open || chosen)) return;
+  const { id } = picture;
+  const bands = await ask(`v1/uploads/${id}/preview?${asked}&describe=true`).then((a) => a.json(), () => undefined); // the pane reports errors
+  if (!bands || asked !== order || id !== picture?.id) return;
+  described = asked;
+  likeInput = bands.like_input;
+  if (channels.describe(bands, bands.usual)) chosen = false;
+  for (const [i, histogram] of bands.histograms.entries()) channels.count(i + 1, histogram);
+  refresh();
+});
 
 function afterLoaded(image) {
   if (stage.clientWidth === 0) { // the user has gone to another section
@@ -72,9 +102,10 @@ function afterLoaded(image) {
   placeAll();
 }
 
-function accuracy({ exact, outdated, stretch }) {
+function accuracy({ exact, outdated, stretch, labels }) {
   if (outdated) return preparing;
-  if (stretch) return `Stretched for the screen: ${stretch[0]} is black, ${stretch[1]} white.`;
+  if (labels) return "Labels: each object has a colour of its own, only on the screen.";
+  if (stretch) return "Stretched for the screen. “Display” has the channels and their ranges.";
   if (exact) return "Exactly as the result will be.";
   return sight.zoom * devicePixelRatio < 1 ? "Approximate. 1:1 is closer to the result." : "Approximate. The result may differ in details.";
 }
@@ -94,7 +125,7 @@ function showBefore({ source, area }) {
   if (view === "after") return;
   const share = area[2] / source[2];
   const query = new URLSearchParams([["area", source.join()], ["zoom", sight.zoom * devicePixelRatio * share],
-    ["format", "tif"], ...keeping(), ...Object.entries(picture.reading)]); // TIFF holds everything
+    ["show", likeInput ? shown() : "usual"], ["format", "tif"], ...keeping(), ...Object.entries(picture.reading)]); // TIFF holds everything
   if (sourceShown?.query === String(query)) return;
   sourceShown = { query: String(query), source, area };
   before.ask(`v1/uploads/${picture.id}/preview?${query}`);

@@ -14,7 +14,7 @@ export function offerSimilar(picture) {
   button.hidden = false;
   button.disabled = !picture;
   button.onclick = () => {
-    byId("similar-query").src = `v1/uploads/${picture.id}/thumbnail`;
+    byId("similar-query").src = `v1/uploads/${picture.id}/thumbnail?keep-all=true`;
     byId("similar-query").hidden = Boolean(picture.error);
     byId("similar-title").textContent = `Similar to ${picture.name}`;
     dialog.showModal();

@@ -2,7 +2,8 @@
 import { byId, element } from "./dom.js";
 
 const zoomStep = 1.25;
-const closest = 16;
+const closest = 64;
+const closestFit = 16;
 
 /**
  * sight says which part of the picture is visible. The point (x, y) is in the middle of a pane, and zoom is
@@ -17,14 +18,14 @@ let panes;
 /** @type {() => void} */
 let refresh;
 
-export const stage = element("div", { class: "stage", tabindex: 0, role: "group", "aria-label": "Picture; arrow keys move it, plus and minus zoom" });
+export const stage = element("div", { class: "stage", tabindex: 0, role: "group", "aria-label": "Image; arrow keys move it, plus and minus zoom" });
 export const state = element("p", { class: "state", role: "status" });
 export const notes = element("ul", { class: "notes", tabindex: 0, "aria-label": "Notices about the result" });
 const percent = element("span", { class: "percent" });
 
 /**
  * @param {HTMLElement[]} shown the panes; the picture is fitted into the first, and a second may lie to its left
- * @param {HTMLElement} choices the tools beside those for zooming
+ * @param {?HTMLElement} choices the tools beside those for zooming
  * @param {() => void} changed is called when another part of the picture is visible
  */
 export function showViewer(shown, choices, changed) {
@@ -36,7 +37,7 @@ export function showViewer(shown, choices, changed) {
     element("div", { class: "tools" }, choices,
       element("div", { class: "zoom" },
         button("−", "Zoom out", () => zoomBy(1 / zoomStep)), percent, button("+", "Zoom in", () => zoomBy(zoomStep)),
-        button("Fit", "Fit: show the whole picture", fit), button("1:1", "1:1, show every pixel", () => zoomTo(1 / devicePixelRatio)))),
+        button("Fit", "Fit: show the whole image", fit), button("1:1", "1:1, show every pixel", () => zoomTo(1 / devicePixelRatio)))),
     stage, state, notes);
   listen();
   new ResizeObserver(() => refresh()).observe(stage);
@@ -68,7 +69,7 @@ function look(x, y, zoom) {
 
 function fitNow() {
   const { width, height } = sight.size;
-  const zoom = Math.min(panes[0].clientWidth / width, panes[0].clientHeight / height, closest);
+  const zoom = Math.min(panes[0].clientWidth / width, panes[0].clientHeight / height, closestFit);
   const whole = Math.floor(zoom * devicePixelRatio) / devicePixelRatio; // so that small pictures stay sharp
   look(width / 2, height / 2, whole || zoom);
 }
@@ -84,9 +85,11 @@ export function fit() {
 function zoomTo(value, fromMiddleX = 0, fromMiddleY = 0) {
   const { size, x, y, zoom } = sight;
   if (!size) return;
-  const next = Math.max(Math.min(value, closest), 16 / Math.max(size.width, size.height));
+  const next = allowed(value);
   moveTo(x + fromMiddleX / zoom - fromMiddleX / next, y + fromMiddleY / zoom - fromMiddleY / next, next);
 }
+
+const allowed = (zoom) => Math.max(Math.min(zoom, closest), 16 / Math.max(sight.size.width, sight.size.height));
 
 const zoomBy = (factor, ...from) => zoomTo(sight.zoom * factor, ...from);
 
@@ -96,9 +99,9 @@ function moveBy(right, down) {
 }
 
 /** @type {(x: number, y: number, zoom: number) => void} */
-function moveTo(x, y, zoom) {
+export function moveTo(x, y, zoom) {
   sight.fitted = false;
-  look(Math.min(Math.max(x, 0), sight.size.width), Math.min(Math.max(y, 0), sight.size.height), zoom);
+  look(Math.min(Math.max(x, 0), sight.size.width), Math.min(Math.max(y, 0), sight.size.height), allowed(zoom));
   refresh();
 }
 
@@ -139,4 +142,13 @@ const distance = (a, b) => Math.max(1, Math.hypot(a.clientX - b.clientX, a.clien
 function fromMiddle(e) {
   const box = (e.clientX > panes[0].getBoundingClientRect().left ? panes[0] : panes.at(-1)).getBoundingClientRect();
   return [e.clientX - box.left - box.width / 2, e.clientY - box.top - box.height / 2];
+}
+
+/**
+ * pointAt returns the point of the image under the pointer.
+ * @param {PointerEvent} e
+ */
+export function pointAt(e) {
+  const [right, down] = fromMiddle(e);
+  return [sight.x + right / sight.zoom, sight.y + down / sight.zoom];
 }

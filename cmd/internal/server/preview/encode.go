@@ -3,15 +3,14 @@ package preview
 import (
 	"bytes"
 	"cmp"
-	"slices"
 
 	"golang.org/x/sync/errgroup"
 
+	"halorun/cmd/internal/server/display"
 	"halorun/internal/codec/jpeg"
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/png"
 	"halorun/internal/raster"
-	"halorun/kernels"
 )
 
 // quality is that of approximate previews.
@@ -43,7 +42,7 @@ func (p *Part) encoded() (file []byte, mediaType string, err error) {
 		meta.EXIF = p.meta.EXIF
 	}
 	inJPEG, lost := raster.Named("jpeg").Writes.Meta.Carried("", colours, meta)
-	if p.Exact || p.Alpha || len(lost) > 0 {
+	if p.Exact || p.Labels || p.Alpha || len(lost) > 0 {
 		e, err := png.NewEncoder(png.Options{Width: p.Shape.Width, Height: p.Shape.Height, Channels: p.Shape.Channels, Alpha: p.Alpha, Compression: 1, Meta: meta})
 		if err == nil {
 			err = p.encode(e, e.NewWriter(&b))
@@ -57,19 +56,9 @@ func (p *Part) encoded() (file []byte, mediaType string, err error) {
 	return b.Bytes(), "image/jpeg", err
 }
 
-// PNG returns rows of grey or RGB as a screen shows them, with one range for all bands or one for each. meta names
-// their colours, unless they are stretched.
-func PNG(rows [][]byte, shape kernels.Shape, pixel kernels.Pixel, ranges []Stretch, meta metadata.Metadata) ([]byte, error) {
-	p := &Part{Rows: slices.Clone(rows), Shape: shape, Alpha: pixel.Alpha}
-	unchanged := !slices.ContainsFunc(ranges, func(s Stretch) bool { return s != Stretch{0, pixel.Type.White()} })
-	if !isPlain(shape, pixel) || pixel.Nodata != "" || !unchanged {
-		p.show(pixel, ranges...)
-	}
-	p.Exact = true
-	if unchanged {
-		p.meta = meta
-	}
-	file, _, err := p.encoded()
+// PNG returns the file of a screen. meta names its colours.
+func PNG(s display.Screen, meta metadata.Metadata) ([]byte, error) {
+	file, _, err := (&Part{Screen: s, Exact: true, meta: meta}).encoded()
 	return file, err
 }
 

@@ -18,8 +18,9 @@ type plan struct {
 	adapted kernels.Adapted // to the canvas
 	stages  []kernels.Stage
 
-	sizes sync.Map // that expect has found
-	shown atomic.Pointer[Stretch]
+	sizes      sync.Map // that expect has found
+	histograms sync.Map
+	surveyed   atomic.Pointer[[2][][]byte] // the rows that they count
 
 	mu    sync.Mutex
 	small map[int][]kernels.Stage // for smaller layers; nil if the chain does not fit one

@@ -8,11 +8,11 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"halorun/cmd/internal/server/display"
 	"halorun/internal/codec/jpeg"
 	"halorun/internal/codec/metadata"
 	"halorun/internal/raster"
 	"halorun/kernels"
-	"halorun/kernels/dtype"
 )
 
 // View says which part of a result to show, and how large.
@@ -23,20 +23,22 @@ type View struct {
 	Area   Rect          // in pixels of the whole result; empty: all of it
 	Zoom   float64       // pixels on the screen for a pixel of the result
 	Fit    [2]int        // if Zoom is 0: width and height that the view has on the screen; 0: as large as possible
+	// Show has the channels. Without any, Usual chooses them as the viewer does. Otherwise the first bands share a range.
+	Show  []display.Channel
+	Usual bool
 }
 
 // Part is a part of a result.
 type Part struct {
-	File         []byte
-	Type         string // its media type
-	Rows         [][]byte
-	Shape        kernels.Shape // of Rows; the last channel may be alpha
-	Alpha        bool
-	Exact        bool // Rows are the same in the whole result
-	Whole        kernels.Shape
-	Area, Source Rect     // that Rows show, in pixels of the whole result and of the input
-	Expected     int64    // bytes of the whole result
-	Stretch      *Stretch // nil unless the result's samples were converted for the screen
+	File           []byte
+	Type           string // its media type
+	display.Screen        // until they are shown, Rows have the samples of the result
+	Labels         bool   // Rows have their colours
+	Exact          bool   // Rows are the same in the whole result
+	Whole          kernels.Shape
+	Area, Source   Rect           // that Rows show, in pixels of the whole result and of the input
+	Expected       int64          // bytes of the whole result
+	Stretch        *display.Range // of the first channel; nil unless the result's samples were converted for the screen
 
 	meta     metadata.Metadata // of the result
 	quality  int               // of the result, if File must be a JPEG that shows it
@@ -102,8 +104,8 @@ func (p *Picture) Part(ctx context.Context, v View) (*Part, error) {
 	}
 	shown := v.Area.on(out, c.out)
 	part := &Part{
-		Rows: rows, Shape: kernels.Shape{Width: shown.Columns.Len(), Height: shown.Rows.Len(), Channels: c.out.Channels}, Alpha: o.Alpha,
-		Exact: c.layer == 0 && !c.guess && !plan.guess, Whole: out, Area: rectOf(shown).scaled(c.out, out), meta: o.Meta,
+		Screen: display.Screen{Rows: rows, Shape: kernels.Shape{Width: shown.Columns.Len(), Height: shown.Rows.Len(), Channels: c.out.Channels}, Alpha: o.Alpha},
+		Exact:  c.layer == 0 && !c.guess && !plan.guess, Whole: out, Area: rectOf(shown).scaled(c.out, out), meta: o.Meta,
 	}
 	part.Source = placed(part.Area, kernels.PlacementOf(plan.stages)).within(p.Shape())
 	var g errgroup.Group
@@ -112,18 +114,10 @@ func (p *Picture) Part(ctx context.Context, v View) (*Part, error) {
 		return err
 	})
 	g.Go(func() error {
-		if err := part.finish(ctx, o, shown, c.out); err != nil || isPlain(out, pixel) {
+		if err := part.finish(ctx, o, shown, c.out); err != nil {
 			return err
 		}
-		if pixel.Type == dtype.Uint32 && plan.adapted.Result.Labels {
-			part.paint()
-			return nil
-		}
-		s, err := p.stretch(ctx, plan)
-		if err == nil {
-			part.show(pixel, *s)
-		}
-		return err
+		return p.show(ctx, plan, v, part)
 	})
 	return part, g.Wait()
 }

@@ -2,28 +2,26 @@ package tiles
 
 import (
 	"cmp"
-	"encoding/hex"
 	"slices"
 
+	"halorun/cmd/internal/server/display"
 	"halorun/internal/codec/metadata"
+	"halorun/internal/option"
 	"halorun/internal/raster"
 )
 
 // mostPaged limits the pages that are opened for the names of their channels.
 const mostPaged = 256
 
-// findChannels decides whether pages are shown as bands, and which bands are shown first. It ignores errors, since
-// the view of a damaged page reports them.
+// findChannels decides whether pages are shown as bands. It ignores errors, since the view
+// of a damaged page reports them.
 func (p *Picture) findChannels(planes metadata.Planes) {
-	if p.Pages > 1 && p.Places == nil { // the pages may have different bands
+	if p.Places == nil || p.labels { // the pages may have different bands
 		return
 	}
 	first := p.channelsOf(p.firstPage)
-	p.Paged = len(first) == 1 && p.Places != nil && planes.Channels() > 1 && planes.Channels() <= mostPaged
+	p.Paged = len(first) == 1 && planes.Channels() > 1 && planes.Channels() <= mostPaged
 	if !p.Paged {
-		if !metadata.AreRGB(first) && slices.ContainsFunc(first, func(c metadata.Channel) bool { return len(primaries(c)) > 0 }) {
-			p.usual = byColour(first)
-		}
 		return
 	}
 	p.channels = make([]metadata.Channel, planes.Channels())
@@ -37,7 +35,6 @@ func (p *Picture) findChannels(planes metadata.Planes) {
 			c.Colour = cmp.Or(c.Colour, planes.Colours[i])
 		}
 	}
-	p.usual = byColour(p.channels)
 }
 
 // channelsOf returns the channels of a page, or nil if it cannot be read.
@@ -69,46 +66,105 @@ func (p *Picture) pageOf(page, channel int) int {
 	return slices.Index(p.Places, at) + 1
 }
 
-// primaries returns which of red, green and blue make a channel's colour, the strongest first. Grey has none.
-func primaries(c metadata.Channel) []int {
-	rgb, err := hex.DecodeString(c.Colour)
-	if err != nil || len(rgb) != 3 {
-		return nil
+// choose describes the page of a Look, and finds its channels.
+func (v *view) choose(p *Picture, l Look) (err error) {
+	page := l.Page
+	if p.Paged && len(l.Show) > 0 && l.Show[0].Band <= len(p.channels) { // its plane is needed anyway
+		page = p.pageOf(page, l.Show[0].Band-1)
 	}
-	strong := slices.DeleteFunc([]int{0, 1, 2}, func(i int) bool { return rgb[i] <= slices.Max(rgb)/2 })
-	slices.SortStableFunc(strong, func(a, b int) int { return cmp.Compare(rgb[b], rgb[a]) })
-	if len(strong) == 3 {
-		return nil
+	pl, err := p.plane(page, anyBand, 0)
+	if err != nil && len(l.Bands) > 0 { // some files can be read only with a choice of bands
+		pl, err = p.plane(page, max(1, l.Bands[0]), 0)
 	}
-	return strong
-}
-
-// byColour returns the bands to show as red, green and blue. It shows as many channels as it can, each in its own
-// colour if that is free.
-func byColour(channels []metadata.Channel) []int {
-	if len(channels) == 1 {
-		return nil
+	if err != nil {
+		return err
 	}
-	bands := make([]int, 3)
-	place := func(channel int, choices []int) {
-		if i := slices.IndexFunc(choices, func(at int) bool { return bands[at] == 0 }); i >= 0 {
-			bands[choices[i]] = channel + 1
+	defer pl.users.Done()
+	bands := slices.Clone(pl.channels[:pl.visible])
+	if p.Paged {
+		bands = slices.Clone(p.channels)
+	}
+	for i := range bands {
+		if p.Read.Project != "" { // a sum exceeds the range of a plane
+			bands[i].Window = [2]float64{}
 		}
 	}
-	for mixed := 1; mixed <= 2; mixed++ { // pure colours have no other choice
-		for i, c := range channels {
-			if len(primaries(c)) == mixed {
-				place(i, primaries(c))
+	v.image = display.Describe(bands, pl.samples.Type, !p.Paged && len(bands) == 3 && !pl.colours, pl.labels)
+	v.own = pl.colours && len(l.Show)+len(l.Bands) == 0
+	if v.image.RGB || v.own {
+		v.shared = []int{1, 2, 3}
+	}
+	switch {
+	case len(l.Show) > 0:
+		v.channels = l.Show
+		return nil
+	case v.own:
+		if pl, err = p.plane(page, 0, 0); err != nil {
+			return err
+		}
+		defer pl.users.Done()
+		v.channels = display.Describe(make([]metadata.Channel, pl.bands()), pl.samples.Type, true, false).Usual
+		v.shared = v.shared[:len(v.channels)]
+	case l.Usual:
+		v.shown = l.Bands
+		v.channels, err = inColours(v.image, l.Bands)
+	default:
+		err = v.inPrimaries(p, pl, bands, &l)
+	}
+	v.auto = !slices.ContainsFunc(v.channels, func(c display.Channel) bool { return c.Range != nil })
+	setRanges(v.channels, l)
+	return err
+}
+
+// inColours returns the channels for Look.Bands.
+func inColours(m display.Image, bands []int) (channels []display.Channel, err error) {
+	n := len(bands)
+	switch {
+	case n == 0:
+		return slices.Clone(m.Usual), nil
+	case slices.Max(bands) == 0:
+		return nil, RequestError{option.Errorf("bands", ": choose at least one band")}
+	case n != 3 && len(slices.Compact(slices.Sorted(slices.Values(bands)))) < n:
+		return nil, RequestError{option.Errorf("bands", ": name each band once, or three for red, green and blue")}
+	}
+	for i, band := range bands {
+		if band == 0 {
+			continue
+		}
+		c := m.All[min(band, len(m.All))-1] // alpha, or a band for which opening reports the error
+		switch c.Band = band; {
+		case m.Labels:
+		case n == 1:
+			c.Colour = display.White
+		case n == 3:
+			c.Colour = display.Primaries[i]
+		}
+		channels = append(channels, c)
+	}
+	return channels, nil
+}
+
+// setRanges applies Look.Scales.
+func setRanges(channels []display.Channel, l Look) {
+	scales := l.Scales
+	if len(scales) == len(l.Bands) {
+		scales = nil
+		for i, band := range l.Bands {
+			if band > 0 {
+				scales = append(scales, l.Scales[i])
 			}
 		}
 	}
-	for i := range channels {
-		if !slices.Contains(bands, i+1) {
-			place(i, []int{0, 1, 2})
+	if len(scales) == 1 {
+		scales = slices.Repeat(scales, len(channels))
+	}
+	for i, s := range scales[:min(len(scales), len(channels))] {
+		switch {
+		case s == nil:
+		case s.Auto:
+			channels[i].Range = nil
+		default:
+			channels[i].Range = &display.Range{s.Min, s.Max}
 		}
 	}
-	for i, c := range channels { // such as the blue of magenta
-		place(i, primaries(c))
-	}
-	return bands
 }

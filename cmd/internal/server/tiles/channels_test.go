@@ -31,17 +31,20 @@ func TestBandsFollowTheColours(t *testing.T) {
 func TestChannelsAreBands(t *testing.T) {
 	o := raster.Output{Format: "ome-tiff", Width: 8, Height: 1, Channels: 3, Type: dtype.Uint16}
 	sample := func(x, _, band int) float64 { return float64(1000*band + 100*(x>>band&1)) }
-	if tile, _ := finished(t, opened(t, config(local.Of(written(t, o, sample)))), Look{}, 0, 0, 0); fmt.Sprint(tile.Ranges) != "[{0 2100}]" {
+	if tile, _ := finished(t, opened(t, config(local.Of(written(t, o, sample)))), Look{}, 0, 0, 0); fmt.Sprint(tile.Ranges) != "[[0 2100] [0 2100] [0 2100]]" {
 		t.Errorf("RGB has the ranges %v", tile.Ranges)
 	}
 	o.Meta.Axes = &metadata.Axes{Channels: []metadata.Channel{{Name: "DAPI", Colour: "0000FF"}, {Name: "GFP", Colour: "00FF00"}, {Name: "RFP"}}}
 	c := config(local.Of(written(t, o, sample)))
 	p := opened(t, c)
-	plane, err := p.Describe(p.First())
+	plane, err := p.Describe(Look{})
 	must(t, err)
-	tile, m := finished(t, p, p.First(), 0, 0, 0)
-	if got := fmt.Sprint(plane.Bands, plane.Shown, tile.Ranges, at(m, 1, 0), at(m, 6, 0)); got != "[DAPI GFP RFP] [3 2 1] [{2000 2100} {1000 1100} {0 100}] {0 0 255 255} {255 255 0 255}" {
+	tile, m := finished(t, p, Look{}, 0, 0, 0)
+	if got := fmt.Sprint(plane.Bands, plane.Shown, tile.Ranges, at(m, 1, 0), at(m, 6, 0)); got != "[DAPI GFP RFP] [3 2 1] [[2000 2100] [1000 1100] [0 100]] {0 0 255 255} {255 255 0 255}" {
 		t.Error(got)
+	}
+	if _, usual := finished(t, p, p.First(), 0, 0, 0); at(usual, 1, 0) != at(m, 1, 0) || at(usual, 2, 0) != at(m, 2, 0) {
+		t.Error("the page shows blue and green in other colours")
 	}
 	if _, err := p.Describe(Look{Bands: []int{4}}); err == nil {
 		t.Error("a fourth channel is shown")

@@ -1,8 +1,9 @@
 // Package tiles cuts any readable picture into the tiles that 'halorun view' shows.
 //
-//	Picture ─► plane (a page and its bands) ─► level ─► area ─► view (bands and their ranges) ─► PNG
+//	Picture ─► plane (a page and its bands) ─► level ─► area ─► view (channels) ─► display ─► PNG
 //
-// Where channels are pages, a view takes its bands from up to three planes.
+// Where channels are pages, a view takes its bands from several planes. Labels are a Picture of their own,
+// whose tiles are picked on the grid of the image under them.
 //
 // A plane has a level for about each half of its size. Those that the file lacks are halves of the level
 // above. A level gets its samples in one of three ways:

@@ -63,19 +63,17 @@ func (o *overview) start() {
 	})
 }
 
-// patience is how long a request waits for an overview before it gets the finished rows.
-const patience = 400 * time.Millisecond
-
-// await starts the pass, and waits a little for its end. It returns its error.
-func (o *overview) await(ctx context.Context) (finished bool, err error) {
-	o.start()
+// await reports whether the pass has ended before ctx.
+func (o *overview) await(ctx context.Context) bool {
 	select {
 	case <-o.done:
-		return true, o.err
-	case <-time.After(patience):
-		return false, nil
 	case <-ctx.Done():
-		return false, context.Cause(ctx)
+	}
+	select {
+	case <-o.done:
+		return true
+	default:
+		return false
 	}
 }
 

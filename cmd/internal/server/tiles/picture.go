@@ -11,6 +11,7 @@ import (
 	"slices"
 	"sync"
 
+	"halorun/cmd/internal/server/display"
 	"halorun/internal/codec/metadata"
 	"halorun/internal/option"
 	"halorun/internal/raster"
@@ -28,12 +29,18 @@ type Config struct {
 	Disk    int64 // bytes for overviews, unless a file that is read from top to bottom needs more
 	Scratch scratch.Maker
 	Log     *slog.Logger
+
+	labels bool // band 1 is read as it is stored, and never averaged
 }
 
 // Look is what a user chooses. The zero value is the first page with its defaults.
 type Look struct {
-	Page  int   // from 1
-	Bands []int // one or three, from 1; 0 leaves red, green or blue dark
+	Page int // from 1
+	// Show replaces Bands and Scales, unless it is empty.
+	Show []display.Channel
+	// Usual gives the first view of the page: channels have their own colours, and labels one each.
+	Usual bool
+	Bands []int // from 1: one as grey, three as red, green and blue, of which 0 stays dark, or others in their own colours
 	// Scales has one range for all shown bands, or one for each. If one is nil, the band has the file's range, or else
 	// all of 8 bits, or else an automatic one.
 	Scales []*raster.Scale
@@ -47,10 +54,13 @@ type Picture struct {
 	Places [][3]int
 	// Paged says that the channels are pages. Look.Bands then chooses among those at the z and time of Look.Page.
 	Paged bool
+	// Z and T have the steps of these axes.
+	Z, T metadata.Axis
 
-	channels  []metadata.Channel // if Paged
-	usual     []int              // the bands that suit the channels' colours; may be nil
-	firstPage int                // for raster.Options: 0 finds the picture of a slide
+	channels  []metadata.Channel  // if Paged
+	arranged  *raster.Arrangement // of all Pages
+	planar    bool                // each band of many is stored by itself
+	firstPage int                 // for raster.Options: 0 finds the picture of a slide
 	cache     *cache
 	turns     chan struct{} // held by each tile that is computed
 	ctx       context.Context
@@ -59,6 +69,7 @@ type Picture struct {
 
 	mu     sync.Mutex
 	planes []*plane // the latest comes first
+	widest int      // the most planes that a view has needed
 }
 
 // quickPixels are read before Open returns.
@@ -90,7 +101,7 @@ func (p *Picture) begin() error {
 		return err
 	}
 	defer v.release()
-	if s := p.Read.Scale; s != nil && !s.Auto && v.stored.Palette && len(v.shown) == 0 {
+	if s := p.Read.Scale; s != nil && !s.Auto && v.stored.Palette && v.own {
 		return RequestError{option.Errorf("scale", " does not work with the colours of a palette; leave it out, or scale the indexes with option bands=1")}
 	}
 	top := v.top()
@@ -102,14 +113,14 @@ func (p *Picture) begin() error {
 		}
 	}
 	for finished := top.origin.pixels() > quickPixels; !finished; {
-		t, err := v.tile(p.ctx, len(v.levels)-1, 0, 0, nil)
+		t, err := v.tile(p.ctx, len(v.levels)-1, 0, 0)
 		if err != nil {
 			return err
 		}
 		finished = t.Finished
 	}
 	for _, notice := range append(slices.Clip(v.notices), v.advice()) {
-		if notice != "" {
+		if notice != "" && !p.labels {
 			p.Log.Warn(notice)
 		}
 	}
@@ -129,7 +140,7 @@ func (p *Picture) countPages() (err error) {
 		if a, err = raster.Arrange(file, p.Read); err != nil {
 			break
 		}
-		p.Pages = a.Count
+		p.Pages, p.arranged = a.Count, a
 		if a.Count > 1 && len(a.Series) == 1 {
 			planes = a.Series[0].Planes
 		}
@@ -137,7 +148,7 @@ func (p *Picture) countPages() (err error) {
 		p.Pages, err = raster.Pages(file, 0)
 		if p.Pages > 1 {
 			if a, err := raster.Arrange(file, raster.Options{}); err == nil && len(a.Series) == 1 {
-				planes = a.Series[0].Planes
+				planes, p.arranged = a.Series[0].Planes, a
 			}
 		}
 		if p.Read.Page == 0 {
@@ -159,13 +170,21 @@ func (p *Picture) countPages() (err error) {
 	if p.Read.Page > p.Pages { // the label of a slide may follow its pages
 		p.Pages, p.Places = p.Read.Page, nil
 	}
+	if p.arranged == nil || p.arranged.Count != p.Pages {
+		p.arranged = &raster.Arrangement{Count: p.Pages}
+	}
+	p.Z, p.T = planes.Z, planes.T
+	if p.Pages == 1 && p.Read.Reader == nil && p.Read.Geometry == nil {
+		d, err := raster.Describe(file, p.Name)
+		p.planar = err == nil && d.Planar
+	}
 	p.findChannels(planes)
 	return p.numberBands()
 }
 
 // First returns the Look that the options ask for.
 func (p *Picture) First() Look {
-	l := Look{max(1, p.Read.Page), p.Read.Bands, []*raster.Scale{p.Read.Scale}}
+	l := Look{Page: max(1, p.Read.Page), Usual: true, Bands: p.Read.Bands, Scales: []*raster.Scale{p.Read.Scale}}
 	if p.Paged && p.Read.Page > 0 && len(l.Bands) == 0 {
 		l.Bands = []int{p.Places[l.Page-1][1] + 1}
 	}
@@ -189,6 +208,10 @@ func (p *Picture) open(ctx context.Context, what raster.Options) (*raster.Reader
 	o := p.Read
 	o.Page, o.Bands, o.Level, o.Depth = what.Page, what.Bands, what.Level, cmp.Or(what.Depth, raster.DepthKeep)
 	o.Scale, o.Nodata, o.Memory = nil, cmp.Or(o.Nodata, raster.NodataFile), max(o.Memory, what.Memory)
+	o.ToScale, o.AmongLabels = true, true
+	if p.labels {
+		o.Indexes, o.Classes, o.Measures = true, true, true
+	}
 	if o.Background == nil {
 		o.Alpha = raster.AlphaKeep
 	}
@@ -219,10 +242,10 @@ type RequestError struct{ error }
 // ErrLater means that the plane was closed to make room for others. A new request opens it again.
 var ErrLater = errors.New("too many planes are in use")
 
-// plane returns one that has the page and bands of a Look. The caller must call its users.Done.
-func (p *Picture) plane(l Look) (*plane, error) {
-	if l.Page <= 1 {
-		l.Page = p.firstPage
+// plane returns one that has a band of a page, for a view that needs so many planes. The caller must call its users.Done.
+func (p *Picture) plane(page, band, needed int) (*plane, error) {
+	if page <= 1 {
+		page = p.firstPage
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -230,34 +253,31 @@ func (p *Picture) plane(l Look) (*plane, error) {
 		return nil, context.Cause(p.ctx)
 	}
 	var pl *plane
-	if i := slices.IndexFunc(p.planes, func(pl *plane) bool { return pl.has(l) }); i >= 0 {
+	if i := slices.IndexFunc(p.planes, func(pl *plane) bool { return pl.has(page, band) }); i >= 0 {
 		pl = p.planes[i]
 		p.planes = slices.Delete(p.planes, i, i+1)
 	} else {
 		var err error
-		if pl, err = p.openPlane(l); err != nil {
+		if pl, err = p.openPlane(page, band); err != nil {
 			return nil, err
 		}
 	}
 	p.planes = slices.Insert(p.planes, 0, pl)
+	p.widest = max(p.widest, needed)
 	p.shrink()
 	pl.users.Add(1)
 	return pl, nil
 }
 
-// The latest planes always stay, so that two windows can show different ones, and one window three channels. Others
-// stay if they cost little.
-const leastPlanes, leastPaged, mostPlanes = 2, 3, 8
+// The planes of the widest view always stay, and some more for other windows. Others stay if they cost little.
+const sparePlanes, mostPlanes = 2, 8
 
 // shrink closes the planes that exceed the limits.
 func (p *Picture) shrink() {
-	kept, least, disk := 0, leastPlanes, int64(0)
-	if p.Paged {
-		least = leastPaged
-	}
+	kept, least, most, disk := 0, p.widest+sparePlanes, max(mostPlanes, 2*p.widest), int64(0)
 	p.planes = slices.DeleteFunc(p.planes, func(pl *plane) bool {
 		bytes, busy := pl.usage()
-		if kept >= least && (kept == mostPlanes || busy || disk+bytes > p.Disk) {
+		if kept >= least && (kept >= most || busy || disk+bytes > p.Disk) {
 			p.closing.Go(pl.close)
 			return true
 		}
@@ -279,6 +299,12 @@ type Plane struct {
 	Auto         bool     `json:"auto"`     // without a scale, all ranges are automatic
 	Notices      []string `json:"notices"`
 	Advice       string   `json:"advice"` // how to do without an overview
+
+	Image     display.Image            `json:"image"`
+	Show      []display.Channel        `json:"show"` // none if the colours of a palette or of inks are shown
+	Map       *metadata.Georeferencing `json:"map"`
+	PixelSize *metadata.PixelSize      `json:"pixel_size"`
+	Metres    float64                  `json:"metres"` // of the unit of PixelSize; 0 if it is no length in the world
 }
 
 // Describe reads only headers.
@@ -289,11 +315,20 @@ func (p *Picture) Describe(l Look) (*Plane, error) {
 	}
 	defer v.release()
 	d := &Plane{
-		Tile: Side, StoredLevels: v.stored.Levels, Type: v.samples.Type.String(), Separate: !v.rgb,
-		Auto:  !slices.ContainsFunc(v.bands, func(b band) bool { return b.number > 0 && v.usualRange(b) != nil }),
-		Shown: append([]int{}, v.shown...), Colours: v.colours, Notices: v.notices, Advice: v.advice(),
+		Tile: Side, StoredLevels: v.stored.Levels, Type: v.samples.Type.String(), Separate: v.shared == nil,
+		Auto:  v.auto,
+		Shown: []int{}, Show: []display.Channel{}, Colours: v.colours, Notices: v.notices, Advice: v.advice(),
+		Image: v.image, Map: v.plane.image.Map, PixelSize: v.plane.image.PixelSize, Metres: v.plane.image.Metres,
 	}
-	channels := v.channels
+	for _, c := range v.channels {
+		if !v.own {
+			d.Shown, d.Show = append(d.Shown, c.Band), append(d.Show, c)
+		}
+	}
+	if len(v.shown) > 0 {
+		d.Shown = v.shown
+	}
+	channels := v.plane.channels
 	if p.Paged {
 		channels = p.channels
 	}
@@ -316,9 +351,6 @@ func (p *Picture) Tile(ctx context.Context, l Look, level, column, row int) (*Ti
 	if level < 0 || level >= len(v.levels) || !v.levels[level].hasTile(column, row) {
 		return nil, RequestError{fmt.Errorf("the image has no tile %d/%d/%d", level, column, row)}
 	}
-	t, err := v.tile(ctx, level, column, row, l.Scales)
-	if err != nil && slices.ContainsFunc(v.planes, func(pl *plane) bool { return pl.ctx.Err() != nil }) {
-		err = ErrLater
-	}
-	return t, err
+	t, err := v.tile(ctx, level, column, row)
+	return t, v.later(err)
 }

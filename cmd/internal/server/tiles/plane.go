@@ -1,6 +1,7 @@
 package tiles
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -19,10 +20,12 @@ import (
 type plane struct {
 	picture *Picture
 	read    raster.Options // as for Picture.open
-	// anyBands means that all bands are read, and each view picks its own. So one overview serves them all.
-	anyBands bool
-	usual    []int // the bands that are shown unless others are chosen
-	colours  bool  // the usual view has the colours of a palette or of inks instead
+	// numbers has the stored bands that are read, from 1. It is nil for the colours of a palette or of inks.
+	numbers  []int
+	colours  bool // the page has such colours
+	visible  int  // bands of the page, without alpha
+	labels   bool
+	image    metadata.Image
 	stored   raster.Stored
 	samples  pyramid.Samples
 	filter   pyramid.Filter
@@ -31,29 +34,23 @@ type plane struct {
 	notices  []string
 	levels   []*level
 
-	ctx    context.Context // ends when the plane is closed
-	stop   context.CancelFunc
-	users  sync.WaitGroup // requests and overviews
-	ranges sync.Map       // automatic ones, by the text of the bands
+	ctx        context.Context // ends when the plane is closed
+	stop       context.CancelFunc
+	users      sync.WaitGroup // requests and overviews
+	histograms sync.Map       // by the text of a band and of those that share its range
 }
 
 const (
-	mostShared = 8         // bands that are all read for one overview
+	mostShared = 8         // bands that are read together, so that one overview and one cache serve them
 	mostICC    = 256 << 10 // bytes of a colour profile that each tile carries
 )
 
-// has reports whether the plane can show a Look.
-func (pl *plane) has(l Look) bool {
-	if l.Page != pl.read.Page {
-		return false
-	}
-	if pl.anyBands {
-		return !slices.ContainsFunc(l.Bands, func(b int) bool { return b > pl.bands() })
-	}
-	if len(l.Bands) == 0 {
-		l.Bands = pl.usual
-	}
-	return slices.Equal(l.Bands, pl.read.Bands) || len(pl.read.Bands) == 0 && slices.Equal(l.Bands, pl.usual)
+// anyBand asks for a plane only to describe its page.
+const anyBand = -1
+
+// has reports whether the plane has a band of a page. Band 0 stands for the colours of a palette or of inks.
+func (pl *plane) has(page, band int) bool {
+	return page == pl.read.Page && (band == anyBand || band == 0 && pl.numbers == nil || slices.Contains(pl.numbers, band))
 }
 
 // bands returns the number of bands that are read, without alpha.
@@ -66,10 +63,10 @@ func (pl *plane) bands() int {
 
 func (pl *plane) top() *level { return pl.levels[len(pl.levels)-1] }
 
-func (p *Picture) openPlane(l Look) (*plane, error) {
-	pl := &plane{picture: p, read: raster.Options{Page: l.Page}}
+func (p *Picture) openPlane(page, band int) (*plane, error) {
+	pl := &plane{picture: p, read: raster.Options{Page: page}}
 	pl.ctx, pl.stop = context.WithCancel(p.ctx)
-	r, err := pl.chooseBands(l)
+	r, err := pl.chooseBands(band)
 	if err == nil {
 		err = pl.addLevels(r)
 	}
@@ -80,36 +77,47 @@ func (p *Picture) openPlane(l Look) (*plane, error) {
 	return pl, nil
 }
 
-// chooseBands returns the reader of the full size.
-func (pl *plane) chooseBands(l Look) (*raster.Reader, error) {
+// chooseBands returns the reader of the full size, for a band as in has and those that are read with it.
+func (pl *plane) chooseBands(band int) (*raster.Reader, error) {
+	p := pl.picture
+	if p.labels {
+		pl.read.Bands, pl.numbers, pl.visible = []int{1}, []int{1}, 1
+		return pl.reopen(nil)
+	}
 	r, err := pl.reopen(nil)
 	if err == nil && r.Info().Palette != nil { // the lookup table of measured values
 		pl.read.Depth = raster.Depth8
 		r, err = pl.reopen(r)
 	}
-	if err != nil && len(l.Bands) == 0 {
+	if err != nil && band < 1 {
 		return nil, err
 	}
+	first, last, n := max(1, band), max(1, band), pl.bands()
 	if err == nil {
-		stored, n := pl.stored, pl.bands()
-		pl.colours = stored.Palette || n < stored.Bands-1 || n < stored.Bands && !pl.samples.Alpha && pl.picture.Read.Background == nil
-		pl.usual = []int{1, 2, 3}
-		if pl.colours {
-			pl.usual = nil
-		} else if n < 3 {
-			pl.usual = []int{1}
+		stored := pl.stored
+		pl.colours = stored.Palette || n < stored.Bands-1 || n < stored.Bands && !pl.samples.Alpha && p.Read.Background == nil
+		if pl.visible = n; pl.colours {
+			pl.visible = stored.Bands
 		}
-		inOrder := n == stored.Bands || n == 1 || n == 3 // alpha may lie between other bands
-		pl.anyBands = !pl.colours && inOrder && n <= mostShared && stored.Levels == 1
-		if pl.has(l) && (pl.anyBands || n == 1 || n == 3) {
+		if pl.colours && band < 1 {
 			return r, nil
 		}
+		inOrder := n == stored.Bands || n == 1 || n == 3 // alpha may lie between other bands
+		if !pl.colours && first <= n && (n <= 3 || inOrder && !p.planar) {
+			first -= (first - 1) % mostShared
+			last = min(n, first+mostShared-1)
+		}
 	}
-	pl.anyBands, pl.read.Depth, pl.read.Bands = false, "", l.Bands
-	if len(l.Bands) == 0 {
-		pl.read.Bands = pl.usual
+	for number := first; number <= last; number++ {
+		pl.numbers = append(pl.numbers, number)
 	}
-	return pl.reopen(r)
+	if err == nil && !pl.colours && len(pl.numbers) == n && first == 1 {
+		return r, nil
+	}
+	pl.read.Depth, pl.read.Bands = "", pl.numbers
+	r, err = pl.reopen(r)
+	pl.visible = cmp.Or(pl.visible, pl.stored.Bands)
+	return r, err
 }
 
 // reopen replaces a reader of the full size, which may be nil, and describes the plane by the new one.
@@ -123,14 +131,12 @@ func (pl *plane) reopen(old *raster.Reader) (*raster.Reader, error) {
 	}
 	in := r.Info()
 	pl.stored, pl.samples, pl.meta = r.Stored(), samplesOf(in), in.Meta
-	pl.filter = raster.UsualFilter(in.Type, in.HasLabels() || pl.stored.Palette && len(pl.read.Bands) > 0)
+	pl.image, pl.labels = in.Image, in.HasLabels() || pl.picture.labels
+	pl.filter = raster.UsualFilter(in.Type, pl.labels || pl.stored.Palette && len(pl.read.Bands) > 0)
 	if pl.channels == nil {
 		pl.channels = in.Meta.Channels(pl.stored.Bands)
 	}
 	pl.notices = slices.DeleteFunc(slices.Clone(in.Notices), isAboutResults)
-	if pl.picture.Paged { // the view applies them
-		pl.notices = slices.DeleteFunc(pl.notices, func(n string) bool { return strings.HasPrefix(n, tiff.ColoursNotApplied) })
-	}
 	for i, notice := range pl.notices {
 		pl.notices[i], _, _ = strings.Cut(notice, "; option scale") // here it does not change the samples
 	}
@@ -146,7 +152,8 @@ func samplesOf(in raster.Info) pyramid.Samples {
 
 // isAboutResults reports whether a notice of reading matters only if a file is written.
 func isAboutResults(notice string) bool {
-	return slices.ContainsFunc([]string{samples.NoneMissing, samples.MaskApplied, "the indexes of the palette became", "the missing index", "orientation "},
+	return slices.ContainsFunc([]string{samples.NoneMissing, samples.MaskApplied, tiff.ColoursNotApplied,
+		"the indexes of the palette became", "the missing index", "orientation "},
 		func(start string) bool { return strings.HasPrefix(notice, start) })
 }
 
@@ -173,6 +180,16 @@ func (pl *plane) addLevels(full *raster.Reader) error {
 		}
 		pl.addHalves(next.shrinks() / math.Sqrt2)
 		pl.levels, last = append(pl.levels, next), next
+	}
+	if pl.labels && pl.hasAveragedLevels(full.Info().HasLabels()) {
+		for _, l := range pl.levels[1:] {
+			if l.reader != nil {
+				l.reader.Close()
+			}
+		}
+		pl.levels, pl.levels[0].overview = pl.levels[:1], nil
+		pl.notices = append(pl.notices, "its levels are not used, since they seem to be averaged; make exact ones with: "+
+			"halorun run --keep-all --pyramid --pyramid-filter nearest INPUT OUTPUT.tif")
 	}
 	pl.addHalves(math.Inf(1))
 	return nil

@@ -165,10 +165,10 @@ func TestBandsRangeAndNodata(t *testing.T) {
 			ranges string
 			right  color.NRGBA
 		}{
-			{Look{}, "[{0 100} {1000 1100} {2000 2100}]", color.NRGBA{255, 255, 255, 255}},
-			{Look{Bands: []int{4}}, "[{3000 3100}]", color.NRGBA{255, 255, 255, 255}},
-			{Look{Bands: []int{4, 1, 2}, Scales: []*raster.Scale{{Max: 2550}}}, "[{0 2550}]", color.NRGBA{255, 10, 110, 255}},
-			{Look{Bands: []int{0, 1, 2}, Scales: []*raster.Scale{{Max: 1}, {Max: 255}, nil}}, "[{0 1} {0 255} {1000 1100}]", color.NRGBA{0, 100, 255, 255}},
+			{Look{}, "[[0 100] [1000 1100] [2000 2100]]", color.NRGBA{255, 255, 255, 255}},
+			{Look{Bands: []int{4}}, "[[3000 3100]]", color.NRGBA{255, 255, 255, 255}},
+			{Look{Bands: []int{4, 1, 2}, Scales: []*raster.Scale{{Max: 2550}}}, "[[0 2550] [0 2550] [0 2550]]", color.NRGBA{255, 10, 110, 255}},
+			{Look{Bands: []int{0, 1, 2}, Scales: []*raster.Scale{{Max: 1}, {Max: 255}, nil}}, "[[0 255] [1000 1100]]", color.NRGBA{0, 100, 255, 255}},
 		} {
 			tile, m := finished(t, p, c.Look, 0, 0, 0)
 			if fmt.Sprint(tile.Ranges) != c.ranges || at(m, 99, 0).A != 0 || at(m, 400, 0) != c.right {

@@ -4,120 +4,104 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"image"
 	"slices"
+	"time"
 
+	"halorun/cmd/internal/server/display"
 	"halorun/cmd/internal/server/preview"
 	"halorun/internal/codec/metadata"
-	"halorun/internal/option"
 	"halorun/internal/raster"
 	"halorun/kernels"
 )
 
-// view is the bands that are shown, and the planes that have them. These all have the same levels and samples.
+// view is the channels that are shown, and the planes that have their bands. These all have the same levels.
 type view struct {
-	*plane // the first
-	planes []*plane
-	shown  []int // as in Plane
-	bands  []band
-	rgb    bool // the bands share a range, so that hues stay
-}
-
-// band is the grey, red, green or blue of a view.
-type band struct {
-	number int // as in Look.Bands
-	from   int // in view.planes
-	index  int // in a pixel of that plane
-	window [2]float64
+	*plane   // the first
+	page     int
+	image    display.Image
+	channels []display.Channel
+	shown    []int // as in Look.Bands, if they have chosen the channels
+	shared   []int // bands that have one automatic range, so that hues stay
+	auto     bool  // as in Plane
+	own      bool  // the channels are the colours of a palette or of inks, and not stored bands
+	planes   []*plane
+	byBand   map[int]*plane
 }
 
 // view returns the view of a Look. The caller must release it.
-func (p *Picture) view(l Look) (v view, err error) {
-	if len(l.Bands) == 0 {
-		l.Bands = p.usual
-	}
-	read := slices.Clone(l.Bands)
-	switch n := len(read); {
-	case n > 0 && slices.Max(read) == 0:
-		return v, RequestError{option.Errorf("bands", ": choose at least one band")}
-	case n != 0 && n != 1 && n != 3:
-		return v, RequestError{option.Errorf("bands", ": use one band for grey, or three for red, green and blue, not %d", n)}
-	case p.Paged && slices.Max(read) > len(p.channels):
-		return v, RequestError{option.Errorf("bands", ": the image has %d channels, not %d", len(p.channels), slices.Max(read))}
-	}
-	for i, number := range read {
-		read[i] = cmp.Or(number, slices.Max(read)) // a dark band is a copy that gets an empty range
-	}
-	v.shown = l.Bands
-	if p.Paged {
-		err = v.addPages(p, l.Page, read)
-	} else {
-		err = v.addBands(p, l.Page, read)
+func (p *Picture) view(l Look) (*view, error) {
+	v := &view{page: l.Page, byBand: make(map[int]*plane)}
+	err := v.choose(p, l)
+	for _, c := range v.channels {
+		for _, band := range v.sharing(c.Band) {
+			if err == nil {
+				err = v.add(p, band)
+			}
+		}
 	}
 	if err != nil {
 		v.release()
+		return nil, err
 	}
-	return v, err
+	v.plane = v.planes[0]
+	return v, nil
 }
 
-// addBands adds bands of one page.
-func (v *view) addBands(p *Picture, page int, read []int) (err error) {
-	if v.plane, err = p.plane(Look{Page: page, Bands: read}); err != nil {
+// add opens the plane of a band.
+func (v *view) add(p *Picture, band int) error {
+	page, stored := v.page, band
+	switch {
+	case v.byBand[band] != nil:
+		return nil
+	case p.Paged && band > len(p.channels):
+		return RequestError{fmt.Errorf("the image has %d channels, not %d", len(p.channels), band)}
+	case p.Paged:
+		page, stored = p.pageOf(page, band-1), 1
+	case v.own:
+		stored = 0
+	}
+	pl, err := p.plane(page, stored, len(v.planes)+1)
+	if err != nil {
 		return err
 	}
-	v.planes = []*plane{v.plane}
-	if len(read) == 0 {
-		v.shown, read = v.usual, v.usual
-	}
-	if v.rgb = len(read) == 0; v.rgb { // the colours of a palette or of inks
-		for i := range v.plane.bands() {
-			v.bands = append(v.bands, band{number: i + 1, index: i})
-		}
+	v.byBand[band] = pl
+	if slices.Contains(v.planes, pl) {
+		pl.users.Done()
 		return nil
 	}
-	v.rgb = metadata.AreRGB(v.channels) && (len(v.channels) == 3 || len(v.channels) == 4 && v.samples.Alpha)
-	for i, number := range read {
-		b := band{number: v.shown[i], index: i}
-		if v.anyBands {
-			b.index = number - 1
-		}
-		if number <= len(v.channels) {
-			b.window = v.channels[number-1].Window
-		}
-		v.bands = append(v.bands, b)
+	v.planes = append(v.planes, pl)
+	if !slices.EqualFunc(pl.levels, v.planes[0].levels, func(a, b *level) bool { return a.Level == b.Level }) {
+		return &raster.InputError{Name: p.Name, Err: errors.New("the channels differ in size or levels; show one at a time")}
 	}
 	return nil
 }
 
-// addPages adds channels that are pages.
-func (v *view) addPages(p *Picture, page int, read []int) error {
-	for i, number := range read {
-		pl, err := p.plane(Look{Page: p.pageOf(page, number-1), Bands: []int{1}})
-		if err != nil {
-			return err
-		}
-		if slices.Contains(v.planes, pl) {
-			pl.users.Done()
-		} else {
-			v.planes = append(v.planes, pl)
-		}
-		v.plane = v.planes[0]
-		if pl.samples != v.samples || !slices.EqualFunc(pl.levels, v.levels, func(a, b *level) bool { return a.Level == b.Level }) {
-			return &raster.InputError{Name: p.Name, Err: errors.New("the channels differ in size, levels or samples; show one at a time with option bands")}
-		}
-		v.bands = append(v.bands, band{number: v.shown[i], from: slices.Index(v.planes, pl), window: p.channels[number-1].Window})
+// sharing returns the bands whose samples decide the automatic range of one.
+func (v *view) sharing(band int) []int {
+	if slices.Contains(v.shared, band) {
+		return v.shared
 	}
-	return nil
+	return []int{band}
 }
 
-func (v view) release() {
+func (v *view) release() {
 	for _, pl := range v.planes {
 		pl.users.Done()
 	}
 }
 
+// later replaces an error that only comes from closing a plane.
+func (v *view) later(err error) error {
+	if err != nil && slices.ContainsFunc(v.planes, func(pl *plane) bool { return pl.ctx.Err() != nil }) {
+		return ErrLater
+	}
+	return err
+}
+
 // overviews returns those that some levels need.
-func (v view) overviews(levels ...int) (all []*overview) {
+func (v *view) overviews(levels ...int) (all []*overview) {
 	for _, pl := range v.planes {
 		for _, number := range levels {
 			if o := pl.levels[number].overview; o != nil && !slices.Contains(all, o) {
@@ -132,93 +116,113 @@ func (v view) overviews(levels ...int) (all []*overview) {
 type Tile struct {
 	// PNG has only the upper rows while an overview is made, and is nil if there are none yet.
 	PNG      []byte
-	Ranges   []preview.Stretch // one for all shown bands, or one for each
-	Finished bool              // otherwise rows or Ranges will change
-	Progress float64           // of the overview for which it waits, from 0 to 1
+	Ranges   []display.Range // of each channel
+	Finished bool            // otherwise rows or Ranges will change
+	Progress float64         // of the overview for which it waits, from 0 to 1
 	Damage   raster.Damage
 }
 
-func (v view) tile(ctx context.Context, number, column, row int, scales []*raster.Scale) (*Tile, error) {
-	t, parts := &Tile{Finished: true}, v.parts(scales)
-	needed := v.overviews(number)
-	if slices.ContainsFunc(parts, func(p part) bool { return p.scale.Auto }) {
-		needed = v.overviews(number, len(v.levels)-1)
-	}
+// patience is how long a request waits for overviews before it gets the finished rows.
+const patience = 400 * time.Millisecond
+
+// await waits a little for the overviews of some levels, and then for a turn, which done ends. t says how far they are.
+func (v *view) await(ctx context.Context, levels ...int) (t *Tile, done func(), err error) {
+	needed := v.overviews(levels...)
 	for _, o := range needed { // so that they are made side by side
 		o.start()
 	}
+	t = &Tile{Finished: true}
+	short, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
 	for _, o := range needed {
-		finished, err := o.await(ctx)
-		if err != nil {
-			return nil, err
-		}
-		if finished {
-			t.Damage = max(t.Damage, o.damage)
-		} else {
+		switch {
+		case !o.await(short):
 			t.Finished, t.Progress = false, o.progress()
+		case o.err != nil:
+			return nil, nil, o.err
+		default:
+			t.Damage = max(t.Damage, o.damage)
 		}
 	}
 	select {
 	case v.picture.turns <- struct{}{}:
-		defer func() { <-v.picture.turns }()
+		return t, func() { <-v.picture.turns }, nil
 	case <-ctx.Done():
-		return nil, context.Cause(ctx)
+		return nil, nil, context.Cause(ctx)
 	}
-	rows, shape, pixel, err := v.area(ctx, v.bands, number, v.levels[number].cell(image.Pt(Side, Side), column, row))
-	for _, p := range parts {
-		s := preview.Stretch{Black: p.scale.Min, White: p.scale.Max}
-		if p.scale.Auto && err == nil {
-			s, err = v.autoRange(ctx, p.bands, t.Finished)
+}
+
+func (v *view) tile(ctx context.Context, number, column, row int) (*Tile, error) {
+	levels := []int{number}
+	if slices.ContainsFunc(v.channels, isAuto) {
+		levels = append(levels, len(v.levels)-1)
+	}
+	t, done, err := v.await(ctx, levels...)
+	if err != nil {
+		return nil, err
+	}
+	defer done()
+	bands, err := v.area(ctx, number, v.levels[number].cell(image.Pt(Side, Side), column, row))
+	if err != nil {
+		return nil, err
+	}
+	var layers []display.Layer
+	for _, c := range v.channels {
+		if isAuto(c) {
+			h, err := v.histogram(ctx, c.Band, t.Finished)
+			if err != nil {
+				return nil, err
+			}
+			c.Range = &h.Auto
 		}
-		t.Ranges = append(t.Ranges, s)
+		t.Ranges = append(t.Ranges, *cmp.Or(c.Range, new(display.Range)))
+		layers = append(layers, display.Layer{Channel: c, Samples: bands[c.Band]})
 	}
-	if err != nil || len(rows) == 0 {
-		return t, err
-	}
-	meta, ranges := v.meta, slices.Clone(t.Ranges)
-	if !slices.Equal(v.shown, v.usual) {
-		meta = metadata.Metadata{} // the profile is not one of these bands
-	}
-	for i, b := range v.bands {
-		if b.number == 0 {
-			ranges = slices.Repeat(ranges, len(v.bands)/len(ranges))
-			ranges[i] = preview.Stretch{}
-		}
+	first := layers[0].Samples
+	if len(first.Rows) == 0 {
+		return t, nil
 	}
 	for _, pl := range v.planes {
 		t.Damage = max(t.Damage, pl.levels[number].origin.reader.Damage())
 	}
-	t.PNG, err = preview.PNG(rows, shape, pixel, ranges, meta)
+	natural, meta := display.AreNatural(layers), metadata.Metadata{}
+	if natural { // otherwise the profile is not one of these colours
+		meta = v.meta
+	}
+	shape := kernels.Shape{Width: first.Width(), Height: len(first.Rows), Channels: first.Count}
+	screen := display.Screen{Rows: first.Rows, Shape: shape, Alpha: first.Alpha}
+	if !natural || first.Pixel != (kernels.Pixel{Alpha: first.Alpha}) {
+		screen = display.Mix(layers)
+	}
+	t.PNG, err = preview.PNG(screen, meta)
 	return t, err
 }
 
-// area returns the rows of some bands and of alpha in a rectangle of a level, and describes them.
-func (v view) area(ctx context.Context, bands []band, number int, r image.Rectangle) (rows [][]byte, _ kernels.Shape, _ kernels.Pixel, err error) {
-	s, size, height := v.samples, v.samples.Type.Bytes(), r.Dy()
-	if s.Alpha {
-		bands = append(slices.Clip(bands), band{from: bands[0].from, index: s.Channels - 1})
-	}
-	shape, pixel := kernels.Shape{Width: r.Dx(), Channels: len(bands) * size}, kernels.Pixel{Type: s.Type, Alpha: s.Alpha, Nodata: s.Nodata}
-	read, same := make([][][]byte, len(v.planes)), len(bands) == s.Channels
-	for i, b := range bands {
-		if read[b.from] == nil {
-			if read[b.from], err = v.planes[b.from].levels[number].area(ctx, r); err != nil {
-				return nil, shape, pixel, err
-			}
+func isAuto(c display.Channel) bool { return c.Range == nil && c.Colour != display.Labels }
+
+// area returns a rectangle of a level, for each band that the view has. All have the same number of rows.
+func (v *view) area(ctx context.Context, number int, r image.Rectangle) (map[int]display.Samples, error) {
+	read, height := make(map[*plane][][]byte), r.Dy()
+	for _, pl := range v.planes {
+		rows, err := pl.levels[number].area(ctx, r)
+		if err != nil {
+			return nil, err
 		}
-		height, same = min(height, len(read[b.from])), same && b.index == i && b.from == bands[0].from
+		read[pl], height = rows, min(height, len(rows))
 	}
-	shape.Height = height
-	if same || height == 0 {
-		return read[bands[0].from][:height], shape, pixel, nil
+	bands := make(map[int]display.Samples)
+	for band, pl := range v.byBand {
+		bands[band] = v.samplesIn(read[pl][:height], band)
 	}
-	rows = newRows(image.Pt(shape.Width, height), shape.Channels)
-	for y, row := range rows {
-		for i, b := range bands {
-			for x := range shape.Width {
-				copy(row[x*shape.Channels+i*size:][:size], read[b.from][y][(x*s.Channels+b.index)*size:])
-			}
-		}
+	return bands, nil
+}
+
+// samplesIn returns a band of some rows of its plane.
+func (v *view) samplesIn(rows [][]byte, band int) display.Samples {
+	pl, index := v.byBand[band], band-1
+	if !v.own {
+		index = max(0, slices.Index(pl.numbers, band)) // a channel that is a page is its only band
 	}
-	return rows, shape, pixel, nil
+	s := pl.samples
+	return display.Samples{Rows: rows, Pixel: kernels.Pixel{Type: s.Type, Alpha: s.Alpha, Nodata: s.Nodata}, Count: s.Channels, Index: index}
 }

@@ -1,0 +1,136 @@
+package tiles
+
+import (
+	"bytes"
+	"fmt"
+	"image"
+	"image/color"
+	"image/png"
+	"math"
+	"strings"
+	"testing"
+
+	"halorun/cmd/internal/server/display"
+	"halorun/internal/raster"
+	"halorun/internal/storage/local"
+	"halorun/kernels/dtype"
+)
+
+func blank(t *testing.T, width, height int) *Picture {
+	t.Helper()
+	o := raster.Output{Format: "tiff", Width: width, Height: height, Channels: 1}
+	return opened(t, config(local.Of(written(t, o, func(_, _, _ int) float64 { return 0 }))))
+}
+
+func overlaid(t *testing.T, p *Picture, o raster.Output, label func(x, y, band int) float64) (*Labels, error) {
+	t.Helper()
+	l, err := p.OpenLabels(t.Context(), config(local.Of(written(t, o, label))))
+	if err == nil {
+		t.Cleanup(l.Close)
+	}
+	return l, err
+}
+
+// At any zoom, a pixel has the colour of the label under it, and is in an outline only near another label. Neither
+// the edges of tiles nor the size, type and levels of the labels change that.
+func TestLabelsLieOnTheImage(t *testing.T) {
+	const width, height = 1100, 24
+	label := func(x, y int) int { // some cross the edges of tiles
+		if x < 0 || y < 0 || x >= width || y >= height || x/20%3 == 2 {
+			return 0
+		}
+		return 1 + x/20 + 100*(y/12)
+	}
+	p := blank(t, width, height)
+	for _, o := range []raster.Output{
+		{Width: width, Height: height, Type: dtype.Uint32, Tiling: raster.Tiling{Block: 64, Pyramid: true}},
+		{Width: width / 2, Height: height / 2, Type: dtype.Float32},
+	} {
+		o.Format, o.Channels = "tiff", 1
+		by := width / o.Width
+		l, err := overlaid(t, p, o, func(x, y, _ int) float64 { return float64(label(x*by, y*by)) })
+		must(t, err)
+		if got, err := l.At(t.Context(), 1, 500.5, 13); got != fmt.Sprint(label(500, 13)) {
+			t.Errorf("the label under the pointer is %q: %v", got, err)
+		}
+		colours := make(map[int]color.NRGBA)
+		for level, reach := range map[int]int{-1: 2, 0: 1, 1: 1} {
+			under := func(x, y int) int {
+				return label(int(math.Floor(math.Ldexp(Side+float64(x)+0.5, level))), int(math.Floor(math.Ldexp(float64(y)+0.5, level))))
+			}
+			fills, outlines := painted(t, l, level, false), painted(t, l, level, true)
+			for i := range Side * (2*height + 1) {
+				x, y := i%Side, i/Side
+				id, got := under(x, y), at(fills, x, y)
+				if _, known := colours[id]; !known {
+					colours[id] = got
+				}
+				inside := id == under(x-reach, y) && id == under(x+reach, y) && id == under(x, y-reach) && id == under(x, y+reach)
+				if got != colours[id] || (got.A > 0) != (id > 0) || (at(outlines, x, y).A > 0) != (id > 0 && !inside) {
+					t.Fatalf("%v, level %d: label %d at %d, %d has the fill %v and the outline %v", o.Type, level, id, x, y, got, at(outlines, x, y))
+				}
+			}
+		}
+	}
+}
+
+// painted returns the second tile of a level.
+func painted(t *testing.T, l *Labels, level int, outlines bool) image.Image {
+	t.Helper()
+	for {
+		tile, err := l.Tile(t.Context(), 1, level, 1, 0, outlines)
+		must(t, err)
+		if tile.Finished {
+			m, err := png.Decode(bytes.NewReader(tile.PNG))
+			must(t, err)
+			return m
+		}
+	}
+}
+
+func TestAveragedLevelsOfLabelsAreNotUsed(t *testing.T) {
+	o := raster.Output{Format: "tiff", Width: 1100, Height: 8, Channels: 1, Type: dtype.Uint16, Tiling: raster.Tiling{Block: 64, Pyramid: true}}
+	for side, want := range map[int]int{7: 1, 8: 0} { // means of even sides are exact
+		l, err := overlaid(t, blank(t, o.Width, o.Height), o, func(x, _, _ int) float64 { return float64(x / side * 10) })
+		must(t, err)
+		if len(l.Notices) != want {
+			t.Errorf("labels of %d pixels: %q", side, l.Notices)
+		}
+	}
+}
+
+func TestUnsuitableLabelsAreRefused(t *testing.T) {
+	p := blank(t, 40, 20)
+	for fact, o := range map[string]raster.Output{
+		"30×20":     {Format: "tiff", Width: 30, Height: 20, Channels: 1},
+		"3":         {Format: "tiff", Width: 40, Height: 20, Channels: 3},
+		"fractions": {Format: "tiff", Width: 40, Height: 20, Channels: 1, Type: dtype.Float32},
+	} {
+		if _, err := overlaid(t, p, o, func(x, _, _ int) float64 { return float64(x) / 2 }); err == nil || !strings.Contains(err.Error(), fact) {
+			t.Errorf("%s: %v", fact, err)
+		}
+	}
+}
+
+// Any bands can be on, also those that are read apart. Values and peaks are those of the full size.
+func TestManyChannels(t *testing.T) {
+	o := raster.Output{Format: "tiff", Width: 2100, Height: 2, Channels: mostShared + 3, Type: dtype.Uint16}
+	p := opened(t, config(local.Of(written(t, o, func(x, _, band int) float64 { return float64((band + 1) * 10 * (1 - min(1, x%8))) }))))
+	show, err := display.Parse("1:ff0000:0:255,2:00ff00:0:255,9:ff0000:0:255,11:0000ff:0:255")
+	must(t, err)
+	if _, m := finished(t, p, Look{Show: show}, 0, 1, 0); at(m, 0, 0) != (color.NRGBA{100, 20, 110, 255}) {
+		t.Errorf("the sum is %v", at(m, 0, 0))
+	}
+	values, err := p.Values(t.Context(), Look{Show: show[2:]}, 520.9, 1)
+	if err != nil || len(values) != 2 || values[0].Sample != "90" || values[1].Sample != "110" {
+		t.Errorf("the values are %v: %v", values, err)
+	}
+	for finished := false; !finished; {
+		var h display.Histogram
+		h, finished, err = p.Histogram(t.Context(), Look{Show: show[3:]})
+		must(t, err)
+		if finished && *h.Peak != 110 {
+			t.Errorf("the peak is %v", *h.Peak)
+		}
+	}
+}

@@ -28,7 +28,7 @@ NEEDS := gcc:gcc gcc:libc6-dev pngtopnm:netpbm gdal_translate:gdal-bin ip:iprout
 	ssh-keygen:openssh-client sshd:openssh-server initdb:postgresql qemu-aarch64:qemu-user qemu-x86_64:qemu-user \
 	nsenter:util-linux unshare:util-linux zstd:zstd fish:fish mandoc:mandoc zsh:zsh curl:curl python3:python3 \
 	chromium-headless-shell:chromium-headless-shell npm:npm tifffile:python3-tifffile opj_compress:libopenjp2-tools \
-	$(foreach m,openslide numpy scipy skimage,/usr/lib/python3/dist-packages/$(m)/__init__.py:python3-$(m))
+	$(foreach m,cloudpickle openslide numpy scipy skimage,/usr/lib/python3/dist-packages/$(m)/__init__.py:python3-$(m))
 
 # axe-core checks that people with disabilities can use the web page.
 AXE := 4.14.1

@@ -8,7 +8,7 @@ import (
 
 var _ = register(Definition{
 	Name: "crop", Order: 62, Label: "Crop", Group: groupSize, Border: BorderNone,
-	Summary: "cut out a rectangle, in pixels or in map units",
+	Summary: "cut out a rectangle, in pixels, map units or µm",
 	Doc:     "cuts out a part of the image",
 	Example: "crop:x=10,y=20,width=-10,height=-20",
 	Params: []Param{
@@ -16,7 +16,7 @@ var _ = register(Definition{
 		{Name: "y", Label: "Top edge", Kind: KindInt, unit: "px", Default: 0, Min: -maxSide, Max: maxSide, Usual: Range{0, 4000}, Step: 1, Length: true, Doc: "top edge; if negative, counted from the bottom"},
 		{Name: "width", Label: "Width", Kind: KindInt, unit: "px", Default: 0, Min: -maxSide, Max: maxSide, Usual: Range{0, 4000}, Step: 1, Length: true, Doc: "width of the part; 0: up to the right edge; -100: up to 100 pixels before it"},
 		{Name: "height", Label: "Height", Kind: KindInt, unit: "px", Default: 0, Min: -maxSide, Max: maxSide, Usual: Range{0, 4000}, Step: 1, Length: true, Doc: "the same for the height"},
-		{Name: "bbox", Label: "Box on the map", Kind: KindText, Normalise: normaliseBBox, optional: true, Doc: bboxOrder + " in the map's units, instead of pixels; it grows to whole pixels and ends with the image"},
+		{Name: "bbox", Label: "Box on the map", Kind: KindText, Normalise: normaliseBBox, optional: true, Doc: bboxOrder + " in the map's units, instead of pixels; without a map, from the top left corner with a unit, as in 10 10 60 60 um; it grows to whole pixels and ends with the image"},
 		{Name: "z", Label: "First plane", Kind: KindInt, Min: -maxPlanes, Max: maxPlanes, Usual: Range{0, 100}, Step: 1, optional: true, Doc: "first plane along z, from 0; if negative, counted from the end"},
 		{Name: "planes", Label: "Planes", Kind: KindInt, Min: -maxPlanes, Max: maxPlanes, Usual: Range{0, 100}, Step: 1, optional: true, Doc: "the same as width, along z"},
 	},

@@ -152,7 +152,7 @@ func (a *Adapted) notePositions(f *formula.Formula) error {
 		switch {
 		case i < 0 || i == n-1:
 		case n > len(names):
-			return fmt.Errorf("no such band: b%d is a position, and the last is b%d; write band(%q) for the name", n, len(names), names[i])
+			return fmt.Errorf("no such band: b%d is a position, and the last is b%d; write each name like band(%q), also those up to b%[2]d", n, len(names), names[i])
 		default:
 			a.notice("calc: b%d is a position, which has the band %.60q; write band(%q) for the band of that name", n, names[n-1], names[i])
 			return nil

@@ -358,7 +358,9 @@ func (p Param) parse(s string, files bool) (value, error) {
 		number, percent = strings.CutSuffix(s, "%")
 	}
 	v, err := parseNumber(number)
-	switch {
+	switch metres, _ := parsePixel(s); {
+	case metres > 0 && p.unit == "px":
+		return fail("must be in pixels; only 'crop:bbox=%s um' and resize:pixel take lengths", bboxOrder)
 	case errors.Is(err, strconv.ErrSyntax) || math.IsNaN(v):
 		return fail("not a number")
 	case p.level != noLevel && !(math.Abs(v) <= math.MaxFloat32):

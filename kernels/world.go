@@ -24,7 +24,7 @@ var errNoWorld = errors.New("needs the georeferencing or the pixel size of a fil
 
 // Units says what a chain gives in units of the world.
 type Units struct {
-	Box, Pixel bool    // it has crop:bbox, and resize:pixel
+	Box, Pixel bool    // it has crop:bbox, and it needs the size of a pixel
 	Leading    float64 // the pixel, in metres, if the chain begins with resize:pixel and a filter that averages
 }
 
@@ -39,7 +39,8 @@ func UnitsOf(args []string) (u Units) {
 		}
 		call, _ := parseCall(arg, false) // Parse reports the error
 		pixel := call.Args.Text("pixel")
-		u.Box, u.Pixel = u.Box || call.Args.Text("bbox") != "", u.Pixel || pixel != ""
+		_, unit := cutUnit(call.Args.Text("bbox"))
+		u.Box, u.Pixel = u.Box || call.Args.Text("bbox") != "", u.Pixel || pixel != "" || unit != ""
 		if i == 0 && pixel != "" && !call.picks() {
 			u.Leading, _ = parsePixel(pixel)
 		}
@@ -106,6 +107,16 @@ func (b box) overlaps(other box, margin float64) bool {
 
 const bboxOrder = "XMIN YMIN XMAX YMAX"
 
+// cutUnit splits the unit of perMetre off the end of a text. It is "" if there is none.
+func cutUnit(text string) (before, unit string) {
+	text = strings.NewReplacer("µ", "u", "μ", "u").Replace(text)
+	before = strings.TrimRightFunc(text, unicode.IsLetter)
+	if unit = text[len(before):]; perMetre[unit] == 0 {
+		return text, ""
+	}
+	return before, unit
+}
+
 func parseBBox(text string) (b box, err error) {
 	const farthest = 1e15
 	fields := strings.FieldsFunc(text, func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(`,()[]"'`, r) })
@@ -114,7 +125,7 @@ func parseBBox(text string) (b box, err error) {
 	}
 	for i, field := range fields {
 		if b[i], err = parseNumber(field); err != nil || !(math.Abs(b[i]) < farthest) {
-			return b, fmt.Errorf("%.30q is not a coordinate; use four numbers in the map's units: %s", field, bboxOrder)
+			return b, fmt.Errorf("%.30q is not a coordinate; use four numbers in the map's units, or with one unit at the end: %s", field, bboxOrder)
 		}
 	}
 	if b[0] >= b[2] || b[1] >= b[3] {
@@ -127,8 +138,10 @@ func normaliseBBox(text string) (string, error) {
 	if text == "" {
 		return "", nil
 	}
+	text, unit := cutUnit(text)
 	b, err := parseBBox(text)
-	return fmt.Sprintf("%s %s %s %s", readableNumber(b[0]), readableNumber(b[1]), readableNumber(b[2]), readableNumber(b[3])), err
+	text = fmt.Sprintf("%s %s %s %s %s", readableNumber(b[0]), readableNumber(b[1]), readableNumber(b[2]), readableNumber(b[3]), unit)
+	return strings.TrimSpace(text), err
 }
 
 // resolveCrop is Definition.resolve for the parameter bbox.
@@ -136,7 +149,19 @@ func resolveCrop(call Call, w World) (Call, error) {
 	if call.Args.Text("bbox") == "" {
 		return call, nil
 	}
-	wanted, _ := parseBBox(call.Args.Text("bbox")) // it is normalised
+	numbers, unit := cutUnit(call.Args.Text("bbox"))
+	wanted, _ := parseBBox(numbers) // it is normalised
+	switch {
+	case unit == "":
+	case w.Map != Placement{}:
+		return call, errors.New("on a map, the box is in the units of its CRS; leave out " + unit)
+	case w.Metres == Placement{}:
+		why, _, _ := strings.Cut(w.NoMetres, ";") // its advice is for resize
+		return call, errors.New(why + "; use x, y, width and height in pixels")
+	default:
+		size := w.pixelSize()
+		w.Map = scaled(size[0]*perMetre[unit], size[1]*perMetre[unit])
+	}
 	area, err := w.under(wanted)
 	for name, v := range map[string]int{"x": area.Columns.Lo, "y": area.Rows.Lo, "width": area.Columns.Len(), "height": area.Rows.Len()} {
 		call = call.with(name, value{number: float64(v)})
@@ -151,7 +176,7 @@ func (w World) under(wanted box) (Area, error) {
 	dot := func(a, x, b, y float64) float64 { return float64(a*x) + float64(b*y) }
 	area := dot(m[0], m[4], -m[1], m[3])
 	if area == 0 || math.IsInf(area, 0) || math.IsNaN(area) {
-		return Area{}, errors.New("the image has no geotransform; use x, y, width and height in pixels")
+		return Area{}, errors.New("the image has no geotransform; use x, y, width and height in pixels, or end the box with a unit such as um")
 	}
 	whole := box{0, 0, float64(w.Width), float64(w.Height)}
 	own := whole.around(func(x, y float64) (float64, float64) {
@@ -175,14 +200,12 @@ func (w World) under(wanted box) (Area, error) {
 	return Area{grown(pixels[1], pixels[3], w.Height), grown(pixels[0], pixels[2], w.Width)}, nil
 }
 
-// perMetre has the units of parameter pixel.
+// perMetre has the units of the parameters pixel and bbox.
 var perMetre = map[string]float64{"nm": 1e9, "um": 1e6, "mm": 1e3, "cm": 100, "m": 1, "km": 1e-3}
 
 // parsePixel returns a length in metres and in its normalised form, or 0.
 func parsePixel(text string) (metres float64, normalised string) {
-	text = strings.NewReplacer("µ", "u", "μ", "u").Replace(text)
-	number := strings.TrimRightFunc(text, unicode.IsLetter)
-	unit := text[len(number):]
+	number, unit := cutUnit(text)
 	v, err := parseNumber(number)
 	if metres = v / perMetre[unit]; err != nil || !(metres >= 1e-15 && metres <= 1e15) {
 		return 0, ""
@@ -211,10 +234,8 @@ func resolveResize(call Call, w World) (Call, error) {
 	if w.Metres == (Placement{}) {
 		return call, errors.New(w.NoMetres)
 	}
-	var own, size [2]float64
+	own, size := w.pixelSize(), [2]float64{}
 	for i, side := range []int{w.Width, w.Height} {
-		x, y := w.Metres[i], w.Metres[3+i]
-		own[i] = math.Sqrt(float64(x*x) + float64(y*y))
 		step := pixel / own[i]
 		size[i] = max(1, math.Round(float64(side)/step+1e-6)) // halves must not depend on rounding
 		call = call.with(stepKeys[i], value{number: step}).with([]string{"width", "height"}[i], value{text: readableNumber(size[i])})
@@ -223,6 +244,15 @@ func resolveResize(call Call, w World) (Call, error) {
 		return call, fmt.Errorf("the result would have %.0f×%.0f pixels, since those of the image have %s; check the unit", size[0], size[1], readableLength(own[0]))
 	}
 	return call.with("pixel", value{}), nil
+}
+
+// pixelSize returns the width and the height of a pixel, in metres.
+func (w World) pixelSize() (size [2]float64) {
+	for i := range size {
+		x, y := w.Metres[i], w.Metres[3+i]
+		size[i] = math.Sqrt(float64(x*x) + float64(y*y))
+	}
+	return size
 }
 
 // readableLength returns a length in metres for messages.

@@ -121,6 +121,26 @@ func TestBoxSelectsItsPixels(t *testing.T) {
 	})
 }
 
+// A box with a unit counts from the corner of the image as earlier operations have left it.
+func TestBoxWithUnit(t *testing.T) {
+	for ops, want := range map[string]Area{
+		"crop:bbox=1 2 5 9 µm":                   {Rows{8, 36}, Rows{2, 10}},
+		"crop:x=7,y=3|crop:bbox=0,0,0.004,1mm":   {Rows{0, 45}, Rows{0, 8}},
+		"rotate:angle=90|crop:bbox=1 2 5 9.1 um": {Rows{4, 19}, Rows{4, 20}},
+	} {
+		chain, _ := Parse(strings.Split(ops, "|"))
+		adapted, err := chain.Adapt(Canvas{Colours: 1, World: World{Width: 64, Height: 48, Metres: scaled(0.5e-6, 0.25e-6)}})
+		if err != nil {
+			t.Fatal(ops, err)
+		}
+		stages, _ := adapted.Chain.Stages(Shape{64, 48, 1})
+		got := stageList(stages).last().(crop).Area
+		if got != want || !UnitsOf(strings.Split(ops, "|")).Pixel {
+			t.Errorf("%s: %v instead of %v", ops, got, want)
+		}
+	}
+}
+
 func (l stageList) last() Op { return l[len(l)-1].last() }
 
 // Partners move with the picture, even if its size stays.
@@ -151,6 +171,8 @@ func TestUnitsAreRefused(t *testing.T) {
 		"crop:bbox=1,2,3,4,x=5":                       "either bbox",
 		"crop:bbox=[-1.4e1, 36, 15, 37]":              "looks like degrees",
 		"crop:bbox=501000 3999000 502000 4e6":         "has bbox=500000 3999500 501000 4000000",
+		"crop:bbox=501000 3999500 502000 4e6 m":       "leave out m",
+		"crop:x=10um":                                 "crop:bbox=",
 		"resize:pixel=5":                              "with the unit",
 		"resize:pixel=-5m":                            "above 0",
 		"resize:pixel=5µm":                            "have 10m; check the unit",
@@ -171,7 +193,7 @@ func TestUnitsAreRefused(t *testing.T) {
 
 // Any text is refused, or keeps its meaning in the normalised form and gives a picture or an error.
 func FuzzUnits(f *testing.F) {
-	for _, seed := range []string{"crop:bbox=-1e1,-2.5,30,4", "crop:bbox=0 -1e-300 9e14 0", "resize:pixel=2500 mm", "resize:pixel=3e6μm,filter=linear"} {
+	for _, seed := range []string{"crop:bbox=-1e1,-2.5,30,4", "crop:bbox=1 2 3 4µm", "crop:bbox=0 -1e-300 9e14 0", "resize:pixel=2500 mm", "resize:pixel=3e6μm,filter=linear"} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, op string) {

@@ -26,8 +26,8 @@ func readFlags() []cli.Flag {
 			Matching("the number of a level, or auto", `^(auto|[0-9]+)$`),
 		&cli.StringFlag{Name: "bands", DefaultText: "all but alpha", Usage: "use only the bands in `LIST`, by number from 1 or by name: 2 as grey, 4,3,2 as red, green, blue, DAPI,CD3, or any number of them"},
 		&cli.BoolFlag{Name: "unscale", Usage: "apply the scale and offset of each band, also of partners, as gdal_translate does; the samples become float32"},
-		cmdline.OneOf(&cli.StringFlag{Name: "depth", DefaultText: "8 for grey or RGB of up to 16 bits, unless OUTPUT has blocks; else keep", Usage: "`keep` the type of the samples, or convert them to 8 bits, 16 bits or float"},
-			raster.DepthKeep, raster.Depth8, raster.Depth16, raster.DepthFloat),
+		cmdline.OneOf(&cli.StringFlag{Name: "depth", DefaultText: "8 for grey or RGB of up to 16 bits, unless OUTPUT has blocks; else keep", Usage: "`keep` the type of the samples, or convert them to 8 bits, 16 bits or float; stored: keep, and neither stretch few bits nor make 0 black"},
+			raster.DepthKeep, raster.DepthStored, raster.Depth8, raster.Depth16, raster.DepthFloat),
 		cmdline.AnyOf(&cli.StringFlag{Name: "scale", DefaultText: "the range of the type", Usage: "`MIN,MAX` become black and white, of 8 bits or of --depth; auto: the 0.5 and 99.5 percentiles"}, raster.ScaleAuto),
 		cmdline.AnyOf(&cli.StringFlag{Name: "nodata", DefaultText: "file for floats, signed samples, many bands, calc, --scale and an OUTPUT with blocks", Usage: "treat samples of the value `V` as missing: a number, nan, file for GDAL's tag or mask, or none"}, raster.NodataFile, raster.NodataNone, "nan"),
 		&cli.BoolFlag{Name: "keep-all", Usage: "keep all that OUTPUT can hold: depth, alpha, masks, nodata, palettes and planes, with channels as bands; other flags override it"},
@@ -61,4 +61,4 @@ func parseRecipe(c *cli.Context, r *recipe.Recipe) error {
 // allPages is the value of --page that writes each page to a picture of its own.
 const allPages = "all"
 
-const pageForm = "the number of a page, counted from 1, a range such as 10-20, or all"
+const pageForm = "the number of a page, counted from 1, a range such as 10-20, or all; 'halorun help timepoint' shows how to choose by time"

@@ -271,7 +271,11 @@ func (o *runOptions) checkOps() error {
 		if _, err := kernels.Parse([]string{op}); err == nil {
 			continue
 		}
-		if kind := kindOfPath(op); kind != "" {
+		kind := kindOfPath(op)
+		if kind != "" && o.Read.Along != "" {
+			return usage("%s is a %s, not an operation; --stack takes one INPUT: a folder, a quoted pattern such as 'B0[48].tif', or @FILE with a name on each line", op, kind)
+		}
+		if kind != "" {
 			return usage("%s is a %s, not an operation; if the shell has expanded a pattern such as %[3]s, quote the pattern: '%[3]s'", op, kind, o.likelyPattern())
 		}
 		if foreignCommands[op] == "run" {

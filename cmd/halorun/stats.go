@@ -37,6 +37,8 @@ type surveyor struct {
 	runOptions
 	ctx     context.Context
 	signals *signals
+
+	onlyFirst bool // no flag has chosen among the pages
 }
 
 // newSurveyor parses the flags. Without --stats the surveyor is nil. Call stop after its last job.
@@ -66,6 +68,7 @@ func newSurveyor(c *cli.Context) (s *surveyor, stop func(), err error) {
 	if c.String("page") == allPages || s.Read.LastPage > 0 || namesStack && s.Read.Page == 0 {
 		s.Read.Planes = raster.AllPlanes
 	} else {
+		s.onlyFirst = s.Read.Page == 0
 		s.Read.Page = max(1, s.Read.Page)
 	}
 	s.ctx, s.signals, stop = watchSignals(c.Context, c.Duration("timeout"), s.Log, s.reporter.console)
@@ -93,6 +96,9 @@ func (s *surveyor) measure(stores *cloud.Access, name string, f *os.File, d *ras
 		o.Read.Alpha = raster.AlphaKeep
 	case d.Bands == 4 && d.Format == "tiff": // CMYK would become RGB
 		o.Read.Bands, o.KeepAll = []int{1, 2, 3, 4}, "false"
+	}
+	if s.onlyFirst && d.Pages > 1 && (len(s.Read.Bands) == 0 || d.Pages > len(d.Channels)) {
+		o.Log.Warn(oneLine(name) + ": only the first plane is measured; --page all measures all, with a line for each channel")
 	}
 	from, to, err := os.Pipe()
 	if err != nil {
@@ -124,9 +130,12 @@ func (s *surveyor) measure(stores *cloud.Access, name string, f *os.File, d *ras
 		if b.Valid+b.Nodata+b.NaN+b.Infinite == 0 { // a channel without planes in the range of pages
 			continue
 		}
-		line := bandStats{i + 1, figure(b.Min), figure(b.Max), figure(b.Mean), figure(b.Deviation), map[string]figure{}, b.Valid, b.Nodata, b.NaN, b.Infinite}
+		line := bandStats{i + 1, figure(b.Min), figure(b.Max), figure(b.Mean), figure(b.Deviation), map[string]figure{}, b.Valid, b.Nodata, b.NaN, b.Infinite, ""}
 		if n := len(chosen); n > 0 { // the bands of a channel follow those of the channel before it
 			line.Band = i/n*max(d.Bands, slices.Max(chosen)) + chosen[i%n]
+		}
+		if s.countsChannels(d) && line.Band <= len(d.Channels) {
+			line.Name = d.Channels[line.Band-1]
 		}
 		for j, p := range stats.Percents {
 			line.Percentiles[fmt.Sprint(p)] = figure(b.Percentiles[j])
@@ -134,6 +143,12 @@ func (s *surveyor) measure(stores *cloud.Access, name string, f *os.File, d *ras
 		all = append(all, line)
 	}
 	return all, nil
+}
+
+// countsChannels reports whether the numbers of the measured bands are those of d.Channels.
+func (s *surveyor) countsChannels(d *raster.Description) bool {
+	fromFirst := s.onlyFirst || s.Read.Page == 0
+	return d.Pages == 1 || d.Bands == 1 && d.Series <= 1 && s.Read.Axes == "" && fromFirst
 }
 
 // bandStats is a stats.Band as it is printed.
@@ -148,6 +163,7 @@ type bandStats struct {
 	Nodata      int64             `json:"nodata"`
 	NaN         int64             `json:"nan"`
 	Infinite    int64             `json:"infinite"`
+	Name        string            `json:"name,omitempty"`
 }
 
 // figure is a number, or NaN if there is none.
@@ -187,7 +203,11 @@ func printStats(w io.Writer, bands []bandStats) {
 		for _, p := range stats.Percents {
 			fmt.Fprintf(table, "%v\t", b.Percentiles[fmt.Sprint(p)])
 		}
-		fmt.Fprintf(table, "%d\t%d\t%d\t%d\t\n", b.Valid, b.Nodata, b.NaN, b.Infinite)
+		fmt.Fprintf(table, "%d\t%d\t%d\t%d\t", b.Valid, b.Nodata, b.NaN, b.Infinite)
+		if b.Name != "" {
+			fmt.Fprint(table, "  ", oneLine(b.Name))
+		}
+		fmt.Fprintln(table)
 	}
 	table.Flush() // c.App.Writer keeps the error
 }

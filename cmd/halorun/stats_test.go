@@ -93,6 +93,12 @@ func TestStatsOfStacks(t *testing.T) {
 			t.Errorf("%s: %v, want %v", args, got, want)
 		}
 	}
+	for args, notes := range map[string]bool{"": true, "--bands 2": true, "--page 1": false} {
+		out, err := halorun(t, strings.Fields("info --stats in.tif "+args)...).CombinedOutput()
+		if err != nil || strings.Contains(string(out), "--page all") != notes {
+			t.Errorf("%q: %v: %s", args, err, out)
+		}
+	}
 }
 
 func TestProject(t *testing.T) {

@@ -127,7 +127,7 @@ func (b *channelBands) differs(o Options) bool {
 func (b *channelBands) forChannel(o Options) Options {
 	whole := Options{
 		MaxPixels: o.MaxPixels, Memory: o.Memory, Block: o.Block, Scratch: o.Scratch, Geometry: o.Geometry, Axes: o.Axes, Series: o.Series, Level: o.Level,
-		Strict: o.Strict, Result: o.Result, Depth: DepthKeep, Heeds: true, file: b.file.in, pool: o.pool, anyNodata: b.list != nil, least: o.least,
+		Strict: o.Strict, Result: o.Result, Depth: DepthKeep, Stored: o.Stored, Heeds: true, file: b.file.in, pool: o.pool, anyNodata: b.list != nil, least: o.least,
 	}
 	if o.Nodata != NodataFile {
 		whole.Nodata = o.Nodata

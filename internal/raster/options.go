@@ -57,6 +57,8 @@ type Options struct {
 	SRGB     bool      `json:"srgb,omitempty"`     // converts the colours to sRGB
 	// KeepProfile exempts the colour profile, and what a PNG has instead, from Strip.
 	KeepProfile bool `json:"keep_profile,omitempty"`
+	// Stored goes with DepthKeep. Samples of few bits are then not stretched, and none are inverted.
+	Stored bool `json:"stored,omitempty"`
 
 	// BandNames has a name for each of Bands that is 0. It is nil if all are numbers.
 	BandNames []string `json:"band_names,omitempty"`
@@ -219,6 +221,7 @@ const (
 	ProfileKeep = "keep"
 	NodataFile  = samples.File
 	NodataNone  = samples.None
+	DepthStored = "stored" // DepthKeep with Options.Stored
 
 	DepthKeep, Depth8, Depth16, DepthFloat = samples.Keep, samples.Eight, samples.Sixteen, samples.Float
 )
@@ -329,12 +332,24 @@ func ParseAlong(s string) (string, error) {
 	return axis, nil
 }
 
-// ParseDepth checks a value of Options.Depth.
-func ParseDepth(s string) (string, error) {
-	if !slices.Contains([]string{DepthKeep, Depth8, Depth16, DepthFloat}, s) {
-		return "", option.Errorf("depth", " %.20q: use keep, 8, 16 or float", s)
+// SetDepth sets Depth and Stored from a value of the option depth.
+func (o *Options) SetDepth(s string) error {
+	if !slices.Contains([]string{DepthKeep, DepthStored, Depth8, Depth16, DepthFloat}, s) {
+		return option.Errorf("depth", " %.20q: use keep, stored, 8, 16 or float", s)
 	}
-	return s, nil
+	o.Depth, o.Stored = s, s == DepthStored
+	if o.Stored {
+		o.Depth = DepthKeep
+	}
+	return nil
+}
+
+// DepthText returns the value for SetDepth, or "".
+func (o Options) DepthText() string {
+	if o.Stored {
+		return DepthStored
+	}
+	return o.Depth
 }
 
 // ParseNodata parses a number, nan, file or none, and returns its one spelling.
@@ -353,6 +368,9 @@ func ParseNodata(s string) (string, error) {
 func ParseScale(s string) (*Scale, error) {
 	if s == ScaleAuto {
 		return &Scale{Auto: true}, nil
+	}
+	if strings.HasSuffix(s, "%") { // as in ImageMagick
+		return nil, option.Errorf("scale", " %.20q: this sets the range of the values; to change the size, use the operation resize:width=%.20[1]s,filter=lanczos3", s)
 	}
 	low, high, ok := strings.Cut(s, ",")
 	scale := new(Scale)

@@ -150,8 +150,16 @@ func (h *header) wouldCutLabels(o Options) bool {
 
 // withClasses returns the stored layout, changed so that grey of fewer than 8 bits keeps its values if it is a
 // map. Those are classes, while other such pictures are pages that must look right. If 0 is white, a palette says so.
+// With Options.Stored, all images keep their values.
 func (h *header) withClasses(o Options) samples.Layout {
 	l := h.stored
+	if o.Stored && o.Scale == nil && l.Palette == nil {
+		l.Inverted = false
+		if l.Type == dtype.Uint8 {
+			l.White = 255
+		}
+		return l
+	}
 	if o.Classes && l.Bits == 1 && l.Palette == nil && l.Manner == samples.Libtiff {
 		// tifffile writes a mask with 1 for its objects and calls 0 white. On a scanned page, 1 is the ink.
 		h.Uninverted = l.Inverted

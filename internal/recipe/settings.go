@@ -70,7 +70,7 @@ var Settings = []Setting{
 	{"bands", func(r *Recipe, s string) error { return r.Read.SetBands(s) }, func(r *Recipe) string { return r.Read.BandsText() }},
 	field("keep-all", func(r *Recipe) *string { return &r.KeepAll }, parseKeepAll, strings.Clone),
 	toggle("unscale", func(r *Recipe) *bool { return &r.Read.Unscale }, true),
-	field("depth", func(r *Recipe) *string { return &r.Read.Depth }, raster.ParseDepth, strings.Clone),
+	{"depth", func(r *Recipe, s string) error { return r.Read.SetDepth(s) }, func(r *Recipe) string { return r.Read.DepthText() }},
 	field("scale", func(r *Recipe) **raster.Scale { return &r.Read.Scale }, raster.ParseScale, (*raster.Scale).String),
 	field("nodata", func(r *Recipe) *string { return &r.Read.Nodata }, raster.ParseNodata, strings.Clone),
 	field("background", func(r *Recipe) **colour.RGB { return &r.Read.Background }, raster.ParseBackground, (*colour.RGB).String),

@@ -79,6 +79,8 @@ assert np.array_equal(halorun.run(masked, None, "flip", np=1).mask, masked.mask[
 name = '@-a, b:$[1]*é{c}.npy'
 np.save(name, a)
 assert np.array_equal(halorun.read(name, x=3, y=5, width=4, height=2), a[5:7, 3:7])
+pathlib.Path("mask.pbm").write_bytes(b"P4 3 1 \x40")
+assert halorun.read("mask.pbm").tolist() == [[0, 1, 0]]
 refused(lambda: halorun.read(name, x=-3), "-3")
 refused(lambda: halorun.read(name, x=10, width=7), "7")
 text = 'a,"b\\\\ é'

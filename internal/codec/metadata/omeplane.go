@@ -166,7 +166,7 @@ func (k Picture) ome(text []byte, a *account) []byte {
 	case n == 1 && from != mixed && len(channels) == m.bands:
 		edits = slices.Concat(edits, remove(channels, channels[from]), channels[from].set("SamplesPerPixel", 1))
 	default:
-		if slices.ContainsFunc(channels, func(c *node) bool { return c.get("Name") != "" }) {
+		if k.Channels == nil && slices.ContainsFunc(channels, func(c *node) bool { return c.get("Name") != "" }) {
 			a.lose("OME's channel names")
 		}
 		edits = append(edits, m.unnamedChannel(n)...)

@@ -40,7 +40,7 @@ func (p *plan) invert() {
 			p.each(dtype.Uint8, byTable(l.Type, l.Type, func(v int) float64 { return float64((min(v, white)*255 + half) / white) }))
 		}
 		if (white > 1 || !l.Inverted) && (p.keeps || p.Type == dtype.Float32) {
-			p.notice("samples from 0 to %d became 0 to 255; option scale=0,255 keeps their values", white)
+			p.notice("samples from 0 to %d became 0 to 255; option depth=stored keeps their values", white)
 		}
 		p.white, p.Gain = 255, 0
 	}

@@ -64,6 +64,11 @@ func held(t dtype.Type, v float64) (float64, bool) {
 	return sample, sample == v || t.IsFloat() && !math.IsInf(sample, 0)
 }
 
+// sameNodata reports whether two values mark the same samples of a type.
+func sameNodata(t dtype.Type, a, b float64) bool {
+	return dtype.NodataOf(t.Nearest(a)) == dtype.NodataOf(t.Nearest(b)) || isLimit(t, a) && isLimit(t, b) && a*b > 0
+}
+
 // exact reports whether v stands for the integer in a text, if that has one. The greatest integer of a type
 // does, since conversions stop there.
 func exact(text string, v float64) bool {
@@ -93,6 +98,10 @@ func (p *plan) chooseNodata() error {
 			p.notice(NoneMissing)
 		}
 		return nil
+	}
+	own, tagged := p.Tag.Value()
+	if tagged && !sameNodata(l.Type, own, v) {
+		p.notice("the file's nodata value %s now counts as data, since option nodata names another; 'halorun help change nodata' says how to replace it", p.Tag)
 	}
 	copies := p.o.Copies && m.masks && !p.Converted
 	if !l.Type.IsFloat() && l.Bits == 64 && !exact(text, v) {

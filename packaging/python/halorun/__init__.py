@@ -10,7 +10,6 @@ import dataclasses
 import json
 import numbers
 import os
-import re
 import tempfile
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
@@ -102,10 +101,7 @@ def read(
     options.update(_flags.checked({"input_level": flags.pop("level", None), **flags}))
     if not options.keys() & {"scale", "depth", "unscale", "project", "stack"}:
         options.setdefault("nodata", "none")
-        with contextlib.suppress(Error):  # the job reports it, or has flags that make the file readable
-            about = {} if "reader" in options else info(input, login=options.get("login"))
-            if re.fullmatch(r"bool|uint[1-7]", about.get("sample_type", "")) and not about["palette"]:
-                options["scale"] = "0,255"  # otherwise such samples are stretched
+        options["depth"] = "stored"
     with tempfile.TemporaryDirectory(prefix="halorun-") as folder:
         result = os.path.join(folder, "result.npy")
         given = {key: value for key, value in window.items() if value}

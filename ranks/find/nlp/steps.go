@@ -55,7 +55,7 @@ func (s *step) Transform(m mat.Matrix) (_ mat.Matrix, err error) {
 	}
 	terms, pictures := m.Dims()
 	if terms != s.terms || terms == 0 || pictures == 0 {
-		return nil, fmt.Errorf("%d pictures with %d terms, but the step was fitted to %d terms", pictures, terms, s.terms)
+		return nil, fmt.Errorf("%d images with %d terms, but the step was fitted to %d terms", pictures, terms, s.terms)
 	}
 	// Gonum multiplies only dense matrices quickly, and find.Learn passes a diagonal one that is too
 	// large to copy at once.

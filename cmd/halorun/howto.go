@@ -30,7 +30,7 @@ func howTos() []cmdline.Row {
 		"Split a stack into a file for each plane, page, slice or frame",
 		"halorun run stack.ome.tif second.ome.tif --page 9-16 --keep-all",
 		"Extract one time point (timepoint) with all channels, here the second of a stack with 8 slices along z",
-		"halorun run image.ome.tif part.ome.tif 'crop:bbox=10 10 60 60 um'",
+		"halorun run image.ome.tif part.ome.tif crop:bbox=10,10,60,60um",
 		"Crop a region in µm (micrometres, microns), from the top left corner",
 		"halorun run image.ome.tif rgb.png --bands 3,2,1 'calc:expr=b1/900;b2/2000;b3/4000' cast:type=uint8,to=1",
 		"Merge three fluorescence channels to an RGB composite, each with its own maximum",

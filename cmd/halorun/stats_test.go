@@ -94,7 +94,9 @@ func TestStatsOfStacks(t *testing.T) {
 		}
 	}
 	for args, notes := range map[string]bool{"": true, "--bands 2": true, "--page 1": false} {
-		out, err := halorun(t, strings.Fields("info --stats in.tif "+args)...).CombinedOutput()
+		cmd := halorun(t, strings.Fields("info --stats in.tif "+args)...)
+		cmd.Stderr = nil
+		out, err := cmd.CombinedOutput()
 		if err != nil || strings.Contains(string(out), "--page all") != notes {
 			t.Errorf("%q: %v: %s", args, err, out)
 		}

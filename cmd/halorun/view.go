@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os/signal"
@@ -17,6 +18,7 @@ import (
 	"halorun/cmd/halorun/cmdline"
 	"halorun/cmd/internal/server"
 	"halorun/cmd/internal/server/tiles"
+	"halorun/internal/option"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/scratch"
@@ -187,8 +189,9 @@ func openLabels(ctx context.Context, stores *cloud.Access, image *tiles.Picture,
 	if err != nil && image.Read.Axes != "" { // an array of labels names no axes either
 		c.Read.Axes = strings.ReplaceAll(image.Read.Axes, "c", "")
 		withAxes, again := image.OpenLabels(ctx, c)
-		if again == nil {
-			l, err = withAxes, nil
+		bad, isOption := errors.AsType[*option.Error](again)
+		if !isOption || bad.Name != "axes" { // otherwise the labels have other axes
+			l, err = withAxes, again
 		}
 	}
 	if err != nil {

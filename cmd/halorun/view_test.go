@@ -149,6 +149,7 @@ func TestViewLayers(t *testing.T) {
 	values := `document.querySelector(".readout").innerText.replaceAll("\n", " ")`
 	b.await(values + `.endsWith("DAPI 3000 CD3 100 CD8 100 nuclei 1")`)
 	b.await(`document.querySelector(".scale-bar").textContent === "20 µm" && !document.querySelector("[aria-busy=true]")`)
+	b.await(`[...document.querySelectorAll(".ranges > input")].every(e => e.value)`) // the histograms have arrived
 	b.middle(1, "0,0,0,0")
 	b.save("viewer")
 	b.accessible("view")

@@ -120,11 +120,12 @@ def view(image: Image, *labels: Image, **flags: Any) -> Viewer:
     """Starts the viewer for an image with label images over it, prints its URL, and returns at once."""
     options = _flags.by_key(flags)
     with contextlib.ExitStack() as files:
-        names = []
+        names: list[str] = []
         for layer in (image, *labels):
             if hasattr(layer, "__array__"):
                 folder = Path(files.enter_context(tempfile.TemporaryDirectory(prefix="halorun-")))
-                layer = _files.Array(layer, "array", options.get("axes")).save(folder)
+                shown = folder / (f"labels{len(names)}.npy" if names else "image.npy")
+                layer = _files.Array(layer, "array", options.get("axes")).save(folder).rename(shown)
             names.append(_flags.path(layer))
         viewer = Viewer(["view", *_flags.words(options), "--", *names], files.pop_all())
     print(viewer.url)

@@ -59,7 +59,7 @@ function slider(name, size, step, moved) {
     for (const input of inputs) {
       if (input.valueAsNumber !== value) input.value = value;
     }
-    hint.textContent = `of ${size}${step?.step && step.unit ? `, ${Number(((value - 1) * step.step).toPrecision(4))} ${step.unit}` : ""}`;
+    hint.textContent = `of ${size}${step?.step && step.unit ? `, at ${Number(((value - 1) * step.step).toPrecision(4))} ${step.unit}` : ""}`;
   };
   const inputs = ["number", "range"].map((type) => element("input", {
     type, min: 1, max: size, required: type === "number", "aria-label": type === "range" && `${name}, from 1 to ${size}`,

@@ -96,7 +96,8 @@ func (p *Picture) show(ctx context.Context, plan *plan, v View, part *Part) erro
 	if channels == nil {
 		channels = m.Usual
 	}
-	if v.Show == nil && !v.Usual { // the first three bands in one range, or the first
+	chosen := v.Show != nil || v.Usual
+	if !chosen { // the first three bands in one range, or the first
 		m = display.Describe(make([]metadata.Channel, min(3, len(m.All))), m.Type, true, m.Labels && m.Type == dtype.Uint32)
 		if len(m.All) == 2 {
 			m.Usual = []display.Channel{{Band: 1, Colour: display.White, Range: m.All[0].Range}}
@@ -120,7 +121,7 @@ func (p *Picture) show(ctx context.Context, plan *plan, v View, part *Part) erro
 		samples.Index = min(samples.Index, samples.Count-1)
 		layers = append(layers, display.Layer{Channel: c, Samples: samples})
 	}
-	hasHoles := plan.pixel().Nodata != "" && (v.Usual || v.Show != nil)
+	hasHoles := plan.pixel().Nodata != "" && chosen
 	if m.Type == dtype.Uint8 && !hasHoles && display.AreNatural(layers) {
 		return nil
 	}
@@ -129,6 +130,6 @@ func (p *Picture) show(ctx context.Context, plan *plan, v View, part *Part) erro
 		part.Stretch = layers[first].Range
 	}
 	part.Screen, part.Exact, part.meta = display.Mix(layers), false, metadata.Metadata{}
-	part.Labels = first < 0
+	part.Labels = chosen && first < 0
 	return nil
 }

@@ -41,7 +41,7 @@ func (p *Picture) OpenLabels(ctx context.Context, c Config) (*Labels, error) {
 
 func (l *Labels) align(ctx context.Context) (err error) {
 	if l.Pages > 1 {
-		if l.pages, err = raster.MatchPlanes(l.under.arranged, l.arranged, true); err != nil {
+		if l.pages, err = raster.MatchPlanes(l.under.arranged, l.arranged, false); err != nil {
 			return errors.New(strings.NewReplacer("INPUT", l.under.Name, "a partner needs", "labels need").Replace(err.Error()))
 		}
 	}
@@ -81,8 +81,7 @@ type overlay struct {
 func (l *Labels) over(page int) (o overlay, err error) {
 	look := Look{Page: 1, Bands: []int{1}}
 	if l.pages != nil {
-		within := l.pages[max(1, page)-1]
-		look.Page = within[len(within)/2] + 1
+		look.Page = l.pages[max(1, page)-1][0] + 1
 	}
 	under, err := l.under.plane(page, anyBand, 0)
 	if err != nil {

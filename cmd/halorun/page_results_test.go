@@ -73,7 +73,7 @@ func TestPageTells(t *testing.T) {
 	b.do(chromedp.SetValue("#encoding input", "5"))
 	b.await(fmt.Sprintf("%s && %s !== %q", previewed, expected, usual))
 
-	b.press("Convert 2 pictures")
+	b.press("Convert 2 images")
 	const both = `document.querySelectorAll(".items .done").length === 2`
 	b.await(both + ` && document.querySelector(".items .notes")`)
 	b.press("Remove the position")

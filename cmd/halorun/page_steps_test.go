@@ -13,6 +13,7 @@ func TestPageAvoidsSurprises(t *testing.T) {
 	b.await(`document.querySelector("#welcome")?.offsetParent`)
 	b.do(chromedp.SetUploadFiles(pictureInput, testPictures(t, "camera.png"), chromedp.NodeReady))
 	b.await(previewed)
+	b.press("Filters")
 	b.press("Brightness and contrast")
 	b.press("Blur")
 	b.await(`document.querySelectorAll("#steps h3").length === 2`)

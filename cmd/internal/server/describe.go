@@ -32,6 +32,7 @@ type pictureView struct {
 
 	Notices     []string `json:"notices,omitzero"` // as in store.Remarks, and nil without them
 	HasPosition *bool    `json:"has_position,omitempty"`
+	Map         bool     `json:"georeferenced,omitempty"`
 }
 
 // summarise describes a job without its pictures and its order.
@@ -69,6 +70,7 @@ func (s *Server) describePicture(job string, i int, p *store.Picture) pictureVie
 		}
 		if r := p.End.Remarks; r != nil {
 			v.Notices, v.HasPosition = append([]string{}, r.Notices...), &r.Position
+			v.Map = r.Map
 		}
 		if p.Link != "" {
 			v.Link = s.linkPath(p.Link)

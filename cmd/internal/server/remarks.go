@@ -18,7 +18,11 @@ const maxNotice = 300
 
 // remarks returns what the client should know about the result, given the notices of ranks.
 func (e *estimate) remarks(notices []string) *store.Remarks {
-	r := &store.Remarks{Position: e.picture.Output.Meta.HasPosition(), Meant: e.meant}
+	meta := e.picture.Output.Meta
+	others := meta
+	others.Geo = nil
+	r := &store.Remarks{Position: meta.HasPosition(), Meant: e.meant}
+	r.Map = r.Position && isOnMap(meta.Georeferencing()) && !others.HasPosition()
 	room := store.MaxNotices - len(`["and 1000000 more notices"]`)
 	for i, text := range notices {
 		text = forClient(text)
@@ -60,6 +64,9 @@ func setRemarks(h http.Header, r *store.Remarks) {
 	}
 	if r.Position {
 		h.Set("Halorun-Position", "true")
+	}
+	if r.Map {
+		h.Set("Halorun-Georeferenced", "true")
 	}
 	var quoted []string
 	for _, text := range r.Notices {

@@ -45,6 +45,7 @@ func (s *Server) routes(uploads http.Handler) map[string]http.Handler {
 		"DELETE /v1/uploads/{upload}":        uploads,
 		"GET /v1/uploads/{upload}/thumbnail": answer(s.uploadThumbnail),
 		"GET /v1/uploads/{upload}/checksum":  answer(s.checksum),
+		"GET /v1/uploads/{upload}/contents":  answer(s.contents),
 		"GET /v1/uploads/{upload}/size":      answer(s.size),
 		"GET /v1/uploads/{upload}/preview":   answer(s.preview),
 		"POST /v1/uploads/{upload}/preview":  answer(s.preview),

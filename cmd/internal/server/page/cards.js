@@ -1,10 +1,13 @@
 // Cards with an example picture for each operation.
 import { element } from "./dom.js";
-import { operations } from "./operations.js";
+import { operation, operations } from "./operations.js";
+
+// Most people come for these, so they and their group stand first.
+const first = ["resize", "crop", "rotate"];
 
 // cards returns all operations in their groups. The first group is open.
 export function cards(choose) {
-  const groups = Map.groupBy(operations, (d) => d.group);
+  const groups = Map.groupBy(new Set([...first.map(operation), ...operations]), (d) => d.group);
   return [...groups].map(([name, definitions], i) => element("details", { class: "group", open: i === 0 },
     element("summary", {}, name),
     element("ul", { class: "cards" }, ...definitions.map((d) => element("li", {}, card(d, choose))))));

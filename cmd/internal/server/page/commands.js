@@ -3,16 +3,19 @@ import { element } from "./dom.js";
 import { notice } from "./notices.js";
 import { output, parameters } from "./order.js";
 import { steps } from "./steps.js";
+import { storage } from "./tiff.js";
 
 // quoted returns text as a shell reads it.
 const quoted = (text) => (/^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);
 
 // commands returns the command line and the curl call for a picture.
-function commands({ name, reading }, tokens) {
-  const format = output.format || (name.match(/\.(\w+)$/)?.[1] ?? "png");
+function commands(picture, tokens) {
+  const { name, contents } = picture;
+  const own = contents?.format === "tiff" && !/\.tiff?$/i.test(name) ? "tif" : name.match(/\.(\w+)$/)?.[1]; // as for a slide
+  const format = output.format || (storage(picture).format === "ome-tiff" ? "ome.tif" : own ?? "png");
   return {
-    "Command line": commandLine({ name: name.startsWith("-") ? `./${name}` : name, reading }, format),
-    "From a program, over HTTP": curl({ name, reading }, format, tokens),
+    "Command line": commandLine({ ...picture, name: name.startsWith("-") ? `./${name}` : name }, format),
+    "From a program, over HTTP": curl(picture, format, tokens),
   };
 }
 
@@ -22,7 +25,8 @@ const suitable = (picture, contentOf) =>
 
 function commandLine(picture, format) {
   const all = suitable(picture, (file) => `@${file}`);
-  const flags = all.filter(([key]) => !["op", "format"].includes(key)).map(([key, value]) => (value === "true" ? `--${key}` : `--${key}=${quoted(value)}`));
+  const flags = all.filter(([key, value]) => key !== "op" && !(key === "format" && value === format))
+    .map(([key, value]) => (value === "true" ? `--${key}` : `--${key}=${quoted(value)}`));
   const ops = all.filter(([key]) => key === "op").map(([, op]) => quoted(op));
   return ["halorun run", ...flags, quoted(picture.name), `result.${format}`, ...ops].join(" ");
 }

@@ -16,7 +16,7 @@ export class Job {
     this.deleted = deleted;
     this.results = new Map(); // by number
     this.parts = new Map(); // how much of each picture at work is done
-    const title = `${count(done + failed + waiting, "picture")}: ${labelsOfOrder(order)}`;
+    const title = `${count(done + failed + waiting, "image")}: ${labelsOfOrder(order)}`;
     const button = (text, act) => element("button", { type: "button", "aria-label": `${text}: ${title}`, onclick: () => attempt(act) }, text);
     this.text = element("span");
     this.bar = element("progress", { value: 0, "aria-label": `Progress: ${title}` });
@@ -68,8 +68,10 @@ export class Job {
     const done = by("done");
     const noted = pictures.filter((p) => noticesText(p.notices, p.name).length > 0).length;
     this.text.textContent = stateText(done, pictures.length, { failed: by("failed"), cancelled: by("cancelled"), "with notices": noted });
-    const placed = pictures.filter((p) => p.has_position).length;
-    this.positions.textContent = `${count(placed, "result holds", "results hold")} a position (GPS). Removing it replaces these results and ends their links. `;
+    const placed = pictures.filter((p) => p.has_position && !p.georeferenced).length;
+    const maps = pictures.some((p) => p.georeferenced) ? " Maps in this list lose their position, too." : "";
+    this.positions.textContent = placed === 0 ? ""
+      : `${count(placed, "result holds", "results hold")} a position (GPS). Removing it replaces these results and ends their links.${maps} `;
     this.offer.hidden = placed === 0 || !finished;
     this.bar.max = pictures.length;
     this.bar.value = [...this.parts.values()].reduce((sum, part) => sum + part, pictures.length - by("waiting"));

@@ -2,21 +2,25 @@
 import { postJob } from "./api.js";
 import { cards } from "./cards.js";
 import { showCommands } from "./commands.js";
+import { learn } from "./contents.js";
 import { cropControls } from "./crop.js";
 import { byId, element, later } from "./dom.js";
 import { choices, takeDropped } from "./intake.js";
 import { attempt } from "./notices.js";
 import { known, loadOperations } from "./operations.js";
-import { operationsText, output, parameters, showOutput, showReading } from "./order.js";
+import { operationsText, output, parameters, showOutput, suitOutput } from "./order.js";
 import { current, loadPictures, onPictures, pictures, readings, selected, shareReading, take } from "./pictures.js";
 import { preview, refresh, showPreview } from "./preview.js";
+import { showReading } from "./reading.js";
 import { loadResults } from "./results.js";
 import { showSaved } from "./saved.js";
 import { logIn, session } from "./session.js";
 import { keep, loadSettings, setting } from "./settings.js";
 import { offerSimilar } from "./similar.js";
 import { addControls, addStep, onSteps, setSteps, show as showSteps, steps } from "./steps.js";
+import { bandButtons, suitTo } from "./suit.js";
 import { watchSystem } from "./system.js";
+import { holdsJPEG } from "./tiff.js";
 import { count, reason } from "./words.js";
 
 const sections = ["pictures", "results", "system"];
@@ -37,7 +41,27 @@ function showSection() {
 
 const keepOrder = later(500, () => attempt(() => keep("order", { steps, output, readings: readings() })));
 
+// prepare finds out what the parameters for an image depend on.
+/** @param {import("./contents.js").Upload} image */
+async function prepare(image) {
+  await learn(image);
+  const asked = String(parameters({ ...image, refusesJPEG: false }));
+  const holds = await holdsJPEG(image, parameters);
+  if (asked === String(parameters({ ...image, refusesJPEG: false }))) image.refusesJPEG = !holds;
+}
+
+const prepareCurrent = later(100, () => attempt(async () => {
+  if (!current) return;
+  const image = current;
+  const state = () => JSON.stringify([image.contents, Boolean(image.refusesJPEG)]);
+  const before = state();
+  await prepare(image);
+  if (state() !== before) picturesChanged();
+}));
+
 function orderChanged() {
+  prepareCurrent();
+  suitOutput(current);
   preview(current);
   showCommands(byId("commands").querySelector("div"), current ?? { name: "photo.jpg", reading: {} }, session.tokens);
   keepOrder();
@@ -52,6 +76,7 @@ function picturesChanged() {
   }
   showConvert();
   showReading(current, shareReading);
+  if (suitTo(current)) showSteps();
   if (session.index) offerSimilar(current);
   orderChanged();
 }
@@ -59,22 +84,32 @@ function picturesChanged() {
 // The button stays the same element, because a field that loses the focus to it may change the pictures.
 const convertButton = element("button", { type: "button", class: "main", onclick: () => attempt(convert) });
 
+let converting = false;
+
 function showConvert() {
   const n = selected().length;
-  convertButton.textContent = n === 0 ? "Convert" : `Convert ${count(n, "picture")}`;
-  convertButton.disabled = n === 0;
+  convertButton.textContent = n === 0 ? "Convert" : `Convert ${count(n, "image")}`;
+  convertButton.disabled = n === 0 || converting;
   if (!convertButton.isConnected) byId("convert").append(convertButton);
 }
 
-// convert starts a job for each group of pictures that are read in the same way.
+// convert starts a job for each group of images that are read and stored in the same way.
 async function convert() {
+  const images = selected();
+  converting = convertButton.disabled = true;
   try {
-    for (const group of Map.groupBy(selected(), (p) => p.readingQuery).values()) {
+    if (!output.format) {
+      for (const p of images.filter((one) => !/^\.(jpe?g|png|webp|heic)$/.test(one.extension))) await prepare(p); // it may be a TIFF
+    }
+    for (const group of Map.groupBy(images, (p) => JSON.stringify(parameters(p, () => ""))).values()) {
       await postJob(parameters(group[0]), group.map((p) => p.id));
     }
   } catch (error) {
     if (error.status === 400) await loadPictures(); // one may be gone
     throw new Error(reason(error.message, ...operationsText()));
+  } finally {
+    converting = false;
+    showConvert();
   }
   location.hash = "#results";
   byId("results-title").focus();
@@ -85,8 +120,8 @@ async function start() {
   await Promise.all([loadOperations(), loadSettings()]);
   const last = setting("order");
   Object.assign(output, last?.output);
-  byId("welcome-choices").replaceChildren(...choices(take, "Choose pictures", "Choose a folder"));
-  byId("list-choices").replaceChildren(...choices(take, "Add pictures", "Add a folder"));
+  byId("welcome-choices").replaceChildren(...choices(take, "Choose images", "Choose a folder"));
+  byId("list-choices").replaceChildren(...choices(take, "Add images", "Add a folder"));
   takeDropped(take);
   showPreview();
   showOutput(orderChanged);
@@ -94,6 +129,7 @@ async function start() {
   showSaved();
   setSteps(known(last?.steps));
   addControls("crop", cropControls);
+  addControls("calc", bandButtons);
   onSteps(orderChanged);
   onPictures(picturesChanged);
   await loadPictures();

@@ -1,8 +1,9 @@
-// What the user orders: how pictures are read, the steps, and the format, quality and size of the results.
-import { byId, element, fill, later, newId } from "./dom.js";
+// What the user orders: the steps, and the format, quality and size of the results.
+import { byId, element, fill, newId } from "./dom.js";
 import { steps } from "./steps.js";
 import { textOf } from "./operations.js";
 import { offered } from "./formats.js";
+import { storage, storageText } from "./tiff.js";
 import { labels } from "./words.js";
 
 const formats = Object.fromEntries([["", "As before"], ...offered.map((f) => [f.extensions[0], `${f.title}, ${f.purpose}`])]);
@@ -33,7 +34,7 @@ export function parameters(picture, contentOf) {
   const all = [...operationsText(contentOf).map((op) => ["op", op]), ...keeping(), ...Object.entries(picture.reading)];
   if (output.srgb) all.push(["profile", "srgb"]);
   if (output.strip) all.push(["strip", "gps"]);
-  if (output.format) all.push(["format", output.format]);
+  all.push(...Object.entries(output.format ? { format: output.format } : storage(picture)));
   if (output.quality !== usualQuality && chosen().quality) all.push(["quality", String(output.quality)]);
   return all;
 }
@@ -46,6 +47,18 @@ function control(label, make) {
 // removePosition orders results without a position from now on.
 export function removePosition() {
   if (!output.strip) byId("strip").click();
+}
+
+const positionKind = element("span");
+
+/**
+ * suitOutput says in the controls what they mean for the image in view.
+ * @param {import("./contents.js").Upload | undefined} image
+ */
+export function suitOutput(image) {
+  const stored = image && storageText(image);
+  byId("encoding").querySelector("option").textContent = formats[""] + (stored ? ` (${stored})` : "");
+  positionKind.textContent = image?.contents?.georeferenced ? " on the map" : " (GPS)";
 }
 
 // showOutput shows the controls for the results. changed is called after each change.
@@ -75,38 +88,6 @@ export function showOutput(changed) {
   const alpha = toggle("alpha", labels["keep-alpha"]);
   alpha.suits = () => chosen().alpha;
   for (const part of [quality, alpha]) part.hidden = !part.suits();
-  fill(byId("output"), size, alpha, toggle("srgb", labels.profile), toggle("strip", labels.strip));
+  fill(byId("output"), size, alpha, toggle("srgb", labels.profile), toggle("strip", element("span", {}, labels.strip, positionKind)));
   fill(byId("encoding"), format, quality);
-}
-
-const readingFields = {
-  page: { type: "number", min: 1, placeholder: "page or frame, from 1" },
-  project: { type: "text", placeholder: "such as max along z, or t:median" },
-  bands: { type: "text", placeholder: "such as 4,3,2, or DAPI" },
-  scale: { type: "text", placeholder: "black,white such as 0,4095, or auto" },
-  depth: { type: "text", placeholder: "keep, 8, 16 or float" },
-  nodata: { type: "text", placeholder: "a number, nan, file or none" },
-};
-
-let readingShown; // the picture
-
-// showReading shows the controls for reading a picture. They open if it cannot be read without them. share
-// gives their values to other pictures.
-export function showReading(picture, share) {
-  const box = byId("reading");
-  box.hidden = !picture;
-  if (!picture) return;
-  const names = Object.keys(readingFields);
-  if (picture !== readingShown) {
-    readingShown = picture;
-    box.open = box.classList.toggle("needed", names.some((name) => picture.reading[name]));
-    fill(box.querySelector("div"),
-      ...names.map((name) => control(labels[name], (id) => {
-        const apply = () => picture.read({ ...picture.reading, [name]: input.value.trim().replaceAll(/\s*,[\s,]*|(?<=\d)\s+(?=[-\d])/g, ",") });
-        const input = element("input", { id, name, ...readingFields[name], value: picture.reading[name], oninput: later(500, apply), onchange: apply });
-        return [input];
-      })),
-      element("button", { type: "button", class: "link", onclick: share }, `Use for all ${picture.extension} pictures, not only this one`));
-  }
-  if (names.some((name) => picture.error?.includes(`“${labels[name]}”`))) box.open = box.classList.toggle("needed", true);
 }

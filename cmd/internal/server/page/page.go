@@ -7,6 +7,7 @@
 //	                     └──► preview ─► viewer, channels, pane (before, after)
 //	cards ─► steps ─► controls
 //	           └──► order ─► preview, commands, results ─► job ─► result
+//	contents (planes, bands) ─► reading, suit (steps), tiff (order)
 //
 // view.js does the same for view.html:
 //

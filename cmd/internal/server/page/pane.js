@@ -64,6 +64,7 @@ export class Pane {
       labels: answer.headers.has("Halorun-Labels"),
       outdated: (this.next ?? path) !== path, bytes: numbers("Halorun-Expected-Bytes")[0],
       notices: JSON.parse(answer.headers.get("Halorun-Notices")), position: answer.headers.get("Halorun-Position") === "true",
+      georeferenced: answer.headers.has("Halorun-Georeferenced"),
     });
   }
 

@@ -7,7 +7,7 @@ import { reason, sizeText } from "./words.js";
 
 export class Picture {
   // upload has the id, the name, the size in bytes, and how many of these the server has received. Its
-  // reading has the parameters page, project, bands, scale, depth and nodata, if they are set.
+  // reading has the parameters series, page, project, bands, scale, depth and nodata, if they are set.
   // show and select are called when the user chooses the picture, or changes whether it is selected.
   constructor(upload, { show, select }) {
     Object.assign(this, upload, { select });

@@ -26,7 +26,7 @@ export function shareReading() {
   const alike = pictures.filter((p) => p.extension === current.extension);
   for (const p of alike) p.setReading(current.reading);
   update();
-  notice(`Used for ${count(alike.length, "picture")}.`);
+  notice(`Used for ${count(alike.length, "image")}.`);
 }
 
 const all = element("input", { type: "checkbox", onchange: () => {
@@ -76,7 +76,7 @@ function update() {
 
 async function deleteSelected() {
   const n = pictures.filter((p) => p.selected).length;
-  if (n > 1 && !confirm(`Delete ${n} pictures from the server? Your own files stay.`)) return;
+  if (n > 1 && !confirm(`Delete ${n} images from the server? Your own files stay.`)) return;
   for (const p of pictures.filter((one) => one.selected)) {
     if (waiting.includes(p)) waiting.splice(waiting.indexOf(p), 1);
     await p.delete();
@@ -98,7 +98,7 @@ let newest; // the first of the latest files; it is shown as soon as possible
 // take uploads files. A file whose upload was interrupted continues it.
 export function take(files) {
   const suitable = files.filter(isPicture);
-  if (suitable.length < files.length) notice(`Left out, because they are not pictures: ${files.length - suitable.length}`);
+  if (suitable.length < files.length) notice(`Left out, because they are not images: ${files.length - suitable.length}`);
   for (const file of suitable) {
     const p = pictures.find((one) => one.continues(file)) ?? add({ name: pathOf(file), bytes: file.size, received: 0 });
     p.file = file;

@@ -111,11 +111,12 @@ function accuracy({ exact, outdated, stretch, labels }) {
 }
 
 // describe shows what the server knows about the whole result.
-/** @param {{width?: number, height?: number, bytes?: number, notices?: string[], position?: any}} result */
-function describe({ width, height, bytes, notices, position }) {
+/** @param {{width?: number, height?: number, bytes?: number, notices?: string[], position?: any, georeferenced?: boolean}} result */
+function describe({ width, height, bytes, notices, position, georeferenced }) {
   byId("expected").textContent = [width && `${width} × ${height} pixels`, bytes && `about ${sizeText(bytes)}`].filter(Boolean).join(", ");
   fill(notes,
-    position && element("li", {}, "The result holds a position (GPS). ",
+    georeferenced && element("li", {}, "The result keeps its position on the map."),
+    position && !georeferenced && element("li", {}, "The result holds a position (GPS). ",
       element("button", { type: "button", class: "link", onclick: removePosition }, "Remove it")),
     ...noticesText(notices, picture?.name).map((text) => element("li", {}, text)));
 }

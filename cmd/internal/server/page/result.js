@@ -3,7 +3,7 @@ import { request } from "./api.js";
 import { copy } from "./commands.js";
 import { element, fill } from "./dom.js";
 import { attempt, notice } from "./notices.js";
-import { noticesText, reason, sizeText, stateOf } from "./words.js";
+import { noticesText, positionText, reason, sizeText, stateOf } from "./words.js";
 
 export class Result {
   // job is the path of the job. deleted is called after the picture was deleted.
@@ -17,7 +17,7 @@ export class Result {
   update(picture) {
     this.picture = picture;
     const { name, state, result, link } = picture;
-    const notes = [...picture.has_position ? ["holds a position (GPS)"] : [], ...noticesText(picture.notices, name)];
+    const notes = [...picture.has_position ? [`holds a ${positionText(picture.georeferenced)}`] : [], ...noticesText(picture.notices, name)];
     this.text = element("small", {}, this.stateText());
     const done = state === "done";
     const button = (text, label, act) => element("button", { type: "button", "aria-label": `${label}: ${name}`, onclick: () => attempt(act) }, text);
@@ -53,8 +53,8 @@ export class Result {
       notice("The link is closed.");
     } else {
       ({ link } = await (await request("POST", `${this.path}/link`)).json());
-      const position = this.picture.has_position ? " and read its position (GPS)" : "";
-      notice(`Everybody who has this link can open the picture${position}. ${await copy(new URL(link, document.baseURI).href)}`);
+      const position = this.picture.has_position ? ` and read its ${positionText(this.picture.georeferenced)}` : "";
+      notice(`Everybody who has this link can open the image${position}. ${await copy(new URL(link, document.baseURI).href)}`);
     }
     this.update({ ...this.picture, link });
     this.element.querySelector("button").focus();

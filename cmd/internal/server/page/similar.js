@@ -48,7 +48,7 @@ const say = (...parts) => fill(byId("similar-state"), ...parts);
 function summary(matches) {
   const copies = matches.filter((m) => m.copy).length;
   const among = copies > 0 ? `, with ${count(copies, "copy", "copies")}` : "";
-  return `${count(matches.length, "picture")}${among}. The best come first. Choose one to download it.`;
+  return `${count(matches.length, "image")}${among}. The best come first. Choose one to download it.`;
 }
 
 function card(match) {
@@ -56,6 +56,6 @@ function card(match) {
   return element("li", {}, element("a", { class: "button card", href: match.original, download: true },
     element("img", { src: match.thumbnail, alt: "", loading: "lazy", onerror }),
     element("span", { class: "name" }, ...match.picture.match(/[^/]+\/?/g).flatMap((part) => [part, element("wbr")])),
-    match.copy && element("strong", { class: "copy" }, "Same picture"),
+    match.copy && element("strong", { class: "copy" }, "Same image"),
     element("small", {}, `Score ${match.score.toFixed(2)}`)));
 }

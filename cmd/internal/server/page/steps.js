@@ -2,6 +2,7 @@
 import { control } from "./controls.js";
 import { byId, element } from "./dom.js";
 import { argument, newStep, operation } from "./operations.js";
+import { suited } from "./suit.js";
 
 export const steps = [];
 
@@ -83,8 +84,8 @@ export function show() {
         button("up", "Move up", i === 0, () => move(i, -1)),
         button("down", "Move down", i === steps.length - 1, () => move(i, 1)),
         button("remove", "Remove", false, () => remove(i))),
-      d.global && element("p", { class: "hint" }, "Depends on the whole picture, so the preview of a large one is approximate."),
-      ...controlsOf(step, d.params),
+      d.global && element("p", { class: "hint" }, "Depends on the whole image, so the preview of a large one is approximate."),
+      ...controlsOf(step, d.params.map((p) => suited(p, step.args[p.name])).filter(Boolean)),
       extras[step.name]?.(step, steps.slice(0, i)));
   }));
 }

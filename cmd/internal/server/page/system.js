@@ -21,7 +21,7 @@ const table = (caption, head, rows) => element("div", { class: "table", tabindex
     element("thead", {}, element("tr", {}, ...head.map((text) => element("th", { scope: "col" }, text)))),
     element("tbody", {}, ...rows.map((cells) => element("tr", {}, ...cells.map((text) => element("td", {}, text)))))));
 
-const nameOf = (p) => p.name || "another user's picture";
+const nameOf = (p) => p.name || "another user's image";
 const endOf = (p) => (stateOf(p) === "failed" && p.error ? `failed: ${reason(p.error, p.name)}` : stateOf(p));
 
 const states = { arriving: "arriving: getting ready", draining: "draining: handing over its work", idle: "idle: connected, but not in use" };
@@ -37,7 +37,7 @@ function show({ hosts, ranks, waiting, servers, recent }) {
   const machines = hosts.filter((h) => h.ranks > 0).length;
   const focused = [...byId("status").children].indexOf(document.activeElement);
   byId("status").replaceChildren(
-    element("p", {}, `${count(ranks.length, "process", "processes")} on ${count(machines, "machine")}. ${count(waiting, "picture")} in the queue.`),
+    element("p", {}, `${count(ranks.length, "process", "processes")} on ${count(machines, "machine")}. ${count(waiting, "image")} in the queue.`),
     table("Machines", ["Machine", "State", "Processes", "Since"], shownHosts(hosts).map((h) => [
       h.host, states[h.state] ?? h.state, String(h.ranks), timeText(h.since),
     ])),
@@ -48,6 +48,6 @@ function show({ hosts, ranks, waiting, servers, recent }) {
     table("Servers", ["Machine", "Role", "Since"], servers.map((s) => [
       `${s.host} (${s.pid})`, { active: "answers requests", standby: "takes over if the other one ends" }[s.role], timeText(s.since),
     ])),
-    table("Latest pictures", ["Picture", "State", "Time"], recent.map((p) => [nameOf(p), endOf(p), timeText(p.time)])));
+    table("Latest images", ["Image", "State", "Time"], recent.map((p) => [nameOf(p), endOf(p), timeText(p.time)])));
   byId("status").children[focused]?.focus();
 }

@@ -12,9 +12,15 @@ export const count = (n, one, many = `${one}s`) => `${n.toLocaleString()} ${n ==
 
 // labels has the names of the page's controls, by the parameter that they set.
 export const labels = {
-  format: "Format", quality: "Quality", page: "Page", project: "Projection", bands: "Bands", scale: "Scale", depth: "Depth", nodata: "No data",
-  "keep-alpha": "Keep transparent parts", profile: "Convert colours to sRGB", strip: "Remove the position (GPS)",
+  format: "Format", quality: "Quality", series: "Series", page: "Page", project: "Projection", bands: "Bands", scale: "Scale",
+  depth: "Depth", nodata: "No data", "keep-alpha": "Keep transparent parts", profile: "Convert colours to sRGB", strip: "Remove the position",
 };
+
+/**
+ * positionText names the position that a result holds.
+ * @param {boolean | undefined} georeferenced
+ */
+export const positionText = (georeferenced) => (georeferenced ? "position on the map" : "position (GPS)");
 
 const parameter = /(?:\b(?:option|parameter) |(?<!\S)--)([a-z][a-z-]*)(?:=(\w*(?:[-,.]+\w+)*))?/g;
 const elsewhere = /\b(?:halorun|vips|gdal\w+|pnmtopnm|ffmpeg)\b|(?<!\S)'[a-z]|\/v1\/|@FILE|page=all/;

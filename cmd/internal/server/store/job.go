@@ -89,6 +89,7 @@ type End struct {
 type Remarks struct {
 	Notices  []string `json:"notices,omitempty"`  // what was changed or dropped
 	Position bool     `json:"position,omitempty"` // the metadata hold coordinates
+	Map      bool     `json:"map,omitempty"`      // all of them are those of a GeoTIFF
 	// Meant is a checksum of what else in the request the notices depend on, beside the ETag.
 	Meant uint32 `json:"meant,omitempty"`
 }

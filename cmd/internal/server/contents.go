@@ -1,0 +1,150 @@
+package server
+
+import (
+	"cmp"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/tus/tusd/v2/pkg/filestore"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/zarr"
+	"halorun/internal/raster"
+	"halorun/internal/storage/local"
+)
+
+// contents is what a client can choose from in an upload, if it reads with keep-all.
+type contents struct {
+	Series []string    `json:"series"` // their names; empty unless there are several
+	Axes   []zarr.Axis `json:"axes"`   // along which parameter page counts, the slowest first
+	Planes int         `json:"planes"` // that a result gets without parameter page
+	Depth  int         `json:"depth"`  // planes along z
+	Bands  []string    `json:"bands"`  // their names, without alpha
+	RGB    bool        `json:"rgb"`
+
+	Format      string `json:"format"`
+	Kind        string `json:"kind"`
+	Levels      int    `json:"levels"`
+	Compression string `json:"compression"`
+	Map         bool   `json:"georeferenced"`
+	ToScale     bool   `json:"has_pixel_size"`
+}
+
+// contents answers with the series, planes and bands of an upload, and with how they are stored.
+func (s *Server) contents(w http.ResponseWriter, r *http.Request) error {
+	v, err := queryOf(r)
+	if err != nil {
+		return err
+	}
+	maps.DeleteFunc(v, func(name string, _ []string) bool {
+		return !slices.Contains([]string{"series", "project", "page"}, name)
+	})
+	v.Set("keep-all", "true")
+	v.Set("format", "tif") // which holds all
+	o, err := parseOrder(v, s.Limits)
+	if err != nil {
+		return err
+	}
+	release, err := s.admission.admit(clientOf(r.Context()), amount{views: 1})
+	if err != nil {
+		return err
+	}
+	defer release()
+	info, err := s.finished(r.Context(), r.PathValue("upload"), http.StatusNotFound)
+	if err != nil {
+		return err
+	}
+	path, name := info.Storage[filestore.StorageKeyPath], info.MetaData[nameKey]
+	f, err := local.Open(r.Context(), path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	d, err := raster.Describe(f, name)
+	if err != nil {
+		return o.refusal(err, path, name)
+	}
+	c := contents{
+		Format: d.Format, Kind: d.Kind, Levels: len(d.Levels), Compression: d.Compression,
+		Map: isOnMap(d.Georeferencing), ToScale: d.PixelSize != nil,
+	}
+
+	// The client needs choices most of all for an image that cannot be read without one. So the description
+	// stands in for whatever fails below, and previews report the error.
+	whole := o.recipe()
+	whole.Read.Series, whole.Read.Project, whole.Read.Page, whole.Read.LastPage = 0, "", 0, 0
+	all, err := raster.Arrange(f, whole.Reading().Unmeasured())
+	if err != nil {
+		all = &raster.Arrangement{Count: d.Pages}
+	}
+	c.setPlanes(d, all, max(0, o.Read.Series-1))
+	c.setBands(d.Channels, d.Bands, d.Alpha)
+	u, err := s.viewed(r, v)
+	if err == nil {
+		in := u.picture.Input
+		c.setBands(metadata.Names(in.Meta.Channels(in.Channels)), in.Channels, in.Alpha)
+		c.RGB = len(c.Bands) == 3 && !in.NotRGB
+	}
+	return writeJSON(w, http.StatusOK, c)
+}
+
+// setPlanes lists the series, and describes the planes of one of them, which counts from 0.
+func (c *contents) setPlanes(d *raster.Description, all *raster.Arrangement, series int) {
+	c.Series, c.Axes, c.Planes, c.Depth = []string{}, []zarr.Axis{}, all.Count, 1
+	if len(all.Series) > 1 {
+		for _, s := range all.Series {
+			c.Series = append(c.Series, cmp.Or(s.Name, s.Path))
+		}
+	}
+	pages := all.Count
+	if series < len(all.Series) {
+		s := all.Series[series]
+		c.Planes, c.Depth, c.Axes = len(s.Places), max(1, s.Z.Size), axesOf(s.Planes)
+		pages = c.Planes
+	}
+	// Parameter page also counts what is not part of a stack, such as a slide's label or the frames of a GIF.
+	if !all.Banded && len(c.Series) == 0 && (d.Format == "tiff" || d.Axes == nil) && d.Pages > pages {
+		c.Axes, pages = c.Axes[:0], d.Pages
+	}
+	if len(c.Axes) == 0 && pages > 1 {
+		c.Axes = append(c.Axes, zarr.Axis{Name: "page", Size: pages})
+	}
+}
+
+// axesOf returns the axes of more than one plane, the slowest first. It is empty if the file does not name them,
+// or stores the planes in another order.
+func axesOf(p metadata.Planes) []zarr.Axis {
+	sizes := map[rune]int{'z': p.Z.Size, 'c': p.Channels(), 't': p.T.Size}
+	axes, stride := []zarr.Axis{}, 1
+	for _, name := range strings.ToLower(p.DimensionOrder()) {
+		size := sizes[name]
+		if size < 2 {
+			continue
+		}
+		for i, at := range p.Places {
+			if p.Guessed || [...]int{at.Z, at.C, at.T}[strings.IndexRune("zct", name)] != i/stride%size {
+				return axes[:0]
+			}
+		}
+		axes, stride = slices.Insert(axes, 0, zarr.Axis{Name: string(name), Size: size}), stride*size
+	}
+	return axes
+}
+
+// setBands takes the names, which may be nil, of n bands.
+func (c *contents) setBands(names []string, n int, alpha bool) {
+	if len(names) > n { // those of channels that are pages
+		n = len(names)
+	} else if alpha {
+		n--
+	}
+	c.Bands = make([]string, max(0, n))
+	copy(c.Bands, names)
+}
+
+// isOnMap reports whether g, which may be nil, says where an image lies. It may have only a nodata value.
+func isOnMap(g *metadata.Georeferencing) bool {
+	return g != nil && (g.CRS != "" || g.Transform != nil || g.ControlPoints > 0 || g.RPC)
+}

@@ -1,0 +1,54 @@
+// What the format "As before" means for a TIFF: it keeps its levels and its compression.
+import { ask } from "./contents.js";
+
+/** @typedef {import("./contents.js").Upload} Upload */
+
+// written has the compressions that Halorun writes. The others become deflate, which loses nothing.
+const written = { none: "none", LZW: "lzw", PackBits: "packbits", deflate: "deflate", zstd: "zstd", JPEG: "jpeg", "old JPEG": "jpeg" };
+
+/**
+ * storage returns the parameters that store a result like its image. They are empty unless that is a TIFF.
+ * @param {Pick<Upload, "name" | "contents" | "refusesJPEG">} image
+ * @returns {{format?: string, pyramid?: string, compression?: string}}
+ */
+export function storage({ name, contents, refusesJPEG }) {
+  if (contents?.format !== "tiff") return {};
+  const { kind, levels } = contents;
+  const tiled = kind === "COG" || levels > 1;
+  const own = written[contents.compression] ?? "deflate";
+  const compression = own === "jpeg" && (refusesJPEG || !tiled) ? "deflate" : own;
+  if (kind === "COG") return { format: "cog", compression };
+  if (!tiled) return compression === "none" ? {} : { compression };
+  const ome = kind === "OME" || /\.ome\.\w+$/i.test(name);
+  return { ...ome && { format: "ome-tiff" }, pyramid: "true", compression };
+}
+
+/**
+ * storageText says what storage does, such as "pyramid, JPEG".
+ * @param {Upload} image
+ */
+export function storageText(image) {
+  const { format, pyramid, compression } = storage(image);
+  const name = Object.keys(written).find((key) => written[key] === compression && key !== "none");
+  return [format === "cog" && "COG", pyramid && "pyramid", name].filter(Boolean).join(", ");
+}
+
+/**
+ * holdsJPEG asks the server whether JPEG tiles can hold the result of an image, as they cannot after a formula.
+ * It does not ask for an image without such tiles.
+ * @param {Upload} image
+ * @param {(image: Upload) => string[][]} parameters returns the order for an image
+ */
+export async function holdsJPEG(image, parameters) {
+  const order = parameters({ ...image, refusesJPEG: false });
+  if (!order.some(([key, value]) => key === "compression" && value === "jpeg")) return true;
+  // These two keep the samples' type, and would need a long request or all pixels.
+  const light = order.filter(([key, value]) => key !== "op" || !/^(overlay|trim)\b/.test(value));
+  try {
+    await ask(`v1/uploads/${image.id}/size?${new URLSearchParams(light)}`);
+    return true;
+  } catch (error) {
+    if (error.status !== 400 && error.status !== 422) throw error;
+    return false; // if JPEG is not the reason, the preview reports it
+  }
+}

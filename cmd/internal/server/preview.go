@@ -119,6 +119,8 @@ func (u *viewed) copied() order {
 	case read.Scale != nil:
 	case chosen.Floats && in.Type == dtype.Float32 && read.Project == "":
 		read.Depth = raster.DepthFloat
+	case in.Type == dtype.Uint8 && in.Depth == 8 && in.Palette == nil && !copied.KeepsAll() && read.Project == "" && !in.Classes:
+		// These samples stay anyway. So a slide needs only one copy for results with and without JPEG.
 	case chosen.Keeps || in.Type != dtype.Uint8:
 		read.Depth = cmp.Or(read.Depth, raster.DepthKeep)
 	case copied.KeepsAll(), in.Classes && in.Depth > 8:
@@ -257,7 +259,7 @@ func (s *Server) preview(w http.ResponseWriter, r *http.Request) error {
 		h.Set("Halorun-Labels", "true")
 	}
 	setRemarks(h, u.remarks(slices.Concat(u.picture.Input.Notices, p.Notices)))
-	h.Set("Halorun-Expected-Bytes", strconv.FormatInt(part.Expected, 10))
+	h.Set("Halorun-Expected-Bytes", strconv.FormatInt(part.Expected*int64(max(1, u.pages)), 10))
 	h.Set("Halorun-Size", fmt.Sprintf("%dx%d", part.Whole.Width, part.Whole.Height))
 	h.Set("Halorun-Area", formatRect(part.Area))
 	h.Set("Halorun-Source", formatRect(part.Source))

@@ -50,19 +50,25 @@ async function prepare(image) {
   if (asked === String(parameters({ ...image, refusesJPEG: false }))) image.refusesJPEG = !holds;
 }
 
+let preparedShown; // what the page has shown of that
+
+const prepared = () => JSON.stringify([current?.prepared, current?.contents, Boolean(current?.refusesJPEG)]);
+
 const prepareCurrent = later(100, () => attempt(async () => {
-  if (!current) return;
   const image = current;
-  const state = () => JSON.stringify([image.contents, Boolean(image.refusesJPEG)]);
-  const before = state();
-  await prepare(image);
-  if (state() !== before) picturesChanged();
+  if (!image) return;
+  try {
+    await prepare(image);
+  } finally {
+    image.prepared = true;
+    if (prepared() !== preparedShown) picturesChanged();
+  }
 }));
 
 function orderChanged() {
   prepareCurrent();
   suitOutput(current);
-  preview(current);
+  preview(current?.prepared ? current : undefined);
   showCommands(byId("commands").querySelector("div"), current ?? { name: "photo.jpg", reading: {} }, session.tokens);
   keepOrder();
 }
@@ -74,6 +80,7 @@ function picturesChanged() {
     shownBefore = pictures.length > 0;
     showSection();
   }
+  preparedShown = prepared();
   showConvert();
   showReading(current, shareReading);
   if (suitTo(current)) showSteps();

@@ -127,9 +127,9 @@ function showBefore({ source, area }) {
   const share = area[2] / source[2];
   const query = new URLSearchParams([["area", source.join()], ["zoom", sight.zoom * devicePixelRatio * share],
     ["show", likeInput ? shown() : "usual"], ["format", "tif"], ...keeping(), ...Object.entries(picture.reading)]); // TIFF holds everything
-  if (sourceShown?.query === String(query)) return;
-  sourceShown = { query: String(query), source, area };
-  before.ask(`v1/uploads/${picture.id}/preview?${query}`);
+  const same = sourceShown?.query === String(query);
+  sourceShown = { query: String(query), source, area }; // after a resize, the same part lies elsewhere
+  if (!same) before.ask(`v1/uploads/${picture.id}/preview?${query}`);
 }
 
 function placeAll() {

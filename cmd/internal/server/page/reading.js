@@ -7,7 +7,7 @@ import { labels } from "./words.js";
 
 const axisLabels = { z: "Plane (z)", t: "Time point", c: "Channel", page: labels.page };
 const methods = { max: "Maximum", min: "Minimum", mean: "Mean", median: "Median", sum: "Sum", std: "Standard deviation" };
-const depths = { "": "As stored", 8: "8 bits", 16: "16 bits", float: "Floating point" };
+const depths = [["", "As stored"], ["8", "8 bits"], ["16", "16 bits"], ["float", "Floating point"]];
 const hints = { scale: "such as 0,4095, or auto", nodata: "a number, nan, file or none" };
 const mostOptions = 1000; // more planes get a field for their number
 
@@ -100,7 +100,7 @@ function bandControls(image) {
   const { bands = "" } = image.reading;
   if (all.length < 2 && !bands) return [];
   const slots = { one: ["Band"], three: ["Red", "Green", "Blue"] };
-  const modes = [["", all.length > 1 ? `All ${all.length}` : "All"], ["one", "One, as grey"], ["three", "Three, as red, green and blue"], ["some", "Some"]];
+  const modes = [["", all.length > 1 ? `All ${all.length}` : "All"], ["one", "One, as grey"], ["three", "Three, as colours"], ["some", "Some"]];
   const details = element("div", { class: "bands" });
   let chosen = chosenBands(image);
   const choose = (/** @type {typeof all} */ list) => {
@@ -173,7 +173,8 @@ export function showReading(image, share) {
   showPlanes([id, contents?.series, contents?.axes, series, project, page], () => [seriesControl(image), projectionControl(image), ...pageControls(image)]);
   showBands([id, contents?.bands, contents?.rgb, series], () => bandControls(image));
   showSamples(id, () => [
-    field(image, "scale"), labelled(labels.depth, menu("depth", Object.entries(depths).sort(([a], [b]) => a.length - b.length), depth, (value) => change(image, { depth: value }))),
+    field(image, "scale"),
+    labelled(labels.depth, menu("depth", depths, depth, (value) => change(image, { depth: value }))),
     field(image, "nodata"),
     element("button", { type: "button", class: "link", onclick: share }, `Use for all ${image.extension} images, not only this one`),
   ]);

@@ -1,0 +1,92 @@
+package server
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"testing"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/zarr"
+)
+
+// planesOf returns a .npy of bytes with the given shape.
+func planesOf(shape string, samples int) []byte {
+	header := fmt.Sprintf("{'descr': '|u1', 'fortran_order': False, 'shape': (%s), }", shape)
+	return append(fmt.Appendf(nil, "\x93NUMPY\x01\x00\x76\x00%-117s\n", header), make([]byte, samples)...)
+}
+
+func TestContents(t *testing.T) {
+	s := start(t, t.TempDir(), nil)
+	converted := func(query string, in []byte) []byte {
+		return s.do("POST", "/v1/convert?"+query, in).want(t, 200).body
+	}
+	stack := converted("axes=tzcyx&format=ome-tiff&compression=zstd", planesOf("2, 3, 4, 2, 2", 96))
+	for _, c := range []struct {
+		query string
+		in    []byte
+		want  string // axes, planes, depth, bands, RGB, compression, levels
+	}{
+		{"", picture(t, 1), "[] 1 1 3 true deflate 1"},
+		{"", pagesOf(12), "[page=12] 12 12 1 false none 1"},
+		{"", stack, "[t=2 z=3] 6 3 4 false zstd 1"},
+		{"project=max&page=2", stack, "[t=2 z=3] 6 3 4 false zstd 1"},
+		{"page=99", pagesOf(12), "[page=12] 12 12 1 false none 1"}, // the client can still choose another
+		{"", converted("format=tif&pyramid=true&block=16&compression=jpeg", planesOf("32, 32", 1024)), "[] 1 1 1 false JPEG 2"},
+	} {
+		var got contents
+		s.do("GET", "/v1/uploads/"+s.upload("a", c.in, len(c.in))+"/contents?"+c.query, nil).want(t, 200).json(t, &got)
+		var axes []string
+		for _, a := range got.Axes {
+			axes = append(axes, fmt.Sprintf("%s=%d", a.Name, a.Size))
+		}
+		text := fmt.Sprintln(axes, got.Planes, got.Depth, len(got.Bands), got.RGB, got.Compression, got.Levels)
+		if text != c.want+"\n" {
+			t.Errorf("%q: %swant %s", c.query, text, c.want)
+		}
+	}
+	s.do("GET", "/v1/uploads/"+s.upload("a", []byte("text"), 4)+"/contents", nil).want(t, 422)
+}
+
+// A client computes page numbers from the axes, so they must be left out for planes in an irregular order.
+func TestAxesFollowPages(t *testing.T) {
+	p := metadata.Planes{Z: metadata.Axis{Size: 2}, T: metadata.Axis{Size: 2}}
+	p.Places = metadata.Places{{}, {T: 1}, {Z: 1}, {Z: 1, T: 1}}
+	if got := axesOf(p); !slices.Equal(got, []zarr.Axis{{Name: "z", Size: 2}, {Name: "t", Size: 2}}) {
+		t.Errorf("axes %v", got)
+	}
+	slices.Reverse(p.Places[2:])
+	if got := axesOf(p); len(got) > 0 {
+		t.Errorf("irregular planes have the axes %v", got)
+	}
+}
+
+// geoTIFF returns a map of one pixel.
+func geoTIFF() []byte {
+	var b bytes.Buffer
+	b.WriteString("II*\x00\x50\x00\x00\x00")
+	_ = binary.Write(&b, binary.LittleEndian, []float64{30, 30, 0, 0, 0, 0, 500000, 5200000, 0}) // a buffer never fails
+	b.WriteString("\x08\x00")
+	const long, double = 4 << 16, 12 << 16
+	_ = binary.Write(&b, binary.LittleEndian, []uint32{
+		256 | long, 1, 1, 257 | long, 1, 1, 258 | long, 1, 8, 262 | long, 1, 1, 273 | long, 1, 8, 279 | long, 1, 1,
+		33550 | double, 3, 8, 33922 | double, 6, 32, 0,
+	})
+	return b.Bytes()
+}
+
+func TestMapIsToldFromGPS(t *testing.T) {
+	s := start(t, t.TempDir(), nil)
+	for query, want := range map[string]string{"": "true", "strip=gps": "", "format=png": ""} {
+		h := s.do("POST", "/v1/convert?"+query, geoTIFF()).want(t, 200).Header
+		if h.Get("Halorun-Georeferenced") != want || h.Get("Halorun-Position") != want {
+			t.Errorf("%q: %v", query, h)
+		}
+	}
+	var j jobView
+	s.do("POST", "/v1/jobs", geoTIFF()).want(t, 202).json(t, &j)
+	if p := s.waitFor(j.ID).Pictures[0]; !p.Map {
+		t.Errorf("%+v", p)
+	}
+}

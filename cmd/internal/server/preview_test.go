@@ -87,8 +87,8 @@ func TestPreviewMistakes(t *testing.T) {
 		s.do("GET", "/v1/uploads/"+id+"/preview?"+query, nil).want(t, 400, fact)
 	}
 	body, kind := form(t, nil, in)
-	s.do("POST", "/v1/uploads/"+id+"/preview", body, "Content-Type", kind).want(t, 400, "no picture")
-	s.do("POST", "/v1/uploads/"+id+"/preview", in).want(t, 400, "no picture")
+	s.do("POST", "/v1/uploads/"+id+"/preview", body, "Content-Type", kind).want(t, 400, "no image")
+	s.do("POST", "/v1/uploads/"+id+"/preview", in).want(t, 400, "no image")
 	s.do("GET", "/v1/uploads/"+s.upload("b.png", in, 100)+"/preview", nil).want(t, 409, "100 of")
 	s.do("GET", "/v1/uploads/"+s.upload("c.txt", []byte("no picture at all"), 17)+"/preview", nil).want(t, 422, "c.txt")
 	damaged := append(bytes.Clone(in[:len(in)/2]), make([]byte, len(in)/2)...)
@@ -108,7 +108,7 @@ func TestThumbnails(t *testing.T) {
 			t.Errorf("%s: %v, %v", path, m, err)
 		}
 	}
-	s.do("GET", "/v1/uploads/"+s.upload("b.txt", []byte("no picture"), 10)+"/thumbnail", nil).want(t, 422, "b.txt")
+	s.do("GET", "/v1/uploads/"+s.upload("b.txt", []byte("no image"), 10)+"/thumbnail", nil).want(t, 422, "b.txt")
 }
 
 func TestExample(t *testing.T) {

@@ -31,7 +31,7 @@ func stackAndSlide(t *testing.T) []string {
 	}
 	for _, args := range [][]string{
 		{"--stack=c", "--axes=tzyx", filepath.Join(dir, "channels", "*.npy"), stack},
-		{"--pyramid", "--block=256", "--compression=jpeg", testPictures(t, "rocket.jpg")[0], slide},
+		{"--pyramid", "--block=256", "--compression=jpeg", "--quality=60", testPictures(t, "rocket.jpg")[0], slide},
 	} {
 		out, err := exec.Command(testedProgram(t), append([]string{"run", "-n", "1"}, args...)...).CombinedOutput()
 		if err != nil {
@@ -86,7 +86,7 @@ func TestPageOffersChoices(t *testing.T) {
 	b.accessible("choices")
 
 	b.press("slide.tif")
-	b.awaitCommand("--pyramid --compression=jpeg ")
+	b.awaitCommand("--pyramid --compression=jpeg --quality=60 ")
 	b.press("Light and colour")
 	b.press("Calculate with bands")
 	b.awaitCommand("--pyramid --compression=deflate ") // JPEG cannot hold floats

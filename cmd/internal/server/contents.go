@@ -10,6 +10,7 @@ import (
 	"github.com/tus/tusd/v2/pkg/filestore"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/tiff"
 	"halorun/internal/codec/zarr"
 	"halorun/internal/raster"
 	"halorun/internal/storage/local"
@@ -28,6 +29,7 @@ type contents struct {
 	Kind        string `json:"kind"`
 	Levels      int    `json:"levels"`
 	Compression string `json:"compression"`
+	Quality     int    `json:"quality,omitempty"` // of a TIFF with JPEG
 	Map         bool   `json:"georeferenced"`
 	ToScale     bool   `json:"has_pixel_size"`
 }
@@ -69,6 +71,9 @@ func (s *Server) contents(w http.ResponseWriter, r *http.Request) error {
 	c := contents{
 		Format: d.Format, Kind: d.Kind, Levels: len(d.Levels), Compression: d.Compression,
 		Map: isOnMap(d.Georeferencing), ToScale: d.PixelSize != nil,
+	}
+	if d.Format == "tiff" {
+		c.Quality = tiff.JPEGQuality(f, d.Bytes)
 	}
 
 	// The client needs choices most of all for an image that cannot be read without one. So the description

@@ -26,14 +26,14 @@ func TestContents(t *testing.T) {
 	for _, c := range []struct {
 		query string
 		in    []byte
-		want  string // axes, planes, depth, bands, RGB, compression, levels
+		want  string // axes, planes, depth, bands, RGB, compression, levels, quality
 	}{
-		{"", picture(t, 1), "[] 1 1 3 true deflate 1"},
-		{"", pagesOf(12), "[page=12] 12 12 1 false none 1"},
-		{"", stack, "[t=2 z=3] 6 3 4 false zstd 1"},
-		{"project=max&page=2", stack, "[t=2 z=3] 6 3 4 false zstd 1"},
-		{"page=99", pagesOf(12), "[page=12] 12 12 1 false none 1"}, // the client can still choose another
-		{"", converted("format=tif&pyramid=true&block=16&compression=jpeg", planesOf("32, 32", 1024)), "[] 1 1 1 false JPEG 2"},
+		{"", picture(t, 1), "[] 1 1 3 true deflate 1 0"},
+		{"", pagesOf(12), "[page=12] 12 12 1 false none 1 0"},
+		{"", stack, "[t=2 z=3] 6 3 4 false zstd 1 0"},
+		{"project=max&page=2", stack, "[t=2 z=3] 6 3 4 false zstd 1 0"},
+		{"page=99", pagesOf(12), "[page=12] 12 12 1 false none 1 0"}, // the client can still choose another
+		{"", converted("format=tif&pyramid=true&block=16&compression=jpeg&quality=61", planesOf("32, 32", 1024)), "[] 1 1 1 false JPEG 2 61"},
 	} {
 		var got contents
 		s.do("GET", "/v1/uploads/"+s.upload("a", c.in, len(c.in))+"/contents?"+c.query, nil).want(t, 200).json(t, &got)
@@ -41,7 +41,7 @@ func TestContents(t *testing.T) {
 		for _, a := range got.Axes {
 			axes = append(axes, fmt.Sprintf("%s=%d", a.Name, a.Size))
 		}
-		text := fmt.Sprintln(axes, got.Planes, got.Depth, len(got.Bands), got.RGB, got.Compression, got.Levels)
+		text := fmt.Sprintln(axes, got.Planes, got.Depth, len(got.Bands), got.RGB, got.Compression, got.Levels, got.Quality)
 		if text != c.want+"\n" {
 			t.Errorf("%q: %swant %s", c.query, text, c.want)
 		}

@@ -37,6 +37,9 @@ func (m *Image) Fineness() *Fineness {
 	return f
 }
 
+// Quality returns the quality from 1 to 100 that comes closest.
+func (f *Fineness) Quality() int { return qualityOf(&f.Luma) }
+
 // FinenessOf returns the Fineness of a quality from 1 to 100, with Sampling420.
 func FinenessOf(quality int) Fineness {
 	luma, chroma := quantOf(quality)

@@ -16,6 +16,17 @@ const usualQuality = 95;
 
 export const output = { format: "", quality: usualQuality, side: "", alpha: true, srgb: false, strip: false };
 
+let qualityMoved = false; // so the user can also choose the usual quality
+
+/**
+ * qualityFor returns the quality of an image's result. JPEG tiles keep theirs unless the user has chosen one.
+ * @param {import("./contents.js").Upload | undefined} image
+ */
+function qualityFor(image) {
+  if (qualityMoved || output.quality !== usualQuality || output.format || !image) return output.quality;
+  return (storage(image).compression === "jpeg" && image.contents.quality) || usualQuality;
+}
+
 // operationsText returns the operations of the order as text, as textOf does. The size comes last.
 export function operationsText(contentOf) {
   const all = steps.map((step) => textOf(step, contentOf));
@@ -35,7 +46,8 @@ export function parameters(picture, contentOf) {
   if (output.srgb) all.push(["profile", "srgb"]);
   if (output.strip) all.push(["strip", "gps"]);
   all.push(...Object.entries(output.format ? { format: output.format } : storage(picture)));
-  if (output.quality !== usualQuality && chosen().quality) all.push(["quality", String(output.quality)]);
+  const quality = qualityFor(picture);
+  if (quality !== usualQuality && chosen().quality) all.push(["quality", String(quality)]);
   return all;
 }
 
@@ -59,6 +71,7 @@ export function suitOutput(image) {
   const stored = image && storageText(image);
   byId("encoding").querySelector("option").textContent = formats[""] + (stored ? ` (${stored})` : "");
   positionKind.textContent = image?.contents?.georeferenced ? " on the map" : " (GPS)";
+  for (const shown of byId("encoding").querySelectorAll("input, output")) shown.value = qualityFor(image);
 }
 
 // showOutput shows the controls for the results. changed is called after each change.
@@ -72,14 +85,13 @@ export function showOutput(changed) {
     element("input", { id: key, type: "checkbox", checked: output[key], onchange: (e) => set(key, e.target.checked) }), label);
   const format = control(labels.format, (id) => [element("select", { id, onchange: (e) => set("format", e.target.value) },
     ...Object.entries(formats).map(([value, label]) => element("option", { value, selected: value === output.format }, label)))]);
-  const number = element("output", {}, String(output.quality));
   const quality = control(labels.quality, (id) => [element("input", {
     id, type: "range", min: 1, max: 100, value: output.quality, title: `Quality of ${lossy}`,
     oninput: (e) => {
-      number.value = e.target.value;
+      qualityMoved = true;
       set("quality", Number(e.target.value));
     },
-  }), number]);
+  }), element("output", {}, String(output.quality))]);
   quality.suits = () => chosen().quality;
   const size = control("Longest side", (id) => [element("input", {
     id, type: "number", min: 1, max: 100000, placeholder: "as before", value: output.side,

@@ -46,6 +46,9 @@ func Parse(text string) (all []Channel, err error) {
 		if !ok || len(all) == mostChannels {
 			return nil, option.Errorf("show", " %.40q: use up to %d of BAND:COLOUR or BAND:COLOUR:MIN:MAX, such as 1:ff00ff:0:4095,2:viridis", item, mostChannels)
 		}
+		if slices.ContainsFunc(all, func(other Channel) bool { return other.Band == c.Band }) {
+			return nil, option.Errorf("show", ": name band %d only once", c.Band) // so the image limits the work
+		}
 		all = append(all, c)
 	}
 	return all, nil

@@ -181,16 +181,24 @@ func (c *Copies) Close() {
 }
 
 // Compute computes a view of a picture and encodes it, one at a time.
-func (c *Copies) Compute(ctx context.Context, p *Picture, v View) (*Part, error) {
+func (c *Copies) Compute(ctx context.Context, p *Picture, v View) (part *Part, err error) {
+	err = c.inTurn(ctx, func() error {
+		part, err = p.Part(ctx, v)
+		if err == nil {
+			part.File, part.Type, err = part.encoded()
+		}
+		return err
+	})
+	return part, err
+}
+
+// inTurn calls f when nothing else is computed.
+func (c *Copies) inTurn(ctx context.Context, f func() error) error {
 	select {
 	case c.turn <- struct{}{}:
 		defer func() { <-c.turn }()
+		return f()
 	case <-ctx.Done():
-		return nil, context.Cause(ctx)
+		return context.Cause(ctx)
 	}
-	part, err := p.Part(ctx, v)
-	if err == nil {
-		part.File, part.Type, err = part.encoded()
-	}
-	return part, err
 }

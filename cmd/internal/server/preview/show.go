@@ -17,26 +17,28 @@ type Bands struct {
 	LikeInput  bool                `json:"like_input"` // the input has the same type and number of bands
 }
 
-// Bands describes the result of a view. It takes a turn, as Compute does.
+// Bands describes the result of a view. Each band takes a turn of its own, since a thousand bands would hold up
+// all other previews for many seconds.
 func (c *Copies) Bands(ctx context.Context, p *Picture, v View) (*Bands, error) {
-	select {
-	case c.turn <- struct{}{}:
-		defer func() { <-c.turn }()
-	case <-ctx.Done():
-		return nil, context.Cause(ctx)
-	}
-	plan, err := p.plan(ctx, v.Chain, v.Canvas)
+	var plan *plan
+	err := c.inTurn(ctx, func() (err error) {
+		plan, err = p.plan(ctx, v.Chain, v.Canvas)
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}
 	b, in := &Bands{Image: plan.describe(v)}, p.layers[0]
 	b.LikeInput = b.Type == in.pixel.Type && len(b.All) == in.pixel.Bands(in.shape)
-	for _, c := range b.All {
-		h, err := p.histogram(ctx, plan, c.Band, b.Sharing(c.Band))
+	b.Histograms = make([]display.Histogram, len(b.All))
+	for i, channel := range b.All {
+		err := c.inTurn(ctx, func() (err error) {
+			b.Histograms[i], err = p.histogram(ctx, plan, channel.Band, b.Sharing(channel.Band))
+			return err
+		})
 		if err != nil {
 			return nil, err
 		}
-		b.Histograms = append(b.Histograms, h)
 	}
 	return b, nil
 }

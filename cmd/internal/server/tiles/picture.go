@@ -33,19 +33,6 @@ type Config struct {
 	labels bool // band 1 is read as it is stored, and never averaged
 }
 
-// Look is what a user chooses. The zero value is the first page with its defaults.
-type Look struct {
-	Page int // from 1
-	// Show replaces Bands and Scales, unless it is empty.
-	Show []display.Channel
-	// Usual gives the first view of the page: channels have their own colours, and labels one each.
-	Usual bool
-	Bands []int // from 1: one as grey, three as red, green and blue, of which 0 stays dark, or others in their own colours
-	// Scales has one range for all shown bands, or one for each. If one is nil, the band has the file's range, or else
-	// all of 8 bits, or else an automatic one.
-	Scales []*raster.Scale
-}
-
 // Picture is a file that is shown. It is safe for concurrent use.
 type Picture struct {
 	Config

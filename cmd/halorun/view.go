@@ -2,15 +2,11 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"os/signal"
-	"path"
-	"path/filepath"
 	"runtime/debug"
 	"slices"
-	"strings"
 	"syscall"
 
 	"github.com/urfave/cli/v2"
@@ -18,12 +14,9 @@ import (
 	"halorun/cmd/halorun/cmdline"
 	"halorun/cmd/internal/server"
 	"halorun/cmd/internal/server/tiles"
-	"halorun/internal/option"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/scratch"
-	"halorun/internal/storage"
-	"halorun/internal/storage/cloud"
 	"halorun/launcher/observe/monitor"
 	"halorun/ranks/folder"
 )
@@ -102,9 +95,16 @@ func viewFile(c *cli.Context) error {
 	ctx, stop := signal.NotifyContext(c.Context, syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second signal ends this process at once
-	var picture *tiles.Picture
-	var labels []*tiles.Labels
-	name := c.Args().First()
+	err = s.show(ctx, c, shown)
+	if ctx.Err() != nil {
+		return nil
+	}
+	return err
+}
+
+// show opens the image and its labels, and serves them until ctx ends.
+func (s *serveOptions) show(ctx context.Context, c *cli.Context, shown tiles.Config) (err error) {
+	name, layers := c.Args().First(), c.Args().Tail()
 	if shown.Read.Reader, err = readerOf(c, &name); err != nil {
 		return err
 	}
@@ -114,40 +114,38 @@ func viewFile(c *cli.Context) error {
 	}
 	stores := storesOf(c)
 	in, err := openPicture(ctx, stores, &name)
-	if err == nil {
-		defer in.Close()
-		shown.File, shown.Name = in.Picture(ctx).Object, in.Name
-		names := c.Args().Tail()
-		if len(names) == 0 && reader == nil {
-			names = ownLabels(in.Picture(ctx), name)
-		}
-		if len(names) > 0 {
-			shown.Memory /= 2 // labels share the other half
-		}
-		if picture, err = tiles.Open(ctx, shown); err == nil {
-			defer picture.Close()
-		}
-		for i := 0; err == nil && i < len(names); i++ {
-			var l *tiles.Labels
-			var closeFile func() error
-			l, closeFile, err = openLabels(ctx, stores, picture, names[i], shown.Memory/int64(min(len(names), 4)))
-			if err == nil {
-				defer closeFile()
-				defer l.Close()
-				labels = append(labels, l)
-			} else if c.NArg() == 1 { // the user has only asked for the image
-				shown.Log.Warn(fmt.Sprint("labels left out: ", err))
-				err = nil
-			}
-		}
-	}
-	switch {
-	case ctx.Err() != nil:
-		return nil
-	case picture == nil && isA[tiles.RequestError](err):
-		return usageError{err}
-	case err != nil:
+	if err != nil {
 		return err
+	}
+	defer in.Close()
+	shown.File, shown.Name = in.Picture(ctx).Object, in.Name
+	if len(layers) == 0 && reader == nil {
+		layers = ownLabels(in.Picture(ctx), name)
+	}
+	if len(layers) > 0 {
+		shown.Memory /= 2 // labels share the other half
+	}
+	picture, err := tiles.Open(ctx, shown)
+	if isA[tiles.RequestError](err) {
+		return usageError{err}
+	}
+	if err != nil {
+		return err
+	}
+	defer picture.Close()
+	var labels []*tiles.Labels
+	for _, layer := range layers {
+		l, closeFile, err := openLayer(ctx, stores, picture, layer, shown.Memory/int64(min(len(layers), 4)))
+		switch {
+		case err == nil:
+			defer closeFile()
+			defer l.Close()
+			labels = append(labels, l)
+		case c.NArg() == 1 && ctx.Err() == nil: // the user has only asked for the image
+			shown.Log.Warn(fmt.Sprint("labels left out: ", err))
+		default:
+			return err
+		}
 	}
 	listener, err := s.listen(ctx)
 	if err != nil {
@@ -160,46 +158,4 @@ func viewFile(c *cli.Context) error {
 	}
 	s.log.Info(oneLine(fmt.Sprintf("showing %s until ^C; open %s in a browser%s", shown.Name, url, access)))
 	return server.NewViewer(s.config, picture, labels...).Serve(ctx, listener)
-}
-
-// ownLabels returns the names of the labels that an OME-Zarr lists.
-func ownLabels(f storage.File, name string) (names []string) {
-	d, err := raster.Describe(f, name)
-	if err != nil || d.LabelFolders == nil { // opening the image reports the error
-		return nil
-	}
-	for _, folder := range d.LabelFolders() {
-		if folder = path.Clean("./" + folder); filepath.IsLocal(folder) {
-			names = append(names, strings.TrimSuffix(name, "/")+"/"+folder)
-		}
-	}
-	return names
-}
-
-// openLabels opens a layer over an image. The caller closes the layer, and then its file.
-func openLabels(ctx context.Context, stores *cloud.Access, image *tiles.Picture, name string, memory int64) (*tiles.Labels, func() error, error) {
-	in, err := openPicture(ctx, stores, &name)
-	if err != nil {
-		return nil, nil, err
-	}
-	c := image.Config
-	c.File, c.Name, c.Memory = in.Picture(ctx).Object, in.Name, memory
-	c.Read = raster.Options{MaxPixels: c.Read.MaxPixels, Strict: c.Read.Strict, Spare: c.Read.Spare}
-	l, err := image.OpenLabels(ctx, c)
-	if err != nil && image.Read.Axes != "" { // an array of labels names no axes either
-		c.Read.Axes = strings.ReplaceAll(image.Read.Axes, "c", "")
-		withAxes, again := image.OpenLabels(ctx, c)
-		bad, isOption := errors.AsType[*option.Error](again)
-		if !isOption || bad.Name != "axes" { // otherwise the labels have other axes
-			l, err = withAxes, again
-		}
-	}
-	if err != nil {
-		in.Close()
-		return nil, nil, err
-	}
-	for _, notice := range l.Notices {
-		c.Log.Warn(in.Name + ": " + notice)
-	}
-	return l, in.Close, nil
 }

@@ -74,7 +74,7 @@ func (v *Viewer) first(w http.ResponseWriter, _ *http.Request) error {
 	for _, l := range v.labels {
 		notices := []string{}
 		for _, notice := range l.Notices {
-			notices = append(notices, strings.ReplaceAll(notice, v.picture.Name, "the image"))
+			notices = append(notices, strings.ReplaceAll(notice, v.picture.Name, path.Base(v.picture.Name)))
 		}
 		labels = append(labels, map[string]any{"name": path.Base(l.Name), "notices": notices})
 	}

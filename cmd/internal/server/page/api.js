@@ -38,6 +38,22 @@ async function problemOf(answer) {
 
 export const getJSON = async (path, options) => (await request("GET", path, options)).json();
 
+/**
+ * getJSONPatiently is getJSON that waits for a busy server.
+ * @param {string} path
+ * @returns {Promise<any>}
+ */
+export async function getJSONPatiently(path) {
+  for (let attempts = 3; ; attempts--) {
+    try {
+      return await getJSON(path);
+    } catch (error) {
+      if (!(error.retry > 0) || attempts === 0) throw error;
+      await new Promise((wake) => { setTimeout(wake, error.retry * 1000); });
+    }
+  }
+}
+
 export function sendJSON(method, path, value) {
   const body = JSON.stringify(value);
   const keepalive = body.length < 60_000; // then the request outlives the page; browsers allow no more

@@ -1,5 +1,5 @@
 // What an image has to choose from: its series, planes and bands.
-import { getJSON } from "./api.js";
+import { getJSONPatiently } from "./api.js";
 
 /**
  * Contents are the answer of v1/uploads/ID/contents.
@@ -13,29 +13,13 @@ import { getJSON } from "./api.js";
  */
 
 /**
- * ask is getJSON that waits for a busy server.
- * @param {string} path
- * @returns {Promise<any>}
- */
-export async function ask(path) {
-  for (let attempts = 3; ; attempts--) {
-    try {
-      return await getJSON(path);
-    } catch (error) {
-      if (!(error.retry > 0) || attempts === 0) throw error;
-      await new Promise((wake) => { setTimeout(wake, error.retry * 1000); });
-    }
-  }
-}
-
-/**
  * learn gives an image the contents of its chosen series and page. One that the server cannot read gets none.
  * @param {Upload} image
  */
 export function learn(image) {
   const query = String(new URLSearchParams(Object.entries(image.reading).filter(([key]) => ["series", "project", "page"].includes(key))));
   if (image.learning?.query === query) return image.learning.done;
-  const done = ask(`v1/uploads/${image.id}/contents?${query}`).then((contents) => {
+  const done = getJSONPatiently(`v1/uploads/${image.id}/contents?${query}`).then((contents) => {
     if (image.learning?.done === done) image.contents = contents;
   }, (error) => {
     if (error.status >= 400 && !error.retry) return; // the list and the preview say why

@@ -41,8 +41,10 @@ function showSection() {
 
 const keepOrder = later(500, () => attempt(() => keep("order", { steps, output, readings: readings() })));
 
-// prepare finds out what the parameters for an image depend on.
-/** @param {import("./contents.js").Upload} image */
+/**
+ * prepare finds out what the parameters for an image depend on.
+ * @param {import("./contents.js").Upload} image
+ */
 async function prepare(image) {
   await learn(image);
   const asked = String(parameters({ ...image, refusesJPEG: false }));

@@ -98,6 +98,7 @@ function afterLoaded(image) {
   state.textContent = accuracy(image);
   samples.deep = image.deep;
   describe(image);
+  describeBands(); // the server refuses while it prepares a large image
   showBefore(image);
   placeAll();
 }

@@ -1,5 +1,5 @@
 // What the format "As before" means for a TIFF: it keeps its levels and its compression.
-import { ask } from "./contents.js";
+import { getJSONPatiently } from "./api.js";
 
 /** @typedef {import("./contents.js").Upload} Upload */
 
@@ -45,7 +45,7 @@ export async function holdsJPEG(image, parameters) {
   // These two keep the samples' type, and would need a long request or all pixels.
   const light = order.filter(([key, value]) => key !== "op" || !/^(overlay|trim)\b/.test(value));
   try {
-    await ask(`v1/uploads/${image.id}/size?${new URLSearchParams(light)}`);
+    await getJSONPatiently(`v1/uploads/${image.id}/size?${new URLSearchParams(light)}`);
     return true;
   } catch (error) {
     if (error.status !== 400 && error.status !== 422) throw error;

@@ -87,6 +87,7 @@ func TestPageOffersChoices(t *testing.T) {
 
 	b.press("slide.tif")
 	b.awaitCommand("--pyramid --compression=jpeg --quality=60 ")
+	b.await(`document.querySelector("#encoding input").value === "60"`)
 	b.press("Light and colour")
 	b.press("Calculate with bands")
 	b.awaitCommand("--pyramid --compression=deflate ") // JPEG cannot hold floats

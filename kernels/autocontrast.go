@@ -13,6 +13,7 @@ var _ = register(Definition{
 	Params: []Param{
 		{Name: "cutoff", Label: "Ignored extremes", Kind: KindFloat, Default: 0, Min: 0, Max: 49.9, Usual: Range{0, 5}, Step: 0.1, Doc: "percentage of samples at each end that may saturate"},
 		overParam,
+		eachBandParam,
 	},
 	alongZ: overVolume,
 	Build: func(a Args, _ int) ([]Op, error) {

@@ -23,7 +23,7 @@ type Canvas struct {
 	KeepsAll     bool     // any NaN that calc makes is missing, and labels keep their type in medians and morphology
 	Holes        Holes    // for python and exec
 	With         Partners // in the rows of the picture
-	World        World    // for crop:bbox and resize:pixel
+	World        World    // for crop:bbox, resize:pixel and terrain
 }
 
 // Key is equal for equal canvases.
@@ -79,6 +79,9 @@ func (c Chain) Adapt(canvas Canvas) (a Adapted, err error) {
 		}
 		if a.Result.Labels {
 			call = a.forLabels(call)
+		}
+		if a.Result.mayMixClasses(call) {
+			call = call.told(mayBeClassesKey)
 		}
 		if call.Def.RunsCode {
 			call = call.with(holesKey, value{holes: canvas.Holes})

@@ -40,24 +40,30 @@ var _ = register(Definition{
 	},
 })
 
-// lostInCast returns the notice for NaN or labels that the new type cannot hold. Integers of more than 16 bits count
-// as labels, since components and other programs write them so.
-func lostInCast(a Args, in operand) notice {
+// lostInCast returns the notices for values, labels and NaN that the new type cannot hold. Integers of more than 16 bits
+// count as labels, since components and other programs write them so.
+func lostInCast(a Args, in operand) (n notice) {
 	kind, _ := dtype.Parse(a.Text("type"))
-	switch numbers := in.Type.IsFloat() && !in.labels; {
-	case kind.IsFloat():
-		return notice{}
-	case numbers && in.Nodata == "":
-		return notice{samples: &limits{nan: true},
-			text: "cast: NaN became a valid 0; to keep it missing, add option keep-all if calc makes it, or option nodata=nan if INPUT has it"}
-	case numbers || a.Float("from") != 0 || a.Float("to") != 0:
-		return notice{}
+	if kind.IsFloat() {
+		return n
 	}
 	least, most := kind.Range()
-	cure := "leave cast out"
-	if kind != dtype.Uint16 {
-		cure = "use type=uint16, or leave cast out"
+	numbers := in.Type.IsFloat() && !in.labels
+	if a.Float("from") == 0 && a.Float("to") == 0 {
+		n.samples = &limits{least: least - 0.5, most: most + 0.5}
+		n.text = fmt.Sprintf("cast: values beyond %.0f to %.0f saturated in %v", least, most, kind)
+		switch {
+		case numbers || !in.labels && in.Type.Bytes() <= 2:
+			n.text += "; from= and to= scale a range to the type"
+		case kind == dtype.Uint16:
+			n.text += ", so different labels became the same; leave cast out"
+		default:
+			n.text += ", so different labels became the same; use type=uint16, or leave cast out"
+		}
 	}
-	return notice{samples: &limits{least: least, most: most, onLabels: in.Type.Bytes() <= 2 && !in.labels},
-		text: fmt.Sprintf("cast: values beyond %.0f to %.0f saturated in %v, so different labels became the same; %s", least, most, kind, cure)}
+	if numbers && in.Nodata == "" {
+		n.next = &notice{samples: &limits{nan: true},
+			text: "cast: NaN became a valid 0; to keep it missing, add option keep-all if calc makes it, or option nodata=nan if INPUT has it"}
+	}
+	return n
 }

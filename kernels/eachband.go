@@ -10,6 +10,12 @@ import (
 	"halorun/kernels/dtype"
 )
 
+// eachBandParam is for operations that otherwise treat all bands as one.
+var eachBandParam = Param{
+	Name: "each-band", Label: "Each band by itself", Kind: KindBool, optional: true,
+	Doc: "true gives each band its own range, as for fluorescence or false colours; it shifts the colours of a photograph",
+}
+
 // eachBand is the op that runs the ops for a grey picture on each band of a picture, as if that band were alone.
 type eachBand struct {
 	grey   Stage

@@ -106,7 +106,7 @@ func (s Step) ofConstant(pixel []byte) []byte {
 	src, dst := repeated(pixel, s.In.Width), aligned(s.Out.RowBytes())
 	pipeline := NewPipelineOver(Stage{Steps: []Step{s}, In: s.In, Out: s.Out}, func(int) []byte { return src })
 	var watcher Watcher
-	watcher.Watch(pipeline, true)
+	watcher.Watch(pipeline)
 	var want []byte
 	for _, rows := range tried {
 		for y := rows.Lo; y < rows.Hi; y++ {

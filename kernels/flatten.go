@@ -30,9 +30,9 @@ func (c Call) typeAfter(t dtype.Type) dtype.Type {
 	switch name := c.Def.Name; {
 	case name == "cast":
 		t, _ = dtype.Parse(c.Args.Text("type"))
-	case name == "edges" || name == "heatmap" || name == "colormap":
+	case name == "edges" || name == "heatmap" || name == "colormap" || name == "hillshade":
 		t = dtype.Uint8
-	case name == "calc" || !t.Computes() && !c.picks() && !c.Args.Bool(sameTypeKey):
+	case name == "calc" || name == "slope" || !t.Computes() && !c.picks() && !c.Args.Bool(sameTypeKey):
 		t = dtype.Float32
 	}
 	return t

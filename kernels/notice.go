@@ -14,6 +14,7 @@ type notice struct {
 	// samples is set if the notice depends on the samples that the operation gets. Its first op must
 	// then be pointwise.
 	samples *limits
+	next    *notice // another one that depends on samples; may be nil
 }
 
 // operand describes the picture that an operation gets.

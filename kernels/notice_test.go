@@ -74,10 +74,16 @@ func watchedRow(t *testing.T, ops string, p Pixel, labels bool, samples ...float
 	if p.Alpha {
 		size *= 2
 	}
-	s := stagesFor(t, ops, Shape{len(row) / size, 1, size}, p)[0]
+	chain, _ := Parse(SplitChain(ops))
+	adapted, _ := chain.Adapt(Canvas{Colours: 1, Pixel: p, Labels: labels})
+	stages, err := adapted.Chain.StagesOf(Shape{len(row) / size, 1, size}, p)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := stages[0]
 	pipeline, out := NewPipelineOver(s, func(int) []byte { return row }), aligned(s.Out.RowBytes())
 	var w Watcher
-	w.Watch(pipeline, labels)
+	w.Watch(pipeline)
 	if err := pipeline.Run(Rows{0, 1}, [][]byte{out}); err != nil {
 		t.Fatal(err)
 	}
@@ -117,8 +123,14 @@ func TestNoticesAboutSamples(t *testing.T) {
 		{"cast", Pixel{Type: dtype.Uint32}, false, []float64{0, 255}, ""},
 		{"cast:to=1000", Pixel{Type: dtype.Uint32}, false, []float64{0, 2000}, ""},
 		{"cast", words, true, []float64{256}, "uint16"},
-		{"cast", words, false, []float64{256}, ""},
-		{"cast", floats, false, []float64{256}, ""},
+		{"cast", words, false, []float64{256}, "from="},
+		{"cast", floats, false, []float64{-0.4, 255.4}, ""},
+		{"cast", floats, false, []float64{1, 300}, "from="},
+		{"resize:width=200%", words, false, []float64{3, 3, 3, 3, 9, 9, 9, 9}, "nearest-exact"},
+		{"resize:width=200%", Pixel{}, false, []float64{0, 0, 0, 0, 255, 255, 255, 255}, ""},
+		{"resize:width=200%", words, false, []float64{3, 3, 3, 3, 4, 4, 4, 4}, ""},
+		{"resize:width=200%", words, false, []float64{3, 3, 3, 3, 9, 9, 9, 9, 1, 2, 3, 4, 5, 6, 7, 8, 9, 1}, ""},
+		{"resize:width=200%,filter=nearest-exact", words, false, []float64{3, 3, 3, 3, 9, 9, 9, 9}, ""},
 	} {
 		_, found := watchedRow(t, c.ops, c.pixel, c.labels, c.samples...)
 		wantNotice(t, fmt.Sprint(c), found.Notices(), c.fact)

@@ -31,7 +31,7 @@ func normaliseOverlay(text string) (string, error) {
 	}
 	b, err := base64.RawURLEncoding.DecodeString(strings.TrimRight(toURLBase64.Replace(text), "="))
 	if err != nil {
-		return "", errors.New("use a PNG or JPEG in base64, or on the command line @FILE with its name")
+		return "", errors.New("put @ before the name of a file, as in picture=@logo.png; a request takes a PNG or JPEG in base64")
 	}
 	return base64.RawURLEncoding.EncodeToString(b), checkOverlay(b) // Build decodes it
 }

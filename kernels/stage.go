@@ -126,8 +126,12 @@ func (l *stageList) addCall(call Call, labels bool) error {
 	if err != nil {
 		return err
 	}
-	if call.Def.eachBand && bands > 1 && (bands != 3 || call.OnEachBand()) {
+	apart := call.Def.eachBand && (bands != 3 || call.OnEachBand()) || a.Bool(eachBandParam.Name)
+	if apart && bands > 1 {
 		return l.addForEachBand(call.Def, a)
+	}
+	if call.Args.Bool(mayBeClassesKey) {
+		l.add(watched([]Op{identity}, mixesClasses, p)[0])
 	}
 	ops, err := call.Def.Build(a, bands)
 	if err != nil {

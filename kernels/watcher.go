@@ -15,7 +15,7 @@ type limits struct {
 	least, most float64
 	nan         bool // NaN causes it, and no number
 	all         bool // a sample between the limits refutes the notice
-	onLabels    bool // the notice holds only if the input's file says that it has labels
+	classes     bool // classesIn decides instead of least and most
 }
 
 // watch is a notice with limits, for samples of a pixel.
@@ -23,16 +23,20 @@ type watch struct {
 	limits
 	text  string
 	pixel Pixel
+	next  *watch // may be nil
 }
 
 // watched returns the ops of a call with its notice, if that depends on samples that can occur.
 func watched(ops []Op, n notice, p Pixel) []Op {
+	if n.next != nil {
+		ops = watched(ops, *n.next, p)
+	}
 	least, most := p.Type.Range()
 	if n.samples == nil || !n.samples.nan && n.samples.least <= least && most <= n.samples.most {
 		return ops
 	}
 	first := ops[0].(pointwise)
-	first.watch = &watch{*n.samples, n.text, p}
+	first.watch = &watch{*n.samples, n.text, p, first.watch}
 	return append([]Op{first}, ops[1:]...)
 }
 
@@ -103,14 +107,14 @@ func (w *Watcher) add(text string, e Evidence) {
 	w.found = w.found.With(Findings{text: e})
 }
 
-// Watch makes p report to w. labels says whether the input's file declares its samples to be labels.
-func (w *Watcher) Watch(p *Pipeline, labels bool) {
+// Watch makes p report to w.
+func (w *Watcher) Watch(p *Pipeline) {
 	for n := p.final; n != nil; n = n.before {
-		if c := watchOf(n.op); c != nil && (labels || !c.onLabels) {
+		if c := watchOf(n.op); c != nil {
 			n.look = w.looker(c, n.pixelBytes)
 		}
 		if a, ok := n.apply.(*sideBySideApplier); ok {
-			w.Watch(a.pipelines[0], labels)
+			w.Watch(a.pipelines[0])
 		}
 	}
 }
@@ -137,7 +141,15 @@ func (w *Watcher) looker(c *watch, pixelBytes int) func(rows [][]byte) {
 	}
 	extremes := newTally(c.pixel, true)
 	examine := byType(c.pixel.Type, evidenceIn[uint8], evidenceIn[uint16], evidenceIn[int16], evidenceIn[float32])
+	if c.classes {
+		examine = byType(c.pixel.Type, classesIn[uint8], classesIn[uint16], classesIn[int16], classesIn[float32])
+	}
+	next := func([][]byte) {}
+	if c.next != nil {
+		next = w.looker(c.next, pixelBytes)
+	}
 	return func(rows [][]byte) {
+		next(rows)
 		for _, row := range rows {
 			if known&decisive != 0 {
 				return

@@ -15,6 +15,7 @@ type World struct {
 	Width, Height int       // 0 if nothing is known
 	Map           Placement // from pixels to the map's coordinates; zero if there is no geotransform
 	CRS           string    // its name, for messages; "" unless the map is projected
+	Degrees       bool      // the map's coordinates are longitude and latitude
 	Metres        Placement // from pixels to metres; zero if they have no such size
 	NoMetres      string    // says why, and what to do
 }
@@ -24,7 +25,7 @@ var errNoWorld = errors.New("needs the georeferencing or the pixel size of a fil
 
 // Units says what a chain gives in units of the world.
 type Units struct {
-	Box, Pixel bool    // it has crop:bbox, and it needs the size of a pixel
+	Box, Pixel bool    // it needs the map, as for crop:bbox, and the size of a pixel
 	Leading    float64 // the pixel, in metres, if the chain begins with resize:pixel and a filter that averages
 }
 
@@ -40,7 +41,9 @@ func UnitsOf(args []string) (u Units) {
 		call, _ := parseCall(arg, false) // Parse reports the error
 		pixel := call.Args.Text("pixel")
 		_, unit := cutUnit(call.Args.Text("bbox"))
-		u.Box, u.Pixel = u.Box || call.Args.Text("bbox") != "", u.Pixel || pixel != "" || unit != ""
+		_, onGround := call.Args[spacingParam.Name]
+		u.Box = u.Box || call.Args.Text("bbox") != "" || onGround
+		u.Pixel = u.Pixel || pixel != "" || unit != ""
 		if i == 0 && pixel != "" && !call.picks() {
 			u.Leading, _ = parsePixel(pixel)
 		}

@@ -29,7 +29,7 @@ func writeFlags() []cli.Flag {
 			Usage: "write OUTPUT in square blocks of `N` pixels a side"}, "the side of a block", raster.MinBlock, raster.MaxBlock),
 		cmdline.Within(&cli.IntFlag{Name: "block-z", DefaultText: "each plane has its own blocks and levels",
 			Usage: "write an OME-Zarr in blocks of `N` planes, with levels that also shrink along z"}, "the planes of a block", 1, raster.MaxBlockZ),
-		&cli.BoolFlag{Name: "pyramid", Usage: "write a TIFF in blocks, with levels of half the size each; OME-TIFF if its name ends in .ome.tif"},
+		&cli.BoolFlag{Name: "pyramid", Usage: "write a TIFF in blocks, with levels of half the size each; OME-TIFF if its name ends in .ome.tif; for classes, add --pyramid-filter mode"},
 		cmdline.OneOf(&cli.StringFlag{Name: "pyramid-filter", DefaultText: "average; nearest for labels and palettes",
 			Usage: "make the pixels of a level from the `average` of those above, the nearest one, or their mode"}, raster.Filters...),
 	}

@@ -66,11 +66,11 @@ func intros() map[string]cmdline.Intro {
 				"--format FORMAT", "png, jpg, webp, tif, cog, ome-zarr, … (default: by name)",
 				"--quality Q", "of a JPEG or WebP, from 1 to 100",
 				"--compression C", "such as deflate, zstd or jpeg",
-				"--pyramid", "write a TIFF with blocks and levels, for viewers",
+				"--strip", "drop EXIF and other metadata; --strip=gps: only the place",
 				"--bands LIST", "use only these bands or channels: 4,3,2 or DAPI",
 				"--scale auto", "stretch the values to 8 bits, for display",
 				"--project max", "reduce the planes of a stack to one",
-				"--resume", "continue an interrupted job"), ranks...),
+				"--with NAME=FILE", "a second image for calc, such as nir=B08.tif"), ranks...),
 			More: "'halorun ops' lists the OPs. 'halorun help WORD' explains a name, or searches.",
 		},
 		"measure": {

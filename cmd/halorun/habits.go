@@ -15,12 +15,13 @@ import (
 	"halorun/kernels"
 )
 
-// foreignFlags has advice for flags of other programs that no name of Halorun leads to. It is for commands that have
-// the flag needs.
+// foreignFlags has advice for flags of other programs that no name of Halorun leads to. needs is a command, or a flag
+// that a command must have.
 var foreignFlags = []struct{ names, needs, advice string }{
 	{"no-sign-request", "login", "use --login anonymous"},
 	{"endpoint-url", "login", "set AWS_ENDPOINT_URL"},
 	{"i in input o out output", "with", "INPUT and OUTPUT need no flag: halorun run INPUT OUTPUT [OP...]"},
+	{"table", "measure", "TABLE needs no flag: halorun measure IMAGE LABELS TABLE"},
 	{"flip", "with", "after OUTPUT, use the operation flip:axis=y for top and bottom, or flip:axis=x for left and right"},
 	{"tr", "with", "after OUTPUT, use the operation resize:pixel=30m, with your size of a pixel"},
 	{"projwin te", "with", "after OUTPUT, use the operation 'crop:bbox=XMIN YMIN XMAX YMAX'"},
@@ -32,7 +33,7 @@ var foreignFlags = []struct{ names, needs, advice string }{
 func unknownFlag(command *cli.Command, path, typed, value string) error {
 	name, known := strings.TrimLeft(typed, "-"), cmdline.Names(command)
 	for _, f := range foreignFlags {
-		if slices.Contains(known, f.needs) && slices.Contains(strings.Fields(f.names), spelling.Plain(name)) {
+		if (slices.Contains(known, f.needs) || f.needs == path) && slices.Contains(strings.Fields(f.names), spelling.Plain(name)) {
 			return usage("unknown flag %s; %s", typed, f.advice)
 		}
 	}

@@ -125,7 +125,7 @@ func TestListOfOperations(t *testing.T) {
 // Words that are not names lead to what does the task. For 'halorun ops' they are still a mistake.
 func TestSearchOfHelp(t *testing.T) {
 	for words, want := range map[string]string{
-		"NDVI": "calc:expr", "hillshade": "sobel", "count cells": "components", "maximum projection": "--project max", "denoise": "median",
+		"NDVI": "calc:expr", "elevation": "hillshade", "count cells": "components", "maximum projection": "--project max", "denoise": "median",
 		"split channels": "--bands", "convert to 8 bits": "--depth 8", "keep 16bit": "--keep-all", "binarize": "threshold", "remove gps": "--strip",
 	} {
 		for _, command := range []string{"help", "ops"} {

@@ -276,7 +276,8 @@ func (o *runOptions) checkOps() error {
 			return usage("%s is a %s, not an operation; --stack takes one INPUT: a folder, a quoted pattern such as 'B0[48].tif', or @FILE with a name on each line", op, kind)
 		}
 		if kind != "" {
-			return usage("%s is a %s, not an operation; if the shell has expanded a pattern such as %[3]s, quote the pattern: '%[3]s'", op, kind, o.likelyPattern())
+			return usage("%s is a %s, not an operation; if the shell has expanded a pattern such as %[3]s, quote the pattern: '%[3]s'; "+
+				"to compute with a second image, add --with NAME=FILE and use NAME in calc; --stack c joins images as bands", op, kind, o.likelyPattern())
 		}
 		if foreignCommands[op] == "run" {
 			return usage("unknown operation %q; leave it out, since the name of OUTPUT or --format chooses the format", op)

@@ -23,6 +23,7 @@ type target struct {
 	image         metadata.Image // has the place of exactly these pixels
 	full          [2]int         // the size of level 0
 	shrunk        bool           // the pixels stand for a larger picture, which the job resizes
+	anySize       bool           // as for a mask, any size is usual
 }
 
 // targetOf returns the grid of the pixels that r delivers.
@@ -31,7 +32,7 @@ func targetOf(r *Reader) target {
 	width, height := in.FullSize()
 	by := in.Shrinkage()
 	shrunk := metadata.Placement{by[0], 0, 0, 0, by[1], 0}
-	t := target{r.name, in.Width, in.Height, in.Image.Placed(shrunk), [2]int{width, height}, width > in.Width}
+	t := target{r.name, in.Width, in.Height, in.Image.Placed(shrunk), [2]int{width, height}, width > in.Width, false}
 	if len(r.levels) > 0 {
 		t.full = r.levels[0]
 	}

@@ -52,6 +52,9 @@ func (t target) placeOn(grid target, holes string) (p placing, notices []string,
 		notices = []string{fmt.Sprintf("it has no place on a map, so it is aligned with %s by its size", grid.name)}
 	case !t.sameField(grid):
 		notices = []string{fmt.Sprintf("by their pixel sizes, it shows another area than %s, but the two are aligned edge to edge", grid.name)}
+	case t.image.PixelSize == nil && !t.anySize && !t.isLevelOf(grid):
+		notices = []string{fmt.Sprintf("its %d×%d pixels are stretched over the %d×%d of %s; if it shows only a part, crop the other one first",
+			t.width, t.height, grid.width, grid.height, grid.name)}
 	}
 	if size := [2]int{t.width, t.height}; !proportional(size, [2]int{grid.width, grid.height}) && !proportional(size, grid.full) {
 		resize := fmt.Sprintf("resize:width=%d,height=%d,filter=nearest-exact", grid.width, grid.height)
@@ -82,6 +85,13 @@ func (t target) sameField(other target) bool {
 	}
 	own, others := a.X*float64(t.width), b.X*float64(other.width)
 	return own < most*others && others < most*own
+}
+
+// isLevelOf reports whether one of two images is a whole number of times as wide as the other, but for rounding.
+func (t target) isLevelOf(grid target) bool {
+	small, large := min(t.width, grid.width), max(t.width, grid.width)
+	times := (large + small/2) / small
+	return t.width == grid.full[0] || small == large/times || small == (large+times-1)/times
 }
 
 // proportional reports whether the larger size, shrunk to the longer side of the smaller one, misses its other side by at most a pixel.

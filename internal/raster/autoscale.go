@@ -9,6 +9,7 @@ import (
 	"math"
 	"slices"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/machine"
 	"halorun/internal/option"
 	"halorun/internal/raster/chunkrows"
@@ -73,6 +74,9 @@ func measure(f storage.File, name string, o Options) (_ *Scale, notice string, _
 		survey.Finish(tally)
 	}
 	scale, why := scaleOf(survey.Bands()[0])
+	if first.Image.Kind == metadata.Measurements || first.NotRGB {
+		why += " of all bands together; instead, autocontrast:each-band=true with option keep-all stretches each"
+	}
 	return &scale, fmt.Sprintf("option scale=auto chose %v: %s", &scale, why), nil
 }
 

@@ -102,7 +102,7 @@ func (m *Mask) Of(plane int) (own MaskPlane, notices []string, err error) {
 	}
 	defer r.Close()
 	t := targetOf(r)
-	t.name = m.Shown
+	t.name, t.anySize = m.Shown, true
 	p, found, err := t.placeOn(grid, "")
 	if err != nil {
 		return own, nil, m.blame(err)

@@ -15,7 +15,7 @@ func (in Info) World() (w kernels.World) {
 	w.Width, w.Height = in.FullSize()
 	angles := s != nil && slices.Contains([]string{"degree", "radian", "grad"}, s.Unit)
 	if t := m.Transform(); t != nil {
-		w.Map = kernels.Placement(*t)
+		w.Map, w.Degrees = kernels.Placement(*t), angles && s.Unit == "degree"
 		if !angles {
 			w.CRS = strings.Replace(m.Map.CRS, "user-defined", "a projected CRS", 1)
 		}

@@ -60,7 +60,7 @@ func isSRGB(s icc.Space) bool {
 func (p *Picture) watched(w *kernels.Watcher, s kernels.Stage, read kernels.Reader) *kernels.Pipeline {
 	pipeline := kernels.NewPipeline(s, read)
 	if w != nil {
-		w.Watch(pipeline, p.Input.HasLabels())
+		w.Watch(pipeline)
 	}
 	return pipeline
 }

@@ -201,7 +201,11 @@ func (f *folderJob) createFolder() error {
 	if f.OnlyTable() {
 		return nil
 	}
-	if format := raster.ByExtension(f.Output); format.Name != "" && !strings.HasSuffix(f.Output, "/") {
+	format := raster.ByExtension(f.Output)
+	if strings.EqualFold(path.Ext(f.Output), ".pdf") { // other programs join images to one
+		format = &raster.Format{Title: "PDF"}
+	}
+	if format.Title != "" && !strings.HasSuffix(f.Output, "/") {
 		if _, err := os.Stat(f.into); err != nil {
 			notice := fmt.Sprintf("OUTPUT %s will be a folder with a result for each image, not one %s; if that is meant, end its name with /", f.Output, format.Title)
 			if format.Writes.Stacks && !f.Many.File {

@@ -91,6 +91,9 @@ func (r *run) commitTable(ctx context.Context, t *pictureTable) error {
 	if err != nil {
 		return cmp.Or(context.Cause(ctx), r.tableError(err))
 	}
+	if r.Measures() && rows.Rows == 1 {
+		r.Log.Warn("LABELS has only one number, so the table has one row; for a row for each object of a mask, label it first with the operation components")
+	}
 	if r.OnlyTable() { // it is committed as OUTPUT
 		return nil
 	}

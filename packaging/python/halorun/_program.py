@@ -76,7 +76,7 @@ def start(arguments: list[str], stdout: Any, stderr: Any) -> subprocess.Popen[st
 
 def failure(status: int, message: str) -> Error:
     message = message.strip().removeprefix("halorun: ") or f"halorun ended with status {status}"
-    message = message.replace("replace it with --overwrite or --update", "replace it with overwrite=True")
+    message = message.replace(" or --update", "").replace("with --overwrite", "with overwrite=True")
     error = UsageError(message) if status == WRONG_USAGE else Error(message)
     error.exit_status = status
     return error

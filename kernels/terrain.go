@@ -1,0 +1,186 @@
+package kernels
+
+import (
+	"math"
+
+	"halorun/internal/portable"
+	"halorun/kernels/dtype"
+)
+
+var _ = register(Definition{
+	Name: "slope", Order: 56, Label: "Slope of terrain", Group: groupEdges, Border: BorderReplicate, KeepsDepth: true,
+	Summary: "the steepness of an elevation model, in degrees",
+	Doc:     "computes the slope of heights in degrees, as float32 (gdaldem slope)",
+	Params:  []Param{spacingParam},
+	resolve: resolveGround, reduce: reduceGround, notice: noGround,
+	Build: func(a Args, bands int) ([]Op, error) {
+		return onTerrain(a, bands, func(east, north float64) float64 {
+			return portable.Atan2(math.Sqrt(float64(east*east)+float64(north*north)), 1) / radian
+		}), nil
+	},
+})
+
+var _ = register(Definition{
+	Name: "hillshade", Order: 57, Label: "Shaded relief", Group: groupEdges, Border: BorderReplicate, KeepsDepth: true,
+	Summary: "the shaded relief of an elevation model",
+	Doc:     "lights heights from one direction; the result is uint8, from 1 in the shade to 255 (gdaldem hillshade)",
+	Params: []Param{
+		{Name: "azimuth", Label: "Direction of the light", Kind: KindFloat, Default: 315, Min: 0, Max: 360, Usual: Range{0, 360}, Step: 5, Doc: "from where the light comes, in degrees clockwise from north"},
+		{Name: "altitude", Label: "Height of the light", Kind: KindFloat, Default: 45, Min: 0, Max: 90, Usual: Range{0, 90}, Step: 5, Doc: "degrees of the light above the horizon"},
+		{Name: "exaggeration", Label: "Exaggeration", Kind: KindFloat, Default: 1, Min: 1e-6, Max: 1e6, Usual: Range{0.5, 10}, Step: 0.5, Doc: "factor for the heights"},
+		spacingParam,
+	},
+	resolve: resolveGround, reduce: reduceGround, notice: noGround,
+	Build: func(a Args, bands int) ([]Op, error) {
+		toEast, toNorth := math.Sincos(a.Float("azimuth") * radian)
+		up, level := math.Sincos(a.Float("altitude") * radian)
+		factor := a.Float("exaggeration")
+		ops := onTerrain(a, bands, func(east, north float64) float64 {
+			east, north = east*factor, north*factor
+			rise := float64(east*toEast) + float64(north*toNorth) // towards the light
+			lit := (up - float64(rise*level)) / math.Sqrt(1+float64(east*east)+float64(north*north))
+			return 1 + float64(254*max(0, lit))
+		})
+		bytes := converted(dtype.Float32, dtype.Uint8, 1, 0)
+		if a.Pixel().Nodata != "" {
+			bytes.marks = "0"
+		}
+		return append(ops, bytes), nil
+	},
+})
+
+const radian = math.Pi / 180 // of a degree
+
+var spacingParam = Param{
+	Name: "spacing", Label: "Size of a pixel", Kind: KindFloat, Min: 0, Max: 1e9, Usual: Range{0, 100}, Step: 1,
+	Doc: "size of a pixel in the unit of the heights; 0: that of the map, which for a map in degrees is in metres at its middle",
+}
+
+// groundKeys are the keys of Args for the way from a pixel to the next column and to the next row: first east, then north.
+var groundKeys = [4]string{" column east", " row east", " column north", " row north"}
+
+// groundOf returns the values of groundKeys. A pixel without a known size counts as 1.
+func groundOf(a Args) (ground [4]float64, known bool) {
+	for i, key := range groundKeys {
+		ground[i] = a.Float(key)
+	}
+	size := a.Float("spacing")
+	switch {
+	case ground != [4]float64{}:
+		return ground, true
+	case size > 0:
+		return [4]float64{size, 0, 0, -size}, true
+	}
+	return [4]float64{1, 0, 0, -1}, false
+}
+
+// resolveGround is Definition.resolve for an omitted spacing.
+func resolveGround(call Call, w World) (Call, error) {
+	const metresOfDegree = 6378137 * radian // on the equator of WGS 84
+	m, east, north := w.Map, 1.0, 1.0
+	if call.Args.Float("spacing") > 0 || float64(m[0]*m[4]) == float64(m[1]*m[3]) {
+		return call, nil
+	}
+	if w.Degrees {
+		latitude := float64(m[3]*float64(w.Width)/2) + float64(m[4]*float64(w.Height)/2) + m[5]
+		east, north = metresOfDegree*math.Cos(latitude*radian), metresOfDegree
+	}
+	for i, v := range [4]float64{m[0] * east, m[1] * east, m[3] * north, m[4] * north} {
+		call = call.with(groundKeys[i], value{number: v})
+	}
+	return call, nil
+}
+
+func reduceGround(a Args, r reduction) bool {
+	ground, _ := groundOf(a)
+	for i, key := range groundKeys {
+		a[key] = value{number: ground[i] * float64(r.by)}
+	}
+	return true
+}
+
+func noGround(a Args, _ operand) notice {
+	if _, known := groundOf(a); known {
+		return notice{}
+	}
+	return notice{text: "the image is not a map, so a pixel counts as 1 in the unit of the heights; spacing= gives its size"}
+}
+
+// onTerrain returns the ops that compute a function of the rise towards east and north, as float32.
+func onTerrain(a Args, bands int, of func(east, north float64) float64) (ops []Op) {
+	if a.Type() != dtype.Float32 {
+		ops = append(ops, converted(a.Type(), dtype.Float32, 1, 0))
+	}
+	ground, _ := groundOf(a)
+	return append(ops, terrain{bands: bands, ground: ground, of: of})
+}
+
+// terrain is the op for a function of Horn's gradient, on float32.
+type terrain struct {
+	bands  int
+	ground [4]float64
+	of     func(east, north float64) float64
+	in     Shape // set by Bind
+}
+
+func (t terrain) OutShape(in Shape) Shape { return in }
+func (t terrain) InRows(out Rows) Rows    { return out.Grow(1) }
+func (t terrain) Border() Border          { return BorderReplicate }
+func (t terrain) beside() int             { return 1 }
+func (t terrain) samples() int            { return 24 }
+
+// Bind implements Op.
+func (t terrain) Bind(in Shape) Applier {
+	t.in = in
+	return t
+}
+
+// at returns the result for 3 × 3 heights, which span the given numbers of pixels. At an edge these are fewer than 2.
+func (t terrain) at(h *[9]float64, columns, rows int) float32 {
+	across := (h[2] + h[5] + h[5] + h[8] - (h[0] + h[3] + h[3] + h[6])) / float64(4*max(1, columns))
+	down := (h[6] + h[7] + h[7] + h[8] - (h[0] + h[1] + h[1] + h[2])) / float64(4*max(1, rows))
+	g := &t.ground
+	area := float64(g[0]*g[3]) - float64(g[1]*g[2])
+	east, north := float64(across*g[3])-float64(down*g[2]), float64(down*g[0])-float64(across*g[1])
+	v := t.of(east/area, north/area)
+	if v != v { // its sign would depend on the processor
+		return float32(math.NaN())
+	}
+	return float32(v)
+}
+
+// Apply implements Applier.
+func (t terrain) Apply(dst, src [][]byte, out Rows) {
+	var h [9]float64
+	for i, row := range dst {
+		result, rows := typed[float32](row), Rows{out.Lo + i - 1, out.Lo + i + 2}.Clamp(t.in.Height).Len()-1
+		lines := [3][]float32{typed[float32](src[i]), typed[float32](src[i+1]), typed[float32](src[i+2])}
+		for x := range t.in.Width {
+			left, right := max(x-1, 0), min(x+1, t.in.Width-1)
+			for band := range t.bands {
+				for j, line := range lines {
+					h[3*j] = float64(line[left*t.bands+band])
+					h[3*j+1] = float64(line[x*t.bands+band])
+					h[3*j+2] = float64(line[right*t.bands+band])
+				}
+				result[x*t.bands+band] = t.at(&h, right-left, rows)
+			}
+		}
+	}
+}
+
+// Reference implements Op.
+func (t terrain) Reference(in Planes) Planes {
+	height, width := in[0].Dims()
+	out, at := newPlanes(len(in), height, width), t.Border().At
+	for band, plane := range in {
+		out[band].Apply(func(y, x int, _ float64) float64 {
+			var h [9]float64
+			for i := range h {
+				h[i] = plane.At(at(y+i/3-1, height), at(x+i%3-1, width))
+			}
+			return float64(t.at(&h, at(x+1, width)-at(x-1, width), at(y+1, height)-at(y-1, height)))
+		}, plane)
+	}
+	return out
+}

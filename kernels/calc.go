@@ -117,8 +117,17 @@ func (c Chain) NamesPartner(name string) bool {
 	return c.hasFormula(func(f *formula.Formula) bool { return slices.Contains(f.Words(), name) })
 }
 
-// Calculated returns the bands of its input, from 1, with whose values an adapted call of calc computes.
-func (c Call) Calculated() []int { return c.formula().Numbers(0) }
+// Calculated returns the bands of its input, from 1, with whose values an adapted call computes as with physical
+// quantities.
+func (c Call) Calculated() []int {
+	switch c.Def.Name {
+	case "calc":
+		return c.formula().Numbers(0)
+	case "slope", "hillshade":
+		return []int{1}
+	}
+	return nil
+}
 
 // OnNeeded returns the chain for an input that has only the bands of Needs, which must not be nil. A chain
 // that names bands must be adapted first.

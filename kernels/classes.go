@@ -1,8 +1,6 @@
 package kernels
 
-import (
-	"halorun/kernels/dtype"
-)
+import "halorun/kernels/dtype"
 
 // mayBeClassesKey is the key of Args for a resize that averages one band of integers, which no file has marked as labels.
 const mayBeClassesKey = " may be classes"
@@ -11,10 +9,29 @@ const mayBeClassesKey = " may be classes"
 var mixesClasses = notice{samples: &limits{all: true, classes: true},
 	text: "resize: the image looks like classes or labels, and averaging invents new ones between them; add filter=nearest-exact"}
 
+// BeforeLevels returns a Reader that reports to w whether rows of one band look like classes, which the levels of a
+// pyramid would mix.
+func (w *Watcher) BeforeLevels(read Reader, p Pixel) Reader {
+	const text = "the image looks like classes or labels, and its smaller levels are averages; add option pyramid-filter=mode"
+	if !p.mayBeClasses() {
+		return read
+	}
+	look := w.looker(&watch{limits: *mixesClasses.samples, text: text, pixel: p}, p.Type.Bytes())
+	return func(y int, dst [][]byte) error {
+		err := read(y, dst)
+		if err == nil {
+			look(dst)
+		}
+		return err
+	}
+}
+
+// mayBeClasses reports whether classes of such samples would be taken for numbers.
+func (p Pixel) mayBeClasses() bool { return p.Type.Computes() && !p.Type.IsFloat() && !p.Alpha }
+
 // mayMixClasses reports whether the call needs mayBeClassesKey.
 func (c Canvas) mayMixClasses(call Call) bool {
-	integers := c.Pixel.Type.Computes() && !c.Pixel.Type.IsFloat() && !c.Pixel.Alpha
-	return call.Def.Name == "resize" && !call.picks() && c.Colours == 1 && !c.Labels && integers
+	return call.Def.Name == "resize" && !call.picks() && c.Colours == 1 && !c.Labels && c.Pixel.mayBeClasses()
 }
 
 // classesIn is evidenceIn for mixesClasses. Two flat areas with a gap between their values support it, unless they

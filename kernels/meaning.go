@@ -139,7 +139,7 @@ func (a *Adapted) noteInputs(f *formula.Formula) {
 
 // ScaleIgnored returns the notice about calc on an input whose bands have a scale or an offset.
 func ScaleIgnored(input string) string {
-	return "calc computes with the stored numbers of " + input + ", although its bands have a scale or an offset; option unscale applies them"
+	return "the operations compute with the stored numbers of " + input + ", although its bands have a scale or an offset; option unscale applies them"
 }
 
 // notePositions tells the user if a position of a formula is also the name of another band, as B8 is in a scene of Sentinel-2.

@@ -93,6 +93,21 @@ func watchedRow(t *testing.T, ops string, p Pixel, labels bool, samples ...float
 	return result, w.Findings()
 }
 
+// Only integers that form flat areas get the notice about the levels of a pyramid.
+func TestClassesBeforeLevels(t *testing.T) {
+	for row, want := range map[string]int{"aaaaakkkkk": 1, "abcdefghij": 0, "aaaaaaaaaa": 0} {
+		var w Watcher
+		read := w.BeforeLevels(func(_ int, dst [][]byte) error {
+			copy(dst[0], row)
+			return nil
+		}, Pixel{})
+		err := read(0, [][]byte{make([]byte, len(row))})
+		if got := w.Findings().Notices(); err != nil || len(got) != want {
+			t.Errorf("%s: %q, %v", row, got, err)
+		}
+	}
+}
+
 func TestNoticesAboutSamples(t *testing.T) {
 	floats, words := Pixel{Type: dtype.Float32}, Pixel{Type: dtype.Uint16}
 	for _, c := range []struct {

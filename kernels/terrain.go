@@ -11,6 +11,7 @@ var _ = register(Definition{
 	Name: "slope", Order: 56, Label: "Slope of terrain", Group: groupEdges, Border: BorderReplicate, KeepsDepth: true,
 	Summary: "the steepness of an elevation model, in degrees",
 	Doc:     "computes the slope of heights in degrees, as float32 (gdaldem slope)",
+	Example: "slope",
 	Params:  []Param{spacingParam},
 	resolve: resolveGround, reduce: reduceGround, notice: noGround,
 	Build: func(a Args, bands int) ([]Op, error) {

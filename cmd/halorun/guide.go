@@ -68,7 +68,7 @@ func intros() map[string]cmdline.Intro {
 				"--compression C", "such as deflate, zstd or jpeg",
 				"--strip", "drop EXIF and other metadata; --strip=gps: only the place",
 				"--bands LIST", "use only these bands or channels: 4,3,2 or DAPI",
-				"--scale auto", "stretch the values to 8 bits, for display",
+				"--scale auto", "stretch INPUT to 8 bits for display, before any OP",
 				"--project max", "reduce the planes of a stack to one",
 				"--with NAME=FILE", "a second image for calc, such as nir=B08.tif"), ranks...),
 			More: "'halorun ops' lists the OPs. 'halorun help WORD' explains a name, or searches.",

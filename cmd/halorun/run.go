@@ -404,6 +404,7 @@ func (o *runOptions) checkLaunch(c *cli.Context) error {
 		return err
 	}
 	o.Alone = !wantsRanks(c)
+	o.ChoseRanks = clusterOf(c) != nil || slices.ContainsFunc(placementFlags, cmdline.Typed(c))
 	if o.Launch.Env, err = environment(c.StringSlice("x")); err != nil {
 		return err
 	}

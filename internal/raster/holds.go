@@ -57,8 +57,8 @@ func (o Output) checkSamples() error {
 	case !w.holdsBands(o.colours()):
 		return fmt.Errorf("%s cannot hold %d bands; write %s, or choose 1 or 3 with option bands", title, o.colours(), o.holders())
 	case !slices.Contains(types, o.Type) && !slices.Contains(unsignedTypes, o.Type) && !types[0].IsFloat():
-		return fmt.Errorf("%s cannot hold %s samples; write %s, or convert them with option scale=auto, option scale=MIN,MAX, "+
-			"or cast:type=%s,from=MIN,to=MAX at the end of the chain", title, o.Type, o.holders(), types[0])
+		return fmt.Errorf("%s cannot hold %s samples; write %s, or end the chain with cast:type=%s,from=MIN,to=MAX; "+
+			"if they come from INPUT, option scale=auto or option scale=MIN,MAX converts them, too", title, o.Type, o.holders(), types[0])
 	case !slices.Contains(types, o.Type):
 		depth := "8"
 		if types[0].IsFloat() {

@@ -76,6 +76,12 @@ func (o Output) checkChunks() error {
 	return nil
 }
 
+// AveragesByDefault reports whether the picture gets levels of averages, although the user has chosen no filter.
+func (o Output) AveragesByDefault() bool {
+	levels := o.Pyramid || o.tiled() && o.writes().encoder == nil
+	return levels && o.Filter == "" && UsualFilter(o.Type, o.Palette != nil) == pyramid.Average
+}
+
 // UsualFilter returns how levels are made unless the user chooses. The average of two classes would be a third
 // one, and integers of 32 bits or more are taken for classes.
 func UsualFilter(t dtype.Type, classes bool) pyramid.Filter {

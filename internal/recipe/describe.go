@@ -167,7 +167,7 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	var ofOps []string
 	ofOps, p.mapNotices = kernels.Notices(stages)
 	p.Input.Notices = slices.Concat(p.Input.Notices, p.Carry(info), p.Output.Notices())
-	p.Input.Notices = slices.Concat(p.Input.Notices, ofOps, q.strippedColours(p), q.idleOptions(p.Output))
+	p.Input.Notices = slices.Concat(p.Input.Notices, ofOps, q.strippedColours(p), q.idleOptions(p.Output), q.convertedFirst(chain))
 	p.noteColours(adapted.Adaptation)
 	p.noteMeaning(chain, adapted)
 	p.Input.Notices = metadata.JoinLosses(p.Input.Notices)

@@ -45,7 +45,7 @@ func calculatedBands(chain kernels.Chain, in raster.Info) []int {
 	if in.Narrowed {
 		chain = chain.OnNeeded()
 	}
-	i := slices.IndexFunc(chain, func(c kernels.Call) bool { return c.Def.Name == "calc" })
+	i := slices.IndexFunc(chain, func(c kernels.Call) bool { return c.Calculated() != nil || c.Def.Name == "calc" })
 	if i < 0 || effectOf(chain[:i], in.Channels < 3) != metadata.KeepsUnits {
 		return nil
 	}

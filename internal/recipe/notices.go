@@ -32,6 +32,22 @@ func (r Recipe) idleOptions(out raster.Output) (notices []string) {
 	return notices
 }
 
+// convertedFirst returns a notice if the user may have meant option scale or depth for the result of an operation.
+func (r Recipe) convertedFirst(chain kernels.Chain) []string {
+	option := "scale"
+	if r.Read.Scale == nil {
+		option = "depth"
+	}
+	i := slices.IndexFunc(chain, func(c kernels.Call) bool {
+		return slices.Contains([]string{"calc", "slope", "hillshade", "autocontrast", "equalize"}, c.Def.Name)
+	})
+	if i < 0 || r.Read.Scale == nil && r.Read.Depth != raster.Depth8 && r.Read.Depth != raster.Depth16 {
+		return nil
+	}
+	return []string{fmt.Sprintf("option %s converts INPUT before %s, not the result; for the result, leave it out and end with "+
+		"cast:type=uint8,from=MIN,to=MAX", option, chain[i].Def.Name)}
+}
+
 // strippedColours returns a notice if option strip changes how the colours of the result look.
 func (q Request) strippedColours(p *Picture) []string {
 	space := p.Input.Space.Within(raster.Named(p.Output.Format).Writes.Meta) // the rest is lost anyway
@@ -58,6 +74,9 @@ func isSRGB(s icc.Space) bool {
 
 // watched returns a pipeline that reports to w, unless w is nil.
 func (p *Picture) watched(w *kernels.Watcher, s kernels.Stage, read kernels.Reader) *kernels.Pipeline {
+	if w != nil && len(p.Ops) == 0 && s.In.Channels == p.Output.Type.Bytes() && p.Output.AveragesByDefault() {
+		read = w.BeforeLevels(read, s.InPixel)
+	}
 	pipeline := kernels.NewPipeline(s, read)
 	if w != nil {
 		w.Watch(pipeline)

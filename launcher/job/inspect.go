@@ -125,7 +125,7 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 		r.tellNotices(sidecars{store: r.Store, read: r.Read}.notices(cmp.Or(p.firstFile, r.Input)))
 	}
 	r.tellPartnerSidecars(input.With)
-	if !r.Alone { // otherwise the user has not chosen the number of ranks
+	if r.ChoseRanks {
 		for _, notice := range p.GridNotices(n) {
 			r.Log.Info(notice)
 		}

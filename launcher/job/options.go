@@ -71,6 +71,8 @@ type Options struct {
 	// Alone allows this process to do a small picture itself, which takes less time than starting
 	// ranks.
 	Alone bool
+	// ChoseRanks says that the user has chosen the number of ranks or their hosts.
+	ChoseRanks bool
 
 	Checkpoint Checkpoint
 	Requeued   Requeued

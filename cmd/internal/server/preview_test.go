@@ -108,7 +108,7 @@ func TestThumbnails(t *testing.T) {
 			t.Errorf("%s: %v, %v", path, m, err)
 		}
 	}
-	s.do("GET", "/v1/uploads/"+s.upload("b.txt", []byte("no image"), 10)+"/thumbnail", nil).want(t, 422, "b.txt")
+	s.do("GET", "/v1/uploads/"+s.upload("b.txt", []byte("no image"), 8)+"/thumbnail", nil).want(t, 422, "b.txt")
 }
 
 func TestExample(t *testing.T) {

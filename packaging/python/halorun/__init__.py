@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any, overload
 import numpy
 
 from . import _files, _flags
-from ._program import Call, Error, Notice, UsageError, program
+from ._program import Call, Error, Notice, UsageError, program, warn
 from ._viewer import Viewer
 
 if TYPE_CHECKING:
@@ -134,6 +134,7 @@ def view(image: Image, *labels: Image, **flags: Any) -> Viewer:
 
 def _execute(call: Call, command: str, options: dict[str, Any], arguments: list[str]) -> Any:
     own = {"json": True} if options.get("dry-run") else {"report": "-"}
+    call.expected += ["colours dropped: only the formats"] if options.get("format") == "npy" else []
     answer = call.answer([command, *_flags.words({**own, **options, "progress": "json"}), "--", *arguments])
     return answer or json.loads(Path(options["report"]).read_bytes())
 
@@ -142,6 +143,8 @@ def _job(command: str, images: list[Any], output: Any, operations: Sequence[Any]
     def source(value: Any, role: str) -> str | _files.Array:
         if not hasattr(value, "__array__"):
             return _flags.path(value, placeholders=role != "input")
+        if numpy.asarray(value).dtype == bool and role != "mask" and any(isinstance(op, Blocks) for op in operations):
+            warn(f"{role}: your function gets this bool array as uint8; write 'array > 0' to index with it")
         if isinstance(value, numpy.ma.MaskedArray) and role in ("mask", "labels"):
             value = value.filled(0)
         elif numpy.ma.is_masked(value) and role != "input" and value.dtype.kind != "f":
@@ -210,6 +213,8 @@ def _python(operation: Blocks, folder: Path, options: dict[str, Any], functions:
 
 
 def _result(file: str, report: dict[str, Any], masked: bool) -> NDArray[Any]:
+    if os.path.isdir(file):
+        raise UsageError('many images need a folder as output; stack="z" makes them one array')
     array = numpy.load(file)
     if not masked:
         return array

@@ -80,7 +80,7 @@ def operation(name: str, parameters: Mapping[str, Any]) -> str:
 def path(name: Any, placeholders: bool = False) -> str:
     """Returns a file's name or a URL. @LIST and {placeholders} keep their meaning only in a str that names no file."""
     if not isinstance(name, (str, os.PathLike)):
-        raise UsageError(f"expected a file's name or a URL, not {type(name).__name__}")
+        raise UsageError(f"expected a file's name, a URL or, as an image, a NumPy array, not {type(name).__name__}")
     result = os.path.expanduser(os.fsdecode(name))
     literal = isinstance(name, os.PathLike) or os.path.exists(result)
     if result == "-" or literal and result.startswith("@"):

@@ -51,8 +51,8 @@ func TestPartEqualsResult(t *testing.T) {
 		if err := runner.Run(want, rows); err != nil {
 			t.Fatal(err)
 		}
-		if chain[0].Def.Name == "calc" {
-			continue // its floats are stretched
+		if name := chain[0].Def.Name; name == "calc" || name == "slope" {
+			continue // their floats are stretched
 		}
 		area := Rect{float64(out.Width / 3), float64(out.Height / 4), float64(out.Width/3 + 1), float64(out.Height / 3)}
 		part, err := p.Part(t.Context(), View{Chain: chain, Area: area, Zoom: 0.9})

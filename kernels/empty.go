@@ -39,7 +39,7 @@ func (s Stage) MayLeaveEmpty() bool {
 // ignoresPlace reports whether an op only filters, moves or resamples pixels.
 func ignoresPlace(op Op) bool {
 	switch op := op.(type) {
-	case filter, *down, *across, halved, *floatCells, *nearest, crop, flipped:
+	case filter, *down, *across, halved, *floatCells, *nearest, majority, crop, flipped:
 		return true
 	case *layered:
 		return op.plain.MayLeaveEmpty()

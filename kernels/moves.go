@@ -3,7 +3,6 @@ package kernels
 import (
 	"math"
 	"slices"
-	"strings"
 )
 
 // Moves reports whether the chain only moves or leaves out pixels, so that all samples of its result are
@@ -48,7 +47,7 @@ func (c Call) picks() bool {
 	case "border":
 		return true
 	case "resize", "thumbnail":
-		return strings.HasPrefix(c.Args.Text("filter"), "nearest")
+		return pickingFilters[c.Args.Text("filter")] != nil
 	case "affine":
 		return c.Args.Bool(labelsKey) || isWhole(parseMatrix(c.Args.Text("matrix")))
 	case "rotate", "pyrdown", "pyrup":

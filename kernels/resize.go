@@ -9,10 +9,10 @@ import (
 
 // The filters of resize. Only these average all samples that a pixel of a smaller result covers.
 var (
-	filters     = []string{"linear", "area", "cubic", "lanczos4", "lanczos3", "nearest", "nearest-exact"}
+	filters     = []string{"linear", "area", "cubic", "lanczos4", "lanczos3", "nearest", "nearest-exact", "mode"}
 	filterParam = Param{Name: "filter", Label: "Method", Kind: KindChoice, Text: "linear", Choices: filters, Doc: filterDoc, surprises: true}
 	lightParam  = Param{Name: "light", Label: "Average", Kind: KindChoice, Text: "codes", Choices: []string{"codes", "linear"}, Doc: "average the samples, or the light that they stand for (sRGB)"}
-	filterDoc   = "area and lanczos3 suit smaller results; linear, cubic and lanczos4 alias there, since they skip pixels; nearest and nearest-exact keep the values of masks"
+	filterDoc   = "area and lanczos3 suit smaller results; linear, cubic and lanczos4 alias there, since they skip pixels; nearest and nearest-exact keep the values of masks, and mode takes the most frequent class"
 )
 
 var _ = register(Definition{
@@ -91,8 +91,8 @@ func resizedSides(a Args, in Shape) (width, height int) {
 
 // checkFilter returns an error if the parameters filter and light contradict each other.
 func checkFilter(a Args) error {
-	if filter := a.Text("filter"); a.Text("light") == "linear" && (filter == "nearest" || filter == "nearest-exact") {
-		return errors.New("light=linear needs a filter that averages; nearest and nearest-exact do not")
+	if a.Text("light") == "linear" && pickingFilters[a.Text("filter")] != nil {
+		return errors.New("light=linear needs a filter that averages; nearest, nearest-exact and mode do not")
 	}
 	return nil
 }
@@ -114,8 +114,8 @@ func filterNotice(a Args, in operand, width, height int) notice {
 	return notice{}
 }
 
-// pickingFilters has the positions of the samples for the filters that do not average.
-var pickingFilters = map[string]func(scaling) []int{"nearest": leftSamples, "nearest-exact": middleSamples}
+// pickingFilters has the positions of the samples for the filters that do not average. Those of mode hold along z.
+var pickingFilters = map[string]func(scaling) []int{"nearest": leftSamples, "nearest-exact": middleSamples, "mode": middleSamples}
 
 // resizeTo returns the op for a call with the parameters filter and light. size returns the size of
 // the result.
@@ -128,6 +128,9 @@ func resizeTo(a Args, size func(in Shape) (width, height int)) Op {
 		sides := scalingsOf(a, in, out)
 		if err := checkSize(out); sides[0].stays() && sides[1].stays() || err != nil {
 			return nil, err
+		}
+		if filter == "mode" {
+			return []Op{newMajority(in, a.Pixel(), sides)}, nil
 		}
 		if at != nil {
 			return []Op{newNearest(in, sides, at)}, nil

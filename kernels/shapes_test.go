@@ -106,7 +106,7 @@ func drawColour(t *rapid.T) string {
 // drawFilter draws the parameters filter and light.
 func drawFilter(t *rapid.T) string {
 	filter := rapid.SampledFrom(filters).Draw(t, "filter")
-	if filter == "nearest" || filter == "nearest-exact" {
+	if pickingFilters[filter] != nil {
 		return ",filter=" + filter
 	}
 	return ",filter=" + filter + ",light=" + rapid.SampledFrom([]string{"codes", "linear"}).Draw(t, "light")

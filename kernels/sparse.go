@@ -131,6 +131,8 @@ func (s Step) inColumns(out Rows) Rows {
 		return Rows{op.m * out.Lo, op.m * out.Hi}
 	case *nearest:
 		return Rows{op.columns[out.Lo], op.columns[out.Hi-1] + 1}
+	case majority:
+		return Rows{op.columns[out.Lo].Lo, op.columns[out.Hi-1].Hi}
 	case crop:
 		return out.shifted(op.Columns.Lo)
 	case flipped:

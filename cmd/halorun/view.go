@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os/signal"
@@ -17,6 +18,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/scratch"
+	"halorun/launcher/job"
 	"halorun/launcher/observe/monitor"
 	"halorun/ranks/folder"
 )
@@ -114,6 +116,9 @@ func (s *serveOptions) show(ctx context.Context, c *cli.Context, shown tiles.Con
 	}
 	stores := storesOf(c)
 	in, err := openPicture(ctx, stores, &name)
+	if errors.Is(err, job.ErrFolder) {
+		return fmt.Errorf("%w; if it holds slices, join them first: halorun run --stack z FOLDER volume.ome.zarr", err)
+	}
 	if err != nil {
 		return err
 	}

@@ -182,8 +182,12 @@ func TestViewRefuses(t *testing.T) {
 	} {
 		c := halorun(t, strings.Fields("view "+line)...)
 		out, _ := c.Output()
-		if said := c.Stderr.(*bytes.Buffer).String(); c.ProcessState.ExitCode() != want || len(out) > 0 || strings.Count(said, "\n") != 1 {
+		said := c.Stderr.(*bytes.Buffer).String()
+		if c.ProcessState.ExitCode() != want || len(out) > 0 || strings.Count(said, "\n") != 1 {
 			t.Errorf("view %s: %v, want %d; %q and %q", line, c.ProcessState, want, out, said)
+		}
+		if strings.Contains(said, "--stack z") != (line == "testdata") {
+			t.Errorf("view %s: %q", line, said)
 		}
 	}
 }

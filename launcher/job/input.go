@@ -94,9 +94,12 @@ func (in Input) Describe(ctx context.Context, o raster.Options) (*raster.Descrip
 	return d, nil
 }
 
+// ErrFolder means that the name of an image is that of a folder.
+var ErrFolder = errors.New("is a folder, not an image")
+
 // Open opens a file, a stream or an admitted address for random access, as a job opens INPUT.
 func Open(ctx context.Context, store anywhere.Store, name string, stdin *os.File) (Input, error) {
-	errFolder := &raster.InputError{Name: name, Err: errors.New("is a folder, not an image")}
+	errFolder := &raster.InputError{Name: name, Err: ErrFolder}
 	root, err := store.Root(ctx, name, raster.ShapeOf)
 	if err != nil {
 		return Input{}, &raster.InputError{Name: name, Err: err}
@@ -135,7 +138,7 @@ func (in *inherited) input(ctx context.Context, name, root string, stdin *os.Fil
 		case err != nil:
 			return ranks.File{}, &raster.InputError{Name: name, Err: err}
 		case st.IsDir():
-			return ranks.File{}, &raster.InputError{Name: name, Err: errors.New("is a folder, not an image")}
+			return ranks.File{}, &raster.InputError{Name: name, Err: ErrFolder}
 		case st.Mode().IsRegular():
 			path, err := filepath.Abs(root)
 			if err != nil || !ownFile(path) {

@@ -69,7 +69,7 @@ async function describe(number, presets = {}) {
   if (channels.describe(plane.image, plane.show)) counted.clear();
   byId("own-colours").hidden = !plane.colours;
   byId("facts").textContent = `${width.toLocaleString()} × ${height.toLocaleString()} pixels, ${count(plane.bands.length, "band")}, ` +
-    `${plane.sample_type}, ${count(plane.stored_levels, "level")}`;
+    `${plane.sample_type}, ${count(plane.stored_levels, "level")}${start.pages > 1 ? " of this plane" : ""}`;
   const ofLabels = start.labels.flatMap(({ name, notices }) => noticesText(notices).map((text) => `${name}: ${text}`));
   fill(notes, ...[...noticesText(plane.notices, start.name), plane.advice, ...ofLabels].filter(Boolean).map((text) => element("li", {}, text)));
 }

@@ -210,6 +210,10 @@ func (pl *plane) advice() string {
 	if top.overview == nil || top.origin.pixels() <= quickPixels {
 		return ""
 	}
+	if pl.picture.Pages > 1 { // the levels of a volume may have fewer planes
+		return "this plane has no small levels of its own, so all of it is read for an overview; " +
+			"a pyramid of each plane appears at once: halorun run --keep-all --pyramid INPUT OUTPUT.ome.tif"
+	}
 	return "the image has no small levels, so all of it is read for an overview; a pyramid appears at once: halorun run --pyramid INPUT OUTPUT.tif"
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tus/tusd/v2/pkg/filestore"
 
+	"halorun/internal/codec/jpeg"
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/tiff"
 	"halorun/internal/codec/zarr"
@@ -29,7 +30,8 @@ type contents struct {
 	Kind        string `json:"kind"`
 	Levels      int    `json:"levels"`
 	Compression string `json:"compression"`
-	Quality     int    `json:"quality,omitempty"` // of a TIFF with JPEG
+	Quality     int    `json:"quality,omitempty"`     // of a TIFF with JPEG
+	Subsampling string `json:"subsampling,omitempty"` // 444 if its colours are finer than the usual 4:2:0
 	Map         bool   `json:"georeferenced"`
 	ToScale     bool   `json:"has_pixel_size"`
 }
@@ -73,7 +75,7 @@ func (s *Server) contents(w http.ResponseWriter, r *http.Request) error {
 		Map: isOnMap(d.Georeferencing), ToScale: d.PixelSize != nil,
 	}
 	if d.Format == "tiff" {
-		c.Quality = tiff.JPEGQuality(f, d.Bytes)
+		c.setJPEG(tiff.JPEGFineness(f, d.Bytes))
 	}
 
 	// The client needs choices most of all for an image that cannot be read without one. So the description
@@ -93,6 +95,17 @@ func (s *Server) contents(w http.ResponseWriter, r *http.Request) error {
 		c.RGB = len(c.Bands) == 3 && !in.NotRGB
 	}
 	return writeJSON(w, http.StatusOK, c)
+}
+
+// setJPEG takes the fineness of a TIFF's blocks, which is nil unless they are JPEGs.
+func (c *contents) setJPEG(f *jpeg.Fineness) {
+	if f == nil {
+		return
+	}
+	c.Quality = f.Quality()
+	if f.Sampling != jpeg.Sampling420 {
+		c.Subsampling = raster.Subsampling444
+	}
 }
 
 // setPlanes lists the series, and describes the planes of one of them, which counts from 0.

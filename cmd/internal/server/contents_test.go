@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"path"
 	"slices"
 	"testing"
 
@@ -26,7 +27,7 @@ func TestContents(t *testing.T) {
 	for _, c := range []struct {
 		query string
 		in    []byte
-		want  string // axes, planes, depth, bands, RGB, compression, levels, quality
+		want  string // axes, planes, depth, bands, RGB, compression, levels, quality/subsampling
 	}{
 		{"", picture(t, 1), "[] 1 1 3 true deflate 1 0"},
 		{"", pagesOf(12), "[page=12] 12 12 1 false none 1 0"},
@@ -34,6 +35,8 @@ func TestContents(t *testing.T) {
 		{"project=max&page=2", stack, "[t=2 z=3] 6 3 4 false zstd 1 0"},
 		{"page=99", pagesOf(12), "[page=12] 12 12 1 false none 1 0"}, // the client can still choose another
 		{"", converted("format=tif&pyramid=true&block=16&compression=jpeg&quality=61", planesOf("32, 32", 1024)), "[] 1 1 1 false JPEG 2 61"},
+		{"", converted("format=cog&compression=jpeg&quality=90", picture(t, 1)), "[] 1 1 3 true JPEG 1 90"},
+		{"", converted("format=cog&compression=jpeg&quality=90&subsampling=444", picture(t, 1)), "[] 1 1 3 true JPEG 1 90/444"},
 	} {
 		var got contents
 		s.do("GET", "/v1/uploads/"+s.upload("a", c.in, len(c.in))+"/contents?"+c.query, nil).want(t, 200).json(t, &got)
@@ -41,7 +44,8 @@ func TestContents(t *testing.T) {
 		for _, a := range got.Axes {
 			axes = append(axes, fmt.Sprintf("%s=%d", a.Name, a.Size))
 		}
-		text := fmt.Sprintln(axes, got.Planes, got.Depth, len(got.Bands), got.RGB, got.Compression, got.Levels, got.Quality)
+		text := fmt.Sprintln(axes, got.Planes, got.Depth, len(got.Bands), got.RGB, got.Compression, got.Levels,
+			path.Join(fmt.Sprint(got.Quality), got.Subsampling))
 		if text != c.want+"\n" {
 			t.Errorf("%q: %swant %s", c.query, text, c.want)
 		}

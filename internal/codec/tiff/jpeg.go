@@ -44,21 +44,21 @@ func (u *unpacker) jpegImage(src io.ReaderAt, size int64, width, height int) (*j
 	return m, nil
 }
 
-// JPEGQuality returns the quality of the first strip or tile of a file. It is 0 unless that is a readable JPEG.
-func JPEGQuality(src io.ReaderAt, size int64) int {
+// JPEGFineness returns the fineness of the first strip or tile of a file. It is nil unless that is a readable JPEG.
+func JPEGFineness(src io.ReaderAt, size int64) *jpeg.Fineness {
 	m, err := Parse(src, size, Options{})
 	if err != nil || !isJPEG(m.unpack.compression) {
-		return 0
+		return nil
 	}
 	at, n, err := m.blocks.place(0)
 	if err != nil {
-		return 0
+		return nil
 	}
 	block, err := m.unpack.jpegImage(io.NewSectionReader(m.file.src, at, n), n, m.unpack.blockW, m.blocks.stored(0))
-	if err != nil || block.Fineness() == nil {
-		return 0
+	if err != nil {
+		return nil
 	}
-	return block.Fineness().Quality()
+	return block.Fineness()
 }
 
 // maxKept is the most memory for a strip or tile of progressive JPEG. The TIFF standard does not

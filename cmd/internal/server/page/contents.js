@@ -5,7 +5,7 @@ import { getJSONPatiently } from "./api.js";
  * Contents are the answer of v1/uploads/ID/contents.
  * @typedef {{name: string, size: number}} Axis
  * @typedef {{series: string[], axes: Axis[], planes: number, depth: number, bands: string[], rgb: boolean, format: string,
- *   kind: string, levels: number, compression: string, quality?: number,
+ *   kind: string, levels: number, compression: string, quality?: number, subsampling?: string,
  *   georeferenced: boolean, has_pixel_size: boolean}} Contents
  * @typedef {{id: string, name: string, extension: string, error?: string, reading: Record<string, string>,
  *   read: (reading: Record<string, string>) => void, contents?: Contents, learning?: {query: string, done: Promise<void>},

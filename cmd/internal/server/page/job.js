@@ -150,5 +150,5 @@ function stateText(done, all, others) {
 // labelsOfOrder names the operations in the parameters of a job.
 function labelsOfOrder(order) {
   const names = new URLSearchParams(order).getAll("op").map((op) => ({ name: op.split(":")[0] }));
-  return labelsOf(known(names)) || "other format";
+  return labelsOf(known(names)) || "no steps";
 }

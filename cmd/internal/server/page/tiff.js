@@ -9,7 +9,7 @@ const written = { none: "none", LZW: "lzw", PackBits: "packbits", deflate: "defl
 /**
  * storage returns the parameters that store a result like its image. They are empty unless that is a TIFF.
  * @param {Pick<Upload, "name" | "contents" | "refusesJPEG">} image
- * @returns {{format?: string, pyramid?: string, compression?: string}}
+ * @returns {{format?: string, pyramid?: string, compression?: string, subsampling?: string}}
  */
 export function storage({ name, contents, refusesJPEG }) {
   if (contents?.format !== "tiff") return {};
@@ -17,10 +17,11 @@ export function storage({ name, contents, refusesJPEG }) {
   const tiled = kind === "COG" || levels > 1;
   const own = written[contents.compression] ?? "deflate";
   const compression = own === "jpeg" && (refusesJPEG || !tiled) ? "deflate" : own;
-  if (kind === "COG") return { format: "cog", compression };
+  const coding = { compression, ...compression === "jpeg" && contents.subsampling && { subsampling: contents.subsampling } };
+  if (kind === "COG") return { format: "cog", ...coding };
   if (!tiled) return compression === "none" ? {} : { compression };
   const ome = kind === "OME" || /\.ome\.\w+$/i.test(name);
-  return { ...ome && { format: "ome-tiff" }, pyramid: "true", compression };
+  return { ...ome && { format: "ome-tiff" }, pyramid: "true", ...coding };
 }
 
 /**

@@ -2,7 +2,9 @@ package main
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
+	"math"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -31,7 +33,7 @@ func stackAndSlide(t *testing.T) []string {
 	}
 	for _, args := range [][]string{
 		{"--stack=c", "--axes=tzyx", filepath.Join(dir, "channels", "*.npy"), stack},
-		{"--pyramid", "--block=256", "--compression=jpeg", "--quality=60", testPictures(t, "rocket.jpg")[0], slide},
+		{"--pyramid", "--block=256", "--compression=jpeg", "--quality=60", "--subsampling=444", testPictures(t, "rocket.jpg")[0], slide},
 	} {
 		out, err := exec.Command(testedProgram(t), append([]string{"run", "-n", "1"}, args...)...).CombinedOutput()
 		if err != nil {
@@ -77,6 +79,14 @@ func TestPageOffersChoices(t *testing.T) {
 	b.choose("z", "2 of 3")
 	b.awaitCommand("--page=5 ")
 	b.await("!" + alongZ)
+	crop := evaluate[string](b, `import("./page/operations.js").then(({ newStep, setArgument, textOf }) => {
+		const step = newStep("crop");
+		setArgument(step, "bbox", "1 1 6 6 um");
+		return textOf(step);
+	})`)
+	if crop != "crop:bbox=1 1 6 6 um" {
+		t.Errorf("a box does not replace the pixels: %s", crop)
+	}
 	b.press("Remove: Crop")
 	b.choose("project", "Maximum along z")
 	b.choose("t", "2 of 2")
@@ -86,7 +96,7 @@ func TestPageOffersChoices(t *testing.T) {
 	b.accessible("choices")
 
 	b.press("slide.tif")
-	b.awaitCommand("--pyramid --compression=jpeg --quality=60 ")
+	b.awaitCommand("--pyramid --compression=jpeg --subsampling=444 --quality=60 ")
 	b.await(`document.querySelector("#encoding input").value === "60"`)
 	b.press("Light and colour")
 	b.press("Calculate with bands")
@@ -102,4 +112,36 @@ func TestPageOffersChoices(t *testing.T) {
 	if strings.Count(orders, "compression=jpeg") != 1 {
 		t.Errorf("the jobs have the orders %s", orders)
 	}
+}
+
+// A result that its format cannot hold leaves the input in view, and one button cures it.
+func TestPageStretches(t *testing.T) {
+	t.Parallel()
+	heights := filepath.Join(t.TempDir(), "heights.npy")
+	content := fmt.Appendf(nil, "\x93NUMPY\x01\x00\x76\x00%-117s\n", "{'descr': '<f4', 'fortran_order': False, 'shape': (32, 32), }")
+	for i := range 32 * 32 {
+		content = binary.LittleEndian.AppendUint32(content, math.Float32bits(float32(500+i*i)/1000))
+	}
+	if err := os.WriteFile(heights, content, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	b := browse(t, serves(t, t.TempDir(), "-n", "1").url, 1280, 800)
+	b.await(`document.querySelector("#welcome")?.offsetParent`)
+	evaluate[bool](b, `Object.assign(document.querySelector("#encoding select"), {value: "jpg"}).dispatchEvent(new Event("change"))`)
+	b.do(chromedp.SetUploadFiles(pictureInput, []string{heights}, chromedp.NodeReady))
+	const refused = `document.querySelector(".state.error button") && document.querySelector("#convert button").disabled &&
+		document.querySelector("img[alt=Before][src]")?.width > 0 && !document.querySelector("img[alt=After][src]")`
+	b.await(refused)
+	b.press("Display")
+	b.await(`document.querySelector(".channels li")`)
+	b.press("Stretch to 8 bits")
+	b.awaitCommand("--scale=auto ")
+
+	b.press("Edges")
+	b.press("Slope of terrain") // it makes floats again
+	b.await(refused)
+	b.press("Stretch to 8 bits")
+	b.awaitCommand("slope autocontrast:cutoff=0.5 cast:to=100%")
+	b.press("Convert 1 image")
+	b.await(`document.querySelector(".items .done")`)
 }

@@ -109,6 +109,7 @@ func (b *browser) wordsSuitPage() {
 		"a: b; c with parameter page=N, or d with parameter page=all": "b; c with “Page”",
 		"b needs parameter scale=0,4095; parameter strict refuses it": "b needs “Scale” 0,4095",
 		"b; raise --memory, or c; see /v1/ops; use gdal_translate":    "b; c",
+		"b; write TIFF, COG, PFM or .npy, or c":                       "b; choose TIFF as “Format”, or c",
 		"b (c; convert it with 'd'); e":                               "b (c); e",
 		"parameter input-level=auto is faster":                        "",
 	} {

@@ -10,7 +10,7 @@ import { attempt } from "./notices.js";
 import { known, loadOperations } from "./operations.js";
 import { operationsText, output, parameters, showOutput, suitOutput } from "./order.js";
 import { current, loadPictures, onPictures, pictures, readings, selected, shareReading, take } from "./pictures.js";
-import { preview, refresh, showPreview } from "./preview.js";
+import { preview, refresh, showPreview, unstorable } from "./preview.js";
 import { showReading } from "./reading.js";
 import { loadResults } from "./results.js";
 import { showSaved } from "./saved.js";
@@ -98,7 +98,7 @@ let converting = false;
 function showConvert() {
   const n = selected().length;
   convertButton.textContent = n === 0 ? "Convert" : `Convert ${count(n, "image")}`;
-  convertButton.disabled = n === 0 || converting;
+  convertButton.disabled = n === 0 || converting || selected().some(unstorable);
   if (!convertButton.isConnected) byId("convert").append(convertButton);
 }
 
@@ -132,7 +132,7 @@ async function start() {
   byId("welcome-choices").replaceChildren(...choices(take, "Choose images", "Choose a folder"));
   byId("list-choices").replaceChildren(...choices(take, "Add images", "Add a folder"));
   takeDropped(take);
-  showPreview();
+  showPreview(showConvert);
   showOutput(orderChanged);
   byId("cards").replaceChildren(...cards(addStep));
   showSaved();

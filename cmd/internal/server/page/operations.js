@@ -39,6 +39,17 @@ const defaultOf = (step, p) => (p.name === "filter" && step.args.pixel ? "area" 
 
 export const argument = (step, p) => step.args[p.name] ?? (followsSigma(step, p) ? "0" : defaultOf(step, p));
 
+/**
+ * setArgument sets an argument of a step. A crop takes either a box or pixels, so one replaces the other.
+ * @type {(step: {args: Record<string, string>}, name: string, value: string) => void}
+ */
+export function setArgument({ args }, name, value) {
+  const pixels = ["x", "y", "width", "height"];
+  if (name === "bbox") for (const key of pixels) delete args[key];
+  if (pixels.includes(name)) delete args.bbox;
+  args[name] = value;
+}
+
 // textOf returns a step as text. The content of files is replaced by what contentOf returns for their names.
 export function textOf(step, contentOf) {
   const args = operation(step.name).params

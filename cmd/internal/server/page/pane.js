@@ -29,12 +29,13 @@ export class Pane {
       try {
         await this.fetch(path);
       } catch (error) {
+        if (this.stop.signal.aborted) continue; // any error concerns the former image
         if (error instanceof Problem && error.retry > 0) {
           this.shown = undefined;
           this.failed(error);
           if (!this.next) await new Promise((resolve) => { setTimeout(resolve, error.retry * 1000); });
           this.next ??= path;
-        } else if (error.name !== "AbortError") {
+        } else {
           this.shown = path; // the same request would fail again
           this.failed(error);
         }

@@ -4,8 +4,9 @@ import { byId, element, fill, later } from "./dom.js";
 import { samples } from "./operations.js";
 import { keeping, operationsText, parameters, removePosition } from "./order.js";
 import { ask, Pane } from "./pane.js";
+import { stretchButton } from "./stretch.js";
 import { forget, notes, setSize, showViewer, sight, stage, state } from "./viewer.js";
-import { noticesText, reason, sizeText } from "./words.js";
+import { chooseTIFF, noticesText, reason, sizeText } from "./words.js";
 
 const views = { divider: "Divider", side: "Side by side", after: "Result only" };
 const preparing = "Preparing the preview …";
@@ -18,6 +19,8 @@ let sourceShown; // which part of the input the pane "before" shows
 let chosen = false; // the user has changed the channels
 let likeInput = false; // the result has bands like those of the input, so the channels hold for both
 let described; // the order whose bands the channels have
+let refusal = ""; // why there is no result; the viewer then shows the input alone
+let refusalChanged = () => {};
 
 const channels = new Channels(() => {
   chosen = true;
@@ -25,11 +28,13 @@ const channels = new Channels(() => {
 });
 const display = element("details", { class: "display", ontoggle: () => describeBands() }, element("summary", {}, "Display"),
   element("div", {}, element("small", {}, "These choices change only the screen, not the result."), channels.element));
-const before = new Pane("Before", placeAll, showError);
-const after = new Pane("After", afterLoaded, showError);
+const before = new Pane("Before", beforeLoaded, (error) => refusal || showError(error));
+const after = new Pane("After", afterLoaded, afterFailed);
 const divider = element("input", { type: "range", class: "divider", min: 0, max: 100, step: 0.5, value: 50, "aria-label": "Divider between before and after", oninput: cut });
 
-export function showPreview() {
+// showPreview shows the viewer. changed is called when the answer of unstorable may have changed.
+export function showPreview(changed) {
+  refusalChanged = changed;
   const choice = element("fieldset", {}, element("legend", {}, "View"), ...Object.entries(views).map(([value, label]) =>
     element("label", {}, element("input", { type: "radio", name: "view", value, checked: value === view, onchange: () => setView(value) }), label)));
   showViewer([after.element, before.element], element("div", { class: "views" }, choice, display), refresh);
@@ -46,7 +51,8 @@ export function preview(p) {
     fill(channels.element);
     describe({});
     forget();
-    state.textContent = "";
+    setRefusal("");
+    say("");
   }
   picture = p;
   if (p) refresh();
@@ -56,10 +62,16 @@ export function preview(p) {
 export function refresh() {
   if (!picture || stage.clientWidth === 0) return;
   const query = new URLSearchParams(parameters(picture));
-  if (order !== String(query)) state.textContent = preparing;
+  if (order !== String(query)) say(preparing);
   order = String(query);
-  query.set("show", shown());
   describeBands();
+  after.ask(visiblePart(query));
+  placeAll();
+}
+
+// visiblePart returns the path of a preview for the parameters in query.
+function visiblePart(query) {
+  query.set("show", shown());
   const { clientWidth: width, clientHeight: height } = after.element;
   const { size, fitted, x, y, zoom } = sight;
   if (size && !fitted) {
@@ -68,18 +80,23 @@ export function refresh() {
   } else {
     query.set("fit", `${Math.round(width * devicePixelRatio)}x${Math.round(height * devicePixelRatio)}`);
   }
-  after.ask(`v1/uploads/${picture.id}/preview?${query}`);
-  placeAll();
+  return `v1/uploads/${picture.id}/preview?${query}`;
 }
+
+// inputOrder returns the parameters for the image without steps. TIFF holds everything.
+const inputOrder = () => [["format", "tif"], ...keeping(), ...Object.entries(picture.reading)];
 
 const shown = () => (chosen ? channels.text() || dark : "usual");
 
-// describeBands gives the channels the bands of the result, if the user sees or uses them.
+// describeBands gives the channels the bands of the result, or else of the input, if the user sees or uses them.
 const describeBands = later(150, async () => {
   const asked = order;
   if (!picture || !asked || asked === described || !(display.open || chosen)) return;
   const { id } = picture;
-  const bands = await ask(`v1/uploads/${id}/preview?${asked}&describe=true`).then((a) => a.json(), () => undefined); // the pane reports errors
+  const input = new URLSearchParams(inputOrder());
+  const bandsOf = (query) => ask(`v1/uploads/${id}/preview?${query}&describe=true`).then((answer) => answer.json());
+  const bands = await bandsOf(asked).catch((error) => (error.retry > 0 ? undefined : bandsOf(input)))
+    .catch(() => undefined); // the pane reports errors
   if (!bands || asked !== order || id !== picture?.id) return;
   described = asked;
   likeInput = bands.like_input;
@@ -95,13 +112,40 @@ function afterLoaded(image) {
   }
   setSize(image);
   part = image.source;
-  state.textContent = accuracy(image);
+  setRefusal("");
+  say(accuracy(image));
   samples.deep = image.deep;
   describe(image);
   describeBands(); // the server refuses while it prepares a large image
   showBefore(image);
   placeAll();
 }
+
+function afterFailed(error) {
+  showError(error);
+  if (error.retry > 0) return;
+  setRefusal(error.message);
+  after.image.removeAttribute("src"); // it is the result of another order
+  sourceShown = before.shown = undefined;
+  if (stage.clientWidth > 0) before.ask(visiblePart(new URLSearchParams(inputOrder())));
+}
+
+function beforeLoaded(image) {
+  if (refusal && stage.clientWidth > 0) {
+    setSize(image);
+    part = image.source;
+    describeBands();
+  }
+  placeAll();
+}
+
+function setRefusal(message) {
+  refusal = message;
+  refusalChanged();
+}
+
+// unstorable reports whether the format cannot hold an image's result. Other errors may concern only the preview.
+export const unstorable = (image) => image === picture && refusal.includes(" cannot hold ");
 
 function accuracy({ exact, outdated, stretch, labels }) {
   if (outdated) return preparing;
@@ -119,7 +163,7 @@ function describe({ width, height, bytes, notices, position, georeferenced }) {
     georeferenced && element("li", {}, "The result keeps its position on the map."),
     position && !georeferenced && element("li", {}, "The result holds a position (GPS). ",
       element("button", { type: "button", class: "link", onclick: removePosition }, "Remove it")),
-    ...noticesText(notices, picture?.name).map((text) => element("li", {}, text)));
+    ...noticesText(notices, picture?.name).map((text) => element("li", {}, text, " ", stretchButton(text, picture))));
 }
 
 // showBefore asks for the part of the input from which the image was made.
@@ -127,7 +171,7 @@ function showBefore({ source, area }) {
   if (view === "after") return;
   const share = area[2] / source[2];
   const query = new URLSearchParams([["area", source.join()], ["zoom", sight.zoom * devicePixelRatio * share],
-    ["show", likeInput ? shown() : "usual"], ["format", "tif"], ...keeping(), ...Object.entries(picture.reading)]); // TIFF holds everything
+    ["show", likeInput ? shown() : "usual"], ...inputOrder()]);
   const same = sourceShown?.query === String(query);
   sourceShown = { query: String(query), source, area }; // after a resize, the same part lies elsewhere
   if (!same) before.ask(`v1/uploads/${picture.id}/preview?${query}`);
@@ -136,7 +180,7 @@ function showBefore({ source, area }) {
 function placeAll() {
   const { x, y, zoom } = sight;
   after.place(x, y, zoom);
-  if (sourceShown && before.area) before.place(x, y, zoom, onResult(before.area));
+  if (before.area) before.place(x, y, zoom, sourceShown && onResult(before.area));
 }
 
 // onResult returns where a part of the input lies on the result. A part that is turned keeps its shape
@@ -151,8 +195,20 @@ function onResult([left, top, width, height]) {
 }
 
 function showError(error) {
-  if (!(error.retry > 0)) describe({});
-  state.textContent = error.retry > 0 ? preparing : reason(error.message, picture.name, ...operationsText());
+  if (error.retry > 0) {
+    say(preparing);
+    return;
+  }
+  describe({});
+  const text = reason(error.message, picture.name, ...operationsText());
+  const button = stretchButton(text, picture);
+  fill(state, ...(button ? [`${text.split("; ")[0]}; ${chooseTIFF}, or `, button] : [text]));
+  state.classList.add("error");
+}
+
+function say(text) {
+  state.textContent = text;
+  state.classList.remove("error");
 }
 
 function setView(value) {
@@ -160,6 +216,7 @@ function setView(value) {
   stage.dataset.view = view;
   divider.hidden = view !== "divider";
   cut();
+  after.shown = undefined; // "before" follows its answer, and was not loaded while it was hidden
   refresh();
 }
 

@@ -1,7 +1,7 @@
 // The list of steps: their order and their controls.
 import { control } from "./controls.js";
 import { byId, element } from "./dom.js";
-import { argument, newStep, operation } from "./operations.js";
+import { argument, newStep, operation, setArgument } from "./operations.js";
 import { suited } from "./suit.js";
 
 export const steps = [];
@@ -55,7 +55,7 @@ function remove(i) {
 function controlsOf(step, params) {
   const make = (p) => control(step, p, (value, file) => {
     const before = params.map((other) => argument(step, other));
-    step.args[p.name] = value;
+    setArgument(step, p.name, value);
     if (file) step.files = { ...step.files, [p.name]: file };
     params.forEach((other, i) => {
       if (other === p || argument(step, other) === before[i]) return;

@@ -4,7 +4,7 @@ import { element } from "./dom.js";
 
 /**
  * @typedef {import("./contents.js").Upload} Upload
- * @typedef {{name: string, default: unknown, choices?: string[], usual?: {min: number, max: number}}} Parameter
+ * @typedef {{name: string, label: string, default: unknown, choices?: string[], usual?: {min: number, max: number}}} Parameter
  */
 
 let facts = { depth: 1, map: false, toScale: false, bands: /** @type {string[][]} */ ([]) };
@@ -34,8 +34,9 @@ export function suitTo(image) {
 export function suited(p, value) {
   const flat = facts.depth < 2;
   const alongZ = /^(z|.*-z|planes|over)$/.test(p.name);
-  const useless = alongZ && flat || p.name === "bbox" && !facts.map || p.name === "pixel" && !facts.toScale;
+  const useless = alongZ && flat || p.name === "bbox" && !facts.map && !facts.toScale || p.name === "pixel" && !facts.toScale;
   if (useless) return value === undefined || value === String(p.default) ? undefined : p;
+  if (p.name === "bbox" && !facts.map) return { ...p, label: "Box with a unit" };
   if (p.name === "connectivity" && flat) return { ...p, choices: p.choices.filter((c) => ["4", "8", value].includes(c)) };
   if (p.name === "z") return { ...p, usual: { min: 0, max: facts.depth - 1 } };
   if (p.name === "planes") return { ...p, usual: { min: 0, max: facts.depth } };

@@ -24,6 +24,8 @@ export const positionText = (georeferenced) => (georeferenced ? "position on the
 
 const parameter = /(?:\b(?:option|parameter) |(?<!\S)--)([a-z][a-z-]*)(?:=(\w*(?:[-,.]+\w+)*))?/g;
 const elsewhere = /\b(?:halorun|vips|gdal\w+|pnmtopnm|ffmpeg)\b|(?<!\S)'[a-z]|\/v1\/|@FILE|page=all/;
+export const chooseTIFF = `choose TIFF as “${labels.format}”`;
+const holders = /write (?:a lossless )?TIFF(?: \([^)]*\))?(?:, [A-Z.][^,;]*)+/; // of which the page offers only TIFF
 
 // possible reports whether advice can be followed on the page.
 const possible = (advice) => !elsewhere.test(advice) && [...advice.matchAll(parameter)].every(([, name]) => labels[name]);
@@ -37,7 +39,7 @@ function control(text, name, value) {
 // operation, which the user sees, and advice for other clients.
 export function reason(message, ...names) {
   const name = names.find((n) => message.startsWith(`${n}: `));
-  const [fact, ...advice] = (name ? message.slice(name.length + 2) : message)
+  const [fact, ...advice] = (name ? message.slice(name.length + 2) : message).replace(holders, chooseTIFF)
     .replaceAll(/; [^;()]*(?=\))/g, (inBrackets) => (possible(inBrackets) ? inBrackets : "")).split("; ");
   const useful = advice.map((text) => text.split(/(?=, (?:or|and) )/).filter(possible).join("").replace(/^, \w+ /, ""));
   return [fact, ...useful].filter(Boolean).join("; ").replaceAll(parameter, control);

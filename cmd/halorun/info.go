@@ -24,7 +24,7 @@ import (
 func infoCommand() *cli.Command {
 	return &cli.Command{
 		Name: "info", Usage: "describe images by their headers, or measure their samples", ArgsUsage: "FILE...",
-		Description: "Prints format, size, sample type, bands, channel names, pages with their axes, levels, blocks, compression, pixel size and georeferencing, " +
+		Description: "Prints format, size, sample type, bands, channel names, pages with their axes, levels, blocks, compression, pixel size, z step and georeferencing, " +
 			"also of samples that 'halorun run' refuses. Of several pages, the first is described. - is stdin. " +
 			"FILE may be a URL: az://, s3://, http:// or https://.\n\n" +
 			"--stats reads all samples as they are stored, and leaves out nodata, NaN and infinities. " +
@@ -154,6 +154,9 @@ func (d describedFile) print(w io.Writer) {
 		size = strings.TrimSpace(fmt.Sprintf("%.6g × %.6g %s", p.X, p.Y, p.Unit))
 	}
 	line("pixel size", size)
+	if z := d.StepZ; z != nil {
+		line("z step", strings.TrimSpace(fmt.Sprintf("%.6g %s", z.Size, z.Unit)))
+	}
 	g, corner := cmp.Or(d.Georeferencing, new(metadata.Georeferencing)), ""
 	if t := g.Transform; t != nil {
 		corner = fmt.Sprintf("origin (%.12g, %.12g)%s", t[0], t[3], when(t[2] != 0 || t[4] != 0, ", rotated"))

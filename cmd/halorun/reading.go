@@ -24,6 +24,7 @@ func readFlags() []cli.Flag {
 			Matching("a method such as max, or an axis and a method such as t:median", `^([zt]:)?(`+strings.Join(raster.ProjectMethods(), "|")+`)$`),
 		cmdline.AnyOf(&cli.StringFlag{Name: "input-level", DefaultText: "0, or the best for a leading resize:pixel", Usage: "read the reduced copy `N` of INPUT; 0: the full size; auto: the smallest that is twice the result of a leading thumbnail or resize"}, "auto").
 			Matching("the number of a level, or auto", `^(auto|[0-9]+)$`),
+		&cli.StringFlag{Name: "pixel-size", DefaultText: "as the file says", Usage: "the pixels of INPUT have this `SIZE`: X[,Y[,Z]] and then nm, um, mm, cm or m, such as 0.325um, or 0.325,0.325,2um with the z step"},
 		&cli.StringFlag{Name: "bands", DefaultText: "all but alpha", Usage: "use only the bands in `LIST`, by number from 1 or by name: 2 as grey, 4,3,2 as red, green, blue, DAPI,CD3, or any number of them"},
 		&cli.BoolFlag{Name: "unscale", Usage: "apply the scale and offset of each band, also of partners, as gdal_translate does; the samples become float32"},
 		cmdline.OneOf(&cli.StringFlag{Name: "depth", DefaultText: "8 for grey or RGB of up to 16 bits, unless OUTPUT has blocks; else keep", Usage: "`keep` the type of the samples, or convert them to 8 bits, 16 bits or float before the operations; stored: keep, and neither stretch few bits nor make 0 black"},

@@ -23,6 +23,10 @@ func (in *Info) takeMeta(m metadata.Metadata, orientation int, s *samples.Step, 
 		m = m.Sized(width, height, transposes(orientation))
 	}
 	m, turned := m.Alone().Upright(orientation)
+	var outdated []string
+	if o.PixelSize.X > 0 {
+		m, outdated = m.Calibrated(o.PixelSize, in.Type)
+	}
 	in.Image, in.Meta = m.Image(in.Image.Kind, in.colours()), metadata.Metadata{}
 	if o.Strip && o.KeepProfile {
 		in.Meta, beyond = profile.Limited()
@@ -39,7 +43,7 @@ func (in *Info) takeMeta(m metadata.Metadata, orientation int, s *samples.Step, 
 		m = m.InSRGB()
 	}
 	in.Meta, in.Recoloured = m, in.srgb || s.Converted
-	in.Notices = slices.Concat(in.Notices, beyond, turned, damaged)
+	in.Notices = slices.Concat(in.Notices, beyond, turned, outdated, damaged)
 }
 
 // picture returns what is known about the picture as it is read. k is what its decoder knows, if anything.

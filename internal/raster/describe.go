@@ -30,6 +30,7 @@ type Description struct {
 	Levels         []Level                  `json:"levels"`      // from level 0 on
 	Orientation    int                      `json:"orientation"` // as in EXIF
 	PixelSize      *metadata.PixelSize      `json:"pixel_size"`
+	StepZ          *metadata.StepZ          `json:"z_step,omitempty"`
 	Georeferencing *metadata.Georeferencing `json:"georeferencing"`
 	// BandNodata has the value of each band, or NodataNone. It is nil unless they differ.
 	BandNodata []string `json:"band_nodata,omitempty"`
@@ -92,6 +93,7 @@ func DescribeWith(in storage.File, name string, o Options) (*Description, error)
 	}
 	d.meta.Resolution = d.meta.ExactResolution()
 	d.Level, d.PixelSize, d.Georeferencing = d.Levels[0], d.meta.PixelSize(), d.meta.Georeferencing()
+	d.StepZ = d.meta.StepZ()
 	if d.meta.HasVipsResolution() {
 		d.PixelSize = nil
 	}

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
 	"halorun/internal/colour"
 	"halorun/internal/option"
@@ -59,6 +60,9 @@ type Options struct {
 	KeepProfile bool `json:"keep_profile,omitempty"`
 	// Stored goes with DepthKeep. Samples of few bits are then not stretched, and none are inverted.
 	Stored bool `json:"stored,omitempty"`
+
+	// PixelSize, unless it is zero, replaces what the file says about the upright picture at level 0.
+	PixelSize metadata.Calibration `json:"pixel_size,omitzero"`
 
 	// BandNames has a name for each of Bands that is 0. It is nil if all are numbers.
 	BandNames []string `json:"band_names,omitempty"`

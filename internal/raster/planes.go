@@ -148,8 +148,12 @@ func (f file) views(o Options) (planeSource, error) {
 // series returns the stored planes of the series that the options choose.
 func (f file) series(o Options) (planeSource, error) {
 	source, err := f.stored(o)
-	if err != nil || f.isList() { // whose files each have the series
-		return source, err
+	if err != nil {
+		return nil, err
+	}
+	source.arrangement().calibrate(o.PixelSize) // nothing else has the source yet
+	if f.isList() {                             // whose files each have the series
+		return source, nil
 	}
 	return oneSeries(source, o)
 }

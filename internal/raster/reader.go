@@ -231,6 +231,9 @@ func Open(f storage.File, name string, o Options) (*Reader, error) {
 	if o.Unscale && !r.info.anyUnscaled() {
 		r.info.Notices = append(r.info.Notices, idleUnscale)
 	}
+	if o.PixelSize.Z > 0 && !r.info.hasDepth() {
+		r.info.Notices = append(r.info.Notices, idleStepZ)
+	}
 	return r, nil
 }
 
@@ -279,6 +282,9 @@ func (known file) reader(h *header, o Options) (_ *Reader, err error) {
 		known = *h.file
 	}
 	f := known.in
+	if o.PixelSize.X > 0 && h.IsMap() {
+		return nil, errCalibratedMap
+	}
 	if known.Reads.NeedsProgram() {
 		if _, err := codec.Find(); err != nil {
 			return nil, fmt.Errorf("%s: %w", known.Title, err)

@@ -81,6 +81,7 @@ func (f file) openStack(name string, o Options) (_ *Reader, err error) {
 		o.Planes = ""
 		return open(f.in, name, o)
 	}
+	s.options.PixelSize.Z = a.stepOfPlanes(o.PixelSize)
 	single := a.Count == 1 && o.Planes != AllPlanes && a.Groups == nil // a plate of one field stays a plate
 	if a.Banded && o.format == "tiff" && o.Page == 0 && len(o.Bands) != 1 && o.Needs == nil && !o.Objects {
 		single = false // only a stack can have a page for each channel

@@ -129,7 +129,9 @@ func tiffStack(o Output, planes *cascade.Planes) error {
 	if o.Reorders() {
 		planes.Forms[0].Container.(*tiff.Strips).Reordered = true
 	}
-	if !o.isHyperstack() && slices.ContainsFunc(s.Forms, func(form Output) bool { return form.Apart }) {
+	// The description of a plain source has no place for a size that the user gives.
+	calibrated := s.Input != nil && s.Input.options.PixelSize.X > 0 && s.Series != nil && !s.Strip && !o.Meta.IsImageJ()
+	if calibrated || !o.isHyperstack() && slices.ContainsFunc(s.Forms, func(form Output) bool { return form.Apart }) {
 		f.OME, f.Translates = true, true
 	}
 	switch {

@@ -23,13 +23,13 @@ func (in Info) World() (w kernels.World) {
 	const instead = "use width, height or fit"
 	switch {
 	case s == nil:
-		w.NoMetres = "the image has no pixel size; " + instead
+		w.NoMetres = "the image has no pixel size; give it with option pixel-size, or " + instead
 	case m.Metres > 0:
 		w.Metres = kernels.Placement{s.X * m.Metres, 0, 0, 0, s.Y * m.Metres, 0}
 	case angles:
 		w.NoMetres = "the map is in degrees, so its pixels have no single size in metres; project it first, as with gdalwarp -t_srs, or " + instead
 	case s.Source == "resolution":
-		w.NoMetres = fmt.Sprintf("the image has no pixel size, since a resolution of up to %d dpi is for printing; %s", metadata.PrintDPI, instead)
+		w.NoMetres = fmt.Sprintf("the image has no pixel size, since a resolution of up to %d dpi is for printing; give it with option pixel-size, or %s", metadata.PrintDPI, instead)
 	case s.Source == "geotiff":
 		w.NoMetres = "the map does not name its unit, so the pixel size is unknown; assign its CRS, as with gdal_translate -a_srs, or " + instead
 	default:

@@ -96,7 +96,7 @@ func (r Recipe) KeepsAll() bool {
 		return r.KeepAll == "true"
 	}
 	return r.OnlyTable() || r.namesPlanes() || r.namesBands() || r.Read.Partners() != nil || r.Read.Unscale || kernels.CodeKeepsAll(r.Ops) || kernels.UnitsOf(r.Ops).Any() ||
-		kernels.AlongZ(r.Ops) || r.BlockZ > 0 || r.Read.Reader != nil
+		kernels.AlongZ(r.Ops) || r.BlockZ > 0 || r.Read.Reader != nil || r.Read.PixelSize.X > 0
 }
 
 // namesPlanes reports whether the user has said where planes lie, or has chosen their series.

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/colour"
 	"halorun/internal/option"
 	"halorun/internal/raster"
@@ -64,6 +65,7 @@ var Settings = []Setting{
 	field("with-filter", func(r *Recipe) *string { return &r.Read.WithFilter }, parseWithFilter, strings.Clone),
 	field("axes", func(r *Recipe) *string { return &r.Read.Axes }, raster.ParseAxes, strings.Clone),
 	field("series", func(r *Recipe) *int { return &r.Read.Series }, parseSeries, func(n int) string { return strconv.Itoa(n - 1) }),
+	field("pixel-size", func(r *Recipe) *metadata.Calibration { return &r.Read.PixelSize }, raster.ParsePixelSize, metadata.Calibration.String),
 	{"page", parsePages, func(r *Recipe) string { return r.Read.PagesText() }},
 	field("project", func(r *Recipe) *string { return &r.Read.Project }, raster.ParseProject, strings.Clone),
 	{"input-level", parseLevel, levelText},

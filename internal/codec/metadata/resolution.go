@@ -242,17 +242,22 @@ func (r Resolution) into(data []byte) []byte {
 		}
 		return b
 	}
-	b := append(bytes.Clone(e.b), make([]byte, len(e.b)%2)...)
-	after := uint32(len(b) + 2 + len(entries)*fieldBytes + 4)
+	after := uint32(len(e.b) + len(e.b)%2 + 2 + len(entries)*fieldBytes + 4)
 	entries[tagXResolution] = encode([]uint16{tagXResolution, typeRational}, []uint32{1, after})
 	entries[tagYResolution] = encode([]uint16{tagYResolution, typeRational}, []uint32{1, after + 8})
 	entries[tagResolutionUnit] = encode([]uint16{tagResolutionUnit, typeShort}, uint32(1), []uint16{unit, 0})
+	return append(e.withFirst(entries), encode(x, y)...)
+}
+
+// withFirst returns the data with a new first directory at their end. entries has its fields by their tags.
+func (e exif) withFirst(entries map[uint16][]byte) []byte {
+	b := append(bytes.Clone(e.b), make([]byte, len(e.b)%2)...)
 	e.order.PutUint32(b[4:], uint32(len(b)))
-	b = append(b, encode(uint16(len(entries)))...)
+	b, _ = binary.Append(b, e.order, uint16(len(entries))) // it has a fixed size
 	for _, tag := range slices.Sorted(maps.Keys(entries)) {
 		b = append(b, entries[tag]...)
 	}
-	return append(b, encode(uint32(0), x, y)...) // no more directories
+	return append(b, 0, 0, 0, 0) // no more directories
 }
 
 // fitsJFIF reports whether a JFIF segment holds the resolution about as exactly as a PNG holds 72 dpi.

@@ -1,0 +1,127 @@
+package metadata
+
+import (
+	"cmp"
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"strings"
+
+	"halorun/kernels/dtype"
+)
+
+// Calibration is the size of a pixel as the user gives it. Z is 0 if the file's step between planes still holds.
+type Calibration struct {
+	X, Y, Z float64
+	Unit    string // nm, µm, mm, cm or m
+}
+
+var calibrationForm = lazyRegexp(`^([^,]+?)(?:,([^,]+?))?(?:,([^,]+?))? ?([nuµμmc]?m)$`)
+
+// ParseCalibration parses X[,Y[,Z]]UNIT.
+func ParseCalibration(text string) (c Calibration, ok bool) {
+	parts := calibrationForm().FindStringSubmatch(text)
+	if parts == nil {
+		return c, false
+	}
+	c = Calibration{number([]byte(parts[1])), number([]byte(cmp.Or(parts[2], parts[1]))), number([]byte(parts[3])), unitName(parts[4])}
+	const limit = 1e9 // the resolution of a TIFF holds about as much, and its inverse
+	sizes := []float64{c.X, c.Y, cmp.Or(c.Z, c.X)}
+	ok = slices.Min(sizes) >= 1/limit && slices.Max(sizes) <= limit && (c.Z > 0 || parts[3] == "")
+	return c, ok && c.slide().Resolution() != nil
+}
+
+// String returns the one spelling that ParseCalibration reads as c.
+func (c Calibration) String() string {
+	return strings.TrimSuffix(fmt.Sprintf("%v,%v,%v", c.X, c.Y, c.Z), ",0") + strings.Replace(c.Unit, "µ", "u", 1)
+}
+
+func (c Calibration) slide() Slide {
+	return Slide{Microns: [2]float64{c.X * micrometres[c.Unit], c.Y * micrometres[c.Unit]}}
+}
+
+// Calibrated returns the metadata that an upright picture would have if its file had the calibration. A description that
+// has no place for it becomes OME-XML, as in FromAxes. The notices name what was dropped because it has the old size.
+func (m Metadata) Calibrated(c Calibration, t dtype.Type) (_ Metadata, notices []string) {
+	k, a := m.Picture, new(account)
+	k.Moved = true // so that no size in another text holds
+	m.XMP, m.Resolution = k.withoutFalseCopies(m.XMP, a), c.slide().Resolution()
+	m.rewriteTexts(func(text []byte) []byte {
+		if hasScale(text) {
+			a.lose("description")
+			return nil
+		}
+		return k.foreign(text, a)
+	})
+	text := m.description()
+	switch {
+	case isImageJ(text):
+		text, m.Resolution = c.imageJ(readImageJ(text)), &Resolution{1 / c.X, 1 / c.Y, NoUnit}
+	case isSlide(text):
+		text = Slide{Microns: c.slide().Microns, Properties: AperioSlide(text).Properties}.Description()
+	case isOME(text) && omeImages(parseTree(text), 1) != nil:
+		text = c.ome(text)
+	default:
+		m.rewriteEXIF(func(text []byte) []byte { return k.foreign(text, a) })
+		text = c.ome(Metadata{EXIF: m.EXIF}.OMEXML(OMEForm{Width: k.Width, Height: k.Height, Bands: k.StoredBands, Type: t}))
+		m.EXIF = withDescriptionField(m.EXIF)
+	}
+	m.setDescription(text)
+	if ResolutionIn(m.EXIF) != nil {
+		m.EXIF = m.Resolution.into(m.EXIF)
+	}
+	if len(a.lost) > 0 {
+		notices = []string{enumerate(a.lost) + " dropped: not true of the result"}
+	}
+	return m, notices
+}
+
+// imageJ returns the description with the unit and the spacing of c.
+func (c Calibration) imageJ(d imageJ) []byte {
+	var old Axes
+	d.fill(&old)
+	lines := "unit=" + strings.Replace(c.Unit, "µm", "micron", 1) + "\n"
+	z := cmp.Or(c.Z, old.Z.StepIn(c.Unit))
+	if z > 0 {
+		lines += "spacing=" + decimal(z) + "\n"
+	}
+	d = d.without("unit", "yunit", "zunit", "spacing")
+	return []byte(strings.TrimSuffix(d[0], "\n") + "\n" + lines + strings.Join(d[1:], ""))
+}
+
+// ome returns the XML with the physical sizes of c. The positions of planes would contradict a new step.
+func (c Calibration) ome(text []byte) []byte {
+	steps := Axes{X: Axis{Step: c.X, Unit: c.Unit}, Y: Axis{Step: c.Y, Unit: c.Unit}, Z: Axis{Step: c.Z, Unit: c.Unit}}.steps()
+	var edits []edit
+	for _, image := range omeImages(parseTree(text), 1) {
+		var positions []edit
+		for _, plane := range image.pixels.all("Plane") {
+			if c.Z > 0 {
+				positions = append(positions, plane.unset("PositionZ", "PositionZUnit")...)
+			}
+		}
+		edits = append(edits, edit{image.pixels.outer, parseTree(image.pixels.with(positions)).rewritten(steps...)})
+	}
+	return edited(text, edits)
+}
+
+// withDescriptionField returns EXIF data in which setDescription finds its field.
+func withDescriptionField(data []byte) []byte {
+	e, err := openEXIF(data)
+	if err != nil {
+		e = exif{[]byte("II*\x00\x00\x00\x00\x00"), binary.LittleEndian}
+	}
+	f, _ := e.description()
+	if f.at > 0 {
+		return data
+	}
+	entries := make(map[uint16][]byte)
+	fields, _, _ := e.directory(e.first())
+	for _, f := range fields {
+		entries[f.tag] = e.b[f.at:][:fieldBytes]
+	}
+	const typeASCII = 2
+	empty, _ := binary.Append(nil, e.order, []uint16{tagDescription, typeASCII}) // all have fixed sizes
+	entries[tagDescription], _ = binary.Append(empty, e.order, []uint32{1, 0})
+	return e.withFirst(entries)
+}

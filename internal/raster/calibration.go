@@ -1,0 +1,52 @@
+package raster
+
+import (
+	"cmp"
+	"slices"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/option"
+)
+
+// Options.PixelSize enters where a file's own size does: Info.takeMeta gives it to each plane, and file.series to the axis z.
+
+var errCalibratedMap = option.Errorf("pixel-size", " does not work with a georeferenced image; change its georeferencing with gdal_edit")
+
+const idleStepZ = "the result has no planes along z, so the z step of option pixel-size is not used"
+
+// ParsePixelSize parses a value of Options.PixelSize.
+func ParsePixelSize(s string) (metadata.Calibration, error) {
+	c, ok := metadata.ParseCalibration(s)
+	if !ok {
+		return c, option.Errorf("pixel-size", " %.40q: use X[,Y[,Z]] above 0 and then nm, um, mm, cm or m, such as 0.325um or 0.325,0.325,2um", s)
+	}
+	return c, nil
+}
+
+// calibrate gives each axis z the step of c, if c has one. Positions then count from the first plane of level 0.
+func (a *Arrangement) calibrate(c metadata.Calibration) {
+	for i := range a.Series {
+		z := &a.Series[i].Z
+		if c.Z > 0 && isAxis(*z) {
+			*z = metadata.Axis{Size: z.Size, Step: c.Z, Unit: c.Unit, Downsample: z.Downsample}.Placed(cmp.Or(z.Downsample, 1), 0)
+		}
+	}
+}
+
+// isAxis reports whether z has several planes, or the step of the planes around its one.
+func isAxis(z metadata.Axis) bool { return z.Size > 1 || z.Step > 0 }
+
+// stepOfPlanes returns the step of c for the descriptions of the planes, at their level. It is 0 without an axis z.
+func (a *Arrangement) stepOfPlanes(c metadata.Calibration) float64 {
+	for _, s := range a.Series {
+		if isAxis(s.Z) || a.Projected {
+			return c.Z * cmp.Or(s.Z.Downsample, 1)
+		}
+	}
+	return 0
+}
+
+// hasDepth reports whether the picture is the first plane of a stack with planes along z.
+func (in Info) hasDepth() bool {
+	return in.Stack != nil && slices.ContainsFunc(in.Stack.Series, func(s metadata.Series) bool { return s.Z.Size > 1 })
+}

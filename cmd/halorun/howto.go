@@ -51,7 +51,7 @@ func howTos() []cmdline.Row {
 		"Measure area and intensity of all channels under each cell of a mask (regionprops, zonal statistics); rasterize polygons first, with gdal_rasterize",
 		"halorun run in.tif binned.tif resize:width=50%,filter=area --keep-all",
 		"Bin 2 × 2 pixels by their mean (binning, downsampling)",
-		"halorun run in.tif local.tif --with own=in.tif blur:size=51 'calc:expr=255*(own>b1-10)' cast:type=uint8",
+		"halorun run in.tif local.tif --with own=in.tif blur:size=51 'calc:expr=255*(b1-10<own)' cast:type=uint8",
 		"Apply an adaptive or local threshold to a grey image with uneven light",
 		"halorun run slide.svs cells.ome.zarr python:file=@model.py,halo=64,returns=labels",
 		"Segment a slide with your own function or model, such as Cellpose or StarDist",

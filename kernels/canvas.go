@@ -80,9 +80,7 @@ func (c Chain) Adapt(canvas Canvas) (a Adapted, err error) {
 		if a.Result.Labels {
 			call = a.forLabels(call)
 		}
-		if call.Args.Float(groundKeys[0]) != 0 && a.Result.World.CRS == "EPSG:3857" {
-			a.notice("%s: Web Mercator stretches lengths away from the equator, so the terrain is too flat; give the true spacing=, or project the map", call.Def.Name)
-		}
+		a.noteGround(call)
 		if a.Result.mayMixClasses(call) {
 			call = call.told(mayBeClassesKey)
 		}

@@ -33,8 +33,8 @@ var _ = register(Definition{
 	},
 	resolve: resolveGround, reduce: reduceGround, notice: noGround,
 	Build: func(a Args, bands int) ([]Op, error) {
-		toEast, toNorth := math.Sincos(a.Float("azimuth") * radian)
-		up, level := math.Sincos(a.Float("altitude") * radian)
+		toEast, toNorth := sincos(a.Float("azimuth"))
+		up, level := sincos(a.Float("altitude"))
 		factor := a.Float("exaggeration")
 		ops := onTerrain(a, bands, func(east, north float64) float64 {
 			east, north = east*factor, north*factor
@@ -51,6 +51,12 @@ var _ = register(Definition{
 })
 
 const radian = math.Pi / 180 // of a degree
+
+// sincos is math.Sincos for degrees, without the last bits, which depend on the processor.
+func sincos(degrees float64) (sin, cos float64) {
+	sin, cos = math.Sincos(degrees * radian)
+	return float64(float32(sin)), float64(float32(cos))
+}
 
 var spacingParam = Param{
 	Name: "spacing", Label: "Size of a pixel", Kind: KindFloat, Min: 0, Max: 1e9, Usual: Range{0, 100}, Step: 1,
@@ -84,12 +90,25 @@ func resolveGround(call Call, w World) (Call, error) {
 	}
 	if w.Degrees {
 		latitude := float64(m[3]*float64(w.Width)/2) + float64(m[4]*float64(w.Height)/2) + m[5]
-		east, north = metresOfDegree*math.Cos(latitude*radian), metresOfDegree
+		_, narrowing := sincos(latitude)
+		east, north = metresOfDegree*narrowing, metresOfDegree
 	}
 	for i, v := range [4]float64{m[0] * east, m[1] * east, m[3] * north, m[4] * north} {
 		call = call.with(groundKeys[i], value{number: v})
 	}
 	return call, nil
+}
+
+// noteGround adds a notice if a call has taken lengths from a map that may not suit its heights.
+func (a *Adapted) noteGround(call Call) {
+	w := a.Result.World
+	switch {
+	case call.Args.Float(groundKeys[0]) == 0:
+	case w.CRS == "EPSG:3857":
+		a.notice("%s: Web Mercator stretches lengths away from the equator, so the terrain is too flat; give the true spacing=, or project the map", call.Def.Name)
+	case w.Metres != Placement{} && math.Abs(w.pixelSize()[0]/math.Hypot(w.Map[0], w.Map[3])-1) > 0.01:
+		a.notice("%s: the map is not in metres, and the heights count in its unit, too; if they are metres, give spacing= in metres", call.Def.Name)
+	}
 }
 
 func reduceGround(a Args, r reduction) bool {

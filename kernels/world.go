@@ -43,7 +43,7 @@ func UnitsOf(args []string) (u Units) {
 		_, unit := cutUnit(call.Args.Text("bbox"))
 		_, onGround := call.Args[spacingParam.Name]
 		u.Box = u.Box || call.Args.Text("bbox") != "" || onGround
-		u.Pixel = u.Pixel || pixel != "" || unit != ""
+		u.Pixel = u.Pixel || pixel != "" || unit != "" || onGround
 		if i == 0 && pixel != "" && !call.picks() {
 			u.Leading, _ = parsePixel(pixel)
 		}

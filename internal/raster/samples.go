@@ -86,6 +86,10 @@ func (h *header) convert(o Options) (err error) {
 		h.Image.Kind = metadata.Measurements
 	}
 	h.Notices = append(h.Notices, h.bandNotices(s, o)...)
+	byDefault := !o.Keeps && o.Depth == "" && o.Nodata == "" && !o.GreyOrRGB
+	if byDefault && len(h.Meta.Geo) > 0 && h.stored.Palette != nil && !s.Indexes && Named(o.format).Writes.Palette {
+		h.Notices = append(h.Notices, "the classes of the map's palette became colours"+metadata.Keeps("depth=keep", "them where pixels are only moved or picked"))
+	}
 	h.Tagged, h.Intensities = s.Tag != "" || h.stored.Nodatas != nil && s.Nodata != "", h.stored.Intensities && s.Palette != nil
 	if h.Unheeded = h.Tagged && s.Unheeded; h.Unheeded && o.Objects && o.Nodata == "" {
 		h.Notices = append(h.Notices, "the file's nodata value counts as an ordinary sample"+metadata.Keeps("nodata=file", "such samples out of the objects"))

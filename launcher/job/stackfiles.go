@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -48,7 +50,13 @@ func (r *run) openFiles(ctx context.Context, p *picture) error {
 		return in.errNoPictures()
 	}
 	in.tellForeign()
+	if in.Many.List != "" && !slices.IsSortedFunc(names, compareNaturally) {
+		r.tellNotices([]string{"the files of the list were sorted by name; with option stack=c, option bands chooses another order"})
+	}
 	slices.SortFunc(names, compareNaturally)
+	if countsTwoAxes(names) {
+		r.tellNotices([]string{"the names count along two axes, but all files lie along " + r.Read.Along + "; see 'halorun help image sequence'"})
+	}
 	list, err := raster.ListFiles(ctx, names, func(ctx context.Context, name string) (storage.File, error) {
 		return r.Store.OpenInput(ctx, name, raster.ShapeOf)
 	}, r.Read)
@@ -74,6 +82,26 @@ func (r *run) recordedInput() (string, error) {
 		return r.stackedInputs().absolute()
 	}
 	return storage.Abs(r.Input)
+}
+
+// countsTwoAxes reports whether names such as z01_c2.tif have two or more counters, in all their combinations.
+func countsTwoAxes(names []string) bool {
+	counter, values := regexp.MustCompile(`[A-Za-z][0-9]+`), map[int]map[string]bool{}
+	for _, name := range names {
+		for i, value := range counter.FindAllString(path.Base(name), -1) {
+			if values[i] == nil {
+				values[i] = map[string]bool{}
+			}
+			values[i][value] = true
+		}
+	}
+	axes, combinations := 0, 1
+	for _, seen := range values {
+		if len(seen) > 1 {
+			axes, combinations = axes+1, min(combinations*len(seen), len(names)+1)
+		}
+	}
+	return axes > 1 && combinations == len(names)
 }
 
 // compareNaturally sorts names like folder.Compare, but numbers in them by their values: 2 before 10.

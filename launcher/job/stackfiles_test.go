@@ -1,6 +1,9 @@
 package job
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestNaturalOrder(t *testing.T) {
 	sorted := []string{"1.tif", "02.tif", "2.tif", "2a.tif", "10.tif", "99999999999999999999.tif", "a/z2", "a/z10", "a.tif", "t2z10", "t10z2", "t10z2b"}
@@ -9,6 +12,16 @@ func TestNaturalOrder(t *testing.T) {
 			if compareNaturally(a, b) >= 0 || compareNaturally(b, a) <= 0 {
 				t.Errorf("%s is not before %s", a, b)
 			}
+		}
+	}
+}
+
+func TestCountsTwoAxes(t *testing.T) {
+	for names, want := range map[string]bool{
+		"z1_c1 z1_c2 z2_c1 z2_c2": true, "s2_z1 s2_z2 s2_z3": false, "z1_t10 z2_t20 z3_t30": false, "a_2023_1 a_2023_2 a_2024_1 a_2024_2": false,
+	} {
+		if countsTwoAxes(strings.Fields(names)) != want {
+			t.Errorf("%s: want %t", names, want)
 		}
 	}
 }

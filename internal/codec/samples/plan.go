@@ -102,7 +102,7 @@ func (p *plan) chooseBands() error {
 		p.keepIndexes()
 	}
 	if l.Palette != nil && p.expands && p.keeps {
-		p.notice("the indexes of the palette became %s; option bands=1 gives the indexes, and to resize classes, add filter=nearest-exact", map[bool]string{false: "RGB", true: "grey"}[l.GreyPalette])
+		p.notice("the indexes of the palette became %s; option bands=1 gives the indexes, as calc needs them; resize keeps them with filter=nearest-exact", map[bool]string{false: "RGB", true: "grey"}[l.GreyPalette])
 	}
 	p.Indexes = l.Palette != nil && !p.expands
 	return nil

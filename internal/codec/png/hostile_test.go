@@ -349,8 +349,8 @@ func check(t *testing.T, file []byte) {
 }
 
 // TestFlippedBytes checks that random changes lead to an error or to some picture.
+// The test is not parallel, because spent counts the memory of the whole process.
 func TestFlippedBytes(t *testing.T) {
-	t.Parallel()
 	rng := rand.New(rand.NewPCG(1, 2))
 	for _, k := range allKinds() {
 		file := random(rng, k, 23, 17).file(100)

@@ -25,8 +25,9 @@ var errNoWorld = errors.New("needs the georeferencing or the pixel size of a fil
 
 // Units says what a chain gives in units of the world.
 type Units struct {
-	Box, Pixel bool    // it needs the map, as for crop:bbox, and the size of a pixel
-	Leading    float64 // the pixel, in metres, if the chain begins with resize:pixel and a filter that averages
+	Box     bool    // it needs the geotransform, as crop:bbox does
+	Pixel   bool    // it needs the size of a pixel, as resize:pixel does
+	Leading float64 // the pixel, in metres, if the chain begins with resize:pixel and a filter that averages
 }
 
 // Any reports whether the chain needs Canvas.World.
@@ -159,8 +160,7 @@ func resolveCrop(call Call, w World) (Call, error) {
 	case w.Map != Placement{}:
 		return call, errors.New("on a map, the box is in the units of its CRS; leave out " + unit)
 	case w.Metres == Placement{}:
-		why, _, _ := strings.Cut(w.NoMetres, ";") // its advice is for resize
-		return call, errors.New(why + "; use x, y, width and height in pixels")
+		return call, errors.New(w.NoMetres)
 	default:
 		size := w.pixelSize()
 		w.Map = scaled(size[0]*perMetre[unit], size[1]*perMetre[unit])

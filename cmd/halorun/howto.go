@@ -2,7 +2,7 @@ package main
 
 import "halorun/cmd/halorun/cmdline"
 
-// howTos returns the commands for everyday tasks. They are the examples of the man page, and 'halorun help' searches
+// howTos returns the commands for common tasks. They are the examples of the man page, and 'halorun help' searches
 // their descriptions, which therefore have the words that users know from other programs.
 func howTos() []cmdline.Row {
 	return rows(

@@ -269,7 +269,7 @@ func (b *browser) downloads(picture string, ops ...string) {
 	if err != nil {
 		b.t.Fatal(err)
 	}
-	for began := time.Now(); time.Since(began) < time.Minute; time.Sleep(20 * time.Millisecond) { // the browser gives a finished file its name
+	for began := time.Now(); time.Since(began) < time.Minute; time.Sleep(20 * time.Millisecond) { // it polls, because the file gets its name only when the download is complete
 		if got, err := os.ReadFile(filepath.Join(b.folder, name)); err == nil {
 			if !bytes.Equal(got, want) {
 				b.t.Errorf("the result has %d bytes, that of 'halorun run' %d", len(got), len(want))

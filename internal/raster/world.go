@@ -20,7 +20,7 @@ func (in Info) World() (w kernels.World) {
 			w.CRS = strings.Replace(m.Map.CRS, "user-defined", "a projected CRS", 1)
 		}
 	}
-	const instead = "use width, height or fit"
+	const instead = "give width and height in pixels"
 	switch {
 	case s == nil:
 		w.NoMetres = "the image has no pixel size; give it with option pixel-size, or " + instead

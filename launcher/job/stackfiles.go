@@ -55,7 +55,7 @@ func (r *run) openFiles(ctx context.Context, p *picture) error {
 	}
 	slices.SortFunc(names, compareNaturally)
 	if countsTwoAxes(names) {
-		r.tellNotices([]string{"the names count along two axes, but all files lie along " + r.Read.Along + "; see 'halorun help image sequence'"})
+		r.tellNotices([]string{"the file names have two counters, as in z01_c2, but all files were stacked along " + r.Read.Along + "; see 'halorun help image sequence'"})
 	}
 	list, err := raster.ListFiles(ctx, names, func(ctx context.Context, name string) (storage.File, error) {
 		return r.Store.OpenInput(ctx, name, raster.ShapeOf)

@@ -92,7 +92,7 @@ func (r *run) commitTable(ctx context.Context, t *pictureTable) error {
 		return cmp.Or(context.Cause(ctx), r.tableError(err))
 	}
 	if r.Measures() && rows.Rows == 1 {
-		r.Log.Warn("LABELS has only one number, so the table has one row; for a row for each object of a mask, label it first with the operation components")
+		r.Log.Warn("LABELS has only one label, so the table has one row; if it is a mask, number its objects first with the operation components")
 	}
 	if r.OnlyTable() { // it is committed as OUTPUT
 		return nil

@@ -201,7 +201,7 @@ func (v *Viewer) tile(w http.ResponseWriter, r *http.Request, look tiles.Look) e
 	case r.PathValue("layer") == "":
 		t, err = v.picture.Tile(r.Context(), look, at[0], at[1], at[2])
 	case layer < 0 || layer >= len(v.labels):
-		return problemf(http.StatusBadRequest, "there is no layer %d of labels", layer)
+		return problemf(http.StatusBadRequest, "label layer %d does not exist", layer)
 	default:
 		t, err = v.labels[layer].Tile(r.Context(), look.Page, at[0], at[1], at[2], r.URL.Query().Get("style") != "fill")
 	}

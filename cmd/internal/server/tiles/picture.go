@@ -291,7 +291,7 @@ type Plane struct {
 	Show      []display.Channel        `json:"show"` // none if the colours of a palette or of inks are shown
 	Map       *metadata.Georeferencing `json:"map"`
 	PixelSize *metadata.PixelSize      `json:"pixel_size"`
-	Metres    float64                  `json:"metres"` // of the unit of PixelSize; 0 if it is no length in the world
+	Metres    float64                  `json:"metres"` // the unit of PixelSize, in metres; 0 if it is not a physical length
 }
 
 // Describe reads only headers.

@@ -8,7 +8,8 @@ import (
 // reporter calls the functions of a Config in its own goroutine, one at a time and in order. A
 // terminal that blocks their output cannot keep the user from stopping the job.
 type reporter struct {
-	calls   chan func()
+	calls   chan func()   // never closed, since an agent may still print after the job has ended
+	closing chan struct{} // closed by close
 	updated chan struct{} // signals that states has changed; has room for one value
 	done    chan struct{} // closed after the last call
 
@@ -17,7 +18,10 @@ type reporter struct {
 }
 
 func newReporter() *reporter {
-	r := &reporter{calls: make(chan func(), 64), updated: make(chan struct{}, 1), done: make(chan struct{}), states: make(map[uint32]func())}
+	r := &reporter{
+		calls: make(chan func(), 64), closing: make(chan struct{}), updated: make(chan struct{}, 1),
+		done: make(chan struct{}), states: make(map[uint32]func()),
+	}
 	go r.run()
 	return r
 }
@@ -26,12 +30,14 @@ func (r *reporter) run() {
 	defer close(r.done)
 	for {
 		select {
-		case call, ok := <-r.calls:
-			if !ok {
-				r.callLatest()
-				return
-			}
+		case call := <-r.calls:
 			call()
+		case <-r.closing:
+			for range len(r.calls) {
+				(<-r.calls)()
+			}
+			r.callLatest()
+			return
 		case <-r.updated:
 			r.callLatest()
 		}
@@ -60,7 +66,7 @@ func (r *reporter) callLatest() {
 	}
 }
 
-// report queues f. If the queue is full it waits, but drops f when ctx ends.
+// report queues f. If the queue is full it waits, but drops f when ctx ends or after close.
 func (r *reporter) report(ctx context.Context, f func()) {
 	select {
 	case r.calls <- f:
@@ -69,13 +75,14 @@ func (r *reporter) report(ctx context.Context, f func()) {
 	}
 	select {
 	case r.calls <- f:
+	case <-r.closing:
 	case <-ctx.Done():
 	}
 }
 
 // close waits until the last call has returned, or until both contexts have ended.
 func (r *reporter) close(ctx, limit context.Context) {
-	close(r.calls)
+	close(r.closing)
 	select {
 	case <-r.done:
 		return

@@ -34,15 +34,26 @@ func Command(executable string, args []string, parentDeath syscall.Signal) *exec
 
 // Spawner starts processes from a thread that outlives them. The kernel treats the end of the
 // thread that started a process as the death of its parent.
-type Spawner struct{ calls chan func() }
+type Spawner struct {
+	calls  chan func() // never closed, since an agent may still be starting ranks when its job ends
+	closed chan struct{}
+}
+
+// ErrClosed is the error of a process that was to start after Spawner.Close.
+var ErrClosed = errors.New("the job has ended")
 
 func NewSpawner() *Spawner {
-	k := &Spawner{calls: make(chan func())}
+	k := &Spawner{calls: make(chan func()), closed: make(chan struct{})}
 	go func() {
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
-		for call := range k.calls {
-			call()
+		for {
+			select {
+			case call := <-k.calls:
+				call()
+			case <-k.closed:
+				return
+			}
 		}
 	}()
 	return k
@@ -55,7 +66,13 @@ const slack = 500 * time.Microsecond
 // start starts c, bound to the given CPUs, if any.
 func (k *Spawner) start(c *exec.Cmd, cpus []int) error {
 	result := make(chan error)
-	k.calls <- func() {
+	call := func() {
+		select {
+		case <-k.closed:
+			result <- ErrClosed
+			return
+		default:
+		}
 		if slices.Contains(c.Environ(), "GOMAXPROCS=1") {
 			// The process inherits the slack. An error only costs time.
 			_ = unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(slack), 0, 0, 0)
@@ -63,7 +80,12 @@ func (k *Spawner) start(c *exec.Cmd, cpus []int) error {
 		}
 		result <- startBound(cpus, c.Start)
 	}
-	return <-result
+	select {
+	case k.calls <- call:
+		return <-result
+	case <-k.closed:
+		return ErrClosed
+	}
 }
 
 // Streams are our ends of a process's three streams. They are sockets, not pipes: after the process
@@ -123,8 +145,8 @@ func SocketPair() (ours *net.UnixConn, theirs *os.File, err error) {
 	return conn.(*net.UnixConn), theirs, nil
 }
 
-// Close ends the thread. All its processes must have ended.
-func (k *Spawner) Close() { close(k.calls) }
+// Close releases the thread, whose processes should have ended. Later calls of Spawn return ErrClosed.
+func (k *Spawner) Close() { close(k.closed) }
 
 // AwaitExit waits until the process has ended. The process ID stays reserved until Wait is called.
 func AwaitExit(pid int) {

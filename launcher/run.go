@@ -115,8 +115,8 @@ type Config struct {
 	Save   <-chan os.Signal
 	Saving func()
 
-	// StartTimeout is how long the ranks may take to attach after their agents run; 0 is 10 s and
-	// 20 ms for each rank.
+	// StartTimeout is how long the job waits for ranks while none of them starts or attaches. Each rank
+	// adds 20 ms. 0 is LaunchTimeout, but at least DefaultLaunchTimeout.
 	StartTimeout time.Duration
 }
 
@@ -130,6 +130,7 @@ func (c *Config) setDefaults() {
 	if c.LaunchTimeout == 0 {
 		c.LaunchTimeout = DefaultLaunchTimeout
 	}
+	c.StartTimeout = cmp.Or(c.StartTimeout, max(c.LaunchTimeout, DefaultLaunchTimeout))
 	if c.Heartbeat == 0 {
 		c.Heartbeat = 5 * time.Second
 	}

@@ -357,7 +357,7 @@ func TestFailures(t *testing.T) {
 		},
 		"a rank never attaches": {
 			size: 1, args: []string{"never-attaches"}, start: 100 * time.Millisecond,
-			want: &roster.StartError{Rank: 0, Host: host, Err: &control.NoAnswer{Limit: 100 * time.Millisecond}},
+			want: &roster.StartError{Rank: 0, Host: host, Err: &control.NoAnswer{Limit: 120 * time.Millisecond}},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -41,7 +41,7 @@ func connectFlags() []cli.Flag {
 		&cli.StringFlag{Name: "ssh", Value: "ssh", Usage: "connect with `PROGRAM`, which must accept ssh's arguments"},
 		&cli.StringSliceFlag{Name: "ssh-arg", Usage: "pass `ARG` to ssh before other arguments; can be repeated"},
 		cmdline.Within(&cli.IntFlag{Name: "fanout", Value: 32, Usage: "connect to at most `N` hosts directly, and through them to the rest"}, "the number of connections", 1, cmdline.NoLimit),
-		cmdline.AtLeast(&cli.DurationFlag{Name: "launch-timeout", Value: 10 * time.Second, Usage: "give up on a host that is silent for `D` while it starts; tasks of --cluster wait that long for each other, by default 30s, pods 5m"}, 100*time.Millisecond),
+		cmdline.AtLeast(&cli.DurationFlag{Name: "launch-timeout", Value: 10 * time.Second, Usage: "give up on a host or rank that is silent for `D` while it starts; tasks of --cluster wait that long for each other, by default 30s, pods 5m"}, 100*time.Millisecond),
 		cmdline.Matching(&cli.StringFlag{Name: "remote-path", Usage: "`PATH` of halorun on the hosts; by default, hosts that lack it get a copy"},
 			"an absolute path without quotes, backslashes, $ or !", `^/[^"'$\x60\\!\n]*$`),
 		&cli.StringFlag{Name: "port-range", DefaultText: "any free port", Usage: "let ranks listen only on the ports `FIRST-LAST`"},

@@ -77,7 +77,7 @@ func (r *Roster) begin() {
 	before, e := r.epoch, &r.epoch
 	staying, leaving, head := r.seats.inOrder()
 	*e = epoch{number: before.number + 1, members: slices.Concat(staying, leaving, head), put: make(map[string][]byte), shrink: before.shrink}
-	e.attachBy = r.now.Add(r.startTime())
+	r.awaitStart()
 	if before.starved {
 		e.shrink++
 	}
@@ -127,9 +127,13 @@ func numberLocally(ranks []*member) {
 	}
 }
 
-// startTime is how long members may take to attach.
+// awaitStart gives the members that have not attached the whole startTime from now on. Each process that
+// starts or attaches renews it, so a start that makes progress is never given up.
+func (r *Roster) awaitStart() { r.epoch.attachBy = r.now.Add(r.startTime()) }
+
+// startTime is how long the roster waits for a member to start or attach.
 func (r *Roster) startTime() time.Duration {
-	return cmp.Or(r.config.StartTimeout, 10*time.Second+time.Duration(len(r.epoch.members))*20*time.Millisecond)
+	return cmp.Or(r.config.StartTimeout, 10*time.Second) + time.Duration(len(r.epoch.members))*20*time.Millisecond
 }
 
 // failUnattached handles the members that did not attach in time.

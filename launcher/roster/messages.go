@@ -53,6 +53,7 @@ func (r *Roster) hear(m *member, message control.Message) {
 	switch message := message.(type) {
 	case *control.Started:
 		s.PID, s.CPUs = message.PID, message.CPUs
+		r.awaitStart()
 		if s == r.seats.head {
 			r.seats.headPID = message.PID
 		}
@@ -60,6 +61,7 @@ func (r *Roster) hear(m *member, message control.Message) {
 		if !m.attached {
 			m.attached, m.attachedAt = true, r.now
 			m.host.unstarted, m.host.reaches = 0, 0
+			r.awaitStart()
 			r.do(Attached{m.Who})
 		}
 	case *control.Fence:

@@ -121,6 +121,11 @@ func TestFollow(t *testing.T) {
 			want: &StartError{Rank: 1, Host: "h", Err: &control.NoAnswer{Limit: 10040 * time.Millisecond}},
 			took: 10040 * time.Millisecond,
 		},
+		"each rank that starts or attaches renews the time of the others": {
+			only: []step{{9 * time.Second, &control.Started{Member: 0}}, after(9*time.Second, attached(0))},
+			want: &StartError{Rank: 1, Host: "h", Err: &control.NoAnswer{Limit: 10040 * time.Millisecond}},
+			took: 28040 * time.Millisecond,
+		},
 		"slow, but all attached": {script: []step{after(time.Hour, done(0)), done(1), exited(1), exited(0)}, took: time.Hour},
 	} {
 		script := c.only

@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"halorun/internal/files"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
@@ -33,7 +34,17 @@ func (o *runOptions) checkTable(c *cli.Context) error {
 	case o.Many == nil && (isInside(o.Table, o.Output) || isInside(o.Table, o.Input)):
 		return usage("--table %s is inside INPUT or OUTPUT; name a file beside it", o.Table)
 	}
-	return rulesOf(o.Table).checkTable(c, o)
+	return cmp.Or(o.checkBesidePartners(o.Table), rulesOf(o.Table).checkTable(c, o))
+}
+
+// checkBesidePartners returns an error if a table would replace a file of a partner that is a folder, such as a Zarr.
+func (o *runOptions) checkBesidePartners(table string) error {
+	for _, p := range o.Read.With {
+		if o.Many == nil && isInside(table, p.File) {
+			return usage("the table %s is inside the input %s; name a file beside it", table, p.File)
+		}
+	}
+	return nil
 }
 
 // pictureFlags returns the flags that have no meaning if OUTPUT is a table.
@@ -77,14 +88,17 @@ func (o *runOptions) checkTableOutput() error {
 			return usage("the table %s is the same file as the Python file", o.Output)
 		}
 	}
-	return cmp.Or(rulesOf(o.Output).checkOutput(o), asUsageError(o.CheckOutput()))
+	return cmp.Or(o.checkBesidePartners(o.Output), rulesOf(o.Output).checkOutput(o), asUsageError(o.CheckOutput()))
 }
 
-// isInside reports whether a name begins with that of a folder.
+// isInside reports whether a name lies in a folder, as it is written or after its symbolic links are followed.
 func isInside(name, folder string) bool {
-	name, _ = storage.Abs(name)
-	folder, err := storage.Abs(folder)
-	return err == nil && strings.HasPrefix(name, strings.TrimSuffix(folder, "/")+"/")
+	within := func(resolve func(string) (string, error)) bool {
+		name, _ := resolve(name)
+		folder, err := resolve(folder)
+		return err == nil && strings.HasPrefix(name, strings.TrimSuffix(folder, "/")+"/")
+	}
+	return within(storage.Abs) || !storage.IsAddress(name) && !storage.IsAddress(folder) && within(files.Target)
 }
 
 // checkStoredTable returns an error unless a record that other users can write may name this table: it must be

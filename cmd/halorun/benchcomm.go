@@ -106,7 +106,7 @@ func benchComm(c *cli.Context) error {
 	if o.cluster != nil && o.cluster.Task != nil {
 		err = errors.New("mpirun cannot reach the tasks of --cluster")
 	} else {
-		err = addOpenMPI(ctx, rows, mpi, plan, peerStartTime+3*time.Since(began))
+		err = addOpenMPI(ctx, rows, mpi, plan, max(peerStartTime, config.LaunchTimeout)+3*time.Since(began))
 	}
 	switch {
 	case ctx.Err() != nil:
@@ -153,7 +153,8 @@ func openMPIFor(c launcher.Config, hosts []placedHost, result *launcher.Result, 
 	return m
 }
 
-// peerStartTime is how long Open MPI may take to compile its program and to start its ranks.
+// peerStartTime is how long Open MPI may take to compile its program and to start its ranks, unless
+// --launch-timeout is longer.
 const peerStartTime = 15 * time.Second
 
 // addOpenMPI fills in the peer's fields.

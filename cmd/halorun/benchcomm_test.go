@@ -2,21 +2,17 @@ package main
 
 import (
 	"encoding/json"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
-
-	"halorun/internal/testsample"
 )
 
 // TestBenchComm runs an odd number of ranks beside a peer that fails, and one rank beside Open MPI.
 func TestBenchComm(t *testing.T) {
 	t.Parallel()
 	run := func(t *testing.T, ranks, path string) (rows []commRow) {
-		c := halorun(t, "bench", "comm", "-n", ranks, "--duration", "1us", "--json")
+		c := halorun(t, "bench", "comm", "-n", ranks, "--duration", "1us", "--launch-timeout", "3m", "--json")
 		c.Env = append(os.Environ(), "PATH="+path)
 		out, err := c.Output()
 		if err == nil {
@@ -25,10 +21,7 @@ func TestBenchComm(t *testing.T) {
 		if err != nil || len(rows) == 0 {
 			t.Fatalf("%v: %s", err, out)
 		}
-		// The program limits the time of its peer.
-		if log := fmt.Sprint(c.Stderr); strings.Contains(log, "Open MPI") && strings.Contains(log, "timed out") {
-			testsample.Skip(t, "the machine is too busy for Open MPI")
-		}
+		t.Log(c.Stderr)
 		return rows
 	}
 	t.Run("failing peer", func(t *testing.T) {

@@ -65,6 +65,7 @@ func (l *launch) plan(ctx context.Context, name string) roster.Config {
 		Head: slices.Index(here, true), Threads: c.Threads, MaxRestarts: c.MaxRestarts, RestartWindow: c.RestartWindow,
 		Shrink: c.Shrink, KeepSlots: c.KeepSlots, StartTimeout: c.StartTimeout, Excused: c.Excused,
 		RestartsInRow: c.RestartsInRow, Measure: c.Measure,
+		Recalls: func(h hostfiles.Host) bool { return l.transportTo(h) == l.ssh }, // an engine decides about its own hosts
 	}
 	ids := make([]int, len(c.Hosts))
 	for i, h := range c.Hosts {

@@ -189,6 +189,7 @@ type Finished struct {
 	UserCode    bool   `json:"user_code"`   // has failed: Message names the host, and a traceback may follow its first line
 	CutOff      bool   `json:"cut_off"`     // only this host cannot reach a store
 	Scratch     bool   `json:"scratch"`     // this host's scratch folder has failed
+	Unseen      bool   `json:"unseen"`      // this host has lost sight of a file of INPUT that the head may still see
 	Spoiled     bool   `json:"spoiled"`     // the job's checkpoints cannot be trusted
 	Result      []byte `json:"result"`
 	MaxRSSBytes int64  `json:"max_rss_bytes"`

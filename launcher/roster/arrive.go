@@ -55,7 +55,7 @@ func (r *Roster) add(h *host, o Order) error {
 	switch {
 	case all > MaxRanks:
 		return fmt.Errorf("%d slots are too many; the limit is %d ranks", slots, MaxRanks)
-	case h.arrival != nil || h.departure != nil || h.reaching:
+	case h.arrival != nil || h.departure != nil || h.reaching || h.recall.asked && o.Offered:
 		return ErrChanging
 	case a.ranks <= 0:
 		return ErrWorking
@@ -70,6 +70,8 @@ func (r *Roster) add(h *host, o Order) error {
 	if a.fresh {
 		h.offered, h.barred = o.Offered, true // other hosts may not reach it
 		h.detours, h.fatalFailures = false, 0 // it may have been repaired
+	}
+	if a.fresh && !h.recall.asked {
 		r.do(Reach{Host: h.id, Entry: h.Host, Arrives: true, Ticket: o.Ticket})
 	}
 	return nil

@@ -86,9 +86,14 @@ func (r *Roster) setHostAside(m *member, cause Cause, why string) {
 // mostCrashes leaves room for a first loss that came after some work, within the default of three restarts.
 const mostCrashes = 3
 
+// maySuspect reports whether a member's host may be set aside although the work itself may be to blame. The fault would
+// then follow to the next host, so only a few hosts go in this way.
+func (r *Roster) maySuspect(m *member) bool {
+	return r.hasOtherHost(m) && r.suspects < max(2, len(r.hosts.running)/4)
+}
+
 // checkCrashLoop sets a host aside on which a rank has died mostCrashes times in a row before it had finished any
-// work. The work itself may be to blame, and would then follow to the next host, so only a few hosts go in this way.
-// With Config.Excused, the caller knows more and sends a Blame, so this is the last resort before the job would end.
+// work. With Config.Excused, the caller knows more and sends a Blame, so this is the last resort before the job would end.
 func (r *Roster) checkCrashLoop(m *member, err error, worked bool) {
 	s := m.seat
 	died, ok := errors.AsType[*RankDied](err)
@@ -100,8 +105,8 @@ func (r *Roster) checkCrashLoop(m *member, err error, worked bool) {
 	if r.config.Excused != nil && r.restarts(s) < r.config.MaxRestarts {
 		return
 	}
-	if s.crashes >= mostCrashes && r.hasOtherHost(m) && r.crashLoops < max(2, len(r.hosts.running)/4) {
-		r.crashLoops++
+	if s.crashes >= mostCrashes && r.maySuspect(m) {
+		r.suspects++
 		r.setHostAside(m, died.Cause, ", because "+rankLabel(m.Rank)+" keeps dying there")
 	}
 }
@@ -124,20 +129,40 @@ func (r *Roster) detoured(m *member, why string) {
 }
 
 // giveUp reports whether a member has failed only because of its host, which is then given up. Its ranks cannot hand over
-// their work, so they count as lost. A scratch disk that is too small may be so on all hosts, so only a spare is tried.
+// their work, so they count as lost. A scratch disk that is too small may be so on all hosts.
 func (r *Roster) giveUp(m *member, f *control.Finished) bool {
-	cause := CutOff
-	if f.Scratch && r.hasSpare() {
-		cause = Failed
-	} else if !f.CutOff {
+	cause := Failed
+	switch {
+	case m.host == r.hosts.head || r.isDecided() || r.config.MaxRestarts == 0:
 		return false
-	}
-	if m.host == r.hosts.head || r.isDecided() || r.config.MaxRestarts == 0 {
+	case f.Scratch && r.hasSpare():
+	case f.Scratch && r.maySuspect(m):
+		r.suspects++
+	case f.CutOff:
+		cause = CutOff
+	default:
 		return false
 	}
 	r.progressed(m, f.Result)
 	m.host.barred = true
 	Disconnected{Host: m.host.id, Cause: cause, How: "is set aside: " + strings.TrimPrefix(f.Message, "host "+m.Label+": ")}.apply(r)
+	r.endRecall(m.host)
+	return true
+}
+
+// lookAgain reports whether a member has lost sight of a file, and its host gets new members. These compare their files
+// with the head's, and get from it what they lack.
+func (r *Roster) lookAgain(m *member, f *control.Finished) bool {
+	others := filter(r.epoch.members, func(o *member) bool { return o.host == m.host && o.isAlive() })
+	spent := slices.ContainsFunc(others, func(o *member) bool { return r.restarts(o.seat) >= r.config.MaxRestarts })
+	if !f.Unseen || m.Label == r.hosts.head.label || r.isDecided() || spent {
+		return false
+	}
+	r.progressed(m, f.Result)
+	err := &RankDied{Rank: AgentRank, Host: m.Label, Cause: Failed, How: "has lost sight of a file of INPUT"}
+	for _, o := range others {
+		r.lose(o, err)
+	}
 	return true
 }
 

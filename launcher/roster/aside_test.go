@@ -133,6 +133,22 @@ func TestCutOffHostIsReplaced(t *testing.T) {
 	}
 }
 
+// A host that loses sight of INPUT gets new ranks, as long as restarts are left. The head has nobody to ask.
+func TestUnseenInput(t *testing.T) {
+	for _, hosts := range [][]int{{1, 1}, {1, 2, 0}} {
+		w := newCluster(Config{MaxRestarts: 1}, 1, 2, 1)
+		for _, h := range hosts {
+			if got := w.loads(); w.end != nil || !slices.Equal(got, []int{1, 2, 1}) {
+				t.Fatalf("%v: ranks %v; %+v", hosts, got, w.end)
+			}
+			w.step(Received{h, &control.Finished{Member: w.agents[h].ranks[0], Epoch: w.start.Epoch, Status: 3, Unseen: true}})
+		}
+		if failed, ok := w.end.Err.(*RankFailed); !ok || failed.Status != 3 {
+			t.Errorf("%v: %v", hosts, w.end.Err)
+		}
+	}
+}
+
 // A host that can work without the store stays, unless a spare can replace it.
 func TestDetouredHost(t *testing.T) {
 	for _, c := range [][2][]int{{{1, 2}, {1, 2}}, {{1, 2, -1}, {1, 0, 1}}} {

@@ -37,6 +37,7 @@ type host struct {
 
 	arrival   *arrival
 	departure *departure
+	recall    recall
 	drained   []int // as in HostStatus
 }
 
@@ -56,9 +57,9 @@ type hosts struct {
 	all  []*host // by id
 	head *host
 	// A hostfile may list far more hosts than are in these lists, which most steps read.
-	running, arriving, departing []*host
-	gatherBy                     time.Time // until then, connected arrivals wait for the others
-	retried                      int       // see retryTakeOver
+	running, arriving, departing, missed []*host
+	gatherBy                             time.Time // until then, connected arrivals wait for the others
+	retried                              int       // see retryTakeOver
 }
 
 func newHosts(c Config) (hs hosts) {

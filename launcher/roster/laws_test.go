@@ -274,6 +274,9 @@ func randomConfig(rng *rand.Rand) Config {
 		c.RestartsInRow = true
 		c.Measure = func([]byte, [][]byte) (float64, bool) { return 0, false }
 	}
+	if rng.IntN(4) > 0 {
+		c.Recalls = func(hostfiles.Host) bool { return true }
+	}
 	for i := range 2 + rng.IntN(4) {
 		h := Host{Host: entry(i, 1+rng.IntN(2)), Machine: fmt.Sprint(i)}
 		switch kind := rng.IntN(6); {

@@ -14,7 +14,8 @@ func (d Disconnected) apply(r *Roster) {
 	r.do(Dismiss{Host: h.id, Lost: true})
 	h.wasLost = true
 	if h != r.hosts.head {
-		h.barred = h.barred || d.Cause == Silent || d.Cause == Nonsense || h.offered || h.departure != nil || h.reaches > r.config.MaxRestarts
+		unreliable := d.Cause == Silent || d.Cause == Nonsense || h.reaches > r.config.MaxRestarts || r.flaps(h)
+		h.barred = h.barred || unreliable || h.offered || h.departure != nil
 	}
 	if r.isDecided() {
 		for _, m := range r.epoch.members {
@@ -25,6 +26,9 @@ func (d Disconnected) apply(r *Roster) {
 		return
 	}
 	expected := h.departure != nil || h.arrival != nil && h.arrival.fresh
+	if !expected {
+		r.miss(h)
+	}
 	if h.arrival != nil {
 		r.refuse(h, err)
 	}
@@ -66,6 +70,9 @@ func (r *Roster) lose(m *member, err error) {
 		}
 	case most == 0:
 		r.failed(m, err, false)
+	case !m.attached && s.Restarts > 0 && !m.host.running && m.host.barred:
+		r.vacate(s, err) // one outage takes many hosts, which are noticed one by one
+		r.breakEpoch(m, err)
 	case r.restarts(s) >= most && !r.config.excuses(m.Who):
 		r.failed(m, &tooOften{err, s.Rank, r.restarts(s)}, false)
 	default:

@@ -76,6 +76,7 @@ func (r *Roster) hear(m *member, message control.Message) {
 			for _, s := range r.seats.all {
 				s.settle(r.now)
 			}
+			r.noteRanks()
 		}
 	case *control.Stuck:
 		if current(message.Epoch) {
@@ -109,7 +110,7 @@ func (r *Roster) progressed(m *member, result []byte) {
 }
 
 func (r *Roster) hasFinished(m *member, f *control.Finished) {
-	if r.giveUp(m, f) {
+	if r.giveUp(m, f) || r.lookAgain(m, f) {
 		return
 	}
 	if f.Epoch != r.epoch.number && (f.Status == 0 || f.Consequence) || !r.epoch.pass(m, finished) {

@@ -47,6 +47,9 @@ func (r *Roster) replaceRanks() {
 	r.begin()
 }
 
+// mostCrowded limits a host's ranks beyond its slots, so that the head survives the loss of all others.
+const mostCrowded = 32
+
 // replace fills or drops a vacant seat, or else asks for an agent.
 func (r *Roster) replace(s *seat) {
 	h, crowded := r.hosts.head, false
@@ -58,7 +61,7 @@ func (r *Roster) replace(s *seat) {
 	}
 	// A host that has joined before the loss relieves the head like one that joins after it.
 	relieved := crowded && h == r.hosts.head && slices.ContainsFunc(r.seats.all, func(o *seat) bool { return o.stays() && o.host.joined })
-	shrinks := r.config.Shrink || crowded && r.config.KeepSlots
+	shrinks := r.config.Shrink || crowded && (r.config.KeepSlots || r.seats.load()[h] >= h.Slots+mostCrowded)
 	if relieved || s != r.seats.head && shrinks && r.seats.anyStays() {
 		s.dropped = true
 		r.reportLoss(s, RankDropped, "the other ranks take over the rows of "+rankLabel(s.Rank))
@@ -75,14 +78,17 @@ func (r *Roster) replace(s *seat) {
 
 func (in Reached) apply(r *Roster) {
 	h := r.hosts.all[in.Host]
-	h.reaching = false
+	asked := h.recall.asked
+	h.reaching, h.recall.asked = false, false
 	if in.Err == nil {
 		r.hosts.connect(h, in.Machine)
 	}
 	switch {
 	case h.arrival != nil:
 		r.arrivalReached(h, in.Err)
-	case in.Err == nil:
+	case asked && in.Err == nil:
+		r.recalled(h)
+	case asked || in.Err == nil:
 	case h != r.hosts.head:
 		h.barred = true
 		r.hostFailure(HostUnreached, h, in.Err, "trying another host")

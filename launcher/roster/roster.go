@@ -23,6 +23,9 @@ type Config struct {
 	KeepSlots     bool
 	StartTimeout  time.Duration
 	Excused       func(member uint32) bool
+
+	// Recalls reports whether a lost host can be reached again. It may be nil.
+	Recalls func(hostfiles.Host) bool
 }
 
 // Host is a host at the start. A head without Slots gets ranks only if no other host is left.
@@ -48,7 +51,7 @@ type Roster struct {
 	epoch   epoch
 	retries retries
 
-	crashLoops int // hosts that checkCrashLoop has set aside
+	suspects int // hosts that were set aside for what may be a fault of the work; see maySuspect
 
 	held     bool  // see Hold
 	released bool  // all ranks have finished and may exit
@@ -71,6 +74,7 @@ func New(c Config) *Roster {
 	if r.seats.head == nil && r.hosts.head.running {
 		r.seats.addHead(r.hosts.head, firstEpoch)
 	}
+	r.noteRanks()
 	return r
 }
 
@@ -91,7 +95,11 @@ func (r *Roster) Step(now time.Time, inputs ...Input) []Action {
 // Deadline returns when Step must be called even if nothing happens, or the zero time.
 func (r *Roster) Deadline() (first time.Time) {
 	e := &r.epoch
-	for _, t := range []time.Time{e.attachBy, e.endBy, e.verdictAt, e.linkBy, r.hosts.gatherBy, r.retries.proofBy} {
+	all := []time.Time{e.attachBy, e.endBy, e.verdictAt, e.linkBy, r.hosts.gatherBy, r.retries.proofBy}
+	for _, h := range r.hosts.missed {
+		all = append(all, h.recall.at)
+	}
+	for _, t := range all {
 		if first.IsZero() || !t.IsZero() && t.Before(first) {
 			first = t
 		}
@@ -147,6 +155,7 @@ func (r *Roster) advance() {
 	if r.failure == nil && e.broken {
 		r.replaceRanks()
 	}
+	r.recallHosts()
 	r.passed(&r.retries.proofBy)
 	if !r.isDecided() {
 		r.pairRetries()

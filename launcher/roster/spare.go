@@ -33,5 +33,6 @@ func (in BadSpare) apply(r *Roster) {
 		return
 	}
 	r.dismiss(h, "")
+	r.endRecall(h)
 	r.hostFailure(HostRefused, h, in.Err, "the job goes on without this spare")
 }

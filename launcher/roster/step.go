@@ -62,7 +62,7 @@ type (
 	Reach struct {
 		Host    int
 		Entry   hostfiles.Host
-		Arrives bool // otherwise it is to take over lost ranks
+		Arrives bool // otherwise it is to take over lost ranks, or was lost itself
 		Ticket  any  // of its Order, or nil
 	}
 	// Dismiss ends an agent. Nothing more may come from it.

@@ -1,0 +1,91 @@
+package roster
+
+import "time"
+
+const (
+	// A lost host is tried again after firstRecall. The wait doubles with each attempt, up to lastRecall.
+	firstRecall, lastRecall = 2 * time.Second, 5 * time.Minute
+	// A host flaps if it is lost within steadyTime of its return. Each flap makes the first wait flapFactor times as long.
+	steadyTime, flapFactor = 10 * time.Minute, 4
+)
+
+// recall brings a lost host back.
+type recall struct {
+	ranks int           // that the host last worked with; without any, it returns idle
+	first time.Duration // the wait after its latest loss
+	wait  time.Duration // before the next attempt
+	at    time.Time     // of that attempt; zero until it is planned
+	asked bool          // Reach has not been answered
+	back  time.Time     // when the host last returned
+}
+
+// flaps reports whether a host that is lost now has only just returned.
+func (r *Roster) flaps(h *host) bool {
+	return !h.recall.back.IsZero() && r.now.Sub(h.recall.back) < steadyTime
+}
+
+// noteRanks remembers with how many ranks the hosts would return. Those that they get during an outage do not count.
+func (r *Roster) noteRanks() {
+	for h, ranks := range r.seats.load() {
+		h.recall.ranks = min(ranks, max(1, h.Slots))
+	}
+}
+
+// miss notes that a host is lost. It is recalled unless it takes them back at once.
+func (r *Roster) miss(h *host) {
+	c, recalls := &h.recall, r.config.Recalls
+	if c.wait > 0 || h == r.hosts.head || h.offered || r.config.Shrink || recalls == nil || !recalls(h.Host) {
+		return
+	}
+	if c.first = min(c.first*flapFactor, lastRecall); !r.flaps(h) {
+		c.first = firstRecall
+	}
+	c.wait, r.hosts.missed = c.first, append(r.hosts.missed, h)
+}
+
+// endRecall stops the attempts to bring a host back.
+func (r *Roster) endRecall(h *host) {
+	h.recall.wait, h.recall.at, r.hosts.missed = 0, time.Time{}, without(r.hosts.missed, h)
+}
+
+// recallHosts plans and makes the attempts.
+func (r *Roster) recallHosts() {
+	for _, h := range r.hosts.missed {
+		switch c := &h.recall; {
+		case h.left || h.departure != nil || h.running && !h.barred:
+			r.endRecall(h)
+		case !h.barred || h.arrival != nil || h.reaching || c.asked:
+			c.at = time.Time{}
+		case c.at.IsZero():
+			c.at, c.wait = r.now.Add(c.wait), min(2*c.wait, lastRecall)
+		case !r.passed(&c.at):
+		case h.running: // its ranks could not reach those of other hosts
+			r.takeBack(h, &arrival{ranks: c.ranks})
+		default:
+			c.asked = true
+			r.do(Reach{Host: h.id, Entry: h.Host})
+		}
+	}
+}
+
+// recalled handles a new agent on a lost host.
+func (r *Roster) recalled(h *host) {
+	if h.left || r.isDecided() {
+		r.dismiss(h, "")
+		return
+	}
+	h.recall.back = r.now
+	r.takeBack(h, &arrival{ranks: h.recall.ranks, fresh: true})
+	r.arrivalReached(h, nil)
+}
+
+// takeBack lets a lost host that has an agent join like an added one.
+func (r *Roster) takeBack(h *host, a *arrival) {
+	if a.ranks == 0 {
+		h.barred = false
+		r.hostEvent(HostJoined, h, "answers again", "it is ready to take over lost ranks")
+		return
+	}
+	h.arrival, r.hosts.arriving = a, append(r.hosts.arriving, h)
+	r.hostEvent(HostArriving, h, "was lost, and is arriving again", "")
+}

@@ -31,6 +31,7 @@ type assembly struct {
 	limits  storage.Limits
 	sending *background
 	slots   chan struct{}
+	tell    func(ctx context.Context, p storage.Part, tag string) error // passes an ETag to the process that commits
 
 	mu     sync.Mutex
 	open   map[int]*openPart // by number
@@ -159,13 +160,28 @@ func (a *assembly) send(part storage.Part, p *openPart, begun chan struct{}) err
 	a.slots <- struct{}{}
 	defer func() { <-a.slots }()
 	close(begun)
-	err := a.store.putPart(a.sending.life, a.draft, part, p.content(0, part.Size))
+	err := a.putPart(a.sending.life, part, p.content(0, part.Size))
 	if err == nil {
 		a.mu.Lock()
 		defer a.mu.Unlock()
 		a.sent = append(a.sent, part.Number)
 	}
 	return err
+}
+
+// putPart sends a part of the upload.
+func (a *assembly) putPart(ctx context.Context, p storage.Part, content storage.Content) error {
+	need := Need{Name: a.draft.name, Write: true, Upload: a.draft.id, Part: p}
+	got, err := a.store.sendPut(ctx, need, whole{size: p.Size, content: content})
+	switch {
+	case err != nil:
+		return err
+	case !got.OK():
+		return a.draft.lost(a.store.explain(ctx, need, got))
+	case got.Header.Get("ETag") == "": // a block of Azure has none
+		return nil
+	}
+	return a.tell(ctx, p, got.Header.Get("ETag"))
 }
 
 // learn notes parts that the store has, and drops their pieces.

@@ -28,6 +28,10 @@ type partWriter struct {
 func (s *Store) newPartWriter(ctx context.Context, d draft, opened answer) *partWriter {
 	// A lane may have a part open at each end of its rows, and its neighbours may be a step behind.
 	w := &partWriter{assembly: s.newAssembly(ctx, d, opened.Limits), name: d.String(), mostOpen: 16 + 4*runtime.GOMAXPROCS(0)}
+	w.tell = func(ctx context.Context, p storage.Part, tag string) error {
+		_, err := w.ask(ctx, question{Verb: askTag, Need: Need{Part: p}, Tag: tag})
+		return err
+	}
 	w.learn(opened.Stored)
 	return w
 }
@@ -59,7 +63,7 @@ func (w *partWriter) PutPart(ctx context.Context, p storage.Part, content storag
 	if err := w.checkPart(p); err != nil {
 		return err
 	}
-	return w.store.putPart(ctx, w.draft, p, content)
+	return w.putPart(ctx, p, content)
 }
 
 func (a *assembly) checkPart(p storage.Part) error {

@@ -148,16 +148,6 @@ func (s *Store) compare(ctx context.Context, w whole) (tag string, same bool, er
 	return info.Tag, true, nil
 }
 
-// putPart sends a part of an upload.
-func (s *Store) putPart(ctx context.Context, d draft, p storage.Part, content storage.Content) error {
-	need := Need{Name: d.name, Write: true, Upload: d.id, Part: p}
-	a, err := s.sendPut(ctx, need, whole{size: p.Size, content: content})
-	if err != nil || a.OK() {
-		return err
-	}
-	return d.lost(s.explain(ctx, need, a))
-}
-
 // Remove removes objects. Missing ones are no error.
 func (s *Store) Remove(ctx context.Context, names ...string) error {
 	for some := range slices.Chunk(names, removedAtOnce) {

@@ -33,6 +33,7 @@ const (
 	askOpen   verb = "open"
 	askPiece  verb = "piece"
 	askReport verb = "report"
+	askTag    verb = "tag"
 	askReset  verb = "reset"
 	askParts  verb = "parts"
 	askChoose verb = "choose"
@@ -57,6 +58,7 @@ type question struct {
 	File   string         `json:",omitempty"` // in a folder
 	At     int64          `json:",omitempty"` // where a piece begins, or where the written bytes end
 	Held   int64          `json:",omitempty"` // as in assembly
+	Tag    string         `json:",omitempty"` // of Need.Part
 	Stored []int          `json:",omitempty"` // numbers of parts
 	Parts  []storage.Part `json:",omitempty"`
 	Files  []uint64       `json:",omitempty"` // results of fileID or nameID

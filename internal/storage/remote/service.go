@@ -5,6 +5,7 @@ import (
 	"errors"
 	"iter"
 	"net/http"
+	"sync"
 	"time"
 
 	"halorun/internal/storage"
@@ -57,7 +58,30 @@ type Purger interface {
 }
 
 // Upload is an unfinished object.
-type Upload struct{ Name, ID, MediaType string }
+type Upload struct {
+	Name, ID, MediaType string
+	Tags                *Tags // may be nil
+}
+
+// Tags has the ETags with which a store has answered the parts of an upload. It is safe for concurrent use.
+type Tags struct{ of sync.Map }
+
+// Add notes an answer. A part that was sent twice with different answers has no known ETag: either may have come last.
+func (t *Tags) Add(p storage.Part, tag string) {
+	if before, sent := t.of.LoadOrStore(p, tag); sent && before != tag {
+		t.of.Store(p, "")
+	}
+}
+
+// Of returns the ETag of a part, or "" if it is unknown, as for a part of an earlier attempt or of a lost rank.
+func (t *Tags) Of(p storage.Part) string {
+	if t != nil {
+		if tag, ok := t.of.Load(p); ok {
+			return tag.(string)
+		}
+	}
+	return ""
+}
 
 // Need describes a request to be signed.
 type Need struct {

@@ -56,7 +56,11 @@ func (s *Store) createUpload(ctx context.Context, name string, o storage.Options
 	limits.Equal = limits.Equal || d.equal
 	u := &upload{
 		assembly: s.newAssembly(context.WithoutCancel(ctx), d, limits),
-		name:     d.String(), service: service, upload: Upload{name, d.id, mediaType},
+		name:     d.String(), service: service, upload: Upload{name, d.id, mediaType, new(Tags)},
+	}
+	u.tell = func(_ context.Context, p storage.Part, tag string) error {
+		u.upload.Tags.Add(p, tag)
+		return nil
 	}
 	if o.Resume != "" {
 		parts, err := u.listParts(ctx)
@@ -113,6 +117,8 @@ func (u *upload) serve(ctx context.Context, q question) (a answer, err error) {
 		defer u.mu.Unlock()
 		u.end = max(u.end, q.At)
 		return a, nil
+	case askTag:
+		return a, u.tell(ctx, q.Need.Part, q.Tag)
 	case askReset:
 		u.reset()
 		return a, nil
@@ -190,7 +196,7 @@ func (u *upload) sendRest(ctx context.Context) (all []storage.Part, err error) {
 	group.SetLimit(partsAtOnce)
 	for _, part := range here {
 		content := u.open[part.Number].content(0, part.Size)
-		group.Go(func() error { return u.store.putPart(ctx, u.draft, part, content) })
+		group.Go(func() error { return u.putPart(ctx, part, content) })
 	}
 	return all, group.Wait()
 }

@@ -192,6 +192,35 @@ func TestCompleteOnABadDay(t *testing.T) {
 	}
 }
 
+// A listing may lack a part, or show an older one.
+func TestCommitUsesTagsOfUploads(t *testing.T) {
+	var body []byte
+	s := amazon(t, "", func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPost {
+			body, _ = io.ReadAll(r.Body)
+			fmt.Fprint(w, "<CompleteMultipartUploadResult/>")
+			return
+		}
+		fmt.Fprint(w, "<ListPartsResult>")
+		for n := 1; n <= 3; n++ {
+			fmt.Fprintf(w, "<Part><PartNumber>%d</PartNumber><ETag>listed%[1]d</ETag><Size>9</Size></Part>", n)
+		}
+		fmt.Fprint(w, "</ListPartsResult>")
+	})
+	u := remote.Upload{Name: "s3://abc/k", ID: "m.i", Tags: new(remote.Tags)}
+	parts := []storage.Part{{Number: 1, Size: 9}, {Number: 2, Size: 9}, {Number: 3, Size: 9}, {Number: 4, Size: 9}}
+	u.Tags.Add(parts[0], "sent1")
+	u.Tags.Add(parts[2], "once")
+	u.Tags.Add(parts[2], "twice")
+	u.Tags.Add(parts[3], "sent4")
+	err := s.Complete(t.Context(), u, parts)
+	for _, tag := range []string{"sent1", "listed2", "listed3", "sent4"} {
+		if err != nil || !strings.Contains(string(body), tag) {
+			t.Errorf("no %s in %s; %v", tag, body, err)
+		}
+	}
+}
+
 func TestRemoveWhatABatchLeaves(t *testing.T) {
 	var single []string
 	batches := 0

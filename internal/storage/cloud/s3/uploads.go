@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/xml"
@@ -165,6 +166,8 @@ func (s *service) Complete(ctx context.Context, u remote.Upload, parts []storage
 	return err
 }
 
+// complete names the parts by the ETags of their uploads, since a listing may be behind. It takes from the listing only
+// those that no process of this attempt has reported.
 func (s *service) complete(ctx context.Context, u remote.Upload, parts []storage.Part) error {
 	listed, err := s.listParts(ctx, u)
 	if err != nil {
@@ -178,11 +181,14 @@ func (s *service) complete(ctx context.Context, u remote.Upload, parts []storage
 		XMLName xml.Name `xml:"http://s3.amazonaws.com/doc/2006-03-01/ CompleteMultipartUpload"`
 		Part    []listedPart
 	}
+	verified := true
 	for _, p := range parts {
-		if tags[p] == "" {
+		tag := cmp.Or(u.Tags.Of(p), tags[p])
+		verified = verified && strings.Trim(tag, `"`) == strings.Trim(tags[p], `"`)
+		if tag == "" {
 			return fmt.Errorf("%s: part %d: %w", u.Name, p.Number, storage.ErrPartsLost)
 		}
-		request.Part = append(request.Part, listedPart{PartNumber: p.Number, ETag: tags[p]})
+		request.Part = append(request.Part, listedPart{PartNumber: p.Number, ETag: tag})
 	}
 	body, err := xml.Marshal(request)
 	if err != nil {
@@ -195,7 +201,7 @@ func (s *service) complete(ctx context.Context, u remote.Upload, parts []storage
 		action: "PutObject", method: http.MethodPost, name: u.Name, query: uploadQuery(u.ID),
 		header: http.Header{"Content-Type": {"application/xml"}}, body: body,
 	}, &result)
-	if r, ok := errors.AsType[*refusal](err); ok && r.is("InvalidPart") && s.endpoint != nil && !areEqual(parts) {
+	if r, ok := errors.AsType[*refusal](err); ok && r.is("InvalidPart") && verified && s.endpoint != nil && !areEqual(parts) {
 		_ = s.Abort(ctx, u) // a resumed job then begins an upload with equal parts
 		return fmt.Errorf("%s: %s takes only parts of equal size; resume the job, which then sends such parts", u.Name, s.host())
 	}

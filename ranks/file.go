@@ -36,8 +36,9 @@ func (f File) store() storage.Store { return cmp.Or[storage.Store](f.Store, loca
 // errNotInherited is the error of a member that cannot open an inherited file.
 var errNotInherited = errors.New("it is open only on the host where Halorun was started")
 
-// open opens the file for reading until ctx ends.
-func (f File) open(ctx context.Context) (storage.File, error) {
+// open opens the present version of the file for reading until ctx ends.
+func (f File) open(ctx context.Context) (in storage.File, err error) {
+	defer func() { storage.Pin(in.Object) }()
 	switch {
 	case f.FD > 0:
 		return local.Read(ctx, os.NewFile(uintptr(f.FD), f.Name)), nil

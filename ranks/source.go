@@ -141,5 +141,6 @@ func (r *Rank) openShared(ctx context.Context) (f storage.File, ok bool) {
 func (r *Rank) isInput(f storage.File) bool {
 	id, err := storage.Identify(f, r.world.Key)
 	in := r.job.Input
-	return err == nil && id.Same(r.inputID) && (in.Links == nil || r.besideHead() || in.Links.IsHere(r.life, in.store()))
+	same := err == nil && id.Same(r.inputID) && (id.Tag != "" || id.ModTime == r.inputID.ModTime)
+	return same && (in.Links == nil || r.besideHead() || in.Links.IsHere(r.life, in.store()))
 }

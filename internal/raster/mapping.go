@@ -12,7 +12,7 @@ import (
 // would take a system call each.
 func (r *Reader) ReadArea(y, x int, dst [][]byte) (err error) {
 	defer func() {
-		if err != nil {
+		if err = unlessFailed(r.file, err); err != nil {
 			err = &InputError{r.name, err}
 		}
 	}()

@@ -101,18 +101,12 @@ func (a *Ahead) Headers() (pieces []Piece) {
 	return pieces
 }
 
-// aheadOf returns the Ahead in an object, or nil. An Object that wraps another one should have Unwrap.
+// aheadOf returns the Ahead in an object, or nil.
 func aheadOf(o Object) *Ahead {
-	for {
-		switch w := o.(type) {
-		case interface{ ahead() *Ahead }:
-			return w.ahead()
-		case interface{ Unwrap() Object }:
-			o = w.Unwrap()
-		default:
-			return nil
-		}
+	if inner, ok := unwrap[interface{ ahead() *Ahead }](o); ok {
+		return inner.ahead()
 	}
+	return nil
 }
 
 func (a *Ahead) ahead() *Ahead { return a }
@@ -127,12 +121,8 @@ func IsRemote(o Object) bool {
 	return a != nil && a.distant
 }
 
-// Failure returns the error of the first read of an Ahead that has failed, and otherwise nil.
-func Failure(o Object) error {
-	a := aheadOf(o)
-	if a == nil {
-		return nil
-	}
+// Failure returns the error of the first read that has failed, or nil.
+func (a *Ahead) Failure() error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.err

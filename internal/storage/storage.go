@@ -40,7 +40,7 @@ type Info struct {
 	Name string
 	Size int64
 	Version
-	ChangeTime int64 // of the object or its attributes, which no copy can keep; only a Finder sets it
+	ChangeTime int64 // of the object or its attributes, which no copy can keep; 0 at an address
 }
 
 // Version distinguishes the objects that have had a name. A store sets the fields that it knows.
@@ -63,9 +63,6 @@ type Options struct {
 
 	Folder *Folder // set if the object consists of many files; Write then returns a FolderWriter
 }
-
-// ErrChanged means that an object is not the one that was opened.
-var ErrChanged = errors.New("content has changed since the job began; start a new job")
 
 // ErrNoDraft means that Options.Resume does not name a usable draft.
 var ErrNoDraft = errors.New("the unfinished file cannot be continued")

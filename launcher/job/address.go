@@ -78,21 +78,18 @@ func (r *run) passSpool(p *picture) {
 	}
 }
 
-// checkInput returns an error if INPUT or a partner has changed since it was opened.
+// checkInput returns storage.ErrChanged if INPUT or a partner has changed since it was opened, and storage.ErrUnseen
+// if a file of theirs is missing.
 func (r *run) checkInput(ctx context.Context, p *picture) error {
 	in := p.job.Input
 	if p.job.InputID.Tag == "" { // only the store can say whether a Tag is still the latest
-		err := p.job.InputID.Check(p.source(context.WithoutCancel(ctx)))
-		if errors.Is(err, ranks.ErrInputChanged) {
-			return ranks.ErrTwoVersions
-		} else if err != nil {
+		if err := p.job.InputID.Check(p.source(context.WithoutCancel(ctx))); err != nil {
 			return err
 		}
-	} else if now, err := r.Store.Describe(ctx, in.Path); err != nil || now.Tag != p.job.InputID.Tag {
-		if err == nil || errors.Is(err, fs.ErrNotExist) {
-			err = storage.ErrChanged
-		}
-		return err
+	} else if now, err := r.Store.Describe(ctx, in.Path); errors.Is(err, fs.ErrNotExist) {
+		return storage.ErrUnseen
+	} else if err != nil || now.Tag != p.job.InputID.Tag {
+		return cmp.Or(err, storage.ErrChanged)
 	}
 	return cmp.Or(in.Links.Check(ctx, r.Store), in.With.Check(ctx, r.Store))
 }

@@ -46,7 +46,8 @@ type jobRecord struct {
 	pages    string                    // the work folder of a stack that version 1327e39 began, or ""
 	aborted  bool                      // end has aborted the uploads
 
-	environments *environments // nil without python and exec
+	environments *environments               // nil without python and exec
+	checkInput   func(context.Context) error // as in run; nil for many pictures
 
 	start    sync.Once
 	steps    chan func() (more bool)

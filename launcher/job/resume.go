@@ -56,6 +56,7 @@ func (r *run) openRecord(ctx context.Context, p *picture) (*jobRecord, error) {
 		}
 	}
 	k.inputTag = p.job.InputID.Tag
+	k.checkInput = func(ctx context.Context) error { return r.checkInput(ctx, p) }
 	r.receipt = r.newReceipt(k.job)
 	r.receipt.addInput(p.job.Input.Links, k.job.Full)
 	if err := r.recordPartners(ctx, k, p.job.Input.With); err != nil {

@@ -25,10 +25,9 @@ func (k *jobRecord) canResume(err error) bool {
 	k.mu.Unlock()
 	ctx, cancel := context.WithTimeout(context.Background(), askTime)
 	defer cancel()
-	if k.inputTag != "" && k.change == nil && Status(err) == StatusInput {
-		if info, err := k.Store.Describe(ctx, k.Input); err == nil && info.Tag != k.inputTag {
-			return false
-		}
+	// Ranks notice a change when they read, except in the files that only a Python reader opens.
+	if k.checkInput != nil && (Status(err) == StatusInput || k.Read.Reader != nil) && errors.Is(k.checkInput(ctx), ranks.ErrInputChanged) {
+		return false
 	}
 	return hasResults || k.found || isA[interrupted](err) || slices.ContainsFunc(drafts, func(d string) bool { return k.Store.HasParts(ctx, d) })
 }

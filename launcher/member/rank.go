@@ -12,6 +12,7 @@ import (
 	"halorun/comm"
 	"halorun/internal/raster"
 	"halorun/internal/raster/codec"
+	"halorun/internal/raster/links"
 	"halorun/internal/recipe"
 	"halorun/internal/scratch"
 	"halorun/internal/secret"
@@ -138,10 +139,11 @@ func tellFailure(epoch *client.Membership, where string, err error, result []byt
 	if e, ok := errors.AsType[*worker.PartnerError](err); ok {
 		err = &recipe.UsageError{Err: e}
 	}
+	file, unseen := errors.AsType[*links.Unseen](err)
 	return epoch.FailWith(control.Finished{
 		Status: status(err), Message: where + Cause(err).Error(), Result: result, Consequence: isConsequence(err),
 		CutOff: errors.Is(err, storage.ErrCutOff), Scratch: errors.As(err, new(*scratch.Error)),
-		Spoiled: errors.Is(err, ranks.ErrTwoVersions),
+		Spoiled: errors.Is(err, ranks.ErrTwoVersions), Unseen: unseen && !storage.IsAddress(file.Name),
 	})
 }
 

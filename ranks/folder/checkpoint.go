@@ -84,7 +84,8 @@ func (d *Dispatcher) identifyLarge(ctx context.Context, l *largeJob) (sum string
 	}
 	defer f.Close()
 	id, err := ranks.IdentifyInput(f)
-	if err == nil && !bytes.Equal(l.Entry.withLinks(id.Sample), l.Record.Sample) { // since a lane has read the header
+	rewritten := l.Entry.Links == nil && !l.Record.hasTime(id.ModTime)
+	if err == nil && (rewritten || !bytes.Equal(l.Entry.withLinks(id.Sample), l.Record.Sample)) { // since a lane has read the header
 		err = errChanged
 	}
 	l.Job.InputID = id

@@ -23,7 +23,7 @@ import (
 var transient = []error{
 	syscall.EIO, syscall.EAGAIN, syscall.EINTR, syscall.ETIMEDOUT, syscall.ESTALE, syscall.EREMOTEIO, syscall.ENOLINK, syscall.EBUSY,
 	syscall.ENOBUFS, syscall.ENOMEM, syscall.EMFILE, syscall.ENFILE, syscall.ECONNRESET, syscall.ENETDOWN, syscall.ENETUNREACH, syscall.EHOSTDOWN,
-	syscall.EHOSTUNREACH, errChanged,
+	syscall.EHOSTUNREACH, errChanged, storage.ErrChanged,
 }
 
 // errChanged means that a file's bytes differ from what the Dispatcher had announced.
@@ -87,7 +87,7 @@ func failed(e *Entry, err error) *Record {
 	if errors.As(err, &errno) || errors.As(err, &out) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || isTransient(err) {
 		r.Kind = IOError
 	}
-	if errors.Is(err, codec.ErrMissing) || errors.Is(err, codec.ErrVersion) || errors.As(err, new(*links.ReadError)) || errors.Is(err, storage.ErrChanged) {
+	if errors.Is(err, codec.ErrMissing) || errors.Is(err, codec.ErrVersion) || errors.As(err, new(*links.ReadError)) || errors.Is(err, storage.ErrUnseen) {
 		r.Kind = IOError
 	}
 	if errors.As(err, new(ioError)) {

@@ -155,13 +155,14 @@ func (e *Entry) Format(ctx context.Context, o raster.Options) string {
 // inspect reads the header of the picture, whose file is open, and decides whether the picture is
 // large.
 func (m *Member) inspect(ctx context.Context, w *work) error {
+	storage.Pin(w.file.Object)
 	id, err := storage.Identify(w.file, sampleKey)
 	if err != nil {
 		return &raster.InputError{Name: w.In, Err: err}
 	}
-	w.size, w.modTime, w.sample = id.Size, w.ModTime, w.withLinks(id.Sample)
+	w.size, w.modTime, w.sample = id.Size, id.ModTime, w.withLinks(id.Sample)
 	if w.Links != nil {
-		w.size = w.Size
+		w.size, w.modTime = w.Size, w.ModTime
 	}
 	if w.reader, err = raster.Open(w.file, "", m.reading(w)); err != nil {
 		return err

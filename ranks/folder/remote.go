@@ -8,6 +8,8 @@ import (
 	"io/fs"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"halorun/internal/raster"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
@@ -87,7 +89,10 @@ func (l *lane) fetchFile(ctx context.Context, w *work, name string) (storage.Obj
 	if err != nil {
 		return nil, err
 	}
-	err = w.head.Copy(ctx, name, io.NewOffsetWriter(f, 0))
+	modTime, err := w.head.Copy(ctx, name, io.NewOffsetWriter(f, 0))
+	if at := unix.NsecToTimespec(modTime); err == nil {
+		err = unix.UtimesNano(fmt.Sprint("/proc/self/fd/", f.Fd()), []unix.Timespec{at, at})
+	}
 	switch {
 	case err == nil:
 		return local.Of(f), nil

@@ -112,10 +112,11 @@ func TestOnlyDealtFilesAreOffered(t *testing.T) {
 	defer lose()
 	own, other := head.Dial(picturePipe{member, 1}), head.Dial(picturePipe{member, 2})
 	var got strings.Builder
-	if err := own.Copy(t.Context(), dir+"/in", &got); err != nil || got.String() != "in" {
+	if _, err := own.Copy(t.Context(), dir+"/in", &got); err != nil || got.String() != "in" {
 		t.Errorf("the input: %q, %v", &got, err)
 	}
-	if own.Copy(t.Context(), dir+"/private", io.Discard) == nil || other.Copy(t.Context(), dir+"/in", io.Discard) == nil {
+	_, private := own.Copy(t.Context(), dir+"/private", io.Discard)
+	if _, foreign := other.Copy(t.Context(), dir+"/in", io.Discard); private == nil || foreign == nil {
 		t.Error("a file of no picture was sent")
 	}
 	if ids, err := own.Identify(t.Context(), nil, []string{dir + "/in", dir + "/private"}); err != nil || ids[0] == nil || ids[1] != nil {

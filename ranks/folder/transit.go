@@ -114,7 +114,7 @@ func (fromStore) open(_ context.Context, _ *lane, w *work) (err error) {
 
 // readFailure returns the error of a read from the picture's store, which a decoder may take for damage, or else err.
 func (w *work) readFailure(err error) error {
-	if failed := storage.Failure(w.file.Object); failed != nil && w.Tag != "" && w.ctx.Err() == nil {
+	if failed := storage.Failure(w.file.Object); failed != nil && (w.Tag != "" || failed == storage.ErrChanged) && w.ctx.Err() == nil {
 		return &raster.InputError{Name: w.In, Err: ofStore(w.In, failed, false)}
 	}
 	return err

@@ -188,7 +188,7 @@ func TestFilesAreFetchedTogetherAndOnce(t *testing.T) {
 			})
 		})
 		before, rank := server.Counts(), anywhere.Store{Remote: remotetest.Rank(launcher.Remote)}
-		sent := &Set{Root: set.Root, Files: set.Files, Exact: set.Exact}
+		sent := &Set{Root: set.Root, Files: set.Files, Exact: set.Exact, ModTime: set.ModTime}
 		if err := readPicture(sent.Open(t.Context(), rank)); err != nil || !sent.IsHere(t.Context(), rank) {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -7,8 +7,10 @@
 // References are followed only for a picture that has a Set. A server surveys nothing, so an upload cannot
 // lead to other files.
 //
-// A missing chunk of a Zarr stands for its fill value. So a host never concludes that a file is missing,
-// unless it has proved that it sees all of the head's files.
+// A file is read only in the version that was surveyed (pinned.go), so no checkpoint has work from another one.
+//
+// A missing chunk of a Zarr stands for its fill value. So a file counts as missing only if the survey has not found it
+// either (names.go). Otherwise it is out of sight: it is awaited for a while, and then the read fails.
 //
 // Every host reads files at addresses itself. Listings pin them by their ETags. Where that would take longer than the
 // job, or on the web, the Set stays Partial, and modification times take their place.

@@ -87,10 +87,15 @@ func (f *fetcher) Open(ctx context.Context, name string) (storage.Object, error)
 		return nil, storage.BrokenLink{Name: r.Err.Broken}
 	case r.Err != nil && r.Err.Missing:
 		return nil, &fs.PathError{Op: "open", Path: name, Err: fs.ErrNotExist}
+	case r.Err != nil && r.Err.Unseen:
+		return nil, storage.Errorf(storage.ErrUnseen, "%s", r.Err.Text)
+	case r.Err != nil && r.Err.Changed:
+		return nil, storage.Errorf(ErrChanged, "%s", r.Err.Text)
 	case r.Err != nil:
 		return nil, errors.New(r.Err.Text)
 	case r.Same:
 		if o, err := f.own.Open(ctx, name); err == nil {
+			storage.Pin(o)
 			if info, err := o.Stat(ctx); err == nil && info.Size == r.Info.Size && info.ModTime == r.Info.ModTime {
 				return o, nil
 			}

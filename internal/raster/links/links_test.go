@@ -113,7 +113,11 @@ func TestChangesAreNoticed(t *testing.T) {
 		}
 		must(t, s.Check(t.Context(), local.Store{}))
 		change(dir)
-		if err := s.Check(t.Context(), local.Store{}); !errors.Is(err, ErrChanged) || name == "0/2" && !testfacts.States(err, name) {
+		want := ErrChanged
+		if name == "removed" {
+			want = storage.ErrUnseen
+		}
+		if err := s.Check(t.Context(), local.Store{}); !errors.Is(err, want) || name == "0/2" && !testfacts.States(err, name) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

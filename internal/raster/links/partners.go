@@ -125,13 +125,10 @@ func (all Partners) Sum() string {
 	return hex.EncodeToString(h.Sum(nil)[:16])
 }
 
-// Check returns ErrChanged if a partner was changed or removed. Errors name the partner.
+// Check is Set.Check for all. Errors name the partner.
 func (all Partners) Check(ctx context.Context, from storage.Store) error {
 	for _, p := range all {
 		err := p.Files.Check(ctx, from)
-		if p.Files.Single && errors.Is(err, ErrChanged) {
-			err = ErrChanged // which of its files says nothing
-		}
 		if err == nil && p.Root.Tag == "" {
 			err = p.checkSample(ctx, from)
 		}
@@ -182,7 +179,7 @@ func (all Partners) Opener(open func(context.Context, *Partner) (storage.File, e
 		}
 		f, err := open(ctx, all[i])
 		if errors.Is(err, fs.ErrNotExist) {
-			return f, storage.Errorf(ErrChanged, "it has disappeared since the job began")
+			return f, storage.ErrUnseen
 		} else if err != nil {
 			return storage.File{}, err
 		}

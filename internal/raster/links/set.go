@@ -4,14 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"iter"
 	"path"
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
-	"time"
 
 	"halorun/internal/codec/zarr"
 	"halorun/internal/raster"
@@ -52,25 +49,44 @@ type Set struct {
 	Partial bool  `json:"partial,omitempty"`
 	Began   int64 `json:"began,omitempty"`
 
-	mu       sync.Mutex
-	scope    *scope      // nil until it is needed
-	timeless atomic.Bool // the server's modification times say nothing
+	// Present has the names of the files other than the root, as a packed nameList. ChangeTime is the latest of the local
+	// files.
+	Present    []byte `json:"present,omitempty"`
+	ChangeTime int64  `json:"change_time,omitempty"`
+
+	mu    sync.Mutex
+	scope *scope // nil until it is needed
+	vigil vigil
 }
 
 // ErrChanged means that a picture has changed since the job began.
 var ErrChanged = storage.ErrChanged
 
-// Check returns ErrChanged if a file was changed, added or removed. s may be nil.
+// Check returns storage.ErrUnseen if there are fewer files, and ErrChanged if they differ in another way. s may be nil.
 func (s *Set) Check(ctx context.Context, from storage.Store) error {
 	if s == nil {
 		return nil
 	}
+	_, err := s.check(ctx, from)
+	return err
+}
+
+// check is Check that also returns the files as they are now.
+func (s *Set) check(ctx context.Context, from storage.Store) (*Set, error) {
 	now, err := s.summarise(s.summed(ctx, from))
-	if err != nil || now.Sum == s.Sum {
-		return err
+	switch {
+	case err != nil || now.Sum == s.Sum:
+		return now, err
+	case s.Single && now.Files == 0:
+		return nil, storage.ErrUnseen
+	case s.Single:
+		return nil, ErrChanged
+	case now.Files < s.Files:
+		const text = "only %d of its %d files can be found now; resume the job when the others are back"
+		return nil, storage.Errorf(storage.ErrUnseen, text, now.Files, s.Files)
 	}
 	now.Partial = s.Partial
-	return fmt.Errorf("%s: %w", now.Change(ctx, from, s.Files, s.ModTime), ErrChanged)
+	return nil, fmt.Errorf("%s: %w", now.Change(ctx, from, s.Files, s.ModTime), ErrChanged)
 }
 
 // HadSum reports whether release 1327e39 gives the files that Sum. For it, a Zarr has all that lies in its folder, and
@@ -147,7 +163,9 @@ func (s *Set) openRoot(ctx context.Context, from storage.Opener) (storage.Object
 	if s.List != nil {
 		return ListRoot(s.List), nil
 	}
-	return from.Open(ctx, s.Root)
+	o, err := from.Open(ctx, s.Root)
+	storage.Pin(o)
+	return o, err
 }
 
 // ListRoot returns the root with the content of Set.List.
@@ -172,75 +190,11 @@ func (s *Set) Names(ctx context.Context, from storage.Store, name, folder string
 	return ""
 }
 
-// pinned opens files, but not those at addresses that are too new for a Partial Set.
-type pinned struct {
-	set   *Set
-	store storage.Store
-}
-
-func (p pinned) Open(ctx context.Context, name string) (storage.Object, error) {
-	o, err := p.store.Open(ctx, name)
-	return p.check(ctx, name, o, err)
-}
-
-func (p pinned) Load(ctx context.Context, name string, most int64) (storage.Object, error) {
-	o, err := storage.Load(ctx, p.store, name, most)
-	return p.check(ctx, name, o, err)
-}
-
-// clockSlack is how far the clock of a store may be ahead of the launcher's.
-const clockSlack = 2 * time.Second
-
-func (p pinned) check(ctx context.Context, name string, o storage.Object, err error) (storage.Object, error) {
-	s := p.set
-	if err != nil || !s.Partial || s.timeless.Load() {
-		return o, err
-	}
-	limit := max(s.Began, s.ModTime) + int64(clockSlack)
-	if info, err := o.Stat(ctx); err != nil || info.Tag == "" || info.ModTime <= limit { // Sum has all without a Tag
-		return o, nil
-	}
-	if storage.IsWeb(name) { // some servers say that each file was modified just now, and then the root was, too
-		finder, ok := p.store.(storage.Finder)
-		if !ok || storage.Origin(name) != storage.Origin(s.Root) {
-			return o, nil
-		}
-		if root, err := finder.Describe(ctx, s.Root); err == nil && root.ModTime > s.ModTime {
-			s.timeless.Store(true) // Check notices if it is another root
-			return o, nil
-		}
-	}
-	o.Close()
-	return nil, ErrChanged
-}
-
 // confined opens only the files of a picture.
 type confined struct{ pinned }
 
 func (c confined) Open(ctx context.Context, name string) (storage.Object, error) {
-	if err := c.allow(ctx, name); err != nil {
-		return nil, err
-	}
-	o, err := c.pinned.Open(ctx, name)
-	if finder, ok := c.store.(storage.Finder); ok && errors.Is(err, fs.ErrNotExist) && name != c.set.Root && isPath(name) {
-		// Without this, a host that has lost its mount would take all chunks for empty.
-		root := c.set.rootOf(ctx, c.store, name)
-		if _, err := finder.Describe(ctx, root); err != nil && ctx.Err() == nil {
-			return nil, fmt.Errorf("%s has disappeared: %w", root, ErrChanged)
-		}
-	}
-	return o, err
-}
-
-// rootOf returns a name that must exist if a file of the picture is missing: the root, or in a list the file's folder.
-func (s *Set) rootOf(ctx context.Context, from storage.Store, name string) string {
-	if s.List == nil {
-		return s.Root
-	}
-	if scope, err := s.scopeIn(ctx, from); err == nil && scope.folderOf(name) >= 0 {
-		return scope.Folders[scope.folderOf(name)]
-	}
-	return path.Dir(name)
+	return c.Load(ctx, name, 0)
 }
 
 func (c confined) Load(ctx context.Context, name string, most int64) (storage.Object, error) {

@@ -272,11 +272,16 @@ func (s *Set) summarise(files iter.Seq2[storage.Info, error]) (*Set, error) {
 	now, sum, exact := &Set{Root: s.Root, Dir: s.Dir, List: s.List, Behind: s.Behind, Single: s.Single}, sha256.New(), sha256.New()
 	folder, _ := path.Split(s.Root)
 	var b []byte
+	var names nameList
 	for f, err := range files {
 		if err != nil {
 			return nil, err
 		}
 		now.Files, now.Bytes, now.ModTime = now.Files+1, now.Bytes+f.Size, max(now.ModTime, f.ModTime)
+		now.ChangeTime = max(now.ChangeTime, f.ChangeTime)
+		if f.Name != s.Root {
+			names.add(f.Name)
+		}
 		if isPath(f.Name) && s.scope.describesMember(f.Name) && len(now.Members) < mostMembers {
 			now.Members = append(now.Members, f.Name)
 		}
@@ -291,6 +296,7 @@ func (s *Set) summarise(files iter.Seq2[storage.Info, error]) (*Set, error) {
 		exact.Write(binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, f.Inode), uint64(f.ChangeTime)))
 	}
 	now.Sum, now.Exact = hex.EncodeToString(sum.Sum(nil)[:16]), hex.EncodeToString(exact.Sum(nil)[:16])
+	now.Present = names.pack()
 	now.scope, now.Tiles = s.scope, s.scope.Takes != nil
 	return now, nil
 }

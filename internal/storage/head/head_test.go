@@ -109,7 +109,9 @@ func TestEachReadIsOneRequest(t *testing.T) {
 	got := make([]byte, len(want))
 	_, err = o.ReadAt(ctx, 0, got)
 	var copied bytes.Buffer
-	must(t, errors.Join(err, s.Copy(ctx, "large", &copied)))
+	must(t, err)
+	_, err = s.Copy(ctx, "large", &copied)
+	must(t, err)
 	if !bytes.Equal(got, want) || !bytes.Equal(copied.Bytes(), want) || !bytes.Equal(storagetest.Get(t, s, "small"), want[:100]) {
 		t.Error("other bytes")
 	}
@@ -125,10 +127,11 @@ func TestEachReadIsOneRequest(t *testing.T) {
 			t.Errorf("a replaced file: %v", err)
 		}
 	}
-	if err := s.Copy(ctx, "large", full{}); err != syscall.ENOSPC {
+	if _, err := s.Copy(ctx, "large", full{}); err != syscall.ENOSPC {
 		t.Errorf("a copy that cannot be written: %v", err)
 	}
-	must(t, s.Copy(ctx, "small", io.Discard))
+	_, err = s.Copy(ctx, "small", io.Discard)
+	must(t, err)
 }
 
 type full struct{ storage.FolderWriter }
@@ -229,7 +232,7 @@ func FuzzAnswers(f *testing.F) {
 		if o, err := dial().Open(t.Context(), "a"); err == nil {
 			_, _ = o.ReadAt(t.Context(), 1, make([]byte, 5))
 		}
-		_ = dial().Copy(t.Context(), "a", io.Discard)
+		_, _ = dial().Copy(t.Context(), "a", io.Discard)
 		_, _ = dial().Identify(t.Context(), nil, []string{"a"})
 	})
 }

@@ -16,6 +16,7 @@ func (s *Server) with(ctx context.Context, name string, use func(storage.File, s
 		return err
 	}
 	defer f.Close()
+	storage.Pin(f.Object)
 	info, err := f.Stat()
 	if err != nil {
 		return err

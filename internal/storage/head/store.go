@@ -129,10 +129,10 @@ func (s *Store) call(ctx context.Context, r request, to io.Writer) (one reply, e
 	return one, err
 }
 
-// Copy writes all of a file, as it is now.
-func (s *Store) Copy(ctx context.Context, name string, to io.Writer) error {
-	_, err := s.call(ctx, request{verb: verbLoad, name: name}, to)
-	return err
+// Copy writes all of a file, as it is now, and returns its modification time.
+func (s *Store) Copy(ctx context.Context, name string, to io.Writer) (modTime int64, err error) {
+	r, err := s.call(ctx, request{verb: verbLoad, name: name}, to)
+	return r.ModTime, err
 }
 
 // Identify returns the results of storage.Identify for files. They are nil for those that cannot be read.

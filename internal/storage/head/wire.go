@@ -117,6 +117,7 @@ type Error struct {
 	Errno   syscall.Errno `json:",omitempty"`
 	Missing bool          `json:",omitempty"` // fs.ErrNotExist
 	Changed bool          `json:",omitempty"` // storage.ErrChanged
+	Unseen  bool          `json:",omitempty"` // storage.ErrUnseen
 	Broken  string        `json:",omitempty"` // as in storage.BrokenLink
 	Op, Why string        `json:",omitempty"` // as in fs.PathError
 }
@@ -126,6 +127,7 @@ func failure(err error) reply {
 	broken, _ := errors.AsType[storage.BrokenLink](err)
 	missing, changed := errors.Is(err, fs.ErrNotExist), errors.Is(err, storage.ErrChanged)
 	e := &Error{Text: err.Error(), Errno: errno, Missing: missing, Changed: changed, Broken: broken.Name}
+	e.Unseen = errors.Is(err, storage.ErrUnseen)
 	if path, ok := errors.AsType[*fs.PathError](err); ok {
 		e.Op, e.Why = path.Op, path.Err.Error()
 	}
@@ -148,6 +150,8 @@ func (e *Error) Unwrap() error {
 		return fs.ErrNotExist
 	case e.Changed:
 		return storage.ErrChanged
+	case e.Unseen:
+		return storage.ErrUnseen
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"sync"
+	"sync/atomic"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -19,6 +20,7 @@ import (
 // File is an open file as a storage.Object and storage.Writer. It never moves the file's position.
 type File struct {
 	file *os.File
+	pin  atomic.Pointer[pin]
 
 	once   sync.Once
 	mapped []byte
@@ -42,7 +44,8 @@ func (f *File) Stat(ctx context.Context) (storage.Info, error) {
 	case st.IsDir():
 		return storage.Info{}, errors.New("this is a folder, not a file")
 	}
-	return storage.Info{Name: f.file.Name(), Size: st.Size(), Version: VersionOf(st)}, nil
+	changed := st.Sys().(*syscall.Stat_t).Ctim.Nano()
+	return storage.Info{Name: f.file.Name(), Size: st.Size(), Version: VersionOf(st), ChangeTime: changed}, nil
 }
 
 // VersionOf returns the version of a file or folder.
@@ -55,7 +58,11 @@ var boot = sync.OnceValue(machine.Boot)
 
 // ReadAt implements storage.Object.
 func (f *File) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (int, error) {
-	return f.transfer(ctx, at, bufs, f.file.ReadAt, unix.Preadv)
+	n, err := f.transfer(ctx, at, bufs, f.file.ReadAt, unix.Preadv)
+	if changed := f.Failure(); changed != nil {
+		return 0, changed
+	}
+	return n, err
 }
 
 // WriteAt implements storage.Writer.

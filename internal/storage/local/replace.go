@@ -174,7 +174,7 @@ func (t *folderTarget) equalsDraft() bool {
 			return nil
 		}) == nil
 	}
-	return each(from, to, sameContent) && each(to, from, func(_, b string) bool {
+	return each(from, to, SameContent) && each(to, from, func(_, b string) bool {
 		_, err := os.Lstat(b)
 		return err == nil
 	})

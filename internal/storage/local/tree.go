@@ -52,15 +52,20 @@ func Files(name string, f *storage.Folder, isDraft bool) (all []storage.Info, er
 	return all, err
 }
 
-func sameContent(a, b string) bool {
+// SameContent reports whether two paths lead to regular files with the same bytes.
+func SameContent(a, b string) bool {
 	var open [2]*os.File
+	var infos [2]fs.FileInfo
 	for i, path := range []string{a, b} {
-		f, _, err := files.OpenRegular(path, os.O_RDONLY)
+		f, info, err := files.OpenRegular(path, os.O_RDONLY)
 		if err != nil {
 			return false
 		}
 		defer f.Close()
-		open[i] = f
+		open[i], infos[i] = f, info
+	}
+	if same := os.SameFile(infos[0], infos[1]); same || infos[0].Size() != infos[1].Size() {
+		return same
 	}
 	x, y := make([]byte, 32<<10), make([]byte, 32<<10)
 	for {

@@ -7,9 +7,16 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
 	"time"
 
 	"halorun/internal/files"
+	"halorun/internal/storage"
+	"halorun/internal/storage/local"
+	"halorun/ranks/folder"
 )
 
 // replaceOutput calls commit, which gives OUTPUT its name. With Options.Backup, it first gives the old file another one.
@@ -20,7 +27,7 @@ func (r *run) replaceOutput(commit func() error) error {
 	}
 	backup, isNew, err := backUp(r.Output, old)
 	if err != nil {
-		return fmt.Errorf("cannot keep the old file as %s: %w; replace it with option overwrite", backup, err)
+		return err
 	}
 	err = commit()
 	if now, _ := os.Stat(r.Output); err != nil && os.SameFile(old, now) && old.ModTime().Equal(now.ModTime()) {
@@ -33,6 +40,50 @@ func (r *run) replaceOutput(commit func() error) error {
 	return err
 }
 
+// backups has the backup of each output of a folder that needs one, by the output's path.
+type backups struct {
+	mu sync.Mutex
+	of map[string]string
+}
+
+// backUpOutput keeps the file that a picture's output will replace, unless a known job has written it.
+func (f *folderJob) backUpOutput(l *listing, e *folder.Entry) error {
+	if f.Backup == nil || f.OnlyTable() {
+		return nil
+	}
+	path, r := storage.Join(f.into, e.Out), l.earlier.Of(e)
+	old, err := os.Stat(path)
+	if err != nil || !old.Mode().IsRegular() || r != nil && r.Out == e.Out && r.Bytes == old.Size() || f.IsResult(path) {
+		return nil
+	}
+	backup, _, err := backUp(path, old)
+	if err != nil {
+		return err
+	}
+	f.backups.mu.Lock()
+	defer f.backups.mu.Unlock()
+	if f.backups.of == nil {
+		f.backups.of = make(map[string]string)
+	}
+	f.backups.of[path] = backup
+	return nil
+}
+
+// settleBackups removes the backups of files that have kept their bytes, as when a job is repeated, and tells of the others.
+func (f *folderJob) settleBackups() {
+	f.backups.mu.Lock()
+	defer f.backups.mu.Unlock()
+	var kept []string
+	for path, backup := range f.backups.of {
+		if !local.SameContent(path, backup) || os.Remove(backup) != nil {
+			kept = append(kept, filepath.Join(f.Output, strings.TrimPrefix(backup, f.into)))
+		}
+	}
+	if slices.Sort(kept); len(kept) > 0 {
+		f.Backup(kept...)
+	}
+}
+
 // backUp keeps a file as NAME~. If that name is taken, it uses NAME.~1~, NAME.~2~ and so on, as cp does.
 func backUp(name string, old fs.FileInfo) (backup string, isNew bool, err error) {
 	backup = name + "~"
@@ -40,8 +91,10 @@ func backUp(name string, old fs.FileInfo) (backup string, isNew bool, err error)
 		if st, err := os.Lstat(backup); err == nil && os.SameFile(st, old) { // of a job that was killed
 			return backup, false, nil
 		}
-		if err := duplicate(name, backup, old); !errors.Is(err, fs.ErrExist) {
-			return backup, true, err
+		if err := duplicate(name, backup, old); err == nil {
+			return backup, true, nil
+		} else if !errors.Is(err, fs.ErrExist) {
+			return "", false, fmt.Errorf("cannot keep the old file as %s: %w; replace it with option overwrite", backup, err)
 		}
 		backup = fmt.Sprintf("%s.~%d~", name, n)
 	}

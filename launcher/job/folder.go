@@ -24,6 +24,8 @@ type folderJob struct {
 	sidecars sidecars
 	replaces bool                               // outputs that are folders may be replaced
 	oldPages func() map[string][]*folder.Record // the result of pagesByStack
+	former   formerPages
+	backups  backups
 }
 
 // makeFolder does a folderJob.
@@ -41,6 +43,7 @@ func (r *run) makeFolder(ctx context.Context) (err error) {
 	if err := f.openFolderRecord(ctx); err != nil {
 		return err
 	}
+	defer f.settleBackups()
 	defer func() { f.end(ctx, err) }()
 	if ctx, err = f.begin(ctx, f); err != nil {
 		return err
@@ -146,7 +149,8 @@ func (f *folderJob) openFolderRecord(ctx context.Context) error {
 // take implements selector.
 func (f *folderJob) take(ctx context.Context, q *queue, e *folder.Entry, name string) error {
 	f.receipt.addEntry(ctx, e)
-	if err := f.table.list(e, name, f.into); err != nil {
+	f.former.add(q.listing, e)
+	if err := f.listInTable(ctx, e, name); err != nil {
 		return err
 	}
 	if r := f.finished(ctx, q.listing, e); r != nil {
@@ -157,6 +161,9 @@ func (f *folderJob) take(ctx context.Context, q *queue, e *folder.Entry, name st
 		return err
 	}
 	err := f.checkEntry(ctx, q.listing, e)
+	if err == nil {
+		err = f.backUpOutput(q.listing, e)
+	}
 	if err == nil {
 		f.adoptPages(ctx, q.listing, e)
 		q.add(e)
@@ -232,6 +239,7 @@ func (f *folderJob) finish(ctx context.Context, err error) error {
 	if err != nil {
 		return err
 	}
+	f.tellFormerPages(ctx)
 	failed, all := len(f.tally.failures), f.tally.count()
 	switch {
 	case failed == 0:

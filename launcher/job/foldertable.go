@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 
+	"halorun/internal/raster/links"
 	"halorun/internal/recipe"
 	"halorun/internal/recipe/objects"
 	"halorun/internal/storage"
@@ -22,7 +22,8 @@ import (
 // folderTable is the table of objects of a job with many pictures. Their rows are in the journal, and each
 // attempt that ends all pictures writes the whole table from there. A nil folderTable does nothing.
 type folderTable struct {
-	path     string // absolute
+	path     string      // absolute
+	old      os.FileInfo // of the file that it replaces, or nil
 	inOutput bool
 	typed    bool // the format needs types
 	outlines bool
@@ -50,6 +51,7 @@ func (o *Options) newFolderTable(output string) (*folderTable, error) {
 		path: path, inOutput: strings.HasPrefix(path, strings.TrimSuffix(output, "/")+"/"),
 		typed: format != table.FormatCSV, outlines: o.outlines(), names: make(map[string]string),
 	}
+	t.old, _ = os.Stat(path)
 	if o.returnsRows() {
 		t.returned = new(table.Same)
 	}
@@ -61,12 +63,11 @@ func (t *folderTable) is(name string) bool {
 	if path, _ := storage.Abs(name); path == t.path {
 		return true
 	}
-	if filepath.Base(name) != filepath.Base(t.path) { // spares two system calls for each picture
+	if t.old == nil {
 		return false
 	}
-	a, errA := os.Stat(name)
-	b, errB := os.Stat(t.path)
-	return errA == nil && errB == nil && os.SameFile(a, b)
+	st, err := os.Stat(name)
+	return err == nil && os.SameFile(st, t.old)
 }
 
 // leftOut returns a Find that omits the table of an earlier job, which a pattern or a list may name.
@@ -85,13 +86,16 @@ func (t *folderTable) leftOut(found folder.Find) folder.Find {
 	}
 }
 
-// list notes the name of a picture. It fails if the table would replace the picture or its output.
-func (t *folderTable) list(e *folder.Entry, name, into string) error {
+// listInTable notes the name of a picture. It fails if the table would replace a file of the picture, or its output.
+func (f *folderJob) listInTable(ctx context.Context, e *folder.Entry, name string) error {
+	t := f.table
 	if t == nil {
 		return nil
 	}
-	if t.is(e.In) || t.is(storage.Join(into, e.Out)) {
-		return mistake("table", "%s would overwrite the image %s or its output; choose another name", t.path, e.In)
+	holds := func(set *links.Set) bool { return set != nil && f.placeOf(t.path).replaced(ctx, t.path, set) != "" }
+	ofPartner := func(p *links.Partner) bool { return holds(p.Files) }
+	if t.is(e.In) || t.is(storage.Join(f.into, e.Out)) || e.Page <= 1 && (holds(e.Links) || slices.ContainsFunc(e.With, ofPartner)) {
+		return mistake("table", "%s would overwrite the image %s, its partner or its output; choose another name", t.path, e.In)
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -50,13 +50,15 @@ func glanceWith(ctx context.Context, reader *worker.Reader, from storage.Store, 
 	return set, err
 }
 
-// checkSpared returns an error if OUTPUT would replace a file of the input with the given title. set may be nil.
+// checkSpared returns an error if OUTPUT or the table would replace a file of the input with the given title. set may be nil.
 func (r *run) checkSpared(ctx context.Context, set *links.Set, title string) error {
-	if set == nil || r.Output == "-" {
-		return nil
-	}
-	if name := r.placeOf(r.Output).replaced(ctx, set); name != "" {
-		return mistake("", "OUTPUT %s would replace %s, which is a file of %s; name another OUTPUT", r.Output, name, title)
+	for what, output := range map[string]string{"OUTPUT": r.Output, "table": r.Table} {
+		if set == nil || output == "" || output == "-" {
+			continue
+		}
+		if name := r.placeOf(output).replaced(ctx, output, set); name != "" {
+			return mistake("", "%s %s would replace %s, which is a file of %s; name another %[1]s", what, output, name, title)
+		}
 	}
 	return nil
 }
@@ -72,18 +74,17 @@ func (r *run) pin(ctx context.Context, set *links.Set, read, whole int64) (*link
 	return set.Extend(ctx, r.Store, int(min(most, math.MaxInt32)))
 }
 
-func (r storedOutput) replaced(ctx context.Context, set *links.Set) string {
+func (r storedOutput) replaced(ctx context.Context, output string, set *links.Set) string {
 	folder := ""
-	if format := raster.ByExtension(r.Output); format.Name == "dzi" {
-		folder = strings.TrimSuffix(r.Output, filepath.Ext(r.Output)) + "_files/"
+	if format := raster.ByExtension(output); format.Name == "dzi" {
+		folder = strings.TrimSuffix(output, filepath.Ext(output)) + "_files/"
 	} else if r.FolderFormat() != "" {
-		folder = storage.Join(r.Output, "")
+		folder = storage.Join(output, "")
 	}
-	return set.Names(ctx, r.Store, r.Output, folder)
+	return set.Names(ctx, r.Store, output, folder)
 }
 
-func (r diskOutput) replaced(ctx context.Context, set *links.Set) string {
-	output := r.Output
+func (r diskOutput) replaced(ctx context.Context, output string, set *links.Set) string {
 	out, err := os.Stat(output)
 	if err != nil {
 		return ""

@@ -49,8 +49,10 @@ type Options struct {
 	recipe.Recipe
 	Fsync     bool // wait until OUTPUT is on the disk
 	Overwrite bool // replace outputs that are folders
-	// Backup, if set, keeps an existing OUTPUT that is a local file under another name, and gets that name.
-	Backup func(name string)
+	// Backup, if set, keeps each local file that an output replaces under another name, and gets these names. In a
+	// folder, it leaves out the files of which IsResult says that a job has written them.
+	Backup   func(names ...string)
+	IsResult func(path string) bool
 	// Existing, if set, is the error of a job with Checkpoint.Resume whose OUTPUT is not its own earlier result.
 	Existing error
 

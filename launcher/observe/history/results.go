@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -14,25 +15,26 @@ import (
 // coarseTime is how much earlier than the truth a file system may date a change.
 const coarseTime = 2 * time.Second
 
-// HasResult reports whether a local file is the OUTPUT of a job that succeeded, and has not changed since. It compares
-// the time of the inode, which mv and cp -p cannot keep.
-func (h *History) HasResult(ctx context.Context, path string) (bool, error) {
-	var st unix.Stat_t
-	file, err := os.Stat(path)
-	if err != nil || unix.Stat(path, &st) != nil {
-		return false, nil
-	}
-	changed := roundMillis(time.Unix(st.Ctim.Unix()))
-	const most = 20 // jobs that ran at once, with OUTPUTs of this name
-	attempts, err := h.Attempts(ctx, Query{States: []string{observe.Done}, Until: changed.Add(coarseTime), Text: filepath.Base(path), Limit: most})
-	for _, a := range attempts {
-		output := a.Output
-		if !filepath.IsAbs(output) {
-			output = a.Dir + "/" + output
+// Results returns a function that reports whether a job has written a local file, which has not changed since. The file
+// is that job's OUTPUT, or lies in it if OUTPUT is a folder. It compares the time of the inode, which mv and cp -p cannot keep.
+func (h *History) Results(ctx context.Context, output string) (isResult func(path string) bool, err error) {
+	const most = 1000 // jobs with OUTPUTs of this name
+	all, err := h.Attempts(ctx, Query{Text: filepath.Base(output), Limit: most})
+	place, _ := os.Stat(output)
+	all = slices.DeleteFunc(all, func(a *Attempt) bool {
+		name := a.Output
+		if !filepath.IsAbs(name) {
+			name = a.Dir + "/" + name
 		}
-		if written, _ := os.Stat(output); os.SameFile(written, file) && !changed.After(a.Ended) {
-			return true, nil
+		written, _ := os.Stat(name)
+		return !os.SameFile(written, place) || a.State != observe.Done && !place.IsDir() // a folder job that fails has results, too
+	})
+	return func(path string) bool {
+		var st unix.Stat_t
+		if unix.Stat(path, &st) != nil {
+			return false
 		}
-	}
-	return false, err
+		changed := roundMillis(time.Unix(st.Ctim.Unix()))
+		return slices.ContainsFunc(all, func(a *Attempt) bool { return a.Begun.Before(changed.Add(coarseTime)) && !changed.After(a.Ended) })
+	}, err
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // A file is a result only if it got its name while a successful job with this OUTPUT ran.
-func TestHasResult(t *testing.T) {
+func TestResults(t *testing.T) {
 	dir := t.TempDir()
 	h := &History{Store: opened(t, fileIn(t, "h.db"))}
 	for _, c := range []struct {
@@ -31,8 +31,8 @@ func TestHasResult(t *testing.T) {
 		if err := h.Add(t.Context(), Update{a, nil}); err != nil {
 			t.Fatal(err)
 		}
-		if known, err := h.HasResult(t.Context(), path); known != c.known || err != nil {
-			t.Errorf("%s: %t, %v", c.name, known, err)
+		if isResult, err := h.Results(t.Context(), path); isResult(path) != c.known || err != nil {
+			t.Errorf("%s: %t, %v", c.name, !c.known, err)
 		}
 	}
 }

@@ -99,6 +99,9 @@ func (j *job) send(a *agentProcess, m control.Message) {
 		c := j.config
 		s.Key, s.Job, s.Threads, s.Spec, s.Args = j.key, c.Job, c.Threads, c.Spec, c.RankArgs
 		s.Env, s.Dir, s.Bind, s.NoticeURL = c.Env, c.Dir, c.Bind, c.NoticeURL
+		if !a.local && !a.started {
+			s.Ended, a.started = j.ended(), true
+		}
 		for _, r := range s.Ranks {
 			if c.Serve != nil {
 				j.links.open(r.Member, a.Conn)

@@ -18,6 +18,8 @@ import (
 
 // agentProcess is an agent, as the launcher knows it.
 type agentProcess struct {
+	started bool // it has got a control.Start
+
 	*transport.Agent
 	host    hostfiles.Host
 	id      int  // the roster's index of its host

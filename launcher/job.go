@@ -25,7 +25,8 @@ type job struct {
 
 	checks map[int]context.CancelFunc // end the SpareCheck, by the roster's index of its host
 
-	epoch     uint32 // of key
+	ended     func() []string // jobs.Ended
+	epoch     uint32          // of key
 	key       []byte
 	committed bool
 	saved     time.Time      // when the ranks were last told to save

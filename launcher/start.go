@@ -6,10 +6,13 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"halorun/hostfiles"
+	"halorun/launcher/jobs"
 	"halorun/launcher/roster"
 )
 
@@ -27,6 +30,7 @@ func (l *launch) start(ctx context.Context, name string) (*job, error) {
 	}
 	agents, errs := l.connect(ctx, hosts)
 	j := &job{launch: l, result: new(Result), agents: make(map[int]*agentProcess), reached: make(chan reached)}
+	j.ended = sync.OnceValue(func() []string { return jobs.Ended(time.Now()) })
 	for i, a := range agents {
 		h := &plan.Hosts[ids[i]]
 		if a == nil {

@@ -19,6 +19,7 @@ import (
 
 	"halorun/internal/machine"
 	"halorun/launcher/control"
+	"halorun/launcher/jobs"
 	"halorun/launcher/notice"
 	"halorun/launcher/process"
 	"halorun/launcher/sent"
@@ -264,6 +265,7 @@ func (a *agent) start(s *control.Start) {
 	if s.Bind {
 		cpus = assignCores(cores(), len(s.Ranks), s.Threads)
 	}
+	go jobs.SweepEnded(s.Ended)
 	runs := a.enterEpoch(s)
 	tooFew := checkThreads(len(s.Ranks)-len(runs), s.Threads)
 	for i, r := range s.Ranks {

@@ -58,6 +58,8 @@ type Start struct {
 	Dir     string     `json:"dir"`  // working folder of the ranks; "" is that of the agent
 	Bind    bool       `json:"bind"` // bind each rank to its own cores
 
+	Ended []string `json:"ended,omitempty"` // for jobs.SweepEnded
+
 	NoticeURL string `json:"notice_url"` // where the agent asks for interruption notices, or ""
 }
 

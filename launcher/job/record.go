@@ -21,6 +21,7 @@ import (
 	"halorun/launcher/jobs"
 	"halorun/launcher/observe"
 	"halorun/launcher/observe/messages"
+	"halorun/launcher/roster"
 	"halorun/ranks"
 	"halorun/ranks/checkpoint"
 	"halorun/ranks/checkpoint/ledger"
@@ -36,6 +37,7 @@ type jobRecord struct {
 	hung     atomic.Bool               // the latest step did not end in time
 	job      *jobs.Job                 // owned by the steps once there are any
 	found    bool                      // this job continues an earlier one
+	hadHosts bool                      // that one ran on other hosts
 	runsCode bool                      // of python or exec, whose work is always worth keeping
 	eager    bool                      // the job is a stack, which keeps each finished plane from the start
 	change   func(old *jobs.Job) error // says how the files of INPUT differ, if they do; nil unless it is one picture of many files
@@ -406,7 +408,18 @@ func (k *jobRecord) end(err error) (resumable bool) {
 		local.Discard(k.pages)
 	}
 	phase := k.phase.Load()
-	return k.holder.finish(err, err != nil && (phase == upToDate || phase == stale))
+	resumable = k.holder.finish(err, err != nil && (phase == upToDate || phase == stale))
+	if !resumable && !k.left && k.leavesCheckpoints(err) {
+		jobs.NoteEnded(k.checkpoint("").Dir)
+	}
+	return resumable
+}
+
+// leavesCheckpoints reports whether other hosts may keep checkpoints of a job that has ended with err. Ranks remove their
+// own only when the job succeeds.
+func (k *jobRecord) leavesCheckpoints(err error) bool {
+	wasAway := func(h roster.HostStatus) bool { return !h.Head && (err != nil || h.State != roster.StateWorking) }
+	return k.hadHosts || k.Launch.Fleet != nil && slices.ContainsFunc(k.Launch.Fleet.Hosts(), wasAway)
 }
 
 func (k lockedFolder) finish(failure error, failedSaved bool) (resumable bool) {

@@ -90,7 +90,7 @@ func (r *run) initRecord(ctx context.Context, k *jobRecord) error {
 		if err := k.resumeEarlier(ctx); err != nil {
 			return err
 		}
-		r.report.Job = k.job.ID
+		r.report.Job, k.hadHosts = k.job.ID, k.found && len(k.job.Hosts) > 0
 	}
 	k.job.Flags, k.job.Hosts, k.job.Settings = r.Checkpoint.Flags, r.Checkpoint.Hosts, r.Settings()
 	k.job.Query = r.InputQuery

@@ -20,8 +20,17 @@ func isRunFlag(name string) bool {
 	return slices.ContainsFunc(runCommand().Flags, func(f cli.Flag) bool { return f.Names()[0] == name })
 }
 
+// nameLimit adds the shell's name of the limit to a text about too many open files. Errors of ranks and of Python arrive as text.
+func nameLimit(text string) string {
+	if !strings.Contains(text, "oo many open files") || strings.Contains(text, "open files in system") || strings.Contains(text, "ulimit -n") {
+		return text
+	}
+	return text + "; raise 'ulimit -n' on that host, or use fewer ranks or threads"
+}
+
 // nameFlags replaces "option NAME=VALUE" in text by the flag --NAME VALUE.
 func nameFlags(text string) string {
+	text = nameLimit(text)
 	if !strings.Contains(text, "option ") {
 		return text
 	}

@@ -2,9 +2,30 @@ package files
 
 import (
 	"errors"
+	"io/fs"
+	"path/filepath"
 
 	"golang.org/x/sys/unix"
 )
 
 // IsFull reports whether an error means that the disk or the user's quota is full.
 func IsFull(err error) bool { return errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT) }
+
+// InodeAdvice returns the end of a message if a file could not be created for lack of inodes, and otherwise "". The system's
+// words are those for a full disk.
+func InodeAdvice(err error) string {
+	const few = 64 // that others may have freed since
+	path, ok := errors.AsType[*fs.PathError](err)
+	if !ok || !errors.Is(err, unix.ENOSPC) || path.Op == "write" {
+		return ""
+	}
+	var disk unix.Statfs_t
+	dir := path.Path
+	for unix.Statfs(dir, &disk) != nil && dir != filepath.Dir(dir) {
+		dir = filepath.Dir(dir)
+	}
+	if disk.Files == 0 || disk.Ffree > few || disk.Bavail == 0 {
+		return ""
+	}
+	return "; the disk has free space, but no free inodes (df -i), so remove files there or write fewer"
+}

@@ -9,6 +9,8 @@ import (
 	"os"
 
 	"golang.org/x/sys/unix"
+
+	"halorun/internal/files"
 )
 
 // Maker creates an empty file for reading and writing, which is deleted when it is closed.
@@ -119,7 +121,9 @@ func (e *Error) Error() string {
 		s += " " + e.Name
 	}
 	s = fmt.Sprintf("%s: %s: %v", s, e.What, e.Err)
-	if errors.Is(e.Err, unix.ENOSPC) || errors.Is(e.Err, unix.EDQUOT) || errors.Is(e.Err, unix.EFBIG) {
+	if advice := files.InodeAdvice(e.Err); advice != "" {
+		s += advice + ", or set option scratch-dir"
+	} else if errors.Is(e.Err, unix.ENOSPC) || errors.Is(e.Err, unix.EDQUOT) || errors.Is(e.Err, unix.EFBIG) {
 		s += "; free space there, allow more memory, or set option scratch-dir"
 	} else if errors.Is(e.Err, fs.ErrNotExist) || errors.Is(e.Err, fs.ErrPermission) {
 		s += "; choose another folder with option scratch-dir"

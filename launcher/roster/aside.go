@@ -16,7 +16,7 @@ func (b Blame) apply(r *Roster) {
 	}
 	where := "host " + second.Label
 	if second.Label == m.Label {
-		where = rankLabel(second.Rank)
+		where = RankLabel(second.Rank)
 	}
 	r.do(Event{Time: r.now, Kind: Retried, Cause: Failed, Member: m.Member, Rank: m.Rank, Host: m.Label, What: b.Failure, Action: "it succeeded on " + where})
 	// A single failure may be bad luck, and must not cost a long job one host after the other.
@@ -107,7 +107,7 @@ func (r *Roster) checkCrashLoop(m *member, err error, worked bool) {
 	}
 	if s.crashes >= mostCrashes && r.maySuspect(m) {
 		r.suspects++
-		r.setHostAside(m, died.Cause, ", because "+rankLabel(m.Rank)+" keeps dying there")
+		r.setHostAside(m, died.Cause, ", because "+RankLabel(m.Rank)+" keeps dying there")
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"halorun/hostfiles"
+	"halorun/launcher/control"
 )
 
 const (
@@ -64,7 +65,11 @@ type StartError struct {
 }
 
 func (e *StartError) Error() string {
-	return fmt.Sprintf("start %s: %v", process(e.Rank, e.Host), e.Err)
+	text := fmt.Sprintf("start %s: %v", process(e.Rank, e.Host), e.Err)
+	if e.Rank != AgentRank && errors.As(e.Err, new(*control.NoAnswer)) {
+		text += "; on a busy host, raise option launch-timeout"
+	}
+	return text
 }
 
 func (e *StartError) Unwrap() error { return e.Err }
@@ -112,7 +117,7 @@ type tooOften struct {
 }
 
 func (e *tooOften) Error() string {
-	return fmt.Sprintf("%v; %s had already been replaced %d times (option max-restarts)", e.err, rankLabel(e.rank), e.restarts)
+	return fmt.Sprintf("%v; %s had already been replaced %d times (option max-restarts)", e.err, RankLabel(e.rank), e.restarts)
 }
 
 func (e *tooOften) Unwrap() error { return e.err }
@@ -143,11 +148,11 @@ func process(rank int, host string) string {
 	if rank == AgentRank {
 		return "the agent on host " + host
 	}
-	return rankLabel(rank) + " on host " + host
+	return RankLabel(rank) + " on host " + host
 }
 
-// rankLabel names a rank or the head in a message.
-func rankLabel(rank int) string {
+// RankLabel names a rank or the head in a message.
+func RankLabel(rank int) string {
 	if rank == HeadRank {
 		return "the process for INPUT and OUTPUT"
 	}

@@ -36,7 +36,7 @@ func (r *Roster) replaceRanks() {
 		if s.lost != nil && s.member != nil {
 			action := fmt.Sprintf("a new process on host %s takes over", s.Host)
 			if died, ok := errors.AsType[*RankDied](s.lost.err); ok && died.Rank != s.Rank {
-				action += " " + rankLabel(s.Rank) // the error names a host or another rank
+				action += " " + RankLabel(s.Rank) // the error names a host or another rank
 			}
 			if r.epoch.starved {
 				action += ", with smaller tiles to save memory"
@@ -64,7 +64,7 @@ func (r *Roster) replace(s *seat) {
 	shrinks := r.config.Shrink || crowded && (r.config.KeepSlots || r.seats.load()[h] >= h.Slots+mostCrowded)
 	if relieved || s != r.seats.head && shrinks && r.seats.anyStays() {
 		s.dropped = true
-		r.reportLoss(s, RankDropped, "the other ranks take over the rows of "+rankLabel(s.Rank))
+		r.reportLoss(s, RankDropped, "the other ranks take over the rows of "+RankLabel(s.Rank))
 		return
 	}
 	if h.running {

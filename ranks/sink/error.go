@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"os"
 	"strings"
+
+	"halorun/internal/files"
 )
 
 // Error means that OUTPUT could not be written.
@@ -14,7 +16,9 @@ type Error struct {
 	Err  error
 }
 
-func (e *Error) Error() string {
+func (e *Error) Error() string { return e.text() + files.InodeAdvice(e.Err) }
+
+func (e *Error) text() string {
 	// Omit the path in err, which is that of a temporary file.
 	var path *fs.PathError
 	if errors.As(e.Err, &path) && path.Op == "write" {

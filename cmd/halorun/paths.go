@@ -69,7 +69,8 @@ func (o *runOptions) checkWritten(c *cli.Context, flags, otherFlags []string) er
 			taken = append(taken, file{"the kernel", locate(kernel, nil)})
 		}
 	}
-	reader, own := strings.CutPrefix(c.String("reader"), "@")
+	reader, _ := splitReader(c)
+	reader, own := strings.CutPrefix(reader, "@")
 	if own {
 		taken = append(taken, file{"the reader", locate(reader, nil)})
 	}

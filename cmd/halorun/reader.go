@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -28,12 +29,15 @@ func pythonFlag() cli.Flag {
 // readerOf returns the reader for an input, or nil without --reader. If the input is a library's own name, it becomes the
 // file in that name.
 func readerOf(c *cli.Context, input *string) (*worker.Reader, error) {
-	name := c.String("reader")
-	if name == "" {
+	if c.String("reader") == "" {
 		return nil, nil
 	}
+	name, limit := splitReader(c)
 	r, err := worker.NewReader(name)
+	timeout, unparsed := time.ParseDuration(limit)
 	switch {
+	case unparsed != nil || timeout < 0:
+		return nil, usage("--reader %.200q: timeout= must be a number of seconds, or a duration such as 5m", c.String("reader"))
 	case err != nil:
 		return nil, usage("--reader %.200q: %v", name, err)
 	case c.String("geometry") != "":
@@ -42,6 +46,7 @@ func readerOf(c *cli.Context, input *string) (*worker.Reader, error) {
 		return nil, usage("--reader needs a file that it can open by its name, not stdin; save it to a file")
 	}
 	r.Python, r.Calls, r.Form = absProgram(c.String("python")), c.Int("threads"), c.String("reader-form")
+	r.Timeout = timeout
 	r.Dir, _ = os.Getwd() // without one, the reader starts where its rank does
 	if r.Form == "" {
 		*input, r.Form = splitOwnName(*input)
@@ -53,6 +58,18 @@ func readerOf(c *cli.Context, input *string) (*worker.Reader, error) {
 		}
 	}
 	return r, nil
+}
+
+// splitReader returns the name in --reader, and its timeout= with a unit.
+func splitReader(c *cli.Context) (name, timeout string) {
+	parts := regexp.MustCompile(`^(.*)[:,]timeout=([^/]*)$`).FindStringSubmatch(c.String("reader"))
+	switch {
+	case parts == nil:
+		return c.String("reader"), "0"
+	case strings.Trim(parts[2], "0123456789.") == "":
+		return parts[1], parts[2] + "s"
+	}
+	return parts[1], parts[2]
 }
 
 func isPresent(path string) bool {
@@ -120,6 +137,9 @@ func (o *runOptions) recordReader() {
 		return
 	}
 	o.Checkpoint.Flags["reader"] = []string{r.Name}
+	if r.Timeout > 0 {
+		o.Checkpoint.Flags["reader"][0] += ":timeout=" + r.Timeout.String()
+	}
 	if r.Form != "" {
 		o.Checkpoint.Flags["reader-form"] = []string{r.Form}
 	}

@@ -157,12 +157,20 @@ func (c *loadedCell) fetch(buffer []byte) error {
 		return nil
 	}
 	c.valid = buffer[:pixels]
-	return c.reader.Read(c.ctx, c.name, worker.Part{Level: c.level, Box: [][2]int{c.y, c.x}, Order: []int{0, 1}, Valid: true}, c.valid)
+	valid := worker.Part{Level: c.level, Box: [][2]int{c.y, c.x}, Order: []int{0, 1}, Valid: true, At: c.corner()}
+	return c.reader.Read(c.ctx, c.name, valid, c.valid)
+}
+
+func (c *loadedCell) corner() worker.Corner {
+	if c.size(0, 'z') > 1 {
+		return worker.Corner{c.x[0], c.y[0], c.z[0]}
+	}
+	return worker.Corner{c.x[0], c.y[0]}
 }
 
 // part returns the cell's part of the array, with its axes in the given order.
 func (c *loadedCell) part(bands [2]int, order string) worker.Part {
-	p := worker.Part{Level: c.level, Box: slices.Repeat([][2]int{{0, 1}}, len(c.axes))}
+	p := worker.Part{Level: c.level, Box: slices.Repeat([][2]int{{0, 1}}, len(c.axes)), At: c.corner()}
 	spans := map[rune][2]int{'t': c.t, 'z': c.z, 'c': bands, 'y': c.y, 'x': c.x}
 	for _, letter := range order {
 		i := strings.IndexRune(c.axes, letter)

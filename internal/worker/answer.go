@@ -109,6 +109,15 @@ func (a *answer) where() string {
 	return fmt.Sprintf(", %d blocks from %v to %v", len(a.blocks), first.Corner(), last.Corner())
 }
 
+// whereInJob is where for a job that may have many pictures.
+func (a *answer) whereInJob() string {
+	b := a.blocks[0]
+	if b.Page > 0 {
+		return fmt.Sprintf("%s of %s, page %d", a.where(), b.Name, b.Page)
+	}
+	return a.where() + " of " + b.Name
+}
+
 // batchAxis returns the lengths of the axes before those of a block.
 func (a *answer) batchAxis() []int {
 	if a.code.Batch == 0 {

@@ -30,6 +30,8 @@ const (
 
 // process is the user's program or interpreter, below its keeper.
 type process struct {
+	called map[Kind]bool
+
 	in, out  *os.File      // our ends of its stdin and stdout
 	answers  *bufio.Reader // of out
 	lifeline *os.File

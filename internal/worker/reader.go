@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"halorun/kernels"
 )
@@ -38,6 +39,8 @@ type Reader struct {
 	Python string `json:"python,omitempty"` // as in Config
 	Dir    string `json:"dir,omitempty"`    // as in Config
 	Calls  int    `json:"calls,omitempty"`  // how many interpreters a process may have for it; 0 counts as 1
+	// Timeout limits the opening of a file, and the reading of a Part; 0 means no limit.
+	Timeout time.Duration `json:"timeout,omitempty"`
 	// Input is the absolute path of the job's file or folder, which every host needs. It may be "".
 	Input string `json:"input,omitempty"`
 }
@@ -126,12 +129,21 @@ type Part struct {
 	Box   [][2]int `json:"box"`   // the range of each dimension
 	Order []int    `json:"order"` // in which the dimensions are delivered
 	Valid bool     `json:"valid"` // asks for a byte of the attribute valid instead of each sample
+	At    Corner   `json:"-"`     // for messages
 }
 
 // question is what an interpreter is asked about a file. Without a Part, the answer is the JSON of an Array.
 type question struct {
 	Name string `json:"name"`
 	Part *Part  `json:"part,omitempty"`
+}
+
+// where names the question's place in messages.
+func (q *question) where() string {
+	if q.Part == nil {
+		return ", opening " + filepath.Base(q.Name)
+	}
+	return fmt.Sprintf(", chunk at %v of %s", q.Part.At, filepath.Base(q.Name))
 }
 
 // Check returns a *StartError if this host lacks Input, or a library that the Python file imports. If opens is set,
@@ -214,13 +226,19 @@ func (r *Reader) ask(ctx context.Context, file string, part *Part, room func(n i
 			if err := s.ready(ctx, code); err != nil {
 				return err
 			}
-			err := s.exchange(ctx, code, [][]byte{append(line, '\n')}, 0, read)
+			err := s.process.timed(Kind{Code: nameOf(code), Reader: true, Opens: part == nil}, q.where, func() error {
+				return s.exchange(ctx, code, [][]byte{append(line, '\n')}, r.Timeout, read)
+			})
 			if err == nil || ctx.Err() != nil {
 				return err
 			}
-			if attempt == attempts || !errors.As(err, new(*crash)) {
+			c, crashed := errors.AsType[*crash](err)
+			if !crashed {
 				return &Error{Text: s.pool.describe(code, "", err)}
+			} else if attempt == attempts {
+				return &Error{Text: s.pool.describe(code, q.where(), err)}
 			}
+			s.pool.tellRestart(code, q.where(), c, attempt+1)
 		}
 	})
 }
@@ -289,6 +307,7 @@ func (r *Reader) interpreters() *interpreters {
 	}
 	if readers.of[key] == nil {
 		code := kernels.UserCode{Op: "python", Sum: r.sum(), Function: "load", Returns: returnsArrays, Command: r.title()}
+		code.Timeout = r.Timeout
 		var own bool
 		code.Path, own = strings.CutPrefix(r.Name, "@")
 		if !own {

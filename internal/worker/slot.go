@@ -230,7 +230,15 @@ func (s *slot) attempt(ctx context.Context, a *answer) error {
 	} else if err := s.writeInfo(a); err != nil {
 		return err
 	}
-	err := s.exchange(ctx, a.code, message, a.code.Timeout, func(r *bufio.Reader) error { return a.read(r, &s.scratch) })
+	call := func() error {
+		return s.exchange(ctx, a.code, message, a.code.Timeout, func(r *bufio.Reader) error { return a.read(r, &s.scratch) })
+	}
+	var err error
+	if a.trial {
+		err = call()
+	} else {
+		err = p.timed(Kind{Code: nameOf(a.code)}, a.whereInJob, call)
+	}
 	if err == nil && !python && with != nil && !s.counted {
 		err = s.countAnswers(ctx, p, 1+len(with), exitTime+2*time.Since(began))
 	}

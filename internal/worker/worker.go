@@ -225,9 +225,14 @@ func (p *Pool) compute(ctx context.Context, a *answer) error {
 			if failures == attempts || a.blocks[0].Once {
 				return &Error{Text: p.describe(a.code, a.where(), c)}
 			}
-			fmt.Fprintln(os.Stderr, "halorun:", p.describe(a.code, a.where(), fmt.Errorf("%s; starting it again (attempt %d of %d)", c.text, failures+1, attempts)))
+			p.tellRestart(a.code, a.where(), c, failures+1)
 		}
 	})
+}
+
+func (p *Pool) tellRestart(code kernels.UserCode, where string, c *crash, attempt int) {
+	err := fmt.Errorf("%s; starting it again (attempt %d of %d)", c.text, attempt, attempts)
+	fmt.Fprintln(os.Stderr, "halorun:", p.describe(code, where, err))
 }
 
 func cannotRun(status int) bool { return status == statusNotFound || status == statusNotExecutable }

@@ -41,8 +41,10 @@ func (r *run) launch(ctx context.Context, spec member.Spec, configure func(*laun
 	c.HeadInterrupted = func(why string) { stop(interrupted{why}) }
 	configure(&c)
 	r.checkCode(&c)
+	tellStuck := r.watchStuck(ctx, &c)
 	r.ranksBegin()
 	result, err = launcher.Run(ctx, c)
+	tellStuck()
 	r.ranksBegin = r.suspendable()
 	r.checkSent(ctx)
 	if err != nil {

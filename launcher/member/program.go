@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"halorun/internal/machine"
+	"halorun/internal/worker"
 	"halorun/ranks"
 	"halorun/ranks/folder"
 	"halorun/ranks/meter"
@@ -50,12 +51,23 @@ func (p *program) result() any {
 		r := p.many.Result()
 		p.code.addTo(&r.Usage)
 		r.Stores = p.spec.Folder.Store.Remote.Counts()
-		return r
+		return struct {
+			*folder.Result
+			Pacing
+		}{r, Pacing{worker.Paces()}}
 	}
 	r := p.one.Result()
 	p.code.addTo(&r.Usage)
 	r.Stores = p.spec.Job.Checkpoint.Store.Remote.Counts()
-	return r
+	return struct {
+		*ranks.Result
+		Pacing
+	}{r, Pacing{worker.Paces()}}
+}
+
+// Pacing is the part of a rank's result about the calls of user code and readers.
+type Pacing struct {
+	Paces []worker.Pace `json:"paces,omitempty"`
 }
 
 func (p *program) save() {

@@ -1,0 +1,136 @@
+package job
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"halorun/internal/worker"
+	"halorun/launcher"
+	"halorun/launcher/member"
+	"halorun/launcher/observe/messages"
+	"halorun/launcher/roster"
+)
+
+// A call of user code or of a reader is stuck if it takes far longer than the finished calls of its kind, on all ranks.
+// So nothing is stuck before one of them has finished.
+const (
+	overMean, overLongest = 20, 2
+	// stuckTime is the least time for which a call is named while the job runs, and lastStuckTime when it is stopped.
+	stuckTime, lastStuckTime = 20 * time.Second, 2 * time.Second
+	// mostStuck limits how many running calls are named. Blocks that are slow only in some part of a picture would be many.
+	mostStuck = 4
+)
+
+// stuckWatch finds stuck calls in the results of ranks.
+type stuckWatch struct {
+	mu    sync.Mutex
+	ranks map[int]*rankPace
+}
+
+// rankPace is the latest news of a rank.
+type rankPace struct {
+	member.Pacing
+	host  string
+	named []string // places of running calls
+}
+
+// watchStuck makes the launcher name stuck calls. The result must be called when it has returned.
+func (r *run) watchStuck(ctx context.Context, c *launcher.Config) (end func()) {
+	if r.code == nil && r.Read.Reader == nil {
+		return func() {}
+	}
+	w, others := &stuckWatch{ranks: make(map[int]*rankPace)}, c.Progress
+	tell := func(lines []string) {
+		for _, line := range lines {
+			r.Log.Warn(messages.OneLine(r.Words(line)))
+		}
+	}
+	c.Progress = func(rank int, id uint32, host string, result []byte) {
+		others(rank, id, host, result)
+		var news member.Pacing
+		if ctx.Err() == nil && json.Unmarshal(result, &news) == nil { // stopping the job ends the calls
+			tell(w.add(rank, host, news))
+		}
+	}
+	return func() {
+		if ctx.Err() != nil {
+			tell(w.last())
+		}
+	}
+}
+
+// add takes the news of a rank, and returns a line for each of its calls that is newly stuck.
+func (w *stuckWatch) add(rank int, host string, news member.Pacing) (lines []string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	before, now := w.ranks[rank], &rankPace{Pacing: news, host: host}
+	w.ranks[rank] = now
+	for place, line := range w.stuck(rank, stuckTime) {
+		if before != nil && slices.Contains(before.named, place) {
+			now.named = append(now.named, place)
+		} else if w.countNamed() < mostStuck {
+			now.named, lines = append(now.named, place), append(lines, line)
+		}
+	}
+	return lines
+}
+
+func (w *stuckWatch) countNamed() (n int) {
+	for _, p := range w.ranks {
+		n += len(p.named)
+	}
+	return n
+}
+
+// last returns lines for the calls that were stuck when the job was stopped.
+func (w *stuckWatch) last() (lines []string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, rank := range slices.Sorted(maps.Keys(w.ranks)) {
+		lines = slices.AppendSeq(lines, maps.Values(w.stuck(rank, lastStuckTime)))
+	}
+	return lines[:min(len(lines), mostStuck)]
+}
+
+// stuck returns a line for each stuck call of a rank that has taken at least some time, by its place.
+func (w *stuckWatch) stuck(rank int, least time.Duration) map[string]string {
+	lines, of := make(map[string]string), w.ranks[rank]
+	for _, p := range of.Paces {
+		for _, call := range p.Running {
+			if call.Took < least {
+				continue
+			}
+			like := w.like(p.Kind)
+			if like.Done == 0 || call.Took < max(overMean*like.Sum/time.Duration(like.Done), overLongest*like.Longest) {
+				continue
+			}
+			advice := "add timeout= to the operation"
+			if p.Reader {
+				advice = "add :timeout= to option reader"
+			}
+			const text = "%s on %s%s: %s has waited for %v, while others took at most %v; to try such a call again, %s"
+			who, longest := roster.RankLabel(rank), max(like.Longest, 100*time.Millisecond)
+			lines[p.Code+call.Where] = fmt.Sprintf(text, p.Code, of.host, call.Where, who, call.Took.Round(time.Second), longest, advice)
+		}
+	}
+	return lines
+}
+
+// like sums up the finished calls with which one of a kind is compared. The first calls of processes may load a model,
+// so they count for later ones only while nothing else does.
+func (w *stuckWatch) like(kind worker.Kind) worker.Pace {
+	sums := make(map[worker.Kind]worker.Pace)
+	for _, rank := range w.ranks {
+		for _, p := range rank.Paces {
+			sum := sums[p.Kind]
+			sums[p.Kind] = worker.Pace{Done: sum.Done + p.Done, Sum: sum.Sum + p.Sum, Longest: max(sum.Longest, p.Longest)}
+		}
+	}
+	kind.First = kind.First || sums[kind].Done == 0
+	return sums[kind]
+}

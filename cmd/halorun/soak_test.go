@@ -25,6 +25,8 @@ type soak struct {
 	rng      *rand.Rand
 	cut, off map[string]bool
 	dropped  map[string]bool // hosts that drop packets
+	blind    map[string]bool // hosts that see no chunks of the shared stacks
+	calls    bool            // the job calls a function of soakModels
 	outage   atomic.Bool     // of the server that has INPUT
 	wants    map[string][]byte
 	counts   map[string]int
@@ -43,7 +45,8 @@ func (s *soak) over() bool {
 
 // TestSoak runs jobs while random ranks, agents, hosts and launchers are killed, stopped, cut off
 // and powered off. In some jobs, INPUT is on a server that is down now and then, or a host fails every block.
-// Some jobs are stacks, and some have a function that returns labels or rows.
+// The head's cable is cut, too. Some jobs are stacks, of whose chunks a host may lose sight. Some have a function that
+// returns labels or rows, and may hang.
 // Each job must end with the right bytes, at the latest after it is resumed. The
 // test ends after a number of faults, or after HALORUN_SOAK_SECONDS. HALORUN_TEST_SEED repeats the
 // order of faults, but not their exact times.
@@ -51,7 +54,8 @@ func TestSoak(t *testing.T) {
 	t.Parallel()
 	s := &soak{
 		lab: newInstalledLab(t, 5), rng: rand.New(rand.NewPCG(testsample.Seed(t), 0)), cut: make(map[string]bool), off: make(map[string]bool),
-		dropped: make(map[string]bool), counts: make(map[string]int), wants: make(map[string][]byte), most: 15,
+		dropped: make(map[string]bool), blind: make(map[string]bool), counts: make(map[string]int),
+		wants: make(map[string][]byte), most: 15,
 	}
 	side, places := 500, []string{"h1,h2,h3:2", "h2,h3,h4", "h1:2,h2:2,h4"}
 	if text := os.Getenv("HALORUN_SOAK_SECONDS"); text != "" {
@@ -71,6 +75,7 @@ func TestSoak(t *testing.T) {
 		z := teststack.Zarr{Shape: [4]int{3, 3, side/3 | 1, side/4 | 1}, Chunk: [4]int{depth, depth, side / 16, side / 7}}
 		z.Write(t, s.shared(name))
 		z.Write(t, s.Path("h1", "/tmp/"+name))
+		s.Run("h1", "sh", "-c", `mkdir "$0.bare" && ln "$0"/.z* "$0.bare"`, s.shared(name))
 	}
 	jobs, stacks, resumed, refused, broken := 0, 0, 0, 0, 0
 	for ; !s.over() && !t.Failed(); jobs++ {
@@ -83,6 +88,7 @@ func TestSoak(t *testing.T) {
 			j = s.anyStack()
 			stacks++
 		}
+		s.calls = jobs%4 == 2
 		want, hosts := s.want(j), places[s.rng.IntN(len(places))]
 		if jobs%4 == 1 && j.with == "" && strings.Contains(hosts, "h1") { // no fault takes away this healthy host
 			j.ops = append(j.ops, "exec:command=test ! -e /tmp/broken-gpu && exec cat,block=128")
@@ -181,19 +187,25 @@ func (s *soak) anyPicture(address string) soakJob {
 }
 
 // soakModels has slow functions that return labels and rows.
-const soakModels = `import time, scipy.ndimage
+const soakModels = `import os, time, scipy.ndimage
+def pause():
+    try:
+        os.remove("/tmp/hang")
+        time.sleep(3600)
+    except FileNotFoundError:
+        time.sleep(0.02)
 def objects(block):
-    time.sleep(0.02)
+    pause()
     return scipy.ndimage.label(block[..., 0] % 16 > 9)[0]
 def means(block):
-    time.sleep(0.02)
+    pause()
     return block.mean((1, 2))
 `
 
 // withModel returns a job on the same plane whose function returns labels or rows.
 func (s *soak) withModel(j soakJob) soakJob {
 	s.write(s.shared("models.py"), []byte(soakModels), 0o644)
-	call := "python:file=@" + s.shared("models.py")
+	call := "python:timeout=5,file=@" + s.shared("models.py")
 	j.with, j.flags = "", []string{"--python", "/usr/bin/python3"}
 	j.out, j.ops, j.table = "a.tif", []string{call + ",function=objects,block=100,halo=8,returns=labels"}, true
 	if s.rng.IntN(2) == 0 {
@@ -286,9 +298,17 @@ func (s *soak) disturbed(args []string, faults time.Duration) (e ended, killed b
 // fault causes or repairs a fault, and reports whether it killed the launcher.
 func (s *soak) fault() (launcher bool) {
 	host := []string{"h2", "h3", "h4", "h5"}[s.rng.IntN(4)]
-	kind, pick := s.rng.IntN(22), s.rng.Uint64()
+	kind, pick := s.rng.IntN(26), s.rng.Uint64()
 	what := ""
 	switch {
+	case kind == 25 || s.cut["h1"] && kind > 21:
+		what = s.toggleCable("h1") + " of the head"
+	case kind > 21 && s.calls && !s.off[host]:
+		s.write(s.Path([]string{"h1", host}[pick%2], "/tmp/hang"), nil, 0o644)
+		what = "hanging block"
+	case kind > 21 && !s.off[host]:
+		what = s.toggleSight(host)
+	case kind > 21:
 	case kind >= 20:
 		if len(s.processes("h1")["halorun rank 0"]) > 0 || s.outage.Load() { // only a job that has begun waits
 			s.outage.Store(!s.outage.Load())
@@ -305,13 +325,7 @@ func (s *soak) fault() (launcher bool) {
 	case kind < 14:
 		what = s.signal("h1", "ssh", syscall.SIGKILL)
 	case kind < 16 && !s.off[host]:
-		if s.cut[host] {
-			s.Heal(host)
-		} else {
-			s.Cut(host)
-		}
-		s.cut[host] = !s.cut[host]
-		what = map[bool]string{true: "cut", false: "heal"}[s.cut[host]]
+		what = s.toggleCable(host)
 	case kind < 17 && !s.dropped[host] && !s.off[host]:
 		other := []string{"h2", "h3", "h4", "h5"}[pick%4]
 		if other == host {
@@ -323,6 +337,7 @@ func (s *soak) fault() (launcher bool) {
 		s.Cut(host)
 		s.PowerOff(host)
 		s.cut[host], s.off[host], what = true, true, "power off"
+		delete(s.blind, host)
 	case kind < 19 && s.off[host]:
 		s.PowerOn(host)
 		s.Heal(host)
@@ -336,6 +351,27 @@ func (s *soak) fault() (launcher bool) {
 		s.total++
 	}
 	return launcher
+}
+
+// toggleCable cuts or mends the cable of a host, and returns a name for that.
+func (s *soak) toggleCable(host string) string {
+	if s.cut[host] = !s.cut[host]; s.cut[host] {
+		s.Cut(host)
+		return "cut"
+	}
+	s.Heal(host)
+	return "heal"
+}
+
+// toggleSight hides the chunks of the shared stacks from a host, or shows them again. It returns a name for that.
+func (s *soak) toggleSight(host string) string {
+	script, what := `mount --bind "$zarr.bare" "$zarr"`, "chunks out of sight"
+	if s.blind[host] {
+		script, what = `umount --lazy "$zarr"`, "chunks in sight"
+	}
+	s.blind[host] = !s.blind[host]
+	s.Run(host, "sh", "-ec", "for zarr; do "+script+"; done", "sh", s.shared("deep.zarr"), s.shared("flat.zarr"))
+	return what
 }
 
 // signal sends a signal to a random process of a kind on the host. It returns a name for the fault,
@@ -359,10 +395,14 @@ func (s *soak) signal(host, kind string, sig syscall.Signal) string {
 // calm repairs all faults.
 func (s *soak) calm() {
 	s.outage.Store(false)
-	for _, h := range []string{"h2", "h3", "h4", "h5"} {
+	for _, h := range []string{"h1", "h2", "h3", "h4", "h5"} {
 		if s.off[h] {
 			s.PowerOn(h)
 		}
+		if s.blind[h] {
+			s.toggleSight(h)
+		}
+		_ = os.Remove(s.Path(h, "/tmp/hang")) // a block may have taken it
 		if s.cut[h] {
 			s.Heal(h)
 		}

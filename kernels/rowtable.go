@@ -17,6 +17,7 @@ type rowTable struct {
 	blocks []rowBlock
 	table  []byte // aligned to a cache line
 	size   int    // bytes of the table for a block
+	group  int    // samples of the result in a block
 	rounds int
 	step   int  // bytes between the samples of two rounds
 	isPart bool // the blocks are only some of a row
@@ -143,6 +144,7 @@ func (t *rowTable) fill(w windows, at func(i int) int, length, bands int) bool {
 	if last < 0 {
 		return false
 	}
+	t.group = group
 	t.size = t.vector * (1 + t.rounds*kind.parts)
 	t.blocks = make([]rowBlock, (results+group-1)/group)
 	t.table = aligned(len(t.blocks) * t.size)
@@ -227,8 +229,7 @@ func (t *rowTable) compute(dst, src [][]byte, y int, used func(y int) bool, cond
 
 // part returns the table for the blocks that have some samples of the result.
 func (t rowTable) part(samples Rows) *rowTable {
-	group := t.vector / t.kind.lane
-	lo, hi := samples.Lo/group, (samples.Hi+group-1)/group
+	lo, hi := samples.Lo/t.group, (samples.Hi+t.group-1)/t.group
 	t.blocks, t.table, t.isPart = t.blocks[lo:hi], t.table[lo*t.size:], true
 	return &t
 }

@@ -16,6 +16,7 @@ func TestSparseEqualsWhole(t *testing.T) {
 	ops := []string{
 		"blur:size=7", "box:size=5", "median:size=3", "median:size=9", "dilate:size=9", "gradient", "unsharp", "sobel", "invert", "gray",
 		"flip", "crop:x=21,y=1", "border:all=3,type=reflect", "calc:expr=b1*2", "resize:width=50%", "resize:width=25%,filter=area", "pyrdown",
+		"resize:width=4%,filter=area", "thumbnail:fit=8x8",
 	}
 	for _, filter := range filters {
 		ops = append(ops, "resize:width=37%,filter="+filter, "resize:width=130%,filter="+filter)

@@ -28,7 +28,7 @@ func nameLimit(text string) string {
 	return text + "; raise 'ulimit -n' on that host, or use fewer ranks or threads"
 }
 
-// nameFlags replaces "option NAME=VALUE" in text by the flag --NAME VALUE.
+// nameFlags replaces "option NAME=VALUE" in text by the flag --NAME VALUE. It also calls nameLimit.
 func nameFlags(text string) string {
 	text = nameLimit(text)
 	if !strings.Contains(text, "option ") {

@@ -5,7 +5,7 @@ import "errors"
 // ErrChanged means that an object is not the one that was opened.
 var ErrChanged = errors.New("content has changed since the job began; start a new job")
 
-// ErrUnseen means that an object which existed when the job began is not found. It is no fs.ErrNotExist, which may stand
+// ErrUnseen means that an object which existed when the job began is not found. It is not fs.ErrNotExist, which may stand
 // for an empty chunk.
 var ErrUnseen = errors.New("it existed when the job began, but cannot be found now; resume the job when it is back")
 

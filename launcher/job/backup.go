@@ -2,6 +2,7 @@ package job
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -47,13 +48,13 @@ type backups struct {
 }
 
 // backUpOutput keeps the file that a picture's output will replace, unless a known job has written it.
-func (f *folderJob) backUpOutput(l *listing, e *folder.Entry) error {
+func (f *folderJob) backUpOutput(ctx context.Context, l *listing, e *folder.Entry) error {
 	if f.Backup == nil || f.OnlyTable() {
 		return nil
 	}
 	path, r := storage.Join(f.into, e.Out), l.earlier.Of(e)
 	old, err := os.Stat(path)
-	if err != nil || !old.Mode().IsRegular() || r != nil && r.Out == e.Out && r.Bytes == old.Size() || f.IsResult(path) {
+	if err != nil || !old.Mode().IsRegular() || r != nil && r.Out == e.Out && r.IsAmong(ctx, l.outputs) || f.IsResult(path) {
 		return nil
 	}
 	backup, _, err := backUp(path, old)

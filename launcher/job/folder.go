@@ -162,7 +162,7 @@ func (f *folderJob) take(ctx context.Context, q *queue, e *folder.Entry, name st
 	}
 	err := f.checkEntry(ctx, q.listing, e)
 	if err == nil {
-		err = f.backUpOutput(q.listing, e)
+		err = f.backUpOutput(ctx, q.listing, e)
 	}
 	if err == nil {
 		f.adoptPages(ctx, q.listing, e)

@@ -93,7 +93,7 @@ func (f *folderJob) listInTable(ctx context.Context, e *folder.Entry, name strin
 		return nil
 	}
 	holds := func(set *links.Set) bool { return set != nil && f.placeOf(t.path).replaced(ctx, t.path, set) != "" }
-	ofPartner := func(p *links.Partner) bool { return holds(p.Files) }
+	ofPartner := func(p *links.Partner) bool { return (!p.Shared || e.N == 1) && holds(p.Files) }
 	if t.is(e.In) || t.is(storage.Join(f.into, e.Out)) || e.Page <= 1 && (holds(e.Links) || slices.ContainsFunc(e.With, ofPartner)) {
 		return mistake("table", "%s would overwrite the image %s, its partner or its output; choose another name", t.path, e.In)
 	}

@@ -52,12 +52,12 @@ func glanceWith(ctx context.Context, reader *worker.Reader, from storage.Store, 
 
 // checkSpared returns an error if OUTPUT or the table would replace a file of the input with the given title. set may be nil.
 func (r *run) checkSpared(ctx context.Context, set *links.Set, title string) error {
-	for what, output := range map[string]string{"OUTPUT": r.Output, "table": r.Table} {
+	for i, output := range []string{r.Output, r.Table} {
 		if set == nil || output == "" || output == "-" {
 			continue
 		}
 		if name := r.placeOf(output).replaced(ctx, output, set); name != "" {
-			return mistake("", "%s %s would replace %s, which is a file of %s; name another %[1]s", what, output, name, title)
+			return mistake("", "%s %s would replace %s, which is a file of %s; name another %[1]s", []string{"OUTPUT", "table"}[i], output, name, title)
 		}
 	}
 	return nil

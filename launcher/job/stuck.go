@@ -57,6 +57,12 @@ func (r *run) watchStuck(ctx context.Context, c *launcher.Config) (end func()) {
 			tell(w.add(rank, host, news))
 		}
 	}
+	c.Events = func(e roster.Event) {
+		if e.Kind == roster.RankDropped {
+			w.add(e.Rank, e.Host, member.Pacing{})
+		}
+		r.event(e)
+	}
 	return func() {
 		if ctx.Err() != nil {
 			tell(w.last())

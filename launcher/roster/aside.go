@@ -150,9 +150,9 @@ func (r *Roster) giveUp(m *member, f *control.Finished) bool {
 	return true
 }
 
-// lookAgain reports whether a member has lost sight of a file, and its host gets new members. These compare their files
+// restartBlindHost reports whether a member has lost sight of a file, and its host gets new members. These compare their files
 // with the head's, and get from it what they lack.
-func (r *Roster) lookAgain(m *member, f *control.Finished) bool {
+func (r *Roster) restartBlindHost(m *member, f *control.Finished) bool {
 	others := filter(r.epoch.members, func(o *member) bool { return o.host == m.host && o.isAlive() })
 	spent := slices.ContainsFunc(others, func(o *member) bool { return r.restarts(o.seat) >= r.config.MaxRestarts })
 	if !f.Unseen || m.Label == r.hosts.head.label || r.isDecided() || spent {

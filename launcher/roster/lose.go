@@ -27,7 +27,7 @@ func (d Disconnected) apply(r *Roster) {
 	}
 	expected := h.departure != nil || h.arrival != nil && h.arrival.fresh
 	if !expected {
-		r.miss(h)
+		r.beginRecall(h)
 	}
 	if h.arrival != nil {
 		r.refuse(h, err)
@@ -72,6 +72,8 @@ func (r *Roster) lose(m *member, err error) {
 		r.failed(m, err, false)
 	case !m.attached && s.Restarts > 0 && !m.host.running && m.host.barred:
 		r.vacate(s, err) // one outage takes many hosts, which are noticed one by one
+		s.settle(r.now)
+		s.lost = &this
 		r.breakEpoch(m, err)
 	case r.restarts(s) >= most && !r.config.excuses(m.Who):
 		r.failed(m, &tooOften{err, s.Rank, r.restarts(s)}, false)

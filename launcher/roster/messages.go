@@ -110,7 +110,7 @@ func (r *Roster) progressed(m *member, result []byte) {
 }
 
 func (r *Roster) hasFinished(m *member, f *control.Finished) {
-	if r.giveUp(m, f) || r.lookAgain(m, f) {
+	if r.giveUp(m, f) || r.restartBlindHost(m, f) {
 		return
 	}
 	if f.Epoch != r.epoch.number && (f.Status == 0 || f.Consequence) || !r.epoch.pass(m, finished) {

@@ -31,8 +31,8 @@ func (r *Roster) noteRanks() {
 	}
 }
 
-// miss notes that a host is lost. It is recalled unless it takes them back at once.
-func (r *Roster) miss(h *host) {
+// beginRecall notes that a host is lost. The attempts begin only if its ranks go elsewhere.
+func (r *Roster) beginRecall(h *host) {
 	c, recalls := &h.recall, r.config.Recalls
 	if c.wait > 0 || h == r.hosts.head || h.offered || r.config.Shrink || recalls == nil || !recalls(h.Host) {
 		return

@@ -61,7 +61,7 @@ func (r *Roster) resolveStuck() {
 		out := e.leastConnected(r.hosts.head)
 		err := &RankDied{Rank: out.Rank, Host: out.Label, Cause: Isolated, How: "was given up: it cannot exchange data with other ranks (" + text + ")"}
 		out.host.barred = out.host != r.hosts.head // there, both ranks are on this machine
-		r.miss(out.host)
+		r.beginRecall(out.host)
 		for _, m := range e.members {
 			if m == out || m.host == out.host && out.host.barred {
 				r.lose(m, err)

@@ -98,7 +98,7 @@ func (r *Record) Counts(ctx context.Context, e *Entry, outputs *Outputs) bool {
 	if r == nil || r.In != e.In || r.Page != e.Page || r.Out != e.Out || r.Size != e.Size || r.Tag != e.Tag || r.State == Failed && r.Kind != BadData {
 		return false
 	}
-	if r.With != e.partnersSum() || !r.hasTime(e.ModTime) || r.State == Done && !outputs.has(ctx, r) {
+	if r.With != e.partnersSum() || !r.hasTime(e.ModTime) || r.State == Done && !r.IsAmong(ctx, outputs) {
 		return false
 	}
 	if e.Tag != "" {
@@ -111,6 +111,11 @@ func (r *Record) Counts(ctx context.Context, e *Entry, outputs *Outputs) bool {
 	defer f.Close()
 	sample, err := e.Sample(f)
 	return err == nil && bytes.Equal(sample, r.Sample)
+}
+
+// IsAmong reports whether the recorded output is there, unchanged.
+func (r *Record) IsAmong(ctx context.Context, outputs *Outputs) bool {
+	return r.State == Done && outputs.has(ctx, r)
 }
 
 // isAt reports whether the recorded output is at path. f is nil unless it has many files.

@@ -7,7 +7,7 @@
 // References are followed only for a picture that has a Set. A server surveys nothing, so an upload cannot
 // lead to other files.
 //
-// A file is read only in the version that was surveyed (pinned.go), so no checkpoint has work from another one.
+// A file that was written after the survey is not read (pinned.go), so no checkpoint has work from it.
 //
 // A missing chunk of a Zarr stands for its fill value. So a file counts as missing only if the survey has not found it
 // either (names.go). Otherwise it is out of sight: it is awaited for a while, and then the read fails.

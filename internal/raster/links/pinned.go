@@ -18,8 +18,8 @@ type pinned struct {
 	store storage.Store
 }
 
-// vigil is what a process has learnt about the files of a Set while it read them.
-type vigil struct {
+// readState is what a process has learnt about the files of a Set while it read them.
+type readState struct {
 	unpack   sync.Once
 	present  nameSet
 	timeless atomic.Bool  // the server's modification times say nothing
@@ -41,7 +41,7 @@ func (p pinned) Open(ctx context.Context, name string) (storage.Object, error) {
 
 // Load implements storage.Loader.
 func (p pinned) Load(ctx context.Context, name string, most int64) (storage.Object, error) {
-	since := &p.set.vigil.unseen
+	since := &p.set.readState.unseen
 	o, err := p.try(ctx, name, most)
 	for pause := 20 * time.Millisecond; errors.Is(err, storage.ErrUnseen); pause = min(2*pause, time.Second) {
 		since.CompareAndSwap(0, time.Now().UnixNano()) // reading ahead and reading share the time
@@ -50,6 +50,7 @@ func (p pinned) Load(ctx context.Context, name string, most int64) (storage.Obje
 		}
 		select {
 		case <-ctx.Done():
+			since.Store(0)
 			return nil, context.Cause(ctx)
 		case <-time.After(pause):
 		}
@@ -86,7 +87,7 @@ func (e *Unseen) Unwrap() error { return storage.ErrUnseen }
 
 // had reports whether the survey has found a file.
 func (s *Set) had(name string) bool {
-	v := &s.vigil
+	v := &s.readState
 	v.unpack.Do(func() { v.present = unpackNames(s.Present) })
 	return v.present.has(name)
 }
@@ -105,7 +106,20 @@ func (p pinned) checkVersion(ctx context.Context, name string, info storage.Info
 	if now.touched <= s.ChangeTime && now.written <= s.ModTime {
 		return nil
 	}
-	v := &s.vigil
+	if err := p.checkSince(ctx, now); err != nil {
+		return err
+	}
+	// The file may have been restored since it was opened.
+	named, err := p.store.(storage.Finder).Describe(ctx, name)
+	if err == nil && named.Size == info.Size && named.Tag == info.Tag && (info.Tag != "" || named.ModTime == info.ModTime) {
+		return nil
+	}
+	return &Unseen{name}
+}
+
+// checkSince is Set.Check, unless that has passed after the given times.
+func (p pinned) checkSince(ctx context.Context, now stamps) error {
+	s, v := p.set, &p.set.readState
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if now.touched <= v.checked.touched && now.written <= v.checked.written {
@@ -124,7 +138,7 @@ const clockSlack = 2 * time.Second
 // checkAge is checkVersion for an object that a Partial Set has not listed.
 func (p pinned) checkAge(ctx context.Context, name string, info storage.Info) error {
 	s := p.set
-	if s.vigil.timeless.Load() || info.ModTime <= max(s.Began, s.ModTime)+int64(clockSlack) {
+	if s.readState.timeless.Load() || info.ModTime <= max(s.Began, s.ModTime)+int64(clockSlack) {
 		return nil
 	}
 	if storage.IsWeb(name) { // some servers say that each file was modified just now, and then the root was, too
@@ -133,7 +147,7 @@ func (p pinned) checkAge(ctx context.Context, name string, info storage.Info) er
 			return nil
 		}
 		if root, err := finder.Describe(ctx, s.Root); err == nil && root.ModTime > s.ModTime {
-			s.vigil.timeless.Store(true) // Check notices if it is another root
+			s.readState.timeless.Store(true) // Check notices if it is another root
 			return nil
 		}
 	}

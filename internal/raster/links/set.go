@@ -54,9 +54,9 @@ type Set struct {
 	Present    []byte `json:"present,omitempty"`
 	ChangeTime int64  `json:"change_time,omitempty"`
 
-	mu    sync.Mutex
-	scope *scope // nil until it is needed
-	vigil vigil
+	mu        sync.Mutex
+	scope     *scope // nil until it is needed
+	readState readState
 }
 
 // ErrChanged means that a picture has changed since the job began.

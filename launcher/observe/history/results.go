@@ -12,8 +12,13 @@ import (
 	"halorun/launcher/observe"
 )
 
-// coarseTime is how much earlier than the truth a file system may date a change.
-const coarseTime = 2 * time.Second
+// slack returns how much earlier than the truth a file system may have dated a change.
+func slack(t time.Time) time.Duration {
+	if t.Nanosecond() == 0 {
+		return 2 * time.Second
+	}
+	return 20 * time.Millisecond
+}
 
 // Results returns a function that reports whether a job has written a local file, which has not changed since. The file
 // is that job's OUTPUT, or lies in it if OUTPUT is a folder. It compares the time of the inode, which mv and cp -p cannot keep.
@@ -34,7 +39,8 @@ func (h *History) Results(ctx context.Context, output string) (isResult func(pat
 		if unix.Stat(path, &st) != nil {
 			return false
 		}
-		changed := roundMillis(time.Unix(st.Ctim.Unix()))
-		return slices.ContainsFunc(all, func(a *Attempt) bool { return a.Begun.Before(changed.Add(coarseTime)) && !changed.After(a.Ended) })
+		// A job that only links a backup to a file changes its inode, too.
+		written, changed := time.Unix(st.Mtim.Unix()), roundMillis(time.Unix(st.Ctim.Unix()))
+		return slices.ContainsFunc(all, func(a *Attempt) bool { return a.Begun.Before(written.Add(slack(written))) && !changed.After(a.Ended) })
 	}, err
 }

@@ -1,0 +1,32 @@
+package job
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// Identity returns what decides whether a job finds its checkpoints, apart from its files: its key, and a text with its
+// revisions, its rows and whether it has sections. It is empty for a job that cannot begin.
+func Identity(ctx context.Context, o Options) (key [32]byte, layout string) {
+	o.setDefaults()
+	r := &run{Options: &o, report: o.NewReport()}
+	p, err := r.inspect(ctx)
+	defer p.close()
+	if err != nil {
+		return key, ""
+	}
+	r.Ops = p.Ops
+	revisions := p.Revisions()
+	layout = fmt.Sprint(p.Rows(), " rows")
+	if p.Sections != nil {
+		layout += " of sections"
+	}
+	for _, name := range slices.Sorted(maps.Keys(revisions)) {
+		if revisions[name] > 0 {
+			layout += fmt.Sprintf(", %s %d", name, revisions[name])
+		}
+	}
+	return r.Key(nil), layout
+}

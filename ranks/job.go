@@ -151,7 +151,7 @@ func (j *Job) Inspect(ctx context.Context, f storage.File) (*recipe.Picture, err
 	if err != nil {
 		return nil, err
 	}
-	info.Notices = append(info.Notices, notices...)
+	info.Notices.Add(notices...)
 	p, err := j.Describe(info, in.Reading())
 	if err != nil {
 		return p, err
@@ -165,7 +165,7 @@ func (j *Job) Inspect(ctx context.Context, f storage.File) (*recipe.Picture, err
 	if notices, err = j.ReadMask(p, in); err != nil {
 		return nil, err
 	}
-	p.Input.Notices = append(p.Input.Notices, notices...)
+	p.Input.Notices.Add(notices...)
 	return p.Skipping(j.Skips), nil
 }
 

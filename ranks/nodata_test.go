@@ -57,7 +57,7 @@ func TestAnotherNodataIsNamed(t *testing.T) {
 		if err != nil {
 			t.Fatal(ops, err)
 		}
-		if got := strings.TrimPrefix(strings.Join(p.Input.Notices, "\n"), "the result's nodata value "); got != want {
+		if got := strings.TrimPrefix(strings.Join(p.Input.Notices.Lines(), "\n"), "the result's nodata value "); got != want {
 			t.Errorf("%s: %q, want %q", ops, got, want)
 		}
 	}

@@ -30,11 +30,7 @@ func nameLimit(text string) string {
 
 // nameFlags replaces "option NAME=VALUE" in text by the flag --NAME VALUE. It also calls nameLimit.
 func nameFlags(text string) string {
-	text = nameLimit(text)
-	if !strings.Contains(text, "option ") {
-		return text
-	}
-	return optionPattern().ReplaceAllStringFunc(text, func(found string) string {
+	return optionPattern().ReplaceAllStringFunc(nameLimit(text), func(found string) string {
 		parts := optionPattern().FindStringSubmatch(found)
 		switch {
 		case !isRunFlag(parts[1]):

@@ -2,11 +2,11 @@ package raster
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"slices"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 )
 
 // Values of Options.WithFilter.
@@ -82,10 +82,10 @@ func (a alignment) onto(t target) (*Reader, error) {
 			by = [2]float64{float64(own.width) / float64(r.info.Width), float64(own.height) / float64(r.info.Height)}
 		}
 		p = p.reduced(by)
-		notices = append(notices, levelNotices(a.filter, r.info)...)
+		notices.Add(levelNotices(a.filter, r.info)...)
 	}
 	v := newAligned(r, p.cover(r.info, a.filter), max(1, a.reads), true)
-	notices = append(notices, v.notices(t.name)...)
+	notices.Add(v.notices(t.name)...)
 	r.asStored = level == 0 && v.isIdentity()
 	if v.changesNothing() {
 		r.info.Notices = slices.Concat(r.info.Notices, notices)
@@ -128,12 +128,12 @@ func holesOption(in Info) string {
 }
 
 // levelNotices warns of a reduced copy from which integers are picked: GDAL averages those of a COG by default.
-func levelNotices(filter string, in Info) []string {
+func levelNotices(filter string, in Info) notice.List {
 	if cmp.Or(filter, FilterNearest) != FilterNearest || in.Type.IsFloat() || in.hasClasses() {
 		return nil
 	}
-	return []string{fmt.Sprintf("it is read from its reduced copy of %d×%d pixels, as in gdalwarp; classes and flags need copies that were not averaged",
-		in.Width, in.Height)}
+	return notice.List{notice.Of("it is read from its reduced copy of %d×%d pixels, as in gdalwarp", in.Width, in.Height).
+		Advise("classes and flags need copies that were not averaged")}
 }
 
 // hasClasses reports whether the mean of two samples would be a third class.

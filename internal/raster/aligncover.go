@@ -1,11 +1,11 @@
 package raster
 
 import (
-	"fmt"
 	"image"
 	"math"
 	"sort"
 
+	"halorun/internal/notice"
 	"halorun/internal/raster/resample"
 )
 
@@ -42,12 +42,12 @@ func (c *cover) isIdentity() bool {
 }
 
 // notices returns what may surprise about an image on the grid of another.
-func (c *cover) notices(gridName string) []string {
+func (c *cover) notices(gridName string) notice.List {
 	switch {
 	case c.inside.Empty():
-		return []string{fmt.Sprintf("it does not overlap %s, so all its samples are missing", gridName)}
+		return notice.List{notice.Of("it does not overlap %s, so all its samples are missing", gridName)}
 	case c.unfiltered:
-		return []string{"it has labels or a palette, so its samples are picked instead of filtered"}
+		return notice.List{notice.Of("it has labels or a palette, so its samples are picked instead of filtered")}
 	}
 	return nil
 }

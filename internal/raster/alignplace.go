@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/internal/readable"
 )
 
@@ -35,26 +36,26 @@ func (t target) crs() string {
 }
 
 // placeOn returns how the image lies on a grid. Errors and notices do not name the image. holes is an option for their commands.
-func (t target) placeOn(grid target, holes string) (p placing, notices []string, err error) {
+func (t target) placeOn(grid target, holes string) (p placing, notices notice.List, err error) {
 	sameSize := t.width == grid.width && t.height == grid.height
 	switch {
 	case t.image.Transform() != nil && grid.image.Transform() != nil:
 		return t.placeOnMap(grid, holes)
 	case sameSize && t.controlPoints() > 0 && t.controlPoints() == grid.controlPoints(): // such as the polarisations of a radar scene
-		notices = []string{fmt.Sprintf("it has only control points, like %s, so it is aligned by its size", grid.name)}
+		notices = notice.List{notice.Of("it has only control points, like %s, so it is aligned by its size", grid.name)}
 	case t.hasPlace() && grid.controlPoints() > 0:
 		return p, nil, fmt.Errorf("%s has only control points; give it a geotransform with: %s", grid.name, grid.warpCommand("", ""))
 	case t.controlPoints() > 0 && grid.hasPlace():
 		return p, nil, fmt.Errorf("it has only control points; give it a geotransform with: %s", t.warpCommand(grid.crsOption(), holes))
 	case t.hasPlace():
-		notices = []string{fmt.Sprintf("%s has no place on a map, so the two are aligned by their sizes", grid.name)}
+		notices = notice.List{notice.Of("%s has no place on a map, so the two are aligned by their sizes", grid.name)}
 	case grid.hasPlace():
-		notices = []string{fmt.Sprintf("it has no place on a map, so it is aligned with %s by its size", grid.name)}
+		notices = notice.List{notice.Of("it has no place on a map, so it is aligned with %s by its size", grid.name)}
 	case !t.sameField(grid):
-		notices = []string{fmt.Sprintf("by their pixel sizes, it shows another area than %s, but the two are aligned edge to edge", grid.name)}
+		notices = notice.List{notice.Of("by their pixel sizes, it shows another area than %s, but the two are aligned edge to edge", grid.name)}
 	case t.image.PixelSize == nil && !t.anySize && !t.isLevelOf(grid):
-		notices = []string{fmt.Sprintf("its %d×%d pixels are stretched over the %d×%d of %s; if it shows only a part, crop the other one first",
-			t.width, t.height, grid.width, grid.height, grid.name)}
+		notices = notice.List{notice.Of("its %d×%d pixels are stretched over the %d×%d of %s", t.width, t.height, grid.width, grid.height, grid.name).
+			Advise("if it shows only a part, crop the other one first")}
 	}
 	if size := [2]int{t.width, t.height}; !proportional(size, [2]int{grid.width, grid.height}) && !proportional(size, grid.full) {
 		resize := fmt.Sprintf("resize:width=%d,height=%d,filter=nearest-exact", grid.width, grid.height)
@@ -68,7 +69,7 @@ func (t target) placeOn(grid target, holes string) (p placing, notices []string,
 
 // PlaceOn returns how the pixels of another image lie on those of r, if r were its partner. Errors and notices do not
 // name r.
-func (r *Reader) PlaceOn(other *Reader) (metadata.Placement, []string, error) {
+func (r *Reader) PlaceOn(other *Reader) (metadata.Placement, notice.List, error) {
 	p, notices, err := targetOf(r).placeOn(targetOf(other), holesOption(r.info))
 	if err != nil {
 		return metadata.Placement{}, nil, err
@@ -100,15 +101,15 @@ func proportional(a, b [2]int) bool {
 }
 
 // placeOnMap is placeOn for two geotransforms.
-func (t target) placeOnMap(grid target, holes string) (p placing, notices []string, err error) {
+func (t target) placeOnMap(grid target, holes string) (p placing, notices notice.List, err error) {
 	switch own, other := t.crs(), grid.crs(); {
 	case own == "" && other == "":
 	case own == "":
-		notices = []string{fmt.Sprintf("it has no CRS, so that of %s is assumed", grid.name)}
+		notices = notice.List{notice.Of("it has no CRS, so that of %s is assumed", grid.name)}
 	case other == "":
-		notices = []string{fmt.Sprintf("%s has no CRS, so both are assumed to have the same", grid.name)}
+		notices = notice.List{notice.Of("%s has no CRS, so both are assumed to have the same", grid.name)}
 	case own == other && t.image.CRS+grid.image.CRS == "":
-		notices = []string{fmt.Sprintf("its user-defined CRS cannot be compared with that of %s, and is assumed to be the same", grid.name)}
+		notices = notice.List{notice.Of("its user-defined CRS cannot be compared with that of %s, and is assumed to be the same", grid.name)}
 	case !metadata.SameCRS(t.image.CRS, grid.image.CRS):
 		return p, nil, fmt.Errorf("it has another CRS (%s) than %s (%s); reproject it with: %s", own, grid.name, other, t.warpCommand(grid.crsOption(), holes))
 	}

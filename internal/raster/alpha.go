@@ -1,10 +1,8 @@
 package raster
 
 import (
-	"strings"
-
-	"halorun/internal/codec/metadata"
 	"halorun/internal/colour"
+	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/kernels/dtype"
 )
@@ -59,16 +57,17 @@ func (o Options) mayKeepAlpha() bool {
 func (o Options) needsAlpha() bool { return o.keepsAlpha() || o.Background != nil || len(o.Bands) > 0 }
 
 // explainAlpha adds to notices about dropped alpha what the user can do.
-func (o Options) explainAlpha(notices []string) {
+func (o Options) explainAlpha(notices notice.List) {
+	holds := o.format == "" || HoldsAlpha(o.format)
 	for i, n := range notices {
 		switch {
-		case !strings.HasPrefix(n, metadata.AlphaDropped):
-		case (o.format == "" || HoldsAlpha(o.format)) && o.Alpha == "" && !o.GreyOrRGB:
-			notices[i] += "; option background=white fills them" + metadata.Keeps("keep-alpha", "them transparent")
-		case o.format == "" || HoldsAlpha(o.format):
-			notices[i] += "; use option keep-alpha, or fill them with option background=white"
+		case n.Kind != notice.AlphaDropped:
+		case !holds:
+			notices[i] = n.Use("background=white", "{} fills them")
+		case o.Alpha == "" && !o.GreyOrRGB:
+			notices[i] = n.Use("background=white", "{} fills them").Keeps("keep-alpha", "them transparent")
 		default:
-			notices[i] += "; option background=white fills them"
+			notices[i] = n.Use("keep-alpha", "use {}, or fill them with option background=white")
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/machine"
+	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/storage"
@@ -33,32 +34,32 @@ func openMeasured(f storage.File, name string, o Options) (*Reader, error) {
 		return nil, err
 	}
 	trial.discard()
-	scale, notice, err := measure(f, name, o)
+	scale, notices, err := measure(f, name, o)
 	if err != nil {
 		return nil, err
 	}
 	o.Scale = scale
 	r, err := Open(f, name, o)
 	if err == nil {
-		r.info.Measured, r.info.Notices = scale, append(r.info.Notices, notice)
+		r.info.Measured, r.info.Notices = scale, append(r.info.Notices, notices...)
 	}
 	return r, err
 }
 
 // measure returns the range for a Scale that is Auto, from all bands of all planes, so that these can be compared. The
 // notice names the range.
-func measure(f storage.File, name string, o Options) (_ *Scale, notice string, _ error) {
+func measure(f storage.File, name string, o Options) (_ *Scale, _ notice.List, _ error) {
 	o.Known, o.Scale, o.Depth, o.Nodata, o.Measures = nil, nil, DepthKeep, cmp.Or(o.Nodata, NodataFile), true
 	o.GreyOrRGB, o.Indexes, o.Needs, o.With = false, false, nil, nil
 	o.Alpha, o.Background, o.Shrink, o.SRGB, o.Apart, o.flattensLast = "", nil, nil, false, false, nil
 	r, err := Open(f, name, o)
 	if err != nil {
-		return nil, "", err
+		return nil, nil, err
 	}
 	first := r.info
 	for i := 0; first.Stack != nil && i < len(first.Stack.Forms); i++ {
 		if f := first.Stack.Forms[i]; f.Info.Type != first.Type || f.Info.Nodata != first.Nodata && f.Info.Nodata != "" {
-			return nil, "", &InputError{name, option.Errorf("scale", " auto: pages %d and %d differ in type or nodata; use MIN,MAX", r.stack.Page(0), r.stack.Page(f.Plane))}
+			return nil, nil, &InputError{name, option.Errorf("scale", " auto: pages %d and %d differ in type or nodata; use MIN,MAX", r.stack.Page(0), r.stack.Page(f.Plane))}
 		}
 	}
 	eachRow := r.EachRow
@@ -69,15 +70,17 @@ func measure(f storage.File, name string, o Options) (_ *Scale, notice string, _
 	for !survey.Done() {
 		tally := survey.NewTally()
 		if err := eachRow(func(row []byte) { survey.Count(tally, row) }); err != nil {
-			return nil, "", err
+			return nil, nil, err
 		}
 		survey.Finish(tally)
 	}
 	scale, why := scaleOf(survey.Bands()[0])
+	n := notice.Hint.Of("option scale=auto chose %v: %s", &scale, why)
 	if first.Image.Kind == metadata.Measurements || first.NotRGB {
-		why += " of all bands together; instead, autocontrast:each-band=true with option keep-all stretches each"
+		n.Fact += " of all bands together"
+		n = n.Use("keep-all", "instead, autocontrast:each-band=true with {} stretches each")
 	}
-	return &scale, fmt.Sprintf("option scale=auto chose %v: %s", &scale, why), nil
+	return &scale, notice.List{n}, nil
 }
 
 // scaleOf returns the range for the statistics of all samples, and its reason.

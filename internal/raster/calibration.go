@@ -12,8 +12,6 @@ import (
 
 var errCalibratedMap = option.Errorf("pixel-size", " does not work with a georeferenced image; change its georeferencing with gdal_edit")
 
-const idleStepZ = "the result has no planes along z, so the z step of option pixel-size is not used"
-
 // ParsePixelSize parses a value of Options.PixelSize.
 func ParsePixelSize(s string) (metadata.Calibration, error) {
 	c, ok := metadata.ParseCalibration(s)

@@ -7,6 +7,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/codec/samples"
+	"halorun/internal/notice"
 )
 
 // takeMeta keeps the metadata that still holds after the picture was turned upright.
@@ -23,7 +24,7 @@ func (in *Info) takeMeta(m metadata.Metadata, orientation int, s *samples.Step, 
 		m = m.Sized(width, height, transposes(orientation))
 	}
 	m, turned := m.Alone().Upright(orientation)
-	var outdated []string
+	var outdated notice.List
 	if o.PixelSize.X > 0 {
 		m, outdated = m.Calibrated(o.PixelSize, in.Type)
 	}
@@ -35,7 +36,7 @@ func (in *Info) takeMeta(m metadata.Metadata, orientation int, s *samples.Step, 
 	if o.Strip {
 		return
 	}
-	var damaged []string
+	var damaged notice.List
 	if o.NoPlace {
 		m, damaged = m.WithoutPlace()
 	}
@@ -72,7 +73,7 @@ func (in *Info) picture(k metadata.Picture, s *samples.Step) metadata.Picture {
 // Carry copies the fineness of a JPEG, and the metadata that the format of o can hold, and returns notices for the user
 // about the rest. Places and scales become those of the result, which lies on the input as p says. changed says that it
 // has other samples.
-func (o *Output) Carry(in Info, p metadata.Placement, changed bool) []string {
+func (o *Output) Carry(in Info, p metadata.Placement, changed bool) notice.List {
 	if o.Format == NoPicture {
 		return nil
 	}
@@ -95,7 +96,7 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) []string {
 	if o.Palette != nil {
 		colours = 3
 	}
-	var lost []string
+	var lost notice.List
 	o.Meta, lost = o.writes().Meta.Carried(Named(o.Format).Title, colours, m)
 	return slices.Concat(ofNodata, ofPlace, ofDescriptions, ofPalette, lost, o.finishZarr(), o.markLabels(in))
 }
@@ -111,7 +112,7 @@ func (o Output) staysNotRGB(in Info, changed bool) bool {
 }
 
 // carryNodata returns the metadata of the input, with its value for missing samples only if that still holds.
-func (o *Output) carryNodata(in Info, changed bool) (m metadata.Metadata, notices []string) {
+func (o *Output) carryNodata(in Info, changed bool) (m metadata.Metadata, notices notice.List) {
 	m = in.Meta
 	m.Picture.Type = o.Type
 	if o.Nodata != "" { // the writer marks these samples
@@ -128,21 +129,21 @@ func (o *Output) carryNodata(in Info, changed bool) (m metadata.Metadata, notice
 	switch {
 	case len(notices) == 0 || !in.Unheeded:
 	case o.marksMissing():
-		notices[0] += metadata.Keeps("nodata=file", "such samples missing")
+		notices[0] = notices[0].Keeps("nodata=file", "such samples missing")
 	default:
-		notices[0] += "; option nodata=file keeps such samples out of the operations"
+		notices[0] = notices[0].Use("nodata=file", "{} keeps such samples out of the operations")
 	}
 	return m, notices
 }
 
 // carryPlace returns m with the place and the axes of the result.
-func (o *Output) carryPlace(in Info, m metadata.Metadata, p metadata.Placement) (_ metadata.Metadata, notices []string) {
+func (o *Output) carryPlace(in Info, m metadata.Metadata, p metadata.Placement) (_ metadata.Metadata, notices notice.List) {
 	if p != metadata.Identity || o.Width != in.Width || o.Height != in.Height {
 		m, notices = m.Placed(p, o.Width, o.Height)
 	}
 	m.Picture = m.Picture.Computed(metadata.KeepsUnits, o.Channels)
 	o.Image = m.Image(in.Image.Kind, o.colours())
-	var lost []string
+	var lost notice.List
 	if o.writes().Meta.Axes {
 		m, lost = m.WithAxes(Named(o.Format).Title, in.Meta, p)
 	}
@@ -153,7 +154,7 @@ func (o *Output) carryPlace(in Info, m metadata.Metadata, p metadata.Placement) 
 }
 
 // carryDescriptions returns m with descriptions that are true of the result.
-func (o *Output) carryDescriptions(in Info, m metadata.Metadata) (metadata.Metadata, []string) {
+func (o *Output) carryDescriptions(in Info, m metadata.Metadata) (metadata.Metadata, notice.List) {
 	if o.alphaAsMask() {
 		m.Picture = m.Picture.Picked(o.colours(), nil)
 	}
@@ -169,7 +170,7 @@ func (o *Output) carryDescriptions(in Info, m metadata.Metadata) (metadata.Metad
 }
 
 // carryPalette sets Palette, or returns a notice.
-func (o *Output) carryPalette(in Info, changed bool) (notices []string) {
+func (o *Output) carryPalette(in Info, changed bool) (notices notice.List) {
 	bands := o.Channels
 	if o.alphaAsMask() {
 		bands--
@@ -177,7 +178,8 @@ func (o *Output) carryPalette(in Info, changed bool) (notices []string) {
 	o.Palette = nil
 	switch {
 	case in.Intensities && (o.Type != in.Type || bands != 1 || !o.isTIFF() && (changed || !o.writes().Palette)):
-		return []string{"colour table dropped: the samples are the intensities; only a TIFF of one band and the same type keeps the table"}
+		return notice.List{notice.Dropped.Of("colour table dropped: the samples are the intensities").
+			Advise("only a TIFF of one band and the same type keeps the table")}
 	case in.Palette == nil || o.writes().HoldsPalette(o.Type, bands):
 		o.Palette = in.Palette
 		return nil
@@ -189,7 +191,8 @@ func (o *Output) carryPalette(in Info, changed bool) (notices []string) {
 	if o.AlphaFromMask {
 		what = "it beside a mask"
 	}
-	return []string{"palette dropped: " + Named(o.Format).Title + " cannot hold " + what + "; the samples are its indexes; option depth=8 gives the colours"}
+	return notice.List{notice.Dropped.Of("palette dropped: %s cannot hold %s", Named(o.Format).Title, what).
+		Use("depth=8", "the samples are its indexes; {} gives the colours")}
 }
 
 // followChannels decides whether bands that were pages become pages of a TIFF again. GDAL would not find those of a map.
@@ -214,7 +217,7 @@ func (o Output) capacity(m metadata.Metadata) metadata.Capacity {
 }
 
 // markLabels puts the mark of labels into Meta, or returns a notice.
-func (o *Output) markLabels(in Info) (notices []string) {
+func (o *Output) markLabels(in Info) (notices notice.List) {
 	if o.Image.Kind != metadata.Labels {
 		return nil
 	}
@@ -224,7 +227,7 @@ func (o *Output) markLabels(in Info) (notices []string) {
 	case marked && o.Meta.MarksLabels():
 		o.Corrections = append(o.Corrections, "mark of labels")
 	case !marked && (o.KeepsAll || in.Classes): // the caller sets Classes if INPUT has the mark
-		return []string{"the mark of labels dropped: " + Named(o.Format).Title + " cannot hold it, so later jobs may average them"}
+		return notice.List{notice.Dropped.Of("the mark of labels dropped: %s cannot hold it, so later jobs may average them", Named(o.Format).Title)}
 	}
 	return nil
 }

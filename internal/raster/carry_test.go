@@ -7,6 +7,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
+	"halorun/internal/notice"
 	"halorun/internal/testfacts"
 )
 
@@ -32,12 +33,12 @@ func stepOf(t *testing.T, o Options) *samples.Step {
 }
 
 func TestMetadataOfAnInput(t *testing.T) {
-	in := Info{Width: 3, Height: 2, Channels: 1, Notices: []string{"before"}}
+	in := Info{Width: 3, Height: 2, Channels: 1, Notices: notice.Plain("before")}
 	in.takeMeta(fullMetadata(), 6, stepOf(t, Options{}), Options{})
 	if (metadata.Metadata{EXIF: in.Meta.EXIF}).Orientation() != 1 || string(in.Meta.XMP) != `<a tiff:Orientation="1">` || in.Meta.Resolution.X != 150 || len(in.Meta.ICC) != 128 || in.Meta.Geo != nil {
 		t.Errorf("%+v", in.Meta)
 	}
-	if !testfacts.StateEach(in.Notices, "before", "GeoTIFF") {
+	if !testfacts.StateEach(in.Notices.Lines(), "before", "GeoTIFF") {
 		t.Errorf("%q", in.Notices)
 	}
 	// One rank sends the Info to all others as JSON.
@@ -72,7 +73,7 @@ func TestMetadataOfAnOutput(t *testing.T) {
 		{outputOf(3, 2, 1, "png", 0), metadata.Identity, []string{"GeoTIFF PNG"}, false},
 	} {
 		o := test.out
-		if notices := o.Carry(in, test.p, false); !testfacts.StateEach(notices, test.notices...) {
+		if notices := o.Carry(in, test.p, false); !testfacts.StateEach(notices.Lines(), test.notices...) {
 			t.Errorf("%+v: %q", test.out, notices)
 		}
 		if (len(o.Meta.Geo) > 0) != test.geo || (o.Meta.Resolution != nil) != (o.Format != "npy") {

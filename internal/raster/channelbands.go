@@ -12,6 +12,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
 	"halorun/internal/codec/tiff"
+	"halorun/internal/notice"
 	"halorun/internal/rowbuf"
 	"halorun/internal/storage"
 	"halorun/kernels/dtype"
@@ -245,7 +246,7 @@ func (b *channelBands) describe(h *header, plane int, whole Options, bare bool) 
 	}
 	h.Meta.Picture = metadata.Paged(channels)
 	if !bare && h.Meta.IsOME() || slices.ContainsFunc(channels, func(c metadata.Channel) bool { return c.Colour != "" }) {
-		h.Notices = slices.DeleteFunc(h.Notices, func(text string) bool { return strings.HasPrefix(text, tiff.ColoursNotApplied) })
+		h.Notices = h.Notices.Without(notice.Colours)
 	}
 	return nil
 }

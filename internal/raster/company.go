@@ -117,9 +117,7 @@ func (c *company) join(plane *Reader) *Reader {
 		r.info.WithBands[v.of.Name] = v.info.Image.Bands
 		direct, r.info.Unscaled = direct && v.Direct(), r.info.Unscaled || v.info.Unscaled
 		r.memory = need{r.memory.memory + v.memory.memory, r.memory.leastMemory + v.memory.leastMemory}
-		for _, text := range v.info.Notices {
-			r.info.Notices = append(slices.Clip(r.info.Notices), v.of.Notice(text))
-		}
+		r.info.Notices = slices.Concat(r.info.Notices, v.of.Notices(v.info.Notices...))
 	}
 	r.decoded = func() int64 { return plane.Decoded() + c.decoded() }
 	r.damage = func() Damage {

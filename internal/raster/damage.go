@@ -1,6 +1,9 @@
 package raster
 
-import "halorun/internal/codec/jpeg"
+import (
+	"halorun/internal/codec/jpeg"
+	"halorun/internal/notice"
+)
 
 // Damage says how much is wrong with the data of a picture that is read all the same. A greater value
 // is worse. It also says which file has the damage, so that max keeps the worst file, and of equal ones the first.
@@ -31,17 +34,18 @@ func (r *Reader) Damage() (worst Damage) {
 }
 
 // DamageNotices returns the notice for the user about damage, if there is any. with is Options.With.
-func DamageNotices(d Damage, with []With) []string {
+func DamageNotices(d Damage, with []With) notice.List {
 	if d == 0 {
 		return nil
 	}
-	text := "damaged file: data is missing or wrong, so parts of the image are grey, blurred, repeated or displaced; option strict refuses such files"
+	n := notice.Of("damaged file: data is missing or wrong, so parts of the image are grey, blurred, repeated or displaced").
+		Use("strict", "{} refuses such files")
 	if d.extent() == jpeg.Untidy {
-		text = "damaged file: its end marker is missing, or it has bytes that belong to nothing; the image is complete"
+		n = notice.Of("damaged file: its end marker is missing, or it has bytes that belong to nothing; the image is complete")
 	}
 	number, partners := int(d.extent())*damageSources-int(d), Options{With: with}.Partners()
 	if number > 0 && number <= len(partners) {
-		text = partners[number-1].Notice(text)
+		return partners[number-1].Notices(n)
 	}
-	return []string{text}
+	return notice.List{n}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/readable"
 )
@@ -44,14 +45,12 @@ func (l *fileList) align(all []fileFacts, names []string, o Options) {
 	const mostNotices = 5
 	first := &all[0]
 	g := &listGrid{Geo: first.info.Meta.Geo, Chunks: first.chunks, Filter: o.WithFilter, Files: make([]*alignedFile, len(all))}
-	var notices []string
+	var notices notice.List
 	count := 0
 	for i := range all {
 		f := &all[i]
 		own, about := f.aligned(g.Filter, names[0], o.Level <= 0)
-		for _, text := range about {
-			notices = append(notices, messagePrefix(names[i])+text)
-		}
+		notices.Add(about.About(messagePrefix(names[i]))...)
 		if own == nil {
 			continue
 		}
@@ -61,18 +60,18 @@ func (l *fileList) align(all []fileFacts, names []string, o Options) {
 		g.Files[i], g.Holes, count = own, g.Holes || own.Holes, count+1
 	}
 	if len(notices) > mostNotices {
-		notices = append(notices[:mostNotices], fmt.Sprintf("%d more notices about the grids of files are left out", len(notices)-mostNotices))
+		notices = append(notices[:mostNotices], notice.Of("%d more notices about the grids of files are left out", len(notices)-mostNotices))
 	}
 	if count > 0 {
 		l.Grid, l.Alike, l.Layer = g, false, nil
-		l.Notices = append(l.Notices, g.notice(count, names[0], first, o))
+		l.Notices.Add(g.notice(count, names[0], first, o))
 	}
-	l.Notices = append(l.Notices, notices...)
+	l.Notices.Add(notices...)
 }
 
 // aligned returns nil if a file has the grid of the first, and notices that do not name the file. anyLevel says that the user
 // has not chosen a level.
-func (f *fileFacts) aligned(filter, firstName string, anyLevel bool) (*alignedFile, []string) {
+func (f *fileFacts) aligned(filter, firstName string, anyLevel bool) (*alignedFile, notice.List) {
 	if f.placing == nil {
 		return nil, nil
 	}
@@ -88,22 +87,22 @@ func (f *fileFacts) aligned(filter, firstName string, anyLevel bool) (*alignedFi
 	if own.Level > 0 {
 		reduced := f.info
 		reduced.Width, reduced.Height = f.levels[own.Level][0], f.levels[own.Level][1]
-		notices = append(notices, levelNotices(filter, reduced)...)
+		notices.Add(levelNotices(filter, reduced)...)
 	}
 	return own, notices
 }
 
 // notice says that so many files are aligned.
-func (g *listGrid) notice(count int, firstName string, first *fileFacts, o Options) string {
-	text := fmt.Sprintf("%s aligned to the grid of %s, with the filter %s", readable.Count(count, "file"), firstName, cmp.Or(g.Filter, FilterNearest))
+func (g *listGrid) notice(count int, firstName string, first *fileFacts, o Options) notice.Notice {
+	n := notice.Of("%s aligned to the grid of %s, with the filter %s", readable.Count(count, "file"), firstName, cmp.Or(g.Filter, FilterNearest))
 	switch {
 	case !g.Holes:
 	case o.Nodata == NodataNone && !first.stored.Type.IsFloat():
-		text += "; pixels outside a file are 0, and count as valid because of option nodata=none"
+		n.Fact += "; pixels outside a file are 0, and count as valid because of option nodata=none"
 	case first.stored.Alpha > 0 && first.stored.Nodata == "" && o.Project != "":
-		text += "; pixels outside a file are transparent, which a projection counts as 0 unless option nodata gives a value"
+		n = n.Use("nodata", "pixels outside a file are transparent, which a projection counts as 0 unless {} gives a value")
 	}
-	return text
+	return n
 }
 
 // parseAligned is parse for a list with a Grid.
@@ -130,7 +129,7 @@ func (p *filePlanes) parseAligned(plane int, o Options, bare bool) (*header, err
 	r := &Reader{file: h.file.in, info: h.Info, access: h.access, budget: o.budget(), close: h.close, decoded: h.decoded}
 	v := newAligned(r, placing.cover(h.Info, g.Filter), 1, false)
 	v.key, v.spill = fmt.Sprint(plane, h.form(), h.step.Picked), p.spillFor(v, o)
-	var lost []string
+	var lost notice.List
 	h.Meta, lost = h.Meta.Placed(placing.relative(), placing.Width, placing.Height)
 	h.Meta, h.Notices = h.Meta.WithPlace(g.Geo), slices.Concat(h.Notices, lost)
 	h.Width, h.Height, h.levels, h.downsample = placing.Width, placing.Height, nil, [2]float64{}

@@ -13,6 +13,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
+	"halorun/internal/notice"
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/storage"
 	"halorun/kernels/dtype"
@@ -36,8 +37,8 @@ type fileFacts struct {
 	levels  [][2]int // Reader.overviews
 	info    Info     // only what aligning needs, since a list may be long
 	chunks  chunkrows.Grid
-	placing *placing // on the grid of the first file; nil if it has that grid
-	notices []string // about that
+	placing *placing    // on the grid of the first file; nil if it has that grid
+	notices notice.List // about that
 }
 
 // ListFiles checks that files fit together as the planes of one image, along Options.Along. It returns the content of
@@ -78,7 +79,8 @@ func ListFiles(ctx context.Context, files []string, open func(ctx context.Contex
 			l.Bands, l.Nodata = append(l.Bands, f.geo.BandItems()), append(l.Nodata, f.nodata())
 			l.Floats = l.Floats || f.nodata() == onlyMask && f.stored.Type.Computes()
 		} else if l.Notices == nil && !o.Unscale && f.geo.BandItems() != first.geo.BandItems() {
-			l.Notices = []string{fmt.Sprintf("%s and %s have different scales or offsets, which are not applied to the samples; option unscale applies them", names[0], names[i])}
+			l.Notices = notice.List{notice.Of("%s and %s have different scales or offsets, which are not applied to the samples", names[0], names[i]).
+				Use("unscale", "{} applies them")}
 		}
 	}
 	if !asBands {

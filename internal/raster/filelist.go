@@ -15,6 +15,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/zarr"
+	"halorun/internal/notice"
 	"halorun/internal/storage"
 	"halorun/kernels/dtype"
 )
@@ -35,7 +36,7 @@ type fileList struct {
 	Nodata  []dtype.Nodata `json:",omitempty"` // of each such band, or onlyMask
 	Floats  bool           `json:",omitempty"` // some band has onlyMask, and float32 holds all samples
 	Scaled  bool           `json:",omitempty"` // some file has a scale or an offset, so Options.Unscale converts all
-	Notices []string       `json:",omitempty"`
+	Notices notice.List    `json:",omitempty"`
 	Grid    *listGrid      `json:",omitempty"` // nil if all files lie on that of the first
 	// ByReader says that Options.Reader opens the files, and follows their references itself.
 	ByReader bool `json:",omitempty"`

@@ -80,7 +80,7 @@ func TestUnreadPicturesHaveNotices(t *testing.T) {
 		"two PGMs":        {"P5 1 1 255 aP5 1 1 255 b", "images"},
 		"PGM and newline": {"P5 1 1 255 a\n"},
 	} {
-		if got := openFile(t, fileWith(t, c[0])).Info().Notices; !testfacts.StateEach(got, c[1:]...) {
+		if got := openFile(t, fileWith(t, c[0])).Info().Notices; !testfacts.StateEach(got.Lines(), c[1:]...) {
 			t.Errorf("%s: %q", name, got)
 		}
 	}

@@ -2,13 +2,13 @@ package raster
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"strings"
 
 	"halorun/internal/codec/heif"
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
+	"halorun/internal/notice"
 	"halorun/internal/raster/codec"
 	"halorun/internal/scratch"
 )
@@ -52,13 +52,13 @@ func parseHEIF(format string, src *io.SectionReader, o Options) (*header, error)
 	if m.Alpha && o.needsAlpha() {
 		h.stored = samples.Bytes(4, true)
 	} else if m.Alpha {
-		h.Notices = append(h.Notices, metadata.NoAlpha)
+		h.Notices.Add(metadata.NoAlpha())
 	}
 	h.deliver = func(s *samples.Step) error {
 		if m.Depth > 8 { // the decoders give only 8 bits
 			s.Converted, s.Gain = true, 0
 			if o.Keeps || o.Scale != nil || o.Depth != "" && o.Depth != Depth8 {
-				h.Notices = append(h.Notices, fmt.Sprintf("%d bits reduced to 8 while decoding; 'vips copy' makes a PNG with all of them", m.Depth))
+				h.Notices.Add(notice.Of("%d bits reduced to 8 while decoding", m.Depth).Advise("'vips copy' makes a PNG with all of them"))
 			}
 		}
 		return h.convertDecoded(s)

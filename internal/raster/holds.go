@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 )
 
@@ -71,7 +72,7 @@ func (o Output) checkSamples() error {
 }
 
 // Notices tells the user what the format cannot hold.
-func (o Output) Notices() []string {
+func (o Output) Notices() notice.List {
 	if o.Format == NoPicture {
 		return nil
 	}
@@ -81,23 +82,24 @@ func (o Output) Notices() []string {
 func (o Output) marksMissing() bool { return o.writes().Meta.Geo > 0 || o.writes().Meta.Axes }
 
 // alphaNotices tells the user if later jobs will take alpha or a mask for something else.
-func (o Output) alphaNotices() []string {
+func (o Output) alphaNotices() notice.List {
 	switch {
 	case !o.KeepsAll || !o.Alpha:
 	case o.Format == "npy":
-		return []string{"alpha or the mask became the last band: .npy cannot mark it"}
+		return notice.List{notice.Of("alpha or the mask became the last band: .npy cannot mark it")}
 	case o.AlphaFromMask && !o.alphaAsMask() && !o.writes().Meta.Axes:
-		return []string{"the mask became alpha: " + Named(o.Format).Title + " cannot hold a mask; option nodata=file marks such pixels with a value"}
+		return notice.List{notice.Of("the mask became alpha: %s cannot hold a mask", Named(o.Format).Title).
+			Use("nodata=file", "{} marks such pixels with a value")}
 	}
 	return nil
 }
 
 // nodataNotices tells the user if the format cannot mark missing samples. NaN needs no mark.
-func (o Output) nodataNotices() []string {
+func (o Output) nodataNotices() notice.List {
 	if o.Nodata == "" || o.Nodata == "nan" || o.marksMissing() {
 		return o.tileNotices()
 	}
-	return []string{fmt.Sprintf("missing samples have the value %s: %s cannot mark them, as TIFF does", o.Nodata, Named(o.Format).Title)}
+	return notice.List{notice.Of("missing samples have the value %s: %s cannot mark them, as TIFF does", o.Nodata, Named(o.Format).Title)}
 }
 
 // OnlyBytes reports whether a format holds only samples of 8 bits.

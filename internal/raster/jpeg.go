@@ -7,6 +7,7 @@ import (
 	"halorun/internal/codec/jpeg"
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
+	"halorun/internal/notice"
 	"halorun/internal/storage"
 )
 
@@ -47,7 +48,7 @@ func parseJPEG(src *io.SectionReader, o Options) (*header, error) {
 		m.Inks = h.inks(m.InkProfile, o)
 	}
 	if len(m.InkProfile) > 0 && !o.SRGB {
-		h.Notices = append(h.Notices, "ICC profile dropped: CMYK became RGB without it; option profile=srgb uses it")
+		h.Notices.Add(notice.Dropped.Of("ICC profile dropped: CMYK became RGB without it").Use("profile=srgb", "{} uses it"))
 	}
 	if o.Shrink != nil {
 		// The limits apply to the full size, which determines how long decoding takes.

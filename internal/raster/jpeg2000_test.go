@@ -118,7 +118,7 @@ func TestDamageNamesItsPartner(t *testing.T) {
 		notices := DamageNotices(r.Damage(), with)
 		r.Close()
 		for _, name := range []string{"/red", "/nir"} {
-			if len(notices) != 1 || strings.Contains(notices[0], name) != (cut == name) {
+			if len(notices) != 1 || strings.Contains(notices[0].Fact, name) != (cut == name) {
 				t.Errorf("%s is cut: %q", cut, notices)
 			}
 		}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"path"
@@ -16,6 +15,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/tiff"
 	"halorun/internal/codec/vrt"
+	"halorun/internal/notice"
 	"halorun/internal/storage"
 	"halorun/internal/storage/web"
 )
@@ -78,7 +78,7 @@ func (h *header) readJP2Metadata(m *jpeg2000.Image, o Options) error {
 		}
 		a, err := vrt.ParseAuxiliary(bytes.NewReader(text), m.Channels)
 		if err != nil {
-			h.Notices = append(h.Notices, fmt.Sprintf("GDAL's metadata dropped: %v", err))
+			h.Notices.Add(notice.Dropped.Of("GDAL's metadata dropped: %v", err))
 			continue
 		}
 		g.Items = slices.DeleteFunc(g.Items, func(item [2]string) bool {
@@ -118,7 +118,7 @@ func (h *header) placeInBoxes(m *jpeg2000.Image) []metadata.Tag {
 	case transform != nil:
 		tags, _ = metadata.GDAL{SRS: h.wktOf(crs), Transform: transform}.Tags() // the WKT is valid
 	case tags == nil && len(m.GeoTIFF)+len(m.GML) > 0:
-		h.Notices = append(h.Notices, "georeferencing dropped: its GeoJP2 or GMLJP2 has no valid grid")
+		h.Notices.Add(notice.Dropped.Of("georeferencing dropped: its GeoJP2 or GMLJP2 has no valid grid"))
 	}
 	return tags
 }
@@ -127,7 +127,7 @@ func (h *header) placeInBoxes(m *jpeg2000.Image) []metadata.Tag {
 func (h *header) wktOf(crs string) string {
 	text, _ := metadata.CRSAsWKT(crs)
 	if text == "" && crs != "" {
-		h.Notices = append(h.Notices, fmt.Sprintf("CRS dropped: %.60q has no EPSG code; option reader=gdal keeps it", crs))
+		h.Notices.Add(notice.Dropped.Of("CRS dropped: %.60q has no EPSG code", crs).Use("reader=gdal", "{} keeps it"))
 	}
 	return text
 }

@@ -83,7 +83,7 @@ func TestLongNodataKeepsItsDigits(t *testing.T) {
 	o := Output{Width: 1, Height: 1, Channels: 1, Type: dtype.Int64, Format: "cog"}
 	o.Meta.Geo = []metadata.Tag{{Number: 42113, Type: 2, Count: uint64(len(value) + 1), Data: []byte(value + "\x00")}}
 	r := openFileWith(t, asCOG(t, fileWith(t, string(written(t, o, make([]byte, 8)))), heeds), heeds)
-	if notices := strings.Join(r.Info().Notices, ""); !strings.Contains(notices, value) {
+	if notices := strings.Join(r.Info().Notices.Lines(), ""); !strings.Contains(notices, value) {
 		t.Errorf("%q", notices)
 	}
 }

@@ -1,11 +1,11 @@
 package raster
 
 import (
-	"fmt"
 	"math"
 	"strconv"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/storage"
 )
@@ -164,7 +164,7 @@ func (in *Info) followLevel(h *header, o Options) {
 	case 0:
 		auto := upright(h.levels[o.autoLevel(h.levels, h.orientation)], h.orientation)
 		if in.Full == [2]int{} && full[0]*full[1]-auto[0]*auto[1] >= hintPixels {
-			in.Notices = append(in.Notices, fmt.Sprintf("option input-level=auto would be faster: it reads the file's copy of %d×%d pixels", auto[0], auto[1]))
+			in.Notices.Add(notice.Hint.Of("option input-level=auto would be faster: it reads the file's copy of %d×%d pixels", auto[0], auto[1]))
 		}
 	default:
 		by := upright(h.downsample, h.orientation)
@@ -172,11 +172,11 @@ func (in *Info) followLevel(h *header, o Options) {
 		if o.Objects && in.Meta.PhysicalSize() != nil {
 			in.Corrections = append(in.Corrections, "positions of objects in levels")
 		}
-		var lost []string
+		var lost notice.List
 		in.Meta.Picture.Resampled = true
 		place := metadata.Placement{by[0], 0, 0, 0, by[1], 0}
 		in.Image = in.Image.Placed(place)
 		in.Meta, lost = in.Meta.Placed(place, in.Width, in.Height)
-		in.Notices = append(in.Notices, lost...)
+		in.Notices.Add(lost...)
 	}
 }

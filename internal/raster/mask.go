@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 )
 
 // MaskName is the With.Name of the mask that says which blocks user code gets. No partner can have it.
@@ -78,7 +79,7 @@ type MaskPlane struct {
 }
 
 // Of aligns the mask with a plane of INPUT, which is 0 unless that is a stack.
-func (m *Mask) Of(plane int) (own MaskPlane, notices []string, err error) {
+func (m *Mask) Of(plane int) (own MaskPlane, _ notice.List, err error) {
 	in := m.input
 	if plane > 0 {
 		if in, err = m.input.stack.Described(plane); err != nil {
@@ -110,12 +111,10 @@ func (m *Mask) Of(plane int) (own MaskPlane, notices []string, err error) {
 	own.Width, own.Height, own.Place = t.width, t.height, p.relative()
 	const mostColours = 4
 	if r.info.Format == "npy" && r.info.Channels > mostColours && m.input.stack != nil && m.input.stack.options.Axes == "" {
-		found = append(found, "it is read as one plane with many bands; if it is a volume, add option axes=zyx")
+		found = append(found, notice.Of("it is read as one plane with many bands").
+			Use("axes=zyx", "if it is a volume, add {}"))
 	}
-	for _, text := range found {
-		notices = append(notices, m.Notice(text))
-	}
-	return own, notices, nil
+	return own, m.Notices(found...), nil
 }
 
 // MaskRow is a row of a mask, whose missing and transparent pixels are 0.

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"halorun/internal/notice"
 )
 
 // ByExtension returns the format that the name of an input suggests, or the zero Format.
@@ -100,18 +102,21 @@ func (t Tiling) FormatFor(chosen, name string) (format string, err error) {
 var netpbmFormats = []string{"pnm", "pgm", "ppm", "pam"}
 
 // NameNotices tells the user if the name of the output promises another kind of file.
-func (o Output) NameNotices(name string) []string {
+func (o Output) NameNotices(name string) notice.List {
 	base, own := filepath.Base(name), Named(o.Format)
 	stem := strings.TrimSuffix(base, filepath.Ext(base))
 	switch named, kind := ByExtension(base), strings.ToLower(filepath.Ext(stem)); {
 	case named.Name == "", slices.Contains(netpbmFormats, named.Name) && slices.Contains(netpbmFormats, own.Name):
 	case named != ByExtension("x."+own.Extension()) && !own.Fits(extension(base)):
-		return []string{fmt.Sprintf("%s is written as %s, although its name says %s; end the name with .%s, or change option format", base, own.Title, named.Title, own.Extension())}
+		return notice.List{notice.Of("%s is written as %s, although its name says %s", base, own.Title, named.Title).
+			Use("format", "end the name with ."+own.Extension()+", or change {}")}
 	case named.Name != "tiff":
 	case kind == ".ome" && o.Format != "ome-tiff" && !o.Meta.IsOME() && o.Stack == nil: // the Frame of a stack knows
-		return []string{"the result has no OME-XML, although its name ends in .ome" + filepath.Ext(base) + "; option format=ome-tiff writes it"}
+		return notice.List{notice.Of("the result has no OME-XML, although its name ends in .ome%s", filepath.Ext(base)).
+			Use("format=ome-tiff", "{} writes it")}
 	case kind == ".cog" && o.Format != "cog":
-		return []string{"the result is not a COG, although its name ends in .cog" + filepath.Ext(base) + "; option format=cog writes one"}
+		return notice.List{notice.Of("the result is not a COG, although its name ends in .cog%s", filepath.Ext(base)).
+			Use("format=cog", "{} writes one")}
 	}
 	return nil
 }

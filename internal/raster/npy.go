@@ -11,6 +11,7 @@ import (
 	"halorun/internal/codec/npy"
 	"halorun/internal/codec/samples"
 	"halorun/internal/codec/zarr"
+	"halorun/internal/notice"
 	"halorun/internal/storage"
 	"halorun/kernels/dtype"
 )
@@ -140,23 +141,23 @@ func (a *array) header(src *io.SectionReader, o Options, body int64) (*header, e
 	var err error
 	dimensions := len(a.Shape)
 	h.Height, h.Width, bands, err = a.picture(len(o.Bands) > 0)
-	misread := misreading(a.Shape, dimensions)
+	misread := misreading(a.Shape, dimensions, ".npy shape")
 	switch {
 	case err != nil:
 		return nil, err
 	case h.Height < 1 || h.Width < 1 || bands < 1:
 		return nil, fmt.Errorf(".npy shape %s has no pixels", npy.ShapeText(a.Shape))
-	case misread != "" && bands > MaxBands && len(o.Bands) == 0 && o.Needs == nil:
-		return nil, fmt.Errorf("an image can have at most %d bands, and %s", MaxBands, misread)
+	case misread != nil && bands > MaxBands && len(o.Bands) == 0 && o.Needs == nil:
+		return nil, fmt.Errorf("an image can have at most %d bands, and %s", MaxBands, misread[0])
 	case bands > maxSamples:
 		return nil, fmt.Errorf("unsupported .npy shape %s; a pixel can have at most %d bands", npy.ShapeText(a.Shape), maxSamples)
 	}
 	if h.stored, err = a.layout(bands); err != nil {
 		return nil, err
 	}
-	if misread != "" {
-		h.Notices = []string{misread}
-		h.stored.NoColours = fmt.Errorf("%w; %s", h.stored.NoColours, misread)
+	if misread != nil {
+		h.Notices = misread
+		h.stored.NoColours = fmt.Errorf("%w; %s", h.stored.NoColours, misread[0])
 	}
 	// Columns need as many bytes as rows.
 	if err := h.setRows(body, src.Size()); err != nil {
@@ -170,23 +171,24 @@ func (a *array) header(src *io.SectionReader, o Options, body int64) (*header, e
 
 // misreading says how a shape was read if it is more probably that of a stack, or has its bands first. The array had
 // the given number of dimensions before dropOnes.
-func misreading(shape []int, dimensions int) string {
+func misreading(shape []int, dimensions int, what string) notice.List {
 	const fewBands, smallPlane = 4, 16
 	if len(shape) != 3 || shape[0] < 2 || min(shape[1], shape[2]) <= fewBands {
-		return ""
+		return nil
 	}
 	height, width, bands := shape[0], shape[1], shape[2]
 	oblong := func(a, b int) float64 { return float64(max(a, b)) / float64(min(a, b)) }
 	flat := height <= min(width, bands)/2 && oblong(width, bands) < oblong(height, width)
 	square := width == bands && width >= smallPlane
 	if !flat && !square {
-		return ""
+		return nil
 	}
-	advice := "for bands first, use option axes=cyx, and for a stack option axes=zyx"
+	n := notice.Of("the %s %s was read as (height, width, bands)", what, npy.ShapeText(shape))
 	if dimensions > len(shape) {
-		advice = fmt.Sprintf("option axes names its %d dimensions in another way, such as option axes=%s", dimensions, "tzcyx"[max(0, 5-dimensions):])
+		words := fmt.Sprintf("option axes names its %d dimensions in another way, such as {}", dimensions)
+		return notice.List{n.Use("axes="+"tzcyx"[max(0, 5-dimensions):], words)}
 	}
-	return fmt.Sprintf("the .npy shape %s was read as (height, width, bands); %s", npy.ShapeText(shape), advice)
+	return notice.List{n.Use("axes=cyx", "for bands first, use {}, and for a stack option axes=zyx")}
 }
 
 // picture returns the shape as that of a picture. bands is as for dropOnes.

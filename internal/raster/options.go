@@ -13,6 +13,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
 	"halorun/internal/colour"
+	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
@@ -205,8 +206,10 @@ func (w With) prefix() string {
 	return "partner " + w.Name + "="
 }
 
-// Notice makes a notice name the partner.
-func (w With) Notice(text string) string { return w.Blame(errors.New(text)).Error() }
+// Notices makes notices name the partner.
+func (w With) Notices(l ...notice.Notice) notice.List {
+	return notice.List(l).About(w.prefix() + messagePrefix(w.Shown))
+}
 
 // Blame makes an error name the partner.
 func (w With) Blame(err error) error {

@@ -5,6 +5,7 @@ import (
 	"image"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/storage"
@@ -71,8 +72,8 @@ type Arrangement struct {
 	// Banded says that the bands of a plane are stored as pages. Pages then has the first of them.
 	Banded bool `json:",omitempty"`
 	// First is Options.Page for the first plane alone, less 1.
-	First   int      `json:",omitempty"`
-	Notices []string `json:",omitempty"`
+	First   int         `json:",omitempty"`
+	Notices notice.List `json:",omitempty"`
 	// Index is what spares other processes the search for the planes; see Options.Index.
 	Index []byte `json:",omitempty"`
 }

@@ -2,11 +2,11 @@ package raster
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/internal/option"
 )
 
@@ -165,18 +165,19 @@ func (p *projected) parse(plane int, o Options, bare bool) (*header, error) {
 		h, _, err := p.reduce([][]int{stack}, o, bare)
 		return h, err
 	}
-	notice := "there is only one plane along " + p.axis
+	n := notice.Hint.Of("there is only one plane along %s", p.axis)
 	if p.axis == "z" {
-		notice += fmt.Sprintf("; option project=t:%s reduces time", p.method)
+		n = n.Use("project=t:"+p.method, "{} reduces time")
 	}
 	if p.method == ProjectStd {
-		return nil, option.Errorf("project", " %s: %s", o.Project, notice)
+		return nil, option.Errorf("project", " %s: %s", o.Project, n)
 	}
 	h, err := p.source.parse(stack[0], o, bare)
 	if err != nil {
 		return nil, err
 	}
-	h.Projected, h.Notices = 1, append(h.Notices, "option project changes nothing: "+notice)
+	n.Fact = "option project changes nothing: " + n.Fact
+	h.Projected, h.Notices = 1, append(h.Notices, n)
 	return h, nil
 }
 
@@ -205,9 +206,9 @@ func (p *projected) reduce(stacks [][]int, o Options, bare bool) (*header, *proj
 	}
 	h.Projected = len(stacks[0])
 	if p.guessed && p.axis == "z" {
-		h.Notices = append(h.Notices, fmt.Sprintf("%s of all %d pages, since the file names no axes", p.method, h.Projected))
+		h.Notices.Add(notice.Of("%s of all %d pages, since the file names no axes", p.method, h.Projected))
 	} else {
-		h.Notices = append(h.Notices, fmt.Sprintf("%s of %d planes along %s", p.method, h.Projected, p.axis))
+		h.Notices.Add(notice.Of("%s of %d planes along %s", p.method, h.Projected, p.axis))
 	}
 	return h, all, nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
+	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 )
 
@@ -69,7 +70,7 @@ func (p *projection) widen(h *header, n int, o Options) (err error) {
 		p.out.Type = dtype.Float32
 	}
 	if p.method == ProjectSum && p.out.Type.IsFloat() && !h.Type.IsFloat() {
-		h.Notices = append(h.Notices, "the sums have type float64, which rounds those beyond 2^53")
+		h.Notices.Add(notice.Of("the sums have type float64, which rounds those beyond 2^53"))
 	}
 	if _, marks := h.Nodata.In(h.Type); marks {
 		p.out.Nodata = p.out.Type.Spare()

@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/notice"
 	"halorun/internal/raster/cascade"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
@@ -20,7 +21,7 @@ type chunkWriter struct {
 	to      *storage.Cursor
 	all     *cascade.Cascade
 	lane    *cascade.Lane
-	notices []string // of the Frame
+	notices notice.List // of the Frame
 }
 
 func newChunkWriter(o Output, to *storage.Cursor) *chunkWriter {
@@ -82,7 +83,7 @@ func (w *chunkWriter) writeFile(to io.Writer) error {
 }
 
 // Notices returns what a Writer has for the user after Finish.
-func Notices(w Writer) []string {
+func Notices(w Writer) notice.List {
 	if chunks, ok := w.(*chunkWriter); ok {
 		return chunks.notices
 	}

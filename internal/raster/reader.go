@@ -19,6 +19,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
 	"halorun/internal/machine"
+	"halorun/internal/notice"
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/raster/codec"
 	"halorun/internal/scratch"
@@ -49,7 +50,7 @@ type Info struct {
 	Depth         int              // bits per sample in the file
 	Format        string           // the name of a Format
 	Codec         string           // names the code that reads the file
-	Notices       []string         // for the user: what was changed or dropped
+	Notices       notice.List      // for the user: what was changed or dropped
 	Image         metadata.Image   `json:",omitzero"` // a format sets only its Kind
 	Meta          metadata.Metadata
 	Space         icc.Space      `json:",omitzero"`  // of the samples as they are delivered, even if Meta is stripped
@@ -229,10 +230,10 @@ func Open(f storage.File, name string, o Options) (*Reader, error) {
 	}
 	r.name = name
 	if o.Unscale && !r.info.anyUnscaled() {
-		r.info.Notices = append(r.info.Notices, idleUnscale)
+		r.info.Notices.Add(notice.Idle.Of("option unscale has no effect: no band has a scale or an offset"))
 	}
 	if o.PixelSize.Z > 0 && !r.info.hasDepth() {
-		r.info.Notices = append(r.info.Notices, idleStepZ)
+		r.info.Notices.Add(notice.Of("the result has no planes along z, so the z step of option pixel-size is not used"))
 	}
 	return r, nil
 }
@@ -295,9 +296,10 @@ func (known file) reader(h *header, o Options) (_ *Reader, err error) {
 		}
 	}
 	o.explainAlpha(h.Notices)
-	h.Notices = append(h.Notices, known.appendedNotices(h)...)
+	h.Notices.Add(known.appendedNotices(h)...)
 	if known.Name == "jpeg" && strings.HasSuffix(strings.ToLower(Options{file: f}.name()), ".mrxs") {
-		h.Notices = append(h.Notices, "this is only the preview of a MIRAX slide; option reader=openslide opens the slide")
+		h.Notices.Add(notice.Of("this is only the preview of a MIRAX slide").
+			Use("reader=openslide", "{} opens the slide"))
 	}
 	r := &Reader{file: f, root: root, part: h.name, size: known.src.Size(), info: h.Info, budget: o.budget(), damage: h.damage, decoded: h.decoded, close: h.close}
 	r.manyFiles = h.file != nil || Named(h.Format).Links()
@@ -311,7 +313,7 @@ func (known file) reader(h *header, o Options) (_ *Reader, err error) {
 	}
 	r.memory = need{max(h.takes.memory, takes.memory), max(h.takes.leastMemory, takes.leastMemory)}
 	if h.orientation > 1 && !known.Data { // the order of an array is not worth a notice
-		r.info.Notices = append(r.info.Notices, fmt.Sprintf("orientation %d applied", h.orientation))
+		r.info.Notices.Add(notice.Turned.Of("orientation %d applied", h.orientation))
 	}
 	if transposes(h.orientation) {
 		r.info.Width, r.info.Height = h.Height, h.Width

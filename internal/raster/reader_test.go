@@ -8,12 +8,13 @@ import (
 	"testing"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/internal/testfacts"
 )
 
 // infoOf returns an Info. Its notices are only the facts that the real notices must state.
 func infoOf(width, height, channels, depth int, format, codec string, notices []string) Info {
-	return Info{Width: width, Height: height, Channels: channels, Depth: depth, Format: format, Codec: codec, Notices: notices}
+	return Info{Width: width, Height: height, Channels: channels, Depth: depth, Format: format, Codec: codec, Notices: notice.Plain(notices...)}
 }
 
 func TestInfo(t *testing.T) {
@@ -57,7 +58,7 @@ func TestInfo(t *testing.T) {
 			t.Errorf("%s: fineness %v", name, got.Fineness)
 		}
 		got.Fineness = nil
-		if !testfacts.StateEach(got.Notices, want.info.Notices...) {
+		if !testfacts.StateEach(got.Notices.Lines(), want.info.Notices.Lines()...) {
 			t.Errorf("%s: %q, not about %q", name, got.Notices, want.info.Notices)
 		}
 		got.Notices, want.info.Recoloured = want.info.Notices, got.Depth > 8

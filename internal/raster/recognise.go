@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"halorun/internal/codec/tiff"
+	"halorun/internal/notice"
 	"halorun/internal/storage"
 )
 
@@ -69,7 +70,7 @@ func recognise(in storage.File, o Options) (file, error) {
 func recognisable(f *Format) bool { return f.Reads.recognise != nil }
 
 // appendedNotices tells of a picture that follows the rows of the first, as netpbm and NumPy allow.
-func (f file) appendedNotices(h *header) []string {
+func (f file) appendedNotices(h *header) notice.List {
 	if h.place == nil || f.Reads.pages != nil || h.parsed != nil || !recognisable(f.Format) {
 		return nil
 	}
@@ -78,7 +79,8 @@ func (f file) appendedNotices(h *header) []string {
 	if !f.Reads.recognise(bytes.TrimLeft(next[:n], " \r\n")) {
 		return nil
 	}
-	return []string{"other images dropped: only the first of several images or frames was read; split the file first"}
+	return notice.List{notice.Dropped.Of("other images dropped: only the first of several images or frames was read").
+		Advise("split the file first")}
 }
 
 // beginsWith returns a function that recognises a format by any of its first bytes.

@@ -9,6 +9,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
+	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/kernels/dtype"
 )
@@ -85,14 +86,16 @@ func (h *header) convert(o Options) (err error) {
 	if !h.HasLabels() && h.measures(s) {
 		h.Image.Kind = metadata.Measurements
 	}
-	h.Notices = append(h.Notices, h.bandNotices(s, o)...)
+	h.Notices.Add(h.bandNotices(s, o)...)
 	byDefault := !o.Keeps && o.Depth == "" && o.Nodata == "" && !o.GreyOrRGB
 	if byDefault && len(h.Meta.Geo) > 0 && h.stored.Palette != nil && !s.Indexes && Named(o.format).Writes.Palette {
-		h.Notices = append(h.Notices, "the classes of the map's palette became colours"+metadata.Keeps("depth=keep", "them where pixels are only moved or picked"))
+		h.Notices.Add(notice.Of("the classes of the map's palette became colours").
+			Keeps("depth=keep", "them where pixels are only moved or picked"))
 	}
 	h.Tagged, h.Intensities = s.Tag != "" || h.stored.Nodatas != nil && s.Nodata != "", h.stored.Intensities && s.Palette != nil
 	if h.Unheeded = h.Tagged && s.Unheeded; h.Unheeded && o.Objects && o.Nodata == "" {
-		h.Notices = append(h.Notices, "the file's nodata value counts as an ordinary sample"+metadata.Keeps("nodata=file", "such samples out of the objects"))
+		h.Notices.Add(notice.Of("the file's nodata value counts as an ordinary sample").
+			Keeps("nodata=file", "such samples out of the objects"))
 	}
 	if h.deliver == nil {
 		h.deliver = h.convertDecoded
@@ -111,16 +114,18 @@ func (h *header) setNodata(values []dtype.Nodata) {
 }
 
 // bandNotices returns what may surprise about the order and the choice of the delivered bands.
-func (h *header) bandNotices(s *samples.Step, o Options) (notices []string) {
+func (h *header) bandNotices(s *samples.Step, o Options) (notices notice.List) {
 	if alpha := h.stored.Alpha; o.KeepsAll && len(o.Bands) > 0 && alpha > 0 && !slices.Contains(o.Bands, alpha) && o.Alpha == "" && o.Background == nil {
-		notices = append(notices, "option bands leaves out alpha, so transparent parts count as valid; option keep-alpha keeps it")
+		notices.Add(notice.Hint.Of("option bands leaves out alpha, so transparent parts count as valid").
+			Use("keep-alpha", "{} keeps it"))
 	}
 	if s.Chosen || h.colours() != 3 || h.Image.Kind != metadata.Colours {
 		return notices
 	}
 	given := strings.ToLower(strings.Join(h.namesOf(s.Picked), ","))
 	if slices.Equal(slices.Sorted(strings.SplitSeq(given, ",")), []string{"blue", "green", "red"}) && given != "red,green,blue" {
-		notices = append(notices, "the bands are named "+given+", but count as red, green and blue in this order; option bands=red,green,blue sorts them")
+		notices.Add(notice.Of("the bands are named %s, but count as red, green and blue in this order", given).
+			Use("bands=red,green,blue", "{} sorts them"))
 	}
 	return notices
 }
@@ -168,13 +173,15 @@ func (h *header) withClasses(o Options) samples.Layout {
 		// tifffile writes a mask with 1 for its objects and calls 0 white. On a scanned page, 1 is the ink.
 		h.Uninverted = l.Inverted
 		if l.Inverted && !o.Measures {
-			h.Notices = append(h.Notices, "the objects are the pixels stored as 1, which this file calls black; for the white ones, put threshold before components")
+			h.Notices.Add(notice.Of("the objects are the pixels stored as 1, which this file calls black").
+				Advise("for the white ones, put threshold before components"))
 		}
 		l.Inverted, l.White = false, 255
 		return l
 	}
 	if o.Objects && l.Bits == 1 && l.Inverted && l.Manner == samples.Libtiff {
-		h.Notices = append(h.Notices, "the pixels stored as 1 became 0, because this file calls them black; if it is a mask from tifffile, put invert first")
+		h.Notices.Add(notice.Of("the pixels stored as 1 became 0, because this file calls them black").
+			Advise("if it is a mask from tifffile, put invert first"))
 	}
 	keeps := o.Heeds && o.Scale == nil && !o.SRGB && (o.Depth == DepthKeep || o.Depth == "" && o.Keeps)
 	if !keeps || len(h.Meta.Geo) == 0 || l.Bits >= 8 || l.Colours > 1 || l.Palette != nil || l.Alpha > 0 {

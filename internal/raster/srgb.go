@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"halorun/internal/codec/icc"
+	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/kernels/dtype"
 )
@@ -16,9 +17,9 @@ func (in *Info) toSRGB() (*icc.Conversion, error) {
 	c, err := icc.SpaceOf(in.Meta).ToSRGB()
 	switch {
 	case errors.Is(err, icc.ErrSpace):
-		in.Notices = append(in.Notices, "colours converted without their profile: "+err.Error()+"; 'vips icc_transform' uses it")
+		in.Notices.Add(notice.Of("colours converted without their profile: %s", err).Advise("'vips icc_transform' uses it"))
 	case errors.Is(err, icc.ErrCodes):
-		in.Notices = append(in.Notices, "colours not converted to sRGB: "+err.Error()+"; ffmpeg converts them")
+		in.Notices.Add(notice.Of("colours not converted to sRGB: %s", err).Advise("ffmpeg converts them"))
 	case err != nil:
 		return nil, err
 	case c != nil && (in.Type != dtype.Uint8 || in.Channels > 4 || in.Channels%2 == 0 != in.Alpha):
@@ -39,7 +40,7 @@ func (in *Info) inks(profile []byte, o Options) icc.Inks {
 	if in.srgb = inks != nil; in.srgb {
 		in.Corrections = append(in.Corrections, "profile of CMYK")
 	} else {
-		in.Notices = append(in.Notices, "colours are approximate: the CMYK image has no usable ICC profile")
+		in.Notices.Add(notice.Of("colours are approximate: the CMYK image has no usable ICC profile"))
 	}
 	return inks
 }

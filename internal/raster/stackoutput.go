@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/internal/raster/cascade"
 )
 
@@ -171,16 +172,16 @@ func (s *OutputStack) checkArrays(same func(a, b int) bool, differ error) error 
 }
 
 // stackNotices says what becomes of the axes of a stack.
-func (o Output) stackNotices() []string {
+func (o Output) stackNotices() notice.List {
 	s := o.Stack
 	if s == nil || s.Pages != nil && o.isTIFF() && !(o.Format == "ome-tiff" && s.Strip) {
 		return nil // from TIFF to TIFF, the description has more than axes
 	}
 	if s.Series == nil {
-		return []string{"the stack's axes dropped: TIFF holds only z, channels and time"}
+		return notice.List{notice.Dropped.Of("the stack's axes dropped: TIFF holds only z, channels and time")}
 	}
 	if first := s.Series[0]; first.Guessed && first.Z.Size > 1 && o.Format != "tiff" {
-		return []string{fmt.Sprintf("the file names no axes, so its %d pages lie along z", first.Z.Size)}
+		return notice.List{notice.Of("the file names no axes, so its %d pages lie along z", first.Z.Size)}
 	}
 	return nil
 }

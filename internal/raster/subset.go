@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/internal/option"
 )
 
@@ -107,7 +108,7 @@ func pageRange(source planeSource, o Options) (planeSource, error) {
 	}
 	s.Series, s.Alike = []metadata.Series{{Planes: along}}, all.Alike && len(all.Series) <= 1
 	if s.Count > 1 && !o.Joins {
-		s.Notices = append(s.Notices, fmt.Sprintf("the pages %d to %d do not fill the stack's axes, so they lie along z", first, last))
+		s.Notices.Add(notice.Of("the pages %d to %d do not fill the stack's axes, so they lie along z", first, last))
 	}
 	return s, nil
 }

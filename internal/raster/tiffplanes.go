@@ -11,6 +11,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/tiff"
+	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/storage"
 )
@@ -122,10 +123,9 @@ func (s *tiffSource) arrangePages(o Options) (err error) {
 	a.Count, a.Notices = s.pages.Pages(), s.pages.Notices()
 	switch {
 	case o.Planes == MainPlanes && o.Project == "" && o.Series == 0:
-		var notice string
-		if a.Count, notice, err = s.pages.MainPages(); notice != "" {
-			a.Notices = append(a.Notices, notice)
-		}
+		var others notice.List
+		a.Count, others, err = s.pages.MainPages()
+		a.Notices.Add(others...)
 	case needsWhole(o), o.Series > 0, o.Project != "" && !projectsOwnZ(o): // as in joins
 		err = s.pages.CheckWhole()
 	case !projectsOwnZ(o):
@@ -147,7 +147,8 @@ func (s *tiffSource) arrangePages(o Options) (err error) {
 		}
 	}
 	if needsWhole(o) && s.file.follows() && len(s.pages.Contents().Files()) > 1 {
-		a.Notices = append(a.Notices, "the OME-XML lists further images in other files; option series=N reads one of them, from 0")
+		a.Notices.Add(notice.Of("the OME-XML lists further images in other files").
+			Use("series=N", "{} reads one of them, from 0"))
 	}
 	a.Alike = a.Series != nil && !slices.ContainsFunc(a.Series, func(series metadata.Series) bool { return !s.pages.Alike(series) })
 	return nil

@@ -9,6 +9,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/codec/tiff"
+	"halorun/internal/notice"
 	"halorun/internal/raster/cascade"
 	"halorun/kernels/dtype"
 )
@@ -147,12 +148,13 @@ func tiffStack(o Output, planes *cascade.Planes) error {
 }
 
 // tileNotices says what JPEG in a TIFF does to transparent and missing pixels.
-func (o Output) tileNotices() []string {
+func (o Output) tileNotices() notice.List {
 	switch {
 	case o.alphaAsMask() && !o.AlphaFromMask:
-		return []string{"alpha became a mask, in which a pixel is either transparent or opaque: JPEG cannot hold alpha"}
+		return notice.List{notice.Of("alpha became a mask, in which a pixel is either transparent or opaque: JPEG cannot hold alpha")}
 	case o.lossyTiles() && o.Nodata != "" && o.Format == "ome-tiff":
-		return []string{"JPEG changes missing samples near valid ones, and OME-TIFF has no mask; option compression=deflate keeps them"}
+		return notice.List{notice.Of("JPEG changes missing samples near valid ones, and OME-TIFF has no mask").
+			Use("compression=deflate", "{} keeps them")}
 	}
 	return nil
 }

@@ -6,9 +6,6 @@ import (
 	"halorun/internal/codec/metadata"
 )
 
-// idleUnscale is the notice for an Options.Unscale that changes nothing.
-const idleUnscale = "option unscale has no effect: no band has a scale or an offset"
-
 // scales returns samples.Options.Unscale.
 func (h *header) scales(o Options) []metadata.Meaning {
 	switch {

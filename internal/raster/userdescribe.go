@@ -14,6 +14,7 @@ import (
 	"halorun/internal/codec/npy"
 	"halorun/internal/codec/samples"
 	"halorun/internal/codec/zarr"
+	"halorun/internal/notice"
 	"halorun/internal/readable"
 	"halorun/kernels/dtype"
 )
@@ -48,12 +49,9 @@ func (l *loaded) describe(h *header, level, plane int) (err error) {
 		return fmt.Errorf("%w; give one for each band, or leave out option axes if it turns bands into planes", err)
 	}
 	h.setNodata(values)
-	var lost []string
+	var lost notice.List
 	h.Meta, lost = l.metadata(h.stored, plane)
-	h.Notices = slices.Concat(l.Array.Notices, lost)
-	if l.notice != "" {
-		h.Notices = append(h.Notices, l.notice)
-	}
+	h.Notices = slices.Concat(notice.Plain(l.Array.Notices...), l.unused, lost, l.misread)
 	return nil
 }
 
@@ -125,18 +123,17 @@ func (l *loaded) axis(letter byte) (a metadata.Axis) {
 }
 
 // metadata describes a plane of level 0: a map as GDAL does, and all else by its axes.
-func (l *loaded) metadata(s samples.Layout, plane int) (m metadata.Metadata, notices []string) {
+func (l *loaded) metadata(s samples.Layout, plane int) (m metadata.Metadata, notices notice.List) {
 	g := metadata.GDAL{Transform: l.Transform}
 	g.SRS, _ = metadata.CRSAsWKT(l.CRS)
 	if g.SRS == "" && l.CRS != "" {
-		notices = append(notices, fmt.Sprintf("the reader's crs %.60q dropped: give WKT or EPSG:N", l.CRS))
+		notices.Add(notice.Dropped.Of("the reader's crs %.60q dropped: give WKT or EPSG:N", l.CRS))
 	}
 	if err := checkBands("band_units", l.BandUnits, s.Bands); err != nil {
-		notices = append(notices, fmt.Sprintf("units dropped: %v", err))
+		notices.Add(notice.Dropped.Of("units dropped: %v", err))
 	}
 	if len(l.BandNames) != s.Bands && strings.Join(l.BandNames, "") != "" {
-		notices = append(notices, fmt.Sprintf("band names dropped: the reader's attribute channels has %s for %s",
-			readable.Count(len(l.BandNames), "name"), readable.Count(s.Bands, "band")))
+		notices.Add(notice.Of("band names dropped: the reader's attribute channels has %s for %s", readable.Count(len(l.BandNames), "name"), readable.Count(s.Bands, "band")))
 	}
 	isMap, scaled := len(l.Transform) > 0, false
 	a := metadata.Axes{X: l.axis('x'), Y: l.axis('y'), Z: l.axis('z'), T: l.axis('t')}
@@ -157,9 +154,9 @@ func (l *loaded) metadata(s samples.Layout, plane int) (m metadata.Metadata, not
 		}
 	}
 	if isMap || scaled {
-		var lost []string
+		var lost notice.List
 		m.Geo, lost = g.Tags()
-		notices = append(notices, lost...)
+		notices.Add(lost...)
 	}
 	if len(l.Profile) > 0 {
 		m.ICC = l.Profile

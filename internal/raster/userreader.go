@@ -15,6 +15,7 @@ import (
 	"halorun/internal/codec/npy"
 	"halorun/internal/codec/samples"
 	"halorun/internal/codec/zarr"
+	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
@@ -37,12 +38,13 @@ func readerFormat() *Format {
 type loaded struct {
 	Arrangement
 	*worker.Array
-	file   file
-	reader *worker.Reader
-	ctx    context.Context
-	name   string // of the file
-	axes   string // a letter for each dimension; those that are not in tczyx have the length 1
-	notice string // about how the shape was read; may be ""
+	file    file
+	reader  *worker.Reader
+	ctx     context.Context
+	name    string      // of the file
+	axes    string      // a letter for each dimension; those that are not in tczyx have the length 1
+	unused  notice.List // about levels
+	misread notice.List // about how the shape was read
 }
 
 // load opens a file with Options.Reader.
@@ -98,7 +100,7 @@ func (l *loaded) nameAxes(o Options) error {
 			return errors.New(strings.Replace(err.Error(), ".npy ", "", 1))
 		}
 		l.axes = strings.Repeat("?", len(shape)-len(a.Shape)) + "yxc"[:len(a.Shape)]
-		l.notice = strings.Replace(misreading(a.Shape, len(shape)), ".npy ", "", 1)
+		l.misread = misreading(a.Shape, len(shape), "shape")
 	}
 	switch {
 	case len(l.axes) == len(shape):
@@ -148,7 +150,7 @@ func (l *loaded) dropOddLevels() {
 		}
 		if !fits {
 			l.Levels = l.Levels[:n]
-			l.Array.Notices = append(l.Array.Notices, fmt.Sprintf("the reader's levels from %d on are not used: each must be smaller than the one before, along y and x alone", n))
+			l.unused.Add(notice.Of("the reader's levels from %d on are not used: each must be smaller than the one before, along y and x alone", n))
 		}
 	}
 }

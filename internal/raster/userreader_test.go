@@ -107,7 +107,7 @@ func TestReaderLosesNothingSilently(t *testing.T) {
 		defer r.Close()
 		pixel := make([]byte, r.Info().PixelBytes())
 		err = r.ReadPart(0, 0, [][]byte{pixel})
-		return r.Info().Notices, pixel[0], err
+		return r.Info().Notices.Lines(), pixel[0], err
 	}
 	for attributes, c := range map[string]struct {
 		refusal string

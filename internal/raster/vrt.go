@@ -10,6 +10,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
 	"halorun/internal/codec/vrt"
+	"halorun/internal/notice"
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/storage"
 	"halorun/kernels/dtype"
@@ -33,11 +34,11 @@ func parseVRT(src *io.SectionReader, o Options) (*header, error) {
 	h := &header{orientation: 1, compression: "of its sources"}
 	h.Info = Info{Width: d.Width, Height: d.Height, Notices: slices.Clone(d.Notices)}
 	h.describeVRT(d, o)
-	h.Notices = append(h.Notices, surprisesOf(d)...)
+	h.Notices.Add(surprisesOf(d)...)
 	h.deliver = func(s *samples.Step) error {
 		m := newMosaic(d, h.stored, s, o)
 		if a := h.stored.Alpha; a > 0 && s.Alpha && m.gain(a-1) != 1 {
-			h.Notices = append(h.Notices, fmt.Sprintf("alpha got the type of the other bands, %s: 255 became %v", d.Type, d.Type.White()))
+			h.Notices.Add(notice.Of("alpha got the type of the other bands, %s: 255 became %v", d.Type, d.Type.White()))
 		}
 		b := &chunks{Grid: m.grid, read: m.read, work: m.work(), keeps: m.spill.memory, packed: true, stored: m.covered}
 		if m.takesPrefetch() {
@@ -56,7 +57,7 @@ func parseVRT(src *io.SectionReader, o Options) (*header, error) {
 
 // surprisesOf returns notices about the layers whose samples can differ from GDAL's, or from what users expect.
 // It opens no source.
-func surprisesOf(d *vrt.Dataset) (notices []string) {
+func surprisesOf(d *vrt.Dataset) (notices notice.List) {
 	const halves = 1.5 // GDAL reads a copy of half the size only for greater reductions
 	var inner, shrunk, mixed *vrt.Layer
 	for _, l := range d.Layers {
@@ -73,16 +74,16 @@ func surprisesOf(d *vrt.Dataset) (notices []string) {
 		}
 	}
 	if inner != nil {
-		notices = append(notices, fmt.Sprintf("the pixels of the inner VRT %.200s do not line up with the mosaic's, so GDAL may give other samples; "+
-			"one VRT of all files avoids that", inner.File.Name))
+		notices.Add(notice.Of("the pixels of the inner VRT %.200s do not line up with the mosaic's, so GDAL may give other samples", inner.File.Name).
+			Advise("one VRT of all files avoids that"))
 	}
 	if shrunk != nil {
-		notices = append(notices, fmt.Sprintf("sources such as %.200s shrink: if they have JPEG compression and no overviews, "+
-			"GDAL gives smoother samples; gdaladdo makes both agree", shrunk.File.Name))
+		notices.Add(notice.Of("sources such as %.200s shrink: if they have JPEG compression and no overviews, GDAL gives smoother samples", shrunk.File.Name).
+			Advise("gdaladdo makes both agree"))
 	}
 	if mixed != nil {
-		notices = append(notices, fmt.Sprintf("as in GDAL, the average of %.200s includes its nodata samples; "+
-			"to leave them out, change SimpleSource or AveragedSource to ComplexSource in the VRT", mixed.File.Name))
+		notices.Add(notice.Of("as in GDAL, the average of %.200s includes its nodata samples", mixed.File.Name).
+			Advise("to leave them out, change SimpleSource or AveragedSource to ComplexSource in the VRT"))
 	}
 	return notices
 }
@@ -108,7 +109,7 @@ func (h *header) describeVRT(d *vrt.Dataset, o Options) {
 		l.NoRange = fmt.Errorf("VRT with samples of type %s needs option scale=MIN,MAX: MIN becomes black and MAX white", t)
 	}
 	if l.Palette == nil && slices.ContainsFunc(d.Bands, func(b vrt.Band) bool { return b.Palette != nil }) {
-		h.Notices = append(h.Notices, "palette dropped: the VRT has other bands beside its indexes")
+		h.Notices.Add(notice.Dropped.Of("palette dropped: the VRT has other bands beside its indexes"))
 	}
 	// Planes let each file be decoded into rows of its own, and take no memory for bands that are not read.
 	apart := !slices.ContainsFunc(d.Layers, func(l *vrt.Layer) bool { return len(l.Picks) > 1 })

@@ -306,7 +306,7 @@ func TestVRTSaysWhereGDALDiffers(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := strings.Join(r.Info().Notices, ""); !strings.Contains(got, c.want) || c.want == "" && got != "" {
+		if got := strings.Join(r.Info().Notices.Lines(), ""); !strings.Contains(got, c.want) || c.want == "" && got != "" {
 			t.Errorf("%s at %s: %q", c.name, c.to, got)
 		}
 	}

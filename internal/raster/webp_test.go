@@ -41,7 +41,7 @@ func TestFramesOfWebP(t *testing.T) {
 		if got := readAll(t, r); !bytes.Equal(got.data, drawn(t, max(1, page))) {
 			t.Errorf("frame %d has other pixels", page)
 		}
-		if notices := r.Info().Notices; (page == 0) != testfacts.StateEach(notices, "5 option page") {
+		if notices := r.Info().Notices; (page == 0) != testfacts.StateEach(notices.Lines(), "5 option page") {
 			t.Errorf("frame %d: %q", page, notices)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/codec/zarr"
+	"halorun/internal/notice"
 	"halorun/internal/raster/cascade"
 	"halorun/internal/storage"
 )
@@ -82,7 +83,7 @@ func ParentIn(root storage.File) (*zarr.Parent, error) {
 }
 
 // finishZarr completes Carry for an OME-Zarr.
-func (o *Output) finishZarr() (notices []string) {
+func (o *Output) finishZarr() (notices notice.List) {
 	if !o.writes().Meta.Axes {
 		return nil
 	}
@@ -98,7 +99,8 @@ func (o *Output) finishZarr() (notices []string) {
 	}
 	o.Corrections = append(o.Corrections, "place and scale in Zarr")
 	if what := o.Meta.BeyondGDAL(o.Channels); what != "" && o.Format == "ome-zarr-0.4" {
-		notices = []string{"Halorun reads the " + what + " from this Zarr, but GDAL does not; for GDAL, write a TIFF"}
+		notices = notice.List{notice.Of("Halorun reads the %s from this Zarr, but GDAL does not", what).
+			Advise("for GDAL, write a TIFF")}
 	}
 	return notices
 }

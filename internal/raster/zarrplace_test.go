@@ -61,7 +61,7 @@ func TestZarrsOfMaps(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			got, notices := fmt.Sprint(in.Image.Map.CRS, " ", in.Image.Map.Transform, " ", in.Nodata), strings.Join(in.Notices, "\n")
+			got, notices := fmt.Sprint(in.Image.Map.CRS, " ", in.Image.Map.Transform, " ", in.Nodata), strings.Join(in.Notices.Lines(), "\n")
 			if got != c.want || !strings.Contains(notices, c.notice) || c.notice == "" && notices != "" || len(in.Corrections) == 0 {
 				t.Errorf("%s with %+v: %q, %q, %q", name, c, got, notices, in.Corrections)
 			}

@@ -10,6 +10,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/zarr"
+	"halorun/internal/notice"
 )
 
 // arraySource is the layerSource of a Zarr, and of a .npy with Options.Axes.
@@ -26,7 +27,7 @@ type arraySource struct {
 type arrayIndex struct {
 	zarr.Contents
 	Series  []arraySeries
-	Notices []string `json:",omitempty"`
+	Notices notice.List `json:",omitempty"`
 }
 
 type arraySeries struct {
@@ -133,7 +134,8 @@ func (x *arrayIndex) dropSmallPictures() {
 	}
 	if n < len(x.Series) {
 		x.Series = x.Series[:n]
-		x.Notices = []string{fmt.Sprintf("other images dropped: the label or overview of the slide; read them from option series=%d on", n)}
+		x.Notices = notice.List{notice.Dropped.Of("other images dropped: the label or overview of the slide").
+			Use(fmt.Sprint("series=", n), "read them from {} on")}
 	}
 }
 

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"halorun/internal/notice"
 )
 
 // sourceOf returns the stored planes of a file.
@@ -175,9 +177,9 @@ func TestMessagesAboutAxes(t *testing.T) {
 		}
 		in, _, err := arrayFiles(names, sizes, false, zero).read("a.npy", Options{Axes: c.axes})
 		if err != nil {
-			in.Notices = []string{err.Error()}
+			in.Notices = notice.Plain(err.Error())
 		}
-		if got := strings.Join(in.Notices, ""); !strings.Contains(got, c.want) || c.want == "" && got != "" {
+		if got := strings.Join(in.Notices.Lines(), ""); !strings.Contains(got, c.want) || c.want == "" && got != "" {
 			t.Errorf("%v as %q: %q", c.shape, c.axes, got)
 		}
 	}

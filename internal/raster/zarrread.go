@@ -17,6 +17,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
 	"halorun/internal/codec/zarr"
+	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/storage"
 	"halorun/kernels/dtype"
@@ -109,8 +110,8 @@ const zarrCacheBytes = 256 << 20
 // zarrImage is an image whose metadata has been read, with what all its pages have in common.
 type zarrImage struct {
 	*zarr.Image
-	first  metadata.Metadata // of page 0 of level 0
-	labels func() string     // LabelsNotice, once
+	first  metadata.Metadata  // of page 0 of level 0
+	labels func() notice.List // LabelsNotices, once
 	rgb    bool
 	npy    bool // it is a zarr.Flat
 }
@@ -118,7 +119,7 @@ type zarrImage struct {
 // newZarrImage returns the image with the pages of Options.Level.
 func newZarrImage(m *zarr.Image, level int) *zarrImage {
 	first := m.Metadata(0, 0)
-	return &zarrImage{Image: m.At(level), first: first, labels: sync.OnceValue(m.LabelsNotice), rgb: metadata.AreRGB(first.Channels(m.Bands))}
+	return &zarrImage{Image: m.At(level), first: first, labels: sync.OnceValue(m.LabelsNotices), rgb: metadata.AreRGB(first.Channels(m.Bands))}
 }
 
 func (m *zarrImage) title() string {
@@ -170,18 +171,19 @@ func (m zarrPage) header(o Options) (*header, error) {
 	if m.Conventional {
 		h.Corrections = append(h.Corrections, "place, nodata and scale of Zarr")
 	}
-	if o.Chunks == zarr.Unsearched && !o.Measures && !o.AmongLabels && m.labels() != "" { // later openings save the request
-		h.Notices = append(h.Notices, m.labels())
+	if o.Chunks == zarr.Unsearched && !o.Measures && !o.AmongLabels { // later openings save the request
+		h.Notices.Add(m.labels()...)
 	}
 	if o.Level > 0 || page > 0 && !m.bare {
 		h.Meta = m.Metadata(max(0, o.Level), page)
 	}
 	switch {
 	case found == zarr.NoChunk:
-		h.Notices = append(h.Notices, "no chunk was found, so all samples are the fill value; unless the image is empty, check that the Zarr is complete")
+		h.Notices.Add(notice.Of("no chunk was found, so all samples are the fill value").
+			Advise("unless the image is empty, check that the Zarr is complete"))
 	case found == zarr.NoneInSample:
-		h.Notices = append(h.Notices, "no chunk was found in a sample from all parts, and missing chunks have the fill value; "+
-			"unless the image is almost empty, check that the Zarr is complete")
+		h.Notices.Add(notice.Of("no chunk was found in a sample from all parts, and missing chunks have the fill value").
+			Advise("unless the image is almost empty, check that the Zarr is complete"))
 	case found == zarr.NestedChunk && m.Plain:
 		h.Corrections = append(h.Corrections, "nested chunks of Zarr")
 	}

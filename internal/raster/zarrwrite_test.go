@@ -104,7 +104,7 @@ func TestZarrChannelsReachTIFFs(t *testing.T) {
 	}{{open(Output{Meta: named}), false}, {open(Output{Type: dtype.Uint16}), true}, {plain("|u1"), true}, {plain("<u2"), false}} {
 		for _, format := range []string{"tiff", "cog", "ome-tiff", "npy", "ome-zarr"} {
 			o := Output{Width: c.in.Width, Height: c.in.Height, Channels: 3, Type: c.in.Type, Format: format, Scratch: temporary}
-			notices, pixels := strings.Join(o.Carry(c.in, metadata.Identity, false), "\n"), make([]byte, o.Width*o.Height*o.PixelBytes())
+			notices, pixels := strings.Join(o.Carry(c.in, metadata.Identity, false).Lines(), "\n"), make([]byte, o.Width*o.Height*o.PixelBytes())
 			if strings.Contains(notices, "EXIF") || strings.Contains(notices, "became red") != (!c.rgb && (format == "tiff" || format == "cog")) {
 				t.Errorf("%d as %s: %s", i, format, notices)
 			}

@@ -37,7 +37,7 @@ func resultOf(t *testing.T, r recipe.Recipe, in *raster.Reader) (result, notices
 	p, err := recipe.Request{Recipe: r}.Describe(in.Info(), in.Reading())
 	must(t, err)
 	result = write(t, p.OutputFrom(in), func(put func(int, [][]byte) error) error { return p.Alone(t.Context(), in, put, nil) })
-	return result, strings.Join(p.Input.Notices, "\n")
+	return result, strings.Join(p.Input.Notices.Lines(), "\n")
 }
 
 // blank writes a black picture with metadata.

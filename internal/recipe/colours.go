@@ -1,9 +1,8 @@
 package recipe
 
 import (
-	"fmt"
-
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
@@ -53,24 +52,23 @@ func (r Recipe) flattensLast() func(dtype.Type) bool {
 
 // noteColours adds the notices and corrections for added colours and for alpha.
 func (p *Picture) noteColours(did kernels.Adaptation) {
-	notice := func(format string, args ...any) {
-		p.Input.Notices = append(p.Input.Notices, fmt.Sprintf(format, args...))
-	}
+	notices := &p.Input.Notices
 	out := raster.Named(p.Output.Format)
 	if did.Coloured != "" {
 		p.correct("colours on grey")
 		if p.Output.Channels >= 3 {
-			notice("the grey image became RGB for the colours of %s; end the chain with gray to keep one channel", did.Coloured)
+			notices.Add(notice.Of("the grey image became RGB for the colours of %s", did.Coloured).
+				Advise("end the chain with gray to keep one channel"))
 		}
 	}
 	if did.Greyed != "" {
-		notice("the colours of %s became grey: a grey image keeps one channel in %s", did.Greyed, out.Title)
+		notices.Add(notice.Of("the colours of %s became grey: a grey image keeps one channel in %s", did.Greyed, out.Title))
 	}
 	if did.Converted {
 		p.correct("profile of overlay")
 	}
 	if did.Unconverted {
-		notice("the colours of overlay were not converted: its profile or the image's is damaged or unsupported")
+		notices.Add(notice.Of("the colours of overlay were not converted: its profile or the image's is damaged or unsupported"))
 	}
 	if p.Input.Alpha && !p.Output.Alpha {
 		p.correct("background of added pixels")
@@ -78,7 +76,7 @@ func (p *Picture) noteColours(did kernels.Adaptation) {
 	if p.Output.Alpha && out.Writes.OneBitAlpha {
 		p.correct("transparency of " + out.Title)
 		if p.Input.Format != out.Name {
-			notice("%s has no partial transparency: pixels with alpha below 128 became transparent, all others opaque", out.Title)
+			notices.Add(notice.Of("%s has no partial transparency: pixels with alpha below 128 became transparent, all others opaque", out.Title))
 		}
 	}
 }

@@ -84,7 +84,7 @@ func converted(t *testing.T, path, format string, ops ...string) (result, notice
 	}
 	must(t, err)
 	result = write(t, p.OutputFrom(in), func(put func(int, [][]byte) error) error { return p.Alone(t.Context(), in, put, nil) })
-	return result, strings.Join(p.Input.Notices, "\n")
+	return result, strings.Join(p.Input.Notices.Lines(), "\n")
 }
 
 // A part of an image is the same in two files, unless a notice names it.
@@ -297,7 +297,7 @@ func TestLossesHaveOneLine(t *testing.T) {
 		defer in.Close()
 		p, err := recipe.Request{Recipe: r}.Describe(in.Info(), in.Reading())
 		must(t, err)
-		notices := strings.Join(p.Input.Notices, "\n")
+		notices := strings.Join(p.Input.Notices.Lines(), "\n")
 		if want == "" && strings.Contains(notices, "keep-all") || want != "" && !regexp.MustCompile("^"+want+".*$").MatchString(notices) {
 			t.Errorf("%s: %s", format, notices)
 		}

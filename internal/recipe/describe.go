@@ -5,10 +5,9 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 
 	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
+	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/raster"
 	"halorun/internal/scratch"
@@ -81,9 +80,7 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	stages, err := chain.StagesWith(in, pixel, info.With, q.passOn) // without operations one stage copies the rows
 	if q.Stats {
 		stages = surveying(stages[0], info.Joined)
-		info.Notices = slices.DeleteFunc(slices.Clone(info.Notices), func(text string) bool {
-			return text == samples.NoneMissing || strings.HasPrefix(text, samples.MaskApplied)
-		})
+		info.Notices = info.Notices.Without(notice.Missing)
 	} else if q.Measures() {
 		stages, err = measuring(in, pixel, info.With)
 	} else if len(q.Ops) > 0 {
@@ -104,15 +101,16 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 		if stages, err = build(chain); err != nil {
 			return nil, err
 		}
-		info.Notices = append(info.Notices, fmt.Sprintf("%s supports only grey; operation gray was added to the chain", q.Output))
+		info.Notices.Add(notice.Of("%s supports only grey; operation gray was added to the chain", q.Output))
 	}
 	last := stages[len(stages)-1]
 	if t, ok := kernels.Floated(stages); ok && (!info.Type.Computes() || last.OutPixel.Type == dtype.Float32) {
-		info.Notices = append(info.Notices, fmt.Sprintf("%v samples became float32, which has about 7 digits; only operations such as crop, flip and resize:filter=nearest keep them", t))
+		info.Notices.Add(notice.Of("%v samples became float32, which has about 7 digits", t).
+			Advise("only operations such as crop, flip and resize:filter=nearest keep them"))
 	}
 	expected := adapted.MarksNaN && last.OutPixel.Type.IsFloat() || codeNamesNodata(stages)
 	if now := last.OutPixel.Nodata; now != info.Nodata && now != "" && !q.Stats && !expected {
-		info.Notices = append(info.Notices, nodataNotice(info.Nodata, last.OutPixel))
+		info.Notices.Add(notice.Notice{Fact: nodataNotice(info.Nodata, last.OutPixel)})
 	}
 	if limit := q.Read.MaxPixels; limit > 0 && last.Out.Height > int(limit)/last.Out.Width {
 		return nil, option.Errorf("max-pixels", "=%d: the result would have more, %d×%d pixels", limit, last.Out.Width, last.Out.Height)
@@ -164,13 +162,12 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 		stages[0], p.Columns = stages[0].Narrowed()
 		p.Narrowed = p.Columns.Len() < in.Width
 	}
-	var ofOps []string
-	ofOps, p.mapNotices = kernels.Notices(stages)
+	ofOps, ofMaps := kernels.Notices(stages)
+	p.mapNotices = notice.Plain(ofMaps...)
 	p.Input.Notices = slices.Concat(p.Input.Notices, p.Carry(info), p.Output.Notices())
-	p.Input.Notices = slices.Concat(p.Input.Notices, ofOps, q.strippedColours(p), q.idleOptions(p.Output), q.convertedFirst(chain))
+	p.Input.Notices = slices.Concat(p.Input.Notices, notice.Plain(ofOps...), q.strippedColours(p), q.idleOptions(p.Output), q.convertedFirst(chain))
 	p.noteColours(adapted.Adaptation)
 	p.noteMeaning(chain, adapted)
-	p.Input.Notices = metadata.JoinLosses(p.Input.Notices)
 	p.Ops, p.revisions = chain.StringsFor(info.Type, info.Nodata), RevisionsOf(info.Format, q.Read, chain, q.Format)
 	if p.findsObjects && p.kind == metadata.Labels && p.Output.Type == dtype.Uint32 && !raster.HoldsType(q.holder(), dtype.Uint32) {
 		colours := "components:show=colours"

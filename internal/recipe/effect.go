@@ -5,6 +5,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/kernels"
 )
@@ -65,13 +66,15 @@ func kindOfResult(result kernels.Canvas) metadata.Kind {
 
 // noteMeaning adds the notices and corrections for what the samples mean. chain is as the user has given it.
 func (p *Picture) noteMeaning(chain kernels.Chain, did kernels.Adapted) {
-	p.Input.Notices = append(p.Input.Notices, did.Notices...)
+	p.Input.Notices.Add(notice.Plain(did.Notices...)...)
 	if did.Result.Labels && p.Output.Filter == pyramid.Average {
-		p.Input.Notices = append(p.Input.Notices, "option pyramid-filter=average would invent labels, so the levels pick them; use nearest or mode")
+		p.Input.Notices.Add(notice.Hint.Of("option pyramid-filter=average would invent labels, so the levels pick them").
+			Advise("use nearest or mode"))
 		p.Output.Filter, did.Picked = pyramid.Nearest, true
 	}
 	if p.Input.AlphaFromMask && chain.SeesHidden() && !p.findsObjects && !p.RunsCode() {
-		p.Input.Notices = append(p.Input.Notices, "the mask counts as alpha, so operations may see the samples under it"+metadata.Keeps("nodata=file", "them out"))
+		p.Input.Notices.Add(notice.Of("the mask counts as alpha, so operations may see the samples under it").
+			Keeps("nodata=file", "them out"))
 	}
 	if did.Unmixed {
 		p.correct("three measurements")

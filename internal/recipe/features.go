@@ -3,9 +3,9 @@ package recipe
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"halorun/internal/colour"
+	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/kernels/features"
 )
@@ -25,16 +25,9 @@ func (r Recipe) isForFeatures() bool {
 
 // FeatureNotices returns the notices about an input that matter for its features: those about lost
 // samples. Features never have metadata, and always describe the first frame, upright.
-func FeatureNotices(all []string) []string {
-	return slices.DeleteFunc(slices.Clone(all), func(text string) bool {
-		switch first, _, _ := strings.Cut(text, " "); first {
-		case "orientation", "animation", "stack", "channel", "option": // the last is a hint at levels
-			return true
-		case "band", "spot":
-			return false
-		}
-		return strings.Contains(text, " dropped: ")
-	})
+func FeatureNotices(all notice.List) notice.List {
+	return all.Without(notice.Dropped, notice.AlphaDropped, notice.MaskDropped,
+		notice.Colours, notice.Turned, notice.Frames, notice.Hint, notice.Idle)
 }
 
 // Reduced is a picture as an index sees it: small and upright.

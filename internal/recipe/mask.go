@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/raster"
 	"halorun/kernels"
@@ -43,7 +44,7 @@ func (r Recipe) checkMask() error {
 }
 
 // ReadMask sets Skips if the input has a mask, and returns notices. p describes the input, and may be Untried.
-func (r *Recipe) ReadMask(p *Picture, in *raster.Reader) (notices []string, err error) {
+func (r *Recipe) ReadMask(p *Picture, in *raster.Reader) (notices notice.List, err error) {
 	mask, err := in.OpenMask()
 	if mask == nil {
 		return nil, err
@@ -61,7 +62,7 @@ func (r *Recipe) ReadMask(p *Picture, in *raster.Reader) (notices []string, err 
 		if err != nil {
 			return nil, err
 		}
-		notices = append(notices, slices.DeleteFunc(found, func(text string) bool { return slices.Contains(notices, text) })...)
+		notices.Add(slices.DeleteFunc(found, func(n notice.Notice) bool { return slices.Contains(notices, n) })...)
 		v := variant{fmt.Sprint(own), form}
 		if _, known := variants[v]; !known {
 			if len(form.sights) < len(chain.UserCode()) {
@@ -91,9 +92,10 @@ func (r *Recipe) ReadMask(p *Picture, in *raster.Reader) (notices []string, err 
 		skips.Of = nil
 	}
 	if apart {
-		notices = append(notices, mask.Notice("it does not overlap the blocks of INPUT, so none is computed; compare their places with 'halorun info'"))
+		notices.Add(mask.Notices(notice.Of("it does not overlap the blocks of INPUT, so none is computed").
+			Advise("compare their places with 'halorun info'"))...)
 	} else if empty {
-		notices = append(notices, mask.Notice("it is 0 or missing under all blocks, so none is computed"))
+		notices.Add(mask.Notices(notice.Of("it is 0 or missing under all blocks, so none is computed"))...)
 	}
 	r.Skips = skips
 	return notices, nil

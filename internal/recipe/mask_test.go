@@ -84,7 +84,7 @@ func runMasked(t *testing.T, path, mask string, ops ...string) (run maskedRun) {
 		}
 		return nil
 	}, nil))
-	run.decoded, run.notices = in.Decoded()-ofTrial, strings.Join(notices, "\n")
+	run.decoded, run.notices = in.Decoded()-ofTrial, strings.Join(notices.Lines(), "\n")
 	return run
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
+	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/recipe/objects"
 	"halorun/kernels"
@@ -39,7 +40,7 @@ func measuring(in kernels.Shape, p kernels.Pixel, with kernels.Partners) ([]kern
 
 // measureVolumes gives a job that Measures its Volumes, if IMAGE and LABELS both have them. Otherwise, and with option
 // page=all, each plane is measured by itself.
-func (s *Stack) measureVolumes(o raster.Options) (notices []string, _ error) {
+func (s *Stack) measureVolumes(o raster.Options) (notices notice.List, _ error) {
 	if o.Planes == raster.AllPlanes || !s.Input.WithAlongZ || s.findVolumes() != nil {
 		s.Volumes = nil
 		return nil, nil
@@ -48,23 +49,24 @@ func (s *Stack) measureVolumes(o raster.Options) (notices []string, _ error) {
 		form.Stages[0].OverVolume = true
 	}
 	if s.Input.Series[0].Guessed {
-		notices = []string{"the pages of IMAGE are measured as one volume, although the file does not name their axis; " + planeByPlane}
+		notices = notice.List{notice.Of("the pages of IMAGE are measured as one volume, although the file does not name their axis").
+			Use("page=all", "{} measures each plane by itself")}
 	}
 	return notices, s.describeVolumes()
 }
 
-const planeByPlane = "option page=all measures each plane by itself"
-
 // measuringNotices returns what a job that Measures says about the metadata of its input.
-func (p *Picture) measuringNotices(info raster.Info) (notices []string) {
+func (p *Picture) measuringNotices(info raster.Info) (notices notice.List) {
 	if !p.Stages[0].Measures() {
 		return nil
 	}
 	if slices.ContainsFunc(info.Image.Bands, metadata.Meaning.IsScaled) {
-		notices = append(notices, "the table has the stored numbers of IMAGE, although its bands have a scale or an offset; option unscale applies them")
+		notices.Add(notice.Of("the table has the stored numbers of IMAGE, although its bands have a scale or an offset").
+			Use("unscale", "{} applies them"))
 	}
 	if looksSwapped(p.Input) {
-		notices = append(notices, "IMAGE looks more like labels than LABELS does; if they are swapped, run 'halorun measure IMAGE LABELS TABLE' in this order")
+		notices.Add(notice.Of("IMAGE looks more like labels than LABELS does").
+			Advise("if they are swapped, run 'halorun measure IMAGE LABELS TABLE' in this order"))
 	}
 	return notices
 }

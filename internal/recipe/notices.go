@@ -1,39 +1,41 @@
 package recipe
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
 	"halorun/internal/codec/icc"
+	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/kernels"
 )
 
-// noEffect is in each notice of idleOptions, and must be in no other notice.
+// noEffect is in each notice of the kind Idle, and must be in no other notice.
 const noEffect = " has no effect: "
 
-// IsAboutIdleOption reports whether a notice says that an option changes nothing for a picture.
-func IsAboutIdleOption(notice string) bool { return strings.Contains(notice, noEffect) }
+// IsAboutIdleOption reports whether a text is that of a notice of the kind Idle. Journals have only texts.
+func IsAboutIdleOption(text string) bool { return strings.Contains(text, noEffect) }
 
 // idleOptions returns notices about the options of the encoder that the user has given, but that change nothing.
-func (r Recipe) idleOptions(out raster.Output) (notices []string) {
-	add := func(option, why string) { notices = append(notices, "option "+option+noEffect+why) }
+func (r Recipe) idleOptions(out raster.Output) (notices notice.List) {
+	add := func(option, why, remedy string) {
+		notices.Add(notice.Idle.Of("option %s"+noEffect+"%s", option, why).Advise(remedy))
+	}
 	switch {
 	case !slices.Contains(r.Meant, "quality"):
 	case !out.HasQuality():
-		add("quality", "this format and compression have no quality; write JPEG or lossy WebP, or leave it out")
+		add("quality", "this format and compression have no quality", "write JPEG or lossy WebP, or leave it out")
 	case r.Quality == raster.KeepQuality && (out.Fineness == nil || !out.UsesJPEG()):
-		add("quality=keep", "it works only from JPEG to JPEG; give a quality from 1 to 100")
+		add("quality=keep", "it works only from JPEG to JPEG", "give a quality from 1 to 100")
 	}
 	if slices.Contains(r.Meant, "subsampling") && !out.UsesJPEG() {
-		add("subsampling", "it works only with JPEG, also in the tiles of a TIFF or Deep Zoom; write JPEG, or leave it out")
+		add("subsampling", "it works only with JPEG, also in the tiles of a TIFF or Deep Zoom", "write JPEG, or leave it out")
 	}
 	return notices
 }
 
 // convertedFirst returns a notice if the user may have meant option scale or depth for the result of an operation.
-func (r Recipe) convertedFirst(chain kernels.Chain) []string {
+func (r Recipe) convertedFirst(chain kernels.Chain) notice.List {
 	option := "scale"
 	if r.Read.Scale == nil {
 		option = "depth"
@@ -44,27 +46,28 @@ func (r Recipe) convertedFirst(chain kernels.Chain) []string {
 	if i < 0 || r.Read.Scale == nil && r.Read.Depth != raster.Depth8 && r.Read.Depth != raster.Depth16 {
 		return nil
 	}
-	return []string{fmt.Sprintf("option %s converts INPUT before %s, not the result; for the result, leave it out and end with "+
-		"cast:type=uint8,from=MIN,to=MAX", option, chain[i].Def.Name)}
+	return notice.List{notice.Hint.Of("option %s converts INPUT before %s, not the result", option, chain[i].Def.Name).
+		Advise("for the result, leave it out and end with cast:type=uint8,from=MIN,to=MAX")}
 }
 
 // strippedColours returns a notice if option strip changes how the colours of the result look.
-func (q Request) strippedColours(p *Picture) []string {
+func (q Request) strippedColours(p *Picture) notice.List {
 	space := p.Input.Space.Within(raster.Named(p.Output.Format).Writes.Meta) // the rest is lost anyway
 	greyed := p.Input.Channels >= 3 && p.Output.Channels < 3                 // the profile would not apply anyway
 	if !q.Read.Strip || q.Stats || q.isForFeatures() || p.findsObjects || greyed {
 		return nil
 	}
-	what, cure := "colour profile", "add option profile=srgb to convert the colours, or option profile=keep"
+	what, cure := "colour profile", "add {} to convert the colours, or option profile=keep"
 	if space.AdobeRGB && len(space.Profile) == 0 {
-		what, cure = "EXIF that names Adobe RGB", "use option profile=srgb to convert the colours"
+		what, cure = "EXIF that names Adobe RGB", "use {} to convert the colours"
 	} else if q.Read.KeepProfile {
 		return nil
 	}
 	if isSRGB(space) {
 		return nil
 	}
-	return []string{fmt.Sprintf("%s dropped by option strip: the image is not sRGB, so its colours will look different; %s", what, cure)}
+	return notice.List{notice.Of("%s dropped by option strip: the image is not sRGB, so its colours will look different", what).
+		Use("profile=srgb", cure)}
 }
 
 func isSRGB(s icc.Space) bool {

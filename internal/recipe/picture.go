@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/regions"
 	"halorun/internal/table"
@@ -52,7 +53,7 @@ type Picture struct {
 	columns      *table.Same   // that code has returned for the planes of a stack; nil for a picture
 	kind         metadata.Kind // of the result
 	calculated   []int         // the bands of the input, from 1, whose stored numbers calc gets
-	mapNotices   []string      // of the operations, if the input is a map
+	mapNotices   notice.List   // of the operations, if the input is a map
 	raster.Reading
 
 	revisions   Revisions // without corrections
@@ -61,7 +62,7 @@ type Picture struct {
 
 // Carry gives the result the metadata of info that still hold, and returns notices about the rest.
 // It adds the notices of operations that depend on metadata.
-func (p *Picture) Carry(info raster.Info) (notices []string) {
+func (p *Picture) Carry(info raster.Info) (notices notice.List) {
 	info.Meta.Picture = info.Meta.Picture.Computed(p.effect, p.Output.Channels)
 	info.Meta.Picture.Copied = p.picks
 	if p.findsObjects { // nothing that describes the values of the input holds for labels or their colours
@@ -74,10 +75,10 @@ func (p *Picture) Carry(info raster.Info) (notices []string) {
 	info.Tagged = info.Tagged || codeNamesNodata(p.Stages) || p.RunsCode() && p.Output.Channels > 1 && p.Output.Nodata != info.Nodata
 	notices = append(p.Output.Carry(info, p.place, !p.moves), p.measuringNotices(info)...)
 	if slices.ContainsFunc(p.calculated, func(n int) bool { return n <= len(info.Image.Bands) && info.Image.Bands[n-1].IsScaled() }) {
-		notices = append(notices, kernels.ScaleIgnored("INPUT"))
+		notices.Add(notice.Notice{Fact: kernels.ScaleIgnored("INPUT")})
 	}
 	if p.mapNotices != nil && info.IsMap() {
-		notices = append(notices, p.mapNotices...)
+		notices.Add(p.mapNotices...)
 	}
 	return notices
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/tiff"
+	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/raster/cascade"
 	"halorun/internal/regions"
@@ -125,7 +125,7 @@ func (q Request) describeStack(info raster.Info) (*Picture, error) {
 	p.header, p.Stack, p.Input.Stack = info, s, info.Stack
 	chain, _ := kernels.Parse(q.Ops) // each form has accepted it
 	p.Ops = chain.Open()             // defaults depend on the type of each plane
-	var ofVolumes []string           // notices
+	var ofVolumes notice.List        // notices
 	if q.Measures() {
 		ofVolumes, err = s.measureVolumes(q.Read)
 	} else if slices.ContainsFunc(chain, kernels.Call.AlongZ) || q.passOn { // a trial call reads a box
@@ -213,16 +213,19 @@ func (q Request) describeForms(in *raster.StackInfo) (*Stack, error) {
 }
 
 // stackNotices returns each notice once, without those that hold only for a plane by itself.
-func (p *Picture) stackNotices(all []string) []string {
-	seen, keepsColours := make(map[string]bool), p.Input.Meta.IsPlane() && p.Input.Channels == 1
-	return metadata.JoinLosses(slices.DeleteFunc(all, func(n string) (again bool) {
+func (p *Picture) stackNotices(all notice.List) notice.List {
+	if p.Input.Meta.IsPlane() && p.Input.Channels == 1 {
+		all = all.Without(notice.Colours)
+	}
+	seen := make(map[notice.Notice]bool)
+	return slices.DeleteFunc(all, func(n notice.Notice) (again bool) {
 		again, seen[n] = seen[n], true
-		return again || keepsColours && strings.HasPrefix(n, tiff.ColoursNotApplied)
-	}))
+		return again
+	})
 }
 
 // volumeNotices returns a notice if people may expect operations to see a volume.
-func volumeNotices(chain kernels.Chain, series []metadata.Series) []string {
+func volumeNotices(chain kernels.Chain, series []metadata.Series) notice.List {
 	var names []string
 	for _, c := range chain {
 		name := c.Def.Name
@@ -233,7 +236,7 @@ func volumeNotices(chain kernels.Chain, series []metadata.Series) []string {
 	if names == nil || !slices.ContainsFunc(series, func(s metadata.Series) bool { return s.Z.Size > 1 }) {
 		return nil
 	}
-	return []string{strings.Join(names, ", ") + ": each plane along z is computed by itself, with its own levels and objects, not the volume as a whole"}
+	return notice.List{notice.Of("%s: each plane along z is computed by itself, with its own levels and objects, not the volume as a whole", strings.Join(names, ", "))}
 }
 
 // order sets s.Order.

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"halorun/internal/machine"
+	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/kernels"
 )
@@ -13,7 +14,7 @@ import (
 // Trim puts a crop in the place of each trim, or sets Crops for a stack. The size of a result must be known
 // before ranks can share the work, so this reads the input once for each trim and computes the
 // operations before it.
-func (r *Recipe) Trim(ctx context.Context, in *raster.Reader) (notices []string, err error) {
+func (r *Recipe) Trim(ctx context.Context, in *raster.Reader) (notices notice.List, err error) {
 	var crops [][]string
 	for i, op := range r.Ops {
 		if kernels.NewRemains(op) == nil {
@@ -32,7 +33,7 @@ func (r *Recipe) Trim(ctx context.Context, in *raster.Reader) (notices []string,
 			crops[plane] = append(crops[plane], crop)
 		}
 		if slices.Contains(found, "crop") {
-			notices = append(notices, "the whole image is like its top left pixel, so nothing was trimmed")
+			notices.Add(notice.Of("the whole image is like its top left pixel, so nothing was trimmed"))
 		}
 	}
 	if in.Stack() != nil {

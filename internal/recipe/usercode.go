@@ -10,6 +10,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/machine"
+	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/raster/cascade"
 	"halorun/internal/readable"
@@ -209,7 +210,7 @@ func checkCall(code kernels.UserCode, need int64) error {
 }
 
 // GridNotices returns advice if the picture has fewer calls than the given number of ranks.
-func (p *Picture) GridNotices(ranks int) (notices []string) {
+func (p *Picture) GridNotices(ranks int) (notices notice.List) {
 	const least = 8 // pixels of a block's side
 	for _, s := range p.Stages {
 		g := s.Grid()
@@ -224,11 +225,11 @@ func (p *Picture) GridNotices(ranks int) (notices []string) {
 		switch {
 		case calls >= ranks || g.Skipped != nil:
 		case g.Code.Batch > 1:
-			notices = append(notices, fmt.Sprintf("%s has only %s for %d ranks, so some will be idle; a smaller batch keeps more of them busy",
-				g.Code.Op, readable.Count(calls, "call"), ranks))
+			notices.Add(notice.Of("%s has only %s for %d ranks, so some will be idle", g.Code.Op, readable.Count(calls, "call"), ranks).
+				Advise("a smaller batch keeps more of them busy"))
 		case grid.Batches(&smaller) > calls:
-			notices = append(notices, fmt.Sprintf("%s has only %s for %d ranks, so some will be idle; a smaller block, such as block=%d, keeps more of them busy",
-				g.Code.Op, readable.Count(calls, "block"), ranks, smaller.Code.Block))
+			notices.Add(notice.Of("%s has only %s for %d ranks, so some will be idle", g.Code.Op, readable.Count(calls, "block"), ranks).
+				Advise(fmt.Sprintf("a smaller block, such as block=%d, keeps more of them busy", smaller.Code.Block)))
 		}
 	}
 	return slices.Compact(notices)

@@ -34,7 +34,7 @@ func (p *Picture) checkTableAlongZ() error {
 	const noOutlines = "GeoJSON cannot hold the objects of a volume; name a .csv or .parquet table"
 	switch {
 	case stage.OverVolume && p.table.outlines && stage.Measures():
-		return errors.New(noOutlines + "; " + planeByPlane)
+		return errors.New(noOutlines + "; option page=all measures each plane by itself")
 	case stage.OverVolume && p.table.outlines:
 		return errors.New(noOutlines)
 	case !stage.OverVolume && slices.ContainsFunc(later, alongZ):

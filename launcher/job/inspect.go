@@ -113,20 +113,20 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	if p.job.InputID, err = ranks.IdentifyInput(in); err != nil {
 		return p, cmp.Or[error](context.Cause(ctx), &raster.InputError{Name: r.Input, Err: err})
 	}
-	p.Input.Notices = append(p.Input.Notices, p.Output.NameNotices(storage.Public(r.Output))...)
+	p.Input.Notices.Add(p.Output.NameNotices(storage.Public(r.Output))...)
 	r.report.describe(p.Picture)
 	r.report.With, r.report.Mask = partnerReports(p.job.Read.With), maskReport(p.job.Read.With, p.Blocks())
 	if p.Stack != nil {
 		r.report.Ops = r.shownOps(p.Picture)
 		p.job.Large, p.job.TableKey, p.job.TimesPlanes = r.Split, path.Base(storage.Public(r.Input)), r.PicturesLog != ""
 	}
-	r.tellNotices(p.Input.Notices)
+	r.tellNotices(p.Input.Notices.Lines())
 	if r.Input != "-" {
 		r.tellNotices(sidecars{store: r.Store, read: r.Read}.notices(cmp.Or(p.firstFile, r.Input)))
 	}
 	r.tellPartnerSidecars(input.With)
 	if r.ChoseRanks {
-		for _, notice := range p.GridNotices(n) {
+		for _, notice := range p.GridNotices(n).Lines() {
 			r.Log.Info(notice)
 		}
 	}

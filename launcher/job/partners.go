@@ -8,6 +8,7 @@ import (
 	"path"
 	"strings"
 
+	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/raster/links"
 	"halorun/internal/recipe"
@@ -98,8 +99,8 @@ func (r *run) pinPartners(ctx context.Context, p *picture) (err error) {
 // tellPartnerSidecars names the files beside partners that are not read, though they may have a place or a mask.
 func (r *run) tellPartnerSidecars(all links.Partners) {
 	for _, p := range all {
-		for _, notice := range (sidecars{store: r.Store}).notices(p.File) {
-			r.Log.Info(r.Words(p.Notice(notice)))
+		for _, n := range p.Notices(notice.Plain(sidecars{store: r.Store}.notices(p.File)...)...) {
+			r.Log.Info(r.Words(n.String()))
 		}
 	}
 }

@@ -78,7 +78,7 @@ func (r *run) reportPlanes(s *recipe.Stack, log *picturesLog, failure error) err
 			}
 		}
 		for _, n := range in.Notices {
-			line.Notices = append(line.Notices, r.Words(n))
+			line.Notices = append(line.Notices, r.Words(n.String()))
 		}
 		switch {
 		case failed.Has(one):

@@ -213,7 +213,7 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 	if err != nil {
 		return out.failure(err)
 	}
-	r.tellNotices(raster.DamageNotices(damageIn(result), p.job.Read.With))
+	r.tellNotices(raster.DamageNotices(damageIn(result), p.job.Read.With).Lines())
 	r.report.Seams = seamsIn(result)
 	r.tellNotices(append(findingsIn(result).Notices(), r.report.stackNotices()...))
 	if notice := staleSidecars(r.Output); notice != "" {

@@ -68,8 +68,8 @@ func (r *run) followTrial(p *picture, record *jobRecord) func(result []byte) {
 		if err != nil {
 			return // the ranks report it
 		}
-		told := func(n string) bool { return slices.Contains(p.Input.Notices, n) }
-		r.tellNotices(slices.DeleteFunc(slices.Clone(tried.Input.Notices), told))
+		told := func(n string) bool { return slices.Contains(p.Input.Notices.Lines(), n) }
+		r.tellNotices(slices.DeleteFunc(tried.Input.Notices.Lines(), told))
 		r.tried.Store(tried)
 		record.setRows(int(tried.Rows()))
 		_, most := p.draftSize()

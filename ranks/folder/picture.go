@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/raster/links"
 	"halorun/internal/recipe"
@@ -42,7 +43,7 @@ type work struct {
 	sample   []byte
 	damage   raster.Damage // of the input, as far as it was read
 	watcher  kernels.Watcher
-	notices  []string                          // of the writer
+	notices  notice.List                       // of the writer
 	err      error                             // the reason why the picture fails
 	need     int64                             // estimated bytes of memory
 	spare    bool                              // its codecs take the memory from Job.spare
@@ -100,7 +101,8 @@ func (w *work) record(state string) *Record {
 	}
 	if w.picture != nil {
 		r.Width, r.Height = w.picture.Input.Width, w.picture.Input.Height
-		r.Notices = slices.Concat(w.picture.Input.Notices, raster.DamageNotices(w.damage, w.With.Options()), w.watcher.Findings().Notices(), w.notices)
+		r.Notices = slices.Concat(w.picture.Input.Notices, raster.DamageNotices(w.damage, w.With.Options()),
+			notice.Plain(w.watcher.Findings().Notices()...), w.notices).Lines()
 		r.Seams = w.watcher.Seams().Total()
 		if s := w.picture.Stack; s != nil {
 			r.Planes = s.Result.Count
@@ -173,14 +175,14 @@ func (m *Member) inspect(ctx context.Context, w *work) error {
 		return err
 	}
 	if w.Joins {
-		notices = append(notices, "its output has the planes of all files of this OME-TIFF, so the other files get no outputs")
+		notices.Add(notice.Of("its output has the planes of all files of this OME-TIFF, so the other files get no outputs"))
 	}
 	if w.recipe.Read.MaskFile() != nil {
 		ofMask, err := m.readMask(w)
 		if err != nil {
 			return err
 		}
-		notices = append(notices, ofMask...)
+		notices.Add(ofMask...)
 	}
 	if m.job.code.Untried() >= 0 {
 		return m.planTried(ctx, w, notices)
@@ -189,7 +191,7 @@ func (m *Member) inspect(ctx context.Context, w *work) error {
 }
 
 // readMask finds the blocks that the picture's mask leaves out, and returns notices.
-func (m *Member) readMask(w *work) ([]string, error) {
+func (m *Member) readMask(w *work) (notice.List, error) {
 	assumed, err := m.pictures.describe(w.recipe, w.Out, w.reader)
 	if err != nil {
 		return nil, err
@@ -198,7 +200,7 @@ func (m *Member) readMask(w *work) ([]string, error) {
 }
 
 // plan describes the picture, and decides whether it is large.
-func (m *Member) plan(w *work, notices ...string) error {
+func (m *Member) plan(w *work, notices ...notice.Notice) error {
 	chain, err := m.pictures.describe(w.recipe, w.Out, w.reader)
 	if err != nil {
 		return err
@@ -261,7 +263,7 @@ type pictures struct {
 // description describes the chain for pictures of one shape.
 type description struct {
 	*recipe.Picture
-	notices []string
+	notices notice.List
 	memory  int64 // bytes that a lane needs, without the decoder
 }
 
@@ -337,8 +339,8 @@ func (p *pictures) describe(r recipe.Recipe, out string, in *raster.Reader) (*de
 	own := *one.Picture
 	own.Input = info
 	own.Input.Width, own.Input.Height = info.FullSize()
-	own.Input.Notices = metadata.JoinLosses(slices.Concat(info.Notices, one.notices, own.Carry(info)))
-	own.Input.Notices = append(own.Input.Notices, own.Output.NameNotices(out)...)
+	own.Input.Notices = slices.Concat(info.Notices, one.notices, own.Carry(info))
+	own.Input.Notices.Add(own.Output.NameNotices(out)...)
 	return &description{own.Skipping(skips), nil, one.memory}, nil
 }
 
@@ -349,7 +351,7 @@ func (p *pictures) describeStack(r recipe.Recipe, out string, in *raster.Reader)
 	if err != nil {
 		return nil, err
 	}
-	made.Input.Notices = append(made.Input.Notices, made.Output.NameNotices(out)...)
+	made.Input.Notices.Add(made.Output.NameNotices(out)...)
 	return &description{Picture: made, memory: made.AloneMemory()}, nil
 }
 

@@ -190,7 +190,7 @@ func (g *together) commit() {
 	if err != nil {
 		g.fail(d.job.verdict(g.Entry, err))
 	} else {
-		r.Notices, r.Table = slices.Concat(r.Notices, raster.DamageNotices(g.damage, g.With.Options()), g.findings.Notices(), g.notices), g.table
+		r.Notices, r.Table = slices.Concat(r.Notices, raster.DamageNotices(g.damage, g.With.Options()).Lines(), g.findings.Notices(), g.notices), g.table
 		r.Seams = g.seams.Total()
 		g.conclude(&r)
 		d.forgetLarge(true)

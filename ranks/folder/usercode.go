@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"halorun/internal/notice"
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
 	"halorun/internal/worker"
@@ -71,7 +72,7 @@ type trialKey struct {
 
 // planTried is plan for operations that need a Trial. Later pictures borrow it, unless its results have made
 // this one fail.
-func (m *Member) planTried(ctx context.Context, w *work, notices []string) error {
+func (m *Member) planTried(ctx context.Context, w *work, notices notice.List) error {
 	in, all := w.reader.Info(), &m.trials
 	key := trialKey{recipe.Kind{Type: in.Type, Bands: in.Channels}, in.Alpha, in.AlphaFromMask, in.Nodata != "", in.Narrowed, w.recipe.Format, fmt.Sprint(in.With)}
 	typical := in.Stack == nil || len(in.Stack.Forms) == 1 // the key holds for all planes

@@ -314,7 +314,7 @@ func (s *levels) content(key int) storage.Content { return s.cascade.Encoded(s.c
 
 func (s *levels) frame(all []piece) (*raster.Frame, error) {
 	frame, err := s.cascade.Frame(func(b cascade.ChunkRow) ([]uint32, error) { return all[s.cascade.Number(b)].Sizes, nil })
-	s.Notify(frame.Notices)
+	s.Notify(frame.Notices.Lines())
 	return &frame, s.File.failure(err)
 }
 

@@ -157,7 +157,7 @@ func (s *Server) open(ctx context.Context, u *viewed) (p *preview.Picture, relea
 			Client: client, Preview: true, Name: u.name, Input: u.path, Output: path, Recipe: copied.Recipe, Time: s.Limits.Time,
 		})
 		// Those that the header gives are about the copy, not the result.
-		c.Notices = slices.DeleteFunc(notices, func(n string) bool { return slices.Contains(e.picture.Input.Notices, n) })
+		c.Notices = slices.DeleteFunc(notices, func(n string) bool { return slices.Contains(e.picture.Input.Notices.Lines(), n) })
 		return c, err
 	})
 	return p, release, unreadable(err)
@@ -258,7 +258,7 @@ func (s *Server) preview(w http.ResponseWriter, r *http.Request) error {
 	if part.Labels {
 		h.Set("Halorun-Labels", "true")
 	}
-	setRemarks(h, u.remarks(slices.Concat(u.picture.Input.Notices, p.Notices)))
+	setRemarks(h, u.remarks(slices.Concat(u.picture.Input.Notices.Lines(), p.Notices)))
 	h.Set("Halorun-Expected-Bytes", strconv.FormatInt(part.Expected*int64(max(1, u.pages)), 10))
 	h.Set("Halorun-Size", fmt.Sprintf("%dx%d", part.Whole.Width, part.Whole.Height))
 	h.Set("Halorun-Area", formatRect(part.Area))

@@ -9,6 +9,7 @@ import (
 	"unicode/utf16"
 
 	"halorun/cmd/internal/server/store"
+	"halorun/internal/notice"
 	"halorun/internal/recipe"
 	"halorun/kernels"
 )
@@ -44,7 +45,7 @@ func (e *estimate) remarks(notices []string) *store.Remarks {
 
 // meantSum returns store.Remarks.Meant. It is 0 unless the request causes or silences a notice without changing the bytes.
 func meantSum(chain kernels.Chain, p *recipe.Picture) uint32 {
-	idle := slices.DeleteFunc(slices.Clone(p.Input.Notices), func(n string) bool { return !recipe.IsAboutIdleOption(n) })
+	idle := slices.DeleteFunc(slices.Clone(p.Input.Notices), func(n notice.Notice) bool { return n.Kind != notice.Idle }).Lines()
 	return crc32.ChecksumIEEE([]byte(strings.Join(append(idle, chain.Meant()...), "\n")))
 }
 

@@ -130,7 +130,7 @@ func compute(ctx context.Context, p Picture) (notices []string, err error) {
 	}
 	rank := ranks.New(time.Now(), meter.Probe{})
 	defer rank.Close()
-	return inspected.Input.Notices, rank.Run(ctx, world, nil, job)
+	return inspected.Input.Notices.Lines(), rank.Run(ctx, world, nil, job)
 }
 
 // service is a server for a test, and a client that checks each answer against openapi.json.

@@ -212,7 +212,7 @@ func (v *Viewer) tile(w http.ResponseWriter, r *http.Request, look tiles.Look) e
 	if !t.Finished {
 		h.Set("Halorun-Progress", fmt.Sprintf("%.3f", t.Progress))
 	}
-	for _, notice := range raster.DamageNotices(t.Damage, nil) {
+	for _, notice := range raster.DamageNotices(t.Damage, nil).Lines() {
 		h.Set("Halorun-Damage", notice)
 	}
 	if len(slices.Compact(slices.Clone(t.Ranges))) == 1 { // one for all bands

@@ -10,6 +10,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
+	"halorun/internal/notice"
 )
 
 // Image is a frame of a parsed GIF, as an animation shows it.
@@ -18,7 +19,7 @@ type Image struct {
 	Channels      int  // 1 if all colours are grey, otherwise 3; one more if Alpha
 	Alpha         bool // alpha is delivered, as the last sample of each pixel
 	Frames        int
-	Notices       []string // for the user: what was changed or dropped
+	Notices       notice.List // for the user: what was changed or dropped
 
 	src    io.ReaderAt
 	table  []byte // the global colours, three bytes each
@@ -94,7 +95,7 @@ func Parse(src io.ReaderAt, size int64, number int, withAlpha bool) (*Image, err
 		if withAlpha {
 			m.Channels++
 		} else {
-			m.Notices = append(m.Notices, metadata.NoAlpha)
+			m.Notices.Add(metadata.NoAlpha())
 		}
 	}
 	return m, nil

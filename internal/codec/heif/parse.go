@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 )
 
 // Image is the picture of a file.
@@ -20,7 +21,7 @@ type Image struct {
 	Multiplied    bool // the decoder delivers colours that are multiplied by alpha
 	Depth         int  // bits per sample
 	Crop          image
-	Notices       []string
+	Notices       notice.List
 	Meta          metadata.Metadata
 
 	size  int64 // of the file
@@ -71,7 +72,7 @@ func Parse(src io.ReaderAt, size int64) (*Image, error) {
 		return nil, err
 	}
 	m.Alpha = m.opacity() != 0
-	m.Notices = append(m.Notices, m.unreadNotices()...)
+	m.Notices.Add(m.unreadNotices()...)
 	m.Multiplied = m.Alpha && main.multiplied && m.Codec == "avif" // HEICs stay as libheif gives them
 	return m, m.readMeta(main)
 }
@@ -247,7 +248,7 @@ func (m *Image) readMeta(main *item) error {
 		}
 		b, err := m.items.read(it, most)
 		if err != nil {
-			m.Notices = append(m.Notices, "metadata dropped: it is damaged or too large")
+			m.Notices.Add(notice.Dropped.Of("metadata dropped: it is damaged or too large"))
 			continue
 		}
 		if it.kind == "Exif" { // the first 4 bytes say where it begins

@@ -4,10 +4,11 @@ import (
 	"slices"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 )
 
 // unreadNotices tells of the frames of a film, and of pictures beside the main one.
-func (m *Image) unreadNotices() []string {
+func (m *Image) unreadNotices() notice.List {
 	parts := map[int]bool{m.items.main: true}
 	for _, it := range m.items.all {
 		for _, id := range it.tiles {

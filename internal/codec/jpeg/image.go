@@ -7,6 +7,7 @@ import (
 
 	"halorun/internal/codec/icc"
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 )
 
 // Image is a parsed JPEG. Its picture data has not been read.
@@ -17,7 +18,7 @@ type Image struct {
 	Progressive   bool
 	Orientation   int // as in EXIF, 1 to 8; ReadRows does not apply it
 	Meta          metadata.Metadata
-	Notices       []string // for the user: what was dropped
+	Notices       notice.List // for the user: what was dropped
 
 	InkProfile []byte   // the ICC profile of a CMYK picture; it does not hold for the rows
 	Inks       icc.Inks // converts CMYK if it is set before rows are read; nil: a plain formula
@@ -168,11 +169,11 @@ func (m *Image) finish(meta collector) {
 	}
 	profile, bad := meta.profile()
 	if bad {
-		m.Notices = append(m.Notices, "ICC profile dropped: it is incomplete")
+		m.Notices.Add(notice.Dropped.Of("ICC profile dropped: it is incomplete"))
 	}
-	m.Notices = append(m.Notices, metadata.UnreadPictures(meta.pictures, "exiftool extracts the views and gain maps of an MPO")...)
+	m.Notices.Add(metadata.UnreadPictures(meta.pictures, "exiftool extracts the views and gain maps of an MPO")...)
 	if meta.moreXMP {
-		m.Notices = append(m.Notices, "extended XMP dropped: only the first XMP segment is carried")
+		m.Notices.Add(notice.Dropped.Of("extended XMP dropped: only the first XMP segment is carried"))
 	}
 	m.Meta, m.Orientation = meta.meta, meta.meta.Orientation()
 	if m.CMYK() {

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"halorun/internal/notice"
 )
 
 // Axes says where the planes of a picture or stack lie and what their bands show, in no format's words.
@@ -30,13 +32,13 @@ type Axis struct {
 
 // WithAxes returns m for a format that holds Axes instead of descriptions, and notices about what is lost. read
 // is the metadata before any operation, and the result lies on that picture as p says.
-func (m Metadata) WithAxes(format string, read Metadata, p Placement) (_ Metadata, notices []string) {
+func (m Metadata) WithAxes(format string, read Metadata, p Placement) (_ Metadata, notices notice.List) {
 	a, k := read.planeAxes(), m.Picture
 	if p = p.tidy(); p.scales() && !read.Picture.Shifted {
 		a.X, a.Y = a.X.Placed(p[0], p[2]), a.Y.Placed(p[4], p[5])
 	} else {
 		if (a.X.Origin != 0 || a.Y.Origin != 0) && !slices.ContainsFunc(m.Geo, isGeoTIFF) {
-			notices = append(notices, "position dropped: "+format+" cannot hold that of a turned or mirrored image")
+			notices.Add(notice.Dropped.Of("position dropped: %s cannot hold that of a turned or mirrored image", format))
 		}
 		a.X, a.Y = m.pixelAxes()
 	}
@@ -46,7 +48,7 @@ func (m Metadata) WithAxes(format string, read Metadata, p Placement) (_ Metadat
 		root := parseTree(text)
 		m.EXIF = nil
 		if isSlide(text) || root != nil && len(root.all("Instrument", "StructuredAnnotations", "ROI")) > 0 {
-			notices = append(notices, "description dropped: "+format+" holds only its axes, pixel size, position and channels")
+			notices.Add(notice.Dropped.Of("description dropped: %s holds only its axes, pixel size, position and channels", format))
 		}
 	}
 	a.NoData = m.longNoData()

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 )
 
@@ -42,7 +43,7 @@ func (c Calibration) slide() Slide {
 
 // Calibrated returns the metadata that an upright picture would have if its file had the calibration. A description that
 // has no place for it becomes OME-XML, as in FromAxes. The notices name what was dropped because it has the old size.
-func (m Metadata) Calibrated(c Calibration, t dtype.Type) (_ Metadata, notices []string) {
+func (m Metadata) Calibrated(c Calibration, t dtype.Type) (_ Metadata, notices notice.List) {
 	k, a := m.Picture, new(account)
 	k.Moved = true // so that no size in another text holds
 	m.XMP, m.Resolution = k.withoutFalseCopies(m.XMP, a), c.slide().Resolution()
@@ -71,7 +72,7 @@ func (m Metadata) Calibrated(c Calibration, t dtype.Type) (_ Metadata, notices [
 		m.EXIF = m.Resolution.into(m.EXIF)
 	}
 	if len(a.lost) > 0 {
-		notices = []string{enumerate(a.lost) + " dropped: not true of the result"}
+		notices = notice.List{notice.Dropped.Of("%s dropped: not true of the result", enumerate(a.lost))}
 	}
 	return m, notices
 }

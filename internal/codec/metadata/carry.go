@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"halorun/internal/notice"
 )
 
 // The most bytes that are carried of each part, whatever the output format could hold.
@@ -40,11 +42,11 @@ const (
 
 // Limited returns m without parts that are too large or invalid, and notices for the user about
 // them.
-func (m Metadata) Limited() (Metadata, []string) {
-	var notices []string
+func (m Metadata) Limited() (Metadata, notice.List) {
+	var notices notice.List
 	drop := func(part *[]byte, name string, most int) {
 		if len(*part) > most {
-			notices = append(notices, TooLarge(name, int64(len(*part)), int64(most)))
+			notices.Add(TooLarge(name, int64(len(*part)), int64(most)))
 			*part = nil
 		}
 	}
@@ -53,15 +55,15 @@ func (m Metadata) Limited() (Metadata, []string) {
 	drop(&m.XMP, "XMP", MaxXMP)
 	if len(m.ICC) > 0 && iccSpace(m.ICC) == "" {
 		m.ICC = nil
-		notices = append(notices, "ICC profile dropped: it is damaged")
+		notices.Add(notice.Dropped.Of("ICC profile dropped: it is damaged"))
 	}
 	if m.Resolution != nil && !m.Resolution.Valid() {
 		m.Resolution = nil
-		notices = append(notices, "resolution dropped: its numbers are invalid")
+		notices.Add(notice.Dropped.Of("resolution dropped: its numbers are invalid"))
 	}
 	if err := checkGeo(m.Geo); err != nil {
 		m.Geo = nil
-		notices = append(notices, fmt.Sprintf("GeoTIFF tags dropped: %v", err))
+		notices.Add(notice.Dropped.Of("GeoTIFF tags dropped: %v", err))
 	}
 	return m, notices
 }
@@ -95,14 +97,15 @@ func iccSpace(icc []byte) string {
 
 // Carried returns the parts of m that an output file can hold, and notices for the user about the
 // rest. format is its name for people, and channels does not count alpha.
-func (can Capacity) Carried(format string, channels int, m Metadata) (Metadata, []string) {
-	var notices, lost []string
+func (can Capacity) Carried(format string, channels int, m Metadata) (Metadata, notice.List) {
+	var notices notice.List
+	var lost []string
 	part := func(b *[]byte, name string, most int) {
 		switch {
 		case len(*b) == 0 || len(*b) <= most:
 			return
 		case most > 0:
-			notices = append(notices, fmt.Sprintf("%s dropped: it has %d bytes, and %s can hold only %d", name, len(*b), format, most))
+			notices.Add(notice.Dropped.Of("%s dropped: it has %d bytes, and %s can hold only %d", name, len(*b), format, most))
 		default:
 			lost = append(lost, name)
 		}
@@ -111,8 +114,7 @@ func (can Capacity) Carried(format string, channels int, m Metadata) (Metadata, 
 	if space := iccSpace(m.ICC); len(m.ICC) > 0 && space != spaceOf(channels) {
 		// No notice is needed if a picture was converted to grey: its colour profile cannot apply.
 		if can.ICC > 0 && (channels != 1 || space != spaceOf(3)) {
-			notices = append(notices, fmt.Sprintf("ICC profile dropped: it is for %s, and the result is %s",
-				strings.TrimSpace(space), strings.TrimSpace(spaceOf(channels))))
+			notices.Add(notice.Dropped.Of("ICC profile dropped: it is for %s, and the result is %s", strings.TrimSpace(space), strings.TrimSpace(spaceOf(channels))))
 		}
 		m.ICC = nil
 	}
@@ -131,8 +133,9 @@ func (can Capacity) Carried(format string, channels int, m Metadata) (Metadata, 
 	m.Texts, texts = carriedTexts(m.Texts, func(t Text) bool { return can.Texts == AllTexts || can.Texts != 0 && isComment(t) })
 	lost = append(lost, texts...)
 	if can.Texts == OneDescription && len(m.Texts) > 0 {
-		m.Texts, texts = m.asDescription()
-		notices = append(notices, texts...)
+		var changed notice.List
+		m.Texts, changed = m.asDescription()
+		notices.Add(changed...)
 	}
 	if r := m.Resolution; r.Valid() && (can.Resolution == InEXIF || can.Resolution == InJFIF && !r.fitsJFIF()) {
 		if exif := r.into(m.EXIF); len(exif) <= can.EXIF {
@@ -156,7 +159,7 @@ func (can Capacity) Carried(format string, channels int, m Metadata) (Metadata, 
 		m.Resolution = nil
 	}
 	if len(lost) > 0 {
-		notices = append(notices, fmt.Sprintf("%s dropped: %s cannot hold them", enumerate(lost), format))
+		notices.Add(notice.Dropped.Of("%s dropped: %s cannot hold them", enumerate(lost), format))
 	}
 	return m, notices
 }

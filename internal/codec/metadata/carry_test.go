@@ -50,7 +50,7 @@ func TestCarried(t *testing.T) {
 			test.change(&in)
 		}
 		got, notices := Carried(test.format, test.channels, in)
-		if !testfacts.StateEach(notices, test.notices...) {
+		if !testfacts.StateEach(notices.Lines(), test.notices...) {
 			t.Errorf("%s: %q", test.format, notices)
 		}
 		if lacks := missing(got); lacks != test.lacks {
@@ -78,11 +78,11 @@ func TestLimited(t *testing.T) {
 	huge := Metadata{ICC: profile("RGB ", MaxICC+1), EXIF: make([]byte, MaxEXIF+1), XMP: make([]byte, MaxXMP+1), Resolution: &Resolution{-1, 1, Inch},
 		Geo: []Tag{{33550, 1, MaxGeo, make([]byte, MaxGeo)}, {33922, 1, 1, []byte{1}}}}
 	got, notices := huge.Limited()
-	if missing(got) != "IEXRG" || !testfacts.StateEach(notices, "ICC", "EXIF 1048577 1048576", "XMP", "", "GeoTIFF") {
+	if missing(got) != "IEXRG" || !testfacts.StateEach(notices.Lines(), "ICC", "EXIF 1048577 1048576", "XMP", "", "GeoTIFF") {
 		t.Errorf("%q, without %s", notices, missing(got))
 	}
 	for _, geo := range [][]Tag{{{1, 12, 2, make([]byte, 15)}}, {{1, 99, 0, nil}}, {{1, 12, 1 << 61, nil}}, {{2, 1, 1, []byte{1}}, {1, 1, 1, []byte{1}}}} {
-		if got, notices := (Metadata{Geo: geo}).Limited(); got.Geo != nil || !testfacts.StateEach(notices, "GeoTIFF") {
+		if got, notices := (Metadata{Geo: geo}).Limited(); got.Geo != nil || !testfacts.StateEach(notices.Lines(), "GeoTIFF") {
 			t.Errorf("%v: %q", geo, notices)
 		}
 	}

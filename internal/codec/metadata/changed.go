@@ -3,6 +3,8 @@ package metadata
 import (
 	"slices"
 	"strings"
+
+	"halorun/internal/notice"
 )
 
 // Tags of GDAL: XML about the samples, and the value of missing ones.
@@ -13,14 +15,14 @@ const (
 
 // Changed returns the metadata of a picture whose samples have changed: without GDAL's value for
 // missing samples.
-func (m Metadata) Changed() (changed Metadata, notices []string) {
+func (m Metadata) Changed() (changed Metadata, notices notice.List) {
 	m.Geo, m.Picture.Revalued = slices.Clone(m.Geo), true
 	keeps := m.KeepsNoData()
 	m.Geo = slices.DeleteFunc(m.Geo, func(t Tag) bool {
 		if t.Number != tagGDALNoData || keeps {
 			return false
 		}
-		notices = append(notices, "GDAL's value for missing samples dropped: "+strings.TrimRight(string(t.Data), "\x00")+" does not hold for the new samples")
+		notices.Add(notice.Dropped.Of("GDAL's value for missing samples dropped: %s does not hold for the new samples", strings.TrimRight(string(t.Data), "\x00")))
 		return true
 	})
 	if len(m.Geo) == 0 {

@@ -26,7 +26,7 @@ func TestChanged(t *testing.T) {
 	if text := string(got.Geo[0].Data); len(got.Geo) != 1 || strings.Contains(text, "STATISTICS") || !strings.Contains(text, other) || got.Geo[0].Count != uint64(len(text)) {
 		t.Errorf("%+v", got.Geo)
 	}
-	if !testfacts.StateEach(notices, "-9999") {
+	if !testfacts.StateEach(notices.Lines(), "-9999") {
 		t.Errorf("%q", notices)
 	}
 	if text := descriptionIn(t, got.EXIF); text != "ImageJ=1.54f\nunit=um\n" {

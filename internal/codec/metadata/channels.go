@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"halorun/internal/notice"
 )
 
 // Channel describes a band.
@@ -95,7 +97,7 @@ func (k Picture) follow(stored []Channel) []Channel {
 
 // carryChannels keeps the names and colours of channels if the format holds them, and otherwise returns a notice.
 // read is the metadata before any operation.
-func (m *Metadata) carryChannels(read Metadata, can Capacity) (notices []string) {
+func (m *Metadata) carryChannels(read Metadata, can Capacity) (notices notice.List) {
 	k := m.Picture
 	channels, isTIFF := k.follow(k.Channels), can.Geo > 0
 	inDescription := len(channels) == 1 && can.EXIF > 0 && m.IsOME()
@@ -104,19 +106,19 @@ func (m *Metadata) carryChannels(read Metadata, can Capacity) (notices []string)
 	}
 	switch named := slices.ContainsFunc(channels, Channel.Named); {
 	case k.Paged && !named && len(channels) > 1 && k.Bands[0].From == mixed && slices.ContainsFunc(read.Picture.Channels, Channel.Named):
-		return []string{"channel names and colours dropped: not true of the result"}
+		return notice.List{notice.Dropped.Of("channel names and colours dropped: not true of the result")}
 	case k.Channels == nil, inDescription:
 	case can.Channels:
 		m.Axes = &Axes{Channels: channels}
 	case can.Descriptions && slices.ContainsFunc(channels, func(c Channel) bool { return c.Colour != "" }):
-		return []string{"channel colours dropped: only the formats ome-tiff and ome-zarr hold them"}
+		return notice.List{notice.Dropped.Of("channel colours dropped: only the formats ome-tiff and ome-zarr hold them")}
 	case can.Descriptions:
 	case isTIFF && !k.NotRGB && len(channels) == 3 && !AreRGB(channels) && (named || k.sameBands()):
-		return []string{"the three channels became red, green and blue, without names" + Keeps("format=ome-tiff", "them apart")}
+		return notice.List{notice.Of("the three channels became red, green and blue, without names").Keeps("format=ome-tiff", "them apart")}
 	case named && isTIFF:
-		return []string{"channel names and colours dropped" + Keeps("format=ome-tiff", "the names")}
+		return notice.List{notice.Of("channel names and colours dropped").Keeps("format=ome-tiff", "the names")}
 	case named:
-		return []string{"channel names and colours dropped: only the formats ome-tiff and ome-zarr hold them"}
+		return notice.List{notice.Dropped.Of("channel names and colours dropped: only the formats ome-tiff and ome-zarr hold them")}
 	}
 	return nil
 }

@@ -6,6 +6,8 @@ import (
 	"html"
 	"slices"
 	"strings"
+
+	"halorun/internal/notice"
 )
 
 // account collects what happens while descriptions are written.
@@ -27,7 +29,7 @@ func (a *account) lose(what string) {
 // read is the metadata before any operation. corrected says that the picture needs a correction (see
 // recipe.Revisions): more has changed than GDAL's statistics and, in EXIF, OME's sizes and ImageJ's
 // counts, range and scale.
-func (m Metadata) Described(read Metadata, can Capacity) (_ Metadata, corrected bool, notices []string) {
+func (m Metadata) Described(read Metadata, can Capacity) (_ Metadata, corrected bool, notices notice.List) {
 	k, a := m.Picture, new(account)
 	k.apart = can.Channels
 	write := func(text []byte) []byte { return k.describe(text, a) }
@@ -54,9 +56,9 @@ func (m Metadata) Described(read Metadata, can Capacity) (_ Metadata, corrected 
 		}
 	}
 	if len(a.lost) > 0 {
-		notices = []string{enumerate(a.lost) + " dropped: not true of the result"}
+		notices = notice.List{notice.Dropped.Of("%s dropped: not true of the result", enumerate(a.lost))}
 	}
-	notices = append(notices, m.carryChannels(read, can)...)
+	notices.Add(m.carryChannels(read, can)...)
 	m.Picture = Picture{}
 	return m, a.corrected, notices
 }

@@ -1,6 +1,10 @@
 package metadata
 
-import "fmt"
+import (
+	"fmt"
+
+	"halorun/internal/notice"
+)
 
 // NoFrameError says that an animation has no such frame.
 type NoFrameError struct{ Frame, Frames int }
@@ -11,28 +15,29 @@ func (e *NoFrameError) Error() string {
 
 // FrameNotices returns the notices about an animation. chosen is the number of the frame to read, or
 // 0 if the user chose none; cut says that the file ends within a frame.
-func FrameNotices(chosen, frames int, cut bool) (notices []string) {
+func FrameNotices(chosen, frames int, cut bool) (notices notice.List) {
 	if cut {
-		notices = append(notices, "the file is cut short; its complete frames were read")
+		notices.Add(notice.Of("the file is cut short; its complete frames were read"))
 	}
 	if chosen == 0 && frames > 1 {
-		notices = append(notices, fmt.Sprintf("animation of %d frames: only the first was read; option page chooses others", frames))
+		notices.Add(notice.Frames.Of("animation of %d frames: only the first was read", frames).Use("page", "{} chooses others"))
 	}
 	return notices
 }
 
 // UnreadFrames returns the notice about an animation whose frames cannot be chosen.
-func UnreadFrames(frames int) []string {
+func UnreadFrames(frames int) notice.List {
 	if frames < 2 {
 		return nil
 	}
-	return []string{fmt.Sprintf("animation of %d frames: only the main image was read; ffmpeg extracts the frames", frames)}
+	return notice.List{notice.Frames.Of("animation of %d frames: only the main image was read", frames).
+		Advise("ffmpeg extracts the frames")}
 }
 
 // UnreadPictures returns the notice about a file of several pictures that cannot be chosen.
-func UnreadPictures(pictures int, advice string) []string {
+func UnreadPictures(pictures int, advice string) notice.List {
 	if pictures < 2 {
 		return nil
 	}
-	return []string{fmt.Sprintf("other images dropped: only the main one of %d images or frames was read; %s", pictures, advice)}
+	return notice.List{notice.Dropped.Of("other images dropped: only the main one of %d images or frames was read", pictures).Advise(advice)}
 }

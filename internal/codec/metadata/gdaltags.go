@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"halorun/internal/notice"
 )
 
 // GDAL is what GDAL's own formats say about a picture.
@@ -37,11 +39,8 @@ const (
 )
 
 // Tags returns the tags of GeoTIFF that say the same, and notices for the user.
-func (g GDAL) Tags() (tags []Tag, notices []string) {
-	keys, citation, notice := crsKeys(g.SRS)
-	if notice != "" {
-		notices = append(notices, notice)
-	}
+func (g GDAL) Tags() (tags []Tag, notices notice.List) {
+	keys, citation, notices := crsKeys(g.SRS)
 	keys[keyRaster] = rasterIsArea
 	if slices.Contains(g.Items, [2]string{"AREA_OR_POINT", "Point"}) {
 		keys[keyRaster] = rasterIsPoint
@@ -125,17 +124,18 @@ const maxWKT = 60_000
 
 // crsKeys returns the keys for a CRS. One without EPSG codes keeps its WKT, in the citation in which GDAL and
 // ArcGIS look for it.
-func crsKeys(srs string) (keys map[uint16]uint16, citation, notice string) {
+func crsKeys(srs string) (keys map[uint16]uint16, citation string, notices notice.List) {
 	keys = map[uint16]uint16{}
 	if srs == "" {
-		return keys, "", ""
+		return keys, "", nil
 	}
 	var w wkt
 	if len(srs) <= maxWKT {
 		w = parseWKT(srs)
 	}
 	if w.kind == "" {
-		return keys, "", fmt.Sprintf("CRS dropped: %.40q is not WKT of at most %d bytes; 'gdal_edit -a_srs' rewrites it", srs, maxWKT)
+		return keys, "", notice.List{notice.Dropped.Of("CRS dropped: %.40q is not WKT of at most %d bytes", srs, maxWKT).
+			Advise("'gdal_edit -a_srs' rewrites it")}
 	}
 	coded := true
 	if w.kind == "COMPD_CS" || w.kind == "COMPOUNDCRS" {
@@ -149,12 +149,12 @@ func crsKeys(srs string) (keys map[uint16]uint16, citation, notice string) {
 	case coded && code != 0 && (w.kind == "GEOGCS" || w.kind == "GEOGCRS"):
 		keys[keyModel], keys[keyGeographicCRS], unit = modelGeographic, code, keyAngularUnit
 	default:
-		return map[uint16]uint16{keyModel: userDefined, keyProjectedCitation: 0}, "ESRI PE String = " + srs, ""
+		return map[uint16]uint16{keyModel: userDefined, keyProjectedCitation: 0}, "ESRI PE String = " + srs, nil
 	}
 	if code := w.part("UNIT").code(); code != 0 {
 		keys[unit] = cmp.Or(map[uint16]uint16{9122: 9102}[code], code) // both are degrees
 	}
-	return keys, "", ""
+	return keys, "", nil
 }
 
 // wkt is an object of well-known text, such as UNIT["metre",1,AUTHORITY["EPSG","9001"]].

@@ -6,6 +6,8 @@ import (
 	"encoding/binary"
 	"math"
 	"slices"
+
+	"halorun/internal/notice"
 )
 
 // Tags of GeoTIFF that depend on where pixels are, and the directory of its keys.
@@ -56,7 +58,7 @@ func (g *georeference) tags() map[uint16]*[]float64 {
 
 // placeGeo returns GeoTIFF tags for a picture that lies as p says on the picture of the given tags.
 // Tags that cannot follow are left out, with notices.
-func placeGeo(tags []Tag, p Placement) (placed []Tag, notices []string) {
+func placeGeo(tags []Tag, p Placement) (placed []Tag, notices notice.List) {
 	if p == Identity {
 		return tags, nil
 	}
@@ -74,11 +76,11 @@ func placeGeo(tags []Tag, p Placement) (placed []Tag, notices []string) {
 	}
 	if (g.scale != nil || g.tiepoints != nil || g.matrix != nil) && !g.place(onRaster) {
 		g.scale, g.tiepoints, g.matrix = nil, nil, nil
-		notices = append(notices, "GeoTIFF position dropped: it cannot follow the moved pixels")
+		notices.Add(notice.Dropped.Of("GeoTIFF position dropped: it cannot follow the moved pixels"))
 	}
 	if g.rpc != nil && !g.placeRPC(p.ofCentres()) {
 		g.rpc = nil
-		notices = append(notices, "GeoTIFF RPC coefficients dropped: they cannot follow the moved pixels")
+		notices.Add(notice.Dropped.Of("GeoTIFF RPC coefficients dropped: they cannot follow the moved pixels"))
 	}
 	for number, part := range parts {
 		if len(*part) > 0 {

@@ -143,7 +143,7 @@ func TestPlacedGeo(t *testing.T) {
 				got[t.Number] = doubles(t)
 			}
 		}
-		if !testfacts.StateEach(notices, test.notices...) || len(got) != len(test.want) || len(got) > 0 && !reflect.DeepEqual(got, test.want) {
+		if !testfacts.StateEach(notices.Lines(), test.notices...) || len(got) != len(test.want) || len(got) > 0 && !reflect.DeepEqual(got, test.want) {
 			t.Errorf("%s: %v, not %v; %q", name, got, test.want, notices)
 		}
 	}
@@ -171,7 +171,7 @@ func FuzzGeo(f *testing.F) {
 // A value for missing samples does not make a GeoTIFF, and still holds for a turned picture.
 func TestNoDataAlone(t *testing.T) {
 	m := Metadata{Geo: []Tag{{tagGDALNoData, 2, 2, []byte("0\x00")}}}
-	if got, notices := Carried("png", 1, m); got.Geo != nil || !testfacts.StateEach(notices, "missing PNG") || testfacts.StateEach(notices, "GeoTIFF") {
+	if got, notices := Carried("png", 1, m); got.Geo != nil || !testfacts.StateEach(notices.Lines(), "missing PNG") || testfacts.StateEach(notices.Lines(), "GeoTIFF") {
 		t.Errorf("as PNG: %v, %q", got.Geo, notices)
 	}
 	if got, notices := m.Upright(6); len(got.Geo) != 1 || notices != nil {

@@ -39,7 +39,7 @@ func TestCarriedTexts(t *testing.T) {
 		"png": {3, nil}, "jpeg": {1, []string{"Author gAMA JPEG"}}, "tiff": {1, []string{"Author gAMA TIFF"}},
 	} {
 		got, notices := Carried(format, 3, m)
-		if len(got.Texts) != want.texts || got.IPTC == nil || (format == "png") != (got.Colours != nil) || !testfacts.StateEach(notices, want.notices...) {
+		if len(got.Texts) != want.texts || got.IPTC == nil || (format == "png") != (got.Colours != nil) || !testfacts.StateEach(notices.Lines(), want.notices...) {
 			t.Errorf("%s: %+v, %q", format, got, notices)
 		}
 	}

@@ -5,16 +5,18 @@ import (
 	"encoding/xml"
 	"slices"
 	"strings"
+
+	"halorun/internal/notice"
 )
 
 // WithoutPlace returns the metadata without the place where the picture was taken, and without the
 // parts that cannot be searched for it. The notice names the parts that held more than the place.
-func (m Metadata) WithoutPlace() (_ Metadata, notices []string) {
+func (m Metadata) WithoutPlace() (_ Metadata, notices notice.List) {
 	var f placeFilter
 	m.EXIF, m.XMP, m.IPTC = f.exif(m.EXIF), f.markup(m.XMP, "XMP"), f.iptc(m.IPTC)
 	m.Texts, m.Geo = f.texts(m.Texts), f.geo(m.Geo)
 	if len(f.lost) > 0 {
-		notices = []string{enumerate(f.lost) + " dropped: the place may be stored there"}
+		notices = notice.List{notice.Dropped.Of("%s dropped: the place may be stored there", enumerate(f.lost))}
 	}
 	return m, notices
 }

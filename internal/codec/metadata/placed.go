@@ -2,19 +2,20 @@ package metadata
 
 import (
 	"bytes"
-	"fmt"
 	"slices"
+
+	"halorun/internal/notice"
 )
 
 // Upright returns m for a picture whose pixels were turned according to the orientation, 1 to 8.
 // EXIF and XMP then say that the picture is upright, the thumbnail is removed because it was not
 // turned, and the resolution is that of the turned picture.
-func (m Metadata) Upright(orientation int) (Metadata, []string) {
-	var notices []string
+func (m Metadata) Upright(orientation int) (Metadata, notice.List) {
+	var notices notice.List
 	if len(m.EXIF) > 0 {
 		exif, err := Sanitise(m.EXIF)
 		if err != nil {
-			notices = append(notices, fmt.Sprintf("EXIF dropped: it is damaged: %v", err))
+			notices.Add(notice.Dropped.Of("EXIF dropped: it is damaged: %v", err))
 		}
 		m.EXIF = exif
 	}
@@ -29,20 +30,20 @@ func (m Metadata) Upright(orientation int) (Metadata, []string) {
 	}
 	if orientation > 1 && slices.ContainsFunc(m.Geo, isGeoTIFF) {
 		m.Geo = nil
-		notices = append(notices, "GeoTIFF tags dropped: they do not hold for the turned image")
+		notices.Add(notice.Dropped.Of("GeoTIFF tags dropped: they do not hold for the turned image"))
 	}
 	return m, notices
 }
 
 // Placed returns the metadata of a picture of width × height pixels that lies on the picture of m
 // as p says. The notices tell the user what was dropped because it cannot follow.
-func (m Metadata) Placed(p Placement, width, height int) (Metadata, []string) {
+func (m Metadata) Placed(p Placement, width, height int) (Metadata, notice.List) {
 	p = p.tidy()
 	m.Picture = m.Picture.placed(p, width, height)
 	m = m.Sized(width, height, p.transposes())
-	var notices []string
+	var notices notice.List
 	if !m.placeScale(p, width, height) {
-		notices = append(notices, "physical size of pixels dropped: the new pixels are not rectangles on the old image")
+		notices.Add(notice.Dropped.Of("physical size of pixels dropped: the new pixels are not rectangles on the old image"))
 	}
 	geo, lost := placeGeo(m.Geo, p)
 	m.Geo = geo

@@ -67,7 +67,7 @@ func TestPlacedScale(t *testing.T) {
 	} {
 		in := Metadata{EXIF: described(test.old, "after"), Resolution: test.resolution}
 		got, notices := in.Placed(test.p, 35, 25)
-		if text := descriptionIn(t, got.EXIF); text != test.want || !testfacts.StateEach(notices, test.notices...) {
+		if text := descriptionIn(t, got.EXIF); text != test.want || !testfacts.StateEach(notices.Lines(), test.notices...) {
 			t.Errorf("%s: %s\nis not %s\n%q", name, text, test.want, notices)
 		}
 		if got, want := got.Resolution, test.wanted; (got == nil) != (want == nil) || got != nil && *got != *want {

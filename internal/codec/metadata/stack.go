@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 )
 
@@ -67,11 +68,11 @@ func (s *Stack) Add(p StackPage, description []byte) {
 }
 
 // NameNotices returns a notice if the name of a file promises OME-XML, but its description is none.
-func NameNotices(name string, description []byte) []string {
+func NameNotices(name string, description []byte) notice.List {
 	if isOME(description) || !strings.HasSuffix(strings.ToLower(strings.TrimSuffix(name, filepath.Ext(name))), ".ome") {
 		return nil
 	}
-	return []string{filepath.Base(name) + " has no OME-XML despite its name: add option format=ome-tiff, or leave out .ome"}
+	return notice.List{notice.Of("%s has no OME-XML despite its name: add option format=ome-tiff, or leave out .ome", filepath.Base(name))}
 }
 
 // IsPlane reports whether the description is that of a plane, by OME or ImageJ.
@@ -86,7 +87,7 @@ func DescribesAxes(text []byte) bool {
 }
 
 // Description returns the description for the first directory, or nil, and notices for the user.
-func (s *Stack) Description() (text []byte, notices []string) {
+func (s *Stack) Description() (text []byte, notices notice.List) {
 	s.Source = withoutOverviewNote(s.Source)
 	if s.OME = s.OME || (len(s.Series) > 0 || isImageJ(s.Source)) && isOME(s.first()); !DescribesAxes(s.Source) && !s.OME {
 		return nil, nil
@@ -106,7 +107,7 @@ func (s *Stack) Description() (text []byte, notices []string) {
 		a.lose("the stack's axes and description")
 	}
 	if len(a.lost) > 0 {
-		notices = []string{enumerate(a.lost) + " dropped: not true of the result"}
+		notices = notice.List{notice.Dropped.Of("%s dropped: not true of the result", enumerate(a.lost))}
 	}
 	return text, notices
 }

@@ -19,7 +19,7 @@ func restacked(source string, changes Changes, stored ...int) (string, []string)
 		s.Add(StackPage{Directory: i, Stored: page, StoredBands: 1, Form: PageForm{Width: 3, Height: 2, Bands: 1}}, k.describe(text, new(account)))
 	}
 	text, notices := s.Description()
-	return string(text), notices
+	return string(text), notices.Lines()
 }
 
 func TestStackDescriptions(t *testing.T) {

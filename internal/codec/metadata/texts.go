@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"halorun/internal/notice"
 )
 
 // Text is a text about a picture, such as a comment.
@@ -79,7 +81,7 @@ func AnyText(b []byte) string {
 
 // asDescription joins the comments, since a TIFF has only one description. The notice says that the
 // EXIF has filled it already.
-func (m Metadata) asDescription() (texts []Text, notices []string) {
+func (m Metadata) asDescription() (texts []Text, notices notice.List) {
 	var comments []string
 	for _, t := range m.Texts {
 		comments = append(comments, t.Text)
@@ -87,7 +89,7 @@ func (m Metadata) asDescription() (texts []Text, notices []string) {
 	all := strings.Join(comments, "\n")
 	if e, err := openEXIF(m.EXIF); err == nil {
 		if f, text := e.description(); f.at > 0 && string(text) != all {
-			return nil, []string{"comment dropped: TIFF holds only one description, and the EXIF has one"}
+			return nil, notice.List{notice.Dropped.Of("comment dropped: TIFF holds only one description, and the EXIF has one")}
 		}
 	}
 	return []Text{{Comment, all}}, nil

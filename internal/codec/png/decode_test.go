@@ -93,7 +93,7 @@ func TestEqualsStandardLibrary(t *testing.T) {
 		if !bytes.Equal(got, samplesOf(t, img, m.Channels)) {
 			t.Errorf("%v, %d×%d differs", k, size[0], size[1])
 		}
-		if alpha, has := k.colour >= greyAlpha, strings.Contains(strings.Join(m.Notices, "\n"), "alpha"); alpha != has {
+		if alpha, has := k.colour >= greyAlpha, strings.Contains(strings.Join(m.Notices.Lines(), "\n"), "alpha"); alpha != has {
 			t.Errorf("%v: notices %q", k, m.Notices)
 		}
 	}
@@ -131,7 +131,7 @@ func TestTransparency(t *testing.T) {
 		_, want := mustDecode(t, made.file(0))
 		made.before = [][]byte{appendChunk(nil, "tRNS", make([]byte, 6))}
 		m, got := mustDecode(t, made.file(0))
-		if !bytes.Equal(got, want) || !testfacts.StateEach(m.Notices, "alpha black") {
+		if !bytes.Equal(got, want) || !testfacts.StateEach(m.Notices.Lines(), "alpha black") {
 			t.Errorf("%v: notices %q", k, m.Notices)
 		}
 	}

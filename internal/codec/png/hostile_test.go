@@ -192,7 +192,7 @@ func TestBadMetadata(t *testing.T) {
 		"two exif":          {fileOf(h, "eXIf", "Exif\x00\x00MM\x00*", "eXIf", "junk"), ""},
 	} {
 		m, err := parse(append(test.file, dataChunks([]byte(data), 0)...))
-		if err != nil || !testfacts.StateEach(m.Notices, strings.Fields(test.dropped)...) {
+		if err != nil || !testfacts.StateEach(m.Notices.Lines(), strings.Fields(test.dropped)...) {
 			t.Errorf("%s: %v, %q, not of %s", name, err, m.Notices, test.dropped)
 			continue
 		}

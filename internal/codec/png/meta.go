@@ -9,6 +9,7 @@ import (
 	"github.com/klauspost/compress/zlib"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 )
 
 // The most bytes of metadata that are read. Larger metadata is dropped.
@@ -24,7 +25,7 @@ const xmpKeyword = "XML:com.adobe.xmp"
 type collector struct {
 	w       *walker
 	meta    metadata.Metadata
-	notices []string
+	notices notice.List
 	seen    [5]bool
 	text    []byte
 }
@@ -107,7 +108,7 @@ func (m *collector) takeText(c chunk) error {
 	}
 	if !m.seen[badTextSeen] {
 		m.seen[badTextSeen] = true
-		m.notices = append(m.notices, "PNG text dropped: it is damaged, or texts are too many or too long")
+		m.notices.Add(notice.Dropped.Of("PNG text dropped: it is damaged, or texts are too many or too long"))
 	}
 	return nil
 }
@@ -129,7 +130,7 @@ func (m *collector) once(kind int, name string, c chunk, most int64, take func(b
 	}
 	m.seen[kind] = true
 	if c.n > most {
-		m.notices = append(m.notices, name+" dropped: larger than the limit")
+		m.notices.Add(notice.Dropped.Of("%s dropped: larger than the limit", name))
 		return nil
 	}
 	b, err := m.w.read(c)
@@ -143,9 +144,9 @@ func (m *collector) once(kind int, name string, c chunk, most int64, take func(b
 	switch err {
 	case nil:
 	case errTooLong:
-		m.notices = append(m.notices, name+" dropped: larger than the limit")
+		m.notices.Add(notice.Dropped.Of("%s dropped: larger than the limit", name))
 	default:
-		m.notices = append(m.notices, name+" dropped: it is damaged")
+		m.notices.Add(notice.Dropped.Of("%s dropped: it is damaged", name))
 	}
 	return nil
 }

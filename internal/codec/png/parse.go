@@ -10,6 +10,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
+	"halorun/internal/notice"
 )
 
 // Colour types.
@@ -31,8 +32,8 @@ type Image struct {
 	Channels      int // bytes of a pixel, after Deliver
 	Depth         int // bits per sample in the file
 	Meta          metadata.Metadata
-	Orientation   int      // as in EXIF, 1 to 8
-	Notices       []string // for the user: what was changed or dropped
+	Orientation   int         // as in EXIF, 1 to 8
+	Notices       notice.List // for the user: what was changed or dropped
 
 	src        io.ReaderAt
 	size       int64 // of src
@@ -62,7 +63,7 @@ func Parse(src io.ReaderAt, size int64) (*Image, error) {
 		return nil, err
 	}
 	m.Meta, m.Orientation = collected.meta, collected.meta.Orientation()
-	m.Notices = append(m.Notices, collected.notices...)
+	m.Notices.Add(collected.notices...)
 	return m, nil
 }
 
@@ -110,9 +111,9 @@ func (m *Image) parseChunks(w *walker, collected *collector) error {
 				frames++
 			}
 		case "IEND":
-			m.Notices = append(m.Notices, metadata.UnreadFrames(frames)...)
+			m.Notices.Add(metadata.UnreadFrames(frames)...)
 			if ignored {
-				m.Notices = append(m.Notices, metadata.NoAlpha)
+				m.Notices.Add(metadata.NoAlpha())
 			}
 			return m.parseEnd(w, c, colours, packed)
 		default:

@@ -1,5 +1,7 @@
 package pyramid
 
+import "halorun/internal/notice"
+
 // Container is a File or a Folder for one picture. Its bytes depend only on its arguments, and it is safe
 // for concurrent use. Every rank makes one, so making it must be cheap.
 type Container interface {
@@ -37,7 +39,7 @@ type Framer interface {
 // Frame is what a file has before and after its pieces.
 type Frame struct {
 	Header, Trailer []byte
-	Notices         []string // for the user
+	Notices         notice.List // for the user
 }
 
 // Folder is a Container that consists of Files.

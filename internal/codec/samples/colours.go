@@ -1,6 +1,9 @@
 package samples
 
-import "halorun/kernels/dtype"
+import (
+	"halorun/internal/notice"
+	"halorun/kernels/dtype"
+)
 
 // isRamp reports whether each index of 8 bits stands for the opaque grey of the same value.
 func (l Layout) isRamp() bool {
@@ -64,7 +67,7 @@ func (p *plan) lookUp() {
 		for i, v := range table {
 			table[i] = [4]byte{min(v[0], 254), min(v[1], 254), min(v[2], 254)}
 		}
-		p.notice("the missing index %v became the colour 255; samples of 255 in other colours became 254", m.value)
+		p.Notices.Add(notice.Palette.Of("the missing index %v became the colour 255; samples of 255 in other colours became 254", m.value))
 		table[int(m.value)], m.value = [4]byte{255, 255, 255}, 255
 	}
 	switch {

@@ -5,7 +5,7 @@ import (
 	"math"
 	"sync"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 )
 
@@ -40,17 +40,17 @@ func (p *plan) invert() {
 			p.each(dtype.Uint8, byTable(l.Type, l.Type, func(v int) float64 { return float64((min(v, white)*255 + half) / white) }))
 		}
 		if (white > 1 || !l.Inverted) && (p.keeps || p.Type == dtype.Float32) {
-			p.notice("samples from 0 to %d became 0 to 255; option depth=stored keeps their values", white)
+			p.Notices.Add(notice.Of("samples from 0 to %d became 0 to 255", white).Use("depth=stored", "{} keeps their values"))
 		}
 		p.white, p.Gain = 255, 0
 	}
 	switch {
 	case !l.Inverted || p.o.Scale != nil || p.o.Unchanged:
 	case l.Type.IsSigned():
-		p.notice("samples not inverted, although the file says that 0 is white")
+		p.Notices.Add(notice.Of("samples not inverted, although the file says that 0 is white"))
 	default:
 		if white > 1 && p.keeps {
-			p.notice("samples inverted: the file says that 0 is white")
+			p.Notices.Add(notice.Of("samples inverted: the file says that 0 is white"))
 		}
 		size, pattern := l.Type.Bytes(), make([]byte, 8)
 		for i := range 8 / size {
@@ -90,7 +90,7 @@ func (p *plan) convert() {
 		p.white, p.Gain = p.white*gain, p.Gain/gain
 	}
 	if m := p.missing; m.stored && m.moves && !to.IsFloat() {
-		p.notice("missing samples became %v; valid samples that would equal them became %v", m.value, to.Neighbour(m.value))
+		p.Notices.Add(notice.Of("missing samples became %v; valid samples that would equal them became %v", m.value, to.Neighbour(m.value)))
 	}
 }
 
@@ -115,9 +115,10 @@ func (p *plan) reduce() {
 
 func (p *plan) noteReduced() {
 	if bits := p.l.Bits; bits < 16 {
-		p.notice("%d bits reduced to 8: 0 to %d became 0 to 255; option scale chooses another range%s", bits, 1<<bits-1, p.advice())
+		p.noteLostBits(notice.Of("%d bits reduced to 8: 0 to %d became 0 to 255", bits, 1<<bits-1).Use("scale", "{} chooses another range"))
 	} else {
-		p.notice("%s%s", metadata.Reduced, p.advice())
+		p.noteLostBits(notice.Of("16 bits reduced to 8: 0 to 65535 became 0 to 255").
+			Use("scale=0,4095", "samples of 12 bits, as from a camera or scanner, need {}"))
 	}
 }
 

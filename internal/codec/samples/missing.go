@@ -7,19 +7,15 @@ import (
 	"strconv"
 	"strings"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/kernels/dtype"
 )
 
-// MaskApplied begins the notice about the value that masked pixels get.
-const MaskApplied = "masked pixels became "
-
-// MaskDropped is the notice about a mask that does not count.
-const MaskDropped = "mask dropped: masked pixels now count as valid; gdalwarp -dstalpha makes alpha of a mask"
-
-// NoneMissing is the notice for a file in which Options.Nodata finds nothing.
-const NoneMissing = "no sample counts as missing: the file has neither GDAL's value for missing samples nor a mask"
+// MaskDropped returns the notice about a mask that does not count.
+func MaskDropped() notice.Notice {
+	return notice.MaskDropped.Of("mask dropped: masked pixels now count as valid").Advise("gdalwarp -dstalpha makes alpha of a mask")
+}
 
 const tooManyDigits = "nodata %s has too many digits to compute with: the result keeps it, but levels count such samples as valid"
 
@@ -91,28 +87,30 @@ func (p *plan) chooseNodata() error {
 		return nil
 	}
 	if m.differs && p.o.Nodata == "" && p.Unheeded {
-		p.notice("GDAL's values for missing samples dropped: they differ between the bands%s", metadata.Keeps("nodata=file", "such samples missing"))
+		p.Notices.Add(notice.Dropped.Of("GDAL's values for missing samples dropped: they differ between the bands").
+			Keeps("nodata=file", "such samples missing"))
 	}
 	if !ok {
 		if p.o.Nodata == File && !l.Masked {
-			p.notice(NoneMissing)
+			p.Notices.Add(notice.Missing.Of("no sample counts as missing: the file has neither GDAL's value for missing samples nor a mask"))
 		}
 		return nil
 	}
 	own, tagged := p.Tag.Value()
 	if tagged && !sameNodata(l.Type, own, v) {
-		p.notice("the file's nodata value %s now counts as data, since option nodata names another; 'halorun help change nodata' says how to replace it", p.Tag)
+		p.Notices.Add(notice.Of("the file's nodata value %s now counts as data, since option nodata names another", p.Tag).
+			Advise("'halorun help change nodata' says how to replace it"))
 	}
 	copies := p.o.Copies && m.masks && !p.Converted
 	if !l.Type.IsFloat() && l.Bits == 64 && !exact(text, v) {
 		if p.o.Heeds && p.o.Picks && p.o.Nodata == "" && !p.Converted {
-			p.notice(tooManyDigits, text)
+			p.Notices.Add(notice.Of(tooManyDigits, text))
 			return nil
 		}
 		if copies && !l.Masked {
 			p.Corrections = append(p.Corrections, copiedNodata)
 			if p.o.Heeds {
-				p.notice(tooManyDigits, text)
+				p.Notices.Add(notice.Of(tooManyDigits, text))
 			}
 			return nil
 		}
@@ -149,7 +147,7 @@ func (p *plan) chooseNodata() error {
 	switch {
 	case m.any():
 	case m.masks:
-		p.notice("GDAL's value for missing samples ignored: no sample of type %s can be %s", name, text)
+		p.Notices.Add(notice.Of("GDAL's value for missing samples ignored: no sample of type %s can be %s", name, text))
 	default:
 		return option.Errorf("nodata", " %s: no sample of type %s can have this value", text, name)
 	}
@@ -188,9 +186,9 @@ func (p *plan) chooseMask() {
 	switch {
 	case !p.l.Masked || p.UsesMask:
 	case p.Unheeded:
-		p.notice("%s%s", MaskDropped, metadata.Keeps("nodata=file", "it"))
+		p.Notices.Add(MaskDropped().Keeps("nodata=file", "it"))
 	default:
-		p.notice(MaskDropped)
+		p.Notices.Add(MaskDropped())
 	}
 }
 
@@ -213,7 +211,7 @@ func (p *plan) makeRoom() {
 		return
 	}
 	sample, other, text := p.spare(p.Type)
-	p.notice("pixels outside a file became %s", text)
+	p.Notices.Add(notice.Of("pixels outside a file became %s", text))
 	if other == nil {
 		return
 	}
@@ -259,7 +257,7 @@ func (p *plan) applyMask() {
 	if m.stored { // no valid sample has the value
 		other, text = nil, string(m.text())
 	}
-	p.notice(MaskApplied+"%s", text)
+	p.Notices.Add(notice.Missing.Of("masked pixels became %s", text))
 	pixel := bytes.Repeat(sample, c.bands)
 	c.add(c.kind, c.bands, func(dst, src []byte, w *work) {
 		copy(dst, src)

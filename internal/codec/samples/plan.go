@@ -7,6 +7,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/colour"
+	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/kernels/dtype"
 )
@@ -48,10 +49,6 @@ func New(l Layout, o Options) (*Step, error) {
 	p.build()
 	p.Bands = p.colours.bands
 	return p.Step, nil
-}
-
-func (p *plan) notice(format string, args ...any) {
-	p.Notices = append(p.Notices, fmt.Sprintf(format, args...))
 }
 
 func (p *plan) chooseDepth() error {
@@ -102,7 +99,8 @@ func (p *plan) chooseBands() error {
 		p.keepIndexes()
 	}
 	if l.Palette != nil && p.expands && p.keeps {
-		p.notice("the indexes of the palette became %s; option bands=1 gives the indexes, as calc needs them; resize keeps them with filter=nearest-exact", map[bool]string{false: "RGB", true: "grey"}[l.GreyPalette])
+		p.Notices.Add(notice.Palette.Of("the indexes of the palette became %s", map[bool]string{false: "RGB", true: "grey"}[l.GreyPalette]).
+			Use("bands=1", "{} gives the indexes, as calc needs them; resize keeps them with filter=nearest-exact"))
 	}
 	p.Indexes = l.Palette != nil && !p.expands
 	return nil
@@ -118,7 +116,7 @@ func (p *plan) narrow() {
 	if len(needs) == 0 || len(all) <= 3 || needs[len(needs)-1] > len(all) || len(needs) == len(all) || p.expands || p.opacity.used {
 		return
 	}
-	p.Notices = append(p.Notices, p.dropped()...)
+	p.Notices.Add(p.dropped()...)
 	p.Picked, p.Chosen, p.Narrowed = nil, true, true
 	for _, n := range needs {
 		p.Picked = append(p.Picked, all[n-1])
@@ -158,22 +156,23 @@ func (p *plan) chooseType() error {
 	}
 	p.o.Scale = (&Scale{0, p.white})
 	if !p.o.GreyOrRGB {
-		p.notice("floating point reduced to %d bits: 0 to %v became 0 to %v%s", 8*p.Type.Bytes(), p.white, p.Type.White(), p.advice())
+		p.noteLostBits(notice.Of("floating point reduced to %d bits: 0 to %v became 0 to %v", 8*p.Type.Bytes(), p.white, p.Type.White()))
 	}
 	return nil
 }
 
-// advice ends a notice about bits that are lost.
-func (p *plan) advice() string {
+// noteLostBits adds a notice about bits that are lost, with the option that keeps them.
+func (p *plan) noteLostBits(n notice.Notice) {
 	switch {
 	case p.o.GreyOrRGB, p.o.OnlyBytes:
-		return ""
 	case p.expands:
-		return "; option depth=keep keeps the samples if option bands chooses them"
+		n = n.Use("depth=keep", "{} keeps the samples if option bands chooses them")
 	case p.o.Depth != "":
-		return "; option depth=keep keeps the samples as they are"
+		n = n.Use("depth=keep", "{} keeps the samples as they are")
+	default:
+		n = n.Keeps("depth=keep", "the samples as they are")
 	}
-	return metadata.Keeps("depth=keep", "the samples as they are")
+	p.Notices.Add(n)
 }
 
 // build adds the stages. Alpha of 16 bits is used before both become 8 bits; in all other cases after
@@ -204,7 +203,7 @@ func (p *plan) build() {
 	}
 	p.makeRoom()
 	p.Nodata = p.missing.text()
-	p.Notices = append(p.Notices, p.dropped()...)
+	p.Notices.Add(p.dropped()...)
 }
 
 // chooseAlpha decides what becomes of alpha.
@@ -240,21 +239,21 @@ func (p *plan) chooseAlpha() error {
 }
 
 // dropped returns the notices about bands that are left out although the user did not choose any.
-func (p *plan) dropped() (notices []string) {
+func (p *plan) dropped() (notices notice.List) {
 	l := p.l
 	hasAlpha, others := l.Alpha > 0 || l.Key != nil || l.ClearPalette, l.Bands-len(p.Picked)-min(l.Alpha, 1)
 	switch {
 	case p.Chosen:
 	case p.opacity.multiplies:
-		notices = append(notices, metadata.AlphaDropped+"the colours were multiplied by it, so transparent parts became black")
+		notices.Add(notice.AlphaDropped.Of("alpha dropped: the colours were multiplied by it, so transparent parts became black"))
 	case hasAlpha && (p.o.DropsAlpha() || p.expands && l.Palette == nil):
-		notices = append(notices, metadata.NoAlpha)
+		notices.Add(metadata.NoAlpha())
 	case others > 0 && l.Colours == 4:
-		notices = append(notices, "spot colours dropped: only cyan, magenta, yellow and black were converted")
+		notices.Add(notice.Of("spot colours dropped: only cyan, magenta, yellow and black were converted"))
 	case others > 0 && l.Palette == nil:
-		notices = append(notices, fmt.Sprintf("band %d dropped: the file does not call it alpha; option bands=%[1]d reads it", l.Bands))
+		notices.Add(notice.Of("band %d dropped: the file does not call it alpha", l.Bands).Use(fmt.Sprint("bands=", l.Bands), "{} reads it"))
 		if p.o.AnyBands && p.o.Depth == "" && p.o.Scale == nil {
-			notices[0] += metadata.Keeps("depth=keep", "all bands")
+			notices[0] = notices[0].Keeps("depth=keep", "all bands")
 		}
 	}
 	return notices

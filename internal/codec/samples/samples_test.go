@@ -167,7 +167,7 @@ func TestRules(t *testing.T) {
 		src, want := make([]byte, len(c.in)*c.l.Type.Bytes()), make([]byte, len(c.out)*c.kind.Bytes())
 		store(src, c.l.Type, c.in)
 		store(want, c.kind, c.out)
-		got, said := make([]byte, len(c.in)/c.l.Bands*s.PixelBytes()), strings.Join(s.Notices, "\n")
+		got, said := make([]byte, len(c.in)/c.l.Bands*s.PixelBytes()), strings.Join(s.Notices.Lines(), "\n")
 		s.Row(got, [][]byte{src}, 0, []byte{0, 1, 255})
 		if !bytes.Equal(got, want) || s.Type != c.kind || s.Nodata != c.nodata || (s.Palette != nil) != strings.HasPrefix(name, "indexes") {
 			t.Errorf("%s: % x, not % x; %+v", name, got, want, s)

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 )
 
@@ -21,10 +22,10 @@ type Step struct {
 	OwnNodata []dtype.Nodata
 	// AlphaFromMask says that Alpha stands for the file's mask, although no option has asked for that.
 	AlphaFromMask bool
-	FromMask      bool     // pixels that the file's mask hides are Nodata
-	Unheeded      bool     // the file's value and mask do not count, but would with Options.Nodata File
-	Notices       []string // for the user: what was changed or dropped
-	Corrections   []string // name the reasons why earlier versions delivered other samples
+	FromMask      bool        // pixels that the file's mask hides are Nodata
+	Unheeded      bool        // the file's value and mask do not count, but would with Options.Nodata File
+	Notices       notice.List // for the user: what was changed or dropped
+	Corrections   []string    // name the reasons why earlier versions delivered other samples
 
 	Picked    []int // the stored bands, from 1, that are read apart from alpha
 	Chosen    bool  // by Options.Bands

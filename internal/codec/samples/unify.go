@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 )
 
@@ -106,7 +107,7 @@ func (p *plan) unify() {
 	}
 	sample, other, text := p.spare(to)
 	if m.differs && p.o.Scale == nil && !p.o.Unchanged && !p.Unscaled {
-		p.notice("the bands have different nodata values: missing samples became %s", text)
+		p.Notices.Add(notice.Of("the bands have different nodata values: missing samples became %s", text))
 	}
 	size := to.Bytes()
 	c.add(to, c.bands, func(dst, src []byte, w *work) {

@@ -44,7 +44,7 @@ func TestEachBandKeepsItsHoles(t *testing.T) {
 		mask := rapid.SliceOfN(rapid.ByteMax(3), width, width).Draw(t, "mask")
 		s.Row(got, [][]byte{row}, 0, mask)
 		value, marks := s.Nodata.Value()
-		told := slices.ContainsFunc(s.Notices, func(n string) bool { return strings.Contains(n, "valid samples") })
+		told := slices.ContainsFunc(s.Notices.Lines(), func(n string) bool { return strings.Contains(n, "valid samples") })
 		if told && (o.Floats || o.Unchanged) {
 			t.Fatalf("valid samples change: %q", s.Notices)
 		}

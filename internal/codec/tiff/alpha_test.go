@@ -86,7 +86,7 @@ func TestAlpha(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if m.step.Alpha != u.KeepAlpha || m.Channels != channelsWith(u, p.samples-1) || strings.Contains(strings.Join(m.step.Notices, ""), "alpha") {
+			if m.step.Alpha != u.KeepAlpha || m.Channels != channelsWith(u, p.samples-1) || strings.Contains(strings.Join(m.step.Notices.Lines(), ""), "alpha") {
 				t.Fatalf("%+v: %+v", u, m)
 			}
 			got, err := readWhole(m)
@@ -120,7 +120,7 @@ func TestNotAlpha(t *testing.T) {
 			p := kinds()["rgba"]
 			p.extra = extra
 			m, err := parse(p.file(), Options{}, u)
-			if err != nil || m.step.Alpha || m.Channels != 3 || !strings.Contains(strings.Join(m.step.Notices, ""), "band 4 dropped") {
+			if err != nil || m.step.Alpha || m.Channels != 3 || !strings.Contains(strings.Join(m.step.Notices.Lines(), ""), "band 4 dropped") {
 				t.Errorf("%v, %+v: %+v, %v", extra, u, m, err)
 			}
 		}

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+
+	"halorun/internal/notice"
 )
 
 const (
@@ -16,15 +18,12 @@ const (
 	tagImageJ       = 50839
 )
 
-// ColoursNotApplied begins the notice about colours that a file declares for its channels.
-const ColoursNotApplied = "channel colours not applied: "
-
 // maxChannels is the most declared colours that are read.
 const maxChannels = 256
 
 // channelNotices tells of colours that a microscope's file declares for its channels, unless the
 // pixels have them anyway.
-func (p *pyramid) channelNotices(l layout, bands []int) []string {
+func (p *pyramid) channelNotices(l layout, bands []int) notice.List {
 	page := p.levels[0].directory
 	if page.bare() {
 		return nil
@@ -42,7 +41,7 @@ func (p *pyramid) channelNotices(l layout, bands []int) []string {
 	if !slices.ContainsFunc(declared, func(c string) bool { return c != "white" }) || l.photometric == colourMap && len(declared) == 1 {
 		return nil
 	}
-	advice := "the samples were read as they are stored"
+	remedy := notice.Remedy{Words: "the samples were read as they are stored"}
 	if len(declared) == l.samples {
 		if bands == nil && l.photometric != blackIsZero {
 			bands = []int{1, 2, 3}
@@ -52,13 +51,13 @@ func (p *pyramid) channelNotices(l layout, bands []int) []string {
 			return nil
 		}
 		if slices.Min(rgb) > 0 {
-			advice = fmt.Sprintf("option bands=%d,%d,%d reads red, green and blue", rgb[0], rgb[1], rgb[2])
+			remedy = notice.Remedy{Option: fmt.Sprintf("bands=%d,%d,%d", rgb[0], rgb[1], rgb[2]), Words: "{} reads red, green and blue"}
 		}
 	}
 	if len(declared) > 8 {
 		declared = append(declared[:8:8], "…")
 	}
-	return []string{fmt.Sprintf(ColoursNotApplied+"the file declares %s; %s", strings.Join(declared, ", "), advice)}
+	return notice.List{{Kind: notice.Colours, Fact: "channel colours not applied: the file declares " + strings.Join(declared, ", "), Remedy: remedy}}
 }
 
 // channelColours returns the names of the declared colours, or nil.

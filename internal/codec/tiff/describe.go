@@ -8,6 +8,7 @@ import (
 	"io"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 )
 
 // Description is what the headers of a file say about its slide, or else about its first page.
@@ -63,7 +64,7 @@ func Describe(src io.ReaderAt, size int64) (*Description, error) {
 		Sample: fmt.Sprint(cmp.Or(kind, "unknown"), l.depth()), Bands: l.samples,
 		Alpha: l.alpha(), Palette: l.photometric == colourMap, Planar: l.planar,
 	}
-	d.Meta, d.Orientation = p.metadata(new([]string))
+	d.Meta, d.Orientation = p.metadata(new(notice.List))
 	for _, l := range p.levels {
 		width, height := l.blockSize(l.stored[0], l.stored[1])
 		c := l.peek(tagCompression, compressNone)

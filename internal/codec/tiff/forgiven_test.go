@@ -149,7 +149,7 @@ func TestForgivesLinksToNowhere(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if told := slices.ContainsFunc(m.Notices, func(s string) bool { return strings.Contains(s, "next page") }); told != (page == pages) {
+			if told := slices.ContainsFunc(m.Notices.Lines(), func(s string) bool { return strings.Contains(s, "next page") }); told != (page == pages) {
 				t.Errorf("page %d of %d: %q", page, pages, m.Notices)
 			}
 		}
@@ -166,7 +166,7 @@ func TestForgivesAnUnmarkedBand(t *testing.T) {
 		p.extra, p.more = nil, more
 		path := writeFile(t, "two.tif", p.file())
 		m, got := readPath(t, path, Options{})
-		if err := equalRows(got, opened(t, path, 1, "tiff2rgba", "-c", "none")); err != nil || !testfacts.StateEach(m.Notices, "option bands=2") {
+		if err := equalRows(got, opened(t, path, 1, "tiff2rgba", "-c", "none")); err != nil || !testfacts.StateEach(m.Notices.Lines(), "option bands=2") {
 			t.Errorf("%v: %q, %v", more, m.Notices, err)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	grid "halorun/internal/codec/pyramid"
+	"halorun/internal/notice"
 )
 
 // PageWriter is the container of a page of a stack: Tiles or Strips.
@@ -108,7 +109,7 @@ func (s *framing) place() {
 }
 
 // describe gets the metadata of all pages, and makes the description of the file.
-func (s *framing) describe() (notices []string, err error) {
+func (s *framing) describe() (notices notice.List, err error) {
 	source := readStackSource(s.Source)
 	described := metadata.Stack{Source: source.description, Changes: s.Changes, OME: s.OME}
 	if s.Source == nil || len(s.Series) == 1 && (s.OME || source.isImageJ()) { // pages with levels have OME-XML instead of ImageJ's

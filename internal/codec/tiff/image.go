@@ -11,6 +11,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
+	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 )
 
@@ -24,8 +25,8 @@ type Image struct {
 	Big           bool
 	Compression   string // a name for people
 	Meta          metadata.Metadata
-	Notices       []string // for the user: what was changed or dropped
-	Corrections   []string // name the reasons why earlier versions delivered other pixels
+	Notices       notice.List // for the user: what was changed or dropped
+	Corrections   []string    // name the reasons why earlier versions delivered other pixels
 
 	// Levels has the width and height of the page and of its reduced copies, the largest first. Meta
 	// describes the page, whichever level is read.
@@ -88,7 +89,7 @@ func Parse(src io.ReaderAt, size int64, o Options) (*Image, error) {
 }
 
 func (p *pyramid) parse(o Options) (*Image, error) {
-	var notices []string
+	var notices notice.List
 	meta, orientation := p.metadata(&notices)
 	m, err := p.image(o, orientation)
 	if err != nil {
@@ -99,8 +100,8 @@ func (p *pyramid) parse(o Options) (*Image, error) {
 	if page.bare() {
 		return m, nil
 	}
-	if notice := page.endNotice(page.at); notice != "" {
-		m.Notices = append(m.Notices, notice)
+	if page.hasBrokenLink(page.at) {
+		m.Notices.Add(notice.Of("the link to the next page is damaged; later pages are missing, if there were any"))
 	}
 	return m, nil
 }
@@ -222,7 +223,7 @@ func (m *Image) Deliver(step *samples.Step) (err error) {
 	case l.logLuv && step.Converted && step.Type == m.Stored.Type:
 		return errors.New("option scale does not work with SGI LogLuv; leave it out")
 	case l.logLuv:
-		m.Notices = append(m.Notices, logLuvNotice)
+		m.Notices.Add(notice.Of("LogLuv reduced to 8 bits: a luminance of 1 or more became white"))
 	}
 	if m.Sparse() && step.Nodata != "" { // other jobs keep the 0 that they have always read for Microsoft's spellings
 		m.blank = m.newBlank(m.pyramid.background(m.level.directory, l, string(m.Stored.Nodata)))
@@ -231,9 +232,9 @@ func (m *Image) Deliver(step *samples.Step) (err error) {
 	if step.Chosen {
 		bands = step.Picked
 	}
-	m.Notices = append(m.Notices, m.pyramid.channelNotices(l, bands)...)
+	m.Notices.Add(m.pyramid.channelNotices(l, bands)...)
 	if m.Stored.Masked { // the step says what becomes of it
-		m.Notices = slices.DeleteFunc(m.Notices, func(n string) bool { return n == samples.MaskDropped })
+		m.Notices = m.Notices.Without(notice.MaskDropped)
 	}
 	if step.UsesMask {
 		m.mask, err = m.openMask()

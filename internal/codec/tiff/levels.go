@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 )
 
 // pyramid is a page with its reduced copies.
@@ -16,7 +17,7 @@ type pyramid struct {
 	masks   []*directory // of the levels
 	scanner string       // "" if the file is in no scanner's format
 	slide   metadata.Slide
-	notices []string
+	notices notice.List
 	slice   int64 // of a stack with one directory, from 0
 }
 
@@ -74,11 +75,11 @@ func (f *file) pyramid(number int) (*pyramid, error) {
 	case several != nil && page == nil:
 		p, err := f.pyramid(1)
 		if err == nil && p.scanner == "" {
-			p.notices = append(p.notices, slideNotice(several))
+			p.notices.Add(slideNotice(several))
 		}
 		return p, err
 	case several != nil && p.scanner == "":
-		p.notices = []string{slideNotice(several)}
+		p.notices = notice.List{slideNotice(several)}
 	case several == nil && (page == nil || page.at != at):
 		var err error
 		if page, err = f.directoryAt(at); err != nil {
@@ -96,7 +97,7 @@ func (f *file) pyramid(number int) (*pyramid, error) {
 	below := page.subIFDs()
 	p.addLevels(page, append(p.copies(page, all), below...))
 	p.masks = masksAmong(page, slices.Concat(all, below))
-	p.notices = append(p.notices, p.unreadNotices(below)...)
+	p.notices.Add(p.unreadNotices(below)...)
 	return p, nil
 }
 

@@ -14,8 +14,6 @@ type logLuvReader struct {
 	planes []byte // the bytes of a row: high and low ones of luminance, then u and v
 }
 
-const logLuvNotice = "LogLuv reduced to 8 bits: a luminance of 1 or more became white"
-
 // completeLogLuv makes l describe the samples that logLuvReader delivers.
 func (l *layout) completeLogLuv() {
 	switch {

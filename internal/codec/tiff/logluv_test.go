@@ -41,7 +41,7 @@ func TestReadsLogLuv(t *testing.T) {
 			if err == nil {
 				err = equalRows(got, want)
 			}
-			if err != nil || !testfacts.StateEach(m.Notices, "LogLuv 8") {
+			if err != nil || !testfacts.StateEach(m.Notices.Lines(), "LogLuv 8") {
 				t.Errorf("%d samples, mode %d: %q, %v", samples, mode, m.Notices, err)
 			}
 		}

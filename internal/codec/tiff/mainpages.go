@@ -5,20 +5,22 @@ import (
 	"fmt"
 	"io"
 	"slices"
+
+	"halorun/internal/notice"
 )
 
 // MainPages returns how many pages at the start are planes of the file's picture: all, except in a slide. The
-// notice about the other pages may be "". It returns an error if the picture lacks planes.
-func (s *Source) MainPages() (pages int, notice string, err error) {
+// notices are about the other pages. It returns an error if the picture lacks planes.
+func (s *Source) MainPages() (pages int, notices notice.List, err error) {
 	if pages, err = s.slidePlanes(); err != nil {
-		return 0, "", err
+		return 0, nil, err
 	} else if pages == 0 {
-		return s.Pages(), "", s.CheckWhole()
+		return s.Pages(), nil, s.CheckWhole()
 	}
 	if s.file.common.scanner() == "" {
-		notice = slideNotice(&PagesError{Pages: s.Pages()})
+		notices.Add(slideNotice(&PagesError{Pages: s.Pages()}))
 	}
-	return pages, notice, s.contents().CheckOneFile()
+	return pages, notices, s.contents().CheckOneFile()
 }
 
 // CheckWhole is like CheckPlanes. It also refuses planes in other files, and a damaged link between pages.
@@ -38,8 +40,8 @@ func (s *Source) CheckWhole() error {
 	return nil
 }
 
-func slideNotice(e *PagesError) string {
-	return e.Count() + "; the smaller ones were taken for parts of a slide; option page=N reads them"
+func slideNotice(e *PagesError) notice.Notice {
+	return notice.Of("%s; the smaller ones were taken for parts of a slide", e.Count()).Use("page=N", "{} reads them")
 }
 
 // slidePlanes returns how many pages at the start are the channels or focal planes of a slide. It returns 0 unless

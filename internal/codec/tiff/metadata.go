@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 )
 
 // geoTags are the tags of GeoTIFF and GDAL.
@@ -18,12 +19,12 @@ var describing = []uint16{tagDocumentName, tagDescription, tagMake, tagModel, ta
 
 // metadata reads the metadata and the orientation of the page. Damaged and oversized parts are
 // dropped with a notice.
-func (p *pyramid) metadata(notices *[]string) (m metadata.Metadata, orientation int) {
+func (p *pyramid) metadata(notices *notice.List) (m metadata.Metadata, orientation int) {
 	d := p.levels[0]
 	tag := func(number uint16, name string) (metadata.Tag, bool) {
 		t, ok, err := d.tag(number)
 		if err != nil {
-			*notices = append(*notices, fmt.Sprintf("%s dropped: %v", name, damagedTag(err)))
+			notices.Add(notice.Dropped.Of("%s dropped: %v", name, damagedTag(err)))
 		}
 		return t, ok
 	}
@@ -55,7 +56,7 @@ func (p *pyramid) metadata(notices *[]string) (m metadata.Metadata, orientation 
 		if e, ok := d.entries[number]; ok {
 			sub, err := d.subdirectory(e, 1)
 			if err != nil {
-				*notices = append(*notices, fmt.Sprintf("EXIF dropped: %v", damagedTag(err)))
+				notices.Add(notice.Dropped.Of("EXIF dropped: %v", damagedTag(err)))
 				continue
 			}
 			root.subs = append(root.subs, sub.of(number))
@@ -71,7 +72,7 @@ func (p *pyramid) metadata(notices *[]string) (m metadata.Metadata, orientation 
 }
 
 // describingTags returns the tags that EXIF also has, and sets the resolution. tag reads one.
-func (p *pyramid) describingTags(m *metadata.Metadata, notices *[]string, tag func(uint16, string) (metadata.Tag, bool)) (tags []metadata.Tag) {
+func (p *pyramid) describingTags(m *metadata.Metadata, notices *notice.List, tag func(uint16, string) (metadata.Tag, bool)) (tags []metadata.Tag) {
 	d := p.levels[0]
 	m.Resolution = d.resolution()
 	m.Microscopic = (d.tiled() || len(p.levels) > 1) && microscopic(m.Resolution)

@@ -86,24 +86,20 @@ func pageCount(pages int, err error) (int, error) {
 	return pages, err
 }
 
-// endNotice returns a notice if a page links to a directory that cannot be read, and "" otherwise.
-func (f *file) endNotice(page uint64) string {
+// hasBrokenLink reports whether a page links to a directory that cannot be read.
+func (f *file) hasBrokenLink(page uint64) bool {
 	near := &window{src: f.src}
 	head, size, tail := f.shape()
 	count, err := f.entryCount(near, page)
 	if err != nil {
-		return ""
+		return false
 	}
 	b, err := near.bytes(int64(page)+head+count*size, int(tail))
-	if err != nil {
-		return "" // some programs omit the last offset
+	if err != nil || f.offset(b) == 0 { // some programs omit the last offset
+		return false
 	}
-	if next := f.offset(b); next != 0 {
-		if _, err := f.entryCount(near, next); err != nil {
-			return "the link to the next page is damaged; later pages are missing, if there were any"
-		}
-	}
-	return ""
+	_, err = f.entryCount(near, f.offset(b))
+	return err != nil
 }
 
 // page returns the offset of the directory of a page, from 1. With number 0, the file must have

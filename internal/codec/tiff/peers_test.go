@@ -471,7 +471,7 @@ func TestReadsPackedSamples(t *testing.T) {
 		if err := equalRows(got, want); err != nil || m.Depth != 16 {
 			t.Errorf("%d bits against %d: %v", bits, m.Depth, err)
 		}
-		if m, _ := readPath(t, packed, Options{}); !testfacts.StateEach(m.Notices, fmt.Sprint(bits, 1<<bits-1)) {
+		if m, _ := readPath(t, packed, Options{}); !testfacts.StateEach(m.Notices.Lines(), fmt.Sprint(bits, 1<<bits-1)) {
 			t.Errorf("%d bits: %q", bits, m.Notices)
 		}
 	}

@@ -2,9 +2,9 @@ package tiff
 
 import (
 	"bytes"
-	"fmt"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 )
 
 // picture returns what is known about the bands of a page once its colours are grey or RGB.
@@ -22,7 +22,7 @@ func (d directory) picture() metadata.Picture {
 
 // planeDescription returns what ImageJ or OME-XML say about a page, or nil if its own description is to
 // be used. They describe all pages in the first directory. It also sets a missing resolution of m.
-func (p *pyramid) planeDescription(m *metadata.Metadata, notices *[]string) []byte {
+func (p *pyramid) planeDescription(m *metadata.Metadata, notices *notice.List) []byte {
 	d := p.levels[0]
 	own, describe := d.text(tagDescription, headBytes), p.describeAlone
 	if d.listed != nil {
@@ -35,7 +35,7 @@ func (p *pyramid) planeDescription(m *metadata.Metadata, notices *[]string) []by
 	}
 	switch text := describe(m.Picture.StoredBands); {
 	case text == nil && len(own) == 0 && len(d.common.description()) == maxStackDescription:
-		*notices = append(*notices, "description of the stack dropped: "+errLarge.Error())
+		notices.Add(notice.Dropped.Of("description of the stack dropped: %s", errLarge))
 	case text != nil && !bytes.Equal(text, d.text(tagDescription, int64(len(text))+1)):
 		if first, err := d.directoryAt(d.first); err == nil && m.Resolution == nil && d.pixels() == first.pixels() {
 			m.Resolution = first.resolution()
@@ -62,9 +62,9 @@ func (p *pyramid) describeAlone(bands int) []byte {
 const maxStackDescription = 64 << 20
 
 // Notices returns a notice if the description is too large to be read.
-func (s *Source) Notices() []string {
+func (s *Source) Notices() notice.List {
 	if len(s.file.common.description()) < maxStackDescription {
 		return nil
 	}
-	return []string{fmt.Sprintf("the stack's axes dropped: its description is larger than the limit of %d MiB", maxStackDescription>>20)}
+	return notice.List{notice.Dropped.Of("the stack's axes dropped: its description is larger than the limit of %d MiB", maxStackDescription>>20)}
 }

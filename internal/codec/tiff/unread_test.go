@@ -39,7 +39,7 @@ func TestSlicesArePages(t *testing.T) {
 				t.Fatal(name, err)
 			}
 			rows, err := readWhole(m)
-			if !bytes.Equal(bytes.Join(rows, nil), bytes.Repeat([]byte{v, v + 1, v + 2}, 256)) || (page == 0) != testfacts.StateEach(m.Notices, "3 slices") {
+			if !bytes.Equal(bytes.Join(rows, nil), bytes.Repeat([]byte{v, v + 1, v + 2}, 256)) || (page == 0) != testfacts.StateEach(m.Notices.Lines(), "3 slices") {
 				t.Errorf("%s, page %d: wrong pixels, or %v, %q", name, page, err, m.Notices)
 			}
 		}
@@ -84,7 +84,7 @@ func TestUnreadPartsHaveNotices(t *testing.T) {
 	for name, c := range unreadCases() {
 		if m, err := parse(c.file, c.o); err != nil {
 			t.Error(name, err)
-		} else if !testfacts.StateEach(m.Notices, c.facts...) {
+		} else if !testfacts.StateEach(m.Notices.Lines(), c.facts...) {
 			t.Errorf("%s: %q", name, m.Notices)
 		}
 	}

@@ -3,9 +3,10 @@ package tiff
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"math"
 	"strconv"
+
+	"halorun/internal/notice"
 )
 
 const (
@@ -109,7 +110,7 @@ func (d *directory) onlyPage() bool {
 		return false
 	}
 	only := true
-	_ = d.walk(func(at uint64, page bool) bool { // endNotice reports a damaged link
+	_ = d.walk(func(at uint64, page bool) bool { // hasBrokenLink finds a damaged link
 		only = !page || at == d.at
 		return only
 	})
@@ -125,13 +126,13 @@ func (f *file) slicesAsPages() int {
 }
 
 // notices tells of the slices that are not read. page is Options.Page.
-func (s volume) notices(page int) []string {
+func (s volume) notices(page int) notice.List {
 	switch {
 	case s.slices > 1 && !s.readable:
-		return []string{fmt.Sprintf("stack of %d slices: only the first was read; the others are missing or stored in an unsupported way; "+
-			"save them as pages with ImageJ or tifffile", s.slices)}
+		return notice.List{notice.Frames.Of("stack of %d slices: only the first was read", s.slices).
+			Advise("the others are missing or stored in an unsupported way; save them as pages with ImageJ or tifffile")}
 	case s.slices > 1 && page == 0:
-		return []string{fmt.Sprintf("stack of %d slices: only the first was read; option page chooses others", s.slices)}
+		return notice.List{notice.Frames.Of("stack of %d slices: only the first was read", s.slices).Use("page", "{} chooses others")}
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"io"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 )
 
@@ -12,7 +13,7 @@ import (
 type Auxiliary struct {
 	Meta    metadata.GDAL
 	Nodata  []dtype.Nodata // of each band
-	Notices []string
+	Notices notice.List
 }
 
 // ParseAuxiliary reads the XML about a picture with so many bands.

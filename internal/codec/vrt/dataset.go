@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 )
 
@@ -22,7 +23,7 @@ type Dataset struct {
 	Files         []*File  // each once
 	Layers        []*Layer // later ones cover earlier ones
 	Meta          metadata.GDAL
-	Notices       []string // for the user: what was dropped
+	Notices       notice.List // for the user: what was dropped
 
 	stripes [][]*Layer // those that touch each stripe of rows
 }
@@ -134,10 +135,10 @@ func (d *Dataset) describe(root *node, p *numbers) {
 		}
 	}
 	if root.child("GCPList") != nil {
-		d.Notices = append(d.Notices, "control points dropped: only the GeoTransform of GDAL's XML is read")
+		d.Notices.Add(notice.Dropped.Of("control points dropped: only the GeoTransform of GDAL's XML is read"))
 	}
 	if root.child("SRS").child("coordinateEpoch") != nil {
-		d.Notices = append(d.Notices, "coordinate epoch dropped: only the CRS of GDAL's XML is read")
+		d.Notices.Add(notice.Dropped.Of("coordinate epoch dropped: only the CRS of GDAL's XML is read"))
 	}
 }
 
@@ -150,7 +151,7 @@ func (d *Dataset) items(n *node) (items [][2]string) {
 				items = append(items, [2]string{item.get("key"), item.text})
 			}
 		case "RPC", "GEOLOCATION":
-			d.Notices = append(d.Notices, domain+" metadata dropped: only the GeoTransform of GDAL's XML is read")
+			d.Notices.Add(notice.Dropped.Of("%s metadata dropped: only the GeoTransform of GDAL's XML is read", domain))
 		}
 	}
 	return items

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 )
 
 // Image is a parsed WebP: a still picture, or a frame as an animation shows it.
@@ -16,7 +17,7 @@ type Image struct {
 	Channels      int  // 3; one more if Alpha
 	Alpha         bool // alpha is delivered, as the last sample of each pixel
 	Frames        int
-	Notices       []string // for the user: what was changed or dropped
+	Notices       notice.List // for the user: what was changed or dropped
 	Meta          metadata.Metadata
 
 	src      io.ReaderAt
@@ -88,14 +89,14 @@ func Parse(src io.ReaderAt, size int64, number int, withAlpha bool) (*Image, err
 	if number > m.Frames {
 		return nil, &metadata.NoFrameError{Frame: number, Frames: m.Frames}
 	}
-	m.Notices = append(m.Notices, metadata.FrameNotices(number, m.Frames, cut && m.animated)...)
+	m.Notices.Add(metadata.FrameNotices(number, m.Frames, cut && m.animated)...)
 	m.frames = all[:max(1, number)]
 	if !m.opaque() {
 		m.Alpha = withAlpha
 		if withAlpha {
 			m.Channels++
 		} else {
-			m.Notices = append(m.Notices, metadata.NoAlpha)
+			m.Notices.Add(metadata.NoAlpha())
 		}
 	}
 	return m, nil
@@ -184,10 +185,10 @@ func (m *Image) chunk(at, end int64) (c chunk, next int64, err error) {
 func (m *Image) part(c chunk, end int64, name string, most int64) ([]byte, error) {
 	switch {
 	case c.at+c.size > end:
-		m.Notices = append(m.Notices, name+" dropped: the file is cut short")
+		m.Notices.Add(notice.Dropped.Of("%s dropped: the file is cut short", name))
 		return nil, nil
 	case c.size > most:
-		m.Notices = append(m.Notices, metadata.TooLarge(name, c.size, most))
+		m.Notices.Add(metadata.TooLarge(name, c.size, most))
 		return nil, nil
 	case c.size == 0:
 		return nil, nil

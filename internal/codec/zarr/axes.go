@@ -3,11 +3,11 @@ package zarr
 import (
 	"cmp"
 	"encoding/json"
-	"fmt"
 	"slices"
 	"strings"
 
 	"halorun/internal/codec/samples"
+	"halorun/internal/notice"
 	"halorun/internal/option"
 )
 
@@ -169,9 +169,8 @@ func (m *Image) assign(shape []int, names []axisName) error {
 		return unsupportedf("array of shape %s: the maximum is %d bands and %d pages", shapeText(shape), maxBands, maxPages)
 	}
 	if !m.named && (m.Pages() > 1 || m.Bands > 1 && (m.band < m.x || m.Bands > usualBands)) {
-		m.Notices = append(m.Notices, fmt.Sprintf("the array names no axes, so its shape %s was read as %s; "+
-			"option axes, dimension_names or _ARRAY_DIMENSIONS can name them",
-			shapeText(shape), m.roleText(len(shape))))
+		m.Notices.Add(notice.Of("the array names no axes, so its shape %s was read as %s", shapeText(shape), m.roleText(len(shape))).
+			Use("axes", "{}, dimension_names or _ARRAY_DIMENSIONS can name them"))
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 )
 
@@ -26,7 +27,7 @@ type Image struct {
 	Labels  bool   // the samples number objects
 	Plain   bool   // an array without OME's multiscales
 	Nodata  dtype.Nodata
-	Notices []string // for the user
+	Notices notice.List // for the user
 	// Conventional says that the conventions of GDAL or xarray have given a place, nodata, measures or names.
 	Conventional bool
 
@@ -166,7 +167,8 @@ func (m *Image) choose(n *node, open Opener) (*node, error) {
 			return nil, cmp.Or(err, errors.New("damaged Zarr: its first image, the folder 0, is missing"))
 		}
 		if second, _ := open.node("1", n.Format, true); second != nil {
-			m.Notices = append(m.Notices, "other images dropped: only the first series was read; choose another one with option series=N")
+			m.Notices.Add(notice.Dropped.Of("other images dropped: only the first series was read").
+				Use("series=N", "choose another one with {}"))
 		}
 		return first, nil
 	}

@@ -10,6 +10,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/notice"
 )
 
 // LabelsFolder is the group of an OME-Zarr that has its labels.
@@ -73,8 +74,8 @@ func (m *Image) LabelFolders() (names []string) {
 	return names
 }
 
-// LabelsNotice names the LabelFolders, or returns "".
-func (m *Image) LabelsNotice() string {
+// LabelsNotices names the LabelFolders, if there are any.
+func (m *Image) LabelsNotices() notice.List {
 	const most = 8
 	var shown []string
 	names := m.LabelFolders()
@@ -85,9 +86,9 @@ func (m *Image) LabelsNotice() string {
 		shown = append(shown, fmt.Sprintf("and %d more", len(names)-most))
 	}
 	if shown == nil {
-		return ""
+		return nil
 	}
-	return "labels left out: " + strings.Join(shown, ", ") + "; to convert one, add its folder to the path"
+	return notice.List{notice.Of("labels left out: %s", strings.Join(shown, ", ")).Advise("to convert one, add its folder to the path")}
 }
 
 // MarksLabels reports whether the file with the attributes of a group says that it is a picture of labels.

@@ -3,12 +3,14 @@ package zarr
 import (
 	"cmp"
 	"encoding/binary"
+	"fmt"
 	"math"
 	"slices"
 	"strconv"
 	"strings"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 )
 
@@ -25,7 +27,7 @@ func perBand[T any](c *conventions, n *node, usual T, keys ...string) []T {
 		case len(all) > 0 && !slices.ContainsFunc(all, func(v T) bool { return any(v) != any(all[0]) }) && n.Attributes.get(key, &all):
 			return slices.Repeat(all[:1], c.Bands) // xarray keeps the whole list when it selects bands
 		case n.Attributes.get(key, new(any)):
-			c.notice("the attribute %s was ignored: it does not have one valid value, or one for each band", key)
+			c.Notices.Add(notice.Of("the attribute %s was ignored: it does not have one valid value, or one for each band", key))
 		}
 	}
 	return slices.Repeat([]T{usual}, c.Bands)
@@ -35,7 +37,7 @@ func perBand[T any](c *conventions, n *node, usual T, keys ...string) []T {
 func (c *conventions) bands(n *node) (bands []metadata.GDALBand) {
 	scales, offsets := perBand(c, n, 1.0, "scale_factor", "scales"), perBand(c, n, 0.0, "add_offset", "offsets")
 	if slices.Contains(scales, 0) {
-		c.notice("the scale and the offset were ignored: the scale is 0")
+		c.Notices.Add(notice.Of("the scale and the offset were ignored: the scale is 0"))
 		scales, offsets = slices.Repeat([]float64{1}, c.Bands), make([]float64, c.Bands)
 	}
 	units, names := perBand(c, n, "", "units"), c.bandNames(n)
@@ -121,7 +123,7 @@ func (c *conventions) nodata(n *node, hasCRS bool) dtype.Nodata {
 		stated = dtype.NodataOf(math.Float64frombits(binary.LittleEndian.Uint64(coded)))
 	}
 	if stated == "" && n.Attributes.get("_FillValue", new(any)) && c.Name != "bool" {
-		c.notice("the attribute _FillValue was ignored: it is not a number")
+		c.Notices.Add(notice.Of("the attribute _FillValue was ignored: it is not a number"))
 	}
 	all := []dtype.Nodata{nodataOf(n.Attributes["nodata"]), stated, "", nodataOf(n.Attributes["missing_value"])}
 	v, isNumber := fill.Value()
@@ -132,12 +134,14 @@ func (c *conventions) nodata(n *node, hasCRS bool) dtype.Nodata {
 	own, _ := nodata.In(c.Type)
 	for _, other := range all {
 		if v, ok := other.In(c.Type); ok && v == v && v != own {
-			c.notice("the Zarr has two values for missing samples; %s was taken, not %s; option nodata chooses another", nodata, other)
+			c.Notices.Add(notice.Of("the Zarr has two values for missing samples; %s was taken, not %s", nodata, other).
+				Use("nodata", "{} chooses another"))
 			break
 		}
 	}
 	if nodata == "" && n.Format == 3 && n.Attributes["_CRS"] != nil && v == v && v != 0 {
-		c.notice("the fill value %s of a Zarr 3 counts as an ordinary sample; if it marks missing ones, add option nodata=%[1]s", fill)
+		c.Notices.Add(notice.Of("the fill value %s of a Zarr 3 counts as an ordinary sample", fill).
+			Use(fmt.Sprint("nodata=", fill), "if it marks missing ones, add {}"))
 	}
 	return nodata
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 )
 
@@ -69,7 +70,7 @@ func (m *Image) readOME(n *node, open Opener) error {
 		return unsupportedf("OME-Zarr version %.20q; supported: 0.1 to 0.5; add the folder of a level to the path to read it as a plain array", s.Version)
 	}
 	if len(all) > 1 {
-		m.Notices = append(m.Notices, "other images dropped: only the first of several multiscales was read")
+		m.Notices.Add(notice.Dropped.Of("other images dropped: only the first of several multiscales was read"))
 	}
 	if s.Version != "" {
 		m.Kind = fmt.Sprintf("version %.20s", s.Version)
@@ -104,7 +105,8 @@ func (m *Image) readOME(n *node, open Opener) error {
 	thinner := func(l Level) int { return min(1, m.Levels[0].Depth-l.Depth) }
 	slices.SortStableFunc(m.Levels[1:], func(a, b Level) int { return thinner(a) - thinner(b) })
 	if left := len(s.Datasets) - len(m.Levels); left > 0 {
-		m.Notices = append(m.Notices, fmt.Sprintf("%d of %d levels left out: they differ in more than width, height and depth; add the folder of one to the path to read it", left, len(s.Datasets)))
+		m.Notices.Add(notice.Of("%d of %d levels left out: they differ in more than width, height and depth", left, len(s.Datasets)).
+			Advise("add the folder of one to the path to read it"))
 	}
 	m.readChannels(ome)
 	m.Nodata, m.group, m.listedLevels = cmp.Or(m.Nodata, n.nodata()), n, len(levels)

@@ -17,6 +17,7 @@ import (
 	"sync"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 )
 
 // tagsKey is the attribute of an OME-Zarr that has the tags of GeoTIFF. Those hold more than the conventions of GDAL and
@@ -109,16 +110,12 @@ func isOfStore(err error) bool {
 	return errors.As(err, new(readError)) && !errors.Is(err, fs.ErrPermission)
 }
 
-func (c *conventions) notice(format string, args ...any) {
-	c.Notices = append(c.Notices, fmt.Sprintf(format, args...))
-}
-
 // check reports whether there is no error, and otherwise says what is lost.
 func (c *conventions) check(lost string, err error) bool {
 	if isOfStore(err) {
 		c.failed = cmp.Or(c.failed, err)
 	} else if err != nil {
-		c.notice("%s: %v", lost, err)
+		c.Notices.Add(notice.Dropped.Of("%s: %v", lost, err))
 	}
 	return err == nil
 }
@@ -147,7 +144,7 @@ func (c *conventions) read() (g metadata.GDAL) {
 			c.check("CRS dropped", cmp.Or(err, fmt.Errorf("the variable %.40q, which grid_mapping names, is missing", name)))
 		}
 	} else if own := c.array.Attributes; own["grid_mapping"] != nil && !own.get("grid_mapping", new(string)) {
-		c.notice("the attribute grid_mapping was ignored: it is not the name of a variable")
+		c.Notices.Add(notice.Of("the attribute grid_mapping was ignored: it is not the name of a variable"))
 	}
 	g.SRS = c.crs(mapping)
 	g.Transform = c.transform(mapping, g.SRS != "")
@@ -183,12 +180,13 @@ func (c *conventions) crs(mapping object) (wkt string) {
 		case code == 0 && (wkt == "" || otherCode != 0):
 			wkt, code = other, otherCode
 		case otherCode != 0 && otherCode != code:
-			c.notice("the Zarr names two CRSs; EPSG:%d was taken, not EPSG:%d", code, otherCode)
+			c.Notices.Add(notice.Of("the Zarr names two CRSs; EPSG:%d was taken, not EPSG:%d", code, otherCode))
 			return wkt
 		}
 	}
 	if wkt == "" && (texts != nil || own["_CRS"] != nil || mapping["grid_mapping_name"] != nil) {
-		c.notice("CRS dropped: the Zarr has it neither as WKT nor as an EPSG code; rioxarray's write_crs adds that")
+		c.Notices.Add(notice.Dropped.Of("CRS dropped: the Zarr has it neither as WKT nor as an EPSG code").
+			Advise("rioxarray's write_crs adds that"))
 	}
 	return wkt
 }
@@ -246,7 +244,7 @@ func (c *conventions) statedTransform(mapping object) []float64 {
 		if isTransform(t) {
 			return t
 		}
-		c.notice("the attribute GeoTransform was ignored: it does not have the six numbers of a geotransform")
+		c.Notices.Add(notice.Of("the attribute GeoTransform was ignored: it does not have the six numbers of a geotransform"))
 	}
 	return nil
 }
@@ -300,12 +298,12 @@ func (c *conventions) transform(mapping object, hasCRS bool) []float64 {
 	}
 	switch {
 	case !isTransform(t) && (hasCRS || x != nil && y != nil):
-		c.notice("the Zarr has no geotransform: that takes at least two coordinates along both x and y, or the attribute GeoTransform")
+		c.Notices.Add(notice.Of("the Zarr has no geotransform: that takes at least two coordinates along both x and y, or the attribute GeoTransform"))
 		return nil
 	case !isTransform(t):
 		return nil
 	case stated != nil && !slices.Equal(t, stated):
-		c.notice("the attribute GeoTransform was ignored: it contradicts the coordinates, as it does after xarray has selected pixels")
+		c.Notices.Add(notice.Of("the attribute GeoTransform was ignored: it contradicts the coordinates, as it does after xarray has selected pixels"))
 	}
 	return t
 }
@@ -338,7 +336,8 @@ func (m *Image) readConventions(n *node, bands []*node, open Opener) error {
 		g.Bands = append(g.Bands, c.bands(other)...)
 		if c.Nodata != "" && c.nodata(other, g.SRS != "") != c.Nodata {
 			c.Nodata = ""
-			c.notice("the values for missing samples were dropped: they differ between the bands; choose one with option nodata")
+			c.Notices.Add(notice.Dropped.Of("the values for missing samples were dropped: they differ between the bands").
+				Use("nodata", "choose one with {}"))
 		}
 	}
 	if bands != nil {
@@ -351,9 +350,9 @@ func (m *Image) readConventions(n *node, bands []*node, open Opener) error {
 }
 
 func (m *Image) setGeo(g metadata.GDAL) {
-	var lost []string
+	var lost notice.List
 	m.geo, lost = g.Tags()
-	m.Notices = append(m.Notices, lost...)
+	m.Notices.Add(lost...)
 }
 
 // readTags reads the place and the measures of an OME-Zarr from Halorun. Other programs change only level 0.
@@ -376,7 +375,7 @@ func (m *Image) readTags(group *node, first string, open Opener) error {
 	if group.Attributes.get(tagsKey, &tags) && metadata.AreGeo(tags) && reflect.DeepEqual(facts(tags), facts(m.geo)) {
 		m.geo = tags
 	} else {
-		c.notice("the attribute %s was ignored: it is damaged, or contradicts the attributes of level 0", tagsKey)
+		c.Notices.Add(notice.Of("the attribute %s was ignored: it is damaged, or contradicts the attributes of level 0", tagsKey))
 	}
 	m.withoutRepeatedNames(g.Bands)
 	return c.failed

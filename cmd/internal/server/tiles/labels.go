@@ -12,6 +12,7 @@ import (
 	"halorun/cmd/internal/server/display"
 	"halorun/cmd/internal/server/preview"
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/internal/raster"
 )
 
@@ -50,7 +51,7 @@ func (l *Labels) align(ctx context.Context) (err error) {
 		return err
 	}
 	defer o.release()
-	l.Notices = slices.Concat(o.placeNotices, o.notices)
+	l.Notices = append(o.placeNotices.Lines(), o.notices...)
 	if o.stored.Bands > 1 && !(o.stored.Bands == 2 && o.samples.Alpha) {
 		return fmt.Errorf("labels have one band, not %d; to see another image, start another 'halorun view'", o.stored.Bands)
 	}
@@ -74,7 +75,7 @@ type overlay struct {
 	*view
 	size         image.Point        // of the image
 	place        metadata.Placement // from its pixels to those of the labels
-	placeNotices []string
+	placeNotices notice.List
 }
 
 // over returns the overlay of a page. The caller must release it.

@@ -6,13 +6,11 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 	"sync"
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
-	"halorun/internal/codec/samples"
-	"halorun/internal/codec/tiff"
+	"halorun/internal/notice"
 	"halorun/internal/raster"
 )
 
@@ -136,9 +134,12 @@ func (pl *plane) reopen(old *raster.Reader) (*raster.Reader, error) {
 	if pl.channels == nil {
 		pl.channels = in.Meta.Channels(pl.stored.Bands)
 	}
-	pl.notices = slices.DeleteFunc(slices.Clone(in.Notices), isAboutResults)
-	for i, notice := range pl.notices {
-		pl.notices[i], _, _ = strings.Cut(notice, "; option scale") // here it does not change the samples
+	// These kinds matter only if a file is written.
+	for _, n := range in.Notices.Without(notice.Missing, notice.Colours, notice.Palette, notice.Turned) {
+		if n.Remedy.Option == "scale" { // here it does not change the samples
+			n = notice.Notice{Fact: n.Fact}
+		}
+		pl.notices = append(pl.notices, n.String())
 	}
 	if len(pl.meta.ICC) > mostICC {
 		pl.meta.ICC, pl.notices = nil, append(pl.notices, "the colour profile is too large to be shown; option profile=srgb applies it")
@@ -148,13 +149,6 @@ func (pl *plane) reopen(old *raster.Reader) (*raster.Reader, error) {
 
 func samplesOf(in raster.Info) pyramid.Samples {
 	return pyramid.Samples{Type: in.Type, Channels: in.Channels, Alpha: in.Alpha, Nodata: in.Nodata}
-}
-
-// isAboutResults reports whether a notice of reading matters only if a file is written.
-func isAboutResults(notice string) bool {
-	return slices.ContainsFunc([]string{samples.NoneMissing, samples.MaskApplied, tiff.ColoursNotApplied,
-		"the indexes of the palette became", "the missing index", "orientation "},
-		func(start string) bool { return strings.HasPrefix(notice, start) })
 }
 
 // addLevels adds the stored levels down to the first that fits into a tile, and the halves between them.

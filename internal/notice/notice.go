@@ -1,0 +1,130 @@
+// Package notice describes what users should know about a job that succeeds: what was lost, ignored, guessed
+// or chosen. Code decides by a notice's Kind and Remedy, never by its words. Reports and journals get the text.
+package notice
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Kind says what a notice is about, if some caller treats such notices differently.
+type Kind int
+
+// The kinds of notices.
+const (
+	Other        Kind = iota
+	Dropped           // metadata or further images of a file are lost
+	AlphaDropped      // the reader adds the remedy, which depends on the result's format
+	MaskDropped
+	Colours // the colours that a file declares for its channels are not applied
+	Missing // which samples are missing, and the value that they get
+	Palette // indexes became colours
+	Turned  // the image was turned upright
+	Frames  // only one of several frames or slices was read
+	Hint    // what an option has chosen, or would gain
+	Idle    // an option changes nothing for this image
+)
+
+// Notice is one line for the user.
+type Notice struct {
+	Kind   Kind   `json:",omitempty"`
+	Fact   string // what happened
+	Remedy Remedy `json:",omitzero"`
+	// Keeping is set if option keep-all prevents the loss. Its Option prevents only this one.
+	Keeping Remedy `json:",omitzero"`
+}
+
+// Remedy is what the user can do.
+type Remedy struct {
+	Option string // NAME or NAME=VALUE, as in package option; "" if no option helps
+	Words  string // in which {} stands for the Option
+}
+
+func (r Remedy) String() string { return strings.Replace(r.Words, "{}", "option "+r.Option, 1) }
+
+// Of returns a notice of this kind with the formatted fact.
+func (k Kind) Of(format string, args ...any) Notice {
+	return Notice{Kind: k, Fact: fmt.Sprintf(format, args...)}
+}
+
+// Of is Other.Of.
+func Of(format string, args ...any) Notice { return Other.Of(format, args...) }
+
+// Use returns the notice with an option as its remedy. A further remedy only adds to the words of the first.
+func (n Notice) Use(option, words string) Notice {
+	r := Remedy{option, words}
+	if n.Remedy.Words != "" {
+		r = Remedy{n.Remedy.Option, n.Remedy.Words + "; " + r.String()}
+	}
+	n.Remedy = r
+	return n
+}
+
+// Advise returns the notice with a remedy that is not an option.
+func (n Notice) Advise(words string) Notice { return n.Use("", words) }
+
+// Keeps returns the notice about a loss that option keep-all prevents, and also the given option, which keeps what.
+func (n Notice) Keeps(option, what string) Notice {
+	n.Keeping = Remedy{option, "option keep-all or {} keeps " + what}
+	return n
+}
+
+func (n Notice) String() string {
+	text := n.Fact
+	for _, r := range []Remedy{n.Remedy, n.Keeping} {
+		if r.Words != "" {
+			text += "; " + r.String()
+		}
+	}
+	return text
+}
+
+// List has notices in the order in which they are shown.
+type List []Notice
+
+// Plain returns notices of packages that have only texts.
+func Plain(texts ...string) (l List) {
+	for _, text := range texts {
+		l.Add(Notice{Fact: text})
+	}
+	return l
+}
+
+// Add appends notices.
+func (l *List) Add(more ...Notice) { *l = append(*l, more...) }
+
+// About returns the notices of another file than INPUT, whose name is in the prefix. They are all of the kind Other.
+func (l List) About(prefix string) (named List) {
+	for _, n := range l {
+		n.Kind, n.Fact = Other, prefix+n.Fact
+		named.Add(n)
+	}
+	return named
+}
+
+// Without returns a copy that lacks the notices of some kinds.
+func (l List) Without(kinds ...Kind) List {
+	return slices.DeleteFunc(slices.Clone(l), func(n Notice) bool { return slices.Contains(kinds, n.Kind) })
+}
+
+// Lines returns the texts. Several losses that option keep-all prevents share the line of the first.
+func (l List) Lines() (lines []string) {
+	var facts []string
+	first := -1
+	for _, n := range l {
+		switch {
+		case n.Keeping.Option == "":
+			lines = append(lines, n.String())
+		case first < 0:
+			first, facts = len(lines), []string{n.Fact}
+			lines = append(lines, n.String())
+		default:
+			if !slices.Contains(facts, n.Fact) {
+				facts = append(facts, n.Fact)
+			}
+			lines[first] = strings.Join(facts, "; ") + "; option keep-all keeps all of this"
+		}
+	}
+	return lines
+}

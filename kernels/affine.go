@@ -9,7 +9,7 @@ import (
 )
 
 var _ = register(Definition{
-	Name: "affine", Order: 68, Label: "Move and distort", Group: groupSize, Border: BorderNone,
+	Name: "affine", Order: 68, Label: "Move and distort", Group: groupSize, Border: BorderNone, keeps: keepsUnits,
 	Summary: "move, scale or shear by a matrix",
 	Doc:     "moves each pixel (x, y) to (ax+by+c, dx+ey+f) (warpAffine)",
 	Example: "affine:matrix=1 0.2 0;0 1 0",

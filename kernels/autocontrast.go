@@ -7,7 +7,8 @@ import (
 )
 
 var _ = register(Definition{
-	Name: "autocontrast", Order: 43, Label: "Automatic contrast", Group: groupLight, Border: BorderNone, Global: true, ownNodata: true,
+	Name: "autocontrast", Order: 43, Label: "Automatic contrast", Group: groupLight,
+	Border: BorderNone, Global: true, ownNodata: true, keeps: keepsBands, FullRange: true, Histogram: true,
 	Summary: "stretch the levels to the full range",
 	Doc:     "stretches the levels so that the lowest becomes 0 and the highest 255 (normalize, NORM_MINMAX)",
 	Params: []Param{

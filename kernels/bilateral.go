@@ -11,7 +11,8 @@ import (
 )
 
 var _ = register(Definition{
-	Name: "bilateral", Order: 23, Label: "Smooth surfaces", Group: groupSmooth, Border: BorderReflect101, ownNodata: true,
+	Name: "bilateral", Order: 23, Label: "Smooth surfaces", Group: groupSmooth,
+	Border: BorderReflect101, ownNodata: true, keeps: keepsUnits,
 	Summary: "smooth surfaces, and keep edges",
 	Doc:     "smooths but keeps edges: mean over a disc, weighted by distance and similarity (bilateralFilter, ±1 of OpenCV)",
 	Params: []Param{

@@ -13,7 +13,7 @@ import (
 )
 
 var _ = register(Definition{
-	Name: "blur", Order: 4, Label: "Blur", Group: groupFilters, Aliases: []string{"bl"}, Border: BorderReflect101,
+	Name: "blur", Order: 4, Label: "Blur", Group: groupFilters, Aliases: []string{"bl"}, Border: BorderReflect101, keeps: keepsUnits,
 	Summary: "Gaussian blur",
 	Doc:     "Gaussian blur, size × size (GaussianBlur)",
 	Params: []Param{

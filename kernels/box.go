@@ -9,7 +9,7 @@ import (
 )
 
 var _ = register(Definition{
-	Name: "box", Order: 21, Label: "Box blur", Group: groupSmooth, Border: BorderReflect101,
+	Name: "box", Order: 21, Label: "Box blur", Group: groupSmooth, Border: BorderReflect101, keeps: keepsUnits,
 	Summary: "blur with the mean of a square",
 	Doc:     "mean of a square; the time does not depend on its size (blur)",
 	Params: []Param{

@@ -9,7 +9,7 @@ import (
 )
 
 var _ = register(Definition{
-	Name: "calc", Order: 54, Label: "Calculate with bands", Group: groupLight, Border: BorderNone,
+	Name: "calc", Order: 54, Label: "Calculate with bands", Group: groupLight, Border: BorderNone, Formula: true, FullRange: true,
 	Summary:    "compute bands by a formula, such as NDVI",
 	KeepsDepth: true, AnyType: true, ownAlpha: true, ownNodata: true, quotes: true,
 	Doc:     "computes float32 bands from the bands b1, b2, … of each pixel (like gdal_calc)",
@@ -66,7 +66,7 @@ func (c Chain) Needs() []int { return c.NeedsOf(nil) }
 
 // NeedsOf is Needs for an input whose bands have names, and which may have partners.
 func (c Chain) NeedsOf(names []string, partners ...string) []int {
-	if len(c) == 0 || c[0].Def.Name != "calc" {
+	if len(c) == 0 || !c[0].Def.Formula {
 		return nil
 	}
 	f := c[0].formula()
@@ -82,21 +82,20 @@ func (c Chain) NeedsOf(names []string, partners ...string) []int {
 	return slices.Compact(bands)
 }
 
-// NamesBands reports whether any argument of Parse is a formula with the name of a band. Any name counts, except
-// those of the given partners.
+// NamesBands is Chain.NamesBands for the arguments of Parse.
 func NamesBands(args []string, partners ...string) bool {
-	return slices.ContainsFunc(args, func(arg string) bool {
-		if named(arg) != registry["calc"] {
-			return false
-		}
-		call, err := parseCall(arg, false)
-		return err == nil && len(call.formula().Names(partners...)) > 0
-	})
+	return skim(args, false).NamesBands(partners...)
+}
+
+// NamesBands reports whether a formula of the chain has the name of a band. Any name counts, except those of the given
+// partners.
+func (c Chain) NamesBands(partners ...string) bool {
+	return c.hasFormula(func(f *formula.Formula) bool { return len(f.Names(partners...)) > 0 })
 }
 
 // hasFormula reports whether a formula of the chain satisfies a condition.
 func (c Chain) hasFormula(condition func(*formula.Formula) bool) bool {
-	return slices.ContainsFunc(c, func(call Call) bool { return call.Def.Name == "calc" && condition(call.formula()) })
+	return slices.ContainsFunc(c, func(call Call) bool { return call.Def.Formula && condition(call.formula()) })
 }
 
 // DecidesMissing reports whether a formula of the chain has nan, valid or first.

@@ -68,7 +68,7 @@ func (c Chain) Adapt(canvas Canvas) (a Adapted, err error) {
 		if call, err = a.Result.World.inPixels(call); err == nil {
 			call, err = a.forColours(call)
 		}
-		if err == nil && call.Def.Name == "calc" {
+		if err == nil && call.Def.Formula {
 			call, err = a.forFormula(call)
 		}
 		if err != nil {
@@ -139,7 +139,7 @@ func (c Call) channelsAfter(channels int) int {
 // the result, so the tones of uint8 and uint16 become those of sRGB.
 func toRGB(space icc.Space) Call {
 	conversion, _ := icc.New(space.For(1).Profile) // without a usable profile the tones stay
-	return Call{Def: &Definition{Name: "rgb", colours: true, Build: func(a Args, channels int) ([]Op, error) {
+	return Call{Def: &Definition{Name: "rgb", colours: true, keeps: keepsUnits, Build: func(a Args, channels int) ([]Op, error) {
 		if conversion == nil || a.Type().IsSigned() {
 			return inColour(a, channels), nil
 		}

@@ -9,7 +9,7 @@ import (
 )
 
 var _ = register(Definition{
-	Name: "cast", Order: 55, Label: "Change the sample type", Group: groupLight, Border: BorderNone, KeepsDepth: true,
+	Name: "cast", Order: 55, Label: "Change the sample type", Group: groupLight, Border: BorderNone, KeepsDepth: true, keeps: keepsUnits,
 	Summary: "convert the samples to uint8, uint16, int16 or float32",
 	Doc:     "gives the samples another type; integers are rounded and saturated (convertTo)",
 	Example: "cast:type=uint8,from=40,to=200",
@@ -30,7 +30,7 @@ var _ = register(Definition{
 		kind, _ := dtype.Parse(a.Text("type"))
 		from, to := a.Float("from"), a.Float("to")
 		switch gain := kind.White() / (to - from); {
-		case from == 0 && to == 0:
+		case !a.stretches():
 			return []Op{converted(a.Type(), kind, 1, 0)}, nil
 		case math.IsInf(gain, 0):
 			return nil, errors.New("from and to must differ")
@@ -39,6 +39,9 @@ var _ = register(Definition{
 		}
 	},
 })
+
+// stretches reports whether the arguments map a range of values to that of a type.
+func (a Args) stretches() bool { return a.Float("from") != 0 || a.Float("to") != 0 }
 
 // lostInCast returns the notices for values, labels and NaN that the new type cannot hold. Integers of more than 16 bits
 // count as labels, since components and other programs write them so.
@@ -49,7 +52,7 @@ func lostInCast(a Args, in operand) (n notice) {
 	}
 	least, most := kind.Range()
 	numbers := in.Type.IsFloat() && !in.labels
-	if a.Float("from") == 0 && a.Float("to") == 0 {
+	if !a.stretches() {
 		n.samples = &limits{least: least - 0.5, most: most + 0.5}
 		n.text = fmt.Sprintf("cast: values beyond %.0f to %.0f saturated in %v", least, most, kind)
 		switch {

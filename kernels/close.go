@@ -1,7 +1,8 @@
 package kernels
 
 var _ = register(Definition{
-	Name: "close", Order: 33, Label: "Remove dark details", Group: groupDetails, Border: BorderReplicate, ownNodata: true,
+	Name: "close", Order: 33, Label: "Remove dark details", Group: groupDetails,
+	Border: BorderReplicate, ownNodata: true, keeps: keepsUnits,
 	Summary: "remove small dark details, and fill small holes",
 	Doc:     "dilate, then erode: removes dark details smaller than the rectangle (MORPH_CLOSE)",
 	Params:  morphologyParams,

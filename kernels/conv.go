@@ -9,7 +9,7 @@ import (
 )
 
 var _ = register(Definition{
-	Name: "conv", Order: 20, Label: "Custom kernel", Group: groupSmooth, Border: BorderReflect101,
+	Name: "conv", Order: 20, Label: "Custom kernel", Group: groupSmooth, Border: BorderReflect101, keeps: keepsBands,
 	Summary: "convolve with any kernel",
 	Doc:     "convolution with any kernel (filter2D; ±1 of OpenCV unless all entries are integers)",
 	Params: []Param{

@@ -34,7 +34,16 @@ type Definition struct {
 	RunsCode bool `json:"-"`
 	// Decodes means that Build decodes a picture from the arguments.
 	Decodes bool `json:"-"`
-	Order   int  `json:"-"` // position in listings; operations with the same Order are sorted by name
+	// Formula means that the operation computes its bands by a formula. It needs only the bands that the formula names,
+	// respects missing samples, and may make new ones.
+	Formula bool `json:"-"`
+	// Shrinks means that a decoder may shrink the picture if the chain begins with the operation. See Chain.Shrink.
+	Shrinks bool `json:"-"`
+	// FullRange means that the operation is meant for the stored samples, with all their range and precision.
+	FullRange bool `json:"-"`
+	// Histogram means that the operation takes its levels from the histogram of a plane or volume.
+	Histogram bool `json:"-"`
+	Order     int  `json:"-"` // position in listings; operations with the same Order are sorted by name
 
 	// Revision is the version of the results. Raise it with every change that gives different
 	// samples for the same input, and only then: unfinished jobs do not reuse results of another
@@ -48,6 +57,8 @@ type Definition struct {
 	// alpha. Args.Pixel says what its samples are.
 	// Its error says what is wrong and what to do.
 	Build func(a Args, channels int) ([]Op, error) `json:"-"`
+	// keeps says what still holds for the bands of the result.
+	keeps keeping
 	// ownNodata says that the ops respect Args.Pixel().Nodata themselves; see dtype.Gap. Other ops get
 	// the general rules of layers.
 	ownNodata bool
@@ -73,6 +84,16 @@ type Definition struct {
 	// notice says why the result may surprise, for arguments that Build accepts. It may be nil.
 	notice func(a Args, in operand) notice
 }
+
+// keeping is how much of the meaning of bands an operation keeps.
+type keeping int
+
+const (
+	keepsNothing keeping = iota // it mixes bands, or makes new ones
+	keepsGrey                   // it leaves a grey picture as it is, and mixes the bands of any other
+	keepsBands                  // each band comes from the same band, but has other values
+	keepsUnits                  // and its values have the same unit
+)
 
 // The groups of operations.
 const (

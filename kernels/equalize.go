@@ -3,7 +3,8 @@ package kernels
 import "halorun/kernels/dtype"
 
 var _ = register(Definition{
-	Name: "equalize", Order: 40, Label: "Equalize", Group: groupLight, Border: BorderNone, eachBand: true, Global: true, ownNodata: true,
+	Name: "equalize", Order: 40, Label: "Equalize", Group: groupLight,
+	Border: BorderNone, eachBand: true, Global: true, ownNodata: true, keeps: keepsBands, FullRange: true, Histogram: true,
 	Summary: "equalize the histogram, in grey",
 	Doc:     "converts colours to grey, then equalizes the histogram (equalizeHist)",
 	Params:  []Param{overParam},

@@ -1,7 +1,7 @@
 package kernels
 
 var _ = register(Definition{
-	Name: "gradient", Order: 34, Label: "Outlines", Group: groupDetails, Border: BorderReplicate, ownNodata: true,
+	Name: "gradient", Order: 34, Label: "Outlines", Group: groupDetails, Border: BorderReplicate, ownNodata: true, keeps: keepsBands,
 	Summary: "show outlines: dilation minus erosion",
 	Doc:     "dilation minus erosion: shows outlines (MORPH_GRADIENT)",
 	Params:  morphologyParams,

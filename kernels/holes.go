@@ -34,14 +34,11 @@ const holesKey = " holes"
 
 // CodeKeepsAll reports whether any argument of Parse is python or exec with the parameter missing, or returns labels.
 func CodeKeepsAll(args []string) bool {
-	return slices.ContainsFunc(args, func(arg string) bool {
-		if !RunsCode([]string{arg}) {
-			return false
-		}
-		call, err := parseCall(arg, true)
-		return err == nil && (call.Args.Text("missing") != "auto" || call.Args.Text("returns") == ReturnsLabels)
-	})
+	return slices.ContainsFunc(skim(args, true).UserCode(), UserCode.KeepsAll)
 }
+
+// KeepsAll reports whether the call has the parameter missing, or returns labels. A job then keeps all by default.
+func (u UserCode) KeepsAll() bool { return u.Missing != "" || u.Returns == ReturnsLabels }
 
 // MayFill reports whether the user has allowed the code to fill holes.
 func (u UserCode) MayFill() bool { return u.Missing == missingFunction }

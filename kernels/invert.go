@@ -3,7 +3,8 @@ package kernels
 import "halorun/kernels/dtype"
 
 var _ = register(Definition{
-	Name: "invert", Order: 6, Label: "Invert colours", Group: groupFilters, Aliases: []string{"iv"}, Doc: "255 − v for every sample v (bitwise_not)", Border: BorderNone,
+	Name: "invert", Order: 6, Label: "Invert colours", Group: groupFilters, Aliases: []string{"iv"}, Doc: "255 − v for every sample v (bitwise_not)",
+	Border: BorderNone, keeps: keepsBands,
 	Summary: "make the negative",
 	Build:   func(a Args, _ int) ([]Op, error) { return []Op{invertFor(a.Type())}, nil },
 })

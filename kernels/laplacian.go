@@ -7,7 +7,7 @@ import (
 )
 
 var _ = register(Definition{
-	Name: "laplacian", Order: 52, Label: "Laplacian", Group: groupEdges, Border: BorderReflect101, eachBand: true,
+	Name: "laplacian", Order: 52, Label: "Laplacian", Group: groupEdges, Border: BorderReflect101, eachBand: true, keeps: keepsBands,
 	Summary: "second derivative",
 	Doc:     "converts colours to grey, then computes the absolute value of the Laplacian, saturated (Laplacian, convertScaleAbs)",
 	Params: []Param{

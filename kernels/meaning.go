@@ -75,10 +75,22 @@ func (a *Adapted) forLabels(call Call) Call {
 
 // keepsLabels reports whether each sample of the call's result is one of its input, or is added around it.
 func (c Call) keepsLabels() bool {
-	if c.Def.Name == "cast" {
-		return c.Args.Float("from") == 0 && c.Args.Float("to") == 0
+	return c.Def.Name == "cast" && !c.Args.stretches() || c.picks() || c.ranks()
+}
+
+// Keeps reports whether each band of an adapted chain's result comes from the same band of its input, and whether its
+// values also have the same unit. grey says that the input is grey.
+func (c Chain) Keeps(grey bool) (bands, units bool) {
+	units = true
+	for _, call := range c {
+		switch keeps := call.Def.keeps; {
+		case keeps == keepsBands, call.OnEachBand(), call.Args.stretches():
+			units = false
+		case keeps == keepsNothing, keeps == keepsGrey && !grey:
+			return false, false
+		}
 	}
-	return c.picks() || c.ranks()
+	return true, units
 }
 
 // ranks reports whether the call chooses a sample around each one by their order.

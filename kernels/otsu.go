@@ -1,7 +1,8 @@
 package kernels
 
 var _ = register(Definition{
-	Name: "otsu", Order: 42, Label: "Automatic black and white", Group: groupLight, Border: BorderNone, eachBand: true, Global: true, ownNodata: true,
+	Name: "otsu", Order: 42, Label: "Automatic black and white", Group: groupLight,
+	Border: BorderNone, eachBand: true, Global: true, ownNodata: true, Histogram: true,
 	Summary: "threshold at a level that is chosen automatically",
 	Doc:     "converts colours to grey, then applies a threshold that is chosen automatically (threshold, THRESH_OTSU)",
 	Params:  []Param{thresholdMax, thresholdType, overParam},

@@ -101,7 +101,12 @@ func (c Chain) Open() []string { return c.texts(true) }
 // StringsFor returns Strings if all samples from the input on have 8 bits and none can be missing, and
 // otherwise Open.
 func (c Chain) StringsFor(in dtype.Type, nodata dtype.Nodata) []string {
-	return c.texts(in != dtype.Uint8 || nodata != "" || slices.ContainsFunc(c, func(call Call) bool { return call.Def.KeepsDepth }))
+	return c.texts(in != dtype.Uint8 || nodata != "" || c.KeepsDepth())
+}
+
+// KeepsDepth reports whether any operation has Definition.KeepsDepth.
+func (c Chain) KeepsDepth() bool {
+	return slices.ContainsFunc(c, func(call Call) bool { return call.Def.KeepsDepth })
 }
 
 func (c Chain) texts(open bool) []string {
@@ -123,6 +128,20 @@ func named(arg string) *Definition {
 	return registry[strings.ToLower(strings.TrimSpace(name))]
 }
 
+// skim parses each argument by itself. One that is invalid, or that holds a picture, becomes a call that declares nothing.
+func skim(args []string, files bool) Chain {
+	chain := slices.Repeat(Chain{{Def: new(Definition)}}, len(args))
+	for i, arg := range args {
+		if def := named(arg); def == nil || def.Decodes {
+			continue
+		}
+		if call, err := parseCall(arg, files && RunsCode(args[i:i+1])); err == nil {
+			chain[i] = call
+		}
+	}
+	return chain
+}
+
 const (
 	maxOps        = 256
 	maxChainBytes = 4 << 20 // of text, which is sent to every rank
@@ -131,6 +150,15 @@ const (
 // Parse reads a chain from arguments of the form name or name:key=value,key=value. It replaces @FILE
 // by the file's content where an operation allows that. Its errors have one line.
 func Parse(args []string) (Chain, error) { return parse(args, true) }
+
+// MustParse is like Parse, but panics on an error. It is for operations that the program itself spells out.
+func MustParse(args ...string) Chain {
+	chain, err := Parse(args)
+	if err != nil {
+		panic(err)
+	}
+	return chain
+}
 
 // ParseWithoutFiles is like Parse, but refuses @FILE, python and exec, and opens no file. It is for chains
 // that come from other people, who may not read the files of this process or run code in it.

@@ -2,7 +2,7 @@ package kernels
 
 var (
 	_ = register(Definition{
-		Name: "pyrdown", Order: 70, Label: "Half size", Group: groupSize, Border: BorderReflect101,
+		Name: "pyrdown", Order: 70, Label: "Half size", Group: groupSize, Border: BorderReflect101, keeps: keepsUnits,
 		Summary: "blur and halve the size",
 		Doc:     "blurs and halves both sides (pyrDown)",
 		Build: func(a Args, _ int) ([]Op, error) {
@@ -17,7 +17,7 @@ var (
 		},
 	})
 	_ = register(Definition{
-		Name: "pyrup", Order: 71, Label: "Double size", Group: groupSize, Border: BorderReflect101,
+		Name: "pyrup", Order: 71, Label: "Double size", Group: groupSize, Border: BorderReflect101, keeps: keepsUnits,
 		Summary: "double the size and blur",
 		Doc:     "doubles both sides and blurs (pyrUp)",
 		Build: func(a Args, _ int) ([]Op, error) {

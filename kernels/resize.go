@@ -16,7 +16,8 @@ var (
 )
 
 var _ = register(Definition{
-	Name: "resize", Order: 60, Label: "Change size", Group: groupSize, Aliases: []string{"scale"}, Border: BorderReplicate,
+	Name: "resize", Order: 60, Label: "Change size", Group: groupSize, Aliases: []string{"scale"},
+	Border: BorderReplicate, keeps: keepsUnits,
 	Summary: "change the size, or resample to a pixel size",
 	Doc:     "changes the size (resize)",
 	Example: "resize:width=800,filter=lanczos3",

@@ -3,7 +3,7 @@ package kernels
 import "math"
 
 var _ = register(Definition{
-	Name: "rotate", Order: 67, Label: "Rotate", Group: groupSize, Border: BorderNone,
+	Name: "rotate", Order: 67, Label: "Rotate", Group: groupSize, Border: BorderNone, keeps: keepsUnits,
 	Summary: "turn clockwise by any angle",
 	Doc:     "turns the image clockwise (rotate; warpAffine unless the angle is a multiple of 90)",
 	Params: []Param{

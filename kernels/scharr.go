@@ -1,7 +1,7 @@
 package kernels
 
 var _ = register(Definition{
-	Name: "scharr", Order: 51, Label: "Scharr", Group: groupEdges, Border: BorderReflect101, eachBand: true,
+	Name: "scharr", Order: 51, Label: "Scharr", Group: groupEdges, Border: BorderReflect101, eachBand: true, keeps: keepsBands,
 	Summary: "first derivative along x or y (Scharr)",
 	Doc:     "converts colours to grey, then computes the absolute value of Scharr's 3 × 3 derivative, saturated (Scharr, convertScaleAbs)",
 	Params:  []Param{derivativeAxis},

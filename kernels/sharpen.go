@@ -3,7 +3,8 @@ package kernels
 import "gonum.org/v1/gonum/mat"
 
 var _ = register(Definition{
-	Name: "sharpen", Order: 3, Label: "Colour sharpening", Group: groupFilters, Aliases: []string{"fl"}, Border: BorderReflect101,
+	Name: "sharpen", Order: 3, Label: "Colour sharpening", Group: groupFilters, Aliases: []string{"fl"},
+	Border: BorderReflect101, keeps: keepsBands,
 	Summary: "sharpen strongly; unsharp is adjustable",
 	Doc:     "Gaussian blur 5 × 5, then a 3 × 3 kernel with 9 in the centre and −1 around it (filter2D)",
 	Build: func(a Args, _ int) ([]Op, error) {

@@ -7,7 +7,7 @@ import (
 )
 
 var _ = register(Definition{
-	Name: "sobel", Order: 50, Label: "Sobel", Group: groupEdges, Border: BorderReflect101, eachBand: true,
+	Name: "sobel", Order: 50, Label: "Sobel", Group: groupEdges, Border: BorderReflect101, eachBand: true, keeps: keepsBands,
 	Summary: "first derivative along x or y (Sobel)",
 	Doc:     "converts colours to grey, then computes the absolute value of Sobel's derivative, saturated (Sobel, convertScaleAbs)",
 	Params: []Param{

@@ -8,7 +8,7 @@ import (
 )
 
 var _ = register(Definition{
-	Name: "slope", Order: 56, Label: "Slope of terrain", Group: groupEdges, Border: BorderReplicate, KeepsDepth: true,
+	Name: "slope", Order: 56, Label: "Slope of terrain", Group: groupEdges, Border: BorderReplicate, KeepsDepth: true, FullRange: true,
 	Summary: "the steepness of an elevation model, in degrees",
 	Doc:     "computes the slope of heights in degrees, as float32 (gdaldem slope)",
 	Example: "slope",
@@ -22,7 +22,7 @@ var _ = register(Definition{
 })
 
 var _ = register(Definition{
-	Name: "hillshade", Order: 57, Label: "Shaded relief", Group: groupEdges, Border: BorderReplicate, KeepsDepth: true,
+	Name: "hillshade", Order: 57, Label: "Shaded relief", Group: groupEdges, Border: BorderReplicate, KeepsDepth: true, FullRange: true,
 	Summary: "the shaded relief of an elevation model",
 	Doc:     "lights heights from one direction; the result is uint8, from 1 in the shade to 255 (gdaldem hillshade)",
 	Params: []Param{

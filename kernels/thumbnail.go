@@ -6,7 +6,7 @@ import (
 )
 
 var _ = register(Definition{
-	Name: "thumbnail", Order: 61, Label: "Thumbnail", Group: groupSize, Border: BorderReplicate,
+	Name: "thumbnail", Order: 61, Label: "Thumbnail", Group: groupSize, Border: BorderReplicate, keeps: keepsUnits, Shrinks: true,
 	Summary: "shrink to fit a box, quickly and without moiré",
 	Doc:     "makes a small image; a JPEG is decoded at a smaller size, which is faster",
 	Example: "thumbnail:fit=400x400",
@@ -61,7 +61,7 @@ func thumbnailSize(a Args, in Shape) (width, height int) {
 // ranks decide alike.
 func (c Chain) Shrink(in Shape) int {
 	n := 1
-	if len(c) > 0 && c[0].Def.Name == "thumbnail" {
+	if len(c) > 0 && c[0].Def.Shrinks {
 		width, height := thumbnailSize(c[0].Args, in)
 		for n < 8 && in.Width >= 4*n*width && in.Height >= 4*n*height {
 			n *= 2

@@ -1,7 +1,7 @@
 package kernels
 
 var _ = register(Definition{
-	Name: "tophat", Order: 35, Label: "Bright details", Group: groupDetails, Border: BorderReplicate, ownNodata: true,
+	Name: "tophat", Order: 35, Label: "Bright details", Group: groupDetails, Border: BorderReplicate, ownNodata: true, keeps: keepsBands,
 	Summary: "keep small bright details; subtract the background",
 	Doc:     "the image minus its opening: shows bright details smaller than the rectangle (MORPH_TOPHAT)",
 	Params:  morphologyParams,

@@ -1,7 +1,7 @@
 package kernels
 
 var _ = register(Definition{
-	Name: "transpose", Order: 66, Label: "Swap rows and columns", Group: groupSize, Border: BorderNone,
+	Name: "transpose", Order: 66, Label: "Swap rows and columns", Group: groupSize, Border: BorderNone, keeps: keepsUnits,
 	Summary: "swap rows and columns",
 	Doc:     "makes rows of columns (transpose)",
 	Build: func(Args, int) ([]Op, error) {

@@ -11,7 +11,8 @@ import (
 )
 
 var _ = register(Definition{
-	Name: "trim", Order: 62, Label: "Cut off even border", Group: groupSize, Aliases: []string{"autocrop"}, Border: BorderNone, Content: true,
+	Name: "trim", Order: 62, Label: "Cut off even border", Group: groupSize, Aliases: []string{"autocrop"},
+	Border: BorderNone, Content: true, keeps: keepsUnits,
 	Summary: "cut off an even border",
 	Doc:     "cuts off an even border: all edges like the top left pixel",
 	Params: []Param{

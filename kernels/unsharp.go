@@ -7,7 +7,7 @@ import (
 )
 
 var _ = register(Definition{
-	Name: "unsharp", Order: 24, Label: "Sharpen", Group: groupSmooth, Border: BorderReflect101,
+	Name: "unsharp", Order: 24, Label: "Sharpen", Group: groupSmooth, Border: BorderReflect101, keeps: keepsBands,
 	Summary: "sharpen with an unsharp mask",
 	Doc:     "unsharp mask: v + amount·(v − blurred) for every sample v (GaussianBlur, addWeighted)",
 	Params: []Param{

@@ -54,16 +54,7 @@ func (p onePlane) Apply(dst, src [][]byte, out Rows) {
 func (c Call) AlongZ() bool { return c.Def.alongZ != nil && c.Def.alongZ(c.Args) }
 
 // AlongZ reports whether any argument of Parse is a call that works on a volume.
-func AlongZ(args []string) bool {
-	return slices.ContainsFunc(args, func(arg string) bool {
-		def := named(arg)
-		if def == nil || def.alongZ == nil {
-			return false
-		}
-		call, err := parseCall(arg, true)
-		return err == nil && call.AlongZ()
-	})
-}
+func AlongZ(args []string) bool { return slices.ContainsFunc(skim(args, true), Call.AlongZ) }
 
 // overParam is the parameter of operations that count a histogram.
 var overParam = Param{

@@ -34,12 +34,14 @@ type Units struct {
 func (u Units) Any() bool { return u.Box || u.Pixel }
 
 // UnitsOf returns the Units of the arguments of Parse.
-func UnitsOf(args []string) (u Units) {
-	for i, arg := range args {
-		if def := named(arg); def == nil || def.resolve == nil {
+func UnitsOf(args []string) Units { return skim(args, false).Units() }
+
+// Units returns what the chain gives in units of the world.
+func (c Chain) Units() (u Units) {
+	for i, call := range c {
+		if call.Def.resolve == nil {
 			continue
 		}
-		call, _ := parseCall(arg, false) // Parse reports the error
 		pixel := call.Args.Text("pixel")
 		_, unit := cutUnit(call.Args.Text("bbox"))
 		_, onGround := call.Args[spacingParam.Name]

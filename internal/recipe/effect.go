@@ -9,35 +9,15 @@ import (
 	"halorun/kernels"
 )
 
-// effectOf returns what a chain does to the samples of a picture, which may be grey. An operation that
-// is not listed keeps nothing that is known about bands.
+// effectOf returns what a chain does to the samples of a picture, which may be grey.
 func effectOf(chain kernels.Chain, grey bool) metadata.Effect {
-	effect := metadata.KeepsUnits
-	for _, call := range chain {
-		if call.OnEachBand() {
-			effect = metadata.Maps
-			continue
-		}
-		switch call.Def.Name {
-		case "affine", "border", "crop", "flip", "perspective", "pyrdown", "pyrup", "resize", "rotate", "thumbnail", "transpose", "trim",
-			"rgb", // added by kernels.Chain.Adapt
-			"bilateral", "blur", "box", "close", "dilate", "erode", "median", "open":
-		case "autocontrast", "blackhat", "brightness-contrast", "conv", "equalize", "gamma", "gradient", "invert", "laplacian",
-			"overlay", "posterize", "scharr", "sharpen", "sobel", "threshold", "tophat", "unsharp":
-			effect = metadata.Maps
-		case "cast":
-			if call.Args.Float("from") != 0 || call.Args.Float("to") != 0 {
-				effect = metadata.Maps
-			}
-		case "gray":
-			if !grey {
-				return metadata.Mixes
-			}
-		default:
-			return metadata.Mixes
-		}
+	switch bands, units := chain.Keeps(grey); {
+	case units:
+		return metadata.KeepsUnits
+	case bands:
+		return metadata.Maps
 	}
-	return effect
+	return metadata.Mixes
 }
 
 // calculatedBands returns Picture.calculated for an adapted chain.
@@ -45,7 +25,7 @@ func calculatedBands(chain kernels.Chain, in raster.Info) []int {
 	if in.Narrowed {
 		chain = chain.OnNeeded()
 	}
-	i := slices.IndexFunc(chain, func(c kernels.Call) bool { return c.Calculated() != nil || c.Def.Name == "calc" })
+	i := slices.IndexFunc(chain, func(c kernels.Call) bool { return c.Calculated() != nil || c.Def.Formula })
 	if i < 0 || effectOf(chain[:i], in.Channels < 3) != metadata.KeepsUnits {
 		return nil
 	}

@@ -15,19 +15,20 @@ import (
 // Reading returns the options for reading a picture: the user's, with the defaults that suit OUTPUT
 // and the chain.
 func (r Recipe) Reading() raster.Options {
+	chain := r.Chain()
 	o := r.Read.For(r.alphaHolder()).WithAlpha(r.flattensLast())
-	objects, masks, values := r.labelling()
+	objects, masks, values := labelling(chain)
 	if masks && o.Background == nil { // the result has no alpha, so any format will do
 		o = o.WithAlpha(func(dtype.Type) bool { return true })
 	}
-	o.KeepsAll, o.Heeds, o.Objects, o.Classes = r.KeepsAll(), r.heeds(), objects, values
-	o.Planes, o.Whole = r.planes()
+	o.KeepsAll, o.Heeds, o.Objects, o.Classes = r.keepsAll(chain), r.heeds(chain), objects, values
+	o.Planes, o.Whole = r.planes(chain)
 	o.OneSeries, o.AmongLabels = r.Format == "npy", r.Parent != nil
-	o.Keeps = o.Keeps || o.Heeds && !raster.OnlyBytes(r.holder()) || o.Nodata != "" || o.Project != "" || kernels.KeepsDepth(r.Ops)
+	o.Keeps = o.Keeps || o.Heeds && !raster.OnlyBytes(r.holder()) || o.Nodata != "" || o.Project != "" || chain.KeepsDepth()
 	o.Indexes = o.Indexes || o.Classes || (o.Keeps || o.Depth == raster.DepthKeep || o.Planes != "") && r.keepsIndexes()
 	o.Measures, o.Joins, o.Averages = r.Stats, r.Stats, r.Filter == pyramid.Average
-	r.suitChain(&o)
-	r.suitFirst(&o)
+	r.suitChain(&o, chain)
+	r.suitFirst(&o, chain[:min(1, len(chain))])
 	if r.Measures() {
 		suitMeasuring(&o)
 	}
@@ -35,11 +36,10 @@ func (r Recipe) Reading() raster.Options {
 }
 
 // suitChain tells the reader what the operations do with samples.
-func (r Recipe) suitChain(o *raster.Options) {
-	chain, _ := kernels.Parse(r.Ops) // Describe reports the error
-	calc := slices.IndexFunc(chain, func(c kernels.Call) bool { return c.Def.Name == "calc" })
+func (r Recipe) suitChain(o *raster.Options, chain kernels.Chain) {
+	calc := slices.IndexFunc(chain, func(c kernels.Call) bool { return c.Def.Formula })
 	// The name of a partner needs those of the bands, too: none of them may be the same.
-	o.LeastBands, o.NeedsNames = r.leastBands(chain, calc), kernels.NamesBands(r.Ops)
+	o.LeastBands, o.NeedsNames = r.leastBands(chain, calc), chain.NamesBands()
 	o.Picks, o.Floats, o.Flags = chain.KeepsIndexes() || o.Classes, calc == 0, chain.TakesBits()
 	o.HasFlags = chain.NeedsUnmixed
 	// The stages, and so the checkpoints, must suit any number of ranks.
@@ -47,7 +47,7 @@ func (r Recipe) suitChain(o *raster.Options) {
 	// The conversion to sRGB refuses missing samples.
 	o.Respects = (calc >= 0 || o.Scale != nil) && !o.SRGB
 	o.Mask = r.maskFor(chain)
-	units := kernels.UnitsOf(r.Ops)
+	units := chain.Units()
 	o.Placed, o.ToScale, o.Voxels = units.Any(), units.Pixel, r.BlockZ > 0
 	if o.Level == raster.AutoLevel || r.levelsSuffice() {
 		o.Pixel = units.Leading
@@ -62,30 +62,29 @@ func (r Recipe) levelsSuffice() bool {
 }
 
 // suitFirst lets the reader leave out the bands and pixels that the first operation does not need.
-func (r Recipe) suitFirst(o *raster.Options) {
-	first, err := kernels.Parse(r.Ops[:min(1, len(r.Ops))])
-	if err != nil || len(first) == 0 {
-		return // Describe reports the error
+func (r Recipe) suitFirst(o *raster.Options, first kernels.Chain) {
+	if len(first) == 0 {
+		return
 	}
-	if !o.SRGB && (first.Needs() != nil || kernels.NamesBands(r.Ops[:1])) {
+	if !o.SRGB && (first.Needs() != nil || first.NamesBands()) {
 		o.Needs = func(names []string) []int { return first.NeedsOf(names, r.partnerNames()...) }
 	}
 	o.Result = func(size [2]int) [2]int {
 		width, height := first.Resized(kernels.Shape{Width: size[0], Height: size[1]})
 		return [2]int{width, height}
 	}
-	if first[0].Def.Name == "thumbnail" {
+	if first[0].Def.Shrinks {
 		o.Shrink = func(width, height int) int { return first.Shrink(kernels.Shape{Width: width, Height: height}) }
 	}
 }
 
 // heeds reports whether the input's missing samples and alpha count, unless settings say otherwise. Outputs that
 // are older than option block have other defaults. Labels are the same for all outputs.
-func (r Recipe) heeds() bool {
-	if r.KeepsAll() {
+func (r Recipe) heeds(chain kernels.Chain) bool {
+	if r.keepsAll(chain) {
 		return true
 	}
-	if objects, masks, _ := r.labelling(); objects {
+	if objects, masks, _ := labelling(chain); objects {
 		return masks
 	}
 	if r.Format == "" {
@@ -95,12 +94,12 @@ func (r Recipe) heeds() bool {
 }
 
 // planes returns raster.Options.Planes. A TIFF in strips, which is older than stacks, gets them only on request.
-func (r Recipe) planes() (planes string, whole bool) {
+func (r Recipe) planes(chain kernels.Chain) (planes string, whole bool) {
 	o := r.Read
 	compression, _, _ := strings.Cut(r.Compression, ":")
 	whole = raster.Output{Format: r.Format, Tiling: r.Tiling, Compression: compression}.InChunks() || r.Format != "tiff" && o.Project == ""
 	whole = whole && raster.Named(r.Format).Writes.Stacks
-	asked := o.Project != "" || o.LastPage > 0 || r.namesPlanes() || r.KeepsAll()
+	asked := o.Project != "" || o.LastPage > 0 || r.namesPlanes() || r.keepsAll(chain)
 	if o.Planes == "" && (whole || asked) && raster.Named(r.Format).Writes.Stacks && (o.Geometry == nil || o.Along != "") && (o.Page == 0 || o.LastPage > 0) {
 		return raster.MainPlanes, whole
 	}
@@ -114,7 +113,7 @@ func (r Recipe) planes() (planes string, whole bool) {
 // Jobs of earlier releases that work on single channels still get them.
 func (r Recipe) leastBands(chain kernels.Chain, calc int) int {
 	switch chosen := len(r.Read.Bands) > 0; {
-	case r.KeepsAll(), r.namesBands(), chosen && r.Read.PagesText() == "":
+	case r.keepsAll(chain), r.namesBands(chain), chosen && r.Read.PagesText() == "":
 		return raster.AllChannels
 	case chosen, calc < 0, effectOf(chain[:calc], false) == metadata.Mixes:
 		return 0
@@ -134,11 +133,11 @@ func (r Recipe) maskFor(chain kernels.Chain) samples.Mask {
 		rest = chain[1:]
 	}
 	// The NaNs of calc must join the mask, since GDAL ignores a nodata value beside one.
-	calc := slices.ContainsFunc(rest, func(c kernels.Call) bool { return c.Def.Name == "calc" })
+	calc := slices.ContainsFunc(rest, func(c kernels.Call) bool { return c.Def.Formula })
 	switch {
-	case (r.KeepsAll() && (calc || rest.SeesHidden()) || chain.DecidesMissing()) && !r.Read.SRGB && r.Read.Alpha == "" && r.Read.Background == nil:
+	case (r.keepsAll(chain) && (calc || rest.SeesHidden()) || chain.DecidesMissing()) && !r.Read.SRGB && r.Read.Alpha == "" && r.Read.Background == nil:
 		return samples.MaskAsValue
-	case code && r.KeepsAll() && !chain.UserCode()[0].MayFill(): // code that may fill holes must see them
+	case code && r.keepsAll(chain) && !chain.UserCode()[0].MayFill(): // code that may fill holes must see them
 		return samples.MaskAsAlpha
 	}
 	return samples.MaskBySamples
@@ -146,11 +145,7 @@ func (r Recipe) maskFor(chain kernels.Chain) samples.Mask {
 
 // labelling reports whether the chain finds objects, whether the input's alpha and nodata reach it by default, and
 // whether its values do. The mask that user code returns may have the value of nodata, such as 255, for objects.
-func (r Recipe) labelling() (objects, masks, values bool) {
-	if !kernels.KeepsDepth(r.Ops) {
-		return false, false, false
-	}
-	chain, _ := kernels.Parse(r.Ops) // Describe reports the error
+func labelling(chain kernels.Chain) (objects, masks, values bool) {
 	before, ok := chain.BeforeLabels()
 	return ok, ok && len(before.UserCode()) == 0, ok && before.KeepsIndexes()
 }

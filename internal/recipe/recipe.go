@@ -2,6 +2,7 @@ package recipe
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"halorun/internal/codec/zarr"
@@ -51,6 +52,13 @@ type Recipe struct {
 	PageFiles *PageFiles `json:"page_files,omitempty"`
 }
 
+// Chain parses Ops. It returns nil if there are none, or if they are invalid; Describe reports that error. Parsing may
+// read files and decode a picture, so call it once and pass the chain on.
+func (r Recipe) Chain() kernels.Chain {
+	chain, _ := kernels.Parse(r.Ops)
+	return chain
+}
+
 // Check returns an error if the chain does not suit the partners, or if a format is chosen and the other settings do
 // not suit it.
 func (r Recipe) Check() error {
@@ -91,12 +99,16 @@ func (r Recipe) OnlyTable() bool { return r.Format == raster.NoPicture }
 
 // KeepsAll reports whether the job keeps all that its result can hold, unless other settings say otherwise. That is the
 // default for settings and parameters that no job of an earlier release can have.
-func (r Recipe) KeepsAll() bool {
+func (r Recipe) KeepsAll() bool { return r.keepsAll(r.Chain()) }
+
+// keepsAll is KeepsAll for a caller that has the Chain.
+func (r Recipe) keepsAll(chain kernels.Chain) bool {
 	if r.KeepAll != "" {
 		return r.KeepAll == "true"
 	}
-	return r.OnlyTable() || r.namesPlanes() || r.namesBands() || r.Read.Partners() != nil || r.Read.Unscale || kernels.CodeKeepsAll(r.Ops) || kernels.UnitsOf(r.Ops).Any() ||
-		kernels.AlongZ(r.Ops) || r.BlockZ > 0 || r.Read.Reader != nil || r.Read.PixelSize.X > 0
+	return r.OnlyTable() || r.namesPlanes() || r.namesBands(chain) || r.Read.Partners() != nil || r.Read.Unscale ||
+		slices.ContainsFunc(chain.UserCode(), kernels.UserCode.KeepsAll) || chain.Units().Any() ||
+		slices.ContainsFunc(chain, kernels.Call.AlongZ) || r.BlockZ > 0 || r.Read.Reader != nil || r.Read.PixelSize.X > 0
 }
 
 // namesPlanes reports whether the user has said where planes lie, or has chosen their series.
@@ -105,8 +117,8 @@ func (r Recipe) namesPlanes() bool {
 }
 
 // namesBands reports whether option bands or a formula has the name of a band.
-func (r Recipe) namesBands() bool {
-	return r.Read.NamesBands() || kernels.NamesBands(r.Ops, r.partnerNames()...)
+func (r Recipe) namesBands(chain kernels.Chain) bool {
+	return r.Read.NamesBands() || chain.NamesBands(r.partnerNames()...)
 }
 
 func (r Recipe) partnerNames() (names []string) {
@@ -119,7 +131,8 @@ func (r Recipe) partnerNames() (names []string) {
 // FormatFor returns the format of an output with the given name. chosen is option format, or "".
 func (r Recipe) FormatFor(chosen, name string) (string, error) {
 	t := r.Tiling
-	t.Pyramid = t.Pyramid || r.KeepsAll() // so that the name .ome.tif counts
+	// KeepsAll makes the name .ome.tif count. Other names skip its parse, since a folder may have millions.
+	t.Pyramid = t.Pyramid || strings.Contains(strings.ToLower(name), ".ome.") && r.KeepsAll()
 	return t.FormatFor(chosen, name)
 }
 
@@ -128,7 +141,7 @@ func (r Recipe) FormatFor(chosen, name string) (string, error) {
 func (r *Recipe) DropAlpha(output string) {
 	named := *r
 	named.Format, _ = r.FormatFor(r.Format, output)
-	if named.heeds() {
+	if named.heeds(r.Chain()) {
 		r.Read.Alpha = raster.AlphaDrop
 	}
 }
@@ -136,8 +149,8 @@ func (r *Recipe) DropAlpha(output string) {
 // Shown returns the operations as users see them before the picture is known. Omitted levels have their
 // defaults for 8 bits, unless the job asks for other samples.
 func (r Recipe) Shown() []string {
-	chain, err := kernels.Parse(r.Ops)
-	if err != nil {
+	chain := r.Chain()
+	if chain == nil {
 		return r.Ops
 	}
 	if o := r.Reading(); o.Keeps || o.Depth != "" && o.Depth != raster.Depth8 {

@@ -226,7 +226,7 @@ func volumeNotices(chain kernels.Chain, series []metadata.Series) []string {
 	var names []string
 	for _, c := range chain {
 		name := c.Def.Name
-		if (c.FindsObjects() || slices.Contains([]string{"autocontrast", "equalize", "otsu"}, name)) && !c.AlongZ() && !slices.Contains(names, name) {
+		if (c.FindsObjects() || c.Def.Histogram) && !c.AlongZ() && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}

@@ -127,10 +127,7 @@ func reduceOverlay(a Args, r reduction) bool {
 	}
 	size := over.Bounds().Size()
 	out := Shape{max(1, size.X/r.by), max(1, size.Y/r.by), 4}
-	chain, err := Parse([]string{fmt.Sprintf("resize:width=%d,height=%d,filter=area", out.Width, out.Height)})
-	if err != nil {
-		panic(err) // these sides are valid
-	}
+	chain := MustParse(fmt.Sprintf("resize:width=%d,height=%d,filter=area", out.Width, out.Height))
 	in := Shape{size.X, size.Y, 4}
 	stages, err := chain.StagesWithAlpha(in)
 	if err != nil {

@@ -17,7 +17,7 @@ func (r *Rank) prepareCode(ctx context.Context) (results []recipe.Kind, err erro
 	if !kernels.RunsCode(r.job.Ops) {
 		return nil, nil
 	}
-	chain, _ := kernels.Parse(r.job.Ops) // Describe reports the error
+	chain := r.job.Chain()
 	ranks := r.world.Ranks
 	// A later member starts the code with its first block, so that other ranks do not wait while it loads a model.
 	if r.world.Rank() < ranks && r.world.Epoch() == firstEpoch && r.plans == 0 {

@@ -97,8 +97,7 @@ const pythonKeywords = "False None True and as assert async await break class co
 
 // checkPartnerName returns an error unless a further partner can have the name.
 func (o *runOptions) checkPartnerName(name string) error {
-	chain, _ := kernels.Parse(o.Ops) // checkOps reports the error
-	python := slices.ContainsFunc(chain.UserCode(), func(u kernels.UserCode) bool { return u.Op == "python" })
+	python := slices.ContainsFunc(o.chain.UserCode(), func(u kernels.UserCode) bool { return u.Op == "python" })
 	var why string
 	switch lower := strings.ToLower(name); {
 	case !regexp.MustCompile(`^[A-Za-z_]\w{0,63}$`).MatchString(name):

@@ -14,7 +14,6 @@ import (
 
 	"halorun/internal/raster"
 	"halorun/internal/storage/local"
-	"halorun/kernels"
 	"halorun/launcher/job"
 	"halorun/launcher/observe/progress"
 	"halorun/ranks/folder"
@@ -129,7 +128,7 @@ func (pathRules) checkExisting(_ context.Context, o *runOptions) error {
 		return outputExists("OUTPUT %s exists; replace it with --overwrite or --update", o.Output)
 	} else if err == nil && st.Mode().IsRegular() {
 		return outputExists("OUTPUT %s exists; replace it with --overwrite, or name an operation; if the shell has expanded a pattern, quote the pattern", o.Output)
-	} else if _, opErr := kernels.Parse([]string{o.Output}); err != nil && opErr == nil {
+	} else if err != nil && isOperation(o.Output) {
 		return usage("OUTPUT is missing: halorun run [flags] INPUT OUTPUT %s", o.Output)
 	}
 	return nil

@@ -75,8 +75,7 @@ func (o *runOptions) checkWritten(c *cli.Context, flags, otherFlags []string) er
 		taken = append(taken, file{"the reader", locate(reader, nil)})
 	}
 	if kernels.RunsCode(o.Ops) {
-		chain, _ := kernels.Parse(o.Ops) // checkOps reports the error
-		for _, code := range chain.UserCode() {
+		for _, code := range o.Chain().UserCode() { // checkOps comes later
 			taken = append(taken, file{"the Python file", locate(code.Path, nil)})
 		}
 	}

@@ -100,8 +100,9 @@ func runJob(c *cli.Context) error {
 // runOptions holds the parsed command line of halorun run, measure or index.
 type runOptions struct {
 	job.Options
-	args  int  // how many of INPUT, OUTPUT and OP are given, 3 for any number of OPs
-	index bool // the command is halorun index
+	chain kernels.Chain // of Ops, once checkOps has accepted them
+	args  int           // how many of INPUT, OUTPUT and OP are given, 3 for any number of OPs
+	index bool          // the command is halorun index
 	// onlyTable says for messages what makes OUTPUT a table, or is "".
 	onlyTable string
 	hostOptions
@@ -258,7 +259,7 @@ func (o *runOptions) checkOps() error {
 	}
 	chain, err := kernels.Parse(o.Ops)
 	if err == nil {
-		o.Meant = chain.Meant()
+		o.chain, o.Meant = chain, chain.Meant()
 		if chain.ReturnsRows() {
 			o.onlyTable = "returns=rows"
 		}
@@ -268,7 +269,7 @@ func (o *runOptions) checkOps() error {
 		return usage("OUTPUT comes before the operations, such as %s: halorun run INPUT OUTPUT [OP...]", o.Output)
 	}
 	for _, op := range o.Ops {
-		if _, err := kernels.Parse([]string{op}); err == nil {
+		if isOperation(op) {
 			continue
 		}
 		kind := kindOfPath(op)
@@ -290,6 +291,12 @@ func (o *runOptions) checkOps() error {
 		break
 	}
 	return usageError{err}
+}
+
+// isOperation reports whether a word is a valid call of an operation.
+func isOperation(word string) bool {
+	_, err := kernels.Parse([]string{word})
+	return err == nil
 }
 
 // likelyPattern returns a pattern that a shell may have replaced by INPUT and OUTPUT.

@@ -13,7 +13,6 @@ import (
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
 	"halorun/internal/table"
-	"halorun/kernels"
 )
 
 // checkTable returns an error if --table is wrong.
@@ -21,8 +20,7 @@ func (o *runOptions) checkTable(c *cli.Context) error {
 	if o.Table == "" {
 		return nil
 	}
-	chain, _ := kernels.Parse(o.Ops) // checkOps has passed
-	switch _, labels := chain.BeforeLabels(); {
+	switch _, labels := o.chain.BeforeLabels(); {
 	case !labels:
 		return usageError{recipe.ErrNoLabels}
 	case !utf8.ValidString(o.Table):
@@ -82,8 +80,7 @@ func (o *runOptions) checkTableOutput() error {
 	case locate(strings.TrimPrefix(o.Input, "@"), os.Stdin).same(locate(o.Output, nil)):
 		return usage("the table %s is the same file as INPUT %s", o.Output, o.Input)
 	}
-	chain, _ := kernels.Parse(o.Ops) // checkOps has passed
-	for _, code := range chain.UserCode() {
+	for _, code := range o.chain.UserCode() {
 		if locate(code.Path, nil).same(locate(o.Output, nil)) {
 			return usage("the table %s is the same file as the Python file", o.Output)
 		}

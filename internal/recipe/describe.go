@@ -54,12 +54,13 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 		return nil, errFlatBlocks("the job has only one plane; it needs a stack as INPUT")
 	}
 	q.Ops, q.Results = WithResults(q.Ops, q.Results), nil
+	chain, invalid := kernels.Parse(q.Ops)
 	header := info
 	in := kernels.Shape{Width: info.Width, Height: info.Height, Channels: info.PixelBytes()}
 	full := in
 	full.Width, full.Height = info.FullSize()
 	canvas := q.canvas(info)
-	canvas.Holes = cmp.Or(q.ofWhole, q.holes(info))
+	canvas.Holes = cmp.Or(q.ofWhole, q.holes(info, chain))
 	pixel, adapted := canvas.Pixel, kernels.Adapted{Result: canvas}
 	build := func(chain kernels.Chain) (stages []kernels.Stage, err error) {
 		if adapted, err = chain.Meaning(q.Meant).Adapt(canvas); err != nil {
@@ -77,9 +78,9 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 		}
 		return stages, err
 	}
-	var chain kernels.Chain
-	stages, err := chain.StagesWith(in, pixel, info.With, q.passOn) // without operations one stage copies the rows
+	stages, err := kernels.Chain{}.StagesWith(in, pixel, info.With, q.passOn) // without operations one stage copies the rows
 	if q.Stats {
+		chain = nil
 		stages = surveying(stages[0], info.Joined)
 		info.Notices = slices.DeleteFunc(slices.Clone(info.Notices), func(text string) bool {
 			return text == samples.NoneMissing || strings.HasPrefix(text, samples.MaskApplied)
@@ -87,7 +88,7 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	} else if q.Measures() {
 		stages, err = measuring(in, pixel, info.With)
 	} else if len(q.Ops) > 0 {
-		if chain, err = kernels.Parse(q.Ops); chain.Untried() >= 0 {
+		if err = invalid; chain.Untried() >= 0 {
 			return q.assume(chain, info, reading)
 		} else if err == nil && !q.stacked && !q.passOn && slices.ContainsFunc(chain, kernels.Call.AlongZ) {
 			err = errNoZ(chain, "the job reads single planes; it needs all planes of a stack, in one OME-Zarr, TIFF or .npy as OUTPUT, and option axes=zyx for an array")
@@ -100,7 +101,7 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	}
 	if out := stages[len(stages)-1]; out.Out.Channels != out.OutPixel.Type.Bytes() && raster.GreyOnly(q.Format) {
 		// ImageMagick, vips and OpenCV also convert.
-		chain = append(chain, addedGray()...)
+		chain = append(chain, kernels.MustParse("gray")...)
 		if stages, err = build(chain); err != nil {
 			return nil, err
 		}
@@ -133,7 +134,7 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 		result = info.With.Without(result)
 	}
 	out.Width, out.Height, out.Channels, out.Scratch = result.Width, result.Height, result.Channels/last.OutPixel.Type.Bytes(), scratch.In(q.Scratch)
-	out.Stacked, out.Axes, out.KeepsAll = q.stacked, q.Read.ResultAxes(), q.KeepsAll()
+	out.Stacked, out.Axes, out.KeepsAll = q.stacked, q.Read.ResultAxes(), canvas.KeepsAll
 	out.Type, out.Alpha, out.Nodata = last.OutPixel.Type, last.OutPixel.Alpha, last.OutPixel.Nodata
 	p := &Picture{header: header, Input: info, Reduced: full != in, Canvas: canvas, Caller: q.Caller, Stages: stages, Reading: reading, Output: out, limited: q.Limited}
 	if info.Alpha && q.isForFeatures() {
@@ -153,7 +154,7 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	p.kind = kindOfResult(adapted.Result)
 	_, p.findsObjects = chain.BeforeLabels()
 	p.effect = effectOf(adapted.Chain, info.Channels < 3)
-	if q.KeepsAll() && adapted.Result.Names != nil { // as after code that returns as many bands as it gets
+	if canvas.KeepsAll && adapted.Result.Names != nil { // as after code that returns as many bands as it gets
 		p.effect = min(p.effect, metadata.Maps)
 	}
 	p.describeCode(adapted.Chain)
@@ -195,16 +196,6 @@ func surveying(s kernels.Stage, j *raster.Joined) []kernels.Stage {
 	}
 	stages[0].In, stages[0].Steps = s.In, append(s.Steps, stages[0].Steps...)
 	return stages
-}
-
-// addedGray returns the operation that is added to a chain if the output's format supports only
-// grey.
-func addedGray() kernels.Chain {
-	chain, err := kernels.Parse([]string{"gray"})
-	if err != nil {
-		panic(err) // operation gray exists and needs no parameter
-	}
-	return chain
 }
 
 // copying returns the stage that copies the rows of a stage's decision to OUTPUT.

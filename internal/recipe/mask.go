@@ -49,7 +49,7 @@ func (r *Recipe) ReadMask(p *Picture, in *raster.Reader) (notices []string, err 
 		return nil, err
 	}
 	defer mask.Close()
-	chain, _ := kernels.Parse(r.Ops) // Describe has accepted it
+	calls := len(r.Chain().UserCode())
 	type variant struct {
 		mask string
 		form *Picture
@@ -64,7 +64,7 @@ func (r *Recipe) ReadMask(p *Picture, in *raster.Reader) (notices []string, err 
 		notices = append(notices, slices.DeleteFunc(found, func(text string) bool { return slices.Contains(notices, text) })...)
 		v := variant{fmt.Sprint(own), form}
 		if _, known := variants[v]; !known {
-			if len(form.sights) < len(chain.UserCode()) {
+			if len(form.sights) < calls {
 				return nil, option.Errorf("mask", ": the blocks of a later python or exec are unknown until a trial call; give type and bands of the first one")
 			}
 			sieves, err := form.sieves(own, &blocks)

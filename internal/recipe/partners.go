@@ -11,8 +11,8 @@ func (r Recipe) checkPartners() error {
 	if r.Read.Partners() == nil || r.Stats || r.Measures() {
 		return nil
 	}
-	chain, err := kernels.Parse(r.Ops)
-	if err != nil && len(r.Ops) > 0 {
+	chain := r.Chain()
+	if chain == nil && len(r.Ops) > 0 {
 		return nil // Describe reports the error
 	}
 	var with kernels.Partners

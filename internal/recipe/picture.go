@@ -121,25 +121,22 @@ func (p *Picture) StageOps() [][]string {
 	}
 	stage, shape, pixel, ended := 0, p.Stages[0].In, p.Stages[0].InPixel, false
 	shape.Width, shape.Height = p.Input.Width, p.Input.Height
-	canvas, with, lastUser := p.Canvas, p.Input.With, -1
-	if with != nil {
-		all, _ := kernels.Parse(p.Ops) // they are normalised
-		lastUser = all.LastUser(with)
+	canvas, with := p.Canvas, p.Input.With
+	var all kernels.Chain
+	for _, op := range p.Ops { // each by itself, since an added gray may exceed the limits of a chain
+		all = append(all, kernels.MustParse(op)...)
 	}
+	lastUser := all.LastUser(with)
 	var open kernels.Chain // since a Grid, which only some operations may follow in its stage
 	for i, op := range p.Ops {
-		built := op
+		chain := all[i : i+1]
 		if p.Untried && i >= len(p.assumed) {
 			ops[len(ops)-1] = append(ops[len(ops)-1], op)
 			continue
 		} else if p.Untried {
-			built = p.assumed[i]
+			chain = kernels.MustParse(p.assumed[i])
 		}
-		chain, err := kernels.Parse([]string{built})
-		var adapted kernels.Adapted
-		if err == nil {
-			adapted, err = chain.Adapt(canvas)
-		}
+		adapted, err := chain.Adapt(canvas)
 		if err != nil {
 			panic(err) // p.Ops are normalised
 		}

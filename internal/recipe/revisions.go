@@ -72,7 +72,7 @@ func RevisionsOf(in string, read raster.Options, chain kernels.Chain, out string
 		}
 	}
 	if raster.GreyOnly(out) {
-		chain = append(slices.Clip(chain), addedGray()...)
+		chain = append(slices.Clip(chain), kernels.MustParse("gray")...)
 	}
 	for _, call := range chain {
 		set(call.Def.Name, call.Def.Revision)

@@ -123,9 +123,9 @@ func (q Request) describeStack(info raster.Info) (*Picture, error) {
 	}
 	p := *s.Forms[0]
 	p.header, p.Stack, p.Input.Stack = info, s, info.Stack
-	chain, _ := kernels.Parse(q.Ops) // each form has accepted it
-	p.Ops = chain.Open()             // defaults depend on the type of each plane
-	var ofVolumes []string           // notices
+	chain := q.Chain()
+	p.Ops = chain.Open()   // defaults depend on the type of each plane
+	var ofVolumes []string // notices
 	if q.Measures() {
 		ofVolumes, err = s.measureVolumes(q.Read)
 	} else if slices.ContainsFunc(chain, kernels.Call.AlongZ) || q.passOn { // a trial call reads a box

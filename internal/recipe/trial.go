@@ -121,9 +121,9 @@ func kindsOf(s *raster.StackInfo) (kinds []Kind) {
 
 // TryAll is Caller.Try with any function for the calls. For a stack it returns the results for each kind of plane in turn.
 func (r Recipe) TryAll(ctx context.Context, in *raster.Reader, try func(context.Context, Trial) (Kind, error)) (all []Kind, err error) {
-	stack := in.Stack()
+	stack, chain := in.Stack(), r.Chain()
 	if stack == nil {
-		return r.tryPlane(ctx, r.Ops, tried{in: in}, try)
+		return r.tryPlane(ctx, r.Ops, chain, tried{in: in}, try)
 	}
 	for _, kind := range kindsOf(stack.StackInfo) {
 		plane, ops := r.trialPlane(stack.StackInfo, kind), r.Ops
@@ -134,7 +134,7 @@ func (r Recipe) TryAll(ctx context.Context, in *raster.Reader, try func(context.
 		if err != nil {
 			return nil, err
 		}
-		results, err := r.tryPlane(ctx, ops, tried{first, plane, in}, func(ctx context.Context, t Trial) (Kind, error) {
+		results, err := r.tryPlane(ctx, ops, chain, tried{first, plane, in}, func(ctx context.Context, t Trial) (Kind, error) {
 			t.Block.Page = stack.Page(plane)
 			return try(ctx, t)
 		})
@@ -164,8 +164,9 @@ type tried struct {
 	whole *raster.Reader // of its stack, or nil
 }
 
-func (r Recipe) tryPlane(ctx context.Context, ops []string, on tried, try func(context.Context, Trial) (Kind, error)) (results []Kind, err error) {
-	chain, _ := kernels.Parse(ops) // Describe reports the error
+// tryPlane makes the trial calls of a chain. ops are its texts, with the plane's crops instead of trim.
+func (r Recipe) tryPlane(ctx context.Context, ops []string, chain kernels.Chain, on tried,
+	try func(context.Context, Trial) (Kind, error)) (results []Kind, err error) {
 	for i := range chain {
 		if chain[i:].Untried() != 0 {
 			continue

@@ -101,9 +101,10 @@ func (r Recipe) describeWithPartners(ops []string, in *raster.Reader) (*Picture,
 
 // part returns the Request of describePart.
 func (r Recipe) part(ops []string, crops [][]string, in *raster.Reader) Request {
-	holes := r.holes(in.Info())
+	chain := r.Chain()
+	holes := r.holes(in.Info(), chain)
 	// TIFF holds all samples. Without metadata, added colours are those of sRGB.
-	r = Recipe{Ops: ops, Format: "tiff", Read: raster.Options{Strip: true}, Crops: crops, KeepAll: strconv.FormatBool(r.KeepsAll())}
+	r = Recipe{Ops: ops, Format: "tiff", Read: raster.Options{Strip: true}, Crops: crops, KeepAll: strconv.FormatBool(r.keepsAll(chain))}
 	if in.Stack() == nil && crops != nil {
 		r.Ops = withCrops(ops, crops[0])
 	}

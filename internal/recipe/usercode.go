@@ -101,13 +101,13 @@ func codeNamesNodata(stages []kernels.Stage) bool {
 }
 
 // holes returns what python and exec need to know about missing pixels.
-func (r Recipe) holes(in raster.Info) kernels.Holes {
-	if !kernels.RunsCode(r.Ops) {
+func (r Recipe) holes(in raster.Info, chain kernels.Chain) kernels.Holes {
+	if chain.UserCode() == nil {
 		return kernels.Holes{}
 	}
 	// In arrays, alpha would be one more band.
 	apart := r.Format == "cog" || r.Format == "tiff" || !raster.Named(r.Format).Writes.AnyBands
-	return kernels.Holes{Keep: r.KeepsAll(), Masked: in.Masked, AlphaIsMask: in.AlphaFromMask, AddsAlpha: apart && raster.HoldsAlpha(r.alphaHolder())}
+	return kernels.Holes{Keep: r.keepsAll(chain), Masked: in.Masked, AlphaIsMask: in.AlphaFromMask, AddsAlpha: apart && raster.HoldsAlpha(r.alphaHolder())}
 }
 
 // NewPipeline is kernels.NewPipeline for a stage that may have blocks. Their Run supplies the rows then, and calls

@@ -97,7 +97,7 @@ func (r *run) newFolderJob(ctx context.Context) (*folderJob, error) {
 		return nil, err
 	}
 	c.recipe.Ops = c.chain.Open()
-	if err := r.loadCode(ctx, c.recipe.Ops); err != nil {
+	if err := r.loadCode(ctx, c.chain); err != nil {
 		return nil, &OptionError{Err: err}
 	}
 	if r.Read.Reader != nil { // the listing needs it, and would blame each picture for a missing library

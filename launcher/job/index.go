@@ -17,12 +17,10 @@ import (
 	"halorun/internal/storage"
 	"halorun/internal/storage/remote"
 	"halorun/internal/version"
-	"halorun/kernels"
 	"halorun/kernels/features"
 	"halorun/launcher"
 	"halorun/launcher/jobs"
 	"halorun/launcher/observe/messages"
-	"halorun/ranks"
 	"halorun/ranks/find/index"
 	"halorun/ranks/folder"
 	"halorun/ranks/sink"
@@ -104,10 +102,8 @@ func (r *run) newIndexJob() (*indexJob, error) {
 		return nil, err
 	}
 	// The checksums of outputs choose the sample for the model.
-	c := &conversion{recipe: ranks.Job{Recipe: recipe.ForFeatures(r.Read)}.Recipe, into: file.dir.Path, features: true, checksums: true}
-	if c.chain, err = kernels.Parse(c.recipe.Ops); err != nil {
-		return nil, err
-	}
+	c := &conversion{recipe: recipe.ForFeatures(r.Read), into: file.dir.Path, features: true, checksums: true}
+	c.chain = c.recipe.Chain()
 	if c.names, err = folder.ParsePattern("{name}", c.recipe.Format); err != nil {
 		return nil, err
 	}

@@ -102,7 +102,7 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 		return p, err
 	}
 	p.job.Ops = p.Ops // now with the contents of files that other hosts lack
-	if err := r.loadCode(ctx, p.Ops); err != nil {
+	if err := r.loadCode(ctx, p.job.Chain()); err != nil {
 		return p, &OptionError{Err: err}
 	}
 	if r.code != nil {

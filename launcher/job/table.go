@@ -14,7 +14,6 @@ import (
 	"halorun/internal/storage/local"
 	"halorun/internal/table"
 	"halorun/internal/table/parquet"
-	"halorun/kernels"
 	"halorun/ranks"
 	"halorun/ranks/sink"
 )
@@ -34,13 +33,7 @@ func (o *Options) outlines() bool {
 }
 
 // returnsRows reports whether the table has the rows of the user's code, and not those of objects.
-func (o *Options) returnsRows() bool {
-	if !o.OnlyTable() {
-		return false
-	}
-	chain, _ := kernels.Parse(o.Ops) // the job reports the error
-	return chain.ReturnsRows()
-}
+func (o *Options) returnsRows() bool { return o.OnlyTable() && o.Chain().ReturnsRows() }
 
 // openTable prepares the table of one picture. Each attempt writes the whole table, so the draft of an earlier one
 // is removed.

@@ -14,14 +14,10 @@ import (
 	"halorun/ranks/sink"
 )
 
-// loadCode sets r.code if the operations have python or exec.
-func (r *run) loadCode(ctx context.Context, ops []string) error {
-	if !kernels.RunsCode(ops) {
+// loadCode sets r.code if the chain has python or exec.
+func (r *run) loadCode(ctx context.Context, chain kernels.Chain) error {
+	if chain.UserCode() == nil {
 		return nil
-	}
-	chain, err := kernels.Parse(ops)
-	if err != nil {
-		return err
 	}
 	files, err := chain.CodeFiles()
 	if err != nil {

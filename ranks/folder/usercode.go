@@ -18,7 +18,7 @@ import (
 // findCode sets j.code.
 func (j *Job) findCode() {
 	if kernels.RunsCode(j.Ops) {
-		j.code, _ = kernels.Parse(j.Ops) // describe reports the error
+		j.code = j.Chain()
 	}
 }
 

@@ -74,18 +74,10 @@ func (u *viewed) settle(ctx context.Context, p *preview.Picture) (err error) {
 		}
 	}
 	if u.picture.Input.Uninverted { // unlike the copy
-		invert, err := kernels.Parse([]string{"invert"})
-		if err != nil {
-			return err
-		}
-		u.chain = append(invert, u.chain...)
+		u.chain = append(kernels.MustParse("invert"), u.chain...)
 	}
 	if raster.GreyOnly(u.format) {
-		gray, err := kernels.Parse([]string{"gray"})
-		if err != nil {
-			return err
-		}
-		u.chain = append(u.chain, gray...)
+		u.chain = append(u.chain, kernels.MustParse("gray")...)
 	}
 	return nil
 }

@@ -18,11 +18,7 @@ var maps = sync.OnceValue(func() map[string][]byte {
 	}
 	for _, name := range mapNames {
 		all[name] = make([]byte, 3*len(ramp))
-		var runner *kernels.Runner
-		chain, err := kernels.Parse([]string{"colormap:name=" + name})
-		if err == nil {
-			runner, err = chain.NewRunner(kernels.Shape{Width: len(ramp), Height: 1, Channels: 1}, 1)
-		}
+		runner, err := kernels.MustParse("colormap:name="+name).NewRunner(kernels.Shape{Width: len(ramp), Height: 1, Channels: 1}, 1)
 		if err == nil {
 			err = runner.Run([][]byte{all[name]}, [][]byte{ramp})
 		}

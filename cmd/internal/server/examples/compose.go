@@ -38,11 +38,7 @@ func fitted(ctx context.Context, m *image.NRGBA, size kernels.Shape) ([]byte, er
 	for y := range p.Height {
 		p.rows = append(p.rows, m.Pix[y*m.Stride:][:p.RowBytes()])
 	}
-	chain, err := kernels.Parse([]string{fmt.Sprintf("thumbnail:fit=%dx%d", size.Width, size.Height)})
-	if err != nil {
-		return nil, err
-	}
-	stages, err := chain.StagesWithAlpha(p.Shape)
+	stages, err := kernels.MustParse(fmt.Sprintf("thumbnail:fit=%dx%d", size.Width, size.Height)).StagesWithAlpha(p.Shape)
 	if err != nil {
 		return nil, err
 	}

@@ -25,8 +25,8 @@ type addressRules struct{}
 func (addressRules) isMany(ctx context.Context, o *runOptions, mayAsk bool) (bool, error) {
 	_, key := storage.Split(o.Input)
 	isPrefix, isGlob := key == "" || strings.HasSuffix(key, "/"), folder.IsGlob(key)
-	format := raster.ByExtension(strings.TrimSuffix(key, "/"))
-	if !isGlob && format.Name != "" && (!isPrefix || format.Name == "ome-zarr") {
+	shape := raster.ShapeOf(strings.TrimSuffix(key, "/"))
+	if !isGlob && (shape == storage.RootInside || shape == storage.OwnRoot && !isPrefix) {
 		return false, nil
 	}
 	if !mayAsk {

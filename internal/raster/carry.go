@@ -146,7 +146,7 @@ func (o *Output) carryPlace(in Info, m metadata.Metadata, p metadata.Placement) 
 	if o.writes().Meta.Axes {
 		m, lost = m.WithAxes(Named(o.Format).Title, in.Meta, p)
 	}
-	if (o.writes().Meta.Axes || o.Format == "ome-tiff") && in.Meta.HasVipsResolution() {
+	if (o.writes().Meta.Axes || o.writes().Meta.Channels) && in.Meta.HasVipsResolution() {
 		o.Corrections = append(o.Corrections, "pixel size of 25.4 dpi")
 	}
 	return m, append(notices, lost...)
@@ -162,7 +162,7 @@ func (o *Output) carryDescriptions(in Info, m metadata.Metadata) (metadata.Metad
 	if corrected {
 		o.Corrections = append(o.Corrections, "descriptions")
 	}
-	if in.Format == "npy" && o.Format == "npy" { // its only description is made from option axes
+	if in.Format == o.Format && Named(o.Format).Array() { // its only description is made from option axes
 		m.EXIF = nil
 	}
 	return m, notices
@@ -195,7 +195,7 @@ func (o *Output) carryPalette(in Info, changed bool) (notices []string) {
 // followChannels decides whether bands that were pages become pages of a TIFF again. GDAL would not find those of a map.
 func (o *Output) followChannels(in Info) {
 	o.From = nil
-	if in.Banded && o.Stacked && o.Format == "tiff" {
+	if in.Banded && o.Stacked && o.writes().Pages {
 		for _, b := range in.Meta.Picture.Bands {
 			o.From = append(o.From, b.From)
 		}

@@ -41,7 +41,7 @@ func (g *cellGrid) divide(r *Reader, pixelBytes, height int) {
 		g.anyArea = a.place.convert == nil || a.place.convert.pixels == 1
 	case a.chunks == nil || a.chunks.inOrder:
 		g.inOrder = true
-	case !a.chunks.Any() || r.info.Format == "vrt": // which keeps its own cells
+	case !a.chunks.Any() || r.keepsCells():
 		g.anyArea = true
 	default:
 		for g.cell = image.Pt(a.chunks.Width, a.chunks.Height); g.cell.X*g.cell.Y*pixelBytes < leastBytes; {

@@ -58,7 +58,7 @@ func (f file) withChannels(o Options) (planeSource, error) {
 	switch {
 	case o.LeastBands == 0, o.Along == "c", o.Known != nil && !o.Known.Banded:
 		return nil, nil
-	case !f.isList() && (f.Name != "tiff" || !strings.Contains(o.Axes, "c") && !tiff.MayHaveChannels(f.src)):
+	case !f.isList() && (f.Reads.mayHaveChannels == nil || !strings.Contains(o.Axes, "c") && !f.Reads.mayHaveChannels(f.src)):
 		return nil, nil
 	}
 	onePage := !o.KeepsAll && len(o.Bands) > 0 && o.Planes == "" && o.Page == 0 && !o.HasViews()

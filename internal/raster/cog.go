@@ -18,6 +18,7 @@ var _ = register(Format{
 		Code:     Code{Codec: "halorun/tiff", Doc: "tiles and OME-XML; levels in SubIFDs with --pyramid; all types but integers of 64 bits; any number of bands; stacks"},
 		Types:    slices.DeleteFunc(slices.Clone(allTypes), func(t dtype.Type) bool { return t == dtype.Uint64 || t == dtype.Int64 }),
 		AnyBands: true, Palette: true, Alpha: true, Usual: "none", Compressions: tiffCompressions, Meta: omeCapacity(), Stacks: true,
+		Levels:    LevelsOnRequest,
 		container: func(o Output) (pyramid.Container, error) { return o.tiles(tiff.OME) },
 		stack:     tiffStack,
 	},
@@ -34,6 +35,7 @@ var _ = register(Format{
 	Writes: Encoding{
 		Code:  Code{Codec: "halorun/tiff", Doc: "Cloud Optimized GeoTIFF: tiles and overviews in GDAL's order; all types, any number of bands, or a palette"},
 		Types: allTypes, AnyBands: true, Palette: true, Alpha: true, Usual: "deflate", Compressions: tiffCompressions, Meta: tiffCapacity,
+		Levels: AlwaysLevels, Masks: MasksBesideJPEG,
 		container: func(o Output) (_ pyramid.Container, err error) {
 			o.Pyramid = true
 			if o.Compression == "" {

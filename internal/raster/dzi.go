@@ -5,14 +5,17 @@ import (
 
 	"halorun/internal/codec/deepzoom"
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/storage"
 )
 
 var _ = register(Format{
 	Name: "dzi", Title: "Deep Zoom", Extensions: []string{"dzi"}, Folder: true, order: 37,
-	Reads: deepZoomDecoding,
+	layout: storage.Folder{Roots: []string{deepzoom.Description}, Files: deepzoom.TileFolder, Owns: ownsInDeepZoom},
+	Reads:  deepZoomDecoding,
 	Writes: Encoding{
 		Code:  Code{Codec: "halorun/deepzoom", Doc: "a pyramid in NAME_files, grey or RGB; JPEG tiles of quality 75, or PNG tiles"},
 		Alpha: true, Quality: true, Compressions: []Compression{{Name: "jpeg"}, {Name: "png", Least: 1, Most: 9, Usual: 1}}, Usual: "jpeg",
+		Levels: AlwaysLevels, usualQuality: 75, // as in libvips
 		container: deepZoomContainer,
 	},
 })
@@ -20,7 +23,7 @@ var _ = register(Format{
 func deepZoomContainer(o Output) (pyramid.Container, error) {
 	d := deepzoom.Output{
 		Size: pyramid.Size{Width: o.Width, Height: o.Height}, Channels: o.Channels, Alpha: o.Alpha, Block: o.Block,
-		PNG: o.Compression == "png", Level: o.Level,
+		PNG: !o.UsesJPEG(), Level: o.Level,
 	}
 	d.Quality, d.Fineness = o.JPEG()
 	if o.Alpha && !d.PNG {

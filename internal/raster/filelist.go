@@ -78,9 +78,14 @@ func readList(src *io.SectionReader) (*fileList, error) {
 // isZarrRoot reports whether a name is that of the root file of a Zarr.
 func isZarrRoot(name string) bool { return slices.Contains(zarr.RootFiles, path.Base(name)) }
 
+// refersToFiles reports whether the name of a listed file allows references to other files.
+func refersToFiles(name string) bool {
+	return isZarrRoot(name) || ByExtension(name).Reads.nested != nil
+}
+
 // recogniseListed is recognise for a file of a list. As in a folder job, only its name can allow references to others.
 func recogniseListed(in storage.File, name string, o Options) (file, error) {
-	if isZarrRoot(name) || ByExtension(name).Name == "vrt" {
+	if refersToFiles(name) {
 		return recognise(in, o)
 	}
 	alone := storage.File{Context: in.Context, Object: storage.Lend(in.Object)}
@@ -103,7 +108,7 @@ func listScope(src *io.SectionReader, o Options) (*Scope, error) {
 		if ending != "" {
 			scope.Names = append(scope.Names, name+ending)
 		}
-		if l.ByReader || ByExtension(name).Name != "vrt" && !isZarrRoot(name) {
+		if l.ByReader || !refersToFiles(name) {
 			continue
 		}
 		in, err := o.link(name)
@@ -111,8 +116,8 @@ func listScope(src *io.SectionReader, o Options) (*Scope, error) {
 			return nil, inFile(name, err)
 		}
 		f, err := recognise(in, Options{})
-		if err == nil && f.Name == "vrt" {
-			_, err = scope.addVRT(o, f.src, name, 1, listed)
+		if err == nil && f.Reads.nested != nil {
+			_, err = f.Reads.nested(scope, o, f.src, name, 1, listed)
 		} else if err == nil && isZarrRoot(name) {
 			err = scope.addZarr(f.src, strings.TrimSuffix(name, path.Base(name)))
 		}

@@ -4,8 +4,6 @@ import (
 	"regexp"
 	"sync"
 
-	"halorun/internal/codec/deepzoom"
-	"halorun/internal/codec/zarr"
 	"halorun/internal/storage"
 )
 
@@ -30,11 +28,8 @@ func matcher(pattern string) func(string) bool {
 
 // FolderOf says how a result of the given format is stored. It returns nil if that is one file.
 func FolderOf(format string) *storage.Folder {
-	switch {
-	case !Named(format).Folder:
-		return nil
-	case format == "dzi":
-		return &storage.Folder{Roots: []string{deepzoom.Description}, Files: deepzoom.TileFolder, Owns: ownsInDeepZoom}
+	if f := Named(format); f.Folder {
+		return new(f.layout)
 	}
-	return &storage.Folder{Roots: []string{"zarr.json", ".zattrs"}, Owns: ownsInZarr, Added: zarr.ForeignAttribute}
+	return nil
 }

@@ -7,8 +7,10 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/codec/vrt"
 	"halorun/internal/raster/cascade"
 	"halorun/internal/raster/codec"
+	"halorun/internal/storage"
 	"halorun/kernels/dtype"
 )
 
@@ -27,7 +29,8 @@ type Format struct {
 	Reads      Decoding
 	Writes     Encoding
 
-	order int // in lists
+	order  int            // in lists
+	layout storage.Folder // of the files, if Folder is set
 }
 
 // Code describes what reads or writes a format.
@@ -61,6 +64,11 @@ type Decoding struct {
 	// describe is for files that parse refuses or does not describe fully. It may be nil.
 	describe func(*io.SectionReader, *Description) error
 	scope    func(*io.SectionReader, Options) (*Scope, error) // nil: a picture is one file
+	// nested is nil unless a list or a mosaic may name such a picture, whose own references then count, too. See
+	// Scope.addVRT.
+	nested func(s *Scope, o Options, src *io.SectionReader, name string, depth int, listed map[string]nestedVRT) (*vrt.Tree, error)
+	// mayHaveChannels is false if the pages of a file are certainly not channels. nil: pages never are.
+	mayHaveChannels func(*io.SectionReader) bool
 	// seldomLinks says that nearly all pictures are one file despite scope, and that all can be read as such.
 	seldomLinks bool
 	walks       bool // parse visits all parts of the file
@@ -82,15 +90,21 @@ type Encoding struct {
 	Compressions []Compression
 	Usual        string // describes the default compression
 	Meta         metadata.Capacity
+	Levels       Levels
+	Masks        Masks
 	Stacks       bool // a file or folder holds all planes of a stack
+	// Pages means that a stack is a plain row of pages. Channels that were pages become pages again, and a picture in
+	// strips gets all planes only on request.
+	Pages bool
 	// Parts means that segments lie in the file as they are, one after the other, so that any process can
 	// write them. Only their last Note bytes do not: these are for the joiner.
 	Parts bool
 	Note  int
 
-	bigEndian bool               // of rows after a header
-	check     func(Output) error // for further limits; may be nil
-	beside    func(Output) int64 // see Output.Beside; may be nil
+	usualQuality int                // 0: DefaultQuality
+	bigEndian    bool               // of rows after a header
+	check        func(Output) error // for further limits; may be nil
+	beside       func(Output) int64 // see Output.Beside; may be nil
 	// A file is a header followed by rows if header exists and says ok. Otherwise it consists of segments.
 	header  func(Output) (b []byte, ok bool)
 	encoder func(Output) Encoder
@@ -102,6 +116,26 @@ type Encoding struct {
 	// stack sets File or Folder, for an Output with a Stack. Its error says why the format cannot hold the stack.
 	stack func(Output, *cascade.Planes) error
 }
+
+// Levels says when a file has reduced copies of its picture.
+type Levels int
+
+// The values of Levels.
+const (
+	NoLevels Levels = iota
+	LevelsOnRequest
+	AlwaysLevels
+)
+
+// Masks says what a format writes as a mask, which marks whole pixels as missing.
+type Masks int
+
+// The values of Masks. Each includes the one before it.
+const (
+	NoMasks         Masks = iota
+	KeepsMasks            // the mask of the input
+	MasksBesideJPEG       // any alpha of a picture in JPEG tiles
+)
 
 // formats is sorted, and does not change after the package is initialised.
 var formats []*Format
@@ -136,6 +170,9 @@ func Named(name string) *Format {
 
 // Headerless reports whether the files have only samples, and so need Options.Geometry.
 func (f *Format) Headerless() bool { return f.Data && f.Reads.recognise == nil }
+
+// Array reports whether a file is a bare array: it has a shape, but does not say what its axes and bands mean.
+func (f *Format) Array() bool { return f.Data && f.Writes.Stacks }
 
 // Titles lists the formats that match, such as "PNG, TIFF or PAM" for the conjunction "or".
 func Titles(conjunction string, matches func(*Format) bool) string {

@@ -109,7 +109,7 @@ func (m *Mask) Of(plane int) (own MaskPlane, notices []string, err error) {
 	}
 	own.Width, own.Height, own.Place = t.width, t.height, p.relative()
 	const mostColours = 4
-	if r.info.Format == "npy" && r.info.Channels > mostColours && m.input.stack != nil && m.input.stack.options.Axes == "" {
+	if Named(r.info.Format).Array() && r.info.Channels > mostColours && m.input.stack != nil && m.input.stack.options.Axes == "" {
 		found = append(found, "it is read as one plane with many bands; if it is a volume, add option axes=zyx")
 	}
 	for _, text := range found {

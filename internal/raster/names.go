@@ -29,7 +29,7 @@ func extension(name string) string {
 func SplitName(name string, inChunks bool) (stem, ext string) {
 	ext = filepath.Ext(name)
 	stem = strings.TrimSuffix(name, ext)
-	if f := ByExtension(name); strings.EqualFold(filepath.Ext(stem), ".ome") && (f.Folder || inChunks && f.Name == "tiff") {
+	if f := ByExtension(name); strings.EqualFold(filepath.Ext(stem), ".ome") && (f.Folder || inChunks && f.Writes.container != nil) {
 		stem = stem[:len(stem)-len(".ome")]
 	}
 	return stem, name[len(stem):]

@@ -40,9 +40,12 @@ func (o Output) array() *npy.Array {
 	return npy.NewArray(o.npyPlane(), o.Stack.Series[0].Planes)
 }
 
+// hasAxes reports whether the file is an array whose dimensions follow a stack or option axes.
+func (o Output) hasAxes() bool { return Named(o.Format).Array() && (o.Stack != nil || o.Axes != "") }
+
 // ArrayAxes returns Options.Axes for reading the file, or "" if it needs none.
 func (o Output) ArrayAxes() string {
-	if o.Format != "npy" || o.Stack == nil && o.Axes == "" {
+	if !o.hasAxes() {
 		return ""
 	}
 	return o.array().Order()

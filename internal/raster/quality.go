@@ -1,11 +1,11 @@
 package raster
 
 import (
+	"cmp"
 	"strconv"
 
 	"halorun/internal/codec/jpeg"
 	"halorun/internal/option"
-	"halorun/internal/raster/codec"
 )
 
 const (
@@ -20,10 +20,7 @@ const (
 
 // UsualQuality returns the default quality of a format.
 func UsualQuality(format string) int {
-	if format == "dzi" {
-		return 75 // as in libvips
-	}
-	return DefaultQuality
+	return cmp.Or(Named(format).Writes.usualQuality, DefaultQuality)
 }
 
 // ParseQuality parses a quality from 1 to 100, or keep.
@@ -58,14 +55,10 @@ func ParseSubsampling(s string) (string, error) {
 }
 
 // UsesJPEG reports whether the file or its tiles are JPEGs.
-func (o Output) UsesJPEG() bool {
-	return o.Format == "jpeg" || o.Compression == "jpeg" || o.Format == "dzi" && o.Compression == ""
-}
+func (o Output) UsesJPEG() bool { return cmp.Or(o.Compression, o.writes().Usual, o.Format) == "jpeg" }
 
-// HasQuality reports whether Quality has an effect.
-func (o Output) HasQuality() bool {
-	return o.UsesJPEG() || o.Format == "webp" && o.Compression != codec.Lossless
-}
+// HasQuality reports whether Quality has an effect. In a format that has a quality, the default compression uses it.
+func (o Output) HasQuality() bool { return o.UsesJPEG() || o.writes().Quality && o.Compression == "" }
 
 // JPEG returns the quality for an encoder of JPEG, and the fineness that replaces it, which may be nil.
 func (o Output) JPEG() (quality int, fineness *jpeg.Fineness) {

@@ -12,8 +12,8 @@ import (
 // Reorders reports whether the file has the samples in another order than its pieces. It is then written InChunks, and
 // through Reorder.
 func (o Output) Reorders() bool {
-	if o.Format == "npy" {
-		return (o.Stack != nil || o.Axes != "") && !o.array().InOrder()
+	if o.hasAxes() {
+		return !o.array().InOrder()
 	}
 	return o.isHyperstack() && !o.tiled() && o.tiff().Compression == tiff.None
 }

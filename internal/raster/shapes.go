@@ -4,10 +4,10 @@ import "halorun/internal/storage"
 
 // ShapeOf returns what the extension of a name says about where the root file of its picture lies.
 func ShapeOf(name string) storage.Shape {
-	switch ByExtension(name).Name {
-	case "":
+	switch f := ByExtension(name); {
+	case f.Name == "":
 		return storage.AnyShape
-	case "ome-zarr":
+	case f.Folder && f.layout.Files == "":
 		return storage.RootInside
 	}
 	return storage.OwnRoot

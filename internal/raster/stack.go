@@ -83,7 +83,7 @@ func (f file) openStack(name string, o Options) (_ *Reader, err error) {
 	}
 	s.options.PixelSize.Z = a.stepOfPlanes(o.PixelSize)
 	single := a.Count == 1 && o.Planes != AllPlanes && a.Groups == nil // a plate of one field stays a plate
-	if a.Banded && o.format == "tiff" && o.Page == 0 && len(o.Bands) != 1 && o.Needs == nil && !o.Objects {
+	if a.Banded && Named(o.format).Writes.Pages && o.Page == 0 && len(o.Bands) != 1 && o.Needs == nil && !o.Objects {
 		single = false // only a stack can have a page for each channel
 	}
 	if (!single || o.LastPage > 0) && o.Scale == nil {

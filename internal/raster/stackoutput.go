@@ -173,13 +173,13 @@ func (s *OutputStack) checkArrays(same func(a, b int) bool, differ error) error 
 // stackNotices says what becomes of the axes of a stack.
 func (o Output) stackNotices() []string {
 	s := o.Stack
-	if s == nil || s.Pages != nil && o.isTIFF() && !(o.Format == "ome-tiff" && s.Strip) {
+	if s == nil || s.Pages != nil && o.isTIFF() && !(o.writes().Meta.Channels && s.Strip) {
 		return nil // from TIFF to TIFF, the description has more than axes
 	}
 	if s.Series == nil {
 		return []string{"the stack's axes dropped: TIFF holds only z, channels and time"}
 	}
-	if first := s.Series[0]; first.Guessed && first.Z.Size > 1 && o.Format != "tiff" {
+	if first := s.Series[0]; first.Guessed && first.Z.Size > 1 && !o.writes().Pages {
 		return []string{fmt.Sprintf("the file names no axes, so its %d pages lie along z", first.Z.Size)}
 	}
 	return nil

@@ -23,13 +23,13 @@ var _ = register(Format{
 			"uncompressed, LZW, deflate, zstd, PackBits, LZMA, LERC, WebP, JPEG (also old-style), JPEG 2000, " +
 			"SGI LogL and LogLuv (not of 24 bits), fax (RLE, Group 3 and 4); pages (--page) and levels (--input-level)"},
 		Bands: true, Scale: true, recognise: isTIFF, parse: parseTIFF, describe: describeTIFF, stack: tiffPlanes, explains: true,
-		scope: tiffScope, seldomLinks: true,
+		scope: tiffScope, seldomLinks: true, mayHaveChannels: tiff.MayHaveChannels,
 		pages: func(src *io.SectionReader, _ int) (int, error) { return tiff.Pages(src, src.Size()) },
 	},
 	Writes: Encoding{
 		Code:    Code{Codec: "halorun/tiff", Revision: 1, Doc: "all types, any number of bands, or a palette; stacks; tiles with --block, overviews with --pyramid; BigTIFF from 4 GiB on"},
 		Purpose: "for other programs", Types: allTypes, AnyBands: true, Palette: true, Alpha: true, Usual: "none",
-		Compressions: tiffCompressions, Meta: tiffCapacity, Stacks: true,
+		Compressions: tiffCompressions, Meta: tiffCapacity, Levels: LevelsOnRequest, Masks: KeepsMasks, Stacks: true, Pages: true,
 		check:   func(o Output) error { return o.tiff().Check() },
 		Parts:   true,
 		encoder: func(o Output) Encoder { return checked(tiff.NewEncoder(o.tiff())) },

@@ -26,7 +26,7 @@ var tiffCapacity = metadata.Capacity{
 
 // tiff returns the picture's description for package tiff.
 func (o Output) tiff() tiff.Output {
-	if o.Format == "ome-tiff" || o.Apart { // OME knows no masks, so the value marks missing samples
+	if o.writes().Masks == NoMasks || o.Apart { // OME knows no masks, so the value marks missing samples
 		o.Masked = false
 	} else if o.lossyTiles() && o.Nodata != "" && !o.Masked { // JPEG changes the value at its borders
 		o.Masked, o.Tagged = true, true
@@ -79,7 +79,8 @@ func (o Output) lossyTiles() bool { return o.Compression == string(tiff.JPEG) &&
 
 // alphaAsMask reports whether a TIFF gets a mask instead of alpha. GDAL does so for a COG with JPEG, too.
 func (o Output) alphaAsMask() bool {
-	return o.Alpha && !o.Apart && (o.Format == "cog" && o.lossyTiles() || o.AlphaFromMask && (o.Format == "cog" || o.Format == "tiff"))
+	masks := o.writes().Masks
+	return o.Alpha && !o.Apart && (masks == MasksBesideJPEG && o.UsesJPEG() || masks != NoMasks && o.AlphaFromMask)
 }
 
 // tiles returns the container of a TIFF InChunks.
@@ -151,7 +152,7 @@ func (o Output) tileNotices() []string {
 	switch {
 	case o.alphaAsMask() && !o.AlphaFromMask:
 		return []string{"alpha became a mask, in which a pixel is either transparent or opaque: JPEG cannot hold alpha"}
-	case o.lossyTiles() && o.Nodata != "" && o.Format == "ome-tiff":
+	case o.lossyTiles() && o.Nodata != "" && o.writes().Masks == NoMasks:
 		return []string{"JPEG changes missing samples near valid ones, and OME-TIFF has no mask; option compression=deflate keeps them"}
 	}
 	return nil

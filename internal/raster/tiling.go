@@ -72,7 +72,7 @@ func (t Tiling) CheckFor(format string) error {
 	case t != Tiling{} && f.Writes.container == nil:
 		return option.Errorf(name, " does not work with %s, which has no blocks or levels; write %s", f.Title,
 			Titles("or", func(f *Format) bool { return f.Writes.container != nil }))
-	case t.Filter != "" && !t.Pyramid && (format == "tiff" || format == "ome-tiff"):
+	case t.Filter != "" && !t.Pyramid && f.Writes.Levels == LevelsOnRequest:
 		return option.Errorf("pyramid-filter", ": this %s has no levels; add option pyramid", f.Title)
 	}
 	return nil

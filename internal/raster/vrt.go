@@ -19,7 +19,7 @@ var _ = register(Format{
 	Name: "vrt", Title: "VRT", Others: []string{"vrt"}, order: 38,
 	Reads: Decoding{
 		Code:  Code{Codec: "halorun/vrt", Doc: "GDAL's mosaics and stacks of bands, as gdalbuildvrt writes them, with nearest, bilinear, cubic or average resampling"},
-		Bands: true, Scale: true, Becomes: "tiff", recognise: vrt.Is, parse: parseVRT, scope: vrtScope, explains: true,
+		Bands: true, Scale: true, Becomes: "tiff", recognise: vrt.Is, parse: parseVRT, scope: vrtScope, nested: (*Scope).addVRT, explains: true,
 	},
 })
 
@@ -137,14 +137,14 @@ func vrtGrid(d *vrt.Dataset, pixelBytes int) (g chunkrows.Grid, aligned bool) {
 		return g, true
 	}
 	l := d.Layers[0]
-	if f := l.File; f.BlockWidth > 0 && f.BlockHeight > 0 && ByExtension(f.Name).Name == "tiff" {
+	if f := l.File; f.BlockWidth > 0 && f.BlockHeight > 0 && hasChunks(f) {
 		g.Width, g.Height = min(max(f.BlockWidth, least), 4*most), min(f.BlockHeight*((least-1)/f.BlockHeight+1), most)
 	} else if f.BlockWidth == f.Width && f.BlockHeight == 1 && f.Height > most { // a stream, such as a JPEG
 		g.Height = least
 	}
 	aligned = !slices.ContainsFunc(d.Layers, func(l *vrt.Layer) bool {
 		_, y := d.Axes(l, l.File.Width, l.File.Height)
-		return !l.Area.Empty() && (ByExtension(l.File.Name).Name != "tiff" || g.Height%cmp.Or(l.File.BlockHeight, most+1) != 0 ||
+		return !l.Area.Empty() && (!hasChunks(l.File) || g.Height%cmp.Or(l.File.BlockHeight, most+1) != 0 ||
 			l.Resampling != "" || y.Step() != 1 || (y.Lo-y.At(y.Lo))%l.File.BlockHeight != 0)
 	})
 	// The spill buffer then keeps a row of the sources' chunks anyway, so the cache need not keep a second one.
@@ -153,3 +153,9 @@ func vrtGrid(d *vrt.Dataset, pixelBytes int) (g chunkrows.Grid, aligned bool) {
 	}
 	return g, aligned
 }
+
+// hasChunks reports whether the blocks that a VRT states for a source are chunks that can be read in any order.
+func hasChunks(f *vrt.File) bool { return ByExtension(f.Name).Name == "tiff" }
+
+// keepsCells reports whether the picture is composed of sources, whose decoded cells it keeps and counts by itself.
+func (r *Reader) keepsCells() bool { return r.info.Format == "vrt" }

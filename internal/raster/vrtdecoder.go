@@ -85,7 +85,7 @@ func (s *source) decode(area image.Rectangle, dst [][]byte) (err error) {
 		}
 		return err
 	}
-	if d.info.Format != "vrt" { // whose sources are counted
+	if !d.keepsCells() {
 		spill.decoded.Add(d.Decoded() - before)
 	}
 	d.next = area.Max.Y
@@ -127,7 +127,7 @@ const maxParked = 100
 // park keeps a decoder for later reads, and closes others if there are too many.
 func (s *spill) park(d *decoder, of *source) {
 	p := parked{decoder: d}
-	if of.inOrder || d.info.Format == "vrt" {
+	if of.inOrder || d.keepsCells() {
 		p.memory = max(1, d.Memory())
 	}
 	var surplus []parked

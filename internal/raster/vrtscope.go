@@ -76,7 +76,7 @@ func (s *Scope) addVRT(o Options, src *io.SectionReader, name string, depth int,
 		}
 		if len(s.Names) > mostNames {
 			return nil, fmt.Errorf("the VRT refers to more than %d files", mostNames)
-		} else if ByExtension(l.File.Name).Name == "vrt" && whole[l.File] == "" {
+		} else if ByExtension(l.File.Name).Reads.nested != nil && whole[l.File] == "" {
 			inner, whole[l.File] = append(inner, l.File), linked
 		}
 	}
@@ -103,9 +103,9 @@ func (s *Scope) addVRT(o Options, src *io.SectionReader, name string, depth int,
 		} else if err != nil {
 			continue // reading reports it, if the job needs the source
 		}
-		if known, unknown := recognise(f, Options{}); unknown == nil && known.Name == "vrt" {
+		if known, unknown := recognise(f, Options{}); unknown == nil && known.Reads.nested != nil {
 			var own *vrt.Tree
-			own, err = s.addVRT(o, known.src, plainName(file, linked), depth+1, listed)
+			own, err = known.Reads.nested(s, o, known.src, plainName(file, linked), depth+1, listed)
 			tree.Inner[file] = cmp.Or(done.Tree, own)
 		}
 		f.Close()

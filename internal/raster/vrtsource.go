@@ -326,7 +326,7 @@ func (s *source) chooseCells(d *decoder) {
 		s.cell.Y = min(s.cell.Y, s.mosaic.grid.Height)
 	}
 	// The areas of a resampling overlap, but an inner VRT drops its cells when each pixel was read once.
-	s.anyArea = s.anyArea && d.mask == nil && (s.resampling == "" || d.info.Format != "vrt")
+	s.anyArea = s.anyArea && d.mask == nil && (s.resampling == "" || !d.keepsCells())
 }
 
 // staysOpen reports whether the spill buffer has room for decoders like d of all sources beside this one, for each

@@ -12,25 +12,27 @@ import (
 )
 
 var _ = register(Format{
-	Name: "ome-zarr", Title: "OME-Zarr", Extensions: []string{"ome.zarr", "zarr"}, Folder: true, order: 35,
+	Name: "ome-zarr", Title: "OME-Zarr", Extensions: []string{"ome.zarr", "zarr"}, Folder: true, order: 35, layout: zarrLayout,
 	Reads: zarrDecoding,
 	Writes: zarrEncoding("version 0.5: a pyramid with shards", "zstd:3",
 		Compression{Name: "zstd", Least: 1, Most: 22, Usual: 3}, Compression{Name: "gzip", Least: 1, Most: 9, Usual: 6}),
 })
 
 var _ = register(Format{
-	Name: "ome-zarr-0.4", Title: "OME-Zarr 0.4", Extensions: []string{"ome.zarr", "zarr"}, Folder: true, order: 36,
+	Name: "ome-zarr-0.4", Title: "OME-Zarr 0.4", Extensions: []string{"ome.zarr", "zarr"}, Folder: true, order: 36, layout: zarrLayout,
 	Writes: zarrEncoding("for older viewers: a pyramid with a file for each chunk", "zlib:6",
 		Compression{Name: "zlib", Least: 1, Most: 9, Usual: 6}, Compression{Name: "zstd", Least: 1, Most: 22, Usual: 3},
 		Compression{Name: "gzip", Least: 1, Most: 9, Usual: 6}),
 })
+
+var zarrLayout = storage.Folder{Roots: []string{"zarr.json", ".zattrs"}, Owns: ownsInZarr, Added: zarr.ForeignAttribute}
 
 // zarrEncoding describes a version of OME-Zarr. The first compression is the default.
 func zarrEncoding(doc, usual string, compressions ...Compression) Encoding {
 	return Encoding{
 		Code:  Code{Codec: "halorun/zarr", Doc: doc + "; all types, any number of bands; stacks"},
 		Types: allTypes, AnyBands: true, Alpha: true, Compressions: append(compressions, Compression{Name: "none"}), Usual: usual,
-		Meta: metadata.Capacity{Axes: true}, Stacks: true, stack: zarrStack,
+		Meta: metadata.Capacity{Axes: true}, Levels: AlwaysLevels, Stacks: true, stack: zarrStack,
 		container: func(o Output) (pyramid.Container, error) {
 			return zarr.NewWriter(o.zarr()), nil
 		},

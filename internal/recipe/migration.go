@@ -38,7 +38,7 @@ func (s *Stack) HasPageFile(plane int) bool {
 // openPageFile returns nil unless this host has a file with exactly the samples that the chain gives for a plane.
 func (s *Stack) openPageFile(ctx context.Context, plane int) *raster.Reader {
 	p, files := s.Plane(plane), s.pageFiles
-	if !s.HasPageFile(plane) || p.HasTable() || p.Output.Compression == "jpeg" {
+	if !s.HasPageFile(plane) || p.HasTable() || p.Output.UsesJPEG() {
 		return nil
 	}
 	for name, revision := range p.revisions.With(slices.Concat(p.Input.Corrections, p.corrections)) {

@@ -65,11 +65,12 @@ func (r Recipe) Check() error {
 	if err := cmp.Or(r.checkPartners(), r.checkMask()); err != nil || r.Format == "" {
 		return err
 	}
-	if f := raster.Named(r.Format); r.NoLevels && (f.Folder || f.Name == "cog") {
+	f := raster.Named(r.Format)
+	if r.NoLevels && f.Writes.Levels == raster.AlwaysLevels {
 		return option.Errorf("pyramid", "=false: %s always has levels; leave it out, or write a TIFF with option block", f.Title)
 	}
 	_, err := r.output()
-	if err == nil && r.Format == "dzi" && r.Read.CheckAlpha(r.holder()) != nil {
+	if err == nil && f.Folder && r.Read.CheckAlpha(r.holder()) != nil { // its tiles have another format
 		err = option.Errorf("keep-alpha", ": JPEG tiles cannot hold alpha; add option compression=png, or option background=white")
 	}
 	return cmp.Or(r.CheckFor(r.Format), err, r.Read.CheckAlpha(r.alphaHolder()))
@@ -77,7 +78,7 @@ func (r Recipe) Check() error {
 
 // holder returns the format that limits the samples of the result.
 func (r Recipe) holder() string {
-	if name, _, _ := strings.Cut(r.Compression, ":"); name == "jpeg" || name == "" && r.Format == "dzi" {
+	if name, _, _ := strings.Cut(r.Compression, ":"); (raster.Output{Format: r.Format, Compression: name}).UsesJPEG() {
 		return "jpeg"
 	}
 	return r.Format
@@ -85,7 +86,7 @@ func (r Recipe) holder() string {
 
 // alphaHolder is holder for transparent and missing pixels. A COG with JPEG has a mask for them.
 func (r Recipe) alphaHolder() string {
-	if r.Format == "cog" {
+	if raster.Named(r.Format).Writes.Masks == raster.MasksBesideJPEG {
 		return r.Format
 	}
 	return r.holder()

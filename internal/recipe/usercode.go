@@ -106,7 +106,8 @@ func (r Recipe) holes(in raster.Info, chain kernels.Chain) kernels.Holes {
 		return kernels.Holes{}
 	}
 	// In arrays, alpha would be one more band.
-	apart := r.Format == "cog" || r.Format == "tiff" || !raster.Named(r.Format).Writes.AnyBands
+	writes := raster.Named(r.Format).Writes
+	apart := writes.Masks != raster.NoMasks || !writes.AnyBands
 	return kernels.Holes{Keep: r.keepsAll(chain), Masked: in.Masked, AlphaIsMask: in.AlphaFromMask, AddsAlpha: apart && raster.HoldsAlpha(r.alphaHolder())}
 }
 

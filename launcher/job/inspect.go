@@ -158,7 +158,7 @@ func (r *run) withPageAdvice(err error, format string) error {
 		return err
 	case (raster.Output{Format: format}).InChunks() && !raster.Named(format).Writes.Stacks:
 		err = fmt.Errorf("%s, but %s holds one; choose it with option page=N, or write OME-Zarr or OME-TIFF", pages.Count(), raster.Named(format).Title)
-	case format == "tiff" && pages.Format != "":
+	case raster.Named(format).Writes.Pages && pages.Format != "":
 		err = fmt.Errorf("%s; keep all planes and channels with option keep-all, or choose one with option page=N", pages.Count())
 	case !r.KeepsAll() && pages.Format == "" && r.Read.LastPage == 0:
 		err = fmt.Errorf("%w; option keep-all reads channels as bands", pages)

@@ -76,8 +76,8 @@ func (r *run) pin(ctx context.Context, set *links.Set, read, whole int64) (*link
 
 func (r storedOutput) replaced(ctx context.Context, output string, set *links.Set) string {
 	folder := ""
-	if format := raster.ByExtension(output); format.Name == "dzi" {
-		folder = strings.TrimSuffix(output, filepath.Ext(output)) + "_files/"
+	if f := raster.FolderOf(raster.ByExtension(output).Name); f != nil && f.Files != "" {
+		folder = f.Place(output) + "/"
 	} else if r.FolderFormat() != "" {
 		folder = storage.Join(output, "")
 	}

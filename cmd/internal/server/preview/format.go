@@ -27,7 +27,7 @@ func lossy(o raster.Output) bool {
 	if o.Compression == codec.Lossless {
 		return o.Alpha // under transparent pixels
 	}
-	return o.Format == "gif" || o.Compression == "jpeg" || raster.Named(o.Format).Writes.Quality
+	return o.Format == "gif" || o.HasQuality()
 }
 
 // around returns the part of a result that must be written to show the losses in an area.

@@ -110,7 +110,7 @@ func (m *Mask) Of(plane int) (own MaskPlane, _ notice.List, err error) {
 	}
 	own.Width, own.Height, own.Place = t.width, t.height, p.relative()
 	const mostColours = 4
-	if r.info.Format == "npy" && r.info.Channels > mostColours && m.input.stack != nil && m.input.stack.options.Axes == "" {
+	if Named(r.info.Format).Array() && r.info.Channels > mostColours && m.input.stack != nil && m.input.stack.options.Axes == "" {
 		found = append(found, notice.Of("it is read as one plane with many bands").
 			Use("axes=zyx", "if it is a volume, add {}"))
 	}

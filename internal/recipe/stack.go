@@ -123,9 +123,9 @@ func (q Request) describeStack(info raster.Info) (*Picture, error) {
 	}
 	p := *s.Forms[0]
 	p.header, p.Stack, p.Input.Stack = info, s, info.Stack
-	chain, _ := kernels.Parse(q.Ops) // each form has accepted it
-	p.Ops = chain.Open()             // defaults depend on the type of each plane
-	var ofVolumes notice.List        // notices
+	chain := q.Chain()
+	p.Ops = chain.Open() // defaults depend on the type of each plane
+	var ofVolumes notice.List
 	if q.Measures() {
 		ofVolumes, err = s.measureVolumes(q.Read)
 	} else if slices.ContainsFunc(chain, kernels.Call.AlongZ) || q.passOn { // a trial call reads a box
@@ -229,7 +229,7 @@ func volumeNotices(chain kernels.Chain, series []metadata.Series) notice.List {
 	var names []string
 	for _, c := range chain {
 		name := c.Def.Name
-		if (c.FindsObjects() || slices.Contains([]string{"autocontrast", "equalize", "otsu"}, name)) && !c.AlongZ() && !slices.Contains(names, name) {
+		if (c.FindsObjects() || c.Def.Histogram) && !c.AlongZ() && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}

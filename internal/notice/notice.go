@@ -20,6 +20,7 @@ const (
 	Colours // the colours that a file declares for its channels are not applied
 	Missing // which samples are missing, and the value that they get
 	Palette // indexes became colours
+	Labels  // those of an OME-Zarr are left out
 	Turned  // the image was turned upright
 	Frames  // only one of several frames or slices was read
 	Hint    // what an option has chosen, or would gain

@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/samples"
 	"halorun/internal/rowbuf"
 	"halorun/internal/scratch"
 	"halorun/internal/storage/local"
@@ -31,7 +32,7 @@ func alignedFrom(t *testing.T, path string, on target, a alignment) *Reader {
 		if err != nil {
 			return nil, err
 		}
-		return Open(f, path, Options{MaxPixels: 1 << 40, Level: level, Depth: DepthKeep, Alpha: AlphaKeep, Heeds: true, KeepsAll: true, Indexes: true})
+		return Open(f, path, Options{MaxPixels: 1 << 40, Level: level, Depth: DepthKeep, Alpha: AlphaKeep, Policy: samples.Policy{Alpha: samples.KeepAlpha, Missing: samples.HeedAll, Palette: samples.KeepIndexes, KeepsAll: true}})
 	}
 	r, err := a.onto(on)
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/samples"
 	"halorun/internal/machine"
 	"halorun/internal/notice"
 	"halorun/internal/option"
@@ -49,9 +50,13 @@ func openMeasured(f storage.File, name string, o Options) (*Reader, error) {
 // measure returns the range for a Scale that is Auto, from all bands of all planes, so that these can be compared. The
 // notice names the range.
 func measure(f storage.File, name string, o Options) (_ *Scale, _ notice.List, _ error) {
-	o.Known, o.Scale, o.Depth, o.Nodata, o.Measures = nil, nil, DepthKeep, cmp.Or(o.Nodata, NodataFile), true
-	o.GreyOrRGB, o.Indexes, o.Needs, o.With = false, false, nil, nil
-	o.Alpha, o.Background, o.Shrink, o.SRGB, o.Apart, o.flattensLast = "", nil, nil, false, false, nil
+	o.Known, o.Scale, o.Depth, o.Nodata = nil, nil, DepthKeep, cmp.Or(o.Nodata, NodataFile)
+	o.Policy.Depth, o.Policy.Palette = samples.StoredValue, samples.Colours
+	if o.Policy.Alpha == samples.AlphaForCaller {
+		o.Policy.Alpha = samples.NoAlpha
+	}
+	o.GreyOrRGB, o.Needs, o.With = false, nil, nil
+	o.Alpha, o.Background, o.Shrink, o.SRGB, o.Apart = "", nil, nil, false, false
 	r, err := Open(f, name, o)
 	if err != nil {
 		return nil, nil, err

@@ -29,7 +29,7 @@ func (m *bmp) readColours(src *io.SectionReader, head []byte, o Options) error {
 	case kind == "\x00\x00\x00\x00" && o.SRGB:
 		m.Meta.Colours = calibration(head[60:108])
 	}
-	carried := !o.Strip && Named(o.format).Writes.Meta.ICC > 0
+	carried := !o.Strip && o.Policy.Holds.Profile > 0
 	if m.Meta.Colours != nil || m.Meta.ICC != nil && (o.SRGB || carried) {
 		m.Corrections = append(m.Corrections, "profile of BMP")
 	}

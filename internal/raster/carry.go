@@ -15,7 +15,7 @@ func (in *Info) takeMeta(m metadata.Metadata, orientation int, s *samples.Step, 
 	profile := metadata.Metadata{ICC: m.ICC, Colours: m.Colours}
 	m.Picture = in.picture(m.Picture, s)
 	m.Resolution = m.ExactResolution()
-	if o.ToScale {
+	if o.Units.Pixel {
 		m = m.ToScale()
 	}
 	m, beyond := m.Limited()

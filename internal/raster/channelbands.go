@@ -18,7 +18,7 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// AllChannels is the value of Options.LeastBands that always makes channels bands.
+// AllChannels is the value of Policy.LeastBands that always makes channels bands.
 const AllChannels = math.MaxInt
 
 // channelBands is the view whose bands are those of the planes that differ only along c.
@@ -57,22 +57,22 @@ func (f file) channelBands(source planeSource, list *fileList) *channelBands {
 // no such channels, or if the options leave them as they are stored.
 func (f file) withChannels(o Options) (planeSource, error) {
 	switch {
-	case o.LeastBands == 0, o.Along == "c", o.Known != nil && !o.Known.Banded:
+	case o.Policy.LeastBands == 0, o.Along == "c", o.Known != nil && !o.Known.Banded:
 		return nil, nil
 	case !f.isList() && (f.Reads.mayHaveChannels == nil || !strings.Contains(o.Axes, "c") && !f.Reads.mayHaveChannels(f.src)):
 		return nil, nil
 	}
-	onePage := !o.KeepsAll && len(o.Bands) > 0 && o.Planes == "" && o.Page == 0 && !o.HasViews()
+	onePage := !o.Policy.KeepsAll && len(o.Bands) > 0 && o.Planes == "" && o.Page == 0 && !o.HasViews()
 	o.Planes, o.Whole, o.Bands = cmp.Or(o.Planes, MainPlanes), true, nil
 	source, err := f.series(o)
 	switch {
-	case err != nil && o.Known == nil && (!o.KeepsAll || o.Page > 0): // what is left of a damaged image stays readable
+	case err != nil && o.Known == nil && (!o.Policy.KeepsAll || o.Page > 0): // what is left of a damaged image stays readable
 		return nil, nil
 	case err != nil:
 		return nil, err
 	case !slices.ContainsFunc(source.arrangement().Series, func(s metadata.Series) bool { return s.Channels() > 1 }):
 		return nil, nil
-	case o.LeastBands < AllChannels && o.Known == nil && !lacksBands(source, o):
+	case o.Policy.LeastBands < AllChannels && o.Known == nil && !lacksBands(source, o):
 		return nil, nil
 	}
 	view := f.channelBands(source, nil)
@@ -87,7 +87,7 @@ func (f file) withChannels(o Options) (planeSource, error) {
 
 // HasChannelBands reports whether the options make the pages of a file's channels bands.
 func HasChannelBands(in storage.File, o Options) bool {
-	if o.LeastBands == 0 {
+	if o.Policy.LeastBands == 0 {
 		return false
 	}
 	f, err := recognise(in, o)
@@ -99,7 +99,7 @@ func (f file) hasChannelBands(o Options) bool {
 	return source != nil || err != nil
 }
 
-// lacksBands reports whether the first plane has fewer bands than Options.LeastBands.
+// lacksBands reports whether the first plane has fewer bands than Policy.LeastBands.
 func lacksBands(source planeSource, o Options) bool {
 	o.Needs, o.Page, o.LastPage = nil, 0, 0
 	h, err := source.parse(0, o.Unmeasured(), true)
@@ -107,7 +107,7 @@ func lacksBands(source planeSource, o Options) bool {
 		return false // reading the plane reports it
 	}
 	defer h.release()
-	return h.colours() < o.LeastBands
+	return h.colours() < o.Policy.LeastBands
 }
 
 func (b *channelBands) arrangement() *Arrangement { return &b.Arrangement }
@@ -128,12 +128,14 @@ func (b *channelBands) differs(o Options) bool {
 func (b *channelBands) forChannel(o Options) Options {
 	whole := Options{
 		MaxPixels: o.MaxPixels, Memory: o.Memory, Block: o.Block, Scratch: o.Scratch, Geometry: o.Geometry, Axes: o.Axes, Series: o.Series, Level: o.Level,
-		Strict: o.Strict, Result: o.Result, Depth: DepthKeep, Stored: o.Stored, Heeds: true, file: b.file.in, pool: o.pool, anyNodata: b.list != nil, least: o.least,
+		Strict: o.Strict, Result: o.Result, Depth: DepthKeep, Stored: o.Stored,
+		Policy: samples.Policy{Alpha: samples.KeepAlpha, Missing: samples.HeedAll},
+		file:   b.file.in, pool: o.pool, anyNodata: b.list != nil, least: o.least,
 	}
 	if o.Nodata != NodataFile {
 		whole.Nodata = o.Nodata
 	}
-	if b.list != nil && b.list.Floats && (o.Measures || o.samples().Floats && o.Depth != Depth8 && o.Depth != Depth16) {
+	if b.list != nil && b.list.Floats && (o.Policy.Depth == samples.StoredValue || o.samples().Policy.Use == samples.ToFloats && o.Depth != Depth8 && o.Depth != Depth16) {
 		whole.Depth = DepthFloat // NaN displaces no valid sample
 	}
 	whole.adapt = func(h *header, o *Options) error {
@@ -187,12 +189,12 @@ func (b *channelBands) parse(plane int, o Options, bare bool) (*header, error) {
 		g.attach(h, c)
 		return nil
 	}
-	if !o.Heeds && HoldsType(o.format, h.stored.Type) { // as a stack does
-		o.Keeps = true
+	if !o.heeds() && o.Policy.Holds.Type(h.stored.Type) { // as a stack does
+		o.Policy.Depth = max(o.Policy.Depth, samples.KeepDepth)
 	}
 	err = h.convert(o)
 	h.Masked = masked && h.Nodata != ""
-	if b.Banded && !o.KeepsAll {
+	if b.Banded && !o.Policy.KeepsAll {
 		h.Corrections = append(h.Corrections, "channels as bands")
 	}
 	return h, err

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/codec/samples"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
 	"halorun/internal/testsample"
@@ -73,7 +74,7 @@ func TestEmptySpaceOfZarrs(t *testing.T) {
 		c, f := cases[name], s.root(name)
 		root, _ := f.Stat()
 		f.Object = storage.Linked(linkedFile{s, root.Name}, listedFiles{s}, root.Name)
-		r, err := Open(f, name, Options{MaxPixels: 1 << 30, Keeps: true, Page: 1 + rng.IntN(c.size("t")*c.size("z"))})
+		r, err := Open(f, name, Options{MaxPixels: 1 << 30, Page: 1 + rng.IntN(c.size("t")*c.size("z")), Policy: samples.Policy{Depth: samples.KeepDepth}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -110,8 +110,8 @@ func (p *filePlanes) parseAligned(plane int, o Options, bare bool) (*header, err
 	g := p.list.Grid
 	own := g.Files[plane/p.each]
 	o.Level = max(0, o.Level) // AutoLevel would choose other grids
-	o.holes = g.Holes && (p.list.Bands == nil || own != nil && own.Holes)
-	if o.holes && o.Project != "" && o.adapt == nil { // it would count transparent pixels
+	o.Policy.Holes = g.Holes && (p.list.Bands == nil || own != nil && own.Holes)
+	if o.Policy.Holes && o.Project != "" && o.adapt == nil { // it would count transparent pixels
 		o.adapt = heedMask
 	}
 	if own == nil {

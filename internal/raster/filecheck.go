@@ -119,7 +119,8 @@ func (f *fileFacts) read(in storage.File, asked Options) (err error) {
 	o := Options{
 		MaxPixels: asked.MaxPixels, Geometry: asked.Geometry, Axes: asked.Axes, Series: asked.Series, Level: max(0, asked.Level), Strict: asked.Strict,
 		Reader: asked.Reader,
-		Depth:  DepthKeep, Bands: asked.Bands, Indexes: true, Heeds: true, Placed: asked.Placed, ToScale: asked.ToScale,
+		Depth:  DepthKeep, Bands: asked.Bands, Units: asked.Units,
+		Policy: samples.Policy{Alpha: samples.KeepAlpha, Missing: samples.HeedAll, Palette: samples.KeepIndexes},
 	}
 	if o.Bands != nil { // they may count files or channels
 		o.Bands = []int{1}

@@ -80,8 +80,8 @@ func (p *filePlanes) arrangement() *Arrangement { return &p.Arrangement }
 
 // take returns file n, which the caller must give back to the pool, and the options for its planes.
 func (p *filePlanes) take(n int, o Options) (*listedFile, Options, error) {
-	o.Along, o.Page, o.LastPage, o.Known, o.Index, o.Whole, o.Apart, o.Chunks = "", 0, 0, nil, nil, false, false, *new(Chunks)
-	o.byPlane, o.allUnscaled = o.byPlane || p.Layer == nil, p.list.Scaled
+	o.Along, o.Page, o.LastPage, o.Known, o.Whole, o.Apart, o.Chunks = "", 0, 0, nil, false, false, *new(Chunks)
+	o.byPlane, o.Policy.AlwaysUnscales = o.byPlane || p.Layer == nil, p.list.Scaled
 	o.Reader = p.root.Reader
 	f, err := o.pool.take(n, func(f *listedFile) error { return p.open(f, n, o) })
 	return f, o, inFile(p.names[n], err)

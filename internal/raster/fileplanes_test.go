@@ -8,13 +8,14 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/codec/samples"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
 )
 
 // stackOf opens files as one image.
 func (s *linkedFiles) stackOf(names []string, o Options) (*Reader, error) {
-	o.MaxPixels, o.Keeps, o.Planes, o.Scratch = 1<<20, true, MainPlanes, scratch.InMemory
+	o.MaxPixels, o.Policy.Depth, o.Planes, o.Scratch = 1<<20, samples.KeepDepth, MainPlanes, scratch.InMemory
 	list, err := ListFiles(context.Background(), names, func(_ context.Context, name string) (storage.File, error) {
 		s.open.Add(1)
 		return s.root(name), nil
@@ -95,7 +96,7 @@ func TestFilesWithOwnNodata(t *testing.T) {
 	for name, band := range map[string]string{"a": "<NoDataValue>0</NoDataValue>", "b": "<NoDataValue>1</NoDataValue>", "valid": ""} {
 		s.files["/in/"+name+".vrt"] = []byte(`<VRTDataset rasterXSize="1" rasterYSize="1"><VRTRasterBand>` + band + "</VRTRasterBand></VRTDataset>")
 	}
-	r, err := s.stackOf([]string{"/in/a.vrt", "/in/b.vrt", "/in/valid.vrt"}, Options{Along: "c", Heeds: true})
+	r, err := s.stackOf([]string{"/in/a.vrt", "/in/b.vrt", "/in/valid.vrt"}, Options{Along: "c", Policy: samples.Policy{Alpha: samples.KeepAlpha, Missing: samples.HeedAll}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -127,7 +128,7 @@ func TestMapsAreAligned(t *testing.T) {
 		{Options{Along: "z", Page: 2}, []byte{255, 255, 20, 20}},
 		{Options{Along: "z", Page: 3, WithFilter: FilterArea}, []byte{254, 255, 255, 255}},
 	} {
-		c.Heeds = true
+		c.Policy = samples.Policy{Alpha: samples.KeepAlpha, Missing: samples.HeedAll}
 		r, err := s.stackOf([]string{"/in/a.vrt", "/in/coarse.vrt", "/in/white.vrt"}, c.Options)
 		if err != nil {
 			t.Fatal(err)

@@ -7,6 +7,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/codec/samples"
 	"halorun/internal/codec/vrt"
 	"halorun/internal/raster/cascade"
 	"halorun/internal/raster/codec"
@@ -173,6 +174,14 @@ func (f *Format) Headerless() bool { return f.Data && f.Reads.recognise == nil }
 
 // Array reports whether a file is a bare array: it has a shape, but does not say what its axes and bands mean.
 func (f *Format) Array() bool { return f.Data && f.Writes.Stacks }
+
+// Capacity returns what a result in this format can hold. It is unknown for the format "".
+func (f *Format) Capacity() samples.Capacity {
+	if f.Name == "" {
+		return samples.Capacity{}
+	}
+	return samples.Capacity{Types: f.Writes.types(), AnyBands: f.Writes.AnyBands, Palette: f.Writes.Palette, Profile: f.Writes.Meta.ICC}
+}
 
 // Titles lists the formats that match, such as "PNG, TIFF or PAM" for the conjunction "or".
 func Titles(conjunction string, matches func(*Format) bool) string {

@@ -57,7 +57,7 @@ func parseHEIF(format string, src *io.SectionReader, o Options) (*header, error)
 	h.deliver = func(s *samples.Step) error {
 		if m.Depth > 8 { // the decoders give only 8 bits
 			s.Converted, s.Gain = true, 0
-			if o.Keeps || o.Scale != nil || o.Depth != "" && o.Depth != Depth8 {
+			if o.Policy.Depth >= samples.KeepDepth || o.Scale != nil || o.Depth != "" && o.Depth != Depth8 {
 				h.Notices.Add(notice.Of("%d bits reduced to 8 while decoding", m.Depth).Advise("'vips copy' makes a PNG with all of them"))
 			}
 		}

@@ -102,9 +102,6 @@ func (o Output) nodataNotices() notice.List {
 	return notice.List{notice.Of("missing samples have the value %s: %s cannot mark them, as TIFF does", o.Nodata, Named(o.Format).Title)}
 }
 
-// OnlyBytes reports whether a format holds only samples of 8 bits.
-func OnlyBytes(format string) bool { return format != "" && Named(format).Writes.Types == nil }
-
 // HoldsType reports whether a format can hold samples of a type.
 func HoldsType(format string, t dtype.Type) bool {
 	return slices.Contains(Named(format).Writes.types(), t)

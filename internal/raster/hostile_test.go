@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"halorun/internal/codec/samples"
 	"halorun/internal/storage/local"
 	"halorun/internal/testfacts"
 )
@@ -402,7 +403,7 @@ func FuzzRead(f *testing.F) {
 		if spent, most := after.TotalAlloc-before.TotalAlloc, uint64(64<<20+4096*len(content)); spent > most {
 			t.Errorf("%d bytes took %d MiB of memory", len(content), spent>>20)
 		}
-		readBytes(t, content, Options{MaxPixels: 1 << 12, Depth: DepthKeep, Nodata: NodataFile, Indexes: true, Alpha: AlphaKeep})
+		readBytes(t, content, Options{MaxPixels: 1 << 12, Depth: DepthKeep, Nodata: NodataFile, Alpha: AlphaKeep, Policy: samples.Policy{Palette: samples.KeepIndexes}})
 		readBytes(t, content, Options{MaxPixels: 1 << 12, Depth: DepthFloat, Nodata: "1", Bands: []int{1, 1}})
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"halorun/internal/codec/jpeg"
+	"halorun/internal/codec/samples"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
 	"halorun/internal/testfacts"
@@ -54,7 +55,7 @@ func TestJPEG2000IsReadAsItsTIFF(t *testing.T) {
 	} {
 		tif := translated(t, "testdata/pictures/"+c.picture, "a.tif", "-outsize 64 32 "+c.both)
 		jp2 := translated(t, tif, "a.jp2", c.own)
-		for _, o := range []Options{{}, {Depth: DepthKeep, Alpha: AlphaKeep, Heeds: true, Indexes: true}, {Bands: []int{1}, Unscale: true}} {
+		for _, o := range []Options{{}, {Depth: DepthKeep, Alpha: AlphaKeep, Policy: samples.Policy{Alpha: samples.KeepAlpha, Missing: samples.HeedAll, Palette: samples.KeepIndexes}}, {Bands: []int{1}, Unscale: true}} {
 			a, b := openWithSidecar(t, jp2, o), openWithSidecar(t, tif, o)
 			facts := func(in Info) []any {
 				return []any{in.Type, in.Depth, in.Alpha, in.Nodata, in.Palette[:min(len(in.Palette), 2)], in.Meta.Georeferencing()}

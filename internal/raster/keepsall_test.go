@@ -7,12 +7,13 @@ import (
 	"testing"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/samples"
 	"halorun/internal/codec/tiff"
 	"halorun/kernels/dtype"
 )
 
 // heeds are the options for a conversion to an output in blocks.
-var heeds = Options{MaxPixels: 1 << 20, Heeds: true, Keeps: true, Indexes: true, Picks: true}
+var heeds = Options{MaxPixels: 1 << 20, Policy: samples.Policy{Depth: samples.KeepDepth, Alpha: samples.KeepAlpha, Missing: samples.HeedAll, Use: samples.Picks, Palette: samples.KeepIndexes}}
 
 // asCOG converts a file, and returns the path of the result.
 func asCOG(t *testing.T, path string, read Options) string {
@@ -53,7 +54,7 @@ func TestMaskChangesNoSample(t *testing.T) {
 
 func TestIndexesAreNotAveraged(t *testing.T) {
 	o, read := Output{Width: 1, Height: 1, Channels: 1, Format: "cog", Palette: metadata.Palette{{R: 1 << 15}}}, heeds
-	read.Averages = true
+	read.Policy.Palette = samples.RefuseIndexes
 	if _, _, err := openMosaic(t, fileWith(t, string(written(t, o, []byte{0}))), read); err == nil || !strings.Contains(err.Error(), "nearest or mode") {
 		t.Error(err)
 	}

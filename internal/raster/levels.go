@@ -65,14 +65,14 @@ func (o Options) autoLevel(sizes [][2]int, orientation int) (level int) {
 	return level
 }
 
-// forPixel returns options that choose the levels for Options.Pixel. It reads the header for this, since a level is chosen
+// forPixel returns options that choose the levels for Options.Units. It reads the header for this, since a level is chosen
 // before the size of its pixels is known.
 func (o Options) forPixel(f storage.File, name string) Options {
-	pixel := o.Pixel
+	pixel := o.Units.Leading
 	if o.Level == AutoLevel {
 		pixel /= 2
 	}
-	o.Pixel, o.least = 0, make(map[[2]int][2]int)
+	o.Units.Leading, o.least = 0, make(map[[2]int][2]int)
 	if o.Level > 0 {
 		return o
 	}
@@ -169,7 +169,7 @@ func (in *Info) followLevel(h *header, o Options) {
 	default:
 		by := upright(h.downsample, h.orientation)
 		in.Downsample = by
-		if o.Objects && in.Meta.PhysicalSize() != nil {
+		if o.Policy.FindsObjects() && in.Meta.PhysicalSize() != nil {
 			in.Corrections = append(in.Corrections, "positions of objects in levels")
 		}
 		var lost notice.List

@@ -18,6 +18,7 @@ import (
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
 	"halorun/internal/worker"
+	"halorun/kernels"
 	"halorun/kernels/dtype"
 )
 
@@ -50,7 +51,7 @@ type Options struct {
 	Level    int       `json:"level,omitempty"`    // of a pyramid, from 0 for the full size, or AutoLevel
 	Bands    []int     `json:"bands,omitempty"`    // samples of a pixel to read, from 1; empty: all except alpha
 	Scale    *Scale    `json:"scale,omitempty"`    // the samples that become black and white
-	Depth    string    `json:"depth,omitempty"`    // DepthKeep, Depth8, Depth16 or DepthFloat; "": see Keeps
+	Depth    string    `json:"depth,omitempty"`    // DepthKeep, Depth8, Depth16 or DepthFloat; "": see Policy
 	Nodata   string    `json:"nodata,omitempty"`   // NodataFile, NodataNone, or a dtype.Nodata
 	Project  string    `json:"project,omitempty"`  // as ParseProject returns it; Page then counts the projections
 	Strip    bool      `json:"strip,omitempty"`    // drops all metadata
@@ -67,16 +68,11 @@ type Options struct {
 
 	// BandNames has a name for each of Bands that is 0. It is nil if all are numbers.
 	BandNames []string `json:"band_names,omitempty"`
-	// LeastBands makes the channels that a file stores as pages the bands of one plane, if a page has fewer bands than this.
-	// Page then counts these planes.
-	LeastBands int `json:"-"`
 
 	// With has the partners: other inputs, which are read on the grid of this one; see Info.With. It also has MaskFile.
 	With []With `json:"with,omitempty"`
 	// OpenPartner opens the File of each. If it is nil, INPUT must be a storage.Linker that can.
 	OpenPartner Opener `json:"-"`
-	// HasFlags reports whether the caller takes a partner for flags or classes, which keep their stored samples. It may be nil.
-	HasFlags func(name string) bool `json:"-"`
 	// WithFilter resamples the partners, and the files of a stack; "" is FilterNearest.
 	WithFilter string `json:"with_filter,omitempty"`
 	// Unscale applies the scale and the offset of each band, also those of partners.
@@ -92,55 +88,23 @@ type Options struct {
 	// Series is 1 more than the number of the one image to read, which counts from 0 as in Bio-Formats. 0 reads all.
 	Series int `json:"series,omitempty"`
 	// Whole refuses a stack that lacks planes in any way.
-	Whole bool `json:"-"`
-	// OneSeries says that the result cannot hold several series. A Zarr whose first one is a plane then gives that.
-	OneSeries bool `json:"-"`
+	Whole    bool     `json:"-"`
+	Stacking Stacking `json:"-"`
 	// MaxForms limits the length of StackInfo.Forms, each of which costs time and memory; 0 is no limit.
 	MaxForms int `json:"-"`
-	// Known is Info.Stack of another opening with the same options, and Index is its Arrangement.Index. Both may be nil.
+	// Known is Info.Stack of another opening with the same options. It may be nil.
 	Known *StackInfo `json:"-"`
-	Index []byte     `json:"-"`
 
-	// Keeps makes DepthKeep the default for all pictures. Otherwise it is that only for pictures which
-	// cannot become grey or RGB of 8 bits without further options.
-	Keeps bool `json:"-"`
-	// Respects makes the file's missing samples count by default.
-	Respects bool `json:"-"`
-	// Heeds makes its missing samples and its alpha count by default. Background and AlphaDrop leave
-	// out alpha and the mask, and Bands only alpha.
-	Heeds bool `json:"-"`
-	// KeepsAll is recipe.Recipe.KeepsAll. Heeds is then set, too.
-	KeepsAll bool `json:"-"`
-	// Floats says that the caller first converts samples to float32, so they may have that type already.
-	Floats bool `json:"-"`
-	// Flags says that the caller takes single bits of samples, so that integers must not be rounded.
-	Flags bool `json:"-"`
-	// AmongLabels says that the result joins the labels of an OME-Zarr, so that no notice is about those.
-	AmongLabels bool `json:"-"`
-	// Objects adds notices about what changes which pixels are objects.
-	Objects bool `json:"-"`
-	// Picks says that the caller only moves or repeats pixels. Averages says that it averages them nevertheless
-	// for levels, so the indexes of a palette are refused.
-	Picks, Averages bool `json:"-"`
-	// Mask says what a mask becomes if Heeds is set.
-	Mask samples.Mask `json:"-"`
+	// Policy has the defaults for Depth, Nodata, Alpha and the like.
+	Policy samples.Policy `json:"-"`
 	// GreyOrRGB always gives grey or RGB of 8 bits, and refuses pictures that need further options for
-	// that. Depth, Nodata and Keeps are ignored.
+	// that. Depth, Nodata and Policy.Depth are ignored.
 	GreyOrRGB bool `json:"grey_or_rgb,omitempty"`
-	// Measures delivers samples with their stored values: none is stretched or inverted.
-	Measures bool `json:"-"`
-	// Joins reads a stack as one picture; see Info.Joined.
-	Joins bool `json:"-"`
 	// NeedsNames asks for Info.AllNames. Planes with other names are then another Form.
 	NeedsNames bool `json:"-"`
 	// Needs gets Info.AllNames and returns the only bands that the caller uses, or nil for all. Needs
 	// may be nil. See Info.Narrowed.
 	Needs func(names []string) []int `json:"-"`
-	// Indexes delivers the indexes of a palette with Info.Palette, if the depth is kept.
-	Indexes bool `json:"-"`
-	// Classes says that the samples are labelled, not shown. Then Indexes also holds for a palette with
-	// transparent colours, and a TIFF of one bit is not inverted; see Info.Uninverted.
-	Classes bool `json:"-"`
 
 	// Shrink, if set, returns by how much to shrink a JPEG of the given size while it is decoded:
 	// 1, 2, 4 or 8. MaxPixels limits the full size. More than 1 is AutoLevel for JPEG 2000. Other formats ignore it.
@@ -148,33 +112,37 @@ type Options struct {
 
 	// Result, if set, returns the size to which the job first resizes a picture of the given size.
 	Result func(size [2]int) [2]int `json:"-"`
-	// Placed says that the caller computes with Info.Image, so planes with other places or pixel sizes are another Form.
-	Placed bool `json:"-"`
 	// Voxels says that the size of a pixel decides about the levels of the result, so series that differ in it are another Form.
 	Voxels bool `json:"-"`
-	// ToScale applies metadata.Metadata.ToScale.
-	ToScale bool `json:"-"`
-	// Pixel, unless it is 0, is the size in metres to which the job first resizes pixels. Level 0 then stands for the
-	// smallest level that is not coarser, and AutoLevel for the smallest that is twice as fine.
-	Pixel float64 `json:"-"`
+	// Units says what the caller gives in units of the world. With any, planes with other places or pixel sizes are another
+	// Form. Pixel applies metadata.Metadata.ToScale. With Leading, level 0 stands for the smallest level that is not coarser,
+	// and AutoLevel for the smallest that is twice as fine.
+	Units kernels.Units `json:"-"`
 	// Alpha is AlphaKeep, AlphaDrop, or "" for the default. Background is a colour behind the picture, which
 	// replaces alpha unless it is kept; nil for none. Both have no effect on a picture without alpha.
 	Alpha      string      `json:"alpha,omitempty"`
 	Background *colour.RGB `json:"background,omitempty"`
 
-	file         storage.File                  // that is being read
-	least        map[[2]int][2]int             // replaces Result: the least size of a level, by the picture's size
-	pool         *filePool                     // of a list; may be nil
-	byPlane      bool                          // the planes of a stack are read one by one, even if they have layers
-	nest         *nest                         // nil unless the file is a source of a VRT
-	adapt        func(*header, *Options) error // changes a parsed header before its samples are chosen; may be nil
-	holes        bool                          // as in samples.Options
-	allUnscaled  bool                          // samples.Options.AlwaysUnscales
-	anyNodata    bool                          // the planes of a group may differ in nodata
-	parsed       any                           // header.parsed of another page of the file; may be nil
-	flattensLast func(dtype.Type) bool         // whether the caller puts Background behind the result
-	format       string                        // of the output, if it is known; for notices about alpha
+	file      storage.File                  // that is being read
+	least     map[[2]int][2]int             // replaces Result: the least size of a level, by the picture's size
+	pool      *filePool                     // of a list; may be nil
+	byPlane   bool                          // the planes of a stack are read one by one, even if they have layers
+	nest      *nest                         // nil unless the file is a source of a VRT
+	adapt     func(*header, *Options) error // changes a parsed header before its samples are chosen; may be nil
+	anyNodata bool                          // the planes of a group may differ in nodata
+	parsed    any                           // header.parsed of another page of the file; may be nil
 }
+
+// Stacking says how the planes of a stack are delivered.
+type Stacking int
+
+// The values of Stacking.
+const (
+	EachPlane    Stacking = iota
+	OneSeries             // a Zarr of several series whose first one is a plane gives that
+	ChannelPages          // a single plane whose channels were pages stays a stack, which can have a page for each
+	JoinPlanes            // as one picture; see Info.Joined
+)
 
 // With names a partner.
 type With struct {

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/samples"
 	"halorun/internal/storage"
 	"halorun/kernels"
 )
@@ -38,7 +39,7 @@ func (f file) openPartners(o Options) (all partners, err error) {
 	input := sync.OnceValues(func() (planeSource, error) { return f.views(o) })
 	for _, with := range o.Partners() {
 		p := newPartner(with, o)
-		if o.HasFlags != nil && o.HasFlags(with.Name) {
+		if o.Policy.HasFlags != nil && o.Policy.HasFlags(with.Name) {
 			p.flags, p.options.Unscale = true, false
 		}
 		all = append(all, p)
@@ -58,14 +59,15 @@ func newPartner(with With, o Options) *partner {
 func (o Options) forPartner() Options {
 	own := Options{
 		MaxPixels: o.MaxPixels, Memory: o.Memory / int64(2*max(1, len(o.Partners()))), Spare: max(o.Memory, o.Spare), Block: o.Block, Scratch: o.Scratch,
-		Strict: o.Strict, Unscale: o.Unscale, Planes: MainPlanes, Whole: true, Depth: DepthKeep, Alpha: AlphaKeep,
-		Heeds: true, KeepsAll: true, Indexes: true, Classes: true, Measures: true, AmongLabels: true, byPlane: true,
+		Strict: o.Strict, Unscale: o.Unscale, Planes: MainPlanes, Whole: true, Depth: DepthKeep, Alpha: AlphaKeep, byPlane: true,
+		Policy: samples.Labels().With(samples.Policy{Missing: samples.HeedAll}),
 	}
 	if o.asksLeast() {
 		own.Memory = o.Memory
 	}
-	if o.KeepsAll { // otherwise INPUT has a plane for each channel
-		own.LeastBands = AllChannels
+	own.Policy.KeepsAll = true
+	if o.Policy.KeepsAll { // otherwise INPUT has a plane for each channel
+		own.Policy.LeastBands = AllChannels
 	}
 	return own
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/codec/samples"
 	"halorun/internal/rowbuf"
 	"halorun/internal/scratch"
 )
@@ -61,7 +62,7 @@ func TestPartnersOfStacks(t *testing.T) {
 		s := &linkedFiles{files: map[string][]byte{}}
 		in.put(s)
 		other.put(s)
-		o := Options{MaxPixels: 1 << 20, Planes: MainPlanes, KeepsAll: true, With: []With{{Name: "p", File: "/other/.zarray", Shown: "other"}}}
+		o := Options{MaxPixels: 1 << 20, Planes: MainPlanes, With: []With{{Name: "p", File: "/other/.zarray", Shown: "other"}}, Policy: samples.Policy{KeepsAll: true}}
 		if seed%2 == 1 { // leaves no room for a cache of chunks
 			o.Memory, o.Spare, o.Scratch = 1<<10, 1<<30, scratch.InMemory
 		}

@@ -119,7 +119,7 @@ func (f file) planes(o Options) (planeSource, error) {
 	switch {
 	case o.LastPage > 0:
 		return nil, fmt.Errorf("option page=%s is a range, but the result holds one page: %w", o.PagesText(), several)
-	case banded && len(o.Bands) > 0 && !o.KeepsAll:
+	case banded && len(o.Bands) > 0 && !o.Policy.KeepsAll:
 		return nil, fmt.Errorf("the file has %d planes with all their channels; add option keep-all, and option page=N for only one of them", count)
 	case o.Project != "":
 		return nil, option.Errorf("project", " leaves %d pages, one for each %s; choose one with option page=N, or all with option page=all",

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/samples"
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/scratch"
 	"halorun/kernels/dtype"
@@ -96,7 +97,7 @@ func TestProjectionEqualsSorting(t *testing.T) {
 				}
 			}
 		}
-		o := Options{Project: axis + ":" + method, Keeps: true, Scratch: scratch.InMemory}
+		o := Options{Project: axis + ":" + method, Scratch: scratch.InMemory, Policy: samples.Policy{Depth: samples.KeepDepth}}
 		source, err := file{Format: Named("tiff")}.projected(c, o)
 		if err != nil {
 			t.Fatal(err)

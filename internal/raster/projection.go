@@ -30,7 +30,7 @@ func newProjection(source planeSource, stacks [][]int, method string, o Options,
 	p, pages := &projection{method: method, gain: 1}, o
 	widens := method == ProjectSum || method == ProjectStd
 	if widens { // the options convert the result, whose range is not that of the pages
-		pages.Depth, pages.Scale, pages.GreyOrRGB, pages.Alpha, pages.flattensLast = DepthKeep, nil, false, AlphaDrop, nil
+		pages.Depth, pages.Scale, pages.GreyOrRGB, pages.Alpha = DepthKeep, nil, false, AlphaDrop
 		pages.adapt = heedMask
 	}
 	h, err := source.parse(stacks[0][0], pages, bare)
@@ -55,7 +55,7 @@ func newProjection(source planeSource, stacks [][]int, method string, o Options,
 
 // heedMask makes masked pixels missing where they would be transparent.
 func heedMask(h *header, o *Options) error {
-	if h.stored.Masked && o.Heeds {
+	if h.stored.Masked && o.heeds() {
 		o.Nodata = cmp.Or(o.Nodata, NodataFile)
 	}
 	return nil
@@ -83,7 +83,11 @@ func (p *projection) widen(h *header, n int, o Options) (err error) {
 	if l.Type == dtype.Uint16 && o.Depth != Depth8 {
 		l.NoRange = nil
 	}
-	p.step, err = samples.New(l, samples.Options{Depth: o.Depth, Scale: all.Scale, Nodata: string(p.out.Nodata), Keeps: true, GreyOrRGB: o.GreyOrRGB})
+	policy := samples.Policy{Depth: samples.KeepDepth}
+	if o.GreyOrRGB {
+		policy.Depth = samples.GreyOrRGB
+	}
+	p.step, err = samples.New(l, samples.Options{Policy: policy, Depth: o.Depth, Scale: all.Scale, Nodata: string(p.out.Nodata)})
 	if err != nil {
 		return err
 	}

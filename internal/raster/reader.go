@@ -33,7 +33,7 @@ type Info struct {
 	Width, Height int
 	Full          [2]int           // width and height before Options.Shrink or AutoLevel; 0 if they do not apply
 	Downsample    [2]float64       `json:",omitzero"` // the size of a pixel of Options.Level, in those of level 0; zero for level 0 and AutoLevel
-	Coarser       [2]float64       `json:",omitzero"` // the same for the level of Options.Pixel; see Shrinkage
+	Coarser       [2]float64       `json:",omitzero"` // the same for the level of Options.Units; see Shrinkage
 	Channels      int              // bands, as ReadRows delivers them, with alpha
 	Type          dtype.Type       `json:",omitempty"` // of the samples, as ReadRows delivers them
 	Nodata        dtype.Nodata     `json:",omitempty"` // operations treat such samples as missing
@@ -44,8 +44,8 @@ type Info struct {
 	Unheeded      bool             `json:",omitempty"` // that value does not count, but would with NodataFile
 	Palette       metadata.Palette `json:",omitempty"` // the colours for which the samples stand; may be nil
 	Intensities   bool             `json:",omitempty"` // Palette is only for the screen, so operations compute with the indexes
-	Uninverted    bool             `json:",omitempty"` // for Options.Classes, 0 is delivered for white
-	NotRGB        bool             `json:",omitempty"` // three or more bands that are not colours; only set with Options.Heeds or Banded
+	Uninverted    bool             `json:",omitempty"` // for samples.Classes, 0 is delivered for white
+	NotRGB        bool             `json:",omitempty"` // three or more bands that are not colours; only set with samples.HeedAll or Banded
 	Alpha         bool             // the last sample of each pixel is alpha; colours are not multiplied by it
 	Depth         int              // bits per sample in the file
 	Format        string           // the name of a Format
@@ -58,7 +58,7 @@ type Info struct {
 
 	Corrections []string `json:",omitempty"` // of reading; see recipe.Revisions
 
-	Banded    bool     `json:",omitempty"` // the bands are stored as pages; see Options.LeastBands
+	Banded    bool     `json:",omitempty"` // the bands are stored as pages; see samples.Policy
 	Unscaled  bool     `json:",omitempty"` // Options.Unscale has applied scales or offsets
 	Narrowed  bool     `json:",omitempty"` // only the bands of Options.Needs are delivered
 	AllNames  []string `json:",omitempty"` // of the bands before they are Narrowed, if a formula needs them
@@ -215,14 +215,14 @@ func (h *header) release() {
 // Errors are of type *InputError. For a Scale that is Auto, Open reads the whole picture.
 func Open(f storage.File, name string, o Options) (*Reader, error) {
 	o.Apart = o.Apart && o.Partners() == nil
-	if o.Pixel > 0 {
+	if o.Units.Leading > 0 {
 		o = o.forPixel(f, name)
 	}
 	if o.Scale != nil && o.Scale.Auto {
 		return openMeasured(f, name, o)
 	}
 	r, err := open(f, name, o)
-	if err == nil && o.Joins && r.stack != nil {
+	if err == nil && o.Stacking == JoinPlanes && r.stack != nil {
 		r, err = r.join()
 	}
 	if err = unlessFailed(f, err); err != nil {

@@ -16,23 +16,23 @@ import (
 
 // samples returns the options of the step between stored and delivered samples.
 func (o Options) samples() samples.Options {
-	s := samples.Options{
-		Bands: o.Bands, Depth: o.Depth, Nodata: o.Nodata, Keeps: o.Keeps, Heeds: o.Heeds, GreyOrRGB: o.GreyOrRGB,
-		Indexes: o.Indexes && !o.SRGB && o.Project == "", Unchanged: o.Measures, Clear: o.format == "png" || o.Classes,
-		KeepAlpha: o.keepsAlpha(), OnlyFor: o.flattensLast, Background: o.Background, MaskIsAlpha: o.Alpha == AlphaKeep && !o.GreyOrRGB,
-		KeepsMask: o.Alpha == "" && o.Background == nil && o.mayKeepAlpha(), Picks: o.Picks && o.Project == "",
-		Respects: o.Respects, Floats: o.Floats && o.Project == "", Flags: o.Flags, Holes: o.holes,
-		OnlyBytes: OnlyBytes(o.format), AnyBands: Named(o.format).Writes.AnyBands,
+	s := samples.Options{Policy: o.Policy, Bands: o.Bands, Depth: o.Depth, Nodata: o.Nodata, Alpha: o.Alpha, Background: o.Background}
+	if o.GreyOrRGB {
+		s.Policy.Depth = samples.GreyOrRGB
 	}
-	s.Copies = s.Picks && !o.Classes && !o.Measures && o.Background == nil
-	if o.Project == "" {
-		s.Mask = o.Mask
+	if o.SRGB || o.Project != "" { // both compute with the samples
+		s.Policy.Palette = samples.Colours
+	}
+	if o.Project != "" {
+		s.Policy.Use, s.Policy.Mask = samples.Computes, samples.MaskBySamples
 	}
 	if o.Scale != nil {
 		s.Scale = &samples.Scale{Min: o.Scale.Min, Max: o.Scale.Max}
 	}
 	return s
 }
+
+func (o Options) heeds() bool { return o.Policy.Missing == samples.HeedAll }
 
 // convert completes the header of any format: it decides which samples are delivered for those that the
 // file stores.
@@ -43,11 +43,11 @@ func (h *header) convert(o Options) (err error) {
 		}
 	}
 	want := o.samples()
-	want.Unscale, want.AlwaysUnscales = h.scales(o), o.allUnscaled
+	want.Unscale = h.scales(o)
 	if h.stored.Colours == 4 && len(o.Bands) == 0 {
 		want.Inks = h.inks(h.Meta.ICC, o)
 	}
-	if o.KeepsAll && h.stored.Type == dtype.Uint16 { // all formats reduce it in the same way
+	if o.Policy.KeepsAll && h.stored.Type == dtype.Uint16 { // all formats reduce it in the same way
 		h.stored.NoRange, h.stored.Manner = nil, samples.Netpbm
 	}
 	want.Needs = func(picked []int) []int {
@@ -59,8 +59,9 @@ func (h *header) convert(o Options) (err error) {
 		}
 		return o.Needs(h.AllNames)
 	}
-	if h.wouldCutLabels(o) {
-		want.Keeps, h.Corrections = true, append(h.Corrections, "depth of labels")
+	byDefault := want.Policy.Depth == samples.EightBits && o.Depth == ""
+	if byDefault && h.wouldCutLabels(o) {
+		want.Policy.Depth, h.Corrections = samples.KeepDepth, append(h.Corrections, "depth of labels")
 	}
 	s, err := samples.New(h.withClasses(o), want)
 	if err != nil {
@@ -72,28 +73,28 @@ func (h *header) convert(o Options) (err error) {
 	if h.Image.Kind == metadata.Labels && (o.Scale != nil || s.Unscaled || s.Type.Bytes() == 1 && h.stored.Bits > 8) {
 		h.Image.Kind, h.Classes = metadata.Colours, true // different labels may have become the same
 	}
-	if o.Averages && !o.Classes && s.Palette != nil && !h.stored.Intensities {
+	if o.Policy.Palette == samples.RefuseIndexes && s.Palette != nil && !h.stored.Intensities {
 		return option.Errorf("pyramid-filter", " average: the mean of two indexes of a palette is another colour; use nearest or mode, or get the colours with option depth=8")
 	}
 	h.step, h.Depth, h.Narrowed = s, cmp.Or(h.Depth, h.stored.Bits), s.Narrowed
-	h.Channels, h.Type, h.Alpha, h.Palette, h.Nodata, h.Masked = s.Bands, s.Type, s.Alpha, s.Palette, s.Nodata, s.FromMask
+	h.Channels, h.Type, h.Alpha, h.Palette, h.Nodata, h.Masked = s.Bands, s.Type, s.Alpha, s.Palette, s.Nodata, s.Mask == samples.MaskIsNodata
 	h.AlphaFromMask, h.OwnNodata = s.AlphaFromMask, s.OwnNodata
 	if h.stored.Nodatas != nil || o.Nodata == NodataNone {
 		h.Meta = h.Meta.WithoutNoData().WithNoData(s.Tag)
 	}
 	h.Corrections = append(h.Corrections, s.Corrections...)
-	h.NotRGB = len(s.Picked) >= 3 && (h.Banded || o.Heeds && h.stored.NotRGB && len(o.Bands) != 3)
+	h.NotRGB = len(s.Picked) >= 3 && (h.Banded || o.heeds() && h.stored.NotRGB && len(o.Bands) != 3)
 	if !h.HasLabels() && h.measures(s) {
 		h.Image.Kind = metadata.Measurements
 	}
 	h.Notices.Add(h.bandNotices(s, o)...)
-	byDefault := !o.Keeps && o.Depth == "" && o.Nodata == "" && !o.GreyOrRGB
-	if byDefault && len(h.Meta.Geo) > 0 && h.stored.Palette != nil && !s.Indexes && Named(o.format).Writes.Palette {
+	expands := h.stored.Palette != nil && !s.Indexes
+	if expands && byDefault && o.Nodata == "" && len(h.Meta.Geo) > 0 && o.Policy.Holds.Palette {
 		h.Notices.Add(notice.Of("the classes of the map's palette became colours").
 			Keeps("depth=keep", "them where pixels are only moved or picked"))
 	}
 	h.Tagged, h.Intensities = s.Tag != "" || h.stored.Nodatas != nil && s.Nodata != "", h.stored.Intensities && s.Palette != nil
-	if h.Unheeded = h.Tagged && s.Unheeded; h.Unheeded && o.Objects && o.Nodata == "" {
+	if h.Unheeded = h.Tagged && s.Unheeded; h.Unheeded && o.Policy.FindsObjects() && o.Nodata == "" {
 		h.Notices.Add(notice.Of("the file's nodata value counts as an ordinary sample").
 			Keeps("nodata=file", "such samples out of the objects"))
 	}
@@ -115,7 +116,7 @@ func (h *header) setNodata(values []dtype.Nodata) {
 
 // bandNotices returns what may surprise about the order and the choice of the delivered bands.
 func (h *header) bandNotices(s *samples.Step, o Options) (notices notice.List) {
-	if alpha := h.stored.Alpha; o.KeepsAll && len(o.Bands) > 0 && alpha > 0 && !slices.Contains(o.Bands, alpha) && o.Alpha == "" && o.Background == nil {
+	if alpha := h.stored.Alpha; o.Policy.KeepsAll && len(o.Bands) > 0 && alpha > 0 && !slices.Contains(o.Bands, alpha) && o.Alpha == "" && o.Background == nil {
 		notices.Add(notice.Hint.Of("option bands leaves out alpha, so transparent parts count as valid").
 			Use("keep-alpha", "{} keeps it"))
 	}
@@ -151,10 +152,9 @@ func (h *header) namesOf(bands []int) []string {
 	return metadata.Names(picked)
 }
 
-// wouldCutLabels reports whether labels would become 8 bits by default, although the result can hold their type.
+// wouldCutLabels reports whether samples.EightBits would cut labels, although the result can hold their type.
 func (h *header) wouldCutLabels(o Options) bool {
-	byDefault := !o.Keeps && o.Depth == "" && o.Scale == nil && !o.GreyOrRGB && !o.SRGB
-	return h.Image.Kind == metadata.Labels && h.stored.Type == dtype.Uint16 && byDefault && (o.format == "" || HoldsType(o.format, dtype.Uint16))
+	return h.Image.Kind == metadata.Labels && h.stored.Type == dtype.Uint16 && o.Scale == nil && !o.SRGB && o.Policy.Holds.Type(dtype.Uint16)
 }
 
 // withClasses returns the stored layout, changed so that grey of fewer than 8 bits keeps its values if it is a
@@ -169,28 +169,28 @@ func (h *header) withClasses(o Options) samples.Layout {
 		}
 		return l
 	}
-	if o.Classes && l.Bits == 1 && l.Palette == nil && l.Manner == samples.Libtiff {
+	if o.Policy.Meaning == samples.Classes && l.Bits == 1 && l.Palette == nil && l.Manner == samples.Libtiff {
 		// tifffile writes a mask with 1 for its objects and calls 0 white. On a scanned page, 1 is the ink.
 		h.Uninverted = l.Inverted
-		if l.Inverted && !o.Measures {
+		if l.Inverted && o.Policy.FindsObjects() {
 			h.Notices.Add(notice.Of("the objects are the pixels stored as 1, which this file calls black").
 				Advise("for the white ones, put threshold before components"))
 		}
 		l.Inverted, l.White = false, 255
 		return l
 	}
-	if o.Objects && l.Bits == 1 && l.Inverted && l.Manner == samples.Libtiff {
+	if o.Policy.FindsObjects() && l.Bits == 1 && l.Inverted && l.Manner == samples.Libtiff {
 		h.Notices.Add(notice.Of("the pixels stored as 1 became 0, because this file calls them black").
 			Advise("if it is a mask from tifffile, put invert first"))
 	}
-	keeps := o.Heeds && o.Scale == nil && !o.SRGB && (o.Depth == DepthKeep || o.Depth == "" && o.Keeps)
+	keeps := o.heeds() && o.Scale == nil && !o.SRGB && (o.Depth == DepthKeep || o.Depth == "" && o.Policy.Depth >= samples.KeepDepth)
 	if !keeps || len(h.Meta.Geo) == 0 || l.Bits >= 8 || l.Colours > 1 || l.Palette != nil || l.Alpha > 0 {
 		return l
 	}
 	switch white := 1<<l.Bits - 1; {
 	case !l.Inverted:
 		l.White, h.Classes = 255, true
-	case o.Indexes && l.Bands == 1:
+	case o.Policy.Palette != samples.Colours && l.Bands == 1:
 		l.Inverted, l.GreyPalette = false, true
 		for v := range white + 1 {
 			grey := uint16((white - v) * 0xffff / white)

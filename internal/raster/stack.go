@@ -68,22 +68,19 @@ func (r *Reader) Stack() *Stack { return r.stack }
 
 // openStack is open for Options.Planes.
 func (f file) openStack(name string, o Options) (_ *Reader, err error) {
-	if o.Known != nil {
-		o.Index = o.Known.Index
-	}
 	source, err := f.planes(o)
 	if err != nil {
 		return nil, err
 	}
 	s := &Stack{StackInfo: o.Known, name: name, file: f, source: source, options: o}
 	a := source.arrangement()
-	if o.OneSeries && o.Planes == MainPlanes && f.Folder && len(a.Series) > 1 && len(a.Series[0].Places) == 1 && a.Groups == nil {
+	if o.Stacking == OneSeries && o.Planes == MainPlanes && f.Folder && len(a.Series) > 1 && len(a.Series[0].Places) == 1 && a.Groups == nil {
 		o.Planes = ""
 		return open(f.in, name, o)
 	}
 	s.options.PixelSize.Z = a.stepOfPlanes(o.PixelSize)
 	single := a.Count == 1 && o.Planes != AllPlanes && a.Groups == nil // a plate of one field stays a plate
-	if a.Banded && Named(o.format).Writes.Pages && o.Page == 0 && len(o.Bands) != 1 && o.Needs == nil && !o.Objects {
+	if a.Banded && o.Stacking == ChannelPages && o.Page == 0 && len(o.Bands) != 1 && o.Needs == nil {
 		single = false // only a stack can have a page for each channel
 	}
 	if (!single || o.LastPage > 0) && o.Scale == nil {
@@ -164,7 +161,7 @@ func (r *Reader) formKey(o Options) formKey {
 		flags: [...]bool{in.Alpha, in.Masked, in.AlphaFromMask, in.Tagged, in.Intensities, in.NotRGB, in.Narrowed, in.Classes},
 		kind:  in.Image.Kind, space: in.Space.Key(), reading: r.Reading(), coarser: in.Coarser,
 	}
-	if o.Placed {
+	if o.Units.Any() {
 		key.world = in.World()
 	}
 	size := in.Image.PixelSize
@@ -197,7 +194,7 @@ func (s *Stack) survey(first *Reader) error {
 		if ctx := s.file.in.Context; ctx != nil && ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		r, err := s.open(plane, !s.options.Placed && !s.options.Voxels)
+		r, err := s.open(plane, !s.options.Units.Any() && !s.options.Voxels)
 		if err != nil {
 			return fmt.Errorf("page %d: %w", s.Page(plane), err)
 		}

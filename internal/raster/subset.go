@@ -107,7 +107,7 @@ func pageRange(source planeSource, o Options) (planeSource, error) {
 		along.Places[z].Z = z
 	}
 	s.Series, s.Alike = []metadata.Series{{Planes: along}}, all.Alike && len(all.Series) <= 1
-	if s.Count > 1 && !o.Joins {
+	if s.Count > 1 && o.Stacking != JoinPlanes {
 		s.Notices.Add(notice.Of("the pages %d to %d do not fill the stack's axes, so they lie along z", first, last))
 	}
 	return s, nil

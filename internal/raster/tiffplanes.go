@@ -35,8 +35,8 @@ type tiffIndex struct {
 // tiffPlanes implements Decoding.stack.
 func tiffPlanes(f file, o Options) (planeSource, error) {
 	s := &tiffSource{file: f}
-	if o.Index != nil {
-		return s, s.restore(o.Index)
+	if o.Known != nil && o.Known.Index != nil {
+		return s, s.restore(o.Known.Index)
 	}
 	var err error
 	if s.pages, err = tiff.List(f.src); err != nil {

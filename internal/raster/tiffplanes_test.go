@@ -155,7 +155,7 @@ func TestTIFFPlanesArePages(t *testing.T) {
 			t.Fatal(err)
 		}
 		a := walked.arrangement()
-		indexed, err := tiffPlanes(f, Options{Planes: AllPlanes, Index: a.Index})
+		indexed, err := tiffPlanes(f, Options{Planes: AllPlanes, Known: &StackInfo{Arrangement: a}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -195,7 +195,7 @@ func TestCostOfTIFFPlaneDoesNotGrow(t *testing.T) {
 			t.Errorf("%v: %q", size, info.Meta.EXIF)
 		}
 		read.Store(0)
-		if s, err = tiffPlanes(f, Options{Planes: MainPlanes, Index: s.arrangement().Index}); err != nil {
+		if s, err = tiffPlanes(f, Options{Planes: MainPlanes, Known: &StackInfo{Arrangement: s.arrangement()}}); err != nil {
 			t.Fatal(err)
 		}
 		planeOfSource(t, f, s, 901, true)
@@ -267,7 +267,7 @@ func TestOMETIFFInSeveralFiles(t *testing.T) {
 	for c := range 3 {
 		f, s, err := open(name(c), Options{Planes: MainPlanes})
 		if err == nil {
-			_, s, err = open(name(c), Options{Index: s.arrangement().Index})
+			_, s, err = open(name(c), Options{Known: &StackInfo{Arrangement: s.arrangement()}})
 		}
 		if err != nil {
 			t.Fatal(err)

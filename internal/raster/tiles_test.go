@@ -16,6 +16,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/codec/samples"
 	"halorun/internal/option"
 	"halorun/kernels/dtype"
 )
@@ -75,7 +76,7 @@ func readLevels(t *testing.T, path string, o Output, pages ...[]byte) tiledCase 
 	for level, size := range o.Chunks().Levels {
 		var all []byte
 		for page := range c.Pages {
-			want, read := levelsOf(o, pages[page/apart])[level], Options{MaxPixels: 1 << 20, Page: page + 1, Level: level, Depth: DepthKeep, Indexes: true}
+			want, read := levelsOf(o, pages[page/apart])[level], Options{MaxPixels: 1 << 20, Page: page + 1, Level: level, Depth: DepthKeep, Policy: samples.Policy{Palette: samples.KeepIndexes}}
 			if o.Alpha {
 				read.Alpha = AlphaKeep
 			}

@@ -153,7 +153,7 @@ func (c *loadedCell) fetch(buffer []byte) error {
 		c.samples, buffer = append(c.samples, buffer[:n]), buffer[n:]
 	}
 	c.decoded.Add(int64(pixels * extentOf(c.t) * extentOf(c.z)))
-	if !c.step.UsesMask {
+	if !c.step.UsesMask() {
 		return nil
 	}
 	c.valid = buffer[:pixels]

@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/samples"
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
@@ -406,9 +407,9 @@ func TestVRTMissingSamples(t *testing.T) {
 		want, nodata string
 	}{
 		{two, Options{}, "\xff\x00\x01\xff\x02\x02", "255"},
-		{two, Options{Bands: []int{2}, Heeds: true}, "\x00\x01\x02", "1"},
+		{two, Options{Bands: []int{2}, Policy: samples.Policy{Alpha: samples.KeepAlpha, Missing: samples.HeedAll}}, "\x00\x01\x02", "1"},
 		{two, Options{Nodata: NodataNone}, "\x00\x00\x01\x01\x02\x02", ""},
-		{masked, Options{Respects: true}, "\xff\x01\x02", "255"},
+		{masked, Options{Policy: samples.Policy{Missing: samples.HeedNodata}}, "\xff\x01\x02", "255"},
 		{masked, Options{Nodata: NodataNone, Alpha: AlphaKeep}, "\x00\x01\x02", ""},
 	} {
 		r, _, err := openMosaic(t, writeVRT(t, filepath.Join(dir, "m.vrt"), 3, 1, "", c.bands), c.o)

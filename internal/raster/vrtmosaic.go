@@ -90,7 +90,7 @@ func (m *mosaic) makePlanes() map[int]bool {
 			read[b-1] = true
 		}
 	}
-	if m.step.UsesMask {
+	if m.step.UsesMask() {
 		read[n] = true
 	}
 	last, _ := m.channel(n)

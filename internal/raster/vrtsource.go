@@ -110,7 +110,7 @@ func (s *source) open(ending string, level int, choose func(*header, storage.Fil
 	}()
 	o := Options{
 		MaxPixels: outer.MaxPixels, Memory: outer.Memory / 2, Spare: max(outer.Memory, outer.Spare), Scratch: outer.Scratch, Strict: outer.Strict,
-		Page: 1, Level: level, Depth: DepthKeep, Measures: true, Strip: true, Alpha: AlphaKeep,
+		Page: 1, Level: level, Depth: DepthKeep, Policy: samples.Policy{Depth: samples.StoredValue}, Strip: true, Alpha: AlphaKeep,
 		nest: &nest{outer.nest.spill, s.key + ending, outer.nest.depth + 1},
 	}
 	if level < 0 {

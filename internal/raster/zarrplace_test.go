@@ -108,7 +108,7 @@ func convertedToZarr(t *testing.T, o Output, in Info, samples []byte) *linkedFil
 func TestZarrKeepsMapsAndMasks(t *testing.T) {
 	t.Parallel()
 	keep := heeds
-	keep.KeepsAll = true
+	keep.Policy.KeepsAll = true
 	for i, g := range []metadata.GDAL{
 		{SRS: `PROJCS["",AUTHORITY["EPSG","2263"]]`, Transform: []float64{0.1, 1. / 3, 0, 5e6, 0, -0.7}},
 		{SRS: `LOCAL_CS["<own>"]`, Transform: []float64{1, 8, 6, 2, 6, -8}, Items: [][2]string{{"AREA_OR_POINT", "Point"}, {"a", "b"}}},

@@ -47,8 +47,8 @@ func zarrPlanes(f file, o Options) (planeSource, error) {
 	s, store := &arraySource{file: f}, zarrStore(f.src, o)
 	var err error
 	switch {
-	case o.Known != nil && o.Index != nil:
-		err = json.Unmarshal(o.Index, &s.index)
+	case o.Known != nil && o.Known.Index != nil:
+		err = json.Unmarshal(o.Known.Index, &s.index)
 	case o.Planes == "" && o.Series == 0:
 		s.index.Folders = []string{""}
 	default:

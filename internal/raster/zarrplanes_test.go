@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/codec/samples"
 	"halorun/internal/notice"
 )
 
@@ -86,7 +87,7 @@ func TestLayersOfZarrs(t *testing.T) {
 	layered := 0
 	for _, name := range slices.Sorted(maps.Keys(cases)) {
 		for _, bands := range [][]int{nil, {cases[name].size("c")}} {
-			o := Options{MaxPixels: 1 << 30, Keeps: true, Planes: AllPlanes, Bands: bands}
+			o := Options{MaxPixels: 1 << 30, Planes: AllPlanes, Bands: bands, Policy: samples.Policy{Depth: samples.KeepDepth}}
 			source := sourceOf(t, s, name, o)
 			checkLayers(t, name, source, o, cases[name].zarrSample)
 			layered += min(1, len(source.arrangement().Layer))
@@ -143,7 +144,7 @@ func TestAxesOfArrays(t *testing.T) {
 		}
 		s := arrayFiles(axes, sizes, i%12 >= 6, sample)
 		for _, name := range []string{"a.npy", "a"} {
-			o, title := Options{MaxPixels: 1 << 30, Keeps: true, Axes: axes}, fmt.Sprint(name, " ", axes, " ", i)
+			o, title := Options{MaxPixels: 1 << 30, Axes: axes, Policy: samples.Policy{Depth: samples.KeepDepth}}, fmt.Sprint(name, " ", axes, " ", i)
 			source := sourceOf(t, s, name, o)
 			checkLayers(t, title, source, o, sample)
 			o.Page = 1 + rng.IntN(source.arrangement().Count)
@@ -220,7 +221,7 @@ func TestSeriesOfZarrs(t *testing.T) {
 	for _, image := range []string{"ome4", "ome5"} {
 		s, pages := plateFiles(golden, image), cases[image].size("t")*cases[image].size("z")
 		for name, want := range map[string]string{"p": "A/1/0,A/1/1,B/2/f, in ,A,A/1,B,B/2,", "p/A/1": "0,1, in ,", "s": ",,,, in "} {
-			o := Options{MaxPixels: 1 << 30, Keeps: true, Planes: MainPlanes}
+			o := Options{MaxPixels: 1 << 30, Planes: MainPlanes, Policy: samples.Policy{Depth: samples.KeepDepth}}
 			a, got := sourceOf(t, s, name, o).arrangement(), ""
 			for _, series := range a.Series {
 				got += series.Path + ","
@@ -232,7 +233,7 @@ func TestSeriesOfZarrs(t *testing.T) {
 			if got != want || a.Count != pages*len(a.Series) || a.Series[1].Plane(1) != pages+1 {
 				t.Errorf("%s of %s: %d planes, %s", name, image, a.Count, got)
 			}
-			o.Known, o.Index = &StackInfo{Arrangement: a}, a.Index
+			o.Known = &StackInfo{Arrangement: a}
 			s.opened.Store(0)
 			known := sourceOf(t, s, name, o)
 			if s.opened.Load() > 0 || !reflect.DeepEqual(known.arrangement().Layer, a.Layer) || !bytes.Equal(known.arrangement().Index, a.Index) {

@@ -78,7 +78,7 @@ func zarrStore(src *io.SectionReader, asked Options) zarr.Store {
 	list := func(folder string) iter.Seq2[string, error] {
 		return storage.LinksIn(o.file.Context, o.file.Object, folder, describesArray)
 	}
-	return zarr.Store{Root: src, Open: open, List: list, Distant: remote, Axes: asked.Axes, KeepsAll: asked.KeepsAll}
+	return zarr.Store{Root: src, Open: open, List: list, Distant: remote, Axes: asked.Axes, KeepsAll: asked.Policy.KeepsAll}
 }
 
 // prefetchZarr implements chunks.prefetch.
@@ -171,7 +171,7 @@ func (m zarrPage) header(o Options) (*header, error) {
 	if m.Conventional {
 		h.Corrections = append(h.Corrections, "place, nodata and scale of Zarr")
 	}
-	if o.Chunks == zarr.Unsearched && !o.Measures && !o.AmongLabels { // later openings save the request
+	if o.Chunks == zarr.Unsearched && o.Policy.Depth != samples.StoredValue { // later openings save the request
 		h.Notices.Add(m.labels()...)
 	}
 	if o.Level > 0 || page > 0 && !m.bare {

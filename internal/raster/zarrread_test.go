@@ -22,6 +22,7 @@ import (
 	"testing"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/samples"
 	"halorun/internal/storage"
 	"halorun/kernels/dtype"
 )
@@ -80,7 +81,7 @@ func (s *linkedFiles) root(name string) storage.File {
 
 // read returns all samples of a picture. Its depth is kept.
 func (s *linkedFiles) read(name string, o Options) (Info, []byte, error) {
-	o.MaxPixels, o.Keeps = cmp.Or(o.MaxPixels, 1<<24), true
+	o.MaxPixels, o.Policy.Depth = cmp.Or(o.MaxPixels, 1<<24), samples.KeepDepth
 	r, err := Open(s.root(name), name, o)
 	if err != nil {
 		return Info{}, nil, err
@@ -145,7 +146,7 @@ func TestZarrsOfOtherPrograms(t *testing.T) {
 			t.Errorf("%s: %d pages, %v", name, pages, err)
 		}
 		for i := range 3 * pages {
-			o := Options{MaxPixels: 1 << 30, Keeps: true, Page: i/3 + 1}
+			o := Options{MaxPixels: 1 << 30, Page: i/3 + 1, Policy: samples.Policy{Depth: samples.KeepDepth}}
 			bands, x, y, width, height := rng.Perm(c.size("c")), 0, 0, c.size("x"), c.size("y")
 			slices.Sort(bands)
 			if i%3 > 0 {

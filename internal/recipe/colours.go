@@ -21,7 +21,7 @@ func (r Recipe) canvas(in raster.Info) kernels.Canvas {
 	}
 	if in.Alpha {
 		c.Colours--
-		if last := r.flattensLast(); last != nil && last(in.Type) {
+		if last := r.flattensLast(r.Chain()); last != nil && last(in.Type) {
 			c.Background = r.Read.Background
 		}
 	}
@@ -42,11 +42,10 @@ func (r Recipe) World(in raster.Info) kernels.World {
 
 // flattensLast returns the function that reports whether the background replaces alpha after the operations
 // instead of before them, because they add transparent pixels to samples of a type. nil means never.
-func (r Recipe) flattensLast() func(dtype.Type) bool {
+func (r Recipe) flattensLast(chain kernels.Chain) func(dtype.Type) bool {
 	if r.Read.Alpha != raster.AlphaKeep || r.Read.Background == nil || r.Format == "" || raster.HoldsAlpha(r.alphaHolder()) {
 		return nil
 	}
-	chain, _ := kernels.Parse(r.Ops) // Describe reports the error
 	return chain.AddsTransparencyTo
 }
 
@@ -79,12 +78,4 @@ func (p *Picture) noteColours(did kernels.Adaptation) {
 			notices.Add(notice.Of("%s has no partial transparency: pixels with alpha below 128 became transparent, all others opaque", out.Title))
 		}
 	}
-}
-
-// keepsIndexes reports whether the indexes of a palette can stand for its colours up to OUTPUT. Arrays get
-// them without the palette, since programs that read arrays want the classes.
-func (r Recipe) keepsIndexes() bool {
-	chain, _ := kernels.Parse(r.Ops) // Describe reports the error
-	holds := raster.Named(r.holder()).Writes
-	return chain.KeepsIndexes() && (holds.Palette || r.Format == "npy" || holds.AnyBands && r.KeepsAll())
 }

@@ -46,6 +46,9 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 		}
 		return p.Skipping(skips), nil
 	}
+	if q.Parent != nil { // the result joins those labels
+		info.Notices = info.Notices.Without(notice.Labels)
+	}
 	if info.Stack != nil {
 		return q.describeStack(info)
 	}

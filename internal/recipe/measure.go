@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
 	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/recipe/objects"
@@ -16,12 +15,6 @@ import (
 
 // Measures reports whether the job only measures the objects that its one partner numbers.
 func (r Recipe) Measures() bool { return r.OnlyTable() && len(r.Ops) == 0 }
-
-// suitMeasuring asks for the stored samples of INPUT and of the labels, with all that says which of them are missing.
-func suitMeasuring(o *raster.Options) {
-	o.Keeps, o.Measures, o.Classes, o.Indexes, o.Mask = true, true, true, true, samples.MaskAsAlpha
-	o.HasFlags = func(string) bool { return true }
-}
 
 // measuring returns the stages of a job that Measures.
 func measuring(in kernels.Shape, p kernels.Pixel, with kernels.Partners) ([]kernels.Stage, error) {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 
+	"halorun/internal/codec/samples"
 	"halorun/internal/raster"
 	"halorun/internal/regions"
 	"halorun/internal/rowset"
@@ -55,7 +56,7 @@ func (s *Stack) openPageFile(ctx context.Context, plane int) *raster.Reader {
 		return nil
 	}
 	// Bands that are named arrive as they are stored, also alpha and the indexes of a palette.
-	o := raster.Options{MaxPixels: math.MaxInt64, Depth: raster.DepthKeep, Measures: true, Strip: true}
+	o := raster.Options{MaxPixels: math.MaxInt64, Depth: raster.DepthKeep, Strip: true, Policy: samples.Policy{Depth: samples.StoredValue}}
 	for band := range p.Output.Channels {
 		o.Bands = append(o.Bands, band+1)
 	}

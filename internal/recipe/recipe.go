@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"halorun/internal/codec/samples"
 	"halorun/internal/codec/zarr"
 	"halorun/internal/option"
 	"halorun/internal/raster"
@@ -142,7 +143,7 @@ func (r Recipe) FormatFor(chosen, name string) (string, error) {
 func (r *Recipe) DropAlpha(output string) {
 	named := *r
 	named.Format, _ = r.FormatFor(r.Format, output)
-	if named.heeds(r.Chain()) {
+	if named.policy(r.Chain()).Missing == samples.HeedAll {
 		r.Read.Alpha = raster.AlphaDrop
 	}
 }
@@ -154,7 +155,7 @@ func (r Recipe) Shown() []string {
 	if chain == nil {
 		return r.Ops
 	}
-	if o := r.Reading(); o.Keeps || o.Depth != "" && o.Depth != raster.Depth8 {
+	if depth := r.Read.Depth; r.policy(chain).Depth >= samples.KeepDepth || depth != "" && depth != raster.Depth8 {
 		return chain.Open()
 	}
 	return chain.Strings()

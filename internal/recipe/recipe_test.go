@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/codec/samples"
 	"halorun/internal/option"
 	"halorun/internal/recipe"
 )
@@ -78,7 +79,7 @@ func TestDefaultsOfOutputsInBlocks(t *testing.T) {
 		}
 		key, o := r.Key(nil), r.Reading()
 		r.DropAlpha("")
-		if o.Keeps != want || o.Heeds != want || (r.Key(nil) != key) != want {
+		if (o.Policy.Depth == samples.KeepDepth) != want || (o.Policy.Missing == samples.HeedAll) != want || (r.Key(nil) != key) != want {
 			t.Errorf("%s: %+v", settings, o)
 		}
 	}

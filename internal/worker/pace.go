@@ -3,7 +3,6 @@ package worker
 import (
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 )
 
@@ -29,29 +28,32 @@ type Call struct {
 	Took  time.Duration
 }
 
-// awake is a clock that stands still while this process is suspended.
-var awake = sync.OnceValue(func() *atomic.Int64 {
-	const step = 100 * time.Millisecond
-	clock := new(atomic.Int64)
-	go func() {
-		for range time.Tick(step) {
-			clock.Add(int64(step))
-		}
-	}()
-	return clock
-})
-
 // paces has the calls of this process.
 var paces struct {
 	sync.Mutex
 	done    []Pace
 	running []*timing
+	awake   time.Duration // a clock that stands still while this process is suspended
+	ticker  *time.Timer   // nil unless the clock runs
+}
+
+const paceStep = 100 * time.Millisecond
+
+// tick advances the clock, and stops it if no call runs.
+func tick() {
+	paces.Lock()
+	defer paces.Unlock()
+	paces.awake += paceStep
+	paces.ticker = nil
+	if len(paces.running) > 0 {
+		paces.ticker = time.AfterFunc(paceStep, tick)
+	}
 }
 
 type timing struct {
 	pace  int
 	where func() string
-	began int64
+	began time.Duration
 }
 
 // timed runs a call, and counts it in Paces.
@@ -62,11 +64,14 @@ func (p *process) timed(kind Kind, where func() string, call func() error) error
 	first := !p.called[kind]
 	p.called[kind], kind.First = true, first
 	paces.Lock()
-	t := &timing{slices.IndexFunc(paces.done, func(o Pace) bool { return o.Kind == kind }), where, awake().Load()}
+	t := &timing{slices.IndexFunc(paces.done, func(o Pace) bool { return o.Kind == kind }), where, paces.awake}
 	if t.pace < 0 {
 		t.pace, paces.done = len(paces.done), append(paces.done, Pace{Kind: kind})
 	}
 	paces.running = append(paces.running, t)
+	if paces.ticker == nil {
+		paces.ticker = time.AfterFunc(paceStep, tick)
+	}
 	paces.Unlock()
 
 	err := call()
@@ -74,7 +79,7 @@ func (p *process) timed(kind Kind, where func() string, call func() error) error
 	paces.Lock()
 	defer paces.Unlock()
 	paces.running = slices.DeleteFunc(paces.running, func(o *timing) bool { return o == t })
-	if pace, took := &paces.done[t.pace], time.Duration(awake().Load()-t.began); err == nil {
+	if pace, took := &paces.done[t.pace], paces.awake-t.began; err == nil {
 		pace.Done, pace.Sum, pace.Longest = pace.Done+1, pace.Sum+took, max(pace.Longest, took)
 	}
 	return err
@@ -86,7 +91,7 @@ func Paces() []Pace {
 	defer paces.Unlock()
 	all := slices.Clone(paces.done)
 	for _, t := range paces.running {
-		all[t.pace].Running = append(all[t.pace].Running, Call{t.where(), time.Duration(awake().Load() - t.began)})
+		all[t.pace].Running = append(all[t.pace].Running, Call{t.where(), paces.awake - t.began})
 	}
 	return all
 }

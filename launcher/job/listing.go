@@ -171,7 +171,7 @@ func (l *listing) pages(ctx context.Context, e *folder.Entry) (int, error) {
 	}
 	page, read := l.Recipe, l.Read
 	page.Read.Page = 1
-	read.LeastBands = page.Reading().LeastBands
+	read.Policy.LeastBands = page.Reading().Policy.LeastBands
 	return e.Pages(ctx, read)
 }
 

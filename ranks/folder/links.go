@@ -57,7 +57,7 @@ func (c *Catalog) mayJoin(path string) bool {
 		return false
 	}
 	o := c.Reading(path)
-	return o.Planes != "" || o.HasViews() || o.LeastBands > 0
+	return o.Planes != "" || o.HasViews() || o.Policy.LeastBands > 0
 }
 
 // joins returns Entry.Joins.

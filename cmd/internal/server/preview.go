@@ -17,6 +17,7 @@ import (
 
 	"halorun/cmd/internal/server/display"
 	"halorun/cmd/internal/server/preview"
+	"halorun/internal/codec/samples"
 	"halorun/internal/option"
 	"halorun/internal/raster"
 	"halorun/kernels"
@@ -85,7 +86,7 @@ func (u *viewed) settle(ctx context.Context, p *preview.Picture) (err error) {
 // copied returns the order for a copy of the samples that the operations get. It has no format yet. Since the copy has
 // other defaults than the result, the order spells out what these have chosen.
 func (u *viewed) copied() order {
-	read, chosen, in := u.order.Read, u.order.Reading(), u.picture.Input
+	read, chosen, in := u.order.Read, u.order.Reading().Policy, u.picture.Input
 	var copied order
 	if in.Banded || chosen.KeepsAll && in.Depth > 8 {
 		copied.KeepAll = "true"
@@ -94,26 +95,26 @@ func (u *viewed) copied() order {
 		read.Alpha, read.Background = "", nil // they do not change a copy without alpha
 	}
 	switch {
-	case in.Alpha && (chosen.Heeds || chosen.Respects):
+	case in.Alpha && chosen.Missing >= samples.HeedNodata:
 		read.Alpha = raster.AlphaKeep
 	case !in.Alpha && copied.KeepsAll():
 		read.Alpha = raster.AlphaDrop
 	case !in.Alpha && !raster.HoldsAlpha(u.format):
 		read.Alpha = ""
 	}
-	if in.Nodata != "" && (chosen.Heeds || chosen.Respects) {
+	if in.Nodata != "" && chosen.Missing >= samples.HeedNodata {
 		read.Nodata = cmp.Or(read.Nodata, raster.NodataFile)
 	}
-	if chosen.Classes && in.Palette != nil {
+	if chosen.Meaning == samples.Classes && in.Palette != nil {
 		read.Bands = []int{1} // the indexes
 	}
 	switch {
 	case read.Scale != nil:
-	case chosen.Floats && in.Type == dtype.Float32 && read.Project == "":
+	case chosen.Use == samples.ToFloats && in.Type == dtype.Float32 && read.Project == "":
 		read.Depth = raster.DepthFloat
 	case in.Type == dtype.Uint8 && in.Depth == 8 && in.Palette == nil && !copied.KeepsAll() && read.Project == "" && !in.Classes:
 		// These samples stay anyway. So a slide needs only one copy for results with and without JPEG.
-	case chosen.Keeps || in.Type != dtype.Uint8:
+	case chosen.Depth >= samples.KeepDepth || in.Type != dtype.Uint8:
 		read.Depth = cmp.Or(read.Depth, raster.DepthKeep)
 	case copied.KeepsAll(), in.Classes && in.Depth > 8:
 		read.Depth = cmp.Or(read.Depth, raster.Depth8)

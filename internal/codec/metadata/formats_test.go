@@ -2,11 +2,12 @@ package metadata_test
 
 import (
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/internal/raster"
 )
 
 func init() {
-	metadata.Carried = func(format string, channels int, m metadata.Metadata) (metadata.Metadata, []string) {
+	metadata.Carried = func(format string, channels int, m metadata.Metadata) (metadata.Metadata, notice.List) {
 		f := raster.Named(format)
 		return f.Writes.Meta.Carried(f.Title, channels, m)
 	}

@@ -77,7 +77,7 @@ func TestAlpha(t *testing.T) {
 					t.Fatal(err)
 				}
 				dropped, _ := decodeWith(t, file, samples.Options{})
-				for _, u := range []samples.Options{{KeepAlpha: true}, {Background: back}, {Background: greyBack}} {
+				for _, u := range []samples.Options{{Alpha: samples.Keep}, {Background: back}, {Background: greyBack}} {
 					m, got := decodeWith(t, file, u)
 					if s := m.Stored; s.Alpha == 0 && s.Key == nil && !s.ClearPalette {
 						if m.step.Alpha || m.Channels != dropped.Channels {
@@ -86,12 +86,12 @@ func TestAlpha(t *testing.T) {
 						continue
 					}
 					channels := dropped.Channels
-					if u.KeepAlpha {
+					if u.Alpha == samples.Keep {
 						channels++
 					} else if u.Background == back {
 						channels = 3
 					}
-					if m.step.Alpha != u.KeepAlpha || m.Channels != channels {
+					if m.step.Alpha != (u.Alpha == samples.Keep) || m.Channels != channels {
 						t.Fatalf("%v, %+v: %d channels, alpha %v", k, u, m.Channels, m.step.Alpha)
 					}
 					for i, v := range got {
@@ -99,9 +99,9 @@ func TestAlpha(t *testing.T) {
 						pixel := straight(img, x, y)
 						want := pixel[c]
 						switch {
-						case u.KeepAlpha && c == m.Channels-1:
+						case u.Alpha == samples.Keep && c == m.Channels-1:
 							want = pixel[3]
-						case !u.KeepAlpha:
+						case u.Alpha != samples.Keep:
 							scale := 257.0 // rounded in 8 bits
 							if m.Depth == 16 {
 								scale = 1
@@ -131,7 +131,7 @@ func TestWritesAlpha(t *testing.T) {
 			}
 		}
 		file := encode(t, o, rows)
-		m, got := decodeWith(t, file, samples.Options{KeepAlpha: true})
+		m, got := decodeWith(t, file, samples.Options{Alpha: samples.Keep})
 		if !bytes.Equal(got, bytes.Join(rows, nil)) || m.Meta.ICC == nil {
 			t.Errorf("%d channels: other samples, or no profile", channels)
 		}

@@ -378,7 +378,7 @@ func FuzzDecode(f *testing.F) {
 	f.Fuzz(func(t *testing.T, file []byte) {
 		repair(file)
 		check(t, file)
-		for _, o := range []samples.Options{{Depth: samples.Keep, KeepAlpha: true, Indexes: true}, {Depth: samples.Float, Nodata: "1"}} {
+		for _, o := range []samples.Options{{Depth: samples.Keep, Alpha: samples.Keep, Policy: samples.Policy{Palette: samples.KeepIndexes}}, {Depth: samples.Float, Nodata: "1"}} {
 			if m, err := parse(file, o); err == nil && m.Width*m.Height < 1<<18 {
 				_, _ = readIn(m, 1<<30, files) // it must not panic
 			}

@@ -5,15 +5,70 @@ import (
 	"slices"
 
 	"halorun/internal/colour"
+	"halorun/internal/option"
 	"halorun/kernels/dtype"
 )
 
 // opacity says where alpha comes from.
 type opacity struct {
-	used       bool // by a stage of its own
-	fromMask   bool
-	andMask    bool // the file has alpha and a mask, which hides further pixels
-	multiplies bool // the user has dropped alpha, and the colours are put in front of black
+	used bool // by a stage of its own
+	loss loss
+}
+
+// loss says how alpha is left out without a background of the user's.
+type loss int
+
+const (
+	notLost    loss = iota
+	ignored         // the colours stay as they are stored
+	multiplied      // the colours are put in front of black
+)
+
+// chooseAlpha decides what becomes of alpha, and whether the file's mask joins it.
+func (p *plan) chooseAlpha() error {
+	l, o := p.l, p.o
+	keeps := o.keepsAlpha() && (o.Policy.AlphaFor == nil || o.Policy.AlphaFor(p.Type))
+	has := l.Alpha > 0 || l.Key != nil || l.ClearPalette && p.Palette == nil
+	isPlain := p.usual && !p.Chosen && !p.keeps && o.Scale == nil && p.Type == dtype.Uint8
+	switch {
+	case p.expands && l.Palette == nil: // as in libtiff
+		has = false
+	case o.DropsAlpha() && isPlain && l.Manner == Libtiff && l.Colours == 3 && l.Alpha == 4 && !l.Associated:
+		p.opacity.loss, p.o.Background = multiplied, new(colour.RGB)
+	}
+	switch {
+	case p.maskIsAlphaByDefault():
+		p.Mask = MaskIsAlpha
+		if has && !p.o.DropsAlpha() {
+			p.Mask = maskJoinsAlpha
+		}
+		keeps = keeps || o.Alpha == "" && o.Background == nil && o.Policy.Alpha != NoAlpha
+	case l.Masked && o.asksForAlpha() && !has:
+		p.Mask = MaskIsAlpha
+	}
+	if !keeps && p.o.Background == nil {
+		p.opacity.loss = ignored
+	}
+	p.opacity.used = (has || p.Mask == MaskIsAlpha) && p.opacity.loss != ignored
+	p.Alpha = p.opacity.used && keeps
+	p.AlphaFromMask = p.Alpha && p.Mask == MaskIsAlpha && !o.asksForAlpha()
+	if n := len(p.Picked); p.opacity.used && !p.Alpha && n != 1 && n != 3 && !p.o.Background.Grey() {
+		return option.Errorf("background", ": an image of %d bands has no colours; use black, white or a grey", n)
+	}
+	return nil
+}
+
+// maskIsAlphaByDefault applies Policy.Mask to a file that has a mask and no nodata value.
+func (p *plan) maskIsAlphaByDefault() bool {
+	rules := p.o.Policy
+	if !p.l.Masked || rules.Missing != HeedAll || p.o.Nodata != "" || p.missing.any() {
+		return false
+	}
+	isAlpha := rules.Mask == MaskAsAlpha || rules.Mask == MaskBySamples && p.usual || rules.Use == Picks && p.o.Scale == nil
+	if p.usual && !isAlpha {
+		p.Corrections = append(p.Corrections, respectedNodata)
+	}
+	return isAlpha
 }
 
 // alphaChain returns the chain for alpha of the given type, in which white is opaque.
@@ -21,7 +76,7 @@ func (p *plan) alphaChain(to dtype.Type) *chain {
 	l, opaque := p.l, to.White()
 	c := l.gathered(max(l.Alpha, 1))
 	switch {
-	case p.opacity.fromMask:
+	case p.Mask == MaskIsAlpha:
 		c = l.gathered(p.Picked[0]) // which is decoded anyway
 		c.add(to, 1, func(dst, _ []byte, w *work) {
 			for x, v := range w.mask {
@@ -58,7 +113,7 @@ func (p *plan) alphaChain(to dtype.Type) *chain {
 		c.add(to, 1, scaled(l.Type, to, Scale{0, l.white()}, false))
 	}
 	size := to.Bytes()
-	if p.opacity.andMask {
+	if p.Mask == maskJoinsAlpha {
 		c.add(to, 1, func(dst, src []byte, w *work) {
 			copy(dst, src)
 			for x, valid := range w.mask {
@@ -77,7 +132,7 @@ func (p *plan) mix(wide bool) {
 		return
 	}
 	c, back := &p.colours, p.o.Background
-	m := &mixer{kind: c.kind, bands: c.bands, associated: p.l.Associated && !p.opacity.fromMask, opaque: c.kind.White()}
+	m := &mixer{kind: c.kind, bands: c.bands, associated: p.l.Associated && p.Mask != MaskIsAlpha, opaque: c.kind.White()}
 	if wide || c.kind == dtype.Uint8 {
 		p.white = m.opaque // whatever the greatest sample of a PAM is
 	}

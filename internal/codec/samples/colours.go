@@ -63,7 +63,7 @@ func (p *plan) lookUp() {
 	for i, v := range l.Palette {
 		table[i] = [4]byte{byte(v.R >> 8), byte(v.G >> 8), byte(v.B >> 8)}
 	}
-	if m.stored {
+	if m.stored() {
 		for i, v := range table {
 			table[i] = [4]byte{min(v[0], 254), min(v[1], 254), min(v[2], 254)}
 		}

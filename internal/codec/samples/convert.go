@@ -14,19 +14,19 @@ type applier = func(dst, src []byte, w *work)
 // each adds a stage that converts sample by sample, and follows it with the value of missing samples.
 func (p *plan) each(to dtype.Type, apply applier) {
 	c := &p.colours
-	if p.missing.stored {
+	if p.missing.stored() {
 		apply = p.missing.through(c.kind, to, apply, p.o.Scale != nil || to.Bytes() < c.kind.Bytes())
 	}
 	c.add(to, c.bands, apply)
 }
 
 // plain reports whether the gatherer may do the work of the next stage.
-func (p *plan) plain() bool { return len(p.colours.stages) == 0 && !p.missing.stored }
+func (p *plan) plain() bool { return len(p.colours.stages) == 0 && !p.missing.stored() }
 
 // stretches reports whether samples of fewer than 8 bits become 0 to 255.
 func (p *plan) stretches() bool {
 	l := p.l
-	return l.Type == dtype.Uint8 && (l.Bits < 8 || l.Stretched) && p.white != 255 && p.o.Scale == nil && !p.Indexes && !p.o.Unchanged && !p.Unscaled
+	return l.Type == dtype.Uint8 && (l.Bits < 8 || l.Stretched) && p.white != 255 && p.o.Scale == nil && !p.Indexes && p.o.Policy.Depth != StoredValue && !p.Unscaled
 }
 
 // invert adds the stages that stretch samples of few bits, and make 0 black. A Scale does both by itself.
@@ -45,7 +45,7 @@ func (p *plan) invert() {
 		p.white, p.Gain = 255, 0
 	}
 	switch {
-	case !l.Inverted || p.o.Scale != nil || p.o.Unchanged:
+	case !l.Inverted || p.o.Scale != nil || p.o.Policy.Depth == StoredValue:
 	case l.Type.IsSigned():
 		p.Notices.Add(notice.Of("samples not inverted, although the file says that 0 is white"))
 	default:
@@ -89,7 +89,7 @@ func (p *plan) convert() {
 		p.each(to, func(dst, src []byte, _ *work) { dtype.Convert(dst, to, src, from, gain, 0) })
 		p.white, p.Gain = p.white*gain, p.Gain/gain
 	}
-	if m := p.missing; m.stored && m.moves && !to.IsFloat() {
+	if m := p.missing; m.stored() && m.moves && !to.IsFloat() {
 		p.Notices.Add(notice.Of("missing samples became %v; valid samples that would equal them became %v", m.value, to.Neighbour(m.value)))
 	}
 }

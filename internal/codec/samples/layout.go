@@ -102,54 +102,23 @@ type Options struct {
 	// Needs returns which of the picked bands the caller uses, from 1 and in ascending order. The Step may deliver
 	// only these; it then is Narrowed. Needs may be nil.
 	Needs  func(picked []int) []int
-	Depth  string // Keep, Eight, Sixteen or Float; "": see Keeps
+	Depth  string // Keep, Eight, Sixteen or Float; "": see Policy
 	Scale  *Scale
 	Nodata string // File, None, or a dtype.Nodata in the units of the file
 	// Unscale has the scale and the offset of each stored band, which are applied before Depth and Scale. It may be nil.
-	// If they change no band that is picked, the samples keep their type, unless AlwaysUnscales is set.
-	Unscale        []metadata.Meaning
-	AlwaysUnscales bool
+	// If they change no band that is picked, the samples keep their type.
+	Unscale []metadata.Meaning
 
-	Keeps     bool // Keep is the default, even for pictures that can become grey or RGB of 8 bits
-	Heeds     bool // so is File for Nodata; without such a value, the mask is treated as alpha
-	KeepsMask bool // that alpha is delivered even without KeepAlpha
-	Respects  bool // File is the default for Nodata, but the mask is not treated as alpha
-	Floats    bool // the caller converts samples to float32 anyway, so the Step may do that to have NaN for missing ones
-	Holes     bool // the caller adds missing pixels, so the result needs a value for them unless it has alpha
-	Flags     bool // the caller takes single bits, so integers of 32 bits become float64 instead of float32
-	UnderMask bool // the caller needs the samples that the mask hides
-	Picks     bool // the caller only moves or repeats pixels
-	Copies    bool // nor does it look at their samples, so the file's value for missing ones stays as it is
-	GreyOrRGB bool // pictures that cannot are refused; Depth, Nodata and Keeps are ignored
-	Unchanged bool // samples are neither stretched nor inverted, so they have the values that a Scale gets
-	Indexes   bool // the caller can use indexes and a Palette instead of colours, if the depth is kept
-	Clear     bool // that Palette may have alpha
-	OnlyBytes bool // the result holds only 8 bits; for notices
-	AnyBands  bool // the result holds any number of bands; for notices
-
-	KeepAlpha   bool                  // alpha is delivered as the last band
-	Background  *colour.RGB           // otherwise the picture is put in front of this colour; nil: alpha is dropped
-	OnlyFor     func(dtype.Type) bool // if set, KeepAlpha holds only for these types of delivered samples
-	MaskIsAlpha bool
-	Mask        Mask     // with Heeds
-	Inks        icc.Inks // converts CMYK; nil: a plain formula
+	Alpha      string      // Keep delivers it as the last band; Drop; "": see Policy
+	Background *colour.RGB // replaces alpha unless that is kept; may be nil
+	Inks       icc.Inks    // converts CMYK; nil: a plain formula
+	Policy     Policy
 }
 
-// Mask says what a file's mask becomes, unless the caller only picks pixels. Alpha keeps all samples, but only some
-// operations leave out what it hides. A value for missing samples changes the valid samples of that value.
-type Mask int
-
-// The values of Options.Mask.
-const (
-	MaskBySamples Mask = iota // alpha for grey and RGB of up to 16 bits, and otherwise a value
-	MaskAsAlpha
-	MaskAsValue
-)
-
-// Values of Options.Depth and Options.Nodata.
+// Values of Options.Depth, Nodata and Alpha.
 const (
 	Keep, Eight, Sixteen, Float = "keep", "8", "16", "float"
-	File, None                  = "file", "none"
+	File, None, Drop            = "file", "none", "drop"
 )
 
 // MaxBands is the most bands that a Step delivers, without alpha.
@@ -160,4 +129,12 @@ const MaxBands = 1024
 type Scale struct{ Min, Max float64 }
 
 // DropsAlpha reports whether alpha is ignored.
-func (o Options) DropsAlpha() bool { return !o.KeepAlpha && o.Background == nil }
+func (o Options) DropsAlpha() bool { return !o.keepsAlpha() && o.Background == nil }
+
+// asksForAlpha reports whether the user wants alpha, for which a mask then stands.
+func (o Options) asksForAlpha() bool { return o.Alpha == Keep && o.Policy.Depth != GreyOrRGB }
+
+func (o Options) keepsAlpha() bool {
+	byDefault := o.Policy.Alpha >= KeepAlpha && o.Alpha == "" && o.Background == nil && len(o.Bands) == 0
+	return o.Alpha == Keep && o.Policy.Alpha != NoAlpha || byDefault
+}

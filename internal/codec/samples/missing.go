@@ -17,8 +17,6 @@ func MaskDropped() notice.Notice {
 	return notice.MaskDropped.Of("mask dropped: masked pixels now count as valid").Advise("gdalwarp -dstalpha makes alpha of a mask")
 }
 
-const tooManyDigits = "nodata %s has too many digits to compute with: the result keeps it, but levels count such samples as valid"
-
 // Corrections.
 const (
 	copiedNodata    = "nodata of copies"         // earlier versions rounded the value
@@ -35,17 +33,27 @@ func isLimit(t dtype.Type, v float64) bool {
 
 // missing follows the value of missing samples through the stages.
 type missing struct {
-	value    float64 // among the samples of the last stage
-	stored   bool    // the file may have samples of that value
-	declared bool    // only the result can have them
-	masks    bool    // the file's mask counts, if it has one
-	differs  bool    // the picked bands have different values
-	unifies  bool    // the first stage replaces the stored values by a spare one
-	moves    bool    // a stage may give that value for other samples, too
-	rounded  float32 // the value as it was given, if it stands for the last float32; otherwise 0
+	value   float64 // among the samples of the last stage
+	origin  origin
+	masks   bool    // the file's mask counts, if it has one
+	differs bool    // the picked bands have different values
+	moves   bool    // a stage may give that value for other samples, too
+	rounded float32 // the value as it was given, if it stands for the last float32; otherwise 0
 }
 
-func (m missing) any() bool { return m.stored || m.declared }
+// origin says where missing samples come from.
+type origin int
+
+const (
+	noneMissing origin = iota
+	forHoles           // a spare value marks Policy.Holes
+	declared           // only the result can have them
+	stored             // the file may have samples of that value
+	unified            // and the first stage replaces the stored values by a spare one
+)
+
+func (m missing) any() bool    { return m.origin != noneMissing }
+func (m missing) stored() bool { return m.origin >= stored }
 
 func (m missing) text() dtype.Nodata {
 	if !m.any() {
@@ -72,50 +80,64 @@ func exact(text string, v float64) bool {
 	return greatest || math.Abs(v) < 1<<53 || strings.Trim(text, "-0123456789") != "" || strconv.FormatFloat(v, 'f', 0, 64) == text
 }
 
+// chooseNodata decides which value marks missing samples.
 func (p *plan) chooseNodata() error {
-	l, m, text := p.l, &p.missing, p.o.Nodata
+	l, m, rules := p.l, &p.missing, p.o.Policy
 	p.ownNodata()
-	if m.masks = text == File || text == "" && (!p.usual || p.o.Heeds || p.o.Respects); m.masks {
+	text := p.o.Nodata
+	if m.masks = text == File || text == "" && (!p.usual || rules.Missing != IgnoreInPhotos); m.masks {
 		text = string(p.Tag)
 	}
-	p.Unheeded = !m.masks && !p.o.GreyOrRGB
+	p.Unheeded = !m.masks && rules.Depth != GreyOrRGB
 	v, ok := dtype.Nodata(text).Value()
 	isLong := ok && !l.Type.IsFloat() && l.Bits == 64 && math.Abs(v) >= 1<<53
-	if m.masks && (m.differs || isLong && p.o.Floats) {
-		m.stored, m.unifies = true, true
+	own, tagged := p.Tag.Value()
+	switch {
+	case m.masks && (m.differs || isLong && rules.Use == ToFloats):
+		m.origin = unified
 		p.widen()
 		return nil
-	}
-	if m.differs && p.o.Nodata == "" && p.Unheeded {
+	case m.differs && p.o.Nodata == "" && p.Unheeded:
 		p.Notices.Add(notice.Dropped.Of("GDAL's values for missing samples dropped: they differ between the bands").
 			Keeps("nodata=file", "such samples missing"))
-	}
-	if !ok {
-		if p.o.Nodata == File && !l.Masked {
-			p.Notices.Add(notice.Missing.Of("no sample counts as missing: the file has neither GDAL's value for missing samples nor a mask"))
-		}
-		return nil
-	}
-	own, tagged := p.Tag.Value()
-	if tagged && !sameNodata(l.Type, own, v) {
+	case !ok && p.o.Nodata == File && !l.Masked:
+		p.Notices.Add(notice.Missing.Of("no sample counts as missing: the file has neither GDAL's value for missing samples nor a mask"))
+	case ok && tagged && !sameNodata(l.Type, own, v):
 		p.Notices.Add(notice.Of("the file's nodata value %s now counts as data, since option nodata names another", p.Tag).
 			Advise("'halorun help change nodata' says how to replace it"))
 	}
-	copies := p.o.Copies && m.masks && !p.Converted
-	if !l.Type.IsFloat() && l.Bits == 64 && !exact(text, v) {
-		if p.o.Heeds && p.o.Picks && p.o.Nodata == "" && !p.Converted {
-			p.Notices.Add(notice.Of(tooManyDigits, text))
-			return nil
-		}
-		if copies && !l.Masked {
-			p.Corrections = append(p.Corrections, copiedNodata)
-			if p.o.Heeds {
-				p.Notices.Add(notice.Of(tooManyDigits, text))
-			}
-			return nil
-		}
+	if !ok || isLong && !exact(text, v) && p.passesOn(text) {
+		return nil
 	}
-	from := l.Type
+	return p.holdNodata(text, v)
+}
+
+// copies reports whether nothing looks at the samples, so that the file's value for missing ones can stay as it is.
+func (p *plan) copies() bool {
+	rules := p.o.Policy
+	moves := rules.Use == Picks && rules.Meaning != Classes && rules.Depth != StoredValue
+	return moves && p.o.Background == nil && p.missing.masks && !p.Converted
+}
+
+// passesOn reports whether a value that float64 would round only passes to the result.
+func (p *plan) passesOn(text string) bool {
+	heeds := p.o.Policy.Missing == HeedAll
+	switch {
+	case heeds && p.o.Policy.Use == Picks && p.o.Nodata == "" && !p.Converted:
+	case p.copies() && !p.l.Masked:
+		p.Corrections = append(p.Corrections, copiedNodata)
+	default:
+		return false
+	}
+	if heeds {
+		p.Notices.Add(notice.Of("nodata %s has too many digits to compute with: the result keeps it, but levels count such samples as valid", text))
+	}
+	return true
+}
+
+// holdNodata finds the sample that stands for the value v, which text spells.
+func (p *plan) holdNodata(text string, v float64) error {
+	l, m, from := p.l, &p.missing, p.l.Type
 	if p.expands && l.Palette == nil {
 		from = dtype.Uint8 // the value is one of the converted colours
 	}
@@ -124,7 +146,7 @@ func (p *plan) chooseNodata() error {
 	} else if size := math.Abs(v); isLimit(from, v) {
 		isRounded := size < math.MaxFloat32 && float32(size) != math.MaxFloat32
 		switch {
-		case isRounded && copies:
+		case isRounded && p.copies():
 			p.Corrections = append(p.Corrections, copiedNodata)
 		case isRounded:
 			m.rounded = float32(v)
@@ -133,19 +155,17 @@ func (p *plan) chooseNodata() error {
 			v = math.Copysign(math.MaxFloat32, v)
 		}
 	}
-	m.value, m.stored = held(from, v)
-	if l.Bits%8 != 0 && v > l.white() && (p.Converted || p.stretches()) {
-		m.stored = false
-	}
-	if !m.stored && p.Type.IsFloat() {
-		m.value, m.declared = held(p.Type, v)
-	}
 	name := from.String()
 	if l.Bits%8 != 0 {
 		name = fmt.Sprint("uint", l.Bits)
 	}
-	switch {
-	case m.any():
+	inFile, fileHolds := held(from, v)
+	inResult, resultHolds := held(p.Type, v)
+	switch isBeyond := l.Bits%8 != 0 && v > l.white() && (p.Converted || p.stretches()); {
+	case fileHolds && !isBeyond:
+		m.value, m.origin = inFile, stored
+	case resultHolds && p.Type.IsFloat():
+		m.value, m.origin = inResult, declared
 	case m.masks:
 		p.Notices.Add(notice.Of("GDAL's value for missing samples ignored: no sample of type %s can be %s", name, text))
 	default:
@@ -174,17 +194,21 @@ func (p *plan) unround() {
 
 // chooseMask decides what becomes of the file's mask.
 func (p *plan) chooseMask() {
-	p.FromMask = p.l.Masked && p.missing.masks && !p.opacity.fromMask && !p.opacity.andMask
-	p.UsesMask = p.FromMask || p.opacity.andMask || p.opacity.fromMask && p.opacity.used
 	m := &p.missing
-	p.makesRoom = p.o.Holes && p.o.Nodata != None && !p.Alpha && !p.FromMask && !m.any()
-	if p.FromMask && !m.any() || p.makesRoom {
-		p.widen()
-		m.declared = true
-		m.value, _ = p.Type.Spare().Value()
+	if p.Mask == MaskIsAlpha && !p.opacity.used {
+		p.Mask = MaskUnused
+	} else if p.Mask == MaskUnused && p.l.Masked && m.masks {
+		p.Mask = MaskIsNodata
 	}
 	switch {
-	case !p.l.Masked || p.UsesMask:
+	case m.any():
+	case p.Mask == MaskIsNodata:
+		p.takeSpare(declared)
+	case p.o.Policy.Holes && p.o.Nodata != None && !p.Alpha:
+		p.takeSpare(forHoles)
+	}
+	switch {
+	case !p.l.Masked || p.UsesMask():
 	case p.Unheeded:
 		p.Notices.Add(MaskDropped().Keeps("nodata=file", "it"))
 	default:
@@ -192,22 +216,29 @@ func (p *plan) chooseMask() {
 	}
 }
 
+// takeSpare marks missing samples by a value that the file does not name.
+func (p *plan) takeSpare(o origin) {
+	p.widen()
+	p.missing.origin = o
+	p.missing.value, _ = p.Type.Spare().Value()
+}
+
 // correctNodata names what earlier versions did differently.
 func (p *plan) correctNodata() {
 	m, o := p.missing, p.o
-	wasIgnored := m.any() && o.Nodata == "" && p.usual && !o.Heeds
-	widened := o.Floats && (m.unifies || p.FromMask && m.declared && p.keeps && p.Converted)
+	wasIgnored := m.any() && o.Nodata == "" && p.usual && o.Policy.Missing != HeedAll
+	widened := o.Policy.Use == ToFloats && (m.origin == unified || p.Mask == MaskIsNodata && m.origin == declared && p.keeps && p.Converted)
 	switch {
-	case m.unifies && m.differs:
+	case m.origin == unified && m.differs:
 		p.Corrections = append(p.Corrections, nodataOfBands)
 	case wasIgnored || widened:
 		p.Corrections = append(p.Corrections, respectedNodata)
 	}
 }
 
-// makeRoom adds the stage that frees a value for Options.Holes.
+// makeRoom adds the stage that frees a value for Policy.Holes.
 func (p *plan) makeRoom() {
-	if !p.makesRoom {
+	if p.missing.origin != forHoles {
 		return
 	}
 	sample, other, text := p.spare(p.Type)
@@ -249,12 +280,12 @@ func (m *missing) through(from, to dtype.Type, apply applier, lossy bool) applie
 
 // applyMask adds the stage that makes masked pixels missing.
 func (p *plan) applyMask() {
-	if !p.FromMask {
+	if p.Mask != MaskIsNodata {
 		return
 	}
 	m, c := p.missing, &p.colours
 	sample, other, text := p.spare(p.Type)
-	if m.stored { // no valid sample has the value
+	if m.stored() { // no valid sample has the value
 		other, text = nil, string(m.text())
 	}
 	p.Notices.Add(notice.Missing.Of("masked pixels became %s", text))

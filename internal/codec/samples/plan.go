@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"halorun/internal/codec/metadata"
-	"halorun/internal/colour"
 	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/kernels/dtype"
@@ -18,19 +17,21 @@ type plan struct {
 	l Layout
 	o Options
 
-	keeps     bool    // the depth
-	usual     bool    // the picture can become grey or RGB of 8 bits with these options
-	expands   bool    // a palette or a model of colours gives RGB or grey of 8 bits
-	white     float64 // among the samples of the last stage
-	makesRoom bool    // a spare value marks Options.Holes
-	opacity   opacity
-	missing   missing
+	keeps   bool    // the depth
+	usual   bool    // the picture can become grey or RGB of 8 bits with these options
+	expands bool    // a palette or a model of colours gives RGB or grey of 8 bits
+	white   float64 // among the samples of the last stage
+	opacity opacity
+	missing missing
 }
 
 // New returns the Step from a Layout to what the options ask for.
 func New(l Layout, o Options) (*Step, error) {
-	if o.GreyOrRGB {
-		o.Depth, o.Nodata, o.Keeps, o.Respects = "", "", false, false
+	if o.Policy.Depth == GreyOrRGB {
+		o.Depth, o.Nodata = "", ""
+		if o.Policy.Missing == HeedNodata {
+			o.Policy.Missing = IgnoreInPhotos
+		}
 	}
 	if o.Nodata == None {
 		l.Nodata, l.Nodatas, l.Masked = "", nil, false
@@ -44,6 +45,7 @@ func New(l Layout, o Options) (*Step, error) {
 			return nil, err
 		}
 	}
+	p.chooseMask()
 	p.correctNodata()
 	p.narrow()
 	p.build()
@@ -56,15 +58,18 @@ func (p *plan) chooseDepth() error {
 	coloured := n == 0 && l.NoColours == nil || n == 1 || n == 3
 	ranged := l.NoRange == nil && !(p.Chosen && l.Palette != nil)
 	p.usual = coloured && (ranged || o.Scale != nil && (o.Depth == "" || o.Depth == Eight))
-	p.keeps = o.Depth == Keep || o.Depth == "" && o.Scale == nil && (o.Keeps || o.Nodata != "" || !p.usual)
+	p.keeps = o.Depth == Keep || o.Depth == "" && o.Scale == nil && (o.Policy.Depth >= KeepDepth || o.Nodata != "" || !p.usual)
 	switch {
-	case o.GreyOrRGB && l.Palette != nil && (p.Chosen || o.Scale != nil):
-		return errors.New("option bands and option scale do not work with a palette; leave them out")
-	case o.GreyOrRGB && l.NoRange != nil && o.Scale == nil:
-		return l.NoRange
-	case n == 0 && l.NoColours != nil && (o.GreyOrRGB || l.Unknown):
+	case o.Policy.Depth != GreyOrRGB && n == 0 && l.Unknown:
 		return l.NoColours
-	case o.GreyOrRGB && !coloured:
+	case o.Policy.Depth != GreyOrRGB:
+	case l.Palette != nil && (p.Chosen || o.Scale != nil):
+		return errors.New("option bands and option scale do not work with a palette; leave them out")
+	case l.NoRange != nil && o.Scale == nil:
+		return l.NoRange
+	case n == 0 && l.NoColours != nil:
+		return l.NoColours
+	case !coloured:
 		return option.Errorf("bands", ": use one band or three, not %d", n)
 	}
 	return nil
@@ -95,7 +100,7 @@ func (p *plan) chooseBands() error {
 	case p.expands && o.Scale != nil:
 		return errors.New("option scale works with the colours of this image only if option bands chooses some of them")
 	}
-	if l.Palette != nil && (o.Indexes || measured) && p.keeps && o.Scale == nil && slices.Equal(p.Picked, []int{1}) {
+	if l.Palette != nil && (o.Policy.Palette != Colours || measured) && p.keeps && o.Scale == nil && slices.Equal(p.Picked, []int{1}) {
 		p.keepIndexes()
 	}
 	if l.Palette != nil && p.expands && p.keeps {
@@ -126,7 +131,9 @@ func (p *plan) narrow() {
 // keepIndexes delivers the Palette, unless alpha needs the colours.
 func (p *plan) keepIndexes() {
 	l, o := p.l, p.o
-	if l.Masked && (o.MaskIsAlpha && !o.Unchanged || o.Heeds && o.Background != nil) || !o.DropsAlpha() && (l.Alpha > 0 || l.ClearPalette && !(o.KeepAlpha && o.Clear)) {
+	maskIsAlpha := o.asksForAlpha() && o.Policy.Depth != StoredValue || o.Policy.Missing == HeedAll && o.Background != nil
+	staysClear := o.keepsAlpha() && o.Policy.Palette == KeepClearIndexes
+	if l.Masked && maskIsAlpha || !o.DropsAlpha() && (l.Alpha > 0 || l.ClearPalette && !staysClear) {
 		return
 	}
 	p.expands, p.Palette = false, slices.Clone(l.Palette)
@@ -155,7 +162,7 @@ func (p *plan) chooseType() error {
 		return p.l.NoRange
 	}
 	p.o.Scale = (&Scale{0, p.white})
-	if !p.o.GreyOrRGB {
+	if p.o.Policy.Depth != GreyOrRGB {
 		p.noteLostBits(notice.Of("floating point reduced to %d bits: 0 to %v became 0 to %v", 8*p.Type.Bytes(), p.white, p.Type.White()))
 	}
 	return nil
@@ -164,7 +171,7 @@ func (p *plan) chooseType() error {
 // noteLostBits adds a notice about bits that are lost, with the option that keeps them.
 func (p *plan) noteLostBits(n notice.Notice) {
 	switch {
-	case p.o.GreyOrRGB, p.o.OnlyBytes:
+	case p.o.Policy.Depth == GreyOrRGB, p.o.Policy.Holds.OnlyBytes():
 	case p.expands:
 		n = n.Use("depth=keep", "{} keeps the samples if option bands chooses them")
 	case p.o.Depth != "":
@@ -180,9 +187,9 @@ func (p *plan) noteLostBits(n notice.Notice) {
 func (p *plan) build() {
 	l, o := p.l, p.o
 	reduces := l.Type == dtype.Uint16 && p.Type == dtype.Uint8 && o.Scale == nil && !p.expands
-	mixesFirst := reduces && l.Bits == 16 && !p.missing.any() && !p.opacity.multiplies && !p.UsesMask
+	mixesFirst := reduces && l.Bits == 16 && !p.missing.any() && p.opacity.loss != multiplied && !p.UsesMask()
 	// Alpha that needs no rule of its own is one more band.
-	asBand := p.Alpha && l.Alpha > 0 && !l.Associated && !l.Inverted && !p.expands && !p.missing.any() && !p.UsesMask && p.white == l.Type.White() &&
+	asBand := p.Alpha && l.Alpha > 0 && !l.Associated && !l.Inverted && !p.expands && !p.missing.any() && !p.UsesMask() && p.white == l.Type.White() &&
 		(!p.Converted || mixesFirst)
 	p.colours = l.gathered(p.Picked...)
 	if asBand {
@@ -206,53 +213,21 @@ func (p *plan) build() {
 	p.Notices.Add(p.dropped()...)
 }
 
-// chooseAlpha decides what becomes of alpha.
-func (p *plan) chooseAlpha() error {
-	l, o := p.l, &p.o
-	o.KeepAlpha = o.KeepAlpha && (o.OnlyFor == nil || o.OnlyFor(p.Type))
-	has := l.Alpha > 0 || l.Key != nil || l.ClearPalette && p.Palette == nil
-	switch {
-	case p.expands && l.Palette == nil: // as in libtiff
-		has = false
-	case o.DropsAlpha() && l.Manner == Libtiff && l.Colours == 3 && l.Alpha == 4 && !l.Associated && p.usual && !p.Chosen &&
-		!p.keeps && o.Scale == nil && p.Type == dtype.Uint8:
-		p.opacity.multiplies, o.Background = true, new(colour.RGB)
-	}
-	onlyMask := l.Masked && o.Heeds && o.Nodata == "" && !p.missing.any()
-	lossless := onlyMask && (o.Mask == MaskAsAlpha || o.Mask == MaskBySamples && p.usual || o.Picks && o.Scale == nil)
-	if onlyMask && p.usual && !lossless {
-		p.Corrections = append(p.Corrections, respectedNodata)
-	}
-	if lossless {
-		has, o.KeepAlpha = has && !o.DropsAlpha(), o.KeepAlpha || o.KeepsMask
-		p.opacity.andMask, p.opacity.multiplies = has, p.opacity.multiplies && has
-	}
-	p.opacity.fromMask = l.Masked && (o.MaskIsAlpha || lossless) && !has
-	p.opacity.used = (has || p.opacity.fromMask) && !o.DropsAlpha()
-	p.Alpha = p.opacity.used && o.KeepAlpha
-	p.AlphaFromMask = p.Alpha && p.opacity.fromMask && !o.MaskIsAlpha
-	p.chooseMask()
-	if n := len(p.Picked); p.opacity.used && !p.Alpha && n != 1 && n != 3 && !o.Background.Grey() {
-		return option.Errorf("background", ": an image of %d bands has no colours; use black, white or a grey", n)
-	}
-	return nil
-}
-
 // dropped returns the notices about bands that are left out although the user did not choose any.
 func (p *plan) dropped() (notices notice.List) {
 	l := p.l
 	hasAlpha, others := l.Alpha > 0 || l.Key != nil || l.ClearPalette, l.Bands-len(p.Picked)-min(l.Alpha, 1)
 	switch {
 	case p.Chosen:
-	case p.opacity.multiplies:
+	case p.opacity.loss == multiplied:
 		notices.Add(notice.AlphaDropped.Of("alpha dropped: the colours were multiplied by it, so transparent parts became black"))
-	case hasAlpha && (p.o.DropsAlpha() || p.expands && l.Palette == nil):
+	case hasAlpha && (p.opacity.loss == ignored || p.expands && l.Palette == nil):
 		notices.Add(metadata.NoAlpha())
 	case others > 0 && l.Colours == 4:
 		notices.Add(notice.Of("spot colours dropped: only cyan, magenta, yellow and black were converted"))
 	case others > 0 && l.Palette == nil:
 		notices.Add(notice.Of("band %d dropped: the file does not call it alpha", l.Bands).Use(fmt.Sprint("bands=", l.Bands), "{} reads it"))
-		if p.o.AnyBands && p.o.Depth == "" && p.o.Scale == nil {
+		if p.o.Policy.Holds.AnyBands && p.o.Depth == "" && p.o.Scale == nil {
 			notices[0] = notices[0].Keeps("depth=keep", "all bands")
 		}
 	}

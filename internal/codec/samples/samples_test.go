@@ -18,7 +18,7 @@ import (
 )
 
 // stored returns sample i of a row in the plainest way, as little-endian bytes of l.Type.
-func stored(l Layout, row []byte, i int) []byte {
+func storedRow(l Layout, row []byte, i int) []byte {
 	if l.Bits%8 != 0 {
 		v := 0
 		for at := i * l.Bits; at < (i+1)*l.Bits; at++ {
@@ -44,7 +44,7 @@ func TestBandsAndScale(t *testing.T) {
 		if fewer := map[dtype.Type][]int{dtype.Uint8: {8, 1, 2, 4, 5}, dtype.Uint16: {16, 10, 12}, dtype.Float32: {32, 16}}[l.Type]; fewer != nil {
 			l.Bits = rapid.SampledFrom(fewer).Draw(t, "bits")
 		}
-		o := Options{Depth: Keep, Unchanged: true, Bands: rapid.SliceOfN(rapid.IntRange(1, l.Bands), 0, 5).Draw(t, "picked")}
+		o := Options{Depth: Keep, Bands: rapid.SliceOfN(rapid.IntRange(1, l.Bands), 0, 5).Draw(t, "picked"), Policy: Policy{Depth: StoredValue}}
 		if rapid.Bool().Draw(t, "scaled") {
 			o.Scale, o.Depth = &Scale{-3, 1000}, rapid.SampledFrom([]string{"", Sixteen, Float}).Draw(t, "depth")
 		}
@@ -66,7 +66,7 @@ func TestBandsAndScale(t *testing.T) {
 			if l.Planar {
 				plane, at = band, column
 			}
-			want := stored(l, planes[plane], at)
+			want := storedRow(l, planes[plane], at)
 			if o.Scale != nil {
 				v := (l.Type.At(want, 0) + 3) * s.Type.White() / 1003
 				if !s.Type.IsFloat() {
@@ -118,14 +118,14 @@ func TestRules(t *testing.T) {
 		facts   string // of the notices or the error
 	}{
 		"8 bits as before": {layoutOf(u16, 1, tag("0")), Options{}, v{0x1234}, v{0x12}, u8, "", "16 depth=keep"},
-		"keeps":            {layoutOf(u16, 1, tag("0")), Options{Keeps: true}, v{0x1234}, v{0x1234}, u16, "", ""},
-		"scale gives 8":    {layoutOf(f32, 1, tag("0")), Options{Keeps: true, Scale: &Scale{0, 2}}, v{1, nan}, v{128, 0}, u8, "", ""},
+		"keeps":            {layoutOf(u16, 1, tag("0")), Options{Policy: Policy{Depth: KeepDepth}}, v{0x1234}, v{0x1234}, u16, "", ""},
+		"scale gives 8":    {layoutOf(f32, 1, tag("0")), Options{Scale: &Scale{0, 2}, Policy: Policy{Depth: KeepDepth}}, v{1, nan}, v{128, 0}, u8, "", ""},
 		"signed":           {layoutOf(i16, 1, tag("-9999")), Options{}, v{-5}, v{-5}, i16, "-9999", ""},
 		"two bands":        {layoutOf(u16, 3), Options{Bands: []int{3, 1}}, v{1, 2, 3}, v{3, 1}, u16, "", ""},
 		"fourth band":      {layoutOf(u8, 4, extra), Options{}, v{1, 2, 3, 4}, v{1, 2, 3}, u8, "", "band 4"},
-		"fourth band kept": {layoutOf(u8, 4, extra), Options{Keeps: true}, v{1, 2, 3, 4}, v{1, 2, 3, 4}, u8, "", ""},
+		"fourth band kept": {layoutOf(u8, 4, extra), Options{Policy: Policy{Depth: KeepDepth}}, v{1, 2, 3, 4}, v{1, 2, 3, 4}, u8, "", ""},
 		"too many":         {l: layoutOf(u8, MaxBands+1), facts: "1025 1024 bands"},
-		"only colours":     {l: layoutOf(u8, 5), o: Options{GreyOrRGB: true}, facts: "no colours"},
+		"only colours":     {l: layoutOf(u8, 5), o: Options{Policy: Policy{Depth: GreyOrRGB}}, facts: "no colours"},
 		"to 16":            {layoutOf(u8, 1), Options{Depth: Sixteen, Nodata: "1"}, v{1, 255}, v{257, 65535}, u16, "257", ""},
 		"to float":         {layoutOf(i16, 1), Options{Depth: Float, Nodata: "nan"}, v{-7}, v{-7}, f32, "nan", ""},
 		"float to 16":      {l: layoutOf(f32, 1), o: Options{Depth: Sixteen}, facts: "no range"},
@@ -136,26 +136,26 @@ func TestRules(t *testing.T) {
 		"mask":             {layoutOf(u8, 1, masked), Options{Nodata: File}, v{7, 0, 255}, v{255, 0, 254}, u8, "255", "255 254"},
 		"mask of floats":   {layoutOf(f32, 1, masked), Options{}, v{7, 8}, v{nan, 8}, f32, "nan", "nan"},
 		"mask and tag":     {layoutOf(i16, 1, masked, tag("3")), Options{}, v{7, 3, 4}, v{3, 3, 4}, i16, "3", "3"},
-		"mask as alpha":    {layoutOf(i16, 1, masked), Options{KeepAlpha: true, MaskIsAlpha: true}, v{7, 8}, v{7, 0, 8, 32767}, i16, "", ""},
-		"float alpha":      {layoutOf(u8, 2, alpha), Options{Depth: Float, KeepAlpha: true}, v{9, 255}, v{9, 1}, f32, "", ""},
+		"mask as alpha":    {layoutOf(i16, 1, masked), Options{Alpha: Keep}, v{7, 8}, v{7, 0, 8, 32767}, i16, "", ""},
+		"float alpha":      {layoutOf(u8, 2, alpha), Options{Depth: Float, Alpha: Keep}, v{9, 255}, v{9, 1}, f32, "", ""},
 		"flat floats":      {layoutOf(f32, 2, alpha), Options{Background: white}, v{0.5, 0.5, nan, 0}, v{0.75, 1}, f32, "", ""},
-		"flat 16":          {layoutOf(u16, 2, alpha), Options{Keeps: true, Background: &colour.RGB{255, 0, 1}}, v{9, 0}, v{65535, 0, 257}, u16, "", ""},
-		"colours":          {layoutOf(u8, 1, palette), Options{Indexes: true}, v{1, 2}, v{255, 5, 6, 0, 0, 0}, u8, "", ""},
-		"indexes":          {layoutOf(u8, 1, palette), Options{Indexes: true, Keeps: true}, v{1}, v{1}, u8, "", ""},
+		"flat 16":          {layoutOf(u16, 2, alpha), Options{Background: &colour.RGB{255, 0, 1}, Policy: Policy{Depth: KeepDepth}}, v{9, 0}, v{65535, 0, 257}, u16, "", ""},
+		"colours":          {layoutOf(u8, 1, palette), Options{Policy: Policy{Palette: KeepIndexes}}, v{1, 2}, v{255, 5, 6, 0, 0, 0}, u8, "", ""},
+		"indexes":          {layoutOf(u8, 1, palette), Options{Policy: Policy{Depth: KeepDepth, Palette: KeepIndexes}}, v{1}, v{1}, u8, "", ""},
 		"first band":       {layoutOf(u8, 1, palette), Options{Bands: []int{1}}, v{1}, v{1}, u8, "", ""},
 		"missing class":    {layoutOf(u8, 1, palette), Options{Nodata: "0"}, v{0, 1}, v{255, 255, 255, 254, 5, 6}, u8, "255", "index 254"},
-		"kept colours":     {layoutOf(u8, 1, palette), Options{Keeps: true}, v{0}, v{1, 2, 3}, u8, "", "RGB bands=1"},
-		"indexes of a LUT": {layoutOf(u8, 1, lut), Options{Keeps: true}, v{1}, v{1}, u8, "", ""},
+		"kept colours":     {layoutOf(u8, 1, palette), Options{Policy: Policy{Depth: KeepDepth}}, v{0}, v{1, 2, 3}, u8, "", "RGB bands=1"},
+		"indexes of a LUT": {layoutOf(u8, 1, lut), Options{Policy: Policy{Depth: KeepDepth}}, v{1}, v{1}, u8, "", ""},
 		"LUT to float":     {layoutOf(u8, 1, lut), Options{Depth: Float}, v{1}, v{1}, f32, "", ""},
 		"LUT as before":    {layoutOf(u8, 1, lut), Options{}, v{0}, v{1, 2, 3}, u8, "", ""},
-		"one bit":          {layoutOf(u8, 1, oneBit), Options{Keeps: true}, v{128}, v{255}, u8, "", "255 depth=stored"},
+		"one bit":          {layoutOf(u8, 1, oneBit), Options{Policy: Policy{Depth: KeepDepth}}, v{128}, v{255}, u8, "", "255 depth=stored"},
 		"rounded tag":      {layoutOf(f32, 1, tag("-3.40282e+38")), Options{}, v{-last, -3.402823e38, -3.40282e38, -3e38, last}, v{-last, -last, -last, -3e38, last}, f32, dtype.NodataOf(-last), ""},
 		"another nodata":   {layoutOf(f32, 1, tag("-9")), Options{Nodata: "5"}, v{-9, 5}, v{-9, 5}, f32, "5", "-9 nodata"},
 		"the same nodata":  {layoutOf(f32, 1, tag("-3.40282e+38")), Options{Nodata: "-3.4028235e+38"}, v{1}, v{1}, f32, dtype.NodataOf(-last), ""},
 		"rounded up":       {layoutOf(f32, 1), Options{Nodata: "3.40283e+38"}, v{last}, v{last}, f32, dtype.NodataOf(last), ""},
-		"measured mask":    {layoutOf(u16, 1, masked), Options{Nodata: File, Unchanged: true}, v{7, 65535}, v{nan, 65535}, f32, "nan", "nan"},
-		"measured int8":    {layoutOf(dtype.Int8, 1, masked), Options{Nodata: File, Unchanged: true}, v{7, -128}, v{nan, -128}, f32, "nan", "nan"},
-		"measured uint32":  {layoutOf(dtype.Uint32, 1, masked), Options{Nodata: File, Unchanged: true}, v{7, 1<<32 - 1}, v{nan, 1<<32 - 1}, dtype.Float64, "nan", "nan"},
+		"measured mask":    {layoutOf(u16, 1, masked), Options{Nodata: File, Policy: Policy{Depth: StoredValue}}, v{7, 65535}, v{nan, 65535}, f32, "nan", "nan"},
+		"measured int8":    {layoutOf(dtype.Int8, 1, masked), Options{Nodata: File, Policy: Policy{Depth: StoredValue}}, v{7, -128}, v{nan, -128}, f32, "nan", "nan"},
+		"measured uint32":  {layoutOf(dtype.Uint32, 1, masked), Options{Nodata: File, Policy: Policy{Depth: StoredValue}}, v{7, 1<<32 - 1}, v{nan, 1<<32 - 1}, dtype.Float64, "nan", "nan"},
 	} {
 		s, err := New(c.l, c.o)
 		if c.out == nil || err != nil {

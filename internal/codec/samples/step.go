@@ -22,7 +22,7 @@ type Step struct {
 	OwnNodata []dtype.Nodata
 	// AlphaFromMask says that Alpha stands for the file's mask, although no option has asked for that.
 	AlphaFromMask bool
-	FromMask      bool        // pixels that the file's mask hides are Nodata
+	Mask          MaskUse
 	Unheeded      bool        // the file's value and mask do not count, but would with Options.Nodata File
 	Notices       notice.List // for the user: what was changed or dropped
 	Corrections   []string    // name the reasons why earlier versions delivered other samples
@@ -31,7 +31,6 @@ type Step struct {
 	Chosen    bool  // by Options.Bands
 	Indexes   bool  // the samples are those of a palette, whether or not Palette is set
 	Narrowed  bool  // to Options.Needs
-	UsesMask  bool  // Row needs the mask
 	Unscaled  bool  // by Options.Unscale; the results then count as the stored values
 	Converted bool  // the type or the scale is not that of the file
 	// A sample v stands for the stored value Gain·v + Offset. Gain is 0 if there is no such rule.
@@ -40,6 +39,20 @@ type Step struct {
 	colours chain
 	alpha   *chain // nil: no stage of colours needs it
 }
+
+// MaskUse says what the file's mask has become.
+type MaskUse int
+
+// The values of MaskUse.
+const (
+	MaskUnused   MaskUse = iota
+	MaskIsNodata         // the pixels that it hides are Step.Nodata
+	MaskIsAlpha
+	maskJoinsAlpha // the file has alpha, too, and the mask hides further pixels
+)
+
+// UsesMask reports whether Row needs the mask.
+func (s *Step) UsesMask() bool { return s.Mask != MaskUnused }
 
 // PixelBytes returns the size of a delivered pixel.
 func (s *Step) PixelBytes() int { return s.Bands * s.Type.Bytes() }
@@ -72,7 +85,7 @@ func (s *Step) Row(dst []byte, planes [][]byte, x int, mask []byte) {
 	most := partSamples / max(len(s.Picked)+1, 4)
 	for at, all := 0, len(dst)/size; at < all; at += most {
 		w.pixels = min(most, all-at)
-		if s.UsesMask {
+		if s.UsesMask() {
 			w.mask = mask[at:][:w.pixels]
 		}
 		if s.alpha != nil {

@@ -33,13 +33,13 @@ func (p *plan) pickedNodata() []dtype.Nodata {
 // widen chooses floating point if the caller takes that as well. NaN then marks missing samples, so valid ones
 // keep their values.
 func (p *plan) widen() {
-	switch o := p.o; {
-	case !p.keeps || o.Scale != nil || p.Unscaled:
-	case o.Floats && !o.Flags:
+	switch rules := p.o.Policy; {
+	case !p.keeps || p.o.Scale != nil || p.Unscaled:
+	case rules.Use == ToFloats && !rules.Bits:
 		p.Type = dtype.Float32
-	case o.Floats && p.Type.Bytes() < 8:
+	case rules.Use == ToFloats && p.Type.Bytes() < 8:
 		p.Type = p.floats()
-	case !o.Unchanged || o.Nodata != File || p.Type.IsFloat():
+	case rules.Depth != StoredValue || p.o.Nodata != File || p.Type.IsFloat():
 	case p.Type.Bytes() < 4:
 		p.Type = dtype.Float32
 	default:
@@ -50,7 +50,7 @@ func (p *plan) widen() {
 
 // floats returns the type of floating point for the stored samples.
 func (p *plan) floats() dtype.Type {
-	if t := p.l.Type; t == dtype.Float64 || p.o.Flags && t.Bytes() >= 4 && !t.IsFloat() {
+	if t := p.l.Type; t == dtype.Float64 || p.o.Policy.Bits && t.Bytes() >= 4 && !t.IsFloat() {
 		return dtype.Float64
 	}
 	return dtype.Float32
@@ -87,7 +87,7 @@ func holeOf(t dtype.Type, n dtype.Nodata) hole {
 // unify adds the stage that gives the missing samples of all bands one value, since operations know only one.
 func (p *plan) unify() {
 	m, c := &p.missing, &p.colours
-	if !m.unifies {
+	if m.origin != unified {
 		return
 	}
 	from, to := c.kind, c.kind
@@ -106,7 +106,7 @@ func (p *plan) unify() {
 		holes[i] = holeOf(from, n)
 	}
 	sample, other, text := p.spare(to)
-	if m.differs && p.o.Scale == nil && !p.o.Unchanged && !p.Unscaled {
+	if m.differs && p.o.Scale == nil && p.o.Policy.Depth != StoredValue && !p.Unscaled {
 		p.Notices.Add(notice.Of("the bands have different nodata values: missing samples became %s", text))
 	}
 	size := to.Bytes()

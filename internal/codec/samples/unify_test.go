@@ -29,8 +29,8 @@ func TestEachBandKeepsItsHoles(t *testing.T) {
 			l.Nodatas = append(l.Nodatas, rapid.SampledFrom([]dtype.Nodata{"", "0", "1", kind.Spare()}).Draw(t, "nodata"))
 		}
 		o := rapid.SampledFrom([]Options{
-			{Nodata: File}, {Nodata: None}, {Respects: true, Floats: true, Keeps: true}, {Respects: true, Scale: &Scale{0, 7}},
-			{Unchanged: true, Depth: Keep, Nodata: File},
+			{Nodata: File}, {Nodata: None}, {Policy: Policy{Depth: KeepDepth, Missing: HeedNodata, Use: ToFloats}}, {Scale: &Scale{0, 7}, Policy: Policy{Missing: HeedNodata}},
+			{Depth: Keep, Nodata: File, Policy: Policy{Depth: StoredValue}},
 		}).Draw(t, "options")
 		o.Bands = rapid.SliceOfN(rapid.IntRange(1, l.Bands), 0, 2).Draw(t, "picked")
 		s, err := New(l, o)
@@ -45,7 +45,7 @@ func TestEachBandKeepsItsHoles(t *testing.T) {
 		s.Row(got, [][]byte{row}, 0, mask)
 		value, marks := s.Nodata.Value()
 		told := slices.ContainsFunc(s.Notices.Lines(), func(n string) bool { return strings.Contains(n, "valid samples") })
-		if told && (o.Floats || o.Unchanged) {
+		if told && (o.Policy.Use == ToFloats || o.Policy.Depth == StoredValue) {
 			t.Fatalf("valid samples change: %q", s.Notices)
 		}
 		for i := range width * s.Bands {
@@ -66,7 +66,7 @@ func TestEachBandKeepsItsHoles(t *testing.T) {
 // Integers of 64 bits beside the value are valid, although a float64 cannot tell them from it.
 func TestFloatsOfLongIntegers(t *testing.T) {
 	l := Layout{Type: dtype.Int64, Bits: 64, Bands: 1, Colours: 1, Nodata: "-9223372036854775806"}
-	s, err := New(l, Options{Keeps: true, Respects: true, Floats: true})
+	s, err := New(l, Options{Policy: Policy{Depth: KeepDepth, Missing: HeedNodata, Use: ToFloats}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -23,11 +23,13 @@ func (p *plan) chooseUnscaling() error {
 		if m.Scale == 0 {
 			return option.Errorf("unscale", ": the scale of band %d is 0 or not a number; correct it with gdal_edit -scale", i+1)
 		}
-		p.Unscaled = p.Unscaled || m.IsScaled() || p.o.AlwaysUnscales
+		p.Unscaled = p.Unscaled || m.IsScaled() || p.o.Policy.AlwaysUnscales
 	}
 	if p.Unscaled {
 		l.Palette, l.ClearPalette, l.Inverted, l.NoRange = nil, false, false, errUnscaledRange
-		p.o.Picks = false // so that a mask becomes NaN
+	}
+	if p.Unscaled && p.o.Policy.Use == Picks {
+		p.o.Policy.Use = Computes // so that a mask becomes NaN
 	}
 	return nil
 }
@@ -42,10 +44,10 @@ func (p *plan) unscale() {
 	for _, band := range p.Picked[:c.bands] {
 		u.bands = append(u.bands, p.o.Unscale[band-1])
 	}
-	if m.stored {
+	if m.stored() {
 		u.missing = m.value
 	}
-	if m.stored || p.Type.IsFloat() {
+	if m.stored() || p.Type.IsFloat() {
 		m.value = math.NaN()
 	}
 	apply := u.wide

@@ -43,7 +43,7 @@ func TestUnscale(t *testing.T) {
 			}
 		}
 	}
-	if s, err := New(layoutOf(dtype.Uint32, 3), Options{Bands: []int{2}, Unscale: scales, Keeps: true}); err != nil || s.Type != dtype.Uint32 {
+	if s, err := New(layoutOf(dtype.Uint32, 3), Options{Bands: []int{2}, Unscale: scales, Policy: Policy{Depth: KeepDepth}}); err != nil || s.Type != dtype.Uint32 {
 		t.Errorf("a band without a scale has changed: %+v, %v", s, err)
 	}
 }

@@ -14,7 +14,7 @@ import (
 
 // channelsWith returns the bands of a picture with that many colours, after alpha was kept or flattened.
 func channelsWith(o samples.Options, colours int) int {
-	if o.KeepAlpha {
+	if o.Alpha == samples.Keep {
 		return colours + 1
 	} else if o.Background.Grey() {
 		return colours
@@ -38,7 +38,7 @@ func (p *picture) mixed(x, y int, u samples.Options) []byte {
 	a := sample(p.samples - 1)
 	var pixel []byte
 	for i := range channelsWith(u, p.samples-1) {
-		if u.KeepAlpha && i == p.samples-1 {
+		if u.Alpha == samples.Keep && i == p.samples-1 {
 			return append(pixel, reduce(a))
 		}
 		c := sample(min(i, p.samples-2))
@@ -47,7 +47,7 @@ func (p *picture) mixed(x, y int, u samples.Options) []byte {
 		}
 		associated := p.extra[0] == 1
 		switch {
-		case !u.KeepAlpha:
+		case u.Alpha != samples.Keep:
 			if !associated {
 				c = c * a / most
 			}
@@ -81,12 +81,12 @@ func TestAlpha(t *testing.T) {
 			return hash(x, y, s, p.bits)
 		}
 		file := p.file()
-		for _, u := range []samples.Options{{KeepAlpha: true}, {Background: &colour.RGB{250, 100, 3}}, {Background: &colour.RGB{9, 9, 9}}} {
+		for _, u := range []samples.Options{{Alpha: samples.Keep}, {Background: &colour.RGB{250, 100, 3}}, {Background: &colour.RGB{9, 9, 9}}} {
 			m, err := parse(file, Options{}, u)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if m.step.Alpha != u.KeepAlpha || m.Channels != channelsWith(u, p.samples-1) || strings.Contains(strings.Join(m.step.Notices.Lines(), ""), "alpha") {
+			if m.step.Alpha != (u.Alpha == samples.Keep) || m.Channels != channelsWith(u, p.samples-1) || strings.Contains(strings.Join(m.step.Notices.Lines(), ""), "alpha") {
 				t.Fatalf("%+v: %+v", u, m)
 			}
 			got, err := readWhole(m)
@@ -116,7 +116,7 @@ func TestAlpha(t *testing.T) {
 // TestNotAlpha checks that only ExtraSamples makes a band alpha, also with bands and a scale.
 func TestNotAlpha(t *testing.T) {
 	for _, extra := range [][]uint16{nil, {0}} {
-		for _, u := range []samples.Options{{}, {KeepAlpha: true}, {Background: &colour.RGB{255, 0, 0}}} {
+		for _, u := range []samples.Options{{}, {Alpha: samples.Keep}, {Background: &colour.RGB{255, 0, 0}}} {
 			p := kinds()["rgba"]
 			p.extra = extra
 			m, err := parse(p.file(), Options{}, u)
@@ -127,7 +127,7 @@ func TestNotAlpha(t *testing.T) {
 	}
 	p := &picture{width: 9, height: 5, rows: 5, samples: 5, bits: 16, photometric: colourRGB, extra: []uint16{0, 2}}
 	p.sample = func(x, y, s int) uint64 { return uint64(1000*s + x) }
-	m, err := parse(p.file(), Options{}, samples.Options{Bands: []int{4, 2, 1}, Scale: &samples.Scale{Min: 0, Max: 4095}, KeepAlpha: true})
+	m, err := parse(p.file(), Options{}, samples.Options{Bands: []int{4, 2, 1}, Scale: &samples.Scale{Min: 0, Max: 4095}, Alpha: samples.Keep})
 	if err != nil || !m.step.Alpha || m.Channels != 4 {
 		t.Fatalf("%+v, %v", m, err)
 	}
@@ -150,7 +150,7 @@ func TestWritesAlpha(t *testing.T) {
 			if c == None {
 				b = lay(o, rows)
 			}
-			m, err := parse(b, Options{}, samples.Options{KeepAlpha: true})
+			m, err := parse(b, Options{}, samples.Options{Alpha: samples.Keep})
 			if err != nil || !m.step.Alpha {
 				t.Fatalf("%+v, %v", m, err)
 			}

@@ -150,7 +150,7 @@ func TestReadsPalettes(t *testing.T) {
 			}
 			p.sample = func(x, y, s int) uint64 { return hash(x, y, s, bits) }
 			want := p.pixels(p.eight)
-			for _, use := range []samples.Options{{}, {KeepAlpha: true}} {
+			for _, use := range []samples.Options{{}, {Alpha: samples.Keep}} {
 				m, err := parse(p.file(), Options{}, use)
 				if err != nil {
 					t.Fatal(err)

@@ -507,8 +507,7 @@ func FuzzRead(f *testing.F) {
 	f.Add(lay(o, noisyRows(9, 7, 3)), 0, 0, 0.)
 	f.Add(jpegStrip(f, func(b []byte) []byte { return b }), 0, 0, 0.)
 	f.Fuzz(func(t *testing.T, b []byte, page, band int, scale float64) {
-		o := samples.Options{Depth: []string{"", samples.Keep, samples.Sixteen, samples.Float}[page>>8&3], KeepAlpha: page>>10&1 > 0, Indexes: true}
-		o.MaskIsAlpha = o.KeepAlpha
+		o := samples.Options{Depth: []string{"", samples.Keep, samples.Sixteen, samples.Float}[page>>8&3], Alpha: []string{"", samples.Keep}[page>>10&1], Policy: samples.Policy{Palette: samples.KeepIndexes}}
 		if page>>11&1 > 0 {
 			o.Nodata = samples.File
 		}

@@ -236,7 +236,7 @@ func (m *Image) Deliver(step *samples.Step) (err error) {
 	if m.Stored.Masked { // the step says what becomes of it
 		m.Notices = m.Notices.Without(notice.MaskDropped)
 	}
-	if step.UsesMask {
+	if step.UsesMask() {
 		m.mask, err = m.openMask()
 	}
 	return err

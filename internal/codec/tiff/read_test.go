@@ -24,7 +24,7 @@ func parseFrom(src io.ReaderAt, size int64, o Options, want ...samples.Options) 
 	if err != nil {
 		return nil, err
 	}
-	step, err := samples.New(m.Stored, append(want, samples.Options{GreyOrRGB: true})[0])
+	step, err := samples.New(m.Stored, append(want, samples.Options{Policy: samples.Policy{Depth: samples.GreyOrRGB}})[0])
 	if err != nil {
 		return nil, err
 	}

@@ -77,7 +77,7 @@ func TestMaskEqualsAlpha(t *testing.T) {
 		return hash(x, y, s, 7)
 	}
 	plain, masked := writeFile(t, "alpha.tif", p.file()), filepath.Join(t.TempDir(), "masked.tif")
-	keep := samples.Options{KeepAlpha: true, MaskIsAlpha: true}
+	keep := samples.Options{Alpha: samples.Keep}
 	_, want := readPath(t, plain, Options{}, keep)
 	for _, layout := range []string{"-co BLOCKYSIZE=16", "-co TILED=YES -co BLOCKXSIZE=32 -co BLOCKYSIZE=16 -co COMPRESS=LZW -co SPARSE_OK=YES -a_nodata 200"} {
 		gdalTranslate(t, append(strings.Fields("-b 1 -b 2 -b 3 -mask 4 "+layout), plain, masked)...)
@@ -92,7 +92,7 @@ func TestMaskEqualsAlpha(t *testing.T) {
 		}
 		half := Options{Level: func([][2]int, int) (int, error) { return 1, nil }}
 		m, got = readPath(t, masked, half, samples.Options{Nodata: samples.File})
-		if missing, _ := m.step.Nodata.Value(); !m.step.FromMask || got[0][0] != byte(missing) || slices.Min(got[0]) == byte(missing) {
+		if missing, _ := m.step.Nodata.Value(); m.step.Mask != samples.MaskIsNodata || got[0][0] != byte(missing) || slices.Min(got[0]) == byte(missing) {
 			t.Errorf("%s: level 1: %+v", layout, m.step)
 		}
 	}

@@ -88,7 +88,7 @@ func (m *Image) LabelsNotices() notice.List {
 	if shown == nil {
 		return nil
 	}
-	return notice.List{notice.Of("labels left out: %s", strings.Join(shown, ", ")).Advise("to convert one, add its folder to the path")}
+	return notice.List{notice.Labels.Of("labels left out: %s", strings.Join(shown, ", ")).Advise("to convert one, add its folder to the path")}
 }
 
 // MarksLabels reports whether the file with the attributes of a group says that it is a picture of labels.

@@ -108,7 +108,7 @@ func (p *Plane) Deliver(step *samples.Step, cacheBytes int) {
 		p.cacheBytes = cacheBytes
 	}
 	bands := step.Planes()
-	if step.UsesMask {
+	if step.UsesMask() {
 		bands = append(bands, p.image.Bands-1)
 	}
 	for _, band := range bands {
@@ -259,7 +259,7 @@ func (p *Plane) convert(r *reading, page int, rows [][]byte, at, n int) {
 				r.rows[band] = v.page(page)[i*v.stride:]
 			}
 		}
-		if p.step.UsesMask {
+		if p.step.UsesMask() {
 			r.mask = maskOf(r.mask, r.rows[p.image.Bands-1], n/p.step.PixelBytes(), p.files.Size)
 		}
 		p.step.Row(row[at:][:n], r.rows, 0, r.mask)

@@ -13,6 +13,7 @@ import (
 
 	"halorun/cmd/internal/server/display"
 	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/samples"
 	"halorun/internal/option"
 	"halorun/internal/raster"
 	"halorun/internal/scratch"
@@ -195,9 +196,9 @@ func (p *Picture) open(ctx context.Context, what raster.Options) (*raster.Reader
 	o := p.Read
 	o.Page, o.Bands, o.Level, o.Depth = what.Page, what.Bands, what.Level, cmp.Or(what.Depth, raster.DepthKeep)
 	o.Scale, o.Nodata, o.Memory = nil, cmp.Or(o.Nodata, raster.NodataFile), max(o.Memory, what.Memory)
-	o.ToScale, o.AmongLabels = true, true
+	o.Units.Pixel = true
 	if p.labels {
-		o.Indexes, o.Classes, o.Measures = true, true, true
+		o.Policy = samples.Labels()
 	}
 	if o.Background == nil {
 		o.Alpha = raster.AlphaKeep

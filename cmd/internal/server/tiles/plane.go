@@ -135,7 +135,7 @@ func (pl *plane) reopen(old *raster.Reader) (*raster.Reader, error) {
 		pl.channels = in.Meta.Channels(pl.stored.Bands)
 	}
 	// These kinds matter only if a file is written.
-	for _, n := range in.Notices.Without(notice.Missing, notice.Colours, notice.Palette, notice.Turned) {
+	for _, n := range in.Notices.Without(notice.Missing, notice.Colours, notice.Palette, notice.Labels, notice.Turned) {
 		if n.Remedy.Option == "scale" { // here it does not change the samples
 			n = notice.Notice{Fact: n.Fact}
 		}

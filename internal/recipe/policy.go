@@ -1,0 +1,130 @@
+package recipe
+
+import (
+	"slices"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/pyramid"
+	"halorun/internal/codec/samples"
+	"halorun/internal/raster"
+	"halorun/kernels"
+)
+
+// policy decides which samples a job reads, as docs/samples.md describes it. If no row of the table applies, an
+// image is treated like a photograph: grey and colours become 8 bits, alpha is dropped, the nodata value is ignored,
+// a palette gives its colours, and channels stay pages. Each row that applies keeps more. The options depth, scale,
+// bands, nodata, keep-alpha and background override the result while the image is read.
+func (r Recipe) policy(chain kernels.Chain) (p samples.Policy) {
+	o, keepsAll := r.Read, r.keepsAll(chain)
+	deep := samples.KeepDepth
+	if raster.Named(r.holder()).Capacity().OnlyBytes() { // such as JPEG
+		deep = samples.EightBits
+	}
+	beforeObjects, objects := chain.BeforeLabels()
+	objectsOfInput := objects && beforeObjects.UserCode() == nil
+	classes := objects && beforeObjects.KeepsIndexes()
+	afterCode, keepsHoles := chain, false
+	if len(chain) > 0 && chain[0].Def.RunsCode {
+		afterCode, keepsHoles = chain[1:], !chain.UserCode()[0].MayFill()
+	}
+	seesHidden := keepsAll && (slices.ContainsFunc(afterCode, isCalc) || afterCode.SeesHidden())
+
+	type keep = samples.Policy
+	for _, row := range []struct {
+		applies bool
+		keep
+	}{
+		// Option keep-all, or a setting that implies it.
+		{keepsAll, keep{Depth: deep, Alpha: samples.KeepAlpha, Missing: samples.HeedAll, LeastBands: raster.AllChannels}},
+		// OUTPUT has blocks: option block or pyramid, a COG, an OME-TIFF or a Zarr. Objects are the same for all outputs.
+		{r.inBlocks() && !objects, keep{Depth: deep, Alpha: samples.KeepAlpha, Missing: samples.HeedAll}},
+		// Operations such as calc, cast, components and python keep the depth, and so do two options.
+		{chain.KeepsDepth() || o.Nodata != "" || o.Project != "", keep{Depth: samples.KeepDepth}},
+		// calc and option scale respect nodata. The conversion to sRGB would refuse it.
+		{(slices.ContainsFunc(chain, isCalc) || o.Scale != nil) && !o.SRGB, keep{Missing: samples.HeedNodata}},
+
+		// Bands that are named, chosen or computed with may be channels.
+		{r.namesBands(chain) || len(o.Bands) > 0 && o.PagesText() == "", keep{LeastBands: raster.AllChannels}},
+		{len(o.Bands) == 0, keep{LeastBands: r.bandsOfCalc(chain)}},
+
+		// Transparent and missing pixels are not objects. That does not hold after user code, whose mask may have the
+		// value of nodata, such as 255, for objects.
+		{objects, keep{Meaning: samples.Objects}},
+		{objectsOfInput, keep{Alpha: samples.KeepAlpha, Missing: samples.HeedAll}},
+		{classes || r.Measures(), keep{Meaning: samples.Classes, Palette: samples.KeepClearIndexes}},
+		// Statistics and 'halorun measure' get the stored numbers.
+		{r.Stats || r.Measures(), keep{Depth: samples.StoredValue}},
+
+		// A mask is alpha for measuring, and for leading user code that fills no holes.
+		{r.Measures() || keepsAll && keepsHoles, keep{Mask: samples.MaskAsAlpha}},
+		// It becomes nodata where operations would see what it hides. The NaNs of calc must join it, since GDAL
+		// ignores a nodata value beside a mask.
+		{(seesHidden || chain.DecidesMissing()) && !o.SRGB && o.Alpha == "" && o.Background == nil, keep{Mask: samples.MaskAsValue}},
+	} {
+		if row.applies {
+			p = p.With(row.keep)
+		}
+	}
+	if planes, _ := r.planes(chain); p.Depth >= samples.KeepDepth || o.Depth == raster.DepthKeep || planes != "" {
+		p.Palette = max(p.Palette, r.paletteRule(chain, keepsAll))
+	}
+
+	// If OUTPUT cannot hold alpha, only a chain that removes alpha gets it.
+	out := raster.Named(r.alphaHolder())
+	switch p.AlphaFor = r.flattensLast(chain); {
+	case out.Name == "" || out.Writes.Alpha:
+	case p.AlphaFor != nil, objectsOfInput && o.Background == nil:
+		p.Alpha = samples.AlphaForCaller
+	default:
+		p.Alpha = samples.NoAlpha
+	}
+
+	if chain.KeepsIndexes() || classes {
+		p.Use = samples.Picks
+	} else if isCalc(chain[0]) {
+		p.Use = samples.ToFloats
+	}
+	p.HasFlags = func(name string) bool { return r.Measures() || chain.NeedsUnmixed(name) }
+	p.KeepsAll, p.Bits = keepsAll, chain.TakesBits()
+	p.Holds = out.Capacity()
+	return p
+}
+
+// paletteRule returns what a palette gives if the depth is kept. Its indexes stay if the chain only moves them, and OUTPUT
+// can hold them. Arrays get them without the palette, since programs that read arrays want the classes.
+func (r Recipe) paletteRule(chain kernels.Chain, keepsAll bool) samples.PaletteRule {
+	f := raster.Named(r.holder())
+	switch holds := f.Writes.Palette || f.Array() || f.Writes.AnyBands && keepsAll; {
+	case !holds || !chain.KeepsIndexes():
+		return samples.Colours
+	case r.Filter == pyramid.Average:
+		return samples.RefuseIndexes
+	case f.Name == "png":
+		return samples.KeepClearIndexes
+	}
+	return samples.KeepIndexes
+}
+
+// inBlocks reports whether OUTPUT has blocks of any number of bands.
+func (r Recipe) inBlocks() bool {
+	if r.Format == "" {
+		return r.Asked() && r.holder() == ""
+	}
+	return r.InChunks() && raster.Named(r.alphaHolder()).Writes.AnyBands
+}
+
+// bandsOfCalc returns how many bands the chain's first calc needs of INPUT, if more than one. Jobs of earlier releases
+// that work on single channels still get them.
+func (r Recipe) bandsOfCalc(chain kernels.Chain) int {
+	calc := slices.IndexFunc(chain, isCalc)
+	if calc < 0 || effectOf(chain[:calc], false) == metadata.Mixes {
+		return 0
+	}
+	_, did, _ := chain[:calc].On(kernels.Canvas{Colours: 1}) // Describe reports the error
+	if needs := chain[calc:].NeedsOf(nil, r.partnerNames()...); did.Coloured == "" && len(needs) > 0 && slices.Max(needs) > 1 {
+		return slices.Max(needs)
+	}
+	return 0
+}
+
+func isCalc(c kernels.Call) bool { return c.Def.Formula }

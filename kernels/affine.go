@@ -15,8 +15,8 @@ var _ = register(Definition{
 	Example: "affine:matrix=1 0.2 0;0 1 0",
 	Params: []Param{
 		{Name: "matrix", Label: "Matrix", Kind: KindText, Normalise: normaliseMatrix, Doc: "a b c;d e f, such as 1 0 20;0 1 -5 to move the image 20 pixels right and 5 up"},
-		{Name: "width", Label: "Width", Kind: KindInt, unit: "px", Max: maxSide, Usual: Range{0, 4000}, Step: 1, Length: true, Doc: "width of the result; 0: as before"},
-		{Name: "height", Label: "Height", Kind: KindInt, unit: "px", Max: maxSide, Usual: Range{0, 4000}, Step: 1, Length: true, Doc: "height of the result; 0: as before"},
+		pixelsParam("width", "Width", 0, 0, 4000, "width of the result; 0: as before"),
+		pixelsParam("height", "Height", 0, 0, 4000, "height of the result; 0: as before"),
 		valueParam,
 	},
 	Check: func(a Args) error {

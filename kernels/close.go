@@ -1,11 +1,8 @@
 package kernels
 
-var _ = register(Definition{
-	Name: "close", Order: 33, Label: "Remove dark details", Group: groupDetails,
-	Border: BorderReplicate, ownNodata: true, keeps: keepsUnits,
+var _ = registerMorphology(Definition{
+	Name: "close", Order: 33, Label: "Remove dark details", keeps: keepsUnits,
 	Summary: "remove small dark details, and fill small holes",
 	Doc:     "dilate, then erode: removes dark details smaller than the rectangle (MORPH_CLOSE)",
-	Params:  morphologyParams,
-	alongZ:  hasSizeZ,
 	Build:   func(a Args, _ int) ([]Op, error) { return sequence(a, dilation, erosion), nil },
 })

@@ -186,6 +186,14 @@ type Param struct {
 	file      *paramFile // allows @FILE instead of the text of a KindText; may be nil
 }
 
+// pixelsParam returns a parameter for a length or a position in whole pixels. usual is the most that people try.
+func pixelsParam(name, label string, byDefault, least, usual float64, doc string) Param {
+	return Param{
+		Name: name, Label: label, Kind: KindInt, unit: "px", Default: byDefault, Min: least, Max: maxSide,
+		Usual: Range{0, usual}, Step: 1, Length: true, Doc: doc,
+	}
+}
+
 // Range is the closed interval from Min to Max.
 type Range struct {
 	Min float64 `json:"min"`

@@ -199,3 +199,31 @@ func TestNaNOfCalc(t *testing.T) {
 		wantNotice(t, fmt.Sprint(c), found.Notices(), c.fact)
 	}
 }
+
+func TestChainKeepsWhatAllItsOperationsKeep(t *testing.T) {
+	for _, c := range []struct {
+		ops                string
+		grey, bands, units bool
+	}{
+		{"crop blur open cast:type=float32", false, true, true},
+		{"blur invert", false, true, false},
+		{"cast:from=1,to=2 flip", false, true, false},
+		{"gray", true, true, true},
+		{"gray", false, false, false},
+		{"invert sepia blur", false, false, false},
+	} {
+		if bands, units := MustParse(SplitChain(c.ops)...).Keeps(c.grey); bands != c.bands || units != c.units {
+			t.Errorf("%s, grey %t: keeps bands %t, units %t", c.ops, c.grey, bands, units)
+		}
+	}
+}
+
+func TestQuestionsAboutArgumentsSkipInvalidOnes(t *testing.T) {
+	args := []string{"conv:kernel=@missing.txt", "nothing", "resize:pixel=2um", "blur:size-z=3", "calc:expr=red"}
+	if u := UnitsOf(args); !u.Pixel || u.Leading != 0 || !AlongZ(args) || !NamesBands(args) || CodeKeepsAll(args) {
+		t.Errorf("wrong answers for %q", args)
+	}
+	if !CodeKeepsAll([]string{"nothing", "exec:command=cat,missing=keep"}) {
+		t.Error("missing=keep does not keep all")
+	}
+}

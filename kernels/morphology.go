@@ -17,6 +17,14 @@ const (
 	dilation = true
 )
 
+// registerMorphology registers an operation with what all morphological ones have in common.
+func registerMorphology(d Definition) struct{} {
+	d.Group, d.Border = groupDetails, BorderReplicate
+	d.Params, d.alongZ = morphologyParams, hasSizeZ
+	d.ownNodata = true
+	return register(d)
+}
+
 // morphologyParams are the parameters of all morphological operations.
 var morphologyParams = []Param{
 	{Name: "size", Label: "Size", Kind: KindInt, Default: 3, Min: 1, Max: 255, Odd: true, Usual: Range{1, 51}, Step: 2, Length: true, Doc: "width and height of the rectangle"},

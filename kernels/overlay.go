@@ -21,8 +21,8 @@ var _ = register(Definition{
 			file: &paramFile{kind: "a PNG or JPEG", most: maxOverlayFile, instead: "the image in base64", text: normaliseOverlayFile},
 			Doc:  "@FILE: a PNG, whose transparent parts stay transparent, or a JPEG"},
 		{Name: "at", Label: "Place", Kind: KindChoice, Text: "top-left", Choices: []string{"top-left", "top", "top-right", "left", "centre", "center", "right", "bottom-left", "bottom", "bottom-right"}, Doc: "where to lay it"},
-		{Name: "x", Label: "Distance sideways", Kind: KindInt, unit: "px", Min: -maxSide, Max: maxSide, Usual: Range{0, 500}, Step: 1, Length: true, Doc: "pixels from that edge towards the middle; from the middle, to the right"},
-		{Name: "y", Label: "Distance up or down", Kind: KindInt, unit: "px", Min: -maxSide, Max: maxSide, Usual: Range{0, 500}, Step: 1, Length: true, Doc: "the same downwards or upwards"},
+		pixelsParam("x", "Distance sideways", 0, -maxSide, 500, "pixels from that edge towards the middle; from the middle, to the right"),
+		pixelsParam("y", "Distance up or down", 0, -maxSide, 500, "the same downwards or upwards"),
 		{Name: "opacity", Label: "Opacity", Kind: KindFloat, Default: 1, Max: 1, Usual: Range{0, 1}, Step: 0.05, Doc: "1 covers the image, 0 is invisible"},
 	},
 	Check: func(a Args) error {

@@ -1,10 +1,8 @@
 package kernels
 
-var _ = register(Definition{
-	Name: "tophat", Order: 35, Label: "Bright details", Group: groupDetails, Border: BorderReplicate, ownNodata: true, keeps: keepsBands,
+var _ = registerMorphology(Definition{
+	Name: "tophat", Order: 35, Label: "Bright details", keeps: keepsBands,
 	Summary: "keep small bright details; subtract the background",
 	Doc:     "the image minus its opening: shows bright details smaller than the rectangle (MORPH_TOPHAT)",
-	Params:  morphologyParams,
-	alongZ:  hasSizeZ,
 	Build:   func(a Args, _ int) ([]Op, error) { return differenceOf(a, nil, []bool{erosion, dilation}), nil },
 })

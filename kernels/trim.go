@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"strings"
 
 	"halorun/kernels/dtype"
 )
@@ -36,8 +35,7 @@ type Remains struct {
 
 // NewRemains returns the Remains for an operation if it is a valid call of trim, or nil.
 func NewRemains(op string) *Remains {
-	name, _, _ := strings.Cut(op, ":")
-	if d := registry[strings.ToLower(strings.TrimSpace(name))]; d == nil || d.Name != "trim" {
+	if named(op) != registry["trim"] {
 		return nil
 	}
 	chain, err := Parse([]string{op})

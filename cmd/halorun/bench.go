@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -19,9 +18,8 @@ import (
 
 func benchCommand() *cli.Command {
 	return &cli.Command{
-		Name:         "bench",
-		Usage:        "measure the speed of this machine",
-		OnUsageError: onUsageError,
+		Name:  "bench",
+		Usage: "measure the speed of this machine",
 		Subcommands: []*cli.Command{
 			benchKernelsCommand(), benchCommCommand(), benchScalingCommand(), benchPeersCommand(), benchFiguresCommand(), benchDiffCommand(),
 		},
@@ -48,9 +46,8 @@ func benchKernelsCommand() *cli.Command {
 			&cli.StringFlag{Name: "save", Usage: "write the image to `FILE` (PPM; for other types than u8 the bare RGB samples), to measure other programs with it"},
 			&cli.BoolFlag{Name: "json", Usage: "print JSON"},
 		},
-		Description:  "Operations run tile by tile, as in a rank. The environment variable " + simd.Variable + " forces an instruction set: go, neon, avx2 or avx512.",
-		OnUsageError: onUsageError,
-		Action:       benchKernels,
+		Description: "Operations run tile by tile, as in a rank. The environment variable " + simd.Variable + " forces an instruction set: go, neon, avx2 or avx512.",
+		Action:      benchKernels,
 	}
 }
 
@@ -111,9 +108,7 @@ func benchKernels(c *cli.Context) error {
 		return usage("%v", err)
 	}
 	if c.Bool("json") {
-		e := json.NewEncoder(c.App.Writer)
-		e.SetIndent("", "  ")
-		return e.Encode(results)
+		return printJSON(c.App.Writer, results)
 	}
 	w := tabwriter.NewWriter(c.App.Writer, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintf(c.App.Writer, "%d×%d %s, threads: %d, %s, median of %d\n", width, height, colours, threads, kernels.Path(), repeat)

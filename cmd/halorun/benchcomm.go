@@ -39,8 +39,7 @@ func benchCommCommand() *cli.Command {
 			cmdline.AtLeast(&cli.DurationFlag{Name: "duration", Value: 50 * time.Millisecond, Usage: "repeat each test for `D` at each size"}, time.Microsecond),
 			&cli.BoolFlag{Name: "json", Usage: "print JSON"},
 		}),
-		OnUsageError: onUsageError,
-		Action:       onCluster(benchComm),
+		Action: onCluster(benchComm),
 	}
 }
 

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"math"
 	"strings"
@@ -24,8 +23,7 @@ func benchDiffCommand() *cli.Command {
 			&cli.Float64Flag{Name: "alpha", Value: 0.05, Usage: "ignore differences that are due to chance with a probability of `P` or more"},
 			&cli.BoolFlag{Name: "json", Usage: "print JSON"},
 		},
-		OnUsageError: onUsageError,
-		Action:       benchDiff,
+		Action: benchDiff,
 	}
 }
 
@@ -58,9 +56,7 @@ func benchDiff(c *cli.Context) error {
 		log.Warn("warning: " + w)
 	}
 	if c.Bool("json") {
-		e := json.NewEncoder(c.App.Writer)
-		e.SetIndent("", "  ")
-		err = e.Encode(d)
+		err = printJSON(c.App.Writer, d)
 	} else {
 		err = d.Print(c.App.Writer)
 	}

@@ -30,8 +30,7 @@ func benchFiguresCommand() *cli.Command {
 			&cli.StringFlag{Name: "dir", DefaultText: "$TMPDIR or /tmp", Usage: "put temporary files into `DIR`"},
 			&cli.BoolFlag{Name: "verbose", Aliases: []string{"v"}, Usage: "print a line about each round"},
 		},
-		OnUsageError: onUsageError,
-		Action:       benchFigures,
+		Action: benchFigures,
 	}
 }
 

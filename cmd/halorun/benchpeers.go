@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"os"
 	"time"
@@ -31,7 +30,6 @@ func benchPeersCommand() *cli.Command {
 			&cli.BoolFlag{Name: "json", Usage: "print JSON"},
 			&cli.BoolFlag{Name: "verbose", Aliases: []string{"v"}, Usage: "print a line about each run"},
 		},
-		OnUsageError:    onUsageError,
 		HideHelpCommand: true, // an INPUT may be a file named help
 		Action:          benchPeers,
 	}
@@ -79,9 +77,7 @@ func benchPeers(c *cli.Context) error {
 	case err != nil:
 		return err
 	case c.Bool("json"):
-		e := json.NewEncoder(c.App.Writer)
-		e.SetIndent("", "  ")
-		return e.Encode(report)
+		return printJSON(c.App.Writer, report)
 	}
 	return report.Print(c.App.Writer)
 }

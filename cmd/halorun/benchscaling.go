@@ -53,8 +53,7 @@ func benchScalingCommand() *cli.Command {
 			&cli.BoolFlag{Name: "json", Usage: "print scaling.json instead of tables"},
 			&cli.BoolFlag{Name: "quiet", Usage: "print only results and errors"},
 		}, hostFlags()[1:], clusterFlags(), podFlags(), jobFlags()),
-		OnUsageError: onUsageError,
-		Action:       onCluster(benchScaling),
+		Action: onCluster(benchScaling),
 	}
 }
 

@@ -53,8 +53,7 @@ func checkCommand() *cli.Command {
 			&cli.StringFlag{Name: "wdir", Usage: "check the folder `DIR` in which ranks would run"},
 			&cli.BoolFlag{Name: "json", Usage: "print JSON"},
 		}),
-		OnUsageError: onUsageError,
-		Action:       onCluster(checkHosts),
+		Action: onCluster(checkHosts),
 	}
 }
 

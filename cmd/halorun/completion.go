@@ -21,7 +21,6 @@ func completionCommand() *cli.Command {
 		Description: "bash: put  source <(halorun completion bash)  into ~/.bashrc\n\n" +
 			"zsh:  put  source <(halorun completion zsh)  into ~/.zshrc, after compinit\n\n" +
 			"fish: halorun completion fish > ~/.config/fish/completions/halorun.fish",
-		OnUsageError: onUsageError,
 		Action: func(c *cli.Context) error {
 			if c.NArg() != 1 {
 				return usage("completion: name one shell: bash, zsh or fish")

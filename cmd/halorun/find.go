@@ -35,8 +35,7 @@ func findCommand() *cli.Command {
 			&cli.BoolFlag{Name: "quiet", Usage: "print only results and errors"},
 			loginFlag(),
 		}, slices.DeleteFunc(readFlags(), func(f cli.Flag) bool { return !slices.Contains(queryReadFlags, f.Names()[0]) })...),
-		OnUsageError: onUsageError,
-		Action:       findPictures,
+		Action: findPictures,
 	}
 }
 

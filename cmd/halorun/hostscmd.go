@@ -19,13 +19,11 @@ func hostsCommand() *cli.Command {
 		Subcommands: []*cli.Command{
 			{
 				Name: "show", Usage: "show which rank would run on which host",
-				Flags:        append(hostFlags(), &cli.BoolFlag{Name: "json", Usage: "print JSON"}),
-				OnUsageError: onUsageError,
-				Action:       showHosts,
+				Flags:  append(hostFlags(), &cli.BoolFlag{Name: "json", Usage: "print JSON"}),
+				Action: showHosts,
 			},
 			checkCommand(), addHostsCommand(), removeHostsCommand(),
 		},
-		OnUsageError: onUsageError,
 		Action: func(c *cli.Context) error {
 			if c.Args().Present() {
 				return usage("unknown command hosts %q; use hosts show, hosts check, hosts add or hosts remove", c.Args().First())

@@ -40,7 +40,7 @@ func indexCommand() *cli.Command {
 			"INPUT, the names in a list and INDEX may be URLs such as az://CONTAINER/PATH or s3://BUCKET/KEY. " +
 			"The file INDEX appears or is replaced only when it is complete; 'halorun find' and 'halorun label' read it. " +
 			"An image that cannot be read is named and skipped. Hosts, progress and 'halorun resume' work as with 'halorun run'.",
-		Flags: flags, OnUsageError: onUsageError,
+		Flags:  flags,
 		Action: runJob,
 	}
 }

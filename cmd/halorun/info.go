@@ -34,7 +34,6 @@ func infoCommand() *cli.Command {
 			&cli.BoolFlag{Name: "stats", Usage: "also print minimum, maximum, mean, deviation and percentiles of each band"},
 			readerFlags()[0], pythonFlag(), loginFlag(),
 		}, statsFlags()...),
-		OnUsageError: onUsageError,
 		Action: func(c *cli.Context) error {
 			if c.Bool("stats") {
 				return onCluster(describeFiles)(c)

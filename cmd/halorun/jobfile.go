@@ -179,7 +179,7 @@ func valuesOf(c *cli.Context, flag string) []string {
 
 func schemaCommand() *cli.Command {
 	return &cli.Command{
-		Name: "schema", Usage: "print the JSON schema of job files (run --job)", OnUsageError: onUsageError,
+		Name: "schema", Usage: "print the JSON schema of job files (run --job)",
 		Action: func(c *cli.Context) error {
 			if c.Args().Present() {
 				return usage("schema takes no arguments, not %q", c.Args().First())

@@ -51,7 +51,7 @@ func jobsCommand() *cli.Command {
 					&cli.StringFlag{Name: "checkpoint-dir", DefaultText: defaultRoot, Usage: "look for resumable jobs in `DIR`"},
 					&cli.BoolFlag{Name: "json", Usage: "print JSON"}, logDBFlag(), loginFlag(),
 				},
-				OnUsageError: onUsageError, Action: showJob,
+				Action: showJob,
 			},
 			{
 				Name: "prune", Usage: "delete the oldest jobs from the history", HideHelpCommand: true,
@@ -63,11 +63,10 @@ func jobsCommand() *cli.Command {
 					&cli.BoolFlag{Name: "json", Usage: "print the result as JSON"},
 					logDBFlag(),
 				},
-				OnUsageError: onUsageError, Action: pruneJobs,
+				Action: pruneJobs,
 			},
 		},
-		OnUsageError: onUsageError,
-		Action:       listJobs,
+		Action: listJobs,
 	}
 }
 

@@ -32,7 +32,6 @@ func joinCommand() *cli.Command {
 		ArgsUsage: "ADDRESS",
 		Description: "ADDRESS is the HOST:PORT of a job or server that was started with --join-listen. " +
 			"The command runs until the job ends or the host is removed. ^C or SIGTERM drains the host first.",
-		OnUsageError: onUsageError,
 		Flags: []cli.Flag{
 			keyFileFlag(),
 			cmdline.Within(&cli.IntFlag{Name: "slots", DefaultText: "one for each core", Usage: "run `N` ranks on this machine"}, "the number of slots", 1, roster.MaxRanks),

@@ -26,8 +26,7 @@ func labelCommand() *cli.Command {
 			&cli.BoolFlag{Name: "quiet", Usage: "print no warnings"},
 			loginFlag(),
 		},
-		OnUsageError: onUsageError,
-		Action:       labelPictures,
+		Action: labelPictures,
 	}
 }
 

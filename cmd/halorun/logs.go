@@ -28,8 +28,7 @@ func logsCommand() *cli.Command {
 			&cli.BoolFlag{Name: "json", Usage: "print one JSON object per line"},
 			logDBFlag(),
 		},
-		OnUsageError: onUsageError,
-		Action:       printLogs,
+		Action: printLogs,
 	}
 }
 

@@ -101,6 +101,7 @@ func newApp(args ...string) *cli.App {
 		c.HideHelpCommand = true // an INPUT may be a file named help
 	}
 	for _, c := range cmdline.Commands(app) {
+		c.OnUsageError = onUsageError
 		for i, f := range c.Flags {
 			if repeated, ok := f.(*cli.StringSliceFlag); ok {
 				repeated.KeepSpace = true // do not trim values; other flags do not either

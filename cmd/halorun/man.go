@@ -15,7 +15,7 @@ import (
 
 func manCommand() *cli.Command {
 	return &cli.Command{
-		Name: "man", Usage: "print the man page (roff)", OnUsageError: onUsageError,
+		Name: "man", Usage: "print the man page (roff)",
 		Flags: []cli.Flag{&cli.BoolFlag{Name: "markdown", Usage: "print Markdown"}},
 		Action: func(c *cli.Context) error {
 			if c.Args().Present() {

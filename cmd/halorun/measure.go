@@ -33,8 +33,8 @@ func measureCommand() *cli.Command {
 			"with IMAGE by its place on the map or by its size. If both have planes along z, an object spans all planes of its volume; '--page all' measures " +
 			"each plane by itself. For many images, LABELS is one file, a folder with the same names, or a pattern such as 'masks/{stem}.tif'.\n\n" +
 			"Hosts, progress and 'halorun resume' work as with 'halorun run'.",
-		Flags:        measureFlags(),
-		OnUsageError: onUsageError, Action: runJob,
+		Flags:  measureFlags(),
+		Action: runJob,
 	}
 }
 

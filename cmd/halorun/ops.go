@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
@@ -21,9 +20,8 @@ func opsCommand() *cli.Command {
 		ArgsUsage: "[NAME...]",
 		Description: "Without a NAME, lists all operations. With a NAME, shows the operation's parameters, an example and its rules. " +
 			"For other words, the error names the first answer of 'halorun help'.",
-		Flags:        []cli.Flag{&cli.BoolFlag{Name: "json", Usage: "print JSON"}},
-		OnUsageError: onUsageError,
-		Action:       runOps,
+		Flags:  []cli.Flag{&cli.BoolFlag{Name: "json", Usage: "print JSON"}},
+		Action: runOps,
 	}
 }
 
@@ -41,9 +39,7 @@ func runOps(c *cli.Context) error {
 		wanted, texts = kernels.AllDefinitions(), []string{listOps()}
 	}
 	if c.Bool("json") {
-		e := json.NewEncoder(c.App.Writer)
-		e.SetIndent("", "  ")
-		return e.Encode(wanted)
+		return printJSON(c.App.Writer, wanted)
 	}
 	_, err := io.WriteString(c.App.Writer, strings.Join(texts, "\n"))
 	return err

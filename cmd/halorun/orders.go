@@ -61,7 +61,7 @@ func orderCommand(name, usage, description string) *cli.Command {
 		Flags: []cli.Flag{
 			cmdline.AtLeast(&cli.DurationFlag{Name: "timeout", Value: 10 * time.Minute, Usage: "stop waiting after `D`; the change goes on"}, 1),
 		},
-		OnUsageError: onUsageError, Action: sendOrder,
+		Action: sendOrder,
 	}
 }
 

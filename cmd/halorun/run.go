@@ -75,8 +75,7 @@ func runCommand() *cli.Command {
 			&cli.BoolFlag{Name: "tag-output", Usage: "put [rank@host] before each line that a rank prints"},
 			&cli.StringFlag{Name: "output-dir", Usage: "write what each rank prints to a file of its own in `DIR`"},
 		}),
-		OnUsageError: onUsageError,
-		Action:       runJob,
+		Action: runJob,
 	}
 }
 

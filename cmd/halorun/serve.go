@@ -56,7 +56,6 @@ func serveCommand() *cli.Command {
 			cmdline.OneOf(&cli.StringFlag{Name: "bind-to", Value: "none", Usage: "`core`: give each rank its own cores; none: let the kernel decide"}, "core", "none"),
 			&cli.StringSliceFlag{Name: "x", Usage: "set `NAME[=VALUE]` in the ranks' environment; can be repeated"},
 		}, logFlags()),
-		OnUsageError: onUsageError,
 		Action: func(c *cli.Context) error {
 			if c.Args().Present() {
 				return usage("serve takes no arguments, not %q", c.Args().First())

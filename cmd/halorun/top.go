@@ -36,7 +36,6 @@ func topCommand() *cli.Command {
 			&cli.StringFlag{Name: "ssh", Value: "ssh", Usage: "connect with `PROGRAM`, which must accept ssh's arguments"},
 			&cli.StringSliceFlag{Name: "ssh-arg", Usage: "pass `ARG` to ssh before other arguments; can be repeated"},
 		},
-		OnUsageError: onUsageError,
 		Action: func(c *cli.Context) error {
 			if c.NArg() > 1 {
 				return usage("top takes one JOB, not %d", c.NArg())

@@ -46,8 +46,7 @@ func viewCommand() *cli.Command {
 			loginFlag(),
 			&cli.BoolFlag{Name: "quiet", Usage: "print only the URL and errors"},
 		}),
-		OnUsageError: onUsageError,
-		Action:       viewFile,
+		Action: viewFile,
 	}
 }
 

@@ -51,7 +51,7 @@ func (s *Server) contents(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	release, err := s.admission.admit(clientOf(r.Context()), amount{views: 1})
+	release, err := s.admitView(r)
 	if err != nil {
 		return err
 	}

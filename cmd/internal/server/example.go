@@ -18,7 +18,7 @@ func (s *Server) example(w http.ResponseWriter, r *http.Request) error {
 	if i < 0 {
 		return problemf(http.StatusNotFound, "no operation is named %.40q; /v1/ops lists them", r.PathValue("op"))
 	}
-	release, err := s.admission.admit(clientOf(r.Context()), amount{views: 1})
+	release, err := s.admitView(r)
 	if err != nil {
 		return err
 	}

@@ -163,13 +163,18 @@ func unreadable(err error) error {
 	return err
 }
 
+// admitView admits one more view of the request's client.
+func (s *Server) admitView(r *http.Request) (release func(), err error) {
+	return s.admission.admit(clientOf(r.Context()), amount{views: 1})
+}
+
 // size answers with the sizes of an upload and of a result.
 func (s *Server) size(w http.ResponseWriter, r *http.Request) error {
 	v, err := queryOf(r)
 	if err != nil {
 		return err
 	}
-	release, err := s.admission.admit(clientOf(r.Context()), amount{views: 1})
+	release, err := s.admitView(r)
 	if err != nil {
 		return err
 	}
@@ -208,7 +213,7 @@ func (s *Server) preview(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return mistake(err)
 	}
-	release, err := s.admission.admit(clientOf(r.Context()), amount{views: 1})
+	release, err := s.admitView(r)
 	if err != nil {
 		return err
 	}

@@ -93,7 +93,7 @@ func (v *Viewer) looking(f func(http.ResponseWriter, *http.Request, tiles.Look) 
 		if err != nil {
 			return mistake(err)
 		}
-		release, err := v.server.admission.admit(clientOf(r.Context()), amount{views: 1})
+		release, err := v.server.admitView(r)
 		if err != nil {
 			return err
 		}

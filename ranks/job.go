@@ -135,8 +135,7 @@ func (id *InputID) Check(f storage.File) error {
 
 // Inspect reads the header of the job's input from f and returns the job's Picture. It checks
 // everything that can be checked before a rank starts. A *raster.InputError means that the input is
-// wrong, any other error that the options are. It replaces the operation trim, as recipe.Recipe.Trim does,
-// reads the mask, and looks for empty space.
+// wrong, any other error that the options are. It changes the job as recipe.Recipe.Prepare does.
 func (j *Job) Inspect(ctx context.Context, f storage.File) (*recipe.Picture, error) {
 	o := j.readOptions()
 	if j.Memory > 0 {
@@ -146,27 +145,11 @@ func (j *Job) Inspect(ctx context.Context, f storage.File) (*recipe.Picture, err
 	if err != nil {
 		return nil, err
 	}
-	info := in.Info()
-	notices, err := j.Trim(ctx, in)
-	if err != nil {
-		return nil, err
+	p, notices, err := j.Prepare(ctx, in, func() (*recipe.Picture, error) { return j.Describe(in.Info(), in.Reading()) })
+	if err == nil {
+		p.Input.Notices.Add(notices...)
 	}
-	info.Notices.Add(notices...)
-	p, err := j.Describe(info, in.Reading())
-	if err != nil {
-		return p, err
-	}
-	if err := j.FindEmptySpace(p, in); err != nil {
-		return nil, err
-	}
-	if j.Occupied != nil { // there is no mask, since only user code takes one
-		return j.Describe(info, in.Reading())
-	}
-	if notices, err = j.ReadMask(p, in); err != nil {
-		return nil, err
-	}
-	p.Input.Notices.Add(notices...)
-	return p.Skipping(j.Skips), nil
+	return p, err
 }
 
 // Describe is recipe.Request.Describe for this job.

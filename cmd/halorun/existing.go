@@ -77,36 +77,61 @@ func (o *runOptions) guardFolder(ctx context.Context) {
 	}
 }
 
-// folderPattern returns a pattern such as */ or 20*/raw/ of which a shell makes exactly these two folders, or "".
+// folderPattern returns a pattern such as */, 20*/raw/ or *_raw/ of which a shell makes exactly these two folders, or "".
 func folderPattern(first, second string) string {
-	a, b := strings.Split(filepath.Clean(first), "/"), strings.Split(filepath.Clean(second), "/")
-	i, n := 0, 0 // the part of the paths that differs, and the length of its common start
-	for i < min(len(a), len(b))-1 && a[i] == b[i] {
-		i++
-	}
-	for n < min(len(a[i]), len(b[i])) && a[i][n] == b[i][n] {
-		n++
-	}
-	if !slices.Equal(a[i+1:], b[i+1:]) || !mayPrecede(a[i], b[i]) {
+	pair := []string{filepath.Clean(first), filepath.Clean(second)}
+	a, b := strings.Split(pair[0], "/"), strings.Split(pair[1], "/")
+	if len(a) != len(b) || !mayPrecede(pair[0], pair[1]) {
 		return ""
 	}
-	with := func(part string) string {
-		return strings.Join(slices.Concat(a[:i], []string{part}, a[i+1:]), "/") + "/"
-	}
-	start := strings.ToValidUTF8(a[i][:n], "")
-	entries, _ := os.ReadDir(strings.Join(append(a[:i:i], "."), "/")) // without them, the shell has found nothing either
-	entries = slices.DeleteFunc(entries, func(e os.DirEntry) bool {
-		if !strings.HasPrefix(e.Name(), start) || start == "" && e.Name()[0] == '.' {
-			return true
+	for kind := range patternsOf("", "") {
+		parts := make([]string, len(a))
+		for i := range parts {
+			parts[i] = globEscaper.Replace(a[i])
+			if a[i] != b[i] {
+				parts[i] = patternsOf(a[i], b[i])[kind]
+			}
 		}
-		_, err := os.Stat(with(e.Name()))
-		return err != nil
-	})
-	isOther := func(e os.DirEntry) bool { return e.Name() != a[i] && e.Name() != b[i] }
-	if len(entries) != 2 || slices.ContainsFunc(entries, isOther) {
-		return ""
+		pattern := strings.Join(parts, "/")
+		found, _ := filepath.Glob(pattern) // without them, the shell has found nothing either
+		found = slices.DeleteFunc(found, func(name string) bool {
+			st, err := os.Stat(name)
+			return err != nil || !st.IsDir() || filepath.Base(name)[0] == '.' && !slices.Contains(pair, name)
+		})
+		if len(found) == 2 && slices.Contains(found, pair[0]) && slices.Contains(found, pair[1]) {
+			return pattern + "/"
+		}
 	}
-	return with(start + "*")
+	return ""
+}
+
+var globEscaper = strings.NewReplacer("*", `\*`, "?", `\?`, "[", `\[`, `\`, `\\`)
+
+// patternsOf returns the patterns that people type for two names: with their start, with both ends, with a word that they
+// share, and with the one letter in which they differ. One that does not apply is *.
+func patternsOf(first, second string) [4]string {
+	const leastWord = 3
+	a, b, text := []rune(first), []rune(second), func(r []rune) string { return globEscaper.Replace(string(r)) }
+	start, end, shorter := 0, 0, min(len(a), len(b))
+	for start < shorter && a[start] == b[start] {
+		start++
+	}
+	for start+end < shorter && a[len(a)-1-end] == b[len(b)-1-end] {
+		end++
+	}
+	prefix, suffix := text(a[:start]), text(a[len(a)-end:])
+	all := [4]string{prefix + "*", prefix + "*" + suffix, "*", "*"}
+	for i, n := 0, leastWord; i+n <= len(a); {
+		if strings.Contains(second, string(a[i:i+n])) {
+			all[2], n = "*"+text(a[i:i+n])+"*", n+1
+		} else {
+			i++
+		}
+	}
+	if len(a) == len(b) && start+end == len(a)-1 {
+		all[3] = prefix + "[" + text([]rune{a[start], b[start]}) + "]" + suffix
+	}
+	return all
 }
 
 // isExpansion reports whether two files in one folder are what a shell makes of *.EXT.

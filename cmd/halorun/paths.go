@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"halorun/internal/files"
+	"halorun/internal/raster"
 	"halorun/kernels"
 )
 
@@ -98,6 +99,12 @@ func (o *runOptions) checkWritten(c *cli.Context, flags, otherFlags []string) er
 		for _, other := range taken {
 			if this.same(other.location) {
 				return usage("--%s %s is the same file as %s", flag, name, other.what)
+			}
+		}
+		target, _ := files.Target(name)
+		for _, input := range append([]raster.With{{File: o.Input}}, o.Read.With...) {
+			if isInside(name, input.File) && raster.BelongsToZarr(filepath.Base(target), false) {
+				return usage("--%s %s may be a chunk or the metadata of %s; name a file beside it", flag, name, input.File)
 			}
 		}
 		if isPicture(name) {

@@ -72,7 +72,7 @@ func prepareStoredCode(j *jobs.Job, shared bool, args []string) error {
 	if err == nil {
 		_, err = chain.CodeFiles()
 	}
-	if err != nil {
+	if err != nil && len(j.Ops) > 0 { // a job with a reader may have none
 		return usage("job %s: %v; restore the file, or start again: %s", j.ID, err, command)
 	}
 	if j.Dir != "" {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"path/filepath"
+	"strings"
 
 	"golang.org/x/sys/unix"
 )
@@ -16,7 +17,7 @@ func IsFull(err error) bool { return errors.Is(err, unix.ENOSPC) || errors.Is(er
 func InodeAdvice(err error) string {
 	const few = 64 // that others may have freed since
 	path, ok := errors.AsType[*fs.PathError](err)
-	if !ok || !errors.Is(err, unix.ENOSPC) || path.Op == "write" {
+	if !ok || !errors.Is(err, unix.ENOSPC) || strings.HasPrefix(path.Op, "writ") {
 		return ""
 	}
 	var disk unix.Statfs_t

@@ -21,7 +21,7 @@ func zarrScope(src *io.SectionReader, _ Options) (*Scope, error) {
 func (s *Scope) addZarr(root *io.SectionReader, folder string) error {
 	r, err := zarrStore(root, Options{}).References()
 	if s.Takes == nil {
-		s.Takes, s.Apart = belongsToZarr, zarr.LabelsFolder
+		s.Takes, s.Apart = BelongsToZarr, zarr.LabelsFolder
 	}
 	if !r.OME { // an array may have that name
 		s.Apart = ""
@@ -38,7 +38,7 @@ func (s *Scope) addZarr(root *io.SectionReader, folder string) error {
 	return err
 }
 
-func belongsToZarr(name string, folder bool) bool {
+func BelongsToZarr(name string, folder bool) bool {
 	switch {
 	case folder:
 		return !strings.HasPrefix(name, ".")
@@ -51,14 +51,14 @@ func belongsToZarr(name string, folder bool) bool {
 // describesArray chooses the metadata of arrays, and leaves out the folders of chunks.
 func describesArray(name string, folder bool) bool {
 	if folder {
-		return belongsToZarr(name, true) && name != "c"
+		return BelongsToZarr(name, true) && name != "c"
 	}
 	return name == "zarr.json" || name == ".zarray"
 }
 
 // listZarr is a zarr.Lister.
 func (o Options) listZarr(folder string) iter.Seq2[string, error] {
-	return storage.LinksIn(o.file.Context, o.file.Object, folder, belongsToZarr)
+	return storage.LinksIn(o.file.Context, o.file.Object, folder, BelongsToZarr)
 }
 
 // listChunks is the zarr.Lister for Stored. A broken link ends it with an error, since reading must report that link.
@@ -66,7 +66,7 @@ func (o Options) listChunks(folder string) iter.Seq2[string, error] {
 	return func(yield func(string, error) bool) {
 		unlisted := 0
 		takes := func(name string, folder bool) bool {
-			taken := belongsToZarr(name, false) || strings.HasPrefix(name, "Band")
+			taken := BelongsToZarr(name, false) || strings.HasPrefix(name, "Band")
 			if taken && !folder {
 				unlisted++
 			}

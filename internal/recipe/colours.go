@@ -9,19 +9,19 @@ import (
 )
 
 // canvas describes a picture for the operations.
-func (r Recipe) canvas(in raster.Info) kernels.Canvas {
+func (r Recipe) canvas(in raster.Info, chain kernels.Chain) kernels.Canvas {
 	f := raster.Named(r.Format)
 	// Programs that read arrays rely on their shape.
 	c := kernels.Canvas{Colours: in.Channels, In: in.Space, KeepsGrey: f.Writes.Channels == 1 || f.Data && f.Writes.Channels == 0}
-	c.Pixel, c.KeepsAll = kernels.Pixel{Type: in.Type, Alpha: in.Alpha, Nodata: in.Nodata}, r.KeepsAll()
+	c.Pixel, c.KeepsAll = kernels.Pixel{Type: in.Type, Alpha: in.Alpha, Nodata: in.Nodata}, r.keepsAll(chain)
 	c.Measurements, c.Labels, c.Names = in.Image.Kind == metadata.Measurements, in.Image.Kind == metadata.Labels, in.Image.Names()
-	c.With, c.World = in.With, r.World(in)
+	c.With, c.World = in.With, World(in, chain.Units())
 	if in.Narrowed {
 		c.Names = in.AllNames
 	}
 	if in.Alpha {
 		c.Colours--
-		if last := r.flattensLast(r.Chain()); last != nil && last(in.Type) {
+		if last := r.flattensLast(chain); last != nil && last(in.Type) {
 			c.Background = r.Read.Background
 		}
 	}
@@ -32,9 +32,9 @@ func (r Recipe) canvas(in raster.Info) kernels.Canvas {
 	return c
 }
 
-// World returns where the pixels of an input lie, or nothing if the chain does not depend on that.
-func (r Recipe) World(in raster.Info) kernels.World {
-	if !kernels.UnitsOf(r.Ops).Any() {
+// World returns where the pixels of an input lie, or nothing if a chain with these units does not depend on that.
+func World(in raster.Info, units kernels.Units) kernels.World {
+	if !units.Any() {
 		return kernels.World{}
 	}
 	return in.World()

@@ -61,7 +61,7 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	in := kernels.Shape{Width: info.Width, Height: info.Height, Channels: info.PixelBytes()}
 	full := in
 	full.Width, full.Height = info.FullSize()
-	canvas := q.canvas(info)
+	canvas := q.canvas(info, chain)
 	canvas.Holes = cmp.Or(q.ofWhole, q.holes(info, chain))
 	pixel, adapted := canvas.Pixel, kernels.Adapted{Result: canvas}
 	build := func(chain kernels.Chain) (stages []kernels.Stage, err error) {

@@ -1,18 +1,6 @@
 package recipe
 
-import (
-	"halorun/internal/raster"
-	"halorun/kernels"
-)
-
-// FindEmptySpace sets Occupied if that spares work. p describes the input.
-func (r *Recipe) FindEmptySpace(p *Picture, in *raster.Reader) (err error) {
-	const leastPart = 16 // for a smaller crop, listing all files would take longer than looking for its own
-	if p.mayLeaveEmpty() && p.PixelsRead() >= p.Pixels()/leastPart {
-		r.Occupied, err = in.Occupied()
-	}
-	return err
-}
+import "halorun/kernels"
 
 // mayLeaveEmpty reports whether only the first stage reads INPUT, and may leave out its empty space.
 func (p *Picture) mayLeaveEmpty() bool {

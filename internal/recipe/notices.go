@@ -40,9 +40,7 @@ func (r Recipe) convertedFirst(chain kernels.Chain) notice.List {
 	if r.Read.Scale == nil {
 		option = "depth"
 	}
-	i := slices.IndexFunc(chain, func(c kernels.Call) bool {
-		return slices.Contains([]string{"calc", "slope", "hillshade", "autocontrast", "equalize"}, c.Def.Name)
-	})
+	i := slices.IndexFunc(chain, func(c kernels.Call) bool { return c.Def.FullRange })
 	if i < 0 || r.Read.Scale == nil && r.Read.Depth != raster.Depth8 && r.Read.Depth != raster.Depth16 {
 		return nil
 	}

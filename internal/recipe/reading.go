@@ -61,7 +61,7 @@ func (r Recipe) suitFirst(o *raster.Options, first kernels.Chain) {
 func (r Recipe) planes(chain kernels.Chain) (planes string, whole bool) {
 	o := r.Read
 	compression, _, _ := strings.Cut(r.Compression, ":")
-	whole = raster.Output{Format: r.Format, Tiling: r.Tiling, Compression: compression}.InChunks() || r.Format != "tiff" && o.Project == ""
+	whole = raster.Output{Format: r.Format, Tiling: r.Tiling, Compression: compression}.InChunks() || !raster.Named(r.Format).Writes.Pages && o.Project == ""
 	whole = whole && raster.Named(r.Format).Writes.Stacks
 	asked := o.Project != "" || o.LastPage > 0 || r.namesPlanes() || r.keepsAll(chain)
 	if o.Planes == "" && (whole || asked) && raster.Named(r.Format).Writes.Stacks && (o.Geometry == nil || o.Along != "") && (o.Page == 0 || o.LastPage > 0) {

@@ -43,7 +43,7 @@ type Recipe struct {
 	Crops [][]string `json:"crops,omitempty"`
 	// Skips is the result of ReadMask.
 	Skips *Skips `json:"skips,omitempty"`
-	// Occupied is the result of FindEmptySpace.
+	// Occupied is set by Prepare, if that spares work.
 	Occupied *kernels.Occupied `json:"occupied,omitempty"`
 	// Results are those of TryAll.
 	Results []Kind `json:"results,omitempty"`

@@ -44,7 +44,9 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 		o.Fsync = true // the receipt must not outlast OUTPUT in a power cut
 	}
 	usage := watchUsage(ctx)
+	r.inputsOpen = r.watchOpening(ctx)
 	err := do(ctx)
+	r.inputsOpen()
 	if err == errFinished { // the earlier job may have been killed after its commit
 		err = r.listLabels(ctx)
 	}
@@ -73,6 +75,7 @@ type run struct {
 	again   bool
 	// ranksBegin stops answering Suspend, before the launcher does so.
 	ranksBegin func()
+	inputsOpen func() // ends watchOpening
 
 	stop   context.CancelCauseFunc
 	leases []*lease.Lease // all are taken before ranks start

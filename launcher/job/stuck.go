@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"sync"
 	"time"
@@ -44,17 +45,13 @@ func (r *run) watchStuck(ctx context.Context, c *launcher.Config) (end func()) {
 	if r.code == nil && r.Read.Reader == nil {
 		return func() {}
 	}
+	r.inputsOpen()
 	w, others := &stuckWatch{ranks: make(map[int]*rankPace)}, c.Progress
-	tell := func(lines []string) {
-		for _, line := range lines {
-			r.Log.Warn(messages.OneLine(r.Words(line)))
-		}
-	}
 	c.Progress = func(rank int, id uint32, host string, result []byte) {
 		others(rank, id, host, result)
 		var news member.Pacing
 		if ctx.Err() == nil && json.Unmarshal(result, &news) == nil { // stopping the job ends the calls
-			tell(w.add(rank, host, news))
+			r.tellStuck(w.add(rank, host, news))
 		}
 	}
 	c.Events = func(e roster.Event) {
@@ -65,8 +62,44 @@ func (r *run) watchStuck(ctx context.Context, c *launcher.Config) (end func()) {
 	}
 	return func() {
 		if ctx.Err() != nil {
-			tell(w.last())
+			r.tellStuck(w.last())
 		}
+	}
+}
+
+// watchOpening names stuck calls of the reader in this process, which opens the inputs before ranks start. The result
+// ends that, and may be called again.
+func (r *run) watchOpening(ctx context.Context) (end func()) {
+	if r.Read.Reader == nil {
+		return func() {}
+	}
+	w, ended := &stuckWatch{ranks: make(map[int]*rankPace)}, make(chan struct{})
+	host, _ := os.Hostname()
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		for {
+			select {
+			case <-time.After(time.Second):
+			case <-ended:
+				return
+			}
+			if news := (member.Pacing{Paces: worker.Paces()}); ctx.Err() == nil {
+				r.tellStuck(w.add(roster.HeadRank, host, news))
+			}
+		}
+	})
+	return sync.OnceFunc(func() {
+		close(ended)
+		watching.Wait()
+		if ctx.Err() != nil {
+			r.tellStuck(w.last())
+		}
+	})
+}
+
+func (r *run) tellStuck(lines []string) {
+	for _, line := range lines {
+		r.Log.Warn(messages.OneLine(r.Words(line)))
 	}
 }
 

@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"time"
 
 	"halorun/comm"
 	"halorun/internal/backlog"
+	"halorun/internal/scratch"
 	"halorun/ranks"
 	"halorun/ranks/sink"
 )
@@ -108,6 +110,9 @@ func (s *sharing) turn(p *portion, l *largeJob) {
 		if fault := hostFault(err); fault != nil {
 			s.group.Go(func() error { return fault })
 			return
+		}
+		if errors.As(err, new(*scratch.Error)) {
+			err = fmt.Errorf("host %s: %w", epoch.Host, err)
 		}
 		v := verdict{Done: err == nil, Table: table}
 		if err != nil && p.ctx.Err() == nil && !e.Recovers(err) {

@@ -166,46 +166,30 @@ func (m *Member) inspect(ctx context.Context, w *work) error {
 	if w.Links != nil {
 		w.size, w.modTime = w.Size, w.ModTime
 	}
+	if w.Page > 0 && !storage.IsAddress(w.In) && (w.size != w.Size || w.modTime != w.ModTime) { // all pages must be of one version
+		return &raster.InputError{Name: w.In, Err: storage.ErrChanged}
+	}
 	if w.reader, err = raster.Open(w.file, "", m.reading(w)); err != nil {
 		return err
 	}
 	w.recipe = m.job.recipe(w.Entry)
-	notices, err := w.recipe.Trim(ctx, w.reader)
+	p, notices, err := w.recipe.Prepare(ctx, w.reader, func() (*recipe.Picture, error) { return m.pictures.describe(w.recipe, w.Out, w.reader) })
 	if err != nil {
 		return err
 	}
 	if w.Joins {
 		notices.Add(notice.Of("its output has the planes of all files of this OME-TIFF, so the other files get no outputs"))
 	}
-	if w.recipe.Read.MaskFile() != nil {
-		ofMask, err := m.readMask(w)
-		if err != nil {
-			return err
-		}
-		notices.Add(ofMask...)
+	if p.Untried {
+		return m.planTried(ctx, w, p, notices)
 	}
-	if m.job.code.Untried() >= 0 {
-		return m.planTried(ctx, w, notices)
-	}
-	return m.plan(w, notices...)
+	return m.plan(w, p, notices)
 }
 
-// readMask finds the blocks that the picture's mask leaves out, and returns notices.
-func (m *Member) readMask(w *work) (notice.List, error) {
-	assumed, err := m.pictures.describe(w.recipe, w.Out, w.reader)
-	if err != nil {
-		return nil, err
-	}
-	return w.recipe.ReadMask(assumed.Picture, w.reader)
-}
-
-// plan describes the picture, and decides whether it is large.
-func (m *Member) plan(w *work, notices ...notice.Notice) error {
-	chain, err := m.pictures.describe(w.recipe, w.Out, w.reader)
-	if err != nil {
-		return err
-	}
-	w.picture, w.need = chain.Picture, chain.memory+w.reader.Memory()
+// plan decides whether a picture is large.
+func (m *Member) plan(w *work, p *recipe.Picture, notices notice.List) (err error) {
+	memory := p.InOrder().AloneMemory() // that a lane needs, without the decoder
+	w.picture, w.need = p, memory+w.reader.Memory()
 	w.picture.Input.Notices, w.picture.Caller = append(w.picture.Input.Notices, notices...), m.job.caller(w)
 	if slices.ContainsFunc(w.picture.Forms(), func(p *recipe.Picture) bool { return !p.Input.IsPlain() }) {
 		w.chain = ChainSum(m.job.recipe(w.Entry).Ops)
@@ -219,8 +203,8 @@ func (m *Member) plan(w *work, notices ...notice.Notice) error {
 	w.spare = w.need > m.job.Memory && w.need <= m.spareBytes && (whole || codecs > m.job.Memory/2)
 	if m.job.Features {
 		w.picture.Input.Notices = recipe.FeatureNotices(w.picture.Input.Notices)
-		if m.job.Limit > 0 && chain.memory > m.job.Memory {
-			err = &memoryError{fmt.Errorf("reducing it needs %d MiB; raise option memory", (chain.memory+ranks.ProgramBytes)>>20+1)}
+		if m.job.Limit > 0 && memory > m.job.Memory {
+			err = &memoryError{fmt.Errorf("reducing it needs %d MiB; raise option memory", (memory+ranks.ProgramBytes)>>20+1)}
 		}
 	} else if w.need > m.job.Memory && !w.spare {
 		w.large, err = m.newLargeJob(w)
@@ -253,18 +237,11 @@ func sampleOf(ctx context.Context, path string) ([]byte, error) {
 // pictures of a folder have one of a few shapes.
 type pictures struct {
 	mu    sync.Mutex
-	known map[shape]*description
+	known map[shape]*recipe.Picture
 
 	table    ranks.File // from Job.tableFile
 	outlines bool
 	scratch  string // as in Job
-}
-
-// description describes the chain for pictures of one shape.
-type description struct {
-	*recipe.Picture
-	notices notice.List
-	memory  int64 // bytes that a lane needs, without the decoder
 }
 
 type shape struct {
@@ -292,7 +269,7 @@ type shape struct {
 const maxShapes = 64
 
 // describe returns the description of a recipe for a picture. Recipe.Trim must have been called.
-func (p *pictures) describe(r recipe.Recipe, out string, in *raster.Reader) (*description, error) {
+func (p *pictures) describe(r recipe.Recipe, out string, in *raster.Reader) (*recipe.Picture, error) {
 	if r.Format == "" {
 		_, err := raster.FormatOf(out)
 		return nil, err
@@ -301,10 +278,10 @@ func (p *pictures) describe(r recipe.Recipe, out string, in *raster.Reader) (*de
 		return nil, err
 	}
 	info := in.Info()
-	if info.Stack != nil {
-		return p.describeStack(r, out, in)
+	if info.Stack != nil || r.Occupied != nil {
+		return p.describeOwn(r, out, in)
 	}
-	ops, world := recipe.WithResults(r.Ops, r.Results), r.World(info)
+	ops, world := recipe.WithResults(r.Ops, r.Results), recipe.World(info, kernels.UnitsOf(r.Ops))
 	skips := r.Skips
 	r.Ops, r.Results, r.Skips = nil, nil, nil
 	key := shape{
@@ -323,36 +300,35 @@ func (p *pictures) describe(r recipe.Recipe, out string, in *raster.Reader) (*de
 		bare := info
 		bare.Notices, bare.Meta, bare.Palette = nil, raster.Info{}.Meta, nil
 		bare.Image = info.Image.Computed(metadata.Maps, len(info.Image.Bands)) // without scales, about which Carry tells
-		made, err := job.Describe(bare, in.Reading())
-		if err != nil {
+		var err error
+		if one, err = job.Describe(bare, in.Reading()); err != nil {
 			return nil, err
 		}
-		one = &description{made, made.Input.Notices, made.InOrder().AloneMemory()}
 		p.mu.Lock()
 		if p.known == nil || len(p.known) >= maxShapes {
-			p.known = make(map[shape]*description)
+			p.known = make(map[shape]*recipe.Picture)
 		}
 		p.known[key] = one
 		p.mu.Unlock()
 	}
 	// Only the metadata and the mask differ between pictures of the same shape.
-	own := *one.Picture
+	own := *one
 	own.Input = info
 	own.Input.Width, own.Input.Height = info.FullSize()
-	own.Input.Notices = slices.Concat(info.Notices, one.notices, own.Carry(info))
+	own.Input.Notices = slices.Concat(info.Notices, one.Input.Notices, own.Carry(info))
 	own.Input.Notices.Add(own.Output.NameNotices(out)...)
-	return &description{own.Skipping(skips), nil, one.memory}, nil
+	return own.Skipping(skips), nil
 }
 
-// describeStack is describe without the cache, since the first plane says too little about a stack.
-func (p *pictures) describeStack(r recipe.Recipe, out string, in *raster.Reader) (*description, error) {
+// describeOwn is describe without the cache, since a shape says nothing about other planes or empty space.
+func (p *pictures) describeOwn(r recipe.Recipe, out string, in *raster.Reader) (*recipe.Picture, error) {
 	job := ranks.Job{Recipe: r, Output: ranks.File{Name: out}, Table: p.table, Outlines: p.outlines, Scratch: p.scratch}
 	made, err := job.Describe(in.Info(), in.Reading())
 	if err != nil {
 		return nil, err
 	}
 	made.Input.Notices.Add(made.Output.NameNotices(out)...)
-	return &description{Picture: made, memory: made.AloneMemory()}, nil
+	return made, nil
 }
 
 // reserve waits for the memory that a picture needs.

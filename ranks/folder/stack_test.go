@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
@@ -49,5 +50,32 @@ func TestStacks(t *testing.T) {
 			t.Fatal(err)
 		}
 		p.check(t, out, log)
+	}
+}
+
+// The pages of one file are all of the version that was listed.
+func TestPagesOfAChangedFile(t *testing.T) {
+	t.Parallel()
+	p, other := &photos{dir: t.TempDir()}, &photos{dir: t.TempDir()}
+	in := filepath.Join(other.dir, "a.tif")
+	if err := os.WriteFile(in, pages(2, 30), 0o666); err != nil {
+		t.Fatal(err)
+	}
+	e := other.entry(t, "a.tif")
+	e.Page = 2
+	a := p.begin(t, setup{size: 1, threads: 1, hosts: 1, large: folder.DefaultLarge}, t.TempDir(), journalFile(t), func(j *folder.Job) { j.Serves = true })
+	ended := make(chan error)
+	go func() { ended <- a.run() }()
+	for _, want := range []string{folder.Done, folder.Failed} {
+		if r, err := a.dispatcher.Do(t.Context(), e); err != nil || r.State != want {
+			t.Errorf("%+v, %v; want %s", r, err, want)
+		}
+		if err := os.Chtimes(in, time.Time{}, time.Unix(1, 0)); err != nil {
+			t.Error(err)
+		}
+	}
+	a.dispatcher.End()
+	if err := <-ended; err != nil {
+		t.Fatal(err)
 	}
 }

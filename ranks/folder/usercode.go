@@ -72,7 +72,7 @@ type trialKey struct {
 
 // planTried is plan for operations that need a Trial. Later pictures borrow it, unless its results have made
 // this one fail.
-func (m *Member) planTried(ctx context.Context, w *work, notices notice.List) error {
+func (m *Member) planTried(ctx context.Context, w *work, assumed *recipe.Picture, notices notice.List) error {
 	in, all := w.reader.Info(), &m.trials
 	key := trialKey{recipe.Kind{Type: in.Type, Bands: in.Channels}, in.Alpha, in.AlphaFromMask, in.Nodata != "", in.Narrowed, w.recipe.Format, fmt.Sprint(in.With)}
 	typical := in.Stack == nil || len(in.Stack.Forms) == 1 // the key holds for all planes
@@ -86,14 +86,17 @@ func (m *Member) planTried(ctx context.Context, w *work, notices notice.List) er
 		w.borrowed = w.trial != nil
 	}
 	if w.trial == nil {
-		results, err := m.try(ctx, w)
+		results, err := m.try(ctx, w, assumed)
 		if err != nil {
 			return err
 		}
 		w.trial = &Trial{key.Kind, results}
 	}
 	w.recipe.Results = w.trial.Results
-	err := m.plan(w, notices...)
+	p, err := m.pictures.describe(w.recipe, w.Out, w.reader)
+	if err == nil {
+		err = m.plan(w, p, notices)
+	}
 	switch {
 	case err == nil && typical && all.known[key] == nil:
 		all.known[key] = w.trial
@@ -104,9 +107,9 @@ func (m *Member) planTried(ctx context.Context, w *work, notices notice.List) er
 }
 
 // try makes the trial calls for a picture.
-func (m *Member) try(ctx context.Context, w *work) ([]recipe.Kind, error) {
+func (m *Member) try(ctx context.Context, w *work, assumed *recipe.Picture) ([]recipe.Kind, error) {
 	// An assumed result shows whether the blocks fit into the memory. Other errors may not hold for the real one.
-	if err := m.plan(w); errors.As(err, new(*memoryError)) {
+	if err := m.plan(w, assumed, nil); errors.As(err, new(*memoryError)) {
 		return nil, err
 	}
 	w.picture, w.large = nil, nil

@@ -155,7 +155,7 @@ func TestReadsPalettes(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if m.step.Alpha != (use.KeepAlpha && n == 2) {
+				if m.step.Alpha != (use.Alpha == samples.Keep && n == 2) {
 					t.Errorf("%d bits, %d samples: alpha %v", bits, n, m.step.Alpha)
 				}
 				got, err := readWhole(m)

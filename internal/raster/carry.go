@@ -55,7 +55,7 @@ func (in *Info) picture(k metadata.Picture, s *samples.Step) metadata.Picture {
 	case s.Indexes: // the decoder has described their colours
 		k.Bands = metadata.Stored(k.StoredBands).Bands
 	}
-	if in.AlphaFromMask {
+	if in.Mask == samples.MaskIsAlpha {
 		k.Bands = append(slices.Clip(k.Bands), metadata.Band{From: k.StoredBands, Gain: 1})
 	}
 	var numbers []int
@@ -77,8 +77,8 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) notice.List 
 	if o.Format == NoPicture {
 		return nil
 	}
-	o.Fineness, o.Corrections, o.Masked = in.Fineness, nil, in.Masked && o.Nodata != ""
-	o.Tagged, o.AlphaFromMask = o.Masked && in.Tagged, o.Alpha && in.AlphaFromMask
+	o.Fineness, o.Corrections, o.Masked = in.Fineness, nil, in.Mask == samples.MaskIsNodata && o.Nodata != ""
+	o.Tagged, o.AlphaFromMask = o.Masked && in.Tag != Untagged, o.Alpha && in.Mask == samples.MaskIsAlpha
 	if in.HasLabels() && o.Filter == "" && o.tiled() {
 		o.Filter = pyramid.Nearest
 	}
@@ -127,7 +127,7 @@ func (o *Output) carryNodata(in Info, changed bool) (m metadata.Metadata, notice
 	}
 	m, notices = m.Changed()
 	switch {
-	case len(notices) == 0 || !in.Unheeded:
+	case len(notices) == 0 || in.Tag != Unheeded:
 	case o.marksMissing():
 		notices[0] = notices[0].Keeps("nodata=file", "such samples missing")
 	default:

@@ -157,7 +157,7 @@ func (b *channelBands) parse(plane int, o Options, bare bool) (*header, error) {
 	if err != nil {
 		return nil, err
 	}
-	each, masked := h.Channels, h.Masked
+	each, masked := h.Channels, h.Mask == samples.MaskIsNodata
 	err = b.describe(h, plane, whole, bare)
 	if err == nil && o.Unscale && b.list == nil {
 		h.scalesOfPages, err = b.scalesOf(planes, whole)
@@ -193,7 +193,9 @@ func (b *channelBands) parse(plane int, o Options, bare bool) (*header, error) {
 		o.Policy.Depth = max(o.Policy.Depth, samples.KeepDepth)
 	}
 	err = h.convert(o)
-	h.Masked = masked && h.Nodata != ""
+	if masked && h.Nodata != "" {
+		h.Mask = samples.MaskIsNodata
+	}
 	if b.Banded && !o.Policy.KeepsAll {
 		h.Corrections = append(h.Corrections, "channels as bands")
 	}
@@ -208,7 +210,7 @@ func (h *header) layoutOfChannels(bands int) samples.Layout {
 		l.Bands, l.Alpha = bands, bands
 	}
 	l.Type, l.Planar, l.NotRGB, l.Nodata = h.Type, true, true, h.stored.Nodata
-	if h.Masked {
+	if h.Mask == samples.MaskIsNodata {
 		l.Nodata = h.Nodata
 	}
 	if l.Type != dtype.Uint8 && (l.Type != dtype.Uint16 || h.Depth != 16) {

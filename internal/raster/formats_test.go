@@ -118,7 +118,7 @@ func TestNewFormats(t *testing.T) {
 			if sequential := name == "text scaled" || name == "npy, columns" || name == "npy, planes"; sequential == r.Direct() {
 				t.Error("the reader is not direct")
 			}
-			if in := r.Info(); in.Width != test.width || in.Channels != test.channels || !testfacts.StateEach(in.Notices.Lines(), test.notices...) {
+			if in := r.Info(); in.Width != test.width || in.Channels != test.channels || !testfacts.StateEach(eachNotice(in), test.notices...) {
 				t.Errorf("%+v", in)
 			}
 			if got := readAll(t, r); string(got.data) != test.want {

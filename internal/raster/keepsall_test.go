@@ -46,7 +46,7 @@ func TestMaskChangesNoSample(t *testing.T) {
 			}
 		}
 		r := openFileWith(t, asCOG(t, fileWith(t, string(written(t, o, want))), read), heeds)
-		if in, got := r.Info(), readAll(t, r).data; !bytes.Equal(got, want) || !in.AlphaFromMask || (in.Palette == nil) != (o.Palette == nil) {
+		if in, got := r.Info(), readAll(t, r).data; !bytes.Equal(got, want) || in.Mask != samples.MaskIsAlpha || (in.Palette == nil) != (o.Palette == nil) {
 			t.Errorf("%d bands of %s: %v, not %v; %v", o.Channels-1, o.Type, got, want, in.Notices)
 		}
 	}

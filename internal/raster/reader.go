@@ -38,10 +38,8 @@ type Info struct {
 	Type          dtype.Type       `json:",omitempty"` // of the samples, as ReadRows delivers them
 	Nodata        dtype.Nodata     `json:",omitempty"` // operations treat such samples as missing
 	OwnNodata     []dtype.Nodata   `json:",omitempty"` // as in samples.Step
-	Masked        bool             `json:",omitempty"` // the pixels that the file's mask hides are Nodata
-	AlphaFromMask bool             `json:",omitempty"` // or, by default, transparent
-	Tagged        bool             `json:",omitempty"` // the file names a value for missing samples
-	Unheeded      bool             `json:",omitempty"` // that value does not count, but would with NodataFile
+	Mask          samples.MaskUse  `json:",omitempty"`
+	Tag           Tag              `json:",omitempty"`
 	Palette       metadata.Palette `json:",omitempty"` // the colours for which the samples stand; may be nil
 	Intensities   bool             `json:",omitempty"` // Palette is only for the screen, so operations compute with the indexes
 	Uninverted    bool             `json:",omitempty"` // for samples.Classes, 0 is delivered for white
@@ -85,6 +83,16 @@ type Info struct {
 
 	srgb bool // the colours were converted
 }
+
+// Tag says whether a file names a value for missing samples.
+type Tag int
+
+// The values of Tag.
+const (
+	Untagged Tag = iota
+	Tagged
+	Unheeded // the value does not count, but would with NodataFile
+)
 
 // HasLabels reports whether the samples number objects or classes.
 func (in Info) HasLabels() bool { return in.Image.Kind == metadata.Labels || in.Classes }

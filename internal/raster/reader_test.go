@@ -12,6 +12,14 @@ import (
 	"halorun/internal/testfacts"
 )
 
+// eachNotice returns a line for each notice.
+func eachNotice(in Info) (lines []string) {
+	for _, n := range in.Notices {
+		lines = append(lines, n.String())
+	}
+	return lines
+}
+
 // infoOf returns an Info. Its notices are only the facts that the real notices must state.
 func infoOf(width, height, channels, depth int, format, codec string, notices []string) Info {
 	return Info{Width: width, Height: height, Channels: channels, Depth: depth, Format: format, Codec: codec, Notices: notice.Plain(notices...)}
@@ -58,7 +66,7 @@ func TestInfo(t *testing.T) {
 			t.Errorf("%s: fineness %v", name, got.Fineness)
 		}
 		got.Fineness = nil
-		if !testfacts.StateEach(got.Notices.Lines(), want.info.Notices.Lines()...) {
+		if !testfacts.StateEach(eachNotice(got), eachNotice(want.info)...) {
 			t.Errorf("%s: %q, not about %q", name, got.Notices, want.info.Notices)
 		}
 		got.Notices, want.info.Recoloured = want.info.Notices, got.Depth > 8

@@ -77,8 +77,11 @@ func (h *header) convert(o Options) (err error) {
 		return option.Errorf("pyramid-filter", " average: the mean of two indexes of a palette is another colour; use nearest or mode, or get the colours with option depth=8")
 	}
 	h.step, h.Depth, h.Narrowed = s, cmp.Or(h.Depth, h.stored.Bits), s.Narrowed
-	h.Channels, h.Type, h.Alpha, h.Palette, h.Nodata, h.Masked = s.Bands, s.Type, s.Alpha, s.Palette, s.Nodata, s.Mask == samples.MaskIsNodata
-	h.AlphaFromMask, h.OwnNodata = s.AlphaFromMask, s.OwnNodata
+	h.Channels, h.Type, h.Alpha, h.Palette, h.Nodata = s.Bands, s.Type, s.Alpha, s.Palette, s.Nodata
+	h.Mask, h.OwnNodata = s.Mask, s.OwnNodata
+	if s.Mask > samples.MaskIsAlpha { // it is ordinary alpha from here on
+		h.Mask = samples.MaskUnused
+	}
 	if h.stored.Nodatas != nil || o.Nodata == NodataNone {
 		h.Meta = h.Meta.WithoutNoData().WithNoData(s.Tag)
 	}
@@ -93,8 +96,16 @@ func (h *header) convert(o Options) (err error) {
 		h.Notices.Add(notice.Of("the classes of the map's palette became colours").
 			Keeps("depth=keep", "them where pixels are only moved or picked"))
 	}
-	h.Tagged, h.Intensities = s.Tag != "" || h.stored.Nodatas != nil && s.Nodata != "", h.stored.Intensities && s.Palette != nil
-	if h.Unheeded = h.Tagged && s.Unheeded; h.Unheeded && o.Policy.FindsObjects() && o.Nodata == "" {
+	switch {
+	case s.Tag == "" && (h.stored.Nodatas == nil || s.Nodata == ""):
+		h.Tag = Untagged
+	case s.Unheeded:
+		h.Tag = Unheeded
+	default:
+		h.Tag = Tagged
+	}
+	h.Intensities = h.stored.Intensities && s.Palette != nil
+	if h.Tag == Unheeded && o.Policy.FindsObjects() && o.Nodata == "" {
 		h.Notices.Add(notice.Of("the file's nodata value counts as an ordinary sample").
 			Keeps("nodata=file", "such samples out of the objects"))
 	}

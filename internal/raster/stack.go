@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/samples"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
 )
@@ -145,7 +146,8 @@ type formKey struct {
 	sample               dtype.Type
 	nodata               dtype.Nodata
 	kind                 metadata.Kind
-	flags                [8]bool
+	flags                [6]bool
+	mask                 samples.MaskUse
 	space                [32]byte
 	palette, names, with string
 	reading              Reading
@@ -158,8 +160,8 @@ func (r *Reader) formKey(o Options) formKey {
 	in := r.info
 	key := formKey{
 		size: [2]int{in.Width, in.Height}, full: in.Full, channels: in.Channels, depth: in.Depth, sample: in.Type, nodata: in.Nodata,
-		flags: [...]bool{in.Alpha, in.Masked, in.AlphaFromMask, in.Tagged, in.Intensities, in.NotRGB, in.Narrowed, in.Classes},
-		kind:  in.Image.Kind, space: in.Space.Key(), reading: r.Reading(), coarser: in.Coarser,
+		flags: [...]bool{in.Alpha, in.Tag != Untagged, in.Intensities, in.NotRGB, in.Narrowed, in.Classes},
+		mask:  in.Mask, kind: in.Image.Kind, space: in.Space.Key(), reading: r.Reading(), coarser: in.Coarser,
 	}
 	if o.Units.Any() {
 		key.world = in.World()

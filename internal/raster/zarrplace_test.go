@@ -129,7 +129,7 @@ func TestZarrKeepsMapsAndMasks(t *testing.T) {
 			s := convertedToZarr(t, Output{Format: format, Tiling: Tiling{Block: 16}, KeepsAll: true}, want, samples)
 			in, got, err := s.read("z", keep)
 			if err != nil || !bytes.Equal(got, samples) || !reflect.DeepEqual(in.Meta.Geo, want.Meta.Geo) || !reflect.DeepEqual(in.Image, want.Image) ||
-				in.AlphaFromMask != want.AlphaFromMask || in.NotRGB != want.NotRGB || in.Notices != nil {
+				in.Mask != want.Mask || in.NotRGB != want.NotRGB || in.Notices != nil {
 				t.Errorf("%d as %s: %v, %q\n%+v\n%+v", i, format, err, in.Notices, in.Image, want.Image)
 			}
 		}

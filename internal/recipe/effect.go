@@ -5,6 +5,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/codec/samples"
 	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/kernels"
@@ -52,7 +53,7 @@ func (p *Picture) noteMeaning(chain kernels.Chain, did kernels.Adapted) {
 			Advise("use nearest or mode"))
 		p.Output.Filter, did.Picked = pyramid.Nearest, true
 	}
-	if p.Input.AlphaFromMask && chain.SeesHidden() && !p.findsObjects && !p.RunsCode() {
+	if p.Input.Mask == samples.MaskIsAlpha && chain.SeesHidden() && !p.findsObjects && !p.RunsCode() {
 		p.Input.Notices.Add(notice.Of("the mask counts as alpha, so operations may see the samples under it").
 			Keeps("nodata=file", "them out"))
 	}

@@ -72,7 +72,9 @@ func (p *Picture) Carry(info raster.Info) (notices notice.List) {
 	// The levels of whatever is computed from labels are picked, too.
 	info.Classes, info.Image.Kind = info.HasLabels() && !p.findsObjects, p.kind
 	// A mask has only whole pixels, and says nothing of a value.
-	info.Tagged = info.Tagged || codeNamesNodata(p.Stages) || p.RunsCode() && p.Output.Channels > 1 && p.Output.Nodata != info.Nodata
+	if codeNamesNodata(p.Stages) || p.RunsCode() && p.Output.Channels > 1 && p.Output.Nodata != info.Nodata {
+		info.Tag = max(info.Tag, raster.Tagged)
+	}
 	notices = append(p.Output.Carry(info, p.place, !p.moves), p.measuringNotices(info)...)
 	if slices.ContainsFunc(p.calculated, func(n int) bool { return n <= len(info.Image.Bands) && info.Image.Bands[n-1].IsScaled() }) {
 		notices.Add(notice.Notice{Fact: kernels.ScaleIgnored("INPUT")})

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/samples"
 	"halorun/internal/machine"
 	"halorun/internal/notice"
 	"halorun/internal/raster"
@@ -109,7 +110,10 @@ func (r Recipe) holes(in raster.Info, chain kernels.Chain) kernels.Holes {
 	// In arrays, alpha would be one more band.
 	writes := raster.Named(r.Format).Writes
 	apart := writes.Masks != raster.NoMasks || !writes.AnyBands
-	return kernels.Holes{Keep: r.keepsAll(chain), Masked: in.Masked, AlphaIsMask: in.AlphaFromMask, AddsAlpha: apart && raster.HoldsAlpha(r.alphaHolder())}
+	return kernels.Holes{
+		Keep: r.keepsAll(chain), Masked: in.Mask == samples.MaskIsNodata, AlphaIsMask: in.Mask == samples.MaskIsAlpha,
+		AddsAlpha: apart && raster.HoldsAlpha(r.alphaHolder()),
+	}
 }
 
 // NewPipeline is kernels.NewPipeline for a stage that may have blocks. Their Run supplies the rows then, and calls

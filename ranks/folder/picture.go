@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/samples"
 	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/raster/links"
@@ -249,7 +250,7 @@ type shape struct {
 	full                           [2]int
 	pixel                          kernels.Pixel
 	narrowed, classes              bool
-	masked, alphaFromMask          bool
+	mask                           samples.MaskUse
 	kind                           metadata.Kind
 	names                          string // of the bands
 	partners                       string
@@ -287,7 +288,7 @@ func (p *pictures) describe(r recipe.Recipe, out string, in *raster.Reader) (*re
 	key := shape{
 		width: info.Width, height: info.Height, channels: info.Channels, depth: info.Depth, full: info.Full, narrowed: info.Narrowed, codec: info.Codec, reading: in.Reading(),
 		ops: strings.Join(ops, "\x00"), meant: strings.Join(r.Meant, "\x00"), settings: r.Key(nil), maxPixels: r.Read.MaxPixels, space: info.Space.Key(),
-		masked: info.Masked, alphaFromMask: info.AlphaFromMask, world: world, coarser: info.Coarser,
+		mask: info.Mask, world: world, coarser: info.Coarser,
 		pixel: kernels.Pixel{Type: info.Type, Alpha: info.Alpha, Nodata: info.Nodata},
 		kind:  info.Image.Kind, classes: info.Classes, names: fmt.Sprintf("%q %q", info.Image.Names(), info.AllNames), partners: fmt.Sprint(info.With),
 	}

@@ -38,20 +38,22 @@ func (p *plan) chooseAlpha() error {
 	}
 	switch {
 	case p.maskIsAlphaByDefault():
-		p.Mask = MaskIsAlpha
+		p.Mask = maskIsOpacity
 		if has && !p.o.DropsAlpha() {
 			p.Mask = maskJoinsAlpha
 		}
 		keeps = keeps || o.Alpha == "" && o.Background == nil && o.Policy.Alpha != NoAlpha
 	case l.Masked && o.asksForAlpha() && !has:
-		p.Mask = MaskIsAlpha
+		p.Mask = maskIsOpacity
 	}
 	if !keeps && p.o.Background == nil {
 		p.opacity.loss = ignored
 	}
-	p.opacity.used = (has || p.Mask == MaskIsAlpha) && p.opacity.loss != ignored
+	p.opacity.used = (has || p.Mask == maskIsOpacity) && p.opacity.loss != ignored
 	p.Alpha = p.opacity.used && keeps
-	p.AlphaFromMask = p.Alpha && p.Mask == MaskIsAlpha && !o.asksForAlpha()
+	if p.Alpha && p.Mask == maskIsOpacity && !o.asksForAlpha() {
+		p.Mask = MaskIsAlpha
+	}
 	if n := len(p.Picked); p.opacity.used && !p.Alpha && n != 1 && n != 3 && !p.o.Background.Grey() {
 		return option.Errorf("background", ": an image of %d bands has no colours; use black, white or a grey", n)
 	}
@@ -76,7 +78,7 @@ func (p *plan) alphaChain(to dtype.Type) *chain {
 	l, opaque := p.l, to.White()
 	c := l.gathered(max(l.Alpha, 1))
 	switch {
-	case p.Mask == MaskIsAlpha:
+	case p.Mask.replacesAlpha():
 		c = l.gathered(p.Picked[0]) // which is decoded anyway
 		c.add(to, 1, func(dst, _ []byte, w *work) {
 			for x, v := range w.mask {
@@ -132,7 +134,7 @@ func (p *plan) mix(wide bool) {
 		return
 	}
 	c, back := &p.colours, p.o.Background
-	m := &mixer{kind: c.kind, bands: c.bands, associated: p.l.Associated && p.Mask != MaskIsAlpha, opaque: c.kind.White()}
+	m := &mixer{kind: c.kind, bands: c.bands, associated: p.l.Associated && !p.Mask.replacesAlpha(), opaque: c.kind.White()}
 	if wide || c.kind == dtype.Uint8 {
 		p.white = m.opaque // whatever the greatest sample of a PAM is
 	}

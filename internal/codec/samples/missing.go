@@ -36,7 +36,6 @@ type missing struct {
 	value   float64 // among the samples of the last stage
 	origin  origin
 	masks   bool    // the file's mask counts, if it has one
-	differs bool    // the picked bands have different values
 	moves   bool    // a stage may give that value for other samples, too
 	rounded float32 // the value as it was given, if it stands for the last float32; otherwise 0
 }
@@ -50,6 +49,7 @@ const (
 	declared           // only the result can have them
 	stored             // the file may have samples of that value
 	unified            // and the first stage replaces the stored values by a spare one
+	perBand            // because the picked bands have different values
 )
 
 func (m missing) any() bool    { return m.origin != noneMissing }
@@ -83,7 +83,7 @@ func exact(text string, v float64) bool {
 // chooseNodata decides which value marks missing samples.
 func (p *plan) chooseNodata() error {
 	l, m, rules := p.l, &p.missing, p.o.Policy
-	p.ownNodata()
+	differs := p.ownNodata()
 	text := p.o.Nodata
 	if m.masks = text == File || text == "" && (!p.usual || rules.Missing != IgnoreInPhotos); m.masks {
 		text = string(p.Tag)
@@ -93,11 +93,14 @@ func (p *plan) chooseNodata() error {
 	isLong := ok && !l.Type.IsFloat() && l.Bits == 64 && math.Abs(v) >= 1<<53
 	own, tagged := p.Tag.Value()
 	switch {
-	case m.masks && (m.differs || isLong && rules.Use == ToFloats):
+	case m.masks && (differs || isLong && rules.Use == ToFloats):
 		m.origin = unified
+		if differs {
+			m.origin = perBand
+		}
 		p.widen()
 		return nil
-	case m.differs && p.o.Nodata == "" && p.Unheeded:
+	case differs && p.o.Nodata == "" && p.Unheeded:
 		p.Notices.Add(notice.Dropped.Of("GDAL's values for missing samples dropped: they differ between the bands").
 			Keeps("nodata=file", "such samples missing"))
 	case !ok && p.o.Nodata == File && !l.Masked:
@@ -195,7 +198,7 @@ func (p *plan) unround() {
 // chooseMask decides what becomes of the file's mask.
 func (p *plan) chooseMask() {
 	m := &p.missing
-	if p.Mask == MaskIsAlpha && !p.opacity.used {
+	if p.Mask == maskIsOpacity && !p.opacity.used {
 		p.Mask = MaskUnused
 	} else if p.Mask == MaskUnused && p.l.Masked && m.masks {
 		p.Mask = MaskIsNodata
@@ -229,7 +232,7 @@ func (p *plan) correctNodata() {
 	wasIgnored := m.any() && o.Nodata == "" && p.usual && o.Policy.Missing != HeedAll
 	widened := o.Policy.Use == ToFloats && (m.origin == unified || p.Mask == MaskIsNodata && m.origin == declared && p.keeps && p.Converted)
 	switch {
-	case m.origin == unified && m.differs:
+	case m.origin == perBand:
 		p.Corrections = append(p.Corrections, nodataOfBands)
 	case wasIgnored || widened:
 		p.Corrections = append(p.Corrections, respectedNodata)

@@ -18,14 +18,12 @@ type Step struct {
 	Nodata  dtype.Nodata
 	// Tag is the file's value for all picked bands, whether or not it counts. If they have different ones, which
 	// all became Nodata, OwnNodata has them unless the samples are Converted.
-	Tag       dtype.Nodata
-	OwnNodata []dtype.Nodata
-	// AlphaFromMask says that Alpha stands for the file's mask, although no option has asked for that.
-	AlphaFromMask bool
-	Mask          MaskUse
-	Unheeded      bool        // the file's value and mask do not count, but would with Options.Nodata File
-	Notices       notice.List // for the user: what was changed or dropped
-	Corrections   []string    // name the reasons why earlier versions delivered other samples
+	Tag         dtype.Nodata
+	OwnNodata   []dtype.Nodata
+	Mask        MaskUse
+	Unheeded    bool        // the file's value and mask do not count, but would with Options.Nodata File
+	Notices     notice.List // for the user: what was changed or dropped
+	Corrections []string    // name the reasons why earlier versions delivered other samples
 
 	Picked    []int // the stored bands, from 1, that are read apart from alpha
 	Chosen    bool  // by Options.Bands
@@ -45,11 +43,14 @@ type MaskUse int
 
 // The values of MaskUse.
 const (
-	MaskUnused   MaskUse = iota
-	MaskIsNodata         // the pixels that it hides are Step.Nodata
-	MaskIsAlpha
-	maskJoinsAlpha // the file has alpha, too, and the mask hides further pixels
+	MaskUnused     MaskUse = iota
+	MaskIsNodata           // the pixels that it hides are Step.Nodata
+	MaskIsAlpha            // by default, so a result may get a mask again
+	maskIsOpacity          // for the user's own alpha or background
+	maskJoinsAlpha         // the file has alpha, too, and the mask hides further pixels
 )
+
+func (u MaskUse) replacesAlpha() bool { return u == MaskIsAlpha || u == maskIsOpacity }
 
 // UsesMask reports whether Row needs the mask.
 func (s *Step) UsesMask() bool { return s.Mask != MaskUnused }

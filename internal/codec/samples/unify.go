@@ -9,17 +9,14 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// ownNodata finds the file's values for the picked bands.
-func (p *plan) ownNodata() {
+// ownNodata finds the file's values for the picked bands, and reports whether they differ.
+func (p *plan) ownNodata() bool {
+	own := slices.Compact(p.pickedNodata())
 	p.Tag = p.l.Nodata
-	if p.l.Nodatas == nil {
-		return
-	}
-	own := p.pickedNodata()
-	p.missing.differs = len(slices.Compact(slices.Clone(own))) > 1
-	if !p.missing.differs {
+	if len(own) == 1 {
 		p.Tag = own[0]
 	}
+	return len(own) > 1
 }
 
 func (p *plan) pickedNodata() []dtype.Nodata {
@@ -87,7 +84,7 @@ func holeOf(t dtype.Type, n dtype.Nodata) hole {
 // unify adds the stage that gives the missing samples of all bands one value, since operations know only one.
 func (p *plan) unify() {
 	m, c := &p.missing, &p.colours
-	if m.origin != unified {
+	if m.origin < unified {
 		return
 	}
 	from, to := c.kind, c.kind
@@ -106,7 +103,7 @@ func (p *plan) unify() {
 		holes[i] = holeOf(from, n)
 	}
 	sample, other, text := p.spare(to)
-	if m.differs && p.o.Scale == nil && p.o.Policy.Depth != StoredValue && !p.Unscaled {
+	if m.origin == perBand && p.o.Scale == nil && p.o.Policy.Depth != StoredValue && !p.Unscaled {
 		p.Notices.Add(notice.Of("the bands have different nodata values: missing samples became %s", text))
 	}
 	size := to.Bytes()

@@ -50,6 +50,7 @@ func drawKernel(t *rapid.T) string {
 
 // TestKernelText checks that all ways to write a kernel give the same normalised form.
 func TestKernelText(t *testing.T) {
+	testsample.AnyProcessor(t)
 	dir := t.TempDir()
 	file := func(content string) string {
 		f, err := os.CreateTemp(dir, "")
@@ -97,6 +98,7 @@ func TestKernelText(t *testing.T) {
 // TestKernelTextErrors checks that errors for invalid kernels have one line and say where the
 // mistake is.
 func TestKernelTextErrors(t *testing.T) {
+	testsample.AnyProcessor(t)
 	dir := t.TempDir()
 	write := func(name, content string) string {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600); err != nil {
@@ -333,6 +335,7 @@ func testRoutines[T float32 | float64](t *testing.T, fast, slow routines[T]) {
 // TestCorrelationInPieces checks that batches, strips and the number of requested rows do not
 // change the result. With -short it checks each kernel and each scale once.
 func TestCorrelationInPieces(t *testing.T) {
+	testsample.AnyProcessor(t)
 	rng := rand.New(rand.NewPCG(6, 6))
 	gauss := mat.DenseCopyOf(outer{gaussianTaps(9, 0), gaussianTaps(15, 0)})
 	noise := mat.NewDense(11, 7, nil)

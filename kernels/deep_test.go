@@ -16,6 +16,7 @@ import (
 // TestDeepRows checks that all paths give the same bytes for 16 bits and floats: at all lengths around
 // the blocks, between fences, and with NaN, infinities and both zeros.
 func TestDeepRows(t *testing.T) {
+	testsample.NotIn(t, "avx2", "go", "purego", "nehalem") // it runs every path itself
 	defer func(chosen isa) { path = chosen }(path)
 	const longest = 132
 	stride := 1

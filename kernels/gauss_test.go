@@ -61,7 +61,10 @@ func gaussEqualsTwoPass(t *testing.T, by isa) {
 }
 
 // TestGaussLarge does the same for filters that are wider than several strips.
-func TestGaussLarge(t *testing.T) { eachVectorPath(t, gaussLarge) }
+func TestGaussLarge(t *testing.T) {
+	testsample.NotIn(t, "avx2", "go", "purego", "nehalem") // it runs every path itself
+	eachVectorPath(t, gaussLarge)
+}
 
 func gaussLarge(t *testing.T, by isa) {
 	rng := rand.New(rand.NewPCG(1, 5))

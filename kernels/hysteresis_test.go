@@ -217,6 +217,7 @@ func maze(h, w int, vertical bool) [][]byte {
 // over ranks in several ways, and stores them in memory or in files with strips of one or more
 // rows. A sample has every picture in every room and distribution.
 func TestHysteresis(t *testing.T) {
+	testsample.AnyProcessor(t)
 	pictures := map[string][][]byte{
 		"horizontal maze": maze(37, 70, false),
 		"vertical maze":   maze(37, 70, true),

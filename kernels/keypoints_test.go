@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"halorun/internal/testsample"
 	"halorun/internal/testscene"
 	"halorun/kernels/features"
 )
@@ -22,6 +23,7 @@ func scene(s Shape) [][]byte {
 
 // TestKeypointsOfReducedPictures covers sizes that the random pictures of the laws do not have.
 func TestKeypointsOfReducedPictures(t *testing.T) {
+	testsample.AnyProcessor(t)
 	for _, s := range []Shape{{1, 1, 1}, {1, 10000, 3}, {10000, 1, 1}, {257, 255, 1}, {301, 803, 3}} {
 		ops, rows := []string{"keypoints"}, scene(s)
 		got, out := runChain(t, ops, rows, s)
@@ -33,6 +35,7 @@ func TestKeypointsOfReducedPictures(t *testing.T) {
 
 // TestKeypointsAreThoseOfTheReducedPicture compares a picture of twice the size with what searches use.
 func TestKeypointsAreThoseOfTheReducedPicture(t *testing.T) {
+	testsample.AnyProcessor(t)
 	s := Shape{features.Side, 200, 1}
 	rows := scene(s)
 	points := distinct(features.Extract(s.Width, s.Height, 1, bytes.Join(rows, nil)).Keypoints)[:5]

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/testsample"
 	"halorun/kernels/dtype"
 )
 
@@ -175,6 +176,7 @@ func TestNegativeResults(t *testing.T) {
 
 // The sizes are those of OpenCV's createGaussianKernels.
 func TestSizeFromSigma(t *testing.T) {
+	testsample.AnyProcessor(t)
 	for _, c := range []struct {
 		kind  dtype.Type
 		sigma float64

@@ -44,6 +44,7 @@ func awkwardPicture(rng *rand.Rand, s Shape, pixel Pixel) typedPicture {
 // Operations that compare samples give the bits of their reference on all paths: with NaNs, both zeros,
 // missing samples, and pixels that are larger than registers and strips.
 func TestOrderBits(t *testing.T) {
+	testsample.NotIn(t, "avx2", "go", "purego", "nehalem") // it runs every path itself
 	type test struct {
 		op    string
 		pixel Pixel
@@ -133,6 +134,7 @@ func TestOrderRules(t *testing.T) {
 
 // Stage.Memory includes the scratch memory for large pixels and windows.
 func TestOrderMemory(t *testing.T) {
+	testsample.AnyProcessor(t)
 	for _, op := range []string{"median:size=7", "median:size=101", "erode:size=101", "tophat:size=101"} {
 		for _, pixel := range []Pixel{{}, {Type: dtype.Float32}, {Nodata: "0"}} {
 			stages, err := typedPicture{Shape: Shape{60, 2, 400 * pixel.Type.Bytes()}, Pixel: pixel}.stages(t, op)

@@ -11,11 +11,13 @@ import (
 	"testing"
 
 	"halorun/internal/testfacts"
+	"halorun/internal/testsample"
 )
 
 // TestParseWithoutFiles checks that @FILE gives what the file's content gives, and that
 // ParseWithoutFiles refuses it, even if the file does not exist.
 func TestParseWithoutFiles(t *testing.T) {
+	testsample.AnyProcessor(t)
 	var logo bytes.Buffer
 	if err := png.Encode(&logo, image.NewNRGBA(image.Rect(0, 0, 3, 2))); err != nil {
 		t.Fatal(err)

@@ -7,9 +7,11 @@ import (
 	"testing"
 
 	"halorun/internal/testfacts"
+	"halorun/internal/testsample"
 )
 
 func TestParse(t *testing.T) {
+	testsample.AnyProcessor(t)
 	for in, want := range map[string]string{
 		"blur":                           "blur:size=31,sigma=0",
 		"BL:Size=5":                      "blur:size=5,sigma=0",
@@ -43,6 +45,7 @@ func TestParse(t *testing.T) {
 // TestParseErrors checks that errors have one line and name the operation, the parameter, the value
 // or the limit.
 func TestParseErrors(t *testing.T) {
+	testsample.AnyProcessor(t)
 	for in, facts := range map[string][]string{
 		"":                       {"halorun ops"},
 		"sketsch":                {"sketsch", "sketch", "halorun ops"},
@@ -132,6 +135,7 @@ func TestHabits(t *testing.T) {
 }
 
 func FuzzParse(f *testing.F) {
+	testsample.AnyProcessor(f)
 	for _, s := range []string{"blur:size=5,sigma=1", "edges:low=1", ":", "=,", "gray:\x00", "bc:alpha=0x1p4"} {
 		f.Add(s)
 	}
@@ -151,6 +155,7 @@ func FuzzParse(f *testing.F) {
 
 // TestDefinitions checks the order of listings, and parameters in JSON.
 func TestDefinitions(t *testing.T) {
+	testsample.AnyProcessor(t)
 	var names []string
 	for _, d := range Definitions() {
 		names = append(names, d.Name)
@@ -175,6 +180,7 @@ func TestDefinitions(t *testing.T) {
 
 // TestSplitChain checks that spaces within a kernel do not separate operations.
 func TestDefinitionsForPeople(t *testing.T) {
+	testsample.AnyProcessor(t)
 	menu := []string{
 		"Grey filter", "Edge detection", "Colour sharpening", "Blur", "Sketch", "Invert colours", "Brightness and contrast",
 		"Red filter", "Green filter", "Blue filter", "Convert colour", "Heat map",
@@ -230,6 +236,7 @@ func TestSplitChain(t *testing.T) {
 
 // TestChainsAreBounded checks the limits of the text that is sent to every rank.
 func TestChainsAreBounded(t *testing.T) {
+	testsample.AnyProcessor(t)
 	if _, err := Parse(slices.Repeat([]string{"invert"}, maxOps+1)); err == nil {
 		t.Error("there is no limit to the number of operations")
 	}

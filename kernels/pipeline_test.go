@@ -3,10 +3,13 @@ package kernels
 import (
 	"runtime"
 	"testing"
+
+	"halorun/internal/testsample"
 )
 
 // TestStageMemory checks that a pipeline does not need more memory than Stage.Memory returns.
 func TestStageMemory(t *testing.T) {
+	testsample.AnyProcessor(t)
 	for _, ops := range [][]string{
 		{"invert"}, {"blur:size=5"}, {"blur:size=31"}, {"blur:size=301"}, {"blur:size=1023"}, {"sharpen", "sketch", "heatmap"}, {"hsv"},
 		{"box:size=5"}, {"box:size=101"}, {"median:size=3"}, {"median:size=5"}, {"median:size=31"}, {"median:size=101"}, {"bilateral"}, {"bilateral:d=31"},
@@ -66,6 +69,7 @@ func TestStageWork(t *testing.T) {
 
 // A thumbnail of a slide does not hold the thousands of wide rows under one row of its result.
 func TestThumbnailOfSlideMemory(t *testing.T) {
+	testsample.AnyProcessor(t)
 	chain, err := Parse([]string{"blur:size=5", "thumbnail:fit=400x400"})
 	if err != nil {
 		t.Fatal(err)

@@ -7,11 +7,14 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"halorun/internal/testsample"
 )
 
 // TestReducedSize checks that every operation makes a result of the same proportions of a smaller
 // copy.
 func TestReducedSize(t *testing.T) {
+	testsample.AnyProcessor(t)
 	for _, d := range computed() {
 		t.Run(d.Name, func(t *testing.T) {
 			rapid.Check(t, func(r *rapid.T) {
@@ -56,6 +59,7 @@ func TestReducedSize(t *testing.T) {
 
 // TestReducedLooksAlike compares a reduced chain's result on a copy with a copy of the whole result.
 func TestReducedLooksAlike(t *testing.T) {
+	testsample.AnyProcessor(t)
 	in, by := Shape{640, 480, 3}, 4
 	rows, rng := makeRows(in), rand.New(rand.NewPCG(1, 2))
 	for y, row := range rows {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"halorun/internal/testsample"
 	"halorun/kernels/simd/simdtest"
 )
 
@@ -81,7 +82,10 @@ func downCodeIsPortable(t *testing.T, by isa) {
 
 // TestRowTable compares the routines that compute rows with the portable code, for larger and
 // smaller results. Memory next to all rows is inaccessible.
-func TestRowTable(t *testing.T) { eachVectorPath(t, rowTableIsPortable) }
+func TestRowTable(t *testing.T) {
+	testsample.NotIn(t, "avx2", "go", "purego", "nehalem") // it runs every path itself
+	eachVectorPath(t, rowTableIsPortable)
+}
 
 func rowTableIsPortable(t *testing.T, by isa) {
 	rng := rand.New(rand.NewPCG(1, 9))
@@ -145,6 +149,7 @@ func rowTableIsPortable(t *testing.T, by isa) {
 // TestFloatRow compares the routines for rows of larger samples with the portable code. Memory next to all
 // rows is inaccessible.
 func TestFloatRow(t *testing.T) {
+	testsample.NotIn(t, "avx2", "go", "purego", "nehalem") // it runs every path itself
 	for _, check := range []func(*testing.T, isa){floatRowIsPortable[uint16], floatRowIsPortable[int16], floatRowIsPortable[float32]} {
 		eachVectorPath(t, check)
 	}

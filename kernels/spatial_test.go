@@ -267,6 +267,7 @@ func TestMultiplyAdd(t *testing.T) {
 
 // TestLargestSizes checks windows that are much larger than the picture.
 func TestLargestSizes(t *testing.T) {
+	testsample.AnyProcessor(t)
 	rng := rand.New(rand.NewPCG(7, 7))
 	type window struct {
 		op    string

@@ -10,6 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"halorun/internal/testsample"
 	"halorun/kernels/dtype"
 )
 
@@ -37,6 +38,7 @@ func drawMap(t *rapid.T) Placement {
 }
 
 func TestPixelSizeEqualsReference(t *testing.T) {
+	testsample.AnyProcessor(t)
 	rapid.Check(t, func(r *rapid.T) {
 		in, m := drawLayered(r), drawMap(r)
 		pixel := math.Hypot(m[0], m[3]) * rapid.OneOf(rapid.SampledFrom([]float64{0.5, 1, 1.001, 2, 3, 100}), rapid.Float64Range(0.4, 9)).Draw(r, "step")
@@ -60,6 +62,7 @@ func TestPixelSizeEqualsReference(t *testing.T) {
 
 // Each pixel is the mean of what it covers, also at the edges.
 func TestPixelSizeAveragesAreas(t *testing.T) {
+	testsample.AnyProcessor(t)
 	rapid.Check(t, func(r *rapid.T) {
 		in := drawTyped(r, dtype.Uint16)
 		step := rapid.OneOf(rapid.SampledFrom([]float64{1.0001, 2, 3}), rapid.Float64Range(1, 9)).Draw(r, "step")
@@ -145,6 +148,7 @@ func (l stageList) last() Op { return l[len(l)-1].last() }
 
 // Partners move with the picture, even if its size stays.
 func TestPixelSizeMovesPartners(t *testing.T) {
+	testsample.AnyProcessor(t)
 	in := typedPicture{Shape: Shape{40, 1, 2}, rows: [][]byte{nil}}
 	for x := range in.Width {
 		in.rows[0] = append(in.rows[0], byte(x%2*200), byte(x%2*200))

@@ -13,6 +13,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/storage/local"
+	"halorun/internal/testsample"
 	"halorun/kernels"
 	"halorun/ranks"
 )
@@ -58,6 +59,7 @@ func drawOp(t *rapid.T) string {
 // TestAnyChain checks the law of the same bytes for all operations: the result depends only on the
 // chain and the picture.
 func TestAnyChain(t *testing.T) {
+	testsample.Slow(t)
 	t.Parallel()
 	dir := t.TempDir()
 	rapid.Check(t, func(r *rapid.T) {
@@ -85,6 +87,7 @@ func TestAnyChain(t *testing.T) {
 
 // TestAnyChainOfAnyType is TestAnyChain for deep samples and any number of bands, also with missing data.
 func TestAnyChainOfAnyType(t *testing.T) {
+	testsample.Slow(t)
 	t.Parallel()
 	dir := t.TempDir()
 	rapid.Check(t, func(r *rapid.T) {

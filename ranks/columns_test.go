@@ -6,11 +6,13 @@ import (
 	"testing"
 
 	"halorun/internal/recipe"
+	"halorun/internal/testsample"
 	"halorun/ranks"
 )
 
 // Quarter turns of tiles repeat at most a row of blocks for each border between ranks.
 func TestQuarterTurnsOfTiles(t *testing.T) {
+	testsample.Slow(t)
 	t.Parallel()
 	const width, height, blockRows = 700, 75, 32
 	ppm := filepath.Join(t.TempDir(), "in.ppm")

@@ -12,12 +12,15 @@ import (
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
+	"halorun/internal/testsample"
 	"halorun/kernels/dtype"
 	"halorun/ranks"
 )
 
 // The labels of all kinds of masks are those of SciPy and scikit-image, on any ranks.
 func TestComponentsEqualSciPy(t *testing.T) {
+	testsample.Need(t, "python:skimage", "python:tifffile")
+	testsample.Slow(t)
 	t.Parallel()
 	dir := t.TempDir()
 	script := exec.Command("/usr/bin/python3", "testdata/masks.py", dir) // Debian's, which has the modules

@@ -18,6 +18,7 @@ import (
 // tool runs a program of libtiff.
 func tool(t testing.TB, args ...string) {
 	t.Helper()
+	testsample.Need(t, args[0])
 	if out, err := exec.Command(args[0], args[1:]...).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %v: %s", args, err, out)
 	}

@@ -204,6 +204,7 @@ var chains = [][]string{
 // TestSameBytes checks Halorun's main law: the bytes of OUTPUT depend only on the picture and the
 // chain. A sample contains every chain, and every picture in every format.
 func TestSameBytes(t *testing.T) {
+	testsample.Slow(t)
 	t.Parallel()
 	pictures := []struct{ width, height, channels int }{{67, 90, 3}, {64, 5, 3}, {1, 130, 1}, {131, 1, 3}, {40, 71, 1}}
 	sizes := []int{1, 2, 3, 4, 5, 7, 8}
@@ -302,6 +303,7 @@ func TestJobOfAnotherWorld(t *testing.T) {
 // TestInputsGiveTheSameBytes reads the same pixels directly, and from a file that one rank must
 // decode.
 func TestInputsGiveTheSameBytes(t *testing.T) {
+	testsample.Slow(t)
 	dir := t.TempDir()
 	ppm := filepath.Join(dir, "in.ppm")
 	picture(t, ppm, 67, 90, 3, 9)
@@ -366,6 +368,7 @@ func TestScratchIsClosed(t *testing.T) {
 // TestApart checks that a JPEG gives the same bytes if each rank decodes only its own rows, in
 // bands or cyclically.
 func TestApart(t *testing.T) {
+	testsample.Need(t, "jpegtran")
 	dir := t.TempDir()
 	ppm, in := filepath.Join(dir, "in.ppm"), filepath.Join(dir, "in.jpg")
 	picture(t, ppm, 67, 790, 3, 9)

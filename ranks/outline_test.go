@@ -12,6 +12,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/storage/local"
+	"halorun/internal/testsample"
 	"halorun/kernels"
 	"halorun/ranks"
 	"halorun/ranks/meter"
@@ -35,6 +36,7 @@ func inspect(t *testing.T, job ranks.Job) *recipe.Picture {
 // An outline matches the plan of the job: the same ranks compute the same rows, whichever ranks
 // read and write.
 func TestOutline(t *testing.T) {
+	testsample.Slow(t)
 	t.Parallel()
 	in := filepath.Join(t.TempDir(), "in.ppm")
 	picture(t, in, 45, 70, 3, 3)
@@ -96,6 +98,7 @@ func TestOutline(t *testing.T) {
 
 // An outline has the rows of all sections, except for empty space.
 func TestOutlineOfSectionsAndEmptySpace(t *testing.T) {
+	testsample.Slow(t)
 	const width, height, block, sections = 256, 256, 16, 4
 	in := filepath.Join(t.TempDir(), "in.pgm")
 	picture(t, in, width, height, 1, 3)
@@ -126,6 +129,7 @@ func TestOutlineOfSectionsAndEmptySpace(t *testing.T) {
 }
 
 func TestOutlineStages(t *testing.T) {
+	testsample.Slow(t)
 	in := filepath.Join(t.TempDir(), "in.pgm")
 	picture(t, in, 4, 7, 1, 3)
 	job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Format: "pgm", Read: raster.Options{MaxPixels: 100}}, Ranks: 9}

@@ -50,6 +50,7 @@ func (o countedObject) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (in
 
 // All ranks together request each byte of a remote file once, apart from its header.
 func TestRemoteBytesOnce(t *testing.T) {
+	testsample.Slow(t)
 	t.Parallel()
 	const header = 80 << 10
 	ppm := filepath.Join(t.TempDir(), "in.ppm")

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"halorun/internal/recipe"
+	"halorun/internal/testsample"
 	"halorun/ranks"
 	"halorun/ranks/meter"
 )
@@ -42,6 +43,7 @@ func TestRanksWriteTheirParts(t *testing.T) {
 
 // A head that alone has the files passes them on as they are, and decodes less than the other ranks.
 func TestHeadPassesOnCompressedBytes(t *testing.T) {
+	testsample.Slow(t)
 	t.Parallel()
 	const width, height = 256, 8192
 	ppm := filepath.Join(t.TempDir(), "in.ppm")
@@ -98,10 +100,8 @@ func TestOnlyRanksThatTalkConnect(t *testing.T) {
 }
 
 func TestRanksShareLargeStrips(t *testing.T) {
+	testsample.Slow(t) // the picture has 52 MB
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("the picture has 52 MB")
-	}
 	const width, height = 13000, 4000
 	in := filepath.Join(t.TempDir(), "in.tif")
 	tool(t, "vips", "black", in+"[compression=packbits,tile-height=1008]", fmt.Sprint(width), fmt.Sprint(height))

@@ -17,6 +17,7 @@ import (
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
+	"halorun/internal/testsample"
 	"halorun/ranks"
 	"halorun/ranks/plan"
 )
@@ -145,6 +146,7 @@ func TestOneWriterAUnit(t *testing.T) {
 
 // With blocks of the real size, most ranks' parts are smaller than a block.
 func TestOneWriterARealUnit(t *testing.T) {
+	testsample.Slow(t)
 	t.Parallel()
 	in := filepath.Join(t.TempDir(), "in.ppm")
 	picture(t, in, 1501, 1107, 3, 1)

@@ -3,11 +3,14 @@ package ranks
 import (
 	"os"
 	"testing"
+
+	"halorun/internal/testsample"
 )
 
 // The reported memory and time are plausible: memory is larger than the stack and smaller than the
 // host's, and time rises with work.
 func TestOwnUsage(t *testing.T) {
+	testsample.Slow(t)
 	before := OwnUsage()
 	if before.ResidentBytes < int64(os.Getpagesize()) || before.ResidentBytes > 1<<40 {
 		t.Errorf("%d bytes are resident", before.ResidentBytes)

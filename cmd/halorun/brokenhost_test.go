@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/testsample"
 	"halorun/launcher/roster"
 )
 
@@ -32,6 +33,7 @@ func eventsOf(r report, kind roster.Kind) []roster.Event {
 
 // A broken rank changes no byte, also if it has INPUT and OUTPUT. A broken function is called twice for its block.
 func TestBrokenRank(t *testing.T) {
+	testsample.Need(t, "python:numpy")
 	t.Parallel()
 	in := picture(700, 1000, 3) // a block needs several messages
 	want := runs(t, in, "png", "invert")
@@ -83,6 +85,7 @@ func TestRestartsWithProgress(t *testing.T) {
 
 // A broken host fails no picture. It is set aside for a spare, which also helps if the host is the only one.
 func TestClusterBrokenHost(t *testing.T) {
+	testsample.Need(t, "python:numpy")
 	t.Parallel()
 	l := newInstalledLab(t, 3)
 	in := picture(40, 40, 3)

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -17,6 +16,8 @@ import (
 	"github.com/chromedp/cdproto/log"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
+
+	"halorun/internal/testsample"
 )
 
 // browser is a headless Chromium with a new profile.
@@ -26,16 +27,16 @@ type browser struct {
 	folder string // for downloads
 }
 
+const axeScripts = "../../bin/axe-*.js"
+
 // void is an action without a result.
 type void = chromedp.Action[chromedp.Void]
 
 // browse opens a page in a window of the given size. The test fails if the page reports an error.
 func browse(t testing.TB, url string, width, height int64) *browser {
 	t.Helper()
-	path, err := exec.LookPath("chromium-headless-shell") // it takes half the processor time of the whole browser
-	if err != nil {
-		t.Fatalf("%v; run 'make tools'", err)
-	}
+	const path = "chromium-headless-shell" // it takes half the processor time of the whole browser
+	testsample.Need(t, path, axeScripts)
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.UserDataDir(t.TempDir()))
 	if os.Getuid() == 0 {
 		options = append(options, chromedp.NoSandbox)
@@ -142,10 +143,7 @@ func (b *browser) save(name string) {
 // accessible checks the page as it is now with axe-core, in both colour schemes.
 func (b *browser) accessible(where string) {
 	b.t.Helper()
-	scripts, _ := filepath.Glob("../../bin/axe-*.js")
-	if len(scripts) == 0 {
-		b.t.Fatal("axe-core is missing; run 'make tools'")
-	}
+	scripts, _ := filepath.Glob(axeScripts) // browse has found one
 	script, err := os.ReadFile(scripts[len(scripts)-1])
 	if err != nil {
 		b.t.Fatal(err)

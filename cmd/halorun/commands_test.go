@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"halorun/cmd/halorun/cmdline"
+	"halorun/internal/testsample"
 )
 
 // noTables are the commands without --json, and why they need none.
@@ -68,6 +69,7 @@ func TestJSON(t *testing.T) {
 
 // The man page has all commands and flags, and mandoc reports no problems in it.
 func TestMan(t *testing.T) {
+	testsample.Need(t, "mandoc")
 	page := filepath.Join(t.TempDir(), "halorun.1")
 	out, err := halorun(t, "man").Output()
 	if err == nil {
@@ -126,7 +128,7 @@ func TestInstallWithoutGo(t *testing.T) {
 		return string(out), err
 	}
 	const checkout = `for f in Makefile LICENSE packaging; do cp -r "$SOURCE"/../../$f .; done; cp /bin/true packaging/notices
-		mkdir -p cmd internal/version; touch go.mod go.sum internal/version/version.go
+		mkdir -p bench cmd internal/version; touch bench/targets.mk go.mod go.sum internal/version/version.go
 		echo 'test $1 = env || cp /bin/true $5' > compiler; chmod +x compiler`
 	const build = "make build GO=./compiler;"
 	for _, step := range []struct {

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"halorun/internal/testsample"
 	"halorun/launcher/jobs"
 	"halorun/launcher/observe/progress/terminaltest"
 )
@@ -92,6 +93,7 @@ func TestCompletion(t *testing.T) {
 		t.Run(shell, func(t *testing.T) {
 			t.Parallel()
 			shell, byFile := strings.CutSuffix(shell, " by file")
+			testsample.Need(t, shell)
 			rc := "rc-" + shell
 			if byFile {
 				rc += "-file"

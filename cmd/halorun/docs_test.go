@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"halorun/internal/testsample"
 )
 
 // session is the files and commands of a section of a page.
@@ -118,6 +120,7 @@ func TestPrints(t *testing.T) {
 
 // TestPages runs the commands of all pages on a cluster.
 func TestPages(t *testing.T) {
+	testsample.Need(t, "gdal_translate", "python:tifffile", "python:skimage", "python:openslide")
 	t.Parallel()
 	l := newInstalledLab(t, 3)
 	files := fixtures(t)
@@ -198,6 +201,7 @@ func follow(t *testing.T, l *lab, s session, files string) {
 // fixtures makes the files that pages use, and returns their folder.
 func fixtures(t *testing.T) string {
 	t.Helper()
+	testsample.Need(t, "djpeg", "vips")
 	dir := t.TempDir()
 	photo, err := os.ReadFile("../../testdata/rocket.jpg")
 	if err != nil {

@@ -8,12 +8,14 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/testsample"
 	"halorun/launcher/job"
 	"halorun/launcher/roster"
 )
 
 // Spares are checked while the job runs. The one that can run the function takes over, although its module differs.
 func TestClusterSparesAndEnvironments(t *testing.T) {
+	testsample.Need(t, "python:numpy")
 	t.Parallel()
 	l := newInstalledLab(t, 5)
 	in := picture(40, 40, 3)

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"halorun/internal/testsample"
 )
 
 // A signal ends a job whose code would take an hour, and that code.
@@ -40,6 +42,7 @@ func TestKilledJobEndsCode(t *testing.T) {
 
 // The file of a function travels from the head. A host that joins but cannot load it is refused alone.
 func TestClusterFunction(t *testing.T) {
+	testsample.Need(t, "python:numpy")
 	t.Parallel()
 	l := newInstalledLab(t, 3)
 	in := picture(40, 40, 3)

@@ -3,9 +3,11 @@ package main
 import (
 	"bytes"
 	"errors"
+	"flag"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
 	"sync"
@@ -51,6 +53,11 @@ func (a apart) Run() int {
 	os.Setenv("XDG_STATE_HOME", filepath.Join(dir, "state"))
 	name, value, _ := strings.Cut(unhurried, "=")
 	os.Setenv(name, value)
+	// The tests often wait for real processes, so more of them run than there are processors. Run
+	// parses the command line after this, so -parallel still works.
+	if err := flag.Set("test.parallel", strconv.Itoa(runtime.NumCPU()+2)); err != nil {
+		panic(err)
+	}
 	return a.M.Run()
 }
 
@@ -119,12 +126,18 @@ func TestScripts(t *testing.T) {
 			e.Setenv("PICTURES", pictures)
 			e.Setenv("XDG_STATE_HOME", filepath.Join(e.WorkDir, ".state"))
 			e.Setenv("PATH", path)
+			e.Values["t"] = e.T()
 			return nil
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
-			"status": status0, "names": names, "clean": clean,
+			"status": status0, "names": names, "clean": clean, "need": need,
 		},
 	})
+}
+
+// need implements "need tool...", as testsample.Need does.
+func need(ts *testscript.TestScript, _ bool, tools []string) {
+	testsample.Need(ts.Value("t").(testing.TB), tools...)
 }
 
 // status0 implements "status N command args...": the exit status must be N and stdout empty. If N

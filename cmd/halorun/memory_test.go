@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"halorun/internal/testsample"
 )
 
 func TestParseSize(t *testing.T) {
@@ -117,6 +119,7 @@ func TestMemory(t *testing.T) {
 // TestFolderMemory checks that in a folder, too, data beyond --memory goes to scratch files, and
 // that the result is the same.
 func TestFolderMemory(t *testing.T) {
+	testsample.Need(t, "cjpeg")
 	t.Parallel()
 	dir := t.TempDir()
 	exe, err := builtProgram()

@@ -5,6 +5,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"halorun/internal/testsample"
 )
 
 func TestOwnNamesHaveFiles(t *testing.T) {
@@ -31,6 +33,7 @@ func TestOwnNamesHaveFiles(t *testing.T) {
 
 // Hosts read their own parts with a reader. One that lacks the file or the library is named before work begins.
 func TestClusterReader(t *testing.T) {
+	testsample.Need(t, "python:numpy")
 	t.Parallel()
 	l := newInstalledLab(t, 2)
 	const load = "import numpy\ndef load(name): return numpy.memmap(name, 'u1', 'r')[-30000:].reshape(300, 100)\n"

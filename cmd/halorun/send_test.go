@@ -7,11 +7,13 @@ import (
 	"path/filepath"
 	"testing"
 
+	"halorun/internal/testsample"
 	"halorun/launcher/job"
 )
 
 // Hosts that lack the files, or have stale ones, compute with the sent content. The head sends one copy.
 func TestClusterSendsFiles(t *testing.T) {
+	testsample.Need(t, "python:numpy")
 	t.Parallel()
 	l := newInstalledLab(t, 4)
 	put := func(host, name, content string) {

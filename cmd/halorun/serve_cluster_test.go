@@ -6,11 +6,14 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"halorun/internal/testsample"
 )
 
 // A server whose ranks are on other hosts gives the same bytes as 'halorun run', also after a host
 // was lost.
 func TestClusterServe(t *testing.T) {
+	testsample.Need(t, "curl")
 	t.Parallel()
 	l := newInstalledLab(t, 3)
 	in, want := l.Path("h1", "/root/in.ppm"), l.Path("h1", "/root/want.png")

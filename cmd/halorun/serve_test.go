@@ -531,6 +531,7 @@ func cannotServe(t *testing.T, fact string, flags ...string) {
 
 // TestServePage runs the commands of docs/serve.md.
 func TestServePage(t *testing.T) {
+	testsample.Need(t, "curl", "python3")
 	t.Parallel()
 	s := serves(t, t.TempDir(), "-n", "2")
 	dir := fixtures(t)

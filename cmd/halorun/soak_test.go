@@ -51,6 +51,7 @@ func (s *soak) over() bool {
 // test ends after a number of faults, or after HALORUN_SOAK_SECONDS. HALORUN_TEST_SEED repeats the
 // order of faults, but not their exact times.
 func TestSoak(t *testing.T) {
+	testsample.Need(t, "gdal_translate", "python:scipy")
 	t.Parallel()
 	s := &soak{
 		lab: newInstalledLab(t, 5), rng: rand.New(rand.NewPCG(testsample.Seed(t), 0)), cut: make(map[string]bool), off: make(map[string]bool),

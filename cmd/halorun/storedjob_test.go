@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"halorun/internal/testsample"
 )
 
 // stoppingCode counts its calls in a file, and fails in the last row of blocks while the file stop exists.
@@ -20,6 +22,7 @@ def f(block):
 // stopCode starts a job on four rows of blocks that fails in the last one. It returns the job's ID.
 func (l indexLab) stopCode(flags string) (id, line string) {
 	l.Helper()
+	testsample.Need(l, "python:numpy")
 	l.write("in.pgm", []byte("P5 1 4 255\n\x00\x00\x00\x01"))
 	l.write("m.py", []byte(stoppingCode))
 	l.write("stop", nil)

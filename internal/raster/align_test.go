@@ -71,6 +71,7 @@ func mapOf(width, height int, crs string, transform ...float64) target {
 }
 
 func TestAlignmentEqualsGDALWarp(t *testing.T) {
+	testsample.Need(t, "python:osgeo")
 	dir, seed, count := t.TempDir(), testsample.Seed(t), 30
 	if testsample.Long() {
 		count = 1000

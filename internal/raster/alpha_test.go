@@ -10,6 +10,7 @@ import (
 
 	"halorun/internal/colour"
 	"halorun/internal/testfacts"
+	"halorun/internal/testsample"
 )
 
 // TestWrongBackground checks that the message says how to write a colour.
@@ -72,6 +73,7 @@ func TestAlphaOfPAM(t *testing.T) {
 // TestAlphaRoundTrip writes and reads pictures with alpha in all formats that hold it. Netpbm and
 // libvips read the same samples.
 func TestAlphaRoundTrip(t *testing.T) {
+	testsample.Need(t, "vips", "pamtopng")
 	for _, size := range [][2]int{{1, 1}, {67, 90}, {300, 7}} {
 		for _, channels := range []int{2, 4} {
 			p := draw(size[0], size[1], channels, 3)

@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"halorun/internal/storage/local"
+	"halorun/internal/testsample"
 )
 
 // filesIn returns the contents of the files below a folder, except hidden marks and libvips's properties.
@@ -56,6 +57,7 @@ func draftOf(t *testing.T, o Output, rows [][]byte) string {
 
 // A Deep Zoom has the names, the sizes and nearly the pixels that libvips gives it.
 func TestDeepZoomAsLibvips(t *testing.T) {
+	testsample.Need(t, "vips")
 	t.Parallel()
 	for _, c := range []struct {
 		width, height, channels, block int

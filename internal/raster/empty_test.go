@@ -125,6 +125,7 @@ func openLinked(t *testing.T, name string, o Options) *Reader {
 
 // Each band and the mask store another tile.
 func TestEmptySpaceOfTIFFs(t *testing.T) {
+	testsample.Need(t, "python:osgeo")
 	t.Parallel()
 	const script = `
 import numpy

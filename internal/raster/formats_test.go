@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"halorun/internal/testfacts"
+	"halorun/internal/testsample"
 )
 
 // pamOf returns a PAM file.
@@ -277,6 +278,7 @@ func TestNPYHeader(t *testing.T) {
 
 // Netpbm reads our PAM files.
 func TestOthersReadPAM(t *testing.T) {
+	testsample.Need(t, "pamtopnm")
 	eachOutput(t, []string{"pam"}, func(t *testing.T, p *pixels, format string) {
 		path := filepath.Join(t.TempDir(), "out.pam")
 		if err := os.WriteFile(path, write(t, p, format, false, atOnce(p)), 0o666); err != nil {

@@ -14,11 +14,13 @@ import (
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
 	"halorun/internal/testfacts"
+	"halorun/internal/testsample"
 )
 
 // translated returns a file that GDAL has made. JPEG 2000 is lossless.
 func translated(t *testing.T, from, name, options string) string {
 	t.Helper()
+	testsample.Need(t, "gdal_translate")
 	if strings.HasSuffix(name, ".jp2") {
 		options += " -of JP2OpenJPEG -co REVERSIBLE=YES -co QUALITY=100"
 	}
@@ -71,6 +73,7 @@ func TestJPEG2000IsReadAsItsTIFF(t *testing.T) {
 }
 
 func TestJPEG2000LevelsAndDamage(t *testing.T) {
+	testsample.Need(t, "opj_decompress")
 	path := translated(t, "testdata/pictures/rgb8.png", "a.jp2", "-outsize 301 200 -co RESOLUTIONS=3")
 	if out, err := exec.Command("opj_decompress", "-r", "1", "-i", path, "-o", path+".ppm").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)

@@ -17,6 +17,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/option"
+	"halorun/internal/testsample"
 	"halorun/kernels/dtype"
 )
 
@@ -98,6 +99,7 @@ func readLevels(t *testing.T, path string, o Output, pages ...[]byte) tiledCase 
 
 // described returns a source that gives the pages a description.
 func described(t *testing.T, description string, pages int) string {
+	testsample.Need(t, "tiffcp")
 	dir, o := t.TempDir(), Output{Width: 70, Height: 41, Channels: 1, Format: "tiff"}
 	plain := save(t, dir+"/plain.tif", written(t, o, slope(o, 0)))
 	o.Meta = metadata.Metadata{Texts: []metadata.Text{{Keyword: metadata.Comment, Text: description}}, Resolution: &metadata.Resolution{X: 4, Y: 4}}
@@ -131,6 +133,7 @@ func restacked(t *testing.T, path string, o Output, source string, series []meta
 
 // Halorun reads every level as it was made, and GDAL, tifffile and OpenSlide read the same.
 func TestReadersAgreeOnTiles(t *testing.T) {
+	testsample.Need(t, "python:osgeo", "python:tifffile", "python:openslide")
 	t.Parallel()
 	dir, cases := t.TempDir(), []tiledCase(nil)
 	path := func() string { return filepath.Join(dir, fmt.Sprint(len(cases), ".tif")) }

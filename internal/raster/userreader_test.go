@@ -11,6 +11,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/storage/local"
 	"halorun/internal/testfacts"
+	"halorun/internal/testsample"
 	"halorun/internal/worker"
 )
 
@@ -32,6 +33,7 @@ def load(name):
 
 // Any part of any plane has the array's samples, however its axes are ordered and its chunks are cut.
 func TestReaderGivesTheArray(t *testing.T) {
+	testsample.Need(t, "python:numpy")
 	const python, depth, height, width, bands = "/usr/bin/python3", 3, 70, 1100, 5
 	t.Cleanup(worker.StopReaders)
 	reader := &worker.Reader{Name: "@/counting.py", Source: []byte(countingReader), Python: python}
@@ -88,6 +90,7 @@ def load(name):
 
 // What does not fit the array is refused, or dropped with a notice.
 func TestReaderLosesNothingSilently(t *testing.T) {
+	testsample.Need(t, "python:numpy")
 	t.Cleanup(worker.StopReaders)
 	reader := &worker.Reader{Name: "@/attributes.py", Source: []byte(attributesReader), Python: "/usr/bin/python3"}
 	read := func(attributes string) (notices []string, first byte, _ error) {

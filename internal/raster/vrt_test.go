@@ -118,6 +118,7 @@ func TestResampledVRTEqualsGDAL(t *testing.T) {
 
 // compareWithGDAL reads the random VRTs of a script in testdata.
 func compareWithGDAL(t *testing.T, script string, seed uint64, count int, agree func(kind dtype.Type, got, want []byte) bool) {
+	testsample.Need(t, "python:osgeo")
 	dir := t.TempDir()
 	if out, err := exec.Command("/usr/bin/python3", "-B", "testdata/"+script, dir, fmt.Sprint(seed), fmt.Sprint(count)).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
@@ -186,6 +187,7 @@ func writeVRT(t *testing.T, path string, width, height int, head, sources string
 }
 
 func gdalTool(t *testing.T, dir string, args ...string) string {
+	testsample.Need(t, args[0])
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Dir = dir
 	out, err := cmd.CombinedOutput()

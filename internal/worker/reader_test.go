@@ -8,11 +8,13 @@ import (
 	"testing"
 
 	"halorun/internal/testfacts"
+	"halorun/internal/testsample"
 	"halorun/internal/worker"
 )
 
 // The reader gdal names the sources of nested VRTs, so they are part of a job's identity. It also names a wrong variable.
 func TestGDALNamesItsFiles(t *testing.T) {
+	testsample.Need(t, "python:osgeo")
 	t.Cleanup(worker.StopReaders)
 	dir := t.TempDir()
 	write := func(name, text string) string {

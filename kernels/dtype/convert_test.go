@@ -6,8 +6,6 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	_ "pgregory.net/rapid" // 'make test-kernels' passes its flags
-
 	"halorun/kernels/simd"
 	"halorun/kernels/simd/simdtest"
 )

@@ -7,8 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	_ "pgregory.net/rapid" // 'make test-kernels' passes its flags
-
+	"halorun/internal/testsample"
 	"halorun/kernels/dtype"
 	"halorun/kernels/simd"
 	"halorun/kernels/simd/simdtest"
@@ -87,6 +86,7 @@ func TestErrorsPointAtThePlace(t *testing.T) {
 
 // A text is refused with one line, or its normal form is stable and every path computes what Pixel does.
 func FuzzParse(f *testing.F) {
+	testsample.AnyProcessor(f)
 	for text := range values {
 		f.Add(text + ";b2")
 	}

@@ -45,6 +45,7 @@ func TestMissingSamples(t *testing.T) {
 }
 
 func TestPartnersInTheText(t *testing.T) {
+	testsample.AnyProcessor(t)
 	f, err := Resolve(`B12 + rgb1 [2] * band("qa") AND NOT red - qa[1]`, []string{"Red", "qa"}, mask, dark)
 	if err != nil || f.Renumbered() != "b3+rgb1[2]*b2 and not b1-qa[1]" || f.RepeatsBands() || !slices.Equal(f.Words(), []string{"rgb1", "qa"}) {
 		t.Fatalf("%v: %v", f, err)

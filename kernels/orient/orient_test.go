@@ -6,8 +6,6 @@ import (
 	"slices"
 	"testing"
 
-	_ "pgregory.net/rapid" // 'make test-kernels' passes its flags
-
 	"halorun/kernels/simd"
 )
 

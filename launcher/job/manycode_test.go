@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"halorun/internal/recipe"
+	"halorun/internal/testsample"
 	"halorun/launcher"
 	"halorun/launcher/job"
 	"halorun/launcher/observe/messages"
@@ -34,6 +35,7 @@ type manyCode struct {
 }
 
 func newManyCode(t *testing.T) manyCode {
+	testsample.Need(t, "python:numpy")
 	t.Parallel()
 	c := manyCode{t, t.TempDir()}
 	c.write("model.py", []byte(manyModel))
@@ -98,6 +100,7 @@ func TestFolderWithCode(t *testing.T) {
 }
 
 func TestStackWithCode(t *testing.T) {
+	testsample.Need(t, "python:tifffile")
 	c := newManyCode(t)
 	const write = "import sys, numpy, tifffile; tifffile.imwrite(sys.argv[1], numpy.ones((2, 20, 30), 'uint8'))"
 	if out, err := exec.Command("/usr/bin/python3", "-c", write, c.dir+"/in.tif").CombinedOutput(); err != nil {

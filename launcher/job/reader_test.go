@@ -8,6 +8,7 @@ import (
 
 	"halorun/internal/raster"
 	"halorun/internal/testfacts"
+	"halorun/internal/testsample"
 	"halorun/internal/worker"
 	"halorun/launcher"
 	"halorun/launcher/job"
@@ -25,6 +26,7 @@ def load(name):
 
 // No output replaces a file that only the reader knows, and an update notices when that file changes.
 func TestFilesBehindAReader(t *testing.T) {
+	testsample.Need(t, "python:numpy")
 	t.Cleanup(worker.StopReaders)
 	in, out := t.TempDir(), t.TempDir()
 	pointer, source := filepath.Join(in, "a.link"), filepath.Join(out, "a.npy")

@@ -6,11 +6,13 @@ import (
 	"testing"
 
 	"halorun/internal/storage/remote/remotetest"
+	"halorun/internal/testsample"
 	"halorun/launcher/job"
 )
 
 // An upload that begins before the trial call takes a result that is much larger than assumed.
 func TestUploadBeforeTrial(t *testing.T) {
+	testsample.Need(t, "python:numpy")
 	a := newAlbum(t, remotetest.S3, "large.ppm")
 	code, out := filepath.Join(a.dir, "f.py"), a.Address("out.npy")
 	if err := os.WriteFile(code, []byte("def f(block): return block.astype('float64').repeat(3, 2)"), 0o666); err != nil {

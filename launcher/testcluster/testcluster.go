@@ -64,11 +64,7 @@ func Up(t testing.TB, n int) *Cluster {
 		testsample.Skip(t, "only root can create network namespaces") // with network devices; CI runs as root
 	}
 	findSbin()
-	for _, program := range []string{"ip", "sshd", "ssh", "ssh-keygen", "nft", "nsenter", "unshare", "bash"} {
-		if _, err := exec.LookPath(program); err != nil {
-			t.Fatalf("%v; 'make test' installs it", err)
-		}
-	}
+	testsample.Need(t, "ip", "sshd", "ssh", "ssh-keygen", "nft", "nsenter", "unshare", "bash")
 	dir, err := os.MkdirTemp("/tmp", "halorun-cluster-")
 	if err != nil {
 		t.Fatal(err)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"halorun/internal/readable"
+	"halorun/internal/testsample"
 	"halorun/launcher/process"
 )
 
@@ -105,6 +106,7 @@ type scriptHost struct {
 }
 
 func newScriptHost(t *testing.T, unpackers ...string) *scriptHost {
+	testsample.Need(t, unpackers...)
 	home := t.TempDir()
 	program := filepath.Join(home, "program")
 	err := errors.Join(os.Mkdir(home+"/bin", 0o777), os.WriteFile(program, []byte("#!/bin/sh\necho ran\n"), 0o666))

@@ -7,8 +7,6 @@ import (
 	"testing"
 	"unsafe"
 
-	_ "pgregory.net/rapid" // 'make test-kernels' passes its flags
-
 	"halorun/kernels/simd/simdtest"
 )
 

@@ -7,11 +7,14 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"halorun/internal/testsample"
 )
 
 // djpegDamaged is djpeg for damaged files. It returns nil if even djpeg refuses the file.
 func djpegDamaged(t testing.TB, file []byte, env ...string) *picture {
 	t.Helper()
+	testsample.Need(t, "djpeg")
 	c := exec.Command("djpeg", "-pnm")
 	c.Env = append(c.Environ(), env...)
 	c.Stdin = bytes.NewReader(file)
@@ -170,6 +173,7 @@ func TestSameNumbers(t *testing.T) {
 
 // A cut within a long code makes a coefficient so large that the transform overflows.
 func TestCutWithinACode(t *testing.T) {
+	testsample.AnyProcessor(t)
 	t.Parallel()
 	scenes := rapid.Custom(func(r *rapid.T) *picture { return scene(r, 3, 32, 3) })
 	for seed := range 3 {

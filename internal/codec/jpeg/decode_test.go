@@ -15,6 +15,7 @@ import (
 	"pgregory.net/rapid"
 
 	"halorun/internal/scratch/scratchtest"
+	"halorun/internal/testsample"
 )
 
 // picture is a picture in memory.
@@ -59,6 +60,7 @@ func fromPNM(t testing.TB, b []byte) *picture {
 // run runs a program with the given standard input, and returns its output.
 func run(t testing.TB, in []byte, name string, args ...string) []byte {
 	t.Helper()
+	testsample.Need(t, name)
 	c := exec.Command(name, args...)
 	c.Stdin = bytes.NewReader(in)
 	var out, msg bytes.Buffer

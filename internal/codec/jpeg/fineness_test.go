@@ -1,10 +1,15 @@
 package jpeg
 
-import "testing"
+import (
+	"testing"
+
+	"halorun/internal/testsample"
+)
 
 // A copy with the fineness of its original has the same tables and the same resolution of colours. So
 // it has nearly the same samples and size.
 func TestFineness(t *testing.T) {
+	testsample.AnyProcessor(t)
 	scene := mustDecode(t, run(t, nil, "cat", "../../../testdata/rocket.jpg"))
 	for _, args := range [][]string{
 		{"-quality", "30"}, {"-quality", "75,40"}, {"-quality", "92", "-sample", "1x1"}, {"-quality", "60", "-sample", "2x1"},

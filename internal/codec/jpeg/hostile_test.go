@@ -26,6 +26,7 @@ func sampleFile(t testing.TB, args ...string) []byte {
 // A truncated file is read like any other as soon as its first scan has begun, and then refused by
 // strict reading.
 func TestCutAnywhere(t *testing.T) {
+	testsample.AnyProcessor(t)
 	t.Parallel()
 	for _, args := range [][]string{nil, {"-progressive"}, {"-restart", "1"}, {"-grayscale", "-optimize"}} {
 		file := sampleFile(t, args...)
@@ -140,6 +141,7 @@ func TestRefusals(t *testing.T) {
 
 // The time and memory that a file takes depend on its size.
 func TestCost(t *testing.T) {
+	testsample.AnyProcessor(t)
 	const many = 1 << 20
 	one := "\x01\x11\x00"
 	codes := "\xff\xc4\x00\x14\x00\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00"

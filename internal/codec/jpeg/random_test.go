@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"halorun/internal/scratch/scratchtest"
+	"halorun/internal/testsample"
 )
 
 // ReadRows returns the same rows as a Stream, with and without restart markers, and while other
@@ -166,6 +167,7 @@ func (c *counter) ReadAt(b []byte, at int64) (int, error) {
 
 // A Stream takes about as much memory as Memory says, and no more for more rows.
 func TestMemory(t *testing.T) {
+	testsample.AnyProcessor(t)
 	p := newPicture(1600, 1200, 3)
 	for i := range p.data {
 		p.data[i] = byte(i * i >> 7)

@@ -11,6 +11,7 @@ import (
 
 	"halorun/internal/scratch"
 	"halorun/internal/scratch/scratchtest"
+	"halorun/internal/testsample"
 )
 
 // sameSpilled fails the test if a picture, at 1/by of its size, differs when it is read with little
@@ -38,6 +39,7 @@ func sameSpilled(t *testing.T, r *rapid.T, files *scratchtest.Files, file []byte
 
 // Pages of coefficients survive writing to the file and reading.
 func TestPages(t *testing.T) {
+	testsample.AnyProcessor(t)
 	p := newPicture(300, 2000, 3)
 	for i := range p.data {
 		p.data[i] = byte(i * i >> 9)

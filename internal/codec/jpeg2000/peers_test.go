@@ -74,6 +74,7 @@ func compress(t testing.TB, p picture, flags string) []byte {
 }
 
 func tryCompress(t testing.TB, p picture, flags string) ([]byte, error) {
+	testsample.Need(t, "opj_compress")
 	dir := t.TempDir()
 	in, out := filepath.Join(dir, "in.rawl"), filepath.Join(dir, "out.j2k")
 	must(t, os.WriteFile(in, p.raw(rand.New(rand.NewPCG(1, 2))), 0o600))
@@ -127,6 +128,7 @@ func sampleAt(data []byte, i, sampleBytes int, signed bool, order binary.ByteOrd
 // distance returns the largest difference between a level and the channels that opj_decompress gives.
 func distance(t testing.TB, data []byte, m *Image, level int) (most int) {
 	t.Helper()
+	testsample.Need(t, "opj_decompress")
 	dir := t.TempDir()
 	in := filepath.Join(dir, map[bool]string{true: "in.jp2", false: "in.j2k"}[data[0] == 0])
 	must(t, os.WriteFile(in, data, 0o600))
@@ -301,6 +303,7 @@ func TestPackedHeaders(t *testing.T) {
 }
 
 func TestFilesOfGDAL(t *testing.T) {
+	testsample.Need(t, "gdal_translate")
 	dir := t.TempDir()
 	in, out := filepath.Join(dir, "in.pam"), filepath.Join(dir, "out.jp2")
 	p := picture{width: 150, height: 140, components: 3, bits: 8}

@@ -11,6 +11,7 @@ import (
 
 	"halorun/internal/codec/samples"
 	"halorun/internal/colour"
+	"halorun/internal/testsample"
 )
 
 // decodeWith reads a complete picture with alpha used as u says.
@@ -65,6 +66,7 @@ func withTransparency(rng *rand.Rand, file []byte, k kind) []byte {
 // TestAlpha compares kept and flattened pictures of all kinds with those that the samples of
 // image/png give in floating point.
 func TestAlpha(t *testing.T) {
+	testsample.AnyProcessor(t)
 	t.Parallel()
 	rng := rand.New(rand.NewPCG(11, 12))
 	back, greyBack := &colour.RGB{250, 100, 3}, &colour.RGB{77, 77, 77}

@@ -101,6 +101,7 @@ func TestEqualsStandardLibrary(t *testing.T) {
 
 // TestBlockSizes reads pictures of several blocks, and pictures whose rows are longer than a block.
 func TestBlockSizes(t *testing.T) {
+	testsample.AnyProcessor(t)
 	t.Parallel()
 	rng := rand.New(rand.NewPCG(3, 4))
 	for _, k := range []kind{{rgb, 8, false}, {rgb, 8, true}, {grey, 1, false}, {rgbAlpha, 16, false}} {
@@ -140,6 +141,7 @@ func TestTransparency(t *testing.T) {
 // TestStreamUse reads rows after the last one, after Close, and without the rows above, and closes
 // a stream early.
 func TestStreamUse(t *testing.T) {
+	testsample.AnyProcessor(t)
 	t.Parallel()
 	file := random(rand.New(rand.NewPCG(7, 8)), kind{rgb, 8, false}, 300, 2000).file(0)
 	m, want := mustDecode(t, file)
@@ -186,6 +188,7 @@ func TestStreamUse(t *testing.T) {
 }
 
 func TestMemory(t *testing.T) {
+	testsample.AnyProcessor(t)
 	for _, c := range []struct {
 		kind          kind
 		width, height int

@@ -18,6 +18,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/testfacts"
+	"halorun/internal/testsample"
 	"halorun/kernels/simd/simdtest"
 )
 
@@ -121,6 +122,8 @@ func TestSamePaths(t *testing.T) {
 
 // TestNetpbm checks that Netpbm reads pictures with many segments and metadata.
 func TestNetpbm(t *testing.T) {
+	testsample.Need(t, "pngtopnm")
+	testsample.AnyProcessor(t)
 	for _, channels := range []int{1, 3} {
 		o := Options{Width: 1301, Height: 500, Channels: channels, Compression: DefaultCompression, Meta: someMeta(channels)}
 		rows := photo(o.Width, o.Height, channels)
@@ -140,6 +143,7 @@ func TestNetpbm(t *testing.T) {
 
 // TestSize limits the file size of a picture that resembles a photograph, and of a black one.
 func TestSize(t *testing.T) {
+	testsample.AnyProcessor(t)
 	o := Options{Width: 1500, Height: 1000, Channels: 3, Compression: DefaultCompression}
 	rows := photo(o.Width, o.Height, o.Channels) // contains 3 bits of noise
 	if n := len(encode(t, o, rows)); n > o.Width*o.Height*o.Channels*9/16 {

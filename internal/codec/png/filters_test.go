@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"halorun/internal/testsample"
 	"halorun/kernels/simd/simdtest"
 )
 
@@ -39,6 +40,7 @@ func paethRows(rng *rand.Rand) (row, above []byte) {
 // TestFilterRoundTrip compares all implementations of the filters with the standard, and undoes
 // them, for all lengths around those of vectors.
 func TestFilterRoundTrip(t *testing.T) {
+	testsample.NotIn(t, "go", "purego", "nehalem", "neon") // it runs their portable path itself
 	t.Parallel()
 	rng := rand.New(rand.NewPCG(1, 2))
 	longRow, longAbove := paethRows(rng)

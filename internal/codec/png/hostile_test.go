@@ -18,6 +18,7 @@ import (
 	"halorun/internal/codec/samples"
 	"halorun/internal/scratch/scratchtest"
 	"halorun/internal/testfacts"
+	"halorun/internal/testsample"
 )
 
 // small is a picture of 4×3 grey pixels, in parts.
@@ -236,6 +237,7 @@ func spent(f func()) uint64 {
 
 // TestBombs reads small pictures with huge or very many chunks, which must take little memory.
 func TestBombs(t *testing.T) {
+	testsample.AnyProcessor(t)
 	h := small.kind.header(4, 3)
 	data := string(deflated(small.raw))
 	begin, end := fileOf(h), dataChunks([]byte(data), 0)
@@ -351,6 +353,7 @@ func check(t *testing.T, file []byte) {
 // TestFlippedBytes checks that random changes lead to an error or to some picture.
 // The test is not parallel, because spent counts the memory of the whole process.
 func TestFlippedBytes(t *testing.T) {
+	testsample.AnyProcessor(t)
 	rng := rand.New(rand.NewPCG(1, 2))
 	for _, k := range allKinds() {
 		file := random(rng, k, 23, 17).file(100)

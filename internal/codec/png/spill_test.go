@@ -14,6 +14,7 @@ import (
 
 	"halorun/internal/scratch"
 	"halorun/internal/scratch/scratchtest"
+	"halorun/internal/testsample"
 )
 
 // readIn reads a complete picture with the given memory limit.
@@ -35,6 +36,7 @@ func readIn(m *Image, memory int64, s *scratchtest.Files) ([]byte, error) {
 
 // A picture reads the same with its passes in a scratch file as in memory.
 func TestSpilledEqualsInMemory(outer *testing.T) {
+	testsample.AnyProcessor(outer)
 	outer.Parallel()
 	rapid.Check(outer, func(t *rapid.T) {
 		size := rapid.OneOf(rapid.IntRange(1, 9), rapid.IntRange(1, 200))
@@ -62,6 +64,7 @@ func TestSpilledEqualsInMemory(outer *testing.T) {
 
 // Reading a large interlaced picture takes about as much memory as Least says.
 func TestMemoryOfSpilled(t *testing.T) {
+	testsample.AnyProcessor(t)
 	made := random(rand.New(rand.NewPCG(1, 2)), kind{grey, 8, true}, 8, 8)
 	made.width, made.height = 3000, 2500
 	made.header = made.kind.header(made.width, made.height)

@@ -4,9 +4,11 @@ import (
 	"testing"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/testsample"
 )
 
 func TestTextOf(t *testing.T) {
+	testsample.AnyProcessor(t)
 	packed := string(deflated([]byte("na\xefve")))
 	for _, c := range []struct {
 		kind, data string

@@ -5,9 +5,12 @@ import (
 	"os"
 	"os/exec"
 	"testing"
+
+	"halorun/internal/testsample"
 )
 
 func TestColoursOfJPEG2000(t *testing.T) {
+	testsample.Need(t, "opj_compress")
 	const tileAt = 4096
 	stored, rounded, cut := []byte{100, 90, 200}, []byte{201, 62, 33}, []byte{200, 62, 33}
 	source := writeFile(t, "tile.ppm", append([]byte("P6\n16 16\n255\n"), bytes.Repeat(stored, 16*16)...))

@@ -15,6 +15,7 @@ import (
 	"halorun/internal/codec/jpeg"
 	"halorun/internal/codec/samples"
 	"halorun/internal/testfacts"
+	"halorun/internal/testsample"
 )
 
 // These tests use programs of libtiff (libtiff-tools), GDAL (gdal-bin) and libvips (libvips-tools).
@@ -22,6 +23,7 @@ import (
 // tool runs a program and fails the test if the program fails.
 func tool(t testing.TB, args ...string) string {
 	t.Helper()
+	testsample.Need(t, args[0])
 	out, err := exec.Command(args[0], args[1:]...).CombinedOutput()
 	if err != nil {
 		t.Fatalf("%s: %v\n%s", strings.Join(args, " "), err, out)
@@ -227,6 +229,7 @@ func TestReadsJPEG(t *testing.T) {
 // cjpeg returns RGB rows compressed as JPEG.
 func cjpeg(t testing.TB, rows [][]byte, args ...string) []byte {
 	t.Helper()
+	testsample.Need(t, "cjpeg")
 	c := exec.Command("cjpeg", args...)
 	c.Stdin = bytes.NewReader(append(fmt.Appendf(nil, "P6 %d %d 255\n", len(rows[0])/3, len(rows)), bytes.Join(rows, nil)...))
 	b, err := c.Output()

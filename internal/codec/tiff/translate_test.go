@@ -7,6 +7,8 @@ import (
 	"os/exec"
 	"sync"
 	"testing"
+
+	"halorun/internal/testsample"
 )
 
 // translator is one process that serves all tests, because gdal_translate spends most of its time on loading
@@ -29,6 +31,7 @@ var startTranslator = sync.OnceValues(func() (*translator, error) {
 // written into the TIFF.
 func gdalTranslate(t testing.TB, args ...string) {
 	t.Helper()
+	testsample.Need(t, "python:osgeo")
 	g, err := startTranslator()
 	if err != nil {
 		t.Fatal(err)

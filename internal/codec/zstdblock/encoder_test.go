@@ -61,9 +61,7 @@ func TestFramesDecode(t *testing.T) {
 			frames, samples = append(frames, frame...), append(samples, src...)
 		}
 	})
-	if _, err := exec.LookPath("zstd"); err != nil {
-		testsample.Skip(t, "the program zstd is missing")
-	}
+	testsample.Need(t, "zstd")
 	reference := exec.Command("zstd", "--decompress")
 	reference.Stdin = bytes.NewReader(frames)
 	if got, err := reference.Output(); err != nil || !bytes.Equal(got, samples) {

@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"halorun/internal/testsample"
 )
 
 // postgres starts a PostgreSQL server that listens only on a socket in a temporary folder, and
@@ -20,10 +22,9 @@ import (
 // as root, so tests that run as root start it as nobody.
 func postgres(t *testing.T) func(name string) string {
 	t.Helper()
-	programs, err := filepath.Glob("/usr/lib/postgresql/*/bin/initdb")
-	if err != nil || len(programs) == 0 {
-		t.Fatal("PostgreSQL server is missing; install it with 'make tools'")
-	}
+	const initdb = "/usr/lib/postgresql/*/bin/initdb"
+	testsample.Need(t, initdb)
+	programs, _ := filepath.Glob(initdb)
 	bin := filepath.Dir(programs[len(programs)-1])
 	dir, err := os.MkdirTemp("/tmp", "hpg") // the path of a socket must be short
 	if errors.Is(err, os.ErrPermission) {

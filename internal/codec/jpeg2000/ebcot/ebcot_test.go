@@ -8,8 +8,6 @@ import (
 	"slices"
 	"testing"
 
-	_ "pgregory.net/rapid" // 'make test-kernels' passes its flags
-
 	"halorun/internal/testsample"
 )
 

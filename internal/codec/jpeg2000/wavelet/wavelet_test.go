@@ -6,8 +6,6 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
-
-	_ "pgregory.net/rapid" // 'make test-kernels' passes its flags
 	"unsafe"
 
 	"halorun/internal/testsample"

@@ -201,6 +201,7 @@ func TestDecodesAsDjpeg(t *testing.T) {
 
 // Pictures with all kinds of scans are read, including incomplete ones, which are smoothed.
 func TestScripts(t *testing.T) {
+	testsample.Need(t, "cjpeg", "djpeg")
 	t.Parallel()
 	const dc = "0,1,2: 0-0, 0, %d;\n"
 	scripts := map[string]string{

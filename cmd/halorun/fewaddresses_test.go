@@ -1,6 +1,3 @@
-// The race detector needs terabytes of addresses.
-//go:build !race
-
 package main
 
 import (
@@ -9,10 +6,15 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"halorun/internal/testsample"
 )
 
 // Under 'ulimit -v', a picture that needs more memory gets one line, not the output of Go's runtime.
 func TestFewAddresses(t *testing.T) {
+	if testsample.Long() {
+		t.Skip("the race detector needs terabytes of addresses")
+	}
 	t.Parallel()
 	dir := t.TempDir()
 	in := filepath.Join(dir, "in")

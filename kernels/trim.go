@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"strings"
 
 	"halorun/kernels/dtype"
 )
 
 var _ = register(Definition{
-	Name: "trim", Order: 62, Label: "Cut off even border", Group: groupSize, Aliases: []string{"autocrop"}, Border: BorderNone, Content: true,
+	Name: "trim", Order: 62, Label: "Cut off even border", Group: groupSize, Aliases: []string{"autocrop"},
+	Border: BorderNone, Content: true, keeps: keepsUnits,
 	Summary: "cut off an even border",
 	Doc:     "cuts off an even border: all edges like the top left pixel",
 	Params: []Param{
@@ -35,8 +35,7 @@ type Remains struct {
 
 // NewRemains returns the Remains for an operation if it is a valid call of trim, or nil.
 func NewRemains(op string) *Remains {
-	name, _, _ := strings.Cut(op, ":")
-	if d := registry[strings.ToLower(strings.TrimSpace(name))]; d == nil || d.Name != "trim" {
+	if named(op) != registry["trim"] {
 		return nil
 	}
 	chain, err := Parse([]string{op})

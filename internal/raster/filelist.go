@@ -15,6 +15,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/zarr"
+	"halorun/internal/notice"
 	"halorun/internal/storage"
 	"halorun/kernels/dtype"
 )
@@ -35,7 +36,7 @@ type fileList struct {
 	Nodata  []dtype.Nodata `json:",omitempty"` // of each such band, or onlyMask
 	Floats  bool           `json:",omitempty"` // some band has onlyMask, and float32 holds all samples
 	Scaled  bool           `json:",omitempty"` // some file has a scale or an offset, so Options.Unscale converts all
-	Notices []string       `json:",omitempty"`
+	Notices notice.List    `json:",omitempty"`
 	Grid    *listGrid      `json:",omitempty"` // nil if all files lie on that of the first
 	// ByReader says that Options.Reader opens the files, and follows their references itself.
 	ByReader bool `json:",omitempty"`
@@ -78,9 +79,14 @@ func readList(src *io.SectionReader) (*fileList, error) {
 // isZarrRoot reports whether a name is that of the root file of a Zarr.
 func isZarrRoot(name string) bool { return slices.Contains(zarr.RootFiles, path.Base(name)) }
 
+// refersToFiles reports whether the name of a listed file allows references to other files.
+func refersToFiles(name string) bool {
+	return isZarrRoot(name) || ByExtension(name).Reads.nested != nil
+}
+
 // recogniseListed is recognise for a file of a list. As in a folder job, only its name can allow references to others.
 func recogniseListed(in storage.File, name string, o Options) (file, error) {
-	if isZarrRoot(name) || ByExtension(name).Name == "vrt" {
+	if refersToFiles(name) {
 		return recognise(in, o)
 	}
 	alone := storage.File{Context: in.Context, Object: storage.Lend(in.Object)}
@@ -103,7 +109,7 @@ func listScope(src *io.SectionReader, o Options) (*Scope, error) {
 		if ending != "" {
 			scope.Names = append(scope.Names, name+ending)
 		}
-		if l.ByReader || ByExtension(name).Name != "vrt" && !isZarrRoot(name) {
+		if l.ByReader || !refersToFiles(name) {
 			continue
 		}
 		in, err := o.link(name)
@@ -111,8 +117,8 @@ func listScope(src *io.SectionReader, o Options) (*Scope, error) {
 			return nil, inFile(name, err)
 		}
 		f, err := recognise(in, Options{})
-		if err == nil && f.Name == "vrt" {
-			_, err = scope.addVRT(o, f.src, name, 1, listed)
+		if err == nil && f.Reads.nested != nil {
+			_, err = f.Reads.nested(scope, o, f.src, name, 1, listed)
 		} else if err == nil && isZarrRoot(name) {
 			err = scope.addZarr(f.src, strings.TrimSuffix(name, path.Base(name)))
 		}

@@ -1,11 +1,11 @@
 package raster
 
 import (
-	"fmt"
 	"math"
 	"strconv"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/storage"
 )
@@ -65,14 +65,14 @@ func (o Options) autoLevel(sizes [][2]int, orientation int) (level int) {
 	return level
 }
 
-// forPixel returns options that choose the levels for Options.Pixel. It reads the header for this, since a level is chosen
+// forPixel returns options that choose the levels for Options.Units. It reads the header for this, since a level is chosen
 // before the size of its pixels is known.
 func (o Options) forPixel(f storage.File, name string) Options {
-	pixel := o.Pixel
+	pixel := o.Units.Leading
 	if o.Level == AutoLevel {
 		pixel /= 2
 	}
-	o.Pixel, o.least = 0, make(map[[2]int][2]int)
+	o.Units.Leading, o.least = 0, make(map[[2]int][2]int)
 	if o.Level > 0 {
 		return o
 	}
@@ -164,19 +164,19 @@ func (in *Info) followLevel(h *header, o Options) {
 	case 0:
 		auto := upright(h.levels[o.autoLevel(h.levels, h.orientation)], h.orientation)
 		if in.Full == [2]int{} && full[0]*full[1]-auto[0]*auto[1] >= hintPixels {
-			in.Notices = append(in.Notices, fmt.Sprintf("option input-level=auto would be faster: it reads the file's copy of %d×%d pixels", auto[0], auto[1]))
+			in.Notices.Add(notice.Hint.Of("option input-level=auto would be faster: it reads the file's copy of %d×%d pixels", auto[0], auto[1]))
 		}
 	default:
 		by := upright(h.downsample, h.orientation)
 		in.Downsample = by
-		if o.Objects && in.Meta.PhysicalSize() != nil {
+		if o.Policy.FindsObjects() && in.Meta.PhysicalSize() != nil {
 			in.Corrections = append(in.Corrections, "positions of objects in levels")
 		}
-		var lost []string
+		var lost notice.List
 		in.Meta.Picture.Resampled = true
 		place := metadata.Placement{by[0], 0, 0, 0, by[1], 0}
 		in.Image = in.Image.Placed(place)
 		in.Meta, lost = in.Meta.Placed(place, in.Width, in.Height)
-		in.Notices = append(in.Notices, lost...)
+		in.Notices.Add(lost...)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"image"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/storage"
@@ -71,8 +72,8 @@ type Arrangement struct {
 	// Banded says that the bands of a plane are stored as pages. Pages then has the first of them.
 	Banded bool `json:",omitempty"`
 	// First is Options.Page for the first plane alone, less 1.
-	First   int      `json:",omitempty"`
-	Notices []string `json:",omitempty"`
+	First   int         `json:",omitempty"`
+	Notices notice.List `json:",omitempty"`
 	// Index is what spares other processes the search for the planes; see Options.Index.
 	Index []byte `json:",omitempty"`
 }
@@ -118,7 +119,7 @@ func (f file) planes(o Options) (planeSource, error) {
 	switch {
 	case o.LastPage > 0:
 		return nil, fmt.Errorf("option page=%s is a range, but the result holds one page: %w", o.PagesText(), several)
-	case banded && len(o.Bands) > 0 && !o.KeepsAll:
+	case banded && len(o.Bands) > 0 && !o.Policy.KeepsAll:
 		return nil, fmt.Errorf("the file has %d planes with all their channels; add option keep-all, and option page=N for only one of them", count)
 	case o.Project != "":
 		return nil, option.Errorf("project", " leaves %d pages, one for each %s; choose one with option page=N, or all with option page=all",

@@ -9,6 +9,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
+	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 )
 
@@ -29,7 +30,7 @@ func newProjection(source planeSource, stacks [][]int, method string, o Options,
 	p, pages := &projection{method: method, gain: 1}, o
 	widens := method == ProjectSum || method == ProjectStd
 	if widens { // the options convert the result, whose range is not that of the pages
-		pages.Depth, pages.Scale, pages.GreyOrRGB, pages.Alpha, pages.flattensLast = DepthKeep, nil, false, AlphaDrop, nil
+		pages.Depth, pages.Scale, pages.GreyOrRGB, pages.Alpha = DepthKeep, nil, false, AlphaDrop
 		pages.adapt = heedMask
 	}
 	h, err := source.parse(stacks[0][0], pages, bare)
@@ -54,7 +55,7 @@ func newProjection(source planeSource, stacks [][]int, method string, o Options,
 
 // heedMask makes masked pixels missing where they would be transparent.
 func heedMask(h *header, o *Options) error {
-	if h.stored.Masked && o.Heeds {
+	if h.stored.Masked && o.heeds() {
 		o.Nodata = cmp.Or(o.Nodata, NodataFile)
 	}
 	return nil
@@ -69,7 +70,7 @@ func (p *projection) widen(h *header, n int, o Options) (err error) {
 		p.out.Type = dtype.Float32
 	}
 	if p.method == ProjectSum && p.out.Type.IsFloat() && !h.Type.IsFloat() {
-		h.Notices = append(h.Notices, "the sums have type float64, which rounds those beyond 2^53")
+		h.Notices.Add(notice.Of("the sums have type float64, which rounds those beyond 2^53"))
 	}
 	if _, marks := h.Nodata.In(h.Type); marks {
 		p.out.Nodata = p.out.Type.Spare()
@@ -82,7 +83,11 @@ func (p *projection) widen(h *header, n int, o Options) (err error) {
 	if l.Type == dtype.Uint16 && o.Depth != Depth8 {
 		l.NoRange = nil
 	}
-	p.step, err = samples.New(l, samples.Options{Depth: o.Depth, Scale: all.Scale, Nodata: string(p.out.Nodata), Keeps: true, GreyOrRGB: o.GreyOrRGB})
+	policy := samples.Policy{Depth: samples.KeepDepth}
+	if o.GreyOrRGB {
+		policy.Depth = samples.GreyOrRGB
+	}
+	p.step, err = samples.New(l, samples.Options{Policy: policy, Depth: o.Depth, Scale: all.Scale, Nodata: string(p.out.Nodata)})
 	if err != nil {
 		return err
 	}

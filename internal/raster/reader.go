@@ -19,6 +19,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
 	"halorun/internal/machine"
+	"halorun/internal/notice"
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/raster/codec"
 	"halorun/internal/scratch"
@@ -32,7 +33,7 @@ type Info struct {
 	Width, Height int
 	Full          [2]int           // width and height before Options.Shrink or AutoLevel; 0 if they do not apply
 	Downsample    [2]float64       `json:",omitzero"` // the size of a pixel of Options.Level, in those of level 0; zero for level 0 and AutoLevel
-	Coarser       [2]float64       `json:",omitzero"` // the same for the level of Options.Pixel; see Shrinkage
+	Coarser       [2]float64       `json:",omitzero"` // the same for the level of Options.Units; see Shrinkage
 	Channels      int              // bands, as ReadRows delivers them, with alpha
 	Type          dtype.Type       `json:",omitempty"` // of the samples, as ReadRows delivers them
 	Nodata        dtype.Nodata     `json:",omitempty"` // operations treat such samples as missing
@@ -43,13 +44,13 @@ type Info struct {
 	Unheeded      bool             `json:",omitempty"` // that value does not count, but would with NodataFile
 	Palette       metadata.Palette `json:",omitempty"` // the colours for which the samples stand; may be nil
 	Intensities   bool             `json:",omitempty"` // Palette is only for the screen, so operations compute with the indexes
-	Uninverted    bool             `json:",omitempty"` // for Options.Classes, 0 is delivered for white
-	NotRGB        bool             `json:",omitempty"` // three or more bands that are not colours; only set with Options.Heeds or Banded
+	Uninverted    bool             `json:",omitempty"` // for samples.Classes, 0 is delivered for white
+	NotRGB        bool             `json:",omitempty"` // three or more bands that are not colours; only set with samples.HeedAll or Banded
 	Alpha         bool             // the last sample of each pixel is alpha; colours are not multiplied by it
 	Depth         int              // bits per sample in the file
 	Format        string           // the name of a Format
 	Codec         string           // names the code that reads the file
-	Notices       []string         // for the user: what was changed or dropped
+	Notices       notice.List      // for the user: what was changed or dropped
 	Image         metadata.Image   `json:",omitzero"` // a format sets only its Kind
 	Meta          metadata.Metadata
 	Space         icc.Space      `json:",omitzero"`  // of the samples as they are delivered, even if Meta is stripped
@@ -57,7 +58,7 @@ type Info struct {
 
 	Corrections []string `json:",omitempty"` // of reading; see recipe.Revisions
 
-	Banded    bool     `json:",omitempty"` // the bands are stored as pages; see Options.LeastBands
+	Banded    bool     `json:",omitempty"` // the bands are stored as pages; see samples.Policy
 	Unscaled  bool     `json:",omitempty"` // Options.Unscale has applied scales or offsets
 	Narrowed  bool     `json:",omitempty"` // only the bands of Options.Needs are delivered
 	AllNames  []string `json:",omitempty"` // of the bands before they are Narrowed, if a formula needs them
@@ -214,14 +215,14 @@ func (h *header) release() {
 // Errors are of type *InputError. For a Scale that is Auto, Open reads the whole picture.
 func Open(f storage.File, name string, o Options) (*Reader, error) {
 	o.Apart = o.Apart && o.Partners() == nil
-	if o.Pixel > 0 {
+	if o.Units.Leading > 0 {
 		o = o.forPixel(f, name)
 	}
 	if o.Scale != nil && o.Scale.Auto {
 		return openMeasured(f, name, o)
 	}
 	r, err := open(f, name, o)
-	if err == nil && o.Joins && r.stack != nil {
+	if err == nil && o.Stacking == JoinPlanes && r.stack != nil {
 		r, err = r.join()
 	}
 	if err = unlessFailed(f, err); err != nil {
@@ -229,10 +230,10 @@ func Open(f storage.File, name string, o Options) (*Reader, error) {
 	}
 	r.name = name
 	if o.Unscale && !r.info.anyUnscaled() {
-		r.info.Notices = append(r.info.Notices, idleUnscale)
+		r.info.Notices.Add(notice.Idle.Of("option unscale has no effect: no band has a scale or an offset"))
 	}
 	if o.PixelSize.Z > 0 && !r.info.hasDepth() {
-		r.info.Notices = append(r.info.Notices, idleStepZ)
+		r.info.Notices.Add(notice.Of("the result has no planes along z, so the z step of option pixel-size is not used"))
 	}
 	return r, nil
 }
@@ -295,9 +296,10 @@ func (known file) reader(h *header, o Options) (_ *Reader, err error) {
 		}
 	}
 	o.explainAlpha(h.Notices)
-	h.Notices = append(h.Notices, known.appendedNotices(h)...)
+	h.Notices.Add(known.appendedNotices(h)...)
 	if known.Name == "jpeg" && strings.HasSuffix(strings.ToLower(Options{file: f}.name()), ".mrxs") {
-		h.Notices = append(h.Notices, "this is only the preview of a MIRAX slide; option reader=openslide opens the slide")
+		h.Notices.Add(notice.Of("this is only the preview of a MIRAX slide").
+			Use("reader=openslide", "{} opens the slide"))
 	}
 	r := &Reader{file: f, root: root, part: h.name, size: known.src.Size(), info: h.Info, budget: o.budget(), damage: h.damage, decoded: h.decoded, close: h.close}
 	r.manyFiles = h.file != nil || Named(h.Format).Links()
@@ -311,7 +313,7 @@ func (known file) reader(h *header, o Options) (_ *Reader, err error) {
 	}
 	r.memory = need{max(h.takes.memory, takes.memory), max(h.takes.leastMemory, takes.leastMemory)}
 	if h.orientation > 1 && !known.Data { // the order of an array is not worth a notice
-		r.info.Notices = append(r.info.Notices, fmt.Sprintf("orientation %d applied", h.orientation))
+		r.info.Notices.Add(notice.Turned.Of("orientation %d applied", h.orientation))
 	}
 	if transposes(h.orientation) {
 		r.info.Width, r.info.Height = h.Height, h.Width

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/internal/option"
 )
 
@@ -106,8 +107,8 @@ func pageRange(source planeSource, o Options) (planeSource, error) {
 		along.Places[z].Z = z
 	}
 	s.Series, s.Alike = []metadata.Series{{Planes: along}}, all.Alike && len(all.Series) <= 1
-	if s.Count > 1 && !o.Joins {
-		s.Notices = append(s.Notices, fmt.Sprintf("the pages %d to %d do not fill the stack's axes, so they lie along z", first, last))
+	if s.Count > 1 && o.Stacking != JoinPlanes {
+		s.Notices.Add(notice.Of("the pages %d to %d do not fill the stack's axes, so they lie along z", first, last))
 	}
 	return s, nil
 }

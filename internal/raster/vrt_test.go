@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/samples"
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
@@ -308,7 +309,7 @@ func TestVRTSaysWhereGDALDiffers(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := strings.Join(r.Info().Notices, ""); !strings.Contains(got, c.want) || c.want == "" && got != "" {
+		if got := strings.Join(r.Info().Notices.Lines(), ""); !strings.Contains(got, c.want) || c.want == "" && got != "" {
 			t.Errorf("%s at %s: %q", c.name, c.to, got)
 		}
 	}
@@ -408,9 +409,9 @@ func TestVRTMissingSamples(t *testing.T) {
 		want, nodata string
 	}{
 		{two, Options{}, "\xff\x00\x01\xff\x02\x02", "255"},
-		{two, Options{Bands: []int{2}, Heeds: true}, "\x00\x01\x02", "1"},
+		{two, Options{Bands: []int{2}, Policy: samples.Policy{Alpha: samples.KeepAlpha, Missing: samples.HeedAll}}, "\x00\x01\x02", "1"},
 		{two, Options{Nodata: NodataNone}, "\x00\x00\x01\x01\x02\x02", ""},
-		{masked, Options{Respects: true}, "\xff\x01\x02", "255"},
+		{masked, Options{Policy: samples.Policy{Missing: samples.HeedNodata}}, "\xff\x01\x02", "255"},
 		{masked, Options{Nodata: NodataNone, Alpha: AlphaKeep}, "\x00\x01\x02", ""},
 	} {
 		r, _, err := openMosaic(t, writeVRT(t, filepath.Join(dir, "m.vrt"), 3, 1, "", c.bands), c.o)

@@ -110,7 +110,7 @@ func (s *source) open(ending string, level int, choose func(*header, storage.Fil
 	}()
 	o := Options{
 		MaxPixels: outer.MaxPixels, Memory: outer.Memory / 2, Spare: max(outer.Memory, outer.Spare), Scratch: outer.Scratch, Strict: outer.Strict,
-		Page: 1, Level: level, Depth: DepthKeep, Measures: true, Strip: true, Alpha: AlphaKeep,
+		Page: 1, Level: level, Depth: DepthKeep, Policy: samples.Policy{Depth: samples.StoredValue}, Strip: true, Alpha: AlphaKeep,
 		nest: &nest{outer.nest.spill, s.key + ending, outer.nest.depth + 1},
 	}
 	if level < 0 {
@@ -326,7 +326,7 @@ func (s *source) chooseCells(d *decoder) {
 		s.cell.Y = min(s.cell.Y, s.mosaic.grid.Height)
 	}
 	// The areas of a resampling overlap, but an inner VRT drops its cells when each pixel was read once.
-	s.anyArea = s.anyArea && d.mask == nil && (s.resampling == "" || d.info.Format != "vrt")
+	s.anyArea = s.anyArea && d.mask == nil && (s.resampling == "" || !d.keepsCells())
 }
 
 // staysOpen reports whether the spill buffer has room for decoders like d of all sources beside this one, for each

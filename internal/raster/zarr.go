@@ -7,30 +7,33 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/codec/zarr"
+	"halorun/internal/notice"
 	"halorun/internal/raster/cascade"
 	"halorun/internal/storage"
 )
 
 var _ = register(Format{
-	Name: "ome-zarr", Title: "OME-Zarr", Extensions: []string{"ome.zarr", "zarr"}, Folder: true, order: 35,
+	Name: "ome-zarr", Title: "OME-Zarr", Extensions: []string{"ome.zarr", "zarr"}, Folder: true, order: 35, layout: zarrLayout,
 	Reads: zarrDecoding,
 	Writes: zarrEncoding("version 0.5: a pyramid with shards", "zstd:3",
 		Compression{Name: "zstd", Least: 1, Most: 22, Usual: 3}, Compression{Name: "gzip", Least: 1, Most: 9, Usual: 6}),
 })
 
 var _ = register(Format{
-	Name: "ome-zarr-0.4", Title: "OME-Zarr 0.4", Extensions: []string{"ome.zarr", "zarr"}, Folder: true, order: 36,
+	Name: "ome-zarr-0.4", Title: "OME-Zarr 0.4", Extensions: []string{"ome.zarr", "zarr"}, Folder: true, order: 36, layout: zarrLayout,
 	Writes: zarrEncoding("for older viewers: a pyramid with a file for each chunk", "zlib:6",
 		Compression{Name: "zlib", Least: 1, Most: 9, Usual: 6}, Compression{Name: "zstd", Least: 1, Most: 22, Usual: 3},
 		Compression{Name: "gzip", Least: 1, Most: 9, Usual: 6}),
 })
+
+var zarrLayout = storage.Folder{Roots: []string{"zarr.json", ".zattrs"}, Owns: ownsInZarr, Added: zarr.ForeignAttribute}
 
 // zarrEncoding describes a version of OME-Zarr. The first compression is the default.
 func zarrEncoding(doc, usual string, compressions ...Compression) Encoding {
 	return Encoding{
 		Code:  Code{Codec: "halorun/zarr", Doc: doc + "; all types, any number of bands; stacks"},
 		Types: allTypes, AnyBands: true, Alpha: true, Compressions: append(compressions, Compression{Name: "none"}), Usual: usual,
-		Meta: metadata.Capacity{Axes: true}, Stacks: true, stack: zarrStack,
+		Meta: metadata.Capacity{Axes: true}, Levels: AlwaysLevels, Stacks: true, stack: zarrStack,
 		container: func(o Output) (pyramid.Container, error) {
 			return zarr.NewWriter(o.zarr()), nil
 		},
@@ -82,7 +85,7 @@ func ParentIn(root storage.File) (*zarr.Parent, error) {
 }
 
 // finishZarr completes Carry for an OME-Zarr.
-func (o *Output) finishZarr() (notices []string) {
+func (o *Output) finishZarr() (notices notice.List) {
 	if !o.writes().Meta.Axes {
 		return nil
 	}
@@ -98,7 +101,8 @@ func (o *Output) finishZarr() (notices []string) {
 	}
 	o.Corrections = append(o.Corrections, "place and scale in Zarr")
 	if what := o.Meta.BeyondGDAL(o.Channels); what != "" && o.Format == "ome-zarr-0.4" {
-		notices = []string{"Halorun reads the " + what + " from this Zarr, but GDAL does not; for GDAL, write a TIFF"}
+		notices = notice.List{notice.Of("Halorun reads the %s from this Zarr, but GDAL does not", what).
+			Advise("for GDAL, write a TIFF")}
 	}
 	return notices
 }

@@ -61,7 +61,7 @@ func TestZarrsOfMaps(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			got, notices := fmt.Sprint(in.Image.Map.CRS, " ", in.Image.Map.Transform, " ", in.Nodata), strings.Join(in.Notices, "\n")
+			got, notices := fmt.Sprint(in.Image.Map.CRS, " ", in.Image.Map.Transform, " ", in.Nodata), strings.Join(in.Notices.Lines(), "\n")
 			if got != c.want || !strings.Contains(notices, c.notice) || c.notice == "" && notices != "" || len(in.Corrections) == 0 {
 				t.Errorf("%s with %+v: %q, %q, %q", name, c, got, notices, in.Corrections)
 			}
@@ -108,7 +108,7 @@ func convertedToZarr(t *testing.T, o Output, in Info, samples []byte) *linkedFil
 func TestZarrKeepsMapsAndMasks(t *testing.T) {
 	t.Parallel()
 	keep := heeds
-	keep.KeepsAll = true
+	keep.Policy.KeepsAll = true
 	for i, g := range []metadata.GDAL{
 		{SRS: `PROJCS["",AUTHORITY["EPSG","2263"]]`, Transform: []float64{0.1, 1. / 3, 0, 5e6, 0, -0.7}},
 		{SRS: `LOCAL_CS["<own>"]`, Transform: []float64{1, 8, 6, 2, 6, -8}, Items: [][2]string{{"AREA_OR_POINT", "Point"}, {"a", "b"}}},

@@ -1,9 +1,8 @@
 package recipe
 
 import (
-	"fmt"
-
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
@@ -22,7 +21,7 @@ func (r Recipe) canvas(in raster.Info) kernels.Canvas {
 	}
 	if in.Alpha {
 		c.Colours--
-		if last := r.flattensLast(); last != nil && last(in.Type) {
+		if last := r.flattensLast(r.Chain()); last != nil && last(in.Type) {
 			c.Background = r.Read.Background
 		}
 	}
@@ -43,34 +42,32 @@ func (r Recipe) World(in raster.Info) kernels.World {
 
 // flattensLast returns the function that reports whether the background replaces alpha after the operations
 // instead of before them, because they add transparent pixels to samples of a type. nil means never.
-func (r Recipe) flattensLast() func(dtype.Type) bool {
+func (r Recipe) flattensLast(chain kernels.Chain) func(dtype.Type) bool {
 	if r.Read.Alpha != raster.AlphaKeep || r.Read.Background == nil || r.Format == "" || raster.HoldsAlpha(r.alphaHolder()) {
 		return nil
 	}
-	chain, _ := kernels.Parse(r.Ops) // Describe reports the error
 	return chain.AddsTransparencyTo
 }
 
 // noteColours adds the notices and corrections for added colours and for alpha.
 func (p *Picture) noteColours(did kernels.Adaptation) {
-	notice := func(format string, args ...any) {
-		p.Input.Notices = append(p.Input.Notices, fmt.Sprintf(format, args...))
-	}
+	notices := &p.Input.Notices
 	out := raster.Named(p.Output.Format)
 	if did.Coloured != "" {
 		p.correct("colours on grey")
 		if p.Output.Channels >= 3 {
-			notice("the grey image became RGB for the colours of %s; end the chain with gray to keep one channel", did.Coloured)
+			notices.Add(notice.Of("the grey image became RGB for the colours of %s", did.Coloured).
+				Advise("end the chain with gray to keep one channel"))
 		}
 	}
 	if did.Greyed != "" {
-		notice("the colours of %s became grey: a grey image keeps one channel in %s", did.Greyed, out.Title)
+		notices.Add(notice.Of("the colours of %s became grey: a grey image keeps one channel in %s", did.Greyed, out.Title))
 	}
 	if did.Converted {
 		p.correct("profile of overlay")
 	}
 	if did.Unconverted {
-		notice("the colours of overlay were not converted: its profile or the image's is damaged or unsupported")
+		notices.Add(notice.Of("the colours of overlay were not converted: its profile or the image's is damaged or unsupported"))
 	}
 	if p.Input.Alpha && !p.Output.Alpha {
 		p.correct("background of added pixels")
@@ -78,15 +75,7 @@ func (p *Picture) noteColours(did kernels.Adaptation) {
 	if p.Output.Alpha && out.Writes.OneBitAlpha {
 		p.correct("transparency of " + out.Title)
 		if p.Input.Format != out.Name {
-			notice("%s has no partial transparency: pixels with alpha below 128 became transparent, all others opaque", out.Title)
+			notices.Add(notice.Of("%s has no partial transparency: pixels with alpha below 128 became transparent, all others opaque", out.Title))
 		}
 	}
-}
-
-// keepsIndexes reports whether the indexes of a palette can stand for its colours up to OUTPUT. Arrays get
-// them without the palette, since programs that read arrays want the classes.
-func (r Recipe) keepsIndexes() bool {
-	chain, _ := kernels.Parse(r.Ops) // Describe reports the error
-	holds := raster.Named(r.holder()).Writes
-	return chain.KeepsIndexes() && (holds.Palette || r.Format == "npy" || holds.AnyBands && r.KeepsAll())
 }

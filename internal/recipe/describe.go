@@ -5,10 +5,9 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 
 	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
+	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/raster"
 	"halorun/internal/scratch"
@@ -47,6 +46,9 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 		}
 		return p.Skipping(skips), nil
 	}
+	if q.Parent != nil { // the result joins those labels
+		info.Notices = info.Notices.Without(notice.Labels)
+	}
 	if info.Stack != nil {
 		return q.describeStack(info)
 	}
@@ -54,12 +56,13 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 		return nil, errFlatBlocks("the job has only one plane; it needs a stack as INPUT")
 	}
 	q.Ops, q.Results = WithResults(q.Ops, q.Results), nil
+	chain, invalid := kernels.Parse(q.Ops)
 	header := info
 	in := kernels.Shape{Width: info.Width, Height: info.Height, Channels: info.PixelBytes()}
 	full := in
 	full.Width, full.Height = info.FullSize()
 	canvas := q.canvas(info)
-	canvas.Holes = cmp.Or(q.ofWhole, q.holes(info))
+	canvas.Holes = cmp.Or(q.ofWhole, q.holes(info, chain))
 	pixel, adapted := canvas.Pixel, kernels.Adapted{Result: canvas}
 	build := func(chain kernels.Chain) (stages []kernels.Stage, err error) {
 		if adapted, err = chain.Meaning(q.Meant).Adapt(canvas); err != nil {
@@ -77,17 +80,15 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 		}
 		return stages, err
 	}
-	var chain kernels.Chain
-	stages, err := chain.StagesWith(in, pixel, info.With, q.passOn) // without operations one stage copies the rows
+	stages, err := kernels.Chain{}.StagesWith(in, pixel, info.With, q.passOn) // without operations one stage copies the rows
 	if q.Stats {
+		chain = nil
 		stages = surveying(stages[0], info.Joined)
-		info.Notices = slices.DeleteFunc(slices.Clone(info.Notices), func(text string) bool {
-			return text == samples.NoneMissing || strings.HasPrefix(text, samples.MaskApplied)
-		})
+		info.Notices = info.Notices.Without(notice.Missing)
 	} else if q.Measures() {
 		stages, err = measuring(in, pixel, info.With)
 	} else if len(q.Ops) > 0 {
-		if chain, err = kernels.Parse(q.Ops); chain.Untried() >= 0 {
+		if err = invalid; chain.Untried() >= 0 {
 			return q.assume(chain, info, reading)
 		} else if err == nil && !q.stacked && !q.passOn && slices.ContainsFunc(chain, kernels.Call.AlongZ) {
 			err = errNoZ(chain, "the job reads single planes; it needs all planes of a stack, in one OME-Zarr, TIFF or .npy as OUTPUT, and option axes=zyx for an array")
@@ -100,19 +101,20 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	}
 	if out := stages[len(stages)-1]; out.Out.Channels != out.OutPixel.Type.Bytes() && raster.GreyOnly(q.Format) {
 		// ImageMagick, vips and OpenCV also convert.
-		chain = append(chain, addedGray()...)
+		chain = append(chain, kernels.MustParse("gray")...)
 		if stages, err = build(chain); err != nil {
 			return nil, err
 		}
-		info.Notices = append(info.Notices, fmt.Sprintf("%s supports only grey; operation gray was added to the chain", q.Output))
+		info.Notices.Add(notice.Of("%s supports only grey; operation gray was added to the chain", q.Output))
 	}
 	last := stages[len(stages)-1]
 	if t, ok := kernels.Floated(stages); ok && (!info.Type.Computes() || last.OutPixel.Type == dtype.Float32) {
-		info.Notices = append(info.Notices, fmt.Sprintf("%v samples became float32, which has about 7 digits; only operations such as crop, flip and resize:filter=nearest keep them", t))
+		info.Notices.Add(notice.Of("%v samples became float32, which has about 7 digits", t).
+			Advise("only operations such as crop, flip and resize:filter=nearest keep them"))
 	}
 	expected := adapted.MarksNaN && last.OutPixel.Type.IsFloat() || codeNamesNodata(stages)
 	if now := last.OutPixel.Nodata; now != info.Nodata && now != "" && !q.Stats && !expected {
-		info.Notices = append(info.Notices, nodataNotice(info.Nodata, last.OutPixel))
+		info.Notices.Add(notice.Notice{Fact: nodataNotice(info.Nodata, last.OutPixel)})
 	}
 	if limit := q.Read.MaxPixels; limit > 0 && last.Out.Height > int(limit)/last.Out.Width {
 		return nil, option.Errorf("max-pixels", "=%d: the result would have more, %d×%d pixels", limit, last.Out.Width, last.Out.Height)
@@ -133,7 +135,7 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 		result = info.With.Without(result)
 	}
 	out.Width, out.Height, out.Channels, out.Scratch = result.Width, result.Height, result.Channels/last.OutPixel.Type.Bytes(), scratch.In(q.Scratch)
-	out.Stacked, out.Axes, out.KeepsAll = q.stacked, q.Read.ResultAxes(), q.KeepsAll()
+	out.Stacked, out.Axes, out.KeepsAll = q.stacked, q.Read.ResultAxes(), canvas.KeepsAll
 	out.Type, out.Alpha, out.Nodata = last.OutPixel.Type, last.OutPixel.Alpha, last.OutPixel.Nodata
 	p := &Picture{header: header, Input: info, Reduced: full != in, Canvas: canvas, Caller: q.Caller, Stages: stages, Reading: reading, Output: out, limited: q.Limited}
 	if info.Alpha && q.isForFeatures() {
@@ -153,7 +155,7 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	p.kind = kindOfResult(adapted.Result)
 	_, p.findsObjects = chain.BeforeLabels()
 	p.effect = effectOf(adapted.Chain, info.Channels < 3)
-	if q.KeepsAll() && adapted.Result.Names != nil { // as after code that returns as many bands as it gets
+	if canvas.KeepsAll && adapted.Result.Names != nil { // as after code that returns as many bands as it gets
 		p.effect = min(p.effect, metadata.Maps)
 	}
 	p.describeCode(adapted.Chain)
@@ -164,13 +166,12 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 		stages[0], p.Columns = stages[0].Narrowed()
 		p.Narrowed = p.Columns.Len() < in.Width
 	}
-	var ofOps []string
-	ofOps, p.mapNotices = kernels.Notices(stages)
+	ofOps, ofMaps := kernels.Notices(stages)
+	p.mapNotices = notice.Plain(ofMaps...)
 	p.Input.Notices = slices.Concat(p.Input.Notices, p.Carry(info), p.Output.Notices())
-	p.Input.Notices = slices.Concat(p.Input.Notices, ofOps, q.strippedColours(p), q.idleOptions(p.Output), q.convertedFirst(chain))
+	p.Input.Notices = slices.Concat(p.Input.Notices, notice.Plain(ofOps...), q.strippedColours(p), q.idleOptions(p.Output), q.convertedFirst(chain))
 	p.noteColours(adapted.Adaptation)
 	p.noteMeaning(chain, adapted)
-	p.Input.Notices = metadata.JoinLosses(p.Input.Notices)
 	p.Ops, p.revisions = chain.StringsFor(info.Type, info.Nodata), RevisionsOf(info.Format, q.Read, chain, q.Format)
 	if p.findsObjects && p.kind == metadata.Labels && p.Output.Type == dtype.Uint32 && !raster.HoldsType(q.holder(), dtype.Uint32) {
 		colours := "components:show=colours"
@@ -195,16 +196,6 @@ func surveying(s kernels.Stage, j *raster.Joined) []kernels.Stage {
 	}
 	stages[0].In, stages[0].Steps = s.In, append(s.Steps, stages[0].Steps...)
 	return stages
-}
-
-// addedGray returns the operation that is added to a chain if the output's format supports only
-// grey.
-func addedGray() kernels.Chain {
-	chain, err := kernels.Parse([]string{"gray"})
-	if err != nil {
-		panic(err) // operation gray exists and needs no parameter
-	}
-	return chain
 }
 
 // copying returns the stage that copies the rows of a stage's decision to OUTPUT.

@@ -5,39 +5,20 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/kernels"
 )
 
-// effectOf returns what a chain does to the samples of a picture, which may be grey. An operation that
-// is not listed keeps nothing that is known about bands.
+// effectOf returns what a chain does to the samples of a picture, which may be grey.
 func effectOf(chain kernels.Chain, grey bool) metadata.Effect {
-	effect := metadata.KeepsUnits
-	for _, call := range chain {
-		if call.OnEachBand() {
-			effect = metadata.Maps
-			continue
-		}
-		switch call.Def.Name {
-		case "affine", "border", "crop", "flip", "perspective", "pyrdown", "pyrup", "resize", "rotate", "thumbnail", "transpose", "trim",
-			"rgb", // added by kernels.Chain.Adapt
-			"bilateral", "blur", "box", "close", "dilate", "erode", "median", "open":
-		case "autocontrast", "blackhat", "brightness-contrast", "conv", "equalize", "gamma", "gradient", "invert", "laplacian",
-			"overlay", "posterize", "scharr", "sharpen", "sobel", "threshold", "tophat", "unsharp":
-			effect = metadata.Maps
-		case "cast":
-			if call.Args.Float("from") != 0 || call.Args.Float("to") != 0 {
-				effect = metadata.Maps
-			}
-		case "gray":
-			if !grey {
-				return metadata.Mixes
-			}
-		default:
-			return metadata.Mixes
-		}
+	switch bands, units := chain.Keeps(grey); {
+	case units:
+		return metadata.KeepsUnits
+	case bands:
+		return metadata.Maps
 	}
-	return effect
+	return metadata.Mixes
 }
 
 // calculatedBands returns Picture.calculated for an adapted chain.
@@ -45,7 +26,7 @@ func calculatedBands(chain kernels.Chain, in raster.Info) []int {
 	if in.Narrowed {
 		chain = chain.OnNeeded()
 	}
-	i := slices.IndexFunc(chain, func(c kernels.Call) bool { return c.Calculated() != nil || c.Def.Name == "calc" })
+	i := slices.IndexFunc(chain, func(c kernels.Call) bool { return c.Calculated() != nil || c.Def.Formula })
 	if i < 0 || effectOf(chain[:i], in.Channels < 3) != metadata.KeepsUnits {
 		return nil
 	}
@@ -65,13 +46,15 @@ func kindOfResult(result kernels.Canvas) metadata.Kind {
 
 // noteMeaning adds the notices and corrections for what the samples mean. chain is as the user has given it.
 func (p *Picture) noteMeaning(chain kernels.Chain, did kernels.Adapted) {
-	p.Input.Notices = append(p.Input.Notices, did.Notices...)
+	p.Input.Notices.Add(notice.Plain(did.Notices...)...)
 	if did.Result.Labels && p.Output.Filter == pyramid.Average {
-		p.Input.Notices = append(p.Input.Notices, "option pyramid-filter=average would invent labels, so the levels pick them; use nearest or mode")
+		p.Input.Notices.Add(notice.Hint.Of("option pyramid-filter=average would invent labels, so the levels pick them").
+			Advise("use nearest or mode"))
 		p.Output.Filter, did.Picked = pyramid.Nearest, true
 	}
 	if p.Input.AlphaFromMask && chain.SeesHidden() && !p.findsObjects && !p.RunsCode() {
-		p.Input.Notices = append(p.Input.Notices, "the mask counts as alpha, so operations may see the samples under it"+metadata.Keeps("nodata=file", "them out"))
+		p.Input.Notices.Add(notice.Of("the mask counts as alpha, so operations may see the samples under it").
+			Keeps("nodata=file", "them out"))
 	}
 	if did.Unmixed {
 		p.correct("three measurements")

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/regions"
 	"halorun/internal/table"
@@ -52,7 +53,7 @@ type Picture struct {
 	columns      *table.Same   // that code has returned for the planes of a stack; nil for a picture
 	kind         metadata.Kind // of the result
 	calculated   []int         // the bands of the input, from 1, whose stored numbers calc gets
-	mapNotices   []string      // of the operations, if the input is a map
+	mapNotices   notice.List   // of the operations, if the input is a map
 	raster.Reading
 
 	revisions   Revisions // without corrections
@@ -61,7 +62,7 @@ type Picture struct {
 
 // Carry gives the result the metadata of info that still hold, and returns notices about the rest.
 // It adds the notices of operations that depend on metadata.
-func (p *Picture) Carry(info raster.Info) (notices []string) {
+func (p *Picture) Carry(info raster.Info) (notices notice.List) {
 	info.Meta.Picture = info.Meta.Picture.Computed(p.effect, p.Output.Channels)
 	info.Meta.Picture.Copied = p.picks
 	if p.findsObjects { // nothing that describes the values of the input holds for labels or their colours
@@ -74,10 +75,10 @@ func (p *Picture) Carry(info raster.Info) (notices []string) {
 	info.Tagged = info.Tagged || codeNamesNodata(p.Stages) || p.RunsCode() && p.Output.Channels > 1 && p.Output.Nodata != info.Nodata
 	notices = append(p.Output.Carry(info, p.place, !p.moves), p.measuringNotices(info)...)
 	if slices.ContainsFunc(p.calculated, func(n int) bool { return n <= len(info.Image.Bands) && info.Image.Bands[n-1].IsScaled() }) {
-		notices = append(notices, kernels.ScaleIgnored("INPUT"))
+		notices.Add(notice.Notice{Fact: kernels.ScaleIgnored("INPUT")})
 	}
 	if p.mapNotices != nil && info.IsMap() {
-		notices = append(notices, p.mapNotices...)
+		notices.Add(p.mapNotices...)
 	}
 	return notices
 }
@@ -121,25 +122,22 @@ func (p *Picture) StageOps() [][]string {
 	}
 	stage, shape, pixel, ended := 0, p.Stages[0].In, p.Stages[0].InPixel, false
 	shape.Width, shape.Height = p.Input.Width, p.Input.Height
-	canvas, with, lastUser := p.Canvas, p.Input.With, -1
-	if with != nil {
-		all, _ := kernels.Parse(p.Ops) // they are normalised
-		lastUser = all.LastUser(with)
+	canvas, with := p.Canvas, p.Input.With
+	var all kernels.Chain
+	for _, op := range p.Ops { // each by itself, since an added gray may exceed the limits of a chain
+		all = append(all, kernels.MustParse(op)...)
 	}
+	lastUser := all.LastUser(with)
 	var open kernels.Chain // since a Grid, which only some operations may follow in its stage
 	for i, op := range p.Ops {
-		built := op
+		chain := all[i : i+1]
 		if p.Untried && i >= len(p.assumed) {
 			ops[len(ops)-1] = append(ops[len(ops)-1], op)
 			continue
 		} else if p.Untried {
-			built = p.assumed[i]
+			chain = kernels.MustParse(p.assumed[i])
 		}
-		chain, err := kernels.Parse([]string{built})
-		var adapted kernels.Adapted
-		if err == nil {
-			adapted, err = chain.Adapt(canvas)
-		}
+		adapted, err := chain.Adapt(canvas)
 		if err != nil {
 			panic(err) // p.Ops are normalised
 		}

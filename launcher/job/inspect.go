@@ -102,7 +102,7 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 		return p, err
 	}
 	p.job.Ops = p.Ops // now with the contents of files that other hosts lack
-	if err := r.loadCode(ctx, p.Ops); err != nil {
+	if err := r.loadCode(ctx, p.job.Chain()); err != nil {
 		return p, &OptionError{Err: err}
 	}
 	if r.code != nil {
@@ -113,20 +113,20 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	if p.job.InputID, err = ranks.IdentifyInput(in); err != nil {
 		return p, cmp.Or[error](context.Cause(ctx), &raster.InputError{Name: r.Input, Err: err})
 	}
-	p.Input.Notices = append(p.Input.Notices, p.Output.NameNotices(storage.Public(r.Output))...)
+	p.Input.Notices.Add(p.Output.NameNotices(storage.Public(r.Output))...)
 	r.report.describe(p.Picture)
 	r.report.With, r.report.Mask = partnerReports(p.job.Read.With), maskReport(p.job.Read.With, p.Blocks())
 	if p.Stack != nil {
 		r.report.Ops = r.shownOps(p.Picture)
 		p.job.Large, p.job.TableKey, p.job.TimesPlanes = r.Split, path.Base(storage.Public(r.Input)), r.PicturesLog != ""
 	}
-	r.tellNotices(p.Input.Notices)
+	r.tellNotices(p.Input.Notices.Lines())
 	if r.Input != "-" {
 		r.tellNotices(sidecars{store: r.Store, read: r.Read}.notices(cmp.Or(p.firstFile, r.Input)))
 	}
 	r.tellPartnerSidecars(input.With)
 	if r.ChoseRanks {
-		for _, notice := range p.GridNotices(n) {
+		for _, notice := range p.GridNotices(n).Lines() {
 			r.Log.Info(notice)
 		}
 	}
@@ -158,7 +158,7 @@ func (r *run) withPageAdvice(err error, format string) error {
 		return err
 	case (raster.Output{Format: format}).InChunks() && !raster.Named(format).Writes.Stacks:
 		err = fmt.Errorf("%s, but %s holds one; choose it with option page=N, or write OME-Zarr or OME-TIFF", pages.Count(), raster.Named(format).Title)
-	case format == "tiff" && pages.Format != "":
+	case raster.Named(format).Writes.Pages && pages.Format != "":
 		err = fmt.Errorf("%s; keep all planes and channels with option keep-all, or choose one with option page=N", pages.Count())
 	case !r.KeepsAll() && pages.Format == "" && r.Read.LastPage == 0:
 		err = fmt.Errorf("%w; option keep-all reads channels as bands", pages)

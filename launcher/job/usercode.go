@@ -14,14 +14,10 @@ import (
 	"halorun/ranks/sink"
 )
 
-// loadCode sets r.code if the operations have python or exec.
-func (r *run) loadCode(ctx context.Context, ops []string) error {
-	if !kernels.RunsCode(ops) {
+// loadCode sets r.code if the chain has python or exec.
+func (r *run) loadCode(ctx context.Context, chain kernels.Chain) error {
+	if chain.UserCode() == nil {
 		return nil
-	}
-	chain, err := kernels.Parse(ops)
-	if err != nil {
-		return err
 	}
 	files, err := chain.CodeFiles()
 	if err != nil {
@@ -68,8 +64,8 @@ func (r *run) followTrial(p *picture, record *jobRecord) func(result []byte) {
 		if err != nil {
 			return // the ranks report it
 		}
-		told := func(n string) bool { return slices.Contains(p.Input.Notices, n) }
-		r.tellNotices(slices.DeleteFunc(slices.Clone(tried.Input.Notices), told))
+		told := func(n string) bool { return slices.Contains(p.Input.Notices.Lines(), n) }
+		r.tellNotices(slices.DeleteFunc(tried.Input.Notices.Lines(), told))
 		r.tried.Store(tried)
 		record.setRows(int(tried.Rows()))
 		_, most := p.draftSize()

@@ -17,6 +17,7 @@ import (
 
 	"halorun/cmd/internal/server/display"
 	"halorun/cmd/internal/server/preview"
+	"halorun/internal/codec/samples"
 	"halorun/internal/option"
 	"halorun/internal/raster"
 	"halorun/kernels"
@@ -74,18 +75,10 @@ func (u *viewed) settle(ctx context.Context, p *preview.Picture) (err error) {
 		}
 	}
 	if u.picture.Input.Uninverted { // unlike the copy
-		invert, err := kernels.Parse([]string{"invert"})
-		if err != nil {
-			return err
-		}
-		u.chain = append(invert, u.chain...)
+		u.chain = append(kernels.MustParse("invert"), u.chain...)
 	}
 	if raster.GreyOnly(u.format) {
-		gray, err := kernels.Parse([]string{"gray"})
-		if err != nil {
-			return err
-		}
-		u.chain = append(u.chain, gray...)
+		u.chain = append(u.chain, kernels.MustParse("gray")...)
 	}
 	return nil
 }
@@ -93,7 +86,7 @@ func (u *viewed) settle(ctx context.Context, p *preview.Picture) (err error) {
 // copied returns the order for a copy of the samples that the operations get. It has no format yet. Since the copy has
 // other defaults than the result, the order spells out what these have chosen.
 func (u *viewed) copied() order {
-	read, chosen, in := u.order.Read, u.order.Reading(), u.picture.Input
+	read, chosen, in := u.order.Read, u.order.Reading().Policy, u.picture.Input
 	var copied order
 	if in.Banded || chosen.KeepsAll && in.Depth > 8 {
 		copied.KeepAll = "true"
@@ -102,26 +95,26 @@ func (u *viewed) copied() order {
 		read.Alpha, read.Background = "", nil // they do not change a copy without alpha
 	}
 	switch {
-	case in.Alpha && (chosen.Heeds || chosen.Respects):
+	case in.Alpha && chosen.Missing >= samples.HeedNodata:
 		read.Alpha = raster.AlphaKeep
 	case !in.Alpha && copied.KeepsAll():
 		read.Alpha = raster.AlphaDrop
 	case !in.Alpha && !raster.HoldsAlpha(u.format):
 		read.Alpha = ""
 	}
-	if in.Nodata != "" && (chosen.Heeds || chosen.Respects) {
+	if in.Nodata != "" && chosen.Missing >= samples.HeedNodata {
 		read.Nodata = cmp.Or(read.Nodata, raster.NodataFile)
 	}
-	if chosen.Classes && in.Palette != nil {
+	if chosen.Meaning == samples.Classes && in.Palette != nil {
 		read.Bands = []int{1} // the indexes
 	}
 	switch {
 	case read.Scale != nil:
-	case chosen.Floats && in.Type == dtype.Float32 && read.Project == "":
+	case chosen.Use == samples.ToFloats && in.Type == dtype.Float32 && read.Project == "":
 		read.Depth = raster.DepthFloat
 	case in.Type == dtype.Uint8 && in.Depth == 8 && in.Palette == nil && !copied.KeepsAll() && read.Project == "" && !in.Classes:
 		// These samples stay anyway. So a slide needs only one copy for results with and without JPEG.
-	case chosen.Keeps || in.Type != dtype.Uint8:
+	case chosen.Depth >= samples.KeepDepth || in.Type != dtype.Uint8:
 		read.Depth = cmp.Or(read.Depth, raster.DepthKeep)
 	case copied.KeepsAll(), in.Classes && in.Depth > 8:
 		read.Depth = cmp.Or(read.Depth, raster.Depth8)
@@ -157,7 +150,7 @@ func (s *Server) open(ctx context.Context, u *viewed) (p *preview.Picture, relea
 			Client: client, Preview: true, Name: u.name, Input: u.path, Output: path, Recipe: copied.Recipe, Time: s.Limits.Time,
 		})
 		// Those that the header gives are about the copy, not the result.
-		c.Notices = slices.DeleteFunc(notices, func(n string) bool { return slices.Contains(e.picture.Input.Notices, n) })
+		c.Notices = slices.DeleteFunc(notices, func(n string) bool { return slices.Contains(e.picture.Input.Notices.Lines(), n) })
 		return c, err
 	})
 	return p, release, unreadable(err)
@@ -171,13 +164,18 @@ func unreadable(err error) error {
 	return err
 }
 
+// admitView admits one more view of the request's client.
+func (s *Server) admitView(r *http.Request) (release func(), err error) {
+	return s.admission.admit(clientOf(r.Context()), amount{views: 1})
+}
+
 // size answers with the sizes of an upload and of a result.
 func (s *Server) size(w http.ResponseWriter, r *http.Request) error {
 	v, err := queryOf(r)
 	if err != nil {
 		return err
 	}
-	release, err := s.admission.admit(clientOf(r.Context()), amount{views: 1})
+	release, err := s.admitView(r)
 	if err != nil {
 		return err
 	}
@@ -216,7 +214,7 @@ func (s *Server) preview(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return mistake(err)
 	}
-	release, err := s.admission.admit(clientOf(r.Context()), amount{views: 1})
+	release, err := s.admitView(r)
 	if err != nil {
 		return err
 	}
@@ -258,7 +256,7 @@ func (s *Server) preview(w http.ResponseWriter, r *http.Request) error {
 	if part.Labels {
 		h.Set("Halorun-Labels", "true")
 	}
-	setRemarks(h, u.remarks(slices.Concat(u.picture.Input.Notices, p.Notices)))
+	setRemarks(h, u.remarks(slices.Concat(u.picture.Input.Notices.Lines(), p.Notices)))
 	h.Set("Halorun-Expected-Bytes", strconv.FormatInt(part.Expected*int64(max(1, u.pages)), 10))
 	h.Set("Halorun-Size", fmt.Sprintf("%dx%d", part.Whole.Width, part.Whole.Height))
 	h.Set("Halorun-Area", formatRect(part.Area))

@@ -93,7 +93,7 @@ func (v *Viewer) looking(f func(http.ResponseWriter, *http.Request, tiles.Look) 
 		if err != nil {
 			return mistake(err)
 		}
-		release, err := v.server.admission.admit(clientOf(r.Context()), amount{views: 1})
+		release, err := v.server.admitView(r)
 		if err != nil {
 			return err
 		}
@@ -212,7 +212,7 @@ func (v *Viewer) tile(w http.ResponseWriter, r *http.Request, look tiles.Look) e
 	if !t.Finished {
 		h.Set("Halorun-Progress", fmt.Sprintf("%.3f", t.Progress))
 	}
-	for _, notice := range raster.DamageNotices(t.Damage, nil) {
+	for _, notice := range raster.DamageNotices(t.Damage, nil).Lines() {
 		h.Set("Halorun-Damage", notice)
 	}
 	if len(slices.Compact(slices.Clone(t.Ranges))) == 1 { // one for all bands

@@ -193,7 +193,7 @@ func TestBadMetadata(t *testing.T) {
 		"two exif":          {fileOf(h, "eXIf", "Exif\x00\x00MM\x00*", "eXIf", "junk"), ""},
 	} {
 		m, err := parse(append(test.file, dataChunks([]byte(data), 0)...))
-		if err != nil || !testfacts.StateEach(m.Notices, strings.Fields(test.dropped)...) {
+		if err != nil || !testfacts.StateEach(m.Notices.Lines(), strings.Fields(test.dropped)...) {
 			t.Errorf("%s: %v, %q, not of %s", name, err, m.Notices, test.dropped)
 			continue
 		}
@@ -381,7 +381,7 @@ func FuzzDecode(f *testing.F) {
 	f.Fuzz(func(t *testing.T, file []byte) {
 		repair(file)
 		check(t, file)
-		for _, o := range []samples.Options{{Depth: samples.Keep, KeepAlpha: true, Indexes: true}, {Depth: samples.Float, Nodata: "1"}} {
+		for _, o := range []samples.Options{{Depth: samples.Keep, Alpha: samples.Keep, Policy: samples.Policy{Palette: samples.KeepIndexes}}, {Depth: samples.Float, Nodata: "1"}} {
 			if m, err := parse(file, o); err == nil && m.Width*m.Height < 1<<18 {
 				_, _ = readIn(m, 1<<30, files) // it must not panic
 			}

@@ -5,7 +5,7 @@ import (
 	"math"
 	"sync"
 
-	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 )
 
@@ -14,19 +14,19 @@ type applier = func(dst, src []byte, w *work)
 // each adds a stage that converts sample by sample, and follows it with the value of missing samples.
 func (p *plan) each(to dtype.Type, apply applier) {
 	c := &p.colours
-	if p.missing.stored {
+	if p.missing.stored() {
 		apply = p.missing.through(c.kind, to, apply, p.o.Scale != nil || to.Bytes() < c.kind.Bytes())
 	}
 	c.add(to, c.bands, apply)
 }
 
 // plain reports whether the gatherer may do the work of the next stage.
-func (p *plan) plain() bool { return len(p.colours.stages) == 0 && !p.missing.stored }
+func (p *plan) plain() bool { return len(p.colours.stages) == 0 && !p.missing.stored() }
 
 // stretches reports whether samples of fewer than 8 bits become 0 to 255.
 func (p *plan) stretches() bool {
 	l := p.l
-	return l.Type == dtype.Uint8 && (l.Bits < 8 || l.Stretched) && p.white != 255 && p.o.Scale == nil && !p.Indexes && !p.o.Unchanged && !p.Unscaled
+	return l.Type == dtype.Uint8 && (l.Bits < 8 || l.Stretched) && p.white != 255 && p.o.Scale == nil && !p.Indexes && p.o.Policy.Depth != StoredValue && !p.Unscaled
 }
 
 // invert adds the stages that stretch samples of few bits, and make 0 black. A Scale does both by itself.
@@ -40,17 +40,17 @@ func (p *plan) invert() {
 			p.each(dtype.Uint8, byTable(l.Type, l.Type, func(v int) float64 { return float64((min(v, white)*255 + half) / white) }))
 		}
 		if (white > 1 || !l.Inverted) && (p.keeps || p.Type == dtype.Float32) {
-			p.notice("samples from 0 to %d became 0 to 255; option depth=stored keeps their values", white)
+			p.Notices.Add(notice.Of("samples from 0 to %d became 0 to 255", white).Use("depth=stored", "{} keeps their values"))
 		}
 		p.white, p.Gain = 255, 0
 	}
 	switch {
-	case !l.Inverted || p.o.Scale != nil || p.o.Unchanged:
+	case !l.Inverted || p.o.Scale != nil || p.o.Policy.Depth == StoredValue:
 	case l.Type.IsSigned():
-		p.notice("samples not inverted, although the file says that 0 is white")
+		p.Notices.Add(notice.Of("samples not inverted, although the file says that 0 is white"))
 	default:
 		if white > 1 && p.keeps {
-			p.notice("samples inverted: the file says that 0 is white")
+			p.Notices.Add(notice.Of("samples inverted: the file says that 0 is white"))
 		}
 		size, pattern := l.Type.Bytes(), make([]byte, 8)
 		for i := range 8 / size {
@@ -89,8 +89,8 @@ func (p *plan) convert() {
 		p.each(to, func(dst, src []byte, _ *work) { dtype.Convert(dst, to, src, from, gain, 0) })
 		p.white, p.Gain = p.white*gain, p.Gain/gain
 	}
-	if m := p.missing; m.stored && m.moves && !to.IsFloat() {
-		p.notice("missing samples became %v; valid samples that would equal them became %v", m.value, to.Neighbour(m.value))
+	if m := p.missing; m.stored() && m.moves && !to.IsFloat() {
+		p.Notices.Add(notice.Of("missing samples became %v; valid samples that would equal them became %v", m.value, to.Neighbour(m.value)))
 	}
 }
 
@@ -115,9 +115,10 @@ func (p *plan) reduce() {
 
 func (p *plan) noteReduced() {
 	if bits := p.l.Bits; bits < 16 {
-		p.notice("%d bits reduced to 8: 0 to %d became 0 to 255; option scale chooses another range%s", bits, 1<<bits-1, p.advice())
+		p.noteLostBits(notice.Of("%d bits reduced to 8: 0 to %d became 0 to 255", bits, 1<<bits-1).Use("scale", "{} chooses another range"))
 	} else {
-		p.notice("%s%s", metadata.Reduced, p.advice())
+		p.noteLostBits(notice.Of("16 bits reduced to 8: 0 to 65535 became 0 to 255").
+			Use("scale=0,4095", "samples of 12 bits, as from a camera or scanner, need {}"))
 	}
 }
 

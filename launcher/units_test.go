@@ -60,7 +60,7 @@ func TestTogether(t *testing.T) {
 }
 
 func TestEachEpochHasItsKey(t *testing.T) {
-	j, a := &job{launch: &launch{config: new(Config), setup: transport.Setup{}.Sending(process.Self)}}, &agentProcess{out: control.NewOutbox(nil)}
+	j, a := &job{launch: &launch{config: new(Config), setup: transport.Setup{}.Sending(process.Self)}}, &agentProcess{local: true, out: control.NewOutbox(nil)}
 	s := []*control.Start{{Epoch: 1}, {Epoch: 1}, {Epoch: 2}}
 	for _, s := range s {
 		j.send(a, s)

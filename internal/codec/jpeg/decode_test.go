@@ -15,6 +15,7 @@ import (
 	"pgregory.net/rapid"
 
 	"halorun/internal/scratch/scratchtest"
+	"halorun/internal/testsample"
 )
 
 // picture is a picture in memory.
@@ -59,6 +60,7 @@ func fromPNM(t testing.TB, b []byte) *picture {
 // run runs a program with the given standard input, and returns its output.
 func run(t testing.TB, in []byte, name string, args ...string) []byte {
 	t.Helper()
+	testsample.Need(t, name)
 	c := exec.Command(name, args...)
 	c.Stdin = bytes.NewReader(in)
 	var out, msg bytes.Buffer
@@ -199,6 +201,7 @@ func TestDecodesAsDjpeg(t *testing.T) {
 
 // Pictures with all kinds of scans are read, including incomplete ones, which are smoothed.
 func TestScripts(t *testing.T) {
+	testsample.Need(t, "cjpeg", "djpeg")
 	t.Parallel()
 	const dc = "0,1,2: 0-0, 0, %d;\n"
 	scripts := map[string]string{

@@ -9,6 +9,7 @@ import (
 	"io"
 	"math"
 	"math/bits"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -454,6 +455,9 @@ func (r *Reader) Spent() time.Duration { return time.Duration(r.spent.Load()) }
 
 // Info returns the description of the picture.
 func (r *Reader) Info() Info { return r.info }
+
+// Note adds to Info.Notices.
+func (r *Reader) Note(more notice.List) { r.info.Notices = slices.Concat(r.info.Notices, more) }
 
 // Direct reports whether reading some rows costs the same wherever they are. If not, ReadRows also
 // decodes all rows above them, unless earlier calls did.

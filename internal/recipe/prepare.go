@@ -7,7 +7,7 @@ import (
 	"halorun/internal/raster"
 )
 
-// Prepare finds out what only the pixels of an input can tell, and returns its Picture and further notices. Every
+// Prepare finds out what only the pixels of an input can tell, and returns its Picture and notices about its mask. Every
 // route calls it before it plans: a single job, a folder and the server. It replaces the operation trim, looks for
 // empty space, and reads the mask. describe must return the Picture for the recipe as it then is.
 func (r *Recipe) Prepare(ctx context.Context, in *raster.Reader, describe func() (*Picture, error)) (*Picture, notice.List, error) {
@@ -15,6 +15,7 @@ func (r *Recipe) Prepare(ctx context.Context, in *raster.Reader, describe func()
 	if err != nil {
 		return nil, nil, err
 	}
+	in.Note(ofTrim)
 	p, err := describe()
 	if err != nil {
 		return p, nil, err
@@ -32,5 +33,5 @@ func (r *Recipe) Prepare(ctx context.Context, in *raster.Reader, describe func()
 	if err != nil {
 		return nil, nil, err
 	}
-	return p.Skipping(r.Skips), append(ofTrim, ofMask...), nil
+	return p.Skipping(r.Skips), ofMask, nil
 }

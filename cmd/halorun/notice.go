@@ -5,7 +5,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"halorun/launcher/notice"
+	"halorun/launcher/spot"
 	"halorun/ranks/checkpoint"
 )
 
@@ -23,7 +23,7 @@ func parseNotice(c *cli.Context, o *runOptions) (fleetStarter, error) {
 	if url == "" {
 		return nil, nil
 	}
-	if _, err := notice.ParseURL(url); err != nil {
+	if _, err := spot.ParseURL(url); err != nil {
 		return nil, usage("--notice-url: %v", err)
 	}
 	o.Launch.NoticeURL, o.Alone = url, false

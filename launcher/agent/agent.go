@@ -20,9 +20,9 @@ import (
 	"halorun/internal/machine"
 	"halorun/launcher/control"
 	"halorun/launcher/jobs"
-	"halorun/launcher/notice"
 	"halorun/launcher/process"
 	"halorun/launcher/sent"
+	"halorun/launcher/spot"
 )
 
 // StopGrace is how long ranks may take to report their results after they are told to stop.
@@ -387,7 +387,7 @@ func (a *agent) endRanks(grace time.Duration) {
 
 // watchNotices tells the launcher when the cloud is about to take this host away.
 func (a *agent) watchNotices(ctx context.Context, url string) {
-	kind, err := notice.Await(ctx, url, func(text string) { a.send(&control.Warning{Text: text}) })
+	kind, err := spot.Await(ctx, url, func(text string) { a.send(&control.Warning{Text: text}) })
 	if err == nil {
 		a.send(&control.Interruption{Why: "got an interruption notice (" + kind + ")"})
 	}

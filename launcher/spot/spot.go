@@ -1,6 +1,6 @@
-// Package notice asks a cloud whether it will soon take this machine away. The protocol is that of
+// Package spot asks a cloud whether it will soon take this machine away. The protocol is that of
 // Azure's Scheduled Events.
-package notice
+package spot
 
 import (
 	"cmp"

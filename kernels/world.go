@@ -34,7 +34,7 @@ type Units struct {
 func (u Units) Any() bool { return u.Box || u.Pixel }
 
 // UnitsOf returns the Units of the arguments of Parse.
-func UnitsOf(args []string) Units { return skim(args, false).Units() }
+func UnitsOf(args []string) (u Units) { return skim(args, false).Units() }
 
 // Units returns what the chain gives in units of the world.
 func (c Chain) Units() (u Units) {

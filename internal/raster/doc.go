@@ -8,7 +8,7 @@
 // Each format is one Format value, which its own file registers. Files are objects of package storage.
 //
 // A format describes the samples that its files store. One step, the same for all formats (samples.go),
-// turns them into rows of Info.Type, interleaved and little-endian.
+// turns them into rows of Info.Type, interleaved and little-endian. Options.Policy says what it keeps.
 // Uncompressed formats are Direct: any number of processes read and write rows at their place in
 // the file, in any order. Strips and tiles are decoded in any order, through a Cache. Other compressed
 // formats are decoded from top to bottom. All are written in

@@ -20,7 +20,7 @@ type Output struct {
 	Nodata        dtype.Nodata     `json:",omitempty"` // the file marks such samples as missing, if it can
 	Masked        bool             `json:",omitempty"` // it does so with a mask
 	Tagged        bool             `json:",omitempty"` // and, beside a mask, by their value
-	AlphaFromMask bool             `json:",omitempty"` // as in Info; a format that has masks writes one again
+	AlphaFromMask bool             `json:",omitempty"` // for samples.MaskIsAlpha; a format that has masks writes one again
 	Image         metadata.Image   `json:",omitzero"`  // of the result, as Carry finds it
 	NotRGB        bool             `json:",omitempty"` // as in Info
 	Alpha         bool             // the last sample of each pixel is alpha; colours are not multiplied by it

@@ -74,7 +74,7 @@ type Arrangement struct {
 	// First is Options.Page for the first plane alone, less 1.
 	First   int         `json:",omitempty"`
 	Notices notice.List `json:",omitempty"`
-	// Index is what spares other processes the search for the planes; see Options.Index.
+	// Index is what spares other processes the search for the planes; see Options.Known.
 	Index []byte `json:",omitempty"`
 }
 

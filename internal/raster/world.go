@@ -9,7 +9,7 @@ import (
 	"halorun/kernels"
 )
 
-// World says where the pixels of FullSize lie. Their size in metres needs Options.ToScale.
+// World says where the pixels of FullSize lie. Their size in metres needs Options.Units.Pixel.
 func (in Info) World() (w kernels.World) {
 	m, s := in.Image, in.Image.PixelSize
 	w.Width, w.Height = in.FullSize()

@@ -38,6 +38,7 @@ func (s *Scope) addZarr(root *io.SectionReader, folder string) error {
 	return err
 }
 
+// BelongsToZarr reports whether a file or folder in a Zarr may, by its name, be or hold chunks or metadata.
 func BelongsToZarr(name string, folder bool) bool {
 	switch {
 	case folder:

@@ -6,6 +6,9 @@
 // A Recipe has the chain and all settings that can change the bytes of a result. Settings has their one parser, and
 // Recipe.Key their one checksum.
 //
+// One table (policy.go) chooses the samples that a job reads. A reader gets the resulting samples.Policy, and knows
+// nothing else of the job. Recipe.Prepare finds out what only the pixels can tell, in the same way on all routes.
+//
 // # Sections
 //
 // The sections of a wide image (section.go) have the same width in all levels, because a shard of OME-Zarr is 8 MiB

@@ -10,19 +10,31 @@ import (
 	"halorun/kernels"
 )
 
-// policy decides which samples a job reads, as docs/samples.md describes it. If no row of the table applies, an
-// image is treated like a photograph: grey and colours become 8 bits, alpha is dropped, the nodata value is ignored,
-// a palette gives its colours, and channels stay pages. Each row that applies keeps more. The options depth, scale,
-// bands, nodata, keep-alpha and background override the result while the image is read.
+// policy decides which samples a job reads, as docs/samples.md describes it.
+//
+// If no row of the table applies, an image is treated like a photograph: grey and colours become
+// 8 bits, alpha is dropped, the nodata value is ignored, a palette gives its colours, and channels
+// stay pages. Each row that applies keeps more, so their order does not matter. For example,
+//
+//	halorun run --block 32 a16.tif o.tif blur
+//
+// meets only the row about blocks, and keeps its 16 bits, its alpha and its nodata value.
+//
+// The options depth, scale, bands, nodata, keep-alpha and background override the result while the
+// image is read.
 func (r Recipe) policy(chain kernels.Chain) (p samples.Policy) {
 	o, keepsAll := r.Read, r.keepsAll(chain)
-	deep := samples.KeepDepth
-	if raster.Named(r.holder()).Capacity().OnlyBytes() { // such as JPEG
-		deep = samples.EightBits
+	depthThatFits := samples.KeepDepth
+	if raster.Named(r.holder()).Capacity().OnlyBytes() { // OUTPUT is, for example, a JPEG or has JPEG tiles
+		depthThatFits = samples.EightBits
 	}
+
+	// Only the rows about objects need these.
 	beforeObjects, objects := chain.BeforeLabels()
 	objectsOfInput := objects && beforeObjects.UserCode() == nil
 	classes := objects && beforeObjects.KeepsIndexes()
+
+	// Only the rows about masks need these.
 	afterCode, keepsHoles := chain, false
 	if len(chain) > 0 && chain[0].Def.RunsCode {
 		afterCode, keepsHoles = chain[1:], !chain.UserCode()[0].MayFill()
@@ -35,9 +47,9 @@ func (r Recipe) policy(chain kernels.Chain) (p samples.Policy) {
 		keep
 	}{
 		// Option keep-all, or a setting that implies it.
-		{keepsAll, keep{Depth: deep, Alpha: samples.KeepAlpha, Missing: samples.HeedAll, LeastBands: raster.AllChannels}},
+		{keepsAll, keep{Depth: depthThatFits, Alpha: samples.KeepAlpha, Missing: samples.HeedAll, LeastBands: raster.AllChannels}},
 		// OUTPUT has blocks: option block or pyramid, a COG, an OME-TIFF or a Zarr. Objects are the same for all outputs.
-		{r.inBlocks() && !objects, keep{Depth: deep, Alpha: samples.KeepAlpha, Missing: samples.HeedAll}},
+		{r.inBlocks() && !objects, keep{Depth: depthThatFits, Alpha: samples.KeepAlpha, Missing: samples.HeedAll}},
 		// Operations such as calc, cast, components and python keep the depth, and so do two options.
 		{chain.KeepsDepth() || o.Nodata != "" || o.Project != "", keep{Depth: samples.KeepDepth}},
 		// calc and option scale respect nodata. The conversion to sRGB would refuse it.
@@ -65,11 +77,12 @@ func (r Recipe) policy(chain kernels.Chain) (p samples.Policy) {
 			p = p.With(row.keep)
 		}
 	}
+	// The indexes of a palette can stay only where the depth does. Stacks always keep it.
 	if planes, _ := r.planes(chain); p.Depth >= samples.KeepDepth || o.Depth == raster.DepthKeep || planes != "" {
 		p.Palette = max(p.Palette, r.paletteRule(chain, keepsAll))
 	}
 
-	// If OUTPUT cannot hold alpha, only a chain that removes alpha gets it.
+	// The one rule that keeps less: if OUTPUT cannot hold alpha, only a chain that removes alpha gets it.
 	out := raster.Named(r.alphaHolder())
 	switch p.AlphaFor = r.flattensLast(chain); {
 	case out.Name == "" || out.Writes.Alpha:
@@ -79,7 +92,8 @@ func (r Recipe) policy(chain kernels.Chain) (p samples.Policy) {
 		p.Alpha = samples.NoAlpha
 	}
 
-	if chain.KeepsIndexes() || classes {
+	// The rest is no rule. It tells the reader what the chain and OUTPUT do with the samples.
+	if chain.KeepsIndexes() || classes { // also for an empty chain
 		p.Use = samples.Picks
 	} else if isCalc(chain[0]) {
 		p.Use = samples.ToFloats
@@ -105,7 +119,7 @@ func (r Recipe) paletteRule(chain kernels.Chain, keepsAll bool) samples.PaletteR
 	return samples.KeepIndexes
 }
 
-// inBlocks reports whether OUTPUT has blocks of any number of bands.
+// inBlocks reports whether OUTPUT has blocks of any number of bands. Deep Zoom has not.
 func (r Recipe) inBlocks() bool {
 	if r.Format == "" {
 		return r.Asked() && r.holder() == ""

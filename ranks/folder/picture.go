@@ -269,7 +269,7 @@ type shape struct {
 // maxShapes limits the size of the cache.
 const maxShapes = 64
 
-// describe returns the description of a recipe for a picture. Recipe.Trim must have been called.
+// describe returns the description of a recipe for a picture. Recipe.Prepare calls it.
 func (p *pictures) describe(r recipe.Recipe, out string, in *raster.Reader) (*recipe.Picture, error) {
 	if r.Format == "" {
 		_, err := raster.FormatOf(out)

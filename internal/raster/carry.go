@@ -191,8 +191,8 @@ func (o *Output) carryPalette(in Info, changed bool) (notices notice.List) {
 	if o.AlphaFromMask {
 		what = "it beside a mask"
 	}
-	return notice.List{notice.Dropped.Of("palette dropped: %s cannot hold %s", Named(o.Format).Title, what).
-		Use("depth=8", "the samples are its indexes; {} gives the colours")}
+	return notice.List{notice.Dropped.Of("palette dropped: %s cannot hold %s; the samples are its indexes", Named(o.Format).Title, what).
+		Use("depth=8", "{} gives the colours")}
 }
 
 // followChannels decides whether bands that were pages become pages of a TIFF again. GDAL would not find those of a map.

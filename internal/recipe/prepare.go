@@ -21,7 +21,7 @@ func (r *Recipe) Prepare(ctx context.Context, in *raster.Reader, describe func()
 	}
 	const leastPart = 16 // for a smaller crop, listing all files would take longer than looking for its own
 	if p.mayLeaveEmpty() && p.PixelsRead() >= p.Pixels()/leastPart {
-		if r.Occupied, err = in.Occupied(); r.Occupied != nil {
+		if r.Occupied, err = in.Occupied(); err == nil && r.Occupied != nil {
 			p, err = describe()
 		}
 	}

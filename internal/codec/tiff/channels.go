@@ -41,7 +41,7 @@ func (p *pyramid) channelNotices(l layout, bands []int) notice.List {
 	if !slices.ContainsFunc(declared, func(c string) bool { return c != "white" }) || l.photometric == colourMap && len(declared) == 1 {
 		return nil
 	}
-	remedy := notice.Remedy{Words: "the samples were read as they are stored"}
+	var remedy notice.Remedy
 	if len(declared) == l.samples {
 		if bands == nil && l.photometric != blackIsZero {
 			bands = []int{1, 2, 3}
@@ -57,7 +57,11 @@ func (p *pyramid) channelNotices(l layout, bands []int) notice.List {
 	if len(declared) > 8 {
 		declared = append(declared[:8:8], "…")
 	}
-	return notice.List{{Kind: notice.Colours, Fact: "channel colours not applied: the file declares " + strings.Join(declared, ", "), Remedy: remedy}}
+	fact := "channel colours not applied: the file declares " + strings.Join(declared, ", ")
+	if remedy.Option == "" {
+		fact += "; the samples were read as they are stored"
+	}
+	return notice.List{{Kind: notice.Colours, Fact: fact, Remedy: remedy}}
 }
 
 // channelColours returns the names of the declared colours, or nil.

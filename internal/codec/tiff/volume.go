@@ -129,8 +129,8 @@ func (f *file) slicesAsPages() int {
 func (s volume) notices(page int) notice.List {
 	switch {
 	case s.slices > 1 && !s.readable:
-		return notice.List{notice.Frames.Of("stack of %d slices: only the first was read", s.slices).
-			Advise("the others are missing or stored in an unsupported way; save them as pages with ImageJ or tifffile")}
+		return notice.List{notice.Frames.Of("stack of %d slices: only the first was read; the others are missing or stored in an unsupported way", s.slices).
+			Advise("save them as pages with ImageJ or tifffile")}
 	case s.slices > 1 && page == 0:
 		return notice.List{notice.Frames.Of("stack of %d slices: only the first was read", s.slices).Use("page", "{} chooses others")}
 	}

@@ -95,6 +95,12 @@ func Plain(texts ...string) (l List) {
 // Add appends notices.
 func (l *List) Add(more ...Notice) { *l = append(*l, more...) }
 
+// Addf appends a notice of the kind Other that has no remedy.
+func (l *List) Addf(format string, args ...any) { l.Add(Of(format, args...)) }
+
+// AddDropped appends a notice of the kind Dropped that has no remedy.
+func (l *List) AddDropped(format string, args ...any) { l.Add(Dropped.Of(format, args...)) }
+
 // About returns the notices of another file than INPUT, whose name is in the prefix. They are all of the kind Other.
 func (l List) About(prefix string) (named List) {
 	for _, n := range l {

@@ -42,20 +42,20 @@ func (t target) placeOn(grid target, holes string) (p placing, notices notice.Li
 	case t.image.Transform() != nil && grid.image.Transform() != nil:
 		return t.placeOnMap(grid, holes)
 	case sameSize && t.controlPoints() > 0 && t.controlPoints() == grid.controlPoints(): // such as the polarisations of a radar scene
-		notices = notice.List{notice.Of("it has only control points, like %s, so it is aligned by its size", grid.name)}
+		notices.Addf("it has only control points, like %s, so it is aligned by its size", grid.name)
 	case t.hasPlace() && grid.controlPoints() > 0:
 		return p, nil, fmt.Errorf("%s has only control points; give it a geotransform with: %s", grid.name, grid.warpCommand("", ""))
 	case t.controlPoints() > 0 && grid.hasPlace():
 		return p, nil, fmt.Errorf("it has only control points; give it a geotransform with: %s", t.warpCommand(grid.crsOption(), holes))
 	case t.hasPlace():
-		notices = notice.List{notice.Of("%s has no place on a map, so the two are aligned by their sizes", grid.name)}
+		notices.Addf("%s has no place on a map, so the two are aligned by their sizes", grid.name)
 	case grid.hasPlace():
-		notices = notice.List{notice.Of("it has no place on a map, so it is aligned with %s by its size", grid.name)}
+		notices.Addf("it has no place on a map, so it is aligned with %s by its size", grid.name)
 	case !t.sameField(grid):
-		notices = notice.List{notice.Of("by their pixel sizes, it shows another area than %s, but the two are aligned edge to edge", grid.name)}
+		notices.Addf("by their pixel sizes, it shows another area than %s, but the two are aligned edge to edge", grid.name)
 	case t.image.PixelSize == nil && !t.anySize && !t.isLevelOf(grid):
-		notices = notice.List{notice.Of("its %d×%d pixels are stretched over the %d×%d of %s", t.width, t.height, grid.width, grid.height, grid.name).
-			Advise("if it shows only a part, crop the other one first")}
+		notices.Add(notice.Of("its %d×%d pixels are stretched over the %d×%d of %s", t.width, t.height, grid.width, grid.height, grid.name).
+			Advise("if it shows only a part, crop the other one first"))
 	}
 	if size := [2]int{t.width, t.height}; !proportional(size, [2]int{grid.width, grid.height}) && !proportional(size, grid.full) {
 		resize := fmt.Sprintf("resize:width=%d,height=%d,filter=nearest-exact", grid.width, grid.height)
@@ -105,11 +105,11 @@ func (t target) placeOnMap(grid target, holes string) (p placing, notices notice
 	switch own, other := t.crs(), grid.crs(); {
 	case own == "" && other == "":
 	case own == "":
-		notices = notice.List{notice.Of("it has no CRS, so that of %s is assumed", grid.name)}
+		notices.Addf("it has no CRS, so that of %s is assumed", grid.name)
 	case other == "":
-		notices = notice.List{notice.Of("%s has no CRS, so both are assumed to have the same", grid.name)}
+		notices.Addf("%s has no CRS, so both are assumed to have the same", grid.name)
 	case own == other && t.image.CRS+grid.image.CRS == "":
-		notices = notice.List{notice.Of("its user-defined CRS cannot be compared with that of %s, and is assumed to be the same", grid.name)}
+		notices.Addf("its user-defined CRS cannot be compared with that of %s, and is assumed to be the same", grid.name)
 	case !metadata.SameCRS(t.image.CRS, grid.image.CRS):
 		return p, nil, fmt.Errorf("it has another CRS (%s) than %s (%s); reproject it with: %s", own, grid.name, other, t.warpCommand(grid.crsOption(), holes))
 	}

@@ -5,7 +5,6 @@ import (
 	"io"
 
 	"halorun/internal/codec/metadata"
-	"halorun/internal/notice"
 )
 
 // readColours reads the colour space from head, a header of version 4 or 5.
@@ -17,7 +16,7 @@ func (m *bmp) readColours(src *io.SectionReader, head []byte, o Options) error {
 	case kind == "DEBM" && len(head) >= 124:
 		at, size := 14+int64(binary.LittleEndian.Uint32(head[112:])), int64(binary.LittleEndian.Uint32(head[116:]))
 		if size == 0 || size > metadata.MaxICC || at+size > src.Size() {
-			m.Notices.Add(notice.Dropped.Of("ICC profile dropped: it is incomplete or too large"))
+			m.Notices.AddDropped("ICC profile dropped: it is incomplete or too large")
 			return nil
 		}
 		m.Meta.ICC = make([]byte, size)
@@ -25,7 +24,7 @@ func (m *bmp) readColours(src *io.SectionReader, head []byte, o Options) error {
 			return damaged("bmp", err)
 		}
 	case kind == "KNIL":
-		m.Notices.Add(notice.Dropped.Of("ICC profile dropped: the BMP only names its file"))
+		m.Notices.AddDropped("ICC profile dropped: the BMP only names its file")
 	case kind == "\x00\x00\x00\x00" && o.SRGB:
 		m.Meta.Colours = calibration(head[60:108])
 	}

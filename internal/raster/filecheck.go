@@ -79,8 +79,8 @@ func ListFiles(ctx context.Context, files []string, open func(ctx context.Contex
 			l.Bands, l.Nodata = append(l.Bands, f.geo.BandItems()), append(l.Nodata, f.nodata())
 			l.Floats = l.Floats || f.nodata() == onlyMask && f.stored.Type.Computes()
 		} else if l.Notices == nil && !o.Unscale && f.geo.BandItems() != first.geo.BandItems() {
-			l.Notices = notice.List{notice.Of("%s and %s have different scales or offsets, which are not applied to the samples", names[0], names[i]).
-				Use("unscale", "{} applies them")}
+			l.Notices.Add(notice.Of("%s and %s have different scales or offsets, which are not applied to the samples", names[0], names[i]).
+				Use("unscale", "{} applies them"))
 		}
 	}
 	if !asBands {

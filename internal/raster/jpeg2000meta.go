@@ -78,7 +78,7 @@ func (h *header) readJP2Metadata(m *jpeg2000.Image, o Options) error {
 		}
 		a, err := vrt.ParseAuxiliary(bytes.NewReader(text), m.Channels)
 		if err != nil {
-			h.Notices.Add(notice.Dropped.Of("GDAL's metadata dropped: %v", err))
+			h.Notices.AddDropped("GDAL's metadata dropped: %v", err)
 			continue
 		}
 		g.Items = slices.DeleteFunc(g.Items, func(item [2]string) bool {
@@ -118,7 +118,7 @@ func (h *header) placeInBoxes(m *jpeg2000.Image) []metadata.Tag {
 	case transform != nil:
 		tags, _ = metadata.GDAL{SRS: h.wktOf(crs), Transform: transform}.Tags() // the WKT is valid
 	case tags == nil && len(m.GeoTIFF)+len(m.GML) > 0:
-		h.Notices.Add(notice.Dropped.Of("georeferencing dropped: its GeoJP2 or GMLJP2 has no valid grid"))
+		h.Notices.AddDropped("georeferencing dropped: its GeoJP2 or GMLJP2 has no valid grid")
 	}
 	return tags
 }

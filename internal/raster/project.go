@@ -206,9 +206,9 @@ func (p *projected) reduce(stacks [][]int, o Options, bare bool) (*header, *proj
 	}
 	h.Projected = len(stacks[0])
 	if p.guessed && p.axis == "z" {
-		h.Notices.Add(notice.Of("%s of all %d pages, since the file names no axes", p.method, h.Projected))
+		h.Notices.Addf("%s of all %d pages, since the file names no axes", p.method, h.Projected)
 	} else {
-		h.Notices.Add(notice.Of("%s of %d planes along %s", p.method, h.Projected, p.axis))
+		h.Notices.Addf("%s of %d planes along %s", p.method, h.Projected, p.axis)
 	}
 	return h, all, nil
 }

@@ -9,7 +9,6 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
-	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 )
 
@@ -70,7 +69,7 @@ func (p *projection) widen(h *header, n int, o Options) (err error) {
 		p.out.Type = dtype.Float32
 	}
 	if p.method == ProjectSum && p.out.Type.IsFloat() && !h.Type.IsFloat() {
-		h.Notices.Add(notice.Of("the sums have type float64, which rounds those beyond 2^53"))
+		h.Notices.Addf("the sums have type float64, which rounds those beyond 2^53")
 	}
 	if _, marks := h.Nodata.In(h.Type); marks {
 		p.out.Nodata = p.out.Type.Spare()

@@ -3,7 +3,6 @@ package raster
 import (
 	"io"
 
-	"halorun/internal/notice"
 	"halorun/internal/option"
 )
 
@@ -40,7 +39,7 @@ func parseRaw(src *io.SectionReader, o Options) (*header, error) {
 	if rest := src.Size() - g.Offset; rest < 0 || rest/int64(g.Height) < rowBytes {
 		return nil, option.Errorf("geometry", " needs %d rows of %d bytes from byte %d on, but the file has only %d bytes", g.Height, rowBytes, g.Offset, src.Size())
 	} else if left := rest - int64(g.Height)*rowBytes; left > 0 {
-		h.Notices.Add(notice.Of("bytes ignored after the %d×%d×%d samples of option geometry: %d", g.Width, g.Height, g.Channels, left))
+		h.Notices.Addf("bytes ignored after the %d×%d×%d samples of option geometry: %d", g.Width, g.Height, g.Channels, left)
 	}
 	return h, h.setRows(g.Offset, src.Size())
 }

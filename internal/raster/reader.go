@@ -241,7 +241,7 @@ func Open(f storage.File, name string, o Options) (*Reader, error) {
 		r.info.Notices.Add(notice.Idle.Of("option unscale has no effect: no band has a scale or an offset"))
 	}
 	if o.PixelSize.Z > 0 && !r.info.hasDepth() {
-		r.info.Notices.Add(notice.Of("the result has no planes along z, so the z step of option pixel-size is not used"))
+		r.info.Notices.Addf("the result has no planes along z, so the z step of option pixel-size is not used")
 	}
 	return r, nil
 }

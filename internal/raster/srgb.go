@@ -40,7 +40,7 @@ func (in *Info) inks(profile []byte, o Options) icc.Inks {
 	if in.srgb = inks != nil; in.srgb {
 		in.Corrections = append(in.Corrections, "profile of CMYK")
 	} else {
-		in.Notices.Add(notice.Of("colours are approximate: the CMYK image has no usable ICC profile"))
+		in.Notices.Addf("colours are approximate: the CMYK image has no usable ICC profile")
 	}
 	return inks
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"halorun/internal/codec/metadata"
-	"halorun/internal/notice"
 	"halorun/internal/option"
 )
 
@@ -108,7 +107,7 @@ func pageRange(source planeSource, o Options) (planeSource, error) {
 	}
 	s.Series, s.Alike = []metadata.Series{{Planes: along}}, all.Alike && len(all.Series) <= 1
 	if s.Count > 1 && o.Stacking != JoinPlanes {
-		s.Notices.Add(notice.Of("the pages %d to %d do not fill the stack's axes, so they lie along z", first, last))
+		s.Notices.Addf("the pages %d to %d do not fill the stack's axes, so they lie along z", first, last)
 	}
 	return s, nil
 }

@@ -127,13 +127,13 @@ func (l *loaded) metadata(s samples.Layout, plane int) (m metadata.Metadata, not
 	g := metadata.GDAL{Transform: l.Transform}
 	g.SRS, _ = metadata.CRSAsWKT(l.CRS)
 	if g.SRS == "" && l.CRS != "" {
-		notices.Add(notice.Dropped.Of("the reader's crs %.60q dropped: give WKT or EPSG:N", l.CRS))
+		notices.AddDropped("the reader's crs %.60q dropped: give WKT or EPSG:N", l.CRS)
 	}
 	if err := checkBands("band_units", l.BandUnits, s.Bands); err != nil {
-		notices.Add(notice.Dropped.Of("units dropped: %v", err))
+		notices.AddDropped("units dropped: %v", err)
 	}
 	if len(l.BandNames) != s.Bands && strings.Join(l.BandNames, "") != "" {
-		notices.Add(notice.Of("band names dropped: the reader's attribute channels has %s for %s", readable.Count(len(l.BandNames), "name"), readable.Count(s.Bands, "band")))
+		notices.Addf("band names dropped: the reader's attribute channels has %s for %s", readable.Count(len(l.BandNames), "name"), readable.Count(s.Bands, "band"))
 	}
 	isMap, scaled := len(l.Transform) > 0, false
 	a := metadata.Axes{X: l.axis('x'), Y: l.axis('y'), Z: l.axis('z'), T: l.axis('t')}

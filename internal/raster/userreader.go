@@ -150,7 +150,7 @@ func (l *loaded) dropOddLevels() {
 		}
 		if !fits {
 			l.Levels = l.Levels[:n]
-			l.unused.Add(notice.Of("the reader's levels from %d on are not used: each must be smaller than the one before, along y and x alone", n))
+			l.unused.Addf("the reader's levels from %d on are not used: each must be smaller than the one before, along y and x alone", n)
 		}
 	}
 }

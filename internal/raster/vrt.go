@@ -38,7 +38,7 @@ func parseVRT(src *io.SectionReader, o Options) (*header, error) {
 	h.deliver = func(s *samples.Step) error {
 		m := newMosaic(d, h.stored, s, o)
 		if a := h.stored.Alpha; a > 0 && s.Alpha && m.gain(a-1) != 1 {
-			h.Notices.Add(notice.Of("alpha got the type of the other bands, %s: 255 became %v", d.Type, d.Type.White()))
+			h.Notices.Addf("alpha got the type of the other bands, %s: 255 became %v", d.Type, d.Type.White())
 		}
 		b := &chunks{Grid: m.grid, read: m.read, work: m.work(), keeps: m.spill.memory, packed: true, stored: m.covered}
 		if m.takesPrefetch() {
@@ -109,7 +109,7 @@ func (h *header) describeVRT(d *vrt.Dataset, o Options) {
 		l.NoRange = fmt.Errorf("VRT with samples of type %s needs option scale=MIN,MAX: MIN becomes black and MAX white", t)
 	}
 	if l.Palette == nil && slices.ContainsFunc(d.Bands, func(b vrt.Band) bool { return b.Palette != nil }) {
-		h.Notices.Add(notice.Dropped.Of("palette dropped: the VRT has other bands beside its indexes"))
+		h.Notices.AddDropped("palette dropped: the VRT has other bands beside its indexes")
 	}
 	// Planes let each file be decoded into rows of its own, and take no memory for bands that are not read.
 	apart := !slices.ContainsFunc(d.Layers, func(l *vrt.Layer) bool { return len(l.Picks) > 1 })

@@ -101,8 +101,8 @@ func (o *Output) finishZarr() (notices notice.List) {
 	}
 	o.Corrections = append(o.Corrections, "place and scale in Zarr")
 	if what := o.Meta.BeyondGDAL(o.Channels); what != "" && o.Format == "ome-zarr-0.4" {
-		notices = notice.List{notice.Of("Halorun reads the %s from this Zarr, but GDAL does not", what).
-			Advise("for GDAL, write a TIFF")}
+		notices.Add(notice.Of("Halorun reads the %s from this Zarr, but GDAL does not", what).
+			Advise("for GDAL, write a TIFF"))
 	}
 	return notices
 }

@@ -61,13 +61,13 @@ func (p *Picture) noteColours(did kernels.Adaptation) {
 		}
 	}
 	if did.Greyed != "" {
-		notices.Add(notice.Of("the colours of %s became grey: a grey image keeps one channel in %s", did.Greyed, out.Title))
+		notices.Addf("the colours of %s became grey: a grey image keeps one channel in %s", did.Greyed, out.Title)
 	}
 	if did.Converted {
 		p.correct("profile of overlay")
 	}
 	if did.Unconverted {
-		notices.Add(notice.Of("the colours of overlay were not converted: its profile or the image's is damaged or unsupported"))
+		notices.Addf("the colours of overlay were not converted: its profile or the image's is damaged or unsupported")
 	}
 	if p.Input.Alpha && !p.Output.Alpha {
 		p.correct("background of added pixels")
@@ -75,7 +75,7 @@ func (p *Picture) noteColours(did kernels.Adaptation) {
 	if p.Output.Alpha && out.Writes.OneBitAlpha {
 		p.correct("transparency of " + out.Title)
 		if p.Input.Format != out.Name {
-			notices.Add(notice.Of("%s has no partial transparency: pixels with alpha below 128 became transparent, all others opaque", out.Title))
+			notices.Addf("%s has no partial transparency: pixels with alpha below 128 became transparent, all others opaque", out.Title)
 		}
 	}
 }

@@ -105,7 +105,7 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 		if stages, err = build(chain); err != nil {
 			return nil, err
 		}
-		info.Notices.Add(notice.Of("%s supports only grey; operation gray was added to the chain", q.Output))
+		info.Notices.Addf("%s supports only grey; operation gray was added to the chain", q.Output)
 	}
 	last := stages[len(stages)-1]
 	if t, ok := kernels.Floated(stages); ok && (!info.Type.Computes() || last.OutPixel.Type == dtype.Float32) {

@@ -42,8 +42,8 @@ func (s *Stack) measureVolumes(o raster.Options) (notices notice.List, _ error) 
 		form.Stages[0].OverVolume = true
 	}
 	if s.Input.Series[0].Guessed {
-		notices = notice.List{notice.Of("the pages of IMAGE are measured as one volume, although the file does not name their axis").
-			Use("page=all", "{} measures each plane by itself")}
+		notices.Add(notice.Of("the pages of IMAGE are measured as one volume, although the file does not name their axis").
+			Use("page=all", "{} measures each plane by itself"))
 	}
 	return notices, s.describeVolumes()
 }

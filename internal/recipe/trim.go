@@ -33,7 +33,7 @@ func (r *Recipe) Trim(ctx context.Context, in *raster.Reader) (notices notice.Li
 			crops[plane] = append(crops[plane], crop)
 		}
 		if slices.Contains(found, "crop") {
-			notices.Add(notice.Of("the whole image is like its top left pixel, so nothing was trimmed"))
+			notices.Addf("the whole image is like its top left pixel, so nothing was trimmed")
 		}
 	}
 	if in.Stack() != nil {

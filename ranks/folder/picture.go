@@ -179,7 +179,7 @@ func (m *Member) inspect(ctx context.Context, w *work) error {
 		return err
 	}
 	if w.Joins {
-		notices.Add(notice.Of("its output has the planes of all files of this OME-TIFF, so the other files get no outputs"))
+		notices.Addf("its output has the planes of all files of this OME-TIFF, so the other files get no outputs")
 	}
 	if p.Untried {
 		return m.planTried(ctx, w, p, notices)

@@ -248,7 +248,7 @@ func (m *Image) readMeta(main *item) error {
 		}
 		b, err := m.items.read(it, most)
 		if err != nil {
-			m.Notices.Add(notice.Dropped.Of("metadata dropped: it is damaged or too large"))
+			m.Notices.AddDropped("metadata dropped: it is damaged or too large")
 			continue
 		}
 		if it.kind == "Exif" { // the first 4 bytes say where it begins

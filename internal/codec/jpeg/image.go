@@ -169,11 +169,11 @@ func (m *Image) finish(meta collector) {
 	}
 	profile, bad := meta.profile()
 	if bad {
-		m.Notices.Add(notice.Dropped.Of("ICC profile dropped: it is incomplete"))
+		m.Notices.AddDropped("ICC profile dropped: it is incomplete")
 	}
 	m.Notices.Add(metadata.UnreadPictures(meta.pictures, "exiftool extracts the views and gain maps of an MPO")...)
 	if meta.moreXMP {
-		m.Notices.Add(notice.Dropped.Of("extended XMP dropped: only the first XMP segment is carried"))
+		m.Notices.AddDropped("extended XMP dropped: only the first XMP segment is carried")
 	}
 	m.Meta, m.Orientation = meta.meta, meta.meta.Orientation()
 	if m.CMYK() {

@@ -38,7 +38,7 @@ func (m Metadata) WithAxes(format string, read Metadata, p Placement) (_ Metadat
 		a.X, a.Y = a.X.Placed(p[0], p[2]), a.Y.Placed(p[4], p[5])
 	} else {
 		if (a.X.Origin != 0 || a.Y.Origin != 0) && !slices.ContainsFunc(m.Geo, isGeoTIFF) {
-			notices.Add(notice.Dropped.Of("position dropped: %s cannot hold that of a turned or mirrored image", format))
+			notices.AddDropped("position dropped: %s cannot hold that of a turned or mirrored image", format)
 		}
 		a.X, a.Y = m.pixelAxes()
 	}
@@ -48,7 +48,7 @@ func (m Metadata) WithAxes(format string, read Metadata, p Placement) (_ Metadat
 		root := parseTree(text)
 		m.EXIF = nil
 		if isSlide(text) || root != nil && len(root.all("Instrument", "StructuredAnnotations", "ROI")) > 0 {
-			notices.Add(notice.Dropped.Of("description dropped: %s holds only its axes, pixel size, position and channels", format))
+			notices.AddDropped("description dropped: %s holds only its axes, pixel size, position and channels", format)
 		}
 	}
 	a.NoData = m.longNoData()

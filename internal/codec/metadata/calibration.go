@@ -71,10 +71,7 @@ func (m Metadata) Calibrated(c Calibration, t dtype.Type) (_ Metadata, notices n
 	if ResolutionIn(m.EXIF) != nil {
 		m.EXIF = m.Resolution.into(m.EXIF)
 	}
-	if len(a.lost) > 0 {
-		notices = notice.List{notice.Dropped.Of("%s dropped: not true of the result", enumerate(a.lost))}
-	}
-	return m, notices
+	return m, a.notices()
 }
 
 // imageJ returns the description with the unit and the spacing of c.

@@ -55,15 +55,15 @@ func (m Metadata) Limited() (Metadata, notice.List) {
 	drop(&m.XMP, "XMP", MaxXMP)
 	if len(m.ICC) > 0 && iccSpace(m.ICC) == "" {
 		m.ICC = nil
-		notices.Add(notice.Dropped.Of("ICC profile dropped: it is damaged"))
+		notices.AddDropped("ICC profile dropped: it is damaged")
 	}
 	if m.Resolution != nil && !m.Resolution.Valid() {
 		m.Resolution = nil
-		notices.Add(notice.Dropped.Of("resolution dropped: its numbers are invalid"))
+		notices.AddDropped("resolution dropped: its numbers are invalid")
 	}
 	if err := checkGeo(m.Geo); err != nil {
 		m.Geo = nil
-		notices.Add(notice.Dropped.Of("GeoTIFF tags dropped: %v", err))
+		notices.AddDropped("GeoTIFF tags dropped: %v", err)
 	}
 	return m, notices
 }
@@ -105,7 +105,7 @@ func (can Capacity) Carried(format string, channels int, m Metadata) (Metadata, 
 		case len(*b) == 0 || len(*b) <= most:
 			return
 		case most > 0:
-			notices.Add(notice.Dropped.Of("%s dropped: it has %d bytes, and %s can hold only %d", name, len(*b), format, most))
+			notices.AddDropped("%s dropped: it has %d bytes, and %s can hold only %d", name, len(*b), format, most)
 		default:
 			lost = append(lost, name)
 		}
@@ -114,7 +114,7 @@ func (can Capacity) Carried(format string, channels int, m Metadata) (Metadata, 
 	if space := iccSpace(m.ICC); len(m.ICC) > 0 && space != spaceOf(channels) {
 		// No notice is needed if a picture was converted to grey: its colour profile cannot apply.
 		if can.ICC > 0 && (channels != 1 || space != spaceOf(3)) {
-			notices.Add(notice.Dropped.Of("ICC profile dropped: it is for %s, and the result is %s", strings.TrimSpace(space), strings.TrimSpace(spaceOf(channels))))
+			notices.AddDropped("ICC profile dropped: it is for %s, and the result is %s", strings.TrimSpace(space), strings.TrimSpace(spaceOf(channels)))
 		}
 		m.ICC = nil
 	}
@@ -159,7 +159,7 @@ func (can Capacity) Carried(format string, channels int, m Metadata) (Metadata, 
 		m.Resolution = nil
 	}
 	if len(lost) > 0 {
-		notices.Add(notice.Dropped.Of("%s dropped: %s cannot hold them", enumerate(lost), format))
+		notices.AddDropped("%s dropped: %s cannot hold them", enumerate(lost), format)
 	}
 	return m, notices
 }

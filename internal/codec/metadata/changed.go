@@ -22,7 +22,7 @@ func (m Metadata) Changed() (changed Metadata, notices notice.List) {
 		if t.Number != tagGDALNoData || keeps {
 			return false
 		}
-		notices.Add(notice.Dropped.Of("GDAL's value for missing samples dropped: %s does not hold for the new samples", strings.TrimRight(string(t.Data), "\x00")))
+		notices.AddDropped("GDAL's value for missing samples dropped: %s does not hold for the new samples", strings.TrimRight(string(t.Data), "\x00"))
 		return true
 	})
 	if len(m.Geo) == 0 {

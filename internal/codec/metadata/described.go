@@ -23,6 +23,14 @@ func (a *account) lose(what string) {
 	}
 }
 
+// notices names what was lost, if anything.
+func (a *account) notices() (l notice.List) {
+	if len(a.lost) > 0 {
+		l.AddDropped("%s dropped: not true of the result", enumerate(a.lost))
+	}
+	return l
+}
+
 // Described returns the metadata with descriptions that are true of m.Picture, as far as a format can
 // hold them. Those that were true keep their bytes. The notices name what was dropped.
 //
@@ -55,10 +63,7 @@ func (m Metadata) Described(read Metadata, can Capacity) (_ Metadata, corrected 
 			m.Geo[i] = t
 		}
 	}
-	if len(a.lost) > 0 {
-		notices = notice.List{notice.Dropped.Of("%s dropped: not true of the result", enumerate(a.lost))}
-	}
-	notices.Add(m.carryChannels(read, can)...)
+	notices = append(a.notices(), m.carryChannels(read, can)...)
 	m.Picture = Picture{}
 	return m, a.corrected, notices
 }

@@ -17,7 +17,7 @@ func (e *NoFrameError) Error() string {
 // 0 if the user chose none; cut says that the file ends within a frame.
 func FrameNotices(chosen, frames int, cut bool) (notices notice.List) {
 	if cut {
-		notices.Add(notice.Of("the file is cut short; its complete frames were read"))
+		notices.Addf("the file is cut short; its complete frames were read")
 	}
 	if chosen == 0 && frames > 1 {
 		notices.Add(notice.Frames.Of("animation of %d frames: only the first was read", frames).Use("page", "{} chooses others"))

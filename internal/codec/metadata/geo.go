@@ -76,11 +76,11 @@ func placeGeo(tags []Tag, p Placement) (placed []Tag, notices notice.List) {
 	}
 	if (g.scale != nil || g.tiepoints != nil || g.matrix != nil) && !g.place(onRaster) {
 		g.scale, g.tiepoints, g.matrix = nil, nil, nil
-		notices.Add(notice.Dropped.Of("GeoTIFF position dropped: it cannot follow the moved pixels"))
+		notices.AddDropped("GeoTIFF position dropped: it cannot follow the moved pixels")
 	}
 	if g.rpc != nil && !g.placeRPC(p.ofCentres()) {
 		g.rpc = nil
-		notices.Add(notice.Dropped.Of("GeoTIFF RPC coefficients dropped: they cannot follow the moved pixels"))
+		notices.AddDropped("GeoTIFF RPC coefficients dropped: they cannot follow the moved pixels")
 	}
 	for number, part := range parts {
 		if len(*part) > 0 {

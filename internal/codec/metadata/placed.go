@@ -15,7 +15,7 @@ func (m Metadata) Upright(orientation int) (Metadata, notice.List) {
 	if len(m.EXIF) > 0 {
 		exif, err := Sanitise(m.EXIF)
 		if err != nil {
-			notices.Add(notice.Dropped.Of("EXIF dropped: it is damaged: %v", err))
+			notices.AddDropped("EXIF dropped: it is damaged: %v", err)
 		}
 		m.EXIF = exif
 	}
@@ -30,7 +30,7 @@ func (m Metadata) Upright(orientation int) (Metadata, notice.List) {
 	}
 	if orientation > 1 && slices.ContainsFunc(m.Geo, isGeoTIFF) {
 		m.Geo = nil
-		notices.Add(notice.Dropped.Of("GeoTIFF tags dropped: they do not hold for the turned image"))
+		notices.AddDropped("GeoTIFF tags dropped: they do not hold for the turned image")
 	}
 	return m, notices
 }
@@ -43,7 +43,7 @@ func (m Metadata) Placed(p Placement, width, height int) (Metadata, notice.List)
 	m = m.Sized(width, height, p.transposes())
 	var notices notice.List
 	if !m.placeScale(p, width, height) {
-		notices.Add(notice.Dropped.Of("physical size of pixels dropped: the new pixels are not rectangles on the old image"))
+		notices.AddDropped("physical size of pixels dropped: the new pixels are not rectangles on the old image")
 	}
 	geo, lost := placeGeo(m.Geo, p)
 	m.Geo = geo

@@ -106,10 +106,7 @@ func (s *Stack) Description() (text []byte, notices notice.List) {
 	if text == nil {
 		a.lose("the stack's axes and description")
 	}
-	if len(a.lost) > 0 {
-		notices = notice.List{notice.Dropped.Of("%s dropped: not true of the result", enumerate(a.lost))}
-	}
-	return text, notices
+	return text, a.notices()
 }
 
 func (s *Stack) first() []byte { return s.pages[0].description }

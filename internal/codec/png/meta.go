@@ -108,7 +108,7 @@ func (m *collector) takeText(c chunk) error {
 	}
 	if !m.seen[badTextSeen] {
 		m.seen[badTextSeen] = true
-		m.notices.Add(notice.Dropped.Of("PNG text dropped: it is damaged, or texts are too many or too long"))
+		m.notices.AddDropped("PNG text dropped: it is damaged, or texts are too many or too long")
 	}
 	return nil
 }
@@ -130,7 +130,7 @@ func (m *collector) once(kind int, name string, c chunk, most int64, take func(b
 	}
 	m.seen[kind] = true
 	if c.n > most {
-		m.notices.Add(notice.Dropped.Of("%s dropped: larger than the limit", name))
+		m.notices.AddDropped("%s dropped: larger than the limit", name)
 		return nil
 	}
 	b, err := m.w.read(c)
@@ -144,9 +144,9 @@ func (m *collector) once(kind int, name string, c chunk, most int64, take func(b
 	switch err {
 	case nil:
 	case errTooLong:
-		m.notices.Add(notice.Dropped.Of("%s dropped: larger than the limit", name))
+		m.notices.AddDropped("%s dropped: larger than the limit", name)
 	default:
-		m.notices.Add(notice.Dropped.Of("%s dropped: it is damaged", name))
+		m.notices.AddDropped("%s dropped: it is damaged", name)
 	}
 	return nil
 }

@@ -47,10 +47,10 @@ func (p *plan) invert() {
 	switch {
 	case !l.Inverted || p.o.Scale != nil || p.o.Policy.Depth == StoredValue:
 	case l.Type.IsSigned():
-		p.Notices.Add(notice.Of("samples not inverted, although the file says that 0 is white"))
+		p.Notices.Addf("samples not inverted, although the file says that 0 is white")
 	default:
 		if white > 1 && p.keeps {
-			p.Notices.Add(notice.Of("samples inverted: the file says that 0 is white"))
+			p.Notices.Addf("samples inverted: the file says that 0 is white")
 		}
 		size, pattern := l.Type.Bytes(), make([]byte, 8)
 		for i := range 8 / size {
@@ -90,7 +90,7 @@ func (p *plan) convert() {
 		p.white, p.Gain = p.white*gain, p.Gain/gain
 	}
 	if m := p.missing; m.stored() && m.moves && !to.IsFloat() {
-		p.Notices.Add(notice.Of("missing samples became %v; valid samples that would equal them became %v", m.value, to.Neighbour(m.value)))
+		p.Notices.Addf("missing samples became %v; valid samples that would equal them became %v", m.value, to.Neighbour(m.value))
 	}
 }
 

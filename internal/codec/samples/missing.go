@@ -133,7 +133,7 @@ func (p *plan) passesOn(text string) bool {
 		return false
 	}
 	if heeds {
-		p.Notices.Add(notice.Of("nodata %s has too many digits to compute with: the result keeps it, but levels count such samples as valid", text))
+		p.Notices.Addf("nodata %s has too many digits to compute with: the result keeps it, but levels count such samples as valid", text)
 	}
 	return true
 }
@@ -170,7 +170,7 @@ func (p *plan) holdNodata(text string, v float64) error {
 	case resultHolds && p.Type.IsFloat():
 		m.value, m.origin = inResult, declared
 	case m.masks:
-		p.Notices.Add(notice.Of("GDAL's value for missing samples ignored: no sample of type %s can be %s", name, text))
+		p.Notices.Addf("GDAL's value for missing samples ignored: no sample of type %s can be %s", name, text)
 	default:
 		return option.Errorf("nodata", " %s: no sample of type %s can have this value", text, name)
 	}
@@ -245,7 +245,7 @@ func (p *plan) makeRoom() {
 		return
 	}
 	sample, other, text := p.spare(p.Type)
-	p.Notices.Add(notice.Of("pixels outside a file became %s", text))
+	p.Notices.Addf("pixels outside a file became %s", text)
 	if other == nil {
 		return
 	}

@@ -224,7 +224,7 @@ func (p *plan) dropped() (notices notice.List) {
 	case hasAlpha && (p.opacity.loss == ignored || p.expands && l.Palette == nil):
 		notices.Add(metadata.NoAlpha())
 	case others > 0 && l.Colours == 4:
-		notices.Add(notice.Of("spot colours dropped: only cyan, magenta, yellow and black were converted"))
+		notices.Addf("spot colours dropped: only cyan, magenta, yellow and black were converted")
 	case others > 0 && l.Palette == nil:
 		notices.Add(notice.Of("band %d dropped: the file does not call it alpha", l.Bands).Use(fmt.Sprint("bands=", l.Bands), "{} reads it"))
 		if p.o.Policy.Holds.AnyBands && p.o.Depth == "" && p.o.Scale == nil {

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strconv"
 
-	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 )
 
@@ -104,7 +103,7 @@ func (p *plan) unify() {
 	}
 	sample, other, text := p.spare(to)
 	if m.origin == perBand && p.o.Scale == nil && p.o.Policy.Depth != StoredValue && !p.Unscaled {
-		p.Notices.Add(notice.Of("the bands have different nodata values: missing samples became %s", text))
+		p.Notices.Addf("the bands have different nodata values: missing samples became %s", text)
 	}
 	size := to.Bytes()
 	c.add(to, c.bands, func(dst, src []byte, w *work) {

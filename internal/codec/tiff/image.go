@@ -101,7 +101,7 @@ func (p *pyramid) parse(o Options) (*Image, error) {
 		return m, nil
 	}
 	if page.hasBrokenLink(page.at) {
-		m.Notices.Add(notice.Of("the link to the next page is damaged; later pages are missing, if there were any"))
+		m.Notices.Addf("the link to the next page is damaged; later pages are missing, if there were any")
 	}
 	return m, nil
 }
@@ -223,7 +223,7 @@ func (m *Image) Deliver(step *samples.Step) (err error) {
 	case l.logLuv && step.Converted && step.Type == m.Stored.Type:
 		return errors.New("option scale does not work with SGI LogLuv; leave it out")
 	case l.logLuv:
-		m.Notices.Add(notice.Of("LogLuv reduced to 8 bits: a luminance of 1 or more became white"))
+		m.Notices.Addf("LogLuv reduced to 8 bits: a luminance of 1 or more became white")
 	}
 	if m.Sparse() && step.Nodata != "" { // other jobs keep the 0 that they have always read for Microsoft's spellings
 		m.blank = m.newBlank(m.pyramid.background(m.level.directory, l, string(m.Stored.Nodata)))

@@ -24,7 +24,7 @@ func (p *pyramid) metadata(notices *notice.List) (m metadata.Metadata, orientati
 	tag := func(number uint16, name string) (metadata.Tag, bool) {
 		t, ok, err := d.tag(number)
 		if err != nil {
-			notices.Add(notice.Dropped.Of("%s dropped: %v", name, damagedTag(err)))
+			notices.AddDropped("%s dropped: %v", name, damagedTag(err))
 		}
 		return t, ok
 	}
@@ -56,7 +56,7 @@ func (p *pyramid) metadata(notices *notice.List) (m metadata.Metadata, orientati
 		if e, ok := d.entries[number]; ok {
 			sub, err := d.subdirectory(e, 1)
 			if err != nil {
-				notices.Add(notice.Dropped.Of("EXIF dropped: %v", damagedTag(err)))
+				notices.AddDropped("EXIF dropped: %v", damagedTag(err))
 				continue
 			}
 			root.subs = append(root.subs, sub.of(number))

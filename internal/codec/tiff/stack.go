@@ -35,7 +35,7 @@ func (p *pyramid) planeDescription(m *metadata.Metadata, notices *notice.List) [
 	}
 	switch text := describe(m.Picture.StoredBands); {
 	case text == nil && len(own) == 0 && len(d.common.description()) == maxStackDescription:
-		notices.Add(notice.Dropped.Of("description of the stack dropped: %s", errLarge))
+		notices.AddDropped("description of the stack dropped: %s", errLarge)
 	case text != nil && !bytes.Equal(text, d.text(tagDescription, int64(len(text))+1)):
 		if first, err := d.directoryAt(d.first); err == nil && m.Resolution == nil && d.pixels() == first.pixels() {
 			m.Resolution = first.resolution()

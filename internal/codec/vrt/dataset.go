@@ -135,10 +135,10 @@ func (d *Dataset) describe(root *node, p *numbers) {
 		}
 	}
 	if root.child("GCPList") != nil {
-		d.Notices.Add(notice.Dropped.Of("control points dropped: only the GeoTransform of GDAL's XML is read"))
+		d.Notices.AddDropped("control points dropped: only the GeoTransform of GDAL's XML is read")
 	}
 	if root.child("SRS").child("coordinateEpoch") != nil {
-		d.Notices.Add(notice.Dropped.Of("coordinate epoch dropped: only the CRS of GDAL's XML is read"))
+		d.Notices.AddDropped("coordinate epoch dropped: only the CRS of GDAL's XML is read")
 	}
 }
 
@@ -151,7 +151,7 @@ func (d *Dataset) items(n *node) (items [][2]string) {
 				items = append(items, [2]string{item.get("key"), item.text})
 			}
 		case "RPC", "GEOLOCATION":
-			d.Notices.Add(notice.Dropped.Of("%s metadata dropped: only the GeoTransform of GDAL's XML is read", domain))
+			d.Notices.AddDropped("%s metadata dropped: only the GeoTransform of GDAL's XML is read", domain)
 		}
 	}
 	return items

@@ -185,7 +185,7 @@ func (m *Image) chunk(at, end int64) (c chunk, next int64, err error) {
 func (m *Image) part(c chunk, end int64, name string, most int64) ([]byte, error) {
 	switch {
 	case c.at+c.size > end:
-		m.Notices.Add(notice.Dropped.Of("%s dropped: the file is cut short", name))
+		m.Notices.AddDropped("%s dropped: the file is cut short", name)
 		return nil, nil
 	case c.size > most:
 		m.Notices.Add(metadata.TooLarge(name, c.size, most))

@@ -27,7 +27,7 @@ func perBand[T any](c *conventions, n *node, usual T, keys ...string) []T {
 		case len(all) > 0 && !slices.ContainsFunc(all, func(v T) bool { return any(v) != any(all[0]) }) && n.Attributes.get(key, &all):
 			return slices.Repeat(all[:1], c.Bands) // xarray keeps the whole list when it selects bands
 		case n.Attributes.get(key, new(any)):
-			c.Notices.Add(notice.Of("the attribute %s was ignored: it does not have one valid value, or one for each band", key))
+			c.Notices.Addf("the attribute %s was ignored: it does not have one valid value, or one for each band", key)
 		}
 	}
 	return slices.Repeat([]T{usual}, c.Bands)
@@ -37,7 +37,7 @@ func perBand[T any](c *conventions, n *node, usual T, keys ...string) []T {
 func (c *conventions) bands(n *node) (bands []metadata.GDALBand) {
 	scales, offsets := perBand(c, n, 1.0, "scale_factor", "scales"), perBand(c, n, 0.0, "add_offset", "offsets")
 	if slices.Contains(scales, 0) {
-		c.Notices.Add(notice.Of("the scale and the offset were ignored: the scale is 0"))
+		c.Notices.Addf("the scale and the offset were ignored: the scale is 0")
 		scales, offsets = slices.Repeat([]float64{1}, c.Bands), make([]float64, c.Bands)
 	}
 	units, names := perBand(c, n, "", "units"), c.bandNames(n)
@@ -123,7 +123,7 @@ func (c *conventions) nodata(n *node, hasCRS bool) dtype.Nodata {
 		stated = dtype.NodataOf(math.Float64frombits(binary.LittleEndian.Uint64(coded)))
 	}
 	if stated == "" && n.Attributes.get("_FillValue", new(any)) && c.Name != "bool" {
-		c.Notices.Add(notice.Of("the attribute _FillValue was ignored: it is not a number"))
+		c.Notices.Addf("the attribute _FillValue was ignored: it is not a number")
 	}
 	all := []dtype.Nodata{nodataOf(n.Attributes["nodata"]), stated, "", nodataOf(n.Attributes["missing_value"])}
 	v, isNumber := fill.Value()

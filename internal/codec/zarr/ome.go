@@ -70,7 +70,7 @@ func (m *Image) readOME(n *node, open Opener) error {
 		return unsupportedf("OME-Zarr version %.20q; supported: 0.1 to 0.5; add the folder of a level to the path to read it as a plain array", s.Version)
 	}
 	if len(all) > 1 {
-		m.Notices.Add(notice.Dropped.Of("other images dropped: only the first of several multiscales was read"))
+		m.Notices.AddDropped("other images dropped: only the first of several multiscales was read")
 	}
 	if s.Version != "" {
 		m.Kind = fmt.Sprintf("version %.20s", s.Version)

@@ -115,7 +115,7 @@ func (c *conventions) check(lost string, err error) bool {
 	if isOfStore(err) {
 		c.failed = cmp.Or(c.failed, err)
 	} else if err != nil {
-		c.Notices.Add(notice.Dropped.Of("%s: %v", lost, err))
+		c.Notices.AddDropped("%s: %v", lost, err)
 	}
 	return err == nil
 }
@@ -144,7 +144,7 @@ func (c *conventions) read() (g metadata.GDAL) {
 			c.check("CRS dropped", cmp.Or(err, fmt.Errorf("the variable %.40q, which grid_mapping names, is missing", name)))
 		}
 	} else if own := c.array.Attributes; own["grid_mapping"] != nil && !own.get("grid_mapping", new(string)) {
-		c.Notices.Add(notice.Of("the attribute grid_mapping was ignored: it is not the name of a variable"))
+		c.Notices.Addf("the attribute grid_mapping was ignored: it is not the name of a variable")
 	}
 	g.SRS = c.crs(mapping)
 	g.Transform = c.transform(mapping, g.SRS != "")
@@ -180,7 +180,7 @@ func (c *conventions) crs(mapping object) (wkt string) {
 		case code == 0 && (wkt == "" || otherCode != 0):
 			wkt, code = other, otherCode
 		case otherCode != 0 && otherCode != code:
-			c.Notices.Add(notice.Of("the Zarr names two CRSs; EPSG:%d was taken, not EPSG:%d", code, otherCode))
+			c.Notices.Addf("the Zarr names two CRSs; EPSG:%d was taken, not EPSG:%d", code, otherCode)
 			return wkt
 		}
 	}
@@ -244,7 +244,7 @@ func (c *conventions) statedTransform(mapping object) []float64 {
 		if isTransform(t) {
 			return t
 		}
-		c.Notices.Add(notice.Of("the attribute GeoTransform was ignored: it does not have the six numbers of a geotransform"))
+		c.Notices.Addf("the attribute GeoTransform was ignored: it does not have the six numbers of a geotransform")
 	}
 	return nil
 }
@@ -298,12 +298,12 @@ func (c *conventions) transform(mapping object, hasCRS bool) []float64 {
 	}
 	switch {
 	case !isTransform(t) && (hasCRS || x != nil && y != nil):
-		c.Notices.Add(notice.Of("the Zarr has no geotransform: that takes at least two coordinates along both x and y, or the attribute GeoTransform"))
+		c.Notices.Addf("the Zarr has no geotransform: that takes at least two coordinates along both x and y, or the attribute GeoTransform")
 		return nil
 	case !isTransform(t):
 		return nil
 	case stated != nil && !slices.Equal(t, stated):
-		c.Notices.Add(notice.Of("the attribute GeoTransform was ignored: it contradicts the coordinates, as it does after xarray has selected pixels"))
+		c.Notices.Addf("the attribute GeoTransform was ignored: it contradicts the coordinates, as it does after xarray has selected pixels")
 	}
 	return t
 }
@@ -375,7 +375,7 @@ func (m *Image) readTags(group *node, first string, open Opener) error {
 	if group.Attributes.get(tagsKey, &tags) && metadata.AreGeo(tags) && reflect.DeepEqual(facts(tags), facts(m.geo)) {
 		m.geo = tags
 	} else {
-		c.Notices.Add(notice.Of("the attribute %s was ignored: it is damaged, or contradicts the attributes of level 0", tagsKey))
+		c.Notices.Addf("the attribute %s was ignored: it is damaged, or contradicts the attributes of level 0", tagsKey)
 	}
 	m.withoutRepeatedNames(g.Bands)
 	return c.failed

@@ -98,7 +98,7 @@ func (h *header) readJP2Metadata(m *jpeg2000.Image, o Options) error {
 	}
 	geo, lost := g.Tags()
 	geo = slices.Concat(place, geo)
-	slices.SortStableFunc(geo, func(a, b metadata.Tag) int { return cmp.Compare(a.Number, b.Number) })
+	slices.SortStableFunc(geo, metadata.ByNumber)
 	h.Meta.Geo = slices.CompactFunc(geo, func(a, b metadata.Tag) bool { return a.Number == b.Number })
 	h.Meta, h.Notices = h.Meta.WithNoData(h.stored.Nodata), append(h.Notices, lost...)
 	return nil

@@ -41,7 +41,7 @@ func (m Metadata) WithPlace(tags []Tag) Metadata {
 			m.Geo = append(m.Geo, t)
 		}
 	}
-	slices.SortFunc(m.Geo, func(a, b Tag) int { return int(a.Number) - int(b.Number) })
+	slices.SortFunc(m.Geo, ByNumber)
 	return m
 }
 
@@ -81,9 +81,8 @@ func (m Metadata) WithBands(names, items []string) Metadata {
 		text += strings.ReplaceAll(own, `sample="?"`, fmt.Sprintf(`sample="%d"`, i))
 	}
 	if text != "" {
-		text = "<GDALMetadata>\n" + text + "</GDALMetadata>\n\x00"
-		m.Geo = append(m.Geo, Tag{Number: tagGDALMetadata, Type: 2, Count: uint64(len(text)), Data: []byte(text)})
-		slices.SortFunc(m.Geo, func(a, b Tag) int { return int(a.Number) - int(b.Number) })
+		m.Geo = append(m.Geo, ofText(tagGDALMetadata, "<GDALMetadata>\n"+text+"</GDALMetadata>\n"))
+		slices.SortFunc(m.Geo, ByNumber)
 	}
 	return m
 }

@@ -105,7 +105,7 @@ func (m Metadata) withGDALItems(items [][]byte) Metadata {
 		items[i] = bytes.TrimSpace(item)
 	}
 	m.Geo = append(m.Geo, ofText(tagGDALMetadata, "<GDALMetadata>\n  "+string(bytes.Join(items, []byte("\n  ")))+"\n</GDALMetadata>"))
-	slices.SortFunc(m.Geo, func(a, b Tag) int { return int(a.Number) - int(b.Number) })
+	slices.SortFunc(m.Geo, ByNumber)
 	return m
 }
 

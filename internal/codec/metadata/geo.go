@@ -2,7 +2,6 @@ package metadata
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/binary"
 	"math"
 	"slices"
@@ -87,7 +86,7 @@ func placeGeo(tags []Tag, p Placement) (placed []Tag, notices notice.List) {
 			placed = append(placed, ofDoubles(number, *part))
 		}
 	}
-	slices.SortFunc(placed, func(a, b Tag) int { return cmp.Compare(a.Number, b.Number) })
+	slices.SortFunc(placed, ByNumber)
 	return placed, notices
 }
 

@@ -26,7 +26,7 @@ func (can Capacity) holdsGeo(m Metadata) bool {
 func WithGDALBands(tags []Tag, bands []GDALBand) []Tag {
 	items, _ := GDAL{Bands: bands}.Tags()
 	tags = append(Metadata{Geo: tags}.withGDALItems(nil).Geo, items...)
-	return slices.SortedFunc(slices.Values(tags), func(a, b Tag) int { return cmp.Compare(a.Number, b.Number) })
+	return slices.SortedFunc(slices.Values(tags), ByNumber)
 }
 
 // AreGeo reports whether tags from a file that is not a TIFF can be Metadata.Geo. Other tags would damage a TIFF.

@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
@@ -91,6 +92,9 @@ type Tag struct {
 	Count  uint64 `json:"count"`
 	Data   []byte `json:"data"`
 }
+
+// ByNumber compares tags for the order in which a directory has them.
+func ByNumber(a, b Tag) int { return cmp.Compare(a.Number, b.Number) }
 
 // Chunk is a chunk of a PNG: gAMA, cHRM, sRGB or cICP.
 type Chunk struct {

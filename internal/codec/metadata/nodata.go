@@ -56,9 +56,8 @@ func (m Metadata) WithNoData(n dtype.Nodata) Metadata {
 	if v, _ := n.Value(); v == math.Trunc(v) && math.Abs(v) <= 1<<64 && !isLongInteger(string(n), v) { // tifffile and GDAL's 64 bits need all digits
 		n = dtype.Nodata(strconv.FormatFloat(v, 'f', 0, 64))
 	}
-	tag := Tag{Number: tagGDALNoData, Type: 2, Count: uint64(len(n) + 1), Data: append([]byte(n), 0)}
-	m.Geo = append(m.WithoutNoData().Geo, tag)
-	slices.SortFunc(m.Geo, func(a, b Tag) int { return int(a.Number) - int(b.Number) })
+	m.Geo = append(m.WithoutNoData().Geo, ofText(tagGDALNoData, string(n)))
+	slices.SortFunc(m.Geo, ByNumber)
 	return m
 }
 

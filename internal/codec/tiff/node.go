@@ -2,7 +2,6 @@ package tiff
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -137,7 +136,7 @@ func (n *node) entries(big bool) []metadata.Tag {
 		t.Type = map[bool]uint16{false: typeIFD, true: typeIFD8}[big]
 		all = append(all, t)
 	}
-	slices.SortStableFunc(all, func(a, b metadata.Tag) int { return cmp.Compare(a.Number, b.Number) })
+	slices.SortStableFunc(all, metadata.ByNumber)
 	return all
 }
 

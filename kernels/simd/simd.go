@@ -45,6 +45,12 @@ func Available() []Path { return available() }
 // If the requested path does not exist or is not available, it returns the best path and an error.
 var Chosen = sync.OnceValues(func() (Path, error) { return choose(os.Getenv(Variable), available()) })
 
+// Uses reports whether the Chosen path is at least p. Package kernels reports an invalid choice.
+func Uses(p Path) bool {
+	path, _ := Chosen()
+	return path >= p
+}
+
 // choose returns the path with the name asked, or the last available path if asked is empty.
 func choose(asked string, available []Path) (Path, error) {
 	best := available[len(available)-1]

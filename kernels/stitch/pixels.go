@@ -25,7 +25,7 @@ func findChanges(dst []uint64, row []uint32) {
 	}
 	done := min(group, len(row))
 	some(0, done, 0)
-	if path, _ := simd.Chosen(); path >= simd.AVX2 && len(row) >= 2*group {
+	if simd.Uses(simd.AVX2) && len(row) >= 2*group {
 		changesAVX2(&store.Bytes(dst)[1], &row[group], len(row)/group-1)
 		done = len(row) / group * group
 	}

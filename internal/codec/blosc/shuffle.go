@@ -7,10 +7,7 @@ import (
 )
 
 // vectors reports whether the AVX2 routines are used. Results do not depend on it.
-var vectors = func() bool {
-	path, _ := simd.Chosen() // the commands report an invalid choice in the environment
-	return path >= simd.AVX2
-}()
+var vectors = simd.Uses(simd.AVX2)
 
 var unshufflers = [256]func(dst, src *byte, n int){2: unshuffle2AVX2, 4: unshuffle4AVX2, 8: unshuffle8AVX2}
 

@@ -10,10 +10,7 @@ import (
 //go:generate sh ../../../kernels/_asm/generate internal/codec/hevc
 
 // vectors reports whether the AVX2 routines are used. Results do not depend on it.
-var vectors = func() bool {
-	path, _ := simd.Chosen() // the commands report an invalid choice in the environment
-	return path >= simd.AVX2
-}()
+var vectors = simd.Uses(simd.AVX2)
 
 // Picture is a decoded picture.
 type Picture struct {

@@ -7,10 +7,7 @@ import (
 )
 
 // vectors reports whether the AVX2 routines are used. Results do not depend on it.
-var vectors = func() bool {
-	path, _ := simd.Chosen() // the commands report an invalid choice in the environment
-	return path >= simd.AVX2
-}()
+var vectors = simd.Uses(simd.AVX2)
 
 // How far bulk stays away from the ends, because it reads and writes whole words.
 const (

@@ -3,10 +3,7 @@ package jpeg
 import "halorun/kernels/simd"
 
 // vectors and wideVectors report whether the routines for AVX2 and AVX-512 are used. Results do not depend on it.
-var vectors, wideVectors = func() (bool, bool) {
-	path, _ := simd.Chosen() // the commands report an invalid choice in the environment
-	return path >= simd.AVX2, path >= simd.AVX512
-}()
+var vectors, wideVectors = simd.Uses(simd.AVX2), simd.Uses(simd.AVX512)
 
 func idctPair(dst []byte, stride int, blocks []int16, two bool, q *[64]int16) {
 	if !vectors {

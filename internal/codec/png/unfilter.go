@@ -8,10 +8,7 @@ const maxCallBytes = 64 << 10
 
 // fast reports whether there are assembly routines for this processor. An invalid choice in the
 // environment is reported where the kernels run.
-func fast() bool {
-	path, _ := simd.Chosen()
-	return path == simd.AVX2 || path == simd.AVX512
-}
+func fast() bool { return simd.Uses(simd.AVX2) }
 
 // pixelRoutine undoes a filter for n pixels; see the assembly.
 type pixelRoutine func(row, above *byte, n int)

@@ -8,10 +8,7 @@ import (
 )
 
 // vectors reports whether the AVX2 routines are used. Results do not depend on it.
-var vectors = func() bool {
-	path, _ := simd.Chosen() // the commands report an invalid choice in the environment
-	return path >= simd.AVX2
-}()
+var vectors = simd.Uses(simd.AVX2)
 
 // unpredict undoes a predictor in a row. Samples have size bytes, and step samples make a pixel.
 // The floating-point predictor (TIFF Technical Note 3) groups the bytes of a row by significance,

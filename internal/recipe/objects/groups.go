@@ -27,7 +27,7 @@ type grouper func(o *object, pixels []byte, step int)
 
 // groups returns how many groups an object has. It is 0 without vector instructions for the samples.
 func (l *Layout) groups() int {
-	if path, _ := simd.Chosen(); path < simd.AVX2 || l.Type != dtype.Uint8 && l.Type != dtype.Uint16 || l.Bands < 2 {
+	if !simd.Uses(simd.AVX2) || l.Type != dtype.Uint8 && l.Type != dtype.Uint16 || l.Bands < 2 {
 		return 0
 	}
 	return (l.Bands + 7) / 8

@@ -12,10 +12,7 @@ import (
 //go:generate sh ../../../../kernels/_asm/generate internal/codec/jpeg2000/ebcot
 
 // useAVX2 selects the assembly, which gives the same coefficients, also for damaged blocks.
-var useAVX2 = func() bool {
-	path, _ := simd.Chosen() // the commands report an invalid choice in the environment
-	return path >= simd.AVX2
-}()
+var useAVX2 = simd.Uses(simd.AVX2)
 
 // Band is the orientation of a subband. Bit 0 means high-pass along x, and bit 1 along y.
 type Band uint8

@@ -4,10 +4,7 @@ import "halorun/kernels/simd"
 
 //go:generate sh ../../../../kernels/_asm/generate internal/codec/jpeg2000/wavelet
 
-var useAVX2 = func() bool {
-	path, _ := simd.Chosen() // the commands report an invalid choice in the environment
-	return path >= simd.AVX2
-}()
+var useAVX2 = simd.Uses(simd.AVX2)
 
 // filter is a wavelet that does all lifting steps in one pass. It takes a pair of a low-pass and a high-pass sample,
 // and gives the pair that lies steps samples earlier. Each step carries one value from a pair to the next, so the

@@ -44,7 +44,7 @@ func benchKernelsCommand() *cli.Command {
 			cmdline.Within(&cli.IntFlag{Name: "threads", Value: 1, Usage: "use `T` threads"}, "the number of threads", 1, 1024),
 			cmdline.Within(&cli.IntFlag{Name: "repeat", Value: 7, Usage: "take the median of `N` runs, after a warm-up run"}, "the number of runs", 1, 10000),
 			&cli.StringFlag{Name: "save", Usage: "write the image to `FILE` (PPM; for other types than u8 the bare RGB samples), to measure other programs with it"},
-			&cli.BoolFlag{Name: "json", Usage: "print JSON"},
+			jsonFlag(),
 		},
 		Description: "Operations run tile by tile, as in a rank. The environment variable " + simd.Variable + " forces an instruction set: go, neon, avx2 or avx512.",
 		Action:      benchKernels,

@@ -37,9 +37,9 @@ func benchCommCommand() *cli.Command {
 			"If Open MPI is installed, it runs the same tests over TCP on the same hosts.",
 		Flags: slices.Concat(flags, clusterFlags(), []cli.Flag{keyFileFlag()}, connectFlags(), []cli.Flag{
 			cmdline.AtLeast(&cli.DurationFlag{Name: "duration", Value: 50 * time.Millisecond, Usage: "repeat each test for `D` at each size"}, time.Microsecond),
-			&cli.BoolFlag{Name: "json", Usage: "print JSON"},
+			jsonFlag(),
 		}),
-		Action: onCluster(benchComm),
+		Action: onCluster(withoutArguments("bench comm", benchComm)),
 	}
 }
 
@@ -55,9 +55,6 @@ type commRow struct {
 }
 
 func benchComm(c *cli.Context) error {
-	if c.Args().Present() {
-		return usage("bench comm takes no arguments, not %q", c.Args().First())
-	}
 	o, err := parseHosts(c)
 	if err != nil {
 		return err

@@ -21,7 +21,7 @@ func benchDiffCommand() *cli.Command {
 		Flags: []cli.Flag{
 			&cli.Float64Flag{Name: "fail-over", DefaultText: "never fail", Usage: "fail if a result is significantly worse by more than the factor `RATIO`, such as 1.1"},
 			&cli.Float64Flag{Name: "alpha", Value: 0.05, Usage: "ignore differences that are due to chance with a probability of `P` or more"},
-			&cli.BoolFlag{Name: "json", Usage: "print JSON"},
+			jsonFlag(),
 		},
 		Action: benchDiff,
 	}

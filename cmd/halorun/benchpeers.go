@@ -27,7 +27,7 @@ func benchPeersCommand() *cli.Command {
 			&cli.StringFlag{Name: "format", DefaultText: "that of INPUT, or PNM", Usage: "`FORMAT` of outputs and of a generated INPUT: png, jpg, tif or ppm"},
 			cmdline.AtLeast(&cli.DurationFlag{Name: "timeout", Value: 10 * time.Minute, Usage: "stop a program that takes longer than `D` for a run"}, 1),
 			&cli.StringFlag{Name: "dir", DefaultText: "$TMPDIR or /tmp", Usage: "put temporary files into `DIR`"},
-			&cli.BoolFlag{Name: "json", Usage: "print JSON"},
+			jsonFlag(),
 			&cli.BoolFlag{Name: "verbose", Aliases: []string{"v"}, Usage: "print a line about each run"},
 		},
 		HideHelpCommand: true, // an INPUT may be a file named help

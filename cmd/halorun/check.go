@@ -51,9 +51,9 @@ func checkCommand() *cli.Command {
 		Usage: "test ssh, disk, memory, clocks and connections of hosts",
 		Flags: slices.Concat(hostFlags()[1:3], clusterFlags(), podFlags(), connectFlags(), []cli.Flag{
 			&cli.StringFlag{Name: "wdir", Usage: "check the folder `DIR` in which ranks would run"},
-			&cli.BoolFlag{Name: "json", Usage: "print JSON"},
+			jsonFlag(),
 		}),
-		Action: onCluster(checkHosts),
+		Action: onCluster(withoutArguments("hosts check", checkHosts)),
 	}
 }
 
@@ -90,9 +90,6 @@ type pairCheck struct {
 }
 
 func checkHosts(c *cli.Context) error {
-	if c.Args().Present() {
-		return usage("hosts check takes no arguments, not %q", c.Args().First())
-	}
 	o, err := parseHosts(c)
 	if err != nil {
 		return err

@@ -29,7 +29,7 @@ func findCommand() *cli.Command {
 			cmdline.Within(&cli.IntFlag{Name: "top", Value: 20, Usage: "list at most `N` images"}, "the number of images", 1, cmdline.NoLimit),
 			&cli.Float64Flag{Name: "min-score", DefaultText: "all, unless nothing is similar", Usage: "list the images that score at least `S`, from 0 to 1"},
 			&cli.BoolFlag{Name: "duplicates", Usage: "list the groups of near copies in INDEX; takes no QUERY"},
-			&cli.BoolFlag{Name: "json", Usage: "print JSON"},
+			jsonFlag(),
 			&cli.BoolFlag{Name: "html", Usage: "print a web page that contains thumbnails"},
 			&cli.StringFlag{Name: "page", DefaultText: "the first", Usage: "read page or frame `N` of QUERY, from 1"},
 			&cli.BoolFlag{Name: "quiet", Usage: "print only results and errors"},

@@ -19,8 +19,8 @@ func hostsCommand() *cli.Command {
 		Subcommands: []*cli.Command{
 			{
 				Name: "show", Usage: "show which rank would run on which host",
-				Flags:  append(hostFlags(), &cli.BoolFlag{Name: "json", Usage: "print JSON"}),
-				Action: showHosts,
+				Flags:  append(hostFlags(), jsonFlag()),
+				Action: withoutArguments("hosts show", showHosts),
 			},
 			checkCommand(), addHostsCommand(), removeHostsCommand(),
 		},
@@ -52,9 +52,6 @@ func placed(hosts []hostfiles.Host, placement []int) []placedHost {
 }
 
 func showHosts(c *cli.Context) error {
-	if c.Args().Present() {
-		return usage("hosts show takes no arguments, not %q", c.Args().First())
-	}
 	o, err := parseHosts(c)
 	if err != nil {
 		return err
@@ -95,3 +92,5 @@ func printHosts(to io.Writer, hosts []placedHost) error {
 	}
 	return w.Flush()
 }
+
+func jsonFlag() cli.Flag { return &cli.BoolFlag{Name: "json", Usage: "print JSON"} }

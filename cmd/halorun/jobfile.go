@@ -180,16 +180,13 @@ func valuesOf(c *cli.Context, flag string) []string {
 func schemaCommand() *cli.Command {
 	return &cli.Command{
 		Name: "schema", Usage: "print the JSON schema of job files (run --job)",
-		Action: func(c *cli.Context) error {
-			if c.Args().Present() {
-				return usage("schema takes no arguments, not %q", c.Args().First())
-			}
+		Action: withoutArguments("schema", func(c *cli.Context) error {
 			b, err := jobfile.Schema(keys(runCommand()))
 			if err != nil {
 				return err
 			}
 			_, err = c.App.Writer.Write(b)
 			return err
-		},
+		}),
 	}
 }

@@ -49,7 +49,7 @@ func jobsCommand() *cli.Command {
 				Name: "show", Usage: "show all details of a job", ArgsUsage: "JOB", HideHelpCommand: true,
 				Flags: []cli.Flag{
 					&cli.StringFlag{Name: "checkpoint-dir", DefaultText: defaultRoot, Usage: "look for resumable jobs in `DIR`"},
-					&cli.BoolFlag{Name: "json", Usage: "print JSON"}, logDBFlag(), loginFlag(),
+					jsonFlag(), logDBFlag(), loginFlag(),
 				},
 				Action: showJob,
 			},
@@ -63,7 +63,7 @@ func jobsCommand() *cli.Command {
 					&cli.BoolFlag{Name: "json", Usage: "print the result as JSON"},
 					logDBFlag(),
 				},
-				Action: pruneJobs,
+				Action: withoutArguments("jobs prune", pruneJobs),
 			},
 		},
 		Action: listJobs,
@@ -268,9 +268,6 @@ func donePercent(r history.Row) string {
 }
 
 func pruneJobs(c *cli.Context) error {
-	if c.Args().Present() {
-		return usage("jobs prune takes no arguments, not %q", c.Args().First())
-	}
 	var l history.Limits
 	var err error
 	if c.IsSet("older-than") {

@@ -22,7 +22,7 @@ func labelCommand() *cli.Command {
 		Description: "Each line of LABELS has an image, a tab and its class; CSV works too, and - is stdin. Names are absolute, or relative to the " +
 			"working folder, the folder of LABELS or the indexed folder. Prints each other image, its class, and a confidence from 0 to 1.",
 		Flags: []cli.Flag{
-			&cli.BoolFlag{Name: "json", Usage: "print JSON"},
+			jsonFlag(),
 			&cli.BoolFlag{Name: "quiet", Usage: "print no warnings"},
 			loginFlag(),
 		},

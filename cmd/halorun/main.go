@@ -134,3 +134,13 @@ func status(err error) int {
 	}
 	return job.Status(err)
 }
+
+// withoutArguments makes the action of a command refuse all arguments.
+func withoutArguments(command string, do cli.ActionFunc) cli.ActionFunc {
+	return func(c *cli.Context) error {
+		if c.Args().Present() {
+			return usage("%s takes no arguments, not %q", command, c.Args().First())
+		}
+		return do(c)
+	}
+}

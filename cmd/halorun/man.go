@@ -17,15 +17,12 @@ func manCommand() *cli.Command {
 	return &cli.Command{
 		Name: "man", Usage: "print the man page (roff)",
 		Flags: []cli.Flag{&cli.BoolFlag{Name: "markdown", Usage: "print Markdown"}},
-		Action: func(c *cli.Context) error {
-			if c.Args().Present() {
-				return usage("man takes no arguments, not %q", c.Args().First())
-			}
+		Action: withoutArguments("man", func(c *cli.Context) error {
 			if c.Bool("markdown") {
 				return manPage(c.App).Markdown(c.App.Writer)
 			}
 			return manPage(c.App).Roff(c.App.Writer)
-		},
+		}),
 	}
 }
 

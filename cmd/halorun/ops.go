@@ -20,7 +20,7 @@ func opsCommand() *cli.Command {
 		ArgsUsage: "[NAME...]",
 		Description: "Without a NAME, lists all operations. With a NAME, shows the operation's parameters, an example and its rules. " +
 			"For other words, the error names the first answer of 'halorun help'.",
-		Flags:  []cli.Flag{&cli.BoolFlag{Name: "json", Usage: "print JSON"}},
+		Flags:  []cli.Flag{jsonFlag()},
 		Action: runOps,
 	}
 }

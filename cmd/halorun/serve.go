@@ -56,10 +56,7 @@ func serveCommand() *cli.Command {
 			cmdline.OneOf(&cli.StringFlag{Name: "bind-to", Value: "none", Usage: "`core`: give each rank its own cores; none: let the kernel decide"}, "core", "none"),
 			&cli.StringSliceFlag{Name: "x", Usage: "set `NAME[=VALUE]` in the ranks' environment; can be repeated"},
 		}, logFlags()),
-		Action: func(c *cli.Context) error {
-			if c.Args().Present() {
-				return usage("serve takes no arguments, not %q", c.Args().First())
-			}
+		Action: withoutArguments("serve", func(c *cli.Context) error {
 			s, err := parseServer(c)
 			if err != nil {
 				return err
@@ -74,7 +71,7 @@ func serveCommand() *cli.Command {
 				defer s.config.Index.Close()
 			}
 			return s.run(c.Context)
-		},
+		}),
 	}
 }
 

@@ -54,7 +54,7 @@ func (r *run) openInput(ctx context.Context, p *picture) error {
 	}
 	root, err := r.Store.Root(ctx, r.Input, raster.ShapeOf)
 	if err != nil {
-		return &raster.InputError{Name: r.Input, Err: err}
+		return r.inputError(err)
 	}
 	p.job.Input, p.object, err = sourceOf(r.Store, r.Input).openRoot(ctx, &p.files, r.Store, r.Input, root, r.Stdin)
 	if err != nil {
@@ -63,7 +63,7 @@ func (r *run) openInput(ctx context.Context, p *picture) error {
 	// Each look at the header of such a file would download it.
 	err = r.Store.Remote.Spool(ctx, p.object, func(f storage.File) bool { return raster.Walks(f, r.Read) })
 	if storage.Failure(p.object) != nil {
-		return &raster.InputError{Name: r.Input, Err: storage.Failure(p.object)}
+		return r.inputError(storage.Failure(p.object))
 	}
 	return err
 }

@@ -279,7 +279,7 @@ func (x *indexJob) write(ctx context.Context) error {
 	failed, all := len(x.tally.failures), x.tally.count()
 	if failed == all {
 		x.file.over = x.file.work.Fresh
-		return &raster.InputError{Name: x.Input, Err: fmt.Errorf("no image could be read; %s was not written", x.Output)}
+		return x.inputError(fmt.Errorf("no image could be read; %s was not written", x.Output))
 	}
 	x.content.Skipped = failed
 	changes := ""

@@ -60,7 +60,7 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	}
 	if input.Links != nil {
 		if in, err = input.Links.Open(ctx, input.Store); err != nil {
-			return p, &raster.InputError{Name: r.Input, Err: err}
+			return p, r.inputError(err)
 		}
 		defer in.Close()
 	}
@@ -83,7 +83,7 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	case isA[*raster.InputError](err):
 		return p, r.withPageAdvice(err, asked.Format)
 	case errors.Is(err, raster.ErrStack):
-		return p, &raster.InputError{Name: r.Input, Err: err}
+		return p, r.inputError(err)
 	case err != nil:
 		return p, &OptionError{Err: err}
 	case p.Stack == nil && r.NeedsPlanes != nil:
@@ -96,7 +96,7 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 		return p, &OptionError{Err: err}
 	}
 	if p.job.Input.Links, err = r.pin(ctx, p.job.Input.Links, p.PixelsRead(), p.Pixels()); err != nil {
-		return p, cmp.Or[error](context.Cause(ctx), &raster.InputError{Name: r.Input, Err: err})
+		return p, cmp.Or(context.Cause(ctx), r.inputError(err))
 	}
 	if err := r.pinPartners(ctx, p); err != nil {
 		return p, err
@@ -111,7 +111,7 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	p.job.Read.Scale = cmp.Or(p.Input.Measured, p.job.Read.Scale)
 	p.job.Read.Chunks = p.Input.Chunks
 	if p.job.InputID, err = ranks.IdentifyInput(in); err != nil {
-		return p, cmp.Or[error](context.Cause(ctx), &raster.InputError{Name: r.Input, Err: err})
+		return p, cmp.Or(context.Cause(ctx), r.inputError(err))
 	}
 	p.Input.Notices.Add(p.Output.NameNotices(storage.Public(r.Output))...)
 	r.report.describe(p.Picture)
@@ -165,7 +165,7 @@ func (r *run) withPageAdvice(err error, format string) error {
 	default:
 		return err
 	}
-	return &raster.InputError{Name: r.Input, Err: err}
+	return r.inputError(err)
 }
 
 // here reports whether all ranks run on this machine because no hosts were given.

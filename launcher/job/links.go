@@ -25,7 +25,7 @@ import (
 func (r *run) glance(ctx context.Context, from storage.Store, root string) (*links.Set, error) {
 	set, err := glanceWith(ctx, r.Read.Reader, from, r.Input, root)
 	if err != nil {
-		return nil, &raster.InputError{Name: r.Input, Err: err}
+		return nil, r.inputError(err)
 	}
 	return set, r.checkSpared(ctx, set, "INPUT "+r.Input)
 }
@@ -127,10 +127,10 @@ func (r *run) recordLinks(ctx context.Context, k *jobRecord, set *links.Set) (er
 		if set.HadSum(ctx, r.Store, old.Links.Sum) {
 			return nil
 		}
-		return &raster.InputError{Name: r.Input, Err: k.linksChanged(ctx, old.ID, old.Links, set)}
+		return r.inputError(k.linksChanged(ctx, old.ID, old.Links, set))
 	}
 	if k.job.Full, err = r.linksSum(ctx, set); err != nil {
-		return &raster.InputError{Name: r.Input, Err: err}
+		return r.inputError(err)
 	}
 	return nil
 }

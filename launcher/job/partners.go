@@ -63,7 +63,7 @@ func (r *run) glanceAtPartners(ctx context.Context, asked recipe.Recipe) (all li
 	}
 	named, err := pairing.Names(storage.Unescape(r.Input, path.Base(r.Input)), 1, 0)
 	if err != nil {
-		return nil, &raster.InputError{Name: r.Input, Err: err}
+		return nil, r.inputError(err)
 	}
 	for _, with := range named {
 		p, err := links.GlanceAtPartner(ctx, r.Store, with, func(string) bool { return true })

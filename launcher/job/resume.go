@@ -18,7 +18,6 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"halorun/internal/raster"
 	"halorun/internal/readable"
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
@@ -143,7 +142,7 @@ func (r *run) describe(ctx context.Context, p *picture) (*jobs.Job, error) {
 		j.Full, err = r.fullSum(p.source(ctx), j.Size)
 	}
 	if err != nil {
-		return nil, &raster.InputError{Name: r.Input, Err: err}
+		return nil, r.inputError(err)
 	}
 	return j, nil
 }
@@ -176,7 +175,7 @@ func (k *jobRecord) resumeEarlier(ctx context.Context) error {
 		return k.restart(ctx, old)
 	}
 	changed := func(format string, args ...any) error {
-		return &raster.InputError{Name: k.Input, Err: k.changedSince(old.ID, fmt.Sprintf(format, args...))}
+		return k.inputError(k.changedSince(old.ID, fmt.Sprintf(format, args...)))
 	}
 	if k.change != nil && old.Links.Sum != k.job.Links.Sum {
 		if err := k.change(old); err != nil {

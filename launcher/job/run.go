@@ -163,7 +163,7 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 			return context.Cause(ctx)
 		}
 		if err := r.checkInput(ctx, p); err != nil {
-			return cmp.Or[error](context.Cause(ctx), &raster.InputError{Name: r.Input, Err: err})
+			return cmp.Or(context.Cause(ctx), r.inputError(err))
 		}
 		// The table comes first: while OUTPUT is a draft, the job can be resumed.
 		if err := out.pump.flush(ctx); err != nil {

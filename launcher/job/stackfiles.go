@@ -69,7 +69,7 @@ func (r *run) openFiles(ctx context.Context, p *picture) error {
 		set, err = links.GlanceAtList(ctx, r.Store, list, behind...)
 	}
 	if err != nil {
-		return &raster.InputError{Name: r.Input, Err: err}
+		return r.inputError(err)
 	}
 	p.job.Input, p.object = ranks.File{Name: r.Input, Path: set.Root, Store: r.Store, Links: set}, links.ListRoot(list)
 	p.firstFile = names[0]

@@ -88,8 +88,8 @@ func TestJSON(t *testing.T) {
 			t.Fatal(err)
 		}
 		text := first.String()
-		back, err := ReadJSON(&first)
-		if err != nil {
+		back := new(Study)
+		if err := json.Unmarshal(first.Bytes(), back); err != nil {
 			t.Fatal(err)
 		}
 		if err := back.WriteJSON(&second); err != nil {

@@ -17,12 +17,6 @@ func (s *Study) WriteJSON(to io.Writer) error {
 	return e.Encode(s)
 }
 
-// ReadJSON reads scaling.json.
-func ReadJSON(from io.Reader) (*Study, error) {
-	s := new(Study)
-	return s, json.NewDecoder(from).Decode(s)
-}
-
 // Save writes all result files into a folder and returns their names. Each file appears only when
 // it is complete.
 func (s *Study) Save(dir string) (names []string, err error) {

@@ -5,8 +5,6 @@ import (
 	"runtime"
 	"strings"
 	"testing"
-
-	"halorun/bench/scaling"
 )
 
 // 'bench scaling' works on several hosts, whether the host that starts it has ranks or not. Only
@@ -22,7 +20,7 @@ func TestClusterScaling(t *testing.T) {
 		if e.status != 0 || e.stderr != "" {
 			t.Fatalf("%s: %+v", hosts, e)
 		}
-		s, err := scaling.ReadJSON(strings.NewReader(e.stdout))
+		s, err := parseStudy(e.stdout)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -44,7 +42,7 @@ func TestClusterScaling(t *testing.T) {
 	}
 	// Two names of the same machine count as one host.
 	e := l.halorun("h1", "bench", "scaling", "--host", "h2:1,10.77.0.2:1", "--ranks", "2", "--repeat", "1", "--json", "--quiet", "--out", l.shared("scaling"), "/tmp/in.ppm", "invert")
-	s, err := scaling.ReadJSON(strings.NewReader(e.stdout))
+	s, err := parseStudy(e.stdout)
 	if err != nil || len(s.Hosts) != 1 || s.Hosts[0].Slots != 2 || s.Hosts[0].Cores != runtime.NumCPU() || s.Points[0].Hosts != 1 || s.Points[0].Fullest != 2 {
 		t.Errorf("%+v, %v", e, err)
 	}

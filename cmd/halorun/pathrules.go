@@ -44,7 +44,7 @@ func (pathRules) checkMatches(o *runOptions) error {
 		return nil
 	}
 	matches := 0
-	left, err := folder.Glob(context.Background(), o.Input, "", func(string, string) error {
+	left, err := folder.Search{}.Glob(context.Background(), o.Input, "", func(string, string) error {
 		matches++
 		return nil
 	}, func(string, error) error { return nil })

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"slices"
@@ -44,7 +45,7 @@ func BenchmarkScaleModel(b *testing.B) {
 		if err != nil {
 			b.Fatal(err)
 		}
-		s, err := scaling.ReadJSON(strings.NewReader(string(out)))
+		s, err := parseStudy(string(out))
 		if err != nil {
 			b.Fatal(err)
 		}
@@ -112,4 +113,10 @@ func BenchmarkSlowHost(b *testing.B) {
 	for name, chain := range map[string]string{"edges": "blur edges", "sharpen": "sharpen"} {
 		b.ReportMetric(wall("h1,h2,h5,h4", chain)/wall("h1,h2,h3,h4", chain), name)
 	}
+}
+
+// parseStudy parses scaling.json.
+func parseStudy(text string) (*scaling.Study, error) {
+	s := new(scaling.Study)
+	return s, json.Unmarshal([]byte(text), s)
 }

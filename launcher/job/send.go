@@ -76,7 +76,7 @@ func (r *run) unsent(ctx context.Context) []string {
 			paths = append(paths, path)
 			return nil
 		}
-		_, _ = folder.Glob(ctx, input, r.Output, add, func(string, error) error { return nil }) // the listing reports errors
+		_, _ = folder.Search{}.Glob(ctx, input, r.Output, add, func(string, error) error { return nil }) // the listing reports errors
 	}
 	return paths
 }

@@ -157,7 +157,7 @@ func (p *photos) begin(t testing.TB, s setup, out string, log *os.File, change f
 		t.Fatal(err)
 	}
 	lister := folder.NewLister(out, pattern)
-	_, err = folder.Walk(t.Context(), p.dir, out, func(path, name string) error {
+	_, err = folder.Search{}.Walk(t.Context(), p.dir, out, func(path, name string) error {
 		es, err := addAll(lister, path, name)
 		if err != nil {
 			return err

@@ -26,22 +26,17 @@ import (
 // slashes.
 type Find func(path, name string) error
 
-// Walk calls find for each picture in dir and its subfolders, sorted by name. Pictures are regular
-// files, or symbolic links to them, that have the extension or content of a picture, and Zarr folders. Walk omits
-// hidden, temporary and backup files, hidden folders, symbolic links to folders, and the folder
-// skip. It calls unreadable for each subfolder that it cannot read, and goes on if that returns nil.
-// It returns the files that it leaves out because of their format.
-func Walk(ctx context.Context, dir, skip string, find Find, unreadable func(path string, err error) error) (left Foreign, err error) {
-	return Search{}.Walk(ctx, dir, skip, find, unreadable)
-}
-
 // Search says which files are pictures.
 type Search struct {
 	// ByReader says that a reader opens them. So all files count, except those that usually lie beside pictures.
 	ByReader bool
 }
 
-// Walk is the function Walk with the rules of s.
+// Walk calls find for each picture in dir and its subfolders, sorted by name. Pictures are regular
+// files, or symbolic links to them, that have the extension or content of a picture, and Zarr folders. Walk omits
+// hidden, temporary and backup files, hidden folders, symbolic links to folders, and the folder
+// skip. It calls unreadable for each subfolder that it cannot read, and goes on if that returns nil.
+// It returns the files that it leaves out because of their format.
 func (s Search) Walk(ctx context.Context, dir, skip string, find Find, unreadable func(path string, err error) error) (left Foreign, err error) {
 	without, err := os.Stat(skip)
 	if err != nil {

@@ -219,7 +219,7 @@ func TestGlob(t *testing.T) {
 	}
 	for _, pattern := range patterns {
 		var got []string
-		_, err := folder.Glob(t.Context(), filepath.Join(dir, pattern), filepath.Join(dir, out), func(path, name string) error {
+		_, err := folder.Search{}.Glob(t.Context(), filepath.Join(dir, pattern), filepath.Join(dir, out), func(path, name string) error {
 			rel, err := filepath.Rel(dir, path)
 			got = append(got, rel)
 			if !strings.HasSuffix(path, name) {
@@ -250,14 +250,14 @@ func TestGlob(t *testing.T) {
 	}
 	// Glob omits OUTPUT; names are relative to the folder before the first wildcard.
 	var names []string
-	_, err := folder.Glob(t.Context(), filepath.Join(dir, "p/**/*.jpg"), filepath.Join(dir, "p/out"), func(_, name string) error {
+	_, err := folder.Search{}.Glob(t.Context(), filepath.Join(dir, "p/**/*.jpg"), filepath.Join(dir, "p/out"), func(_, name string) error {
 		names = append(names, name)
 		return nil
 	}, nil)
 	if want := []string{"a.jpg", "a[1].jpg", "s/c.jpg", "s/t/d.jpg", "x*y/j.jpg"}; err != nil || !slices.Equal(names, want) {
 		t.Errorf("%q, %v; want %q", names, err, want)
 	}
-	if _, err := folder.Glob(t.Context(), "p/[", "", nil, nil); err == nil {
+	if _, err := (folder.Search{}).Glob(t.Context(), "p/[", "", nil, nil); err == nil {
 		t.Error("a bad pattern was taken")
 	}
 }
@@ -272,7 +272,7 @@ func TestWalkCountsWhatItLeavesOut(t *testing.T) {
 		}
 	}
 	var found []string
-	left, err := folder.Walk(t.Context(), dir, "", func(_, name string) error { found = append(found, name); return nil }, nil)
+	left, err := folder.Search{}.Walk(t.Context(), dir, "", func(_, name string) error { found = append(found, name); return nil }, nil)
 	if err != nil || len(found) != 1 || !testfacts.StateEach(left.Lines(), "4 DICOM FITS VRT", "1 .msk") {
 		t.Error(found, left.Lines(), err)
 	}

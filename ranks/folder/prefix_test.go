@@ -43,9 +43,9 @@ func TestPrefixIsFolder(t *testing.T) {
 				return nil
 			}
 		}
-		list := folder.Glob
+		list := folder.Search{}.Glob
 		if _, err := os.Stat(dir + "/" + input); err == nil {
-			list = folder.Walk
+			list = folder.Search{}.Walk
 		}
 		local, err := list(t.Context(), dir+"/"+input, dir+"/out", find(&want, dir), nil)
 		if err != nil {

@@ -27,7 +27,7 @@ func TestWrongMethodOnEveryRoute(t *testing.T) {
 				continue
 			}
 			w := httptest.NewRecorder()
-			s.Handler().ServeHTTP(w, httptest.NewRequest(method, s.url+"/base"+path, nil))
+			s.handler.ServeHTTP(w, httptest.NewRequest(method, s.url+"/base"+path, nil))
 			if allow := w.Header().Get("Allow"); w.Code != 405 || allow != strings.Join(methods, ", ") {
 				t.Errorf("%s %s: status %d, Allow: %s", method, path, w.Code, allow)
 			}

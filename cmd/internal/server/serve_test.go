@@ -181,7 +181,7 @@ func start(t testing.TB, dir string, change func(*Config)) *service {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := httptest.NewServer(s.Handler())
+	h := httptest.NewServer(s.handler)
 	end := sync.OnceFunc(func() {
 		s.Close(context.Background())
 		h.Close()

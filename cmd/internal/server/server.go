@@ -100,9 +100,6 @@ func (s *Server) route(routes map[string]http.Handler) {
 	s.handler = s.based(s.guarded(overridden(s.mux)))
 }
 
-// Handler answers the server's requests.
-func (s *Server) Handler() http.Handler { return s.handler }
-
 // Serve answers requests on l until the server ends, and returns why it has ended. It returns nil
 // after Close.
 func (s *Server) Serve(l net.Listener) error {

@@ -51,9 +51,6 @@ func NewViewer(c Config, p *tiles.Picture, labels ...*tiles.Labels) *Viewer {
 	return v
 }
 
-// Handler answers the viewer's requests.
-func (v *Viewer) Handler() http.Handler { return v.server.handler }
-
 // Serve answers requests on l until ctx ends, and then returns nil.
 func (v *Viewer) Serve(ctx context.Context, l net.Listener) error {
 	defer context.AfterFunc(ctx, func() { v.server.stop(errClosed) })()

@@ -29,7 +29,7 @@ func TestViewerAnswers(t *testing.T) {
 	defer labels.Close()
 	const token, tile = "correct-horse-battery", "/v1/view/tiles/0/0/0"
 	tokens, _ := ParseTokens([]byte("anna " + token))
-	handler := NewViewer(Config{Limits: DefaultLimits(), Tokens: tokens}, p, labels).Handler()
+	handler := NewViewer(Config{Limits: DefaultLimits(), Tokens: tokens}, p, labels).server.handler
 	for request, want := range map[string]int{
 		"GET /": 200, "GET /v1/view": 200, "GET /v1/view/plane?page=1&bands=1": 200, "GET " + tile + "?scale=auto": 200,
 

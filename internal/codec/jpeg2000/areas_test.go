@@ -46,7 +46,7 @@ func TestAreasReadAndDecodeLittleTwice(t *testing.T) {
 			})
 		}
 		group.Wait()
-		decoded, bytesRead, blocks := m.DecodedBlocks(), r.bytes.Load(), 0
+		decoded, bytesRead, blocks := m.decoded.Load(), r.bytes.Load(), 0
 		for number := range m.tiles.X {
 			tile, err := m.keptTile(m.found, number)
 			must(t, err)
@@ -64,8 +64,8 @@ func TestAreasReadAndDecodeLittleTwice(t *testing.T) {
 
 		m, r = counted(t, data)
 		pixelsOf(t, m, 0, image.Rect(1050, 20, 1060, 30))
-		if m.DecodedBlocks() > 7 || r.bytes.Load() > int64(len(data)/4) {
-			t.Errorf("%s: a crop decoded %d blocks, read %d of %d bytes", flags, m.DecodedBlocks(), r.bytes.Load(), len(data))
+		if m.decoded.Load() > 7 || r.bytes.Load() > int64(len(data)/4) {
+			t.Errorf("%s: a crop decoded %d blocks, read %d of %d bytes", flags, m.decoded.Load(), r.bytes.Load(), len(data))
 		}
 	}
 }

@@ -66,7 +66,7 @@ type Image struct {
 	tileTables int64 // estimate of the bytes for one tile
 	tileCache  cache[int, *tile]
 	blockCache cache[blockName, any]
-	decoded    atomic.Int64
+	decoded    atomic.Int64 // code-blocks so far, for tests
 	tolerance  tolerance
 }
 
@@ -186,6 +186,3 @@ func (m *Image) Size(level int) (width, height int) {
 func (m *Image) has(level int, area image.Rectangle) bool {
 	return level >= 0 && level < m.levels && area.In(image.Rectangle{Max: m.levelBounds(level).Size()})
 }
-
-// DecodedBlocks returns how many code-blocks have been decoded so far.
-func (m *Image) DecodedBlocks() int64 { return m.decoded.Load() }

@@ -53,7 +53,7 @@ func WriteWith(t testing.TB, dir, path string, samples index.Samples) {
 	dir, err := filepath.Abs(dir)
 	check(err)
 	content := index.Content{Folder: dir, Samples: samples}
-	_, err = folder.Walk(t.Context(), dir, "", func(path, _ string) error {
+	_, err = folder.Search{}.Walk(t.Context(), dir, "", func(path, _ string) error {
 		described := Reduce(t, path, samples).Features()
 		hash := sha256.Sum256(described.Encode())
 		content.Pictures = append(content.Pictures, index.Picture{

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"io"
 	"slices"
+
+	"halorun/internal/rowbuf"
 )
 
 // ReturnsRows reports whether the chain's result is a table.
@@ -85,7 +87,7 @@ func (d *BlockRows) Results() func() (block int, result []byte, err error) {
 		}
 		size, err := binary.ReadUvarint(from)
 		if err == nil {
-			result = slices.Grow(result[:0], int(size))[:size]
+			result = rowbuf.Resized(result, int(size))
 			_, err = io.ReadFull(from, result)
 		}
 		return int(block), result, err

@@ -9,6 +9,7 @@ import (
 
 	"halorun/internal/codec/heif"
 	"halorun/internal/codec/hevc"
+	"halorun/internal/rowbuf"
 )
 
 // picture delivers rows with red, green and blue.
@@ -41,7 +42,7 @@ type band struct {
 }
 
 func (b *band) rows(rowBytes, n int) [][]byte {
-	b.bytes = slices.Grow(b.bytes[:0], n*rowBytes)[:n*rowBytes]
+	b.bytes = rowbuf.Resized(b.bytes, n*rowBytes)
 	b.list = slices.AppendSeq(b.list[:0], slices.Chunk(b.bytes, rowBytes))
 	return b.list
 }

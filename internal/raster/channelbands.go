@@ -264,7 +264,7 @@ func readBands(g *planeGroup, s *samples.Step, bands, x, y int, dst [][]byte) er
 	return g.eachPiece(image.Rect(x, y, x+len(dst[0])/size, y+len(dst)), &w.pages, func(piece image.Rectangle, read pageReader) (err error) {
 		rowBytes := piece.Dx() * sample
 		bandBytes := piece.Dy() * rowBytes
-		w.gathered = resized(w.gathered, len(used)*bandBytes)
+		w.gathered = rowbuf.Resized(w.gathered, len(used)*bandBytes)
 		var pixels []byte
 		for i, page := 0, 0; i < len(used); i++ {
 			if i == 0 || used[i]/each != used[i-1]/each {

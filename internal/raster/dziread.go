@@ -18,6 +18,7 @@ import (
 	"halorun/internal/codec/jpeg"
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/codec/samples"
+	"halorun/internal/rowbuf"
 	"halorun/internal/storage"
 )
 
@@ -168,7 +169,7 @@ func (z *deepZoom) parseTile(b pyramid.Chunk, t *tileBuffers) (*header, error) {
 	} else if info.Size > tileFileBytes(width, height) {
 		return nil, fmt.Errorf("%d bytes are too many for a tile of %d×%d pixels", info.Size, width, height)
 	}
-	t.file = resized(t.file, int(info.Size))
+	t.file = rowbuf.Resized(t.file, int(info.Size))
 	if n, err := in.ReadAt(t.file, 0); n < len(t.file) {
 		return nil, err
 	}
@@ -228,7 +229,7 @@ func (z *deepZoom) readTile(b pyramid.Chunk, t *tileBuffers, x, y int, rows [][]
 	defer s.Close()
 	own, side := z.Levels[b.Level], z.Chunk.Width
 	z.decoded.Add(int64(min(side, own.Width-b.Column*side)) * int64(min(side, own.Height-b.Row*side)))
-	t.row = resized(t.row, h.Width*h.PixelBytes())
+	t.row = rowbuf.Resized(t.row, h.Width*h.PixelBytes())
 	left, top, decoded, stored := x-z.Columns(b.Level, b.Column).Lo, y-z.Rows(b.Level, b.Row).Lo, [][]byte{t.row}, [][]byte{t.row}
 	for i := -top; i < h.Height-top; i++ { // a checksum may follow the last row
 		if err := s.ReadRows(decoded); err != nil {
@@ -252,7 +253,7 @@ func (z *deepZoom) readTile(b pyramid.Chunk, t *tileBuffers, x, y int, rows [][]
 // widen gives t.row the bands of the first tile. Programs that optimise PNGs drop the colour or alpha of some tiles.
 func (z *deepZoom) widen(from Info, t *tileBuffers) ([]byte, error) {
 	to, size := z.first, from.Type.Bytes()
-	t.widened = resized(t.widened, from.Width*to.PixelBytes())
+	t.widened = rowbuf.Resized(t.widened, from.Width*to.PixelBytes())
 	same, out := from.Type == to.Type, t.widened[:0]
 	for pixel := range slices.Chunk(t.row, from.PixelBytes()) {
 		const opaque = "\xff\xff"

@@ -12,6 +12,7 @@ import (
 	"halorun/internal/codec/jpeg2000"
 	"halorun/internal/codec/samples"
 	"halorun/internal/raster/chunkrows"
+	"halorun/internal/rowbuf"
 	"halorun/internal/storage"
 	"halorun/kernels/dtype"
 )
@@ -189,7 +190,7 @@ func (r *jpeg2000Level) read(x, y int, dst [][]byte) error {
 	defer tilePool.Put(t)
 	for cell := range cellsOf(area, image.Pt(g.Width, g.Height)) {
 		part := cell.Intersect(area).Sub(origin)
-		t.row = resized(t.row, part.Dx()*part.Dy()*r.pixelBytes)
+		t.row = rowbuf.Resized(t.row, part.Dx()*part.Dy()*r.pixelBytes)
 		stored := slices.Collect(slices.Chunk(t.row, part.Dx()*r.pixelBytes))
 		if err := r.Read(r.level, x+part.Min.X, y+part.Min.Y, stored); err != nil {
 			return withReader(err)

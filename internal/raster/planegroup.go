@@ -10,6 +10,7 @@ import (
 
 	"halorun/internal/option"
 	"halorun/internal/raster/chunkrows"
+	"halorun/internal/rowbuf"
 	"halorun/internal/storage"
 )
 
@@ -346,7 +347,7 @@ func (g *planeGroup) eachPiece(area image.Rectangle, buffer *[]byte, do func(pie
 	for n, piece := range ahead.pieces {
 		rowBytes, run := piece.Dx()*g.in.PixelBytes(), -1
 		pageBytes := len(g.stacks) * piece.Dy() * rowBytes
-		*buffer = resized(*buffer, g.depth*pageBytes)
+		*buffer = rowbuf.Resized(*buffer, g.depth*pageBytes)
 		rows := slices.Collect(slices.Chunk(*buffer, rowBytes))
 		planes := slices.Collect(slices.Chunk(rows, piece.Dy()))
 		err := do(piece, func(page int) ([]byte, error) {

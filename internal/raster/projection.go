@@ -9,6 +9,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
+	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
 )
 
@@ -162,7 +163,7 @@ func (p *projection) read(x, y int, dst [][][]byte) error {
 	p.pixels.Add(int64(area.Dx() * area.Dy() * len(dst)))
 	return p.eachPiece(area, &w.pages, func(piece image.Rectangle, read pageReader) error {
 		rowBytes := piece.Dx() * reduced
-		w.result = resized(w.result, len(dst)*piece.Dy()*rowBytes)
+		w.result = rowbuf.Resized(w.result, len(dst)*piece.Dy()*rowBytes)
 		if err := reducers[p.in.Type](p, w, read); err != nil {
 			return err
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"halorun/internal/rowbuf"
 	"halorun/internal/scratch"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
@@ -19,9 +20,6 @@ type workspace struct {
 }
 
 var workspaces = sync.Pool{New: func() any { return new(workspace) }}
-
-// resized returns n elements of any content.
-func resized[T any](s []T, n int) []T { return slices.Grow(s[:0], n)[:n] }
 
 type number interface {
 	dtype.Number | int8 | uint32 | int32 | uint64 | int64 | float64
@@ -114,7 +112,7 @@ func (r *reduction[T]) extreme(greatest bool) error {
 
 // zeroed returns n zeros, in the memory of s if they fit.
 func zeroed[T any](s []T, n int) []T {
-	s = resized(s, n)
+	s = rowbuf.Resized(s, n)
 	clear(s)
 	return s
 }
@@ -170,7 +168,7 @@ func (r *reduction[T]) median() (err error) {
 	size := r.in.Type.Bytes()
 	part := min(r.size, max(1, r.projection.gathered/r.count/size))
 	stride := part | 32 // not a power of 2, with which all pages would share a few lines of the cache
-	r.workspace.gathered = resized(r.workspace.gathered, r.count*stride*size)
+	r.workspace.gathered = rowbuf.Resized(r.workspace.gathered, r.count*stride*size)
 	all := r.workspace.gathered
 	var file *scratch.File
 	if part < r.size {

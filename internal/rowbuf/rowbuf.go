@@ -1,7 +1,11 @@
 // Package rowbuf provides memory for rows of pixels.
 package rowbuf
 
-import "sync"
+import (
+	"slices"
+	"sync"
+	"unsafe"
+)
 
 // New returns n rows that are adjacent in memory, so that they can be copied at once.
 func New(n, rowBytes int) [][]byte { return In(make([]byte, n*rowBytes), n, rowBytes) }
@@ -17,6 +21,14 @@ func In(all []byte, n, rowBytes int) [][]byte {
 
 // Join returns the memory of rows from In.
 func Join(rows [][]byte) []byte { return rows[0][:len(rows)*len(rows[0])] }
+
+// Resized returns n elements of any content, in the memory of s if that is large enough.
+func Resized[T any](s []T, n int) []T { return slices.Grow(s[:0], n)[:n] }
+
+// Bytes returns the memory of s, whose elements must have no pointers.
+func Bytes[T any](s []T) []byte {
+	return unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(s))), len(s)*int(unsafe.Sizeof(*new(T))))
+}
 
 // Pool reuses memory for rows, since allocating memory takes longer than filling it.
 type Pool struct {

@@ -3,9 +3,9 @@ package traffic
 import (
 	"context"
 	"fmt"
-	"unsafe"
 
 	"halorun/comm"
+	"halorun/internal/rowbuf"
 )
 
 // test is a rank's part in a Case.
@@ -23,19 +23,15 @@ type test struct {
 // value returns element i of a rank's data. Sums of such integers are exact in any order.
 func value(rank, i int) float64 { return float64((rank + 1) * (i + 1)) }
 
-func bytesOf(v []float64) []byte {
-	return unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(v))), 8*len(v))
-}
-
 func newTest(w *comm.World, c Case, out, in []float64) test {
 	rank, n, count := w.Rank(), w.Size(), c.Bytes/8
 	each := (count + n - 1) / n
 	t := test{afterBarrier: true, weight: 1, rank: rank, out: out[:each*n], in: in[:each*n]}
-	send, recv := bytesOf(out[:count]), bytesOf(in[:count])
+	send, recv := rowbuf.Bytes(out[:count]), rowbuf.Bytes(in[:count])
 	from := func(rank int) func(int) float64 { return func(i int) float64 { return value(rank, i) } }
 	partsOf := func(v []float64) (parts [][]byte) {
 		for i := range n {
-			parts = append(parts, bytesOf(v[i*each:(i+1)*each]))
+			parts = append(parts, rowbuf.Bytes(v[i*each:(i+1)*each]))
 		}
 		return parts
 	}
@@ -68,11 +64,11 @@ func newTest(w *comm.World, c Case, out, in []float64) test {
 		t.result, t.want = out[:count], from(0)
 		t.call = func(ctx context.Context) error { return w.Bcast(ctx, 0, send) }
 	case Scatter:
-		parts, mine := partsOf(out), bytesOf(in[:each])
+		parts, mine := partsOf(out), rowbuf.Bytes(in[:each])
 		t.result, t.want = in[:each], func(i int) float64 { return value(0, rank*each+i) }
 		t.call = func(ctx context.Context) error { return w.Scatterv(ctx, 0, parts, mine) }
 	case Gather:
-		parts, mine := partsOf(in), bytesOf(out[:each])
+		parts, mine := partsOf(in), rowbuf.Bytes(out[:each])
 		if rank == 0 {
 			t.result, t.want = t.in, func(i int) float64 { return value(i/each, i%each) }
 		}

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
 	"halorun/kernels/internal/store"
 )
@@ -107,7 +108,7 @@ func (w *worker) update(b *band, i int, step func(records []uint32)) error {
 		return err
 	}
 	step(records)
-	return b.records.Write(w.of.starts[i], store.Bytes(records))
+	return b.records.Write(w.of.starts[i], rowbuf.Bytes(records))
 }
 
 // join is the first sweep.
@@ -139,7 +140,7 @@ func (w *worker) join(b *band) error {
 		s.connect(w.above, w.runs, marks)
 		records := s.join()
 		if y > b.Lo {
-			if err := b.records.Write(l.starts[i-1], store.Bytes(records)); err != nil {
+			if err := b.records.Write(l.starts[i-1], rowbuf.Bytes(records)); err != nil {
 				return err
 			}
 		}

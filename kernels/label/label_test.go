@@ -12,8 +12,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
-	"halorun/kernels/internal/store"
 )
 
 // flood labels a picture pixel by pixel.
@@ -179,7 +179,7 @@ func check(t *testing.T, name string, r Rule, rows [][]byte, owners []int, all [
 	want, count := flood(r, rows)
 	row := make([]uint32, len(rows[0]))
 	for y, rank := range owners {
-		if err := all[rank].Row(y, store.Bytes(row)); err != nil || !slices.Equal(row, want[y]) {
+		if err := all[rank].Row(y, rowbuf.Bytes(row)); err != nil || !slices.Equal(row, want[y]) {
 			t.Fatalf("%s, %+v, row %d: %v\n%v, want\n%v", name, r, y, err, row, want[y])
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"sort"
 	"sync"
 
+	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
 	"halorun/kernels/internal/store"
 )
@@ -101,7 +102,7 @@ func (l *Labels) readMarks(i int, buffer *[]byte) ([]byte, error) {
 func (l *Labels) Put(y int, row []byte) error {
 	w, i := l.lanes.Get().(*lane), l.number(y)
 	defer l.lanes.Put(w)
-	w.marks = resized(w.marks, l.rowBytes())
+	w.marks = rowbuf.Resized(w.marks, l.rowBytes())
 	l.unpack(w.marks, row)
 	l.runs[i] = uint32(l.countRuns(w.marks))
 	return l.marks.Write(int64(i)*int64(l.rowBytes()), w.marks)

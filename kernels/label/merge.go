@@ -9,6 +9,7 @@ import (
 	"math"
 	"slices"
 
+	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
 	"halorun/kernels/internal/store"
 )
@@ -43,8 +44,8 @@ type border struct {
 }
 
 func (s summary) appendTo(b []byte) []byte {
-	b = append(b, store.Bytes([]uint64{s.closed, uint64(len(s.areas)), uint64(len(s.top.nodes)), uint64(len(s.bottom.nodes))})...)
-	for _, part := range [][]byte{store.Bytes(s.areas), s.top.marks, s.bottom.marks, store.Bytes(s.gaps), store.Bytes(s.top.nodes), store.Bytes(s.bottom.nodes)} {
+	b = append(b, rowbuf.Bytes([]uint64{s.closed, uint64(len(s.areas)), uint64(len(s.top.nodes)), uint64(len(s.bottom.nodes))})...)
+	for _, part := range [][]byte{rowbuf.Bytes(s.areas), s.top.marks, s.bottom.marks, rowbuf.Bytes(s.gaps), rowbuf.Bytes(s.top.nodes), rowbuf.Bytes(s.bottom.nodes)} {
 		b = append(b, part...)
 	}
 	return b
@@ -92,7 +93,7 @@ func (l *Labels) exchange(ctx context.Context, post Post) error {
 	if rank == 0 {
 		return m.merge(rows)
 	}
-	if err := post.Send(0, store.Bytes(rows)); err != nil {
+	if err := post.Send(0, rowbuf.Bytes(rows)); err != nil {
 		return err
 	}
 	for _, b := range l.bands {
@@ -169,7 +170,7 @@ func (m *merger) merge(rows []uint64) error {
 	s.gather(nil)
 	count := m.closed + s.closed
 	for rank := 1; rank < m.ranks; rank++ {
-		if err := m.post.Send(rank, store.Bytes([]uint64{count})); err != nil {
+		if err := m.post.Send(rank, rowbuf.Bytes([]uint64{count})); err != nil {
 			return err
 		}
 	}
@@ -235,13 +236,13 @@ func (m *merger) join() error {
 		if y.kept, err = l.store.Allocate(4 * int64(2*y.nodes+1)); err != nil {
 			return err
 		}
-		if err := cmp.Or(above.Write(0, store.Bytes(s.join())), y.kept.Write(4*int64(y.nodes), store.Bytes(sum.gaps))); err != nil {
+		if err := cmp.Or(above.Write(0, rowbuf.Bytes(s.join())), y.kept.Write(4*int64(y.nodes), rowbuf.Bytes(sum.gaps))); err != nil {
 			return err
 		}
 		above = y.kept
 	}
 	s.begin(0)
-	return above.Write(0, store.Bytes(s.join()))
+	return above.Write(0, rowbuf.Bytes(s.join()))
 }
 
 // answer applies the third sweep to a layer, and passes the labels to its band.
@@ -255,7 +256,7 @@ func (m *merger) answer(y layer) error {
 	m.buffer = binary.LittleEndian.AppendUint32(m.buffer[:0], s.count)
 	s.number(records, gaps)
 	s.count += gaps[y.nodes]
-	m.buffer = append(m.buffer, store.Bytes(records)...)
+	m.buffer = append(m.buffer, rowbuf.Bytes(records)...)
 	if y.rank > 0 {
 		return m.post.Send(y.rank, m.buffer)
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
 	"halorun/kernels/internal/store"
 )
@@ -68,11 +69,11 @@ func (j *joiner) summarise(s *share) error {
 		if err != nil {
 			return err
 		}
-		nodes = resized(nodes, len(joined.spans))
+		nodes = rowbuf.Resized(nodes, len(joined.spans))
 		for k, run := range joined.spans {
 			nodes[k] = run.Label
 		}
-		if p.kept, err = v.store.Keep(store.Bytes(nodes)); err != nil {
+		if p.kept, err = v.store.Keep(rowbuf.Bytes(nodes)); err != nil {
 			return err
 		}
 		if i == len(s.pieces)-1 || p.Hi < s.pieces[i+1].Lo {
@@ -91,11 +92,11 @@ func (j *joiner) summarise(s *share) error {
 	w := summaryWriter{to: &v.store}
 	s.listObjects(v.Rule, &w)
 	err = j.eachBorder(s, func(rows Rows, marks []byte, runs []Span) {
-		nodes = resized(nodes, len(runs))
+		nodes = rowbuf.Resized(nodes, len(runs))
 		for k, run := range runs {
 			nodes[k] = s.parents.At(s.rootOf(run.Label)) - openRoot
 		}
-		w.add(record{isBorder, uint32(len(runs)), uint64(rows.Lo), uint64(rows.Hi)}, marks, store.Bytes(nodes))
+		w.add(record{isBorder, uint32(len(runs)), uint64(rows.Lo), uint64(rows.Hi)}, marks, rowbuf.Bytes(nodes))
 	})
 	w.flush()
 	s.summary = w.messages
@@ -113,7 +114,7 @@ func (j *joiner) eachBorder(s *share, use func(rows Rows, marks []byte, runs []S
 		if p.runs == 0 {
 			continue
 		}
-		outer = resized(outer, p.Hi-p.Lo)
+		outer = rowbuf.Resized(outer, p.Hi-p.Lo)
 		j.of.findBorders(outer, s.pieces, p)
 		for lo, hi := 0, 0; lo < len(outer); lo = hi + 1 {
 			for hi = lo; hi < len(outer) && outer[hi]; {

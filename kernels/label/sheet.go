@@ -1,6 +1,9 @@
 package label
 
-import "halorun/kernels/dtype"
+import (
+	"halorun/internal/rowbuf"
+	"halorun/kernels/dtype"
+)
 
 // sheet is a piece in memory, with its runs.
 type sheet struct {
@@ -50,7 +53,7 @@ func (r *reader) sheet(p *piece) (*sheet, error) {
 
 func (r *reader) load(s *sheet, p *piece) (err error) {
 	v, rows := r.of, p.Hi-p.Lo
-	s.spans, s.starts = s.spans[:0], resized(s.starts, rows+1)
+	s.spans, s.starts = s.spans[:0], rowbuf.Resized(s.starts, rows+1)
 	clear(s.starts)
 	if p.runs == 0 {
 		return nil

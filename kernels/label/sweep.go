@@ -1,6 +1,10 @@
 package label
 
-import "slices"
+import (
+	"slices"
+
+	"halorun/internal/rowbuf"
+)
 
 // A sweep works on layers of nodes, in which a node touches only nodes of the layers above and below it.
 // Layers are rows of runs, or summaries of bands with their open objects. Nodes are in the order of their
@@ -51,9 +55,6 @@ type opener struct {
 	after uint64
 }
 
-// resized returns n elements with any content, in the memory of s if possible.
-func resized[T any](s []T, n int) []T { return slices.Grow(s[:0], n)[:n] }
-
 // reset prepares the sweep for a first layer.
 func (s *sweep) reset() {
 	s.parent, s.openAreas, s.fate, s.closed, s.opened = s.parent[:0], s.openAreas[:0], s.fate[:0], 0, s.opened[:0]
@@ -61,9 +62,9 @@ func (s *sweep) reset() {
 
 // begin begins join for a layer of n nodes, and returns their areas for the caller to fill.
 func (s *sweep) begin(n int) (areas []uint64) {
-	s.parentAbove, s.parent = s.parent, resized(s.parentAbove, n)
-	s.areaAbove, s.area = s.area, resized(s.areaAbove, n)
-	s.records = resized(s.records, len(s.parentAbove))
+	s.parentAbove, s.parent = s.parent, rowbuf.Resized(s.parentAbove, n)
+	s.areaAbove, s.area = s.area, rowbuf.Resized(s.areaAbove, n)
+	s.records = rowbuf.Resized(s.records, len(s.parentAbove))
 	clear(s.records)
 	for i := range s.parent {
 		s.parent[i] = uint32(i)
@@ -139,7 +140,7 @@ func (s *sweep) join() []uint32 {
 // gather completes the records of a layer, and counts the objects that begin in the layer below it. A layer
 // without nodes must follow the uppermost one.
 func (s *sweep) gather(records []uint32) {
-	s.fateBelow, s.fate = s.fate, resized(s.fateBelow, len(records))
+	s.fateBelow, s.fate = s.fate, rowbuf.Resized(s.fateBelow, len(records))
 	below, fate := s.fateBelow, s.fate
 	for i, record := range records {
 		switch node := record & indexBits; record & kindBits {
@@ -187,7 +188,7 @@ func (s *sweep) openObjects() []uint32 {
 
 // beginNumbers prepares number for layers of at most n nodes, after count objects.
 func (s *sweep) beginNumbers(n int, count uint32, given []uint32) {
-	s.handed, s.handing, s.count, s.given = resized(s.area, n), resized(s.areaAbove, n), count, given
+	s.handed, s.handing, s.count, s.given = rowbuf.Resized(s.area, n), rowbuf.Resized(s.areaAbove, n), count, given
 	s.area, s.areaAbove = s.handed, s.handing // they share their memory
 	clear(s.handed)
 	clear(s.handing)

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"unsafe"
 
+	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
 	"halorun/kernels/internal/store"
 )
@@ -50,7 +51,7 @@ type summaryWriter struct {
 }
 
 func (w *summaryWriter) add(r record, more ...[]byte) {
-	w.buffer = append(w.buffer, store.Bytes([]record{r})...)
+	w.buffer = append(w.buffer, rowbuf.Bytes([]record{r})...)
 	for _, b := range more {
 		w.buffer = append(w.buffer, b...)
 	}
@@ -180,7 +181,7 @@ func (u *union) merge(ranks int) error {
 	u.flatten()
 	count, err := u.number()
 	for rank := 1; rank < ranks && err == nil; rank++ {
-		err = u.post.Send(rank, store.Bytes([]uint64{count}))
+		err = u.post.Send(rank, rowbuf.Bytes([]uint64{count}))
 	}
 	err = cmp.Or(err, u.of.setCount(count))
 	for rank := 0; rank < ranks && err == nil; rank++ {
@@ -288,7 +289,7 @@ func (u *union) answer(rank, first, end int) error {
 		}
 		if rank == 0 {
 			u.of.takeAnswers(answers)
-		} else if err := u.post.Send(rank, store.Bytes(answers)); err != nil {
+		} else if err := u.post.Send(rank, rowbuf.Bytes(answers)); err != nil {
 			return err
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"testing"
 
-	"halorun/kernels/internal/store"
+	"halorun/internal/rowbuf"
 	"halorun/kernels/slabs"
 )
 
@@ -116,7 +116,7 @@ func (v voxels) check(t *testing.T, name string, r Rule, all []*Volume) {
 		want := labels[(z*v.Height+y)*v.width:][:v.width]
 		spans, err := all[rank].Spans(number, nil)
 		fill(ofSpans, spans, func(label uint32) uint32 { return cmp.Or(label, math.MaxUint32) }) // no span may have the label 0
-		err = errors.Join(err, all[rank].Row(number, store.Bytes(row)))
+		err = errors.Join(err, all[rank].Row(number, rowbuf.Bytes(row)))
 		if err != nil || !slices.Equal(row, want) || !slices.Equal(ofSpans, want) {
 			t.Fatalf("%s, %+v, %+v, plane %d, row %d: %v\n%v, want\n%v", name, r, v.Layout, z, y, err, row, want)
 		}

@@ -3,6 +3,8 @@ package stitch
 import (
 	"cmp"
 	"slices"
+
+	"halorun/internal/rowbuf"
 )
 
 // Two blocks are compared where their windows overlap. A piece is those pixels of a part that are connected by their
@@ -94,7 +96,7 @@ func (s *side) look(r *rim, overlap, otherCore cuboid) (err error) {
 	if s.runs, err = r.appendRuns(s.runs[:0], overlap); err != nil {
 		return err
 	}
-	s.rim, s.piece = r, resized(s.piece, len(s.runs))
+	s.rim, s.piece = r, rowbuf.Resized(s.piece, len(s.runs))
 	s.doubted, s.joined = zeros(s.doubted, len(r.parts)), zeros(s.joined, len(r.parts))
 	for i, n := range s.runs {
 		s.piece[i] = i

@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
-	"halorun/kernels/internal/store"
 	"halorun/kernels/label"
 )
 
@@ -153,7 +153,7 @@ func (t team) Receive(from, limit int) ([]byte, error) {
 
 func (t team) Sum(v []int64) error {
 	if t.rank > 0 {
-		err := t.Send(0, store.Bytes(v))
+		err := t.Send(0, rowbuf.Bytes(v))
 		sums, failed := t.Receive(0, 8*len(v))
 		copy(v, dtype.View[int64](sums))
 		return errors.Join(err, failed)
@@ -167,7 +167,7 @@ func (t team) Sum(v []int64) error {
 		}
 	}
 	for to := 1; to < len(t.pipe) && err == nil; to++ {
-		err = t.Send(to, store.Bytes(v))
+		err = t.Send(to, rowbuf.Bytes(v))
 	}
 	return err
 }
@@ -241,7 +241,7 @@ func job(t testing.TB, r *rand.Rand, in picture, g Grid, f function) (picture, C
 // readRow checks that Spans has the runs of Row.
 func readRow(t testing.TB, l *Labels, y int, row []uint32) {
 	spans, err := l.Spans(y, nil)
-	if err = errors.Join(err, l.Row(y, store.Bytes(row))); err != nil {
+	if err = errors.Join(err, l.Row(y, rowbuf.Bytes(row))); err != nil {
 		t.Fatal(err)
 	}
 	var want []label.Span

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"halorun/internal/rowbuf"
 	"halorun/kernels/internal/store"
 )
 
@@ -112,7 +113,7 @@ func (j *joiner) unite(a, b int) {
 // strips in each plane, so they cannot be numbered one by one.
 func (j *joiner) numberSlab(first int) error {
 	end, planes := first+j.grid.down(), j.grid.firstCore(first).planes()
-	j.rows = resized(j.rows, planes*j.grid.Height)
+	j.rows = rowbuf.Resized(j.rows, planes*j.grid.Height)
 	for number := first; number < end; number++ {
 		b, err := j.strips[number].rows.All(&j.buffer)
 		if err != nil {
@@ -172,9 +173,9 @@ func (j *joiner) answer(number int) (err error) {
 		j.labels = append(j.labels, j.rowsOf(number, z)...)
 	}
 	if s.rank == 0 {
-		err = j.replace(&s.rows, store.Bytes(j.labels))
+		err = j.replace(&s.rows, rowbuf.Bytes(j.labels))
 	} else {
-		err = j.put(s.rank, store.Bytes(j.labels))
+		err = j.put(s.rank, rowbuf.Bytes(j.labels))
 	}
 	for column := 0; column < across && err == nil; column++ {
 		j.labels = j.labels[:0]
@@ -186,9 +187,9 @@ func (j *joiner) answer(number int) (err error) {
 			return j.nodes.Err
 		}
 		if s.rank == 0 {
-			err = j.replace(&s.blocks[column].seams, store.Bytes(j.labels))
+			err = j.replace(&s.blocks[column].seams, rowbuf.Bytes(j.labels))
 		} else {
-			err = j.put(s.rank, store.Bytes(j.labels))
+			err = j.put(s.rank, rowbuf.Bytes(j.labels))
 		}
 	}
 	if err != nil {

@@ -2,9 +2,8 @@ package stitch
 
 import (
 	"encoding/binary"
-	"slices"
 
-	"halorun/kernels/internal/store"
+	"halorun/internal/rowbuf"
 	"halorun/kernels/label"
 )
 
@@ -81,7 +80,7 @@ func (p *Packer) Pack(dst []byte, g Grid, block int, pixels []uint32) []byte {
 	}
 	dst = p.packRim(dst, window.back-1, unseen.plane(window.back-1))
 	binary.LittleEndian.PutUint64(dst[start:], uint64(len(dst)-start-sizeBytes))
-	return append(dst, store.Bytes(p.core)...)
+	return append(dst, rowbuf.Bytes(p.core)...)
 }
 
 func (p *Packer) row(z, y int) []label.Span {
@@ -92,7 +91,7 @@ func (p *Packer) row(z, y int) []label.Span {
 // scan finds the runs of a window, and makes an entry for each of their numbers.
 func (p *Packer) scan(pixels []uint32, padded, window cuboid) {
 	face, most := window.face, uint32(0)
-	p.window, p.changes, p.runs, p.ends = window, resized(p.changes, face.width()/64+1), p.runs[:0], append(p.ends[:0], 0)
+	p.window, p.changes, p.runs, p.ends = window, rowbuf.Resized(p.changes, face.width()/64+1), p.runs[:0], append(p.ends[:0], 0)
 	for z := window.front; z < window.back; z++ {
 		for y := face.top; y < face.bottom; y++ {
 			above := (z-padded.front)*padded.face.height() + y - padded.face.top
@@ -205,11 +204,8 @@ func appendAll(b []byte, all ...int) []byte {
 	return b
 }
 
-// resized returns n elements with any content, in the memory of s if possible.
-func resized[T any](s []T, n int) []T { return slices.Grow(s[:0], n)[:n] }
-
 func zeros[T any](s []T, n int) []T {
-	s = resized(s, n)
+	s = rowbuf.Resized(s, n)
 	clear(s)
 	return s
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"halorun/internal/rowbuf"
 	"halorun/kernels/internal/store"
 	"halorun/kernels/label"
 )
@@ -126,9 +127,9 @@ func (w *worker) endPanel(s *strip) error {
 		}
 		w.sortedEnds = append(w.sortedEnds, int64(len(sorted)))
 	}
-	index, err := w.store.Keep(store.Bytes(w.sortedEnds))
+	index, err := w.store.Keep(rowbuf.Bytes(w.sortedEnds))
 	s.panels = append(s.panels, panel{region, index})
-	return cmp.Or(err, region.Write(0, store.Bytes(sorted)))
+	return cmp.Or(err, region.Write(0, rowbuf.Bytes(sorted)))
 }
 
 // reader is the memory of a goroutine in Row and Spans.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"unsafe"
 
-	"halorun/kernels/internal/store"
+	"halorun/internal/rowbuf"
 	"halorun/kernels/label"
 	"halorun/kernels/simd"
 )
@@ -26,7 +26,7 @@ func findChanges(dst []uint64, row []uint32) {
 	done := min(group, len(row))
 	some(0, done, 0)
 	if simd.Uses(simd.AVX2) && len(row) >= 2*group {
-		changesAVX2(&store.Bytes(dst)[1], &row[group], len(row)/group-1)
+		changesAVX2(&rowbuf.Bytes(dst)[1], &row[group], len(row)/group-1)
 		done = len(row) / group * group
 	}
 	some(done, len(row), row[done-1])

@@ -5,8 +5,8 @@ import (
 	"encoding/binary"
 	"math"
 
+	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
-	"halorun/kernels/internal/store"
 )
 
 // A block's summary is all that rank 0 gets of it: the number of its parts at seams in 4 bytes, a member for each of
@@ -81,12 +81,12 @@ func (w *worker) summarise(number int) (err error) {
 			continue
 		}
 		w.summary = binary.LittleEndian.AppendUint32(w.summary[:0], uint32(len(w.members)))
-		w.summary = append(append(w.summary, store.Bytes(w.members)...), store.Bytes(w.links)...)
+		w.summary = append(append(w.summary, rowbuf.Bytes(w.members)...), rowbuf.Bytes(w.links)...)
 		if b.seams, err = w.store.Keep(w.summary); err != nil {
 			return err
 		}
 	}
-	return w.replace(&s.rows, store.Bytes(w.begun))
+	return w.replace(&s.rows, rowbuf.Bytes(w.begun))
 }
 
 // linkAll compares w.own, which is the rim of the given block, with those of the earlier blocks that it sees.

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"halorun/internal/raster"
+	"halorun/internal/rowbuf"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
@@ -58,7 +59,7 @@ func (p *parcel) Get(ctx context.Context, name string) ([]byte, error) {
 
 // read returns a range, in b if that is large enough.
 func (p *parcel) read(ctx context.Context, r storage.Range, b []byte) ([]byte, error) {
-	b = slices.Grow(b[:0], int(r.Len()))[:r.Len()]
+	b = rowbuf.Resized(b, int(r.Len()))
 	_, err := p.ReadAt(ctx, r.From, b)
 	return b, err
 }

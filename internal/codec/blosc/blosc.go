@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"halorun/internal/codec/inflate"
+	"halorun/internal/rowbuf"
 )
 
 const headerBytes = 16
@@ -40,8 +41,6 @@ type frame struct {
 // Decoder holds the buffers of one goroutine. Its zero value is ready for use.
 type Decoder struct{ table, packed, shuffled, bits, edge []byte }
 
-func sized(b []byte, n int) []byte { return slices.Grow(b[:0], n)[:n] }
-
 func number(b []byte) int { return int(binary.LittleEndian.Uint32(b)) }
 
 // Decode fills dst with the bytes from offset on of a frame that holds total bytes. It reads and decodes only the
@@ -62,7 +61,7 @@ func (d *Decoder) Decode(dst []byte, offset, total int, src *io.SectionReader) e
 		if n == size {
 			err = d.decodeBlock(f, dst[:n], packed)
 		} else {
-			d.edge = sized(d.edge, size)
+			d.edge = rowbuf.Resized(d.edge, size)
 			err = d.decodeBlock(f, d.edge, packed)
 			copy(dst, d.edge[skip:])
 		}
@@ -110,7 +109,7 @@ func (d *Decoder) load(f frame, src *io.SectionReader, first, last int) (from in
 	if headerBytes+4*blocks > end {
 		return 0, errLayout
 	}
-	d.table = sized(d.table, 4*blocks)
+	d.table = rowbuf.Resized(d.table, 4*blocks)
 	if err := readAt(src, d.table, headerBytes); err != nil {
 		return 0, err
 	}
@@ -126,7 +125,7 @@ func (d *Decoder) load(f frame, src *io.SectionReader, first, last int) (from in
 			end = min(end, at)
 		}
 	}
-	d.packed = sized(d.packed, end-from)
+	d.packed = rowbuf.Resized(d.packed, end-from)
 	return from, readAt(src, d.packed, from)
 }
 
@@ -141,7 +140,7 @@ func (d *Decoder) decodeBlock(f frame, dst, src []byte) error {
 	byBits := !byBytes && f.flags&bitShuffled != 0 && elements%8 == 0
 	out := dst
 	if byBytes || byBits {
-		d.shuffled = sized(d.shuffled, len(dst))
+		d.shuffled = rowbuf.Resized(d.shuffled, len(dst))
 		out = d.shuffled
 	}
 	if len(out)%streams != 0 {
@@ -164,7 +163,7 @@ func (d *Decoder) decodeBlock(f frame, dst, src []byte) error {
 	case byBytes:
 		unshuffle(dst[:whole], out, f.element)
 	case byBits:
-		d.bits = sized(d.bits, whole)
+		d.bits = rowbuf.Resized(d.bits, whole)
 		unshuffleBits(d.bits, out, elements)
 		unshuffle(dst[:whole], d.bits, f.element)
 	default:

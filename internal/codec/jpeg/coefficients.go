@@ -1,8 +1,7 @@
 package jpeg
 
 import (
-	"unsafe"
-
+	"halorun/internal/rowbuf"
 	"halorun/internal/scratch"
 )
 
@@ -129,5 +128,5 @@ func (s *spilled) load(p *page, number int) error {
 // bytes returns the memory of the page. The file has the same byte order, because only this process
 // reads it.
 func (p *page) bytes() []byte {
-	return unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(p.coefs))), 2*len(p.coefs))
+	return rowbuf.Bytes(p.coefs)
 }

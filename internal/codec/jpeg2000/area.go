@@ -4,11 +4,11 @@ import (
 	"errors"
 	"image"
 	"iter"
-	"slices"
 	"sync"
 
 	"halorun/internal/codec/jpeg2000/ebcot"
 	"halorun/internal/codec/jpeg2000/wavelet"
+	"halorun/internal/rowbuf"
 )
 
 // worker is the memory of one call of Read.
@@ -32,7 +32,7 @@ type planes[T wavelet.Sample] struct {
 var workers = sync.Pool{New: func() any { return new(worker) }}
 
 func resized[T any](memory *[]T, n int) []T {
-	*memory = slices.Grow((*memory)[:0], n)[:n]
+	*memory = rowbuf.Resized(*memory, n)
 	return *memory
 }
 

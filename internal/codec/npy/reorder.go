@@ -4,6 +4,7 @@ import (
 	"io"
 	"slices"
 
+	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
 )
 
@@ -108,7 +109,7 @@ func (r *reordering) copyArea(to []byte, stride box, at, pixel int, length box) 
 		atOnce = 1
 	}
 	n := ((atOnce-1)*row + wanted) * size
-	r.read = slices.Grow(r.read[:0], n)[:n]
+	r.read = rowbuf.Resized(r.read, n)
 	for y := range length[alongY] {
 		if y%atOnce == 0 {
 			if _, err := r.pieces.ReadAt(r.read, int64(at+y*row)*int64(size)); err != nil {

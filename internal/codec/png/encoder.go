@@ -11,6 +11,7 @@ import (
 
 	"halorun/internal/codec/inflate"
 	"halorun/internal/codec/metadata"
+	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
 )
 
@@ -131,7 +132,7 @@ func (e *Encoder) Encode(dst []byte, y int, rows [][]byte) ([]byte, error) {
 	}
 	defer pool.Put(w)
 	n := e.o.rowBytes()
-	raw := slices.Grow(w.raw[:0], len(rows)*(1+n))[:len(rows)*(1+n)]
+	raw := rowbuf.Resized(w.raw, len(rows)*(1+n))
 	w.raw = raw
 	var above []byte
 	for i, row := range rows {

@@ -2,6 +2,7 @@ package samples
 
 import (
 	"halorun/internal/notice"
+	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
 )
 
@@ -41,7 +42,7 @@ func (p *plan) expand() {
 // print converts CMYK to RGB.
 func (p *plan) print(dst, src []byte, w *work) {
 	if inks := p.o.Inks; inks != nil {
-		black := bytesOf(w.values[:])[:w.pixels]
+		black := rowbuf.Bytes(w.values[:])[:w.pixels]
 		for x := range black {
 			black[x] = src[4*x+3]
 		}

@@ -7,6 +7,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/option"
+	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
 )
 
@@ -60,7 +61,9 @@ func (p *plan) unscale() {
 	case u.from == dtype.Int16:
 		apply = func(dst, src []byte, _ *work) { unscaleRow[int16, float32](u, dst, src) }
 	default:
-		apply = func(dst, src []byte, w *work) { unscaleRow[float64, float32](u, dst, bytesOf(w.load(src, u.from))) }
+		apply = func(dst, src []byte, w *work) {
+			unscaleRow[float64, float32](u, dst, rowbuf.Bytes(w.load(src, u.from)))
+		}
 	}
 	c.add(p.floats(), c.bands, apply)
 }
@@ -73,7 +76,7 @@ type unscaler struct {
 
 // wide gives float64.
 func (u unscaler) wide(dst, src []byte, w *work) {
-	unscaleRow[float64, float64](u, dst, bytesOf(w.load(src, u.from)))
+	unscaleRow[float64, float64](u, dst, rowbuf.Bytes(w.load(src, u.from)))
 }
 
 func unscaleRow[S uint8 | uint16 | int16 | float64, D float32 | float64](u unscaler, dst, src []byte) {

@@ -1,8 +1,7 @@
 package samples
 
 import (
-	"unsafe"
-
+	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
 )
 
@@ -17,15 +16,11 @@ func load(room []float64, src []byte, from dtype.Type) []float64 {
 		}
 		return values
 	}
-	dtype.Convert(bytesOf(values), dtype.Float64, src, from, 1, 0)
+	dtype.Convert(rowbuf.Bytes(values), dtype.Float64, src, from, 1, 0)
 	return values
 }
 
 // store fills dst with the nearest samples.
 func store(dst []byte, to dtype.Type, values []float64) {
-	dtype.Convert(dst, to, bytesOf(values), dtype.Float64, 1, 0)
-}
-
-func bytesOf(values []float64) []byte {
-	return unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(values))), 8*len(values))
+	dtype.Convert(dst, to, rowbuf.Bytes(values), dtype.Float64, 1, 0)
 }

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 
 	"halorun/internal/codec/jpeg"
@@ -180,7 +179,7 @@ type tileBuffer struct {
 }
 
 func (b *tileBuffer) shaped(height, rowBytes int) [][]byte {
-	b.bytes, b.rows = sized(b.bytes, height*rowBytes), slices.Grow(b.rows[:0], height)[:height]
+	b.bytes, b.rows = sized(b.bytes, height*rowBytes), rowbuf.Resized(b.rows, height)
 	for y := range b.rows {
 		b.rows[y] = b.bytes[y*rowBytes:][:rowBytes]
 	}

@@ -3,7 +3,6 @@ package zarr
 import (
 	"bytes"
 	"io"
-	"slices"
 	"sync"
 
 	"github.com/klauspost/compress/gzip"
@@ -73,7 +72,7 @@ func (c *chunkWriter) take(w *Writer, planes [][][]byte, depth int, size pyramid
 		return false
 	}
 	stride := size.Width * n
-	c.samples = slices.Grow(c.samples[:0], depth*size.Height*stride)[:depth*size.Height*stride]
+	c.samples = rowbuf.Resized(c.samples, depth*size.Height*stride)
 	if width < size.Width || len(planes[0]) < size.Height || len(planes) < depth {
 		samples.Repeat(c.samples, w.fill)
 	}

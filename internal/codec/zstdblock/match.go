@@ -3,7 +3,8 @@ package zstdblock
 import (
 	"encoding/binary"
 	"math/bits"
-	"slices"
+
+	"halorun/internal/rowbuf"
 )
 
 const (
@@ -75,7 +76,7 @@ func (m *matcher) match(src []byte, lo, hi, sampleBytes int) {
 	}
 	hashed := min(max(8*hashedBits/m.estimate(src[lo:hi]), 4), word) &^ uint32(unit-1)
 	factor := uint64(0x9e3779b185ebca87) << (64 - 8*hashed) // the shift drops the other bytes
-	literals, sequences, n := slices.Grow(m.literals[:0], hi-lo+2*word)[:hi-lo+2*word], m.sequences[:0], 0
+	literals, sequences, n := rowbuf.Resized(m.literals, hi-lo+2*word), m.sequences[:0], 0
 	done, stride := lo, 1
 	m.sequences = sequences
 	for next := max(lo, word); next+word <= hi; {

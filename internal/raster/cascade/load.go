@@ -62,7 +62,7 @@ func (l *Lane) loadPage(ctx context.Context, k Key, p *part, page []byte) error 
 		return nil
 	}
 	rims, have := rowbuf.In(l.rims, len(l.rims)/n, n), l.p.Rounding.Sources(p.completes, height)
-	l.rims, l.page = l.rims[:0], slices.Grow(l.page[:0], l.sheet.rowBytes)[:l.sheet.rowBytes]
+	l.rims, l.page = l.rims[:0], rowbuf.Resized(l.page, l.sheet.rowBytes)
 	var src [][]byte
 	for y := p.completes.Lo; y < p.completes.Hi; y++ {
 		sources := l.p.Rounding.Sources(one(y), height)

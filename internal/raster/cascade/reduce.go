@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"halorun/internal/codec/pyramid"
+	"halorun/internal/rowbuf"
 )
 
 // reduction is some columns of a reduced level.
@@ -39,7 +40,7 @@ func (l *Lane) reduce(f *product) error {
 		}
 		for p.rows.Lo < end {
 			count := min(max(1, pageBytes/n), end-p.rows.Lo)
-			l.page = slices.Grow(l.page[:0], count*n)[:count*n]
+			l.page = rowbuf.Resized(l.page, count*n)
 			for dst := range slices.Chunk(l.page, n) {
 				if err := l.liveRow(dst, reduction{f.Level, columns}, *p, p.rows.Lo); err != nil {
 					return err
@@ -79,7 +80,7 @@ func (l *Lane) partRow(dst []byte, wanted reduction, p part, y int) error {
 		reducer.RowOfPlane(dst, p.z, y, src)
 		return nil
 	}
-	l.row = slices.Grow(l.row[:0], made.Len()*size)[:made.Len()*size]
+	l.row = rowbuf.Resized(l.row, made.Len()*size)
 	reducer.RowOfPlane(l.row, p.z, y, src)
 	copy(dst, l.row[(wanted.columns.Lo-made.Lo)*size:])
 	return nil

@@ -7,6 +7,7 @@ import (
 	"sort"
 	"sync"
 
+	"halorun/internal/rowbuf"
 	"halorun/internal/scratch"
 	"halorun/kernels"
 )
@@ -339,7 +340,7 @@ func (c *Cache) decode(w *worker, b *chunkRow, piece Span) error {
 	at, n := c.inRow(piece)
 	height, decoded := b.Hi-b.Lo, false
 	if b.spilled {
-		w.piece = slices.Grow(w.piece[:0], height*n)[:height*n]
+		w.piece = rowbuf.Resized(w.piece, height*n)
 	}
 	for area := range c.src.areas(b.Span, piece) {
 		first, size := c.inRow(Span{area.Min.X, area.Max.X})
@@ -383,7 +384,7 @@ func (c *Cache) copyRows(b *chunkRow, s *slab, y int, dst [][]byte) error {
 		}
 		from := dst[0][at : at+n]
 		if len(dst) > 1 { // short rows are not worth a system call each
-			*buffer = slices.Grow((*buffer)[:0], len(dst)*n)[:len(dst)*n]
+			*buffer = rowbuf.Resized(*buffer, len(dst)*n)
 			from = *buffer
 		}
 		if _, err := c.heap.ReadAt(from, b.at+int64(at)*int64(b.Hi-b.Lo)+int64(y)*int64(n)); err != nil {

@@ -4,8 +4,8 @@ import (
 	"image"
 	"math"
 	"slices"
-	"unsafe"
 
+	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
 )
 
@@ -265,7 +265,7 @@ func (s *Sum) finish(r *openRow) {
 			}
 		}
 	}
-	dtype.Convert(r.dst, t, bytesOf(r.sums), dtype.Float64, gain(t), 0)
+	dtype.Convert(r.dst, t, rowbuf.Bytes(r.sums), dtype.Float64, gain(t), 0)
 	if s.next != nil {
 		s.next.Add(r.dst)
 	}
@@ -275,8 +275,4 @@ func fill[T any](all []T, v T) {
 	for i := range all {
 		all[i] = v
 	}
-}
-
-func bytesOf(values []float64) []byte {
-	return unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(values))), 8*len(values))
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 
+	"halorun/internal/rowbuf"
 	"halorun/internal/storage"
 )
 
@@ -121,7 +122,7 @@ func (w *partWriter) pass(ctx context.Context, number int, p *openPart, pieces s
 	for _, s := range pieces {
 		for at := s.From; at < s.To; at += pieceBytes {
 			n := min(s.To-at, pieceBytes)
-			piece = slices.Grow(piece[:0], int(n))[:n]
+			piece = rowbuf.Resized(piece, int(n))
 			w.mu.Lock()
 			if !wanted() {
 				w.mu.Unlock()

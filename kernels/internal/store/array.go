@@ -1,15 +1,9 @@
 package store
 
 import (
-	"unsafe"
-
+	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
 )
-
-// Bytes is the inverse of dtype.View.
-func Bytes[T any](s []T) []byte {
-	return unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(s))), len(s)*int(unsafe.Sizeof(*new(T))))
-}
 
 // An Array caches so many pages of so many elements.
 const cachedPages, pageLength = 256, 1024
@@ -43,7 +37,7 @@ func (a *Array[T]) Len() int { return a.length }
 func (a *Array[T]) Append(v T) {
 	if a.length%pageLength == 0 && a.Err == nil {
 		var r Region
-		r, a.Err = a.Store.Keep(Bytes(make([]T, pageLength)))
+		r, a.Err = a.Store.Keep(rowbuf.Bytes(make([]T, pageLength)))
 		a.pages = append(a.pages, page[T]{Region: r})
 	}
 	a.length++
@@ -76,7 +70,7 @@ func (a *Array[T]) load(number int) []T {
 	}
 	if a.loads >= cachedPages {
 		old := &a.pages[s.page]
-		a.Err, old.elements = old.Write(0, Bytes(old.elements)), nil
+		a.Err, old.elements = old.Write(0, rowbuf.Bytes(old.elements)), nil
 	}
 	if a.Err == nil {
 		var b []byte

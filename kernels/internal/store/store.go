@@ -3,10 +3,10 @@ package store
 
 import (
 	"io"
-	"slices"
 	"sync"
 
 	"halorun/internal/machine"
+	"halorun/internal/rowbuf"
 )
 
 // File is a scratch file. It is safe for concurrent use.
@@ -98,7 +98,7 @@ func (r Region) Read(at int64, n int, buffer *[]byte) ([]byte, error) {
 	if r.file == nil {
 		return r.memory[at:][:n], nil
 	}
-	*buffer = slices.Grow((*buffer)[:0], n)[:n]
+	*buffer = rowbuf.Resized(*buffer, n)
 	if n == 0 {
 		return nil, nil
 	}
@@ -114,7 +114,7 @@ func (r Region) Draft(buffer *[]byte) []byte {
 	if r.file == nil {
 		return r.memory
 	}
-	*buffer = slices.Grow((*buffer)[:0], int(r.size))[:r.size]
+	*buffer = rowbuf.Resized(*buffer, int(r.size))
 	return *buffer
 }
 

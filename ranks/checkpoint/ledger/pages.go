@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"halorun/internal/files"
+	"halorun/internal/rowbuf"
 )
 
 // PageFile is a file of the ledger that is written once and can be removed by itself. Each page follows its
@@ -87,7 +88,7 @@ func (f PageFile) Pages() iter.Seq2[[]byte, error] {
 		for number := 0; ; number++ {
 			_, err := io.ReadFull(file, header)
 			n := int(min(int64(binary.LittleEndian.Uint32(header)), st.Size()))
-			*page = slices.Grow((*page)[:0], n)[:n]
+			*page = rowbuf.Resized(*page, n)
 			if err == nil {
 				_, err = io.ReadFull(file, *page)
 			}

@@ -4,8 +4,8 @@ package ebcot
 import (
 	"errors"
 	"math"
-	"slices"
 
+	"halorun/internal/rowbuf"
 	"halorun/kernels/simd"
 )
 
@@ -115,7 +115,7 @@ func (d *Decoder) Decode(b *Block) error {
 func (d *Decoder) prepare(b *Block) {
 	d.across, d.down = (b.Width+7)/8, (b.Height+3)/4
 	n := (d.across+1)*(d.down+2) + 1
-	d.groups = slices.Grow(d.groups[:0], n)[:n]
+	d.groups = rowbuf.Resized(d.groups, n)
 	clear(d.groups)
 	for y := range d.down {
 		rows := uint64(1)<<min(4, b.Height-4*y) - 1

@@ -4,7 +4,8 @@ package wavelet
 
 import (
 	"image"
-	"slices"
+
+	"halorun/internal/rowbuf"
 )
 
 // Sample chooses the wavelet: int32 for the reversible 5/3, and float32 for the irreversible 9/7.
@@ -66,7 +67,7 @@ func Inverse[T Sample](dst Plane[T], resolution image.Rectangle, bands [4]Plane[
 	fed := image.Rectangle{Min: window.Min.Div(2).Mul(2), Max: window.Max.Add(image.Pt(1, 1)).Div(2).Mul(2)}.Inset(-f.steps)
 	pairs := (fed.Dx()/2 + 7) &^ 7
 	width, skipped := 2*pairs, window.Min.X-fed.Min.X+f.steps
-	scratch.memory = slices.Grow(scratch.memory[:0], 8*width)[:8*width]
+	scratch.memory = rowbuf.Resized(scratch.memory, 8*width)
 	part := func(i int) []T { return scratch.memory[i*width:][:width] }
 	halves, rows, carried := [2][]T{part(0), part(1)}, [2][]T{part(2), part(3)}, scratch.memory[4*width:]
 

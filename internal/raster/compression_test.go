@@ -39,7 +39,7 @@ func TestCompressedTIFF(t *testing.T) {
 				t.Fatal(err)
 			}
 			w := NewWriter(context.Background(), local.Of(f), o, i == 1)
-			if w.Direct() {
+			if isDirect(w) {
 				t.Errorf("%s: direct", c)
 			}
 			if err := w.Begin(); err != nil {

@@ -36,7 +36,6 @@ func newChunkWriter(o Output, to *storage.Cursor) *chunkWriter {
 	return &chunkWriter{out: o, to: to, all: c, lane: c.NewLane(c.ChunkRowBytes())}
 }
 
-func (w *chunkWriter) Direct() bool { return false }
 func (w *chunkWriter) Begin() error { return nil }
 func (w *chunkWriter) Abort()       { w.all.Close() }
 

@@ -44,9 +44,6 @@ func newSegmentWriter(o Output, e Encoder, j joiner) *SegmentWriter {
 	return &SegmentWriter{Encoder: e, joiner: j, out: o, order: inOrder{height: o.Height}}
 }
 
-// Direct implements Writer.
-func (w *SegmentWriter) Direct() bool { return false }
-
 // SegmentAt returns the number of rows of the segment that begins at row y.
 func (o Output) SegmentAt(e Encoder, y int) int { return min(e.SegmentRows(), o.Height-y) }
 

@@ -26,8 +26,6 @@ type Writer interface {
 	Finish() error
 	// Abort gives up. It may be called at any time.
 	Abort()
-	// Direct reports whether rows may be written in any order.
-	Direct() bool
 }
 
 // destination is where a Writer puts its bytes.
@@ -37,8 +35,8 @@ type destination struct {
 }
 
 // NewWriter returns a writer of the picture o to f, which works until ctx ends. Output.Check must have
-// accepted o. The writer is direct if the format allows it and f is not a stream. To a stream it writes
-// the same bytes in order.
+// accepted o. Rows may come in any order if the format allows it and f is not a stream. To a stream it
+// writes the same bytes in order.
 func NewWriter(ctx context.Context, f storage.Writer, o Output, stream bool) Writer {
 	to := destination{&storage.Cursor{Context: ctx, Writer: f}, stream}
 	if o.InChunks() {
@@ -71,8 +69,6 @@ func Clipped(w Writer, clip func(Extent) Extents) Writer {
 	p.clip = clip
 	return &p
 }
-
-func (w *plainWriter) Direct() bool { return w.direct }
 
 func (w *plainWriter) Begin() error {
 	_, err := w.file.WriteAt(w.layout.header, 0)

@@ -98,12 +98,12 @@ func write(t testing.TB, p *pixels, format string, stream bool, next func() int)
 		runs = append(runs, [2]int{y, y + n})
 		y += n
 	}
-	if w.Direct() {
+	if isDirect(w) {
 		p.random().Shuffle(len(runs), func(i, j int) { runs[i], runs[j] = runs[j], runs[i] })
 	}
 	for i, r := range runs {
 		by := w
-		if w.Direct() && i%2 == 1 {
+		if isDirect(w) && i%2 == 1 {
 			by = NewWriter(context.Background(), local.Of(f), o, stream) // as another process would do
 		}
 		rows := p.rows(r[0], r[1])
@@ -228,7 +228,7 @@ func TestWritersWantAllRowsInOrder(t *testing.T) {
 		}
 		defer null.Close()
 		w := NewWriter(context.Background(), local.Stream(null), p.output(format), true)
-		if w.Direct() {
+		if isDirect(w) {
 			t.Errorf("%s: direct to a stream", format)
 		}
 		if err := w.Begin(); err != nil {
@@ -345,4 +345,10 @@ func TestPNGStopsAtTheFirstError(t *testing.T) {
 		}
 		w.Abort()
 	}
+}
+
+// isDirect reports whether a writer takes rows in any order.
+func isDirect(w Writer) bool {
+	plain, ok := w.(*plainWriter)
+	return ok && plain.direct
 }

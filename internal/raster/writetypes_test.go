@@ -36,7 +36,7 @@ func written(t *testing.T, o Output, samples []byte) []byte {
 			t.Fatal(err)
 		}
 		back := make([]byte, len(rows[0]))
-		if w.Direct() {
+		if isDirect(w) {
 			if err := o.ReadBack(local.Read(context.Background(), f), 1, [][]byte{back}); err != nil || !bytes.Equal(back, rows[1]) {
 				t.Errorf("%s: read back %q, %v", o.Format, back, err)
 			}

@@ -37,4 +37,3 @@ func (noWriter) Begin() error                  { return nil }
 func (noWriter) WriteRows(int, [][]byte) error { return nil }
 func (noWriter) Finish() error                 { return nil }
 func (noWriter) Abort()                        {}
-func (noWriter) Direct() bool                  { return false }

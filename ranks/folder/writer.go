@@ -27,7 +27,6 @@ type featureWriter struct {
 
 func (featureWriter) Begin() error { return nil }
 func (featureWriter) Abort()       {}
-func (featureWriter) Direct() bool { return false }
 
 func (w featureWriter) Finish() error {
 	_, err := w.to.Write(w.Features().Encode())

@@ -15,7 +15,6 @@ type Image struct {
 	Width, Height int
 	Channels      int // 1 for grey, 3 for RGB; ParseAbbreviated may return others
 	Depth         int // bits per sample, always 8
-	Progressive   bool
 	Orientation   int // as in EXIF, 1 to 8; ReadRows does not apply it
 	Meta          metadata.Metadata
 	Notices       notice.List // for the user: what was dropped
@@ -151,7 +150,7 @@ func skipped(marker byte) bool {
 }
 
 func (m *Image) finish(meta collector) {
-	m.Width, m.Height, m.Progressive = m.frame.width, m.frame.height, m.frame.progressive
+	m.Width, m.Height = m.frame.width, m.frame.height
 	m.Channels = 3
 	switch comps := m.frame.comps; len(comps) {
 	case 1:

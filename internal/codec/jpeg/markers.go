@@ -3,7 +3,6 @@ package jpeg
 // Markers (T.81, table B.1), without the byte 0xff.
 const (
 	markerSOF0  = 0xc0 // baseline; most markers up to 0xcf begin other types of frames
-	markerSOF1  = 0xc1 // extended sequential
 	markerSOF2  = 0xc2 // progressive
 	markerSOF9  = 0xc9 // extended sequential, arithmetic-coded
 	markerSOF10 = 0xca // progressive, arithmetic-coded
@@ -11,12 +10,10 @@ const (
 	markerJPG   = 0xc8
 	markerDAC   = 0xcc
 	markerRST0  = 0xd0
-	markerRST7  = 0xd7
 	markerSOI   = 0xd8
 	markerEOI   = 0xd9
 	markerSOS   = 0xda
 	markerDQT   = 0xdb
-	markerDNL   = 0xdc
 	markerDRI   = 0xdd
 	markerAPP0  = 0xe0
 	markerAPP1  = 0xe1

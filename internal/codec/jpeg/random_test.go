@@ -214,3 +214,6 @@ func TestMemory(t *testing.T) {
 		t.Errorf("%d scratch files, of which %d are still open", len(files.Made()), files.Open())
 	}
 }
+
+// Skip skips the next n rows, which is faster than reading them.
+func (s *Stream) Skip(n int) { s.seek(s.y + n) }

@@ -54,8 +54,6 @@ func upsampleWider(dst, samples []byte, at, n int) {
 	upsampleWiderAVX2(&dst[0], &samples[at], blocks)
 }
 
-func upsampleTaller(dst, near, far []byte, n, bias int) { upsampleTallerGo(dst, near, far, n, bias) }
-
 // upsampleBoth may write up to 30 additional bytes.
 func upsampleBoth(dst, samples []byte, near, far, n int) {
 	if !vectors {

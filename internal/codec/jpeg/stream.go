@@ -64,9 +64,6 @@ func (s *Stream) ReadRows(dst [][]byte) error {
 	return nil
 }
 
-// Skip skips the next n rows, which is faster than reading them.
-func (s *Stream) Skip(n int) { s.seek(s.y + n) }
-
 // reaches reports whether row y can be read next: the rows of MCUs that it needs are still buffered
 // or not yet decoded.
 func (s *Stream) reaches(y int) bool {

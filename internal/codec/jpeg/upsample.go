@@ -49,9 +49,9 @@ func upsampleWiderGo(dst, samples []byte, at, n int) {
 	}
 }
 
-// upsampleTallerGo computes n samples between two rows. bias is 1 if far is the row above, and 2 if
+// upsampleTaller computes n samples between two rows. bias is 1 if far is the row above, and 2 if
 // it is the row below.
-func upsampleTallerGo(dst, near, far []byte, n, bias int) {
+func upsampleTaller(dst, near, far []byte, n, bias int) {
 	near, far, dst = near[:n], far[:n], dst[:n]
 	for i := range dst {
 		dst[i] = byte((3*int(near[i]) + int(far[i]) + bias) >> 2)

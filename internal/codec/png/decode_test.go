@@ -175,9 +175,6 @@ func TestStreamUse(t *testing.T) {
 	s, _ = m.Stream()
 	_ = s.ReadRows(rows[:1])
 	_ = s.Close() // goleak reports a goroutine that does not end
-	if m.Random() {
-		t.Error("Random is true, but PNG is decoded from top to bottom")
-	}
 	clear(rows[0])
 	if err := m.ReadRows(1999, rows[:1]); err != nil || !bytes.Equal(rows[0], want[len(want)-900:]) {
 		t.Error("only the last row:", err)

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"hash/adler32"
 	"io"
+	"math"
 	"math/rand/v2"
 	"testing"
 
@@ -242,4 +243,27 @@ func mustDecode(t testing.TB, b []byte) (*Image, []byte) {
 		t.Fatal(err)
 	}
 	return m, samples
+}
+
+// Stream returns a stream of all rows, which takes about Memory bytes. A goroutine decompresses
+// ahead until the stream is closed.
+func (m *Image) Stream() (*Stream, error) { return m.StreamIn(math.MaxInt64, nil) }
+
+// ReadRows reads rows with a new Stream, beginning with row y.
+func (m *Image) ReadRows(y int, dst [][]byte) error {
+	if y < 0 || len(dst) > m.Height-y {
+		return fmt.Errorf("rows %d to %d do not exist; the image has %d rows", y, y+len(dst)-1, m.Height)
+	}
+	s, err := m.Stream()
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	skip := make([]byte, m.Width*m.Channels)
+	for range y {
+		if err := s.ReadRows([][]byte{skip}); err != nil {
+			return err
+		}
+	}
+	return s.ReadRows(dst)
 }

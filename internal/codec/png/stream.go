@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 
 	"halorun/internal/codec/inflate"
 	"halorun/internal/scratch"
@@ -47,10 +46,6 @@ type Stream struct {
 
 var errClosed = errors.New("the stream is closed")
 
-// Stream returns a stream of all rows, which takes about Memory bytes. A goroutine decompresses
-// ahead until the stream is closed.
-func (m *Image) Stream() (*Stream, error) { return m.StreamIn(math.MaxInt64, nil) }
-
 // StreamIn returns a Stream that takes about the given number of bytes, but not fewer than Least.
 // If an interlaced picture needs more, its even rows go into a scratch file.
 func (m *Image) StreamIn(memory int64, file scratch.Maker) (*Stream, error) {
@@ -71,28 +66,6 @@ func (m *Image) StreamIn(memory int64, file scratch.Maker) (*Stream, error) {
 	s.stop, s.done = make(chan struct{}), make(chan struct{})
 	go s.inflate()
 	return s, nil
-}
-
-// Random always returns false: ReadRows also decodes all rows above.
-func (m *Image) Random() bool { return false }
-
-// ReadRows reads rows with a new Stream, beginning with row y.
-func (m *Image) ReadRows(y int, dst [][]byte) error {
-	if y < 0 || len(dst) > m.Height-y {
-		return fmt.Errorf("rows %d to %d do not exist; the image has %d rows", y, y+len(dst)-1, m.Height)
-	}
-	s, err := m.Stream()
-	if err != nil {
-		return err
-	}
-	defer s.Close()
-	skip := make([]byte, m.Width*m.Channels)
-	for range y {
-		if err := s.ReadRows([][]byte{skip}); err != nil {
-			return err
-		}
-	}
-	return s.ReadRows(dst)
 }
 
 // Keeps reports whether a Stream stores half of the picture before it delivers a row. It does so if

@@ -40,11 +40,6 @@ type rowFilter func(dst []byte, src [][]byte, down, deep cover)
 // mostSources is the most rows that a rowFilter gets.
 const mostSources = 3 * 3
 
-// Reducer returns the one that makes the level after the given one.
-func (l Layout) Reducer(s Samples, f Filter, from int) *Reducer {
-	return l.ReducerOf(s, f, from, Span{0, l.Levels[from+1].Width})
-}
-
 // Grain returns a number of pixels. The results in a run of so many may depend on each other, by a rounding.
 func (s Samples) Grain() int {
 	if s.hasByteAverager() && (s.Alpha || s.Nodata != "") {
@@ -62,8 +57,8 @@ func (l Layout) SourceColumns(from int, columns Span, grain int) Span {
 	return l.Rounding.Sources(columns, width)
 }
 
-// ReducerOf is Reducer for some columns of the next level, which begin and end at multiples of the Grain or with the
-// level. Its source rows have their SourceColumns.
+// ReducerOf returns the Reducer for some columns of the level after the given one. They begin and end at multiples of
+// the Grain or with the level. Its source rows have their SourceColumns.
 func (l Layout) ReducerOf(s Samples, f Filter, from int, columns Span) *Reducer {
 	across := newAxis(l.Rounding, l.Levels[from].Width)
 	across.first, across.from, across.to = columns.Lo, l.SourceColumns(from, columns, s.Grain()).Len(), columns.Len()

@@ -28,7 +28,7 @@ func TestVoxelsEqualTheirDefinition(t *testing.T) {
 			}
 		}
 		got := make([]byte, from.Width/2*s.PixelBytes())
-		l.Reducer(s, filter, 0).RowOfPlane(got, z, y, src)
+		l.ReducerOf(s, filter, 0, Span{0, l.Levels[1].Width}).RowOfPlane(got, z, y, src)
 		for x := range from.Width / 2 {
 			var sum, total float64
 			counts, columns := make(map[float64]int), Down.Sources(Span{x, x + 1}, from.Width)

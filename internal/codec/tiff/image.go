@@ -21,7 +21,7 @@ type Image struct {
 	Stored        samples.Layout
 	Channels      int // bytes of a pixel, after Deliver
 	Depth         int // bits per sample in the file
-	Orientation   int // as in EXIF, 1 to 8; ReadRows does not apply it
+	Orientation   int // as in EXIF, 1 to 8; ReadArea does not apply it
 	Big           bool
 	Compression   string // a name for people
 	Meta          metadata.Metadata

@@ -348,3 +348,6 @@ func (p *picture) eight(v uint64) byte {
 	}
 	return byte(float64(v*255)/float64(int(1)<<p.bits-1) + 0.5)
 }
+
+// ReadRows reads whole rows into dst, beginning with row y.
+func (m *Image) ReadRows(y int, dst [][]byte) error { return m.ReadArea(0, y, dst) }

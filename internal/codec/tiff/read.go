@@ -32,9 +32,6 @@ func (m *Image) Block() (width, height int) {
 // Decoded returns how many pixels of the picture have been decoded, including repetitions.
 func (m *Image) Decoded() int64 { return m.decoded.Load() }
 
-// ReadRows reads whole rows into dst, beginning with row y.
-func (m *Image) ReadRows(y int, dst [][]byte) error { return m.ReadArea(0, y, dst) }
-
 // ReadArea reads the area whose top left pixel is at x and y. The rows of dst have the same length, and
 // Channels bytes for each pixel. Each call decodes the blocks under its area, and keeps none of them.
 func (m *Image) ReadArea(x, y int, dst [][]byte) error {

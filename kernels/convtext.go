@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"gonum.org/v1/gonum/mat"
+
+	"halorun/internal/readable"
 )
 
 const (
@@ -117,7 +119,7 @@ func (k *kernelRows) add(label string, entries []string) error {
 	case k.count == maxKernelSide:
 		return fmt.Errorf("too many rows; the limit is %d", maxKernelSide)
 	case k.count > 0 && len(entries) != k.length && !slices.ContainsFunc(entries, isMinus):
-		return fmt.Errorf("%s has %s, but %s has %d; all rows must have the same length", label, plural(len(entries), "entry", "entries"), k.first, k.length)
+		return fmt.Errorf("%s has %s, but %s has %d; all rows must have the same length", label, readable.Count(len(entries), "entry", "entries"), k.first, k.length)
 	}
 	for j, e := range entries {
 		v, err := strconv.ParseFloat(plainNumber(e), 64)
@@ -172,13 +174,6 @@ func plainNumber(text string) string {
 }
 
 func isMinus(entry string) bool { return plainNumber(entry) == "-" }
-
-func plural(n int, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, many)
-}
 
 // kernel returns the kernel. It returns an error if a side is even, because the kernel would have
 // no centre.

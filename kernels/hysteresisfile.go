@@ -15,13 +15,13 @@ import (
 //
 //	row of the file │ candidates │ edges │, 64 pixels in each word; the adjacent rows of other ranks are included
 type hysteresisFile struct {
-	width, words int
-	own          runSet   // the rows on this rank
-	file         *rowFile // these rows and the adjacent rows of other ranks
-	strips       []strip
-	work         *hysteresis
-	buffer       []byte    // for a few rows of the file
-	buffers      sync.Pool // of *hysteresisRow
+	words   int
+	own     runSet   // the rows on this rank
+	file    *rowFile // these rows and the adjacent rows of other ranks
+	strips  []strip
+	work    *hysteresis
+	buffer  []byte    // for a few rows of the file
+	buffers sync.Pool // of *hysteresisRow
 }
 
 // strip is a set of rows that is in memory at the same time.
@@ -40,7 +40,7 @@ type hysteresisRow struct {
 const chunkBytes = 1 << 20
 
 func newHysteresisFile(width int, runs []Rows, room Room) (*hysteresisFile, error) {
-	h := &hysteresisFile{width: width, words: (width + 63) / 64, own: newRunSet(runs)}
+	h := &hysteresisFile{words: (width + 63) / 64, own: newRunSet(runs)}
 	h.work = newHysteresis(width, nil)
 	h.buffers.New = func() any {
 		return &hysteresisRow{make([]uint64, 2*h.words), make([]byte, 16*h.words)}

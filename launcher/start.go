@@ -47,7 +47,7 @@ func (l *launch) start(ctx context.Context, name string) (*job, error) {
 	}
 	plan.Placement = slices.DeleteFunc(plan.Placement, func(id int) bool { return c.SkipUnreachable && j.agents[id] == nil })
 	j.roster = roster.New(plan)
-	return j, l.checkReached(ctx, hosts, l.requiredErrors(ctx, hosts, errs))
+	return j, l.checkReached(ctx, l.requiredErrors(ctx, hosts, errs))
 }
 
 // plan describes the job for its roster. All names of this machine become one host, the head.
@@ -117,7 +117,7 @@ func (l *launch) isSpare(host hostfiles.Host) bool {
 }
 
 // checkReached returns an error if the job cannot start because hosts were not reached.
-func (l *launch) checkReached(ctx context.Context, hosts []hostfiles.Host, errs []error) error {
+func (l *launch) checkReached(ctx context.Context, errs []error) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}

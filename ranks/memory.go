@@ -291,7 +291,7 @@ func (j Job) mostTileRows(p *recipe.Picture, s kernels.Stage, encodes bool, size
 
 // budget returns the memory for a stage's decision. before is the number of bytes that the previous
 // decision still uses.
-func (r *Rank) budget(stage int, before int64) kernels.Room {
+func (r *Rank) budget(before int64) kernels.Room {
 	bytes, stages := r.waitingBytes(), int64(0)
 	for i, s := range r.picture.Stages {
 		if r.job.Memory > 0 {

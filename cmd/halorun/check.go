@@ -142,13 +142,13 @@ func probeHosts(ctx context.Context, c *cli.Context, o hostOptions) (*check, err
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
-	found := newCheck(o.hosts, result, config.RemotePath, err)
+	found := newCheck(result, config.RemotePath, err)
 	found.addAdvice(spec.Network)
 	return found, nil
 }
 
 // newCheck combines the reports of the launcher and of the processes on the hosts.
-func newCheck(hosts []hostfiles.Host, result *launcher.Result, remotePath string, failure error) *check {
+func newCheck(result *launcher.Result, remotePath string, failure error) *check {
 	found := &check{Hosts: []hostCheck{}, Pairs: []pairCheck{}, Problems: []string{}, Advice: []string{}}
 	reports := make(map[string]member.Probed)
 	for _, r := range result.Ranks {

@@ -57,11 +57,8 @@ type Samples struct {
 func unsigned(bits int) string { return fmt.Sprint("uint", bits) }
 
 // Describe reads only headers. It also describes samples that Open refuses. Errors are of type *InputError.
-func Describe(in storage.File, name string) (*Description, error) { return DescribeAs(in, name, "") }
-
-// DescribeAs is Describe with Options.Axes for an array.
-func DescribeAs(in storage.File, name, axes string) (*Description, error) {
-	return DescribeWith(in, name, Options{Axes: axes})
+func Describe(in storage.File, name string) (*Description, error) {
+	return DescribeWith(in, name, Options{})
 }
 
 // DescribeWith is Describe with Options.Axes and Options.Reader.

@@ -344,12 +344,12 @@ func (a *agent) kill(member uint32) {
 	}
 }
 
-// signalRanks sends a signal to all ranks and to the processes that they started.
-func (a *agent) signalRanks(s syscall.Signal) {
+// killRanks kills all ranks and the processes that they started.
+func (a *agent) killRanks() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, c := range a.children {
-		process.SignalGroup(c.cmd.Process.Pid, s)
+		process.SignalGroup(c.cmd.Process.Pid, syscall.SIGKILL)
 	}
 }
 
@@ -373,7 +373,7 @@ func (a *agent) endRanks(grace time.Duration) {
 		case <-time.After(grace):
 		}
 	}
-	a.signalRanks(syscall.SIGKILL)
+	a.killRanks()
 	if grace == 0 {
 		a.relays.kill()
 	}

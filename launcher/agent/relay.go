@@ -62,7 +62,7 @@ func (r *relays) open(m *control.Open) {
 	if err == nil {
 		cmd := process.Detached(path, m.Args)
 		cmd.Env = append(cmd.Env, r.agent.stock.env()...) // for the check of a spare
-		p.Local, err = process.Start(r.agent.spawner, cmd, nil)
+		p.Local, err = process.Start(r.agent.spawner, cmd)
 	}
 	if err != nil {
 		ended.Error = err.Error()

@@ -52,7 +52,6 @@ var DiskErrors = map[string]syscall.Errno{"diskfull": syscall.ENOSPC, "eio": sys
 // injector makes the failures happen in a rank process.
 type injector struct {
 	todo []Injection
-	self *client.Rank
 	tell func() // reports this rank's progress to the launcher
 
 	mu    sync.Mutex
@@ -61,8 +60,8 @@ type injector struct {
 	disk  map[string]syscall.Errno // errors of writes, by step
 }
 
-func newInjector(todo []Injection, self *client.Rank) *injector {
-	return &injector{todo: todo, self: self, disk: make(map[string]syscall.Errno)}
+func newInjector(todo []Injection) *injector {
+	return &injector{todo: todo, disk: make(map[string]syscall.Errno)}
 }
 
 // probe returns the functions that the rank calls at its steps.

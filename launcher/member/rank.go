@@ -61,7 +61,7 @@ func rankMain(ctx context.Context, began time.Time) error {
 		// On other hosts the launcher does not remove old jobs, so one rank does.
 		pruneBeside(ctx, c.Dir, self.Host)
 	}
-	inject := newInjector(spec.Inject, self)
+	inject := newInjector(spec.Inject)
 	r := newProgram(began, spec, inject.probe())
 	defer r.Close()
 	inject.tell = func() { tellProgress(self, r) }

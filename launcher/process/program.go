@@ -29,9 +29,8 @@ type Local struct {
 	ended   chan Exit // holds how it ended
 }
 
-// Start starts cmd, which inherits files from descriptor 3 on. If cmd has a Stderr, the
-// program's Stderr is empty.
-func Start(k *Spawner, cmd *exec.Cmd, files []*os.File) (*Local, error) {
+// Start starts cmd. If cmd has a Stderr, the program's Stderr is empty.
+func Start(k *Spawner, cmd *exec.Cmd) (*Local, error) {
 	p := &Local{cmd: cmd, ended: make(chan Exit, 1)}
 	var err error
 	p.Streams, err = k.Spawn(cmd, nil, func(theirs [3]*os.File) {
@@ -39,7 +38,6 @@ func Start(k *Spawner, cmd *exec.Cmd, files []*os.File) (*Local, error) {
 		if cmd.Stderr == nil {
 			cmd.Stderr = theirs[2]
 		}
-		cmd.ExtraFiles = files
 	})
 	if err != nil {
 		return nil, err

@@ -58,7 +58,7 @@ func (s *Setup) Start(args, env []string) (*process.Local, error) {
 	if env != nil {
 		cmd.Env = env
 	}
-	return process.Start(s.Spawner, cmd, nil)
+	return process.Start(s.Spawner, cmd)
 }
 
 // Agent is an agent that has answered.

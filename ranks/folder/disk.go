@@ -57,7 +57,7 @@ func (s *store) makeFolder(path string) (renamable bool, err error) {
 }
 
 func (toDisk) commit(p *pending, r *Record) error {
-	if err := p.store.job.measure(p.store.ctx, p.Draft(), true, r); err != nil {
+	if err := p.store.job.measure(p.store.ctx, p.Draft(), r); err != nil {
 		return err
 	}
 	return p.publish(r.Durable)

@@ -60,10 +60,10 @@ func measureFolder(ctx context.Context, path string, f *storage.Folder, isDraft,
 	return size, written, err
 }
 
-// measure describes an output or its draft in a record, whose Folder is set.
-func (j *Job) measure(ctx context.Context, path string, isDraft bool, r *Record) (err error) {
+// measure describes the draft of an output in a record, whose Folder is set.
+func (j *Job) measure(ctx context.Context, path string, r *Record) (err error) {
 	if r.Folder != "" {
-		r.Bytes, r.Written, err = measureFolder(ctx, path, raster.FolderOf(r.Folder), isDraft, j.Update)
+		r.Bytes, r.Written, err = measureFolder(ctx, path, raster.FolderOf(r.Folder), true, j.Update)
 		return err
 	}
 	st, err := os.Stat(path)

@@ -14,6 +14,7 @@ import (
 
 	"halorun/internal/machine"
 	"halorun/internal/storage/head"
+	"halorun/kernels"
 	"halorun/ranks"
 	"halorun/ranks/meter"
 )
@@ -333,7 +334,7 @@ func (m *tally) report() ranks.Report {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	r := ranks.Report{
-		KernelPath: kernelPath(), Transport: m.large.Transport, DecodedPixels: m.decoded.Load(), BytesSent: m.sent.Load(), BytesReceived: m.received.Load(),
+		KernelPath: kernels.Path(), Transport: m.large.Transport, DecodedPixels: m.decoded.Load(), BytesSent: m.sent.Load(), BytesReceived: m.received.Load(),
 		Seconds: ranks.Seconds{
 			Start: sec(&m.started), Scatter: sec(&m.wait), Read: sec(&m.read), Compute: sec(&m.compute), Gather: sec(&m.gather), Write: sec(&m.write),
 		},

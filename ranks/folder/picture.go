@@ -22,8 +22,6 @@ import (
 	"halorun/ranks/sink"
 )
 
-func kernelPath() string { return kernels.Path() }
-
 // work is a picture that a lane processes.
 type work struct {
 	*Entry

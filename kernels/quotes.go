@@ -3,12 +3,12 @@ package kernels
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
-	"sync"
 	"unicode"
 	"unicode/utf8"
+
+	"halorun/internal/lazy"
 )
 
 // Only the parameters of python and exec know quotes, because only their values can be any text. So can the names of
@@ -92,7 +92,7 @@ func splitQuoted(s string) (parts []string) {
 }
 
 // Other backslashes stay, as in sh, so that patterns and printf's formats arrive as they were typed.
-var escapes = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\\(["\\]|x\{[0-9A-F]{2}\})`) })
+var escapes = lazy.Regexp(`\\(["\\]|x\{[0-9A-F]{2}\})`)
 
 // unquote removes the quotes around the whole value of a parameter.
 func unquote(key, text string) (string, error) {

@@ -9,14 +9,13 @@ import (
 	"math"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 	"unicode/utf8"
 
+	"halorun/internal/lazy"
 	"halorun/kernels/dtype"
 )
 
@@ -100,7 +99,7 @@ func checkUserCode(needed, missing string) func(Args) error {
 	}
 }
 
-var hashedPath = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?s)^/.*#[0-9a-f]{64}$`) })
+var hashedPath = lazy.Regexp(`(?s)^/.*#[0-9a-f]{64}$`)
 
 // normaliseCodeFile returns the absolute path of a file, # and the SHA-256 of its content.
 func normaliseCodeFile(text string) (string, error) {
@@ -132,7 +131,7 @@ func normaliseCodeFile(text string) (string, error) {
 
 func codeSum(content []byte) string { return fmt.Sprintf("%x", sha256.Sum256(content)) }
 
-var identifier = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^([\pL\p{Nl}_][\pL\p{Nl}\p{Nd}\p{Mn}\p{Mc}_]*)?$`) })
+var identifier = lazy.Regexp(`^([\pL\p{Nl}_][\pL\p{Nl}\p{Nd}\p{Mn}\p{Mc}_]*)?$`)
 
 func normaliseIdentifier(text string) (string, error) {
 	if !identifier().MatchString(text) {

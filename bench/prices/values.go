@@ -6,14 +6,15 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"sync"
+
+	"halorun/internal/lazy"
 )
 
 // pattern is compiled when it is first used, so that other commands start no later.
 type pattern func() *regexp.Regexp
 
 func newPattern(text string) pattern {
-	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile("(?i)" + text) })
+	return lazy.Regexp("(?i)" + text)
 }
 
 func (p pattern) MatchString(s string) bool { return p().MatchString(s) }

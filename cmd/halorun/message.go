@@ -1,19 +1,18 @@
 package main
 
 import (
-	"regexp"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/urfave/cli/v2"
 
+	"halorun/internal/lazy"
 	"halorun/launcher/job"
 )
 
 // optionPattern matches "option NAME" and "option NAME=VALUE" in errors of packages that do not
 // know the flags; see package option.
-var optionPattern = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\boption ([a-z][a-z-]*)(=(\S*[^\s;,.)]))?`) })
+var optionPattern = lazy.Regexp(`\boption ([a-z][a-z-]*)(=(\S*[^\s;,.)]))?`)
 
 // isRunFlag reports whether halorun run has the flag.
 func isRunFlag(name string) bool {

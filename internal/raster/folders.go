@@ -1,9 +1,7 @@
 package raster
 
 import (
-	"regexp"
-	"sync"
-
+	"halorun/internal/lazy"
 	"halorun/internal/storage"
 )
 
@@ -22,7 +20,7 @@ var (
 
 // matcher compiles late, so that programs start quickly.
 func matcher(pattern string) func(string) bool {
-	compiled := sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(pattern) })
+	compiled := lazy.Regexp(pattern)
 	return func(name string) bool { return compiled().MatchString(name) }
 }
 

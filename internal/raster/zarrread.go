@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"iter"
 	"math"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -17,6 +16,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
 	"halorun/internal/codec/zarr"
+	"halorun/internal/lazy"
 	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/storage"
@@ -37,9 +37,7 @@ var zarrDecoding = Decoding{
 	},
 }
 
-var zarrKey = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`"(zarr_format|node_type|multiscales|bioformats2raw\.layout|chunk_grid|fill_value)"\s*:`)
-})
+var zarrKey = lazy.Regexp(`"(zarr_format|node_type|multiscales|bioformats2raw\.layout|chunk_grid|fill_value)"\s*:`)
 
 func isZarr(begin []byte) bool { return hasPrefix(begin, "{") && zarrKey().Match(begin) }
 

@@ -1,17 +1,15 @@
 package formula
 
 import (
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"unicode"
+
+	"halorun/internal/lazy"
 )
 
-var tokens = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`^(?s:(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?|[\pL_][\pL\pN\pM_]*|"(\\.|[^"\\])*"|'(\\.|[^'\\])*'|[<>=!]=|\*\*|.|$)`)
-})
+var tokens = lazy.Regexp(`^(?s:(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?|[\pL_][\pL\pN\pM_]*|"(\\.|[^"\\])*"|'(\\.|[^'\\])*'|[<>=!]=|\*\*|.|$)`)
 
 // signs are those that word processors write.
 var signs = strings.NewReplacer("−", "-", "–", "-", "×", "*")

@@ -7,14 +7,13 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"regexp"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 
 	"halorun/hostfiles"
+	"halorun/internal/lazy"
 	"halorun/internal/secret"
 )
 
@@ -31,7 +30,7 @@ type Script struct {
 	Timeout time.Duration `json:"timeout"` // for a call, and for a printed host to join
 }
 
-var hostLine = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?m)^\s*[^#\s]`) })
+var hostLine = lazy.Regexp(`(?m)^\s*[^#\s]`)
 
 // call runs the script and returns the hosts that it prints. running gets its process group, and 0
 // when it has ended.

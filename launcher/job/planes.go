@@ -3,11 +3,10 @@ package job
 import (
 	"cmp"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
-	"sync"
 
+	"halorun/internal/lazy"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/rowset"
@@ -93,7 +92,7 @@ func (r *run) reportPlanes(s *recipe.Stack, log *picturesLog, failure error) err
 	return log.failure()
 }
 
-var pagesInError = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?:^|: )pages? (\d+)((?: to |, )[\d, …]+)?: `) })
+var pagesInError = lazy.Regexp(`(?:^|: )pages? (\d+)((?: to |, )[\d, …]+)?: `)
 
 // failedPlanes returns the planes that an error is about. The errors of ranks arrive as text, in which several pages
 // stand for a layer.

@@ -1,10 +1,9 @@
 package server
 
 import (
-	"regexp"
 	"strings"
-	"sync"
 
+	"halorun/internal/lazy"
 	"halorun/internal/recipe"
 )
 
@@ -20,9 +19,9 @@ var clientAdvice = strings.NewReplacer(
 )
 
 var (
-	optionName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\boption ([a-z]+(?:-[a-z]+)*)`) })
+	optionName = lazy.Regexp(`\boption ([a-z]+(?:-[a-z]+)*)`)
 	// operatorAdvice matches what only the operator can do, apart from options.
-	operatorAdvice = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`'halorun |'make |(^|[ (])--[a-z]`) })
+	operatorAdvice = lazy.Regexp(`'halorun |'make |(^|[ (])--[a-z]`)
 )
 
 // forClient returns a notice or an error in the words of the API. Options become parameters, and
@@ -60,7 +59,7 @@ func clientCan(advice string) bool {
 }
 
 // folders matches the folders of an absolute path.
-var folders = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(^|[ ("'])/([^\s/:;]+/)+`) })
+var folders = lazy.Regexp(`(^|[ ("'])/([^\s/:;]+/)+`)
 
 // withoutPaths returns a text of the ranks about the picture without the paths of the server.
 func (p *Picture) withoutPaths(text string) string {

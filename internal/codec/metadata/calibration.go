@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"halorun/internal/lazy"
 	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 )
@@ -17,7 +18,7 @@ type Calibration struct {
 	Unit    string // nm, µm, mm, cm or m
 }
 
-var calibrationForm = lazyRegexp(`^([^,]+?)(?:,([^,]+?))?(?:,([^,]+?))? ?([nuµμmc]?m)$`)
+var calibrationForm = lazy.Regexp(`^([^,]+?)(?:,([^,]+?))?(?:,([^,]+?))? ?([nuµμmc]?m)$`)
 
 // ParseCalibration parses X[,Y[,Z]]UNIT.
 func ParseCalibration(text string) (c Calibration, ok bool) {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"halorun/internal/lazy"
 	"halorun/internal/notice"
 )
 
@@ -170,7 +171,7 @@ var tiffTags = map[uint16]string{
 }
 
 // onlyShape matches the descriptions in which tifffile says nothing but the shape of the array.
-var onlyShape = lazyRegexp(`^(shape=\([\d, ]*\)|\{"shape": *\[[\d, ]*\](, *"axes": *"\w*")?\})$`)
+var onlyShape = lazy.Regexp(`^(shape=\([\d, ]*\)|\{"shape": *\[[\d, ]*\](, *"axes": *"\w*")?\})$`)
 
 // exifNames returns what the user knows the content of m.EXIF as. A TIFF or Zarr without EXIF has its tags or axes
 // there, too.

@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"halorun/internal/lazy"
 )
 
 // epsgName matches EPSG:4326, OGC's URLs and URNs, and two codes for a CRS with heights.
-var epsgName = lazyRegexp(`(?i)EPSG(?::+|/[\d.]+/)(\d{1,5})\b(?:(?:\+|&2=.*EPSG/[\d.]+/)(\d{1,5}))?$`)
+var epsgName = lazy.Regexp(`(?i)EPSG(?::+|/[\d.]+/)(\d{1,5})\b(?:(?:\+|&2=.*EPSG/[\d.]+/)(\d{1,5}))?$`)
 
 // CRSAsWKT returns what GDAL.SRS needs for a CRS that is given as WKT or by its EPSG code, and that code. Both are
 // zero for other texts.

@@ -7,19 +7,21 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"halorun/internal/lazy"
 )
 
 // Names of properties in descriptions without a known schema, by what they depend on.
 var (
-	ofGeometry = lazyRegexp(`(?i)^(image|img)?_?(width|height|size|shape|dimensions?)$|^(scale|origin|rows|cols|columns|[xy]res|naxis\d)$|` +
+	ofGeometry = lazy.Regexp(`(?i)^(image|img)?_?(width|height|size|shape|dimensions?)$|^(scale|origin|rows|cols|columns|[xy]res|naxis\d)$|` +
 		`(pi|vo)xel.?(size|width|height)|per.?(pixel|px)|pixels.?per|spacing|resolution|\bmpp|size.?[xy]|spatial.?calibration`)
-	ofBands  = lazyRegexp(`(?i)^(n|num)?_?(channel|band)s?_?(names?)?$|^sizec$`)
-	ofValues = lazyRegexp(`(?i)^(min|max|mean|range|dtype|bitpix|bscale|bzero|scale_factor|add_offset)$|bits.?per|bit.?depth`)
+	ofBands  = lazy.Regexp(`(?i)^(n|num)?_?(channel|band)s?_?(names?)?$|^sizec$`)
+	ofValues = lazy.Regexp(`(?i)^(min|max|mean|range|dtype|bitpix|bscale|bzero|scale_factor|add_offset)$|bits.?per|bit.?depth`)
 
 	// propertyNames matches names in JSON, XML and lines NAME=VALUE.
-	propertyNames = lazyRegexp(`(?:\b(?:id|name)="|<name>|<)([\w.-]+)|([\w.-]+)(?:"\s*:|\s*=)`)
+	propertyNames = lazy.Regexp(`(?:\b(?:id|name)="|<name>|<)([\w.-]+)|([\w.-]+)(?:"\s*:|\s*=)`)
 	// ofPrograms matches XML, INI, and the descriptions of Aperio, FITS and ScanImage.
-	ofPrograms = lazyRegexp(`^\s*(<\?xml|<\w+[\s>]|\[[\w ]+\]\r?\n|Aperio |SIMPLE +=|state\.|frameNumbers =)`)
+	ofPrograms = lazy.Regexp(`^\s*(<\?xml|<\w+[\s>]|\[[\w ]+\]\r?\n|Aperio |SIMPLE +=|state\.|frameNumbers =)`)
 )
 
 // outdates reports whether a text has a property that may not hold for k.

@@ -5,27 +5,23 @@ import (
 	"cmp"
 	"html"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
+
+	"halorun/internal/lazy"
 )
 
 // gdalItems matches the items of GDAL's XML, each with the space after it. An item without an end takes
 // the rest, which would otherwise be searched again for each later item.
-var gdalItems = lazyRegexp(`(?s)<Item\b[^>]*?(/>|>.*?(</Item>|$))\s*`)
+var gdalItems = lazy.Regexp(`(?s)<Item\b[^>]*?(/>|>.*?(</Item>|$))\s*`)
 
 // Names of items, which GDAL takes from other formats, too.
 var (
-	gdalOfValues = lazyRegexp(`(?i)(^|#)(scale|offset|unittype|units?|scale_factor|add_offset|(valid|actual)_(range|min|max)|_FillValue|missing_value|nodata_values|nbits|default_raster_attribute_table)$`)
-	gdalOfUnits  = lazyRegexp(`(?i)(^|#)unit(type|s)?$`)
-	gdalOfBands  = lazyRegexp(`(?i)^(band_?(\d+|names?)|wavelengths?|fwhm|nodata_values|netcdf_dim_.*)$`)
+	gdalOfValues = lazy.Regexp(`(?i)(^|#)(scale|offset|unittype|units?|scale_factor|add_offset|(valid|actual)_(range|min|max)|_FillValue|missing_value|nodata_values|nbits|default_raster_attribute_table)$`)
+	gdalOfUnits  = lazy.Regexp(`(?i)(^|#)unit(type|s)?$`)
+	gdalOfBands  = lazy.Regexp(`(?i)^(band_?(\d+|names?)|wavelengths?|fwhm|nodata_values|netcdf_dim_.*)$`)
 )
-
-func lazyRegexp(pattern string) func() *regexp.Regexp {
-	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(pattern) })
-}
 
 // gdal returns GDAL's XML for k. What it says about a band follows that band.
 func (k Picture) gdal(text []byte, a *account) []byte {

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"halorun/internal/lazy"
 	"halorun/internal/notice"
 )
 
@@ -164,7 +165,7 @@ type wkt struct {
 	parts  []wkt
 }
 
-var wktTokens = lazyRegexp(`"[^"]*"|[^\s,"\[\]]+\s*\[?|\]`)
+var wktTokens = lazy.Regexp(`"[^"]*"|[^\s,"\[\]]+\s*\[?|\]`)
 
 // parseWKT returns the object in a text, or one without a kind.
 func parseWKT(text string) wkt {

@@ -4,12 +4,13 @@ import (
 	"bytes"
 	"regexp"
 	"strings"
-	"sync"
+
+	"halorun/internal/lazy"
 )
 
 // anyOf returns an expression that is compiled at its first use.
 func anyOf(patterns ...string) func() *regexp.Regexp {
-	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(strings.Join(patterns, "|")) })
+	return lazy.Regexp(strings.Join(patterns, "|"))
 }
 
 // placePrefixes are the usual prefixes of XML namespaces that are only about places.

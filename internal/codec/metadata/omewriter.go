@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"halorun/internal/lazy"
 	"halorun/kernels/dtype"
 )
 
@@ -123,8 +124,8 @@ func (m Metadata) OMEResolution() *Resolution {
 
 // The units of OME's schema.
 var (
-	omeLengths = lazyRegexp(`^(([YZEPTGMkhdcmµnpfazy]|da)?m|Å|thou|li|in|ft|yd|mi|ua|ly|pc|pt|reference frame)$`)
-	omeTimes   = lazyRegexp(`^(([YZEPTGMkhdcmµnpfazy]|da)?s|min|h|d)$`)
+	omeLengths = lazy.Regexp(`^(([YZEPTGMkhdcmµnpfazy]|da)?m|Å|thou|li|in|ft|yd|mi|ua|ly|pc|pt|reference frame)$`)
+	omeTimes   = lazy.Regexp(`^(([YZEPTGMkhdcmµnpfazy]|da)?s|min|h|d)$`)
 )
 
 // measure returns the attributes for a value and its unit, for node.start. There are none if the value is

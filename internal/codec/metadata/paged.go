@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"halorun/internal/lazy"
 )
 
 // A TIFF may store each channel of a picture as a page. Its description then has the bands of all these pages.
 
 // severalChannels matches what may give a TIFF's pages the axis c.
-var severalChannels = lazyRegexp(`^(SizeC\s*=\s*["']\s*0*([2-9]|1\d)|channels=\s*0*([2-9]|1\d)|"axes":\s*"\w*C|BinaryOnly|<PerkinElmer-QPI)`)
+var severalChannels = lazy.Regexp(`^(SizeC\s*=\s*["']\s*0*([2-9]|1\d)|channels=\s*0*([2-9]|1\d)|"axes":\s*"\w*C|BinaryOnly|<PerkinElmer-QPI)`)
 
 // MayHaveChannels is false if the pages of a TIFF with this description lie along other axes than c.
 func MayHaveChannels(description []byte) bool {

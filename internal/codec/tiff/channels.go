@@ -3,12 +3,11 @@ package tiff
 import (
 	"bytes"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 
+	"halorun/internal/lazy"
 	"halorun/internal/notice"
 )
 
@@ -134,9 +133,7 @@ func (d *directory) unusedPalette() []string {
 }
 
 // xmlColour matches a colour of OME, which is RGBA in a signed number, or of QPTIFF.
-var xmlColour = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`<(?:\w+:)?Channel\b[^>]*\sColor\s*=\s*["'](-?\d+)|<Color>(\d+), ?(\d+), ?(\d+)<`)
-})
+var xmlColour = lazy.Regexp(`<(?:\w+:)?Channel\b[^>]*\sColor\s*=\s*["'](-?\d+)|<Color>(\d+), ?(\d+), ?(\d+)<`)
 
 func xmlColours(text []byte) (names []string) {
 	// OME lists thousands of planes after the channels, and expressions are slow.

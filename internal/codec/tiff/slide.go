@@ -3,11 +3,10 @@ package tiff
 import (
 	"bytes"
 	"fmt"
-	"regexp"
 	"slices"
-	"sync"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/lazy"
 )
 
 // The formats of slide scanners.
@@ -51,9 +50,7 @@ func (d *directory) scanner() string {
 	return ""
 }
 
-var associatedNames = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`(?i)^(Aperio.*\n)?(label|macro|thumbnail)\b|<ImageType>(Label|Overview|Thumbnail)<`)
-})
+var associatedNames = lazy.Regexp(`(?i)^(Aperio.*\n)?(label|macro|thumbnail)\b|<ImageType>(Label|Overview|Thumbnail)<`)
 
 // associated reports whether a directory says that it is a slide's label, macro picture, map or
 // thumbnail.

@@ -10,13 +10,12 @@ import (
 	"math"
 	"path"
 	"reflect"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/lazy"
 	"halorun/internal/notice"
 )
 
@@ -204,7 +203,7 @@ func (o object) texts(keys ...string) (all []string) {
 	return all
 }
 
-var sidecarSRS = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`<SRS\b[^>]*>([^<]+)<`) })
+var sidecarSRS = lazy.Regexp(`<SRS\b[^>]*>([^<]+)<`)
 
 func (c *conventions) sidecarCRS() []string {
 	const most = 1 << 20

@@ -9,11 +9,11 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"regexp"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
+
+	"halorun/internal/lazy"
 )
 
 // Error means that a request got no usable answer, and that the Client has given up.
@@ -114,7 +114,7 @@ func plainCode(code string) string {
 	return code
 }
 
-var kmsAction = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\bkms:[A-Z][A-Za-z]{3,40}\b`) })
+var kmsAction = lazy.Regexp(`\bkms:[A-Z][A-Za-z]{3,40}\b`)
 
 // MissingKMSRight returns the right of AWS KMS that a denial of S3 names, such as kms:Decrypt, or "".
 func (a Answer) MissingKMSRight() string { return string(kmsAction().Find(a.Body)) }
@@ -130,9 +130,7 @@ func ExpiredOn(query string) string {
 	return ""
 }
 
-var secrets = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`(?i)(://)[^/\s"]*@|\?[^\s"]+|\b(?:sig|signature|[\w-]*(?:token|credential|secret))=[^\s"]+`)
-})
+var secrets = lazy.Regexp(`(?i)(://)[^/\s"]*@|\?[^\s"]+|\b(?:sig|signature|[\w-]*(?:token|credential|secret))=[^\s"]+`)
 
 // Redact returns a text of a server or a library as one line, without queries, passwords and signatures.
 func Redact(text string) string {

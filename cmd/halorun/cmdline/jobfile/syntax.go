@@ -6,8 +6,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"unicode/utf8"
+
+	"halorun/internal/lazy"
 )
 
 // zeroBasedErrors lists beginnings of messages for which the YAML library counts lines from 0.
@@ -17,7 +18,7 @@ var zeroBasedErrors = []string{"did not find expected node content", "did not fi
 var quoteErrors = []string{"cannot start any token", "not allowed in this context", "unknown anchor", "node content", "expected alphabetic", "expected key"}
 
 // noBreakKey matches a key and a no-break space, as in text copied from web pages.
-var noBreakKey = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?m)^[\w-]+:\x{a0}`) })
+var noBreakKey = lazy.Regexp(`(?m)^[\w-]+:\x{a0}`)
 
 // syntax converts an error of the YAML library to one with the name of the file and the right line.
 func syntax(name, text string, err error) error {

@@ -6,14 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"regexp"
 	"strconv"
 	"strings"
-	"sync"
 
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/streaming"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/blockblob"
 
+	"halorun/internal/lazy"
 	"halorun/internal/storage"
 )
 
@@ -33,8 +32,8 @@ var (
 )
 
 var (
-	uploadID = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[0-9a-f]{20}$`) })
-	blockID  = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[0-9a-f]{20}[0-9]{16}$`) })
+	uploadID = lazy.Regexp(`^[0-9a-f]{20}$`)
+	blockID  = lazy.Regexp(`^[0-9a-f]{20}[0-9]{16}$`)
 )
 
 func (b block) id() string {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"net/http"
-	"regexp"
 	"strconv"
 	"strings"
 	"sync"
@@ -23,6 +22,7 @@ import (
 	azservice "github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/service"
 	"golang.org/x/sync/errgroup"
 
+	"halorun/internal/lazy"
 	"halorun/internal/storage"
 	"halorun/internal/storage/remote"
 	"halorun/internal/storage/web"
@@ -135,8 +135,8 @@ func (p place) containerClient() *container.Client { return p.client.NewContaine
 func (p place) blob() *blockblob.Client { return p.containerClient().NewBlockBlobClient(p.key) }
 
 var (
-	accountName   = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[a-z0-9]{3,24}$`) })
-	containerName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^([a-z0-9][a-z0-9-]{1,61}[a-z0-9]|\$[a-z]+)$`) })
+	accountName   = lazy.Regexp(`^[a-z0-9]{3,24}$`)
+	containerName = lazy.Regexp(`^([a-z0-9][a-z0-9-]{1,61}[a-z0-9]|\$[a-z]+)$`)
 )
 
 // findPrefix resolves an address whose key may be any text.

@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -14,6 +12,7 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
 	"github.com/Azure/azure-sdk-for-go/sdk/azidentity"
 
+	"halorun/internal/lazy"
 	"halorun/internal/storage/web"
 )
 
@@ -121,9 +120,7 @@ func (t *tokens) fetch(ctx context.Context, o policy.TokenRequestOptions) (azcor
 }
 
 // reasonInText finds the reason among the many lines of an error of azidentity.
-var reasonInText = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`(AADSTS\d+: [^."\\\n]*)|"error_description": *"([^"\\\n]*)`)
-})
+var reasonInText = lazy.Regexp(`(AADSTS\d+: [^."\\\n]*)|"error_description": *"([^"\\\n]*)`)
 
 func (t *tokens) failure(err error) error {
 	text := err.Error()

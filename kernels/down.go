@@ -110,11 +110,16 @@ func (d *down) code(n int) *downCode {
 // slicesOf returns the address of the slices of rows, for routines.
 func slicesOf(rows [][]byte) *byte { return (*byte)(unsafe.Pointer(&rows[0])) }
 
+// newByteDown returns an op for samples of 8 bits, which still lacks its mix.
+func newByteDown(a *axis, bands int) *down {
+	return &down{axis: a, bands: bands, bytes: 1, routines: downCodes[path]}
+}
+
 // newLinearDown returns the op for the results of newLinearAcross. Each product loses its lowest 16
 // bits before they are added.
 func newLinearDown(a *axis, bands int) *down {
 	whole := a.whole(elevenBits)
-	d := &down{axis: a, bands: bands, bytes: 1, routines: downCodes[path]}
+	d := newByteDown(a, bands)
 	d.mix = func(dst []byte, src [][]byte, i int) {
 		a, b := whole[2*i], whole[2*i+1]
 		if code := d.code(len(dst)); code != nil {
@@ -151,7 +156,7 @@ func newCubicDown(a *axis, bands int) *down {
 			backwards = append(backwards, float32(whole[rows*(i+1)-1-j])*0x1p-22)
 		}
 	}
-	d := &down{axis: a, bands: bands, bytes: 1, routines: downCodes[path]}
+	d := newByteDown(a, bands)
 	d.mix = func(dst []byte, src [][]byte, i int) {
 		n := len(dst) / 8 * 8
 		for x := n; x < len(dst); x++ {
@@ -183,7 +188,7 @@ const mixed = 256
 // newWholeDown returns the op for the results of newAcross that computes in whole numbers.
 func newWholeDown(a *axis, bands int) *down {
 	whole := a.whole(elevenBits)
-	d := &down{axis: a, bands: bands, bytes: 1, routines: downCodes[path]}
+	d := newByteDown(a, bands)
 	d.mix = func(dst []byte, src [][]byte, i int) {
 		weights := whole[a.ends[i]:a.ends[i+1]]
 		if code := d.code(len(dst)); code != nil {

@@ -61,7 +61,7 @@ func newSincDown(a *axis, bands int) *down {
 			}
 		}
 	})
-	d := &down{axis: a, bands: bands, bytes: 1, routines: downCodes[path]}
+	d := newByteDown(a, bands)
 	d.mix = func(dst []byte, src [][]byte, i int) {
 		prepare(i)
 		if code := d.code(len(dst)); code != nil {

@@ -42,14 +42,14 @@ func (c *cover) isIdentity() bool {
 }
 
 // notices returns what may surprise about an image on the grid of another.
-func (c *cover) notices(gridName string) notice.List {
+func (c *cover) notices(gridName string) (notices notice.List) {
 	switch {
 	case c.inside.Empty():
-		return notice.List{notice.Of("it does not overlap %s, so all its samples are missing", gridName)}
+		notices.Addf("it does not overlap %s, so all its samples are missing", gridName)
 	case c.unfiltered:
-		return notice.List{notice.Of("it has labels or a palette, so its samples are picked instead of filtered")}
+		notices.Addf("it has labels or a palette, so its samples are picked instead of filtered")
 	}
-	return nil
+	return notices
 }
 
 // gridAxis places the columns or the rows of a grid on those of an image.

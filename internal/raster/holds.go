@@ -82,16 +82,16 @@ func (o Output) Notices() notice.List {
 func (o Output) marksMissing() bool { return o.writes().Meta.Geo > 0 || o.writes().Meta.Axes }
 
 // alphaNotices tells the user if later jobs will take alpha or a mask for something else.
-func (o Output) alphaNotices() notice.List {
+func (o Output) alphaNotices() (notices notice.List) {
 	switch {
 	case !o.KeepsAll || !o.Alpha:
 	case o.Format == "npy":
-		return notice.List{notice.Of("alpha or the mask became the last band: .npy cannot mark it")}
+		notices.Addf("alpha or the mask became the last band: .npy cannot mark it")
 	case o.AlphaFromMask && !o.alphaAsMask() && !o.writes().Meta.Axes:
-		return notice.List{notice.Of("the mask became alpha: %s cannot hold a mask", Named(o.Format).Title).
-			Use("nodata=file", "{} marks such pixels with a value")}
+		notices.Add(notice.Of("the mask became alpha: %s cannot hold a mask", Named(o.Format).Title).
+			Use("nodata=file", "{} marks such pixels with a value"))
 	}
-	return nil
+	return notices
 }
 
 // nodataNotices tells the user if the format cannot mark missing samples. NaN needs no mark.

@@ -149,13 +149,13 @@ func tiffStack(o Output, planes *cascade.Planes) error {
 }
 
 // tileNotices says what JPEG in a TIFF does to transparent and missing pixels.
-func (o Output) tileNotices() notice.List {
+func (o Output) tileNotices() (notices notice.List) {
 	switch {
 	case o.alphaAsMask() && !o.AlphaFromMask:
-		return notice.List{notice.Of("alpha became a mask, in which a pixel is either transparent or opaque: JPEG cannot hold alpha")}
+		notices.Addf("alpha became a mask, in which a pixel is either transparent or opaque: JPEG cannot hold alpha")
 	case o.lossyTiles() && o.Nodata != "" && o.writes().Masks == NoMasks:
-		return notice.List{notice.Of("JPEG changes missing samples near valid ones, and OME-TIFF has no mask").
-			Use("compression=deflate", "{} keeps them")}
+		notices.Add(notice.Of("JPEG changes missing samples near valid ones, and OME-TIFF has no mask").
+			Use("compression=deflate", "{} keeps them"))
 	}
-	return nil
+	return notices
 }

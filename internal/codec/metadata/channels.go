@@ -106,19 +106,19 @@ func (m *Metadata) carryChannels(read Metadata, can Capacity) (notices notice.Li
 	}
 	switch named := slices.ContainsFunc(channels, Channel.Named); {
 	case k.Paged && !named && len(channels) > 1 && k.Bands[0].From == mixed && slices.ContainsFunc(read.Picture.Channels, Channel.Named):
-		return notice.List{notice.Dropped.Of("channel names and colours dropped: not true of the result")}
+		notices.AddDropped("channel names and colours dropped: not true of the result")
 	case k.Channels == nil, inDescription:
 	case can.Channels:
 		m.Axes = &Axes{Channels: channels}
 	case can.Descriptions && slices.ContainsFunc(channels, func(c Channel) bool { return c.Colour != "" }):
-		return notice.List{notice.Dropped.Of("channel colours dropped: only the formats ome-tiff and ome-zarr hold them")}
+		notices.AddDropped("channel colours dropped: only the formats ome-tiff and ome-zarr hold them")
 	case can.Descriptions:
 	case isTIFF && !k.NotRGB && len(channels) == 3 && !AreRGB(channels) && (named || k.sameBands()):
-		return notice.List{notice.Of("the three channels became red, green and blue, without names").Keeps("format=ome-tiff", "them apart")}
+		notices.Add(notice.Of("the three channels became red, green and blue, without names").Keeps("format=ome-tiff", "them apart"))
 	case named && isTIFF:
-		return notice.List{notice.Of("channel names and colours dropped").Keeps("format=ome-tiff", "the names")}
+		notices.Add(notice.Of("channel names and colours dropped").Keeps("format=ome-tiff", "the names"))
 	case named:
-		return notice.List{notice.Dropped.Of("channel names and colours dropped: only the formats ome-tiff and ome-zarr hold them")}
+		notices.AddDropped("channel names and colours dropped: only the formats ome-tiff and ome-zarr hold them")
 	}
-	return nil
+	return notices
 }

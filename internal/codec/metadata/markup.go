@@ -23,6 +23,9 @@ type attribute struct {
 	named, text extent
 }
 
+// whole returns where the attribute lies, with its closing quote.
+func (a attribute) whole() extent { return extent{a.named.from, a.text.to + 1} }
+
 // elements returns the elements of an XML text, as far as it is well-formed. Comments and texts for
 // people are not taken for elements.
 func elements(text []byte) iter.Seq[element] {

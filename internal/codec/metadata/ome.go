@@ -35,7 +35,7 @@ func (k Picture) placedOME(description []byte, p Placement, width, height int) (
 			case !isPhysical || name == "" || name[0] != 'X' && name[0] != 'Y': // along another axis
 			case !rectangles:
 				ok = false
-				edits = append(edits, edit{extent{a.named.from, a.text.to + 1}, ""})
+				edits = append(edits, edit{a.whole(), ""})
 			default:
 				isX := name[0] == 'X'
 				if p.transposes() {

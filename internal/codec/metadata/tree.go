@@ -92,7 +92,7 @@ func (n *node) set(name string, value any) (edits []edit) {
 func (n *node) unset(names ...string) (edits []edit) {
 	for _, a := range n.attributes {
 		if slices.Contains(names, a.name.Local) {
-			edits = append(edits, edit{extent{a.named.from, a.text.to + 1}, ""})
+			edits = append(edits, edit{a.whole(), ""})
 		}
 	}
 	return edits
@@ -128,7 +128,7 @@ func (n *node) start(pairs ...any) string {
 	}
 	for _, a := range n.attributes {
 		if !slices.Contains(names, a.name.Local) {
-			text += " " + string(extent{a.named.from, a.text.to + 1}.in(n.source))
+			text += " " + string(a.whole().in(n.source))
 		}
 	}
 	return text + ">"

@@ -77,7 +77,7 @@ func without(text []byte, gone chooser) []byte {
 			}
 			for _, a := range attributesIn(text, int(at.from), t) {
 				if gone(a.name, a.text.in(text)) {
-					edits = append(edits, edit{extent{a.named.from, a.text.to + 1}, ""})
+					edits = append(edits, edit{a.whole(), ""})
 				}
 			}
 		case xml.EndElement:

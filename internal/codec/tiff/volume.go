@@ -126,13 +126,13 @@ func (f *file) slicesAsPages() int {
 }
 
 // notices tells of the slices that are not read. page is Options.Page.
-func (s volume) notices(page int) notice.List {
+func (s volume) notices(page int) (notices notice.List) {
 	switch {
 	case s.slices > 1 && !s.readable:
-		return notice.List{notice.Frames.Of("stack of %d slices: only the first was read; the others are missing or stored in an unsupported way", s.slices).
-			Advise("save them as pages with ImageJ or tifffile")}
+		notices.Add(notice.Frames.Of("stack of %d slices: only the first was read; the others are missing or stored in an unsupported way", s.slices).
+			Advise("save them as pages with ImageJ or tifffile"))
 	case s.slices > 1 && page == 0:
-		return notice.List{notice.Frames.Of("stack of %d slices: only the first was read", s.slices).Use("page", "{} chooses others")}
+		notices.Add(notice.Frames.Of("stack of %d slices: only the first was read", s.slices).Use("page", "{} chooses others"))
 	}
-	return nil
+	return notices
 }

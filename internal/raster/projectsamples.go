@@ -110,16 +110,9 @@ func (r *reduction[T]) extreme(greatest bool) error {
 	return err
 }
 
-// zeroed returns n zeros, in the memory of s if they fit.
-func zeroed[T any](s []T, n int) []T {
-	s = rowbuf.Resized(s, n)
-	clear(s)
-	return s
-}
-
 // sum adds in the order of pages.
 func (r *reduction[T]) sum(averages bool) error {
-	r.sums, r.counts = zeroed(r.sums, r.size), zeroed(r.counts, r.size)
+	r.sums, r.counts = rowbuf.Zeroed(r.sums, r.size), rowbuf.Zeroed(r.counts, r.size)
 	err := r.eachPage(func(_ int, samples []T) {
 		sums, gaps := r.sums[:len(samples)], r.counts
 		for i, v := range samples {
@@ -142,7 +135,7 @@ func (r *reduction[T]) sum(averages bool) error {
 
 // deviation is that of the population, by the method of Welford (1962).
 func (r *reduction[T]) deviation() error {
-	r.sums, r.squares, r.counts = zeroed(r.sums, r.size), zeroed(r.squares, r.size), zeroed(r.counts, r.size)
+	r.sums, r.squares, r.counts = rowbuf.Zeroed(r.sums, r.size), rowbuf.Zeroed(r.squares, r.size), rowbuf.Zeroed(r.counts, r.size)
 	err := r.eachPage(func(_ int, samples []T) {
 		means, squares, counts := r.sums[:len(samples)], r.squares[:len(samples)], r.counts[:len(samples)]
 		for i, v := range samples {

@@ -1,4 +1,4 @@
-// Package rowbuf provides memory for rows of pixels.
+// Package rowbuf provides memory for rows of pixels, and for other buffers that are used again.
 package rowbuf
 
 import (
@@ -24,6 +24,21 @@ func Join(rows [][]byte) []byte { return rows[0][:len(rows)*len(rows[0])] }
 
 // Resized returns n elements of any content, in the memory of s if that is large enough.
 func Resized[T any](s []T, n int) []T { return slices.Grow(s[:0], n)[:n] }
+
+// Zeroed returns n zeros, in the memory of s if that is large enough.
+func Zeroed[T any](s []T, n int) []T {
+	s = Resized(s, n)
+	clear(s)
+	return s
+}
+
+// Length returns the number of bytes in all parts.
+func Length(parts [][]byte) (n int) {
+	for _, part := range parts {
+		n += len(part)
+	}
+	return n
+}
 
 // Bytes returns the memory of s, whose elements must have no pointers.
 func Bytes[T any](s []T) []byte {

@@ -97,7 +97,7 @@ func (s *side) look(r *rim, overlap, otherCore cuboid) (err error) {
 		return err
 	}
 	s.rim, s.piece = r, rowbuf.Resized(s.piece, len(s.runs))
-	s.doubted, s.joined = zeros(s.doubted, len(r.parts)), zeros(s.joined, len(r.parts))
+	s.doubted, s.joined = rowbuf.Zeroed(s.doubted, len(r.parts)), rowbuf.Zeroed(s.joined, len(r.parts))
 	for i, n := range s.runs {
 		s.piece[i] = i
 		s.doubted[n.part] += otherCore.pixels(n.row, n.lo, n.hi)
@@ -106,7 +106,7 @@ func (s *side) look(r *rim, overlap, otherCore cuboid) (err error) {
 	if overlap.planes() > 1 {
 		eachOverlap(s.runs, s.runs, nextPlane, s.connect)
 	}
-	s.area, s.latest = zeros(s.area, len(s.runs)), zeros(s.latest, len(s.runs))
+	s.area, s.latest = rowbuf.Zeroed(s.area, len(s.runs)), rowbuf.Zeroed(s.latest, len(s.runs))
 	for i, n := range s.runs {
 		s.piece[i] = s.piece[s.piece[i]]
 		s.area[s.piece[i]] += n.hi - n.lo

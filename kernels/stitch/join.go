@@ -137,7 +137,7 @@ func (j *joiner) rowsOf(strip, z int) []uint32 {
 
 // numberRoots labels the objects that begin with a part at a seam of a slab's strips, and completes j.rows.
 func (j *joiner) numberRoots(first, end int) {
-	j.roots = zeros(j.roots, len(j.rows))
+	j.roots = rowbuf.Zeroed(j.roots, len(j.rows))
 	rows, roots, top := j.rows, j.roots, uint32(j.grid.firstCore(first).front*j.grid.Height)
 	lo, hi := j.firsts[first*j.grid.across()], j.firsts[end*j.grid.across()]
 	for i := lo; i < hi; i++ {

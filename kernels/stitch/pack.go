@@ -107,7 +107,7 @@ func (p *Packer) scan(pixels []uint32, padded, window cuboid) {
 	if int(most) > len(p.runs) {
 		most = p.renumber()
 	}
-	p.numbers = zeros(p.numbers, int(most)+1)
+	p.numbers = rowbuf.Zeroed(p.numbers, int(most)+1)
 }
 
 // renumber makes the numbers of the runs small, and returns how many there are.
@@ -202,10 +202,4 @@ func appendAll(b []byte, all ...int) []byte {
 		b = binary.AppendUvarint(b, uint64(v))
 	}
 	return b
-}
-
-func zeros[T any](s []T, n int) []T {
-	s = rowbuf.Resized(s, n)
-	clear(s)
-	return s
 }

@@ -58,7 +58,7 @@ type summariser struct {
 // summarise stores the summaries of a strip's blocks, and counts the inner parts of its rows.
 func (w *worker) summarise(number int) (err error) {
 	s := &w.strips[number]
-	w.begun = zeros(w.begun, w.grid.firstCore(number).rows())
+	w.begun = rowbuf.Zeroed(w.begun, w.grid.firstCore(number).rows())
 	for column := range s.blocks {
 		b := &s.blocks[column]
 		if b.rim.Size() == 0 {

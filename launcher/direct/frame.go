@@ -5,6 +5,8 @@ import (
 	"errors"
 	"io"
 	"sync"
+
+	"halorun/internal/rowbuf"
 )
 
 // frame is a kind in 1 byte, a number in 8, the length of the body in 4, and the body.
@@ -50,15 +52,8 @@ func (f frame) free() {
 	}
 }
 
-func length(parts [][]byte) (n int) {
-	for _, part := range parts {
-		n += len(part)
-	}
-	return n
-}
-
 func newFrame(kind byte, number uint64, body ...[]byte) frame {
-	f := allocate(length(body))
+	f := allocate(rowbuf.Length(body))
 	f[0] = kind
 	binary.BigEndian.PutUint64(f[1:], number)
 	binary.BigEndian.PutUint32(f[9:], uint32(len(f.body())))

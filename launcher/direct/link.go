@@ -24,6 +24,7 @@ import (
 	"time"
 
 	"halorun/comm"
+	"halorun/internal/rowbuf"
 )
 
 // Control carries messages in order and without loss, as launcher.Link does. Send does not keep a
@@ -82,7 +83,7 @@ func newLink(c Control) *Link {
 
 // Send sends a copy of the parts as one message. It blocks while the window is full.
 func (l *Link) Send(ctx context.Context, parts ...[]byte) error {
-	size := length(parts)
+	size := rowbuf.Length(parts)
 	if size > maxBody {
 		return fmt.Errorf("a message between the launcher and a rank has %d bytes; the limit is %d", size, maxBody)
 	}

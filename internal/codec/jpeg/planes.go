@@ -1,5 +1,7 @@
 package jpeg
 
+import "halorun/internal/rowbuf"
+
 // margin is the number of bytes to the left of a row of samples. The last of them is a copy of the
 // first sample.
 const margin = 32
@@ -46,9 +48,9 @@ func newPlanes(m *Image, unused []plane) *planes {
 		if i < len(unused) {
 			l.samples, l.line = unused[i].samples, unused[i].line
 		}
-		l.samples = zeroed(l.samples, l.ring*l.rows*l.stride)
+		l.samples = rowbuf.Zeroed(l.samples, l.ring*l.rows*l.stride)
 		if l.method != whole {
-			l.line = zeroed(l.line, lineSize(f))
+			l.line = rowbuf.Zeroed(l.line, lineSize(f))
 		}
 		p.comps = append(p.comps, l)
 	}

@@ -1,6 +1,10 @@
 package jpeg
 
-import "sync"
+import (
+	"sync"
+
+	"halorun/internal/rowbuf"
+)
 
 // chunkMCUs is how many MCUs are decoded before they are transformed.
 const chunkMCUs = 16
@@ -159,9 +163,6 @@ var closedDecoders = sync.Pool{New: func() any {
 	return &sequential{entropy: entropy{source: newSource(nil, 0)}, planes: new(planes)}
 }}
 
-// zeroed returns n zeros, in the memory of s if it has room.
-func zeroed[T any](s []T, n int) []T { return append(s[:0], make([]T, n)...) }
-
 func newSequential(m *Image) (*sequential, error) {
 	d := closedDecoders.Get().(*sequential)
 	*d.source = source{src: m.src, size: m.size, room: d.room, buf: d.buf}
@@ -194,7 +195,7 @@ func newSequential(m *Image) (*sequential, error) {
 		blocks += c.across * l.v
 		d.chunks[i] = c
 	}
-	d.coefs, d.only = zeroed(d.coefs, 64*(blocks+1)), zeroed(d.only, blocks)
+	d.coefs, d.only = rowbuf.Zeroed(d.coefs, 64*(blocks+1)), rowbuf.Zeroed(d.only, blocks)
 	if m.frame.arithmetic {
 		d.arithmetic = &arithmetic{source: d.source, rules: m.tables.conditioning()}
 	}

@@ -61,10 +61,3 @@ func cut(bufs [][]byte, n int) (first, rest [][]byte) {
 	}
 	return bufs, nil
 }
-
-func length(bufs [][]byte) (n int) {
-	for _, b := range bufs {
-		n += len(b)
-	}
-	return n
-}

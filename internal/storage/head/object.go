@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 
+	"halorun/internal/rowbuf"
 	"halorun/internal/storage"
 )
 
@@ -84,7 +85,7 @@ func (o *Object) ReadAt(ctx context.Context, at int64, bufs ...[]byte) (done int
 	for _, b := range known {
 		done += copy(b, start[done:])
 	}
-	if n := length(bufs); n > 0 {
+	if n := rowbuf.Length(bufs); n > 0 {
 		s := o.store
 		r := request{verb: verbRead, name: o.Info.Name, modTime: o.Info.ModTime, at: at + int64(done), size: int64(n)}
 		err = s.exchange(ctx, func() error {

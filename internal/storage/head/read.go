@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 
+	"halorun/internal/rowbuf"
 	"halorun/internal/storage"
 )
 
@@ -43,7 +44,7 @@ func (s *Server) open(ctx context.Context, q question) error {
 			r, start = failure(err), nil
 		}
 		replies, starts = append(replies, r), append(starts, start)
-		if length(starts) >= mostPiece || r.Size > wholeBytes && !r.Same {
+		if rowbuf.Length(starts) >= mostPiece || r.Size > wholeBytes && !r.Same {
 			break // more would take longer than a round trip
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"sync"
 
+	"halorun/internal/rowbuf"
 	"halorun/internal/storage"
 )
 
@@ -160,7 +161,7 @@ func (s *Server) answerFor(ctx context.Context, w storage.Writer, r request) (er
 func (s *Server) answer(ctx context.Context, replies []reply, bufs ...[]byte) error {
 	list, _ := json.Marshal(replies) // numbers and strings cannot fail
 	err := s.send(ctx, list)
-	for err == nil && length(bufs) > 0 {
+	for err == nil && rowbuf.Length(bufs) > 0 {
 		var piece [][]byte
 		piece, bufs = cut(bufs, pieceOf(s.conn))
 		err = s.send(ctx, piece...)

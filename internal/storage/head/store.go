@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"sync"
 
+	"halorun/internal/rowbuf"
 	"halorun/internal/storage"
 )
 
@@ -81,7 +82,7 @@ func (s *Store) brokenOff(ctx context.Context) error {
 
 // receive fills buffers with the bytes of an answer.
 func (s *Store) receive(ctx context.Context, bufs ...[]byte) error {
-	for length(bufs) > 0 {
+	for rowbuf.Length(bufs) > 0 {
 		n, err := fill(ctx, s.conn, bufs)
 		if err != nil {
 			return err

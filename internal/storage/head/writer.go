@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 
+	"halorun/internal/rowbuf"
 	"halorun/internal/storage"
 )
 
@@ -45,7 +46,7 @@ func (w writer) stream(ctx context.Context, r request, bufs [][]byte) error {
 			if err != nil || len(rest) == 0 {
 				return err
 			}
-			r.at, bufs = r.at+int64(length(piece)), rest
+			r.at, bufs = r.at+int64(rowbuf.Length(piece)), rest
 		}
 	})
 }

@@ -12,7 +12,7 @@ var _ = register(Definition{
 	Summary: "stretch the levels to the full range",
 	Doc:     "stretches the levels so that the lowest becomes 0 and the highest 255 (normalize, NORM_MINMAX)",
 	Params: []Param{
-		{Name: "cutoff", Label: "Ignored extremes", Kind: KindFloat, Default: 0, Min: 0, Max: 49.9, Usual: Range{0, 5}, Step: 0.1, Doc: "percentage of samples at each end that may saturate"},
+		{Name: "cutoff", Label: "Ignored extremes", Kind: KindFloat, Max: 49.9, Usual: Range{0, 5}, Step: 0.1, Doc: "percentage of samples at each end that may saturate"},
 		overParam,
 		eachBandParam,
 	},

@@ -17,10 +17,10 @@ var _ = register(Definition{
 	Summary: "Gaussian blur",
 	Doc:     "Gaussian blur, size × size (GaussianBlur)",
 	Params: []Param{
-		{Name: "size", Label: "Size", Kind: KindInt, Default: 31, Min: 0, Max: maxGaussian, Odd: true, Usual: Range{1, 101}, Step: 2, Length: true, Doc: "width and height of the kernel; 0 derives it from sigma"},
-		{Name: "sigma", Label: "Strength", Kind: KindFloat, Default: 0, Min: 0, Max: 1e4, Usual: Range{0, 30}, Step: 0.5, Length: true, Doc: "standard deviation in pixels; 0 derives it from the size"},
-		{Name: "size-z", Label: "Planes", Kind: KindInt, Default: 1, Min: 0, Max: maxGaussian, Odd: true, Usual: Range{1, 31}, Step: 2, optional: true, Doc: "planes of the kernel along z; 0, the default with sigma-z, derives it from that"},
-		{Name: "sigma-z", Label: "Strength along z", Kind: KindFloat, Min: 0, Max: 1e4, Usual: Range{0, 10}, Step: 0.5, optional: true, Doc: "standard deviation in planes; 0 means sigma, or derives it from size-z if that is 0, too"},
+		{Name: "size", Label: "Size", Kind: KindInt, Default: 31, Max: maxGaussian, Odd: true, Usual: Range{1, 101}, Step: 2, Length: true, Doc: "width and height of the kernel; 0 derives it from sigma"},
+		{Name: "sigma", Label: "Strength", Kind: KindFloat, Max: 1e4, Usual: Range{0, 30}, Step: 0.5, Length: true, Doc: "standard deviation in pixels; 0 derives it from the size"},
+		{Name: "size-z", Label: "Planes", Kind: KindInt, Default: 1, Max: maxGaussian, Odd: true, Usual: Range{1, 31}, Step: 2, optional: true, Doc: "planes of the kernel along z; 0, the default with sigma-z, derives it from that"},
+		{Name: "sigma-z", Label: "Strength along z", Kind: KindFloat, Max: 1e4, Usual: Range{0, 10}, Step: 0.5, optional: true, Doc: "standard deviation in planes; 0 means sigma, or derives it from size-z if that is 0, too"},
 	},
 	alongZ: hasSizeZ,
 	defaults: func(a Args) {

@@ -18,7 +18,7 @@ var _ = register(Definition{
 			Doc:  "@FILE.csv, rows like 1 2 1;2 4 2;1 2 1, or " + kernelNames + "; both sides must be odd and at most 255"},
 		{Name: "scale", Label: "Factor", Kind: KindFloat, Default: 1, Min: -1000, Max: 1000, Usual: Range{-5, 5}, Step: 0.1, Doc: "factor for the kernel"},
 		{Name: "normalize", Label: "Keep the brightness", Kind: KindBool, Doc: "first divide the kernel by the sum of its entries, unless the sum is 0"},
-		{Name: "delta", Label: "Offset", Kind: KindFloat, level: spanLevel, Default: 0, Min: -65536, Max: 65536, Usual: Range{-128, 128}, Step: 1, Doc: "offset that is added to the result"},
+		{Name: "delta", Label: "Offset", Kind: KindFloat, level: spanLevel, Min: -65536, Max: 65536, Usual: Range{-128, 128}, Step: 1, Doc: "offset that is added to the result"},
 	},
 	Build: func(a Args, _ int) ([]Op, error) {
 		kernel, err := parseKernel(a.Text("kernel"))

@@ -5,7 +5,7 @@ var _ = register(Definition{
 	Summary: "make colours stronger or weaker",
 	Doc:     "grey + factor·(v − grey) for every sample v, as one matrix (transform)",
 	Params: []Param{
-		{Name: "factor", Label: "Strength", Kind: KindFloat, Default: 1.5, Min: 0, Max: 10, Usual: Range{0, 3}, Step: 0.05, Doc: "0 gives grey, 1 changes nothing, more gives stronger colours"},
+		{Name: "factor", Label: "Strength", Kind: KindFloat, Default: 1.5, Max: 10, Usual: Range{0, 3}, Step: 0.05, Doc: "0 gives grey, 1 changes nothing, more gives stronger colours"},
 	},
 	Build: func(a Args, channels int) ([]Op, error) {
 		factor := a.Float("factor")

@@ -26,8 +26,8 @@ var _ = register(Definition{
 	Summary: "the shaded relief of an elevation model",
 	Doc:     "lights heights from one direction; the result is uint8, from 1 in the shade to 255 (gdaldem hillshade)",
 	Params: []Param{
-		{Name: "azimuth", Label: "Direction of the light", Kind: KindFloat, Default: 315, Min: 0, Max: 360, Usual: Range{0, 360}, Step: 5, Doc: "from where the light comes, in degrees clockwise from north"},
-		{Name: "altitude", Label: "Height of the light", Kind: KindFloat, Default: 45, Min: 0, Max: 90, Usual: Range{0, 90}, Step: 5, Doc: "degrees of the light above the horizon"},
+		{Name: "azimuth", Label: "Direction of the light", Kind: KindFloat, Default: 315, Max: 360, Usual: Range{0, 360}, Step: 5, Doc: "from where the light comes, in degrees clockwise from north"},
+		{Name: "altitude", Label: "Height of the light", Kind: KindFloat, Default: 45, Max: 90, Usual: Range{0, 90}, Step: 5, Doc: "degrees of the light above the horizon"},
 		{Name: "exaggeration", Label: "Exaggeration", Kind: KindFloat, Default: 1, Min: 1e-6, Max: 1e6, Usual: Range{0.5, 10}, Step: 0.5, Doc: "factor for the heights"},
 		spacingParam,
 	},
@@ -59,7 +59,7 @@ func sincos(degrees float64) (sin, cos float64) {
 }
 
 var spacingParam = Param{
-	Name: "spacing", Label: "Size of a pixel", Kind: KindFloat, Min: 0, Max: 1e9, Usual: Range{0, 100}, Step: 1,
+	Name: "spacing", Label: "Size of a pixel", Kind: KindFloat, Max: 1e9, Usual: Range{0, 100}, Step: 1,
 	Doc: "size of a pixel in the unit of the heights; 0: that of the map, which for a map in degrees is in metres at its middle",
 }
 

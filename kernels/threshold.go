@@ -12,7 +12,7 @@ var _ = register(Definition{
 	Summary: "make a black and white mask at a given level",
 	Doc:     "converts colours to grey, then separates levels above a value from all others (threshold)",
 	Params: []Param{
-		{Name: "value", Label: "Threshold", Kind: KindInt, level: sampleLevel, Default: 128, Min: 0, Max: 255, Usual: Range{0, 255}, Step: 1, Doc: "only greater levels are above the threshold"},
+		{Name: "value", Label: "Threshold", Kind: KindInt, level: sampleLevel, Default: 128, Max: 255, Usual: Range{0, 255}, Step: 1, Doc: "only greater levels are above the threshold"},
 		thresholdMax, thresholdType,
 	},
 	Build: func(a Args, channels int) ([]Op, error) {
@@ -22,7 +22,7 @@ var _ = register(Definition{
 
 // The parameters that all threshold operations share.
 var (
-	thresholdMax  = Param{Name: "max", Label: "White level", Kind: KindInt, level: sampleLevel, Default: 255, Min: 0, Max: 255, Usual: Range{0, 255}, Step: 1, Doc: "level that binary and binary-inv set"}
+	thresholdMax  = Param{Name: "max", Label: "White level", Kind: KindInt, level: sampleLevel, Default: 255, Max: 255, Usual: Range{0, 255}, Step: 1, Doc: "level that binary and binary-inv set"}
 	thresholdType = Param{
 		Name: "type", Label: "Kind", Kind: KindChoice, Text: "binary", Choices: []string{"binary", "binary-inv", "trunc", "tozero", "tozero-inv"},
 		Doc: "binary sets levels above the value to max and all others to 0; trunc limits levels to the value; tozero sets levels up to the value to 0; -inv swaps both cases",

@@ -83,5 +83,5 @@ func formatRow(f *raster.Format) cmdline.Row {
 
 // isPicture reports whether a regular file begins like a picture.
 func isPicture(path string) bool {
-	return folder.FormatIn(context.Background(), path, raster.Options{}) != ""
+	return (&folder.Entry{In: path}).Format(context.Background(), raster.Options{}) != ""
 }

@@ -20,7 +20,7 @@ func (r *Recipe) Trim(ctx context.Context, in *raster.Reader) (notices notice.Li
 		if kernels.NewRemains(op) == nil {
 			continue
 		}
-		before, err := r.describePart(r.Ops[:i], crops, in)
+		before, err := r.part(r.Ops[:i], crops, in).Describe(in.Info(), in.Reading())
 		if err != nil {
 			return nil, err
 		}
@@ -88,19 +88,14 @@ func withCrops(ops, crops []string) []string {
 	return ops
 }
 
-// describePart describes the result of the first operations of a chain. crops are those of each plane, or nil.
-func (r Recipe) describePart(ops []string, crops [][]string, in *raster.Reader) (*Picture, error) {
-	return r.part(ops, crops, in).Describe(in.Info(), in.Reading())
-}
-
-// describeWithPartners is describePart for a result whose rows keep the partners.
+// describeWithPartners describes the result of the first operations of a chain, whose rows keep the partners.
 func (r Recipe) describeWithPartners(ops []string, in *raster.Reader) (*Picture, error) {
 	q := r.part(ops, nil, in)
 	q.passOn = true
 	return q.Describe(in.Info(), in.Reading())
 }
 
-// part returns the Request of describePart.
+// part returns the Request for the first operations of a chain. crops are those of each plane, or nil.
 func (r Recipe) part(ops []string, crops [][]string, in *raster.Reader) Request {
 	chain := r.Chain()
 	holes := r.holes(in.Info(), chain)

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 
-	"halorun/internal/raster"
 	"halorun/internal/raster/links"
 	"halorun/internal/storage"
 	"halorun/ranks"
@@ -39,7 +38,7 @@ func (d *Dispatcher) openLarge(ctx context.Context, l *largeJob) (out *pending, 
 	e, j := l.Entry, &l.Job
 	sum, err := d.identifyLarge(ctx, l)
 	if err != nil {
-		return nil, &raster.InputError{Name: e.In, Err: err}
+		return nil, e.inputError(err)
 	}
 	c := d.job.Checkpoint
 	facts := map[string]string{

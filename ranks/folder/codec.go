@@ -39,7 +39,7 @@ func (l *lane) fetchCodec(ctx context.Context, w *work) error {
 	}
 	defer sent.Close()
 	if err := installCodec(storage.File{Context: ctx, Object: sent}); err != nil {
-		return &raster.InputError{Name: w.In, Err: fmt.Errorf("%w, but it cannot be stored: %w", codec.ErrMissing, err)}
+		return w.inputError(fmt.Errorf("%w, but it cannot be stored: %w", codec.ErrMissing, err))
 	}
 	return nil
 }

@@ -154,3 +154,6 @@ func retry(ctx context.Context, do func() error) error {
 	}
 	return do()
 }
+
+// inputError blames the entry's input for an error.
+func (e *Entry) inputError(err error) error { return &raster.InputError{Name: e.In, Err: err} }

@@ -149,7 +149,7 @@ const linksRoom = 4 << 20
 func (w *work) opened(f storage.File, err error) error {
 	w.file = f
 	if err != nil {
-		return &raster.InputError{Name: w.In, Err: err}
+		return w.inputError(err)
 	}
 	return nil
 }

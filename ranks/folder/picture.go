@@ -138,11 +138,6 @@ func countPages(f storage.File, o raster.Options) (int, error) {
 	return a.Count, nil
 }
 
-// FormatIn calls raster.FormatIn for a picture's file.
-func FormatIn(ctx context.Context, path string, o raster.Options) string {
-	return (&Entry{In: path}).Format(ctx, o)
-}
-
 // Format calls raster.FormatIn for the picture.
 func (e *Entry) Format(ctx context.Context, o raster.Options) string {
 	f, err := e.Open(ctx)
@@ -159,14 +154,14 @@ func (m *Member) inspect(ctx context.Context, w *work) error {
 	storage.Pin(w.file.Object)
 	id, err := storage.Identify(w.file, sampleKey)
 	if err != nil {
-		return &raster.InputError{Name: w.In, Err: err}
+		return w.inputError(err)
 	}
 	w.size, w.modTime, w.sample = id.Size, id.ModTime, w.withLinks(id.Sample)
 	if w.Links != nil {
 		w.size, w.modTime = w.Size, w.ModTime
 	}
 	if w.Page > 0 && !storage.IsAddress(w.In) && (w.size != w.Size || w.modTime != w.ModTime) { // all pages must be of one version
-		return &raster.InputError{Name: w.In, Err: storage.ErrChanged}
+		return w.inputError(storage.ErrChanged)
 	}
 	if w.reader, err = raster.Open(w.file, "", m.reading(w)); err != nil {
 		return err

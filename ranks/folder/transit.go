@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"halorun/internal/raster"
 	"halorun/internal/raster/links"
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
@@ -104,7 +103,7 @@ func (fromStore) open(_ context.Context, _ *lane, w *work) (err error) {
 		o = w.Store.Remote.OpenKnown(w.info())
 	}
 	if err != nil {
-		return &raster.InputError{Name: w.In, Err: ofStore(w.In, err, false)}
+		return w.inputError(ofStore(w.In, err, false))
 	}
 	info, _ := o.Stat(w.ctx) // sends no request
 	w.pin(info)
@@ -115,7 +114,7 @@ func (fromStore) open(_ context.Context, _ *lane, w *work) (err error) {
 // readFailure returns the error of a read from the picture's store, which a decoder may take for damage, or else err.
 func (w *work) readFailure(err error) error {
 	if failed := storage.Failure(w.file.Object); failed != nil && (w.Tag != "" || failed == storage.ErrChanged) && w.ctx.Err() == nil {
-		return &raster.InputError{Name: w.In, Err: ofStore(w.In, failed, false)}
+		return w.inputError(ofStore(w.In, failed, false))
 	}
 	return err
 }

@@ -6,8 +6,8 @@ import (
 	"iter"
 	"slices"
 
+	"halorun/internal/codec/pyramid"
 	"halorun/internal/raster"
-	"halorun/internal/raster/cascade"
 	"halorun/internal/storage"
 	"halorun/ranks/group"
 	"halorun/ranks/meter"
@@ -23,7 +23,7 @@ type piece struct {
 	member int
 }
 
-func (p piece) size() int64 { return cascade.Sum(p.Sizes) }
+func (p piece) size() int64 { return pyramid.Sum(p.Sizes) }
 
 // source has the pieces that a member has encoded.
 type source interface {

@@ -64,3 +64,11 @@ type Entry struct {
 	Name    string
 	Content []byte
 }
+
+// Sum returns the number of bytes in pieces of the given sizes.
+func Sum(sizes []uint32) (sum int64) {
+	for _, n := range sizes {
+		sum += int64(n)
+	}
+	return sum
+}

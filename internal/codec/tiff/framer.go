@@ -84,22 +84,15 @@ func (f Framer) Frame(pieces func(plane int) [][]uint32) (frame grid.Frame, err 
 	return frame, nil
 }
 
-func sum(pieces []uint32) (n int64) {
-	for _, size := range pieces {
-		n += int64(size)
-	}
-	return n
-}
-
 // place finds the offsets of all pages.
 func (s *framing) place() {
 	full, reduced := int64(pageBytes), int64(0)
 	for i := range s.pages {
 		s.pages[i].full, s.pages[i].reduced, s.Big = full, reduced, s.Big || s.Page(i).mayNeedBig()
 		levels := s.sizes(i)
-		full += sum(levels[0])
+		full += grid.Sum(levels[0])
 		for _, pieces := range levels[1:] {
-			reduced += sum(pieces)
+			reduced += grid.Sum(pieces)
 		}
 	}
 	for i := range s.pages {
@@ -210,7 +203,7 @@ func (s *framing) chain(i int, bare [][]*node, big bool) (chain []*node) {
 		for j, tables := range p.tables(pieces[level], at, big) {
 			all[j][level] = &node{tags: slices.Concat(bare[j][level].tags, tables), subs: bare[j][level].subs}
 		}
-		at += sum(pieces[level])
+		at += grid.Sum(pieces[level])
 	}
 	var overviews []*node
 	for _, levels := range all {

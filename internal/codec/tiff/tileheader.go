@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"halorun/internal/codec/metadata"
+	grid "halorun/internal/codec/pyramid"
 )
 
 // Header implements pyramid.File. Every flavour has the order of a COG: all directories, their tables, and the
@@ -88,7 +89,7 @@ func (h *tileHeader) place() int64 {
 	at := h.rearAt + int64(len(h.rear))
 	for level, pieces := range slices.Backward(h.pieces) {
 		h.starts[level] = at
-		at += sum(pieces)
+		at += grid.Sum(pieces)
 	}
 	return at
 }

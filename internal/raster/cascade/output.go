@@ -68,11 +68,3 @@ func (c *Cascade) Files(b ChunkRow, put func(name string, content []byte) error)
 		return err
 	})
 }
-
-// Sum returns the size of a chunk row with the given pieces.
-func Sum(sizes []uint32) (sum int64) {
-	for _, n := range sizes {
-		sum += int64(n)
-	}
-	return sum
-}

@@ -1,6 +1,7 @@
 package scaling
 
 import (
+	"math"
 	"testing"
 
 	"halorun/bench/prices"
@@ -20,7 +21,7 @@ func TestCosts(t *testing.T) {
 		{16, 1.6, "cores"}, {4, 1.6, "cores"}, {2, 3.2, "disk"}, {2, 12.8, "disk"},
 		{16, 1.6, "cores"}, {4, 1.6, "cores"}, {1, 1.6, "cores"}, {0.7875, 5.04, "network"},
 	} {
-		if c := m.Costs[i]; abs(c.Minutes-want.minutes)+abs(c.Money-want.money) > 1e-9 || c.Limit != want.limit {
+		if c := m.Costs[i]; math.Abs(c.Minutes-want.minutes)+math.Abs(c.Money-want.money) > 1e-9 || c.Limit != want.limit {
 			t.Errorf("%+v, want %+v", c, want)
 		}
 	}

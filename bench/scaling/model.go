@@ -190,7 +190,7 @@ func fitModel(s *Study, empty []Empty, network Network) *Model {
 		modelled := m.parts(p.Place).sum()
 		e := Residual{p.Ranks, p.Wall.Median, modelled, modelled/p.Wall.Median - 1}
 		m.Errors = append(m.Errors, e)
-		m.Mean += abs(e.Error) / float64(len(s.Points))
+		m.Mean += math.Abs(e.Error) / float64(len(s.Points))
 	}
 	law, t0, best := s.law(), m.parts(m.like(m.base)).sum(), 0.0
 	for ranks := 1; ranks <= mostForecast; ranks *= 2 {

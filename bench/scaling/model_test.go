@@ -2,6 +2,7 @@ package scaling
 
 import (
 	"fmt"
+	"math"
 	"strings"
 	"testing"
 
@@ -20,7 +21,7 @@ func TestFit(t *testing.T) {
 			u, v = append(u, 1), append(v, 1/float64(p))
 			y = append(y, a+b/float64(p))
 		}
-		if ga, gb := fit(u, v, y); abs(ga-a) > 1e-6 || abs(gb-b) > 1e-6 {
+		if ga, gb := fit(u, v, y); math.Abs(ga-a) > 1e-6 || math.Abs(gb-b) > 1e-6 {
 			t.Fatalf("%v and %v, want %v and %v", ga, gb, a, b)
 		}
 		noise := rapid.SliceOfN(rapid.Float64Range(-3, 3), len(y), len(y)).Draw(t, "noise")
@@ -43,7 +44,7 @@ func TestFitNetwork(t *testing.T) {
 		links = append(links, Link{n, latency + n/rate})
 	}
 	n := fitNetwork(links)
-	if abs(n.Latency-latency) > 1e-10 || abs(n.BytesPerSecond-rate) > 1 || *n.Error > 1e-6 {
+	if math.Abs(n.Latency-latency) > 1e-10 || math.Abs(n.BytesPerSecond-rate) > 1 || *n.Error > 1e-6 {
 		t.Errorf("%+v", n)
 	}
 }
@@ -141,11 +142,11 @@ func TestModel(t *testing.T) {
 		got := []float64{m.Launch, m.Begin, m.Steps[0].Serial, m.Steps[0].Divided, m.Steps[1].Serial, m.Steps[1].Divided, m.Steps[3].Serial, m.Steps[3].Divided}
 		want := []float64{w.launch, w.begin, w.readSerial, w.readDivided, 0, w.compute, w.writeSerial, w.writeDivided}
 		for i := range want {
-			if abs(got[i]-want[i]) > 1e-6*max(1, want[i]) {
+			if math.Abs(got[i]-want[i]) > 1e-6*max(1, want[i]) {
 				t.Fatalf("term %d is %v, want %v", i, got[i], want[i])
 			}
 		}
-		if rate := 1 / (w.compute * float64(w.threads)); abs(m.Steps[1].Rate-rate) > 1e-6*rate {
+		if rate := 1 / (w.compute * float64(w.threads)); math.Abs(m.Steps[1].Rate-rate) > 1e-6*rate {
 			t.Fatalf("%v Mpixel/s, want %v", m.Steps[1].Rate, rate)
 		}
 		// For many ranks, the time depends only on the terms.
@@ -155,7 +156,7 @@ func TestModel(t *testing.T) {
 			size = mostForecast
 		}
 		divided := size * (w.readDivided + w.compute + w.writeDivided) / mostForecast
-		if last.Ranks != mostForecast || abs(last.Parts.Divided-divided) > 1e-6*divided || abs(last.Parts.sum()-last.Wall) > 1e-9 {
+		if last.Ranks != mostForecast || math.Abs(last.Parts.Divided-divided) > 1e-6*divided || math.Abs(last.Parts.sum()-last.Wall) > 1e-9 {
 			t.Fatalf("%+v, divided %v", last, divided)
 		}
 	})
@@ -166,7 +167,7 @@ func TestModelOfOnePoint(t *testing.T) {
 	w := &world{launch: 0.1, compute: 1, threads: 1, cores: 2, network: Network{Latency: 1e-5, BytesPerSecond: 1e9}}
 	s, empty := w.study(1)
 	m := fitModel(s, empty, w.network)
-	if m.Mean > 1e-9 || abs(m.Launch-0.1) > 1e-9 || m.Begin != 0 || m.Steps[1].Divided != 1 {
+	if m.Mean > 1e-9 || math.Abs(m.Launch-0.1) > 1e-9 || m.Begin != 0 || m.Steps[1].Divided != 1 {
 		t.Errorf("%+v", m)
 	}
 	if len(m.Assuming) < 3 {
@@ -185,10 +186,10 @@ func TestModelOfEquallyFull(t *testing.T) {
 		empty[i].Wall = spreadOf([]float64{0.14 + w.together(empty[i].Ranks)})
 	}
 	m := fitModel(s, empty, w.network)
-	if abs(m.Launch-0.14) > 1e-9 || m.Begin != 0 {
+	if math.Abs(m.Launch-0.14) > 1e-9 || m.Begin != 0 {
 		t.Errorf("launch %v, begin %v", m.Launch, m.Begin)
 	}
-	if abs(m.Shared-1.1e6) > 2 || m.Halo != 0 {
+	if math.Abs(m.Shared-1.1e6) > 2 || m.Halo != 0 {
 		t.Errorf("shared %v, halo %v", m.Shared, m.Halo)
 	}
 	// The moved bytes are then a single number.
@@ -216,11 +217,11 @@ func TestModelOfHosts(t *testing.T) {
 	for _, f := range m.Points {
 		n := float64(f.Ranks)
 		serving := head * (1 - 1/n)
-		if want := 1 + reach*(n-1) + stretch*max(serving, (work+repeated*(n-1)+serving)/n); abs(f.Wall-want) > 1e-6 {
+		if want := 1 + reach*(n-1) + stretch*max(serving, (work+repeated*(n-1)+serving)/n); math.Abs(f.Wall-want) > 1e-6 {
 			t.Errorf("%+v, want %v", f, want)
 		}
 	}
-	if p := s.Points[2]; abs(p.Work-p.CPU/work)+abs(p.Ceiling-4/p.Work) > 1e-9 {
+	if p := s.Points[2]; math.Abs(p.Work-p.CPU/work)+math.Abs(p.Ceiling-4/p.Work) > 1e-9 {
 		t.Errorf("%+v", p)
 	}
 }

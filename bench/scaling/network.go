@@ -1,6 +1,10 @@
 package scaling
 
-import "halorun/bench"
+import (
+	"math"
+
+	"halorun/bench"
+)
 
 // Network is Hockney's model of a network: n bytes take Latency + n/BytesPerSecond.
 type Network struct {
@@ -39,7 +43,7 @@ func fitNetwork(links []Link) Network {
 	}
 	e := 0.0
 	for _, l := range links {
-		e += abs(n.seconds(l.Bytes)-l.Seconds) / l.Seconds / float64(len(links))
+		e += math.Abs(n.seconds(l.Bytes)-l.Seconds) / l.Seconds / float64(len(links))
 	}
 	n.Error = &e
 	return n

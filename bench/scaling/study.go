@@ -1,6 +1,7 @@
 package scaling
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -186,7 +187,7 @@ func (s *Study) settle() {
 		p.Wall, p.Imbalance = spreadOf(p.walls()), bench.Median(imbalances)
 		typical := p.Runs[0]
 		for _, r := range p.Runs {
-			if abs(r.Wall-p.Wall.Median) < abs(typical.Wall-p.Wall.Median) {
+			if math.Abs(r.Wall-p.Wall.Median) < math.Abs(typical.Wall-p.Wall.Median) {
 				typical = r
 			}
 		}
@@ -201,5 +202,3 @@ func (s *Study) settle() {
 	s.compare()
 	s.doubt()
 }
-
-func abs(v float64) float64 { return max(v, -v) }

@@ -6,6 +6,7 @@ import (
 	"os"
 	"slices"
 	"text/tabwriter"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -165,4 +166,15 @@ func savePicture(name string, picture [][]byte, t dtype.Type) error {
 		}
 	}
 	return errors.Join(err, f.Close())
+}
+
+// timeoutFlag returns the flag that limits one step of a command to 10 minutes by default.
+func timeoutFlag(usage string) cli.Flag {
+	return cmdline.AtLeast(&cli.DurationFlag{Name: "timeout", Value: 10 * time.Minute, Usage: usage}, 1)
+}
+
+// benchRanksFlag returns the flag for the ranks of a benchmark on this machine.
+func benchRanksFlag(usage string) cli.Flag {
+	f := &cli.IntFlag{Name: "ranks", Aliases: []string{"np", "n"}, DefaultText: "the number of CPUs", Usage: usage}
+	return cmdline.Within(f, "the number of ranks", 1, maxRanks)
 }

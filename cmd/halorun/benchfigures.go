@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"os"
-	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -24,9 +23,9 @@ func benchFiguresCommand() *cli.Command {
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "out", DefaultText: "stdout", Usage: "write the results (JSON) to `FILE`"},
 			cmdline.Within(&cli.IntFlag{Name: "repeat", Value: 10, Usage: "run `N` rounds; 'bench diff' needs at least 4 to find a difference"}, "the number of rounds", 1, 10000),
-			cmdline.Within(&cli.IntFlag{Name: "ranks", Aliases: []string{"np", "n"}, DefaultText: "the number of CPUs", Usage: "run whole jobs with `N` ranks"}, "the number of ranks", 1, maxRanks),
+			benchRanksFlag("run whole jobs with `N` ranks"),
 			&cli.StringFlag{Name: "size", Value: "2048x2048", Usage: "`WIDTHxHEIGHT` of the image; whole jobs use one with three times the pixels"},
-			cmdline.AtLeast(&cli.DurationFlag{Name: "timeout", Value: 10 * time.Minute, Usage: "stop a job that takes longer than `D`"}, 1),
+			timeoutFlag("stop a job that takes longer than `D`"),
 			&cli.StringFlag{Name: "dir", DefaultText: "$TMPDIR or /tmp", Usage: "put temporary files into `DIR`"},
 			&cli.BoolFlag{Name: "verbose", Aliases: []string{"v"}, Usage: "print a line about each round"},
 		},

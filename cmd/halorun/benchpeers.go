@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"os"
-	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -23,9 +22,9 @@ func benchPeersCommand() *cli.Command {
 			"after a warm-up round. The result names the programs that are not installed or lack an operation.",
 		Flags: []cli.Flag{
 			cmdline.Within(&cli.IntFlag{Name: "repeat", Value: 5, Usage: "take the medians of `N` rounds"}, "the number of rounds", 1, 1000),
-			cmdline.Within(&cli.IntFlag{Name: "ranks", Aliases: []string{"np", "n"}, DefaultText: "the number of CPUs", Usage: "give each program `N` processes or threads"}, "the number of ranks", 1, maxRanks),
+			benchRanksFlag("give each program `N` processes or threads"),
 			&cli.StringFlag{Name: "format", DefaultText: "that of INPUT, or PNM", Usage: "`FORMAT` of outputs and of a generated INPUT: png, jpg, tif or ppm"},
-			cmdline.AtLeast(&cli.DurationFlag{Name: "timeout", Value: 10 * time.Minute, Usage: "stop a program that takes longer than `D` for a run"}, 1),
+			timeoutFlag("stop a program that takes longer than `D` for a run"),
 			&cli.StringFlag{Name: "dir", DefaultText: "$TMPDIR or /tmp", Usage: "put temporary files into `DIR`"},
 			jsonFlag(),
 			&cli.BoolFlag{Name: "verbose", Aliases: []string{"v"}, Usage: "print a line about each run"},

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"os"
 	"slices"
-	"text/tabwriter"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -257,7 +256,7 @@ func (c *check) print(to io.Writer, colours bool) error {
 		return paint(31, bad)
 	}
 	// Colours are only in the last column, because a tabwriter counts their codes as text.
-	w := tabwriter.NewWriter(to, 0, 0, 2, ' ', 0)
+	w := newColumns(to)
 	fmt.Fprintln(w, "HOST\tSSH\tPROGRAM\tARCH\tCORES\tMEMORY FREE\tDISK FREE\tCLOCK\tSTATE")
 	for _, h := range c.Hosts {
 		ssh, clock := fmt.Sprintf("%.2f s", h.SSHSeconds), fmt.Sprintf("%+.3f s", h.ClockSkewSeconds)
@@ -295,7 +294,7 @@ func (c *check) printPairs(to io.Writer, red func(string) string) error {
 		return nil
 	}
 	var trips, rates []float64
-	w := tabwriter.NewWriter(to, 0, 0, 2, ' ', 0)
+	w := newColumns(to)
 	for _, p := range c.Pairs {
 		if p.Error == "" {
 			trips, rates = append(trips, 1e3*p.RoundTripSeconds), append(rates, p.BytesPerSecond)

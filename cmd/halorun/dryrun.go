@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"text/tabwriter"
 
 	"halorun/internal/raster"
 	"halorun/internal/readable"
@@ -81,7 +80,7 @@ func (d *dryRun) print(to io.Writer, hostOf func(rank int) string) error {
 		share := 100 * d.Plan.EmptyRows / (d.Output.Height * max(1, d.Plan.Sections))
 		fmt.Fprintf(to, "empty space: no rank computes %s (%d %%)\n", readable.Count(d.Plan.EmptyRows, "row"), share)
 	}
-	w := tabwriter.NewWriter(to, 0, 0, 2, ' ', 0)
+	w := newColumns(to)
 	for i, stage := range d.Plan.Stages {
 		ops := chainText(stage.Ops, ", ")
 		switch {

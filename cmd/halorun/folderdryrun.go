@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"text/tabwriter"
 
 	"halorun/internal/readable"
 	"halorun/launcher/job"
@@ -35,7 +34,7 @@ func (o *runOptions) printFolder(p *job.ManyPlan, hosts []placedHost) error {
 		through = " through " + chainText(d.Ops, ", ")
 	}
 	fmt.Fprintf(o.answer, "\n%s of %d bytes%s to %s\n\n", readable.Count(d.Pictures, "image"), d.Bytes, through, o.Output)
-	w := tabwriter.NewWriter(o.answer, 0, 0, 2, ' ', 0)
+	w := newColumns(o.answer)
 	title := "INPUT\tBYTES\tOUTPUT"
 	if o.Read.Partners() != nil {
 		title += "\tWITH"

@@ -81,7 +81,7 @@ func printJSON(w io.Writer, v any) error {
 }
 
 func printHosts(to io.Writer, hosts []placedHost) error {
-	w := tabwriter.NewWriter(to, 0, 0, 2, ' ', 0)
+	w := newColumns(to)
 	fmt.Fprintln(w, "HOST\tSLOTS\tRANKS\tWHICH")
 	for _, h := range hosts {
 		slots := fmt.Sprint(h.Slots)
@@ -94,3 +94,6 @@ func printHosts(to io.Writer, hosts []placedHost) error {
 }
 
 func jsonFlag() cli.Flag { return &cli.BoolFlag{Name: "json", Usage: "print JSON"} }
+
+// newColumns returns a writer that aligns cells, which end with tabs, on the left.
+func newColumns(to io.Writer) *tabwriter.Writer { return tabwriter.NewWriter(to, 0, 0, 2, ' ', 0) }

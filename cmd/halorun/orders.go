@@ -9,7 +9,6 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"halorun/cmd/halorun/cmdline"
 	"halorun/cmd/internal/orders"
 	"halorun/hostfiles"
 )
@@ -59,7 +58,7 @@ func orderCommand(name, usage, description string) *cli.Command {
 		Name: name, Usage: usage, ArgsUsage: "JOB HOST...", HideHelpCommand: true,
 		Description: description + " JOB is an ID that 'halorun jobs' lists, or its first characters.",
 		Flags: []cli.Flag{
-			cmdline.AtLeast(&cli.DurationFlag{Name: "timeout", Value: 10 * time.Minute, Usage: "stop waiting after `D`; the change goes on"}, 1),
+			timeoutFlag("stop waiting after `D`; the change goes on"),
 		},
 		Action: sendOrder,
 	}

@@ -87,7 +87,7 @@ func unknownJob(c *cli.Context, id string) error {
 }
 
 func printJob(w io.Writer, s *shownJob, row history.Row) error {
-	t := tabwriter.NewWriter(w, 0, 8, 2, ' ', 0)
+	t := newColumns(w)
 	line := func(name, format string, args ...any) {
 		fmt.Fprintf(t, "%s\t%s\n", name, oneLine(fmt.Sprintf(format, args...)))
 	}
@@ -139,7 +139,7 @@ func printJob(w io.Writer, s *shownJob, row history.Row) error {
 
 // printHappened prints the attempts, if there are several, and the events of the latest one.
 func printHappened(w io.Writer, s *shownJob) error {
-	t := tabwriter.NewWriter(w, 0, 8, 2, ' ', 0)
+	t := newColumns(w)
 	if len(s.Attempts) > 1 {
 		fmt.Fprintln(w, "\nattempts, latest first")
 		fmt.Fprintln(t, "  ATTEMPT\tBEGUN\tTIME\tSTATE\tSTATUS\tRANKS\tERROR")

@@ -52,7 +52,7 @@ func wholeLevels(p Pyramid, planes [][][]byte) map[string][]byte {
 	files := make(map[string][]byte)
 	for level, size := range p.Levels {
 		if level > 0 {
-			above, reducer := planes, p.Reducer(p.Samples, p.Filter, level-1)
+			above, reducer := planes, p.ReducerOf(p.Samples, p.Filter, level-1, pyramid.Span{Hi: p.Levels[level].Width})
 			planes = make([][][]byte, p.Depth(level))
 			for z := range planes {
 				planes[z] = rowbuf.New(size.Height, p.rowBytes(level))

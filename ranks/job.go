@@ -5,7 +5,9 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 
+	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
@@ -145,9 +147,13 @@ func (j *Job) Inspect(ctx context.Context, f storage.File) (*recipe.Picture, err
 	if err != nil {
 		return nil, err
 	}
-	p, notices, err := j.Prepare(ctx, in, func() (*recipe.Picture, error) { return j.Describe(in.Info(), in.Reading()) })
+	p, ofMask, err := j.Prepare(ctx, in, func(ofTrim notice.List) (*recipe.Picture, error) {
+		info := in.Info()
+		info.Notices = slices.Concat(info.Notices, ofTrim)
+		return j.Describe(info, in.Reading())
+	})
 	if err == nil {
-		p.Input.Notices.Add(notices...)
+		p.Input.Notices.Add(ofMask...)
 	}
 	return p, err
 }

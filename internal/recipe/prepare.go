@@ -7,30 +7,29 @@ import (
 	"halorun/internal/raster"
 )
 
-// Prepare finds out what only the pixels of an input can tell, and returns its Picture and further notices. Every
-// route calls it before it plans: a single job, a folder and the server. It replaces the operation trim, looks for
-// empty space, and reads the mask. describe must return the Picture for the recipe as it then is.
-func (r *Recipe) Prepare(ctx context.Context, in *raster.Reader, describe func() (*Picture, error)) (*Picture, notice.List, error) {
+// Prepare finds out what only the pixels of an input can tell, and returns its Picture and the notices about the mask.
+// Every route calls it before it plans: a single job, a folder and the server. It replaces the operation trim, looks for
+// empty space, and reads the mask. describe gets the notices of trim, and must return the Picture for the recipe as it
+// then is.
+func (r *Recipe) Prepare(ctx context.Context, in *raster.Reader,
+	describe func(ofTrim notice.List) (*Picture, error)) (*Picture, notice.List, error) {
 	ofTrim, err := r.Trim(ctx, in)
 	if err != nil {
 		return nil, nil, err
 	}
-	p, err := describe()
-	if err != nil {
-		return p, nil, err
-	}
+	p, err := describe(ofTrim)
 	const leastPart = 16 // for a smaller crop, listing all files would take longer than looking for its own
-	if p.mayLeaveEmpty() && p.PixelsRead() >= p.Pixels()/leastPart {
+	if err == nil && p.mayLeaveEmpty() && p.PixelsRead() >= p.Pixels()/leastPart {
 		if r.Occupied, err = in.Occupied(); err == nil && r.Occupied != nil {
-			p, err = describe()
+			p, err = describe(ofTrim)
 		}
 	}
 	if err != nil {
-		return nil, nil, err
+		return p, nil, err
 	}
 	ofMask, err := r.ReadMask(p, in)
 	if err != nil {
 		return nil, nil, err
 	}
-	return p.Skipping(r.Skips), append(ofTrim, ofMask...), nil
+	return p.Skipping(r.Skips), ofMask, nil
 }

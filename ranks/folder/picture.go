@@ -167,13 +167,18 @@ func (m *Member) inspect(ctx context.Context, w *work) error {
 		return err
 	}
 	w.recipe = m.job.recipe(w.Entry)
-	p, notices, err := w.recipe.Prepare(ctx, w.reader, func() (*recipe.Picture, error) { return m.pictures.describe(w.recipe, w.Out, w.reader) })
+	var notices notice.List
+	p, ofMask, err := w.recipe.Prepare(ctx, w.reader, func(ofTrim notice.List) (*recipe.Picture, error) {
+		notices = ofTrim
+		return m.pictures.describe(w.recipe, w.Out, w.reader)
+	})
 	if err != nil {
 		return err
 	}
 	if w.Joins {
 		notices.Addf("its output has the planes of all files of this OME-TIFF, so the other files get no outputs")
 	}
+	notices.Add(ofMask...)
 	if p.Untried {
 		return m.planTried(ctx, w, p, notices)
 	}

@@ -239,7 +239,7 @@ func (m *Model) terms() Table {
 	t.Notes = append(t.Notes,
 		"Amdahl's terms: the serial time does not depend on the number of ranks; the divided time is shared by all ranks"+of,
 		fmt.Sprintf("begin: %s for each rank of a host; network (%s): %s and %s/s, %s", bench.SecondsText(m.Begin), m.Network.Kind,
-			microseconds(m.Network.Latency), readable.Bytes(m.Network.BytesPerSecond), how),
+			fmt.Sprintf("%.3g µs", 1e6*m.Network.Latency), readable.Bytes(m.Network.BytesPerSecond), how),
 		fmt.Sprintf("reach: %s for each further host; repeated: %s for each further rank; the head's CPU: %s; its disk: %s",
 			bench.SecondsText(m.Reach), bench.SecondsText(m.Repeated), bench.SecondsText(m.Head), bench.SecondsText(m.Disk)),
 		"moved by the busiest rank: "+moved,

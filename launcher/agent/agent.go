@@ -363,7 +363,7 @@ func (a *agent) endRanks(grace time.Duration) {
 		if grace == 0 {
 			a.relays.kill()
 		}
-		a.relays.wait()
+		a.relays.ending.Wait()
 	}()
 	if grace > 0 {
 		a.toRanks(&control.Stop{})

@@ -109,5 +109,3 @@ func (r *relays) kill() {
 		p.Kill()
 	}
 }
-
-func (r *relays) wait() { r.ending.Wait() }

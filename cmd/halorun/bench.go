@@ -6,6 +6,7 @@ import (
 	"os"
 	"slices"
 	"text/tabwriter"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -44,7 +45,7 @@ func benchKernelsCommand() *cli.Command {
 			cmdline.Within(&cli.IntFlag{Name: "threads", Value: 1, Usage: "use `T` threads"}, "the number of threads", 1, 1024),
 			cmdline.Within(&cli.IntFlag{Name: "repeat", Value: 7, Usage: "take the median of `N` runs, after a warm-up run"}, "the number of runs", 1, 10000),
 			&cli.StringFlag{Name: "save", Usage: "write the image to `FILE` (PPM; for other types than u8 the bare RGB samples), to measure other programs with it"},
-			&cli.BoolFlag{Name: "json", Usage: "print JSON"},
+			jsonFlag(),
 		},
 		Description: "Operations run tile by tile, as in a rank. The environment variable " + simd.Variable + " forces an instruction set: go, neon, avx2 or avx512.",
 		Action:      benchKernels,
@@ -165,4 +166,15 @@ func savePicture(name string, picture [][]byte, t dtype.Type) error {
 		}
 	}
 	return errors.Join(err, f.Close())
+}
+
+// timeoutFlag returns the flag that limits one step of a command to 10 minutes by default.
+func timeoutFlag(usage string) cli.Flag {
+	return cmdline.AtLeast(&cli.DurationFlag{Name: "timeout", Value: 10 * time.Minute, Usage: usage}, 1)
+}
+
+// benchRanksFlag returns the flag for the ranks of a benchmark on this machine.
+func benchRanksFlag(usage string) cli.Flag {
+	f := &cli.IntFlag{Name: "ranks", Aliases: []string{"np", "n"}, DefaultText: "the number of CPUs", Usage: usage}
+	return cmdline.Within(f, "the number of ranks", 1, maxRanks)
 }

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"os"
 	"slices"
-	"text/tabwriter"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -51,9 +50,9 @@ func checkCommand() *cli.Command {
 		Usage: "test ssh, disk, memory, clocks and connections of hosts",
 		Flags: slices.Concat(hostFlags()[1:3], clusterFlags(), podFlags(), connectFlags(), []cli.Flag{
 			&cli.StringFlag{Name: "wdir", Usage: "check the folder `DIR` in which ranks would run"},
-			&cli.BoolFlag{Name: "json", Usage: "print JSON"},
+			jsonFlag(),
 		}),
-		Action: onCluster(checkHosts),
+		Action: onCluster(withoutArguments("hosts check", checkHosts)),
 	}
 }
 
@@ -90,9 +89,6 @@ type pairCheck struct {
 }
 
 func checkHosts(c *cli.Context) error {
-	if c.Args().Present() {
-		return usage("hosts check takes no arguments, not %q", c.Args().First())
-	}
 	o, err := parseHosts(c)
 	if err != nil {
 		return err
@@ -145,13 +141,13 @@ func probeHosts(ctx context.Context, c *cli.Context, o hostOptions) (*check, err
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
-	found := newCheck(o.hosts, result, config.RemotePath, err)
+	found := newCheck(result, config.RemotePath, err)
 	found.addAdvice(spec.Network)
 	return found, nil
 }
 
 // newCheck combines the reports of the launcher and of the processes on the hosts.
-func newCheck(hosts []hostfiles.Host, result *launcher.Result, remotePath string, failure error) *check {
+func newCheck(result *launcher.Result, remotePath string, failure error) *check {
 	found := &check{Hosts: []hostCheck{}, Pairs: []pairCheck{}, Problems: []string{}, Advice: []string{}}
 	reports := make(map[string]member.Probed)
 	for _, r := range result.Ranks {
@@ -260,7 +256,7 @@ func (c *check) print(to io.Writer, colours bool) error {
 		return paint(31, bad)
 	}
 	// Colours are only in the last column, because a tabwriter counts their codes as text.
-	w := tabwriter.NewWriter(to, 0, 0, 2, ' ', 0)
+	w := newColumns(to)
 	fmt.Fprintln(w, "HOST\tSSH\tPROGRAM\tARCH\tCORES\tMEMORY FREE\tDISK FREE\tCLOCK\tSTATE")
 	for _, h := range c.Hosts {
 		ssh, clock := fmt.Sprintf("%.2f s", h.SSHSeconds), fmt.Sprintf("%+.3f s", h.ClockSkewSeconds)
@@ -298,7 +294,7 @@ func (c *check) printPairs(to io.Writer, red func(string) string) error {
 		return nil
 	}
 	var trips, rates []float64
-	w := tabwriter.NewWriter(to, 0, 0, 2, ' ', 0)
+	w := newColumns(to)
 	for _, p := range c.Pairs {
 		if p.Error == "" {
 			trips, rates = append(trips, 1e3*p.RoundTripSeconds), append(rates, p.BytesPerSecond)

@@ -78,7 +78,7 @@ func (h *header) readJP2Metadata(m *jpeg2000.Image, o Options) error {
 		}
 		a, err := vrt.ParseAuxiliary(bytes.NewReader(text), m.Channels)
 		if err != nil {
-			h.Notices.Add(notice.Dropped.Of("GDAL's metadata dropped: %v", err))
+			h.Notices.AddDropped("GDAL's metadata dropped: %v", err)
 			continue
 		}
 		g.Items = slices.DeleteFunc(g.Items, func(item [2]string) bool {
@@ -98,7 +98,7 @@ func (h *header) readJP2Metadata(m *jpeg2000.Image, o Options) error {
 	}
 	geo, lost := g.Tags()
 	geo = slices.Concat(place, geo)
-	slices.SortStableFunc(geo, func(a, b metadata.Tag) int { return cmp.Compare(a.Number, b.Number) })
+	slices.SortStableFunc(geo, metadata.ByNumber)
 	h.Meta.Geo = slices.CompactFunc(geo, func(a, b metadata.Tag) bool { return a.Number == b.Number })
 	h.Meta, h.Notices = h.Meta.WithNoData(h.stored.Nodata), append(h.Notices, lost...)
 	return nil
@@ -118,7 +118,7 @@ func (h *header) placeInBoxes(m *jpeg2000.Image) []metadata.Tag {
 	case transform != nil:
 		tags, _ = metadata.GDAL{SRS: h.wktOf(crs), Transform: transform}.Tags() // the WKT is valid
 	case tags == nil && len(m.GeoTIFF)+len(m.GML) > 0:
-		h.Notices.Add(notice.Dropped.Of("georeferencing dropped: its GeoJP2 or GMLJP2 has no valid grid"))
+		h.Notices.AddDropped("georeferencing dropped: its GeoJP2 or GMLJP2 has no valid grid")
 	}
 	return tags
 }

@@ -9,7 +9,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
-	"halorun/internal/notice"
+	"halorun/internal/rowbuf"
 	"halorun/kernels/dtype"
 )
 
@@ -70,7 +70,7 @@ func (p *projection) widen(h *header, n int, o Options) (err error) {
 		p.out.Type = dtype.Float32
 	}
 	if p.method == ProjectSum && p.out.Type.IsFloat() && !h.Type.IsFloat() {
-		h.Notices.Add(notice.Of("the sums have type float64, which rounds those beyond 2^53"))
+		h.Notices.Addf("the sums have type float64, which rounds those beyond 2^53")
 	}
 	if _, marks := h.Nodata.In(h.Type); marks {
 		p.out.Nodata = p.out.Type.Spare()
@@ -163,7 +163,7 @@ func (p *projection) read(x, y int, dst [][][]byte) error {
 	p.pixels.Add(int64(area.Dx() * area.Dy() * len(dst)))
 	return p.eachPiece(area, &w.pages, func(piece image.Rectangle, read pageReader) error {
 		rowBytes := piece.Dx() * reduced
-		w.result = resized(w.result, len(dst)*piece.Dy()*rowBytes)
+		w.result = rowbuf.Resized(w.result, len(dst)*piece.Dy()*rowBytes)
 		if err := reducers[p.in.Type](p, w, read); err != nil {
 			return err
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"halorun/internal/rowbuf"
 	"halorun/internal/scratch"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
@@ -19,9 +20,6 @@ type workspace struct {
 }
 
 var workspaces = sync.Pool{New: func() any { return new(workspace) }}
-
-// resized returns n elements of any content.
-func resized[T any](s []T, n int) []T { return slices.Grow(s[:0], n)[:n] }
 
 type number interface {
 	dtype.Number | int8 | uint32 | int32 | uint64 | int64 | float64
@@ -112,16 +110,9 @@ func (r *reduction[T]) extreme(greatest bool) error {
 	return err
 }
 
-// zeroed returns n zeros, in the memory of s if they fit.
-func zeroed[T any](s []T, n int) []T {
-	s = resized(s, n)
-	clear(s)
-	return s
-}
-
 // sum adds in the order of pages.
 func (r *reduction[T]) sum(averages bool) error {
-	r.sums, r.counts = zeroed(r.sums, r.size), zeroed(r.counts, r.size)
+	r.sums, r.counts = rowbuf.Zeroed(r.sums, r.size), rowbuf.Zeroed(r.counts, r.size)
 	err := r.eachPage(func(_ int, samples []T) {
 		sums, gaps := r.sums[:len(samples)], r.counts
 		for i, v := range samples {
@@ -144,7 +135,7 @@ func (r *reduction[T]) sum(averages bool) error {
 
 // deviation is that of the population, by the method of Welford (1962).
 func (r *reduction[T]) deviation() error {
-	r.sums, r.squares, r.counts = zeroed(r.sums, r.size), zeroed(r.squares, r.size), zeroed(r.counts, r.size)
+	r.sums, r.squares, r.counts = rowbuf.Zeroed(r.sums, r.size), rowbuf.Zeroed(r.squares, r.size), rowbuf.Zeroed(r.counts, r.size)
 	err := r.eachPage(func(_ int, samples []T) {
 		means, squares, counts := r.sums[:len(samples)], r.squares[:len(samples)], r.counts[:len(samples)]
 		for i, v := range samples {
@@ -170,7 +161,7 @@ func (r *reduction[T]) median() (err error) {
 	size := r.in.Type.Bytes()
 	part := min(r.size, max(1, r.projection.gathered/r.count/size))
 	stride := part | 32 // not a power of 2, with which all pages would share a few lines of the cache
-	r.workspace.gathered = resized(r.workspace.gathered, r.count*stride*size)
+	r.workspace.gathered = rowbuf.Resized(r.workspace.gathered, r.count*stride*size)
 	all := r.workspace.gathered
 	var file *scratch.File
 	if part < r.size {

@@ -9,7 +9,6 @@ import (
 	"io"
 	"math"
 	"math/bits"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -242,7 +241,7 @@ func Open(f storage.File, name string, o Options) (*Reader, error) {
 		r.info.Notices.Add(notice.Idle.Of("option unscale has no effect: no band has a scale or an offset"))
 	}
 	if o.PixelSize.Z > 0 && !r.info.hasDepth() {
-		r.info.Notices.Add(notice.Of("the result has no planes along z, so the z step of option pixel-size is not used"))
+		r.info.Notices.Addf("the result has no planes along z, so the z step of option pixel-size is not used")
 	}
 	return r, nil
 }
@@ -455,9 +454,6 @@ func (r *Reader) Spent() time.Duration { return time.Duration(r.spent.Load()) }
 
 // Info returns the description of the picture.
 func (r *Reader) Info() Info { return r.info }
-
-// Note adds to Info.Notices.
-func (r *Reader) Note(more notice.List) { r.info.Notices = slices.Concat(r.info.Notices, more) }
 
 // Direct reports whether reading some rows costs the same wherever they are. If not, ReadRows also
 // decodes all rows above them, unless earlier calls did.

@@ -3,6 +3,8 @@ package stitch
 import (
 	"cmp"
 	"slices"
+
+	"halorun/internal/rowbuf"
 )
 
 // Two blocks are compared where their windows overlap. A piece is those pixels of a part that are connected by their
@@ -94,8 +96,8 @@ func (s *side) look(r *rim, overlap, otherCore cuboid) (err error) {
 	if s.runs, err = r.appendRuns(s.runs[:0], overlap); err != nil {
 		return err
 	}
-	s.rim, s.piece = r, resized(s.piece, len(s.runs))
-	s.doubted, s.joined = zeros(s.doubted, len(r.parts)), zeros(s.joined, len(r.parts))
+	s.rim, s.piece = r, rowbuf.Resized(s.piece, len(s.runs))
+	s.doubted, s.joined = rowbuf.Zeroed(s.doubted, len(r.parts)), rowbuf.Zeroed(s.joined, len(r.parts))
 	for i, n := range s.runs {
 		s.piece[i] = i
 		s.doubted[n.part] += otherCore.pixels(n.row, n.lo, n.hi)
@@ -104,7 +106,7 @@ func (s *side) look(r *rim, overlap, otherCore cuboid) (err error) {
 	if overlap.planes() > 1 {
 		eachOverlap(s.runs, s.runs, nextPlane, s.connect)
 	}
-	s.area, s.latest = zeros(s.area, len(s.runs)), zeros(s.latest, len(s.runs))
+	s.area, s.latest = rowbuf.Zeroed(s.area, len(s.runs)), rowbuf.Zeroed(s.latest, len(s.runs))
 	for i, n := range s.runs {
 		s.piece[i] = s.piece[s.piece[i]]
 		s.area[s.piece[i]] += n.hi - n.lo

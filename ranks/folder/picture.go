@@ -22,8 +22,6 @@ import (
 	"halorun/ranks/sink"
 )
 
-func kernelPath() string { return kernels.Path() }
-
 // work is a picture that a lane processes.
 type work struct {
 	*Entry
@@ -140,11 +138,6 @@ func countPages(f storage.File, o raster.Options) (int, error) {
 	return a.Count, nil
 }
 
-// FormatIn calls raster.FormatIn for a picture's file.
-func FormatIn(ctx context.Context, path string, o raster.Options) string {
-	return (&Entry{In: path}).Format(ctx, o)
-}
-
 // Format calls raster.FormatIn for the picture.
 func (e *Entry) Format(ctx context.Context, o raster.Options) string {
 	f, err := e.Open(ctx)
@@ -161,26 +154,31 @@ func (m *Member) inspect(ctx context.Context, w *work) error {
 	storage.Pin(w.file.Object)
 	id, err := storage.Identify(w.file, sampleKey)
 	if err != nil {
-		return &raster.InputError{Name: w.In, Err: err}
+		return w.inputError(err)
 	}
 	w.size, w.modTime, w.sample = id.Size, id.ModTime, w.withLinks(id.Sample)
 	if w.Links != nil {
 		w.size, w.modTime = w.Size, w.ModTime
 	}
 	if w.Page > 0 && !storage.IsAddress(w.In) && (w.size != w.Size || w.modTime != w.ModTime) { // all pages must be of one version
-		return &raster.InputError{Name: w.In, Err: storage.ErrChanged}
+		return w.inputError(storage.ErrChanged)
 	}
 	if w.reader, err = raster.Open(w.file, "", m.reading(w)); err != nil {
 		return err
 	}
 	w.recipe = m.job.recipe(w.Entry)
-	p, notices, err := w.recipe.Prepare(ctx, w.reader, func() (*recipe.Picture, error) { return m.pictures.describe(w.recipe, w.Out, w.reader) })
+	var notices notice.List
+	p, ofMask, err := w.recipe.Prepare(ctx, w.reader, func(ofTrim notice.List) (*recipe.Picture, error) {
+		notices = ofTrim
+		return m.pictures.describe(w.recipe, w.Out, w.reader)
+	})
 	if err != nil {
 		return err
 	}
 	if w.Joins {
-		notices.Add(notice.Of("its output has the planes of all files of this OME-TIFF, so the other files get no outputs"))
+		notices.Addf("its output has the planes of all files of this OME-TIFF, so the other files get no outputs")
 	}
+	notices.Add(ofMask...)
 	if p.Untried {
 		return m.planTried(ctx, w, p, notices)
 	}
@@ -269,7 +267,7 @@ type shape struct {
 // maxShapes limits the size of the cache.
 const maxShapes = 64
 
-// describe returns the description of a recipe for a picture. Recipe.Trim must have been called.
+// describe returns the description of a recipe for a picture. Recipe.Prepare calls it.
 func (p *pictures) describe(r recipe.Recipe, out string, in *raster.Reader) (*recipe.Picture, error) {
 	if r.Format == "" {
 		_, err := raster.FormatOf(out)

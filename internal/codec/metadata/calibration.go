@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"halorun/internal/lazy"
 	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 )
@@ -17,7 +18,7 @@ type Calibration struct {
 	Unit    string // nm, µm, mm, cm or m
 }
 
-var calibrationForm = lazyRegexp(`^([^,]+?)(?:,([^,]+?))?(?:,([^,]+?))? ?([nuµμmc]?m)$`)
+var calibrationForm = lazy.Regexp(`^([^,]+?)(?:,([^,]+?))?(?:,([^,]+?))? ?([nuµμmc]?m)$`)
 
 // ParseCalibration parses X[,Y[,Z]]UNIT.
 func ParseCalibration(text string) (c Calibration, ok bool) {
@@ -71,10 +72,7 @@ func (m Metadata) Calibrated(c Calibration, t dtype.Type) (_ Metadata, notices n
 	if ResolutionIn(m.EXIF) != nil {
 		m.EXIF = m.Resolution.into(m.EXIF)
 	}
-	if len(a.lost) > 0 {
-		notices = notice.List{notice.Dropped.Of("%s dropped: not true of the result", enumerate(a.lost))}
-	}
-	return m, notices
+	return m, a.notices()
 }
 
 // imageJ returns the description with the unit and the spacing of c.

@@ -2,7 +2,6 @@ package metadata
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/binary"
 	"math"
 	"slices"
@@ -76,18 +75,18 @@ func placeGeo(tags []Tag, p Placement) (placed []Tag, notices notice.List) {
 	}
 	if (g.scale != nil || g.tiepoints != nil || g.matrix != nil) && !g.place(onRaster) {
 		g.scale, g.tiepoints, g.matrix = nil, nil, nil
-		notices.Add(notice.Dropped.Of("GeoTIFF position dropped: it cannot follow the moved pixels"))
+		notices.AddDropped("GeoTIFF position dropped: it cannot follow the moved pixels")
 	}
 	if g.rpc != nil && !g.placeRPC(p.ofCentres()) {
 		g.rpc = nil
-		notices.Add(notice.Dropped.Of("GeoTIFF RPC coefficients dropped: they cannot follow the moved pixels"))
+		notices.AddDropped("GeoTIFF RPC coefficients dropped: they cannot follow the moved pixels")
 	}
 	for number, part := range parts {
 		if len(*part) > 0 {
 			placed = append(placed, ofDoubles(number, *part))
 		}
 	}
-	slices.SortFunc(placed, func(a, b Tag) int { return cmp.Compare(a.Number, b.Number) })
+	slices.SortFunc(placed, ByNumber)
 	return placed, notices
 }
 

@@ -3,12 +3,11 @@ package tiff
 import (
 	"bytes"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 
+	"halorun/internal/lazy"
 	"halorun/internal/notice"
 )
 
@@ -41,7 +40,7 @@ func (p *pyramid) channelNotices(l layout, bands []int) notice.List {
 	if !slices.ContainsFunc(declared, func(c string) bool { return c != "white" }) || l.photometric == colourMap && len(declared) == 1 {
 		return nil
 	}
-	remedy := notice.Remedy{Words: "the samples were read as they are stored"}
+	var remedy notice.Remedy
 	if len(declared) == l.samples {
 		if bands == nil && l.photometric != blackIsZero {
 			bands = []int{1, 2, 3}
@@ -57,7 +56,11 @@ func (p *pyramid) channelNotices(l layout, bands []int) notice.List {
 	if len(declared) > 8 {
 		declared = append(declared[:8:8], "…")
 	}
-	return notice.List{{Kind: notice.Colours, Fact: "channel colours not applied: the file declares " + strings.Join(declared, ", "), Remedy: remedy}}
+	fact := "channel colours not applied: the file declares " + strings.Join(declared, ", ")
+	if remedy.Option == "" {
+		fact += "; the samples were read as they are stored"
+	}
+	return notice.List{{Kind: notice.Colours, Fact: fact, Remedy: remedy}}
 }
 
 // channelColours returns the names of the declared colours, or nil.
@@ -130,9 +133,7 @@ func (d *directory) unusedPalette() []string {
 }
 
 // xmlColour matches a colour of OME, which is RGBA in a signed number, or of QPTIFF.
-var xmlColour = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`<(?:\w+:)?Channel\b[^>]*\sColor\s*=\s*["'](-?\d+)|<Color>(\d+), ?(\d+), ?(\d+)<`)
-})
+var xmlColour = lazy.Regexp(`<(?:\w+:)?Channel\b[^>]*\sColor\s*=\s*["'](-?\d+)|<Color>(\d+), ?(\d+), ?(\d+)<`)
 
 func xmlColours(text []byte) (names []string) {
 	// OME lists thousands of planes after the channels, and expressions are slow.

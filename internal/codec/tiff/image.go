@@ -21,7 +21,7 @@ type Image struct {
 	Stored        samples.Layout
 	Channels      int // bytes of a pixel, after Deliver
 	Depth         int // bits per sample in the file
-	Orientation   int // as in EXIF, 1 to 8; ReadRows does not apply it
+	Orientation   int // as in EXIF, 1 to 8; ReadArea does not apply it
 	Big           bool
 	Compression   string // a name for people
 	Meta          metadata.Metadata
@@ -101,7 +101,7 @@ func (p *pyramid) parse(o Options) (*Image, error) {
 		return m, nil
 	}
 	if page.hasBrokenLink(page.at) {
-		m.Notices.Add(notice.Of("the link to the next page is damaged; later pages are missing, if there were any"))
+		m.Notices.Addf("the link to the next page is damaged; later pages are missing, if there were any")
 	}
 	return m, nil
 }
@@ -223,7 +223,7 @@ func (m *Image) Deliver(step *samples.Step) (err error) {
 	case l.logLuv && step.Converted && step.Type == m.Stored.Type:
 		return errors.New("option scale does not work with SGI LogLuv; leave it out")
 	case l.logLuv:
-		m.Notices.Add(notice.Of("LogLuv reduced to 8 bits: a luminance of 1 or more became white"))
+		m.Notices.Addf("LogLuv reduced to 8 bits: a luminance of 1 or more became white")
 	}
 	if m.Sparse() && step.Nodata != "" { // other jobs keep the 0 that they have always read for Microsoft's spellings
 		m.blank = m.newBlank(m.pyramid.background(m.level.directory, l, string(m.Stored.Nodata)))

@@ -4,18 +4,15 @@ package ebcot
 import (
 	"errors"
 	"math"
-	"slices"
 
+	"halorun/internal/rowbuf"
 	"halorun/kernels/simd"
 )
 
 //go:generate sh ../../../../kernels/_asm/generate internal/codec/jpeg2000/ebcot
 
 // useAVX2 selects the assembly, which gives the same coefficients, also for damaged blocks.
-var useAVX2 = func() bool {
-	path, _ := simd.Chosen() // the commands report an invalid choice in the environment
-	return path >= simd.AVX2
-}()
+var useAVX2 = simd.Uses(simd.AVX2)
 
 // Band is the orientation of a subband. Bit 0 means high-pass along x, and bit 1 along y.
 type Band uint8
@@ -118,7 +115,7 @@ func (d *Decoder) Decode(b *Block) error {
 func (d *Decoder) prepare(b *Block) {
 	d.across, d.down = (b.Width+7)/8, (b.Height+3)/4
 	n := (d.across+1)*(d.down+2) + 1
-	d.groups = slices.Grow(d.groups[:0], n)[:n]
+	d.groups = rowbuf.Resized(d.groups, n)
 	clear(d.groups)
 	for y := range d.down {
 		rows := uint64(1)<<min(4, b.Height-4*y) - 1

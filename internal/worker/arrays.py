@@ -71,7 +71,8 @@ def level_of(array: Any) -> dict[str, Any]:
     sizes = [int(max(listed(n))) for n in listed(chunks or None)]  # dask lists all chunks
     if sizes and (len(sizes) != len(shape) or min(sizes) < 1):
         raise Refusal(f"the attribute chunks is {tuple(sizes)}; give a positive size for each dimension of the shape {tuple(shape)}")
-    return {"shape": shape, "chunks": sizes or None, "downsample": sum(floats(array, "downsample", 1))}
+    downsample, corner = (sum(floats(array, name, 1)) for name in ("downsample", "halorun_corner"))
+    return {"shape": shape, "chunks": sizes or None, "downsample": downsample, "corner": corner}
 
 
 @functools.lru_cache(maxsize=64)
@@ -115,6 +116,7 @@ def describe(levels: list[Any]) -> dict[str, Any]:
         "rgb": None if rgb is None else bool(rgb),
         "alpha": attribute(array, "alpha") is True,
         "labels": attribute(array, "labels") is True,
+        "corrections": texts(array, "halorun_corrections"),
         "hasvalid": attribute(array, "valid") is not None,
         "files": sum_of(files),
         "paths": [file for file in files if os.path.isfile(file)],

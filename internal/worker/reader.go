@@ -79,8 +79,10 @@ func NewReader(name string) (*Reader, error) {
 }
 
 // Identity returns a text that changes with all that decides which samples are read from a file.
+// The reader gdal keeps the sum of its first release, and names corrections for the files whose samples have changed since.
 func (r *Reader) Identity() string {
-	return strings.TrimSpace(fmt.Sprintf("%s sha256:%.12s %s", r.title(), r.sum(), r.Form))
+	sum := cmp.Or(map[string]string{"gdal": "65d73bdd7876"}[r.Name], r.sum())
+	return strings.TrimSpace(fmt.Sprintf("%s sha256:%.12s %s", r.title(), sum, r.Form))
 }
 
 func (r *Reader) sum() string { return fmt.Sprintf("%x", sha256.Sum256(r.Source)) }
@@ -112,6 +114,7 @@ type Array struct {
 	Alpha, HasValid bool
 	Labels          bool
 	Notices         []string
+	Corrections     []string // as in raster.Info; only readers that are built in have any
 	Files           string   // a checksum of the sizes and times of all its files; "" if it names none
 	Paths           []string // of those files, absolute and without folders
 }
@@ -121,6 +124,7 @@ type ArrayLevel struct {
 	Shape      []int
 	Chunks     []int   // nil if it has none
 	Downsample float64 // 0 if only its size says that
+	Corner     float64 // along x and y, in pixels of level 0; 0 unless it is a level of wavelets
 }
 
 // Part is a part of an Array.

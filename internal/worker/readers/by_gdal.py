@@ -11,18 +11,38 @@ import numpy
 
 os.environ.setdefault("GDAL_CACHEMAX", "256")  # MB; by default each rank would take 5 % of the memory
 os.environ.setdefault("GDAL_VRT_WARP_USE_DATASET_RASTERIO", "NO")  # warped samples must not depend on the window
+
+
+def check_version(name: str, version: str, least: tuple[int, int]) -> None:
+    if tuple(map(int, re.findall(r"\d+", version)[:2])) < least:
+        raise ImportError(f"version {version} is too old; the reader needs {name} {least[0]}.{least[1]} or later")
+
+
+def is_absent(error: Exception, name: str) -> bool:
+    return isinstance(error, ModuleNotFoundError) and error.name == name
+
+
 try:
     from osgeo import gdal, gdal_array
 
+    check_version("GDAL", gdal.__version__, (3, 3))  # for band_list
     gdal.UseExceptions()
-except ImportError:
+except Exception as of_osgeo:  # a library for another NumPy may raise anything
     gdal = None
     try:
         import rasterio
-    except ImportError:
+
+        check_version("rasterio", rasterio.__version__, (1, 2))  # for rpcs
+    except Exception as of_rasterio:
+        errors = {"osgeo": of_osgeo, "rasterio": of_rasterio}
+        causes = [f"{name}: {' '.join(str(error).split())}" for name, error in errors.items() if not is_absent(error, name)]
+        if causes:
+            raise ImportError("cannot use " + "; ".join(causes)) from None
         raise ModuleNotFoundError("No module named 'osgeo' or 'rasterio'") from None
 
-OWN_MASK = 2  # GDAL's flags for a mask of the dataset that is not alpha
+# GDAL's flags for the mask of a band.
+OF_BAND, OF_DATASET = 0, 2
+OF_COLOUR = 10  # the item NODATA_VALUES
 
 
 class Raster:
@@ -60,11 +80,12 @@ def by_osgeo(name: str, level: int | None = None) -> Any:
         return into.view("i1") if signed else into
 
     r: Any = Raster(read, len(bands), size, first.GetBlockSize()[::-1], "i1" if signed else dtype)
-    if first.GetMaskFlags() == OWN_MASK:
+    r.masks = [b.GetMaskFlags() for b in bands]
+    if r.masks[0] in (OF_DATASET, OF_COLOUR) or r.masks == [OF_BAND]:
         r.valid = Raster(lambda _, *window: first.GetMaskBand().ReadAsArray(*window), 1, size, size, "u1")
     if level is not None:
         return r
-    r.levels = [by_osgeo(name, n) for n in range(first.GetOverviewCount())]
+    r.levels, r.driver = [by_osgeo(name, n) for n in range(first.GetOverviewCount())], d.GetDriver().ShortName
     r.transform, r.crs, r.files = d.GetGeoTransform(can_return_null=True), d.GetProjection(), d.GetFileList()
     r.nodata, r.channels = [b.GetNoDataValue() for b in bands], [b.GetDescription() for b in bands]
     r.scale, r.offset = [b.GetScale() or 1 for b in bands], [b.GetOffset() or 0 for b in bands]
@@ -87,11 +108,12 @@ def by_rasterio(name: str, level: int | None = None) -> Any:
         return d.read(some, window=window)
 
     r: Any = Raster(read, d.count, d.shape, d.block_shapes[0], dtype)
-    if sum(d.mask_flag_enums[0]) == OWN_MASK:
+    r.masks = [sum(flags) for flags in d.mask_flag_enums]
+    if r.masks[0] in (OF_DATASET, OF_COLOUR) or r.masks == [OF_BAND]:
         r.valid = Raster(lambda _, x, y, w, h: d.read_masks(1, window=((y, y + h), (x, x + w))), 1, d.shape, d.shape, "u1")
     if level is not None:
         return r
-    r.levels = [by_rasterio(name, n) for n in range(len(d.overviews(1)))]
+    r.levels, r.driver = [by_rasterio(name, n) for n in range(len(d.overviews(1)))], d.driver
     r.transform, r.crs, r.files = None if d.transform.is_identity else d.transform, d.crs, d.files
     r.nodata, r.channels, r.scale, r.offset = d.nodatavals, d.descriptions, d.scales, d.offsets
     r.band_units, r.points, r.colours = d.units, d.gcps[0] or d.rpcs, [c.name for c in d.colorinterp]
@@ -135,7 +157,13 @@ def load(name: str) -> Any:
         check_part(name)
         raise
     r.rgb, r.alpha = r.colours[:3] == ["red", "green", "blue"], r.colours[1:][-1:] == ["alpha"]
+    if r.driver.startswith("JP2") and not any(file.lower().endswith(".ovr") for file in r.files or []):
+        for n, level in enumerate(r.levels, 1):  # a sample of a wavelet level lies on the first pixel that it replaces
+            level.downsample, level.halorun_corner = 2**n, (1 - 2**n) / 2
     r.files = with_sources(r.files or [])
-    if r.points:
-        r.notices = ["control points and RPCs dropped: to apply them, read the result of gdalwarp -of VRT"]
+    r.notices = ["control points and RPCs dropped: to apply them, read the result of gdalwarp -of VRT"] if r.points else []
+    if hasattr(r, "valid") and r.masks[0] != OF_DATASET:
+        r.halorun_corrections = ["masks of GDAL"]
+    elif OF_BAND in r.masks:
+        r.notices.append("the masks of single bands dropped: to keep one, read the result of gdal_translate -of VRT -b N")
     return r

@@ -64,7 +64,7 @@ func (a *axis) taps(i int) int { return a.ends[i+1] - a.ends[i] }
 // distance from there.
 func (s scaling) positions(add func(left int, part float32)) {
 	for i := range s.out {
-		at := float32(min(float64((float64(i)+0.5)*s.step), float64(s.in)) - 0.5)
+		at := float32(min(s.at(float64(i)+0.5), float64(s.in)) - 0.5)
 		left := math.Floor(float64(at))
 		add(int(left), at-float32(left))
 	}

@@ -40,6 +40,7 @@ type Adaptation struct {
 	Unmixed     bool   // an operation that makes colours grey works on each of three bands instead
 	Picked      bool   // labels are picked where other samples are averaged
 	MarksNaN    bool   // the result of calc has missing samples, although its input has none
+	InUnits     bool   // terrain has converted units, or has followed the direction of the map despite spacing
 }
 
 // Adapted is a chain for a canvas. It is for computing only: Parse may refuse its Strings.
@@ -80,7 +81,7 @@ func (c Chain) Adapt(canvas Canvas) (a Adapted, err error) {
 		if a.Result.Labels {
 			call = a.forLabels(call)
 		}
-		a.noteGround(call)
+		a.noteGround(call, canvas.World)
 		if a.Result.mayMixClasses(call) {
 			call = call.told(mayBeClassesKey)
 		}

@@ -20,14 +20,14 @@ type majority struct {
 func newMajority(in Shape, p Pixel, sides [2]scaling) majority {
 	return majority{
 		in: in, out: Shape{sides[0].out, sides[1].out, in.Channels}, pixel: p,
-		columns: sides[0].centres(), rows: sides[1].centres(), place: scaled(sides[0].step, sides[1].step),
+		columns: sides[0].centres(), rows: sides[1].centres(), place: placeOf(sides),
 	}
 }
 
 // centres returns for each sample of the result those of the input whose centres it covers, or else the one under its own.
 func (s scaling) centres() (all []Rows) {
 	const noise = 1e-7 // as in samplesAt
-	edge := func(i int) int { return min(s.in, int(math.Ceil(float64(float64(i)*s.step)-0.5-noise))) }
+	edge := func(i int) int { return min(s.in, int(math.Ceil(max(0, s.at(float64(i)))-0.5-noise))) }
 	for i, middle := range s.samplesAt(0.5) {
 		all = append(all, Rows{min(edge(i), middle), max(edge(i+1), middle+1)})
 	}

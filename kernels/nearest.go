@@ -16,7 +16,7 @@ type nearest struct {
 
 func newNearest(in Shape, sides [2]scaling, at func(scaling) []int) *nearest {
 	out := Shape{sides[0].out, sides[1].out, in.Channels}
-	n := &nearest{in: in, out: out, columns: at(sides[0]), rows: at(sides[1]), place: scaled(sides[0].step, sides[1].step)}
+	n := &nearest{in: in, out: out, columns: at(sides[0]), rows: at(sides[1]), place: placeOf(sides)}
 	w := windows{taps: 1, first: make([]int32, out.Width), weights: make([]int32, out.Width)}
 	for i, column := range n.columns {
 		w.first[i] = int32(column)

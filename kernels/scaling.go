@@ -8,17 +8,18 @@ type scaling struct {
 	step    float64 // input samples for each sample of the result
 	// given says that the user has chosen step. The last sample may then end before or after the input does.
 	given bool
+	shift float64 // where the result begins on the input; 0 unless given
 }
 
 // scalingOf returns the scaling whose result covers exactly the input.
-func scalingOf(in, out int) scaling { return scaling{in, out, step(in, out), false} }
+func scalingOf(in, out int) scaling { return scaling{in: in, out: out, step: step(in, out)} }
 
 // scalingsOf returns those of the columns and of the rows for a call that resizes.
 func scalingsOf(a Args, in, out Shape) [2]scaling {
 	sides := [2]scaling{scalingOf(in.Width, out.Width), scalingOf(in.Height, out.Height)}
 	for i, s := range sides {
 		step := a.Float(stepKeys[i])
-		sides[i].given = step > 0
+		sides[i].given, sides[i].shift = step > 0, a.Float(shiftKeys[i])
 		if step > 0 && math.Abs(step/s.step-1) > 1e-13 { // otherwise they differ by rounding
 			sides[i].step = step
 		}
@@ -26,11 +27,19 @@ func scalingsOf(a Args, in, out Shape) [2]scaling {
 	return sides
 }
 
+// placeOf returns how a resized picture lies on its input.
+func placeOf(s [2]scaling) Placement {
+	return Placement{s[0].step, 0, s[0].shift, 0, s[1].step, s[1].shift}
+}
+
 // step returns the number of input samples for each sample of the result.
 func step(in, out int) float64 { return 1 / (float64(out) / float64(in)) }
 
 // fits reports whether the result covers exactly the input.
-func (s scaling) fits() bool { return s.step == step(s.in, s.out) }
+func (s scaling) fits() bool { return s.step == step(s.in, s.out) && s.shift == 0 }
+
+// at returns where a position of the result lies on the input, both from the edge.
+func (s scaling) at(x float64) float64 { return float64(x*s.step) + s.shift }
 
 // stays reports whether the result is the input.
 func (s scaling) stays() bool { return s.in == s.out && s.fits() }
@@ -46,7 +55,7 @@ func (s scaling) whole() int {
 // axis returns an axis without weights.
 func (s scaling) axis() *axis {
 	a := newAxis(s.in, s.out)
-	a.scale = s.step
+	a.scale, a.shift = s.step, s.shift
 	return a
 }
 
@@ -55,7 +64,7 @@ func (s scaling) samplesAt(point float64) []int {
 	const noise = 1e-7 // a point on an edge belongs to the next sample, however step was rounded
 	at := make([]int, s.out)
 	for i := range at {
-		at[i] = int(min(float64((float64(i)+point)*s.step)+noise, float64(s.in-1)))
+		at[i] = int(min(s.at(float64(i)+point)+noise, float64(s.in-1)))
 	}
 	return at
 }
@@ -70,8 +79,8 @@ func overlapAxis(s scaling) *axis {
 	a := s.axis()
 	var weights []float32
 	for i := range s.out {
-		from := min(float64(float64(i)*s.step), float64(s.in-1))
-		to := min(from+s.step, float64(s.in))
+		from := min(s.at(float64(i)), float64(s.in-1))
+		from, to := max(from, 0), min(from+s.step, float64(s.in))
 		first := int(from + noise)
 		weights = weights[:0]
 		for j := float64(first); j < to-noise; j++ {

@@ -114,7 +114,7 @@ func sincAxis(s scaling, convert func(float64) float32) *axis {
 		f = float64(in) / float64(out) // Pillow rounds otherwise than OpenCV
 	}
 	wide := max(f, 1)
-	centreOf := func(i int) float64 { return min(float64((float64(i)+0.5)*f), float64(in)) }
+	centreOf := func(i int) float64 { return min(float64((float64(i)+0.5)*f)+s.shift, float64(in)) }
 	for i := range out {
 		from := max(int(centreOf(i)-float64(support*wide)+0.5), 0)
 		to := min(int(centreOf(i)+float64(support*wide)+0.5), in)

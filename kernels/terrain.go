@@ -1,6 +1,7 @@
 package kernels
 
 import (
+	"cmp"
 	"math"
 
 	"halorun/internal/portable"
@@ -81,33 +82,71 @@ func groundOf(a Args) (ground [4]float64, known bool) {
 	return [4]float64{1, 0, 0, -1}, false
 }
 
-// resolveGround is Definition.resolve for an omitted spacing.
+// rise returns how much higher a sample is than the one that is 1 less: in the unit of the map, or in metres for angles.
+func (w World) rise() float64 {
+	g := w.Ground
+	ratio := g.Height / cmp.Or(g.Metres, 1)
+	if ratio == 0 || g.Metres == 0 && !w.Degrees || math.Abs(ratio-1) < 1e-4 { // files do not tell the kinds of feet apart
+		ratio = 1
+	}
+	return ratio * cmp.Or(g.Scale, 1)
+}
+
+// unitsKey is the key of Args which says that the result depends on World.Ground, or with spacing on the direction of the map.
+const unitsKey = " units"
+
+// resolveGround is Definition.resolve for terrain. With spacing, the map gives only the directions.
 func resolveGround(call Call, w World) (Call, error) {
-	const metresOfDegree = 6378137 * radian // on the equator of WGS 84
-	m, east, north := w.Map, 1.0, 1.0
-	if call.Args.Float("spacing") > 0 || float64(m[0]*m[4]) == float64(m[1]*m[3]) {
+	const earth = 6378137 // the radius of WGS 84's equator
+	m, spacing := w.Map, call.Args.Float("spacing")
+	if float64(m[0]*m[4]) == float64(m[1]*m[3]) || spacing > 0 && m[0] > 0 && m[1] == 0 && m[3] == 0 && m[4] < 0 {
 		return call, nil
 	}
+	east, north := 1.0, 1.0
+	factor := 1 / w.rise()
 	if w.Degrees {
+		unit := cmp.Or(w.Ground.Degrees, 1)
 		latitude := float64(m[3]*float64(w.Width)/2) + float64(m[4]*float64(w.Height)/2) + m[5]
-		_, narrowing := sincos(latitude)
-		east, north = metresOfDegree*narrowing, metresOfDegree
+		_, narrowing := sincos(latitude * unit)
+		east, north = earth*radian*narrowing, earth*radian
+		factor *= unit * cmp.Or(w.Ground.Radius/earth, 1)
 	}
-	for i, v := range [4]float64{m[0] * east, m[1] * east, m[3] * north, m[4] * north} {
-		call = call.with(groundKeys[i], value{number: v})
+	ground := [4]float64{m[0] * east, m[1] * east, m[3] * north, m[4] * north}
+	for i, v := range ground {
+		if x, y := ground[i%2], ground[i%2+2]; spacing > 0 {
+			factor = spacing / math.Sqrt(float64(x*x)+float64(y*y))
+		}
+		call = call.with(groundKeys[i], value{number: v * factor})
+	}
+	if factor != 1 || spacing > 0 {
+		call = call.told(unitsKey)
 	}
 	return call, nil
 }
 
-// noteGround adds a notice if a call has taken lengths from a map that may not suit its heights.
-func (a *Adapted) noteGround(call Call) {
-	w := a.Result.World
+// noteGround adds notices if a call of terrain has to guess a unit. read is the world before any operation.
+func (a *Adapted) noteGround(call Call, read World) {
+	w, name := a.Result.World, call.Def.Name
+	if _, terrain := call.Args[spacingParam.Name]; !terrain || w.Map == (Placement{}) {
+		return
+	}
+	a.InUnits = a.InUnits || call.Args.Bool(unitsKey)
+	given := call.Args.Float("spacing") > 0
+	if given && read.rise() != 1 || w.rise() != read.rise() {
+		a.notice("%s: the unit and the scale of the file's heights are not used with spacing=, or after operations that change values", name)
+	}
 	switch {
-	case call.Args.Float(groundKeys[0]) == 0:
+	case given:
 	case w.CRS == "EPSG:3857":
-		a.notice("%s: Web Mercator stretches lengths away from the equator, so the terrain is too flat; give the true spacing=, or project the map", call.Def.Name)
-	case w.Metres != Placement{} && math.Abs(w.pixelSize()[0]/math.Hypot(w.Map[0], w.Map[3])-1) > 0.01:
-		a.notice("%s: the map is not in metres, and the heights count in its unit, too; if they are metres, give spacing= in metres", call.Def.Name)
+		a.notice("%s: Web Mercator stretches lengths away from the equator, so the terrain is too flat; "+
+			"give the true spacing=, or project the map", name)
+	case w.Ground.Unlike > 0:
+		a.notice("%s: all bands count in the unit and the scale of the first, although theirs differ; choose one with option bands", name)
+	case w.Degrees:
+	case w.Ground.Metres == 0:
+		a.notice("%s: the map does not name its unit, so it counts in that of the heights; if that is wrong, give spacing=", name)
+	case w.Ground.Height == 0 && math.Abs(w.Ground.Metres-1) > 0.01:
+		a.notice("%s: the map is not in metres, and the heights count in its unit, too; if they are metres, give spacing= in metres", name)
 	}
 }
 

@@ -1,6 +1,7 @@
 package kernels
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -18,6 +19,17 @@ type World struct {
 	Degrees       bool      // the map's coordinates are longitude and latitude
 	Metres        Placement // from pixels to metres; zero if they have no such size
 	NoMetres      string    // says why, and what to do
+	Ground        Ground    // the units of Map and of the samples, for terrain
+}
+
+// Ground has the units of a map and of its heights. What is unknown is 0.
+type Ground struct {
+	Metres  float64 // of the unit of coordinates that are lengths
+	Degrees float64 // of the unit of coordinates that are angles; 0 counts as 1 with World.Degrees
+	Radius  float64 // of the equator, in metres; 0 counts as that of WGS 84
+	Height  float64 // the metres of the heights' unit; 0 counts as the unit of the map, or as 1 for angles
+	Scale   float64 // a sample times this is a height; 0 counts as 1
+	Unlike  int     // how many bands have another Height or Scale
 }
 
 // errNoWorld is for callers that know only the shape of a picture.
@@ -68,6 +80,9 @@ func (w World) inPixels(call Call) (Call, error) {
 
 // after returns the world of a call's result. The call gets pixels of the given bands.
 func (w World) after(call Call, bands int, p Pixel) World {
+	if _, units := (Chain{call}).Keeps(bands == 1); !units {
+		w.Ground.Height, w.Ground.Scale = 0, 0
+	}
 	if w.Width == 0 || call.Def.Group != groupSize {
 		return w
 	}
@@ -268,11 +283,23 @@ func readableLength(metres float64) string {
 	return fmt.Sprintf("%.6gm", metres)
 }
 
+// shiftKeys are the keys of Args for the left and the top edge of a resized picture, in pixels of the input.
+var shiftKeys = [2]string{" shift across", " shift down"}
+
 // OnLevel is Pinned for a copy whose pixels are the given times as wide and as high as those of the picture.
-func (c Chain) OnLevel(in Shape, by [2]float64) Chain {
+func (c Chain) OnLevel(in Shape, by [2]float64) Chain { return c.OnCopy(in, scaled(by[0], by[1])) }
+
+// OnCopy is OnLevel for a copy whose corner may differ from that of the picture, as in the levels of wavelets. at says how the
+// copy lies on the picture. It must not turn or mirror.
+func (c Chain) OnCopy(in Shape, at Placement) Chain {
 	c = c.Pinned(in)
-	for i, key := range stepKeys {
-		c[0] = c[0].with(key, value{number: c[0].Args.Float(key) / by[i]})
+	width, height := c.Resized(in)
+	for i, fitting := range [2]float64{step(in.Width, width), step(in.Height, height)} {
+		size, by := c[0].Args.Float(stepKeys[i]), at[4*i]
+		if at[2] != 0 || at[5] != 0 {
+			size = cmp.Or(size, fitting)
+		}
+		c[0] = c[0].with(stepKeys[i], value{number: size / by}).with(shiftKeys[i], value{number: -at[2+3*i] / by})
 	}
 	return c
 }

@@ -10,6 +10,8 @@ import (
 	"halorun/internal/notice"
 )
 
+const impliedUnit = "unit of the map" // a correction
+
 // takeMeta keeps the metadata that still holds after the picture was turned upright.
 func (in *Info) takeMeta(m metadata.Metadata, orientation int, s *samples.Step, o Options) {
 	profile := metadata.Metadata{ICC: m.ICC, Colours: m.Colours}
@@ -17,6 +19,9 @@ func (in *Info) takeMeta(m metadata.Metadata, orientation int, s *samples.Step, 
 	m.Resolution = m.ExactResolution()
 	if o.Units.Pixel {
 		m = m.ToScale()
+		if unit := m.ImpliedUnit(); unit != "" && unit != "m" {
+			in.Corrections = append(in.Corrections, impliedUnit)
+		}
 	}
 	m, beyond := m.Limited()
 	if transposes(orientation) || transposes(m.Orientation()) { // the decoder of HEIC turns by itself
@@ -147,8 +152,14 @@ func (o *Output) carryPlace(in Info, m metadata.Metadata, p metadata.Placement) 
 	if o.writes().Meta.Axes {
 		m, lost = m.WithAxes(Named(o.Format).Title, in.Meta, p)
 	}
-	if (o.writes().Meta.Axes || o.writes().Meta.Channels) && in.Meta.HasVipsResolution() {
+	switch can := o.writes().Meta; {
+	case in.Image.Ground.Height > 0 && in.Meta.CitesHeightCode():
+		o.Corrections = append(o.Corrections, impliedUnit)
+	case !can.Axes && !can.Channels:
+	case in.Meta.HasVipsResolution():
 		o.Corrections = append(o.Corrections, "pixel size of 25.4 dpi")
+	case in.Meta.ImpliedUnit() != "":
+		o.Corrections = append(o.Corrections, impliedUnit)
 	}
 	return m, append(notices, lost...)
 }

@@ -2,7 +2,6 @@ package raster
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"halorun/internal/codec/metadata"
@@ -13,9 +12,9 @@ import (
 func (in Info) World() (w kernels.World) {
 	m, s := in.Image, in.Image.PixelSize
 	w.Width, w.Height = in.FullSize()
-	angles := s != nil && slices.Contains([]string{"degree", "radian", "grad"}, s.Unit)
+	angles := m.Ground.Degrees > 0
 	if t := m.Transform(); t != nil {
-		w.Map, w.Degrees = kernels.Placement(*t), angles && s.Unit == "degree"
+		w.Map, w.Degrees, w.Ground = kernels.Placement(*t), angles, kernels.Ground(m.Ground)
 		if !angles {
 			w.CRS = strings.Replace(m.Map.CRS, "user-defined", "a projected CRS", 1)
 		}

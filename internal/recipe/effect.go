@@ -57,11 +57,21 @@ func (p *Picture) noteMeaning(chain kernels.Chain, did kernels.Adapted) {
 		p.Input.Notices.Add(notice.Of("the mask counts as alpha, so operations may see the samples under it").
 			Keeps("nodata=file", "them out"))
 	}
+	if canvas := p.Canvas; p.Input.Image.Kind == metadata.Channels && canvas.Colours == 3 {
+		canvas.Measurements = true
+		if apart, _ := chain.Adapt(canvas); apart.Unmixed && !did.Unmixed || len(apart.Notices) > len(did.Notices) {
+			p.Input.Notices.Add(notice.Of("three channels were mixed as RGB, although they may not be colours").
+				Use("bands=N", "{} chooses one"))
+		}
+	}
 	if did.Unmixed {
 		p.correct("three measurements")
 	}
 	if did.Picked || p.findsObjects && did.Result.Labels && !chain.GivesLabels() {
 		p.correct("picked labels")
+	}
+	if did.InUnits {
+		p.correct("units of terrain")
 	}
 	if did.MarksNaN {
 		p.correct("NaN of calc")

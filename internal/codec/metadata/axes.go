@@ -194,7 +194,7 @@ func (d imageJ) fill(a *Axes) {
 		a.Z = stepped(d.value("spacing"), cmp.Or(d.value("zunit"), d.value("unit")))
 	}
 	a.T = stepped(d.value("finterval"), cmp.Or(d.value("tunit"), "s"))
-	a.T.Unit = cmp.Or(map[string]string{"sec": "s", "msec": "ms", "usec": "µs", "hour": "h", "hr": "h"}[a.T.Unit], a.T.Unit)
+	a.T.Unit = cmp.Or(map[string]string{"sec": "s", "msec": "ms", "usec": "µs", "µsec": "µs", "hour": "h", "hr": "h"}[a.T.Unit], a.T.Unit)
 	for name, axis := range map[string]*Axis{"xorigin": &a.X, "yorigin": &a.Y, "zorigin": &a.Z} {
 		axis.setOrigin(-signed(d.value(name))*axis.Step, axis.Unit)
 	}

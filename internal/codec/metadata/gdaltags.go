@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -140,8 +141,10 @@ func crsKeys(srs string) (keys map[uint16]uint16, citation string, notices notic
 	}
 	coded := true
 	if w.kind == "COMPD_CS" || w.kind == "COMPOUNDCRS" {
-		keys[keyVerticalCRS] = w.part("VERT_CS", "VERTCRS").code()
-		w, coded = w.part("PROJCS", "PROJCRS", "GEOGCS", "GEOGCRS"), keys[keyVerticalCRS] != 0
+		heights := w.part("VERT_CS", "VERTCRS")
+		own := unitMetres[unitOfCode(heights.code(), heightUnits)] // lidar often has the code for metres, and feet
+		keys[keyVerticalCRS] = heights.code()
+		w, coded = w.horizontal(), own > 0 && math.Abs(cmp.Or(heights.unit(), own)/own-1) < 1e-4
 	}
 	unit := uint16(keyLinearUnit)
 	switch code := w.code(); {

@@ -12,6 +12,7 @@ type Image struct {
 	PixelSize *PixelSize      `json:",omitempty"`
 	// Metres is the length of the unit of PixelSize. It is 0 if that is unknown or for printing, and without Metadata.ToScale.
 	Metres float64 `json:",omitempty"`
+	Ground Ground  `json:",omitzero"` // of Map
 }
 
 // Kind says what the bands of an Image are.
@@ -20,6 +21,7 @@ type Kind int
 // The kinds.
 const (
 	Colours      Kind = iota // grey, or red, green and blue
+	Channels                 // they count as Colours, although the file or the user calls them channels
 	Measurements             // bands that are never mixed as colours
 	Labels                   // numbers of objects or classes
 )
@@ -124,6 +126,9 @@ func (m Metadata) Image(kind Kind, bands int) Image {
 			band.Scale, band.Offset, band.Unit = stored.Scale*b.Gain, float64(stored.Scale*b.Offset)+stored.Offset, stored.Unit
 		}
 		image.Bands[i] = band
+	}
+	if image.Transform() != nil {
+		image.Ground = m.ground().withBands(image.Bands)
 	}
 	return image
 }

@@ -49,6 +49,9 @@ func (m Metadata) BeyondGDAL(bands int) string {
 		}
 	}
 	add("user-defined CRS", place.CRS != "" && m.crsText() == "")
+	srs, _ := CRSAsWKT(g.SRS)
+	named, _ := GDAL{SRS: srs}.Tags()
+	add("unit of heights", srs != "" && Metadata{Geo: named}.ground().Height != m.ground().Height)
 	add("rotated geotransform", g.Transform != nil && (g.Transform[2] != 0 || g.Transform[4] != 0))
 	add("control points", place.ControlPoints > 0)
 	add("RPC coefficients", place.RPC)

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"html"
+	"strconv"
 	"strings"
 )
 
@@ -18,7 +19,7 @@ type PixelSize struct {
 
 // PixelSize returns the size of a pixel, or nil if the metadata does not say it.
 func (m Metadata) PixelSize() *PixelSize {
-	if s := m.Georeferencing().pixelSize(m.geoUnit()); s != nil {
+	if s := m.Georeferencing().pixelSize(m.ground().unit()); s != nil {
 		return s
 	}
 	description, r := m.description(), m.ExactResolution()
@@ -96,10 +97,15 @@ func (s pixel) size(source string) *PixelSize {
 	return &PixelSize{x, y, unitX, source}
 }
 
-// unitName gives microns one spelling.
+var oneSpelling = strings.NewReplacer("\u03bc", "\u00b5", "\u212b", "\u00c5")
+
+// unitName undoes the escapes of XML and of ImageJ, and gives microns and ångströms one spelling.
 func unitName(unit string) string {
-	switch unit = html.UnescapeString(unit); unit {
-	case "um", "micron", "microns", `\u00B5m`, "\xb5m", "\u03bcm":
+	if plain, err := strconv.Unquote(`"` + AnyText([]byte(unit)) + `"`); err == nil {
+		unit = plain
+	}
+	switch unit = oneSpelling.Replace(html.UnescapeString(unit)); unit {
+	case "um", "micron", "microns":
 		return "µm"
 	}
 	return unit
@@ -156,34 +162,28 @@ func (m Metadata) Georeferencing() *Georeferencing {
 	return out
 }
 
-func (m Metadata) crs() string {
+// crsKey returns the value of the key for the CRS: an EPSG code, userDefined or 0.
+func (m Metadata) crsKey() uint16 {
 	keys := m.geoTag(tagGeoKeys)
 	model, code := geoKey(keys, keyModel), geoKey(keys, keyProjectedCRS)
 	if model == modelGeographic || model == 0 && code == 0 {
 		code = geoKey(keys, keyGeographicCRS)
 	}
-	switch {
-	case code > 0 && code < userDefined:
-		return fmt.Sprint("EPSG:", code)
-	case code > 0 || model > 0:
-		return "user-defined"
+	if code == 0 && model > 0 {
+		return userDefined
 	}
-	return ""
+	return min(code, userDefined)
 }
 
-// geoUnit returns the unit of positions. A file need not repeat the unit of its EPSG code; of those
-// units, only the most common are known here.
-func (m Metadata) geoUnit() string {
-	const metre, degree = 9001, 9102
-	keys := m.geoTag(tagGeoKeys)
-	unit := geoKey(keys, keyLinearUnit)
-	switch code := geoKey(keys, keyProjectedCRS); {
-	case geoKey(keys, keyModel) == modelGeographic:
-		unit = cmp.Or(geoKey(keys, keyAngularUnit), degree)
-	case code == 3857, code > 32600 && code <= 32660, code > 32700 && code <= 32760: // web maps and UTM
-		unit = cmp.Or(unit, metre)
+func (m Metadata) crs() string {
+	switch code := m.crsKey(); code {
+	case 0:
+		return ""
+	case userDefined:
+		return "user-defined"
+	default:
+		return fmt.Sprint("EPSG:", code)
 	}
-	return map[uint16]string{metre: "m", 9002: "ft", 9003: "US survey ft", 9036: "km", 9101: "radian", degree: "degree", 9105: "grad", 9122: "degree"}[unit]
 }
 
 // geoTag returns a tag of Geo. A missing tag has no data.

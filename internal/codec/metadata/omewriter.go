@@ -135,7 +135,7 @@ func measure(name string, v float64, unit string) []any {
 	if name == "TimeIncrement" || name == "DeltaT" {
 		known = omeTimes
 	}
-	unit = cmp.Or(map[string]string{"inch": "in", "meter": "m", `\u00C5`: "Å", "\xc5": "Å"}[unit], unit)
+	unit = cmp.Or(map[string]string{"inch": "in", "meter": "m"}[unit], unit)
 	if v == 0 || !known().MatchString(unit) {
 		return nil
 	}

@@ -1,7 +1,6 @@
 package metadata
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -46,17 +45,11 @@ func definitionOf(text string, code uint16) definition {
 	case len(text) > maxWKT:
 		text = ""
 	}
-	w := parseWKT(text)
-	if w.kind == "BOUNDCRS" {
-		w = w.part("SOURCECRS")
-	}
-	if w.kind == "SOURCECRS" || strings.HasPrefix(w.kind, "COMP") {
-		w = w.part("PROJCS", "PROJCRS", "GEOGCS", "GEOGCRS")
-	}
+	w := parseWKT(text).horizontal()
 	d, earth := definition{numbers: map[string]float64{}}, w
 	if base := w.part("GEOGCS", "BASEGEOGCRS", "BASEGEODCRS"); base.kind != "" {
 		earth = base
-		d.numbers["unit"] = cmp.Or(w.part("UNIT", "LENGTHUNIT").number(1), w.part("AXIS").part("LENGTHUNIT").number(1))
+		d.numbers["unit"] = w.unit()
 	}
 	ellipsoid := earth.part("DATUM", "ENSEMBLE").part("SPHEROID", "ELLIPSOID")
 	d.datum = earth.code()

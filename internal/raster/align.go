@@ -30,9 +30,7 @@ type target struct {
 func targetOf(r *Reader) target {
 	in := r.info
 	width, height := in.FullSize()
-	by := in.Shrinkage()
-	shrunk := metadata.Placement{by[0], 0, 0, 0, by[1], 0}
-	t := target{r.name, in.Width, in.Height, in.Image.Placed(shrunk), [2]int{width, height}, width > in.Width, false}
+	t := target{r.name, in.Width, in.Height, in.Image.Placed(in.Shrinkage()), [2]int{width, height}, width > in.Width, false}
 	if len(r.levels) > 0 {
 		t.full = r.levels[0]
 	}

@@ -11,6 +11,7 @@ import (
 
 	"halorun/internal/codec/jpeg2000"
 	"halorun/internal/codec/samples"
+	"halorun/internal/notice"
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/rowbuf"
 	"halorun/internal/storage"
@@ -18,6 +19,9 @@ import (
 )
 
 const jpeg2000Name = "jpeg2000"
+
+// Corrections.
+const bandOrder, waveletPlace = "order of bands in JPEG 2000", "place of wavelet levels"
 
 var _ = register(Format{
 	Name: jpeg2000Name, Title: "JPEG 2000", Others: []string{"jp2", "j2k", "j2c", "jpc", "jpf", "jpx"}, Yields: true, order: 25,
@@ -43,7 +47,18 @@ func openJPEG2000(src *io.SectionReader, o Options) (*jpeg2000.Image, *header, e
 	if err != nil {
 		return nil, nil, withReader(err)
 	}
-	h := &header{stored: jpeg2000Layout(m), expansion: jpeg2000Expansion, damage: damageOf(m.Damage)}
+	h := &header{expansion: jpeg2000Expansion, damage: damageOf(m.Damage)}
+	if o.nest != nil && !slices.IsSorted(m.Order) { // a VRT has GDAL's numbers of the bands
+		m.KeepOrder()
+		h.Corrections = []string{bandOrder}
+	}
+	h.stored = jpeg2000Layout(m)
+	if !slices.IsSorted(m.Order) {
+		h.Notices.Add(notice.Of("the bands were sorted with their colours first, so their numbers differ from those in GDAL"))
+	}
+	if m.Codestreams > 1 {
+		h.Notices.Add(notice.Dropped.Of("other images dropped: only the first of %d codestreams was read", m.Codestreams))
+	}
 	h.Width, h.Height = m.Size(0)
 	h.Depth = m.Bits
 	for level := range m.Levels() {
@@ -110,6 +125,10 @@ func parseJPEG2000(src *io.SectionReader, o Options) (*header, error) {
 	level, err := h.chooseWaveletLevel(o)
 	if err != nil {
 		return nil, err
+	}
+	if level > 0 && o.nest == nil && h.orientation <= 1 { // a VRT places levels as GDAL does
+		h.downsample, h.corner = [2]float64{float64(int(1) << level), float64(int(1) << level)}, m.Corner(level)
+		h.Corrections = append(h.Corrections, waveletPlace)
 	}
 	h.deliver = func(s *samples.Step) error {
 		r := &jpeg2000Level{Image: m, level: level, step: s, pixelBytes: m.Channels * m.SampleBytes()}

@@ -86,6 +86,10 @@ func (h *header) readJP2Metadata(m *jpeg2000.Image, o Options) error {
 		})
 		a.Meta.Items = append(g.Items, a.Meta.Items...)
 		g, h.Notices = a.Meta, append(h.Notices, a.Notices...)
+		if !slices.IsSorted(m.Order) {
+			g.Bands, a.Nodata = atPositions(g.Bands, m.Order), atPositions(a.Nodata, m.Order)
+			h.Corrections = []string{bandOrder}
+		}
 		h.setNodata(a.Nodata)
 	}
 	place := h.placeInBoxes(m)
@@ -102,6 +106,14 @@ func (h *header) readJP2Metadata(m *jpeg2000.Image, o Options) error {
 	h.Meta.Geo = slices.CompactFunc(geo, func(a, b metadata.Tag) bool { return a.Number == b.Number })
 	h.Meta, h.Notices = h.Meta.WithNoData(h.stored.Nodata), append(h.Notices, lost...)
 	return nil
+}
+
+// atPositions returns the elements at the given positions.
+func atPositions[T any](all []T, positions []int) (sorted []T) {
+	for _, i := range positions {
+		sorted = append(sorted, all[i])
+	}
+	return sorted
 }
 
 // placeInBoxes returns the tags of GeoTIFF that GeoJP2 or GMLJP2 stand for.

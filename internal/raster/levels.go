@@ -1,6 +1,7 @@
 package raster
 
 import (
+	"cmp"
 	"math"
 	"strconv"
 
@@ -117,13 +118,10 @@ func (in Info) leastLevel(full [2]int, pixel float64) (least [2]int) {
 	return least
 }
 
-// Shrinkage returns the width and height of a pixel, in those of FullSize.
-func (in Info) Shrinkage() [2]float64 {
-	if in.Coarser != [2]float64{} {
-		return in.Coarser
-	}
+// Shrinkage returns how the pixels lie on those of FullSize.
+func (in Info) Shrinkage() metadata.Placement {
 	width, height := in.FullSize()
-	return [2]float64{float64(width) / float64(in.Width), float64(height) / float64(in.Height)}
+	return cmp.Or(in.Coarser, metadata.Placement{float64(width) / float64(in.Width), 0, 0, 0, float64(height) / float64(in.Height), 0})
 }
 
 // level returns the level to read.
@@ -156,10 +154,12 @@ func (in *Info) followLevel(h *header, o Options) {
 	if len(h.levels) < 2 {
 		return
 	}
+	by := upright(h.downsample, h.orientation)
+	place := metadata.Placement{by[0], 0, h.corner[0], 0, by[1], h.corner[1]}
 	switch full := h.levels[0]; o.Level {
 	case AutoLevel: // the job sees the full picture, which a decoder has shrunk
-		if o.least != nil {
-			in.Coarser = upright(h.downsample, h.orientation)
+		if o.least != nil || h.corner != [2]float64{} {
+			in.Coarser = place
 		}
 	case 0:
 		auto := upright(h.levels[o.autoLevel(h.levels, h.orientation)], h.orientation)
@@ -167,14 +167,12 @@ func (in *Info) followLevel(h *header, o Options) {
 			in.Notices.Add(notice.Hint.Of("option input-level=auto would be faster: it reads the file's copy of %d×%d pixels", auto[0], auto[1]))
 		}
 	default:
-		by := upright(h.downsample, h.orientation)
-		in.Downsample = by
+		in.OnFull = place
 		if o.Policy.FindsObjects() && in.Meta.PhysicalSize() != nil {
 			in.Corrections = append(in.Corrections, "positions of objects in levels")
 		}
 		var lost notice.List
 		in.Meta.Picture.Resampled = true
-		place := metadata.Placement{by[0], 0, 0, 0, by[1], 0}
 		in.Image = in.Image.Placed(place)
 		in.Meta, lost = in.Meta.Placed(place, in.Width, in.Height)
 		in.Notices.Add(lost...)

@@ -31,25 +31,25 @@ import (
 // Info describes a picture as its header does, after the orientation was applied.
 type Info struct {
 	Width, Height int
-	Full          [2]int           // width and height before Options.Shrink or AutoLevel; 0 if they do not apply
-	Downsample    [2]float64       `json:",omitzero"` // the size of a pixel of Options.Level, in those of level 0; zero for level 0 and AutoLevel
-	Coarser       [2]float64       `json:",omitzero"` // the same for the level of Options.Units; see Shrinkage
-	Channels      int              // bands, as ReadRows delivers them, with alpha
-	Type          dtype.Type       `json:",omitempty"` // of the samples, as ReadRows delivers them
-	Nodata        dtype.Nodata     `json:",omitempty"` // operations treat such samples as missing
-	OwnNodata     []dtype.Nodata   `json:",omitempty"` // as in samples.Step
-	Mask          samples.MaskUse  `json:",omitempty"`
-	Tag           Tag              `json:",omitempty"`
-	Palette       metadata.Palette `json:",omitempty"` // the colours for which the samples stand; may be nil
-	Intensities   bool             `json:",omitempty"` // Palette is only for the screen, so operations compute with the indexes
-	Uninverted    bool             `json:",omitempty"` // for samples.Classes, 0 is delivered for white
-	NotRGB        bool             `json:",omitempty"` // three or more bands that are not colours; only set with samples.HeedAll or Banded
-	Alpha         bool             // the last sample of each pixel is alpha; colours are not multiplied by it
-	Depth         int              // bits per sample in the file
-	Format        string           // the name of a Format
-	Codec         string           // names the code that reads the file
-	Notices       notice.List      // for the user: what was changed or dropped
-	Image         metadata.Image   `json:",omitzero"` // a format sets only its Kind
+	Full          [2]int             // width and height before Options.Shrink or AutoLevel; 0 if they do not apply
+	OnFull        metadata.Placement `json:",omitzero"` // how Options.Level lies on level 0; zero for level 0 and AutoLevel
+	Coarser       metadata.Placement `json:",omitzero"` // the same for AutoLevel, unless edge meets edge; see Shrinkage
+	Channels      int                // bands, as ReadRows delivers them, with alpha
+	Type          dtype.Type         `json:",omitempty"` // of the samples, as ReadRows delivers them
+	Nodata        dtype.Nodata       `json:",omitempty"` // operations treat such samples as missing
+	OwnNodata     []dtype.Nodata     `json:",omitempty"` // as in samples.Step
+	Mask          samples.MaskUse    `json:",omitempty"`
+	Tag           Tag                `json:",omitempty"`
+	Palette       metadata.Palette   `json:",omitempty"` // the colours for which the samples stand; may be nil
+	Intensities   bool               `json:",omitempty"` // Palette is only for the screen, so operations compute with the indexes
+	Uninverted    bool               `json:",omitempty"` // for samples.Classes, 0 is delivered for white
+	NotRGB        bool               `json:",omitempty"` // three or more bands that are not colours; only set with samples.HeedAll or Banded
+	Alpha         bool               // the last sample of each pixel is alpha; colours are not multiplied by it
+	Depth         int                // bits per sample in the file
+	Format        string             // the name of a Format
+	Codec         string             // names the code that reads the file
+	Notices       notice.List        // for the user: what was changed or dropped
+	Image         metadata.Image     `json:",omitzero"` // a format sets only its Kind
 	Meta          metadata.Metadata
 	Space         icc.Space      `json:",omitzero"`  // of the samples as they are delivered, even if Meta is stripped
 	Fineness      *jpeg.Fineness `json:",omitempty"` // of a JPEG
@@ -188,6 +188,7 @@ type header struct {
 	orientation int           // as in EXIF, 1 to 8
 	levels      [][2]int      // the stored sizes of the picture and its reduced copies; may be nil
 	downsample  [2]float64    // the size of a pixel, in those of level 0
+	corner      [2]float64    // of the first pixel, in those of level 0
 	samples     Samples       // for Describe; zero: as in stored
 	compression string        // for Describe
 	parsed      any           // what the headers of all pages have in common; may be nil

@@ -152,7 +152,7 @@ type formKey struct {
 	palette, names, with string
 	reading              Reading
 	world                kernels.World
-	coarser              [2]float64
+	coarser              metadata.Placement
 	pixel                metadata.PixelSize
 }
 

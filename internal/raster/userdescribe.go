@@ -49,6 +49,10 @@ func (l *loaded) describe(h *header, level, plane int) (err error) {
 		return fmt.Errorf("%w; give one for each band, or leave out option axes if it turns bands into planes", err)
 	}
 	h.setNodata(values)
+	h.Corrections = slices.Clone(l.Corrections)
+	if corner := l.Levels[level].Corner; corner != 0 {
+		h.corner, h.Corrections = [2]float64{corner, corner}, append(h.Corrections, waveletPlace)
+	}
 	var lost notice.List
 	h.Meta, lost = l.metadata(h.stored, plane)
 	h.Notices = slices.Concat(notice.Plain(l.Array.Notices...), l.unused, lost, l.misread)

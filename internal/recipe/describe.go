@@ -73,7 +73,7 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 			chain = chain.OnNeeded()
 		}
 		if full != in {
-			chain = chain.OnLevel(full, header.Shrinkage())
+			chain = chain.OnCopy(full, kernels.Placement(header.Shrinkage()))
 		}
 		if stages, err = chain.StagesWith(in, pixel, info.With, q.passOn); err == nil {
 			stages = canvas.Flattened(stages)

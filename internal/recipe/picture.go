@@ -87,13 +87,7 @@ func (p *Picture) Carry(info raster.Info) (notices notice.List) {
 
 // placement says how the result of the stages lies on the input.
 func (p *Picture) placement(stages []kernels.Stage) metadata.Placement {
-	place := metadata.Placement(kernels.PlacementOf(stages))
-	by := p.header.Shrinkage()
-	for i := range 3 {
-		place[i] *= by[0]
-		place[i+3] *= by[1]
-	}
-	return place
+	return metadata.Placement(kernels.PlacementOf(stages)).On(p.header.Shrinkage())
 }
 
 // Counts reports whether the rows of a stage count as work. Those of a stage that only copies do if they become

@@ -72,7 +72,7 @@ func (p *Picture) TableLayout() *objects.Layout {
 	} else if p.table.unmoved && stage.Labels() {
 		l.Bands = in.Channels
 	}
-	l.Locate(p.Input.Meta, p.table.place, p.Input.Downsample)
+	l.Locate(p.Input.Meta, p.table.place, p.Input.OnFull)
 	if stage.Layout.IsVolume() {
 		l.Slabs, l.Height, l.Connected = stage.Layout, stage.Layout.Height, false
 		l.LocateZ(p.Input.Meta, p.table.z, p.table.scaleZ, p.table.shiftZ)
@@ -85,8 +85,7 @@ func (p *Picture) TableLayout() *objects.Layout {
 
 // TableFrame says where the pixels that the table describes lie: on the map, or else on INPUT at its full size.
 func (p *Picture) TableFrame() *table.Frame {
-	by := p.Input.Downsample
-	outer, crs := metadata.Placement{cmp.Or(by[0], 1), 0, 0, 0, cmp.Or(by[1], 1), 0}, table.Pixels
+	outer, crs := cmp.Or(p.Input.OnFull, metadata.Identity), table.Pixels
 	if image := p.Input.Meta.Image(metadata.Labels, 0); image.Map != nil && image.Map.Transform != nil {
 		t := image.Map.Transform
 		outer, crs = metadata.Placement{t[1], t[2], t[0], t[4], t[5], t[3]}, image.CRS

@@ -256,7 +256,7 @@ type shape struct {
 	space                          [32]byte // overlays are converted to it
 	reading                        raster.Reading
 	world                          kernels.World
-	coarser                        [2]float64
+	coarser                        metadata.Placement
 
 	ops       string // apart from the key, since they may hold megabytes of an overlay
 	meant     string

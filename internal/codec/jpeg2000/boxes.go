@@ -78,6 +78,7 @@ func (m *Image) parseBoxes(header *headerBoxes) (span, error) {
 			if stream.at == 0 {
 				stream = span{c.at, end}
 			}
+			m.Codestreams++
 		case "uuid":
 			m.parseUUID(c, length)
 		case "xml ":

@@ -58,11 +58,31 @@ func (m *Image) describe(boxes headerBoxes) error {
 	if m.Alpha > 0 && !m.Signed {
 		m.channels[m.Alpha].stretch(m.Bits)
 	}
+	m.findUses()
+	return nil
+}
+
+func (m *Image) findUses() {
 	m.uses = make([][]int, len(m.components))
 	for i, c := range m.channels {
 		m.uses[c.component] = append(m.uses[c.component], i)
 	}
-	return nil
+}
+
+// KeepOrder makes Read deliver the channels in their stored order, as GDAL does, unless it converts them. It must be called
+// before Read.
+func (m *Image) KeepOrder() {
+	if m.toRGB != nil || m.Paletted {
+		return
+	}
+	for i, c := range slices.Clone(m.channels) {
+		m.channels[m.Order[i]] = c
+	}
+	if m.Alpha > 0 {
+		m.Alpha, m.Premultiplied = m.Order[m.Alpha], m.Premultiplied && m.Order[m.Alpha] > 0
+	}
+	slices.Sort(m.Order)
+	m.findUses()
 }
 
 func (s Space) colours() int { return [...]int{Unknown: 0, Grey: 1, RGB: 3, CMYK: 4}[s] }
@@ -172,7 +192,7 @@ func (m *Image) parseDefinitions(c *cursor) {
 			m.Alpha = i
 		}
 	}
-	m.Premultiplied = m.Premultiplied && m.Alpha > 0
+	m.Order, m.Premultiplied = order, m.Premultiplied && m.Alpha > 0
 }
 
 // stretch scales an unsigned channel to more bits.

@@ -43,7 +43,7 @@ func (m *Image) KeepIndexes() []color.NRGBA64 {
 		}
 	}
 	m.Space = map[int]Space{1: Grey, 3: RGB}[colours]
-	m.channels, m.uses = []channel{{depth: stored}}, [][]int{{0}}
+	m.channels, m.uses, m.Order = []channel{{depth: stored}}, [][]int{{0}}, []int{0}
 	m.Channels, m.Bits, m.Alpha, m.Paletted = 1, stored.bits, 0, false
 	return palette
 }

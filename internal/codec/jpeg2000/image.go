@@ -40,6 +40,9 @@ type Image struct {
 	Premultiplied bool
 	Paletted      bool // Read applies the palette
 
+	Order       []int // the position of each channel among the stored ones, from 0
+	Codestreams int   // in the boxes of the file; only the first is read
+
 	ICC, XMP []byte
 	GeoTIFF  []byte // the small TIFF file of GeoJP2
 	GML      []byte // the root instance of GMLJP2
@@ -181,6 +184,13 @@ func (m *Image) levelBounds(level int) image.Rectangle {
 func (m *Image) Size(level int) (width, height int) {
 	bounds := m.levelBounds(level)
 	return bounds.Dx(), bounds.Dy()
+}
+
+// Corner returns where the top left corner of a level lies, in pixels of level 0. A sample of a level is centred on a
+// pixel of level 0, whose coordinates are multiples of 2^level, and not on the middle of the pixels that it replaces.
+func (m *Image) Corner(level int) [2]float64 {
+	first, half := m.levelBounds(level).Min.Mul(1<<level).Sub(m.levelBounds(0).Min), float64(int(1)<<level-1)/2
+	return [2]float64{float64(first.X) - half, float64(first.Y) - half}
 }
 
 func (m *Image) has(level int, area image.Rectangle) bool {

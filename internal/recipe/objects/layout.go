@@ -58,16 +58,16 @@ type world struct {
 }
 
 // Locate adds the columns for map coordinates or physical units, if the metadata of INPUT have them. place says
-// how the labelled picture lies on INPUT. If INPUT is a reduced copy, downsample is the size of its pixels in those
-// of the full picture, from whose first pixel physical positions count. Otherwise it is zero.
-func (l *Layout) Locate(m metadata.Metadata, place metadata.Placement, downsample [2]float64) {
+// how the labelled picture lies on INPUT. If INPUT is a reduced copy, level says how it lies on
+// the full picture, from whose first pixel physical positions count. Otherwise it is zero.
+func (l *Layout) Locate(m metadata.Metadata, place, level metadata.Placement) {
 	if g := m.Georeferencing(); g != nil && g.Transform != nil {
 		t := g.Transform
 		l.world = newWorld([3]string{"map_x", "map_y", "map_area"}, place, [2]float64{}, [3]float64{t[1], t[2], t[0]}, [3]float64{t[4], t[5], t[3]})
 	} else if s := m.PhysicalSize(); s != nil {
 		if unit := unitName(s.Unit); unit != "" {
 			names := [3]string{"centroid_x_" + unit, "centroid_y_" + unit, "area_" + unit + "2"}
-			centre := [2]float64{0.5 / cmp.Or(downsample[0], 1), 0.5 / cmp.Or(downsample[1], 1)}
+			centre := [2]float64{(0.5 - level[2]) / cmp.Or(level[0], 1), (0.5 - level[5]) / cmp.Or(level[4], 1)}
 			l.world = newWorld(names, place, centre, [3]float64{s.X, 0, 0}, [3]float64{0, s.Y, 0})
 		}
 	}

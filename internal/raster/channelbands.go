@@ -160,7 +160,7 @@ func (b *channelBands) parse(plane int, o Options, bare bool) (*header, error) {
 	each, masked := h.Channels, h.Mask == samples.MaskIsNodata
 	err = b.describe(h, plane, whole, bare)
 	if err == nil && o.Unscale && b.list == nil {
-		h.scalesOfPages, err = b.scalesOf(planes, whole)
+		err = b.scalesOf(h, planes, whole)
 	}
 	if err != nil {
 		h.release()

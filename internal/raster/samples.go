@@ -87,8 +87,12 @@ func (h *header) convert(o Options) (err error) {
 	}
 	h.Corrections = append(h.Corrections, s.Corrections...)
 	h.NotRGB = len(s.Picked) >= 3 && (h.Banded || o.heeds() && h.stored.NotRGB && len(o.Bands) != 3)
-	if !h.HasLabels() && h.measures(s) {
-		h.Image.Kind = metadata.Measurements
+	if !h.HasLabels() {
+		h.Image.Kind = h.kind(s, o)
+	}
+	if o.heeds() && o.Nodata == "" && h.Meta.HasMissingColour() && !h.stored.Masked {
+		h.Notices.Add(notice.Of("GDAL's item NODATA_VALUES is ignored, so pixels of that colour count as valid").
+			Use("reader=gdal", "{} masks them"))
 	}
 	h.Notices.Add(h.bandNotices(s, o)...)
 	expands := h.stored.Palette != nil && !s.Indexes
@@ -117,6 +121,21 @@ func (h *header) convert(o Options) (err error) {
 	return err
 }
 
+// takeAsChannels applies Policy.Channels to the alpha of a TIFF. By default, tifffile stores any four channels as RGBA.
+func (h *header) takeAsChannels(o Options) {
+	switch l := &h.stored; {
+	case l.Alpha == 0 || len(o.Bands) > 0:
+	case o.Policy.Channels == samples.AsMeasurements:
+		plain := bandsOf(l.Bands, l.Bits)
+		l.Alpha, l.Associated = 0, false
+		l.Colours, l.NoColours = plain.Colours, plain.NoColours
+		h.Corrections = append(h.Corrections, "channel stored as alpha")
+	default:
+		h.Notices.Add(notice.Of("channel %d counts as alpha, as the TIFF's tags say", l.Alpha).
+			Use("bands=1,2,…", "{} with all their numbers reads the channels as they are"))
+	}
+}
+
 // setNodata gives each stored band its value for missing samples.
 func (h *header) setNodata(values []dtype.Nodata) {
 	h.stored.Nodata, h.stored.Nodatas = "", values
@@ -131,7 +150,7 @@ func (h *header) bandNotices(s *samples.Step, o Options) (notices notice.List) {
 		notices.Add(notice.Hint.Of("option bands leaves out alpha, so transparent parts count as valid").
 			Use("keep-alpha", "{} keeps it"))
 	}
-	if s.Chosen || h.colours() != 3 || h.Image.Kind != metadata.Colours {
+	if s.Chosen || h.colours() != 3 || h.Image.Kind > metadata.Channels {
 		return notices
 	}
 	given := strings.ToLower(strings.Join(h.namesOf(s.Picked), ","))
@@ -142,16 +161,20 @@ func (h *header) bandNotices(s *samples.Step, o Options) (notices notice.List) {
 	return notices
 }
 
-// measures reports whether the delivered bands are neither grey nor red, green and blue.
-func (h *header) measures(s *samples.Step) bool {
-	switch n := h.colours(); {
-	case s.Narrowed: // there are more than three
-		return true
-	case n == 3:
-		return len(s.Picked) == 3 && h.Meta.NamesStains(h.stored.Bands, s.Picked)
-	default:
-		return n > 1
+// kind returns what the delivered bands are, unless they are labels.
+func (h *header) kind(s *samples.Step, o Options) metadata.Kind {
+	n, three := h.colours(), h.colours() == 3 && len(s.Picked) == 3
+	plain := h.stored.NotRGB && h.stored.Bands == 3 && !s.Chosen && !h.IsMap() // GDAL often leaves colours unmarked
+	channels := plain || h.Image.Kind == metadata.Channels || h.Banded || strings.Contains(o.Axes, "c")
+	switch {
+	case s.Narrowed, n > 1 && n != 3, three && h.Meta.NamesStains(h.stored.Bands, s.Picked): // Narrowed ones were more than three
+		return metadata.Measurements
+	case !three || !channels || strings.Contains(strings.ToLower(fmt.Sprint(h.namesOf(s.Picked))), "green"):
+		return metadata.Colours
+	case o.Policy.Channels == samples.AsMeasurements:
+		return metadata.Measurements
 	}
+	return metadata.Channels
 }
 
 // namesOf returns the names of stored bands, which count from 1, or nil if none has one.

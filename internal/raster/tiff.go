@@ -67,6 +67,10 @@ func tiffImageHeader(m *tiff.Image, o Options, member *tiffMember) *header {
 	object := o.file.Object
 	h := &header{stored: m.Stored, orientation: m.Orientation, expansion: tiffExpansion, damage: damageOf(m.Damage)}
 	h.Info = Info{Width: m.Width, Height: m.Height, Meta: m.Meta, Corrections: m.Corrections}
+	h.Image.Kind = m.Kind
+	if m.Kind == metadata.Channels || strings.Contains(o.Axes, "c") {
+		h.takeAsChannels(o)
+	}
 	if m.Sparse() {
 		h.expansion = 0
 	}

@@ -17,17 +17,24 @@ func (h *header) scales(o Options) []metadata.Meaning {
 	return h.Meta.Scales(h.stored.Bands)
 }
 
-// scalesOf returns the scale and the offset of each band of some planes, which become the channels of one picture.
-func (b *channelBands) scalesOf(planes []int, whole Options) (all []metadata.Meaning, _ error) {
-	for _, plane := range planes {
+// scalesOf sets scalesOfPages for some planes, which become the channels of one picture. first is the header of the first of them,
+// to which an OME-TIFF gives the scales of all.
+func (b *channelBands) scalesOf(first *header, planes []int, whole Options) error {
+	all := first.Meta.Scales(len(planes) * first.Channels)
+	for i, plane := range planes {
 		h, err := b.source.parse(plane, whole, true)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		h.release()
-		all = append(all, h.Meta.Scales(h.Channels)...)
+		if own := all[i*first.Channels:][:first.Channels]; h.Meta.HasScales() {
+			copy(own, h.Meta.Scales(h.Channels))
+		} else if slices.ContainsFunc(own, metadata.Meaning.IsScaled) {
+			first.Corrections = append(first.Corrections, "scales of later channels")
+		}
 	}
-	return all, nil
+	first.scalesOfPages = all
+	return nil
 }
 
 // anyUnscaled reports whether Options.Unscale has changed any plane or partner.

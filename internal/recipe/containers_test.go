@@ -109,7 +109,7 @@ func eachBand(of func(metadata.Meaning) any) func(raster.Info) any {
 var parts = map[string]part{
 	"alpha":  {"alpha", true, func(in raster.Info) any { return in.Alpha }},
 	"nodata": {"missing", true, func(in raster.Info) any { return in.Nodata }},
-	"kind":   {"labels|names|alpha", true, func(in raster.Info) any { return in.Image.Kind }},
+	"kind":   {"labels|names|alpha", true, func(in raster.Info) any { return max(in.Image.Kind, metadata.Channels) }},
 	"names":  {"names", false, eachBand(func(b metadata.Meaning) any { return b.Name })},
 	"scale":  {"scale", false, eachBand(func(b metadata.Meaning) any { return [2]float64{b.Scale, b.Offset} })},
 	"place": {"GeoTIFF|CRS", false, func(in raster.Info) any {

@@ -58,6 +58,8 @@ func (r Recipe) policy(chain kernels.Chain) (p samples.Policy) {
 		// Bands that are named, chosen or computed with may be channels.
 		{r.namesBands(chain) || len(o.Bands) > 0 && o.PagesText() == "", keep{LeastBands: raster.AllChannels}},
 		{len(o.Bands) == 0, keep{LeastBands: r.bandsOfCalc(chain)}},
+		// Channels are neither colours nor alpha. Other jobs have always taken them for that, and get a notice.
+		{r.Measures(), keep{Channels: samples.AsMeasurements}},
 
 		// Transparent and missing pixels are not objects. That does not hold after user code, whose mask may have the
 		// value of nodata, such as 255, for objects.

@@ -149,6 +149,9 @@ func (m Metadata) HasScales() bool {
 // Unscaled returns the metadata of samples to which the scales and offsets were applied. Of what GDAL says about
 // their values, only the units still hold.
 func (m Metadata) Unscaled() Metadata {
+	if text := m.description(); isImageJ(text) {
+		m.setDescription([]byte(strings.Join(readImageJ(text).uncalibrated(), "")))
+	}
 	return m.withGDALItems(slices.DeleteFunc(m.allGDALItems(), func(item []byte) bool {
 		n := parseTree(item)
 		if n == nil {
@@ -158,4 +161,9 @@ func (m Metadata) Unscaled() Metadata {
 		ofValues := gdalOfValues().MatchString(name) || strings.HasPrefix(name, "STATISTICS_")
 		return role == "scale" || role == "offset" || ofValues && !gdalOfUnits().MatchString(name)
 	}))
+}
+
+// HasMissingColour reports whether GDAL takes pixels for missing if all their bands have the values of an item.
+func (m Metadata) HasMissingColour() bool {
+	return bytes.Contains(m.geoTag(tagGDALMetadata).Data, []byte(`<Item name="NODATA_VALUES">`))
 }

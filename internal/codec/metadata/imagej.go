@@ -5,6 +5,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"halorun/internal/lazy"
+	"halorun/internal/notice"
 )
 
 // isImageJ reports whether ImageJ or a program like it wrote a description.
@@ -90,9 +93,42 @@ func (k Picture) imageJ(d imageJ, a *account) []byte {
 	if k.Revalued || k.Paged && k.Bands[0].From != 0 { // the range is that of the first channel
 		d = d.without("min", "max")
 	}
-	if raw := d.without("cf", "c0", "c1", "c2", "c3", "c4", "c5", "vunit", "zeroclip"); !k.sameUnits() && len(raw) < len(d) {
+	if raw := d.uncalibrated(); !k.sameUnits() && len(raw) < len(d) {
 		a.lose("ImageJ's calibration of values")
 		d, a.corrected = raw, true
 	}
 	return []byte(strings.Join(d, ""))
+}
+
+// uncalibrated returns the description without the function that turns samples into values.
+func (d imageJ) uncalibrated() imageJ {
+	return d.without("cf", "c0", "c1", "c2", "c3", "c4", "c5", "vunit", "zeroclip")
+}
+
+// escapedUnit matches a unit that earlier versions did not decode: any with other letters than those of ASCII, except µm.
+var escapedUnit = lazy.Regexp(`(?m)^[yzt]?unit=(\\u00B5[^m]|\\u(00[^B]|0[^0]|[^0]|00B[^5])|[^\x00-\x7f]([^m]|$))`)
+
+// WithImageJ returns the metadata of a page with so many bands, in a file with the description. ImageJ's calibration of values,
+// which is the same for all channels, becomes their scale and offset. corrections are as in raster.Info.
+func (m Metadata) WithImageJ(description []byte, bands int) (_ Metadata, corrections []string, notices notice.List) {
+	const straightLine, mostBands = "0", 1024
+	if !isImageJ(description) {
+		return m, nil, nil
+	}
+	if escapedUnit().Match(description) {
+		corrections = []string{"escaped units"}
+	}
+	d := readImageJ(description)
+	band := GDALBand{Scale: signed(d.value("c1")), Offset: signed(d.value("c0"))}
+	band.Unit = unitName(strings.TrimSuffix(d.value("vunit"), "Gray Value"))
+	switch {
+	case d.value("cf") == "" || len(m.gdalMeasures()) > 0:
+	case d.value("cf") != straightLine || band.Scale == 0 || d.value("zeroclip") == "true":
+		notices.Add(notice.Of("ImageJ's calibration of values is ignored: it is not a straight line").Advise("calc can compute it"))
+	default:
+		items := GDAL{Bands: slices.Repeat([]GDALBand{band}, min(bands*min(d.count("channels"), mostBands), mostBands))}.items()
+		m = m.withGDALItems(append(m.allGDALItems(), gdalItems().FindAll([]byte(items), -1)...))
+		corrections = append(corrections, "calibration of ImageJ")
+	}
+	return m, corrections, notices
 }

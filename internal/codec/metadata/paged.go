@@ -137,3 +137,11 @@ func (k Picture) pagedOME(text []byte) []byte {
 	}
 	return edited(text, edits)
 }
+
+// channelAxes matches the axes in tifffile's description if they have channels, and no samples of colours.
+var channelAxes = lazy.Regexp(`"axes":\s*"[A-RT-Z]*C[A-RT-Z]*"`)
+
+// CallsBandsChannels reports whether a description says that the bands of a page are not colours, whatever its tags say.
+func CallsBandsChannels(description []byte) bool {
+	return bytes.HasPrefix(description, []byte("{")) && channelAxes().Match(description)
+}

@@ -17,6 +17,7 @@ type Policy struct {
 	Palette PaletteRule
 	// LeastBands makes the channels that a file stores as pages the bands of one plane, if a page has fewer bands than this.
 	LeastBands int
+	Channels   ChannelRule
 	// KeepsAll ends the rules that only older jobs need, so that all formats give the same samples.
 	KeepsAll bool
 
@@ -88,6 +89,15 @@ const (
 	KeepClearIndexes             // also with transparent colours
 )
 
+// ChannelRule says what bands are that the file or the user calls channels, although they could be colours and alpha.
+type ChannelRule int
+
+// The values of ChannelRule.
+const (
+	AsColours      ChannelRule = iota // three without names are RGB, and alpha is what the tags of a TIFF say; with a notice
+	AsMeasurements                    // none is a colour or alpha
+)
+
 // Use says what the caller first does with the samples.
 type Use int
 
@@ -130,7 +140,7 @@ func (p Policy) With(other Policy) Policy {
 	p.Depth, p.Alpha = max(p.Depth, other.Depth), max(p.Alpha, other.Alpha)
 	p.Missing, p.Mask = max(p.Missing, other.Missing), max(p.Mask, other.Mask)
 	p.Palette, p.Meaning = max(p.Palette, other.Palette), max(p.Meaning, other.Meaning)
-	p.LeastBands = max(p.LeastBands, other.LeastBands)
+	p.LeastBands, p.Channels = max(p.LeastBands, other.LeastBands), max(p.Channels, other.Channels)
 	return p
 }
 

@@ -10,6 +10,7 @@ import (
 type common struct {
 	scanner     func() string
 	stacked     func() bool   // the description may be about later pages
+	head        func() []byte // the first bytes of the description
 	description func() []byte // at most maxStackDescription bytes
 	volume      func() volume
 	colours     func() []string
@@ -20,6 +21,7 @@ func (f *file) readCommon() *common {
 	return &common{
 		scanner:     ofFirst(f, (*directory).scanner),
 		stacked:     ofFirst(f, func(d *directory) bool { return metadata.DescribesStack(d.text(tagDescription, headBytes)) }),
+		head:        ofFirst(f, func(d *directory) []byte { return d.text(tagDescription, headBytes) }),
 		description: ofFirst(f, func(d *directory) []byte { return d.text(tagDescription, maxStackDescription) }),
 		volume:      ofFirst(f, (*directory).findVolume),
 		colours:     ofFirst(f, (*directory).channelColours),

@@ -24,6 +24,7 @@ type Image struct {
 	Orientation   int // as in EXIF, 1 to 8; ReadArea does not apply it
 	Big           bool
 	Compression   string // a name for people
+	Kind          metadata.Kind
 	Meta          metadata.Metadata
 	Notices       notice.List // for the user: what was changed or dropped
 	Corrections   []string    // name the reasons why earlier versions delivered other pixels
@@ -97,6 +98,12 @@ func (p *pyramid) parse(o Options) (*Image, error) {
 	}
 	m.Meta, m.Orientation, m.Notices = meta, orientation, append(m.Notices, notices...)
 	page := p.levels[0]
+	if m.Stored.Bands > 1 && metadata.CallsBandsChannels(page.common.head()) {
+		m.Kind = metadata.Channels
+	}
+	var corrections []string
+	m.Meta, corrections, notices = meta.WithImageJ(page.common.head(), m.Stored.Bands)
+	m.Corrections, m.Notices = append(m.Corrections, corrections...), append(m.Notices, notices...)
 	if page.bare() {
 		return m, nil
 	}

@@ -46,6 +46,8 @@ type Scope struct {
 	Takes   func(name string, folder bool) bool
 	// Apart is the last name of folders whose files may be opened, but are those of other pictures. It may be "".
 	Apart string
+	// Around has files that may be opened, but change with other pictures.
+	Around []string
 }
 
 // Links reports whether the format's pictures refer to other files.

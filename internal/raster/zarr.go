@@ -96,13 +96,21 @@ func (o *Output) finishZarr() (notices notice.List) {
 	if channels := o.Meta.Axes.Channels; o.NotRGB && (o.KeepsAll || o.Meta.Geo != nil) && len(channels) > 0 {
 		channels[0].Apart = true
 	}
-	if o.Meta.Geo == nil {
-		return nil
+	if a := o.Meta.Axes; o.Meta.Geo == nil {
+		notices, corrections := zarr.CheckUnits(a.X.Unit, a.Y.Unit, a.Z.Unit, a.T.Unit)
+		o.Corrections = append(o.Corrections, corrections...)
+		return notices
 	}
 	o.Corrections = append(o.Corrections, "place and scale in Zarr")
+	if g := o.Meta.GDAL(0); g.SRS != "" || g.Transform != nil {
+		o.Corrections = append(o.Corrections, "place for xarray")
+		if o.Format == "ome-zarr" && len(zarr.NewWriter(o.zarr()).Layout().Levels) > 1 {
+			notices.Add(notice.Hint.Of("xarray opens this Zarr only if drop_variables names all levels but 0").
+				Use("format=ome-zarr-0.4", "with {} it opens all"))
+		}
+	}
 	if what := o.Meta.BeyondGDAL(o.Channels); what != "" && o.Format == "ome-zarr-0.4" {
-		notices.Add(notice.Of("Halorun reads the %s from this Zarr, but GDAL does not", what).
-			Advise("for GDAL, write a TIFF"))
+		notices.Add(notice.Of("Halorun reads the %s from this Zarr, but GDAL does not", what).Advise("for GDAL, write a TIFF"))
 	}
 	return notices
 }

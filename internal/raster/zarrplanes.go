@@ -58,6 +58,17 @@ func zarrPlanes(f file, o Options) (planeSource, error) {
 		return nil, err
 	}
 	contents := s.index.Contents
+	labels := sync.OnceValue(func() []string { // of all series
+		all := make([][]string, len(s.images))
+		_ = store.Each(len(all), func(i int) error { // arrange has reported any error
+			m, err := s.images[i]()
+			if err == nil {
+				all[i] = m.LabelFolders()
+			}
+			return err
+		})
+		return slices.Concat(all...)
+	})
 	for i := range contents.Folders {
 		s.images = append(s.images, sync.OnceValues(func() (*zarrImage, error) {
 			m, err := store.Image(contents, i)
@@ -66,7 +77,11 @@ func zarrPlanes(f file, o Options) (planeSource, error) {
 			} else if err != nil {
 				return nil, err
 			}
-			return newZarrImage(m, o.Level), nil
+			image := newZarrImage(m, o.Level)
+			if o.Series == 0 {
+				image.labels = labels
+			}
+			return image, nil
 		}))
 	}
 	return s, s.arrange(o, store.Each)

@@ -108,8 +108,8 @@ const zarrCacheBytes = 256 << 20
 // zarrImage is an image whose metadata has been read, with what all its pages have in common.
 type zarrImage struct {
 	*zarr.Image
-	first  metadata.Metadata  // of page 0 of level 0
-	labels func() notice.List // LabelsNotices, once
+	first  metadata.Metadata // of page 0 of level 0
+	labels func() []string   // LabelFolders, once
 	rgb    bool
 	npy    bool // it is a zarr.Flat
 }
@@ -117,7 +117,9 @@ type zarrImage struct {
 // newZarrImage returns the image with the pages of Options.Level.
 func newZarrImage(m *zarr.Image, level int) *zarrImage {
 	first := m.Metadata(0, 0)
-	return &zarrImage{Image: m.At(level), first: first, labels: sync.OnceValue(m.LabelsNotices), rgb: metadata.AreRGB(first.Channels(m.Bands))}
+	return &zarrImage{
+		Image: m.At(level), first: first, labels: sync.OnceValue(m.LabelFolders), rgb: metadata.AreRGB(first.Channels(m.Bands)),
+	}
 }
 
 func (m *zarrImage) title() string {
@@ -163,14 +165,12 @@ func (m zarrPage) header(o Options) (*header, error) {
 	page := max(1, o.Page) - 1
 	p := m.Plane(level, page)
 	h.Info = Info{Width: p.Width, Height: p.Height, Meta: m.first, Chunks: found, Notices: slices.Clone(m.Notices)}
+	h.Corrections = slices.Clone(m.Corrections)
 	if m.Labels {
 		h.Image.Kind = metadata.Labels
 	}
-	if m.Conventional {
-		h.Corrections = append(h.Corrections, "place, nodata and scale of Zarr")
-	}
 	if o.Chunks == zarr.Unsearched && o.Policy.Depth != samples.StoredValue { // later openings save the request
-		h.Notices.Add(m.labels()...)
+		h.Notices.Add(zarr.LabelsNotices(m.labels())...)
 	}
 	if o.Level > 0 || page > 0 && !m.bare {
 		h.Meta = m.Metadata(max(0, o.Level), page)

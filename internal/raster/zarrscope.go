@@ -35,6 +35,7 @@ func (s *Scope) addZarr(root *io.SectionReader, folder string) error {
 		return to
 	}
 	s.Folders, s.Names = add(append(s.Folders, folder), r.Folders), add(s.Names, r.Files)
+	s.Around = add(s.Around, r.Groups)
 	return err
 }
 

@@ -54,7 +54,54 @@ func (a axisName) role() role {
 	if a.Type == "space" && (role(named) == timeRole || role(named) == bandRole) {
 		return otherRole
 	}
-	return cmp.Or(map[string]role{"time": timeRole, "channel": bandRole}[a.Type], role(max(0, named)))
+	return cmp.Or(typeRoles[a.Type], role(max(0, named)))
+}
+
+// typeRoles has OME's types, and the letters of CF's attribute axis.
+var typeRoles = map[string]role{"time": timeRole, "channel": bandRole, "t": timeRole, "z": depthRole, "y": rowRole, "x": columnRole}
+
+// mayHaveCoordinates reports whether References names the variable of the axis.
+func (a axisName) mayHaveCoordinates() bool { return a.role() != timeRole && a.role() != depthRole }
+
+// statedAxis returns the letter that GeoZarr or CF's coordinates give to an axis, or "".
+func (c *conventions) statedAxis(a axisName) string {
+	var spatial []string
+	c.array.Attributes.get("spatial:dimensions", &spatial)
+	if i := slices.Index(spatial, a.Name); i >= 0 {
+		return []string{"y", "x"}[i%2]
+	}
+	if !a.mayHaveCoordinates() {
+		return ""
+	}
+	n, _ := c.variable(a.Name) // reading the coordinates reports it
+	o := cmp.Or(n, new(node)).Attributes
+	return cmp.Or(o.word("axis"), axisLetters[o.word("standard_name")], axisLetters[o.word("units")])
+}
+
+var axisLetters = map[string]string{
+	"longitude": "x", "grid_longitude": "x", "projection_x_coordinate": "x", "degrees_east": "x",
+	"latitude": "y", "grid_latitude": "y", "projection_y_coordinate": "y", "degrees_north": "y",
+}
+
+// heedAxes gives the axes their stated roles, unless these agree with the rows and columns that the names give. So it
+// usually asks only for coordinates that are needed anyway.
+func (c *conventions) heedAxes() {
+	var named Image
+	if c.names == nil || c.given != "" || named.assign(c.array.Shape, c.names) != nil {
+		return
+	}
+	rows := c.names[named.y]
+	y := c.statedAxis(rows)
+	if y == "" && c.known[c.array.beside(rows.Name)] == nil {
+		return
+	}
+	if both := y + "," + c.statedAxis(c.names[named.x]); both == "," || both == "y,x" {
+		return
+	}
+	for i, a := range c.names {
+		c.names[i].Type = c.statedAxis(a)
+	}
+	c.correct("stated axes of Zarr")
 }
 
 // assignGiven is assign with Store.Axes. These replace the names of a plain array, and must agree with OME's.

@@ -26,8 +26,8 @@ const (
 
 var errIrregular = errors.New("they are not evenly spaced")
 
-// eachChunk decodes some chunks from all parts of an array with one axis, always the first and the last one. It passes
-// on the index of the first value, and the values.
+// eachChunk decodes some chunks from all parts of an array with one axis, always the first and the last one. It
+// passes on the index of the first value, and the whole chunk.
 func (c *chunkFiles) eachChunk(use func(at int, values []byte)) error {
 	if _, ok := product([]int{c.chunk[0], c.Size}, maxCoordinateBytes); !ok {
 		return unsupportedf("chunks of more than %d bytes", maxCoordinateBytes)
@@ -40,16 +40,19 @@ func (c *chunkFiles) eachChunk(use func(at int, values []byte)) error {
 		chunk := i * (chunks - 1) / max(1, read-1)
 		f, stored, err := c.find([]int{chunk}, &open)
 		var values []byte
+		total := c.chunkBytes()
+		if stored != nil && c.Name == varyingTexts {
+			total, err = c.packing.decodedBytes(stored)
+		}
 		if err == nil && stored != nil {
-			values, err = new(unpacker).unpack(c.packing, nil, 0, c.chunkBytes(), c.chunkBytes(), stored)
+			values, err = new(unpacker).unpack(c.packing, nil, 0, total, total, stored)
 		} else if err == nil {
 			values = slices.Repeat(c.fill, c.chunk[0])
 		}
 		if err != nil {
 			return inFile(f.name, err)
 		}
-		at := chunk * c.chunk[0]
-		use(at, values[:min(c.chunk[0], c.shape[0]-at)*c.Size])
+		use(chunk*c.chunk[0], values)
 	}
 	return nil
 }
@@ -66,6 +69,7 @@ func (n *node) coordinates(open Opener, count int) (*coordinates, error) {
 	if files.Size != files.Type.Bytes() {
 		return nil, unsupportedf("type %s", files.Name)
 	}
+	files.heedSign(n)
 	scale, offset := 1.0, 0.0
 	n.Attributes.get("scale_factor", &scale)
 	n.Attributes.get("add_offset", &offset)
@@ -73,7 +77,7 @@ func (n *node) coordinates(open Opener, count int) (*coordinates, error) {
 	c, kept := &coordinates{count: count}, map[int]float64{}
 	n.Attributes.get("units", &c.unit)
 	err = files.eachChunk(func(at int, values []byte) {
-		all := len(values) / files.Size
+		all := min(files.chunk[0], count-at)
 		for k := range min(all, mostKept) {
 			i := k * (all - 1) / max(1, min(all, mostKept)-1)
 			if files.Big {

@@ -62,3 +62,16 @@ func (e Element) bitsOf(text string) (uint64, error) {
 	}
 	return strconv.ParseUint(text, 10, 8*e.Size)
 }
+
+const signCorrection = "sign of samples in Zarr"
+
+// heedSign applies netCDF's attribute _Unsigned to integers, and reports whether that changes the type. It must be called
+// after the fill values were encoded, since these have the stored type.
+func (e *Element) heedSign(n *node) bool {
+	name := map[string]string{"true": "u" + e.Name, "false": e.Name[1:]}[n.Attributes.word("_Unsigned")]
+	t, ok := dtype.Parse(name)
+	if ok {
+		e.Name, e.Type = name, t
+	}
+	return ok
+}

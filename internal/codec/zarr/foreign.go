@@ -11,7 +11,6 @@ import (
 // ForeignAttribute returns the name of an attribute that Writer would not put into a file of a Zarr, or "". It
 // calls read only for files that can have attributes.
 func ForeignAttribute(name string, read func() []byte) string {
-	type object = map[string]json.RawMessage
 	inside := func(text []byte) (o object) {
 		_ = json.Unmarshal(text, &o) // a damaged file has no attributes to lose
 		return o
@@ -20,7 +19,7 @@ func ForeignAttribute(name string, read func() []byte) string {
 	switch path.Base(name) {
 	case "zarr.json":
 		node := inside(read())
-		if string(node["node_type"]) == `"array"` && !isLevel(path.Dir(name)) {
+		if string(node["node_type"]) == `"array"` && !isLevel(path.Dir(name)) && strings.Trim(path.Base(path.Dir(name)), "xy") != "" {
 			return "node_type"
 		}
 		attributes = inside(node["attributes"])
@@ -32,7 +31,7 @@ func ForeignAttribute(name string, read func() []byte) string {
 	if strings.Trim(path.Base(path.Dir(name)), "xy0123456789") == "" { // a level, or its coordinates
 		own = append(own, levelKeys...)
 	}
-	if label := inside(orElse(attributes[labelKey], string(inside(attributes["ome"])[labelKey]))); label["colors"] == nil && label["properties"] == nil {
+	if !attributes.inner("ome").inner(labelKey).hasAny("colors", "properties") {
 		own = append(own, labelKey)
 	}
 	for _, key := range keys {

@@ -49,8 +49,11 @@ func (s Store) variables(n *node) (map[string]*node, error) {
 }
 
 // pictures returns the one array of a group that can be a picture, as GDAL and xarray write them, or the arrays that
-// GDAL has made of bands.
+// GDAL has made of bands. An array stands for itself.
 func (s Store) pictures(n *node) ([]*node, error) {
+	if n.isArray() {
+		return []*node{n}, nil
+	}
 	all, err := s.variables(n)
 	if err != nil {
 		return nil, err

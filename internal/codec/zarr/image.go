@@ -19,17 +19,16 @@ type Image struct {
 	// Title is the name of an OME-Zarr's multiscales, or "".
 	Title string
 	Element
-	Levels  []Level // the largest first, but those with fewer planes than level 0 last
-	Bands   int
-	Axes    []Axis // along which the pages lie, the slowest first
-	Alpha   bool   // the last band
-	Masked  bool   // that band is a mask
-	Labels  bool   // the samples number objects
-	Plain   bool   // an array without OME's multiscales
-	Nodata  dtype.Nodata
-	Notices notice.List // for the user
-	// Conventional says that the conventions of GDAL or xarray have given a place, nodata, measures or names.
-	Conventional bool
+	Levels      []Level // the largest first, but those with fewer planes than level 0 last
+	Bands       int
+	Axes        []Axis // along which the pages lie, the slowest first
+	Alpha       bool   // the last band
+	Masked      bool   // that band is a mask
+	Labels      bool   // the samples number objects
+	Plain       bool   // an array without OME's multiscales
+	Nodata      dtype.Nodata
+	Notices     notice.List // for the user
+	Corrections []string    // name the reasons why earlier versions read something else
 
 	x, y, band   int  // indexes of axes; band is -1 if there is none
 	keepsAll     bool // as in Store
@@ -111,16 +110,10 @@ func (s Store) first(n *node) (m *Image, err error) {
 	if n, err = m.choose(n, s.Open); err != nil {
 		return nil, err
 	}
-	switch {
-	case n.isArray():
-		err = m.readPlain([]*node{n}, s.Open)
-	case n.isImage() || n.folder != "":
+	if !n.isArray() && (n.isImage() || n.folder != "") {
 		err = m.readOME(n, s.Open)
-	default:
-		var arrays []*node
-		if arrays, err = s.pictures(n); err == nil {
-			err = m.readPlain(arrays, s.Open)
-		}
+	} else {
+		err = s.readPlain(m, n)
 	}
 	if err != nil {
 		return nil, err
@@ -145,12 +138,7 @@ func openRoot(root *io.SectionReader, open Opener) (*node, error) {
 }
 
 // ome returns the attributes that OME-Zarr defines.
-func (n *node) ome() (o object) {
-	if n.Attributes.get("ome", &o) {
-		return o
-	}
-	return n.Attributes
-}
+func (n *node) ome() object { return n.Attributes.inner("ome") }
 
 // choose returns the array, OME-Zarr or group of arrays that a node stands for.
 func (m *Image) choose(n *node, open Opener) (*node, error) {
@@ -201,28 +189,41 @@ func (n *node) arrayAt(name string, open Opener, attributes bool) (*node, error)
 	return found, err
 }
 
-// readPlain reads one array, or several as its bands.
-func (m *Image) readPlain(arrays []*node, open Opener) error {
+// readPlain reads the array that a node stands for, or several as its bands.
+func (s Store) readPlain(m *Image, root *node) error {
+	arrays, err := s.pictures(root)
+	if err != nil {
+		return err
+	}
 	n := arrays[0]
-	files, err := n.chunkFiles(open, 2)
+	files, err := n.chunkFiles(s.Open, 2)
 	if err != nil {
 		return err
 	}
 	m.Kind, m.Plain = fmt.Sprint("plain array of Zarr ", n.Format), true
-	names := n.axisNames()
+	c := m.conventions(n, s.Open)
+	c.known["."] = root
+	c.inherit()
+	names := c.names
 	switch {
 	case len(arrays) == 1:
+		c.heedAxes()
 		arrays = nil
 	case len(n.Shape) != 2 || m.given != "" && m.given != "cyx":
 		return severalError(fmt.Sprintf("a group of %d arrays", len(arrays)), n.folder)
 	default:
 		names, err = []axisName{{Name: "band"}, {Name: "y"}, {Name: "x"}}, files.asBands(arrays)
 	}
+	if files.heedSign(n) {
+		m.correct(signCorrection)
+	}
 	if err = cmp.Or(err, m.setFirst(files, names, transform{})); err != nil {
 		return err
 	}
-	return m.readConventions(n, arrays, open)
+	return c.readPlain(arrays)
 }
+
+func (m *Image) correct(name string) { m.Corrections = append(m.Corrections, name) }
 
 func (n *node) axisNames() (axes []axisName) {
 	names := n.Names

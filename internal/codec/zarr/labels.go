@@ -74,11 +74,10 @@ func (m *Image) LabelFolders() (names []string) {
 	return names
 }
 
-// LabelsNotices names the LabelFolders, if there are any.
-func (m *Image) LabelsNotices() notice.List {
+// LabelsNotices names the result of LabelFolders, unless it is empty.
+func LabelsNotices(names []string) notice.List {
 	const most = 8
 	var shown []string
-	names := m.LabelFolders()
 	for _, name := range names[:min(len(names), most)] {
 		shown = append(shown, fmt.Sprintf("%.80q", name))
 	}
@@ -93,12 +92,9 @@ func (m *Image) LabelsNotices() notice.List {
 
 // MarksLabels reports whether the file with the attributes of a group says that it is a picture of labels.
 func MarksLabels(text []byte) bool {
-	var n node
-	_ = json.Unmarshal(text, &n.Attributes) // a damaged file says nothing
-	if inner := (object{}); n.Attributes.get("attributes", &inner) {
-		n.Attributes = inner
-	}
-	return n.ome()[labelKey] != nil
+	var o object
+	_ = json.Unmarshal(text, &o) // a damaged file says nothing
+	return o.inner("attributes").inner("ome")[labelKey] != nil
 }
 
 // LabelsFiles returns the name of the file in LabelsFolder that has the list, and any other file of that group.

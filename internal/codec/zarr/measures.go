@@ -3,8 +3,10 @@ package zarr
 import (
 	"cmp"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"math"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -56,13 +58,13 @@ func printable(text string) string {
 
 // bandNames takes the coordinates of the bands if they are texts, and otherwise long_name.
 func (c *conventions) bandNames(n *node) []string {
-	if axes := n.axisNames(); c.band >= 0 && len(axes) == len(n.Shape) && axes[c.band].role() != timeRole && axes[c.band].role() != depthRole {
+	if c.band >= 0 && c.names != nil && c.names[c.band].mayHaveCoordinates() {
 		var names []string
-		labels, err := c.variable(axes[c.band].Name)
+		labels, err := c.variable(c.names[c.band].Name)
 		if labels != nil && slices.Equal(labels.Shape, []int{c.Bands}) {
-			names, err = labels.strings(c.open)
+			names, err = c.strings(*labels)
 		}
-		if c.check("the names of the bands were dropped", err) && len(names) == c.Bands {
+		if c.check("the names of the bands were dropped", err) && names != nil {
 			return names
 		}
 	}
@@ -72,31 +74,53 @@ func (c *conventions) bandNames(n *node) []string {
 	return perBand(c, n, "", "long_name")
 }
 
-// strings returns the values of an array of NumPy's texts with one axis, or nil for another array.
-func (n node) strings(open Opener) (all []string, err error) {
-	size := 0
-	if digits, ok := strings.CutPrefix(strings.Trim(string(n.Dtype), `"`), "<U"); ok {
+// varyingTexts is the codec of texts without a fixed length. A chunk has their count, and then the length and the bytes of each.
+const varyingTexts = "vlen-utf8"
+
+// strings returns the values of an array of texts with a value for each band, or nil for an array of something else.
+func (c *conventions) strings(n node) (all []string, err error) {
+	kind, size := strings.Trim(string(n.Dtype), `"`)+n.Type.Name, 0
+	if digits, ok := strings.CutPrefix(kind, "<U"); ok {
 		size, _ = strconv.Atoi(digits)
 		size = 4 * min(size, maxCoordinateBytes)
-	} else if n.Type.Name == "fixed_length_utf32" {
+	} else if kind == "fixed_length_utf32" {
 		n.Type.Configuration.get("length_bytes", &size)
+	} else if kind == "string" || len(n.Filters) == 1 && n.Filters[0].ID == varyingTexts {
+		kind, size = varyingTexts, 4
+		n.Filters = nil
+		c.correct("names of bands in Zarr")
+	} else if strings.Contains(kind, "bytes") || strings.ContainsAny(kind, "OSU") {
+		return nil, unsupportedf("type %.40q; convert them with astype(str)", kind)
 	}
 	if size < 4 || size > 4<<10 {
 		return nil, nil
 	}
 	n.Dtype, n.Type.Name, n.Fill = []byte(`"|u1"`), "uint8", nil // the chunks are found as those of numbers
-	files, err := n.chunkFiles(open, 1)
+	files, err := n.chunkFiles(c.open, 1)
 	if err != nil {
 		return nil, err
 	}
+	files.Name = kind
 	files.Size, files.fill = size, make([]byte, size)
 	err = files.eachChunk(func(_ int, values []byte) {
+		if kind == varyingTexts {
+			for at := 8; at <= len(values); at += 4 {
+				from := at
+				if at += int(binary.LittleEndian.Uint32(values[at-4:])); at <= len(values) {
+					all = append(all, string(values[from:at]))
+				}
+			}
+			return
+		}
 		for value := range slices.Chunk(values, size) {
 			letters := make([]rune, size/4)
 			_, _ = binary.Decode(value, binary.LittleEndian, letters) // the sizes fit
 			all = append(all, strings.TrimRight(string(letters), "\x00"))
 		}
 	})
+	if len(all) < c.Bands || len(all)%files.chunk[0] != 0 {
+		return nil, cmp.Or(err, errors.New("their chunks are damaged or too many"))
+	}
 	return all, err
 }
 
@@ -127,8 +151,14 @@ func (c *conventions) nodata(n *node, hasCRS bool) dtype.Nodata {
 	}
 	all := []dtype.Nodata{nodataOf(n.Attributes["nodata"]), stated, "", nodataOf(n.Attributes["missing_value"])}
 	v, isNumber := fill.Value()
-	if n.Format == 2 && n.hasDimensions() && isNumber && (v != 0 || hasCRS) && !c.isLevel(n) {
+	if n.Format == 2 && n.hasDimensions() && isNumber && (v != 0 || hasCRS) && !c.isLevel() {
 		all[2] = fill
+	}
+	for i, one := range all { // _Unsigned holds for these, too
+		if _, ok := one.In(c.Type); !ok && one != "" && slices.Contains(c.Corrections, signCorrection) {
+			v, _ := one.Value()
+			all[i] = dtype.NodataOf(v - math.Copysign(math.Ldexp(1, 8*c.Size), v))
+		}
 	}
 	nodata := cmp.Or(all...)
 	own, _ := nodata.In(c.Type)
@@ -146,11 +176,7 @@ func (c *conventions) nodata(n *node, hasCRS bool) dtype.Nodata {
 	return nodata
 }
 
-// isLevel reports whether an array of Zarr 2 lies in an OME-Zarr.
-func (c *conventions) isLevel(n *node) bool {
-	var group object
-	if _, err := c.open.load(n.beside(".zattrs"), &group); isOfStore(err) {
-		c.failed = cmp.Or(c.failed, err)
-	}
-	return group["multiscales"] != nil && strings.Contains(string(group["multiscales"]), `"datasets"`)
+// isLevel reports whether the array lies in an OME-Zarr.
+func (c *conventions) isLevel() bool {
+	return strings.Contains(string(c.groupAt(path.Join(c.array.folder, "..")).ome()["multiscales"]), `"datasets"`)
 }

@@ -1,7 +1,6 @@
 package zarr
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -12,6 +11,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"halorun/internal/lazy"
 )
 
 // File is an open file of a Zarr.
@@ -108,22 +109,16 @@ func readJSON(src *io.SectionReader, v any) error {
 	return err
 }
 
-func quoteNonFinite(text []byte) (out []byte) {
-	quoted := false
-	for len(text) > 0 {
-		n := 1
-		if text[0] == '\\' {
-			n = min(2, len(text))
+// textsAndNonFinite matches texts, too, since they may contain those words.
+var textsAndNonFinite = lazy.Regexp(`(?s)"(?:[^"\\]|\\.)*"|NaN|-?Infinity`)
+
+func quoteNonFinite(text []byte) []byte {
+	return textsAndNonFinite().ReplaceAllFunc(text, func(word []byte) []byte {
+		if word[0] == '"' {
+			return word
 		}
-		quoted = quoted != (text[0] == '"')
-		for _, word := range []string{"NaN", "Infinity", "-Infinity"} {
-			if !quoted && bytes.HasPrefix(text, []byte(word)) {
-				out, text, n = fmt.Appendf(out, "%q", word), text[len(word):], 0
-			}
-		}
-		out, text = append(out, text[:n]...), text[n:]
-	}
-	return out
+		return fmt.Appendf(nil, "%q", word)
+	})
 }
 
 // load reads a file of metadata, and reports whether it exists.
@@ -144,6 +139,17 @@ type object map[string]json.RawMessage
 // get reports whether a value exists and fits into v.
 func (o object) get(key string, v any) bool {
 	return o[key] != nil && string(o[key]) != "null" && json.Unmarshal(o[key], v) == nil
+}
+
+// word returns a value without quotes and in lower case.
+func (o object) word(key string) string { return strings.ToLower(strings.Trim(string(o[key]), `"`)) }
+
+// inner returns the object under a key, or else o itself.
+func (o object) inner(key string) (inner object) {
+	if o.get(key, &inner) {
+		return inner
+	}
+	return o
 }
 
 // node is a group or an array, as Zarr 2 or 3 describes it.

@@ -77,6 +77,9 @@ func (m *Image) readOME(n *node, open Opener) error {
 	}
 	m.Title, _ = s.Name.(string)
 	m.Labels = ome[labelKey] != nil
+	if m.Labels && ome.inner(labelKey).hasAny("colors", "properties") {
+		m.Notices.Add(notice.Dropped.Of("colours and properties of labels dropped: Halorun does not read them"))
+	}
 	levels := s.Datasets[:min(len(s.Datasets), maxLevels)]
 	for _, d := range levels {
 		if folder, err := n.below(d.Path); err == nil && m.distant != nil {
@@ -109,6 +112,9 @@ func (m *Image) readOME(n *node, open Opener) error {
 			Advise("add the folder of one to the path to read it"))
 	}
 	m.readChannels(ome)
+	if unit := m.units[m.x]; unit != "" && unit != "pixel" && unitSymbol(unit) == "" {
+		m.Notices.Addf("the unit %.40q was ignored: Halorun does not know it", unit)
+	}
 	m.Nodata, m.group, m.listedLevels = cmp.Or(m.Nodata, n.nodata()), n, len(levels)
 	m.Masked = m.Alpha && string(n.Attributes[maskKey]) == "true" && !slices.ContainsFunc(m.Levels, func(l Level) bool { return l.files.chunk[m.band] > 1 })
 	if n.Attributes[tagsKey] != nil || m.keepsAll {

@@ -59,7 +59,7 @@ func readPacking(codecs []extension) (p packing, big bool, err error) {
 		return p, false, errors.New("the codec bytes is missing")
 	case codecs[0].Name == "sharding_indexed":
 		return p, false, unsupportedf("shards within shards (sharding_indexed); save the array with plain shards")
-	case codecs[0].Name != "bytes":
+	case codecs[0].Name != "bytes" && codecs[0].Name != varyingTexts:
 		return p, false, unsupportedCodec(codecs[0].Name)
 	}
 	endian := "little"
@@ -153,6 +153,23 @@ func (u *unpacker) unpack(p packing, buf []byte, lo, hi, total int, src *io.Sect
 		return buf, err
 	}
 	return verified(buf, p.inner)
+}
+
+// decodedBytes returns the size of a chunk of texts, which no metadata gives. unpack finds out if the chunk is damaged.
+func (p packing) decodedBytes(src *io.SectionReader) (int, error) {
+	packed, err := io.ReadAll(io.LimitReader(src, maxCoordinateBytes))
+	n := int64(len(packed))
+	switch {
+	case p.compressor == nil || n < 8:
+	case p.stream == nil: // the header has it
+		n = int64(binary.LittleEndian.Uint32(packed[map[string]int{"blosc": 4}[p.name]:]))
+	default:
+		if r, err := p.stream(bytes.NewReader(packed)); err == nil {
+			defer r.Close()
+			n, _ = io.CopyN(io.Discard, r, maxCoordinateBytes)
+		}
+	}
+	return int(min(n, maxCoordinateBytes)), err
 }
 
 // verified returns b without the checksums at its end.

@@ -31,7 +31,17 @@ type conventions struct {
 	*Image
 	array  *node
 	open   Opener
-	failed error // of the store. Other errors become notices, but hosts must not differ in those.
+	names  []axisName       // nil unless each axis has one
+	known  map[string]*node // by folder, so that no file is requested twice
+	failed error            // of the store. Other errors become notices, but hosts must not differ in those.
+}
+
+func (m *Image) conventions(n *node, open Opener) *conventions {
+	c := &conventions{Image: m, array: n, open: open, known: map[string]*node{}}
+	if names := n.axisNames(); len(names) == len(n.Shape) {
+		c.names = names
+	}
+	return c
 }
 
 // gridMapping returns the name of the variable with the CRS, or "".
@@ -57,6 +67,7 @@ func (n *node) beside(name string) string {
 // References is what may describe an image, apart from the metadata and chunks within its Zarr.
 type References struct {
 	Folders, Files []string // they need not exist. Those of an array begin with "../".
+	Groups         []string // the files of the groups above, which change with their other arrays
 	OME            bool     // a folder named LabelsFolder has other pictures
 }
 
@@ -67,9 +78,7 @@ func (s Store) References() (r References, err error) {
 		return r, nil
 	}
 	if n.Attributes["shape"] == nil {
-		if inner := (object{}); n.Attributes.get("attributes", &inner) {
-			n.Attributes = inner
-		}
+		n.Attributes = n.Attributes.inner("attributes")
 		if kind, _ := n.parts(); kind != "" || n.isImage() {
 			return References{OME: true}, nil
 		}
@@ -80,9 +89,10 @@ func (s Store) References() (r References, err error) {
 	} else if err != nil {
 		return r, nil
 	}
+	r.Groups = groupsAbove
 	names, axes := []string{n.gridMapping()}, n.axisNames()
 	for _, a := range axes[:min(len(axes), maxDimensions)] {
-		if role := a.role(); role != timeRole && role != depthRole {
+		if a.mayHaveCoordinates() {
 			names = append(names, a.Name)
 		}
 	}
@@ -90,6 +100,9 @@ func (s Store) References() (r References, err error) {
 		if folder := n.beside(name); folder != "" {
 			r.Folders = append(r.Folders, folder+"/")
 		}
+	}
+	if n.isGeoZarr() && !n.hasCRS() {
+		r.Files = append(r.Files, n.beside("zarr.json"))
 	}
 	if n.Format == 2 && n.hasDimensions() {
 		r.Files = append(r.Files, n.beside(".zattrs"))
@@ -125,9 +138,17 @@ func (c *conventions) variable(name string) (*node, error) {
 	if folder == "" {
 		return nil, nil
 	}
+	if n, ok := c.known[folder]; ok {
+		return n, nil
+	}
 	n, err := c.open.node(folder, c.array.Format, true)
 	if n == nil && errors.Is(err, fs.ErrPermission) || n != nil && !n.isArray() {
-		return nil, nil
+		n, err = nil, nil
+	}
+	if err == nil {
+		c.known[folder] = n
+	} else if isOfStore(err) {
+		c.failed = err
 	}
 	return n, err
 }
@@ -146,7 +167,7 @@ func (c *conventions) read() (g metadata.GDAL) {
 		c.Notices.Addf("the attribute grid_mapping was ignored: it is not the name of a variable")
 	}
 	g.SRS = c.crs(mapping)
-	g.Transform = c.transform(mapping, g.SRS != "")
+	g.Transform = c.transform(mapping, g.SRS)
 	g.Bands = c.bands(c.array)
 	var point string
 	if c.array.Attributes.get("AREA_OR_POINT", &point) && g.Transform != nil {
@@ -155,15 +176,24 @@ func (c *conventions) read() (g metadata.GDAL) {
 	return g
 }
 
+// crsKeys are the attributes in which an array or a group may have its CRS.
+var crsKeys = []string{"_CRS", "crs_wkt", "proj:wkt2", "proj:code", "proj:epsg", "proj:projjson", "crs"}
+
+func (o object) hasAny(keys ...string) bool {
+	return slices.ContainsFunc(keys, func(key string) bool { return o.get(key, new(any)) })
+}
+
 // crs returns WKT, or "". The first CRS that has an EPSG code counts.
 func (c *conventions) crs(mapping object) (wkt string) {
 	var gdal object
 	var projjson struct{ ID struct{ Authority, Code any } }
 	own := c.array.Attributes
 	own.get("_CRS", &gdal)
-	gdal.get("projjson", &projjson)
+	if !gdal.get("projjson", &projjson) && own.get("proj:projjson", &projjson) {
+		c.correct(geoZarrCorrection)
+	}
 	texts := slices.Concat(gdal.texts("wkt", "url"), mapping.texts("crs_wkt", "spatial_ref", "epsg_code"),
-		own.texts("_CRS", "crs_wkt", "proj:wkt2", "proj:code", "proj:epsg", "crs"))
+		own.texts(crsKeys...))
 	if id := projjson.ID; id.Code != nil {
 		texts = append(texts, fmt.Sprint(id.Authority, ":", id.Code))
 	}
@@ -183,7 +213,7 @@ func (c *conventions) crs(mapping object) (wkt string) {
 			return wkt
 		}
 	}
-	if wkt == "" && (texts != nil || own["_CRS"] != nil || mapping["grid_mapping_name"] != nil) {
+	if wkt == "" && (texts != nil || own.hasAny(crsKeys...) || mapping["grid_mapping_name"] != nil) {
 		c.Notices.Add(notice.Dropped.Of("CRS dropped: the Zarr has it neither as WKT nor as an EPSG code").
 			Advise("rioxarray's write_crs adds that"))
 	}
@@ -236,14 +266,14 @@ func (c *conventions) statedTransform(mapping object) []float64 {
 		case o["GeoTransform"] != nil:
 			o.get("GeoTransform", &t)
 		case (o.get("spatial:transform", &t) || o.get("proj:transform", &t)) && len(t) >= 6:
-			t = []float64{t[2], t[0], t[1], t[5], t[3], t[4]}
+			t = c.fromAffine(t)
 		default:
 			continue
 		}
 		if isTransform(t) {
 			return t
 		}
-		c.Notices.Addf("the attribute GeoTransform was ignored: it does not have the six numbers of a geotransform")
+		c.Notices.Addf("the attribute GeoTransform or spatial:transform was ignored: it is not a geotransform of this array")
 	}
 	return nil
 }
@@ -254,16 +284,15 @@ func isTransform(t []float64) bool {
 
 // along returns the coordinates of the columns or rows, or nil. ok is false if they exist but cannot be used.
 func (c *conventions) along(axis int, opposite role) (found *coordinates, ok bool) {
-	names := c.array.axisNames()
-	if len(names) != len(c.array.Shape) {
+	if c.names == nil {
 		return nil, true
 	}
-	name := names[axis]
+	name := c.names[axis]
 	if role := name.role(); role != otherRole && role < rowRole || role == opposite { // option axes has renamed it
 		return nil, true
 	}
 	n, err := c.variable(name.Name)
-	if n != nil {
+	if n != nil && (slices.Equal(n.Shape, c.array.Shape[axis:axis+1]) || !c.isLevel()) { // OME-Zarr 0.5 has them only for level 0
 		found, err = n.coordinates(c.open, c.array.Shape[axis])
 	}
 	return found, c.check(fmt.Sprintf("georeferencing dropped: the coordinates %.40q cannot be used", name.Name), err)
@@ -271,14 +300,17 @@ func (c *conventions) along(axis int, opposite role) (found *coordinates, ok boo
 
 // transform returns the geotransform, or nil. Coordinates count more than an attribute, which xarray does not update
 // when it selects pixels.
-func (c *conventions) transform(mapping object, hasCRS bool) []float64 {
-	stated := c.statedTransform(mapping)
+func (c *conventions) transform(mapping object, crs string) []float64 {
+	stated, hasCRS := c.statedTransform(mapping), crs != ""
 	if stated != nil && (stated[2] != 0 || stated[4] != 0) { // coordinates cannot say that
 		return stated
 	}
-	x, xOK := c.along(c.x, rowRole)
-	y, yOK := c.along(c.y, columnRole)
-	if !xOK || !yOK {
+	var x *coordinates
+	y, ok := c.along(c.y, columnRole)
+	if ok && (y != nil || stated != nil) {
+		x, ok = c.along(c.x, rowRole)
+	}
+	if !ok {
 		return nil
 	}
 	if !hasCRS && x != nil && y != nil && (x.countPixels() && y.countPixels() || c.takeAsPixelSize(x, y)) {
@@ -287,6 +319,9 @@ func (c *conventions) transform(mapping object, hasCRS bool) []float64 {
 	t := make([]float64, 6)
 	copy(t, stated)
 	for i, along := range []*coordinates{x, y} {
+		if along != nil {
+			c.convert(along, crs)
+		}
 		switch edge, step := &t[3*i], &t[1+4*i]; {
 		case along == nil, stated != nil && along.fits(*edge, *step):
 		case along.count > 1:
@@ -318,16 +353,17 @@ func (c *conventions) takeAsPixelSize(x, y *coordinates) bool {
 		_, t.steps[axis] = along.grid()
 		t.origin[axis], c.units[axis] = along.first, unit
 	}
-	c.Levels[0].transform, c.Conventional = t, true
+	c.Levels[0].transform = t
 	return true
 }
 
-// readConventions reads the place, the nodata value and the measures of a plain array. bands has the array of each
-// band, if these lie apart.
-func (m *Image) readConventions(n *node, bands []*node, open Opener) error {
-	c := &conventions{Image: m, array: n, open: open}
+// readPlain reads the place, the nodata value and the measures of a plain array. bands has the array of each band, if
+// these lie apart.
+func (c *conventions) readPlain(bands []*node) error {
+	m, n := c.Image, c.array
 	if bands != nil {
 		c.Image = &Image{Element: m.Element, Levels: []Level{{}}, Bands: 1, x: m.x - 1, y: m.y - 1, band: -1, units: m.units[1:]}
+		c.Corrections = m.Corrections
 	}
 	g := c.read()
 	c.Nodata = c.nodata(n, g.SRS != "")
@@ -341,10 +377,13 @@ func (m *Image) readConventions(n *node, bands []*node, open Opener) error {
 	}
 	if bands != nil {
 		m.Nodata, m.Notices = c.Nodata, append(m.Notices, c.Notices...)
+		m.Corrections = c.Corrections
 	}
 	g.Channels = true
 	m.setGeo(g)
-	m.Conventional = m.Conventional || m.geo != nil || m.Nodata != n.nodata()
+	if m.geo != nil || m.Nodata != n.nodata() || m.Levels[0].steps != nil {
+		m.correct("place, nodata and scale of Zarr")
+	}
 	return c.failed
 }
 
@@ -360,7 +399,8 @@ func (m *Image) readTags(group *node, first string, open Opener) error {
 	if err != nil {
 		return err
 	}
-	c := &conventions{Image: m, array: level, open: open}
+	c := m.conventions(level, open)
+	c.known[path.Join(level.folder, "..")] = group
 	g := c.read()
 	m.setGeo(g)
 	var tags []metadata.Tag

@@ -41,7 +41,10 @@ func (c Contents) String() string {
 	return fmt.Sprintf("field %.80s of the %d in a plate", c.Folders[0], len(c.Folders))
 }
 
-func (n *node) isImage() bool { return n.isArray() || n.ome()["multiscales"] != nil }
+// isImage reports whether a node is an array or an OME-Zarr. GeoZarr's multiscales are an object, and OME's a list.
+func (n *node) isImage() bool {
+	return n.isArray() || n.ome()["multiscales"] != nil && !n.Attributes.get("multiscales", new(object))
+}
 
 // parts returns the attribute by which a group has several images, or "", and the paths of its wells or fields.
 func (n *node) parts() (kind string, paths []string) {

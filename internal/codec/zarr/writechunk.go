@@ -24,7 +24,7 @@ type chunkWriter struct {
 		io.WriteCloser
 		Reset(io.Writer)
 	}
-	deflated appender
+	deflated bytes.Buffer
 
 	constant, encoded []byte // the sample and the bytes of the shard's latest constant chunk
 }
@@ -59,7 +59,7 @@ func (w *Writer) chunkWriter() (c *chunkWriter, err error) {
 }
 
 func (c *chunkWriter) release() {
-	c.deflated = nil
+	c.deflated = bytes.Buffer{}
 	c.pool.Put(c)
 }
 
@@ -107,18 +107,11 @@ func (c *chunkWriter) compress(dst []byte, w *Writer, size pyramid.Size) ([]byte
 	case c.deflate == nil:
 		return append(dst, c.samples...), nil
 	}
-	c.deflated = dst
+	c.deflated = *bytes.NewBuffer(dst)
 	c.deflate.Reset(&c.deflated)
 	_, err := c.deflate.Write(c.samples)
 	if err == nil {
 		err = c.deflate.Close()
 	}
-	return c.deflated, err
-}
-
-type appender []byte
-
-func (a *appender) Write(b []byte) (int, error) {
-	*a = append(*a, b...)
-	return len(b), nil
+	return c.deflated.Bytes(), err
 }

@@ -112,15 +112,16 @@ func jsonFile(name string, content jsonObject) pyramid.Entry {
 
 // arrayFiles returns the metadata of a level. g is what w.Geo says.
 func (w *Writer) arrayFiles(g metadata.GDAL, level int) (files []pyramid.Entry) {
+	files = w.coordinateFiles(g, level)
 	if !w.Zarr2 {
 		array := w.zarr3Array(level)
 		if w.Geo != nil {
 			array["attributes"] = w.levelAttributes(g, level)
 		}
-		return []pyramid.Entry{jsonFile(fmt.Sprint(level, "/zarr.json"), array)}
+		return append(files, jsonFile(fmt.Sprint(level, "/zarr.json"), array))
 	}
 	if w.Geo != nil {
-		files = append(w.coordinateFiles(g, level), jsonFile(fmt.Sprint(level, "/.zattrs"), w.levelAttributes(g, level)))
+		files = append(files, jsonFile(fmt.Sprint(level, "/.zattrs"), w.levelAttributes(g, level)))
 	}
 	return append(files, jsonFile(fmt.Sprint(level, "/.zarray"), w.zarr2Array(level)))
 }
@@ -203,7 +204,7 @@ func (w *Writer) multiscale(name string) jsonObject {
 	var axes, datasets []any
 	for _, a := range w.axes(0) {
 		axis := jsonObject{"name": a.name, "type": a.kind}
-		if word, ok := unitWords[a.Unit]; ok {
+		if word, ok := unitWords[looseSymbol(a.Unit)]; ok {
 			axis["unit"] = word
 		}
 		axes = append(axes, axis)

@@ -12,7 +12,14 @@ import (
 )
 
 // levelKeys are the attributes that levelAttributes may give.
-var levelKeys = []string{"_ARRAY_DIMENSIONS", "_CRS", "GeoTransform", "scale_factor", "scales", "add_offset", "offsets", "units", "long_name"}
+var levelKeys = []string{
+	"_ARRAY_DIMENSIONS", "_CRS", "GeoTransform", "crs", "transform", "axis",
+	"scale_factor", "scales", "add_offset", "offsets", "units", "long_name",
+}
+
+// asCodes turns OGC's URL of a CRS into EPSG:N or EPSG:N+M, since PROJ does not take all such URLs.
+var asCodes = strings.NewReplacer("http://www.opengis.net/def/crs-compound?1=", "",
+	"&2=http://www.opengis.net/def/crs/EPSG/0/", "+", "http://www.opengis.net/def/crs/EPSG/0/", "EPSG:")
 
 // dimensions returns the names of a level's axes for GDAL and xarray, for which one name has one length.
 func (w *Writer) dimensions(level int) []string {
@@ -48,8 +55,11 @@ func (w *Writer) levelAttributes(g metadata.GDAL, level int) jsonObject {
 	} else if g.SRS != "" {
 		o["_CRS"] = jsonObject{"wkt": g.SRS}
 	}
+	if g.SRS != "" { // for rioxarray, as is the attribute transform
+		o["crs"] = asCodes.Replace(g.SRS)
+	}
 	if t := w.levelTransform(g, level); t != nil {
-		o["GeoTransform"] = strings.Trim(fmt.Sprint(t), "[]")
+		o["GeoTransform"], o["transform"] = strings.Trim(fmt.Sprint(t), "[]"), []float64{t[1], t[2], t[0], t[4], t[5], t[3]}
 	}
 	if nodata := w.nodata(); nodata != nil {
 		o["nodata"] = nodata
@@ -81,11 +91,11 @@ func (w *Writer) levelAttributes(g metadata.GDAL, level int) jsonObject {
 	return o
 }
 
-// coordinateFiles returns the arrays from which GDAL and xarray take the place of a level in Zarr 2. In Zarr 3,
-// OME wants all levels to have the same dimensions.
+// coordinateFiles returns the arrays from which GDAL and xarray take the place of a level. In Zarr 3, OME wants
+// all levels to have the same dimensions, so only level 0 gets them.
 func (w *Writer) coordinateFiles(g metadata.GDAL, level int) (files []pyramid.Entry) {
 	t, size, names := w.levelTransform(g, level), w.layout.Levels[level], w.dimensions(level)
-	if t == nil || t[2] != 0 || t[4] != 0 {
+	if t == nil || t[2] != 0 || t[4] != 0 || !w.Zarr2 && level > 0 {
 		return nil
 	}
 	for i, count := range []int{size.Width, size.Height} {
@@ -94,12 +104,24 @@ func (w *Writer) coordinateFiles(g metadata.GDAL, level int) (files []pyramid.En
 			centres[k] = t[3*i] + float64((float64(k)+0.5)*t[1+4*i])
 		}
 		values, _ := binary.Append(nil, binary.LittleEndian, centres) // they have a fixed size
-		files = append(files, pyramid.Entry{Name: name + "/0", Content: values},
-			jsonFile(name+"/.zattrs", jsonObject{"_ARRAY_DIMENSIONS": []string{name}}),
-			jsonFile(name+"/.zarray", jsonObject{
-				"zarr_format": 2, "shape": []int{count}, "chunks": []int{count}, "dtype": "<f8",
-				"compressor": nil, "fill_value": nil, "order": "C", "filters": nil,
-			}))
+		files = append(files, pyramid.Entry{Name: name + "/0", Content: values})
+		for _, file := range coordinateMetadata[w.Zarr2] {
+			files = append(files, pyramid.Entry{Name: name + file[0], Content: fmt.Appendf(nil, file[1], count, name, "XY"[i])})
+		}
 	}
 	return files
+}
+
+// coordinateMetadata has the names and texts of the files that describe coordinates, by Output.Zarr2. The texts are formats
+// for their count, their name and the letter of their axis.
+var coordinateMetadata = map[bool][][2]string{
+	true: {
+		{"/.zattrs", `{"_ARRAY_DIMENSIONS": [%[2]q], "axis": "%c"}`},
+		{"/.zarray", `{"zarr_format": 2, "shape": [%[1]d], "chunks": [%[1]d], "dtype": "<f8",
+  "compressor": null, "fill_value": null, "order": "C", "filters": null}`},
+	},
+	false: {{"/zarr.json", `{"zarr_format": 3, "node_type": "array", "shape": [%[1]d], "data_type": "float64", "fill_value": "NaN",
+  "chunk_grid": {"name": "regular", "configuration": {"chunk_shape": [%[1]d]}},
+  "chunk_key_encoding": {"name": "v2", "configuration": {"separator": "."}},
+  "codecs": [{"name": "bytes", "configuration": {"endian": "little"}}], "dimension_names": [%q], "attributes": {"axis": "%c"}}`}},
 }

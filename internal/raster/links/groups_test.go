@@ -84,3 +84,35 @@ func TestAddingLabelsChangesNoImage(t *testing.T) {
 		}))
 	}
 }
+
+func TestArraysInheritOnEveryHost(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir() + "/"
+	server, store := newStore(t)
+	const group = `{"zarr_format": 3, "node_type": "group",
+		"attributes": {"proj:code": "EPSG:32633", "spatial:transform": [10, 0, 500, 0, -10, 900]}}`
+	for key, content := range map[string]string{
+		"g/zarr.json": group,
+		"g/v/zarr.json": `{"zarr_format": 3, "node_type": "array", "shape": [2, 2], "data_type": "uint8", "fill_value": 0,
+			"codecs": ["bytes"], "chunk_grid": {"name": "regular", "configuration": {"chunk_shape": [1, 1]}},
+			"chunk_key_encoding": "default", "dimension_names": ["y", "x"]}`,
+	} {
+		write(t, dir+key, []byte(content), then)
+		server.Set(server.Address(key), []byte(content))
+	}
+	here, err := surveyAt(t.Context(), anywhere.Store{}, dir+"g/v")
+	must(t, err)
+	there, err := surveyAt(t.Context(), store, server.Address("g/v"))
+	must(t, err)
+	write(t, dir+"g/zarr.json", []byte(group+" "), then.Add(1)) // as when another array is added
+	must(t, here.Check(t.Context(), local.Store{}))
+	onHead, _, first := readRow(here.Open(t.Context(), local.Store{}))
+	onHost, _, second := readRow(here.Fetch(t.Context(), otherHost{head: dir, own: "/nowhere/"}, headOf(t, here)))
+	inStore, _, third := readRow(there.Open(t.Context(), store))
+	must(t, errors.Join(first, second, third))
+	for _, place := range []any{onHead.Image.Map, onHost.Image.Map, inStore.Image.Map} {
+		if fmt.Sprint(place) != "&{EPSG:32633 [500 10 0 900 0 -10] 0 false }" {
+			t.Errorf("the array lies at %v", place)
+		}
+	}
+}

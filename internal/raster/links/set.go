@@ -201,6 +201,9 @@ func (c confined) Load(ctx context.Context, name string, most int64) (storage.Ob
 	if err := c.allow(ctx, name); err != nil {
 		return nil, err
 	}
+	if slices.Contains(c.set.scope.Around, name) && !c.set.had(name) { // the survey knows no version of it
+		return storage.Load(ctx, c.store, name, most)
+	}
 	return c.pinned.Load(ctx, name, most)
 }
 
@@ -214,7 +217,7 @@ func (c confined) Find(ctx context.Context, folder string, takes func(string, bo
 
 func (c confined) allow(ctx context.Context, name string) error {
 	scope, err := c.set.scopeIn(ctx, c.store)
-	if err == nil && !within(scope, name, scope.Takes) {
+	if err == nil && !within(scope, name, scope.Takes) && !slices.Contains(scope.Around, name) {
 		err = fmt.Errorf("%s cannot be a file of this image", name)
 	}
 	return err

@@ -174,6 +174,10 @@ func (s *Set) readScope(ctx context.Context, from storage.Store, root storage.Ob
 		}
 	}
 	whole.Names = slices.Compact(slices.Sorted(slices.Values(whole.Names)))
+	for _, link := range found.Around {
+		name, _ := storage.Resolve(s.Root, link) // the format has checked it
+		whole.Around = append(whole.Around, name)
+	}
 	for _, link := range found.Folders {
 		folder, err := storage.Resolve(s.Root, link)
 		if err != nil {

@@ -76,7 +76,7 @@ func zarrStore(src *io.SectionReader, asked Options) zarr.Store {
 	list := func(folder string) iter.Seq2[string, error] {
 		return storage.LinksIn(o.file.Context, o.file.Object, folder, describesArray)
 	}
-	return zarr.Store{Root: src, Open: open, List: list, Distant: remote, Axes: asked.Axes, KeepsAll: asked.Policy.KeepsAll}
+	return zarr.Store{Root: src, Name: o.name(), Open: open, List: list, Distant: remote, Axes: asked.Axes, KeepsAll: asked.Policy.KeepsAll}
 }
 
 // prefetchZarr implements chunks.prefetch.

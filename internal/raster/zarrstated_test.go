@@ -18,7 +18,6 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/notice"
-	"halorun/internal/testfacts"
 	"halorun/kernels/dtype"
 )
 
@@ -153,17 +152,21 @@ func TestGeoZarrInGroups(t *testing.T) {
 
 func TestGeoZarrPyramids(t *testing.T) {
 	t.Parallel()
-	s := &linkedFiles{files: map[string][]byte{}}
-	s.group3("z", `"proj:code": "EPSG:32633", "spatial:transform": [10, 0, 500, 0, -10, 900],
-		"multiscales": {"layout": [{"asset": "full"}, {"asset": "half"}]}`, "full", "half")
-	s.array3("z/full", "yx", `"spatial:transform": [10, 0, 500, 0, -10, 900]`)
-	s.array3("z/half", "yx", "")
-	if _, _, err := s.read("z", Options{}); !testfacts.States(err, "full") {
-		t.Errorf("the error names no level: %v", err)
-	}
-	for name, grid := range map[string]string{"z/full": "[500 10 0 900 0 -10]", "z/half": "[]"} {
-		if in, _ := s.readWithin(t, name, Options{}); placeOf(in) != "EPSG:32633 "+grid || (in.Notices != nil) != (grid == "[]") {
-			t.Errorf("%s: %s, %q", name, placeOf(in), in.Notices)
+	for _, c := range []struct{ asset, array string }{{"", ""}, {"", "/data"}, {"/data", "/data"}} {
+		s := &linkedFiles{files: map[string][]byte{}}
+		s.group3("z", fmt.Sprintf(`"proj:code": "EPSG:32633", "spatial:transform": [10, 0, 500, 0, -10, 900], "multiscales": {"layout": [
+			{"asset": "half%s", "derived_from": "full%[1]s", "spatial:transform": [20, 0, 500, 0, -20, 900]},
+			{"asset": "full%[1]s"}, {"asset": "unplaced%[1]s", "derived_from": "half%[1]s"}]}`, c.asset))
+		want := map[string]string{"z": "[500 10 0 900 0 -10]"}
+		for level, grid := range map[string]string{"z/full": want["z"], "z/half": "[500 20 0 900 0 -20]", "z/unplaced": "[]"} {
+			s.group3(level, "", "data")
+			s.array3(level+c.array, "yx", `"spatial:dimensions": ["y", "x"]`)
+			want[level], want[level+c.array] = grid, grid
+		}
+		for name, grid := range want {
+			if in, got := s.readWithin(t, name, Options{}); placeOf(in) != "EPSG:32633 "+grid || got[5] != 6 {
+				t.Errorf("%s with %+v: %s, %q", name, c, placeOf(in), in.Notices)
+			}
 		}
 	}
 }

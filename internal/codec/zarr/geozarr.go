@@ -13,13 +13,20 @@ import (
 const geoZarrCorrection = "place of GeoZarr"
 
 // groupsAbove are the files outside of a Zarr's folder that inherit may read.
-var groupsAbove = []string{"../zarr.json", "../.zattrs"}
+var groupsAbove = []string{"../zarr.json", "../../zarr.json", "../.zattrs", "../../.zattrs"}
 
 func (n *node) isGeoZarr() bool {
 	return n.Attributes.hasAny("zarr_conventions", "spatial:dimensions", "spatial:transform", "proj:code", "proj:wkt2")
 }
 
 func (n *node) hasCRS() bool { return n.gridMapping() != "" || n.Attributes.hasAny(crsKeys...) }
+
+// layout returns the levels of a pyramid, and the index of the first one that is not derived from another.
+func (n *node) layout() (levels []object, full int) {
+	var pyramid struct{ Layout []object }
+	n.Attributes.get("multiscales", &pyramid)
+	return pyramid.Layout, max(0, slices.IndexFunc(pyramid.Layout, func(l object) bool { return l["derived_from"] == nil }))
+}
 
 // groupAt returns a group around the array. One that is missing or damaged has no attributes.
 func (c *conventions) groupAt(folder string) *node {
@@ -33,15 +40,36 @@ func (c *conventions) groupAt(folder string) *node {
 	return c.known[folder]
 }
 
-// inherit gives the array what its group states about the place. Only an array without a CRS, or one of GeoZarr, asks for it.
-func (c *conventions) inherit() {
-	if !c.array.isGeoZarr() && (c.array.hasCRS() || c.names == nil) {
-		return
+// inherit gives the array what its group and its pyramid state for it. root is Store.Name. Outside of the root's folder,
+// only an array without a CRS asks for its group, and only one of GeoZarr looks further.
+func (c *conventions) inherit(root string) {
+	n, folder := c.array, c.array.folder
+	own := path.Join("/", root, "..", folder)
+	for up := 0; ; up++ {
+		folder = path.Join(folder, "..")
+		if strings.HasPrefix(folder, "..") && (up > 1 || !n.isGeoZarr() && (up > 0 || n.hasCRS() || c.names == nil)) {
+			return
+		}
+		group := c.groupAt(folder)
+		levels, full := group.layout()
+		for i, level := range levels {
+			if strings.HasPrefix(own+"/", path.Join("/", root, "..", folder, cmp.Or(level.texts("asset")...))+"/") {
+				c.take(level)
+				if i != full { // that of the pyramid is not for this level
+					c.take(object{"spatial:transform": []byte("null")})
+				}
+				c.take(group.Attributes)
+				return
+			}
+		}
+		if up == 0 && levels == nil {
+			c.take(group.Attributes)
+		}
 	}
-	from := maps.Clone(c.groupAt(path.Join(c.array.folder, "..")).Attributes)
-	if from["multiscales"] != nil { // it need not be for this level
-		delete(from, "spatial:transform")
-	}
+}
+
+// take copies the attributes about the place that the array lacks.
+func (c *conventions) take(from object) {
 	own, hasCRS := object{}, c.array.hasCRS()
 	maps.Copy(own, c.array.Attributes)
 	for key, value := range from {
@@ -51,9 +79,6 @@ func (c *conventions) inherit() {
 		}
 	}
 	c.array.Attributes = own
-	if c.array.isGeoZarr() && !c.array.hasCRS() {
-		c.Notices.Addf("neither the array nor its group has a CRS; that of a pyramid above them is not read")
-	}
 }
 
 // fromAffine returns the geotransform for the numbers of spatial:transform. It is nil unless they are for this array.

@@ -1,6 +1,7 @@
 package zarr
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -16,7 +17,7 @@ const maxVariables = 1024
 // variables returns the shape and the attributes of the arrays in a group, by their paths.
 func (s Store) variables(n *node) (map[string]*node, error) {
 	if n.Format == 2 {
-		if _, err := s.Open.load(".zmetadata", &n.Consolidated); err != nil {
+		if _, err := s.Open.load(path.Join(n.folder, ".zmetadata"), &n.Consolidated); err != nil {
 			return nil, err
 		}
 	}
@@ -49,8 +50,19 @@ func (s Store) variables(n *node) (map[string]*node, error) {
 }
 
 // pictures returns the one array of a group that can be a picture, as GDAL and xarray write them, or the arrays that
-// GDAL has made of bands. An array stands for itself.
+// GDAL has made of bands. A pyramid of GeoZarr stands for its full level, and an array for itself.
 func (s Store) pictures(n *node) ([]*node, error) {
+	if levels, full := n.layout(); len(levels) > 0 {
+		folder, err := n.below(cmp.Or(levels[full].texts("asset")...))
+		if err != nil {
+			return nil, err
+		}
+		level, err := s.Open.node(folder, n.Format, true)
+		if err != nil {
+			return nil, err
+		}
+		n = cmp.Or(level, &node{Format: n.Format, folder: folder}) // a group of Zarr 2 needs no attributes
+	}
 	if n.isArray() {
 		return []*node{n}, nil
 	}
@@ -70,7 +82,7 @@ func (s Store) pictures(n *node) ([]*node, error) {
 	if len(names) == 0 {
 		return nil, errors.New("the Zarr is a group without OME's multiscales, not one image; add the folder of an array to the path")
 	}
-	several := severalError(fmt.Sprintf("a group of %d arrays", len(names)), names[0])
+	several := severalError(fmt.Sprintf("a group of %d arrays", len(names)), path.Join(n.folder, names[0]))
 	arrays := make([]*node, len(names))
 	for i := 0; len(names) > 1 && i < len(names); i++ {
 		if names[i] = bandFolder(i); all[names[i]] == nil || len(names) > maxVariables {

@@ -91,6 +91,7 @@ type Store struct {
 	Open    Opener
 	List    Lister   // yields at least the files that describe arrays; may be nil
 	Distant *Distant // may be nil
+	Name    string   // of Root, which tells a level of a GeoZarr which one it is
 	Axes    string   // a letter of tczyx for each dimension, or ""
 	// KeepsAll leaves channels without names if a Writer has only numbered them.
 	KeepsAll bool
@@ -203,7 +204,7 @@ func (s Store) readPlain(m *Image, root *node) error {
 	m.Kind, m.Plain = fmt.Sprint("plain array of Zarr ", n.Format), true
 	c := m.conventions(n, s.Open)
 	c.known["."] = root
-	c.inherit()
+	c.inherit(s.Name)
 	names := c.names
 	switch {
 	case len(arrays) == 1:

@@ -82,7 +82,7 @@ func (s Store) References() (r References, err error) {
 		if kind, _ := n.parts(); kind != "" || n.isImage() {
 			return References{OME: true}, nil
 		}
-		return References{Files: []string{sidecar}}, nil
+		return References{Files: []string{sidecar}, Groups: groupsAbove}, nil
 	}
 	if n, err = openRoot(s.Root, s.Open); isOfStore(err) {
 		return r, err

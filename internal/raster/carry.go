@@ -7,6 +7,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/codec/samples"
+	"halorun/internal/codec/zarr"
 	"halorun/internal/notice"
 )
 
@@ -97,8 +98,9 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) notice.List 
 		colours = 3
 	}
 	var lost notice.List
+	_, m.Texts = zarr.CutLegend(m.Texts)
 	o.Meta, lost = o.writes().Meta.Carried(Named(o.Format).Title, colours, m)
-	return slices.Concat(ofNodata, ofPlace, ofDescriptions, ofPalette, lost, o.finishZarr(), o.markLabels(in))
+	return slices.Concat(ofNodata, ofPlace, ofDescriptions, ofPalette, lost, o.finishZarr(), o.carryLegend(in, changed), o.markLabels(in))
 }
 
 // staysNotRGB returns Output.NotRGB. Older jobs get it only in tiles.

@@ -46,12 +46,10 @@ func (o Output) zarr() zarr.Output {
 		Size:    pyramid.Size{Width: o.Width, Height: o.Height},
 		Samples: o.chunkSamples(),
 		Zarr2:   o.Format == "ome-zarr-0.4", Block: o.Block, BlockZ: o.BlockZ, Z: o.Z, Compression: o.Compression, Level: o.Level,
-		Geo: o.Meta.Geo, Labels: o.marksLabels(), Mask: o.AlphaFromMask && o.KeepsAll,
+		Labels: o.marksLabels(), Mask: o.AlphaFromMask && o.KeepsAll,
 		Hasty: o.Stacked, // single pictures keep the bytes of their checkpoints
 	}
-	if o.Meta.Axes != nil {
-		z.Axes = *o.Meta.Axes
-	}
+	z.Describe(o.Meta)
 	if z.Labels {
 		z.Parent = o.Parent
 	}
@@ -115,6 +113,18 @@ func (o *Output) finishZarr() (notices notice.List) {
 	return notices
 }
 
+// carryLegend gives an OME-Zarr the colours and properties of labels that have kept their numbers, or returns a notice.
+func (o *Output) carryLegend(in Info, changed bool) notice.List {
+	switch legend, _ := zarr.CutLegend(in.Meta.Texts); {
+	case legend == "":
+	case o.writes().Meta.Axes && o.marksLabels() && (!changed || in.Meta.Picture.Copied && !in.Recoloured):
+		o.Meta.Texts, o.Corrections = in.Meta.Texts, append(o.Corrections, zarr.LegendKeyword)
+	default:
+		return notice.List{notice.Dropped.Of("%s dropped: they stay only in an OME-Zarr of the same labels", zarr.LegendKeyword)}
+	}
+	return nil
+}
+
 // zarrStack implements Encoding.stack.
 func zarrStack(o Output, planes *cascade.Planes) (err error) {
 	s := o.Stack
@@ -125,10 +135,7 @@ func zarrStack(o Output, planes *cascade.Planes) (err error) {
 	planes.Folder, err = zarr.NewStackWriter(zarr.Stack{
 		Series: s.series(), Groups: s.Groups,
 		Writer: func(plane int) *zarr.Writer { return planes.Of(plane).Container.(*zarr.Writer) },
-		Meta: func(plane int) (metadata.Axes, []metadata.Tag, error) {
-			m, err := s.meta(plane)
-			return *cmp.Or(m.Axes, new(metadata.Axes)), m.Geo, err
-		},
+		Meta:   s.meta,
 	}, s.Count)
 	return err
 }

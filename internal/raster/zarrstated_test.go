@@ -17,6 +17,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/zarr"
 	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 )
@@ -303,8 +304,33 @@ func TestColoursAndPropertiesOfLabels(t *testing.T) {
 	s.group3("z", `"ome": {"multiscales": [{"datasets": [{"path": "0"}]}],
 		"image-label": {"colors": [{"label-value": 1, "rgba": [9, 8, 7, 255]}], "properties": [{"label-value": 1, "class": "<tumour>"}]}}`)
 	s.array3("z/0", "yx", "")
-	if in, _ := s.readWithin(t, "z", Options{}); len(in.Notices) != 1 || in.Notices[0].Kind != notice.Dropped {
-		t.Errorf("their loss is not named: %q", in.Notices)
+	in, samples := s.readWithin(t, "z", Options{})
+	for _, format := range []string{"ome-zarr", "ome-zarr-0.4"} {
+		out := convertedToZarr(t, Output{Format: format}, in, samples)
+		again, _ := out.readWithin(t, "z", Options{})
+		if len(again.Meta.Texts) != 1 || !slices.Equal(again.Meta.Texts, in.Meta.Texts) ||
+			!strings.Contains(again.Meta.Texts[0].Text, "[9,8,7,255]") {
+			t.Errorf("%s: %q", format, again.Meta.Texts)
+		}
+		for name, content := range out.files {
+			edited := bytes.ReplaceAll(content, []byte("tumour"), []byte("stroma"))
+			if !bytes.Equal(edited, content) && zarr.ForeignAttribute(name[2:], func() []byte { return edited }) == "" {
+				t.Errorf("option overwrite would delete the user's edits in %s", name)
+			}
+		}
+	}
+	for _, c := range []struct {
+		format                string
+		changed, copied, kept bool
+	}{{"ome-zarr", false, false, true}, {"ome-zarr", true, true, true}, {"ome-zarr", true, false, false},
+		{"tiff", false, true, false}, {"png", false, true, false}} {
+		o := Output{Format: c.format, Width: 3, Height: 2, Channels: 1}
+		in.Meta.Picture.Copied = c.copied
+		notices := o.Carry(in, metadata.Identity, c.changed)
+		if slices.Contains(o.Meta.Texts, in.Meta.Texts[0]) != c.kept || slices.Contains(o.Corrections, zarr.LegendKeyword) != c.kept ||
+			namesFact(notices, zarr.LegendKeyword) == c.kept {
+			t.Errorf("%+v: %q, %q", c, o.Meta.Texts, notices)
+		}
 	}
 }
 

@@ -27,11 +27,11 @@ func ForeignAttribute(name string, read func() []byte) string {
 		attributes = inside(read())
 	}
 	keys := slices.Concat(slices.Sorted(maps.Keys(attributes)), slices.Sorted(maps.Keys(inside(attributes["ome"]))))
-	own := []string{"ome", "version", "multiscales", "omero", "nodata", "plate", "well", "series", layoutKey, tagsKey, maskKey}
+	own := []string{"ome", "version", "multiscales", "omero", "nodata", "plate", "well", "series", layoutKey, tagsKey, maskKey, legendKey}
 	if strings.Trim(path.Base(path.Dir(name)), "xy0123456789") == "" { // a level, or its coordinates
 		own = append(own, levelKeys...)
 	}
-	if !attributes.inner("ome").inner(labelKey).hasAny("colors", "properties") {
+	if legend := legendOf(attributes.inner("ome")); legend == "" || attributes.word(legendKey) == checksum(legend) {
 		own = append(own, labelKey)
 	}
 	for _, key := range keys {

@@ -35,6 +35,7 @@ type Image struct {
 	named        bool
 	given        string // Store.Axes
 	rgb          bool   // a Writer has written the bands as RGB
+	legend       string // see LegendKeyword
 	units        []string
 	channels     []metadata.Channel
 	distant      *Distant

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"hash/crc32"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -17,6 +19,34 @@ import (
 const LabelsFolder = "labels"
 
 const labelKey = "image-label"
+
+// LegendKeyword is that of the text in which the metadata has the colours and properties of labels, as JSON.
+const LegendKeyword = "colours and properties of labels"
+
+// legendKey is the attribute with the checksum of those that a Writer has copied. Others were added by the user.
+const legendKey = "copied_label_properties"
+
+func checksum(legend string) string { return fmt.Sprint(crc32.ChecksumIEEE([]byte(legend))) }
+
+// legendOf returns the text for LegendKeyword from OME's attributes, or "".
+func legendOf(ome object) string {
+	var label object
+	ome.get(labelKey, &label)
+	maps.DeleteFunc(label, func(key string, _ json.RawMessage) bool { return key != "colors" && key != "properties" })
+	if len(label) == 0 {
+		return ""
+	}
+	text, _ := json.Marshal(label) // it was JSON before
+	return string(text)
+}
+
+// CutLegend returns the text for LegendKeyword or "", and the other texts. An OME-Zarr has no others.
+func CutLegend(texts []metadata.Text) (legend string, others []metadata.Text) {
+	if len(texts) > 0 && texts[0].Keyword == LegendKeyword {
+		return texts[0].Text, nil
+	}
+	return "", texts
+}
 
 // Parent describes the image in whose LabelsFolder a picture is written. Viewers want both to have the same axes
 // and number of levels.

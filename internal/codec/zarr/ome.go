@@ -76,9 +76,10 @@ func (m *Image) readOME(n *node, open Opener) error {
 		m.Kind = fmt.Sprintf("version %.20s", s.Version)
 	}
 	m.Title, _ = s.Name.(string)
-	m.Labels = ome[labelKey] != nil
-	if m.Labels && ome.inner(labelKey).hasAny("colors", "properties") {
-		m.Notices.Add(notice.Dropped.Of("colours and properties of labels dropped: Halorun does not read them"))
+	m.Labels, m.legend = ome[labelKey] != nil, legendOf(ome)
+	if len(m.legend) > metadata.MaxText { // every process gets a copy
+		m.Notices.Add(metadata.TooLarge(LegendKeyword, int64(len(m.legend)), metadata.MaxText))
+		m.legend = ""
 	}
 	levels := s.Datasets[:min(len(s.Datasets), maxLevels)]
 	for _, d := range levels {
@@ -256,7 +257,9 @@ func (m *Image) Metadata(level, page int) metadata.Metadata {
 	if !known {
 		all.EXIF = nil
 	}
-	all.Geo = m.geo
+	if all.Geo = m.geo; m.legend != "" {
+		all.Texts = []metadata.Text{{Keyword: LegendKeyword, Text: m.legend}}
+	}
 	return all.WithNoData(m.Nodata)
 }
 

@@ -1,6 +1,7 @@
 package zarr
 
 import (
+	"cmp"
 	"encoding/binary"
 	"hash/crc32"
 	"math"
@@ -21,6 +22,7 @@ type Output struct {
 	Geo         []metadata.Tag // the place, and what the samples measure; may be nil
 	Mask        bool           // alpha stands for a mask
 	Labels      bool           // the samples number objects
+	Legend      string         // of the labels, as for LegendKeyword; may be ""
 	Parent      *Parent        // nil unless these labels lie in an image
 	Zarr2       bool           // OME-Zarr 0.4, which has no shards
 	Block       int            // the side of a chunk; 0 for the default
@@ -29,6 +31,12 @@ type Output struct {
 	Compression string         // none, zstd, gzip, or zlib if Zarr2
 	Level       int
 	Hasty       bool // as in zstdblock.Encoder
+}
+
+// Describe sets Axes, Geo and Legend.
+func (o *Output) Describe(m metadata.Metadata) {
+	o.Axes, o.Geo = *cmp.Or(m.Axes, new(metadata.Axes)), m.Geo
+	o.Legend, _ = CutLegend(m.Texts)
 }
 
 // shardBytes is the least size of the shards of all channels together, before compression. Larger ones would

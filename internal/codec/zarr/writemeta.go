@@ -76,6 +76,13 @@ func (w *Writer) describe(name string, channels []metadata.Channel) (files []pyr
 	}
 	if w.Labels { // the default of "source" fits, and ome-zarr-py follows a stated one in circles
 		parts[labelKey] = jsonObject{"version": "0.5"}
+		var legend object
+		if json.Unmarshal([]byte(w.Legend), &legend) == nil {
+			attributes[legendKey] = checksum(w.Legend)
+		}
+		for key, value := range legend {
+			parts[labelKey][key] = value
+		}
 	}
 	if w.Parent == nil && (!w.Labels || len(channels) > 1 || channels[0].Named()) { // napari takes no windows or colours for labels
 		parts["omero"] = w.omero(channels)

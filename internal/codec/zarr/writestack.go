@@ -23,8 +23,8 @@ type Stack struct {
 	Groups []metadata.Group // of a plate; without them, several series get the layout of bioformats2raw
 	// Writer returns what encodes a plane.
 	Writer func(plane int) *Writer
-	// Meta returns what Output.Axes and Output.Geo would be for a plane alone. Only Metadata calls it.
-	Meta func(plane int) (metadata.Axes, []metadata.Tag, error)
+	// Meta returns the metadata of a plane alone. Only Metadata calls it.
+	Meta func(plane int) (metadata.Metadata, error)
 }
 
 // StackWriter is the pyramid.Files of a Stack.
@@ -132,13 +132,14 @@ func (w *StackWriter) sample(i int, read pyramid.ReadFile, readers *errgroup.Gro
 	var bands []metadata.GDALBand
 	for c, all := range planes {
 		one := w.Writer(all[0]).Output
-		var err error
-		if one.Axes, one.Geo, err = w.Meta(all[0]); err != nil {
+		m, err := w.Meta(all[0])
+		if err != nil {
 			return nil, nil, err
 		}
+		one.Describe(m)
 		if all[0] == series.Plane(0) {
 			whole.Axes.X, whole.Axes.Y, whole.Axes.NoData = one.Axes.X, one.Axes.Y, one.Axes.NoData
-			whole.Geo = one.Geo
+			whole.Geo, whole.Legend = one.Geo, one.Legend
 		}
 		bands = append(bands, metadata.Metadata{Geo: one.Geo}.GDAL(one.Channels).Bands...)
 		alone, choices := NewWriter(one), w.windowChunks(whole.layout, all)

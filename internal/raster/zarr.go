@@ -46,12 +46,10 @@ func (o Output) zarr() zarr.Output {
 		Size:    pyramid.Size{Width: o.Width, Height: o.Height},
 		Samples: o.chunkSamples(),
 		Zarr2:   o.Format == "ome-zarr-0.4", Block: o.Block, BlockZ: o.BlockZ, Z: o.Z, Compression: o.Compression, Level: o.Level,
-		Geo: o.Meta.Geo, Labels: o.marksLabels(), Mask: o.AlphaFromMask && o.KeepsAll,
+		Labels: o.marksLabels(), Mask: o.AlphaFromMask && o.KeepsAll,
 		Hasty: o.Stacked, // single pictures keep the bytes of their checkpoints
 	}
-	if o.Meta.Axes != nil {
-		z.Axes = *o.Meta.Axes
-	}
+	z.Describe(o.Meta)
 	if z.Labels {
 		z.Parent = o.Parent
 	}
@@ -96,15 +94,35 @@ func (o *Output) finishZarr() (notices notice.List) {
 	if channels := o.Meta.Axes.Channels; o.NotRGB && (o.KeepsAll || o.Meta.Geo != nil) && len(channels) > 0 {
 		channels[0].Apart = true
 	}
-	if o.Meta.Geo == nil {
-		return nil
+	if a := o.Meta.Axes; o.Meta.Geo == nil {
+		notices, corrections := zarr.CheckUnits(a.X.Unit, a.Y.Unit, a.Z.Unit, a.T.Unit)
+		o.Corrections = append(o.Corrections, corrections...)
+		return notices
 	}
 	o.Corrections = append(o.Corrections, "place and scale in Zarr")
+	if g := o.Meta.GDAL(0); g.SRS != "" || g.Transform != nil {
+		o.Corrections = append(o.Corrections, "place for xarray")
+		if o.Format == "ome-zarr" && len(zarr.NewWriter(o.zarr()).Layout().Levels) > 1 {
+			notices.Add(notice.Hint.Of("xarray opens this Zarr only if drop_variables names all levels but 0").
+				Use("format=ome-zarr-0.4", "with {} it opens all"))
+		}
+	}
 	if what := o.Meta.BeyondGDAL(o.Channels); what != "" && o.Format == "ome-zarr-0.4" {
-		notices.Add(notice.Of("Halorun reads the %s from this Zarr, but GDAL does not", what).
-			Advise("for GDAL, write a TIFF"))
+		notices.Add(notice.Of("Halorun reads the %s from this Zarr, but GDAL does not", what).Advise("for GDAL, write a TIFF"))
 	}
 	return notices
+}
+
+// carryLegend gives an OME-Zarr the colours and properties of labels that have kept their numbers, or returns a notice.
+func (o *Output) carryLegend(in Info, changed bool) notice.List {
+	switch legend, _ := zarr.CutLegend(in.Meta.Texts); {
+	case legend == "":
+	case o.writes().Meta.Axes && o.marksLabels() && (!changed || in.Meta.Picture.Copied && !in.Recoloured):
+		o.Meta.Texts, o.Corrections = in.Meta.Texts, append(o.Corrections, zarr.LegendKeyword)
+	default:
+		return notice.List{notice.Dropped.Of("%s dropped: they stay only in an OME-Zarr of the same labels", zarr.LegendKeyword)}
+	}
+	return nil
 }
 
 // zarrStack implements Encoding.stack.
@@ -117,10 +135,7 @@ func zarrStack(o Output, planes *cascade.Planes) (err error) {
 	planes.Folder, err = zarr.NewStackWriter(zarr.Stack{
 		Series: s.series(), Groups: s.Groups,
 		Writer: func(plane int) *zarr.Writer { return planes.Of(plane).Container.(*zarr.Writer) },
-		Meta: func(plane int) (metadata.Axes, []metadata.Tag, error) {
-			m, err := s.meta(plane)
-			return *cmp.Or(m.Axes, new(metadata.Axes)), m.Geo, err
-		},
+		Meta:   s.meta,
 	}, s.Count)
 	return err
 }

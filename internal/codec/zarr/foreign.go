@@ -11,7 +11,6 @@ import (
 // ForeignAttribute returns the name of an attribute that Writer would not put into a file of a Zarr, or "". It
 // calls read only for files that can have attributes.
 func ForeignAttribute(name string, read func() []byte) string {
-	type object = map[string]json.RawMessage
 	inside := func(text []byte) (o object) {
 		_ = json.Unmarshal(text, &o) // a damaged file has no attributes to lose
 		return o
@@ -20,7 +19,7 @@ func ForeignAttribute(name string, read func() []byte) string {
 	switch path.Base(name) {
 	case "zarr.json":
 		node := inside(read())
-		if string(node["node_type"]) == `"array"` && !isLevel(path.Dir(name)) {
+		if string(node["node_type"]) == `"array"` && !isLevel(path.Dir(name)) && strings.Trim(path.Base(path.Dir(name)), "xy") != "" {
 			return "node_type"
 		}
 		attributes = inside(node["attributes"])
@@ -28,11 +27,11 @@ func ForeignAttribute(name string, read func() []byte) string {
 		attributes = inside(read())
 	}
 	keys := slices.Concat(slices.Sorted(maps.Keys(attributes)), slices.Sorted(maps.Keys(inside(attributes["ome"]))))
-	own := []string{"ome", "version", "multiscales", "omero", "nodata", "plate", "well", "series", layoutKey, tagsKey, maskKey}
+	own := []string{"ome", "version", "multiscales", "omero", "nodata", "plate", "well", "series", layoutKey, tagsKey, maskKey, legendKey}
 	if strings.Trim(path.Base(path.Dir(name)), "xy0123456789") == "" { // a level, or its coordinates
 		own = append(own, levelKeys...)
 	}
-	if label := inside(orElse(attributes[labelKey], string(inside(attributes["ome"])[labelKey]))); label["colors"] == nil && label["properties"] == nil {
+	if legend := legendOf(attributes.inner("ome")); legend == "" || attributes.word(legendKey) == checksum(legend) {
 		own = append(own, labelKey)
 	}
 	for _, key := range keys {

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"hash/crc32"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -17,6 +19,34 @@ import (
 const LabelsFolder = "labels"
 
 const labelKey = "image-label"
+
+// LegendKeyword is that of the text in which the metadata has the colours and properties of labels, as JSON.
+const LegendKeyword = "colours and properties of labels"
+
+// legendKey is the attribute with the checksum of those that a Writer has copied. Others were added by the user.
+const legendKey = "copied_label_properties"
+
+func checksum(legend string) string { return fmt.Sprint(crc32.ChecksumIEEE([]byte(legend))) }
+
+// legendOf returns the text for LegendKeyword from OME's attributes, or "".
+func legendOf(ome object) string {
+	var label object
+	ome.get(labelKey, &label)
+	maps.DeleteFunc(label, func(key string, _ json.RawMessage) bool { return key != "colors" && key != "properties" })
+	if len(label) == 0 {
+		return ""
+	}
+	text, _ := json.Marshal(label) // it was JSON before
+	return string(text)
+}
+
+// CutLegend returns the text for LegendKeyword or "", and the other texts. An OME-Zarr has no others.
+func CutLegend(texts []metadata.Text) (legend string, others []metadata.Text) {
+	if len(texts) > 0 && texts[0].Keyword == LegendKeyword {
+		return texts[0].Text, nil
+	}
+	return "", texts
+}
 
 // Parent describes the image in whose LabelsFolder a picture is written. Viewers want both to have the same axes
 // and number of levels.
@@ -74,11 +104,10 @@ func (m *Image) LabelFolders() (names []string) {
 	return names
 }
 
-// LabelsNotices names the LabelFolders, if there are any.
-func (m *Image) LabelsNotices() notice.List {
+// LabelsNotices names the result of LabelFolders, unless it is empty.
+func LabelsNotices(names []string) notice.List {
 	const most = 8
 	var shown []string
-	names := m.LabelFolders()
 	for _, name := range names[:min(len(names), most)] {
 		shown = append(shown, fmt.Sprintf("%.80q", name))
 	}
@@ -93,12 +122,9 @@ func (m *Image) LabelsNotices() notice.List {
 
 // MarksLabels reports whether the file with the attributes of a group says that it is a picture of labels.
 func MarksLabels(text []byte) bool {
-	var n node
-	_ = json.Unmarshal(text, &n.Attributes) // a damaged file says nothing
-	if inner := (object{}); n.Attributes.get("attributes", &inner) {
-		n.Attributes = inner
-	}
-	return n.ome()[labelKey] != nil
+	var o object
+	_ = json.Unmarshal(text, &o) // a damaged file says nothing
+	return o.inner("attributes").inner("ome")[labelKey] != nil
 }
 
 // LabelsFiles returns the name of the file in LabelsFolder that has the list, and any other file of that group.

@@ -76,7 +76,11 @@ func (m *Image) readOME(n *node, open Opener) error {
 		m.Kind = fmt.Sprintf("version %.20s", s.Version)
 	}
 	m.Title, _ = s.Name.(string)
-	m.Labels = ome[labelKey] != nil
+	m.Labels, m.legend = ome[labelKey] != nil, legendOf(ome)
+	if len(m.legend) > metadata.MaxText { // every process gets a copy
+		m.Notices.Add(metadata.TooLarge(LegendKeyword, int64(len(m.legend)), metadata.MaxText))
+		m.legend = ""
+	}
 	levels := s.Datasets[:min(len(s.Datasets), maxLevels)]
 	for _, d := range levels {
 		if folder, err := n.below(d.Path); err == nil && m.distant != nil {
@@ -109,6 +113,9 @@ func (m *Image) readOME(n *node, open Opener) error {
 			Advise("add the folder of one to the path to read it"))
 	}
 	m.readChannels(ome)
+	if unit := m.units[m.x]; unit != "" && unit != "pixel" && unitSymbol(unit) == "" {
+		m.Notices.Addf("the unit %.40q was ignored: Halorun does not know it", unit)
+	}
 	m.Nodata, m.group, m.listedLevels = cmp.Or(m.Nodata, n.nodata()), n, len(levels)
 	m.Masked = m.Alpha && string(n.Attributes[maskKey]) == "true" && !slices.ContainsFunc(m.Levels, func(l Level) bool { return l.files.chunk[m.band] > 1 })
 	if n.Attributes[tagsKey] != nil || m.keepsAll {
@@ -250,7 +257,9 @@ func (m *Image) Metadata(level, page int) metadata.Metadata {
 	if !known {
 		all.EXIF = nil
 	}
-	all.Geo = m.geo
+	if all.Geo = m.geo; m.legend != "" {
+		all.Texts = []metadata.Text{{Keyword: LegendKeyword, Text: m.legend}}
+	}
 	return all.WithNoData(m.Nodata)
 }
 

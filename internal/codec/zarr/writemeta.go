@@ -76,6 +76,13 @@ func (w *Writer) describe(name string, channels []metadata.Channel) (files []pyr
 	}
 	if w.Labels { // the default of "source" fits, and ome-zarr-py follows a stated one in circles
 		parts[labelKey] = jsonObject{"version": "0.5"}
+		var legend object
+		if json.Unmarshal([]byte(w.Legend), &legend) == nil {
+			attributes[legendKey] = checksum(w.Legend)
+		}
+		for key, value := range legend {
+			parts[labelKey][key] = value
+		}
 	}
 	if w.Parent == nil && (!w.Labels || len(channels) > 1 || channels[0].Named()) { // napari takes no windows or colours for labels
 		parts["omero"] = w.omero(channels)
@@ -112,15 +119,16 @@ func jsonFile(name string, content jsonObject) pyramid.Entry {
 
 // arrayFiles returns the metadata of a level. g is what w.Geo says.
 func (w *Writer) arrayFiles(g metadata.GDAL, level int) (files []pyramid.Entry) {
+	files = w.coordinateFiles(g, level)
 	if !w.Zarr2 {
 		array := w.zarr3Array(level)
 		if w.Geo != nil {
 			array["attributes"] = w.levelAttributes(g, level)
 		}
-		return []pyramid.Entry{jsonFile(fmt.Sprint(level, "/zarr.json"), array)}
+		return append(files, jsonFile(fmt.Sprint(level, "/zarr.json"), array))
 	}
 	if w.Geo != nil {
-		files = append(w.coordinateFiles(g, level), jsonFile(fmt.Sprint(level, "/.zattrs"), w.levelAttributes(g, level)))
+		files = append(files, jsonFile(fmt.Sprint(level, "/.zattrs"), w.levelAttributes(g, level)))
 	}
 	return append(files, jsonFile(fmt.Sprint(level, "/.zarray"), w.zarr2Array(level)))
 }
@@ -203,7 +211,7 @@ func (w *Writer) multiscale(name string) jsonObject {
 	var axes, datasets []any
 	for _, a := range w.axes(0) {
 		axis := jsonObject{"name": a.name, "type": a.kind}
-		if word, ok := unitWords[a.Unit]; ok {
+		if word, ok := unitWords[looseSymbol(a.Unit)]; ok {
 			axis["unit"] = word
 		}
 		axes = append(axes, axis)

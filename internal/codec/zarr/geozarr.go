@@ -1,0 +1,98 @@
+package zarr
+
+import (
+	"cmp"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+)
+
+// GeoZarr consists of the conventions proj, spatial and multiscales at github.com/zarr-conventions.
+
+const geoZarrCorrection = "place of GeoZarr"
+
+// groupsAbove are the files outside of a Zarr's folder that inherit may read.
+var groupsAbove = []string{"../zarr.json", "../../zarr.json", "../.zattrs", "../../.zattrs"}
+
+func (n *node) isGeoZarr() bool {
+	return n.Attributes.hasAny("zarr_conventions", "spatial:dimensions", "spatial:transform", "proj:code", "proj:wkt2")
+}
+
+func (n *node) hasCRS() bool { return n.gridMapping() != "" || n.Attributes.hasAny(crsKeys...) }
+
+// layout returns the levels of a pyramid, and the index of the first one that is not derived from another.
+func (n *node) layout() (levels []object, full int) {
+	var pyramid struct{ Layout []object }
+	n.Attributes.get("multiscales", &pyramid)
+	return pyramid.Layout, max(0, slices.IndexFunc(pyramid.Layout, func(l object) bool { return l["derived_from"] == nil }))
+}
+
+// groupAt returns a group around the array. One that is missing or damaged has no attributes.
+func (c *conventions) groupAt(folder string) *node {
+	if c.known[folder] == nil {
+		n, err := c.open.optionalGroup(folder, c.array.Format)
+		if isOfStore(err) {
+			c.failed = err
+		}
+		c.known[folder] = cmp.Or(n, new(node))
+	}
+	return c.known[folder]
+}
+
+// inherit gives the array what its group and its pyramid state for it. root is Store.Name. Outside of the root's folder,
+// only an array without a CRS asks for its group, and only one of GeoZarr looks further.
+func (c *conventions) inherit(root string) {
+	n, folder := c.array, c.array.folder
+	own := path.Join("/", root, "..", folder)
+	for up := 0; ; up++ {
+		folder = path.Join(folder, "..")
+		if strings.HasPrefix(folder, "..") && (up > 1 || !n.isGeoZarr() && (up > 0 || n.hasCRS() || c.names == nil)) {
+			return
+		}
+		group := c.groupAt(folder)
+		levels, full := group.layout()
+		for i, level := range levels {
+			if strings.HasPrefix(own+"/", path.Join("/", root, "..", folder, cmp.Or(level.texts("asset")...))+"/") {
+				c.take(level)
+				if i != full { // that of the pyramid is not for this level
+					c.take(object{"spatial:transform": []byte("null")})
+				}
+				c.take(group.Attributes)
+				return
+			}
+		}
+		if up == 0 && levels == nil {
+			c.take(group.Attributes)
+		}
+	}
+}
+
+// take copies the attributes about the place that the array lacks.
+func (c *conventions) take(from object) {
+	own, hasCRS := object{}, c.array.hasCRS()
+	maps.Copy(own, c.array.Attributes)
+	for key, value := range from {
+		if own[key] == nil && (strings.HasPrefix(key, "spatial:") || !hasCRS && slices.Contains(crsKeys, key)) {
+			own[key] = value
+			c.correct(geoZarrCorrection)
+		}
+	}
+	c.array.Attributes = own
+}
+
+// fromAffine returns the geotransform for the numbers of spatial:transform. It is nil unless they are for this array.
+func (c *conventions) fromAffine(t []float64) []float64 {
+	o, shape := c.array.Attributes, [2]int{c.array.Shape[c.y], c.array.Shape[c.x]}
+	stated := shape
+	if o.get("spatial:shape", &stated); stated != shape || cmp.Or(o.word("spatial:transform_type"), "affine") != "affine" {
+		c.correct(geoZarrCorrection)
+		return nil
+	}
+	if o.word("spatial:registration") == "node" { // it gives the centres of pixels
+		t[2], t[5] = t[2]-(t[0]+t[1])/2, t[5]-(t[3]+t[4])/2
+		o["AREA_OR_POINT"] = []byte(`"Point"`)
+		c.correct(geoZarrCorrection)
+	}
+	return []float64{t[2], t[0], t[1], t[5], t[3], t[4]}
+}

@@ -27,13 +27,13 @@ try:
 
     check_version("GDAL", gdal.__version__, (3, 3))  # for band_list
     gdal.UseExceptions()
-except Exception as of_osgeo:  # a library for another NumPy may raise anything
+except Exception as of_osgeo:  # noqa: BLE001 - a library for another NumPy may raise anything
     gdal = None
     try:
         import rasterio
 
         check_version("rasterio", rasterio.__version__, (1, 2))  # for rpcs
-    except Exception as of_rasterio:
+    except Exception as of_rasterio:  # noqa: BLE001
         errors = {"osgeo": of_osgeo, "rasterio": of_rasterio}
         causes = [f"{name}: {' '.join(str(error).split())}" for name, error in errors.items() if not is_absent(error, name)]
         if causes:

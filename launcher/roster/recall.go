@@ -24,10 +24,10 @@ func (r *Roster) flaps(h *host) bool {
 	return !h.recall.back.IsZero() && r.now.Sub(h.recall.back) < steadyTime
 }
 
-// noteRanks remembers with how many ranks the hosts would return. Those that they get during an outage do not count.
+// noteRanks remembers with how many ranks the hosts would return.
 func (r *Roster) noteRanks() {
 	for h, ranks := range r.seats.load() {
-		h.recall.ranks = min(ranks, max(1, h.Slots))
+		h.recall.ranks = ranks
 	}
 }
 
@@ -81,6 +81,7 @@ func (r *Roster) recalled(h *host) {
 
 // takeBack lets a lost host that has an agent join like an added one.
 func (r *Roster) takeBack(h *host, a *arrival) {
+	a.ranks = min(a.ranks, max(1, h.Slots)) // it may have taken over ranks during an outage, or have fewer slots by now
 	if a.ranks == 0 {
 		h.barred = false
 		r.hostEvent(HostJoined, h, "answers again", "it is ready to take over lost ranks")

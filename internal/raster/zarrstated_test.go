@@ -282,7 +282,8 @@ func TestZarrStatesPlaceForXarray(t *testing.T) {
 			CRS        string
 			Transform  []float64
 		}
-		if json.Unmarshal(s.files["z/0/"+file], &level); level.Attributes != nil {
+		json.Unmarshal(s.files["z/0/"+file], &level)
+		if level.Attributes != nil {
 			json.Unmarshal(*level.Attributes, &level)
 		}
 		if level.CRS != "EPSG:32633+5773" || fmt.Sprint(level.Transform) != "[18 0 700 0 -10 900]" ||

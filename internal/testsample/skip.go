@@ -29,7 +29,7 @@ func Need(t testing.TB, tools ...string) {
 	for _, tool := range tools {
 		files, _ := filepath.Glob(strings.Replace(tool, "python:", "/usr/lib/python3/dist-packages/", 1))
 		if _, err := exec.LookPath(tool); err != nil && files == nil {
-			end := t.Skip
+			end := t.Skip // because plain 'go test' must pass without 'make tools'
 			if os.Getenv("HALORUN_TEST_SKIPPED") != "" {
 				end = t.Fatal
 			}
@@ -42,7 +42,7 @@ func Need(t testing.TB, tools ...string) {
 // the samples for other processors.
 func Slow(t testing.TB) {
 	if testing.Short() {
-		t.Skip("too long for -short")
+		t.Skip("too long for -short") // because a run without -short covers it
 	}
 }
 
@@ -50,7 +50,7 @@ func Slow(t testing.TB) {
 // processors skip it.
 func AnyProcessor(t testing.TB) {
 	if os.Getenv("HALORUN_TEST_SAMPLE") != "" {
-		t.Skip("the same on all processors")
+		t.Skip("the same on all processors") // because the run on this machine's processor covers it
 	}
 }
 
@@ -58,6 +58,6 @@ func AnyProcessor(t testing.TB) {
 // avx2, go, purego, nehalem and neon.
 func NotIn(t testing.TB, samples ...string) {
 	if !Long() && slices.Contains(samples, os.Getenv("HALORUN_TEST_SAMPLE")) {
-		t.Skip("not in this sample")
+		t.Skip("not in this sample") // because other runs cover the same code
 	}
 }

@@ -24,7 +24,7 @@ func fencedSamples(t *testing.T, rng *rand.Rand, n, depth int) []uint16 {
 // onBothPaths runs f with vectors, and then without.
 func onBothPaths(t *testing.T, f func(path int)) {
 	if !vectors {
-		t.Skip("the test compares AVX2 with plain Go, and AVX2 is not in use")
+		t.Skip("the test compares AVX2 with plain Go, and AVX2 is not in use") // because both paths would be the same
 	}
 	f(0)
 	vectors = false

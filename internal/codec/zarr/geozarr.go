@@ -85,7 +85,8 @@ func (c *conventions) take(from object) {
 func (c *conventions) fromAffine(t []float64) []float64 {
 	o, shape := c.array.Attributes, [2]int{c.array.Shape[c.y], c.array.Shape[c.x]}
 	stated := shape
-	if o.get("spatial:shape", &stated); stated != shape || cmp.Or(o.word("spatial:transform_type"), "affine") != "affine" {
+	o.get("spatial:shape", &stated)
+	if stated != shape || cmp.Or(o.word("spatial:transform_type"), "affine") != "affine" {
 		c.correct(geoZarrCorrection)
 		return nil
 	}

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/raster"
 	"halorun/internal/storage/local"
 	"halorun/kernels"
@@ -210,7 +211,10 @@ func (r *peersRun) make(ctx context.Context, chain kernels.Chain, size Size) err
 		return err
 	}
 	defer f.Close()
-	o := raster.Output{Width: size.Width, Height: size.Height, Channels: 3, Format: r.job.format, Quality: peerQuality}
+	o := raster.Output{
+		Image:  metadata.Image{Width: size.Width, Height: size.Height, Channels: 3},
+		Format: r.job.format, Quality: peerQuality,
+	}
 	if err := o.Check(); err != nil {
 		return &raster.InputError{Name: r.Input, Err: err}
 	}

@@ -30,7 +30,10 @@ func rowFile(t *testing.T, format string, meta metadata.Metadata, channels int, 
 		t.Fatal(err)
 	}
 	defer f.Close()
-	o := raster.Output{Width: len(row) / channels, Height: 1, Channels: channels, Alpha: channels%2 == 0, Format: format, Meta: meta, Scratch: scratch.InMemory}
+	o := raster.Output{
+		Image:  metadata.Image{Width: len(row) / channels, Height: 1, Channels: channels, Alpha: channels%2 == 0, Meta: meta},
+		Format: format, Scratch: scratch.InMemory,
+	}
 	w := raster.NewWriter(t.Context(), local.Of(f), o, false)
 	for _, err := range []error{w.Begin(), w.WriteRows(0, [][]byte{row}), w.Finish()} {
 		if err != nil {

@@ -20,7 +20,7 @@ func TestNoDataStaysWhereSamplesArePicked(t *testing.T) {
 		"resize:width=4": {}, "rotate:angle=30": {}, "affine:matrix=2 0 0;0 1 0": {}, "invert": {},
 	} {
 		for _, depth := range []int{8, 16} {
-			in := raster.Info{Width: 8, Height: 8, Channels: 1, Depth: depth}
+			in := raster.Info{Image: metadata.Image{Width: 8, Height: 8, Channels: 1}, Depth: depth}
 			in.Meta = metadata.Metadata{Picture: metadata.Stored(1), Geo: []metadata.Tag{{Number: 42113, Type: 2, Count: 2, Data: []byte("7\x00")}}}
 			if depth == 16 {
 				in.Meta.Picture, in.Recoloured = in.Meta.Picture.Scaled(256, 0), true // as a reader does that reduces them
@@ -38,7 +38,7 @@ func TestNoDataStaysWhereSamplesArePicked(t *testing.T) {
 }
 
 func TestNoDataOfPaletteIsDropped(t *testing.T) {
-	in := raster.Info{Width: 8, Height: 8, Channels: 3, Depth: 8}
+	in := raster.Info{Image: metadata.Image{Width: 8, Height: 8, Channels: 3}, Depth: 8}
 	in.Meta = metadata.Metadata{Picture: metadata.Stored(1).Picked(3, nil), Geo: []metadata.Tag{{Number: 42113, Type: 2, Count: 2, Data: []byte("7\x00")}}}
 	p, err := ranks.Job{Recipe: recipe.Recipe{Ops: []string{"flip"}, Format: "tiff"}}.Describe(in, raster.Reading{})
 	if err != nil || len(p.Output.Meta.Geo) > 0 || len(p.Input.Notices) != 1 || !slices.Contains(p.Corrections(), "nodata") {
@@ -52,7 +52,7 @@ func TestAnotherNodataIsNamed(t *testing.T) {
 		"calc:expr=b1":                 "is nan instead of -9999; results that are not a number count as missing, too",
 		"calc:expr=b1 cast:type=uint8": "is 255 instead of -9999; valid samples of that value become 254",
 	} {
-		in := raster.Info{Width: 8, Height: 8, Channels: 1, Depth: 32, Type: dtype.Float32, Nodata: "-9999"}
+		in := raster.Info{Image: metadata.Image{Width: 8, Height: 8, Channels: 1, Type: dtype.Float32, Nodata: "-9999"}, Depth: 32}
 		p, err := ranks.Job{Recipe: recipe.Recipe{Ops: strings.Fields(ops), Format: "tiff"}}.Describe(in, raster.Reading{})
 		if err != nil {
 			t.Fatal(ops, err)

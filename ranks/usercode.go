@@ -81,6 +81,7 @@ func (r *Rank) describePlane(ctx context.Context) error {
 			return err
 		}
 		image = in.Info().Image
+		image.Meta = metadata.Metadata{} // it may be large, and the code does not get it
 		in.Close()
 	}
 	if err := group.Broadcast(ctx, r.world, &image); err != nil {

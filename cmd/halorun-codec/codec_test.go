@@ -209,9 +209,8 @@ func TestWebP(t *testing.T) {
 			}
 			defer f.Close()
 			o := raster.Output{
-				Width: width, Height: height, Channels: c.channels, Alpha: c.channels == 4, Format: "webp", Quality: 95, Compression: c.compression,
-				Meta:    metadata.Metadata{XMP: []byte("<x/>"), Resolution: &metadata.Resolution{X: 72, Y: 72, Unit: metadata.Inch}},
-				Scratch: func() (*os.File, error) { return os.CreateTemp(t.TempDir(), "") },
+				Image:  metadata.Image{Width: width, Height: height, Channels: c.channels, Alpha: c.channels == 4, Meta: metadata.Metadata{XMP: []byte("<x/>"), Resolution: &metadata.Resolution{X: 72, Y: 72, Unit: metadata.Inch}}},
+				Format: "webp", Quality: 95, Compression: c.compression, Scratch: func() (*os.File, error) { return os.CreateTemp(t.TempDir(), "") },
 			}
 			w := raster.NewWriter(context.Background(), local.Of(f), o, false)
 			err = errors.Join(o.Check(), w.Begin())

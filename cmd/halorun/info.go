@@ -48,8 +48,36 @@ func infoCommand() *cli.Command {
 type describedFile struct {
 	File string `json:"file"`
 	*raster.Description
+	*ImageFacts
 	Stats []bandStats `json:"stats,omitempty"`
 	Error string      `json:"error,omitempty"`
+}
+
+// ImageFacts has the fields of the JSON that come from metadata.Image.
+type ImageFacts struct {
+	Series         int                      `json:"series,omitempty"`
+	Channels       []string                 `json:"channels,omitempty"`
+	Labels         bool                     `json:"labels,omitempty"`
+	PixelSize      *metadata.PixelSize      `json:"pixel_size"`
+	StepZ          *stepZ                   `json:"z_step,omitempty"`
+	Georeferencing *metadata.Georeferencing `json:"georeferencing"`
+	BandNodata     []string                 `json:"band_nodata,omitempty"`
+}
+
+type stepZ struct {
+	Size float64 `json:"size"`
+	Unit string  `json:"unit"`
+}
+
+func factsOf(m metadata.Image) *ImageFacts {
+	f := &ImageFacts{Series: m.Series, Channels: m.Names(), Labels: m.HasLabels(), PixelSize: m.PixelSize, Georeferencing: m.Map}
+	if m.Z.Step != 0 {
+		f.StepZ = &stepZ{m.Z.Step, m.Z.Unit}
+	}
+	for _, n := range m.OwnNodata {
+		f.BandNodata = append(f.BandNodata, cmp.Or(string(n), raster.NodataNone))
+	}
+	return f
 }
 
 // describeFiles goes on after a bad file, and then ends with its exit status.
@@ -115,6 +143,9 @@ func (d *describedFile) describe(ctx context.Context, stores *cloud.Access, s *s
 	}
 	defer f.Close()
 	d.Description, err = f.Describe(ctx, read)
+	if d.Description != nil {
+		d.ImageFacts = factsOf(d.Image)
+	}
 	if err == nil && s != nil {
 		d.Stats, err = s.measure(stores, d.File, f.File, d.Description)
 	}

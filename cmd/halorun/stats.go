@@ -97,7 +97,8 @@ func (s *surveyor) measure(stores *cloud.Access, name string, f *os.File, d *ras
 	case d.Bands == 4 && d.Format == "tiff": // CMYK would become RGB
 		o.Read.Bands, o.KeepAll = []int{1, 2, 3, 4}, "false"
 	}
-	if s.onlyFirst && d.Pages > 1 && (len(s.Read.Bands) == 0 || d.Pages > len(d.Channels)) {
+	names := d.Image.Names()
+	if s.onlyFirst && d.Pages > 1 && (len(s.Read.Bands) == 0 || d.Pages > len(names)) {
 		o.Log.Warn(oneLine(name) + ": only the first plane is measured; --page all measures all, with a line for each channel")
 	}
 	from, to, err := os.Pipe()
@@ -124,7 +125,7 @@ func (s *surveyor) measure(stores *cloud.Access, name string, f *os.File, d *ras
 	if _, err := binary.Decode(b, binary.LittleEndian, bands); err != nil {
 		return nil, err
 	}
-	chosen, _ := o.Read.BandsAmong(d.Channels) // nil for the names of the files of a stack
+	chosen, _ := o.Read.BandsAmong(names) // nil for the names of the files of a stack
 	var all []bandStats
 	for i, b := range bands {
 		if b.Valid+b.Nodata+b.NaN+b.Infinite == 0 { // a channel without planes in the range of pages
@@ -134,8 +135,8 @@ func (s *surveyor) measure(stores *cloud.Access, name string, f *os.File, d *ras
 		if n := len(chosen); n > 0 { // the bands of a channel follow those of the channel before it
 			line.Band = i/n*max(d.Bands, slices.Max(chosen)) + chosen[i%n]
 		}
-		if s.countsChannels(d) && line.Band <= len(d.Channels) {
-			line.Name = d.Channels[line.Band-1]
+		if s.countsChannels(d) && line.Band <= len(names) {
+			line.Name = names[line.Band-1]
 		}
 		for j, p := range stats.Percents {
 			line.Percentiles[fmt.Sprint(p)] = figure(b.Percentiles[j])
@@ -145,10 +146,10 @@ func (s *surveyor) measure(stores *cloud.Access, name string, f *os.File, d *ras
 	return all, nil
 }
 
-// countsChannels reports whether the numbers of the measured bands are those of d.Channels.
+// countsChannels reports whether the numbers of the measured bands are those of d.Image.
 func (s *surveyor) countsChannels(d *raster.Description) bool {
 	fromFirst := s.onlyFirst || s.Read.Page == 0
-	return d.Pages == 1 || d.Bands == 1 && d.Series <= 1 && s.Read.Axes == "" && fromFirst
+	return d.Pages == 1 || d.Bands == 1 && d.Image.Series <= 1 && s.Read.Axes == "" && fromFirst
 }
 
 // bandStats is a stats.Band as it is printed.

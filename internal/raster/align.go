@@ -92,7 +92,7 @@ func (a alignment) onto(t target) (*Reader, error) {
 	v.spill = v.newSpill(a.budget, 1)
 	h := &header{Info: v.info}
 	h.Notices = slices.Concat(h.Notices, notices)
-	h.Image.Map, h.Image.CRS, h.Image.PixelSize = t.image.Map, t.image.CRS, t.image.PixelSize
+	h.Map, h.CRS, h.PixelSize = t.image.Map, t.image.CRS, t.image.PixelSize
 	v.attach(h, v.grid())
 	return &Reader{
 		name: r.name, part: r.part, file: r.file, root: r, manyFiles: r.manyFiles, size: r.size, info: h.Info, stored: r.stored, access: h.access,
@@ -108,7 +108,7 @@ func (a alignment) filterFor(in Info, p placing, t target) string {
 	switch finer := min(math.Abs(x[0]), math.Abs(y[1])) > 1+tolerance; {
 	case a.flags:
 		return FilterNearest
-	case t.shrunk && finer && !in.hasClasses() && (in.Type.IsFloat() || in.Type.Bytes() <= 2):
+	case t.shrunk && finer && !in.HasClasses() && (in.Type.IsFloat() || in.Type.Bytes() <= 2):
 		return FilterArea
 	}
 	return a.filter
@@ -127,12 +127,9 @@ func holesOption(in Info) string {
 
 // levelNotices warns of a reduced copy from which integers are picked: GDAL averages those of a COG by default.
 func levelNotices(filter string, in Info) notice.List {
-	if cmp.Or(filter, FilterNearest) != FilterNearest || in.Type.IsFloat() || in.hasClasses() {
+	if cmp.Or(filter, FilterNearest) != FilterNearest || in.Type.IsFloat() || in.HasClasses() {
 		return nil
 	}
 	return notice.List{notice.Of("it is read from its reduced copy of %d×%d pixels, as in gdalwarp", in.Width, in.Height).
 		Advise("classes and flags need copies that were not averaged")}
 }
-
-// hasClasses reports whether the mean of two samples would be a third class.
-func (in Info) hasClasses() bool { return in.HasLabels() || in.Palette != nil && !in.Intensities }

@@ -117,8 +117,8 @@ func compareWithWarp(in Info, got []byte, want []float64, rounded bool) error {
 	nodata, marks := in.Nodata.In(in.Type)
 	wrong, first := 0, ""
 	for i, w := range want {
-		pixel := i / in.colours()
-		v := in.Type.At(got, pixel*in.Channels+i%in.colours())
+		pixel := i / in.Colours()
+		v := in.Type.At(got, pixel*in.Channels+i%in.Colours())
 		if marks && v == nodata || in.Alpha && in.Type.At(got, (pixel+1)*in.Channels-1) == 0 {
 			v = math.NaN()
 		}

@@ -25,7 +25,7 @@ func (p placing) cover(in Info, filter string) *cover {
 	c.needs = &c.nearest
 	switch weights := map[string]resample.Filter{FilterLinear: resample.WarpLinear, FilterArea: resample.Area}[filter]; {
 	case weights == 0, x.whole && y.whole:
-	case in.hasClasses():
+	case in.HasClasses():
 		c.unfiltered = true
 	default:
 		c.plan = &resample.Plan{Filter: weights, X: x.Axis, Y: y.Axis, Type: in.Type}

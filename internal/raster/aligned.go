@@ -68,7 +68,7 @@ func (v *aligned) markOutside(addsAlpha bool) {
 	}
 	v.outside = make([]byte, in.PixelBytes())
 	value, marks := in.Nodata.In(t)
-	for i := 0; marks && i < in.colours(); i++ {
+	for i := 0; marks && i < in.Colours(); i++ {
 		t.Set(v.outside, i, value)
 	}
 	if v.plan == nil {

@@ -51,11 +51,3 @@ func ParseBackground(s string) (*colour.RGB, error) {
 	}
 	return &c, nil
 }
-
-// colours returns the number of channels without alpha.
-func (o Output) colours() int {
-	if o.Alpha {
-		return o.Channels - 1
-	}
-	return o.Channels
-}

@@ -81,7 +81,7 @@ func measure(f storage.File, name string, o Options) (_ *Scale, _ notice.List, _
 	}
 	scale, why := scaleOf(survey.Bands()[0])
 	n := notice.Hint.Of("option scale=auto chose %v: %s", &scale, why)
-	if first.Image.Kind == metadata.Measurements || first.NotRGB {
+	if first.Kind == metadata.Measurements || first.NotRGB {
 		n.Fact += " of all bands together"
 		n = n.Use("keep-all", "instead, autocontrast:each-band=true with {} stretches each")
 	}

@@ -34,7 +34,8 @@ func (in *Info) takeMeta(m metadata.Metadata, orientation int, s *samples.Step, 
 	if o.PixelSize.X > 0 {
 		m, outdated = m.Calibrated(o.PixelSize, in.Type)
 	}
-	in.Image, in.Meta = m.Image(in.Image.Kind, in.colours()), metadata.Metadata{}
+	in.Image = in.Image.With(m)
+	in.Meta = metadata.Metadata{}
 	if o.Strip && o.KeepProfile {
 		in.Meta, beyond = profile.Limited()
 		in.Notices = slices.Concat(in.Notices, beyond)
@@ -61,7 +62,7 @@ func (in *Info) picture(k metadata.Picture, s *samples.Step) metadata.Picture {
 	case s.Indexes: // the decoder has described their colours
 		k.Bands = metadata.Stored(k.StoredBands).Bands
 	}
-	if in.Mask == samples.MaskIsAlpha {
+	if in.Mask == metadata.MaskIsAlpha {
 		k.Bands = append(slices.Clip(k.Bands), metadata.Band{From: k.StoredBands, Gain: 1})
 	}
 	var numbers []int
@@ -83,8 +84,12 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) notice.List 
 	if o.Format == NoPicture {
 		return nil
 	}
-	o.Fineness, o.Corrections, o.Masked = in.Fineness, nil, in.Mask == samples.MaskIsNodata && o.Nodata != ""
-	o.Tagged, o.AlphaFromMask = o.Masked && in.Tag != Untagged, o.Alpha && in.Mask == samples.MaskIsAlpha
+	o.Fineness, o.Corrections = in.Fineness, nil
+	o.Kind, o.Tag = in.Kind, in.Tag
+	o.Mask = metadata.MaskUnused
+	if in.Mask == metadata.MaskIsNodata && o.Nodata != "" || in.Mask == metadata.MaskIsAlpha && o.Alpha {
+		o.Mask = in.Mask
+	}
 	if in.HasLabels() && o.Filter == "" && o.tiled() {
 		o.Filter = pyramid.Nearest
 	}
@@ -98,7 +103,7 @@ func (o *Output) Carry(in Info, p metadata.Placement, changed bool) notice.List 
 	m, ofPlace := o.carryPlace(in, m, p)
 	m, ofDescriptions := o.carryDescriptions(in, m)
 	ofPalette := o.carryPalette(in, changed)
-	colours := o.colours()
+	colours := o.Colours()
 	if o.Palette != nil {
 		colours = 3
 	}
@@ -113,9 +118,9 @@ func (o Output) staysNotRGB(in Info, changed bool) bool {
 	bands := in.Meta.Picture.Bands
 	unmixed := !changed || len(bands) > 0 && bands[0].From >= 0
 	if o.KeepsAll || in.Banded {
-		return o.colours() >= 3 && (in.Image.Kind == metadata.Measurements || in.NotRGB && (unmixed || o.colours() > 3))
+		return o.Colours() >= 3 && (in.Kind == metadata.Measurements || in.NotRGB && (unmixed || o.Colours() > 3))
 	}
-	return in.NotRGB && (o.colours() > 3 || unmixed && o.Channels == in.Channels) && o.tiled()
+	return in.NotRGB && (o.Colours() > 3 || unmixed && o.Channels == in.Channels) && o.tiled()
 }
 
 // carryNodata returns the metadata of the input, with its value for missing samples only if that still holds.
@@ -134,7 +139,7 @@ func (o *Output) carryNodata(in Info, changed bool) (m metadata.Metadata, notice
 	}
 	m, notices = m.Changed()
 	switch {
-	case len(notices) == 0 || in.Tag != Unheeded:
+	case len(notices) == 0 || in.Tag != metadata.Unheeded:
 	case o.marksMissing():
 		notices[0] = notices[0].Keeps("nodata=file", "such samples missing")
 	default:
@@ -149,13 +154,13 @@ func (o *Output) carryPlace(in Info, m metadata.Metadata, p metadata.Placement) 
 		m, notices = m.Placed(p, o.Width, o.Height)
 	}
 	m.Picture = m.Picture.Computed(metadata.KeepsUnits, o.Channels)
-	o.Image = m.Image(in.Image.Kind, o.colours())
+	o.Image = o.With(m)
 	var lost notice.List
 	if o.writes().Meta.Axes {
 		m, lost = m.WithAxes(Named(o.Format).Title, in.Meta, p)
 	}
 	switch can := o.writes().Meta; {
-	case in.Image.Ground.Height > 0 && in.Meta.CitesHeightCode():
+	case in.Ground.Height > 0 && in.Meta.CitesHeightCode():
 		o.Corrections = append(o.Corrections, impliedUnit)
 	case !can.Axes && !can.Channels:
 	case in.Meta.HasVipsResolution():
@@ -169,7 +174,7 @@ func (o *Output) carryPlace(in Info, m metadata.Metadata, p metadata.Placement) 
 // carryDescriptions returns m with descriptions that are true of the result.
 func (o *Output) carryDescriptions(in Info, m metadata.Metadata) (metadata.Metadata, notice.List) {
 	if o.alphaAsMask() {
-		m.Picture = m.Picture.Picked(o.colours(), nil)
+		m.Picture = m.Picture.Picked(o.Colours(), nil)
 	}
 	m.Picture.NotRGB = o.NotRGB && !o.lossyTiles()
 	m, corrected, notices := m.Described(in.Meta, o.capacity(m))
@@ -201,7 +206,7 @@ func (o *Output) carryPalette(in Info, changed bool) (notices notice.List) {
 		o.Filter = cmp.Or(o.Filter, pyramid.Nearest)
 	}
 	what := "it"
-	if o.AlphaFromMask {
+	if o.Mask == metadata.MaskIsAlpha {
 		what = "it beside a mask"
 	}
 	return notice.List{notice.Dropped.Of("palette dropped: %s cannot hold %s; the samples are its indexes", Named(o.Format).Title, what).
@@ -216,7 +221,7 @@ func (o *Output) followChannels(in Info) {
 			o.From = append(o.From, b.From)
 		}
 	}
-	areColours := o.colours() == 1 || o.colours() == 3 && !o.NotRGB
+	areColours := o.Colours() == 1 || o.Colours() == 3 && !o.NotRGB
 	o.Apart = o.From != nil && !areColours && !in.IsMap() && HoldsType("ome-tiff", o.Type)
 }
 
@@ -231,7 +236,7 @@ func (o Output) capacity(m metadata.Metadata) metadata.Capacity {
 
 // markLabels puts the mark of labels into Meta, or returns a notice.
 func (o *Output) markLabels(in Info) (notices notice.List) {
-	if o.Image.Kind != metadata.Labels {
+	if o.Kind != metadata.Labels {
 		return nil
 	}
 	var marked bool

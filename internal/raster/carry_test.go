@@ -25,7 +25,7 @@ func fullMetadata() metadata.Metadata {
 
 // stepOf returns the step for RGB of 8 bits.
 func stepOf(t *testing.T, o Options) *samples.Step {
-	s, err := samples.New(bandsOf(3, 8), o.samples())
+	s, err := samples.New(samples.Plain(3, 8), o.samples())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -33,7 +33,7 @@ func stepOf(t *testing.T, o Options) *samples.Step {
 }
 
 func TestMetadataOfAnInput(t *testing.T) {
-	in := Info{Width: 3, Height: 2, Channels: 1, Notices: notice.Plain("before")}
+	in := Info{Image: metadata.Image{Width: 3, Height: 2, Channels: 1}, Notices: notice.Plain("before")}
 	in.takeMeta(fullMetadata(), 6, stepOf(t, Options{}), Options{})
 	if (metadata.Metadata{EXIF: in.Meta.EXIF}).Orientation() != 1 || string(in.Meta.XMP) != `<a tiff:Orientation="1">` || in.Meta.Resolution.X != 150 || len(in.Meta.ICC) != 128 || in.Meta.Geo != nil {
 		t.Errorf("%+v", in.Meta)
@@ -59,7 +59,7 @@ func TestMetadataOfAnInput(t *testing.T) {
 }
 
 func TestMetadataOfAnOutput(t *testing.T) {
-	in := Info{Width: 3, Height: 2, Channels: 3, Meta: fullMetadata()}
+	in := Info{Image: metadata.Image{Width: 3, Height: 2, Channels: 3, Meta: fullMetadata()}}
 	for _, test := range []struct {
 		out     Output
 		p       metadata.Placement
@@ -92,7 +92,7 @@ func TestStatisticsOfOtherSamples(t *testing.T) {
 		read  Options
 		width int
 	}{"same": {Options{}, 3}, "crop": {Options{}, 2}, "bands": {Options{Bands: []int{3, 2, 1}}, 3}, "scale": {Options{Scale: new(Scale)}, 3}} {
-		in, o := Info{Width: 3, Height: 2, Channels: 3}, outputOf(c.width, 2, 3, "tiff", 0)
+		in, o := Info{Image: metadata.Image{Width: 3, Height: 2, Channels: 3}}, outputOf(c.width, 2, 3, "tiff", 0)
 		in.takeMeta(m, 1, stepOf(t, c.read), c.read)
 		o.Carry(in, metadata.Identity, false)
 		if reflect.DeepEqual(o.Meta.Geo, m.Geo) != (name == "same") {
@@ -102,10 +102,10 @@ func TestStatisticsOfOtherSamples(t *testing.T) {
 }
 
 func TestMetadataOfATurnedAndConvertedInput(t *testing.T) {
-	in := Info{Width: 3, Height: 2, Channels: 3, Meta: metadata.Metadata{
+	in := Info{Image: metadata.Image{Width: 3, Height: 2, Channels: 3, Meta: metadata.Metadata{
 		XMP:     []byte(`<rdf:RDF><a exif:PixelXDimension="2" exif:ColorSpace="65535"/></rdf:RDF>`),
 		Colours: []metadata.Chunk{{Kind: "cICP", Data: []byte{12, 13, 0, 1}}},
-	}}
+	}}}
 	if c, err := in.toSRGB(); c == nil {
 		t.Fatal(err)
 	}

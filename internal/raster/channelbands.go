@@ -107,7 +107,7 @@ func lacksBands(source planeSource, o Options) bool {
 		return false // reading the plane reports it
 	}
 	defer h.release()
-	return h.colours() < o.Policy.LeastBands
+	return h.Colours() < o.Policy.LeastBands
 }
 
 func (b *channelBands) arrangement() *Arrangement { return &b.Arrangement }
@@ -157,7 +157,7 @@ func (b *channelBands) parse(plane int, o Options, bare bool) (*header, error) {
 	if err != nil {
 		return nil, err
 	}
-	each, masked := h.Channels, h.Mask == samples.MaskIsNodata
+	each, masked := h.Channels, h.Mask == metadata.MaskIsNodata
 	err = b.describe(h, plane, whole, bare)
 	if err == nil && o.Unscale && b.list == nil {
 		err = b.scalesOf(h, planes, whole)
@@ -166,7 +166,7 @@ func (b *channelBands) parse(plane int, o Options, bare bool) (*header, error) {
 		h.release()
 		return nil, err
 	}
-	h.stored, h.Image.Kind, h.Banded = h.layoutOfChannels(len(planes)*each), metadata.Colours, b.Banded
+	h.stored, h.Kind, h.Banded = h.layoutOfChannels(len(planes)*each), metadata.Colours, b.Banded
 	if b.list != nil {
 		h.setNodata(b.list.nodata(h.Type))
 		masked = false // one mask cannot mark the holes of each band
@@ -178,7 +178,10 @@ func (b *channelBands) parse(plane int, o Options, bare bool) (*header, error) {
 		}
 		g, err := newPlaneGroup(b.source, [][]int{slices.Compact(used)}, whole)
 		if err == nil {
-			err = g.checkForm(Info{Width: h.Width, Height: h.Height, Channels: each, Type: h.stored.Type, Depth: h.Depth}, planes[0])
+			err = g.checkForm(Info{
+				Image: metadata.Image{Width: h.Width, Height: h.Height, Channels: each, Type: h.stored.Type},
+				Depth: h.Depth,
+			}, planes[0])
 		}
 		if err != nil {
 			return err
@@ -194,7 +197,7 @@ func (b *channelBands) parse(plane int, o Options, bare bool) (*header, error) {
 	}
 	err = h.convert(o)
 	if masked && h.Nodata != "" {
-		h.Mask = samples.MaskIsNodata
+		h.Mask = metadata.MaskIsNodata
 	}
 	if b.Banded && !o.Policy.KeepsAll {
 		h.Corrections = append(h.Corrections, "channels as bands")
@@ -204,13 +207,13 @@ func (b *channelBands) parse(plane int, o Options, bare bool) (*header, error) {
 
 // layoutOfChannels returns the layout of so many bands, from the header of the first channel.
 func (h *header) layoutOfChannels(bands int) samples.Layout {
-	l := bandsOf(bands, 8*h.Type.Bytes())
+	l := samples.Plain(bands, 8*h.Type.Bytes())
 	if h.Meta.Picture.EndsWithAlpha() {
-		l = bandsOf(bands-1, l.Bits)
+		l = samples.Plain(bands-1, l.Bits)
 		l.Bands, l.Alpha = bands, bands
 	}
 	l.Type, l.Planar, l.NotRGB, l.Nodata = h.Type, true, true, h.stored.Nodata
-	if h.Mask == samples.MaskIsNodata {
+	if h.Mask == metadata.MaskIsNodata {
 		l.Nodata = h.Nodata
 	}
 	if l.Type != dtype.Uint8 && (l.Type != dtype.Uint16 || h.Depth != 16) {

@@ -114,7 +114,7 @@ func (c *company) join(plane *Reader) *Reader {
 	r.info.WithBands = map[string][]metadata.Meaning{}
 	direct := plane.Direct()
 	for _, v := range c.views {
-		r.info.WithBands[v.of.Name] = v.info.Image.Bands
+		r.info.WithBands[v.of.Name] = v.info.Bands
 		direct, r.info.Unscaled = direct && v.Direct(), r.info.Unscaled || v.info.Unscaled
 		r.memory = need{r.memory.memory + v.memory.memory, r.memory.leastMemory + v.memory.leastMemory}
 		r.info.Notices = slices.Concat(r.info.Notices, v.of.Notices(v.info.Notices...))

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/scratch/scratchtest"
 	"halorun/internal/storage/local"
 	"halorun/internal/testfacts"
@@ -87,7 +88,7 @@ func TestParseCompression(t *testing.T) {
 		if err != nil || name != want.name || level != want.level {
 			t.Errorf("%s: %q, %d, %v", s, name, level, err)
 		}
-		o := Output{Width: 1, Height: 1, Channels: 1, Format: format, Compression: name, Level: level}
+		o := Output{Image: metadata.Image{Width: 1, Height: 1, Channels: 1}, Format: format, Compression: name, Level: level}
 		if err := o.Check(); err != nil {
 			t.Errorf("%s is parsed, but refused by Check: %v", s, err)
 		}

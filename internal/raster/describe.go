@@ -22,22 +22,16 @@ type Description struct {
 	MoreBytes bool `json:"more_bytes,omitempty"`
 	Level
 	Samples
-	Pages          int                      `json:"pages"`
-	Axes           []zarr.Axis              `json:"axes,omitempty"`     // along which the pages lie, the slowest first
-	Series         int                      `json:"series,omitempty"`   // of a TIFF that has several; Axes and Channels are those of the first
-	Channels       []string                 `json:"channels,omitempty"` // the name of each band or channel; nil if none has one
-	Labels         bool                     `json:"labels,omitempty"`
-	Levels         []Level                  `json:"levels"`      // from level 0 on
-	Orientation    int                      `json:"orientation"` // as in EXIF
-	PixelSize      *metadata.PixelSize      `json:"pixel_size"`
-	StepZ          *metadata.StepZ          `json:"z_step,omitempty"`
-	Georeferencing *metadata.Georeferencing `json:"georeferencing"`
-	// BandNodata has the value of each band, or NodataNone. It is nil unless they differ.
-	BandNodata []string `json:"band_nodata,omitempty"`
+	Pages       int         `json:"pages"`
+	Axes        []zarr.Axis `json:"axes,omitempty"` // along which the pages lie, the slowest first
+	Levels      []Level     `json:"levels"`         // from level 0 on
+	Orientation int         `json:"orientation"`    // as in EXIF
+	// Image has what the samples mean and where they lie. Its Bands are all stored ones, also alpha and the channels that are
+	// pages. Among several series, Image and Axes describe the first.
+	Image metadata.Image `json:"-"`
 	// LabelFolders reads the paths of the labels inside an OME-Zarr. It is nil for other formats.
 	LabelFolders func() []string `json:"-"`
 
-	meta   metadata.Metadata
 	named  string // Options.Axes
 	reader *worker.Reader
 }
@@ -85,19 +79,29 @@ func DescribeWith(in storage.File, name string, o Options) (*Description, error)
 			l.Width, l.Height = l.Height, l.Width
 		}
 	}
-	if d.Channels == nil {
-		d.Channels = metadata.Names(d.meta.Channels(d.Bands))
+	d.Level = d.Levels[0]
+	d.completeImage()
+	return d, nil
+}
+
+// completeImage describes the upright image by the metadata that its format has found.
+func (d *Description) completeImage() {
+	m, stated := &d.Image, d.Image.Meta
+	m.Width, m.Height = d.Width, d.Height
+	m.Channels = cmp.Or(m.Channels, d.Bands)
+	stated.Resolution, stated.Picture = stated.ExactResolution(), metadata.Paged(stated.Channels(m.Channels))
+	*m = m.With(stated)
+	if stated.HasVipsResolution() {
+		m.PixelSize = nil
 	}
-	d.meta.Resolution = d.meta.ExactResolution()
-	d.Level, d.PixelSize, d.Georeferencing = d.Levels[0], d.meta.PixelSize(), d.meta.Georeferencing()
-	d.StepZ = d.meta.StepZ()
-	if d.meta.HasVipsResolution() {
-		d.PixelSize = nil
-	}
-	if p := d.PixelSize; p != nil && transposes(d.Orientation) {
+	if p := m.PixelSize; p != nil && transposes(d.Orientation) {
 		p.X, p.Y = p.Y, p.X
 	}
-	return d, nil
+}
+
+// setHeader takes what a header states beside its size and layout.
+func (d *Description) setHeader(h *header) {
+	d.Orientation, d.Image = h.orientation, metadata.Image{Kind: h.Kind, Classes: h.Classes, OwnNodata: h.stored.Nodatas, Meta: h.Meta}
 }
 
 // parse describes a picture by the header that Open uses.
@@ -115,11 +119,8 @@ func (d *Description) parse(f file) error {
 	}
 	d.Level = Level{Width: h.Width, Height: h.Height, Compression: cmp.Or(h.compression, "none")}
 	d.Samples = cmp.Or(h.samples, Samples{Type: unsigned(h.Depth), Bands: h.stored.Bands, Palette: h.stored.Palette != nil})
-	d.Orientation, d.Labels, d.meta = h.orientation, h.HasLabels(), h.Meta
+	d.setHeader(h)
 	d.Alpha = h.Alpha && (h.stored.Alpha > 0 || !h.stored.Masked)
-	for _, n := range h.stored.Nodatas {
-		d.BandNodata = append(d.BandNodata, cmp.Or(string(n), NodataNone))
-	}
 	if f.Reads.pages != nil {
 		d.Pages, err = f.Reads.pages(f.src, 0)
 	}

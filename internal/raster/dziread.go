@@ -16,6 +16,7 @@ import (
 
 	"halorun/internal/codec/deepzoom"
 	"halorun/internal/codec/jpeg"
+	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/codec/samples"
 	"halorun/internal/rowbuf"
@@ -93,7 +94,7 @@ func parseDeepZoom(src *io.SectionReader, o Options) (*header, error) {
 	if err != nil {
 		return nil, err
 	}
-	h.Info = Info{Width: h.levels[level][0], Height: h.levels[level][1], Fineness: z.first.Fineness}
+	h.Info = Info{Image: metadata.Image{Width: h.levels[level][0], Height: h.levels[level][1]}, Fineness: z.first.Fineness}
 	h.Meta.ICC, h.downsample = z.first.Meta.ICC, [2]float64{math.Ldexp(1, level), math.Ldexp(1, level)}
 	if o.Level == AutoLevel {
 		h.Full = h.levels[0]

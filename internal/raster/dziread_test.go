@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"halorun/internal/codec/metadata"
 )
 
 const dziText = `<Image xmlns="http://schemas.microsoft.com/deepzoom/2008" Format="png" Overlap="%d" TileSize="%d"><Size Width="%d" Height="%d"/></Image>`
@@ -49,7 +51,10 @@ func TestDeepZoomOverlaps(t *testing.T) {
 func TestDeepZoomRoundTrip(t *testing.T) {
 	t.Parallel()
 	const name, tile = "a/picture.dzi", "picture_files/6/1_1."
-	for _, o := range []Output{{Channels: 1, Compression: "png", Level: 1}, {Channels: 3, Compression: "png", Level: 1}, {Channels: 3}} {
+	for _, o := range []Output{{Image: metadata.Image{Channels: 1}, Compression: "png", Level: 1}, {
+		Image:       metadata.Image{Channels: 3},
+		Compression: "png", Level: 1,
+	}, {Image: metadata.Image{Channels: 3}}} {
 		o.Format, o.Width, o.Height, o.Block, o.Quality = "dzi", 37, 21, 16, 95
 		s, want := writtenFiles(t, o)
 		if _, got, err := s.read(name, Options{}); err != nil || furthest(got, want) > map[string]int{"": 32}[o.Compression] {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/storage/local"
 
 	"pgregory.net/rapid"
@@ -109,7 +110,7 @@ func TestClipped(t *testing.T) {
 
 func TestLayoutOfCompressedFormats(t *testing.T) {
 	for _, format := range []string{"png", "jpeg"} {
-		if header, row := (Output{Width: 3, Height: 3, Channels: 3, Format: format, Quality: 1}).Layout(); header != 0 || row != 0 {
+		if header, row := (Output{Image: metadata.Image{Width: 3, Height: 3, Channels: 3}, Format: format, Quality: 1}).Layout(); header != 0 || row != 0 {
 			t.Errorf("%s: %d and %d bytes", format, header, row)
 		}
 	}

@@ -147,7 +147,7 @@ func (f *fileFacts) read(in storage.File, asked Options) (err error) {
 	defer r.release()
 	f.size, f.turned, f.stored, f.geo = [2]int{r.info.Width, r.info.Height}, max(1, h.orientation), h.stored, metadata.Metadata{Geo: h.Meta.Geo}
 	f.own, f.levels, f.chunks = targetOf(r), r.overviews(), r.Reading().Chunks
-	f.info = Info{Width: r.info.Width, Height: r.info.Height, Type: r.info.Type, Palette: r.info.Palette, Intensities: r.info.Intensities, Classes: r.info.HasLabels()}
+	f.info = Info{Image: metadata.Image{Width: r.info.Width, Height: r.info.Height, Type: r.info.Type, Palette: r.info.Palette, Intensities: r.info.Intensities, Classes: r.info.HasLabels()}}
 	f.info.Meta.Geo = r.info.Meta.Geo
 	f.key = r.formKey(o)
 	f.key.reading.RemoteBytes, f.key.reading.Least = 0, int64(bits.Len64(uint64(f.key.reading.Least)))

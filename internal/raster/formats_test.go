@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/testfacts"
 	"halorun/internal/testsample"
 )
@@ -267,8 +268,14 @@ func TestConversionInPieces(t *testing.T) {
 func TestNPYHeader(t *testing.T) {
 	pad := func(s string, n int) string { return s + strings.Repeat(" ", n-len(s)-1) + "\n" }
 	for want, o := range map[string]Output{
-		npyMagic + "\x01\x00\x76\x00" + pad("{'descr': '|u1', 'fortran_order': False, 'shape': (7, 5), }", 118):      {Width: 5, Height: 7, Channels: 1, Format: "npy"},
-		npyMagic + "\x01\x00\x76\x00" + pad("{'descr': '|u1', 'fortran_order': False, 'shape': (70, 51, 3), }", 118): {Width: 51, Height: 70, Channels: 3, Format: "npy"},
+		npyMagic + "\x01\x00\x76\x00" + pad("{'descr': '|u1', 'fortran_order': False, 'shape': (7, 5), }", 118): {
+			Image:  metadata.Image{Width: 5, Height: 7, Channels: 1},
+			Format: "npy",
+		},
+		npyMagic + "\x01\x00\x76\x00" + pad("{'descr': '|u1', 'fortran_order': False, 'shape': (70, 51, 3), }", 118): {
+			Image:  metadata.Image{Width: 51, Height: 70, Channels: 3},
+			Format: "npy",
+		},
 	} {
 		if got := string(o.layout().header); got != want {
 			t.Errorf("%q\nnot\n%q", got, want)

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"halorun/internal/codec/gif"
+	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
 )
 
@@ -38,7 +39,7 @@ func parseGIF(src *io.SectionReader, o Options) (*header, error) {
 	}
 	n := need{m.Memory(), m.Memory()}
 	h := &header{stored: samples.Bytes(m.Channels, m.Alpha), orientation: 1, expansion: gifExpansion, takes: n, need: n}
-	h.Info = Info{Width: m.Width, Height: m.Height, Notices: m.Notices}
+	h.Info = Info{Image: metadata.Image{Width: m.Width, Height: m.Height}, Notices: m.Notices}
 	rows := m.Rows
 	if indexed, ok := m.Indexed(); ok {
 		h.stored, rows = indexed, m.Indexes

@@ -44,7 +44,7 @@ func parseHEIF(format string, src *io.SectionReader, o Options) (*header, error)
 	if m.Codec == "avif" {
 		h.compression = "AV1"
 	}
-	h.Info = Info{Width: m.Width, Height: m.Height, Depth: m.Depth, Notices: m.Notices, Meta: m.Meta}
+	h.Info = Info{Image: metadata.Image{Width: m.Width, Height: m.Height, Meta: m.Meta}, Depth: m.Depth, Notices: m.Notices}
 	if m.AnimatedAlpha() {
 		h.Corrections = append(h.Corrections, "alpha of animated AVIF")
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 )
@@ -25,8 +26,8 @@ func (e *Encoding) types() []dtype.Type {
 
 // Holds reports whether the format holds pixels of such samples. bands includes alpha.
 func (e *Encoding) Holds(t dtype.Type, bands int, alpha bool) bool {
-	o := Output{Channels: bands, Alpha: alpha}
-	return e.Codec != "" && slices.Contains(e.types(), t) && (e.Alpha || !alpha) && e.holdsBands(o.colours()) && (e.Channels != 1 || bands == 1)
+	o := metadata.Image{Channels: bands, Alpha: alpha}
+	return e.Codec != "" && slices.Contains(e.types(), t) && (e.Alpha || !alpha) && e.holdsBands(o.Colours()) && (e.Channels != 1 || bands == 1)
 }
 
 func (e *Encoding) holdsBands(colours int) bool {
@@ -50,13 +51,13 @@ func (o Output) holders() string {
 func (o Output) checkSamples() error {
 	w, title := o.writes(), Named(o.Format).Title
 	switch types := w.types(); {
-	case o.FromCode && !w.holdsBands(o.colours()):
-		return fmt.Errorf("%s cannot hold %d bands; write %s, or let your code return 1 or 3", title, o.colours(), o.holders())
+	case o.FromCode && !w.holdsBands(o.Colours()):
+		return fmt.Errorf("%s cannot hold %d bands; write %s, or let your code return 1 or 3", title, o.Colours(), o.holders())
 	case o.FromCode && !slices.Contains(types, o.Type):
 		return fmt.Errorf("%s cannot hold %s samples; write %s, let your code return %s, or end the chain with cast:type=%[4]s,from=MIN,to=MAX",
 			title, o.Type, o.holders(), types[0])
-	case !w.holdsBands(o.colours()):
-		return fmt.Errorf("%s cannot hold %d bands; write %s, or choose 1 or 3 with option bands", title, o.colours(), o.holders())
+	case !w.holdsBands(o.Colours()):
+		return fmt.Errorf("%s cannot hold %d bands; write %s, or choose 1 or 3 with option bands", title, o.Colours(), o.holders())
 	case !slices.Contains(types, o.Type) && !slices.Contains(unsignedTypes, o.Type) && !types[0].IsFloat():
 		return fmt.Errorf("%s cannot hold %s samples; write %s, or end the chain with cast:type=%s,from=MIN,to=MAX; "+
 			"if they come from INPUT, option scale=auto or option scale=MIN,MAX converts them, too", title, o.Type, o.holders(), types[0])
@@ -87,7 +88,7 @@ func (o Output) alphaNotices() (notices notice.List) {
 	case !o.KeepsAll || !o.Alpha:
 	case o.Format == "npy":
 		notices.Addf("alpha or the mask became the last band: .npy cannot mark it")
-	case o.AlphaFromMask && !o.alphaAsMask() && !o.writes().Meta.Axes:
+	case o.Mask == metadata.MaskIsAlpha && !o.alphaAsMask() && !o.writes().Meta.Axes:
 		notices.Add(notice.Of("the mask became alpha: %s cannot hold a mask", Named(o.Format).Title).
 			Use("nodata=file", "{} marks such pixels with a value"))
 	}

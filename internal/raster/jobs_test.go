@@ -9,6 +9,7 @@ import (
 
 	"halorun/comm"
 	"halorun/comm/commtest"
+	"halorun/internal/codec/metadata"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
@@ -73,7 +74,7 @@ func TestToyJob(t *testing.T) {
 	if d, err := raster.Describe(f, ""); err != nil || d.Format != "toy" || d.Width != 2 || d.Type != "uint8" {
 		t.Errorf("%+v, %v", d, err)
 	}
-	if (raster.Output{Format: "toy", Width: 256, Height: 1, Channels: 1}).Check() == nil || !slices.Contains(raster.OutputExtensions(), "toy") {
+	if (raster.Output{Image: metadata.Image{Width: 256, Height: 1, Channels: 1}, Format: "toy"}).Check() == nil || !slices.Contains(raster.OutputExtensions(), "toy") {
 		t.Error("its limit is ignored, or it is not listed")
 	}
 }

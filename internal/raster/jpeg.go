@@ -43,7 +43,10 @@ func parseJPEG(src *io.SectionReader, o Options) (*header, error) {
 		}
 	}
 	h := &header{stored: samples.Bytes(m.Channels, false), orientation: m.Orientation, damage: damageOf(m.Damage)}
-	h.Info = Info{Width: m.Width, Height: m.Height, Depth: m.Depth, Notices: m.Notices, Meta: m.Meta, Fineness: m.Fineness()}
+	h.Info = Info{
+		Image: metadata.Image{Width: m.Width, Height: m.Height, Meta: m.Meta},
+		Depth: m.Depth, Notices: m.Notices, Fineness: m.Fineness(),
+	}
 	if m.CMYK() {
 		m.Inks = h.inks(m.InkProfile, o)
 	}
@@ -76,7 +79,7 @@ func describeJPEG(src *io.SectionReader, d *Description) error {
 	d.Level = Level{Width: frame.Width, Height: frame.Height, Compression: frame.Process}
 	d.Samples = Samples{Type: unsigned(frame.Bits), Bands: frame.Components}
 	if m, refused := jpeg.Parse(src, src.Size()); refused == nil {
-		d.Orientation, d.meta = m.Orientation, m.Meta
+		d.Orientation, d.Image.Meta = m.Orientation, m.Meta
 	}
 	return err
 }

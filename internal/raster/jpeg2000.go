@@ -1,7 +1,6 @@
 package raster
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"image"
@@ -238,9 +237,6 @@ func describeJPEG2000(src *io.SectionReader, d *Description) error {
 	if m.Signed {
 		d.Type = fmt.Sprint("int", m.Bits)
 	}
-	d.Orientation, d.meta = h.orientation, h.Meta
-	for _, n := range h.stored.Nodatas {
-		d.BandNodata = append(d.BandNodata, cmp.Or(string(n), NodataNone))
-	}
+	d.setHeader(h)
 	return nil
 }

@@ -20,7 +20,10 @@ func asCOG(t *testing.T, path string, read Options) string {
 	t.Helper()
 	r := openFileWith(t, path, read)
 	in := r.Info()
-	o := Output{Width: in.Width, Height: in.Height, Channels: in.Channels, Type: in.Type, Alpha: in.Alpha, Nodata: in.Nodata, Format: "cog"}
+	o := Output{
+		Image:  metadata.Image{Width: in.Width, Height: in.Height, Channels: in.Channels, Type: in.Type, Alpha: in.Alpha, Nodata: in.Nodata},
+		Format: "cog",
+	}
 	o.Carry(in, metadata.Identity, false)
 	return fileWith(t, string(written(t, o, readAll(t, r).data)))
 }
@@ -30,11 +33,11 @@ func TestMaskChangesNoSample(t *testing.T) {
 		Output
 		bands []int
 	}{
-		{Output{Channels: 2, Palette: metadata.Palette{{R: 1 << 15}}}, nil}, {Output{Channels: 4}, []int{1, 2, 3}}, {Output{Channels: 6}, nil},
-		{Output{Channels: 5, Type: dtype.Uint16}, nil}, {Output{Channels: 2, Type: dtype.Int16}, nil}, {Output{Channels: 3, Type: dtype.Int64}, nil},
+		{Output{Image: metadata.Image{Channels: 2, Palette: metadata.Palette{{R: 1 << 15}}}}, nil}, {Output{Image: metadata.Image{Channels: 4}}, []int{1, 2, 3}}, {Output{Image: metadata.Image{Channels: 6}}, nil},
+		{Output{Image: metadata.Image{Channels: 5, Type: dtype.Uint16}}, nil}, {Output{Image: metadata.Image{Channels: 2, Type: dtype.Int16}}, nil}, {Output{Image: metadata.Image{Channels: 3, Type: dtype.Int64}}, nil},
 	} {
 		o, read := c.Output, heeds
-		o.Width, o.Height, o.Format, o.Alpha, o.AlphaFromMask, read.Bands = 3, 2, "cog", true, true, c.bands
+		o.Width, o.Height, o.Format, o.Alpha, o.Mask, read.Bands = 3, 2, "cog", true, metadata.MaskIsAlpha, c.bands
 		want, least, most := make([]byte, 6*o.PixelBytes()), 0., o.Type.White()
 		if o.Type.IsSigned() {
 			least, _ = o.Type.Range()
@@ -46,14 +49,14 @@ func TestMaskChangesNoSample(t *testing.T) {
 			}
 		}
 		r := openFileWith(t, asCOG(t, fileWith(t, string(written(t, o, want))), read), heeds)
-		if in, got := r.Info(), readAll(t, r).data; !bytes.Equal(got, want) || in.Mask != samples.MaskIsAlpha || (in.Palette == nil) != (o.Palette == nil) {
+		if in, got := r.Info(), readAll(t, r).data; !bytes.Equal(got, want) || in.Mask != metadata.MaskIsAlpha || (in.Palette == nil) != (o.Palette == nil) {
 			t.Errorf("%d bands of %s: %v, not %v; %v", o.Channels-1, o.Type, got, want, in.Notices)
 		}
 	}
 }
 
 func TestIndexesAreNotAveraged(t *testing.T) {
-	o, read := Output{Width: 1, Height: 1, Channels: 1, Format: "cog", Palette: metadata.Palette{{R: 1 << 15}}}, heeds
+	o, read := Output{Image: metadata.Image{Width: 1, Height: 1, Channels: 1, Palette: metadata.Palette{{R: 1 << 15}}}, Format: "cog"}, heeds
 	read.Policy.Palette = samples.RefuseIndexes
 	if _, _, err := openMosaic(t, fileWith(t, string(written(t, o, []byte{0}))), read); err == nil || !strings.Contains(err.Error(), "nearest or mode") {
 		t.Error(err)
@@ -81,7 +84,7 @@ func TestMapsKeepWhatGDALSees(t *testing.T) {
 
 func TestLongNodataKeepsItsDigits(t *testing.T) {
 	const value = "-9223372036854775807"
-	o := Output{Width: 1, Height: 1, Channels: 1, Type: dtype.Int64, Format: "cog"}
+	o := Output{Image: metadata.Image{Width: 1, Height: 1, Channels: 1, Type: dtype.Int64}, Format: "cog"}
 	o.Meta.Geo = []metadata.Tag{{Number: 42113, Type: 2, Count: uint64(len(value) + 1), Data: []byte(value + "\x00")}}
 	r := openFileWith(t, asCOG(t, fileWith(t, string(written(t, o, make([]byte, 8)))), heeds), heeds)
 	if notices := strings.Join(r.Info().Notices.Lines(), ""); !strings.Contains(notices, value) {

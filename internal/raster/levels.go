@@ -108,12 +108,12 @@ func (o Options) fullForms(f storage.File, name string) []Form {
 // leastLevel returns the least size of a level whose pixels are not larger than the given metres. Writers may round
 // the sizes of levels down. Those of labels are not used, since writers may have averaged them.
 func (in Info) leastLevel(full [2]int, pixel float64) (least [2]int) {
-	s := in.Image.PixelSize
-	if s == nil || in.Image.Metres == 0 || in.HasLabels() {
+	s := in.PixelSize
+	if s == nil || in.Metres == 0 || in.HasLabels() {
 		return full
 	}
 	for i, own := range []float64{s.X, s.Y} {
-		least[i] = int(float64(float64(full[i])*min(1, own*in.Image.Metres/pixel)) + 1e-6)
+		least[i] = int(float64(float64(full[i])*min(1, own*in.Metres/pixel)) + 1e-6)
 	}
 	return least
 }

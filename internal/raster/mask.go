@@ -152,7 +152,7 @@ func (m *Mask) Read(plane int, area image.Rectangle, do func(y int, row MaskRow)
 
 // clearMissing clears all bytes of alpha, and of the samples that are 0, missing or transparent.
 func clearMissing(row []byte, in Info) {
-	t, size, colours := in.Type, in.Type.Bytes(), in.colours()
+	t, size, colours := in.Type, in.Type.Bytes(), in.Colours()
 	nodata, marks := in.Nodata.In(t)
 	if nodata == 0 && !t.IsFloat() && !in.Alpha {
 		return

@@ -1,19 +1,15 @@
 package raster
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"image"
 	"io"
-	"slices"
 
 	"halorun/internal/codec/npy"
 	"halorun/internal/codec/samples"
 	"halorun/internal/codec/zarr"
-	"halorun/internal/notice"
 	"halorun/internal/storage"
-	"halorun/kernels/dtype"
 )
 
 var _ = register(Format{
@@ -68,7 +64,7 @@ func npyPlanes(f file, o Options) (planeSource, error) {
 
 // image returns an array with named axes, which is read as a Zarr is.
 func (a *array) image(src *io.SectionReader, axes string) (*zarrImage, error) {
-	l, err := a.layout(1)
+	l, err := a.Layout(1)
 	if err != nil {
 		return nil, err
 	}
@@ -119,19 +115,19 @@ func describeNPY(src *io.SectionReader, d *Description) error {
 	if name, _ := npy.TypeName(a.Descr); name != "" {
 		d.Type = name
 	}
-	d.Height, d.Width, d.Bands, err = a.picture(false)
+	d.Height, d.Width, d.Bands, err = a.Size(false)
 	return err
 }
 
 // array is the header of a file.
-type array npy.Header
+type array struct{ *npy.Header }
 
 func readArray(src *io.SectionReader) (*array, error) {
 	h, err := npy.Read(io.NewSectionReader(src, 0, src.Size()))
 	if err != nil && !errors.Is(err, npy.ErrVersion) {
 		err = damaged("npy", err)
 	}
-	return (*array)(h), err
+	return &array{h}, err
 }
 
 // header describes the picture in an array whose values begin at byte body.
@@ -140,8 +136,8 @@ func (a *array) header(src *io.SectionReader, o Options, body int64) (*header, e
 	var bands int
 	var err error
 	dimensions := len(a.Shape)
-	h.Height, h.Width, bands, err = a.picture(len(o.Bands) > 0)
-	misread := misreading(a.Shape, dimensions, ".npy shape")
+	h.Height, h.Width, bands, err = a.Size(len(o.Bands) > 0)
+	misread := npy.Misreading(a.Shape, dimensions, ".npy shape")
 	switch {
 	case err != nil:
 		return nil, err
@@ -152,7 +148,7 @@ func (a *array) header(src *io.SectionReader, o Options, body int64) (*header, e
 	case bands > maxSamples:
 		return nil, fmt.Errorf("unsupported .npy shape %s; a pixel can have at most %d bands", npy.ShapeText(a.Shape), maxSamples)
 	}
-	if h.stored, err = a.layout(bands); err != nil {
+	if h.stored, err = a.Layout(bands); err != nil {
 		return nil, err
 	}
 	if misread != nil {
@@ -167,54 +163,6 @@ func (a *array) header(src *io.SectionReader, o Options, body int64) (*header, e
 		h.setColumns(src, body)
 	}
 	return h, nil
-}
-
-// misreading says how a shape was read if it is more probably that of a stack, or has its bands first. The array had
-// the given number of dimensions before dropOnes.
-func misreading(shape []int, dimensions int, what string) notice.List {
-	const fewBands, smallPlane = 4, 16
-	if len(shape) != 3 || shape[0] < 2 || min(shape[1], shape[2]) <= fewBands {
-		return nil
-	}
-	height, width, bands := shape[0], shape[1], shape[2]
-	oblong := func(a, b int) float64 { return float64(max(a, b)) / float64(min(a, b)) }
-	flat := height <= min(width, bands)/2 && oblong(width, bands) < oblong(height, width)
-	square := width == bands && width >= smallPlane
-	if !flat && !square {
-		return nil
-	}
-	n := notice.Of("the %s %s was read as (height, width, bands)", what, npy.ShapeText(shape))
-	if dimensions > len(shape) {
-		words := fmt.Sprintf("option axes names its %d dimensions in another way, such as {}", dimensions)
-		return notice.List{n.Use("axes="+"tzcyx"[max(0, 5-dimensions):], words)}
-	}
-	return notice.List{n.Use("axes=cyx", "for bands first, use {}, and for a stack option axes=zyx")}
-}
-
-// picture returns the shape as that of a picture. bands is as for dropOnes.
-func (a *array) picture(bands bool) (height, width, samples int, err error) {
-	dimensions, text := len(a.Shape), npy.ShapeText(a.Shape)
-	a.dropOnes(bands)
-	s := append(slices.Clip(a.Shape), 1)
-	if len(a.Shape) == 2 || len(a.Shape) == 3 {
-		return s[0], s[1], s[2], nil
-	}
-	advice := "change the shape with numpy.reshape"
-	if example := map[int]string{4: "zyxc", 5: "tzyxc"}[dimensions]; example != "" {
-		advice = "name its dimensions with option axes, such as option axes=" + example
-	}
-	return 0, 0, 0, fmt.Errorf("unsupported .npy shape %s; supported: (height, width) and (height, width, bands); %s", text, advice)
-}
-
-// dropOnes drops leading dimensions of 1, such as those of a batch, as long as the rest is a picture.
-// A picture of one row keeps its shape: (1, width, bands).
-func (a *array) dropOnes(bands bool) {
-	for len(a.Shape) > 3 && a.Shape[0] == 1 {
-		a.Shape = a.Shape[1:]
-	}
-	if s := a.Shape; len(s) == 3 && s[0] == 1 && s[2] > 4 && !bands {
-		a.Shape = s[1:]
-	}
 }
 
 // setColumns completes the header of an array in Fortran order. It has one plane for each band, in
@@ -242,26 +190,4 @@ func (h *header) setColumns(src *io.SectionReader, body int64) {
 		}
 		return nil
 	}
-}
-
-// layout describes the values as pixels of that many bands.
-func (a *array) layout(bands int) (l samples.Layout, err error) {
-	name, bits := npy.TypeName(a.Descr)
-	t, ok := dtype.Parse(cmp.Or(map[string]string{"bool": "uint8", "float16": "float32"}[name], name))
-	if !ok {
-		return l, fmt.Errorf("unsupported .npy type %.40q; supported: integers, floating point and bool; convert the array with numpy.astype", a.Descr)
-	}
-	l = bandsOf(bands, bits)
-	l.Type, l.Big = t, a.Descr[0] == '>'
-	if name == "bool" {
-		l.White, l.Stretched = 1, true
-	}
-	l.NotRGB = l.NotRGB || t.IsFloat() || t.IsSigned()
-	if t != dtype.Uint8 {
-		l.NoRange = fmt.Errorf(".npy type %s needs option scale=MIN,MAX: MIN becomes black and MAX white", a.Descr)
-	}
-	if l.NoColours != nil {
-		l.NoColours = fmt.Errorf(".npy shape %s: %w", npy.ShapeText(a.Shape), l.NoColours)
-	}
-	return l, nil
 }

@@ -9,36 +9,24 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/zarr"
 	"halorun/internal/scratch"
-	"halorun/kernels/dtype"
 )
 
 // Output describes a picture to be written, and its format.
 type Output struct {
-	Width, Height int
-	Channels      int              // bands of the rows passed to WriteRows, with alpha
-	Type          dtype.Type       `json:",omitempty"` // of their samples
-	Nodata        dtype.Nodata     `json:",omitempty"` // the file marks such samples as missing, if it can
-	Masked        bool             `json:",omitempty"` // it does so with a mask
-	Tagged        bool             `json:",omitempty"` // and, beside a mask, by their value
-	AlphaFromMask bool             `json:",omitempty"` // for samples.MaskIsAlpha; a format that has masks writes one again
-	Image         metadata.Image   `json:",omitzero"`  // of the result, as Carry finds it
-	NotRGB        bool             `json:",omitempty"` // as in Info
-	Alpha         bool             // the last sample of each pixel is alpha; colours are not multiplied by it
-	Format        string           // the name of a Format
-	Quality       int              // 1 to 100, or KeepQuality
-	Subsampling   string           `json:",omitempty"` // of JPEG: Subsampling444, Subsampling420, or "" for the default
-	Fineness      *jpeg.Fineness   // for KeepQuality; Carry sets it
-	Compression   string           // the name of a Compression; "" for the default
-	Level         int              // of the compression, if it has levels
-	Predictor     int              `json:",omitempty"` // of the compression, as in TIFF; 0 for the default
-	Palette       metadata.Palette `json:",omitempty"` // the colours for which the samples stand; may be nil
-	Meta          metadata.Metadata
+	// Image describes the rows of WriteRows; Carry completes it. With BlockZ, a form of a stack has the Z of its deepest volume.
+	metadata.Image
+
+	Format      string         // the name of a Format
+	Quality     int            // 1 to 100, or KeepQuality
+	Subsampling string         `json:",omitempty"` // of JPEG: Subsampling444, Subsampling420, or "" for the default
+	Fineness    *jpeg.Fineness // for KeepQuality; Carry sets it
+	Compression string         // the name of a Compression; "" for the default
+	Level       int            // of the compression, if it has levels
+	Predictor   int            `json:",omitempty"` // of the compression, as in TIFF; 0 for the default
 	Tiling
 	// Stack is nil unless the picture is the first plane of a stack. Stacked says that it is any plane of one.
 	Stack   *OutputStack `json:"-"`
 	Stacked bool         `json:"-"`
-	// Z is the axis of the plane's volume, if BlockZ is set. A form of a stack has that of its deepest one.
-	Z metadata.Axis `json:"-"`
 	// Axes is the order of the dimensions of an array, as in Options.
 	Axes string `json:",omitempty"`
 	// Parent is nil unless the picture is written among the labels of an OME-Zarr.
@@ -75,7 +63,7 @@ func (o Output) checkPlane() error {
 	switch {
 	case w.Codec == "":
 		return fmt.Errorf("unsupported output format %q", o.Format)
-	case o.Width < 1 || o.Height < 1 || o.colours() < 1:
+	case o.Width < 1 || o.Height < 1 || o.Colours() < 1:
 		return fmt.Errorf("cannot write an image of %d×%d pixels and %d channels; each must be at least 1", o.Width, o.Height, o.Channels)
 	case o.Alpha && !w.Alpha:
 		return fmt.Errorf("%s cannot hold alpha; write %s instead", title, withAlpha())

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/files"
 	"halorun/internal/storage/local"
 	"halorun/internal/testfacts"
@@ -31,7 +32,7 @@ func TestFormatOf(t *testing.T) {
 }
 
 func outputOf(width, height, channels int, format string, quality int) Output {
-	return Output{Width: width, Height: height, Channels: channels, Format: format, Quality: quality}
+	return Output{Image: metadata.Image{Width: width, Height: height, Channels: channels}, Format: format, Quality: quality}
 }
 
 func TestOutputCheck(t *testing.T) {

@@ -102,7 +102,7 @@ func (h *header) tuples(src *io.SectionReader, o Options, body int64, depth, max
 }
 
 func beginPAM(o Output) ([]byte, bool) {
-	kind := map[int]string{1: "GRAYSCALE", 3: "RGB"}[o.colours()]
+	kind := map[int]string{1: "GRAYSCALE", 3: "RGB"}[o.Colours()]
 	if o.Alpha {
 		kind += "_ALPHA"
 	}

@@ -242,8 +242,8 @@ func (all partners) Close() error {
 func (v partnerView) describe() kernels.Partner {
 	in := v.info
 	return kernels.Partner{
-		Name: v.of.Name, Pixel: kernels.Pixel{Type: in.Type, Alpha: in.Alpha, Nodata: in.Nodata}, Bands: in.colours(),
-		Labels: in.hasClasses(),
-		Scaled: slices.ContainsFunc(in.Image.Bands, metadata.Meaning.IsScaled),
+		Name: v.of.Name, Pixel: kernels.Pixel{Type: in.Type, Alpha: in.Alpha, Nodata: in.Nodata}, Bands: in.Colours(),
+		Labels: in.HasClasses(),
+		Scaled: slices.ContainsFunc(in.Bands, metadata.Meaning.IsScaled),
 	}
 }

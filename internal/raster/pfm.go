@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"halorun/internal/codec/samples"
 	"halorun/kernels/dtype"
 )
 
@@ -48,9 +49,9 @@ func parsePFM(src *io.SectionReader, _ Options) (*header, error) {
 	if err != nil || factor == 0 || math.IsInf(factor, 0) || math.IsNaN(factor) {
 		return nil, damaged("pfm", fmt.Errorf("its factor is %.20q", text))
 	}
-	h.stored = bandsOf(1, 32)
+	h.stored = samples.Plain(1, 32)
 	if kind == 'F' {
-		h.stored = bandsOf(3, 32)
+		h.stored = samples.Plain(3, 32)
 	}
 	h.stored.Type, h.stored.Big, h.stored.White = dtype.Float32, factor > 0, math.Abs(factor)
 	h.samples = Samples{Type: h.stored.Type.String(), Bands: h.stored.Bands}

@@ -33,7 +33,7 @@ func parsePNG(src *io.SectionReader, _ Options) (*header, error) {
 		return nil, err
 	}
 	h := &header{stored: m.Stored, orientation: m.Orientation, compression: "deflate"}
-	h.Info = Info{Width: m.Width, Height: m.Height, Notices: m.Notices, Meta: m.Meta}
+	h.Info = Info{Image: metadata.Image{Width: m.Width, Height: m.Height, Meta: m.Meta}, Notices: m.Notices}
 	h.deliver = func(s *samples.Step) error {
 		m.Deliver(s)
 		h.takes, h.need = need{m.Memory(), m.Least()}, needOf(m)

@@ -72,9 +72,9 @@ func parsePNM(src *io.SectionReader, _ Options) (*header, error) {
 
 // netpbm returns the layout of binary samples up to maxval.
 func netpbm(bands, maxval int) samples.Layout {
-	l := bandsOf(bands, 8)
+	l := samples.Plain(bands, 8)
 	if maxval > 255 {
-		l = bandsOf(bands, 16)
+		l = samples.Plain(bands, 16)
 	}
 	l.Big, l.White = true, float64(maxval)
 	return l

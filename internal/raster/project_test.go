@@ -40,7 +40,7 @@ func newCube(in Info, times, depths, deepT, deepZ int) *cube {
 func (c *cube) arrangement() *Arrangement { return &c.Arrangement }
 
 func (c *cube) parse(plane int, o Options, _ bool) (*header, error) {
-	h := &header{Info: c.in, stored: bandsOf(c.in.Channels, 8*c.in.Type.Bytes())}
+	h := &header{Info: c.in, stored: samples.Plain(c.in.Channels, 8*c.in.Type.Bytes())}
 	l, _ := c.layer([]int{plane}, o)
 	h.stored.Type = c.in.Type
 	h.chunks = &chunks{Grid: l.Grid, read: func(x, y int, dst [][]byte) error { return l.read(x, y, [][][]byte{dst}) }}
@@ -84,7 +84,7 @@ func TestProjectionEqualsSorting(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	for trial := range 240 {
 		kind, method, axis := dtype.Type(trial%10), ProjectMethods()[trial/10%6], []string{"z", "t"}[rng.IntN(2)]
-		in := Info{Width: 13, Height: 9, Channels: 2, Type: kind, Nodata: []dtype.Nodata{"", "5"}[trial/60%2]}
+		in := Info{Image: metadata.Image{Width: 13, Height: 9, Channels: 2, Type: kind, Nodata: []dtype.Nodata{"", "5"}[trial/60%2]}}
 		sizes := map[string][2]int{"z": {1 + rng.IntN(3), 2 + rng.IntN(30)}, "t": {2 + rng.IntN(30), 1 + rng.IntN(3)}}[axis]
 		c, spread := newCube(in, sizes[0], sizes[1], 1+rng.IntN(2)*2, 1+rng.IntN(2)*2), 3+rng.IntN(100)
 		for _, page := range c.planes {

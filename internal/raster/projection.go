@@ -77,7 +77,7 @@ func (p *projection) widen(h *header, n int, o Options) (err error) {
 	} else if h.Nodata != "" {
 		p.out.Nodata = h.Nodata.For(p.out.Type)
 	}
-	l, all := bandsOf(h.Channels, 8*p.out.Type.Bytes()), o.samples()
+	l, all := samples.Plain(h.Channels, 8*p.out.Type.Bytes()), o.samples()
 	l.Type = p.out.Type
 	l.NoRange = fmt.Errorf("the %s has type %v, and needs option scale=MIN,MAX or auto: MIN becomes black and MAX white", p.method, l.Type)
 	if l.Type == dtype.Uint16 && o.Depth != Depth8 {
@@ -96,7 +96,7 @@ func (p *projection) widen(h *header, n int, o Options) (err error) {
 	h.step, h.Type, h.Nodata, h.Notices = &told, p.step.Type, p.step.Nodata, append(h.Notices, p.step.Notices...)
 	h.Palette, h.Intensities = nil, false
 	if h.HasLabels() {
-		h.Image.Kind, h.Classes = metadata.Colours, false
+		h.Kind, h.Classes = metadata.Colours, false
 	}
 	return nil
 }

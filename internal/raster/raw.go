@@ -3,6 +3,7 @@ package raster
 import (
 	"io"
 
+	"halorun/internal/codec/samples"
 	"halorun/internal/option"
 )
 
@@ -34,7 +35,7 @@ func rawEncoding(channels int, doc string) Encoding {
 func parseRaw(src *io.SectionReader, o Options) (*header, error) {
 	g := *o.Geometry
 	h := new(header)
-	h.Width, h.Height, h.stored = g.Width, g.Height, bandsOf(g.Channels, 8)
+	h.Width, h.Height, h.stored = g.Width, g.Height, samples.Plain(g.Channels, 8)
 	rowBytes := int64(g.Width) * int64(g.Channels)
 	if rest := src.Size() - g.Offset; rest < 0 || rest/int64(g.Height) < rowBytes {
 		return nil, option.Errorf("geometry", " needs %d rows of %d bytes from byte %d on, but the file has only %d bytes", g.Height, rowBytes, g.Offset, src.Size())

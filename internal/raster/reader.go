@@ -30,29 +30,18 @@ import (
 
 // Info describes a picture as its header does, after the orientation was applied.
 type Info struct {
-	Width, Height int
-	Full          [2]int             // width and height before Options.Shrink or AutoLevel; 0 if they do not apply
-	OnFull        metadata.Placement `json:",omitzero"` // how Options.Level lies on level 0; zero for level 0 and AutoLevel
-	Coarser       metadata.Placement `json:",omitzero"` // the same for AutoLevel, unless edge meets edge; see Shrinkage
-	Channels      int                // bands, as ReadRows delivers them, with alpha
-	Type          dtype.Type         `json:",omitempty"` // of the samples, as ReadRows delivers them
-	Nodata        dtype.Nodata       `json:",omitempty"` // operations treat such samples as missing
-	OwnNodata     []dtype.Nodata     `json:",omitempty"` // as in samples.Step
-	Mask          samples.MaskUse    `json:",omitempty"`
-	Tag           Tag                `json:",omitempty"`
-	Palette       metadata.Palette   `json:",omitempty"` // the colours for which the samples stand; may be nil
-	Intensities   bool               `json:",omitempty"` // Palette is only for the screen, so operations compute with the indexes
-	Uninverted    bool               `json:",omitempty"` // for samples.Classes, 0 is delivered for white
-	NotRGB        bool               `json:",omitempty"` // three or more bands that are not colours; only set with samples.HeedAll or Banded
-	Alpha         bool               // the last sample of each pixel is alpha; colours are not multiplied by it
-	Depth         int                // bits per sample in the file
-	Format        string             // the name of a Format
-	Codec         string             // names the code that reads the file
-	Notices       notice.List        // for the user: what was changed or dropped
-	Image         metadata.Image     `json:",omitzero"` // a format sets only its Kind
-	Meta          metadata.Metadata
-	Space         icc.Space      `json:",omitzero"`  // of the samples as they are delivered, even if Meta is stripped
-	Fineness      *jpeg.Fineness `json:",omitempty"` // of a JPEG
+	metadata.Image
+
+	Full       [2]int             // width and height before Options.Shrink or AutoLevel; 0 if they do not apply
+	OnFull     metadata.Placement `json:",omitzero"`  // how Options.Level lies on level 0; zero for level 0 and AutoLevel
+	Coarser    metadata.Placement `json:",omitzero"`  // the same for AutoLevel, unless edge meets edge; see Shrinkage
+	Uninverted bool               `json:",omitempty"` // for samples.Classes, 0 is delivered for white
+	Depth      int                // bits per sample in the file
+	Format     string             // the name of a Format
+	Codec      string             // names the code that reads the file
+	Notices    notice.List        // for the user: what was changed or dropped
+	Space      icc.Space          `json:",omitzero"`  // of the samples as they are delivered, even if Meta is stripped
+	Fineness   *jpeg.Fineness     `json:",omitempty"` // of a JPEG
 
 	Corrections []string `json:",omitempty"` // of reading; see recipe.Revisions
 
@@ -60,7 +49,6 @@ type Info struct {
 	Unscaled  bool     `json:",omitempty"` // Options.Unscale has applied scales or offsets
 	Narrowed  bool     `json:",omitempty"` // only the bands of Options.Needs are delivered
 	AllNames  []string `json:",omitempty"` // of the bands before they are Narrowed, if a formula needs them
-	Classes   bool     `json:",omitempty"` // levels pick samples as they pick labels, although nothing marks them so
 	Projected int      `json:",omitempty"` // how many stored pages Options.Project reduces to this picture
 	// Measured is the range for a Scale that is Auto. Whoever opens the picture again should use it.
 	Measured *Scale `json:",omitempty"`
@@ -84,27 +72,11 @@ type Info struct {
 	srgb bool // the colours were converted
 }
 
-// Tag says whether a file names a value for missing samples.
-type Tag int
-
-// The values of Tag.
-const (
-	Untagged Tag = iota
-	Tagged
-	Unheeded // the value does not count, but would with NodataFile
-)
-
-// HasLabels reports whether the samples number objects or classes.
-func (in Info) HasLabels() bool { return in.Image.Kind == metadata.Labels || in.Classes }
-
 // IsMap reports whether the picture is georeferenced.
 func (in Info) IsMap() bool { return metadata.Metadata{Geo: in.Meta.Geo}.HasPosition() }
 
 // PixelBytes returns the size of a pixel in the rows of ReadRows.
 func (in Info) PixelBytes() int { return in.Channels*in.Type.Bytes() + in.With.Bytes() }
-
-// colours returns the number of bands without alpha.
-func (in Info) colours() int { return Output{Channels: in.Channels, Alpha: in.Alpha}.colours() }
 
 // FullSize returns the picture's size before Options.Shrink or AutoLevel.
 func (in Info) FullSize() (width, height int) {
@@ -367,7 +339,7 @@ func (f file) parse(o Options) (*header, error) {
 	}
 	h.Format, h.Codec = f.Name, f.Reads.Codec
 	if h.Meta.MarksLabels() && h.stored.Bands == 1 && !h.stored.Type.IsFloat() {
-		h.Meta, h.Image.Kind = h.Meta.WithoutLabelMark(), metadata.Labels
+		h.Meta, h.Kind = h.Meta.WithoutLabelMark(), metadata.Labels
 	}
 	if o.adapt != nil {
 		if err := o.adapt(h, &o); err != nil {

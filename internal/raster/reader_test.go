@@ -22,7 +22,10 @@ func eachNotice(in Info) (lines []string) {
 
 // infoOf returns an Info. Its notices are only the facts that the real notices must state.
 func infoOf(width, height, channels, depth int, format, codec string, notices []string) Info {
-	return Info{Width: width, Height: height, Channels: channels, Depth: depth, Format: format, Codec: codec, Notices: notice.Plain(notices...)}
+	return Info{
+		Image: metadata.Image{Width: width, Height: height, Channels: channels},
+		Depth: depth, Format: format, Codec: codec, Notices: notice.Plain(notices...),
+	}
 }
 
 func TestInfo(t *testing.T) {
@@ -61,7 +64,7 @@ func TestInfo(t *testing.T) {
 	for name, want := range tests {
 		r := openFile(t, fixture{Picture: name}.path())
 		got := r.Info()
-		got.Meta, got.Image = metadata.Metadata{}, metadata.Image{}
+		got.Meta, got.Bands, got.PixelSize = metadata.Metadata{}, nil, nil
 		if (got.Fineness != nil) != (got.Format == "jpeg") {
 			t.Errorf("%s: fineness %v", name, got.Fineness)
 		}

@@ -70,8 +70,8 @@ func (h *header) convert(o Options) (err error) {
 	if s.Unscaled {
 		h.Meta, h.Unscaled, h.Classes = h.Meta.Unscaled(), true, false
 	}
-	if h.Image.Kind == metadata.Labels && (o.Scale != nil || s.Unscaled || s.Type.Bytes() == 1 && h.stored.Bits > 8) {
-		h.Image.Kind, h.Classes = metadata.Colours, true // different labels may have become the same
+	if h.Kind == metadata.Labels && (o.Scale != nil || s.Unscaled || s.Type.Bytes() == 1 && h.stored.Bits > 8) {
+		h.Kind, h.Classes = metadata.Colours, true // different labels may have become the same
 	}
 	if o.Policy.Palette == samples.RefuseIndexes && s.Palette != nil && !h.stored.Intensities {
 		return option.Errorf("pyramid-filter", " average: the mean of two indexes of a palette is another colour; use nearest or mode, or get the colours with option depth=8")
@@ -79,8 +79,8 @@ func (h *header) convert(o Options) (err error) {
 	h.step, h.Depth, h.Narrowed = s, cmp.Or(h.Depth, h.stored.Bits), s.Narrowed
 	h.Channels, h.Type, h.Alpha, h.Palette, h.Nodata = s.Bands, s.Type, s.Alpha, s.Palette, s.Nodata
 	h.Mask, h.OwnNodata = s.Mask, s.OwnNodata
-	if s.Mask > samples.MaskIsAlpha { // it is ordinary alpha from here on
-		h.Mask = samples.MaskUnused
+	if s.Mask > metadata.MaskIsAlpha { // it is ordinary alpha from here on
+		h.Mask = metadata.MaskUnused
 	}
 	if h.stored.Nodatas != nil || o.Nodata == NodataNone {
 		h.Meta = h.Meta.WithoutNoData().WithNoData(s.Tag)
@@ -88,7 +88,7 @@ func (h *header) convert(o Options) (err error) {
 	h.Corrections = append(h.Corrections, s.Corrections...)
 	h.NotRGB = len(s.Picked) >= 3 && (h.Banded || o.heeds() && h.stored.NotRGB && len(o.Bands) != 3)
 	if !h.HasLabels() {
-		h.Image.Kind = h.kind(s, o)
+		h.Kind = h.kind(s, o)
 	}
 	if o.heeds() && o.Nodata == "" && h.Meta.HasMissingColour() && !h.stored.Masked {
 		h.Notices.Add(notice.Of("GDAL's item NODATA_VALUES is ignored, so pixels of that colour count as valid").
@@ -102,14 +102,14 @@ func (h *header) convert(o Options) (err error) {
 	}
 	switch {
 	case s.Tag == "" && (h.stored.Nodatas == nil || s.Nodata == ""):
-		h.Tag = Untagged
+		h.Tag = metadata.Untagged
 	case s.Unheeded:
-		h.Tag = Unheeded
+		h.Tag = metadata.Unheeded
 	default:
-		h.Tag = Tagged
+		h.Tag = metadata.Tagged
 	}
 	h.Intensities = h.stored.Intensities && s.Palette != nil
-	if h.Tag == Unheeded && o.Policy.FindsObjects() && o.Nodata == "" {
+	if h.Tag == metadata.Unheeded && o.Policy.FindsObjects() && o.Nodata == "" {
 		h.Notices.Add(notice.Of("the file's nodata value counts as an ordinary sample").
 			Keeps("nodata=file", "such samples out of the objects"))
 	}
@@ -126,7 +126,7 @@ func (h *header) takeAsChannels(o Options) {
 	switch l := &h.stored; {
 	case l.Alpha == 0 || len(o.Bands) > 0:
 	case o.Policy.Channels == samples.AsMeasurements:
-		plain := bandsOf(l.Bands, l.Bits)
+		plain := samples.Plain(l.Bands, l.Bits)
 		l.Alpha, l.Associated = 0, false
 		l.Colours, l.NoColours = plain.Colours, plain.NoColours
 		h.Corrections = append(h.Corrections, "channel stored as alpha")
@@ -150,7 +150,7 @@ func (h *header) bandNotices(s *samples.Step, o Options) (notices notice.List) {
 		notices.Add(notice.Hint.Of("option bands leaves out alpha, so transparent parts count as valid").
 			Use("keep-alpha", "{} keeps it"))
 	}
-	if s.Chosen || h.colours() != 3 || h.Image.Kind > metadata.Channels {
+	if s.Chosen || h.Colours() != 3 || h.Kind > metadata.Channels {
 		return notices
 	}
 	given := strings.ToLower(strings.Join(h.namesOf(s.Picked), ","))
@@ -163,9 +163,9 @@ func (h *header) bandNotices(s *samples.Step, o Options) (notices notice.List) {
 
 // kind returns what the delivered bands are, unless they are labels.
 func (h *header) kind(s *samples.Step, o Options) metadata.Kind {
-	n, three := h.colours(), h.colours() == 3 && len(s.Picked) == 3
+	n, three := h.Colours(), h.Colours() == 3 && len(s.Picked) == 3
 	plain := h.stored.NotRGB && h.stored.Bands == 3 && !s.Chosen && !h.IsMap() // GDAL often leaves colours unmarked
-	channels := plain || h.Image.Kind == metadata.Channels || h.Banded || strings.Contains(o.Axes, "c")
+	channels := plain || h.Kind == metadata.Channels || h.Banded || strings.Contains(o.Axes, "c")
 	switch {
 	case s.Narrowed, n > 1 && n != 3, three && h.Meta.NamesStains(h.stored.Bands, s.Picked): // Narrowed ones were more than three
 		return metadata.Measurements
@@ -188,7 +188,7 @@ func (h *header) namesOf(bands []int) []string {
 
 // wouldCutLabels reports whether samples.EightBits would cut labels, although the result can hold their type.
 func (h *header) wouldCutLabels(o Options) bool {
-	return h.Image.Kind == metadata.Labels && h.stored.Type == dtype.Uint16 && o.Scale == nil && !o.SRGB && o.Policy.Holds.Type(dtype.Uint16)
+	return h.Kind == metadata.Labels && h.stored.Type == dtype.Uint16 && o.Scale == nil && !o.SRGB && o.Policy.Holds.Type(dtype.Uint16)
 }
 
 // withClasses returns the stored layout, changed so that grey of fewer than 8 bits keeps its values if it is a
@@ -310,13 +310,4 @@ func (h *header) setPlace(rowBytes int, offset func(y int) int64) {
 		}
 		return nil
 	}
-}
-
-// bandsOf returns the layout of bands that are grey or RGB if there are one or three.
-func bandsOf(n, bits int) samples.Layout {
-	l := samples.Layout{Type: samples.Unsigned(bits), Bits: bits, Bands: n, Colours: n, NotRGB: n != 3}
-	if n != 1 && n != 3 {
-		l.Colours, l.NoColours = 0, fmt.Errorf("the image has %d bands; choose one for grey, or three for red, green and blue, with option bands, such as option bands=1", n)
-	}
-	return l
 }

@@ -10,7 +10,6 @@ import (
 	"sync/atomic"
 
 	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
 )
@@ -147,7 +146,7 @@ type formKey struct {
 	nodata               dtype.Nodata
 	kind                 metadata.Kind
 	flags                [6]bool
-	mask                 samples.MaskUse
+	mask                 metadata.MaskUse
 	space                [32]byte
 	palette, names, with string
 	reading              Reading
@@ -160,13 +159,13 @@ func (r *Reader) formKey(o Options) formKey {
 	in := r.info
 	key := formKey{
 		size: [2]int{in.Width, in.Height}, full: in.Full, channels: in.Channels, depth: in.Depth, sample: in.Type, nodata: in.Nodata,
-		flags: [...]bool{in.Alpha, in.Tag != Untagged, in.Intensities, in.NotRGB, in.Narrowed, in.Classes},
-		mask:  in.Mask, kind: in.Image.Kind, space: in.Space.Key(), reading: r.Reading(), coarser: in.Coarser,
+		flags: [...]bool{in.Alpha, in.Tag != metadata.Untagged, in.Intensities, in.NotRGB, in.Narrowed, in.Classes},
+		mask:  in.Mask, kind: in.Kind, space: in.Space.Key(), reading: r.Reading(), coarser: in.Coarser,
 	}
 	if o.Units.Any() {
 		key.world = in.World()
 	}
-	size := in.Image.PixelSize
+	size := in.PixelSize
 	if o.Voxels && size != nil {
 		key.pixel = *size
 	}

@@ -100,7 +100,10 @@ func stackFile(t *testing.T, o Output) ([]byte, [][]byte) {
 // Series of different kinds become the images of OME-XML, and keep their samples in strips and in tiles.
 func TestTIFFSeries(t *testing.T) {
 	t.Parallel()
-	for _, o := range []Output{{Format: "tiff"}, {Format: "tiff", Compression: "lzw", Nodata: "0", Masked: true}, {Format: "ome-tiff"}} {
+	for _, o := range []Output{{Format: "tiff"}, {
+		Image:  metadata.Image{Nodata: "0", Mask: metadata.MaskIsNodata},
+		Format: "tiff", Compression: "lzw",
+	}, {Format: "ome-tiff"}} {
 		o.Width, o.Height, o.Channels = 50, 9, 1
 		other := o
 		other.Width, other.Type = 40_000, dtype.Uint16
@@ -121,12 +124,12 @@ func TestTIFFSeries(t *testing.T) {
 
 func TestNPYInAnotherOrder(t *testing.T) {
 	t.Parallel()
-	o := stackOf([]Output{{Width: 2, Height: 1, Channels: 1, Format: "npy"}}, along(1, 2, 1))
+	o := stackOf([]Output{{Image: metadata.Image{Width: 2, Height: 1, Channels: 1}, Format: "npy"}}, along(1, 2, 1))
 	file, planes := stackFile(t, o)
 	if want := []byte{planes[0][0], planes[1][0], planes[0][1], planes[1][1]}; !bytes.Equal(file, append(npy.Begin(o.Type, 1, 2, 2), want...)) {
 		t.Errorf("channels as planes: %q", file)
 	}
-	o = Output{Width: 2, Height: 1, Channels: 3, Format: "npy", Axes: "cyx", Scratch: temporary}
+	o = Output{Image: metadata.Image{Width: 2, Height: 1, Channels: 3}, Format: "npy", Axes: "cyx", Scratch: temporary}
 	if file = written(t, o, []byte("abcABC")); !bytes.Equal(file, append(npy.Begin(o.Type, 3, 1, 2), "aAbBcC"...)) {
 		t.Errorf("cyx: %q", file)
 	}
@@ -140,7 +143,10 @@ func TestNPYInAnotherOrder(t *testing.T) {
 func TestZarrStacks(t *testing.T) {
 	t.Parallel()
 	for _, format := range []string{"ome-zarr", "ome-zarr-0.4"} {
-		form := Output{Width: 20, Height: 9, Channels: 1, Type: dtype.Uint16, Format: format, Tiling: Tiling{Block: 16}}
+		form := Output{
+			Image:  metadata.Image{Width: 20, Height: 9, Channels: 1, Type: dtype.Uint16},
+			Format: format, Tiling: Tiling{Block: 16},
+		}
 		other := form
 		other.Width, other.Type = 7, dtype.Float32
 		plate := stackOf([]Output{form, other}, along(1, 1, 2), along(1, 1, 1))
@@ -180,7 +186,7 @@ func TestZarrStacks(t *testing.T) {
 func TestWindowsOfALongStack(t *testing.T) {
 	t.Parallel()
 	var reads atomic.Int64
-	o := stackOf([]Output{{Width: 2, Height: 2, Channels: 1, Type: dtype.Uint16, Format: "ome-zarr"}}, along(100, 2, 100))
+	o := stackOf([]Output{{Image: metadata.Image{Width: 2, Height: 2, Channels: 1, Type: dtype.Uint16}, Format: "ome-zarr"}}, along(100, 2, 100))
 	_, err := o.Planes().Folder.Metadata(func(string) ([]byte, error) {
 		reads.Add(1)
 		return nil, fs.ErrNotExist
@@ -218,7 +224,7 @@ func checkOwned(t *testing.T, folder string, how *storage.Folder) {
 func TestStacksThatAreNoArrays(t *testing.T) {
 	t.Parallel()
 	for _, format := range []string{"ome-zarr", "npy"} {
-		form := Output{Width: 4, Height: 3, Channels: 1, Format: format}
+		form := Output{Image: metadata.Image{Width: 4, Height: 3, Channels: 1}, Format: format}
 		for want, change := range map[string]func(*OutputStack){
 			"page 2 has 5×3 pixels, and page 1 has 4×3": func(s *OutputStack) { s.Forms[1].Width++ },
 			"page 2: the planes of":                     func(s *OutputStack) { s.Forms[1].Type = dtype.Int16 },

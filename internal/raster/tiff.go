@@ -66,8 +66,8 @@ func (o Options) tiff(object storage.Object) tiff.Options {
 func tiffImageHeader(m *tiff.Image, o Options, member *tiffMember) *header {
 	object := o.file.Object
 	h := &header{stored: m.Stored, orientation: m.Orientation, expansion: tiffExpansion, damage: damageOf(m.Damage)}
-	h.Info = Info{Width: m.Width, Height: m.Height, Meta: m.Meta, Corrections: m.Corrections}
-	h.Image.Kind = m.Kind
+	h.Info = Info{Image: metadata.Image{Width: m.Width, Height: m.Height, Meta: m.Meta}, Corrections: m.Corrections}
+	h.Kind = m.Kind
 	if m.Kind == metadata.Channels || strings.Contains(o.Axes, "c") {
 		h.takeAsChannels(o)
 	}
@@ -112,8 +112,10 @@ func describeTIFF(src *io.SectionReader, d *Description) error {
 	if err != nil {
 		return err
 	}
-	d.Kind, d.Pages, d.Levels, d.Orientation, d.meta = t.Kind, t.Pages, t.Levels, t.Orientation, t.Meta
-	d.Labels = t.Meta.MarksLabels() && t.Bands == 1 && !strings.HasPrefix(t.Sample, "float")
+	d.Kind, d.Pages, d.Levels, d.Orientation, d.Image.Meta = t.Kind, t.Pages, t.Levels, t.Orientation, t.Meta
+	if t.Meta.MarksLabels() && t.Bands == 1 && !strings.HasPrefix(t.Sample, "float") {
+		d.Image.Kind = metadata.Labels
+	}
 	if d.Pages > 1 || tiff.ForeignDescription(src) != nil {
 		d.setPlanes(file{Format: Named("tiff"), src: src, in: linksOf(src).file})
 	}
@@ -132,7 +134,7 @@ func (d *Description) setPlanes(f file) {
 		d.Pages = max(d.Pages, a.Count)
 	}
 	if len(a.Series) > 1 {
-		d.Series = len(a.Series)
+		d.Image.Series = len(a.Series)
 	}
 	first := a.Series[0]
 	sizes := map[rune]int{'z': first.Z.Size, 'c': first.Channels(), 't': first.T.Size}
@@ -146,7 +148,7 @@ func (d *Description) setPlanes(f file) {
 	}
 	view := f.channelBands(source, nil)
 	if h, err := view.parse(view.Series[0].Plane(0), Options{MaxPixels: math.MaxInt64, Bands: []int{1}}, true); err == nil {
-		d.Channels = metadata.Names(h.Meta.Channels(h.stored.Bands))
+		d.Image.Channels, d.Image.Meta.Picture = h.stored.Bands, metadata.Paged(h.Meta.Channels(h.stored.Bands))
 		h.release()
 	}
 }

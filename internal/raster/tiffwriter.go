@@ -27,19 +27,20 @@ var tiffCapacity = metadata.Capacity{
 
 // tiff returns the picture's description for package tiff.
 func (o Output) tiff() tiff.Output {
+	masked := o.Mask == metadata.MaskIsNodata
 	if o.writes().Masks == NoMasks || o.Apart { // OME knows no masks, so the value marks missing samples
-		o.Masked = false
-	} else if o.lossyTiles() && o.Nodata != "" && !o.Masked { // JPEG changes the value at its borders
-		o.Masked, o.Tagged = true, true
+		masked = false
+	} else if o.lossyTiles() && o.Nodata != "" && !masked { // JPEG changes the value at its borders
+		masked, o.Tag = true, metadata.Tagged
 	}
 	t := tiff.Output{
 		Width: o.Width, Height: o.Height, Channels: o.Channels, Type: o.Type, Alpha: o.Alpha, Palette: o.Palette, NotRGB: o.NotRGB, Apart: o.Apart,
 		Compression: tiff.None, Predictor: o.Predictor, Meta: o.Meta, AlphaAsMask: o.alphaAsMask(),
 	}
-	if o.Masked {
+	if masked {
 		t.Masked = o.Nodata
 	}
-	if !o.Masked || o.Tagged {
+	if !masked || o.Tag != metadata.Untagged {
 		t.Meta = t.Meta.WithNoData(o.storedNodata())
 	}
 	if o.Compression != "" {
@@ -81,7 +82,7 @@ func (o Output) lossyTiles() bool { return o.Compression == string(tiff.JPEG) &&
 // alphaAsMask reports whether a TIFF gets a mask instead of alpha. GDAL does so for a COG with JPEG, too.
 func (o Output) alphaAsMask() bool {
 	masks := o.writes().Masks
-	return o.Alpha && !o.Apart && (masks == MasksBesideJPEG && o.UsesJPEG() || masks != NoMasks && o.AlphaFromMask)
+	return o.Alpha && !o.Apart && (masks == MasksBesideJPEG && o.UsesJPEG() || masks != NoMasks && o.Mask == metadata.MaskIsAlpha)
 }
 
 // tiles returns the container of a TIFF InChunks.
@@ -151,7 +152,7 @@ func tiffStack(o Output, planes *cascade.Planes) error {
 // tileNotices says what JPEG in a TIFF does to transparent and missing pixels.
 func (o Output) tileNotices() (notices notice.List) {
 	switch {
-	case o.alphaAsMask() && !o.AlphaFromMask:
+	case o.alphaAsMask() && o.Mask != metadata.MaskIsAlpha:
 		notices.Addf("alpha became a mask, in which a pixel is either transparent or opaque: JPEG cannot hold alpha")
 	case o.lossyTiles() && o.Nodata != "" && o.writes().Masks == NoMasks:
 		notices.Add(notice.Of("JPEG changes missing samples near valid ones, and OME-TIFF has no mask").

@@ -73,7 +73,7 @@ func readLevels(t *testing.T, path string, o Output, pages ...[]byte) tiledCase 
 	if o.Format == "ome-tiff" {
 		apart = o.Chunks().Pieces
 	}
-	c := tiledCase{Path: path, Format: o.Format, Type: o.Type.String(), Pages: apart * len(pages), Masked: o.Masked && o.Format != "ome-tiff"}
+	c := tiledCase{Path: path, Format: o.Format, Type: o.Type.String(), Pages: apart * len(pages), Masked: o.Mask == metadata.MaskIsNodata && o.Format != "ome-tiff"}
 	for level, size := range o.Chunks().Levels {
 		var all []byte
 		for page := range c.Pages {
@@ -101,7 +101,7 @@ func readLevels(t *testing.T, path string, o Output, pages ...[]byte) tiledCase 
 // described returns a source that gives the pages a description.
 func described(t *testing.T, description string, pages int) string {
 	testsample.Need(t, "tiffcp")
-	dir, o := t.TempDir(), Output{Width: 70, Height: 41, Channels: 1, Format: "tiff"}
+	dir, o := t.TempDir(), Output{Image: metadata.Image{Width: 70, Height: 41, Channels: 1}, Format: "tiff"}
 	plain := save(t, dir+"/plain.tif", written(t, o, slope(o, 0)))
 	o.Meta = metadata.Metadata{Texts: []metadata.Text{{Keyword: metadata.Comment, Text: description}}, Resolution: &metadata.Resolution{X: 4, Y: 4}}
 	first := save(t, dir+"/first.tif", written(t, o, slope(o, 0)))
@@ -140,16 +140,22 @@ func TestReadersAgreeOnTiles(t *testing.T) {
 	path := func() string { return filepath.Join(dir, fmt.Sprint(len(cases), ".tif")) }
 	for _, format := range []string{"tiff", "ome-tiff", "cog"} {
 		for _, o := range []Output{
-			{Channels: 3}, {Channels: 3, Compression: "jpeg"}, {Channels: 1, Compression: "jpeg"}, {Channels: 3, Compression: "lzw", Width: 64, Height: 128},
-			{Channels: 4, Alpha: true, Compression: "packbits"}, {Channels: 2, Alpha: true, Type: dtype.Uint16},
-			{Channels: 5, Type: dtype.Int16, Compression: "deflate", Level: 6}, {Channels: 2, Type: dtype.Float32, Compression: "zstd", Level: 3},
-			{Channels: 2, Type: dtype.Float64, Compression: "none"}, {Channels: 1, Palette: metadata.Palette{{R: 1 << 15}}},
-			{Channels: 3, Nodata: "0", Masked: true}, {Channels: 1, Width: 5, Height: 3},
+			{Image: metadata.Image{Channels: 3}}, {Image: metadata.Image{Channels: 3}, Compression: "jpeg"}, {Image: metadata.Image{Channels: 1}, Compression: "jpeg"}, {
+				Image:       metadata.Image{Channels: 3, Width: 64, Height: 128},
+				Compression: "lzw",
+			},
+			{Image: metadata.Image{Channels: 4, Alpha: true}, Compression: "packbits"}, {Image: metadata.Image{Channels: 2, Alpha: true, Type: dtype.Uint16}},
+			{Image: metadata.Image{Channels: 5, Type: dtype.Int16}, Compression: "deflate", Level: 6}, {
+				Image:       metadata.Image{Channels: 2, Type: dtype.Float32},
+				Compression: "zstd", Level: 3,
+			},
+			{Image: metadata.Image{Channels: 2, Type: dtype.Float64}, Compression: "none"}, {Image: metadata.Image{Channels: 1, Palette: metadata.Palette{{R: 1 << 15}}}},
+			{Image: metadata.Image{Channels: 3, Nodata: "0", Mask: metadata.MaskIsNodata}}, {Image: metadata.Image{Channels: 1, Width: 5, Height: 3}},
 		} {
 			o.Format, o.Quality, o.Width, o.Height, o.Tiling = format, 95, cmp.Or(o.Width, 131), cmp.Or(o.Height, 77), Tiling{Block: 32, Pyramid: true}
 			samples := slope(o, 0)
 			c := readLevels(t, save(t, path(), written(t, o, samples)), o, samples)
-			c.Slide = format != "ome-tiff" && o.Channels == 3 && !o.Masked
+			c.Slide = format != "ome-tiff" && o.Channels == 3 && o.Mask != metadata.MaskIsNodata
 			if c.Pages > 1 {
 				c.Axes = "CYX"
 			}
@@ -159,14 +165,14 @@ func TestReadersAgreeOnTiles(t *testing.T) {
 	const imageJ = "ImageJ=1.54\nimages=12\nchannels=2\nslices=3\nframes=2\nunit=micron\nspacing=1.5\nfinterval=7\n"
 	const ome = `<OME><Image ID="Image:0"><Pixels DimensionOrder="XYZCT" Type="uint8" SizeX="70" SizeY="41" SizeZ="3" SizeC="2" SizeT="1" PhysicalSizeX="2" PhysicalSizeY="2">` +
 		`<Channel Name="DAPI"/><Channel Name="a &amp; b"/><TiffData/></Pixels></Image></OME>`
-	named := Output{Width: 40, Height: 20, Channels: 3, Format: "ome-tiff", Tiling: Tiling{Block: 32}}
+	named := Output{Image: metadata.Image{Width: 40, Height: 20, Channels: 3}, Format: "ome-tiff", Tiling: Tiling{Block: 32}}
 	names := `<GDALMetadata><Item name="DESCRIPTION" sample="1" role="description">NIR</Item></GDALMetadata>` + "\x00"
 	named.Meta.Geo = []metadata.Tag{{Number: 42112, Type: 2, Count: uint64(len(names)), Data: []byte(names)}}
 	c := readLevels(t, save(t, path(), written(t, named, slope(named, 0))), named, slope(named, 0))
 	c.Axes, c.Facts = "CYX", []string{"Name=NIR"}
 	cases = append(cases, c)
 	for _, text := range []string{imageJ, ome} { // one plane has overviews
-		o := Output{Width: 70, Height: 41, Channels: 1, Format: "cog", Tiling: Tiling{Block: 32}}
+		o := Output{Image: metadata.Image{Width: 70, Height: 41, Channels: 1}, Format: "cog", Tiling: Tiling{Block: 32}}
 		o.Carry(openFileWith(t, described(t, text, 2), Options{MaxPixels: 1 << 20, Page: 1}).Info(), metadata.Identity, false)
 		cases = append(cases, readLevels(t, save(t, path(), written(t, o, slope(o, 0))), o, slope(o, 0)))
 	}
@@ -190,7 +196,10 @@ func TestReadersAgreeOnTiles(t *testing.T) {
 		{"tiff", `{"shape": [3, 41, 70], "axes": "TYX"}`, 3, 1, nil, "TYX", nil},
 		{"tiff", `{"shape": [41, 70]}`, 1, 1, nil, "YX", nil},
 	} {
-		o := Output{Width: 70, Height: 41, Channels: s.bands, Format: s.format, Tiling: Tiling{Block: 32, Pyramid: true}}
+		o := Output{
+			Image:  metadata.Image{Width: 70, Height: 41, Channels: s.bands},
+			Format: s.format, Tiling: Tiling{Block: 32, Pyramid: true},
+		}
 		c := restacked(t, path(), o, described(t, s.description, s.pages), s.series)
 		c.Axes, c.Facts = s.axes, s.facts
 		cases = append(cases, c)
@@ -205,7 +214,13 @@ func TestReadersAgreeOnTiles(t *testing.T) {
 
 // JPEG keeps neither alpha nor a value for missing samples, but a mask is exact.
 func TestJPEGTilesGetAMask(t *testing.T) {
-	for _, o := range []Output{{Format: "tiff", Channels: 3, Nodata: "0"}, {Format: "cog", Channels: 4, Alpha: true}, {Format: "tiff", Channels: 4, Alpha: true, AlphaFromMask: true}} {
+	for _, o := range []Output{{Image: metadata.Image{Channels: 3, Nodata: "0"}, Format: "tiff"}, {
+		Image:  metadata.Image{Channels: 4, Alpha: true},
+		Format: "cog",
+	}, {
+		Image:  metadata.Image{Channels: 4, Alpha: true, Mask: metadata.MaskIsAlpha},
+		Format: "tiff",
+	}} {
 		o.Width, o.Height, o.Compression, o.Quality, o.Block = 70, 50, "jpeg", 50, 32
 		holed := o
 		holed.Nodata = "0"
@@ -220,8 +235,8 @@ func TestJPEGTilesGetAMask(t *testing.T) {
 
 func TestTilesRefuse(t *testing.T) {
 	for name, outputs := range map[string][]Output{
-		"block":       {{Channels: 1, Tiling: Tiling{Block: 100}}, {Channels: 3, Tiling: Tiling{Block: 1 << 13}}},
-		"compression": {{Channels: 2}, {Channels: 4, Alpha: true}, {Channels: 1, Type: dtype.Uint16}, {Channels: 1, Palette: metadata.Palette{{}}}},
+		"block":       {{Image: metadata.Image{Channels: 1}, Tiling: Tiling{Block: 100}}, {Image: metadata.Image{Channels: 3}, Tiling: Tiling{Block: 1 << 13}}},
+		"compression": {{Image: metadata.Image{Channels: 2}}, {Image: metadata.Image{Channels: 4, Alpha: true}}, {Image: metadata.Image{Channels: 1, Type: dtype.Uint16}}, {Image: metadata.Image{Channels: 1, Palette: metadata.Palette{{}}}}},
 	} {
 		for _, o := range outputs {
 			o.Width, o.Height, o.Format, o.Compression, o.Quality = 10, 10, "tiff", "jpeg", 90
@@ -239,7 +254,10 @@ func TestDefaultBlock(t *testing.T) {
 		{64, 50, 1, 0, 64, 1}, {3, 65, 1, 0, 80, 1}, {497, 9, 1, 0, 512, 1}, {513, 9, 16, 0, 512, 2}, {64, 64, 1, 512, 512, 1},
 		{30, 20, 224, 0, 32, 1}, {131, 101, 100, 0, 144, 1}, {513, 9, 17, 0, 256, 2}, {512, 9, 224, 0, 128, 3},
 	} {
-		o := Output{Width: c.width, Height: c.height, Channels: c.bands, Type: dtype.Float32, Format: "cog", Tiling: Tiling{Block: c.block}}
+		o := Output{
+			Image:  metadata.Image{Width: c.width, Height: c.height, Channels: c.bands, Type: dtype.Float32},
+			Format: "cog", Tiling: Tiling{Block: c.block},
+		}
 		o.Carry(Info{}, metadata.Identity, false)
 		if err := o.Check(); err != nil {
 			t.Fatal(err)

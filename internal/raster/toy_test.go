@@ -1,6 +1,11 @@
 package raster
 
-import "io"
+import (
+	"io"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/samples"
+)
 
 // This file adds a format, and nothing else knows about it: "TOY", the width, the height and the channels
 // in a byte each, and then the rows. TestToyJob uses it.
@@ -14,7 +19,7 @@ var _ = register(Format{
 			if _, err := src.ReadAt(b[:], 0); err != nil {
 				return nil, damaged("toy", err)
 			}
-			h := &header{Info: Info{Width: int(b[3]), Height: int(b[4])}, stored: bandsOf(int(b[5]), 8)}
+			h := &header{Info: Info{Image: metadata.Image{Width: int(b[3]), Height: int(b[4])}}, stored: samples.Plain(int(b[5]), 8)}
 			return h, h.setRows(int64(len(b)), src.Size())
 		},
 	},

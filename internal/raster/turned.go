@@ -3,6 +3,7 @@ package raster
 import (
 	"math"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/scratch"
 	"halorun/kernels/orient"
 )
@@ -35,7 +36,7 @@ func (h *header) orient(from *Reader) (access, need) {
 		return a, stream
 	case transposes(orientation) && a.chunks != nil && a.chunks.Any() && a.chunks.Width < h.Width:
 		b := a.chunks.transposed(from, orientation)
-		src := b.source(Info{Width: h.Height, Channels: h.Channels, Type: h.Type})
+		src := b.source(Info{Image: metadata.Image{Width: h.Height, Channels: h.Channels, Type: h.Type}})
 		return access{chunks: b}, need{src.Least() + src.ChunkRowBytes(), src.Least()}
 	case transposes(orientation):
 	case a.direct() && a.chunks != nil:

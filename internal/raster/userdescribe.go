@@ -31,7 +31,7 @@ func (l *loaded) describe(h *header, level, plane int) (err error) {
 		return err
 	}
 	if l.Labels {
-		h.Image.Kind = metadata.Labels
+		h.Kind = metadata.Labels
 	}
 	values := make([]dtype.Nodata, h.stored.Bands)
 	for band := range values {
@@ -86,11 +86,11 @@ func (l *loaded) layout() (samples.Layout, error) {
 	if alpha {
 		colours--
 	}
-	s, err := (&array{Descr: l.Descr}).layout(colours)
+	s, err := (&npy.Header{Descr: l.Descr}).Layout(colours)
 	if err != nil {
 		return s, fmt.Errorf("unsupported type of the reader's array, %.40q; supported: integers, floating point and bool", l.Descr)
 	}
-	s.NoColours = bandsOf(colours, s.Bits).NoColours
+	s.NoColours = samples.Plain(colours, s.Bits).NoColours
 	if s.NoRange != nil {
 		name, _ := npy.TypeName(l.Descr)
 		s.NoRange = fmt.Errorf("an array of type %s needs option scale=MIN,MAX: MIN becomes black and MAX white", name)
@@ -192,11 +192,9 @@ func describeLoaded(src *io.SectionReader, d *Description) error {
 			d.Axes = append(d.Axes, zarr.Axis{Name: string(letter), Size: n})
 		}
 	}
-	for _, n := range h.stored.Nodatas {
-		d.BandNodata = append(d.BandNodata, cmp.Or(string(n), NodataNone))
-	}
 	d.Samples = Samples{Bands: h.stored.Bands, Alpha: h.stored.Alpha > 0, Palette: h.stored.Palette != nil, Planar: h.stored.Planar}
 	d.Type, _ = npy.TypeName(l.Descr)
-	d.Kind, d.Pages, d.Labels, d.meta = l.reader.Name, l.Count, l.Labels, h.Meta
+	d.Kind, d.Pages = l.reader.Name, l.Count
+	d.setHeader(h)
 	return nil
 }

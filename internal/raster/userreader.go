@@ -95,12 +95,12 @@ func (l *loaded) nameAxes(o Options) error {
 	}
 	l.axes = cmp.Or(o.Axes, l.Axes)
 	if l.axes == "" {
-		a := array{Shape: shape}
-		if _, _, _, err := a.picture(len(o.Bands) > 0); err != nil {
+		a := npy.Header{Shape: shape}
+		if _, _, _, err := a.Size(len(o.Bands) > 0); err != nil {
 			return errors.New(strings.Replace(err.Error(), ".npy ", "", 1))
 		}
 		l.axes = strings.Repeat("?", len(shape)-len(a.Shape)) + "yxc"[:len(a.Shape)]
-		l.misread = misreading(a.Shape, len(shape), "shape")
+		l.misread = npy.Misreading(a.Shape, len(shape), "shape")
 	}
 	switch {
 	case len(l.axes) == len(shape):

@@ -32,7 +32,7 @@ func parseVRT(src *io.SectionReader, o Options) (*header, error) {
 	}
 	o.file.Context = storage.Following(o.file.Context, o.name())
 	h := &header{orientation: 1, compression: "of its sources"}
-	h.Info = Info{Width: d.Width, Height: d.Height, Notices: slices.Clone(d.Notices)}
+	h.Info = Info{Image: metadata.Image{Width: d.Width, Height: d.Height}, Notices: slices.Clone(d.Notices)}
 	h.describeVRT(d, o)
 	h.Notices.Add(surprisesOf(d)...)
 	h.deliver = func(s *samples.Step) error {

@@ -242,7 +242,7 @@ func TestVRTDecodesOnce(t *testing.T) {
 func TestResampledVRTDecodesOnce(t *testing.T) {
 	const width, height = 700, 400
 	dir := t.TempDir()
-	save(t, dir+"/a.png", written(t, Output{Width: width, Height: height, Channels: 1, Format: "png"}, make([]byte, width*height)))
+	save(t, dir+"/a.png", written(t, Output{Image: metadata.Image{Width: width, Height: height, Channels: 1}, Format: "png"}, make([]byte, width*height)))
 	gdalTool(t, dir, "gdal_translate", "-co", "COMPRESS=PACKBITS", "-co", "BLOCKYSIZE=100", "a.png", "a.tif")
 	writeVRT(t, dir+"/a.vrt", width, height, "", sourceXML("a.tif", 0, 0, width, height, 100))
 	for _, name := range []string{"a.png", "a.tif", "a.vrt"} {
@@ -268,7 +268,7 @@ func TestResampledVRTDecodesOnce(t *testing.T) {
 // The spill buffer keeps no rows of streams, so a mosaic of them needs no temporary file.
 func TestVRTOfStreamsKeepsFewRows(t *testing.T) {
 	const width, height = 1024, 600
-	dir, o := t.TempDir(), Output{Width: width, Height: height, Channels: 1, Format: "png"}
+	dir, o := t.TempDir(), Output{Image: metadata.Image{Width: width, Height: height, Channels: 1}, Format: "png"}
 	save(t, dir+"/a.png", written(t, o, make([]byte, width*height)))
 	path := writeVRT(t, dir+"/m.vrt", width, height, "", sourceXML("a.png", 0, 0, width, height, 1))
 	r, _, err := openMosaic(t, path, Options{})

@@ -43,7 +43,7 @@ func parseWebP(src *io.SectionReader, o Options) (*header, error) {
 	}
 	n := need{m.Memory(), m.Memory()}
 	h := &header{stored: samples.Bytes(m.Channels, m.Alpha), orientation: m.Meta.Orientation(), compression: m.Compression(), takes: n, need: n}
-	h.Info = Info{Width: m.Width, Height: m.Height, Notices: m.Notices, Meta: m.Meta}
+	h.Info = Info{Image: metadata.Image{Width: m.Width, Height: m.Height, Meta: m.Meta}, Notices: m.Notices}
 	h.stream = func(budget) (Stream, error) {
 		row, err := m.Rows()
 		if errors.Is(err, webp.ErrLarge) {

@@ -10,7 +10,7 @@ import (
 
 // World says where the pixels of FullSize lie. Their size in metres needs Options.Units.Pixel.
 func (in Info) World() (w kernels.World) {
-	m, s := in.Image, in.Image.PixelSize
+	m, s := in.Image, in.PixelSize
 	w.Width, w.Height = in.FullSize()
 	angles := m.Ground.Degrees > 0
 	if t := m.Transform(); t != nil {

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"testing"
 
+	"halorun/internal/codec/metadata"
 	ourpng "halorun/internal/codec/png"
 
 	"golang.org/x/sys/unix"
@@ -41,7 +42,10 @@ func (p *pixels) rows(from, to int) [][]byte {
 }
 
 func (p *pixels) output(format string) Output {
-	return Output{Width: p.width, Height: p.height, Channels: p.channels, Alpha: p.channels%2 == 0, Format: format, Quality: 90, Scratch: temporary}
+	return Output{
+		Image:  metadata.Image{Width: p.width, Height: p.height, Channels: p.channels, Alpha: p.channels%2 == 0},
+		Format: format, Quality: 90, Scratch: temporary,
+	}
 }
 
 // temporary creates a scratch file.

@@ -54,13 +54,13 @@ func TestWritesDeepSamples(t *testing.T) {
 		Output
 		header, samples string
 	}{
-		{Output{Format: "pgm", Type: dtype.Uint16, Width: 2, Channels: 1}, "P5\n2 2\n65535\n", "badcfehg"},
-		{Output{Format: "ppm", Type: dtype.Uint16, Width: 2, Channels: 1}, "P6\n2 2\n65535\n", "bababadcdcdcfefefehghghg"},
-		{Output{Format: "pam", Type: dtype.Uint16, Width: 1, Channels: 2, Alpha: true}, "MAXVAL 65535\nTUPLTYPE GRAYSCALE_ALPHA\n", "badcfehg"},
-		{Output{Format: "pfm", Type: dtype.Float32, Width: 1, Channels: 1}, "Pf\n1 2\n-1.0\n", "efghabcd"},
-		{Output{Format: "npy", Type: dtype.Int16, Width: 1, Channels: 2}, "'<i2', 'fortran_order': False, 'shape': (2, 1, 2)", "abcdefgh"},
-		{Output{Format: "raw", Type: dtype.Uint32, Width: 1, Channels: 1}, "", "abcdefgh"},
-		{Output{Format: "tiff", Type: dtype.Int32, Width: 1, Channels: 1, Nodata: dtype.NodataOf(-1 << 31)}, "-2147483648\x00", "abcdefgh"},
+		{Output{Image: metadata.Image{Type: dtype.Uint16, Width: 2, Channels: 1}, Format: "pgm"}, "P5\n2 2\n65535\n", "badcfehg"},
+		{Output{Image: metadata.Image{Type: dtype.Uint16, Width: 2, Channels: 1}, Format: "ppm"}, "P6\n2 2\n65535\n", "bababadcdcdcfefefehghghg"},
+		{Output{Image: metadata.Image{Type: dtype.Uint16, Width: 1, Channels: 2, Alpha: true}, Format: "pam"}, "MAXVAL 65535\nTUPLTYPE GRAYSCALE_ALPHA\n", "badcfehg"},
+		{Output{Image: metadata.Image{Type: dtype.Float32, Width: 1, Channels: 1}, Format: "pfm"}, "Pf\n1 2\n-1.0\n", "efghabcd"},
+		{Output{Image: metadata.Image{Type: dtype.Int16, Width: 1, Channels: 2}, Format: "npy"}, "'<i2', 'fortran_order': False, 'shape': (2, 1, 2)", "abcdefgh"},
+		{Output{Image: metadata.Image{Type: dtype.Uint32, Width: 1, Channels: 1}, Format: "raw"}, "", "abcdefgh"},
+		{Output{Image: metadata.Image{Type: dtype.Int32, Width: 1, Channels: 1, Nodata: dtype.NodataOf(-1 << 31)}, Format: "tiff"}, "-2147483648\x00", "abcdefgh"},
 	} {
 		c.Height = 2
 		if got := string(written(t, c.Output, []byte("abcdefgh"))); !strings.Contains(got, c.header) || !strings.HasSuffix(got, c.samples) {
@@ -71,14 +71,20 @@ func TestWritesDeepSamples(t *testing.T) {
 
 func TestWritesDeepPNG(t *testing.T) {
 	p := draw(90, 70, 8, 1)
-	m, err := png.Decode(bytes.NewReader(written(t, Output{Format: "png", Type: dtype.Uint16, Width: 90, Height: 70, Channels: 4, Alpha: true}, p.data)))
+	m, err := png.Decode(bytes.NewReader(written(t, Output{
+		Image:  metadata.Image{Type: dtype.Uint16, Width: 90, Height: 70, Channels: 4, Alpha: true},
+		Format: "png",
+	}, p.data)))
 	if deep, ok := m.(*image.NRGBA64); !ok || !bytes.Equal(deep.Pix, dtype.AppendSwapped16(nil, p.data)) {
 		t.Errorf("%T, %v, or other samples", m, err)
 	}
 }
 
 func TestWritesPNGWithPalette(t *testing.T) {
-	o := Output{Format: "png", Width: 1, Height: 2, Channels: 1, Palette: metadata.Palette{{R: 257}, {B: 65535, A: 65535}}}
+	o := Output{
+		Image:  metadata.Image{Width: 1, Height: 2, Channels: 1, Palette: metadata.Palette{{R: 257}, {B: 65535, A: 65535}}},
+		Format: "png",
+	}
 	m, err := png.Decode(bytes.NewReader(written(t, o, []byte{1, 0})))
 	if p, ok := m.(*image.Paletted); !ok || p.Pix[0] != 1 || p.Palette[0] != (color.NRGBA{R: 1}) || color.NRGBAModel.Convert(p.Palette[1]) != (color.NRGBA{B: 255, A: 255}) {
 		t.Errorf("%v, %v", m, err)
@@ -87,10 +93,10 @@ func TestWritesPNGWithPalette(t *testing.T) {
 
 func TestRefusalNamesAFormat(t *testing.T) {
 	for facts, o := range map[string]Output{
-		"JPEG uint16 PNG cast depth": {Format: "jpeg", Type: dtype.Uint16, Channels: 3},
-		"PNG float32 PFM TIFF":       {Format: "png", Type: dtype.Float32, Channels: 1},
-		"PFM uint8 float32":          {Format: "pfm", Channels: 1},
-		"PAM 5 TIFF bands":           {Format: "pam", Channels: 5},
+		"JPEG uint16 PNG cast depth": {Image: metadata.Image{Type: dtype.Uint16, Channels: 3}, Format: "jpeg"},
+		"PNG float32 PFM TIFF":       {Image: metadata.Image{Type: dtype.Float32, Channels: 1}, Format: "png"},
+		"PFM uint8 float32":          {Image: metadata.Image{Channels: 1}, Format: "pfm"},
+		"PAM 5 TIFF bands":           {Image: metadata.Image{Channels: 5}, Format: "pam"},
 	} {
 		o.Width, o.Height = 1, 1
 		if err := o.Check(); !testfacts.States(err, strings.Fields(facts)...) || o.writes().Holds(o.Type, o.Channels, false) {

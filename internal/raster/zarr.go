@@ -46,7 +46,7 @@ func (o Output) zarr() zarr.Output {
 		Size:    pyramid.Size{Width: o.Width, Height: o.Height},
 		Samples: o.chunkSamples(),
 		Zarr2:   o.Format == "ome-zarr-0.4", Block: o.Block, BlockZ: o.BlockZ, Z: o.Z, Compression: o.Compression, Level: o.Level,
-		Labels: o.marksLabels(), Mask: o.AlphaFromMask && o.KeepsAll,
+		Labels: o.marksLabels(), Mask: o.Mask == metadata.MaskIsAlpha && o.KeepsAll,
 		Hasty: o.Stacked, // single pictures keep the bytes of their checkpoints
 	}
 	z.Describe(o.Meta)
@@ -62,7 +62,7 @@ func (o Output) zarr() zarr.Output {
 
 // marksLabels reports whether an OME-Zarr says that its samples are labels, which must be integers there.
 func (o Output) marksLabels() bool {
-	return (o.Image.Kind == metadata.Labels || o.Parent != nil) && !o.Type.IsFloat()
+	return (o.Kind == metadata.Labels || o.Parent != nil) && !o.Type.IsFloat()
 }
 
 // FormatAmong returns the format of the labels of an image.
@@ -88,7 +88,7 @@ func (o *Output) finishZarr() (notices notice.List) {
 		return nil
 	}
 	if o.marksLabels() {
-		o.Image.Kind, o.Filter = metadata.Labels, cmp.Or(o.Filter, pyramid.Nearest)
+		o.Kind, o.Filter = metadata.Labels, cmp.Or(o.Filter, pyramid.Nearest)
 		o.Corrections = append(o.Corrections, "mark of labels in Zarr")
 	}
 	if channels := o.Meta.Axes.Channels; o.NotRGB && (o.KeepsAll || o.Meta.Geo != nil) && len(channels) > 0 {

@@ -61,7 +61,7 @@ func TestZarrsOfMaps(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			got, notices := fmt.Sprint(in.Image.Map.CRS, " ", in.Image.Map.Transform, " ", in.Nodata), strings.Join(in.Notices.Lines(), "\n")
+			got, notices := fmt.Sprint(in.Map.CRS, " ", in.Map.Transform, " ", in.Nodata), strings.Join(in.Notices.Lines(), "\n")
 			if got != c.want || !strings.Contains(notices, c.notice) || c.notice == "" && notices != "" || len(in.Corrections) == 0 {
 				t.Errorf("%s with %+v: %q, %q, %q", name, c, got, notices, in.Corrections)
 			}
@@ -77,7 +77,7 @@ func TestGDALsArraysAreBands(t *testing.T) {
 	s.variable("z/Band2", "|u1", "2, 3", "yx", "7", `"scale_factor": 2,`, []byte{1, 2, 3, 4, 5, 6})
 	delete(s.files, "z/Band1/0.0")
 	in, got, err := s.read("z", Options{})
-	if err != nil || !bytes.Equal(got, []byte{7, 1, 7, 2, 7, 3, 7, 4, 7, 5, 7, 6}) || in.Image.Bands[1].Scale != 2 || in.Image.Map.Transform[1] != 10 {
+	if err != nil || !bytes.Equal(got, []byte{7, 1, 7, 2, 7, 3, 7, 4, 7, 5, 7, 6}) || in.Bands[1].Scale != 2 || in.Map.Transform[1] != 10 {
 		t.Errorf("%v, %+v, %v", got, in, err)
 	}
 }
@@ -114,9 +114,12 @@ func TestZarrKeepsMapsAndMasks(t *testing.T) {
 		{SRS: `LOCAL_CS["<own>"]`, Transform: []float64{1, 8, 6, 2, 6, -8}, Items: [][2]string{{"AREA_OR_POINT", "Point"}, {"a", "b"}}},
 		{Bands: []metadata.GDALBand{{Description: `"B8" & <b>`, Scale: 0.01, Unit: "K"}, {Scale: 2, Offset: -1}}},
 	} {
-		o := Output{Width: 35, Height: 3, Channels: 3, Type: dtype.Int16, Format: "cog", Alpha: true, AlphaFromMask: true}
+		o := Output{
+			Image:  metadata.Image{Width: 35, Height: 3, Channels: 3, Type: dtype.Int16, Alpha: true, Mask: metadata.MaskIsAlpha},
+			Format: "cog",
+		}
 		if i == 1 {
-			o.Alpha, o.AlphaFromMask, o.NotRGB, o.Nodata = false, false, true, "-5"
+			o.Alpha, o.Mask, o.NotRGB, o.Nodata = false, metadata.MaskUnused, true, "-5"
 		}
 		o.Meta.Geo, _ = g.Tags()
 		samples := make([]byte, o.Width*o.Height*o.PixelBytes())
@@ -128,8 +131,9 @@ func TestZarrKeepsMapsAndMasks(t *testing.T) {
 		for _, format := range []string{"ome-zarr", "ome-zarr-0.4"} {
 			s := convertedToZarr(t, Output{Format: format, Tiling: Tiling{Block: 16}, KeepsAll: true}, want, samples)
 			in, got, err := s.read("z", keep)
-			if err != nil || !bytes.Equal(got, samples) || !reflect.DeepEqual(in.Meta.Geo, want.Meta.Geo) || !reflect.DeepEqual(in.Image, want.Image) ||
-				in.Mask != want.Mask || in.NotRGB != want.NotRGB || in.Notices != nil {
+			sameTags := reflect.DeepEqual(in.Meta.Geo, want.Meta.Geo)
+			in.Meta = want.Meta
+			if err != nil || !bytes.Equal(got, samples) || !sameTags || !reflect.DeepEqual(in.Image, want.Image) || in.Notices != nil {
 				t.Errorf("%d as %s: %v, %q\n%+v\n%+v", i, format, err, in.Notices, in.Image, want.Image)
 			}
 		}
@@ -140,7 +144,7 @@ func TestLabelsFollowTheirImage(t *testing.T) {
 	t.Parallel()
 	parent := &zarr.Parent{Axes: "czyx", Levels: 3, X: metadata.Axis{Size: 16, Step: 0.5, Unit: "µm"}, Y: metadata.Axis{Size: 8, Step: 0.5, Unit: "µm"}}
 	samples := bytes.Repeat([]byte{10, 90}, 16)
-	s := convertedToZarr(t, Output{Format: "ome-zarr", Parent: parent}, Info{Width: 8, Height: 4, Channels: 1}, samples)
+	s := convertedToZarr(t, Output{Format: "ome-zarr", Parent: parent}, Info{Image: metadata.Image{Width: 8, Height: 4, Channels: 1}}, samples)
 	in, got, err := s.read("z", Options{Level: 2})
 	if err != nil || !in.HasLabels() || !bytes.Equal(got, []byte{10, 10}) || in.Meta.PixelSize().X != 4 || s.files["z/0/c/0/0/0/0"] == nil {
 		t.Errorf("%v, %+v, %v", got, in, err)

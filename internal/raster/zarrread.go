@@ -164,10 +164,13 @@ func (m zarrPage) header(o Options) (*header, error) {
 	found := m.Search(level, o.listZarr, o.Chunks)
 	page := max(1, o.Page) - 1
 	p := m.Plane(level, page)
-	h.Info = Info{Width: p.Width, Height: p.Height, Meta: m.first, Chunks: found, Notices: slices.Clone(m.Notices)}
+	h.Info = Info{
+		Image:  metadata.Image{Width: p.Width, Height: p.Height, Meta: m.first},
+		Chunks: found, Notices: slices.Clone(m.Notices),
+	}
 	h.Corrections = slices.Clone(m.Corrections)
 	if m.Labels {
-		h.Image.Kind = metadata.Labels
+		h.Kind = metadata.Labels
 	}
 	if o.Chunks == zarr.Unsearched && o.Policy.Depth != samples.StoredValue { // later openings save the request
 		h.Notices.Add(zarr.LabelsNotices(m.labels())...)
@@ -248,9 +251,9 @@ func (m *zarrImage) sizes(o Options) (levels [][2]int) {
 
 // layout treats samples as those of a .npy.
 func (m *zarrImage) layout(p *zarr.Plane) samples.Layout {
-	l := bandsOf(m.Bands, 8*m.Size)
+	l := samples.Plain(m.Bands, 8*m.Size)
 	if m.Alpha {
-		l = bandsOf(m.Bands-1, 8*m.Size)
+		l = samples.Plain(m.Bands-1, 8*m.Size)
 		l.Masked = m.Masked
 	}
 	if m.Alpha && !m.Masked {
@@ -294,7 +297,10 @@ func describeZarr(src *io.SectionReader, d *Description) error {
 
 // setArray describes the pages and samples of an array.
 func (d *Description) setArray(m *zarr.Image) {
-	d.Pages, d.Labels, d.meta = m.Pages(), m.Labels, m.Metadata(0, 0)
+	d.Pages, d.Image.Meta = m.Pages(), m.Metadata(0, 0)
+	if m.Labels {
+		d.Image.Kind = metadata.Labels
+	}
 	d.LabelFolders = m.LabelFolders
 	d.Axes = slices.DeleteFunc(slices.Clone(m.Axes), func(a zarr.Axis) bool { return a.Size == 1 })
 	d.Samples = Samples{Type: m.Name, Bands: m.Bands, Alpha: m.Alpha, Planar: m.Bands > 1 && !m.Plane(0, 0).Interleaved}

@@ -224,7 +224,10 @@ func TestZarrLevelsAndMetadata(t *testing.T) {
 		if err != nil || in.Width != 9 || in.Height != 6 || in.Type.At(got, 2*(5*9+8)+1) != c.zarrSample(4, 1, 10, 16) {
 			t.Fatalf("%s: level 1 is wrong: %v", name, err)
 		}
-		out := Output{Format: "ome-zarr", Width: in.Width, Height: in.Height, Channels: in.Channels, Type: in.Type}
+		out := Output{
+			Image:  metadata.Image{Width: in.Width, Height: in.Height, Channels: in.Channels, Type: in.Type},
+			Format: "ome-zarr",
+		}
 		out.Carry(in, metadata.Identity, false)
 		window := [2]float64{3, 90}
 		if want := (metadata.Axes{
@@ -235,7 +238,7 @@ func TestZarrLevelsAndMetadata(t *testing.T) {
 			t.Errorf("%s: axes %+v, want %+v", name, *out.Meta.Axes, want)
 		}
 		d, err := Describe(s.root(name), name)
-		if err != nil || d.Pages != 6 || len(d.Axes) != 2 || len(d.Levels) != 2 || d.Bands != 2 || d.PixelSize == nil || d.PixelSize.Y != 0.25 {
+		if err != nil || d.Pages != 6 || len(d.Axes) != 2 || len(d.Levels) != 2 || d.Bands != 2 || d.Image.PixelSize == nil || d.Image.PixelSize.Y != 0.25 {
 			t.Errorf("%s: described as %+v, %v", name, d, err)
 		}
 		if _, _, err := s.read(name, Options{}); !errors.As(err, new(*PagesError)) {
@@ -350,8 +353,8 @@ func writtenFiles(t *testing.T, o Output) (*linkedFiles, []byte) {
 func TestZarrRoundTrip(t *testing.T) {
 	t.Parallel()
 	for i, o := range []Output{
-		{Channels: 3}, {Channels: 4, Alpha: true}, {Channels: 2, Alpha: true, Type: dtype.Uint16}, {Channels: 4, Type: dtype.Int64},
-		{Channels: 1, Nodata: "0"}, {Channels: 2, Type: dtype.Int16, Nodata: "-9999"},
+		{Image: metadata.Image{Channels: 3}}, {Image: metadata.Image{Channels: 4, Alpha: true}}, {Image: metadata.Image{Channels: 2, Alpha: true, Type: dtype.Uint16}}, {Image: metadata.Image{Channels: 4, Type: dtype.Int64}},
+		{Image: metadata.Image{Channels: 1, Nodata: "0"}}, {Image: metadata.Image{Channels: 2, Type: dtype.Int16, Nodata: "-9999"}},
 	} {
 		o.Format, o.Width, o.Height, o.Block = []string{"ome-zarr", "ome-zarr-0.4"}[i%2], 37, 21, 16
 		s, want := writtenFiles(t, o)

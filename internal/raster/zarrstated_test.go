@@ -60,10 +60,10 @@ func (s *linkedFiles) readWithin(t *testing.T, folder string, o Options) (Info, 
 }
 
 func placeOf(in Info) string {
-	if in.Image.Map == nil {
+	if in.Map == nil {
 		return ""
 	}
-	return fmt.Sprint(in.Image.Map.CRS, " ", in.Image.Map.Transform)
+	return fmt.Sprint(in.Map.CRS, " ", in.Map.Transform)
 }
 
 // namesFact reports whether the notices have a fact, or are empty if it is "".
@@ -88,7 +88,7 @@ func TestUnitsOfZarrCoordinates(t *testing.T) {
 		s.variable("z/x", "<f8", "3", "x", "null", unit, []float64{5, 15, 25})
 		s.variable("z/y", "<f4", "2", "y", "null", unit, []float32{95, 85})
 		in, _ := s.readWithin(t, "z", Options{})
-		if fmt.Sprint(in.Image.Map.Transform) != c.want || !namesFact(in.Notices, c.notice) ||
+		if fmt.Sprint(in.Map.Transform) != c.want || !namesFact(in.Notices, c.notice) ||
 			slices.Contains(in.Corrections, "units in Zarr") != (c.want != same) {
 			t.Errorf("%+v: %s, %q, %q", c, placeOf(in), in.Notices, in.Corrections)
 		}
@@ -101,7 +101,10 @@ func TestSpellingsOfUnitsInZarr(t *testing.T) {
 		text := "ImageJ=1\nunit=" + unit + "\n\x00"
 		exif, _ := binary.Append([]byte("II*\x00\x08\x00\x00\x00\x01\x00\x0e\x01\x02\x00"),
 			binary.LittleEndian, []int32{int32(len(text)), 26, 0})
-		in, o := Info{Width: 1, Height: 1, Channels: 1}, Output{Format: "ome-zarr", Width: 1, Height: 1, Channels: 1}
+		in, o := Info{Image: metadata.Image{Width: 1, Height: 1, Channels: 1}}, Output{
+			Image:  metadata.Image{Width: 1, Height: 1, Channels: 1},
+			Format: "ome-zarr",
+		}
 		in.Meta = metadata.Metadata{EXIF: append(exif, text...), Resolution: &metadata.Resolution{X: 0.5, Y: 0.5}}
 		notices := o.Carry(in, metadata.Identity, false)
 		got, _ := convertedToZarr(t, o, in, []byte{1}).readWithin(t, "z", Options{})
@@ -258,13 +261,13 @@ func TestNamesOfZarrBands(t *testing.T) {
 			s.files[fmt.Sprint("z/c/", i)] = chunk
 		}
 		in, _ := s.readWithin(t, "z", Options{})
-		if !slices.Equal(in.Image.Names(), []string{"red", "grün", "nir"}) || !slices.Contains(in.Corrections, "names of bands in Zarr") {
-			t.Errorf("%s: %q, %q, %q", c.fields, in.Image.Names(), in.Notices, in.Corrections)
+		if !slices.Equal(in.Names(), []string{"red", "grün", "nir"}) || !slices.Contains(in.Corrections, "names of bands in Zarr") {
+			t.Errorf("%s: %q, %q, %q", c.fields, in.Names(), in.Notices, in.Corrections)
 		}
 		for cut := range c.chunks[0] {
 			s.files["z/c/0"] = c.chunks[0][:cut]
-			if in, _ := s.readWithin(t, "z", Options{}); in.Image.Names() != nil || in.Notices == nil {
-				t.Errorf("%s cut at %d: %q", c.fields, cut, in.Image.Names())
+			if in, _ := s.readWithin(t, "z", Options{}); in.Names() != nil || in.Notices == nil {
+				t.Errorf("%s cut at %d: %q", c.fields, cut, in.Names())
 			}
 		}
 	}
@@ -272,7 +275,7 @@ func TestNamesOfZarrBands(t *testing.T) {
 
 func TestZarrStatesPlaceForXarray(t *testing.T) {
 	t.Parallel()
-	in := Info{Width: 35, Height: 3, Channels: 1}
+	in := Info{Image: metadata.Image{Width: 35, Height: 3, Channels: 1}}
 	crs, _ := metadata.CRSAsWKT("EPSG:32633+5773")
 	in.Meta.Geo, _ = metadata.GDAL{SRS: crs, Transform: []float64{700, 18, 0, 900, 0, -10}}.Tags()
 	for format, file := range map[string]string{"ome-zarr": "zarr.json", "ome-zarr-0.4": ".zattrs"} {
@@ -325,7 +328,7 @@ func TestColoursAndPropertiesOfLabels(t *testing.T) {
 		changed, copied, kept bool
 	}{{"ome-zarr", false, false, true}, {"ome-zarr", true, true, true}, {"ome-zarr", true, false, false},
 		{"tiff", false, true, false}, {"png", false, true, false}} {
-		o := Output{Format: c.format, Width: 3, Height: 2, Channels: 1}
+		o := Output{Image: metadata.Image{Width: 3, Height: 2, Channels: 1}, Format: c.format}
 		in.Meta.Picture.Copied = c.copied
 		notices := o.Carry(in, metadata.Identity, c.changed)
 		if slices.Contains(o.Meta.Texts, in.Meta.Texts[0]) != c.kept || slices.Contains(o.Corrections, zarr.LegendKeyword) != c.kept ||

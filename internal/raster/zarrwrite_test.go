@@ -19,7 +19,10 @@ func TestZarrKeepsSamples(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(1, 2))
 	for i, typ := range slices.Concat(allTypes, allTypes) {
-		o := Output{Width: 1 + random.IntN(70), Height: 1 + random.IntN(40), Channels: 1 + random.IntN(5), Type: typ, Tiling: Tiling{Block: 16}, Scratch: temporary}
+		o := Output{
+			Image:  metadata.Image{Width: 1 + random.IntN(70), Height: 1 + random.IntN(40), Channels: 1 + random.IntN(5), Type: typ},
+			Tiling: Tiling{Block: 16}, Scratch: temporary,
+		}
 		o.Format, o.Nodata = []string{"ome-zarr", "ome-zarr-0.4"}[i/len(allTypes)], []dtype.Nodata{"", "7", ""}[i%3]
 		all := o.writes().Compressions
 		o.Compression, o.Level = all[i%len(all)].Name, all[i%len(all)].Least
@@ -50,7 +53,10 @@ func TestZarrKeepsSamples(t *testing.T) {
 // Viewers show 12 bits in their own range, and levels of odd sizes on the same ground.
 func TestZarrTellsViewers(t *testing.T) {
 	t.Parallel()
-	o := Output{Width: 33, Height: 2, Channels: 1, Type: dtype.Uint16, Nodata: "65535", Format: "ome-zarr-0.4", Tiling: Tiling{Block: 16, Filter: pyramid.Nearest}, Scratch: temporary}
+	o := Output{
+		Image:  metadata.Image{Width: 33, Height: 2, Channels: 1, Type: dtype.Uint16, Nodata: "65535"},
+		Format: "ome-zarr-0.4", Tiling: Tiling{Block: 16, Filter: pyramid.Nearest}, Scratch: temporary,
+	}
 	o.Meta.Axes = &metadata.Axes{X: metadata.Axis{Step: 16, Origin: 108, Unit: "µm"}}
 	row := slices.Concat(bytes.Repeat([]byte{100, 0}, 11), bytes.Repeat([]byte{0xff, 0x0f}, 11), bytes.Repeat([]byte{0xff}, 22))
 	var got struct {
@@ -101,9 +107,12 @@ func TestZarrChannelsReachTIFFs(t *testing.T) {
 	for i, c := range []struct {
 		in  Info
 		rgb bool
-	}{{open(Output{Meta: named}), false}, {open(Output{Type: dtype.Uint16}), true}, {plain("|u1"), true}, {plain("<u2"), false}} {
+	}{{open(Output{Image: metadata.Image{Meta: named}}), false}, {open(Output{Image: metadata.Image{Type: dtype.Uint16}}), true}, {plain("|u1"), true}, {plain("<u2"), false}} {
 		for _, format := range []string{"tiff", "cog", "ome-tiff", "npy", "ome-zarr"} {
-			o := Output{Width: c.in.Width, Height: c.in.Height, Channels: 3, Type: c.in.Type, Format: format, Scratch: temporary}
+			o := Output{
+				Image:  metadata.Image{Width: c.in.Width, Height: c.in.Height, Channels: 3, Type: c.in.Type},
+				Format: format, Scratch: temporary,
+			}
 			notices, pixels := strings.Join(o.Carry(c.in, metadata.Identity, false).Lines(), "\n"), make([]byte, o.Width*o.Height*o.PixelBytes())
 			if strings.Contains(notices, "EXIF") || strings.Contains(notices, "became red") != (!c.rgb && (format == "tiff" || format == "cog")) {
 				t.Errorf("%d as %s: %s", i, format, notices)

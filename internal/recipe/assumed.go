@@ -3,7 +3,7 @@ package recipe
 import (
 	"slices"
 
-	"halorun/internal/codec/samples"
+	"halorun/internal/codec/metadata"
 	"halorun/internal/raster"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
@@ -14,7 +14,7 @@ import (
 func (q Request) assume(chain kernels.Chain, info raster.Info, reading raster.Reading) (p *Picture, err error) {
 	ops := chain.Open()
 	alike := kindOf(info)
-	if info.Mask == samples.MaskIsAlpha {
+	if info.Mask == metadata.MaskIsAlpha {
 		alike.Bands--
 	}
 	same, masks := slices.Repeat([]Kind{alike}, len(ops)), slices.Repeat([]Kind{{Type: dtype.Uint8, Bands: 1}}, len(ops))

@@ -42,7 +42,10 @@ func resultOf(t *testing.T, r recipe.Recipe, in *raster.Reader) (result, notices
 
 // blank writes a black picture with metadata.
 func blank(t *testing.T, format string, m metadata.Metadata) string {
-	o := raster.Output{Format: format, Width: 16, Height: 8, Channels: 1, Quality: raster.UsualQuality(format), Meta: m}
+	o := raster.Output{
+		Image:  metadata.Image{Width: 16, Height: 8, Channels: 1, Meta: m},
+		Format: format, Quality: raster.UsualQuality(format),
+	}
 	return write(t, o, func(put func(int, [][]byte) error) error {
 		return put(0, slices.Repeat([][]byte{make([]byte, o.Width)}, o.Height))
 	})
@@ -56,12 +59,12 @@ func checkSize(t *testing.T, path string, x, y, z float64) {
 	defer f.Close()
 	d, err := raster.Describe(f, path)
 	must(t, err)
-	s := d.PixelSize
+	s := d.Image.PixelSize
 	if s == nil || s.Unit != "µm" || s.Source == "resolution" || math.Abs(s.X/x-1)+math.Abs(s.Y/y-1) > 1e-6 {
 		t.Errorf("%s has pixels of %+v instead of %v × %v µm", d.Format, s, x, y)
 	}
-	if (d.StepZ == nil) != (z == 0) || z > 0 && *d.StepZ != (metadata.StepZ{Size: z, Unit: "µm"}) {
-		t.Errorf("%s has the z step %+v instead of %v µm", d.Format, d.StepZ, z)
+	if d.Image.Z.Step != z || z > 0 && d.Image.Z.Unit != "µm" {
+		t.Errorf("%s has the z step %+v instead of %v µm", d.Format, d.Image.Z, z)
 	}
 }
 

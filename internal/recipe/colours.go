@@ -14,7 +14,7 @@ func (r Recipe) canvas(in raster.Info, chain kernels.Chain) kernels.Canvas {
 	// Programs that read arrays rely on their shape.
 	c := kernels.Canvas{Colours: in.Channels, In: in.Space, KeepsGrey: f.Writes.Channels == 1 || f.Data && f.Writes.Channels == 0}
 	c.Pixel, c.KeepsAll = kernels.Pixel{Type: in.Type, Alpha: in.Alpha, Nodata: in.Nodata}, r.keepsAll(chain)
-	c.Measurements, c.Labels, c.Names = in.Image.Kind == metadata.Measurements, in.Image.Kind == metadata.Labels, in.Image.Names()
+	c.Measurements, c.Labels, c.Names = in.Kind == metadata.Measurements, in.Kind == metadata.Labels, in.Names()
 	c.With, c.World = in.With, World(in, chain.Units())
 	if in.Narrowed {
 		c.Names = in.AllNames

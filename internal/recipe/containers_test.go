@@ -97,7 +97,7 @@ type part struct {
 func eachBand(of func(metadata.Meaning) any) func(raster.Info) any {
 	return func(in raster.Info) any {
 		var all []any
-		for _, b := range in.Image.Bands {
+		for _, b := range in.Bands {
 			if b != (metadata.Meaning{}) && of(b) != of(metadata.Meaning{}) {
 				all = append(all, of(b))
 			}
@@ -109,11 +109,11 @@ func eachBand(of func(metadata.Meaning) any) func(raster.Info) any {
 var parts = map[string]part{
 	"alpha":  {"alpha", true, func(in raster.Info) any { return in.Alpha }},
 	"nodata": {"missing", true, func(in raster.Info) any { return in.Nodata }},
-	"kind":   {"labels|names|alpha", true, func(in raster.Info) any { return max(in.Image.Kind, metadata.Channels) }},
+	"kind":   {"labels|names|alpha", true, func(in raster.Info) any { return max(in.Kind, metadata.Channels) }},
 	"names":  {"names", false, eachBand(func(b metadata.Meaning) any { return b.Name })},
 	"scale":  {"scale", false, eachBand(func(b metadata.Meaning) any { return [2]float64{b.Scale, b.Offset} })},
 	"place": {"GeoTIFF|CRS", false, func(in raster.Info) any {
-		if m := in.Image.Map; m != nil && m.Transform != nil {
+		if m := in.Map; m != nil && m.Transform != nil {
 			return fmt.Sprintf("%s %.9g", m.CRS, m.Transform)
 		}
 		return nil
@@ -154,7 +154,7 @@ func compare(t *testing.T, got, want, notices string) (alike bool) {
 // randomImage writes an image of a kind, and returns operations that suit it.
 func randomImage(t *testing.T, rng *rand.Rand, kind metadata.Kind) (path string, ops []string) {
 	pick := func(n int) bool { return rng.IntN(n) == 0 }
-	o := raster.Output{Width: 20 + rng.IntN(20), Height: 20 + rng.IntN(20), Format: "tiff", Channels: 1}
+	o := raster.Output{Image: metadata.Image{Width: 20 + rng.IntN(20), Height: 20 + rng.IntN(20), Channels: 1}, Format: "tiff"}
 	o.Type = []dtype.Type{dtype.Uint8, dtype.Uint16, dtype.Int16, dtype.Float32}[rng.IntN(4)]
 	ops = []string{"blur:size=3", "resize:width=60%", "otsu", "sobel", "crop:x=3,y=2", "flip", "calc:expr=b1*2"}
 	var g metadata.GDAL
@@ -253,7 +253,10 @@ func TestMaskedSamplesDoNotCount(t *testing.T) {
 				samples[2*i], samples[2*i+1] = hidden, 0
 			}
 		}
-		o := raster.Output{Width: side, Height: side, Format: "tiff", Channels: 2, Alpha: true, AlphaFromMask: true}
+		o := raster.Output{
+			Image:  metadata.Image{Width: side, Height: side, Channels: 2, Alpha: true, Mask: metadata.MaskIsAlpha},
+			Format: "tiff",
+		}
 		paths = append(paths, write(t, o, func(put func(int, [][]byte) error) error {
 			return put(0, slices.Collect(slices.Chunk(samples, 2*side)))
 		}))
@@ -274,7 +277,7 @@ func TestMaskedSamplesDoNotCount(t *testing.T) {
 }
 
 func TestPositionsThatAreNames(t *testing.T) {
-	o := raster.Output{Width: 1, Height: 1, Format: "tiff", Channels: 4}
+	o := raster.Output{Image: metadata.Image{Width: 1, Height: 1, Channels: 4}, Format: "tiff"}
 	o.Meta.Geo, _ = metadata.GDAL{Bands: []metadata.GDALBand{{Description: "B02", Scale: 1}, {Description: "B8", Scale: 1}}}.Tags()
 	path := write(t, o, func(put func(int, [][]byte) error) error { return put(0, [][]byte{{1, 2, 3, 4}}) })
 	if _, notices := converted(t, path, "tiff", "calc:expr=B2"); !strings.Contains(notices, `band("B02")`) {
@@ -286,7 +289,10 @@ func TestPositionsThatAreNames(t *testing.T) {
 }
 
 func TestLossesHaveOneLine(t *testing.T) {
-	o := raster.Output{Width: 1, Height: 1, Format: "tiff", Channels: 2, Type: dtype.Uint16, Alpha: true, Nodata: "5"}
+	o := raster.Output{
+		Image:  metadata.Image{Width: 1, Height: 1, Channels: 2, Type: dtype.Uint16, Alpha: true, Nodata: "5"},
+		Format: "tiff",
+	}
 	path := write(t, o, func(put func(int, [][]byte) error) error { return put(0, [][]byte{{1, 2, 3, 4}}) })
 	for format, want := range map[string]string{"tiff": "16 bits.*alpha.*missing samples.*keep-all", "jpeg": ""} {
 		r := recipe.Recipe{Ops: []string{"blur"}, Format: format, Read: raster.Options{MaxPixels: 1}}

@@ -5,7 +5,6 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
-	"halorun/internal/codec/samples"
 	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/kernels"
@@ -53,11 +52,11 @@ func (p *Picture) noteMeaning(chain kernels.Chain, did kernels.Adapted) {
 			Advise("use nearest or mode"))
 		p.Output.Filter, did.Picked = pyramid.Nearest, true
 	}
-	if p.Input.Mask == samples.MaskIsAlpha && chain.SeesHidden() && !p.findsObjects && !p.RunsCode() {
+	if p.Input.Mask == metadata.MaskIsAlpha && chain.SeesHidden() && !p.findsObjects && !p.RunsCode() {
 		p.Input.Notices.Add(notice.Of("the mask counts as alpha, so operations may see the samples under it").
 			Keeps("nodata=file", "them out"))
 	}
-	if canvas := p.Canvas; p.Input.Image.Kind == metadata.Channels && canvas.Colours == 3 {
+	if canvas := p.Canvas; p.Input.Kind == metadata.Channels && canvas.Colours == 3 {
 		canvas.Measurements = true
 		if apart, _ := chain.Adapt(canvas); apart.Unmixed && !did.Unmixed || len(apart.Notices) > len(did.Notices) {
 			p.Input.Notices.Add(notice.Of("three channels were mixed as RGB, although they may not be colours").

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"testing"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/rowbuf"
@@ -102,7 +103,7 @@ func painted(t *testing.T, o raster.Output, sample func(x, y, band int) float64)
 
 // dots returns a mask that is 1 at some pixels.
 func dots(t *testing.T, width, height int, at ...[2]int) string {
-	return painted(t, raster.Output{Width: width, Height: height}, func(x, y, _ int) float64 {
+	return painted(t, raster.Output{Image: metadata.Image{Width: width, Height: height}}, func(x, y, _ int) float64 {
 		return float64(slices.Index(at, [2]int{x, y}) + 1)
 	})
 }
@@ -112,7 +113,7 @@ func (r *recorder) places() string {
 }
 
 func TestMaskChoosesBlocks(t *testing.T) {
-	in := painted(t, raster.Output{Width: 96, Height: 64, Meta: onMap("EPSG:32633", 10)}, func(x, y, _ int) float64 { return 1 })
+	in := painted(t, raster.Output{Image: metadata.Image{Width: 96, Height: 64, Meta: onMap("EPSG:32633", 10)}}, func(x, y, _ int) float64 { return 1 })
 	fine := dots(t, 288, 192, [2]int{95, 96})
 	for _, c := range []struct{ name, mask, op, want string }{
 		{"one fine pixel", fine, "invert", "[[32 0]]"},
@@ -123,11 +124,11 @@ func TestMaskChoosesBlocks(t *testing.T) {
 		{"resize", fine, "resize:width=200%", "[[64 32]]"},
 		{"half a turn", fine, "rotate:angle=180", "[[0 64]]"},
 		{"shear", dots(t, 96, 64, [2]int{30, 20}), "affine:matrix=1 1 0;0 1 0", "[[0 32]]"},
-		{"on the map", painted(t, raster.Output{Width: 2, Height: 1, Meta: onMap("EPSG:32633", 320)}, func(x, _, _ int) float64 { return 1 }), "invert", "[[0 0] [0 32]]"},
-		{"nodata", painted(t, raster.Output{Width: 3, Height: 2, Type: dtype.Float32, Nodata: "-1"}, func(x, y, _ int) float64 {
+		{"on the map", painted(t, raster.Output{Image: metadata.Image{Width: 2, Height: 1, Meta: onMap("EPSG:32633", 320)}}, func(x, _, _ int) float64 { return 1 }), "invert", "[[0 0] [0 32]]"},
+		{"nodata", painted(t, raster.Output{Image: metadata.Image{Width: 3, Height: 2, Type: dtype.Float32, Nodata: "-1"}}, func(x, y, _ int) float64 {
 			return [2][3]float64{{-1, 0, 0.25}, {-2, -1, -1}}[y][x]
 		}), "invert", "[[0 64] [32 0]]"},
-		{"alpha", painted(t, raster.Output{Width: 3, Height: 2, Channels: 4, Alpha: true}, func(x, y, band int) float64 {
+		{"alpha", painted(t, raster.Output{Image: metadata.Image{Width: 3, Height: 2, Channels: 4, Alpha: true}}, func(x, y, band int) float64 {
 			return [3][4]float64{{0, 0, 0, 255}, {9, 9, 9, 0}, {0, 0, float64(y), 1}}[x][band]
 		}), "invert", "[[32 64]]"},
 	} {
@@ -140,8 +141,8 @@ func TestMaskChoosesBlocks(t *testing.T) {
 
 func TestMaskBesideInput(t *testing.T) {
 	one := func(int, int, int) float64 { return 1 }
-	in, far := painted(t, raster.Output{Width: 96, Height: 64, Meta: onMap("EPSG:32633", 10)}, one), onMap("EPSG:32633", -10)
-	run := runMasked(t, in, painted(t, raster.Output{Width: 8, Height: 8, Meta: far}, one), "exec:command=a,block=32")
+	in, far := painted(t, raster.Output{Image: metadata.Image{Width: 96, Height: 64, Meta: onMap("EPSG:32633", 10)}}, one), onMap("EPSG:32633", -10)
+	run := runMasked(t, in, painted(t, raster.Output{Image: metadata.Image{Width: 8, Height: 8, Meta: far}}, one), "exec:command=a,block=32")
 	if len(run.blocks) > 0 || !strings.Contains(run.notices, "overlap") {
 		t.Errorf("the blocks at %s; %s", run.places(), run.notices)
 	}
@@ -150,7 +151,7 @@ func TestMaskBesideInput(t *testing.T) {
 // Blocks get the same samples as without a mask, also in the trial call. The rest is neither decoded nor computed.
 func TestMaskChangesNoBlock(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testsample.Seed(t), 0))
-	in := painted(t, raster.Output{Width: 640, Height: 160, Channels: 3}, func(int, int, int) float64 { return float64(rng.IntN(256)) })
+	in := painted(t, raster.Output{Image: metadata.Image{Width: 640, Height: 160, Channels: 3}}, func(int, int, int) float64 { return float64(rng.IntN(256)) })
 	for _, before := range []string{"", "blur:size=9", "resize:width=47%,filter=area", "crop:x=5,y=3 flip", "otsu"} {
 		ops := append(strings.Fields(before), fmt.Sprintf("exec:command=a,block=16,halo=%d", rng.IntN(6)))
 		whole, masked := runMasked(t, in, "", ops...), runMasked(t, in, dots(t, 80, 20, [2]int{1 + rng.IntN(79), 1 + rng.IntN(19)}), ops...)

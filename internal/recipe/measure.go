@@ -53,7 +53,7 @@ func (p *Picture) measuringNotices(info raster.Info) (notices notice.List) {
 	if !p.Stages[0].Measures() {
 		return nil
 	}
-	if slices.ContainsFunc(info.Image.Bands, metadata.Meaning.IsScaled) {
+	if slices.ContainsFunc(info.Bands, metadata.Meaning.IsScaled) {
 		notices.Add(notice.Of("the table has the stored numbers of IMAGE, although its bands have a scale or an offset").
 			Use("unscale", "{} applies them"))
 	}

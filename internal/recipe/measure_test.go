@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/raster"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
@@ -16,12 +17,12 @@ func TestSwappedImageAndLabels(t *testing.T) {
 		labels kernels.Partner
 		hint   bool
 	}{
-		{raster.Info{Channels: 1, Type: dtype.Uint16}, kernels.Partner{Bands: 3}, true},
-		{raster.Info{Channels: 3}, kernels.Partner{Bands: 3}, false},
-		{raster.Info{Channels: 1, Classes: true}, kernels.Partner{Bands: 1}, true},
-		{raster.Info{Channels: 1, Classes: true}, kernels.Partner{Bands: 1, Labels: true}, false},
-		{raster.Info{Channels: 1, Type: dtype.Uint32}, kernels.Partner{Bands: 1, Pixel: kernels.Pixel{Type: dtype.Uint16}}, true},
-		{raster.Info{Channels: 1, Type: dtype.Uint16}, kernels.Partner{Bands: 1, Pixel: kernels.Pixel{Type: dtype.Uint32}}, false},
+		{raster.Info{Image: metadata.Image{Channels: 1, Type: dtype.Uint16}}, kernels.Partner{Bands: 3}, true},
+		{raster.Info{Image: metadata.Image{Channels: 3}}, kernels.Partner{Bands: 3}, false},
+		{raster.Info{Image: metadata.Image{Channels: 1, Classes: true}}, kernels.Partner{Bands: 1}, true},
+		{raster.Info{Image: metadata.Image{Channels: 1, Classes: true}}, kernels.Partner{Bands: 1, Labels: true}, false},
+		{raster.Info{Image: metadata.Image{Channels: 1, Type: dtype.Uint32}}, kernels.Partner{Bands: 1, Pixel: kernels.Pixel{Type: dtype.Uint16}}, true},
+		{raster.Info{Image: metadata.Image{Channels: 1, Type: dtype.Uint16}}, kernels.Partner{Bands: 1, Pixel: kernels.Pixel{Type: dtype.Uint32}}, false},
 	} {
 		in := c.image
 		in.Width, in.Height, in.Format, in.With = 60, 50, "tiff", kernels.Partners{c.labels}

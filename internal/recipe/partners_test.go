@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/raster"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
@@ -13,7 +14,7 @@ import (
 // Partners change neither the stages in which operations end nor the columns that are read, and no result has them.
 func TestStagesWithPartners(t *testing.T) {
 	const code = "exec:command=a,block=16,type=uint8,bands=1"
-	alone := raster.Info{Width: 60, Height: 50, Channels: 1, Depth: 8, Format: "tiff"}
+	alone := raster.Info{Image: metadata.Image{Width: 60, Height: 50, Channels: 1}, Depth: 8, Format: "tiff"}
 	wide := alone
 	wide.With = kernels.Partners{{Name: "mask", Pixel: kernels.Pixel{Type: dtype.Uint16, Alpha: true}, Bands: 2}}
 	describe := func(chain string, in raster.Info, direct bool) string {

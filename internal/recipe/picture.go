@@ -70,13 +70,13 @@ func (p *Picture) Carry(info raster.Info) (notices notice.List) {
 		info.Meta.Colours, info.Palette, info.Intensities, info.NotRGB = nil, nil, false, false
 	}
 	// The levels of whatever is computed from labels are picked, too.
-	info.Classes, info.Image.Kind = info.HasLabels() && !p.findsObjects, p.kind
+	info.Classes, info.Kind = info.HasLabels() && !p.findsObjects, p.kind
 	// A mask has only whole pixels, and says nothing of a value.
 	if codeNamesNodata(p.Stages) || p.RunsCode() && p.Output.Channels > 1 && p.Output.Nodata != info.Nodata {
-		info.Tag = max(info.Tag, raster.Tagged)
+		info.Tag = max(info.Tag, metadata.Tagged)
 	}
 	notices = append(p.Output.Carry(info, p.place, !p.moves), p.measuringNotices(info)...)
-	if slices.ContainsFunc(p.calculated, func(n int) bool { return n <= len(info.Image.Bands) && info.Image.Bands[n-1].IsScaled() }) {
+	if slices.ContainsFunc(p.calculated, func(n int) bool { return n <= len(info.Bands) && info.Bands[n-1].IsScaled() }) {
 		notices.Add(notice.Notice{Fact: kernels.ScaleIgnored("INPUT")})
 	}
 	if p.mapNotices != nil && info.IsMap() {

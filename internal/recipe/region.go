@@ -196,7 +196,8 @@ func (p *Picture) DescribedBy(planes *raster.Stack, plane int) (*Picture, error)
 	}
 	defer described.Close()
 	own, in := *p, described.Info()
-	own.Input.Meta, own.Input.Image, own.Input.WithBands = in.Meta, in.Image, in.WithBands
+	own.Input.Image, own.Input.WithBands = in.Image, in.WithBands
+	own.Input.Width, own.Input.Height = p.Input.Width, p.Input.Height
 	return &own, nil
 }
 

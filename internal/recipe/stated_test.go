@@ -32,7 +32,7 @@ func described(text string) metadata.Metadata {
 func TestChannelsTakenForRGB(t *testing.T) {
 	hyperstack, _ := pagesFile(t, "ImageJ=1.54\nimages=3\nchannels=3\n", 3)
 	colours, _ := pagesFile(t, omeWith("XYCZT", 1, "Red", "Green", "Blue"), 3)
-	photo := painted(t, raster.Output{Width: 4, Height: 4, Channels: 3}, func(x, _, _ int) float64 { return float64(x) })
+	photo := painted(t, raster.Output{Image: metadata.Image{Width: 4, Height: 4, Channels: 3}}, func(x, _, _ int) float64 { return float64(x) })
 	for _, c := range []struct {
 		path, settings, chain string
 		told                  bool
@@ -61,7 +61,7 @@ func TestChannelsStoredAsAlpha(t *testing.T) {
 		{4, "a photo", "", false}, {4, "a photo", "yxc", true}, {2, "a photo", "yxc", true},
 		{4, `{"axes": "YXC"}`, "", true}, {4, `{"axes": "CYXS"}`, "", false},
 	} {
-		o := raster.Output{Width: 4, Height: 4, Channels: c.bands, Alpha: true, Meta: described(c.description)}
+		o := raster.Output{Image: metadata.Image{Width: 4, Height: 4, Channels: c.bands, Alpha: true, Meta: described(c.description)}}
 		path := painted(t, o, func(_, _, band int) float64 { return float64(band) })
 		f, err := local.OpenInput(t.Context(), path)
 		must(t, err)
@@ -85,7 +85,7 @@ func TestCalibrationOfImageJ(t *testing.T) {
 	check := func(path string) {
 		t.Helper()
 		o := outcomeOf(t, path, "unscale=true page=2", "")
-		for band, b := range o.Input.Image.Bands {
+		for band, b := range o.Input.Bands {
 			if want := float64(pages[2+band][0])/2 - 100; o.at(0, 0, band) != want || b.Unit != "°C" || b.IsScaled() {
 				t.Errorf("%s, band %d: %v of %+v, not %v", path, band, o.at(0, 0, band), b, want)
 			}
@@ -122,7 +122,7 @@ func TestEscapedUnits(t *testing.T) {
 		path := blank(t, "tiff", m)
 		for _, format := range []string{"ome-zarr", "ome-tiff"} {
 			result, _ := converted(t, path, format)
-			if s := outcomeOf(t, result, "", "").Input.Image.PixelSize; s == nil || s.X != 0.5 || s.Unit != want {
+			if s := outcomeOf(t, result, "", "").Input.PixelSize; s == nil || s.X != 0.5 || s.Unit != want {
 				t.Errorf("%q in %s: %+v", spelled, format, s)
 			}
 		}
@@ -169,9 +169,9 @@ func TestBandsOfJPEG2000KeepWhatIsTheirs(t *testing.T) {
 	must(t, os.WriteFile(path+".aux.xml", []byte("<PAMDataset>"+items+"</PAMDataset>"), 0o666))
 	for i, name := range stored {
 		o := outcomeOf(t, path, "bands="+name, "")
-		scale := o.Input.Image.Bands[0].Scale
+		scale := o.Input.Bands[0].Scale
 		if o.at(0, 0, 0) != float64(int(128)<<i) || scale != float64(i+11) || string(o.Input.Nodata) != fmt.Sprint(i+1) {
-			t.Errorf("%s is %v of %+v, with nodata %s", name, o.at(0, 0, 0), o.Input.Image.Bands, o.Input.Nodata)
+			t.Errorf("%s is %v of %+v, with nodata %s", name, o.at(0, 0, 0), o.Input.Bands, o.Input.Nodata)
 		}
 		const vrt = `<VRTDataset rasterXSize="1" rasterYSize="1"><VRTRasterBand dataType="UInt16" band="1"><SimpleSource>
 			<SourceFilename relativeToVRT="1">a.jp2</SourceFilename><SourceBand>%d</SourceBand></SimpleSource></VRTRasterBand></VRTDataset>`

@@ -67,7 +67,7 @@ func (p *Picture) TableLayout() *objects.Layout {
 	stage, in := p.Stages[p.TableStages()-1], p.Input
 	l := &objects.Layout{Width: stage.Out.Width, Height: stage.Out.Height, Type: in.Type, Nodata: in.Nodata, Connected: stage.Connects()}
 	if stage.Measures() {
-		l.Bands, l.Alpha, l.Names = stage.InPixel.Bands(in.With.Without(stage.In)), in.Alpha, in.Image.Names()
+		l.Bands, l.Alpha, l.Names = stage.InPixel.Bands(in.With.Without(stage.In)), in.Alpha, in.Names()
 		l.Sums, l.Labels = true, in.With[0]
 	} else if p.table.unmoved && stage.Labels() {
 		l.Bands = in.Channels
@@ -86,7 +86,8 @@ func (p *Picture) TableLayout() *objects.Layout {
 // TableFrame says where the pixels that the table describes lie: on the map, or else on INPUT at its full size.
 func (p *Picture) TableFrame() *table.Frame {
 	outer, crs := cmp.Or(p.Input.OnFull, metadata.Identity), table.Pixels
-	if image := p.Input.Meta.Image(metadata.Labels, 0); image.Map != nil && image.Map.Transform != nil {
+	image := metadata.Image{}.With(p.Input.Meta)
+	if image.Map != nil && image.Map.Transform != nil {
 		t := image.Map.Transform
 		outer, crs = metadata.Placement{t[1], t[2], t[0], t[4], t[5], t[3]}, image.CRS
 	}

@@ -48,7 +48,7 @@ func outcomeOf(t *testing.T, path, settings, chain string) outcome {
 
 // ramp writes a map whose samples rise by so much from each column to the next.
 func ramp(t *testing.T, crs string, transform []float64, rise float64, bands ...metadata.GDALBand) string {
-	o := raster.Output{Width: 6, Height: 6, Type: dtype.Float32, Channels: len(bands)}
+	o := raster.Output{Image: metadata.Image{Width: 6, Height: 6, Type: dtype.Float32, Channels: len(bands)}}
 	srs, _ := metadata.CRSAsWKT(crs)
 	o.Meta.Geo, _ = metadata.GDAL{SRS: srs, Transform: transform, Bands: bands}.Tags()
 	return painted(t, o, func(x, _, _ int) float64 { return float64(x) * rise })

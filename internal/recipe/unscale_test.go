@@ -15,7 +15,7 @@ import (
 
 // scaledScene writes five bands whose samples are 2000. Only the last band has a scale.
 func scaledScene(t *testing.T) string {
-	o := raster.Output{Width: 3, Height: 1, Format: "tiff", Channels: 5, Type: dtype.Uint16, NotRGB: true}
+	o := raster.Output{Image: metadata.Image{Width: 3, Height: 1, Channels: 5, Type: dtype.Uint16, NotRGB: true}, Format: "tiff"}
 	g := metadata.GDAL{Bands: slices.Repeat([]metadata.GDALBand{{Scale: 1}}, 5)}
 	g.Bands[4] = metadata.GDALBand{Scale: 0.25, Offset: -100, Unit: "K"}
 	o.Meta.Geo, _ = g.Tags()

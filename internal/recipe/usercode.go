@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
 	"halorun/internal/machine"
 	"halorun/internal/notice"
 	"halorun/internal/raster"
@@ -111,7 +110,7 @@ func (r Recipe) holes(in raster.Info, chain kernels.Chain) kernels.Holes {
 	writes := raster.Named(r.Format).Writes
 	apart := writes.Masks != raster.NoMasks || !writes.AnyBands
 	return kernels.Holes{
-		Keep: r.keepsAll(chain), Masked: in.Mask == samples.MaskIsNodata, AlphaIsMask: in.Mask == samples.MaskIsAlpha,
+		Keep: r.keepsAll(chain), Masked: in.Mask == metadata.MaskIsNodata, AlphaIsMask: in.Mask == metadata.MaskIsAlpha,
 		AddsAlpha: apart && raster.HoldsAlpha(r.alphaHolder()),
 	}
 }

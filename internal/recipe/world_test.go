@@ -15,7 +15,10 @@ import (
 
 // scaledImage writes a pyramid of 301 × 203 pixels.
 func scaledImage(t *testing.T, format string, m metadata.Metadata) string {
-	o := raster.Output{Width: 301, Height: 203, Channels: 1, Format: format, Meta: m, Tiling: raster.Tiling{Block: 64, Pyramid: true}}
+	o := raster.Output{
+		Image:  metadata.Image{Width: 301, Height: 203, Channels: 1, Meta: m},
+		Format: format, Tiling: raster.Tiling{Block: 64, Pyramid: true},
+	}
 	return write(t, o, func(put func(int, [][]byte) error) error {
 		return put(0, slices.Repeat([][]byte{make([]byte, o.Width)}, o.Height))
 	})

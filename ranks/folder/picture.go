@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"halorun/internal/codec/metadata"
-	"halorun/internal/codec/samples"
 	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/raster/links"
@@ -248,7 +247,7 @@ type shape struct {
 	full                           [2]int
 	pixel                          kernels.Pixel
 	narrowed, classes              bool
-	mask                           samples.MaskUse
+	mask                           metadata.MaskUse
 	kind                           metadata.Kind
 	names                          string // of the bands
 	partners                       string
@@ -288,7 +287,7 @@ func (p *pictures) describe(r recipe.Recipe, out string, in *raster.Reader) (*re
 		ops: strings.Join(ops, "\x00"), meant: strings.Join(r.Meant, "\x00"), settings: r.Key(nil), maxPixels: r.Read.MaxPixels, space: info.Space.Key(),
 		mask: info.Mask, world: world, coarser: info.Coarser,
 		pixel: kernels.Pixel{Type: info.Type, Alpha: info.Alpha, Nodata: info.Nodata},
-		kind:  info.Image.Kind, classes: info.Classes, names: fmt.Sprintf("%q %q", info.Image.Names(), info.AllNames), partners: fmt.Sprint(info.With),
+		kind:  info.Kind, classes: info.Classes, names: fmt.Sprintf("%q %q", info.Names(), info.AllNames), partners: fmt.Sprint(info.With),
 	}
 	p.mu.Lock()
 	one := p.known[key]
@@ -298,7 +297,7 @@ func (p *pictures) describe(r recipe.Recipe, out string, in *raster.Reader) (*re
 		job := ranks.Job{Recipe: r, Output: ranks.File{Name: "a " + r.Format}, Table: p.table, Outlines: p.outlines, Scratch: p.scratch}
 		bare := info
 		bare.Notices, bare.Meta, bare.Palette = nil, raster.Info{}.Meta, nil
-		bare.Image = info.Image.Computed(metadata.Maps, len(info.Image.Bands)) // without scales, about which Carry tells
+		bare.Image = bare.Computed(metadata.Maps, len(info.Bands)) // without scales, about which Carry tells
 		var err error
 		if one, err = job.Describe(bare, in.Reading()); err != nil {
 			return nil, err

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"sync"
 
-	"halorun/internal/codec/samples"
+	"halorun/internal/codec/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
@@ -75,7 +75,7 @@ type trialKey struct {
 // this one fail.
 func (m *Member) planTried(ctx context.Context, w *work, assumed *recipe.Picture, notices notice.List) error {
 	in, all := w.reader.Info(), &m.trials
-	key := trialKey{recipe.Kind{Type: in.Type, Bands: in.Channels}, in.Alpha, in.Mask == samples.MaskIsAlpha, in.Nodata != "", in.Narrowed, w.recipe.Format, fmt.Sprint(in.With)}
+	key := trialKey{recipe.Kind{Type: in.Type, Bands: in.Channels}, in.Alpha, in.Mask == metadata.MaskIsAlpha, in.Nodata != "", in.Narrowed, w.recipe.Format, fmt.Sprint(in.With)}
 	typical := in.Stack == nil || len(in.Stack.Forms) == 1 // the key holds for all planes
 	all.mu.Lock()
 	defer all.mu.Unlock()

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/raster"
 	"halorun/internal/raster/cascade"
 	"halorun/internal/raster/chunkrows"
@@ -75,7 +76,10 @@ type simulation struct {
 func newSimulation(t *testing.T, size scale, seed uint64) *simulation {
 	q := recipe.Request{Recipe: recipe.Recipe{Ops: []string{"blur"}, Format: "cog"}, Output: "out.tif"}
 	reading := raster.Reading{Direct: true, Parts: true, Chunks: chunkrows.Grid{Height: 512, Width: 512}}
-	p, err := q.Describe(raster.Info{Width: size.width, Height: size.height, Channels: 1, Depth: 8, Format: "tiff"}, reading)
+	p, err := q.Describe(raster.Info{
+		Image: metadata.Image{Width: size.width, Height: size.height, Channels: 1},
+		Depth: 8, Format: "tiff",
+	}, reading)
 	if err != nil {
 		t.Fatal(err)
 	}

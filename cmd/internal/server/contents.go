@@ -72,7 +72,7 @@ func (s *Server) contents(w http.ResponseWriter, r *http.Request) error {
 	}
 	c := contents{
 		Format: d.Format, Kind: d.Kind, Levels: len(d.Levels), Compression: d.Compression,
-		Map: isOnMap(d.Georeferencing), ToScale: d.PixelSize != nil,
+		Map: isOnMap(d.Image.Map), ToScale: d.Image.PixelSize != nil,
 	}
 	if d.Format == "tiff" {
 		c.setJPEG(tiff.JPEGFineness(f, d.Bytes))
@@ -87,7 +87,7 @@ func (s *Server) contents(w http.ResponseWriter, r *http.Request) error {
 		all = &raster.Arrangement{Count: d.Pages}
 	}
 	c.setPlanes(d, all, max(0, o.Read.Series-1))
-	c.setBands(d.Channels, d.Bands, d.Alpha)
+	c.setBands(d.Image.Names(), d.Bands, d.Alpha)
 	u, err := s.viewed(r, v)
 	if err == nil {
 		in := u.picture.Input

@@ -26,7 +26,10 @@ func drawn(t *testing.T, width, height, channels int, meta metadata.Metadata) []
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := raster.NewWriter(t.Context(), local.Of(f), raster.Output{Width: width, Height: height, Channels: channels, Alpha: channels%2 == 0, Format: "png", Meta: meta}, false)
+	w := raster.NewWriter(t.Context(), local.Of(f), raster.Output{
+		Image:  metadata.Image{Width: width, Height: height, Channels: channels, Alpha: channels%2 == 0, Meta: meta},
+		Format: "png",
+	}, false)
 	written := errors.Join(w.Begin(), w.WriteRows(0, slices.Collect(slices.Chunk(samples, width*channels))), w.Finish(), f.Close())
 	b, err := os.ReadFile(f.Name())
 	if err := errors.Join(written, err); err != nil {

@@ -1,19 +1,87 @@
 package metadata
 
-import "strings"
+import (
+	"image"
+	"strings"
 
-// Image says what the samples of a picture mean and where they lie, in no format's words. Reading fills it for every
-// format, even if the metadata is stripped, and operations update it.
+	"halorun/kernels/dtype"
+)
+
+// Image is the whole description of an image, in no format's words. Reading fills it, operations update it, and writers
+// write from it.
 type Image struct {
-	Kind      Kind            `json:",omitempty"`
-	Bands     []Meaning       `json:",omitempty"` // without alpha
+	// Axes. Z and T are those of the plane's series. For a plane that is read by itself, their Size is 0.
+	Width, Height int
+	Z, T          Axis `json:",omitzero"`
+	Series        int  `json:",omitempty"` // how many images the file has; 0 counts as 1
+
+	// Bands.
+	Channels    int        // the samples of a pixel, with alpha
+	Type        dtype.Type `json:",omitempty"`
+	Kind        Kind       `json:",omitempty"`
+	Bands       []Meaning  `json:",omitempty"` // without alpha
+	NotRGB      bool       `json:",omitempty"` // three or more bands are not marked as colours
+	Classes     bool       `json:",omitempty"` // levels pick samples as they pick labels, although nothing marks them so
+	Palette     Palette    `json:",omitempty"` // the colours for which the samples stand; may be nil
+	Intensities bool       `json:",omitempty"` // Palette is only for the screen, so operations compute with the indexes
+
+	// Missing data.
+	Alpha     bool           // the last sample of each pixel is alpha; colours are not multiplied by it
+	Nodata    dtype.Nodata   `json:",omitempty"` // such samples are missing
+	OwnNodata []dtype.Nodata `json:",omitempty"` // the file's value for each band; nil unless they differ
+	Mask      MaskUse        `json:",omitempty"`
+	Tag       NodataTag      `json:",omitempty"`
+
+	// Place.
 	Map       *Georeferencing `json:",omitempty"`
 	CRS       string          `json:",omitempty"` // of Map, as GDAL and PROJ take it: EPSG:N or WKT
+	Ground    Ground          `json:",omitzero"`  // the units of Map and of heights
 	PixelSize *PixelSize      `json:",omitempty"`
+	// Origin is the centre of the first pixel of an image that is not a map, in the unit of PixelSize.
+	Origin [2]float64 `json:",omitzero"`
 	// Metres is the length of the unit of PixelSize. It is 0 if that is unknown or for printing, and without Metadata.ToScale.
 	Metres float64 `json:",omitempty"`
-	Ground Ground  `json:",omitzero"` // of Map
+
+	// Meta has the rest, as files store it: profile, EXIF, XMP, tags and texts. Stripping it changes no other field.
+	Meta Metadata
 }
+
+// MaskUse says what stands for the mask of a file.
+type MaskUse int
+
+// The values of MaskUse.
+const (
+	MaskUnused   MaskUse = iota
+	MaskIsNodata         // the pixels that it hides are Nodata
+	MaskIsAlpha          // a format that has masks writes that alpha as a mask again
+)
+
+// NodataTag says whether a file names a value for missing samples.
+type NodataTag int
+
+// The values of NodataTag.
+const (
+	Untagged NodataTag = iota
+	Tagged
+	Unheeded // the value counts only if the user asks for it
+)
+
+// Bounds returns the rectangle of all pixels.
+func (m *Image) Bounds() image.Rectangle { return image.Rect(0, 0, m.Width, m.Height) }
+
+// Colours returns the number of bands without alpha.
+func (m Image) Colours() int {
+	if m.Alpha {
+		return m.Channels - 1
+	}
+	return m.Channels
+}
+
+// HasLabels reports whether the samples number objects or classes.
+func (m Image) HasLabels() bool { return m.Kind == Labels || m.Classes }
+
+// HasClasses reports whether the mean of two samples would be a third class.
+func (m Image) HasClasses() bool { return m.HasLabels() || m.Palette != nil && !m.Intensities }
 
 // Kind says what the bands of an Image are.
 type Kind int
@@ -57,7 +125,7 @@ func (m Image) Names() []string {
 	return Names(channels)
 }
 
-// Placed returns the description of an image that lies on m as p says.
+// Placed returns the description with the place of an image that lies on m as p says.
 func (m Image) Placed(p Placement) Image {
 	if p = p.tidy(); p == Identity {
 		return m
@@ -66,6 +134,10 @@ func (m Image) Placed(p Placement) Image {
 	if s := m.PixelSize; s != nil {
 		unit = s.Unit
 		x, y := s.X, s.Y
+		if m.Transform() == nil {
+			across, down := p.At(0.5, 0.5)
+			m.Origin = [2]float64{m.Origin[0] + float64(x*(across-0.5)), m.Origin[1] + float64(y*(down-0.5))}
+		}
 		if p.transposes() {
 			x, y = y, x
 		}
@@ -111,24 +183,29 @@ func (m Image) Computed(e Effect, n int) Image {
 	return m
 }
 
-// Image describes the first bands of m.Picture.
-func (m Metadata) Image(kind Kind, bands int) Image {
-	image := Image{Kind: kind, Bands: make([]Meaning, bands), Map: m.Georeferencing(), PixelSize: m.PixelSize()}
-	image.Metres = m.metres(image.PixelSize)
-	if image.CRS = m.crs(); !strings.HasPrefix(image.CRS, "EPSG:") {
-		image.CRS = m.crsText()
+// With returns the description with what some metadata states about bands, place and steps. It leaves Meta as it is.
+func (m Image) With(stated Metadata) Image {
+	m.Map, m.PixelSize = stated.Georeferencing(), stated.PixelSize()
+	m.Metres = stated.metres(m.PixelSize)
+	if m.CRS = stated.crs(); !strings.HasPrefix(m.CRS, "EPSG:") {
+		m.CRS = stated.crsText()
 	}
-	k := m.Picture
-	channels, measures := k.follow(m.planeAxes().Channels), m.gdalMeasures()
-	for i, b := range k.Bands[:min(bands, len(k.Bands))] {
+	k, axes := stated.Picture, stated.planeAxes()
+	if m.Z.Size == 0 { // a stack knows its axes better than its planes do
+		m.Z, m.T = axes.Z, axes.T
+	}
+	m.Bands = make([]Meaning, m.Colours())
+	channels, measures := k.follow(axes.Channels), stated.gdalMeasures()
+	for i, b := range k.Bands[:min(len(m.Bands), len(k.Bands))] {
 		band := Meaning{Name: channels[i].Name, Colour: channels[i].Colour}
 		if stored, ok := measures[b.From]; ok && b.Gain != 0 {
 			band.Scale, band.Offset, band.Unit = stored.Scale*b.Gain, float64(stored.Scale*b.Offset)+stored.Offset, stored.Unit
 		}
-		image.Bands[i] = band
+		m.Bands[i] = band
 	}
-	if image.Transform() != nil {
-		image.Ground = m.ground().withBands(image.Bands)
+	m.Origin, m.Ground = [2]float64{axes.X.Origin, axes.Y.Origin}, Ground{}
+	if m.Transform() != nil {
+		m.Origin, m.Ground = [2]float64{}, stated.ground().withBands(m.Bands)
 	}
-	return image
+	return m
 }

@@ -13,7 +13,7 @@ func TestPlacedImage(t *testing.T) {
 		var m Metadata
 		m.Geo, _ = GDAL{Transform: []float64{q[2], q[0], q[1], q[5], q[3], q[4]}}.Tags()
 		placed, _ := m.Placed(p, 70, 50)
-		got, want := m.Image(Colours, 0).Placed(p), placed.Image(Colours, 0)
+		got, want := Image{}.With(m).Placed(p), Image{}.With(placed)
 		for i, v := range want.Map.Transform {
 			if !near(got.Map.Transform[i], v, 1e5) {
 				t.Fatalf("the transform is %v, not %v", got.Map.Transform, want.Map.Transform)

@@ -59,21 +59,6 @@ func (m Metadata) PhysicalSize() *PixelSize {
 	return s
 }
 
-// StepZ is the distance between the planes of a stack.
-type StepZ struct {
-	Size float64 `json:"size"`
-	Unit string  `json:"unit"` // as in PixelSize
-}
-
-// StepZ returns nil if the description of a plane does not say it.
-func (m Metadata) StepZ() *StepZ {
-	z := m.planeAxes().Z
-	if z.Step == 0 {
-		return nil
-	}
-	return &StepZ{z.Step, z.Unit}
-}
-
 // IsOME reports whether the description is OME-XML.
 func (m Metadata) IsOME() bool { return isOME(m.description()) }
 

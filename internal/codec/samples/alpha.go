@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/colour"
 	"halorun/internal/option"
 	"halorun/kernels/dtype"
@@ -52,7 +53,7 @@ func (p *plan) chooseAlpha() error {
 	p.opacity.used = (has || p.Mask == maskIsOpacity) && p.opacity.loss != ignored
 	p.Alpha = p.opacity.used && keeps
 	if p.Alpha && p.Mask == maskIsOpacity && !o.asksForAlpha() {
-		p.Mask = MaskIsAlpha
+		p.Mask = metadata.MaskIsAlpha
 	}
 	if n := len(p.Picked); p.opacity.used && !p.Alpha && n != 1 && n != 3 && !p.o.Background.Grey() {
 		return option.Errorf("background", ": an image of %d bands has no colours; use black, white or a grey", n)
@@ -78,7 +79,7 @@ func (p *plan) alphaChain(to dtype.Type) *chain {
 	l, opaque := p.l, to.White()
 	c := l.gathered(max(l.Alpha, 1))
 	switch {
-	case p.Mask.replacesAlpha():
+	case p.maskReplacesAlpha():
 		c = l.gathered(p.Picked[0]) // which is decoded anyway
 		c.add(to, 1, func(dst, _ []byte, w *work) {
 			for x, v := range w.mask {
@@ -134,7 +135,7 @@ func (p *plan) mix(wide bool) {
 		return
 	}
 	c, back := &p.colours, p.o.Background
-	m := &mixer{kind: c.kind, bands: c.bands, associated: p.l.Associated && !p.Mask.replacesAlpha(), opaque: c.kind.White()}
+	m := &mixer{kind: c.kind, bands: c.bands, associated: p.l.Associated && !p.maskReplacesAlpha(), opaque: c.kind.White()}
 	if wide || c.kind == dtype.Uint8 {
 		p.white = m.opaque // whatever the greatest sample of a PAM is
 	}

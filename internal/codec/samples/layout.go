@@ -8,6 +8,7 @@
 package samples
 
 import (
+	"fmt"
 	"math"
 
 	"halorun/internal/codec/icc"
@@ -137,4 +138,13 @@ func (o Options) asksForAlpha() bool { return o.Alpha == Keep && o.Policy.Depth 
 func (o Options) keepsAlpha() bool {
 	byDefault := o.Policy.Alpha >= KeepAlpha && o.Alpha == "" && o.Background == nil && len(o.Bands) == 0
 	return o.Alpha == Keep && o.Policy.Alpha != NoAlpha || byDefault
+}
+
+// Plain returns the layout of bands that are grey or RGB if there are one or three.
+func Plain(n, bits int) Layout {
+	l := Layout{Type: Unsigned(bits), Bits: bits, Bands: n, Colours: n, NotRGB: n != 3}
+	if n != 1 && n != 3 {
+		l.Colours, l.NoColours = 0, fmt.Errorf("the image has %d bands; choose one for grey, or three for red, green and blue, with option bands, such as option bands=1", n)
+	}
+	return l
 }

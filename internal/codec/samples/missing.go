@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/kernels/dtype"
@@ -199,13 +200,13 @@ func (p *plan) unround() {
 func (p *plan) chooseMask() {
 	m := &p.missing
 	if p.Mask == maskIsOpacity && !p.opacity.used {
-		p.Mask = MaskUnused
-	} else if p.Mask == MaskUnused && p.l.Masked && m.masks {
-		p.Mask = MaskIsNodata
+		p.Mask = metadata.MaskUnused
+	} else if p.Mask == metadata.MaskUnused && p.l.Masked && m.masks {
+		p.Mask = metadata.MaskIsNodata
 	}
 	switch {
 	case m.any():
-	case p.Mask == MaskIsNodata:
+	case p.Mask == metadata.MaskIsNodata:
 		p.takeSpare(declared)
 	case p.o.Policy.Holes && p.o.Nodata != None && !p.Alpha:
 		p.takeSpare(forHoles)
@@ -230,7 +231,7 @@ func (p *plan) takeSpare(o origin) {
 func (p *plan) correctNodata() {
 	m, o := p.missing, p.o
 	wasIgnored := m.any() && o.Nodata == "" && p.usual && o.Policy.Missing != HeedAll
-	widened := o.Policy.Use == ToFloats && (m.origin == unified || p.Mask == MaskIsNodata && m.origin == declared && p.keeps && p.Converted)
+	widened := o.Policy.Use == ToFloats && (m.origin == unified || p.Mask == metadata.MaskIsNodata && m.origin == declared && p.keeps && p.Converted)
 	switch {
 	case m.origin == perBand:
 		p.Corrections = append(p.Corrections, nodataOfBands)
@@ -283,7 +284,7 @@ func (m *missing) through(from, to dtype.Type, apply applier, lossy bool) applie
 
 // applyMask adds the stage that makes masked pixels missing.
 func (p *plan) applyMask() {
-	if p.Mask != MaskIsNodata {
+	if p.Mask != metadata.MaskIsNodata {
 		return
 	}
 	m, c := p.missing, &p.colours

@@ -20,7 +20,7 @@ type Step struct {
 	// all became Nodata, OwnNodata has them unless the samples are Converted.
 	Tag         dtype.Nodata
 	OwnNodata   []dtype.Nodata
-	Mask        MaskUse
+	Mask        metadata.MaskUse
 	Unheeded    bool        // the file's value and mask do not count, but would with Options.Nodata File
 	Notices     notice.List // for the user: what was changed or dropped
 	Corrections []string    // name the reasons why earlier versions delivered other samples
@@ -38,22 +38,18 @@ type Step struct {
 	alpha   *chain // nil: no stage of colours needs it
 }
 
-// MaskUse says what the file's mask has become.
-type MaskUse int
-
-// The values of MaskUse.
+// Further values of Step.Mask. For its caller, both are ordinary alpha.
 const (
-	MaskUnused     MaskUse = iota
-	MaskIsNodata           // the pixels that it hides are Step.Nodata
-	MaskIsAlpha            // by default, so a result may get a mask again
-	maskIsOpacity          // for the user's own alpha or background
-	maskJoinsAlpha         // the file has alpha, too, and the mask hides further pixels
+	maskIsOpacity  = metadata.MaskIsAlpha + 1 + iota // for the user's own alpha or background
+	maskJoinsAlpha                                   // the file has alpha, too, and the mask hides further pixels
 )
 
-func (u MaskUse) replacesAlpha() bool { return u == MaskIsAlpha || u == maskIsOpacity }
+func (s *Step) maskReplacesAlpha() bool {
+	return s.Mask == metadata.MaskIsAlpha || s.Mask == maskIsOpacity
+}
 
 // UsesMask reports whether Row needs the mask.
-func (s *Step) UsesMask() bool { return s.Mask != MaskUnused }
+func (s *Step) UsesMask() bool { return s.Mask != metadata.MaskUnused }
 
 // PixelBytes returns the size of a delivered pixel.
 func (s *Step) PixelBytes() int { return s.Bands * s.Type.Bytes() }

@@ -10,6 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
 )
 
@@ -92,7 +93,7 @@ func TestMaskEqualsAlpha(t *testing.T) {
 		}
 		half := Options{Level: func([][2]int, int) (int, error) { return 1, nil }}
 		m, got = readPath(t, masked, half, samples.Options{Nodata: samples.File})
-		if missing, _ := m.step.Nodata.Value(); m.step.Mask != samples.MaskIsNodata || got[0][0] != byte(missing) || slices.Min(got[0]) == byte(missing) {
+		if missing, _ := m.step.Nodata.Value(); m.step.Mask != metadata.MaskIsNodata || got[0][0] != byte(missing) || slices.Min(got[0]) == byte(missing) {
 			t.Errorf("%s: level 1: %+v", layout, m.step)
 		}
 	}

@@ -65,7 +65,7 @@ func (c *conventions) convert(along *coordinates, crs string) {
 	target := min(metres, 1)
 	if crs != "" {
 		tags, _ := metadata.GDAL{SRS: crs, Transform: []float64{0, 1, 0, 0, 0, -1}}.Tags()
-		target = metadata.Metadata{Geo: tags}.ToScale().Image(0, 0).Metres
+		target = metadata.Image{}.With(metadata.Metadata{Geo: tags}.ToScale()).Metres
 	}
 	switch by := metres / target; {
 	case metres*target > 0 && math.Abs(by-1) > 1e-5: // files seldom tell the foot from that of the US survey

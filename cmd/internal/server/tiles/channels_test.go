@@ -29,7 +29,7 @@ func TestBandsFollowTheColours(t *testing.T) {
 
 // Channels that are pages are shown together, each in its own range. RGB has one range.
 func TestChannelsAreBands(t *testing.T) {
-	o := raster.Output{Format: "ome-tiff", Width: 8, Height: 1, Channels: 3, Type: dtype.Uint16}
+	o := raster.Output{Image: metadata.Image{Width: 8, Height: 1, Channels: 3, Type: dtype.Uint16}, Format: "ome-tiff"}
 	sample := func(x, _, band int) float64 { return float64(1000*band + 100*(x>>band&1)) }
 	if tile, _ := finished(t, opened(t, config(local.Of(written(t, o, sample)))), Look{}, 0, 0, 0); fmt.Sprint(tile.Ranges) != "[[0 2100] [0 2100] [0 2100]]" {
 		t.Errorf("RGB has the ranges %v", tile.Ranges)

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"halorun/cmd/internal/server/display"
+	"halorun/internal/codec/metadata"
 	"halorun/internal/raster"
 	"halorun/internal/storage/local"
 	"halorun/kernels/dtype"
@@ -18,7 +19,7 @@ import (
 
 func blank(t *testing.T, width, height int) *Picture {
 	t.Helper()
-	o := raster.Output{Format: "tiff", Width: width, Height: height, Channels: 1}
+	o := raster.Output{Image: metadata.Image{Width: width, Height: height, Channels: 1}, Format: "tiff"}
 	return opened(t, config(local.Of(written(t, o, func(_, _, _ int) float64 { return 0 }))))
 }
 
@@ -43,8 +44,8 @@ func TestLabelsLieOnTheImage(t *testing.T) {
 	}
 	p := blank(t, width, height)
 	for _, o := range []raster.Output{
-		{Width: width, Height: height, Type: dtype.Uint32, Tiling: raster.Tiling{Block: 64, Pyramid: true}},
-		{Width: width / 2, Height: height / 2, Type: dtype.Float32},
+		{Image: metadata.Image{Width: width, Height: height, Type: dtype.Uint32}, Tiling: raster.Tiling{Block: 64, Pyramid: true}},
+		{Image: metadata.Image{Width: width / 2, Height: height / 2, Type: dtype.Float32}},
 	} {
 		o.Format, o.Channels = "tiff", 1
 		by := width / o.Width
@@ -89,7 +90,10 @@ func painted(t *testing.T, l *Labels, level int, outlines bool) image.Image {
 }
 
 func TestAveragedLevelsOfLabelsAreNotUsed(t *testing.T) {
-	o := raster.Output{Format: "tiff", Width: 1100, Height: 8, Channels: 1, Type: dtype.Uint16, Tiling: raster.Tiling{Block: 64, Pyramid: true}}
+	o := raster.Output{
+		Image:  metadata.Image{Width: 1100, Height: 8, Channels: 1, Type: dtype.Uint16},
+		Format: "tiff", Tiling: raster.Tiling{Block: 64, Pyramid: true},
+	}
 	for side, want := range map[int]int{7: 1, 8: 0} { // means of even sides are exact
 		l, err := overlaid(t, blank(t, o.Width, o.Height), o, func(x, _, _ int) float64 { return float64(x / side * 10) })
 		must(t, err)
@@ -102,9 +106,9 @@ func TestAveragedLevelsOfLabelsAreNotUsed(t *testing.T) {
 func TestUnsuitableLabelsAreRefused(t *testing.T) {
 	p := blank(t, 40, 20)
 	for fact, o := range map[string]raster.Output{
-		"30×20":     {Format: "tiff", Width: 30, Height: 20, Channels: 1},
-		"3":         {Format: "tiff", Width: 40, Height: 20, Channels: 3},
-		"fractions": {Format: "tiff", Width: 40, Height: 20, Channels: 1, Type: dtype.Float32},
+		"30×20":     {Image: metadata.Image{Width: 30, Height: 20, Channels: 1}, Format: "tiff"},
+		"3":         {Image: metadata.Image{Width: 40, Height: 20, Channels: 3}, Format: "tiff"},
+		"fractions": {Image: metadata.Image{Width: 40, Height: 20, Channels: 1, Type: dtype.Float32}, Format: "tiff"},
 	} {
 		if _, err := overlaid(t, p, o, func(x, _, _ int) float64 { return float64(x) / 2 }); err == nil || !strings.Contains(err.Error(), fact) {
 			t.Errorf("%s: %v", fact, err)
@@ -114,7 +118,7 @@ func TestUnsuitableLabelsAreRefused(t *testing.T) {
 
 // Any bands can be on, also those that are read apart. Values and peaks are those of the full size.
 func TestManyChannels(t *testing.T) {
-	o := raster.Output{Format: "tiff", Width: 2100, Height: 2, Channels: mostShared + 3, Type: dtype.Uint16}
+	o := raster.Output{Image: metadata.Image{Width: 2100, Height: 2, Channels: mostShared + 3, Type: dtype.Uint16}, Format: "tiff"}
 	p := opened(t, config(local.Of(written(t, o, func(x, _, band int) float64 { return float64((band + 1) * 10 * (1 - min(1, x%8))) }))))
 	show, err := display.Parse("1:ff0000:0:255,2:00ff00:0:255,9:ff0000:0:255,11:0000ff:0:255")
 	must(t, err)

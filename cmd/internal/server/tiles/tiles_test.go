@@ -87,14 +87,23 @@ func TestTilesShowTheLevels(t *testing.T) {
 		raster.Output
 		disk int64
 	}{
-		"stream":          {raster.Output{Format: "png", Width: 1031, Height: 9}, 1},
-		"rows":            {raster.Output{Format: "npy", Width: 9, Height: 2051}, 1 << 30},
-		"long rows":       {raster.Output{Format: "tiff", Width: 16500, Height: 3}, 1},
-		"wide strips":     {raster.Output{Format: "tiff", Width: 4100, Height: 5, Compression: "lzw"}, 1 << 30},
-		"strips, no disk": {raster.Output{Format: "tiff", Width: 4100, Height: 5, Compression: "lzw"}, 1},
-		"tiles":           {raster.Output{Format: "tiff", Width: 515, Height: 515, Tiling: raster.Tiling{Block: 80}}, 1 << 30},
-		"small levels":    {raster.Output{Format: "tiff", Width: 1031, Height: 9, Tiling: raster.Tiling{Block: 64, Pyramid: true}}, 1 << 30},
-		"large levels":    {raster.Output{Format: "tiff", Width: 2051, Height: 9, Compression: "lzw", Tiling: raster.Tiling{Block: 1040, Pyramid: true}}, 1 << 30},
+		"stream":          {raster.Output{Image: metadata.Image{Width: 1031, Height: 9}, Format: "png"}, 1},
+		"rows":            {raster.Output{Image: metadata.Image{Width: 9, Height: 2051}, Format: "npy"}, 1 << 30},
+		"long rows":       {raster.Output{Image: metadata.Image{Width: 16500, Height: 3}, Format: "tiff"}, 1},
+		"wide strips":     {raster.Output{Image: metadata.Image{Width: 4100, Height: 5}, Format: "tiff", Compression: "lzw"}, 1 << 30},
+		"strips, no disk": {raster.Output{Image: metadata.Image{Width: 4100, Height: 5}, Format: "tiff", Compression: "lzw"}, 1},
+		"tiles": {raster.Output{
+			Image:  metadata.Image{Width: 515, Height: 515},
+			Format: "tiff", Tiling: raster.Tiling{Block: 80},
+		}, 1 << 30},
+		"small levels": {raster.Output{
+			Image:  metadata.Image{Width: 1031, Height: 9},
+			Format: "tiff", Tiling: raster.Tiling{Block: 64, Pyramid: true},
+		}, 1 << 30},
+		"large levels": {raster.Output{
+			Image:  metadata.Image{Width: 2051, Height: 9},
+			Format: "tiff", Compression: "lzw", Tiling: raster.Tiling{Block: 1040, Pyramid: true},
+		}, 1 << 30},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.Channels, c.Width, c.Height = 1, c.Width+random.IntN(8), c.Height+random.IntN(8)
@@ -139,7 +148,10 @@ func TestTilesShowTheLevels(t *testing.T) {
 }
 
 func TestFirstViewReadsOnlyASmallLevel(t *testing.T) {
-	o := raster.Output{Format: "tiff", Width: 16384, Height: 32, Channels: 1, Type: dtype.Uint16, Compression: "lzw", Tiling: raster.Tiling{Block: 32, Pyramid: true}}
+	o := raster.Output{
+		Image:  metadata.Image{Width: 16384, Height: 32, Channels: 1, Type: dtype.Uint16},
+		Format: "tiff", Compression: "lzw", Tiling: raster.Tiling{Block: 32, Pyramid: true},
+	}
 	p := opened(t, config(local.Of(written(t, o, func(x, _, _ int) float64 { return float64(x) }))))
 	finished(t, p, Look{}, 4, 0, 0)
 	for i, l := range p.planes[0].levels {
@@ -151,7 +163,10 @@ func TestFirstViewReadsOnlyASmallLevel(t *testing.T) {
 
 func TestBandsRangeAndNodata(t *testing.T) {
 	for _, pyramid := range []bool{false, true} { // all bands are read, or only the chosen ones
-		o := raster.Output{Format: "tiff", Width: 600, Height: 4, Channels: 4, Type: dtype.Float32, Nodata: "-9999", Tiling: raster.Tiling{Block: 64, Pyramid: pyramid}}
+		o := raster.Output{
+			Image:  metadata.Image{Width: 600, Height: 4, Channels: 4, Type: dtype.Float32, Nodata: "-9999"},
+			Format: "tiff", Tiling: raster.Tiling{Block: 64, Pyramid: pyramid},
+		}
 		c := config(local.Of(written(t, o, func(x, _, band int) float64 {
 			if x < 100 {
 				return -9999
@@ -183,8 +198,8 @@ func TestBandsRangeAndNodata(t *testing.T) {
 
 func TestPaletteAndAlpha(t *testing.T) {
 	palette := metadata.Palette{metadata.Opaque([3]byte{200, 0, 0}), metadata.Opaque([3]byte{0, 99, 0})}
-	indexed := written(t, raster.Output{Format: "tiff", Width: 2, Height: 1, Channels: 1, Palette: palette}, func(x, _, _ int) float64 { return float64(x) })
-	clear := written(t, raster.Output{Format: "png", Width: 2, Height: 1, Channels: 4, Alpha: true}, func(x, _, band int) float64 { return float64(x * (10 + band)) })
+	indexed := written(t, raster.Output{Image: metadata.Image{Width: 2, Height: 1, Channels: 1, Palette: palette}, Format: "tiff"}, func(x, _, _ int) float64 { return float64(x) })
+	clear := written(t, raster.Output{Image: metadata.Image{Width: 2, Height: 1, Channels: 4, Alpha: true}, Format: "png"}, func(x, _, band int) float64 { return float64(x * (10 + band)) })
 	for _, c := range []struct {
 		*os.File
 		bands []int
@@ -200,7 +215,7 @@ func TestPaletteAndAlpha(t *testing.T) {
 }
 
 func TestDamagedFileIsRefused(t *testing.T) {
-	f := written(t, raster.Output{Format: "png", Width: 99, Height: 99, Channels: 1}, func(x, y, _ int) float64 { return float64(x * y % 251) })
+	f := written(t, raster.Output{Image: metadata.Image{Width: 99, Height: 99, Channels: 1}, Format: "png"}, func(x, y, _ int) float64 { return float64(x * y % 251) })
 	st, err := f.Stat()
 	must(t, errors.Join(err, f.Truncate(st.Size()/2)))
 	if _, err := Open(t.Context(), config(local.Of(f))); !errors.As(err, new(*raster.InputError)) {
@@ -222,7 +237,7 @@ func TestOverviewWithoutDiskIsRefused(t *testing.T) {
 
 // Requests that are cancelled, and planes that are closed, disturb no other request and exceed no limit.
 func TestManyRequests(t *testing.T) {
-	o := raster.Output{Format: "npy", Width: 2100, Height: 4, Channels: 2 * mostPlanes}
+	o := raster.Output{Image: metadata.Image{Width: 2100, Height: 4, Channels: 2 * mostPlanes}, Format: "npy"}
 	c := config(local.Of(written(t, o, func(_, _, band int) float64 { return float64(band) })))
 	p := opened(t, c)
 	const room = 20 << 10

@@ -14,7 +14,8 @@ var rooms = []string{
 	"cmd", "cmd/internal/server", "bench",
 	"launcher/job", "launcher/member", "launcher/observe", "launcher",
 	"ranks/find", "ranks/folder", "ranks", "ranks/sink", "ranks/checkpoint", "ranks/group", "ranks/meter", "ranks/plan",
-	"internal/recipe", "internal/raster", "internal/worker", "internal/storage",
+	"internal/recipe", "internal/raster", "internal/raster/mosaic", "internal/raster/python", "internal/raster/view",
+	"internal/raster/source", "internal/raster/chunkrows", "internal/raster/resample", "internal/worker", "internal/storage",
 	"kernels", "internal/codec", "kernels/dtype", "kernels/simd",
 	"comm", "hostfiles",
 }
@@ -24,6 +25,9 @@ const helpers = "internal"
 
 // pixels lists the rooms that know samples or formats.
 var pixels = []string{"ranks", "internal/recipe", "internal/raster", "internal/worker", "internal/codec", "kernels"}
+
+// sources lists the rooms below the formats.
+var sources = rooms[slices.Index(rooms, "internal/raster")+1 : slices.Index(rooms, "internal/worker")]
 
 // rules says what the packages of some rooms must not import, although it lies below them.
 var rules = []struct {
@@ -38,6 +42,9 @@ var rules = []struct {
 	{"only commands have credentials", rooms[3:], []string{"internal/storage/cloud"}, nil},
 	{"plans are pure", []string{"ranks/plan"}, []string{"comm", "context", "golang.org/x/sync", "internal/storage", "io", "net", "os", "sync"}, nil},
 	{"a picture is described without ranks", []string{"internal/recipe", "internal/raster", "internal/worker"}, []string{"comm", "hostfiles"}, nil},
+	{"sources know no ranks", sources, []string{"comm", "hostfiles"}, nil},
+	{"views know no formats", []string{"internal/raster/view"}, []string{"internal/codec"},
+		[]string{"internal/codec/icc", "internal/codec/metadata", "internal/codec/samples"}},
 	{"stores know neither pixels nor ranks", []string{"internal/storage"}, append(pixels, "comm", "hostfiles"), nil},
 	{"operations and codecs know no network", []string{"kernels", "internal/codec"}, []string{"comm", "hostfiles", "net"}, []string{"net/url"}},
 	{"overlay is the only use of codecs in operations", []string{"kernels"}, []string{"internal/codec"},

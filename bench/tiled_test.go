@@ -20,7 +20,7 @@ func TestPaintTiled(t *testing.T) {
 		must(s.PaintTiled(t.Context(), name))
 		f, err := local.Open(t.Context(), name)
 		must(err)
-		r, err := raster.Open(f, name, raster.Options{MaxPixels: 1 << 20})
+		r, err := raster.Open(f, name, raster.Options{Request: raster.Request{MaxPixels: 1 << 20}})
 		must(err)
 		defer r.Close()
 		want, err := Photo(s.Width, s.Height)

@@ -102,7 +102,7 @@ func TestAnyChainOfAnyType(t *testing.T) {
 		}
 		job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{
 			Ops: rapid.SliceOfN(rapid.Custom(drawOp), 1, 3).Draw(r, "ops"), Format: "tiff", Compression: rapid.SampledFrom([]string{"", "lzw"}).Draw(r, "compression"),
-			Read: raster.Options{MaxPixels: 1 << 30, Depth: raster.DepthKeep, Nodata: rapid.SampledFrom([]string{"", "0"}).Draw(r, "nodata")},
+			Read: raster.Options{Request: raster.Request{MaxPixels: 1 << 30, Depth: raster.DepthKeep, Nodata: rapid.SampledFrom([]string{"", "0"}).Draw(r, "nodata")}},
 		}}
 		f, err := local.Open(t.Context(), in)
 		if err != nil {

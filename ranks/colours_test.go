@@ -126,7 +126,7 @@ func TestColours(t *testing.T) {
 	orange, orangeInP3, red := []byte{215, 93, 31}, []byte{200, 100, 50}, []byte{255, 0, 0}
 	grey, glass, photo, logo := png(plain, 128), png(plain, 9, 0), png(p3, orangeInP3...), png(plain, orange...)
 	var usual raster.Options
-	srgb, both := raster.Options{SRGB: true}, raster.Options{Alpha: raster.AlphaKeep, Background: &colour.RGB{255, 0, 0}}
+	srgb, both := raster.Options{Request: raster.Request{SRGB: true}}, raster.Options{Request: raster.Request{Alpha: raster.AlphaKeep, Background: &colour.RGB{255, 0, 0}}}
 	deep := both
 	deep.Depth = raster.Depth16
 	const toBytes = " cast:type=uint8,to=100%"

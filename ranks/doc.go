@@ -55,7 +55,7 @@
 // # Stacks and volumes
 //
 // The head surveys the planes once, and groups them into forms that the same stages can compute. INPUT is read as one
-// tall image in the order of its chunks (raster.Strip). So the cache, the requests ahead and the exchange of halos are
+// tall image in the order of its chunks (source.Strip). So the cache, the requests ahead and the exchange of halos are
 // those of a plane. If forms differ, each is a tall image of its own, which a lane reads without messages. Rows of a
 // layer that exceed the memory wait in a scratch file. OUTPUT always consists of keyed pieces, and a plane's table is
 // one more. So checkpoints, handover and uploads are those of a pyramid.

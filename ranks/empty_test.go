@@ -136,7 +136,10 @@ func TestEmptySpaceOfAStack(t *testing.T) {
 			}
 		}
 		job := ranks.Job{Input: zarrFile(t, dir), Section: 128 * rng.IntN(2)}
-		job.Recipe = recipe.Recipe{Ops: []string{"blur:size=5"}, Format: format, Read: raster.Options{Planes: raster.AllPlanes, MaxPixels: 1 << 21}}
+		job.Recipe = recipe.Recipe{Ops: []string{"blur:size=5"}, Format: format, Read: raster.Options{
+			Request: raster.Request{MaxPixels: 1 << 21},
+			Planes:  raster.AllPlanes,
+		}}
 		if format != "npy" {
 			job.Tiling = raster.Tiling{Block: 64}
 		}

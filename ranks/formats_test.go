@@ -47,8 +47,11 @@ func inputs(t *testing.T, dir string) map[string]raster.Options {
 		"in.p3":    {fmt.Sprintf("P3 %d %d 255\n", width, height), text.Bytes(), raster.Options{}},
 		"alpha.p7": {fmt.Sprintf("P7\nWIDTH %d\nHEIGHT %d\nDEPTH 4\nMAXVAL 255\nTUPLTYPE RGB_ALPHA\nENDHDR\n", width, height), alpha.Bytes(), raster.Options{}},
 		"in.p6":    {fmt.Sprintf("P6 %d %d 65535\n", width, height), wide.Bytes(), raster.Options{}},
-		"in.npy":   {"\x93NUMPY\x01\x00" + string(binary.LittleEndian.AppendUint16(nil, uint16(len(dict)))) + dict, floats.Bytes(), raster.Options{Scale: &raster.Scale{Min: 0, Max: 127.5}}},
-		"in.raw":   {"before", raw.Bytes(), raster.Options{Geometry: &raster.Geometry{Width: width, Height: height, Channels: 5, Offset: 6}, Bands: []int{1, 2, 3}}},
+		"in.npy":   {"\x93NUMPY\x01\x00" + string(binary.LittleEndian.AppendUint16(nil, uint16(len(dict)))) + dict, floats.Bytes(), raster.Options{Request: raster.Request{Scale: &raster.Scale{Min: 0, Max: 127.5}}}},
+		"in.raw": {"before", raw.Bytes(), raster.Options{
+			Request:  raster.Request{Bands: []int{1, 2, 3}},
+			Geometry: &raster.Geometry{Width: width, Height: height, Channels: 5, Offset: 6},
+		}},
 	}
 	options := make(map[string]raster.Options)
 	for name, f := range files {

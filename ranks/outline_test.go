@@ -43,7 +43,7 @@ func TestOutline(t *testing.T) {
 	for _, format := range []string{"ppm", "png"} {
 		for _, ops := range append(chains, []string{"gray", "gray", "edges", "gray", "invert"}) {
 			job := ranks.Job{
-				Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: ops, Format: format, Read: raster.Options{MaxPixels: 1 << 30}, Quality: 90},
+				Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: ops, Format: format, Read: raster.Options{Request: raster.Request{MaxPixels: 1 << 30}}, Quality: 90},
 				Ranks: 3, Threads: 2, TileRows: 4,
 			}
 			p := inspect(t, job)
@@ -104,7 +104,7 @@ func TestOutlineOfSectionsAndEmptySpace(t *testing.T) {
 	picture(t, in, width, height, 1, 3)
 	in = inBlocks(t, in, "-t -w 16 -l 16")
 	job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Section: width / sections, Ranks: 3}
-	job.Recipe = recipe.Recipe{Format: "tiff", Tiling: raster.Tiling{Block: block}, Read: raster.Options{MaxPixels: 1 << 30}}
+	job.Recipe = recipe.Recipe{Format: "tiff", Tiling: raster.Tiling{Block: block}, Read: raster.Options{Request: raster.Request{MaxPixels: 1 << 30}}}
 	dot := kernels.Area{Rows: kernels.Rows{Lo: 40, Hi: 41}, Columns: kernels.Rows{Lo: 100, Hi: 101}}
 	for _, c := range []struct {
 		occupied    *kernels.Occupied
@@ -132,7 +132,7 @@ func TestOutlineStages(t *testing.T) {
 	testsample.Slow(t)
 	in := filepath.Join(t.TempDir(), "in.pgm")
 	picture(t, in, 4, 7, 1, 3)
-	job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Format: "pgm", Read: raster.Options{MaxPixels: 100}}, Ranks: 9}
+	job := ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Format: "pgm", Read: raster.Options{Request: raster.Request{MaxPixels: 100}}}, Ranks: 9}
 	for _, c := range []struct {
 		ops  []string
 		want [][]string

@@ -53,7 +53,7 @@ func (r *Rank) supplyStack(
 		wanted[l] = rowset.Set(reads).And(s.owned[self])
 	}
 	cache, done := r.source.Stack().Cache(stack.Strip, recipe.Spans(slices.Concat(wanted...)), stack.Forms[0].Columns, r.heldBytes())
-	cache.Only(stack.Sparse(r.source.Stack(), stack.Strip))
+	cache.Only(stack.Sparse(stack.Strip))
 	defer done()
 	defer cache.Close(fs.ErrClosed)
 	s.begin = r.using(cache)

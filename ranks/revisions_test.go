@@ -94,7 +94,7 @@ func convert(t *testing.T, path, op, format, compression string) []byte {
 	if err != nil {
 		t.Fatal(err)
 	}
-	in, err := raster.Open(local.Read(context.Background(), f), path, raster.Options{MaxPixels: 1 << 30})
+	in, err := raster.Open(local.Read(context.Background(), f), path, raster.Options{Request: raster.Request{MaxPixels: 1 << 30}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"halorun/internal/raster"
+	"halorun/internal/raster/source"
 	"halorun/internal/recipe"
 	"halorun/internal/testsample"
 	"halorun/internal/teststack"
@@ -18,7 +19,7 @@ func TestDeepChunksAreReadBack(t *testing.T) {
 	t.Parallel()
 	rng := rand.New(rand.NewPCG(uint64(testsample.Seed(t)), 64))
 	asArray := func(in ranks.File, level int, ops ...string) []byte {
-		r := recipe.Recipe{Format: "npy", Ops: ops, Read: raster.Options{Level: level}}
+		r := recipe.Recipe{Format: "npy", Ops: ops, Read: raster.Options{Request: raster.Request{Level: level}}}
 		return arrayOf(run(t, ranks.Job{Input: in, Recipe: r}, setup{size: 1}))
 	}
 	for i, ops := range [][]string{nil, {"blur:size=15"}, {"otsu"}, {"median:size=3,size-z=3"}} {
@@ -47,7 +48,7 @@ func TestDeepChunksAreReadBack(t *testing.T) {
 		}
 		const small = "resize:width=2,height=9"
 		same := [...]bool{
-			bytes.Equal(asArray(out, 0), full), bytes.Equal(asArray(out, 1), half), bytes.Equal(asArray(out, raster.AutoLevel, small), asArray(out, 0, small)),
+			bytes.Equal(asArray(out, 0), full), bytes.Equal(asArray(out, 1), half), bytes.Equal(asArray(out, source.AutoLevel, small), asArray(out, 0, small)),
 		}
 		if same != [...]bool{true, true, true} || s.decoded() != int64(len(full)) {
 			t.Errorf("%+v, %s, %+v, %+v: level 0, 1 and auto are right: %v; %d of %d pixels decoded", z, ops, tiling, s, same, s.decoded(), len(full))

@@ -37,7 +37,7 @@ func TestTrim(t *testing.T) {
 		{[]string{"border:top=2,left=3", "rotate:angle=90", "autocrop:tolerance=5"}, 2, "crop:x=5,y=10,width=21,height=24", 0},
 		{[]string{"trim:tolerance=255"}, 0, "crop:x=0,y=0,width=0,height=0", 1},
 	} {
-		p := inspect(t, ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: c.ops, Format: "pgm", Read: raster.Options{MaxPixels: width * height}}})
+		p := inspect(t, ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: c.ops, Format: "pgm", Read: raster.Options{Request: raster.Request{MaxPixels: width * height}}}})
 		if p.Ops[c.op] != c.want || len(p.Input.Notices) != c.notices {
 			t.Errorf("%s: %s, want %s; %q", c.ops, p.Ops[c.op], c.want, p.Input.Notices)
 		}

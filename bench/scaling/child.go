@@ -49,7 +49,7 @@ func (r *Runner) options(ranks int, in input, out string) job.Options {
 	o := r.Options
 	o.Input, o.Output, o.Launch = in.name, out, r.Launch(ranks)
 	if in.own {
-		o.Read = raster.Options{MaxPixels: o.Read.MaxPixels, Strip: o.Read.Strip}
+		o.Read = raster.Options{Request: raster.Request{MaxPixels: o.Read.MaxPixels}, Strip: o.Read.Strip}
 	}
 	return o
 }

@@ -71,7 +71,7 @@ func TestPictures(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, name := range []string{"plain.heic", "turned.heic", "alpha.heic", "alphatiles.heic", "grey.heic", "plain.avif", "turned.avif", "alpha.avif", "deep.avif"} {
-		r, err := open(t, "testdata/"+name, raster.Options{Alpha: raster.AlphaKeep})
+		r, err := open(t, "testdata/"+name, raster.Options{Request: raster.Request{Alpha: raster.AlphaKeep}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -233,7 +233,7 @@ func TestWebP(t *testing.T) {
 			} else if !bytes.Equal(b, first) {
 				t.Errorf("%+v: the bytes depend on how rows arrive", c)
 			}
-			r, err := open(t, f.Name(), raster.Options{Alpha: raster.AlphaKeep})
+			r, err := open(t, f.Name(), raster.Options{Request: raster.Request{Alpha: raster.AlphaKeep}})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -9,7 +9,7 @@ import (
 
 func TestAlphaOfFilms(t *testing.T) {
 	for _, name := range []string{"film.avif", "multiplied.avif"} {
-		r, err := open(t, "testdata/"+name, raster.Options{Alpha: raster.AlphaKeep})
+		r, err := open(t, "testdata/"+name, raster.Options{Request: raster.Request{Alpha: raster.AlphaKeep}})
 		if err != nil {
 			t.Fatal(err)
 		}

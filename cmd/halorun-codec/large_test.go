@@ -14,7 +14,7 @@ import (
 
 func TestMemoryOfDeepAVIF(t *testing.T) {
 	firstRow := func(name string) error {
-		r, err := open(t, "testdata/"+name, raster.Options{MaxPixels: 1 << 26})
+		r, err := open(t, "testdata/"+name, raster.Options{Request: raster.Request{MaxPixels: 1 << 26}})
 		if err != nil {
 			t.Fatal(err)
 		}

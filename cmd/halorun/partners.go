@@ -12,6 +12,7 @@ import (
 
 	"halorun/cmd/halorun/cmdline"
 	"halorun/internal/raster"
+	"halorun/internal/raster/view"
 	"halorun/internal/readable"
 	"halorun/internal/secret"
 	"halorun/internal/storage"
@@ -28,8 +29,8 @@ const mostPartners = 64
 func partnerFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringSliceFlag{Name: "with", Usage: "read another input, called a partner, on INPUT's grid, for calc, python and exec: `NAME=FILE`, such as nir=B08.tif; FILE may have the placeholders of --output-name; can be repeated"},
-		cmdline.OneOf(&cli.StringFlag{Name: "with-filter", DefaultText: raster.FilterNearest, Usage: "resample the files of --with and --stack by `METHOD`: nearest, linear or area"},
-			raster.FilterNearest, raster.FilterLinear, raster.FilterArea),
+		cmdline.OneOf(&cli.StringFlag{Name: "with-filter", DefaultText: view.FilterNearest, Usage: "resample the files of --with and --stack by `METHOD`: nearest, linear or area"},
+			view.FilterNearest, view.FilterLinear, view.FilterArea),
 		&cli.StringFlag{Name: "mask", Usage: "skip the blocks of python and exec under which `FILE` is all 0; it has any resolution, and is aligned and named as for --with"},
 	}
 }

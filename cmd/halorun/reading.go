@@ -7,6 +7,8 @@ import (
 
 	"halorun/cmd/halorun/cmdline"
 	"halorun/internal/raster"
+	"halorun/internal/raster/source"
+	"halorun/internal/raster/view"
 	"halorun/internal/recipe"
 	"halorun/launcher/job"
 )
@@ -20,8 +22,8 @@ func readFlags() []cli.Flag {
 		cmdline.Matching(&cli.StringFlag{Name: "series", DefaultText: "all", Usage: "read only image `N` of a file with several positions or fields, from 0"}, "the number of a series, counted from 0", `^[0-9]+$`),
 		cmdline.AnyOf(&cli.StringFlag{Name: "page", DefaultText: "the only page", Usage: "read page `N` of a stack, from 1; all, or a range such as 10-20: write each page to the folder OUTPUT, or all to one TIFF, OME-Zarr or .npy"}, allPages).
 			Matching(pageForm, `^(`+allPages+`|0*[1-9][0-9]*(-0*[1-9][0-9]*)?)$`),
-		cmdline.AnyOf(&cli.StringFlag{Name: "project", Usage: "reduce the z axis of a stack, or all pages if it has no axes, by `METHOD`: max, min, mean, median, sum or std; t:METHOD reduces time; --page then counts the results"}, raster.ProjectMethods()...).
-			Matching("a method such as max, or an axis and a method such as t:median", `^([zt]:)?(`+strings.Join(raster.ProjectMethods(), "|")+`)$`),
+		cmdline.AnyOf(&cli.StringFlag{Name: "project", Usage: "reduce the z axis of a stack, or all pages if it has no axes, by `METHOD`: max, min, mean, median, sum or std; t:METHOD reduces time; --page then counts the results"}, view.ProjectMethods()...).
+			Matching("a method such as max, or an axis and a method such as t:median", `^([zt]:)?(`+strings.Join(view.ProjectMethods(), "|")+`)$`),
 		cmdline.AnyOf(&cli.StringFlag{Name: "input-level", DefaultText: "0, or the best for a leading resize:pixel", Usage: "read the reduced copy `N` of INPUT; 0: the full size; auto: the smallest that is twice the result of a leading thumbnail or resize"}, "auto").
 			Matching("the number of a level, or auto", `^(auto|[0-9]+)$`),
 		&cli.StringFlag{Name: "pixel-size", DefaultText: "as the file says", Usage: "the pixels of INPUT have this `SIZE`: X[,Y[,Z]] and then nm, um, mm, cm or m, such as 0.325um, or 0.325,0.325,2um with the z step"},
@@ -29,7 +31,7 @@ func readFlags() []cli.Flag {
 		&cli.BoolFlag{Name: "unscale", Usage: "apply the scale and offset of each band, also of partners, as gdal_translate does; the samples become float32"},
 		cmdline.OneOf(&cli.StringFlag{Name: "depth", DefaultText: "8 for grey or RGB of up to 16 bits, unless OUTPUT has blocks; else keep", Usage: "`keep` the type of the samples, or convert them to 8 bits, 16 bits or float before the operations; stored: keep, and neither stretch few bits nor make 0 black"},
 			raster.DepthKeep, raster.DepthStored, raster.Depth8, raster.Depth16, raster.DepthFloat),
-		cmdline.AnyOf(&cli.StringFlag{Name: "scale", DefaultText: "the range of the type", Usage: "`MIN,MAX` become black and white, of 8 bits or of --depth, before the operations; auto: the 0.5 and 99.5 percentiles"}, raster.ScaleAuto),
+		cmdline.AnyOf(&cli.StringFlag{Name: "scale", DefaultText: "the range of the type", Usage: "`MIN,MAX` become black and white, of 8 bits or of --depth, before the operations; auto: the 0.5 and 99.5 percentiles"}, source.ScaleAuto),
 		cmdline.AnyOf(&cli.StringFlag{Name: "nodata", DefaultText: "file for floats, signed samples, many bands, calc, --scale and an OUTPUT with blocks", Usage: "treat samples of the value `V` as missing: a number, nan, file for GDAL's tag or mask, or none"}, raster.NodataFile, raster.NodataNone, "nan"),
 		&cli.BoolFlag{Name: "keep-all", Usage: "keep all that OUTPUT can hold: depth, alpha, masks, nodata, palettes and planes, with channels as bands; other flags override it"},
 		&cli.BoolFlag{Name: "keep-alpha", Usage: "keep alpha, which " + raster.Titles("and", func(f *raster.Format) bool { return f.Writes.Alpha }) + " can hold"},

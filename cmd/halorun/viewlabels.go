@@ -36,7 +36,7 @@ func openLayer(ctx context.Context, stores *cloud.Access, image *tiles.Picture, 
 	}
 	c := image.Config
 	c.File, c.Name, c.Memory = in.Picture(ctx).Object, in.Name, memory
-	c.Read = raster.Options{MaxPixels: c.Read.MaxPixels, Strict: c.Read.Strict, Spare: c.Read.Spare}
+	c.Read = raster.Options{Request: raster.Request{MaxPixels: c.Read.MaxPixels, Strict: c.Read.Strict, Spare: c.Read.Spare}}
 	l, err := image.OpenLabels(ctx, c)
 	if err != nil && image.Read.Axes != "" { // an array of labels names no axes either
 		c.Read.Axes = strings.ReplaceAll(image.Read.Axes, "c", "")

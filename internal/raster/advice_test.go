@@ -52,7 +52,7 @@ func (s *slow) file(first int) storage.File {
 // readRegion reads as one lane of a job does. An empty span means all.
 func readRegion(f storage.File, columns, rows chunkrows.Span) ([]byte, error) {
 	defer f.Close()
-	r, err := Open(f, "picture", Options{MaxPixels: 1 << 30, Page: 1})
+	r, err := Open(f, "picture", Options{Request: Request{MaxPixels: 1 << 30}, Page: 1})
 	if err != nil {
 		return nil, err
 	}
@@ -85,7 +85,7 @@ func TestDistantFiles(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if name, _ := Recognise(openFile(t, f.path()).file, Options{}); Named(name).Reads.NeedsProgram() && !testsample.Long() {
+		if name, _ := Recognise(openFile(t, f.path()).source.Describe().File.File, Options{}); Named(name).Reads.NeedsProgram() && !testsample.Long() {
 			continue
 		}
 		want := readAll(t, openFile(t, f.path())).data

@@ -17,6 +17,9 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
+	"halorun/internal/raster/chunkrows"
+	"halorun/internal/raster/source"
+	"halorun/internal/raster/view"
 	"halorun/internal/rowbuf"
 	"halorun/internal/scratch"
 	"halorun/internal/storage/local"
@@ -25,35 +28,35 @@ import (
 )
 
 // alignedFrom opens a file on a grid.
-func alignedFrom(t *testing.T, path string, on target, a alignment) *Reader {
+func alignedFrom(t *testing.T, path string, on view.Grid, a view.Alignment) *Reader {
 	t.Helper()
-	a.name, a.open = path, func(level int) (*Reader, error) {
+	a.Name, a.Open = path, func(level int) (source.Source, error) {
 		f, err := local.Open(t.Context(), path)
 		if err != nil {
 			return nil, err
 		}
-		return Open(f, path, Options{MaxPixels: 1 << 40, Level: level, Depth: DepthKeep, Alpha: AlphaKeep, Policy: samples.Policy{Alpha: samples.KeepAlpha, Missing: samples.HeedAll, Palette: samples.KeepIndexes, KeepsAll: true}})
+		r := opened(t)(Open(f, path, Options{Request: Request{MaxPixels: 1 << 40, Level: level, Depth: DepthKeep, Alpha: AlphaKeep, Policy: samples.Policy{Alpha: samples.KeepAlpha, Missing: samples.HeedAll, Palette: samples.KeepIndexes, KeepsAll: true}}}))
+		return r.source, nil
 	}
-	r, err := a.onto(on)
+	r, err := a.Onto(on)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { r.Close() })
-	return r
+	return &Reader{source: r}
 }
 
 // readInAreas reads each pixel once, in areas of a size, which two goroutines take in a random order.
 func readInAreas(t *testing.T, r *Reader, size image.Point, random *rand.Rand) []byte {
 	in := r.Info()
 	rows, all := rowbuf.New(in.Height, in.Width*in.PixelBytes()), image.Rect(0, 0, in.Width, in.Height)
-	areas := slices.Collect(cellsOf(all, size))
+	areas := slices.Collect(chunkrows.Grid{Width: size.X, Height: size.Y}.Parts(all))
 	random.Shuffle(len(areas), func(i, j int) { areas[i], areas[j] = areas[j], areas[i] })
 	var wg sync.WaitGroup
 	for half := range slices.Chunk(areas, len(areas)/2+1) {
 		wg.Go(func() {
 			for _, area := range half {
-				area = area.Intersect(all)
-				if err := r.ReadPart(area.Min.X, area.Min.Y, within(rows, area, in.PixelBytes())); err != nil {
+				if err := r.source.Read(source.BoxAt(0, 0, in.PixelBytes(), rows).Part(area)); err != nil {
 					t.Error(err)
 				}
 			}
@@ -63,12 +66,12 @@ func readInAreas(t *testing.T, r *Reader, size image.Point, random *rand.Rand) [
 	return rowbuf.Join(rows)
 }
 
-func mapOf(width, height int, crs string, transform ...float64) target {
+func mapOf(width, height int, crs string, transform ...float64) view.Grid {
 	g := &metadata.Georeferencing{Transform: transform}
 	if crs != "" {
 		g.CRS = "user-defined"
 	}
-	return target{name: "map.tif", width: width, height: height, full: [2]int{width, height}, image: metadata.Image{CRS: crs, Map: g}}
+	return view.Grid{Name: "map.tif", Width: width, Height: height, Full: [2]int{width, height}, Image: metadata.Image{CRS: crs, Map: g}}
 }
 
 func TestAlignmentEqualsGDALWarp(t *testing.T) {
@@ -94,13 +97,13 @@ func TestAlignmentEqualsGDALWarp(t *testing.T) {
 			if err := json.Unmarshal(text, &grid); err != nil {
 				t.Fatal(err)
 			}
-			on, a := mapOf(grid.Width, grid.Height, "", grid.Transform...), alignment{filter: grid.Filter, budget: Options{}.budget()}
+			on, a := mapOf(grid.Width, grid.Height, "", grid.Transform...), view.Alignment{Filter: grid.Filter, Budget: Options{}.Budget()}
 			whole := alignedFrom(t, stem+".tif", on, a)
 			got := readInAreas(t, whole, image.Pt(grid.Width, grid.Height), random)
-			if err := compareWithWarp(whole.Info(), got, dtype.View[float64](want), grid.Filter != FilterNearest); err != nil {
+			if err := compareWithWarp(whole.Info(), got, dtype.View[float64](want), grid.Filter != view.FilterNearest); err != nil {
 				t.Errorf("%v, on the grid %s", err, text)
 			}
-			a.budget = budget{1 << (16 + random.IntN(10)), scratch.InMemory}
+			a.Budget = source.Budget{Memory: 1 << (16 + random.IntN(10)), Scratch: scratch.InMemory}
 			cut := alignedFrom(t, stem+".tif", on, a)
 			if !bytes.Equal(got, readInAreas(t, cut, image.Pt(10+random.IntN(100), 10+random.IntN(100)), random)) {
 				t.Error("other areas give other bytes")
@@ -147,7 +150,7 @@ func TestSmallStreamIsDirect(t *testing.T) {
 		y := i / (width * by) / by
 		want = append(want, p.rows(y, y+1)[0][i%(width*by)/by])
 	}
-	r := alignedFrom(t, path, target{width: by * width, height: by * height}, alignment{budget: budget{60_000, scratch.InMemory}, reads: reads})
+	r := alignedFrom(t, path, view.Grid{Width: by * width, Height: by * height}, view.Alignment{Budget: source.Budget{Memory: 60_000, Scratch: scratch.InMemory}, Reads: reads})
 	random := rand.New(rand.NewPCG(testsample.Seed(t), 0))
 	for range reads {
 		if !r.Direct() || !bytes.Equal(readInAreas(t, r, image.Pt(33, 77), random), want) {
@@ -164,14 +167,14 @@ func TestWhatCanBeAligned(t *testing.T) {
 		`PRIMEM["Greenwich",0.0],UNIT["Degree",0.0174532925199433]],PROJECTION["Transverse_Mercator"],PARAMETER["False_Easting",500000.0],` +
 		`PARAMETER["False_Northing",0.0],PARAMETER["Central_Meridian",15.0],PARAMETER["Scale_Factor",0.9996],` +
 		`PARAMETER["Latitude_Of_Origin",0.0],UNIT["Meter",1.0]]`
-	plain := func(width, height int) target {
-		return target{name: "a b.png", width: width, height: height, full: [2]int{width, height}}
+	plain := func(width, height int) view.Grid {
+		return view.Grid{Name: "a b.png", Width: width, Height: height, Full: [2]int{width, height}}
 	}
-	north := func(crs string) target { return mapOf(100, 50, crs, 0, 10, 0, 0, 0, -10) }
+	north := func(crs string) view.Grid { return mapOf(100, 50, crs, 0, 10, 0, 0, 0, -10) }
 	points := north("EPSG:4326")
-	points.image.Map = &metadata.Georeferencing{ControlPoints: 4}
+	points.Image.Map = &metadata.Georeferencing{ControlPoints: 4}
 	for i, c := range []struct {
-		own, grid       target
+		own, grid       view.Grid
 		notice, refusal string
 	}{
 		{own: plain(100, 66), grid: plain(30000, 20000)},
@@ -189,7 +192,7 @@ func TestWhatCanBeAligned(t *testing.T) {
 		{own: mapOf(9, 9, "", 0, 0, 0, 0, 0, 0), grid: north(""), refusal: "absurdly"},
 		{own: mapOf(9, 9, "", 0, 1e-300, 0, 0, 0, 1), grid: north(""), refusal: "absurdly"},
 	} {
-		_, notices, err := c.own.placeOn(c.grid, "")
+		_, notices, err := c.own.PlaceOn(c.grid, "")
 		if (err != nil) != (c.refusal != "") || !strings.Contains(fmt.Sprint(err), c.refusal) ||
 			(notices != nil) != (c.notice != "") || !strings.Contains(fmt.Sprint(notices), c.notice) {
 			t.Errorf("case %d: %q, %v", i, notices, err)

@@ -25,9 +25,6 @@ func (o Options) CheckAlpha(format string) error {
 	return option.Errorf("keep-alpha", ": %s cannot hold alpha; write %s, or add option background=white", Named(format).Title, withAlpha())
 }
 
-// needsAlpha reports whether a decoder must not skip alpha.
-func (o Options) needsAlpha() bool { return !o.samples().DropsAlpha() || len(o.Bands) > 0 }
-
 // explainAlpha adds to notices about dropped alpha what the user can do.
 func (o Options) explainAlpha(notices notice.List) {
 	for i, n := range notices {

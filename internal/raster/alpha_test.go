@@ -23,8 +23,8 @@ func TestWrongBackground(t *testing.T) {
 // TestAlphaOfPAM reads small pictures whose samples are listed in full. The largest sample is
 // opaque, whatever it is, and colours are as without alpha.
 func TestAlphaOfPAM(t *testing.T) {
-	keep := Options{Alpha: AlphaKeep}
-	on := func(r, g, b byte) Options { return Options{Background: &colour.RGB{r, g, b}} }
+	keep := Options{Request: Request{Alpha: AlphaKeep}}
+	on := func(r, g, b byte) Options { return Options{Request: Request{Background: &colour.RGB{r, g, b}}} }
 	with := func(o Options, change func(*Options)) Options {
 		change(&o)
 		return o
@@ -63,7 +63,7 @@ func TestAlphaOfPAM(t *testing.T) {
 			if got := readAll(t, r); !bytes.Equal(got.data, test.want) || in.Channels != test.channels || in.Alpha != (test.channels%2 == 0) {
 				t.Errorf("%v, %+v", got.data, in)
 			}
-			if r.access.place == nil || (r.access.place.convert == nil) != test.place {
+			if rows := r.source.Chunks().InFile; rows == nil || (rows.Convert == nil) != test.place {
 				t.Error("rows are not read as they should be")
 			}
 		})

@@ -4,19 +4,16 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"image"
 	"io/fs"
 	"math"
 	"slices"
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
-	"halorun/internal/machine"
 	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/storage"
-	"halorun/kernels"
 	"halorun/kernels/stats"
 )
 
@@ -42,7 +39,8 @@ func openMeasured(f storage.File, name string, o Options) (*Reader, error) {
 	o.Scale = scale
 	r, err := Open(f, name, o)
 	if err == nil {
-		r.info.Measured, r.info.Notices = scale, append(r.info.Notices, notices...)
+		h := r.source.Describe()
+		h.Measured, h.Notices = scale, append(h.Notices, notices...)
 	}
 	return r, err
 }
@@ -61,14 +59,15 @@ func measure(f storage.File, name string, o Options) (_ *Scale, _ notice.List, _
 	if err != nil {
 		return nil, nil, err
 	}
-	first := r.info
+	defer r.discard()
+	first := r.Info()
 	for i := 0; first.Stack != nil && i < len(first.Stack.Forms); i++ {
 		if f := first.Stack.Forms[i]; f.Info.Type != first.Type || f.Info.Nodata != first.Nodata && f.Info.Nodata != "" {
-			return nil, nil, &InputError{name, option.Errorf("scale", " auto: pages %d and %d differ in type or nodata; use MIN,MAX", r.stack.Page(0), r.stack.Page(f.Plane))}
+			return nil, nil, &InputError{Name: name, Err: option.Errorf("scale", " auto: pages %d and %d differ in type or nodata; use MIN,MAX", r.stack.Page(0), r.stack.Page(f.Plane))}
 		}
 	}
 	eachRow := r.EachRow
-	if r.stack != nil {
+	if first.Stack != nil {
 		eachRow = r.stack.eachRow
 	}
 	survey := stats.New(first.Type, 1, first.Nodata)
@@ -114,45 +113,6 @@ func scaleOf(b stats.Band) (s Scale, why string) {
 	return Scale{Max: 1}, "no sample is valid"
 }
 
-// EachRow calls do for all rows, from top to bottom.
-func (r *Reader) EachRow(do func(row []byte)) error {
-	return r.eachRowOf(image.Rect(0, 0, r.info.Width, r.info.Height), do)
-}
-
-// eachRowOf is EachRow for the rows of an area. Their other columns are undefined.
-func (r *Reader) eachRowOf(area image.Rectangle, do func(row []byte)) error {
-	const chunkBytes = 256 << 10
-	in, read := r.info, r.ReadRows
-	if err := machine.CheckAddresses(2 * int64(in.Width) * int64(in.PixelBytes())); err != nil {
-		return err
-	}
-	if r.Reading().Chunks.Any() {
-		all := []chunkrows.Span{{Lo: area.Min.Y, Hi: area.Max.Y}}
-		cache := r.Cache(all, chunkrows.Span{Hi: in.Width}, 0)
-		if area.Dx() < in.Width {
-			cache.Only(func(kernels.Rows) []kernels.Rows { return []kernels.Rows{{Lo: area.Min.X, Hi: area.Max.X}} })
-		}
-		defer cache.Close(fs.ErrClosed)
-		read = cache.Reader(all)
-	}
-	defer r.rewind()
-	size := in.Width * in.PixelBytes()
-	rows := slices.Collect(slices.Chunk(make([]byte, min(in.Height, chunkBytes/size+1)*size), size))
-	for y := area.Min.Y; y < area.Max.Y; y += len(rows) {
-		if ctx := r.file.Context; ctx != nil && ctx.Err() != nil {
-			return context.Cause(ctx)
-		}
-		rows = rows[:min(len(rows), area.Max.Y-y)]
-		if err := read(y, rows); err != nil {
-			return err
-		}
-		for _, row := range rows {
-			do(row)
-		}
-	}
-	return nil
-}
-
 // eachRow calls do for all rows of all planes, in any order.
 func (s *Stack) eachRow(do func(row []byte)) error {
 	strips, wanted := s.Numberings(), make([][]chunkrows.Span, len(s.Forms))
@@ -182,7 +142,7 @@ func (s *Stack) eachRow(do func(row []byte)) error {
 
 // eachNumber calls do for some rows of a Strip, which it sorts.
 func (s *Stack) eachNumber(n *Numbering, wanted []chunkrows.Span, do func(row []byte)) error {
-	in := s.Forms[n.form].Info
+	in := n.Info
 	slices.SortFunc(wanted, func(a, b chunkrows.Span) int { return a.Lo - b.Lo })
 	cache, done := s.Cache(n, wanted, chunkrows.Span{Hi: in.Width}, 0)
 	defer done()

@@ -9,6 +9,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
+	"halorun/internal/raster/source"
 )
 
 var _ = register(Format{
@@ -47,7 +48,7 @@ const runExpansion = 1024
 
 // bmp is the header of a BMP: the file header of 14 bytes, and the one that describes the picture.
 type bmp struct {
-	*header
+	*source.Header
 	data        int64 // offset of the pixels
 	bits        int   // of a pixel
 	compression uint32
@@ -56,32 +57,32 @@ type bmp struct {
 	palette     [256][3]byte // otherwise; black after the last colour
 }
 
-func parseBMP(src *io.SectionReader, o Options) (*header, error) {
+func parseBMP(src *io.SectionReader, o Options) (*source.Header, error) {
 	b := make([]byte, min(src.Size(), 14+124+4*256))
 	if _, err := src.ReadAt(b, 0); err != nil {
-		return nil, damaged("bmp", err)
+		return nil, source.Damaged("bmp", err)
 	}
-	m := &bmp{header: new(header)}
-	m.orientation, m.Depth = 1, 8
+	m := &bmp{Header: new(source.Header)}
+	m.Orientation, m.Depth = 1, 8
 	if err := m.parse(b); err != nil {
 		return nil, err
 	}
 	if err := m.readColours(src, b[14:][:binary.LittleEndian.Uint32(b[14:])], o); err != nil {
 		return nil, err
 	}
-	return m.header, m.access(src)
+	return m.Header, m.access(src)
 }
 
 // parse reads both headers and the palette. A header of 12 bytes is that of OS/2.
 func (m *bmp) parse(b []byte) error {
 	if len(b) < 26 {
-		return damaged("bmp", io.ErrUnexpectedEOF)
+		return source.Damaged("bmp", io.ErrUnexpectedEOF)
 	}
 	u16, u32 := binary.LittleEndian.Uint16, binary.LittleEndian.Uint32
 	size, colours, entry := int64(u32(b[14:])), 0, 4
 	m.data = int64(u32(b[10:]))
 	if size < 12 || size > int64(len(b)-14) || size > 12 && size < 16 {
-		return damaged("bmp", fmt.Errorf("its header has %d bytes", size))
+		return source.Damaged("bmp", fmt.Errorf("its header has %d bytes", size))
 	}
 	head := make([]byte, 124) // later versions only add fields
 	copy(head, b[14:14+size])
@@ -132,60 +133,67 @@ func (m *bmp) access(src *io.SectionReader) error {
 	case m.compression == bmpPlain && m.bits == 32:
 		m.masks = [4]uint32{0xff0000, 0xff00, 0xff} // the fourth byte means nothing
 	case m.bits != 1 && m.bits != 4 && m.bits != 8 && m.bits != 24 && !masked:
-		return damaged("bmp", fmt.Errorf("its header says %d bits a pixel", m.bits))
+		return source.Damaged("bmp", fmt.Errorf("its header says %d bits a pixel", m.bits))
 	}
 	m.describe()
 	if m.Width < 1 || m.Height < 1 {
 		return nil // the caller reports this
 	}
 	if coded {
-		m.header.compression, m.stored.Bits = "RLE", 8
-		m.random = (&runLengths{bmp: m, src: src}).readRows
-		m.takes, m.expansion = need{src.Size(), src.Size()}, runExpansion
+		m.Header.Compression, m.Stored.Bits = "RLE", 8
+		m.Expansion = runExpansion
+		m.Deliver = func(*samples.Step) (source.Source, error) {
+			d := m.Decoder(source.Chunks{WholeRows: true}, (&runLengths{bmp: m, src: src}).read)
+			d.Cost.Memory = source.Need{Full: src.Size(), Least: src.Size()}
+			return d.Converted(), nil
+		}
 		return nil
 	}
 	rowBytes := (int64(m.Width)*int64(m.bits) + 7) / 8
 	stride := (rowBytes + 3) &^ 3
 	if rest := src.Size() - m.data; rest < rowBytes || (rest-rowBytes)/stride < int64(m.Height-1) {
-		return damaged("bmp", fmt.Errorf("the file is too short: %d×%d pixels need %d bytes per row, and the file has %d bytes", m.Width, m.Height, stride, src.Size()))
+		return source.Damaged("bmp", fmt.Errorf("the file is too short: %d×%d pixels need %d bytes per row, and the file has %d bytes", m.Width, m.Height, stride, src.Size()))
 	}
-	m.setPlace(int(rowBytes), func(y int) int64 {
+	offset := func(y int) int64 {
 		if !m.topDown {
 			y = m.Height - 1 - y
 		}
 		return m.data + int64(y)*stride
-	})
+	}
+	m.SetPlace(int(rowBytes), offset)
 	if m.bits > 8 {
-		m.deliver = m.deliverColours
+		m.Deliver = func(s *samples.Step) (source.Source, error) {
+			return m.Uncompressed(&source.Rows{Bytes: int(rowBytes), Offset: offset, Convert: m.conversion(s)}), nil
+		}
 	}
 	return nil
 }
 
 // describe sets the layout of the samples.
 func (m *bmp) describe() {
-	m.stored = samples.Bytes(3, false)
+	m.Stored = samples.Bytes(3, false)
 	if m.bits > 8 {
 		if m.bits != 24 && m.masks[3] != 0 {
-			m.stored = samples.Bytes(4, true)
+			m.Stored = samples.Bytes(4, true)
 		}
 		return
 	}
-	m.samples = Samples{Type: unsigned(m.bits), Bands: 1, Palette: true}
-	m.stored = samples.Layout{Bits: m.bits, Bands: 1, Colours: 1, GreyPalette: true}
+	m.Samples = source.Samples{Type: unsigned(m.bits), Bands: 1, Palette: true}
+	m.Stored = samples.Layout{Bits: m.bits, Bands: 1, Colours: 1, GreyPalette: true}
 	for _, c := range m.palette[:1<<m.bits] {
-		m.stored.Palette = append(m.stored.Palette, metadata.Opaque(c))
-		m.stored.GreyPalette = m.stored.GreyPalette && c[0] == c[1] && c[0] == c[2]
+		m.Stored.Palette = append(m.Stored.Palette, metadata.Opaque(c))
+		m.Stored.GreyPalette = m.Stored.GreyPalette && c[0] == c[1] && c[0] == c[2]
 	}
 }
 
-// deliverColours is header.deliver for pixels without a palette.
-func (m *bmp) deliverColours(s *samples.Step) error {
-	size, n, out := m.bits/8, m.stored.Bands, s.PixelBytes()
-	m.place.convert = &conversion{pixels: 1, bytes: size, channels: out, apply: m.unpack}
+// conversion returns that of pixels without a palette.
+func (m *bmp) conversion(s *samples.Step) *source.Conversion {
+	size, n, out := m.bits/8, m.Stored.Bands, s.PixelBytes()
+	c := &source.Conversion{Pixels: 1, Bytes: size, PixelBytes: out, Apply: m.unpack}
 	if s.Copies() {
-		return nil
+		return c
 	}
-	m.place.convert.apply = func(dst, src []byte) {
+	c.Apply = func(dst, src []byte) {
 		var part [4 << 10]byte
 		for len(dst) > 0 {
 			pixels := min(len(part)/n, len(dst)/out)
@@ -194,7 +202,7 @@ func (m *bmp) deliverColours(s *samples.Step) error {
 			dst, src = dst[pixels*out:], src[pixels*size:]
 		}
 	}
-	return nil
+	return c
 }
 
 // unpack fills dst with red, green, blue and perhaps alpha.
@@ -205,7 +213,7 @@ func (m *bmp) unpack(dst, src []byte) {
 		}
 		return
 	}
-	for n, size := m.stored.Bands, m.bits/8; len(dst) >= n; dst, src = dst[n:], src[size:] {
+	for n, size := m.Stored.Bands, m.bits/8; len(dst) >= n; dst, src = dst[n:], src[size:] {
 		v := uint32(binary.LittleEndian.Uint16(src))
 		if size == 4 {
 			v = binary.LittleEndian.Uint32(src)

@@ -5,6 +5,7 @@ import (
 	"io"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/raster/source"
 )
 
 // readColours reads the colour space from head, a header of version 4 or 5.
@@ -21,7 +22,7 @@ func (m *bmp) readColours(src *io.SectionReader, head []byte, o Options) error {
 		}
 		m.Meta.ICC = make([]byte, size)
 		if _, err := src.ReadAt(m.Meta.ICC, at); err != nil {
-			return damaged("bmp", err)
+			return source.Damaged("bmp", err)
 		}
 	case kind == "KNIL":
 		m.Notices.AddDropped("ICC profile dropped: the BMP only names its file")

@@ -3,6 +3,8 @@ package raster
 import (
 	"io"
 	"sync"
+
+	"halorun/internal/raster/source"
 )
 
 // runLengths reads the rows of a BMP whose indices are compressed as runs. The rows are stored from
@@ -30,14 +32,14 @@ const (
 	delta        = 2
 )
 
-func (r *runLengths) readRows(y int, dst [][]byte) error {
+func (r *runLengths) read(b source.Box) error {
 	r.once.Do(func() { r.err = r.index() })
 	if r.err != nil {
 		return r.err
 	}
-	for i, row := range dst {
+	for i, row := range b.Rows() {
 		clear(row)
-		if from, there := r.begin[r.Height-1-y-i]; there {
+		if from, there := r.begin[r.Height-1-b.Min.Y-i]; there {
 			r.decode(from, row)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"halorun/internal/option"
 )
 
-// Options.PixelSize enters where a file's own size does: Info.takeMeta gives it to each plane, and file.series to the axis z.
+// Options.PixelSize enters where a file's own size does: takeMeta gives it to each plane, and file.series to the axis z.
 
 var errCalibratedMap = option.Errorf("pixel-size", " does not work with a georeferenced image; change its georeferencing with gdal_edit")
 
@@ -22,7 +22,7 @@ func ParsePixelSize(s string) (metadata.Calibration, error) {
 }
 
 // calibrate gives each axis z the step of c, if c has one. Positions then count from the first plane of level 0.
-func (a *Arrangement) calibrate(c metadata.Calibration) {
+func calibrate(a *Arrangement, c metadata.Calibration) {
 	for i := range a.Series {
 		z := &a.Series[i].Z
 		if c.Z > 0 && isAxis(*z) {
@@ -35,7 +35,7 @@ func (a *Arrangement) calibrate(c metadata.Calibration) {
 func isAxis(z metadata.Axis) bool { return z.Size > 1 || z.Step > 0 }
 
 // stepOfPlanes returns the step of c for the descriptions of the planes, at their level. It is 0 without an axis z.
-func (a *Arrangement) stepOfPlanes(c metadata.Calibration) float64 {
+func stepOfPlanes(a *Arrangement, c metadata.Calibration) float64 {
 	for _, s := range a.Series {
 		if isAxis(s.Z) || a.Projected {
 			return c.Z * cmp.Or(s.Z.Downsample, 1)
@@ -45,6 +45,6 @@ func (a *Arrangement) stepOfPlanes(c metadata.Calibration) float64 {
 }
 
 // hasDepth reports whether the picture is the first plane of a stack with planes along z.
-func (in Info) hasDepth() bool {
+func hasDepth(in *Info) bool {
 	return in.Stack != nil && slices.ContainsFunc(in.Stack.Series, func(s metadata.Series) bool { return s.Z.Size > 1 })
 }

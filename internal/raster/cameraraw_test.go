@@ -37,7 +37,7 @@ func TestCameraRaw(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		r, err := Open(local.Read(context.Background(), f), name, Options{MaxPixels: 1 << 20, Page: 1})
+		r, err := Open(local.Read(context.Background(), f), name, Options{Request: Request{MaxPixels: 1 << 20}, Page: 1})
 		if raw, ok := errors.AsType[*CameraRawError](err); ok != (c.kind != "") || ok && raw.Kind != c.kind {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -6,76 +6,11 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
-	"halorun/internal/codec/samples"
 	"halorun/internal/codec/zarr"
 	"halorun/internal/notice"
 )
 
 const impliedUnit = "unit of the map" // a correction
-
-// takeMeta keeps the metadata that still holds after the picture was turned upright.
-func (in *Info) takeMeta(m metadata.Metadata, orientation int, s *samples.Step, o Options) {
-	profile := metadata.Metadata{ICC: m.ICC, Colours: m.Colours}
-	m.Picture = in.picture(m.Picture, s)
-	m.Resolution = m.ExactResolution()
-	if o.Units.Pixel {
-		m = m.ToScale()
-		if unit := m.ImpliedUnit(); unit != "" && unit != "m" {
-			in.Corrections = append(in.Corrections, impliedUnit)
-		}
-	}
-	m, beyond := m.Limited()
-	if transposes(orientation) || transposes(m.Orientation()) { // the decoder of HEIC turns by itself
-		width, height := in.FullSize()
-		m = m.Sized(width, height, transposes(orientation))
-	}
-	m, turned := m.Alone().Upright(orientation)
-	var outdated notice.List
-	if o.PixelSize.X > 0 {
-		m, outdated = m.Calibrated(o.PixelSize, in.Type)
-	}
-	in.Image = in.Image.With(m)
-	in.Meta = metadata.Metadata{}
-	if o.Strip && o.KeepProfile {
-		in.Meta, beyond = profile.Limited()
-		in.Notices = slices.Concat(in.Notices, beyond)
-	}
-	if o.Strip {
-		return
-	}
-	var damaged notice.List
-	if o.NoPlace {
-		m, damaged = m.WithoutPlace()
-	}
-	if in.srgb {
-		m = m.InSRGB()
-	}
-	in.Meta, in.Recoloured = m, in.srgb || s.Converted
-	in.Notices = slices.Concat(in.Notices, beyond, turned, outdated, damaged)
-}
-
-// picture returns what is known about the picture as it is read. k is what its decoder knows, if anything.
-func (in *Info) picture(k metadata.Picture, s *samples.Step) metadata.Picture {
-	switch {
-	case k.Bands == nil:
-		k = metadata.Stored(max(in.Channels, slices.Max(s.Picked)))
-	case s.Indexes: // the decoder has described their colours
-		k.Bands = metadata.Stored(k.StoredBands).Bands
-	}
-	if in.Mask == metadata.MaskIsAlpha {
-		k.Bands = append(slices.Clip(k.Bands), metadata.Band{From: k.StoredBands, Gain: 1})
-	}
-	var numbers []int
-	if s.Chosen || s.Picked[len(s.Picked)-1] != len(s.Picked) {
-		numbers = s.Picked
-	}
-	k = k.Picked(in.Channels, numbers)
-	k.Width, k.Height = in.FullSize()
-	if in.srgb || s.Gain == 0 {
-		return k.Computed(metadata.Maps, in.Channels)
-	}
-	return k.Scaled(s.Gain, s.Offset)
-}
 
 // Carry copies the fineness of a JPEG, and the metadata that the format of o can hold, and returns notices for the user
 // about the rest. Places and scales become those of the result, which lies on the input as p says. changed says that it

@@ -8,6 +8,8 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
 	"halorun/internal/notice"
+	"halorun/internal/raster/source"
+	"halorun/internal/raster/view"
 	"halorun/internal/testfacts"
 )
 
@@ -23,9 +25,17 @@ func fullMetadata() metadata.Metadata {
 	}
 }
 
+// withMeta returns the description of a picture that is read with some metadata.
+func withMeta(t *testing.T, in Info, m metadata.Metadata, orientation int, o Options) Info {
+	h := &source.Header{Info: in, Step: stepOf(t, o)}
+	h.Meta = m
+	o.takeMeta(h, orientation)
+	return h.Info
+}
+
 // stepOf returns the step for RGB of 8 bits.
 func stepOf(t *testing.T, o Options) *samples.Step {
-	s, err := samples.New(samples.Plain(3, 8), o.samples())
+	s, err := samples.New(samples.Plain(3, 8), o.ForStep())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -34,7 +44,7 @@ func stepOf(t *testing.T, o Options) *samples.Step {
 
 func TestMetadataOfAnInput(t *testing.T) {
 	in := Info{Image: metadata.Image{Width: 3, Height: 2, Channels: 1}, Notices: notice.Plain("before")}
-	in.takeMeta(fullMetadata(), 6, stepOf(t, Options{}), Options{})
+	in = withMeta(t, in, fullMetadata(), 6, Options{})
 	if (metadata.Metadata{EXIF: in.Meta.EXIF}).Orientation() != 1 || string(in.Meta.XMP) != `<a tiff:Orientation="1">` || in.Meta.Resolution.X != 150 || len(in.Meta.ICC) != 128 || in.Meta.Geo != nil {
 		t.Errorf("%+v", in.Meta)
 	}
@@ -52,7 +62,7 @@ func TestMetadataOfAnInput(t *testing.T) {
 	}
 	// With Strip, notices about metadata are not wanted either.
 	in.Notices = nil
-	in.takeMeta(fullMetadata(), 6, stepOf(t, Options{}), Options{Strip: true})
+	in = withMeta(t, in, fullMetadata(), 6, Options{Strip: true})
 	if !reflect.DeepEqual(in.Meta, metadata.Metadata{}) || in.Notices != nil {
 		t.Errorf("%+v", in)
 	}
@@ -91,9 +101,9 @@ func TestStatisticsOfOtherSamples(t *testing.T) {
 	for name, c := range map[string]struct {
 		read  Options
 		width int
-	}{"same": {Options{}, 3}, "crop": {Options{}, 2}, "bands": {Options{Bands: []int{3, 2, 1}}, 3}, "scale": {Options{Scale: new(Scale)}, 3}} {
+	}{"same": {Options{}, 3}, "crop": {Options{}, 2}, "bands": {Options{Request: Request{Bands: []int{3, 2, 1}}}, 3}, "scale": {Options{Request: Request{Scale: new(Scale)}}, 3}} {
 		in, o := Info{Image: metadata.Image{Width: 3, Height: 2, Channels: 3}}, outputOf(c.width, 2, 3, "tiff", 0)
-		in.takeMeta(m, 1, stepOf(t, c.read), c.read)
+		in = withMeta(t, in, m, 1, c.read)
 		o.Carry(in, metadata.Identity, false)
 		if reflect.DeepEqual(o.Meta.Geo, m.Geo) != (name == "same") {
 			t.Errorf("%s: %+v", name, o.Meta.Geo)
@@ -106,10 +116,12 @@ func TestMetadataOfATurnedAndConvertedInput(t *testing.T) {
 		XMP:     []byte(`<rdf:RDF><a exif:PixelXDimension="2" exif:ColorSpace="65535"/></rdf:RDF>`),
 		Colours: []metadata.Chunk{{Kind: "cICP", Data: []byte{12, 13, 0, 1}}},
 	}}}
-	if c, err := in.toSRGB(); c == nil {
+	s, err := view.SRGB(&source.Decoder{Header: &source.Header{Info: in, Step: stepOf(t, Options{})}})
+	if err != nil {
 		t.Fatal(err)
 	}
-	in.takeMeta(in.Meta, 6, stepOf(t, Options{}), Options{})
+	Options{}.takeMeta(s.Describe(), 6)
+	in = s.Describe().Info
 	if string(in.Meta.XMP) != `<rdf:RDF><a exif:PixelXDimension="3" /></rdf:RDF>` || in.Meta.ColourChunk("cICP") != nil {
 		t.Errorf("%s, %v", in.Meta.XMP, in.Meta.Colours)
 	}

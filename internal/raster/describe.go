@@ -8,6 +8,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/tiff"
 	"halorun/internal/codec/zarr"
+	"halorun/internal/raster/source"
 	"halorun/internal/storage"
 	"halorun/internal/worker"
 )
@@ -21,7 +22,7 @@ type Description struct {
 	// MoreBytes says that Bytes leaves out files at addresses, which are too many or cannot be listed.
 	MoreBytes bool `json:"more_bytes,omitempty"`
 	Level
-	Samples
+	source.Samples
 	Pages       int         `json:"pages"`
 	Axes        []zarr.Axis `json:"axes,omitempty"` // along which the pages lie, the slowest first
 	Levels      []Level     `json:"levels"`         // from level 0 on
@@ -38,15 +39,6 @@ type Description struct {
 
 // Level describes a picture or a reduced copy of it. Without strips or tiles, the size of a chunk is 0.
 type Level = tiff.Level
-
-// Samples describes a pixel as the file stores it.
-type Samples struct {
-	Type    string `json:"sample_type"` // such as uint8, uint12 or float32
-	Bands   int    `json:"bands"`       // including alpha
-	Alpha   bool   `json:"alpha"`
-	Palette bool   `json:"palette"`
-	Planar  bool   `json:"planar"`
-}
 
 func unsigned(bits int) string { return fmt.Sprint("uint", bits) }
 
@@ -66,8 +58,8 @@ func DescribeWith(in storage.File, name string, o Options) (*Description, error)
 	default:
 		err = d.parse(f)
 	}
-	if err = unlessFailed(in, err); err != nil {
-		return nil, &InputError{name, err}
+	if err = source.UnlessFailed(in, err); err != nil {
+		return nil, &InputError{Name: name, Err: err}
 	}
 	d.Format, d.Bytes, d.Orientation = f.Name, f.src.Size(), max(1, d.Orientation)
 	if d.Levels == nil {
@@ -75,7 +67,7 @@ func DescribeWith(in storage.File, name string, o Options) (*Description, error)
 	}
 	for i := range d.Levels {
 		l := &d.Levels[i]
-		if transposes(d.Orientation) {
+		if source.Transposes(d.Orientation) {
 			l.Width, l.Height = l.Height, l.Width
 		}
 	}
@@ -94,33 +86,35 @@ func (d *Description) completeImage() {
 	if stated.HasVipsResolution() {
 		m.PixelSize = nil
 	}
-	if p := m.PixelSize; p != nil && transposes(d.Orientation) {
+	if p := m.PixelSize; p != nil && source.Transposes(d.Orientation) {
 		p.X, p.Y = p.Y, p.X
 	}
 }
 
 // setHeader takes what a header states beside its size and layout.
-func (d *Description) setHeader(h *header) {
-	d.Orientation, d.Image = h.orientation, metadata.Image{Kind: h.Kind, Classes: h.Classes, OwnNodata: h.stored.Nodatas, Meta: h.Meta}
+func (d *Description) setHeader(h *source.Header) {
+	d.Orientation, d.Image = h.Orientation, metadata.Image{Kind: h.Kind, Classes: h.Classes, OwnNodata: h.Stored.Nodatas, Meta: h.Meta}
 }
 
 // parse describes a picture by the header that Open uses.
 func (d *Description) parse(f file) error {
-	o := Options{Alpha: AlphaKeep, MaxPixels: math.MaxInt64}
-	h, err := f.parse(o)
+	o := Options{Request: Request{Alpha: AlphaKeep, MaxPixels: math.MaxInt64}}
+	s, err := f.open(o)
 	o.Bands = []int{1}
 	if err != nil && f.Reads.Bands {
-		if one, refused := f.parse(o); refused == nil {
-			h, err = one, nil
+		if one, refused := f.open(o); refused == nil {
+			s, err = one, nil
 		}
 	}
 	if err != nil {
 		return err
 	}
-	d.Level = Level{Width: h.Width, Height: h.Height, Compression: cmp.Or(h.compression, "none")}
-	d.Samples = cmp.Or(h.samples, Samples{Type: unsigned(h.Depth), Bands: h.stored.Bands, Palette: h.stored.Palette != nil})
+	defer s.Close()
+	h := s.Describe()
+	d.Level = Level{Width: h.Width, Height: h.Height, Compression: cmp.Or(h.Compression, "none")}
+	d.Samples = cmp.Or(h.Samples, source.Samples{Type: unsigned(h.Depth), Bands: h.Stored.Bands, Palette: h.Stored.Palette != nil})
 	d.setHeader(h)
-	d.Alpha = h.Alpha && (h.stored.Alpha > 0 || !h.stored.Masked)
+	d.Alpha = h.Alpha && (h.Stored.Alpha > 0 || !h.Stored.Masked)
 	if f.Reads.pages != nil {
 		d.Pages, err = f.Reads.pages(f.src, 0)
 	}

@@ -19,6 +19,8 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/codec/samples"
+	"halorun/internal/raster/chunkrows"
+	"halorun/internal/raster/source"
 	"halorun/internal/rowbuf"
 	"halorun/internal/storage"
 )
@@ -37,7 +39,7 @@ func isDeepZoom(begin []byte) bool {
 // deepZoom reads one level. Its first tile decides the bands of the picture.
 type deepZoom struct {
 	*deepzoom.Image
-	options Options
+	file    source.File
 	folder  string
 	level   int
 	first   Info
@@ -50,13 +52,13 @@ func openDeepZoom(src *io.SectionReader) (*deepZoom, error) {
 	if err != nil {
 		return nil, err
 	}
-	z := &deepZoom{Image: m, options: linksOf(src)}
-	z.folder, err = tileFolder(z.options.file)
+	z := &deepZoom{Image: m, file: linksOf(src).file}
+	z.folder, err = tileFolder(z.file)
 	return z, err
 }
 
 // tileFolder returns "NAME_files/" for NAME.dzi.
-func tileFolder(dzi storage.File) (string, error) {
+func tileFolder(dzi source.File) (string, error) {
 	info, err := dzi.Stat()
 	name := storage.Unescape(info.Name, path.Base(info.Name))
 	return strings.TrimSuffix(name, path.Ext(name)) + "_files/", err
@@ -71,46 +73,47 @@ func deepZoomScope(_ *io.SectionReader, o Options) (*Scope, error) {
 func (z *deepZoom) readFirst(level int) error {
 	z.level = level
 	b := pyramid.Chunk{Level: level}
-	h, err := z.parseTile(b, new(tileBuffers))
+	s, err := z.openTile(b, new(tileBuffers))
 	if err == nil {
-		z.first = h.Info
+		z.first = s.Describe().Info
 	}
 	return z.inTile(b, err)
 }
 
-func parseDeepZoom(src *io.SectionReader, o Options) (*header, error) {
+func parseDeepZoom(src *io.SectionReader, o Options) (*source.Header, error) {
 	z, err := openDeepZoom(src)
 	if err != nil {
 		return nil, err
 	}
-	h := &header{orientation: 1, decoded: z.decoded.Load}
+	h := &source.Header{Orientation: 1}
 	for _, l := range z.Levels {
-		h.levels = append(h.levels, [2]int{l.Width, l.Height})
+		h.Levels = append(h.Levels, [2]int{l.Width, l.Height})
 	}
-	level, err := o.level(h.levels, h.orientation)
+	level, err := o.LevelAmong(h.Levels, h.Orientation)
 	if err == nil {
 		err = z.readFirst(level)
 	}
 	if err != nil {
 		return nil, err
 	}
-	h.Info = Info{Image: metadata.Image{Width: h.levels[level][0], Height: h.levels[level][1]}, Fineness: z.first.Fineness}
-	h.Meta.ICC, h.downsample = z.first.Meta.ICC, [2]float64{math.Ldexp(1, level), math.Ldexp(1, level)}
-	if o.Level == AutoLevel {
-		h.Full = h.levels[0]
+	h.Info = Info{Image: metadata.Image{Width: h.Levels[level][0], Height: h.Levels[level][1]}, Fineness: z.first.Fineness}
+	h.Meta.ICC, h.Downsample = z.first.Meta.ICC, [2]float64{math.Ldexp(1, level), math.Ldexp(1, level)}
+	if o.Level == source.AutoLevel {
+		h.Full = h.Levels[0]
 	}
-	h.stored = samples.Bytes(z.first.Channels, z.first.Alpha)
-	h.stored.Type, h.stored.Bits, h.stored.Manner = z.first.Type, 8*z.first.Type.Bytes(), samples.Libpng
-	h.deliver = func(s *samples.Step) error {
+	h.Stored = samples.Bytes(z.first.Channels, z.first.Alpha)
+	h.Stored.Type, h.Stored.Bits, h.Stored.Manner = z.first.Type, 8*z.first.Type.Bytes(), samples.Libpng
+	h.Deliver = func(s *samples.Step) (source.Source, error) {
 		z.step = s
 		side := z.Chunk.Width + 2*z.Overlap
-		b := &chunks{read: z.read, work: tileWork(min(side, h.Width), min(side, h.Height)), packed: true}
-		if o.prefetches("") {
-			b.prefetch = z.prefetch
+		c := source.Chunks{Work: tileWork(min(side, h.Width), min(side, h.Height)), Packed: true}
+		c.Width, c.Height = min(z.Chunk.Width, h.Width), min(z.Chunk.Height, h.Height)
+		d := h.Decoder(c, z.read)
+		d.Decoded = z.decoded.Load
+		if z.file.Prefetches("") {
+			d.Locate = z.prefetch
 		}
-		b.Width, b.Height = min(z.Chunk.Width, h.Width), min(z.Chunk.Height, h.Height)
-		h.setChunks(b)
-		return need{memory: b.work}.check(budget{memory: o.mostForChunk()}, b.Width, b.Height)
+		return d, source.Need{Full: c.Work}.Check(source.Budget{Memory: o.MostForChunk()}, c.Width, c.Height)
 	}
 	return h, nil
 }
@@ -126,7 +129,7 @@ func describeDeepZoom(src *io.SectionReader, d *Description) error {
 	for _, l := range z.Levels {
 		d.Levels = append(d.Levels, Level{Width: l.Width, Height: l.Height, Tiled: true, BlockWidth: z.Chunk.Width, BlockHeight: z.Chunk.Height, Compression: z.first.Format})
 	}
-	d.Samples = Samples{Type: z.first.Type.String(), Bands: z.first.Channels, Alpha: z.first.Alpha}
+	d.Samples = source.Samples{Type: z.first.Type.String(), Bands: z.first.Channels, Alpha: z.first.Alpha}
 	return nil
 }
 
@@ -156,9 +159,9 @@ func (z *deepZoom) inTile(b pyramid.Chunk, err error) error {
 	return fmt.Errorf("%s%s: %w", z.folder, z.Tile(b), err)
 }
 
-// parseTile loads a tile into t.file, and reads its header. Viewers ignore the orientation of tiles, and so does this.
-func (z *deepZoom) parseTile(b pyramid.Chunk, t *tileBuffers) (*header, error) {
-	in, err := z.options.link(z.folder + z.Tile(b))
+// openTile loads a tile into t.file, and reads its header. Viewers ignore the orientation of tiles, and so does this.
+func (z *deepZoom) openTile(b pyramid.Chunk, t *tileBuffers) (source.Source, error) {
+	in, err := z.file.Link(z.folder + z.Tile(b))
 	if err != nil {
 		return nil, err
 	}
@@ -181,59 +184,59 @@ func (z *deepZoom) parseTile(b pyramid.Chunk, t *tileBuffers) (*header, error) {
 	if !f.Reads.recognise(t.file) {
 		return nil, errors.New("the tile is neither a JPEG nor a PNG")
 	}
-	h, err := f.parse(Options{MaxPixels: math.MaxInt64, Alpha: AlphaKeep, Depth: DepthKeep})
-	if err == nil && (h.Width != width || h.Height != height) {
-		err = fmt.Errorf("the tile has %d×%d pixels, but the .dzi says %d×%d", h.Width, h.Height, width, height)
+	s, err := f.open(Options{Request: Request{MaxPixels: math.MaxInt64, Alpha: AlphaKeep, Depth: DepthKeep}})
+	if err != nil {
+		return nil, err
 	}
-	return h, err
+	if h := s.Describe(); h.Width != width || h.Height != height {
+		return nil, fmt.Errorf("the tile has %d×%d pixels, but the .dzi says %d×%d", h.Width, h.Height, width, height)
+	}
+	return s, nil
 }
 
-// prefetch implements chunks.prefetch.
+func (z *deepZoom) tiles() chunkrows.Grid {
+	return chunkrows.Grid{Width: z.Chunk.Width, Height: z.Chunk.Width}
+}
+
+func (z *deepZoom) tileAt(p image.Point) pyramid.Chunk {
+	return pyramid.Chunk{Level: z.level, Row: p.Y / z.Chunk.Width, Column: p.X / z.Chunk.Width}
+}
+
+// prefetch implements Decoder.Locate.
 func (z *deepZoom) prefetch(area image.Rectangle, v *storage.Prefetch) {
-	side := z.Chunk.Width
-	for tile := range cellsOf(area, image.Pt(side, side)) {
-		b := pyramid.Chunk{Level: z.level, Row: tile.Min.Y / side, Column: tile.Min.X / side}
+	for part := range z.tiles().Parts(area) {
+		b := z.tileAt(part.Min)
 		width, height := z.Columns(b.Level, b.Column).Len(), z.Rows(b.Level, b.Row).Len()
-		z.options.expect(storage.Expected{Name: z.folder + z.Tile(b), Most: tileFileBytes(width, height), Raw: int64(width * height * z.first.PixelBytes())}, v)
+		z.file.Expect(storage.Expected{Name: z.folder + z.Tile(b), Most: tileFileBytes(width, height), Raw: int64(width * height * z.first.PixelBytes())}, v)
 	}
 }
 
-// read implements chunks.read.
-func (z *deepZoom) read(x, y int, dst [][]byte) error {
+// read implements Decoder.Decode.
+func (z *deepZoom) read(box source.Box) error {
 	t := tilePool.Get().(*tileBuffers)
 	defer tilePool.Put(t)
-	side, size := z.Chunk.Width, z.step.PixelBytes()
-	for len(dst) > 0 {
-		rows := dst[:min(len(dst), side-y%side)]
-		for left, end, width := x, x+len(dst[0])/size, 0; left < end; left += width {
-			width = min(end-left, side-left%side)
-			b := pyramid.Chunk{Level: z.level, Row: y / side, Column: left / side}
-			if err := z.readTile(b, t, left, y, rows, (left-x)*size, width*size); err != nil {
-				return z.inTile(b, err)
-			}
-		}
-		y, dst = y+len(rows), dst[len(rows):]
-	}
-	return nil
+	return box.Assemble(z.tiles(), func(part source.Box) error {
+		b := z.tileAt(part.Min)
+		return z.inTile(b, z.readTile(b, t, part))
+	})
 }
 
-// readTile fills n bytes of each row, from byte at on, with the pixels of a tile from x and y on.
-func (z *deepZoom) readTile(b pyramid.Chunk, t *tileBuffers, x, y int, rows [][]byte, at, n int) error {
-	h, err := z.parseTile(b, t)
-	if err != nil {
-		return err
-	}
-	s, err := h.stream(Options{}.budget())
+// readTile fills a box within a tile.
+func (z *deepZoom) readTile(b pyramid.Chunk, t *tileBuffers, to source.Box) error {
+	s, err := z.openTile(b, t)
 	if err != nil {
 		return err
 	}
 	defer s.Close()
+	h, rows := s.Describe(), to.Rows()
 	own, side := z.Levels[b.Level], z.Chunk.Width
 	z.decoded.Add(int64(min(side, own.Width-b.Column*side)) * int64(min(side, own.Height-b.Row*side)))
 	t.row = rowbuf.Resized(t.row, h.Width*h.PixelBytes())
-	left, top, decoded, stored := x-z.Columns(b.Level, b.Column).Lo, y-z.Rows(b.Level, b.Row).Lo, [][]byte{t.row}, [][]byte{t.row}
+	left, top := to.Min.X-z.Columns(b.Level, b.Column).Lo, to.Min.Y-z.Rows(b.Level, b.Row).Lo
+	decoded, stored := source.BoxAt(0, 0, h.PixelBytes(), [][]byte{t.row}), [][]byte{t.row}
 	for i := -top; i < h.Height-top; i++ { // a checksum may follow the last row
-		if err := s.ReadRows(decoded); err != nil {
+		decoded.Min.Y, decoded.Max.Y = top+i, top+i+1
+		if err := s.Read(decoded); err != nil {
 			return err
 		} else if i < 0 || i >= len(rows) {
 			continue
@@ -243,9 +246,9 @@ func (z *deepZoom) readTile(b pyramid.Chunk, t *tileBuffers, x, y int, rows [][]
 				return err
 			}
 		}
-		z.step.Row(rows[i][at:][:n], stored, left, nil)
+		z.step.Row(rows[i], stored, left, nil)
 	}
-	if h.damage != nil && h.damage().extent() > jpeg.Untidy {
+	if s.Tally().Damage.Extent() > jpeg.Untidy {
 		return errors.New("damaged jpeg: data is missing or wrong")
 	}
 	return nil

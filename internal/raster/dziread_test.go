@@ -37,7 +37,7 @@ func TestDeepZoomOverlaps(t *testing.T) {
 			tile := image.Rect(0, 0, side, side).Add(image.Pt(i%3*side, i/3*side)).Inset(-overlap)
 			s.files[fmt.Sprintf("a.b_files/5/%d_%d.png", i%3, i/3)] = encodedPNG(t, m.SubImage(tile))
 		}
-		r, err := Open(s.root("a.b.dzi"), "", Options{MaxPixels: 1 << 20, Alpha: AlphaKeep})
+		r, err := Open(s.root("a.b.dzi"), "", Options{Request: Request{MaxPixels: 1 << 20, Alpha: AlphaKeep}})
 		if err != nil || s.opened.Load() != 1 {
 			t.Fatalf("opening read %d tiles: %v", s.opened.Load(), err)
 		}
@@ -61,7 +61,7 @@ func TestDeepZoomRoundTrip(t *testing.T) {
 			t.Errorf("%+v: wrong pixels, %v", o, err)
 		}
 		for level, size := range [][2]int{{37, 21}, {19, 11}, {10, 6}, {5, 3}, {3, 2}, {2, 1}, {1, 1}} {
-			if in, _, err := s.read(name, Options{Level: level}); err != nil || [2]int{in.Width, in.Height} != size {
+			if in, _, err := s.read(name, Options{Request: Request{Level: level}}); err != nil || [2]int{in.Width, in.Height} != size {
 				t.Errorf("level %d has %d×%d pixels: %v", level, in.Width, in.Height, err)
 			}
 		}
@@ -84,7 +84,7 @@ func FuzzDeepZoom(f *testing.F) {
 	f.Add(fmt.Appendf(nil, dziText, 1, 8, 2, 2))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		s := &linkedFiles{files: map[string][]byte{"a.dzi": text, "a_files/1/0_0.png": tile}}
-		if _, _, err := s.read("a.dzi", Options{MaxPixels: 1 << 12}); err != nil && strings.Contains(err.Error(), "runtime error") {
+		if _, _, err := s.read("a.dzi", Options{Request: Request{MaxPixels: 1 << 12}}); err != nil && strings.Contains(err.Error(), "runtime error") {
 			t.Error(err)
 		}
 	})

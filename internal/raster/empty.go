@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"image"
 
+	"halorun/internal/raster/source"
 	"halorun/internal/rowset"
 	"halorun/kernels"
 )
@@ -15,9 +16,9 @@ const mostAreas = 1 << 13
 // returns nil if that is unknown, or if there is too little of it. It may have to list the picture's files. For a stack of
 // one form, it says where any plane is not empty.
 func (r *Reader) Occupied() (*kernels.Occupied, error) {
-	stored, known := r.access.chunks.storedAreas()
-	known = known && r.allOthers(func(plane *Reader) bool {
-		areas, known := plane.access.chunks.storedAreas()
+	stored, known := r.source.Chunks().OccupiedAreas()
+	known = known && r.allOthers(func(plane source.Source) bool {
+		areas, known := plane.Chunks().OccupiedAreas()
 		stored = append(stored, areas...)
 		return known
 	})
@@ -25,7 +26,7 @@ func (r *Reader) Occupied() (*kernels.Occupied, error) {
 		return nil, nil
 	}
 	const leastEmpty = 0.1
-	whole, side := image.Rect(0, 0, r.info.Width, r.info.Height), 64
+	whole, side := r.source.Describe().Bounds(), 64
 	areas, empty := squaresOver(stored, whole, side)
 	for len(areas) > mostAreas {
 		side *= 2
@@ -38,12 +39,12 @@ func (r *Reader) Occupied() (*kernels.Occupied, error) {
 	if occupied > (1-leastEmpty)*float64(whole.Dx())*float64(whole.Dy()) {
 		return nil, nil
 	}
-	blank, other := make([]byte, r.info.PixelBytes()), make([]byte, r.info.PixelBytes())
+	blank, other := make([]byte, r.Info().PixelBytes()), make([]byte, r.Info().PixelBytes())
 	if err := r.ReadPart(empty.X, empty.Y, [][]byte{blank}); err != nil {
 		return nil, err
 	}
-	sameBlank := func(plane *Reader) bool {
-		return plane.ReadPart(empty.X, empty.Y, [][]byte{other}) == nil && bytes.Equal(other, blank)
+	sameBlank := func(plane source.Source) bool {
+		return plane.Read(source.BoxAt(empty.X, empty.Y, len(other), [][]byte{other})) == nil && bytes.Equal(other, blank)
 	}
 	if !r.allOthers(sameBlank) {
 		return nil, nil
@@ -52,7 +53,7 @@ func (r *Reader) Occupied() (*kernels.Occupied, error) {
 }
 
 // allOthers reports whether a stack has few planes, and all but the first pass a test. It is true without a stack.
-func (r *Reader) allOthers(test func(plane *Reader) bool) bool {
+func (r *Reader) allOthers(test func(plane source.Source) bool) bool {
 	const mostPlanes = 64 // since each may list the files of all
 	s := r.stack
 	if s == nil {
@@ -60,22 +61,14 @@ func (r *Reader) allOthers(test func(plane *Reader) bool) bool {
 	}
 	passed := s.Count <= mostPlanes && len(s.Forms) == 1
 	for i := 1; passed && i < s.Count; i++ {
-		plane, err := s.open(i, true)
+		plane, err := s.open(i, s.name, true)
 		if err != nil { // reading reports it
 			return false
 		}
 		passed = test(plane)
-		plane.release()
+		plane.Close()
 	}
 	return passed
-}
-
-// storedAreas is stored, but b and b.stored may be nil.
-func (b *chunks) storedAreas() (areas []image.Rectangle, known bool) {
-	if b == nil || b.stored == nil {
-		return nil, false
-	}
-	return b.stored()
 }
 
 // squaresOver returns disjoint areas that consist of squares and cover some rectangles, and a pixel outside of them if

@@ -24,7 +24,7 @@ import (
 // checkEmptySpace checks that all pixels outside of the stored areas are the same, and returns their number.
 func checkEmptySpace(t *testing.T, name string, r *Reader) (empty int) {
 	t.Helper()
-	areas, known := r.access.chunks.storedAreas()
+	areas, known := r.source.Chunks().OccupiedAreas()
 	if !known {
 		return 0
 	}
@@ -74,7 +74,10 @@ func TestEmptySpaceOfZarrs(t *testing.T) {
 		c, f := cases[name], s.root(name)
 		root, _ := f.Stat()
 		f.Object = storage.Linked(linkedFile{s, root.Name}, listedFiles{s}, root.Name)
-		r, err := Open(f, name, Options{MaxPixels: 1 << 30, Page: 1 + rng.IntN(c.size("t")*c.size("z")), Policy: samples.Policy{Depth: samples.KeepDepth}})
+		r, err := Open(f, name, Options{
+			Request: Request{MaxPixels: 1 << 30, Policy: samples.Policy{Depth: samples.KeepDepth}},
+			Page:    1 + rng.IntN(c.size("t")*c.size("z")),
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -144,7 +147,7 @@ for i, layout in enumerate(["INTERLEAVE=PIXEL", "INTERLEAVE=BAND"]):
 	gdalTool(t, dir, "/usr/bin/python3", "-c", script)
 	for i := range 2 {
 		name := filepath.Join(dir, fmt.Sprint(i, ".tif"))
-		if got, want := checkEmptySpace(t, name, openLinked(t, name, Options{Alpha: AlphaKeep})), 70*48-4*16*16; got != want {
+		if got, want := checkEmptySpace(t, name, openLinked(t, name, Options{Request: Request{Alpha: AlphaKeep}})), 70*48-4*16*16; got != want {
 			t.Errorf("%s: %d empty pixels, want %d", name, got, want)
 		}
 	}

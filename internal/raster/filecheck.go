@@ -15,6 +15,8 @@ import (
 	"halorun/internal/codec/samples"
 	"halorun/internal/notice"
 	"halorun/internal/raster/chunkrows"
+	"halorun/internal/raster/source"
+	"halorun/internal/raster/view"
 	"halorun/internal/storage"
 	"halorun/kernels/dtype"
 )
@@ -33,12 +35,12 @@ type fileFacts struct {
 	key    formKey
 	format string
 
-	own     target   // its grid
-	levels  [][2]int // Reader.overviews
-	info    Info     // only what aligning needs, since a list may be long
+	own     view.Grid      // its grid
+	levels  [][2]int       // Header.Overviews
+	place   []metadata.Tag // of that grid
 	chunks  chunkrows.Grid
-	placing *placing    // on the grid of the first file; nil if it has that grid
-	notices notice.List // about that
+	placing *view.Placing // on the grid of the first file; nil if it has that grid
+	notices notice.List   // about that
 }
 
 // ListFiles checks that files fit together as the planes of one image, along Options.Along. It returns the content of
@@ -54,7 +56,7 @@ func ListFiles(ctx context.Context, files []string, open func(ctx context.Contex
 			in, err := open(ctx, files[i])
 			if err == nil {
 				defer in.Close()
-				err = unlessFailed(in, all[i].read(in, o))
+				err = source.UnlessFailed(in, all[i].read(in, o))
 			}
 			all[i].err = err
 			return nil
@@ -69,21 +71,23 @@ func ListFiles(ctx context.Context, files []string, open func(ctx context.Contex
 		return nil, err
 	}
 	l := &fileList{Inner: first.inner, Alike: true, ByReader: o.Reader != nil}
-	asBands := o.Along == "c" && first.stored.Bands == 1
+	if o.Along == "c" && first.stored.Bands == 1 {
+		l.Bands = new(view.ChannelFiles)
+	}
 	for i := range all {
 		f := &all[i]
 		l.Files, l.Inner = append(l.Files, f.root), cmp.Or(l.Inner, f.inner)
 		l.Alike = l.Alike && f.alike && f.key == first.key && f.format == first.format
 		l.Scaled = l.Scaled || f.geo.HasScales()
-		if asBands {
-			l.Bands, l.Nodata = append(l.Bands, f.geo.BandItems()), append(l.Nodata, f.nodata())
-			l.Floats = l.Floats || f.nodata() == onlyMask && f.stored.Type.Computes()
+		if b := l.Bands; b != nil {
+			b.Items, b.Nodata = append(b.Items, f.geo.BandItems()), append(b.Nodata, f.nodata())
+			b.Floats = b.Floats || f.nodata() == view.OnlyMask && f.stored.Type.Computes()
 		} else if l.Notices == nil && !o.Unscale && f.geo.BandItems() != first.geo.BandItems() {
 			l.Notices.Add(notice.Of("%s and %s have different scales or offsets, which are not applied to the samples", names[0], names[i]).
 				Use("unscale", "{} applies them"))
 		}
 	}
-	if !asBands {
+	if l.Bands == nil {
 		l.Layer = layersOfFiles(all)
 	}
 	l.align(all, names, o)
@@ -107,20 +111,14 @@ func layersOfFiles(all []fileFacts) (layers metadata.Numbers) {
 }
 
 func (f *fileFacts) read(in storage.File, asked Options) (err error) {
-	defer func() {
-		if e := recover(); e != nil { // a library's parser may panic on a hostile file
-			err = fmt.Errorf("%v", e)
-		}
-	}()
+	defer source.Recover(&err)
 	info, err := in.Stat()
 	if err != nil {
 		return err
 	}
 	o := Options{
-		MaxPixels: asked.MaxPixels, Geometry: asked.Geometry, Axes: asked.Axes, Series: asked.Series, Level: max(0, asked.Level), Strict: asked.Strict,
-		Reader: asked.Reader,
-		Depth:  DepthKeep, Bands: asked.Bands, Units: asked.Units,
-		Policy: samples.Policy{Alpha: samples.KeepAlpha, Missing: samples.HeedAll, Palette: samples.KeepIndexes},
+		Request:  Request{MaxPixels: asked.MaxPixels, Axes: asked.Axes, Level: max(0, asked.Level), Strict: asked.Strict, Depth: DepthKeep, Bands: asked.Bands, Policy: samples.Policy{Alpha: samples.KeepAlpha, Missing: samples.HeedAll, Palette: samples.KeepIndexes}},
+		Geometry: asked.Geometry, Series: asked.Series, Reader: asked.Reader, Units: asked.Units,
 	}
 	if o.Bands != nil { // they may count files or channels
 		o.Bands = []int{1}
@@ -130,37 +128,37 @@ func (f *fileFacts) read(in storage.File, asked Options) (err error) {
 		return err
 	}
 	f.root, f.format, f.alike = info.Name, known.Name, true
-	var h *header
+	var stored source.Source
 	if !o.HasViews() {
-		h, err = known.parse(o)
+		stored, err = known.open(o)
 	}
 	if o.HasViews() || errors.As(err, new(*PagesError)) {
-		h, err = f.readStack(known, o, asked.Along)
+		stored, err = f.readStack(known, o, asked.Along)
 	}
 	if err != nil {
 		return err
 	}
-	r, err := known.reader(h, o)
+	f.turned, f.geo.Geo = max(1, stored.Describe().Orientation), stored.Describe().Meta.Geo
+	r, err := o.complete(stored, nil)
 	if err != nil {
 		return err
 	}
-	defer r.release()
-	f.size, f.turned, f.stored, f.geo = [2]int{r.info.Width, r.info.Height}, max(1, h.orientation), h.stored, metadata.Metadata{Geo: h.Meta.Geo}
-	f.own, f.levels, f.chunks = targetOf(r), r.overviews(), r.Reading().Chunks
-	f.info = Info{Image: metadata.Image{Width: r.info.Width, Height: r.info.Height, Type: r.info.Type, Palette: r.info.Palette, Intensities: r.info.Intensities, Classes: r.info.HasLabels()}}
-	f.info.Meta.Geo = r.info.Meta.Geo
-	f.key = r.formKey(o)
+	defer r.Close()
+	h := r.Describe()
+	f.size, f.stored = [2]int{h.Width, h.Height}, h.Stored
+	f.own, f.levels, f.chunks = view.GridOf(h, fullName(f.root)), h.Overviews(), source.ReadingOf(r).Chunks
+	f.place, f.key = h.Meta.Geo, formKeyOf(r, o)
 	f.key.reading.RemoteBytes, f.key.reading.Least = 0, int64(bits.Len64(uint64(f.key.reading.Least)))
 	return nil
 }
 
-// readStack returns the header of the first plane of a file that may have several.
-func (f *fileFacts) readStack(known file, o Options, along string) (*header, error) {
-	source, err := known.listedPlanes(o)
+// readStack returns the first plane of a file that may have several.
+func (f *fileFacts) readStack(known file, o Options, along string) (source.Source, error) {
+	from, err := known.listedPlanes(o)
 	if err != nil {
 		return nil, err
 	}
-	a := source.arrangement()
+	a := from.Arranged()
 	switch {
 	case a.Series == nil:
 		return nil, fmt.Errorf("it has %d planes without axes: %s", a.Count, a.NoAxes)
@@ -171,19 +169,19 @@ func (f *fileFacts) readStack(known file, o Options, along string) (*header, err
 	if n := map[string]int{"z": f.inner.Z.Size, "c": f.inner.Channels(), "t": f.inner.T.Size}[along]; n > 1 {
 		return nil, fmt.Errorf("it already has %d planes along %s; choose another axis with option stack", n, along)
 	}
-	return source.parse(0, o, false)
+	return from.Open(0, o.Request)
 }
 
 // checkFiles returns an error that names the files which cannot be read, or differ from the first.
 func checkFiles(all []fileFacts, names []string, o Options) error {
 	const mostNamed = 5
 	if all[0].err != nil {
-		return inFile(names[0], all[0].err)
+		return source.InFile(names[0], all[0].err)
 	}
 	var first error
 	var others []string
 	for i := range all {
-		err := inFile(names[i], all[i].err)
+		err := source.InFile(names[i], all[i].err)
 		if err == nil {
 			err = all[i].compare(&all[0], names[i], names[0], o)
 		}
@@ -204,7 +202,7 @@ func checkFiles(all []fileFacts, names []string, o Options) error {
 // compare returns an error unless a file can be in one stack with the first.
 func (f *fileFacts) compare(first *fileFacts, name, firstName string, o Options) error {
 	const same, align = "the files of a stack must agree", "bring the files onto one grid, as with gdalwarp"
-	areMaps := f.own.image.Transform() != nil && first.own.image.Transform() != nil
+	areMaps := f.own.Image.Transform() != nil && first.own.Image.Transform() != nil
 	differs := func(describe func(*fileFacts) string, advice string) error {
 		if own, other := describe(f), describe(first); own != other {
 			return fmt.Errorf("%s has %s, but %s has %s; %s", name, own, firstName, other, advice)
@@ -230,7 +228,7 @@ func (f *fileFacts) compare(first *fileFacts, name, firstName string, o Options)
 	case samePlace && f.size == first.size:
 	case areMaps:
 		if err := f.placeOn(first); err != nil {
-			return inFile(name, err)
+			return source.InFile(name, err)
 		}
 	default:
 		return fmt.Errorf("%s lies in another place than %s: it has %s instead of %s; %s", name, firstName, own, other, align)
@@ -268,7 +266,7 @@ func (f *fileFacts) describePlanes() string {
 
 func (f *fileFacts) nodata() dtype.Nodata {
 	if _, marks := f.stored.Nodata.In(f.stored.Type); f.stored.Masked && !marks {
-		return onlyMask
+		return view.OnlyMask
 	}
 	return f.stored.Nodata
 }

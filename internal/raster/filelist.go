@@ -5,10 +5,7 @@ import (
 	"cmp"
 	"compress/flate"
 	"encoding/json"
-	"errors"
-	"fmt"
 	"io"
-	"io/fs"
 	"path"
 	"slices"
 	"strings"
@@ -16,8 +13,9 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/zarr"
 	"halorun/internal/notice"
+	"halorun/internal/raster/source"
+	"halorun/internal/raster/view"
 	"halorun/internal/storage"
-	"halorun/kernels/dtype"
 )
 
 // ListName is the name of the root of an image whose planes are files; see ListFiles. No store can have such a file.
@@ -28,32 +26,15 @@ const ListName = "/dev/null/list"
 type fileList struct {
 	Files []string // absolute paths or addresses; of a Zarr, that of its root file
 	// Inner says where the planes of each file lie. It is nil if the pages of the files need no source.
-	Inner *metadata.Planes `json:",omitempty"`
-	Alike bool             // as in Arrangement
-	Layer metadata.Numbers `json:",omitempty"` // the same; nil unless all files have layers
-	// Bands has metadata.BandItems for each file if the files are the bands of their planes, and is nil otherwise.
-	Bands   []string       `json:",omitempty"`
-	Nodata  []dtype.Nodata `json:",omitempty"` // of each such band, or onlyMask
-	Floats  bool           `json:",omitempty"` // some band has onlyMask, and float32 holds all samples
-	Scaled  bool           `json:",omitempty"` // some file has a scale or an offset, so Options.Unscale converts all
-	Notices notice.List    `json:",omitempty"`
-	Grid    *listGrid      `json:",omitempty"` // nil if all files lie on that of the first
+	Inner   *metadata.Planes   `json:",omitempty"`
+	Alike   bool               // as in Arrangement
+	Layer   metadata.Numbers   `json:",omitempty"` // the same; nil unless all files have layers
+	Bands   *view.ChannelFiles `json:",omitempty"` // nil unless the files are the bands of their planes
+	Scaled  bool               `json:",omitempty"` // some file has a scale or an offset, so Options.Unscale converts all
+	Notices notice.List        `json:",omitempty"`
+	Grid    *listGrid          `json:",omitempty"` // nil if all files lie on that of the first
 	// ByReader says that Options.Reader opens the files, and follows their references itself.
 	ByReader bool `json:",omitempty"`
-}
-
-// onlyMask stands for the nodata value of a file that has a mask instead, or that covers only a part of the grid.
-const onlyMask = "mask"
-
-// nodata returns the value of each band, when the files are read with the given type.
-func (l *fileList) nodata(t dtype.Type) []dtype.Nodata {
-	values := slices.Clone(l.Nodata)
-	for i, n := range values {
-		if n == onlyMask {
-			values[i] = t.Spare()
-		}
-	}
-	return values
 }
 
 // listFormat is not registered, since no user can name a file of it.
@@ -112,9 +93,9 @@ func listScope(src *io.SectionReader, o Options) (*Scope, error) {
 		if l.ByReader || !refersToFiles(name) {
 			continue
 		}
-		in, err := o.link(name)
+		in, err := o.file.Link(name)
 		if err != nil {
-			return nil, inFile(name, err)
+			return nil, source.InFile(name, err)
 		}
 		f, err := recognise(in, Options{})
 		if err == nil && f.Reads.nested != nil {
@@ -124,7 +105,7 @@ func listScope(src *io.SectionReader, o Options) (*Scope, error) {
 		}
 		in.Close()
 		if err != nil {
-			return nil, inFile(name, err)
+			return nil, source.InFile(name, err)
 		}
 	}
 	return scope, nil
@@ -152,15 +133,4 @@ func shortNames(files []string) []string {
 		names[i] = name[len(shared):]
 	}
 	return names
-}
-
-// inFile makes an error name a file of the image, unless that name is "". err may be nil.
-func inFile(name string, err error) error {
-	switch {
-	case name == "" || err == nil:
-		return err
-	case errors.Is(err, fs.ErrNotExist), errors.As(err, new(*fs.PathError)): // InputError would take these for errors of the root
-		return errors.New((&InputError{name, err}).Error())
-	}
-	return fmt.Errorf("%s: %w", name, err)
 }

@@ -1,6 +1,7 @@
 package raster
 
 import (
+	"cmp"
 	"io"
 	"math"
 	"path"
@@ -9,32 +10,23 @@ import (
 	"sync"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/zarr"
+	"halorun/internal/raster/source"
+	"halorun/internal/raster/view"
 	"halorun/internal/storage"
 )
 
 // filePlanes is the source of the planes in the files of a list, one file after the other.
 type filePlanes struct {
 	Arrangement
-	list  *fileList
-	root  Options // opens the files
-	names []string
-	each  int // planes of a file
-}
-
-// openList is open for a list.
-func (f file) openList(name string, o Options) (*Reader, error) {
-	o.pool = &filePool{open: make(map[int]*listedFile), projects: o.Project != ""}
-	r, err := f.openStack(name, o)
-	if err != nil {
-		o.pool.Close()
-		return nil, err
-	}
-	r.root, o.pool.root = o.pool, r.root
-	return r, nil
+	list    *fileList
+	options Options // for each file
+	names   []string
+	each    int // planes of a file
 }
 
 // listPlanes implements Decoding.stack.
-func listPlanes(f file, o Options) (planeSource, error) {
+func listPlanes(f file, o Options) (source.Planes, error) {
 	l, err := readList(f.src)
 	if err != nil {
 		return nil, err
@@ -44,12 +36,17 @@ func listPlanes(f file, o Options) (planeSource, error) {
 		inner = *l.Inner
 	}
 	inner.Z.Size, inner.T.Size = max(1, inner.Z.Size), max(1, inner.T.Size)
-	files := &filePlanes{list: l, root: Options{file: f.in, Reader: o.Reader}, names: shortNames(l.Files), each: len(inner.Places)}
+	if l.Grid != nil && o.pool != nil {
+		l.Grid.CommonGrid = o.pool.share(l.Grid.CommonGrid)
+	}
+	own := o
+	own.Along, own.Known, own.Whole, own.file = "", nil, false, f.source()
+	files := &filePlanes{list: l, options: own, names: shortNames(l.Files), each: len(inner.Places)}
 	all := inner
 	all.Places = make(metadata.Places, 0, len(l.Files)*files.each)
 	for i := range l.Files {
 		for _, at := range inner.Places {
-			*placeAlong(&at, o.Along) = i
+			*source.PlaceAlong(&at, o.Along) = i
 			all.Places = append(all.Places, at)
 		}
 	}
@@ -65,7 +62,7 @@ func listPlanes(f file, o Options) (planeSource, error) {
 	if l.Bands == nil {
 		return files, nil
 	}
-	return f.channelBands(files, l), nil
+	return view.ChannelsAsBands(files, l.Bands, nil), nil
 }
 
 // stems returns the names of the files as those of channels.
@@ -76,106 +73,90 @@ func (p *filePlanes) stems() (stems []string) {
 	return stems
 }
 
-func (p *filePlanes) arrangement() *Arrangement { return &p.Arrangement }
-
-// take returns file n, which the caller must give back to the pool, and the options for its planes.
-func (p *filePlanes) take(n int, o Options) (*listedFile, Options, error) {
-	o.Along, o.Page, o.LastPage, o.Known, o.Whole, o.Apart, o.Chunks = "", 0, 0, nil, false, false, *new(Chunks)
-	o.byPlane, o.Policy.AlwaysUnscales = o.byPlane || p.Layer == nil, p.list.Scaled
-	o.Reader = p.root.Reader
-	f, err := o.pool.take(n, func(f *listedFile) error { return p.open(f, n, o) })
-	return f, o, inFile(p.names[n], err)
-}
-
-func (p *filePlanes) parse(plane int, o Options, bare bool) (*header, error) {
+// Open implements source.Planes.
+func (p *filePlanes) Open(plane int, o Request) (source.Source, error) {
 	if p.list.Grid != nil {
-		return p.parseAligned(plane, o, bare)
+		return p.openAligned(plane, o)
 	}
-	return p.parseStored(plane, o, bare)
+	return p.openStored(plane, o)
 }
 
-// parseStored is parse for the file's own grid.
-func (p *filePlanes) parseStored(plane int, o Options, bare bool) (*header, error) {
-	n := plane / p.each
-	f, o, err := p.take(n, o)
-	if err != nil {
-		return nil, err
-	}
-	h, err := f.source.parse(plane%p.each, o, bare)
-	if err = unlessFailed(f.in, err); err != nil {
-		o.pool.giveBack(n)
-		return nil, inFile(p.names[n], err)
-	}
-	h.file, h.name = &f.file, p.names[n]
-	h.onClose(sync.OnceFunc(func() { o.pool.giveBack(n) }))
-	return h, nil
+// openStored is Open for the file's own grid.
+func (p *filePlanes) openStored(plane int, o Request) (source.Source, error) {
+	return p.inFile(plane/p.each, o, func(from source.Planes, o Request) (source.Source, error) { return from.Open(plane%p.each, o) })
 }
 
-func (p *filePlanes) layer(planes []int, o Options) (*layerReader, error) {
-	n, own := planes[0]/p.each, make([]int, len(planes))
+// OpenLayer implements source.Layers.
+func (p *filePlanes) OpenLayer(planes []int, o Request) (source.Source, error) {
+	own := make([]int, len(planes))
 	for i, plane := range planes {
 		own[i] = plane % p.each
 	}
-	f, o, err := p.take(n, o)
+	return p.inFile(planes[0]/p.each, o, func(from source.Planes, o Request) (source.Source, error) {
+		layer := from.Arranged().Layer
+		if layer == nil || slices.ContainsFunc(own, func(i int) bool { return layer[i] != layer[own[0]] }) {
+			return nil, storage.ErrChanged
+		}
+		return from.(source.Layers).OpenLayer(own, o)
+	})
+}
+
+// inFile opens a source among the planes of file n, which stays open as long as that source. All errors name the file.
+func (p *filePlanes) inFile(n int, request Request, open func(source.Planes, Request) (source.Source, error)) (source.Source, error) {
+	o := p.options
+	o.Request = request
+	o.Apart, o.Chunks = false, zarr.Unsearched
+	o.ByPlane, o.Policy.AlwaysUnscales = o.ByPlane || p.Layer == nil, p.list.Scaled
+	f, err := o.pool.take(n, func(f *listedFile) error { return p.open(f, n, o) })
 	if err != nil {
+		return nil, source.InFile(p.names[n], err)
+	}
+	blame := func(err error) error { return source.InFile(p.names[n], source.UnlessFailed(f.in, err)) }
+	giveBack := func() { p.options.pool.giveBack(n) }
+	s, err := open(f.planes, o.Request)
+	if err = blame(err); err != nil {
+		giveBack()
 		return nil, err
 	}
-	var l *layerReader
-	err = storage.ErrChanged
-	if layer := f.source.arrangement().Layer; layer != nil && !slices.ContainsFunc(own, func(i int) bool { return layer[i] != layer[own[0]] }) {
-		l, err = f.source.(layerSource).layer(own, o)
-	}
-	if err = unlessFailed(f.in, err); err != nil {
-		o.pool.giveBack(n)
-		return nil, inFile(p.names[n], err)
-	}
-	listed := *l
-	listed.read = func(x, y int, dst [][][]byte) error { return inFile(p.names[n], unlessFailed(f.in, l.read(x, y, dst))) }
-	listed.close = sync.OnceFunc(func() {
-		l.release()
-		o.pool.giveBack(n)
-	})
-	return &listed, nil
+	s.Describe().File.Listed = p.names[n]
+	return source.OnClose(source.WithErrors(s, blame), giveBack), nil
 }
 
 func (p *filePlanes) open(f *listedFile, n int, o Options) error {
-	in, err := p.root.link(p.list.Files[n])
+	in, err := o.file.Link(p.list.Files[n])
 	if err != nil {
 		return err
 	}
 	f.closer = in
 	if f.file, err = recogniseListed(in, p.list.Files[n], o); err != nil || p.list.Inner == nil {
-		f.source = onePlane{f.file}
-		return unlessFailed(in, err)
+		f.planes = onePlane{f.file, o}
+		return source.UnlessFailed(in, err)
 	}
-	if f.source, err = f.listedPlanes(o); err == nil && f.source.arrangement().Count != p.each {
+	if f.planes, err = f.listedPlanes(o); err == nil && f.planes.Arranged().Count != p.each {
 		err = storage.ErrChanged
 	}
-	return unlessFailed(in, err)
+	return source.UnlessFailed(in, err)
 }
 
 // listedPlanes returns the planes that a file adds to a list.
-func (f file) listedPlanes(o Options) (planeSource, error) {
+func (f file) listedPlanes(o Options) (source.Planes, error) {
 	o.Planes, o.Project = AllPlanes, ""
-	o.Memory = math.MaxInt64 // see asksLeast: all processes must find the same layers
+	o.Memory = math.MaxInt64 // see AsksLeast: all processes must find the same layers
 	return f.series(o)
 }
 
 // filePool has the files of a list that are open: those in use, and the last few that were.
 type filePool struct {
-	root     io.Closer // may be nil
-	projects bool      // all files are read side by side
-
-	mu    sync.Mutex
-	open  map[int]*listedFile
-	idle  []int  // the oldest first
-	spill *spill // of all files that are aligned; nil before the first of them
+	mu   sync.Mutex
+	open map[int]*listedFile
+	idle []int            // the oldest first
+	grid *view.CommonGrid // nil unless files are aligned
 }
 
 // listedFile is an open file of a list.
 type listedFile struct {
 	file
-	source planeSource
+	planes source.Planes
 	closer io.Closer // nil unless it was opened
 
 	users  int
@@ -229,19 +210,23 @@ func (p *filePool) drop(n int) {
 	delete(p.open, n)
 }
 
-// Close closes all files, and the root.
-func (p *filePool) Close() error {
+// share returns the one copy of the list's grid that all its planes use.
+func (p *filePool) share(g *view.CommonGrid) *view.CommonGrid {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.grid = cmp.Or(p.grid, g)
+	return p.grid
+}
+
+// Close closes all files.
+func (p *filePool) Close() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for n := range p.open {
 		p.drop(n)
 	}
 	p.idle = nil
-	if p.spill != nil {
-		p.spill.close()
+	if p.grid != nil {
+		p.grid.Close()
 	}
-	if p.root == nil {
-		return nil
-	}
-	return p.root.Close()
 }

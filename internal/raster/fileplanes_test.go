@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"halorun/internal/codec/samples"
+	"halorun/internal/raster/view"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
 )
@@ -31,6 +32,7 @@ func (s *linkedFiles) stackOf(names []string, o Options) (*Reader, error) {
 // Files give the same samples as planes, as bands and in a projection, and few of them are open at a time.
 func TestFilesAsPlanes(t *testing.T) {
 	t.Parallel()
+	const mostOpenFiles = 128 // of a view
 	for _, count := range []int{3, mostOpenFiles + 2} {
 		s := &linkedFiles{files: map[string][]byte{}}
 		var names []string
@@ -58,7 +60,7 @@ func TestFilesAsPlanes(t *testing.T) {
 				t.Errorf("%d of %d files are open", n, count)
 			}
 		}
-		r, err := s.stackOf(names, Options{Along: "t", Project: ProjectMax})
+		r, err := s.stackOf(names, Options{Request: Request{Project: view.ProjectMax}, Along: "t"})
 		check(r, err, most)
 		r, err = s.stackOf(names, Options{Along: "c"})
 		check(r, err, bands)
@@ -96,7 +98,10 @@ func TestFilesWithOwnNodata(t *testing.T) {
 	for name, band := range map[string]string{"a": "<NoDataValue>0</NoDataValue>", "b": "<NoDataValue>1</NoDataValue>", "valid": ""} {
 		s.files["/in/"+name+".vrt"] = []byte(`<VRTDataset rasterXSize="1" rasterYSize="1"><VRTRasterBand>` + band + "</VRTRasterBand></VRTDataset>")
 	}
-	r, err := s.stackOf([]string{"/in/a.vrt", "/in/b.vrt", "/in/valid.vrt"}, Options{Along: "c", Policy: samples.Policy{Alpha: samples.KeepAlpha, Missing: samples.HeedAll}})
+	r, err := s.stackOf([]string{"/in/a.vrt", "/in/b.vrt", "/in/valid.vrt"}, Options{
+		Request: Request{Policy: samples.Policy{Alpha: samples.KeepAlpha, Missing: samples.HeedAll}},
+		Along:   "c",
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -123,10 +128,10 @@ func TestMapsAreAligned(t *testing.T) {
 		Options
 		want []byte
 	}{
-		{Options{Along: "t", Project: ProjectMean}, []byte{132, 10, 15, 15}},
+		{Options{Request: Request{Project: view.ProjectMean}, Along: "t"}, []byte{132, 10, 15, 15}},
 		{Options{Along: "c"}, []byte{10, 255, 254, 10, 255, 255, 10, 20, 255, 10, 20, 255}},
 		{Options{Along: "z", Page: 2}, []byte{255, 255, 20, 20}},
-		{Options{Along: "z", Page: 3, WithFilter: FilterArea}, []byte{254, 255, 255, 255}},
+		{Options{Along: "z", Page: 3, WithFilter: view.FilterArea}, []byte{254, 255, 255, 255}},
 	} {
 		c.Policy = samples.Policy{Alpha: samples.KeepAlpha, Missing: samples.HeedAll}
 		r, err := s.stackOf([]string{"/in/a.vrt", "/in/coarse.vrt", "/in/white.vrt"}, c.Options)

@@ -80,7 +80,7 @@ func TestReadsWhatOpenCVReads(t *testing.T) {
 }
 
 func openFile(t testing.TB, path string) *Reader {
-	return openFileWith(t, path, Options{MaxPixels: 1 << 30})
+	return openFileWith(t, path, Options{Request: Request{MaxPixels: 1 << 30}})
 }
 
 func openFileWith(t testing.TB, path string, o Options) *Reader {

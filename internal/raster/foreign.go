@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"io"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"halorun/internal/codec/tiff"
-	"halorun/internal/storage"
+	"halorun/internal/raster/source"
+	"halorun/internal/raster/view"
 )
 
 const (
@@ -72,7 +72,7 @@ type FormatError struct {
 
 func (e *FormatError) Error() string {
 	if e.Links {
-		return fmt.Sprintf("unsupported format (%s): %v", e.Kind, errNoLinks)
+		return fmt.Sprintf("unsupported format (%s): %v", e.Kind, source.ErrNoLinks)
 	}
 	return fmt.Sprintf("unsupported format (%s); supported: %s, and raw images with option geometry", e.what, Titles("and", recognisable))
 }
@@ -109,15 +109,6 @@ func foreignByName(name string, begin []byte) error {
 	return nil
 }
 
-// ownNameAdvice returns a clause for a missing file whose name looks like one of GDAL's, and otherwise "".
-func ownNameAdvice(name string) string {
-	isOwn, _ := regexp.MatchString(`^(/vsi\w+/|[A-Z][A-Z0-9_]+:)`, name)
-	if !isOwn || storage.IsAddress(name) {
-		return ""
-	}
-	return "; option reader=gdal opens GDAL's own names"
-}
-
 // unlessPolygons replaces a *FormatError if the file has the name of polygons. Their first bytes may be those of any JSON,
 // XML or database.
 func unlessPolygons(name string, err error) error {
@@ -126,7 +117,7 @@ func unlessPolygons(name string, err error) error {
 		return err
 	}
 	return fmt.Errorf("polygons are not supported; draw them into an image first, as with: gdal_rasterize -a FIELD -ot UInt32 -tr XRES YRES %s zones.tif",
-		target{name: name}.forGDAL())
+		view.ForGDAL(name))
 }
 
 // disguisedDICOM reports whether a DICOM file only begins like a TIFF. Some files are valid as both.

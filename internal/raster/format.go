@@ -11,6 +11,7 @@ import (
 	"halorun/internal/codec/vrt"
 	"halorun/internal/raster/cascade"
 	"halorun/internal/raster/codec"
+	"halorun/internal/raster/source"
 	"halorun/internal/storage"
 	"halorun/kernels/dtype"
 )
@@ -58,10 +59,10 @@ type Decoding struct {
 
 	recognise func(begin []byte) bool // by the first beginBytes, or fewer
 	names     []string                // of files that have the format whatever they begin with
-	parse     func(*io.SectionReader, Options) (*header, error)
+	parse     func(*io.SectionReader, Options) (*source.Header, error)
 	pages     func(_ *io.SectionReader, level int) (int, error) // nil: there is always one
 	// stack returns the stored planes of a format with pages.
-	stack func(file, Options) (planeSource, error)
+	stack func(file, Options) (source.Planes, error)
 	// describe is for files that parse refuses or does not describe fully. It may be nil.
 	describe func(*io.SectionReader, *Description) error
 	scope    func(*io.SectionReader, Options) (*Scope, error) // nil: a picture is one file

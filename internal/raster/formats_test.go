@@ -40,8 +40,8 @@ func arrayOf(descr, shape string, data []byte) []byte {
 // TestNewFormats reads small pictures whose samples are listed in full.
 func TestNewFormats(t *testing.T) {
 	const alpha, sixteen = "alpha black", "16 8 65535 255 option scale=0,4095"
-	scale := func(low, high float64) Options { return Options{Scale: &Scale{Min: low, Max: high}} }
-	bands := func(b ...int) Options { return Options{Bands: b} }
+	scale := func(low, high float64) Options { return Options{Request: Request{Scale: &Scale{Min: low, Max: high}}} }
+	bands := func(b ...int) Options { return Options{Request: Request{Bands: b}} }
 	le := func(values ...any) []byte {
 		var b bytes.Buffer
 		for _, v := range values {
@@ -51,7 +51,7 @@ func TestNewFormats(t *testing.T) {
 		}
 		return b.Bytes()
 	}
-	raw := Options{Geometry: &Geometry{2, 1, 4, 1}, Bands: []int{4, 2, 1}}
+	raw := Options{Request: Request{Bands: []int{4, 2, 1}}, Geometry: &Geometry{2, 1, 4, 1}}
 	tests := map[string]struct {
 		file     []byte
 		options  Options
@@ -93,7 +93,7 @@ func TestNewFormats(t *testing.T) {
 		"npy u8":            {arrayOf("<u8", "(1, 2)", le([]uint64{0, 5})), scale(0, 5), 2, 1, "\x00\xff", nil},
 		"npy f2":            {arrayOf("<f2", "(1, 4)", le([]uint16{0x3800, 0x3c00, 0xfc00, 0x7e00})), scale(0, 1), 4, 1, "\x80\xff\x00\x00", nil},
 		"npy f4":            {arrayOf("<f4", "(1, 2, 3)", le([]float32{0, 0.5, 1, -1, 2, float32(math.NaN())})), scale(0, 1), 2, 3, "\x00\x80\xff\x00\xff\x00", nil},
-		"npy big f4, band":  {arrayOf(">f4", "(1, 2, 2)", []byte{0, 0, 0, 0, 0x3f, 0x80, 0, 0, 0, 0, 0, 0, 0x3f, 0, 0, 0}), Options{Scale: &Scale{Min: 0, Max: 1}, Bands: []int{2}}, 2, 1, "\xff\x80", nil},
+		"npy big f4, band":  {arrayOf(">f4", "(1, 2, 2)", []byte{0, 0, 0, 0, 0x3f, 0x80, 0, 0, 0, 0, 0, 0, 0x3f, 0, 0, 0}), Options{Request: Request{Scale: &Scale{Min: 0, Max: 1}, Bands: []int{2}}}, 2, 1, "\xff\x80", nil},
 		"npy f8":            {arrayOf("<f8", "(1, 3)", le([]float64{math.Inf(-1), 0.25, math.Inf(1)})), scale(0, 1), 3, 1, "\x00\x40\xff", nil},
 		"npy, columns":      {npyOf("{'descr': '|u1', 'fortran_order': True, 'shape': (2, 3)}", []byte("adbecf")), Options{}, 3, 1, "abcdef", nil},
 		"npy, planes":       {npyOf("{'descr': '|u1', 'fortran_order': True, 'shape': (2, 1, 3)}", []byte("adbecf")), Options{}, 1, 3, "abcdef", nil},
@@ -151,7 +151,7 @@ func TestBadFormats(t *testing.T) {
 		facts   string
 	}{
 		"pam, short":       {pamOf(2, 2, 1, 255, "GRAYSCALE", []byte("abc")), Options{}, ""},
-		"pam, huge":        {pamOf(1<<31-1, 1<<31-1, 65535, 65535, "", []byte("abc")), Options{Bands: []int{1}}, ""},
+		"pam, huge":        {pamOf(1<<31-1, 1<<31-1, 65535, 65535, "", []byte("abc")), Options{Request: Request{Bands: []int{1}}}, ""},
 		"pam, no width":    {[]byte("P7\nHEIGHT 1\nDEPTH 1\nMAXVAL 1\nENDHDR\na"), Options{}, "WIDTH"},
 		"pam, zero":        {pamOf(0, 1, 1, 255, "", nil), Options{}, `WIDTH "0" 1 2147483647`},
 		"pam, minus":       {pamOf(1, -1, 1, 255, "", nil), Options{}, `HEIGHT "-1"`},
@@ -161,10 +161,10 @@ func TestBadFormats(t *testing.T) {
 		"pam, cmyk":        {pamOf(1, 1, 4, 255, "CMYK", []byte("abcd")), Options{}, `TUPLTYPE "CMYK" GRAYSCALE RGB option bands`},
 		"pam, 4 of what":   {pamOf(1, 1, 4, 255, "", []byte("abcd")), Options{}, "4 option bands"},
 		"pam, rgb of 4":    {pamOf(1, 1, 4, 255, "RGB", []byte("abcd")), Options{}, "TUPLTYPE RGB DEPTH 4"},
-		"pam, no band":     {pamOf(1, 1, 3, 255, "RGB", []byte("abc")), Options{Bands: []int{4}}, "option bands 4 3"},
+		"pam, no band":     {pamOf(1, 1, 3, 255, "RGB", []byte("abc")), Options{Request: Request{Bands: []int{4}}}, "option bands 4 3"},
 		"pam, comments":    {append([]byte("P7\n"), bytes.Repeat([]byte("#\n"), 1<<20)...), Options{}, "ENDHDR"},
-		"png, scale":       {fixtureBytes(t, "palette8.png"), Options{Scale: &Scale{Min: 0, Max: 1}}, "option scale palette"},
-		"gif, scale":       {[]byte("GIF89a......"), Options{Scale: &Scale{Min: 0, Max: 1}}, "option scale GIF PNG TIFF"},
+		"png, scale":       {fixtureBytes(t, "palette8.png"), Options{Request: Request{Scale: &Scale{Min: 0, Max: 1}}}, "option scale palette"},
+		"gif, scale":       {[]byte("GIF89a......"), Options{Request: Request{Scale: &Scale{Min: 0, Max: 1}}}, "option scale GIF PNG TIFF"},
 		"png, page":        {fixtureBytes(t, "rgb8.png"), Options{Page: 2}, "option page 2"},
 		"npy only":         {[]byte(npyMagic), Options{}, ""},
 		"npy, version":     {[]byte(npyMagic + "\x04\x00\x00\x00"), Options{}, "4 1 3"},
@@ -179,7 +179,7 @@ func TestBadFormats(t *testing.T) {
 		"npy, records":     {npyOf("{'descr': [('a', '<f4')], 'fortran_order': False, 'shape': (1, 1)}", nil), Options{}, ""},
 		"npy, complex":     {arrayOf("<c8", "(1, 1)", make([]byte, 8)), Options{}, `"<c8" numpy.astype`},
 		"npy, object":      {arrayOf("|O", "(1, 1)", make([]byte, 8)), Options{}, `"|O"`},
-		"npy, f3":          {arrayOf("<f3", "(1, 1)", make([]byte, 8)), Options{Scale: &Scale{Min: 0, Max: 1}}, `"<f3"`},
+		"npy, f3":          {arrayOf("<f3", "(1, 1)", make([]byte, 8)), Options{Request: Request{Scale: &Scale{Min: 0, Max: 1}}}, `"<f3"`},
 		"npy, long":        {arrayOf("<u99999999999999999999", "(1, 1)", make([]byte, 8)), Options{}, ""},
 		"npy, float":       {arrayOf("<f4", "(1, 1)", make([]byte, 8)), Options{}, "4 option scale"},
 		"npy, u2":          {arrayOf("<u2", "(1, 1)", make([]byte, 8)), Options{}, "2 option scale"},
@@ -190,7 +190,7 @@ func TestBadFormats(t *testing.T) {
 		"npy, empty":       {arrayOf("|u1", "(0, 2)", nil), Options{}, "0 2"},
 		"npy, deep":        {arrayOf("|u1", "(2, 1, 65536)", nil), Options{}, "65535"},
 		"npy, rgba":        {arrayOf("|u1", "(1, 1, 4)", []byte("abcd")), Options{}, "4 option bands"},
-		"npy, huge":        {arrayOf("<f8", "(2147483647, 2147483647, 65535)", nil), Options{Scale: &Scale{Min: 0, Max: 1}, Bands: []int{1}}, ""},
+		"npy, huge":        {arrayOf("<f8", "(2147483647, 2147483647, 65535)", nil), Options{Request: Request{Scale: &Scale{Min: 0, Max: 1}, Bands: []int{1}}}, ""},
 		"npy, overflow":    {arrayOf("|u1", "(99999999999999999999, 1)", nil), Options{}, ""},
 		"npy, dimensions":  {arrayOf("|u1", "("+strings.Repeat("1, ", 1000)+")", nil), Options{}, ""},
 		"raw, short":       {[]byte("abcde"), raw(2, 1, 3, 0), "option geometry 1 6 0 5"},
@@ -221,7 +221,7 @@ func TestConversionInPieces(t *testing.T) {
 		"u2":   {Options{}, "P5 %d %d 65535\n", 2, func(b []byte) byte { return b[0] }, 400_000, 5},
 		"bits": {Options{}, "P4 %d %d\n", 0, nil, 4_000_003, 3},
 		"low":  {Options{}, "P5 %d %d 65535\n", 2, func(b []byte) byte { return b[0] }, 7, 60_000},
-		"pam":  {Options{Bands: []int{2}}, "P7\nWIDTH %d\nHEIGHT %d\nDEPTH 5\nMAXVAL 255\nENDHDR\n", 5, func(b []byte) byte { return b[1] }, 262_145, 2},
+		"pam":  {Options{Request: Request{Bands: []int{2}}}, "P7\nWIDTH %d\nHEIGHT %d\nDEPTH 5\nMAXVAL 255\nENDHDR\n", 5, func(b []byte) byte { return b[1] }, 262_145, 2},
 	}
 	for name, f := range files {
 		t.Run(name, func(t *testing.T) {
@@ -234,7 +234,7 @@ func TestConversionInPieces(t *testing.T) {
 			if err := os.WriteFile(path, append(fmt.Appendf(nil, f.header, f.wide, f.all), data...), 0o666); err != nil {
 				t.Fatal(err)
 			}
-			r := openFileWith(t, path, Options{MaxPixels: 1 << 30, Bands: f.options.Bands})
+			r := openFileWith(t, path, Options{Request: Request{MaxPixels: 1 << 30, Bands: f.options.Bands}})
 			p := newPixels(f.wide, f.all, 1)
 			rows := p.rows(0, p.height)
 			var before, after runtime.MemStats
@@ -312,7 +312,7 @@ func FuzzOptions(f *testing.F) {
 	f.Add(arrayOf("<f4", "(2, 2, 2)", make([]byte, 32)), false, uint16(1), uint16(1), uint16(1), byte(2), true)
 	f.Add(pamOf(2, 2, 4, 65535, "RGB_ALPHA", make([]byte, 32)), false, uint16(1), uint16(1), uint16(1), byte(0), true)
 	f.Fuzz(func(t *testing.T, content []byte, raw bool, w, h, c uint16, band byte, scaled bool) {
-		o := Options{MaxPixels: 1 << 16}
+		o := Options{Request: Request{MaxPixels: 1 << 16}}
 		if raw {
 			o.Geometry = &Geometry{1 + int(w), 1 + int(h), 1 + int(c), int64(band)}
 		}

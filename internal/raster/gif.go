@@ -5,8 +5,8 @@ import (
 	"math"
 
 	"halorun/internal/codec/gif"
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
+	"halorun/internal/raster/source"
 )
 
 var _ = register(Format{
@@ -27,28 +27,27 @@ var _ = register(Format{
 func gifFrames(src *io.SectionReader, _ int) (int, error) {
 	m, err := gif.Parse(src, src.Size(), 0, false)
 	if err != nil {
-		return 0, damaged("gif", err)
+		return 0, source.Damaged("gif", err)
 	}
 	return m.Frames, nil
 }
 
-func parseGIF(src *io.SectionReader, o Options) (*header, error) {
-	m, err := gif.Parse(src, src.Size(), o.Page, o.needsAlpha())
+func parseGIF(src *io.SectionReader, o Options) (*source.Header, error) {
+	m, err := gif.Parse(src, src.Size(), o.Page, o.NeedsAlpha())
 	if err != nil {
-		return nil, damaged("gif", err)
+		return nil, source.Damaged("gif", err)
 	}
-	n := need{m.Memory(), m.Memory()}
-	h := &header{stored: samples.Bytes(m.Channels, m.Alpha), orientation: 1, expansion: gifExpansion, takes: n, need: n}
-	h.Info = Info{Image: metadata.Image{Width: m.Width, Height: m.Height}, Notices: m.Notices}
+	h := source.NewHeader(m.Width, m.Height, samples.Bytes(m.Channels, m.Alpha))
+	h.Notices, h.Expansion = m.Notices, gifExpansion
 	rows := m.Rows
 	if indexed, ok := m.Indexed(); ok {
-		h.stored, rows = indexed, m.Indexes
+		h.Stored, rows = indexed, m.Indexes
 	}
-	h.compression, h.samples = "LZW", Samples{Type: unsigned(8), Bands: 1, Palette: true}
-	h.stream = func(budget) (Stream, error) {
+	h.Compression, h.Samples = "LZW", source.Samples{Type: unsigned(8), Bands: 1, Palette: true}
+	h.SetStream(m.Memory(), func(source.Budget) (source.Stream, error) {
 		row, err := rows()
 		return &rowStream{row: row}, err
-	}
+	})
 	return h, nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"halorun/internal/codec/samples"
 	"halorun/internal/notice"
 	"halorun/internal/raster/codec"
+	"halorun/internal/raster/source"
 	"halorun/internal/scratch"
 )
 
@@ -26,55 +27,52 @@ func heifFormat(name string, revision, order int, others ...string) Format {
 				"turned and cropped as the file says, whatever its EXIF says; of a video or burst only the main image"},
 			Becomes:   "jpeg", // phones write photographs in these formats
 			recognise: func(begin []byte) bool { return heif.Format(begin) == name },
-			parse:     func(src *io.SectionReader, o Options) (*header, error) { return parseHEIF(name, src, o) },
+			parse:     func(src *io.SectionReader, o Options) (*source.Header, error) { return parseHEIF(name, src, o) },
 		},
 	}
 }
 
 // parseHEIF reads the header of a HEIC or AVIF. Another program decodes the pixels.
-func parseHEIF(format string, src *io.SectionReader, o Options) (*header, error) {
+func parseHEIF(format string, src *io.SectionReader, o Options) (*source.Header, error) {
 	m, err := heif.Parse(src, src.Size())
 	if err != nil {
 		if errors.As(err, new(*heif.UnknownError)) {
 			return nil, err
 		}
-		return nil, damaged(format, err)
+		return nil, source.Damaged(format, err)
 	}
-	h := &header{orientation: m.Orientation, compression: "HEVC"}
+	h := &source.Header{Orientation: m.Orientation, Compression: "HEVC"}
 	if m.Codec == "avif" {
-		h.compression = "AV1"
+		h.Compression = "AV1"
 	}
 	h.Info = Info{Image: metadata.Image{Width: m.Width, Height: m.Height, Meta: m.Meta}, Depth: m.Depth, Notices: m.Notices}
 	if m.AnimatedAlpha() {
 		h.Corrections = append(h.Corrections, "alpha of animated AVIF")
 	}
-	h.stored = samples.Bytes(3, false)
-	if m.Alpha && o.needsAlpha() {
-		h.stored = samples.Bytes(4, true)
+	h.Stored = samples.Bytes(3, false)
+	if m.Alpha && o.NeedsAlpha() {
+		h.Stored = samples.Bytes(4, true)
 	} else if m.Alpha {
 		h.Notices.Add(metadata.NoAlpha())
 	}
-	h.deliver = func(s *samples.Step) error {
+	h.Deliver = func(s *samples.Step) (source.Source, error) {
 		if m.Depth > 8 { // the decoders give only 8 bits
 			s.Converted, s.Gain = true, 0
 			if o.Policy.Depth >= samples.KeepDepth || o.Scale != nil || o.Depth != "" && o.Depth != Depth8 {
 				h.Notices.Add(notice.Of("%d bits reduced to 8 while decoding", m.Depth).Advise("'vips copy' makes a PNG with all of them"))
 			}
 		}
-		return h.convertDecoded(s)
+		least := codec.ProgramBytes + m.ModuleMemory()
+		need := source.Need{Full: least + int64(m.Width)*int64(m.Height)*4, Least: least}
+		return h.Streamed(need, need, func(b source.Budget) (source.Stream, error) {
+			if err := m.CheckFrames(); err != nil {
+				return nil, source.Refuse(err)
+			}
+			return decode(src, h.Stored.Alpha > 0, b.Scratch)
+		}).Converted(), nil
 	}
-	if m.Multiplied && h.stored.Alpha > 0 {
+	if m.Multiplied && h.Stored.Alpha > 0 {
 		h.Corrections = append(h.Corrections, "premultiplied AVIF")
-	}
-	pixels := int64(m.Width) * int64(m.Height) * 4
-	least := codec.ProgramBytes + m.ModuleMemory()
-	h.need = need{least + pixels, least}
-	h.takes = h.need
-	h.stream = func(b budget) (Stream, error) {
-		if err := m.CheckFrames(); err != nil {
-			return nil, refusal{err}
-		}
-		return decode(src, h.stored.Alpha > 0, b.scratch)
 	}
 	return h, nil
 }

@@ -70,10 +70,10 @@ func checkInputError(t testing.TB, err error) {
 	}
 }
 
-var roomy = Options{MaxPixels: 1 << 36}
+var roomy = Options{Request: Request{MaxPixels: 1 << 36}}
 
 // strict refuses what is damaged.
-var strict = Options{MaxPixels: 1 << 36, Strict: true}
+var strict = Options{Request: Request{MaxPixels: 1 << 36, Strict: true}}
 
 func fixtureBytes(t testing.TB, name string) []byte {
 	t.Helper()
@@ -275,18 +275,18 @@ func TestFolderAndMissingFile(t *testing.T) {
 
 func TestLimits(t *testing.T) {
 	b := fixtureBytes(t, "rgb8.png") // 23×17
-	if _, err := readBytes(t, b, Options{MaxPixels: 23 * 17}); err != nil {
+	if _, err := readBytes(t, b, Options{Request: Request{MaxPixels: 23 * 17}}); err != nil {
 		t.Error(err)
 	}
-	if _, err := readBytes(t, b, Options{MaxPixels: 23*17 - 1}); !testfacts.States(err, "23×17", "option max-pixels", "390") {
+	if _, err := readBytes(t, b, Options{Request: Request{MaxPixels: 23*17 - 1}}); !testfacts.States(err, "23×17", "option max-pixels", "390") {
 		t.Error(err)
 	}
-	if _, err := readBytes(t, fixtureBytes(t, "rgb8-interlaced.png"), Options{MaxPixels: 1 << 30, Memory: 1000}); !testfacts.States(err, "1000") {
+	if _, err := readBytes(t, fixtureBytes(t, "rgb8-interlaced.png"), Options{Request: Request{MaxPixels: 1 << 30, Memory: 1000}}); !testfacts.States(err, "1000") {
 		t.Error(err)
 	}
 	// Formats that are read row by row are not limited.
 	for _, name := range []string{"p6.ppm", "rgb8.png"} {
-		if _, err := readBytes(t, fixtureBytes(t, name), Options{MaxPixels: 1 << 30, Memory: 1}); err != nil {
+		if _, err := readBytes(t, fixtureBytes(t, name), Options{Request: Request{MaxPixels: 1 << 30, Memory: 1}}); err != nil {
 			t.Error(name, err)
 		}
 	}
@@ -339,7 +339,7 @@ func TestFlippedBytes(t *testing.T) {
 				c[random.IntN(min(len(c), 300))] = byte(random.Uint32())
 			}
 			repairPNG(c)
-			readBytes(t, c, Options{MaxPixels: 1 << 16})
+			readBytes(t, c, Options{Request: Request{MaxPixels: 1 << 16}})
 		}
 	}
 }
@@ -397,13 +397,13 @@ func FuzzRead(f *testing.F) {
 		repairPNG(content)
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		readBytes(t, content, Options{MaxPixels: 1 << 16, GreyOrRGB: true})
+		readBytes(t, content, Options{Request: Request{MaxPixels: 1 << 16, GreyOrRGB: true}})
 		runtime.ReadMemStats(&after)
 		// Each LZW strip needs tables of 25 KB, and takes at least 8 bytes of the file.
 		if spent, most := after.TotalAlloc-before.TotalAlloc, uint64(64<<20+4096*len(content)); spent > most {
 			t.Errorf("%d bytes took %d MiB of memory", len(content), spent>>20)
 		}
-		readBytes(t, content, Options{MaxPixels: 1 << 12, Depth: DepthKeep, Nodata: NodataFile, Alpha: AlphaKeep, Policy: samples.Policy{Palette: samples.KeepIndexes}})
-		readBytes(t, content, Options{MaxPixels: 1 << 12, Depth: DepthFloat, Nodata: "1", Bands: []int{1, 1}})
+		readBytes(t, content, Options{Request: Request{MaxPixels: 1 << 12, Depth: DepthKeep, Nodata: NodataFile, Alpha: AlphaKeep, Policy: samples.Policy{Palette: samples.KeepIndexes}}})
+		readBytes(t, content, Options{Request: Request{MaxPixels: 1 << 12, Depth: DepthFloat, Nodata: "1", Bands: []int{1, 1}}})
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
 	"halorun/internal/notice"
+	"halorun/internal/raster/source"
 	"halorun/internal/storage"
 )
 
@@ -32,7 +33,7 @@ var _ = register(Format{
 })
 
 // parseJPEG reads the segments up to the first scan.
-func parseJPEG(src *io.SectionReader, o Options) (*header, error) {
+func parseJPEG(src *io.SectionReader, o Options) (*source.Header, error) {
 	m, err := jpeg.Parse(src, src.Size())
 	if err != nil {
 		return nil, err
@@ -42,42 +43,45 @@ func parseJPEG(src *io.SectionReader, o Options) (*header, error) {
 			return nil, err
 		}
 	}
-	h := &header{stored: samples.Bytes(m.Channels, false), orientation: m.Orientation, damage: damageOf(m.Damage)}
-	h.Info = Info{
-		Image: metadata.Image{Width: m.Width, Height: m.Height, Meta: m.Meta},
-		Depth: m.Depth, Notices: m.Notices, Fineness: m.Fineness(),
-	}
+	h := source.NewHeader(m.Width, m.Height, samples.Bytes(m.Channels, false))
+	h.Meta, h.Notices = m.Meta, m.Notices
+	h.Orientation, h.Depth = m.Orientation, m.Depth
+	h.Fineness = m.Fineness()
 	if m.CMYK() {
-		m.Inks = h.inks(m.InkProfile, o)
+		m.Inks = h.Inks(m.InkProfile, o.Request)
 	}
 	if len(m.InkProfile) > 0 && !o.SRGB {
 		h.Notices.Add(notice.Dropped.Of("ICC profile dropped: CMYK became RGB without it").Use("profile=srgb", "{} uses it"))
 	}
 	if o.Shrink != nil {
 		// The limits apply to the full size, which determines how long decoding takes.
-		if err := h.check(src.Size(), o); err != nil {
+		if err := h.CheckSize(src.Size(), o.Request); err != nil {
 			return nil, err
 		}
-		h.Full = upright([2]int{m.Width, m.Height}, m.Orientation)
+		h.Full = source.Upright([2]int{m.Width, m.Height}, m.Orientation)
 		if err := m.Shrink(o.Shrink(h.Full[0], h.Full[1])); err != nil {
 			return nil, err
 		}
 		h.Width, h.Height = m.Width, m.Height
 	}
-	h.takes = need{m.Memory(), m.Least()}
-	// To find its rows, each process reads all bytes before them.
-	if !storage.IsRemote(o.file.Object) && (m.Random() || o.Apart && m.Sequential()) {
-		h.random, h.share = m.ReadRows, m.Share
+	h.Deliver = func(*samples.Step) (source.Source, error) {
+		d := source.StreamOf(h, m)
+		// To find its rows, each process reads all bytes before them. A picture that is transposed is read whole anyway.
+		isLocal := h.File.Object != nil && !storage.IsRemote(h.File.Object)
+		if isLocal && !source.Transposes(h.Orientation) && (m.Random() || o.Apart && m.Sequential()) {
+			d = &source.Decoder{Header: h, Cost: source.Chunks{WholeRows: true, Memory: d.Cost.Memory, Share: m.Share}}
+			d.Decode = func(b source.Box) error { return m.ReadRows(b.Min.Y, b.Rows()) }
+		}
+		d.Damage = m.Damage
+		return d.Converted(), nil
 	}
-	h.need = needOf(m)
-	h.stream = func(r budget) (Stream, error) { return m.StreamIn(r.memory, r.scratch) }
 	return h, nil
 }
 
 func describeJPEG(src *io.SectionReader, d *Description) error {
 	frame, err := jpeg.Describe(src, src.Size())
 	d.Level = Level{Width: frame.Width, Height: frame.Height, Compression: frame.Process}
-	d.Samples = Samples{Type: unsigned(frame.Bits), Bands: frame.Components}
+	d.Samples = source.Samples{Type: unsigned(frame.Bits), Bands: frame.Components}
 	if m, refused := jpeg.Parse(src, src.Size()); refused == nil {
 		d.Orientation, d.Image.Meta = m.Orientation, m.Meta
 	}

@@ -12,18 +12,15 @@ import (
 	"halorun/internal/codec/samples"
 	"halorun/internal/notice"
 	"halorun/internal/raster/chunkrows"
-	"halorun/internal/rowbuf"
+	"halorun/internal/raster/source"
 	"halorun/internal/storage"
 	"halorun/kernels/dtype"
 )
 
-const jpeg2000Name = "jpeg2000"
-
-// Corrections.
-const bandOrder, waveletPlace = "order of bands in JPEG 2000", "place of wavelet levels"
+const bandOrder = "order of bands in JPEG 2000" // a correction
 
 var _ = register(Format{
-	Name: jpeg2000Name, Title: "JPEG 2000", Others: []string{"jp2", "j2k", "j2c", "jpc", "jpf", "jpx"}, Yields: true, order: 25,
+	Name: "jpeg2000", Title: "JPEG 2000", Others: []string{"jp2", "j2k", "j2c", "jpc", "jpf", "jpx"}, Yields: true, order: 25,
 	Reads: Decoding{
 		Code: Code{Codec: "halorun/jpeg2000", Doc: "Part 1, as JP2 or a raw codestream; 1 to 16 bits, also signed; grey, RGB, YCbCr, CMYK, " +
 			"palette, alpha, any bands; GeoJP2, GMLJP2 and GDAL's .aux.xml; levels (--input-level)"},
@@ -41,17 +38,17 @@ func isJPEG2000(begin []byte) bool {
 }
 
 // openJPEG2000 returns the header of level 0, without access to its pixels.
-func openJPEG2000(src *io.SectionReader, o Options) (*jpeg2000.Image, *header, error) {
+func openJPEG2000(src *io.SectionReader, o Options) (*jpeg2000.Image, *source.Header, error) {
 	m, err := jpeg2000.Open(src, src.Size())
 	if err != nil {
 		return nil, nil, withReader(err)
 	}
-	h := &header{expansion: jpeg2000Expansion, damage: damageOf(m.Damage)}
-	if o.nest != nil && !slices.IsSorted(m.Order) { // a VRT has GDAL's numbers of the bands
+	h := &source.Header{Expansion: jpeg2000Expansion, Wavelets: true}
+	if o.parent != nil && !slices.IsSorted(m.Order) { // a VRT has GDAL's numbers of the bands
 		m.KeepOrder()
 		h.Corrections = []string{bandOrder}
 	}
-	h.stored = jpeg2000Layout(m)
+	h.Stored = jpeg2000Layout(m)
 	if !slices.IsSorted(m.Order) {
 		h.Notices.Add(notice.Of("the bands were sorted with their colours first, so their numbers differ from those in GDAL"))
 	}
@@ -61,14 +58,14 @@ func openJPEG2000(src *io.SectionReader, o Options) (*jpeg2000.Image, *header, e
 	h.Width, h.Height = m.Size(0)
 	h.Depth = m.Bits
 	for level := range m.Levels() {
-		if level > 0 && (m.Paletted || h.stored.Palette != nil) { // wavelets mix the indexes
+		if level > 0 && (m.Paletted || h.Stored.Palette != nil) { // wavelets mix the indexes
 			break
 		}
 		width, height := m.Size(level)
-		h.levels = append(h.levels, [2]int{width, height})
+		h.Levels = append(h.Levels, [2]int{width, height})
 	}
-	err = h.readJP2Metadata(m, o)
-	h.orientation = h.Meta.Orientation()
+	err = readJP2Metadata(h, m, o)
+	h.Orientation = h.Meta.Orientation()
 	return m, h, err
 }
 
@@ -110,7 +107,7 @@ func jpeg2000Layout(m *jpeg2000.Image) samples.Layout {
 	return l
 }
 
-func parseJPEG2000(src *io.SectionReader, o Options) (*header, error) {
+func parseJPEG2000(src *io.SectionReader, o Options) (*source.Header, error) {
 	m, h, err := openJPEG2000(src, o)
 	if err == nil && o.Strict {
 		err = m.BeStrict()
@@ -118,58 +115,58 @@ func parseJPEG2000(src *io.SectionReader, o Options) (*header, error) {
 	if err != nil {
 		return nil, err
 	}
-	if o.nest != nil {
-		h.levels = overviewsInGDAL(h.levels, m.TileSize())
+	if o.parent != nil {
+		h.Levels = overviewsInGDAL(h.Levels, m.TileSize())
 	}
-	level, err := h.chooseWaveletLevel(o)
+	level, err := chooseWaveletLevel(h, o)
 	if err != nil {
 		return nil, err
 	}
-	if level > 0 && o.nest == nil && h.orientation <= 1 { // a VRT places levels as GDAL does
-		h.downsample, h.corner = [2]float64{float64(int(1) << level), float64(int(1) << level)}, m.Corner(level)
-		h.Corrections = append(h.Corrections, waveletPlace)
+	if level > 0 && o.parent == nil && h.Orientation <= 1 { // a VRT places levels as GDAL does
+		h.Downsample, h.Corner = [2]float64{float64(int(1) << level), float64(int(1) << level)}, m.Corner(level)
+		h.Corrections = append(h.Corrections, source.WaveletPlace)
 	}
-	h.deliver = func(s *samples.Step) error {
-		r := &jpeg2000Level{Image: m, level: level, step: s, pixelBytes: m.Channels * m.SampleBytes()}
-		b := &chunks{Grid: chunkrows.Grid(m.Grid(level)), read: r.read, work: m.Work(level), keeps: m.Kept(level), packed: true}
+	h.Deliver = func(s *samples.Step) (source.Source, error) {
+		c := source.Chunks{Grid: chunkrows.Grid(m.Grid(level)), Work: m.Work(level), Keeps: m.Kept(level), Packed: true}
 		if !s.Copies() {
-			b.work += int64(b.Width) * int64(b.Height) * int64(r.pixelBytes)
+			c.Work += int64(c.Width) * int64(c.Height) * int64(m.Channels*m.SampleBytes())
 		}
+		d := h.Decoder(c, func(b source.Box) error { return withReader(m.Read(level, b.Min.X, b.Min.Y, b.Rows())) })
+		d.Damage = m.Damage
 		object := o.file.Object
 		if storage.TakesPrefetch(object) {
-			perPixel := float64(src.Size()) / float64(h.levels[0][0]) / float64(h.levels[0][1])
-			b.prefetch = func(area image.Rectangle, v *storage.Prefetch) {
+			perPixel := float64(src.Size()) / float64(h.Levels[0][0]) / float64(h.Levels[0][1])
+			d.Locate = func(area image.Rectangle, v *storage.Prefetch) {
 				v.Later(int64(perPixel*float64(area.Dx()*area.Dy())), func(v *storage.Prefetch) {
 					m.Ranges(level, area, func(at, n int64) { v.Add(object, at, n) })
 				})
 			}
 		}
-		h.setChunks(b)
-		return nil
+		return d.Converted(), nil
 	}
 	return h, nil
 }
 
 // chooseWaveletLevel makes the header that of the level to read. As for JPEG, a leading thumbnail needs no option for
 // that. Wavelets mix missing samples with valid ones, so the levels of such pictures are read only on request.
-func (h *header) chooseWaveletLevel(o Options) (level int, err error) {
-	full, missing := h.levels[0], h.stored.Nodata != "" || h.stored.Nodatas != nil
-	size := upright(full, h.orientation)
+func chooseWaveletLevel(h *source.Header, o Options) (level int, err error) {
+	full, missing := h.Levels[0], h.Stored.Nodata != "" || h.Stored.Nodatas != nil
+	size := source.Upright(full, h.Orientation)
 	if o.Level == 0 && o.Shrink != nil && o.Shrink(size[0], size[1]) > 1 && !missing && o.Nodata == "" {
-		o.Level = AutoLevel
+		o.Level = source.AutoLevel
 	}
-	if missing && o.least != nil {
-		h.levels = h.levels[:1]
+	if missing && o.Least != nil {
+		h.Levels = h.Levels[:1]
 	}
-	level, err = o.level(h.levels, h.orientation)
+	level, err = o.LevelAmong(h.Levels, h.Orientation)
 	if err != nil {
 		return 0, err
 	}
-	if o.Level == AutoLevel {
+	if o.Level == source.AutoLevel {
 		h.Full = size
 	}
-	h.Width, h.Height = h.levels[level][0], h.levels[level][1]
-	h.downsample = [2]float64{float64(full[0]) / float64(h.Width), float64(full[1]) / float64(h.Height)} // as in GDAL
+	h.Width, h.Height = h.Levels[level][0], h.Levels[level][1]
+	h.Downsample = [2]float64{float64(full[0]) / float64(h.Width), float64(full[1]) / float64(h.Height)} // as in GDAL
 	return level, nil
 }
 
@@ -188,52 +185,20 @@ func overviewsInGDAL(levels [][2]int, tile image.Point) [][2]int {
 	return levels
 }
 
-// jpeg2000Level passes the pixels of a level through a step.
-type jpeg2000Level struct {
-	*jpeg2000.Image
-	level      int
-	step       *samples.Step
-	pixelBytes int // as stored
-}
-
-// read implements chunks.read.
-func (r *jpeg2000Level) read(x, y int, dst [][]byte) error {
-	if r.step.Copies() {
-		return withReader(r.Read(r.level, x, y, dst))
-	}
-	g, size := r.Grid(r.level), r.step.PixelBytes()
-	origin := image.Pt(x+g.Left, y+g.Top)
-	area := image.Rect(0, 0, len(dst[0])/size, len(dst)).Add(origin)
-	t := tilePool.Get().(*tileBuffers)
-	defer tilePool.Put(t)
-	for cell := range cellsOf(area, image.Pt(g.Width, g.Height)) {
-		part := cell.Intersect(area).Sub(origin)
-		t.row = rowbuf.Resized(t.row, part.Dx()*part.Dy()*r.pixelBytes)
-		stored := slices.Collect(slices.Chunk(t.row, part.Dx()*r.pixelBytes))
-		if err := r.Read(r.level, x+part.Min.X, y+part.Min.Y, stored); err != nil {
-			return withReader(err)
-		}
-		for i, row := range dst[part.Min.Y:part.Max.Y] {
-			r.step.Row(row[part.Min.X*size:part.Max.X*size], stored[i:i+1], 0, nil)
-		}
-	}
-	return nil
-}
-
 func describeJPEG2000(src *io.SectionReader, d *Description) error {
 	m, h, err := openJPEG2000(src, linksOf(src))
 	if err != nil {
 		return err
 	}
 	tile := m.TileSize()
-	for i, size := range h.levels {
+	for i, size := range h.Levels {
 		l := Level{Width: size[0], Height: size[1], Tiled: tile.X < h.Width || tile.Y < h.Height, Compression: "JPEG 2000"}
 		if l.Tiled {
 			l.BlockWidth, l.BlockHeight = (tile.X-1)>>i+1, (tile.Y-1)>>i+1
 		}
 		d.Levels = append(d.Levels, l)
 	}
-	d.Samples = Samples{Type: unsigned(m.Bits), Bands: m.Channels, Alpha: m.Alpha > 0 || h.stored.ClearPalette, Palette: h.stored.Palette != nil}
+	d.Samples = source.Samples{Type: unsigned(m.Bits), Bands: m.Channels, Alpha: m.Alpha > 0 || h.Stored.ClearPalette, Palette: h.Stored.Palette != nil}
 	if m.Signed {
 		d.Type = fmt.Sprint("int", m.Bits)
 	}

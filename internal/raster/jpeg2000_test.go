@@ -57,7 +57,7 @@ func TestJPEG2000IsReadAsItsTIFF(t *testing.T) {
 	} {
 		tif := translated(t, "testdata/pictures/"+c.picture, "a.tif", "-outsize 64 32 "+c.both)
 		jp2 := translated(t, tif, "a.jp2", c.own)
-		for _, o := range []Options{{}, {Depth: DepthKeep, Alpha: AlphaKeep, Policy: samples.Policy{Alpha: samples.KeepAlpha, Missing: samples.HeedAll, Palette: samples.KeepIndexes}}, {Bands: []int{1}, Unscale: true}} {
+		for _, o := range []Options{{}, {Request: Request{Depth: DepthKeep, Alpha: AlphaKeep, Policy: samples.Policy{Alpha: samples.KeepAlpha, Missing: samples.HeedAll, Palette: samples.KeepIndexes}}}, {Request: Request{Bands: []int{1}, Unscale: true}}} {
 			a, b := openWithSidecar(t, jp2, o), openWithSidecar(t, tif, o)
 			facts := func(in Info) []any {
 				return []any{in.Type, in.Depth, in.Alpha, in.Nodata, in.Palette[:min(len(in.Palette), 2)], in.Meta.Georeferencing()}
@@ -80,8 +80,8 @@ func TestJPEG2000LevelsAndDamage(t *testing.T) {
 		t.Fatalf("%v: %s", err, out)
 	}
 	half := readAll(t, openFileWith(t, path+".ppm", roomy))
-	thumbnail := Options{Shrink: func(int, int) int { return 2 }, Result: func([2]int) [2]int { return [2]int{60, 40} }}
-	for _, o := range []Options{{Level: 1}, thumbnail} {
+	thumbnail := Options{Request: Request{Shrink: func(int, int) int { return 2 }, Result: func([2]int) [2]int { return [2]int{60, 40} }}}
+	for _, o := range []Options{{Request: Request{Level: 1}}, thumbnail} {
 		if !bytes.Equal(readAll(t, openWithSidecar(t, path, o)).data, half.data) {
 			t.Errorf("%+v does not give OpenJPEG's level 1", o)
 		}
@@ -92,10 +92,10 @@ func TestJPEG2000LevelsAndDamage(t *testing.T) {
 	}
 	cut := openWithSidecar(t, fileWith(t, string(whole[:len(whole)/2])), Options{})
 	readAll(t, cut)
-	if cut.Damage().extent() != jpeg.Incomplete {
+	if cut.Damage().Extent() != jpeg.Incomplete {
 		t.Errorf("a cut file has the damage %d", cut.Damage())
 	}
-	if _, err := readBytes(t, whole[:len(whole)/2], Options{MaxPixels: 1 << 20, Strict: true}); err == nil {
+	if _, err := readBytes(t, whole[:len(whole)/2], Options{Request: Request{MaxPixels: 1 << 20, Strict: true}}); err == nil {
 		t.Error("option strict accepts a cut file")
 	}
 	high := slices.Clone(whole)
@@ -114,7 +114,7 @@ func TestDamageNamesItsPartner(t *testing.T) {
 	for _, cut := range []string{"/in", "/red", "/nir"} {
 		s := &linkedFiles{files: map[string][]byte{"/in": whole, "/red": whole, "/nir": whole}}
 		s.files[cut] = whole[:len(whole)-20]
-		r, err := Open(s.root("/in"), "in", Options{MaxPixels: 1 << 20, With: with})
+		r, err := Open(s.root("/in"), "in", Options{Request: Request{MaxPixels: 1 << 20}, With: with})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -16,6 +16,7 @@ import (
 	"halorun/internal/codec/tiff"
 	"halorun/internal/codec/vrt"
 	"halorun/internal/notice"
+	"halorun/internal/raster/source"
 	"halorun/internal/storage"
 	"halorun/internal/storage/web"
 )
@@ -26,7 +27,7 @@ const auxiliaryEnding = ".aux.xml"
 const mostAuxiliaryBytes = 64 << 20
 
 func (o Options) auxiliaryName() string {
-	return storage.Unescape(o.name(), path.Base(o.name())) + auxiliaryEnding
+	return storage.Unescape(o.file.Name(), path.Base(o.file.Name())) + auxiliaryEnding
 }
 
 // auxiliaryScope is nil unless the file exists, so that other pictures stay single files.
@@ -41,28 +42,28 @@ func auxiliaryScope(_ *io.SectionReader, o Options) (*Scope, error) {
 // readAuxiliary returns GDAL's .aux.xml beside the image, or nil if it is missing. It is not read for the sources of a
 // VRT, which describes them itself. A signed URL may cover only the image, so a server may refuse the request.
 func (o Options) readAuxiliary() ([]byte, error) {
-	if o.nest != nil {
+	if o.parent != nil {
 		return nil, nil
 	}
-	name := o.name()
-	f, err := o.link(o.auxiliaryName())
+	name := o.file.Name()
+	f, err := o.file.Link(o.auxiliaryName())
 	failed, _ := errors.AsType[*web.Error](err)
 	outage := failed != nil && (failed.Status == 0 || failed.Status >= 429)
 	switch {
 	case err == nil:
-	case errors.Is(err, errNoLinks), errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENAMETOOLONG):
+	case errors.Is(err, source.ErrNoLinks), errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENAMETOOLONG):
 		return nil, nil
 	case storage.IsWeb(name) && !outage, storage.IsAddress(name) && errors.Is(err, fs.ErrPermission):
 		return nil, nil
 	default:
-		return nil, inFile(o.auxiliaryName(), err)
+		return nil, source.InFile(o.auxiliaryName(), err)
 	}
 	defer f.Close()
 	return io.ReadAll(io.NewSectionReader(f, 0, mostAuxiliaryBytes))
 }
 
 // readJP2Metadata sets the metadata and nodata. As in GDAL, the .aux.xml overrides GeoJP2, and that overrides GMLJP2.
-func (h *header) readJP2Metadata(m *jpeg2000.Image, o Options) error {
+func readJP2Metadata(h *source.Header, m *jpeg2000.Image, o Options) error {
 	h.Meta = metadata.Metadata{ICC: m.ICC, XMP: m.XMP}
 	if m.PerMetreX > 0 && m.PerMetreY > 0 {
 		h.Meta.Resolution = &metadata.Resolution{X: m.PerMetreX / 100, Y: m.PerMetreY / 100, Unit: metadata.Centimetre}
@@ -90,12 +91,12 @@ func (h *header) readJP2Metadata(m *jpeg2000.Image, o Options) error {
 			g.Bands, a.Nodata = atPositions(g.Bands, m.Order), atPositions(a.Nodata, m.Order)
 			h.Corrections = []string{bandOrder}
 		}
-		h.setNodata(a.Nodata)
+		h.SetNodata(a.Nodata)
 	}
-	place := h.placeInBoxes(m)
+	place := placeInBoxes(h, m)
 	own := metadata.Metadata{Geo: place}.Georeferencing()
 	if own != nil && (g.SRS != "" || g.Transform != nil) {
-		place, g.SRS = nil, cmp.Or(g.SRS, h.wktOf(own.CRS))
+		place, g.SRS = nil, cmp.Or(g.SRS, wktOf(h, own.CRS))
 		if g.Transform == nil {
 			g.Transform = own.Transform
 		}
@@ -104,7 +105,7 @@ func (h *header) readJP2Metadata(m *jpeg2000.Image, o Options) error {
 	geo = slices.Concat(place, geo)
 	slices.SortStableFunc(geo, metadata.ByNumber)
 	h.Meta.Geo = slices.CompactFunc(geo, func(a, b metadata.Tag) bool { return a.Number == b.Number })
-	h.Meta, h.Notices = h.Meta.WithNoData(h.stored.Nodata), append(h.Notices, lost...)
+	h.Meta, h.Notices = h.Meta.WithNoData(h.Stored.Nodata), append(h.Notices, lost...)
 	return nil
 }
 
@@ -117,7 +118,7 @@ func atPositions[T any](all []T, positions []int) (sorted []T) {
 }
 
 // placeInBoxes returns the tags of GeoTIFF that GeoJP2 or GMLJP2 stand for.
-func (h *header) placeInBoxes(m *jpeg2000.Image) []metadata.Tag {
+func placeInBoxes(h *source.Header, m *jpeg2000.Image) []metadata.Tag {
 	var tags []metadata.Tag
 	d, _ := tiff.Describe(bytes.NewReader(m.GeoTIFF), int64(len(m.GeoTIFF)))
 	if d != nil {
@@ -128,7 +129,7 @@ func (h *header) placeInBoxes(m *jpeg2000.Image) []metadata.Tag {
 	switch {
 	case own.Transform != nil && (own.CRS != "" || crs == ""), own.ControlPoints > 0, own.RPC:
 	case transform != nil:
-		tags, _ = metadata.GDAL{SRS: h.wktOf(crs), Transform: transform}.Tags() // the WKT is valid
+		tags, _ = metadata.GDAL{SRS: wktOf(h, crs), Transform: transform}.Tags() // the WKT is valid
 	case tags == nil && len(m.GeoTIFF)+len(m.GML) > 0:
 		h.Notices.AddDropped("georeferencing dropped: its GeoJP2 or GMLJP2 has no valid grid")
 	}
@@ -136,7 +137,7 @@ func (h *header) placeInBoxes(m *jpeg2000.Image) []metadata.Tag {
 }
 
 // wktOf returns the WKT for the name of a CRS, or "" with a notice.
-func (h *header) wktOf(crs string) string {
+func wktOf(h *source.Header, crs string) string {
 	text, _ := metadata.CRSAsWKT(crs)
 	if text == "" && crs != "" {
 		h.Notices.Add(notice.Dropped.Of("CRS dropped: %.60q has no EPSG code", crs).Use("reader=gdal", "{} keeps it"))

@@ -13,7 +13,7 @@ import (
 )
 
 // heeds are the options for a conversion to an output in blocks.
-var heeds = Options{MaxPixels: 1 << 20, Policy: samples.Policy{Depth: samples.KeepDepth, Alpha: samples.KeepAlpha, Missing: samples.HeedAll, Use: samples.Picks, Palette: samples.KeepIndexes}}
+var heeds = Options{Request: Request{MaxPixels: 1 << 20, Policy: samples.Policy{Depth: samples.KeepDepth, Alpha: samples.KeepAlpha, Missing: samples.HeedAll, Use: samples.Picks, Palette: samples.KeepIndexes}}}
 
 // asCOG converts a file, and returns the path of the result.
 func asCOG(t *testing.T, path string, read Options) string {

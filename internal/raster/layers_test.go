@@ -18,7 +18,7 @@ func TestVolumesInAListKeepTheirLayers(t *testing.T) {
 		s.files[names[n]+"/0.0.0"] = bytes.Repeat([]byte{byte(n)}, depth*rows*6)
 	}
 	for project, want := range map[string]int{"": depth * rows * (0 + 1 + 2 + 3 + 4 + 5), "t:max": depth * rows * 5} {
-		r, err := s.stackOf(names, Options{Along: "t", Axes: "zyx", Project: project})
+		r, err := s.stackOf(names, Options{Request: Request{Axes: "zyx", Project: project}, Along: "t"})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -37,7 +37,7 @@ func TestPagesText(t *testing.T) {
 	for want, planes := range map[string][]int{
 		"page 12": {1}, "pages 11 to 13": {0, 1, 2}, "pages 11, 14": {0, 3}, "pages 11, 13, 15, …, 19": {0, 2, 4, 6, 8},
 	} {
-		if got := a.pagesText(planes); got != want {
+		if got := a.PagesText(planes); got != want {
 			t.Errorf("%v: %s, want %s", planes, got, want)
 		}
 	}
@@ -54,7 +54,7 @@ func TestSeriesKeepTheirLayers(t *testing.T) {
 		s.files[at+"/0/.zarray"] = plainZarr(fmt.Sprintf(`"shape": [9, 5, %d], "chunks": [9, 5, %[1]d]`, width)).files["a/.zarray"]
 		s.files[at+"/0/0.0.0"] = bytes.Repeat([]byte{1}, 9*5*width)
 	}
-	r, err := Open(s.root("a"), "a", Options{MaxPixels: 1 << 20, Planes: MainPlanes})
+	r, err := Open(s.root("a"), "a", Options{Request: Request{MaxPixels: 1 << 20}, Planes: MainPlanes})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,40 +1,11 @@
 package raster
 
 import (
-	"errors"
 	"io"
 
+	"halorun/internal/raster/source"
 	"halorun/internal/storage"
 )
-
-var errNoLinks = errors.New("it refers to other files, which are not read for uploads, streams, or files with the extension of another format; " +
-	"name it as INPUT of 'halorun run'")
-
-// link opens a file to which the picture refers; see storage.Linker. The caller must close it.
-func (o Options) link(name string) (storage.File, error) {
-	l, ok := o.file.Object.(storage.Linker)
-	if !ok {
-		return storage.File{}, errNoLinks
-	}
-	linked, err := l.Link(o.file.Context, name)
-	return storage.File{Context: o.file.Context, Object: linked}, err
-}
-
-// expect is storage.Linker.Expect.
-func (o Options) expect(e storage.Expected, v *storage.Prefetch) {
-	if l, ok := o.file.Object.(storage.Linker); ok {
-		l.Expect(o.file.Context, e, v)
-	}
-}
-
-// prefetches is storage.Prefetches.
-func (o Options) prefetches(link string) bool { return storage.Prefetches(o.file.Object, link) }
-
-// name returns the path or address of the picture's file.
-func (o Options) name() string {
-	info, _ := o.file.Stat() // the format was recognised, so this has worked
-	return info.Name
-}
 
 // Scope has all files to which a picture can refer, by their names for storage.Linker. They need not exist.
 type Scope struct {
@@ -62,12 +33,12 @@ func ScopeOf(in storage.File) (*Scope, error) {
 	if err != nil || f.Reads.scope == nil {
 		return nil, nil // Open reports the error
 	}
-	return f.Reads.scope(f.src, Options{file: in})
+	return f.Reads.scope(f.src, Options{file: source.File{File: in}})
 }
 
 // linksOf returns options with which the source of a recognised file can open others.
 func linksOf(src *io.SectionReader) Options {
 	outer, _, _ := src.Outer()
 	in, _ := outer.(storage.File)
-	return Options{file: in}
+	return Options{file: source.File{File: in}}
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"runtime/debug"
 
+	"halorun/internal/raster/source"
 	"halorun/internal/storage"
 )
 
@@ -11,12 +12,13 @@ import (
 // It may be called only if Reading says that it works. It maps the file, because short reads at many places
 // would take a system call each.
 func (r *Reader) ReadArea(y, x int, dst [][]byte) (err error) {
+	h, rows := r.source.Describe(), r.source.Chunks().InFile
 	defer func() {
-		if err = unlessFailed(r.file, err); err != nil {
-			err = &InputError{r.name, err}
+		if err = source.UnlessFailed(h.File.File, err); err != nil {
+			err = &InputError{Name: r.name, Err: err}
 		}
 	}()
-	mapped, err := r.file.Object.(storage.Mapper).Map()
+	mapped, err := h.File.Object.(storage.Mapper).Map()
 	if err != nil {
 		return err
 	}
@@ -32,8 +34,8 @@ func (r *Reader) ReadArea(y, x int, dst [][]byte) (err error) {
 		}
 	}()
 	for i, part := range dst {
-		copy(part, mapped[r.access.place.offset(y+i)+int64(x):])
+		copy(part, mapped[rows.Offset(y+i)+int64(x):])
 	}
-	r.count(dst)
+	r.mapped.Add(int64(len(dst) * len(dst[0]) / h.PixelBytes()))
 	return nil
 }

@@ -7,6 +7,8 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/notice"
+	"halorun/internal/raster/source"
+	"halorun/internal/raster/view"
 )
 
 // MaskName is the With.Name of the mask that says which blocks user code gets. No partner can have it.
@@ -50,7 +52,7 @@ func (f file) maskOpener(o Options, plane int) func(*Reader) (*Mask, error) {
 	return func(input *Reader) (*Mask, error) {
 		p := newPartner(*with, o)
 		p.options.Unscale = false
-		if err := p.open(f, o, func() (planeSource, error) { return f.views(o) }); err != nil {
+		if err := p.open(f, o, func() (source.Planes, error) { return f.views(o) }); err != nil {
 			partners{p}.Close()
 			return nil, p.blame(err)
 		}
@@ -87,30 +89,30 @@ func (m *Mask) Of(plane int) (own MaskPlane, _ notice.List, err error) {
 		}
 		defer in.Close()
 	}
-	grid := targetOf(in)
-	grid.name, grid.image = "INPUT", in.info.Image
+	grid := in.grid()
+	grid.Name, grid.Image = "INPUT", in.Info().Image
 	if m.input.name != "" {
-		grid.name = m.input.name
+		grid.Name = m.input.name
 	}
-	grid.width, grid.height = in.info.FullSize()
+	grid.Width, grid.Height = in.Info().FullSize()
 	own.Planes = []int{0}
 	if m.planes != nil {
 		own.Planes = m.planes[m.first+plane]
 	}
-	r, err := m.reader(own.Planes[0], 0)
-	if err = unlessFailed(m.file.in, err); err != nil {
+	r, err := m.stored(own.Planes[0], 0)
+	if err = source.UnlessFailed(m.file.in, err); err != nil {
 		return own, nil, m.blame(err)
 	}
 	defer r.Close()
-	t := targetOf(r)
-	t.name, t.anySize = m.Shown, true
-	p, found, err := t.placeOn(grid, "")
+	t := view.GridOf(r.Describe(), m.Shown)
+	t.AnySize = true
+	p, found, err := t.PlaceOn(grid, "")
 	if err != nil {
 		return own, nil, m.blame(err)
 	}
-	own.Width, own.Height, own.Place = t.width, t.height, p.relative()
+	own.Width, own.Height, own.Place = t.Width, t.Height, p.Relative()
 	const mostColours = 4
-	if Named(r.info.Format).Array() && r.info.Channels > mostColours && m.input.stack != nil && m.input.stack.options.Axes == "" {
+	if Named(r.Describe().Format).Array() && r.Describe().Channels > mostColours && m.input.stack != nil && m.input.stack.options.Axes == "" {
 		found = append(found, notice.Of("it is read as one plane with many bands").
 			Use("axes=zyx", "if it is a volume, add {}"))
 	}
@@ -131,15 +133,14 @@ func (r MaskRow) Any(lo, hi int) bool {
 
 // Read calls do for each row of an area, at the full resolution, unless the row is 0. Other columns are undefined.
 func (m *Mask) Read(plane int, area image.Rectangle, do func(y int, row MaskRow)) error {
-	r, err := m.reader(plane, 0)
+	r, err := m.stored(plane, 0)
 	if err != nil {
 		return m.blame(err)
 	}
 	defer r.Close()
-	in, y := r.info, area.Min.Y
-	err = r.eachRowOf(area, func(samples []byte) {
-		if row := (MaskRow{samples, in.PixelBytes()}); row.Any(area.Min.X, area.Max.X) {
-			clearMissing(samples[area.Min.X*row.pixelBytes:area.Max.X*row.pixelBytes], in)
+	size, y := r.Describe().PixelBytes(), area.Min.Y
+	err = source.EachRow(source.Checked(view.Mask(r), ""), area, func(samples []byte) {
+		if row := (MaskRow{samples, size}); row.Any(area.Min.X, area.Max.X) {
 			do(y, row)
 		}
 		y++
@@ -148,22 +149,4 @@ func (m *Mask) Read(plane int, area image.Rectangle, do func(y int, row MaskRow)
 		return m.blame(err)
 	}
 	return nil
-}
-
-// clearMissing clears all bytes of alpha, and of the samples that are 0, missing or transparent.
-func clearMissing(row []byte, in Info) {
-	t, size, colours := in.Type, in.Type.Bytes(), in.Colours()
-	nodata, marks := in.Nodata.In(t)
-	if nodata == 0 && !t.IsFloat() && !in.Alpha {
-		return
-	}
-	for pixel := range slices.Chunk(row, in.PixelBytes()) {
-		hidden := in.Alpha && t.At(pixel, colours) == 0
-		for band := range colours {
-			if v := t.At(pixel, band); hidden || v == 0 || v != v || marks && v == nodata {
-				clear(pixel[band*size:][:size])
-			}
-		}
-		clear(pixel[colours*size:])
-	}
 }

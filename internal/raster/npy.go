@@ -9,6 +9,7 @@ import (
 	"halorun/internal/codec/npy"
 	"halorun/internal/codec/samples"
 	"halorun/internal/codec/zarr"
+	"halorun/internal/raster/source"
 	"halorun/internal/storage"
 )
 
@@ -27,28 +28,18 @@ var _ = register(Format{
 
 const npyMagic = npy.Magic
 
-func parseNPY(src *io.SectionReader, o Options) (*header, error) {
-	if page, ok := o.parsed.(zarrPage); ok {
-		return page.header(o)
-	}
+func parseNPY(src *io.SectionReader, o Options) (*source.Header, error) {
 	a, err := readArray(src)
 	if err != nil {
 		return nil, err
 	}
-	if o.Axes == "" {
-		return a.header(src, o, a.Body)
-	}
-	m, err := a.image(src, o.Axes)
-	if err != nil {
-		return nil, err
-	}
-	return zarrPage{zarrImage: m}.header(o)
+	return a.header(src, o, a.Body)
 }
 
 // npyPlanes implements Decoding.stack.
-func npyPlanes(f file, o Options) (planeSource, error) {
+func npyPlanes(f file, o Options) (source.Planes, error) {
 	if o.Axes == "" {
-		return onePlane{f}, nil
+		return onePlane{f, o}, nil
 	}
 	a, err := readArray(f.src)
 	if err != nil {
@@ -78,7 +69,7 @@ func (a *array) image(src *io.SectionReader, axes string) (*zarrImage, error) {
 		values /= int64(size)
 	}
 	if values < 1 {
-		return nil, damaged("npy", fmt.Errorf("the file is too short: its %d bytes do not hold the shape %s", src.Size(), npy.ShapeText(a.Shape)))
+		return nil, source.Damaged("npy", fmt.Errorf("the file is too short: its %d bytes do not hold the shape %s", src.Size(), npy.ShapeText(a.Shape)))
 	}
 	flat, err := zarr.Flat(src, a.Body, e, a.Shape, a.Fortran, axes)
 	if err != nil {
@@ -89,7 +80,7 @@ func (a *array) image(src *io.SectionReader, axes string) (*zarrImage, error) {
 	return m, nil
 }
 
-// prefetchNPY implements chunks.prefetch.
+// prefetchNPY implements Decoder.Locate.
 func prefetchNPY(p *zarr.Plane, o Options, area image.Rectangle, v *storage.Prefetch) {
 	for _, needed := range p.Locate(area) {
 		for at, n := range needed.Ranges {
@@ -125,14 +116,14 @@ type array struct{ *npy.Header }
 func readArray(src *io.SectionReader) (*array, error) {
 	h, err := npy.Read(io.NewSectionReader(src, 0, src.Size()))
 	if err != nil && !errors.Is(err, npy.ErrVersion) {
-		err = damaged("npy", err)
+		err = source.Damaged("npy", err)
 	}
 	return &array{h}, err
 }
 
 // header describes the picture in an array whose values begin at byte body.
-func (a *array) header(src *io.SectionReader, o Options, body int64) (*header, error) {
-	h := new(header)
+func (a *array) header(src *io.SectionReader, o Options, body int64) (*source.Header, error) {
+	h := new(source.Header)
 	var bands int
 	var err error
 	dimensions := len(a.Shape)
@@ -145,49 +136,48 @@ func (a *array) header(src *io.SectionReader, o Options, body int64) (*header, e
 		return nil, fmt.Errorf(".npy shape %s has no pixels", npy.ShapeText(a.Shape))
 	case misread != nil && bands > MaxBands && len(o.Bands) == 0 && o.Needs == nil:
 		return nil, fmt.Errorf("an image can have at most %d bands, and %s", MaxBands, misread[0])
-	case bands > maxSamples:
-		return nil, fmt.Errorf("unsupported .npy shape %s; a pixel can have at most %d bands", npy.ShapeText(a.Shape), maxSamples)
+	case bands > source.MaxSamples:
+		return nil, fmt.Errorf("unsupported .npy shape %s; a pixel can have at most %d bands", npy.ShapeText(a.Shape), source.MaxSamples)
 	}
-	if h.stored, err = a.Layout(bands); err != nil {
+	if h.Stored, err = a.Layout(bands); err != nil {
 		return nil, err
 	}
 	if misread != nil {
 		h.Notices = misread
-		h.stored.NoColours = fmt.Errorf("%w; %s", h.stored.NoColours, misread[0])
+		h.Stored.NoColours = fmt.Errorf("%w; %s", h.Stored.NoColours, misread[0])
 	}
 	// Columns need as many bytes as rows.
-	if err := h.setRows(body, src.Size()); err != nil {
-		return nil, damaged("npy", err)
+	if err := h.SetRows(body, src.Size()); err != nil {
+		return nil, source.Damaged("npy", err)
 	}
 	if a.Fortran {
-		h.setColumns(src, body)
+		setColumns(h, src, body)
 	}
 	return h, nil
 }
 
 // setColumns completes the header of an array in Fortran order. It has one plane for each band, in
 // which column follows column. So it is read as a picture of columns, and then transposed.
-func (h *header) setColumns(src *io.SectionReader, body int64) {
+func setColumns(h *source.Header, src *io.SectionReader, body int64) {
 	h.Width, h.Height = h.Height, h.Width // as stored
-	h.place, h.orientation, h.stored.Planar = nil, transposed, true
-	row, all, bands := int64(h.Width)*int64(h.stored.Bits/8), int64(h.Height), h.stored.Bands
-	h.deliver = func(s *samples.Step) error {
+	h.Orientation, h.Stored.Planar = source.Transposed, true
+	row, all, bands := int64(h.Width)*int64(h.Stored.Bits/8), int64(h.Height), h.Stored.Bands
+	h.Deliver = func(s *samples.Step) (source.Source, error) {
 		read := s.Planes()
-		h.random = func(y int, dst [][]byte) error {
+		return h.Decoder(source.Chunks{WholeRows: true}, func(b source.Box) error {
 			planes := make([][]byte, bands)
 			for _, band := range read {
 				planes[band] = make([]byte, row)
 			}
-			for i, d := range dst {
+			for i, d := range b.Rows() {
 				for _, band := range read {
-					if _, err := src.ReadAt(planes[band], body+(int64(band)*all+int64(y+i))*row); err != nil {
+					if _, err := src.ReadAt(planes[band], body+(int64(band)*all+int64(b.Min.Y+i))*row); err != nil {
 						return err
 					}
 				}
 				s.Row(d, planes, 0, nil)
 			}
 			return nil
-		}
-		return nil
+		}), nil
 	}
 }

@@ -3,7 +3,6 @@ package raster
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"math"
 	"slices"
@@ -12,62 +11,32 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
-	"halorun/internal/colour"
 	"halorun/internal/notice"
 	"halorun/internal/option"
-	"halorun/internal/scratch"
+	"halorun/internal/raster/mosaic"
+	"halorun/internal/raster/source"
 	"halorun/internal/storage"
 	"halorun/internal/worker"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
 )
 
-// Options say how a picture is read. MaxPixels, Memory, Block, Spare, Scratch and Apart never change the samples;
-// all other options can.
+// Options say which planes of a file are read, through which views, and what happens to their metadata.
 type Options struct {
-	MaxPixels int64 `json:"max_pixels"`
-	Memory    int64 `json:"memory,omitempty"` // most bytes that decoding may take; 0: no limit
-	// Block is the size in bytes up to which large strips and tiles are decoded at once, and so in any order.
-	Block int64 `json:"-"`
-	// Spare replaces Memory for a picture that needs more even with a scratch file.
-	Spare int64 `json:"-"`
-	// Scratch creates an empty file for reading and writing, which is deleted when it is closed.
-	// Decoding stores there what exceeds Memory. If Scratch is nil, pictures that need more than
-	// Memory are refused.
-	Scratch scratch.Maker `json:"-"`
-
-	// Apart makes a picture Direct if its rows can be skipped quickly. Every process that reads
-	// such a picture then starts at its top, which costs less than receiving rows from another
-	// process. At most four goroutines of a process may read, each from top to bottom.
-	Apart bool `json:"apart,omitempty"`
-	// Chunks is Info.Chunks of an earlier opening, which saves the requests for finding that out.
-	Chunks Chunks `json:"chunks,omitempty"`
+	Request // for each plane
 
 	// Reader, unless it is nil, opens INPUT, and the partners that no format can read. It runs code.
 	Reader *worker.Reader `json:"reader,omitempty"`
 
 	Geometry *Geometry `json:"geometry,omitempty"` // of a raw picture; nil for all other formats
 	Page     int       `json:"page,omitempty"`     // from 1; 0: the file must have only one page
-	Level    int       `json:"level,omitempty"`    // of a pyramid, from 0 for the full size, or AutoLevel
-	Bands    []int     `json:"bands,omitempty"`    // samples of a pixel to read, from 1; empty: all except alpha
-	Scale    *Scale    `json:"scale,omitempty"`    // the samples that become black and white
-	Depth    string    `json:"depth,omitempty"`    // DepthKeep, Depth8, Depth16 or DepthFloat; "": see Policy
-	Nodata   string    `json:"nodata,omitempty"`   // NodataFile, NodataNone, or a dtype.Nodata
-	Project  string    `json:"project,omitempty"`  // as ParseProject returns it; Page then counts the projections
 	Strip    bool      `json:"strip,omitempty"`    // drops all metadata
-	Strict   bool      `json:"strict,omitempty"`   // refuses damaged JPEGs that could be read in part
 	NoPlace  bool      `json:"no_place,omitempty"` // drops where the picture was taken
-	SRGB     bool      `json:"srgb,omitempty"`     // converts the colours to sRGB
 	// KeepProfile exempts the colour profile, and what a PNG has instead, from Strip.
 	KeepProfile bool `json:"keep_profile,omitempty"`
-	// Stored goes with DepthKeep. Samples of few bits are then not stretched, and none are inverted.
-	Stored bool `json:"stored,omitempty"`
 
 	// PixelSize, unless it is zero, replaces what the file says about the upright picture at level 0.
 	PixelSize metadata.Calibration `json:"pixel_size,omitzero"`
-
-	// BandNames has a name for each of Bands that is 0. It is nil if all are numbers.
-	BandNames []string `json:"band_names,omitempty"`
 
 	// With has the partners: other inputs, which are read on the grid of this one; see Info.With. It also has MaskFile.
 	With []With `json:"with,omitempty"`
@@ -75,14 +44,10 @@ type Options struct {
 	OpenPartner Opener `json:"-"`
 	// WithFilter resamples the partners, and the files of a stack; "" is FilterNearest.
 	WithFilter string `json:"with_filter,omitempty"`
-	// Unscale applies the scale and the offset of each band, also those of partners.
-	Unscale bool `json:"unscale,omitempty"`
 
 	// Planes is MainPlanes or AllPlanes for a stack, which Page and LastPage may limit. "" reads one plane.
 	Planes   string `json:"planes,omitempty"`
 	LastPage int    `json:"last_page,omitempty"`
-	// Axes names the dimensions of an array or of a TIFF's pages, such as zyx.
-	Axes string `json:"axes,omitempty"`
 	// Along is the axis along which the files of INPUT lie: z, t or c. "" means that INPUT is one picture.
 	Along string `json:"along,omitempty"`
 	// Series is 1 more than the number of the one image to read, which counts from 0 as in Bio-Formats. 0 reads all.
@@ -95,42 +60,16 @@ type Options struct {
 	// Known is Info.Stack of another opening with the same options. It may be nil.
 	Known *StackInfo `json:"-"`
 
-	// Policy has the defaults for Depth, Nodata, Alpha and the like.
-	Policy samples.Policy `json:"-"`
-	// GreyOrRGB always gives grey or RGB of 8 bits, and refuses pictures that need further options for
-	// that. Depth, Nodata and Policy.Depth are ignored.
-	GreyOrRGB bool `json:"grey_or_rgb,omitempty"`
-	// NeedsNames asks for Info.AllNames. Planes with other names are then another Form.
-	NeedsNames bool `json:"-"`
-	// Needs gets Info.AllNames and returns the only bands that the caller uses, or nil for all. Needs
-	// may be nil. See Info.Narrowed.
-	Needs func(names []string) []int `json:"-"`
-
-	// Shrink, if set, returns by how much to shrink a JPEG of the given size while it is decoded:
-	// 1, 2, 4 or 8. MaxPixels limits the full size. More than 1 is AutoLevel for JPEG 2000. Other formats ignore it.
-	Shrink func(width, height int) int `json:"-"`
-
-	// Result, if set, returns the size to which the job first resizes a picture of the given size.
-	Result func(size [2]int) [2]int `json:"-"`
 	// Voxels says that the size of a pixel decides about the levels of the result, so series that differ in it are another Form.
 	Voxels bool `json:"-"`
 	// Units says what the caller gives in units of the world. With any, planes with other places or pixel sizes are another
 	// Form. Pixel applies metadata.Metadata.ToScale. With Leading, level 0 stands for the smallest level that is not coarser,
 	// and AutoLevel for the smallest that is twice as fine.
 	Units kernels.Units `json:"-"`
-	// Alpha is AlphaKeep, AlphaDrop, or "" for the default. Background is a colour behind the picture, which
-	// replaces alpha unless it is kept; nil for none. Both have no effect on a picture without alpha.
-	Alpha      string      `json:"alpha,omitempty"`
-	Background *colour.RGB `json:"background,omitempty"`
 
-	file      storage.File                  // that is being read
-	least     map[[2]int][2]int             // replaces Result: the least size of a level, by the picture's size
-	pool      *filePool                     // of a list; may be nil
-	byPlane   bool                          // the planes of a stack are read one by one, even if they have layers
-	nest      *nest                         // nil unless the file is a source of a VRT
-	adapt     func(*header, *Options) error // changes a parsed header before its samples are chosen; may be nil
-	anyNodata bool                          // the planes of a group may differ in nodata
-	parsed    any                           // header.parsed of another page of the file; may be nil
+	file   source.File    // that is being read
+	pool   *filePool      // of a list; may be nil
+	parent *mosaic.Parent // nil unless the file is a source of a VRT
 }
 
 // Stacking says how the planes of a stack are delivered.
@@ -176,13 +115,13 @@ func (w With) prefix() string {
 
 // Notices makes notices name the partner.
 func (w With) Notices(l ...notice.Notice) notice.List {
-	return notice.List(l).About(w.prefix() + messagePrefix(w.Shown))
+	return notice.List(l).About(w.prefix() + source.MessagePrefix(w.Shown))
 }
 
 // Blame makes an error name the partner.
 func (w With) Blame(err error) error {
 	err = unlessPolygons(w.Shown, err)
-	text := w.prefix() + (&InputError{w.Shown, err}).Error()
+	text := w.prefix() + (&InputError{Name: w.Shown, Err: err}).Error()
 	if errors.Is(err, fs.ErrNotExist) || errors.As(err, new(*fs.PathError)) { // InputError would take these for errors of INPUT
 		return errors.New(text)
 	}
@@ -224,32 +163,8 @@ type Geometry struct {
 	Offset   int64 `json:"offset,omitempty"`
 }
 
-// Scale is the range of samples that becomes 0 to white. Integers stop at the ends of their type, and
-// NaN becomes 0 in them.
-type Scale struct {
-	Min  float64 `json:"min"`
-	Max  float64 `json:"max"`
-	Auto bool    `json:"auto,omitempty"` // Open measures the range
-}
-
-// ScaleAuto is the text of a Scale that is Auto.
-const ScaleAuto = "auto"
-
-// String returns the text that ParseScale reads as s.
-func (s *Scale) String() string {
-	if s.Auto {
-		return ScaleAuto
-	}
-	return fmt.Sprintf("%v,%v", s.Min, s.Max)
-}
-
 // MaxBands is the most bands that a picture can have after Options.Bands, without alpha.
 const MaxBands = samples.MaxBands
-
-const (
-	maxSide    = math.MaxInt32
-	maxSamples = math.MaxUint16 // per pixel
-)
 
 // ParseGeometry parses WIDTHxHEIGHTxCHANNELS[:OFFSET].
 func ParseGeometry(s string) (*Geometry, error) {
@@ -261,9 +176,9 @@ func ParseGeometry(s string) (*Geometry, error) {
 	}
 	g := new(Geometry)
 	for i, to := range []*int{&g.Width, &g.Height, &g.Channels} {
-		limit := uint64(maxSide)
+		limit := uint64(source.MaxSide)
 		if to == &g.Channels {
-			limit = maxSamples
+			limit = source.MaxSamples
 		}
 		n, err := strconv.ParseUint(parts[i], 10, 63)
 		if err != nil && !errors.Is(err, strconv.ErrRange) {
@@ -341,7 +256,7 @@ func ParseNodata(s string) (string, error) {
 
 // ParseScale parses MIN,MAX or auto.
 func ParseScale(s string) (*Scale, error) {
-	if s == ScaleAuto {
+	if s == source.ScaleAuto {
 		return &Scale{Auto: true}, nil
 	}
 	if strings.HasSuffix(s, "%") { // as in ImageMagick

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/raster/source"
 	"halorun/internal/testfacts"
 )
 
@@ -26,12 +27,12 @@ func TestParseGeometry(t *testing.T) {
 
 func TestParseBands(t *testing.T) {
 	for s, want := range map[string][]int{"1": {1}, "8,4": {8, 4}, "3,2,1": {3, 2, 1}, "5,5,65535": {5, 5, 65535}} {
-		if b, err := ParseBands(s); err != nil || !reflect.DeepEqual(b, want) {
+		if b, err := source.ParseBands(s); err != nil || !reflect.DeepEqual(b, want) {
 			t.Errorf("%s: %v, %v", s, b, err)
 		}
 	}
 	for _, s := range []string{"", "0", strings.Repeat("1,", MaxBands) + "1", "a", "1,,2", "-1", "65536", "1 2 3"} {
-		if b, err := ParseBands(s); err == nil || !strings.Contains(err.Error(), "option bands") {
+		if b, err := source.ParseBands(s); err == nil || !strings.Contains(err.Error(), "option bands") {
 			t.Errorf("%s: %v, %v", s, b, err)
 		}
 	}
@@ -47,5 +48,11 @@ func TestParseScale(t *testing.T) {
 		if got, err := ParseScale(s); err == nil || !strings.Contains(err.Error(), "option scale") {
 			t.Errorf("%s: %v, %v", s, got, err)
 		}
+	}
+}
+
+func TestRangeBeyondTheLastPage(t *testing.T) {
+	if _, _, err := (Options{Page: 12, LastPage: 13}).PagesOf(12); err == nil {
+		t.Error("it was accepted")
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"halorun/internal/codec/jpeg"
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/zarr"
+	"halorun/internal/raster/source"
 	"halorun/internal/scratch"
 )
 
@@ -169,6 +170,6 @@ func (o Output) layout() *layout {
 }
 
 // rows locates the rows in the file.
-func (l *layout) rows() storedRows {
-	return storedRows{rowBytes: l.rowBytes, offset: func(y int) int64 { return int64(len(l.header)) + int64(y)*int64(l.rowBytes) }}
+func (l *layout) rows() source.Rows {
+	return source.Rows{Bytes: l.rowBytes, Offset: func(y int) int64 { return int64(len(l.header)) + int64(y)*int64(l.rowBytes) }}
 }

@@ -7,6 +7,8 @@ import (
 	"io"
 	"strconv"
 	"strings"
+
+	"halorun/internal/raster/source"
 )
 
 var _ = register(Format{
@@ -26,21 +28,21 @@ var _ = register(Format{
 const pamHeader = 64 << 10
 
 // parsePAM reads the header of a P7 file: lines of a word and its value, up to ENDHDR.
-func parsePAM(src *io.SectionReader, o Options) (*header, error) {
+func parsePAM(src *io.SectionReader, o Options) (*source.Header, error) {
 	text := make([]byte, min(src.Size(), pamHeader))
 	if _, err := src.ReadAt(text, 0); err != nil && err != io.EOF {
 		return nil, err
 	}
-	h := new(header)
+	h := new(source.Header)
 	depth, maxval := 0, 0
 	numbers := map[string]*int{"WIDTH": &h.Width, "HEIGHT": &h.Height, "DEPTH": &depth, "MAXVAL": &maxval}
-	limits := map[string]int{"WIDTH": maxSide, "HEIGHT": maxSide, "DEPTH": maxSamples, "MAXVAL": 65535}
+	limits := map[string]int{"WIDTH": source.MaxSide, "HEIGHT": source.MaxSide, "DEPTH": source.MaxSamples, "MAXVAL": 65535}
 	var tuples []string
 	rest := text
 	for line := []byte(nil); string(line) != "ENDHDR"; {
 		var ok bool
 		if line, rest, ok = bytes.Cut(rest, []byte("\n")); !ok {
-			return nil, damaged("pam", errors.New("its header has no ENDHDR"))
+			return nil, source.Damaged("pam", errors.New("its header has no ENDHDR"))
 		}
 		line = bytes.TrimSpace(line)
 		word, value := string(line), ""
@@ -53,30 +55,30 @@ func parsePAM(src *io.SectionReader, o Options) (*header, error) {
 		case numbers[word] != nil:
 			n, err := strconv.Atoi(value)
 			if err != nil || n < 1 || n > limits[word] {
-				return nil, damaged("pam", fmt.Errorf("its %s is %.20q; it must be from 1 to %d", word, value, limits[word]))
+				return nil, source.Damaged("pam", fmt.Errorf("its %s is %.20q; it must be from 1 to %d", word, value, limits[word]))
 			}
 			*numbers[word] = n
 		case word != "" && word[0] != '#' && word != "P7" && word != "ENDHDR":
-			return nil, damaged("pam", fmt.Errorf("its header has the unknown word %.20q", word))
+			return nil, source.Damaged("pam", fmt.Errorf("its header has the unknown word %.20q", word))
 		}
 	}
 	for word, n := range numbers {
 		if *n == 0 {
-			return nil, damaged("pam", fmt.Errorf("its header has no %s", word))
+			return nil, source.Damaged("pam", fmt.Errorf("its header has no %s", word))
 		}
 	}
-	return h.tuples(src, o, int64(len(text)-len(rest)), depth, maxval, strings.Join(tuples, " "))
+	return setTuples(h, src, o, int64(len(text)-len(rest)), depth, maxval, strings.Join(tuples, " "))
 }
 
 // pamSamples is the number of samples per pixel for each TUPLTYPE, without alpha.
 var pamSamples = map[string]int{"BLACKANDWHITE": 1, "GRAYSCALE": 1, "RGB": 3}
 
-// tuples completes the header of a PAM that has depth samples per pixel and whose pixels begin at
+// setTuples completes the header of a PAM that has depth samples per pixel and whose pixels begin at
 // byte body.
-func (h *header) tuples(src *io.SectionReader, o Options, body int64, depth, maxval int, tupleType string) (*header, error) {
-	h.stored = netpbm(depth, maxval)
-	l := &h.stored
-	h.samples = (Samples{Type: l.Type.String(), Bands: depth})
+func setTuples(h *source.Header, src *io.SectionReader, o Options, body int64, depth, maxval int, tupleType string) (*source.Header, error) {
+	h.Stored = netpbm(depth, maxval)
+	l := &h.Stored
+	h.Samples = (source.Samples{Type: l.Type.String(), Bands: depth})
 	if maxval == 1 {
 		h.Depth, l.Stretched = 1, true
 	}
@@ -90,13 +92,13 @@ func (h *header) tuples(src *io.SectionReader, o Options, body int64, depth, max
 	case known && (!alpha && depth == colours || alpha && depth == colours+1):
 		l.Colours, l.NoColours = colours, nil
 	case known && len(o.Bands) == 0:
-		return nil, damaged("pam", fmt.Errorf("its TUPLTYPE %s does not match its DEPTH %d", tupleType, depth))
+		return nil, source.Damaged("pam", fmt.Errorf("its TUPLTYPE %s does not match its DEPTH %d", tupleType, depth))
 	default:
 		l.Colours, l.Unknown = 0, name == "CMYK" // other types are taken for data
 		l.NoColours = fmt.Errorf("unsupported PAM TUPLTYPE %.40q; supported: GRAYSCALE, RGB and BLACKANDWHITE, also with _ALPHA; for other types choose one or three bands with option bands", tupleType)
 	}
-	if err := h.setRows(body, src.Size()); err != nil {
-		return nil, damaged("pam", err)
+	if err := h.SetRows(body, src.Size()); err != nil {
+		return nil, source.Damaged("pam", err)
 	}
 	return h, nil
 }

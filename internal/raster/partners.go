@@ -2,8 +2,8 @@ package raster
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"math"
 	"slices"
@@ -11,8 +11,9 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
+	"halorun/internal/raster/source"
+	"halorun/internal/raster/view"
 	"halorun/internal/storage"
-	"halorun/kernels"
 )
 
 // partners are the open files of Options.With. They are safe for concurrent use.
@@ -21,24 +22,26 @@ type partners []*partner
 // partner is another input, whose planes are read on the grid of those of INPUT.
 type partner struct {
 	With
+	index   int // in Options.Partners
 	file    file
 	options Options
 	filter  string
-	flags   bool    // as in alignment
+	flags   bool    // as in view.Alignment
 	planes  [][]int // for each plane of INPUT; only a mask may have several. It is nil if plane 0 serves all.
 
 	mu     sync.Mutex
-	levels map[int]planeSource
+	levels map[int]source.Planes
 
 	viewing sync.Mutex
-	views   map[string]*Reader // of a plane that serves all, by their grids
+	views   map[string]source.Source // of a plane that serves all, by their grids
 }
 
 // openPartners opens the partners of an image, and matches their planes with its own.
 func (f file) openPartners(o Options) (all partners, err error) {
-	input := sync.OnceValues(func() (planeSource, error) { return f.views(o) })
-	for _, with := range o.Partners() {
+	input := sync.OnceValues(func() (source.Planes, error) { return f.views(o) })
+	for i, with := range o.Partners() {
 		p := newPartner(with, o)
+		p.index = i
 		if o.Policy.HasFlags != nil && o.Policy.HasFlags(with.Name) {
 			p.flags, p.options.Unscale = true, false
 		}
@@ -52,17 +55,16 @@ func (f file) openPartners(o Options) (all partners, err error) {
 }
 
 func newPartner(with With, o Options) *partner {
-	return &partner{With: with, options: o.forPartner(), filter: o.WithFilter, levels: map[int]planeSource{}, views: map[string]*Reader{}}
+	return &partner{With: with, options: o.forPartner(), filter: o.WithFilter, levels: map[int]source.Planes{}, views: map[string]source.Source{}}
 }
 
 // forPartner returns the options that read all stored samples of a partner.
 func (o Options) forPartner() Options {
 	own := Options{
-		MaxPixels: o.MaxPixels, Memory: o.Memory / int64(2*max(1, len(o.Partners()))), Spare: max(o.Memory, o.Spare), Block: o.Block, Scratch: o.Scratch,
-		Strict: o.Strict, Unscale: o.Unscale, Planes: MainPlanes, Whole: true, Depth: DepthKeep, Alpha: AlphaKeep, byPlane: true,
-		Policy: samples.Labels().With(samples.Policy{Missing: samples.HeedAll}),
+		Request: Request{MaxPixels: o.MaxPixels, Memory: o.Memory / int64(2*max(1, len(o.Partners()))), Spare: max(o.Memory, o.Spare), Block: o.Block, Scratch: o.Scratch, Strict: o.Strict, Unscale: o.Unscale, Depth: DepthKeep, Alpha: AlphaKeep, ByPlane: true, Policy: samples.Labels().With(samples.Policy{Missing: samples.HeedAll})},
+		Planes:  MainPlanes, Whole: true,
 	}
-	if o.asksLeast() {
+	if o.AsksLeast() {
 		own.Memory = o.Memory
 	}
 	own.Policy.KeepsAll = true
@@ -73,16 +75,16 @@ func (o Options) forPartner() Options {
 }
 
 // open opens the file. input returns all planes of INPUT, which are read from f with the options o.
-func (p *partner) open(f file, o Options, input func() (planeSource, error)) (err error) {
+func (p *partner) open(f file, o Options, input func() (source.Planes, error)) (err error) {
 	if o.OpenPartner != nil {
 		p.file.in, err = o.OpenPartner(f.in.Context, p.File)
 	} else {
-		p.file.in, err = Options{file: f.in}.link(p.File)
+		p.file.in, err = f.source().Link(p.File)
 	}
 	if err != nil {
 		return err
 	}
-	defer func() { err = unlessFailed(p.file.in, err) }()
+	defer func() { err = source.UnlessFailed(p.file.in, err) }()
 	if p.MayNeedReader && o.Reader != nil && (p.Form != "" || !isReadable(p.file.in)) {
 		reader := *o.Reader
 		reader.Form, p.options.Reader = p.Form, &reader
@@ -101,122 +103,143 @@ func (p *partner) open(f file, o Options, input func() (planeSource, error)) (er
 		p.options.Axes = ""
 		own, err = p.level(0)
 	}
-	if err == nil && o.Series > 0 && len(own.arrangement().Series) > 1 {
+	if err == nil && o.Series > 0 && len(own.Arranged().Series) > 1 {
 		clear(p.levels)
 		p.options.Series = o.Series
 		own, err = p.level(0)
 	}
-	if err != nil || own.arrangement().Count == 1 {
+	if err != nil || own.Arranged().Count == 1 {
 		return err
 	}
-	source, err := input()
+	from, err := input()
 	if err == nil {
-		p.planes, err = MatchPlanes(source.arrangement(), own.arrangement(), p.IsMask())
+		p.planes, err = view.MatchPlanes(from.Arranged(), own.Arranged(), p.IsMask())
 	}
 	return err
 }
 
 // isReadable reports whether a format can read the first plane of a file.
 func isReadable(in storage.File) bool {
-	o := Options{MaxPixels: math.MaxInt64, Memory: math.MaxInt64, Depth: DepthKeep, Bands: []int{1}, Page: 1}
+	o := Options{Request: Request{MaxPixels: math.MaxInt64, Memory: math.MaxInt64, Depth: DepthKeep, Bands: []int{1}}, Page: 1}
 	f, err := recognise(in, o)
 	if err != nil {
 		return false
 	}
-	h, err := f.parse(o)
-	if h != nil {
-		h.release()
+	s, err := f.open(o)
+	if err == nil {
+		s.Close()
 	}
 	return err == nil || f.Data // an array may only lack its axes
 }
 
 // level returns the planes of a level.
-func (p *partner) level(n int) (planeSource, error) {
+func (p *partner) level(n int) (source.Planes, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.levels[n] == nil {
 		o := p.options
 		o.Level = n
-		source, err := p.file.views(o)
+		from, err := p.file.views(o)
 		if err != nil {
 			return nil, err
 		}
-		p.levels[n] = source
+		p.levels[n] = from
 	}
 	return p.levels[n], nil
 }
 
 // aligned returns a view of a plane on a grid, each of whose pixels will be read so many times.
-func (p *partner) aligned(plane int, on target, reads int) (*Reader, error) {
-	a := alignment{name: p.Shown, filter: p.filter, flags: p.flags, budget: p.options.budget(), reads: reads}
-	a.open = func(level int) (*Reader, error) { return p.reader(plane, level) }
-	return a.onto(on)
+func (p *partner) aligned(plane int, on view.Grid, reads int) (source.Source, error) {
+	a := view.Alignment{Name: p.Shown, Filter: p.filter, Flags: p.flags, Budget: p.options.Budget(), Reads: reads}
+	a.Open = func(level int) (source.Source, error) { return p.stored(plane, level) }
+	s, err := a.Onto(on)
+	if err != nil {
+		return nil, err
+	}
+	return source.Checked(s, ""), nil
 }
 
-// reader returns a Reader of a plane as it is stored. Closing it leaves the file open.
-func (p *partner) reader(plane, level int) (*Reader, error) {
-	source, err := p.level(level)
+// stored returns a plane on its own grid. Closing it leaves the file open.
+func (p *partner) stored(plane, level int) (source.Source, error) {
+	from, err := p.level(level)
 	if err != nil {
 		return nil, err
 	}
 	o := p.options
 	o.Level = level
-	h, err := source.parse(plane, o, false)
-	if err != nil {
-		return nil, err
-	}
-	r, err := p.file.reader(h, o)
-	if err == nil {
-		r.root = io.NopCloser(nil)
-	}
-	return r, err
+	return o.complete(from.Open(plane, o.Request))
 }
 
-// view returns the partner of a plane of INPUT, of which the job reads count. own says that the caller must close it.
-func (p *partner) view(plane, count int, on target) (_ *Reader, own bool, err error) {
+// view returns the partner of a plane of INPUT, of which the job reads count.
+func (p *partner) view(plane, count int, on view.Grid) (source.Source, error) {
 	if p.planes != nil {
 		r, err := p.aligned(p.planes[plane][0], on, 1)
-		return r, true, err
+		return partnerView{r, p}, err
 	}
 	p.viewing.Lock()
 	defer p.viewing.Unlock()
-	key := fmt.Sprint(on.width, on.height, on.image.CRS, cmp.Or(on.image.Map, new(metadata.Georeferencing)).Transform)
+	key := fmt.Sprint(on.Width, on.Height, on.Image.CRS, cmp.Or(on.Image.Map, new(metadata.Georeferencing)).Transform)
 	if p.views[key] == nil {
 		r, err := p.aligned(0, on, count)
 		if err != nil {
-			return nil, false, err
+			return nil, err
 		}
 		p.views[key] = r
 	}
-	return p.views[key], false, nil
+	return partnerView{p.views[key], p}, nil
 }
 
-// of returns the partners of a plane of INPUT, as for view.
-func (all partners) of(plane, count int, on target) (*company, error) {
-	c := new(company)
+// partnerView makes errors and damage name a partner. A view that serves all planes is counted and closed by the Reader.
+type partnerView struct {
+	source.Source
+	of *partner
+}
+
+func (v partnerView) Read(b source.Box) error {
+	err := v.Source.Read(b)
+	if inner, ok := errors.AsType[*InputError](err); ok {
+		return v.of.blame(inner.Err)
+	}
+	return err
+}
+
+func (v partnerView) Tally() source.Tally {
+	t := v.Source.Tally()
+	t.Damage = t.Damage.OfPartner(v.of.index)
+	if v.of.planes == nil {
+		t.Decoded = 0
+	}
+	return t
+}
+
+func (v partnerView) Close() {
+	if v.of.planes != nil {
+		v.Source.Close()
+	}
+}
+
+// join returns a plane of an image with a name together with its partners, as for view. After an error, it is closed.
+func (all partners) join(own source.Source, name string, plane, count int) (source.Source, error) {
+	if all == nil {
+		return own, nil
+	}
+	var names []string
+	var views []source.Source
+	h := own.Describe()
 	for _, p := range all {
-		r, own, err := p.view(plane, count, on)
-		if err = unlessFailed(p.file.in, err); err != nil {
-			c.close()
+		v, err := p.view(plane, count, view.GridOf(h, name))
+		if err = source.UnlessFailed(p.file.in, err); err != nil {
+			view.CloseAll(append(views, own))
 			return nil, p.Blame(err)
 		}
-		c.views = append(c.views, partnerView{r, p, own})
+		names, views = append(names, p.Name), append(views, v)
+		h.Notices = slices.Concat(h.Notices, p.Notices(v.Describe().Notices...))
 	}
-	return c, nil
-}
-
-// join returns the Reader of a plane together with its partners, as for view. After an error, r is released.
-func (all partners) join(r *Reader, plane, count int) (*Reader, error) {
-	c, err := all.of(plane, count, targetOf(r))
-	if err != nil {
-		r.release()
-		return nil, err
-	}
-	return c.join(r), nil
+	return view.WithPartners(source.Checked(own, ""), names, views), nil
 }
 
 // shared returns the views that serve all planes.
-func (all partners) shared() (views []*Reader) {
+func (all partners) shared() (views []source.Source) {
 	for _, p := range all {
 		p.viewing.Lock()
 		views = slices.AppendSeq(views, maps.Values(p.views))
@@ -226,24 +249,17 @@ func (all partners) shared() (views []*Reader) {
 }
 
 // Close closes all files.
-func (all partners) Close() error {
-	for _, r := range all.shared() {
-		r.Close()
-	}
+func (all partners) Close() {
+	view.CloseAll(all.shared())
 	for _, p := range all {
 		if p.file.in.Object != nil {
 			_ = p.file.in.Close() // nothing was written
 		}
 	}
-	return nil
 }
 
-// describe returns what operations need to know about a view.
-func (v partnerView) describe() kernels.Partner {
-	in := v.info
-	return kernels.Partner{
-		Name: v.of.Name, Pixel: kernels.Pixel{Type: in.Type, Alpha: in.Alpha, Nodata: in.Nodata}, Bands: in.Colours(),
-		Labels: in.HasClasses(),
-		Scaled: slices.ContainsFunc(in.Bands, metadata.Meaning.IsScaled),
-	}
+// hasZ reports whether an open partner has several planes along z.
+func (p *partner) hasZ() bool {
+	from, _ := p.level(0) // it is open
+	return slices.ContainsFunc(from.Arranged().Series, func(s metadata.Series) bool { return s.Z.Size > 1 })
 }

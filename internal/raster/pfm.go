@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"halorun/internal/codec/samples"
+	"halorun/internal/raster/source"
 	"halorun/kernels/dtype"
 )
 
@@ -25,13 +26,13 @@ var _ = register(Format{
 
 // parsePFM reads the header of a PFM: PF or Pf, width, height, and a factor. The factor is white, and
 // negative if the numbers are little-endian. Rows go from bottom to top.
-func parsePFM(src *io.SectionReader, _ Options) (*header, error) {
-	in := &countingReader{r: bufio.NewReader(src)}
+func parsePFM(src *io.SectionReader, _ Options) (*source.Header, error) {
+	in := &countingReader{r: bufio.NewReader(io.NewSectionReader(src, 0, src.Size()))}
 	kind, err := in.kind()
 	if err != nil {
-		return nil, damaged("pfm", err)
+		return nil, source.Damaged("pfm", err)
 	}
-	h := new(header)
+	h := new(source.Header)
 	if h.Width, err = in.number(); err == nil {
 		h.Height, err = in.number()
 	}
@@ -43,25 +44,25 @@ func parsePFM(src *io.SectionReader, _ Options) (*header, error) {
 		}
 	}
 	if err != nil {
-		return nil, damaged("pfm", err)
+		return nil, source.Damaged("pfm", err)
 	}
 	factor, err := strconv.ParseFloat(strings.TrimSpace(string(text)), 64)
 	if err != nil || factor == 0 || math.IsInf(factor, 0) || math.IsNaN(factor) {
-		return nil, damaged("pfm", fmt.Errorf("its factor is %.20q", text))
+		return nil, source.Damaged("pfm", fmt.Errorf("its factor is %.20q", text))
 	}
-	h.stored = samples.Plain(1, 32)
+	h.Stored = samples.Plain(1, 32)
 	if kind == 'F' {
-		h.stored = samples.Plain(3, 32)
+		h.Stored = samples.Plain(3, 32)
 	}
-	h.stored.Type, h.stored.Big, h.stored.White = dtype.Float32, factor > 0, math.Abs(factor)
-	h.samples = Samples{Type: h.stored.Type.String(), Bands: h.stored.Bands}
-	if err := h.setRows(in.n, src.Size()); err != nil {
-		return nil, damaged("pfm", err)
+	h.Stored.Type, h.Stored.Big, h.Stored.White = dtype.Float32, factor > 0, math.Abs(factor)
+	h.Samples = source.Samples{Type: h.Stored.Type.String(), Bands: h.Stored.Bands}
+	if err := h.SetRows(in.n, src.Size()); err != nil {
+		return nil, source.Damaged("pfm", err)
 	}
-	if h.place == nil {
-		return nil, damaged("pfm", errors.New("it has no pixels"))
+	if h.Deliver == nil {
+		return nil, source.Damaged("pfm", errors.New("it has no pixels"))
 	}
-	down := h.place.offset
-	h.place.offset = func(y int) int64 { return down(h.Height - 1 - y) }
+	rowBytes := 4 * h.Width * h.Stored.Bands
+	h.SetPlace(rowBytes, func(y int) int64 { return in.n + int64(h.Height-1-y)*int64(rowBytes) })
 	return h, nil
 }

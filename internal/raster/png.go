@@ -6,6 +6,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/png"
 	"halorun/internal/codec/samples"
+	"halorun/internal/raster/source"
 )
 
 var _ = register(Format{
@@ -16,7 +17,7 @@ var _ = register(Format{
 	},
 	Writes: Encoding{
 		Code:    Code{Codec: "halorun/png", Doc: "grey or RGB of 8 or 16 bits, or a palette"},
-		Purpose: "without loss", Types: unsignedTypes, Palette: true, Alpha: true, MaxSide: maxSide,
+		Purpose: "without loss", Types: unsignedTypes, Palette: true, Alpha: true, MaxSide: source.MaxSide,
 		Compressions: []Compression{{Name: "deflate", Most: 9, Unnamed: true}}, Usual: "fast",
 		Meta: metadata.Capacity{
 			ICC: metadata.MaxICC, EXIF: metadata.MaxEXIF, XMP: metadata.MaxXMP, IPTC: metadata.MaxText / 4,
@@ -27,19 +28,18 @@ var _ = register(Format{
 	},
 })
 
-func parsePNG(src *io.SectionReader, _ Options) (*header, error) {
+func parsePNG(src *io.SectionReader, _ Options) (*source.Header, error) {
 	m, err := png.Parse(src, src.Size())
 	if err != nil {
 		return nil, err
 	}
-	h := &header{stored: m.Stored, orientation: m.Orientation, compression: "deflate"}
-	h.Info = Info{Image: metadata.Image{Width: m.Width, Height: m.Height, Meta: m.Meta}, Notices: m.Notices}
-	h.deliver = func(s *samples.Step) error {
+	h := source.NewHeader(m.Width, m.Height, m.Stored)
+	h.Meta, h.Notices = m.Meta, m.Notices
+	h.Orientation, h.Compression = m.Orientation, "deflate"
+	h.Deliver = func(s *samples.Step) (source.Source, error) {
 		m.Deliver(s)
-		h.takes, h.need = need{m.Memory(), m.Least()}, needOf(m)
-		return nil
+		return source.StreamOf(h, m), nil
 	}
-	h.stream = func(r budget) (Stream, error) { return m.StreamIn(r.memory, r.scratch) }
 	return h, nil
 }
 

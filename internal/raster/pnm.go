@@ -8,6 +8,7 @@ import (
 	"io"
 
 	"halorun/internal/codec/samples"
+	"halorun/internal/raster/source"
 )
 
 var (
@@ -40,32 +41,32 @@ func isSpace(b byte) bool { return b == ' ' || b >= '\t' && b <= '\r' }
 
 // parsePNM reads the header of a netpbm file. P1 to P3 are text, P4 to P6 binary; each group has
 // bitmaps, grey and colour.
-func parsePNM(src *io.SectionReader, _ Options) (*header, error) {
+func parsePNM(src *io.SectionReader, _ Options) (*source.Header, error) {
 	// The limit only excludes headers with very long comments.
 	counted := &countingReader{r: bufio.NewReader(io.NewSectionReader(src, 0, min(src.Size(), 1<<20)))}
-	h := &header{orientation: 1, expansion: 1}
-	number, maxval, err := h.numbers(counted)
+	h := &source.Header{Orientation: 1, Expansion: 1}
+	number, maxval, err := readNumbers(h, counted)
 	if err != nil {
-		return nil, damaged("pnm", err)
+		return nil, source.Damaged("pnm", err)
 	}
 	body := counted.n // numbers has read the single white space after the last number
 	text, bitmap := number <= '3', number == '1' || number == '4'
-	h.stored = netpbm(1, maxval)
+	h.Stored = netpbm(1, maxval)
 	if number == '3' || number == '6' {
-		h.stored = netpbm(3, maxval)
+		h.Stored = netpbm(3, maxval)
 	}
-	l := &h.stored
+	l := &h.Stored
 	l.Inverted = bitmap
 	if text {
 		l.Stretched, l.Big = true, false // OpenCV does not stretch the binary formats
-		h.stream = func(budget) (Stream, error) { return newTextStream(src, body, maxval, bitmap), nil }
+		h.SetStream(0, func(source.Budget) (source.Stream, error) { return newTextStream(src, body, maxval, bitmap), nil })
 		return h, nil
 	}
 	if bitmap {
 		l.Bits = 1
 	}
-	if err := h.setRows(body, src.Size()); err != nil {
-		return nil, damaged("pnm", err)
+	if err := h.SetRows(body, src.Size()); err != nil {
+		return nil, source.Damaged("pnm", err)
 	}
 	return h, nil
 }
@@ -80,9 +81,9 @@ func netpbm(bands, maxval int) samples.Layout {
 	return l
 }
 
-// numbers reads the numbers at the start of a netpbm file: the format, width, height and the
+// readNumbers reads the numbers at the start of a netpbm file: the format, width, height and the
 // largest sample. The largest sample of a bitmap is 1.
-func (h *header) numbers(c *countingReader) (number byte, maxval int, err error) {
+func readNumbers(h *source.Header, c *countingReader) (number byte, maxval int, err error) {
 	if number, err = c.kind(); err != nil {
 		return 0, 0, err
 	}

@@ -5,6 +5,7 @@ import (
 
 	"halorun/internal/codec/samples"
 	"halorun/internal/option"
+	"halorun/internal/raster/source"
 )
 
 var (
@@ -32,15 +33,15 @@ func rawEncoding(channels int, doc string) Encoding {
 }
 
 // parseRaw takes the geometry from the options. It checks only that the file is large enough.
-func parseRaw(src *io.SectionReader, o Options) (*header, error) {
+func parseRaw(src *io.SectionReader, o Options) (*source.Header, error) {
 	g := *o.Geometry
-	h := new(header)
-	h.Width, h.Height, h.stored = g.Width, g.Height, samples.Plain(g.Channels, 8)
+	h := new(source.Header)
+	h.Width, h.Height, h.Stored = g.Width, g.Height, samples.Plain(g.Channels, 8)
 	rowBytes := int64(g.Width) * int64(g.Channels)
 	if rest := src.Size() - g.Offset; rest < 0 || rest/int64(g.Height) < rowBytes {
 		return nil, option.Errorf("geometry", " needs %d rows of %d bytes from byte %d on, but the file has only %d bytes", g.Height, rowBytes, g.Offset, src.Size())
 	} else if left := rest - int64(g.Height)*rowBytes; left > 0 {
 		h.Notices.Addf("bytes ignored after the %d×%d×%d samples of option geometry: %d", g.Width, g.Height, g.Channels, left)
 	}
-	return h, h.setRows(g.Offset, src.Size())
+	return h, h.SetRows(g.Offset, src.Size())
 }

@@ -14,11 +14,11 @@ func (o Output) ReadBack(f storage.File, y int, dst [][]byte) error {
 	l := o.layout()
 	place := l.rows()
 	if o.storedAsIs() {
-		return place.read(f, y, dst)
+		return place.Read(f, y, dst)
 	}
 	stored := make([]byte, len(dst)*l.rowBytes)
 	rows := slices.Collect(slices.Chunk(stored, l.rowBytes))
-	if err := place.read(f, y, rows); err != nil {
+	if err := place.Read(f, y, rows); err != nil {
 		return err
 	}
 	size := o.Type.Bytes()

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"halorun/internal/codec/tiff"
-	"halorun/internal/notice"
+	"halorun/internal/raster/source"
 	"halorun/internal/storage"
 )
 
@@ -44,7 +44,7 @@ func recognise(in storage.File, o Options) (file, error) {
 	}
 	begin := make([]byte, min(beginBytes, info.Size))
 	if _, err := src.ReadAt(begin, 0); err != nil {
-		return file{}, truncatedError(err)
+		return file{}, source.TruncatedError(err)
 	}
 	if err := checkCameraRaw(begin, src, info.Name, o); err != nil {
 		return file{}, err
@@ -69,18 +69,21 @@ func recognise(in storage.File, o Options) (file, error) {
 
 func recognisable(f *Format) bool { return f.Reads.recognise != nil }
 
-// appendedNotices tells of a picture that follows the rows of the first, as netpbm and NumPy allow.
-func (f file) appendedNotices(h *header) notice.List {
-	if h.place == nil || f.Reads.pages != nil || h.parsed != nil || !recognisable(f.Format) {
-		return nil
+// source describes the file to the sources of its planes.
+func (f file) source() source.File {
+	return source.File{File: f.in, Size: f.src.Size(), Format: f.Name, Codec: f.Reads.Codec, Links: f.Links(), Explains: f.Reads.explains}
+}
+
+// isFollowed reports whether another picture follows the rows of a plane, as netpbm and NumPy allow.
+func isFollowed(s source.Source) bool {
+	h, rows := s.Describe(), s.Chunks().InFile
+	f := Named(h.Format)
+	if rows == nil || f.Reads.pages != nil || !recognisable(f) {
+		return false
 	}
 	next := make([]byte, 16)
-	n, _ := f.src.ReadAt(next, max(h.place.offset(0), h.place.offset(h.Height-1))+int64(h.place.rowBytes))
-	if !f.Reads.recognise(bytes.TrimLeft(next[:n], " \r\n")) {
-		return nil
-	}
-	return notice.List{notice.Dropped.Of("other images dropped: only the first of several images or frames was read").
-		Advise("split the file first")}
+	n, _ := io.NewSectionReader(h.File, 0, h.File.Size).ReadAt(next, max(rows.Offset(0), rows.Offset(h.Height-1))+int64(rows.Bytes))
+	return f.Reads.recognise(bytes.TrimLeft(next[:n], " \r\n"))
 }
 
 // beginsWith returns a function that recognises a format by any of its first bytes.
@@ -101,7 +104,7 @@ func FormatIn(in storage.File, o Options) string {
 // Recognise is FormatIn with the reason why there is no format, such as a *FormatError or *CameraRawError.
 func Recognise(in storage.File, o Options) (string, error) {
 	f, err := recognise(in, o)
-	if err = unlessFailed(in, err); err != nil {
+	if err = source.UnlessFailed(in, err); err != nil {
 		return "", err
 	}
 	return f.Name, nil
@@ -115,10 +118,10 @@ type PagesError = tiff.PagesError
 
 // Pages returns the number of pages or frames that Options.Page can choose from, with Options.Level.
 func Pages(in storage.File, level int) (int, error) {
-	f, err := recognise(in, Options{Bands: []int{1}}) // with bands, some raw files are read as TIFFs
+	f, err := recognise(in, Options{Request: Request{Bands: []int{1}}}) // with bands, some raw files are read as TIFFs
 	if err != nil || f.Reads.pages == nil {
-		return 1, unlessFailed(in, nil) // Open reports other errors
+		return 1, source.UnlessFailed(in, nil) // Open reports other errors
 	}
 	pages, err := f.Reads.pages(f.src, level)
-	return pages, unlessFailed(in, err)
+	return pages, source.UnlessFailed(in, err)
 }

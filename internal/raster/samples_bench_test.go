@@ -17,10 +17,10 @@ func BenchmarkConverted(b *testing.B) {
 	}{
 		{"plain", "P6 %d %d 255\n", 3, Options{}},
 		{"16", "P6 %d %d 65535\n", 6, Options{}},
-		{"16-scaled", "P6 %d %d 65535\n", 6, Options{Scale: &Scale{Min: 0, Max: 4095}}},
+		{"16-scaled", "P6 %d %d 65535\n", 6, Options{Request: Request{Scale: &Scale{Min: 0, Max: 4095}}}},
 		{"alpha", "P7\nWIDTH %d\nHEIGHT %d\nDEPTH 4\nMAXVAL 255\nTUPLTYPE RGB_ALPHA\nENDHDR\n", 4, Options{}},
 		{"grey16", "P5 %d %d 65535\n", 2, Options{}},
-		{"floats", "", 12, Options{Scale: &Scale{Min: 0, Max: 255}}},
+		{"floats", "", 12, Options{Request: Request{Scale: &Scale{Min: 0, Max: 255}}}},
 	} {
 		b.Run(c.name, func(b *testing.B) {
 			path := filepath.Join(b.TempDir(), "in")

@@ -2,14 +2,13 @@ package raster
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
-	"sync/atomic"
 
 	"halorun/internal/codec/metadata"
+	"halorun/internal/raster/source"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
 )
@@ -22,63 +21,42 @@ const (
 	AllPlanes = "all"
 )
 
-// StackInfo describes all planes of a stack.
-type StackInfo struct {
-	*Arrangement
-	Forms []Form           // the first is that of plane 0
-	Form  metadata.Numbers `json:",omitempty"` // of each plane; nil if there is only one
-	// WithAlongZ says that a partner has planes of its own along z.
-	WithAlongZ bool `json:",omitempty"`
-}
-
-// Form describes the planes whose samples the same stages can compute, by the first of them.
-type Form struct {
-	Plane   int
-	Info    Info
-	Reading Reading
-	// Strip is nil if each plane must be read by itself. Among several forms, only those with layers have one.
-	Strip *Strip `json:",omitempty"`
-}
-
-// FormOf returns the index in Forms for a plane.
-func (s *StackInfo) FormOf(plane int) int {
-	if s.Form == nil {
-		return 0
-	}
-	return s.Form[plane]
-}
-
 // Stack reads the planes of an image. It is safe for concurrent use.
 type Stack struct {
 	*StackInfo
 	name     string
 	file     file
-	source   planeSource
+	planes   source.Planes
 	options  Options
 	partners partners // may be nil
 
 	prefetches bool // has an effect
 
-	decoded atomic.Int64 // pixels, of closed planes and of layers
-	damage  atomic.Int64 // the worst, of closed planes
+	seriesOf []int          // each plane
+	closed   source.Counter // of planes and layers
 }
 
 // Stack returns all planes, or nil unless Info has a Stack. The Reader itself reads the first one.
-func (r *Reader) Stack() *Stack { return r.stack }
-
-// openStack is open for Options.Planes.
-func (f file) openStack(name string, o Options) (_ *Reader, err error) {
-	source, err := f.planes(o)
-	if err != nil {
-		return nil, err
+func (r *Reader) Stack() *Stack {
+	if r.source.Describe().Stack == nil {
+		return nil
 	}
-	s := &Stack{StackInfo: o.Known, name: name, file: f, source: source, options: o}
-	a := source.arrangement()
+	return r.stack
+}
+
+// openStack opens the planes that the options choose.
+func (r *Reader) openStack(f file, o Options) error {
+	from, err := f.planes(o)
+	if err != nil {
+		return err
+	}
+	a := from.Arranged()
+	s := &Stack{StackInfo: o.Known, name: r.name, file: f, planes: from, options: o, seriesOf: a.SeriesOfPlanes()}
 	if o.Stacking == OneSeries && o.Planes == MainPlanes && f.Folder && len(a.Series) > 1 && len(a.Series[0].Places) == 1 && a.Groups == nil {
 		o.Planes = ""
-		return open(f.in, name, o)
+		return r.open(f, o)
 	}
-	s.options.PixelSize.Z = a.stepOfPlanes(o.PixelSize)
+	s.options.PixelSize.Z = stepOfPlanes(a, o.PixelSize)
 	single := a.Count == 1 && o.Planes != AllPlanes && a.Groups == nil // a plate of one field stays a plate
 	if a.Banded && o.Stacking == ChannelPages && o.Page == 0 && len(o.Bands) != 1 && o.Needs == nil {
 		single = false // only a stack can have a page for each channel
@@ -87,55 +65,55 @@ func (f file) openStack(name string, o Options) (_ *Reader, err error) {
 		s.options.Depth = cmp.Or(o.Depth, DepthKeep)
 	}
 	if s.partners, err = f.openPartners(o); err != nil {
-		return nil, err
+		return err
 	}
-	defer func() {
-		if err != nil {
-			s.partners.Close()
-		}
-	}()
-	first, err := s.open(0, o.Known != nil)
-	if err != nil {
-		return nil, err
+	r.partners, r.openMask = s.partners, f.maskOpener(o, a.First)
+	if r.source, err = s.open(0, r.name, o.Known != nil); err != nil {
+		return err
 	}
-	first.partners, first.openMask = s.partners, f.maskOpener(o, a.First)
-	s.options.Chunks, s.prefetches = first.info.Chunks, first.prefetcher() != nil
+	first := r.source.Describe()
+	s.options.Chunks, s.prefetches = first.Chunks, r.source.Chunks().Prefetches
 	if !single && s.StackInfo == nil {
-		if err := s.survey(first); err != nil {
-			return nil, err
+		if err := s.survey(r.source); err != nil {
+			return err
 		}
 		if err := s.noteLast(first); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	first.info.Notices = slices.Concat(first.info.Notices, a.Notices)
+	first.Notices = slices.Concat(first.Notices, a.Notices)
 	if !single {
-		first.stack, first.info.Stack = s, s.StackInfo
+		r.stack, first.Stack = s, s.StackInfo
 	}
-	return first, nil
+	return nil
 }
 
-func (s *Stack) open(plane int, bare bool) (*Reader, error) {
-	r, err := s.openAlone(plane, bare && s.partners == nil) // they need its place
-	if err != nil || s.partners == nil {
-		return r, err
-	}
-	a := s.source.arrangement()
-	return s.partners.join(r, a.First+plane, a.Count)
-}
-
-// openAlone is open without the partners.
-func (s *Stack) openAlone(plane int, bare bool) (*Reader, error) {
-	h, err := s.source.parse(plane, s.options, bare)
-	var r *Reader
+// open returns a plane with its partners. Errors of reading call it name.
+func (s *Stack) open(plane int, name string, bare bool) (source.Source, error) {
+	r, err := s.openOwn(plane, bare && s.partners == nil) // they need its place
 	if err == nil {
-		r, err = s.file.reader(h, s.options)
+		a := s.planes.Arranged()
+		r, err = s.partners.join(r, s.name, a.First+plane, a.Count)
 	}
 	if err != nil {
 		return nil, err
 	}
-	r.name = s.name
-	return r, nil
+	return source.Checked(r, name), nil
+}
+
+// openOwn returns a plane without its partners.
+func (s *Stack) openOwn(plane int, bare bool) (source.Source, error) {
+	request := s.options.Request
+	request.Bare = bare
+	r, err := s.options.complete(s.planes.Open(plane, request))
+	if all := s.planes.Arranged().Series; err == nil && all != nil {
+		h, series := r.Describe(), &all[s.seriesOf[plane]]
+		h.Series = len(all)
+		if len(series.Places) > 1 {
+			h.Z, h.T = series.Z, series.T
+		}
+	}
+	return r, err
 }
 
 // formKey is what the planes of a Form have in common.
@@ -155,12 +133,12 @@ type formKey struct {
 	pixel                metadata.PixelSize
 }
 
-func (r *Reader) formKey(o Options) formKey {
-	in := r.info
+func formKeyOf(r source.Source, o Options) formKey {
+	in := r.Describe()
 	key := formKey{
 		size: [2]int{in.Width, in.Height}, full: in.Full, channels: in.Channels, depth: in.Depth, sample: in.Type, nodata: in.Nodata,
 		flags: [...]bool{in.Alpha, in.Tag != metadata.Untagged, in.Intensities, in.NotRGB, in.Narrowed, in.Classes},
-		mask:  in.Mask, kind: in.Kind, space: in.Space.Key(), reading: r.Reading(), coarser: in.Coarser,
+		mask:  in.Mask, kind: in.Kind, space: in.Space.Key(), reading: source.ReadingOf(r), coarser: in.Coarser,
 	}
 	if o.Units.Any() {
 		key.world = in.World()
@@ -185,33 +163,33 @@ func (r *Reader) formKey(o Options) formKey {
 var ErrForms = errors.New("the pages have too many different sizes or types")
 
 // survey finds the forms of all planes.
-func (s *Stack) survey(first *Reader) error {
-	a := s.source.arrangement()
-	s.StackInfo = &StackInfo{Arrangement: a, Forms: []Form{{Info: first.info, Reading: first.Reading()}}}
+func (s *Stack) survey(first source.Source) error {
+	a := s.planes.Arranged()
+	s.StackInfo = &StackInfo{Arrangement: a, Forms: []source.Form{{Info: first.Describe().Info, Reading: source.ReadingOf(first)}}}
 	s.WithAlongZ = slices.ContainsFunc(s.partners, (*partner).hasZ)
 	s.options.Voxels = s.options.Voxels && len(a.Series) > 1
-	forms, known := make(metadata.Numbers, a.Count), map[formKey]int{first.formKey(s.options): 0}
+	forms, known := make(metadata.Numbers, a.Count), map[formKey]int{formKeyOf(first, s.options): 0}
 	look := func(plane int) error {
-		if ctx := s.file.in.Context; ctx != nil && ctx.Err() != nil {
-			return context.Cause(ctx)
+		if err := s.file.source().Cancelled(); err != nil {
+			return err
 		}
-		r, err := s.open(plane, !s.options.Units.Any() && !s.options.Voxels)
+		r, err := s.open(plane, "", !s.options.Units.Any() && !s.options.Voxels)
 		if err != nil {
 			return fmt.Errorf("page %d: %w", s.Page(plane), err)
 		}
-		defer r.release()
-		key := r.formKey(s.options)
+		defer r.Close()
+		key := formKeyOf(r, s.options)
 		form, ok := known[key]
 		if !ok && len(s.Forms) == s.options.MaxForms {
 			return ErrForms
 		}
 		if !ok {
-			if r, err = s.open(plane, false); err != nil {
+			if r, err = s.open(plane, "", false); err != nil {
 				return fmt.Errorf("page %d: %w", s.Page(plane), err)
 			}
-			defer r.release()
+			defer r.Close()
 			form, known[key] = len(s.Forms), len(s.Forms)
-			s.Forms = append(s.Forms, Form{Plane: plane, Info: r.info, Reading: r.Reading()})
+			s.Forms = append(s.Forms, source.Form{Plane: plane, Info: r.Describe().Info, Reading: source.ReadingOf(r)})
 		}
 		forms[plane] = form
 		return nil
@@ -244,51 +222,49 @@ func (s *Stack) survey(first *Reader) error {
 }
 
 // noteLast adds the notices of the last plane to those of the first. Only its header shows that a TIFF is cut off.
-func (s *Stack) noteLast(first *Reader) error {
+func (s *Stack) noteLast(first *source.Header) error {
 	if s.Count == 1 || s.Alike {
 		return nil
 	}
-	last, err := s.open(s.Count-1, false)
+	last, err := s.open(s.Count-1, "", false)
 	if err != nil {
 		return fmt.Errorf("page %d: %w", s.Page(s.Count-1), err)
 	}
-	defer last.release()
-	first.info.Notices = slices.Concat(first.info.Notices, last.info.Notices)
+	defer last.Close()
+	first.Notices = slices.Concat(first.Notices, last.Describe().Notices)
 	return nil
 }
 
-// Page returns the number by which users know a plane.
-func (a *Arrangement) Page(plane int) int { return a.First + plane + 1 }
-
 // Plane returns the Reader of a plane, from 0, whose Info may lack metadata. Closing it leaves the file open. Errors are
 // of type *InputError.
-func (s *Stack) Plane(plane int) (*Reader, error) { return s.lend(plane, true) }
+func (s *Stack) Plane(plane int) (*Reader, error) { return readerOf(s.lend(plane, true)) }
 
 // Described is Plane with all metadata.
-func (s *Stack) Described(plane int) (*Reader, error) { return s.lend(plane, false) }
+func (s *Stack) Described(plane int) (*Reader, error) { return readerOf(s.lend(plane, false)) }
 
-func (s *Stack) lend(plane int, bare bool) (*Reader, error) {
-	name := fmt.Sprintf("%spage %d", messagePrefix(s.name), s.Page(plane))
-	r, err := s.open(plane, bare)
-	if err = unlessFailed(s.file.in, err); err != nil {
-		return nil, &InputError{name, err}
+func readerOf(s source.Source, err error) (*Reader, error) {
+	if err != nil {
+		return nil, err
 	}
-	if form := s.Forms[s.FormOf(plane)].Info; r.info.form() != form.form() {
-		r.release()
-		return nil, &InputError{name, fmt.Errorf("it has %s instead of %s; did the file change?", r.info.form(), form.form())}
-	}
-	r.name, r.lender = name, s
-	return r, nil
+	return &Reader{source: s}, nil
 }
 
-// takeBack adds up what the Reader of a plane has found.
-func (s *Stack) takeBack(r *Reader) {
-	s.decoded.Add(r.Decoded())
-	for found := int64(r.Damage()); ; {
-		if worst := s.damage.Load(); worst >= found || s.damage.CompareAndSwap(worst, found) {
-			return
-		}
+func (s *Stack) lend(plane int, bare bool) (source.Source, error) {
+	name := fmt.Sprintf("%spage %d", source.MessagePrefix(s.name), s.Page(plane))
+	r, err := s.open(plane, name, bare)
+	if err = source.UnlessFailed(s.file.in, err); err != nil {
+		return nil, &InputError{Name: name, Err: err}
 	}
+	if form := s.Forms[s.FormOf(plane)].Info; r.Describe().Shape() != form.Shape() {
+		r.Close()
+		return nil, &InputError{Name: name, Err: fmt.Errorf("it has %s instead of %s; did the file change?", r.Describe().Shape(), form.Shape())}
+	}
+	return s.counted(r), nil
+}
+
+// counted returns a source whose tally is added to that of the stack when it is closed.
+func (s *Stack) counted(r source.Source) source.Source {
+	return source.OnClose(r, func() { s.closed.Add(r.Tally()) })
 }
 
 // Source returns the file whose pages Arrangement.Pages names, or nil.

@@ -111,7 +111,7 @@ func TestTIFFSeries(t *testing.T) {
 		file, planes := stackFile(t, whole)
 		path := save(t, t.TempDir()+"/a.tif", file)
 		for plane, want := range planes {
-			r := openFileWith(t, path, Options{MaxPixels: 1 << 20, Depth: DepthKeep, Page: plane + 1})
+			r := openFileWith(t, path, Options{Request: Request{MaxPixels: 1 << 20, Depth: DepthKeep}, Page: plane + 1})
 			if !bytes.Equal(readAll(t, r).data, want) {
 				t.Errorf("%+v: page %d has other samples", o, plane+1)
 			}
@@ -167,7 +167,10 @@ func TestZarrStacks(t *testing.T) {
 					if err != nil {
 						t.Fatal(err)
 					}
-					r, err := Open(in, "", Options{MaxPixels: 1 << 20, Depth: DepthKeep, Page: at.T*series.Z.Size + at.Z + 1, Bands: []int{at.C + 1}})
+					r, err := Open(in, "", Options{
+						Request: Request{MaxPixels: 1 << 20, Depth: DepthKeep, Bands: []int{at.C + 1}},
+						Page:    at.T*series.Z.Size + at.Z + 1,
+					})
 					if err != nil {
 						t.Fatal(err)
 					}

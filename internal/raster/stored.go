@@ -11,11 +11,10 @@ type Stored struct {
 }
 
 // Stored describes what is read.
-func (r *Reader) Stored() Stored { return r.stored }
-
-func (h *header) describeStored() Stored {
+func (r *Reader) Stored() Stored {
+	h := r.source.Describe()
 	return Stored{
-		Bands: h.stored.Bands, Palette: h.stored.Palette != nil,
-		Levels: max(1, len(h.levels)), Downsample: upright(cmp.Or(h.downsample, [2]float64{1, 1}), h.orientation),
+		Bands: h.Stored.Bands, Palette: h.Stored.Palette != nil,
+		Levels: max(1, len(h.Levels)), Downsample: cmp.Or(h.Downsample, [2]float64{1, 1}),
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"halorun/internal/codec/samples"
 	"halorun/internal/codec/tiff"
 	"halorun/internal/codec/zarr"
+	"halorun/internal/raster/source"
 	"halorun/internal/storage"
 )
 
@@ -45,7 +46,7 @@ var _ = register(Format{
 const tiffExpansion = 8 * 65536
 
 // parseTIFF reads the directory of a page.
-func parseTIFF(src *io.SectionReader, o Options) (*header, error) {
+func parseTIFF(src *io.SectionReader, o Options) (*source.Header, error) {
 	m, err := tiff.Parse(src, src.Size(), o.tiff(o.file.Object))
 	if err != nil {
 		return nil, err
@@ -55,7 +56,7 @@ func parseTIFF(src *io.SectionReader, o Options) (*header, error) {
 
 // tiff returns the options for a page in the given file.
 func (o Options) tiff(object storage.Object) tiff.Options {
-	options := tiff.Options{Page: o.Page, Strict: o.Strict, Level: o.level, Whole: 2 * o.Block}
+	options := tiff.Options{Page: o.Page, Strict: o.Strict, Level: o.LevelAmong, Whole: 2 * o.Block}
 	if storage.IsRemote(object) {
 		options.Expect = func(at, n int64) { storage.Expect(object, at, n) }
 	}
@@ -63,43 +64,42 @@ func (o Options) tiff(object storage.Object) tiff.Options {
 }
 
 // tiffImageHeader returns the header of a page. member is nil unless the planes are in several files.
-func tiffImageHeader(m *tiff.Image, o Options, member *tiffMember) *header {
+func tiffImageHeader(m *tiff.Image, o Options, member *tiffMember) *source.Header {
 	object := o.file.Object
-	h := &header{stored: m.Stored, orientation: m.Orientation, expansion: tiffExpansion, damage: damageOf(m.Damage)}
-	h.Info = Info{Image: metadata.Image{Width: m.Width, Height: m.Height, Meta: m.Meta}, Corrections: m.Corrections}
-	h.Kind = m.Kind
+	h := source.NewHeader(m.Width, m.Height, m.Stored)
+	h.Meta, h.Kind = m.Meta, m.Kind
+	h.Orientation, h.Corrections = m.Orientation, m.Corrections
 	if m.Kind == metadata.Channels || strings.Contains(o.Axes, "c") {
-		h.takeAsChannels(o)
+		h.TakeAsChannels(o.Request)
 	}
-	if m.Sparse() {
-		h.expansion = 0
+	if !m.Sparse() && member == nil { // the size of INPUT says nothing about another file
+		h.Expansion = tiffExpansion
 	}
-	h.levels, h.downsample = m.Levels, m.Downsample
-	if o.Level == AutoLevel {
-		h.Full = upright(m.Levels[0], m.Orientation)
+	h.Levels, h.Downsample = m.Levels, m.Downsample
+	if o.Level == source.AutoLevel {
+		h.Full = source.Upright(m.Levels[0], m.Orientation)
 	}
-	h.deliver = func(s *samples.Step) error {
+	h.Deliver = func(s *samples.Step) (source.Source, error) {
 		if err := m.Deliver(s); err != nil {
-			return err
+			return nil, err
 		}
 		h.Notices = slices.Concat(m.Notices, h.Notices)
 		if rowBytes, offset, open := m.Place(); open && member == nil {
-			h.place = &storedRows{rowBytes: rowBytes, offset: offset}
-			return nil
+			return h.Uncompressed(&source.Rows{Bytes: rowBytes, Offset: offset}), nil
 		}
-		b := &chunks{read: m.ReadArea, work: m.Memory(), packed: m.Compression != string(tiff.None), inOrder: !m.Random()}
-		b.Width, b.Height = m.Block()
-		b.stored = m.Occupied
+		c := source.Chunks{Work: m.Memory(), Packed: m.Compression != string(tiff.None), FromTop: !m.Random(), Occupied: m.Occupied}
+		c.Width, c.Height = m.Block()
+		d := h.Decoder(c, func(b source.Box) error { return m.ReadArea(b.Min.X, b.Min.Y, b.Rows()) })
+		d.Decoded, d.Damage = m.Decoded, m.Damage
 		if member != nil {
-			member.deliver(m, b)
-		} else if storage.TakesPrefetch(object) {
-			b.prefetch = func(area image.Rectangle, v *storage.Prefetch) {
+			return member.deliver(m, d), nil
+		}
+		if storage.TakesPrefetch(object) {
+			d.Locate = func(area image.Rectangle, v *storage.Prefetch) {
 				m.Locate(area, func(at, n int64) { v.Add(object, at, n) })
 			}
 		}
-		h.setChunks(b)
-		h.decoded = m.Decoded
-		return nil
+		return d, nil
 	}
 	return h
 }
@@ -117,20 +117,20 @@ func describeTIFF(src *io.SectionReader, d *Description) error {
 		d.Image.Kind = metadata.Labels
 	}
 	if d.Pages > 1 || tiff.ForeignDescription(src) != nil {
-		d.setPlanes(file{Format: Named("tiff"), src: src, in: linksOf(src).file})
+		d.setPlanes(file{Format: Named("tiff"), src: src, in: linksOf(src).file.File})
 	}
-	d.Samples = Samples{Type: t.Sample, Bands: t.Bands, Alpha: t.Alpha, Palette: t.Palette, Planar: t.Planar}
+	d.Samples = source.Samples{Type: t.Sample, Bands: t.Bands, Alpha: t.Alpha, Palette: t.Palette, Planar: t.Planar}
 	return nil
 }
 
 // setPlanes describes the axes and the channels of a TIFF, as far as they can be read.
 func (d *Description) setPlanes(f file) {
-	source, err := tiffPlanes(f, Options{Planes: MainPlanes, Axes: d.named})
-	if err != nil || source.arrangement().Series == nil {
+	from, err := tiffPlanes(f, Options{Request: Request{Axes: d.named}, Planes: MainPlanes})
+	if err != nil || from.Arranged().Series == nil {
 		return
 	}
-	a := source.arrangement()
-	if s, ok := source.(*tiffSource); ok && s.members != nil {
+	a := from.Arranged()
+	if s, ok := from.(*tiffSource); ok && s.members != nil {
 		d.Pages = max(d.Pages, a.Count)
 	}
 	if len(a.Series) > 1 {
@@ -146,9 +146,11 @@ func (d *Description) setPlanes(f file) {
 	if first.Channels() == 1 {
 		return
 	}
-	view := f.channelBands(source, nil)
-	if h, err := view.parse(view.Series[0].Plane(0), Options{MaxPixels: math.MaxInt64, Bands: []int{1}}, true); err == nil {
-		d.Image.Channels, d.Image.Meta.Picture = h.stored.Bands, metadata.Paged(h.Meta.Channels(h.stored.Bands))
-		h.release()
+	bands := f.channelBands(from)
+	s, err := bands.Open(bands.Series[0].Plane(0), Request{MaxPixels: math.MaxInt64, Bands: []int{1}, Bare: true})
+	if err == nil {
+		h := s.Describe()
+		d.Image.Channels, d.Image.Meta.Picture = h.Stored.Bands, metadata.Paged(h.Meta.Channels(h.Stored.Bands))
+		s.Close()
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/tiff"
+	"halorun/internal/raster/source"
 	"halorun/internal/storage"
 )
 
@@ -94,7 +95,7 @@ func checkUUID(name, has, listed string) error {
 
 // linkMember opens a file of an OME-TIFF. Its error is not fs.ErrNotExist, which would be taken to be about INPUT.
 func linkMember(name string, o Options) (storage.File, int64, error) {
-	f, err := o.link(name)
+	f, err := o.file.Link(name)
 	if err != nil {
 		return f, 0, memberError(name, err)
 	}
@@ -114,7 +115,7 @@ func readOMEXML(name string, o Options) ([]byte, error) {
 	}
 	defer f.Close()
 	text, err := tiff.OMEXML(io.NewSectionReader(f, 0, size))
-	if err = unlessFailed(f, err); err != nil {
+	if err = source.UnlessFailed(f, err); err != nil {
 		return nil, memberError(name, err)
 	}
 	return text, nil
@@ -157,7 +158,7 @@ func JoinsFiles(in storage.File, o Options) bool {
 	if err != nil || f.Name != "tiff" || tiff.ForeignDescription(f.src) == nil {
 		return false
 	}
-	if source, _ := f.withChannels(o); source != nil {
+	if from, _ := f.withChannels(o); from != nil {
 		o.Whole = true
 	}
 	pages, err := tiff.List(f.src)
@@ -166,7 +167,7 @@ func JoinsFiles(in storage.File, o Options) bool {
 
 // join arranges the planes of all files.
 func (s *tiffSource) join(o Options) error {
-	o.file = s.file.in
+	o.file = s.file.source()
 	set, err := readOMESet(s.pages.Contents(), s.pages.UUID(), o)
 	if err != nil {
 		return lacking(err)
@@ -189,7 +190,7 @@ func (s *tiffSource) join(o Options) error {
 	}
 	a := &s.Arrangement
 	s.Files.Planes, a.Count = planes, len(planes.File)
-	a.setSeries(set.JoinedSeries(planes))
+	a.SetSeries(set.JoinedSeries(planes))
 	return s.members.failure()
 }
 
@@ -200,7 +201,7 @@ func (s *tiffSource) listFiles(set omeSet, o Options) error {
 	for i, file := range set.files {
 		for ; expected < min(i+ahead, len(set.files)); expected++ {
 			if name := set.files[expected].Name; name != "" {
-				o.expect(storage.Expected{Name: name}, nil)
+				o.file.Expect(storage.Expected{Name: name}, nil)
 			}
 		}
 		if file.Name == "" {
@@ -216,7 +217,7 @@ func (s *tiffSource) listFiles(set omeSet, o Options) error {
 		if err == nil {
 			s.Files.Files[i], uuid = tiffFile{file.Name, size, pages.Index}, pages.UUID()
 		}
-		err = unlessFailed(f, err)
+		err = source.UnlessFailed(f, err)
 		f.Close()
 		if err != nil {
 			return memberError(file.Name, err)

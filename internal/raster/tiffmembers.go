@@ -12,6 +12,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/tiff"
+	"halorun/internal/raster/source"
 	"halorun/internal/storage"
 )
 
@@ -37,7 +38,7 @@ type openMember struct {
 const mostMembers = 16
 
 func newTIFFMembers(f file, root *tiff.Source, files *tiffFiles) *tiffMembers {
-	m := &tiffMembers{tiffFiles: files, options: Options{file: f.in}}
+	m := &tiffMembers{tiffFiles: files, options: Options{file: f.source()}}
 	for i := range files.Files {
 		m.sources = append(m.sources, sync.OnceValues(func() (*tiff.Source, error) {
 			s, err := tiff.Indexed(io.NewSectionReader(tiffMember{m, i}, 0, files.Files[i].Size), files.Files[i].Pages)
@@ -71,23 +72,21 @@ func (m *tiffMembers) Bands(file, directory int) int {
 	return 1 // parsing reports the error
 }
 
-func (m *tiffMembers) parse(plane int, o Options, bare bool) (*header, error) {
+func (m *tiffMembers) openPlane(plane int, o Options) (source.Source, error) {
 	var c *metadata.Contents
 	var err error
-	if !bare {
+	if !o.Bare {
 		if c, err = m.contents(); err != nil {
 			return nil, err
 		}
 	}
-	done, member := m.use(), tiffMember{m, m.Planes.File[plane]}
-	parsed, err := member.parse(m.Planes.Directory[plane], o, bare, func(bands int) []byte { return c.Listed(m.Planes, plane, bands) })
+	defer m.use()()
+	member := tiffMember{m, m.Planes.File[plane]}
+	parsed, err := member.parse(m.Planes.Directory[plane], o, func(bands int) []byte { return c.Listed(m.Planes, plane, bands) })
 	if err != nil {
-		done()
 		return nil, err
 	}
-	h := tiffImageHeader(parsed, o, &member)
-	h.close, h.expansion = done, 0 // the size of INPUT says nothing about this file
-	return h, nil
+	return o.file.Open(tiffImageHeader(parsed, o, &member), o.Request)
 }
 
 // use keeps files open until its result is called.
@@ -135,7 +134,7 @@ type tiffMember struct {
 func (m tiffMember) hold() (_ storage.File, release func(), err error) {
 	listed := m.Files[m.number]
 	if listed.Name == "" {
-		return m.options.file, func() {}, nil
+		return m.options.file.File, func() {}, nil
 	}
 	f := m.take(nil)
 	if f == nil {
@@ -190,7 +189,7 @@ func (m tiffMember) ReadAt(b []byte, at int64) (n int, err error) {
 	return n, err
 }
 
-func (m tiffMember) parse(directory int, o Options, bare bool, describe func(bands int) []byte) (*tiff.Image, error) {
+func (m tiffMember) parse(directory int, o Options, describe func(bands int) []byte) (*tiff.Image, error) {
 	f, release, err := m.hold()
 	if err != nil {
 		return nil, err
@@ -205,22 +204,21 @@ func (m tiffMember) parse(directory int, o Options, bare bool, describe func(ban
 	if options.Expect != nil {
 		options.Expect = func(at, n int64) { m.with(func(f storage.Object) { storage.Expect(f, at, n) }) }
 	}
-	parsed, err := s.Parse(page, options, bare, describe)
+	parsed, err := s.Parse(page, options, o.Bare, describe)
 	return parsed, m.blame(err)
 }
 
-// deliver makes the access to a page one to this file.
-func (m tiffMember) deliver(page *tiff.Image, b *chunks) {
-	b.read = func(x, y int, dst [][]byte) error { return m.blame(page.ReadArea(x, y, dst)) }
-	if !m.options.prefetches("") {
-		return
-	}
-	b.prefetch = func(area image.Rectangle, v *storage.Prefetch) {
-		if f, release, err := m.hold(); err == nil { // reading reports the error
-			v.AtEnd(release)
-			page.Locate(area, func(at, n int64) { v.Add(f.Object, at, n) })
+// deliver completes the source of a page in this file.
+func (m tiffMember) deliver(page *tiff.Image, d *source.Decoder) source.Source {
+	if m.options.file.Prefetches("") {
+		d.Locate = func(area image.Rectangle, v *storage.Prefetch) {
+			if f, release, err := m.hold(); err == nil { // reading reports the error
+				v.AtEnd(release)
+				page.Locate(area, func(at, n int64) { v.Add(f.Object, at, n) })
+			}
 		}
 	}
+	return source.OnClose(source.WithErrors(d, m.blame), m.use())
 }
 
 // with does nothing if the file cannot be opened, which reading reports.

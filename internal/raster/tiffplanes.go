@@ -5,7 +5,6 @@ import (
 	"compress/flate"
 	"encoding/json"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
@@ -13,10 +12,11 @@ import (
 	"halorun/internal/codec/tiff"
 	"halorun/internal/notice"
 	"halorun/internal/option"
+	"halorun/internal/raster/source"
 	"halorun/internal/storage"
 )
 
-// tiffSource is the planeSource of a TIFF.
+// tiffSource has the planes of a TIFF.
 type tiffSource struct {
 	tiffIndex
 	file    file
@@ -33,7 +33,7 @@ type tiffIndex struct {
 }
 
 // tiffPlanes implements Decoding.stack.
-func tiffPlanes(f file, o Options) (planeSource, error) {
+func tiffPlanes(f file, o Options) (source.Planes, error) {
 	s := &tiffSource{file: f}
 	if o.Known != nil && o.Known.Index != nil {
 		return s, s.restore(o.Known.Index)
@@ -41,7 +41,7 @@ func tiffPlanes(f file, o Options) (planeSource, error) {
 	var err error
 	if s.pages, err = tiff.List(f.src); err != nil {
 		if o.Planes == MainPlanes {
-			return onePlane{f}, nil // parsing reports the damage, if it matters
+			return onePlane{f, o}, nil // parsing reports the damage, if it matters
 		}
 		return nil, err
 	}
@@ -59,14 +59,14 @@ func tiffPlanes(f file, o Options) (planeSource, error) {
 	case err != nil:
 		return nil, err
 	case a.Count == 1 && o.Planes == MainPlanes && o.Project == "" && o.Series == 0 && s.members == nil:
-		return onePlane{f}, nil
+		return onePlane{f, o}, nil
 	case a.Count > 1:
 		a.Index = s.encode()
 	}
 	return s, nil
 }
 
-func (s *tiffSource) arrangement() *Arrangement { return &s.Arrangement }
+func (s *tiffSource) Arranged() *Arrangement { return &s.Arrangement }
 
 func (s *tiffSource) encode() []byte {
 	var b bytes.Buffer
@@ -140,7 +140,7 @@ func (s *tiffSource) arrangePages(o Options) (err error) {
 	for page := range a.Pages {
 		a.Pages[page] = page + 1
 	}
-	a.setSeries(s.pages.Series(a.Count))
+	a.SetSeries(s.pages.Series(a.Count))
 	if projectsOwnZ(o) {
 		if err := s.arrangeForProjection(o); err != nil {
 			return option.Errorf("project", ": %v", err)
@@ -152,13 +152,6 @@ func (s *tiffSource) arrangePages(o Options) (err error) {
 	}
 	a.Alike = a.Series != nil && !slices.ContainsFunc(a.Series, func(series metadata.Series) bool { return !s.pages.Alike(series) })
 	return nil
-}
-
-func (a *Arrangement) setSeries(series []metadata.Series, err error) {
-	a.Series, a.NoAxes = series, ""
-	if err != nil {
-		a.Series, a.NoAxes = nil, err.Error()
-	}
 }
 
 // arrangeForProjection needs less than whole axes: it is enough to know which pages differ only along z. If the series
@@ -180,7 +173,7 @@ func (s *tiffSource) arrangeForProjection(o Options) error {
 		all[i] = metadata.Series{Planes: metadata.AlongZ(len(pages)), Of: pages}
 		all[i].Guessed = !axes
 	}
-	a.setSeries(all, nil)
+	a.SetSeries(all, nil)
 	return nil
 }
 
@@ -198,28 +191,24 @@ func (s *tiffSource) nameAxes(o Options) error {
 	}
 	a.Alike = a.Alike && len(named.Series) == len(a.Series)
 	a.Pages, a.Count, s.Split = nil, a.Count*max(1, named.Split), named.Split
-	a.setSeries(named.Series, nil)
+	a.SetSeries(named.Series, nil)
 	return nil
 }
 
-func (s *tiffSource) parse(plane int, o Options, bare bool) (*header, error) {
+func (s *tiffSource) Open(plane int, request Request) (source.Source, error) {
+	o := Options{Request: request, file: s.file.source()}
 	if s.Split > 0 {
 		plane, o.Bands, o.Needs = plane/s.Split, []int{plane%s.Split + 1}, nil
 	}
-	bare = bare && !o.NamesBands() && !o.NeedsNames // the description has the names
-	f, format := s.file, *s.file.Format
-	format.Reads.parse = func(_ *io.SectionReader, o Options) (*header, error) {
-		if s.members != nil {
-			return s.members.parse(plane, o, bare)
-		}
-		m, err := s.pages.Parse(plane, o.tiff(o.file.Object), bare, nil)
-		if err != nil {
-			return nil, err
-		}
-		return tiffImageHeader(m, o, nil), nil
+	o.Bare = o.Bare && !o.NamesBands() && !o.NeedsNames // the description has the names
+	if s.members != nil {
+		return s.members.openPlane(plane, o)
 	}
-	f.Format = &format
-	return f.parse(o)
+	m, err := s.pages.Parse(plane, o.tiff(o.file.Object), o.Bare, nil)
+	if err != nil {
+		return nil, err
+	}
+	return o.file.Open(tiffImageHeader(m, o, nil), o.Request)
 }
 
 // lacking adds advice to an error about missing planes.

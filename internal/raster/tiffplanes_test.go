@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"halorun/internal/raster/source"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
 )
@@ -104,23 +105,18 @@ func writeFiles(t *testing.T, files map[string][]byte) string {
 }
 
 // planeOfSource returns the row and the header of a plane.
-func planeOfSource(t *testing.T, f file, s planeSource, plane int, bare bool) ([]byte, Info) {
+func planeOfSource(t *testing.T, s source.Planes, plane int, bare bool) ([]byte, Info) {
 	t.Helper()
-	o := Options{MaxPixels: 99}
-	h, err := s.parse(plane, o, bare)
+	r, err := readerOf(Options{}.complete(s.Open(plane, Request{MaxPixels: 99, Bare: bare})))
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, err := f.reader(h, o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer r.release()
-	row := make([]byte, h.Width)
+	defer r.Close()
+	row := make([]byte, r.Info().Width)
 	if err := r.ReadRows(0, [][]byte{row}); err != nil {
 		t.Fatal(err)
 	}
-	return row, h.Info
+	return row, r.Info()
 }
 
 // seriesText gives the sizes along z, c and t of each series.
@@ -154,20 +150,20 @@ func TestTIFFPlanesArePages(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		a := walked.arrangement()
+		a := walked.Arranged()
 		indexed, err := tiffPlanes(f, Options{Planes: AllPlanes, Known: &StackInfo{Arrangement: a}})
 		if err != nil {
 			t.Fatal(err)
 		}
 		own, _ := json.Marshal(a)
-		other, _ := json.Marshal(indexed.arrangement())
+		other, _ := json.Marshal(indexed.Arranged())
 		if seriesText(a) != c.want || a.Alike != c.alike || !bytes.Equal(own, other) {
 			t.Fatalf("want %s:\n%s\n%s", c.want, own, other)
 		}
 		for plane := range a.Count {
-			row, page := planeOfSource(t, f, singlePage{onePlane{f}}, plane, false)
-			bare, _ := planeOfSource(t, f, indexed, plane, true)
-			if full, info := planeOfSource(t, f, indexed, plane, false); !bytes.Equal(bare, row) || !bytes.Equal(full, row) || !reflect.DeepEqual(info, page) {
+			row, page := planeOfSource(t, singlePage{onePlane{file: f}}, plane, false)
+			bare, _ := planeOfSource(t, indexed, plane, true)
+			if full, info := planeOfSource(t, indexed, plane, false); !bytes.Equal(bare, row) || !bytes.Equal(full, row) || !reflect.DeepEqual(info, page) {
 				t.Errorf("%s, plane %d: %v, %v and %+v; want %v and %+v", c.want, plane, bare, full, info, row, page)
 			}
 		}
@@ -177,9 +173,8 @@ func TestTIFFPlanesArePages(t *testing.T) {
 // singlePage parses each page by itself.
 type singlePage struct{ onePlane }
 
-func (p singlePage) parse(plane int, o Options, _ bool) (*header, error) {
-	o.Page = plane + 1
-	return p.file.parse(o)
+func (p singlePage) Open(plane int, o Request) (source.Source, error) {
+	return p.open(Options{Request: o, Page: plane + 1})
 }
 
 func TestCostOfTIFFPlaneDoesNotGrow(t *testing.T) {
@@ -191,14 +186,14 @@ func TestCostOfTIFFPlaneDoesNotGrow(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, info := planeOfSource(t, f, s, 901, false); len(info.Meta.EXIF) > 400 || !bytes.Contains(info.Meta.EXIF, []byte(`DeltaT="901"`)) {
+		if _, info := planeOfSource(t, s, 901, false); len(info.Meta.EXIF) > 400 || !bytes.Contains(info.Meta.EXIF, []byte(`DeltaT="901"`)) {
 			t.Errorf("%v: %q", size, info.Meta.EXIF)
 		}
 		read.Store(0)
-		if s, err = tiffPlanes(f, Options{Planes: MainPlanes, Known: &StackInfo{Arrangement: s.arrangement()}}); err != nil {
+		if s, err = tiffPlanes(f, Options{Planes: MainPlanes, Known: &StackInfo{Arrangement: s.Arranged()}}); err != nil {
 			t.Fatal(err)
 		}
-		planeOfSource(t, f, s, 901, true)
+		planeOfSource(t, s, 901, true)
 		if read.Load() > 16<<10 {
 			t.Errorf("%v: a bare plane reads %d bytes", size, read.Load())
 		}
@@ -212,16 +207,16 @@ func TestAxesOfTIFF(t *testing.T) {
 		o           Options
 		want        string // the series, or a part of the error
 	}{
-		{"", Options{Axes: "tyx"}, "[1 1 6]"},
-		{"", Options{Axes: "cyxz"}, "end with yx"},
-		{"", Options{Axes: "tzyx"}, "no shape"},
-		{`{"shape": [2, 1, 3, 1, 2]}`, Options{Axes: "tzyxc"}, "[3 1 2]"},
-		{`{"shape": [2, 3, 1, 2]}`, Options{Axes: "zyx"}, "(2, 3, y, x)"},
-		{imageJ, Options{Axes: "tzyx"}, "[2 1 3]"},
-		{imageJ, Options{Axes: "tzcyx"}, "[3 2 1] as described"},
-		{positionsXML(3, 1), Options{Axes: "tyx"}, "p0[1 1 2]p1[1 1 2]p2[1 1 2]"},
-		{`{"shape": [2, 3, 1, 2], "axes": "EZYX"}`, Options{Project: "max"}, "[3 1 1][3 1 1] as described"},
-		{`{"shape": [3, 1, 2], "axes": "QYX"}`, Options{Project: "max"}, "[6 1 1]? as described"},
+		{"", Options{Request: Request{Axes: "tyx"}}, "[1 1 6]"},
+		{"", Options{Request: Request{Axes: "cyxz"}}, "end with yx"},
+		{"", Options{Request: Request{Axes: "tzyx"}}, "no shape"},
+		{`{"shape": [2, 1, 3, 1, 2]}`, Options{Request: Request{Axes: "tzyxc"}}, "[3 1 2]"},
+		{`{"shape": [2, 3, 1, 2]}`, Options{Request: Request{Axes: "zyx"}}, "(2, 3, y, x)"},
+		{imageJ, Options{Request: Request{Axes: "tzyx"}}, "[2 1 3]"},
+		{imageJ, Options{Request: Request{Axes: "tzcyx"}}, "[3 2 1] as described"},
+		{positionsXML(3, 1), Options{Request: Request{Axes: "tyx"}}, "p0[1 1 2]p1[1 1 2]p2[1 1 2]"},
+		{`{"shape": [2, 3, 1, 2], "axes": "EZYX"}`, Options{Request: Request{Project: "max"}}, "[3 1 1][3 1 1] as described"},
+		{`{"shape": [3, 1, 2], "axes": "QYX"}`, Options{Request: Request{Project: "max"}}, "[6 1 1]? as described"},
 	} {
 		dir := writeFiles(t, map[string][]byte{"a": pagesOf(c.description, numberedRows(6)...)})
 		s, err := tiffPlanes(tiffFileAt(t, filepath.Join(dir, "a"), new(atomic.Int64)), c.o)
@@ -231,8 +226,8 @@ func TestAxesOfTIFF(t *testing.T) {
 			}
 			continue
 		}
-		got := seriesText(s.arrangement())
-		if s.arrangement().Pages != nil {
+		got := seriesText(s.Arranged())
+		if s.Arranged().Pages != nil {
 			got += " as described"
 		}
 		if got != c.want {
@@ -259,7 +254,7 @@ func TestOMETIFFInSeveralFiles(t *testing.T) {
 	}
 	files["outside"] = member(0, strings.Replace(images, `FileName="c1"`, `FileName="../c1"`, 1))
 	dir := writeFiles(t, files)
-	open := func(name string, o Options) (file, planeSource, error) {
+	open := func(name string, o Options) (file, source.Planes, error) {
 		f := tiffFileAt(t, filepath.Join(dir, name), new(atomic.Int64))
 		s, err := tiffPlanes(f, o)
 		return f, s, err
@@ -267,18 +262,18 @@ func TestOMETIFFInSeveralFiles(t *testing.T) {
 	for c := range 3 {
 		f, s, err := open(name(c), Options{Planes: MainPlanes})
 		if err == nil {
-			_, s, err = open(name(c), Options{Known: &StackInfo{Arrangement: s.arrangement()}})
+			_, s, err = open(name(c), Options{Known: &StackInfo{Arrangement: s.Arranged()}})
 		}
 		if err != nil {
 			t.Fatal(err)
 		}
-		if a := s.arrangement(); a.Count != len(rows) || a.Pages != nil || a.Series[0].Names[2] != "c2" {
+		if a := s.Arranged(); a.Count != len(rows) || a.Pages != nil || a.Series[0].Names[2] != "c2" {
 			t.Fatalf("%+v", a)
 		}
 		members := s.(*tiffSource).members
 		done := members.use()
 		for plane, want := range rows {
-			if row, info := planeOfSource(t, f, s, plane, false); !bytes.Equal(row, want) || info.Meta.Channels(1)[0].Name != name(plane/2) {
+			if row, info := planeOfSource(t, s, plane, false); !bytes.Equal(row, want) || info.Meta.Channels(1)[0].Name != name(plane/2) {
 				t.Errorf("from %s, plane %d is %v, %q", name(c), plane, row, info.Meta.EXIF)
 			}
 		}
@@ -292,7 +287,7 @@ func TestOMETIFFInSeveralFiles(t *testing.T) {
 		}
 	}
 	f, s, err := open("c0", Options{Planes: AllPlanes})
-	if err != nil || s.arrangement().Count != 2 {
+	if err != nil || s.Arranged().Count != 2 {
 		t.Errorf("strips get the planes of INPUT: %v", err)
 	}
 	f.in.Object = storage.Lend(f.in.Object)

@@ -77,7 +77,10 @@ func readLevels(t *testing.T, path string, o Output, pages ...[]byte) tiledCase 
 	for level, size := range o.Chunks().Levels {
 		var all []byte
 		for page := range c.Pages {
-			want, read := levelsOf(o, pages[page/apart])[level], Options{MaxPixels: 1 << 20, Page: page + 1, Level: level, Depth: DepthKeep, Policy: samples.Policy{Palette: samples.KeepIndexes}}
+			want, read := levelsOf(o, pages[page/apart])[level], Options{
+				Request: Request{MaxPixels: 1 << 20, Level: level, Depth: DepthKeep, Policy: samples.Policy{Palette: samples.KeepIndexes}},
+				Page:    page + 1,
+			}
 			if o.Alpha {
 				read.Alpha = AlphaKeep
 			}
@@ -112,12 +115,12 @@ func described(t *testing.T, description string, pages int) string {
 }
 
 // restacked writes a result for each page of a source. With series, the source's description is not used.
-func restacked(t *testing.T, path string, o Output, source string, series []metadata.Series) tiledCase {
-	in := openFileWith(t, source, Options{MaxPixels: 1 << 20, Planes: AllPlanes}).Stack()
+func restacked(t *testing.T, path string, o Output, from string, series []metadata.Series) tiledCase {
+	in := openFileWith(t, from, Options{Request: Request{MaxPixels: 1 << 20}, Planes: AllPlanes}).Stack()
 	o.Stacked, o.Scratch = true, temporary
 	carried := func(plane int) Output {
 		form := o
-		form.Carry(openFileWith(t, source, Options{MaxPixels: 1 << 20, Page: plane + 1}).Info(), metadata.Identity, false)
+		form.Carry(openFileWith(t, from, Options{Request: Request{MaxPixels: 1 << 20}, Page: plane + 1}).Info(), metadata.Identity, false)
 		return form
 	}
 	whole := carried(0)
@@ -173,7 +176,7 @@ func TestReadersAgreeOnTiles(t *testing.T) {
 	cases = append(cases, c)
 	for _, text := range []string{imageJ, ome} { // one plane has overviews
 		o := Output{Image: metadata.Image{Width: 70, Height: 41, Channels: 1}, Format: "cog", Tiling: Tiling{Block: 32}}
-		o.Carry(openFileWith(t, described(t, text, 2), Options{MaxPixels: 1 << 20, Page: 1}).Info(), metadata.Identity, false)
+		o.Carry(openFileWith(t, described(t, text, 2), Options{Request: Request{MaxPixels: 1 << 20}, Page: 1}).Info(), metadata.Identity, false)
 		cases = append(cases, readLevels(t, save(t, path(), written(t, o, slope(o, 0))), o, slope(o, 0)))
 	}
 	timed := []metadata.Series{along(2, 1, 1)}
@@ -224,7 +227,7 @@ func TestJPEGTilesGetAMask(t *testing.T) {
 		o.Width, o.Height, o.Compression, o.Quality, o.Block = 70, 50, "jpeg", 50, 32
 		holed := o
 		holed.Nodata = "0"
-		got := readAll(t, openFileWith(t, fileWith(t, string(written(t, o, slope(holed, 0)))), Options{MaxPixels: 1 << 20, Alpha: AlphaKeep}))
+		got := readAll(t, openFileWith(t, fileWith(t, string(written(t, o, slope(holed, 0)))), Options{Request: Request{MaxPixels: 1 << 20, Alpha: AlphaKeep}}))
 		for i := range o.Width * o.Height {
 			if missing := got.data[4*i+3] == 0; missing != (i%o.Width+i/o.Width <= 40) {
 				t.Fatalf("%s: pixel %d is %v", o.Format, i, got.data[4*i:][:4])

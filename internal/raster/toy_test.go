@@ -3,8 +3,8 @@ package raster
 import (
 	"io"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
+	"halorun/internal/raster/source"
 )
 
 // This file adds a format, and nothing else knows about it: "TOY", the width, the height and the channels
@@ -14,13 +14,13 @@ var _ = register(Format{
 	Reads: Decoding{
 		Code:      Code{Codec: "toy", Doc: "all"},
 		recognise: beginsWith("TOY"),
-		parse: func(src *io.SectionReader, _ Options) (*header, error) {
+		parse: func(src *io.SectionReader, _ Options) (*source.Header, error) {
 			var b [6]byte
 			if _, err := src.ReadAt(b[:], 0); err != nil {
-				return nil, damaged("toy", err)
+				return nil, source.Damaged("toy", err)
 			}
-			h := &header{Info: Info{Image: metadata.Image{Width: int(b[3]), Height: int(b[4])}}, stored: samples.Plain(int(b[5]), 8)}
-			return h, h.setRows(int64(len(b)), src.Size())
+			h := source.NewHeader(int(b[3]), int(b[4]), samples.Plain(int(b[5]), 8))
+			return h, h.SetRows(int64(len(b)), src.Size())
 		},
 	},
 	Writes: Encoding{

@@ -5,18 +5,19 @@ import (
 	"compress/zlib"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"io"
+	"math"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"testing"
 
 	"golang.org/x/sys/unix"
 	"pgregory.net/rapid"
 
+	"halorun/internal/raster/source"
+	"halorun/internal/raster/view"
 	"halorun/internal/scratch/scratchtest"
 	"halorun/internal/storage/local"
 	"halorun/internal/testfacts"
@@ -88,26 +89,25 @@ func TestTurned(outer *testing.T) {
 		for i := range p.data {
 			p.data[i] = byte(i*i>>3 ^ i)
 		}
-		h := &header{orientation: rapid.IntRange(1, 8).Draw(t, "orientation")}
+		h := &source.Header{Orientation: rapid.IntRange(1, 8).Draw(t, "orientation")}
 		h.Width, h.Height, h.Channels = p.width, p.height, p.channels
 		direct, open := rapid.Bool().Draw(t, "direct"), 0
+		h.Budget = &source.Budget{Memory: rapid.Int64Range(0, int64(len(p.data))*halves/2).Draw(t, "memory"), Scratch: files.Make}
+		stored := h.Streamed(source.Need{}, source.Need{}, func(source.Budget) (source.Stream, error) {
+			open++
+			return &pixelStream{pixels: p, open: &open}, nil
+		})
 		if direct {
-			h.random = func(y int, dst [][]byte) error { return (&pixelStream{pixels: p, next: y}).ReadRows(dst) }
-		} else {
-			h.stream = func(budget) (Stream, error) {
-				open++
-				return &pixelStream{pixels: p, open: &open}, nil
-			}
+			stored = h.Decoder(source.Chunks{WholeRows: true}, func(b source.Box) error {
+				return (&pixelStream{pixels: p, next: b.Min.Y}).ReadRows(b.Rows())
+			})
 		}
-		r := &Reader{info: h.Info}
-		r.access, _ = h.orient(&Reader{info: h.Info, access: h.access})
-		r.budget = budget{rapid.Int64Range(0, int64(len(p.data))*halves/2).Draw(t, "memory"), files.Make}
-		if r.Direct() != (direct && h.orientation < 5) {
-			t.Errorf("orientation %d of rows in any order %t: direct %t", h.orientation, direct, r.Direct())
+		r := &Reader{source: view.Upright(stored)}
+		if r.Direct() != (direct && h.Orientation < 5) {
+			t.Errorf("orientation %d of rows in any order %t: direct %t", h.Orientation, direct, r.Direct())
 		}
-		want := p.oriented(h.orientation)
+		want := p.oriented(h.Orientation)
 		got := newPixels(want.width, want.height, want.channels)
-		r.info.Width, r.info.Height = want.width, want.height
 		for y := rapid.IntRange(0, got.height-1).Draw(t, "first"); ; y = 0 { // again from the top
 			for at := y; at < got.height; {
 				n := min(rapid.IntRange(1, 40).Draw(t, "rows"), got.height-at)
@@ -123,7 +123,7 @@ func TestTurned(outer *testing.T) {
 				break
 			}
 		}
-		r.rewind()
+		r.Close()
 		if open > 0 || files.Open() > 0 {
 			t.Errorf("%d streams and %d scratch files are left", open, files.Open())
 		}
@@ -140,15 +140,12 @@ func TestTurned(outer *testing.T) {
 func leastOf(t *testing.T, content []byte, o Options) int64 {
 	t.Helper()
 	f := find(func(f *Format) bool { return f.Reads.recognise != nil && f.Reads.recognise(content) })
-	h, err := f.Reads.parse(io.NewSectionReader(bytes.NewReader(content), 0, int64(len(content))), o)
-	if err == nil {
-		err = h.convert(o)
-	}
+	o.MaxPixels = math.MaxInt64
+	s, err := file{Format: f, src: io.NewSectionReader(bytes.NewReader(content), 0, int64(len(content)))}.open(o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, takes := h.orient(&Reader{info: h.Info, access: h.access})
-	return max(1, takes.leastMemory)
+	return max(1, view.Upright(s).Chunks().Checked.Least)
 }
 
 // Pictures read the same with scratch files as in memory.
@@ -190,7 +187,7 @@ func TestMemoryOfTurned(t *testing.T) {
 	}
 	files := scratchtest.New(t)
 	for memory, want := range map[int64]int{memory: 1, 1 << 30: 0} {
-		r := openFileWith(t, path, Options{MaxPixels: 1 << 30, Memory: memory, Scratch: files.Make})
+		r := openFileWith(t, path, Options{Request: Request{MaxPixels: 1 << 30, Memory: memory, Scratch: files.Make}})
 		if in := r.Info(); in.Width != height || in.Height != width || r.Direct() {
 			t.Fatalf("%+v", in)
 		}
@@ -198,13 +195,14 @@ func TestMemoryOfTurned(t *testing.T) {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
 		made := len(files.Made())
-		for y := range width {
+		for y := range width - 1 { // the last row would close the scratch file
 			if err := r.ReadRows(y, row); err != nil {
 				t.Fatal(err)
 			}
 		}
 		runtime.ReadMemStats(&after)
-		if spent := int64(after.TotalAlloc - before.TotalAlloc); spent > memory+64<<10 || len(files.Made())-made != want {
+		const boxBytes = 32 // the garbage of a call
+		if spent := int64(after.TotalAlloc - before.TotalAlloc); spent > memory+64<<10+boxBytes*width || len(files.Made())-made != want {
 			t.Errorf("of %d bytes it takes %d, and %d scratch files", memory, spent, len(files.Made())-made)
 		}
 		if files.Open() != want {
@@ -215,15 +213,15 @@ func TestMemoryOfTurned(t *testing.T) {
 			t.Errorf("%d scratch files are left", files.Open())
 		}
 	}
-	_, err := Open(local.Read(t.Context(), openOS(t, path)), "large", Options{MaxPixels: 1 << 30, Memory: memory})
+	_, err := Open(local.Read(t.Context(), openOS(t, path)), "large", Options{Request: Request{MaxPixels: 1 << 30, Memory: memory}})
 	if !testfacts.States(err, "large", "4000×3000", "12 MiB", "3 MiB", "PPM", "TIFF") {
 		t.Error(err)
 	}
-	_, err = Open(local.Read(t.Context(), openOS(t, path)), "large", Options{MaxPixels: 1 << 30, Memory: 1000, Scratch: files.Make})
+	_, err = Open(local.Read(t.Context(), openOS(t, path)), "large", Options{Request: Request{MaxPixels: 1 << 30, Memory: 1000, Scratch: files.Make}})
 	if !testfacts.States(err, "large", "4000×3000", "507406", "1000") {
 		t.Error(err)
 	}
-	r := openFileWith(t, path, Options{MaxPixels: 1 << 30, Memory: memory, Scratch: func() (*os.File, error) { return os.OpenFile("/dev/full", os.O_RDWR, 0) }})
+	r := openFileWith(t, path, Options{Request: Request{MaxPixels: 1 << 30, Memory: memory, Scratch: func() (*os.File, error) { return os.OpenFile("/dev/full", os.O_RDWR, 0) }}})
 	err = r.ReadRows(0, [][]byte{make([]byte, height)})
 	if !testfacts.States(err, "large.tif", "/dev/full") || !errors.Is(err, unix.ENOSPC) {
 		t.Error(err)
@@ -316,29 +314,13 @@ func BenchmarkTurned(b *testing.B) {
 			b.SetBytes(width * height)
 			row := [][]byte{make([]byte, height)}
 			for b.Loop() {
-				r := openFileWith(b, path, Options{MaxPixels: 1 << 30, Memory: memory, Scratch: files.Make})
-				for y := range width {
+				r := openFileWith(b, path, Options{Request: Request{MaxPixels: 1 << 30, Memory: memory, Scratch: files.Make}})
+				for y := range width - 1 { // the last row would close the scratch file
 					if err := r.ReadRows(y, row); err != nil {
 						b.Fatal(err)
 					}
 				}
 				r.Close()
-			}
-		})
-	}
-}
-
-func BenchmarkTranspose(b *testing.B) {
-	for _, channels := range []int{1, 3} {
-		b.Run(fmt.Sprint(channels), func(b *testing.B) {
-			const width, height = 8000, 512
-			s := &turned{rotation: &rotation{orientation: 6, width: width, height: height, channels: channels}}
-			strip, group := make([]byte, width*height*channels), make([]byte, 16*width*channels)
-			b.SetBytes(int64(len(strip)))
-			for range b.N {
-				for y := 0; y < height; y += 16 {
-					s.transpose(strip, slices.Collect(slices.Chunk(group, s.width*s.channels)), height, y)
-				}
 			}
 		})
 	}

@@ -49,7 +49,10 @@ func TestReaderGivesTheArray(t *testing.T) {
 				t.Fatal(err)
 			}
 			chosen := []int{5, 1, 2, 4}
-			r, err := raster.Open(f, path, raster.Options{MaxPixels: 1 << 30, Reader: reader, Page: z + 1, Bands: chosen, Depth: raster.DepthKeep})
+			r, err := raster.Open(f, path, raster.Options{
+				Request: raster.Request{MaxPixels: 1 << 30, Bands: chosen, Depth: raster.DepthKeep},
+				Reader:  reader, Page: z + 1,
+			})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -103,7 +106,10 @@ func TestReaderLosesNothingSilently(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer f.Close()
-		r, err := raster.Open(f, path, raster.Options{MaxPixels: 1 << 62, Reader: reader, Page: 1, Depth: raster.DepthKeep})
+		r, err := raster.Open(f, path, raster.Options{
+			Request: raster.Request{MaxPixels: 1 << 62, Depth: raster.DepthKeep},
+			Reader:  reader, Page: 1,
+		})
 		if err != nil {
 			return nil, 0, err
 		}

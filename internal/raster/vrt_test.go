@@ -18,6 +18,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
 	"halorun/internal/raster/chunkrows"
+	"halorun/internal/raster/mosaic"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
@@ -130,7 +131,7 @@ func compareWithGDAL(t *testing.T, script string, seed uint64, count int, agree 
 			file := func(name string) string { return filepath.Join(dir, fmt.Sprint(i), name) }
 			want, _ := os.ReadFile(file("want.raw"))
 			mask, _ := os.ReadFile(file("mask.raw"))
-			r, counter, err := openMosaic(t, file("m.vrt"), Options{Alpha: AlphaKeep})
+			r, counter, err := openMosaic(t, file("m.vrt"), Options{Request: Request{Alpha: AlphaKeep}})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -199,6 +200,7 @@ func gdalTool(t *testing.T, dir string, args ...string) string {
 }
 
 func TestVRTDecodesOnce(t *testing.T) {
+	const maxParked = 100 // open members of a mosaic
 	const width, height, across = 20, 200, maxParked + 30
 	dir, tile := t.TempDir(), make([]byte, width*height)
 	for i := range tile {
@@ -216,7 +218,7 @@ func TestVRTDecodesOnce(t *testing.T) {
 		}
 		path := writeVRT(t, filepath.Join(dir, "m.vrt"), across*width, 5+2*height, "", sources.String())
 		for _, memory := range []int64{0, 128 << 10} {
-			r, counter, err := openMosaic(t, path, Options{Memory: memory, Scratch: scratch.In(dir)})
+			r, counter, err := openMosaic(t, path, Options{Request: Request{Memory: memory, Scratch: scratch.In(dir)}})
 			if err != nil || len(counter.opened) > 0 {
 				t.Fatalf("%v; opened %v", err, counter.opened)
 			}
@@ -247,11 +249,11 @@ func TestResampledVRTDecodesOnce(t *testing.T) {
 	writeVRT(t, dir+"/a.vrt", width, height, "", sourceXML("a.tif", 0, 0, width, height, 100))
 	for _, name := range []string{"a.png", "a.tif", "a.vrt"} {
 		for how, by := range map[string]float64{"cubic": 1.6, "bilinear": 0.3, "average": 0.413} {
-			source := fmt.Sprintf(`<SimpleSource resampling="%s"><SourceFilename relativeToVRT="1">%s</SourceFilename>
+			from := fmt.Sprintf(`<SimpleSource resampling="%s"><SourceFilename relativeToVRT="1">%s</SourceFilename>
 				<SrcRect xOff="0" yOff="0" xSize="%d" ySize="%d"/><DstRect xOff="0.5" yOff="0.5" xSize="%g" ySize="%g"/></SimpleSource>`,
 				how, name, width, height, by*width, by*height)
 			across, down := int(by*width)+2, int(by*height)+2
-			r, _, err := openMosaic(t, writeVRT(t, dir+"/m.vrt", across, down, "", source), Options{})
+			r, _, err := openMosaic(t, writeVRT(t, dir+"/m.vrt", across, down, "", from), Options{})
 			rows := slices.Collect(slices.Chunk(make([]byte, 23*across), across))
 			for y := 0; err == nil && y < down; y += len(rows) {
 				err = r.ReadRows(y, rows[:min(len(rows), down-y)])
@@ -304,8 +306,8 @@ func TestVRTSaysWhereGDALDiffers(t *testing.T) {
 		{"a.vrt", `xOff="1.3" yOff="0" xSize="8" ySize="8"`, "inner VRT"}, {"a.vrt", `xOff="1" yOff="0" xSize="8" ySize="8"`, ""},
 		{"a.tif", `xOff="0" yOff="0" xSize="4" ySize="4"`, "JPEG"}, {"a.tif", `xOff="1.3" yOff="0" xSize="8" ySize="8"`, ""},
 	} {
-		source := strings.Replace(sourceXML(c.name, 1, 0, 8, 8, 8), `xOff="1" yOff="0" xSize="8" ySize="8"`, c.to, 1)
-		r, _, err := openMosaic(t, writeVRT(t, t.TempDir()+"/m.vrt", 10, 8, "", source), Options{})
+		from := strings.Replace(sourceXML(c.name, 1, 0, 8, 8, 8), `xOff="1" yOff="0" xSize="8" ySize="8"`, c.to, 1)
+		r, _, err := openMosaic(t, writeVRT(t, t.TempDir()+"/m.vrt", 10, 8, "", from), Options{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -325,7 +327,7 @@ func TestVRTNamesBadSources(t *testing.T) {
 		sourceXML("a.pgm", 0, 0, 3, 2, 1):     {"a.pgm", "2×2", "3×2"},
 		sourceXML("deep.pgm", 0, 0, 2, 2, 1):  {"deep.pgm", "uint16", "uint8"},
 		sourceXML("short.pgm", 0, 0, 2, 2, 1): {"short.pgm"},
-		sourceXML("m.vrt", 0, 0, 2, 2, 1):     {fmt.Sprint(maxNesting)},
+		sourceXML("m.vrt", 0, 0, 2, 2, 1):     {fmt.Sprint(mosaic.MaxNesting)},
 		strings.Replace(sourceXML("a.pgm", 0, 0, 2, 2, 1), "<SrcRect", "<SourceBand>2</SourceBand><SrcRect", 1): {"a.pgm", "band 2"},
 	} {
 		r, _, err := openMosaic(t, writeVRT(t, filepath.Join(dir, "m.vrt"), 2, 2, "", sources), Options{})
@@ -344,7 +346,7 @@ func TestVRTNamesInWorkingDirectory(t *testing.T) {
 	path := writeVRT(t, filepath.Join(t.TempDir(), "m.vrt"), 2, 2, "", `<SimpleSource><SourceFilename>a.pgm</SourceFilename></SimpleSource>`)
 	f, _ := local.Open(t.Context(), path)
 	f.Object = storage.LinkedIn(dir, f.Object, local.Store{}, path)
-	r, err := Open(f, path, Options{MaxPixels: 4})
+	r, err := Open(f, path, Options{Request: Request{MaxPixels: 4}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -400,19 +402,19 @@ func TestVRTKeepsItsPlace(t *testing.T) {
 func TestVRTMissingSamples(t *testing.T) {
 	dir := t.TempDir()
 	os.WriteFile(filepath.Join(dir, "a.pgm"), []byte("P5 3 1 255\n\x00\x01\x02"), 0o666)
-	source := sourceXML("a.pgm", 0, 0, 3, 1, 1)
-	two := "<NoDataValue>0</NoDataValue>" + source + "</VRTRasterBand><VRTRasterBand><NoDataValue>1</NoDataValue>" + source
-	masked := source + "<MaskBand><VRTRasterBand>" + source + "</VRTRasterBand></MaskBand>"
+	from := sourceXML("a.pgm", 0, 0, 3, 1, 1)
+	two := "<NoDataValue>0</NoDataValue>" + from + "</VRTRasterBand><VRTRasterBand><NoDataValue>1</NoDataValue>" + from
+	masked := from + "<MaskBand><VRTRasterBand>" + from + "</VRTRasterBand></MaskBand>"
 	for _, c := range []struct {
 		bands        string
 		o            Options
 		want, nodata string
 	}{
 		{two, Options{}, "\xff\x00\x01\xff\x02\x02", "255"},
-		{two, Options{Bands: []int{2}, Policy: samples.Policy{Alpha: samples.KeepAlpha, Missing: samples.HeedAll}}, "\x00\x01\x02", "1"},
-		{two, Options{Nodata: NodataNone}, "\x00\x00\x01\x01\x02\x02", ""},
-		{masked, Options{Policy: samples.Policy{Missing: samples.HeedNodata}}, "\xff\x01\x02", "255"},
-		{masked, Options{Nodata: NodataNone, Alpha: AlphaKeep}, "\x00\x01\x02", ""},
+		{two, Options{Request: Request{Bands: []int{2}, Policy: samples.Policy{Alpha: samples.KeepAlpha, Missing: samples.HeedAll}}}, "\x00\x01\x02", "1"},
+		{two, Options{Request: Request{Nodata: NodataNone}}, "\x00\x00\x01\x01\x02\x02", ""},
+		{masked, Options{Request: Request{Policy: samples.Policy{Missing: samples.HeedNodata}}}, "\xff\x01\x02", "255"},
+		{masked, Options{Request: Request{Nodata: NodataNone, Alpha: AlphaKeep}}, "\x00\x01\x02", ""},
 	} {
 		r, _, err := openMosaic(t, writeVRT(t, filepath.Join(dir, "m.vrt"), 3, 1, "", c.bands), c.o)
 		if err != nil {

@@ -10,11 +10,9 @@ import (
 	"slices"
 
 	"halorun/internal/codec/vrt"
+	"halorun/internal/raster/mosaic"
 	"halorun/internal/storage"
 )
-
-var errMultiplies = errors.New("its nested VRTs name the same sources so often that reading would take far too long; " +
-	"build one VRT of all files, or convert the inner VRTs with gdal_translate")
 
 // mostSpellings is how many names one inner VRT may have, such as a.vrt and ./a.vrt.
 const mostSpellings = 256
@@ -30,7 +28,7 @@ func vrtScope(src *io.SectionReader, o Options) (*Scope, error) {
 	scope := &Scope{Confined: map[string]bool{}}
 	tree, err := scope.addVRT(o, src, "", 0, map[string]nestedVRT{})
 	if err == nil && tree.Multiplies() {
-		err = errMultiplies
+		err = mosaic.ErrMultiplies
 	}
 	return scope, err
 }
@@ -39,20 +37,20 @@ func vrtScope(src *io.SectionReader, o Options) (*Scope, error) {
 // by their cleaned names.
 func (s *Scope) addVRT(o Options, src *io.SectionReader, name string, depth int, listed map[string]nestedVRT) (*vrt.Tree, error) {
 	const mostNames = 4 << 20
-	if depth >= maxNesting {
-		return nil, errNesting
+	if depth >= mosaic.MaxNesting {
+		return nil, mosaic.ErrNesting
 	}
 	d, err := vrt.Parse(src, src.Size())
 	if err != nil {
 		return nil, err
 	}
-	outermost := o.name()
+	outermost := o.file.Name()
 	o.file.Context = storage.Following(storage.Following(o.file.Context, outermost), name)
 	confined := storage.IsWithinOrigin(o.file.Context)
 	var inner []*vrt.File
 	whole := map[*vrt.File]string{}
 	for _, l := range d.Layers {
-		linked, err := o.sourceName(l.File)
+		linked, err := mosaic.LinkName(o.file, l.File)
 		if err == nil {
 			s.Given = append(s.Given, linked)
 			linked, err = storage.Resolve(name, linked)
@@ -61,15 +59,15 @@ func (s *Scope) addVRT(o Options, src *io.SectionReader, name string, depth int,
 			_, err = storage.Resolve(outermost, linked)
 		}
 		if err != nil {
-			return nil, blame(l.File, err)
+			return nil, mosaic.Blame(l.File, err)
 		}
 		first := len(s.Names)
 		s.Names = append(s.Names, plainName(l.File, linked))
 		if d.Reduction(l) > 0 && l.File.Secret == "" {
-			s.Names = append(s.Names, linked+levelsEnding)
+			s.Names = append(s.Names, linked+mosaic.LevelsEnding)
 		}
 		if slices.ContainsFunc(l.Picks, l.NeedsMask) && l.File.Secret == "" {
-			s.Names = append(s.Names, linked+maskEnding)
+			s.Names = append(s.Names, linked+mosaic.MaskEnding)
 		}
 		for i := first; confined && i < len(s.Names); i++ {
 			s.Confined[s.Names[i]] = true
@@ -84,7 +82,7 @@ func (s *Scope) addVRT(o Options, src *io.SectionReader, name string, depth int,
 	expected, tree := 0, &vrt.Tree{Dataset: d, Inner: map[*vrt.File]*vrt.Tree{}}
 	for i, file := range inner {
 		for ; expected < min(i+ahead, len(inner)); expected++ {
-			o.expect(storage.Expected{Name: whole[inner[expected]]}, nil)
+			o.file.Expect(storage.Expected{Name: whole[inner[expected]]}, nil)
 		}
 		linked := whole[file]
 		done := listed[path.Clean(linked)]
@@ -95,11 +93,11 @@ func (s *Scope) addVRT(o Options, src *io.SectionReader, name string, depth int,
 			continue
 		}
 		if len(done.names) >= mostSpellings {
-			return nil, errMultiplies
+			return nil, mosaic.ErrMultiplies
 		}
-		f, err := o.link(linked)
+		f, err := o.file.Link(linked)
 		if storage.IsAddress(linked) && err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return nil, blame(file, err) // all processes must find the same scope
+			return nil, mosaic.Blame(file, err) // all processes must find the same scope
 		} else if err != nil {
 			continue // reading reports it, if the job needs the source
 		}
@@ -110,7 +108,7 @@ func (s *Scope) addVRT(o Options, src *io.SectionReader, name string, depth int,
 		}
 		f.Close()
 		if err != nil {
-			return nil, blame(file, err)
+			return nil, mosaic.Blame(file, err)
 		}
 		listed[path.Clean(linked)] = nestedVRT{tree.Inner[file], append(done.names, linked)}
 	}

@@ -9,6 +9,7 @@ import (
 	"halorun/internal/codec/samples"
 	"halorun/internal/codec/webp"
 	"halorun/internal/raster/codec"
+	"halorun/internal/raster/source"
 	"halorun/internal/scratch"
 )
 
@@ -36,28 +37,28 @@ var _ = register(Format{
 	},
 })
 
-func parseWebP(src *io.SectionReader, o Options) (*header, error) {
-	m, err := webp.Parse(src, src.Size(), o.Page, o.needsAlpha())
+func parseWebP(src *io.SectionReader, o Options) (*source.Header, error) {
+	m, err := webp.Parse(src, src.Size(), o.Page, o.NeedsAlpha())
 	if err != nil {
-		return nil, damaged("webp", err)
+		return nil, source.Damaged("webp", err)
 	}
-	n := need{m.Memory(), m.Memory()}
-	h := &header{stored: samples.Bytes(m.Channels, m.Alpha), orientation: m.Meta.Orientation(), compression: m.Compression(), takes: n, need: n}
-	h.Info = Info{Image: metadata.Image{Width: m.Width, Height: m.Height, Meta: m.Meta}, Notices: m.Notices}
-	h.stream = func(budget) (Stream, error) {
+	h := source.NewHeader(m.Width, m.Height, samples.Bytes(m.Channels, m.Alpha))
+	h.Meta, h.Notices = m.Meta, m.Notices
+	h.Orientation, h.Compression = m.Meta.Orientation(), m.Compression()
+	h.SetStream(m.Memory(), func(source.Budget) (source.Stream, error) {
 		row, err := m.Rows()
 		if errors.Is(err, webp.ErrLarge) {
-			err = refusal{err}
+			err = source.Refuse(err)
 		}
 		return &rowStream{row: row}, err
-	}
+	})
 	return h, nil
 }
 
 func webpFrames(src *io.SectionReader, _ int) (int, error) {
 	m, err := webp.Parse(src, src.Size(), 0, false)
 	if err != nil {
-		return 0, damaged("webp", err)
+		return 0, source.Damaged("webp", err)
 	}
 	return m.Frames, nil
 }

@@ -43,7 +43,7 @@ func NewWriter(ctx context.Context, f storage.Writer, o Output, stream bool) Wri
 		return newChunkWriter(o, to.Cursor)
 	}
 	if l := o.layout(); l != nil {
-		return &plainWriter{file: to, out: o, layout: l, place: l.rows(), direct: !stream, order: inOrder{height: o.Height}}
+		return &plainWriter{file: to, out: o, layout: l, place: rowsInFile{l.rows()}, direct: !stream, order: inOrder{height: o.Height}}
 	}
 	e := o.Encoder()
 	w := newSegmentWriter(o, e, o.writes().joiner(o, e, to))
@@ -56,7 +56,7 @@ type plainWriter struct {
 	file   destination
 	out    Output
 	layout *layout
-	place  storedRows
+	place  rowsInFile
 	direct bool
 	clip   func(Extent) Extents // if direct: the parts to write; nil: all
 	order  inOrder              // if not direct

@@ -11,15 +11,17 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/zarr"
 	"halorun/internal/notice"
+	"halorun/internal/raster/source"
 )
 
-// arraySource is the layerSource of a Zarr, and of a .npy with Options.Axes.
+// arraySource has the planes of a Zarr, and of a .npy with Options.Axes.
 type arraySource struct {
 	file
 	Arrangement
 	index  arrayIndex
 	images []func() (*zarrImage, error) // each reads the metadata of a series once
 	starts []int                        // the first plane of each series
+	whole  bool                         // the job reads more than one plane
 }
 
 // arrayIndex is Arrangement.Index: all that the Arrangement needs. So a rank reads the metadata of its own series only,
@@ -39,11 +41,8 @@ type arraySeries struct {
 	NoAxes  string `json:",omitempty"`
 }
 
-// maxArrayPlanes limits the planes of all series, which take memory in every process.
-const maxArrayPlanes = 1 << 22
-
 // zarrPlanes implements Decoding.stack.
-func zarrPlanes(f file, o Options) (planeSource, error) {
+func zarrPlanes(f file, o Options) (source.Planes, error) {
 	s, store := &arraySource{file: f}, zarrStore(f.src, o)
 	var err error
 	switch {
@@ -89,6 +88,7 @@ func zarrPlanes(f file, o Options) (planeSource, error) {
 
 // arrange sets the Arrangement. each is as zarr.Store.Each.
 func (s *arraySource) arrange(o Options, each func(int, func(int) error) error) (err error) {
+	s.whole = o.Planes != "" || o.Project != ""
 	if s.index.Series == nil {
 		s.index.Series = make([]arraySeries, len(s.images))
 		if err := each(len(s.images), func(i int) error { return s.survey(i, o) }); err != nil {
@@ -102,8 +102,8 @@ func (s *arraySource) arrange(o Options, each func(int, func(int) error) error) 
 	for _, series := range all {
 		s.starts, s.Count = append(s.starts, s.Count), s.Count+series.Pages
 	}
-	if s.Count > maxArrayPlanes {
-		return fmt.Errorf("the Zarr has %d planes, more than the limit of %d; choose a part with option series=N", s.Count, maxArrayPlanes)
+	if s.Count > source.MaxArrayPlanes {
+		return fmt.Errorf("the Zarr has %d planes, more than the limit of %d; choose a part with option series=N", s.Count, source.MaxArrayPlanes)
 	}
 	s.Groups, s.Notices = s.index.Groups, s.index.Notices
 	s.setSeries()
@@ -131,11 +131,11 @@ func (s *arraySource) survey(i int, o Options) error {
 	if err != nil {
 		series.NoAxes = err.Error()
 	}
-	memory := min(o.budget().memory, o.mostForChunk())
-	if o.asksLeast() {
+	memory := min(o.Budget().Memory, o.MostForChunk())
+	if o.AsksLeast() {
 		memory = 0
 	}
-	if level, err := o.level(m.sizes(o), 1); err == nil { // parse reports the error
+	if level, err := o.LevelAmong(m.sizes(o), 1); err == nil { // parse reports the error
 		series.Layers = m.Layers(level, memory)
 	}
 	return nil
@@ -186,24 +186,30 @@ func (s *arraySource) setLayers() {
 	}
 }
 
-func (s *arraySource) arrangement() *Arrangement { return &s.Arrangement }
-
 // seriesOf returns the number of the series that has a plane.
 func (s *arraySource) seriesOf(plane int) int { return sort.SearchInts(s.starts, plane+1) - 1 }
 
-func (s *arraySource) parse(plane int, o Options, bare bool) (*header, error) {
+func (s *arraySource) Open(plane int, o Request) (source.Source, error) {
 	i := s.seriesOf(plane)
 	m, err := s.images[i]()
 	if err != nil {
 		return nil, err
 	}
-	layered := s.index.Series[i].Depths != nil && !o.byPlane && (o.Planes != "" || o.Project != "") // otherwise a job reads one plane
-	o.Page, o.parsed = plane-s.starts[i]+1, zarrPage{m, bare, layered}
-	return s.file.parse(o)
+	own := Options{Request: o, file: s.source()}
+	cache := own.zarrCache()
+	if s.index.Series[i].Depths != nil && s.whole && !o.ByPlane { // other pages are read through layers
+		cache = 0
+	}
+	h, err := m.header(plane-s.starts[i], cache, own)
+	if err != nil {
+		return nil, err
+	}
+	return own.file.Open(h, o)
 }
 
-func (s *arraySource) layer(planes []int, o Options) (*layerReader, error) {
-	h, err := s.parse(planes[0], o, true)
+func (s *arraySource) OpenLayer(planes []int, o Request) (source.Source, error) {
+	o.Bare = true
+	first, err := s.Open(planes[0], o)
 	if err != nil {
 		return nil, err
 	}
@@ -211,14 +217,13 @@ func (s *arraySource) layer(planes []int, o Options) (*layerReader, error) {
 	for k := range pages {
 		pages[k] -= s.starts[i]
 	}
-	m, _ := s.images[i]() // parse has checked both
-	level, _ := o.level(h.levels, h.orientation)
+	h := first.Describe()
+	m, _ := s.images[i]() // Open has checked both
+	level, _ := o.LevelAmong(h.Levels, h.Orientation)
 	p := m.Plane(level, pages[0])
 	if s.index.Series[i].Depths != nil { // otherwise the page is a layer only because other series have some
 		p = m.Layer(level, pages)
 	}
-	p.Deliver(h.step, 0)
-	o.file = s.in
-	b := m.chunks(p, o)
-	return &layerReader{Grid: b.Grid, read: p.ReadAreas, prefetch: b.prefetch, work: b.work, decoded: p.Decoded}, nil
+	p.Deliver(h.Step, 0)
+	return m.decoder(h, p, Options{file: h.File}), nil
 }

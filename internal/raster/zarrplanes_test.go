@@ -14,27 +14,28 @@ import (
 
 	"halorun/internal/codec/samples"
 	"halorun/internal/notice"
+	"halorun/internal/raster/source"
 )
 
 // sourceOf returns the stored planes of a file.
-func sourceOf(t testing.TB, s *linkedFiles, name string, o Options) planeSource {
+func sourceOf(t testing.TB, s *linkedFiles, name string, o Options) source.Planes {
 	t.Helper()
 	f, err := recognise(s.root(name), o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	source, err := f.Reads.stack(f, o)
+	from, err := f.Reads.stack(f, o)
 	if err != nil {
 		t.Fatalf("%s: %v", name, err)
 	}
-	return source
+	return from
 }
 
 // checkLayers reads random areas of random planes of each layer, and compares them with sample.
-func checkLayers(t *testing.T, name string, source planeSource, o Options, sample func(plane, band, y, x int) float64) {
+func checkLayers(t *testing.T, name string, from source.Planes, o Options, sample func(plane, band, y, x int) float64) {
 	t.Helper()
 	rng, members := rand.New(rand.NewPCG(3, 4)), make(map[int][]int)
-	for plane, layer := range source.arrangement().Layer {
+	for plane, layer := range from.Arranged().Layer {
 		if layer > len(members) {
 			t.Fatalf("%s: layer %d comes too early", name, layer)
 		}
@@ -42,16 +43,17 @@ func checkLayers(t *testing.T, name string, source planeSource, o Options, sampl
 	}
 	for i := range 3 * len(members) {
 		planes := slices.Clone(members[i/3])
-		h, err := source.parse(planes[0], o, true)
+		first, err := from.Open(planes[0], o.Request)
 		if err != nil {
 			t.Fatal(err)
 		}
+		h := first.Describe()
 		x, y, width, height := 0, 0, h.Width, h.Height
 		if i%3 > 0 {
 			x, y, planes = rng.IntN(width), rng.IntN(height), planes[rng.IntN(len(planes)):]
 			width, height = 1+rng.IntN(width-x), 1+rng.IntN(height-y)
 		}
-		l, err := source.(layerSource).layer(planes, o)
+		l, err := from.(source.Layers).OpenLayer(planes, o.Request)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -61,17 +63,17 @@ func checkLayers(t *testing.T, name string, source planeSource, o Options, sampl
 				dst[k] = slices.Collect(slices.Chunk(make([]byte, height*rowBytes), rowBytes))
 			}
 		}
-		if err := l.read(x, y, dst); err != nil {
+		if err := l.Read(source.BoxAt(x, y, h.PixelBytes(), dst...)); err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		if all := int64(len(planes) * width * height); i%3 == 0 && l.decoded() != all {
-			t.Errorf("%s: %d pixels were decoded of %d", name, l.decoded(), all)
+		if all := int64(len(planes) * width * height); i%3 == 0 && l.Tally().Decoded != all {
+			t.Errorf("%s: %d pixels were decoded of %d", name, l.Tally().Decoded, all)
 		}
 		want := make([]byte, rowBytes)
 		for k, rows := range dst {
 			for row, got := range rows {
 				for n := range width * h.Channels {
-					h.Type.Set(want, n, sample(planes[k], h.step.Picked[n%h.Channels]-1, y+row, x+n/h.Channels))
+					h.Type.Set(want, n, sample(planes[k], h.Step.Picked[n%h.Channels]-1, y+row, x+n/h.Channels))
 				}
 				if !bytes.Equal(got, want) {
 					t.Fatalf("%s: plane %d of %v, %d×%d at %d,%d: wrong samples", name, planes[k], planes, width, height, x, y)
@@ -87,10 +89,13 @@ func TestLayersOfZarrs(t *testing.T) {
 	layered := 0
 	for _, name := range slices.Sorted(maps.Keys(cases)) {
 		for _, bands := range [][]int{nil, {cases[name].size("c")}} {
-			o := Options{MaxPixels: 1 << 30, Planes: AllPlanes, Bands: bands, Policy: samples.Policy{Depth: samples.KeepDepth}}
-			source := sourceOf(t, s, name, o)
-			checkLayers(t, name, source, o, cases[name].zarrSample)
-			layered += min(1, len(source.arrangement().Layer))
+			o := Options{
+				Request: Request{MaxPixels: 1 << 30, Bands: bands, Policy: samples.Policy{Depth: samples.KeepDepth}},
+				Planes:  AllPlanes,
+			}
+			from := sourceOf(t, s, name, o)
+			checkLayers(t, name, from, o, cases[name].zarrSample)
+			layered += min(1, len(from.Arranged().Layer))
 		}
 	}
 	if n := s.open.Load(); n != 0 || layered < 10 {
@@ -144,10 +149,10 @@ func TestAxesOfArrays(t *testing.T) {
 		}
 		s := arrayFiles(axes, sizes, i%12 >= 6, sample)
 		for _, name := range []string{"a.npy", "a"} {
-			o, title := Options{MaxPixels: 1 << 30, Axes: axes, Policy: samples.Policy{Depth: samples.KeepDepth}}, fmt.Sprint(name, " ", axes, " ", i)
-			source := sourceOf(t, s, name, o)
-			checkLayers(t, title, source, o, sample)
-			o.Page = 1 + rng.IntN(source.arrangement().Count)
+			o, title := Options{Request: Request{MaxPixels: 1 << 30, Axes: axes, Policy: samples.Policy{Depth: samples.KeepDepth}}}, fmt.Sprint(name, " ", axes, " ", i)
+			from := sourceOf(t, s, name, o)
+			checkLayers(t, title, from, o, sample)
+			o.Page = 1 + rng.IntN(from.Arranged().Count)
 			in, got, err := s.read(name, o)
 			if err != nil || in.Width != sizes['x'] || in.Height != sizes['y'] {
 				t.Fatalf("%s: %d×%d, %v", title, in.Width, in.Height, err)
@@ -176,7 +181,7 @@ func TestMessagesAboutAxes(t *testing.T) {
 		for i, axis := range names {
 			sizes[axis] = c.shape[i]
 		}
-		in, _, err := arrayFiles(names, sizes, false, zero).read("a.npy", Options{Axes: c.axes})
+		in, _, err := arrayFiles(names, sizes, false, zero).read("a.npy", Options{Request: Request{Axes: c.axes}})
 		if err != nil {
 			in.Notices = notice.Plain(err.Error())
 		}
@@ -186,7 +191,7 @@ func TestMessagesAboutAxes(t *testing.T) {
 	}
 	s, _ := goldenZarrs(t)
 	for axes, agrees := range map[string]bool{"tczyx": true, "zctyx": false, "zyx": false} {
-		if _, _, err := s.read("ome4", Options{Page: 1, Axes: axes}); agrees != (err == nil) {
+		if _, _, err := s.read("ome4", Options{Request: Request{Axes: axes}, Page: 1}); agrees != (err == nil) {
 			t.Errorf("an OME-Zarr as %s: %v", axes, err)
 		}
 	}
@@ -221,8 +226,8 @@ func TestSeriesOfZarrs(t *testing.T) {
 	for _, image := range []string{"ome4", "ome5"} {
 		s, pages := plateFiles(golden, image), cases[image].size("t")*cases[image].size("z")
 		for name, want := range map[string]string{"p": "A/1/0,A/1/1,B/2/f, in ,A,A/1,B,B/2,", "p/A/1": "0,1, in ,", "s": ",,,, in "} {
-			o := Options{MaxPixels: 1 << 30, Planes: MainPlanes, Policy: samples.Policy{Depth: samples.KeepDepth}}
-			a, got := sourceOf(t, s, name, o).arrangement(), ""
+			o := Options{Request: Request{MaxPixels: 1 << 30, Policy: samples.Policy{Depth: samples.KeepDepth}}, Planes: MainPlanes}
+			a, got := sourceOf(t, s, name, o).Arranged(), ""
 			for _, series := range a.Series {
 				got += series.Path + ","
 			}
@@ -236,7 +241,7 @@ func TestSeriesOfZarrs(t *testing.T) {
 			o.Known = &StackInfo{Arrangement: a}
 			s.opened.Store(0)
 			known := sourceOf(t, s, name, o)
-			if s.opened.Load() > 0 || !reflect.DeepEqual(known.arrangement().Layer, a.Layer) || !bytes.Equal(known.arrangement().Index, a.Index) {
+			if s.opened.Load() > 0 || !reflect.DeepEqual(known.Arranged().Layer, a.Layer) || !bytes.Equal(known.Arranged().Index, a.Index) {
 				t.Errorf("%s of %s differs with its index, or opens %d files", name, image, s.opened.Load())
 			}
 			checkLayers(t, name, known, o, func(plane, band, y, x int) float64 { return cases[image].zarrSample(plane%pages, band, y, x) })
@@ -269,7 +274,7 @@ func FuzzPlate(f *testing.F) {
 	f.Fuzz(func(t *testing.T, i uint8, content []byte) {
 		s := &linkedFiles{files: maps.Clone(whole.files)}
 		s.files[names[i%2]] = content
-		if _, _, err := s.read("p", Options{Planes: MainPlanes, MaxPixels: 1 << 12}); err != nil && strings.Contains(err.Error(), "runtime error") {
+		if _, _, err := s.read("p", Options{Request: Request{MaxPixels: 1 << 12}, Planes: MainPlanes}); err != nil && strings.Contains(err.Error(), "runtime error") {
 			t.Error(err)
 		}
 	})

@@ -8,7 +8,6 @@ import (
 	"io"
 	"io/fs"
 	"iter"
-	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -19,6 +18,7 @@ import (
 	"halorun/internal/lazy"
 	"halorun/internal/notice"
 	"halorun/internal/option"
+	"halorun/internal/raster/source"
 	"halorun/internal/storage"
 	"halorun/kernels/dtype"
 )
@@ -48,7 +48,7 @@ func zarrStore(src *io.SectionReader, asked Options) zarr.Store {
 		if ctx := o.file.Context; ctx != nil && ctx.Err() != nil { // a plate has thousands of files of metadata
 			return zarr.File{}, context.Cause(ctx)
 		}
-		f, err := o.link(name)
+		f, err := o.file.Link(name)
 		if broken, ok := errors.AsType[storage.BrokenLink](err); ok { // it is not missing, so it must not get the fill value
 			err = errors.New(broken.Error())
 		}
@@ -70,24 +70,24 @@ func zarrStore(src *io.SectionReader, asked Options) zarr.Store {
 		return file, nil
 	}
 	var remote *zarr.Distant
-	if root, err := o.file.Stat(); err == nil && o.prefetches("") {
-		remote = &zarr.Distant{Version: root, Expect: func(name string) { o.expect(storage.Expected{Name: name}, nil) }}
+	if root, err := o.file.Stat(); err == nil && o.file.Prefetches("") {
+		remote = &zarr.Distant{Version: root, Expect: func(name string) { o.file.Expect(storage.Expected{Name: name}, nil) }}
 	}
 	list := func(folder string) iter.Seq2[string, error] {
 		return storage.LinksIn(o.file.Context, o.file.Object, folder, describesArray)
 	}
-	return zarr.Store{Root: src, Name: o.name(), Open: open, List: list, Distant: remote, Axes: asked.Axes, KeepsAll: asked.Policy.KeepsAll}
+	return zarr.Store{Root: src, Name: o.file.Name(), Open: open, List: list, Distant: remote, Axes: asked.Axes, KeepsAll: asked.Policy.KeepsAll}
 }
 
-// prefetchZarr implements chunks.prefetch.
+// prefetchZarr implements Decoder.Locate.
 func prefetchZarr(p *zarr.Plane, o Options, area image.Rectangle, v *storage.Prefetch) {
 	for _, needed := range p.Locate(area) {
 		if needed.Ranges == nil {
-			o.expect(storage.Expected{Name: needed.Name, Most: needed.Most, Raw: needed.Raw}, v)
+			o.file.Expect(storage.Expected{Name: needed.Name, Most: needed.Most, Raw: needed.Raw}, v)
 			continue
 		}
 		v.Later(needed.Raw, func(v *storage.Prefetch) {
-			f, err := o.link(needed.Name)
+			f, err := o.file.Link(needed.Name)
 			if err != nil {
 				return // reading reports it
 			}
@@ -98,9 +98,6 @@ func prefetchZarr(p *zarr.Plane, o Options, area image.Rectangle, v *storage.Pre
 		})
 	}
 }
-
-// Chunks says whether a Zarr has any chunk, and under which kind of name.
-type Chunks = zarr.Found
 
 // zarrCacheBytes is the most memory for chunks that have several pages.
 const zarrCacheBytes = 256 << 20
@@ -129,40 +126,29 @@ func (m *zarrImage) title() string {
 	return "Zarr"
 }
 
-// zarrPage is Options.parsed for a Zarr.
-type zarrPage struct {
-	*zarrImage
-	bare    bool // as for planeSource.parse
-	layered bool // other pages are read through layers, so no chunk is kept for them
-}
-
-func parseZarr(src *io.SectionReader, o Options) (*header, error) {
-	m, ok := o.parsed.(zarrPage)
-	if !ok {
-		first, err := zarrStore(src, o).First()
-		if err != nil {
-			return nil, err
-		}
-		m.zarrImage = newZarrImage(first, o.Level)
+func parseZarr(src *io.SectionReader, o Options) (*source.Header, error) {
+	first, err := zarrStore(src, o).First()
+	if err != nil {
+		return nil, err
 	}
-	return m.header(o)
-}
-
-// header describes Options.Page.
-func (m zarrPage) header(o Options) (*header, error) {
+	m := newZarrImage(first, o.Level)
 	switch pages := m.Pages(); {
 	case o.Page == 0 && pages > 1:
 		return nil, &PagesError{Pages: pages, Format: m.title()}
 	case o.Page > pages:
 		return nil, option.Errorf("page", " %d: the %s has the pages 1 to %d", o.Page, m.title(), pages)
 	}
-	h := &header{orientation: 1, parsed: m, levels: m.sizes(o), damage: func() (none Damage) { return none }}
-	level, err := o.level(h.levels, h.orientation)
+	return m.header(max(1, o.Page)-1, o.zarrCache(), o)
+}
+
+// header describes a page, from 0. cache is the memory for chunks that have other pages, too.
+func (m *zarrImage) header(page int, cache int64, o Options) (*source.Header, error) {
+	h := &source.Header{Orientation: 1, Levels: m.sizes(o)}
+	level, err := o.LevelAmong(h.Levels, h.Orientation)
 	if err != nil {
 		return nil, err
 	}
 	found := m.Search(level, o.listZarr, o.Chunks)
-	page := max(1, o.Page) - 1
 	p := m.Plane(level, page)
 	h.Info = Info{
 		Image:  metadata.Image{Width: p.Width, Height: p.Height, Meta: m.first},
@@ -175,7 +161,7 @@ func (m zarrPage) header(o Options) (*header, error) {
 	if o.Chunks == zarr.Unsearched && o.Policy.Depth != samples.StoredValue { // later openings save the request
 		h.Notices.Add(zarr.LabelsNotices(m.labels())...)
 	}
-	if o.Level > 0 || page > 0 && !m.bare {
+	if o.Level > 0 || page > 0 && !o.Bare {
 		h.Meta = m.Metadata(max(0, o.Level), page)
 	}
 	switch {
@@ -188,57 +174,56 @@ func (m zarrPage) header(o Options) (*header, error) {
 	case found == zarr.NestedChunk && m.Plain:
 		h.Corrections = append(h.Corrections, "nested chunks of Zarr")
 	}
-	h.stored, h.downsample = m.layout(p), p.Downsample
-	if o.Level == AutoLevel {
-		h.Full = h.levels[0]
+	h.Stored, h.Downsample = m.layout(p), p.Downsample
+	if o.Level == source.AutoLevel {
+		h.Full = h.Levels[0]
 	}
 	if at, ok := p.Contiguous(); ok {
 		rowBytes := p.Width * m.Bands * m.Size
-		h.stored.Planar = false
-		h.setPlace(rowBytes, func(y int) int64 { return at + int64(y)*int64(rowBytes) })
+		h.Stored.Planar = false
+		h.SetPlace(rowBytes, func(y int) int64 { return at + int64(y)*int64(rowBytes) })
 		return h, nil
 	}
-	h.deliver = func(s *samples.Step) error {
-		cache := o.zarrCache()
-		if m.layered || o.asksLeast() {
+	h.Deliver = func(s *samples.Step) (source.Source, error) {
+		if o.AsksLeast() {
 			cache = 0
 		}
 		p.Deliver(s, int(cache))
 		each, shared := p.Memory()
-		h.setChunks(m.chunks(p, o))
-		h.takes.memory, h.decoded = h.takes.memory+shared, p.Decoded
-		if most := o.mostForChunk(); each > most {
-			return fmt.Errorf("decoding a chunk of this Zarr takes %s of memory, more than the limit of %s; raise option memory, or save the array with smaller chunks",
-				mebibytes(each, true), mebibytes(most, false))
+		d := m.decoder(h, p, o)
+		d.Cost.Memory.Full += shared
+		if most := o.MostForChunk(); each > most {
+			return nil, fmt.Errorf("decoding a chunk of this Zarr takes %s of memory, more than the limit of %s; raise option memory, or save the array with smaller chunks",
+				source.Mebibytes(each, true), source.Mebibytes(most, false))
 		}
-		return nil
+		return d, nil
 	}
 	return h, nil
 }
 
 // zarrCache returns the memory for chunks that have several pages.
-func (o Options) zarrCache() int64 { return min(o.budget().memory/4, zarrCacheBytes) }
+func (o Options) zarrCache() int64 { return min(o.Budget().Memory/4, zarrCacheBytes) }
 
-// asksLeast reports whether the caller wants to know the least memory, and sets the limit later.
-func (o Options) asksLeast() bool { return o.Memory == math.MaxInt64 }
-
-// chunks returns the access to a plane that has its step.
-func (m *zarrImage) chunks(p *zarr.Plane, o Options) *chunks {
-	b := &chunks{read: p.ReadArea, packed: p.Compression != "none"}
-	b.stored = func() ([]image.Rectangle, bool) { return p.Stored(o.listChunks) }
-	b.work, _ = p.Memory()
-	b.Width, b.Height = p.Block()
+// decoder returns the source of a plane or layer that has its step.
+func (m *zarrImage) decoder(h *source.Header, p *zarr.Plane, o Options) *source.Decoder {
+	c := source.Chunks{Packed: p.Compression != "none"}
+	c.Occupied = func() ([]image.Rectangle, bool) { return p.Stored(o.listChunks) }
+	c.Work, _ = p.Memory()
+	c.Width, c.Height = p.Block()
+	var locate func(image.Rectangle, *storage.Prefetch)
 	switch {
 	case m.npy && storage.TakesPrefetch(o.file.Object):
-		b.prefetch = func(area image.Rectangle, v *storage.Prefetch) { prefetchNPY(p, o, area, v) }
-	case !m.npy && o.prefetches(""):
-		b.Width, b.Height = p.Joined()
-		b.prefetch = func(area image.Rectangle, v *storage.Prefetch) { prefetchZarr(p, o, area, v) }
+		locate = func(area image.Rectangle, v *storage.Prefetch) { prefetchNPY(p, o, area, v) }
+	case !m.npy && o.file.Prefetches(""):
+		c.Width, c.Height = p.Joined()
+		locate = func(area image.Rectangle, v *storage.Prefetch) { prefetchZarr(p, o, area, v) }
 	}
-	return b
+	d := h.Decoder(c, func(b source.Box) error { return p.ReadAreas(b.Min.X, b.Min.Y, b.Planes) })
+	d.Locate, d.Decoded = locate, p.Decoded
+	return d
 }
 
-// sizes returns header.levels. Those with fewer planes count only if the options name a level.
+// sizes returns Header.Levels. Those with fewer planes count only if the options name a level.
 func (m *zarrImage) sizes(o Options) (levels [][2]int) {
 	for _, l := range m.Levels {
 		if l.Depth < m.Levels[0].Depth && o.Level <= 0 {
@@ -271,7 +256,7 @@ func (m *zarrImage) layout(p *zarr.Plane) samples.Layout {
 }
 
 func describeZarr(src *io.SectionReader, d *Description) error {
-	store := zarrStore(src, Options{Axes: d.named})
+	store := zarrStore(src, Options{Request: Request{Axes: d.named}})
 	contents, err := store.Contents()
 	if err != nil {
 		return err
@@ -303,5 +288,5 @@ func (d *Description) setArray(m *zarr.Image) {
 	}
 	d.LabelFolders = m.LabelFolders
 	d.Axes = slices.DeleteFunc(slices.Clone(m.Axes), func(a zarr.Axis) bool { return a.Size == 1 })
-	d.Samples = Samples{Type: m.Name, Bands: m.Bands, Alpha: m.Alpha, Planar: m.Bands > 1 && !m.Plane(0, 0).Interleaved}
+	d.Samples = source.Samples{Type: m.Name, Bands: m.Bands, Alpha: m.Alpha, Planar: m.Bands > 1 && !m.Plane(0, 0).Interleaved}
 }

@@ -23,6 +23,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
+	"halorun/internal/raster/view"
 	"halorun/internal/storage"
 	"halorun/kernels/dtype"
 )
@@ -146,7 +147,7 @@ func TestZarrsOfOtherPrograms(t *testing.T) {
 			t.Errorf("%s: %d pages, %v", name, pages, err)
 		}
 		for i := range 3 * pages {
-			o := Options{MaxPixels: 1 << 30, Page: i/3 + 1, Policy: samples.Policy{Depth: samples.KeepDepth}}
+			o := Options{Request: Request{MaxPixels: 1 << 30, Policy: samples.Policy{Depth: samples.KeepDepth}}, Page: i/3 + 1}
 			bands, x, y, width, height := rng.Perm(c.size("c")), 0, 0, c.size("x"), c.size("y")
 			slices.Sort(bands)
 			if i%3 > 0 {
@@ -220,7 +221,7 @@ func TestZarrLevelsAndMetadata(t *testing.T) {
 	s.files["series/.zattrs"] = []byte(`{"bioformats2raw.layout": 3}`)
 	c := cases["ome4"]
 	for _, name := range []string{"ome4", "ome5", "series"} {
-		in, got, err := s.read(name, Options{Page: 5, Level: 1})
+		in, got, err := s.read(name, Options{Request: Request{Level: 1}, Page: 5})
 		if err != nil || in.Width != 9 || in.Height != 6 || in.Type.At(got, 2*(5*9+8)+1) != c.zarrSample(4, 1, 10, 16) {
 			t.Fatalf("%s: level 1 is wrong: %v", name, err)
 		}
@@ -251,7 +252,7 @@ func TestZarrLevelsAndMetadata(t *testing.T) {
 func TestZarrProjection(t *testing.T) {
 	t.Parallel()
 	s, cases := goldenZarrs(t)
-	r, err := Open(s.root("ome5"), "", Options{MaxPixels: 1 << 20, Project: ProjectMax, Page: 2})
+	r, err := Open(s.root("ome5"), "", Options{Request: Request{MaxPixels: 1 << 20, Project: view.ProjectMax}, Page: 2})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -332,7 +333,7 @@ func TestRefusedZarrs(t *testing.T) {
 		"B/3/0":       group(`{"plate": {"wells": [{"path": "B/3"}]}}`),
 		"multiscales": group(`{}`),
 	} {
-		_, _, err := s.read("a", Options{Memory: 1 << 28})
+		_, _, err := s.read("a", Options{Request: Request{Memory: 1 << 28}})
 		if err == nil || !strings.Contains(err.Error(), fact) || s.opened.Load() > 1 {
 			t.Errorf("%s: %v, after opening %d files", fact, err, s.opened.Load())
 		}
@@ -358,7 +359,7 @@ func TestZarrRoundTrip(t *testing.T) {
 	} {
 		o.Format, o.Width, o.Height, o.Block = []string{"ome-zarr", "ome-zarr-0.4"}[i%2], 37, 21, 16
 		s, want := writtenFiles(t, o)
-		in, got, err := s.read("a", Options{Alpha: AlphaKeep, Nodata: NodataFile})
+		in, got, err := s.read("a", Options{Request: Request{Alpha: AlphaKeep, Nodata: NodataFile}})
 		if err != nil || !bytes.Equal(got, want) || in.Alpha != o.Alpha || in.Nodata != o.Nodata || in.Type != o.Type || i < 3 && in.Meta.EXIF != nil {
 			t.Errorf("case %d was read as %+v, %v", i, in, err)
 		}
@@ -377,7 +378,7 @@ func FuzzZarr(f *testing.F) {
 		s := &linkedFiles{files: maps.Clone(golden.files)}
 		s.files[file] = content
 		name, _, _ := strings.Cut(file, "/")
-		if _, _, err := s.read(name, Options{Page: 1, Bands: []int{1}, MaxPixels: 1 << 12, Memory: 1 << 22}); err != nil && strings.Contains(err.Error(), "runtime error") {
+		if _, _, err := s.read(name, Options{Request: Request{Bands: []int{1}, MaxPixels: 1 << 12, Memory: 1 << 22}, Page: 1}); err != nil && strings.Contains(err.Error(), "runtime error") {
 			t.Error(err)
 		}
 	})

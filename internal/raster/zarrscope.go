@@ -28,7 +28,7 @@ func (s *Scope) addZarr(root *io.SectionReader, folder string) error {
 	}
 	add := func(to, links []string) []string {
 		for _, link := range links {
-			if _, err := storage.Resolve(linksOf(root).name(), link); err == nil {
+			if _, err := storage.Resolve(linksOf(root).file.Name(), link); err == nil {
 				to = append(to, folder+link)
 			}
 		}

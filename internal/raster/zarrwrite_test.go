@@ -39,7 +39,7 @@ func TestZarrKeepsSamples(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		r, err := Open(in, "", Options{MaxPixels: 1 << 20, Depth: DepthKeep, Nodata: NodataFile})
+		r, err := Open(in, "", Options{Request: Request{MaxPixels: 1 << 20, Depth: DepthKeep, Nodata: NodataFile}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -88,7 +88,7 @@ func TestZarrChannelsReachTIFFs(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		r, err := Open(in, "", Options{MaxPixels: 25, Depth: DepthKeep})
+		r, err := Open(in, "", Options{Request: Request{MaxPixels: 25, Depth: DepthKeep}})
 		if err != nil {
 			t.Fatal(err)
 		}

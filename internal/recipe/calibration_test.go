@@ -17,7 +17,7 @@ import (
 
 // openSized opens a picture for a job with option pixel-size.
 func openSized(t *testing.T, path, size, format string, ops ...string) (recipe.Recipe, *raster.Reader, error) {
-	r := recipe.Recipe{Ops: ops, Format: format, Read: raster.Options{MaxPixels: 1 << 20}}
+	r := recipe.Recipe{Ops: ops, Format: format, Read: raster.Options{Request: raster.Request{MaxPixels: 1 << 20}}}
 	must(t, recipe.SettingNamed("pixel-size").Parse(&r, size))
 	f, err := local.OpenInput(t.Context(), path)
 	must(t, err)

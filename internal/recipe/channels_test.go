@@ -58,7 +58,7 @@ func omeWith(order string, depth int, names ...string) string {
 
 // openWith opens a picture for settings of the form NAME=VALUE, separated by spaces.
 func openWith(t *testing.T, path, settings string, ops ...string) (recipe.Recipe, *raster.Reader, error) {
-	r := recipe.Recipe{Ops: ops, Format: "npy", Read: raster.Options{MaxPixels: 1 << 20}}
+	r := recipe.Recipe{Ops: ops, Format: "npy", Read: raster.Options{Request: raster.Request{MaxPixels: 1 << 20}}}
 	for setting := range strings.FieldsSeq(settings) {
 		name, value, _ := strings.Cut(setting, "=")
 		if err := recipe.SettingNamed(name).Parse(&r, value); err != nil {

@@ -66,7 +66,7 @@ func must(t *testing.T, err error) {
 
 // keepingAll opens a picture for a job with option keep-all. The error is that of Describe.
 func keepingAll(t *testing.T, path, format string, ops ...string) (*recipe.Picture, *raster.Reader, error) {
-	r := recipe.Recipe{Ops: ops, Format: format, KeepAll: "true", Read: raster.Options{MaxPixels: 1 << 20}}
+	r := recipe.Recipe{Ops: ops, Format: format, KeepAll: "true", Read: raster.Options{Request: raster.Request{MaxPixels: 1 << 20}}}
 	f, err := local.OpenInput(t.Context(), path)
 	must(t, err)
 	in, err := raster.Open(f, path, r.Reading())
@@ -295,7 +295,7 @@ func TestLossesHaveOneLine(t *testing.T) {
 	}
 	path := write(t, o, func(put func(int, [][]byte) error) error { return put(0, [][]byte{{1, 2, 3, 4}}) })
 	for format, want := range map[string]string{"tiff": "16 bits.*alpha.*missing samples.*keep-all", "jpeg": ""} {
-		r := recipe.Recipe{Ops: []string{"blur"}, Format: format, Read: raster.Options{MaxPixels: 1}}
+		r := recipe.Recipe{Ops: []string{"blur"}, Format: format, Read: raster.Options{Request: raster.Request{MaxPixels: 1}}}
 		f, err := local.OpenInput(t.Context(), path)
 		must(t, err)
 		in, err := raster.Open(f, path, r.Reading())

@@ -10,6 +10,7 @@ import (
 	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/raster"
+	"halorun/internal/raster/source"
 	"halorun/internal/scratch"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
@@ -189,7 +190,7 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 }
 
 // surveying returns the stages that measure the result of a stage. j may be nil.
-func surveying(s kernels.Stage, j *raster.Joined) []kernels.Stage {
+func surveying(s kernels.Stage, j *source.Joined) []kernels.Stage {
 	stages := kernels.SurveyStages(s.Out, s.OutPixel)
 	if j != nil {
 		stages = kernels.SurveyGroups(s.Out, s.OutPixel, j.Channels, j.Rows())

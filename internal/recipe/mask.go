@@ -285,9 +285,9 @@ func (b Blocks) Plus(other Blocks) Blocks {
 }
 
 // Sparse returns what the planes of a Strip need of its numbers.
-func (s *Stack) Sparse(in *raster.Stack, strip *raster.Numbering) kernels.Sparse {
+func (s *Stack) Sparse(strip *raster.Numbering) kernels.Sparse {
 	if s.Volumes != nil {
-		return s.sparseOfVolumes(in, strip)
+		return s.sparseOfVolumes(strip)
 	}
 	needsAll := func(p *Picture) bool { return p.HasTable() || p.InOrder().Stages[0].Input() == nil }
 	pictures := s.masked
@@ -297,5 +297,5 @@ func (s *Stack) Sparse(in *raster.Stack, strip *raster.Numbering) kernels.Sparse
 	if slices.ContainsFunc(pictures, needsAll) {
 		return nil
 	}
-	return in.Sparse(strip, func(plane int) kernels.Sparse { return s.Plane(plane).InOrder().Stages[0].Input() })
+	return strip.Sparse(func(plane int) kernels.Sparse { return s.Plane(plane).InOrder().Stages[0].Input() })
 }

@@ -58,7 +58,7 @@ type maskedRun struct {
 // runMasked runs a job on a picture. mask may be "".
 func runMasked(t *testing.T, path, mask string, ops ...string) (run maskedRun) {
 	t.Helper()
-	r := recipe.Recipe{Ops: ops, Format: "npy", Read: raster.Options{MaxPixels: 1 << 24}}
+	r := recipe.Recipe{Ops: ops, Format: "npy", Read: raster.Options{Request: raster.Request{MaxPixels: 1 << 24}}}
 	if mask != "" {
 		r.Read.With = []raster.With{{Name: raster.MaskName, File: mask, Shown: "m"}}
 	}

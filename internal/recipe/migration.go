@@ -56,7 +56,10 @@ func (s *Stack) openPageFile(ctx context.Context, plane int) *raster.Reader {
 		return nil
 	}
 	// Bands that are named arrive as they are stored, also alpha and the indexes of a palette.
-	o := raster.Options{MaxPixels: math.MaxInt64, Depth: raster.DepthKeep, Strip: true, Policy: samples.Policy{Depth: samples.StoredValue}}
+	o := raster.Options{
+		Request: raster.Request{MaxPixels: math.MaxInt64, Depth: raster.DepthKeep, Policy: samples.Policy{Depth: samples.StoredValue}},
+		Strip:   true,
+	}
 	for band := range p.Output.Channels {
 		o.Bands = append(o.Bands, band+1)
 	}

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"halorun/internal/raster"
+	"halorun/internal/raster/source"
 	"halorun/kernels"
 )
 
@@ -26,7 +27,7 @@ func (r Recipe) Reading() raster.Options {
 	// The stages, and so the checkpoints, must suit any number of ranks.
 	o.Apart = o.Apart && chain.UserCode() == nil
 	o.Units, o.Voxels = chain.Units(), r.BlockZ > 0
-	if o.Level != raster.AutoLevel && !r.levelsSuffice() {
+	if o.Level != source.AutoLevel && !r.levelsSuffice() {
 		o.Units.Leading = 0
 	}
 	r.suitFirst(&o, chain[:min(1, len(chain))])

@@ -150,7 +150,7 @@ func (s *Stack) feed(f *Feed, plane int, runs []kernels.Rows, yield func(regions
 func (s *Stack) decode(f *Feed, plane int, reads []kernels.Rows) (done func()) {
 	strip, p := s.stripOf(plane), s.Plane(plane)
 	cache, closePlanes := f.Planes.Cache(strip, Spans(reads), p.Columns, cmp.Or(f.Memory, 2*p.Least+mostHeld))
-	cache.Only(s.Sparse(f.Planes, strip))
+	cache.Only(s.Sparse(strip))
 	f.Tall, f.skipped = cache.Ranger(Spans(rowset.Union(reads))), nil
 	return func() {
 		f.Tall = nil

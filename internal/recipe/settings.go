@@ -12,6 +12,7 @@ import (
 	"halorun/internal/colour"
 	"halorun/internal/option"
 	"halorun/internal/raster"
+	"halorun/internal/raster/view"
 	"halorun/kernels"
 )
 
@@ -158,9 +159,9 @@ func levelText(r *Recipe) string {
 
 func parseWithFilter(s string) (string, error) {
 	switch s {
-	case raster.FilterNearest:
+	case view.FilterNearest:
 		return "", nil
-	case raster.FilterLinear, raster.FilterArea:
+	case view.FilterLinear, view.FilterArea:
 		return s, nil
 	}
 	return "", option.Errorf("with-filter", " %.20q: use nearest, linear or area", s)

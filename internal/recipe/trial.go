@@ -11,6 +11,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/raster"
+	"halorun/internal/raster/source"
 	"halorun/internal/rowbuf"
 	"halorun/internal/worker"
 	"halorun/internal/worker/grid"
@@ -154,7 +155,7 @@ func (r Recipe) trialPlane(s *raster.StackInfo, kind Kind) int {
 			return plane
 		}
 	}
-	return s.Forms[slices.IndexFunc(s.Forms, func(f raster.Form) bool { return kindOf(f.Info) == kind })].Plane
+	return s.Forms[slices.IndexFunc(s.Forms, func(f source.Form) bool { return kindOf(f.Info) == kind })].Plane
 }
 
 // tried is the plane of INPUT on which trial calls are made.

@@ -38,7 +38,7 @@ func TestNoticeAboutScales(t *testing.T) {
 func TestUnscaledResultKeepsOnlyUnits(t *testing.T) {
 	path := scaledScene(t)
 	for _, format := range []string{"tiff", "cog", "ome-zarr"} {
-		r := recipe.Recipe{Format: format, Read: raster.Options{MaxPixels: 1 << 20, Unscale: true, Bands: []int{5}}}
+		r := recipe.Recipe{Format: format, Read: raster.Options{Request: raster.Request{MaxPixels: 1 << 20, Unscale: true, Bands: []int{5}}}}
 		f, err := local.OpenInput(t.Context(), path)
 		must(t, err)
 		in, err := raster.Open(f, path, r.Reading())

@@ -96,7 +96,7 @@ func (s *Stack) blocksOfVolumes() (all Blocks) {
 
 // sparseOfVolumes is Sparse for a chain that works along z. If a step along z comes before the code, all columns are
 // needed; rows of blocks that are left out are still not read.
-func (s *Stack) sparseOfVolumes(in *raster.Stack, strip *raster.Numbering) kernels.Sparse {
+func (s *Stack) sparseOfVolumes(strip *raster.Numbering) kernels.Sparse {
 	if s.masked == nil {
 		return nil
 	}
@@ -116,7 +116,7 @@ func (s *Stack) sparseOfVolumes(in *raster.Stack, strip *raster.Numbering) kerne
 			return nil
 		}
 	}
-	return in.Sparse(strip, func(plane int) kernels.Sparse { return needed[plane] })
+	return strip.Sparse(func(plane int) kernels.Sparse { return needed[plane] })
 }
 
 // findNeeded sets for each plane of a volume what the blocks of its first pass need of it, with their halos.

@@ -69,7 +69,7 @@ func TestPixelSizeChoosesTheLevel(t *testing.T) {
 		{"resize:pixel=2um,filter=nearest-exact", "strip", "false", 301, 75},
 		{"crop:width=200 resize:pixel=2um", "strip", "false", 301, 50},
 	} {
-		r := recipe.Recipe{Ops: strings.Fields(c.ops), Format: "tiff", Read: raster.Options{MaxPixels: 1 << 20}}
+		r := recipe.Recipe{Ops: strings.Fields(c.ops), Format: "tiff", Read: raster.Options{Request: raster.Request{MaxPixels: 1 << 20}}}
 		must(t, recipe.SettingNamed(c.setting).Parse(&r, c.value))
 		f, err := local.OpenInput(t.Context(), path)
 		must(t, err)

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"halorun/internal/raster"
+	"halorun/internal/raster/view"
 	"halorun/internal/storage"
 	"halorun/internal/storage/remote/remotetest"
 	"halorun/internal/testfacts"
@@ -181,7 +182,7 @@ func TestResumeWithPartners(t *testing.T) {
 	if _, _, err := a.one(in, q, p, resume); !errors.As(err, new(*job.Changed)) {
 		t.Errorf("swapped partners: %v", err)
 	}
-	if _, _, err := a.one(in, p, q, func(o *job.Options) { o.Checkpoint.Resume, o.Read.WithFilter = true, raster.FilterArea }); !errors.As(err, new(*job.Changed)) {
+	if _, _, err := a.one(in, p, q, func(o *job.Options) { o.Checkpoint.Resume, o.Read.WithFilter = true, view.FilterArea }); !errors.As(err, new(*job.Changed)) {
 		t.Errorf("another filter: %v", err)
 	}
 	a.rewrite("p.pgm", func() { a.addGrey("p.pgm", 200, 4) })

@@ -50,7 +50,7 @@ var key = []byte("a key for all ranks of the test.")
 // alone runs a job for one picture on one rank and returns its output.
 func alone(t testing.TB, in, format string, ops []string) []byte {
 	t.Helper()
-	return aloneWith(t, in, recipe.Recipe{Ops: ops, Format: format, Quality: 90, Read: raster.Options{MaxPixels: 1 << 30}})
+	return aloneWith(t, in, recipe.Recipe{Ops: ops, Format: format, Quality: 90, Read: raster.Options{Request: raster.Request{MaxPixels: 1 << 30}}})
 }
 
 func aloneWith(t testing.TB, in string, r recipe.Recipe) []byte {
@@ -267,7 +267,7 @@ func TestOwnTasks(t *testing.T) {
 			p.outputs[name] = alone(t, in, "ppm", p.ops)
 			continue
 		}
-		p.tasks[name] = &recipe.Recipe{Read: raster.Options{MaxPixels: 1 << 30}, Ops: ops, Quality: 90}
+		p.tasks[name] = &recipe.Recipe{Read: raster.Options{Request: raster.Request{MaxPixels: 1 << 30}}, Ops: ops, Quality: 90}
 		p.outputs[name] = alone(t, in, "ppm", ops)
 	}
 	for _, large := range []int64{folder.DefaultLarge, 1000} {

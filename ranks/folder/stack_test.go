@@ -39,7 +39,10 @@ func TestStacks(t *testing.T) {
 		if err := os.WriteFile(in, pages(count, 300), 0o666); err != nil {
 			t.Fatal(err)
 		}
-		r := recipe.Recipe{Ops: []string{"trim", "otsu"}, Format: "tiff", Read: raster.Options{MaxPixels: 1 << 30, Planes: raster.AllPlanes}}
+		r := recipe.Recipe{Ops: []string{"trim", "otsu"}, Format: "tiff", Read: raster.Options{
+			Request: raster.Request{MaxPixels: 1 << 30},
+			Planes:  raster.AllPlanes,
+		}}
 		p.tasks[name], p.outputs[name] = &r, aloneWith(t, in, r)
 	}
 	for _, large := range []int64{folder.DefaultLarge, 200_000} {

@@ -15,6 +15,7 @@ import (
 
 	"halorun/internal/option"
 	"halorun/internal/raster"
+	"halorun/internal/raster/source"
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
@@ -120,7 +121,7 @@ func (o *order) formats(f storage.File) (from, to string, err error) {
 
 // refusal returns the problem for an error in describing the file at path.
 func (o *order) refusal(err error, path, name string) error {
-	if wrong := new(option.Error); errors.As(err, new(*raster.SizeError)) || errors.As(err, &wrong) && wrong.Name == "max-pixels" {
+	if wrong := new(option.Error); errors.As(err, new(*source.SizeError)) || errors.As(err, &wrong) && wrong.Name == "max-pixels" {
 		return tooManyPixels(name, o.Read.MaxPixels)
 	}
 	if errors.Is(err, raster.ErrForms) {

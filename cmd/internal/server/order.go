@@ -33,7 +33,7 @@ func (o *order) recipe() recipe.Recipe {
 
 // parseOrder reads the parameters of a request. They are named like the flags of 'halorun run'.
 func parseOrder(v url.Values, limits Limits) (o order, err error) {
-	o.Recipe = recipe.Recipe{Ops: []string{}, Quality: raster.DefaultQuality, Read: raster.Options{MaxPixels: limits.Pixels}}
+	o.Recipe = recipe.Recipe{Ops: []string{}, Quality: raster.DefaultQuality, Read: raster.Options{Request: raster.Request{MaxPixels: limits.Pixels}}}
 	for name, values := range v {
 		if len(values) > 1 && name != "op" {
 			return o, repeatedParameter(name, values)

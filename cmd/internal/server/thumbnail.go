@@ -12,6 +12,7 @@ import (
 
 	"halorun/internal/colour"
 	"halorun/internal/raster"
+	"halorun/internal/raster/source"
 	"halorun/internal/recipe"
 	"halorun/kernels/dtype"
 )
@@ -49,7 +50,10 @@ func (s *Server) resultThumbnail(w http.ResponseWriter, r *http.Request) error {
 	}
 	p := j.Pictures[i]
 	w.Header().Set("Cache-Control", unchanging)
-	return s.thumbnail(w, r, s.Store.Result(p.End.Result), p.Name, recipe.Recipe{Read: raster.Options{Page: 1, Axes: p.End.Axes}, KeepAll: "true"})
+	return s.thumbnail(w, r, s.Store.Result(p.End.Result), p.Name, recipe.Recipe{Read: raster.Options{
+		Request: raster.Request{Axes: p.End.Axes},
+		Page:    1,
+	}, KeepAll: "true"})
 }
 
 // thumbnail answers with a small copy of the picture at path. small chooses its page and samples.
@@ -62,7 +66,7 @@ func (s *Server) thumbnail(w http.ResponseWriter, r *http.Request, path, name st
 	defer release()
 	read := &small.Read
 	read.MaxPixels, read.Strip, read.Background = s.Limits.Pixels, true, &colour.RGB{255, 255, 255}
-	read.Level = raster.AutoLevel
+	read.Level = source.AutoLevel
 	if small.Read, err = forScreen(r.Context(), path, name, small); err != nil {
 		return err
 	}

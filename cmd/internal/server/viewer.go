@@ -17,6 +17,7 @@ import (
 	"halorun/cmd/internal/server/tiles"
 	"halorun/internal/codec/metadata"
 	"halorun/internal/raster"
+	"halorun/internal/raster/source"
 	"halorun/internal/scratch"
 )
 
@@ -121,7 +122,7 @@ func (v *Viewer) parseLook(r *http.Request) (look tiles.Look, err error) {
 	for text := range strings.SplitSeq(query.Get("bands"), ",") {
 		band := []int{0} // dark
 		if text != "0" && err == nil && query.Get("bands") != "" {
-			band, err = raster.ParseBands(text)
+			band, err = source.ParseBands(text)
 		}
 		if text != "" {
 			look.Bands = append(look.Bands, band...)

@@ -17,7 +17,7 @@ func TestViewerAnswers(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	p, err := tiles.Open(t.Context(), tiles.Config{File: f.Object, Name: "/secret/camera.png", Read: raster.Options{MaxPixels: 1 << 20}, Memory: 64 << 20, Scratch: scratch.InMemory})
+	p, err := tiles.Open(t.Context(), tiles.Config{File: f.Object, Name: "/secret/camera.png", Read: raster.Options{Request: raster.Request{MaxPixels: 1 << 20}}, Memory: 64 << 20, Scratch: scratch.InMemory})
 	if err != nil {
 		t.Fatal(err)
 	}

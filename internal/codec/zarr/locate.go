@@ -42,7 +42,7 @@ func (p *Plane) Joined() (width, height int) {
 // mostLocated limits the work for an area of tiny chunks.
 const mostLocated = 1 << 14
 
-// Locate returns the files that ReadArea needs for an area, apart from chunks that are kept. It reads nothing.
+// Locate returns the files that ReadAreas needs for an area, apart from chunks that are kept. It reads nothing.
 func (p *Plane) Locate(area image.Rectangle) (needed []Needed) {
 	m, c, count := p.image, p.files, 0
 	parts, chunk := map[string][]part{}, slices.Clone(p.chunkAt)

@@ -143,7 +143,7 @@ func (p *Plane) inPlace() bool {
 	return p.x.stride == p.valueBytes() && (p.pages < 2*len(p.offsets) || len(p.groups) == 1)
 }
 
-// Memory returns about how many bytes a call of ReadArea takes, and how many all calls share.
+// Memory returns about how many bytes a call of ReadAreas takes, and how many all calls share.
 func (p *Plane) Memory() (each, shared int64) {
 	width, height := p.Block()
 	largest, kept := 0, 0
@@ -199,10 +199,8 @@ func (v *view) page(i int) []byte {
 
 var readings = sync.Pool{New: func() any { return new(reading) }}
 
-// ReadArea reads the area whose top left pixel is at x and y. The rows of dst have the same length.
-func (p *Plane) ReadArea(x, y int, dst [][]byte) error { return p.ReadAreas(x, y, [][][]byte{dst}) }
-
-// ReadAreas is ReadArea for each page. The rows of a page that is not wanted are nil.
+// ReadAreas reads the area whose top left pixel is at x and y, with rows for each page. Those of a page that is not
+// wanted are nil.
 func (p *Plane) ReadAreas(x, y int, dst [][][]byte) error {
 	wanted := slices.IndexFunc(dst, func(rows [][]byte) bool { return len(rows) > 0 })
 	if wanted < 0 {

@@ -12,21 +12,6 @@ import (
 // Span is the rows or columns from Lo to Hi-1.
 type Span = struct{ Lo, Hi int }
 
-// Grid says where the chunks of a picture lie. The zero value means that there are none.
-type Grid struct {
-	Width, Height int // of a chunk
-	Left, Top     int // how far the first chunks reach out of the picture
-}
-
-// Any reports whether there are chunks.
-func (g Grid) Any() bool { return g.Height > 0 }
-
-// Around extends rows to whole chunk rows, which may reach out of the picture.
-func (g Grid) Around(rows Span) Span {
-	h := max(1, g.Height)
-	return Span{rows.Lo - (rows.Lo+g.Top)%h, rows.Hi + (h-(rows.Hi+g.Top)%h)%h}
-}
-
 // Source describes the pixels that a Cache decodes.
 type Source struct {
 	Grid

@@ -142,7 +142,7 @@ func readPicture(f storage.File, err error) error {
 	if err != nil {
 		return err
 	}
-	r, err := raster.Open(f, "", raster.Options{MaxPixels: math.MaxInt64, Chunks: zarr.Chunk})
+	r, err := raster.Open(f, "", raster.Options{Request: raster.Request{MaxPixels: math.MaxInt64, Chunks: zarr.Chunk}})
 	if err != nil {
 		f.Close()
 		return err

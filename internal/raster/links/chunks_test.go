@@ -24,7 +24,7 @@ func readRow(f storage.File, err error) (raster.Info, []byte, error) {
 	if err != nil {
 		return raster.Info{}, nil, err
 	}
-	r, err := raster.Open(f, "", raster.Options{MaxPixels: math.MaxInt64})
+	r, err := raster.Open(f, "", raster.Options{Request: raster.Request{MaxPixels: math.MaxInt64}})
 	if err != nil {
 		f.Close()
 		return raster.Info{}, nil, err

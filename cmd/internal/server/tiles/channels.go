@@ -37,7 +37,7 @@ func (p *Picture) findChannels(planes metadata.Planes) {
 
 // channelsOf returns the channels of a page, or nil if it cannot be read.
 func (p *Picture) channelsOf(page int) []metadata.Channel {
-	r, err := p.open(p.ctx, raster.Options{Page: page, Bands: []int{1}})
+	r, err := p.open(p.ctx, raster.Options{Request: raster.Request{Bands: []int{1}}, Page: page})
 	if err != nil {
 		return nil
 	}

@@ -14,6 +14,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster"
+	rasterview "halorun/internal/raster/view"
 )
 
 // Labels is a layer over an image. Its tiles lie on the image's grid, whatever the size and place of its own pixels.
@@ -42,7 +43,7 @@ func (p *Picture) OpenLabels(ctx context.Context, c Config) (*Labels, error) {
 
 func (l *Labels) align(ctx context.Context) (err error) {
 	if l.Pages > 1 {
-		if l.pages, err = raster.MatchPlanes(l.under.arranged, l.arranged, false); err != nil {
+		if l.pages, err = rasterview.MatchPlanes(l.under.arranged, l.arranged, false); err != nil {
 			return errors.New(strings.NewReplacer("INPUT", l.under.Name, "a partner needs", "labels need").Replace(err.Error()))
 		}
 	}

@@ -51,7 +51,7 @@ func must(t *testing.T, err error) {
 }
 
 func config(f storage.Object) Config {
-	return Config{File: f, Name: "picture", Read: raster.Options{MaxPixels: 1 << 40}, Memory: 64 << 20, Disk: 1 << 30, Scratch: scratch.InMemory}
+	return Config{File: f, Name: "picture", Read: raster.Options{Request: raster.Request{MaxPixels: 1 << 40}}, Memory: 64 << 20, Disk: 1 << 30, Scratch: scratch.InMemory}
 }
 
 func opened(t *testing.T, c Config) *Picture {
@@ -117,7 +117,7 @@ func TestTilesShowTheLevels(t *testing.T) {
 				above := rows
 				rows = newRows(l.bounds().Size(), 1)
 				if i < plane.StoredLevels {
-					r, err := raster.Open(p.file(t.Context()), name, raster.Options{MaxPixels: 1 << 40, Level: i})
+					r, err := raster.Open(p.file(t.Context()), name, raster.Options{Request: raster.Request{MaxPixels: 1 << 40, Level: i}})
 					must(t, err)
 					must(t, r.ReadRows(0, rows))
 				} else {

@@ -1,0 +1,173 @@
+package raster
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"halorun/internal/codec/icc"
+	"halorun/internal/codec/metadata"
+	"halorun/internal/machine"
+	"halorun/internal/notice"
+	"halorun/internal/raster/codec"
+	"halorun/internal/raster/source"
+	"halorun/internal/raster/view"
+	"halorun/internal/storage"
+)
+
+// Open reads the header of the picture in f. Error messages call the picture name.
+// After success, Close closes f; after an error, the caller still has to.
+// Errors are of type *InputError. For a Scale that is Auto, Open reads the whole picture.
+func Open(f storage.File, name string, o Options) (*Reader, error) {
+	o.Apart = o.Apart && o.Partners() == nil
+	if o.Units.Leading > 0 {
+		o = o.forPixel(f, name)
+	}
+	if o.Scale != nil && o.Scale.Auto {
+		return openMeasured(f, name, o)
+	}
+	r, err := open(f, name, o)
+	if err == nil && o.Stacking == JoinPlanes && r.stack != nil {
+		err = r.join()
+	}
+	if err = source.UnlessFailed(f, err); err != nil {
+		return nil, &InputError{Name: name, Err: err}
+	}
+	in := &r.source.Describe().Info
+	if o.Unscale && !anyUnscaled(in) {
+		in.Notices.Add(notice.Idle.Of("option unscale has no effect: no band has a scale or an offset"))
+	}
+	if o.PixelSize.Z > 0 && !hasDepth(in) {
+		in.Notices.Addf("the result has no planes along z, so the z step of option pixel-size is not used")
+	}
+	return r, nil
+}
+
+func open(f storage.File, name string, o Options) (*Reader, error) {
+	known, err := recognise(f, o)
+	if err != nil {
+		return nil, err
+	}
+	r := &Reader{name: name, root: f}
+	if known.isList() {
+		o.pool = &filePool{open: make(map[int]*listedFile)}
+		r.pool = o.pool
+	}
+	if err := r.open(known, o); err != nil {
+		r.discard()
+		return nil, err
+	}
+	return r, nil
+}
+
+func (r *Reader) open(f file, o Options) error {
+	if f.isList() || o.Planes != "" || o.LastPage > 0 || o.HasViews() || f.hasChannelBands(o) {
+		return r.openStack(f, o)
+	}
+	return r.openPlane(f, o)
+}
+
+// openPlane opens a page without looking at the others.
+func (r *Reader) openPlane(f file, o Options) error {
+	s, err := o.complete(f.open(o))
+	if err != nil {
+		return err
+	}
+	if r.partners, err = f.openPartners(o); err != nil {
+		s.Close()
+		return err
+	}
+	plane := max(0, o.Page-1)
+	r.openMask = f.maskOpener(o, plane)
+	if s, err = r.partners.join(s, r.name, plane, 1); err == nil {
+		r.source = source.Checked(s, r.name)
+	}
+	return err
+}
+
+// open returns the source of the page that the options choose, as it is stored.
+func (f file) open(o Options) (source.Source, error) {
+	if err := o.check(f.Format); err != nil {
+		return nil, err
+	}
+	o.file = f.source()
+	h, err := f.Reads.parse(f.src, o)
+	if err != nil {
+		return nil, err
+	}
+	return o.file.Open(h, o.Request)
+}
+
+// complete puts the views over a plane that was just opened, and describes the result. After an error, the plane is closed.
+func (o Options) complete(stored source.Source, failed error) (s source.Source, err error) {
+	if failed != nil {
+		return nil, failed
+	}
+	defer func() {
+		if err != nil {
+			stored.Close()
+		}
+	}()
+	s = view.Upright(stored)
+	if err := o.checkPlane(stored.Describe(), s); err != nil {
+		return nil, err
+	}
+	h := s.Describe()
+	o.explainAlpha(h.Notices)
+	h.Notices.Add(o.noticesOfFile(stored)...)
+	if o.SRGB {
+		if s, err = view.SRGB(s); err != nil {
+			return nil, err
+		}
+		h = s.Describe()
+	}
+	if !h.SRGB && len(h.Meta.ICC) <= metadata.MaxICC {
+		h.Space = icc.SpaceOf(h.Meta)
+	}
+	o.takeMeta(h, stored.Describe().Orientation)
+	h.Recoloured = h.Recoloured || h.Projected > 1
+	return view.Level(s, o.Request), nil
+}
+
+// checkPlane returns an error if the upright view of a plane cannot be read. It raises its budget if that helps.
+func (o Options) checkPlane(stored *source.Header, upright source.Source) error {
+	if o.PixelSize.X > 0 && stored.IsMap() {
+		return errCalibratedMap
+	}
+	if format := Named(stored.Format); format.Reads.NeedsProgram() {
+		if _, err := codec.Find(); err != nil {
+			return fmt.Errorf("%s: %w", format.Title, err)
+		}
+		if machine.HasAddressLimit() { // the program has an address space of its own, and reports if that is full
+			_, available := machine.SharedMemory()
+			o.Spare = max(o.Spare, available/2)
+		}
+	}
+	need, budget := upright.Chunks().Checked, upright.Describe().Budget
+	if need.Least > budget.Memory {
+		budget.Memory = max(budget.Memory, o.Spare)
+	}
+	return need.Check(*budget, stored.Width, stored.Height)
+}
+
+// noticesOfFile says what of a file is not read as it is stored.
+func (o Options) noticesOfFile(stored source.Source) (notices notice.List) {
+	h := stored.Describe()
+	if o.Axes == "" && isFollowed(stored) {
+		notices.Add(notice.Dropped.Of("other images dropped: only the first of several images or frames was read").
+			Advise("split the file first"))
+	}
+	if h.Format == "jpeg" && strings.HasSuffix(strings.ToLower(h.File.Name()), ".mrxs") {
+		notices.Add(notice.Of("this is only the preview of a MIRAX slide").
+			Use("reader=openslide", "{} opens the slide"))
+	}
+	if h.Orientation > 1 && !Named(h.Format).Data { // the order of an array is not worth a notice
+		notices.Add(notice.Turned.Of("orientation %d applied", h.Orientation))
+	}
+	return notices
+}
+
+// anyUnscaled reports whether Options.Unscale has changed any plane or partner.
+func anyUnscaled(in *Info) bool {
+	return in.Unscaled || in.Stack != nil && slices.ContainsFunc(in.Stack.Forms, func(f source.Form) bool { return f.Info.Unscaled })
+}

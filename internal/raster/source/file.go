@@ -1,0 +1,88 @@
+package source
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/storage"
+)
+
+// File is the file that has the samples of a plane, or that refers to them.
+type File struct {
+	storage.File
+	Size          int64
+	Format, Codec string // as in Info
+	Listed        string // its name for messages if it is one of a list of files, and otherwise ""
+	Links         bool   // the samples lie in other files
+	Explains      bool   // the codec's errors already say that the file is damaged
+}
+
+// Open checks the header that a format has parsed, and returns its source.
+func (f File) Open(h *Header, o Request) (Source, error) {
+	h.File = f
+	h.Format, h.Codec = f.Format, f.Codec
+	if h.Meta.MarksLabels() && h.Stored.Bands == 1 && !h.Stored.Type.IsFloat() {
+		h.Meta, h.Kind = h.Meta.WithoutLabelMark(), metadata.Labels
+	}
+	if o.Adapt != nil {
+		if err := o.Adapt(h, &o); err != nil {
+			return nil, err
+		}
+	}
+	if h.Width < 1 || h.Height < 1 {
+		return nil, h.CheckSize(f.Size, o)
+	}
+	s, err := h.Open(o)
+	if err != nil {
+		return nil, err
+	}
+	_, err = o.LevelAmong(h.Levels, h.Orientation)
+	if err = cmp.Or(err, h.CheckSize(f.Size, o)); err != nil {
+		s.Close()
+		return nil, err
+	}
+	if f.Explains || s.Chunks().InFile != nil {
+		return s, nil
+	}
+	return WithErrors(s, func(err error) error { return Damaged(f.Format, err) }), nil
+}
+
+// Cancelled returns why the file's context has ended, or nil.
+func (f File) Cancelled() error {
+	if f.Context == nil {
+		return nil
+	}
+	return context.Cause(f.Context)
+}
+
+// ErrNoLinks says that a file must not open others.
+var ErrNoLinks = errors.New("it refers to other files, which are not read for uploads, streams, or files with the extension of another format; " +
+	"name it as INPUT of 'halorun run'")
+
+// Link opens a file to which the picture refers; see storage.Linker. The caller must close it.
+func (f File) Link(name string) (storage.File, error) {
+	l, ok := f.Object.(storage.Linker)
+	if !ok {
+		return storage.File{}, ErrNoLinks
+	}
+	linked, err := l.Link(f.Context, name)
+	return storage.File{Context: f.Context, Object: linked}, err
+}
+
+// Expect is storage.Linker.Expect.
+func (f File) Expect(e storage.Expected, v *storage.Prefetch) {
+	if l, ok := f.Object.(storage.Linker); ok {
+		l.Expect(f.Context, e, v)
+	}
+}
+
+// Prefetches is storage.Prefetches.
+func (f File) Prefetches(link string) bool { return storage.Prefetches(f.Object, link) }
+
+// Name returns the path or address of the picture's file.
+func (f File) Name() string {
+	info, _ := f.Stat() // the format was recognised, so this has worked
+	return info.Name
+}

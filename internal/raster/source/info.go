@@ -1,0 +1,89 @@
+package source
+
+import (
+	"cmp"
+	"fmt"
+
+	"halorun/internal/codec/icc"
+	"halorun/internal/codec/jpeg"
+	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/zarr"
+	"halorun/internal/notice"
+	"halorun/kernels"
+	"halorun/kernels/dtype"
+)
+
+// Info describes the samples that a Source delivers, and how they come from those of the file. Processes exchange it as JSON.
+type Info struct {
+	metadata.Image
+
+	Full       [2]int             // width and height before Request.Shrink or AutoLevel; 0 if they do not apply
+	OnFull     metadata.Placement `json:",omitzero"`  // how Request.Level lies on level 0; zero for level 0 and AutoLevel
+	Coarser    metadata.Placement `json:",omitzero"`  // the same for AutoLevel, unless edge meets edge; see Shrinkage
+	Uninverted bool               `json:",omitempty"` // for samples.Classes, 0 is delivered for white
+	Depth      int                // bits per sample in the file
+	Format     string             // the name of a Format
+	Codec      string             // names the code that reads the file
+	Notices    notice.List        // for the user: what was changed or dropped
+	Space      icc.Space          `json:",omitzero"`  // of the samples as they are delivered, even if Meta is stripped
+	Fineness   *jpeg.Fineness     `json:",omitempty"` // of a JPEG
+
+	Corrections []string `json:",omitempty"` // of reading; see recipe.Revisions
+
+	Banded    bool     `json:",omitempty"` // the bands are stored as pages; see samples.Policy
+	Unscaled  bool     `json:",omitempty"` // Request.Unscale has applied scales or offsets
+	Narrowed  bool     `json:",omitempty"` // only the bands of Request.Needs are delivered
+	AllNames  []string `json:",omitempty"` // of the bands before they are Narrowed, if a formula needs them
+	Projected int      `json:",omitempty"` // how many stored pages Request.Project reduces to this picture
+	// Measured is the range for a Scale that is Auto. Whoever opens the picture again should use it.
+	Measured *Scale     `json:",omitempty"`
+	Chunks   zarr.Found `json:",omitempty"` // of a Zarr; for Request.Chunks
+
+	// With describes the partners, whose samples follow those of each pixel.
+	With kernels.Partners `json:",omitempty"`
+	// WithBands has what the bands of each partner mean, by its name. Like Image, it may differ between pictures of one shape.
+	WithBands map[string][]metadata.Meaning `json:",omitempty"`
+
+	// Stack is nil unless the picture is the first plane of a stack.
+	Stack *StackInfo `json:",omitempty"`
+	// Joined is nil unless the picture has the rows of all planes of a stack.
+	Joined *Joined `json:",omitempty"`
+
+	// Files changes with the files behind INPUT that only raster.Options.Reader knows. It may be "".
+	Files string `json:",omitempty"`
+
+	Recoloured bool `json:",omitempty"` // options of reading give other samples than the file has
+
+}
+
+// IsMap reports whether the picture is georeferenced.
+func (in Info) IsMap() bool { return metadata.Metadata{Geo: in.Meta.Geo}.HasPosition() }
+
+// PixelBytes returns the size of a pixel in a Box.
+func (in Info) PixelBytes() int { return in.Channels*in.Type.Bytes() + in.With.Bytes() }
+
+// FullSize returns the picture's size before Request.Shrink or AutoLevel.
+func (in Info) FullSize() (width, height int) {
+	if in.Full != [2]int{} {
+		return in.Full[0], in.Full[1]
+	}
+	return in.Width, in.Height
+}
+
+// IsPlain reports whether samples have 8 bits and none is missing, so that all defaults are those of the reference.
+func (in Info) IsPlain() bool { return in.Type == dtype.Uint8 && in.Nodata == "" }
+
+// Shrinkage returns how the pixels lie on those of FullSize.
+func (in Info) Shrinkage() metadata.Placement {
+	width, height := in.FullSize()
+	return cmp.Or(in.Coarser, metadata.Placement{float64(width) / float64(in.Width), 0, 0, 0, float64(height) / float64(in.Height), 0})
+}
+
+// Shape describes size, bands and type for messages. Planes that are combined must agree in it.
+func (in Info) Shape() string {
+	text := fmt.Sprintf("%d×%d×%d samples of %v (%d bits)", in.Width, in.Height, in.Channels, in.Type, in.Depth)
+	for _, p := range in.With {
+		text += fmt.Sprintf(", %s with %d of %v (nodata %q)", p.Name, p.Bytes()/p.Type.Bytes(), p.Type, p.Nodata)
+	}
+	return text
+}

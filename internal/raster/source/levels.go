@@ -1,0 +1,69 @@
+package source
+
+import "halorun/internal/option"
+
+// AutoLevel is the value of Request.Level that chooses the smallest level which is at least twice as large
+// as Request.Result.
+const AutoLevel = -1
+
+// Upright returns the size of a picture after its orientation was applied.
+func Upright[T any](size [2]T, orientation int) [2]T {
+	if Transposes(orientation) {
+		return [2]T{size[1], size[0]}
+	}
+	return size
+}
+
+// AutoLevelAmong returns the level that AutoLevel stands for, among those with the given stored sizes.
+func (o Request) AutoLevelAmong(sizes [][2]int, orientation int) (level int) {
+	if len(sizes) == 0 {
+		return 0
+	}
+	full := Upright(sizes[0], orientation)
+	least, ok := o.Least[full]
+	if !ok {
+		if o.Result == nil {
+			return 0
+		}
+		result := o.Result(full)
+		least = [2]int{2 * result[0], 2 * result[1]}
+	}
+	least = Upright(least, orientation)
+	for i, s := range sizes {
+		if s[0] >= least[0] && s[1] >= least[1] && s[0] < sizes[level][0] {
+			level = i
+		}
+	}
+	return level
+}
+
+// LevelAmong returns the level to read.
+func (o Request) LevelAmong(sizes [][2]int, orientation int) (int, error) {
+	switch {
+	case o.Level == AutoLevel:
+		return o.AutoLevelAmong(sizes, orientation), nil
+	case o.Level > 0 && len(sizes) <= 1:
+		return 0, option.Errorf("input-level", " %d: the image has no reduced copies; use 0 or auto", o.Level)
+	case o.Level > 0 && o.Level >= len(sizes):
+		return 0, option.Errorf("input-level", " %d: the image has the levels 0 to %d", o.Level, len(sizes)-1)
+	}
+	return o.Level, nil
+}
+
+// Transposed is the orientation of a picture whose columns are stored as rows.
+const Transposed = 5
+
+// Transposes reports whether columns are shown as rows.
+func Transposes(orientation int) bool { return orientation > 4 }
+
+// WaveletPlace names the correction for a level that has a Header.Corner.
+const WaveletPlace = "place of wavelet levels"
+
+// Overviews returns the levels that may stand for the image on a coarser grid. Those of wavelets exist whatever the
+// samples mean, and would ruin classes and flags.
+func (h *Header) Overviews() [][2]int {
+	if h.Wavelets {
+		return h.Levels[:min(1, len(h.Levels))]
+	}
+	return h.Levels
+}

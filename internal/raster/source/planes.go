@@ -1,0 +1,124 @@
+package source
+
+import (
+	"fmt"
+	"strings"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
+)
+
+// Planes opens the sources of a stack. It is safe for concurrent use.
+type Planes interface {
+	// Arranged returns the same value in every process. The caller must not change it.
+	Arranged() *Arrangement
+	// Open returns the source of a plane, from 0. Its cost does not grow with the number of planes.
+	Open(plane int, o Request) (Source, error)
+}
+
+// Layers is implemented by all Planes whose Arrangement has layers.
+type Layers interface {
+	Planes
+	// OpenLayer returns one source for some planes of a layer, which are in ascending order. Its header may be bare.
+	OpenLayer(planes []int, o Request) (Source, error)
+}
+
+// MaxArrayPlanes limits the planes of all series, which take memory in every process.
+const MaxArrayPlanes = 1 << 22
+
+// Arrangement says which planes an image has, and where they lie.
+type Arrangement struct {
+	Count int
+	// Series has the images with their axes; usually there is one. It is nil if the planes fit no axes, and NoAxes
+	// then says why.
+	Series []metadata.Series `json:",omitempty"`
+	NoAxes string            `json:",omitempty"`
+	// Groups has the plate and the wells around the series, if there are any.
+	Groups []metadata.Group `json:",omitempty"`
+	// Alike says that all planes of a series have the same size, samples and chunks, so one header stands for all.
+	Alike bool `json:",omitempty"`
+	// Layer has the layer of each plane, numbered from 0 in the order of their first planes. The planes of a layer share
+	// their chunks. It is nil if no planes do, or if single planes of a chunk should be read by themselves.
+	Layer metadata.Numbers `json:",omitempty"`
+	// Pages has the page of the TIFF, from 1, from which each plane comes. It is nil unless INPUT is a TIFF whose own
+	// description holds for these planes. With Projected, each stands for all pages along z.
+	Pages     metadata.Numbers `json:",omitempty"`
+	Projected bool             `json:",omitempty"`
+	// Banded says that the bands of a plane are stored as pages. Pages then has the first of them.
+	Banded bool `json:",omitempty"`
+	// First is raster.Options.Page for the first plane alone, less 1.
+	First   int         `json:",omitempty"`
+	Notices notice.List `json:",omitempty"`
+	// Index is what spares other processes the search for the planes; see raster.Options.Known.
+	Index []byte `json:",omitempty"`
+}
+
+// Arranged implements Planes for a type that embeds the Arrangement.
+func (a *Arrangement) Arranged() *Arrangement { return a }
+
+// SeriesOfPlanes returns the index in Series for each plane.
+func (a *Arrangement) SeriesOfPlanes() []int {
+	numbers := make([]int, a.Count)
+	for n, series := range a.Series {
+		for i := range series.Places {
+			numbers[series.Plane(i)] = n
+		}
+	}
+	return numbers
+}
+
+// Page returns the number by which users know a plane.
+func (a *Arrangement) Page(plane int) int { return a.First + plane + 1 }
+
+// PagesText names some planes, which are in ascending order.
+func (a *Arrangement) PagesText(planes []int) string {
+	const mostNamed = 3
+	n, first, last := len(planes), a.Page(planes[0]), a.Page(planes[len(planes)-1])
+	switch {
+	case n == 1:
+		return fmt.Sprint("page ", first)
+	case last-first == n-1:
+		return fmt.Sprintf("pages %d to %d", first, last)
+	}
+	var names []string
+	for _, plane := range planes[:min(n-1, mostNamed)] {
+		names = append(names, fmt.Sprint(a.Page(plane)))
+	}
+	if n-1 > mostNamed {
+		names = append(names, "…")
+	}
+	return fmt.Sprintf("pages %s, %d", strings.Join(names, ", "), last)
+}
+
+// Layers returns the planes of each layer.
+func (a *Arrangement) Layers() (all [][]int) {
+	for plane, layer := range a.Layer {
+		if layer == len(all) {
+			all = append(all, nil)
+		}
+		all[layer] = append(all[layer], plane)
+	}
+	return all
+}
+
+// HasAxes reports whether the file says where its planes lie.
+func (a *Arrangement) HasAxes() bool { return a.Series != nil && !a.Series[0].Guessed }
+
+// PlaceAlong returns the coordinate for an axis: z, c or t.
+func PlaceAlong(at *metadata.Place, axis string) *int {
+	switch axis {
+	case "c":
+		return &at.C
+	case "t":
+		return &at.T
+	}
+	return &at.Z
+}
+
+// SetSeries sets Series, or NoAxes if there is an error.
+func (a *Arrangement) SetSeries(series []metadata.Series, err error) {
+	a.Series, a.NoAxes = series, ""
+	if err != nil {
+		a.Series, a.NoAxes = nil, err.Error()
+	}
+}

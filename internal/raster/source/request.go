@@ -1,0 +1,120 @@
+package source
+
+import (
+	"fmt"
+
+	"halorun/internal/codec/samples"
+	"halorun/internal/codec/zarr"
+	"halorun/internal/colour"
+	"halorun/internal/scratch"
+)
+
+// Request says which samples a plane delivers, and within which limits.
+type Request struct {
+	// These limits never change the samples.
+
+	MaxPixels int64 `json:"max_pixels"`
+	Memory    int64 `json:"memory,omitempty"` // most bytes that decoding may take; 0: no limit
+	// Block is the size in bytes up to which large strips and tiles are decoded at once, and so in any order.
+	Block int64 `json:"-"`
+	// Spare replaces Memory for an image that needs more even with a scratch file.
+	Spare int64 `json:"-"`
+	// Scratch creates the files for what exceeds Memory. If it is nil, images that need more are refused.
+	Scratch scratch.Maker `json:"-"`
+	// Apart lets rows be read in any order if they can be skipped quickly. Every process then starts at the top, which
+	// costs less than receiving rows from another one. At most four goroutines may read, each from top to bottom.
+	Apart bool `json:"apart,omitempty"`
+	// Chunks is Info.Chunks of an earlier opening, which saves the requests for finding that out.
+	Chunks zarr.Found `json:"chunks,omitempty"`
+	// ByPlane says that planes are read one by one, even if they have layers.
+	ByPlane bool `json:"-"`
+	// Bare allows a header that lacks notices, and metadata that no operation uses.
+	Bare bool `json:"-"`
+
+	// The other fields choose the samples.
+
+	Level   int    `json:"level,omitempty"`   // of a pyramid, from 0 for the full size, or AutoLevel
+	Bands   []int  `json:"bands,omitempty"`   // samples of a pixel to read, from 1; empty: all except alpha
+	Scale   *Scale `json:"scale,omitempty"`   // the samples that become black and white
+	Depth   string `json:"depth,omitempty"`   // samples.Keep, Eight, Sixteen or Float; "": see Policy
+	Nodata  string `json:"nodata,omitempty"`  // samples.File, samples.None, or a dtype.Nodata
+	Project string `json:"project,omitempty"` // [AXIS:]METHOD of the projection that gets the samples
+	Strict  bool   `json:"strict,omitempty"`  // refuses damaged JPEGs that could be read in part
+	SRGB    bool   `json:"srgb,omitempty"`    // converts the colours to sRGB
+	// Stored goes with a Depth that is kept. Samples of few bits are then not stretched, and none are inverted.
+	Stored bool `json:"stored,omitempty"`
+	// BandNames has a name for each of Bands that is 0. It is nil if all are numbers.
+	BandNames []string `json:"band_names,omitempty"`
+	// Unscale applies the scale and the offset of each band.
+	Unscale bool `json:"unscale,omitempty"`
+	// Axes names the dimensions of an array or of a TIFF's pages, such as zyx.
+	Axes string `json:"axes,omitempty"`
+
+	// Policy has the defaults for Depth, Nodata, Alpha and the like.
+	Policy samples.Policy `json:"-"`
+	// GreyOrRGB always gives grey or RGB of 8 bits, and refuses images that need further options for
+	// that. Depth, Nodata and Policy.Depth are ignored.
+	GreyOrRGB bool `json:"grey_or_rgb,omitempty"`
+	// Alpha is samples.Keep, samples.Drop, or "" for the default. Background is a colour behind the image, which
+	// replaces alpha unless it is kept; nil for none. Both have no effect on an image without alpha.
+	Alpha      string      `json:"alpha,omitempty"`
+	Background *colour.RGB `json:"background,omitempty"`
+
+	// NeedsNames asks for Info.AllNames. Planes with other names are then another Form.
+	NeedsNames bool `json:"-"`
+	// Needs gets Info.AllNames and returns the only bands that the caller uses, or nil for all. Needs
+	// may be nil. See Info.Narrowed.
+	Needs func(names []string) []int `json:"-"`
+	// Shrink, if set, returns by how much to shrink a JPEG of the given size while it is decoded:
+	// 1, 2, 4 or 8. MaxPixels limits the full size. More than 1 is AutoLevel for JPEG 2000. Other formats ignore it.
+	Shrink func(width, height int) int `json:"-"`
+	// Result, if set, returns the size to which the caller first resizes an image of the given size.
+	Result func(size [2]int) [2]int `json:"-"`
+	// Least replaces Result. It has the least size of a level, by the size of the image.
+	Least map[[2]int][2]int `json:"-"`
+	// Adapt changes a parsed header, and the request, before the samples are chosen. It may be nil.
+	Adapt func(*Header, *Request) error `json:"-"`
+}
+
+// Scale is the range of samples that becomes 0 to white. Integers stop at the ends of their type, and
+// NaN becomes 0 in them.
+type Scale struct {
+	Min  float64 `json:"min"`
+	Max  float64 `json:"max"`
+	Auto bool    `json:"auto,omitempty"` // Open measures the range
+}
+
+// ScaleAuto is the text of a Scale that is Auto.
+const ScaleAuto = "auto"
+
+// String returns the text that ParseScale reads as s.
+func (s *Scale) String() string {
+	if s.Auto {
+		return ScaleAuto
+	}
+	return fmt.Sprintf("%v,%v", s.Min, s.Max)
+}
+
+// ForStep returns the options of the step between stored and delivered samples.
+func (o Request) ForStep() samples.Options {
+	s := samples.Options{Policy: o.Policy, Bands: o.Bands, Depth: o.Depth, Nodata: o.Nodata, Alpha: o.Alpha, Background: o.Background}
+	if o.GreyOrRGB {
+		s.Policy.Depth = samples.GreyOrRGB
+	}
+	if o.SRGB || o.Project != "" { // both compute with the samples
+		s.Policy.Palette = samples.Colours
+	}
+	if o.Project != "" {
+		s.Policy.Use, s.Policy.Mask = samples.Computes, samples.MaskBySamples
+	}
+	if o.Scale != nil {
+		s.Scale = &samples.Scale{Min: o.Scale.Min, Max: o.Scale.Max}
+	}
+	return s
+}
+
+// Heeds reports whether the nodata value and the mask of every file count.
+func (o Request) Heeds() bool { return o.Policy.Missing == samples.HeedAll }
+
+// NeedsAlpha reports whether a decoder must not skip alpha.
+func (o Request) NeedsAlpha() bool { return !o.ForStep().DropsAlpha() || len(o.Bands) > 0 }

@@ -1,0 +1,208 @@
+package source
+
+import (
+	"cmp"
+	"fmt"
+	"image/color"
+	"slices"
+	"strings"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/samples"
+	"halorun/internal/notice"
+	"halorun/internal/option"
+	"halorun/kernels/dtype"
+)
+
+// Open decides which samples are delivered for the stored ones, and returns their source.
+func (h *Header) Open(o Request) (Source, error) {
+	if err := h.chooseSamples(o); err != nil {
+		return nil, err
+	}
+	h.Budget = new(o.Budget())
+	s, err := h.Deliver(h.Step)
+	h.Notices = slices.Concat(h.Step.Notices, h.Notices)
+	return s, err
+}
+
+// chooseSamples sets Step, and describes its result.
+func (h *Header) chooseSamples(o Request) (err error) {
+	if o.NamesBands() {
+		if o.Bands, err = o.BandsAmong(metadata.Names(h.Meta.Channels(h.Stored.Bands))); err != nil {
+			return err
+		}
+	}
+	want := o.ForStep()
+	want.Unscale = h.scales(o)
+	if h.Stored.Colours == 4 && len(o.Bands) == 0 {
+		want.Inks = h.Inks(h.Meta.ICC, o)
+	}
+	if o.Policy.KeepsAll && h.Stored.Type == dtype.Uint16 { // all formats reduce it in the same way
+		h.Stored.NoRange, h.Stored.Manner = nil, samples.Netpbm
+	}
+	want.Needs = func(picked []int) []int {
+		if o.NeedsNames || o.Needs != nil && slices.ContainsFunc(h.namesOf(picked), looksLikePosition) {
+			h.AllNames = h.namesOf(picked)
+		}
+		if o.Needs == nil {
+			return nil
+		}
+		return o.Needs(h.AllNames)
+	}
+	byDefault := want.Policy.Depth == samples.EightBits && o.Depth == ""
+	if byDefault && h.wouldCutLabels(o) {
+		want.Policy.Depth, h.Corrections = samples.KeepDepth, append(h.Corrections, "depth of labels")
+	}
+	s, err := samples.New(h.withClasses(o), want)
+	if err != nil {
+		return err
+	}
+	if s.Unscaled {
+		h.Meta, h.Unscaled, h.Classes = h.Meta.Unscaled(), true, false
+	}
+	if h.Kind == metadata.Labels && (o.Scale != nil || s.Unscaled || s.Type.Bytes() == 1 && h.Stored.Bits > 8) {
+		h.Kind, h.Classes = metadata.Colours, true // different labels may have become the same
+	}
+	if o.Policy.Palette == samples.RefuseIndexes && s.Palette != nil && !h.Stored.Intensities {
+		return option.Errorf("pyramid-filter", " average: the mean of two indexes of a palette is another colour; use nearest or mode, or get the colours with option depth=8")
+	}
+	h.Step, h.Depth, h.Narrowed = s, cmp.Or(h.Depth, h.Stored.Bits), s.Narrowed
+	h.Channels, h.Type, h.Alpha, h.Palette, h.Nodata = s.Bands, s.Type, s.Alpha, s.Palette, s.Nodata
+	h.Mask, h.OwnNodata = s.Mask, s.OwnNodata
+	if s.Mask > metadata.MaskIsAlpha { // it is ordinary alpha from here on
+		h.Mask = metadata.MaskUnused
+	}
+	if h.Stored.Nodatas != nil || o.Nodata == samples.None {
+		h.Meta = h.Meta.WithoutNoData().WithNoData(s.Tag)
+	}
+	h.Corrections = append(h.Corrections, s.Corrections...)
+	h.NotRGB = len(s.Picked) >= 3 && (h.Banded || o.Heeds() && h.Stored.NotRGB && len(o.Bands) != 3)
+	if !h.HasLabels() {
+		h.Kind = h.kind(s, o)
+	}
+	if o.Heeds() && o.Nodata == "" && h.Meta.HasMissingColour() && !h.Stored.Masked {
+		h.Notices.Add(notice.Of("GDAL's item NODATA_VALUES is ignored, so pixels of that colour count as valid").
+			Use("reader=gdal", "{} masks them"))
+	}
+	h.Notices.Add(h.bandNotices(s, o)...)
+	expands := h.Stored.Palette != nil && !s.Indexes
+	if expands && byDefault && o.Nodata == "" && len(h.Meta.Geo) > 0 && o.Policy.Holds.Palette {
+		h.Notices.Add(notice.Of("the classes of the map's palette became colours").
+			Keeps("depth=keep", "them where pixels are only moved or picked"))
+	}
+	switch {
+	case s.Tag == "" && (h.Stored.Nodatas == nil || s.Nodata == ""):
+		h.Tag = metadata.Untagged
+	case s.Unheeded:
+		h.Tag = metadata.Unheeded
+	default:
+		h.Tag = metadata.Tagged
+	}
+	h.Intensities = h.Stored.Intensities && s.Palette != nil
+	if h.Tag == metadata.Unheeded && o.Policy.FindsObjects() && o.Nodata == "" {
+		h.Notices.Add(notice.Of("the file's nodata value counts as an ordinary sample").
+			Keeps("nodata=file", "such samples out of the objects"))
+	}
+	return nil
+}
+
+// bandNotices returns what may surprise about the order and the choice of the delivered bands.
+func (h *Header) bandNotices(s *samples.Step, o Request) (notices notice.List) {
+	if alpha := h.Stored.Alpha; o.Policy.KeepsAll && len(o.Bands) > 0 && alpha > 0 && !slices.Contains(o.Bands, alpha) && o.Alpha == "" && o.Background == nil {
+		notices.Add(notice.Hint.Of("option bands leaves out alpha, so transparent parts count as valid").
+			Use("keep-alpha", "{} keeps it"))
+	}
+	if s.Chosen || h.Colours() != 3 || h.Kind > metadata.Channels {
+		return notices
+	}
+	given := strings.ToLower(strings.Join(h.namesOf(s.Picked), ","))
+	if slices.Equal(slices.Sorted(strings.SplitSeq(given, ",")), []string{"blue", "green", "red"}) && given != "red,green,blue" {
+		notices.Add(notice.Of("the bands are named %s, but count as red, green and blue in this order", given).
+			Use("bands=red,green,blue", "{} sorts them"))
+	}
+	return notices
+}
+
+// kind returns what the delivered bands are, unless they are labels.
+func (h *Header) kind(s *samples.Step, o Request) metadata.Kind {
+	n, three := h.Colours(), h.Colours() == 3 && len(s.Picked) == 3
+	plain := h.Stored.NotRGB && h.Stored.Bands == 3 && !s.Chosen && !h.IsMap() // GDAL often leaves colours unmarked
+	channels := plain || h.Kind == metadata.Channels || h.Banded || strings.Contains(o.Axes, "c")
+	switch {
+	case s.Narrowed, n > 1 && n != 3, three && h.Meta.NamesStains(h.Stored.Bands, s.Picked): // Narrowed ones were more than three
+		return metadata.Measurements
+	case !three || !channels || strings.Contains(strings.ToLower(fmt.Sprint(h.namesOf(s.Picked))), "green"):
+		return metadata.Colours
+	case o.Policy.Channels == samples.AsMeasurements:
+		return metadata.Measurements
+	}
+	return metadata.Channels
+}
+
+// namesOf returns the names of stored bands, which count from 1, or nil if none has one.
+func (h *Header) namesOf(bands []int) []string {
+	stored, picked := h.Meta.Channels(h.Stored.Bands), make([]metadata.Channel, len(bands))
+	for i, n := range bands {
+		picked[i] = stored[n-1]
+	}
+	return metadata.Names(picked)
+}
+
+// wouldCutLabels reports whether samples.EightBits would cut labels, although the result can hold their type.
+func (h *Header) wouldCutLabels(o Request) bool {
+	return h.Kind == metadata.Labels && h.Stored.Type == dtype.Uint16 && o.Scale == nil && !o.SRGB && o.Policy.Holds.Type(dtype.Uint16)
+}
+
+// withClasses returns the stored layout, changed so that grey of fewer than 8 bits keeps its values if it is a
+// map. Those are classes, while other such pictures are pages that must look right. If 0 is white, a palette says so.
+// With Request.Stored, all images keep their values.
+func (h *Header) withClasses(o Request) samples.Layout {
+	l := h.Stored
+	if o.Stored && o.Scale == nil && l.Palette == nil {
+		l.Inverted = false
+		if l.Type == dtype.Uint8 {
+			l.White = 255
+		}
+		return l
+	}
+	if o.Policy.Meaning == samples.Classes && l.Bits == 1 && l.Palette == nil && l.Manner == samples.Libtiff {
+		// tifffile writes a mask with 1 for its objects and calls 0 white. On a scanned page, 1 is the ink.
+		h.Uninverted = l.Inverted
+		if l.Inverted && o.Policy.FindsObjects() {
+			h.Notices.Add(notice.Of("the objects are the pixels stored as 1, which this file calls black").
+				Advise("for the white ones, put threshold before components"))
+		}
+		l.Inverted, l.White = false, 255
+		return l
+	}
+	if o.Policy.FindsObjects() && l.Bits == 1 && l.Inverted && l.Manner == samples.Libtiff {
+		h.Notices.Add(notice.Of("the pixels stored as 1 became 0, because this file calls them black").
+			Advise("if it is a mask from tifffile, put invert first"))
+	}
+	keeps := o.Heeds() && o.Scale == nil && !o.SRGB && (o.Depth == samples.Keep || o.Depth == "" && o.Policy.Depth >= samples.KeepDepth)
+	if !keeps || len(h.Meta.Geo) == 0 || l.Bits >= 8 || l.Colours > 1 || l.Palette != nil || l.Alpha > 0 {
+		return l
+	}
+	switch white := 1<<l.Bits - 1; {
+	case !l.Inverted:
+		l.White, h.Classes = 255, true
+	case o.Policy.Palette != samples.Colours && l.Bands == 1:
+		l.Inverted, l.GreyPalette = false, true
+		for v := range white + 1 {
+			grey := uint16((white - v) * 0xffff / white)
+			l.Palette = append(l.Palette, color.NRGBA64{R: grey, G: grey, B: grey, A: 0xffff})
+		}
+	}
+	return l
+}
+
+// scales returns samples.Options.Unscale.
+func (h *Header) scales(o Request) []metadata.Meaning {
+	switch {
+	case !o.Unscale:
+		return nil
+	case h.Scales != nil:
+		return h.Scales
+	}
+	return h.Meta.Scales(h.Stored.Bands)
+}

@@ -1,0 +1,38 @@
+package source
+
+import (
+	"fmt"
+	"strings"
+
+	"halorun/internal/codec/metadata"
+	"halorun/kernels"
+)
+
+// World says where the pixels of FullSize lie. Their size in metres needs raster.Options.Units.Pixel.
+func (in Info) World() (w kernels.World) {
+	m, s := in.Image, in.PixelSize
+	w.Width, w.Height = in.FullSize()
+	angles := m.Ground.Degrees > 0
+	if t := m.Transform(); t != nil {
+		w.Map, w.Degrees, w.Ground = kernels.Placement(*t), angles, kernels.Ground(m.Ground)
+		if !angles {
+			w.CRS = strings.Replace(m.Map.CRS, "user-defined", "a projected CRS", 1)
+		}
+	}
+	const instead = "give width and height in pixels"
+	switch {
+	case s == nil:
+		w.NoMetres = "the image has no pixel size; give it with option pixel-size, or " + instead
+	case m.Metres > 0:
+		w.Metres = kernels.Placement{s.X * m.Metres, 0, 0, 0, s.Y * m.Metres, 0}
+	case angles:
+		w.NoMetres = "the map is in degrees, so its pixels have no single size in metres; project it first, as with gdalwarp -t_srs, or " + instead
+	case s.Source == "resolution":
+		w.NoMetres = fmt.Sprintf("the image has no pixel size, since a resolution of up to %d dpi is for printing; give it with option pixel-size, or %s", metadata.PrintDPI, instead)
+	case s.Source == "geotiff":
+		w.NoMetres = "the map does not name its unit, so the pixel size is unknown; assign its CRS, as with gdal_translate -a_srs, or " + instead
+	default:
+		w.NoMetres = fmt.Sprintf("the unit of the pixel size, %.30q, is not a known length; %s", s.Unit, instead)
+	}
+	return w
+}

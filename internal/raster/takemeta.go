@@ -1,0 +1,75 @@
+package raster
+
+import (
+	"slices"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
+	"halorun/internal/raster/source"
+)
+
+// takeMeta keeps the metadata that still holds after the picture was turned upright.
+func (o Options) takeMeta(in *source.Header, orientation int) {
+	m := in.Meta
+	profile := metadata.Metadata{ICC: m.ICC, Colours: m.Colours}
+	m.Picture = bandsAsRead(in)
+	m.Resolution = m.ExactResolution()
+	if o.Units.Pixel {
+		m = m.ToScale()
+		if unit := m.ImpliedUnit(); unit != "" && unit != "m" {
+			in.Corrections = append(in.Corrections, impliedUnit)
+		}
+	}
+	m, beyond := m.Limited()
+	if source.Transposes(orientation) || source.Transposes(m.Orientation()) { // the decoder of HEIC turns by itself
+		width, height := in.FullSize()
+		m = m.Sized(width, height, source.Transposes(orientation))
+	}
+	m, turned := m.Alone().Upright(orientation)
+	var outdated notice.List
+	if o.PixelSize.X > 0 {
+		m, outdated = m.Calibrated(o.PixelSize, in.Type)
+	}
+	in.Image = in.Image.With(m)
+	in.Meta = metadata.Metadata{}
+	if o.Strip && o.KeepProfile {
+		in.Meta, beyond = profile.Limited()
+		in.Notices = slices.Concat(in.Notices, beyond)
+	}
+	if o.Strip {
+		return
+	}
+	var damaged notice.List
+	if o.NoPlace {
+		m, damaged = m.WithoutPlace()
+	}
+	if in.SRGB {
+		m = m.InSRGB()
+	}
+	in.Meta, in.Recoloured = m, in.SRGB || in.Step.Converted
+	in.Notices = slices.Concat(in.Notices, beyond, turned, outdated, damaged)
+}
+
+// bandsAsRead returns how the delivered bands come from the stored ones.
+func bandsAsRead(in *source.Header) metadata.Picture {
+	k, s := in.Meta.Picture, in.Step
+	switch {
+	case k.Bands == nil:
+		k = metadata.Stored(max(in.Channels, slices.Max(s.Picked)))
+	case s.Indexes: // the decoder has described their colours
+		k.Bands = metadata.Stored(k.StoredBands).Bands
+	}
+	if in.Mask == metadata.MaskIsAlpha {
+		k.Bands = append(slices.Clip(k.Bands), metadata.Band{From: k.StoredBands, Gain: 1})
+	}
+	var numbers []int
+	if s.Chosen || s.Picked[len(s.Picked)-1] != len(s.Picked) {
+		numbers = s.Picked
+	}
+	k = k.Picked(in.Channels, numbers)
+	k.Width, k.Height = in.FullSize()
+	if in.SRGB || s.Gain == 0 {
+		return k.Computed(metadata.Maps, in.Channels)
+	}
+	return k.Scaled(s.Gain, s.Offset)
+}

@@ -1,0 +1,74 @@
+package view
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"sync"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
+	"halorun/internal/raster/chunkrows"
+	"halorun/internal/raster/source"
+)
+
+// Fit says how one of many files is read on their common grid. Processes exchange it as JSON.
+type Fit struct {
+	Placing Placing
+	Level   int  `json:",omitempty"` // that is read instead of level 0
+	Holes   bool `json:",omitempty"` // the file leaves out a part of the grid
+}
+
+// Fit returns nil if an image has the grid, and notices that do not name the image. It chooses among the given levels.
+func (p Placing) Fit(in source.Info, levels [][2]int, filter, gridName string) (*Fit, notice.List) {
+	c := p.cover(in, filter)
+	if c.isIdentity() {
+		return nil, nil
+	}
+	fit, notices := &Fit{p, p.level(levels), c.inside != c.all}, c.notices(gridName)
+	if fit.Level > 0 {
+		in.Width, in.Height = levels[fit.Level][0], levels[fit.Level][1]
+		notices.Add(levelNotices(filter, in)...)
+	}
+	return fit, notices
+}
+
+// CommonGrid is the grid of many files. Processes exchange it as JSON.
+type CommonGrid struct {
+	Geo    []metadata.Tag
+	Chunks chunkrows.Grid
+	Filter string `json:",omitempty"`
+
+	mu    sync.Mutex
+	spill *Spill // of all views, so that its limits hold for all, and cells outlast an opening of a plane
+}
+
+// View returns a plane with a number on the grid. So many views are read side by side.
+func (g *CommonGrid) View(from source.Source, fit *Fit, plane, views int) source.Source {
+	stored, p := from.Describe(), fit.Placing
+	if fit.Level > 0 {
+		p = p.reduced(stored.Downsample)
+	}
+	v := newAligned(from, p.cover(stored.Info, g.Filter), 1, false)
+	g.mu.Lock()
+	if g.spill == nil {
+		g.spill = v.newSpill(*stored.Budget, views)
+	}
+	v.Key, v.Spill = fmt.Sprint(plane, stored.Shape(), stored.Step.Picked), g.spill
+	g.mu.Unlock()
+	h := v.Header
+	placed, lost := h.Meta.Placed(p.Relative(), p.Width, p.Height)
+	h.Meta, h.Notices = placed.WithPlace(g.Geo), slices.Concat(h.Notices, lost)
+	h.Nodata, h.Downsample = stored.Nodata, [2]float64{}
+	v.setChunks(cmp.Or(g.Chunks, chunkrows.Grid{Width: usualChunk, Height: usualChunk}))
+	return v
+}
+
+// Close frees the cells of all views.
+func (g *CommonGrid) Close() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.spill != nil {
+		g.spill.Close()
+	}
+}

@@ -1,0 +1,182 @@
+package view
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"strings"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
+	"halorun/internal/raster/source"
+	"halorun/internal/readable"
+)
+
+// Placing says how an image lies on a grid.
+type Placing struct {
+	Width, Height int                // of the grid
+	Grid, Image   metadata.Placement // from the pixels of each to the same coordinates
+	onMap         bool
+}
+
+// tolerance is the part of a pixel by which two grids may differ and still be the same.
+const tolerance = 0.01
+
+func (t Grid) controlPoints() int {
+	return cmp.Or(t.Image.Map, new(metadata.Georeferencing)).ControlPoints
+}
+
+func (t Grid) hasPlace() bool { return t.Image.Transform() != nil || t.controlPoints() > 0 }
+
+// crs names the CRS of a map for messages. It is "" if there is none.
+func (t Grid) crs() string {
+	if _, code := metadata.CRSAsWKT(t.Image.CRS); code != 0 {
+		return fmt.Sprint("EPSG:", code)
+	}
+	return t.Image.Map.CRS
+}
+
+// PlaceOn returns how the image lies on a grid. Errors and notices do not name the image. holes is an option for their commands.
+func (t Grid) PlaceOn(grid Grid, holes string) (p Placing, notices notice.List, err error) {
+	sameSize := t.Width == grid.Width && t.Height == grid.Height
+	switch {
+	case t.Image.Transform() != nil && grid.Image.Transform() != nil:
+		return t.placeOnMap(grid, holes)
+	case sameSize && t.controlPoints() > 0 && t.controlPoints() == grid.controlPoints(): // such as the polarisations of a radar scene
+		notices.Addf("it has only control points, like %s, so it is aligned by its size", grid.Name)
+	case t.hasPlace() && grid.controlPoints() > 0:
+		return p, nil, fmt.Errorf("%s has only control points; give it a geotransform with: %s", grid.Name, grid.warpCommand("", ""))
+	case t.controlPoints() > 0 && grid.hasPlace():
+		return p, nil, fmt.Errorf("it has only control points; give it a geotransform with: %s", t.warpCommand(grid.crsOption(), holes))
+	case t.hasPlace():
+		notices.Addf("%s has no place on a map, so the two are aligned by their sizes", grid.Name)
+	case grid.hasPlace():
+		notices.Addf("it has no place on a map, so it is aligned with %s by its size", grid.Name)
+	case !t.sameField(grid):
+		notices.Addf("by their pixel sizes, it shows another area than %s, but the two are aligned edge to edge", grid.Name)
+	case t.Image.PixelSize == nil && !t.AnySize && !t.isLevelOf(grid):
+		notices.Add(notice.Of("its %d×%d pixels are stretched over the %d×%d of %s", t.Width, t.Height, grid.Width, grid.Height, grid.Name).
+			Advise("if it shows only a part, crop the other one first"))
+	}
+	if size := [2]int{t.Width, t.Height}; !proportional(size, [2]int{grid.Width, grid.Height}) && !proportional(size, grid.Full) {
+		resize := fmt.Sprintf("resize:width=%d,height=%d,filter=nearest-exact", grid.Width, grid.Height)
+		return p, nil, fmt.Errorf("it has %d×%d pixels, which are not the proportions of the %d×%d pixels of %s; if both show the same, stretch it with: %s",
+			t.Width, t.Height, grid.Width, grid.Height, grid.Name, readable.Shell("halorun", "run", "--keep-all", t.Name, "aligned.tif", resize))
+	}
+	p = Placing{Width: grid.Width, Height: grid.Height, Image: metadata.Identity}
+	p.Grid = metadata.Placement{float64(t.Width) / float64(grid.Width), 0, 0, 0, float64(t.Height) / float64(grid.Height), 0}
+	return p, notices, nil
+}
+
+// sameField reports whether two images are about equally wide in the world, as far as that is known.
+func (t Grid) sameField(other Grid) bool {
+	const most = 1.1
+	a, b := t.Image.PixelSize, other.Image.PixelSize
+	if a == nil || b == nil || a.Unit != b.Unit || a.Source == "resolution" || b.Source == "resolution" {
+		return true
+	}
+	own, others := a.X*float64(t.Width), b.X*float64(other.Width)
+	return own < most*others && others < most*own
+}
+
+// isLevelOf reports whether one of two images is a whole number of times as wide as the other, but for rounding.
+func (t Grid) isLevelOf(grid Grid) bool {
+	small, large := min(t.Width, grid.Width), max(t.Width, grid.Width)
+	times := (large + small/2) / small
+	return t.Width == grid.Full[0] || small == large/times || small == (large+times-1)/times
+}
+
+// proportional reports whether the larger size, shrunk to the longer side of the smaller one, misses its other side by at most a pixel.
+func proportional(a, b [2]int) bool {
+	return math.Abs(float64(a[0]*b[1]-a[1]*b[0])) <= float64(max(a[0], a[1], b[0], b[1]))
+}
+
+// placeOnMap is placeOn for two geotransforms.
+func (t Grid) placeOnMap(grid Grid, holes string) (p Placing, notices notice.List, err error) {
+	switch own, other := t.crs(), grid.crs(); {
+	case own == "" && other == "":
+	case own == "":
+		notices.Addf("it has no CRS, so that of %s is assumed", grid.Name)
+	case other == "":
+		notices.Addf("%s has no CRS, so both are assumed to have the same", grid.Name)
+	case own == other && t.Image.CRS+grid.Image.CRS == "":
+		notices.Addf("its user-defined CRS cannot be compared with that of %s, and is assumed to be the same", grid.Name)
+	case !metadata.SameCRS(t.Image.CRS, grid.Image.CRS):
+		return p, nil, fmt.Errorf("it has another CRS (%s) than %s (%s); reproject it with: %s", own, grid.Name, other, t.warpCommand(grid.crsOption(), holes))
+	}
+	p = Placing{Width: grid.Width, Height: grid.Height, Grid: *grid.Image.Transform(), Image: *t.Image.Transform(), onMap: true}
+	if _, valid := p.Grid.Inverse(); !valid {
+		return p, nil, fmt.Errorf("the pixels of %s have no area on the map; correct its geotransform with gdal_edit", grid.Name)
+	}
+	x, y := p.steps()
+	shortest := min(math.Abs(x[0])+math.Abs(x[1]), math.Abs(y[0])+math.Abs(y[1]))
+	longest := max(math.Abs(x[0]), math.Abs(y[1]))
+	drift := max(math.Abs(x[1])*float64(p.Width), math.Abs(y[0])*float64(p.Height)) // by rotation, over the whole grid
+	switch _, valid := p.Image.Inverse(); {
+	case !valid || !(shortest > 1.0/source.MaxSide && longest < source.MaxSide):
+		return p, nil, fmt.Errorf("its pixels are absurdly small or large beside those of %s; correct its geotransform with gdal_edit", grid.Name)
+	case drift <= tolerance && x[0] != 0 && y[1] != 0:
+		return p, notices, nil
+	case p.Grid[1] != 0 || p.Grid[3] != 0:
+		return p, nil, fmt.Errorf("%s is rotated against it; turn that north-up with: %s", grid.Name, grid.warpCommand("", ""))
+	}
+	return p, nil, fmt.Errorf("it is rotated against %s; turn it north-up with: %s", grid.Name, t.warpCommand("", holes))
+}
+
+// warpCommand returns a command of gdalwarp for the image. Each option is "", or begins with a space.
+func (t Grid) warpCommand(crs, holes string) string {
+	return "gdalwarp" + crs + holes + " " + ForGDAL(t.Name) + " aligned.tif"
+}
+
+// crsOption returns the option of gdalwarp for the CRS of a map.
+func (t Grid) crsOption() string {
+	switch crs := t.crs(); {
+	case crs == "":
+		return ""
+	case strings.HasPrefix(crs, "EPSG:"):
+		return " -t_srs " + crs
+	}
+	return ` -t_srs "$(gdalsrsinfo --single-line -o wkt2 ` + ForGDAL(t.Name) + `)"`
+}
+
+// ForGDAL returns the name of an image as a word of a command.
+func ForGDAL(name string) string {
+	return readable.Shell(strings.NewReplacer("s3://", "/vsis3/", "az://", "/vsiaz/").Replace(name))
+}
+
+// steps returns how far a step along x and one along y on the grid lead in the image.
+func (p Placing) steps() (x, y [2]float64) {
+	back, _ := p.Image.Inverse()
+	back[2], back[5] = 0, 0
+	x[0], x[1] = back.At(p.Grid[0], p.Grid[3])
+	y[0], y[1] = back.At(p.Grid[1], p.Grid[4])
+	return x, y
+}
+
+// Relative returns how the grid lies on the image.
+func (p Placing) Relative() metadata.Placement {
+	back, _ := p.Image.Inverse()
+	across, down := p.steps()
+	x, y := back.At(p.Grid.At(0, 0))
+	return metadata.Placement{across[0], 0, x, 0, down[1], y}
+}
+
+// level returns which of the sizes of an image gdalwarp reads: the smallest one that is about as fine as the grid.
+func (p Placing) level(sizes [][2]int) (level int) {
+	const margin = 0.1
+	x, y := p.steps()
+	ratio, best := min(math.Abs(x[0]), math.Abs(y[1])), 1.
+	for i := 1; i < len(sizes) && ratio > 1+tolerance; i++ {
+		if by := float64(sizes[0][0]) / float64(sizes[i][0]); by > best && by < ratio+margin {
+			level, best = i, by
+		}
+	}
+	return level
+}
+
+// reduced returns the placing of a level, whose pixels are so many times wider and higher.
+func (p Placing) reduced(by [2]float64) Placing {
+	m := p.Image
+	p.Image = metadata.Placement{m[0] * by[0], m[1] * by[1], m[2], m[3] * by[0], m[4] * by[1], m[5]}
+	return p
+}

@@ -1,0 +1,16 @@
+// Package view has sources over sources. None of them knows a format.
+//
+// These choose or combine the planes of a stack:
+//
+//	stored planes ─► Series ─► ChannelsAsBands ─► Project ─► Pages
+//
+// These change one plane:
+//
+//	plane ─► Upright ─► SRGB ─► Level ─► Alignment.Onto ─► WithPartners or Mask
+//
+// Tall and Join read a whole stack as one plane.
+//
+// A view owns the sources under it, and closes them. It fills a box part by part, along the chunks of those sources
+// (source.Box.Assemble). If its pixels lie on another grid, a Sampler does that, and a Spill keeps each decoded chunk until
+// all its pixels are used.
+package view

@@ -1,0 +1,178 @@
+package view
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
+	"halorun/internal/option"
+	"halorun/internal/raster/source"
+)
+
+// Methods of Request.Project.
+const (
+	ProjectMax, ProjectMin, ProjectMean   = "max", "min", "mean"
+	ProjectMedian, ProjectSum, ProjectStd = "median", "sum", "std"
+)
+
+// SplitProject returns the parts of Request.Project. The axis may be "".
+func SplitProject(s string) (axis, method string) {
+	if strings.HasPrefix(s, "z:") || strings.HasPrefix(s, "t:") {
+		return s[:1], s[2:]
+	}
+	return "", s
+}
+
+// projected is the view of Request.Project. Each plane has the metadata of the first one that it reduces.
+type projected struct {
+	source.Arrangement
+	source       source.Planes
+	axis, method string
+	stacks       [][]int // the planes of the source for each plane, in the order of their first ones
+	guessed      bool    // the file names no axes
+}
+
+// Project reduces the planes along an axis. how is as Request.Project, and usualAxis holds if it names none.
+func Project(from source.Planes, how, usualAxis string) (source.Planes, error) {
+	all := from.Arranged()
+	p := &projected{source: from}
+	p.axis, p.method = SplitProject(how)
+	p.axis = cmp.Or(p.axis, usualAxis)
+	p.guessed = len(all.Series) > 0 && all.Series[0].Guessed
+	switch {
+	case all.Series == nil:
+		return nil, option.Errorf("project", ": %s; name the axes with option axes", all.NoAxes)
+	case p.axis == "t" && p.guessed && all.Series[0].T.Size <= 1 && all.Count > 1:
+		return nil, option.Errorf("project", " %s: the file names no axis t; name it with option axes, such as option axes=tyx", how)
+	}
+	p.Arrangement, p.stacks = withoutAxis(all, p.axis)
+	p.setLayers()
+	p.Projected = p.axis == "z"
+	for i := 0; i < p.Count && p.Projected && all.Pages != nil; i++ {
+		p.Pages = append(p.Pages, all.Pages[p.stacks[i][0]])
+	}
+	return p, nil
+}
+
+// withoutAxis returns the planes that are left if an axis is reduced, and for each the planes along that axis, in their order.
+func withoutAxis(a *source.Arrangement, axis string) (left source.Arrangement, along [][]int) {
+	type stack struct {
+		series int
+		at     metadata.Place
+		planes []int
+	}
+	var stacks []stack
+	left = source.Arrangement{Groups: a.Groups, Alike: a.Alike, Banded: a.Banded, Notices: a.Notices, Index: a.Index}
+	for n, series := range a.Series {
+		found := make(map[metadata.Place]int)
+		for i, at := range series.Places {
+			*source.PlaceAlong(&at, axis) = 0
+			k, ok := found[at]
+			if !ok {
+				k, found[at] = len(stacks), len(stacks)
+				stacks = append(stacks, stack{series: n, at: at})
+			}
+			stacks[k].planes = append(stacks[k].planes, series.Plane(i))
+		}
+		switch axis {
+		case "z":
+			series.Z, series.Guessed = metadata.Axis{Size: 1}, false
+		case "t":
+			series.T = metadata.Axis{Size: 1}
+		default:
+			series.Order, series.Names, series.Colours = series.DimensionOrder(), nil, nil
+		}
+		series.Places, series.Of = nil, nil
+		left.Series = append(left.Series, series)
+	}
+	for _, s := range stacks {
+		slices.Sort(s.planes)
+	}
+	slices.SortFunc(stacks, func(a, b stack) int { return a.planes[0] - b.planes[0] })
+	for plane, s := range stacks {
+		series := &left.Series[s.series]
+		along, series.Places = append(along, s.planes), append(series.Places, s.at)
+		if len(left.Series) > 1 {
+			series.Of = append(series.Of, plane)
+		}
+	}
+	left.Count = len(along)
+	return left, along
+}
+
+// setLayers puts planes into one layer if their stacks pass through the same layers of the source.
+func (p *projected) setLayers() {
+	all, first := p.source.Arranged(), make([]int, p.Count)
+	for i, stack := range p.stacks {
+		first[i] = stack[0]
+	}
+	var models [][]int // the first stack of each layer
+	layers := layersOf(all, first)
+	for plane, layer := range layers {
+		if layer == len(models) {
+			models = append(models, p.stacks[plane])
+		}
+		if !slices.EqualFunc(models[layer], p.stacks[plane], func(a, b int) bool { return all.Layer[a] == all.Layer[b] }) {
+			return
+		}
+	}
+	p.Layer = layers
+}
+
+func (p *projected) Open(plane int, o source.Request) (source.Source, error) {
+	stack := p.stacks[plane]
+	if len(stack) > 1 {
+		return p.reduce([][]int{stack}, o)
+	}
+	n := notice.Hint.Of("there is only one plane along %s", p.axis)
+	if p.axis == "z" {
+		n = n.Use("project=t:"+p.method, "{} reduces time")
+	}
+	if p.method == ProjectStd {
+		return nil, option.Errorf("project", " %s: %s", o.Project, n)
+	}
+	s, err := p.source.Open(stack[0], o)
+	if err != nil {
+		return nil, err
+	}
+	n.Fact = "option project changes nothing: " + n.Fact
+	h := s.Describe()
+	h.Projected, h.Notices = 1, append(h.Notices, n)
+	return s, nil
+}
+
+func (p *projected) OpenLayer(planes []int, o source.Request) (source.Source, error) {
+	var stacks [][]int
+	var first []int
+	for _, plane := range planes {
+		stacks, first = append(stacks, p.stacks[plane]), append(first, p.stacks[plane][0])
+	}
+	if len(stacks[0]) == 1 {
+		return p.source.(source.Layers).OpenLayer(first, o)
+	}
+	o.Bare = true
+	return p.reduce(stacks, o)
+}
+
+// reduce returns the projection of stacks that have the same layers.
+func (p *projected) reduce(stacks [][]int, o source.Request) (source.Source, error) {
+	s, err := newProjection(p.source, stacks, p.method, o)
+	if err != nil {
+		return nil, err
+	}
+	h := s.Describe()
+	h.Projected = len(stacks[0])
+	if p.guessed && p.axis == "z" {
+		h.Notices.Addf("%s of all %d pages, since the file names no axes", p.method, h.Projected)
+	} else {
+		h.Notices.Addf("%s of %d planes along %s", p.method, h.Projected, p.axis)
+	}
+	return s, nil
+}
+
+// ProjectMethods lists the methods of Request.Project.
+func ProjectMethods() []string {
+	return []string{ProjectMax, ProjectMin, ProjectMean, ProjectMedian, ProjectSum, ProjectStd}
+}

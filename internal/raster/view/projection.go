@@ -1,0 +1,188 @@
+package view
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/samples"
+	"halorun/internal/option"
+	"halorun/internal/raster/source"
+	"halorun/internal/rowbuf"
+	"halorun/kernels/dtype"
+)
+
+// projection reads areas of all pages of a group, piece by piece, and reduces them.
+type projection struct {
+	*group
+	method string
+	out    source.Info
+	gain   float64       // from the samples of the pages to those of out
+	step   *samples.Step // from out to the delivered samples; nil if they are the same
+
+	gathered int // most bytes of all pages that a median keeps in memory
+}
+
+// newProjection returns the projection of some stacks, as for a group.
+func newProjection(from source.Planes, stacks [][]int, method string, o source.Request) (*projection, error) {
+	p, pages := &projection{method: method, gain: 1}, o
+	widens := method == ProjectSum || method == ProjectStd
+	if widens { // the options convert the result, whose range is not that of the pages
+		pages.Depth, pages.Scale, pages.GreyOrRGB, pages.Alpha = samples.Keep, nil, false, samples.Drop
+		pages.Adapt = HeedMask
+	}
+	first, err := from.Open(stacks[0][0], pages)
+	if err != nil {
+		return nil, err
+	}
+	p.group = &group{View: source.ViewOf(first), planes: from, stacks: stacks, check: p.checkPage}
+	h := p.Header
+	p.out = h.Info
+	if widens {
+		err = p.widen(h, len(stacks[0]), o)
+	} else if o.Scale != nil && method != ProjectMax && method != ProjectMin { // it would cut off samples before they are averaged
+		pages.Depth, pages.Bands, p.gain = samples.Float, h.Step.Picked, h.Type.White()
+	}
+	if err == nil {
+		p.request = pages
+		err = p.survey()
+	}
+	if err != nil {
+		p.Close()
+		return nil, err
+	}
+	p.choosePieces()
+	return p, nil
+}
+
+// checkPage implements group.check.
+func (p *projection) checkPage(first, other *source.Info, plane int) error {
+	switch page := p.stacks[0][0] + 1; {
+	case other.Shape() != first.Shape():
+		return option.Errorf("project", ": page %d has %s, but page %d has %s", plane+1, other.Shape(), page, first.Shape())
+	case other.Nodata != "" && other.Nodata != first.Nodata:
+		return option.Errorf("project", ": pages %d and %d differ in their nodata; give the value with option nodata", page, plane+1)
+	}
+	return nil
+}
+
+// HeedMask makes masked pixels missing where they would be transparent.
+func HeedMask(h *source.Header, o *source.Request) error {
+	if h.Stored.Masked && o.Heeds() {
+		o.Nodata = cmp.Or(o.Nodata, samples.File)
+	}
+	return nil
+}
+
+// widen gives the sum or the deviation of n pages its own type, and changes the header of the first page to suit it.
+func (p *projection) widen(h *source.Header, n int, o source.Request) (err error) {
+	switch {
+	case p.method == ProjectSum:
+		p.out.Type = sumType(h.Type, n)
+	case h.Type != dtype.Float64:
+		p.out.Type = dtype.Float32
+	}
+	if p.method == ProjectSum && p.out.Type.IsFloat() && !h.Type.IsFloat() {
+		h.Notices.Addf("the sums have type float64, which rounds those beyond 2^53")
+	}
+	if _, marks := h.Nodata.In(h.Type); marks {
+		p.out.Nodata = p.out.Type.Spare()
+	} else if h.Nodata != "" {
+		p.out.Nodata = h.Nodata.For(p.out.Type)
+	}
+	l, all := samples.Plain(h.Channels, 8*p.out.Type.Bytes()), o.ForStep()
+	l.Type = p.out.Type
+	l.NoRange = fmt.Errorf("the %s has type %v, and needs option scale=MIN,MAX or auto: MIN becomes black and MAX white", p.method, l.Type)
+	if l.Type == dtype.Uint16 && o.Depth != samples.Eight {
+		l.NoRange = nil
+	}
+	policy := samples.Policy{Depth: samples.KeepDepth}
+	if o.GreyOrRGB {
+		policy.Depth = samples.GreyOrRGB
+	}
+	p.step, err = samples.New(l, samples.Options{Policy: policy, Depth: o.Depth, Scale: all.Scale, Nodata: string(p.out.Nodata)})
+	if err != nil {
+		return err
+	}
+	told := *h.Step
+	told.Converted, told.Gain, told.Offset = true, 0, 0
+	h.Step, h.Type, h.Nodata, h.Notices = &told, p.step.Type, p.step.Nodata, append(h.Notices, p.step.Notices...)
+	h.Palette, h.Intensities = nil, false
+	if h.HasLabels() {
+		h.Kind, h.Classes = metadata.Colours, false
+	}
+	return nil
+}
+
+// sumType returns the smallest type that holds all sums of n samples, apart from its spare value.
+func sumType(t dtype.Type, n int) dtype.Type {
+	if t.IsFloat() {
+		return t
+	}
+	wider := []dtype.Type{dtype.Uint16, dtype.Uint32, dtype.Uint64}
+	if t.IsSigned() {
+		wider = []dtype.Type{dtype.Int16, dtype.Int32, dtype.Int64}
+	}
+	least, most := t.Range()
+	for _, sum := range wider {
+		_, limit := sum.Range()
+		if float64(n)*max(-least, most) < min(limit, 1<<53) { // sums are added as float64
+			return sum
+		}
+	}
+	return dtype.Float64
+}
+
+// choosePieces chooses the size of pieces, and completes the chunks.
+func (p *projection) choosePieces() {
+	const leastGathered = 8 << 20
+	o, pages := p.request, len(p.stacks[0])
+	pixels, work := math.MaxInt, p.out.PixelBytes()
+	switch p.method {
+	case ProjectMean, ProjectSum:
+		work += p.in.Channels * (8 + 4)
+	case ProjectStd:
+		work += p.in.Channels * (8 + 8 + 4)
+	case ProjectMedian:
+		pixels = leastGathered / pages / p.in.PixelBytes()
+	}
+	p.divide(pixels, work)
+	if p.method == ProjectMedian {
+		all := int64(p.pieces.Width) * int64(p.pieces.Height) * int64(p.in.PixelBytes()*len(p.stacks)) * int64(pages)
+		if o.Scratch != nil {
+			all = min(all, max(leastGathered, o.Block))
+		}
+		p.gathered, p.Cost.Work = int(all), p.Cost.Work+all
+	}
+	p.Cost = p.Cost.WithMemory(&p.Header.Info)
+}
+
+func (p *projection) Read(b source.Box) error {
+	w := workspaces.Get().(*workspace)
+	defer workspaces.Put(w)
+	return p.eachPiece(b, &w.pages, func(piece source.Box, read pageReader) error {
+		rowBytes := piece.Dx() * p.out.PixelBytes()
+		w.result = rowbuf.Resized(w.result, len(piece.Planes)*piece.Dy()*rowBytes)
+		if err := reducers[p.in.Type](p, w, read); err != nil {
+			return err
+		}
+		for plane, rows := range piece.Planes {
+			for y, row := range rows {
+				reduced := w.result[(plane*piece.Dy()+y)*rowBytes:][:rowBytes]
+				if p.step != nil {
+					p.step.Row(row, [][]byte{reduced}, 0, nil)
+				} else {
+					copy(row, reduced)
+				}
+			}
+		}
+		return nil
+	})
+}
+
+var reducers = [...]func(p *projection, w *workspace, read pageReader) error{
+	dtype.Uint8: reduce[uint8], dtype.Int8: reduce[int8], dtype.Uint16: reduce[uint16], dtype.Int16: reduce[int16],
+	dtype.Uint32: reduce[uint32], dtype.Int32: reduce[int32], dtype.Float32: reduce[float32],
+	dtype.Uint64: reduce[uint64], dtype.Int64: reduce[int64], dtype.Float64: reduce[float64],
+}

@@ -1,0 +1,191 @@
+package view
+
+import (
+	"container/list"
+	"image"
+	"io/fs"
+	"runtime"
+	"sync"
+
+	"halorun/internal/raster/source"
+	"halorun/internal/scratch"
+)
+
+// Spill keeps decoded cells until all their pixels are used. Cells that do not
+// fit into memory go through a scratch file. It is safe for concurrent use.
+//
+// Some cells are never used up, because other ranks compute their last rows, or other layers hide them. Such a
+// cell goes when the readers have moved on. All that goes can be decoded again.
+type Spill struct {
+	memory   int64 // for cells
+	patience int64 // pixels that are painted before an unused cell goes
+	spare    int64 // bytes of cells up to which none goes for that reason
+
+	mu      sync.Mutex
+	cells   map[cellKey]*cell
+	recent  list.List // of the cells, the one used longest ago first
+	bytes   int64     // of cells in memory
+	painted int64     // pixels
+	heap    scratch.Heap
+	closed  bool
+}
+
+type cellKey struct {
+	plane string
+	at    image.Point
+}
+
+type cell struct {
+	key     cellKey
+	place   *list.Element // nil once it has left the spill buffer
+	left    int           // uses
+	used    int64         // spill.painted at the last use
+	readers int
+	size    int64
+	spills  bool
+
+	ready chan struct{} // closed when the fields below are set
+	bytes []byte        // nil if it spills
+	at    int64         // in the scratch file
+	err   error
+}
+
+// NewSpill returns the spill buffer for a view of a width.
+func NewSpill(b source.Budget, width int) *Spill {
+	// Each goroutine reads its own rows, and may pause for a row of OUTPUT's chunks.
+	patience := int64(runtime.GOMAXPROCS(0)+1) * max(512*int64(width), 4<<20)
+	return &Spill{memory: b.Memory, patience: patience, cells: map[cellKey]*cell{}, heap: scratch.Heap{Make: b.Scratch}}
+}
+
+// take returns the pixels of an area in a cell, for that many of the cell's uses. They are valid until done is called.
+func (g *Cells) take(area image.Rectangle, uses int) (_ source.Box, done func(), err error) {
+	s, whole := g.Spill, g.around(area)
+	c, fresh := s.reserve(g, whole, uses)
+	var own []byte
+	done = func() {
+		source.Recycle(own)
+		s.release(c)
+	}
+	if fresh {
+		own = source.Borrow(int(c.size))
+		c.err = g.decodeCell(c, whole, own)
+		if !c.spills {
+			c.bytes, own = own, nil
+		}
+		close(c.ready)
+	}
+	<-c.ready
+	if err = c.err; err == nil && c.spills && !fresh {
+		stride, top := whole.Dx()*g.PixelBytes, area.Min.Y-whole.Min.Y
+		whole.Min.Y, whole.Max.Y = area.Min.Y, area.Max.Y
+		own = source.Borrow(area.Dy() * stride)
+		_, err = s.heap.ReadAt(own, c.at+int64(top*stride))
+	}
+	if err != nil {
+		done()
+		return source.Box{}, nil, err
+	}
+	pixels := c.bytes
+	if c.spills {
+		pixels = own
+	}
+	return source.BoxIn(pixels, whole, g.PixelBytes).Part(area), done, nil
+}
+
+// decodeCell never panics, since other readers wait for the cell.
+func (g *Cells) decodeCell(c *cell, area image.Rectangle, memory []byte) (err error) {
+	defer source.Recover(&err)
+	if err := g.Decode(source.BoxIn(memory, area, g.PixelBytes)); err != nil || !c.spills {
+		return err
+	}
+	return g.Spill.spill(c, memory)
+}
+
+// has reports whether a cell is decoded, or being decoded.
+func (s *Spill) has(g *Cells, whole image.Rectangle) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.cells[cellKey{g.Key, whole.Min}] != nil
+}
+
+// reserve returns a cell, which the caller must release. If it is fresh, the caller must decode it.
+func (s *Spill) reserve(g *Cells, whole image.Rectangle, uses int) (c *cell, fresh bool) {
+	key := cellKey{g.Key, whole.Min}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.painted += int64(uses)
+	for s.recent.Len() > 0 && (s.spare == 0 || s.bytes > s.spare) {
+		oldest := s.recent.Front().Value.(*cell)
+		if s.painted-oldest.used <= s.patience {
+			break
+		}
+		s.remove(oldest)
+	}
+	c = s.cells[key]
+	if fresh = c == nil; fresh {
+		c = &cell{key: key, size: int64(whole.Dx() * whole.Dy() * g.PixelBytes), at: -1, ready: make(chan struct{})}
+		if !g.AnyArea {
+			c.left = g.Uses(whole)
+		}
+		c.spills = c.left > uses && s.bytes+c.size > s.memory && s.heap.Make != nil
+		if c.left > uses && (c.spills || s.bytes+c.size <= s.memory) {
+			s.cells[key], c.place = c, s.recent.PushBack(c)
+		}
+		if !c.spills {
+			s.bytes += c.size
+		}
+	}
+	c.readers, c.left, c.used = c.readers+1, c.left-uses, s.painted
+	if c.place != nil {
+		s.recent.MoveToBack(c.place)
+	}
+	return c, fresh
+}
+
+func (s *Spill) release(c *cell) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c.readers--
+	if c.place == nil || c.left <= 0 || c.err != nil {
+		s.remove(c)
+	}
+}
+
+// remove takes a cell from the spill buffer, and frees it unless it is being read. s.mu must be held.
+func (s *Spill) remove(c *cell) {
+	if c.place != nil {
+		delete(s.cells, c.key)
+		s.recent.Remove(c.place)
+		c.place = nil
+	}
+	switch {
+	case c.readers > 0:
+	case !c.spills:
+		s.bytes -= c.size
+		source.Recycle(c.bytes)
+	case c.at >= 0:
+		s.heap.Free(c.at, c.size)
+	}
+}
+
+func (s *Spill) spill(c *cell, b []byte) (err error) {
+	s.mu.Lock()
+	at, err := int64(0), fs.ErrClosed
+	if !s.closed {
+		at, err = s.heap.Alloc(c.size)
+	}
+	s.mu.Unlock()
+	if err == nil {
+		c.at = at
+		_, err = s.heap.WriteAt(b, at)
+	}
+	return err
+}
+
+// Close removes the scratch file.
+func (s *Spill) Close() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.closed = true
+	s.heap.Close()
+}

@@ -1,0 +1,164 @@
+package view
+
+import (
+	"image"
+	"slices"
+	"sync"
+
+	"halorun/internal/raster/chunkrows"
+	"halorun/internal/raster/source"
+	"halorun/internal/storage"
+)
+
+// Stack has the planes of a tall view. The sources that it opens count what they decode, and word their errors.
+type Stack struct {
+	*source.StackInfo
+	Plane      func(plane int) (source.Source, error)
+	Layer      func(planes []int) (source.Source, error)
+	Prefetches bool // as in Chunks
+	Budget     source.Budget
+}
+
+// Tall returns the one plane whose rows have the numbers of a Strip. Unused rows are undefined.
+func (s Stack) Tall(n *source.Numbering) source.Source {
+	h := &source.Header{Info: *n.Info, Budget: &s.Budget}
+	t := &tall{Stack: s, Numbering: n}
+	return source.OnClose(t.decoder(h), t.close)
+}
+
+func (t *tall) decoder(h *source.Header) *source.Decoder {
+	h.Height = t.Rows(t.Count)
+	d := h.Decoder(source.Chunks{Grid: t.Strip.Tall(), Work: t.Work}, t.read)
+	if t.Prefetches {
+		d.Locate = t.prefetch
+	}
+	return d
+}
+
+// tall reads a stack by the numbers of its Strip.
+type tall struct {
+	Stack
+	*source.Numbering // nil if the stack has no Strip
+
+	mu   sync.Mutex
+	open []*openPlane // the latest ones
+}
+
+type openPlane struct {
+	plane, users int
+	reader       func() (source.Source, error)
+}
+
+// keptOpen is how many planes stay open, for the lanes and for what is requested ahead of them.
+const keptOpen = 32
+
+// with calls do with the source of a plane.
+func (t *tall) with(plane int, do func(source.Source) error) error {
+	t.mu.Lock()
+	i := slices.IndexFunc(t.open, func(p *openPlane) bool { return p.plane == plane })
+	if i < 0 {
+		t.closeUnused(keptOpen)
+		i = len(t.open)
+		t.open = append(t.open, &openPlane{plane: plane, reader: sync.OnceValues(func() (source.Source, error) { return t.Plane(plane) })})
+	}
+	p := t.open[i]
+	p.users++
+	t.mu.Unlock()
+	r, err := p.reader()
+	if err == nil {
+		err = do(r)
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	p.users--
+	return err
+}
+
+// closeUnused closes the oldest unused planes until keep are left. t.mu must be held.
+func (t *tall) closeUnused(keep int) {
+	excess := len(t.open) - keep
+	t.open = slices.DeleteFunc(t.open, func(p *openPlane) bool {
+		if excess <= 0 || p.users > 0 {
+			return false
+		}
+		if r, err := p.reader(); err == nil {
+			r.Close()
+		}
+		excess--
+		return true
+	})
+}
+
+func (t *tall) close() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.closeUnused(0)
+}
+
+func (t *tall) read(b source.Box) (err error) {
+	for planes, rows := range t.Parts(chunkrows.Span{Lo: b.Min.Y, Hi: b.Max.Y}) {
+		if t.Depth > 1 {
+			err = t.readLayer(planes, rows, b)
+		} else {
+			err = t.readPlane(planes[0], planes[0]*t.Down*t.Height, b)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readPlane fills the part of a box that lies on a plane, which begins at the given row.
+func (t *tall) readPlane(plane, top int, b source.Box) error {
+	b.Rectangle = b.Sub(image.Pt(0, top))
+	area := b.Intersect(t.Forms[t.FormOf(plane)].Info.Bounds())
+	if area.Empty() {
+		return nil
+	}
+	return t.with(plane, func(s source.Source) error { return s.Read(b.Part(area)) })
+}
+
+// readLayer reads some rows of all planes of a layer, as far as a box has their numbers.
+func (t *tall) readLayer(planes []int, rows chunkrows.Span, b source.Box) error {
+	height := rows.Hi - rows.Lo
+	all, to := make([][]byte, 0, len(planes)*height), make([][][]byte, len(planes))
+	unwanted := make([]byte, b.Dx()*b.PixelBytes)
+	for i, plane := range planes {
+		first := len(all)
+		for run := range t.Runs(plane, rows) {
+			for n := run.Lo; n < run.Hi; n++ {
+				if n < b.Min.Y || n >= b.Max.Y {
+					all = append(all, unwanted)
+				} else {
+					all, to[i] = append(all, b.Rows()[n-b.Min.Y]), all[first:first+height]
+				}
+			}
+		}
+	}
+	wanted := source.BoxAt(b.Min.X, rows.Lo, b.PixelBytes, to...)
+	if wanted.Empty() {
+		return nil
+	}
+	layer, err := t.Layer(planes)
+	if err != nil {
+		return err
+	}
+	defer layer.Close()
+	return layer.Read(wanted)
+}
+
+func (t *tall) prefetch(area image.Rectangle, v *storage.Prefetch) {
+	for planes, rows := range t.Parts(chunkrows.Span{Lo: area.Min.Y, Hi: area.Max.Y}) {
+		part := image.Rect(area.Min.X, rows.Lo, area.Max.X, rows.Hi)
+		if t.Depth == 1 {
+			_ = t.with(planes[0], func(s source.Source) error {
+				s.Prefetch(part, v)
+				return nil
+			})
+		} else if layer, err := t.Layer(planes); err == nil {
+			v.AtEnd(layer.Close)
+			layer.Prefetch(part, v)
+		}
+	}
+}

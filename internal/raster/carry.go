@@ -15,6 +15,7 @@ const impliedUnit = "unit of the map" // a correction
 
 // takeMeta keeps the metadata that still holds after the picture was turned upright.
 func (in *Info) takeMeta(m metadata.Metadata, orientation int, s *samples.Step, o Options) {
+	in.Notices, m.Ignored = slices.Concat(in.Notices, m.Ignored), nil
 	profile := metadata.Metadata{ICC: m.ICC, Colours: m.Colours}
 	m.Picture = in.picture(m.Picture, s)
 	m.Resolution = m.ExactResolution()

@@ -110,10 +110,10 @@ var escapedUnit = lazy.Regexp(`(?m)^[yzt]?unit=(\\u00B5[^m]|\\u(00[^B]|0[^0]|[^0
 
 // WithImageJ returns the metadata of a page with so many bands, in a file with the description. ImageJ's calibration of values,
 // which is the same for all channels, becomes their scale and offset. corrections are as in raster.Info.
-func (m Metadata) WithImageJ(description []byte, bands int) (_ Metadata, corrections []string, notices notice.List) {
+func (m Metadata) WithImageJ(description []byte, bands int) (_ Metadata, corrections []string) {
 	const straightLine, mostBands = "0", 1024
 	if !isImageJ(description) {
-		return m, nil, nil
+		return m, nil
 	}
 	if escapedUnit().Match(description) {
 		corrections = []string{"escaped units"}
@@ -124,11 +124,11 @@ func (m Metadata) WithImageJ(description []byte, bands int) (_ Metadata, correct
 	switch {
 	case d.value("cf") == "" || len(m.gdalMeasures()) > 0:
 	case d.value("cf") != straightLine || band.Scale == 0 || d.value("zeroclip") == "true":
-		notices.Add(notice.Of("ImageJ's calibration of values is ignored: it is not a straight line").Advise("calc can compute it"))
+		m.Ignored.Add(notice.Of("ImageJ's calibration of values is ignored: it is not a straight line").Advise("calc can compute it"))
 	default:
 		items := GDAL{Bands: slices.Repeat([]GDALBand{band}, min(bands*min(d.count("channels"), mostBands), mostBands))}.items()
 		m = m.withGDALItems(append(m.allGDALItems(), gdalItems().FindAll([]byte(items), -1)...))
 		corrections = append(corrections, "calibration of ImageJ")
 	}
-	return m, corrections, notices
+	return m, corrections
 }

@@ -5,6 +5,8 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
+
+	"halorun/internal/notice"
 )
 
 // Metadata is the metadata that goes from the input to the output, as far as the formats support
@@ -24,6 +26,9 @@ type Metadata struct {
 	Microscopic bool `json:"microscopic,omitempty"`
 
 	Picture Picture `json:"picture,omitzero"` // not stored in files
+
+	// Ignored names what the file states and Halorun does not use. Codecs fill it. It is neither in Sum nor in any file.
+	Ignored notice.List `json:"-"`
 }
 
 // Bytes returns the size of the metadata in memory.

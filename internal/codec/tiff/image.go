@@ -102,8 +102,8 @@ func (p *pyramid) parse(o Options) (*Image, error) {
 		m.Kind = metadata.Channels
 	}
 	var corrections []string
-	m.Meta, corrections, notices = meta.WithImageJ(page.common.head(), m.Stored.Bands)
-	m.Corrections, m.Notices = append(m.Corrections, corrections...), append(m.Notices, notices...)
+	m.Meta, corrections = meta.WithImageJ(page.common.head(), m.Stored.Bands)
+	m.Corrections = append(m.Corrections, corrections...)
 	if page.bare() {
 		return m, nil
 	}

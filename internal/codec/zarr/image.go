@@ -33,9 +33,10 @@ type Image struct {
 	x, y, band   int  // indexes of axes; band is -1 if there is none
 	keepsAll     bool // as in Store
 	named        bool
-	given        string // Store.Axes
-	rgb          bool   // a Writer has written the bands as RGB
-	legend       string // see LegendKeyword
+	given        string      // Store.Axes
+	rgb          bool        // a Writer has written the bands as RGB
+	legend       string      // see LegendKeyword
+	ignored      notice.List // see metadata.Metadata
 	units        []string
 	channels     []metadata.Channel
 	distant      *Distant

@@ -29,7 +29,7 @@ func perBand[T any](c *conventions, n *node, usual T, keys ...string) []T {
 		case len(all) > 0 && !slices.ContainsFunc(all, func(v T) bool { return any(v) != any(all[0]) }) && n.Attributes.get(key, &all):
 			return slices.Repeat(all[:1], c.Bands) // xarray keeps the whole list when it selects bands
 		case n.Attributes.get(key, new(any)):
-			c.Notices.Addf("the attribute %s was ignored: it does not have one valid value, or one for each band", key)
+			c.ignored.Addf("the attribute %s was ignored: it does not have one valid value, or one for each band", key)
 		}
 	}
 	return slices.Repeat([]T{usual}, c.Bands)
@@ -39,7 +39,7 @@ func perBand[T any](c *conventions, n *node, usual T, keys ...string) []T {
 func (c *conventions) bands(n *node) (bands []metadata.GDALBand) {
 	scales, offsets := perBand(c, n, 1.0, "scale_factor", "scales"), perBand(c, n, 0.0, "add_offset", "offsets")
 	if slices.Contains(scales, 0) {
-		c.Notices.Addf("the scale and the offset were ignored: the scale is 0")
+		c.ignored.Addf("the scale and the offset were ignored: the scale is 0")
 		scales, offsets = slices.Repeat([]float64{1}, c.Bands), make([]float64, c.Bands)
 	}
 	units, names := perBand(c, n, "", "units"), c.bandNames(n)
@@ -66,6 +66,9 @@ func (c *conventions) bandNames(n *node) []string {
 		}
 		if c.check("the names of the bands were dropped", err) && names != nil {
 			return names
+		}
+		if labels != nil && labels.Attributes.hasAny("units") { // such as wavelengths
+			c.ignored.Addf("the coordinates of the bands were ignored: only texts become names")
 		}
 	}
 	if c.Bands > 1 && n.Attributes.get("long_name", new(string)) { // it names the variable
@@ -147,7 +150,7 @@ func (c *conventions) nodata(n *node, hasCRS bool) dtype.Nodata {
 		stated = dtype.NodataOf(math.Float64frombits(binary.LittleEndian.Uint64(coded)))
 	}
 	if stated == "" && n.Attributes.get("_FillValue", new(any)) && c.Name != "bool" {
-		c.Notices.Addf("the attribute _FillValue was ignored: it is not a number")
+		c.ignored.Addf("the attribute _FillValue was ignored: it is not a number")
 	}
 	all := []dtype.Nodata{nodataOf(n.Attributes["nodata"]), stated, "", nodataOf(n.Attributes["missing_value"])}
 	v, isNumber := fill.Value()
@@ -164,7 +167,7 @@ func (c *conventions) nodata(n *node, hasCRS bool) dtype.Nodata {
 	own, _ := nodata.In(c.Type)
 	for _, other := range all {
 		if v, ok := other.In(c.Type); ok && v == v && v != own {
-			c.Notices.Add(notice.Of("the Zarr has two values for missing samples; %s was taken, not %s", nodata, other).
+			c.ignored.Add(notice.Of("the Zarr has two values for missing samples; %s was taken, not %s", nodata, other).
 				Use("nodata", "{} chooses another"))
 			break
 		}
@@ -179,4 +182,34 @@ func (c *conventions) nodata(n *node, hasCRS bool) dtype.Nodata {
 // isLevel reports whether the array lies in an OME-Zarr.
 func (c *conventions) isLevel() bool {
 	return strings.Contains(string(c.groupAt(path.Join(c.array.folder, "..")).ome()["multiscales"]), `"datasets"`)
+}
+
+// noteUnused names what CF, GeoZarr and xarray state about a plain array beyond g. It opens no file.
+func (c *conventions) noteUnused(g metadata.GDAL) {
+	own := c.array.Attributes
+	note := func(why string, keys ...string) {
+		for _, key := range keys {
+			if own.hasAny(key) {
+				c.ignored.Addf("the attribute %s was ignored: %s", key, why)
+			}
+		}
+	}
+	note("samples beyond it count as valid, as in xarray", "valid_range", "valid_min", "valid_max")
+	note("the samples count as plain numbers", "flag_meanings")
+	if g.Transform == nil {
+		note("a grid needs spatial:transform or coordinates", "spatial:bbox", "proj:bbox")
+		if strings.Contains(own.word("coordinates"), "lon") {
+			note("longitudes and latitudes of single pixels give no grid", "coordinates")
+		}
+	}
+	for _, a := range c.Axes {
+		switch {
+		case a.Size == 1 || c.names == nil:
+		case a.Name == "variable": // of xarray's to_dataarray
+			c.ignored.Add(notice.Of(`the names along "variable" were ignored: that dimension gives pages`).
+				Use("axes", "{} with c in its place, such as cyx, gives bands with these names"))
+		case c.known[c.array.beside(c.names[c.y].Name)] != nil: // the rows have coordinates
+			c.ignored.Addf("any coordinates along %.40q were ignored: the pages get no step from them", c.names[a.index].Name)
+		}
+	}
 }

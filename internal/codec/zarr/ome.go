@@ -114,7 +114,7 @@ func (m *Image) readOME(n *node, open Opener) error {
 	}
 	m.readChannels(ome)
 	if unit := m.units[m.x]; unit != "" && unit != "pixel" && unitSymbol(unit) == "" {
-		m.Notices.Addf("the unit %.40q was ignored: Halorun does not know it", unit)
+		m.ignored.Addf("the unit %.40q was ignored: Halorun does not know it", unit)
 	}
 	m.Nodata, m.group, m.listedLevels = cmp.Or(m.Nodata, n.nodata()), n, len(levels)
 	m.Masked = m.Alpha && string(n.Attributes[maskKey]) == "true" && !slices.ContainsFunc(m.Levels, func(l Level) bool { return l.files.chunk[m.band] > 1 })
@@ -257,7 +257,8 @@ func (m *Image) Metadata(level, page int) metadata.Metadata {
 	if !known {
 		all.EXIF = nil
 	}
-	if all.Geo = m.geo; m.legend != "" {
+	all.Geo, all.Ignored = m.geo, slices.Clip(m.ignored)
+	if m.legend != "" {
 		all.Texts = []metadata.Text{{Keyword: LegendKeyword, Text: m.legend}}
 	}
 	return all.WithNoData(m.Nodata)

@@ -127,7 +127,7 @@ func (c *conventions) check(lost string, err error) bool {
 	if isOfStore(err) {
 		c.failed = cmp.Or(c.failed, err)
 	} else if err != nil {
-		c.Notices.AddDropped("%s: %v", lost, err)
+		c.ignored.AddDropped("%s: %v", lost, err)
 	}
 	return err == nil
 }
@@ -164,7 +164,7 @@ func (c *conventions) read() (g metadata.GDAL) {
 			c.check("CRS dropped", cmp.Or(err, fmt.Errorf("the variable %.40q, which grid_mapping names, is missing", name)))
 		}
 	} else if own := c.array.Attributes; own["grid_mapping"] != nil && !own.get("grid_mapping", new(string)) {
-		c.Notices.Addf("the attribute grid_mapping was ignored: it is not the name of a variable")
+		c.ignored.Addf("the attribute grid_mapping was ignored: it is not the name of a variable")
 	}
 	g.SRS = c.crs(mapping)
 	g.Transform = c.transform(mapping, g.SRS)
@@ -209,12 +209,12 @@ func (c *conventions) crs(mapping object) (wkt string) {
 		case code == 0 && (wkt == "" || otherCode != 0):
 			wkt, code = other, otherCode
 		case otherCode != 0 && otherCode != code:
-			c.Notices.Addf("the Zarr names two CRSs; EPSG:%d was taken, not EPSG:%d", code, otherCode)
+			c.ignored.Addf("the Zarr names two CRSs; EPSG:%d was taken, not EPSG:%d", code, otherCode)
 			return wkt
 		}
 	}
 	if wkt == "" && (texts != nil || own.hasAny(crsKeys...) || mapping["grid_mapping_name"] != nil) {
-		c.Notices.Add(notice.Dropped.Of("CRS dropped: the Zarr has it neither as WKT nor as an EPSG code").
+		c.ignored.Add(notice.Dropped.Of("CRS dropped: the Zarr has it neither as WKT nor as an EPSG code").
 			Advise("rioxarray's write_crs adds that"))
 	}
 	return wkt
@@ -273,7 +273,7 @@ func (c *conventions) statedTransform(mapping object) []float64 {
 		if isTransform(t) {
 			return t
 		}
-		c.Notices.Addf("the attribute GeoTransform or spatial:transform was ignored: it is not a geotransform of this array")
+		c.ignored.Addf("the attribute GeoTransform or spatial:transform was ignored: it is not a geotransform of this array")
 	}
 	return nil
 }
@@ -337,7 +337,7 @@ func (c *conventions) transform(mapping object, crs string) []float64 {
 	case !isTransform(t):
 		return nil
 	case stated != nil && !slices.Equal(t, stated):
-		c.Notices.Addf("the attribute GeoTransform was ignored: it contradicts the coordinates, as it does after xarray has selected pixels")
+		c.ignored.Addf("the attribute GeoTransform was ignored: it contradicts the coordinates, as it does after xarray has selected pixels")
 	}
 	return t
 }
@@ -366,6 +366,7 @@ func (c *conventions) readPlain(bands []*node) error {
 		c.Corrections = m.Corrections
 	}
 	g := c.read()
+	c.noteUnused(g)
 	c.Nodata = c.nodata(n, g.SRS != "")
 	for _, other := range bands[min(1, len(bands)):] {
 		g.Bands = append(g.Bands, c.bands(other)...)
@@ -377,7 +378,7 @@ func (c *conventions) readPlain(bands []*node) error {
 	}
 	if bands != nil {
 		m.Nodata, m.Notices = c.Nodata, append(m.Notices, c.Notices...)
-		m.Corrections = c.Corrections
+		m.Corrections, m.ignored = c.Corrections, c.ignored
 	}
 	g.Channels = true
 	m.setGeo(g)
@@ -414,7 +415,7 @@ func (m *Image) readTags(group *node, first string, open Opener) error {
 	if group.Attributes.get(tagsKey, &tags) && metadata.AreGeo(tags) && reflect.DeepEqual(facts(tags), facts(m.geo)) {
 		m.geo = tags
 	} else {
-		c.Notices.Addf("the attribute %s was ignored: it is damaged, or contradicts the attributes of level 0", tagsKey)
+		c.ignored.Addf("the attribute %s was ignored: it is damaged, or contradicts the attributes of level 0", tagsKey)
 	}
 	m.withoutRepeatedNames(g.Bands)
 	return c.failed

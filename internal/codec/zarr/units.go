@@ -74,7 +74,7 @@ func (c *conventions) convert(along *coordinates, crs string) {
 		c.correct(unitsCorrection)
 	case metres*target > 0, crs == "", name == "", metres == 1, target == 0 && strings.Contains(name, "eg"): // degrees
 	default:
-		c.Notices.Addf("the unit %.40q of the coordinates was ignored: they count as being in the unit of the CRS", along.unit)
-		c.Notices = slices.Compact(c.Notices) // x and y usually have the same
+		c.ignored.Addf("the unit %.40q of the coordinates was ignored: they count as being in the unit of the CRS", along.unit)
+		c.ignored = slices.Compact(c.ignored) // x and y usually have the same
 	}
 }

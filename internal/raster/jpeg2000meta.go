@@ -85,11 +85,12 @@ func (h *header) readJP2Metadata(m *jpeg2000.Image, o Options) error {
 			return slices.ContainsFunc(a.Meta.Items, func(newer [2]string) bool { return newer[0] == item[0] })
 		})
 		a.Meta.Items = append(g.Items, a.Meta.Items...)
-		g, h.Notices = a.Meta, append(h.Notices, a.Notices...)
+		g, h.Meta.Ignored = a.Meta, append(h.Meta.Ignored, a.Notices...)
 		if !slices.IsSorted(m.Order) {
 			g.Bands, a.Nodata = atPositions(g.Bands, m.Order), atPositions(a.Nodata, m.Order)
 			h.Corrections = []string{bandOrder}
 		}
+		h.Corrections = append(h.Corrections, a.Corrections...)
 		h.setNodata(a.Nodata)
 	}
 	place := h.placeInBoxes(m)

@@ -32,7 +32,7 @@ func parseVRT(src *io.SectionReader, o Options) (*header, error) {
 	}
 	o.file.Context = storage.Following(o.file.Context, o.name())
 	h := &header{orientation: 1, compression: "of its sources"}
-	h.Info = Info{Width: d.Width, Height: d.Height, Notices: slices.Clone(d.Notices)}
+	h.Info = Info{Width: d.Width, Height: d.Height, Corrections: d.Corrections}
 	h.describeVRT(d, o)
 	h.Notices.Add(surprisesOf(d)...)
 	h.deliver = func(s *samples.Step) error {
@@ -125,7 +125,7 @@ func (h *header) describeVRT(d *vrt.Dataset, o Options) {
 	h.stored = l
 	h.setNodata(values)
 	geo, lost := d.Meta.Tags()
-	h.Meta, h.Notices = metadata.Metadata{Geo: geo}.WithNoData(h.stored.Nodata), append(h.Notices, lost...)
+	h.Meta, h.Notices = metadata.Metadata{Geo: geo, Ignored: d.Notices}.WithNoData(h.stored.Nodata), append(h.Notices, lost...)
 	h.samples = Samples{Type: t.String(), Bands: n, Palette: l.Palette != nil}
 }
 

@@ -11,9 +11,10 @@ import (
 
 // Auxiliary is what GDAL keeps in a .aux.xml, or in a box of a JP2 file. Both have the elements of a VRT.
 type Auxiliary struct {
-	Meta    metadata.GDAL
-	Nodata  []dtype.Nodata // of each band
-	Notices notice.List
+	Meta        metadata.GDAL
+	Nodata      []dtype.Nodata // of each band
+	Notices     notice.List
+	Corrections []string
 }
 
 // ParseAuxiliary reads the XML about a picture with so many bands.
@@ -44,5 +45,6 @@ func ParseAuxiliary(r io.Reader, bands int) (*Auxiliary, error) {
 		return nil, invalid
 	}
 	a.Meta, a.Notices = d.Meta, d.Notices
+	a.Corrections = d.Corrections
 	return a, nil
 }

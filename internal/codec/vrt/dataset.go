@@ -24,6 +24,7 @@ type Dataset struct {
 	Layers        []*Layer // later ones cover earlier ones
 	Meta          metadata.GDAL
 	Notices       notice.List // for the user: what was dropped
+	Corrections   []string    // as in raster.Info
 
 	stripes [][]*Layer // those that touch each stripe of rows
 }
@@ -120,11 +121,18 @@ func (d *Dataset) describeBand(n *node, p *numbers) {
 	d.Meta.Bands = append(d.Meta.Bands, metadata.GDALBand{
 		Description: n.get("Description"), Unit: n.get("UnitType"), Scale: p.number(n, "Scale", 1), Offset: p.number(n, "Offset", 0), Items: d.items(n),
 	})
+	if cmp.Or(n.child("CategoryNames"), n.child("GDALRasterAttributeTable")) != nil {
+		d.Notices.AddDropped("category names or attribute table dropped: the classes keep only their numbers")
+		d.Notices = slices.Compact(d.Notices)
+	}
 }
 
 // describe reads where the picture lies.
 func (d *Dataset) describe(root *node, p *numbers) {
 	d.Meta.SRS, d.Meta.Items = root.get("SRS"), d.items(root)
+	if wkt, code := metadata.CRSAsWKT(d.Meta.SRS); code != 0 && !strings.Contains(d.Meta.SRS, "[") {
+		d.Meta.SRS, d.Corrections = wkt, []string{"EPSG code in GDAL's XML"}
+	}
 	if text := root.get("GeoTransform"); text != "" {
 		parts := strings.SplitN(text, ",", 7)
 		for _, part := range parts {

@@ -91,6 +91,8 @@ def by_osgeo(name: str, level: int | None = None) -> Any:
     r.scale, r.offset = [b.GetScale() or 1 for b in bands], [b.GetOffset() or 0 for b in bands]
     r.band_units, r.points = [b.GetUnitType() for b in bands], d.GetGCPCount() or d.GetMetadata("RPC")
     r.colours = [gdal.GetColorInterpretationName(b.GetColorInterpretation()).lower() for b in bands]
+    r.layer_type = first.GetMetadataItem("LAYER_TYPE")
+    r.legend = any(b.GetCategoryNames() or b.GetDefaultRAT() for b in bands)
     if table := first.GetColorTable():
         r.palette = [table.GetColorEntry(n) for n in range(table.GetCount())]
     return r
@@ -117,6 +119,7 @@ def by_rasterio(name: str, level: int | None = None) -> Any:
     r.transform, r.crs, r.files = None if d.transform.is_identity else d.transform, d.crs, d.files
     r.nodata, r.channels, r.scale, r.offset = d.nodatavals, d.descriptions, d.scales, d.offsets
     r.band_units, r.points, r.colours = d.units, d.gcps[0] or d.rpcs, [c.name for c in d.colorinterp]
+    r.layer_type, r.legend = d.tags(1).get("LAYER_TYPE"), False  # rasterio does not read categories
     if r.colours[0] == "palette":
         r.palette = [colour for _, colour in sorted(d.colormap(1).items())]
     return r
@@ -162,8 +165,12 @@ def load(name: str) -> Any:
             level.downsample, level.halorun_corner = 2**n, (1 - 2**n) / 2
     r.files = with_sources(r.files or [])
     r.notices = ["control points and RPCs dropped: to apply them, read the result of gdalwarp -of VRT"] if r.points else []
+    if r.legend:
+        r.notices.append("category names or attribute table dropped: the classes keep only their numbers")
+    r.labels = r.layer_type == "thematic" and r.axes == "yx" and numpy.dtype(r.dtype).kind in "iu"
+    r.halorun_corrections = ["labels of GDAL"] if r.labels else []
     if hasattr(r, "valid") and r.masks[0] != OF_DATASET:
-        r.halorun_corrections = ["masks of GDAL"]
+        r.halorun_corrections.append("masks of GDAL")
     elif OF_BAND in r.masks:
         r.notices.append("the masks of single bands dropped: to keep one, read the result of gdal_translate -of VRT -b N")
     return r

@@ -43,6 +43,9 @@ func authority(code any) string { return fmt.Sprintf(`AUTHORITY["EPSG","%v"]`, c
 
 // wktOfCodes returns only as much WKT as crsKeys reads. heights may be "".
 func wktOfCodes(digits, heights string) (_ string, code uint16) {
+	if _, parts, ok := strings.Cut(compoundCodes, " "+digits+"="); ok {
+		digits, heights, _ = strings.Cut(strings.Fields(parts)[0], "+")
+	}
 	n, _ := strconv.Atoi(digits)
 	if n == 0 || n >= userDefined {
 		return "", 0

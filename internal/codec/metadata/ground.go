@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -95,8 +96,11 @@ func (m Metadata) ImpliedUnit() string {
 }
 
 // CitesHeightCode reports whether the CRS is kept as WKT although its heights have a code. Earlier versions kept only that code.
+// It is also true if the keys may come from one of compoundCodes, which those versions did not split.
 func (m Metadata) CitesHeightCode() bool {
-	return parseWKT(m.citedWKT()).part("VERT_CS", "VERTCRS").code() != 0
+	parts := fmt.Sprintf("=%d+%d", m.crsKey(), geoKey(m.geoTag(tagGeoKeys), keyVerticalCRS))
+	split := m.geoTag(tagGeoTexts).Data == nil && strings.Contains(compoundCodes, parts)
+	return split || parseWKT(m.citedWKT()).part("VERT_CS", "VERTCRS").code() != 0
 }
 
 // usable returns a size, or 0 if nothing has that size.

@@ -183,10 +183,19 @@ func (o object) hasAny(keys ...string) bool {
 	return slices.ContainsFunc(keys, func(key string) bool { return o.get(key, new(any)) })
 }
 
+// projJSON is what Halorun reads of a CRS in PROJ's JSON.
+type projJSON struct {
+	ID struct {
+		Authority string
+		Code      any
+	}
+	Components []projJSON // of the place and of the heights
+}
+
 // crs returns WKT, or "". The first CRS that has an EPSG code counts.
 func (c *conventions) crs(mapping object) (wkt string) {
 	var gdal object
-	var projjson struct{ ID struct{ Authority, Code any } }
+	var projjson projJSON
 	own := c.array.Attributes
 	own.get("_CRS", &gdal)
 	if !gdal.get("projjson", &projjson) && own.get("proj:projjson", &projjson) {
@@ -196,6 +205,9 @@ func (c *conventions) crs(mapping object) (wkt string) {
 		own.texts(crsKeys...))
 	if id := projjson.ID; id.Code != nil {
 		texts = append(texts, fmt.Sprint(id.Authority, ":", id.Code))
+	} else if parts := projjson.Components; len(parts) == 2 && parts[0].ID.Authority == parts[1].ID.Authority {
+		texts = append(texts, fmt.Sprint(parts[0].ID.Authority, ":", parts[0].ID.Code, "+", parts[1].ID.Code))
+		c.correct("compound CRS in PROJJSON")
 	}
 	if texts == nil && c.array.mayHaveSidecar() {
 		texts = c.sidecarCRS()

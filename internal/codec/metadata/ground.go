@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"math"
@@ -24,9 +25,15 @@ const (
 	keyVerticalUnit    = 4099
 )
 
+// The item of GDAL's XML, and its value, for longitudes and latitudes without a CRS.
+const UnitsItem, InDegrees = "COORDINATE_UNITS", "degrees"
+
 // ground reads the units of the CRS. A key for a unit counts first, then WKT in the citation, and then the EPSG code.
 func (m Metadata) ground() (g Ground) {
 	keys := m.geoTag(tagGeoKeys)
+	if m.crsKey() == 0 && bytes.Contains(m.geoTag(tagGDALMetadata).Data, []byte(UnitsItem+`">`+InDegrees)) {
+		return Ground{Degrees: 1}
+	}
 	if keys.Data == nil {
 		return g
 	}

@@ -173,6 +173,10 @@ func (c *conventions) read() (g metadata.GDAL) {
 	if c.array.Attributes.get("AREA_OR_POINT", &point) && g.Transform != nil {
 		g.Items = [][2]string{{"AREA_OR_POINT", point}}
 	}
+	if g.SRS == "" && g.Transform != nil && c.inDegrees() {
+		g.Items = append(g.Items, [2]string{metadata.UnitsItem, metadata.InDegrees})
+		c.correct("degrees without a CRS")
+	}
 	return g
 }
 

@@ -1,6 +1,7 @@
 package zarr
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -77,4 +78,13 @@ func (c *conventions) convert(along *coordinates, crs string) {
 		c.ignored.Addf("the unit %.40q of the coordinates was ignored: they count as being in the unit of the CRS", along.unit)
 		c.ignored = slices.Compact(c.ignored) // x and y usually have the same
 	}
+}
+
+// inDegrees reports whether the coordinates of the columns were read, and are angles.
+func (c *conventions) inDegrees() bool {
+	if c.names == nil {
+		return false
+	}
+	x := cmp.Or(c.known[c.array.beside(c.names[c.x].Name)], new(node)).Attributes
+	return strings.HasPrefix(x.word("units"), "degree") || x["units"] == nil && x.word("standard_name") == "longitude"
 }

@@ -177,6 +177,9 @@ func (o *Output) carryDescriptions(in Info, m metadata.Metadata) (metadata.Metad
 	if corrected {
 		o.Corrections = append(o.Corrections, "descriptions")
 	}
+	if (o.Apart || o.writes().Meta.Channels) && o.Channels > 1 && m.HasMeasures() {
+		o.Corrections = append(o.Corrections, "scale in each channel's page")
+	}
 	if in.Format == o.Format && Named(o.Format).Array() { // its only description is made from option axes
 		m.EXIF = nil
 	}

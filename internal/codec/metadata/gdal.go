@@ -3,6 +3,7 @@ package metadata
 import (
 	"bytes"
 	"cmp"
+	"fmt"
 	"html"
 	"maps"
 	"slices"
@@ -139,6 +140,22 @@ func (m Metadata) Scales(bands int) []Meaning {
 		}
 	}
 	return all
+}
+
+// HasMeasures reports whether any stored band has a scale, an offset or a unit.
+func (m Metadata) HasMeasures() bool { return len(m.gdalMeasures()) > 0 }
+
+// OfBand returns the metadata for a page that has one of the bands, from 0. Of GDAL's items it has that band's scale,
+// offset and unit. It does not parse the others, since there may be a thousand bands.
+func (m Metadata) OfBand(band int) Metadata {
+	var items [][]byte
+	for _, role := range []string{"offset", "scale", "unittype"} {
+		_, rest, _ := bytes.Cut(m.geoTag(tagGDALMetadata).Data, fmt.Appendf(nil, `sample="%d" role=%q>`, band, role))
+		if value, _, ok := bytes.Cut(rest, []byte("<")); ok {
+			items = append(items, fmt.Appendf(nil, `<Item name=%q sample="0" role=%q>%s</Item>`, strings.ToUpper(role), role, value))
+		}
+	}
+	return m.withGDALItems(items)
 }
 
 // HasScales reports whether any stored band has a scale or an offset.

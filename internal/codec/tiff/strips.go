@@ -77,8 +77,8 @@ func (s *Strips) directories(m metadata.Metadata, big bool) [][]*node {
 		o.Meta.ICC = nil // it is for RGB
 	}
 	all := [][]*node{{o.directory(big)}}
-	o.Meta = ofFurtherBand(m)
-	for range s.layout.Pieces - 1 {
+	for band := 1; band < s.layout.Pieces; band++ {
+		o.Meta = ofFurtherBand(m, band)
 		all = append(all, []*node{o.directory(big)})
 	}
 	if o.HasMask() {

@@ -187,7 +187,7 @@ func (h *tileHeader) metaOf(level, plane int) metadata.Metadata {
 	if level+plane == 0 {
 		return m
 	}
-	rest := ofFurtherBand(m)
+	rest := ofFurtherBand(m, plane)
 	rest.Geo = slices.DeleteFunc(rest.Geo, func(t metadata.Tag) bool { return level > 0 && t.Number != tagGDALNoData })
 	if r, size := m.Resolution, h.layout.Levels[level]; r != nil {
 		part := ratio([2]int{size.Width, size.Height}, [2]int{h.Width, h.Height})
@@ -196,9 +196,9 @@ func (h *tileHeader) metaOf(level, plane int) metadata.Metadata {
 	return rest
 }
 
-// ofFurtherBand returns the metadata that the directory of each band repeats.
-func ofFurtherBand(m metadata.Metadata) metadata.Metadata {
-	geo := slices.DeleteFunc(slices.Clone(m.Geo), func(t metadata.Tag) bool { return t.Number == tagGDALMetadata })
+// ofFurtherBand returns the metadata for the directory of a band, from 0.
+func ofFurtherBand(m metadata.Metadata, band int) metadata.Metadata {
+	geo := m.OfBand(band).Geo
 	return metadata.Metadata{Geo: geo, Resolution: m.Resolution}
 }
 

@@ -164,7 +164,7 @@ func (h *header) bandNotices(s *samples.Step, o Options) (notices notice.List) {
 // kind returns what the delivered bands are, unless they are labels.
 func (h *header) kind(s *samples.Step, o Options) metadata.Kind {
 	n, three := h.colours(), h.colours() == 3 && len(s.Picked) == 3
-	plain := h.stored.NotRGB && h.stored.Bands == 3 && !s.Chosen && !h.IsMap() // GDAL often leaves colours unmarked
+	plain := h.stored.NotRGB && h.stored.Bands == 3 && !s.Chosen
 	channels := plain || h.Image.Kind == metadata.Channels || h.Banded || strings.Contains(o.Axes, "c")
 	switch {
 	case s.Narrowed, n > 1 && n != 3, three && h.Meta.NamesStains(h.stored.Bands, s.Picked): // Narrowed ones were more than three

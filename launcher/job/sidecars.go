@@ -37,6 +37,9 @@ func (s sidecars) notices(path string) (notices []string) {
 		}
 	}
 	look("mask", "gdalwarp -dstalpha makes alpha of a mask", path, ".msk")
+	if raster.ByExtension(path).Reads.Sidecar == "" && (!s.read.Strip || s.read.Unscale || s.read.Nodata == raster.NodataFile) {
+		look("GDAL's metadata", "option reader=gdal reads any CRS, nodata or scale in it", path, ".aux.xml")
+	}
 	if s.read.Strip {
 		return notices
 	}
@@ -49,9 +52,6 @@ func (s sidecars) notices(path string) (notices []string) {
 	look("world file", embed, stem, ".wld")
 	look("coordinate system", embed+", and name the file with -a_srs", stem, ".prj")
 	look("georeferencing", embed, stem, ".tab", ".rpb", "_rpc.txt")
-	if raster.ByExtension(path).Reads.Sidecar == "" {
-		look("GDAL's metadata", embed, path, ".aux.xml")
-	}
 	return notices
 }
 

@@ -33,6 +33,9 @@ func geoNames(tags []Tag) (names []string) {
 	if bytes.Contains(items, []byte(`role="scale"`)) {
 		names = append(names, "scale", "offset")
 	}
+	if bytes.Contains(items, []byte(`role="unittype"`)) {
+		names = append(names, "unit")
+	}
 	if slices.ContainsFunc(tags, isGeoTIFF) {
 		return append(names, "the CRS and georeferencing in GeoTIFF tags")
 	}

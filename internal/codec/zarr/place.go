@@ -308,6 +308,9 @@ func (c *conventions) along(axis int, opposite role) (found *coordinates, ok boo
 		return nil, true
 	}
 	n, err := c.variable(name.Name)
+	if n != nil && c.repeatsTransform(n) {
+		return nil, true
+	}
 	if n != nil && (slices.Equal(n.Shape, c.array.Shape[axis:axis+1]) || !c.isLevel()) { // OME-Zarr 0.5 has them only for level 0
 		found, err = n.coordinates(c.open, c.array.Shape[axis])
 	}

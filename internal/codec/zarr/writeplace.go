@@ -125,3 +125,9 @@ var coordinateMetadata = map[bool][][2]string{
   "chunk_key_encoding": {"name": "v2", "configuration": {"separator": "."}},
   "codecs": [{"name": "bytes", "configuration": {"endian": "little"}}], "dimension_names": [%q], "attributes": {"axis": "%c"}}`}},
 }
+
+// repeatsTransform reports whether coordinates of an OME-Zarr 0.5 are described as coordinateFiles does it, so that their
+// chunk is not worth a request. xarray describes them in another way when it writes them.
+func (c *conventions) repeatsTransform(n *node) bool {
+	return c.group != nil && c.array.Attributes.hasAny("GeoTransform") && n.Keys.Name == "v2" && len(n.Attributes) == 1
+}

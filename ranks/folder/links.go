@@ -139,7 +139,7 @@ func (e *Entry) withLinks(sample []byte) []byte {
 	if e.Links.Partial { // the chunks may change unnoticed, so the picture must never count as unchanged
 		return fmt.Append(slices.Clone(sample), e.Links.Sum, e.Links.Began)
 	}
-	return slices.Concat(sample, []byte(e.Links.Sum))
+	return slices.Concat(sample, []byte(e.Links.Sum), e.Links.Inherited)
 }
 
 // linksRoom is a lane's memory for the small files of a picture that the Dispatcher sends.

@@ -2,6 +2,7 @@ package zarr
 
 import (
 	"cmp"
+	"io"
 	"maps"
 	"path"
 	"slices"
@@ -80,6 +81,22 @@ func (c *conventions) take(from object) {
 		}
 	}
 	c.array.Attributes = own
+}
+
+// Inheritable returns what arrays may inherit from the file of a group, or "". Other arrays do not change it.
+func Inheritable(file *io.SectionReader) (text string) {
+	var o object
+	_ = readJSON(file, &o) // a damaged group has no attributes
+	n := node{Attributes: o.inner("attributes")}
+	levels, _ := n.layout()
+	for _, from := range append(levels, n.Attributes) {
+		for _, key := range slices.Sorted(maps.Keys(from)) {
+			if strings.HasPrefix(key, "spatial:") || slices.Contains(crsKeys, key) {
+				text += key + string(from[key])
+			}
+		}
+	}
+	return text
 }
 
 // fromAffine returns the geotransform for the numbers of spatial:transform. It is nil unless they are for this array.

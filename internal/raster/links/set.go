@@ -32,6 +32,9 @@ type Set struct {
 	Boot    string `json:"boot"`
 	Devices uint64 `json:"devices"`
 
+	// Inherited is a checksum of what the groups around a Zarr state for it, or nil. Only Survey sets it.
+	Inherited []byte `json:"inherited,omitempty"`
+
 	// List is the content of a root that no store has; see raster.ListFiles. Root is then raster.ListName.
 	List []byte `json:"list,omitempty"`
 

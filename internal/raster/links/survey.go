@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"iter"
 	"math"
@@ -17,18 +18,41 @@ import (
 	"syscall"
 	"time"
 
+	"halorun/internal/codec/zarr"
 	"halorun/internal/raster"
 	"halorun/internal/storage"
 )
 
-// Survey describes the picture with the given root file. It opens only that file, and the VRTs in a VRT. The Set
-// is nil if the picture's format refers to no others, and nothing is given for Set.Behind.
+// Survey describes the picture with the given root file. It opens only that file, the VRTs in a VRT, and the groups
+// around a Zarr. The Set is nil if the picture's format refers to no others, and nothing is given for Set.Behind.
 func Survey(ctx context.Context, from storage.Store, root string, behind ...string) (*Set, error) {
 	s, err := Glance(ctx, from, root, behind...)
 	if err != nil {
 		return nil, err
 	}
-	return s.Extend(ctx, from, math.MaxInt)
+	if s, err = s.Extend(ctx, from, math.MaxInt); s == nil || err != nil {
+		return nil, err
+	}
+	for _, name := range s.scope.Around {
+		if isPath(name) || path.Base(name) == path.Base(root) { // the other version of Zarr is not worth a request
+			s.inherit(ctx, from, name)
+		}
+	}
+	return s, nil
+}
+
+// inherit adds the file of a group to Inherited. Reading reports a group that is needed and unavailable.
+func (s *Set) inherit(ctx context.Context, from storage.Store, name string) {
+	f, err := storage.Open(ctx, from, name)
+	if err != nil {
+		return
+	}
+	defer f.Close()
+	info, _ := f.Stat()
+	if text := zarr.Inheritable(io.NewSectionReader(f, 0, info.Size)); text != "" {
+		sum := sha256.Sum256(append(s.Inherited, text...))
+		s.Inherited = sum[:]
+	}
 }
 
 // Glance is Survey without a request for any address but the root's. If there are others, the Set is Partial.

@@ -92,9 +92,12 @@ def case(r: random.Random, stem: Path) -> None:
     result.SetGeoTransform(onto)
     for band in range(made.RasterCount):
         result.GetRasterBand(band + 1).Fill(float("nan"))
-    options = []
+    options = ["SRC_FILL_RATIO_HEURISTICS=NO"]  # GDAL would cut the grid, and round ties by part
     if name != "nearest":  # GDAL would estimate these, and errs where the grid exceeds the map
-        options += [f"XSCALE={1 / steps[0]}", f"YSCALE={1 / steps[1]}"]
+        # With a small scale, GDAL 3.6 averages a narrow map as if it wrapped at the date line.
+        # Twice the scale prevents that, and still covers the pixels at the edge.
+        across = (2 if name == "area" else 1) / steps[0]
+        options += [f"XSCALE={across}", f"YSCALE={1 / steps[1]}"]
     gdal.Warp(result, made, resampleAlg=FILTERS[name], dstNodata="nan", warpOptions=options)
     samples = np.moveaxis(result.ReadAsArray().reshape(-1, *grid[::-1]), 0, 2)
     if name == "area":  # GDAL adds up to a pixel before the first row and column

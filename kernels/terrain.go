@@ -142,6 +142,8 @@ func (a *Adapted) noteGround(call Call, read World) {
 			"give the true spacing=, or project the map", name)
 	case w.Ground.Unlike > 0:
 		a.notice("%s: all bands count in the unit and the scale of the first, although theirs differ; choose one with option bands", name)
+	case w.Ground.Unknown != "":
+		a.notice("%s: the unit %.40q of the heights is ignored; give spacing= in that unit", name, w.Ground.Unknown)
 	case w.Degrees:
 	case w.Ground.Metres == 0:
 		a.notice("%s: the map does not name its unit, so it counts in that of the heights; if that is wrong, give spacing=", name)

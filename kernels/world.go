@@ -30,6 +30,7 @@ type Ground struct {
 	Height  float64 // the metres of the heights' unit; 0 counts as the unit of the map, or as 1 for angles
 	Scale   float64 // a sample times this is a height; 0 counts as 1
 	Unlike  int     // how many bands have another Height or Scale
+	Unknown string  // the first band's unit, unless it is a known length
 }
 
 // errNoWorld is for callers that know only the shape of a picture.

@@ -107,7 +107,7 @@ func (o *Output) finishZarr() (notices notice.List) {
 				Use("format=ome-zarr-0.4", "with {} it opens all"))
 		}
 	}
-	if what := o.Meta.BeyondGDAL(o.Channels); what != "" && o.Format == "ome-zarr-0.4" {
+	if what := o.Meta.BeyondGDAL(o.Channels); what != "" {
 		notices.Add(notice.Of("Halorun reads the %s from this Zarr, but GDAL does not", what).Advise("for GDAL, write a TIFF"))
 	}
 	return notices

@@ -166,9 +166,7 @@ func (m zarrPage) header(o Options) (*header, error) {
 	p := m.Plane(level, page)
 	h.Info = Info{Width: p.Width, Height: p.Height, Meta: m.first, Chunks: found, Notices: slices.Clone(m.Notices)}
 	h.Corrections = slices.Clone(m.Corrections)
-	if m.Labels {
-		h.Image.Kind = metadata.Labels
-	}
+	h.Image.Kind = m.BandKind()
 	if o.Chunks == zarr.Unsearched && o.Policy.Depth != samples.StoredValue { // later openings save the request
 		h.Notices.Add(zarr.LabelsNotices(m.labels())...)
 	}

@@ -180,6 +180,7 @@ func TestStatedAxesOfZarr(t *testing.T) {
 	}{
 		{"", `"axis": "X",`, `"axis": "Y",`, true}, {"", "", `"standard_name": "projection_x_coordinate",`, false},
 		{"", `"standard_name": "longitude",`, `"units": "degrees_north",`, true}, {"", `"axis": "Y",`, `"axis": "X",`, false},
+		{"", `"units": "degree_E",`, `"units": "degreesN",`, true},
 		{"", `"axis": "X",`, "", true}, {"", "", `"axis": "Y",`, true}, {"", "", "", false},
 		{`"spatial:dimensions": ["j", "i"],`, "", "", true},
 	} {
@@ -353,5 +354,51 @@ func TestLabelsOfAllFieldsAreNamed(t *testing.T) {
 		if got := [2]bool{namesFact(in.Notices, "A/1/1/labels/cells"), namesFact(in.Notices, "A/2/0/labels/nuclei")}; got != want {
 			t.Errorf("series %d: %q", series, in.Notices)
 		}
+	}
+}
+
+func TestIgnoredFactsOfZarr(t *testing.T) {
+	t.Parallel()
+	for _, key := range []string{"valid_range", "valid_min", "valid_max", "flag_meanings", "spatial:bbox", "transform", "missing_value"} {
+		s := &linkedFiles{files: map[string][]byte{}}
+		s.array3("z", "yx", fmt.Sprintf("%q: [1, 2]", key))
+		for _, strip := range []bool{false, true} {
+			in, _ := s.readWithin(t, "z", Options{Strip: strip})
+			if len(in.Notices) != 1 || !namesFact(in.Notices, key) || in.Meta.Ignored != nil {
+				t.Errorf("%s, strip %v: %q", key, strip, in.Notices)
+			}
+		}
+	}
+}
+
+func TestGroundOfZarr(t *testing.T) {
+	t.Parallel()
+	const part, surveyFoot = `{"id": {"authority": "EPSG", "code": %d}}`, 1200.0 / 3937
+	components := fmt.Sprintf(`"proj:projjson": {"components": [`+part+","+part+"]},", 26910, 8228)
+	for _, c := range []struct {
+		array, x, crs           string
+		degrees, metres, height float64
+	}{
+		{"", `"units": "degrees_east",`, "", 1, 0, 0}, {"", `"standard_name": "longitude",`, "", 1, 0, 0}, {"", "", "", 0, 0, 0},
+		{`"crs": "EPSG:8767",`, "", "EPSG:2263", 0, surveyFoot, surveyFoot}, {`"crs": "EPSG:5498",`, "", "EPSG:4269", 1, 0, 1},
+		{components, "", "EPSG:26910", 0, 1, 0.3048},
+	} {
+		s := xarrayGroup("null", c.array, []float64{0, 0, 0})
+		s.variable("z/x", "<f8", "3", "x", "null", c.x, []float64{5, 15, 25})
+		in, samples := s.readWithin(t, "z", Options{})
+		again, _ := convertedToZarr(t, Output{Format: "ome-zarr"}, in, samples).readWithin(t, "z", Options{})
+		want := metadata.Ground{Degrees: c.degrees, Metres: c.metres, Height: c.height, Scale: 1}
+		if in.Image.CRS != c.crs || in.Image.Ground != want || again.Image.Ground != want {
+			t.Errorf("%+v: %q with %+v, then %+v", c, in.Image.CRS, in.Image.Ground, again.Image.Ground)
+		}
+	}
+}
+
+func TestUnnamedBandsOfZarrAreChannels(t *testing.T) {
+	t.Parallel()
+	s := xarrayGroup("null", "", []float64{5, 15, 25})
+	s.variable("z/v", "|u1", "3, 2, 3", "cyx", "null", "", make([]byte, 18))
+	if in, _ := s.readWithin(t, "z", Options{}); in.Image.Kind != metadata.Channels {
+		t.Errorf("their kind is %v", in.Image.Kind)
 	}
 }

@@ -17,6 +17,7 @@ type Ground struct {
 	Height  float64 // the metres of the first band's unit
 	Scale   float64 // of the first band
 	Unlike  int     // how many bands have another Height or Scale
+	Unknown string  // the first band's unit, unless it is a known length
 }
 
 // Keys of GeoTIFF for units.
@@ -69,6 +70,9 @@ func (g Ground) withBands(bands []Meaning) Ground {
 		height, scale := cmp.Or(lengthOf(b.Unit), ofCRS), cmp.Or(b.Scale, 1)
 		if i == 0 {
 			g.Height, g.Scale = height, scale
+			if lengthOf(b.Unit) == 0 {
+				g.Unknown = b.Unit
+			}
 		} else if height != g.Height || scale != g.Scale {
 			g.Unlike++
 		}
@@ -81,8 +85,9 @@ func lengthOf(unit string) float64 {
 	word := strings.Replace(strings.TrimSuffix(strings.ToLower(unit), "s"), "metre", "meter", 1)
 	return cmp.Or(metresIn[unit], metresIn[word], map[string]float64{
 		"centimeter": 0.01, "decimeter": 0.1, "kilometer": 1e3, "foot": foot, "feet": foot,
-		"us survey foot": surveyFoot, "us survey feet": surveyFoot, "us-ft": surveyFoot, "ftu": surveyFoot, "foot_u": surveyFoot,
-	}[word])
+		"us survey foot": surveyFoot, "us survey feet": surveyFoot, "us-ft": surveyFoot, "ftu": surveyFoot, "foot u": surveyFoot,
+		"international foot": foot, "international feet": foot, "yard": 3 * foot, "fathom": 6 * foot,
+	}[strings.ReplaceAll(word, "_", " ")])
 }
 
 // unit names the unit of the coordinates, or returns "". Sizes in WKT are rounded.

@@ -75,12 +75,13 @@ func (c *conventions) statedAxis(a axisName) string {
 	}
 	n, _ := c.variable(a.Name) // reading the coordinates reports it
 	o := cmp.Or(n, new(node)).Attributes
-	return cmp.Or(o.word("axis"), axisLetters[o.word("standard_name")], axisLetters[o.word("units")])
+	return cmp.Or(o.word("axis"), axisLetters[o.word("standard_name")], axisLetters[strings.TrimLeft(strings.TrimPrefix(o.word("units"), "degree"), "s_")])
 }
 
+// axisLetters has CF's standard names, and the ends of its units such as degrees_east and degreeN.
 var axisLetters = map[string]string{
-	"longitude": "x", "grid_longitude": "x", "projection_x_coordinate": "x", "degrees_east": "x",
-	"latitude": "y", "grid_latitude": "y", "projection_y_coordinate": "y", "degrees_north": "y",
+	"longitude": "x", "grid_longitude": "x", "projection_x_coordinate": "x", "east": "x", "e": "x",
+	"latitude": "y", "grid_latitude": "y", "projection_y_coordinate": "y", "north": "y", "n": "y",
 }
 
 // heedAxes gives the axes their stated roles, unless these agree with the rows and columns that the names give. So it

@@ -64,6 +64,17 @@ type Level struct {
 	transform
 }
 
+// BandKind returns what the Zarr calls its bands. Those of photographs follow the columns.
+func (m *Image) BandKind() metadata.Kind {
+	switch {
+	case m.Labels:
+		return metadata.Labels
+	case m.named && !m.rgb && m.band < m.x:
+		return metadata.Channels
+	}
+	return metadata.Colours
+}
+
 // depthAxis returns the place of z in Axes, or -1.
 func (m *Image) depthAxis() int {
 	return slices.IndexFunc(m.Axes, func(a Axis) bool { return a.role == depthRole })

@@ -196,8 +196,11 @@ func (c *conventions) noteUnused(g metadata.GDAL) {
 	}
 	note("samples beyond it count as valid, as in xarray", "valid_range", "valid_min", "valid_max")
 	note("the samples count as plain numbers", "flag_meanings")
+	if nodataOf(own["missing_value"]) == "" {
+		note("it is not one number", "missing_value")
+	}
 	if g.Transform == nil {
-		note("a grid needs spatial:transform or coordinates", "spatial:bbox", "proj:bbox")
+		note("a grid needs spatial:transform or coordinates", "spatial:bbox", "proj:bbox", "transform")
 		if strings.Contains(own.word("coordinates"), "lon") {
 			note("longitudes and latitudes of single pixels give no grid", "coordinates")
 		}

@@ -13,6 +13,11 @@ import (
 // zarr-python, ome-zarr and TensorStore read every level of both versions as Halorun does.
 func TestServiceZarr(t *testing.T) { runPeers(t, "testdata/zarrpeers.py") }
 
+// TestFacts also holds for the Zarrs that xarray writes and reads.
+func TestServiceFacts(t *testing.T) {
+	checkFacts(t, cmp.Or(os.Getenv("HALORUN_TEST_PYTHON"), "python3"))
+}
+
 // pyarrow reads the same from Parquet as from CSV.
 func TestServiceParquet(t *testing.T) { runPeers(t, "testdata/tablepeers.py") }
 

@@ -1,0 +1,316 @@
+"""Checks that each fact of a file reaches OUTPUT, or that a notice names it.
+
+facts.py PROGRAM has GDAL and tifffile write the inputs and read the results.
+facts.py PROGRAM PYTHON uses xarray of that interpreter for Zarr.
+Both work in the current folder, and print the matrix.
+"""
+
+import json
+import re
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any, NamedTuple
+from xml.etree import ElementTree
+
+import numpy as np
+import tifffile
+from osgeo import gdal, gdal_array, osr
+
+gdal.UseExceptions()
+gdal.PushErrorHandler("CPLQuietErrorHandler")
+gdal.SetConfigOption("GDAL_TIFF_INTERNAL_MASK", "YES")
+gdal.SetConfigOption("GTIFF_REPORT_COMPD_CS", "YES")  # GeoJP2 has the keys of GeoTIFF 1.0
+
+Facts = dict[str, Any]
+
+# Every notice about a fact has one of these words.
+GEO = "georeferencing|GeoTIFF|aux.xml"
+GDAL = "GDAL's metadata"
+WORDS = {
+    "place": GEO + "|geotransform|bbox|coordinates",
+    "crs": GEO + "|CRS",
+    "points": GEO + "|control points",
+    "nodata": GDAL + "|nodata|missing",
+    "mask": "mask|alpha|NODATA_VALUES",
+    "scale": GDAL + "|scale|calibration",
+    "unit": GDAL + "|unit|calibration",
+    "names": GDAL + "|names",
+    "palette": "palette",
+    "labels": "labels",
+    "classes": "categor|aux.xml|flag_meanings",
+    "range": "valid_",
+    "colours": "colours",
+    "pixel": "axes|pixel size|resolution",
+    "origin": "axes|position|origin",
+    "z": "axes|along",
+    "t": "axes|along",
+}
+
+# The ending of each format, and the facts for which a notice is not enough.
+OF_MAPS = "place crs nodata mask scale unit names labels "
+OF_MICROSCOPES = "colours pixel origin z t "
+FORMATS = {
+    "tiff": ("tif", OF_MAPS + "points palette pixel z t"),
+    "cog": ("tif", OF_MAPS + "points palette pixel"),
+    "ome-tiff": ("ome.tif", OF_MAPS + OF_MICROSCOPES + "points"),
+    "ome-zarr-0.4": ("zarr", OF_MAPS + OF_MICROSCOPES),
+    "ome-zarr": ("zarr", OF_MAPS + OF_MICROSCOPES),
+    "png": ("png", "mask palette labels"),
+    "npy": ("npy", ""),
+}
+
+GRID = [400000, 10, 0, 5000000, 0, -10]
+DEGREES = [10, 0.001, 0, 0.016, 0, -0.001]
+MAP = {"place": GRID, "crs": "EPSG:32633"}
+MAPS: dict[str, Facts] = {
+    "heights": MAP | {"nodata": 7, "scale": [[0.5, -3]], "unit": ["ft"], "names": ["height"]},
+    "bands": MAP | {"scale": [[2, 1], [3, 0]], "unit": ["K", "°C"], "names": ["a&b", "grün"]},
+    "compound": {"place": GRID, "crs": "EPSG:26910+6360"},
+    "feet": {"place": [400000, 10, 0, 200000, 0, 10], "crs": "EPSG:2263"},
+    "km": {"place": [40, 8, 6, 50, 6, -8], "crs": "+proj=laea +lat_0=52 +ellps=GRS80 +units=km"},
+    "mars": {"place": DEGREES, "crs": "+proj=longlat +R=3396190"},
+    "masked": MAP | {"mask": 32},
+    "cover": MAP | {"palette": [9, 8, 7], "labels": True},
+    "legend": {"classes": ["water", "wood"]},
+    "scan": {"points": 3},
+}
+
+
+class Source(NamedTuple):
+    """An input with the facts that it states. Those in unused need only be named."""
+
+    path: str
+    facts: Facts
+    unused: str = ""
+    flags: str = "--keep-all"
+
+
+def ramp(*shape: int) -> Any:
+    return np.broadcast_to(np.arange(32, dtype="u1"), (*shape, 32, 32)).copy()
+
+
+def reference(crs: str) -> Any:
+    made = osr.SpatialReference()
+    made.SetFromUserInput(crs)
+    made.SetAxisMappingStrategy(osr.OAMS_TRADITIONAL_GIS_ORDER)
+    return made
+
+
+def dataset(facts: Facts) -> Any:
+    samples = ramp(len(facts.get("names", [""])))
+    made = gdal.GetDriverByName("MEM").CreateCopy("", gdal_array.OpenArray(samples))
+    first = made.GetRasterBand(1)
+    if "place" in facts:
+        made.SetGeoTransform(facts["place"])
+        made.SetSpatialRef(reference(facts["crs"]))
+    for i, name in enumerate(facts.get("names", [])):
+        band = made.GetRasterBand(i + 1)
+        band.SetDescription(name)
+        band.SetScale(facts["scale"][i][0])
+        band.SetOffset(facts["scale"][i][1])
+        band.SetUnitType(facts["unit"][i])
+    if "nodata" in facts:
+        first.SetNoDataValue(facts["nodata"])
+    if "mask" in facts:
+        made.CreateMaskBand(gdal.GMF_PER_DATASET)
+        first.GetMaskBand().WriteArray((samples[0] != 3) * 255)
+    if "palette" in facts:
+        table = gdal.ColorTable()
+        table.CreateColorRamp(0, tuple(facts["palette"]), 255, (255, 0, 99))
+        first.SetColorTable(table)
+        first.SetColorInterpretation(gdal.GCI_PaletteIndex)
+        first.SetMetadataItem("LAYER_TYPE", "thematic")
+    if "classes" in facts:
+        first.SetCategoryNames(facts["classes"])
+    if "points" in facts:
+        points = [gdal.GCP(x, -y, 0, x, y) for x, y in [(0, 0), (9, 0), (0, 9)]]
+        made.SetGCPs(points, reference("EPSG:4326"))
+    return made
+
+
+def written_by_gdal() -> Iterator[Source]:
+    for name, facts in MAPS.items():
+        gdal.GetDriverByName("GTiff").CreateCopy(f"{name}.tif", dataset(facts))
+        yield Source(f"{name}.tif", facts)
+        gdal.Translate(f"{name}.vrt", f"{name}.tif")
+        yield Source(f"{name}.vrt", facts, "points")
+        if name != "masked":
+            gdal.Translate(f"{name}.jp2", f"{name}.tif", options="-co REVERSIBLE=YES -co QUALITY=100")
+            yield Source(f"{name}.jp2", {k: facts[k] for k in facts.keys() & kept(f"{name}.jp2", facts)})
+        if name in ("heights", "compound", "feet", "mars"):
+            gdal.Translate(f"{name}.zarr", f"{name}.tif", format="Zarr")
+            yield Source(f"{name}.zarr", {k: facts[k] for k in facts if k not in ("names", "unit")})
+        if name in ("bands", "compound", "cover", "legend"):
+            yield Source(f"{name}.tif", facts, flags="--keep-all --reader gdal --python /usr/bin/python3")
+    yield Source("heights.tif", MAPS["heights"], flags="")
+    gdal.Translate("beside.tif", "heights.tif", options="-co PROFILE=BASELINE")
+    yield Source("beside.tif", MAPS["heights"], OF_MAPS)
+
+
+def kept(path: str, facts: Facts) -> set[str]:
+    found = read_by_gdal(path)
+    return {fact for fact in facts if same(fact, facts[fact], found.get(fact))}
+
+
+def written_by_tifffile() -> Iterator[Source]:
+    plane = {"pixel": [0.5, 0.25], "names": ["DAPI", "GFP"], "colours": ["0000FF", "00FF00"]}
+    plane["origin"] = [30, 40]
+    luts = [np.outer(rgb, np.arange(256)).astype("u1") for rgb in [(0, 0, 1), (0, 1, 0)]]
+    for name, shape, facts in [("plane", (1, 1, 2), plane), ("stack", (2, 3, 2), plane | {"z": 2, "t": 90})]:
+        count = int(np.prod(shape))
+        ome = {
+            "axes": "TZCYX",
+            "PhysicalSizeX": 500, "PhysicalSizeXUnit": "nm", "PhysicalSizeY": 0.25, "PhysicalSizeZ": 2,
+            "TimeIncrement": 1.5, "TimeIncrementUnit": "min",
+            "Channel": {"Name": plane["names"], "Color": [0xFFFF, 0xFF00FF]},
+            "Plane": {"PositionX": [30] * count, "PositionXUnit": ["µm"] * count,
+                      "PositionY": [40] * count, "PositionYUnit": ["µm"] * count},
+        }
+        tifffile.imwrite(f"{name}.ome.tif", ramp(*shape), metadata=ome)
+        yield Source(f"{name}.ome.tif", facts)
+        imagej = {
+            "axes": "TZCYX", "unit": "\\u00B5m", "spacing": 2, "finterval": 1.5, "tunit": "min",
+            "xorigin": -60, "yorigin": -160, "cf": 0, "c0": -3, "c1": 0.5, "vunit": "K",
+            "mode": "composite", "LUTs": luts, "Labels": plane["names"] * (count // 2),
+        }
+        tifffile.imwrite(f"{name}.tif", ramp(*shape), imagej=True, resolution=(2, 4), metadata=imagej)
+        yield Source(f"{name}.tif", facts | {"scale": [[0.5, -3]] * 2, "unit": ["K"] * 2})
+
+
+def read_by_gdal(path: str) -> Facts:
+    d = gdal.Open(path)
+    bands = [d.GetRasterBand(i + 1) for i in range(d.RasterCount)]
+    if len(bands) == 1 and d.GetSubDatasets():  # the second channel is a page
+        page = gdal.Open(d.GetSubDatasets()[1][0])
+        bands.append(page.GetRasterBand(1))
+    first, table = bands[0], bands[0].GetColorTable()
+    return {
+        "place": d.GetGeoTransform(), "crs": d.GetProjection(), "points": d.GetGCPCount(),
+        "nodata": first.GetNoDataValue(), "mask": (first.GetMaskBand().ReadAsArray() == 0).sum(),
+        "scale": [[b.GetScale() or 1, b.GetOffset() or 0] for b in bands],
+        "unit": [b.GetUnitType() for b in bands], "names": [b.GetDescription() for b in bands],
+        "palette": table and table.GetColorEntry(0)[:3], "classes": first.GetCategoryNames(),
+        "labels": "thematic" in (first.GetMetadataItem("LAYER_TYPE"), d.GetMetadataItem("LAYER_TYPE")),
+    }
+
+
+def measure(number: Any, unit: str | None) -> float:
+    """Returns micrometres or seconds."""
+    factors = {"nm": 1e-3, "nanometer": 1e-3, "min": 60, "minute": 60}
+    factors |= dict.fromkeys(["µm", "\\u00B5m", "micron", "micrometer", "s", "sec", "second"], 1)
+    return float(number or 0) * factors.get(unit or "", 0)
+
+
+def read_by_tifffile(path: str) -> Iterator[Facts]:
+    with tifffile.TiffFile(path) as f:
+        tags = f.pages[0].tags
+        if f.is_ome:
+            pixels = ElementTree.fromstring(f.ome_metadata).find(".//{*}Pixels")
+            channels = pixels.findall("{*}Channel")
+
+            def get(element: Any, name: str, unit: str = "µm") -> float:
+                return measure(element.get(name), element.get(name + "Unit", unit))
+
+            yield {
+                "pixel": [get(pixels, "PhysicalSize" + a) for a in "XY"],
+                "z": get(pixels, "PhysicalSizeZ"), "t": get(pixels, "TimeIncrement", "s"),
+                "origin": [get(p, "Position" + a, "") for p in pixels.findall("{*}Plane")[:1] for a in "XY"],
+                "names": [c.get("Name") for c in channels],
+                "colours": [f"{int(c.get('Color', -1)) >> 8 & 0xFFFFFF:06X}" for c in channels],
+            }
+        if m := f.imagej_metadata:
+            sides = [tags[a + "Resolution"].value for a in "XY"]
+            pixel = [measure(d / n, m.get("unit")) for n, d in sides]
+            yield {
+                "pixel": pixel, "origin": [-m.get(a + "origin", 0) * p for a, p in zip("xy", pixel)],
+                "z": measure(m.get("spacing"), m.get("unit")),
+                "t": measure(m.get("finterval"), m.get("tunit", "s")),
+                "scale": [[m.get("c1", 1), m.get("c0", 0)]] * 2, "unit": [m.get("vunit")] * 2,
+                "names": m.get("Labels", [])[:2],
+                "colours": [bytes(lut[:, -1]).hex().upper() for lut in m.get("LUTs", [])],
+            }
+
+
+def read_ome_zarr(path: str) -> Facts:
+    root = json.loads(next(f for f in (Path(path, ".zattrs"), Path(path, "zarr.json")) if f.exists()).read_text())
+    root = root.get("attributes", root)
+    ome = root.get("ome", root)
+    image, channels = ome["multiscales"][0], ome.get("omero", {}).get("channels", [])
+    along = {
+        (t["type"], axis["name"]): measure(number, axis.get("unit"))
+        for t in image["datasets"][0]["coordinateTransformations"]
+        for axis, number in zip(image["axes"], t[t["type"]])
+    }
+    return {
+        "pixel": [along["scale", a] for a in "xy"], "origin": [along.get(("translation", a), 0) for a in "xy"],
+        "z": along.get(("scale", "z")), "t": along.get(("scale", "t")), "labels": "image-label" in ome,
+        "names": [c["label"] for c in channels], "colours": [c["color"] for c in channels],
+    }
+
+
+def readings(path: str) -> Iterator[Facts]:
+    if path.endswith(".zarr"):
+        yield read_ome_zarr(path)
+    elif not path.endswith(".npy"):
+        yield read_by_gdal(path)
+    if path.endswith(".tif"):
+        yield from read_by_tifffile(path)
+
+
+def same(fact: str, want: Any, got: Any) -> bool:
+    if fact == "crs":
+        return bool(got) and reference(want).ExportToProj4() == reference(got).ExportToProj4()
+    if got is None or np.shape(want) != np.shape(got):
+        return False
+    return want == got if np.array(want).dtype.kind == "U" else np.allclose(want, got, rtol=1e-9)
+
+
+def by_xarray(*args: str) -> Any:
+    script = Path(__file__).with_name("factsxarray.py")
+    return json.loads(subprocess.check_output([sys.argv[2], "-W", "ignore", script, *args]))
+
+
+def jobs() -> Iterator[tuple[Source, str]]:
+    """Yields the inputs with the formats of their results."""
+    with_xarray = len(sys.argv) > 2
+    for source in [*written_by_gdal(), *written_by_tifffile()]:
+        to_all = source.path.endswith(".tif") and "reader" not in source.flags  # others test reading
+        for name in FORMATS if to_all else ["tiff"]:
+            if ("zarr" in name) == with_xarray:
+                yield source, name
+    for fields in by_xarray() if with_xarray else []:
+        for name in ("ome-tiff", "ome-zarr"):
+            yield Source(*fields), name
+
+
+def main() -> None:
+    results = {}
+    for i, (source, name) in enumerate(jobs()):
+        if source.facts.keys() & {"z", "t"} and name in ("cog", "png"):  # they hold no stacks
+            continue
+        if len(source.facts.get("names", [])) == 2 and name == "png":
+            continue
+        path = f"{i}.{FORMATS[name][0]}"
+        command = [sys.argv[1], "run", "-n", "1", "--format", name, *source.flags.split(), source.path, path]
+        done = subprocess.run(command, capture_output=True, text=True, check=False)
+        if done.returncode:
+            sys.exit(f"{command}: {done.stderr}")
+        results[path] = source, name, done.stderr.replace(source.path, "INPUT")
+    zarrs = [path for path in results if Path(path, "zarr.json").exists() or Path(path, "0/.zattrs").exists()]
+    of_xarray = by_xarray(*zarrs) if zarrs else {}
+    faults = []
+    for path, (source, name, notices) in results.items():
+        found, row = [*readings(path), of_xarray.get(path, {})], f"{source.path} {source.flags} to {name}"
+        for fact, want in source.facts.items():
+            cell = "named" if re.search(WORDS[fact], notices) else "lost silently"
+            if any(same(fact, want, one.get(fact)) for one in found):
+                cell = "kept"
+            elif cell != "named" or fact in FORMATS[name][1].split() and fact not in source.unused.split():
+                faults.append(f"{row}: {fact} is {cell}: {[one.get(fact) for one in found]}; {notices!r}")
+            print(row, fact, cell, sep="\t")
+    sys.exit("\n".join(faults) or None)
+
+
+main()

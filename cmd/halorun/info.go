@@ -62,6 +62,7 @@ type ImageFacts struct {
 	StepZ          *stepZ                   `json:"z_step,omitempty"`
 	Georeferencing *metadata.Georeferencing `json:"georeferencing"`
 	BandNodata     []string                 `json:"band_nodata,omitempty"`
+	Ignored        []string                 `json:"ignored,omitempty"`
 }
 
 type stepZ struct {
@@ -76,6 +77,9 @@ func factsOf(m metadata.Image) *ImageFacts {
 	}
 	for _, n := range m.OwnNodata {
 		f.BandNodata = append(f.BandNodata, cmp.Or(string(n), raster.NodataNone))
+	}
+	for _, n := range m.Ignored {
+		f.Ignored = append(f.Ignored, n.Fact)
 	}
 	return f
 }
@@ -196,6 +200,9 @@ func (d describedFile) print(w io.Writer) {
 		line("nodata", "by band: "+strings.Join(d.BandNodata, ", "))
 	} else if g.NoData != "" {
 		line("nodata", g.NoData)
+	}
+	for _, fact := range d.Ignored {
+		line("ignored", fact)
 	}
 }
 

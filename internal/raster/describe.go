@@ -80,7 +80,7 @@ func DescribeWith(in storage.File, name string, o Options) (*Description, error)
 func (d *Description) completeImage() {
 	m, stated := &d.Image, d.Image.Meta
 	m.Width, m.Height = d.Width, d.Height
-	m.Channels = cmp.Or(m.Channels, d.Bands)
+	m.Channels, m.Ignored = cmp.Or(m.Channels, d.Bands), stated.Ignored
 	stated.Resolution, stated.Picture = stated.ExactResolution(), metadata.Paged(stated.Channels(m.Channels))
 	*m = m.With(stated)
 	if stated.HasVipsResolution() {

@@ -11,6 +11,8 @@ import (
 // takeMeta keeps the metadata that still holds after the picture was turned upright.
 func (o Options) takeMeta(in *source.Header, orientation int) {
 	m := in.Meta
+	in.Ignored, m.Ignored = m.Ignored, nil
+	in.Notices = slices.Concat(in.Notices, in.Ignored)
 	profile := metadata.Metadata{ICC: m.ICC, Colours: m.Colours}
 	m.Picture = bandsAsRead(in)
 	m.Resolution = m.ExactResolution()

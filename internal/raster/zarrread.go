@@ -155,9 +155,7 @@ func (m *zarrImage) header(page int, cache int64, o Options) (*source.Header, er
 		Chunks: found, Notices: slices.Clone(m.Notices),
 	}
 	h.Corrections = slices.Clone(m.Corrections)
-	if m.Labels {
-		h.Kind = metadata.Labels
-	}
+	h.Kind = m.BandKind()
 	if o.Chunks == zarr.Unsearched && o.Policy.Depth != samples.StoredValue { // later openings save the request
 		h.Notices.Add(zarr.LabelsNotices(m.labels())...)
 	}
@@ -283,9 +281,7 @@ func describeZarr(src *io.SectionReader, d *Description) error {
 // setArray describes the pages and samples of an array.
 func (d *Description) setArray(m *zarr.Image) {
 	d.Pages, d.Image.Meta = m.Pages(), m.Metadata(0, 0)
-	if m.Labels {
-		d.Image.Kind = metadata.Labels
-	}
+	d.Image.Kind = m.BandKind()
 	d.LabelFolders = m.LabelFolders
 	d.Axes = slices.DeleteFunc(slices.Clone(m.Axes), func(a zarr.Axis) bool { return a.Size == 1 })
 	d.Samples = source.Samples{Type: m.Name, Bands: m.Bands, Alpha: m.Alpha, Planar: m.Bands > 1 && !m.Plane(0, 0).Interleaved}

@@ -33,7 +33,13 @@ func geoNames(tags []Tag) (names []string) {
 	if bytes.Contains(items, []byte(`role="scale"`)) {
 		names = append(names, "scale", "offset")
 	}
+	if bytes.Contains(items, []byte(`role="unittype"`)) {
+		names = append(names, "unit")
+	}
 	if slices.ContainsFunc(tags, isGeoTIFF) {
+		if (Metadata{Geo: tags}).geoTag(tagGDALNoData).Data != nil {
+			names = append(names, gdalNames[tagGDALNoData])
+		}
 		return append(names, "the CRS and georeferencing in GeoTIFF tags")
 	}
 	for _, t := range tags {

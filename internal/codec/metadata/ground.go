@@ -1,7 +1,9 @@
 package metadata
 
 import (
+	"bytes"
 	"cmp"
+	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -15,6 +17,7 @@ type Ground struct {
 	Height  float64 // the metres of the first band's unit
 	Scale   float64 // of the first band
 	Unlike  int     // how many bands have another Height or Scale
+	Unknown string  // the first band's unit, unless it is a known length
 }
 
 // Keys of GeoTIFF for units.
@@ -23,9 +26,15 @@ const (
 	keyVerticalUnit    = 4099
 )
 
+// The item of GDAL's XML, and its value, for longitudes and latitudes without a CRS.
+const UnitsItem, InDegrees = "COORDINATE_UNITS", "degrees"
+
 // ground reads the units of the CRS. A key for a unit counts first, then WKT in the citation, and then the EPSG code.
 func (m Metadata) ground() (g Ground) {
 	keys := m.geoTag(tagGeoKeys)
+	if m.crsKey() == 0 && bytes.Contains(m.geoTag(tagGDALMetadata).Data, []byte(UnitsItem+`">`+InDegrees)) {
+		return Ground{Degrees: 1}
+	}
 	if keys.Data == nil {
 		return g
 	}
@@ -61,6 +70,9 @@ func (g Ground) withBands(bands []Meaning) Ground {
 		height, scale := cmp.Or(lengthOf(b.Unit), ofCRS), cmp.Or(b.Scale, 1)
 		if i == 0 {
 			g.Height, g.Scale = height, scale
+			if lengthOf(b.Unit) == 0 {
+				g.Unknown = b.Unit
+			}
 		} else if height != g.Height || scale != g.Scale {
 			g.Unlike++
 		}
@@ -73,8 +85,9 @@ func lengthOf(unit string) float64 {
 	word := strings.Replace(strings.TrimSuffix(strings.ToLower(unit), "s"), "metre", "meter", 1)
 	return cmp.Or(metresIn[unit], metresIn[word], map[string]float64{
 		"centimeter": 0.01, "decimeter": 0.1, "kilometer": 1e3, "foot": foot, "feet": foot,
-		"us survey foot": surveyFoot, "us survey feet": surveyFoot, "us-ft": surveyFoot, "ftu": surveyFoot, "foot_u": surveyFoot,
-	}[word])
+		"us survey foot": surveyFoot, "us survey feet": surveyFoot, "us-ft": surveyFoot, "ftu": surveyFoot, "foot u": surveyFoot,
+		"international foot": foot, "international feet": foot, "yard": 3 * foot, "fathom": 6 * foot,
+	}[strings.ReplaceAll(word, "_", " ")])
 }
 
 // unit names the unit of the coordinates, or returns "". Sizes in WKT are rounded.
@@ -95,8 +108,11 @@ func (m Metadata) ImpliedUnit() string {
 }
 
 // CitesHeightCode reports whether the CRS is kept as WKT although its heights have a code. Earlier versions kept only that code.
+// It is also true if the keys may come from one of compoundCodes, which those versions did not split.
 func (m Metadata) CitesHeightCode() bool {
-	return parseWKT(m.citedWKT()).part("VERT_CS", "VERTCRS").code() != 0
+	parts := fmt.Sprintf("=%d+%d", m.crsKey(), geoKey(m.geoTag(tagGeoKeys), keyVerticalCRS))
+	split := m.geoTag(tagGeoTexts).Data == nil && strings.Contains(compoundCodes, parts)
+	return split || parseWKT(m.citedWKT()).part("VERT_CS", "VERTCRS").code() != 0
 }
 
 // usable returns a size, or 0 if nothing has that size.

@@ -4,6 +4,7 @@ import (
 	"image"
 	"strings"
 
+	"halorun/internal/notice"
 	"halorun/kernels/dtype"
 )
 
@@ -44,6 +45,8 @@ type Image struct {
 
 	// Meta has the rest, as files store it: profile, EXIF, XMP, tags and texts. Stripping it changes no other field.
 	Meta Metadata
+	// Ignored names what the file states and Halorun does not use.
+	Ignored notice.List `json:",omitempty"`
 }
 
 // MaskUse says what stands for the mask of a file.

@@ -2,6 +2,7 @@ package zarr
 
 import (
 	"cmp"
+	"io"
 	"maps"
 	"path"
 	"slices"
@@ -45,9 +46,10 @@ func (c *conventions) groupAt(folder string) *node {
 func (c *conventions) inherit(root string) {
 	n, folder := c.array, c.array.folder
 	own := path.Join("/", root, "..", folder)
+	alone := n.hasCRS() || c.names == nil || path.Ext(own) == ".zarr" // that is the top of a store
 	for up := 0; ; up++ {
 		folder = path.Join(folder, "..")
-		if strings.HasPrefix(folder, "..") && (up > 1 || !n.isGeoZarr() && (up > 0 || n.hasCRS() || c.names == nil)) {
+		if strings.HasPrefix(folder, "..") && (up > 1 || !n.isGeoZarr() && (up > 0 || alone)) {
 			return
 		}
 		group := c.groupAt(folder)
@@ -79,6 +81,22 @@ func (c *conventions) take(from object) {
 		}
 	}
 	c.array.Attributes = own
+}
+
+// Inheritable returns what arrays may inherit from the file of a group, or "". Other arrays do not change it.
+func Inheritable(file *io.SectionReader) (text string) {
+	var o object
+	_ = readJSON(file, &o) // a damaged group has no attributes
+	n := node{Attributes: o.inner("attributes")}
+	levels, _ := n.layout()
+	for _, from := range append(levels, n.Attributes) {
+		for _, key := range slices.Sorted(maps.Keys(from)) {
+			if strings.HasPrefix(key, "spatial:") || slices.Contains(crsKeys, key) {
+				text += key + string(from[key])
+			}
+		}
+	}
+	return text
 }
 
 // fromAffine returns the geotransform for the numbers of spatial:transform. It is nil unless they are for this array.

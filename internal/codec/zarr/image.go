@@ -33,9 +33,10 @@ type Image struct {
 	x, y, band   int  // indexes of axes; band is -1 if there is none
 	keepsAll     bool // as in Store
 	named        bool
-	given        string // Store.Axes
-	rgb          bool   // a Writer has written the bands as RGB
-	legend       string // see LegendKeyword
+	given        string      // Store.Axes
+	rgb          bool        // a Writer has written the bands as RGB
+	legend       string      // see LegendKeyword
+	ignored      notice.List // see metadata.Metadata
 	units        []string
 	channels     []metadata.Channel
 	distant      *Distant
@@ -61,6 +62,17 @@ type Level struct {
 
 	files *chunkFiles
 	transform
+}
+
+// BandKind returns what the Zarr calls its bands. Those of photographs follow the columns.
+func (m *Image) BandKind() metadata.Kind {
+	switch {
+	case m.Labels:
+		return metadata.Labels
+	case m.named && !m.rgb && m.band < m.x:
+		return metadata.Channels
+	}
+	return metadata.Colours
 }
 
 // depthAxis returns the place of z in Axes, or -1.

@@ -127,7 +127,7 @@ func (c *conventions) check(lost string, err error) bool {
 	if isOfStore(err) {
 		c.failed = cmp.Or(c.failed, err)
 	} else if err != nil {
-		c.Notices.AddDropped("%s: %v", lost, err)
+		c.ignored.AddDropped("%s: %v", lost, err)
 	}
 	return err == nil
 }
@@ -164,7 +164,7 @@ func (c *conventions) read() (g metadata.GDAL) {
 			c.check("CRS dropped", cmp.Or(err, fmt.Errorf("the variable %.40q, which grid_mapping names, is missing", name)))
 		}
 	} else if own := c.array.Attributes; own["grid_mapping"] != nil && !own.get("grid_mapping", new(string)) {
-		c.Notices.Addf("the attribute grid_mapping was ignored: it is not the name of a variable")
+		c.ignored.Addf("the attribute grid_mapping was ignored: it is not the name of a variable")
 	}
 	g.SRS = c.crs(mapping)
 	g.Transform = c.transform(mapping, g.SRS)
@@ -172,6 +172,10 @@ func (c *conventions) read() (g metadata.GDAL) {
 	var point string
 	if c.array.Attributes.get("AREA_OR_POINT", &point) && g.Transform != nil {
 		g.Items = [][2]string{{"AREA_OR_POINT", point}}
+	}
+	if g.SRS == "" && g.Transform != nil && c.inDegrees() {
+		g.Items = append(g.Items, [2]string{metadata.UnitsItem, metadata.InDegrees})
+		c.correct("degrees without a CRS")
 	}
 	return g
 }
@@ -183,10 +187,19 @@ func (o object) hasAny(keys ...string) bool {
 	return slices.ContainsFunc(keys, func(key string) bool { return o.get(key, new(any)) })
 }
 
+// projJSON is what Halorun reads of a CRS in PROJ's JSON.
+type projJSON struct {
+	ID struct {
+		Authority string
+		Code      any
+	}
+	Components []projJSON // of the place and of the heights
+}
+
 // crs returns WKT, or "". The first CRS that has an EPSG code counts.
 func (c *conventions) crs(mapping object) (wkt string) {
 	var gdal object
-	var projjson struct{ ID struct{ Authority, Code any } }
+	var projjson projJSON
 	own := c.array.Attributes
 	own.get("_CRS", &gdal)
 	if !gdal.get("projjson", &projjson) && own.get("proj:projjson", &projjson) {
@@ -196,6 +209,9 @@ func (c *conventions) crs(mapping object) (wkt string) {
 		own.texts(crsKeys...))
 	if id := projjson.ID; id.Code != nil {
 		texts = append(texts, fmt.Sprint(id.Authority, ":", id.Code))
+	} else if parts := projjson.Components; len(parts) == 2 && parts[0].ID.Authority == parts[1].ID.Authority {
+		texts = append(texts, fmt.Sprint(parts[0].ID.Authority, ":", parts[0].ID.Code, "+", parts[1].ID.Code))
+		c.correct("compound CRS in PROJJSON")
 	}
 	if texts == nil && c.array.mayHaveSidecar() {
 		texts = c.sidecarCRS()
@@ -209,12 +225,12 @@ func (c *conventions) crs(mapping object) (wkt string) {
 		case code == 0 && (wkt == "" || otherCode != 0):
 			wkt, code = other, otherCode
 		case otherCode != 0 && otherCode != code:
-			c.Notices.Addf("the Zarr names two CRSs; EPSG:%d was taken, not EPSG:%d", code, otherCode)
+			c.ignored.Addf("the Zarr names two CRSs; EPSG:%d was taken, not EPSG:%d", code, otherCode)
 			return wkt
 		}
 	}
 	if wkt == "" && (texts != nil || own.hasAny(crsKeys...) || mapping["grid_mapping_name"] != nil) {
-		c.Notices.Add(notice.Dropped.Of("CRS dropped: the Zarr has it neither as WKT nor as an EPSG code").
+		c.ignored.Add(notice.Dropped.Of("CRS dropped: the Zarr has it neither as WKT nor as an EPSG code").
 			Advise("rioxarray's write_crs adds that"))
 	}
 	return wkt
@@ -273,7 +289,7 @@ func (c *conventions) statedTransform(mapping object) []float64 {
 		if isTransform(t) {
 			return t
 		}
-		c.Notices.Addf("the attribute GeoTransform or spatial:transform was ignored: it is not a geotransform of this array")
+		c.ignored.Addf("the attribute GeoTransform or spatial:transform was ignored: it is not a geotransform of this array")
 	}
 	return nil
 }
@@ -292,6 +308,9 @@ func (c *conventions) along(axis int, opposite role) (found *coordinates, ok boo
 		return nil, true
 	}
 	n, err := c.variable(name.Name)
+	if n != nil && c.repeatsTransform(n) {
+		return nil, true
+	}
 	if n != nil && (slices.Equal(n.Shape, c.array.Shape[axis:axis+1]) || !c.isLevel()) { // OME-Zarr 0.5 has them only for level 0
 		found, err = n.coordinates(c.open, c.array.Shape[axis])
 	}
@@ -337,7 +356,7 @@ func (c *conventions) transform(mapping object, crs string) []float64 {
 	case !isTransform(t):
 		return nil
 	case stated != nil && !slices.Equal(t, stated):
-		c.Notices.Addf("the attribute GeoTransform was ignored: it contradicts the coordinates, as it does after xarray has selected pixels")
+		c.ignored.Addf("the attribute GeoTransform was ignored: it contradicts the coordinates, as it does after xarray has selected pixels")
 	}
 	return t
 }
@@ -366,6 +385,7 @@ func (c *conventions) readPlain(bands []*node) error {
 		c.Corrections = m.Corrections
 	}
 	g := c.read()
+	c.noteUnused(g)
 	c.Nodata = c.nodata(n, g.SRS != "")
 	for _, other := range bands[min(1, len(bands)):] {
 		g.Bands = append(g.Bands, c.bands(other)...)
@@ -377,7 +397,7 @@ func (c *conventions) readPlain(bands []*node) error {
 	}
 	if bands != nil {
 		m.Nodata, m.Notices = c.Nodata, append(m.Notices, c.Notices...)
-		m.Corrections = c.Corrections
+		m.Corrections, m.ignored = c.Corrections, c.ignored
 	}
 	g.Channels = true
 	m.setGeo(g)
@@ -414,7 +434,7 @@ func (m *Image) readTags(group *node, first string, open Opener) error {
 	if group.Attributes.get(tagsKey, &tags) && metadata.AreGeo(tags) && reflect.DeepEqual(facts(tags), facts(m.geo)) {
 		m.geo = tags
 	} else {
-		c.Notices.Addf("the attribute %s was ignored: it is damaged, or contradicts the attributes of level 0", tagsKey)
+		c.ignored.Addf("the attribute %s was ignored: it is damaged, or contradicts the attributes of level 0", tagsKey)
 	}
 	m.withoutRepeatedNames(g.Bands)
 	return c.failed

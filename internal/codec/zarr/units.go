@@ -1,6 +1,7 @@
 package zarr
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -74,7 +75,16 @@ func (c *conventions) convert(along *coordinates, crs string) {
 		c.correct(unitsCorrection)
 	case metres*target > 0, crs == "", name == "", metres == 1, target == 0 && strings.Contains(name, "eg"): // degrees
 	default:
-		c.Notices.Addf("the unit %.40q of the coordinates was ignored: they count as being in the unit of the CRS", along.unit)
-		c.Notices = slices.Compact(c.Notices) // x and y usually have the same
+		c.ignored.Addf("the unit %.40q of the coordinates was ignored: they count as being in the unit of the CRS", along.unit)
+		c.ignored = slices.Compact(c.ignored) // x and y usually have the same
 	}
+}
+
+// inDegrees reports whether the coordinates of the columns were read, and are angles.
+func (c *conventions) inDegrees() bool {
+	if c.names == nil {
+		return false
+	}
+	x := cmp.Or(c.known[c.array.beside(c.names[c.x].Name)], new(node)).Attributes
+	return strings.HasPrefix(x.word("units"), "degree") || x["units"] == nil && x.word("standard_name") == "longitude"
 }

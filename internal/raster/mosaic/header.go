@@ -42,7 +42,7 @@ func Describe(d *vrt.Dataset, formats Formats, o source.Request, parent *Parent)
 // describe returns the layout and the metadata of the TIFF that GDAL would make.
 func describe(d *vrt.Dataset, o source.Request) *source.Header {
 	h := source.NewHeader(d.Width, d.Height, samples.Layout{})
-	h.Notices, h.Compression = slices.Clone(d.Notices), "of its sources"
+	h.Corrections, h.Compression = d.Corrections, "of its sources"
 	n, t, first := len(d.Bands), d.Type, d.Bands[0]
 	l := samples.Layout{Type: t, Bits: 8 * t.Bytes(), Bands: n, Masked: d.Masked, Manner: samples.Libtiff}
 	if l.Alpha = slices.IndexFunc(d.Bands, func(b vrt.Band) bool { return b.Colour == "alpha" }) + 1; l.Alpha == 1 {
@@ -78,7 +78,7 @@ func describe(d *vrt.Dataset, o source.Request) *source.Header {
 	h.Stored = l
 	h.SetNodata(values)
 	geo, lost := d.Meta.Tags()
-	h.Meta, h.Notices = metadata.Metadata{Geo: geo}.WithNoData(h.Stored.Nodata), append(h.Notices, lost...)
+	h.Meta, h.Notices = metadata.Metadata{Geo: geo, Ignored: d.Notices}.WithNoData(h.Stored.Nodata), append(h.Notices, lost...)
 	h.Samples = source.Samples{Type: t.String(), Bands: n, Palette: l.Palette != nil}
 	return h
 }

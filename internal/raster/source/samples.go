@@ -81,7 +81,7 @@ func (h *Header) chooseSamples(o Request) (err error) {
 		h.Kind = h.kind(s, o)
 	}
 	if o.Heeds() && o.Nodata == "" && h.Meta.HasMissingColour() && !h.Stored.Masked {
-		h.Notices.Add(notice.Of("GDAL's item NODATA_VALUES is ignored, so pixels of that colour count as valid").
+		h.Meta.Ignored.Add(notice.Of("GDAL's item NODATA_VALUES is ignored, so pixels of that colour count as valid").
 			Use("reader=gdal", "{} masks them"))
 	}
 	h.Notices.Add(h.bandNotices(s, o)...)
@@ -126,7 +126,7 @@ func (h *Header) bandNotices(s *samples.Step, o Request) (notices notice.List) {
 // kind returns what the delivered bands are, unless they are labels.
 func (h *Header) kind(s *samples.Step, o Request) metadata.Kind {
 	n, three := h.Colours(), h.Colours() == 3 && len(s.Picked) == 3
-	plain := h.Stored.NotRGB && h.Stored.Bands == 3 && !s.Chosen && !h.IsMap() // GDAL often leaves colours unmarked
+	plain := h.Stored.NotRGB && h.Stored.Bands == 3 && !s.Chosen
 	channels := plain || h.Kind == metadata.Channels || h.Banded || strings.Contains(o.Axes, "c")
 	switch {
 	case s.Narrowed, n > 1 && n != 3, three && h.Meta.NamesStains(h.Stored.Bands, s.Picked): // Narrowed ones were more than three

@@ -23,17 +23,18 @@ import (
 
 // fileFacts is what the header of a file says about its place in a stack.
 type fileFacts struct {
-	root   string
-	err    error
-	inner  *metadata.Planes // as in fileList
-	alike  bool             // its planes are
-	layer  metadata.Numbers // of its planes
-	size   [2]int
-	turned int // its orientation
-	stored samples.Layout
-	geo    metadata.Metadata
-	key    formKey
-	format string
+	root        string
+	err         error
+	inner       *metadata.Planes // as in fileList
+	alike       bool             // its planes are
+	layer       metadata.Numbers // of its planes
+	size        [2]int
+	turned      int // its orientation
+	stored      samples.Layout
+	geo         metadata.Metadata
+	key         formKey
+	format      string
+	corrections []string
 
 	own     view.Grid      // its grid
 	levels  [][2]int       // Header.Overviews
@@ -78,6 +79,7 @@ func ListFiles(ctx context.Context, files []string, open func(ctx context.Contex
 		f := &all[i]
 		l.Files, l.Inner = append(l.Files, f.root), cmp.Or(l.Inner, f.inner)
 		l.Alike = l.Alike && f.alike && f.key == first.key && f.format == first.format
+		l.Corrections = withCorrections(l.Corrections, f.corrections)
 		l.Scaled = l.Scaled || f.geo.HasScales()
 		if b := l.Bands; b != nil {
 			b.Items, b.Nodata = append(b.Items, f.geo.BandItems()), append(b.Nodata, f.nodata())
@@ -116,10 +118,10 @@ func (f *fileFacts) read(in storage.File, asked Options) (err error) {
 	if err != nil {
 		return err
 	}
-	o := Options{
-		Request:  Request{MaxPixels: asked.MaxPixels, Axes: asked.Axes, Level: max(0, asked.Level), Strict: asked.Strict, Depth: DepthKeep, Bands: asked.Bands, Policy: samples.Policy{Alpha: samples.KeepAlpha, Missing: samples.HeedAll, Palette: samples.KeepIndexes}},
-		Geometry: asked.Geometry, Series: asked.Series, Reader: asked.Reader, Units: asked.Units,
-	}
+	o := Options{Geometry: asked.Geometry, Series: asked.Series, Reader: asked.Reader, Units: asked.Units, Request: Request{
+		MaxPixels: asked.MaxPixels, Axes: asked.Axes, Level: max(0, asked.Level), Strict: asked.Strict, Depth: DepthKeep, Bands: asked.Bands,
+		Policy: samples.Policy{Alpha: samples.KeepAlpha, Missing: samples.HeedAll, Palette: samples.KeepIndexes},
+	}}
 	if o.Bands != nil { // they may count files or channels
 		o.Bands = []int{1}
 	}
@@ -147,6 +149,7 @@ func (f *fileFacts) read(in storage.File, asked Options) (err error) {
 	h := r.Describe()
 	f.size, f.stored = [2]int{h.Width, h.Height}, h.Stored
 	f.own, f.levels, f.chunks = view.GridOf(h, fullName(f.root)), h.Overviews(), source.ReadingOf(r).Chunks
+	f.corrections = h.Corrections
 	f.place, f.key = h.Meta.Geo, formKeyOf(r, o)
 	f.key.reading.RemoteBytes, f.key.reading.Least = 0, int64(bits.Len64(uint64(f.key.reading.Least)))
 	return nil

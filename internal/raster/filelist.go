@@ -26,13 +26,14 @@ const ListName = "/dev/null/list"
 type fileList struct {
 	Files []string // absolute paths or addresses; of a Zarr, that of its root file
 	// Inner says where the planes of each file lie. It is nil if the pages of the files need no source.
-	Inner   *metadata.Planes   `json:",omitempty"`
-	Alike   bool               // as in Arrangement
-	Layer   metadata.Numbers   `json:",omitempty"` // the same; nil unless all files have layers
-	Bands   *view.ChannelFiles `json:",omitempty"` // nil unless the files are the bands of their planes
-	Scaled  bool               `json:",omitempty"` // some file has a scale or an offset, so Options.Unscale converts all
-	Notices notice.List        `json:",omitempty"`
-	Grid    *listGrid          `json:",omitempty"` // nil if all files lie on that of the first
+	Inner       *metadata.Planes   `json:",omitempty"`
+	Alike       bool               // as in Arrangement
+	Layer       metadata.Numbers   `json:",omitempty"` // the same; nil unless all files have layers
+	Bands       *view.ChannelFiles `json:",omitempty"` // nil unless the files are the bands of their planes
+	Scaled      bool               `json:",omitempty"` // some file has a scale or an offset, so Options.Unscale converts all
+	Notices     notice.List        `json:",omitempty"`
+	Grid        *listGrid          `json:",omitempty"` // nil if all files lie on that of the first
+	Corrections []string           `json:",omitempty"` // of all files
 	// ByReader says that Options.Reader opens the files, and follows their references itself.
 	ByReader bool `json:",omitempty"`
 }

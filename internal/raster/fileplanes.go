@@ -118,7 +118,8 @@ func (p *filePlanes) inFile(n int, request Request, open func(source.Planes, Req
 		giveBack()
 		return nil, err
 	}
-	s.Describe().File.Listed = p.names[n]
+	h := s.Describe()
+	h.File.Listed, h.Corrections = p.names[n], withCorrections(h.Corrections, p.list.Corrections)
 	return source.OnClose(source.WithErrors(s, blame), giveBack), nil
 }
 

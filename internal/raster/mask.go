@@ -41,6 +41,8 @@ type Mask struct {
 	*partner
 	input *Reader
 	first int // the plane of its file that input reads
+	// Corrections has those of the planes that were aligned so far.
+	Corrections []string
 }
 
 // maskOpener returns Reader.openMask for a plane of the file.
@@ -56,7 +58,7 @@ func (f file) maskOpener(o Options, plane int) func(*Reader) (*Mask, error) {
 			partners{p}.Close()
 			return nil, p.blame(err)
 		}
-		return &Mask{p, input, plane}, nil
+		return &Mask{partner: p, input: input, first: plane}, nil
 	}
 }
 
@@ -111,6 +113,7 @@ func (m *Mask) Of(plane int) (own MaskPlane, _ notice.List, err error) {
 		return own, nil, m.blame(err)
 	}
 	own.Width, own.Height, own.Place = t.Width, t.Height, p.Relative()
+	m.Corrections = withCorrections(m.Corrections, r.Describe().Corrections)
 	const mostColours = 4
 	if Named(r.Describe().Format).Array() && r.Describe().Channels > mostColours && m.input.stack != nil && m.input.stack.options.Axes == "" {
 		found = append(found, notice.Of("it is read as one plane with many bands").

@@ -60,10 +60,12 @@ func newPartner(with With, o Options) *partner {
 
 // forPartner returns the options that read all stored samples of a partner.
 func (o Options) forPartner() Options {
-	own := Options{
-		Request: Request{MaxPixels: o.MaxPixels, Memory: o.Memory / int64(2*max(1, len(o.Partners()))), Spare: max(o.Memory, o.Spare), Block: o.Block, Scratch: o.Scratch, Strict: o.Strict, Unscale: o.Unscale, Depth: DepthKeep, Alpha: AlphaKeep, ByPlane: true, Policy: samples.Labels().With(samples.Policy{Missing: samples.HeedAll})},
-		Planes:  MainPlanes, Whole: true,
-	}
+	own := Options{Planes: MainPlanes, Whole: true, Request: Request{
+		MaxPixels: o.MaxPixels, Memory: o.Memory / int64(2*max(1, len(o.Partners()))), Spare: max(o.Memory, o.Spare),
+		Block: o.Block, Scratch: o.Scratch, ByPlane: true,
+		Strict: o.Strict, Unscale: o.Unscale, Depth: DepthKeep, Alpha: AlphaKeep,
+		Policy: samples.Labels().With(samples.Policy{Missing: samples.HeedAll}),
+	}}
 	if o.AsksLeast() {
 		own.Memory = o.Memory
 	}
@@ -232,6 +234,7 @@ func (all partners) join(own source.Source, name string, plane, count int) (sour
 			view.CloseAll(append(views, own))
 			return nil, p.Blame(err)
 		}
+		h.Corrections = withCorrections(h.Corrections, v.Describe().Corrections)
 		names, views = append(names, p.Name), append(views, v)
 		h.Notices = slices.Concat(h.Notices, p.Notices(v.Describe().Notices...))
 	}

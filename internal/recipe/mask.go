@@ -24,6 +24,8 @@ type Skips struct {
 	// and skipped in turn. Planes with equal masks share a set.
 	Sets [][][]byte       `json:"sets"`
 	Of   metadata.Numbers `json:"of,omitempty"` // the set of each plane; nil if there is one
+	// Corrections has those of reading the mask.
+	Corrections []string `json:"corrections,omitempty"`
 }
 
 // Blocks counts those of all calls of python and exec in a job with a mask.
@@ -97,7 +99,7 @@ func (r *Recipe) ReadMask(p *Picture, in *raster.Reader) (notices notice.List, e
 	} else if empty {
 		notices.Add(mask.Notices(notice.Of("it is 0 or missing under all blocks, so none is computed"))...)
 	}
-	r.Skips = skips
+	r.Skips, skips.Corrections = skips, mask.Corrections
 	return notices, nil
 }
 
@@ -215,6 +217,8 @@ func (p *Picture) Skipping(s *Skips) *Picture {
 	if s == nil {
 		return p
 	}
+	p = new(*p)
+	p.corrections = slices.Concat(p.corrections, s.Corrections)
 	if p.Stack == nil {
 		return p.skipping(s.Sets[0])
 	}

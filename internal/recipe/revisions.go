@@ -17,7 +17,8 @@ import (
 // other bytes for only some pictures, name a correction instead, such as "alpha of animated AVIF", and
 // add it to exactly those pictures:
 //
-//   - A reader appends it to raster.Info.Corrections while it parses the header.
+//   - A reader appends it to raster.Info.Corrections while it parses the header. Those of partners, masks and the
+//     files of a stack count, too.
 //   - For metadata, raster.Output.Carry appends it to Output.Corrections.
 //   - For an operation, Request.Describe calls Picture.correct. Folders call Describe once for each shape,
 //     without metadata, so call it in Picture.Carry if the correction depends on more.

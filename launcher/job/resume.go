@@ -183,6 +183,10 @@ func (k *jobRecord) resumeEarlier(ctx context.Context) error {
 		}
 		old.Links, old.Full = k.job.Links, k.job.Full
 	}
+	// The root of a stack of files is what one version has found out about them. Links covers the files themselves.
+	if k.Read.Along != "" && old.Version != k.job.Version && old.Links.Began == 0 {
+		old.Size, old.Sample = k.job.Size, k.job.Sample
+	}
 	switch {
 	case old.Size != k.job.Size:
 		return changed("it had %d bytes, now it has %d", old.Size, k.job.Size)

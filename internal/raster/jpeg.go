@@ -66,9 +66,9 @@ func parseJPEG(src *io.SectionReader, o Options) (*source.Header, error) {
 	}
 	h.Deliver = func(*samples.Step) (source.Source, error) {
 		d := source.StreamOf(h, m)
-		// To find its rows, each process reads all bytes before them. A picture that is transposed is read whole anyway.
+		// To find its rows, each process reads all bytes before them.
 		isLocal := h.File.Object != nil && !storage.IsRemote(h.File.Object)
-		if isLocal && !source.Transposes(h.Orientation) && (m.Random() || o.Apart && m.Sequential()) {
+		if isLocal && (m.Random() || o.Apart && m.Sequential()) {
 			d = &source.Decoder{Header: h, Cost: source.Chunks{WholeRows: true, Memory: d.Cost.Memory, Share: m.Share}}
 			d.Decode = func(b source.Box) error { return m.ReadRows(b.Min.Y, b.Rows()) }
 		}

@@ -19,6 +19,12 @@ func checkLaws(t *testing.T, name string, open func(*testing.T) *Reader) (format
 			format = r.Info().Format
 			return r.source
 		})
+		r := open(t)
+		in := r.Info()
+		err := r.EachRow(func([]byte) {})
+		if pixels := int64(in.Width * in.Height * (1 + len(in.With))); err != nil || r.Decoded() > pixels && !Named(format).Links() {
+			t.Errorf("%d pixels were decoded of %d: %v", r.Decoded(), pixels, err)
+		}
 	})
 	return format
 }

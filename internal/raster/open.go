@@ -143,7 +143,7 @@ func (o Options) checkPlane(stored *source.Header, upright source.Source) error 
 			o.Spare = max(o.Spare, available/2)
 		}
 	}
-	need, budget := upright.Chunks().Checked, upright.Describe().Budget
+	need, budget := upright.Chunks().MustFit, upright.Describe().Budget
 	if need.Least > budget.Memory {
 		budget.Memory = max(budget.Memory, o.Spare)
 	}

@@ -32,7 +32,7 @@ type Stack struct {
 
 	prefetches bool // has an effect
 
-	seriesOf []int          // each plane
+	seriesOf func(plane int) int
 	closed   source.Counter // of planes and layers
 }
 
@@ -107,7 +107,7 @@ func (s *Stack) openOwn(plane int, bare bool) (source.Source, error) {
 	request.Bare = bare
 	r, err := s.options.complete(s.planes.Open(plane, request))
 	if all := s.planes.Arranged().Series; err == nil && all != nil {
-		h, series := r.Describe(), &all[s.seriesOf[plane]]
+		h, series := r.Describe(), &all[s.seriesOf(plane)]
 		h.Series = len(all)
 		if len(series.Places) > 1 {
 			h.Z, h.T = series.Z, series.T
@@ -237,20 +237,25 @@ func (s *Stack) noteLast(first *source.Header) error {
 
 // Plane returns the Reader of a plane, from 0, whose Info may lack metadata. Closing it leaves the file open. Errors are
 // of type *InputError.
-func (s *Stack) Plane(plane int) (*Reader, error) { return readerOf(s.lend(plane, true)) }
+func (s *Stack) Plane(plane int) (*Reader, error) { return s.reader(plane, true) }
 
 // Described is Plane with all metadata.
-func (s *Stack) Described(plane int) (*Reader, error) { return readerOf(s.lend(plane, false)) }
+func (s *Stack) Described(plane int) (*Reader, error) { return s.reader(plane, false) }
 
-func readerOf(s source.Source, err error) (*Reader, error) {
+func (s *Stack) nameOf(plane int) string {
+	return fmt.Sprintf("%spage %d", source.MessagePrefix(s.name), s.Page(plane))
+}
+
+func (s *Stack) reader(plane int, bare bool) (*Reader, error) {
+	lent, err := s.lend(plane, bare)
 	if err != nil {
 		return nil, err
 	}
-	return &Reader{source: s}, nil
+	return &Reader{name: s.nameOf(plane), source: lent}, nil
 }
 
 func (s *Stack) lend(plane int, bare bool) (source.Source, error) {
-	name := fmt.Sprintf("%spage %d", source.MessagePrefix(s.name), s.Page(plane))
+	name := s.nameOf(plane)
 	r, err := s.open(plane, name, bare)
 	if err = source.UnlessFailed(s.file.in, err); err != nil {
 		return nil, &InputError{Name: name, Err: err}

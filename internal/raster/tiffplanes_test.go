@@ -107,10 +107,11 @@ func writeFiles(t *testing.T, files map[string][]byte) string {
 // planeOfSource returns the row and the header of a plane.
 func planeOfSource(t *testing.T, s source.Planes, plane int, bare bool) ([]byte, Info) {
 	t.Helper()
-	r, err := readerOf(Options{}.complete(s.Open(plane, Request{MaxPixels: 99, Bare: bare})))
+	opened, err := Options{}.complete(s.Open(plane, Request{MaxPixels: 99, Bare: bare}))
 	if err != nil {
 		t.Fatal(err)
 	}
+	r := &Reader{source: opened}
 	defer r.Close()
 	row := make([]byte, r.Info().Width)
 	if err := r.ReadRows(0, [][]byte{row}); err != nil {

@@ -145,7 +145,7 @@ func leastOf(t *testing.T, content []byte, o Options) int64 {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return max(1, view.Upright(s).Chunks().Checked.Least)
+	return max(1, view.Upright(s).Chunks().MustFit.Least)
 }
 
 // Pictures read the same with scratch files as in memory.

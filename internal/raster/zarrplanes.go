@@ -135,7 +135,7 @@ func (s *arraySource) survey(i int, o Options) error {
 	if o.AsksLeast() {
 		memory = 0
 	}
-	if level, err := o.LevelAmong(m.sizes(o), 1); err == nil { // parse reports the error
+	if level, err := o.LevelAmong(m.sizes(o), 1); err == nil { // Open reports the error
 		series.Layers = m.Layers(level, memory)
 	}
 	return nil
@@ -217,6 +217,7 @@ func (s *arraySource) OpenLayer(planes []int, o Request) (source.Source, error) 
 	for k := range pages {
 		pages[k] -= s.starts[i]
 	}
+	first.Close()
 	h := first.Describe()
 	m, _ := s.images[i]() // Open has checked both
 	level, _ := o.LevelAmong(h.Levels, h.Orientation)
@@ -225,5 +226,5 @@ func (s *arraySource) OpenLayer(planes []int, o Request) (source.Source, error) 
 		p = m.Layer(level, pages)
 	}
 	p.Deliver(h.Step, 0)
-	return m.decoder(h, p, Options{file: h.File}), nil
+	return h.File.Explained(m.decoder(h, p, Options{file: h.File})), nil
 }

@@ -15,6 +15,7 @@ import (
 	"halorun/internal/codec/samples"
 	"halorun/internal/notice"
 	"halorun/internal/raster/source"
+	"halorun/internal/raster/source/sourcetest"
 )
 
 // sourceOf returns the stored planes of a file.
@@ -40,6 +41,15 @@ func checkLayers(t *testing.T, name string, from source.Planes, o Options, sampl
 			t.Fatalf("%s: layer %d comes too early", name, layer)
 		}
 		members[layer] = append(members[layer], plane)
+	}
+	if planes := members[0]; planes != nil {
+		sourcetest.Laws(t, len(planes), func() source.Source {
+			s, err := from.(source.Layers).OpenLayer(planes, o.Request)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return s
+		})
 	}
 	for i := range 3 * len(members) {
 		planes := slices.Clone(members[i/3])

@@ -10,7 +10,7 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// decoder is an open source. One goroutine uses it at a time.
+// decoder is an open member. One goroutine uses it at a time.
 type decoder struct {
 	source.Source
 	mask source.Source // of maskFile
@@ -63,7 +63,8 @@ func (s *member) decoderFor(y int) (*decoder, error) {
 }
 
 // decode implements Cells.Decode.
-func (s *member) decode(b source.Box) error {
+func (s *member) decode(b source.Box) (err error) {
+	defer source.Recover(&err)
 	d, err := s.decoderFor(b.Min.Y)
 	if err != nil {
 		return err

@@ -83,8 +83,8 @@ func describe(d *vrt.Dataset, o source.Request) *source.Header {
 	return h
 }
 
-// chooseGrid returns the chunks in which a mosaic is best read: those of its first source, as far as they suit
-// a cache. It reports whether the chunk rows of all sources line up with them.
+// chooseGrid returns the chunks in which a mosaic is best read: those of its first member, as far as they suit
+// a cache. It reports whether the chunk rows of all members line up with them.
 func (m *mosaic) chooseGrid() (g chunkrows.Grid, aligned bool) {
 	d, pixelBytes := m.Dataset, m.step.PixelBytes()
 	const least, most, chunkRowBytes = 32, 512, 8 << 20
@@ -103,7 +103,7 @@ func (m *mosaic) chooseGrid() (g chunkrows.Grid, aligned bool) {
 		return !l.Area.Empty() && (!m.formats.HasChunks(l.File.Name) || g.Height%cmp.Or(l.File.BlockHeight, most+1) != 0 ||
 			l.Resampling != "" || y.Step() != 1 || (y.Lo-y.At(y.Lo))%l.File.BlockHeight != 0)
 	})
-	// The spill buffer then keeps a row of the sources' chunks anyway, so the cache need not keep a second one.
+	// The spill buffer then keeps a row of the members' chunks anyway, so the cache need not keep a second one.
 	for !aligned && g.Height >= 2*least && g.Height*d.Width > chunkRowBytes/pixelBytes {
 		g.Height /= 2
 	}

@@ -53,7 +53,7 @@ const (
 	maskFile
 )
 
-// open opens the source's file, or one beside it, for the samples that GDAL reads. choose gets the header as
+// open opens the member's file, or one beside it, for the samples that GDAL reads. choose gets the header as
 // the format has parsed it, and returns the bands and whether the mask or key follows them.
 func (s *member) open(ending string, level int, choose func(*source.Header) (bands []int, mask bool, err error)) (r source.Source, err error) {
 	m, outer := s.mosaic, s.mosaic.request
@@ -110,10 +110,10 @@ func (s *member) open(ending string, level int, choose func(*source.Header) (ban
 // isConverted reports whether GDAL gives a file's colours as RGB and opaque alpha, not as they are stored.
 func isConverted(l samples.Layout) bool { return l.Colours == 4 || l.Model != nil }
 
-// smallStream is the most bytes of a source that is read from top to bottom, and fetched when it is opened.
+// smallStream is the most bytes of a member that is read from top to bottom, and fetched when it is opened.
 const smallStream = 1 << 20
 
-// prepare reads the header when the source is first needed, and completes its layers.
+// prepare reads the header when the member is first needed, and completes its layers.
 func (s *member) prepare() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -171,7 +171,7 @@ func (s *member) prepare() error {
 	return nil
 }
 
-// heedsMask reports whether any sample depends on the source's mask. NODATA replaces it.
+// heedsMask reports whether any sample depends on the member's mask. NODATA replaces it.
 func (s *member) heedsMask() bool {
 	return s.resampling != "" || slices.ContainsFunc(s.layers, func(l *layer) bool {
 		return slices.ContainsFunc(l.picks, func(p vrt.Pick) bool { return p.Mask || p.UseMask && !p.Keyed })
@@ -286,7 +286,7 @@ func (s *member) chooseLevel(h *source.Header) error {
 	return nil
 }
 
-// chooseCells divides the source into the areas that are decoded at once.
+// chooseCells divides the member into the areas that are decoded at once.
 func (s *member) chooseCells(d *decoder) {
 	s.kind = d.Describe().Type
 	s.Decode, s.Uses = s.decode, s.uses
@@ -299,7 +299,7 @@ func (s *member) chooseCells(d *decoder) {
 	s.AnyArea = s.AnyArea && d.mask == nil && (s.resampling == "" || !d.Chunks().Caches)
 }
 
-// staysOpen reports whether the pool has room for decoders like d of all sources beside this one, for each
+// staysOpen reports whether the pool has room for decoders like d of all members beside this one, for each
 // goroutine. Otherwise a stream may have to begin again at its top for each cell, so cells should be few.
 func (s *member) staysOpen(d *decoder) bool {
 	m, area := s.mosaic, s.layers[0].Area

@@ -30,7 +30,7 @@ type mosaic struct {
 // plane holds bands of the mosaic, interleaved.
 type plane struct {
 	kind dtype.Type
-	fill []byte // a pixel where no source has data; nil if the plane is not read
+	fill []byte // a pixel where no member has data; nil if the plane is not read
 }
 
 // layer is the part of a vrt.Layer that is read.
@@ -198,7 +198,7 @@ func (m *mosaic) Read(b source.Box) error {
 	})
 }
 
-// covered implements Chunks.Occupied. It opens no source, so gaps within one count as covered.
+// covered implements Chunks.Occupied. It opens no member, so gaps within one count as covered.
 func (m *mosaic) covered() (areas []image.Rectangle, known bool) {
 	for _, l := range m.layers {
 		if l != nil {

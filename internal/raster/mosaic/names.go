@@ -33,7 +33,7 @@ func LinkName(parent source.File, f *vrt.File) (string, error) {
 	return storage.Absolute(parent.Object, f.Name)
 }
 
-// Blame makes an error name the source.
+// Blame makes an error name the member.
 func Blame(s *vrt.File, err error) error {
 	switch path := new(fs.PathError); {
 	case errors.Is(err, ErrNesting):

@@ -43,10 +43,10 @@ func (s *pool) close() {
 
 type parked struct {
 	*decoder
-	memory int64 // 0 if it costs little to open the source again
+	memory int64 // 0 if it costs little to open the member again
 }
 
-// maxParked is the most sources that stay open between reads. It is well below the usual limits of open files.
+// maxParked is the most members that stay open between reads. It is well below the usual limits of open files.
 const maxParked = 100
 
 // park keeps a decoder for later reads, and closes others if there are too many.
@@ -88,7 +88,7 @@ func (s *pool) surplus() int {
 	return -1
 }
 
-// unpark returns the decoder that reaches row y of a source soonest, or nil if that is a new one.
+// unpark returns the decoder that reaches row y of a member soonest, or nil if that is a new one.
 func (s *pool) unpark(of *member, y int) *decoder {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -9,7 +9,7 @@ import (
 	"halorun/internal/storage"
 )
 
-// takesPrefetch reports whether any source gains by being opened ahead.
+// takesPrefetch reports whether any member gains by being opened ahead.
 func (m *mosaic) takesPrefetch() bool {
 	return slices.ContainsFunc(m.Files, func(f *vrt.File) bool { return m.file.Prefetches(f.Name) })
 }

@@ -187,7 +187,7 @@ func (l *Array) OpenLayer(planes []int, o source.Request) (source.Source, error)
 	return l.file.Open(h, o)
 }
 
-// Header returns that of some planes of a layer.
+// Header describes some planes of a layer.
 func (l *Array) Header(planes []int, o source.Request) (*source.Header, error) {
 	h := &source.Header{Orientation: 1, Levels: l.Sizes()}
 	level, err := o.LevelAmong(h.Levels, h.Orientation)

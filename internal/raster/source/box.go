@@ -41,7 +41,7 @@ func BoxIn(memory []byte, area image.Rectangle, pixelBytes int) Box {
 	return Box{area, pixelBytes, [][][]byte{rowbuf.In(memory, area.Dy(), area.Dx()*pixelBytes)}}
 }
 
-// Rows returns those of the first plane.
+// Rows returns the rows of the first plane.
 func (b Box) Rows() [][]byte { return b.Planes[0] }
 
 // Part returns an area within the box. It shares its memory.

@@ -13,12 +13,12 @@ type Chunks struct {
 	WholeRows      bool // a part of a row costs as much as the row
 	Packed         bool // the chunks are compressed
 	Caches         bool // the source keeps its decoded chunks until each pixel was read once
-	Prefetches     bool // Prefetch has an effect
+	Prefetches     bool // the source requests its bytes itself, as a rule in Prefetch
 
 	Work    int64 // memory of a call of Read
 	Keeps   int64 // the most memory that stays between calls, out of Request.Memory
 	Memory  Need  // about all that reading takes
-	Checked Need  // the part of it that must fit into the Budget; zero if it is small
+	MustFit Need  // the part of it that must fit into the Budget; zero if it is small
 
 	// InFile is nil unless the file has the rows uncompressed.
 	InFile *Rows
@@ -32,13 +32,13 @@ type Chunks struct {
 // WithMemory returns the chunks with the memory that follows from their Grid and Work, for an image that is read
 // through a cache.
 func (c Chunks) WithMemory(in *Info) Chunks {
-	c.Memory, c.Checked = Need{c.Work, c.Work}, Need{}
+	c.Memory, c.MustFit = Need{c.Work, c.Work}, Need{}
 	if c.Any() {
 		cached := chunkrows.Source{Grid: c.Grid, Columns: chunkrows.Span{Hi: in.Width}, PixelBytes: in.PixelBytes(), Work: c.Work}
 		c.Memory = Need{cached.Least() + cached.ChunkRowBytes(), cached.Least()}
 	}
 	if c.FromTop {
-		c.Checked = c.LargeMemory()
+		c.MustFit = c.LargeMemory()
 	}
 	return c
 }

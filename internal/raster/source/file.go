@@ -43,10 +43,15 @@ func (f File) Open(h *Header, o Request) (Source, error) {
 		s.Close()
 		return nil, err
 	}
+	return f.Explained(s), nil
+}
+
+// Explained returns a source of the file whose errors say that it is damaged.
+func (f File) Explained(s Source) Source {
 	if f.Explains || s.Chunks().InFile != nil {
-		return s, nil
+		return s
 	}
-	return WithErrors(s, func(err error) error { return Damaged(f.Format, err) }), nil
+	return WithErrors(s, func(err error) error { return Damaged(f.Format, err) })
 }
 
 // Cancelled returns why the file's context has ended, or nil.

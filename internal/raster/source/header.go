@@ -45,7 +45,7 @@ type Header struct {
 
 	File      File
 	Step      *samples.Step // from Stored to Info
-	Budget    *Budget       // the owner of the source may change it before the first Read
+	Budget    *Budget       // for each stream that begins; the owner of the source may change it
 	SRGB      bool          // the colours are converted to sRGB
 	Regridded bool          // the pixels are those of another image's grid
 }

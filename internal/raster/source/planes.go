@@ -56,15 +56,18 @@ type Arrangement struct {
 // Arranged implements Planes for a type that embeds the Arrangement.
 func (a *Arrangement) Arranged() *Arrangement { return a }
 
-// SeriesOfPlanes returns the index in Series for each plane.
-func (a *Arrangement) SeriesOfPlanes() []int {
+// SeriesOfPlanes returns a function that gives the index in Series for a plane.
+func (a *Arrangement) SeriesOfPlanes() func(plane int) int {
+	if len(a.Series) <= 1 {
+		return func(int) int { return 0 }
+	}
 	numbers := make([]int, a.Count)
 	for n, series := range a.Series {
 		for i := range series.Places {
 			numbers[series.Plane(i)] = n
 		}
 	}
-	return numbers
+	return func(plane int) int { return numbers[plane] }
 }
 
 // Page returns the number by which users know a plane.

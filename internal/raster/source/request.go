@@ -81,13 +81,13 @@ type Request struct {
 type Scale struct {
 	Min  float64 `json:"min"`
 	Max  float64 `json:"max"`
-	Auto bool    `json:"auto,omitempty"` // Open measures the range
+	Auto bool    `json:"auto,omitempty"` // raster.Open measures the range
 }
 
 // ScaleAuto is the text of a Scale that is Auto.
 const ScaleAuto = "auto"
 
-// String returns the text that ParseScale reads as s.
+// String returns the text that raster.ParseScale reads as s.
 func (s *Scale) String() string {
 	if s.Auto {
 		return ScaleAuto

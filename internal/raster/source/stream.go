@@ -15,11 +15,11 @@ type Stream interface {
 	Close() error
 }
 
-// Streamed returns the source of such a codec. It opens another stream whenever it must go back. memory and checked
+// Streamed returns the source of such a codec. It opens another stream whenever it must go back. memory and mustFit
 // are as in Chunks.
-func (h *Header) Streamed(memory, checked Need, open func(Budget) (Stream, error)) *Decoder {
+func (h *Header) Streamed(memory, mustFit Need, open func(Budget) (Stream, error)) *Decoder {
 	c := &cursor{header: h, open: open}
-	cost := Chunks{FromTop: true, WholeRows: true, Memory: memory, Checked: checked}
+	cost := Chunks{FromTop: true, WholeRows: true, Memory: memory, MustFit: mustFit}
 	return &Decoder{Header: h, Cost: cost, Decode: c.read, Decoded: c.decoded.Load, free: c.close}
 }
 
@@ -33,11 +33,11 @@ type StreamingCodec[S Stream] interface {
 
 // StreamOf returns the source of such a codec.
 func StreamOf[S Stream](h *Header, m StreamingCodec[S]) *Decoder {
-	memory, checked := Need{m.Memory(), m.Least()}, Need{}
+	memory, mustFit := Need{m.Memory(), m.Least()}, Need{}
 	if m.Keeps() || memory.Full > uncheckedBytes {
-		checked = memory
+		mustFit = memory
 	}
-	return h.Streamed(memory, checked, func(b Budget) (Stream, error) { return m.StreamIn(b.Memory, b.Scratch) })
+	return h.Streamed(memory, mustFit, func(b Budget) (Stream, error) { return m.StreamIn(b.Memory, b.Scratch) })
 }
 
 // SetStream completes the header of a format whose codec is a stream of stored samples, which takes some memory.

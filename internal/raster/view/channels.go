@@ -20,14 +20,15 @@ type ChannelBands struct {
 	source      source.Planes
 	description func() []byte // of the file whose pages are the channels
 	stacks      [][]int       // the planes of the source for each plane, by channel
-	series      []int         // of each plane
+	series      func(plane int) int
 	list        *ChannelFiles // nil if the channels are pages
 
 	mu       sync.Mutex
 	channels map[int][]metadata.Channel // by series
 }
 
-// ChannelsAsBands returns that view. Either list or description may be nil.
+// ChannelsAsBands returns the view of a stack whose channels are files or pages.
+// Either list or description may be nil.
 func ChannelsAsBands(from source.Planes, list *ChannelFiles, description func() []byte) *ChannelBands {
 	all, channel := from.Arranged(), ChannelsOf(from)
 	b := &ChannelBands{source: from, description: description, list: list, channels: make(map[int][]metadata.Channel)}
@@ -54,7 +55,7 @@ func (b *ChannelBands) Differs(o source.Request) bool {
 	return len(slices.Compact(forms)) > 1
 }
 
-// header returns that of a plane of the source.
+// header describes a stored plane.
 func (b *ChannelBands) header(plane int, o source.Request) (*source.Header, error) {
 	s, err := b.source.Open(plane, o)
 	if err != nil {
@@ -177,13 +178,13 @@ func layoutOfChannels(h *source.Header, bands int) samples.Layout {
 func (b *ChannelBands) describe(h *source.Header, plane int, whole source.Request) error {
 	bare := whole.Bare
 	whole.Bare = false
-	stored := b.source.Arranged().Series[b.series[plane]].Planes
+	stored := b.source.Arranged().Series[b.series(plane)].Planes
 	if b.list != nil {
 		h.Meta = h.Meta.WithBands(stored.Names, b.list.Items)
 		return nil
 	}
 	b.mu.Lock()
-	channels := b.channels[b.series[plane]]
+	channels := b.channels[b.series(plane)]
 	b.mu.Unlock()
 	if channels == nil || !bare {
 		var all []metadata.Metadata
@@ -200,7 +201,7 @@ func (b *ChannelBands) describe(h *source.Header, plane int, whole source.Reques
 		}
 		h.Meta, channels = h.Meta.WithPages(all, description), stored.ChannelsOf(all, h.Channels)
 		b.mu.Lock()
-		b.channels[b.series[plane]] = channels
+		b.channels[b.series(plane)] = channels
 		b.mu.Unlock()
 	}
 	h.Meta.Picture = metadata.Paged(channels)

@@ -96,6 +96,11 @@ func TestLaws(t *testing.T) {
 		}
 		return must(ChannelsAsBands(c, nil, nil).Open(1, o))
 	})
+	check("sRGB", 1, 1, func(c *cube) source.Source {
+		c.in.Type, c.in.Nodata = dtype.Uint8, ""
+		c.in.Meta.Colours = []metadata.Chunk{{Kind: "gAMA", Data: []byte{0, 1, 0, 0}}}
+		return must(SRGB(plane(c, 0))).(*inSRGB)
+	})
 	check("mask", 1, 1, func(c *cube) source.Source { return Mask(plane(c, 0)) })
 	check("partners", 1, 3, func(c *cube) source.Source {
 		return WithPartners(plane(c, 0), []string{"a", "b"}, []source.Source{plane(c, 1), plane(c, 2)})

@@ -23,7 +23,7 @@ func rotate(from source.Source) source.Source {
 	t := &rotation{from: from, orientation: h.Orientation, width: h.Width, height: h.Height, channels: h.PixelBytes()}
 	turnHeader(&h, h.Orientation)
 	h.Budget = new(*h.Budget)
-	decode := cost.Checked.AtLeast(cost.LargeMemory())
+	decode := cost.MustFit.AtLeast(cost.LargeMemory())
 	all := decode.Plus(source.Need{Full: t.fullMemory(), Least: t.leastMemory()})
 	stream := h.Streamed(all.AtLeast(cost.Memory), all, func(b source.Budget) (source.Stream, error) { return t.stream(decode, b) })
 	return overSource(stream, from)

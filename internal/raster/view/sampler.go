@@ -19,7 +19,7 @@ type Sampler struct {
 	*Cells
 	// Plan weighs the pixels. If it is nil, they are picked.
 	Plan *resample.Plan
-	// Columns and Rows return those of the plane that are picked for the grid's from lo to hi-1, in rising or falling order.
+	// Columns and Rows map the grid's positions from lo to hi-1 to the plane's, which rise or fall.
 	Columns, Rows func(lo, hi int) []int
 }
 

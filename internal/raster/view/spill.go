@@ -39,7 +39,7 @@ type cell struct {
 	key     cellKey
 	place   *list.Element // nil once it has left the spill buffer
 	left    int           // uses
-	used    int64         // spill.painted at the last use
+	used    int64         // Spill.painted at the last use
 	readers int
 	size    int64
 	spills  bool

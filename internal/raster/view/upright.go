@@ -103,8 +103,8 @@ func transpose(from source.Source) source.Source {
 	v, stored := &transposed{source.ViewOf(from)}, from.Chunks()
 	turnHeader(v.Header, source.Transposed)
 	v.Cost.Grid = chunkrows.Grid{Width: stored.Height, Height: stored.Width, Left: stored.Top, Top: stored.Left}
-	v.Cost.Checked = v.Cost.WithMemory(&v.Header.Info).Memory
-	v.Cost.Memory = v.Cost.Checked.AtLeast(stored.Memory)
+	v.Cost.MustFit = v.Cost.WithMemory(&v.Header.Info).Memory
+	v.Cost.Memory = v.Cost.MustFit.AtLeast(stored.Memory)
 	return v
 }
 

@@ -43,6 +43,29 @@ type Reader struct {
 	Timeout time.Duration `json:"timeout,omitempty"`
 	// Input is the absolute path of the job's file or folder, which every host needs. It may be "".
 	Input string `json:"input,omitempty"`
+
+	warp *Warp // may be nil
+}
+
+// Warp is a grid onto which GDAL warps files.
+type Warp struct {
+	CRS           string    // EPSG:N or WKT
+	Transform     []float64 // GDAL's geotransform of the grid
+	Width, Height int       // 0: the grid has no bounds
+	Filter        string    // nearest, linear, area or ""
+	Nodata        string    // replaces the file's value: a number, "none" or ""
+}
+
+// Warps reports whether Warped works. r may be nil.
+func (r *Reader) Warps() bool { return r != nil && r.Name == "gdal" }
+
+// Warped returns a Reader whose arrays are the whole grid, or without bounds the part of it that covers the file.
+// They have no levels. The file's nodata value or alpha marks the missing pixels, or else the array's mask does.
+// The Reader shares the interpreters and the Identity of r. Its JSON is that of r, too.
+func (r *Reader) Warped(w Warp) *Reader {
+	warped := *r
+	warped.warp = &w
+	return &warped
 }
 
 // FileMark stands for the file in Reader.Form.
@@ -140,6 +163,7 @@ type Part struct {
 type question struct {
 	Name string `json:"name"`
 	Part *Part  `json:"part,omitempty"`
+	Warp *Warp  `json:"warp,omitempty"`
 }
 
 // where names the question's place in messages.
@@ -208,7 +232,7 @@ func (r *Reader) Read(ctx context.Context, file string, part Part, dst []byte) e
 // ask repeats a question until an interpreter answers, or the attempts are used up. room returns the place for an answer
 // of n bytes.
 func (r *Reader) ask(ctx context.Context, file string, part *Part, room func(n int) []byte) error {
-	q := &question{Name: OwnName(r.Form, file), Part: part}
+	q := &question{Name: OwnName(r.Form, file), Part: part, Warp: r.warp}
 	read := func(from *bufio.Reader) error {
 		h, err := readHeader(from)
 		if err != nil {

@@ -76,9 +76,9 @@ def level_of(array: Any) -> dict[str, Any]:
 
 
 @functools.lru_cache(maxsize=64)
-def levels_of(load: Callable[[str], Any], name: str) -> list[Any]:
-    """Returns the array and its reduced copies. They stay open for the next question."""
-    array = load(name)
+def levels_of(load: Callable[..., Any], name: str, warp: str) -> list[Any]:
+    """Returns the array and its reduced copies. They stay open for the next question. warp is JSON, or empty."""
+    array = load(name, json.loads(warp)) if warp else load(name)
     shape = level_of(array)["shape"]
     levels = attribute(array, "levels")
     reduced = [] if levels is None else list(levels)
@@ -146,7 +146,7 @@ def read(levels: list[Any], level: int, box: list[list[int]], order: list[int], 
 
 def answer(load: Callable[[str], Any], question: dict[str, Any]) -> Any:
     """Returns an array of bytes."""
-    levels = levels_of(load, question["name"])
+    levels = levels_of(load, question["name"], json.dumps(question["warp"]) if "warp" in question else "")
     if "part" in question:
         return read(levels, **question["part"]).reshape(-1).view("u1")
     return numpy.frombuffer(json.dumps(describe(levels)).encode(), "u1")

@@ -2,6 +2,10 @@
 
 from __future__ import annotations
 
+import contextlib
+import html
+import importlib
+import math
 import os
 import re
 from collections.abc import Callable
@@ -44,6 +48,8 @@ except Exception as of_osgeo:  # noqa: BLE001 - a library for another NumPy may 
 OF_BAND, OF_DATASET = 0, 2
 OF_COLOUR = 10  # the item NODATA_VALUES
 
+NO_LEVELS = -1  # as a level: the full size, without reduced copies and metadata
+
 
 class Raster:
     """Gives NumPy's slicing to a function that reads some bands of a window."""
@@ -66,7 +72,8 @@ def check_bands(count: int, names: list[str]) -> None:
 
 
 def by_osgeo(name: str, level: int | None = None) -> Any:
-    d = gdal.OpenEx(name, gdal.OF_RASTER | gdal.OF_VERBOSE_ERROR, open_options=[] if level is None else [f"OVERVIEW_LEVEL={level}"])
+    options = [] if level in (None, NO_LEVELS) else [f"OVERVIEW_LEVEL={level}"]
+    d = gdal.OpenEx(name, gdal.OF_RASTER | gdal.OF_VERBOSE_ERROR, open_options=options)
     check_bands(d.RasterCount, [inner for inner, _ in d.GetSubDatasets()])
     bands = [d.GetRasterBand(n + 1) for n in range(d.RasterCount)]
     first, size = bands[0], (d.RasterYSize, d.RasterXSize)
@@ -99,7 +106,7 @@ def by_osgeo(name: str, level: int | None = None) -> Any:
 
 
 def by_rasterio(name: str, level: int | None = None) -> Any:
-    d = rasterio.open(name) if level is None else rasterio.open(name, overview_level=level)
+    d = rasterio.open(name) if level in (None, NO_LEVELS) else rasterio.open(name, overview_level=level)
     check_bands(d.count, d.subdatasets)
     dtype = numpy.result_type(*set(d.dtypes))
 
@@ -152,7 +159,209 @@ def check_part(name: str) -> None:
         raise ValueError(f"cannot open the variable or subdataset {found[2]}; {advice}")
 
 
-def load(name: str) -> Any:
+def system_of(crs: str) -> Any:
+    system = gdal.osr.SpatialReference()
+    system.SetFromUserInput(crs)
+    system.SetAxisMappingStrategy(gdal.osr.OAMS_TRADITIONAL_GIS_ORDER)
+    return system
+
+
+def projected(source: str, target: str, points: Any) -> Any:
+    """Returns a row of x and one of y in another CRS. Points without a place there become NaN."""
+    if gdal:
+        transformation = gdal.osr.CoordinateTransformation(system_of(source), system_of(target))
+
+    def move(some: Any) -> Any:
+        try:
+            if gdal:
+                return numpy.array(transformation.TransformPoints(some.T.tolist())).T[:2]
+            return numpy.array(rasterio.warp.transform(source, target, *some))
+        except Exception:  # noqa: BLE001 - one point fails all, with an error that rasterio does not export
+            return some * numpy.nan if some.size == 2 else numpy.hstack([move(half) for half in numpy.array_split(some, 2, 1)])
+
+    found = move(points)
+    return numpy.where(numpy.isfinite(found).all(0), found, numpy.nan)
+
+
+class Grid:
+    """Pixels on a map. Points are a row of x and one of y."""
+
+    def __init__(self, crs: str, transform: Any, size: Any) -> None:
+        numbers = numpy.array(transform, float).reshape(2, 3)
+        self.crs, self.corner, self.steps, self.size = crs, numbers[:, :1], numbers[:, 1:], numpy.array(size)
+        self.degrees = system_of(crs).IsGeographic() if gdal else rasterio.crs.CRS.from_user_input(crs).is_geographic
+
+    def transform(self) -> list[float]:
+        return numpy.hstack([self.corner, self.steps]).ravel().tolist()
+
+    def on_map(self, pixels: Any) -> Any:
+        return self.corner + self.steps @ pixels
+
+    def in_pixels(self, points: Any) -> Any:
+        return numpy.linalg.inv(self.steps) @ (points - self.corner)
+
+    def mesh(self, across: int, down: int) -> Any:
+        return numpy.reshape(numpy.meshgrid(numpy.linspace(0, self.size[0], across), numpy.linspace(0, self.size[1], down)), (2, -1))
+
+    def find(self, crs: str, points: Any) -> Any:
+        """Returns where points of a CRS lie, in pixels."""
+        points = projected(crs, self.crs, points)
+        if self.degrees:
+            points[0] -= 360 * numpy.round((points[0] - self.on_map(self.size[:, None] / 2)[0]) / 360)
+        return self.in_pixels(points)
+
+    def has(self, pixels: Any) -> Any:
+        return ((pixels >= 0) & (pixels <= self.size[:, None])).all(0)
+
+    def cover(self, file: Grid) -> None:
+        """Becomes the window of its own lattice that covers a file."""
+        points = projected(file.crs, self.crs, file.on_map(numpy.hstack([file.mesh(21, 21), file.mesh(201, 2), file.mesh(2, 201)])))
+        points = points[:, numpy.isfinite(points[0])]
+        if not points.size:
+            raise ValueError("no part of the file has a place in the CRS of the grid; check the CRS of both")
+        if self.degrees:
+            poles = numpy.array([[-180.0, 180, -180, 180], [90, 90, -90, -90]])
+            if not file.degrees:
+                points = numpy.hstack([points, poles[:, file.has(file.find(self.crs, poles))]])
+            if numpy.ptp(points[0] % 360) < 180 < numpy.ptp(points[0]):  # across the antimeridian
+                points[0] %= 360
+        pixels = self.in_pixels(points).round(6)
+        first = numpy.floor(pixels.min(1))
+        size = numpy.maximum(1, numpy.ceil(pixels.max(1)) - first)
+        if size.max() >= 2**31:
+            raise ValueError("the file would cover over 2 billion columns or rows of the grid; crop it first")
+        self.corner, self.size = self.on_map(first[:, None]), size.astype(int)
+
+
+def scales_of(file: Grid, grid: Grid) -> Any:
+    """Returns the grid's pixels for one of the file, along x and y. GDAL would widen its filter differently in each block."""
+    pixels = file.find(grid.crs, grid.on_map(grid.mesh(21, 21)))
+    span = numpy.ptp(pixels, axis=1)
+    used = numpy.minimum(file.size - numpy.floor(numpy.maximum(0, pixels.min(1).round(6))), span)
+    inside = numpy.ptp(pixels.clip(0, file.size[:, None]), axis=1)
+    jumps = abs(numpy.diff(pixels[0].reshape(21, 21))).max() > span[0] / 2
+    if not jumps and inside.prod() > (span.prod() / 2 if grid.size.max() > 100 else 0):
+        scales = grid.size / used  # as in gdalwarp, which takes such a grid in one piece
+    else:
+        common = grid.mesh(21, 21)[:, file.has(pixels)]
+        if not common.size:
+            common = grid.find(file.crs, file.on_map(file.mesh(5, 5)))
+        at, right, below = (file.find(grid.crs, grid.on_map(common + [[x], [y]])) for x, y in ((0, 0), (1, 0), (0, 1)))
+        steps = abs(right - at) + abs(below - at)
+        steps = steps[:, (steps > 0).all(0)]
+        scales = 1 / numpy.median(steps, 1) if steps.size else numpy.ones(2)
+    return [1 / round(1 / s) if s < 1 and abs(1 / s - round(1 / s)) < 0.05 else float(s) for s in scales]  # as GDAL rounds
+
+
+def element(tag: str, *content: Any, **attributes: Any) -> str:
+    given = "".join(f' {key}="{value}"' for key, value in attributes.items())
+    return f"<{tag}{given}>{''.join(map(str, content))}</{tag}>"
+
+
+def dataset(grid: Grid, *content: str, **attributes: str) -> str:
+    place = element("GeoTransform", str(grid.transform())[1:-1])
+    return element("VRTDataset", place, *content, rasterXSize=grid.size[0], rasterYSize=grid.size[1], **attributes)
+
+
+def transformer_of(file: Grid, grid: Grid) -> str:
+    """Returns GDAL's exact transformer as XML. As in gdalwarp, longitudes wrap, and the file's area chooses the datum shift."""
+    points = file.on_map(file.mesh(21, 21))
+    options = {}
+    if file.degrees and numpy.ptp(points[0]) <= 360 + abs(file.steps[0, 0]):
+        options["CENTER_LONG"] = f"{points[0].mean():g}"
+    with contextlib.suppress(RuntimeError):  # a map of another planet has no such area
+        x, y = points if file.degrees else projected(file.crs, "EPSG:4326", points)
+        if abs(x).max() <= 180 and abs(y).max() <= 90:
+            options["AREA_OF_INTEREST"] = f"{x.min()},{y.min()},{x.max()},{y.max()}"
+    projection = element(
+        "ReprojectionTransformer",
+        element("SourceSRS", html.escape(file.crs)),
+        element("TargetSRS", html.escape(grid.crs)),
+        element("Options", *(element("Option", value, key=key) for key, value in options.items())),
+    )
+    ends = [element(tag, str(g.transform())[1:-1]) for tag, g in (("SrcGeoTransform", file), ("DstGeoTransform", grid))]
+    return element("GenImgProjTransformer", *ends, element("ReprojectTransformer", projection))
+
+
+def gdal_version() -> tuple[int, ...]:
+    return tuple(map(int, re.findall(r"\d+", gdal.__version__ if gdal else rasterio.__gdal_version__)[:2]))
+
+
+def holds(dtype: Any, value: float | None) -> bool:
+    if value is None or dtype.kind not in "iu":
+        return value is not None
+    return numpy.iinfo(dtype).min <= value <= numpy.iinfo(dtype).max and value == int(value)
+
+
+def warp(r: Any, name: str, to: dict[str, Any]) -> None:
+    """Moves an open file onto a grid, which is a Warp of reader.go. Both libraries read the same VRT, in fixed blocks."""
+    if not r.crs or r.transform is None:
+        raise ValueError("cannot warp a file without a CRS and a geotransform; assign them, as with gdal_translate")
+    if not gdal:
+        importlib.import_module("rasterio.warp")
+    file = Grid(r.crs if gdal else r.crs.to_wkt(), r.transform if gdal else r.transform.to_gdal(), r.shape[:-3:-1])
+    grid = Grid(to["CRS"], to["Transform"], (to["Width"], to["Height"]))
+    if not grid.size.all():
+        grid.cover(file)
+    count, dtype = len(r.nodata), numpy.dtype(r.dtype)
+    if to["Nodata"]:
+        r.nodata = [None if to["Nodata"] == "none" else float(to["Nodata"])] * count
+    values = [value if holds(dtype, value) else None for value in r.nodata[: count - r.alpha]]
+    masked = None in values and not r.alpha
+    kind = "Byte" if dtype == "u1" else dtype.name
+    picks = r.labels or hasattr(r, "palette")
+    if dtype == "i1" and gdal_version() < (3, 7):
+        kind, picks, values = "Byte", True, [value and value % 256 for value in values]  # GDAL takes them as unsigned
+
+    scales = scales_of(file, grid)
+    options = {"INIT_DEST": ",".join(str(value or 0) for value in values), "ERROR_OUT_IF_EMPTY_SOURCE_WINDOW": "NO"}
+    if gdal_version() < (3, 13):  # later ones go by the shape of a pixel, not by that of the block
+        options["XSCALE"], options["YSCALE"] = scales
+    settings = {
+        "ResampleAlg": {"linear": "Bilinear", "area": "Average"}.get("" if picks else to["Filter"], "NearestNeighbour"),
+        "WorkingDataType": kind,
+        "SourceDataset": html.escape(name),
+        "Transformer": transformer_of(file, grid),
+        "BandList": "".join(band_mapping(n, value) for n, value in enumerate(values, 1)),
+    }
+    if r.alpha:
+        settings["SrcAlphaBand"] = str(count)
+    elif hasattr(r, "valid") and (r.masks[0] == OF_BAND or set(values) != {None}):  # GDAL would ignore the mask
+        settings["SourceDataset"], settings["SrcAlphaBand"] = html.escape(with_mask_band(name, file, kind, count)), str(count + 1)
+    if r.alpha or masked:
+        settings["DstAlphaBand"] = str(count + masked)
+    side = 2 ** int(numpy.clip(math.log2(4096 * min(scales)), 5, 8))  # GDAL holds all pixels of the file under a block
+    text = dataset(
+        grid,
+        element("VRTRasterBand", dataType=kind, subClass="VRTWarpedRasterBand") * (count + masked),
+        element("BlockXSize", side),
+        element("BlockYSize", side),
+        element("GDALWarpOptions", *(element("Option", v, name=k) for k, v in options.items()), *(element(*s) for s in settings.items())),
+        subClass="VRTWarpedDataset",
+    )
+    warped = by_osgeo(text, NO_LEVELS) if gdal else by_rasterio(text, NO_LEVELS)
+    size = warped.shape[-2:]
+    vars(r).update(vars(Raster(lambda *window: warped.read(*window).view(dtype), count, size, (side, side), dtype)))
+    r.valid = Raster(lambda _, *window: warped.read([count + 1], *window), 1, size, size, dtype) if masked else None
+    r.transform, r.crs, r.levels = grid.transform(), grid.crs, []
+
+
+def band_mapping(band: int, nodata: float | None) -> str:
+    values = [element(tag, nodata) for tag in ("SrcNoDataReal", "DstNoDataReal") if nodata is not None]
+    return element("BandMapping", *values, src=band, dst=band)
+
+
+def with_mask_band(name: str, file: Grid, kind: str, count: int) -> str:
+    """Returns a VRT that has the bands of a file, and then its mask."""
+
+    def band(source: int | str, kind: str) -> str:
+        parts = element("SourceFilename", html.escape(name)), element("SourceBand", source)
+        return element("VRTRasterBand", element("SimpleSource", *parts), dataType=kind)
+
+    return dataset(file, *(band(n + 1, kind) for n in range(count)), band("mask,1", "Byte"))
+
+
+def load(name: str, grid: dict[str, Any] | None = None) -> Any:
     name = re.sub("^(s3|az)://", r"/vsi\1/", re.sub("^(?=https?://)", "/vsicurl/", name))
     try:
         r = by_osgeo(name) if gdal else by_rasterio(name)
@@ -173,4 +382,6 @@ def load(name: str) -> Any:
         r.halorun_corrections.append("masks of GDAL")
     elif OF_BAND in r.masks:
         r.notices.append("the masks of single bands dropped: to keep one, read the result of gdal_translate -of VRT -b N")
+    if grid:
+        warp(r, name, grid)
     return r

@@ -41,6 +41,7 @@ type Adaptation struct {
 	Picked      bool   // labels are picked where other samples are averaged
 	MarksNaN    bool   // the result of calc has missing samples, although its input has none
 	InUnits     bool   // terrain has converted units, or has followed the direction of the map despite spacing
+	Wrapped     bool   // crop has taken longitudes that differ from those of its box by 360 degrees
 }
 
 // Adapted is a chain for a canvas. It is for computing only: Parse may refuse its Strings.
@@ -82,6 +83,10 @@ func (c Chain) Adapt(canvas Canvas) (a Adapted, err error) {
 			call = a.forLabels(call)
 		}
 		a.noteGround(call, canvas.World)
+		a.Wrapped = a.Wrapped || call.Args[wrapKey].wrap != nil
+		if text := call.Args.Text(wrapKey); text != "" {
+			a.notice("%s", text)
+		}
 		if a.Result.mayMixClasses(call) {
 			call = call.told(mayBeClassesKey)
 		}

@@ -38,6 +38,9 @@ var _ = register(Definition{
 			rows, errY := selected("y", "height", "high", a.Int("y"), a.Int("height"), in.Height)
 			return []Op{crop{Area{rows, columns}, in}}, errors.Join(errX, errY)
 		})}
+		if w := a[wrapKey].wrap; w != nil {
+			ops = append(ops, moved(w.fit))
+		}
 		if cropsPlanes(a) {
 			ops = append(ops, planeCrop{z: a.Int("z"), planes: a.Int("planes")})
 		}

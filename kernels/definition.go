@@ -143,6 +143,7 @@ type value struct {
 	pixel    Pixel        // see pixelKey
 	holes    Holes        // see holesKey
 	partners Partners     // see partnersKey
+	wrap     *wrap        // see wrapKey
 }
 
 // Float returns the value of a KindFloat parameter.

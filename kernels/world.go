@@ -183,16 +183,17 @@ func resolveCrop(call Call, w World) (Call, error) {
 		size := w.pixelSize()
 		w.Map = scaled(size[0]*perMetre[unit], size[1]*perMetre[unit])
 	}
-	area, err := w.under(wanted)
+	area, wrap, err := w.aroundGlobe(wanted)
 	for name, v := range map[string]int{"x": area.Columns.Lo, "y": area.Rows.Lo, "width": area.Columns.Len(), "height": area.Rows.Len()} {
 		call = call.with(name, value{number: float64(v)})
 	}
-	return call.with("bbox", value{}), err
+	return call.with("bbox", value{}).with(wrapKey, wrap), err
 }
+
+const sliver = 1e-3 // of a pixel, as in gdal_translate; people paste rounded coordinates
 
 // under returns the pixels that a box of the map touches.
 func (w World) under(wanted box) (Area, error) {
-	const sliver = 1e-3 // of a pixel, as in gdal_translate; people paste rounded coordinates
 	m := w.Map
 	dot := func(a, x, b, y float64) float64 { return float64(a*x) + float64(b*y) }
 	area := dot(m[0], m[4], -m[1], m[3])

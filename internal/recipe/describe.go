@@ -100,6 +100,9 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	if err != nil {
 		return nil, err
 	}
+	if adapted.Wrapped && q.Read.MaskFile() != nil {
+		return nil, option.Errorf("mask", " does not work with a crop whose longitudes wrap; crop in a job of its own")
+	}
 	if out := stages[len(stages)-1]; out.Out.Channels != out.OutPixel.Type.Bytes() && raster.GreyOnly(q.Format) {
 		// ImageMagick, vips and OpenCV also convert.
 		chain = append(chain, kernels.MustParse("gray")...)

@@ -72,6 +72,9 @@ func (p *Picture) noteMeaning(chain kernels.Chain, did kernels.Adapted) {
 	if did.InUnits {
 		p.correct("units of terrain")
 	}
+	if did.Wrapped {
+		p.correct("longitudes of crop")
+	}
 	if did.MarksNaN {
 		p.correct("NaN of calc")
 	}

@@ -21,9 +21,7 @@ type picture struct {
 	job    ranks.Job
 	files  inherited
 	object storage.Object // INPUT, or its root file; closing files closes it
-	// firstFile is that of an INPUT with option stack.
-	firstFile string
-	alone     bool // done by this process, without ranks
+	alone  bool           // done by this process, without ranks
 }
 
 func (p *picture) close() { p.files.close() }
@@ -121,10 +119,10 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 		p.job.Large, p.job.TableKey, p.job.TimesPlanes = r.Split, path.Base(storage.Public(r.Input)), r.PicturesLog != ""
 	}
 	r.tellNotices(p.Input.Notices.Lines())
-	if r.Input != "-" {
-		r.tellNotices(sidecars{store: r.Store, read: r.Read}.notices(cmp.Or(p.firstFile, r.Input)))
+	if r.Input != "-" && r.Read.Along == "" {
+		r.tellNotices(sidecars{store: r.Store, read: r.Read}.notices(r.Input))
 	}
-	r.tellPartnerSidecars(input.With)
+	tellPartnerSidecars(r.Options, input.With, nil, map[string]bool{})
 	if r.ChoseRanks {
 		for _, notice := range p.GridNotices(n).Lines() {
 			r.Log.Info(notice)

@@ -54,7 +54,12 @@ func newListing(ctx context.Context, in *inputList, c *conversion, earlier folde
 		l.outputs = folder.NewOutputs(ctx, in.Store, c.into)
 	}
 	l.lister.Describe = func(path string) (folder.Entry, error) { return in.catalog.Entry(ctx, path) }
-	l.lister.Partners = func(name string, n, page int) (links.Partners, error) { return c.pairing.Of(ctx, name, n, page) }
+	folders, told := map[string]bool{}, map[string]bool{}
+	l.lister.Partners = func(name string, n, page int) (links.Partners, error) {
+		all, err := c.pairing.Of(ctx, name, n, page)
+		tellPartnerSidecars(in.Options, all, folders, told)
+		return all, err
+	}
 	in.catalog.Pairing = c.pairing
 	if in.Many.Pages {
 		l.lister.Pages = func(e *folder.Entry) (int, error) { return l.pages(ctx, e) }

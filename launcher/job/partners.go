@@ -97,10 +97,17 @@ func (r *run) pinPartners(ctx context.Context, p *picture) (err error) {
 }
 
 // tellPartnerSidecars names the files beside partners that are not read, though they may have a place or a mask.
-func (r *run) tellPartnerSidecars(all links.Partners) {
+// folders is as in sidecars. told keeps many images from repeating a notice.
+func tellPartnerSidecars(o *Options, all links.Partners, folders, told map[string]bool) {
 	for _, p := range all {
-		for _, n := range p.Notices(notice.Plain(sidecars{store: r.Store}.notices(p.File)...)...) {
-			r.Log.Info(r.Words(n.String()))
+		if p.MayNeedReader && p.Format == "" { // its library may read them
+			continue
+		}
+		for _, text := range (sidecars{store: o.Store, folders: folders}).notices(p.File) {
+			if !told[p.Name+text] {
+				o.Log.Info(o.Words(p.Notices(notice.Notice{Fact: text})[0].String()))
+			}
+			told[p.Name+text] = true
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"path"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"halorun/internal/raster"
@@ -57,6 +58,13 @@ func (r *run) openFiles(ctx context.Context, p *picture) error {
 	if countsTwoAxes(names) {
 		r.tellNotices([]string{"the file names have two counters, as in z01_c2, but all files were stacked along " + r.Read.Along + "; see 'halorun help image sequence'"})
 	}
+	notices := gapNotices(names, r.Read.Along)
+	beside := sidecars{r.Store, r.Read, map[string]bool{}, in.catalog.Saw}
+	for _, name := range names {
+		notices = append(notices, beside.notices(name)...)
+	}
+	slices.Sort(notices)
+	r.tellNotices(slices.Compact(notices))
 	list, err := raster.ListFiles(ctx, names, func(ctx context.Context, name string) (storage.File, error) {
 		return r.Store.OpenInput(ctx, name, raster.ShapeOf)
 	}, r.Read)
@@ -72,7 +80,6 @@ func (r *run) openFiles(ctx context.Context, p *picture) error {
 		return r.inputError(err)
 	}
 	p.job.Input, p.object = ranks.File{Name: r.Input, Path: set.Root, Store: r.Store, Links: set}, links.ListRoot(list)
-	p.firstFile = names[0]
 	return r.checkSpared(ctx, set, "INPUT "+r.Input)
 }
 
@@ -102,6 +109,42 @@ func countsTwoAxes(names []string) bool {
 		}
 	}
 	return axes > 1 && combinations == len(names)
+}
+
+// gapNotices names the first gap if sorted names differ in one counter, at least half of whose steps are the smallest.
+// Dates and times are not counters, and channels are often chosen.
+func gapNotices(names []string, axis string) []string {
+	const digits = "0123456789"
+	before := names[0]
+	for !strings.HasPrefix(names[len(names)-1], before) {
+		before = before[:len(before)-1]
+	}
+	before = strings.TrimRight(before, digits)
+	after := strings.TrimLeft(names[0][len(before):], digits)
+	var steps []int
+	last := 0
+	for _, name := range names {
+		n, err := strconv.Atoi(strings.TrimSuffix(strings.TrimPrefix(name, before), after))
+		if err != nil {
+			return nil
+		}
+		steps, last = append(steps, n-last), n
+	}
+	first, steps := steps[0], steps[1:]
+	// The counter is a day or a month beside a year, or the time of a day.
+	date := regexp.MustCompile(`\D(19|20)\d\d[-_.](\d\d?[-_.])?#\d{1,3}#|#\d\d?#[-_.](\d\d?[-_.])?(19|20)\d\d\D|\d{4}/\d\d/#\d\d#|\d\dT#`)
+	dated := date.MatchString(before + "#" + strings.TrimSuffix(names[0][len(before):], after) + "#" + after)
+	if axis == "c" || len(steps) == 0 || dated || first >= 100000 || first >= 1900 && last < 2100 {
+		return nil
+	}
+	sorted := slices.Sorted(slices.Values(steps))
+	step := sorted[(len(steps)-1)/2]
+	gap := slices.IndexFunc(steps, func(n int) bool { return n >= 2*step })
+	if gap < 0 || step < 1 || step > sorted[0] {
+		return nil
+	}
+	return []string{"the numbers of the files have a gap between " + path.Base(names[gap]) + " and " + path.Base(names[gap+1]) +
+		"; later planes take the place of the missing ones along " + axis}
 }
 
 // compareNaturally sorts names like folder.Compare, but numbers in them by their values: 2 before 10.

@@ -101,7 +101,7 @@ func (j Job) tileRowBytes(s kernels.Stage, encodes bool, size int) int64 {
 // writing returns the least memory for the table, and for encoding chunks or for another program that encodes.
 func (j Job) writing(p *recipe.Picture) int64 {
 	if p.Output.InChunks() {
-		return p.TableBytes(j.lanes()) + int64(j.lanes()+1)*p.Output.Chunks().LaneBytes()
+		return p.TableBytes(j.lanes()) + int64(j.lanes()+1)*p.Output.Chunks().LaneBytes() + p.Output.Beside()
 	}
 	return p.TableBytes(j.lanes()) + p.Output.Beside()
 }

@@ -166,7 +166,7 @@ func (o *Output) followChannels(in Info) {
 // capacity says which parts of m the file gets.
 func (o Output) capacity(m metadata.Metadata) metadata.Capacity {
 	can := o.writes().Meta
-	inPlane := o.Stacked && o.Channels == 1 && m.IsPlane() // the description of the stack has the name
+	inPlane := o.Stacked && !o.isLone() && o.Channels == 1 && m.IsPlane() // the description of the stack has the name
 	can.Channels = can.Channels || o.Apart || inPlane && o.From != nil
 	can.Descriptions = o.KeepsAll && can.Geo > 0 && !can.Channels && !inPlane
 	return can

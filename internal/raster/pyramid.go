@@ -25,6 +25,10 @@ func (o Output) container() (pyramid.Container, error) {
 	if o.tiled() {
 		return o.writes().container(o)
 	}
+	if o.isLone() {
+		o.Axes = ""
+		return npyPlane(o)
+	}
 	return o.writes().plane(o)
 }
 

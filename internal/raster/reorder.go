@@ -12,6 +12,9 @@ import (
 // Reorders reports whether the file has the samples in another order than its pieces. It is then written InChunks, and
 // through Reorder.
 func (o Output) Reorders() bool {
+	if o.isLone() {
+		return !o.tiled()
+	}
 	if o.hasAxes() {
 		return !o.array().InOrder()
 	}
@@ -29,6 +32,9 @@ func (o Output) Reorder(collect func(io.WriterAt) error, write func([]byte) erro
 	pieces := &measuredFile{File: file}
 	if err := collect(pieces); err != nil {
 		return err
+	}
+	if o.isLone() {
+		return o.Stack.encodeLone(pieces, write)
 	}
 	if o.isTIFF() {
 		return o.Chunks().Container.(*tiff.Strips).Reorder(io.NewSectionReader(pieces, 0, pieces.size), o.Stack.Count, write)

@@ -48,7 +48,7 @@ func (stackError) Is(target error) bool { return target == ErrStack }
 func (e stackError) Unwrap() error      { return e.error }
 
 func (o Output) checkStack() error {
-	if !o.writes().Stacks {
+	if !o.writes().Stacks && (o.Stack.Count > 1 || !o.Stack.AlongZ) {
 		return stackError{fmt.Errorf("%s cannot hold a stack; choose one plane with option page=N", Named(o.Format).Title)}
 	}
 	for _, form := range o.Stack.Forms {
@@ -64,6 +64,9 @@ func (o Output) checkStack() error {
 
 // stackPlanes returns an error if the format cannot hold the stack.
 func (o Output) stackPlanes() (*cascade.Planes, error) {
+	if o.isLone() {
+		return o.lonePlanes()
+	}
 	forms := make([]cascade.Pyramid, len(o.Stack.Forms))
 	for i, form := range o.Stack.Forms {
 		form.Axes = o.Axes
@@ -174,7 +177,7 @@ func (s *OutputStack) checkArrays(same func(a, b int) bool, differ error) error 
 // stackNotices says what becomes of the axes of a stack.
 func (o Output) stackNotices() notice.List {
 	s := o.Stack
-	if s == nil || s.Pages != nil && o.isTIFF() && !(o.writes().Meta.Channels && s.Strip) {
+	if s == nil || o.isLone() || s.Pages != nil && o.isTIFF() && !(o.writes().Meta.Channels && s.Strip) {
 		return nil // from TIFF to TIFF, the description has more than axes
 	}
 	if s.Series == nil {

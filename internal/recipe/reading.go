@@ -1,8 +1,11 @@
 package recipe
 
 import (
+	"cmp"
+	"slices"
 	"strings"
 
+	"halorun/internal/codec/samples"
 	"halorun/internal/raster"
 	"halorun/internal/raster/source"
 	"halorun/kernels"
@@ -14,6 +17,9 @@ func (r Recipe) Reading() raster.Options {
 	o, chain := r.Read, r.Chain()
 	o.Policy = r.policy(chain)
 	o.Planes, o.Whole = r.planes(chain)
+	if o.Whole && o.Scale == nil && o.Policy.Depth == samples.EightBits && !raster.Named(r.Format).Writes.Stacks { // a stack would keep its depth
+		o.Depth = cmp.Or(o.Depth, raster.Depth8)
+	}
 	switch out := raster.Named(r.Format); {
 	case r.Stats:
 		o.Stacking = raster.JoinPlanes
@@ -63,9 +69,10 @@ func (r Recipe) planes(chain kernels.Chain) (planes string, whole bool) {
 	o := r.Read
 	compression, _, _ := strings.Cut(r.Compression, ":")
 	whole = raster.Output{Format: r.Format, Tiling: r.Tiling, Compression: compression}.InChunks() || !raster.Named(r.Format).Writes.Pages && o.Project == ""
-	whole = whole && raster.Named(r.Format).Writes.Stacks
+	stacks := raster.Named(r.Format).Writes.Stacks || r.Format != "" && slices.ContainsFunc(chain, kernels.Call.AlongZ) // one may be left
+	whole = whole && stacks
 	asked := o.Project != "" || o.LastPage > 0 || r.namesPlanes() || r.keepsAll(chain)
-	if o.Planes == "" && (whole || asked) && raster.Named(r.Format).Writes.Stacks && (o.Geometry == nil || o.Along != "") && (o.Page == 0 || o.LastPage > 0) {
+	if o.Planes == "" && (whole || asked) && stacks && (o.Geometry == nil || o.Along != "") && (o.Page == 0 || o.LastPage > 0) {
 		return raster.MainPlanes, whole
 	}
 	if o.Planes != "" && o.Project != "" && !r.AlwaysStack { // a single result is an ordinary picture

@@ -1,0 +1,79 @@
+package raster
+
+import (
+	"context"
+	"io"
+	"slices"
+
+	"halorun/internal/codec/pyramid"
+	"halorun/internal/raster/cascade"
+	"halorun/internal/storage"
+)
+
+// A chain along z may leave one plane, which any format can hold. Ranks compute a stack only InChunks. So a format without
+// chunks gets plain rows as its pieces, and Reorder encodes them.
+
+// isLone reports whether the picture is a plane of a stack, in a format of one plane.
+func (o Output) isLone() bool { return o.Stacked && !o.writes().Stacks }
+
+// lone returns the only plane of a stack as an ordinary picture.
+func (s *OutputStack) lone() (o Output, err error) {
+	o = s.Forms[0]
+	o.Stacked = false
+	o.Meta, err = s.meta(0)
+	return o, err
+}
+
+// lonePlanes is stackPlanes for a picture that isLone.
+func (o Output) lonePlanes() (*cascade.Planes, error) {
+	planes := cascade.One(o.Chunks())
+	if planes.File != nil {
+		planes.File = loneFile{o.Stack}
+	}
+	o.Stack, o.Stacked = nil, false
+	return planes, o.Check()
+}
+
+// loneFile frames a file with the metadata of the plane that is left.
+type loneFile struct{ *OutputStack }
+
+func (f loneFile) Frame(sizes func(int) [][]uint32) (pyramid.Frame, error) {
+	o, err := f.lone()
+	if err != nil || !o.tiled() {
+		return pyramid.Frame{}, err
+	}
+	return o.Planes().File.Frame(sizes)
+}
+
+// encodeLone passes the file of the only plane to write.
+func (s *OutputStack) encodeLone(rows io.ReaderAt, write func([]byte) error) error {
+	o, err := s.lone()
+	if err != nil {
+		return err
+	}
+	w := NewWriter(context.Background(), appender{write: write}, o, true) // write fails if the job is cancelled
+	defer w.Abort()
+	if err := w.Begin(); err != nil {
+		return err
+	}
+	row := make([]byte, o.Width*o.PixelBytes())
+	for y := range o.Height {
+		if _, err := rows.ReadAt(row, int64(y*len(row))); err != nil {
+			return err
+		}
+		if err := w.WriteRows(y, [][]byte{row}); err != nil {
+			return err
+		}
+	}
+	return w.Finish()
+}
+
+// appender is a stream for NewWriter, which calls only WriteAt.
+type appender struct {
+	storage.Writer
+	write func([]byte) error
+}
+
+func (a appender) WriteAt(_ context.Context, _ int64, bufs ...[]byte) error {
+	return a.write(slices.Concat(bufs...))
+}

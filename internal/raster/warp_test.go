@@ -48,7 +48,7 @@ func TestWarpEqualsGDAL(t *testing.T) {
 		Name string
 		worker.Warp
 	}
-	text, err := exec.Command(python, "testdata/warps.py", dir).Output()
+	text, err := exec.Command(python, "testdata/reprojected.py", dir).Output()
 	if err := cmp.Or(err, json.Unmarshal(text, &cases)); err != nil {
 		t.Fatal(err)
 	}

@@ -1,62 +1,112 @@
-"""Writes maps into a folder, with what gdalwarp makes of them. Prints the cases of TestWarpEqualsGDAL as JSON."""
+"""Makes random maps, and what gdalwarp makes of them on random grids.
 
-from __future__ import annotations
+warps.py FOLDER SEED COUNT writes FOLDER/N.tif, the grid and the filter as N.json, and the
+result as N.raw: interleaved float64, which is NaN where samples are missing.
+"""
 
 import json
-import os
+import random
 import sys
+from pathlib import Path
 from typing import Any
 
-import numpy
+import numpy as np
 from osgeo import gdal, gdal_array
 
 gdal.UseExceptions()
+gdal.PushErrorHandler("CPLQuietErrorHandler")
 gdal.SetConfigOption("GDAL_TIFF_INTERNAL_MASK", "YES")
-os.chdir(sys.argv[1])
-random = numpy.random.default_rng(1)
-cases = []
-FINE = {"CRS": "EPSG:32633", "Transform": [420000, 70, 0, 5095000, 0, -70], "Width": 300, "Height": 280}
-COARSE = {**FINE, "Transform": [424000, 170, 0, 5090000, 0, -170], "Width": 270, "Height": 120}
-WIDE = {**FINE, "Transform": [400000, 400, 0, 5120000, 0, -400]}
-GREENWICH = {"CRS": "EPSG:3857", "Transform": [-2000001, 15000, 0, 6000000, 0, -15000], "Width": 300, "Height": 40}
+
+FILTERS = {"nearest": "near", "linear": "bilinear", "area": "average"}
+# The corner and the pixel of a map.
+PLACES = [(0, 0, 1), (399960, 5300040, 10), (699960, 9900000, 10), (512345.1, 4123456.7, 0.3)]
+PLACES += [(-71 - 0.5 / 3600, 43 + 0.5 / 3600, 1 / 3600)]
 
 
-def case(name: str, dtype: str, bands: int, grid: dict[str, Any], method: str, nodata: float | None = None, given: str = "") -> None:
-    samples = random.integers(10, 250, (bands, 350, 720)).astype(dtype)
-    samples[:, 50:90, 60:99] = nodata or 0
-    d = gdal.GetDriverByName("MEM").CreateCopy("", gdal_array.OpenArray(samples))
-    d.SetProjection("EPSG:4326")
-    d.SetGeoTransform([0, 0.5, 0, 88, 0, -0.5] if grid is GREENWICH else [14, 0.001, 0, 46, 0, -0.001])
-    if nodata is not None:
-        d.GetRasterBand(1).SetNoDataValue(nodata)
-    if name.startswith("alpha"):
-        d.GetRasterBand(bands).SetColorInterpretation(gdal.GCI_AlphaBand)
-    if name == "mask":
-        d.CreateMaskBand(gdal.GMF_PER_DATASET)
-        d.GetRasterBand(1).GetMaskBand().WriteArray(255 * (samples[0] > 0))
-    if name == "labels":
-        d.GetRasterBand(1).SetMetadataItem("LAYER_TYPE", "thematic")
-    gdal.GetDriverByName("GTiff").CreateCopy(name + ".tif", d)
-    x, across, _, y, _, down = grid["Transform"]
-    resampling = "near" if name == "labels" else {"": "near", "linear": "bilinear", "area": "average"}[method]
-    options = f"-of MEM -et 0 -r {resampling} -t_srs {grid['CRS']} -tr {across} {-down}"
-    options += f" -te {x} {y + down * grid['Height']} {x + across * grid['Width']} {y}"
-    masked = not name.startswith("alpha") and (given == "none" or nodata is None and not given)
-    warped = gdal.Warp("", name + ".tif", options=options + f" -srcnodata {given}" * bool(given) + " -dstalpha" * masked)
-    gdal.Translate(name + ".want.tif", warped, bandList=range(1, bands + 1), maskBand=bands + 1 if masked else None)
-    cases.append({"Name": name, **grid, "Filter": method, "Nodata": given})
+def transform(r: random.Random, box: list[float], size: list[int], turn: float) -> list[float]:
+    """Returns the geotransform for left, top and the sides of a pixel, perhaps mirrored."""
+    x, y, dx, dy = box[0], box[1], box[2], -box[3]
+    if r.random() < 0.1:
+        x, dx = x + size[0] * dx, -dx
+    if r.random() < 0.2:
+        y, dy = y + size[1] * dy, -dy
+    cos, sin = float(np.cos(turn)), float(np.sin(turn))
+    return [x, dx * cos, -dy * sin, y, dx * sin, dy * cos]
 
 
-case("plain", "u2", 2, FINE, "")
-case("nodata", "i2", 1, FINE, "linear", -9999)
-case("nan", "f4", 1, COARSE, "area", numpy.nan)
-case("shrunk", "u1", 3, COARSE, "linear", 255)
-case("alpha", "u1", 4, FINE, "linear")
-case("mask", "f4", 1, FINE, "linear")
-case("labels", "u4", 1, FINE, "linear", 0)
-case("given", "u2", 1, FINE, "linear", given="0")
-case("none", "u1", 1, FINE, "", 7, "none")
-case("alpha16", "u2", 2, FINE, "")
-case("within", "i2", 1, WIDE, "area")
-case("globe", "i2", 1, GREENWICH, "", -1)
-print(json.dumps(cases))
+def source(r: random.Random, path: str, size: list[int], place: list[float], picks: bool) -> Any:
+    """Writes a random map, and returns it."""
+    kind = r.choice(["uint8", "uint8", "uint16", "int16", "float32", "int32", "float64"])
+    holes = r.choice(["", "", "nodata"] + ["mask"] * picks)
+    bands = 1 if holes == "nodata" else r.choice([1, 1, 2, 3])
+    noise = np.random.default_rng(r.getrandbits(32))
+    data = noise.integers(1, 250, (bands, size[1], size[0])).astype(kind)
+    gaps = noise.random(data.shape[1:]) < 0.1
+    if holes == "nodata":
+        data[:, gaps] = 0
+    made: Any = gdal.GetDriverByName("MEM").CreateCopy("", gdal_array.OpenArray(data))
+    made.SetGeoTransform(place)
+    if holes == "nodata":
+        made.GetRasterBand(1).SetNoDataValue(0)
+    if holes == "mask":
+        made.CreateMaskBand(gdal.GMF_PER_DATASET)
+        made.GetRasterBand(1).GetMaskBand().WriteArray(~gaps * 255)
+    options = ["COMPRESS=" + r.choice(["NONE", "DEFLATE", "DEFLATE"])]
+    options += r.choice([[], ["TILED=YES", "BLOCKXSIZE=64", "BLOCKYSIZE=32"], ["TILED=YES"]])
+    made = gdal.GetDriverByName("GTiff").CreateCopy(path, made, options=options)
+    return made
+
+
+def beside(place: list[float], size: int, onto: list[float], count: int) -> Any:
+    """Returns which pixels lie beside the map, for a start and a step of each along one axis."""
+    edges = (onto[0] + np.arange(count + 1) * onto[1] - place[0]) / place[1]
+    return (np.maximum(edges[1:], edges[:-1]) < 1e-8) | (np.minimum(edges[1:], edges[:-1]) > size)
+
+
+def case(r: random.Random, stem: Path) -> None:
+    """Writes the three files of a case."""
+    name = r.choice(["nearest"] * 4 + ["linear", "area"])
+    x, y, pixel = r.choice(PLACES)
+    turn = r.choice([0] * 9 + [r.uniform(0, 6)]) if name == "nearest" else 0
+    step = r.choice([1, 1, 0.5, 2, 1 / 3, 3, 1.5, 4, 6, r.uniform(0.1, 5)])
+    steps = [step, r.choice([step] * 5 + [r.uniform(0.3, 3)])]
+    if name == "linear":  # GDAL does not widen the filter for a scale of 0.95 or more
+        steps = [1.06 if 1 < s < 1.06 else s for s in steps]
+    size = [r.randint(17, 600), r.randint(17, 300)]
+    least = 1 if name == "nearest" else 16  # GDAL takes wider pixels for those at the date line
+    grid = [max(least, min(300, int(n / s * r.uniform(0.3, 1.3)))) for n, s in zip(size, steps)]
+    uneven = [r.randint(-20, 20) + r.uniform(0.1, 0.9) for _ in range(2)]
+    shifts = [r.choice([0, r.randint(-40, 40) / 2, other]) for other in uneven]
+    if turn or name != "nearest" and pixel < 1:  # only rounding decides such ties
+        shifts = uneven
+    place = transform(r, [x, y, pixel, pixel], size, turn)
+    made = source(r, f"{stem}.tif", size, place, name == "nearest")
+    # GDAL 3.6 ignores the second step, and a level that is only slightly too coarse.
+    agreed = steps[0] == steps[1] and not 1.6 < step < 2 and not 3.2 < step < 4
+    if r.random() < 0.5 and agreed and not (pixel < 1 and step in (2, 4)) and name != "linear":
+        made.BuildOverviews("AVERAGE", [2, 4, 8])
+    made.FlushCache()
+    box = [x + shifts[0] * pixel, y - shifts[1] * pixel, pixel * steps[0], pixel * steps[1]]
+    onto = transform(r, box, grid, turn)
+    result = gdal.GetDriverByName("MEM").Create("", *grid, made.RasterCount, gdal.GDT_Float64)
+    result.SetGeoTransform(onto)
+    for band in range(made.RasterCount):
+        result.GetRasterBand(band + 1).Fill(float("nan"))
+    options = ["SRC_FILL_RATIO_HEURISTICS=NO"]  # GDAL would cut the grid, and round ties by part
+    if name != "nearest":  # GDAL would estimate these, and errs where the grid exceeds the map
+        # With a small scale, GDAL 3.6 averages a narrow map as if it wrapped at the date line.
+        # Twice the scale prevents that, and still covers the pixels at the edge.
+        across = (2 if name == "area" else 1) / steps[0]
+        options += [f"XSCALE={across}", f"YSCALE={1 / steps[1]}"]
+    gdal.Warp(result, made, resampleAlg=FILTERS[name], dstNodata="nan", warpOptions=options)
+    samples = np.moveaxis(result.ReadAsArray().reshape(-1, *grid[::-1]), 0, 2)
+    if name == "area":  # GDAL adds up to a pixel before the first row and column
+        samples[:, beside(place[:2], size[0], onto[:2], grid[0])] = np.nan
+        samples[beside(place[3::2], size[1], onto[3::2], grid[1])] = np.nan
+    samples.tofile(f"{stem}.raw")
+    described = {"Width": grid[0], "Height": grid[1], "Transform": onto, "Filter": name}
+    Path(f"{stem}.json").write_text(json.dumps(described))
+
+
+for n in range(int(sys.argv[3])):
+    case(random.Random(f"{sys.argv[2]} {n}"), Path(sys.argv[1], str(n)))

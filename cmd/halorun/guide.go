@@ -14,7 +14,7 @@ var topics = []cmdline.Topic{
 	{Heading: "for writing OUTPUT", Flags: "format quality subsampling compression pyramid pyramid-filter block block-z table overwrite fsync"},
 	{Heading: "for samples, bands and metadata", Flags: "keep-all bands depth scale unscale pixel-size nodata keep-alpha background profile strip"},
 	{Heading: "for stacks and planes", Flags: "page project stack axes series"},
-	{Heading: "for reading", Flags: "input-level reader geometry strict login with with-filter"},
+	{Heading: "for reading", Flags: "input-level reader geometry strict login with with-filter with-nodata grid"},
 	{Heading: "for many images", Flags: "output-name update fail-fast allow-failures pictures-log null list-dir split-pixels"},
 	{Heading: "for your own code", Flags: "mask python send"},
 	{Heading: "for job files and plans", Flags: "job print-job dry-run"},

@@ -16,7 +16,7 @@ func forIndex(name string) bool {
 		return name == "bands" || name == "scale" || name == "strict"
 	}
 	return !slices.Contains([]string{"job", "print-job", "tile-rows", "python", "send", "overwrite", "table", "fsync", "output-name", "split-pixels", "with", "mask",
-		"reader", "reader-form"}, name)
+		"with-nodata", "reader", "reader-form"}, name)
 }
 
 func indexCommand() *cli.Command {

@@ -168,7 +168,7 @@ func valuesOf(c *cli.Context, flag string) []string {
 		}
 		return values
 	case string:
-		if flag == "mask" {
+		if namesFile(flag, value) {
 			value = storage.Public(value)
 		}
 		return []string{value}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -31,19 +32,22 @@ func partnerFlags() []cli.Flag {
 		&cli.StringSliceFlag{Name: "with", Usage: "read another input, called a partner, on INPUT's grid, for calc, python and exec: `NAME=FILE`, such as nir=B08.tif; FILE may have the placeholders of --output-name; can be repeated"},
 		cmdline.OneOf(&cli.StringFlag{Name: "with-filter", DefaultText: view.FilterNearest, Usage: "resample the files of --with and --stack by `METHOD`: nearest, linear or area"},
 			view.FilterNearest, view.FilterLinear, view.FilterArea),
+		&cli.StringSliceFlag{Name: "with-nodata", Usage: "give a partner its value for missing samples: `NAME=V`, such as nir=0; can be repeated"},
+		&cli.StringFlag{Name: "grid", DefaultText: "that of INPUT, or of its first file",
+			Usage: "put all inputs on the grid of `FILE`, or on their union or intersection"},
 		&cli.StringFlag{Name: "mask", Usage: "skip the blocks of python and exec under which `FILE` is all 0; it has any resolution, and is aligned and named as for --with"},
 	}
 }
 
-// parsePartners parses --with and --mask, after parseRecipe.
+// parsePartners parses the flags of partnerFlags, after parseRecipe.
 func (o *runOptions) parsePartners(c *cli.Context) error {
 	values := c.StringSlice("with")
 	if len(values) > mostPartners {
 		return usage("--with is given %d times; the limit is %d; make the files the bands of one input with --stack c", len(values), mostPartners)
 	}
-	if c.IsSet("with-filter") && len(values) == 0 && o.Read.Along == "" && !c.Bool("print-job") {
+	if c.IsSet("with-filter") && len(values) == 0 && o.Read.Along+o.Read.Grid == "" && !c.Bool("print-job") {
 		if !fromVariable(c, "with-filter") { // a variable is for all jobs
-			return usage("--with-filter works only with --with or --stack")
+			return usage("--with-filter works only with --with, --stack or --grid")
 		}
 		o.Read.WithFilter = ""
 	}
@@ -59,6 +63,9 @@ func (o *runOptions) parsePartners(c *cli.Context) error {
 			return err
 		}
 	}
+	if err := cmp.Or(o.parseWithNodata(c), o.parseGrid(c)); err != nil {
+		return err
+	}
 	switch mask := c.String("mask"); {
 	case mask == "" && cmdline.Typed(c)("mask"):
 		return usage("--mask must not be empty")
@@ -67,6 +74,33 @@ func (o *runOptions) parsePartners(c *cli.Context) error {
 	default:
 		return o.addPartner("--mask ", raster.MaskName, mask)
 	}
+}
+
+func (o *runOptions) parseWithNodata(c *cli.Context) (err error) {
+	for _, value := range c.StringSlice("with-nodata") {
+		name, text, _ := strings.Cut(value, "=")
+		i := slices.IndexFunc(o.Read.With, func(w raster.With) bool { return strings.EqualFold(w.Name, name) })
+		if i < 0 {
+			return usage("--with-nodata %.80q: use NAME=V with a name of --with, such as nir=0", value)
+		}
+		if o.Read.With[i].Nodata, err = raster.ParseNodata(text); err != nil {
+			return usage("--with-nodata %.80q: V must be a number, nan, file or none", value)
+		}
+	}
+	return nil
+}
+
+func (o *runOptions) parseGrid(c *cli.Context) error {
+	if o.Read.Grid != raster.GridOfFile {
+		return nil
+	}
+	return o.addPartner("--grid ", raster.GridName, c.String("grid"))
+}
+
+// namesFile reports whether the value of a flag is a FILE like that of --with.
+func namesFile(flag, value string) bool {
+	grid, _ := raster.ParseGrid(value)
+	return flag == "mask" || flag == "grid" && grid == raster.GridOfFile
 }
 
 // addPartner takes the secrets out of an address. Messages begin with flag.

@@ -18,6 +18,7 @@ func TestWrongPartnerFlags(t *testing.T) {
 	for flags, facts := range map[string]string{
 		"--with a.tif": "NAME=FILE a.tif", "--with a=": "NAME=FILE", "--with =a.tif": "name", "--with 1a=a.tif": "1a digit", "--with a-b=a.tif": "a-b",
 		"--with B12=a.tif": "B12 band", "--with info=a.tif": "info", "--with Sqrt=a.tif": "Sqrt calc", "--with a=a.tif --with A=b.tif": "A earlier",
+		"--with a=a.tif --with-nodata b=0": "b=0", "--with a=a.tif --with-nodata a=x": "a=x", "--grid -": "stdin",
 		"--with a=-": "stdin", "--with a=/dev/fd/5": "/dev/fd/5", "--with a=gs://b/a.tif": "URL", "--with-filter area": "--with --stack",
 		"--with https://me:sesame@h/a.tif?sig=sesame": "NAME=FILE", strings.Repeat("--with a=a.tif ", 65): "65 64",
 	} {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"halorun/internal/raster"
 	"halorun/internal/storage"
 	"halorun/internal/worker"
 	"halorun/kernels"
@@ -149,9 +150,10 @@ func (o *runOptions) recordReader() {
 			recorded[i] = with.Name + "=" + with.OwnName()
 		}
 	}
-	mask := o.Read.MaskFile()
-	if mask != nil && mask.Form != "" {
-		o.Checkpoint.Flags["mask"] = []string{mask.OwnName()}
+	for flag, with := range map[string]*raster.With{"mask": o.Read.MaskFile(), "grid": o.Read.GridFile()} {
+		if with != nil && with.Form != "" {
+			o.Checkpoint.Flags[flag] = []string{with.OwnName()}
+		}
 	}
 }
 

@@ -22,7 +22,7 @@ func readFlags() []cli.Flag {
 		cmdline.Matching(&cli.StringFlag{Name: "series", DefaultText: "all", Usage: "read only image `N` of a file with several positions or fields, from 0"}, "the number of a series, counted from 0", `^[0-9]+$`),
 		cmdline.AnyOf(&cli.StringFlag{Name: "page", DefaultText: "the only page", Usage: "read page `N` of a stack, from 1; all, or a range such as 10-20: write each page to the folder OUTPUT, or all to one TIFF, OME-Zarr or .npy"}, allPages).
 			Matching(pageForm, `^(`+allPages+`|0*[1-9][0-9]*(-0*[1-9][0-9]*)?)$`),
-		cmdline.AnyOf(&cli.StringFlag{Name: "project", Usage: "reduce the z axis of a stack, or all pages if it has no axes, by `METHOD`: max, min, mean, median, sum or std; t:METHOD reduces time; --page then counts the results"}, view.ProjectMethods()...).
+		cmdline.AnyOf(&cli.StringFlag{Name: "project", Usage: "reduce the z axis of a stack, or all pages if it has no axes, by `METHOD`: max, min, mean, median, sum, std or first; t:METHOD reduces time; --page then counts the results"}, view.ProjectMethods()...).
 			Matching("a method such as max, or an axis and a method such as t:median", `^([zt]:)?(`+strings.Join(view.ProjectMethods(), "|")+`)$`),
 		cmdline.AnyOf(&cli.StringFlag{Name: "input-level", DefaultText: "0, or the best for a leading resize:pixel", Usage: "read the reduced copy `N` of INPUT; 0: the full size; auto: the smallest that is twice the result of a leading thumbnail or resize"}, "auto").
 			Matching("the number of a level, or auto", `^(auto|[0-9]+)$`),

@@ -147,7 +147,7 @@ func flagsOf(c *cli.Context) map[string][]string {
 		if name == "with" {
 			flags[name] = absolutePartners(flags[name])
 		}
-		if name == "mask" {
+		if len(flags[name]) == 1 && namesFile(name, flags[name][0]) {
 			flags[name] = []string{absolutePattern(flags[name][0])}
 		}
 		if name == "log-db" {

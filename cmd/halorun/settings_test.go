@@ -17,7 +17,7 @@ func TestSettingsHaveFlags(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, s := range recipe.Settings {
-		served := s.Name != "stack" && s.Name != "with-filter" // a request has one file
+		served := s.Name != "stack" && s.Name != "with-filter" && s.Name != "grid" // a request has one file
 		if !isRunFlag(s.Name) || served != strings.Contains(string(api), `"#/components/parameters/`+s.Name+`"`) {
 			t.Errorf("setting %s needs a flag, and a parameter in openapi.json", s.Name)
 		}

@@ -17,7 +17,7 @@ import (
 var storedFlags = []string{
 	"np", "oversubscribe", "threads", "tile-rows", "overwrite", "fsync", "timeout", "max-pixels", "memory", "page", "output-name",
 	"update", "fail-fast", "allow-failures", "null", "list-dir", "split-pixels", "checkpoint", "verify-input", "heartbeat-timeout",
-	"max-restarts", "on-failure", "quiet", "verbose", "progress", "log-format", "no-history", "tag-output",
+	"max-restarts", "on-failure", "quiet", "verbose", "progress", "log-format", "no-history", "tag-output", "with-nodata",
 	"with", "mask", // name files to read, as INPUT does
 	"table",                                   // see checkStoredTable
 	"python", "send", "reader", "reader-form", // only for the command that prepareStoredCode prints: resume refuses such a job

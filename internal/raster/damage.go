@@ -3,12 +3,17 @@ package raster
 import (
 	"halorun/internal/codec/jpeg"
 	"halorun/internal/notice"
+	"halorun/internal/raster/source"
 )
 
 // DamageNotices returns the notice for the user about damage, if there is any. with is Options.With.
 func DamageNotices(d Damage, with []With) notice.List {
-	if d == 0 {
+	switch d {
+	case 0:
 		return nil
+	case source.SpreadNaN:
+		return notice.List{notice.Of("the projection is NaN wherever one plane is, since no nodata value marks NaN as missing").
+			Use("nodata=nan", "{} leaves such samples out")}
 	}
 	n := notice.Of("damaged file: data is missing or wrong, so parts of the image are grey, blurred, repeated or displaced").
 		Use("strict", "{} refuses such files")

@@ -2,7 +2,10 @@ package raster
 
 import (
 	"cmp"
+	"image"
+	"path"
 	"slices"
+	"strings"
 
 	"halorun/internal/notice"
 	"halorun/internal/raster/source"
@@ -10,34 +13,54 @@ import (
 	"halorun/internal/readable"
 )
 
-// listGrid is the grid of a list's first file, onto which other files are aligned.
+// listGrid is the grid onto which the files of a list are aligned: that of the first, or of Options.Grid.
 type listGrid struct {
 	*view.CommonGrid
-	Files []*view.Fit // nil for a file that has the grid
-	Holes bool        // some file leaves out a part of the grid
+	Files   []*view.Fit       // nil for a file that has the grid
+	Areas   []image.Rectangle `json:",omitempty"` // of each file, as in Arrangement
+	Overlap int               // about how many files have a pixel
+	Holes   bool              // some file leaves out a part of the grid
 }
 
-// placeOn finds how a map lies on the grid of the first file.
-func (f *fileFacts) placeOn(first *fileFacts) error {
+// placeOn finds how a file lies on a grid.
+func (f *fileFacts) placeOn(grid view.Grid) error {
 	holes := ""
 	if _, marks := f.stored.Nodata.In(f.stored.Type); !marks && f.stored.Alpha == 0 { // alpha would make it differ from the other files
 		holes = " -dstnodata " + string(f.stored.Type.Spare())
 	}
-	p, notices, err := f.own.PlaceOn(first.own, holes)
+	p, notices, err := f.own.PlaceOn(grid, holes)
 	f.placing, f.notices = &p, notices
+	f.corrections = slices.Concat(f.corrections, p.Corrections)
 	return err
 }
 
-// align sets Grid if some files have another one than the first.
-func (l *fileList) align(all []fileFacts, names []string, o Options) {
+// align sets Grid if some files have another one, and adds the notices of all files. The job's grid is a part of the given one.
+func (l *fileList) align(all []fileFacts, names []string, grid view.Grid, o Options) error {
 	const mostNotices = 5
-	first := &all[0]
-	g := &listGrid{CommonGrid: &view.CommonGrid{Geo: first.place, Chunks: first.chunks, Filter: o.WithFilter}, Files: make([]*view.Fit, len(all))}
+	var areas []image.Rectangle
+	beyond := 0
+	for i := range all {
+		if f := &all[i]; f.placing != nil {
+			areas = append(areas, f.placing.Extent(f.size[0], f.size[1]))
+			if f.placing.ReachesBeyond(f.size[0], f.size[1]) {
+				beyond++
+			}
+		}
+	}
+	window, err := o.extent(grid, areas)
+	if err != nil {
+		return err
+	}
+	gridName := names[0]
+	if o.Grid != "" {
+		grid, gridName = grid.Window(window), path.Base(grid.Name)
+	}
+	g := &listGrid{CommonGrid: grid.Common(all[0].chunks, o.WithFilter), Files: make([]*view.Fit, len(all))}
 	var notices notice.List
 	count := 0
 	for i := range all {
 		f := &all[i]
-		own, about := f.aligned(g.Filter, names[0], o.Level <= 0)
+		own, about := f.aligned(window, g.Filter, gridName, o.Level <= 0)
 		notices.Add(about.About(source.MessagePrefix(names[i]))...)
 		if own == nil {
 			continue
@@ -48,41 +71,61 @@ func (l *fileList) align(all []fileFacts, names []string, o Options) {
 		g.Files[i], g.Holes, count = own, g.Holes || own.Holes, count+1
 	}
 	if len(notices) > mostNotices {
-		notices = append(notices[:mostNotices], notice.Of("%d more notices about the grids of files are left out", len(notices)-mostNotices))
+		notices = append(notices[:mostNotices], notice.Of("%d more notices about single files are left out", len(notices)-mostNotices))
 	}
 	if count > 0 {
+		g.setAreas(all, window.Sub(window.Min))
 		l.Grid, l.Alike, l.Layer = g, false, nil
-		l.Notices.Add(g.notice(count, names[0], first, o))
+		l.Notices.Add(g.notice(count, gridName, &all[0], o))
+	}
+	if beyond > 0 {
+		l.Notices.Add(o.beyondNotices(readable.Count(beyond, "file reaches", "files reach"), gridName)...)
 	}
 	l.Notices.Add(notices...)
+	return nil
 }
 
-// aligned returns nil if a file has the grid of the first, and notices that do not name the file. anyLevel says that the user
+// setAreas sets Overlap, and Areas if any box of any file is cheap.
+func (g *listGrid) setAreas(all []fileFacts, whole image.Rectangle) {
+	pixels := 0.0
+	for _, fit := range g.Files {
+		area := cmp.Or(fit, &view.Fit{Area: whole}).Area
+		g.Areas, pixels = append(g.Areas, area), pixels+float64(area.Dx()*area.Dy())
+	}
+	g.Overlap = min(len(all), 2+int(pixels/float64(whole.Dx()*whole.Dy())))
+	if !g.Holes || slices.ContainsFunc(all, func(f fileFacts) bool { return !f.key.reading.Direct }) {
+		g.Areas = nil
+	}
+}
+
+// aligned returns nil if a file has the grid, and notices that do not name the file. anyLevel says that the user
 // has not chosen a level.
-func (f *fileFacts) aligned(filter, firstName string, anyLevel bool) (*view.Fit, notice.List) {
+func (f *fileFacts) aligned(window image.Rectangle, filter, gridName string, anyLevel bool) (*view.Fit, notice.List) {
 	if f.placing == nil {
-		return nil, nil
+		return nil, f.notices
 	}
 	levels := f.levels
 	if !anyLevel {
 		levels = nil
 	}
-	fit, notices := f.placing.Fit(Info{Image: f.own.Image}, levels, filter, firstName)
+	fit, notices := f.placing.Within(window).Fit(Info{Image: f.own.Image}, levels, filter, gridName)
 	return fit, slices.Concat(f.notices, notices)
 }
 
 // notice says that so many files are aligned.
-func (g *listGrid) notice(count int, firstName string, first *fileFacts, o Options) notice.Notice {
-	n := notice.Of("%s aligned to the grid of %s, with the filter %s", readable.Count(count, "file"), firstName, cmp.Or(g.Filter, view.FilterNearest))
+func (g *listGrid) notice(count int, gridName string, first *fileFacts, o Options) notice.Notice {
+	n := notice.Of("%s aligned to the grid of %s, with the filter %s", readable.Count(count, "file"), gridName, cmp.Or(g.Filter, view.FilterNearest))
 	switch {
 	case !g.Holes:
 	case o.Nodata == NodataNone && !first.stored.Type.IsFloat():
 		n.Fact += "; pixels outside a file are 0, and count as valid because of option nodata=none"
-	case first.stored.Alpha > 0 && first.stored.Nodata == "" && o.Project != "":
+	case first.stored.Alpha > 0 && first.stored.Nodata == "" && o.Project != "" && !takesFirst(o.Request):
 		n = n.Use("nodata", "pixels outside a file are transparent, which a projection counts as 0 unless {} gives a value")
 	}
 	return n
 }
+
+func takesFirst(o Request) bool { return strings.HasSuffix(o.Project, view.ProjectFirst) }
 
 // openAligned is Open for a list with a Grid.
 func (p *filePlanes) openAligned(plane int, o Request) (source.Source, error) {
@@ -90,7 +133,7 @@ func (p *filePlanes) openAligned(plane int, o Request) (source.Source, error) {
 	own := g.Files[plane/p.each]
 	o.Level = max(0, o.Level) // AutoLevel would choose other grids
 	o.Policy.Holes = g.Holes && (p.list.Bands == nil || own != nil && own.Holes)
-	if o.Policy.Holes && o.Project != "" && o.Adapt == nil { // it would count transparent pixels
+	if o.Policy.Holes && o.Project != "" && !takesFirst(o) && o.Adapt == nil { // it would count transparent pixels
 		o.Adapt = view.HeedMask
 	}
 	if own == nil {
@@ -103,7 +146,7 @@ func (p *filePlanes) openAligned(plane int, o Request) (source.Source, error) {
 	}
 	views := p.Series[0].Channels() // that are read side by side
 	if p.options.Project != "" {
-		views = p.Count
+		views = p.each * g.Overlap
 	}
 	return g.View(s, own, plane, views), nil
 }

@@ -14,6 +14,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
 	"halorun/internal/notice"
+	"halorun/internal/option"
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/raster/source"
 	"halorun/internal/raster/view"
@@ -35,10 +36,11 @@ type fileFacts struct {
 	key         formKey
 	format      string
 	corrections []string
+	names       []string // of its stored bands, or of the channels that are its pages; may be nil
+	match       fileMatch
 
-	own     view.Grid      // its grid
-	levels  [][2]int       // Header.Overviews
-	place   []metadata.Tag // of that grid
+	own     view.Grid // its grid
+	levels  [][2]int  // Header.Overviews
 	chunks  chunkrows.Grid
 	placing *view.Placing // on the grid of the first file; nil if it has that grid
 	notices notice.List   // about that
@@ -47,61 +49,68 @@ type fileFacts struct {
 // ListFiles checks that files fit together as the planes of one image, along Options.Along. It returns the content of
 // the image's root, which Open reads from a storage.Linker named ListName. open returns a file, or the root file of a
 // Zarr, as a storage.Linker.
-func ListFiles(ctx context.Context, files []string, open func(ctx context.Context, name string) (storage.File, error), o Options) ([]byte, error) {
-	const together = 32 // hides the latency of stores
-	all := make([]fileFacts, len(files))
-	var g errgroup.Group
-	g.SetLimit(together)
-	for i := 0; i < len(files) && ctx.Err() == nil; i++ {
-		g.Go(func() error {
-			in, err := open(ctx, files[i])
-			if err == nil {
-				defer in.Close()
-				err = source.UnlessFailed(in, all[i].read(in, o))
+func ListFiles(ctx context.Context, files []string, open Opener, o Options) (_ []byte, err error) {
+	all, names, l := make([]fileFacts, len(files)), shortNames(files), &fileList{Alike: true, ByReader: o.Reader != nil}
+	// survey reads the headers of the files that are chosen.
+	survey := func(chosen func(*fileFacts) bool) {
+		const together = 32 // hides the latency of stores
+		var g errgroup.Group
+		g.SetLimit(together)
+		for i := 0; i < len(files) && ctx.Err() == nil; i++ {
+			if all[i].err != nil || !chosen(&all[i]) {
+				continue
 			}
-			all[i].err = err
-			return nil
-		})
+			g.Go(func() error {
+				in, err := open(ctx, files[i])
+				if err == nil {
+					defer in.Close()
+					err = source.UnlessFailed(in, all[i].read(in, l, o))
+				}
+				all[i].err = err
+				return nil
+			})
+		}
+		_ = g.Wait() // none fails
 	}
-	_ = g.Wait() // none fails
+	survey(func(*fileFacts) bool { return true })
+	first := &all[0]
+	l.Differ.Channels = slices.ContainsFunc(all, func(f fileFacts) bool { return f.isPaged() != first.isPaged() })
+	survey(func(f *fileFacts) bool { return l.Differ.Channels && f.isPaged() })
+	grid := first.own
+	grid.Rule, o.OpenPartner = view.ByOrigin, open
+	if o.GridFile() != nil {
+		if grid, err = o.gridOfFile(file{Format: listFormat(), in: storage.File{Context: ctx}}); err != nil {
+			return nil, err
+		}
+	}
+	survey(func(f *fileFacts) bool {
+		if o.Reader.Warps() && needsWarp(f.own, grid) {
+			f.match.Warp = new(warpOnto(unbounded(grid), o.WithFilter, o.Nodata))
+		}
+		return f.match.Warp != nil
+	})
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
-	names, first := shortNames(files), &all[0]
-	if err := checkFiles(all, names, o); err != nil {
+	if err := checkFiles(all, names, grid, o); err != nil {
 		return nil, err
 	}
-	l := &fileList{Inner: first.inner, Alike: true, ByReader: o.Reader != nil}
-	if o.Along == "c" && first.stored.Bands == 1 {
-		l.Bands = new(view.ChannelFiles)
+	l.match(all, names, o)
+	if err := l.align(all, names, grid, o); err != nil {
+		return nil, err
 	}
-	for i := range all {
-		f := &all[i]
-		l.Files, l.Inner = append(l.Files, f.root), cmp.Or(l.Inner, f.inner)
-		l.Alike = l.Alike && f.alike && f.key == first.key && f.format == first.format
-		l.Corrections = withCorrections(l.Corrections, f.corrections)
-		l.Scaled = l.Scaled || f.geo.HasScales()
-		if b := l.Bands; b != nil {
-			b.Items, b.Nodata = append(b.Items, f.geo.BandItems()), append(b.Nodata, f.nodata())
-			b.Floats = b.Floats || f.nodata() == view.OnlyMask && f.stored.Type.Computes()
-		} else if l.Notices == nil && !o.Unscale && f.geo.BandItems() != first.geo.BandItems() {
-			l.Notices.Add(notice.Of("%s and %s have different scales or offsets, which are not applied to the samples", names[0], names[i]).
-				Use("unscale", "{} applies them"))
-		}
-	}
-	if l.Bands == nil {
-		l.Layer = layersOfFiles(all)
-	}
-	l.align(all, names, o)
 	return l.encode()
 }
+
+// isPaged reports whether the file has a page for each channel.
+func (f *fileFacts) isPaged() bool { return f.inner != nil && f.inner.Channels() > 1 }
 
 // layersOfFiles returns fileList.Layer.
 func layersOfFiles(all []fileFacts) (layers metadata.Numbers) {
 	first := 0
 	for i := range all {
 		own := all[i].layer
-		if own == nil {
+		if own == nil || all[i].match.Planes != nil {
 			return nil
 		}
 		for _, layer := range own {
@@ -112,7 +121,7 @@ func layersOfFiles(all []fileFacts) (layers metadata.Numbers) {
 	return layers
 }
 
-func (f *fileFacts) read(in storage.File, asked Options) (err error) {
+func (f *fileFacts) read(in storage.File, l *fileList, asked Options) (err error) {
 	defer source.Recover(&err)
 	info, err := in.Stat()
 	if err != nil {
@@ -122,6 +131,9 @@ func (f *fileFacts) read(in storage.File, asked Options) (err error) {
 		MaxPixels: asked.MaxPixels, Axes: asked.Axes, Level: max(0, asked.Level), Strict: asked.Strict, Depth: DepthKeep, Bands: asked.Bands,
 		Policy: samples.Policy{Alpha: samples.KeepAlpha, Missing: samples.HeedAll, Palette: samples.KeepIndexes},
 	}}
+	if f.match.Warp != nil {
+		o.Reader = o.Reader.Warped(*f.match.Warp)
+	}
 	if o.Bands != nil { // they may count files or channels
 		o.Bands = []int{1}
 	}
@@ -135,12 +147,15 @@ func (f *fileFacts) read(in storage.File, asked Options) (err error) {
 		stored, err = known.open(o)
 	}
 	if o.HasViews() || errors.As(err, new(*PagesError)) {
-		stored, err = f.readStack(known, o, asked.Along)
+		stored, err = f.readStack(known, l, o, asked.Along)
 	}
 	if err != nil {
 		return err
 	}
 	f.turned, f.geo.Geo = max(1, stored.Describe().Orientation), stored.Describe().Meta.Geo
+	if !f.isPaged() {
+		f.names = storedNames(stored)
+	}
 	r, err := o.complete(stored, nil)
 	if err != nil {
 		return err
@@ -150,14 +165,14 @@ func (f *fileFacts) read(in storage.File, asked Options) (err error) {
 	f.size, f.stored = [2]int{h.Width, h.Height}, h.Stored
 	f.own, f.levels, f.chunks = view.GridOf(h, fullName(f.root)), h.Overviews(), source.ReadingOf(r).Chunks
 	f.corrections = h.Corrections
-	f.place, f.key = h.Meta.Geo, formKeyOf(r, o)
+	f.key = formKeyOf(r, o)
 	f.key.reading.RemoteBytes, f.key.reading.Least = 0, int64(bits.Len64(uint64(f.key.reading.Least)))
 	return nil
 }
 
 // readStack returns the first plane of a file that may have several.
-func (f *fileFacts) readStack(known file, o Options, along string) (source.Source, error) {
-	from, err := known.listedPlanes(o)
+func (f *fileFacts) readStack(known file, l *fileList, o Options, along string) (source.Source, error) {
+	from, err := l.planesOf(known, o)
 	if err != nil {
 		return nil, err
 	}
@@ -172,11 +187,24 @@ func (f *fileFacts) readStack(known file, o Options, along string) (source.Sourc
 	if n := map[string]int{"z": f.inner.Z.Size, "c": f.inner.Channels(), "t": f.inner.T.Size}[along]; n > 1 {
 		return nil, fmt.Errorf("it already has %d planes along %s; choose another axis with option stack", n, along)
 	}
+	if f.isPaged() {
+		bands, err := known.channelBands(from).Open(0, Request{MaxPixels: o.MaxPixels, Bands: []int{1}, Bare: true})
+		if err == nil { // otherwise the pages are no channels of one image
+			f.names = storedNames(bands)
+			bands.Close()
+		}
+	}
 	return from.Open(0, o.Request)
 }
 
+// storedNames returns the names of all stored bands of a plane, or nil.
+func storedNames(s source.Source) []string {
+	h := s.Describe()
+	return metadata.Names(h.Meta.Channels(h.Stored.Bands))
+}
+
 // checkFiles returns an error that names the files which cannot be read, or differ from the first.
-func checkFiles(all []fileFacts, names []string, o Options) error {
+func checkFiles(all []fileFacts, names []string, grid view.Grid, o Options) error {
 	const mostNamed = 5
 	if all[0].err != nil {
 		return source.InFile(names[0], all[0].err)
@@ -186,7 +214,7 @@ func checkFiles(all []fileFacts, names []string, o Options) error {
 	for i := range all {
 		err := source.InFile(names[i], all[i].err)
 		if err == nil {
-			err = all[i].compare(&all[0], names[i], names[0], o)
+			err = all[i].compare(&all[0], names[i], names[0], grid, o)
 		}
 		if err != nil && first != nil {
 			others = append(others, names[i])
@@ -203,7 +231,7 @@ func checkFiles(all []fileFacts, names []string, o Options) error {
 }
 
 // compare returns an error unless a file can be in one stack with the first.
-func (f *fileFacts) compare(first *fileFacts, name, firstName string, o Options) error {
+func (f *fileFacts) compare(first *fileFacts, name, firstName string, grid view.Grid, o Options) error {
 	const same, align = "the files of a stack must agree", "bring the files onto one grid, as with gdalwarp"
 	areMaps := f.own.Image.Transform() != nil && first.own.Image.Transform() != nil
 	differs := func(describe func(*fileFacts) string, advice string) error {
@@ -213,7 +241,7 @@ func (f *fileFacts) compare(first *fileFacts, name, firstName string, o Options)
 		return nil
 	}
 	var err error
-	if !areMaps {
+	if !areMaps && o.Grid == "" {
 		err = differs(func(f *fileFacts) string { return fmt.Sprintf("%d×%d pixels", f.size[0], f.size[1]) }, same)
 	}
 	err = cmp.Or(
@@ -226,20 +254,15 @@ func (f *fileFacts) compare(first *fileFacts, name, firstName string, o Options)
 	switch {
 	case err != nil:
 		return err
-	case f.inner != nil && first.inner != nil && !slices.Equal(f.inner.Places, first.inner.Places):
-		return fmt.Errorf("%s has its planes in another order than %s; %s", name, firstName, same)
-	case samePlace && f.size == first.size:
-	case areMaps:
-		if err := f.placeOn(first); err != nil {
-			return source.InFile(name, err)
-		}
-	default:
-		return fmt.Errorf("%s lies in another place than %s: it has %s instead of %s; %s", name, firstName, own, other, align)
-	}
-	if o.Nodata != "" && o.Nodata != NodataFile || o.Along == "c" && f.stored.Bands == 1 {
+	case samePlace && f.size == first.size && o.Grid == "":
+		f.notices = f.own.Differences(grid)
 		return nil
+	case areMaps, o.Grid != "" && f.turned == 1:
+		return source.InFile(name, f.placeOn(grid))
+	case o.Grid != "":
+		return option.Errorf("grid", ": %s is stored with orientation %d; turn the files upright first, with 'halorun run'", name, f.turned)
 	}
-	return differs((*fileFacts).describeNodata, "give one value for all with option nodata")
+	return fmt.Errorf("%s lies in another place than %s: it has %s instead of %s; %s", name, firstName, own, other, align)
 }
 
 func (f *fileFacts) describeSamples() string {

@@ -16,6 +16,7 @@ import (
 	"halorun/internal/raster/source"
 	"halorun/internal/raster/view"
 	"halorun/internal/storage"
+	"halorun/internal/worker"
 )
 
 // ListName is the name of the root of an image whose planes are files; see ListFiles. No store can have such a file.
@@ -30,12 +31,29 @@ type fileList struct {
 	Alike       bool               // as in Arrangement
 	Layer       metadata.Numbers   `json:",omitempty"` // the same; nil unless all files have layers
 	Bands       *view.ChannelFiles `json:",omitempty"` // nil unless the files are the bands of their planes
-	Scaled      bool               `json:",omitempty"` // some file has a scale or an offset, so Options.Unscale converts all
 	Notices     notice.List        `json:",omitempty"`
 	Grid        *listGrid          `json:",omitempty"` // nil if all files lie on that of the first
 	Corrections []string           `json:",omitempty"` // of all files
+	// Matched has the files that are not read like the first one, by their numbers.
+	Matched map[int]fileMatch `json:",omitempty"`
+	Scaled  bool              `json:",omitempty"` // some file has a scale or an offset, so Options.Unscale converts all
+	Differ  differences       `json:",omitzero"`
 	// ByReader says that Options.Reader opens the files, and follows their references itself.
 	ByReader bool `json:",omitempty"`
+}
+
+// differences says in what the files of a list differ.
+type differences struct {
+	Scales   bool // so none keeps its scale
+	Nodata   bool // see samples.Policy.OneNodata
+	Channels bool // only some have a page for each, so those become bands
+}
+
+// fileMatch says how a file gives the planes and bands of the first one. Each field may be nil.
+type fileMatch struct {
+	Planes []int // its own for each of the first file
+	Order  []int // as in samples.Policy
+	Warp   *worker.Warp
 }
 
 // listFormat is not registered, since no user can name a file of it.

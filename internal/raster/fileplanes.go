@@ -40,7 +40,8 @@ func listPlanes(f file, o Options) (source.Planes, error) {
 		l.Grid.CommonGrid = o.pool.share(l.Grid.CommonGrid)
 	}
 	own := o
-	own.Along, own.Known, own.Whole, own.file = "", nil, false, f.source()
+	own.Along, own.Known = "", nil
+	own.Whole, own.file = false, f.source()
 	files := &filePlanes{list: l, options: own, names: shortNames(l.Files), each: len(inner.Places)}
 	all := inner
 	all.Places = make(metadata.Places, 0, len(l.Files)*files.each)
@@ -59,6 +60,9 @@ func listPlanes(f file, o Options) (source.Planes, error) {
 		all.Names, all.Colours = files.stems(), nil
 	}
 	files.Arrangement = Arrangement{Count: len(all.Places), Series: []metadata.Series{{Planes: all}}, Alike: l.Alike && !o.NeedsNames, Layer: l.Layer, Notices: l.Notices}
+	for plane := 0; l.Grid != nil && l.Grid.Areas != nil && plane < files.Count; plane++ {
+		files.Areas = append(files.Areas, l.Grid.Areas[plane/files.each])
+	}
 	if l.Bands == nil {
 		return files, nil
 	}
@@ -83,7 +87,11 @@ func (p *filePlanes) Open(plane int, o Request) (source.Source, error) {
 
 // openStored is Open for the file's own grid.
 func (p *filePlanes) openStored(plane int, o Request) (source.Source, error) {
-	return p.inFile(plane/p.each, o, func(from source.Planes, o Request) (source.Source, error) { return from.Open(plane%p.each, o) })
+	n, own := plane/p.each, plane%p.each
+	if order := p.list.Matched[n].Planes; order != nil {
+		own = order[own]
+	}
+	return p.inFile(n, o, func(from source.Planes, o Request) (source.Source, error) { return from.Open(own, o) })
 }
 
 // OpenLayer implements source.Layers.
@@ -107,6 +115,11 @@ func (p *filePlanes) inFile(n int, request Request, open func(source.Planes, Req
 	o.Request = request
 	o.Apart, o.Chunks = false, zarr.Unsearched
 	o.ByPlane, o.Policy.AlwaysUnscales = o.ByPlane || p.Layer == nil, p.list.Scaled
+	match := p.list.Matched[n]
+	o.Policy.Order, o.Policy.OneNodata = match.Order, p.list.Differ.Nodata
+	if match.Warp != nil {
+		o.Reader = o.Reader.Warped(*match.Warp)
+	}
 	f, err := o.pool.take(n, func(f *listedFile) error { return p.open(f, n, o) })
 	if err != nil {
 		return nil, source.InFile(p.names[n], err)
@@ -120,6 +133,10 @@ func (p *filePlanes) inFile(n int, request Request, open func(source.Planes, Req
 	}
 	h := s.Describe()
 	h.File.Listed, h.Corrections = p.names[n], withCorrections(h.Corrections, p.list.Corrections)
+	h.Banded = false // the other files have no such pages
+	if p.list.Differ.Scales {
+		h.Meta = h.Meta.Unscaled()
+	}
 	return source.OnClose(source.WithErrors(s, blame), giveBack), nil
 }
 
@@ -133,17 +150,21 @@ func (p *filePlanes) open(f *listedFile, n int, o Options) error {
 		f.planes = onePlane{f.file, o}
 		return source.UnlessFailed(in, err)
 	}
-	if f.planes, err = f.listedPlanes(o); err == nil && f.planes.Arranged().Count != p.each {
+	if f.planes, err = p.list.planesOf(f.file, o); err == nil && f.planes.Arranged().Count != p.each {
 		err = storage.ErrChanged
 	}
 	return source.UnlessFailed(in, err)
 }
 
-// listedPlanes returns the planes that a file adds to a list.
-func (f file) listedPlanes(o Options) (source.Planes, error) {
+// planesOf returns the planes that a file adds to a list.
+func (l *fileList) planesOf(f file, o Options) (source.Planes, error) {
 	o.Planes, o.Project = AllPlanes, ""
 	o.Memory = math.MaxInt64 // see AsksLeast: all processes must find the same layers
-	return f.series(o)
+	from, err := f.series(o)
+	if err == nil && l.Differ.Channels && slices.Max(view.ChannelsOf(from)) > 0 {
+		return f.channelBands(from), nil
+	}
+	return from, err
 }
 
 // filePool has the files of a list that are open: those in use, and the last few that were.

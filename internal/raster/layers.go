@@ -64,7 +64,7 @@ func (s *Stack) lendLayer(planes []int) (source.Source, error) {
 func (r *Reader) join() error {
 	s := r.stack
 	s.options.ByPlane = s.Numbering() == nil
-	all, err := s.view().Join(r.source, view.ChannelsOf(s.planes))
+	all, err := s.view().Join(r.source, view.ChannelsOf(s.planes.Planes))
 	if err != nil {
 		r.discard()
 		return err

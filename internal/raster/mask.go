@@ -2,6 +2,7 @@ package raster
 
 import (
 	"bytes"
+	"cmp"
 	"image"
 	"slices"
 
@@ -18,10 +19,10 @@ const MaskName = "--mask"
 // are in no pixel of INPUT.
 func (w With) IsMask() bool { return w.Name == MaskName }
 
-// Partners returns With without the mask, or nil.
+// Partners returns With without the mask and the grid, or nil.
 func (o Options) Partners() (all []With) {
 	for _, w := range o.With {
-		if !w.IsMask() {
+		if w.isPartner() {
 			all = append(all, w)
 		}
 	}
@@ -29,8 +30,10 @@ func (o Options) Partners() (all []With) {
 }
 
 // MaskFile returns the mask among With, or nil.
-func (o Options) MaskFile() *With {
-	if i := slices.IndexFunc(o.With, With.IsMask); i >= 0 {
+func (o Options) MaskFile() *With { return o.withNamed(MaskName) }
+
+func (o Options) withNamed(name string) *With {
+	if i := slices.IndexFunc(o.With, func(w With) bool { return w.Name == name }); i >= 0 {
 		return &o.With[i]
 	}
 	return nil
@@ -41,6 +44,9 @@ type Mask struct {
 	*partner
 	input *Reader
 	first int // the plane of its file that input reads
+	// Of sets these for Read.
+	warp   *partner   // the result of onto
+	window *view.Grid // nil unless both ends of a global map are joined
 	// Corrections has those of the planes that were aligned so far.
 	Corrections []string
 }
@@ -77,7 +83,7 @@ func (m *Mask) Close() { partners{m.partner}.Close() }
 
 // MaskPlane is what a mask has for a plane of INPUT.
 type MaskPlane struct {
-	Planes        []int // several if the mask is finer along z
+	Planes        []int // several if the mask is finer along z, and none beyond its depth
 	Width, Height int
 	Place         metadata.Placement // how INPUT, at its full size, lies on it
 }
@@ -97,18 +103,24 @@ func (m *Mask) Of(plane int) (own MaskPlane, _ notice.List, err error) {
 		grid.Name = m.input.name
 	}
 	grid.Width, grid.Height = in.Info().FullSize()
-	own.Planes = []int{0}
-	if m.planes != nil {
-		own.Planes = m.planes[m.first+plane]
+	grid, own.Planes = m.withRule(grid), m.planesOf(m.first+plane)
+	if m.warp, err = m.onto(grid); err != nil {
+		return own, nil, m.blame(err)
 	}
-	r, err := m.stored(own.Planes[0], 0)
+	r, err := m.warp.stored(cmp.Or(own.Planes[:min(1, len(own.Planes))]...), 0)
 	if err = source.UnlessFailed(m.file.in, err); err != nil {
 		return own, nil, m.blame(err)
 	}
 	defer r.Close()
 	t := view.GridOf(r.Describe(), m.Shown)
-	t.AnySize = true
 	p, found, err := t.PlaceOn(grid, "")
+	m.Corrections = withCorrections(m.Corrections, slices.Concat(p.Corrections, m.match.Corrections))
+	m.window = nil
+	if p.Turn != 0 {
+		t = t.Window(view.Placing{Grid: p.Image, Image: p.Grid}.Area(grid.Width, grid.Height).Inset(-1))
+		m.window = &t
+		p, _, err = t.PlaceOn(grid, "")
+	}
 	if err != nil {
 		return own, nil, m.blame(err)
 	}
@@ -120,6 +132,13 @@ func (m *Mask) Of(plane int) (own MaskPlane, _ notice.List, err error) {
 			Use("axes=zyx", "if it is a volume, add {}"))
 	}
 	return own, m.Notices(found...), nil
+}
+
+func (m *Mask) openPlane(plane int) (source.Source, error) {
+	if m.window != nil {
+		return m.warp.aligned(plane, *m.window, 1)
+	}
+	return m.warp.stored(plane, 0)
 }
 
 // MaskRow is a row of a mask, whose missing and transparent pixels are 0.
@@ -136,7 +155,7 @@ func (r MaskRow) Any(lo, hi int) bool {
 
 // Read calls do for each row of an area, at the full resolution, unless the row is 0. Other columns are undefined.
 func (m *Mask) Read(plane int, area image.Rectangle, do func(y int, row MaskRow)) error {
-	r, err := m.stored(plane, 0)
+	r, err := m.openPlane(plane)
 	if err != nil {
 		return m.blame(err)
 	}

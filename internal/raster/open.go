@@ -19,7 +19,11 @@ import (
 // After success, Close closes f; after an error, the caller still has to.
 // Errors are of type *InputError. For a Scale that is Auto, Open reads the whole picture.
 func Open(f storage.File, name string, o Options) (*Reader, error) {
-	o.Apart = o.Apart && o.Partners() == nil
+	o.Apart = o.Apart && o.Partners() == nil && o.Grid == ""
+	if o.Grid != "" { // a smaller copy would be another grid
+		o.Level, o.Units.Leading = max(0, o.Level), 0
+		o.Shrink, o.Result = nil, nil
+	}
 	if o.Units.Leading > 0 {
 		o = o.forPixel(f, name)
 	}

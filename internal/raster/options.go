@@ -38,12 +38,20 @@ type Options struct {
 	// PixelSize, unless it is zero, replaces what the file says about the upright picture at level 0.
 	PixelSize metadata.Calibration `json:"pixel_size,omitzero"`
 
-	// With has the partners: other inputs, which are read on the grid of this one; see Info.With. It also has MaskFile.
+	// With has the partners: other inputs, which are read on the grid of this one; see Info.With. It also has MaskFile and
+	// GridFile.
 	With []With `json:"with,omitempty"`
 	// OpenPartner opens the File of each. If it is nil, INPUT must be a storage.Linker that can.
 	OpenPartner Opener `json:"-"`
 	// WithFilter resamples the partners, and the files of a stack; "" is FilterNearest.
 	WithFilter string `json:"with_filter,omitempty"`
+
+	// Grid is GridUnion, GridIntersection or GridOfFile. "" is that of INPUT, or of its first file.
+	Grid string `json:"grid,omitempty"`
+	// Measures says that the one partner numbers the objects of INPUT.
+	Measures bool `json:"-"`
+	// Volumes gives the planes of a volume one Form, however each is stored.
+	Volumes bool `json:"-"`
 
 	// Planes is MainPlanes or AllPlanes for a stack, which Page and LastPage may limit. "" reads one plane.
 	Planes   string `json:"planes,omitempty"`
@@ -90,6 +98,8 @@ type With struct {
 	File string `json:"file"`
 	// Shown is the file's name for messages.
 	Shown string `json:"shown"`
+	// Nodata replaces the value of the file, as Request.Nodata does.
+	Nodata string `json:"nodata,omitempty"`
 	// MayBeRaw says that a file without a known format has the Geometry of INPUT.
 	MayBeRaw bool `json:"may_be_raw,omitempty"`
 	// MayNeedReader says that Options.Reader opens the file if no format can. Form is as in worker.Reader.
@@ -106,9 +116,12 @@ func (w With) OwnName() string { return worker.OwnName(w.Form, w.File) }
 // Title names the partner for messages.
 func (w With) Title() string { return w.prefix() + w.Shown }
 
+// isPartner is false for the files of options, whose names no partner can have.
+func (w With) isPartner() bool { return !strings.HasPrefix(w.Name, "--") }
+
 func (w With) prefix() string {
-	if w.IsMask() {
-		return "mask "
+	if !w.isPartner() {
+		return w.Name[2:] + " "
 	}
 	return "partner " + w.Name + "="
 }

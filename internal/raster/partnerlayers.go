@@ -22,7 +22,7 @@ func (all partners) withLayers(a *Arrangement, first source.Source) *Arrangement
 	for _, p := range all {
 		from, _ := p.level(0) // it is open
 		own := from.Arranged().Layer
-		if own == nil || p.planes == nil {
+		if own == nil || !p.coversDepth() {
 			continue
 		}
 		layered := *a
@@ -94,7 +94,7 @@ func covering(own, partner chunkrows.Grid, in Info, most int64) chunkrows.Grid {
 // ownLayer is openLayer without the partners. It also returns the chunks.
 func (s *Stack) ownLayer(planes []int) (layer source.Source, chunks chunkrows.Grid, err error) {
 	if s.planes.Arranged().Layer != nil {
-		if layer, err = s.planes.(source.Layers).OpenLayer(planes, s.options.Request); err == nil {
+		if layer, err = s.planes.Planes.(source.Layers).OpenLayer(planes, s.options.Request); err == nil {
 			chunks = layer.Chunks().Grid
 		}
 		return layer, chunks, err
@@ -110,11 +110,16 @@ func singly(planes []int) [][]int { return slices.Collect(slices.Chunk(planes, 1
 // partnerLayer returns a partner of some planes that have the given chunks, and the chunks that suit both.
 func (s *Stack) partnerLayer(p *partner, planes []int, chunks chunkrows.Grid) (source.Source, chunkrows.Grid, error) {
 	in := s.Forms[s.FormOf(planes[0])].Info
-	on := view.GridOf(&source.Header{Info: in}, s.name)
+	first, err := s.openOwn(planes[0], false)
+	if err != nil {
+		return nil, chunks, err
+	}
+	first.Close()
+	on := view.GridOf(first.Describe(), s.name)
 	if groups := p.uncachedLayers(planes, s.Arrangement, on, chunks); groups != nil {
 		stored, _ := p.level(0) // it is open
 		layer, err := view.Concat(groups, func(planes []int) (source.Source, error) {
-			return stored.(source.Layers).OpenLayer(planes, p.options.Request)
+			return stored.Planes.(source.Layers).OpenLayer(planes, p.options.Request)
 		})
 		if err != nil {
 			return nil, chunks, err
@@ -135,7 +140,7 @@ func (p *partner) uncachedLayers(planes []int, of *Arrangement, on view.Grid, gr
 	const pieces = 8      // that lanes and their neighbours keep in the cache
 	from, _ := p.level(0) // it is open
 	layers := from.Arranged().Layer
-	if layers == nil || p.planes == nil {
+	if layers == nil || !p.coversDepth() {
 		return nil
 	}
 	r, err := p.aligned(p.planes[of.First+planes[0]][0], on, 1)

@@ -25,12 +25,13 @@ type partner struct {
 	index   int // in Options.Partners
 	file    file
 	options Options
-	filter  string
 	flags   bool    // as in view.Alignment
-	planes  [][]int // for each plane of INPUT; only a mask may have several. It is nil if plane 0 serves all.
+	planes  [][]int // for each plane of INPUT, as from view.Match. It is nil if plane 0 serves all.
+	match   view.Match
+	job     Options // of INPUT
 
 	mu     sync.Mutex
-	levels map[int]source.Planes
+	levels map[int]*seriesPlanes
 
 	viewing sync.Mutex
 	views   map[string]source.Source // of a plane that serves all, by their grids
@@ -55,7 +56,14 @@ func (f file) openPartners(o Options) (all partners, err error) {
 }
 
 func newPartner(with With, o Options) *partner {
-	return &partner{With: with, options: o.forPartner(), filter: o.WithFilter, levels: map[int]source.Planes{}, views: map[string]source.Source{}}
+	p := &partner{With: with, options: o.forPartner(), job: o, levels: map[int]*seriesPlanes{}, views: map[string]source.Source{}}
+	p.options.Nodata = with.Nodata
+	if with.IsMask() {
+		p.match.Rule = view.AsMask
+	} else if o.Measures || o.Grid != "" {
+		p.match.Rule = view.ByOrigin
+	}
+	return p
 }
 
 // forPartner returns the options that read all stored samples of a partner.
@@ -99,23 +107,24 @@ func (p *partner) open(f file, o Options, input func() (source.Planes, error)) (
 	if err != nil {
 		return err
 	}
-	p.file, p.options.Axes = known, o.Axes
-	own, err := p.level(0)
-	if err != nil && o.Axes != "" { // it has other dimensions, as a single plane does
-		p.options.Axes = ""
-		own, err = p.level(0)
+	p.file, p.match.StatesZero = known, [2]bool{f.Folder, known.Folder}
+	var own *seriesPlanes
+	for _, p.options.Axes = range p.possibleAxes(f, input) {
+		if own, err = p.level(0); err == nil {
+			break
+		}
 	}
 	if err == nil && o.Series > 0 && len(own.Arranged().Series) > 1 {
 		clear(p.levels)
 		p.options.Series = o.Series
 		own, err = p.level(0)
 	}
-	if err != nil || own.Arranged().Count == 1 {
+	if err != nil || own.Arranged().Count == 1 || p.Name == GridName {
 		return err
 	}
 	from, err := input()
 	if err == nil {
-		p.planes, err = view.MatchPlanes(from.Arranged(), own.Arranged(), p.IsMask())
+		p.planes, err = p.match.Planes(from.Arranged(), own.Arranged())
 	}
 	return err
 }
@@ -135,7 +144,7 @@ func isReadable(in storage.File) bool {
 }
 
 // level returns the planes of a level.
-func (p *partner) level(n int) (source.Planes, error) {
+func (p *partner) level(n int) (*seriesPlanes, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.levels[n] == nil {
@@ -145,15 +154,20 @@ func (p *partner) level(n int) (source.Planes, error) {
 		if err != nil {
 			return nil, err
 		}
-		p.levels[n] = from
+		p.levels[n] = withSeries(from)
 	}
 	return p.levels[n], nil
 }
 
 // aligned returns a view of a plane on a grid, each of whose pixels will be read so many times.
 func (p *partner) aligned(plane int, on view.Grid, reads int) (source.Source, error) {
-	a := view.Alignment{Name: p.Shown, Filter: p.filter, Flags: p.flags, Budget: p.options.Budget(), Reads: reads}
-	a.Open = func(level int) (source.Source, error) { return p.stored(plane, level) }
+	a := view.Alignment{Name: p.Shown, Filter: p.job.WithFilter, Flags: p.flags, Budget: p.options.Budget(), Reads: reads}
+	own, err := p.onto(on)
+	if err != nil {
+		return nil, err
+	}
+	a.Open = func(level int) (source.Source, error) { return own.stored(plane, level) }
+	on, a.Beyond = p.withRule(on), p.job.beyondNotices("it reaches", on.Name)
 	s, err := a.Onto(on)
 	if err != nil {
 		return nil, err
@@ -169,13 +183,16 @@ func (p *partner) stored(plane, level int) (source.Source, error) {
 	}
 	o := p.options
 	o.Level = level
-	return o.complete(from.Open(plane, o.Request))
+	return from.open(plane, o)
 }
 
 // view returns the partner of a plane of INPUT, of which the job reads count.
 func (p *partner) view(plane, count int, on view.Grid) (source.Source, error) {
 	if p.planes != nil {
-		r, err := p.aligned(p.planes[plane][0], on, 1)
+		r, err := p.aligned(cmp.Or(p.planes[plane]...), on, 1)
+		if p.planes[plane] == nil {
+			r = view.Blank(r)
+		}
 		return partnerView{r, p}, err
 	}
 	p.viewing.Lock()
@@ -234,9 +251,9 @@ func (all partners) join(own source.Source, name string, plane, count int) (sour
 			view.CloseAll(append(views, own))
 			return nil, p.Blame(err)
 		}
-		h.Corrections = withCorrections(h.Corrections, v.Describe().Corrections)
+		h.Corrections = withCorrections(h.Corrections, slices.Concat(v.Describe().Corrections, p.match.Corrections))
 		names, views = append(names, p.Name), append(views, v)
-		h.Notices = slices.Concat(h.Notices, p.Notices(v.Describe().Notices...))
+		h.Notices = slices.Concat(h.Notices, p.Notices(p.notices(v.Describe(), h)...))
 	}
 	return view.WithPartners(source.Checked(own, ""), names, views), nil
 }

@@ -27,7 +27,7 @@ func Arrange(in storage.File, o Options) (_ *Arrangement, err error) {
 
 // HasViews reports whether the options give other planes than the pages of a file.
 func (o Options) HasViews() bool {
-	return o.Project != "" || o.Axes != "" || o.Along != "" || o.Series > 0 || o.Reader != nil
+	return o.Project != "" || o.Axes != "" || o.Along != "" || o.Series > 0 || o.Reader != nil || o.Grid != ""
 }
 
 // planes returns the source of the planes that the options choose.

@@ -24,6 +24,7 @@ type Reader struct {
 	root     io.Closer // the file that was opened
 	pool     *filePool // of a list
 	stack    *Stack    // of which it reads the first plane, or all as one
+	grid     *jobGrid
 	partners partners
 	openMask func(*Reader) (*Mask, error)
 }
@@ -129,6 +130,9 @@ func (r *Reader) discard() {
 		r.source.Close()
 	}
 	r.partners.Close()
+	if r.grid != nil {
+		r.grid.Close()
+	}
 	if r.pool != nil {
 		r.pool.Close()
 	}

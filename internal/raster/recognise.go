@@ -71,7 +71,10 @@ func recognisable(f *Format) bool { return f.Reads.recognise != nil }
 
 // source describes the file to the sources of its planes.
 func (f file) source() source.File {
-	return source.File{File: f.in, Size: f.src.Size(), Format: f.Name, Codec: f.Reads.Codec, Links: f.Links(), Explains: f.Reads.explains}
+	return source.File{
+		File: f.in, Size: f.src.Size(), Format: f.Name, Codec: f.Reads.Codec,
+		Links: f.Links(), Origins: f.Folder, Explains: f.Reads.explains,
+	}
 }
 
 // isFollowed reports whether another picture follows the rows of a plane, as netpbm and NumPy allow.

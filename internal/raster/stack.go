@@ -2,15 +2,11 @@ package raster
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
 
-	"halorun/internal/codec/metadata"
 	"halorun/internal/raster/source"
-	"halorun/kernels"
-	"halorun/kernels/dtype"
 )
 
 // Values of Options.Planes.
@@ -26,14 +22,14 @@ type Stack struct {
 	*StackInfo
 	name     string
 	file     file
-	planes   source.Planes
+	planes   *seriesPlanes
+	grid     *jobGrid // nil if the planes keep their own
 	options  Options
 	partners partners // may be nil
 
 	prefetches bool // has an effect
 
-	seriesOf func(plane int) int
-	closed   source.Counter // of planes and layers
+	closed source.Counter // of planes and layers
 }
 
 // Stack returns all planes, or nil unless Info has a Stack. The Reader itself reads the first one.
@@ -51,7 +47,7 @@ func (r *Reader) openStack(f file, o Options) error {
 		return err
 	}
 	a := from.Arranged()
-	s := &Stack{StackInfo: o.Known, name: r.name, file: f, planes: from, options: o, seriesOf: a.SeriesOfPlanes()}
+	s := &Stack{StackInfo: o.Known, name: r.name, file: f, planes: withSeries(from), options: o}
 	if o.Stacking == OneSeries && o.Planes == MainPlanes && f.Folder && len(a.Series) > 1 && len(a.Series[0].Places) == 1 && a.Groups == nil {
 		o.Planes = ""
 		return r.open(f, o)
@@ -68,6 +64,10 @@ func (r *Reader) openStack(f file, o Options) error {
 		return err
 	}
 	r.partners, r.openMask = s.partners, f.maskOpener(o, a.First)
+	if err := s.chooseGrid(); err != nil {
+		return err
+	}
+	r.grid = s.grid
 	if r.source, err = s.open(0, r.name, o.Known != nil); err != nil {
 		return err
 	}
@@ -103,136 +103,13 @@ func (s *Stack) open(plane int, name string, bare bool) (source.Source, error) {
 
 // openOwn returns a plane without its partners.
 func (s *Stack) openOwn(plane int, bare bool) (source.Source, error) {
-	request := s.options.Request
-	request.Bare = bare
-	r, err := s.options.complete(s.planes.Open(plane, request))
-	if all := s.planes.Arranged().Series; err == nil && all != nil {
-		h, series := r.Describe(), &all[s.seriesOf(plane)]
-		h.Series = len(all)
-		if len(series.Places) > 1 {
-			h.Z, h.T = series.Z, series.T
-		}
+	o := s.options
+	o.Bare = bare && s.grid == nil
+	r, err := s.planes.open(plane, o)
+	if err != nil || s.grid == nil {
+		return r, err
 	}
-	return r, err
-}
-
-// formKey is what the planes of a Form have in common.
-type formKey struct {
-	size, full           [2]int
-	channels, depth      int
-	sample               dtype.Type
-	nodata               dtype.Nodata
-	kind                 metadata.Kind
-	flags                [6]bool
-	mask                 metadata.MaskUse
-	space                [32]byte
-	palette, names, with string
-	reading              Reading
-	world                kernels.World
-	coarser              metadata.Placement
-	pixel                metadata.PixelSize
-}
-
-func formKeyOf(r source.Source, o Options) formKey {
-	in := r.Describe()
-	key := formKey{
-		size: [2]int{in.Width, in.Height}, full: in.Full, channels: in.Channels, depth: in.Depth, sample: in.Type, nodata: in.Nodata,
-		flags: [...]bool{in.Alpha, in.Tag != metadata.Untagged, in.Intensities, in.NotRGB, in.Narrowed, in.Classes},
-		mask:  in.Mask, kind: in.Kind, space: in.Space.Key(), reading: source.ReadingOf(r), coarser: in.Coarser,
-	}
-	if o.Units.Any() {
-		key.world = in.World()
-	}
-	size := in.PixelSize
-	if o.Voxels && size != nil {
-		key.pixel = *size
-	}
-	if in.AllNames != nil {
-		key.names = fmt.Sprintf("%q", in.AllNames)
-	}
-	if in.With != nil {
-		key.with = fmt.Sprint(in.With)
-	}
-	if in.Palette != nil {
-		key.palette = fmt.Sprint(in.Palette)
-	}
-	return key
-}
-
-// ErrForms says that a stack exceeds Options.MaxForms.
-var ErrForms = errors.New("the pages have too many different sizes or types")
-
-// survey finds the forms of all planes.
-func (s *Stack) survey(first source.Source) error {
-	a := s.planes.Arranged()
-	s.StackInfo = &StackInfo{Arrangement: a, Forms: []source.Form{{Info: first.Describe().Info, Reading: source.ReadingOf(first)}}}
-	s.WithAlongZ = slices.ContainsFunc(s.partners, (*partner).hasZ)
-	s.options.Voxels = s.options.Voxels && len(a.Series) > 1
-	forms, known := make(metadata.Numbers, a.Count), map[formKey]int{formKeyOf(first, s.options): 0}
-	look := func(plane int) error {
-		if err := s.file.source().Cancelled(); err != nil {
-			return err
-		}
-		r, err := s.open(plane, "", !s.options.Units.Any() && !s.options.Voxels)
-		if err != nil {
-			return fmt.Errorf("page %d: %w", s.Page(plane), err)
-		}
-		defer r.Close()
-		key := formKeyOf(r, s.options)
-		form, ok := known[key]
-		if !ok && len(s.Forms) == s.options.MaxForms {
-			return ErrForms
-		}
-		if !ok {
-			if r, err = s.open(plane, "", false); err != nil {
-				return fmt.Errorf("page %d: %w", s.Page(plane), err)
-			}
-			defer r.Close()
-			form, known[key] = len(s.Forms), len(s.Forms)
-			s.Forms = append(s.Forms, source.Form{Plane: plane, Info: r.Describe().Info, Reading: source.ReadingOf(r)})
-		}
-		forms[plane] = form
-		return nil
-	}
-	alike := make([]bool, a.Count) // to the plane before it in its series
-	for _, series := range a.Series {
-		for i := 1; a.Alike && i < len(series.Places); i++ {
-			alike[series.Plane(i)] = true
-		}
-	}
-	for plane := 1; plane < a.Count; plane++ {
-		if alike[plane] || a.Alike && a.Series == nil {
-			continue
-		}
-		if err := look(plane); err != nil {
-			return err
-		}
-	}
-	for _, series := range a.Series {
-		for i := 1; a.Alike && i < len(series.Places); i++ {
-			forms[series.Plane(i)] = forms[series.Plane(0)]
-		}
-	}
-	if len(s.Forms) > 1 {
-		s.Form = forms
-	} else {
-		s.Arrangement = s.partners.withLayers(a, first)
-	}
-	return s.findStrips(first)
-}
-
-// noteLast adds the notices of the last plane to those of the first. Only its header shows that a TIFF is cut off.
-func (s *Stack) noteLast(first *source.Header) error {
-	if s.Count == 1 || s.Alike {
-		return nil
-	}
-	last, err := s.open(s.Count-1, "", false)
-	if err != nil {
-		return fmt.Errorf("page %d: %w", s.Page(s.Count-1), err)
-	}
-	defer last.Close()
-	first.Notices = slices.Concat(first.Notices, last.Describe().Notices)
-	return nil
+	return s.grid.view(r, plane), nil
 }
 
 // Plane returns the Reader of a plane, from 0, whose Info may lack metadata. Closing it leaves the file open. Errors are

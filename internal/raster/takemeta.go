@@ -58,6 +58,7 @@ func bandsAsRead(in *source.Header) metadata.Picture {
 	switch {
 	case k.Bands == nil:
 		k = metadata.Stored(max(in.Channels, slices.Max(s.Picked)))
+		k.Shifted = in.Meta.Origin != nil
 	case s.Indexes: // the decoder has described their colours
 		k.Bands = metadata.Stored(k.StoredBands).Bands
 	}
@@ -65,7 +66,7 @@ func bandsAsRead(in *source.Header) metadata.Picture {
 		k.Bands = append(slices.Clip(k.Bands), metadata.Band{From: k.StoredBands, Gain: 1})
 	}
 	var numbers []int
-	if s.Chosen || s.Picked[len(s.Picked)-1] != len(s.Picked) {
+	if s.Chosen || !slices.IsSorted(s.Picked) || s.Picked[len(s.Picked)-1] != len(s.Picked) {
 		numbers = s.Picked
 	}
 	k = k.Picked(in.Channels, numbers)

@@ -32,6 +32,8 @@ func (r Recipe) Reading() raster.Options {
 	o.NeedsNames = chain.NamesBands()
 	// The stages, and so the checkpoints, must suit any number of ranks.
 	o.Apart = o.Apart && chain.UserCode() == nil
+	o.Measures = r.Measures()
+	o.Volumes = slices.ContainsFunc(chain, kernels.Call.AlongZ) || o.Measures && o.Planes != raster.AllPlanes
 	o.Units, o.Voxels = chain.Units(), r.BlockZ > 0
 	if o.Level != source.AutoLevel && !r.levelsSuffice() {
 		o.Units.Leading = 0

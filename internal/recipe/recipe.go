@@ -115,7 +115,7 @@ func (r Recipe) keepsAll(chain kernels.Chain) bool {
 
 // namesPlanes reports whether the user has said where planes lie, or has chosen their series.
 func (r Recipe) namesPlanes() bool {
-	return r.Read.Axes != "" || r.Read.Along != "" || r.Read.Series > 0
+	return r.Read.Axes != "" || r.Read.Along != "" || r.Read.Series > 0 || r.Read.Grid != ""
 }
 
 // namesBands reports whether option bands or a formula has the name of a band.

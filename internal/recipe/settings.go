@@ -64,6 +64,7 @@ var Settings = []Setting{
 	}),
 	field("stack", func(r *Recipe) *string { return &r.Read.Along }, raster.ParseAlong, strings.Clone),
 	field("with-filter", func(r *Recipe) *string { return &r.Read.WithFilter }, parseWithFilter, strings.Clone),
+	field("grid", func(r *Recipe) *string { return &r.Read.Grid }, raster.ParseGrid, strings.Clone),
 	field("axes", func(r *Recipe) *string { return &r.Read.Axes }, raster.ParseAxes, strings.Clone),
 	field("series", func(r *Recipe) *int { return &r.Read.Series }, parseSeries, func(n int) string { return strconv.Itoa(n - 1) }),
 	field("pixel-size", func(r *Recipe) *metadata.Calibration { return &r.Read.PixelSize }, raster.ParsePixelSize, metadata.Calibration.String),

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"log/slog"
 	"os"
+	"strings"
 	"time"
 
 	"halorun/hostfiles"
@@ -165,6 +166,14 @@ func (o *Options) Settings() map[string]string {
 	}
 	if mask := o.Read.MaskFile(); mask != nil {
 		settings["mask"] = mask.OwnName()
+	}
+	if grid := o.Read.GridFile(); grid != nil {
+		settings["grid"] = grid.OwnName()
+	}
+	for _, with := range o.Read.With {
+		if with.Nodata != "" {
+			settings["with-nodata"] = strings.TrimSpace(settings["with-nodata"] + " " + with.Name + "=" + with.Nodata)
+		}
 	}
 	return settings
 }

@@ -58,6 +58,14 @@ func (r *run) openFiles(ctx context.Context, p *picture) error {
 	if countsTwoAxes(names) {
 		r.tellNotices([]string{"the file names have two counters, as in z01_c2, but all files were stacked along " + r.Read.Along + "; see 'halorun help image sequence'"})
 	}
+	read := r.Read
+	if read.GridFile() != nil {
+		named, err := r.glanceAtPartners(ctx, p.job.Recipe)
+		if err != nil {
+			return err
+		}
+		read.With = named.Options()
+	}
 	notices := gapNotices(names, r.Read.Along)
 	beside := sidecars{r.Store, r.Read, map[string]bool{}, in.catalog.Saw}
 	for _, name := range names {
@@ -67,7 +75,7 @@ func (r *run) openFiles(ctx context.Context, p *picture) error {
 	r.tellNotices(slices.Compact(notices))
 	list, err := raster.ListFiles(ctx, names, func(ctx context.Context, name string) (storage.File, error) {
 		return r.Store.OpenInput(ctx, name, raster.ShapeOf)
-	}, r.Read)
+	}, read)
 	var behind []string
 	if err == nil {
 		behind, err = r.Read.Reader.Behind(ctx, names...)

@@ -34,6 +34,7 @@ type Pairing struct {
 
 type partnerPattern struct {
 	name, form  string
+	nodata      string // as in raster.With
 	file, shown *Pattern
 	web         bool
 }
@@ -56,7 +57,7 @@ func NewPairing(store anywhere.Store, input string, o raster.Options, outputs *P
 			file.splitStars(count)
 			p.stars = newStarMatcher(input)
 		}
-		p.patterns = append(p.patterns, partnerPattern{with.Name, with.Form, file, shown, storage.IsWeb(with.File)})
+		p.patterns = append(p.patterns, partnerPattern{with.Name, with.Form, with.Nodata, file, shown, storage.IsWeb(with.File)})
 	}
 	return p, nil
 }
@@ -97,7 +98,7 @@ func (p *Pairing) Names(in string, n, page int) (all []raster.With, _ error) {
 func (p *Pairing) filled(t partnerPattern, values fields) raster.With {
 	return raster.With{
 		Name: t.name, File: t.fill(t.file, values), Shown: t.fill(t.shown, values),
-		MayBeRaw: p.raw, MayNeedReader: p.byReader, Form: t.form,
+		MayBeRaw: p.raw, MayNeedReader: p.byReader, Form: t.form, Nodata: t.nodata,
 	}
 }
 

@@ -43,7 +43,7 @@ func parseOrder(v url.Values, limits Limits) (o order, err error) {
 			err = o.parseOps(values, limits)
 		case name == "page" && values[0] == "all":
 			o.AllPages = true
-		case name == "with" || name == "mask" || name == "send":
+		case name == "with" || name == "mask" || name == "grid" || name == "send":
 			err = fmt.Errorf("parameter %s: the server opens no file that a request names; use 'halorun run --%[1]s'", name)
 		case name == "reader":
 			err = errors.New("parameter reader: the server runs no code that a request names; use 'halorun run --reader'")

@@ -34,7 +34,7 @@ type Axis struct {
 // is the metadata before any operation, and the result lies on that picture as p says.
 func (m Metadata) WithAxes(format string, read Metadata, p Placement) (_ Metadata, notices notice.List) {
 	a, k := read.planeAxes(), m.Picture
-	if p = p.tidy(); p.scales() && !read.Picture.Shifted {
+	if p = p.tidy(); p.scales() && (!read.Picture.Shifted || read.Origin != nil) {
 		a.X, a.Y = a.X.Placed(p[0], p[2]), a.Y.Placed(p[4], p[5])
 	} else {
 		if (a.X.Origin != 0 || a.Y.Origin != 0) && !slices.ContainsFunc(m.Geo, isGeoTIFF) {
@@ -144,6 +144,9 @@ func (m Metadata) planeAxes() (a Axes) {
 		a.Channels = slices.Clone(m.Axes.Channels)
 	} else if m.Picture.Channels != nil {
 		a.Channels = slices.Clone(m.Picture.Channels)
+	}
+	if m.Origin != nil {
+		a.X.Origin, a.Y.Origin = m.Origin[0], m.Origin[1]
 	}
 	if g := m.Georeferencing(); g != nil && northUp(g.Transform) {
 		t := g.Transform

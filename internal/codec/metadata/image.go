@@ -36,6 +36,7 @@ type Image struct {
 	// Place.
 	Map       *Georeferencing `json:",omitempty"`
 	CRS       string          `json:",omitempty"` // of Map, as GDAL and PROJ take it: EPSG:N or WKT
+	Heights   int             `json:",omitempty"` // the EPSG code of the vertical CRS, or 0
 	Ground    Ground          `json:",omitzero"`  // the units of Map and of heights
 	PixelSize *PixelSize      `json:",omitempty"`
 	// Origin is the centre of the first pixel of an image that is not a map, in the unit of PixelSize.
@@ -141,6 +142,9 @@ func (m Image) Placed(p Placement) Image {
 			across, down := p.At(0.5, 0.5)
 			m.Origin = [2]float64{m.Origin[0] + float64(x*(across-0.5)), m.Origin[1] + float64(y*(down-0.5))}
 		}
+		if !finite(m.Origin[:]...) {
+			m.Origin = [2]float64{}
+		}
 		if p.transposes() {
 			x, y = y, x
 		}
@@ -189,7 +193,7 @@ func (m Image) Computed(e Effect, n int) Image {
 // With returns the description with what some metadata states about bands, place and steps. It leaves Meta as it is.
 func (m Image) With(stated Metadata) Image {
 	m.Map, m.PixelSize = stated.Georeferencing(), stated.PixelSize()
-	m.Metres = stated.metres(m.PixelSize)
+	m.Metres, m.Heights = stated.metres(m.PixelSize), int(geoKey(stated.geoTag(tagGeoKeys), keyVerticalCRS))
 	if m.CRS = stated.crs(); !strings.HasPrefix(m.CRS, "EPSG:") {
 		m.CRS = stated.crsText()
 	}

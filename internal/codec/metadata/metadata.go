@@ -22,6 +22,9 @@ type Metadata struct {
 	Colours    []Chunk     `json:"colours,omitempty"` // what a PNG says about its colours instead of a profile
 	Axes       *Axes       `json:"axes,omitempty"`    // see Capacity.Axes and Capacity.Channels
 
+	// Origin replaces the position in the description, as Image.Origin has it. It may be nil.
+	Origin *[2]float64 `json:"origin,omitempty"`
+
 	// Microscopic says that Resolution is the scale of a slide, although no description says so.
 	Microscopic bool `json:"microscopic,omitempty"`
 

@@ -94,7 +94,7 @@ func (p *plan) chooseNodata() error {
 	isLong := ok && !l.Type.IsFloat() && l.Bits == 64 && math.Abs(v) >= 1<<53
 	own, tagged := p.Tag.Value()
 	switch {
-	case m.masks && (differs || isLong && rules.Use == ToFloats):
+	case m.masks && (differs || rules.OneNodata || isLong && rules.Use == ToFloats):
 		m.origin = unified
 		if differs {
 			m.origin = perBand

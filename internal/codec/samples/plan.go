@@ -87,6 +87,7 @@ func (p *plan) chooseBands() error {
 	default:
 		p.Picked = slices.DeleteFunc(upTo(l.Bands), func(b int) bool { return b == l.Alpha })
 	}
+	p.Picked = o.Policy.stored(p.Picked)
 	for _, b := range p.Picked {
 		if b < 1 || b > l.Bands {
 			return option.Errorf("bands", ": band %d does not exist; the image has %d", b, l.Bands)

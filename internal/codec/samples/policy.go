@@ -31,7 +31,10 @@ type Policy struct {
 	Holds    Capacity
 
 	// A view over several files sets these for each file.
-	Holes          bool // the view adds missing pixels, so the result needs a value for them unless it has alpha
+	Holes     bool // the view adds missing pixels, so the result needs a value for them unless it has alpha
+	OneNodata bool // other files mark missing samples in other ways, so all get the spare value
+	// Order has the stored band, from 1, that stands for each band of the first file. It may be nil.
+	Order          []int
 	AlwaysUnscales bool // Options.Unscale gives floating point even if it changes no band
 }
 
@@ -146,3 +149,14 @@ func (p Policy) With(other Policy) Policy {
 
 // FindsObjects reports whether the caller looks for objects, rather than getting them numbered.
 func (p Policy) FindsObjects() bool { return p.Meaning != Levels && p.Depth != StoredValue }
+
+// stored applies Order to some bands.
+func (p Policy) stored(bands []int) []int {
+	bands = slices.Clone(bands)
+	for i, band := range bands {
+		if band >= 1 && band <= len(p.Order) {
+			bands[i] = p.Order[band-1]
+		}
+	}
+	return bands
+}

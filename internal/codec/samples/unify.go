@@ -102,8 +102,12 @@ func (p *plan) unify() {
 		holes[i] = holeOf(from, n)
 	}
 	sample, other, text := p.spare(to)
-	if m.origin == perBand && p.o.Scale == nil && p.o.Policy.Depth != StoredValue && !p.Unscaled {
+	switch {
+	case p.o.Scale != nil || p.o.Policy.Depth == StoredValue || p.Unscaled:
+	case m.origin == perBand:
 		p.Notices.Addf("the bands have different nodata values: missing samples became %s", text)
+	case p.o.Policy.OneNodata:
+		p.Notices.Addf("the files mark missing samples in different ways: these became %s", text)
 	}
 	size := to.Bytes()
 	c.add(to, c.bands, func(dst, src []byte, w *work) {

@@ -109,6 +109,7 @@ func (c *conventions) heedAxes() {
 func (m *Image) assignGiven(shape []int, names []axisName) error {
 	switch {
 	case m.given == "":
+		m.NamesAxes = names != nil
 		return m.assign(shape, names)
 	case !m.Plain && names != nil:
 		if err := m.assign(shape, names); err != nil {

@@ -26,6 +26,7 @@ type Image struct {
 	Masked      bool   // that band is a mask
 	Labels      bool   // the samples number objects
 	Plain       bool   // an array without OME's multiscales
+	NamesAxes   bool   // the file names its dimensions
 	Nodata      dtype.Nodata
 	Notices     notice.List // for the user
 	Corrections []string    // name the reasons why earlier versions read something else

@@ -121,6 +121,7 @@ func (all Partners) Sum() string {
 	h := sha256.New()
 	for _, p := range all {
 		fmt.Fprintf(h, "%q %q %s %x\n", p.Name, p.File, p.Files.Sum, p.Root.Sample)
+		fmt.Fprint(h, p.Nodata)
 	}
 	return hex.EncodeToString(h.Sum(nil)[:16])
 }

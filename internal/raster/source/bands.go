@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/samples"
 	"halorun/internal/option"
 	"halorun/kernels/formula"
@@ -117,4 +118,15 @@ func (o Request) BandsText() string {
 		}
 	}
 	return strings.Join(parts, ",")
+}
+
+// bandNumbers returns Request.Bands with a number for each name. With Policy.Order, the numbers are those of the first file.
+func (h *Header) bandNumbers(o Request) ([]int, error) {
+	switch {
+	case !o.NamesBands():
+		return o.Bands, nil
+	case o.Policy.Order != nil:
+		return o.BandsAmong(h.namesOf(o.Policy.Order))
+	}
+	return o.BandsAmong(metadata.Names(h.Meta.Channels(h.Stored.Bands)))
 }

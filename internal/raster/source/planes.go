@@ -2,6 +2,7 @@ package source
 
 import (
 	"fmt"
+	"image"
 	"strings"
 
 	"halorun/internal/codec/metadata"
@@ -40,6 +41,8 @@ type Arrangement struct {
 	// Layer has the layer of each plane, numbered from 0 in the order of their first planes. The planes of a layer share
 	// their chunks. It is nil if no planes do, or if single planes of a chunk should be read by themselves.
 	Layer metadata.Numbers `json:",omitempty"`
+	// Areas has for each plane the part of the grid outside which its pixels are missing or transparent. It may be nil.
+	Areas []image.Rectangle `json:"-"`
 	// Pages has the page of the TIFF, from 1, from which each plane comes. It is nil unless INPUT is a TIFF whose own
 	// description holds for these planes. With Projected, each stands for all pages along z.
 	Pages     metadata.Numbers `json:",omitempty"`

@@ -27,10 +27,8 @@ func (h *Header) Open(o Request) (Source, error) {
 
 // chooseSamples sets Step, and describes its result.
 func (h *Header) chooseSamples(o Request) (err error) {
-	if o.NamesBands() {
-		if o.Bands, err = o.BandsAmong(metadata.Names(h.Meta.Channels(h.Stored.Bands))); err != nil {
-			return err
-		}
+	if o.Bands, err = h.bandNumbers(o); err != nil {
+		return err
 	}
 	want := o.ForStep()
 	want.Unscale = h.scales(o)
@@ -90,14 +88,7 @@ func (h *Header) chooseSamples(o Request) (err error) {
 		h.Notices.Add(notice.Of("the classes of the map's palette became colours").
 			Keeps("depth=keep", "them where pixels are only moved or picked"))
 	}
-	switch {
-	case s.Tag == "" && (h.Stored.Nodatas == nil || s.Nodata == ""):
-		h.Tag = metadata.Untagged
-	case s.Unheeded:
-		h.Tag = metadata.Unheeded
-	default:
-		h.Tag = metadata.Tagged
-	}
+	h.setTag(s, o)
 	h.Intensities = h.Stored.Intensities && s.Palette != nil
 	if h.Tag == metadata.Unheeded && o.Policy.FindsObjects() && o.Nodata == "" {
 		h.Notices.Add(notice.Of("the file's nodata value counts as an ordinary sample").
@@ -205,4 +196,20 @@ func (h *Header) scales(o Request) []metadata.Meaning {
 		return h.Scales
 	}
 	return h.Meta.Scales(h.Stored.Bands)
+}
+
+// setTag says how the file names its missing samples.
+func (h *Header) setTag(s *samples.Step, o Request) {
+	switch {
+	case s.Tag == "" && (h.Stored.Nodatas == nil || s.Nodata == ""):
+		h.Tag = metadata.Untagged
+	case s.Unheeded:
+		h.Tag = metadata.Unheeded
+	default:
+		h.Tag = metadata.Tagged
+	}
+	if o.Policy.OneNodata && s.Nodata != "" { // what the file itself has no longer matters
+		h.Tag, h.Mask = metadata.Tagged, metadata.MaskUnused
+		h.Meta, h.OwnNodata = h.Meta.WithNoData(s.Nodata), nil
+	}
 }

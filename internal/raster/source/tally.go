@@ -47,6 +47,9 @@ type Damage int32
 // A Damage is its extent times damageSources, less the number of its partner. INPUT has the number 0.
 const damageSources = 1 << 16
 
+// SpreadNaN is the least Damage: NaN was not marked as missing, and has spoiled a projection.
+const SpreadNaN Damage = 1
+
 // Partner returns the number of the file that has the damage.
 func (d Damage) Partner() int { return int(d.Extent())*damageSources - int(d) }
 

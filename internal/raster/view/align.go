@@ -24,14 +24,26 @@ type Grid struct {
 	Image         metadata.Image // has the place of exactly these pixels
 	Full          [2]int         // the size of level 0
 	shrunk        bool           // the pixels stand for a larger picture, which the job resizes
-	AnySize       bool           // as for a mask, any size is usual
+	Rule          Rule
+	statesOrigin  bool // also if it is 0
 }
+
+// Rule says how an image that is not a map lies on a grid.
+type Rule int
+
+// The rules. All but the first go by origin and pixel size if both images state them.
+const (
+	EdgeToEdge Rule = iota
+	ByOrigin        // a plane of the grid gets the plane under its centre
+	AsMask          // it gets all planes that it overlaps, and any size is usual
+)
 
 // GridOf returns the grid of the pixels of a plane, which has a name for messages.
 func GridOf(h *source.Header, name string) Grid {
 	width, height := h.FullSize()
 	t := Grid{Name: name, Width: h.Width, Height: h.Height, Image: h.Placed(h.Shrinkage()), Full: [2]int{width, height}, shrunk: width > h.Width}
-	t.Image.Meta = metadata.Metadata{} // a long list of files keeps all its grids
+	t.statesOrigin = h.File.Origins
+	t.Image.Meta = metadata.Metadata{Geo: h.Meta.Geo} // a long list of files keeps all its grids
 	if len(h.Levels) > 0 {
 		t.Full = h.Levels[0]
 	}
@@ -44,6 +56,7 @@ type Alignment struct {
 	Open   func(level int) (source.Source, error) // each call returns another source
 	Filter string                                 // "" is FilterNearest
 	Flags  bool                                   // its samples are picked from level 0, whatever the filter
+	Beyond notice.List                            // for an image that reaches beyond the grid
 	Budget source.Budget
 	Reads  int // how often each pixel of the grid will be read, at least 1
 }
@@ -77,7 +90,7 @@ func (a Alignment) Onto(t Grid) (source.Source, error) {
 		}
 		h = r.Describe()
 		by := h.Downsample
-		if !p.onMap { // edge meets edge
+		if !p.stated { // edge meets edge
 			by = [2]float64{float64(own.Width) / float64(h.Width), float64(own.Height) / float64(h.Height)}
 		}
 		p = p.reduced(by)
@@ -85,6 +98,9 @@ func (a Alignment) Onto(t Grid) (source.Source, error) {
 	}
 	v := newAligned(r, p.cover(h.Info, a.Filter), max(1, a.Reads), true)
 	notices.Add(v.notices(t.Name)...)
+	if !v.inside.Empty() && p.ReachesBeyond(h.Width, h.Height) {
+		notices.Add(a.Beyond...)
+	}
 	result := r
 	if !v.changesNothing() {
 		v.Spill = v.newSpill(a.Budget, 1)
@@ -94,6 +110,7 @@ func (a Alignment) Onto(t Grid) (source.Source, error) {
 		h.Map, h.CRS = t.Image.Map, t.Image.CRS
 		h.PixelSize, h.Origin = t.Image.PixelSize, t.Image.Origin
 	}
+	h.Corrections = slices.Concat(h.Corrections, p.Corrections)
 	h.Notices, h.Regridded = slices.Concat(h.Notices, notices), level > 0 || !v.isIdentity()
 	return result, nil
 }

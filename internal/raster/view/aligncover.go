@@ -4,6 +4,7 @@ import (
 	"image"
 	"math"
 	"sort"
+	"sync"
 
 	"halorun/internal/notice"
 	"halorun/internal/raster/resample"
@@ -17,6 +18,7 @@ type cover struct {
 	needs      footprint       // one of these two
 	all        image.Rectangle // of the grid
 	inside     image.Rectangle // its part that needs the image
+	twin       *cover          // of the copy that Placing.Turn gives; may be nil
 	unfiltered bool            // the image has classes, so the filter does not apply
 }
 
@@ -33,7 +35,38 @@ func (p Placing) cover(in source.Info, filter string) *cover {
 		c.needs = c.plan
 	}
 	c.inside = c.needs.Touching(c.all, image.Rect(0, 0, in.Width, in.Height))
+	if p.Turn != 0 {
+		c.twin = p.turned(p.Turn).cover(in, filter)
+	}
 	return c
+}
+
+// copies returns the cover of each copy of the image. Where they overlap, the last one counts.
+func (c *cover) copies() []*cover {
+	if c.twin == nil {
+		return []*cover{c}
+	}
+	return []*cover{c.twin, c}
+}
+
+// gaps returns the parts of an area that lie outside the image.
+func (c *cover) gaps(area image.Rectangle) []image.Rectangle {
+	gaps := []image.Rectangle{area}
+	for _, own := range c.copies() {
+		gaps = source.Without(gaps, own.inside)
+	}
+	return gaps
+}
+
+// hasHoles reports whether the image leaves out a part of the grid.
+func (c *cover) hasHoles() bool { return len(c.gaps(c.all)) > 0 }
+
+// sampler returns the one for the pixels inside.
+func (c *cover) sampler(cells *Cells) Sampler {
+	left := c.inside.Min.X
+	all := sync.OnceValue(func() []int { return c.nearest.x.picks(left, c.inside.Max.X) })
+	columns := func(lo, hi int) []int { return all()[lo-left : hi-left] }
+	return Sampler{Cells: cells, Plan: c.plan, Columns: columns, Rows: c.nearest.y.picks}
 }
 
 // isIdentity reports whether the grid is that of the image.

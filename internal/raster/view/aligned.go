@@ -17,10 +17,11 @@ import (
 // aligned is the view of a plane on another grid.
 type aligned struct {
 	source.View
-	Sampler
+	*Cells
 	*cover
-	outside  []byte // a pixel outside the plane
-	opaque   []byte // a pixel with the alpha that cells get; nil if they get none
+	samplers []Sampler // for each of its copies
+	outside  []byte    // a pixel outside the plane
+	opaque   []byte    // a pixel with the alpha that cells get; nil if they get none
 	streamed sync.Once
 
 	mu   sync.Mutex
@@ -39,12 +40,16 @@ func newAligned(from source.Source, c *cover, reads int, addsAlpha bool) *aligne
 	h.Width, h.Height = c.all.Dx(), c.all.Dy()
 	h.Full, h.Levels = [2]int{}, nil
 	v.markOutside(addsAlpha)
-	columns := sync.OnceValue(func() []int { return c.nearest.x.picks(0, h.Width) })
-	v.Sampler = Sampler{Plan: c.plan, Columns: func(lo, hi int) []int { return columns()[lo:hi] }, Rows: c.nearest.y.picks}
 	v.Cells = &Cells{Decode: v.decode, Shared: reads > 1}
-	v.Uses = func(cell image.Rectangle) int {
-		part := c.needs.Touching(c.all, cell)
-		return part.Dx() * part.Dy() * reads
+	v.Uses = func(cell image.Rectangle) (n int) {
+		for _, own := range c.copies() {
+			part := own.needs.Touching(c.all, cell)
+			n += part.Dx() * part.Dy() * reads
+		}
+		return n
+	}
+	for _, own := range c.copies() {
+		v.samplers = append(v.samplers, own.sampler(v.Cells))
 	}
 	v.chooseCells()
 	return v
@@ -54,7 +59,7 @@ func newAligned(from source.Source, c *cover, reads int, addsAlpha bool) *aligne
 func (v *aligned) markOutside(addsAlpha bool) {
 	in, t := v.Header, v.Header.Type
 	switch _, marks := in.Nodata.In(t); {
-	case v.inside == v.all, marks, in.Alpha:
+	case !v.hasHoles(), marks, in.Alpha:
 	case t.IsFloat():
 		in.Nodata = t.Spare()
 	case addsAlpha:
@@ -62,21 +67,19 @@ func (v *aligned) markOutside(addsAlpha bool) {
 		v.opaque = make([]byte, in.PixelBytes())
 		t.Set(v.opaque, in.Channels-1, t.White())
 	}
-	v.outside = make([]byte, in.PixelBytes())
-	value, marks := in.Nodata.In(t)
-	for i := 0; marks && i < in.Colours(); i++ {
-		t.Set(v.outside, i, value)
-	}
-	if v.plan == nil {
-		return
-	}
+	v.outside = missingPixel(&in.Info)
 	band := resample.Band{Nodata: in.Nodata}
 	if v.Source.Describe().Alpha {
 		band.Mask = in.Channels
 	}
-	v.plan.Bands = slices.Repeat([]resample.Band{band}, in.Channels)
+	bands := slices.Repeat([]resample.Band{band}, in.Channels)
 	if in.Alpha {
-		v.plan.Bands[in.Channels-1].Nodata = ""
+		bands[in.Channels-1].Nodata = ""
+	}
+	for _, own := range v.copies() {
+		if own.plan != nil {
+			own.plan.Bands = bands
+		}
 	}
 }
 
@@ -180,26 +183,33 @@ func (v *aligned) decode(b source.Box) error {
 }
 
 func (v *aligned) Prefetch(area image.Rectangle, ahead *storage.Prefetch) {
-	if area = area.Intersect(v.inside); v.InOrder || area.Empty() {
-		return
-	}
-	for _, cell := range v.Missing(area) {
-		v.Source.Prefetch(cell, ahead)
+	for i, own := range v.copies() {
+		if v.InOrder || !area.Overlaps(own.inside) {
+			continue
+		}
+		for _, cell := range v.samplers[i].Missing(area.Intersect(own.inside)) {
+			v.Source.Prefetch(cell, ahead)
+		}
 	}
 }
 
 func (v *aligned) Read(b source.Box) error {
-	for _, gap := range source.Without([]image.Rectangle{b.Rectangle}, v.inside) {
+	for _, gap := range v.gaps(b.Rectangle) {
 		b.Part(gap).Fill(v.outside)
 	}
-	inside := b.Intersect(v.inside)
-	if inside.Empty() {
-		return nil
+	for i, own := range v.copies() {
+		inside := b.Intersect(own.inside)
+		if inside.Empty() {
+			continue
+		}
+		if err := v.reach(own.needs.Under(inside).Max.Y); err != nil {
+			return err
+		}
+		if err := v.samplers[i].Read(b.Part(inside)); err != nil {
+			return err
+		}
 	}
-	if err := v.reach(v.needs.Under(inside).Max.Y); err != nil {
-		return err
-	}
-	return v.Sampler.Read(b.Part(inside))
+	return nil
 }
 
 // reach puts the cells above a row into the spill buffer, if they are shared and the image is a stream.

@@ -3,6 +3,7 @@ package view
 import (
 	"cmp"
 	"fmt"
+	"image"
 	"slices"
 	"sync"
 
@@ -15,8 +16,9 @@ import (
 // Fit says how one of many files is read on their common grid. Processes exchange it as JSON.
 type Fit struct {
 	Placing Placing
-	Level   int  `json:",omitempty"` // that is read instead of level 0
-	Holes   bool `json:",omitempty"` // the file leaves out a part of the grid
+	Level   int             `json:",omitempty"` // that is read instead of level 0
+	Area    image.Rectangle // of the grid, which contains the file
+	Holes   bool            `json:",omitempty"` // the file leaves out a part of the grid
 }
 
 // Fit returns nil if an image has the grid, and notices that do not name the image. It chooses among the given levels.
@@ -25,9 +27,10 @@ func (p Placing) Fit(in source.Info, levels [][2]int, filter, gridName string) (
 	if c.isIdentity() {
 		return nil, nil
 	}
-	fit, notices := &Fit{p, p.level(levels), c.inside != c.all}, c.notices(gridName)
+	fit, notices := &Fit{p, p.level(levels), c.inside.Union(c.copies()[0].inside), c.hasHoles()}, c.notices(gridName)
 	if fit.Level > 0 {
 		in.Width, in.Height = levels[fit.Level][0], levels[fit.Level][1]
+		fit.Area = fit.Area.Inset(-2) // the pixels of a level are rounded, and reach further
 		notices.Add(levelNotices(filter, in)...)
 	}
 	return fit, notices
@@ -36,11 +39,21 @@ func (p Placing) Fit(in source.Info, levels [][2]int, filter, gridName string) (
 // CommonGrid is the grid of many files. Processes exchange it as JSON.
 type CommonGrid struct {
 	Geo    []metadata.Tag
+	Origin *[2]float64 `json:",omitempty"` // nil for a map
 	Chunks chunkrows.Grid
 	Filter string `json:",omitempty"`
 
 	mu    sync.Mutex
 	spill *Spill // of all views, so that its limits hold for all, and cells outlast an opening of a plane
+}
+
+// Common returns the grid for views that are read in some chunks, or in the usual ones if those are zero.
+func (t Grid) Common(chunks chunkrows.Grid, filter string) *CommonGrid {
+	g := &CommonGrid{Geo: t.Image.Meta.Geo, Chunks: chunks, Filter: filter}
+	if t.Image.Transform() == nil && t.isToScale() {
+		g.Origin = &t.Image.Origin
+	}
+	return g
 }
 
 // View returns a plane with a number on the grid. So many views are read side by side.
@@ -59,6 +72,8 @@ func (g *CommonGrid) View(from source.Source, fit *Fit, plane, views int) source
 	h := v.Header
 	placed, lost := h.Meta.Placed(p.Relative(), p.Width, p.Height)
 	h.Meta, h.Notices = placed.WithPlace(g.Geo), slices.Concat(h.Notices, lost)
+	h.Image = h.Placed(p.Relative())
+	h.Meta.Origin = g.Origin
 	h.Nodata, h.Downsample = stored.Nodata, [2]float64{}
 	v.setChunks(cmp.Or(g.Chunks, chunkrows.Grid{Width: usualChunk, Height: usualChunk}))
 	return v

@@ -2,7 +2,9 @@ package view
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"image"
 	"math"
 	"strings"
 
@@ -11,13 +13,6 @@ import (
 	"halorun/internal/raster/source"
 	"halorun/internal/readable"
 )
-
-// Placing says how an image lies on a grid.
-type Placing struct {
-	Width, Height int                // of the grid
-	Grid, Image   metadata.Placement // from the pixels of each to the same coordinates
-	onMap         bool
-}
 
 // tolerance is the part of a pixel by which two grids may differ and still be the same.
 const tolerance = 0.01
@@ -38,6 +33,7 @@ func (t Grid) crs() string {
 
 // PlaceOn returns how the image lies on a grid. Errors and notices do not name the image. holes is an option for their commands.
 func (t Grid) PlaceOn(grid Grid, holes string) (p Placing, notices notice.List, err error) {
+	own, other := t.spans(grid)
 	sameSize := t.Width == grid.Width && t.Height == grid.Height
 	switch {
 	case t.Image.Transform() != nil && grid.Image.Transform() != nil:
@@ -52,9 +48,13 @@ func (t Grid) PlaceOn(grid Grid, holes string) (p Placing, notices notice.List, 
 		notices.Addf("%s has no place on a map, so the two are aligned by their sizes", grid.Name)
 	case grid.hasPlace():
 		notices.Addf("it has no place on a map, so it is aligned with %s by its size", grid.Name)
+	case grid.Rule != EdgeToEdge && goByOrigin(own, other):
+		return placeByOrigin(own, other), nil, nil
+	case !sameCorner(own, other):
+		notices = originNotices(own, other, grid.Name)
 	case !t.sameField(grid):
 		notices.Addf("by their pixel sizes, it shows another area than %s, but the two are aligned edge to edge", grid.Name)
-	case t.Image.PixelSize == nil && !t.AnySize && !t.isLevelOf(grid):
+	case t.Image.PixelSize == nil && grid.Rule != AsMask && !t.isLevelOf(grid):
 		notices.Add(notice.Of("its %d×%d pixels are stretched over the %d×%d of %s", t.Width, t.Height, grid.Width, grid.Height, grid.Name).
 			Advise("if it shows only a part, crop the other one first"))
 	}
@@ -91,6 +91,9 @@ func proportional(a, b [2]int) bool {
 	return math.Abs(float64(a[0]*b[1]-a[1]*b[0])) <= float64(max(a[0], a[1], b[0], b[1]))
 }
 
+// ErrCRS says that a map must be warped onto the grid.
+var ErrCRS = errors.New("another CRS")
+
 // placeOnMap is placeOn for two geotransforms.
 func (t Grid) placeOnMap(grid Grid, holes string) (p Placing, notices notice.List, err error) {
 	switch own, other := t.crs(), grid.crs(); {
@@ -102,9 +105,10 @@ func (t Grid) placeOnMap(grid Grid, holes string) (p Placing, notices notice.Lis
 	case own == other && t.Image.CRS+grid.Image.CRS == "":
 		notices.Addf("its user-defined CRS cannot be compared with that of %s, and is assumed to be the same", grid.Name)
 	case !metadata.SameCRS(t.Image.CRS, grid.Image.CRS):
-		return p, nil, fmt.Errorf("it has another CRS (%s) than %s (%s); reproject it with: %s", own, grid.Name, other, t.warpCommand(grid.crsOption(), holes))
+		return p, nil, fmt.Errorf("it has %w (%s) than %s (%s); add option reader=gdal, or reproject it with: %s",
+			ErrCRS, own, grid.Name, other, t.warpCommand(grid.crsOption(), holes))
 	}
-	p = Placing{Width: grid.Width, Height: grid.Height, Grid: *grid.Image.Transform(), Image: *t.Image.Transform(), onMap: true}
+	p = Placing{Width: grid.Width, Height: grid.Height, Grid: *grid.Image.Transform(), Image: *t.Image.Transform(), stated: true}
 	if _, valid := p.Grid.Inverse(); !valid {
 		return p, nil, fmt.Errorf("the pixels of %s have no area on the map; correct its geotransform with gdal_edit", grid.Name)
 	}
@@ -116,11 +120,28 @@ func (t Grid) placeOnMap(grid Grid, holes string) (p Placing, notices notice.Lis
 	case !valid || !(shortest > 1.0/source.MaxSide && longest < source.MaxSide):
 		return p, nil, fmt.Errorf("its pixels are absurdly small or large beside those of %s; correct its geotransform with gdal_edit", grid.Name)
 	case drift <= tolerance && x[0] != 0 && y[1] != 0:
-		return p, notices, nil
+		return p.wrapped(t, grid), append(notices, t.heightNotices(grid)...), nil
 	case p.Grid[1] != 0 || p.Grid[3] != 0:
 		return p, nil, fmt.Errorf("%s is rotated against it; turn that north-up with: %s", grid.Name, grid.warpCommand("", ""))
 	}
 	return p, nil, fmt.Errorf("it is rotated against %s; turn it north-up with: %s", grid.Name, t.warpCommand("", holes))
+}
+
+// heightNotices says if two maps measure their heights from different surfaces. It does not name the first.
+func (t Grid) heightNotices(grid Grid) (notices notice.List) {
+	if own, other := t.Image.Heights, grid.Image.Heights; own != other && own != 0 && other != 0 {
+		notices.Addf("it has another vertical datum (EPSG:%d) than %s (EPSG:%d), and its heights are not converted", own, grid.Name, other)
+	}
+	return notices
+}
+
+// Window returns the grid of an area, which may reach beyond this one.
+func (t Grid) Window(area image.Rectangle) Grid {
+	shift := metadata.Placement{1, 0, float64(area.Min.X), 0, 1, float64(area.Min.Y)}
+	t.Width, t.Height = area.Dx(), area.Dy()
+	t.Image, t.Full = t.Image.Placed(shift), [2]int{t.Width, t.Height}
+	t.Image.Meta, _ = t.Image.Meta.Placed(shift, t.Width, t.Height) // a shift loses nothing
+	return t
 }
 
 // warpCommand returns a command of gdalwarp for the image. Each option is "", or begins with a space.
@@ -142,41 +163,4 @@ func (t Grid) crsOption() string {
 // ForGDAL returns the name of an image as a word of a command.
 func ForGDAL(name string) string {
 	return readable.Shell(strings.NewReplacer("s3://", "/vsis3/", "az://", "/vsiaz/").Replace(name))
-}
-
-// steps returns how far a step along x and one along y on the grid lead in the image.
-func (p Placing) steps() (x, y [2]float64) {
-	back, _ := p.Image.Inverse()
-	back[2], back[5] = 0, 0
-	x[0], x[1] = back.At(p.Grid[0], p.Grid[3])
-	y[0], y[1] = back.At(p.Grid[1], p.Grid[4])
-	return x, y
-}
-
-// Relative returns how the grid lies on the image.
-func (p Placing) Relative() metadata.Placement {
-	back, _ := p.Image.Inverse()
-	across, down := p.steps()
-	x, y := back.At(p.Grid.At(0, 0))
-	return metadata.Placement{across[0], 0, x, 0, down[1], y}
-}
-
-// level returns which of the sizes of an image gdalwarp reads: the smallest one that is about as fine as the grid.
-func (p Placing) level(sizes [][2]int) (level int) {
-	const margin = 0.1
-	x, y := p.steps()
-	ratio, best := min(math.Abs(x[0]), math.Abs(y[1])), 1.
-	for i := 1; i < len(sizes) && ratio > 1+tolerance; i++ {
-		if by := float64(sizes[0][0]) / float64(sizes[i][0]); by > best && by < ratio+margin {
-			level, best = i, by
-		}
-	}
-	return level
-}
-
-// reduced returns the placing of a level, whose pixels are so many times wider and higher.
-func (p Placing) reduced(by [2]float64) Placing {
-	m := p.Image
-	p.Image = metadata.Placement{m[0] * by[0], m[1] * by[1], m[2], m[3] * by[0], m[4] * by[1], m[5]}
-	return p
 }

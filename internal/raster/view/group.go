@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"image"
 	"slices"
-	"sync"
+	"sort"
 
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/raster/source"
@@ -36,19 +36,16 @@ type group struct {
 	// check returns an error unless a plane can be combined with the first one.
 	check func(first, other *source.Info, plane int) error
 
-	runs      []pageRun
+	// areas is Arrangement.Areas if a piece needs only the pages that touch it, and otherwise nil.
+	areas []image.Rectangle
+
+	runs      []int        // the first page of each run, whose pages are read together because they share their chunks
+	readers   *recent      // a runReader for each run
 	in        *source.Info // of each plane
 	keepsOpen bool
 	depth     int            // most pages of a run
 	pieces    chunkrows.Grid // each consists of whole chunks of the first plane
 	counter   source.Counter
-}
-
-// pageRun is the pages from first on that are read together, because they share their chunks.
-type pageRun struct {
-	first  int
-	mu     sync.Mutex
-	reader *runReader // nil unless it is kept open
 }
 
 // runReader reads a run.
@@ -63,11 +60,11 @@ func (g *group) survey() error {
 	g.request.Bare, g.Cost = true, source.Chunks{}
 	for page, plane := range pages {
 		if page == 0 || a.Layer == nil || a.Layer[plane] != a.Layer[pages[page-1]] {
-			g.runs = append(g.runs, pageRun{first: page})
+			g.runs = append(g.runs, page)
 		}
-		g.depth = max(g.depth, page+1-g.runs[len(g.runs)-1].first)
+		g.depth = max(g.depth, page+1-g.runs[len(g.runs)-1])
 	}
-	if a.Alike {
+	if a.Alike || g.areas != nil {
 		pages = pages[:1]
 	}
 	var cursors, widest int64
@@ -93,8 +90,12 @@ func (g *group) survey() error {
 	cursors *= int64(len(g.stacks[0]) / len(pages))
 	fewFiles := g.Header.File.Listed == "" || len(g.runs) <= mostOpenFiles && cursors <= mostCursorBytes
 	g.keepsOpen = len(g.runs) <= mostOpenPlanes && fewFiles
+	g.readers = newRecent(len(g.runs), g.open)
 	if !g.keepsOpen {
-		cursors = widest
+		cursors, g.readers.keep = widest, 0
+	}
+	if g.areas != nil {
+		g.readers.keep = mostOpenFiles
 	}
 	g.Cost.Work += cursors
 	if a.Layer == nil {
@@ -120,12 +121,12 @@ func cursorMemory(c source.Chunks) source.Need {
 // pagesOf returns the first page of a run, and the one after its last.
 func (g *group) pagesOf(run int) (lo, hi int) {
 	if run+1 < len(g.runs) {
-		return g.runs[run].first, g.runs[run+1].first
+		return g.runs[run], g.runs[run+1]
 	}
-	return g.runs[run].first, len(g.stacks[0])
+	return g.runs[run], len(g.stacks[0])
 }
 
-func (g *group) open(run int) (*runReader, error) {
+func (g *group) open(run int) (source.Source, error) {
 	lo, hi := g.pagesOf(run)
 	if g.planes.Arranged().Layer == nil {
 		s, err := g.openPlane(g.stacks[0][lo])
@@ -161,39 +162,13 @@ func (g *group) openPlane(plane int) (source.Source, error) {
 	return s, nil
 }
 
-// borrow returns the reader of a run, and the function to call after its use.
-func (g *group) borrow(run int) (r *runReader, done func(), err error) {
-	if !g.keepsOpen {
-		if r, err = g.open(run); err != nil {
-			return nil, nil, err
-		}
-		return r, r.Close, nil
-	}
-	own := &g.runs[run]
-	own.mu.Lock()
-	defer own.mu.Unlock()
-	if own.reader == nil {
-		if r, err = g.open(run); err != nil {
-			return nil, nil, err
-		}
-		own.reader = r
-	}
-	return own.reader, func() {}, nil
-}
-
 // Tally counts the pixels of the view.
 func (g *group) Tally() source.Tally { return g.counter.Tally() }
 
 func (g *group) Close() {
 	g.Source.Close()
-	for i := range g.runs {
-		own := &g.runs[i]
-		own.mu.Lock()
-		if own.reader != nil {
-			own.reader.Close()
-		}
-		own.reader = nil
-		own.mu.Unlock()
+	if g.readers != nil {
+		g.readers.close()
 	}
 }
 
@@ -224,9 +199,20 @@ func (g *group) divide(pixels, work int) {
 
 // Prefetch leaves many pages to eachPiece, since they would not fit into a window.
 func (g *group) Prefetch(area image.Rectangle, v *storage.Prefetch) {
-	for run := 0; run < len(g.runs) && g.keepsOpen && (len(g.runs) <= fewPages || g.Cost.FromTop); run++ {
+	few := len(g.runs) <= fewPages || len(g.pagesAt(area)) <= fewPages
+	for run := 0; run < len(g.runs) && (few || g.keepsOpen && g.Cost.FromTop); run++ {
 		g.prefetch(run, area, v)
 	}
+}
+
+// pagesAt returns the pages that an area needs.
+func (g *group) pagesAt(area image.Rectangle) (pages []int) {
+	for page := range g.stacks[0] {
+		if g.touches(page, area) {
+			pages = append(pages, page)
+		}
+	}
+	return pages
 }
 
 // occupied implements Chunks.Occupied for a view that combines the same pixel of all planes.
@@ -248,9 +234,12 @@ func (g *group) occupied() (all []image.Rectangle, known bool) {
 
 // prefetch adds the bytes of an area of a run. Reading reports any errors.
 func (g *group) prefetch(run int, area image.Rectangle, v *storage.Prefetch) {
+	if !g.touches(run, area) {
+		return
+	}
 	add := func(v *storage.Prefetch) {
 		defer source.Recover(new(error))
-		r, done, err := g.borrow(run)
+		r, done, err := g.readers.borrow(run)
 		if err != nil {
 			return
 		}
@@ -259,11 +248,7 @@ func (g *group) prefetch(run int, area image.Rectangle, v *storage.Prefetch) {
 			r.Prefetch(area, v)
 		}
 	}
-	own := &g.runs[run]
-	own.mu.Lock()
-	isOpen := own.reader != nil
-	own.mu.Unlock()
-	if isOpen || g.Cost.FromTop {
+	if g.readers.has(run) || g.Cost.FromTop {
 		add(v)
 		return
 	}
@@ -271,8 +256,13 @@ func (g *group) prefetch(run int, area image.Rectangle, v *storage.Prefetch) {
 	v.Later(max(reopenedPiece, int64(area.Dx()*area.Dy()*g.in.PixelBytes()*(hi-lo)*len(g.stacks))), add)
 }
 
-// pageReader returns a piece of all planes of a page, one after the other. Pages must be read in their order, and
-// each result is valid until the next call.
+// touches reports whether an area needs a page. A group with areas has no layers, so its pages are its runs.
+func (g *group) touches(page int, area image.Rectangle) bool {
+	return g.areas == nil || g.areas[g.stacks[0][page]].Overlaps(area)
+}
+
+// pageReader returns a piece of all planes of a page, one after the other. Pages may be left out, but must be read in
+// their order. Each result is valid until the next call.
 type pageReader func(page int) ([]byte, error)
 
 // eachPiece fills a box piece by piece. buffer is memory for the results of read.
@@ -289,14 +279,14 @@ func (g *group) eachPiece(b source.Box, buffer *[]byte, fill func(piece source.B
 		rows := slices.Collect(slices.Chunk(*buffer, rowBytes))
 		planes := slices.Collect(slices.Chunk(rows, piece.Dy()))
 		return fill(piece, func(page int) ([]byte, error) {
-			if run+1 < len(g.runs) && page == g.runs[run+1].first {
-				run++
+			if run+1 < len(g.runs) && page >= g.runs[run+1] {
+				run = sort.SearchInts(g.runs, page+1) - 1
 				ahead.reach(n*len(g.runs) + run)
 				if err := g.readRun(run, piece.Min, planes); err != nil {
 					return nil, err
 				}
 			}
-			return (*buffer)[(page-g.runs[run].first)*pageBytes:][:pageBytes], nil
+			return (*buffer)[(page-g.runs[run])*pageBytes:][:pageBytes], nil
 		})
 	})
 }
@@ -305,13 +295,14 @@ func (g *group) readRun(run int, at image.Point, planes [][][]byte) error {
 	if err := g.Header.File.Cancelled(); err != nil {
 		return err
 	}
-	r, done, err := g.borrow(run)
+	r, done, err := g.readers.borrow(run)
 	if err != nil {
 		return err
 	}
 	defer done()
-	dst := make([][][]byte, len(r.slots))
-	for i, slot := range r.slots {
+	slots := r.(*runReader).slots
+	dst := make([][][]byte, len(slots))
+	for i, slot := range slots {
 		dst[i] = planes[slot]
 	}
 	err = r.Read(source.BoxAt(at.X, at.Y, g.in.PixelBytes(), dst...))

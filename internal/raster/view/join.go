@@ -36,7 +36,7 @@ func (s Stack) Join(first source.Source, channel metadata.Numbers) (source.Sourc
 	}
 	h.Stack, h.Joined = nil, j
 	h.Full, h.Meta = [2]int{}, metadata.Metadata{}
-	t := &tall{Stack: s, Numbering: s.Numbering()}
+	t := &tall{s, s.Numbering(), newRecent(keptOpen, s.Plane)}
 	var d *source.Decoder
 	if t.Numbering != nil {
 		d = t.decoder(h)
@@ -44,7 +44,7 @@ func (s Stack) Join(first source.Source, channel metadata.Numbers) (source.Sourc
 		d = t.stacked(h, cost)
 	}
 	d.Cost.Packed = s.Forms[0].Reading.Packed
-	return source.OnClose(overSource(d, first), t.close), nil
+	return source.OnClose(overSource(d, first), t.planes.close), nil
 }
 
 // stacked returns the joined planes of a stack without a Strip.

@@ -71,7 +71,11 @@ func TestLaws(t *testing.T) {
 		})
 	}
 	for _, method := range ProjectMethods() {
-		check(method, 2, 2, func(c *cube) source.Source { return layer(must(Project(c, method, "z")), 0, 1) })
+		needs := 2
+		if method == ProjectFirst { // its first layer has all samples
+			needs = 1
+		}
+		check(method, 2, needs, func(c *cube) source.Source { return layer(must(Project(c, method, "z")), 0, 1) })
 	}
 	for _, filter := range []string{FilterNearest, FilterLinear, FilterArea} {
 		for _, size := range []image.Point{{37, 23}, {555, 345}, {24, 15}} {

@@ -3,15 +3,23 @@ package view
 import (
 	"errors"
 	"fmt"
+	"math"
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/raster/source"
 )
 
-// MatchPlanes returns the planes of a partner for each plane of INPUT. Along each axis, the partner has either as many
-// planes as INPUT, or one that serves all. With anyDepth it spans the same depth with any number of planes, and a plane
-// of INPUT gets all that it overlaps.
-func MatchPlanes(input, partner *source.Arrangement, anyDepth bool) ([][]int, error) {
+// Match says how the planes of a partner are matched with those of INPUT.
+type Match struct {
+	Rule
+	// StatesZero says of INPUT and of the partner whether an origin of 0 along z is stated.
+	StatesZero  [2]bool
+	Corrections []string // that Planes has found
+}
+
+// Planes returns the planes of a partner for each plane of INPUT. Along each axis, the partner has either as many
+// planes as INPUT, or one that serves all. Along z, the Rule may allow others; a plane beyond the partner then gets none.
+func (m *Match) Planes(input, partner *source.Arrangement) ([][]int, error) {
 	planes := make([][]int, input.Count)
 	if input.Count == partner.Count && (!input.HasAxes() || !partner.HasAxes()) {
 		for i := range planes {
@@ -27,7 +35,8 @@ func MatchPlanes(input, partner *source.Arrangement, anyDepth bool) ([][]int, er
 	for n, series := range input.Series {
 		other := partner.Series[n%len(partner.Series)]
 		own, size := sizeOf(other.Planes), sizeOf(series.Planes)
-		if own.T > 1 && own.T != size.T || own.C > 1 && own.C != size.C || own.Z > 1 && own.Z != size.Z && (!anyDepth || size.Z == 1) {
+		depths := m.alongZ(series.Z, other.Z)
+		if own.T > 1 && own.T != size.T || own.C > 1 && own.C != size.C || depths == nil {
 			return nil, mismatch
 		}
 		at := make(map[metadata.Place]int, len(other.Places))
@@ -36,12 +45,38 @@ func MatchPlanes(input, partner *source.Arrangement, anyDepth bool) ([][]int, er
 		}
 		for i, place := range series.Places {
 			under := &planes[series.Plane(i)]
-			for z := place.Z * own.Z / size.Z; z*size.Z < (place.Z+1)*own.Z; z++ {
+			lo, hi := depths(place.Z)
+			for z := max(0, lo); z < min(hi, own.Z); z++ {
 				*under = append(*under, at[metadata.Place{Z: z, C: place.C % own.C, T: place.T % own.T}])
 			}
 		}
 	}
 	return planes, nil
+}
+
+// alongZ returns a function that gives the partner's planes from lo to hi-1 for one of INPUT, or nil if the axes do not fit.
+func (m *Match) alongZ(input, partner metadata.Axis) func(z int) (lo, hi int) {
+	grid, own := spanOf(input, input.Unit, m.StatesZero[0]), spanOf(partner, input.Unit, m.StatesZero[1])
+	toScale := m.Rule != EdgeToEdge && own.step > 0 && grid.step > 0
+	start, step := 0.0, float64(own.size)/float64(grid.size)
+	switch {
+	case own.size == 1:
+	case toScale && goByOrigin([]span{own}, []span{grid}):
+		start, step = (grid.begin()-own.begin())/own.step, grid.step/own.step
+		m.Corrections = []string{byOrigins}
+	case own.size == grid.size, m.Rule == AsMask && grid.size > 1:
+	case !toScale || math.Abs(own.length()-grid.length()) >= max(own.step, grid.step):
+		return nil
+	}
+	at := func(z float64) float64 { return min(max(start+float64(step*z), -1), source.MaxSide) }
+	return func(z int) (lo, hi int) {
+		const tie = 1e-7
+		if m.Rule == AsMask {
+			return int(math.Floor(at(float64(z)) + tie)), int(math.Ceil(at(float64(z+1)) - tie))
+		}
+		lo = int(math.Floor(at(float64(z)+0.5) + tie))
+		return lo, lo + 1
+	}
 }
 
 // sizeOf returns the number of planes along each axis.

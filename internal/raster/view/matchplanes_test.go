@@ -20,7 +20,7 @@ func TestMasksOfAnyDepth(t *testing.T) {
 	}
 	const depth = 6
 	for own := 1; own <= 20; own++ {
-		under, err := MatchPlanes(volume(depth), volume(own), true)
+		under, err := (&Match{Rule: AsMask}).Planes(volume(depth), volume(own))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -31,7 +31,7 @@ func TestMasksOfAnyDepth(t *testing.T) {
 		if !slices.EqualFunc(under, want, slices.Equal) {
 			t.Errorf("%d planes: %v, want %v", own, under, want)
 		}
-		if _, err := MatchPlanes(volume(depth), volume(own), false); (err == nil) != (own == 1 || own == depth) {
+		if _, err := new(Match).Planes(volume(depth), volume(own)); (err == nil) != (own == 1 || own == depth) {
 			t.Errorf("a partner of %d planes: %v", own, err)
 		}
 	}

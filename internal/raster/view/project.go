@@ -15,6 +15,7 @@ import (
 const (
 	ProjectMax, ProjectMin, ProjectMean   = "max", "min", "mean"
 	ProjectMedian, ProjectSum, ProjectStd = "median", "sum", "std"
+	ProjectFirst                          = "first"
 )
 
 // SplitProject returns the parts of Request.Project. The axis may be "".
@@ -174,5 +175,5 @@ func (p *projected) reduce(stacks [][]int, o source.Request) (source.Source, err
 
 // ProjectMethods lists the methods of Request.Project.
 func ProjectMethods() []string {
-	return []string{ProjectMax, ProjectMin, ProjectMean, ProjectMedian, ProjectSum, ProjectStd}
+	return []string{ProjectMax, ProjectMin, ProjectMean, ProjectMedian, ProjectSum, ProjectStd, ProjectFirst}
 }

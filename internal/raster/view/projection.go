@@ -3,6 +3,7 @@ package view
 import (
 	"cmp"
 	"fmt"
+	"image"
 	"math"
 
 	"halorun/internal/codec/metadata"
@@ -41,11 +42,12 @@ func newProjection(from source.Planes, stacks [][]int, method string, o source.R
 	p.out = h.Info
 	if widens {
 		err = p.widen(h, len(stacks[0]), o)
-	} else if o.Scale != nil && method != ProjectMax && method != ProjectMin { // it would cut off samples before they are averaged
+	} else if o.Scale != nil && (method == ProjectMean || method == ProjectMedian) { // it would cut off samples before they are averaged
 		pages.Depth, pages.Bands, p.gain = samples.Float, h.Step.Picked, h.Type.White()
 	}
 	if err == nil {
 		p.request = pages
+		p.describe(from.Arranged())
 		err = p.survey()
 	}
 	if err != nil {
@@ -54,6 +56,26 @@ func newProjection(from source.Planes, stacks [][]int, method string, o source.R
 	}
 	p.choosePieces()
 	return p, nil
+}
+
+// describe completes the header, and decides which pixels are left out.
+func (p *projection) describe(a *source.Arrangement) {
+	h := p.Header
+	if p.method == ProjectMean && h.HasLabels() {
+		h.Kind, h.Classes = metadata.Colours, false
+		h.Corrections = append(h.Corrections, "mean of labels")
+	}
+	if p.out.Mask == metadata.MaskIsAlpha {
+		h.Corrections = append(h.Corrections, "masks in projections")
+	}
+	if _, marks := p.out.Nodata.In(p.out.Type); marks && !p.out.Alpha || p.hides() {
+		p.areas = a.Areas
+	}
+}
+
+// hides reports whether transparent pixels are left out. Otherwise alpha is reduced like any band.
+func (p *projection) hides() bool {
+	return p.out.Alpha && (p.out.Mask == metadata.MaskIsAlpha || p.method == ProjectFirst)
 }
 
 // checkPage implements group.check.
@@ -147,9 +169,15 @@ func (p *projection) choosePieces() {
 	case ProjectMedian:
 		pixels = leastGathered / pages / p.in.PixelBytes()
 	}
+	if p.hides() {
+		pixels, work = pixels/8, work+2*8*p.in.Channels
+	}
 	p.divide(pixels, work)
+	if p.areas != nil {
+		p.Cost.Occupied = func() ([]image.Rectangle, bool) { return p.areas, true }
+	}
 	if p.method == ProjectMedian {
-		all := int64(p.pieces.Width) * int64(p.pieces.Height) * int64(p.in.PixelBytes()*len(p.stacks)) * int64(pages)
+		all := int64(p.pieces.Width) * int64(p.pieces.Height) * int64(p.in.Channels*p.workType().Bytes()*len(p.stacks)) * int64(pages)
 		if o.Scratch != nil {
 			all = min(all, max(leastGathered, o.Block))
 		}
@@ -164,7 +192,7 @@ func (p *projection) Read(b source.Box) error {
 	return p.eachPiece(b, &w.pages, func(piece source.Box, read pageReader) error {
 		rowBytes := piece.Dx() * p.out.PixelBytes()
 		w.result = rowbuf.Resized(w.result, len(piece.Planes)*piece.Dy()*rowBytes)
-		if err := reducers[p.in.Type](p, w, read); err != nil {
+		if err := p.reduce(w, p.pagesAt(piece.Rectangle), read); err != nil {
 			return err
 		}
 		for plane, rows := range piece.Planes {
@@ -181,7 +209,51 @@ func (p *projection) Read(b source.Box) error {
 	})
 }
 
-var reducers = [...]func(p *projection, w *workspace, read pageReader) error{
+// workType returns the type in which pages are reduced. Hidden pixels need NaN.
+func (p *projection) workType() dtype.Type {
+	switch t := p.in.Type; {
+	case !p.hides() || p.method == ProjectFirst:
+		return t
+	case t.Bytes() <= 2:
+		return dtype.Float32
+	}
+	return dtype.Float64
+}
+
+// reduce fills w.result from some pages.
+func (p *projection) reduce(w *workspace, pages []int, read pageReader) error {
+	if pages == nil {
+		samples.Repeat(w.result, missingPixel(&p.out))
+		return nil
+	}
+	t := p.workType()
+	return reducers[t](p, w, len(pages), func(i int) ([]byte, error) {
+		page, err := read(pages[i])
+		if t != p.in.Type {
+			page = p.withNaN(w, page, t)
+		}
+		return page, err
+	})
+}
+
+// withNaN converts a page to floating point, with NaN for all samples of its hidden pixels.
+func (p *projection) withNaN(w *workspace, page []byte, t dtype.Type) []byte {
+	count, bands := len(page)/p.in.Type.Bytes(), p.in.Channels
+	w.widened = rowbuf.Resized(w.widened, count*t.Bytes())
+	for first := 0; first < count; first += bands {
+		hidden := p.in.Type.At(page, first+bands-1) == 0
+		for i := first; i < first+bands; i++ {
+			v := p.in.Type.At(page, i)
+			if hidden {
+				v = math.NaN()
+			}
+			t.Set(w.widened, i, v)
+		}
+	}
+	return w.widened
+}
+
+var reducers = [...]func(p *projection, w *workspace, count int, read pageReader) error{
 	dtype.Uint8: reduce[uint8], dtype.Int8: reduce[int8], dtype.Uint16: reduce[uint16], dtype.Int16: reduce[int16],
 	dtype.Uint32: reduce[uint32], dtype.Int32: reduce[int32], dtype.Float32: reduce[float32],
 	dtype.Uint64: reduce[uint64], dtype.Int64: reduce[int64], dtype.Float64: reduce[float64],

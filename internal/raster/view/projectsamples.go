@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"halorun/internal/raster/source"
 	"halorun/internal/rowbuf"
 	"halorun/internal/scratch"
 	"halorun/kernels"
@@ -14,9 +15,9 @@ import (
 
 // workspace holds the buffers of one goroutine for a piece of a projection.
 type workspace struct {
-	pages, result, gathered []byte
-	sums, squares           []float64
-	counts                  []int32
+	pages, result, gathered, widened []byte
+	sums, squares                    []float64
+	counts                           []int32
 }
 
 var workspaces = sync.Pool{New: func() any { return new(workspace) }}
@@ -29,7 +30,8 @@ type number interface {
 type reduction[T number] struct {
 	*projection
 	*workspace
-	count, size int // of the pages, and of the samples of each
+	count, size int        // of the pages, and of the samples of each
+	kind        dtype.Type // of T
 	page        pageReader
 	skips       bool
 	nodata      T
@@ -40,16 +42,22 @@ func (r *reduction[T]) missing(i int, v T) bool {
 	return r.skips && (v == r.nodata || v != v) && !r.isAlpha(i)
 }
 
-func (r *reduction[T]) isAlpha(i int) bool { return r.out.Alpha && (i+1)%r.out.Channels == 0 }
+func (r *reduction[T]) isAlpha(i int) bool {
+	return r.out.Alpha && r.kind == r.in.Type && (i+1)%r.out.Channels == 0
+}
 
 // reduce fills w.result.
-func reduce[T number](p *projection, w *workspace, read pageReader) error {
-	r := &reduction[T]{projection: p, workspace: w, count: len(p.stacks[0]), size: len(w.result) / p.out.Type.Bytes(), page: read}
-	if v, ok := p.in.Nodata.In(p.in.Type); ok {
-		p.in.Type.Set(w.pages, 0, v)
-		r.skips, r.nodata = true, dtype.View[T](w.pages)[0]
+func reduce[T number](p *projection, w *workspace, count int, read pageReader) error {
+	r := &reduction[T]{projection: p, workspace: w, count: count, kind: p.workType(), size: len(w.result) / p.out.Type.Bytes(), page: read}
+	v, marks := p.in.Nodata.In(p.in.Type)
+	if !marks && (r.kind != p.in.Type || p.method == ProjectFirst) {
+		v, marks = math.NaN(), r.kind.IsFloat()
 	}
+	r.skips, r.nodata = marks, dtype.View[T](r.kind.Sample(v))[0]
+	defer r.reportNaN()
 	switch p.method {
+	case ProjectFirst:
+		return r.first()
 	case ProjectMax, ProjectMin:
 		return r.extreme(p.method == ProjectMax)
 	case ProjectMean, ProjectSum:
@@ -58,6 +66,49 @@ func reduce[T number](p *projection, w *workspace, read pageReader) error {
 		return r.deviation()
 	}
 	return r.median()
+}
+
+// reportNaN tells the user if NaN has spread.
+func (r *reduction[T]) reportNaN() {
+	if r.skips || r.kind != r.out.Type || r.request.Nodata != "" || !r.kind.IsFloat() {
+		return
+	}
+	if slices.ContainsFunc(dtype.View[T](r.result), func(v T) bool { return v != v }) {
+		r.counter.Add(source.Tally{Damage: source.SpreadNaN})
+	}
+}
+
+// first takes the first valid sample. It reads only as many pages as that needs.
+func (r *reduction[T]) first() error {
+	result, bands := dtype.View[T](r.result), r.out.Channels
+	for page, lacking := 0, true; page < r.count && lacking; page++ {
+		read, err := r.page(page)
+		if err != nil {
+			return err
+		}
+		samples := dtype.View[T](read)[:len(result)]
+		if page == 0 {
+			copy(result, samples)
+		}
+		lacking = false
+		for end := bands; r.out.Alpha && end <= len(result); end += bands {
+			if result[end-1] == 0 {
+				copy(result[end-bands:end], samples[end-bands:])
+				lacking = lacking || result[end-1] == 0
+			}
+		}
+		if !r.skips {
+			continue
+		}
+		nodata := r.nodata
+		for i, v := range result {
+			if (v == nodata || v != v) && !r.isAlpha(i) {
+				result[i] = samples[i]
+				lacking = lacking || r.missing(i, samples[i])
+			}
+		}
+	}
+	return nil
 }
 
 // eachPage calls do with the samples of all pages, in their order.
@@ -73,7 +124,11 @@ func (r *reduction[T]) eachPage(do func(page int, samples []T)) error {
 }
 
 func (r *reduction[T]) extreme(greatest bool) error {
-	result := dtype.View[T](r.result)
+	result, widened := dtype.View[T](r.result), r.kind != r.in.Type
+	if widened {
+		r.workspace.gathered = rowbuf.Resized(r.workspace.gathered, r.size*r.kind.Bytes())
+		result = dtype.View[T](r.workspace.gathered)
+	}
 	err := r.eachPage(func(page int, samples []T) {
 		best := result[:len(samples)]
 		switch {
@@ -105,6 +160,8 @@ func (r *reduction[T]) extreme(greatest bool) error {
 	for i, v := range result {
 		if v != v {
 			put(i, math.NaN())
+		} else if widened {
+			put(i, float64(v))
 		}
 	}
 	return err
@@ -158,7 +215,7 @@ func (r *reduction[T]) deviation() error {
 // median needs the samples of all pages at once. A piece that is too large for that goes through a scratch file,
 // so that no chunk is decoded twice.
 func (r *reduction[T]) median() (err error) {
-	size := r.in.Type.Bytes()
+	size := r.kind.Bytes()
 	part := min(r.size, max(1, r.projection.gathered/r.count/size))
 	stride := part | 32 // not a power of 2, with which all pages would share a few lines of the cache
 	r.workspace.gathered = rowbuf.Resized(r.workspace.gathered, r.count*stride*size)
@@ -188,7 +245,7 @@ func (r *reduction[T]) median() (err error) {
 				return err
 			}
 		}
-		if kernels.SortsAcross(r.in.Type, r.count) && !(r.skips && r.in.Alpha) {
+		if kernels.SortsAcross(r.kind, r.count) && !(r.skips && r.isAlpha(r.in.Channels-1)) {
 			r.sortMiddles(all, stride, first, n)
 		} else {
 			r.selectMiddles(dtype.View[T](all), stride, first, n)
@@ -218,7 +275,7 @@ func (r *reduction[T]) selectMiddles(samples []T, stride, first, n int) {
 // sortMiddles is selectMiddles for many columns at once. Missing samples are sorted to the end.
 func (r *reduction[T]) sortMiddles(all []byte, stride, first, n int) {
 	const blockBytes = 1024 // of each page, so that all stay in the processor's cache
-	kind, size, put := r.in.Type, r.in.Type.Bytes(), r.putter()
+	kind, size, put := r.kind, r.kind.Bytes(), r.putter()
 	rows, sorted := make([][]byte, r.count), make([][]T, r.count)
 	spare, gaps := make([]byte, blockBytes), make([]int32, blockBytes)
 	kind.Set(spare, 0, math.Inf(1))
@@ -316,7 +373,7 @@ func (r *reduction[T]) putter() func(i int, v float64) {
 	other := r.out.Nodata.Other(kind)
 	return func(i int, v float64) {
 		v *= r.gain
-		if marks && v != v {
+		if (marks || r.kind != r.in.Type) && v != v { // without nodata, hidden pixels become 0
 			v = nodata
 		} else if marks && kind.Nearest(v) == nodata && !r.isAlpha(i) {
 			v = other

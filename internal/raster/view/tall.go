@@ -2,8 +2,6 @@ package view
 
 import (
 	"image"
-	"slices"
-	"sync"
 
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/raster/source"
@@ -22,8 +20,8 @@ type Stack struct {
 // Tall returns the one plane whose rows have the numbers of a Strip. Unused rows are undefined.
 func (s Stack) Tall(n *source.Numbering) source.Source {
 	h := &source.Header{Info: *n.Info, Budget: &s.Budget}
-	t := &tall{Stack: s, Numbering: n}
-	return source.OnClose(t.decoder(h), t.close)
+	t := &tall{s, n, newRecent(keptOpen, s.Plane)}
+	return source.OnClose(t.decoder(h), t.planes.close)
 }
 
 func (t *tall) decoder(h *source.Header) *source.Decoder {
@@ -40,60 +38,11 @@ type tall struct {
 	Stack
 	*source.Numbering // nil if the stack has no Strip
 
-	mu   sync.Mutex
-	open []*openPlane // the latest ones
-}
-
-type openPlane struct {
-	plane, users int
-	reader       func() (source.Source, error)
+	planes *recent
 }
 
 // keptOpen is how many planes stay open, for the lanes and for what is requested ahead of them.
 const keptOpen = 32
-
-// with calls do with the source of a plane.
-func (t *tall) with(plane int, do func(source.Source) error) error {
-	t.mu.Lock()
-	i := slices.IndexFunc(t.open, func(p *openPlane) bool { return p.plane == plane })
-	if i < 0 {
-		t.closeUnused(keptOpen)
-		i = len(t.open)
-		t.open = append(t.open, &openPlane{plane: plane, reader: sync.OnceValues(func() (source.Source, error) { return t.Plane(plane) })})
-	}
-	p := t.open[i]
-	p.users++
-	t.mu.Unlock()
-	r, err := p.reader()
-	if err == nil {
-		err = do(r)
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	p.users--
-	return err
-}
-
-// closeUnused closes the oldest unused planes until keep are left. t.mu must be held.
-func (t *tall) closeUnused(keep int) {
-	excess := len(t.open) - keep
-	t.open = slices.DeleteFunc(t.open, func(p *openPlane) bool {
-		if excess <= 0 || p.users > 0 {
-			return false
-		}
-		if r, err := p.reader(); err == nil {
-			r.Close()
-		}
-		excess--
-		return true
-	})
-}
-
-func (t *tall) close() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.closeUnused(0)
-}
 
 func (t *tall) read(b source.Box) (err error) {
 	for planes, rows := range t.Parts(chunkrows.Span{Lo: b.Min.Y, Hi: b.Max.Y}) {
@@ -116,7 +65,12 @@ func (t *tall) readPlane(plane, top int, b source.Box) error {
 	if area.Empty() {
 		return nil
 	}
-	return t.with(plane, func(s source.Source) error { return s.Read(b.Part(area)) })
+	s, done, err := t.planes.borrow(plane)
+	if err != nil {
+		return err
+	}
+	defer done()
+	return s.Read(b.Part(area))
 }
 
 // readLayer reads some rows of all planes of a layer, as far as a box has their numbers.
@@ -152,10 +106,10 @@ func (t *tall) prefetch(area image.Rectangle, v *storage.Prefetch) {
 	for planes, rows := range t.Parts(chunkrows.Span{Lo: area.Min.Y, Hi: area.Max.Y}) {
 		part := image.Rect(area.Min.X, rows.Lo, area.Max.X, rows.Hi)
 		if t.Depth == 1 {
-			_ = t.with(planes[0], func(s source.Source) error {
+			if s, done, err := t.planes.borrow(planes[0]); err == nil {
 				s.Prefetch(part, v)
-				return nil
-			})
+				done()
+			}
 		} else if layer, err := t.Layer(planes); err == nil {
 			v.AtEnd(layer.Close)
 			layer.Prefetch(part, v)

@@ -43,7 +43,7 @@ func (p *Picture) OpenLabels(ctx context.Context, c Config) (*Labels, error) {
 
 func (l *Labels) align(ctx context.Context) (err error) {
 	if l.Pages > 1 {
-		if l.pages, err = rasterview.MatchPlanes(l.under.arranged, l.arranged, false); err != nil {
+		if l.pages, err = new(rasterview.Match).Planes(l.under.arranged, l.arranged); err != nil {
 			return errors.New(strings.NewReplacer("INPUT", l.under.Name, "a partner needs", "labels need").Replace(err.Error()))
 		}
 	}

@@ -1,0 +1,117 @@
+package raster
+
+import (
+	"cmp"
+	"slices"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
+	"halorun/internal/raster/view"
+)
+
+// match fills in the list, apart from its grid: how each file gives the bands and planes of the first, and in what the
+// files differ.
+func (l *fileList) match(all []fileFacts, names []string, o Options) {
+	first := &all[0]
+	l.Matched = map[int]fileMatch{}
+	if o.Along == "c" && first.stored.Bands == 1 {
+		l.Bands = new(view.ChannelFiles)
+	}
+	for i := range all {
+		f := &all[i]
+		l.Files, l.Inner = append(l.Files, f.root), cmp.Or(l.Inner, f.inner)
+		l.Scaled = l.Scaled || f.geo.HasScales()
+		if b := l.Bands; b != nil {
+			b.Items, b.Nodata = append(b.Items, f.geo.BandItems()), append(b.Nodata, f.nodata())
+			b.Floats = b.Floats || f.nodata() == view.OnlyMask && f.stored.Type.Computes()
+		} else {
+			f.matchBands(first, names[0], o)
+			ownNodata := o.Nodata == "" || o.Nodata == NodataFile
+			l.Differ.Nodata = l.Differ.Nodata || ownNodata && f.describeNodata() != first.describeNodata()
+		}
+		f.matchPlanes(first)
+		if m := f.match; m.Planes != nil || m.Order != nil || m.Warp != nil {
+			l.Matched[i] = m
+		}
+		l.Alike = l.Alike && f.alike && f.key == first.key && f.format == first.format
+		l.Corrections = withCorrections(l.Corrections, f.corrections)
+	}
+	l.compareScales(all, names, o)
+	if l.Bands == nil {
+		l.Layer = layersOfFiles(all)
+	}
+}
+
+// matchBands sorts the bands by their names, if these are the same as in the first file.
+func (f *fileFacts) matchBands(first *fileFacts, firstName string, o Options) {
+	if len(f.names) < 2 || first.names == nil || slices.Equal(f.names, first.names) || o.Along == "c" {
+		return
+	}
+	var order []int
+	for i, name := range first.names {
+		own := slices.Index(f.names, name) + 1
+		if own == 0 || slices.Contains(order, own) || (own == f.stored.Alpha) != (i+1 == first.stored.Alpha) {
+			f.notices.Addf("its bands have other names than those of %s, and are stacked by their numbers", firstName)
+			return
+		}
+		order = append(order, own)
+	}
+	f.match.Order, f.corrections = order, append(slices.Clip(f.corrections), "bands of a stack by their names")
+}
+
+// matchPlanes finds the plane at each place of the first file. If the channels are pages, their order becomes that of planes.
+func (f *fileFacts) matchPlanes(first *fileFacts) {
+	if f.inner == nil || first.inner == nil {
+		return
+	}
+	var channels []int
+	if f.isPaged() {
+		channels, f.match.Order = f.match.Order, nil
+	}
+	own := make(map[metadata.Place]int)
+	for plane, at := range f.inner.Places {
+		own[at] = plane
+	}
+	for _, at := range first.inner.Places {
+		if channels != nil {
+			at.C = (channels[at.C*f.stored.Bands] - 1) / f.stored.Bands
+		}
+		f.match.Planes = append(f.match.Planes, own[at])
+	}
+	if slices.IsSorted(f.match.Planes) {
+		f.match.Planes = nil
+	}
+}
+
+// scales returns the scale and the offset of each band, in the order of the first file.
+func (f *fileFacts) scales() (all [][2]float64) {
+	stored := f.geo.Scales(f.stored.Bands)
+	for i, band := range stored {
+		if f.match.Order != nil {
+			band = stored[f.match.Order[i]-1]
+		}
+		all = append(all, [2]float64{cmp.Or(band.Scale, 1), band.Offset})
+	}
+	return all
+}
+
+// compareScales names the first file whose scales keep it from being compared with the others.
+func (l *fileList) compareScales(all []fileFacts, names []string, o Options) {
+	if !l.Scaled {
+		return
+	}
+	if o.Unscale {
+		if i := slices.IndexFunc(all, func(f fileFacts) bool { return !f.geo.HasScales() }); i >= 0 {
+			l.Notices.Addf("%s has no scale or offset, unlike other files, so option unscale leaves its stored numbers", names[i])
+		}
+		return
+	}
+	first := all[0].scales()
+	i := slices.IndexFunc(all, func(f fileFacts) bool { return !slices.Equal(f.scales(), first) })
+	if i < 0 || l.Bands != nil {
+		return
+	}
+	l.Differ.Scales, l.Corrections = true, append(l.Corrections, "scales of a stack")
+	l.Notices.Add(notice.Of("%s and %s have different scales or offsets, so the result has their stored numbers, and no scale", names[0], names[i]).
+		Use("unscale", "{} applies them"))
+}

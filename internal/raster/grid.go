@@ -1,0 +1,199 @@
+package raster
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"image"
+	"slices"
+
+	"halorun/internal/notice"
+	"halorun/internal/option"
+	"halorun/internal/raster/chunkrows"
+	"halorun/internal/raster/source"
+	"halorun/internal/raster/view"
+	"halorun/internal/worker"
+)
+
+// The values of Options.Grid.
+const (
+	GridUnion, GridIntersection = "union", "intersection"
+	GridOfFile                  = "file" // see Options.GridFile
+)
+
+// GridName is the With.Name of the file whose grid the job has. It is found and identified like a partner, but only its
+// header is read.
+const GridName = "--grid"
+
+// ParseGrid returns Options.Grid for a value of option grid.
+func ParseGrid(s string) (string, error) {
+	switch s {
+	case "":
+		return "", option.Errorf("grid", " must not be empty; use union, intersection or a file")
+	case GridUnion, GridIntersection:
+		return s, nil
+	}
+	return GridOfFile, nil
+}
+
+// GridFile returns that file among With, or nil.
+func (o Options) GridFile() *With { return o.withNamed(GridName) }
+
+// gridOfFile reads the grid of GridFile. f is INPUT.
+func (o Options) gridOfFile(f file) (grid view.Grid, err error) {
+	p := newPartner(*o.GridFile(), o)
+	defer partners{p}.Close()
+	p.job.Axes = ""
+	if err = p.open(f, o, nil); err == nil {
+		grid, err = p.grid()
+	}
+	if err != nil {
+		return grid, p.Blame(err)
+	}
+	grid.Rule = view.ByOrigin
+	return grid, nil
+}
+
+// extent returns the part of a grid without bounds that the job has. Its files cover the given areas.
+func (o Options) extent(grid view.Grid, areas []image.Rectangle) (image.Rectangle, error) {
+	all := image.Rect(0, 0, grid.Width, grid.Height)
+	for _, area := range areas {
+		switch o.Grid {
+		case GridUnion:
+			all = all.Union(area)
+		case GridIntersection:
+			all = all.Intersect(area)
+		}
+	}
+	if all.Empty() {
+		return all, option.Errorf("grid", " intersection: no pixel lies in all files; use union, or leave out some files")
+	}
+	if max(all.Dx(), all.Dy()) > source.MaxSide || int64(all.Dx()*all.Dy()) > o.MaxPixels {
+		return all, fmt.Errorf("option grid: %w", &source.SizeError{Width: all.Dx(), Height: all.Dy(), Most: o.MaxPixels})
+	}
+	return all, nil
+}
+
+// beyondNotices says that files reach beyond the grid of another one, unless the user has chosen the grid.
+func (o Options) beyondNotices(filesReach, gridName string) notice.List {
+	n := notice.Of("%s beyond %s, and only what lies on that grid is used", filesReach, cmp.Or(gridName, "INPUT"))
+	switch {
+	case o.Grid != "":
+		return nil
+	case o.Measures:
+		return notice.List{n}
+	}
+	return notice.List{n.Use("grid=union", "{} includes the rest")}
+}
+
+// needsWarp reports whether a map has another CRS than a grid.
+func needsWarp(own, grid view.Grid) bool {
+	_, _, err := own.PlaceOn(grid, "")
+	return errors.Is(err, view.ErrCRS)
+}
+
+// warpOnto describes a grid to the reader. nodata is as in Request.
+func warpOnto(grid view.Grid, filter, nodata string) worker.Warp {
+	w := worker.Warp{CRS: grid.Image.CRS, Transform: grid.Image.Map.Transform, Width: grid.Width, Height: grid.Height, Filter: filter}
+	if nodata != NodataFile {
+		w.Nodata = nodata
+	}
+	return w
+}
+
+// unbounded returns the grid for warping a whole file.
+func unbounded(grid view.Grid) view.Grid {
+	grid.Width, grid.Height = 0, 0
+	return grid
+}
+
+// jobGrid is the grid of Options.Grid, if INPUT has another one.
+type jobGrid struct {
+	*view.CommonGrid
+	fit     *view.Fit
+	notices notice.List
+}
+
+func (g *jobGrid) view(own source.Source, plane int) source.Source {
+	s := g.View(own, g.fit, plane, 1)
+	h := s.Describe()
+	h.Notices = slices.Concat(h.Notices, g.notices)
+	return s
+}
+
+// chooseGrid applies Options.Grid, after the partners were opened.
+func (s *Stack) chooseGrid() error {
+	o := &s.options
+	if o.Grid == "" {
+		return nil
+	}
+	if len(s.planes.Arranged().Series) > 1 {
+		return option.Errorf("grid", " needs one image, but INPUT has several series; choose one with option series=N")
+	}
+	first, err := s.openOwn(0, false)
+	if err != nil {
+		return err
+	}
+	first.Close()
+	own := view.GridOf(first.Describe(), s.name)
+	grid, area, err := s.gridFor(own)
+	if err != nil {
+		return err
+	}
+	if o.Reader.Warps() && needsWarp(own, grid) {
+		o.Reader = o.Reader.Warped(warpOnto(grid, o.WithFilter, o.Nodata))
+		warped, err := s.file.planes(*o)
+		if err == nil {
+			s.planes = withSeries(warped)
+		}
+		return err
+	}
+	p, notices, err := own.PlaceOn(grid, view.HolesOption(first.Describe().Info))
+	if err != nil {
+		return err
+	}
+	fit, more := p.Within(area).Fit(first.Describe().Info, nil, o.WithFilter, grid.Name)
+	if fit == nil {
+		return nil
+	}
+	s.grid = &jobGrid{grid.Window(area).Common(chunkrows.Grid{}, o.WithFilter), fit, append(notices, more...)}
+	if o.Strip {
+		s.grid.Geo, s.grid.Origin = nil, nil
+	}
+	o.Policy.Holes, o.ByPlane = fit.Holes, true
+	s.planes.Arranged().Layer = nil // nothing else has the planes yet
+	return nil
+}
+
+// gridFor returns the job's grid as an area of another one, given that of INPUT.
+func (s *Stack) gridFor(own view.Grid) (grid view.Grid, area image.Rectangle, err error) {
+	own.Rule = view.ByOrigin
+	if s.options.GridFile() != nil {
+		grid, err = s.options.gridOfFile(s.file)
+		return grid, image.Rect(0, 0, grid.Width, grid.Height), err
+	}
+	var areas []image.Rectangle
+	for _, p := range s.partners {
+		area, err := p.areaOn(own)
+		if err != nil {
+			return own, area, p.Blame(err)
+		}
+		areas = append(areas, area)
+	}
+	area, err = s.options.extent(own, areas)
+	return own, area, err
+}
+
+// areaOn returns the pixels that a partner covers, on a grid without bounds.
+func (p *partner) areaOn(grid view.Grid) (area image.Rectangle, _ error) {
+	warped, err := p.onto(unbounded(grid))
+	if err != nil {
+		return area, err
+	}
+	own, err := warped.grid()
+	if err != nil {
+		return area, err
+	}
+	placing, _, err := own.PlaceOn(grid, "")
+	return placing.Extent(own.Width, own.Height), err
+}

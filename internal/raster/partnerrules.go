@@ -1,0 +1,141 @@
+package raster
+
+import (
+	"slices"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
+	"halorun/internal/raster/source"
+	"halorun/internal/raster/view"
+	"halorun/kernels/dtype"
+)
+
+// possibleAxes returns the values of Options.Axes with which a partner is tried, the best one first. input returns all
+// planes of INPUT, whose file is f.
+func (p *partner) possibleAxes(f file, input func() (source.Planes, error)) (all []string) {
+	if given := p.job.Axes; given != "" {
+		// If both files name the same axes, the user corrects both.
+		own := p.file.namedPlaces(p.options)
+		if own != nil && !slices.Equal(own, f.namedPlaces(p.job)) {
+			renamed := p.options
+			renamed.Axes = given
+			if s, err := p.file.stored(renamed); err == nil && !slices.Equal(own, placesOf(s)) {
+				p.match.Corrections = []string{"axes of partners"}
+			}
+			return []string{""}
+		}
+		all = append(all, given)
+	}
+	if p.job.Measures && p.file.Array() {
+		if from, err := input(); err == nil && from.Arranged().Count > 1 && from.Arranged().Series != nil {
+			s := from.Arranged().Series[0]
+			axes := "yx"
+			if s.Z.Size > 1 {
+				axes = "z" + axes
+			}
+			if s.T.Size > 1 {
+				axes = "t" + axes
+			}
+			all = append(all, axes)
+		}
+	}
+	return append(all, "") // it may have other dimensions, as a single plane does
+}
+
+// namedPlaces returns where the planes of the first series lie, or nil unless the file itself names its axes.
+func (f file) namedPlaces(o Options) metadata.Places {
+	o.Axes, o.Known = "", nil
+	stored, err := f.stored(o)
+	if err != nil || !stored.Arranged().HasAxes() {
+		return nil
+	}
+	switch s := stored.(type) {
+	case *tiffSource:
+		return placesOf(s)
+	case *arraySource:
+		if m, err := s.images[0](); err == nil && m.NamesAxes {
+			return placesOf(s)
+		}
+	}
+	return nil
+}
+
+func placesOf(p source.Planes) metadata.Places {
+	if all := p.Arranged().Series; all != nil {
+		return all[0].Places
+	}
+	return nil
+}
+
+// withRule completes the grid of a plane of INPUT. One image that serves all series has no place among them.
+func (p *partner) withRule(on view.Grid) view.Grid {
+	own, _ := p.level(0) // it is open
+	if on.Image.Series > max(1, len(own.Arranged().Series)) {
+		on.Image.PixelSize = nil
+	}
+	on.Rule = p.match.Rule
+	return on
+}
+
+// planesOf returns the planes of the partner for one of INPUT.
+func (p *partner) planesOf(plane int) []int {
+	if p.planes == nil {
+		return []int{0}
+	}
+	return p.planes[plane]
+}
+
+// coversDepth reports whether each plane of INPUT has one of its own in the partner.
+func (p *partner) coversDepth() bool {
+	return p.planes != nil && !slices.ContainsFunc(p.planes, func(own []int) bool { return own == nil })
+}
+
+// onto returns the partner, or one that the reader warps onto a grid if it has another CRS.
+func (p *partner) onto(grid view.Grid) (*partner, error) {
+	if !p.job.Reader.Warps() || p.planes != nil {
+		return p, nil
+	}
+	own, err := p.grid()
+	if err != nil || !needsWarp(own, grid) {
+		return p, err
+	}
+	w := warpOnto(grid, p.job.WithFilter, p.Nodata)
+	if p.flags || p.job.Measures {
+		w.Filter = ""
+	}
+	warped, reader := newPartner(p.With, p.job), p.job.Reader.Warped(w)
+	reader.Form, warped.options = p.Form, p.options
+	warped.options.Reader, warped.file = reader, file{readerFormat(), p.file.src, p.file.in}
+	return warped, nil
+}
+
+// grid returns that of the first plane.
+func (p *partner) grid() (view.Grid, error) {
+	s, err := p.stored(0, 0)
+	if err != nil {
+		return view.Grid{}, err
+	}
+	defer s.Close()
+	return view.GridOf(s.Describe(), p.Shown), nil
+}
+
+// notices returns all that may surprise about the partner of a plane of INPUT.
+func (p *partner) notices(own, input *source.Header) notice.List {
+	all := slices.Clip(own.Notices)
+	_, given := dtype.Nodata(p.job.Nodata).Value()
+	if given && p.Nodata == "" && own.Tag == metadata.Untagged && !p.job.Measures {
+		all.Add(notice.Of("option nodata applies only to INPUT, so its samples of %s count as valid", p.job.Nodata).
+			Use("with-nodata="+p.Name+"="+p.job.Nodata, "{} makes them missing"))
+	}
+	names, others := own.Names(), input.Names()
+	if input.Narrowed {
+		others = input.AllNames
+	}
+	for i, name := range others {
+		if k := slices.Index(names, name); len(names) > 1 && name != "" && k >= 0 && (i >= len(names) || names[i] != name) {
+			all.Addf("bands are paired by their numbers, but %.40q is its band %d and band %d of INPUT", name, k+1, i+1)
+			break
+		}
+	}
+	return all
+}

@@ -1,0 +1,47 @@
+package raster
+
+import (
+	"sync"
+
+	"halorun/internal/raster/source"
+)
+
+// seriesPlanes opens planes, and describes them by their series. It is safe for concurrent use.
+type seriesPlanes struct {
+	source.Planes
+	seriesOf func(plane int) int
+	origins  sync.Map // by series
+}
+
+func withSeries(planes source.Planes) *seriesPlanes {
+	return &seriesPlanes{Planes: planes, seriesOf: planes.Arranged().SeriesOfPlanes()}
+}
+
+// open returns a plane with its views. All planes of a series get the origin of the first one: a microscope records the
+// position of its stage for each, but an OME-Zarr of their labels has only one.
+func (p *seriesPlanes) open(plane int, o Options) (source.Source, error) {
+	s, err := o.complete(p.Open(plane, o.Request))
+	all, n := p.Arranged().Series, p.seriesOf(plane)
+	if err != nil || all == nil {
+		return s, err
+	}
+	h, series := s.Describe(), &all[n]
+	h.Series = len(all)
+	if len(series.Places) > 1 {
+		h.Z, h.T = series.Z, series.T
+	}
+	if o.Bare || h.Transform() != nil || h.PixelSize == nil {
+		return s, nil
+	}
+	if _, known := p.origins.Load(n); !known && plane != series.Plane(0) {
+		first, err := p.open(series.Plane(0), o)
+		if err != nil {
+			s.Close()
+			return nil, err
+		}
+		first.Close()
+	}
+	origin, _ := p.origins.LoadOrStore(n, h.Origin)
+	h.Origin = origin.([2]float64)
+	return s, nil
+}

@@ -1,0 +1,114 @@
+package view
+
+import (
+	"math"
+	"slices"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/notice"
+)
+
+// byOrigins names a correction.
+const byOrigins = "labels and masks by their origins"
+
+// span is where the pixels or planes of an image lie along one axis.
+type span struct {
+	origin, step float64 // the origin is the centre of the first one
+	size         int
+	stated       bool // otherwise the origin is 0 because the file has none
+}
+
+func (s span) begin() float64  { return s.origin - s.step/2 }
+func (s span) length() float64 { return s.step * float64(s.size) }
+
+// contains reports whether another span lies within s, but for the rounding of its size.
+func (s span) contains(other span) bool {
+	slack := max(s.step, other.step)
+	return other.begin() > s.begin()-slack && other.begin()+other.length() < s.begin()+s.length()+slack
+}
+
+// spanOf returns an axis in a unit. Its step is 0 if that is impossible.
+func spanOf(a metadata.Axis, unit string, statesZero bool) span {
+	step := a.StepIn(unit)
+	if a.Unit == unit {
+		step = a.Step
+	}
+	return span{a.Origin * (step / a.Step), step, max(1, a.Size), statesZero || a.Origin != 0}
+}
+
+// spans returns the axes x and y of two images in one unit, or nil unless both have the size of their pixels.
+func (t Grid) spans(grid Grid) (own, other []span) {
+	of := func(g Grid) []span {
+		s, at := g.Image.PixelSize, g.Image.Origin
+		stated, unit := g.statesOrigin || at != [2]float64{}, grid.Image.PixelSize.Unit
+		return []span{
+			spanOf(metadata.Axis{Size: g.Width, Step: s.X, Origin: at[0], Unit: s.Unit}, unit, stated),
+			spanOf(metadata.Axis{Size: g.Height, Step: s.Y, Origin: at[1], Unit: s.Unit}, unit, stated),
+		}
+	}
+	if !t.isToScale() || !grid.isToScale() || !(of(t)[0].step > 0) {
+		return nil, nil
+	}
+	return of(t), of(grid)
+}
+
+// isToScale reports whether the image has a pixel size that is not meant for printing.
+func (t Grid) isToScale() bool {
+	return t.Image.PixelSize != nil && t.Image.PixelSize.Source != "resolution"
+}
+
+// Differences returns what tells against laying two images of one size edge to edge. It does not name the first.
+func (t Grid) Differences(grid Grid) notice.List {
+	notices := t.heightNotices(grid)
+	own, other := t.spans(grid)
+	if !slices.EqualFunc(own, other, func(a, b span) bool { return math.Abs(a.step/b.step-1) < 1e-3 }) {
+		notices.Addf("it has another pixel size than %s, but is not resampled", grid.Name)
+	}
+	return append(notices, originNotices(own, other, grid.Name)...)
+}
+
+// originNotices says if two images that lie edge to edge begin at different places.
+func originNotices(own, other []span, gridName string) notice.List {
+	if sameCorner(own, other) {
+		return nil
+	}
+	n := notice.Of("it has another origin than %s, but the two are aligned edge to edge", gridName)
+	if goByOrigin(own, other) {
+		n = n.Use("grid=union", "with {} they are aligned by their origins")
+	}
+	return notice.List{n}
+}
+
+// sameCorner reports whether two images begin at the same place, within half a pixel. Many programs give a level the origin
+// of the full image, which is that much off.
+func sameCorner(own, other []span) bool {
+	return slices.EqualFunc(own, other, func(a, b span) bool { return math.Abs(a.begin()-b.begin()) < max(a.step, b.step)/2 })
+}
+
+// goByOrigin reports whether two images state places that differ from lying edge to edge. A missing origin counts as 0 only
+// if one image then is a part of the other, as after a crop.
+func goByOrigin(own, other []span) bool {
+	if own == nil {
+		return false
+	}
+	sameOrigin := slices.EqualFunc(own, other, func(a, b span) bool { return a.origin == b.origin })
+	sameLength := slices.EqualFunc(own, other, func(a, b span) bool { return math.Abs(a.length()-b.length()) < (1-tolerance)*max(a.step, b.step) })
+	sameEdges := slices.EqualFunc(own, other, func(a, b span) bool {
+		return math.Abs(a.begin()-b.begin())+math.Abs(a.length()-b.length()) < tolerance*min(a.step, b.step)
+	})
+	switch {
+	case sameEdges, sameOrigin && sameLength:
+		return false
+	case own[0].stated == other[0].stated:
+		return own[0].stated
+	}
+	return !sameLength && (slices.EqualFunc(own, other, span.contains) || slices.EqualFunc(other, own, span.contains))
+}
+
+// placeByOrigin returns how an image lies on a grid, given the axes x and y of both.
+func placeByOrigin(own, grid []span) Placing {
+	of := func(s []span) metadata.Placement {
+		return metadata.Placement{s[0].step, 0, s[0].begin(), 0, s[1].step, s[1].begin()}
+	}
+	return Placing{Width: grid[0].size, Height: grid[1].size, Grid: of(grid), Image: of(own), Corrections: []string{byOrigins}, stated: true}
+}

@@ -21,8 +21,8 @@ const (
 // AppendText appends a cell of the type Text.
 func AppendText(b []byte, text string) []byte { return appendEscaped(append(b, textMark), text) }
 
-// TextOf returns the text of a cell that is not empty.
-func TextOf(cell []byte) string { return unescaped(string(cell[1:])) }
+// TextOf returns the text of a cell that is not empty. A property may have numbers among its texts.
+func TextOf(cell []byte) string { return unescaped(strings.TrimPrefix(string(cell), string(textMark))) }
 
 var (
 	escaper   = strings.NewReplacer("%", "%25", ",", "%2C", "\n", "%0A")

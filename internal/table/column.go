@@ -75,6 +75,8 @@ func Join(columns, more []Column) ([]Column, error) {
 			return nil, twice(c.Name)
 		case !known:
 			columns = append(columns, c)
+		case c.Group == propertyGroup:
+			columns[i].Type = columns[i].Type.with(c.Type)
 		case c.Type == Null:
 		case columns[i].Type == Null:
 			columns[i] = c
@@ -106,7 +108,13 @@ const (
 	headerMark   = '#'
 	constantMark = '='
 	frameMark    = '@'
+	noticeMark   = '!'
 )
+
+// AppendNotice appends a line for Table.Notices.
+func AppendNotice(b []byte, text string) []byte {
+	return append(appendEscaped(append(b, noticeMark), text), '\n')
+}
 
 // AppendHeader appends the line that describes the following rows.
 func AppendHeader(b []byte, columns []Column) []byte {

@@ -20,8 +20,10 @@ type Table struct {
 	Parts   Parts
 	// Changes is nil if all rows have the Same columns.
 	Changes error
+	Notices []string // each once
 
-	systems []string // each Frame.CRS of rows, or that of the first frame if there are no rows
+	named   map[string]int // the Columns, by their names in lines
+	systems []string       // each Frame.CRS of rows, or that of the first frame if there are no rows
 }
 
 // Scan reads the lines once, and returns their table.
@@ -37,6 +39,9 @@ func Scan(ctx context.Context, parts Parts) (*Table, error) {
 		}
 		if first == nil {
 			first = s.frame
+		}
+		if s.notice != "" && !slices.Contains(t.Notices, s.notice) {
+			t.Notices = append(t.Notices, s.notice)
 		}
 		checked = false
 		return err
@@ -57,6 +62,8 @@ func Scan(ctx context.Context, parts Parts) (*Table, error) {
 	if t.systems == nil && first != nil {
 		t.systems = []string{first.CRS}
 	}
+	t.named = placesOf(t.Columns)
+	nameProperties(t.Columns)
 	return t, nil
 }
 
@@ -85,7 +92,7 @@ type row struct {
 func (t *Table) newRow() *row {
 	n := len(t.Columns)
 	all := make([]Cell, n+1)
-	return &row{named: placesOf(t.Columns), all: all, cells: all[:n], outline: &all[n]}
+	return &row{named: t.named, all: all, cells: all[:n], outline: &all[n]}
 }
 
 // begin prepares for the lines of a section.
@@ -126,6 +133,7 @@ type section struct {
 	constants []Column
 	cells     [][]byte // of the constants
 	frame     *Frame
+	notice    string // the latest
 
 	// The latest header and its columns, which most sections repeat.
 	header []byte
@@ -139,6 +147,8 @@ func (s *section) apply(line []byte) (err error) {
 	switch {
 	case bytes.Equal(line, s.header):
 		s.own = s.parsed
+	case line[0] == noticeMark:
+		s.notice = unescaped(string(line[1:]))
 	case line[0] == frameMark:
 		s.frame, err = parseFrame(string(line[1:]))
 		s.own = nil
@@ -171,7 +181,7 @@ func (s *section) dropConstant(c Column) {
 	}
 }
 
-// read calls header after each header, and row for each row, which it passes without the line break.
+// read calls header after each header or notice, and row for each row, which it passes without the line break.
 func read(ctx context.Context, parts Parts, header func(*section) error, row func(*section, []byte) error) error {
 	lines, s := lineReader{Reader: bufio.NewReaderSize(nil, 256<<10)}, new(section)
 	for part := range parts {
@@ -202,7 +212,7 @@ func read(ctx context.Context, parts Parts, header func(*section) error, row fun
 }
 
 func isRow(line []byte) bool {
-	return len(line) == 0 || line[0] != headerMark && line[0] != constantMark && line[0] != frameMark && !isUntypedHeader(line)
+	return len(line) == 0 || !slices.Contains([]byte{headerMark, constantMark, frameMark, noticeMark}, line[0]) && !isUntypedHeader(line)
 }
 
 // lineReader reads lines of any length.

@@ -1,0 +1,103 @@
+package table
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+	"strings"
+)
+
+// In lines, the name of a property begins with a mark. Only Scan knows all other columns, and gives it its final name.
+const (
+	propertyMark  = "\x00"
+	propertyGroup = 200
+)
+
+// Properties has the cells that the features of a file add to their rows.
+type Properties struct {
+	columns []Column
+	places  map[string]int
+	cells   []byte // for each: its column in two bytes, the cell and a comma
+	ends    []int  // of each row in cells
+}
+
+// Add gives the present row a cell. A column with text and other types has text.
+func (p *Properties) Add(name string, t Type, value string) {
+	if p.places == nil {
+		p.places = map[string]int{}
+	}
+	i, known := p.places[name]
+	if !known {
+		i = len(p.columns)
+		p.places[name], p.columns = i, append(p.columns, Column{propertyMark + name, Null, 0, propertyGroup})
+	}
+	p.columns[i].Type = p.columns[i].Type.with(t)
+	p.cells = binary.LittleEndian.AppendUint16(p.cells, uint16(i))
+	if t == Text {
+		p.cells = append(p.cells, textMark)
+	}
+	p.cells = append(appendEscaped(p.cells, value), ',')
+}
+
+// with returns the type of a property that has values of two types.
+func (t Type) with(other Type) Type {
+	switch {
+	case t == other || other == Null:
+		return t
+	case t == Null:
+		return other
+	case t.isNumber() && other.isNumber():
+		return Float64
+	}
+	return Text
+}
+
+// EndRow begins the next row.
+func (p *Properties) EndRow() { p.ends = append(p.ends, len(p.cells)) }
+
+// Memory returns about how many bytes the rows take.
+func (p *Properties) Memory() int64 { return int64(cap(p.cells) + 8*cap(p.ends)) }
+
+// Columns returns them in the order of their first cells. p may be nil.
+func (p *Properties) Columns() []Column {
+	if p == nil {
+		return nil
+	}
+	return p.columns
+}
+
+// AppendRow appends the cells of a row, from 0, each with a comma before it. p may be nil.
+func (p *Properties) AppendRow(b []byte, row int) []byte {
+	if p == nil || row >= len(p.ends) {
+		return b
+	}
+	cells, rest := make([][]byte, len(p.columns)), p.cells[:p.ends[row]]
+	if row > 0 {
+		rest = rest[p.ends[row-1]:]
+	}
+	for len(rest) > 0 {
+		i := binary.LittleEndian.Uint16(rest)
+		cells[i], rest, _ = bytes.Cut(rest[2:], []byte(","))
+	}
+	for _, cell := range cells {
+		b = append(append(b, ','), cell...)
+	}
+	return b
+}
+
+// nameProperties gives a prefix to those that are named like an earlier column. Databases ignore the case of names.
+func nameProperties(columns []Column) {
+	for i, c := range columns {
+		if c.Group != propertyGroup {
+			continue
+		}
+		name := strings.TrimPrefix(c.Name, propertyMark)
+		taken := func(other Column) bool {
+			return strings.EqualFold(other.Name, name) || other != c && other.Name == propertyMark+name
+		}
+		for name == "" || slices.ContainsFunc(columns, taken) {
+			name = "feature_" + name
+		}
+		columns[i].Name = name
+	}
+}

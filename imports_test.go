@@ -14,7 +14,7 @@ var rooms = []string{
 	"cmd", "cmd/internal/server", "bench",
 	"launcher/job", "launcher/member", "launcher/observe", "launcher",
 	"ranks/find", "ranks/folder", "ranks", "ranks/sink", "ranks/checkpoint", "ranks/group", "ranks/meter", "ranks/plan",
-	"internal/recipe", "internal/raster", "internal/raster/mosaic", "internal/raster/python", "internal/raster/view",
+	"internal/recipe", "internal/raster", "internal/raster/mosaic", "internal/raster/python", "internal/raster/polygons", "internal/raster/view",
 	"internal/raster/source", "internal/raster/chunkrows", "internal/raster/resample", "internal/worker", "internal/storage",
 	"kernels", "internal/codec", "kernels/dtype", "kernels/simd",
 	"comm", "hostfiles",

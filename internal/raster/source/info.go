@@ -9,6 +9,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/codec/zarr"
 	"halorun/internal/notice"
+	"halorun/internal/table"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
 )
@@ -43,6 +44,8 @@ type Info struct {
 	With kernels.Partners `json:",omitempty"`
 	// WithBands has what the bands of each partner mean, by its name. Like Image, it may differ between pictures of one shape.
 	WithBands map[string][]metadata.Meaning `json:",omitempty"`
+	// Properties is nil unless the last partner has polygons. Only a process that has opened it knows them.
+	Properties *table.Properties `json:"-"`
 
 	// Stack is nil unless the picture is the first plane of a stack.
 	Stack *StackInfo `json:",omitempty"`

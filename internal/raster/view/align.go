@@ -25,6 +25,8 @@ type Grid struct {
 	Full          [2]int         // the size of level 0
 	shrunk        bool           // the pixels stand for a larger picture, which the job resizes
 	AnySize       bool           // as for a mask, any size is usual
+
+	OnFull metadata.Placement // how the pixels lie on those of level 0
 }
 
 // GridOf returns the grid of the pixels of a plane, which has a name for messages.
@@ -32,6 +34,7 @@ func GridOf(h *source.Header, name string) Grid {
 	width, height := h.FullSize()
 	t := Grid{Name: name, Width: h.Width, Height: h.Height, Image: h.Placed(h.Shrinkage()), Full: [2]int{width, height}, shrunk: width > h.Width}
 	t.Image.Meta = metadata.Metadata{} // a long list of files keeps all its grids
+	t.OnFull = h.Shrinkage().On(cmp.Or(h.OnFull, metadata.Identity))
 	if len(h.Levels) > 0 {
 		t.Full = h.Levels[0]
 	}

@@ -1,0 +1,91 @@
+package polygons
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"halorun/internal/notice"
+	"halorun/internal/readable"
+)
+
+// ErrApart is an error of Census.
+var ErrApart = errors.New("no polygon touches the image")
+
+// What the census finds out about a feature.
+const (
+	hasPolygon = 1 << iota
+	keepsPixels
+	losesPixels
+)
+
+// Census counts the features that overlap, or that hold no pixel in any of the drawings.
+func (s *Set) Census(ctx context.Context, drawings ...*Drawing) (notices notice.List, _ error) {
+	if len(s.polygons) == 0 {
+		return nil, errors.New("the file has no polygons; points and lines need a buffer around them")
+	}
+	facts, inside := make([]byte, s.features+2), 0
+	for _, p := range s.polygons {
+		facts[p.label] = hasPolygon
+	}
+	for _, d := range drawings {
+		inside += d.inside
+		taken := make([][stripRows]uint64, d.bounds.Dx()/64+1)
+		for spans := range d.Spans(d.bounds) {
+			if ctx.Err() != nil {
+				return nil, context.Cause(ctx)
+			}
+			inside += len(spans)
+			clear(taken)
+			note(facts, spans, taken)
+		}
+	}
+	if inside == 0 {
+		return nil, ErrApart
+	}
+	var count [8]int
+	for _, f := range facts[1 : s.features+1] {
+		count[f]++
+	}
+	tell := func(n int, what string) {
+		if n > 0 {
+			notices.Addf(what, readable.Count(n, "feature"))
+		}
+	}
+	hidden := count[hasPolygon|losesPixels]
+	tell(hidden+count[hasPolygon|losesPixels|keepsPixels], "later features overlap %s, and get the shared pixels")
+	tell(hidden, "the overlaps leave no pixel for %s")
+	tell(count[hasPolygon], "no pixel of the image has its centre in %s")
+	tell(count[0], "%s ignored: points, lines and empty geometries hold no pixel")
+	return notices, nil
+}
+
+// note finds out which features keep or lose pixels of a strip. taken has a bit for each pixel.
+func note(facts []byte, spans []Span, taken [][stripRows]uint64) {
+	end := len(spans)
+	for i, s := range slices.Backward(spans) {
+		for x, bits := range s.words {
+			later := taken[x][s.Y%stripRows]
+			if bits&later != 0 {
+				facts[s.label] |= losesPixels
+			}
+			if bits&^later != 0 {
+				facts[s.label] |= keepsPixels
+			}
+		}
+		if i == 0 || spans[i-1].label != s.label { // only now, since the parts of one feature may overlap
+			for _, s := range spans[i:end] {
+				for x, bits := range s.words {
+					taken[x][s.Y%stripRows] |= bits
+				}
+			}
+			end = i
+		}
+	}
+}
+
+// words yields the bits of the span in each word of 64 columns.
+func (s Span) words(yield func(int, uint64) bool) {
+	for x := s.Lo / 64; x*64 < s.Hi && yield(x, 1<<(s.Hi-x*64)-1<<max(0, s.Lo-x*64)); x++ {
+	}
+}

@@ -1,0 +1,224 @@
+package polygons
+
+import (
+	"cmp"
+	"encoding/binary"
+	"fmt"
+	"image"
+	"iter"
+	"math"
+	"slices"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/samples"
+	"halorun/internal/raster/source"
+	"halorun/internal/raster/view"
+	"halorun/kernels/dtype"
+)
+
+// stripRows is the height of the strips by which edges are found. So a box costs only the edges near it.
+const stripRows = 32
+
+// Drawing has polygons in the pixels of a grid. It is safe for concurrent use.
+type Drawing struct {
+	set    *Set
+	bounds image.Rectangle
+	strips [][]path // in the order of the file
+	paths  int
+	inside int // corners within the bounds
+}
+
+// path has consecutive edges of a ring.
+type path struct {
+	corners []Point
+	*extent // the paths of a polygon share it
+}
+
+type extent struct {
+	label       uint32
+	left, right float64
+}
+
+// Span has the columns from Lo to Hi-1 of a row.
+type Span struct {
+	Y, Lo, Hi int
+	label     uint32
+}
+
+// Draw puts the polygons of the wanted planes on a grid. If that is a map, they must have its CRS.
+func (s *Set) Draw(on view.Grid, wanted func(Plane) bool) (*Drawing, error) {
+	toPixels, ok := cmp.Or(on.Image.Transform(), new(cmp.Or(on.OnFull, metadata.Identity))).Inverse()
+	if !ok {
+		return nil, fmt.Errorf("the pixels of %s have no area on the map; correct its geotransform with gdal_edit", on.Name)
+	}
+	shifts := []float64{0}
+	if unit := on.Image.Ground.Degrees; unit > 0 { // longitudes wrap
+		shifts = append(shifts, 360/unit, -360/unit)
+	}
+	d := &Drawing{set: s, bounds: image.Rect(0, 0, on.Width, on.Height), strips: make([][]path, on.Height/stripRows+1)}
+	for _, p := range s.polygons {
+		for _, shift := range shifts {
+			if wanted(p.plane) {
+				d.add(p, toPixels, shift)
+			}
+		}
+	}
+	if d.paths > mostPaths {
+		return nil, fmt.Errorf("the polygons have too many long edges for the %d rows of %s; "+advice, on.Height, on.Name)
+	}
+	return d, nil
+}
+
+const mostPaths = mostBytes / 64
+
+// add adds a polygon, unless it lies beside the grid.
+func (d *Drawing) add(p polygon, toPixels metadata.Placement, shift float64) {
+	const far = 1e18 // nearer coordinates fit into an int
+	low, high := Point{far, far}, Point{-far, -far}
+	for _, ring := range p.rings {
+		for _, c := range ring {
+			x, y := toPixels.At(c[0]+shift, c[1])
+			low, high = Point{min(low[0], x), min(low[1], y)}, Point{max(high[0], x), max(high[1], y)}
+		}
+	}
+	touches := func(low, high Point) bool {
+		return min(high[0], high[1]) > 0 && low[0] < float64(d.bounds.Dx()) && low[1] < float64(d.bounds.Dy())
+	}
+	if !touches(low, high) || max(high[0]-low[0], high[1]-low[1]) > far {
+		return
+	}
+	own := &extent{p.label, low[0], high[0]}
+	for _, ring := range p.rings {
+		corners, area := slices.Concat(ring, ring[:1]), 0.
+		for i, c := range corners {
+			before := ring[max(0, i-1)]
+			area += float64((c[0] - before[0]) * (c[1] - ring[0][1] + before[1] - ring[0][1]))
+			corners[i][0], corners[i][1] = toPixels.At(c[0]+shift, c[1])
+			if touches(corners[i], corners[i]) {
+				d.inside++
+			}
+		}
+		if area < 0 { // GDAL turns all rings clockwise, which decides about level edges
+			slices.Reverse(corners)
+		}
+		d.index(path{corners, own})
+	}
+}
+
+// index adds each edge of a ring to the strips that it crosses.
+func (d *Drawing) index(ring path) {
+	c := ring.corners
+	for i := 1; i < len(c) && d.paths <= mostPaths; i++ {
+		a, b := within(c[i-1][1], -stripRows, d.bounds.Dy()+stripRows), within(c[i][1], -stripRows, d.bounds.Dy()+stripRows)
+		for n := max(0, min(a, b)/stripRows); n <= max(a, b)/stripRows && n < len(d.strips); n++ {
+			if strip := d.strips[n]; strip != nil {
+				if last := &strip[len(strip)-1]; &last.corners[len(last.corners)-1] == &c[i-1] {
+					last.corners = last.corners[:len(last.corners)+1]
+					continue
+				}
+			}
+			d.strips[n] = append(d.strips[n], path{c[i-1 : i+1], ring.extent})
+			d.paths++
+		}
+	}
+}
+
+// within rounds down to a number from lo to hi.
+func within(v float64, lo, hi int) int { return min(max(int(math.Floor(v)), lo), hi) }
+
+// Spans yields those of an area, strip by strip, and in the order of the features. The caller must not keep them.
+func (d *Drawing) Spans(area image.Rectangle) iter.Seq[[]Span] {
+	return func(yield func([]Span) bool) {
+		var s scan
+		for n := area.Min.Y / stripRows; n*stripRows < area.Max.Y; n++ {
+			s.Rectangle, s.spans = area.Intersect(image.Rect(0, n*stripRows, area.Max.X, (n+1)*stripRows)), s.spans[:0]
+			for i, p := range d.strips[n] {
+				if p.right < float64(area.Min.X) || p.left > float64(area.Max.X) {
+					continue
+				}
+				s.cross(p)
+				if i+1 == len(d.strips[n]) || d.strips[n][i+1].extent != p.extent {
+					s.fill(p.label)
+				}
+			}
+			if !yield(s.spans) {
+				return
+			}
+		}
+	}
+}
+
+// scan finds the spans in a part of a strip.
+type scan struct {
+	image.Rectangle
+	crossings [stripRows][]int // of the present polygon, for each row
+	spans     []Span
+}
+
+func (s *scan) column(x float64) int { return within(x+0.5, s.Min.X, s.Max.X) }
+
+func (s *scan) add(span Span) {
+	if span.Lo < span.Hi {
+		s.spans = append(s.spans, span)
+	}
+}
+
+// cross notes where edges cross the centres of rows.
+func (s *scan) cross(p path) {
+	for i, b := range p.corners[1:] {
+		a := p.corners[i]
+		if a[1] > b[1] {
+			a, b = b, a
+		}
+		for y := within(math.Ceil(a[1]-0.5), s.Min.Y, s.Max.Y); y < s.Max.Y; y++ {
+			centre, row := float64(y)+0.5, &s.crossings[y-s.Min.Y]
+			if centre >= b[1] {
+				if centre == a[1] { // a level edge holds its centres if it runs to the left
+					s.add(Span{y, s.column(b[0]), s.column(a[0]), p.label})
+				}
+				break
+			}
+			*row = append(*row, s.column((centre-a[1])*(b[0]-a[0])/(b[1]-a[1])+a[0]))
+		}
+	}
+}
+
+// fill turns the crossings of a polygon into spans, by the even-odd rule.
+func (s *scan) fill(label uint32) {
+	for y, row := range s.crossings[:s.Dy()] {
+		if len(row) > 2 {
+			slices.Sort(row)
+		}
+		for i := 1; i < len(row); i += 2 {
+			s.add(Span{s.Min.Y + y, min(row[i-1], row[i]), max(row[i-1], row[i]), label})
+		}
+		s.crossings[y] = row[:0]
+	}
+}
+
+// Source returns the numbers of the features as one band of uint32.
+func (d *Drawing) Source(o source.Request) (source.Source, error) {
+	h := source.NewHeader(d.bounds.Dx(), d.bounds.Dy(), samples.Layout{Type: dtype.Uint32, Bits: 32, Bands: 1, Colours: 1})
+	h.Kind, h.Properties = metadata.Labels, d.set.Properties
+	h.Deliver = func(*samples.Step) (source.Source, error) {
+		s := h.Decoder(source.Chunks{}, d.read)
+		s.Cost.Memory = source.Need{Full: d.set.Memory(), Least: d.set.Memory()}
+		return s.Converted(), nil
+	}
+	return h.Open(o)
+}
+
+func (d *Drawing) read(b source.Box) error {
+	rows := b.Rows()
+	for _, row := range rows {
+		clear(row)
+	}
+	for spans := range d.Spans(b.Rectangle) {
+		for _, s := range spans {
+			for part := rows[s.Y-b.Min.Y][4*(s.Lo-b.Min.X) : 4*(s.Hi-b.Min.X)]; len(part) >= 4; part = part[4:] {
+				binary.LittleEndian.PutUint32(part, s.label)
+			}
+		}
+	}
+	return nil
+}

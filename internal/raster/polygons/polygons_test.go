@@ -1,0 +1,182 @@
+package polygons
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"reflect"
+	"strings"
+	"testing"
+	"testing/iotest"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/codec/samples"
+	"halorun/internal/raster/source"
+	"halorun/internal/raster/source/sourcetest"
+	"halorun/internal/raster/view"
+	"halorun/internal/table"
+	"halorun/internal/testsample"
+)
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+func parse(text string) (*Set, error) { return Parse(strings.NewReader(text), int64(len(text))) }
+
+var (
+	plain = view.Grid{Width: 150, Height: 100}
+	onMap = view.Grid{Width: 150, Height: 100, Image: metadata.Image{Map: &metadata.Georeferencing{Transform: []float64{0, 1, 0, 100, 0, -1}}}}
+)
+
+func drawn(s *Set, on view.Grid) *Drawing { return must(s.Draw(on, func(Plane) bool { return true })) }
+
+func sourceOf(d *Drawing) source.Source { return must(d.Source(source.Request{Depth: samples.Keep})) }
+
+func pixelsOf(d *Drawing) []byte {
+	all := make([]byte, 4*d.bounds.Dx()*d.bounds.Dy())
+	return must(all, sourceOf(d).Read(source.BoxIn(all, d.bounds, 4)))
+}
+
+// stars returns features with several parts and holes. Half of them have their corners on the centres of pixels.
+func stars(r *rand.Rand) string {
+	var features []string
+	for n := 1; n <= 40; n++ {
+		parts := make([][][]Point, 1+r.IntN(2))
+		for i := range parts {
+			x, y, turn := 190*r.Float64()-20, 140*r.Float64()-20, float64(2*r.IntN(2)-1)*math.Pi/4
+			for _, radius := range []float64{14, 4}[:1+r.IntN(2)] {
+				ring := make([]Point, 8)
+				for k := range ring {
+					far, angle := radius*(1+r.Float64()), turn*float64(k)
+					ring[k] = Point{x + far*math.Cos(angle), y + far*math.Sin(angle)}
+					if n%2 == 0 {
+						ring[k] = Point{math.Floor(ring[k][0]) + 0.5, math.Floor(ring[k][1]) + 0.5}
+					}
+				}
+				parts[i] = append(parts[i], append(ring, ring[0]))
+			}
+		}
+		const feature = `{"type":"Feature","properties":{"n":%d},"geometry":{"type":"MultiPolygon","coordinates":%s}}`
+		features = append(features, fmt.Sprintf(feature, n, must(json.Marshal(parts))))
+	}
+	return `{"type":"FeatureCollection","features":[` + strings.Join(features, ",") + "]}"
+}
+
+func TestEqualsGDAL(t *testing.T) {
+	testsample.Need(t, "gdal_rasterize")
+	r := rand.New(rand.NewPCG(testsample.Seed(t), 0))
+	for range 6 {
+		text := stars(r)
+		c := exec.Command("gdal_rasterize", strings.Fields("-a n -ot UInt32 -of ENVI -te 0 0 150 100 -ts 150 100 in.json out")...)
+		c.Dir = t.TempDir()
+		must(0, os.WriteFile(c.Dir+"/in.json", []byte(text), 0o600))
+		must(c.Output())
+		got := pixelsOf(drawn(must(parse(text)), onMap))
+		for i, want := range must(os.ReadFile(c.Dir + "/out")) {
+			if got[i] != want {
+				t.Fatalf("x=%d, y=%d has %d instead of %d", i/4%150, i/4/150, got[i], want)
+			}
+		}
+	}
+}
+
+func TestLaws(t *testing.T) {
+	d := drawn(must(parse(stars(rand.New(rand.NewPCG(testsample.Seed(t), 0))))), plain)
+	sourcetest.Laws(t, 1, func() source.Source { return sourceOf(d) })
+}
+
+func box(left, top, right, bottom float64) string {
+	return fmt.Sprintf(`{"type":"Polygon","coordinates":[[[%v,%v],[%v,%[2]v],[%[3]v,%v],[%[1]v,%[4]v]]]}`, left, top, right, bottom)
+}
+
+var spellings = []string{
+	box(1, 2, 5, 7),
+	"\ufeff\r\n[ {\"geometry\" : " + box(1, 2, 5, 7) + `, "properties": null, "nucleusGeometry":` + box(0, 0, 9, 9) + "} ]\n",
+	"\x1e" + box(1, 2, 5, 7) + "\n\x1e" + `{"geometry":null,"properties":{"a":NaN,"b":{"c":["\""]}}}`,
+	`{"features":[{"geometry":{"coordinates":[[],[[[1,2,0],[5e0,2,0],[5,7,0],[1,7,0]]]],"type":"MultiPolygon"}}],"crs":null}`,
+	`{"geometries":[{"coordinates":[[[0,0],[9,9],[9,0]]],"type":"MultiLineString"},` + box(1, 2, 5, 7) + "]}",
+}
+
+func TestSpellings(t *testing.T) {
+	for _, text := range spellings {
+		if got := pixelsOf(drawn(must(parse(text)), plain)); bytes.Count(got, []byte{1}) != 20 {
+			t.Errorf("%s has other pixels", text)
+		}
+	}
+}
+
+func TestBadFiles(t *testing.T) {
+	bad := []string{
+		`{"type":"Topology"}`, `{"type":"Polygon","coordinates":[[1,2]]}`, `{"coordinates":[1]}`, `{"coordinates":[1,[1,2]]}`,
+		`{"coordinates":[NaN,1]}`, `{"coordinates":[1 2]}`, `{"coordinates":["1",2]}`, `{"crs":{}}`, `{"plane":{"z":-1}}`, `{} x`,
+		`{"properties":{"a":01}}`, `{"a":` + strings.Repeat("[", 1e6), `{"a":"` + strings.Repeat("a", longestToken) + `"}`, "\xff\xfe{\x00",
+	}
+	for n := 1; n < len(spellings[3]); n++ {
+		bad = append(bad, spellings[3][:n])
+	}
+	for _, text := range bad {
+		if _, err := parse(text); err == nil || len(err.Error()) > 200 {
+			t.Errorf("%.80s: %v", text, err)
+		}
+	}
+	if _, err := Parse(nil, mostFileBytes+1); err == nil {
+		t.Error("a file may have any size")
+	}
+}
+
+func TestCensus(t *testing.T) {
+	for text, want := range map[string]int{
+		box(0, 0, 64, 9) + box(64, 0, 130, 9):                              0,
+		`{"geometries":[` + box(0, 0, 9, 9) + "," + box(1, 1, 5, 5) + "]}": 0,
+		box(0, 0, 65, 9) + box(64, 0, 130, 9):                              1,
+		box(1, 1, 5, 5) + box(-9, -9, 999, 999):                            2,
+		box(1, 1, 1.2, 1.2) + `{"geometry":null}`:                          2,
+		box(150, 0, 160, 9):                                                -1,
+	} {
+		s := must(parse(text))
+		if notices, err := s.Census(t.Context(), drawn(s, plain)); len(notices) != max(0, want) || (err == ErrApart) != (want < 0) {
+			t.Errorf("%s: %v, %v", text, notices, err)
+		}
+	}
+}
+
+func FuzzParse(f *testing.F) {
+	for _, text := range spellings {
+		f.Add(text)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		s, err := parse(text)
+		if slowly, _ := Parse(iotest.OneByteReader(strings.NewReader(text)), 1); !reflect.DeepEqual(s, slowly) {
+			t.Fatal("the result depends on the size of reads")
+		}
+		if err != nil {
+			return
+		}
+		d := drawn(s, plain)
+		pixelsOf(d)
+		_, _ = s.Census(t.Context(), d)
+		lines := table.AppendHeader(nil, append([]table.Column{table.Page}, s.Properties.Columns()...))
+		for row := range s.features {
+			lines = append(s.Properties.AppendRow(append(lines, '1'), row), '\n')
+		}
+		if _, err := table.CSV(lines); err != nil {
+			t.Errorf("%q: %v", lines, err)
+		}
+	})
+}
+
+func BenchmarkParseAndDraw(b *testing.B) {
+	text := strings.Repeat(stars(rand.New(rand.NewPCG(1, 0))), 100)
+	b.SetBytes(int64(len(text)))
+	for b.Loop() {
+		pixelsOf(drawn(must(parse(text)), plain))
+	}
+}

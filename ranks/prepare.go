@@ -154,6 +154,9 @@ func (r *Rank) prepareInput(ctx context.Context) (o inputOffer, err error) {
 			return o, err
 		}
 	}
+	if r.image == nil {
+		r.parsePolygons()
+	}
 	if o.Tried, err = r.prepareCode(ctx); err != nil {
 		return o, err
 	}

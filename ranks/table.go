@@ -31,6 +31,10 @@ func (r *Rank) writeTable(ctx context.Context, stage int) (err error) {
 			return err
 		}
 	}
+	if r.world.IsHead() { // the description that ranks exchange lacks them
+		p = new(*p)
+		p.Input.Properties = r.source.Info().Properties
+	}
 	lines, err := r.lines(ctx, p, stage)
 	if err != nil {
 		lines.Close()

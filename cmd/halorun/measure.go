@@ -32,6 +32,7 @@ func measureCommand() *cli.Command {
 			"IMAGE is any INPUT of 'halorun run', and is read with all its channels and in its own type. LABELS has one band of whole numbers, and is aligned " +
 			"with IMAGE by its place on the map or by its size. If both have planes along z, an object spans all planes of its volume; '--page all' measures " +
 			"each plane by itself. For many images, LABELS is one file, a folder with the same names, or a pattern such as 'masks/{stem}.tif'.\n\n" +
+			"LABELS may also be GeoJSON with polygons. Its features count from 1, and their properties become columns.\n\n" +
 			"Hosts, progress and 'halorun resume' work as with 'halorun run'.",
 		Flags:  measureFlags(),
 		Action: runJob,

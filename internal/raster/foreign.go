@@ -1,7 +1,6 @@
 package raster
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"path"
@@ -10,7 +9,6 @@ import (
 
 	"halorun/internal/codec/tiff"
 	"halorun/internal/raster/source"
-	"halorun/internal/raster/view"
 )
 
 const (
@@ -107,17 +105,6 @@ func foreignByName(name string, begin []byte) error {
 		return &FormatError{Kind: "SQLite", what: "SQLite; " + viaGDAL + byGDAL}
 	}
 	return nil
-}
-
-// unlessPolygons replaces a *FormatError if the file has the name of polygons. Their first bytes may be those of any JSON,
-// XML or database.
-func unlessPolygons(name string, err error) error {
-	polygons := []string{".fgb", ".geojson", ".gml", ".gpkg", ".kml", ".shp"}
-	if !errors.As(err, new(*FormatError)) || !slices.Contains(polygons, strings.ToLower(path.Ext(name))) {
-		return err
-	}
-	return fmt.Errorf("polygons are not supported; draw them into an image first, as with: gdal_rasterize -a FIELD -ot UInt32 -tr XRES YRES %s zones.tif",
-		view.ForGDAL(name))
 }
 
 // disguisedDICOM reports whether a DICOM file only begins like a TIFF. Some files are valid as both.

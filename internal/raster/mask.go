@@ -101,6 +101,9 @@ func (m *Mask) Of(plane int) (own MaskPlane, _ notice.List, err error) {
 	if m.planes != nil {
 		own.Planes = m.planes[m.first+plane]
 	}
+	if m.vectors != nil {
+		return m.ofPolygons(own.Planes[0], grid, in.Info())
+	}
 	r, err := m.stored(own.Planes[0], 0)
 	if err = source.UnlessFailed(m.file.in, err); err != nil {
 		return own, nil, m.blame(err)
@@ -124,18 +127,25 @@ func (m *Mask) Of(plane int) (own MaskPlane, _ notice.List, err error) {
 
 // MaskRow is a row of a mask, whose missing and transparent pixels are 0.
 type MaskRow struct {
-	samples    []byte
+	Lo, Hi     int    // the columns that it has
+	samples    []byte // nil if none of them is 0
 	pixelBytes int
 }
 
 // Any reports whether some pixel from column lo to hi-1 is not 0.
 func (r MaskRow) Any(lo, hi int) bool {
+	if r.samples == nil {
+		return lo < r.Hi && hi > r.Lo
+	}
 	part := r.samples[lo*r.pixelBytes : hi*r.pixelBytes]
 	return bytes.Count(part, []byte{0}) < len(part)
 }
 
 // Read calls do for each row of an area, at the full resolution, unless the row is 0. Other columns are undefined.
 func (m *Mask) Read(plane int, area image.Rectangle, do func(y int, row MaskRow)) error {
+	if m.vectors != nil {
+		return m.readPolygons(plane, area, do)
+	}
 	r, err := m.stored(plane, 0)
 	if err != nil {
 		return m.blame(err)
@@ -143,7 +153,7 @@ func (m *Mask) Read(plane int, area image.Rectangle, do func(y int, row MaskRow)
 	defer r.Close()
 	size, y := r.Describe().PixelBytes(), area.Min.Y
 	err = source.EachRow(source.Checked(view.Mask(r), ""), area, func(samples []byte) {
-		if row := (MaskRow{samples, size}); row.Any(area.Min.X, area.Max.X) {
+		if row := (MaskRow{area.Min.X, area.Max.X, samples, size}); row.Any(area.Min.X, area.Max.X) {
 			do(y, row)
 		}
 		y++

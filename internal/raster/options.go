@@ -42,6 +42,8 @@ type Options struct {
 	With []With `json:"with,omitempty"`
 	// OpenPartner opens the File of each. If it is nil, INPUT must be a storage.Linker that can.
 	OpenPartner Opener `json:"-"`
+	// Polygons spares parsing a partner again. It may be nil.
+	Polygons *KeptPolygons `json:"-"`
 	// WithFilter resamples the partners, and the files of a stack; "" is FilterNearest.
 	WithFilter string `json:"with_filter,omitempty"`
 
@@ -120,7 +122,6 @@ func (w With) Notices(l ...notice.Notice) notice.List {
 
 // Blame makes an error name the partner.
 func (w With) Blame(err error) error {
-	err = unlessPolygons(w.Shown, err)
 	text := w.prefix() + (&InputError{Name: w.Shown, Err: err}).Error()
 	if errors.Is(err, fs.ErrNotExist) || errors.As(err, new(*fs.PathError)) { // InputError would take these for errors of INPUT
 		return errors.New(text)

@@ -29,6 +29,8 @@ type partner struct {
 	flags   bool    // as in view.Alignment
 	planes  [][]int // for each plane of INPUT; only a mask may have several. It is nil if plane 0 serves all.
 
+	vectors *vectors // nil unless the file has polygons
+
 	mu     sync.Mutex
 	levels map[int]source.Planes
 
@@ -87,6 +89,9 @@ func (p *partner) open(f file, o Options, input func() (source.Planes, error)) (
 		return err
 	}
 	defer func() { err = source.UnlessFailed(p.file.in, err) }()
+	if err := p.openVectors(o, input); err != nil || p.vectors != nil {
+		return err
+	}
 	if p.MayNeedReader && o.Reader != nil && (p.Form != "" || !isReadable(p.file.in)) {
 		reader := *o.Reader
 		reader.Form, p.options.Reader = p.Form, &reader
@@ -152,6 +157,9 @@ func (p *partner) level(n int) (source.Planes, error) {
 
 // aligned returns a view of a plane on a grid, each of whose pixels will be read so many times.
 func (p *partner) aligned(plane int, on view.Grid, reads int) (source.Source, error) {
+	if p.vectors != nil {
+		return p.drawn(plane, on)
+	}
 	a := view.Alignment{Name: p.Shown, Filter: p.filter, Flags: p.flags, Budget: p.options.Budget(), Reads: reads}
 	a.Open = func(level int) (source.Source, error) { return p.stored(plane, level) }
 	s, err := a.Onto(on)

@@ -110,15 +110,6 @@ func TestPartnersOfStacks(t *testing.T) {
 	}
 }
 
-func TestPolygonsAsPartner(t *testing.T) {
-	for name, want := range map[string]bool{"zones.GeoJSON": true, "zones.gpkg": true, "zones.shp": true, "zones.txt": false} {
-		err := With{Name: "zones", Shown: name}.Blame(unsupported("a.raw", []byte("{}")))
-		if strings.Contains(err.Error(), "gdal_rasterize") != want || !strings.Contains(err.Error(), name) {
-			t.Error(err)
-		}
-	}
-}
-
 // A pass over a stack reads each chunk of its partner once, also if one plane serves all.
 func TestPartnersAreDecodedOnce(t *testing.T) {
 	t.Parallel()

@@ -154,7 +154,7 @@ func sift(mask *raster.Mask, own raster.MaskPlane, sieves []*sieve) error {
 	for _, plane := range own.Planes {
 		err := mask.Read(plane, area, func(y int, row raster.MaskRow) {
 			for _, s := range sieves {
-				s.add(y, row.Any)
+				s.add(y, row)
 			}
 		})
 		if err != nil {

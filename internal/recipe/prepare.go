@@ -7,7 +7,7 @@ import (
 	"halorun/internal/raster"
 )
 
-// Prepare finds out what only the pixels of an input can tell, and returns its Picture and the notices about the mask.
+// Prepare finds out what only the pixels of an input can tell, and returns its Picture and the notices about mask and polygons.
 // Every route calls it before it plans: a single job, a folder and the server. It replaces the operation trim, looks for
 // empty space, and reads the mask. describe gets the notices of trim, and must return the Picture for the recipe as it
 // then is.
@@ -27,9 +27,13 @@ func (r *Recipe) Prepare(ctx context.Context, in *raster.Reader,
 	if err != nil {
 		return p, nil, err
 	}
+	ofPolygons, err := in.CheckPolygons()
+	if err != nil {
+		return nil, nil, err
+	}
 	ofMask, err := r.ReadMask(p, in)
 	if err != nil {
 		return nil, nil, err
 	}
-	return p.Skipping(r.Skips), ofMask, nil
+	return p.Skipping(r.Skips), append(ofPolygons, ofMask...), nil
 }

@@ -197,6 +197,7 @@ func (p *Picture) DescribedBy(planes *raster.Stack, plane int) (*Picture, error)
 	defer described.Close()
 	own, in := *p, described.Info()
 	own.Input.Image, own.Input.WithBands = in.Image, in.WithBands
+	own.Input.Properties = in.Properties
 	own.Input.Width, own.Input.Height = p.Input.Width, p.Input.Height
 	return &own, nil
 }

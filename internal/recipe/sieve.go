@@ -40,10 +40,10 @@ func newSieve(g *kernels.Grid, place metadata.Placement, on raster.MaskPlane) (_
 	return s, true
 }
 
-// add takes row y of the mask. some reports whether any of its pixels from lo to hi-1 is not 0.
-func (s *sieve) add(y int, some func(lo, hi int) bool) {
+// add takes row y of the mask, or a part of it.
+func (s *sieve) add(y int, part raster.MaskRow) {
 	g, top := s.grid, float64(y)
-	line := quadOf(s.toGrid, float64(s.area.Min.X), top, float64(s.area.Max.X), top+1)
+	line := quadOf(s.toGrid, float64(part.Lo), top, float64(part.Hi), top+1)
 	rows := line.rows(g.Height, g.Down())
 	for row := rows.Lo; row < rows.Hi; row++ {
 		columns := line.columns(float64(row*g.Height), float64((row+1)*g.Height), g.Width, g.Across())
@@ -52,7 +52,7 @@ func (s *sieve) add(y int, some func(lo, hi int) bool) {
 				continue
 			}
 			under := s.onMask(block).columns(top, top+1, 1, s.area.Max.X)
-			s.skipped[block] = under.Len() == 0 || !some(under.Lo, under.Hi)
+			s.skipped[block] = under.Len() == 0 || !part.Any(under.Lo, under.Hi)
 		}
 	}
 }

@@ -69,6 +69,7 @@ func (p *Picture) TableLayout() *objects.Layout {
 	if stage.Measures() {
 		l.Bands, l.Alpha, l.Names = stage.InPixel.Bands(in.With.Without(stage.In)), in.Alpha, in.Names()
 		l.Sums, l.Labels = true, in.With[0]
+		l.Properties = in.Properties
 	} else if p.table.unmoved && stage.Labels() {
 		l.Bands = in.Channels
 	}

@@ -68,7 +68,7 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	if input.With, err = r.glanceAtPartners(ctx, asked); err != nil {
 		return p, cmp.Or(context.Cause(ctx), err)
 	}
-	p.job.Read.With = input.With.Options()
+	p.job.Read.With, p.job.Read.Polygons = input.With.Options(), new(raster.KeptPolygons)
 	if err := r.checkFolder(ctx, r.outputFolder(r.FolderFormat(), p.job.Input.Links, nil)); err != nil {
 		return p, err
 	}
@@ -139,6 +139,7 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 		p.job.Threads = machine.CPUs()
 	} else {
 		worker.StopReaders() // the ranks have their own
+		p.job.Read.Polygons = nil
 	}
 	return p, nil
 }

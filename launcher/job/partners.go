@@ -74,6 +74,9 @@ func (r *run) glanceAtPartners(ctx context.Context, asked recipe.Recipe) (all li
 		if r.Read.Reader != nil && p.MayNeedReader && (p.Format == "" || p.Form != "") {
 			reader := *r.Read.Reader
 			reader.Form = p.Form
+			if reader.FindsVectors(ctx, p.Form, p.File) {
+				reader = *reader.ForVectors(p.Form)
+			}
 			if files, err = glanceWith(ctx, &reader, r.Store, p.File, p.File); err != nil {
 				return nil, &raster.InputError{Err: p.Blame(err)}
 			}
@@ -99,6 +102,9 @@ func (r *run) pinPartners(ctx context.Context, p *picture) (err error) {
 // tellPartnerSidecars names the files beside partners that are not read, though they may have a place or a mask.
 func (r *run) tellPartnerSidecars(all links.Partners) {
 	for _, p := range all {
+		if p.Format == raster.GeoJSON || p.Format == "" && p.MayNeedReader { // a reader may use them
+			continue
+		}
 		for _, n := range p.Notices(notice.Plain(sidecars{store: r.Store}.notices(p.File)...)...) {
 			r.Log.Info(r.Words(n.String()))
 		}

@@ -9,6 +9,7 @@ import (
 	"math"
 	"os"
 
+	"halorun/internal/recipe/objects"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
@@ -24,6 +25,8 @@ type pictureTable struct {
 	output
 	scratch *os.File
 	lines   ranks.File // scratch, as the head knows it
+
+	properties *table.Properties // nil unless LABELS has polygons
 }
 
 // outlines reports whether the rows of objects need their outlines.
@@ -47,7 +50,7 @@ func (r *run) openTable(ctx context.Context, p *picture, record *jobRecord) (*pi
 			r.Log.Warn("the unfinished table " + err.Error())
 		}
 	}
-	t := new(pictureTable)
+	t := &pictureTable{properties: p.Input.Properties}
 	if r.Table == "" {
 		return t, nil
 	}
@@ -84,7 +87,7 @@ func (r *run) commitTable(ctx context.Context, t *pictureTable) error {
 	if err != nil {
 		return cmp.Or(context.Cause(ctx), r.tableError(err))
 	}
-	if r.Measures() && rows.Rows == 1 {
+	if r.Measures() && rows.Rows == 1 && t.properties == nil {
 		r.Log.Warn("LABELS has only one label, so the table has one row; if it is a mask, number its objects first with the operation components")
 	}
 	if r.OnlyTable() { // it is committed as OUTPUT
@@ -103,6 +106,13 @@ func (r *run) createTable(ctx context.Context, o storage.Options) (*ownTarget, e
 func (r *run) fillTable(ctx context.Context, target storage.Target, t *table.Table) error {
 	if t.Changes != nil && r.returnsRows() {
 		return t.Changes
+	}
+	for _, notice := range t.Notices {
+		r.Log.Info(notice)
+	}
+	if r.Measures() && objects.SeemsNumberedByPlane(ctx, t) {
+		r.Log.Info(r.Words("LABELS seems to be numbered plane by plane, but a row joins the same number in all planes; " +
+			"option page=all measures each plane by itself"))
 	}
 	file, err := r.Store.Write(ctx, target.Draft())
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"halorun/internal/machine"
+	"halorun/internal/raster"
 	"halorun/internal/storage/head"
 	"halorun/kernels"
 	"halorun/ranks"
@@ -33,6 +34,7 @@ type Member struct {
 	pictures          pictures
 	trials            trials
 	kept              keptPartners
+	polygons          raster.KeptPolygons
 	epochs            epochs
 
 	job   *Job

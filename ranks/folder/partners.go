@@ -33,6 +33,7 @@ func (e *Entry) checksPartners() bool {
 // reading returns the options with which a lane reads a picture.
 func (m *Member) reading(w *work) raster.Options {
 	o := m.job.Reading(w.Entry)
+	o.Polygons = &m.polygons
 	o.OpenPartner = w.With.Opener(func(ctx context.Context, p *links.Partner) (storage.File, error) {
 		if copied := w.partners[p]; copied != nil {
 			return storage.File{Context: ctx, Object: copied}, nil

@@ -296,6 +296,7 @@ func (p *pictures) describe(r recipe.Recipe, out string, in *raster.Reader) (*re
 		r.Ops = ops
 		job := ranks.Job{Recipe: r, Output: ranks.File{Name: "a " + r.Format}, Table: p.table, Outlines: p.outlines, Scratch: p.scratch}
 		bare := info
+		bare.Properties = nil
 		bare.Notices, bare.Meta, bare.Palette = nil, raster.Info{}.Meta, nil
 		bare.Image = bare.Computed(metadata.Maps, len(info.Bands)) // without scales, about which Carry tells
 		var err error

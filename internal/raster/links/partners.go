@@ -69,7 +69,7 @@ func (p *Partner) glance(ctx context.Context, from anywhere.Store, follows func(
 	}
 	linked := s.linked(ctx, storage.Lend(f.Object), from)
 	defer linked.Close()
-	if p.Format, err = raster.Recognise(linked, raster.Options{}); err != nil && !p.MayBeRaw && !p.MayNeedReader {
+	if p.Format, err = p.Recognise(linked); err != nil && !p.MayBeRaw && !p.MayNeedReader {
 		return err
 	}
 	if p.Root, err = storage.Identify(f, sampleKey); err != nil {

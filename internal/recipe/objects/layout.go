@@ -39,6 +39,8 @@ type Layout struct {
 
 	// Labels is the partner that numbers the objects. It is zero if a decision does.
 	Labels kernels.Partner
+	// Properties has a row for each label, from 1. It may be nil. Only Write needs it.
+	Properties *table.Properties
 	// Connected says that no object has rows between its pieces.
 	Connected bool
 	// Frame, unless nil, asks for outlines, and says where they lie.
@@ -158,7 +160,7 @@ func (l *Layout) Columns() (all []table.Column) {
 	if l.world != nil {
 		add(table.Z.Group, table.Float64, l.world.alongZ...)
 	}
-	return all
+	return append(all, l.Properties.Columns()...)
 }
 
 // cellType returns the type of a column with samples.

@@ -10,6 +10,10 @@ import (
 
 // appendLine appends the line of a complete object.
 func (l *Layout) appendLine(b []byte, o *object, c *calculator) []byte {
+	if o.key == signOf(l.Labels.Type) {
+		return table.AppendNotice(b, "zone 0 of LABELS gets no row, although the file's nodata value is "+string(l.Labels.Nodata)+
+			"; if 0 is a zone, add 1 to all labels with 'calc:expr=b1+1'")
+	}
 	b = appendKey(b, o.key, l.Labels.Type)
 	for _, v := range [...]uint64{o.area, uint64(o.left), uint64(o.top), uint64(o.right - o.left), uint64(o.bottom - o.top)} {
 		b = table.AppendInt(append(b, ','), int64(v))
@@ -32,7 +36,7 @@ func (l *Layout) appendLine(b []byte, o *object, c *calculator) []byte {
 	if l.Slabs.IsVolume() {
 		b = l.appendAlongZ(b, o)
 	}
-	return append(b, '\n')
+	return append(l.Properties.AppendRow(b, int(o.key^signBit)-1), '\n')
 }
 
 // appendAlongZ appends the cells that only a volume has.

@@ -75,12 +75,16 @@ func (l *Lane) spansIn(pixels []byte, y int) error {
 
 func findSpans[T uint8 | int8 | uint16 | int16 | uint32 | int32 | uint64 | int64 | float32 | float64](l *Lane, y int) error {
 	t, numbers := l.layout.Labels.Type, dtype.View[T](l.numbers)
+	seeksZero := l.noLabel != 0 && !l.layout.Labels.Alpha
 	for lo, hi := 0, 0; lo < len(numbers); lo = hi {
 		n := numbers[lo]
 		for hi = lo + 1; hi < len(numbers) && numbers[hi] == n; {
 			hi++
 		}
 		v := float64(n)
+		if v == 0 && seeksZero { // one pixel travels like an object, also through checkpoints, and becomes a notice
+			l.spans, seeksZero = append(l.spans, span{uint32(lo), uint32(lo + 1), signOf(t)}), false
+		}
 		if v == 0 || v == l.noLabel || math.IsNaN(v) {
 			continue
 		}

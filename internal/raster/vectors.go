@@ -1,0 +1,260 @@
+package raster
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"image"
+	"io"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/lazy"
+	"halorun/internal/notice"
+	"halorun/internal/raster/polygons"
+	"halorun/internal/raster/python"
+	"halorun/internal/raster/source"
+	"halorun/internal/raster/view"
+	"halorun/internal/storage"
+	"halorun/internal/worker"
+)
+
+// GeoJSON is a result of With.Recognise that names no Format.
+const GeoJSON = "geojson"
+
+var (
+	beginsGeoJSON = lazy.Regexp(`^[\x{feff}\x1e\s]*[\[{](?s:.*)("(Feature|FeatureCollection|Polygon|features|geometry)"|"coordinates"\s*:\s*\[\s*\[)`)
+	namesVectors  = lazy.Regexp(`(?i)\.(fgb|gml|gpkg|kml|kmz|shp|shz|shp\.zip)$`)
+)
+
+// isGeoJSON goes by the name or the first bytes. Other JSON may be an image for a format or a reader.
+func isGeoJSON(in storage.File) bool {
+	begin := make([]byte, beginBytes)
+	n, _ := in.ReadAt(begin, 0) // recognise reports errors
+	return strings.EqualFold(path.Ext(source.File{File: in}.Name()), ".geojson") ||
+		beginsGeoJSON().Match(begin[:n]) && !strings.Contains(string(begin), `"stac_`) && FormatIn(in, Options{}) == ""
+}
+
+// Recognise is the function Recognise for a partner, which may also have polygons.
+func (w With) Recognise(in storage.File) (string, error) {
+	if isGeoJSON(in) {
+		return GeoJSON, nil
+	}
+	format, err := Recognise(in, Options{})
+	if errors.As(err, new(*FormatError)) && namesVectors().MatchString(w.File) {
+		err = errors.New("polygons must be GeoJSON; option reader=gdal reads other formats")
+	}
+	return format, err
+}
+
+// KeptPolygons has the latest polygons of each partner, since the images of a folder often share them. It is safe for
+// concurrent use.
+type KeptPolygons struct{ byName sync.Map }
+
+type keptSet struct {
+	key any
+	set *polygons.Set
+}
+
+// get calls load, unless the latest call for the name had the same key.
+func (k *KeptPolygons) get(name string, key any, load func() (*polygons.Set, error)) (*polygons.Set, error) {
+	if kept, ok := k.byName.Load(name); ok && kept.(keptSet).key == key {
+		return kept.(keptSet).set, nil
+	}
+	set, err := load()
+	if err == nil {
+		k.byName.Store(name, keptSet{key, set})
+	}
+	return set, err
+}
+
+// Parse returns the polygons in the GeoJSON of the partner with a name.
+func (k *KeptPolygons) Parse(name string, in storage.File) (*polygons.Set, error) {
+	info, err := in.Stat()
+	if err != nil {
+		return nil, err
+	}
+	return k.get(name, info, func() (*polygons.Set, error) { return polygons.Parse(io.NewSectionReader(in, 0, info.Size), info.Size) })
+}
+
+// vectors has the polygons of a partner.
+type vectors struct {
+	*polygons.Set
+	reader *worker.Reader // nil without the reader gdal
+	kept   *KeptPolygons
+	places []polygons.Plane // for the numbers in partner.planes
+	last   polygons.Plane   // 0 along the axes whose planes all get the same polygons
+
+	mu       sync.Mutex
+	first    view.Grid // of the first drawing
+	drawings []*polygons.Drawing
+	numbers  map[string]int // in drawings
+}
+
+// openVectors sets p.vectors if the file has polygons.
+func (p *partner) openVectors(o Options, input func() (source.Planes, error)) error {
+	in := p.file.in
+	info, err := in.Stat()
+	if err != nil {
+		return err
+	}
+	v := &vectors{reader: o.Reader.ForVectors(p.Form), kept: cmp.Or(o.Polygons, new(KeptPolygons)), numbers: map[string]int{}}
+	switch {
+	case p.Form == "" && isGeoJSON(in):
+		v.Set, err = v.kept.Parse(p.Name, in)
+	case v.reader != nil && !isReadable(in) && o.Reader.FindsVectors(in.Context, p.Form, info.Name):
+		v.Set, err = v.kept.get(p.Name, info, func() (*polygons.Set, error) { return python.LoadVectors(in, info.Name, v.reader) })
+	}
+	if v.Set == nil {
+		return err
+	}
+	p.vectors, p.levels[0] = v, onePlane{}
+	v.places = make([]polygons.Plane, 1)
+	if v.Last == (polygons.Plane{}) {
+		return nil
+	}
+	from, err := input()
+	if err == nil {
+		p.planes = v.match(from.Arranged())
+	}
+	return err
+}
+
+// match returns partner.planes for polygons that name their planes.
+func (v *vectors) match(a *Arrangement) [][]int {
+	planes, numbers := slices.Repeat([][]int{{0}}, a.Count), map[polygons.Plane][]int{{}: {0}}
+	for _, series := range a.Series {
+		for i, place := range series.Places {
+			at := polygons.Plane{Z: uint32(place.Z), T: uint32(place.T)}
+			if numbers[at] == nil {
+				numbers[at], v.places = []int{len(v.places)}, append(v.places, at)
+			}
+			planes[series.Plane(i)], v.last = numbers[at], polygons.Plane{Z: max(v.last.Z, at.Z), T: max(v.last.T, at.T)}
+		}
+	}
+	return planes
+}
+
+// draw returns a plane of the polygons on a grid, and its number among the drawings.
+func (p *partner) draw(plane int, on view.Grid) (*polygons.Drawing, int, error) {
+	v := p.vectors
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	on.Name = cmp.Or(on.Name, "the image")
+	key := fmt.Sprint(plane, on.Width, on.Height, on.OnFull, on.Image.CRS, on.Image.Transform())
+	if n, ok := v.numbers[key]; ok {
+		return v.drawings[n], n, nil
+	}
+	set, err := p.projected(on)
+	if err != nil {
+		return nil, 0, err
+	}
+	at := v.places[plane]
+	d, err := set.Draw(on, func(own polygons.Plane) bool {
+		return (own.Z == at.Z || v.last.Z == 0) && (own.T == at.T || v.last.T == 0)
+	})
+	if err != nil {
+		return nil, 0, err
+	}
+	if v.drawings == nil {
+		v.first = on
+	}
+	v.numbers[key], v.drawings = len(v.drawings), append(v.drawings, d)
+	return d, v.numbers[key], nil
+}
+
+// projected returns the polygons in the CRS of a grid.
+func (p *partner) projected(on view.Grid) (*polygons.Set, error) {
+	v, crs := p.vectors, on.Image.CRS
+	switch isMap := on.Image.Transform() != nil; {
+	case v.CRS == polygons.UnknownCRS:
+	case !isMap && v.CRS != "":
+		return nil, fmt.Errorf("%s, but %s has no geotransform; if they are pixels, remove the member crs", v.Units(on), on.Name)
+	case !isMap || crs == "" || metadata.SameCRS(v.System(), crs):
+	case v.reader == nil:
+		return nil, fmt.Errorf("%s, but %s has another CRS (%s); option reader=gdal reprojects them", v.Units(on), on.Name, polygons.Title(crs))
+	default:
+		return v.kept.get(p.Name+" projected", [2]any{v.Set, crs}, func() (*polygons.Set, error) {
+			return v.Projected(func(all []polygons.Point) error { return v.reader.Project(p.file.in.Context, v.System(), crs, all) })
+		})
+	}
+	return v.Set, nil
+}
+
+// drawn is aligned for polygons.
+func (p *partner) drawn(plane int, on view.Grid) (source.Source, error) {
+	d, _, err := p.draw(plane, on)
+	if err != nil {
+		return nil, err
+	}
+	return d.Source(p.options.Request)
+}
+
+// census returns the notices about polygons that have been drawn, or an error if none touches the image.
+func (p *partner) census() (notice.List, error) {
+	v := p.vectors
+	for plane := range v.places {
+		if _, _, err := p.draw(plane, v.first); err != nil {
+			return nil, p.blame(err)
+		}
+	}
+	notices, err := v.Census(p.file.in.Context, v.drawings...)
+	if err == polygons.ErrApart {
+		err = fmt.Errorf("%w; %s; 'halorun info' shows the size and place of the image", err, v.Units(v.first))
+	}
+	if err != nil {
+		return nil, p.blame(err)
+	}
+	on := v.first.Image
+	if on.Transform() != nil && (on.CRS == "" || v.CRS == polygons.UnknownCRS) {
+		notices.Addf("it or the image has no known CRS, so both are assumed to have the same")
+	}
+	if v.Last.Z > 0 && v.last.Z == 0 || v.Last.T > 0 && v.last.T == 0 {
+		notices.Addf("its polygons name planes along an axis that the image lacks, so they are drawn together")
+	}
+	return p.Notices(notices...), nil
+}
+
+// CheckPolygons returns the notices about the partners that have polygons, or an *InputError. It draws all their rows,
+// so only one process should call it.
+func (r *Reader) CheckPolygons() (all notice.List, _ error) {
+	for _, p := range r.partners {
+		if p.vectors != nil {
+			notices, err := p.census()
+			if err != nil {
+				return nil, err
+			}
+			all.Add(notices...)
+		}
+	}
+	return all, nil
+}
+
+// ofPolygons is Of for polygons. The planes of its result are the numbers of drawings.
+func (m *Mask) ofPolygons(plane int, on view.Grid, in Info) (_ MaskPlane, notices notice.List, err error) {
+	on.OnFull = in.OnFull
+	isFirst := m.vectors.drawings == nil
+	_, n, err := m.draw(plane, on)
+	if err != nil {
+		err = m.blame(err)
+	} else if isFirst {
+		notices, err = m.census()
+	}
+	return MaskPlane{Planes: []int{n}, Width: on.Width, Height: on.Height, Place: metadata.Identity}, notices, err
+}
+
+// readPolygons is Read for polygons. It calls do for each span, and touches no pixel.
+func (m *Mask) readPolygons(drawing int, area image.Rectangle, do func(y int, row MaskRow)) error {
+	for spans := range m.vectors.drawings[drawing].Spans(area) {
+		if err := (source.File{File: m.file.in}).Cancelled(); err != nil {
+			return err
+		}
+		for _, s := range spans {
+			do(s.Y, MaskRow{Lo: s.Lo, Hi: s.Hi})
+		}
+	}
+	return nil
+}

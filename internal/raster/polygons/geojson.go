@@ -154,7 +154,7 @@ func (p *parser) coordinates() (levels int) {
 	p.each("[]", func() {
 		inner := 0
 		if p.token[0] != '[' {
-			v, err := strconv.ParseFloat(string(p.token), 64)
+			v, err := number(p.token)
 			p.expect(n == 2 || n == 3 || n < 2 && err == nil && math.Abs(v) <= math.MaxFloat64, "a position of 2 to 4 numbers")
 			at[n%len(at)] = v
 			n++

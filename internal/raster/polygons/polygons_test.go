@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"reflect"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -129,6 +130,16 @@ func TestBadFiles(t *testing.T) {
 	}
 	if _, err := Parse(nil, mostFileBytes+1); err == nil {
 		t.Error("a file may have any size")
+	}
+}
+
+func TestNumber(t *testing.T) {
+	r := rand.New(rand.NewPCG(testsample.Seed(t), 0))
+	for range 10000 {
+		text := fmt.Sprintf("%.*f", r.IntN(15), r.NormFloat64()*math.Pow10(r.IntN(12)))
+		if got := must(number([]byte(text))); got != must(strconv.ParseFloat(text, 64)) {
+			t.Fatalf("%s became %v", text, got)
+		}
 	}
 }
 

@@ -7,6 +7,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
+	"strconv"
 
 	"halorun/internal/codec/metadata"
 )
@@ -124,6 +126,22 @@ func (t *tokens) text() string {
 	var s string
 	t.expect(json.Unmarshal([]byte(metadata.AnyText(t.token)), &s) == nil, "a string")
 	return s
+}
+
+// number is a faster strconv.ParseFloat. Up to 15 digits are exact, so one division rounds correctly.
+func number(token []byte) (float64, error) {
+	digits, decimals := 0, 0
+	for i, c := range token {
+		switch {
+		case c-'0' <= 9 && len(token) <= 15:
+			digits = 10*digits + int(c-'0')
+		case c == '.' && i > 0 && decimals == 0:
+			decimals = len(token) - i - 1
+		default:
+			return strconv.ParseFloat(string(token), 64)
+		}
+	}
+	return float64(digits) / math.Pow10(decimals), nil
 }
 
 // skip moves to the last token of a value.

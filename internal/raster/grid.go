@@ -174,6 +174,9 @@ func (s *Stack) gridFor(own view.Grid) (grid view.Grid, area image.Rectangle, er
 	}
 	var areas []image.Rectangle
 	for _, p := range s.partners {
+		if p.vectors != nil {
+			continue
+		}
 		area, err := p.areaOn(own)
 		if err != nil {
 			return own, area, p.Blame(err)

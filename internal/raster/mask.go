@@ -104,10 +104,13 @@ func (m *Mask) Of(plane int) (own MaskPlane, _ notice.List, err error) {
 	}
 	grid.Width, grid.Height = in.Info().FullSize()
 	grid, own.Planes = m.withRule(grid), m.planesOf(m.first+plane)
+	if m.vectors != nil {
+		return m.ofPolygons(own.Planes[0], grid, in.Info())
+	}
 	if m.warp, err = m.onto(grid); err != nil {
 		return own, nil, m.blame(err)
 	}
-	r, err := m.warp.stored(cmp.Or(own.Planes[:min(1, len(own.Planes))]...), 0)
+	r, err := m.warp.stored(cmp.Or(own.Planes...), 0)
 	if err = source.UnlessFailed(m.file.in, err); err != nil {
 		return own, nil, m.blame(err)
 	}
@@ -143,18 +146,25 @@ func (m *Mask) openPlane(plane int) (source.Source, error) {
 
 // MaskRow is a row of a mask, whose missing and transparent pixels are 0.
 type MaskRow struct {
-	samples    []byte
+	Lo, Hi     int    // the columns that it has
+	samples    []byte // nil if none of them is 0
 	pixelBytes int
 }
 
 // Any reports whether some pixel from column lo to hi-1 is not 0.
 func (r MaskRow) Any(lo, hi int) bool {
+	if r.samples == nil {
+		return lo < r.Hi && hi > r.Lo
+	}
 	part := r.samples[lo*r.pixelBytes : hi*r.pixelBytes]
 	return bytes.Count(part, []byte{0}) < len(part)
 }
 
 // Read calls do for each row of an area, at the full resolution, unless the row is 0. Other columns are undefined.
 func (m *Mask) Read(plane int, area image.Rectangle, do func(y int, row MaskRow)) error {
+	if m.vectors != nil {
+		return m.readPolygons(plane, area, do)
+	}
 	r, err := m.openPlane(plane)
 	if err != nil {
 		return m.blame(err)
@@ -162,7 +172,7 @@ func (m *Mask) Read(plane int, area image.Rectangle, do func(y int, row MaskRow)
 	defer r.Close()
 	size, y := r.Describe().PixelBytes(), area.Min.Y
 	err = source.EachRow(source.Checked(view.Mask(r), ""), area, func(samples []byte) {
-		if row := (MaskRow{samples, size}); row.Any(area.Min.X, area.Max.X) {
+		if row := (MaskRow{area.Min.X, area.Max.X, samples, size}); row.Any(area.Min.X, area.Max.X) {
 			do(y, row)
 		}
 		y++

@@ -123,7 +123,7 @@ func (p *partner) grid() (view.Grid, error) {
 func (p *partner) notices(own, input *source.Header) notice.List {
 	all := slices.Clip(own.Notices)
 	_, given := dtype.Nodata(p.job.Nodata).Value()
-	if given && p.Nodata == "" && own.Tag == metadata.Untagged && !p.job.Measures {
+	if given && p.Nodata == "" && own.Tag == metadata.Untagged && !p.job.Measures && p.vectors == nil {
 		all.Add(notice.Of("option nodata applies only to INPUT, so its samples of %s count as valid", p.job.Nodata).
 			Use("with-nodata="+p.Name+"="+p.job.Nodata, "{} makes them missing"))
 	}

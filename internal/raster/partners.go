@@ -30,6 +30,8 @@ type partner struct {
 	match   view.Match
 	job     Options // of INPUT
 
+	vectors *vectors // nil unless the file has polygons
+
 	mu     sync.Mutex
 	levels map[int]*seriesPlanes
 
@@ -95,6 +97,9 @@ func (p *partner) open(f file, o Options, input func() (source.Planes, error)) (
 		return err
 	}
 	defer func() { err = source.UnlessFailed(p.file.in, err) }()
+	if err := p.openVectors(o, input); err != nil || p.vectors != nil {
+		return err
+	}
 	if p.MayNeedReader && o.Reader != nil && (p.Form != "" || !isReadable(p.file.in)) {
 		reader := *o.Reader
 		reader.Form, p.options.Reader = p.Form, &reader
@@ -161,6 +166,9 @@ func (p *partner) level(n int) (*seriesPlanes, error) {
 
 // aligned returns a view of a plane on a grid, each of whose pixels will be read so many times.
 func (p *partner) aligned(plane int, on view.Grid, reads int) (source.Source, error) {
+	if p.vectors != nil {
+		return p.drawn(plane, on)
+	}
 	a := view.Alignment{Name: p.Shown, Filter: p.job.WithFilter, Flags: p.flags, Budget: p.options.Budget(), Reads: reads}
 	own, err := p.onto(on)
 	if err != nil {

@@ -67,7 +67,7 @@ func (r *Reader) openStack(f file, o Options) error {
 	if err := s.chooseGrid(); err != nil {
 		return err
 	}
-	r.grid = s.grid
+	r.jobGrid = s.grid
 	if r.source, err = s.open(0, r.name, o.Known != nil); err != nil {
 		return err
 	}

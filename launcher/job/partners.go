@@ -74,6 +74,9 @@ func (r *run) glanceAtPartners(ctx context.Context, asked recipe.Recipe) (all li
 		if r.Read.Reader != nil && p.MayNeedReader && (p.Format == "" || p.Form != "") {
 			reader := *r.Read.Reader
 			reader.Form = p.Form
+			if reader.FindsVectors(ctx, p.Form, p.File) {
+				reader = *reader.ForVectors(p.Form)
+			}
 			if files, err = glanceWith(ctx, &reader, r.Store, p.File, p.File); err != nil {
 				return nil, &raster.InputError{Err: p.Blame(err)}
 			}
@@ -100,7 +103,7 @@ func (r *run) pinPartners(ctx context.Context, p *picture) (err error) {
 // folders is as in sidecars. told keeps many images from repeating a notice.
 func tellPartnerSidecars(o *Options, all links.Partners, folders, told map[string]bool) {
 	for _, p := range all {
-		if p.MayNeedReader && p.Format == "" { // its library may read them
+		if p.Format == raster.GeoJSON || p.MayNeedReader && p.Format == "" { // its library may read them
 			continue
 		}
 		for _, text := range (sidecars{store: o.Store, folders: folders}).notices(p.File) {

@@ -26,6 +26,8 @@ type Grid struct {
 	shrunk        bool           // the pixels stand for a larger picture, which the job resizes
 	Rule          Rule
 	statesOrigin  bool // also if it is 0
+
+	OnFull metadata.Placement // how the pixels lie on those of level 0
 }
 
 // Rule says how an image that is not a map lies on a grid.
@@ -42,6 +44,7 @@ const (
 func GridOf(h *source.Header, name string) Grid {
 	width, height := h.FullSize()
 	t := Grid{Name: name, Width: h.Width, Height: h.Height, Image: h.Placed(h.Shrinkage()), Full: [2]int{width, height}, shrunk: width > h.Width}
+	t.OnFull = h.Shrinkage().On(cmp.Or(h.OnFull, metadata.Identity))
 	t.statesOrigin = h.File.Origins
 	t.Image.Meta = metadata.Metadata{Geo: h.Meta.Geo} // a long list of files keeps all its grids
 	if len(h.Levels) > 0 {

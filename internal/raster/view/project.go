@@ -32,7 +32,6 @@ type projected struct {
 	source       source.Planes
 	axis, method string
 	stacks       [][]int // the planes of the source for each plane, in the order of their first ones
-	guessed      bool    // the file names no axes
 }
 
 // Project reduces the planes along an axis. how is as Request.Project, and usualAxis holds if it names none.
@@ -41,11 +40,10 @@ func Project(from source.Planes, how, usualAxis string) (source.Planes, error) {
 	p := &projected{source: from}
 	p.axis, p.method = SplitProject(how)
 	p.axis = cmp.Or(p.axis, usualAxis)
-	p.guessed = len(all.Series) > 0 && all.Series[0].Guessed
 	switch {
 	case all.Series == nil:
 		return nil, option.Errorf("project", ": %s; name the axes with option axes", all.NoAxes)
-	case p.axis == "t" && p.guessed && all.Series[0].T.Size <= 1 && all.Count > 1:
+	case p.axis == "t" && !all.HasAxes() && all.Series[0].T.Size <= 1 && all.Count > 1:
 		return nil, option.Errorf("project", " %s: the file names no axis t; name it with option axes, such as option axes=tyx", how)
 	}
 	p.Arrangement, p.stacks = withoutAxis(all, p.axis)
@@ -165,7 +163,7 @@ func (p *projected) reduce(stacks [][]int, o source.Request) (source.Source, err
 	}
 	h := s.Describe()
 	h.Projected = len(stacks[0])
-	if p.guessed && p.axis == "z" {
+	if !p.source.Arranged().HasAxes() && p.axis == "z" {
 		h.Notices.Addf("%s of all %d pages, since the file names no axes", p.method, h.Projected)
 	} else {
 		h.Notices.Addf("%s of %d planes along %s", p.method, h.Projected, p.axis)

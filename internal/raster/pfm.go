@@ -1,17 +1,10 @@
 package raster
 
 import (
-	"bufio"
-	"errors"
-	"fmt"
 	"io"
-	"math"
-	"strconv"
-	"strings"
 
-	"halorun/internal/codec/samples"
+	"halorun/internal/raster/netpbm"
 	"halorun/internal/raster/source"
-	"halorun/kernels/dtype"
 )
 
 var _ = register(Format{
@@ -19,50 +12,11 @@ var _ = register(Format{
 	Reads: Decoding{
 		Code:  Code{Codec: "halorun/pnm", Doc: "PF and Pf; the factor in the header, usually 1, is white unless --scale says otherwise"},
 		Bands: true, Scale: true, parse: parsePFM,
-		recognise: func(b []byte) bool { return len(b) > 2 && (hasPrefix(b, "PF") || hasPrefix(b, "Pf")) && isSpace(b[2]) },
+		recognise: func(b []byte) bool {
+			return len(b) > 2 && (hasPrefix(b, "PF") || hasPrefix(b, "Pf")) && netpbm.IsSpace(b[2])
+		},
 	},
 	Writes: pfmEncoding,
 })
 
-// parsePFM reads the header of a PFM: PF or Pf, width, height, and a factor. The factor is white, and
-// negative if the numbers are little-endian. Rows go from bottom to top.
-func parsePFM(src *io.SectionReader, _ Options) (*source.Header, error) {
-	in := &countingReader{r: bufio.NewReader(io.NewSectionReader(src, 0, src.Size()))}
-	kind, err := in.kind()
-	if err != nil {
-		return nil, source.Damaged("pfm", err)
-	}
-	h := new(source.Header)
-	if h.Width, err = in.number(); err == nil {
-		h.Height, err = in.number()
-	}
-	var text []byte
-	for err == nil && (len(text) == 0 || !isSpace(text[len(text)-1])) && len(text) < 100 {
-		var b byte
-		if b, err = in.byte(); err == nil {
-			text = append(text, b)
-		}
-	}
-	if err != nil {
-		return nil, source.Damaged("pfm", err)
-	}
-	factor, err := strconv.ParseFloat(strings.TrimSpace(string(text)), 64)
-	if err != nil || factor == 0 || math.IsInf(factor, 0) || math.IsNaN(factor) {
-		return nil, source.Damaged("pfm", fmt.Errorf("its factor is %.20q", text))
-	}
-	h.Stored = samples.Plain(1, 32)
-	if kind == 'F' {
-		h.Stored = samples.Plain(3, 32)
-	}
-	h.Stored.Type, h.Stored.Big, h.Stored.White = dtype.Float32, factor > 0, math.Abs(factor)
-	h.Samples = source.Samples{Type: h.Stored.Type.String(), Bands: h.Stored.Bands}
-	if err := h.SetRows(in.n, src.Size()); err != nil {
-		return nil, source.Damaged("pfm", err)
-	}
-	if h.Deliver == nil {
-		return nil, source.Damaged("pfm", errors.New("it has no pixels"))
-	}
-	rowBytes := 4 * h.Width * h.Stored.Bands
-	h.SetPlace(rowBytes, func(y int) int64 { return in.n + int64(h.Height-1-y)*int64(rowBytes) })
-	return h, nil
-}
+func parsePFM(src *io.SectionReader, _ Options) (*source.Header, error) { return netpbm.ParsePFM(src) }

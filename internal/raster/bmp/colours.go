@@ -1,4 +1,4 @@
-package raster
+package bmp
 
 import (
 	"encoding/binary"
@@ -9,7 +9,7 @@ import (
 )
 
 // readColours reads the colour space from head, a header of version 4 or 5.
-func (m *bmp) readColours(src *io.SectionReader, head []byte, o Options) error {
+func (m *bmp) readColours(src *io.SectionReader, head []byte, o source.Request) error {
 	if len(head) < 108 {
 		return nil
 	}
@@ -29,7 +29,7 @@ func (m *bmp) readColours(src *io.SectionReader, head []byte, o Options) error {
 	case kind == "\x00\x00\x00\x00" && o.SRGB:
 		m.Meta.Colours = calibration(head[60:108])
 	}
-	carried := !o.Strip && o.Policy.Holds.Profile > 0
+	carried := o.Policy.Holds.Profile > 0
 	if m.Meta.Colours != nil || m.Meta.ICC != nil && (o.SRGB || carried) {
 		m.Corrections = append(m.Corrections, "profile of BMP")
 	}

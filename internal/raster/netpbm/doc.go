@@ -1,0 +1,2 @@
+// Package netpbm parses the headers of PNM, PAM and PFM, and reads the samples that are text.
+package netpbm

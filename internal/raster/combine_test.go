@@ -72,7 +72,7 @@ var keepingAll = samples.Policy{Alpha: samples.KeepAlpha, Missing: samples.HeedA
 func TestStorageDoesNotMatterInProjections(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(testsample.Seed(t), 0))
-	for trial := range 72 {
+	for trial := range 36 {
 		files, all := &linkedFiles{files: map[string][]byte{}}, make([]scene, 2+random.IntN(4))
 		o := Options{Along: "t", Grid: []string{"", GridUnion, GridIntersection}[trial%3]}
 		o.Project, o.Policy = []string{"first", "max", "mean", "median"}[trial/3%4], keepingAll

@@ -78,39 +78,6 @@ func (r *reduction[T]) reportNaN() {
 	}
 }
 
-// first takes the first valid sample. It reads only as many pages as that needs.
-func (r *reduction[T]) first() error {
-	result, bands := dtype.View[T](r.result), r.out.Channels
-	for page, lacking := 0, true; page < r.count && lacking; page++ {
-		read, err := r.page(page)
-		if err != nil {
-			return err
-		}
-		samples := dtype.View[T](read)[:len(result)]
-		if page == 0 {
-			copy(result, samples)
-		}
-		lacking = false
-		for end := bands; r.out.Alpha && end <= len(result); end += bands {
-			if result[end-1] == 0 {
-				copy(result[end-bands:end], samples[end-bands:])
-				lacking = lacking || result[end-1] == 0
-			}
-		}
-		if !r.skips {
-			continue
-		}
-		nodata := r.nodata
-		for i, v := range result {
-			if (v == nodata || v != v) && !r.isAlpha(i) {
-				result[i] = samples[i]
-				lacking = lacking || r.missing(i, samples[i])
-			}
-		}
-	}
-	return nil
-}
-
 // eachPage calls do with the samples of all pages, in their order.
 func (r *reduction[T]) eachPage(do func(page int, samples []T)) error {
 	for page := range r.count {

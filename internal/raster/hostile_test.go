@@ -268,7 +268,7 @@ func TestFolderAndMissingFile(t *testing.T) {
 		t.Error(err)
 	}
 	_, err = os.Open(filepath.Join(t.TempDir(), "absent.png"))
-	if err = (&InputError{"absent.png", err}); !testfacts.States(err, "absent.png") || !errors.Is(err, os.ErrNotExist) {
+	if err = (&InputError{Name: "absent.png", Err: err}); !testfacts.States(err, "absent.png") || !errors.Is(err, os.ErrNotExist) {
 		t.Error(err)
 	}
 }

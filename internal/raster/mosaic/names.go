@@ -43,7 +43,7 @@ func Blame(s *vrt.File, err error) error {
 	case errors.Is(err, fs.ErrNotExist) && !s.BesideVRT && !filepath.IsAbs(s.Name):
 		return fmt.Errorf("source %s: the file does not exist; its name is relative to the folder in which gdalbuildvrt ran, so work there", s.Name)
 	case errors.Is(err, fs.ErrNotExist), errors.As(err, &path): // InputError would take these for errors of the VRT
-		return errors.New("source " + (&source.InputError{s.Name, err}).Error())
+		return errors.New("source " + (&source.InputError{Name: s.Name, Err: err}).Error())
 	}
 	return fmt.Errorf("source %s: %w", s.Name, err)
 }

@@ -7,6 +7,7 @@ import (
 	"math"
 	"math/big"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -233,6 +234,7 @@ func TestLaws(t *testing.T) {
 		var want bytes.Buffer
 		s.write(t, &want, 1, func(int) int { return 0 })
 		lines := strings.Split(strings.TrimSuffix(want.String(), "\n"), "\n")[1:]
+		lines = slices.DeleteFunc(lines, func(line string) bool { return !l.Connected && line[0] == '!' }) // about zone 0
 		if len(lines) != int(s.count) {
 			t.Fatalf("%+v: %d lines for %d objects", l, len(lines), s.count)
 		}

@@ -93,7 +93,7 @@ func TestPrintJob(t *testing.T) {
 			switch values := samples[f.Name]; {
 			case f.Name == "resume": // excludes --checkpoint off
 			case f.Name == "key-file": // needs --join-listen
-			case f.Name == "with": // needs operations that use it; see TestPartnersInJobFiles
+			case f.Name == "with" || f.Name == "with-nodata": // they need operations that use a partner; see TestPartnersInJobFiles
 			case f.Name == "send" || f.Name == "mask": // they need python or exec
 			case f.Name == "join-listen":
 				args = append(args, "--join-listen", values[0], "--key-file", samples["key-file"][0])

@@ -36,13 +36,14 @@ type fileFacts struct {
 	key         formKey
 	format      string
 	corrections []string
-	names       []string // of its stored bands, or of the channels that are its pages; may be nil
+	names       []string           // of its stored bands, or of the channels that are its pages; may be nil
+	scales      []metadata.Meaning // of the same bands
 	match       fileMatch
 
 	own     view.Grid // its grid
 	levels  [][2]int  // Header.Overviews
 	chunks  chunkrows.Grid
-	placing *view.Placing // on the grid of the first file; nil if it has that grid
+	placing *view.Placing // nil if it has the grid of the first file, and the job no other
 	notices notice.List   // about that
 }
 
@@ -153,8 +154,8 @@ func (f *fileFacts) read(in storage.File, l *fileList, asked Options) (err error
 		return err
 	}
 	f.turned, f.geo.Geo = max(1, stored.Describe().Orientation), stored.Describe().Meta.Geo
-	if !f.isPaged() {
-		f.names = storedNames(stored)
+	if f.scales == nil || f.match.Warp != nil {
+		f.describeBands(stored.Describe())
 	}
 	r, err := o.complete(stored, nil)
 	if err != nil {
@@ -188,19 +189,21 @@ func (f *fileFacts) readStack(known file, l *fileList, o Options, along string) 
 		return nil, fmt.Errorf("it already has %d planes along %s; choose another axis with option stack", n, along)
 	}
 	if f.isPaged() {
-		bands, err := known.channelBands(from).Open(0, Request{MaxPixels: o.MaxPixels, Bands: []int{1}, Bare: true})
+		bands, err := known.channelBands(from).Open(0, Request{MaxPixels: o.MaxPixels, Bands: []int{1}, Bare: true, Unscale: true})
 		if err == nil { // otherwise the pages are no channels of one image
-			f.names = storedNames(bands)
+			f.describeBands(bands.Describe())
 			bands.Close()
 		}
 	}
 	return from.Open(0, o.Request)
 }
 
-// storedNames returns the names of all stored bands of a plane, or nil.
-func storedNames(s source.Source) []string {
-	h := s.Describe()
-	return metadata.Names(h.Meta.Channels(h.Stored.Bands))
+// describeBands sets names and scales.
+func (f *fileFacts) describeBands(h *source.Header) {
+	f.names, f.scales = metadata.Names(h.Meta.Channels(h.Stored.Bands)), h.Scales
+	if f.scales == nil {
+		f.scales = h.Meta.Scales(h.Stored.Bands)
+	}
 }
 
 // checkFiles returns an error that names the files which cannot be read, or differ from the first.

@@ -51,7 +51,7 @@ type differences struct {
 
 // fileMatch says how a file gives the planes and bands of the first one. Each field may be nil.
 type fileMatch struct {
-	Planes []int // its own for each of the first file
+	Planes []int // this file's plane for each plane of the first file
 	Order  []int // as in samples.Policy
 	Warp   *worker.Warp
 }

@@ -20,7 +20,7 @@ func (l *fileList) match(all []fileFacts, names []string, o Options) {
 	for i := range all {
 		f := &all[i]
 		l.Files, l.Inner = append(l.Files, f.root), cmp.Or(l.Inner, f.inner)
-		l.Scaled = l.Scaled || f.geo.HasScales()
+		l.Scaled = l.Scaled || f.isScaled()
 		if b := l.Bands; b != nil {
 			b.Items, b.Nodata = append(b.Items, f.geo.BandItems()), append(b.Nodata, f.nodata())
 			b.Floats = b.Floats || f.nodata() == view.OnlyMask && f.stored.Type.Computes()
@@ -42,6 +42,8 @@ func (l *fileList) match(all []fileFacts, names []string, o Options) {
 	}
 }
 
+func (f *fileFacts) isScaled() bool { return slices.ContainsFunc(f.scales, metadata.Meaning.IsScaled) }
+
 // matchBands sorts the bands by their names, if these are the same as in the first file.
 func (f *fileFacts) matchBands(first *fileFacts, firstName string, o Options) {
 	if len(f.names) < 2 || first.names == nil || slices.Equal(f.names, first.names) || o.Along == "c" {
@@ -55,6 +57,10 @@ func (f *fileFacts) matchBands(first *fileFacts, firstName string, o Options) {
 			return
 		}
 		order = append(order, own)
+	}
+	stored := slices.Clone(f.scales)
+	for i, own := range order {
+		f.scales[i] = stored[own-1]
 	}
 	f.match.Order, f.corrections = order, append(slices.Clip(f.corrections), "bands of a stack by their names")
 }
@@ -83,31 +89,21 @@ func (f *fileFacts) matchPlanes(first *fileFacts) {
 	}
 }
 
-// scales returns the scale and the offset of each band, in the order of the first file.
-func (f *fileFacts) scales() (all [][2]float64) {
-	stored := f.geo.Scales(f.stored.Bands)
-	for i, band := range stored {
-		if f.match.Order != nil {
-			band = stored[f.match.Order[i]-1]
-		}
-		all = append(all, [2]float64{cmp.Or(band.Scale, 1), band.Offset})
-	}
-	return all
-}
-
 // compareScales names the first file whose scales keep it from being compared with the others.
 func (l *fileList) compareScales(all []fileFacts, names []string, o Options) {
 	if !l.Scaled {
 		return
 	}
 	if o.Unscale {
-		if i := slices.IndexFunc(all, func(f fileFacts) bool { return !f.geo.HasScales() }); i >= 0 {
+		if i := slices.IndexFunc(all, func(f fileFacts) bool { return !f.isScaled() }); i >= 0 {
 			l.Notices.Addf("%s has no scale or offset, unlike other files, so option unscale leaves its stored numbers", names[i])
 		}
 		return
 	}
-	first := all[0].scales()
-	i := slices.IndexFunc(all, func(f fileFacts) bool { return !slices.Equal(f.scales(), first) })
+	same := func(a, b metadata.Meaning) bool {
+		return cmp.Or(a.Scale, 1) == cmp.Or(b.Scale, 1) && a.Offset == b.Offset
+	}
+	i := slices.IndexFunc(all, func(f fileFacts) bool { return !slices.EqualFunc(f.scales, all[0].scales, same) })
 	if i < 0 || l.Bands != nil {
 		return
 	}

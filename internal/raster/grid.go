@@ -54,7 +54,7 @@ func (o Options) gridOfFile(f file) (grid view.Grid, err error) {
 	return grid, nil
 }
 
-// extent returns the part of a grid without bounds that the job has. Its files cover the given areas.
+// extent returns the job's area in the pixels of a grid, beyond which it may reach. Its files cover the given areas.
 func (o Options) extent(grid view.Grid, areas []image.Rectangle) (image.Rectangle, error) {
 	all := image.Rect(0, 0, grid.Width, grid.Height)
 	for _, area := range areas {
@@ -161,7 +161,7 @@ func (s *Stack) chooseGrid() error {
 		s.grid.Geo, s.grid.Origin = nil, nil
 	}
 	o.Policy.Holes, o.ByPlane = fit.Holes, true
-	s.planes.Arranged().Layer = nil // nothing else has the planes yet
+	s.planes.Arranged().Layer = nil // the arrangement is not shared yet
 	return nil
 }
 

@@ -67,13 +67,46 @@ func placesOf(p source.Planes) metadata.Places {
 	return nil
 }
 
+// matchPlanes finds the planes of the partner for those of INPUT, whose file is f.
+func (p *partner) matchPlanes(f file, input source.Arrangement, own *source.Arrangement) (err error) {
+	if p.job.PixelSize.Z > 0 { // it is not that of the partner
+		input.Series = slices.Clone(input.Series)
+		for i := range input.Series {
+			input.Series[i].Z.Step = 0
+		}
+	}
+	if p.match.Rule != view.EdgeToEdge && own.HasAxes() {
+		p.match.StatesZero = [2]bool{f.hasOrigin(p.job), p.file.hasOrigin(p.options)}
+	}
+	p.planes, err = p.match.Planes(&input, own)
+	return err
+}
+
+// hasOrigin is Header.HasOrigin for the first series.
+func (f file) hasOrigin(o Options) bool {
+	if !f.Folder {
+		return false
+	}
+	stored, _ := f.stored(o)
+	s, ok := stored.(*arraySource)
+	if !ok || s == nil {
+		return false
+	}
+	m, err := s.images[0]()
+	return err == nil && m.HasOrigin()
+}
+
 // withRule completes the grid of a plane of INPUT. One image that serves all series has no place among them.
+// Neither has a partner on an INPUT whose pixel size the user has corrected.
 func (p *partner) withRule(on view.Grid) view.Grid {
 	own, _ := p.level(0) // it is open
 	if on.Image.Series > max(1, len(own.Arranged().Series)) {
 		on.Image.PixelSize = nil
 	}
 	on.Rule = p.match.Rule
+	if p.job.PixelSize.X > 0 && p.job.Grid == "" && on.Rule == view.ByOrigin {
+		on.Rule = view.EdgeToEdge
+	}
 	return on
 }
 
@@ -92,7 +125,7 @@ func (p *partner) coversDepth() bool {
 
 // onto returns the partner, or one that the reader warps onto a grid if it has another CRS.
 func (p *partner) onto(grid view.Grid) (*partner, error) {
-	if !p.job.Reader.Warps() || p.planes != nil {
+	if !p.job.Reader.Warps() || p.planes != nil && p.options.Reader == nil { // GDAL would give only the first page
 		return p, nil
 	}
 	own, err := p.grid()
@@ -105,6 +138,7 @@ func (p *partner) onto(grid view.Grid) (*partner, error) {
 	}
 	warped, reader := newPartner(p.With, p.job), p.job.Reader.Warped(w)
 	reader.Form, warped.options = p.Form, p.options
+	warped.options.Nodata = "" // the reader has applied it, and marks the pixels outside
 	warped.options.Reader, warped.file = reader, file{readerFormat(), p.file.src, p.file.in}
 	return warped, nil
 }
@@ -126,6 +160,12 @@ func (p *partner) notices(own, input *source.Header) notice.List {
 	if given && p.Nodata == "" && own.Tag == metadata.Untagged && !p.job.Measures && p.vectors == nil {
 		all.Add(notice.Of("option nodata applies only to INPUT, so its samples of %s count as valid", p.job.Nodata).
 			Use("with-nodata="+p.Name+"="+p.job.Nodata, "{} makes them missing"))
+	}
+	if p.job.Measures && p.planes == nil && input.Z.Size > 1 && own.Z.Origin != 0 && own.Z.Origin != input.Z.Origin {
+		all.Addf("its one plane serves all planes of the image, although it has a place along z")
+	}
+	if p.job.Measures && p.planes != nil && !slices.ContainsFunc(p.planes, func(own []int) bool { return own != nil }) {
+		all.Addf("by its origin, it lies outside the image along z")
 	}
 	names, others := own.Names(), input.Names()
 	if input.Narrowed {

@@ -112,7 +112,7 @@ func (p *partner) open(f file, o Options, input func() (source.Planes, error)) (
 	if err != nil {
 		return err
 	}
-	p.file, p.match.StatesZero = known, [2]bool{f.Folder, known.Folder}
+	p.file = known
 	var own *seriesPlanes
 	for _, p.options.Axes = range p.possibleAxes(f, input) {
 		if own, err = p.level(0); err == nil {
@@ -129,7 +129,7 @@ func (p *partner) open(f file, o Options, input func() (source.Planes, error)) (
 	}
 	from, err := input()
 	if err == nil {
-		p.planes, err = p.match.Planes(from.Arranged(), own.Arranged())
+		err = p.matchPlanes(f, *from.Arranged(), own.Arranged())
 	}
 	return err
 }

@@ -73,7 +73,7 @@ func recognisable(f *Format) bool { return f.Reads.recognise != nil }
 func (f file) source() source.File {
 	return source.File{
 		File: f.in, Size: f.src.Size(), Format: f.Name, Codec: f.Reads.Codec,
-		Links: f.Links(), Origins: f.Folder, Explains: f.Reads.explains,
+		Links: f.Links(), Explains: f.Reads.explains,
 	}
 }
 

@@ -187,7 +187,7 @@ func (p *partner) projected(on view.Grid) (*polygons.Set, error) {
 	return v.Set, nil
 }
 
-// drawn is aligned for polygons.
+// drawn returns a plane of the polygons on a grid.
 func (p *partner) drawn(plane int, on view.Grid) (source.Source, error) {
 	d, _, err := p.draw(plane, on)
 	if err != nil {

@@ -71,7 +71,8 @@ func (r Recipe) planes(chain kernels.Chain) (planes string, whole bool) {
 	o := r.Read
 	compression, _, _ := strings.Cut(r.Compression, ":")
 	whole = raster.Output{Format: r.Format, Tiling: r.Tiling, Compression: compression}.InChunks() || !raster.Named(r.Format).Writes.Pages && o.Project == ""
-	stacks := raster.Named(r.Format).Writes.Stacks || r.Format != "" && slices.ContainsFunc(chain, kernels.Call.AlongZ) // one may be left
+	// A chain along z may leave a single plane.
+	stacks := raster.Named(r.Format).Writes.Stacks || r.Format != "" && slices.ContainsFunc(chain, kernels.Call.AlongZ)
 	whole = whole && stacks
 	asked := o.Project != "" || o.LastPage > 0 || r.namesPlanes() || r.keepsAll(chain)
 	if o.Planes == "" && (whole || asked) && stacks && (o.Geometry == nil || o.Along != "") && (o.Page == 0 || o.LastPage > 0) {

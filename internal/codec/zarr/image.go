@@ -39,6 +39,7 @@ type Image struct {
 	legend       string      // see LegendKeyword
 	ignored      notice.List // see metadata.Metadata
 	units        []string
+	transforms   transformations // of level 0
 	channels     []metadata.Channel
 	distant      *Distant
 	geo          []metadata.Tag // without nodata

@@ -58,6 +58,16 @@ func (list transformations) of(axes int) transform {
 	return t
 }
 
+// HasOrigin reports whether the image has a translation, even one of 0.
+func (m *Image) HasOrigin() bool {
+	for _, one := range m.transforms {
+		if one.Translation != nil {
+			return true
+		}
+	}
+	return false
+}
+
 func (m *Image) readOME(n *node, open Opener) error {
 	var all []multiscale
 	ome := n.ome()
@@ -96,8 +106,10 @@ func (m *Image) readOME(n *node, open Opener) error {
 		if err != nil {
 			return err
 		}
-		t := slices.Concat(d.CoordinateTransformations, s.CoordinateTransformations).of(len(files.shape))
+		place := slices.Concat(d.CoordinateTransformations, s.CoordinateTransformations)
+		t := place.of(len(files.shape))
 		if i == 0 {
+			m.transforms = place
 			err = m.setFirstOME(files, s.Axes, level, t)
 		} else if m.reducedBy(files.array) {
 			m.add(files, t)

@@ -86,6 +86,10 @@ func note(facts []byte, spans []Span, taken [][stripRows]uint64) {
 
 // words yields the bits of the span in each word of 64 columns.
 func (s Span) words(yield func(int, uint64) bool) {
-	for x := s.Lo / 64; x*64 < s.Hi && yield(x, 1<<(s.Hi-x*64)-1<<max(0, s.Lo-x*64)); x++ {
+	for x := s.Lo / 64; x*64 < s.Hi; x++ {
+		end, first := uint64(1)<<(s.Hi-x*64), uint64(1)<<max(0, s.Lo-x*64)
+		if !yield(x, end-first) {
+			return
+		}
 	}
 }

@@ -16,7 +16,6 @@ type File struct {
 	Format, Codec string // as in Info
 	Listed        string // its name for messages if it is one of a list of files, and otherwise ""
 	Links         bool   // the samples lie in other files
-	Origins       bool   // the format states the origin of an image also if that is 0
 	Explains      bool   // the codec's errors already say that the file is damaged
 }
 

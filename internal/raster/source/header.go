@@ -48,6 +48,7 @@ type Header struct {
 	Budget    *Budget       // for each stream that begins; the owner of the source may change it
 	SRGB      bool          // the colours are converted to sRGB
 	Regridded bool          // the pixels are those of another image's grid
+	HasOrigin bool          // the file states an origin, even if that is 0
 }
 
 // NewHeader returns the header of an upright image.

@@ -61,7 +61,7 @@ func (c *cover) gaps(area image.Rectangle) []image.Rectangle {
 // hasHoles reports whether the image leaves out a part of the grid.
 func (c *cover) hasHoles() bool { return len(c.gaps(c.all)) > 0 }
 
-// sampler returns the one for the pixels inside.
+// sampler returns the Sampler for c.inside.
 func (c *cover) sampler(cells *Cells) Sampler {
 	left := c.inside.Min.X
 	all := sync.OnceValue(func() []int { return c.nearest.x.picks(left, c.inside.Max.X) })

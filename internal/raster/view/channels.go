@@ -36,6 +36,9 @@ func ChannelsAsBands(from source.Planes, list *ChannelFiles, description func() 
 	b.Banded, b.series = list == nil, b.SeriesOfPlanes()
 	for _, stack := range b.stacks {
 		slices.SortFunc(stack, func(p, q int) int { return channel[p] - channel[q] })
+		if all.Areas != nil && list == nil { // the pages are those of one file
+			b.Areas = append(b.Areas, all.Areas[stack[0]])
+		}
 		if all.Pages != nil {
 			b.Pages = append(b.Pages, all.Pages[stack[0]])
 		}
@@ -112,6 +115,8 @@ func (b *ChannelBands) Open(plane int, o source.Request) (source.Source, error) 
 	if b.list != nil {
 		h.SetNodata(b.list.nodata(h.Type))
 		masked = false // one mask cannot mark the holes of each band
+	} else if h.File.Listed != "" && whole.Nodata == "" && h.Nodata != "" && h.Nodata != h.Stored.Nodata { // the list has chosen the value
+		h.Stored.Nodata, h.Corrections = h.Nodata, append(h.Corrections, "holes of channels in a stack")
 	}
 	h.Deliver = func(s *samples.Step) (source.Source, error) {
 		var used []int

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/raster/source"
@@ -63,7 +64,7 @@ func (m *Match) alongZ(input, partner metadata.Axis) func(z int) (lo, hi int) {
 	case own.size == 1:
 	case toScale && goByOrigin([]span{own}, []span{grid}):
 		start, step = (grid.begin()-own.begin())/own.step, grid.step/own.step
-		m.Corrections = []string{byOrigins}
+		m.Corrections = slices.Compact(append(m.Corrections, byOrigins))
 	case own.size == grid.size, m.Rule == AsMask && grid.size > 1:
 	case !toScale || math.Abs(own.length()-grid.length()) >= max(own.step, grid.step):
 		return nil

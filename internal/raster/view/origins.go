@@ -57,7 +57,8 @@ func (t Grid) isToScale() bool {
 	return t.Image.PixelSize != nil && t.Image.PixelSize.Source != "resolution"
 }
 
-// Differences returns what tells against laying two images of one size edge to edge. It does not name the first.
+// Differences returns notices if two images of one size differ in pixel size, origin or vertical datum. They do
+// not name the first one.
 func (t Grid) Differences(grid Grid) notice.List {
 	notices := t.heightNotices(grid)
 	own, other := t.spans(grid)

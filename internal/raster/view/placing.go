@@ -58,20 +58,20 @@ func (p Placing) Area(width, height int) image.Rectangle {
 	return image.Rect(edge(left), edge(top), edge(right), edge(bottom))
 }
 
-// Extent is Area, but an image that wraps around the grid has all its columns.
+// Extent is Area, but an image that wraps around the grid begins at its first column.
 func (p Placing) Extent(width, height int) image.Rectangle {
 	area := p.Area(width, height)
 	if p.Turn != 0 {
-		area.Min.X, area.Max.X = 0, p.Width
+		area.Min.X, area.Max.X = 0, max(p.Width, area.Dx())
 	}
 	return area
 }
 
 // ReachesBeyond reports whether an image of a size reaches beyond the grid by a whole pixel of both.
 func (p Placing) ReachesBeyond(width, height int) bool {
-	area := p.Area(width, height)
+	area := p.Extent(width, height)
 	slack := (area.Dx() - 1) / width
-	return p.Turn == 0 && !area.In(image.Rect(0, 0, p.Width, p.Height).Inset(-slack))
+	return !area.In(image.Rect(0, 0, p.Width, p.Height).Inset(-slack))
 }
 
 // Within returns the placing on a Window of the grid.

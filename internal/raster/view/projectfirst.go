@@ -27,10 +27,13 @@ func (r *reduction[T]) first() error {
 		}
 		nodata := r.nodata
 		for i, v := range result {
-			if (v == nodata || v != v) && !r.isAlpha(i) {
-				result[i] = samples[i]
-				lacking = lacking || r.missing(i, samples[i])
+			if v != nodata && v == v || r.isAlpha(i) {
+				continue
 			}
+			if !r.out.Alpha || samples[i-i%bands+bands-1] != 0 {
+				v = samples[i]
+			}
+			result[i], lacking = v, lacking || v == nodata || v != v
 		}
 	}
 	if lacking {

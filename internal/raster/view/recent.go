@@ -32,7 +32,10 @@ func (r *recent) borrow(number int) (_ source.Source, done func(), _ error) {
 	r.mu.Lock()
 	k := r.all[number]
 	if k == nil {
-		k = &kept{open: sync.OnceValues(func() (source.Source, error) { return r.open(number) })}
+		k = &kept{open: sync.OnceValues(func() (_ source.Source, err error) {
+			defer source.Recover(&err)
+			return r.open(number)
+		})}
 		r.all[number] = k
 	} else if k.users == 0 {
 		r.idle.Remove(k.place)

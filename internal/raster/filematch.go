@@ -26,10 +26,14 @@ func (l *fileList) match(all []fileFacts, names []string, o Options) {
 			b.Floats = b.Floats || f.nodata() == view.OnlyMask && f.stored.Type.Computes()
 		} else {
 			f.matchBands(first, names[0], o)
+			f.compareUnits(first, names[0])
 			ownNodata := o.Nodata == "" || o.Nodata == NodataFile
 			l.Differ.Nodata = l.Differ.Nodata || ownNodata && f.describeNodata() != first.describeNodata()
 		}
 		f.matchPlanes(first)
+		if f.inner != nil && first.inner != nil {
+			f.notices.Add(view.DepthNotices(f.inner.Z, first.inner.Z, names[0])...)
+		}
 		if m := f.match; m.Planes != nil || m.Order != nil || m.Warp != nil {
 			l.Matched[i] = m
 		}
@@ -86,6 +90,16 @@ func (f *fileFacts) matchPlanes(first *fileFacts) {
 	}
 	if slices.IsSorted(f.match.Planes) {
 		f.match.Planes = nil
+	}
+}
+
+// compareUnits names the first band that has another unit than in the first file.
+func (f *fileFacts) compareUnits(first *fileFacts, firstName string) {
+	for i := range min(len(f.scales), len(first.scales)) {
+		if own, other := f.scales[i].Unit, first.scales[i].Unit; own != "" && other != "" && own != other {
+			f.notices.Addf("its samples have the unit %.40q, and are not converted to the %.40q of %s", own, other, firstName)
+			return
+		}
 	}
 }
 

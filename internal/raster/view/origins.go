@@ -21,6 +21,8 @@ type span struct {
 func (s span) begin() float64  { return s.origin - s.step/2 }
 func (s span) length() float64 { return s.step * float64(s.size) }
 
+func (s span) sameStep(other span) bool { return math.Abs(s.step/other.step-1) < 1e-3 }
+
 // contains reports whether another span lies within s, but for the rounding of its size.
 func (s span) contains(other span) bool {
 	slack := max(s.step, other.step)
@@ -62,10 +64,19 @@ func (t Grid) isToScale() bool {
 func (t Grid) Differences(grid Grid) notice.List {
 	notices := t.heightNotices(grid)
 	own, other := t.spans(grid)
-	if !slices.EqualFunc(own, other, func(a, b span) bool { return math.Abs(a.step/b.step-1) < 1e-3 }) {
+	if !slices.EqualFunc(own, other, span.sameStep) {
 		notices.Addf("it has another pixel size than %s, but is not resampled", grid.Name)
 	}
 	return append(notices, originNotices(own, other, grid.Name)...)
+}
+
+// DepthNotices says if two volumes, whose planes meet by their numbers, differ along z. It does not name the first one.
+func DepthNotices(z, gridZ metadata.Axis, gridName string) (notices notice.List) {
+	own, other := spanOf(z, gridZ.Unit, false), spanOf(gridZ, gridZ.Unit, false)
+	if own.size > 1 && own.step > 0 && other.step > 0 && (!own.sameStep(other) || !sameCorner([]span{own}, []span{other})) {
+		notices.Addf("along z, it has another step or origin than %s, but its planes are stacked by their numbers", gridName)
+	}
+	return notices
 }
 
 // originNotices says if two images that lie edge to edge begin at different places.

@@ -93,7 +93,7 @@ func (f file) hasOrigin(o Options) bool {
 		return false
 	}
 	m, err := s.images[0]()
-	return err == nil && m.HasOrigin()
+	return err == nil && m.HasOrigin
 }
 
 // withRule completes the grid of a plane of INPUT. One image that serves all series has no place among them.

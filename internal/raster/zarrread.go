@@ -155,7 +155,7 @@ func (m *zarrImage) header(page int, cache int64, o Options) (*source.Header, er
 		Chunks: found, Notices: slices.Clone(m.Notices),
 	}
 	h.Corrections = slices.Clone(m.Corrections)
-	h.Kind, h.HasOrigin = m.BandKind(), m.HasOrigin()
+	h.Kind, h.HasOrigin = m.BandKind(), m.HasOrigin
 	if o.Chunks == zarr.Unsearched && o.Policy.Depth != samples.StoredValue { // later openings save the request
 		h.Notices.Add(zarr.LabelsNotices(m.labels())...)
 	}

@@ -27,6 +27,7 @@ type Image struct {
 	Labels      bool   // the samples number objects
 	Plain       bool   // an array without OME's multiscales
 	NamesAxes   bool   // the file names its dimensions
+	HasOrigin   bool   // level 0 has a translation, even one of 0
 	Nodata      dtype.Nodata
 	Notices     notice.List // for the user
 	Corrections []string    // name the reasons why earlier versions read something else
@@ -39,7 +40,6 @@ type Image struct {
 	legend       string      // see LegendKeyword
 	ignored      notice.List // see metadata.Metadata
 	units        []string
-	transforms   transformations // of level 0
 	channels     []metadata.Channel
 	distant      *Distant
 	geo          []metadata.Tag // without nodata

@@ -58,9 +58,8 @@ func (list transformations) of(axes int) transform {
 	return t
 }
 
-// HasOrigin reports whether the image has a translation, even one of 0.
-func (m *Image) HasOrigin() bool {
-	for _, one := range m.transforms {
+func (list transformations) hasTranslation() bool {
+	for _, one := range list {
 		if one.Translation != nil {
 			return true
 		}
@@ -109,7 +108,7 @@ func (m *Image) readOME(n *node, open Opener) error {
 		place := slices.Concat(d.CoordinateTransformations, s.CoordinateTransformations)
 		t := place.of(len(files.shape))
 		if i == 0 {
-			m.transforms = place
+			m.HasOrigin = place.hasTranslation()
 			err = m.setFirstOME(files, s.Axes, level, t)
 		} else if m.reducedBy(files.array) {
 			m.add(files, t)

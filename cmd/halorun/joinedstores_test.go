@@ -127,8 +127,15 @@ func TestServiceStacks(t *testing.T) {
 		l := storeLab(t, s, 1, &webtest.Server{Seed: testsample.Seed(t), Rate: 0.1})
 		l.write("photos/in.tif", stackOf(`<OME><Image><Pixels SizeZ="2"/></Image></OME>`))
 		s.PutFolder("photos", l.path("photos"))
+		l.check(os.Mkdir(l.path("tiles"), 0o777))
+		for _, x := range []string{"1", "90"} {
+			l.write("tiles/"+x+".tif", stackOf(`<OME><Image><Pixels SizeZ="2" PhysicalSizeX="1" PhysicalSizeY="1">`+
+				`<Plane TheZ="0" TheC="0" TheT="0" PositionX="`+x+`" PositionY="1"/></Pixels></Image></OME>`))
+		}
+		s.PutFolder("tiles", l.path("tiles"))
 		l.check(os.Mkdir(l.path("out"), 0o777))
 		for _, line := range []string{
+			"--grid union --stack t --project t:first @tiles @out/mosaic.tif",
 			"--page all @photos/in.tif @out/a.tif resize:width=3000,height=2000", "@photos/in.tif @out/a.zarr invert",
 			"--format ome-tiff @out/a.zarr @out/b.tif invert", "--format ome-zarr @photos @out/all invert",
 		} {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster/source"
 	"halorun/internal/raster/view"
@@ -19,7 +20,7 @@ type listGrid struct {
 	Files   []*view.Fit       // nil for a file that has the grid
 	Areas   []image.Rectangle `json:",omitempty"` // of each file, as in Arrangement
 	Overlap int               // about how many files have a pixel
-	Holes   bool              // some file leaves out a part of the grid
+	Holes   bool              // the pixels outside a file need a mark
 }
 
 // placeOn finds how a file lies on a grid.
@@ -74,9 +75,16 @@ func (l *fileList) align(all []fileFacts, names []string, grid view.Grid, o Opti
 		notices = append(notices[:mostNotices], notice.Of("%d more notices about single files are left out", len(notices)-mostNotices))
 	}
 	if count > 0 {
-		g.setAreas(all, window.Sub(window.Min))
+		whole := window.Sub(window.Min)
+		g.setAreas(all, whole)
+		if l.takesFirstFile(o) && g.covers(whole) {
+			g.Holes = false
+		}
 		l.Grid, l.Alike, l.Layer = g, false, nil
 		l.Notices.Add(g.notice(count, gridName, &all[0], o))
+	}
+	if count == 0 && o.Grid == GridUnion && len(all) > 1 && grid.Image.Transform() == nil {
+		l.Notices.Addf("option grid changes nothing: the files state no origins, or all the same one")
 	}
 	if beyond > 0 {
 		l.Notices.Add(o.beyondNotices(readable.Count(beyond, "file reaches", "files reach"), gridName)...)
@@ -96,6 +104,23 @@ func (g *listGrid) setAreas(all []fileFacts, whole image.Rectangle) {
 	if !g.Holes || slices.ContainsFunc(all, func(f fileFacts) bool { return !f.key.reading.Direct }) {
 		g.Areas = nil
 	}
+}
+
+// covers reports whether Areas has exactly the pixels of each file, and leaves out none of the grid.
+func (g *listGrid) covers(whole image.Rectangle) bool {
+	gaps := []image.Rectangle{whole}
+	for _, area := range g.Areas {
+		gaps = source.Without(gaps, area)
+	}
+	isRough := func(f *view.Fit) bool { return f != nil && (f.Level > 0 || f.Placing.Turn != 0) }
+	return len(gaps) == 0 && cmp.Or(g.Filter, view.FilterNearest) == view.FilterNearest && !slices.ContainsFunc(g.Files, isRough)
+}
+
+// takesFirstFile reports whether each pixel of the result comes from the first file that has it.
+func (l *fileList) takesFirstFile(o Options) bool {
+	axis, _ := view.SplitProject(o.Project)
+	inner := metadata.Series{Planes: *cmp.Or(l.Inner, new(metadata.Planes))}
+	return takesFirst(o.Request) && cmp.Or(axis, o.usualAxis(inner)) == o.Along
 }
 
 // aligned returns nil if a file has the grid, and notices that do not name the file. anyLevel says that the user

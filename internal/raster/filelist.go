@@ -44,7 +44,7 @@ type fileList struct {
 
 // differences says in what the files of a list differ.
 type differences struct {
-	Scales   bool // so none keeps its scale
+	Scales   bool // or units, so none keeps either
 	Nodata   bool // see samples.Policy.OneNodata
 	Channels bool // only some have a page for each, so those become bands
 }

@@ -26,7 +26,7 @@ func (l *fileList) match(all []fileFacts, names []string, o Options) {
 			b.Floats = b.Floats || f.nodata() == view.OnlyMask && f.stored.Type.Computes()
 		} else {
 			f.matchBands(first, names[0], o)
-			f.compareUnits(first, names[0])
+			l.compareUnits(f, first, names[0])
 			ownNodata := o.Nodata == "" || o.Nodata == NodataFile
 			l.Differ.Nodata = l.Differ.Nodata || ownNodata && f.describeNodata() != first.describeNodata()
 		}
@@ -93,11 +93,16 @@ func (f *fileFacts) matchPlanes(first *fileFacts) {
 	}
 }
 
+// scalesOfStack names a correction.
+const scalesOfStack = "scales of a stack"
+
 // compareUnits names the first band that has another unit than in the first file.
-func (f *fileFacts) compareUnits(first *fileFacts, firstName string) {
+func (l *fileList) compareUnits(f, first *fileFacts, firstName string) {
 	for i := range min(len(f.scales), len(first.scales)) {
 		if own, other := f.scales[i].Unit, first.scales[i].Unit; own != "" && other != "" && own != other {
-			f.notices.Addf("its samples have the unit %.40q, and are not converted to the %.40q of %s", own, other, firstName)
+			f.notices.Addf("its samples have the unit %.40q, and are not converted to the %.40q of %s; the result has no unit or scale",
+				own, other, firstName)
+			l.Differ.Scales, l.Corrections = true, withCorrections(l.Corrections, []string{scalesOfStack})
 			return
 		}
 	}
@@ -121,7 +126,7 @@ func (l *fileList) compareScales(all []fileFacts, names []string, o Options) {
 	if i < 0 || l.Bands != nil {
 		return
 	}
-	l.Differ.Scales, l.Corrections = true, append(l.Corrections, "scales of a stack")
+	l.Differ.Scales, l.Corrections = true, withCorrections(l.Corrections, []string{scalesOfStack})
 	l.Notices.Add(notice.Of("%s and %s have different scales or offsets, so the result has their stored numbers, and no scale", names[0], names[i]).
 		Use("unscale", "{} applies them"))
 }

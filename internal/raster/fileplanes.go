@@ -135,7 +135,7 @@ func (p *filePlanes) inFile(n int, request Request, open func(source.Planes, Req
 	h.File.Listed, h.Corrections = p.names[n], withCorrections(h.Corrections, p.list.Corrections)
 	h.Banded = false // the other files have no such pages
 	if p.list.Differ.Scales {
-		h.Meta = h.Meta.Unscaled()
+		h.Meta = h.Meta.Unscaled().WithoutUnits()
 	}
 	return source.OnClose(source.WithErrors(s, blame), giveBack), nil
 }

@@ -7,6 +7,7 @@ import (
 	"halorun/internal/notice"
 	"halorun/internal/raster/source"
 	"halorun/internal/raster/view"
+	"halorun/internal/readable"
 	"halorun/kernels/dtype"
 )
 
@@ -164,8 +165,11 @@ func (p *partner) notices(own, input *source.Header) notice.List {
 	if p.job.Measures && p.planes == nil && input.Z.Size > 1 && own.Z.Origin != 0 && own.Z.Origin != input.Z.Origin {
 		all.Addf("its one plane serves all planes of the image, although it has a place along z")
 	}
-	if p.job.Measures && p.planes != nil && !slices.ContainsFunc(p.planes, func(own []int) bool { return own != nil }) {
-		all.Addf("by its origin, it lies outside the image along z")
+	if p.job.Measures && p.match.Beyond > 0 {
+		all.Addf("by its origin, %s outside the image along z", readable.Count(p.match.Beyond, "plane lies", "planes lie"))
+	}
+	if p.job.Unscale && input.Unscaled != own.Unscaled && !p.flags && !p.job.Measures && p.vectors == nil {
+		all.Addf("of this file and INPUT, only one has a scale or an offset, so option unscale leaves the stored numbers of the other")
 	}
 	names, others := own.Names(), input.Names()
 	if input.Narrowed {

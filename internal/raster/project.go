@@ -19,9 +19,9 @@ func ParseProject(s string) (string, error) {
 }
 
 // usualAxis returns the axis of a projection that names none.
-func (o Options) usualAxis(a *Arrangement) string {
+func (o Options) usualAxis(all ...metadata.Series) string {
 	named := o.Along + o.Axes
-	if named == "" || strings.Contains(named, "z") || slices.ContainsFunc(a.Series, func(s metadata.Series) bool { return s.Z.Size > 1 }) {
+	if named == "" || strings.Contains(named, "z") || slices.ContainsFunc(all, func(s metadata.Series) bool { return s.Z.Size > 1 }) {
 		return "z"
 	}
 	return "t"
@@ -34,5 +34,5 @@ func (f file) projected(from source.Planes, o Options) (source.Planes, error) {
 		return nil, option.Errorf("project", " works only with the pages of a TIFF or Zarr, not with %s; "+
 			"option axes names the planes of an array, and option stack joins files", f.Title)
 	}
-	return view.Project(from, o.Project, o.usualAxis(all))
+	return view.Project(from, o.Project, o.usualAxis(all.Series...))
 }

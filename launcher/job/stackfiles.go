@@ -66,7 +66,10 @@ func (r *run) openFiles(ctx context.Context, p *picture) error {
 		}
 		read.With = named.Options()
 	}
-	notices := gapNotices(names, r.Read.Along)
+	var notices []string
+	if read.Grid == "" || read.Project == "" { // the tiles of a mosaic lie at their own places
+		notices = gapNotices(names, r.Read.Along)
+	}
 	beside := sidecars{r.Store, r.Read, map[string]bool{}, in.catalog.Saw}
 	for _, name := range names {
 		notices = append(notices, beside.notices(name)...)

@@ -180,6 +180,14 @@ func (m Metadata) Unscaled() Metadata {
 	}))
 }
 
+// WithoutUnits returns the metadata without GDAL's units of samples.
+func (m Metadata) WithoutUnits() Metadata {
+	return m.withGDALItems(slices.DeleteFunc(m.allGDALItems(), func(item []byte) bool {
+		n := parseTree(item)
+		return n != nil && gdalOfUnits().MatchString(n.get("name"))
+	}))
+}
+
 // HasMissingColour reports whether GDAL takes pixels for missing if all their bands have the values of an item.
 func (m Metadata) HasMissingColour() bool {
 	return bytes.Contains(m.geoTag(tagGDALMetadata).Data, []byte(`<Item name="NODATA_VALUES">`))

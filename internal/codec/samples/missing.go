@@ -213,6 +213,8 @@ func (p *plan) chooseMask() {
 	}
 	switch {
 	case !p.l.Masked || p.UsesMask():
+	case p.Unheeded && p.o.Nodata != "":
+		p.Notices.Add(MaskDropped().Use("nodata=file", "{} keeps it"))
 	case p.Unheeded:
 		p.Notices.Add(MaskDropped().Keeps("nodata=file", "it"))
 	default:

@@ -16,6 +16,7 @@ type Match struct {
 	// StatesZero says of INPUT and of the partner whether an origin of 0 along z is stated.
 	StatesZero  [2]bool
 	Corrections []string // that Planes has found
+	Beyond      int      // how many planes of the partner it has found above and below INPUT
 }
 
 // Planes returns the planes of a partner for each plane of INPUT. Along each axis, the partner has either as many
@@ -40,6 +41,10 @@ func (m *Match) Planes(input, partner *source.Arrangement) ([][]int, error) {
 		if own.T > 1 && own.T != size.T || own.C > 1 && own.C != size.C || depths == nil {
 			return nil, mismatch
 		}
+		_, above := depths(-1)
+		below, _ := depths(size.Z)
+		above, below = min(max(0, above), own.Z), min(max(0, below), own.Z)
+		m.Beyond = max(m.Beyond, min(own.Z, above+own.Z-below))
 		at := make(map[metadata.Place]int, len(other.Places))
 		for i, place := range other.Places {
 			at[place] = other.Plane(i)

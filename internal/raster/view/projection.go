@@ -68,7 +68,7 @@ func (p *projection) describe(a *source.Arrangement) {
 	if p.out.Mask == metadata.MaskIsAlpha {
 		h.Corrections = append(h.Corrections, "masks in projections")
 	}
-	if _, marks := p.out.Nodata.In(p.out.Type); marks && !p.out.Alpha || p.hides() {
+	if _, marks := p.out.Nodata.In(p.out.Type); marks && !p.out.Alpha || p.hides() || p.method == ProjectFirst {
 		p.areas = a.Areas
 	}
 }
@@ -189,6 +189,9 @@ func (p *projection) choosePieces() {
 func (p *projection) Read(b source.Box) error {
 	w := workspaces.Get().(*workspace)
 	defer workspaces.Put(w)
+	if p.goesByAreas() {
+		return p.eachPiece(b, &w.pages, p.firstByAreas)
+	}
 	return p.eachPiece(b, &w.pages, func(piece source.Box, read pageReader) error {
 		rowBytes := piece.Dx() * p.out.PixelBytes()
 		w.result = rowbuf.Resized(w.result, len(piece.Planes)*piece.Dy()*rowBytes)

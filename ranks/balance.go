@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"halorun/comm"
+	"halorun/internal/rowset"
 	"halorun/ranks/group"
 	"halorun/ranks/meter"
 	"halorun/ranks/plan"
@@ -80,7 +81,7 @@ func (r *Rank) balanced(ctx context.Context, stage int, rows supplier, work func
 	for again := true; again && r.plan.Needs(stage); {
 		planned, paces := r.plan.Stages[stage], r.round.paces
 		for lane := range paces {
-			paces[lane].Left = int64(planned.RowsToCount(r.world.Rank()*r.plan.Lanes + lane))
+			paces[lane].Left = int64(rowset.Set(planned.Assigned(r.world.Rank()*r.plan.Lanes + lane)).Len())
 		}
 		r.round = &round{paces: paces, stage: stage, since: time.Now(), news: make(chan struct{}, 2)}
 		var err error
@@ -222,11 +223,11 @@ func (r *Rank) hearPace(ctx context.Context, tag comm.Tag, from int, hear func(i
 // judge waits until all ranks are idle, or until a new plan is worth its cost, which it then reports.
 func (r *Rank) judge(ctx context.Context, heard <-chan rankPace, began time.Time) (again bool) {
 	j := plan.Judge{
-		Plan: r.plan, Stage: r.round.stage, Of: r.picture.Stages[r.round.stage], Head: r.job.Head,
+		Plan: r.plan, Stage: r.round.stage, Of: r.part.Image.Stages[r.round.stage], Head: r.job.Head,
 		Spread: r.world.Spread(), Planning: r.planning, Least: r.probe.Gain, Weights: r.weights, Repeated: r.repeated,
 	}
 	if j.Stage == 0 {
-		j.RemoteBytes = r.picture.RemoteBytes
+		j.RemoteBytes = r.part.Image.RemoteBytes
 	}
 	for {
 		select {

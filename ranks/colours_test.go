@@ -17,6 +17,7 @@ import (
 	"halorun/internal/colour"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
+	"halorun/internal/recipe/compute"
 	"halorun/internal/scratch"
 	"halorun/internal/storage/local"
 	"halorun/ranks"
@@ -67,10 +68,10 @@ func firstPixel(t *testing.T, file []byte, r recipe.Recipe) (pixel []byte, p *re
 	if p, err = (ranks.Job{Recipe: r}).Describe(in.Info(), in.Reading()); err != nil {
 		t.Fatal(err)
 	}
-	if err := p.Alone(t.Context(), in, func(_ int, rows [][]byte) error {
+	if err := compute.All(t.Context(), p, in, func(_ int, rows [][]byte) error {
 		pixel = slices.Clone(rows[0][:p.Output.Channels])
 		return nil
-	}, nil); err != nil {
+	}); err != nil {
 		t.Fatal(err)
 	}
 	return pixel, p

@@ -18,14 +18,14 @@ func (r *Rank) firstStage() int {
 	if r.readsColumns() {
 		return 1
 	}
-	return r.picture.First
+	return r.part.Image.First
 }
 
 // readsColumns reports whether lanes decode columns of chunks. Neighbouring runs may both decode one. That
 // must cost at most a chunk row for each border between ranks, and a tenth in all. In a remote file, it would
 // take a request for each chunk.
 func (r *Rank) readsColumns() bool {
-	p := r.picture
+	p := r.part.Image
 	if !p.Chunks.Any() || p.Narrowed || p.RemoteBytes > 0 || len(r.plan.Fetchers) > 0 || r.job.Memory > 0 || !p.Stages[0].OnlyKeeps() || len(rowset.Union(r.plan.Stages[0].Held...)) > 0 {
 		return false
 	}
@@ -58,7 +58,7 @@ func turnedChunks(p *recipe.Picture, rows kernels.Rows) kernels.Rows {
 
 // columnReader returns a lane's reader for the turned picture. It holds one column of chunks.
 func (r *Rank) columnReader() kernels.Reader {
-	p := r.picture
+	p := r.part.Image
 	var held kernels.Rows
 	var rows [][]byte
 	var chunk []byte
@@ -83,18 +83,18 @@ func (r *Rank) columnReader() kernels.Reader {
 
 // readColumn fills dst with the rows out of the turned picture. chunk is memory for one chunk.
 func (r *Rank) readColumn(out kernels.Rows, dst [][]byte, chunk []byte) error {
-	st := r.picture.Stages[1]
+	st := r.part.Image.Stages[1]
 	op, in := st.Rearrange.Op.(kernels.Rearranged), st.Rearrange.In
 	_, mirrors, _ := st.Turn()
 	b, parts := op.Blocks(out)[0], slices.Clone(dst)
 	for y := 0; y < in.Height; y = b.In.Rows.Hi {
-		b.In.Rows = kernels.Rows(r.picture.Chunks.Around(kernels.Rows{Lo: y, Hi: y + 1})).Clamp(in.Height)
+		b.In.Rows = kernels.Rows(r.part.Image.Chunks.Around(kernels.Rows{Lo: y, Hi: y + 1})).Clamp(in.Height)
 		b.Out.Columns = b.In.Rows
 		if mirrors {
 			b.Out.Columns = kernels.Rows{Lo: in.Height - b.In.Rows.Hi, Hi: in.Height - y}
 		}
 		src := rowbuf.In(chunk, b.In.Rows.Len(), out.Len()*in.Channels)
-		if err := r.source.ReadPart(b.In.Columns.Lo, y, src); err != nil {
+		if err := r.input.source.ReadPart(b.In.Columns.Lo, y, src); err != nil {
 			return err
 		}
 		for i, row := range dst {

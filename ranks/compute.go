@@ -1,102 +1,88 @@
 package ranks
 
 import (
+	"cmp"
 	"context"
-	"fmt"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
-	"halorun/internal/rowbuf"
+	"halorun/internal/recipe/compute"
+	"halorun/internal/rowset"
 	"halorun/internal/storage"
 	"halorun/internal/worker/grid"
 	"halorun/kernels"
 	"halorun/ranks/meter"
-	"halorun/ranks/plan"
 	"halorun/ranks/sink"
 )
 
 // compute starts this rank's lanes.
 func (r *Rank) compute(ctx context.Context, g *errgroup.Group, stage int, from supply, take sink.Consumer) {
-	readers := r.openReaders(ctx, g, r.picture.Stages[stage], r.reading(stage), from)
-	if r.grids[stage] != nil {
-		(&laneWork{Rank: r, stage: stage, reader: &readers[0], take: take}).computeBlocks(ctx, g)
-		return
-	}
-	for lane, runs := range r.plan.Stages[stage].LanesOf(r.world.Rank(), r.plan.Lanes) {
-		if len(runs) == 0 {
-			continue
+	planned := r.plan.Stages[stage]
+	for lane, reader := range r.openReaders(ctx, g, r.part, stage, r.reading(stage), from) {
+		w := &laneWork{Rank: r, lane: lane, stage: stage, reader: reader, take: take}
+		w.runs = planned.Assigned(r.world.Rank()*r.plan.Lanes + lane)
+		if r.grids[stage] != nil { // a rank has one process for the code, and so uses one lane
+			w.computeBlocks(ctx, g)
+			return
 		}
-		g.Go(func() error {
-			w := &laneWork{Rank: r, lane: lane, stage: stage, reader: &readers[lane], take: take}
-			defer w.end()
-			if r.image.Sections != nil {
-				return w.runSections(ctx, runs)
-			}
-			if r.isTall() {
-				return w.runRegions(ctx, runs)
-			}
-			return w.run(ctx)
-		})
+		if len(w.runs) > 0 {
+			g.Go(func() error { return w.run(ctx, r.part) })
+		}
 	}
+}
+
+// newThread returns the thread of a lane that gets its rows from a reader.
+func (r *Rank) newThread(from *laneReader) compute.Thread {
+	b := r.budget()
+	t := compute.Thread{Input: r.input.reader(), Memory: max(1, b.heldBytes()/int64(r.plan.Lanes)), Room: b.laneRoom()}
+	if from.sent != nil {
+		t.Rows = from.rows
+	}
+	return t
 }
 
 // laneWork is a lane's part of a stage.
 type laneWork struct {
 	*Rank
 	lane, stage int
+	runs        []kernels.Rows
 	reader      *laneReader
 	take        sink.Consumer
 	blocks      *grid.Run // nil unless the stage has a Grid
 
 	inside     bool      // the gate
 	unfinished int       // rows of a chunk row that would be lost
-	since      time.Time // when the present tile began
+	since      time.Time // when the present tile began; zero between tiles
 }
 
-// run computes the lane's runs of the stage's result from top to bottom, and passes every tile to take.
-func (w *laneWork) run(ctx context.Context) (err error) {
-	st, plan, number := w.picture.Stages[w.stage], w.plan.Stages[w.stage], w.world.Rank()*w.plan.Lanes+w.lane
-	pipeline := w.picture.NewPipeline(ctx, &w.tally.watcher, st, w.reader.rows, w.blocks, func() {})
-	rows, top := rowbuf.New(plan.MaxHeight(plan.Runs[number]), st.Out.RowBytes()), 0
-	if w.stage == len(w.plan.Stages)-1 {
-		top = w.top()
+// run computes the tasks of the lane's runs, and passes every tile to take.
+func (w *laneWork) run(ctx context.Context, part compute.Part) error {
+	defer w.end()
+	t := w.newThread(w.reader)
+	t.Caller, t.Watcher = w.caller(), &w.tally.watcher
+	t.TileRows, t.AskedRows = w.plan.Stages[w.stage].TileRows, w.job.TileRows
+	t.Blocks, t.Worked = w.blocks, w.tally.work
+	t.Begin = func(y int) error { return w.begin(ctx, y) }
+	t.Copied = func(plane int) { w.tally.resume(rowset.Set{rowset.One(plane)}) }
+	if w.image.HasTable() {
+		t.Table = w.keepTable
 	}
-	for _, s := range plan.StepsOf(number) {
-		if err := w.await(ctx, s.Tile); err != nil {
-			return err
-		}
-		if err := w.begin(ctx); err != nil {
-			return err
-		}
-		if err := pipeline.Run(s.Tile, rows[:s.Tile.Len()]); err != nil {
-			return fmt.Errorf("compute rows %v of stage %d: %w", s.Tile, w.stage, err)
-		}
-		w.countTile(w.stage, s.Counted)
-		if !plan.Widened() {
-			w.leave() // take may wait for the sink, which the end of an epoch interrupts without loss
-		}
-		if rows, err = w.finish(s, top, rows); err != nil {
-			return err
-		}
-	}
-	return nil
+	return t.Compute(ctx, part, w.stage, w.runs, w.finish)
 }
 
-// await waits for the calls of user code that a tile needs. Their results outlast the epoch, so it does not enter the gate.
-func (w *laneWork) await(ctx context.Context, tile kernels.Rows) error {
-	if w.blocks == nil {
+// begin begins the tile that has row y, unless it has begun.
+func (w *laneWork) begin(ctx context.Context, y int) error {
+	if !w.since.IsZero() {
 		return nil
 	}
-	w.since = time.Now()
-	defer w.account()
-	return w.blocks.Await(ctx, tile.Lo, func() {})
-}
-
-// begin begins a tile.
-func (w *laneWork) begin(ctx context.Context) error {
 	err := context.Cause(ctx)
-	if !w.inside {
+	if w.blocks != nil { // the results of calls outlast the epoch, so the lane waits for them outside the gate
+		w.since = time.Now()
+		err = cmp.Or(w.blocks.Await(ctx, y, func() {}), err)
+		w.account()
+	}
+	if err == nil && !w.inside {
 		err = w.job.Gate.enter(ctx)
 	}
 	if err != nil {
@@ -112,31 +98,35 @@ func (w *laneWork) begin(ctx context.Context) error {
 func (w *laneWork) account() (fetched time.Duration) {
 	took := time.Since(w.since)
 	waited := min(time.Duration(w.reader.waited.Swap(0)), took) // blocks are read while the lane does other things
-	fetched = min(time.Duration(w.fetched.Swap(0)), waited)
+	fetched = min(time.Duration(w.input.fetched.Swap(0)), waited)
 	w.meter.Add(meter.Scatter, fetched)
 	w.meter.Add(w.reader.kind, waited-fetched)
 	w.meter.Add(meter.Compute, took-waited)
+	w.since = time.Time{}
 	return fetched
 }
 
-// finish passes a computed tile to take. top is the number that take has for row 0.
-func (w *laneWork) finish(s plan.Step, top int, rows [][]byte) (next [][]byte, err error) {
-	starved := w.account()
-	if w.source != nil {
-		starved += storage.Waited(w.source.file.Object)
+// finish passes a computed tile to take.
+func (w *laneWork) finish(tile compute.Tile, rows [][]byte) (next [][]byte, err error) {
+	w.countTile(w.stage, tile.Counted)
+	if w.stage == len(w.plan.Stages)-1 && w.part.ChunkRows > 0 {
+		w.unfinished += tile.Counted.Len()
+	} else {
+		w.leave() // take may wait for the sink, which the end of an epoch interrupts without loss
 	}
-	if w.inside {
-		w.unfinished += s.Counted.Len()
+	starved := w.account()
+	if s := w.input.source; s != nil {
+		starved += storage.Waited(s.file.Object)
 	}
 	w.probe.Step("compute", w.stage)
-	if next, err = w.take(w.lane, kernels.Rows{Lo: top + s.Tile.Lo, Hi: top + s.Tile.Hi}, rows); err != nil {
+	if next, err = w.take(w.lane, tile.Rows, rows); err != nil {
 		return nil, err
 	}
-	if s.Ends {
+	if tile.Ends {
 		w.unfinished = 0
 		w.leave()
 	}
-	w.round.advance(w.lane, s.Counted.Len(), starved)
+	w.round.advance(w.lane, tile.Counted.Len(), starved)
 	return next, nil
 }
 
@@ -151,17 +141,9 @@ func (w *laneWork) leave() {
 func (w *laneWork) end() {
 	w.leave()
 	w.meter.Rows.Add(-int64(w.unfinished))
-	if w.counts(w.stage) {
+	if w.part.Counts(w.stage) {
 		w.tally.takeBack(w.unfinished)
 	}
-}
-
-// counts reports whether the rows of a stage count as progress. In a stack, only those of OUTPUT and of volumes do.
-func (r *Rank) counts(stage int) bool {
-	if r.image.Stack != nil {
-		return r.isTall() || stage == r.picture.LastStage()
-	}
-	return r.picture.Counts(stage)
 }
 
 func (r *Rank) countTile(stage int, tile kernels.Rows) {
@@ -169,13 +151,13 @@ func (r *Rank) countTile(stage int, tile kernels.Rows) {
 		return
 	}
 	r.tally.tiles.Add(1)
-	if r.image.Stack == nil || r.counts(stage) {
+	if r.part.Others.All == 0 || r.part.Counts(stage) {
 		r.tally.passed.Add(int64(tile.Len()))
 	}
-	if r.counts(stage) {
+	if r.part.Counts(stage) {
 		r.tally.computed.Add(int64(tile.Len()))
 	}
-	if stage == r.picture.LastStage() {
+	if stage == r.part.Image.LastStage() {
 		r.meter.Rows.Add(int64(tile.Len()))
 	}
 	r.mu.Lock()

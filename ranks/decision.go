@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"halorun/internal/recipe"
+	"halorun/internal/recipe/compute"
 	"halorun/internal/rowset"
 	"halorun/kernels"
 	"halorun/ranks/meter"
@@ -55,21 +55,21 @@ func (r *Rank) resolve(ctx context.Context, stage int) error {
 // putTile adds a tile to a decision and to the ledger.
 func (r *Rank) putTile(d *stageDecision, stage int, tile kernels.Rows, rows [][]byte) error {
 	stop := r.meter.Time(meter.Compute)
-	err := recipe.EachRow(tile.Lo, rows, d.Put)
+	err := compute.EachRow(tile.Lo, rows, d.Put)
 	stop()
-	if err != nil || r.picture.Stages[stage].Forgets() {
+	if err != nil || r.part.Image.Stages[stage].Forgets() {
 		return err
 	}
 	r.mu.Lock()
 	d.have = d.have.With(tile)
 	r.mu.Unlock()
-	if n := r.picture.Stages[stage].LocalBytes(); n < len(rows[0]) {
+	if n := r.part.Image.Stages[stage].LocalBytes(); n < len(rows[0]) {
 		rows = slices.Clone(rows)
 		for i := range rows {
 			rows[i] = rows[i][:n]
 		}
 	}
-	r.ledger.Keep(r.recorded(stage), tile, rows, r.picture.Stages[stage].Grid() != nil)
+	r.ledger.Keep(r.recorded(stage), tile, rows, r.part.Image.Stages[stage].Grid() != nil)
 	r.ledger.Commit(nil)
 	return nil
 }
@@ -77,12 +77,12 @@ func (r *Rank) putTile(d *stageDecision, stage int, tile kernels.Rows, rows [][]
 // prepareDecision returns the decision of a stage for this plan. A new one is filled with the rows that
 // this rank already has.
 func (r *Rank) prepareDecision(stage int) (*stageDecision, error) {
-	st, plan := r.picture.Stages[stage], r.plan.Stages[stage]
+	st, plan := r.part.Image.Stages[stage], r.plan.Stages[stage]
 	before := r.decisions[stage]
 	if before != nil && before.plan == r.plans {
 		return before, nil
 	}
-	empty, err := st.Decide(plan.RowsOf(r.world.Rank(), r.plan.Lanes), r.budget(before.bytes()))
+	empty, err := st.Decide(plan.RowsOf(r.world.Rank(), r.plan.Lanes), r.budget().forDecision(before.bytes()))
 	if err != nil {
 		return nil, fmt.Errorf("stage %d: %w", stage, err)
 	}
@@ -109,7 +109,7 @@ func (r *Rank) prepareDecision(stage int) (*stageDecision, error) {
 // readHeld passes rows that this rank has to put, from the stage's decision or from the ledger.
 func (r *Rank) readHeld(stage int, run kernels.Rows, put func(y int, row []byte) error) error {
 	if d := r.decisions[stage]; d != nil && d.have.Has(run) {
-		row := make([]byte, r.picture.Stages[stage].Out.RowBytes())
+		row := make([]byte, r.part.Image.Stages[stage].Out.RowBytes())
 		for y := run.Lo; y < run.Hi; y++ {
 			if err := d.Local(y, row); err != nil {
 				return err
@@ -124,5 +124,5 @@ func (r *Rank) readHeld(stage int, run kernels.Rows, put func(y int, row []byte)
 	if err != nil {
 		return err
 	}
-	return recipe.EachRow(run.Lo, rows, put)
+	return compute.EachRow(run.Lo, rows, put)
 }

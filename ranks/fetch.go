@@ -23,38 +23,31 @@ import (
 // fetchBytes is the memory of each lane for bytes of INPUT that no storage.Prefetch holds.
 const fetchBytes = 4 << 20
 
-// fetches reports whether ranks that cannot open INPUT get its bytes from the head, instead of rows.
-func (r *Rank) fetches() bool {
-	in := r.job.Input
-	manyFiles := in.Links != nil || in.With.Carried() != nil
-	return r.image.Stack != nil || r.image.Sections != nil || r.picture.Packed || r.picture.Direct && manyFiles
-}
-
-// withInput runs work while the ranks that cannot open INPUT fetch its compressed bytes from the head.
-func (r *Rank) withInput(ctx context.Context, work func(context.Context) error) error {
-	tag, work := r.world.Tag(), r.onPlane(work)
-	if r.world.IsHead() {
+// share runs work while the ranks that cannot open INPUT fetch its compressed bytes from the head.
+func (i *input) share(ctx context.Context, fetchers []int, work func(context.Context) error) error {
+	tag := i.world.Tag()
+	if i.world.IsHead() {
 		g, ctx := errgroup.WithContext(ctx)
-		for _, rank := range r.plan.Fetchers {
-			g.Go(func() error { return r.serveInput(ctx, r.world.Conn(rank, tag)) })
+		for _, rank := range fetchers {
+			g.Go(func() error { return i.serveInput(ctx, i.world.Conn(rank, tag)) })
 		}
 		return group.WaitWith(g, func() error { return work(ctx) })
 	}
-	if !slices.Contains(r.plan.Fetchers, r.world.Rank()) {
+	if !slices.Contains(fetchers, i.world.Rank()) {
 		return work(ctx)
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var s *source
-	from := r.dialHead(r.world.Conn(r.job.Head, tag), cancel)
-	f, err := r.fetchInput(ctx, from, cancel)
+	from := i.dialHead(i.world.Conn(i.job.Head, tag), cancel)
+	f, err := i.fetchInput(ctx, from, cancel)
 	if err == nil {
-		s, err = r.job.readFrom(f, &from)
+		s, err = i.job.readFrom(f, &from)
 	}
 	if err == nil {
-		r.setSource(s)
+		i.setSource(s)
 		err = work(ctx)
-		r.setSource(nil)
+		i.setSource(nil)
 	}
 	if err = group.RootCause(context.Cause(ctx), err); err != nil {
 		return err
@@ -63,18 +56,18 @@ func (r *Rank) withInput(ctx context.Context, work func(context.Context) error) 
 }
 
 // serveInput offers a rank the files of INPUT and its partners, and no others.
-func (r *Rank) serveInput(ctx context.Context, c head.Conn) error {
+func (i *input) serveInput(ctx context.Context, c head.Conn) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	in := r.job.Input
+	in := i.job.Input
 	return head.Serve(ctx, c, head.Inputs(func(ctx context.Context, name string) (o storage.Object, err error) {
-		r.probe.Step("scatter", 0)
-		defer r.meter.Time(meter.Read)()
-		o = offered{r.source.file, r.inputID.Size, func(err error) { cancel(&raster.InputError{Name: in.Name, Err: err}) }}
+		i.probe.Step("scatter", 0)
+		defer i.meter.Time(meter.Read)()
+		o = offered{i.source.file, i.id.Size, func(err error) { cancel(&raster.InputError{Name: in.Name, Err: err}) }}
 		if set := cmp.Or(in.With.Carried().Holding(ctx, in.store(), name), in.Links); set != nil {
 			o, err = set.Offer(in.store()).Open(ctx, name)
 		}
-		return observed{o, func(_ int, took time.Duration, _ error) { r.meter.Add(meter.Read, took) }}, err
+		return observed{o, func(_ int, took time.Duration, _ error) { i.meter.Add(meter.Read, took) }}, err
 	}))
 }
 
@@ -101,12 +94,12 @@ func (o offered) ReadAt(_ context.Context, at int64, bufs ...[]byte) (int, error
 
 // dialHead returns the way to the head's files. A failed read calls fail, since a decoder may take it for damage that it
 // can forgive.
-func (r *Rank) dialHead(c head.Conn, fail func(error)) links.Head {
-	name := r.job.Input.Name
-	if r.timesRequests() {
-		c = timedConn{c, &r.fetched}
+func (i *input) dialHead(c head.Conn, fail func(error)) links.Head {
+	name := i.job.Input.Name
+	if i.timesRequests() {
+		c = timedConn{c, &i.fetched}
 	}
-	return links.Head{Store: head.Dial(c), Room: r.plan.Lanes * fetchBytes, Fail: func(err error) {
+	return links.Head{Store: head.Dial(c), Room: i.job.lanes() * fetchBytes, Fail: func(err error) {
 		if errors.As(err, new(*links.ReadError)) {
 			fail(&raster.InputError{Name: name, Err: err})
 		}
@@ -115,10 +108,10 @@ func (r *Rank) dialHead(c head.Conn, fail func(error)) links.Head {
 }
 
 // fetchInput opens INPUT in the head's store, unless this host lacks only partners. fail is as for dialHead.
-func (r *Rank) fetchInput(ctx context.Context, from links.Head, fail func(error)) (storage.File, error) {
-	in, size := r.job.Input, r.inputID.Size
+func (i *input) fetchInput(ctx context.Context, from links.Head, fail func(error)) (storage.File, error) {
+	in, size := i.job.Input, i.id.Size
 	if in.With.Carried() != nil && in.FD == 0 {
-		if f, ok := r.openShared(ctx); ok {
+		if f, ok := i.openShared(ctx); ok {
 			return f, nil
 		}
 	}
@@ -135,16 +128,16 @@ func (r *Rank) fetchInput(ctx context.Context, from links.Head, fail func(error)
 		}
 	}}
 	var o storage.Object = storage.ReadAhead(ctx, requests, size, int64(from.Room))
-	if !r.timesRequests() {
-		o = observed{o, func(_ int, took time.Duration, _ error) { r.fetched.Add(int64(took)) }}
+	if !i.timesRequests() {
+		o = observed{o, func(_ int, took time.Duration, _ error) { i.fetched.Add(int64(took)) }}
 	}
 	return storage.File{Context: ctx, Object: o}, nil
 }
 
 // timesRequests reports whether the wait for the head is measured on the connection, since many files share it.
 // Otherwise it is that of the reads of INPUT, which leaves out the reading ahead.
-func (r *Rank) timesRequests() bool {
-	return r.job.Input.Links != nil || r.job.Input.With.Carried() != nil
+func (i *input) timesRequests() bool {
+	return i.job.Input.Links != nil || i.job.Input.With.Carried() != nil
 }
 
 // observed reports each read of an object.

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"halorun/comm"
-	"halorun/internal/recipe"
+	"halorun/internal/recipe/compute"
 	"halorun/internal/rowset"
 	"halorun/kernels"
 	"halorun/ranks/meter"
@@ -18,32 +18,25 @@ import (
 // ranks. Each lane receives the rows that its tiles need and its own rank does not have.
 func (r *Rank) halo(stage int) supplier {
 	d := r.decisions[stage].Decision
-	plan, rowBytes := r.plan.Stages[stage], r.picture.Stages[stage].Out.RowBytes()
-	read := func(y int, dst [][]byte) error { return recipe.EachRow(y, dst, d.Row) }
+	plan, rowBytes := r.plan.Stages[stage], r.part.Image.Stages[stage].Out.RowBytes()
+	read := func(y int, dst [][]byte) error { return compute.EachRow(y, dst, d.Row) }
 	owned := make([]rowset.Set, r.world.Size())
 	for rank := range owned {
 		owned[rank] = plan.RowsOf(rank, r.plan.Lanes)
 	}
 	s := supply{
-		owned: owned,
-		read:  func(int) kernels.Reader { return read },
-		have:  placements(plan, r.plan.Lanes, rowBytes),
-		kind:  meter.Halo, step: "halo",
+		owned: owned, rowBytes: rowBytes,
+		read: func(int) kernels.Reader { return read },
+		have: placements(plan, r.plan.Lanes, rowBytes),
+		kind: meter.Halo, step: "halo",
 		lend: func(y int, dst [][]byte) error {
 			defer r.meter.Time(meter.Compute)()
 			return read(y, dst)
 		},
-		area: recipe.AreaOf(d),
+		area: compute.AreaOf(d),
 	}
 	return func(ctx context.Context, use func(context.Context, supply) error) error {
-		if !r.isTall() {
-			return use(ctx, s)
-		}
-		s.reads, s.rowBytes = nil, rowBytes
-		for _, runs := range r.reading(stage + 1).Runs {
-			s.reads = append(s.reads, r.inputRuns(stage+1, runs))
-		}
-		if r.image.HasTable() && !r.picture.HasTable() { // the tables of planes need INPUT
+		if r.image.HasTable() && !r.part.Image.HasTable() { // the tables of planes need INPUT
 			return r.withInput(ctx, func(ctx context.Context) error { return use(ctx, s) })
 		}
 		return use(ctx, s)

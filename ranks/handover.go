@@ -18,7 +18,7 @@ func (r *Rank) handOver(ctx context.Context) error {
 	if err := r.handOverBatches(ctx); err != nil {
 		return err
 	}
-	for stage, s := range r.picture.Stages[:len(r.picture.Stages)-1] {
+	for stage, s := range r.part.Image.Stages[:len(r.part.Image.Stages)-1] {
 		give := func(tile kernels.Rows) ([][]byte, error) {
 			rows := rowbuf.New(tile.Len(), s.LocalBytes())
 			return rows, r.readHeld(stage, tile, func(y int, row []byte) error {

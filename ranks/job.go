@@ -10,6 +10,7 @@ import (
 	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
+	"halorun/internal/recipe/compute"
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
 	"halorun/ranks/checkpoint"
@@ -34,11 +35,11 @@ type Job struct {
 	// CutOff, unless nil, is called once if this member goes on without a store that the head can reach.
 	CutOff func(error) `json:"-"`
 
-	Input         File          `json:"input"`
-	InputID       *InputID      `json:"input_id"` // INPUT when the job began; nil to skip the check
-	Output        File          `json:"output"`
-	recipe.Recipe               // with a Format
-	Caller        recipe.Caller `json:"caller,omitzero"`
+	Input         File           `json:"input"`
+	InputID       *InputID       `json:"input_id"` // INPUT when the job began; nil to skip the check
+	Output        File           `json:"output"`
+	recipe.Recipe                // with a Format
+	Caller        compute.Caller `json:"caller,omitzero"`
 	// Table, if it has a Name, gets the lines of package table. Its Path is an existing file, which the
 	// head fills from its beginning, in any epoch. It is complete when Run succeeds on the head.
 	Table File `json:"table,omitzero"`
@@ -52,7 +53,7 @@ type Job struct {
 	// Large is the number of pixels beyond which all ranks may share a plane of a stack that needs a decision.
 	Large int64 `json:"large,omitempty"`
 
-	// Section is the argument of recipe.Picture.InSections, or WholeRows.
+	// Section is the argument of compute.InSections, or WholeRows.
 	Section int `json:"section,omitempty"`
 
 	TileRows int `json:"tile_rows"` // 0: chosen by the head
@@ -137,7 +138,7 @@ func (id *InputID) Check(f storage.File) error {
 
 // Inspect reads the header of the job's input from f and returns the job's Picture. It checks
 // everything that can be checked before a rank starts. A *raster.InputError means that the input is
-// wrong, any other error that the options are. It changes the job as recipe.Recipe.Prepare does.
+// wrong, any other error that the options are. It changes the job as compute.Prepare does.
 func (j *Job) Inspect(ctx context.Context, f storage.File) (*recipe.Picture, error) {
 	o := j.readOptions()
 	if j.Memory > 0 {
@@ -147,7 +148,7 @@ func (j *Job) Inspect(ctx context.Context, f storage.File) (*recipe.Picture, err
 	if err != nil {
 		return nil, err
 	}
-	p, ofMask, err := j.Prepare(ctx, in, func(ofTrim notice.List) (*recipe.Picture, error) {
+	p, ofMask, err := compute.Prepare(ctx, &j.Recipe, in, func(ofTrim notice.List) (*recipe.Picture, error) {
 		info := in.Info()
 		info.Notices = slices.Concat(info.Notices, ofTrim)
 		return j.Describe(info, in.Reading())
@@ -164,7 +165,7 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*recipe.Picture
 	if err != nil || j.Section == WholeRows {
 		return p, err
 	}
-	return p.InSections(j.Section), nil
+	return compute.InSections(p, j.Section), nil
 }
 
 // DescribeAgain is recipe.Request.DescribeAgain for this job.
@@ -174,7 +175,7 @@ func (j Job) DescribeAgain(p *recipe.Picture, results []recipe.Kind) (*recipe.Pi
 
 func (j Job) request() recipe.Request {
 	return recipe.Request{
-		Recipe: j.Recipe, Caller: j.Caller, Output: j.Output.Name, Stream: j.Output.FD != 0,
+		Recipe: j.Recipe, Output: j.Output.Name, Stream: j.Output.FD != 0,
 		Table: j.Table.Name != "", Outlines: j.Outlines, Scratch: j.Scratch, Limited: j.Memory != 0,
 	}
 }

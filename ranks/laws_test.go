@@ -21,6 +21,7 @@ import (
 	"halorun/comm/commtest"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
+	"halorun/internal/recipe/compute"
 	"halorun/internal/storage"
 	"halorun/internal/testsample"
 	"halorun/ranks"
@@ -105,7 +106,7 @@ func (s setup) members() int { return max(s.size, s.head+1) }
 func runWorld(t testing.TB, job ranks.Job, s setup, of func(m int) member) []byte {
 	t.Helper()
 	job.TileRows, job.Threads, job.Read.MaxPixels, job.Quality = s.tileRows, s.threads, 1<<30, 90
-	job.Caller.Workers = cmp.Or[recipe.Workers](job.Caller.Workers, new(mirror))
+	job.Caller.Workers = cmp.Or[compute.Workers](job.Caller.Workers, new(mirror))
 	if s.tight {
 		job.Memory = 1
 	}

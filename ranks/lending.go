@@ -12,6 +12,7 @@ import (
 	"halorun/comm"
 	"halorun/internal/rowset"
 	"halorun/internal/worker/grid"
+	"halorun/ranks/group"
 	"halorun/ranks/meter"
 	"halorun/ranks/plan"
 )
@@ -26,7 +27,9 @@ import (
 
 // lending is a rank's part in that, for one plan of a stage.
 type lending struct {
-	*Rank
+	world *group.Group
+	meter *meter.Meter
+	probe meter.Probe
 	stage int
 	run   *grid.Run
 	// The tags of messages to the head, from it, to a borrower and from it.
@@ -57,7 +60,7 @@ type loan struct {
 // lend starts this member's calls of a stage, its own ones and those that it borrows. calls is as for plan.NewLenders.
 func (r *Rank) lend(ctx context.Context, g *errgroup.Group, stage int, run *grid.Run, calls []int) {
 	w := r.world
-	l := &lending{r, stage, run, w.Tag(), w.Tag(), w.Tag(), w.Tag(), make(chan int, 1), make(chan order, 2*w.Size())}
+	l := &lending{w, r.meter, r.probe, stage, run, w.Tag(), w.Tag(), w.Tag(), w.Tag(), make(chan int, 1), make(chan order, 2*w.Size())}
 	if w.IsHead() {
 		l.match(ctx, g, plan.NewLenders(calls))
 	}
@@ -208,11 +211,11 @@ func (l *lending) sendIdle(ctx context.Context, former int) error {
 		l.ownIdle <- former
 		return nil
 	}
-	return sendFixed(ctx, l.world.World, l.job.Head, l.idle, int32(former))
+	return sendFixed(ctx, l.world.World, l.world.Head, l.idle, int32(former))
 }
 
 func (l *lending) receiveIdle(ctx context.Context, rank int) (former int, err error) {
-	if rank == l.job.Head {
+	if rank == l.world.Head {
 		return receiveOwn(ctx, l.ownIdle)
 	}
 	n, err := receiveFixed[int32](ctx, l.world.World, rank, l.idle)
@@ -220,7 +223,7 @@ func (l *lending) receiveIdle(ctx context.Context, rank int) (former int, err er
 }
 
 func (l *lending) sendOrder(ctx context.Context, rank int, o order) error {
-	if rank == l.job.Head {
+	if rank == l.world.Head {
 		l.ownOrder <- o
 		return nil
 	}
@@ -231,7 +234,7 @@ func (l *lending) receiveOrder(ctx context.Context) (order, error) {
 	if l.world.IsHead() {
 		return receiveOwn(ctx, l.ownOrder)
 	}
-	return receiveFixed[order](ctx, l.world.World, l.job.Head, l.order)
+	return receiveFixed[order](ctx, l.world.World, l.world.Head, l.order)
 }
 
 func receiveOwn[T any](ctx context.Context, from <-chan T) (v T, err error) {

@@ -1,6 +1,7 @@
 package ranks
 
 import (
+	"cmp"
 	"slices"
 
 	"halorun/internal/machine"
@@ -8,11 +9,10 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/readable"
 	"halorun/internal/recipe"
-	"halorun/internal/scratch"
+	"halorun/internal/recipe/compute"
 	"halorun/internal/storage"
 	"halorun/internal/tilesize"
 	"halorun/kernels"
-	"halorun/ranks/plan"
 )
 
 // A process's memory, limited by Job.Memory, is shared out like this:
@@ -131,12 +131,12 @@ func (j Job) available(p *recipe.Picture) int64 {
 
 // MinMemory returns the smallest Job.Memory for this job in a world of the given size.
 func (j Job) MinMemory(p *recipe.Picture, size int) int64 {
-	if p.Sections != nil {
-		return j.MinMemory(p.Sections.Form, size) + eachChunkRow*int64(p.Output.Planes().Len())
-	}
-	if p.Stack != nil {
-		return j.MinMemory(j.largest(p), size) + stackBytes(p)
-	}
+	m := j.needs(p)
+	return j.formMemory(j.largest(m), size) + m.Lists
+}
+
+// formMemory is MinMemory for one of compute.Memory.Forms.
+func (j Job) formMemory(p *recipe.Picture, size int) int64 {
 	encoder := p.Output.Encoder()
 	var most, decisions int64
 	for i, s := range p.Stages {
@@ -173,34 +173,19 @@ func (j Job) MinMemory(p *recipe.Picture, size int) int64 {
 	return n + 1<<10 // compensates for rounding
 }
 
-// largest returns the form of a picture that needs most memory.
-func (j Job) largest(p *recipe.Picture) (largest *recipe.Picture) {
-	if p.Sections != nil {
-		return p.Sections.Form
-	}
-	var most int64
-	for _, form := range p.Forms() {
-		if n := j.MinMemory(form, 1); n > most {
-			largest, most = form, n
-		}
-	}
-	return largest
+// largest returns the form that needs most memory.
+func (j Job) largest(m compute.Memory) *recipe.Picture {
+	return slices.MaxFunc(m.Forms, func(a, b *recipe.Picture) int { return cmp.Compare(j.formMemory(a, 1), j.formMemory(b, 1)) })
 }
 
-// The memory of the lists of planes and chunk rows is about so many bytes for each.
-const eachPlane, eachChunkRow = 384, 256
-
-// stackBytes returns about how much memory the lists of a stack's planes and chunk rows take.
-func stackBytes(p *recipe.Picture) int64 {
-	return eachPlane*int64(max(p.Stack.Input.Count, p.Stack.Result.Count)) + eachChunkRow*int64(p.Stack.Out.Len())
-}
+func (j Job) needs(p *recipe.Picture) compute.Memory { return compute.NewLayout(p).Memory(j.lanes()) }
 
 // ownMemory is MinMemory without halorun-codec, which is another process, and without rounding the decoder's memory up
 // to its usual share.
 func (j Job) ownMemory(p *recipe.Picture, size int) int64 {
 	bare := *p
 	bare.Least = 0
-	n := j.MinMemory(&bare, size) - p.Output.Beside()
+	n := j.formMemory(&bare, size) - p.Output.Beside()
 	if !raster.Named(p.Input.Format).Reads.NeedsProgram() {
 		n += p.Least
 	}
@@ -210,11 +195,9 @@ func (j Job) ownMemory(p *recipe.Picture, size int) int64 {
 // FitMemory sets Decoder and ChunkRows, and returns an error if Memory or 'ulimit -v' is too small for a world of the
 // given size.
 func (j *Job) FitMemory(p *recipe.Picture, size int) error {
-	least, stack := j.MinMemory(p, size), p.Stack
-	if p.Sections != nil {
-		stack = nil // its planes are read by themselves
-	}
-	p = j.largest(p)
+	needs := j.needs(p)
+	p = j.largest(needs)
+	least := j.formMemory(p, size) + needs.Lists
 	j.Decoder = p.Least
 	if err := machine.CheckAddresses(j.ownMemory(p, size)); err != nil || j.Memory == 0 {
 		return err
@@ -223,8 +206,8 @@ func (j *Job) FitMemory(p *recipe.Picture, size int) error {
 		// Chunk rows that fit into two thirds of the spare memory need not go through the scratch file.
 		chunkRow := int64(p.Chunks.Height) * int64(p.Stages[0].In.RowBytes())
 		each, spare := chunkRow+chunkRow/8+p.Least, (j.Memory-least)*2/3
-		if stack != nil && stack.HeldBytes() > 0 {
-			j.Decoder += min(spare, int64(j.lanes())*(stack.HeldBytes()*9/8+2*p.Least))
+		if needs.Held > 0 {
+			j.Decoder += min(spare, int64(j.lanes())*(needs.Held*9/8+2*p.Least))
 		} else if chunkRow > 0 {
 			j.Decoder += min(spare/each, int64(2*j.lanes())) * each
 		}
@@ -242,10 +225,10 @@ func (j *Job) FitMemory(p *recipe.Picture, size int) error {
 // otherCures returns what else would make a job fit that needs least bytes, such as ", or fewer threads per rank".
 func (j Job) otherCures(p *recipe.Picture, size int, least int64) (advice string) {
 	const smallBlock = 128
-	most := j.Memory - (least - j.MinMemory(p, size)) // a stack needs more than its largest plane
+	most := j.Memory - (least - j.formMemory(p, size)) // a stack needs more than its largest plane
 	single := j
 	single.Threads = 1
-	if single.MinMemory(p, size) <= most {
+	if single.formMemory(p, size) <= most {
 		advice += ", or fewer threads per rank"
 	}
 	if p.Output.BlockZ > 1 {
@@ -259,7 +242,7 @@ func (j Job) otherCures(p *recipe.Picture, size int, least int64) (advice string
 			g.Depth = min(g.Depth, smallBlock/8)
 		}
 	}
-	if j.MinMemory(p, size) <= most {
+	if j.formMemory(p, size) <= most {
 		advice += ", or a smaller block or batch in python or exec"
 	}
 	return advice
@@ -287,116 +270,4 @@ func (j Job) mostTileRows(p *recipe.Picture, s kernels.Stage, encodes bool, size
 	// The other half is for decisions.
 	spare := (j.available(p) - j.working(s, encodes, size, 0)) / 2
 	return int(max(1, spare/j.tileRowBytes(s, encodes, size)))
-}
-
-// budget returns the memory for a stage's decision. before is the number of bytes that the previous
-// decision still uses.
-func (r *Rank) budget(before int64) kernels.Room {
-	bytes, stages := r.waitingBytes(), int64(0)
-	for i, s := range r.picture.Stages {
-		if r.job.Memory > 0 {
-			encodes := i == len(r.picture.Stages)-1 && r.picture.Output.Encoder() != nil
-			left := r.job.available(r.picture) - r.job.working(s, encodes, r.world.Size(), r.plan.Stages[i].TileRows)
-			bytes = min(bytes, left)
-		}
-		if s.Global() != nil {
-			stages++
-		}
-	}
-	return r.room(bytes/max(1, stages) - before)
-}
-
-// laneRoom returns the memory for each decision of a lane that computes a plane of a stack by itself.
-func (r *Rank) laneRoom() kernels.Room {
-	p, bytes := r.job.largest(r.image), r.waitingBytes()
-	for _, s := range p.Stages {
-		if r.job.Memory > 0 {
-			bytes = min(bytes, r.job.available(p)-stackBytes(r.image)-r.job.working(s, false, r.world.Size(), tilesize.Rows(s)))
-		}
-	}
-	return r.room(bytes / int64(r.plan.Lanes*max(1, len(p.Stages)-1)))
-}
-
-func (r *Rank) room(bytes int64) kernels.Room {
-	share := max(0, bytes) >> min(r.job.Shrink, 30)
-	return kernels.Room{Bytes: share, Scratch: func() (kernels.Scratch, error) { return scratch.New(scratch.In(r.job.Scratch)) }}
-}
-
-// heldBytes returns the memory for decoded rows of a stack. Without a limit, more would take longer to get from the
-// system than a scratch file takes.
-func (r *Rank) heldBytes() int64 {
-	const plenty, eachLane = 192 << 20, 64 << 20
-	// The halo of a volume's turn waits for all planes, so it would fill any memory.
-	const forVolumes = 128 << 20
-	if r.job.Memory > 0 {
-		decoder, _ := r.job.decoding()
-		return decoder
-	}
-	most := max(plenty, int64(r.plan.Lanes)*eachLane)
-	if r.image.Stack.Volumes != nil || r.image.Stack.Out.Deep() {
-		most = forVolumes
-	}
-	return min(r.memory(), most) >> min(r.job.Shrink, 8)
-}
-
-// cacheBytes returns the memory for decoded rows of INPUT.
-func (r *Rank) cacheBytes(st kernels.Stage, plan plan.Stage) int64 {
-	decoder, ahead := r.job.decoding()
-	switch {
-	case r.picture.Direct && r.job.Memory == 0:
-		return r.chunkRowBytes(r.memory(), 0)
-	case r.picture.Direct:
-		return max(1, decoder)
-	}
-	// Twice the rows that the lanes use at a time keeps all lanes busy. More would cost time for
-	// new memory.
-	var wanted int64
-	for _, runs := range plan.Runs {
-		if len(runs) > 0 {
-			tile := kernels.Rows{Hi: plan.MaxHeight(runs)}
-			wanted += 2 * (int64(st.InRows(tile).Len())*int64(st.In.RowBytes()) + 2*max(batchBytes, int64(st.In.RowBytes())))
-		}
-	}
-	return max(1, min(ahead, max(leastAhead, wanted)))
-}
-
-// chunkRowBytes limits the memory for chunk rows of INPUT or OUTPUT. Beside user code it does not grow with the width.
-// one is the size of a chunk row, if that is known.
-func (r *Rank) chunkRowBytes(bytes, one int64) int64 {
-	switch {
-	case !r.image.RunsCode():
-		return bytes
-	case one > 2*chunkRowsBesideCode: // most of it goes through the scratch file anyway
-		return min(bytes, chunkRowsBesideCode/4)
-	}
-	return min(bytes, chunkRowsBesideCode)
-}
-
-// spillBytes returns the memory for segments that wait for their place. It is part of the garbage
-// collector's reserve.
-func (r *Rank) spillBytes() int64 { return r.waitingBytes() / 32 }
-
-// waitingBytes returns the memory from which data that only waits gets its shares. Beside user code, a scratch file
-// costs little, and a model may need all the memory. A volume seldom fits anyway.
-func (r *Rank) waitingBytes() int64 {
-	if r.image.RunsCode() || r.image.Walking > 0 {
-		return min(r.memory(), besideCode)
-	}
-	return r.memory()
-}
-
-// memory returns the number of bytes that this process may use: Job.Memory, or an equal share of
-// half of the host's available memory. It is at most half of what 'ulimit -v' leaves.
-func (r *Rank) memory() int64 {
-	if r.job.Memory > 0 {
-		return min(r.job.Memory, machine.AddressRoom()/2)
-	}
-	here, host := int64(0), r.world.Host(r.world.Rank())
-	for m := range r.world.Size() {
-		if r.world.Host(m) == host {
-			here++
-		}
-	}
-	_, available := machine.Memory()
-	return available / 2 / here
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"halorun/internal/recipe"
+	"halorun/internal/recipe/compute"
 	"halorun/kernels"
 	"halorun/ranks/plan"
 	"halorun/ranks/sink"
@@ -17,6 +18,9 @@ type Outline struct {
 	Sections int `json:"sections,omitempty"`
 	// EmptyRows is the number of rows that no rank computes, because they are empty space.
 	EmptyRows int `json:"empty_rows,omitempty"`
+	// Page is not 0 if ranks share the planes or volumes of a stack one after the other. Stages are then those of the
+	// one that begins with this page of INPUT.
+	Page int `json:"page,omitempty"`
 }
 
 // StageOutline is the summary of one stage that ranks compute.
@@ -33,6 +37,11 @@ type Share struct {
 	Hi    int `json:"hi"`
 	Rows  int `json:"rows"`
 	Tiles int `json:"tiles"`
+	// Planes and Columns have the first one that its tasks touch, and the one after the last. The planes of a volume
+	// count along z.
+	Planes  [2]int `json:"planes,omitzero"`
+	Columns [2]int `json:"columns,omitzero"`
+	Pixels  int64  `json:"pixels"`
 }
 
 // Outline returns a summary of the plan that the head would decide for j. An unset j.Ranks means
@@ -41,40 +50,35 @@ type Share struct {
 func (j Job) Outline(p *recipe.Picture, hosts int) Outline {
 	n := max(1, j.Ranks)
 	known := plan.Job{Input: plan.Input{Readers: make([]bool, n)}, Output: sink.Demands(j.forSink(p), hosts > 1)}
-	planned, o := p, Outline{Lanes: j.lanes(), EmptyRows: known.Output.Empty}
-	if p.Sections != nil {
-		planned, known.Plane, known.Regions = p.Sections.Tall, plan.AllPlanes, p.Sections.Tall.Orders
-		known.Output.Done = p.Sections.Numbers(known.Output.Done)
-		o.Sections = p.Sections.Shape.Sections()
-	}
-	plan := plan.Decide(j.forPlanner(planned, known, hosts > 1))
-	ops := p.StageOps()
-	for i, s := range plan.Stages[p.First : p.LastStage()+1] {
-		stage := StageOutline{Ops: ops[p.First+i], TileRows: s.TileRows}
+	part := compute.NewLayout(p).Next(j.state(known.Output, n))
+	o := Outline{Lanes: j.lanes(), Sections: sectionsOf(p), EmptyRows: known.Output.Empty, Page: part.Page}
+	known.ForTable = part.Image.TableStages()
+	plan, ops := plan.Decide(j.forPlanner(p, part, known, hosts > 1)), part.Ops()
+	for i := part.Image.First; i <= part.Image.LastStage(); i++ {
+		s := plan.Stages[i]
+		stage := StageOutline{Ops: append([]string{}, ops[i]...), TileRows: s.TileRows}
 		for rank := range n {
-			stage.Ranks = append(stage.Ranks, shareOf(p, slices.Concat(s.LanesOf(rank, plan.Lanes)...), s.TileRows))
+			stage.Ranks = append(stage.Ranks, shareOf(part.Tasks(i, slices.Concat(s.LanesOf(rank, plan.Lanes)...)), s.TileRows))
 		}
 		o.Stages = append(o.Stages, stage)
 	}
 	return o
 }
 
-// shareOf returns the summary of one rank's runs.
-func shareOf(p *recipe.Picture, runs []kernels.Rows, tileRows int) (s Share) {
-	add := func(rows kernels.Rows) {
-		if s.Rows == 0 {
-			s.Lo = rows.Lo
-		}
-		s = Share{min(s.Lo, rows.Lo), max(s.Hi, rows.Hi), s.Rows + rows.Len(), s.Tiles + (rows.Len()+tileRows-1)/tileRows}
+// shareOf returns the summary of one rank's tasks.
+func shareOf(tasks []compute.Task, tileRows int) (s Share) {
+	if tasks == nil {
+		return s
 	}
-	for _, run := range runs {
-		if p.Sections == nil {
-			add(run)
-			continue
-		}
-		for _, rows := range p.Sections.Regions(run) {
-			add(rows)
-		}
+	hull := func(a, b kernels.Rows) kernels.Rows { return kernels.Rows{Lo: min(a.Lo, b.Lo), Hi: max(a.Hi, b.Hi)} }
+	all := tasks[0]
+	for _, t := range tasks {
+		all = compute.Task{Planes: hull(all.Planes, t.Planes), Rows: hull(all.Rows, t.Rows), Columns: hull(all.Columns, t.Columns)}
+		s.Rows += t.Len()
+		s.Tiles += t.Planes.Len() * ((t.Rows.Len() + tileRows - 1) / tileRows)
+		s.Pixels += int64(t.Len()) * int64(t.Columns.Len())
 	}
+	s.Lo, s.Hi = all.Rows.Lo, all.Rows.Hi
+	s.Planes, s.Columns = [2]int{all.Planes.Lo, all.Planes.Hi}, [2]int{all.Columns.Lo, all.Columns.Hi}
 	return s
 }

@@ -80,6 +80,8 @@ func TestOutline(t *testing.T) {
 					if want.Rows == 0 {
 						want = ranks.Share{}
 					}
+					want.Planes, want.Columns = share.Planes, share.Columns
+					want.Pixels = int64(want.Rows * share.Columns[1])
 					if share != want {
 						t.Errorf("%s, %s: stage %d, rank %d: %+v, not %+v", format, ops, i, rank, share, want)
 					}
@@ -157,7 +159,8 @@ func TestOutlineStages(t *testing.T) {
 	o := job.Outline(inspect(t, job), 1)
 	o.Stages[0].Ranks = o.Stages[0].Ranks[:2]
 	b, err := json.Marshal(o)
-	const want = `{"lanes":1,"stages":[{"ops":["gray"],"tile_rows":1,"ranks":[{"lo":0,"hi":0,"rows":0,"tiles":0},{"lo":0,"hi":1,"rows":1,"tiles":1}]}]}`
+	const want = `{"lanes":1,"stages":[{"ops":["gray"],"tile_rows":1,"ranks":[{"lo":0,"hi":0,"rows":0,"tiles":0,"pixels":0},` +
+		`{"lo":0,"hi":1,"rows":1,"tiles":1,"planes":[0,1],"columns":[0,4],"pixels":4}]}]}`
 	if err != nil || string(b) != want {
 		t.Errorf("%s, %v", b, err)
 	}

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"halorun/internal/raster"
-	"halorun/internal/raster/chunkrows"
 	"halorun/internal/recipe"
+	"halorun/internal/recipe/compute"
 	"halorun/internal/storage"
 	"halorun/ranks/group"
 	"halorun/ranks/meter"
@@ -49,7 +49,7 @@ func (r *Rank) begin(ctx context.Context) error {
 
 // prepare opens the files and gives all ranks the picture, and the plan for what is missing. A rank that can open the
 // same files as the head reads and writes its own rows. The files' identity proves this, not their names. again
-// says that the plan replaces one for the same subject.
+// says that the plan replaces one for the same part.
 func (r *Rank) prepare(ctx context.Context, again bool) error {
 	defer func(began time.Time) { r.planning = time.Since(began) }(time.Now())
 	input, err := r.prepareInput(ctx)
@@ -65,16 +65,12 @@ func (r *Rank) prepare(ctx context.Context, again bool) error {
 			return err
 		}
 	}
-	reads := r.world.IsHead() || r.joinSource(input)
+	reads := r.world.IsHead() || r.input.joinSource(input)
 	if known.Output, err = r.sink.Open(ctx, r.world, resumed); err != nil {
 		return err
 	}
-	if r.image.Sections != nil {
-		r.numberSections(&known.Output)
-	} else if r.image.Stack != nil {
-		r.chooseSubject(&known.Output, begun, again)
-	}
-	r.tally.skip(known.Output.Empty, r.image.Sections)
+	r.choosePart(known.Output, begun, again)
+	r.tally.skip(known.Output.Empty, sectionsOf(r.image))
 	if err := r.describePlane(ctx); err != nil {
 		return err
 	}
@@ -100,26 +96,21 @@ func (r *Rank) prepare(ctx context.Context, again bool) error {
 
 // makePlan decides the plan on the head. known has what the members have reported.
 func (r *Rank) makePlan(known plan.Job) plan.Plan {
-	j := r.job.forPlanner(r.picture, known, r.world.Spread())
-	j.Input.Fetched, j.Turn, j.Weights, j.Plane = r.fetches(), r.probe.Turn, r.weights, r.plane
-	if r.isTall() {
-		largest := r.job.largest(r.image)
-		j.Plane, j.Regions, j.Costly, j.Input.Chunks = plan.AllPlanes, r.picture.Orders, r.image.RunsCode(), chunkrows.Grid{}
-		j.Input.Again = r.picture.Volume != nil && r.image.HasTable()
-		j.MostRows[len(j.MostRows)-1] = r.job.mostTileRows(largest, largest.Stages[len(largest.Stages)-1], false, r.world.Size())
-	}
+	j := r.job.forPlanner(r.image, r.part, known, r.world.Spread())
+	j.Input.Fetched, j.Turn, j.Weights = r.fetches(), r.probe.Turn, r.weights
 	if j.Weights == nil && j.Spread {
-		j.Weights = servingWeights(r.image, j.Input.Readers, r.job.Head, j.Lanes, r.storedBytes(), r.job.signedFiles(r.image))
+		j.Weights = servingWeights(r.image, j.Input.Readers, r.job.Head, j.Lanes, r.input.storedBytes(), r.job.signedFiles(r.image))
 	}
-	if r.picture.HasTable() && !r.measured {
-		j.ForTable = r.picture.TableStages()
+	if r.part.Image.HasTable() && !r.measured {
+		j.ForTable = r.part.Image.TableStages()
 	}
 	return plan.Decide(j)
 }
 
-// forPlanner adds the job and its picture to what is known about the members.
-func (j Job) forPlanner(p *recipe.Picture, known plan.Job, spread bool) plan.Job {
-	size := len(known.Input.Readers)
+// forPlanner adds the job and a part of its image to what is known about the members.
+func (j Job) forPlanner(image *recipe.Picture, part compute.Part, known plan.Job, spread bool) plan.Job {
+	p, size := part.Image, len(known.Input.Readers)
+	known.Output.Done, known.Output.ChunkHeight = part.Done, part.ChunkRows
 	known.Stages, known.First, known.Spread = p.Stages, p.First, spread
 	known.Input.Sequential, known.Input.Chunks = !p.Direct, p.Chunks
 	known.Ranks, known.Leaving, known.Lanes = j.ranks(size)-j.Leaving, j.Leaving, j.lanes()
@@ -127,7 +118,22 @@ func (j Job) forPlanner(p *recipe.Picture, known plan.Job, spread bool) plan.Job
 	for i, s := range p.Stages {
 		known.MostRows = append(known.MostRows, j.mostTileRows(p, s, known.Output.Segment > 0 && i == len(p.Stages)-1, size))
 	}
+	known.Plane, known.Regions = part.Plane, part.Orders
+	if part.Orders != nil {
+		known.Plane, known.Costly = plan.AllPlanes, image.RunsCode()
+		known.Input.Again = len(p.Stages) > 1 && image.HasTable()
+		largest := j.largest(part.Memory(j.lanes()))
+		known.MostRows[len(p.Stages)-1] = j.mostTileRows(largest, largest.Stages[len(largest.Stages)-1], false, size)
+	}
 	return known
+}
+
+// sectionsOf returns into how many ranges of columns an image is divided, or 0.
+func sectionsOf(p *recipe.Picture) int {
+	if p.Output.Section == 0 {
+		return 0
+	}
+	return (p.Output.Width-1)/p.Output.Section + 1
 }
 
 // follow adopts a new plan.
@@ -150,12 +156,12 @@ func (r *Rank) follow(ctx context.Context) error {
 func (r *Rank) prepareInput(ctx context.Context) (o inputOffer, err error) {
 	r.shareIndex()
 	if r.world.IsHead() {
-		if o, err = r.openSource(); err != nil {
+		if o, err = r.input.openSource(); err != nil {
 			return o, err
 		}
 	}
 	if r.image == nil {
-		r.parsePolygons()
+		r.input.parsePolygons()
 	}
 	if o.Tried, err = r.prepareCode(ctx); err != nil {
 		return o, err
@@ -169,13 +175,16 @@ func (r *Rank) prepareInput(ctx context.Context) (o inputOffer, err error) {
 		err = r.describe(o)
 	}
 	if err == nil && r.world.Rank() < r.world.Ranks {
-		err = r.image.CheckHostMemory(r.job.lanes())
+		err = compute.CheckHostMemory(r.image, r.job.lanes())
 	}
+	r.memory = r.job.usableMemory(r.world.World)
 	if err == nil && r.sink == nil {
+		r.layout = compute.NewLayout(r.image)
+		r.needs = r.layout.Memory(r.job.lanes())
 		r.openSink()
 	}
 	r.shareIndex()
-	r.inputID = o.File
+	r.input.id = o.File
 	return o, err
 }
 
@@ -202,30 +211,28 @@ func (r *Rank) openSink() {
 		r.ledger.Distinguish("outlines")
 	}
 	c := r.job.forSink(p)
-	switch {
-	case p.Sections != nil:
+	if p.Output.Section > 0 {
 		r.ledger.Distinguish(fmt.Sprint("sections of ", p.Output.Section))
-		r.turnTo(subject{picture: p.Sections.Tall, plane: plan.AllPlanes})
-	case p.Stack == nil:
-		r.turnTo(subject{picture: p})
-	case p.HasTable():
+	}
+	if p.Stack != nil && p.HasTable() {
 		c.Table, c.TableAt = r.joinTables, p.Stack.TableAt
 	}
 	if r.world.IsHead() {
-		c.Output = p.OutputFrom(r.source.Reader)
+		c.Output = p.OutputFrom(r.input.source.Reader)
 	}
 	c.Notify = r.tally.notify
 	if r.job.TimesPlanes {
 		c.Weigh = r.tally.weigh
 	}
 	c.Life, c.Ledger, c.CutOff, c.Meter, c.Probe = r.life, r.ledger, &r.cutOff, r.meter, r.probe
-	c.SpillBytes, c.ChunkRowBytes = r.spillBytes(), r.job.ChunkRows
+	b := r.budget()
+	c.SpillBytes, c.ChunkRowBytes = b.spillBytes(), r.job.ChunkRows
 	switch {
 	case c.ChunkRowBytes > 0:
 	case p.Output.BlockZ > 0: // also beside user code, since deep chunks come from a scratch file in tiny parts
-		c.ChunkRowBytes = r.memory() / 2
+		c.ChunkRowBytes = b.memory / 2
 	case p.Output.InChunks():
-		c.ChunkRowBytes = r.chunkRowBytes(r.memory()/2, p.Output.Chunks().ChunkRowBytes())
+		c.ChunkRowBytes = b.chunkRowBytes(b.memory/2, p.Output.Chunks().ChunkRowBytes())
 	}
 	if r.job.Sink != nil {
 		r.sink = r.job.Sink(c)
@@ -243,4 +250,11 @@ func (j Job) forSink(p *recipe.Picture) sink.Config {
 	}
 	c.Occupied, c.Blank = p.Stages[last].Occupies()
 	return c
+}
+
+// fetches reports whether ranks that cannot open INPUT get its bytes from the head, instead of rows.
+func (r *Rank) fetches() bool {
+	in := r.job.Input
+	manyFiles := in.Links != nil || in.With.Carried() != nil
+	return r.part.Image != r.image || r.part.Image.Packed || r.part.Image.Direct && manyFiles
 }

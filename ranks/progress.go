@@ -13,7 +13,7 @@ import (
 
 // claim is what a member has before a plan, besides the rows of the last stage, which its sink knows.
 type claim struct {
-	Plane int                // of the subject that the next two are about
+	Plane int                // of the part that the next two are about
 	Held  [][]kernels.Rows   // by stage
 	Runs  [][][]kernels.Rows // by stage and lane, in the previous plan
 }
@@ -27,7 +27,7 @@ type found struct {
 // collectClaims gives the head the claims of all members, and loads the ledger. All members get the planes that any
 // of them has had a plan for.
 func (r *Rank) collectClaims(ctx context.Context) (claims []claim, begun []int, err error) {
-	own := claim{Plane: r.plane, Held: make([][]kernels.Rows, len(r.decisions)), Runs: r.runs}
+	own := claim{Plane: r.part.Plane, Held: make([][]kernels.Rows, len(r.decisions)), Runs: r.runs}
 	for i, d := range r.decisions {
 		if d != nil && !(d.fromBlocks() && r.world.IsLeaving()) { // it hands over the blocks instead
 			own.Held[i] = d.have
@@ -48,12 +48,12 @@ func (r *Rank) collectClaims(ctx context.Context) (claims []claim, begun []int, 
 	return claims, begun, r.ledger.Load(ctx, r.world)
 }
 
-// progress returns plan.Job's Held and Former for the subject, on the head.
+// progress returns plan.Job's Held and Former for the part, on the head.
 func (r *Rank) progress(ctx context.Context, claims []claim) (held, former [][][]kernels.Rows, err error) {
-	last := len(r.picture.Stages) - 1
+	last := len(r.part.Image.Stages) - 1
 	held, former = make([][][]kernels.Rows, last), make([][][]kernels.Rows, last+1)
 	for _, c := range claims {
-		if c.Plane != r.plane || len(c.Held) == 0 {
+		if c.Plane != r.part.Plane || len(c.Held) == 0 {
 			c = claim{Held: make([][]kernels.Rows, last)}
 		}
 		for i := range held {
@@ -83,7 +83,7 @@ func (r *Rank) addRecorded(ctx context.Context, held [][][]kernels.Rows) error {
 		return fmt.Errorf("broadcast the results of all ranks: %w", err)
 	}
 	own := found{Stored: make([][]kernels.Rows, len(held)), InputSums: r.ledger.InputSums()}
-	for i, s := range r.picture.Stages[:len(held)] {
+	for i, s := range r.part.Image.Stages[:len(held)] {
 		own.Stored[i] = r.ledger.Offer(checkpoint.Wanted{Stage: r.recorded(i), Height: s.Out.Height, RowBytes: s.LocalBytes(), Have: have[i]})
 	}
 	sums, err := group.Agree(ctx, r.world, own, func(all []found) (sums []byte, _ error) {
@@ -106,24 +106,18 @@ func (r *Rank) addRecorded(ctx context.Context, held [][][]kernels.Rows) error {
 func (r *Rank) countPlan() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	switch {
-	case r.round != nil && r.picture.Volume != nil && r.picture.Volume != r.countedVolume:
-		r.tally.spare(r.picture.Volume.RowsBefore() - r.rowsBeforeLastStage()) // the ledger has them
-	case r.round != nil: // later plans of an epoch only move its work
-	case r.image.Stack != nil && r.image.Sections == nil:
-		all, left := 0, 0
-		if r.image.Stack.ByVolume() {
-			all, left = r.volumeRows()
-		}
-		r.tally.planStack(r.image.Stack.Order.Len()+all, r.lackingRows+left, r.plan.Last().TileRows, r.world.Epoch())
-	default:
-		r.tally.plan(r.picture, r.firstStage(), r.plan, r.world.Epoch())
+	if r.round == nil { // later plans of an epoch only move its work
+		r.tally.plan(r.part, r.firstStage(), r.plan, r.world.Epoch())
 	}
-	r.runs, r.countedVolume = nil, r.picture.Volume
+	laterPart := r.round != nil && r.runs == nil
+	r.runs = nil
 	for i, s := range r.plan.Stages {
 		r.runs = append(r.runs, s.LanesOf(r.world.Rank(), r.plan.Lanes))
-		if !r.counts(i) {
+		if !r.part.Counts(i) {
 			continue
+		}
+		if laterPart && i < len(r.plan.Stages)-1 { // the ledger has the rows that the plan lacks
+			r.tally.spare(r.part.Image.Stages[i].Out.Height - rowset.Union(s.Runs...).Len())
 		}
 		again := r.computed[r.recorded(i)].And(rowset.Union(s.Runs...))
 		r.computed[r.recorded(i)] = r.computed[r.recorded(i)].Without(again)

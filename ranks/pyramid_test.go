@@ -11,6 +11,7 @@ import (
 
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
+	"halorun/internal/recipe/compute"
 	"halorun/internal/storage/local"
 	"halorun/internal/testsample"
 	"halorun/ranks"
@@ -34,7 +35,7 @@ func written(t *testing.T, job ranks.Job) []byte {
 	defer to.Close()
 	w := raster.NewWriter(t.Context(), to, p.Output, false)
 	must(t, w.Begin())
-	must(t, p.Alone(t.Context(), in, w.WriteRows, nil))
+	must(t, compute.Thread{Input: in, Caller: compute.Caller{Workers: new(mirror)}}.All(t.Context(), p, w.WriteRows, nil))
 	must(t, w.Finish())
 	return content(t, job.Output.Path)
 }

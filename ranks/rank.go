@@ -3,13 +3,13 @@ package ranks
 import (
 	"context"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"halorun/comm"
+	"halorun/internal/codec/metadata"
 	"halorun/internal/recipe"
+	"halorun/internal/recipe/compute"
 	"halorun/internal/rowset"
-	"halorun/internal/storage"
 	"halorun/internal/worker/grid"
 	"halorun/kernels"
 	"halorun/ranks/checkpoint"
@@ -30,41 +30,45 @@ type Rank struct {
 	probe  meter.Probe
 	cutOff group.CutOff
 
-	image     *recipe.Picture // all of the job
-	subject                   // of the present plan
-	source    *source
-	inputID   storage.Identity
-	fetched   atomic.Int64     // nanoseconds for which lanes have waited for bytes of INPUT, until the meter has them
+	image  *recipe.Picture // all of the job
+	layout compute.Layout
+	needs  compute.Memory // of the layout
+	input  input
+	sink   sink.Sink // nil before the first plan
+
+	// For the present part:
+	part      compute.Part
+	partBegan time.Time
+	described *metadata.Image  // nil until describePlane
 	decisions []*stageDecision // by stage
-	sink      sink.Sink        // nil before the first plan
 	measured  bool             // on the head: it has written the table
 
 	mu       sync.Mutex         // guards the next four and stageDecision.have, which lanes change or Result reads
 	ledger   *checkpoint.Ledger // nil without checkpoints
 	tried    []recipe.Kind      // as in Result
 	grids    []*grid.Grid       // by stage; nil where it runs no code
-	computed map[int]rowset.Set // by subject.recorded
+	computed map[int]rowset.Set // by Rank.recorded
 
 	// For the present epoch:
-	world          *group.Group
-	job            Job
-	plan           plan.Plan
-	plans          int                // how many this rank has had, in all epochs
-	runs           [][][]kernels.Rows // of this rank, by stage and lane, in the latest plan
-	batches        []batchPlan        // by stage
-	round          *round
-	lackingRows    int                     // of a stack, before the present plan
-	lackingVolumes map[*recipe.Volume]bool // likewise
-	countedVolume  *recipe.Volume          // of the latest plan
-	planning       time.Duration           // of the latest plan
-	repeated       float64                 // on the head: as in plan.Judge, like weights
-	weights        []float64
+	world    *group.Group
+	job      Job
+	plan     plan.Plan
+	plans    int                // how many this rank has had, in all epochs
+	runs     [][][]kernels.Rows // of this rank, by stage and lane, in the latest plan
+	batches  []batchPlan        // by stage
+	round    *round
+	memory   int64         // Job.usableMemory at the latest plan
+	planning time.Duration // of the latest plan
+	repeated float64       // on the head: as in plan.Judge, like weights
+	weights  []float64
 }
 
 // New returns a new Rank. The process started at began.
 func New(began time.Time, p meter.Probe) *Rank {
 	life, end := context.WithCancel(context.Background())
-	return &Rank{began: began, life: life, end: end, meter: new(meter.Meter), probe: p, computed: make(map[int]rowset.Set)}
+	r := &Rank{began: began, life: life, end: end, meter: new(meter.Meter), probe: p, computed: make(map[int]rowset.Set)}
+	r.input = input{life: life, meter: r.meter, tally: &r.tally, probe: p, cutOff: &r.cutOff, job: &r.job}
+	return r
 }
 
 // Reuse gives the rank the Picture of a job that this process has inspected. Otherwise the rank would
@@ -83,6 +87,7 @@ func (r *Rank) enter(w *comm.World, key []byte, job Job) {
 		})
 	}
 	r.world = &group.Group{World: w, Key: key, Head: job.Head, Ranks: job.ranks(w.Size()), Leaving: job.Leaving}
+	r.input.world = r.world
 	r.job, r.round, r.weights = job, nil, nil
 }
 
@@ -102,8 +107,8 @@ func (r *Rank) Close() {
 	for _, d := range r.decisions {
 		d.close()
 	}
-	if r.source != nil {
-		r.source.Close()
+	if r.input.source != nil {
+		r.input.source.Close()
 	}
 	r.end() // what is still unsent need not reach a store
 	if r.sink != nil {

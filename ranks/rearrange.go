@@ -10,7 +10,6 @@ import (
 	"halorun/internal/rowset"
 	"halorun/kernels"
 	"halorun/ranks/meter"
-	"halorun/ranks/plan"
 )
 
 // rearrangedBytes returns how many bytes a lane rearranges at once, unless a row is larger. More
@@ -34,7 +33,7 @@ func (j Job) rearrangedRows(in kernels.Shape) int {
 
 // openRearranged is openReaders for a stage that rearranges its source. A rank reads the areas
 // whose rows it has, and receives the others.
-func (r *Rank) openRearranged(ctx context.Context, g *errgroup.Group, st kernels.Stage, plan plan.Stage, s supply) []laneReader {
+func (r *Rank) openRearranged(ctx context.Context, g *errgroup.Group, st kernels.Stage, reads [][]kernels.Rows, s supply) []*laneReader {
 	op, source := st.Rearrange.Op.(kernels.Rearranged), st.Rearrange.In
 	has := func(rank int, a kernels.Area) bool { return s.owned[rank].Has(a.Rows) }
 	var lent rowbuf.Pool
@@ -45,14 +44,14 @@ func (r *Rank) openRearranged(ctx context.Context, g *errgroup.Group, st kernels
 			Rows: kernels.Rows{Lo: int(q.Y0), Hi: int(q.Y1)}, Columns: kernels.Rows{Lo: int(q.X0) / source.Channels, Hi: int(q.X1) / source.Channels},
 		}, dst)
 	}
-	readers := make([]laneReader, r.plan.Lanes)
+	readers := make([]*laneReader, r.plan.Lanes)
 	for lane := range readers {
 		if s.turned != nil {
-			readers[lane] = laneReader{supply: s, sent: s.turned()}
+			readers[lane] = &laneReader{supply: s, sent: s.turned()}
 			continue
 		}
 		batchesOf := func(rank int) []kernels.Rows {
-			return rowset.Cut(inputOf(st, plan.Runs[rank*r.plan.Lanes+lane]), r.job.rearrangedRows(st.In))
+			return rowset.Cut(reads[rank*r.plan.Lanes+lane], r.job.rearrangedRows(st.In))
 		}
 		flow := comm.Flow{Have: s.have}
 		for to := range r.world.Size() {
@@ -82,7 +81,7 @@ func (r *Rank) openRearranged(ctx context.Context, g *errgroup.Group, st kernels
 			return mover.Fetch(ctx, fetched-1, dst)
 		}
 		read, mine := st.Rearranged(area), batchesOf(r.world.Rank())
-		readers[lane] = laneReader{supply: s, sent: fetchBatches(ctx, g, mine, st.In.RowBytes(), true, func(i int, rows [][]byte) error {
+		readers[lane] = &laneReader{supply: s, sent: fetchBatches(ctx, g, mine, st.In.RowBytes(), true, func(i int, rows [][]byte) error {
 			return read(mine[i].Lo, rows)
 		})}
 	}

@@ -14,6 +14,7 @@ import (
 
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
+	"halorun/internal/recipe/compute"
 	"halorun/internal/storage/local"
 	"halorun/kernels"
 	"halorun/ranks"
@@ -100,7 +101,7 @@ func convert(t *testing.T, path, op, format, compression string) []byte {
 	}
 	defer in.Close()
 	job := ranks.Job{Recipe: recipe.Recipe{Ops: []string{op}, Format: format, Compression: compression}, Output: ranks.File{Name: "out"}}
-	if _, err = job.Trim(t.Context(), in); err != nil {
+	if _, err = compute.Trim(t.Context(), &job.Recipe, in); err != nil {
 		t.Fatal(err)
 	}
 	p, err := job.Describe(in.Info(), in.Reading())
@@ -114,7 +115,7 @@ func convert(t *testing.T, path, op, format, compression string) []byte {
 	defer out.Close()
 	w := raster.NewWriter(context.Background(), local.Of(out), p.Output, false)
 	if err = w.Begin(); err == nil {
-		if err = p.Alone(t.Context(), in, w.WriteRows, nil); err == nil {
+		if err = compute.All(t.Context(), p, in, w.WriteRows); err == nil {
 			err = w.Finish()
 		}
 	}

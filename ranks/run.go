@@ -21,12 +21,12 @@ func (r *Rank) Run(ctx context.Context, w *comm.World, key []byte, job Job) erro
 	return checkpoint.Unrestored(r.run(ctx))
 }
 
-// run computes a picture, or the subjects of a stack one after the other.
+// run computes the parts of the job one after the other.
 func (r *Rank) run(ctx context.Context) error {
 	err := r.begin(ctx)
 	for more := true; more && err == nil; {
 		if err = r.line(ctx); err == nil {
-			more, err = r.nextSubject(ctx)
+			more, err = r.nextPart(ctx)
 		}
 	}
 	if err != nil {
@@ -39,7 +39,7 @@ func (r *Rank) run(ctx context.Context) error {
 //
 //	source → scatter → [ halo → kernels → ledger ] per stage → sink
 func (r *Rank) line(ctx context.Context) error {
-	rows, last := r.scatter, len(r.picture.Stages)-1
+	rows, last := r.scatter, len(r.part.Image.Stages)-1
 	for stage := r.firstStage(); stage < last && r.plan.Needs(stage); stage++ {
 		if err := r.balanced(ctx, stage, rows, r.collect); err != nil {
 			return err
@@ -57,7 +57,7 @@ func (r *Rank) line(ctx context.Context) error {
 
 // collect computes a stage that ends in a global operation. Its rows go to the decision, and to the ledger.
 func (r *Rank) collect(ctx context.Context, stage int, from supply) error {
-	if r.picture.Stages[stage].Measures() {
+	if r.part.Image.Stages[stage].Measures() {
 		return r.collectSubtotals(ctx, stage, from)
 	}
 	decision, err := r.prepareDecision(stage)

@@ -3,6 +3,7 @@ package ranks
 import (
 	"context"
 	"fmt"
+	"io/fs"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
@@ -10,6 +11,7 @@ import (
 	"halorun/comm"
 	"halorun/internal/raster"
 	"halorun/internal/raster/chunkrows"
+	"halorun/internal/recipe/compute"
 	"halorun/internal/rowset"
 	"halorun/kernels"
 	"halorun/ranks/checkpoint"
@@ -23,31 +25,68 @@ import (
 // neighbours their halo. Otherwise each rank reads or receives its halo with its tiles.
 func (r *Rank) scatter(ctx context.Context, use func(context.Context, supply) error) error {
 	return r.withInput(ctx, func(ctx context.Context) error {
-		if r.image.Sections != nil {
-			return r.scatterSections(ctx, use)
-		}
-		if r.isTall() {
-			return r.scatterRegions(ctx, use)
-		}
 		if r.readsColumns() {
 			return use(ctx, supply{turned: r.columnReader, kind: meter.Read, step: "read"})
 		}
-		return use(ctx, r.scatterFor(r.picture.Stages[0], r.reading(0)))
+		return r.scatterPart(ctx, r.part, r.reading(0), use)
 	})
 }
 
-// scatterFor returns the supply of any stage that reads rows of INPUT.
-func (r *Rank) scatterFor(st kernels.Stage, plan plan.Stage) supply {
-	p, in := r.picture, st.In
+// scatterPart supplies the first stage of any part that reads INPUT.
+func (r *Rank) scatterPart(ctx context.Context, part compute.Part, planned plan.Stage, use func(context.Context, supply) error) error {
+	switch {
+	case part.Orders == nil:
+		return use(ctx, r.scatterPlane(part.Image.Stages[0], planned, readsOf(part, 0, planned)))
+	case part.Input == nil:
+		return use(ctx, supply{kind: meter.Read, step: "read"})
+	}
+	s, done := r.scatterTall(part.Input, readsOf(part, 0, planned))
+	defer done()
+	return use(ctx, s)
+}
+
+// scatterTall returns the supply of a tall INPUT. One member decodes each chunk row, for all planes that share it, and sends
+// the others what they need of it.
+func (r *Rank) scatterTall(in *compute.TallInput, reads [][]kernels.Rows) (s supply, done func()) {
+	s = supply{kind: meter.Read, step: "read", asks: r.plan.Readers, reads: reads, rowBytes: in.RowBytes}
+	var byMember []rowset.Set
+	for lanes := range slices.Chunk(reads, r.plan.Lanes) {
+		byMember = append(byMember, rowset.Union(lanes...))
+	}
+	s.setDecoders(plan.ShareChunkRows(byMember, in.ChunkRows))
+	self := r.world.Rank()
+	if len(byMember[self]) == 0 {
+		return s, func() {}
+	}
+	wanted := s.wantedOf(self)
+	cache, closePlanes := in.Cache(r.input.reader(), slices.Concat(wanted...), r.budget().heldBytes())
+	s.begin, s.lend = r.using(cache), r.lendingRows(cache.Take)
+	s.read = func(lane int) kernels.Reader {
+		return cache.Ranger(compute.Spans(rowset.Union(wanted[self*r.plan.Lanes+lane])))
+	}
+	return s, func() {
+		cache.Close(fs.ErrClosed)
+		closePlanes()
+	}
+}
+
+// lendingRows returns the supply.lend for a reader of INPUT.
+func (r *Rank) lendingRows(read kernels.Reader) kernels.Reader {
+	return func(y int, dst [][]byte) error {
+		r.probe.Step("scatter", 0)
+		defer r.meter.Time(meter.Read)()
+		return read(y, dst)
+	}
+}
+
+// scatterPlane returns the supply of a stage that reads one plane of INPUT.
+func (r *Rank) scatterPlane(st kernels.Stage, plan plan.Stage, reads [][]kernels.Rows) supply {
+	p, in := r.part.Image, st.In
 	all := kernels.Rows{Hi: in.Height}
-	s := supply{owned: make([]rowset.Set, r.world.Size()), kind: meter.Scatter, step: "scatter"}
+	s := supply{owned: make([]rowset.Set, r.world.Size()), kind: meter.Scatter, step: "scatter", reads: reads, rowBytes: in.RowBytes()}
 	if p.Chunks.Any() {
-		s.owned, s.asks = r.plan.Decoders(st, plan, p.Chunks, r.job.Head), r.plan.Readers
-		for m, runs := range s.owned {
-			for _, rows := range runs {
-				s.have = append(s.have, comm.Placed{Rank: m, Rect: group.Rect(rows, in.RowBytes())})
-			}
-		}
+		s.setDecoders(r.plan.Decoders(st, plan, p.Chunks, r.job.Head))
+		s.asks = r.plan.Readers
 	} else {
 		s.have = []comm.Placed{{Rank: r.job.Head, Rect: group.Rect(all, in.RowBytes())}}
 		for m, reads := range r.plan.Readers {
@@ -60,21 +99,17 @@ func (r *Rank) scatterFor(st kernels.Stage, plan plan.Stage) supply {
 		return s
 	}
 	s.kind, s.step = meter.Read, "read"
-	take := func(y int, dst [][]byte) error { return r.source.ReadPart(p.Columns.Lo, y, dst) }
+	take := func(y int, dst [][]byte) error { return r.input.source.ReadPart(p.Columns.Lo, y, dst) }
 	s.read = func(int) kernels.Reader { return r.checked(st, take) }
 	if p.Chunks.Any() || !p.Direct {
 		take = r.cache(st, plan, &s).Take
 	} else {
-		r.source.Share(r.sharedRows(st, plan))
+		r.input.source.Share(r.sharedRows(st, plan))
 	}
 	if p.Areas {
 		s.area = r.readArea
 	}
-	s.lend = func(y int, dst [][]byte) error {
-		r.probe.Step("scatter", 0)
-		defer r.meter.Time(meter.Read)()
-		return r.checked(st, take)(y, dst)
-	}
+	s.lend = r.lendingRows(r.checked(st, take))
 	return s
 }
 
@@ -92,7 +127,7 @@ func (r *Rank) sharedRows(st kernels.Stage, plan plan.Stage) (rows int) {
 	}
 	// Short turns do not keep the lanes in step.
 	rows = max(rows, leastAhead/st.In.RowBytes())
-	if int64(rows)*int64(st.In.RowBytes()) > r.cacheBytes(st, plan) {
+	if int64(rows)*int64(st.In.RowBytes()) > r.budget().cacheBytes(st, plan) {
 		return 0
 	}
 	return rows
@@ -100,23 +135,20 @@ func (r *Rank) sharedRows(st kernels.Stage, plan plan.Stage) (rows int) {
 
 // readArea reads an area of INPUT.
 func (r *Rank) readArea(a kernels.Area, dst [][]byte) error {
-	return r.source.ReadArea(a.Rows.Lo, a.Columns.Lo*r.picture.Stages[0].In.Channels, dst)
+	return r.input.source.ReadArea(a.Rows.Lo, a.Columns.Lo*r.part.Image.Stages[0].In.Channels, dst)
 }
 
 // cache makes the lanes read through a cache, which keeps each row that this member decodes until all lanes
 // of all ranks have taken it.
 func (r *Rank) cache(st kernels.Stage, plan plan.Stage, s *supply) *chunkrows.Cache {
 	self := r.world.Rank()
-	wanted := make([][]chunkrows.Span, len(plan.Runs))
-	for l, runs := range plan.Runs {
-		for _, rows := range rowset.Set(inputOf(st, runs)).And(s.owned[self]) {
-			wanted[l] = append(wanted[l], rows)
-		}
-	}
-	c := r.source.Cache(slices.Concat(wanted...), r.picture.Columns, r.cacheBytes(st, plan))
+	wanted := s.wantedOf(self)
+	c := r.input.source.Cache(compute.Spans(slices.Concat(wanted...)), r.part.Image.Columns, r.budget().cacheBytes(st, plan))
 	c.Only(st.Input())
 	s.begin = r.using(c)
-	s.read = func(lane int) kernels.Reader { return r.checked(st, c.Reader(wanted[self*r.plan.Lanes+lane])) }
+	s.read = func(lane int) kernels.Reader {
+		return r.checked(st, c.Reader(compute.Spans(wanted[self*r.plan.Lanes+lane])))
+	}
 	return c
 }
 
@@ -124,7 +156,7 @@ func (r *Rank) cache(st kernels.Stage, plan plan.Stage, s *supply) *chunkrows.Ca
 func (r *Rank) using(c *chunkrows.Cache) func(context.Context, *errgroup.Group) {
 	return func(ctx context.Context, g *errgroup.Group) {
 		context.AfterFunc(ctx, func() { c.Close(context.Cause(ctx)) })
-		if !r.picture.Direct {
+		if !r.part.Image.Direct {
 			g.Go(c.Ahead())
 		}
 	}
@@ -132,10 +164,10 @@ func (r *Rank) using(c *chunkrows.Cache) func(context.Context, *errgroup.Group) 
 
 // checked returns a reader of INPUT for a stage, which fails if rows differ from an earlier read.
 func (r *Rank) checked(st kernels.Stage, read kernels.Reader) kernels.Reader {
-	if r.image.Stack != nil { // the ledger has the checksums of one plane
+	if r.sharesPlane() { // the ledger has the checksums of one plane
 		return read
 	}
-	in := checkpoint.Input{Shape: r.picture.Stages[0].In, Narrowed: r.picture.Narrowed, ForTable: r.job.Table.Name != "", Recorded: r.source.Direct(), Needed: st.Input()}
+	in := checkpoint.Input{Shape: r.part.Image.Stages[0].In, Narrowed: r.part.Image.Narrowed, ForTable: r.job.Table.Name != "", Recorded: r.input.source.Direct(), Needed: st.Input()}
 	return func(y int, dst [][]byte) error {
 		if err := read(y, dst); err != nil {
 			return err

@@ -4,13 +4,33 @@ import (
 	"cmp"
 	"context"
 	"runtime"
+	"sync/atomic"
 
 	"halorun/internal/raster"
 	"halorun/internal/raster/links"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
+	"halorun/ranks/group"
 	"halorun/ranks/meter"
 )
+
+// input is a rank's way to INPUT, in all epochs.
+type input struct {
+	life   context.Context
+	meter  *meter.Meter
+	tally  *tally
+	probe  meter.Probe
+	cutOff *group.CutOff
+	job    *Job
+	world  *group.Group // of the present epoch
+
+	source  *source // nil while this rank cannot read INPUT
+	id      storage.Identity
+	fetched atomic.Int64 // nanoseconds for which lanes have waited for bytes of INPUT, until the meter has them
+}
+
+// reader returns nil while this rank cannot read INPUT.
+func (i *input) reader() *raster.Reader { return cmp.Or(i.source, new(source)).Reader }
 
 // source reads rows of INPUT.
 type source struct {
@@ -52,45 +72,45 @@ func (j Job) readFrom(f storage.File, head *links.Head) (*source, error) {
 }
 
 // setSource closes the present source, and continues with s, which may be nil.
-func (r *Rank) setSource(s *source) {
-	if r.source != nil {
-		r.source.Close()
+func (i *input) setSource(s *source) {
+	if i.source != nil {
+		i.source.Close()
 	}
-	r.source = s
-	r.tally.read(cmp.Or(s, new(source)).Reader)
+	i.source = s
+	i.tally.read(i.reader())
 }
 
 // openSource opens INPUT on the head.
-func (r *Rank) openSource() (o inputOffer, err error) {
-	defer r.meter.Time(meter.Read)()
-	if r.source == nil {
-		s, err := r.job.openSource(r.life)
+func (i *input) openSource() (o inputOffer, err error) {
+	defer i.meter.Time(meter.Read)()
+	if i.source == nil {
+		s, err := i.job.openSource(i.life)
 		if err != nil {
 			return o, err
 		}
-		r.setSource(s)
+		i.setSource(s)
 		// The launcher checks the original of a copy that it has downloaded.
-		isCopy := r.job.Input.FD > 0 && storage.IsAddress(r.job.Input.Path)
-		if err := r.job.InputID.Check(r.source.file); err != nil && !isCopy {
-			return o, &raster.InputError{Name: r.job.Input.Name, Err: err}
+		isCopy := i.job.Input.FD > 0 && storage.IsAddress(i.job.Input.Path)
+		if err := i.job.InputID.Check(i.source.file); err != nil && !isCopy {
+			return o, &raster.InputError{Name: i.job.Input.Name, Err: err}
 		}
 	}
-	o.Info, o.Reading = r.source.Info(), r.source.Reading()
+	o.Info, o.Reading = i.source.Info(), i.source.Reading()
 	if o.isShared() {
-		if o.File, err = storage.Identify(r.source.file, r.world.Key); err != nil {
-			return o, &raster.InputError{Name: r.job.Input.Name, Err: err}
+		if o.File, err = storage.Identify(i.source.file, i.world.Key); err != nil {
+			return o, &raster.InputError{Name: i.job.Input.Name, Err: err}
 		}
 	}
 	return o, nil
 }
 
 // storedBytes returns the size of all files of INPUT and its partners.
-func (r *Rank) storedBytes() int64 {
-	bytes := r.inputID.Size
-	if set := r.job.Input.Links; set != nil {
+func (i *input) storedBytes() int64 {
+	bytes := i.id.Size
+	if set := i.job.Input.Links; set != nil {
 		bytes = set.Bytes
 	}
-	for _, p := range r.job.Input.With.Carried() {
+	for _, p := range i.job.Input.With.Carried() {
 		bytes += p.Files.Bytes
 	}
 	return bytes
@@ -98,49 +118,49 @@ func (r *Rank) storedBytes() int64 {
 
 // joinSource opens INPUT if this rank can access the same files as the head, and reports whether it
 // can.
-func (r *Rank) joinSource(o inputOffer) bool {
-	in := r.job.Input
-	if !o.isShared() || !r.besideHead() && !in.With.Carried().AreHere(r.life, in.store()) {
+func (i *input) joinSource(o inputOffer) bool {
+	in := i.job.Input
+	if !o.isShared() || !i.besideHead() && !in.With.Carried().AreHere(i.life, in.store()) {
 		return false
 	}
-	if r.source != nil {
-		return r.isInput(r.source.file)
+	if i.source != nil {
+		return i.isInput(i.source.file)
 	}
-	f, ok := r.openShared(r.life)
+	f, ok := i.openShared(i.life)
 	if !ok {
 		return false // the head sends its rows
 	}
-	s, err := r.job.readFrom(f, nil)
+	s, err := i.job.readFrom(f, nil)
 	if err != nil {
-		r.cutOff.Note(err)
+		i.cutOff.Note(err)
 		return false
 	}
-	r.setSource(s)
+	i.setSource(s)
 	return true
 }
 
-func (r *Rank) besideHead() bool { return r.world.BesideHead(r.world.Rank()) }
+func (i *input) besideHead() bool { return i.world.BesideHead(i.world.Rank()) }
 
 // openShared opens INPUT if it is the head's.
-func (r *Rank) openShared(ctx context.Context) (f storage.File, ok bool) {
-	if r.cutOff.Known() && storage.IsAddress(r.job.Input.Path) {
+func (i *input) openShared(ctx context.Context) (f storage.File, ok bool) {
+	if i.cutOff.Known() && storage.IsAddress(i.job.Input.Path) {
 		return f, false
 	}
-	f, err := r.job.Input.open(ctx)
+	f, err := i.job.Input.open(ctx)
 	if err != nil {
-		r.cutOff.Note(err)
+		i.cutOff.Note(err)
 		return f, false
 	}
-	if ok = r.isInput(f); !ok {
+	if ok = i.isInput(f); !ok {
 		f.Close()
 	}
 	return f, ok
 }
 
 // isInput reports whether a file is the head's INPUT. The files to which it refers must be the head's, too.
-func (r *Rank) isInput(f storage.File) bool {
-	id, err := storage.Identify(f, r.world.Key)
-	in := r.job.Input
-	same := err == nil && id.Same(r.inputID) && (id.Tag != "" || id.ModTime == r.inputID.ModTime)
-	return same && (in.Links == nil || r.besideHead() || in.Links.IsHere(r.life, in.store()))
+func (i *input) isInput(f storage.File) bool {
+	id, err := storage.Identify(f, i.world.Key)
+	in := i.job.Input
+	same := err == nil && id.Same(i.id) && (id.Tag != "" || id.ModTime == i.id.ModTime)
+	return same && (in.Links == nil || i.besideHead() || in.Links.IsHere(i.life, in.store()))
 }

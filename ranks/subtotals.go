@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"halorun/internal/recipe"
+	"halorun/internal/recipe/compute"
 	"halorun/internal/recipe/objects"
 	"halorun/internal/rowbuf"
 	"halorun/kernels"
@@ -62,7 +62,7 @@ func (r *Rank) measureTile(stage int, l *subtotalLane, tile kernels.Rows, rows [
 		l.rows = kernels.Rows{Lo: tile.Lo, Hi: tile.Lo}
 	}
 	stop := r.meter.Time(meter.Compute)
-	err := recipe.EachRow(tile.Lo, rows, func(y int, row []byte) error { return recipe.MeasureRow(l.Lane, y, row) })
+	err := compute.EachRow(tile.Lo, rows, func(y int, row []byte) error { return compute.MeasureRow(l.Lane, y, row) })
 	stop()
 	if err != nil {
 		l.rows = kernels.Rows{} // the lane has a part of the tile
@@ -70,7 +70,7 @@ func (r *Rank) measureTile(stage int, l *subtotalLane, tile kernels.Rows, rows [
 	}
 	l.rows.Hi = tile.Hi
 	usual := subtotalRows
-	if r.isTall() {
+	if r.part.Image.Stages[stage].OverVolume {
 		usual = volumeSubtotalRows
 	}
 	if l.rows.Len() < cmp.Or(r.job.TileRows, usual) && !l.SubtotalIsFull() {
@@ -116,7 +116,7 @@ func (r *Rank) keepSubtotal(stage int, subtotal kernels.Rows) error {
 func (r *Rank) readSubtotal(stage int, subtotal kernels.Rows) ([][]byte, error) {
 	d := r.decisions[stage]
 	if d != nil {
-		b, err := d.Decision.(*recipe.Measured).Subtotal(subtotal)
+		b, err := d.Decision.(*compute.Measured).Subtotal(subtotal)
 		if err != nil {
 			return nil, err
 		}
@@ -146,12 +146,12 @@ func (r *Rank) takeSubtotal(stage int, subtotal kernels.Rows, b []byte) error {
 
 // prepareSubtotals is prepareDecision for a stage that Measures. The decision then has exactly the subtotals that
 // the plan expects of this rank, apart from those that are handed over to it.
-func (r *Rank) prepareSubtotals(stage int) (*recipe.Measured, error) {
+func (r *Rank) prepareSubtotals(stage int) (*compute.Measured, error) {
 	if r.decisions[stage] == nil {
-		r.decisions[stage] = &stageDecision{Decision: r.picture.NewMeasured(r.spillBytes())}
+		r.decisions[stage] = &stageDecision{Decision: compute.NewMeasured(r.part.Image, r.budget().spillBytes())}
 	}
 	d, plan := r.decisions[stage], r.plan.Stages[stage]
-	m := d.Decision.(*recipe.Measured)
+	m := d.Decision.(*compute.Measured)
 	if d.plan == r.plans {
 		return m, nil
 	}

@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"halorun/comm"
+	"halorun/internal/recipe/compute"
 	"halorun/internal/rowbuf"
 	"halorun/internal/rowset"
 	"halorun/kernels"
@@ -26,10 +28,10 @@ type supply struct {
 	turned func() kernels.Reader
 	// area reads part of the rows, for any rank. It is nil unless the stage rearranges its input.
 	area kernels.AreaReader
-	// reads has by lane the rows that it reads, in that order, and rowBytes their size. nil means those of its runs.
+	// reads has by lane the rows that it reads, in that order, and rowBytes their size. nil means the result of readsOf.
 	reads    [][]kernels.Rows
 	rowBytes int
-	owned    []rowset.Set                  // by rank: the rows that it gets with read
+	owned    []rowset.Set                  // by rank: the rows that it gets with read; nil if each lane decodes its own
 	read     func(lane int) kernels.Reader // nil if this rank owns no rows
 	// asks says by rank that it fetches rows only when it needs them. Lending a row may decode a whole
 	// chunk row, which would then fill the lender's memory. It is nil if lending is cheap.
@@ -51,18 +53,17 @@ const (
 
 // openReaders starts sending and receiving the rows of a stage's input. It returns a reader for
 // each of this rank's lanes.
-func (r *Rank) openReaders(ctx context.Context, g *errgroup.Group, st kernels.Stage, plan plan.Stage, s supply) []laneReader {
+func (r *Rank) openReaders(ctx context.Context, g *errgroup.Group, part compute.Part, stage int, planned plan.Stage, s supply) []*laneReader {
 	if s.begin != nil {
 		s.begin(ctx, g)
 	}
-	if st.Rearrange != nil {
-		return r.openRearranged(ctx, g, st, plan, s)
-	}
-	if s.reads == nil {
-		s.rowBytes = st.In.RowBytes()
-		for _, runs := range plan.Runs {
-			s.reads = append(s.reads, inputOf(st, runs))
-		}
+	switch st := part.Image.Stages[stage]; {
+	case st.Rearrange != nil:
+		return r.openRearranged(ctx, g, st, readsOf(part, stage, planned), s)
+	case s.owned == nil:
+		return slices.Repeat([]*laneReader{{supply: s}}, r.plan.Lanes)
+	case s.reads == nil:
+		s.reads = readsOf(part, stage, planned)
 	}
 	rowBytes := s.rowBytes
 	batchRows := min(max(1, batchBytes/rowBytes), mostBatchRows)
@@ -72,7 +73,7 @@ func (r *Rank) openReaders(ctx context.Context, g *errgroup.Group, st kernels.St
 		return dst, s.lend(int(q.Y0), dst)
 	}
 	self, own := r.world.Rank(), s.owned
-	readers := make([]laneReader, r.plan.Lanes)
+	readers := make([]*laneReader, r.plan.Lanes)
 	for lane := range readers {
 		flow := comm.Flow{Have: s.have}
 		var mine []kernels.Rows
@@ -87,7 +88,7 @@ func (r *Rank) openReaders(ctx context.Context, g *errgroup.Group, st kernels.St
 		mover := r.world.NewMover(r.world.Tag(), flow, lend)
 		mover.Done, mover.Ask = lent.Put, s.asks != nil
 		g.Go(func() error { return mover.Serve(ctx) })
-		readers[lane] = laneReader{supply: s, own: own[self], sent: fetchBatches(ctx, g, mine, rowBytes, !mover.Ask || !s.asks[self], func(i int, rows [][]byte) error {
+		readers[lane] = &laneReader{supply: s, own: own[self], sent: fetchBatches(ctx, g, mine, rowBytes, !mover.Ask || !s.asks[self], func(i int, rows [][]byte) error {
 			return mover.Fetch(ctx, i, rows)
 		})}
 		if s.read != nil {
@@ -132,17 +133,28 @@ func (l *laneReader) rows(y int, dst [][]byte) error {
 	return nil
 }
 
-// inputOf returns the input rows of the runs. Rows that two successive runs share occur once, because the lane's
-// pipeline still has them.
-func inputOf(s kernels.Stage, runs []kernels.Rows) (all []kernels.Rows) {
-	seen := 0
-	for _, run := range runs {
-		need := s.InRows(run)
-		first := max(need.Lo, seen)
-		seen = max(need.Hi, seen)
-		if first < need.Hi {
-			all = append(all, kernels.Rows{Lo: first, Hi: need.Hi})
+// readsOf returns by lane the rows that it reads of a stage's input.
+func readsOf(part compute.Part, stage int, planned plan.Stage) (all [][]kernels.Rows) {
+	for lane := range planned.Runs {
+		all = append(all, part.Reads(part.Tasks(stage, planned.Assigned(lane))))
+	}
+	return all
+}
+
+// setDecoders says by member which rows it decodes.
+func (s *supply) setDecoders(owned []rowset.Set) {
+	s.owned = owned
+	for m, runs := range owned {
+		for _, rows := range runs {
+			s.have = append(s.have, comm.Placed{Rank: m, Rect: group.Rect(rows, s.rowBytes)})
 		}
+	}
+}
+
+// wantedOf returns by lane the rows that it reads of those that a member owns.
+func (s *supply) wantedOf(member int) (all [][]kernels.Rows) {
+	for _, reads := range s.reads {
+		all = append(all, rowset.Set(reads).And(s.owned[member]))
 	}
 	return all
 }

@@ -9,8 +9,8 @@ import (
 
 	"halorun/internal/raster/cascade"
 	"halorun/internal/recipe"
-	"halorun/internal/rowset"
-	"halorun/kernels"
+	"halorun/internal/recipe/compute"
+	"halorun/internal/tilesize"
 	"halorun/ranks/meter"
 	"halorun/ranks/plan"
 	"halorun/ranks/sink"
@@ -25,15 +25,13 @@ func (r *Rank) writeTable(ctx context.Context, stage int) (err error) {
 	if stage != r.plan.ForTable-1 {
 		return nil
 	}
-	p := r.picture
-	if p.Volume != nil && r.world.IsHead() { // only the head formats the objects of a volume
-		if p, err = p.DescribedBy(r.source.Stack(), p.Volume.In[0]); err != nil {
+	p := r.part.Image
+	if r.world.IsHead() { // the description that ranks exchange lacks some metadata
+		if p, err = r.part.TableImage(r.input.source.Reader); err != nil {
 			return err
 		}
-	}
-	if r.world.IsHead() { // the description that ranks exchange lacks them
 		p = new(*p)
-		p.Input.Properties = r.source.Info().Properties
+		p.Input.Properties = r.input.source.Info().Properties
 	}
 	lines, err := r.lines(ctx, p, stage)
 	if err != nil {
@@ -47,8 +45,8 @@ func (r *Rank) writeTable(ctx context.Context, stage int) (err error) {
 		return err
 	}
 	fill := func(to io.Writer) error { return lines.Write(to, sources...) }
-	if r.image.Stack != nil {
-		err = r.keepTable(r.plane, fill)
+	if r.part.Page > 0 {
+		err = r.keepTable(r.part.Plane, fill)
 	} else {
 		err = r.table().Replace(ctx, fill)
 	}
@@ -57,52 +55,33 @@ func (r *Rank) writeTable(ctx context.Context, stage int) (err error) {
 }
 
 // lines returns this rank's part of the table, for which it may measure objects. They must be closed, even after an error.
-func (r *Rank) lines(ctx context.Context, p *recipe.Picture, stage int) (recipe.Lines, error) {
+func (r *Rank) lines(ctx context.Context, p *recipe.Picture, stage int) (compute.Lines, error) {
 	lines := r.caller().LinesIn(p, r.decisions[stage].Decision)
 	if lines != nil {
 		return lines, nil
 	}
-	labels := r.decisions[stage].Decision.(kernels.Labelled)
-	o := p.NewObjects(r.spillBytes())
-	st, tileRows := p.Measuring()
-	plan := plan.Stage{TileRows: tileRows, Runs: r.plan.Stages[stage].RunsWithHeld(r.plan.Lanes)}
+	o, sampling := compute.NewObjects(p, r.budget().spillBytes()), r.part.Sampling()
+	planned := plan.Stage{Runs: r.plan.Stages[stage].RunsWithHeld(r.plan.Lanes)}
+	planned.TileRows = tilesize.RowsFor(sampling.Image.Stages[0], tilesize.LocalBytes)
 	step := func() { r.probe.Step("measure", stage) }
-	measure := func(ctx context.Context, runs []kernels.Rows, from *laneReader) error {
-		defer r.meter.Time(meter.Compute)()
-		switch {
-		case from == nil:
-			return recipe.MeasureTiles(ctx, o.NewLane(), labels, st.In, rowset.Cut(runs, tileRows), nil, step)
-		case r.isTall():
-			return p.MeasureBoxes(ctx, o.NewLane(), labels, r.feed(from, false), runs, step)
-		}
-		return recipe.MeasureTiles(ctx, o.NewLane(), labels, st.In, rowset.Cut(runs, tileRows), from.rows, step)
-	}
 	work := func(ctx context.Context, from supply) error {
 		g, ctx := errgroup.WithContext(ctx)
-		var readers []laneReader
-		if o.Layout.Bands > 0 {
-			readers = r.openReaders(ctx, g, st, plan, from)
-		}
-		for lane, runs := range plan.LanesOf(r.world.Rank(), r.plan.Lanes) {
-			var reader *laneReader
-			if readers != nil {
-				reader = &readers[lane]
+		readers := r.openReaders(ctx, g, sampling, 0, planned, from)
+		for lane, runs := range planned.LanesOf(r.world.Rank(), r.plan.Lanes) {
+			if len(runs) == 0 {
+				continue
 			}
-			if len(runs) > 0 {
-				g.Go(func() error { return measure(ctx, runs, reader) })
-			}
+			g.Go(func() error {
+				defer r.meter.Time(meter.Compute)()
+				return r.newThread(readers[lane]).Measure(ctx, sampling, runs, r.decisions[stage].Decision, o, step)
+			})
 		}
 		return g.Wait()
 	}
 	if o.Layout.Bands == 0 {
 		return o, work(ctx, supply{})
 	}
-	return o, r.withInput(ctx, func(ctx context.Context) error {
-		if r.isTall() {
-			return r.supplyStack(ctx, plan, p.SampleReads, work)
-		}
-		return work(ctx, r.scatterFor(st, plan))
-	})
+	return o, r.withInput(ctx, func(ctx context.Context) error { return r.scatterPart(ctx, sampling, planned, work) })
 }
 
 func (r *Rank) table() sink.Table {
@@ -117,7 +96,7 @@ func (r *Rank) keepTable(plane int, fill func(io.Writer) error) error {
 // joinTables implements sink.Config.Table.
 func (r *Rank) joinTables(ctx context.Context, of func(plane int) cascade.Pages) error {
 	return r.table().Replace(ctx, func(to io.Writer) error {
-		table, w := r.image.Stack.Table(r.job.TableKey), bufio.NewWriterSize(to, 1<<20)
+		table, w := compute.NewStackTable(r.image.Stack, r.job.TableKey), bufio.NewWriterSize(to, 1<<20)
 		for _, plane := range table.Planes {
 			if err := table.Begin(w, plane); err != nil {
 				return err

@@ -7,7 +7,7 @@ import (
 
 	"halorun/comm"
 	"halorun/internal/raster"
-	"halorun/internal/recipe"
+	"halorun/internal/recipe/compute"
 	"halorun/internal/rowset"
 	"halorun/kernels"
 	"halorun/ranks/plan"
@@ -45,46 +45,37 @@ type tally struct {
 	sections          int // how many rows of the plan make one of OUTPUT; 0 means 1
 }
 
-// skip notes the rows of OUTPUT that are empty space. sections may be nil.
-func (t *tally) skip(rows int, sections *recipe.Sections) {
+// skip notes the rows of OUTPUT that are empty space, and the number of its sections.
+func (t *tally) skip(rows, sections int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.empty = rows
-	if sections != nil {
-		t.sections = sections.Shape.Sections()
-	}
+	t.empty, t.sections = rows, sections
 }
 
 // plan stores the numbers of an epoch's plan, and those of the first plan permanently.
-func (t *tally) plan(picture *recipe.Picture, first int, p plan.Plan, epoch uint32) {
+func (t *tally) plan(part compute.Part, first int, p plan.Plan, epoch uint32) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.epoch, t.left, t.before = epoch, 0, t.computed.Load()
+	t.epoch, t.left, t.before = epoch, int64(part.Others.Left), t.computed.Load()
 	if !p.Needs(0) && t.tileRows > 0 {
 		return // a plan without work does not show which stages were computed
 	}
-	t.all, t.whole = -int64(t.empty), recipe.RowsOf(picture.Stages[first:])-t.empty
+	t.all = int64(part.Others.All - t.empty)
 	tileRows := 1
 	for i, s := range p.Stages {
-		stage := picture.Stages[i]
-		if i >= first && picture.Counts(i) {
+		stage := part.Image.Stages[i]
+		if i >= first && part.Counts(i) {
 			t.all += int64(stage.Out.Height)
 			t.left += int64(rowset.Union(s.Runs...).Len())
 			tileRows = s.TileRows
 		}
 	}
+	t.whole = compute.RowsOf(part.Image.Stages[first:part.Image.LastStage()+1]) - t.empty
+	if part.Others.All > 0 { // their other stages are unknown
+		t.whole = int(t.all)
+	}
 	if t.tileRows == 0 {
 		t.planned, t.tileRows = t.left, max(1, tileRows)
-	}
-}
-
-// planStack is plan for a stack, which has so many rows.
-func (t *tally) planStack(all, left, tileRows int, epoch uint32) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.epoch, t.all, t.whole, t.left, t.before = epoch, int64(all), all, int64(left), t.computed.Load()
-	if t.tileRows == 0 {
-		t.planned, t.tileRows = t.left, tileRows
 	}
 }
 

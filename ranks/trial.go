@@ -7,6 +7,7 @@ import (
 
 	"halorun/comm"
 	"halorun/internal/recipe"
+	"halorun/internal/recipe/compute"
 	"halorun/kernels"
 	"halorun/ranks/group"
 )
@@ -30,10 +31,10 @@ func (r *Rank) prepareCode(ctx context.Context) (results []recipe.Kind, err erro
 	if r.job.Head == ranks && r.world.Rank() == 0 {
 		return nil, r.serveTrials(ctx, tag)
 	} else if r.job.Head == ranks {
-		try = func(ctx context.Context, t recipe.Trial) (recipe.Kind, error) { return r.requestTrial(ctx, tag, t) }
+		try = func(ctx context.Context, t compute.Trial) (recipe.Kind, error) { return r.requestTrial(ctx, tag, t) }
 	}
 	if results = r.tried; r.world.IsHead() && results == nil {
-		results, err = r.job.TryAll(ctx, r.source.Reader, try)
+		results, err = compute.TryAll(ctx, r.job.Recipe, r.input.source.Reader, try)
 	}
 	if err == nil && r.world.Rank() == ranks {
 		err = r.world.Send(ctx, 0, tag)
@@ -41,7 +42,7 @@ func (r *Rank) prepareCode(ctx context.Context) (results []recipe.Kind, err erro
 	return results, err
 }
 
-func (r *Rank) requestTrial(ctx context.Context, tag comm.Tag, t recipe.Trial) (found recipe.Kind, err error) {
+func (r *Rank) requestTrial(ctx context.Context, tag comm.Tag, t compute.Trial) (found recipe.Kind, err error) {
 	samples := t.Block.Samples
 	t.Block.Samples = nil
 	b, _ := json.Marshal(t) // it has only numbers and texts
@@ -64,7 +65,7 @@ func (r *Rank) serveTrials(ctx context.Context, tag comm.Tag) error {
 		if err != nil || len(b) == 0 {
 			return err
 		}
-		var t recipe.Trial
+		var t compute.Trial
 		if err := json.Unmarshal(b, &t); err != nil {
 			return err
 		}

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"halorun/internal/codec/metadata"
-	"halorun/internal/recipe"
+	"halorun/internal/recipe/compute"
 	"halorun/internal/rowset"
 	"halorun/internal/worker/grid"
 	"halorun/kernels"
@@ -26,7 +26,7 @@ import (
 
 // openGrids prepares this rank for the stages that run code.
 func (r *Rank) openGrids() {
-	grids := make([]*grid.Grid, len(r.picture.Stages))
+	grids := make([]*grid.Grid, len(r.part.Image.Stages))
 	for i := range grids {
 		grids[i] = r.newGrid(i)
 	}
@@ -36,27 +36,18 @@ func (r *Rank) openGrids() {
 	r.grids = grids
 }
 
-// caller returns the job's Caller for the subject.
-func (r *Rank) caller() recipe.Caller {
+// caller returns the job's Caller for the part.
+func (r *Rank) caller() compute.Caller {
 	c := r.job.Caller
 	if r.described != nil {
-		c.Page, c.Plane = r.image.Stack.Input.Page(r.describedPlane()), r.described
+		c.Page, c.Plane = r.part.Page, r.described
 	}
 	return c
 }
 
-// describedPlane returns the plane of INPUT that ranks share, or the first one of their volume.
-func (r *Rank) describedPlane() int {
-	v := r.picture.Volume
-	if v != nil {
-		return v.In[0]
-	}
-	return r.plane
-}
-
-// newGrid returns the blocks of a stage of the subject, or nil.
+// newGrid returns the blocks of a stage of the part, or nil.
 func (r *Rank) newGrid(stage int) *grid.Grid {
-	g := r.caller().NewGrid(r.life, r.picture, stage, &r.tally.watcher)
+	g := r.caller().NewGrid(r.life, r.part, stage, &r.tally.watcher)
 	if g != nil {
 		g.Ledger = r.batchLedger(stage)
 	}
@@ -71,12 +62,12 @@ func (r *Rank) closeGrids() {
 
 // describePlane tells the code of all members about the plane that they share. Only the head is sure to read INPUT.
 func (r *Rank) describePlane(ctx context.Context) error {
-	if r.image.Stack == nil || r.plane == plan.AllPlanes || !r.image.RunsCode() {
+	if r.part.Page == 0 || !r.image.RunsCode() {
 		return nil
 	}
 	var image metadata.Image
 	if r.world.IsHead() {
-		in, err := r.source.Stack().Described(r.describedPlane())
+		in, err := r.input.source.Stack().Described(r.part.Source)
 		if err != nil {
 			return err
 		}
@@ -98,7 +89,7 @@ func (r *Rank) describePlane(ctx context.Context) error {
 // decision for each plan, so the rows that it holds count, too.
 func (r *Rank) stripsOf(stage, member int) []kernels.Rows {
 	p := r.plan.Stages[stage]
-	if r.picture.Stages[stage].Grid().GivesBlocks() {
+	if r.part.Image.Stages[stage].Grid().GivesBlocks() {
 		return p.RowsOf(member, r.plan.Lanes)
 	}
 	return p.LanesOf(member, r.plan.Lanes)[0]
@@ -110,8 +101,8 @@ func (r *Rank) reading(stage int) plan.Stage {
 	if g == nil {
 		return p
 	}
-	op, all := r.picture.Stages[stage].Grid(), p.Runs
-	p.Runs = make([][]kernels.Rows, len(all))
+	op, all := r.part.Image.Stages[stage].Grid(), p.Runs
+	p = plan.Stage{TileRows: p.TileRows, Held: p.Held, Runs: make([][]kernels.Rows, len(all))}
 	for l, runs := range all {
 		for _, run := range runs { // a sink may have joined those of several strips
 			for strip := op.StripAt(run.Lo); strip <= op.StripAt(run.Hi-1); strip++ {
@@ -127,18 +118,19 @@ func (r *Rank) reading(stage int) plan.Stage {
 // computeBlocks starts this member's part of a stage with a Grid. w is its only lane.
 func (w *laneWork) computeBlocks(ctx context.Context, outer *errgroup.Group) {
 	g, ctx := errgroup.WithContext(ctx)
-	st, batches, strips := w.picture.Stages[w.stage], &w.batches[w.stage], w.stripsOf(w.stage, w.world.Rank())
+	st, batches, strips := w.part.Image.Stages[w.stage], &w.batches[w.stage], w.stripsOf(w.stage, w.world.Rank())
 	w.blocks = w.grids[w.stage].Start(strips, batches.known)
 	w.moveBatches(ctx, g, w.stage, false)
 	w.lend(ctx, g, w.stage, w.blocks, batches.calls())
 	if len(strips) > 0 {
-		g.Go(func() error { return w.blocks.Load(ctx, w.beforeGrid(ctx), true) })
+		t := w.newThread(w.reader)
+		t.Watcher = &w.tally.watcher
+		g.Go(func() error { return w.blocks.Load(ctx, w.part.BeforeCalls(ctx, t, w.stage), true) })
 		g.Go(func() (err error) {
-			defer w.end()
 			if st.Grid().GivesBlocks() {
 				err = w.collectBlocks(ctx, strips)
 			} else {
-				err = w.run(ctx)
+				err = w.run(ctx, w.part.AfterCalls())
 			}
 			if err != nil {
 				return err
@@ -152,18 +144,9 @@ func (w *laneWork) computeBlocks(ctx context.Context, outer *errgroup.Group) {
 	})
 }
 
-// beforeGrid returns the input of the stage's Grid.
-func (w *laneWork) beforeGrid(ctx context.Context) grid.Source {
-	if !w.isTall() {
-		return w.picture.BeforeGrid(&w.tally.watcher, w.picture.Stages[w.stage], w.reader.rows)
-	}
-	l, feed := &recipe.Lane{Watcher: &w.tally.watcher}, w.feed(w.reader, w.stage > 0)
-	return w.image.Stack.BeforeGrid(ctx, l, feed, w.picture.Volume, w.stage)
-}
-
 // collectBlocks gives the results of some strips to the stage's decision.
 func (w *laneWork) collectBlocks(ctx context.Context, rows rowset.Set) error {
-	op, d := w.picture.Stages[w.stage].Grid(), w.decisions[w.stage]
+	op, d := w.part.Image.Stages[w.stage].Grid(), w.decisions[w.stage]
 	held := rowset.Union(w.plan.Stages[w.stage].HeldBy(w.world.Rank()))
 	for i := range op.Strips() {
 		strip := op.Strip(i)

@@ -16,6 +16,7 @@ import (
 
 	"halorun/comm/commtest"
 	"halorun/internal/recipe"
+	"halorun/internal/recipe/compute"
 	"halorun/internal/testsample"
 	"halorun/internal/worker"
 	"halorun/kernels"
@@ -81,7 +82,7 @@ func (m *mirror) mustCallOnce(t *testing.T) {
 }
 
 func codeJob(in string, m *mirror, format string, ops ...string) ranks.Job {
-	return ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: ops, Format: format}, Caller: recipe.Caller{Workers: m}}
+	return ranks.Job{Input: ranks.File{Name: in, Path: in}, Recipe: recipe.Recipe{Ops: ops, Format: format}, Caller: compute.Caller{Workers: m}}
 }
 
 // The result is that of cutting the reflected picture into blocks, for any halo.

@@ -13,6 +13,7 @@ import (
 
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
+	"halorun/internal/recipe/compute"
 	"halorun/internal/storage/local"
 	"halorun/internal/table"
 	"halorun/internal/testsample"
@@ -100,7 +101,7 @@ func tableAlone(t *testing.T, job ranks.Job) []byte {
 	in, p, err := described(t, job)
 	must(t, err)
 	var lines bytes.Buffer
-	must(t, p.AloneWithTable(t.Context(), in, func(int, [][]byte) error { return nil }, nil, &lines))
+	must(t, compute.Thread{Input: in, Caller: compute.Caller{Workers: new(mirror)}}.All(t.Context(), p, func(int, [][]byte) error { return nil }, &lines))
 	return lines.Bytes()
 }
 

@@ -39,7 +39,7 @@ func (j Job) signedFiles(p *recipe.Picture) float64 {
 	if !storage.IsAddress(j.Output.Path) || !p.Output.InChunks() {
 		return 0
 	}
-	chunks := j.largest(p).Output.Chunks()
+	chunks := j.largest(j.needs(p)).Output.Chunks()
 	if _, ok := chunks.Container.(pyramid.Folder); !ok {
 		return 0
 	}

@@ -59,6 +59,21 @@ func (r *Reader) Cache(wanted []chunkrows.Span, columns chunkrows.Span, memory i
 	return source.Cache(timed{r.source, &r.spent}, wanted, columns, memory)
 }
 
+// CacheOfWindows returns a cache for some rows of the tall image that the windows make of all planes. Call done after closing it.
+func (r *Reader) CacheOfWindows(w view.Windows, wanted []chunkrows.Span, memory int64) (_ *chunkrows.Cache, done func()) {
+	open := func(int) (source.Source, error) { return unclosed{r.source}, nil }
+	if r.stack != nil {
+		open = r.stack.view().Plane
+	}
+	tall := w.View(r.source, open)
+	return source.Cache(tall, wanted, chunkrows.Span{Hi: w.Size.X}, memory), tall.Close
+}
+
+// unclosed is a source that its owner closes.
+type unclosed struct{ source.Source }
+
+func (unclosed) Close() {}
+
 // EachRow calls do for all rows, from top to bottom.
 func (r *Reader) EachRow(do func(row []byte)) error {
 	return source.EachRow(r.source, r.source.Describe().Bounds(), do)

@@ -14,23 +14,23 @@ func (s *Stack) Source(plane int) int {
 		return plane
 	}
 	at := s.places[plane]
-	return at.sourceAt(at.last(), at.z)
+	return at.SourceAt(at.last(), at.z)
 }
 
-// sourceAt returns the plane of INPUT nearest to plane z of a leg.
-func (v *Volume) sourceAt(l leg, z int) int {
+// SourceAt returns the plane of INPUT nearest to plane z of a leg.
+func (v *Volume) SourceAt(l PlaneStages, z int) int {
 	return v.In[min(len(v.In)-1, int(float64(l.scaleZ*(float64(z)+0.5))+l.shiftZ))]
 }
 
 // last returns the leg whose result goes to OUTPUT.
-func (v *Volume) last() leg { return v.Passes[len(v.Passes)-1].end() }
+func (v *Volume) last() PlaneStages { return v.Passes[len(v.Passes)-1].end() }
 
 // movesPlanes reports whether OUTPUT has other planes of the volume than INPUT.
 func (v *Volume) movesPlanes() bool { return !v.last().hasPlanesOf(v) }
 
 // hasPlanesOf reports whether the leg's planes lie where those of the volume lie in INPUT.
-func (l leg) hasPlanesOf(v *Volume) bool {
-	return l.planes == len(v.In) && l.scaleZ == 1 && l.shiftZ == 0
+func (l PlaneStages) hasPlanesOf(v *Volume) bool {
+	return l.Planes == len(v.In) && l.scaleZ == 1 && l.shiftZ == 0
 }
 
 // placeZ returns the scale and the shift along z after an op that gets so many planes.
@@ -69,12 +69,12 @@ func (s *Stack) arrangeSeries(i int) {
 	own := s.Volumes[s.firstVolumes[i]:s.firstVolumes[i+1]]
 	last := own[0].last()
 	series.Z = series.Z.Placed(last.scaleZ, last.shiftZ)
-	series.Z.Size = last.planes
-	series.Places, series.Of = make(metadata.Places, len(own)*last.planes), nil
+	series.Z.Size = last.Planes
+	series.Places, series.Of = make(metadata.Places, len(own)*last.Planes), nil
 	for _, v := range own {
-		v.Out = make([]int, last.planes)
+		v.Out = make([]int, last.Planes)
 		for z := range v.Out {
-			n := (v.Place.T*last.planes+z)*channels + v.Place.C
+			n := (v.Place.T*last.Planes+z)*channels + v.Place.C
 			v.Out[z], series.Places[n] = first+n, metadata.Place{Z: z, C: v.Place.C, T: v.Place.T}
 		}
 	}

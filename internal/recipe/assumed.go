@@ -13,7 +13,7 @@ import (
 // or else masks. If the rest of the chain takes neither, it is left out.
 func (q Request) assume(chain kernels.Chain, info raster.Info, reading raster.Reading) (p *Picture, err error) {
 	ops := chain.Open()
-	alike := kindOf(info)
+	alike := KindOf(info)
 	if info.Mask == metadata.MaskIsAlpha {
 		alike.Bands--
 	}

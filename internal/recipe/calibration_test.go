@@ -11,6 +11,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
+	"halorun/internal/recipe/compute"
 	"halorun/internal/storage/local"
 	"halorun/kernels/dtype"
 )
@@ -36,7 +37,7 @@ func calibrated(t *testing.T, path, size, format string, ops ...string) (result,
 func resultOf(t *testing.T, r recipe.Recipe, in *raster.Reader) (result, notices string) {
 	p, err := recipe.Request{Recipe: r}.Describe(in.Info(), in.Reading())
 	must(t, err)
-	result = write(t, p.OutputFrom(in), func(put func(int, [][]byte) error) error { return p.Alone(t.Context(), in, put, nil) })
+	result = write(t, p.OutputFrom(in), func(put func(int, [][]byte) error) error { return compute.All(t.Context(), p, in, put) })
 	return result, strings.Join(p.Input.Notices.Lines(), "\n")
 }
 

@@ -14,6 +14,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
+	"halorun/internal/recipe/compute"
 	"halorun/internal/storage/local"
 	"halorun/internal/testsample"
 )
@@ -93,7 +94,7 @@ func resultWith(t *testing.T, path, settings string) string {
 	defer file.Close()
 	w := raster.NewWriter(t.Context(), file, p.OutputFrom(in), false)
 	check(w.Begin())
-	check(p.Alone(t.Context(), in, w.WriteRows, nil))
+	check(compute.All(t.Context(), p, in, w.WriteRows))
 	check(w.Finish())
 	return result
 }

@@ -15,6 +15,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
+	"halorun/internal/recipe/compute"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
 	"halorun/internal/testsample"
@@ -83,7 +84,7 @@ func converted(t *testing.T, path, format string, ops ...string) (result, notice
 		return "", ""
 	}
 	must(t, err)
-	result = write(t, p.OutputFrom(in), func(put func(int, [][]byte) error) error { return p.Alone(t.Context(), in, put, nil) })
+	result = write(t, p.OutputFrom(in), func(put func(int, [][]byte) error) error { return compute.All(t.Context(), p, in, put) })
 	return result, strings.Join(p.Input.Notices.Lines(), "\n")
 }
 
@@ -129,10 +130,10 @@ func compare(t *testing.T, got, want, notices string) (alike bool) {
 		p, in, err := keepingAll(t, path, "raw")
 		must(t, err)
 		infos[i] = in.Info()
-		must(t, p.Alone(t.Context(), in, func(_ int, rows [][]byte) error {
+		must(t, compute.All(t.Context(), p, in, func(_ int, rows [][]byte) error {
 			samples[i].Write(bytes.Join(rows, nil))
 			return nil
-		}, nil))
+		}))
 	}
 	if infos[0].Type != infos[1].Type || !bytes.Equal(samples[0].Bytes(), samples[1].Bytes()) {
 		t.Errorf("other samples, of type %v instead of %v; notices: %s", infos[0].Type, infos[1].Type, notices)
@@ -267,12 +268,12 @@ func TestMaskedSamplesDoNotCount(t *testing.T) {
 		compare(t, a, b, "")
 		p, in, err := keepingAll(t, a, "raw", "calc:expr=b1")
 		must(t, err)
-		must(t, p.Alone(t.Context(), in, func(_ int, rows [][]byte) error {
+		must(t, compute.All(t.Context(), p, in, func(_ int, rows [][]byte) error {
 			if v := dtype.Float32.At(rows[0], 4); v == v {
 				t.Errorf("%s: a masked pixel became %v", op, v)
 			}
 			return nil
-		}, nil))
+		}))
 	}
 }
 

@@ -19,7 +19,6 @@ import (
 // Request is a Recipe with the other facts that decide the stages and the notices of a picture.
 type Request struct {
 	Recipe
-	Caller   Caller
 	Output   string // its name, for messages
 	Stream   bool   // OUTPUT takes bytes only in order
 	Table    bool   // a table of objects is written, too
@@ -127,7 +126,7 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 		last = noPicture(last)
 		stages = append(stages, last)
 	} else if last.Global() != nil {
-		stages = append(stages, copying(last))
+		stages = append(stages, Copying(last))
 	}
 	info.Width, info.Height = full.Width, full.Height
 	out, err := q.output()
@@ -141,7 +140,7 @@ func (q Request) Describe(info raster.Info, reading raster.Reading) (*Picture, e
 	out.Width, out.Height, out.Channels, out.Scratch = result.Width, result.Height, result.Channels/last.OutPixel.Type.Bytes(), scratch.In(q.Scratch)
 	out.Stacked, out.Axes, out.KeepsAll = q.stacked, q.Read.ResultAxes(), canvas.KeepsAll
 	out.Type, out.Alpha, out.Nodata = last.OutPixel.Type, last.OutPixel.Alpha, last.OutPixel.Nodata
-	p := &Picture{header: header, Input: info, Reduced: full != in, Canvas: canvas, Caller: q.Caller, Stages: stages, Reading: reading, Output: out, limited: q.Limited}
+	p := &Picture{header: header, Input: info, Reduced: full != in, Canvas: canvas, Stages: stages, Reading: reading, Output: out, Limited: q.Limited}
 	if info.Alpha && q.isForFeatures() {
 		p.correct("ground of transparent pictures")
 	}
@@ -202,15 +201,15 @@ func surveying(s kernels.Stage, j *source.Joined) []kernels.Stage {
 	return stages
 }
 
-// copying returns the stage that copies the rows of a stage's decision to OUTPUT.
-func copying(s kernels.Stage) kernels.Stage {
+// Copying returns the stage that copies the rows of a stage's decision to OUTPUT.
+func Copying(s kernels.Stage) kernels.Stage {
 	return kernels.Stage{In: s.Out, Out: s.Out, InPixel: s.OutPixel, OutPixel: s.OutPixel}
 }
 
 // noPicture returns the last stage of a job whose only result is a table. It reads nothing. Its rows of one byte only
 // stand for the work, by which stacks are planned.
 func noPicture(before kernels.Stage) kernels.Stage {
-	return copying(kernels.Stage{Out: kernels.Shape{Width: 1, Height: before.Out.Height, Channels: 1}})
+	return Copying(kernels.Stage{Out: kernels.Shape{Width: 1, Height: before.Out.Height, Channels: 1}})
 }
 
 // nodataNotice names the nodata value of a result whose input had another one.

@@ -1,19 +1,13 @@
-// Package recipe says what to do with a picture, and what that makes of it. It knows no ranks.
+// Package recipe says what to do with a picture, and what that makes of it. It computes no pixel.
 //
-//	flags, job files, ──► Recipe ──► Request.Describe ──► Picture ──► Picture.Alone, or package ranks
+//	flags, job files, ──► Recipe ──► Request.Describe ──► Picture ──► package compute
 //	the server's API      Settings   with a header        stages, the form of OUTPUT, notices
 //
 // A Recipe has the chain and all settings that can change the bytes of a result. Settings has their one parser, and
 // Recipe.Key their one checksum.
 //
 // One table (policy.go) chooses the samples that a job reads. A reader gets the resulting samples.Policy, and knows
-// nothing else of the job. Recipe.Prepare finds out what only the pixels can tell, in the same way on all routes.
-//
-// # Sections
-//
-// The sections of a wide image (section.go) have the same width in all levels, because a shard of OME-Zarr is 8 MiB
-// wide in all of them. Two sections thus make one of the next level. The width depends on the job alone, since
-// checkpoints depend on it.
+// nothing else of the job.
 //
 // # Partners and masks
 //

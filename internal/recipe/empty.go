@@ -2,8 +2,8 @@ package recipe
 
 import "halorun/kernels"
 
-// mayLeaveEmpty reports whether only the first stage reads INPUT, and may leave out its empty space.
-func (p *Picture) mayLeaveEmpty() bool {
+// MayLeaveEmpty reports whether only the first stage reads INPUT, and may leave out its empty space.
+func (p *Picture) MayLeaveEmpty() bool {
 	s := p.Stack
 	if s != nil && (len(s.Forms) > 1 || s.Volumes != nil || s.Out.Deep() || s.SharesChunks(0) || !p.Streams()) {
 		return false
@@ -13,7 +13,7 @@ func (p *Picture) mayLeaveEmpty() bool {
 
 // leaveEmpty makes the first stage leave out empty space. o may be nil.
 func (p *Picture) leaveEmpty(o *kernels.Occupied) {
-	if o == nil || !p.mayLeaveEmpty() {
+	if o == nil || !p.MayLeaveEmpty() {
 		return
 	}
 	read := kernels.Occupied{Blank: o.Blank}

@@ -2,12 +2,9 @@ package recipe
 
 import (
 	"encoding/binary"
-	"fmt"
-	"image"
 	"slices"
 
 	"halorun/internal/codec/metadata"
-	"halorun/internal/notice"
 	"halorun/internal/option"
 	"halorun/internal/raster"
 	"halorun/kernels"
@@ -16,7 +13,7 @@ import (
 // A mask says which blocks python and exec get. It is read once, by the process that looks at INPUT first. So ranks need
 // only the result:
 //
-//	FILE ─► ReadMask ─► Recipe.Skips ─► Describe ─► kernels.Grid.Skipped ─► no calls, and kernels.Sparse for all before
+//	FILE ─► compute.ReadMask ─► Recipe.Skips ─► Describe ─► kernels.Grid.Skipped ─► no calls, and kernels.Sparse for all before
 
 // Skips says which blocks a mask leaves out.
 type Skips struct {
@@ -34,9 +31,6 @@ type Blocks struct {
 	Skipped  int64 `json:"skipped"`
 }
 
-// mostMasked limits the blocks in all Skips.Sets, each of which takes a byte in every rank.
-const mostMasked = 1 << 26
-
 // checkMask returns an error if nothing uses the mask.
 func (r Recipe) checkMask() error {
 	if r.Read.MaskFile() != nil && !kernels.RunsCode(r.Ops) {
@@ -45,66 +39,8 @@ func (r Recipe) checkMask() error {
 	return nil
 }
 
-// ReadMask sets Skips if the input has a mask, and returns notices. p describes the input, and may be Untried.
-func (r *Recipe) ReadMask(p *Picture, in *raster.Reader) (notices notice.List, err error) {
-	mask, err := in.OpenMask()
-	if mask == nil {
-		return nil, err
-	}
-	defer mask.Close()
-	calls := len(r.Chain().UserCode())
-	type variant struct {
-		mask string
-		form *Picture
-	}
-	skips, variants, sets, blocks := new(Skips), map[variant]int{}, map[string]int{}, 0
-	empty, apart := true, true
-	for plane, form := range p.planes {
-		own, found, err := mask.Of(plane)
-		if err != nil {
-			return nil, err
-		}
-		notices.Add(slices.DeleteFunc(found, func(n notice.Notice) bool { return slices.Contains(notices, n) })...)
-		v := variant{fmt.Sprint(own), form}
-		if _, known := variants[v]; !known {
-			if len(form.sights) < calls {
-				return nil, option.Errorf("mask", ": the blocks of a later python or exec are unknown until a trial call; give type and bands of the first one")
-			}
-			sieves, err := form.sieves(own, &blocks)
-			if err == nil {
-				err = sift(mask, own, sieves)
-			}
-			if err != nil {
-				return nil, err
-			}
-			var set [][]byte
-			for _, s := range sieves {
-				set, empty = append(set, packRuns(s.skipped)), empty && !slices.Contains(s.skipped, false)
-				apart = apart && s.area.Empty()
-			}
-			key := fmt.Sprint(set)
-			if _, known := sets[key]; !known {
-				sets[key], skips.Sets = len(skips.Sets), append(skips.Sets, set)
-			}
-			variants[v] = sets[key]
-		}
-		skips.Of = append(skips.Of, variants[v])
-	}
-	if len(skips.Sets) == 1 {
-		skips.Of = nil
-	}
-	if apart {
-		notices.Add(mask.Notices(notice.Of("it does not overlap the blocks of INPUT, so none is computed").
-			Advise("compare their places with 'halorun info'"))...)
-	} else if empty {
-		notices.Add(mask.Notices(notice.Of("it is 0 or missing under all blocks, so none is computed"))...)
-	}
-	r.Skips, skips.Corrections = skips, mask.Corrections
-	return notices, nil
-}
-
-// planes yields the Picture of each plane.
-func (p *Picture) planes(yield func(int, *Picture) bool) {
+// Planes yields the Picture of each plane.
+func (p *Picture) Planes(yield func(int, *Picture) bool) {
 	if p.Stack == nil {
 		yield(0, p)
 		return
@@ -116,8 +52,8 @@ func (p *Picture) planes(yield func(int, *Picture) bool) {
 	}
 }
 
-// grids returns those of all calls of python and exec.
-func (p *Picture) grids() (all []*kernels.Grid) {
+// Grids returns those of all calls of python and exec.
+func (p *Picture) Grids() (all []*kernels.Grid) {
 	for _, s := range p.Stages {
 		if g := s.Grid(); g != nil {
 			all = append(all, g)
@@ -126,45 +62,7 @@ func (p *Picture) grids() (all []*kernels.Grid) {
 	return all
 }
 
-// sieves returns one for each Grid, and adds their blocks to a count.
-func (p *Picture) sieves(on raster.MaskPlane, blocks *int) (all []*sieve, _ error) {
-	for i, g := range p.grids() {
-		*blocks += g.Across() * g.Down()
-		if *blocks > mostMasked {
-			return nil, option.Errorf("mask", ": %s has more than %d blocks; use a larger block", g.Code.Op, mostMasked)
-		}
-		s, ok := newSieve(g, p.sights[i].place, on)
-		if !ok {
-			return nil, option.Errorf("mask", ": the blocks of %s have no area on INPUT; leave out the operation that flattens it", g.Code.Op)
-		}
-		all = append(all, s)
-	}
-	return all, nil
-}
-
-// sift reads the part of a mask that lies under the blocks.
-func sift(mask *raster.Mask, own raster.MaskPlane, sieves []*sieve) error {
-	var area image.Rectangle
-	for _, s := range sieves {
-		area = area.Union(s.area)
-	}
-	if area.Empty() {
-		return nil
-	}
-	for _, plane := range own.Planes {
-		err := mask.Read(plane, area, func(y int, row raster.MaskRow) {
-			for _, s := range sieves {
-				s.add(y, row)
-			}
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func packRuns(skipped []bool) (runs []byte) {
+func PackRuns(skipped []bool) (runs []byte) {
 	for now := false; len(skipped) > 0; now = !now {
 		n := slices.Index(skipped, !now)
 		if n < 0 {
@@ -196,8 +94,8 @@ func (s *Skips) set(plane int) int {
 	return s.Of[plane]
 }
 
-// first returns the first block of a plane that a call of python or exec computes, or 0 if there is none. s may be nil.
-func (s *Skips) first(plane, call int) (block int, ok bool) {
+// First returns the first block of a plane that a call of python or exec computes, or 0 if there is none. s may be nil.
+func (s *Skips) First(plane, call int) (block int, ok bool) {
 	if s == nil {
 		return 0, true
 	}
@@ -228,7 +126,7 @@ func (p *Picture) Skipping(s *Skips) *Picture {
 	}
 	whole, stack, known := *p, *p.Stack, map[variant]*Picture{}
 	stack.masked = nil
-	for plane, form := range p.planes {
+	for plane, form := range p.Planes {
 		v := variant{form, s.set(plane)}
 		if known[v] == nil {
 			known[v] = form.skipping(s.Sets[v.set])
@@ -261,7 +159,7 @@ func (p *Picture) Blocks() (all Blocks) {
 		return p.Stack.blocksOfVolumes()
 	}
 	known := map[*Picture]Blocks{}
-	for _, plane := range p.planes {
+	for _, plane := range p.Planes {
 		if _, ok := known[plane]; !ok {
 			known[plane] = plane.blocksOfPlane()
 		}
@@ -271,7 +169,7 @@ func (p *Picture) Blocks() (all Blocks) {
 }
 
 func (p *Picture) blocksOfPlane() (b Blocks) {
-	for _, g := range p.grids() {
+	for _, g := range p.Grids() {
 		for _, skipped := range g.Skipped {
 			if skipped {
 				b.Skipped++
@@ -290,9 +188,6 @@ func (b Blocks) Plus(other Blocks) Blocks {
 
 // Sparse returns what the planes of a Strip need of its numbers.
 func (s *Stack) Sparse(strip *raster.Numbering) kernels.Sparse {
-	if s.Volumes != nil {
-		return s.sparseOfVolumes(strip)
-	}
 	needsAll := func(p *Picture) bool { return p.HasTable() || p.InOrder().Stages[0].Input() == nil }
 	pictures := s.masked
 	if pictures == nil {
@@ -303,3 +198,7 @@ func (s *Stack) Sparse(strip *raster.Numbering) kernels.Sparse {
 	}
 	return strip.Sparse(func(plane int) kernels.Sparse { return s.Plane(plane).InOrder().Stages[0].Input() })
 }
+
+// Sliver is the part of a pixel by which a block and a pixel of the mask may overlap without touching. Grids that differ by
+// less count as the same.
+const Sliver = 0.01

@@ -14,6 +14,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
+	"halorun/internal/recipe/compute"
 	"halorun/internal/rowbuf"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
@@ -69,17 +70,17 @@ func runMasked(t *testing.T, path, mask string, ops ...string) (run maskedRun) {
 	must(t, err)
 	defer in.Close()
 	run.recorder = &recorder{blocks: map[[2]int]string{}}
-	q := recipe.Request{Recipe: r, Caller: recipe.Caller{Workers: run.recorder}}
+	q, caller := recipe.Request{Recipe: r}, compute.Caller{Workers: run.recorder}
 	p, err := q.Describe(in.Info(), in.Reading())
 	must(t, err)
-	notices, err := q.ReadMask(p, in)
+	notices, err := compute.ReadMask(&q.Recipe, p, in)
 	must(t, err)
-	results, err := q.Caller.Try(t.Context(), q.Recipe, in)
+	results, err := caller.Try(t.Context(), q.Recipe, in)
 	must(t, err)
 	p, err = q.DescribeAgain(p, results)
 	must(t, err)
 	ofTrial := in.Decoded()
-	must(t, p.InOrder().Alone(t.Context(), in, func(_ int, rows [][]byte) error {
+	must(t, compute.Thread{Input: in, Caller: caller}.All(t.Context(), p.InOrder(), func(_ int, rows [][]byte) error {
 		for _, row := range rows {
 			run.result = append(run.result, bytes.Clone(row))
 		}

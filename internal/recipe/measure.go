@@ -8,7 +8,6 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster"
-	"halorun/internal/recipe/objects"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
 )
@@ -69,43 +68,4 @@ func looksSwapped(image raster.Info) bool {
 	labels := image.With[0]
 	wide := image.Channels == 1 && !image.Type.IsFloat() && image.Type.Bytes() >= 4
 	return !labels.Labels && (image.HasLabels() || wide && labels.Type == dtype.Uint16 && !image.IsMap())
-}
-
-// Measured is the decision of a stage that Measures, and its Lines. It has no rows.
-type Measured struct {
-	kernels.Decision
-	*Objects
-	lane *objects.Lane // of Put
-}
-
-// NewMeasured returns a decision without measurements, which uses a scratch file beyond room bytes.
-func (p *Picture) NewMeasured(room int64) *Measured {
-	o := p.NewObjects(room)
-	return &Measured{Objects: o, lane: o.NewLane()}
-}
-
-// Put implements kernels.Decision for a single goroutine. Several need a lane each.
-func (m *Measured) Put(y int, row []byte) error { return MeasureRow(m.lane, y, row) }
-
-// Resolve implements kernels.Decision.
-func (m *Measured) Resolve(kernels.Peers) error { return m.lane.Finish() }
-
-// Bytes implements kernels.Decision.
-func (m *Measured) Bytes() int64 { return 0 }
-
-// Close implements kernels.Decision.
-func (m *Measured) Close() { m.Objects.Close() }
-
-// lentObjects are Lines whose Close leaves the measurements to the decision.
-type lentObjects struct{ *Objects }
-
-func (lentObjects) Close() {}
-
-// MeasureRow adds a row of a stage that Measures to a lane.
-func MeasureRow(lane *objects.Lane, y int, row []byte) error {
-	err := lane.Row(nil, y, row)
-	if _, ok := errors.AsType[*objects.NumberError](err); ok {
-		return &raster.InputError{Err: err}
-	}
-	return err
 }

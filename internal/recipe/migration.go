@@ -1,20 +1,9 @@
 package recipe
 
 import (
-	"context"
-	"errors"
-	"fmt"
-	"math"
-	"os"
-	"path/filepath"
 	"slices"
-	"strconv"
 
-	"halorun/internal/codec/samples"
-	"halorun/internal/raster"
-	"halorun/internal/regions"
 	"halorun/internal/rowset"
-	"halorun/internal/storage/local"
 	"halorun/kernels"
 )
 
@@ -33,66 +22,19 @@ type PageFiles struct {
 
 // HasPageFile reports whether a plane is among the PageFiles.
 func (s *Stack) HasPageFile(plane int) bool {
-	return s.pageFiles != nil && s.pageFiles.Planes.Has(kernels.Rows{Lo: plane, Hi: plane + 1})
+	return s.PageFiles != nil && s.PageFiles.Planes.Has(kernels.Rows{Lo: plane, Hi: plane + 1})
 }
 
-// openPageFile returns nil unless this host has a file with exactly the samples that the chain gives for a plane.
-func (s *Stack) openPageFile(ctx context.Context, plane int) *raster.Reader {
-	p, files := s.Plane(plane), s.pageFiles
+// PageFileHolds reports whether a plane is among the PageFiles, and has the samples that this version would compute.
+func (s *Stack) PageFileHolds(plane int) bool {
+	p := s.Plane(plane)
 	if !s.HasPageFile(plane) || p.HasTable() || p.Output.UsesJPEG() {
-		return nil
+		return false
 	}
 	for name, revision := range p.revisions.With(slices.Concat(p.Input.Corrections, p.corrections)) {
-		if files.Revisions[name] != revision {
-			return nil
+		if s.PageFiles.Revisions[name] != revision {
+			return false
 		}
 	}
-	if st, err := os.Stat(files.Folder); err != nil || st.ModTime().UnixNano() != files.ModTime {
-		return nil
-	}
-	path := filepath.Join(files.Folder, files.Prefix+strconv.Itoa(plane+1)+files.Suffix)
-	f, err := local.OpenInput(ctx, path)
-	if err != nil {
-		return nil
-	}
-	// Bands that are named arrive as they are stored, also alpha and the indexes of a palette.
-	o := raster.Options{
-		Request: raster.Request{MaxPixels: math.MaxInt64, Depth: raster.DepthKeep, Policy: samples.Policy{Depth: samples.StoredValue}},
-		Strip:   true,
-	}
-	for band := range p.Output.Channels {
-		o.Bands = append(o.Bands, band+1)
-	}
-	in, err := raster.Open(f, path, o)
-	if err != nil {
-		f.Close()
-		return nil
-	}
-	got, want := in.Info(), p.Output
-	if got.Width != want.Width || got.Height != want.Height || got.Type != want.Type || got.Depth != 8*want.Type.Bytes() || got.Channels != want.Channels {
-		in.Close()
-		return nil
-	}
-	return in
-}
-
-// copyPageFile is Compute with the result of openPageFile.
-func (s *Stack) copyPageFile(ctx context.Context, l *Lane, f *Feed, r regions.Region, tiles []kernels.Rows, in *raster.Reader) error {
-	defer in.Close()
-	if f.Tall != nil {
-		for _, rows := range s.passes(r) {
-			_, skip := f.reader(s.stripNumbers(r.Plane), s.Plane(r.Plane).Stages[0].In.RowBytes(), rows)
-			if err := skip(); err != nil {
-				return err
-			}
-		}
-	}
-	stages := s.Plane(r.Plane).Stages
-	p := &Picture{Stages: []kernels.Stage{copying(stages[len(stages)-1])}, Reading: in.Reading(), Columns: kernels.Rows{Hi: in.Info().Width}}
-	l.Input = p.inputFrom(in, f.Memory)
-	err := p.Compute(ctx, l, tiles)
-	if damaged, ok := errors.AsType[*raster.InputError](err); ok {
-		return fmt.Errorf("the finished page %v; remove it, and resume the job", damaged)
-	}
-	return err
+	return true
 }

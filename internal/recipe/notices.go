@@ -72,15 +72,3 @@ func isSRGB(s icc.Space) bool {
 	conversion, err := s.ToSRGB()
 	return conversion == nil && err == nil
 }
-
-// watched returns a pipeline that reports to w, unless w is nil.
-func (p *Picture) watched(w *kernels.Watcher, s kernels.Stage, read kernels.Reader) *kernels.Pipeline {
-	if w != nil && len(p.Ops) == 0 && s.In.Channels == p.Output.Type.Bytes() && p.Output.AveragesByDefault() {
-		read = w.BeforeLevels(read, s.InPixel)
-	}
-	pipeline := kernels.NewPipeline(s, read)
-	if w != nil {
-		w.Watch(pipeline)
-	}
-	return pipeline
-}

@@ -10,9 +10,11 @@ import (
 
 // Pass is the part of a chain that ranks compute for a volume without communicating.
 type Pass struct {
-	legs []leg
+	Parts []PlaneStages
 	// Deciding is the stage of a plane whose Global ends the pass. The last pass has none.
 	Deciding kernels.Stage
+	// End is the number of stages of a plane that end in this pass or before it.
+	End int
 	// Layout and Order number the rows of the result. The last pass follows Stack.Order instead.
 	Layout slabs.Layout
 	Order  *regions.Order
@@ -20,23 +22,23 @@ type Pass struct {
 	calling *Picture
 }
 
-// leg is stages that work on each plane by itself, and the step along z that follows them.
-type leg struct {
+// PlaneStages is stages that work on each plane by itself, and the step along z that follows them.
+type PlaneStages struct {
 	*Picture
-	planes int
+	Planes int
 	// Position z of its planes lies at scaleZ·z + shiftZ of INPUT.
 	scaleZ, shiftZ float64
-	then           kernels.Step // its Op is nil in the last leg of a pass
+	Then           kernels.Step // its Op is nil in the last leg of a pass
 }
 
-func (l leg) along() kernels.Volumetric { return l.then.Op.(kernels.Volumetric) }
-func (l leg) in() kernels.Shape         { return l.Stages[0].In }
-func (l leg) out() kernels.Shape        { return l.Stages[len(l.Stages)-1].Out }
-func (l leg) copies() bool              { return len(l.Stages) == 1 && !l.Stages[0].Computes() }
-func (l leg) streams() bool             { return len(l.Stages) == 1 && !l.RunsCode() }
+func (l PlaneStages) Along() kernels.Volumetric { return l.Then.Op.(kernels.Volumetric) }
+func (l PlaneStages) In() kernels.Shape         { return l.Stages[0].In }
+func (l PlaneStages) Out() kernels.Shape        { return l.Stages[len(l.Stages)-1].Out }
+func (l PlaneStages) Copies() bool              { return len(l.Stages) == 1 && !l.Stages[0].Computes() }
+func (l PlaneStages) StreamsRows() bool         { return len(l.Stages) == 1 && !l.RunsCode() }
 
-// reads returns the rows of its input that the leg needs for some rows of its result.
-func (l leg) reads(rows kernels.Rows) kernels.Rows {
+// Reads returns the rows of its input that the leg needs for some rows of its result.
+func (l PlaneStages) Reads(rows kernels.Rows) kernels.Rows {
 	if len(l.Stages) > 1 {
 		rows = kernels.Rows{Hi: l.Stages[0].Out.Height}
 	}
@@ -45,19 +47,20 @@ func (l leg) reads(rows kernels.Rows) kernels.Rows {
 
 // passes cuts the stages of a plane, for a volume of so many.
 func (p *Picture) passes(planes int) (all []*Pass, err error) {
-	pass, sights, scale, shift := new(Pass), p.sights, 1.0, 0.0
+	pass, sights, scale, shift := new(Pass), p.Transforms, 1.0, 0.0
 	var stages []kernels.Stage // of the leg that has begun
 	endLeg := func(last kernels.Stage, then kernels.Step) {
 		part := *p
-		part.Stages, part.inOrder, part.table, part.sights = append(stages, last), nil, nil, sights
-		pass.legs, stages = append(pass.legs, leg{&part, planes, scale, shift, then}), nil
+		part.Stages, part.inOrder, part.table, part.Transforms = append(stages, last), nil, nil, sights
+		pass.Parts, stages = append(pass.Parts, PlaneStages{&part, planes, scale, shift, then}), nil
 		for _, s := range part.Stages {
 			if s.Grid() != nil {
 				sights = sights[1:]
 			}
 		}
 	}
-	endPass := func(deciding kernels.Stage) {
+	endPass := func(deciding kernels.Stage, end int) {
+		pass.End = end
 		pass.Deciding, pass.Layout = deciding, slabs.Layout{Depth: planes, Height: deciding.Out.Height}
 		all, pass = append(all, pass), new(Pass)
 	}
@@ -81,7 +84,7 @@ func (p *Picture) passes(planes int) (all []*Pass, err error) {
 		g := s.Grid()
 		if g == nil || !g.Code.AlongZ() {
 			endLeg(s.Undecided(), kernels.Step{})
-			endPass(whole[i])
+			endPass(whole[i], i+1)
 			continue
 		}
 		before, _ := s.Cut()
@@ -89,17 +92,17 @@ func (p *Picture) passes(planes int) (all []*Pass, err error) {
 		if !pass.streams() || all == nil && !p.Direct { // each row of blocks would cost whole planes
 			kept := before.Keeping()
 			kept.OverVolume = true
-			endPass(kept)
-			endLeg(copying(before), kernels.Step{})
+			endPass(kept, i)
+			endLeg(Copying(before), kernels.Step{})
 		}
 		deep := g.InVolume(planes)
 		if planes > g.Planes { // the memory of the form is that for its deepest volume
 			*g = *deep
 		}
 		calling := *p
-		calling.Stages, calling.inOrder, calling.sights = []kernels.Stage{s.WithGrid(deep).Tall(deep.Layout())}, nil, sights
+		calling.Stages, calling.inOrder, calling.Transforms = []kernels.Stage{s.WithGrid(deep).Tall(deep.Layout())}, nil, sights
 		pass.calling, sights = &calling, sights[1:]
-		endPass(s.WithGrid(deep))
+		endPass(s.WithGrid(deep), i+1)
 	}
 	return all, nil
 }
@@ -118,29 +121,32 @@ func (p *Pass) form() regions.Form {
 }
 
 // end returns the last leg.
-func (p *Pass) end() leg { return p.legs[len(p.legs)-1] }
+func (p *Pass) end() PlaneStages { return p.Parts[len(p.Parts)-1] }
 
-// handsOnRows reports whether the rows of a pass go to its Grid as they are read, without any plane in memory.
-func (p *Pass) handsOnRows() bool { return p.calling != nil && len(p.legs) == 1 }
+// Calls reports whether the pass ends with user code whose blocks have an axis z.
+func (p *Pass) Calls() bool { return p.calling != nil }
+
+// HandsOnRows reports whether the rows of a pass go to its Grid as they are read, without any plane in memory.
+func (p *Pass) HandsOnRows() bool { return p.calling != nil && len(p.Parts) == 1 }
 
 // streams reports whether some rows of the result cost only their share of the whole.
 func (p *Pass) streams() bool {
-	return !slices.ContainsFunc(p.legs, func(l leg) bool { return !l.streams() })
+	return !slices.ContainsFunc(p.Parts, func(l PlaneStages) bool { return !l.StreamsRows() })
 }
 
 // Box is the same rows of successive planes of a volume.
 type Box struct{ Planes, Rows kernels.Rows }
 
-// trace returns what each leg computes for a box of the result.
-func (p *Pass) trace(b Box) []Box {
-	all := make([]Box, len(p.legs))
-	for i, l := range slices.Backward(p.legs) {
-		if l.then.Op != nil {
-			first, last := l.along().InPlanes(b.Planes.Lo, l.planes), l.along().InPlanes(b.Planes.Hi-1, l.planes)
-			b = Box{kernels.Rows{Lo: first.Lo, Hi: last.Hi}.Clamp(l.planes), l.then.Op.InRows(b.Rows).Clamp(l.then.In.Height)}
+// Trace returns what each leg computes for a box of the result.
+func (p *Pass) Trace(b Box) []Box {
+	all := make([]Box, len(p.Parts))
+	for i, l := range slices.Backward(p.Parts) {
+		if l.Then.Op != nil {
+			first, last := l.Along().InPlanes(b.Planes.Lo, l.Planes), l.Along().InPlanes(b.Planes.Hi-1, l.Planes)
+			b = Box{kernels.Rows{Lo: first.Lo, Hi: last.Hi}.Clamp(l.Planes), l.Then.Op.InRows(b.Rows).Clamp(l.Then.In.Height)}
 		}
 		all[i] = b
-		b.Rows = l.reads(b.Rows)
+		b.Rows = l.Reads(b.Rows)
 		if b.Rows.Len() == 0 { // as in a frame around the picture
 			break
 		}
@@ -150,11 +156,11 @@ func (p *Pass) trace(b Box) []Box {
 
 // Reads returns the box of its input that the pass reads for a box of its result, plane by plane.
 func (p *Pass) Reads(b Box) Box {
-	first := p.trace(b)[0]
+	first := p.Trace(b)[0]
 	if first.Rows.Len() == 0 {
 		return Box{}
 	}
-	return Box{first.Planes, p.legs[0].reads(first.Rows)}
+	return Box{first.Planes, p.Parts[0].Reads(first.Rows)}
 }
 
 // middle returns a box of one plane in the middle of the result.
@@ -166,29 +172,29 @@ func (p *Pass) middle(rows int) Box {
 // haloRows returns about how many rows of the result the halo of a box is worth.
 func (p *Pass) haloRows() int {
 	more := p.Reads(p.middle(1)).Rows.Len() - 1
-	return more * p.Layout.Height / max(p.Layout.Height, p.legs[0].in().Height)
+	return more * p.Layout.Height / max(p.Layout.Height, p.Parts[0].In().Height)
 }
 
 // memory returns about how many bytes a lane needs for boxes of a height, besides those of its stages and decisions.
 func (p *Pass) memory(rows int) (n int64) {
-	if p.handsOnRows() {
+	if p.HandsOnRows() {
 		return 0
 	}
 	if p.calling != nil {
 		_, reach := p.Deciding.Grid().Reach(0)
 		rows = reach.Len()
 	}
-	for i, b := range p.trace(p.middle(rows)) {
-		l, planes := p.legs[i], 1
-		if l.then.Op != nil {
-			depth := p.legs[i+1].planes
-			window := l.along().InPlanes(depth/2, l.planes).Len() + 1
-			planes = min(window, l.planes)
-			n += l.then.PlanesBytes(b.Rows.Len(), window)
+	for i, b := range p.Trace(p.middle(rows)) {
+		l, planes := p.Parts[i], 1
+		if l.Then.Op != nil {
+			depth := p.Parts[i+1].Planes
+			window := l.Along().InPlanes(depth/2, l.Planes).Len() + 1
+			planes = min(window, l.Planes)
+			n += l.Then.PlanesBytes(b.Rows.Len(), window)
 		}
-		n += int64(planes) * int64(b.Rows.Len()) * int64(l.out().RowBytes())
-		if i > 0 && !l.copies() {
-			n += int64(l.reads(b.Rows).Len()) * int64(l.in().RowBytes())
+		n += int64(planes) * int64(b.Rows.Len()) * int64(l.Out().RowBytes())
+		if i > 0 && !l.Copies() {
+			n += int64(l.Reads(b.Rows).Len()) * int64(l.In().RowBytes())
 		}
 	}
 	return n

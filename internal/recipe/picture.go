@@ -6,7 +6,6 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/raster"
-	"halorun/internal/regions"
 	"halorun/internal/table"
 	"halorun/kernels"
 )
@@ -21,17 +20,9 @@ type Picture struct {
 	// Untried means that the result of python or exec is only assumed. Then the samples and the size of Output may
 	// be wrong, and the picture cannot be computed.
 	Untried bool
-	Caller  Caller
 	Stack   *Stack // nil unless the picture is the first plane of a stack
-	// Sections is nil unless InSections has divided the picture.
-	Sections *Sections
-	// Orders has the numbering of each stage if the picture is Tall, and Volume the argument of that method.
-	Orders []*regions.Order
-	Volume *Volume
 	// Walking is the memory of a lane for the planes of a chain that works along z.
 	Walking int64
-	// Watcher gets the findings of Alone. It may be nil.
-	Watcher *kernels.Watcher
 	assumed []string    // the operations of stages, if Untried
 	header  raster.Info // as Describe got it
 	Stages  []kernels.Stage
@@ -45,15 +36,15 @@ type Picture struct {
 	moves        bool               // all samples of the result are samples of the input
 	picks        bool               // see kernels.Chain.Picks
 	effect       metadata.Effect
-	sights       []sight       // of each call of python and exec
-	axisZ        metadata.Axis // of the blocks that the code gets, if they have that axis
-	table        *labelPlace   // nil unless the job has a table
-	findsObjects bool          // the chain has components or returns=labels
-	limited      bool          // as in Request
-	columns      *table.Same   // that code has returned for the planes of a stack; nil for a picture
-	kind         metadata.Kind // of the result
-	calculated   []int         // the bands of the input, from 1, whose stored numbers calc gets
-	mapNotices   notice.List   // of the operations, if the input is a map
+	Transforms   []InputTransform // of each call of python and exec
+	AxisZ        metadata.Axis    // of the blocks that the code gets, if they have that axis
+	table        *labelPlace      // nil unless the job has a table
+	findsObjects bool             // the chain has components or returns=labels
+	Limited      bool             // as in Request
+	CodeColumns  *table.Same      // that code has returned for the planes of a stack; nil for a picture
+	kind         metadata.Kind    // of the result
+	calculated   []int            // the bands of the input, from 1, whose stored numbers calc gets
+	mapNotices   notice.List      // of the operations, if the input is a map
 	raster.Reading
 
 	revisions   Revisions // without corrections

@@ -37,12 +37,6 @@ func (s *Stack) deepen() error {
 // joins reports whether a plane of OUTPUT shares its chunks with the one before it along z.
 func (s *Stack) joins(plane int) bool { return s.Out.Slab(plane)[0] != plane }
 
-// EndsSlab reports whether a plane of OUTPUT is the last one of its chunks.
-func (s *Stack) EndsSlab(plane int) bool {
-	slab := s.Out.Slab(plane)
-	return slab[len(slab)-1] == plane
-}
-
 // orderSlabs sets Order, with the smallest layers that divide neither a slab nor a layer of INPUT. input has the layer of
 // each plane of INPUT, or is nil.
 func (s *Stack) orderSlabs(input []int) {
@@ -98,18 +92,8 @@ func (s *Stack) slabForm(plane int) regions.Form {
 	p := s.Plane(plane)
 	f := p.regionForm(s.Out.Of(plane).Chunk.Height)
 	// Without a Strip, each turn would decode the chunks at its borders again.
-	if s.stripOf(plane) == nil && p.Least > 0 {
+	if s.StripOf(plane) == nil && p.Least > 0 {
 		f.Step = f.Height
 	}
 	return f
-}
-
-// WholeTurns extends regions of OUTPUT to the turns that they touch, if their planes share chunks. A lane must give the
-// sink one run of rows for each plane.
-func (s *Stack) WholeTurns(all []regions.Region) {
-	for i, r := range all {
-		if len(s.Out.Slab(r.Plane)) > 1 {
-			all[i] = s.Order.Turns(r)
-		}
-	}
 }

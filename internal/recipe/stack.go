@@ -9,6 +9,7 @@ import (
 	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/raster/cascade"
+	"halorun/internal/raster/chunkrows"
 	"halorun/internal/regions"
 	"halorun/internal/table"
 	"halorun/internal/tilesize"
@@ -23,17 +24,16 @@ type Stack struct {
 	// Forms has a Picture without a Stack for each kind of plane. The first is that of plane 0.
 	Forms []*Picture
 	Order *regions.Order
-	Strip *raster.Numbering // nil unless all planes are read as one tall picture
 	Out   *cascade.Planes
 	// Volumes is nil unless the chain works along z.
 	Volumes []*Volume
 
-	strips       []*raster.Numbering          // by form of the input; an element is nil if its planes are read by themselves
+	Strips       []*raster.Numbering          // by form of the input; an element is nil if its planes are read by themselves
 	form         []int                        // by plane; nil if there is one
 	masked       []*Picture                   // by plane; nil without a mask
 	places       []voxelPlace                 // by plane of OUTPUT; nil without Volumes
 	firstVolumes []int                        // by series: its first index in Volumes. The last is their number.
-	pageFiles    *PageFiles                   // may be nil
+	PageFiles    *PageFiles                   // may be nil
 	maskedCalls  map[volumePass]*kernels.Grid // of the passes that end with one; nil without a mask
 }
 
@@ -48,12 +48,12 @@ func (s *Stack) Plane(plane int) *Picture {
 	return s.Forms[s.form[plane]]
 }
 
-// stripOf returns nil if a plane is read by itself.
-func (s *Stack) stripOf(plane int) *raster.Numbering { return s.strips[s.Input.FormOf(plane)] }
+// StripOf returns nil if a plane is read by itself.
+func (s *Stack) StripOf(plane int) *raster.Numbering { return s.Strips[s.Input.FormOf(plane)] }
 
 // SharesChunks reports whether a plane is read together with others.
 func (s *Stack) SharesChunks(plane int) bool {
-	strip := s.stripOf(plane)
+	strip := s.StripOf(plane)
 	return strip != nil && strip.Depth > 1
 }
 
@@ -81,7 +81,7 @@ func (p *Picture) sum(of func(*Picture) int64) (all int64) {
 
 // sumOfResult is sum for the planes of OUTPUT.
 func (p *Picture) sumOfResult(of func(*Picture) int64) (all int64) {
-	if p.Stack == nil || p.Stack.Volumes == nil {
+	if p.Stack == nil || p.Stack.Result == p.Stack.Input.Arrangement {
 		return p.sum(of)
 	}
 	for _, v := range p.Stack.Volumes {
@@ -107,12 +107,6 @@ func (p *Picture) ResultPixels() int64 {
 
 func (p *Picture) ResultBytes() int64 {
 	return p.sumOfResult(func(p *Picture) int64 { return p.ResultPixels() * int64(p.Output.PixelBytes()) })
-}
-
-// HasSmallPlanes reports whether the picture is a stack that a lane computes in little memory.
-func (p *Picture) HasSmallPlanes() bool {
-	const small = 4 << 20
-	return p.Stack != nil && p.Stack.HeldBytes()+p.Walking <= 2*small && p.Stack.Out.ChunkRowBytes() <= small
 }
 
 // describeStack is Describe for the first plane of a stack.
@@ -163,10 +157,7 @@ func (q Request) describeStack(info raster.Info) (*Picture, error) {
 		return nil, err
 	}
 	p.Input.Notices = p.stackNotices(slices.Concat(notices, p.Output.Notices(), volumeNotices(chain, s.Input.Series)))
-	s.Out, s.strips = p.Output.Planes(), s.Input.Numberings()
-	if len(s.strips) == 1 {
-		s.Strip = s.strips[0]
-	}
+	s.Out, s.Strips = p.Output.Planes(), s.Input.Numberings()
 	if s.Volumes == nil {
 		s.order()
 		return &p, nil
@@ -180,7 +171,7 @@ func (q Request) describeStack(info raster.Info) (*Picture, error) {
 
 // describeForms describes each form of the input, once for each way in which it is trimmed.
 func (q Request) describeForms(in *raster.StackInfo) (*Stack, error) {
-	s, kinds := &Stack{Input: in, Result: in.Arrangement, pageFiles: q.PageFiles}, kindsOf(in)
+	s, kinds := &Stack{Input: in, Result: in.Arrangement, PageFiles: q.PageFiles}, KindsOf(in)
 	type variant struct {
 		form  int
 		crops string
@@ -190,11 +181,11 @@ func (q Request) describeForms(in *raster.StackInfo) (*Stack, error) {
 		v, one := variant{form: in.FormOf(plane)}, q
 		form := in.Forms[v.form]
 		if q.Crops != nil {
-			v.crops, one.Ops = strings.Join(q.Crops[plane], " "), withCrops(q.Ops, q.Crops[plane])
+			v.crops, one.Ops = strings.Join(q.Crops[plane], " "), WithCrops(q.Ops, q.Crops[plane])
 			form.Reading.Parts = false // all planes must be read with the same columns
 		}
 		if _, ok := known[v]; !ok {
-			one.stacked, one.Results = true, q.Results[slices.Index(kinds, kindOf(form.Info))*len(q.Results)/len(kinds):]
+			one.stacked, one.Results = true, q.Results[slices.Index(kinds, KindOf(form.Info))*len(q.Results)/len(kinds):]
 			p, err := one.Describe(form.Info, form.Reading)
 			if err != nil && plane > 0 {
 				err = fmt.Errorf("page %d: %w", in.Page(plane), err)
@@ -205,7 +196,7 @@ func (q Request) describeForms(in *raster.StackInfo) (*Stack, error) {
 			if form.Strip != nil {
 				p.Least = max(p.Least, form.Strip.Least(p.Columns, form.Info.PixelBytes()))
 			}
-			p.columns = columns
+			p.CodeColumns = columns
 			known[v], s.Forms = len(s.Forms), append(s.Forms, p)
 		}
 		s.form = append(s.form, known[v])
@@ -250,7 +241,7 @@ func (s *Stack) order() {
 		forms[p] = p.regionForm(s.Out.Forms[i].Chunk.Height)
 	}
 	layers := s.Input.Layer
-	deep := slices.ContainsFunc(s.strips, func(n *raster.Numbering) bool { return n != nil && n.Depth > 1 })
+	deep := slices.ContainsFunc(s.Strips, func(n *raster.Numbering) bool { return n != nil && n.Depth > 1 })
 	if !deep || len(s.Forms) > len(s.Input.Forms) { // trim may give the planes of a layer different sizes
 		layers = nil
 	}
@@ -307,20 +298,38 @@ func (p *Picture) OutputFrom(in *raster.Reader) raster.Output {
 	return out
 }
 
-// Tall returns a picture whose last stage has the rows of all planes, as Order numbers them. It can only be planned. If
-// the stack is computed ByVolume, the stages before it are the other passes of v. Otherwise v is nil.
-func (p *Picture) Tall(v *Volume) *Picture {
-	tall, shape := *p, kernels.Shape{Width: p.Output.Width, Height: p.Stack.Order.Len(), Channels: p.Output.PixelBytes()}
-	tall.Stages, tall.First, tall.table, tall.Direct, tall.Volume = nil, 0, nil, true, v
-	if v != nil && p.Stack.HasVolumeTables() {
-		tall.Input, tall.table = p.Stack.Plane(v.In[0]).Input, p.Stack.labelPlaceIn(v)
-		tall.Input.Stack = p.Input.Stack
-	}
-	if v != nil {
-		for i, pass := range v.Passes[:len(v.Passes)-1] {
-			tall.Stages, tall.Orders = append(tall.Stages, p.Stack.tallStage(v, i)), append(tall.Orders, pass.Order)
-		}
-	}
-	tall.Stages, tall.Orders = append(tall.Stages, kernels.Stage{In: shape, Out: shape}), append(tall.Orders, p.Stack.Order)
+// Tall returns an image whose only stage has so many rows, which stand for those of several planes or sections. It can
+// only be planned.
+func (p *Picture) Tall(width, rows int) *Picture {
+	tall, shape := *p, kernels.Shape{Width: width, Height: rows, Channels: p.Output.PixelBytes()}
+	tall.Stages, tall.First = []kernels.Stage{{In: shape, Out: shape}}, 0
+	tall.Direct, tall.Chunks = true, chunkrows.Grid{}
+	tall.table = nil
 	return &tall
+}
+
+// AddPasses gives a Tall image of a stack a stage for each pass of a volume before the last one, and the volume's table.
+func (p *Picture) AddPasses(v *Volume) {
+	s := p.Stack
+	if s.HasVolumeTables() {
+		p.Input, p.table = s.Plane(v.In[0]).Input, s.labelPlaceIn(v)
+		p.Input.Stack = s.Input
+	}
+	for i := range len(v.Passes) - 1 {
+		p.Stages = slices.Insert(p.Stages, i, s.tallStage(v, i))
+	}
+}
+
+// DescribedBy returns a copy of the picture with the metadata of a plane of INPUT.
+func (p *Picture) DescribedBy(planes *raster.Stack, plane int) (*Picture, error) {
+	described, err := planes.Described(plane)
+	if err != nil {
+		return nil, err
+	}
+	defer described.Close()
+	own, in := *p, described.Info()
+	own.Input.Image, own.Input.WithBands = in.Image, in.WithBands
+	own.Input.Properties = in.Properties
+	own.Input.Width, own.Input.Height = p.Input.Width, p.Input.Height
+	return &own, nil
 }

@@ -10,6 +10,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
+	"halorun/internal/recipe/compute"
 	"halorun/kernels/dtype"
 )
 
@@ -37,12 +38,12 @@ func outcomeOf(t *testing.T, path, settings, chain string) outcome {
 	p, err := recipe.Request{Recipe: r}.Describe(in.Info(), in.Reading())
 	must(t, err)
 	o := outcome{p, make([][]byte, p.Output.Height)}
-	must(t, p.Alone(t.Context(), in, func(y int, rows [][]byte) error {
+	must(t, compute.All(t.Context(), p, in, func(y int, rows [][]byte) error {
 		for i, row := range rows {
 			o.rows[y+i] = slices.Clone(row)
 		}
 		return nil
-	}, nil))
+	}))
 	return o
 }
 

@@ -8,6 +8,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
+	"halorun/internal/recipe/compute"
 	"halorun/internal/storage/local"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
@@ -46,7 +47,7 @@ func TestUnscaledResultKeepsOnlyUnits(t *testing.T) {
 		defer in.Close()
 		p, err := recipe.Request{Recipe: r}.Describe(in.Info(), in.Reading())
 		must(t, err)
-		result := write(t, p.OutputFrom(in), func(put func(int, [][]byte) error) error { return p.Alone(t.Context(), in, put, nil) })
+		result := write(t, p.OutputFrom(in), func(put func(int, [][]byte) error) error { return compute.All(t.Context(), p, in, put) })
 		_, out, err := keepingAll(t, result, "tiff")
 		must(t, err)
 		row := make([]byte, 3*out.Info().PixelBytes())

@@ -1,97 +1,17 @@
 package recipe
 
 import (
-	"cmp"
-	"context"
-	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"halorun/internal/codec/metadata"
-	"halorun/internal/machine"
 	"halorun/internal/notice"
 	"halorun/internal/raster"
 	"halorun/internal/raster/cascade"
 	"halorun/internal/readable"
-	"halorun/internal/table"
-	"halorun/internal/worker"
 	"halorun/internal/worker/grid"
 	"halorun/kernels"
 )
-
-// Caller is what a picture needs to run the operations python and exec.
-type Caller struct {
-	Workers Workers `json:"-"`              // of this process
-	Name    string  `json:"name,omitempty"` // as in worker.Info, like Page
-	Page    int     `json:"page,omitempty"`
-	// Plane is nil unless the page is a plane of a stack, which it then describes.
-	Plane *metadata.Image `json:"-"`
-	// Borrowed says that the trial calls were those of another picture.
-	Borrowed bool `json:"borrowed,omitempty"`
-}
-
-// blame adds the page of a stack to an error of the code. One type for all planes is a demand on INPUT.
-func (c Caller) blame(err error) error {
-	e, ok := errors.AsType[*worker.Error](err)
-	if !ok || c.Plane == nil {
-		return err
-	}
-	e.Text = fmt.Sprintf("page %d: %s", c.Page, e.Text)
-	if e.Differs {
-		line, _, _ := strings.Cut(e.Text, "\n")
-		return &raster.InputError{Name: c.Name, Err: errors.New(line)}
-	}
-	return err
-}
-
-// Workers is a *worker.Pool, except in tests.
-type Workers interface {
-	Start(context.Context, []kernels.UserCode) error
-	Try(context.Context, kernels.UserCode, worker.Block) (worker.Result, error)
-	Call(ctx context.Context, code kernels.UserCode, blocks []worker.Block, results [][]byte) ([]worker.Result, error)
-}
-
-// NewGrid returns the blocks of a stage of p, or nil if it runs no code. Their notices go to w, which may be nil.
-func (c Caller) NewGrid(life context.Context, p *Picture, stage int, w *kernels.Watcher) *grid.Grid {
-	op := p.Stages[stage].Grid()
-	if op == nil {
-		return nil
-	}
-	if p.Orders != nil {
-		p, stage = p.Stack.calling(p.Volume, stage), 0
-	}
-	earlier := slices.DeleteFunc(slices.Clone(p.Stages[:stage]), func(s kernels.Stage) bool { return s.Grid() == nil })
-	seen := p.sights[len(earlier)]
-	image, columns := seen.of(*cmp.Or(c.Plane, &p.Input.Image)), cmp.Or(p.columns, new(table.Same))
-	first := grid.CornerOf(op, max(0, slices.Index(op.Skipped, false))) // as for a trial call
-	call := func(ctx context.Context, code kernels.UserCode, blocks []worker.Block, results [][]byte) ([]worker.Result, error) {
-		for i := range blocks {
-			b := &blocks[i]
-			b.Name, b.Page, b.Image, b.WithBands = c.Name, c.Page, image, p.Input.WithBands
-			b.StepZ = stepZ(p.axisZ, image)
-		}
-		returned, err := c.Workers.Call(ctx, code, blocks, results)
-		if err != nil {
-			return nil, c.blame(err)
-		}
-		if code.Returns == kernels.ReturnsRows {
-			for i := 0; i < len(blocks) && err == nil; i++ {
-				returned[i].Rows, err = c.placeRows(columns, code, blocks[i].Corner(), returned[i].Rows)
-			}
-			return returned, err
-		}
-		if b := blocks[0]; c.Borrowed && slices.Equal(b.Corner(), first) && !kindReturned(code, returned[0], b).marksAs(code) {
-			return nil, &worker.Error{Text: code.Op + " returned another kind of array than for an earlier image", Differs: true}
-		}
-		return returned, nil
-	}
-	blocks := grid.New(op, grid.Config{Life: life, Call: call, Note: w.Note, Memory: op.BlockMemory(p.limited), Scratch: p.Output.Scratch})
-	if seen.first {
-		blocks.OwnNodata = p.Input.OwnNodata
-	}
-	return blocks
-}
 
 // codeNamesNodata reports whether a call of python or exec has the result's nodata value as a parameter.
 func codeNamesNodata(stages []kernels.Stage) bool {
@@ -115,26 +35,6 @@ func (r Recipe) holes(in raster.Info, chain kernels.Chain) kernels.Holes {
 	}
 }
 
-// NewPipeline is kernels.NewPipeline for a stage that may have blocks. Their Run supplies the rows then, and calls
-// advanced after each batch.
-func (p *Picture) NewPipeline(ctx context.Context, w *kernels.Watcher, s kernels.Stage, read kernels.Reader, blocks *grid.Run, advanced func()) *kernels.Pipeline {
-	if blocks == nil {
-		return p.watched(w, s, read)
-	}
-	_, after := s.Cut()
-	return p.watched(w, after, blocks.Reader(ctx, advanced))
-}
-
-// BeforeGrid returns the input of a stage's Grid. read supplies that of the stage.
-func (p *Picture) BeforeGrid(w *kernels.Watcher, s kernels.Stage, read kernels.Reader) grid.Source {
-	before, _ := s.Cut()
-	return grid.FromRows(readerOf(p.watched(w, before, read)))
-}
-
-func readerOf(p *kernels.Pipeline) kernels.Reader {
-	return func(y int, dst [][]byte) error { return p.Run(kernels.Rows{Lo: y, Hi: y + len(dst)}, dst) }
-}
-
 // RunsCode reports whether the chain has python or exec.
 func (p *Picture) RunsCode() bool {
 	return slices.ContainsFunc(p.Stages, func(s kernels.Stage) bool { return s.Grid() != nil })
@@ -152,11 +52,11 @@ func (p *Picture) aroundGrid(stream bool) {
 		p.Stages = slices.Replace(p.Stages, 0, 1, before.Keeping(), first)
 	}
 	if n := len(p.Stages) - 1; p.Stages[n].Grid() != nil && !p.takes(p.Stages[n].Grid(), stream) {
-		p.Stages = append(p.Stages[:n], p.Stages[n].Keeping(), copying(p.Stages[n]))
+		p.Stages = append(p.Stages[:n], p.Stages[n].Keeping(), Copying(p.Stages[n]))
 	}
 }
 
-// InOrder returns the picture without the rows that aroundGrid keeps. Only Alone can compute it.
+// InOrder returns the picture without the rows that aroundGrid keeps. Only a single thread can compute it.
 func (p *Picture) InOrder() *Picture {
 	if p.inOrder == nil {
 		return p
@@ -179,38 +79,6 @@ func (p *Picture) takes(g *kernels.Grid, stream bool) bool {
 		}
 	}
 	return true
-}
-
-// CheckHostMemory refuses blocks, or the halos along z of some lanes, that are larger than all memory of this host.
-func (p *Picture) CheckHostMemory(lanes int) error {
-	all, _ := machine.Memory()
-	need := int64(lanes) * p.Walking
-	if need > all {
-		return &UsageError{fmt.Errorf("the halos along z need %d MiB, and a host has only %d MiB; use smaller sizes along z, a smaller option block, or fewer threads",
-			need>>20, all>>20)}
-	}
-	for _, s := range p.Stages {
-		if s.Grid() == nil {
-			continue
-		}
-		if err := checkCall(s.Grid().Code, s.Memory()); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// checkCall refuses code whose calls need more bytes than this host has.
-func checkCall(code kernels.UserCode, need int64) error {
-	all, _ := machine.Memory()
-	if need <= all {
-		return nil
-	}
-	sizes := "block, halo"
-	if code.AlongZ() {
-		sizes += ", block-z, halo-z"
-	}
-	return &UsageError{fmt.Errorf("%s: a call needs %d MiB, and a host has only %d MiB; use a smaller %s or batch", code.Op, need>>20, all>>20, sizes)}
 }
 
 // GridNotices returns advice if the picture has fewer calls than the given number of ranks.

@@ -31,12 +31,9 @@ type voxelPlace struct {
 	z int
 }
 
-// VolumeOf returns the volume with a plane of OUTPUT, or nil unless the chain works along z.
-func (s *Stack) VolumeOf(plane int) *Volume {
-	if s.Volumes == nil {
-		return nil
-	}
-	return s.places[plane].Volume
+// VolumeOf returns the volume that has a plane of OUTPUT, and its place along z. The chain must work along z.
+func (s *Stack) VolumeOf(plane int) (v *Volume, z int) {
+	return s.places[plane].Volume, s.places[plane].z
 }
 
 // errNoZ returns the error for a call along z on an image that has no such axis.
@@ -151,18 +148,6 @@ func (s *Stack) turnRows(v *Volume) int {
 	}
 	return (step + chunk - 1) / chunk * chunk
 }
-
-// RedoneRows returns about how many rows of Order a lane would decode again after a new plan.
-func (s *Stack) RedoneRows() int {
-	const planes = 64 // of a usual chunk; a turn of a volume may have thousands
-	if s.Volumes == nil {
-		return s.Order.Turn()
-	}
-	return min(s.Order.Turn(), planes*s.Order.First(0).Len())
-}
-
-// ByVolume reports whether ranks compute one volume after the other, since the chain has a decision over each.
-func (s *Stack) ByVolume() bool { return s.Volumes != nil && len(s.Volumes[0].Passes) > 1 }
 
 // RowsBefore returns the number of rows in all passes but the last.
 func (v *Volume) RowsBefore() (n int) {

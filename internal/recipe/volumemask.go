@@ -19,15 +19,15 @@ type volumePass struct {
 
 // skippedIn returns the blocks of a plane that a call leaves out in all of some planes of a leg. The call is counted from
 // the leg's first one.
-func (s *Stack) skippedIn(v *Volume, l leg, call int, planes kernels.Rows) (skipped []bool) {
+func (s *Stack) skippedIn(v *Volume, l PlaneStages, call int, planes kernels.Rows) (skipped []bool) {
 	at := func(z int) float64 { return float64(l.scaleZ*float64(z)) + l.shiftZ }
-	margin := sliver * min(1, l.scaleZ)
+	margin := Sliver * min(1, l.scaleZ)
 	under := kernels.Rows{Lo: int(at(planes.Lo) + margin), Hi: int(math.Ceil(at(planes.Hi) - margin))}.Clamp(len(v.In))
 	var latest *Picture
 	for _, plane := range v.In[under.Lo:under.Hi] {
 		p := s.masked[plane]
 		if p != latest {
-			latest, skipped = p, skippedByBoth(skipped, p.grids()[len(p.sights)-len(l.sights)+call].Skipped)
+			latest, skipped = p, skippedByBoth(skipped, p.Grids()[len(p.Transforms)-len(l.Transforms)+call].Skipped)
 		}
 	}
 	return skipped
@@ -61,8 +61,8 @@ func (s *Stack) maskVolumes() {
 	}
 }
 
-// maskedLeg returns a copy of a leg's picture for plane z.
-func (s *Stack) maskedLeg(v *Volume, l leg, z int) *Picture {
+// Masked returns a copy of a leg's picture for plane z.
+func (s *Stack) Masked(v *Volume, l PlaneStages, z int) *Picture {
 	own, call := *l.Picture, 0
 	own.Stages = slices.Clone(own.Stages)
 	for i, stage := range own.Stages {
@@ -81,22 +81,22 @@ func (s *Stack) blocksOfVolumes() (all Blocks) {
 	}
 	for _, v := range s.Volumes {
 		for i, pass := range v.Passes {
-			for _, l := range pass.legs {
-				for z := 0; l.RunsCode() && z < l.planes; z++ {
-					all = all.Plus(s.maskedLeg(v, l, z).blocksOfPlane())
+			for _, l := range pass.Parts {
+				for z := 0; l.RunsCode() && z < l.Planes; z++ {
+					all = all.Plus(s.Masked(v, l, z).blocksOfPlane())
 				}
 			}
 			if pass.calling != nil {
-				all = all.Plus(s.calling(v, i).blocksOfPlane())
+				all = all.Plus(s.Calling(v, i).blocksOfPlane())
 			}
 		}
 	}
 	return all
 }
 
-// sparseOfVolumes is Sparse for a chain that works along z. If a step along z comes before the code, all columns are
+// SparseOfVolumes is Sparse for a chain that works along z. If a step along z comes before the code, all columns are
 // needed; rows of blocks that are left out are still not read.
-func (s *Stack) sparseOfVolumes(strip *raster.Numbering) kernels.Sparse {
+func (s *Stack) SparseOfVolumes(strip *raster.Numbering) kernels.Sparse {
 	if s.masked == nil {
 		return nil
 	}
@@ -106,11 +106,11 @@ func (s *Stack) sparseOfVolumes(strip *raster.Numbering) kernels.Sparse {
 		switch {
 		case form.HasTable() && form.TableLayout().Bands > 0:
 			return nil
-		case first.legs[0].Stages[0].Grid() != nil:
+		case first.Parts[0].Stages[0].Grid() != nil:
 			for z, plane := range v.In {
-				needed[plane] = s.maskedLeg(v, first.legs[0], z).Stages[0].Input()
+				needed[plane] = s.Masked(v, first.Parts[0], z).Stages[0].Input()
 			}
-		case first.handsOnRows():
+		case first.HandsOnRows():
 			s.findNeeded(v, needed)
 		default:
 			return nil

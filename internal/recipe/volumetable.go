@@ -1,11 +1,9 @@
 package recipe
 
 import (
-	"context"
 	"errors"
 	"slices"
 
-	"halorun/internal/recipe/objects"
 	"halorun/kernels"
 )
 
@@ -65,7 +63,7 @@ func (s *Stack) labelledPasses(v *Volume) []*Pass {
 func (s *Stack) labelPlaceIn(v *Volume) *labelPlace {
 	at := *s.Plane(v.In[0]).table
 	for _, pass := range s.labelledPasses(v) {
-		for _, l := range pass.legs {
+		for _, l := range pass.Parts {
 			at.scaleZ, at.shiftZ = l.scaleZ, l.shiftZ
 			at.unmoved = at.unmoved && l.hasPlanesOf(v)
 		}
@@ -74,79 +72,25 @@ func (s *Stack) labelPlaceIn(v *Volume) *labelPlace {
 	return &at
 }
 
-// sampling returns a volume whose first pass only reads INPUT, and has the numbers of the labels of v. These must be unmoved.
-func (s *Stack) sampling(v *Volume) *Volume {
-	passes, form := s.labelledPasses(v), *s.Plane(v.In[0])
-	reading, _ := form.Measuring()
-	form.Stages, form.inOrder, form.table, form.sights = []kernels.Stage{reading}, nil, nil, nil
+// WithTableOf returns a copy of a volume's plane that has the table of that plane.
+func (s *Stack) WithTableOf(v *Volume, p *Picture) *Picture {
+	p = new(*p)
+	p.table = s.labelPlaceIn(v)
+	return p
+}
+
+// Sampling returns a volume whose first pass only reads INPUT, and has the numbers of the labels of v. These must be unmoved.
+func (s *Stack) Sampling(v *Volume) *Volume {
+	passes, form := s.labelledPasses(v), s.Plane(v.In[0]).Sampled()
 	labelled := passes[len(passes)-1]
-	pass := &Pass{legs: []leg{{Picture: &form, planes: len(v.In), scaleZ: 1}}, Layout: labelled.Layout, Order: labelled.Order}
+	pass := &Pass{Parts: []PlaneStages{{Picture: form, Planes: len(v.In), scaleZ: 1}}, Layout: labelled.Layout, Order: labelled.Order}
 	return &Volume{In: v.In, Passes: []*Pass{pass, labelled}}
 }
 
-// SampleReads returns the numbers of a Strip that MeasureBoxes reads for some runs.
-func (p *Picture) SampleReads(runs []kernels.Rows) []kernels.Rows {
-	return p.Stack.TaskReads(p.Stack.Tasks(p.Stack.sampling(p.Volume), 0, runs))
-}
-
-// MeasureBoxes is MeasureTiles for some runs of a Tall picture whose table has the samples of INPUT.
-func (p *Picture) MeasureBoxes(ctx context.Context, lane *objects.Lane, labels kernels.Labelled, f *Feed, runs []kernels.Rows, step func()) error {
-	s, l := p.Stack, new(Lane)
-	v := s.sampling(p.Volume)
-	if f.Tall == nil && s.stripOf(v.In[0]) != nil {
-		defer s.decode(f, v.In[0], p.SampleReads(runs))()
+// TableAt returns the plane of OUTPUT whose table has the objects of a plane: the same, or the first of its volume.
+func (s *Stack) TableAt(plane int) int {
+	if s.HasVolumeTables() {
+		return s.places[plane].Out[0]
 	}
-	measure := func(number int, row []byte) error { return lane.Row(labels, number, row) }
-	for t := range s.Tasks(v, 0, runs) {
-		err := s.Walk(ctx, l, f, t, func(z int, rows [][]byte) error {
-			step()
-			return EachRow(v.Passes[0].Layout.Number(z, t.Rows.Lo), rows, measure)
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return lane.Finish()
-}
-
-// tallOf is Picture.Tall for a volume.
-func (s *Stack) tallOf(v *Volume) *Picture {
-	form := *s.Plane(v.In[0])
-	form.Stack = s
-	return form.Tall(v)
-}
-
-// volumeTableAlone writes the table of a volume's resolved decision, if the lane wants it. f feeds the next pass.
-func (s *Stack) volumeTableAlone(ctx context.Context, l *Lane, f *Feed, v *Volume, d kernels.Decision) error {
-	if s.Forms[0].OnlyTable() {
-		f.Tall = func(int, [][]byte) error { return nil }
-	}
-	if l.Table == nil {
-		return nil
-	}
-	p, err := s.tallOf(v).DescribedBy(f.Planes, v.In[0])
-	if err != nil {
-		return err
-	}
-	l.plane, l.again = v.Out[0], &Feed{Planes: f.Planes}
-	return p.tableAlone(ctx, l, d)
-}
-
-// tablePlanes makes a walk write the table of each plane of its task, until done is called.
-func (s *Stack) tablePlanes(w *walk, f *Feed, t Task) (done func()) {
-	v, place := t.Volume, s.labelPlaceIn(t.Volume)
-	samples, done := func(int) (Input, error) { return nil, nil }, func() {}
-	if place.unmoved && s.Plane(v.In[0]).TableLayout().Bands > 0 {
-		whole := Task{Volume: s.sampling(v), Box: Box{t.Planes, kernels.Rows{Hi: place.in.Height}}}
-		samples, done = s.inputsOf(&Feed{Planes: f.Planes, Memory: (f.Memory + 1) / 2}, whole)
-	}
-	w.tabled = func(last *Picture, z int) (p *Picture, err error) {
-		if p, err = last.DescribedBy(f.Planes, s.Source(v.Out[z])); err != nil {
-			return nil, err
-		}
-		p.table, w.lane.plane = place, v.Out[z]
-		w.lane.samples, err = samples(z)
-		return p, err
-	}
-	return done
+	return plane
 }

@@ -27,6 +27,9 @@ import (
 	"halorun/kernels/slabs"
 )
 
+// AllPlanes stands in place of a plane if rows are numbered by an Order.
+const AllPlanes = -1
+
 // Region is a run of rows of a plane.
 type Region struct {
 	Plane int
@@ -99,15 +102,17 @@ func (o *Order) Len() int { return o.tops[len(o.tops)-1] }
 
 func (o *Order) layer(i int) []int { return o.planes[o.firsts[i]:o.firsts[i+1]] }
 
-// Regions yields those that a run of numbers stands for.
-func (o *Order) Regions(run kernels.Rows) iter.Seq[Region] {
-	return func(yield func(Region) bool) {
-		for n := run.Lo; n < run.Hi; {
-			r := o.at(n)
-			r.Hi = min(r.Hi, r.Lo+run.Hi-n)
-			n += r.Len()
-			if !yield(r) {
-				return
+// Numbered yields the regions of some runs, each with the number of its first row.
+func (o *Order) Numbered(runs []kernels.Rows) iter.Seq2[int, Region] {
+	return func(yield func(int, Region) bool) {
+		for _, run := range runs {
+			for run.Lo < run.Hi {
+				r := o.at(run.Lo)
+				r.Hi = min(r.Hi, r.Lo+run.Len())
+				if !yield(run.Lo, r) {
+					return
+				}
+				run.Lo += r.Len()
 			}
 		}
 	}
@@ -168,20 +173,17 @@ type Unit struct {
 
 // Units cuts a set of numbers wherever a run may begin.
 func (o *Order) Units(numbers rowset.Set) (all []Unit) {
-	for _, run := range numbers {
-		n := run.Lo
-		for r := range o.Regions(run) {
-			f := o.form(r.Plane)
-			i := sort.SearchInts(o.firsts, o.index[r.Plane]+1) - 1
-			for y := r.Lo; y < r.Hi; {
-				rows := min(r.Hi, y-y%f.Step+f.Step) - y
-				if !f.Joins || len(all) == 0 {
-					all = append(all, Unit{Rows: kernels.Rows{Lo: n}, Opens: o.firsts[i] == o.index[r.Plane]})
-				}
-				u := &all[len(all)-1]
-				u.Hi, u.Bytes = n+rows, u.Bytes+int64(rows)*int64(f.RowBytes)
-				n, y = n+rows, y+rows
+	for n, r := range o.Numbered(numbers) {
+		f := o.form(r.Plane)
+		i := sort.SearchInts(o.firsts, o.index[r.Plane]+1) - 1
+		for y := r.Lo; y < r.Hi; {
+			rows := min(r.Hi, y-y%f.Step+f.Step) - y
+			if !f.Joins || len(all) == 0 {
+				all = append(all, Unit{Rows: kernels.Rows{Lo: n}, Opens: o.firsts[i] == o.index[r.Plane]})
 			}
+			u := &all[len(all)-1]
+			u.Hi, u.Bytes = n+rows, u.Bytes+int64(rows)*int64(f.RowBytes)
+			n, y = n+rows, y+rows
 		}
 	}
 	return all

@@ -24,7 +24,7 @@ func TestLaws(t *testing.T) {
 		o := New(count, layers, form)
 		all, rows, n := kernels.Rows{Hi: o.Len()}, make([]rowset.Set, count), 0
 		for _, run := range rowset.Cut(rowset.Set{all}, draw(30)) {
-			for r := range o.Regions(run) {
+			for _, r := range o.Numbered([]kernels.Rows{run}) {
 				want := kernels.Rows{Lo: n, Hi: n + r.Len()}
 				if got := o.Numbers([]Region{r}); !slices.Equal(got, rowset.Set{want}) {
 					t.Fatalf("%v has the numbers %v, want %v", r, got, want)

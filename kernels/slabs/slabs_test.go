@@ -16,7 +16,7 @@ func TestNumbers(t *testing.T) {
 		size := rapid.IntRange(1, 9)
 		l := slabs.Layout{Depth: size.Draw(t, "depth"), Height: size.Draw(t, "height"), Thick: size.Draw(t, "thick"), Step: size.Draw(t, "step")}
 		next := 0
-		for r := range regions.OfVolume(l, regions.Form{Height: l.Height, Step: l.Step}).Regions(kernels.Rows{Hi: l.Len()}) {
+		for _, r := range regions.OfVolume(l, regions.Form{Height: l.Height, Step: l.Step}).Numbered([]kernels.Rows{{Hi: l.Len()}}) {
 			y := r.Lo
 			for run := range l.Runs(r.Plane, r.Rows) {
 				for n := run.Lo; n < run.Hi; n++ {

@@ -20,7 +20,7 @@ func Identity(ctx context.Context, o Options) (key [32]byte, layout string) {
 	r.Ops = p.Ops
 	revisions := p.Revisions()
 	layout = fmt.Sprint(p.Rows(), " rows")
-	if p.Sections != nil {
+	if p.Output.Section > 0 {
 		layout += " of sections"
 	}
 	for _, name := range slices.Sorted(maps.Keys(revisions)) {

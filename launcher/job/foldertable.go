@@ -12,7 +12,7 @@ import (
 	"sync"
 
 	"halorun/internal/raster/links"
-	"halorun/internal/recipe"
+	"halorun/internal/recipe/compute"
 	"halorun/internal/recipe/objects"
 	"halorun/internal/storage"
 	"halorun/internal/table"
@@ -206,7 +206,7 @@ func (f *folderJob) draftTable(ctx context.Context) (storage.Target, error) {
 	}
 	paged, least := f.Many.Pages, new(objects.Layout).Columns()
 	if f.table.returned != nil {
-		least = recipe.NoRows()
+		least = compute.NoRows()
 	}
 	t, err := table.Scan(ctx, func(yield func(io.Reader) bool) {
 		if len(sections) == 0 {

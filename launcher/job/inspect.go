@@ -10,6 +10,7 @@ import (
 	"halorun/internal/machine"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
+	"halorun/internal/recipe/compute"
 	"halorun/internal/storage"
 	"halorun/internal/worker"
 	"halorun/ranks"
@@ -104,7 +105,7 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 		return p, &OptionError{Err: err}
 	}
 	if r.code != nil {
-		p.job.Caller = recipe.Caller{Name: path.Base(storage.Public(r.Input)), Page: r.Read.Page}
+		p.job.Caller = compute.Caller{Name: path.Base(storage.Public(r.Input)), Page: r.Read.Page}
 	}
 	p.job.Read.Scale = cmp.Or(p.Input.Measured, p.job.Read.Scale)
 	p.job.Read.Chunks = p.Input.Chunks

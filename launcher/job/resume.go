@@ -108,7 +108,7 @@ func (r *run) describe(ctx context.Context, p *picture) (*jobs.Job, error) {
 	j := &jobs.Job{
 		ID: r.report.Job, Begun: time.Now(), Version: version.Build(), Ops: p.Ops,
 		Size: input.Size, ModTime: time.Unix(0, input.ModTime), Sample: input.Sample, Rows: p.Rows(),
-		Revisions: p.Revisions(), Sent: r.Launch.Send.Sums(), Sections: p.Sections != nil,
+		Revisions: p.Revisions(), Sent: r.Launch.Send.Sums(), Sections: p.Output.Section > 0,
 	}
 	j.Sample = append(slices.Clip(j.Sample), p.Input.Files...)
 	j.Revisions["checkpoints"] = ledger.Version - 1 // jobs without this entry have version 1

@@ -14,6 +14,7 @@ import (
 
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
+	"halorun/internal/recipe/compute"
 	"halorun/internal/storage/lease"
 	"halorun/internal/table"
 	"halorun/kernels"
@@ -196,7 +197,7 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 				// For little work, more threads would take longer to start than they save.
 				c.Env = append([]string{"GOMAXPROCS=1"}, c.Env...)
 			}
-			if p.HasSmallPlanes() && os.Getenv("GOGC") == "" {
+			if compute.HasSmallPlanes(p.Picture) && os.Getenv("GOGC") == "" {
 				// Ranks collect garbage early if OUTPUT has chunks. With so small a heap they would do little else.
 				c.Env = append([]string{"GOGC=200"}, c.Env...)
 			}

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"halorun/internal/recipe"
+	"halorun/internal/recipe/compute"
 	"halorun/internal/secret"
 	"halorun/internal/worker"
 	"halorun/kernels"
@@ -21,7 +21,7 @@ import (
 // retrying is a rank's processes for user code. A call that fails there is sent to another rank, which the launcher
 // chooses. So the code above it sees only errors that have occurred twice, in any kind of job.
 type retrying struct {
-	recipe.Workers
+	compute.Workers
 	self *client.Rank
 	many bool                // the job has many pictures
 	turn *semaphore.Weighted // held during a retry

@@ -14,6 +14,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/raster/links"
 	"halorun/internal/recipe"
+	"halorun/internal/recipe/compute"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
@@ -31,9 +32,9 @@ type Job struct {
 	Shrink   int    `json:"shrink"`
 	Fsync    bool   `json:"fsync"`
 
-	Store   anywhere.Store `json:"-"` // this process's way to inputs and outputs
-	Workers recipe.Workers `json:"-"` // of this process; nil without python and exec
-	code    kernels.Chain  // of Recipe, if it has python or exec; otherwise nil
+	Store   anywhere.Store  `json:"-"` // this process's way to inputs and outputs
+	Workers compute.Workers `json:"-"` // of this process; nil without python and exec
+	code    kernels.Chain   // of Recipe, if it has python or exec; otherwise nil
 
 	recipe.Recipe // of each picture without its own; without a Format, the name of the output decides
 	// Features says that outputs have the features of the results; see recipe.ForFeatures. One lane computes

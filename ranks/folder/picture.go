@@ -13,6 +13,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/raster/links"
 	"halorun/internal/recipe"
+	"halorun/internal/recipe/compute"
 	"halorun/internal/storage"
 	"halorun/internal/storage/head"
 	"halorun/internal/storage/local"
@@ -167,7 +168,7 @@ func (m *Member) inspect(ctx context.Context, w *work) error {
 	}
 	w.recipe = m.job.recipe(w.Entry)
 	var notices notice.List
-	p, ofMask, err := w.recipe.Prepare(ctx, w.reader, func(ofTrim notice.List) (*recipe.Picture, error) {
+	p, ofMask, err := compute.Prepare(ctx, &w.recipe, w.reader, func(ofTrim notice.List) (*recipe.Picture, error) {
 		notices = ofTrim
 		return m.pictures.describe(w.recipe, w.Out, w.reader)
 	})
@@ -186,9 +187,9 @@ func (m *Member) inspect(ctx context.Context, w *work) error {
 
 // plan decides whether a picture is large.
 func (m *Member) plan(w *work, p *recipe.Picture, notices notice.List) (err error) {
-	memory := p.InOrder().AloneMemory() // that a lane needs, without the decoder
+	memory := compute.MemoryOfAll(p.InOrder()) // that a lane needs, without the decoder
 	w.picture, w.need = p, memory+w.reader.Memory()
-	w.picture.Input.Notices, w.picture.Caller = append(w.picture.Input.Notices, notices...), m.job.caller(w)
+	w.picture.Input.Notices = append(w.picture.Input.Notices, notices...)
 	if slices.ContainsFunc(w.picture.Forms(), func(p *recipe.Picture) bool { return !p.Input.IsPlain() }) {
 		w.chain = ChainSum(m.job.recipe(w.Entry).Ops)
 	}
@@ -266,7 +267,7 @@ type shape struct {
 // maxShapes limits the size of the cache.
 const maxShapes = 64
 
-// describe returns the description of a recipe for a picture. Recipe.Prepare calls it.
+// describe returns the description of a recipe for a picture. compute.Prepare calls it.
 func (p *pictures) describe(r recipe.Recipe, out string, in *raster.Reader) (*recipe.Picture, error) {
 	if r.Format == "" {
 		_, err := raster.FormatOf(out)
@@ -360,7 +361,6 @@ func (m *Member) compute(ctx context.Context, w *work) (err error) {
 	}
 	defer release()
 	w.picture = w.picture.InOrder()
-	w.picture.Watcher = &w.watcher
 	m.atPicture(w.Entry)
 	if w.out, err = m.store.create(w.Entry, w.picture.Output.MediaType()); err != nil {
 		return &sink.Error{Name: w.Out, Err: m.job.outputFailure(err)}

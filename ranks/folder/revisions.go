@@ -9,6 +9,7 @@ import (
 
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
+	"halorun/internal/recipe/compute"
 	"halorun/internal/version"
 	"halorun/kernels"
 )
@@ -38,7 +39,7 @@ func (v *Reviser) Corrections(ctx context.Context, r recipe.Recipe, e *Entry) ([
 	if !in.Info().Meta.HasDescriptions() {
 		r.Ops = slices.DeleteFunc(slices.Clone(r.Ops), func(op string) bool { return kernels.NewRemains(op) != nil })
 	}
-	if _, err := r.Trim(ctx, in); err != nil {
+	if _, err := compute.Trim(ctx, &r, in); err != nil {
 		return nil, err
 	}
 	d, err := v.pictures.describe(r, e.Out, in)

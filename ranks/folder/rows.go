@@ -9,6 +9,7 @@ import (
 	"math"
 	"math/rand/v2"
 
+	"halorun/internal/recipe/compute"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
 	"halorun/ranks"
@@ -119,13 +120,13 @@ func (j *Job) tableFile() ranks.File {
 	return ranks.File{Name: "a scratch file for the table"}
 }
 
-// alone is recipe.Picture.Alone, with the table if the job has one.
+// alone is compute.Thread.All, with the table if the job has one.
 func (m *Member) alone(ctx context.Context, w *work, put func(y int, rows [][]byte) error) (err error) {
-	progress := m.progress(ctx, w.Entry, w.picture.Pixels())
+	t := compute.Thread{Input: w.reader, Caller: m.job.caller(w), Watcher: &w.watcher, Progress: m.progress(ctx, w.Entry, w.picture.Pixels())}
 	if !m.job.Table {
-		return w.picture.Alone(ctx, w.reader, put, progress)
+		return t.All(ctx, w.picture, put, nil)
 	}
-	w.table, err = m.sendRows(ctx, func(to io.Writer) error { return w.picture.AloneWithTable(ctx, w.reader, put, progress, to) })
+	w.table, err = m.sendRows(ctx, func(to io.Writer) error { return t.All(ctx, w.picture, put, to) })
 	return err
 }
 

@@ -12,6 +12,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/notice"
 	"halorun/internal/recipe"
+	"halorun/internal/recipe/compute"
 	"halorun/internal/storage"
 	"halorun/internal/worker"
 	"halorun/kernels"
@@ -30,11 +31,11 @@ func (j *Job) callsWhole() bool {
 }
 
 // caller returns the Caller of a picture.
-func (j *Job) caller(w *work) recipe.Caller {
+func (j *Job) caller(w *work) compute.Caller {
 	if j.code == nil {
-		return recipe.Caller{}
+		return compute.Caller{}
 	}
-	return recipe.Caller{Workers: j.Workers, Name: path.Base(storage.Public(w.In)), Page: j.Reading(w.Entry).Page, Borrowed: w.borrowed}
+	return compute.Caller{Workers: j.Workers, Name: path.Base(storage.Public(w.In)), Page: j.Reading(w.Entry).Page, Borrowed: w.borrowed}
 }
 
 // startCode waits until this rank has loaded the user's code, or the other ranks have finished all pictures.

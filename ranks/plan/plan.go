@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"halorun/internal/raster/chunkrows"
+	"halorun/internal/regions"
 	"halorun/internal/rowset"
 	"halorun/internal/tilesize"
 	"halorun/kernels"
@@ -29,7 +30,7 @@ type Plan struct {
 }
 
 // AllPlanes means that rows are those of all planes, as a regions.Order numbers them.
-const AllPlanes = -1
+const AllPlanes = regions.AllPlanes
 
 // Needs reports whether ranks must have the result of a stage.
 func (p Plan) Needs(stage int) bool { return !p.Complete || stage < p.ForTable }

@@ -3,6 +3,7 @@ package plan
 import (
 	"slices"
 
+	"halorun/internal/raster/cascade"
 	"halorun/internal/rowset"
 	"halorun/kernels"
 )
@@ -28,7 +29,26 @@ type Stage struct {
 	// InTurn means that the chunk rows of an OUTPUT in chunks are dealt to the lanes in turn.
 	InTurn bool `json:"in_turn"`
 
-	steps [][]Step // by lane, if Widen has extended the runs
+	assigned [][]kernels.Rows // Runs before Widen
+}
+
+// Widen extends runs that consist of chunk rows by the rows that these need of their neighbours.
+func (p *Stage) Widen(shape cascade.Shape) {
+	p.assigned, p.Runs = slices.Clone(p.Runs), make([][]kernels.Rows, len(p.Runs))
+	for l, runs := range p.assigned {
+		p.assigned[l] = rowset.Union(runs)
+		for _, run := range p.assigned[l] {
+			p.Runs[l] = append(p.Runs[l], shape.MadeFrom(run))
+		}
+	}
+}
+
+// Assigned returns the runs of a lane without the rows that Widen has added.
+func (p Stage) Assigned(lane int) []kernels.Rows {
+	if p.assigned == nil {
+		return p.Runs[lane]
+	}
+	return p.assigned[lane]
 }
 
 // SortedRuns returns the runs of all lanes and the held rows, from top to bottom.

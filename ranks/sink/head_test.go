@@ -12,6 +12,7 @@ import (
 	"halorun/internal/raster/cascade"
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/recipe"
+	"halorun/internal/recipe/compute"
 	"halorun/internal/rowset"
 	"halorun/internal/storage"
 	"halorun/internal/testsample"
@@ -59,7 +60,8 @@ type simulation struct {
 	account
 	scale
 	rng      *rand.Rand
-	sections *recipe.Sections
+	layout   compute.Layout
+	shape    cascade.Shape
 	head     *levels
 	products map[cascade.ChunkRow][]cascade.Key
 	plan     plan.Plan
@@ -83,10 +85,11 @@ func newSimulation(t *testing.T, size scale, seed uint64) *simulation {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p = p.InSections(size.section)
+	p = compute.InSections(p, size.section)
 	s := &simulation{
 		account: account{t: t, members: size.ranks, costs: make(map[string]*cost)}, scale: size, rng: rand.New(rand.NewPCG(seed, 55)),
-		sections: p.Sections, head: newLevels(newMember(Config{Output: p.Output, Notify: func([]string) {}})),
+		layout: compute.NewLayout(p), shape: p.Output.Chunks().Shape,
+		head:     newLevels(newMember(Config{Output: p.Output, Notify: func([]string) {}})),
 		products: make(map[cascade.ChunkRow][]cascade.Key), orphans: make(map[string]cascade.Key),
 		made: make([][]cascade.ChunkRow, size.ranks),
 	}
@@ -94,7 +97,7 @@ func newSimulation(t *testing.T, size scale, seed uint64) *simulation {
 		s.items, s.closed = append(s.items, make(map[cascade.Key]bool)), append(s.closed, make(map[cascade.ChunkRow]bool))
 	}
 	for b := range s.head.cascade.All() {
-		for _, k := range s.sections.Shape.Fragments(b) {
+		for _, k := range s.shape.Fragments(b) {
 			from := cascade.ChunkRow{Level: b.Level - 1, Row: k.From}
 			s.products[from] = append(s.products[from], k)
 		}
@@ -130,11 +133,13 @@ func (s *simulation) run() {
 func (s *simulation) decide() {
 	readers := gather(&s.account, slices.Repeat([]bool{true}, s.ranks))
 	s.plan = broadcast(&s.account, func() plan.Plan {
-		out, tall := s.head.demands(true), s.sections.Tall
+		out := s.head.demands(true)
 		addDone(&out, s.head.cascade.Planes, s.head.todo, 0)
-		out.Done, s.head.left = s.sections.Numbers(out.Done), s.head.reducedRows()
+		part := s.layout.Next(compute.State{Done: out.Done})
+		s.layout = part.Layout
+		out.Done, s.head.left = part.Done, s.head.reducedRows()
 		return plan.Decide(plan.Job{
-			Stages: tall.Stages, Plane: plan.AllPlanes, Regions: tall.Orders, Input: plan.Input{Readers: readers}, Output: out,
+			Stages: part.Image.Stages, Plane: plan.AllPlanes, Regions: part.Orders, Input: plan.Input{Readers: readers}, Output: out,
 			Ranks: s.ranks, Lanes: s.lanes, Spread: true, MostRows: []int{out.ChunkHeight},
 		})
 	})
@@ -143,14 +148,12 @@ func (s *simulation) decide() {
 
 // compute lets each lane make about a share of its chunk rows, from the first one on.
 func (s *simulation) compute(share float64) {
-	height := s.sections.Shape.Chunk.Height
+	height := s.shape.Chunk.Height
 	for lane, runs := range s.plan.Last().Runs {
 		var all []cascade.ChunkRow
-		for _, run := range runs {
-			for section, rows := range s.sections.Regions(run) {
-				for y := rows.Lo; y < rows.Hi; y += height {
-					all = append(all, s.sections.Shape.InSection(section, y/height))
-				}
+		for _, task := range s.layout.Tasks(0, runs) {
+			for y := task.Rows.Lo; y < task.Rows.Hi; y += height {
+				all = append(all, s.shape.InSection(task.Columns.Lo/s.shape.Section, y/height))
 			}
 		}
 		for _, b := range all[:int(share*float64(len(all))+s.rng.Float64()*0.99)] {
@@ -161,7 +164,7 @@ func (s *simulation) compute(share float64) {
 
 // make does to the keys what cascade.Lane.Make does.
 func (s *simulation) make(m int, b cascade.ChunkRow) {
-	items, fragments := s.items[m], s.sections.Shape.Fragments(b)
+	items, fragments := s.items[m], s.shape.Fragments(b)
 	if !s.head.todo.Wants(b) || slices.ContainsFunc(fragments, func(k cascade.Key) bool { return !items[k] }) {
 		return
 	}
@@ -274,7 +277,7 @@ func (s *simulation) closeSeams() {
 
 // collect gives the head all pieces. A chunk has about half the size of its samples.
 func (s *simulation) collect(sized bool) (all []piece) {
-	shape, pieces := s.sections.Shape, make([][]piece, s.ranks)
+	shape, pieces := s.shape, make([][]piece, s.ranks)
 	s.chunks = 0
 	for m, items := range s.items {
 		for _, run := range rowset.Cut(s.head.claim(slices.Collect(maps.Keys(items))).Chunks, 1) {

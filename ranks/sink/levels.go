@@ -118,7 +118,7 @@ func (s *levels) Follow(ctx context.Context, p *plan.Plan) error {
 		s.countAdopted(p.Last().TileRows)
 		s.beginSeams()
 		if p.Plane != plan.AllPlanes {
-			p.Last().Widen(s.group.Rank(), p.Lanes, s.cascade.Of(p.Plane).Shape)
+			p.Last().Widen(s.cascade.Of(p.Plane).Shape)
 		}
 	}
 	s.plan = *p

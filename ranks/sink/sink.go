@@ -99,7 +99,10 @@ func Demands(c Config, spread bool) plan.Output {
 	o := m.demands(spread)
 	if c.Output.InChunks() && c.Occupied != nil {
 		all := m.planes()
-		addDone(&o, all, all.Missing(nil), 0)
+		todo := all.Missing(nil)
+		for plane := range all.Count() {
+			addDone(&o, all, todo, plane)
+		}
 	}
 	return o
 }

@@ -5,7 +5,7 @@ import (
 	"context"
 	"io"
 
-	"halorun/internal/recipe"
+	"halorun/internal/recipe/compute"
 	"halorun/internal/recipe/objects"
 	"halorun/ranks/group"
 	"halorun/ranks/meter"
@@ -22,7 +22,7 @@ type Table struct {
 }
 
 // Merge is called by all members, each with the lines of its rows. The head gets those of all.
-func (t Table) Merge(ctx context.Context, g *group.Group, mine recipe.Lines) ([]objects.Source, error) {
+func (t Table) Merge(ctx context.Context, g *group.Group, mine compute.Lines) ([]objects.Source, error) {
 	tag := g.Tag()
 	if !g.IsHead() {
 		return nil, mine.Send(func(piece []byte) error {

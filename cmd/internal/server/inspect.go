@@ -17,6 +17,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/raster/source"
 	"halorun/internal/recipe"
+	"halorun/internal/recipe/compute"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
 	"halorun/kernels"
@@ -91,7 +92,7 @@ func (o *order) inspectOps(ctx context.Context, path, name string, sum []byte, o
 	}
 	e.input, e.result = size{p.Input.Width, p.Input.Height}, size{p.Output.Width, p.Output.Height}
 	e.pixels = p.Pixels() * int64(max(1, p.Input.Projected))
-	e.work, e.memory, e.picture = p.Work(), p.AloneMemory(), p
+	e.work, e.memory, e.picture = p.Work(), compute.MemoryOfAll(p), p
 	e.samples = p.ResultBytes()
 	if len(job.Ops) == len(chain) {
 		e.least = leastBytes(p)

@@ -1,6 +1,9 @@
 package cascade
 
-import "halorun/internal/codec/pyramid"
+import (
+	"halorun/internal/codec/pyramid"
+	"halorun/kernels"
+)
 
 // sections returns how many a level has.
 func (s Shape) sections(level int) int {
@@ -18,6 +21,12 @@ func (s Shape) sectionOf(b ChunkRow) int { return b.Row % s.sections(b.Level) }
 
 // InSection returns a chunk row of the first slab of level 0.
 func (s Shape) InSection(section, row int) ChunkRow { return ChunkRow{Row: row*s.Sections() + section} }
+
+// MadeFrom returns the rows from which a run of whole chunk rows of level 0 is made.
+func (s Shape) MadeFrom(run kernels.Rows) kernels.Rows {
+	first, last := s.InSection(0, run.Lo/s.Chunk.Height), s.InSection(0, (run.Hi-1)/s.Chunk.Height)
+	return kernels.Rows{Lo: s.Needs(first).Lo, Hi: s.Needs(last).Hi}
+}
 
 // own returns the columns of a chunk row, without overlap.
 func (s Shape) own(b ChunkRow) pyramid.Span {

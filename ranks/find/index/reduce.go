@@ -8,6 +8,7 @@ import (
 
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
+	"halorun/internal/recipe/compute"
 	"halorun/internal/scratch"
 	"halorun/internal/storage"
 	"halorun/ranks"
@@ -31,7 +32,7 @@ func Reduce(ctx context.Context, f storage.File, name string, o raster.Options) 
 		return nil, &raster.InputError{Name: name, Err: err}
 	}
 	small := recipe.NewReduced(picture.Output)
-	if err := picture.Alone(ctx, in, small.WriteRows, nil); err != nil {
+	if err := compute.All(ctx, picture, in, small.WriteRows); err != nil {
 		if input, ok := errors.AsType[*raster.InputError](err); ok {
 			err = input // without the rows that were computed
 		}

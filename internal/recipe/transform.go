@@ -7,16 +7,16 @@ import (
 	"halorun/kernels"
 )
 
-// sight says how the picture that python or exec gets comes from the input. It holds for all inputs of a shape.
-type sight struct {
-	place  metadata.Placement
+// InputTransform says how the picture that python or exec gets comes from the input. It holds for all inputs of a shape.
+type InputTransform struct {
+	Place  metadata.Placement
 	effect metadata.Effect
 	bands  int  // without alpha
-	first  bool // no operation comes before
+	First  bool // no operation comes before
 }
 
-func (s sight) of(input metadata.Image) metadata.Image {
-	return input.Placed(s.place).Computed(s.effect, s.bands)
+func (s InputTransform) Of(input metadata.Image) metadata.Image {
+	return input.Placed(s.Place).Computed(s.effect, s.bands)
 }
 
 // describeCode sets what depends on the calls of python and exec, before the first stage is narrowed.
@@ -30,7 +30,7 @@ func (p *Picture) describeCode(chain kernels.Chain) {
 		call += slices.IndexFunc(chain[call:], func(c kernels.Call) bool { return c.Def.RunsCode })
 		before, _ := s.Cut()
 		place := p.placement(append(slices.Clip(p.Stages[:i]), before))
-		p.sights = append(p.sights, sight{place, effectOf(chain[:call], p.Input.Channels < 3), g.InPixel.Bands(g.With.Without(g.In)), call == 0})
+		p.Transforms = append(p.Transforms, InputTransform{place, effectOf(chain[:call], p.Input.Channels < 3), g.InPixel.Bands(g.With.Without(g.In)), call == 0})
 		call++
 		corrected = corrected || g.InPixel.Nodata != "" || g.HidesMask
 	}
@@ -39,4 +39,10 @@ func (p *Picture) describeCode(chain kernels.Chain) {
 	if corrected {
 		p.correct("missing samples of functions")
 	}
+}
+
+// ResultTransform returns the InputTransform for code that would get the result.
+func (p *Picture) ResultTransform() InputTransform {
+	last := p.Stages[len(p.Stages)-1]
+	return InputTransform{p.place, p.effect, last.OutPixel.Bands(p.Input.With.Without(last.Out)), len(p.Ops) == 0}
 }

@@ -1,4 +1,4 @@
-package recipe
+package compute
 
 import (
 	"image"
@@ -7,6 +7,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 	"halorun/kernels"
 )
 
@@ -20,10 +21,6 @@ type sieve struct {
 	skipped        []bool
 }
 
-// sliver is the part of a pixel by which a block and a pixel of the mask may overlap without touching. Grids that differ by
-// less count as the same.
-const sliver = 0.01
-
 // newSieve returns a sieve that skips all blocks. place says how the Grid's picture lies on INPUT.
 func newSieve(g *kernels.Grid, place metadata.Placement, on raster.MaskPlane) (_ *sieve, ok bool) {
 	s := &sieve{grid: g, toMask: place.On(on.Place), skipped: slices.Repeat([]bool{true}, g.Across()*g.Down())}
@@ -31,7 +28,7 @@ func newSieve(g *kernels.Grid, place metadata.Placement, on raster.MaskPlane) (_
 		return nil, false
 	}
 	for i := range s.margin {
-		s.margin[i] = sliver / max(1, math.Abs(s.toMask[i])+math.Abs(s.toMask[3+i]))
+		s.margin[i] = recipe.Sliver / max(1, math.Abs(s.toMask[i])+math.Abs(s.toMask[3+i]))
 	}
 	all := quadOf(s.toMask, 0, 0, float64(g.In.Width), float64(g.In.Height))
 	rows := all.rows(1, on.Height)

@@ -1,4 +1,4 @@
-package recipe
+package compute
 
 import (
 	"bytes"
@@ -6,6 +6,7 @@ import (
 	"io"
 	"strconv"
 
+	"halorun/internal/recipe"
 	"halorun/internal/recipe/objects"
 	"halorun/internal/table"
 	"halorun/internal/worker"
@@ -76,7 +77,7 @@ func (c Caller) checkColumns(columns *table.Same, code kernels.UserCode, at work
 
 // returnedRows are the Lines of code that returns rows.
 type returnedRows struct {
-	picture *Picture
+	picture *recipe.Picture
 	caller  Caller
 	kept    *kernels.BlockRows
 }

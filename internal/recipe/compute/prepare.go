@@ -1,25 +1,26 @@
-package recipe
+package compute
 
 import (
 	"context"
 
 	"halorun/internal/notice"
 	"halorun/internal/raster"
+	"halorun/internal/recipe"
 )
 
 // Prepare finds out what only the pixels of an input can tell, and returns its Picture and the notices about mask and polygons.
 // Every route calls it before it plans: a single job, a folder and the server. It replaces the operation trim, looks for
 // empty space, and reads the mask. describe gets the notices of trim, and must return the Picture for the recipe as it
 // then is.
-func (r *Recipe) Prepare(ctx context.Context, in *raster.Reader,
-	describe func(ofTrim notice.List) (*Picture, error)) (*Picture, notice.List, error) {
-	ofTrim, err := r.Trim(ctx, in)
+func Prepare(ctx context.Context, r *recipe.Recipe, in *raster.Reader,
+	describe func(ofTrim notice.List) (*recipe.Picture, error)) (*recipe.Picture, notice.List, error) {
+	ofTrim, err := Trim(ctx, r, in)
 	if err != nil {
 		return nil, nil, err
 	}
 	p, err := describe(ofTrim)
 	const leastPart = 16 // for a smaller crop, listing all files would take longer than looking for its own
-	if err == nil && p.mayLeaveEmpty() && p.PixelsRead() >= p.Pixels()/leastPart {
+	if err == nil && p.MayLeaveEmpty() && p.PixelsRead() >= p.Pixels()/leastPart {
 		if r.Occupied, err = in.Occupied(); err == nil && r.Occupied != nil {
 			p, err = describe(ofTrim)
 		}
@@ -31,7 +32,7 @@ func (r *Recipe) Prepare(ctx context.Context, in *raster.Reader,
 	if err != nil {
 		return nil, nil, err
 	}
-	ofMask, err := r.ReadMask(p, in)
+	ofMask, err := ReadMask(r, p, in)
 	if err != nil {
 		return nil, nil, err
 	}

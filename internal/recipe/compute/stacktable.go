@@ -1,4 +1,4 @@
-package recipe
+package compute
 
 import (
 	"cmp"
@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 
+	"halorun/internal/recipe"
 	"halorun/internal/scratch"
 	"halorun/internal/table"
 )
@@ -14,14 +15,14 @@ import (
 // rows of a volume have neither picture nor page, and their own z.
 type StackTable struct {
 	Planes  []int // the results of Stack.TableAt, in ascending order
-	stack   *Stack
+	stack   *recipe.Stack
 	picture string
 	places  [][len(table.Axes)]int // by plane, from 0
 	several [len(table.Axes)]bool
 }
 
-// Table returns the table of a stack whose job has one. If picture is not "", a first column has that name.
-func (s *Stack) Table(picture string) *StackTable {
+// NewStackTable returns the table of a stack whose job has one. If picture is not "", a first column has that name.
+func NewStackTable(s *recipe.Stack, picture string) *StackTable {
 	t := &StackTable{stack: s, picture: picture, places: make([][len(table.Axes)]int, s.Result.Count)}
 	for i, series := range s.Result.Series {
 		for j, at := range series.Places {
@@ -37,14 +38,6 @@ func (s *Stack) Table(picture string) *StackTable {
 		t.several[axis] = slices.ContainsFunc(t.Planes, func(plane int) bool { return t.places[plane][axis] > 0 })
 	}
 	return t
-}
-
-// TableAt returns the plane of OUTPUT whose table has the objects of a plane: the same, or the first of its volume.
-func (s *Stack) TableAt(plane int) int {
-	if s.HasVolumeTables() {
-		return s.VolumeOf(plane).Out[0]
-	}
-	return plane
 }
 
 // Begin writes the lines that come before the table of one of Planes.
@@ -77,11 +70,11 @@ type sortedRows struct {
 
 // sortedTo returns sortedRows whose spill must be closed.
 func (t *StackTable) sortedTo(to io.Writer) *sortedRows {
-	spill := scratch.NewSpill(aloneBudget, t.stack.Forms[0].Output.Scratch)
+	spill := scratch.NewSpill(linesBudget, t.stack.Forms[0].Output.Scratch)
 	return &sortedRows{table: t, to: to, left: t.Planes, spill: spill, early: make(map[int][2]int)}
 }
 
-// add implements Lane.Table.
+// add implements Thread.Table.
 func (s *sortedRows) add(plane int, rows func(io.Writer) error) error {
 	fill := func(to io.Writer) error { return cmp.Or(s.table.Begin(to, plane), rows(to)) }
 	if plane != s.left[0] {

@@ -1,0 +1,39 @@
+package recipe
+
+import (
+	"slices"
+	"strconv"
+
+	"halorun/internal/raster"
+	"halorun/kernels"
+)
+
+// WithCrops returns the operations in which each trim is the next of crops, as far as there are any.
+func WithCrops(ops, crops []string) []string {
+	ops = slices.Clone(ops)
+	for i, op := range ops {
+		if len(crops) > 0 && kernels.NewRemains(op) != nil {
+			ops[i], crops = crops[0], crops[1:]
+		}
+	}
+	return ops
+}
+
+// DescribeWithPartners describes the result of the first operations of a chain, whose rows keep the partners.
+func (r Recipe) DescribeWithPartners(ops []string, in *raster.Reader) (*Picture, error) {
+	q := r.Beginning(ops, nil, in)
+	q.passOn = true
+	return q.Describe(in.Info(), in.Reading())
+}
+
+// Beginning returns the Request for the first operations of a chain. crops are those of each plane, or nil.
+func (r Recipe) Beginning(ops []string, crops [][]string, in *raster.Reader) Request {
+	chain := r.Chain()
+	holes := r.holes(in.Info(), chain)
+	// TIFF holds all samples. Without metadata, added colours are those of sRGB.
+	r = Recipe{Ops: ops, Format: "tiff", Read: raster.Options{Strip: true}, Crops: crops, KeepAll: strconv.FormatBool(r.keepsAll(chain))}
+	if in.Stack() == nil && crops != nil {
+		r.Ops = WithCrops(ops, crops[0])
+	}
+	return Request{Recipe: r, ofWhole: holes}
+}

@@ -1,0 +1,78 @@
+package compute
+
+import (
+	"context"
+	"slices"
+
+	"halorun/internal/machine"
+	"halorun/internal/notice"
+	"halorun/internal/raster"
+	"halorun/internal/recipe"
+	"halorun/kernels"
+)
+
+// Trim puts a crop in the place of each trim, or sets Crops for a stack. The size of a result must be known
+// before ranks can share the work, so this reads the input once for each trim and computes the
+// operations before it.
+func Trim(ctx context.Context, r *recipe.Recipe, in *raster.Reader) (notices notice.List, err error) {
+	var crops [][]string
+	for i, op := range r.Ops {
+		if kernels.NewRemains(op) == nil {
+			continue
+		}
+		before, err := r.Beginning(r.Ops[:i], crops, in).Describe(in.Info(), in.Reading())
+		if err != nil {
+			return nil, err
+		}
+		found, err := cropsOf(ctx, before, in, op)
+		if err != nil {
+			return nil, err
+		}
+		crops = append(crops, make([][]string, len(found)-len(crops))...)
+		for plane, crop := range found {
+			crops[plane] = append(crops[plane], crop)
+		}
+		if slices.Contains(found, "crop") {
+			notices.Addf("the whole image is like its top left pixel, so nothing was trimmed")
+		}
+	}
+	if in.Stack() != nil {
+		r.Crops = crops
+	} else if crops != nil {
+		r.Ops = recipe.WithCrops(r.Ops, crops[0])
+	}
+	return notices, nil
+}
+
+// cropsOf returns for each plane of the result the crop that a trim makes of it.
+func cropsOf(ctx context.Context, p *recipe.Picture, in *raster.Reader, trim string) ([]string, error) {
+	if err := machine.CheckAddresses(MemoryOfAll(p)); err != nil {
+		return nil, err
+	}
+	crops, begun := make([]string, 1), make(map[int]*kernels.Remains)
+	if p.Stack != nil {
+		crops = make([]string, p.Stack.Input.Count)
+	}
+	return crops, All(ctx, p, in, func(y int, rows [][]byte) error {
+		plane, of := 0, p
+		if s := p.Stack; s != nil {
+			plane = s.Out.PlaneAt(y)
+			y, of = y-s.Out.Top(plane), s.Plane(plane)
+		}
+		if y == 0 {
+			begun[plane] = kernels.NewRemains(trim)
+			if err := begun[plane].SetPixel(of.Stages[len(of.Stages)-1].OutPixel); err != nil {
+				return err
+			}
+		}
+		begun[plane].Add(y, rows, of.Output.PixelBytes(), of.Output.Alpha)
+		if y+len(rows) == of.Output.Height {
+			crops[plane] = "crop"
+			if crop, ok := begun[plane].Crop(); ok {
+				crops[plane] = crop
+			}
+			delete(begun, plane)
+		}
+		return nil
+	})
+}

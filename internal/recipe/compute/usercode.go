@@ -1,0 +1,96 @@
+package compute
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"halorun/internal/codec/metadata"
+	"halorun/internal/raster"
+	"halorun/internal/table"
+	"halorun/internal/worker"
+	"halorun/internal/worker/grid"
+	"halorun/kernels"
+)
+
+// Caller is what a picture needs to run the operations python and exec.
+type Caller struct {
+	Workers Workers `json:"-"`              // of this process
+	Name    string  `json:"name,omitempty"` // as in worker.Info, like Page
+	Page    int     `json:"page,omitempty"`
+	// Plane is nil unless the page is a plane of a stack, which it then describes.
+	Plane *metadata.Image `json:"-"`
+	// Borrowed says that the trial calls were those of another picture.
+	Borrowed bool `json:"borrowed,omitempty"`
+}
+
+// blame adds the page of a stack to an error of the code. One type for all planes is a demand on INPUT.
+func (c Caller) blame(err error) error {
+	e, ok := errors.AsType[*worker.Error](err)
+	if !ok || c.Plane == nil {
+		return err
+	}
+	e.Text = fmt.Sprintf("page %d: %s", c.Page, e.Text)
+	if e.Differs {
+		line, _, _ := strings.Cut(e.Text, "\n")
+		return &raster.InputError{Name: c.Name, Err: errors.New(line)}
+	}
+	return err
+}
+
+// Workers is a *worker.Pool, except in tests.
+type Workers interface {
+	Start(context.Context, []kernels.UserCode) error
+	Try(context.Context, kernels.UserCode, worker.Block) (worker.Result, error)
+	Call(ctx context.Context, code kernels.UserCode, blocks []worker.Block, results [][]byte) ([]worker.Result, error)
+}
+
+// NewGrid returns the blocks of a stage of a part, or nil if it runs no code. Their notices go to w, which may be nil.
+func (c Caller) NewGrid(life context.Context, part Part, stage int, w *kernels.Watcher) *grid.Grid {
+	op := part.Image.Stages[stage].Grid()
+	if op == nil {
+		return nil
+	}
+	p, stage := part.calling(stage)
+	earlier := slices.DeleteFunc(slices.Clone(p.Stages[:stage]), func(s kernels.Stage) bool { return s.Grid() == nil })
+	seen := p.Transforms[len(earlier)]
+	image, columns := seen.Of(*cmp.Or(c.Plane, &p.Input.Image)), cmp.Or(p.CodeColumns, new(table.Same))
+	first := grid.CornerOf(op, max(0, slices.Index(op.Skipped, false))) // as for a trial call
+	call := func(ctx context.Context, code kernels.UserCode, blocks []worker.Block, results [][]byte) ([]worker.Result, error) {
+		for i := range blocks {
+			b := &blocks[i]
+			b.Name, b.Page, b.Image, b.WithBands = c.Name, c.Page, image, p.Input.WithBands
+			b.StepZ = stepZ(p.AxisZ, image)
+		}
+		returned, err := c.Workers.Call(ctx, code, blocks, results)
+		if err != nil {
+			return nil, c.blame(err)
+		}
+		if code.Returns == kernels.ReturnsRows {
+			for i := 0; i < len(blocks) && err == nil; i++ {
+				returned[i].Rows, err = c.placeRows(columns, code, blocks[i].Corner(), returned[i].Rows)
+			}
+			return returned, err
+		}
+		if b := blocks[0]; c.Borrowed && slices.Equal(b.Corner(), first) && !marksAs(kindReturned(code, returned[0], b), code) {
+			return nil, &worker.Error{Text: code.Op + " returned another kind of array than for an earlier image", Differs: true}
+		}
+		return returned, nil
+	}
+	blocks := grid.New(op, grid.Config{Life: life, Call: call, Note: w.Note, Memory: op.BlockMemory(p.Limited), Scratch: p.Output.Scratch})
+	if seen.First {
+		blocks.OwnNodata = p.Input.OwnNodata
+	}
+	return blocks
+}
+
+// stepZ returns worker.Info.StepZ.
+func stepZ(z metadata.Axis, image metadata.Image) float64 {
+	if image.PixelSize == nil {
+		return 0
+	}
+	return z.StepIn(image.PixelSize.Unit)
+}

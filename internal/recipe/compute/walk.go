@@ -1,0 +1,245 @@
+package compute
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"halorun/internal/recipe"
+	"halorun/internal/rowbuf"
+	"halorun/kernels"
+)
+
+// walk computes a box of a pass, plane by plane. As a kernels.Pipeline does for rows, it keeps a window of the latest
+// planes before each step along z. So each part of the pass computes each plane once.
+type walk struct {
+	*recipe.Pass
+	layout  volumes
+	task    Task
+	thread  *Thread
+	sampler *Thread      // reads INPUT once more for the table of each plane; nil without such tables
+	boxes   []recipe.Box // by part
+	windows []window     // by part
+}
+
+// walk calls use with the walk of a task.
+func (l volumes) walk(t Thread, task Task, use func(*walk) error) error {
+	w := &walk{Pass: task.pass(), layout: l, task: task, boxes: task.pass().Trace(l.computed(task))}
+	t.Progress, t.TileRows = nil, 0
+	return t.withRows(Part{Layout: l}, []Task{task}, func(t *Thread, _ []Task) error {
+		w.thread = t
+		if !task.isLast() || t.Table == nil || l.stack.HasVolumeTables() {
+			return use(w)
+		}
+		form := l.stack.WithTableOf(task.volume, l.stack.Plane(task.volume.In[0]))
+		w.sampler = &Thread{Input: t.Input, Memory: (t.Memory + 1) / 2}
+		if form.TableLayout().Bands == 0 {
+			return use(w)
+		}
+		samples := l.task(l.stack.Sampling(task.volume), 0, task.Planes, kernels.Rows{Hi: form.Stages[0].In.Height})
+		return w.sampler.withRows(Part{Layout: l}, []Task{samples}, func(sampler *Thread, _ []Task) error {
+			w.sampler = sampler
+			return use(w)
+		})
+	})
+}
+
+// window has the latest planes of a part's result.
+type window struct {
+	first   int
+	planes  [][][]byte
+	applier kernels.PlanesApplier
+	src     [][][]byte
+	before  [][]byte // the part's input, if a step along z computes it
+}
+
+// run passes each plane of the box to take, which must not keep the rows.
+func (w *walk) run(ctx context.Context, take func(z int, rows [][]byte) error) error {
+	last := len(w.Parts) - 1
+	w.windows = make([]window, len(w.Parts))
+	defer w.release()
+	for i, b := range w.boxes {
+		w.windows[i].first = b.Planes.Lo
+	}
+	b := w.boxes[last]
+	rows := w.thread.buffers.planes.get(b.Rows.Len(), w.Parts[last].Out().RowBytes())
+	defer w.thread.buffers.planes.put(rows)
+	for z := b.Planes.Lo; z < b.Planes.Hi; z++ {
+		if err := w.plane(ctx, last, z, rows); err != nil {
+			return err
+		}
+		if err := take(z, rows); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// read is run for the input of a Grid.
+func (w *walk) read(ctx context.Context, use func(z int, read kernels.Reader) error) (err error) {
+	l, b := w.Parts[0], w.boxes[len(w.Parts)-1]
+	if !w.HandsOnRows() || l.Reads(b.Rows).Len() == 0 {
+		return w.run(ctx, func(z int, rows [][]byte) error { return use(z, readerOfRows(rows, b.Rows.Lo)) })
+	}
+	for z := b.Planes.Lo; z < b.Planes.Hi && err == nil; z++ {
+		err = w.stream(l, w.layout.inputOf(w.thread, w.task, z), b.Rows, func(read kernels.Reader) error { return use(z, read) })
+	}
+	return err
+}
+
+func (w *walk) release() {
+	for _, v := range w.windows {
+		w.thread.buffers.planes.put(v.planes...)
+		w.thread.buffers.planes.put(v.before)
+	}
+}
+
+// plane computes plane z of part i into dst.
+func (w *walk) plane(ctx context.Context, i, z int, dst [][]byte) error {
+	l, rows := w.Parts[i], w.boxes[i].Rows
+	if err := cmp.Or(context.Cause(ctx), w.thread.begin(ctx, rows.Lo)); err != nil {
+		return err
+	}
+	reads, input := l.Reads(rows), inMemory(nil, 0)
+	switch {
+	case reads.Len() == 0:
+	case i == 0:
+		input = w.layout.inputOf(w.thread, w.task, z)
+	case l.Copies():
+		return w.stepAlong(ctx, i-1, z, reads, dst)
+	default:
+		v := &w.windows[i]
+		if v.before == nil {
+			v.before = w.thread.buffers.planes.get(reads.Len(), l.In().RowBytes())
+		}
+		if err := w.stepAlong(ctx, i-1, z, reads, v.before); err != nil {
+			return err
+		}
+		input = inMemory(v.before, reads.Lo)
+	}
+	if l.StreamsRows() {
+		return w.stream(l, input, rows, func(read kernels.Reader) error { return read(rows.Lo, dst) })
+	}
+	t := w.thread.forPlane(input)
+	p, err := w.describe(&t, i, z)
+	if err != nil {
+		return err
+	}
+	if err := t.allStages(ctx, p, rows, rowsTo(copyTo(dst, rows.Lo))); err != nil {
+		return fmt.Errorf("plane %d: %w", z, err)
+	}
+	return nil
+}
+
+// copyTo returns a function that copies a row into dst, which begins with row top.
+func copyTo(dst [][]byte, top int) func(y int, row []byte) error {
+	return func(y int, row []byte) error {
+		copy(dst[y-top], row)
+		return nil
+	}
+}
+
+// stream calls use with a reader for some rows of a part that has only one stage.
+func (w *walk) stream(l recipe.PlaneStages, input planeInput, rows kernels.Rows, use func(kernels.Reader) error) error {
+	return input(l.Reads(rows), nil, func(read kernels.Reader) error {
+		if !l.Copies() {
+			read = readerOf(watched(l.Picture, w.thread.Watcher, l.Stages[0], read))
+		}
+		return use(read)
+	})
+}
+
+// describe returns plane z of part i with its mask and its table, and prepares a thread for its code and that table. After
+// the first pass a rank may be unable to read INPUT, so the code gets the description of the volume.
+func (w *walk) describe(t *Thread, i, z int) (p Part, err error) {
+	s, v := w.layout.stack, w.task.volume
+	image, source := s.Masked(v, w.Parts[i], z), v.SourceAt(w.Parts[i], z)
+	if image.RunsCode() {
+		t.Caller.Page = s.Input.Page(source)
+	}
+	if image.RunsCode() && w.task.Stage == 0 {
+		if image, err = t.describe(image, source); err != nil {
+			return p, err
+		}
+	}
+	if w.sampler == nil || i < len(w.Parts)-1 {
+		return plane{image: image}.part(), nil
+	}
+	if image, err = image.DescribedBy(t.Input.Stack(), source); err != nil {
+		return p, err
+	}
+	p = plane{image: s.WithTableOf(v, image)}.part()
+	p.Plane, t.samples = v.Out[z], s.inputOf(w.sampler, source)
+	return p, nil
+}
+
+// stepAlong computes rows of plane z of the step after part i.
+func (w *walk) stepAlong(ctx context.Context, i, z int, rows kernels.Rows, dst [][]byte) error {
+	l, v := w.Parts[i], &w.windows[i]
+	op := l.Along()
+	planes, needed, border := op.InPlanes(z, l.Planes), op.InRows(rows), op.Border()
+	if err := w.hold(ctx, i, planes.Clamp(l.Planes)); err != nil {
+		return err
+	}
+	if v.applier == nil {
+		v.applier = op.BindPlanes(l.Then.In, l.Planes)
+	}
+	for len(v.src) < planes.Len() {
+		v.src = append(v.src, make([][]byte, needed.Len()))
+	}
+	for k, src := range v.src[:planes.Len()] {
+		plane := v.planes[border.At(planes.Lo+k, l.Planes)-v.first]
+		for j := range src {
+			src[j] = plane[border.At(needed.Lo+j, l.Then.In.Height)-w.boxes[i].Rows.Lo]
+		}
+	}
+	v.applier.ApplyPlanes(dst, v.src[:planes.Len()], z, rows)
+	return nil
+}
+
+// hold makes the window of part i hold the given planes. It computes those before them, too, since the lane must read all
+// that Pass.Reads has announced.
+func (w *walk) hold(ctx context.Context, i int, want kernels.Rows) error {
+	v := &w.windows[i]
+	for {
+		for len(v.planes) > 0 && v.first < want.Lo {
+			w.thread.buffers.planes.put(v.planes[0])
+			v.planes, v.first = v.planes[1:], v.first+1
+		}
+		next := v.first + len(v.planes)
+		if next >= want.Hi {
+			return nil
+		}
+		rows := w.thread.buffers.planes.get(w.boxes[i].Rows.Len(), w.Parts[i].Out().RowBytes())
+		v.planes = append(v.planes, rows)
+		if err := w.plane(ctx, i, next, rows); err != nil {
+			return err
+		}
+	}
+}
+
+// planePool reuses a lane's memory for the planes of boxes, which differ little in size.
+type planePool struct{ free [][]byte }
+
+func (p *planePool) get(rows, rowBytes int) [][]byte {
+	size := rows * rowBytes
+	for i, b := range p.free {
+		if size <= cap(b) && cap(b) <= 2*size {
+			last := len(p.free) - 1
+			p.free[i], p.free = p.free[last], p.free[:last]
+			return rowbuf.In(b[:size], rows, rowBytes)
+		}
+	}
+	if len(p.free) > 0 { // so that the pool holds no more planes than were in use at once
+		p.free = p.free[1:]
+	}
+	return rowbuf.New(rows, rowBytes)
+}
+
+func (p *planePool) put(planes ...[][]byte) {
+	for _, rows := range planes {
+		if rows != nil {
+			p.free = append(p.free, rows[0])
+		}
+	}
+}

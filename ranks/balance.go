@@ -107,7 +107,7 @@ func (r *Rank) balanced(ctx context.Context, stage int, rows supplier, work func
 func (r *Rank) runRound(ctx context.Context, began time.Time, work func(context.Context) error) (again bool, err error) {
 	// Ranks that end early have taken different numbers of tags.
 	paceTag, verdictTag := r.world.Tag(), r.world.Tag()
-	lastTag := verdictTag + r.roundTags()
+	lastTag := verdictTag + comm.Tag(r.world.Size()+16*r.plan.Lanes+64) // more than one for each member, and a few for each lane
 	g, ctx := errgroup.WithContext(ctx)
 	working, withdraw := context.WithCancelCause(ctx)
 	defer withdraw(nil)
@@ -128,9 +128,6 @@ func (r *Rank) runRound(ctx context.Context, began time.Time, work func(context.
 	}
 	return again, err
 }
-
-// roundTags is more than the tags of a round: one for each member, and a few for each lane.
-func (r *Rank) roundTags() comm.Tag { return comm.Tag(r.world.Size() + 16*r.plan.Lanes + 64) }
 
 // unlessWithdrawn returns err unless it only says that ctx was withdrawn.
 func unlessWithdrawn(ctx context.Context, err error) error {

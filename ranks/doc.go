@@ -29,9 +29,8 @@
 // Ranks share the calls of python and exec block by block (usercode.go). Ranks measure labelled objects, and the
 // head writes their table (table.go).
 //
-// A stack takes the same line. Its plans have the regions of all planes, or one large plane (stack.go, regions.go).
-//
-// A wide picture is divided into sections of columns. Its plans have the rows of all sections (sections.go).
+// Stacks, volumes and sections of columns take the same line. A compute.Layout says what their rows stand for, and which
+// part of the job a plan has (part.go).
 //
 // When a member is lost, the others keep their results, and a new member reads what the lost one has recorded (package
 // checkpoint). All members report their results (progress.go), and the plan for the next epoch covers the missing rows.

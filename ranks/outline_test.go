@@ -9,8 +9,11 @@ import (
 	"slices"
 	"testing"
 
+	"halorun/internal/codec/metadata"
 	"halorun/internal/raster"
+	"halorun/internal/raster/chunkrows"
 	"halorun/internal/recipe"
+	"halorun/internal/recipe/compute"
 	"halorun/internal/storage/local"
 	"halorun/internal/testsample"
 	"halorun/kernels"
@@ -167,5 +170,36 @@ func TestOutlineStages(t *testing.T) {
 	job.Ranks, job.Output.FD = 2, 5
 	if s := job.Outline(inspect(t, job), 1).Stages[0]; s.Ranks[1].Hi != 7 || s.TileRows != 4 {
 		t.Errorf("to a stream: %+v", s)
+	}
+}
+
+// Columns are split only where ranks would idle, and then nearly all have an even share.
+func TestWorkForEveryRank(t *testing.T) {
+	t.Parallel()
+	const side = 100_000
+	reading := raster.Reading{Direct: true, Parts: true, Packed: true, Chunks: chunkrows.Grid{Width: 512, Height: 512}}
+	for _, c := range []struct {
+		format       string
+		bands, ranks int
+		divided      bool
+		busiest      float64 // times the mean
+	}{
+		{"cog", 1, 8, false, 1.1}, {"cog", 1, 196, false, 1.1}, {"cog", 1, 150, true, 1.3}, {"cog", 1, 1000, true, 1.3},
+		{"ome-zarr-0.4", 1, 1000, true, 1.3}, {"ome-zarr", 2, 1000, true, 1.3}, {"ome-zarr", 3, 1000, true, 1.3},
+		{"ome-zarr", 1, 1000, true, 1.7}, // it has only 1,176 full shards
+	} {
+		job := ranks.Job{Recipe: recipe.Recipe{Ops: []string{"blur:size=5"}, Format: c.format}, Ranks: c.ranks}
+		p, err := job.Describe(raster.Info{Image: metadata.Image{Width: side, Height: side, Channels: c.bands}, Depth: 8, Format: "tiff"}, reading)
+		must(t, err)
+		o := job.Outline(compute.InSections(p, compute.WidthFor(p, c.ranks)), 1)
+		var working, all, most int64
+		for _, s := range o.Stages[0].Ranks {
+			working += min(1, s.Pixels)
+			all, most = all+s.Pixels, max(most, s.Pixels)
+		}
+		busiest := float64(most) * float64(c.ranks) / (side * side)
+		if o.Sections > 0 != c.divided || all != side*side || int(working) < c.ranks*9/10 || busiest > c.busiest {
+			t.Errorf("%+v: %d sections, %d pixels, %d ranks work, the busiest has %.2f times the mean", c, o.Sections, all, working, busiest)
+		}
 	}
 }

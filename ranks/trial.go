@@ -29,9 +29,11 @@ func (r *Rank) prepareCode(ctx context.Context) (results []recipe.Kind, err erro
 	}
 	tag, try := r.world.Tag(), r.job.Caller.TryBlock
 	if r.job.Head == ranks && r.world.Rank() == 0 {
-		return nil, r.serveTrials(ctx, tag)
+		return nil, serveTrials(ctx, r.world, tag, r.job.Caller)
 	} else if r.job.Head == ranks {
-		try = func(ctx context.Context, t compute.Trial) (recipe.Kind, error) { return r.requestTrial(ctx, tag, t) }
+		try = func(ctx context.Context, t compute.Trial) (recipe.Kind, error) {
+			return requestTrial(ctx, r.world, tag, t)
+		}
 	}
 	if results = r.tried; r.world.IsHead() && results == nil {
 		results, err = compute.TryAll(ctx, r.job.Recipe, r.input.source.Reader, try)
@@ -40,47 +42,6 @@ func (r *Rank) prepareCode(ctx context.Context) (results []recipe.Kind, err erro
 		err = r.world.Send(ctx, 0, tag)
 	}
 	return results, err
-}
-
-func (r *Rank) requestTrial(ctx context.Context, tag comm.Tag, t compute.Trial) (found recipe.Kind, err error) {
-	samples := t.Block.Samples
-	t.Block.Samples = nil
-	b, _ := json.Marshal(t) // it has only numbers and texts
-	if err = r.world.Send(ctx, 0, tag, b); err == nil {
-		err = r.world.Send(ctx, 0, tag, samples)
-	}
-	if err == nil {
-		b, err = r.world.RecvBytes(ctx, 0, tag, group.MaxValue)
-	}
-	if err == nil {
-		err = json.Unmarshal(b, &found)
-	}
-	return found, err
-}
-
-// serveTrials answers requestTrial until the head sends an empty message.
-func (r *Rank) serveTrials(ctx context.Context, tag comm.Tag) error {
-	for {
-		b, err := r.world.RecvBytes(ctx, r.job.Head, tag, group.MaxValue)
-		if err != nil || len(b) == 0 {
-			return err
-		}
-		var t compute.Trial
-		if err := json.Unmarshal(b, &t); err != nil {
-			return err
-		}
-		if t.Block.Samples, err = r.world.RecvBytes(ctx, r.job.Head, tag, math.MaxInt); err != nil {
-			return err
-		}
-		found, err := r.job.Caller.TryBlock(ctx, t)
-		if err != nil {
-			return err
-		}
-		b, _ = json.Marshal(found)
-		if err := r.world.Send(ctx, r.job.Head, tag, b); err != nil {
-			return err
-		}
-	}
 }
 
 // describeTried describes the picture after the trial calls, and checks what the launcher could only assume.
@@ -99,4 +60,45 @@ func (r *Rank) describeTried(o inputOffer) (err error) {
 		return &recipe.UsageError{Err: err}
 	}
 	return nil
+}
+
+func requestTrial(ctx context.Context, w *group.Group, tag comm.Tag, t compute.Trial) (found recipe.Kind, err error) {
+	samples := t.Block.Samples
+	t.Block.Samples = nil
+	b, _ := json.Marshal(t) // it has only numbers and texts
+	if err = w.Send(ctx, 0, tag, b); err == nil {
+		err = w.Send(ctx, 0, tag, samples)
+	}
+	if err == nil {
+		b, err = w.RecvBytes(ctx, 0, tag, group.MaxValue)
+	}
+	if err == nil {
+		err = json.Unmarshal(b, &found)
+	}
+	return found, err
+}
+
+// serveTrials answers requestTrial until the head sends an empty message.
+func serveTrials(ctx context.Context, w *group.Group, tag comm.Tag, c compute.Caller) error {
+	for {
+		b, err := w.RecvBytes(ctx, w.Head, tag, group.MaxValue)
+		if err != nil || len(b) == 0 {
+			return err
+		}
+		var t compute.Trial
+		if err := json.Unmarshal(b, &t); err != nil {
+			return err
+		}
+		if t.Block.Samples, err = w.RecvBytes(ctx, w.Head, tag, math.MaxInt); err != nil {
+			return err
+		}
+		found, err := c.TryBlock(ctx, t)
+		if err != nil {
+			return err
+		}
+		b, _ = json.Marshal(found)
+		if err := w.Send(ctx, w.Head, tag, b); err != nil {
+			return err
+		}
+	}
 }

@@ -28,7 +28,10 @@ import (
 func (r *Rank) openGrids() {
 	grids := make([]*grid.Grid, len(r.part.Image.Stages))
 	for i := range grids {
-		grids[i] = r.newGrid(i)
+		grids[i] = r.caller().NewGrid(r.life, r.part, i, &r.tally.watcher)
+		if grids[i] != nil {
+			grids[i].Ledger = r.batchLedger(i)
+		}
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -43,15 +46,6 @@ func (r *Rank) caller() compute.Caller {
 		c.Page, c.Plane = r.part.Page, r.described
 	}
 	return c
-}
-
-// newGrid returns the blocks of a stage of the part, or nil.
-func (r *Rank) newGrid(stage int) *grid.Grid {
-	g := r.caller().NewGrid(r.life, r.part, stage, &r.tally.watcher)
-	if g != nil {
-		g.Ledger = r.batchLedger(stage)
-	}
-	return g
 }
 
 func (r *Rank) closeGrids() {

@@ -33,7 +33,8 @@ func (o *runOptions) printFolder(p *job.ManyPlan, hosts []placedHost) error {
 	if len(d.Ops) > 0 {
 		through = " through " + chainText(d.Ops, ", ")
 	}
-	fmt.Fprintf(o.answer, "\n%s of %d bytes%s to %s\n\n", readable.Count(d.Pictures, "image"), d.Bytes, through, o.Output)
+	fmt.Fprintf(o.answer, "\n%s of %d bytes%s to %s\n", readable.Count(d.Pictures, "image"), d.Bytes, through, o.Output)
+	fmt.Fprint(o.answer, "no shares are fixed: an idle thread takes the next image, and all ranks share a large one\n\n")
 	w := newColumns(o.answer)
 	title := "INPUT\tBYTES\tOUTPUT"
 	if o.Read.Partners() != nil {

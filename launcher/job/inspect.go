@@ -139,6 +139,8 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	} else {
 		worker.StopReaders() // the ranks have their own
 		p.job.Read.Polygons = nil
+		p.job.Section = compute.WidthFor(p.Picture, n*max(1, r.Threads))
+		p.Picture = compute.InSections(p.Picture, p.job.Section)
 	}
 	return p, nil
 }

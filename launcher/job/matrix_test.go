@@ -55,6 +55,7 @@ func runRow(t *testing.T, dir string, fields []string) []string {
 	}
 	o := matrixJob(t, dir, fields)
 	key, layout := job.Identity(t.Context(), o)
+	_, unplanned := job.MakePlan(t.Context(), o)
 	var log bytes.Buffer
 	o.Log = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
 		if a.Key == slog.MessageKey {
@@ -63,6 +64,9 @@ func runRow(t *testing.T, dir string, fields []string) []string {
 		return slog.Attr{}
 	}}))
 	_, err := job.Run(t.Context(), o)
+	if err == nil && unplanned != nil {
+		t.Errorf("%s runs, but has no plan: %v", fields, unplanned)
+	}
 	if err != nil {
 		log.WriteString(job.Message(err))
 	}

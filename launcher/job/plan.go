@@ -25,7 +25,9 @@ type Plan struct {
 
 	Alone bool `json:"-"` // this process computes the picture itself, without ranks
 
-	Many *ManyPlan `json:"-"` // set instead of the other fields for many pictures, or a stack
+	Stack *recipe.Stack `json:"-"` // nil unless INPUT is one
+	// Many lists the planes of a stack. For many pictures, it is set instead of the other fields.
+	Many *ManyPlan `json:"-"`
 }
 
 // ManyPlan describes what Run would do with many pictures.
@@ -65,19 +67,23 @@ func MakePlan(ctx context.Context, o Options) (*Plan, error) {
 		return nil, err
 	}
 	size := len(r.Launch.Placement)
-	if p.Stack != nil {
-		return &Plan{Ops: r.report.Ops, Size: size, Many: r.planPlanes(p)}, nil
-	}
 	p.job.Output, p.job.Ranks = ranks.File{Name: o.Output, Path: o.Output}, size
 	if st, err := os.Stat(o.Output); o.Output == "-" || err == nil && !st.Mode().IsRegular() && !st.IsDir() {
-		p.job.Output.FD = firstFD // a stream
-		if r.code != nil {        // its results then need one more stage
+		p.job.Output.FD = firstFD            // a stream
+		if r.code != nil && p.Stack == nil { // its results then need one more stage
 			if p.Picture, err = p.job.DescribeAgain(p.Picture, nil); err != nil {
 				return nil, &OptionError{Err: err}
 			}
 		}
 	}
-	return &Plan{Input: r.report.Input, With: r.report.With, Mask: r.report.Mask, Output: r.report.Output, Ops: r.report.Ops, Size: size, Plan: p.job.Outline(p.Picture, len(r.Launch.Hosts)), Alone: p.alone}, nil
+	plan := &Plan{
+		Input: r.report.Input, With: r.report.With, Mask: r.report.Mask, Output: r.report.Output, Ops: r.report.Ops, Size: size,
+		Plan: p.job.Outline(p.Picture, len(r.Launch.Hosts)), Alone: p.alone, Stack: p.Stack,
+	}
+	if p.Stack != nil {
+		plan.Many = r.planPlanes(p)
+	}
+	return plan, nil
 }
 
 // planPictures returns what pictures would do.

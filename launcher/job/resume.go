@@ -70,6 +70,7 @@ func (r *run) openRecord(ctx context.Context, p *picture) (*jobRecord, error) {
 	if err := r.initRecord(ctx, k); err != nil {
 		return nil, err
 	}
+	p.job.Section = k.job.SectionWidth // a job keeps the layout with which it began
 	if !k.job.Sections {
 		p.job.Section = ranks.WholeRows
 	}
@@ -108,7 +109,7 @@ func (r *run) describe(ctx context.Context, p *picture) (*jobs.Job, error) {
 	j := &jobs.Job{
 		ID: r.report.Job, Begun: time.Now(), Version: version.Build(), Ops: p.Ops,
 		Size: input.Size, ModTime: time.Unix(0, input.ModTime), Sample: input.Sample, Rows: p.Rows(),
-		Revisions: p.Revisions(), Sent: r.Launch.Send.Sums(), Sections: p.Output.Section > 0,
+		Revisions: p.Revisions(), Sent: r.Launch.Send.Sums(), Sections: p.Output.Section > 0, SectionWidth: p.job.Section,
 	}
 	j.Sample = append(slices.Clip(j.Sample), p.Input.Files...)
 	j.Revisions["checkpoints"] = ledger.Version - 1 // jobs without this entry have version 1

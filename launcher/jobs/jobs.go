@@ -52,6 +52,8 @@ type Job struct {
 
 	// Sections says that the checkpoints are for ranges of columns. Earlier releases had only whole rows.
 	Sections bool `json:"sections,omitempty"`
+	// SectionWidth is their width if the number of ranks has decided it, and otherwise 0.
+	SectionWidth int `json:"section_width,omitempty"`
 
 	// Links describes all files of an INPUT that has several. Size, ModTime and Sample are those of its root file.
 	Links Links `json:"links,omitzero"`

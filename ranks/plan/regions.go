@@ -26,12 +26,14 @@ func regionPlan(stage int, s kernels.Stage, j Job, need rowset.Set) Stage {
 		before[i+1] = before[i] + float64(u.Bytes)
 	}
 	weights, all, first := j.weightsBefore(), before[len(units)], 0
+	limits := newLimits(before, weights)
 	for l := range lanes {
 		want := weights[l+1] / weights[lanes] * all
 		off := func(i int) float64 { return math.Abs(before[i] - want) }
-		end := nearest(len(before), off, sort.SearchFloat64s(before, want))
-		open := opening[nearest(len(opening), func(i int) float64 { return off(opening[i]) }, sort.SearchInts(opening, end))]
-		if off(open) <= all/float64(lanes)/16 {
+		end := limits.clamp(l, first, nearest(len(before), off, sort.SearchFloat64s(before, want)))
+		at, opens := slices.BinarySearch(opening, end)
+		open := opening[nearest(len(opening), func(i int) float64 { return off(opening[i]) }, at)]
+		if !opens && off(open) <= all/float64(lanes)/16 {
 			end = open
 		}
 		for ; first < end; first++ {

@@ -146,9 +146,12 @@ func (j Job) chunkStarts(stage int, s kernels.Stage, tiles []kernels.Rows) (star
 // rows are sent.
 func (j Job) shares(first, end, all int, starts []int) []int {
 	n, before := j.Ranks*j.Lanes, j.weightsBefore()
-	borders := make([]int, n+1)
+	borders, rounding := make([]int, n+1), 1e-6
+	if j.Weights != nil { // otherwise a slightly smaller weight would cost a whole tile, which another lane then gets
+		rounding = 0.5
+	}
 	for i := range borders {
-		at := first + int(before[i]/before[n]*float64(end-first)+1e-6)
+		at := first + int(before[i]/before[n]*float64(end-first)+rounding)
 		borders[i] = at
 		k, _ := slices.BinarySearch(starts, at)
 		limit := (all/n + 15) / 16

@@ -128,3 +128,17 @@ func (a *Arrangement) SetSeries(series []metadata.Series, err error) {
 		a.Series, a.NoAxes = nil, err.Error()
 	}
 }
+
+// CountText names the number of planes for messages.
+func (a *Arrangement) CountText() string {
+	switch {
+	case a.Count == 1:
+		return "1 plane"
+	case len(a.Series) > 1:
+		return fmt.Sprintf("%d planes in %d series", a.Count, len(a.Series))
+	case !a.HasAxes():
+		return fmt.Sprintf("%d planes", a.Count)
+	}
+	s := a.Series[0]
+	return fmt.Sprintf("%d planes (t, c, z: %d, %d, %d)", a.Count, max(1, s.T.Size), max(1, s.Channels()), max(1, s.Z.Size))
+}

@@ -2,7 +2,6 @@ package view
 
 import (
 	"errors"
-	"fmt"
 	"math"
 	"slices"
 
@@ -29,7 +28,7 @@ func (m *Match) Planes(input, partner *source.Arrangement) ([][]int, error) {
 		}
 		return planes, nil
 	}
-	mismatch := errors.New("it has " + countPlanes(partner) + ", but INPUT has " + countPlanes(input) +
+	mismatch := errors.New("it has " + partner.CountText() + ", but INPUT has " + input.CountText() +
 		"; along each axis a partner needs one plane, or as many as INPUT; cut it out with 'halorun run' and option page")
 	if input.Series == nil || len(partner.Series) != 1 && len(partner.Series) != len(input.Series) {
 		return nil, mismatch
@@ -88,18 +87,4 @@ func (m *Match) alongZ(input, partner metadata.Axis) func(z int) (lo, hi int) {
 // sizeOf returns the number of planes along each axis.
 func sizeOf(p metadata.Planes) metadata.Place {
 	return metadata.Place{Z: max(1, p.Z.Size), C: max(1, p.Channels()), T: max(1, p.T.Size)}
-}
-
-// countPlanes names the number of planes for messages.
-func countPlanes(a *source.Arrangement) string {
-	switch {
-	case a.Count == 1:
-		return "1 plane"
-	case len(a.Series) > 1:
-		return fmt.Sprintf("%d planes in %d series", a.Count, len(a.Series))
-	case !a.HasAxes():
-		return fmt.Sprintf("%d planes", a.Count)
-	}
-	size := sizeOf(a.Series[0].Planes)
-	return fmt.Sprintf("%d planes (t, c, z: %d, %d, %d)", a.Count, size.T, size.C, size.Z)
 }

@@ -107,8 +107,9 @@ func WidthFor(p *recipe.Picture, threads int) (best int) {
 		return 0
 	}
 	least /= goodImbalance // a smaller gain is not worth the repeated decoding
-	for width := (widest - 1) / step * step; width*height >= leastTask && least > goodImbalance; width -= step {
-		if own := imbalance(width); own <= least && newSections(InSections(p, width)).decodedTimes() <= mostDecoded {
+	for count := all/widest + 1; count <= ceilDiv(all, step) && all/count*height >= leastTask && least > goodImbalance; count++ {
+		width := ceilDiv(all, count*step) * step
+		if own := imbalance(width); own <= least && width != best && newSections(InSections(p, width)).decodedTimes() <= mostDecoded {
 			best, least = width, own
 		}
 	}

@@ -49,10 +49,11 @@ func cropsOf(ctx context.Context, p *recipe.Picture, in *raster.Reader, trim str
 	if err := machine.CheckAddresses(MemoryOfAll(p)); err != nil {
 		return nil, err
 	}
-	crops, begun := make([]string, 1), make(map[int]*kernels.Remains)
-	if p.Stack != nil {
-		crops = make([]string, p.Stack.Input.Count)
+	var crops []string
+	for range p.Planes {
+		crops = append(crops, "crop")
 	}
+	begun := make(map[int]*kernels.Remains)
 	return crops, All(ctx, p, in, func(y int, rows [][]byte) error {
 		plane, of := 0, p
 		if s := p.Stack; s != nil {
@@ -67,7 +68,6 @@ func cropsOf(ctx context.Context, p *recipe.Picture, in *raster.Reader, trim str
 		}
 		begun[plane].Add(y, rows, of.Output.PixelBytes(), of.Output.Alpha)
 		if y+len(rows) == of.Output.Height {
-			crops[plane] = "crop"
 			if crop, ok := begun[plane].Crop(); ok {
 				crops[plane] = crop
 			}

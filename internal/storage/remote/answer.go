@@ -9,24 +9,32 @@ import (
 	"strings"
 	"time"
 
+	"github.com/klauspost/compress/s2"
+
 	"halorun/internal/storage"
 )
 
 // Answer answers a question of a rank. Several goroutines may call it.
 func (s *Store) Answer(ctx context.Context, message []byte) []byte {
 	questions, _ := decode(message) // the rank notices that answers are missing
-	answers := make([]answer, len(questions))
-	for i, q := range questions {
-		err := s.permit(q)
-		if err == nil {
-			answers[i], err = s.serve(ctx, q)
-		}
-		if err != nil {
-			answers[i] = answer{Error: failureOf(err)}
+	var answers []*answer
+	for _, q := range questions {
+		for _, name := range append([]string{q.Need.Name}, q.Others[:min(len(q.Others), mostJoined)]...) {
+			q.Need.Name = name
+			var a answer
+			err := s.permit(q)
+			if err == nil {
+				a, err = s.serve(ctx, q)
+			}
+			if err != nil {
+				a = answer{Error: failureOf(err)}
+			}
+			answers = append(answers, &a)
 		}
 	}
 	b, _ := json.Marshal(answers) // never fails
-	return b
+	// Of each further Grant, compression leaves little more than the signature.
+	return s2.Encode(nil, b)
 }
 
 // AllowWrites lets ranks write and remove an object, and those below it as a folder. Create allows its own draft.

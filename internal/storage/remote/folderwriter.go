@@ -15,7 +15,7 @@ import (
 // These limits are for all folders of a process.
 const (
 	filesAtOnce  = 32
-	waitingFiles = 256
+	waitingFiles = 512
 )
 
 // folderWriter implements storage.FolderWriter.
@@ -82,17 +82,13 @@ func (w *folderWriter) Put(ctx context.Context, file string, content []byte) err
 		end(err)
 		return err
 	}
-	if !s.fileBytes.TryAcquire(weight) {
-		if weight > s.unsent/mostJoined { // too few files wait to fill a message
-			s.launcher.hurry()
-		}
-		if s.fileBytes.Acquire(ctx, weight) != nil {
-			return context.Cause(ctx)
-		}
+	if s.fileBytes.Acquire(ctx, weight) != nil {
+		return context.Cause(ctx)
 	}
 	object, end := wholeOf(key, bytes.Clone(content)), w.sending.begin()
 	if w.draft.kind == folderDraft {
-		object.early = s.orderEarly(Condition{Absent: true}.need(key, false))
+		// Lingering files take less than a quarter of the room, so they never block the next file.
+		object.early = s.orderEarly(Condition{Absent: true}.need(key, false), 4*float64(weight)/float64(s.unsent))
 	}
 	go func() {
 		err := w.send(w.sending.life, object)

@@ -11,21 +11,20 @@ import (
 	"halorun/internal/storage/web"
 )
 
-// order asks for a Grant, and returns the function that waits for it.
-func (s *Store) order(n Need, patient bool) func(context.Context) (answer, error) {
-	q := question{Verb: askSign, Need: n}
+// order asks for a Grant, and returns the function that waits for it. urgency is as for join.
+func (s *Store) order(n Need, urgency float64) func(context.Context) (answer, error) {
 	if s.launcher != nil {
-		return s.launcher.join(q, patient)
+		return s.launcher.join(n, urgency)
 	}
-	return func(ctx context.Context) (answer, error) { return s.call(ctx, q) }
+	return func(ctx context.Context) (answer, error) { return s.call(ctx, question{Verb: askSign, Need: n}) }
 }
 
 // signer returns a Signer that keeps its Grant for half of the Grant's life, or until the store refuses it.
 func (s *Store) signer(n Need) web.Signer { return (&grants{store: s, need: n}).sign }
 
 // orderEarly is for a request that is not urgent. Its Grant is ordered at once, but may wait for others.
-func (s *Store) orderEarly(n Need) *grants {
-	return &grants{store: s, need: n, since: time.Now(), ordered: s.order(n, true)}
+func (s *Store) orderEarly(n Need, urgency float64) *grants {
+	return &grants{store: s, need: n, since: time.Now(), ordered: s.order(n, urgency)}
 }
 
 // SignError means that a request was not sent, because it could not be signed. Often the credentials have expired.
@@ -53,7 +52,7 @@ func (g *grants) sign(ctx context.Context, refused bool) (string, http.Header, e
 	// A launcher signs nothing while another may have taken its job, as can happen during an outage.
 	if refused || web.HasWaited(ctx) || g.grant.URL == "" || g.grant.Life > 0 && time.Since(g.since) > g.grant.Life/2 {
 		if g.ordered == nil {
-			g.since, g.ordered = time.Now(), g.store.order(g.need, false)
+			g.since, g.ordered = time.Now(), g.store.order(g.need, 1)
 		}
 		a, err := g.ordered(ctx)
 		g.grant, g.ordered = a.Grant, nil

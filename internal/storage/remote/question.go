@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/klauspost/compress/s2"
+
 	"halorun/internal/storage"
 	"halorun/internal/storage/web"
 )
@@ -45,6 +47,7 @@ const (
 type question struct {
 	Verb     verb
 	Need     Need        `json:",omitzero"`
+	Others   []string    `json:",omitempty"` // each repeats the question with another Need.Name
 	Status   int         `json:",omitempty"`
 	Code     string      `json:",omitempty"`
 	Names    []string    `json:",omitempty"`
@@ -142,7 +145,7 @@ func (s *Store) call(ctx context.Context, q question) (answer, error) {
 	if s.launcher == nil || s.ownerOf(q.Draft) != nil {
 		return s.serve(ctx, q)
 	}
-	answers, err := s.launcher.send(ctx, []question{q})
+	answers, err := s.launcher.send(ctx, []question{q}, 1)
 	if err != nil {
 		return answer{}, err
 	}
@@ -157,10 +160,10 @@ func (a answer) result() (answer, error) {
 }
 
 const (
-	mostJoined = 128 // questions in a message
-	// linger is how long a patient question waits for others. A Deep Zoom has tens of thousands of objects, and
-	// a message through ssh costs the head about 100 µs.
-	linger = 50 * time.Millisecond
+	mostJoined = 256 // questions in a message
+	// linger is how long a patient question waits for others. A Deep Zoom has tens of thousands of
+	// objects, and a message through ssh costs the head as much as dozens of signatures.
+	linger = 500 * time.Millisecond
 	// joinedTime limits the wait for joined questions, which have no common context. The launcher gives up earlier.
 	joinedTime = time.Hour
 )
@@ -171,36 +174,39 @@ type line struct {
 
 	mu      sync.Mutex
 	waiting []*joined
-	due     bool // they go as soon as the previous message is answered
+	urgency float64 // the sum for the waiting questions
+	due     bool    // they go as soon as the previous message is answered
 	sending bool
 	timer   *time.Timer
 }
 
 type joined struct {
-	question question
-	answer   answer
-	err      error
-	done     chan struct{}
+	need   Need
+	answer answer
+	err    error
+	done   chan struct{}
 }
 
-func (l *line) send(ctx context.Context, questions []question) (answers []answer, err error) {
+// send returns n answers: one for each question, and for each of its Others.
+func (l *line) send(ctx context.Context, questions []question, n int) (answers []answer, err error) {
 	b, err := l.ask(ctx, encode(questions))
 	if err != nil {
 		return nil, fmt.Errorf("ask the launcher: %w", err)
 	}
-	if json.Unmarshal(b, &answers) != nil || len(answers) != len(questions) {
+	b, err = s2.Decode(nil, b)
+	if err != nil || json.Unmarshal(b, &answers) != nil || len(answers) != n {
 		return nil, errGarbled
 	}
 	return answers, nil
 }
 
-// join adds a question to the next message, and returns the function that waits for its answer. The launcher answers
-// the questions of a message in turn, so they must be quick.
-func (l *line) join(q question, patient bool) func(context.Context) (answer, error) {
-	j := &joined{question: q, done: make(chan struct{})}
+// join asks for a Grant in the next message, and returns the function that waits for the answer.
+// The message lingers until its urgencies add up to 1.
+func (l *line) join(n Need, urgency float64) func(context.Context) (answer, error) {
+	j := &joined{need: n, done: make(chan struct{})}
 	l.mu.Lock()
 	l.waiting = append(l.waiting, j)
-	if !patient || len(l.waiting) >= mostJoined/2 {
+	if l.urgency += urgency; l.urgency >= 1 {
 		l.dispatch()
 	} else if l.timer == nil {
 		l.timer = time.AfterFunc(linger, l.hurry)
@@ -227,6 +233,7 @@ func (l *line) hurry() {
 
 // dispatch needs the lock.
 func (l *line) dispatch() {
+	l.urgency = 0
 	if l.timer != nil {
 		l.timer.Stop()
 		l.timer = nil
@@ -252,11 +259,17 @@ func (l *line) dispatch() {
 func (l *line) deliver(message []*joined) {
 	ctx, cancel := context.WithTimeout(context.Background(), joinedTime)
 	defer cancel()
-	questions := make([]question, len(message))
+	var questions []question
+	var like Need
 	for i, j := range message {
-		questions[i] = j.question
+		if like.Name = j.need.Name; i > 0 && like == j.need {
+			last := &questions[len(questions)-1]
+			last.Others = append(last.Others, like.Name)
+		} else {
+			like, questions = j.need, append(questions, question{Verb: askSign, Need: j.need})
+		}
 	}
-	answers, err := l.send(ctx, questions)
+	answers, err := l.send(ctx, questions, len(message))
 	for i, j := range message {
 		j.err = err
 		if err == nil {

@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/klauspost/compress/s2"
+
 	"halorun/internal/storage"
 	"halorun/internal/storage/remote"
 	"halorun/internal/storage/remote/remotetest"
@@ -56,6 +58,11 @@ func TestRanksWriteOnlyWhatIsAllowed(t *testing.T) {
 		failWith(t, want, errorOf(putText(ctx, rank, server.Address(key), "a", remote.Condition{})))
 		failWith(t, want, rank.Remove(ctx, server.Address("out/c"), server.Address(key)))
 	}
+	joined := fmt.Appendf(nil, `[{"Verb":"sign","Need":{"Name":%q,"Write":true},"Others":[%[1]q,%q]}]`, server.Address("out"), server.Address("out2"))
+	before := server.Counts().Signs
+	if launcher.Answer(ctx, joined); server.Counts().Signs != before+2 {
+		t.Error("each name of a question needs its own permission")
+	}
 	w := writerOf(t, rank, target).(storage.PartWriter)
 	defer w.Close()
 	server.ExpireUploads()
@@ -89,17 +96,19 @@ func TestGrantsAreKeptAndRenewed(t *testing.T) {
 	}
 }
 
-// Questions that come while a message is under way go together in the next.
+// Questions that come while a message is under way go together in the next. What they share is sent once.
 func TestQuestionsAreJoined(t *testing.T) {
 	const files = 200
 	ctx, server := t.Context(), remotetest.New(t, remotetest.S3)
 	launcher, allPut := server.Launcher(), make(chan struct{})
-	var messages atomic.Int32
+	var messages, sent atomic.Int32
 	rank := remote.Connect(func(ctx context.Context, question []byte) ([]byte, error) {
 		if messages.Add(1) > 1 {
 			<-allPut
 		}
-		return launcher.Answer(ctx, question), nil
+		answer := launcher.Answer(ctx, question)
+		sent.Add(int32(len(question) + len(answer)))
+		return answer, nil
 	}, "")
 	w := writerOf(t, rank, createDraft(t, launcher, server.Address("a"), storage.Options{Folder: pyramid()})).(storage.FolderWriter)
 	for i := range files {
@@ -107,8 +116,8 @@ func TestQuestionsAreJoined(t *testing.T) {
 	}
 	close(allPut)
 	succeed(t, w.Close())
-	if messages.Load() > files/10 || len(server.Names()) != files+1 {
-		t.Errorf("%d messages for %d objects", messages.Load(), len(server.Names()))
+	if messages.Load() > files/10 || sent.Load() > 100*files || len(server.Names()) != files+1 {
+		t.Errorf("%d messages with %d bytes for %d objects", messages.Load(), sent.Load(), len(server.Names()))
 	}
 }
 
@@ -174,7 +183,8 @@ func FuzzAnswer(f *testing.F) {
 		folder := createDraft(t, launcher, server.Address("b"), storage.Options{Folder: pyramid()})
 		defer folder.Abort(ctx)
 		_ = launcher.Discard(ctx, message, nil)
-		if answer := launcher.Answer(ctx, []byte(strings.NewReplacer("FILE", file.Draft(), "FOLDER", folder.Draft()).Replace(message))); !json.Valid(answer) {
+		answer := launcher.Answer(ctx, []byte(strings.NewReplacer("FILE", file.Draft(), "FOLDER", folder.Draft()).Replace(message)))
+		if answer, _ = s2.Decode(nil, answer); !json.Valid(answer) {
 			t.Errorf("%q", answer)
 		}
 		_ = file.Commit(ctx, false)

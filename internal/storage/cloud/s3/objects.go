@@ -16,6 +16,7 @@ import (
 	"unicode"
 
 	"halorun/internal/storage"
+	"halorun/internal/storage/web"
 )
 
 // listing is one page of ListObjectsV2.
@@ -30,10 +31,15 @@ type listing struct {
 		LastModified time.Time
 	}
 	CommonPrefixes []struct{ Prefix string }
+
+	plain []storage.Info // cut out of Contents
 }
+
+var elements = web.Listing{Entry: "Contents", Name: "Key", Size: "Size", Tag: "ETag", Time: "LastModified", TimeLayout: time.RFC3339}
 
 // infos returns the objects and folders of a page in order. It fails unless all begin with prefix.
 func (l *listing) infos(prefix string) (infos []storage.Info, ok bool) {
+	infos = l.plain
 	for _, c := range l.Contents {
 		version := storage.Version{Tag: strings.Trim(c.ETag, `"`), ModTime: c.LastModified.Truncate(time.Second).UnixNano()}
 		if c.Size < 0 || version.Tag == "" && !strings.HasSuffix(c.Key, "/") {

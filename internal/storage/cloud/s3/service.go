@@ -54,7 +54,7 @@ type service struct {
 	mutex   sync.Mutex
 	buckets map[string]bucketFacts
 
-	signing atomic.Pointer[signingKey] // the latest one
+	signing atomic.Pointer[template] // the latest one
 
 	moved    sync.Map // by bucket: the region, if it has refused another
 	demanded sync.Map // by origin: the encryption, once a write was denied
@@ -117,6 +117,17 @@ func (s *service) Sign(ctx context.Context, n remote.Need) (remote.Grant, error)
 	if err := checkName(n.Name, n.Write); err != nil {
 		return remote.Grant{}, err
 	}
+	k, err := s.keys.get(ctx)
+	if err != nil {
+		return remote.Grant{}, err
+	}
+	bucket, key := storage.Split(n.Name)
+	moved, _ := s.moved.Load(bucket)
+	like := likeness{n, k, moved, s.encryptionOf(n.Name), time.Now().Unix()}
+	like.need.Name = bucket
+	if t := s.signing.Load(); t != nil && t.likeness == like {
+		return t.sign(key), nil
+	}
 	method, query := http.MethodGet, url.Values{}
 	if n.Write {
 		method = http.MethodPut
@@ -137,7 +148,7 @@ func (s *service) Sign(ctx context.Context, n remote.Need) (remote.Grant, error)
 	}
 	demanded := make(http.Header)
 	if n.Write && n.Upload == "" {
-		s.encryptionOf(n.Name).addTo(demanded)
+		like.encryption.addTo(demanded)
 	}
 	if s.keys == nil {
 		u.RawQuery = s3utils.QueryEncode(query)
@@ -149,8 +160,12 @@ func (s *service) Sign(ctx context.Context, n remote.Need) (remote.Grant, error)
 	if !k.Expiration.IsZero() {
 		life = max(time.Second, min(life, time.Until(k.Expiration).Truncate(time.Second)))
 	}
-	signed := s.signingKeyOf(k, region, time.Now()).presign(method, u, query, header, life)
-	return remote.Grant{URL: signed, Header: demanded, Life: life}, nil
+	address := k.presign(region, time.Now(), method, s.locate(region, bucket, ""), query, header, life)
+	t := &template{like, func(key string) remote.Grant {
+		return remote.Grant{URL: address(key), Header: demanded, Life: life}
+	}}
+	s.signing.Store(t)
+	return t.sign(key), nil
 }
 
 // call is a request that the launcher sends itself.
@@ -193,6 +208,9 @@ func (s *service) send(ctx context.Context, c call, result any) (http.Header, er
 			return s.send(ctx, c, result)
 		}
 		return nil, s.explain(ctx, r)
+	}
+	if page, ok := result.(*listing); ok {
+		page.plain, answer.Body = elements.CutPlain(answer.Body)
 	}
 	if result != nil && xml.Unmarshal(answer.Body, result) != nil {
 		return nil, s.errGarbled(c.name)

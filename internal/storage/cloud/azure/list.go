@@ -1,16 +1,22 @@
 package azure
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
+	"io"
 	"iter"
+	"net/http"
 	"slices"
 	"strings"
 
+	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
+	"github.com/Azure/azure-sdk-for-go/sdk/azcore/runtime"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
 
 	"halorun/internal/storage"
+	"halorun/internal/storage/web"
 )
 
 // List implements remote.Service.
@@ -64,8 +70,26 @@ type page struct {
 	next    string
 }
 
+var elements = web.Listing{Entry: "Blob", Name: "Name", Size: "Content-Length", Tag: "Etag", Time: "Last-Modified", TimeLayout: http.TimeFormat}
+
+// cutPlain takes the plain entries out of a listing before the SDK decodes it. It is also the key
+// of the context's value that receives them.
+type cutPlain struct{}
+
+func (key cutPlain) Do(r *policy.Request) (*http.Response, error) {
+	answer, err := r.Next()
+	if plain, ok := r.Raw().Context().Value(key).(*[]storage.Info); ok && err == nil {
+		var body []byte
+		body, err = runtime.Payload(answer)
+		*plain, body = elements.CutPlain(body)
+		answer.Body = io.NopCloser(bytes.NewReader(body))
+	}
+	return answer, err
+}
+
 func (p place) page(ctx context.Context, marker string, shallow bool) (page, error) {
-	items, folders, next, err := p.fetch(ctx, marker, shallow)
+	var plain []storage.Info
+	items, folders, next, err := p.fetch(context.WithValue(ctx, cutPlain{}, &plain), marker, shallow)
 	if err != nil {
 		return page{}, err
 	}
@@ -92,6 +116,12 @@ func (p place) page(ctx context.Context, marker string, shallow bool) (page, err
 		}
 		result.bound = max(result.bound, base+rest[:end])
 		return base + rest, true
+	}
+	for _, info := range plain {
+		if name, ok := address(&info.Name); ok {
+			info.Name = name
+			result.entries = append(result.entries, info)
+		}
 	}
 	for _, f := range folders {
 		if name, ok := address(f.Name); ok {

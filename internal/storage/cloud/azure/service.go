@@ -106,7 +106,7 @@ func (s *service) account(name string) (*account, error) {
 	}
 	a := &account{name: name}
 	o := &azservice.ClientOptions{ClientOptions: s.options}
-	o.PerCallPolicies = []policy.Policy{pinVersion{}}
+	o.PerCallPolicies = []policy.Policy{pinVersion{}, cutPlain{}}
 	var err error
 	switch endpoint += "/"; {
 	case l.key != nil:

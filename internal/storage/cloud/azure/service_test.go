@@ -177,6 +177,9 @@ func TestListing(t *testing.T) {
 				} else if hierarchical {
 					kind = "<ResourceType>" + kinds[key] + "</ResourceType>"
 				}
+				if kinds[key] == "file" && pages%2 == 0 { // for cutPlain
+					name, kind = "<Name>in/"+key+"</Name>", kind+"<Last-Modified>Mon, 02 Jan 2006 15:04:05 GMT</Last-Modified>"
+				}
 				fmt.Fprintf(w, "<Blob>%s<Properties><Etag>0x1</Etag><Content-Length>3</Content-Length>%s</Properties></Blob>", name, kind)
 			}
 			fmt.Fprint(w, "</Blobs><NextMarker>")

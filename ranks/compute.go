@@ -151,7 +151,7 @@ func (r *Rank) countTile(stage int, tile kernels.Rows) {
 		return
 	}
 	r.tally.tiles.Add(1)
-	if r.part.Others.All == 0 || r.part.Counts(stage) {
+	if r.part.IsLast() || r.part.Counts(stage) {
 		r.tally.passed.Add(int64(tile.Len()))
 	}
 	if r.part.Counts(stage) {

@@ -48,7 +48,7 @@ func (r *Rank) choosePart(out plan.Output, begun []int, same bool) {
 
 // nextPart plans what is left of a stack after one of its planes or volumes, and reports whether it did.
 func (r *Rank) nextPart(ctx context.Context) (bool, error) {
-	if r.part.Page == 0 {
+	if r.part.IsLast() {
 		return false, nil
 	}
 	if r.sharesPlane() {
@@ -59,7 +59,7 @@ func (r *Rank) nextPart(ctx context.Context) (bool, error) {
 }
 
 // sharesPlane reports whether the part is one plane of a stack.
-func (r *Rank) sharesPlane() bool { return r.part.Page > 0 && r.part.Orders == nil }
+func (r *Rank) sharesPlane() bool { return !r.part.IsLast() && r.part.Orders == nil }
 
 // withInput runs work while all ranks that the plan counts as readers can read the part's input.
 func (r *Rank) withInput(ctx context.Context, work func(context.Context) error) error {

@@ -256,5 +256,5 @@ func (j Job) forSink(p *recipe.Picture) sink.Config {
 func (r *Rank) fetches() bool {
 	in := r.job.Input
 	manyFiles := in.Links != nil || in.With.Carried() != nil
-	return r.part.Image != r.image || r.part.Image.Packed || r.part.Image.Direct && manyFiles
+	return r.part.Plane == plan.AllPlanes || !r.part.IsLast() || r.part.Image.Packed || r.part.Image.Direct && manyFiles
 }

@@ -45,7 +45,7 @@ func (r *Rank) writeTable(ctx context.Context, stage int) (err error) {
 		return err
 	}
 	fill := func(to io.Writer) error { return lines.Write(to, sources...) }
-	if r.part.Page > 0 {
+	if !r.part.IsLast() {
 		err = r.keepTable(r.part.Plane, fill)
 	} else {
 		err = r.table().Replace(ctx, fill)

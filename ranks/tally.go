@@ -71,7 +71,7 @@ func (t *tally) plan(part compute.Part, first int, p plan.Plan, epoch uint32) {
 		}
 	}
 	t.whole = compute.RowsOf(part.Image.Stages[first:part.Image.LastStage()+1]) - t.empty
-	if part.Others.All > 0 { // their other stages are unknown
+	if !part.IsLast() { // only the rows that count are known of the other parts
 		t.whole = int(t.all)
 	}
 	if t.tileRows == 0 {

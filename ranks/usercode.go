@@ -56,7 +56,7 @@ func (r *Rank) closeGrids() {
 
 // describePlane tells the code of all members about the plane that they share. Only the head is sure to read INPUT.
 func (r *Rank) describePlane(ctx context.Context) error {
-	if r.part.Page == 0 || !r.image.RunsCode() {
+	if r.part.IsLast() || !r.image.RunsCode() {
 		return nil
 	}
 	var image metadata.Image

@@ -36,6 +36,7 @@ func formKeyOf(r source.Source, o Options) formKey {
 		flags: [...]bool{in.Alpha, in.Tag != metadata.Untagged, in.Intensities, in.NotRGB, in.Narrowed, in.Classes},
 		mask:  in.Mask, kind: in.Kind, space: in.Space.Key(), reading: source.ReadingOf(r), coarser: in.Coarser,
 	}
+	key.reading.Widest = 0 // it is only an estimate of costs
 	if o.Units.Any() {
 		key.world = in.World()
 	}
@@ -140,7 +141,7 @@ func (s *Stack) firstOfVolumes() map[int]int {
 // takesStorage reports whether a plane differs from a form only in how it is stored. If so, it makes the form suit both.
 func takesStorage(f *source.Form, own, other formKey) bool {
 	how, also := &f.Reading, other.reading
-	other.reading = own.reading
+	other.reading, also.Widest = own.reading, how.Widest
 	if own != other {
 		return false
 	}

@@ -10,7 +10,7 @@ import (
 
 // Pass is the part of a chain that ranks compute for a volume without communicating.
 type Pass struct {
-	Parts []PlaneStages
+	PlaneStages []PlaneStages
 	// Deciding is the stage of a plane whose Global ends the pass. The last pass has none.
 	Deciding kernels.Stage
 	// End is the number of stages of a plane that end in this pass or before it.
@@ -52,7 +52,7 @@ func (p *Picture) passes(planes int) (all []*Pass, err error) {
 	endLeg := func(last kernels.Stage, then kernels.Step) {
 		part := *p
 		part.Stages, part.inOrder, part.table, part.Transforms = append(stages, last), nil, nil, sights
-		pass.Parts, stages = append(pass.Parts, PlaneStages{&part, planes, scale, shift, then}), nil
+		pass.PlaneStages, stages = append(pass.PlaneStages, PlaneStages{&part, planes, scale, shift, then}), nil
 		for _, s := range part.Stages {
 			if s.Grid() != nil {
 				sights = sights[1:]
@@ -121,17 +121,17 @@ func (p *Pass) form() regions.Form {
 }
 
 // end returns the last leg.
-func (p *Pass) end() PlaneStages { return p.Parts[len(p.Parts)-1] }
+func (p *Pass) end() PlaneStages { return p.PlaneStages[len(p.PlaneStages)-1] }
 
 // Calls reports whether the pass ends with user code whose blocks have an axis z.
 func (p *Pass) Calls() bool { return p.calling != nil }
 
 // HandsOnRows reports whether the rows of a pass go to its Grid as they are read, without any plane in memory.
-func (p *Pass) HandsOnRows() bool { return p.calling != nil && len(p.Parts) == 1 }
+func (p *Pass) HandsOnRows() bool { return p.calling != nil && len(p.PlaneStages) == 1 }
 
 // streams reports whether some rows of the result cost only their share of the whole.
 func (p *Pass) streams() bool {
-	return !slices.ContainsFunc(p.Parts, func(l PlaneStages) bool { return !l.StreamsRows() })
+	return !slices.ContainsFunc(p.PlaneStages, func(l PlaneStages) bool { return !l.StreamsRows() })
 }
 
 // Box is the same rows of successive planes of a volume.
@@ -139,8 +139,8 @@ type Box struct{ Planes, Rows kernels.Rows }
 
 // Trace returns what each leg computes for a box of the result.
 func (p *Pass) Trace(b Box) []Box {
-	all := make([]Box, len(p.Parts))
-	for i, l := range slices.Backward(p.Parts) {
+	all := make([]Box, len(p.PlaneStages))
+	for i, l := range slices.Backward(p.PlaneStages) {
 		if l.Then.Op != nil {
 			first, last := l.Along().InPlanes(b.Planes.Lo, l.Planes), l.Along().InPlanes(b.Planes.Hi-1, l.Planes)
 			b = Box{kernels.Rows{Lo: first.Lo, Hi: last.Hi}.Clamp(l.Planes), l.Then.Op.InRows(b.Rows).Clamp(l.Then.In.Height)}
@@ -160,7 +160,7 @@ func (p *Pass) Reads(b Box) Box {
 	if first.Rows.Len() == 0 {
 		return Box{}
 	}
-	return Box{first.Planes, p.Parts[0].Reads(first.Rows)}
+	return Box{first.Planes, p.PlaneStages[0].Reads(first.Rows)}
 }
 
 // middle returns a box of one plane in the middle of the result.
@@ -172,7 +172,7 @@ func (p *Pass) middle(rows int) Box {
 // haloRows returns about how many rows of the result the halo of a box is worth.
 func (p *Pass) haloRows() int {
 	more := p.Reads(p.middle(1)).Rows.Len() - 1
-	return more * p.Layout.Height / max(p.Layout.Height, p.Parts[0].In().Height)
+	return more * p.Layout.Height / max(p.Layout.Height, p.PlaneStages[0].In().Height)
 }
 
 // memory returns about how many bytes a lane needs for boxes of a height, besides those of its stages and decisions.
@@ -185,9 +185,9 @@ func (p *Pass) memory(rows int) (n int64) {
 		rows = reach.Len()
 	}
 	for i, b := range p.Trace(p.middle(rows)) {
-		l, planes := p.Parts[i], 1
+		l, planes := p.PlaneStages[i], 1
 		if l.Then.Op != nil {
-			depth := p.Parts[i+1].Planes
+			depth := p.PlaneStages[i+1].Planes
 			window := l.Along().InPlanes(depth/2, l.Planes).Len() + 1
 			planes = min(window, l.Planes)
 			n += l.Then.PlanesBytes(b.Rows.Len(), window)

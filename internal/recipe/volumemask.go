@@ -81,7 +81,7 @@ func (s *Stack) blocksOfVolumes() (all Blocks) {
 	}
 	for _, v := range s.Volumes {
 		for i, pass := range v.Passes {
-			for _, l := range pass.Parts {
+			for _, l := range pass.PlaneStages {
 				for z := 0; l.RunsCode() && z < l.Planes; z++ {
 					all = all.Plus(s.Masked(v, l, z).blocksOfPlane())
 				}
@@ -106,9 +106,9 @@ func (s *Stack) SparseOfVolumes(strip *raster.Numbering) kernels.Sparse {
 		switch {
 		case form.HasTable() && form.TableLayout().Bands > 0:
 			return nil
-		case first.Parts[0].Stages[0].Grid() != nil:
+		case first.PlaneStages[0].Stages[0].Grid() != nil:
 			for z, plane := range v.In {
-				needed[plane] = s.Masked(v, first.Parts[0], z).Stages[0].Input()
+				needed[plane] = s.Masked(v, first.PlaneStages[0], z).Stages[0].Input()
 			}
 		case first.HandsOnRows():
 			s.findNeeded(v, needed)

@@ -63,7 +63,7 @@ func (s *Stack) labelledPasses(v *Volume) []*Pass {
 func (s *Stack) labelPlaceIn(v *Volume) *labelPlace {
 	at := *s.Plane(v.In[0]).table
 	for _, pass := range s.labelledPasses(v) {
-		for _, l := range pass.Parts {
+		for _, l := range pass.PlaneStages {
 			at.scaleZ, at.shiftZ = l.scaleZ, l.shiftZ
 			at.unmoved = at.unmoved && l.hasPlanesOf(v)
 		}
@@ -83,7 +83,7 @@ func (s *Stack) WithTableOf(v *Volume, p *Picture) *Picture {
 func (s *Stack) Sampling(v *Volume) *Volume {
 	passes, form := s.labelledPasses(v), s.Plane(v.In[0]).Sampled()
 	labelled := passes[len(passes)-1]
-	pass := &Pass{Parts: []PlaneStages{{Picture: form, Planes: len(v.In), scaleZ: 1}}, Layout: labelled.Layout, Order: labelled.Order}
+	pass := &Pass{PlaneStages: []PlaneStages{{Picture: form, Planes: len(v.In), scaleZ: 1}}, Layout: labelled.Layout, Order: labelled.Order}
 	return &Volume{In: v.In, Passes: []*Pass{pass, labelled}}
 }
 

@@ -19,6 +19,7 @@ import (
 // picture is INPUT with its header, and the job for it.
 type picture struct {
 	*recipe.Picture
+	usual  *recipe.Picture // before divide
 	job    ranks.Job
 	files  inherited
 	object storage.Object // INPUT, or its root file; closing files closes it
@@ -26,6 +27,18 @@ type picture struct {
 }
 
 func (p *picture) close() { p.files.close() }
+
+// divide sets ranks.Job.Section, and shares out the memory for that layout.
+func (p *picture) divide(section, ranks int) {
+	if section == p.job.Section {
+		return
+	}
+	p.usual = cmp.Or(p.usual, p.Picture)
+	p.job.Section, p.Picture = section, compute.InSections(p.usual, section)
+	if job := p.job; job.FitMemory(p.Picture, ranks) == nil { // otherwise the shares for wider rows stay
+		p.job = job
+	}
+}
 
 // source returns the open INPUT, or its root file.
 func (p *picture) source(ctx context.Context) storage.File {
@@ -139,8 +152,7 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	} else {
 		worker.StopReaders() // the ranks have their own
 		p.job.Read.Polygons = nil
-		p.job.Section = compute.WidthFor(p.Picture, n*max(1, r.Threads))
-		p.Picture = compute.InSections(p.Picture, p.job.Section)
+		p.divide(compute.WidthFor(p.Picture, n*r.Threads), n)
 	}
 	return p, nil
 }

@@ -70,7 +70,7 @@ func (r *run) openRecord(ctx context.Context, p *picture) (*jobRecord, error) {
 	if err := r.initRecord(ctx, k); err != nil {
 		return nil, err
 	}
-	p.job.Section = k.job.SectionWidth // a job keeps the layout with which it began
+	p.divide(k.job.SectionWidth, len(r.Launch.Placement)) // a job keeps the layout with which it began
 	if !k.job.Sections {
 		p.job.Section = ranks.WholeRows
 	}

@@ -68,6 +68,11 @@ func (m *mosaic) prepare(parent *Parent) {
 		if len(l.picks) == 0 || l.Area.Empty() {
 			continue
 		}
+		chunk := l.Area.Dx()
+		if f := l.File; f.BlockWidth > 0 && f.BlockWidth < f.Width {
+			chunk = min(chunk, f.BlockWidth*max(1, chunk/f.Width))
+		}
+		m.chunks.Widest = max(m.chunks.Widest, chunk)
 		l.hides = l.Hides(l.picks, len(read))
 		id := identity{l.File, d.Reduction(whole), l.Resampling}
 		if sources[id] == nil {

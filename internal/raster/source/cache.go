@@ -23,6 +23,7 @@ type Reading struct {
 	Least  int64          // about how many bytes decoding takes with a scratch file; 0 if nothing is decoded
 	// RemoteBytes is the size of a file that storage.IsRemote, and otherwise 0.
 	RemoteBytes int64 `json:",omitempty"`
+	Widest      int   `json:",omitempty"` // see Chunks.Widest
 }
 
 // Fetching returns the most memory for the bytes of a remote file, with a number of readers of a Cache.
@@ -35,6 +36,7 @@ func ReadingOf(s Source) Reading {
 	const remoteChunkRow = 1 << 20 // bytes
 	h, c := s.Describe(), s.Chunks()
 	how := Reading{Direct: !c.FromTop, Parts: c.CheapColumns(), Chunks: c.Grid, Packed: c.Packed && c.Any(), Least: c.Memory.Least}
+	how.Widest = c.Widest
 	if c.InFile != nil && c.InFile.Convert == nil && !h.SRGB {
 		_, how.Areas = h.File.Object.(storage.Mapper)
 	}

@@ -15,6 +15,9 @@ type Chunks struct {
 	Caches         bool // the source keeps its decoded chunks until each pixel was read once
 	Prefetches     bool // the source requests its bytes itself, as a rule in Prefetch
 
+	// Widest is the width of the widest chunk of the files under a view, if its Grid may divide those.
+	Widest int
+
 	Work    int64 // memory of a call of Read
 	Keeps   int64 // the most memory that stays between calls, out of Request.Memory
 	Memory  Need  // about all that reading takes

@@ -150,6 +150,7 @@ func (v *aligned) grid() (g chunkrows.Grid) {
 func (v *aligned) setChunks(grid chunkrows.Grid) {
 	stored := v.Source.Chunks()
 	c := source.Chunks{Grid: grid, Keeps: min(v.waiting(), v.Spill.memory) + stored.Keeps, Prefetches: stored.Prefetches && !v.InOrder}
+	c.Widest = int(float64(max(v.Width, stored.Widest)) / math.Abs(v.nearest.x.Step))
 	c.Packed = stored.Packed || stored.WholeRows && stored.InFile == nil
 	c.Work = int64(v.Width) * int64(v.Height) * int64(v.PixelBytes)
 	if v.plan != nil || v.opaque != nil {

@@ -79,6 +79,10 @@ func (g *group) survey() error {
 			g.in = &s.Describe().Info
 			g.Cost.Grid, g.Cost.Prefetches = own.Grid, own.Prefetches
 		}
+		g.Cost.Widest = max(g.Cost.Widest, own.Widest)
+		if own.Width > g.Cost.Width {
+			g.Cost.Widest = max(g.Cost.Widest, own.Width)
+		}
 		if !own.FromTop {
 			g.Cost.Work, g.Cost.Keeps = max(g.Cost.Work, own.Work), max(g.Cost.Keeps, own.Keeps)
 			continue

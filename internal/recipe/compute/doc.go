@@ -16,7 +16,7 @@
 //
 // # Laws
 //
-// The tasks of some runs have each of their rows once, in their order.
+// The tasks of some runs have each of their rows once, in their order. Only blocks of user code may be left out.
 //
 // A thread takes no row from Thread.Rows that Layout.Reads has not announced, since other ranks count on that list.
 //

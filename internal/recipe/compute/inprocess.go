@@ -34,7 +34,7 @@ func (t Thread) All(ctx context.Context, p *recipe.Picture, put func(y int, rows
 	progress := shares{to: t.Progress, all: int(p.Rows())}
 	take := func(tile Tile, rows [][]byte) ([][]byte, error) { return rows, put(tile.Lo, rows[:tile.Len()]) }
 	for part := range inWholeRows(p).parts {
-		if part.Page > 0 && p.RunsCode() {
+		if !part.IsLast() && p.RunsCode() {
 			if _, err := t.describe(part.Image, part.Source); err != nil {
 				return err
 			}

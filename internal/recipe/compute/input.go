@@ -100,7 +100,7 @@ func (n rowNumbers) appendTo(all []kernels.Rows, plane int, rows kernels.Rows) [
 	return all
 }
 
-// input returns that of a plane whose rows come from a tall image.
+// input returns the input for a plane whose rows come from a tall image.
 func (n rowNumbers) input(tall kernels.Reader, plane, rowBytes int) planeInput {
 	return unskipped(rowBytes, func(y int, dst [][]byte) error {
 		for run := range n(plane, chunkrows.Span{Lo: y, Hi: y + len(dst)}) {

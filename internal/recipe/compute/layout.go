@@ -15,7 +15,7 @@ import (
 type Layout interface {
 	// Next returns what the next plan computes. All processes get the same result for the same State.
 	Next(State) Part
-	// Tasks returns those that some runs of a stage's rows stand for.
+	// Tasks returns the tasks that some runs of a stage's rows stand for.
 	Tasks(stage int, runs []kernels.Rows) []Task
 	// Reads returns the rows of their stage's input that one thread reads for some tasks, in its order. Rows may repeat.
 	Reads(tasks []Task) []kernels.Rows
@@ -114,8 +114,8 @@ type Part struct {
 
 // Staged is what a Part needs around its decisions and its calls of user code.
 type Staged interface {
-	// StageOps returns the operations by the stage in which they end.
-	StageOps() [][]string
+	// stageOps returns the operations by the stage in which they end.
+	stageOps() [][]string
 	// BeforeCalls returns the input of a stage's blocks.
 	BeforeCalls(ctx context.Context, t Thread, stage int) grid.Source
 	// Sampling returns the part whose only stage reads INPUT, and numbers its rows like the labels of the table.
@@ -128,6 +128,9 @@ type Staged interface {
 	afterCalls() plane
 }
 
+// IsLast reports whether the part has all that is left of the job. Otherwise it is a plane or a volume of a stack.
+func (p Part) IsLast() bool { return p.Page == 0 }
+
 // AfterCalls returns the part whose tasks take their rows from Thread.Blocks.
 func (p Part) AfterCalls() Part { return p.afterCalls().part() }
 
@@ -136,7 +139,7 @@ func (p Part) Ops() [][]string {
 	if p.Staged == nil {
 		return [][]string{p.Image.Ops}
 	}
-	return p.StageOps()
+	return p.stageOps()
 }
 
 // todo returns the rows of the last stage that need work.

@@ -131,7 +131,7 @@ func (l plane) BeforeCalls(_ context.Context, t Thread, stage int) grid.Source {
 	return grid.FromRows(readerOf(watched(l.image, t.Watcher, before, t.Rows)))
 }
 
-func (l plane) StageOps() [][]string                               { return l.image.StageOps() }
+func (l plane) stageOps() [][]string                               { return l.image.StageOps() }
 func (l plane) Sampling() Part                                     { return plane{image: l.image.Sampled()}.part() }
 func (l plane) TableImage(*raster.Reader) (*recipe.Picture, error) { return l.image, nil }
 func (l plane) calling(stage int) (*recipe.Picture, int)           { return l.image, stage }

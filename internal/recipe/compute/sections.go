@@ -29,10 +29,10 @@ import (
 //	turn 1    │   box 3   │   box 4   │  5   │
 //	          └───────────┴───────────┴──────┘
 //
-// A task is a run of rows of a box. The tasks of a box share their chunks of INPUT, and each box decodes the chunks around
-// it again. The sections and boxes of a stack count on from plane to plane.
+// A task is a run of rows of a box. Each box decodes the chunks around it again. If tasks are short, those of a box
+// share their chunks. The sections and boxes of a stack count on from plane to plane.
 //
-// Sections have the same width in all levels, because a shard of OME-Zarr has. Two sections thus make one of the next level.
+// Sections have the same width in all levels, as the shards of OME-Zarr do. Two sections thus make one of the next level.
 type sections struct {
 	image, whole *recipe.Picture   // the job, and one of its planes
 	images       []*recipe.Picture // of each section of a plane
@@ -43,7 +43,7 @@ type sections struct {
 	// Only a plan needs these.
 	order   *regions.Order // its planes are the boxes
 	windows view.Windows   // the input of each box
-	input   *TallInput     // nil if INPUT has no chunks
+	input   *TallInput     // nil if each task decodes its own input
 }
 
 func newSections(p *recipe.Picture) *sections {
@@ -51,7 +51,8 @@ func newSections(p *recipe.Picture) *sections {
 	s := &sections{image: p, whole: new(*plane), planes: planes, turn: p.Output.Height}
 	s.whole.Output = plane.Output.InSections(p.Output.Section)
 	s.shape = s.whole.Output.Chunks().Shape
-	if s.shape.Section == usualWidth(plane) { // otherwise there are threads for all rows at once
+	// Other sections were chosen for many threads. After a resume with few, their fragments wait in a scratch file.
+	if s.shape.Section == usualWidth(plane) {
 		s.turn = max(1, s.shape.Section/2/s.shape.Chunk.Height) * s.shape.Chunk.Height
 	}
 	for section := range s.shape.Sections() {
@@ -98,8 +99,8 @@ func (s *sections) inRows(rows kernels.Rows) kernels.Rows {
 	return s.whole.Stages[0].InRows(s.shape.MadeFrom(rows))
 }
 
-// numbered returns the layout with the fields that a plan needs.
-func (s sections) numbered() *sections {
+// numbered returns the layout with the fields that a plan for so many threads needs.
+func (s sections) numbered(threads int) *sections {
 	forms, areas := make([]regions.Form, s.boxes()), make([]image.Rectangle, s.boxes())
 	for box := range forms {
 		_, section, rows := s.box(box)
@@ -107,7 +108,10 @@ func (s sections) numbered() *sections {
 		forms[box], areas[box] = s.form(box), image.Rect(columns.Lo, rows.Lo, columns.Hi, rows.Hi)
 	}
 	s.order = regions.New(s.planes*len(forms), nil, func(box int) regions.Form { return forms[box%len(forms)] })
-	if p := s.whole; p.Chunks.Any() && p.Chunks.Width < p.Input.Width {
+	// With so many chunk rows for each thread, few are decoded again, and the lists of one cache for all would be long.
+	const many = 64
+	few := s.order.Len() < many*threads*s.shape.Chunk.Height
+	if p := s.whole; few && p.Chunks.Any() && p.Chunks.Width < p.Input.Width {
 		s.windows = view.NewWindows(areas, p.Chunks)
 		s.input = &TallInput{RowBytes: s.windows.Size.X * p.Stages[0].In.Channels, ChunkRows: p.Chunks.Height, Cache: s.cache}
 	}
@@ -137,7 +141,7 @@ func (s *sections) cache(in *raster.Reader, wanted []kernels.Rows, memory int64)
 }
 
 func (s *sections) Next(now State) Part {
-	s = s.numbered()
+	s = s.numbered(now.Ranks * now.Threads)
 	p := tallPart(s, s.image.Tall(s.shape.Section, s.order.Len()), s.order)
 	p.Input, p.ChunkRows = s.input, now.ChunkRows
 	var done []regions.Region

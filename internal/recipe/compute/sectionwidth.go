@@ -109,7 +109,7 @@ func WidthFor(p *recipe.Picture, threads int) (best int) {
 	least /= goodImbalance // a smaller gain is not worth the repeated decoding
 	for count := all/widest + 1; count <= ceilDiv(all, step) && all/count*height >= leastTask && least > goodImbalance; count++ {
 		width := ceilDiv(all, count*step) * step
-		if own := imbalance(width); own <= least && width != best && newSections(InSections(p, width)).decodedTimes() <= mostDecoded {
+		if own := imbalance(width); own <= least && ceilDiv(all, width) == count && newSections(InSections(p, width)).decodedTimes() <= mostDecoded {
 			best, least = width, own
 		}
 	}
@@ -127,5 +127,6 @@ func (s *sections) decodedTimes() float64 {
 	for _, section := range s.images {
 		sum += decoded(section)
 	}
-	return float64(sum) / float64(decoded(s.whole))
+	once := decoded(s.whole)
+	return float64(max(sum, once+(len(s.images)-1)*s.whole.Widest)) / float64(once)
 }

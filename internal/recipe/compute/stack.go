@@ -203,7 +203,7 @@ func (s *stack) passes(plane int, rows kernels.Rows) []kernels.Rows {
 	return []kernels.Rows{first.InRows(rows)}
 }
 
-// inputOf returns that of a plane of INPUT.
+// inputOf returns the input for a plane.
 func (s *stack) inputOf(t *Thread, plane int) planeInput {
 	if t.Rows == nil {
 		return t.decoding(s.Plane(plane), plane)

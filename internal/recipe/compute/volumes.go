@@ -25,7 +25,7 @@ type volumes struct {
 
 func (l volumes) byVolume() bool { return len(l.stack.Volumes[0].Passes) > 1 }
 
-// part returns that of a volume, which may be nil.
+// part returns the Part for a volume, or for all volumes if v is nil.
 func (l volumes) part(v *recipe.Volume) Part {
 	const planes = 64 // of a usual chunk; a turn of a volume may have thousands
 	s := l.stack
@@ -64,12 +64,12 @@ func (l volumes) parts(yield func(Part) bool) {
 func (l volumes) Next(now State) Part {
 	s := l.stack
 	left, finished := s.lacking(now.Done)
-	own, lacking := left, make(map[*recipe.Volume][]regions.Region)
+	all, lacking := s.Order.Numbers(left).Len(), make(map[*recipe.Volume]bool)
 	for _, r := range left {
 		v, _ := s.VolumeOf(r.Plane)
-		lacking[v] = append(lacking[v], r)
+		lacking[v] = true
 	}
-	if first := slices.IndexFunc(s.Volumes, func(v *recipe.Volume) bool { return lacking[v] != nil }); now.Same != nil {
+	if first := slices.IndexFunc(s.Volumes, func(v *recipe.Volume) bool { return lacking[v] }); now.Same != nil {
 		l = now.Same.Layout.(volumes)
 	} else if first >= 0 && l.byVolume() {
 		l.volume = s.Volumes[first]
@@ -77,18 +77,21 @@ func (l volumes) Next(now State) Part {
 	p := l.part(l.volume)
 	for _, v := range s.Volumes {
 		if v == l.volume {
-			own = lacking[v]
+			left = slices.DeleteFunc(left, func(r regions.Region) bool {
+				of, _ := s.VolumeOf(r.Plane)
+				return of != v
+			})
 			continue
 		}
 		p.Others.All += v.RowsBefore()
-		if lacking[v] != nil {
+		if lacking[v] {
 			p.Others.Left += v.RowsBefore()
 		}
 	}
 	p.Done, p.Finished = p.todo(), finished
 	if p.Image.LastStage() == len(p.Image.Stages)-1 { // otherwise the plan ends with the volume's table
-		p.Done = p.Done.Without(s.Order.Numbers(own))
-		p.Others.Left += s.Order.Numbers(left).Len() - p.todo().Len()
+		p.Done = p.Done.Without(s.Order.Numbers(left))
+		p.Others.Left += all - p.todo().Len()
 	}
 	return p
 }
@@ -134,8 +137,8 @@ func (l volumes) Tasks(pass int, runs []kernels.Rows) (all []Task) {
 	return all
 }
 
-// blockTasks is Tasks for a pass that ends with user code. It returns the input of each row of blocks in the strips of the
-// runs, with its halos.
+// blockTasks is Tasks for a pass that ends with user code. A task is a row of blocks in the strips of the runs,
+// unless a mask leaves it out.
 func (l volumes) blockTasks(pass int, runs []kernels.Rows) (all []Task) {
 	g := l.stack.Calling(l.volume, pass).Stages[0].Grid()
 	var strips rowset.Set
@@ -144,15 +147,15 @@ func (l volumes) blockTasks(pass int, runs []kernels.Rows) (all []Task) {
 	}
 	for _, run := range strips {
 		for row := g.RowAt(run.Lo); row <= g.RowAt(run.Hi-1); row++ {
-			if planes, rows := g.Reach(row); !g.SkipsRow(row) {
-				all = append(all, l.task(l.volume, pass, planes.Clamp(g.Planes), rows.Clamp(g.In.Height)))
+			if !g.SkipsRow(row) {
+				all = append(all, l.task(l.volume, pass, g.Slab(row), g.Rows(row)))
 			}
 		}
 	}
 	return all
 }
 
-// targetOf returns that of plane z of a task.
+// targetOf says where the rows of plane z of a task go.
 func (l volumes) targetOf(t Task, z int) target {
 	number := t.Number + (z-t.Planes.Lo)*t.Rows.Len() - t.Rows.Lo
 	to := target{top: number}
@@ -179,10 +182,19 @@ func (l volumes) numbersOf(t Task) rowNumbers {
 
 func (l volumes) Reads(tasks []Task) (all []kernels.Rows) {
 	for _, t := range tasks {
-		in, numbers := t.pass().Reads(l.computed(t)), l.numbersOf(t)
-		for z := in.Planes.Lo; z < in.Planes.Hi; z++ {
-			all = numbers.appendTo(all, z, in.Rows)
+		if g := t.pass().Deciding.Grid(); t.pass().Calls() {
+			t.Planes, t.Rows = t.Planes.Grow(g.Code.HaloZ).Clamp(g.Planes), t.Rows.Grow(g.Code.Halo).Clamp(g.In.Height)
 		}
+		all = l.appendReads(all, t)
+	}
+	return all
+}
+
+// appendReads appends the rows that a walk through the box of a task reads.
+func (l volumes) appendReads(all []kernels.Rows, t Task) []kernels.Rows {
+	in, numbers := t.pass().Reads(l.computed(t)), l.numbersOf(t)
+	for z := in.Planes.Lo; z < in.Planes.Hi; z++ {
+		all = numbers.appendTo(all, z, in.Rows)
 	}
 	return all
 }
@@ -192,7 +204,7 @@ func (l volumes) inputOf(t *Thread, task Task, z int) planeInput {
 	if task.Stage == 0 {
 		return l.stack.inputOf(t, task.volume.In[z])
 	}
-	return l.numbersOf(task).input(t.Rows, z, task.pass().Parts[0].In().RowBytes())
+	return l.numbersOf(task).input(t.Rows, z, task.pass().PlaneStages[0].In().RowBytes())
 }
 
 func (l volumes) Run(ctx context.Context, t *Thread, task Task, put Consumer) error {
@@ -243,7 +255,7 @@ func (l stagedVolume) TableImage(in *raster.Reader) (*recipe.Picture, error) {
 	return l.image.DescribedBy(in.Stack(), l.volume.In[0])
 }
 
-func (l stagedVolume) StageOps() (all [][]string) {
+func (l stagedVolume) stageOps() (all [][]string) {
 	ops, first := l.stack.Plane(l.volume.In[0]).InOrder().StageOps(), 0
 	for _, pass := range l.volume.Passes {
 		all, first = append(all, slices.Concat(ops[first:pass.End]...)), pass.End

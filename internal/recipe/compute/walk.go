@@ -11,23 +11,23 @@ import (
 )
 
 // walk computes a box of a pass, plane by plane. As a kernels.Pipeline does for rows, it keeps a window of the latest
-// planes before each step along z. So each part of the pass computes each plane once.
+// planes before each step along z. So no plane is computed twice.
 type walk struct {
 	*recipe.Pass
 	layout  volumes
 	task    Task
 	thread  *Thread
 	sampler *Thread      // reads INPUT once more for the table of each plane; nil without such tables
-	boxes   []recipe.Box // by part
-	windows []window     // by part
+	boxes   []recipe.Box // by PlaneStages
+	windows []window     // by PlaneStages
 }
 
 // walk calls use with the walk of a task.
 func (l volumes) walk(t Thread, task Task, use func(*walk) error) error {
 	w := &walk{Pass: task.pass(), layout: l, task: task, boxes: task.pass().Trace(l.computed(task))}
 	t.Progress, t.TileRows = nil, 0
-	return t.withRows(Part{Layout: l}, []Task{task}, func(t *Thread, _ []Task) error {
-		w.thread = t
+	return l.withRows(&t, task, func() error {
+		w.thread = &t
 		if !task.isLast() || t.Table == nil || l.stack.HasVolumeTables() {
 			return use(w)
 		}
@@ -37,32 +37,40 @@ func (l volumes) walk(t Thread, task Task, use func(*walk) error) error {
 			return use(w)
 		}
 		samples := l.task(l.stack.Sampling(task.volume), 0, task.Planes, kernels.Rows{Hi: form.Stages[0].In.Height})
-		return w.sampler.withRows(Part{Layout: l}, []Task{samples}, func(sampler *Thread, _ []Task) error {
-			w.sampler = sampler
-			return use(w)
-		})
+		return l.withRows(w.sampler, samples, func() error { return use(w) })
 	})
 }
 
-// window has the latest planes of a part's result.
+// withRows calls use while a thread can read the input of a box.
+func (l volumes) withRows(t *Thread, box Task, use func() error) error {
+	if t.Rows != nil || box.input == nil {
+		return use()
+	}
+	return box.input.decode(t.Input, l.appendReads(nil, box), t.Memory, func(read kernels.Reader) error {
+		t.Rows = read
+		return use()
+	})
+}
+
+// window has the latest planes of the result of PlaneStages.
 type window struct {
 	first   int
 	planes  [][][]byte
 	applier kernels.PlanesApplier
 	src     [][][]byte
-	before  [][]byte // the part's input, if a step along z computes it
+	before  [][]byte // their input, if a step along z computes it
 }
 
 // run passes each plane of the box to take, which must not keep the rows.
 func (w *walk) run(ctx context.Context, take func(z int, rows [][]byte) error) error {
-	last := len(w.Parts) - 1
-	w.windows = make([]window, len(w.Parts))
+	last := len(w.PlaneStages) - 1
+	w.windows = make([]window, len(w.PlaneStages))
 	defer w.release()
 	for i, b := range w.boxes {
 		w.windows[i].first = b.Planes.Lo
 	}
 	b := w.boxes[last]
-	rows := w.thread.buffers.planes.get(b.Rows.Len(), w.Parts[last].Out().RowBytes())
+	rows := w.thread.buffers.planes.get(b.Rows.Len(), w.PlaneStages[last].Out().RowBytes())
 	defer w.thread.buffers.planes.put(rows)
 	for z := b.Planes.Lo; z < b.Planes.Hi; z++ {
 		if err := w.plane(ctx, last, z, rows); err != nil {
@@ -77,7 +85,7 @@ func (w *walk) run(ctx context.Context, take func(z int, rows [][]byte) error) e
 
 // read is run for the input of a Grid.
 func (w *walk) read(ctx context.Context, use func(z int, read kernels.Reader) error) (err error) {
-	l, b := w.Parts[0], w.boxes[len(w.Parts)-1]
+	l, b := w.PlaneStages[0], w.boxes[len(w.PlaneStages)-1]
 	if !w.HandsOnRows() || l.Reads(b.Rows).Len() == 0 {
 		return w.run(ctx, func(z int, rows [][]byte) error { return use(z, readerOfRows(rows, b.Rows.Lo)) })
 	}
@@ -94,9 +102,9 @@ func (w *walk) release() {
 	}
 }
 
-// plane computes plane z of part i into dst.
+// plane computes plane z of PlaneStages[i] into dst.
 func (w *walk) plane(ctx context.Context, i, z int, dst [][]byte) error {
-	l, rows := w.Parts[i], w.boxes[i].Rows
+	l, rows := w.PlaneStages[i], w.boxes[i].Rows
 	if err := cmp.Or(context.Cause(ctx), w.thread.begin(ctx, rows.Lo)); err != nil {
 		return err
 	}
@@ -139,7 +147,7 @@ func copyTo(dst [][]byte, top int) func(y int, row []byte) error {
 	}
 }
 
-// stream calls use with a reader for some rows of a part that has only one stage.
+// stream calls use with a reader for some rows of PlaneStages that stream their rows.
 func (w *walk) stream(l recipe.PlaneStages, input planeInput, rows kernels.Rows, use func(kernels.Reader) error) error {
 	return input(l.Reads(rows), nil, func(read kernels.Reader) error {
 		if !l.Copies() {
@@ -149,11 +157,11 @@ func (w *walk) stream(l recipe.PlaneStages, input planeInput, rows kernels.Rows,
 	})
 }
 
-// describe returns plane z of part i with its mask and its table, and prepares a thread for its code and that table. After
+// describe returns plane z of PlaneStages[i] with its mask and its table, and prepares a thread for its code and that table. After
 // the first pass a rank may be unable to read INPUT, so the code gets the description of the volume.
 func (w *walk) describe(t *Thread, i, z int) (p Part, err error) {
 	s, v := w.layout.stack, w.task.volume
-	image, source := s.Masked(v, w.Parts[i], z), v.SourceAt(w.Parts[i], z)
+	image, source := s.Masked(v, w.PlaneStages[i], z), v.SourceAt(w.PlaneStages[i], z)
 	if image.RunsCode() {
 		t.Caller.Page = s.Input.Page(source)
 	}
@@ -162,7 +170,7 @@ func (w *walk) describe(t *Thread, i, z int) (p Part, err error) {
 			return p, err
 		}
 	}
-	if w.sampler == nil || i < len(w.Parts)-1 {
+	if w.sampler == nil || i < len(w.PlaneStages)-1 {
 		return plane{image: image}.part(), nil
 	}
 	if image, err = image.DescribedBy(t.Input.Stack(), source); err != nil {
@@ -173,9 +181,9 @@ func (w *walk) describe(t *Thread, i, z int) (p Part, err error) {
 	return p, nil
 }
 
-// stepAlong computes rows of plane z of the step after part i.
+// stepAlong computes rows of plane z of the step after PlaneStages[i].
 func (w *walk) stepAlong(ctx context.Context, i, z int, rows kernels.Rows, dst [][]byte) error {
-	l, v := w.Parts[i], &w.windows[i]
+	l, v := w.PlaneStages[i], &w.windows[i]
 	op := l.Along()
 	planes, needed, border := op.InPlanes(z, l.Planes), op.InRows(rows), op.Border()
 	if err := w.hold(ctx, i, planes.Clamp(l.Planes)); err != nil {
@@ -197,7 +205,7 @@ func (w *walk) stepAlong(ctx context.Context, i, z int, rows kernels.Rows, dst [
 	return nil
 }
 
-// hold makes the window of part i hold the given planes. It computes those before them, too, since the lane must read all
+// hold makes the window of PlaneStages[i] hold the given planes. It computes those before them, too, since the thread must read all
 // that Pass.Reads has announced.
 func (w *walk) hold(ctx context.Context, i int, want kernels.Rows) error {
 	v := &w.windows[i]
@@ -210,7 +218,7 @@ func (w *walk) hold(ctx context.Context, i int, want kernels.Rows) error {
 		if next >= want.Hi {
 			return nil
 		}
-		rows := w.thread.buffers.planes.get(w.boxes[i].Rows.Len(), w.Parts[i].Out().RowBytes())
+		rows := w.thread.buffers.planes.get(w.boxes[i].Rows.Len(), w.PlaneStages[i].Out().RowBytes())
 		v.planes = append(v.planes, rows)
 		if err := w.plane(ctx, i, next, rows); err != nil {
 			return err
@@ -218,7 +226,7 @@ func (w *walk) hold(ctx context.Context, i int, want kernels.Rows) error {
 	}
 }
 
-// planePool reuses a lane's memory for the planes of boxes, which differ little in size.
+// planePool reuses a thread's memory for the planes of boxes, which differ little in size.
 type planePool struct{ free [][]byte }
 
 func (p *planePool) get(rows, rowBytes int) [][]byte {

@@ -50,7 +50,7 @@ func (p *Picture) plan(ctx context.Context, chain kernels.Chain, canvas kernels.
 	}
 	p.plans.mu.Unlock()
 	plain := canvas
-	plain.KeepsGrey, plain.Out, plain.Background = false, icc.Space{}, nil // as recipe.Trim does
+	plain.KeepsGrey, plain.Out, plain.Background = false, icc.Space{}, nil // as compute.Trim does
 	chain, guess, err := p.trimmed(ctx, chain, plain)
 	if err != nil {
 		return nil, err

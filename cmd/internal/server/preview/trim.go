@@ -46,7 +46,7 @@ func (p *Picture) measure(ctx context.Context, before kernels.Chain, canvas kern
 	remains.Add(0, rows, c.out.Channels, known.pixel().Alpha)
 	op, ok := remains.Crop()
 	if !ok {
-		op = "crop" // as recipe.Trimmed does
+		op = "crop" // as compute.Trim does
 	}
 	chain, err := kernels.Parse([]string{op})
 	if err == nil && c.layer > 0 && ok {

@@ -85,7 +85,7 @@ func (j Job) working(s kernels.Stage, encodes bool, size, tileRows int) int64 {
 		j.Threads = 1 // a rank has one process for the code
 	}
 	lane := s.Memory() + 3*max(batch, int64(s.In.RowBytes()))
-	return ProgramBytes + int64(size)*messageBytes + int64(j.lanes())*lane + int64(tileRows)*j.tileRowBytes(s, encodes, size)
+	return ProgramBytes + int64(size-1)*messageBytes + int64(j.lanes())*lane + int64(tileRows)*j.tileRowBytes(s, encodes, size)
 }
 
 // tileRowBytes returns the memory that a process needs per row of tile height.

@@ -13,7 +13,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 	"halorun/kernels/dtype"
 )
 

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 func TestParsePortRange(t *testing.T) {

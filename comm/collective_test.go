@@ -15,7 +15,7 @@ import (
 
 	"halorun/comm"
 	"halorun/comm/commtest"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

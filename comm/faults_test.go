@@ -10,7 +10,7 @@ import (
 
 	"halorun/comm"
 	"halorun/comm/commtest"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // TestCut cuts a link after a random number of bytes. Every rank must get the right result or an

@@ -15,7 +15,7 @@ import (
 
 	"halorun/comm"
 	"halorun/comm/commtest"
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 // gate is a Bootstrap that delays the last rank until unknown peers have finished with rank 0. It

@@ -18,7 +18,7 @@ import (
 
 	"halorun/comm"
 	"halorun/comm/commtest"
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 // tapped is a TCP transport that records everything a rank sends and receives, and may change what

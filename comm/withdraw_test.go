@@ -13,7 +13,7 @@ import (
 
 	"halorun/comm"
 	"halorun/comm/commtest"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // TestWithdraw lets each rank withdraw at a random moment, round after round on the same links. Received

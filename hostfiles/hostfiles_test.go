@@ -12,7 +12,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 func TestParse(t *testing.T) {

@@ -17,8 +17,8 @@ import (
 	"gonum.org/v1/gonum/mat"
 	"pgregory.net/rapid"
 
-	"halorun/internal/testfacts"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testfacts"
+	"halorun/internal/testutil/testsample"
 )
 
 // drawKernel draws a kernel of any rank, usually a small one. Its entries are integers, fractions

@@ -9,7 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/kernels/simd/simdtest"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 const goldenDir = "../testdata/golden"

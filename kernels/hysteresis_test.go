@@ -10,7 +10,7 @@ import (
 	"slices"
 	"testing"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // flood is a hysteresis that works pixel by pixel.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"halorun/internal/testsample"
-	"halorun/internal/testscene"
+	"halorun/internal/testutil/testsample"
+	"halorun/internal/testutil/testscene"
 	"halorun/kernels/features"
 )
 

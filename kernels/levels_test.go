@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/kernels/dtype"
 	"halorun/kernels/simd/simdtest"
 )

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/kernels/dtype"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // TestOpenCV compares results with those of OpenCV 4.6 for more operations and parameters than the

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"testing"
 
-	"halorun/internal/testfacts"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testfacts"
+	"halorun/internal/testutil/testsample"
 )
 
 // TestParseWithoutFiles checks that @FILE gives what the file's content gives, and that

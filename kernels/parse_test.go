@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/testfacts"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testfacts"
+	"halorun/internal/testutil/testsample"
 )
 
 func TestParse(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"runtime"
 	"testing"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // TestStageMemory checks that a pipeline does not need more memory than Stage.Memory returns.

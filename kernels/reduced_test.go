@@ -8,7 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // TestReducedSize checks that every operation makes a result of the same proportions of a smaller

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/kernels/simd/simdtest"
 )
 

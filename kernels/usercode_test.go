@@ -10,7 +10,7 @@ import (
 	"time"
 	"unicode"
 
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 func TestUserCodeParameters(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/kernels/dtype"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
-	"halorun/internal/teststack"
+	"halorun/internal/testutil/teststack"
 	"halorun/kernels"
 	"halorun/ranks"
 	"halorun/ranks/meter"

@@ -13,7 +13,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/storage/local"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/kernels"
 	"halorun/ranks"
 )

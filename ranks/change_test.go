@@ -16,7 +16,7 @@ import (
 	"halorun/comm"
 	"halorun/comm/commtest"
 	"halorun/internal/recipe"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/ranks"
 	"halorun/ranks/checkpoint"
 	"halorun/ranks/meter"

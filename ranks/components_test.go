@@ -12,7 +12,7 @@ import (
 	"halorun/internal/codec/pyramid"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/kernels/dtype"
 	"halorun/ranks"
 )

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"halorun/internal/recipe"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/ranks"
 )
 

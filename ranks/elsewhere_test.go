@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"halorun/internal/recipe"
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 	"halorun/ranks"
 	"halorun/ranks/plan"
 )

@@ -11,8 +11,8 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/storage/local"
-	"halorun/internal/testsample"
-	"halorun/internal/teststack"
+	"halorun/internal/testutil/testsample"
+	"halorun/internal/testutil/teststack"
 	"halorun/kernels"
 	"halorun/ranks"
 )

@@ -13,7 +13,7 @@ import (
 
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/ranks"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/internal/worker"
 	"halorun/kernels/dtype"
 )

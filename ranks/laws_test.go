@@ -23,7 +23,7 @@ import (
 	"halorun/internal/recipe"
 	"halorun/internal/recipe/compute"
 	"halorun/internal/storage"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/ranks"
 	"halorun/ranks/meter"
 )

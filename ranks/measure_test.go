@@ -12,7 +12,7 @@ import (
 	"halorun/internal/raster/links"
 	"halorun/internal/recipe"
 	"halorun/internal/storage/anywhere"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/ranks"
 	"halorun/ranks/checkpoint"
 )

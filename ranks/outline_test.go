@@ -15,7 +15,7 @@ import (
 	"halorun/internal/recipe"
 	"halorun/internal/recipe/compute"
 	"halorun/internal/storage/local"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/kernels"
 	"halorun/ranks"
 	"halorun/ranks/meter"

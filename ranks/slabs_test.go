@@ -8,8 +8,8 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/raster/source"
 	"halorun/internal/recipe"
-	"halorun/internal/testsample"
-	"halorun/internal/teststack"
+	"halorun/internal/testutil/testsample"
+	"halorun/internal/testutil/teststack"
 	"halorun/ranks"
 )
 

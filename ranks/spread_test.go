@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"halorun/internal/recipe"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/ranks"
 	"halorun/ranks/meter"
 )

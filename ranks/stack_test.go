@@ -9,8 +9,8 @@ import (
 	"halorun/internal/raster/links"
 	"halorun/internal/recipe"
 	"halorun/internal/storage/local"
-	"halorun/internal/testsample"
-	"halorun/internal/teststack"
+	"halorun/internal/testutil/testsample"
+	"halorun/internal/testutil/teststack"
 	"halorun/kernels"
 	"halorun/ranks"
 )

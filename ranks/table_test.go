@@ -11,7 +11,7 @@ import (
 
 	"halorun/comm/commtest"
 	"halorun/internal/recipe"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/ranks"
 	"halorun/ranks/checkpoint"
 )

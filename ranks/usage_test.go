@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // The reported memory and time are plausible: memory is larger than the stack and smaller than the

@@ -17,7 +17,7 @@ import (
 	"halorun/comm/commtest"
 	"halorun/internal/recipe"
 	"halorun/internal/recipe/compute"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/internal/worker"
 	"halorun/kernels"
 	"halorun/kernels/dtype"

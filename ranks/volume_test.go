@@ -12,8 +12,8 @@ import (
 
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
-	"halorun/internal/testsample"
-	"halorun/internal/teststack"
+	"halorun/internal/testutil/testsample"
+	"halorun/internal/testutil/teststack"
 	"halorun/kernels"
 	"halorun/ranks"
 )

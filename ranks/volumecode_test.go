@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"halorun/internal/recipe"
-	"halorun/internal/testsample"
-	"halorun/internal/teststack"
+	"halorun/internal/testutil/testsample"
+	"halorun/internal/testutil/teststack"
 	"halorun/internal/worker"
 	"halorun/kernels"
 	"halorun/ranks"

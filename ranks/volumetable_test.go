@@ -16,8 +16,8 @@ import (
 	"halorun/internal/recipe/compute"
 	"halorun/internal/storage/local"
 	"halorun/internal/table"
-	"halorun/internal/testsample"
-	"halorun/internal/teststack"
+	"halorun/internal/testutil/testsample"
+	"halorun/internal/testutil/teststack"
 	"halorun/ranks"
 )
 

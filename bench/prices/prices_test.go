@@ -3,7 +3,7 @@ package prices
 import (
 	"testing"
 
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 func TestForms(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"halorun/bench"
 	"halorun/hostfiles"
 	"halorun/internal/recipe"
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 	"halorun/launcher"
 	"halorun/launcher/job"
 	"halorun/launcher/roster"

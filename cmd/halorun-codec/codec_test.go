@@ -17,7 +17,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/raster/codec"
 	"halorun/internal/storage/local"
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 // TestMain lets this program be halorun-codec, which package codec looks for beside it.

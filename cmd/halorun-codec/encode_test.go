@@ -16,7 +16,7 @@ import (
 	"halorun/internal/codec/libwebp"
 	"halorun/internal/raster/codec"
 	"halorun/internal/scratch"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 func encoded(t *testing.T, samples []byte, width, height, channels, quality int) ([]byte, error) {

@@ -9,7 +9,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/raster/codec"
 	"halorun/internal/scratch"
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 func TestMemoryOfDeepAVIF(t *testing.T) {

@@ -15,7 +15,7 @@ func newAzureLab(t *testing.T, machines int) *lab {
 	t.Helper()
 	const first = 4
 	l := newLab(t, first-1+machines)
-	build := exec.Command("go", "build", "-o", l.shared("testaz"), "halorun/internal/testaz")
+	build := exec.Command("go", "build", "-o", l.shared("testaz"), "halorun/internal/testutil/testaz")
 	build.Dir = sourceDir
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)

@@ -17,7 +17,7 @@ import (
 
 	"halorun/internal/storage/cloud/cloudtest"
 	"halorun/internal/storage/web/webtest"
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 // badDay runs jobs on one store.

@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"halorun/internal/testsample"
-	"halorun/internal/teststack"
+	"halorun/internal/testutil/testsample"
+	"halorun/internal/testutil/teststack"
 )
 
 // runningJob is a job on the head h1.

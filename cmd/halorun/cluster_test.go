@@ -20,7 +20,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/internal/version"
 	"halorun/launcher/roster"
 	"halorun/launcher/testcluster"

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"halorun/cmd/halorun/cmdline"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // noTables are the commands without --json, and why they need none.

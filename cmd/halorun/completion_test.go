@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/launcher/jobs"
 	"halorun/launcher/observe/progress/terminaltest"
 )

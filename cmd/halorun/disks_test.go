@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 
 	"golang.org/x/sys/unix"
 )

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // session is the files and commands of a section of a page.

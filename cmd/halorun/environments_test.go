@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/launcher/job"
 	"halorun/launcher/roster"
 )

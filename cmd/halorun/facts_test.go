@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // Each fact that GDAL or tifffile writes into a file is in OUTPUT when they read that, or a notice names it.

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"testing"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // faultPoint is a step at which a rank can be lost, with its stage and the number of tiles before

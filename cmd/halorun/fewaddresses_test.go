@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // Under 'ulimit -v', a picture that needs more memory gets one line, not the output of Go's runtime.

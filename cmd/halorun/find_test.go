@@ -15,7 +15,7 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/testscene"
+	"halorun/internal/testutil/testscene"
 	"halorun/ranks/find"
 	"halorun/ranks/find/index/indextest"
 )

@@ -11,7 +11,7 @@ import (
 	"halorun/cmd/halorun/cmdline"
 	"halorun/cmd/halorun/rulebook"
 	"halorun/internal/readable"
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 	"halorun/kernels"
 )
 

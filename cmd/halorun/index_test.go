@@ -13,7 +13,7 @@ import (
 
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
-	"halorun/internal/testscene"
+	"halorun/internal/testutil/testscene"
 	"halorun/launcher/job"
 	"halorun/launcher/jobs"
 	"halorun/ranks/find"

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // A signal ends a job whose code would take an hour, and that code.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/teststack"
+	"halorun/internal/testutil/teststack"
 )
 
 // hostUsage is what a job takes of its hosts.

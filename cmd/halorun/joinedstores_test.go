@@ -17,7 +17,7 @@ import (
 	"halorun/internal/storage/local"
 	"halorun/internal/storage/storagetest"
 	"halorun/internal/storage/web/webtest"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/launcher/job"
 )
 

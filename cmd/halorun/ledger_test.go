@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/launcher/jobs"
 	"halorun/launcher/member"
 )

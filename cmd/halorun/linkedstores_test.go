@@ -14,7 +14,7 @@ import (
 
 	"halorun/internal/storage/cloud/cloudtest"
 	"halorun/internal/storage/web/webtest"
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 // TestServiceManyFiles reads pictures of many files through faults, and changes one while it is read.

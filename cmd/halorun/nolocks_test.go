@@ -9,7 +9,7 @@ import (
 	"testing"
 	"unsafe"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 
 	"golang.org/x/sys/unix"
 )

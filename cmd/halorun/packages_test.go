@@ -8,7 +8,7 @@ import (
 	"runtime"
 	"testing"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/internal/version"
 )
 

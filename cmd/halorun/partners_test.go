@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"halorun/internal/raster"
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 	"halorun/launcher/job"
 )
 

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/launcher/job"
 )
 

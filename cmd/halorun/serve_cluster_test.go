@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // A server whose ranks are on other hosts gives the same bytes as 'halorun run', also after a host

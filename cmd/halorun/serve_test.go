@@ -22,7 +22,7 @@ import (
 	"time"
 
 	"halorun/cmd/internal/server"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // served is a running server.

@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"halorun/internal/testsample"
-	"halorun/internal/teststack"
+	"halorun/internal/testutil/testsample"
+	"halorun/internal/testutil/teststack"
 )
 
 // soak is a cluster with random faults.

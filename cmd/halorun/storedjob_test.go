@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // stoppingCode counts its calls in a file, and fails in the last row of blocks while the file stop exists.

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 	"halorun/launcher/jobs"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 // fill writes text to the pending file.

@@ -15,7 +15,7 @@ import (
 
 	"halorun/internal/raster/chunkrows"
 	"halorun/internal/storage"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // slow is an object whose requests take a second, on the clock of synctest. Computing takes no time there, so

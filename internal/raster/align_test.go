@@ -23,7 +23,7 @@ import (
 	"halorun/internal/rowbuf"
 	"halorun/internal/scratch"
 	"halorun/internal/storage/local"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/kernels/dtype"
 )
 

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"halorun/internal/colour"
-	"halorun/internal/testfacts"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testfacts"
+	"halorun/internal/testutil/testsample"
 )
 
 // TestWrongBackground checks that the message says how to write a colour.

@@ -10,7 +10,7 @@ import (
 	"halorun/internal/notice"
 	"halorun/internal/raster/source"
 	"halorun/internal/raster/view"
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 // fullMetadata returns metadata of every kind, for a picture of orientation 6.

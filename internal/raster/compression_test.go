@@ -11,7 +11,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/scratch/scratchtest"
 	"halorun/internal/storage/local"
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 // A compressed TIFF reads back as it was written, has the same bytes in a file and in a stream, and

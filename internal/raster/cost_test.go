@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // stripsOf returns a TIFF of n strips with one grey pixel each. All strips share the same bytes.

@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"halorun/internal/storage/local"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // filesIn returns the contents of the files below a folder, except hidden marks and libvips's properties.

@@ -18,7 +18,7 @@ import (
 	"halorun/internal/codec/samples"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // checkEmptySpace checks that all pixels outside of the stored areas are the same, and returns their number.

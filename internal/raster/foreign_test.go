@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"halorun/internal/storage/local"
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 func fileWith(t *testing.T, content string) string {

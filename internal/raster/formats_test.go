@@ -13,8 +13,8 @@ import (
 	"testing"
 
 	"halorun/internal/codec/metadata"
-	"halorun/internal/testfacts"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testfacts"
+	"halorun/internal/testutil/testsample"
 )
 
 // pamOf returns a PAM file.

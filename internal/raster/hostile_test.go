@@ -18,7 +18,7 @@ import (
 
 	"halorun/internal/codec/samples"
 	"halorun/internal/storage/local"
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 // readBytes reads a complete picture from a file with the given content. It also checks that

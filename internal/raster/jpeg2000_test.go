@@ -14,8 +14,8 @@ import (
 	"halorun/internal/codec/samples"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
-	"halorun/internal/testfacts"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testfacts"
+	"halorun/internal/testutil/testsample"
 )
 
 // translated returns a file that GDAL has made. JPEG 2000 is lossless.

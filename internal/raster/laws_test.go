@@ -7,7 +7,7 @@ import (
 	"halorun/internal/codec/deepzoom"
 	"halorun/internal/raster/source"
 	"halorun/internal/raster/source/sourcetest"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/internal/worker"
 )
 

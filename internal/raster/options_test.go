@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"halorun/internal/raster/source"
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 func TestParseGeometry(t *testing.T) {

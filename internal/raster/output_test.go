@@ -14,7 +14,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/files"
 	"halorun/internal/storage/local"
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 func TestFormatOf(t *testing.T) {

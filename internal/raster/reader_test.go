@@ -9,7 +9,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/notice"
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 // eachNotice returns a line for each notice.

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"testing"
 
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 // A shrunk JPEG has the same pixels whether its rows are read in order or apart. Its size is

@@ -20,7 +20,7 @@ import (
 	"halorun/internal/raster/view"
 	"halorun/internal/scratch/scratchtest"
 	"halorun/internal/storage/local"
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 // oriented returns the picture turned as an EXIF orientation demands.

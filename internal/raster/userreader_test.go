@@ -10,8 +10,8 @@ import (
 
 	"halorun/internal/raster"
 	"halorun/internal/storage/local"
-	"halorun/internal/testfacts"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testfacts"
+	"halorun/internal/testutil/testsample"
 	"halorun/internal/worker"
 )
 

@@ -14,7 +14,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/rowbuf"
 	"halorun/internal/storage/local"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/internal/worker"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/storage/local"
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 // TestFramesOfWebP compares each frame of an animation with what libwebp draws. Frames cover parts,

@@ -19,7 +19,7 @@ import (
 	"pgregory.net/rapid"
 
 	"halorun/internal/storage/local"
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 // draw returns a picture with smooth parts and noise.

@@ -15,7 +15,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/storage/local"
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 	"halorun/kernels/dtype"
 )
 

@@ -3,7 +3,7 @@ package raster
 import (
 	"testing"
 
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 func TestUnknownFieldsOfZarr(t *testing.T) {

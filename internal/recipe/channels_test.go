@@ -16,7 +16,7 @@ import (
 	"halorun/internal/recipe"
 	"halorun/internal/recipe/compute"
 	"halorun/internal/storage/local"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 const pageWidth, pageHeight = 20, 34

@@ -18,7 +18,7 @@ import (
 	"halorun/internal/recipe/compute"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/kernels/dtype"
 )
 

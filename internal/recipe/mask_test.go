@@ -18,7 +18,7 @@ import (
 	"halorun/internal/rowbuf"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/internal/worker"
 	"halorun/kernels"
 	"halorun/kernels/dtype"

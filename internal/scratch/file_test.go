@@ -10,7 +10,7 @@ import (
 
 	"halorun/internal/scratch"
 	"halorun/internal/scratch/scratchtest"
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 func TestFile(t *testing.T) {

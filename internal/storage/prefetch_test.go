@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"halorun/internal/storage"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // slow is an object whose requests take a second on the clock of synctest, so seconds count round trips.

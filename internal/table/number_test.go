@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"testing"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 func TestAppendInt(t *testing.T) {

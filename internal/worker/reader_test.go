@@ -8,8 +8,8 @@ import (
 	"slices"
 	"testing"
 
-	"halorun/internal/testfacts"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testfacts"
+	"halorun/internal/testutil/testsample"
 	"halorun/internal/worker"
 )
 

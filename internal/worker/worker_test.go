@@ -18,8 +18,8 @@ import (
 	"time"
 
 	"halorun/internal/codec/npy"
-	"halorun/internal/testfacts"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testfacts"
+	"halorun/internal/testutil/testsample"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
 )

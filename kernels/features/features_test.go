@@ -10,7 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"halorun/internal/testscene"
+	"halorun/internal/testutil/testscene"
 	"halorun/kernels/simd"
 )
 

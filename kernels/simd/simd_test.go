@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 // TestChoose checks that the best path is the default, and that a requested path is used or

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"testing"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // joined returns the two ends of a link whose messages arrive at once.

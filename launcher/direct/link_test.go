@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"halorun/comm"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // stream is an end of a control stream.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 // process has the variables in text. Later ones win. The words shell and batch set those fields.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"testing"
 
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 	"halorun/internal/worker"
 )
 

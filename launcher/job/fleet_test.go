@@ -13,8 +13,8 @@ import (
 
 	"halorun/hostfiles"
 	"halorun/internal/recipe"
-	"halorun/internal/testsample"
-	"halorun/internal/teststack"
+	"halorun/internal/testutil/testsample"
+	"halorun/internal/testutil/teststack"
 	"halorun/launcher"
 	"halorun/launcher/job"
 	"halorun/launcher/member"

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"halorun/internal/recipe"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/launcher"
 	"halorun/launcher/job"
 	"halorun/launcher/observe/messages"

@@ -15,7 +15,7 @@ import (
 	"halorun/internal/raster/view"
 	"halorun/internal/storage"
 	"halorun/internal/storage/remote/remotetest"
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 	"halorun/launcher"
 	"halorun/launcher/job"
 	"halorun/launcher/member"

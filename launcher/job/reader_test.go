@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"halorun/internal/raster"
-	"halorun/internal/testfacts"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testfacts"
+	"halorun/internal/testutil/testsample"
 	"halorun/internal/worker"
 	"halorun/launcher"
 	"halorun/launcher/job"

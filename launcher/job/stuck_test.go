@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 	"halorun/internal/worker"
 	"halorun/launcher/member"
 )

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"halorun/internal/storage/remote/remotetest"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/launcher/job"
 )
 

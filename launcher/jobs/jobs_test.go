@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"halorun/internal/testfacts"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testfacts"
+	"halorun/internal/testutil/testsample"
 	"halorun/launcher/jobs"
 )
 

@@ -10,7 +10,7 @@ import (
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
 	"halorun/internal/storage/remote/remotetest"
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 	"halorun/launcher/jobs"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"halorun/hostfiles"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/launcher/control"
 )
 

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"halorun/hostfiles"
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 	"halorun/launcher/control"
 )
 

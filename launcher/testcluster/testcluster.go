@@ -26,7 +26,7 @@ import (
 	"testing"
 	"time"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 
 	"golang.org/x/sync/errgroup"
 )

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"syscall"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // cpuGroups is the cpu controller of control groups, version 1.

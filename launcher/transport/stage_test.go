@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"halorun/internal/readable"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/launcher/process"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"gonum.org/v1/gonum/mat"
 
-	"halorun/internal/testscene"
+	"halorun/internal/testutil/testscene"
 	"halorun/kernels/features"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/ranks/checkpoint"
 	"halorun/ranks/folder"
 )

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/ranks/folder"
 )
 

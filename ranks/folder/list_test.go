@@ -12,7 +12,7 @@ import (
 
 	"halorun/internal/storage/anywhere"
 	"halorun/internal/storage/remote"
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 	"halorun/ranks/folder"
 )
 

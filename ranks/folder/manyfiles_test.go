@@ -13,7 +13,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/storage/local"
 	"halorun/internal/storage/storagetest"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/ranks/checkpoint"
 	"halorun/ranks/folder"
 )

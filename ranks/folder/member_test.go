@@ -18,7 +18,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/storage/local"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/ranks"
 	"halorun/ranks/checkpoint/journal"
 	"halorun/ranks/folder"

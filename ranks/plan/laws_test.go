@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"halorun/internal/rowset"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/kernels"
 	"halorun/ranks/plan"
 )

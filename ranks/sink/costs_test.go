@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // This file has the collectives of package group for a simulation. They need no world, and count what the head does.

@@ -15,7 +15,7 @@ import (
 	"halorun/internal/recipe/compute"
 	"halorun/internal/rowset"
 	"halorun/internal/storage"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/kernels"
 	"halorun/ranks/checkpoint"
 	"halorun/ranks/checkpoint/mirror"

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"halorun/internal/raster"
-	"halorun/internal/testscene"
+	"halorun/internal/testutil/testscene"
 	"halorun/ranks/find/index"
 	"halorun/ranks/find/index/indextest"
 )

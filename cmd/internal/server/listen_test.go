@@ -3,7 +3,7 @@ package server
 import (
 	"testing"
 
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 func TestCheckAddress(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"halorun/cmd/internal/server/store"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // kill ends a server as SIGKILL does: it writes nothing more to the data folder, and its clients get

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 func TestParseTokens(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // djpegDamaged is djpeg for damaged files. It returns nil if even djpeg refuses the file.

@@ -15,7 +15,7 @@ import (
 	"pgregory.net/rapid"
 
 	"halorun/internal/scratch/scratchtest"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // picture is a picture in memory.

@@ -3,7 +3,7 @@ package jpeg
 import (
 	"testing"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // A copy with the fineness of its original has the same tables and the same resolution of colours. So

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"halorun/internal/scratch/scratchtest"
-	"halorun/internal/testfacts"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testfacts"
+	"halorun/internal/testutil/testsample"
 )
 
 // sampleFile returns a small file of cjpeg.

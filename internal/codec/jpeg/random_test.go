@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"halorun/internal/scratch/scratchtest"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // ReadRows returns the same rows as a Stream, with and without restart markers, and while other

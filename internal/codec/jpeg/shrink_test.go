@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 // The components of CMYK pictures are shrunk as djpeg does, which converts them to RGB differently.

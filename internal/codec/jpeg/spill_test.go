@@ -11,7 +11,7 @@ import (
 
 	"halorun/internal/scratch"
 	"halorun/internal/scratch/scratchtest"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // sameSpilled fails the test if a picture, at 1/by of its size, differs when it is read with little

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"halorun/internal/codec/jpeg"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 func samplesOfAllKinds(t testing.TB) (files [][]byte) {

@@ -14,8 +14,8 @@ import (
 	"testing"
 
 	"halorun/internal/codec/jpeg"
-	"halorun/internal/testfacts"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testfacts"
+	"halorun/internal/testutil/testsample"
 )
 
 // picture describes the input of an encoder.

@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"testing"
 
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 // profile returns an ICC profile of the given colour space (four letters) and size.

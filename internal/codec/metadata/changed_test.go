@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 func TestChanged(t *testing.T) {

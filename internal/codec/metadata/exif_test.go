@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // entry is an entry of a directory for tests.

@@ -9,7 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 // geoKeys returns a directory of keys with the raster type.

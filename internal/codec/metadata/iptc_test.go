@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"testing"
 
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 func TestIPTC(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 // described returns EXIF data with a description, and a text after it.

@@ -11,7 +11,7 @@ import (
 
 	"halorun/internal/codec/samples"
 	"halorun/internal/colour"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // decodeWith reads a complete picture with alpha used as u says.

@@ -13,8 +13,8 @@ import (
 
 	"go.uber.org/goleak"
 
-	"halorun/internal/testfacts"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testfacts"
+	"halorun/internal/testutil/testsample"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -17,8 +17,8 @@ import (
 	"pgregory.net/rapid"
 
 	"halorun/internal/codec/metadata"
-	"halorun/internal/testfacts"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testfacts"
+	"halorun/internal/testutil/testsample"
 	"halorun/kernels/simd/simdtest"
 )
 

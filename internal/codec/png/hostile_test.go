@@ -17,8 +17,8 @@ import (
 
 	"halorun/internal/codec/samples"
 	"halorun/internal/scratch/scratchtest"
-	"halorun/internal/testfacts"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testfacts"
+	"halorun/internal/testutil/testsample"
 )
 
 // small is a picture of 4×3 grey pixels, in parts.

@@ -14,7 +14,7 @@ import (
 
 	"halorun/internal/scratch"
 	"halorun/internal/scratch/scratchtest"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // readIn reads a complete picture with the given memory limit.

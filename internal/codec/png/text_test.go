@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"halorun/internal/codec/metadata"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 func TestTextOf(t *testing.T) {

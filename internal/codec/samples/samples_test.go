@@ -13,7 +13,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	"halorun/internal/colour"
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 	"halorun/kernels/dtype"
 )
 

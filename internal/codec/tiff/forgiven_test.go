@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 // edited returns the file of a picture whose entries edit has changed, dropped or added.

@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"halorun/internal/codec/samples"
-	"halorun/internal/testfacts"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testfacts"
+	"halorun/internal/testutil/testsample"
 )
 
 // small returns a picture of 4×4 grey pixels in one strip, which the tests below damage.

@@ -6,7 +6,7 @@ import (
 	"os/exec"
 	"testing"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 func TestColoursOfJPEG2000(t *testing.T) {

@@ -3,7 +3,7 @@ package tiff
 import (
 	"testing"
 
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 // LogL and LogLuv have the same samples as from libtiff.

@@ -14,8 +14,8 @@ import (
 
 	"halorun/internal/codec/jpeg"
 	"halorun/internal/codec/samples"
-	"halorun/internal/testfacts"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testfacts"
+	"halorun/internal/testutil/testsample"
 )
 
 // These tests use programs of libtiff (libtiff-tools), GDAL (gdal-bin) and libvips (libvips-tools).

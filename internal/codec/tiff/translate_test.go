@@ -8,7 +8,7 @@ import (
 	"sync"
 	"testing"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // translator is one process that serves all tests, because gdal_translate spends most of its time on loading

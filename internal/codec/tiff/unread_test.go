@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"halorun/internal/codec/samples"
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 // threeSlices returns stacks of three slices of 16×16 pixels by their kind. A sample is 10·slice + band.

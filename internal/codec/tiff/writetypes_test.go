@@ -14,7 +14,7 @@ import (
 
 	"halorun/internal/codec/metadata"
 	grid "halorun/internal/codec/pyramid"
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 	"halorun/kernels/dtype"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 const sample = `<VRTDataset rasterXSize="40" rasterYSize="30">

@@ -9,7 +9,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"pgregory.net/rapid"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // mixture returns n bytes in stretches of noise, runs and copies, of all lengths and distances.

@@ -20,7 +20,7 @@ import (
 	"halorun/internal/storage/head"
 	"halorun/internal/storage/head/headtest"
 	"halorun/internal/storage/local"
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 func init() { patience = 0 }

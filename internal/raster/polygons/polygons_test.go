@@ -20,7 +20,7 @@ import (
 	"halorun/internal/raster/source/sourcetest"
 	"halorun/internal/raster/view"
 	"halorun/internal/table"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 func must[T any](v T, err error) T {

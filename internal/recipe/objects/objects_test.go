@@ -15,7 +15,7 @@ import (
 	"halorun/internal/codec/metadata"
 	"halorun/internal/scratch"
 	"halorun/internal/table"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/kernels"
 	"halorun/kernels/dtype"
 	"halorun/kernels/slabs"

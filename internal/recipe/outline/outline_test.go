@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"halorun/internal/table"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 const side = 12

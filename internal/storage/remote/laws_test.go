@@ -8,7 +8,7 @@ import (
 	"halorun/internal/storage/remote/remotetest"
 	"halorun/internal/storage/storagetest"
 	"halorun/internal/storage/web/webtest"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 func TestLaws(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 	"halorun/internal/storage/remote"
 	"halorun/internal/storage/remote/remotetest"
 	"halorun/internal/storage/storagetest"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 func succeed(t testing.TB, errs ...error) {

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"halorun/internal/rowbuf"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/internal/worker"
 	"halorun/kernels"
 	"halorun/kernels/dtype"

@@ -13,7 +13,7 @@ import (
 
 	"halorun/internal/rowbuf"
 	"halorun/internal/scratch"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/internal/worker"
 	"halorun/kernels"
 )

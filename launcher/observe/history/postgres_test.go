@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // postgres starts a PostgreSQL server that listens only on a socket in a temporary folder, and

@@ -16,7 +16,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/launcher/observe"
 )
 

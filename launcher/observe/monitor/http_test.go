@@ -18,7 +18,7 @@ import (
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
 
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 	"halorun/launcher/observe"
 	"halorun/launcher/observe/progress"
 	"halorun/launcher/roster"

@@ -19,7 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 	"pgregory.net/rapid"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 var job = JobID{1, 2, 3}

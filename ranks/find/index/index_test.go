@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"halorun/internal/testscene"
+	"halorun/internal/testutil/testscene"
 	"halorun/kernels/features"
 	"halorun/ranks/find"
 	"halorun/ranks/find/index"

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 type folder struct {

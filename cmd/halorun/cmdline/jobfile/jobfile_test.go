@@ -12,7 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"halorun/cmd/halorun/cmdline"
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 // testFlags has a flag of each kind.

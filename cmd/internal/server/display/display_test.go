@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"halorun/internal/codec/metadata"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/kernels/dtype"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // TestFollow checks the law of followers: a job as it was, with all changes since then, is the job as it

@@ -7,7 +7,7 @@ import (
 	"reflect"
 	"testing"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // TestSettings compares the settings with a plain map while servers compact their journal, restart and

@@ -17,7 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/ranks/checkpoint/journal"
 )
 

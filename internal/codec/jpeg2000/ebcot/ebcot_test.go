@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // The tests of package jpeg2000 compare the coefficients of valid blocks with those of OpenJPEG.

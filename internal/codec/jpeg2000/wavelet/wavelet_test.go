@@ -8,7 +8,7 @@ import (
 	"testing"
 	"unsafe"
 
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 	"halorun/kernels/simd/simdtest"
 )
 

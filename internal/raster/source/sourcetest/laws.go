@@ -15,7 +15,7 @@ import (
 	"halorun/internal/raster/source"
 	"halorun/internal/rowbuf"
 	"halorun/internal/storage"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testsample"
 )
 
 // Laws checks the sources that open returns. Each must be new, and have the same samples in so many planes.

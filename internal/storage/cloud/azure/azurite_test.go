@@ -23,8 +23,8 @@ import (
 	"halorun/internal/storage/remote/remotetest"
 	"halorun/internal/storage/storagetest"
 	"halorun/internal/storage/web/webtest"
-	"halorun/internal/testfacts"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testfacts"
+	"halorun/internal/testutil/testsample"
 )
 
 // job is an upload of the blob "a".

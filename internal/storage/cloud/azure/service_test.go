@@ -23,7 +23,7 @@ import (
 
 	"halorun/internal/storage"
 	"halorun/internal/storage/remote"
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 // mock answers all requests in memory, so these tests open no connection.

@@ -17,7 +17,7 @@ import (
 	"halorun/internal/storage"
 	"halorun/internal/storage/remote"
 	"halorun/internal/storage/web"
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 // storeOf returns a store whose requests all end in handler, and its warnings.

@@ -20,8 +20,8 @@ import (
 	"halorun/internal/storage/remote/remotetest"
 	"halorun/internal/storage/storagetest"
 	"halorun/internal/storage/web/webtest"
-	"halorun/internal/testfacts"
-	"halorun/internal/testsample"
+	"halorun/internal/testutil/testfacts"
+	"halorun/internal/testutil/testsample"
 )
 
 func connect(t *testing.T, folder *cloudtest.Store, changes string) remote.Service {

@@ -16,7 +16,7 @@ import (
 
 	"halorun/internal/storage"
 	"halorun/internal/storage/remote"
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 // These tests have the answers in which Amazon differs from MinIO.

@@ -14,7 +14,7 @@ import (
 
 	"halorun/internal/storage/remote"
 	"halorun/internal/storage/web/webtest"
-	"halorun/internal/testfacts"
+	"halorun/internal/testutil/testfacts"
 )
 
 const someKeys = "AWS_ACCESS_KEY_ID=id AWS_SECRET_ACCESS_KEY=hush "

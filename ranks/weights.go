@@ -13,7 +13,7 @@ import (
 // of signedFiles. The costs are rough, in nanoseconds; idle lanes make up for a large error.
 func servingWeights(p *recipe.Picture, readers []bool, head, lanes int, inputBytes int64, files float64) []float64 {
 	const watching = 0.01 // of a lane, for each other member: ssh, progress and pace
-	const worked, decoded, encoded, sent, signed, compression = 1.0 / 32, 1, 4, 1, 100e3, 8
+	const worked, decoded, encoded, sent, signed, compression = 1.0 / 32, 1, 4, 1, 60e3, 8
 	in := float64(p.PixelsRead()) * float64(p.Stages[0].In.Channels)
 	out := float64(p.Output.Width) * float64(p.Rows()) * float64(p.Output.PixelBytes())
 	work, signing := worked*float64(p.Work())+decoded*in, signed*files*out

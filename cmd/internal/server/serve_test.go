@@ -66,7 +66,7 @@ func (r *inProcess) Do(ctx context.Context, p Picture) ([]string, error) {
 			return nil, err
 		}
 	}
-	notices, err := compute(ctx, p)
+	notices, err := computeDirectly(ctx, p)
 	if bad := new(raster.InputError); errors.As(err, &bad) {
 		err = &PictureError{p.Name, bad.Err.Error()}
 	}
@@ -104,8 +104,8 @@ func (r *inProcess) progress(name string, part float64) {
 	}
 }
 
-// compute makes a picture with one rank, as 'halorun run -n 1' does.
-func compute(ctx context.Context, p Picture) (notices []string, err error) {
+// computeDirectly makes a picture with one rank, as 'halorun run -n 1' does.
+func computeDirectly(ctx context.Context, p Picture) (notices []string, err error) {
 	job := ranks.Job{
 		Input: ranks.File{Name: p.Name, Path: p.Input}, Output: ranks.File{Name: p.Name, Path: p.Output}, Recipe: p.Recipe,
 	}
@@ -330,7 +330,7 @@ func expectedResult(t testing.TB, in []byte, format string, ops ...string) []byt
 	}
 	p := Picture{Name: "in", Input: dir + "/in", Output: dir + "/out", Recipe: recipe.Recipe{Ops: ops, Format: format}}
 	p.Read.MaxPixels = 1 << 36
-	if _, err := compute(t.Context(), p); err != nil {
+	if _, err := computeDirectly(t.Context(), p); err != nil {
 		t.Fatal(err)
 	}
 	b, err := os.ReadFile(dir + "/out")

@@ -22,10 +22,12 @@ type FiguresConfig struct {
 	// size of the picture for operations; whole jobs use three times as many pixels
 	Width, Height int
 	Timeout       time.Duration
-	Dir           string        // folder for the files of whole jobs; "" for $TMPDIR
-	Halorun       string        // path of the program
-	Version       string        // version of Halorun
-	Suspend       <-chan func() // see Command
+	Dir           string // folder for the files of whole jobs; "" for $TMPDIR
+	Halorun       string // path of the program
+	Version       string // version of Halorun
+	// Suspend receives a function when the measurement is suspended. The function returns when the
+	// measurement continues.
+	Suspend <-chan func()
 	// Progress is called for each round.
 	Progress func(text string)
 }

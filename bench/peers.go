@@ -32,16 +32,18 @@ const peerGrace = 5 * time.Second
 // PeersConfig configures Peers.
 type PeersConfig struct {
 	Input   string   // a PNG, JPEG, TIFF or PNM, or synthetic:WIDTHxHEIGHT
-	Ops     []string // as for 'halorun run'
+	Ops     []string // the chain, one operation each, such as blur:size=5
 	Format  string   // format of the outputs: png, jpeg, tiff or pnm; "" for INPUT's
 	Ranks   int      // processes or threads of each program
 	Decides bool     // Halorun decides itself how many ranks it starts, up to Ranks
 	Repeat  int      // rounds after the warm-up
 	Timeout time.Duration
-	Dir     string        // folder for copies of INPUT and the outputs; "" for $TMPDIR
-	Halorun string        // path of the program
-	Version string        // version of Halorun
-	Suspend <-chan func() // see Command
+	Dir     string // folder for copies of INPUT and the outputs; "" for $TMPDIR
+	Halorun string // path of the program
+	Version string // version of Halorun
+	// Suspend receives a function when the measurement is suspended. The function returns when the
+	// measurement continues.
+	Suspend <-chan func()
 	// Progress is called for each run.
 	Progress func(text string)
 }

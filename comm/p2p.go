@@ -15,8 +15,8 @@ func (w *World) Send(ctx context.Context, to int, tag Tag, bufs ...[]byte) error
 	return w.send(ctx, to, tag, bufs)
 }
 
-// SendAsked is like Send, but always waits until the receiver has asked for the message, even if
-// the message is short. So no message is on its way to a receiver that may never take it.
+// SendAsked sends a message only after the receiver has asked for it, even if the message is short.
+// So no message is on its way to a receiver that may never take it.
 func (w *World) SendAsked(ctx context.Context, to int, tag Tag, bufs ...[]byte) error {
 	checkTag(tag)
 	return w.sendPiece(ctx, to, tag, bufs, true, nil)
@@ -74,8 +74,9 @@ func (w *World) send(ctx context.Context, to int, tag Tag, bufs [][]byte) error 
 	return w.sendPiece(ctx, to, tag, bufs, false, nil)
 }
 
-// sendPiece is like Send. If ask is set, it waits until the receiver asks for the message, whatever
-// its size. posted are the caller's receives that must go on while the message waits.
+// sendPiece sends bufs as one message. If ask is set, it waits until the receiver asks for the
+// message, whatever its size. posted are the caller's receives that must go on while the message
+// waits.
 func (w *World) sendPiece(ctx context.Context, to int, tag Tag, bufs [][]byte, ask bool, posted []posting) error {
 	ctx, cancel := w.withDeadline(ctx)
 	defer cancel()
@@ -189,7 +190,8 @@ func (l *link) send(ctx context.Context, tag Tag, bufs [][]byte, ask bool, poste
 	return l.sendAnnounced(ctx, transfer, rts, bufs, s)
 }
 
-// writeFirst is write for an eager or RTS frame, whose cost has been taken from the credit.
+// writeFirst sends an eager or RTS frame, whose cost has been taken from the credit. It gives the
+// credit back if no byte was sent.
 func (l *link) writeFirst(ctx context.Context, h header, payload [][]byte) (started bool, err error) {
 	if started, err = l.write(ctx, h, payload); !started {
 		l.mu.Lock()

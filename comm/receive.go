@@ -104,7 +104,7 @@ func (l *link) takeEarly(tag Tag) (early, bool) {
 	return m, ok
 }
 
-// match is post for a caller that holds l.mu.
+// match pairs r with an early message, or queues r. l.mu must be held.
 func (l *link) match(r *receive) error {
 	if l.noSend == ErrClosed {
 		return ErrClosed

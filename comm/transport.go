@@ -24,8 +24,7 @@ type Routed interface {
 	Transport
 	// Candidates returns the addresses at which other hosts may reach this host.
 	Candidates() ([]netip.Addr, error)
-	// ListenFor is like Listen, on the addresses with a route to the given addresses of other
-	// hosts.
+	// ListenFor listens on the addresses that have a route to the given addresses of other hosts.
 	ListenFor(ctx context.Context, peers []netip.Addr) (Listener, error)
 }
 

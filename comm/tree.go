@@ -69,7 +69,8 @@ func (w *World) spread(ctx context.Context, root int, tag Tag, bufs ...[]byte) e
 		func(to int) error { return w.send(ctx, to, tag, bufs) })
 }
 
-// exchangeOverTree is exchangeParts for a sparse world: parts go up to the hub and down again.
+// exchangeOverTree copies parts[i] of rank i to parts[i] on every rank of a sparse world. The parts
+// go up to the hub and down again.
 func (w *World) exchangeOverTree(ctx context.Context, tag Tag, parts [][]byte) error {
 	hub, rank := w.cfg.Hub, w.Rank()
 	for _, child := range slices.Backward(w.children(hub)) {

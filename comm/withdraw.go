@@ -20,7 +20,7 @@ func withdrawn(ctx context.Context) bool {
 	return ctx.Err() != nil && errors.Is(context.Cause(ctx), ErrWithdrawn)
 }
 
-// ended is like ctx.Err, but tells a withdrawal from other cancellations.
+// ended returns ErrWithdrawn if ctx was withdrawn, and otherwise ctx.Err().
 func ended(ctx context.Context) error {
 	err := ctx.Err()
 	if err != nil && withdrawn(ctx) {

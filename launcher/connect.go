@@ -134,7 +134,8 @@ var errGivenUp = errors.New("given up")
 // errLate is the error of a spare host that has not answered when the job starts.
 var errLate = errors.New("no answer yet")
 
-// errLacksFiles is errLate for a host that has answered.
+// errLacksFiles is the error of a spare host that has answered, but still lacks the sent files when
+// the job starts.
 var errLacksFiles = errors.New("the sent files have not arrived yet")
 
 // local starts the agent of this machine.

@@ -46,7 +46,7 @@ func (f *Fleet) Add(ctx context.Context, hosts ...hostfiles.Host) error {
 	return f.order(ctx, hosts, false)
 }
 
-// Offer is Add for a host whose agent is at the other end of conn. It takes over conn.
+// Offer adds a host whose agent is already at the other end of conn. It takes over conn.
 func (f *Fleet) Offer(h hostfiles.Host, conn net.Conn) error {
 	t := &ticket{host: h, offered: &transport.Joined{Conn: conn}, done: make(chan error, 1)}
 	err := f.await(context.Background(), []roster.Input{roster.Order{Ticket: t, Host: h, Offered: true}}, t.done)

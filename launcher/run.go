@@ -49,7 +49,8 @@ type Config struct {
 	SSH        []string // the program that connects to hosts, and its first arguments; nil is ssh
 	SSHArgs    []string // more arguments, placed before our own
 	RemotePath string   // where users have installed this program on the hosts; "" sends it
-	// Ports and Interface say where agents may listen to pass the program and Send on, as for ranks.
+	// Ports and Interface say where agents may listen to pass the program and Send on: a range of
+	// ports, and an interface, an address or a network.
 	Ports, Interface string
 	// Fanout limits how many connections a host opens at a time, and how many hosts it connects to
 	// in the tree; 0 is 32.
@@ -62,7 +63,7 @@ type Config struct {
 	RestartWindow   time.Duration // only restarts within this time count for MaxRestarts; 0: all
 	RestartsInRow   bool          // only restarts without progress between them count; see Measure
 	Shrink          bool          // continue without lost ranks instead of replacing them
-	KeepSlots       bool          // the same for lost ranks that find no free slot
+	KeepSlots       bool          // continue without lost ranks that find no free slot
 	Spares          []int         // indexes of Hosts that start without ranks but get an agent
 	Fleet           *Fleet        // adds and removes hosts while the job runs; may be nil
 
@@ -143,7 +144,7 @@ func (c *Config) setDefaults() {
 // Result says how the job ended, as far as that is known.
 type Result struct {
 	roster.Summary
-	Hosts  []HostResult // the hosts with ranks, as in Config, and this machine
+	Hosts  []HostResult // the hosts with ranks, and this machine
 	Events []roster.Event
 }
 

@@ -21,6 +21,9 @@ import (
 //
 //	ranks ── pace, now and then ──► head ── finish, or plan again ──► ranks
 //
+// A round is the work under one plan. A pace says how many rows a thread has done and has left, and
+// in what time.
+//
 // If a lane is idle while another has much left, all ranks withdraw their messages and prepare as for a new
 // epoch. They keep their results, and the new plan shares the rest, on several hosts by their speeds.
 

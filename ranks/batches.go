@@ -13,6 +13,8 @@ import (
 	"halorun/ranks/group"
 )
 
+// A batch is the blocks that one call of user code gets.
+//
 // Results of calls outlast plans, on the member that has made the call or that reads its record. After a new plan, members
 // tell each other what they have, and send it to the ranks that own its rows now.
 
@@ -21,7 +23,7 @@ type batchPlan struct {
 	owned    []rowset.Set // by member
 	held     []rowset.Set // by member: what it supplies
 	known    rowset.Set   // all of held
-	recorded rowset.Set   // of this member's: those that only its ledger has
+	recorded rowset.Set   // the batches that this member has only in its ledger
 }
 
 // planBatches completes the plan for the stages that run code. resumed is false if nobody can have a result yet.

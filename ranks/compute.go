@@ -51,7 +51,7 @@ type laneWork struct {
 	take        sink.Consumer
 	blocks      *grid.Run // nil unless the stage has a Grid
 
-	inside     bool      // the gate
+	inside     bool      // the thread has entered Job.Gate
 	unfinished int       // rows of a chunk row that would be lost
 	since      time.Time // when the present tile began; zero between tiles
 }

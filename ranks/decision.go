@@ -13,10 +13,11 @@ import (
 )
 
 // stageDecision is a stage's decision and the rows that it contains.
+// A decision collects the rows for an operation that needs the whole image, such as a histogram.
 type stageDecision struct {
 	kernels.Decision
 	have rowset.Set
-	plan int // for which it was made; see Rank.plans
+	plan int // the value of Rank.plans when the decision was made
 }
 
 // bytes returns the memory of the decision, or 0 for nil.

@@ -8,6 +8,9 @@
 //	source ──► scatter ──► [ halo ──► kernels ──► decision, ledger ] per stage ──► sink
 //	source.go  scatter.go    halo.go  compute.go  decision.go                      package sink
 //
+// A member is one started process of the job. An epoch is a time in which the members stay the
+// same; it ends when one is lost, joins or leaves. The ledger is the record of finished work.
+//
 // A tile is a run of whole rows. The head is the member on the machine where Halorun was started, which has the files
 // INPUT and OUTPUT. It is either one of the ranks or an additional member. Its plan (package plan) defines the tiles,
 // the rank that computes each tile, and the ranks that read and write the files directly. A rank computes on one or

@@ -107,7 +107,8 @@ func (i *input) dialHead(c head.Conn, fail func(error)) links.Head {
 	}}
 }
 
-// fetchInput opens INPUT in the head's store, unless this host lacks only partners. fail is as for dialHead.
+// fetchInput opens INPUT in the head's store, unless this host lacks only partners. A failed read
+// calls fail, since a decoder may take it for damage that it can forgive.
 func (i *input) fetchInput(ctx context.Context, from links.Head, fail func(error)) (storage.File, error) {
 	in, size := i.job.Input, i.id.Size
 	if in.With.Carried() != nil && in.FD == 0 {

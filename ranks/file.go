@@ -21,11 +21,11 @@ type File struct {
 	FD int `json:"fd"`
 	// Store has the file; nil means the files of this host. The Path of an output is that of its draft.
 	Store storage.Store `json:"-"`
-	// Private is as in storage.Options.
+	// Private says that only this process writes the output, whose draft may vanish with it.
 	Private bool `json:"-"`
 	// Links has the files of an input that refers to others. Without it, no reference is followed.
 	Links *links.Set `json:"links,omitempty"`
-	// With has the partners of an input, as in the job's raster.Options.With.
+	// With has the files of an input's partners: the further inputs that are read beside it.
 	With links.Partners `json:"with,omitempty"`
 }
 

@@ -53,7 +53,8 @@ type Job struct {
 	// Large is the number of pixels beyond which all ranks may share a plane of a stack that needs a decision.
 	Large int64 `json:"large,omitempty"`
 
-	// Section is the argument of compute.InSections, or WholeRows.
+	// Section is the least width of the ranges of columns into which the image is divided. With 0
+	// only a wide image is divided, and with WholeRows none.
 	Section int `json:"section,omitempty"`
 
 	TileRows int `json:"tile_rows"` // 0: chosen by the head
@@ -159,7 +160,8 @@ func (j *Job) Inspect(ctx context.Context, f storage.File) (*recipe.Picture, err
 	return p, err
 }
 
-// Describe is recipe.Request.Describe for this job.
+// Describe returns what the job makes of an input with the given header, divided into sections as
+// Section asks. An error means that the options do not suit the input.
 func (j Job) Describe(info raster.Info, reading raster.Reading) (*recipe.Picture, error) {
 	p, err := j.request().Describe(info, reading)
 	if err != nil || j.Section == WholeRows {
@@ -168,7 +170,7 @@ func (j Job) Describe(info raster.Info, reading raster.Reading) (*recipe.Picture
 	return compute.InSections(p, j.Section), nil
 }
 
-// DescribeAgain is recipe.Request.DescribeAgain for this job.
+// DescribeAgain describes p's input once more, with the results of the trial calls, if any.
 func (j Job) DescribeAgain(p *recipe.Picture, results []recipe.Kind) (*recipe.Picture, error) {
 	return j.request().DescribeAgain(p, results)
 }

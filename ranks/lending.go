@@ -25,7 +25,7 @@ import (
 // The borrower records the result, and keeps it until the lender has used it. So the loss of either costs only the calls
 // that it has begun.
 
-// lending is a rank's part in that, for one plan of a stage.
+// lending is a rank's state as a lender and a borrower, for one plan of a stage.
 type lending struct {
 	world *group.Group
 	meter *meter.Meter
@@ -54,10 +54,11 @@ const (
 // loan comes before the samples of a batch.
 type loan struct {
 	Batch    int64 // -1 if the lender has no more
-	Released int64 // as in grid.Run.Released
+	Released int64 // the first batch whose result the lender may still need
 }
 
-// lend starts this member's calls of a stage, its own ones and those that it borrows. calls is as for plan.NewLenders.
+// lend starts this member's calls of a stage, its own ones and those that it borrows. calls has the
+// number of calls that each rank has left.
 func (r *Rank) lend(ctx context.Context, g *errgroup.Group, stage int, run *grid.Run, calls []int) {
 	w := r.world
 	l := &lending{w, r.meter, r.probe, stage, run, w.Tag(), w.Tag(), w.Tag(), w.Tag(), make(chan int, 1), make(chan order, 2*w.Size())}
@@ -258,7 +259,7 @@ func receiveFixed[T any](ctx context.Context, w *comm.World, from int, tag comm.
 	return v, err
 }
 
-// receiveInto is receiveFixed for a pointer or a slice.
+// receiveInto receives a value of a fixed size into v, which is a pointer or a slice.
 func receiveInto(ctx context.Context, w *comm.World, from int, tag comm.Tag, v any) error {
 	b := make([]byte, binary.Size(v))
 	_, err := w.Recv(ctx, from, tag, b)

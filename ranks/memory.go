@@ -42,7 +42,7 @@ const (
 	leastDecision = 4 << 20
 	// besideCode is the limit of waitingBytes in a job with user code.
 	besideCode = 128 << 20
-	// chunkRowsBesideCode is the limit of chunkRowBytes there.
+	// chunkRowsBesideCode is the limit of chunkRowBytes in a job with user code.
 	chunkRowsBesideCode = 8 << 20
 	// leastAhead is the minimum memory for rows decoded ahead.
 	leastAhead = 8 << 20
@@ -135,7 +135,8 @@ func (j Job) MinMemory(p *recipe.Picture, size int) int64 {
 	return j.formMemory(j.largest(m), size) + m.Lists
 }
 
-// formMemory is MinMemory for one of compute.Memory.Forms.
+// formMemory returns the least memory in which a process can compute one form: a single image, one
+// kind of plane of a stack, or a section.
 func (j Job) formMemory(p *recipe.Picture, size int) int64 {
 	encoder := p.Output.Encoder()
 	var most, decisions int64
@@ -180,8 +181,8 @@ func (j Job) largest(m compute.Memory) *recipe.Picture {
 
 func (j Job) needs(p *recipe.Picture) compute.Memory { return compute.NewLayout(p).Memory(j.lanes()) }
 
-// ownMemory is MinMemory without halorun-codec, which is another process, and without rounding the decoder's memory up
-// to its usual share.
+// ownMemory returns the least memory of this process itself. It leaves out halorun-codec, which is
+// another process, and does not round the decoder's memory up to its usual share.
 func (j Job) ownMemory(p *recipe.Picture, size int) int64 {
 	bare := *p
 	bare.Least = 0

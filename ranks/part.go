@@ -8,8 +8,9 @@ import (
 	"halorun/ranks/plan"
 )
 
-// A plan computes one compute.Part. The sink always has the whole job, and what it lacks decides the next part. All members
-// know that, and the parts that any of them has begun, so they agree.
+// A plan computes one compute.Part: the whole job, or one plane or volume of a stack. The sink
+// always has the whole job, and what it lacks decides the next part. All members know what it lacks
+// and which parts any of them has begun, so they choose the same part.
 
 // stagesOfPart separates the stages of different parts in the ledger.
 const stagesOfPart = 1 << 10

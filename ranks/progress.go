@@ -11,7 +11,8 @@ import (
 	"halorun/ranks/group"
 )
 
-// claim is what a member has before a plan, besides the rows of the last stage, which its sink knows.
+// claim tells the head before a plan which finished rows a member has. It leaves out the rows of
+// the last stage, which the sink reports.
 type claim struct {
 	Plane int                // of the part that the next two are about
 	Held  [][]kernels.Rows   // by stage
@@ -48,7 +49,8 @@ func (r *Rank) collectClaims(ctx context.Context) (claims []claim, begun []int, 
 	return claims, begun, r.ledger.Load(ctx, r.world)
 }
 
-// progress returns plan.Job's Held and Former for the part, on the head.
+// progress returns, on the head and for each stage of the part, the rows that each member holds and
+// the runs that each thread had in the previous plan.
 func (r *Rank) progress(ctx context.Context, claims []claim) (held, former [][][]kernels.Rows, err error) {
 	last := len(r.part.Image.Stages) - 1
 	held, former = make([][][]kernels.Rows, last), make([][][]kernels.Rows, last+1)

@@ -45,7 +45,7 @@ type Rank struct {
 
 	mu       sync.Mutex         // guards the next four and stageDecision.have, which lanes change or Result reads
 	ledger   *checkpoint.Ledger // nil without checkpoints
-	tried    []recipe.Kind      // as in Result
+	tried    []recipe.Kind      // the results of the trial calls
 	grids    []*grid.Grid       // by stage; nil where it runs no code
 	computed map[int]rowset.Set // by Rank.recorded
 
@@ -59,7 +59,7 @@ type Rank struct {
 	round    *round
 	memory   int64         // Job.usableMemory at the latest plan
 	planning time.Duration // of the latest plan
-	repeated float64       // on the head: as in plan.Judge, like weights
+	repeated float64       // on the head: the share of a remote INPUT that was read again
 	weights  []float64
 }
 

@@ -31,8 +31,8 @@ func (j Job) rearrangedRows(in kernels.Shape) int {
 	return min(max(1, int(j.rearrangedBytes())/in.RowBytes()), most, in.Height)
 }
 
-// openRearranged is openReaders for a stage that rearranges its source. A rank reads the areas
-// whose rows it has, and receives the others.
+// openRearranged returns a reader for each thread of a stage that rearranges its input, as a
+// rotation does. A rank reads the areas whose rows it has, and receives the others.
 func (r *Rank) openRearranged(ctx context.Context, g *errgroup.Group, st kernels.Stage, reads [][]kernels.Rows, s supply) []*laneReader {
 	op, source := st.Rearrange.Op.(kernels.Rearranged), st.Rearrange.In
 	has := func(rank int, a kernels.Area) bool { return s.owned[rank].Has(a.Rows) }

@@ -76,11 +76,11 @@ type Result struct {
 	PlaneBytes []int64 `json:"plane_bytes,omitempty"`
 	// Pictures counts Finished.
 	Pictures int64 `json:"pictures,omitempty"`
-	// Notices are those about the description of a stack, which the head has written.
+	// Notices concern the description of a stack, which the head has written.
 	Notices []string `json:"notices,omitempty"`
-	// Findings are those of the rows that this rank has computed.
+	// Findings has what the operations have noticed in the rows that this rank has computed.
 	Findings kernels.Findings `json:"findings,omitempty"`
-	// Seams are those of the labels that this rank has helped to join.
+	// Seams describes the labels that this rank has helped to join across the borders of blocks.
 	Seams kernels.Seams `json:"seams,omitempty"`
 }
 

@@ -45,8 +45,9 @@ func (r *Rank) scatterPart(ctx context.Context, part compute.Part, planned plan.
 	return use(ctx, s)
 }
 
-// scatterTall returns the supply of a tall INPUT. One member decodes each chunk row, for all planes that share it, and sends
-// the others what they need of it.
+// scatterTall returns the supply of an INPUT whose planes or sections are numbered as one tall
+// image. One member decodes each chunk row, for all planes that share it, and sends the others what
+// they need of it.
 func (r *Rank) scatterTall(in *compute.TallInput, reads [][]kernels.Rows) (s supply, done func()) {
 	s = supply{kind: meter.Read, step: "read", asks: r.plan.Readers, reads: reads, rowBytes: in.RowBytes}
 	var byMember []rowset.Set

@@ -23,7 +23,8 @@ import (
 // subtotalRows is how many rows a subtotal usually has. Each border divides the objects that cross it, which costs time.
 const subtotalRows = 256
 
-// volumeSubtotalRows is the same for a volume, whose objects also cross the rows of many planes.
+// volumeSubtotalRows is how many rows a subtotal of a volume usually has. It is larger, since
+// objects also cross the rows of many planes.
 const volumeSubtotalRows = 4096
 
 // subtotalLane is a lane with the rows of its open subtotal.
@@ -32,7 +33,8 @@ type subtotalLane struct {
 	rows kernels.Rows
 }
 
-// collectSubtotals is collect for a stage that Measures.
+// collectSubtotals computes a stage that Measures. Its subtotals go to the decision and to the
+// ledger.
 func (r *Rank) collectSubtotals(ctx context.Context, stage int, from supply) error {
 	m, err := r.prepareSubtotals(stage)
 	if err != nil {
@@ -144,8 +146,8 @@ func (r *Rank) takeSubtotal(stage int, subtotal kernels.Rows, b []byte) error {
 	return r.keepSubtotal(stage, subtotal)
 }
 
-// prepareSubtotals is prepareDecision for a stage that Measures. The decision then has exactly the subtotals that
-// the plan expects of this rank, apart from those that are handed over to it.
+// prepareSubtotals returns the decision of a stage that Measures. The decision has exactly the
+// subtotals that the plan expects of this rank, apart from those that are handed over to it.
 func (r *Rank) prepareSubtotals(stage int) (*compute.Measured, error) {
 	if r.decisions[stage] == nil {
 		r.decisions[stage] = &stageDecision{Decision: compute.NewMeasured(r.part.Image, r.budget().spillBytes())}

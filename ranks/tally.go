@@ -28,7 +28,7 @@ type tally struct {
 	decoded int64          // pixels, of earlier readers
 	damage  raster.Damage  // that they found
 
-	resumed, finished rowset.Set // planes of a stack, as in Result
+	resumed, finished rowset.Set // planes finished by earlier attempts, and by this rank
 	seconds           map[int]float64
 	bytes             []int64
 	notices           []string

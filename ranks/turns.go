@@ -15,7 +15,9 @@ type Epoch struct {
 	Planned bool            // no process is lost, so the work of the epoch before goes on
 	Key     []byte
 
-	Ranks, Leaving, Head, Shrink int // as in Job
+	// Ranks members compute, of which the last Leaving only hand over their work. Head is the
+	// member that has INPUT and OUTPUT. Shrink is how often the height of tiles is halved.
+	Ranks, Leaving, Head, Shrink int
 
 	// Join connects all members of the epoch in a new world.
 	Join func(context.Context) (*comm.World, error)

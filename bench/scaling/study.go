@@ -9,7 +9,7 @@ import (
 	"halorun/ranks"
 )
 
-// Study holds all results, as in scaling.json. Scripts rely on its names.
+// Study holds all results, and is saved as scaling.json. Scripts rely on its names.
 type Study struct {
 	Version   string    `json:"version"` // of Halorun
 	Command   []string  `json:"command"`
@@ -108,7 +108,7 @@ type Run struct {
 	Restarts  int     `json:"restarts"`
 	Bytes     int64   `json:"bytes_moved"`
 	CPU       float64 `json:"cpu_seconds"`
-	Limit     string  `json:"limit"` // as in the job's report
+	Limit     string  `json:"limit"` // what limited the job's speed
 
 	decoded        float64 // pixels
 	mostCPU        float64
@@ -132,7 +132,7 @@ func spreadOf(values []float64) Spread {
 	return Spread{bench.Median(values), slices.Min(values), slices.Max(values)}
 }
 
-// Steps holds the seconds in each step, as in a job's report.
+// Steps holds the seconds in each step of a job, such as reading, computing and writing.
 type Steps struct{ ranks.Seconds }
 
 // stepNames returns the names for the values of Steps.list.

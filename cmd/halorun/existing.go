@@ -20,7 +20,7 @@ import (
 
 var errOutputExists = errors.New("OUTPUT exists")
 
-// outputExists is usage for an OUTPUT that is in the way.
+// outputExists returns the usage error for an OUTPUT that is in the way.
 func outputExists(format string, a ...any) error {
 	return usageError{storage.Errorf(errOutputExists, format, a...)}
 }
@@ -59,7 +59,8 @@ func (o *runOptions) guardOutput(ctx context.Context) (notice string) {
 	return ""
 }
 
-// guardFolder is guardOutput for the pictures in a folder.
+// guardFolder protects the images in a folder that may be OUTPUT only because a shell has expanded
+// a pattern.
 func (o *runOptions) guardFolder(ctx context.Context) {
 	pattern := folderPattern(o.Input, o.Output)
 	if pattern == "" {

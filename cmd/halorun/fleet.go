@@ -23,7 +23,7 @@ var fleetParts = []fleetPart{
 	hostfilePart,
 }
 
-// fleetPart is one of those ways.
+// fleetPart is one way in which hosts join and leave a job or a server.
 type fleetPart struct {
 	flags func() []cli.Flag
 	// parse returns nil if the flags do not ask for this part. It may change o.Launch.

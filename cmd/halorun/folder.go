@@ -139,8 +139,8 @@ func (o *runOptions) parseList(c *cli.Context, m *job.Many) (err error) {
 	return err
 }
 
-// parseOne is parseFolder for one picture, which may be a stack. all stands for --page all, and given is a flag for many
-// pictures that the user has given, or "".
+// parseOne handles the flags for many images if INPUT is one image, which may be a stack. all
+// stands for --page all, and given is such a flag that the user has given, or "".
 func (o *runOptions) parseOne(c *cli.Context, all bool, given string) error {
 	if all {
 		o.Read.Planes, o.AlwaysStack = raster.AllPlanes, given != ""

@@ -41,7 +41,8 @@ func help(c *cli.Context, words []string) error {
 	return err
 }
 
-// subjectKinds are those of the rulebook. explain returns the usage and the rules of a name, or "" if it is unknown.
+// subjectKinds lists the kinds of things that have rules. explain returns the usage and the rules
+// of a name, or "" if it is unknown.
 var subjectKinds = []struct {
 	name    string
 	explain func(app *cli.App, name string) string
@@ -112,7 +113,8 @@ func explainFormat(_ *cli.App, name string) string {
 	return s.String()
 }
 
-// writeRules writes the rules of a subject that has one of the names, if there are any.
+// writeRules writes the rules of the command, flag, operation or format that has one of the names,
+// if there are any.
 func writeRules(s *cmdline.Screen, kind string, names ...string) {
 	for _, subject := range rulebook.All() {
 		if subject.Kind == kind && slices.Contains(names, subject.Name) {

@@ -71,7 +71,7 @@ func flagLookup(args []string) func(name string) string {
 	}
 	return func(name string) string {
 		value, ok := typed[name]
-		if !ok && !(quiet && name == "progress") { // as in a job, --quiet overrides HALORUN_PROGRESS
+		if !ok && !(quiet && name == "progress") { // --quiet overrides HALORUN_PROGRESS
 			value = variable(name)
 		}
 		return value

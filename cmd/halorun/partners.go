@@ -162,7 +162,7 @@ func absolutePattern(file string) string {
 	return filepath.Join(strings.NewReplacer("{", "{{", "}", "}}").Replace(dir), file)
 }
 
-// absolutePartners is absolutePattern for the values of --with.
+// absolutePartners makes the FILE in each NAME=FILE of --with valid in any working directory.
 func absolutePartners(values []string) (all []string) {
 	for _, value := range values {
 		name, file, _ := strings.Cut(value, "=")

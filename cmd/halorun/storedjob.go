@@ -19,7 +19,7 @@ var storedFlags = []string{
 	"update", "fail-fast", "allow-failures", "null", "list-dir", "split-pixels", "checkpoint", "verify-input", "heartbeat-timeout",
 	"max-restarts", "on-failure", "quiet", "verbose", "progress", "log-format", "no-history", "tag-output", "with-nodata",
 	"with", "mask", // name files to read, as INPUT does
-	"table",                                   // see checkStoredTable
+	"table",                                   // checkStoredTable limits where it may lie
 	"python", "send", "reader", "reader-form", // only for the command that prepareStoredCode prints: resume refuses such a job
 }
 

@@ -67,7 +67,7 @@ func (o *runOptions) parseOnlyTable(c *cli.Context) error {
 	return nil
 }
 
-// checkTableOutput is checkOutput for a table.
+// checkTableOutput returns an error if OUTPUT cannot be the file of a table.
 func (o *runOptions) checkTableOutput() error {
 	_, key := storage.Split(o.Output)
 	switch {

@@ -71,7 +71,7 @@ func Each(n int, o Options, body func(ctx context.Context, w *comm.World) error)
 	return errs
 }
 
-// Run is like Each, but every error fails the test.
+// Run calls body on each of n ranks, and fails the test for every error.
 func Run(t testing.TB, n int, o Options, body func(ctx context.Context, w *comm.World) error) {
 	t.Helper()
 	for rank, err := range Each(n, o, body) {

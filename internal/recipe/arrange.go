@@ -17,18 +17,18 @@ func (s *Stack) Source(plane int) int {
 	return at.SourceAt(at.last(), at.z)
 }
 
-// SourceAt returns the plane of INPUT nearest to plane z of a leg.
+// SourceAt returns the plane of INPUT that is nearest to plane z of l.
 func (v *Volume) SourceAt(l PlaneStages, z int) int {
 	return v.In[min(len(v.In)-1, int(float64(l.scaleZ*(float64(z)+0.5))+l.shiftZ))]
 }
 
-// last returns the leg whose result goes to OUTPUT.
+// last returns the PlaneStages whose result goes to OUTPUT.
 func (v *Volume) last() PlaneStages { return v.Passes[len(v.Passes)-1].end() }
 
 // movesPlanes reports whether OUTPUT has other planes of the volume than INPUT.
 func (v *Volume) movesPlanes() bool { return !v.last().hasPlanesOf(v) }
 
-// hasPlanesOf reports whether the leg's planes lie where those of the volume lie in INPUT.
+// hasPlanesOf reports whether l has exactly the planes of v in INPUT, unmoved along z.
 func (l PlaneStages) hasPlanesOf(v *Volume) bool {
 	return l.Planes == len(v.In) && l.scaleZ == 1 && l.shiftZ == 0
 }

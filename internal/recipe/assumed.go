@@ -9,8 +9,9 @@ import (
 	"halorun/kernels/dtype"
 )
 
-// assume is Describe for a chain that has not been tried, since only ranks run code. It assumes results like INPUT,
-// or else masks. If the rest of the chain takes neither, it is left out.
+// assume describes a chain with user code before its trial calls, which only ranks can make. It
+// assumes that the code returns the type and the bands of INPUT, or else one band of uint8. If the
+// rest of the chain takes neither, that rest is left out.
 func (q Request) assume(chain kernels.Chain, info raster.Info, reading raster.Reading) (p *Picture, err error) {
 	ops := chain.Open()
 	alike := KindOf(info)

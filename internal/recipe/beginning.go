@@ -26,7 +26,8 @@ func (r Recipe) DescribeWithPartners(ops []string, in *raster.Reader) (*Picture,
 	return q.Describe(in.Info(), in.Reading())
 }
 
-// Beginning returns the Request for the first operations of a chain. crops are those of each plane, or nil.
+// Beginning returns the Request for the first operations of a chain. crops has for each plane the
+// crops that replace the operations trim, and may be nil.
 func (r Recipe) Beginning(ops []string, crops [][]string, in *raster.Reader) Request {
 	chain := r.Chain()
 	holes := r.holes(in.Info(), chain)

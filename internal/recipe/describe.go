@@ -26,8 +26,8 @@ type Request struct {
 	Scratch  string // the folder for data beyond memory; "" for the host's default
 	Limited  bool   // the user has limited the memory
 
-	stacked bool          // the picture is a form of a stack
-	ofWhole kernels.Holes // those of the job, if the recipe is only for the first part of its chain
+	stacked bool          // the image is a plane of a stack
+	ofWhole kernels.Holes // the whole job's rules for missing pixels, if Ops only begin its chain
 	passOn  bool          // the rows of the result keep the partners
 }
 

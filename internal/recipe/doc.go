@@ -9,6 +9,15 @@
 // One table (policy.go) chooses the samples that a job reads. A reader gets the resulting samples.Policy, and knows
 // nothing else of the job.
 //
+// # Terms
+//
+//   - A stage is the operations that ranks compute between two decisions.
+//   - A decision (kernels.Decision) collects the rows of a stage for an operation that needs the
+//     whole image, such as a histogram. It then supplies the rows of the next stage.
+//   - A partner is a further input, whose samples travel in the rows beside INPUT's.
+//   - User code is what the operations python and exec run. A kernels.Grid cuts its input into
+//     blocks, and a trial call on one block finds the type and the bands of its result.
+//
 // # Partners and masks
 //
 // A partner is a view of its file on INPUT's grid, which keeps decoded chunks in the spill buffer of mosaics.

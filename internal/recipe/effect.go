@@ -21,7 +21,8 @@ func effectOf(chain kernels.Chain, grey bool) metadata.Effect {
 	return metadata.Mixes
 }
 
-// calculatedBands returns Picture.calculated for an adapted chain.
+// calculatedBands returns the bands of the input, from 1, whose stored numbers the first formula of
+// an adapted chain gets. It returns nil if an earlier operation changes their units.
 func calculatedBands(chain kernels.Chain, in raster.Info) []int {
 	if in.Narrowed {
 		chain = chain.OnNeeded()

@@ -21,11 +21,11 @@ type Skips struct {
 	// and skipped in turn. Planes with equal masks share a set.
 	Sets [][][]byte       `json:"sets"`
 	Of   metadata.Numbers `json:"of,omitempty"` // the set of each plane; nil if there is one
-	// Corrections has those of reading the mask.
+	// Corrections names the fixes that apply to reading the mask. They count among the Revisions.
 	Corrections []string `json:"corrections,omitempty"`
 }
 
-// Blocks counts those of all calls of python and exec in a job with a mask.
+// Blocks counts the computed and the skipped blocks of python and exec in a job with a mask.
 type Blocks struct {
 	Computed int64 `json:"computed"`
 	Skipped  int64 `json:"skipped"`
@@ -52,7 +52,7 @@ func (p *Picture) Planes(yield func(int, *Picture) bool) {
 	}
 }
 
-// Grids returns those of all calls of python and exec.
+// Grids returns the grid of blocks of each python and exec, in the order of the chain.
 func (p *Picture) Grids() (all []*kernels.Grid) {
 	for _, s := range p.Stages {
 		if g := s.Grid(); g != nil {
@@ -73,7 +73,8 @@ func PackRuns(skipped []bool) (runs []byte) {
 	return runs
 }
 
-// unpackRuns returns kernels.Grid.Skipped.
+// unpackRuns decodes the run lengths of PackRuns, and reports for each block of g whether it is
+// skipped.
 func unpackRuns(runs []byte, g *kernels.Grid) []bool {
 	skipped := make([]bool, g.Across()*g.Down())
 	for rest, now := skipped, false; len(runs) > 0; now = !now {
@@ -86,7 +87,7 @@ func unpackRuns(runs []byte, g *kernels.Grid) []bool {
 	return skipped
 }
 
-// set returns that of a plane.
+// set returns the index in Sets for a plane.
 func (s *Skips) set(plane int) int {
 	if s.Of == nil {
 		return 0
@@ -138,7 +139,8 @@ func (p *Picture) Skipping(s *Skips) *Picture {
 	return &whole
 }
 
-// skipping is Skipping for one plane.
+// skipping returns a copy of one plane whose grids skip the blocks that an element of Skips.Sets
+// leaves out.
 func (p *Picture) skipping(set [][]byte) *Picture {
 	own := *p
 	own.Stages, own.inOrder = slices.Clone(p.Stages), slices.Clone(p.inOrder)
@@ -153,7 +155,7 @@ func (p *Picture) skipping(set [][]byte) *Picture {
 	return &own
 }
 
-// Blocks returns zero unless the picture has a mask.
+// Blocks counts the computed and the skipped blocks of all planes. Both are 0 without a mask.
 func (p *Picture) Blocks() (all Blocks) {
 	if p.Stack != nil && p.Stack.Volumes != nil {
 		return p.Stack.blocksOfVolumes()
@@ -186,7 +188,8 @@ func (b Blocks) Plus(other Blocks) Blocks {
 	return Blocks{b.Computed + other.Computed, b.Skipped + other.Skipped}
 }
 
-// Sparse returns what the planes of a Strip need of its numbers.
+// Sparse returns which columns the job needs of each row of INPUT, with the rows numbered by strip.
+// It returns nil if any plane needs all its pixels.
 func (s *Stack) Sparse(strip *raster.Numbering) kernels.Sparse {
 	needsAll := func(p *Picture) bool { return p.HasTable() || p.InOrder().Stages[0].Input() == nil }
 	pictures := s.masked

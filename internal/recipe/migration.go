@@ -11,7 +11,8 @@ import (
 // folder. A lane that can read such a picture copies its rows, and any other lane computes them.
 type PageFiles struct {
 	Folder string `json:"folder"`
-	// ModTime is that of Folder, in ns. Another host may have another folder with the same path.
+	// ModTime is when Folder was modified, in ns. Another host may have another folder with the
+	// same path.
 	ModTime int64 `json:"mod_time"`
 	// The number of a page stands between Prefix and Suffix in its name.
 	Prefix    string     `json:"prefix"`

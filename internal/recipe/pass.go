@@ -9,6 +9,7 @@ import (
 )
 
 // Pass is the part of a chain that ranks compute for a volume without communicating.
+// It reads INPUT or the decision of the previous pass, and ends with a decision or with OUTPUT.
 type Pass struct {
 	PlaneStages []PlaneStages
 	// Deciding is the stage of a plane whose Global ends the pass. The last pass has none.
@@ -18,7 +19,8 @@ type Pass struct {
 	// Layout and Order number the rows of the result. The last pass follows Stack.Order instead.
 	Layout slabs.Layout
 	Order  *regions.Order
-	// calling is nil unless Deciding has a Grid of the volume, for which the legs give the input. Its stage is Tall.
+	// calling is nil unless the pass ends with user code whose blocks have an axis z. Its only
+	// stage has the Grid of that code, with the rows of all planes numbered as one tall image.
 	calling *Picture
 }
 
@@ -28,7 +30,7 @@ type PlaneStages struct {
 	Planes int
 	// Position z of its planes lies at scaleZ·z + shiftZ of INPUT.
 	scaleZ, shiftZ float64
-	Then           kernels.Step // its Op is nil in the last leg of a pass
+	Then           kernels.Step // its Op is nil in the last PlaneStages of a pass
 }
 
 func (l PlaneStages) Along() kernels.Volumetric { return l.Then.Op.(kernels.Volumetric) }
@@ -37,7 +39,7 @@ func (l PlaneStages) Out() kernels.Shape        { return l.Stages[len(l.Stages)-
 func (l PlaneStages) Copies() bool              { return len(l.Stages) == 1 && !l.Stages[0].Computes() }
 func (l PlaneStages) StreamsRows() bool         { return len(l.Stages) == 1 && !l.RunsCode() }
 
-// Reads returns the rows of its input that the leg needs for some rows of its result.
+// Reads returns the rows of its input that l needs for some rows of its result.
 func (l PlaneStages) Reads(rows kernels.Rows) kernels.Rows {
 	if len(l.Stages) > 1 {
 		rows = kernels.Rows{Hi: l.Stages[0].Out.Height}
@@ -45,10 +47,10 @@ func (l PlaneStages) Reads(rows kernels.Rows) kernels.Rows {
 	return l.Stages[0].InRows(rows)
 }
 
-// passes cuts the stages of a plane, for a volume of so many.
+// passes divides the stages of a plane into the passes of a volume with the given number of planes.
 func (p *Picture) passes(planes int) (all []*Pass, err error) {
 	pass, sights, scale, shift := new(Pass), p.Transforms, 1.0, 0.0
-	var stages []kernels.Stage // of the leg that has begun
+	var stages []kernels.Stage // collected for the next PlaneStages
 	endLeg := func(last kernels.Stage, then kernels.Step) {
 		part := *p
 		part.Stages, part.inOrder, part.table, part.Transforms = append(stages, last), nil, nil, sights
@@ -120,7 +122,7 @@ func (p *Pass) form() regions.Form {
 	return regions.Form{Height: p.Layout.Height, RowBytes: p.Deciding.Out.RowBytes(), Step: p.Layout.Step}
 }
 
-// end returns the last leg.
+// end returns the last PlaneStages of the pass.
 func (p *Pass) end() PlaneStages { return p.PlaneStages[len(p.PlaneStages)-1] }
 
 // Calls reports whether the pass ends with user code whose blocks have an axis z.
@@ -137,7 +139,7 @@ func (p *Pass) streams() bool {
 // Box is the same rows of successive planes of a volume.
 type Box struct{ Planes, Rows kernels.Rows }
 
-// Trace returns what each leg computes for a box of the result.
+// Trace returns the box that each of the PlaneStages must compute for a box of the result.
 func (p *Pass) Trace(b Box) []Box {
 	all := make([]Box, len(p.PlaneStages))
 	for i, l := range slices.Backward(p.PlaneStages) {

@@ -26,7 +26,7 @@ type Picture struct {
 	assumed []string    // the operations of stages, if Untried
 	header  raster.Info // as Describe got it
 	Stages  []kernels.Stage
-	inOrder []kernels.Stage // before aroundGrid; nil without python and exec
+	inOrder []kernels.Stage // Stages without the kept rows around user code; nil without code
 	// First is the first stage that ranks compute. An earlier one would only keep the rows of an
 	// INPUT whose areas can be read where they are.
 	First        int
@@ -34,13 +34,13 @@ type Picture struct {
 	Narrowed     bool               // they are not all columns
 	place        metadata.Placement // how the result lies on the input
 	moves        bool               // all samples of the result are samples of the input
-	picks        bool               // see kernels.Chain.Picks
+	picks        bool               // the chain only copies, skips, repeats or adds pixels
 	effect       metadata.Effect
 	Transforms   []InputTransform // of each call of python and exec
 	AxisZ        metadata.Axis    // of the blocks that the code gets, if they have that axis
 	table        *labelPlace      // nil unless the job has a table
 	findsObjects bool             // the chain has components or returns=labels
-	Limited      bool             // as in Request
+	Limited      bool             // the user has limited the memory
 	CodeColumns  *table.Same      // that code has returned for the planes of a stack; nil for a picture
 	kind         metadata.Kind    // of the result
 	calculated   []int            // the bands of the input, from 1, whose stored numbers calc gets
@@ -138,7 +138,8 @@ func (p *Picture) StageOps() [][]string {
 			panic(err) // the whole chain was valid for this picture
 		}
 		last := of[len(of)-1]
-		if ended && len(of[0].Steps) > 0 || of[0].Grid() != nil && p.Stages[stage].Grid() == nil { // see aroundGrid
+		// User code begins a stage of its own where aroundGrid keeps the rows before it.
+		if ended && len(of[0].Steps) > 0 || of[0].Grid() != nil && p.Stages[stage].Grid() == nil {
 			stage++
 		}
 		if last.Computes() {

@@ -129,8 +129,8 @@ func (r Recipe) inBlocks() bool {
 	return r.InChunks() && raster.Named(r.alphaHolder()).Writes.AnyBands
 }
 
-// bandsOfCalc returns how many bands the chain's first calc needs of INPUT, if more than one. Jobs of earlier releases
-// that work on single channels still get them.
+// bandsOfCalc returns how many bands the chain's first calc needs of INPUT, or 0 if one is enough.
+// A formula of one band thus gets each channel as a plane of its own.
 func (r Recipe) bandsOfCalc(chain kernels.Chain) int {
 	calc := slices.IndexFunc(chain, isCalc)
 	if calc < 0 || effectOf(chain[:calc], false) == metadata.Mixes {

@@ -66,7 +66,8 @@ func (r Recipe) suitFirst(o *raster.Options, first kernels.Chain) {
 	}
 }
 
-// planes returns raster.Options.Planes. A TIFF in strips, which is older than stacks, gets them only on request.
+// planes returns which planes the job reads as a stack, or "" for a single plane. whole reports
+// whether OUTPUT gets a stack by default. A TIFF in strips gets one only on request.
 func (r Recipe) planes(chain kernels.Chain) (planes string, whole bool) {
 	o := r.Read
 	compression, _, _ := strings.Cut(r.Compression, ":")

@@ -19,9 +19,9 @@ import (
 type Recipe struct {
 	Ops         []string       `json:"ops"`
 	Read        raster.Options `json:"read"`
-	Format      string         `json:"format,omitempty"` // as in raster.Output, like Quality; "" until it is chosen
+	Format      string         `json:"format,omitempty"` // of OUTPUT; "" until it is chosen
 	Quality     int            `json:"quality"`
-	Subsampling string         `json:"subsampling,omitempty"` // as in raster.Output
+	Subsampling string         `json:"subsampling,omitempty"` // of JPEG's chroma: 444 or 420
 	Compression string         `json:"compression,omitempty"` // as raster.Output.SetCompression takes it
 	raster.Tiling
 	// KeepAll is "true" or "false" if the user has said whether to keep all that the result can hold.
@@ -45,7 +45,7 @@ type Recipe struct {
 	Skips *Skips `json:"skips,omitempty"`
 	// Occupied is set by Prepare, if that spares work.
 	Occupied *kernels.Occupied `json:"occupied,omitempty"`
-	// Results are those of TryAll.
+	// Results has what user code has returned in the trial calls of compute.TryAll.
 	Results []Kind `json:"results,omitempty"`
 	// Parent is nil unless OUTPUT lies among the labels of an OME-Zarr.
 	Parent *zarr.Parent `json:"parent,omitempty"`
@@ -85,7 +85,8 @@ func (r Recipe) holder() string {
 	return r.Format
 }
 
-// alphaHolder is holder for transparent and missing pixels. A COG with JPEG has a mask for them.
+// alphaHolder returns the format that decides whether the result can have transparent and missing
+// pixels. A COG with JPEG tiles can, since it has a mask for them.
 func (r Recipe) alphaHolder() string {
 	if raster.Named(r.Format).Writes.Masks == raster.MasksBesideJPEG {
 		return r.Format
@@ -99,11 +100,13 @@ func (r Recipe) InChunks() bool { return raster.Output{Format: r.Format, Tiling:
 // OnlyTable reports whether a table is the only result. The chain then ends with the stage that has its lines.
 func (r Recipe) OnlyTable() bool { return r.Format == raster.NoPicture }
 
-// KeepsAll reports whether the job keeps all that its result can hold, unless other settings say otherwise. That is the
-// default for settings and parameters that no job of an earlier release can have.
+// KeepsAll reports whether the job keeps all that its result can hold, unless other settings say
+// otherwise. Option keep-all decides that. Without it, partners, named bands or planes, physical
+// units, work along z and a few other settings imply it.
 func (r Recipe) KeepsAll() bool { return r.keepsAll(r.Chain()) }
 
-// keepsAll is KeepsAll for a caller that has the Chain.
+// keepsAll reports whether option keep-all is set or implied. It takes the parsed chain, since
+// parsing may read files.
 func (r Recipe) keepsAll(chain kernels.Chain) bool {
 	if r.KeepAll != "" {
 		return r.KeepAll == "true"

@@ -13,10 +13,12 @@ import (
 type Kind struct {
 	Type  dtype.Type `json:"type"`
 	Bands int        `json:"bands"`
-	// These are only for results, and as in worker.Result. Bool is set only if the code gets a nodata value.
+	// Bool says that the code has returned booleans, and is set only if the code gets a nodata
+	// value. Masked says that it has returned a masked array, or otherwise needs a nodata value.
 	Bool   bool `json:"bool,omitempty"`
 	Masked bool `json:"masked,omitempty"`
-	// Ignored has names that are separated by spaces, so that kinds are comparable.
+	// Ignored names the partners that the function does not take. It is one text with spaces, so
+	// that kinds are comparable.
 	Ignored string `json:"ignored,omitempty"`
 }
 

@@ -8,7 +8,9 @@ import (
 	"halorun/internal/regions"
 )
 
-// With option block-z, the planes of a slab share the chunks of OUTPUT. One lane computes the same rows of all of them.
+// With option block-z, a chunk of OUTPUT spans several planes along z, which are called a slab. One
+// thread computes the same rows of all of them. So a slab must lie within one layer: a group of
+// planes that are computed together, one range of rows (a turn) after the other.
 
 // errFlatBlocks returns the error for option block-z on an image without z.
 func errFlatBlocks(why string) error {

@@ -17,6 +17,10 @@ import (
 )
 
 // Stack is what a job makes of all planes of its input.
+//
+// Planes that the same stages can compute have one form, and share one description. Planes that
+// share chunks make up a layer. A layer is computed in turns: a turn is the same range of rows in
+// all its planes, so that a chunk is used up soon after it is decoded.
 type Stack struct {
 	Input *raster.StackInfo
 	// Result has the planes of OUTPUT. They are those of Input, unless the chain crops or resizes along z.
@@ -48,7 +52,8 @@ func (s *Stack) Plane(plane int) *Picture {
 	return s.Forms[s.form[plane]]
 }
 
-// StripOf returns nil if a plane is read by itself.
+// StripOf returns the numbering by which all planes of a plane's form are read as one tall image.
+// It returns nil if the plane is read by itself.
 func (s *Stack) StripOf(plane int) *raster.Numbering { return s.Strips[s.Input.FormOf(plane)] }
 
 // SharesChunks reports whether a plane is read together with others.
@@ -79,7 +84,7 @@ func (p *Picture) sum(of func(*Picture) int64) (all int64) {
 	return all
 }
 
-// sumOfResult is sum for the planes of OUTPUT.
+// sumOfResult adds up a figure for all planes of OUTPUT.
 func (p *Picture) sumOfResult(of func(*Picture) int64) (all int64) {
 	if p.Stack == nil || p.Stack.Result == p.Stack.Input.Arrangement {
 		return p.sum(of)
@@ -109,7 +114,7 @@ func (p *Picture) ResultBytes() int64 {
 	return p.sumOfResult(func(p *Picture) int64 { return p.ResultPixels() * int64(p.Output.PixelBytes()) })
 }
 
-// describeStack is Describe for the first plane of a stack.
+// describeStack describes all planes of a stack, and returns the first one with its Stack set.
 func (q Request) describeStack(info raster.Info) (*Picture, error) {
 	s, err := q.describeForms(info.Stack)
 	if err != nil {
@@ -234,7 +239,7 @@ func volumeNotices(chain kernels.Chain, series []metadata.Series) notice.List {
 	return notice.List{notice.Of("%s: each plane along z is computed by itself, with its own levels and objects, not the volume as a whole", strings.Join(names, ", "))}
 }
 
-// order sets s.Order.
+// order sets Order, which numbers the rows of all planes in the order of work.
 func (s *Stack) order() {
 	forms := make(map[*Picture]regions.Form)
 	for i, p := range s.Forms {

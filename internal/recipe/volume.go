@@ -10,12 +10,15 @@ import (
 	"halorun/kernels"
 )
 
-// A chain that works along z is cut twice. A decision over the volume ends a pass, and a kernels.Volumetric ends a leg:
+// A chain that works along z is cut twice. A decision over the volume ends a Pass. Within a pass,
+// each step along z (a kernels.Volumetric) ends a PlaneStages:
 //
-//	INPUT ─► leg ─► along z ─► leg ─► decision ─► leg ─► along z ─► leg ─► OUTPUT
-//	         └──────── pass ────────────────┘     └──────── pass ─────┘
+//	INPUT ─► stages ─► along z ─► stages ─► decision ─► stages ─► along z ─► stages ─► OUTPUT
+//	         └─────────────── pass ────────────────┘    └────────── pass ─────────┘
 //
-// A leg is an ordinary Picture, which a lane computes for each plane. Ranks see a pass as one stage of a tall picture.
+// A thread computes a PlaneStages for each plane, like an ordinary image. Ranks see a pass as one
+// stage of a tall image, which has the rows of all planes. These rows are numbered in turns: a turn
+// is the same range of rows in all planes of the volume.
 
 // Volume is the planes along z of one series, time and channel.
 type Volume struct {

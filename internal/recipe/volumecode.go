@@ -9,11 +9,12 @@ import (
 	"halorun/kernels"
 )
 
-// Code whose blocks have an axis z ends a pass. The legs before it give the input of each row of blocks as a box:
+// Code whose blocks have an axis z ends a pass. The PlaneStages before it give the input of each
+// row of blocks as a box:
 //
-//	legs ─► box with halos ─► blocks ─► calls ─► rows, labels or a table in the decision
+//	PlaneStages ─► box with halos ─► blocks ─► calls ─► rows, labels or a table in the decision
 //
-// Code that gets the blocks of single planes is a part of its leg.
+// Code that gets the blocks of single planes is an ordinary stage of a PlaneStages.
 
 // Calling returns the picture whose only stage has the Grid at the end of a pass.
 func (s *Stack) Calling(v *Volume, pass int) *Picture {
@@ -26,7 +27,7 @@ func (s *Stack) Calling(v *Volume, pass int) *Picture {
 	return &own
 }
 
-// axisZ returns that of a leg's planes.
+// axisZ returns the axis z on which the planes of l lie, after any crop or resize along z.
 func (s *Stack) axisZ(v *Volume, l PlaneStages) metadata.Axis {
 	return s.Input.Series[v.series].Z.Placed(l.scaleZ, l.shiftZ)
 }

@@ -17,8 +17,8 @@ type volumePass struct {
 	pass   int
 }
 
-// skippedIn returns the blocks of a plane that a call leaves out in all of some planes of a leg. The call is counted from
-// the leg's first one.
+// skippedIn reports for each block of a python or exec whether the mask leaves it out in all the
+// given planes of l. call counts these operations from the beginning of l.
 func (s *Stack) skippedIn(v *Volume, l PlaneStages, call int, planes kernels.Rows) (skipped []bool) {
 	at := func(z int) float64 { return float64(l.scaleZ*float64(z)) + l.shiftZ }
 	margin := Sliver * min(1, l.scaleZ)
@@ -44,7 +44,8 @@ func skippedByBoth(a, b []bool) []bool {
 	return a
 }
 
-// maskVolumes sets maskedCalls.
+// maskVolumes gives each pass that ends with user code a Grid without the blocks that the volume's
+// mask leaves out.
 func (s *Stack) maskVolumes() {
 	s.maskedCalls = make(map[volumePass]*kernels.Grid)
 	for _, v := range s.Volumes {
@@ -61,7 +62,7 @@ func (s *Stack) maskVolumes() {
 	}
 }
 
-// Masked returns a copy of a leg's picture for plane z.
+// Masked returns a copy of l's image that skips the blocks which the mask leaves out in plane z.
 func (s *Stack) Masked(v *Volume, l PlaneStages, z int) *Picture {
 	own, call := *l.Picture, 0
 	own.Stages = slices.Clone(own.Stages)
@@ -74,7 +75,7 @@ func (s *Stack) Masked(v *Volume, l PlaneStages, z int) *Picture {
 	return &own
 }
 
-// blocksOfVolumes is Picture.Blocks for a chain that works along z.
+// blocksOfVolumes counts the computed and the skipped blocks of a chain that works along z.
 func (s *Stack) blocksOfVolumes() (all Blocks) {
 	if s.masked == nil {
 		return all
@@ -94,8 +95,9 @@ func (s *Stack) blocksOfVolumes() (all Blocks) {
 	return all
 }
 
-// SparseOfVolumes is Sparse for a chain that works along z. If a step along z comes before the code, all columns are
-// needed; rows of blocks that are left out are still not read.
+// SparseOfVolumes returns which columns a chain that works along z needs of each row of INPUT, or
+// nil for all. If a step along z comes before the code, all columns are needed; rows of blocks that
+// are left out are still not read.
 func (s *Stack) SparseOfVolumes(strip *raster.Numbering) kernels.Sparse {
 	if s.masked == nil {
 		return nil

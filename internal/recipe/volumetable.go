@@ -10,7 +10,8 @@ import (
 // In a chain that works along z, the lines of the table come from one of two places:
 //
 //   - A decision over the volume. The Tall picture then has the table, which is kept as that of the volume's first plane.
-//   - A decision of each plane, in the last leg. The lane that computes a plane writes its table, as in any stack.
+//   - A decision of each plane, in the last PlaneStages. The thread that computes a plane writes
+//     its table.
 //
 // In both cases, the samples of objects come from a second reading of INPUT.
 

@@ -24,7 +24,8 @@ type Local struct {
 	ended         chan struct{} // closed when all ranks have ended
 }
 
-// Files are the files of a job on the launcher's machine, as in launcher.Config.
+// Files are the files of a job on the launcher's machine. Ranks inherit the open ones. If the
+// launcher dies, they remove the temporary files in Remove, unless the file Keep exists.
 type Files struct {
 	Inherited []*os.File
 	Remove    []string

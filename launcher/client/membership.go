@@ -202,12 +202,13 @@ func (m *Membership) Fail(status int, message string, result []byte, consequence
 	return m.finish(&control.Finished{Status: status, Message: message, Consequence: consequence, Result: result})
 }
 
-// FailUserCode is Fail for an error of python or exec; see control.Finished.
+// FailUserCode tells the launcher that python or exec has failed on this rank. message names the
+// host, and a traceback may follow its first line.
 func (m *Membership) FailUserCode(status int, message string, result []byte) error {
 	return m.finish(&control.Finished{Status: status, Message: message, UserCode: true, Result: result})
 }
 
-// FailWith is Fail with all fields of control.Finished.
+// FailWith tells the launcher that this rank has failed in the way that f describes.
 func (m *Membership) FailWith(f control.Finished) error { return m.finish(&f) }
 
 func (m *Membership) finish(f *control.Finished) error {

@@ -36,9 +36,9 @@ type Rank struct {
 	Job         string
 	Files       int // how many of launcher.Config.Files this process inherited
 	Member      uint32
-	Local       int // as in control.Assigned
+	Local       int // its number among the ranks on its machine, which never changes
 	Threads     int
-	Spec        []byte        // as in launcher.Config
+	Spec        []byte        // describes the job; the launcher only passes it on
 	Save        chan struct{} // gets a value when the rank must write its checkpoints to the disk
 
 	link    *control.Link
@@ -51,7 +51,7 @@ type Rank struct {
 	questions     questions
 	first, second role
 
-	remove []string // as in control.Welcome
+	remove []string // temporary files to remove if the launcher dies
 	keep   string
 
 	mu      sync.Mutex

@@ -15,7 +15,7 @@ var errUnpaired = errors.New("the other rank of the retry has gone")
 
 // Pipe carries messages between the two members of a retry, which take turns. One goroutine may use it.
 type Pipe struct {
-	Host string // as in control.Paired
+	Host string // of the second member; only the first one gets it
 
 	retry  uint32
 	conn   *control.Conn

@@ -15,8 +15,10 @@ type Files struct {
 
 // Fetch tells an agent to get the files that its host lacks. It answers with Stock.
 type Fetch struct {
-	Address string `json:"address"` // as in Sharing; "" means the launcher, over the Link of FilesMember
-	Token   string `json:"token"`   // as in Share
+	// Address is the host and port of an agent that shares the files. "" means the launcher, over
+	// the Link of FilesMember.
+	Address string `json:"address"`
+	Token   string `json:"token"` // the secret that the sharing agent demands
 }
 
 // FilesMember stands for the agent itself in Data and Credit.

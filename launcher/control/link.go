@@ -15,7 +15,7 @@ const linkWindow = 32
 // keeps their order and loses none while the process lives. Its methods are safe for concurrent
 // use.
 type Link struct {
-	member uint32              // as in control.Data
+	member uint32              // the rank process at one end of the link
 	stream func(Message) error // blocks until the control stream has taken the message
 
 	room     chan struct{} // holds a token for each message that the other end has room for

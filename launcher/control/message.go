@@ -83,17 +83,17 @@ type Welcome struct {
 	Epoch   uint32   `json:"epoch"`
 	Rank    int      `json:"rank"`
 	Member  uint32   `json:"member"`
-	Local   int      `json:"local"`   // as in Assigned
+	Local   int      `json:"local"`   // its number among the ranks on its machine
 	Hosts   []string `json:"hosts"`   // of all members, by number
-	Size    int      `json:"size"`    // as in Start
-	Head    int      `json:"head"`    // as in Start
-	Leaving int      `json:"leaving"` // as in Start
-	Planned bool     `json:"planned"` // as in Start
+	Size    int      `json:"size"`    // how many members compute: numbers 0 to Size-1
+	Head    int      `json:"head"`    // the member that reads INPUT and writes OUTPUT
+	Leaving int      `json:"leaving"` // how many of the last ranks hand over their work
+	Planned bool     `json:"planned"` // no member was lost before this epoch
 	Files   int      `json:"files"`   // how many open files the rank inherits, from descriptor 4 on
 	Threads int      `json:"threads"`
 	Key     []byte   `json:"key"`
 	Spec    []byte   `json:"spec"`
-	Shrink  int      `json:"shrink"` // as in Start
+	Shrink  int      `json:"shrink"` // how often to halve the height of tiles
 	Remove  []string `json:"remove"` // temporary files that the rank removes if the launcher dies
 	Keep    string   `json:"keep"`   // if this file exists, they stay: the job can be resumed
 }
@@ -191,8 +191,9 @@ type Finished struct {
 	UserCode    bool   `json:"user_code"`   // has failed: Message names the host, and a traceback may follow its first line
 	CutOff      bool   `json:"cut_off"`     // only this host cannot reach a store
 	Scratch     bool   `json:"scratch"`     // this host's scratch folder has failed
-	Unseen      bool   `json:"unseen"`      // this host has lost sight of a file of INPUT that the head may still see
-	Spoiled     bool   `json:"spoiled"`     // the job's checkpoints cannot be trusted
+	// Unseen says that this host no longer finds a file of INPUT that the head may still see.
+	Unseen      bool   `json:"unseen"`
+	Spoiled     bool   `json:"spoiled"` // the job's checkpoints cannot be trusted
 	Result      []byte `json:"result"`
 	MaxRSSBytes int64  `json:"max_rss_bytes"`
 }
@@ -266,8 +267,8 @@ type Ended struct {
 type Share struct {
 	Files     bool   `json:"files"`     // it shares the job's files instead, with one host
 	Token     string `json:"token"`     // that the other hosts must send
-	Ports     string `json:"ports"`     // as for ranks
-	Interface string `json:"interface"` // as for ranks
+	Ports     string `json:"ports"`     // the range of ports on which it may listen
+	Interface string `json:"interface"` // the interface, address or network on which it listens
 	Time      int64  `json:"time"`      // after which the agent stops listening, in ns
 }
 

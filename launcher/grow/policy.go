@@ -8,7 +8,7 @@ import (
 const (
 	assumedBoot    = 5 * time.Second  // short, since only a request can measure the real time
 	measureTime    = 3 * time.Second  // the least time over which throughput is measured
-	verdictTime    = 8 * time.Second  // the same before a step counts as useless
+	verdictTime    = 8 * time.Second  // the least such time before added ranks count as useless
 	firstPatience  = 20 * time.Second // for machines while the boot time is unknown
 	leastPatience  = 5 * time.Second
 	memoryTime     = 30 * time.Second

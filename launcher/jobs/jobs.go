@@ -66,7 +66,7 @@ type Job struct {
 
 	// Settings are the options that affect OUTPUT. Jobs of version 4260c46 have none.
 	Settings  map[string]string `json:"settings,omitempty"`
-	Revisions map[string]int    `json:"revisions,omitempty"` // as in recipe.Revisions
+	Revisions map[string]int    `json:"revisions,omitempty"` // of the code that makes OUTPUT
 	// Hosts are the hosts of the hostfile, one line each, in case it cannot be read again.
 	Hosts []string `json:"hosts,omitempty"`
 	// Uploads has the unfinished outputs of large pictures among many, by their addresses. Remove lists them, too.
@@ -107,7 +107,8 @@ type Links struct {
 	Began   int64  `json:"began,omitempty"`
 }
 
-// Partner describes another input. Sample and Full are as in Job.
+// Partner describes another input. Sample is a checksum of parts of it, and Full one of all of it,
+// or "" if that is unknown.
 type Partner struct {
 	Links  Links  `json:"links"`
 	Sample []byte `json:"sample"`

@@ -20,7 +20,8 @@ import (
 type Place struct {
 	Root  string
 	Store anywhere.Store // leads to Root, and to the uploads of jobs
-	// Layouts is as for storage.Drafter.Discard. It must be set if Store leads to addresses.
+	// Layouts says which files of a folder are Halorun's, and so may be removed with a draft. It
+	// must be set if Store leads to addresses.
 	Layouts []*storage.Folder
 }
 
@@ -31,8 +32,9 @@ const atOnce = 16
 type keeper interface {
 	load(ctx context.Context, id string) (*Job, error)
 	list(ctx context.Context) ([]*Job, error)
-	// remove is Place.Remove. announce is set for a job that has not changed for a long time. It is called before the
-	// job is gone, because the process may end at any time.
+	// remove removes a job with its drafts, unless it runs. announce is set for a job that has not
+	// changed for a long time. It is called before the job is gone, because the process may end at
+	// any time.
 	remove(ctx context.Context, id string, announce func(*Job)) error
 	// prune calls remove, which reports its success, for the jobs that Place.Prune removes.
 	prune(ctx context.Context, keep string, now time.Time, remove func(id, why string) bool)

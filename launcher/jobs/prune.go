@@ -67,7 +67,8 @@ func room(dir string) (free, size int64) {
 	return bytes(disk.Bavail), bytes(disk.Blocks)
 }
 
-// pruneFolders is Prune for a local root on a disk with the given free and total bytes.
+// pruneFolders calls remove for the jobs in a local root that have not changed for MaxAge, and on a
+// nearly full disk also for the oldest other ones. free and size are bytes of that disk.
 func pruneFolders(root, keep string, now time.Time, free, size int64, remove func(id, why string) bool) {
 	reserve := min(size/reserveParts, mostReserve)
 	for _, f := range oldestFirst(root) {

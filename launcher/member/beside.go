@@ -23,7 +23,8 @@ var Program = sync.OnceValue(func() string {
 	return beside(self)
 })
 
-// beside returns Program for a halorun at self.
+// beside returns the path of the small program for agents and ranks that lies beside the halorun at
+// self, or "" if none can be used.
 func beside(self string) string {
 	dir, name := filepath.Split(self)
 	// The name may end in -linux-amd64, for example.

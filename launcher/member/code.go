@@ -60,7 +60,7 @@ type Imported struct {
 // importedMark distinguishes Imported from questions about stores.
 const importedMark = "imported "
 
-// ParseImported reports whether a question is Imported, and returns that.
+// ParseImported decodes a rank's question, and reports whether it is an Imported.
 func ParseImported(question []byte) (news Imported, ok bool) {
 	body, ok := bytes.CutPrefix(question, []byte(importedMark))
 	ok = ok && json.Unmarshal(body, &news) == nil

@@ -145,7 +145,8 @@ func (r *retrying) retry(ctx context.Context, c call, results [][]byte, failure 
 	if r.many {
 		told = c.Blocks[0].Name + ": " + line
 	}
-	_ = r.self.Retried(control.Retried{Succeeded: !o.Failed, Failure: secret.Hide(told), Successes: successes}) // as above
+	// An error means that the agent is gone.
+	_ = r.self.Retried(control.Retried{Succeeded: !o.Failed, Failure: secret.Hide(told), Successes: successes})
 	switch {
 	case ctx.Err() != nil:
 		return o.Results, context.Cause(ctx)

@@ -18,8 +18,8 @@ type SpareOrder struct {
 	Host string   `json:"host"`
 	Rank int      `json:"rank"` // one that no rank has, since code may give rank 0 a special part
 	Code *Code    `json:"code"`
-	Env  []string `json:"env"` // as in launcher.Config
-	Dir  string   `json:"dir"` // as in launcher.Config
+	Env  []string `json:"env"` // NAME=VALUE, added to the environment
+	Dir  string   `json:"dir"` // the working folder; "" keeps the agent's
 }
 
 // SpareReport is the stdout of that process.

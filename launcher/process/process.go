@@ -223,8 +223,8 @@ func AwaitEnd(pid int, limit time.Duration) {
 	}
 }
 
-// pollEnd does the same as AwaitEnd on kernels before 5.3, which cannot report the end of a process
-// that is not a child.
+// pollEnd waits until a process has ended, at most for limit. It polls, since kernels before 5.3
+// cannot report the end of a process that is not a child.
 func pollEnd(pid int, limit time.Duration) {
 	const pause = 5 * time.Millisecond // between checks; there is no event to wait for
 	for deadline := time.Now().Add(limit); time.Now().Before(deadline); time.Sleep(pause) {

@@ -150,8 +150,9 @@ func (r *Roster) giveUp(m *member, f *control.Finished) bool {
 	return true
 }
 
-// restartBlindHost reports whether a member has lost sight of a file, and its host gets new members. These compare their files
-// with the head's, and get from it what they lack.
+// restartBlindHost gives a host new members if one of them no longer finds a file of INPUT, and
+// reports whether it did. The new members compare their files with the head's, and get from it what
+// they lack.
 func (r *Roster) restartBlindHost(m *member, f *control.Finished) bool {
 	others := filter(r.epoch.members, func(o *member) bool { return o.host == m.host && o.isAlive() })
 	spent := slices.ContainsFunc(others, func(o *member) bool { return r.restarts(o.seat) >= r.config.MaxRestarts })

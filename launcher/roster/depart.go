@@ -48,7 +48,7 @@ func (r *Roster) depart(h *host, why string) {
 	r.beginDeparture(h)
 }
 
-// beginDeparture is depart without an event.
+// beginDeparture marks a host as departing, unless it is already. It reports no event.
 func (r *Roster) beginDeparture(h *host) {
 	if h.departure == nil {
 		h.departure, r.hosts.departing = new(departure), append(r.hosts.departing, h)

@@ -16,7 +16,7 @@ type host struct {
 	label   string // its name for ranks: that of the first agent on the same machine
 	machine string
 	spare   bool
-	offered bool // as in Order
+	offered bool // its agent has connected to this machine, and cannot be reached again
 	reserve bool // it is the head, and users have given it no slots
 
 	running  bool // it has an agent
@@ -38,7 +38,7 @@ type host struct {
 	arrival   *arrival
 	departure *departure
 	recall    recall
-	drained   []int // as in HostStatus
+	drained   []int // the ranks that have ended there on purpose
 }
 
 // isUnfit reports whether members do not start or stay on the host.
@@ -59,7 +59,7 @@ type hosts struct {
 	// A hostfile may list far more hosts than are in these lists, which most steps read.
 	running, arriving, departing, missed []*host
 	gatherBy                             time.Time // until then, connected arrivals wait for the others
-	retried                              int       // see retryTakeOver
+	retried                              int       // further tries to replace departing hosts
 }
 
 func newHosts(c Config) (hs hosts) {

@@ -68,7 +68,8 @@ func (r *Roster) pair(t *retry) {
 	others := filter(r.seats.ranks(), func(s *seat) bool { return s.member != t.first && s.member.isAlive() && !s.mustLeave() })
 	if away := filter(others, func(s *seat) bool { return s.Host != t.first.Label }); len(away) > 0 {
 		others = away
-	} else if r.epoch.count[exited] == 0 && (len(r.hosts.arriving) > 0 || r.callSpare() != nil) { // see change
+	} else if r.epoch.count[exited] == 0 && (len(r.hosts.arriving) > 0 || r.callSpare() != nil) {
+		// Wait for another host. None can join once a member has exited.
 		return
 	}
 	if len(others) == 0 {

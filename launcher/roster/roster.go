@@ -8,21 +8,23 @@ import (
 	"halorun/launcher/control"
 )
 
-// Config describes a job when its first agents run. The other fields are as in launcher.Config.
+// Config describes a job when its first agents run.
 type Config struct {
 	Hosts     []Host
 	Head      int   // this machine
 	Placement []int // the host of each rank
 
-	Threads       int
-	MaxRestarts   int
-	RestartWindow time.Duration
-	RestartsInRow bool
-	Measure       func(lost []byte, all [][]byte) (done float64, worked bool)
-	Shrink        bool
-	KeepSlots     bool
-	StartTimeout  time.Duration
-	Excused       func(member uint32) bool
+	Threads       int           // of each rank
+	MaxRestarts   int           // how often a rank may be replaced
+	RestartWindow time.Duration // only restarts within this time count; 0: all
+	RestartsInRow bool          // only restarts without progress between them count
+	// Measure returns how much of the job is done, and whether a lost member has finished any work.
+	Measure      func(lost []byte, all [][]byte) (done float64, worked bool)
+	Shrink       bool          // continue without lost ranks instead of replacing them
+	KeepSlots    bool          // continue without lost ranks that find no free slot
+	StartTimeout time.Duration // how long to wait while no rank starts or attaches
+	// Excused reports whether the loss of a member does not count against MaxRestarts.
+	Excused func(member uint32) bool
 
 	// Recalls reports whether a lost host can be reached again. It may be nil.
 	Recalls func(hostfiles.Host) bool
@@ -53,9 +55,9 @@ type Roster struct {
 
 	suspects int // hosts that were set aside for what may be a fault of the work; see maySuspect
 
-	held     bool  // see Hold
+	held     bool  // planned epochs must wait, because the job is being suspended
 	released bool  // all ranks have finished and may exit
-	stopping bool  // see Stop
+	stopping bool  // the job ends; later messages only complete the results
 	failure  error // the first error that no other failure caused
 
 	now     time.Time // of this step

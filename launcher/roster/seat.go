@@ -53,7 +53,7 @@ type seat struct {
 type loss struct {
 	Who
 	at   time.Time
-	done float64 // of the job, as in Config.Measure
+	done float64 // how much of the job was done, in the unit of Config.Measure
 	err  error
 	told bool // an event has been sent
 }
@@ -80,7 +80,7 @@ type member struct {
 	seat    *seat
 	host    *host
 	first   uint32 // its first epoch
-	local   int    // as in control.Assigned
+	local   int    // its number among the ranks on its machine
 	numbers []int  // its rank number in each epoch, starting with first
 	result  []byte // the latest that it reported
 

@@ -30,7 +30,7 @@ type HostStatus struct {
 	hostfiles.Host
 	State HostState `json:"state"`
 	Since time.Time `json:"since"`
-	Ranks []int     `json:"ranks"` // that run there now, numbered as in events and reports
+	Ranks []int     `json:"ranks"` // the ranks that run there now, by the numbers that users see
 	Head  bool      `json:"head"`  // it is this machine
 	// Drained are the ranks that have ended there on purpose.
 	Drained []int `json:"-"`

@@ -21,12 +21,12 @@ type (
 	Disconnected struct {
 		Host  int
 		Cause Cause
-		How   string // as in RankDied
+		How   string // the rest of a sentence that begins with the host
 	}
 	// Reached answers Reach.
 	Reached struct {
 		Host    int
-		Machine string // as in Host
+		Machine string // equal for all agents on one machine
 		Err     error
 	}
 	// Order adds or removes a host. It must wait while the job is Recovering.
@@ -40,7 +40,7 @@ type (
 	// Blame says that a block or a picture has failed on a member, and then succeeded on a second one.
 	Blame struct {
 		Member, Second uint32
-		Failure        string // as in control.Retried, like Successes
+		Failure        string // one line about the first attempt
 		Successes      int
 	}
 	// Hold says whether planned epochs must wait, because the job is being suspended.
@@ -68,7 +68,7 @@ type (
 	// Dismiss ends an agent. Nothing more may come from it.
 	Dismiss struct {
 		Host    int
-		Refused string // as in control.Stop
+		Refused string // why an offered host cannot join
 		Lost    bool   // it would not obey
 	}
 	// Answer ends an Order.

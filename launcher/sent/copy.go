@@ -17,8 +17,8 @@ type Copy struct {
 	*Set
 	meter   meter
 	folder  *jobFolder // nil until one is needed
-	root    string     // as in RootVariable
-	named   string     // as in FolderVariable
+	root    string     // precedes the head's absolute paths on this host; "" in place
+	named   string     // the folder in which ranks find each Root by its name
 	lacking []int      // indexes of Files
 }
 

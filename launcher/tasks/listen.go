@@ -13,7 +13,7 @@ import (
 
 // Network says where task 0 listens.
 type Network struct {
-	Interface string         // as in comm.TCP
+	Interface string         // the name of an interface, one of its addresses, or a network
 	Ports     comm.PortRange // it takes the last free one, since ranks begin with the first
 	OneNode   bool           // all tasks are on this machine
 }

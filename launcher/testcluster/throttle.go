@@ -45,7 +45,7 @@ func (c *Cluster) Throttle(name string, cores float64) {
 	}
 }
 
-// Throttled is Command within the limit that Throttle has set.
+// Throttled returns a command that runs on a host, within the limit that Throttle has set.
 func (c *Cluster) Throttled(name, program string, args ...string) *exec.Cmd {
 	return c.Command(name, "sh", append([]string{"-c", `echo $$ >"$0" && exec "$@"`, c.group(name) + "/cgroup.procs", program}, args...)...)
 }

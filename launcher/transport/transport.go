@@ -34,7 +34,7 @@ type Setup struct {
 	Version          string        // that agents must have
 	RemotePath       string        // where users have installed the program on the hosts; "" sends it
 	Timeout          time.Duration // how long a host may be silent before its agent answers
-	Ports, Interface string        // where agents may listen, as for ranks
+	Ports, Interface string        // where agents may listen
 	Spawner          *process.Spawner
 	Notice           func(text string)
 

@@ -4,6 +4,10 @@
 //
 //	Load: the head shares the files ──► Offer, Placed, Adopt ──► a new plan ──► Restore
 //
+// The ledger is all these files of a job. Each member (one started rank process) writes its own,
+// and the head is the member that coordinates the others. A segment is a file of records of tiles.
+// An OUTPUT in chunks has a file for each item instead, such as an encoded chunk row.
+//
 // Package ledger has the format of the files, package mirror their copy in a store, and package journal the records
 // of a job with many pictures.
 //

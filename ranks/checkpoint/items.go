@@ -15,6 +15,9 @@ import (
 	"halorun/ranks/meter"
 )
 
+// An item is the encoded chunks of one chunk row, the table of a plane, or a fragment: rows at half
+// the size that wait to become part of a chunk row of the next level.
+//
 // Each item of a pyramid is a file of the ledger, which is then its only copy. So checkpoints take no further
 // space, and a fragment's file is removed when it is used up.
 
@@ -120,7 +123,8 @@ func (l *Ledger) Orphans() (keys []cascade.Key) {
 	return keys
 }
 
-// Adopt takes over some of the Orphans, unless they are damaged. It returns their writers, as in Placed. Found must be true.
+// Adopt takes over some of the Orphans, unless they are damaged. It returns the member that wrote
+// each, or -1 for an earlier attempt. Found must be true.
 func (l *Ledger) Adopt(ctx context.Context, keys []cascade.Key) (writers map[cascade.Key]int, err error) {
 	defer l.member.Meter.Time(meter.Checkpoint)()
 	c, wanted := l.items.of.Load(), make(map[cascade.Key]bool)

@@ -43,8 +43,8 @@ type Ledger struct {
 	spent, bytes atomic.Int64 // time (ns) and bytes of storing tiles
 
 	pacer  *Pacer
-	output atomic.Pointer[func() error] // as in the latest commit that had one
-	urgent atomic.Bool                  // see Save
+	output atomic.Pointer[func() error] // syncs OUTPUT; the latest one that Commit got
+	urgent atomic.Bool                  // Save was called, so tiles are recorded at any cost
 	closed bool                         // guarded by pacer.Hold
 
 	items   items

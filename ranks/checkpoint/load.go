@@ -21,7 +21,7 @@ type loaded struct {
 	// Of the latest Load:
 	found     bool                 // any member sees a file
 	mine      []segment            // assigned to this member
-	itemFiles []string             // the same for items of lost members
+	itemFiles []string             // files of lost members' items, assigned to this member
 	missing   mirror.Listing       // assigned files that are only in the store
 	offered   map[int][]storedTile // by stage: sorted tiles that other ranks rely on
 }
@@ -29,7 +29,7 @@ type loaded struct {
 // segment is a file of records that this member has read.
 type segment struct {
 	*ledger.Segment
-	member  int          // as in Placed
+	member  int          // its writer, or -1 for an earlier attempt
 	checked map[int]bool // by entry: whether its rows are undamaged
 }
 

@@ -33,7 +33,7 @@ func Allgather[T any](ctx context.Context, g *Group, mine T) ([]T, error) {
 	return exchange(mine, func(b []byte) ([][]byte, error) { return g.Allgather(ctx, b) })
 }
 
-// Gather is Allgather for the head alone.
+// Gather gives the head the values of all members, by member.
 func Gather[T any](ctx context.Context, g *Group, mine T) ([]T, error) {
 	return exchange(mine, func(b []byte) ([][]byte, error) { return g.GatherBytes(ctx, g.Head, b, MaxValue) })
 }
@@ -66,7 +66,8 @@ func Consult[T, A any](ctx context.Context, g *Group, mine T, decide func(all []
 	return Scatter(ctx, g, answers)
 }
 
-// Agree is Consult with one answer for all members. It travels along a tree, so the head sends it only a few times.
+// Agree lets the head decide one answer from the values of all members, and returns it to each. The
+// answer travels along a tree, so the head sends it only a few times.
 func Agree[T, A any](ctx context.Context, g *Group, mine T, decide func(all []T) (A, error)) (answer A, _ error) {
 	all, err := Gather(ctx, g, mine)
 	if err == nil && g.IsHead() {

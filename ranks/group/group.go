@@ -23,7 +23,7 @@ func (g *Group) Staying() int { return g.Ranks - g.Leaving }
 // IsLeaving reports whether this member hands over its rows.
 func (g *Group) IsLeaving() bool { return g.Leaves(g.Rank()) }
 
-// Leaves is IsLeaving for any member.
+// Leaves reports whether a member hands over its work and leaves in this epoch.
 func (g *Group) Leaves(member int) bool { return g.Staying() <= member && member < g.Ranks }
 
 // BesideHead reports whether a member is on the head's host.

@@ -10,7 +10,7 @@ import (
 // Probe lets tests observe a rank and inject faults. The zero value does nothing.
 type Probe struct {
 	Unit    int64                        // replaces the unit of shared file systems; see package sink
-	Turn    int                          // as in plan.Job
+	Turn    int                          // replaces the bytes that a thread is dealt at a time
 	Gain    time.Duration                // as Least in plan.Judge
 	Plan    func(plan.Plan)              // receives each plan
 	Wrote   func(e raster.Extent)        // called before rows or pieces are written to a file

@@ -11,10 +11,10 @@ import (
 type Job struct {
 	Stages   []kernels.Stage
 	First    int // the first stage to compute
-	ForTable int // as in Plan
+	ForTable int // how many stages the table needs; 0 if none is left to write
 	Input    Input
 	Output   Output
-	Plane    int // as in Plan
+	Plane    int // the plane of a stack that is planned, or AllPlanes
 	// Regions says what the rows of each stage stand for if Plane is AllPlanes. Costly says that they run user code.
 	Regions []*regions.Order
 	Costly  bool
@@ -49,8 +49,8 @@ type Output struct {
 	ChunkHeight int  // of an OUTPUT in chunks, or 0
 	Sequential  bool // it is written from top to bottom
 
-	Writers []bool           // as in Plan
-	Done    rowset.Set       // as in Plan
+	Writers []bool           // by member: it writes its rows in place
+	Done    rowset.Set       // the rows that OUTPUT no longer needs
 	Empty   int              // how many rows of Done are empty space, which nobody has computed
 	Held    [][]kernels.Rows // by member: rows that it has but OUTPUT lacks, in any order
 }

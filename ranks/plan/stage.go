@@ -165,7 +165,8 @@ type Move struct {
 	From, To int
 }
 
-// handOver gives the rows that the leaving ranks hold to the others, in equal shares of tiles. whole is as for assign.
+// handOver gives the rows that the leaving ranks hold to the others, in equal shares of tiles.
+// whole says that a held run must not be divided.
 func (p *Stage) handOver(staying, leaving int, whole bool) {
 	for from := staying; from < staying+leaving && p.Held != nil; from++ {
 		tiles := p.Held[from]

@@ -1,19 +1,26 @@
 // Package sink takes the rows of a job's last stage to OUTPUT. A rank knows only the interface Sink.
 //
+// Each member (one started rank process) has a Sink. The head is the member on the machine where
+// Halorun was started. They fill the draft: the unfinished file, folder or upload that becomes
+// OUTPUT when the job succeeds.
+//
 //	kind                OUTPUT                                     who writes                     file
 //	rows in place       uncompressed, in a file or a store         each rank, or the head for it  inplace.go
 //	a stream in order   a pipe; compressed, on one host            the head                       stream.go
 //	keyed pieces        compressed, on several hosts or in a       each rank, or the head for it  pieces.go
 //	                    store; in chunks
 //
-// Pieces are segments (segments.go) or chunk rows (levels.go). All follow one algorithm, and a placer does its last
-// steps for a file, a stream, a folder or an upload:
+// A piece is encoded bytes whose place depends on the sizes of all pieces before them. It is a
+// chunk row (levels.go) or a segment, which is a run of rows that is encoded by itself
+// (segments.go). All pieces follow one algorithm, and a placer does its last steps for a file, a
+// stream, a folder or an upload:
 //
 //	encode ──► keep ──► send sizes to the head ──► get places ──► write
 //
 // A member writes to a file only if it can prove that this is the head's file: by storage.Identity, and on another
 // host also by a mark that the head has written into it (draft.go). Otherwise it writes through the head's store. If
 // members on several hosts write a file, the head writes the units that have bytes of more than one member.
+// A unit is the aligned range of bytes that a network file system may cache and write at once.
 //
 // If INPUT is a stream, ranks get chunk rows in turn, and the rounds for the chunk rows between ranks (seams.go) go on
 // while they compute.

@@ -8,13 +8,13 @@ import (
 	"halorun/ranks/meter"
 )
 
-// File is the draft of OUTPUT, or of a table.
+// File is the draft of OUTPUT or of a table: what ranks write, before the launcher commits it.
 type File struct {
 	Name    string // for messages
 	Store   storage.Store
 	Path    string
 	Stream  bool // it takes bytes only in order, and only from the head
-	Private bool // as in storage.Options
+	Private bool // only this process writes, and the draft may vanish with it
 }
 
 // open opens the draft for writing, unless it is open.

@@ -69,7 +69,8 @@ func (t *tiles) encode(e encoded, tile kernels.Rows, rows [][]byte) (_ encoded, 
 // encodedStage is the stage under which the ledger has encoded tiles, as rows of equal length.
 func (t *tiles) encodedStage() int { return t.Stage + 1 }
 
-// encodeNew encodes a tile that was just computed, and records it. always is as in checkpoint.Ledger.Keep.
+// encodeNew encodes a tile that was just computed, and records it. Unless always is set, mode Auto
+// records the tile only if that is cheap.
 func (t *tiles) encodeNew(e encoded, tile kernels.Rows, rows [][]byte, always bool) (_ encoded, err error) {
 	if e, err = t.encode(e, tile, rows); err != nil || !t.Ledger.Active() {
 		return e, err

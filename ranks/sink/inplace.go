@@ -21,6 +21,9 @@ import (
 // inPlace is the sink of an uncompressed OUTPUT, whose rows can be written in any order. A member that can open it
 // writes its own rows, and sends the head only those that touch a shared unit. The other members send all their rows,
 // tile by tile, so at most three tiles per lane wait in memory.
+//
+// A unit is the range of bytes that a network file system writes at once. It is shared if it has
+// bytes of several members, and then only the head writes it.
 type inPlace struct {
 	*tiles
 	site site

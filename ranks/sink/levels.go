@@ -24,6 +24,8 @@ import (
 //	lanes: whole chunk rows, and ──► seams: chunk rows that need ──► all place their pieces
 //	the levels below them            fragments of several members
 //
+// A fragment is rows at half the size that wait to become part of a chunk row of the next level. An
+// item is a fragment, an encoded chunk row or the table of a plane.
 // The items that the members have, in memory and in checkpoints, decide what a new plan contains.
 type levels struct {
 	*member
@@ -34,7 +36,7 @@ type levels struct {
 	todo    cascade.Todo              // for all members together
 	left    map[cascade.ChunkRow]bool // on the head: chunk rows of reduced levels that no member has reported as made
 	closed  map[cascade.ChunkRow]bool // those that the head has reported as made, if this member had fragments of them
-	adopted map[cascade.ChunkRow]int  // those of level 0 from the ledger, and their writers as in checkpoint.Placed
+	adopted map[cascade.ChunkRow]int  // writers of the restored chunk rows of level 0, or -1
 }
 
 func newLevels(m *member) *levels {
@@ -239,7 +241,7 @@ func (s *levels) Finish(ctx context.Context) error {
 	return s.end()
 }
 
-// weigh calls Config.Weigh.
+// weigh passes the encoded size of each plane to Config.Weigh, on the head.
 func (s *levels) weigh(all []piece) {
 	if s.Weigh == nil || !s.group.IsHead() {
 		return

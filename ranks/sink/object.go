@@ -17,8 +17,9 @@ import (
 	"halorun/ranks/sink/upload"
 )
 
-// toObject places pieces in one object of a store. Package upload makes the parts, and counts the header as piece 0.
-// Members send whole parts while they compute. At the end they send only what the store lacks:
+// toObject places pieces in one object of a store, by an upload in parts. Package upload groups the
+// pieces into these parts, and counts the header as piece 0. Members send whole parts while they
+// compute. At the end they send only what the store lacks:
 //
 //	missing parts from the head ──► small pieces to a neighbour ──► the store
 type toObject struct {

@@ -17,7 +17,7 @@ type order struct {
 	spill  *scratch.Spill       // has their segments
 	buffer []byte
 
-	ahead   int           // as in plan.Stage
+	ahead   int           // by how many rows a tile may be early
 	waiting []waitingTile // from top to bottom
 }
 

@@ -17,7 +17,7 @@ import (
 type piece struct {
 	Key     int      // its number in the order of the file
 	Sizes   []uint32 `json:",omitempty"` // of its segment or chunks; nil in a folder
-	Note    []byte   `json:",omitempty"` // of a segment; see raster.Encoding
+	Note    []byte   `json:",omitempty"` // what the header or trailer needs to know of a segment
 	Written bool     `json:",omitempty"` // the head has already written it in order
 
 	member int

@@ -41,12 +41,12 @@ func (atEnd) pause(context.Context) error         { return nil }
 func (atEnd) settle(context.Context, []int) error { return nil }
 func (atEnd) close()                              {}
 
-// places is what the head answers.
+// places is the head's answer to the sizes of all pieces: where each run of them goes.
 type places struct {
 	Runs  []run
 	Offer offer
 
-	frame *raster.Frame // on the head, like end
+	frame *raster.Frame // only the head has frame and end
 	end   int64         // of the last piece
 }
 

@@ -19,6 +19,7 @@ import (
 
 // A seam is a chunk row of a reduced level whose fragments lie on several members. Seams are closed in rounds: all
 // members tell the head what they have, and the one with most of a chunk row's rows gets the others and makes it.
+// A fragment is the rows that one chunk row of the larger level gives it, at half their size.
 
 // holding is what a member says in a round.
 type holding struct {

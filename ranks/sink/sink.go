@@ -107,7 +107,7 @@ func Demands(c Config, spread bool) plan.Output {
 	return o
 }
 
-// member is what all kinds of sink have.
+// member is the state of one rank process that all kinds of sink share.
 type member struct {
 	Config
 	encoder raster.Encoder // of OUTPUT's segments, or nil

@@ -98,7 +98,7 @@ type feed struct {
 	due        chan struct{} // on the head: has a value for each tile that it would take now
 }
 
-// feeds returns those of this member, or on the head those of all members.
+// feeds returns the feeds of this member. On the head it returns the feeds of all members.
 func (s *stream) feeds(out *outlet) (feeds []*feed) {
 	stage := s.plan.Last()
 	for lane := plan.HeldLane; lane < s.plan.Lanes; lane++ {

@@ -11,11 +11,13 @@ import (
 	"halorun/ranks/group"
 )
 
-// Before a new plan for an OUTPUT in chunks, only the head learns all items:
+// Before a new plan for an OUTPUT in chunks, the head learns which items exist: encoded chunk rows,
+// fragments of reduced levels, and tables. A claim lists the items that a member has. An orphan is
+// an item in the ledger whose writer is gone, and which another member can adopt.
 //
 //	claims, and orphans in the ledger ──► the orphans that are wanted ──► adopted ones ──► what is left to do
 
-// itemClaim is some items of a member.
+// itemClaim tells the head which items a member has.
 type itemClaim struct {
 	Chunks    rowset.Set // the numbers of chunk rows
 	Tables    rowset.Set // planes

@@ -11,13 +11,13 @@ import (
 	"halorun/ranks/meter"
 )
 
-// Table is a table. It is a stream in order: the head merges the pages of all members, and writes the whole
-// table again in any epoch.
+// Table is the sink of a job's table. It is a stream in order: the head merges the lines of all
+// members, and writes the whole table again in any epoch.
 type Table struct {
 	File  File
 	Stage int // whose decision has the lines
 	Fsync bool
-	Life  context.Context // as in Config
+	Life  context.Context // of the file, which outlasts epochs
 	Probe meter.Probe
 }
 

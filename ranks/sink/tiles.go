@@ -44,7 +44,7 @@ func (t *tiles) add(set *rowset.Set, rows kernels.Rows) {
 	*set = set.With(rows)
 }
 
-// claim is what a member has before a plan.
+// claim tells the head before a plan which rows a member holds, and which it has written.
 type claim struct {
 	Held                    []kernels.Rows
 	Written, Partly, Shared rowset.Set

@@ -11,8 +11,11 @@
 //	stack      the rows of each plane
 //	volumes    the same rows of successive planes, for a chain that works along z
 //
-// The last three compute each plane of a task with the first one. Thread.All computes a whole job in one goroutine, with the
-// same layouts. Prepare and TryAll find out before a job what only its pixels or the user's code can tell.
+// The last three use the layout plane for each plane of a task. Plans see them as a tall image: one
+// whose rows stand for the rows of all planes or sections.
+//
+// Thread.All computes a whole job in one goroutine, with the same layouts. Prepare and TryAll find
+// out before a job what only its pixels or the user's code can tell.
 //
 // # Laws
 //

@@ -48,7 +48,8 @@ func (t Thread) All(ctx context.Context, p *recipe.Picture, put func(y int, rows
 	return nil
 }
 
-// All is Thread.All for a job without user code or a table.
+// All computes a whole job without user code or a table in the calling goroutine. put gets the
+// tiles of the result, and must not keep them.
 func All(ctx context.Context, p *recipe.Picture, in *raster.Reader, put func(y int, rows [][]byte) error) error {
 	return Thread{Input: in}.All(ctx, p, put, nil)
 }
@@ -120,7 +121,8 @@ func (t Thread) oneStage(ctx context.Context, p Part, i int, rows kernels.Rows, 
 	return t.withRows(p, tasks, func(t *Thread, _ []Task) error { return t.callBlocks(ctx, p, i, rows, put, d) })
 }
 
-// callBlocks is oneStage for a stage with user code.
+// callBlocks computes some rows of a stage with user code. It reads blocks, calls the code and
+// passes on the results at the same time.
 func (t Thread) callBlocks(ctx context.Context, p Part, i int, rows kernels.Rows, put Consumer, d kernels.Decision) error {
 	g, ctx := errgroup.WithContext(ctx)
 	op, blocks := p.Image.Stages[i].Grid(), t.Caller.NewGrid(ctx, p, i, t.Watcher)
@@ -143,8 +145,8 @@ func (t Thread) callBlocks(ctx context.Context, p Part, i int, rows kernels.Rows
 	return g.Wait()
 }
 
-// stepWork is the work, as in kernels.Stage, after which a thread looks whether it was cancelled. It takes
-// a few milliseconds.
+// stepWork is the work after which a thread checks whether it was cancelled, in samples times the
+// pixels that each depends on. It takes a few milliseconds.
 const stepWork = 1 << 22
 
 // stepRows returns how many rows of a stage have this work. Fewer than 64 at a time would be slower.
@@ -169,7 +171,8 @@ func AreaOf(d kernels.Decision) kernels.AreaReader {
 	return nil
 }
 
-// untilDone is kernels.Alone for decisions that take many rounds, as those for each band do.
+// untilDone implements kernels.Peers for a single thread. It stops a decision that takes many
+// rounds, such as one for each band, when ctx ends.
 type untilDone struct {
 	kernels.Alone
 	ctx context.Context

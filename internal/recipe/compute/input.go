@@ -59,7 +59,8 @@ func appendRun(all []kernels.Rows, run kernels.Rows) []kernels.Rows {
 // planeInput calls use with a reader for some rows of a plane, from top to bottom. It may leave out what is not needed.
 type planeInput func(rows kernels.Rows, needed kernels.Sparse, use func(kernels.Reader) error) error
 
-// decoded returns the input of p from an open plane. memory is as for raster.Reader.Cache.
+// decoded returns the input of p from an open plane. memory limits the bytes of the cache of
+// decoded rows; 0 means the reader's own limit.
 func decoded(p *recipe.Picture, in *raster.Reader, memory int64) planeInput {
 	return func(rows kernels.Rows, needed kernels.Sparse, use func(kernels.Reader) error) error {
 		if !p.Chunks.Any() {

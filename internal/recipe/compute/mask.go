@@ -72,7 +72,7 @@ func ReadMask(r *recipe.Recipe, p *recipe.Picture, in *raster.Reader) (notices n
 	return notices, nil
 }
 
-// sievesOf returns one for each Grid, and adds their blocks to a count.
+// sievesOf returns a sieve for each Grid of p, and adds the number of their blocks to *blocks.
 func sievesOf(p *recipe.Picture, on raster.MaskPlane, blocks *int) (all []*sieve, _ error) {
 	for i, g := range p.Grids() {
 		*blocks += g.Across() * g.Down()

@@ -20,7 +20,8 @@ import (
 )
 
 // sections is the Layout of an image that is divided into ranges of columns. A thread computes one like a narrow image.
-// Work goes through boxes, so that the fragments of a section do not wait long for those of its neighbour:
+// Each section is cut into boxes, and the boxes side by side make up a turn. Work goes turn by
+// turn, so that the reduced rows of a section (its fragments) do not wait long for its neighbour's:
 //
 //	           section 0   section 1   section 2
 //	          ┌───────────┬───────────┬──────┐

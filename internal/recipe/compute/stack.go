@@ -19,13 +19,17 @@ import (
 // stack is the Layout of planes that are computed one by one. A task is a run of rows of one plane. A plane that needs a
 // decision or user code is one task, which one thread resolves without messages. If such planes are large, and too few
 // are left to keep all threads busy, each is a Part that ranks share like any image.
+//
+// Planes that share chunks make up a layer, and are computed in turns: the same range of rows in
+// each of them. A slab is the planes that share chunks of OUTPUT.
 type stack struct {
 	*recipe.Stack
 	image  *recipe.Picture
 	inputs []*TallInput // by form of INPUT; nil for planes that are read by themselves
 }
 
-// newStack returns the layout of p. needed returns what the job needs of a Strip.
+// newStack returns the layout of p. needed returns which columns the job needs of each row of a
+// TallInput.
 func newStack(p *recipe.Picture, needed func(*raster.Numbering) kernels.Sparse) *stack {
 	s := &stack{Stack: p.Stack, image: p, inputs: make([]*TallInput, len(p.Stack.Strips))}
 	for i, strip := range s.Strips {
@@ -190,7 +194,8 @@ func (s *stack) Reads(tasks []Task) (all []kernels.Rows) {
 
 func (s *stack) numbersOf(plane int) rowNumbers { return s.StripOf(plane).Runs }
 
-// passes returns the rows of INPUT that are read for some rows of a plane, once for each time.
+// passes returns the rows of INPUT that are read for some rows of a plane. A second range follows
+// if the table reads the plane again.
 func (s *stack) passes(plane int, rows kernels.Rows) []kernels.Rows {
 	p := s.Plane(plane).InOrder()
 	first, rows := p.Stages[0], s.targetOf(plane).computed(rows)

@@ -53,7 +53,8 @@ func (c Caller) TryBlock(ctx context.Context, t Trial) (recipe.Kind, error) {
 	return kindReturned(t.Code, returned, t.Block), err
 }
 
-// TryAll is Caller.Try with any function for the calls. For a stack it returns the results for each kind of plane in turn.
+// TryAll calls try with one block for each python and exec without type and bands, and returns the
+// results. For a stack it does so for each kind of plane, one after the other.
 func TryAll(ctx context.Context, r recipe.Recipe, in *raster.Reader, try func(context.Context, Trial) (recipe.Kind, error)) (all []recipe.Kind, err error) {
 	stack, chain := in.Stack(), r.Chain()
 	if stack == nil {
@@ -192,7 +193,7 @@ func computeBox(ctx context.Context, r recipe.Recipe, ops []string, on tried, pl
 	return l.walk(Thread{Input: on.whole, buffers: new(buffers)}, task, func(w *walk) error { return w.run(ctx, take) })
 }
 
-// computeArea is computeBox for a picture.
+// computeArea passes the whole result of operations that make one stage to take, as plane 0.
 func computeArea(ctx context.Context, r recipe.Recipe, ops []string, in *raster.Reader, take func(z int, rows [][]byte) error) error {
 	p, err := r.DescribeWithPartners(ops, in)
 	if err != nil {

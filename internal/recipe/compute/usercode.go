@@ -19,7 +19,7 @@ import (
 // Caller is what a picture needs to run the operations python and exec.
 type Caller struct {
 	Workers Workers `json:"-"`              // of this process
-	Name    string  `json:"name,omitempty"` // as in worker.Info, like Page
+	Name    string  `json:"name,omitempty"` // of INPUT, without its folder
 	Page    int     `json:"page,omitempty"`
 	// Plane is nil unless the page is a plane of a stack, which it then describes.
 	Plane *metadata.Image `json:"-"`
@@ -58,7 +58,8 @@ func (c Caller) NewGrid(life context.Context, part Part, stage int, w *kernels.W
 	earlier := slices.DeleteFunc(slices.Clone(p.Stages[:stage]), func(s kernels.Stage) bool { return s.Grid() == nil })
 	seen := p.Transforms[len(earlier)]
 	image, columns := seen.Of(*cmp.Or(c.Plane, &p.Input.Image)), cmp.Or(p.CodeColumns, new(table.Same))
-	first := grid.CornerOf(op, max(0, slices.Index(op.Skipped, false))) // as for a trial call
+	// The first block that is computed is the one that a trial call would get.
+	first := grid.CornerOf(op, max(0, slices.Index(op.Skipped, false)))
 	call := func(ctx context.Context, code kernels.UserCode, blocks []worker.Block, results [][]byte) ([]worker.Result, error) {
 		for i := range blocks {
 			b := &blocks[i]
@@ -87,7 +88,8 @@ func (c Caller) NewGrid(life context.Context, part Part, stage int, w *kernels.W
 	return blocks
 }
 
-// stepZ returns worker.Info.StepZ.
+// stepZ returns the distance between planes in the unit of the image's pixel size, or 0 if it is
+// unknown.
 func stepZ(z metadata.Axis, image metadata.Image) float64 {
 	if image.PixelSize == nil {
 		return 0

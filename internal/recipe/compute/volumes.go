@@ -137,8 +137,8 @@ func (l volumes) Tasks(pass int, runs []kernels.Rows) (all []Task) {
 	return all
 }
 
-// blockTasks is Tasks for a pass that ends with user code. A task is a row of blocks in the strips of the runs,
-// unless a mask leaves it out.
+// blockTasks returns the tasks of a pass that ends with user code: one for each row of blocks in
+// the strips that the runs touch, unless a mask leaves that row out.
 func (l volumes) blockTasks(pass int, runs []kernels.Rows) (all []Task) {
 	g := l.stack.Calling(l.volume, pass).Stages[0].Grid()
 	var strips rowset.Set

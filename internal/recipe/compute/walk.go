@@ -10,8 +10,8 @@ import (
 	"halorun/kernels"
 )
 
-// walk computes a box of a pass, plane by plane. As a kernels.Pipeline does for rows, it keeps a window of the latest
-// planes before each step along z. So no plane is computed twice.
+// walk computes a box (the same rows of successive planes) of a pass, plane by plane. It keeps a
+// window of the latest planes before each step along z, so no plane is computed twice.
 type walk struct {
 	*recipe.Pass
 	layout  volumes
@@ -83,7 +83,8 @@ func (w *walk) run(ctx context.Context, take func(z int, rows [][]byte) error) e
 	return nil
 }
 
-// read is run for the input of a Grid.
+// read passes a reader for each plane of the box to use, which cuts it into the blocks of user
+// code. If the pass has no step along z, no plane is held in memory.
 func (w *walk) read(ctx context.Context, use func(z int, read kernels.Reader) error) (err error) {
 	l, b := w.PlaneStages[0], w.boxes[len(w.PlaneStages)-1]
 	if !w.HandsOnRows() || l.Reads(b.Rows).Len() == 0 {

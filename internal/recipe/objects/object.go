@@ -12,7 +12,7 @@ import (
 type object struct {
 	key                      uint64 // has the order of the labels; see signOf
 	left, top, right, bottom uint32 // right and bottom are beyond its pixels
-	front, back              uint32 // likewise along z
+	front, back              uint32 // along z; back is beyond its planes
 	partial                  bool   // it may have more pixels than its lane has seen without a break
 	reaches                  int    // Lane.next after its latest row
 	area                     uint64

@@ -87,7 +87,8 @@ func (p *Pages) Sources() (all []Source, _ error) {
 	}
 }
 
-// Send is Sources for another process. It calls send with the pieces of a single run, and then with an empty one.
+// Send merges all runs into one, for another process. It calls send with the pieces of that run,
+// and then with an empty piece.
 func (p *Pages) Send(send func(piece []byte) error) error {
 	sources, err := p.Sources()
 	if err != nil {

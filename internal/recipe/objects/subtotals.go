@@ -15,7 +15,8 @@ const subtotalBytes = 4 << 20
 // SubtotalIsFull reports whether it is time for EndSubtotal.
 func (l *Lane) SubtotalIsFull() bool { return l.passed >= subtotalBytes }
 
-// EndSubtotal is Finish for a subtotal, which has all rows since the previous one.
+// EndSubtotal passes all that was measured since the previous subtotal to the Pages, as the
+// subtotal of the given rows.
 func (l *Lane) EndSubtotal(rows kernels.Rows) error {
 	runs, err := l.end()
 	if err == nil {

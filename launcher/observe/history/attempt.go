@@ -69,7 +69,7 @@ func (a *Attempt) searched() string {
 type Entry struct {
 	Seq   int64      `json:"seq"`
 	Time  time.Time  `json:"time"`
-	Kind  string     `json:"kind"` // event, log or line, as in package observe
+	Kind  string     `json:"kind"` // event, log or line
 	Level slog.Level `json:"level"`
 	// below 0: the head, if it is a separate process that only reads and writes
 	Rank   *int   `json:"rank,omitempty"`

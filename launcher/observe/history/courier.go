@@ -83,7 +83,8 @@ func (c *courier) deliver(ctx context.Context, s Store, until <-chan struct{}) (
 	return c.deliverRuns(ctx, s, runs, until)
 }
 
-// deliverRuns is deliver for the spools of some attempts.
+// deliverRuns copies the new lines in the spools of some attempts into s. It returns the attempts
+// whose launchers are alive or may be.
 func (c *courier) deliverRuns(ctx context.Context, s Store, runs []string, until <-chan struct{}) (living []string, err error) {
 	var left error
 	for some := range slices.Chunk(runs, batchSpools) {

@@ -8,7 +8,8 @@ import (
 )
 
 // readWaiting copies the spools into a database in memory, so that readers see their jobs while
-// another process has locked the store. Its results are those of courier.deliver.
+// another process has locked the store. It returns the attempts whose launchers are alive or may
+// be.
 func (h *History) readWaiting(ctx context.Context) (living []string, err error) {
 	db, err := sql.Open("sqlite", ":memory:")
 	if err != nil {
@@ -33,7 +34,7 @@ func (h *History) dropWaiting() {
 	}
 }
 
-// Attempts is like that of the Store, and includes the attempts that wait for it.
+// Attempts returns the attempts that match q, including those that still wait in spools.
 func (h *History) Attempts(ctx context.Context, q Query) ([]*Attempt, error) {
 	if h.waiting == nil {
 		return h.stored(ctx, q)
@@ -63,7 +64,8 @@ func (h *History) Attempts(ctx context.Context, q Query) ([]*Attempt, error) {
 	return found, err
 }
 
-// Entries is like that of the Store, and includes the entries that wait for it.
+// Entries returns the entries of an attempt that follow number after, from its spool if that still
+// waits for the Store.
 func (h *History) Entries(ctx context.Context, run string, after int64, limit int) ([]Entry, error) {
 	if h.waiting != nil { // a spool has all entries of its attempt
 		if entries, err := h.waiting.Entries(ctx, run, after, limit); err != nil || len(entries) > 0 {

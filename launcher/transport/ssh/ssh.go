@@ -56,7 +56,7 @@ func (t *Transport) Reach(ctx context.Context, s *transport.Setup, h hostfiles.H
 // Starter runs an ssh command, on this or another host.
 type Starter func(args []string) (process.Program, error)
 
-// ReachFrom is Reach with the ssh of another host.
+// ReachFrom starts an agent on h with the ssh of another host, which start runs.
 func (t *Transport) ReachFrom(ctx context.Context, s *transport.Setup, h hostfiles.Host, start Starter) (*transport.Agent, error) {
 	return t.login(ctx, s, h, nil, start)
 }

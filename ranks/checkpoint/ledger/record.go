@@ -34,7 +34,7 @@ type JobID [32]byte
 type Entry struct {
 	Stage, Lo, Hi int
 	RowBytes      int    // at least 1
-	Sum           uint64 // see [Sum]
+	Sum           uint64 // the XXH64 of the rows
 	Stored        bool   // whether the ledger holds the rows, not the temporary output
 }
 

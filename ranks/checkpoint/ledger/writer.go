@@ -95,7 +95,7 @@ func (w *Writer) Add(e Entry, rows [][]byte) error {
 	return err
 }
 
-// Store is Add that also returns where the rows are.
+// Store records a finished tile with its rows, and returns where they lie in the ledger.
 func (w *Writer) Store(e Entry, rows [][]byte) (Place, error) {
 	place, err := w.add(e, rows)
 	if err != nil {
@@ -104,7 +104,7 @@ func (w *Writer) Store(e Entry, rows [][]byte) (Place, error) {
 	return place, nil
 }
 
-// Place is that of a record's payload.
+// Place says where the payload of a record lies on the disk.
 type Place struct {
 	path     string
 	at, size int64

@@ -64,10 +64,10 @@ func open(ctx context.Context, s anywhere.Store, path string) (file, storage.Inf
 	return f, info, err
 }
 
-// Open is OpenIn for a local file.
+// Open reads the index in a local file, apart from the details.
 func Open(path string) (*Index, error) { return OpenIn(context.Background(), anywhere.Store{}, path) }
 
-// OpenIn reads an index, apart from the details. ctx is that of all later reads, too. Errors are of type
+// OpenIn reads an index, apart from the details. All later reads use ctx, too. Errors are of type
 // *raster.InputError.
 func OpenIn(ctx context.Context, s anywhere.Store, path string) (*Index, error) {
 	f, info, err := open(ctx, s, path)

@@ -30,8 +30,9 @@ func (x *Index) Describe(query *recipe.Reduced) (f *features.Features, missed bo
 	return f, missed
 }
 
-// Duplicates is like that of the Collection. Pictures that may have vanished on white are copies only
-// if their files are equal; missed then means that an updated index may have more copies.
+// Duplicates returns the groups of images that are copies of each other. Images that may have
+// vanished on white are copies only if their files are equal; missed then means that an updated
+// index may have more copies.
 func (x *Index) Duplicates(ctx context.Context) (groups [][]int, missed bool, err error) {
 	if groups, err = x.Collection.Duplicates(ctx); err != nil || !x.allOnWhite {
 		return groups, false, err

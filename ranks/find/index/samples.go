@@ -27,8 +27,9 @@ func (s Samples) Fill(o raster.Options) raster.Options {
 	return o
 }
 
-// ForQuery is like Fill, but adds only what suits the picture in f: bands that it has, and the scale
-// if it has more than 8 bits or is unreadable otherwise. It reads only the header.
+// ForQuery adds the bands and the scale of s to o, unless o has its own. It adds only what suits
+// the image in f: bands that it has, and the scale if it has more than 8 bits or is unreadable
+// otherwise. It reads only the header.
 func (s Samples) ForQuery(f storage.File, o raster.Options) raster.Options {
 	if s.Bands == nil && s.Scale == nil {
 		return o

@@ -29,7 +29,7 @@ type Picture struct {
 
 // Content is what an index is made of.
 type Content struct {
-	Folder   string // as in Index
+	Folder   string // the indexed folder's absolute path or address, or ""
 	Pictures []Picture
 	Old      *Index // whose Model is kept; if nil, a Model is learned from the Pictures
 	Skipped  int    // how many unreadable files were left out

@@ -9,7 +9,8 @@ import (
 // largeEqualPart limits how far equal parts grow with the pieces.
 const largeEqualPart = 256 << 20
 
-// planEqual is Plan for Limits.Equal. Such parts cut through pieces, so their places are known only at the end.
+// planEqual returns all parts and the missing ones, for a store whose parts must have equal sizes.
+// Such parts cut through pieces, so their places are known only at the end.
 func (l Layout) planEqual(pieces []Piece, stored []storage.Part) (all []storage.Part, missing []Part, err error) {
 	var size, largest int64
 	for _, p := range pieces {

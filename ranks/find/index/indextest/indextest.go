@@ -41,7 +41,7 @@ func Write(t testing.TB, dir, path string) {
 	WriteWith(t, dir, path, index.Samples{})
 }
 
-// WriteWith is like Write, with bands or a scale.
+// WriteWith writes an index of the images in dir, which it reads with the given bands or scale.
 func WriteWith(t testing.TB, dir, path string, samples index.Samples) {
 	t.Helper()
 	check := func(err error) {

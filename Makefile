@@ -73,7 +73,7 @@ export HALORUN_TEST_SKIPPED := $(CURDIR)/bin/skipped
 JOBS   := $(addprefix halorun/,ranks ranks/folder)
 RACING := $(JOBS) $(addprefix halorun/,comm launcher launcher/agent launcher/client launcher/control launcher/testcluster \
 	launcher/jobs launcher/member launcher/tasks launcher/observe launcher/observe/messages launcher/observe/monitor \
-	launcher/observe/progress internal/storage/head ranks/checkpoint/journal ranks/checkpoint/ledger)
+	launcher/observe/progress launcher/job/listing internal/storage/head ranks/checkpoint/journal ranks/checkpoint/ledger)
 # Operations and codecs only compute. Tests of the other packages also wait for processes and sockets.
 ALL     = $(shell $(GO) list ./...)
 PIXELS  = $(filter halorun/kernels% halorun/internal/codec/% halorun/internal/raster%,$(ALL))

@@ -14,7 +14,7 @@ import (
 	"halorun/internal/storage"
 	"halorun/internal/storage/web"
 	"halorun/launcher/job"
-	"halorun/ranks/folder"
+	"halorun/launcher/job/listing"
 	"halorun/ranks/sink"
 )
 
@@ -24,7 +24,7 @@ type addressRules struct{}
 // isMany asks the store only if the name leaves a doubt.
 func (addressRules) isMany(ctx context.Context, o *runOptions, mayAsk bool) (bool, error) {
 	_, key := storage.Split(o.Input)
-	isPrefix, isGlob := key == "" || strings.HasSuffix(key, "/"), folder.IsGlob(key)
+	isPrefix, isGlob := key == "" || strings.HasSuffix(key, "/"), listing.IsGlob(key)
 	shape := raster.ShapeOf(strings.TrimSuffix(key, "/"))
 	if !isGlob && (shape == storage.RootInside || shape == storage.OwnRoot && !isPrefix) {
 		return false, nil

@@ -6,11 +6,11 @@ import (
 
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
+	"halorun/launcher/job/listing"
 	"halorun/ranks/find"
 	"halorun/ranks/find/index"
 	"halorun/ranks/find/labels"
 	"halorun/ranks/find/sheet"
-	"halorun/ranks/folder"
 )
 
 // printMatchSheet prints the page of find --html.
@@ -65,7 +65,7 @@ func (f finder) reduceIndexed(path, name string) (*recipe.Reduced, error) {
 	if err != nil {
 		return nil, err
 	}
-	file, err := folder.Open(f.c.Context, f.stores.Store, path)
+	file, err := listing.Open(f.c.Context, f.stores.Store, path)
 	if err != nil {
 		return nil, &raster.InputError{Name: name, Err: err}
 	}

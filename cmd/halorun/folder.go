@@ -16,6 +16,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/storage"
 	"halorun/launcher/job"
+	"halorun/launcher/job/listing"
 	"halorun/ranks"
 	"halorun/ranks/folder"
 )
@@ -35,7 +36,7 @@ func folderFlags() []cli.Flag {
 }
 
 func outputNameFlag() cli.Flag {
-	return &cli.StringFlag{Name: "output-name", DefaultText: folder.DefaultPattern + "; with --page all: " + folder.DefaultPagePattern, Usage: "with many images: `NAME` of each, made of {stem}, {ext}, {name}, {dir}, {n}, {page}"}
+	return &cli.StringFlag{Name: "output-name", DefaultText: listing.DefaultPattern + "; with --page all: " + listing.DefaultPagePattern, Usage: "with many images: `NAME` of each, made of {stem}, {ext}, {name}, {dir}, {n}, {page}"}
 }
 
 // isBatchFlag reports whether a flag has no meaning for a single picture.

@@ -15,8 +15,8 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/storage/local"
 	"halorun/launcher/job"
+	"halorun/launcher/job/listing"
 	"halorun/launcher/observe/progress"
-	"halorun/ranks/folder"
 	"halorun/ranks/sink"
 )
 
@@ -25,13 +25,13 @@ type pathRules struct{}
 
 func (pathRules) isMany(_ context.Context, o *runOptions, _ bool) (bool, error) {
 	st, err := os.Stat(local.Root(o.Input))
-	return err == nil && st.IsDir() || err != nil && folder.IsGlob(o.Input), nil
+	return err == nil && st.IsDir() || err != nil && listing.IsGlob(o.Input), nil
 }
 
 func (pathRules) checkInput(name string, isList bool) error {
 	st, err := os.Stat(name)
 	switch {
-	case err != nil && (isList || !folder.IsGlob(name)):
+	case err != nil && (isList || !listing.IsGlob(name)):
 		return &raster.InputError{Name: name, Err: err}
 	case err == nil && isList && st.IsDir():
 		return &raster.InputError{Name: name, Err: errors.New("this is a folder, not a list of images")}
@@ -40,11 +40,11 @@ func (pathRules) checkInput(name string, isList bool) error {
 }
 
 func (pathRules) checkMatches(o *runOptions) error {
-	if _, err := os.Stat(o.Input); err == nil || o.Many == nil || o.Many.List != "" || !folder.IsGlob(o.Input) {
+	if _, err := os.Stat(o.Input); err == nil || o.Many == nil || o.Many.List != "" || !listing.IsGlob(o.Input) {
 		return nil
 	}
 	matches := 0
-	left, err := folder.Search{}.Glob(context.Background(), o.Input, "", func(string, string) error {
+	left, err := listing.Search{}.Glob(context.Background(), o.Input, "", func(string, string) error {
 		matches++
 		return nil
 	}, func(string, error) error { return nil })

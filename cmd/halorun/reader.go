@@ -13,7 +13,7 @@ import (
 	"halorun/internal/storage"
 	"halorun/internal/worker"
 	"halorun/kernels"
-	"halorun/ranks/folder"
+	"halorun/launcher/job/listing"
 )
 
 func readerFlags() []cli.Flag {
@@ -54,7 +54,7 @@ func readerOf(c *cli.Context, input *string) (*worker.Reader, error) {
 	}
 	if !storage.IsAddress(*input) && !strings.HasPrefix(*input, "@") && *input != "" {
 		r.Input, _ = filepath.Abs(*input) // opening it reports the error
-		for folder.IsGlob(r.Input) && !isPresent(r.Input) {
+		for listing.IsGlob(r.Input) && !isPresent(r.Input) {
 			r.Input = filepath.Dir(r.Input)
 		}
 	}

@@ -48,7 +48,7 @@ type backups struct {
 }
 
 // backUpOutput keeps the file that a picture's output will replace, unless a known job has written it.
-func (f *folderJob) backUpOutput(ctx context.Context, l *listing, e *folder.Entry) error {
+func (f *folderJob) backUpOutput(ctx context.Context, l *listPass, e *folder.Entry) error {
 	if f.Backup == nil || f.OnlyTable() {
 		return nil
 	}

@@ -15,6 +15,7 @@ import (
 	"halorun/launcher"
 	"halorun/launcher/control"
 	"halorun/launcher/direct"
+	"halorun/launcher/job/listing"
 	"halorun/launcher/jobs"
 	"halorun/launcher/member"
 	"halorun/launcher/observe"
@@ -48,9 +49,9 @@ type batch struct {
 type conversion struct {
 	chain   kernels.Chain
 	recipe  recipe.Recipe
-	names   *folder.Pattern // of the outputs
-	pairing *folder.Pairing // nil without partners
-	into    string          // the folder for the outputs, or a table that is the only result
+	names   *listing.Pattern // of the outputs
+	pairing *listing.Pairing // nil without partners
+	into    string           // the folder for the outputs, or a table that is the only result
 
 	features, checksums bool // Features and Update of folder.Job
 

@@ -19,8 +19,10 @@
 //	               ▼
 //	           batch.go                 the record, the journal (journal.go) and the ranks
 //
-//	inputs.go ──► listing.go ──► queue.go ──► folder.Dispatcher ──► tally.go
+//	inputs.go ──► listpass.go ─► queue.go ──► folder.Dispatcher ──► tally.go
 //	 read INPUT    name outputs   skip finished   deal to ranks        count and report
+//
+// Package listing searches for the images and has the rules for the names of their outputs.
 //
 // The package does not use signals, environment variables, the working folder or standard streams,
 // so one process can run several jobs at once.

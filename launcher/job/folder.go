@@ -12,6 +12,7 @@ import (
 	"halorun/internal/storage"
 	"halorun/kernels"
 	"halorun/launcher"
+	"halorun/launcher/job/listing"
 	"halorun/launcher/observe/messages"
 	"halorun/ranks/folder"
 	"halorun/ranks/sink"
@@ -110,7 +111,7 @@ func (r *run) newFolderJob(ctx context.Context) (*folderJob, error) {
 		return nil, err
 	}
 	if r.OnlyTable() {
-		c.names = folder.TablePattern(path.Base(output))
+		c.names = listing.TablePattern(path.Base(output))
 	}
 	if c.pairing, err = r.pairing(c.recipe); err != nil {
 		return nil, err
@@ -149,27 +150,27 @@ func (f *folderJob) openFolderRecord(ctx context.Context) error {
 // take implements selector.
 func (f *folderJob) take(ctx context.Context, q *queue, e *folder.Entry, name string) error {
 	f.receipt.addEntry(ctx, e)
-	f.former.add(q.listing, e)
+	f.former.add(q.listPass, e)
 	if err := f.listInTable(ctx, e, name); err != nil {
 		return err
 	}
-	if r := f.finished(ctx, q.listing, e); r != nil {
+	if r := f.finished(ctx, q.listPass, e); r != nil {
 		f.tally.resume(r)
 		return nil
 	}
 	if err := q.outputsError(); err != nil {
 		return err
 	}
-	err := f.checkEntry(ctx, q.listing, e)
+	err := f.checkEntry(ctx, q.listPass, e)
 	if err == nil {
-		err = f.backUpOutput(ctx, q.listing, e)
+		err = f.backUpOutput(ctx, q.listPass, e)
 	}
 	if err == nil {
-		f.adoptPages(ctx, q.listing, e)
+		f.adoptPages(ctx, q.listPass, e)
 		q.add(e)
 	}
 	if err != nil && f.Many.FailFast && !q.streams {
-		return &folder.Clash{In: e.In, Why: f.whyNot(err)}
+		return &listing.Clash{In: e.In, Why: f.whyNot(err)}
 	} else if err != nil {
 		f.tally.fail(e, f.whyNot(err))
 	}
@@ -177,7 +178,7 @@ func (f *folderJob) take(ctx context.Context, q *queue, e *folder.Entry, name st
 }
 
 // wants implements selector.
-func (f *folderJob) wants(ctx context.Context, l *listing, e *folder.Entry) bool {
+func (f *folderJob) wants(ctx context.Context, l *listPass, e *folder.Entry) bool {
 	if f.finished(ctx, l, e) != nil {
 		return false
 	}
@@ -189,7 +190,7 @@ func (f *folderJob) wants(ctx context.Context, l *listing, e *folder.Entry) bool
 }
 
 // finished returns the record of a picture that need not be computed again, or nil.
-func (f *folderJob) finished(ctx context.Context, l *listing, e *folder.Entry) *folder.Record {
+func (f *folderJob) finished(ctx context.Context, l *listPass, e *folder.Entry) *folder.Record {
 	return l.finished(ctx, e, f.table.lacks)
 }
 

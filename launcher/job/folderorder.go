@@ -3,15 +3,15 @@ package job
 import (
 	"context"
 
-	"halorun/ranks/folder"
+	"halorun/launcher/job/listing"
 )
 
 // each implements selector. It waits for the whole list, unless that streams or its order allows an early start.
-func (f *folderJob) each(ctx context.Context, l *listing, found folder.Find, unreadable onUnreadable) error {
+func (f *folderJob) each(ctx context.Context, l *listPass, found listing.Find, unreadable onUnreadable) error {
 	if f.Read.Page == 0 && f.writesPyramids() { // any picture may be a stack
 		l.catalog.Pages = l.pagesAhead
 	}
-	find := func(found folder.Find) error { return l.find(ctx, f.table.leftOut(found), unreadable) }
+	find := func(found listing.Find) error { return l.find(ctx, f.table.leftOut(found), unreadable) }
 	if l.streams {
 		return l.catalog.Ahead(ctx, find, found)
 	}
@@ -32,7 +32,7 @@ func (f *folderJob) each(ctx context.Context, l *listing, found folder.Find, unr
 }
 
 // eachListed is each for a listing in the order of keys. A picture waits only for those with the same stem.
-func eachListed(ctx context.Context, l *listing, find func(folder.Find) error, found folder.Find) error {
+func eachListed(ctx context.Context, l *listPass, find func(listing.Find) error, found listing.Find) error {
 	l.startsEarly = true
 	var held []foundPicture
 	err := l.catalog.Ahead(ctx, find, func(path, name string) error {

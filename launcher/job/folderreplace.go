@@ -11,7 +11,7 @@ import (
 
 // checkEntry decides whether a picture may replace an output that is a folder. It returns an error if one is
 // in the way, or if the picture lacks a partner.
-func (f *folderJob) checkEntry(ctx context.Context, l *listing, e *folder.Entry) error {
+func (f *folderJob) checkEntry(ctx context.Context, l *listPass, e *folder.Entry) error {
 	if e.Unpaired != nil {
 		return e.Unpaired
 	}

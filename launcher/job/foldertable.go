@@ -16,6 +16,7 @@ import (
 	"halorun/internal/recipe/objects"
 	"halorun/internal/storage"
 	"halorun/internal/table"
+	"halorun/launcher/job/listing"
 	"halorun/ranks/folder"
 )
 
@@ -71,7 +72,7 @@ func (t *folderTable) is(name string) bool {
 }
 
 // leftOut returns a Find that omits the table of an earlier job, which a pattern or a list may name.
-func (t *folderTable) leftOut(found folder.Find) folder.Find {
+func (t *folderTable) leftOut(found listing.Find) listing.Find {
 	if t == nil {
 		return found
 	}
@@ -156,7 +157,7 @@ func (t *folderTable) sections() (all []section, _ error) {
 		}
 		all = append(all, section{name, r.Page, r.Table})
 	}
-	slices.SortFunc(all, func(a, b section) int { return cmp.Or(folder.Compare(a.picture, b.picture), a.page-b.page) })
+	slices.SortFunc(all, func(a, b section) int { return cmp.Or(listing.Compare(a.picture, b.picture), a.page-b.page) })
 	return all, nil
 }
 

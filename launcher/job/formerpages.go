@@ -18,7 +18,7 @@ import (
 type formerPages struct{ inputs, outputs map[string]bool }
 
 // add notes a listed picture.
-func (p *formerPages) add(l *listing, e *folder.Entry) {
+func (p *formerPages) add(l *listPass, e *folder.Entry) {
 	if !l.Many.Pages || len(l.earlier) == 0 || l.OnlyTable() {
 		return
 	}

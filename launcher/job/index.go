@@ -19,6 +19,7 @@ import (
 	"halorun/internal/version"
 	"halorun/kernels/features"
 	"halorun/launcher"
+	"halorun/launcher/job/listing"
 	"halorun/launcher/jobs"
 	"halorun/launcher/observe/messages"
 	"halorun/ranks/find/index"
@@ -104,7 +105,7 @@ func (r *run) newIndexJob() (*indexJob, error) {
 	// The checksums of outputs choose the sample for the model.
 	c := &conversion{recipe: recipe.ForFeatures(r.Read), into: file.dir.Path, features: true, checksums: true}
 	c.chain = c.recipe.Chain()
-	if c.names, err = folder.ParsePattern("{name}", c.recipe.Format); err != nil {
+	if c.names, err = listing.ParsePattern("{name}", c.recipe.Format); err != nil {
 		return nil, err
 	}
 	samples := index.Samples{Bands: r.Read.Bands, BandNames: r.Read.BandNames, Scale: r.Read.Scale}
@@ -166,9 +167,9 @@ func (x *indexJob) checkReplaceable(ctx context.Context) error {
 }
 
 // each implements selector.
-func (x *indexJob) each(ctx context.Context, l *listing, found folder.Find, unreadable onUnreadable) error {
+func (x *indexJob) each(ctx context.Context, l *listPass, found listing.Find, unreadable onUnreadable) error {
 	l.keepNames()
-	all, err := l.all(func(found folder.Find) error { return l.find(ctx, found, unreadable) })
+	all, err := l.all(func(found listing.Find) error { return l.find(ctx, found, unreadable) })
 	if err != nil {
 		return err
 	}
@@ -207,7 +208,7 @@ func (x *indexJob) survey(ctx context.Context, all []foundPicture) (err error) {
 
 // take implements selector.
 func (x *indexJob) take(ctx context.Context, q *queue, e *folder.Entry, _ string) error {
-	if r := x.finished(ctx, q.listing, e); r != nil {
+	if r := x.finished(ctx, q.listPass, e); r != nil {
 		x.tally.resume(r)
 	} else {
 		e.Replace = true
@@ -217,12 +218,12 @@ func (x *indexJob) take(ctx context.Context, q *queue, e *folder.Entry, _ string
 }
 
 // wants implements selector.
-func (x *indexJob) wants(ctx context.Context, l *listing, e *folder.Entry) bool {
+func (x *indexJob) wants(ctx context.Context, l *listPass, e *folder.Entry) bool {
 	return x.finished(ctx, l, e) == nil
 }
 
 // finished returns the record of a picture whose features are in the old index or in the work folder, or nil.
-func (x *indexJob) finished(ctx context.Context, l *listing, e *folder.Entry) *folder.Record {
+func (x *indexJob) finished(ctx context.Context, l *listPass, e *folder.Entry) *folder.Record {
 	if x.update != nil {
 		if r := x.update.current(ctx, e); r != nil {
 			return r

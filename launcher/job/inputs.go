@@ -13,24 +13,24 @@ import (
 
 	"halorun/internal/raster"
 	"halorun/internal/storage"
-	"halorun/ranks/folder"
+	"halorun/launcher/job/listing"
 )
 
 // inputList reads the names of the pictures of INPUT: a folder, a pattern, a prefix, a list or one file.
 type inputList struct {
 	*Options
 	source  inputSource
-	catalog *folder.Catalog
+	catalog *listing.Catalog
 	skip    string // the folder for the outputs, which may lie in INPUT
 	tiles   bool   // the tiles of Deep Zooms count as pictures
 	stdin   io.Reader
 	streams bool // the list is still being read while ranks work
 
-	foreign   folder.Foreign // the files that were left out
-	addresses int            // among the pictures, if the whole list was read at once
+	foreign   listing.Foreign // the files that were left out
+	addresses int             // among the pictures, if the whole list was read at once
 }
 
-// foundPicture has the arguments of a folder.Find.
+// foundPicture has the arguments of a listing.Find.
 type foundPicture struct{ path, name string }
 
 // onUnreadable is called for each subfolder that cannot be read. The search goes on if it returns nil.
@@ -39,7 +39,7 @@ type onUnreadable = func(path string, err error) error
 func (o *Options) newInputList(c *conversion) *inputList {
 	return &inputList{
 		Options: o, source: sourceOf(o.Store, cmp.Or(o.Many.List, o.Input)),
-		catalog: &folder.Catalog{Store: o.Store, Admit: o.Admit, Only: o.Many.File, Reader: o.Read.Reader},
+		catalog: &listing.Catalog{Store: o.Store, Admit: o.Admit, Only: o.Many.File, Reader: o.Read.Reader},
 		skip:    c.into, tiles: !c.writesPyramids(), stdin: o.Stdin, streams: o.Many.List == "-",
 	}
 }
@@ -76,7 +76,7 @@ func (in *inputList) awaitStdin(ctx context.Context) error {
 }
 
 // all returns the pictures that find passes on, in the order that {n} counts.
-func (in *inputList) all(find func(folder.Find) error) (all []foundPicture, _ error) {
+func (in *inputList) all(find func(listing.Find) error) (all []foundPicture, _ error) {
 	err := find(func(path, name string) error {
 		all = append(all, foundPicture{path, name})
 		return nil
@@ -93,7 +93,7 @@ func (in *inputList) allowsEarlyStart() bool {
 }
 
 // find calls found for each picture of INPUT.
-func (in *inputList) find(ctx context.Context, found folder.Find, unreadable onUnreadable) error {
+func (in *inputList) find(ctx context.Context, found listing.Find, unreadable onUnreadable) error {
 	m := in.Many
 	switch {
 	case m.File:
@@ -109,7 +109,7 @@ func (in *inputList) find(ctx context.Context, found folder.Find, unreadable onU
 	}
 	defer list.Close()
 	err = in.catalog.Read(list, m.End, m.Dir, correct, found)
-	if err != nil && !isA[*folder.Clash](err) {
+	if err != nil && !isA[*listing.Clash](err) {
 		return &raster.InputError{Name: m.List, Err: err}
 	}
 	return err
@@ -138,7 +138,7 @@ func (in *inputList) errNoPictures() error {
 		err = fmt.Errorf("no images found; %s", strings.Join(in.foreign.Lines(), "; "))
 	case in.Many.List != "":
 		err = errors.New("the list is empty")
-	case folder.IsGlob(in.Input):
+	case listing.IsGlob(in.Input):
 		err = errors.New("no files match")
 	}
 	name := strings.TrimPrefix(in.Input, "@")

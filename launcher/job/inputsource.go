@@ -15,6 +15,7 @@ import (
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
 	"halorun/internal/storage/local"
+	"halorun/launcher/job/listing"
 	"halorun/ranks"
 	"halorun/ranks/folder"
 )
@@ -28,11 +29,11 @@ type inputSource interface {
 	// changeTimes returns the times that show a change of a picture, unless its Tag or its Links do.
 	changeTimes(ctx context.Context, e *folder.Entry) [2]int64
 	// claim tells a listing of a picture that will be added.
-	claim(l *listing, path string)
+	claim(l *listPass, path string)
 
 	openList(ctx context.Context, in *inputList) (io.ReadCloser, error)
 	// search calls found for each picture of a folder or a pattern.
-	search(ctx context.Context, in *inputList, found folder.Find, unreadable onUnreadable) error
+	search(ctx context.Context, in *inputList, found listing.Find, unreadable onUnreadable) error
 	// sort gives all pictures of a search the order that they would have on a disk.
 	sort(in *inputList, all []foundPicture)
 	// allowsEarlyStart reports whether work can begin during a search. Names must then come in the order of their
@@ -55,15 +56,15 @@ func (diskInputs) changeTimes(ctx context.Context, e *folder.Entry) [2]int64 {
 	return [2]int64{e.ModTime, info.ChangeTime}
 }
 
-func (diskInputs) claim(*listing, string) {}
+func (diskInputs) claim(*listPass, string) {}
 
 func (diskInputs) openList(_ context.Context, in *inputList) (io.ReadCloser, error) {
 	return os.Open(in.Many.List)
 }
 
-func (diskInputs) search(ctx context.Context, in *inputList, found folder.Find, unreadable onUnreadable) (err error) {
-	search := folder.Search{ByReader: in.catalog.Reader != nil}
-	if folder.IsGlob(in.Input) {
+func (diskInputs) search(ctx context.Context, in *inputList, found listing.Find, unreadable onUnreadable) (err error) {
+	search := listing.Search{ByReader: in.catalog.Reader != nil}
+	if listing.IsGlob(in.Input) {
 		if st, missing := os.Stat(in.Input); missing != nil || !st.IsDir() {
 			in.foreign, err = search.Glob(ctx, in.Input, in.skip, found, unreadable)
 			if errors.Is(err, filepath.ErrBadPattern) {
@@ -85,7 +86,7 @@ func (diskInputs) allowsEarlyStart(*inputList) bool { return false }
 
 // withoutTiles leaves out the tiles of Deep Zooms, which may be results of earlier jobs. Jobs that write no
 // pyramids take them as pictures.
-func withoutTiles(found folder.Find) folder.Find {
+func withoutTiles(found listing.Find) listing.Find {
 	return func(path, name string) error {
 		if stem, ok := strings.CutSuffix(filepath.Dir(filepath.Dir(path)), "_files"); ok {
 			if _, err := os.Stat(stem + ".dzi"); err == nil {
@@ -101,7 +102,7 @@ type storedInputs struct{}
 
 func (storedInputs) changeTimes(context.Context, *folder.Entry) [2]int64 { return [2]int64{} }
 
-func (storedInputs) claim(l *listing, address string) {
+func (storedInputs) claim(l *listPass, address string) {
 	l.lister.Protect(address)
 	l.addresses++
 }
@@ -118,7 +119,7 @@ func (storedInputs) openList(ctx context.Context, in *inputList) (io.ReadCloser,
 	return io.NopCloser(bytes.NewReader(list)), nil
 }
 
-func (storedInputs) search(ctx context.Context, in *inputList, found folder.Find, _ onUnreadable) (err error) {
+func (storedInputs) search(ctx context.Context, in *inputList, found listing.Find, _ onUnreadable) (err error) {
 	var own error // of found, and not of the listing
 	in.foreign, err = in.catalog.Prefix(ctx, in.Input, in.skip, in.tiles, func(path, name string) error {
 		own = found(path, name)
@@ -137,8 +138,8 @@ func (storedInputs) search(ctx context.Context, in *inputList, found folder.Find
 }
 
 func (storedInputs) sort(in *inputList, all []foundPicture) {
-	if !folder.IsGlob(in.Input) {
-		slices.SortFunc(all, func(a, b foundPicture) int { return folder.Compare(a.name, b.name) })
+	if !listing.IsGlob(in.Input) {
+		slices.SortFunc(all, func(a, b foundPicture) int { return listing.Compare(a.name, b.name) })
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"halorun/internal/recipe"
 	"halorun/internal/rowset"
 	"halorun/kernels"
+	"halorun/launcher/job/listing"
 	"halorun/launcher/jobs"
 	"halorun/ranks/folder"
 )
@@ -72,7 +73,7 @@ func (r *run) adoptPages(ctx context.Context, p *picture, k *jobRecord) error {
 	if err := j.read(); err != nil {
 		return journalFileError(err)
 	}
-	e, err := (&folder.Catalog{Store: r.Store, Only: true}).Entry(ctx, k.job.Input)
+	e, err := (&listing.Catalog{Store: r.Store, Only: true}).Entry(ctx, k.job.Input)
 	if err != nil {
 		return err
 	}
@@ -124,7 +125,7 @@ func (f *folderJob) pagesByStack() map[string][]*folder.Record {
 }
 
 // adoptPages gives a stack of a folder job the pages that version 1327e39 has finished.
-func (f *folderJob) adoptPages(ctx context.Context, l *listing, e *folder.Entry) {
+func (f *folderJob) adoptPages(ctx context.Context, l *listPass, e *folder.Entry) {
 	if files := pageFiles(ctx, *e, f.oldPages()[e.In], f.into, l.outputs); files != nil {
 		own := f.recipe
 		own.PageFiles, e.Recipe = files, &own

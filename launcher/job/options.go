@@ -12,10 +12,10 @@ import (
 	"halorun/internal/recipe"
 	"halorun/internal/storage/anywhere"
 	"halorun/launcher"
+	"halorun/launcher/job/listing"
 	"halorun/launcher/member"
 	"halorun/launcher/observe"
 	"halorun/launcher/roster"
-	"halorun/ranks/folder"
 )
 
 // Options describe a job, and who gets its output and messages. Input and Output are required.
@@ -46,7 +46,7 @@ type Options struct {
 	Admit func(name string) (string, error)
 
 	// Without a Format, the name of OUTPUT decides. With raster.NoPicture, OUTPUT is the table.
-	// Each File of Read.With is a pattern as for folder.NewPairing.
+	// Each File of Read.With is a pattern as for listing.NewPairing.
 	recipe.Recipe
 	Fsync     bool // wait until OUTPUT is on the disk
 	Overwrite bool // replace outputs that are folders
@@ -190,7 +190,7 @@ type Many struct {
 	// Index makes OUTPUT one file, an index of the pictures. The job has no operations.
 	Index bool
 
-	Name     string // pattern for names of outputs; see folder.ParsePattern
+	Name     string // pattern for names of outputs; see listing.ParsePattern
 	FailFast bool   // end the job when the first picture fails
 	Allowed  Allowance
 
@@ -210,12 +210,12 @@ func (a Allowance) covers(failed, of int) bool {
 }
 
 // pattern returns the pattern for names of outputs.
-func (m *Many) pattern(r recipe.Recipe) (*folder.Pattern, error) {
+func (m *Many) pattern(r recipe.Recipe) (*listing.Pattern, error) {
 	name := m.Name
 	if name == "" && m.Pages {
-		name = folder.DefaultPagePattern
+		name = listing.DefaultPagePattern
 	}
-	p, err := folder.ParsePattern(name, r.Format)
+	p, err := listing.ParsePattern(name, r.Format)
 	if err != nil {
 		return nil, &OptionError{"output-name", err}
 	}

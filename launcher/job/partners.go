@@ -13,12 +13,12 @@ import (
 	"halorun/internal/raster/links"
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
+	"halorun/launcher/job/listing"
 	"halorun/launcher/jobs"
-	"halorun/ranks/folder"
 )
 
 // pairing checks the patterns of Read.With. r is the result of withFormat.
-func (o *Options) pairing(r recipe.Recipe) (*folder.Pairing, error) {
+func (o *Options) pairing(r recipe.Recipe) (*listing.Pairing, error) {
 	if mask := r.Read.MaskFile(); mask != nil {
 		alone := r
 		alone.Read.With = []raster.With{*mask}
@@ -30,7 +30,7 @@ func (o *Options) pairing(r recipe.Recipe) (*folder.Pairing, error) {
 }
 
 // pairingFor is pairing whose errors name an option.
-func (o *Options) pairingFor(option string, r recipe.Recipe) (*folder.Pairing, error) {
+func (o *Options) pairingFor(option string, r recipe.Recipe) (*listing.Pairing, error) {
 	if r.Read.With == nil {
 		return nil, nil
 	}
@@ -43,11 +43,11 @@ func (o *Options) pairingFor(option string, r recipe.Recipe) (*folder.Pairing, e
 	if o.Many != nil && many.List == "" && !many.File {
 		input = o.Input
 	}
-	p, err := folder.NewPairing(o.Store, input, r.Read, outputs)
+	p, err := listing.NewPairing(o.Store, input, r.Read, outputs)
 	switch {
 	case err != nil:
 		return nil, mistake(option, "%w; write {{ and }} for braces in a name", err)
-	case p.Uses(folder.AnyField) && (o.Input == "-" || r.Read.Along != ""):
+	case p.Uses(listing.AnyField) && (o.Input == "-" || r.Read.Along != ""):
 		return nil, mistake(option, "placeholders need the name of an image, which stdin and option stack do not have")
 	case p.Uses("page") && !many.Pages && (r.Read.Page == 0 || r.Read.LastPage > 0):
 		return nil, mistake(option, "{page} works only with option page=N, or if each page becomes a file; for a stack, name a partner with the same planes")

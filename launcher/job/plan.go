@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"halorun/internal/recipe"
+	"halorun/launcher/job/listing"
 	"halorun/launcher/observe/messages"
 	"halorun/ranks"
 	"halorun/ranks/folder"
@@ -103,11 +104,11 @@ func (b *batch) plan(ctx context.Context, s selector) (_ *ManyPlan, err error) {
 		}
 	}
 	p := &ManyPlan{Ops: b.report.Ops, Size: len(b.Launch.Placement), Outputs: []PlannedPicture{}}
-	l := newListing(ctx, b.inputs, b.conversion, earlier)
+	l := newListPass(ctx, b.inputs, b.conversion, earlier)
 	defer l.close()
 	add := func(path, name string) error {
 		for entries, err := range l.lister.Add(path, name) {
-			if clash, ok := errors.AsType[*folder.Clash](err); ok && clash.Alone {
+			if clash, ok := errors.AsType[*listing.Clash](err); ok && clash.Alone {
 				b.Log.Error(messages.OneLine(clash.Error()))
 				return nil
 			}

@@ -8,12 +8,13 @@ import (
 	"sync"
 
 	"halorun/internal/readable"
+	"halorun/launcher/job/listing"
 	"halorun/ranks/folder"
 )
 
 // queue is the listing of a running batch. It gives the dispatcher the pictures to be done.
 type queue struct {
-	*listing
+	*listPass
 	tally      *tally
 	dispatcher *folder.Dispatcher
 	queued     int // pictures that this attempt has to do, so far
@@ -27,8 +28,8 @@ type queue struct {
 func (b *batch) list(ctx context.Context, s selector) error {
 	ctx, stop := context.WithCancel(ctx)
 	q := &queue{
-		listing: newListing(ctx, b.inputs, b.conversion, b.journal.earlier),
-		tally:   b.tally, dispatcher: b.dispatcher, needsRanks: true, stop: stop, ended: make(chan struct{}),
+		listPass: newListPass(ctx, b.inputs, b.conversion, b.journal.earlier),
+		tally:    b.tally, dispatcher: b.dispatcher, needsRanks: true, stop: stop, ended: make(chan struct{}),
 	}
 	q.confirm = b.dispatcher.Confirm
 	b.queue = q
@@ -36,7 +37,7 @@ func (b *batch) list(ctx context.Context, s selector) error {
 	var failure error
 	go func() {
 		defer close(q.ended)
-		defer q.listing.close()
+		defer q.listPass.close()
 		failure = q.fill(ctx, s, sync.OnceFunc(func() { close(begun) }))
 		if failure != nil && ctx.Err() == nil {
 			b.cancel(failure)
@@ -64,7 +65,7 @@ func (q *queue) close() {
 
 // fill lists all pictures. It calls begin if ranks may start before the list is complete.
 func (q *queue) fill(ctx context.Context, s selector, begin func()) error {
-	err := s.each(ctx, q.listing, func(path, name string) error {
+	err := s.each(ctx, q.listPass, func(path, name string) error {
 		err := q.addFile(ctx, s, path, name, begin)
 		if err == nil && q.queued > 0 && q.startsEarly {
 			begin()
@@ -100,11 +101,11 @@ func (q *queue) addFile(ctx context.Context, s selector, path, name string, begi
 	return nil
 }
 
-// addEntries offers the job what folder.Lister.Add has yielded.
+// addEntries offers the job what listing.Lister.Add has yielded.
 func (q *queue) addEntries(ctx context.Context, s selector, name string, entries []*folder.Entry, err error) error {
 	q.tally.listed.Add(int64(len(entries)))
 	if err != nil {
-		clash, ok := errors.AsType[*folder.Clash](err)
+		clash, ok := errors.AsType[*listing.Clash](err)
 		if !ok || !q.streams && (!clash.Alone || q.Many.FailFast) {
 			return err
 		}

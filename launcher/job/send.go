@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"halorun/internal/raster"
+	"halorun/launcher/job/listing"
 	"halorun/launcher/jobs"
 	"halorun/launcher/observe/messages"
 	"halorun/launcher/sent"
-	"halorun/ranks/folder"
 )
 
 // scanSent sums the files of option send, and tells the code where to find them.
@@ -69,14 +69,14 @@ func (r *run) unsent(ctx context.Context) []string {
 	}
 	for _, input := range inputs {
 		paths = append(paths, input)
-		if !folder.IsGlob(input) || r.Store.IsRemote(input) {
+		if !listing.IsGlob(input) || r.Store.IsRemote(input) {
 			continue
 		}
 		add := func(path, _ string) error {
 			paths = append(paths, path)
 			return nil
 		}
-		_, _ = folder.Search{}.Glob(ctx, input, r.Output, add, func(string, error) error { return nil }) // the listing reports errors
+		_, _ = listing.Search{}.Glob(ctx, input, r.Output, add, func(string, error) error { return nil }) // the listing reports errors
 	}
 	return paths
 }

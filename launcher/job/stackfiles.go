@@ -13,8 +13,8 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/raster/links"
 	"halorun/internal/storage"
+	"halorun/launcher/job/listing"
 	"halorun/ranks"
-	"halorun/ranks/folder"
 )
 
 // stackedInputs returns the files of an INPUT with option stack.
@@ -22,7 +22,7 @@ func (r *run) stackedInputs() *inputList {
 	o := *r.Options
 	o.Many = cmp.Or(o.Stacked, new(Many))
 	return &inputList{
-		Options: &o, source: sourceOf(o.Store, cmp.Or(o.Many.List, o.Input)), catalog: &folder.Catalog{Store: o.Store, Admit: o.Admit, Reader: o.Read.Reader},
+		Options: &o, source: sourceOf(o.Store, cmp.Or(o.Many.List, o.Input)), catalog: &listing.Catalog{Store: o.Store, Admit: o.Admit, Reader: o.Read.Reader},
 		skip: o.Output, stdin: o.Stdin, streams: o.Many.List == "-",
 	}
 }
@@ -158,7 +158,7 @@ func gapNotices(names []string, axis string) []string {
 		"; later planes take the place of the missing ones along " + axis}
 }
 
-// compareNaturally sorts names like folder.Compare, but numbers in them by their values: 2 before 10.
+// compareNaturally sorts names like listing.Compare, but numbers in them by their values: 2 before 10.
 func compareNaturally(a, b string) int {
 	const digits = "0123456789"
 	x, y := a, b
@@ -169,7 +169,7 @@ func compareNaturally(a, b string) int {
 			m, n := strings.TrimLeft(x[:len(x)-len(restX)], "0"), strings.TrimLeft(y[:len(y)-len(restY)], "0")
 			order = cmp.Or(len(m)-len(n), strings.Compare(m, n))
 		} else {
-			restX, restY, order = x[1:], y[1:], folder.Compare(x[:1], y[:1])
+			restX, restY, order = x[1:], y[1:], listing.Compare(x[:1], y[:1])
 		}
 		if order != 0 {
 			return order

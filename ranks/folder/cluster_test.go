@@ -18,6 +18,7 @@ import (
 	"halorun/internal/machine"
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
+	"halorun/launcher/job/listing"
 	"halorun/ranks"
 	"halorun/ranks/checkpoint"
 	"halorun/ranks/checkpoint/journal"
@@ -152,12 +153,12 @@ func (p *photos) begin(t testing.TB, s setup, out string, log *os.File, change f
 		t.Fatal(err)
 	}
 	a.dispatcher = folder.NewDispatcher(a.job, l)
-	pattern, err := folder.ParsePattern("", a.job.Format)
+	pattern, err := listing.ParsePattern("", a.job.Format)
 	if err != nil {
 		t.Fatal(err)
 	}
-	lister := folder.NewLister(out, pattern)
-	_, err = folder.Search{}.Walk(t.Context(), p.dir, out, func(path, name string) error {
+	lister := listing.NewLister(out, pattern)
+	_, err = listing.Search{}.Walk(t.Context(), p.dir, out, func(path, name string) error {
 		es, err := addAll(lister, path, name)
 		if err != nil {
 			return err
@@ -348,4 +349,12 @@ func (a *attempt) beginEpoch() {
 			Stuck: func(err *comm.RankError) { a.t.Errorf("rank %d of epoch %d is stuck: %v", rank, number, err) },
 		}}
 	}
+}
+
+// addAll joins what Lister.Add yields.
+func addAll(l *listing.Lister, path, name string) (all []*folder.Entry, err error) {
+	for entries, failure := range l.Add(path, name) {
+		all, err = append(all, entries...), failure
+	}
+	return all, err
 }

@@ -52,7 +52,7 @@ type Dispatcher struct {
 	failed   chan struct{} // closed when failure is set
 	together *together     // the large picture at work, or nil
 	blame    blame
-	outage   int            // see fullOutage
+	outage   int            // see FullOutage
 	outputs  sync.WaitGroup // outputs of large pictures that are being created or committed
 }
 

@@ -14,17 +14,18 @@ import (
 	"time"
 
 	"halorun/internal/testutil/testsample"
+	"halorun/launcher/job/listing"
 	"halorun/ranks/folder"
 )
 
 // entry returns an entry for a picture in p's folder.
 func (p *photos) entry(t testing.TB, name string) folder.Entry {
 	t.Helper()
-	pattern, err := folder.ParsePattern("", "")
+	pattern, err := listing.ParsePattern("", "")
 	if err != nil {
 		t.Fatal(err)
 	}
-	all, err := addAll(folder.NewLister("/nowhere", pattern), filepath.Join(p.dir, name), name)
+	all, err := addAll(listing.NewLister("/nowhere", pattern), filepath.Join(p.dir, name), name)
 	if err != nil {
 		t.Fatal(err)
 	}

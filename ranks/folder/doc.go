@@ -42,7 +42,7 @@
 // # Stacks
 //
 // A stack is one picture, small or large by the pixels of all its planes. An OME-TIFF in several files is one
-// picture, too: the first of its files in the list stands for all (links.go).
+// picture, too: the first of its files in the list stands for all.
 //
 // # Files
 //
@@ -55,7 +55,7 @@
 //
 // # Partners
 //
-// The launcher finds and describes the partners of each picture (pairing.go), and its record has their checksum. A
+// The launcher finds and describes the partners of each picture, and its record has their checksum. A
 // member opens them like an input of many files, and keeps a copy of one that all pictures share (partners.go).
 //
 // # Tables
@@ -66,7 +66,7 @@
 // # Addresses
 //
 // An origin (origin.go) and a destination (destination.go) have what differs between paths and addresses.
-// A Catalog lists a prefix (prefix.go) or describes the addresses of a list (catalog.go), while ranks already
+// Package launcher/job/listing lists a prefix or describes the addresses of a list, while ranks already
 // work. An Entry then has the ETag of its object. Every member fetches and puts objects itself, with several
 // requests under way for each lane (transit.go). One listing of the output folder shows which recorded outputs
 // are still there (outputs.go). Package web retries requests, so lanes do not. Errors that would fail every

@@ -35,7 +35,7 @@ type ioError struct{ error }
 func (e ioError) Unwrap() error { return e.error }
 
 func isTransient(err error) bool {
-	if errors.As(err, new(*storeError)) {
+	if errors.As(err, new(*StoreError)) {
 		return false
 	}
 	return slices.ContainsFunc(transient, func(e error) bool { return errors.Is(err, e) })
@@ -93,10 +93,10 @@ func failed(e *Entry, err error) *Record {
 	if errors.As(err, new(ioError)) {
 		r.Kind = IOError
 	}
-	if store, ok := errors.AsType[*storeError](err); ok {
+	if store, ok := errors.AsType[*StoreError](err); ok {
 		r.Kind, r.Outage = IOError, store.weight
 	} else if errors.As(err, new(*web.Error)) { // from the sources of a picture, or the ranks of a large one
-		r.Kind, r.Outage = IOError, outageWeight(e.In, err, false)
+		r.Kind, r.Outage = IOError, OutageWeight(e.In, err, false)
 	}
 	if stopsAllOutputs(err) {
 		r.Kind = DiskFull

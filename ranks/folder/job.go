@@ -183,8 +183,8 @@ func NewEntry(path string) (Entry, error) {
 	return Entry{In: path, Size: st.Size(), ModTime: st.ModTime().UnixNano(), Device: deviceOf(st), Inode: inodeOf(st)}, nil
 }
 
-// pin makes the entry describe a version of an object at an address.
-func (e *Entry) pin(info storage.Info) {
+// Pin makes the entry describe a version of an object at an address.
+func (e *Entry) Pin(info storage.Info) {
 	if e.Tag != info.Tag {
 		e.PageCount = 0
 	}
@@ -252,7 +252,7 @@ type Record struct {
 	PageCount int    `json:"page_count,omitempty"` // the same
 	Format    string `json:"format,omitempty"`     // of the input
 	OutputTag string `json:"output_tag,omitempty"` // the ETag of the output, or a checksum of those of its objects
-	Outage    int    `json:"outage,omitempty"`     // the weight of a store's error; see fullOutage
+	Outage    int    `json:"outage,omitempty"`     // the weight of a store's error; see FullOutage
 
 	Revisions recipe.Revisions `json:"revisions,omitempty"` // of the code that made the output
 	Build     string           `json:"build,omitempty"`     // that made or confirmed it; another build may know more corrections

@@ -268,8 +268,8 @@ func (l *lane) putOne(ctx context.Context, w *work) (*Record, error) {
 		l.meter.pictures.Add(1)
 	} else {
 		r = failed(w.Entry, w.err)
-		if r.Kind == IOError && r.Outage == 0 && w.origin().refusesAll(ctx, w.Store, w.In, w.err) {
-			r.Outage = fullOutage
+		if r.Kind == IOError && r.Outage == 0 && RefusesAll(ctx, w.Store, w.In, w.err) {
+			r.Outage = FullOutage
 		}
 		r.Sample, r.Size, r.Borrowed, r.Seconds = w.sample, w.size, w.borrowed, time.Since(w.began).Seconds()
 	}

@@ -238,7 +238,7 @@ func (m *tally) shared() *ranks.Result {
 func (j *Job) verdict(e *Entry, err error) verdict {
 	if errors.Is(err, ranks.ErrInputChanged) && e.With == nil { // otherwise err may name a partner
 		err = errChanged // a later attempt begins again
-	} else if errors.As(err, new(*sink.Error)) && !errors.As(err, new(*storeError)) {
+	} else if errors.As(err, new(*sink.Error)) && !errors.As(err, new(*StoreError)) {
 		err = j.outputFailure(err)
 	}
 	return verdict{Failed: failed(e, err), Fatal: j.fatal(err) != nil}

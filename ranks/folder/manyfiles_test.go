@@ -1,7 +1,6 @@
 package folder_test
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -10,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"halorun/internal/raster"
 	"halorun/internal/storage/local"
 	"halorun/internal/storage/storagetest"
 	"halorun/internal/testutil/testsample"
@@ -77,27 +75,5 @@ func TestPyramidsSameBytes(t *testing.T) {
 				}
 			}
 		})
-	}
-}
-
-func TestNamesOfPyramids(t *testing.T) {
-	for _, c := range []struct {
-		pattern, format string
-		pyramid         bool
-		in, want        string
-	}{
-		{"", "", false, "a.ome.tif", "a.ome.tif"}, {"", "png", false, "a.ome.tif", "a.ome.png"}, {"", "", false, "a.svs", "a.png"},
-		{"{stem}-2.{ext}", "", false, "a.ome.tif", "a.ome-2.tif"}, {"{stem}-2.{ext}", "", true, "a.ome.tif", "a-2.ome.tif"},
-		{"", "", true, "a.svs", "a.tif"}, {"", "", true, "a.jpg", "a.tif"}, {"", "cog", false, "a.TIFF", "a.TIFF"}, {"", "cog", false, "a.ome.tif", "a.tif"},
-		{"", "ome-tiff", false, "a.tif", "a.ome.tif"}, {"", "ome-tiff", false, "a.OME.tiff", "a.OME.tiff"},
-		{"", "ome-zarr", false, "a.ome.tif", "a.ome.zarr"}, {"{stem}.ome.zarr", "", false, "a.ome.tif", "a.ome.zarr"},
-		{"", "ome-zarr-0.4", false, "a.png", "a.ome.zarr"}, {"", "", false, "a.zarr", "a.zarr"}, {"", "png", false, "a.ome.zarr", "a.png"},
-		{"", "dzi", false, "a.b.ome.tif", "a.b.dzi"},
-	} {
-		p, err := folder.ParsePattern(c.pattern, c.format)
-		p.Tiling = raster.Tiling{Pyramid: c.pyramid}
-		if got, wrong := p.Name(c.in, 1, 1); errors.Join(err, wrong) != nil || got != c.want {
-			t.Errorf("%+v: %q, %v", c, got, errors.Join(err, wrong))
-		}
 	}
 }

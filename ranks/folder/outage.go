@@ -1,17 +1,20 @@
 package folder
 
 import (
+	"context"
 	"errors"
 	"io/fs"
 
 	"halorun/internal/storage"
+	"halorun/internal/storage/anywhere"
 	"halorun/internal/storage/remote"
 	"halorun/internal/storage/web"
 )
 
-// An error of a store may concern one object, or every picture that follows. So each has a weight. The job ends
-// when the weights add up to fullOutage while no picture is done. It can then be resumed.
-const fullOutage = 16
+// FullOutage is the sum of weights at which a job ends. An error of a store may concern one object or
+// every image that follows, so each error has a weight. The weights add up while no image is done.
+// The job can then be resumed.
+const FullOutage = 16
 
 // mayFailAll reports whether an error at an address says anything about other pictures. A list of URLs may name many
 // servers, and other hosts may reach a store from which this one is cut off.
@@ -19,29 +22,29 @@ func mayFailAll(address string, err error) bool {
 	return !storage.IsWeb(address) && !errors.Is(err, storage.ErrCutOff)
 }
 
-// outageWeight returns the weight of an error in reading or writing an address.
-func outageWeight(address string, err error, writes bool) int {
+// OutageWeight returns the weight of an error in reading or writing an address.
+func OutageWeight(address string, err error, writes bool) int {
 	failed, unanswered := errors.AsType[*web.Error](err)
 	refused := errors.Is(err, fs.ErrPermission)
 	switch {
 	case !mayFailAll(address, err):
 	case unanswered && failed.Status == 0, refused && writes:
-		return fullOutage
+		return FullOutage
 	case unanswered:
-		return fullOutage / 4 // each has taken all retries
+		return FullOutage / 4 // each has taken all retries
 	case refused, errors.As(err, new(remote.SignError)), writes && err != nil && !errors.As(err, new(*storage.KeptError)):
 		return 1
 	}
 	return 0
 }
 
-// storeError is an error of a store. Package web has already made all retries.
-type storeError struct {
+// StoreError is an error of a store. Package web has already made all retries.
+type StoreError struct {
 	error
 	weight int
 }
 
-func (e *storeError) Unwrap() error { return e.error }
+func (e *StoreError) Unwrap() error { return e.error }
 
 // ofStore marks an error in reading or writing an address.
 func ofStore(address string, err error, writes bool) error {
@@ -51,7 +54,7 @@ func ofStore(address string, err error, writes bool) error {
 	case errors.Is(err, storage.ErrChanged):
 		return errChanged
 	}
-	return &storeError{err, outageWeight(address, err, writes)}
+	return &StoreError{err, OutageWeight(address, err, writes)}
 }
 
 // isOutage adds a record to the evidence, and reports whether the job must end. Objects that an earlier attempt
@@ -59,8 +62,18 @@ func ofStore(address string, err error, writes bool) error {
 func (d *Dispatcher) isOutage(t *ticket, r *Record) bool {
 	if r.State == Done {
 		d.outage = 0
-	} else if !t.Refused || r.Outage >= fullOutage {
+	} else if !t.Refused || r.Outage >= FullOutage {
 		d.outage += r.Outage
 	}
-	return d.outage >= fullOutage
+	return d.outage >= FullOutage
+}
+
+// RefusesAll reports whether an error without a weight is about the bucket or the credentials: the
+// store does not even say that an object beside the image is missing.
+func RefusesAll(ctx context.Context, s anywhere.Store, address string, err error) bool {
+	if err == nil || !s.IsRemote(address) || !mayFailAll(address, err) || errors.Is(err, fs.ErrNotExist) {
+		return false
+	}
+	_, err = s.Describe(ctx, storage.Origin(address)+"/"+TempPrefix+"missing")
+	return err != nil && ctx.Err() == nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission)
 }

@@ -122,7 +122,7 @@ func (e *Entry) Pages(ctx context.Context, o raster.Options) (int, error) {
 	defer f.Close()
 	pages, err := countPages(f, o)
 	if failed := storage.Failure(f.Object); failed != nil { // the pages after it would be missing
-		return 0, &storeError{error: failed}
+		return 0, &StoreError{error: failed}
 	}
 	return pages, err
 }

@@ -159,3 +159,9 @@ func (p *pending) forget() {
 	defer p.store.mu.Unlock()
 	delete(p.store.open, p)
 }
+
+// TempPrefix begins the name of the folder for incomplete outputs.
+const TempPrefix = ".halorun-"
+
+// TempName returns the name of a job's folder for incomplete outputs, within the output folder.
+func TempName(job string) string { return TempPrefix + job }

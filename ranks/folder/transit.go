@@ -106,7 +106,7 @@ func (fromStore) open(_ context.Context, _ *lane, w *work) (err error) {
 		return w.inputError(ofStore(w.In, err, false))
 	}
 	info, _ := o.Stat(w.ctx) // sends no request
-	w.pin(info)
+	w.Pin(info)
 	w.file, w.modTime = storage.File{Context: w.ctx, Object: o}, w.ModTime
 	return nil
 }

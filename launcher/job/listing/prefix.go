@@ -1,4 +1,4 @@
-package folder
+package listing
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
+	"halorun/ranks/folder"
 )
 
 // Prefix is Walk and Glob for an address: a prefix, or a pattern if no key has that prefix. Pictures come in the
@@ -133,7 +134,7 @@ func (s *scan) choose(info storage.Info, name string, hasOwner bool) error {
 		}
 		return nil
 	}
-	if r := s.Earlier[Source{In: info.Name}]; r != nil && r.Tag == info.Tag && r.Format != "" {
+	if r := s.Earlier[folder.Source{In: info.Name}]; r != nil && r.Tag == info.Tag && r.Format != "" {
 		format, unknown = r.Format, nil
 	} else if info.Size > 0 && !isToldByName(name) && s.Reader == nil {
 		return s.after(func(ctx context.Context) {

@@ -1,4 +1,4 @@
-package folder
+package listing
 
 import (
 	"cmp"
@@ -16,6 +16,7 @@ import (
 	"halorun/internal/raster/links"
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
+	"halorun/ranks/folder"
 )
 
 // Pairing finds the partners of pictures. Their names have the fields of Pattern, with two differences: {ext} is always
@@ -206,7 +207,7 @@ func (p *Pairing) ahead(ctx context.Context, each func(Find) error) func(Find) e
 func (p *Pairing) isOutage(err error) bool {
 	return slices.ContainsFunc(p.patterns, func(t partnerPattern) bool {
 		start := t.file.parts[0].text
-		return storage.IsAddress(start) && outageWeight(start, err, false) >= fullOutage
+		return storage.IsAddress(start) && folder.OutageWeight(start, err, false) >= folder.FullOutage
 	})
 }
 

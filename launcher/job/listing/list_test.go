@@ -1,4 +1,4 @@
-package folder_test
+package listing_test
 
 import (
 	"errors"
@@ -10,9 +10,11 @@ import (
 	"strings"
 	"testing"
 
+	"halorun/internal/raster"
 	"halorun/internal/storage/anywhere"
 	"halorun/internal/storage/remote"
 	"halorun/internal/testutil/testfacts"
+	"halorun/launcher/job/listing"
 	"halorun/ranks/folder"
 )
 
@@ -29,10 +31,10 @@ func TestPattern(t *testing.T) {
 		{"{dir}/{n}.png", "", "x/c.jpg", "x/7.png"},
 		{"{{{stem}}}.png", "", "c.jpg", "{c}.png"},
 		{"deep/{name}", "png", "a/c.png", "a/deep/c.png"},
-		{folder.DefaultPagePattern, "png", "a/c.tif", "a/c-12.png"},
+		{listing.DefaultPagePattern, "png", "a/c.tif", "a/c-12.png"},
 		{"{stem}/{page:4}.{ext}", "", "a/c.tif", "a/c/0012.tif"},
 	} {
-		p, err := folder.ParsePattern(c.pattern, c.format)
+		p, err := listing.ParsePattern(c.pattern, c.format)
 		if err != nil {
 			t.Errorf("%q: %v", c.pattern, err)
 			continue
@@ -42,7 +44,7 @@ func TestPattern(t *testing.T) {
 		}
 	}
 	for _, bad := range []string{"{", "}", "{x}.png", "{stem:3}.png", "{n:0}.png", "{n:99}.png", "../{name}", "a/../../{name}", "{stem}", "{stem}.xcf", "x/", "a\n.png", "\xff.png", "/{name}", "{dir}"} {
-		if _, err := folder.ParsePattern(bad, ""); err == nil {
+		if _, err := listing.ParsePattern(bad, ""); err == nil {
 			t.Errorf("%q was taken", bad)
 		}
 	}
@@ -53,7 +55,7 @@ func FuzzPattern(f *testing.F) {
 	f.Add("{stem}.{ext}", "a/b.png", "png")
 	f.Add("{dir}/../{name}", "../b.png", "")
 	f.Fuzz(func(t *testing.T, pattern, in, format string) {
-		p, err := folder.ParsePattern(pattern, format)
+		p, err := listing.ParsePattern(pattern, format)
 		if err != nil {
 			return
 		}
@@ -66,7 +68,7 @@ func FuzzPattern(f *testing.F) {
 
 func TestRead(t *testing.T) {
 	read := func(list string, end byte) (got []string, err error) {
-		err = new(folder.Catalog).Read(strings.NewReader(list), end, "/d", func(_, name string) string { return name }, func(path, name string) error {
+		err = new(listing.Catalog).Read(strings.NewReader(list), end, "/d", func(_, name string) string { return name }, func(path, name string) error {
 			got = append(got, path+" "+name)
 			return nil
 		})
@@ -89,7 +91,7 @@ func TestRead(t *testing.T) {
 }
 
 // addAll joins what Lister.Add yields.
-func addAll(l *folder.Lister, path, name string) (all []*folder.Entry, err error) {
+func addAll(l *listing.Lister, path, name string) (all []*folder.Entry, err error) {
 	for entries, failure := range l.Add(path, name) {
 		all, err = append(all, entries...), failure
 	}
@@ -98,11 +100,11 @@ func addAll(l *folder.Lister, path, name string) (all []*folder.Entry, err error
 
 // The first of a million pages can be converted before the others have their outputs, and none is skipped.
 func TestManyPagesAreListedInPortions(t *testing.T) {
-	p, err := folder.ParsePattern("{n}-{page}.png", "png")
+	p, err := listing.ParsePattern("{n}-{page}.png", "png")
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := folder.NewLister(t.TempDir(), p)
+	l := listing.NewLister(t.TempDir(), p)
 	l.Pages = func(*folder.Entry) (int, error) { return 1e6, nil }
 	pages, portions := 0, 0
 	for entries, err := range l.Add("/a.tif", "a.tif") {
@@ -138,17 +140,17 @@ func TestClashes(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	p, err := folder.ParsePattern("{stem}.png", "")
+	p, err := listing.ParsePattern("{stem}.png", "")
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := folder.NewLister(out, p)
+	l := listing.NewLister(out, p)
 	for _, c := range []struct {
 		name  string
 		clash bool
 	}{{"a.png", true}, {"b.png", false}, {"c.jpg", false}, {"d.png", true}, {"x/../c.jpg", false}, {"c.gif", false}, {"e\xff.png", true}} {
 		es, err := addAll(l, filepath.Join(in, c.name), c.name)
-		if clash := errors.As(err, new(*folder.Clash)); clash != c.clash || err != nil != clash {
+		if clash := errors.As(err, new(*listing.Clash)); clash != c.clash || err != nil != clash {
 			t.Errorf("%s: %v, %v", c.name, es, err)
 		}
 		if len(es) == 0 != (c.name == "x/../c.jpg") {
@@ -169,15 +171,15 @@ func TestListPages(t *testing.T) {
 		return 1, nil
 	}
 	for pattern, want := range map[string]string{
-		folder.DefaultPagePattern: "[1:a-1.tif:1 2:a-2.tif:2 3:a-3.tif:3] [4:b-1.jpg:1] [5:bad-1.tif:0]",
-		"{n}-{stem}.png":          "[1:1-a.png:1 2:2-a.png:2 3:3-a.png:3] [4:4-b.png:1] [5:5-bad.png:0]",
-		"{stem}.png":              "[1::1] [2:b.png:1] [3:bad.png:0]",
+		listing.DefaultPagePattern: "[1:a-1.tif:1 2:a-2.tif:2 3:a-3.tif:3] [4:b-1.jpg:1] [5:bad-1.tif:0]",
+		"{n}-{stem}.png":           "[1:1-a.png:1 2:2-a.png:2 3:3-a.png:3] [4:4-b.png:1] [5:5-bad.png:0]",
+		"{stem}.png":               "[1::1] [2:b.png:1] [3:bad.png:0]",
 	} {
-		p, err := folder.ParsePattern(pattern, "")
+		p, err := listing.ParsePattern(pattern, "")
 		if err != nil {
 			t.Fatal(err)
 		}
-		l := folder.NewLister(t.TempDir(), p)
+		l := listing.NewLister(t.TempDir(), p)
 		if pages != nil {
 			l.Pages = func(e *folder.Entry) (int, error) { return pages(e.In) }
 		}
@@ -219,7 +221,7 @@ func TestGlob(t *testing.T) {
 	}
 	for _, pattern := range patterns {
 		var got []string
-		_, err := folder.Search{}.Glob(t.Context(), filepath.Join(dir, pattern), filepath.Join(dir, out), func(path, name string) error {
+		_, err := listing.Search{}.Glob(t.Context(), filepath.Join(dir, pattern), filepath.Join(dir, out), func(path, name string) error {
 			rel, err := filepath.Rel(dir, path)
 			got = append(got, rel)
 			if !strings.HasSuffix(path, name) {
@@ -250,14 +252,14 @@ func TestGlob(t *testing.T) {
 	}
 	// Glob omits OUTPUT; names are relative to the folder before the first wildcard.
 	var names []string
-	_, err := folder.Search{}.Glob(t.Context(), filepath.Join(dir, "p/**/*.jpg"), filepath.Join(dir, "p/out"), func(_, name string) error {
+	_, err := listing.Search{}.Glob(t.Context(), filepath.Join(dir, "p/**/*.jpg"), filepath.Join(dir, "p/out"), func(_, name string) error {
 		names = append(names, name)
 		return nil
 	}, nil)
 	if want := []string{"a.jpg", "a[1].jpg", "s/c.jpg", "s/t/d.jpg", "x*y/j.jpg"}; err != nil || !slices.Equal(names, want) {
 		t.Errorf("%q, %v; want %q", names, err, want)
 	}
-	if _, err := (folder.Search{}).Glob(t.Context(), "p/[", "", nil, nil); err == nil {
+	if _, err := (listing.Search{}).Glob(t.Context(), "p/[", "", nil, nil); err == nil {
 		t.Error("a bad pattern was taken")
 	}
 }
@@ -272,14 +274,14 @@ func TestWalkCountsWhatItLeavesOut(t *testing.T) {
 		}
 	}
 	var found []string
-	left, err := folder.Search{}.Walk(t.Context(), dir, "", func(_, name string) error { found = append(found, name); return nil }, nil)
+	left, err := listing.Search{}.Walk(t.Context(), dir, "", func(_, name string) error { found = append(found, name); return nil }, nil)
 	if err != nil || len(found) != 1 || !testfacts.StateEach(left.Lines(), "4 DICOM FITS VRT", "1 .msk") {
 		t.Error(found, left.Lines(), err)
 	}
 }
 
 func TestARemoteListNamesNoLocalFile(t *testing.T) {
-	c := &folder.Catalog{Store: anywhere.Store{Remote: new(remote.Store)}, RemoteList: true}
+	c := &listing.Catalog{Store: anywhere.Store{Remote: new(remote.Store)}, RemoteList: true}
 	for _, test := range []struct{ dir, line, want string }{
 		{"s3://b/in", "a.png", "s3://b/in/a.png"}, {"s3://b/in", "az://c/a.png", "az://c/a.png"}, {"s3://b/in", "/d/a.png", ""},
 		{"/d", "a.png", "/d/a.png"}, {"/d", "../a.png", ""}, {"/d", "/a.png", ""},
@@ -301,8 +303,8 @@ func TestJPEG2000YieldsItsOutput(t *testing.T) {
 		"":     {"a.tif", "a.jp2.tif", "a.png", "b.jp2.tif", "b.tif"},
 		"tiff": {"a.j2k.tif", "a.jp2.tif", "a.tif", "b.jp2.tif", "b.tif"},
 	} {
-		p, _ := folder.ParsePattern("", format)
-		l, names := folder.NewLister(t.TempDir(), p), []string{"a.j2k", "a.jp2", "a.png", "b.jp2", "b.tif"}
+		p, _ := listing.ParsePattern("", format)
+		l, names := listing.NewLister(t.TempDir(), p), []string{"a.j2k", "a.jp2", "a.png", "b.jp2", "b.tif"}
 		for _, name := range names {
 			l.Claim("/in/"+name, name)
 		}
@@ -317,6 +319,28 @@ func TestJPEG2000YieldsItsOutput(t *testing.T) {
 		}
 		if !slices.Equal(got, want) {
 			t.Errorf("format %q: %v, not %v", format, got, want)
+		}
+	}
+}
+
+func TestNamesOfPyramids(t *testing.T) {
+	for _, c := range []struct {
+		pattern, format string
+		pyramid         bool
+		in, want        string
+	}{
+		{"", "", false, "a.ome.tif", "a.ome.tif"}, {"", "png", false, "a.ome.tif", "a.ome.png"}, {"", "", false, "a.svs", "a.png"},
+		{"{stem}-2.{ext}", "", false, "a.ome.tif", "a.ome-2.tif"}, {"{stem}-2.{ext}", "", true, "a.ome.tif", "a-2.ome.tif"},
+		{"", "", true, "a.svs", "a.tif"}, {"", "", true, "a.jpg", "a.tif"}, {"", "cog", false, "a.TIFF", "a.TIFF"}, {"", "cog", false, "a.ome.tif", "a.tif"},
+		{"", "ome-tiff", false, "a.tif", "a.ome.tif"}, {"", "ome-tiff", false, "a.OME.tiff", "a.OME.tiff"},
+		{"", "ome-zarr", false, "a.ome.tif", "a.ome.zarr"}, {"{stem}.ome.zarr", "", false, "a.ome.tif", "a.ome.zarr"},
+		{"", "ome-zarr-0.4", false, "a.png", "a.ome.zarr"}, {"", "", false, "a.zarr", "a.zarr"}, {"", "png", false, "a.ome.zarr", "a.png"},
+		{"", "dzi", false, "a.b.ome.tif", "a.b.dzi"},
+	} {
+		p, err := listing.ParsePattern(c.pattern, c.format)
+		p.Tiling = raster.Tiling{Pyramid: c.pyramid}
+		if got, wrong := p.Name(c.in, 1, 1); errors.Join(err, wrong) != nil || got != c.want {
+			t.Errorf("%+v: %q, %v", c, got, errors.Join(err, wrong))
 		}
 	}
 }

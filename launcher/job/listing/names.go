@@ -1,4 +1,4 @@
-package folder
+package listing
 
 import (
 	"cmp"
@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"halorun/internal/raster"
+	"halorun/ranks/folder"
 )
 
 // Pattern makes the names of outputs:
@@ -180,7 +181,7 @@ func (p *Pattern) clean(text string) (string, error) {
 		return "", fmt.Errorf("%q is not a file name", text)
 	case out == "..", strings.HasPrefix(out, "../"), strings.Contains("/"+text+"/", "/../"):
 		return "", fmt.Errorf("%q is outside OUTPUT", text)
-	case strings.HasPrefix(out, tempPrefix):
+	case strings.HasPrefix(out, folder.TempPrefix):
 		return "", fmt.Errorf("%q is reserved for temporary files", out)
 	}
 	if p.format == "" {
@@ -209,9 +210,3 @@ func (p *Pattern) ext(in string) string {
 	}
 	return raster.Named(format).Extension()
 }
-
-// tempPrefix begins the name of the folder for incomplete outputs.
-const tempPrefix = ".halorun-"
-
-// TempName returns the name of a job's folder for incomplete outputs, within the output folder.
-func TempName(job string) string { return tempPrefix + job }

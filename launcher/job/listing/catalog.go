@@ -1,19 +1,16 @@
-package folder
+package listing
 
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
-	"path"
-	"strings"
 	"sync"
 
 	"halorun/internal/raster"
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
-	"halorun/internal/storage/web"
 	"halorun/internal/worker"
+	"halorun/ranks/folder"
 )
 
 // Catalog finds and describes pictures, whether they have paths or addresses. It remembers what listings say
@@ -22,8 +19,8 @@ type Catalog struct {
 	Store anywhere.Store
 	// Admit checks an address in a list, and returns it without secrets. It may be nil.
 	Admit   func(name string) (string, error)
-	Only    bool    // there is one INPUT, whose name then need not allow references to other files
-	Earlier Earlier // spares a look into objects that are known to be pictures; may be nil
+	Only    bool           // there is one INPUT, whose name then need not allow references to other files
+	Earlier folder.Earlier // spares a look into objects that are known to be pictures; may be nil
 	// Reader opens the pictures, and is asked for the files behind each. It may be nil.
 	Reader *worker.Reader
 	// RemoteList says that the list is at an address. Its author must not choose among the files of this machine,
@@ -31,7 +28,7 @@ type Catalog struct {
 	RemoteList bool
 	// Pages returns Entry.PageCount, or 0 if it is not needed. Ahead calls it for several addresses at a time. It
 	// may be nil.
-	Pages func(context.Context, *Entry) int
+	Pages func(context.Context, *folder.Entry) int
 	// Reading returns the options for reading a picture. If it is nil, no picture Joins other files.
 	Reading func(path string) raster.Options
 
@@ -45,18 +42,17 @@ type Catalog struct {
 }
 
 type described struct {
-	Entry
+	folder.Entry
 	err error
 }
 
 // Entry describes a picture, which may have many files. A *raster.InputError says why that picture cannot be
 // computed. A missing file is reported again when it is opened.
-func (c *Catalog) Entry(ctx context.Context, path string) (Entry, error) {
-	return originOf(c.Store, path).describe(ctx, c, path)
-}
-
-func (fromHead) describe(ctx context.Context, c *Catalog, path string) (Entry, error) {
-	e, err := NewEntry(path)
+func (c *Catalog) Entry(ctx context.Context, path string) (folder.Entry, error) {
+	if c.Store.IsRemote(path) {
+		return c.remoteEntry(ctx, path)
+	}
+	e, err := folder.NewEntry(path)
 	if err == nil {
 		e.Store = c.Store
 		err = c.survey(ctx, &e)
@@ -64,14 +60,14 @@ func (fromHead) describe(ctx context.Context, c *Catalog, path string) (Entry, e
 	return e, err
 }
 
-func (fromStore) describe(ctx context.Context, c *Catalog, path string) (Entry, error) {
+func (c *Catalog) remoteEntry(ctx context.Context, path string) (folder.Entry, error) {
 	if d, ok := c.ready.LoadAndDelete(path); ok {
 		return d.(described).Entry, d.(described).err
 	}
-	e := Entry{In: path, Store: c.Store}
+	e := folder.Entry{In: path, Store: c.Store}
 	info, err := c.describe(ctx, path)
 	if err == nil {
-		e.pin(info)
+		e.Pin(info)
 	}
 	if err == nil || errors.Is(err, fs.ErrNotExist) { // a Zarr is not an object
 		if unlinked := c.survey(ctx, &e); unlinked != nil || e.Links != nil {
@@ -99,9 +95,8 @@ func (c *Catalog) Ahead(ctx context.Context, each func(Find) error, found Find) 
 	o := newSequence(ctx)
 	var describing sync.RWMutex
 	return o.wait(c.Pairing.ahead(ctx, each)(func(path, name string) error {
-		from := originOf(c.Store, path)
 		_, joined := c.joined.Load(path)
-		if joined || from.isListed(c, path) {
+		if joined || !c.Store.IsRemote(path) || c.isListed(path) {
 			return o.then(func() error { return found(path, name) })
 		}
 		var d described
@@ -112,19 +107,19 @@ func (c *Catalog) Ahead(ctx context.Context, each func(Find) error, found Find) 
 				d.PageCount = c.Pages(ctx, &d.Entry)
 			}
 		}, func() error {
-			w := outageWeight(path, d.err, false)
+			w := folder.OutageWeight(path, d.err, false)
 			if w > 0 && !c.hasAnswered(path) { // one object may be locked, but not all that are under way
 				describing.Lock()
 				if !c.hasAnswered(path) {
-					w = fullOutage
+					w = folder.FullOutage
 				}
 				describing.Unlock()
 			}
-			if w >= fullOutage || w == 0 && from.refusesAll(ctx, c.Store, path, d.err) {
+			if w >= folder.FullOutage || w == 0 && folder.RefusesAll(ctx, c.Store, path, d.err) {
 				return d.err
 			}
 			c.ready.Store(path, d)
-			for _, member := range d.members() {
+			for _, member := range joinedFiles(&d.Entry) {
 				c.joined.Store(member, true)
 			}
 			return found(path, name)
@@ -143,61 +138,8 @@ func (c *Catalog) Saw(address string) bool {
 	return ok
 }
 
-func (fromStore) isListed(c *Catalog, address string) bool {
+// isListed reports whether Entry can describe an address without a request.
+func (c *Catalog) isListed(address string) bool {
 	_, listed := c.listed.Load(address)
 	return listed && !c.Only && c.Pages == nil && !raster.ByExtension(address).MayLink() && !c.mayJoin(address)
-}
-
-// address returns the address that a line of a list names, and its name for Find. Both are "" for a path.
-func (c *Catalog) address(line string, end byte, dir string) (address, name string, err error) {
-	if end == '\n' {
-		line = strings.Trim(strings.TrimSpace(line), `"`)
-	}
-	if err := c.checkForeign(line, dir); err != nil {
-		return "", "", err
-	}
-	prefix := strings.TrimSuffix(dir, "/") + "/"
-	line = storage.Beside(prefix, line)
-	if !c.Store.IsRemote(line) {
-		return "", "", nil
-	}
-	address = storage.Public(line)
-	if c.Admit != nil {
-		if address, err = c.Admit(line); err != nil {
-			return "", "", err
-		}
-	}
-	name, inside := strings.CutPrefix(address, prefix)
-	name = strings.TrimSuffix(name, "/")
-	if !inside {
-		name = path.Base(address)
-	}
-	if plain := storage.Unescape(address, name); strings.Count(plain, "/") == strings.Count(name, "/") {
-		name = plain
-	}
-	return address, name, nil
-}
-
-// checkForeign refuses a line with an address in another form. As the name of a missing file, its query would be
-// recorded.
-func (c *Catalog) checkForeign(line, dir string) error {
-	if c.Admit == nil || !strings.Contains(line, "://") || storage.IsAddress(line) || exists(within(dir, line)) {
-		return nil
-	}
-	if _, err := c.Admit(line); err != nil {
-		return err
-	}
-	if hidden(line) != strings.Join(strings.Fields(line), " ") {
-		return fmt.Errorf("%s: a line must have only the URL", hidden(line))
-	}
-	return nil
-}
-
-// hidden returns a text of a list without secrets.
-func hidden(text string) string {
-	if !strings.Contains(text, "://") {
-		return text
-	}
-	before, _, _ := strings.Cut(text, "?")
-	return web.Redact(before)
 }

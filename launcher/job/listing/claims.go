@@ -1,4 +1,4 @@
-package folder
+package listing
 
 import (
 	"path"
@@ -9,11 +9,12 @@ import (
 
 	"halorun/internal/raster"
 	"halorun/internal/storage"
+	"halorun/ranks/folder"
 )
 
 // source is a picture that needs a name for its output.
 type source struct {
-	Source
+	folder.Source
 	name    string // see Find
 	n, page int    // see Pattern
 }
@@ -47,7 +48,7 @@ func (l *Lister) Settled(name, next string) bool {
 // since then do not get it.
 func (l *Lister) Keep(path string, page int, out string) {
 	if (l.pattern.Keys || filepath.IsLocal(filepath.FromSlash(out))) && l.claim(out, path) {
-		l.earlier[Source{path, page}] = out
+		l.earlier[folder.Source{In: path, Page: page}] = out
 	}
 }
 

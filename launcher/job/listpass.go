@@ -11,16 +11,17 @@ import (
 	"halorun/internal/raster/links"
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
+	"halorun/launcher/job/listing"
 	"halorun/ranks/folder"
 	"halorun/ranks/sink"
 )
 
-// listing is one pass over the pictures of INPUT. It names their outputs, and knows which of them earlier attempts
+// listPass is one pass over the pictures of INPUT. It names their outputs, and knows which of them earlier attempts
 // have finished.
-type listing struct {
+type listPass struct {
 	*inputList
 	*conversion
-	lister  *folder.Lister
+	lister  *listing.Lister
 	earlier folder.Earlier
 	outputs *folder.Outputs     // that exist
 	confirm func(*folder.Entry) // gets the finished pictures for which another build gave the result of this one
@@ -32,22 +33,22 @@ type listing struct {
 	changed     []string     // the operations and formats that changed; see recipe.Revisions
 }
 
-// selector is the part of a listing that depends on the job.
+// selector is the part of a listPass that depends on the job.
 type selector interface {
 	// each calls found for each picture. It looks ahead as far as it can, so that outputs get good names.
-	each(ctx context.Context, l *listing, found folder.Find, unreadable onUnreadable) error
-	// take gives a listed picture to the ranks, or counts it as ended. name is as in folder.Find.
+	each(ctx context.Context, l *listPass, found listing.Find, unreadable onUnreadable) error
+	// take gives a listed picture to the ranks, or counts it as ended. name is as in listing.Find.
 	take(ctx context.Context, q *queue, e *folder.Entry, name string) error
 	// wants reports whether take would give a picture to the ranks.
-	wants(ctx context.Context, l *listing, e *folder.Entry) bool
+	wants(ctx context.Context, l *listPass, e *folder.Entry) bool
 }
 
-// newListing returns a listing that must be closed.
-func newListing(ctx context.Context, in *inputList, c *conversion, earlier folder.Earlier) *listing {
+// newListPass returns a listPass that must be closed.
+func newListPass(ctx context.Context, in *inputList, c *conversion, earlier folder.Earlier) *listPass {
 	c.names.Keys = in.Store.IsRemote(c.into)
 	in.catalog.Earlier = earlier
-	l := &listing{
-		inputList: in, conversion: c, lister: folder.NewLister(c.into, c.names), earlier: earlier,
+	l := &listPass{
+		inputList: in, conversion: c, lister: listing.NewLister(c.into, c.names), earlier: earlier,
 		outputs: folder.NoOutputs(), confirm: func(*folder.Entry) {},
 	}
 	if !c.recipe.OnlyTable() {
@@ -71,18 +72,18 @@ func newListing(ctx context.Context, in *inputList, c *conversion, earlier folde
 	return l
 }
 
-// reading is folder.Catalog.Reading. The name of the output may choose its format.
+// reading is listing.Catalog.Reading. The name of the output may choose its format.
 func (c *conversion) reading(path string) raster.Options {
 	out, _ := c.names.Name(filepath.Base(storage.Public(path)), 1, 1) // the lister reports an error
 	return (&folder.Job{Recipe: c.recipe}).Reading(&folder.Entry{Out: out})
 }
 
-func (l *listing) close() { l.outputs.Close() }
+func (l *listPass) close() { l.outputs.Close() }
 
 // verdict returns the job's error, or nil, for a listing whose selector.each has returned err.
-func (l *listing) verdict(err error) error {
+func (l *listPass) verdict(err error) error {
 	switch {
-	case isA[*folder.Clash](err):
+	case isA[*listing.Clash](err):
 		return &OptionError{Err: err}
 	case err == nil && l.lister.Listed() == 0:
 		return l.errNoPictures()
@@ -91,14 +92,14 @@ func (l *listing) verdict(err error) error {
 }
 
 // keepNames reserves the outputs of earlier attempts for their pictures.
-func (l *listing) keepNames() {
+func (l *listPass) keepNames() {
 	for in, r := range l.earlier {
 		l.lister.Keep(in.In, in.Page, r.Out)
 	}
 }
 
 // claim shows the lister a whole list before its first picture gets an output.
-func (l *listing) claim(all []foundPicture) {
+func (l *listPass) claim(all []foundPicture) {
 	for _, p := range all {
 		l.lister.Claim(p.path, p.name)
 		l.folders.add(p.path)
@@ -107,11 +108,11 @@ func (l *listing) claim(all []foundPicture) {
 }
 
 // passAll calls found for each picture, and describes the next ones meanwhile.
-func (l *listing) passAll(ctx context.Context, all []foundPicture, found folder.Find) error {
-	return l.catalog.Ahead(ctx, func(found folder.Find) error { return passOn(all, found) }, found)
+func (l *listPass) passAll(ctx context.Context, all []foundPicture, found listing.Find) error {
+	return l.catalog.Ahead(ctx, func(found listing.Find) error { return passOn(all, found) }, found)
 }
 
-func passOn(all []foundPicture, found folder.Find) error {
+func passOn(all []foundPicture, found listing.Find) error {
 	for _, p := range all {
 		if err := found(p.path, p.name); err != nil {
 			return err
@@ -122,7 +123,7 @@ func passOn(all []foundPicture, found folder.Find) error {
 
 // finished returns the record of an earlier attempt if a picture need not be computed again, and otherwise nil. lacks
 // reports whether the job needs more than a record has.
-func (l *listing) finished(ctx context.Context, e *folder.Entry, lacks func(*folder.Record) bool) *folder.Record {
+func (l *listPass) finished(ctx context.Context, e *folder.Entry, lacks func(*folder.Record) bool) *folder.Record {
 	if r := l.earlier.Of(e); r.Counts(ctx, e, l.outputs) && !lacks(r) && l.isCurrent(ctx, e, r) {
 		return r
 	}
@@ -131,7 +132,7 @@ func (l *listing) finished(ctx context.Context, e *folder.Entry, lacks func(*fol
 
 // isCurrent reports whether this version of the program would give the same result for a picture
 // that an earlier attempt has finished.
-func (l *listing) isCurrent(ctx context.Context, e *folder.Entry, r *folder.Record) bool {
+func (l *listPass) isCurrent(ctx context.Context, e *folder.Entry, r *folder.Record) bool {
 	if r.State == folder.Failed {
 		return true
 	}
@@ -159,7 +160,7 @@ func (l *listing) isCurrent(ctx context.Context, e *folder.Entry, r *folder.Reco
 }
 
 // outputsError returns the job's error if the folder for the outputs could not be listed.
-func (l *listing) outputsError() error {
+func (l *listPass) outputsError() error {
 	if err := l.outputs.Err(); err != nil {
 		return &sink.Error{Name: l.Output, Err: err}
 	}
@@ -167,7 +168,7 @@ func (l *listing) outputsError() error {
 }
 
 // pages returns how many pages of a picture the job converts, if it converts more than one.
-func (l *listing) pages(ctx context.Context, e *folder.Entry) (int, error) {
+func (l *listPass) pages(ctx context.Context, e *folder.Entry) (int, error) {
 	switch {
 	case e.PageCount > 0:
 		return e.PageCount, nil
@@ -180,8 +181,8 @@ func (l *listing) pages(ctx context.Context, e *folder.Entry) (int, error) {
 	return e.Pages(ctx, read)
 }
 
-// pagesAhead is folder.Catalog.Pages. It does not read an object whose pages an earlier attempt has counted.
-func (l *listing) pagesAhead(ctx context.Context, e *folder.Entry) int {
+// pagesAhead is listing.Catalog.Pages. It does not read an object whose pages an earlier attempt has counted.
+func (l *listPass) pagesAhead(ctx context.Context, e *folder.Entry) int {
 	for _, page := range []int{0, max(1, l.Read.Page)} {
 		if r := l.earlier[folder.Source{In: e.In, Page: page}]; r != nil && r.Tag != "" && r.Tag == e.Tag && r.Build == folder.Build() {
 			return r.PageCount

@@ -1,4 +1,4 @@
-package folder_test
+package listing_test
 
 import (
 	"os"
@@ -9,7 +9,7 @@ import (
 
 	"halorun/internal/storage/anywhere"
 	"halorun/internal/storage/remote/remotetest"
-	"halorun/ranks/folder"
+	"halorun/launcher/job/listing"
 )
 
 // A prefix and a pattern have the pictures that they would have on a disk, under the same names.
@@ -34,18 +34,18 @@ func TestPrefixIsFolder(t *testing.T) {
 	}
 	server.Set(server.Address("in/a/"), nil)
 	server.Set(server.Address("inner/a.png"), nil)
-	c := &folder.Catalog{Store: anywhere.Store{Remote: server.Launcher()}}
+	c := &listing.Catalog{Store: anywhere.Store{Remote: server.Launcher()}}
 	for _, input := range []string{"", "a", "a/", "[2024]", "*", "a*", "*.png", ".*.png", "**", "**/*.jpg", "a/**", "a/**/**/*.png", "?/*", "[2024]/*.png", "[2-3]/*", "none/*"} {
 		var want, got []string
-		find := func(to *[]string, base string) folder.Find {
+		find := func(to *[]string, base string) listing.Find {
 			return func(path, name string) error {
 				*to = append(*to, strings.TrimPrefix(filepath.Clean(path), filepath.Clean(base))+" "+name)
 				return nil
 			}
 		}
-		list := folder.Search{}.Glob
+		list := listing.Search{}.Glob
 		if _, err := os.Stat(dir + "/" + input); err == nil {
-			list = folder.Search{}.Walk
+			list = listing.Search{}.Walk
 		}
 		local, err := list(t.Context(), dir+"/"+input, dir+"/out", find(&want, dir), nil)
 		if err != nil {
@@ -66,7 +66,7 @@ func FuzzKeys(f *testing.F) {
 		f.Add(key)
 	}
 	f.Fuzz(func(t *testing.T, key string) {
-		p, _ := folder.ParsePattern("", "png")
+		p, _ := listing.ParsePattern("", "png")
 		if out, err := p.Name(key, 1, 1); err == nil && !filepath.IsLocal(out) {
 			t.Errorf("local output %q", out)
 		}

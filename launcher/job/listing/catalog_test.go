@@ -1,4 +1,4 @@
-package folder_test
+package listing_test
 
 import (
 	"errors"
@@ -7,13 +7,13 @@ import (
 
 	"halorun/internal/storage/anywhere"
 	"halorun/internal/storage/remote/remotetest"
-	"halorun/ranks/folder"
+	"halorun/launcher/job/listing"
 )
 
 // No line of a list turns a secret into the name of a missing file.
 func TestForeignAddressInList(t *testing.T) {
 	server := remotetest.New(t, remotetest.S3)
-	c := &folder.Catalog{Store: anywhere.Store{Remote: server.Launcher()}, Admit: func(name string) (string, error) {
+	c := &listing.Catalog{Store: anywhere.Store{Remote: server.Launcher()}, Admit: func(name string) (string, error) {
 		if strings.HasPrefix(name, "abfss:") {
 			return "", errors.New("unsupported")
 		}
@@ -34,8 +34,8 @@ func TestAheadIsKept(t *testing.T) {
 	server := remotetest.New(t, remotetest.S3)
 	address := server.Address("a.png")
 	server.Set(address, []byte("x"))
-	c := &folder.Catalog{Store: anywhere.Store{Remote: server.Launcher()}}
-	if err := c.Ahead(t.Context(), func(found folder.Find) error { return found(address, "a.png") }, func(string, string) error { return nil }); err != nil {
+	c := &listing.Catalog{Store: anywhere.Store{Remote: server.Launcher()}}
+	if err := c.Ahead(t.Context(), func(found listing.Find) error { return found(address, "a.png") }, func(string, string) error { return nil }); err != nil {
 		t.Fatal(err)
 	}
 	before := server.Counts()

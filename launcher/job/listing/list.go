@@ -1,0 +1,138 @@
+package listing
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"halorun/internal/plaintext"
+	"halorun/internal/storage"
+	"halorun/internal/storage/web"
+)
+
+// maxName is the largest size of a name in a list, in bytes.
+const maxName = 64 << 10
+
+// Read calls find for each path or address in a list. The byte end, a newline or 0, ends each name. Relative
+// names are relative to dir. For files outside dir, the name passed to find is the base name. If a
+// line does not name a file exactly, correct returns the name that it means, or "" if there is none.
+func (c *Catalog) Read(list io.Reader, end byte, dir string, correct func(dir, name string) string, find Find) error {
+	if end == '\n' {
+		list = plaintext.NewReader(list)
+	}
+	s := bufio.NewScanner(list)
+	s.Buffer(nil, maxName)
+	s.Split(func(b []byte, last bool) (int, []byte, error) {
+		if i := slices.Index(b, end); i >= 0 {
+			return i + 1, b[:i], nil
+		}
+		if last && len(b) > 0 {
+			return len(b), b, nil
+		}
+		return 0, nil, nil
+	})
+	for s.Scan() {
+		text := s.Text()
+		if text == "" || end == '\n' && strings.TrimSpace(text) == "" {
+			continue
+		}
+		if strings.ContainsRune(text, 0) {
+			return fmt.Errorf("name %q contains a zero byte; if zero bytes end the names, use option null", hidden(text))
+		}
+		if address, name, err := c.address(text, end, dir); err != nil {
+			return err
+		} else if address != "" {
+			if err := find(address, name); err != nil {
+				return err
+			}
+			continue
+		}
+		path := within(dir, text)
+		if end == '\n' && !exists(path) {
+			if text = correct(dir, text); text == "" {
+				continue
+			}
+			path = within(dir, text)
+		}
+		name, err := filepath.Rel(dir, path)
+		if err != nil || name == ".." || strings.HasPrefix(name, ".."+string(filepath.Separator)) {
+			if c.RemoteList {
+				return fmt.Errorf("%q is a local file, which a list from a store or the web may not name; name a URL, or download the list", storage.Public(text))
+			}
+			name = filepath.Base(path)
+		}
+		if err := find(path, filepath.ToSlash(name)); err != nil {
+			return err
+		}
+	}
+	if errors.Is(s.Err(), bufio.ErrTooLong) {
+		return fmt.Errorf("name longer than %d bytes; the list must contain file names", maxName)
+	}
+	return s.Err()
+}
+
+func within(dir, name string) string {
+	if filepath.IsAbs(name) {
+		return name
+	}
+	return filepath.Join(dir, name)
+}
+
+// address returns the address that a line of a list names, and its name for Find. Both are "" for a path.
+func (c *Catalog) address(line string, end byte, dir string) (address, name string, err error) {
+	if end == '\n' {
+		line = strings.Trim(strings.TrimSpace(line), `"`)
+	}
+	if err := c.checkForeign(line, dir); err != nil {
+		return "", "", err
+	}
+	prefix := strings.TrimSuffix(dir, "/") + "/"
+	line = storage.Beside(prefix, line)
+	if !c.Store.IsRemote(line) {
+		return "", "", nil
+	}
+	address = storage.Public(line)
+	if c.Admit != nil {
+		if address, err = c.Admit(line); err != nil {
+			return "", "", err
+		}
+	}
+	name, inside := strings.CutPrefix(address, prefix)
+	name = strings.TrimSuffix(name, "/")
+	if !inside {
+		name = path.Base(address)
+	}
+	if plain := storage.Unescape(address, name); strings.Count(plain, "/") == strings.Count(name, "/") {
+		name = plain
+	}
+	return address, name, nil
+}
+
+// checkForeign refuses a line with an address in another form. As the name of a missing file, its query would be
+// recorded.
+func (c *Catalog) checkForeign(line, dir string) error {
+	if c.Admit == nil || !strings.Contains(line, "://") || storage.IsAddress(line) || exists(within(dir, line)) {
+		return nil
+	}
+	if _, err := c.Admit(line); err != nil {
+		return err
+	}
+	if hidden(line) != strings.Join(strings.Fields(line), " ") {
+		return fmt.Errorf("%s: a line must have only the URL", hidden(line))
+	}
+	return nil
+}
+
+// hidden returns a text of a list without secrets.
+func hidden(text string) string {
+	if !strings.Contains(text, "://") {
+		return text
+	}
+	before, _, _ := strings.Cut(text, "?")
+	return web.Redact(before)
+}

@@ -1,0 +1,276 @@
+package listing
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"iter"
+	"maps"
+	"os"
+	"unicode/utf8"
+
+	"halorun/internal/raster"
+	"halorun/internal/raster/links"
+	"halorun/internal/storage"
+	"halorun/internal/storage/local"
+	"halorun/ranks/folder"
+)
+
+// Lister makes entries of listed files. It ensures that no two pictures have the same output, and
+// that no output overwrites an input.
+type Lister struct {
+	// Pages returns the number of pages of an input; each page becomes a picture. If Pages is nil,
+	// each input is one picture.
+	Pages func(*folder.Entry) (int, error)
+	// Among chooses among that number of pages, like raster.Options.PagesOf. It may be nil.
+	Among func(count int) (first, last int, err error)
+	// Describe is NewEntry, unless the caller chooses Catalog.Entry.
+	Describe func(path string) (folder.Entry, error)
+	// Partners is Pairing.Of. It may be nil.
+	Partners func(name string, n, page int) (links.Partners, error)
+
+	output   string
+	pattern  *Pattern
+	n        int
+	inputs   map[string]bool
+	outputs  map[string]string        // input by output
+	claims   map[string]string        // the same for pictures that have not been added yet
+	usual    map[string]string        // the same for the usual outputs of formats that do not yield
+	earlier  map[folder.Source]string // outputs of an earlier run
+	files    map[file]string          // inputs
+	existing map[file]string          // outputs that already exist
+	paired   map[*links.Partner]bool  // the partners whose files are in files
+}
+
+// file identifies a file.
+type file struct {
+	device, inode uint64
+	address       string // "" if it has an inode
+}
+
+func fileOf(name string, device, inode uint64) file {
+	if device == 0 && inode == 0 {
+		return file{address: name}
+	}
+	return file{device: device, inode: inode}
+}
+
+// inputFiles returns the paths of what no output may replace: the input, and the sources of a VRT.
+func inputFiles(e *folder.Entry) map[file]string {
+	all := map[file]string{fileOf(e.In, e.Device, e.Inode): e.In}
+	if e.Links != nil && !e.Links.Tiles {
+		for f := range e.Links.All(context.Background(), e.Store) {
+			all[fileOf(f.Name, f.Device, f.Inode)] = f.Name
+		}
+	}
+	return all
+}
+
+// NewLister returns a Lister for outputs in the given folder, which must be an absolute path or an address.
+func NewLister(output string, p *Pattern) *Lister {
+	return &Lister{
+		Describe: folder.NewEntry, output: output, pattern: p,
+		inputs: make(map[string]bool), outputs: make(map[string]string),
+		claims: make(map[string]string), usual: make(map[string]string), earlier: make(map[folder.Source]string),
+		files: make(map[file]string), existing: make(map[file]string), paired: make(map[*links.Partner]bool),
+	}
+}
+
+// maxPages is the largest number of pages listed for a file. A bad file could claim nearly as many
+// pages as it has bytes.
+const maxPages = 1 << 20
+
+// Clash means that a picture cannot be computed because of its name or the name of its output.
+type Clash struct {
+	In, Why string
+	Alone   bool // other pictures are not concerned
+}
+
+func (e *Clash) Error() string { return e.In + ": " + e.Why }
+
+// pagesAtOnce is the most pages that get their outputs at once. It takes a fraction of a second.
+const pagesAtOnce = 1 << 14
+
+// Add yields the entries of a file in portions: one entry for each page, or one for the whole file. It yields none
+// if the file was listed before, or if an earlier picture Joins it. An error ends it. With a *Clash, there is one entry,
+// without an output.
+func (l *Lister) Add(path, name string) iter.Seq2[[]*folder.Entry, error] {
+	return func(yield func([]*folder.Entry, error) bool) {
+		first, pages, err := l.firstEntry(path, name)
+		for done := 0; done < pages && err == nil; done += pagesAtOnce {
+			var all []*folder.Entry
+			if all, err = l.entries(first, name, min(pagesAtOnce, pages-done)); err == nil {
+				if !yield(all, nil) {
+					return
+				}
+				first.Page += pagesAtOnce
+			}
+		}
+		if clash, ok := errors.AsType[*Clash](err); ok {
+			l.n++
+			first.N, clash.In = l.n, first.In
+			yield([]*folder.Entry{&first}, clash)
+		} else if err != nil {
+			yield(nil, err)
+		}
+	}
+}
+
+// firstEntry returns that of a file's first page, without number and output, and the number of its entries.
+func (l *Lister) firstEntry(path, name string) (first folder.Entry, pages int, err error) {
+	if path, err = storage.Abs(path); err != nil || l.inputs[path] {
+		return first, 0, err
+	}
+	l.inputs[path] = true
+	first, statErr := l.Describe(path) // a missing file is reported when it is opened
+	for _, member := range joinedFiles(&first) {
+		l.inputs[member] = true
+	}
+	bad := func(clash Clash) (folder.Entry, int, error) {
+		first.In = path
+		return first, 0, &clash
+	}
+	if valid := utf8.ValidString(path) && utf8.ValidString(name); !valid && errors.Is(statErr, fs.ErrNotExist) {
+		return bad(Clash{Why: "the file does not exist; if its name has other letters, save the list as UTF-8", Alone: true})
+	} else if !valid {
+		return bad(Clash{Why: "file names must be valid UTF-8; rename it", Alone: true})
+	}
+	if errors.As(statErr, new(*raster.InputError)) {
+		return bad(Clash{Why: statErr.Error(), Alone: true})
+	}
+	if statErr == nil {
+		for f, name := range inputFiles(&first) {
+			if mine, ok := l.existing[f]; ok && name == path {
+				return bad(Clash{Why: fmt.Sprintf("it is also the output %s of another image", mine)})
+			} else if ok {
+				return bad(Clash{Why: fmt.Sprintf("its source %s is also the output %s of another image", name, mine)})
+			}
+			l.files[f] = name
+		}
+	}
+	pages = 1
+	if l.Pages != nil {
+		first.Page = 1
+		if pages = first.PageCount; pages == 0 {
+			pages, err = l.Pages(&first)
+		}
+		if errors.As(err, new(*folder.StoreError)) {
+			return bad(Clash{Why: err.Error(), Alone: true})
+		} else if err != nil || pages < 1 {
+			pages, first.Page = 1, 0 // the error is reported when the file is opened
+		}
+		if first.Page > 0 && l.Among != nil {
+			from, last, err := l.Among(pages)
+			if err != nil {
+				return bad(Clash{Why: err.Error(), Alone: true})
+			}
+			first.Page, pages = from, last-from+1
+		}
+		if pages > maxPages {
+			return bad(Clash{Why: fmt.Sprintf("%d pages exceed the limit of %d pages per file", pages, maxPages), Alone: true})
+		}
+	}
+	return first, pages, nil
+}
+
+// entries returns those of some pages, from that of first on. Its error is a *Clash.
+func (l *Lister) entries(first folder.Entry, name string, pages int) ([]*folder.Entry, error) {
+	all := make([]*folder.Entry, pages)
+	for i := range all {
+		e := first
+		if e.Page > 0 {
+			e.Page += i
+		}
+		clash := l.pair(&e, name, l.n+1+i)
+		if clash == nil {
+			e.Out, clash = l.out(source{folder.Source{In: e.In, Page: e.Page}, name, l.n + 1 + i, max(1, e.Page)})
+		}
+		if clash != nil {
+			for _, before := range all[:i] {
+				delete(l.outputs, before.Out)
+				maps.DeleteFunc(l.existing, func(_ file, out string) bool { return out == before.Out })
+			}
+			return nil, clash
+		}
+		e.N = l.n + 1 + i
+		all[i] = &e
+	}
+	l.n += pages
+	return all, nil
+}
+
+// pair gives a picture its partners, and keeps outputs off their files.
+func (l *Lister) pair(e *folder.Entry, name string, n int) *Clash {
+	if l.Partners == nil {
+		return nil
+	}
+	e.With, e.Unpaired = l.Partners(name, n, e.Page)
+	for _, p := range e.With {
+		if l.paired[p] {
+			continue
+		}
+		root := folder.Entry{In: p.File, Device: p.Root.Device, Inode: p.Root.Inode, Store: e.Store}
+		if !p.Files.Single {
+			root.Links = p.Files
+		}
+		for f, name := range inputFiles(&root) {
+			if mine, ok := l.existing[f]; ok {
+				return &Clash{Why: fmt.Sprintf("the file %s of its %s is also the output %s of another image", name, p.Title(), mine)}
+			}
+			l.files[f] = name
+		}
+		l.paired[p] = true
+	}
+	return nil
+}
+
+// out returns the output of a picture, or the reason why there is none.
+func (l *Lister) out(in source) (string, *Clash) {
+	if l.pattern.format == raster.NoPicture {
+		return l.pattern.parts[0].text, nil
+	}
+	out, err := l.pattern.Name(in.name, in.n, in.page)
+	if err != nil {
+		return "", &Clash{Why: fmt.Sprintf("invalid output name: %v", err), Alone: true}
+	}
+	if earlier := l.earlier[in.Source]; earlier != "" {
+		out = earlier
+	}
+	switch other := l.owner(out, in.In); {
+	case l.outputs[out] == in.In:
+		return "", &Clash{Why: fmt.Sprintf("several pages have the same output %s; add {page} to option output-name", out)}
+	case other != "" && !l.pattern.named:
+		return "", &Clash{Why: fmt.Sprintf("its output %s is also the output of %s; use option output-name='{name}.{ext}'", out, other)}
+	case other != "":
+		out = l.apart(in, other)
+	}
+	if f, isFolder, ok := l.fileAt(out); ok {
+		if input, ok := l.files[f]; ok {
+			return "", &Clash{Why: fmt.Sprintf("its output %s would overwrite the input %s", out, input)}
+		}
+		if format, _ := l.pattern.Tiling.FormatFor(l.pattern.format, out); isFolder && !raster.Named(format).Folder {
+			return "", &Clash{Why: fmt.Sprintf("its output %s is a folder", out), Alone: true}
+		}
+		l.existing[f] = out
+	}
+	l.outputs[out] = in.In
+	return out, nil
+}
+
+// fileAt identifies the file that an output would replace, if there may be one.
+func (l *Lister) fileAt(out string) (f file, isFolder, ok bool) {
+	name := storage.Join(l.output, out)
+	if l.pattern.Keys {
+		return file{address: name}, false, true
+	}
+	st, err := os.Stat(name)
+	if err != nil {
+		return f, false, false
+	}
+	v := local.VersionOf(st)
+	return file{device: v.Device, inode: v.Inode}, st.IsDir(), true
+}
+
+// Listed returns the number of pictures listed.
+func (l *Lister) Listed() int { return l.n }

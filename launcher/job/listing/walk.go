@@ -1,0 +1,174 @@
+package listing
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"halorun/internal/raster"
+	"halorun/internal/storage/local"
+)
+
+// Find is called with each picture's path and its name, which is relative to a base folder and uses
+// slashes.
+type Find func(path, name string) error
+
+// Search says which files are pictures.
+type Search struct {
+	// ByReader says that a reader opens them. So all files count, except those that usually lie beside pictures.
+	ByReader bool
+}
+
+// Walk calls find for each picture in dir and its subfolders, sorted by name. Pictures are regular
+// files, or symbolic links to them, that have the extension or content of a picture, and Zarr folders. Walk omits
+// hidden, temporary and backup files, hidden folders, symbolic links to folders, and the folder
+// skip. It calls unreadable for each subfolder that it cannot read, and goes on if that returns nil.
+// It returns the files that it leaves out because of their format.
+func (s Search) Walk(ctx context.Context, dir, skip string, find Find, unreadable func(path string, err error) error) (left Foreign, err error) {
+	without, err := os.Stat(skip)
+	if err != nil {
+		without = nil
+	}
+	w := &walker{skip: without, find: find, unreadable: unreadable, left: Foreign{byReader: s.ByReader}}
+	err = w.walk(ctx, dir, "")
+	return w.left, err
+}
+
+type walker struct {
+	skip       fs.FileInfo // or nil
+	find       Find
+	unreadable func(path string, err error) error
+	left       Foreign
+}
+
+// walk visits the entries of dir, whose name relative to the first folder is below.
+func (w *walker) walk(ctx context.Context, dir, below string) error {
+	for e, err := range (local.Store{}).List(ctx, dir) {
+		path, name := dir+string(filepath.Separator)+e.Name, below+e.Name
+		switch {
+		case err != nil && (below == "" || ctx.Err() != nil):
+		case err != nil && slices.Contains(systemFolders, filepath.Base(dir)):
+			return nil
+		case err != nil:
+			return w.unreadable(dir, err)
+		case isTemporary(e.Name):
+		case e.Folder:
+			if st, missing := os.Stat(path); missing == nil && w.skip != nil && os.SameFile(st, w.skip) {
+				break
+			}
+			if local.ZarrRoot(path) != "" {
+				err = w.find(path, name)
+			} else {
+				err = w.walk(ctx, path, name+"/")
+			}
+		case w.left.takesFile(ctx, path):
+			err = w.find(path, name)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return context.Cause(ctx) // otherwise files may have been left out
+}
+
+// systemFolders lists folders that file systems and operating systems reserve for themselves.
+var systemFolders = []string{"lost+found", "System Volume Information", "$RECYCLE.BIN"}
+
+func (f *Foreign) takesFile(ctx context.Context, path string) bool {
+	return f.takes(path, exists, func() (string, error) { return content(ctx, path) })
+}
+
+// takes reports whether a file is a picture to compute, and counts it if not. content is as raster.Recognise.
+func (f *Foreign) takes(path string, exists func(string) bool, content func() (string, error)) bool {
+	switch {
+	case isPictureName(path):
+		return true
+	case isBackup(path):
+		f.backups.add("." + extension(path))
+		return false
+	case raster.IsCameraRawName(path) && !f.byReader:
+		f.add(path)
+		return false
+	case isSidecar(path, exists):
+		f.sidecars.add("." + extension(path))
+		return false
+	case f.byReader:
+		ext := extension(path)
+		inSlide := exists(filepath.Dir(path) + ".mrxs") // its folder has the tiles
+		return !inSlide && !slices.Contains(notPictures, ext) && !slices.Contains([]string{"aux", "hdr", "py", "pyc"}, ext)
+	}
+	format, err := content()
+	other, _ := errors.AsType[*raster.FormatError](err)
+	switch {
+	case err == nil:
+		return !raster.Named(format).Data // arrays are often no pictures
+	case errors.As(err, new(*raster.CameraRawError)):
+		f.formats.add("camera raw")
+	case other != nil && other.Links && raster.ByExtension(path).Title == other.Kind:
+		f.linking = true
+		f.formats.add(fmt.Sprintf(".%s (%s)", extension(path), other.Kind))
+	case other == nil || other.Kind == "":
+		f.add(path)
+	case slices.Contains(foreign, extension(path)):
+		f.formats.add(fmt.Sprintf(".%s (%s)", extension(path), other.Kind))
+	default: // DICOM files often have numbers in place of an extension
+		f.formats.add(other.Kind)
+	}
+	return false
+}
+
+// isSidecar reports whether a file has GDAL's mask or overviews of another file. Both are TIFFs.
+func isSidecar(path string, exists func(string) bool) bool {
+	ext := extension(path)
+	return (ext == "msk" || ext == "ovr") && exists(strings.TrimSuffix(path, filepath.Ext(path)))
+}
+
+// isTemporary reports whether a name is that of a hidden, backup or incomplete file.
+func isTemporary(name string) bool {
+	if strings.HasPrefix(name, ".") || strings.HasSuffix(name, "~") {
+		return true
+	}
+	switch strings.ToLower(filepath.Ext(name)) {
+	case ".tmp", ".temp", ".part", ".partial", ".crdownload", ".swp":
+		return true
+	}
+	return false
+}
+
+// isPictureName reports whether a name has the extension of a picture that package raster reads.
+// Files with nothing but samples, such as .npy, are often no pictures.
+func isPictureName(name string) bool {
+	f := raster.ByExtension(name)
+	return f.Name != "" && !f.Data && !f.Ambiguous && !f.Links()
+}
+
+// isBackup reports whether a name is that of a picture, followed by what programs add to the names of
+// the copies that they make before they change a file.
+func isBackup(name string) bool {
+	for _, suffix := range []string{"_original", ".bak", ".backup", ".old", ".orig"} { // exiftool adds _original
+		if original, ok := strings.CutSuffix(name, suffix); ok && (isPictureName(original) || raster.IsCameraRawName(original)) {
+			return true
+		}
+	}
+	return false
+}
+
+// extension returns the extension of a name in lower case, without its dot.
+func extension(name string) string {
+	return strings.ToLower(strings.TrimPrefix(filepath.Ext(name), "."))
+}
+
+// content returns the format of a file, as raster.Recognise does.
+func content(ctx context.Context, path string) (string, error) {
+	f, err := local.Open(ctx, path)
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	return raster.Recognise(f, raster.Options{})
+}

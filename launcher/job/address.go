@@ -48,48 +48,48 @@ func (diskInputs) openRoot(ctx context.Context, in *inherited, store anywhere.St
 }
 
 // openInput opens INPUT, or the root file of a picture that has many.
-func (r *run) openInput(ctx context.Context, p *picture) error {
-	if r.Read.Along != "" {
-		return r.openFiles(ctx, p)
+func (s *inspector) openInput(ctx context.Context, p *picture) error {
+	if s.Read.Along != "" {
+		return s.openFiles(ctx, p)
 	}
-	root, err := r.Store.Root(ctx, r.Input, raster.ShapeOf)
+	root, err := s.Store.Root(ctx, s.Input, raster.ShapeOf)
 	if err != nil {
-		return r.inputError(err)
+		return s.inputError(err)
 	}
-	p.job.Input, p.object, err = sourceOf(r.Store, r.Input).openRoot(ctx, &p.files, r.Store, r.Input, root, r.Stdin)
+	p.job.Input, p.object, err = sourceOf(s.Store, s.Input).openRoot(ctx, &p.files, s.Store, s.Input, root, s.Stdin)
 	if err != nil {
 		return err
 	}
 	// Each look at the header of such a file would download it.
-	err = r.Store.Remote.Spool(ctx, p.object, func(f storage.File) bool { return raster.Walks(f, r.Read) })
+	err = s.Store.Remote.Spool(ctx, p.object, func(f storage.File) bool { return raster.Walks(f, s.Read) })
 	if storage.Failure(p.object) != nil {
-		return r.inputError(storage.Failure(p.object))
+		return s.inputError(storage.Failure(p.object))
 	}
 	return err
 }
 
 // passSpool lets ranks inherit the copy of an INPUT that had to be downloaded.
-func (r *run) passSpool(p *picture) {
+func (s *inspector) passSpool(p *picture) {
 	if p.job.Input.Links != nil {
 		return
 	}
-	if f := r.Store.Remote.Spooled(p.object); f != nil {
+	if f := s.Store.Remote.Spooled(p.object); f != nil {
 		p.job.Input.FD = p.files.add(f)
 	}
 }
 
 // checkInput returns storage.ErrChanged if INPUT or a partner has changed since it was opened, and storage.ErrUnseen
 // if a file of theirs is missing.
-func (r *run) checkInput(ctx context.Context, p *picture) error {
+func (p *picture) checkInput(ctx context.Context, store anywhere.Store) error {
 	in := p.job.Input
 	if p.job.InputID.Tag == "" { // only the store can say whether a Tag is still the latest
 		if err := p.job.InputID.Check(p.source(context.WithoutCancel(ctx))); err != nil {
 			return err
 		}
-	} else if now, err := r.Store.Describe(ctx, in.Path); errors.Is(err, fs.ErrNotExist) {
+	} else if now, err := store.Describe(ctx, in.Path); errors.Is(err, fs.ErrNotExist) {
 		return storage.ErrUnseen
 	} else if err != nil || now.Tag != p.job.InputID.Tag {
 		return cmp.Or(err, storage.ErrChanged)
 	}
-	return cmp.Or(in.Links.Check(ctx, r.Store), in.With.Check(ctx, r.Store))
+	return cmp.Or(in.Links.Check(ctx, store), in.With.Check(ctx, store))
 }

@@ -8,21 +8,21 @@ import (
 
 // lacksAddresses reports whether 'ulimit -v' may end ranks before this machine's memory does. The job must then plan
 // with a limit. Half of the room stays free if possible, because the heap does not reuse all addresses.
-func (r *run) lacksAddresses() bool {
-	if !machine.HasAddressLimit() || !r.here() {
+func (s *inspector) lacksAddresses() bool {
+	if !machine.HasAddressLimit() || !s.here() {
 		return false
 	}
 	all, _ := machine.SharedMemory()
-	return machine.AddressRoom() < 2*all && (r.Memory == 0 || r.Memory > machine.AddressRoom()/2)
+	return machine.AddressRoom() < 2*all && (s.Memory == 0 || s.Memory > machine.AddressRoom()/2)
 }
 
 // memoryWithinAddresses returns the memory of each of n ranks if lacksAddresses.
-func (r *run) memoryWithinAddresses(p *picture, n int) int64 {
+func (s *inspector) memoryWithinAddresses(p *picture, n int) int64 {
 	_, available := machine.SharedMemory()
-	usual := cmp.Or(r.Memory, available/2/int64(n))
+	usual := cmp.Or(s.Memory, available/2/int64(n))
 	least := p.job.MinMemory(p.Picture, n)
-	if r.Memory > 0 {
-		least = min(least, r.Memory) // FitMemory refuses the job if that is too little
+	if s.Memory > 0 {
+		least = min(least, s.Memory) // FitMemory refuses the job if that is too little
 	}
 	return max(least, min(usual, machine.AddressRoom()/2))
 }

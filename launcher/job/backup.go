@@ -21,23 +21,23 @@ import (
 )
 
 // replaceOutput calls commit, which gives OUTPUT its name. With Options.Backup, it first gives the old file another one.
-func (r *run) replaceOutput(commit func() error) error {
-	old, err := os.Stat(r.Output)
-	if r.Backup == nil || err != nil {
+func (c *committer) replaceOutput(commit func() error) error {
+	old, err := os.Stat(c.output)
+	if c.backup == nil || err != nil {
 		return commit()
 	}
-	backup, isNew, err := backUp(r.Output, old)
+	backup, isNew, err := backUp(c.output, old)
 	if err != nil {
 		return err
 	}
 	err = commit()
-	if now, _ := os.Stat(r.Output); err != nil && os.SameFile(old, now) && old.ModTime().Equal(now.ModTime()) {
+	if now, _ := os.Stat(c.output); err != nil && os.SameFile(old, now) && old.ModTime().Equal(now.ModTime()) {
 		if isNew {
 			_ = os.Remove(backup) // err says more
 		}
 		return err
 	}
-	r.Backup(backup)
+	c.backup(backup)
 	return err
 }
 

@@ -109,7 +109,7 @@ func (b *batch) openRecord(ctx context.Context, j *jobs.Job, open []string, chec
 	}
 	k.job.SetOpen(open)
 	copy(b.id[:], k.job.Ledger)
-	if err := b.lockRecord(ctx, k); err != nil {
+	if err := b.owner.lockRecord(ctx, k); err != nil {
 		return err
 	}
 	b.record = k
@@ -142,7 +142,7 @@ func (b *batch) begin(ctx context.Context, c collector, workFolders ...string) (
 		b.dispatcher.Sync() // proves the outputs again, for jobs after the next boot
 	}
 	b.Board.CountPixelsWith(b.dispatcher.Pixels)
-	b.awaitStores(ctx)
+	b.owner.awaitStores(ctx, true)
 	ctx, b.cancel = context.WithCancelCause(ctx)
 	return ctx, nil
 }
@@ -164,7 +164,7 @@ func (b *batch) ranksJob() folder.Job {
 		ID: b.report.Job, Store: b.Store, Output: b.into, Temp: b.temp,
 		Recipe: b.recipe, Features: b.features, Table: b.Table != "", Outlines: b.outlines(), Update: b.checksums,
 		TileRows: b.TileRows, Threads: b.Threads, Fsync: b.Fsync, Large: b.Split,
-		Memory: b.pictureMemory(), Limit: b.Memory, Scratch: b.Scratch,
+		Memory: pictureMemory(b.Memory), Limit: b.Memory, Scratch: b.Scratch,
 		FailFast: b.Many.FailFast, Patience: folder.DefaultPatience, Checkpoint: b.record.checkpoint(b.journal.attempt),
 		Restarts: b.Launch.MaxRestarts, RestartsInRow: b.Launch.RestartsInRow,
 	}
@@ -178,11 +178,11 @@ func (b *batch) ranksJob() folder.Job {
 }
 
 // pictureMemory returns how much of a process's memory may be used for pictures.
-func (o *Options) pictureMemory() int64 {
-	if o.Memory == 0 {
+func pictureMemory(limit int64) int64 {
+	if limit == 0 {
 		return folder.DefaultMemory
 	}
-	return o.Memory - ranks.ProgramBytes
+	return limit - ranks.ProgramBytes
 }
 
 // compute runs the ranks if the list needs any, and counts all pictures that have ended. configure sets the options
@@ -318,12 +318,4 @@ func (b *batch) close() {
 	if b.tally != nil {
 		b.tally.details.close()
 	}
-}
-
-// commit is the last moment at which a job with many pictures can be stopped.
-func (r *run) commit(ctx context.Context, c *receipt) error {
-	r.Board.Commit()
-	c.beforeCommit(ctx, "")
-	r.killAt("rename")
-	return cmp.Or(r.confirm(ctx), context.Cause(ctx))
 }

@@ -7,10 +7,13 @@
 //	find an earlier attempt  receipt.go, resume.go, record.go
 //	prepare OUTPUT           output.go
 //	run the ranks            launch.go; a small picture needs none: alone.go
-//	move OUTPUT into place   output.go
+//	move OUTPUT into place   committer.go
 //	   │
 //	   ▼
 //	Report                   report.go
+//
+// A run conducts these steps. Its parts do not know it: an inspector reads INPUT, an ownership holds
+// the leases, a committer creates and renames outputs, and a receipt records that the job has finished.
 //
 // With many pictures, each rank does whole pictures. Three jobs use one batch for that:
 //

@@ -13,7 +13,6 @@ import (
 
 	"halorun/internal/files"
 	"halorun/internal/raster"
-	"halorun/internal/raster/links"
 	"halorun/internal/storage"
 	"halorun/internal/storage/local"
 	"halorun/launcher/jobs"
@@ -22,9 +21,10 @@ import (
 // drafts is the folder.Keeper of a job that can be resumed. Like the unfinished OUTPUT of a single
 // picture, a draft is beside its target, and the job's description lists it.
 type drafts struct {
-	*run
-	record  *jobRecord
-	folders []string // the job's temporary folders
+	inputHasher
+	committer *committer
+	record    *jobRecord
+	folders   []string // the job's temporary folders
 
 	mu      sync.Mutex
 	paths   []string
@@ -33,7 +33,7 @@ type drafts struct {
 
 // newDrafts takes over the drafts of earlier attempts, and begins the record, which may be nil.
 func (r *run) newDrafts(record *jobRecord, folders []string) *drafts {
-	d := &drafts{run: r, record: record, folders: folders, uploads: make(map[string]jobs.Upload)}
+	d := &drafts{inputHasher: r.hasher(), committer: r.committer, record: record, folders: folders, uploads: make(map[string]jobs.Upload)}
 	if record != nil {
 		maps.Copy(d.uploads, record.job.Uploads)
 		others := slices.Clone(folders)
@@ -73,16 +73,6 @@ func hasDraft(path string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-func (d *drafts) Sum(input storage.File, size int64, set *links.Set) (string, error) {
-	if set != nil && d.Checkpoint.Full {
-		return d.linksSum(input.Context, set)
-	}
-	if info, err := input.Stat(); err != nil || info.Tag != "" { // the store has summed it
-		return "", err
-	}
-	return d.fullSum(input, size)
-}
-
 func (d *drafts) Draft(ctx context.Context, path string, key [32]byte, o storage.Options) (storage.Target, error) {
 	draft, err := d.localDraft(path, key)
 	if err != nil {
@@ -94,7 +84,7 @@ func (d *drafts) Draft(ctx context.Context, path string, key [32]byte, o storage
 	if hasDraft(draft) {
 		o.Resume = draft
 	}
-	target, err := d.createOutput(ctx, path, o)
+	target, err := d.committer.createOutput(ctx, path, o)
 	if err != nil {
 		return nil, err
 	}
@@ -105,7 +95,7 @@ func (d *drafts) Draft(ctx context.Context, path string, key [32]byte, o storage
 // has used that path.
 func (d *drafts) localDraft(path string, key [32]byte) (string, error) {
 	id, _ := hex.DecodeString(d.record.ownID(hex.EncodeToString(key[:4]))) // the digits are valid
-	draft, err := d.Store.DraftName(path, [4]byte(id))
+	draft, err := d.store.DraftName(path, [4]byte(id))
 	if err == nil && draft != "" {
 		d.list(draft)
 	}
@@ -120,14 +110,14 @@ func (d *drafts) upload(ctx context.Context, address, key string, o storage.Opti
 	if earlier.Key == key {
 		o.Resume = earlier.Draft
 	} else if found { // the picture has changed
-		if err := d.confirm(ctx); err != nil {
+		if err := d.committer.owner.confirm(ctx); err != nil {
 			return nil, err
 		}
-		if err := d.Store.Discard(ctx, earlier.Draft, raster.Layouts()); err != nil {
+		if err := d.store.Discard(ctx, earlier.Draft, raster.Layouts()); err != nil {
 			return nil, err
 		}
 	}
-	target, err := d.createOutput(ctx, address, o)
+	target, err := d.committer.createOutput(ctx, address, o)
 	if err != nil {
 		return nil, err
 	}
@@ -158,8 +148,8 @@ func (d *drafts) remove() {
 		return
 	}
 	for address, u := range d.uploads {
-		if err := d.Store.Discard(context.Background(), u.Draft, raster.Layouts()); err != nil {
-			d.Log.Warn(fmt.Sprintf("cannot abort the upload of %s: %v", address, err))
+		if err := d.store.Discard(context.Background(), u.Draft, raster.Layouts()); err != nil {
+			d.committer.log.Warn(fmt.Sprintf("cannot abort the upload of %s: %v", address, err))
 		}
 	}
 	clear(d.uploads)

@@ -11,7 +11,7 @@ import (
 // revisions, its rows and whether it has sections. It is empty for a job that cannot begin.
 func Identity(ctx context.Context, o Options) (key [32]byte, layout string) {
 	o.setDefaults()
-	r := &run{Options: &o, report: o.NewReport()}
+	r := newRun(&o, nil)
 	p, err := r.inspect(ctx)
 	defer p.close()
 	if err != nil {

@@ -56,12 +56,12 @@ func (r *run) makeFolder(ctx context.Context) (err error) {
 		return err
 	}
 	err = f.compute(ctx, func(c *launcher.Config) {
-		c.Commit = func() error { return f.commit(ctx, nil) }
+		c.Commit = func() error { return f.committer.beginCommit(ctx) }
 	})
 	if err := f.finish(ctx, f.summarize(ctx, err)); err != nil {
 		return err
 	}
-	f.killAt("renamed")
+	f.committer.killAt("renamed")
 	f.saveReceipt(ctx)
 	return nil
 }
@@ -132,7 +132,7 @@ func (r *run) newFolderJob(ctx context.Context) (*folderJob, error) {
 func (f *folderJob) checkWrite(ctx context.Context) error {
 	probe := f.failedList()
 	if err := f.Store.CheckWrite(ctx, probe, nil); err != nil {
-		return f.outputError(storage.Errorf(err, "%s", strings.TrimPrefix(err.Error(), probe+": ")))
+		return outputError(f.Output, storage.Errorf(err, "%s", strings.TrimPrefix(err.Error(), probe+": ")))
 	}
 	return nil
 }
@@ -230,7 +230,7 @@ func (f *folderJob) createFolder() error {
 
 // finish writes the list of failed pictures and the table, and returns the job's error. err is that of the ranks.
 func (f *folderJob) finish(ctx context.Context, err error) error {
-	if err := f.confirm(ctx); err != nil {
+	if err := f.owner.confirm(ctx); err != nil {
 		return err
 	}
 	list, listErr := f.writeFailed(ctx, err != nil)

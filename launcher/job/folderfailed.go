@@ -35,7 +35,7 @@ func (f *folderJob) writeFailed(ctx context.Context, hasFailed bool) (string, er
 		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), patience)
 		defer cancel()
 	}
-	ctx = f.placeOf(f.into).lastWrite(ctx)
+	ctx = lastWrite(ctx, f.Store, f.into)
 	name := f.failedList()
 	var err error
 	if list != nil {

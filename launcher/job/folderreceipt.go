@@ -38,7 +38,7 @@ func (c *receipt) addEntry(ctx context.Context, e *folder.Entry) {
 	if c == nil {
 		return
 	}
-	c.addInput(e.Links, e.In, e.Page, e.Out, e.Size, e.Tag, sourceOf(c.Store, e.In).changeTimes(ctx, e))
+	c.addInput(e.Links, e.In, e.Page, e.Out, e.Size, e.Tag, sourceOf(c.store, e.In).changeTimes(ctx, e))
 	for _, p := range e.With {
 		c.addInput(p.Files, p.File, p.Files.Exact)
 	}
@@ -46,7 +46,7 @@ func (c *receipt) addEntry(ctx context.Context, e *folder.Entry) {
 		return
 	}
 	c.outputs[e.Out] = true
-	if how := raster.FolderOf(c.FolderFormat()); how != nil {
+	if how := raster.FolderOf(c.format); how != nil {
 		c.outputs[how.Place(e.Out)] = true
 	}
 }

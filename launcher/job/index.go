@@ -45,7 +45,7 @@ func (r *run) makeIndex(ctx context.Context) (err error) {
 	if err := x.file.lock(ctx); err != nil {
 		return err
 	}
-	defer x.file.unlock()
+	defer func() { x.file.unlock(r.report.Resumable) }()
 	defer x.closeOld()
 	j, err := x.prepare(ctx)
 	if err != nil {
@@ -68,7 +68,7 @@ func (r *run) makeIndex(ctx context.Context) (err error) {
 	if err := x.write(ctx); err != nil {
 		return err
 	}
-	x.killAt("renamed")
+	x.committer.killAt("renamed")
 	return nil
 }
 
@@ -98,7 +98,7 @@ func (r *run) newIndexJob() (*indexJob, error) {
 	if err != nil {
 		return nil, err
 	}
-	file := &oneFile{run: r, place: r.placeOf(r.Output)}
+	file := &oneFile{committer: r.committer, scratch: r.Scratch, fsync: r.Fsync, place: r.placeOf(r.Output)}
 	if err := file.place.chooseWork(file, output); err != nil {
 		return nil, err
 	}
@@ -142,7 +142,11 @@ func (x *indexJob) openOld(ctx context.Context) error {
 	} else if err != nil {
 		return err
 	}
-	x.update = &indexUpdate{indexJob: x, ctx: ctx, old: old, closed: make(map[string]bool)}
+	x.update = &indexUpdate{
+		conversion: x.conversion, content: &x.content, stamp: x.stamp, catalog: x.inputs.catalog,
+		read: x.Read, fromList: x.Many.List != "", output: x.Output, log: x.Log,
+		ctx: ctx, old: old, closed: make(map[string]bool),
+	}
 	if err := x.update.adoptSamples(); err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 
@@ -11,6 +12,7 @@ import (
 	"halorun/internal/recipe"
 	"halorun/internal/storage"
 	"halorun/internal/storage/anywhere"
+	"halorun/launcher/job/listing"
 	"halorun/ranks/find"
 	"halorun/ranks/find/index"
 	"halorun/ranks/folder"
@@ -18,7 +20,15 @@ import (
 
 // indexUpdate decides what a new index takes over from the old one.
 type indexUpdate struct {
-	*indexJob
+	*conversion
+	content  *index.Content // of the new index
+	stamp    func(*folder.Record) index.Stamp
+	catalog  *listing.Catalog
+	read     raster.Options // as the user gave them
+	fromList bool           // INPUT is a list
+	output   string         // OUTPUT
+	log      *slog.Logger
+
 	ctx     context.Context // of the job
 	old     *index.Index
 	numbers map[string]int  // of the old pictures, by path
@@ -56,7 +66,7 @@ func (u *indexUpdate) adoptSamples() error {
 		if old[name] != "" {
 			made = "with option " + name + "=" + old[name]
 		}
-		return mistake("", "%s was made %s; omit option %s, or replace the index by omitting option update", u.Output, made, name)
+		return mistake("", "%s was made %s; omit option %s, or replace the index by omitting option update", u.output, made, name)
 	}
 	u.content.Samples, u.recipe.Read = u.old.Samples, u.old.Samples.Fill(u.recipe.Read)
 	return nil
@@ -77,12 +87,12 @@ func (u *indexUpdate) match(ctx context.Context, all []foundPicture) error {
 		u.numbers[path], inside = n, inside && storage.IsBelow(path, is)
 	}
 	// The folder may have been renamed, or lie within INPUT. A list may name any part of it.
-	related := inside || u.Many.List != ""
+	related := inside || u.fromList
 	if !same && !(related && slices.ContainsFunc(all, func(p foundPicture) bool {
-		e, err := u.inputs.catalog.Entry(ctx, p.path)
+		e, err := u.catalog.Entry(ctx, p.path)
 		return err == nil && u.current(ctx, &e) != nil
 	})) {
-		return mistake("", "%s is an index of %s, not of %s; name that folder, or replace the index by omitting option update", u.Output, cmp.Or(was, "several places"), cmp.Or(is, "several places"))
+		return mistake("", "%s is an index of %s, not of %s; name that folder, or replace the index by omitting option update", u.output, cmp.Or(was, "several places"), cmp.Or(is, "several places"))
 	}
 	u.again = u.old.LearnedFromBlanks() || u.outgrows(len(all)-u.old.Skipped) // bad files usually stay bad
 	return nil
@@ -90,7 +100,7 @@ func (u *indexUpdate) match(ctx context.Context, all []foundPicture) error {
 
 // hasMoved reports whether the folder of the old index may now have another name.
 func (u *indexUpdate) hasMoved(folder string) bool {
-	return folder != "" && u.Store.LacksFolder(u.ctx, folder)
+	return folder != "" && u.catalog.Store.LacksFolder(u.ctx, folder)
 }
 
 // current returns a record without an output if the old index has the picture as it is now. Otherwise
@@ -108,7 +118,7 @@ func (u *indexUpdate) current(ctx context.Context, e *folder.Entry) *folder.Reco
 		}
 		defer f.Close()
 		corrections, _ := u.reviser.Corrections(ctx, u.recipe, e) // an unreadable picture has none
-		r.Revisions = recipe.RevisionsOf(raster.FormatIn(f, u.Read), u.Read, u.chain, u.recipe.Format).With(corrections)
+		r.Revisions = recipe.RevisionsOf(raster.FormatIn(f, u.read), u.read, u.chain, u.recipe.Format).With(corrections)
 		if r.Sample, err = e.Sample(f); err != nil {
 			return nil
 		}
@@ -129,7 +139,7 @@ func (u *indexUpdate) note(r *folder.Record) {
 		}
 	case !known:
 	case failed:
-		if r.Kind != folder.BadData && !u.Store.IsMissing(u.ctx, r.In) {
+		if r.Kind != folder.BadData && !u.catalog.Store.IsMissing(u.ctx, r.In) {
 			u.fates[n] = unavailable
 		}
 	case r.Out == "":
@@ -150,7 +160,7 @@ func (u *indexUpdate) isClosed(path string) bool {
 // merge adds the old pictures that stay to the content, and chooses the model. It returns the changes
 // in words.
 func (u *indexUpdate) merge() string {
-	c := &u.content
+	c := u.content
 	fresh, counts := len(c.Pictures), make(map[fate]int)
 	for n, fate := range u.fates {
 		if fate == dropped && u.isClosed(u.old.Path(n)) {
@@ -162,9 +172,9 @@ func (u *indexUpdate) merge() string {
 		counts[fate]++
 	}
 	if fresh == len(c.Pictures) && u.outgrows(fresh) {
-		u.Log.Info(fmt.Sprintf("learning the vocabulary again: the index has grown from %d to %d images", u.old.Learned, fresh))
+		u.log.Info(fmt.Sprintf("learning the vocabulary again: the index has grown from %d to %d images", u.old.Learned, fresh))
 	} else if fresh == len(c.Pictures) && u.old.LearnedFromBlanks() {
-		u.Log.Info("learning the vocabulary again: most images of the old index were blank")
+		u.log.Info("learning the vocabulary again: most images of the old index were blank")
 	} else {
 		c.Old = u.old
 	}

@@ -45,6 +45,12 @@ func (p *picture) source(ctx context.Context) storage.File {
 	return storage.File{Context: ctx, Object: p.object}
 }
 
+// inspector has the steps that check the Options against the INPUT of a job on one image.
+type inspector struct {
+	*Options
+	limited bool // 'ulimit -v' limits the memory; readHeader sets it
+}
+
 // inspect opens INPUT, reads its header, and checks the Options against it.
 func (r *run) inspect(ctx context.Context) (*picture, error) {
 	asked, err := r.withFormat()
@@ -52,65 +58,29 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	if err != nil {
 		return p, err
 	}
-	// Ranks decode their own parts of a JPEG if all can open it, and if there are not many more
-	// ranks than processors.
-	n := len(r.Launch.Placement)
-	p.job.Read.Apart = r.here() && n > 1 && n <= 4*machine.CPUs() && r.Threads <= 4
-	if err := r.openInput(ctx, p); err != nil {
-		return p, cmp.Or(context.Cause(ctx), err)
+	s := &inspector{Options: r.Options}
+	if err := s.findFiles(ctx, p); err != nil {
+		return p, err
 	}
-	p.job.Output.Name, p.job.Table.Name, p.job.Outlines = r.Output, r.Table, r.outlines()
-	in := p.source(ctx)
-	input := &p.job.Input
-	if r.Read.Reader != nil && input.FD != 0 {
-		return p, mistake("reader", "INPUT must be a file that each rank can open by its name, not a stream; save it to a file")
-	}
-	if input.FD == 0 && input.Links == nil {
-		if input.Links, err = r.glance(ctx, input.Store, input.Path); err != nil {
-			return p, cmp.Or(context.Cause(ctx), err)
-		}
-	}
+	in, input := p.source(ctx), &p.job.Input
 	if input.Links != nil {
 		if in, err = input.Links.Open(ctx, input.Store); err != nil {
 			return p, r.inputError(err)
 		}
 		defer in.Close()
 	}
-	r.passSpool(p)
-	if input.With, err = r.glanceAtPartners(ctx, asked); err != nil {
+	s.passSpool(p)
+	if input.With, err = s.glanceAtPartners(ctx, asked); err != nil {
 		return p, cmp.Or(context.Cause(ctx), err)
 	}
 	p.job.Read.With, p.job.Read.Polygons = input.With.Options(), new(raster.KeptPolygons)
-	if err := r.checkFolder(ctx, r.outputFolder(r.FolderFormat(), p.job.Input.Links, nil)); err != nil {
+	if err := s.checkFolder(ctx, r.outputFolder(r.FolderFormat(), p.job.Input.Links, nil)); err != nil {
 		return p, err
 	}
-	limited := r.lacksAddresses()
-	if limited {
-		p.job.Memory = machine.AddressRoom()
+	if err := s.readHeader(ctx, p, in); err != nil {
+		return p, err
 	}
-	p.Picture, err = p.job.Inspect(ctx, in)
-	switch {
-	case ctx.Err() != nil:
-		return p, context.Cause(ctx)
-	case isA[*raster.InputError](err):
-		return p, r.withPageAdvice(err, asked.Format)
-	case errors.Is(err, raster.ErrStack):
-		return p, r.inputError(err)
-	case err != nil:
-		return p, &OptionError{Err: err}
-	case p.Stack == nil && r.NeedsPlanes != nil:
-		return p, r.NeedsPlanes
-	}
-	if limited {
-		p.job.Memory = r.memoryWithinAddresses(p, n)
-	}
-	if err := p.job.FitMemory(p.Picture, n); err != nil {
-		return p, &OptionError{Err: err}
-	}
-	if p.job.Input.Links, err = r.pin(ctx, p.job.Input.Links, p.PixelsRead(), p.Pixels()); err != nil {
-		return p, cmp.Or(context.Cause(ctx), r.inputError(err))
-	}
-	if err := r.pinPartners(ctx, p); err != nil {
+	if err := s.pinFiles(ctx, p); err != nil {
 		return p, err
 	}
 	p.job.Ops = p.Ops // now with the contents of files that other hosts lack
@@ -125,26 +95,13 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	if p.job.InputID, err = ranks.IdentifyInput(in); err != nil {
 		return p, cmp.Or(context.Cause(ctx), r.inputError(err))
 	}
-	p.Input.Notices.Add(p.Output.NameNotices(storage.Public(r.Output))...)
-	r.report.describe(p.Picture)
-	r.report.With, r.report.Mask = partnerReports(p.job.Read.With), maskReport(p.job.Read.With, p.Blocks())
 	if p.Stack != nil {
-		r.report.Ops = r.shownOps(p.Picture)
 		p.job.Large, p.job.TableKey, p.job.TimesPlanes = r.Split, path.Base(storage.Public(r.Input)), r.PicturesLog != ""
 	}
-	r.tellNotices(p.Input.Notices.Lines())
-	if r.Input != "-" && r.Read.Along == "" {
-		r.tellNotices(sidecars{store: r.Store, read: r.Read}.notices(r.Input))
-	}
-	tellPartnerSidecars(r.Options, input.With, nil, map[string]bool{})
-	if r.ChoseRanks {
-		for _, notice := range p.GridNotices(n).Lines() {
-			r.Log.Info(notice)
-		}
-	}
+	s.reportInput(p, r.report)
 	// A folder cannot vanish with a killed process, so it needs ranks that remove it.
 	small := p.Work() < smallWork && r.Store.FitsPrivate(r.Output, p.Output.Most())
-	p.alone = r.Alone && small && !limited && r.code == nil && r.FolderFormat() == ""
+	p.alone = r.Alone && small && !s.limited && r.code == nil && r.FolderFormat() == ""
 	if p.alone {
 		r.Launch.Placement, r.report.Size = r.Launch.Placement[:1], 1
 		r.Board.Resize(1)
@@ -152,20 +109,105 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 	} else {
 		worker.StopReaders() // the ranks have their own
 		p.job.Read.Polygons = nil
+		n := len(r.Launch.Placement)
 		p.divide(compute.WidthFor(p.Picture, n*r.Threads), n)
 	}
 	return p, nil
 }
 
+// findFiles opens INPUT, and describes its files if it has several.
+func (s *inspector) findFiles(ctx context.Context, p *picture) (err error) {
+	// Ranks decode their own parts of a JPEG if all can open it, and if there are not many more
+	// ranks than processors.
+	n := len(s.Launch.Placement)
+	p.job.Read.Apart = s.here() && n > 1 && n <= 4*machine.CPUs() && s.Threads <= 4
+	if err := s.openInput(ctx, p); err != nil {
+		return cmp.Or(context.Cause(ctx), err)
+	}
+	p.job.Output.Name, p.job.Table.Name, p.job.Outlines = s.Output, s.Table, s.outlines()
+	input := &p.job.Input
+	if s.Read.Reader != nil && input.FD != 0 {
+		return mistake("reader", "INPUT must be a file that each rank can open by its name, not a stream; save it to a file")
+	}
+	if input.FD == 0 && input.Links == nil {
+		if input.Links, err = s.glance(ctx, input.Store, input.Path); err != nil {
+			return cmp.Or(context.Cause(ctx), err)
+		}
+	}
+	return nil
+}
+
+// readHeader describes the image and its result, and shares out the memory of the ranks.
+func (s *inspector) readHeader(ctx context.Context, p *picture, in storage.File) (err error) {
+	n, format := len(s.Launch.Placement), p.job.Format
+	s.limited = s.lacksAddresses()
+	if s.limited {
+		p.job.Memory = machine.AddressRoom()
+	}
+	p.Picture, err = p.job.Inspect(ctx, in)
+	switch {
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case isA[*raster.InputError](err):
+		return s.withPageAdvice(err, format)
+	case errors.Is(err, raster.ErrStack):
+		return s.inputError(err)
+	case err != nil:
+		return &OptionError{Err: err}
+	case p.Stack == nil && s.NeedsPlanes != nil:
+		return s.NeedsPlanes
+	}
+	if s.limited {
+		p.job.Memory = s.memoryWithinAddresses(p, n)
+	}
+	if err := p.job.FitMemory(p.Picture, n); err != nil {
+		return &OptionError{Err: err}
+	}
+	return nil
+}
+
+// pinFiles notes the versions of the remote files of INPUT and of its partners.
+func (s *inspector) pinFiles(ctx context.Context, p *picture) (err error) {
+	if p.job.Input.Links, err = s.pin(ctx, p.job.Input.Links, p.PixelsRead(), p.Pixels()); err != nil {
+		return cmp.Or(context.Cause(ctx), s.inputError(err))
+	}
+	for _, partner := range p.job.Input.With {
+		if partner.Files, err = s.pin(ctx, partner.Files, p.PixelsRead(), p.Pixels()); err != nil {
+			return cmp.Or[error](context.Cause(ctx), &raster.InputError{Err: partner.Blame(err)})
+		}
+	}
+	return nil
+}
+
+// reportInput describes the image in the report, and logs the notices about it.
+func (s *inspector) reportInput(p *picture, report *Report) {
+	p.Input.Notices.Add(p.Output.NameNotices(storage.Public(s.Output))...)
+	report.describe(p.Picture)
+	report.With, report.Mask = partnerReports(p.job.Read.With), maskReport(p.job.Read.With, p.Blocks())
+	if p.Stack != nil {
+		report.Ops = s.shownOps(p.Picture)
+	}
+	s.tellNotices(p.Input.Notices.Lines())
+	if s.Input != "-" && s.Read.Along == "" {
+		s.tellNotices(sidecars{store: s.Store, read: s.Read}.notices(s.Input))
+	}
+	tellPartnerSidecars(s.Options, p.job.Input.With, nil, map[string]bool{})
+	if s.ChoseRanks {
+		for _, notice := range p.GridNotices(len(s.Launch.Placement)).Lines() {
+			s.Log.Info(notice)
+		}
+	}
+}
+
 // tellNotices logs notices about the picture.
-func (r *run) tellNotices(notices []string) {
+func (o *Options) tellNotices(notices []string) {
 	for _, n := range notices {
-		r.Log.Info(fmt.Sprintf("%s: %s", r.Input, r.Words(n)))
+		o.Log.Info(fmt.Sprintf("%s: %s", o.Input, o.Words(n)))
 	}
 }
 
 // withPageAdvice fits the error about an INPUT of several pages to the format of OUTPUT.
-func (r *run) withPageAdvice(err error, format string) error {
+func (s *inspector) withPageAdvice(err error, format string) error {
 	pages, ok := errors.AsType[*raster.PagesError](err)
 	switch {
 	case !ok:
@@ -174,12 +216,12 @@ func (r *run) withPageAdvice(err error, format string) error {
 		err = fmt.Errorf("%s, but %s holds one; choose it with option page=N, or write OME-Zarr or OME-TIFF", pages.Count(), raster.Named(format).Title)
 	case raster.Named(format).Writes.Pages && pages.Format != "":
 		err = fmt.Errorf("%s; keep all planes and channels with option keep-all, or choose one with option page=N", pages.Count())
-	case !r.KeepsAll() && pages.Format == "" && r.Read.LastPage == 0:
+	case !s.KeepsAll() && pages.Format == "" && s.Read.LastPage == 0:
 		err = fmt.Errorf("%w; option keep-all reads channels as bands", pages)
 	default:
 		return err
 	}
-	return r.inputError(err)
+	return s.inputError(err)
 }
 
 // here reports whether all ranks run on this machine because no hosts were given.

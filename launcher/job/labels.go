@@ -73,7 +73,7 @@ func (r *run) listLabels(ctx context.Context) error {
 	ctx = context.WithoutCancel(ctx) // the work is done
 	image, group, name := r.labelsPlace()
 	list, others := r.Parent.LabelsFiles()
-	own, err := r.readSmall(ctx, group+name+"/"+list)
+	own, err := readSmall(ctx, r.Store, group+name+"/"+list)
 	if err == nil && !zarr.MarksLabels(own) {
 		r.Log.Warn(fmt.Sprintf("OUTPUT %s is not listed among the labels of its image, because labels are integers; end the chain with cast", r.Output))
 		return nil
@@ -93,7 +93,7 @@ func (r *run) listLabels(ctx context.Context) error {
 		return &sink.Error{Name: r.Output, Err: fmt.Errorf("it is complete, but cannot be listed in %s: %w", group+list, err)}
 	}
 	for _, folder := range []string{image + "/", group} {
-		if text, _ := r.readSmall(ctx, folder+r.Parent.ConsolidatedFile()); zarr.IsConsolidated(text) {
+		if text, _ := readSmall(ctx, r.Store, folder+r.Parent.ConsolidatedFile()); zarr.IsConsolidated(text) {
 			r.Log.Warn(fmt.Sprintf("the consolidated metadata of %s does not describe the new labels, so some programs miss them; "+
 				"renew it with zarr.consolidate_metadata in Python", folder))
 			break
@@ -103,9 +103,9 @@ func (r *run) listLabels(ctx context.Context) error {
 }
 
 // readSmall returns a file of metadata, or its beginning.
-func (r *run) readSmall(ctx context.Context, name string) ([]byte, error) {
+func readSmall(ctx context.Context, store storage.Store, name string) ([]byte, error) {
 	const most = 32 << 20
-	f, err := storage.Open(ctx, r.Store, name)
+	f, err := storage.Open(ctx, store, name)
 	if err != nil {
 		return nil, err
 	}

@@ -30,7 +30,7 @@ func (r *run) launch(ctx context.Context, spec member.Spec, configure func(*laun
 	c.Measure = measureRows
 	c.KeepSlots = r.code != nil // user code chooses its GPU by its slot
 	if spec.Addresses {
-		c.Answer = r.answer
+		c.Answer = r.owner.answer
 	}
 	if c.Fleet != nil {
 		r.Board.FollowHosts(c.Fleet.Hosts)
@@ -48,7 +48,7 @@ func (r *run) launch(ctx context.Context, spec member.Spec, configure func(*laun
 	r.ranksBegin = r.suspendable()
 	r.checkSent(ctx)
 	if err != nil {
-		r.abandonStores()
+		r.owner.abandonStores()
 	}
 	if result != nil {
 		r.report.launched(result)
@@ -73,7 +73,7 @@ func hasWorked(result []byte) bool {
 }
 
 func (r *run) event(e roster.Event) {
-	if r.isReplaced() {
+	if r.owner.isReplaced() {
 		return // a head that wakes up has lost its ranks, too
 	}
 	r.Board.Event(e)

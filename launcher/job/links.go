@@ -2,15 +2,11 @@ package job
 
 import (
 	"context"
-	"encoding/hex"
 	"fmt"
-	"io"
 	"math"
 	"os"
 	"path/filepath"
 	"strings"
-
-	"github.com/zeebo/xxh3"
 
 	"halorun/internal/raster"
 	"halorun/internal/raster/links"
@@ -22,12 +18,12 @@ import (
 
 // glance describes the files of INPUT, which has the given root file, and leaves those at addresses to pin. The Set is
 // nil for a picture of one file.
-func (r *run) glance(ctx context.Context, from storage.Store, root string) (*links.Set, error) {
-	set, err := glanceWith(ctx, r.Read.Reader, from, r.Input, root)
+func (s *inspector) glance(ctx context.Context, from storage.Store, root string) (*links.Set, error) {
+	set, err := glanceWith(ctx, s.Read.Reader, from, s.Input, root)
 	if err != nil {
-		return nil, r.inputError(err)
+		return nil, s.inputError(err)
 	}
-	return set, r.checkSpared(ctx, set, "INPUT "+r.Input)
+	return set, s.checkSpared(ctx, set, "INPUT "+s.Input)
 }
 
 // glanceWith is links.Glance with the files that a reader names for the picture. reader may be nil.
@@ -51,12 +47,12 @@ func glanceWith(ctx context.Context, reader *worker.Reader, from storage.Store, 
 }
 
 // checkSpared returns an error if OUTPUT or the table would replace a file of the input with the given title. set may be nil.
-func (r *run) checkSpared(ctx context.Context, set *links.Set, title string) error {
-	for i, output := range []string{r.Output, r.Table} {
+func (s *inspector) checkSpared(ctx context.Context, set *links.Set, title string) error {
+	for i, output := range []string{s.Output, s.Table} {
 		if set == nil || output == "" || output == "-" {
 			continue
 		}
-		if name := r.placeOf(output).replaced(ctx, output, set); name != "" {
+		if name := s.placeOf(output).replaced(ctx, output, set); name != "" {
 			return mistake("", "%s %s would replace %s, which is a file of %s; name another %[1]s", []string{"OUTPUT", "table"}[i], output, name, title)
 		}
 	}
@@ -65,26 +61,26 @@ func (r *run) checkSpared(ctx context.Context, set *links.Set, title string) err
 
 // pin adds the files at addresses to a Set, unless listing them would take longer than the job. A job reads so many
 // pixels, and the picture has so many.
-func (r *run) pin(ctx context.Context, set *links.Set, read, whole int64) (*links.Set, error) {
+func (s *inspector) pin(ctx context.Context, set *links.Set, read, whole int64) (*links.Set, error) {
 	const least, pixelsPerFile, forMuch = 2000, 1024, 100_000
 	most := least + read/pixelsPerFile
 	if read >= whole/4 {
 		most = max(most, forMuch)
 	}
-	return set.Extend(ctx, r.Store, int(min(most, math.MaxInt32)))
+	return set.Extend(ctx, s.Store, int(min(most, math.MaxInt32)))
 }
 
-func (r storedOutput) replaced(ctx context.Context, output string, set *links.Set) string {
+func (s storedOutput) replaced(ctx context.Context, output string, set *links.Set) string {
 	folder := ""
 	if f := raster.FolderOf(raster.ByExtension(output).Name); f != nil && f.Files != "" {
 		folder = f.Place(output) + "/"
-	} else if r.FolderFormat() != "" {
+	} else if s.isFolder {
 		folder = storage.Join(output, "")
 	}
-	return set.Names(ctx, r.Store, output, folder)
+	return set.Names(ctx, s.store, output, folder)
 }
 
-func (r diskOutput) replaced(ctx context.Context, output string, set *links.Set) string {
+func (d diskOutput) replaced(ctx context.Context, output string, set *links.Set) string {
 	out, err := os.Stat(output)
 	if err != nil {
 		return ""
@@ -98,7 +94,7 @@ func (r diskOutput) replaced(ctx context.Context, output string, set *links.Set)
 		folder = ""
 	}
 	last := ""
-	for f, err := range set.Local(ctx, r.Store) {
+	for f, err := range set.Local(ctx, d.store) {
 		if err != nil {
 			break // Set.Check reports it before the commit
 		}
@@ -121,16 +117,16 @@ func realPath(path string) string {
 }
 
 // recordLinks adds the files of INPUT to the description of a new job.
-func (r *run) recordLinks(ctx context.Context, k *jobRecord, set *links.Set) (err error) {
+func (k *jobRecord) recordLinks(ctx context.Context, set *links.Set) (err error) {
 	k.job.Links = recordOf(set)
 	k.change = func(old *jobs.Job) error {
-		if set.HadSum(ctx, r.Store, old.Links.Sum) {
+		if set.HadSum(ctx, k.Store, old.Links.Sum) {
 			return nil
 		}
-		return r.inputError(k.linksChanged(ctx, old.ID, old.Links, set))
+		return k.inputError(k.linksChanged(ctx, old.ID, old.Links, set))
 	}
-	if k.job.Full, err = r.linksSum(ctx, set); err != nil {
-		return r.inputError(err)
+	if k.job.Full, err = k.hasher().linksSum(ctx, set); err != nil {
+		return k.inputError(err)
 	}
 	return nil
 }
@@ -146,29 +142,4 @@ func (k *jobRecord) linksChanged(ctx context.Context, id string, old jobs.Links,
 		return fmt.Errorf("it names files relative to the working directory; resume job %s in %s", id, there.Dir)
 	}
 	return k.changedSince(id, set.Change(ctx, k.Store, old.Files, old.ModTime))
-}
-
-// linksSum is fullSum for a picture of many files. It reads them only on request, since each rank shall open
-// only its own. Files at addresses have their ETags.
-func (r *run) linksSum(ctx context.Context, set *links.Set) (string, error) {
-	if !r.Checkpoint.Full {
-		return "", nil
-	}
-	h, buffer := xxh3.New128(), make([]byte, 256<<10)
-	for info, err := range set.Local(ctx, r.Store) {
-		if err != nil {
-			return "", err
-		}
-		f, err := local.Open(ctx, info.Name)
-		if err != nil {
-			return "", err
-		}
-		_, err = io.CopyBuffer(h, io.NewSectionReader(f, 0, info.Size), buffer)
-		f.Close()
-		if err != nil {
-			return "", err
-		}
-	}
-	sum := h.Sum128().Bytes()
-	return hex.EncodeToString(sum[:]), nil
 }

@@ -13,8 +13,7 @@ import (
 
 // A full checksum covers the sources of a VRT, and another working directory is not taken for a change.
 func TestSourcesInTheWorkingDirectory(t *testing.T) {
-	dir, r := t.TempDir(), &run{Options: new(Options)}
-	r.Checkpoint.Full = true
+	dir, o := t.TempDir(), &Options{Checkpoint: Checkpoint{Full: true}}
 	write := func(name, text string) {
 		if err := os.WriteFile(dir+"/"+name, []byte(text), 0o666); err != nil {
 			t.Fatal(err)
@@ -22,12 +21,12 @@ func TestSourcesInTheWorkingDirectory(t *testing.T) {
 	}
 	describe := func(from string) (*jobRecord, string) {
 		t.Chdir(from)
-		k := &jobRecord{Options: r.Options, job: new(jobs.Job)}
+		k := &jobRecord{Options: o, job: new(jobs.Job)}
 		set, err := links.Survey(t.Context(), local.Store{}, dir+"/a.vrt")
-		if err != nil || r.recordLinks(t.Context(), k, set) != nil {
+		if err != nil || k.recordLinks(t.Context(), set) != nil {
 			t.Fatal(err)
 		}
-		sum, _ := (&drafts{run: r}).Sum(storage.File{Context: t.Context()}, 0, set)
+		sum, _ := o.hasher().Sum(storage.File{Context: t.Context()}, 0, set)
 		return k, sum
 	}
 	write("a.vrt", `<VRTDataset rasterXSize="1" rasterYSize="1"><VRTRasterBand dataType="Byte" band="1"><SimpleSource>

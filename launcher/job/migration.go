@@ -55,7 +55,7 @@ func (k *jobRecord) migrate(old *jobs.Job) {
 }
 
 // adoptPages gives the ranks the pages in the record's work folder. k may be nil.
-func (r *run) adoptPages(ctx context.Context, p *picture, k *jobRecord) error {
+func (k *jobRecord) adoptPages(ctx context.Context, p *picture) error {
 	if k == nil || k.pages == "" {
 		return nil
 	}
@@ -73,11 +73,11 @@ func (r *run) adoptPages(ctx context.Context, p *picture, k *jobRecord) error {
 	if err := j.read(); err != nil {
 		return journalFileError(err)
 	}
-	e, err := (&listing.Catalog{Store: r.Store, Only: true}).Entry(ctx, k.job.Input)
+	e, err := (&listing.Catalog{Store: k.Store, Only: true}).Entry(ctx, k.job.Input)
 	if err != nil {
 		return err
 	}
-	outputs := folder.NewOutputs(ctx, r.Store, k.pages)
+	outputs := folder.NewOutputs(ctx, k.Store, k.pages)
 	defer outputs.Close()
 	p.job.PageFiles = pageFiles(ctx, e, slices.Collect(maps.Values(j.earlier)), k.pages, outputs)
 	return nil

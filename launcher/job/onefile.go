@@ -19,7 +19,10 @@ import (
 
 // oneFile is the OUTPUT of an index. The launcher makes it from the results that ranks write to a work folder.
 type oneFile struct {
-	*run
+	*committer
+	scratch string // the folder for scratch files
+	fsync   bool   // wait until OUTPUT is on the disk
+
 	place outputPlace
 	dir   storage.WorkFolder
 	key   string // stands for OUTPUT in the job's ID
@@ -36,24 +39,24 @@ func hashedName(path string) string {
 // lock keeps other jobs from writing OUTPUT, until unlock is called. At an address, that holds only for the jobs
 // of this user on this machine.
 func (f *oneFile) lock(ctx context.Context) (err error) {
-	if err := f.Store.CheckWrite(ctx, f.Output, nil); err != nil {
-		return cmp.Or(context.Cause(ctx), f.outputError(err))
+	if err := f.store.CheckWrite(ctx, f.output, nil); err != nil {
+		return cmp.Or(context.Cause(ctx), outputError(f.output, err))
 	}
 	f.work, err = local.OpenWork(f.dir)
 	switch {
 	case errors.Is(err, jobs.ErrRuns):
-		return mistake("", "another job is writing %s; wait until it ends", f.Output)
+		return mistake("", "another job is writing %s; wait until it ends", f.output)
 	case err != nil:
 		return f.place.workError(err)
 	case f.work.LacksLocks:
-		f.warnNoLocks()
+		warnNoLocks(f.log, f.output)
 	}
 	return nil
 }
 
 // unlock removes the work folder, unless this job or an earlier one can be resumed with it.
-func (f *oneFile) unlock() {
-	if f.over || f.work.Fresh && !f.report.Resumable {
+func (f *oneFile) unlock(resumable bool) {
+	if f.over || f.work.Fresh && !resumable {
 		f.work.Remove()
 	} else {
 		f.work.Close()
@@ -69,23 +72,23 @@ func (f *oneFile) worthResuming(err error) error {
 }
 
 // name returns the output that the user sees for each picture.
-func (f *oneFile) name() string { return filepath.Base(f.Output) }
+func (f *oneFile) name() string { return filepath.Base(f.output) }
 
 // chooseWork puts the work folder beside OUTPUT.
-func (r diskOutput) chooseWork(f *oneFile, _ string) (err error) {
-	if f.dir, err = f.Store.WorkFolder(f.Output, f.Scratch); err != nil {
-		return r.workError(err)
+func (d diskOutput) chooseWork(f *oneFile, _ string) (err error) {
+	if f.dir, err = f.store.WorkFolder(f.output, f.scratch); err != nil {
+		return d.workError(err)
 	}
 	f.key = f.dir.Path
 	return nil
 }
 
-func (r diskOutput) workError(err error) error { return &sink.Error{Name: r.Output, Err: err} }
+func (d diskOutput) workError(err error) error { return &sink.Error{Name: d.output, Err: err} }
 
 func (diskOutput) write(ctx context.Context, f *oneFile, _ *drafts, _ remote.Condition, content func(*os.File) error) error {
 	temp := filepath.Join(f.dir.Path, "whole")
 	_ = os.Remove(temp) // of a job that was killed
-	pending, err := files.NewPendingAt(f.Output, temp)
+	pending, err := files.NewPendingAt(f.output, temp)
 	if err != nil {
 		return err
 	}
@@ -100,7 +103,7 @@ func (diskOutput) write(ctx context.Context, f *oneFile, _ *drafts, _ remote.Con
 	if err := cmp.Or(err, file.Close()); err != nil {
 		return err
 	}
-	if err := f.commit(ctx, f.receipt); err != nil {
+	if err := f.beginCommit(ctx); err != nil {
 		return err
 	}
 	if err := f.replaceOutput(pending.Commit); err != nil {

@@ -24,13 +24,13 @@ const (
 
 // chooseWork chooses the scratch folder, in which the head makes the file before it uploads it.
 func (storedOutput) chooseWork(f *oneFile, output string) (err error) {
-	f.dir, err = f.Store.WorkFolder(output, f.Scratch)
+	f.dir, err = f.store.WorkFolder(output, f.scratch)
 	f.key = output // the work folder depends on the machine
 	return err
 }
 
-func (r storedOutput) workError(err error) error {
-	return fmt.Errorf("%s needs a work folder on this machine: %w", r.Output, err)
+func (s storedOutput) workError(err error) error {
+	return fmt.Errorf("%s needs a work folder on this machine: %w", s.output, err)
 }
 
 // newUpload begins an object in its store, and aborts an upload of an earlier attempt.
@@ -52,8 +52,8 @@ func (storedOutput) write(ctx context.Context, f *oneFile, d *drafts, c remote.C
 		return err
 	}
 	if c != (remote.Condition{}) && size <= mostPut {
-		if err = f.commit(ctx, f.receipt); err == nil {
-			_, err = f.Store.Remote.Put(ctx, f.Output, size, storage.Section(file, 0, size), c)
+		if err = f.beginCommit(ctx); err == nil {
+			_, err = f.store.Remote.Put(ctx, f.output, size, storage.Section(file, 0, size), c)
 		}
 	} else {
 		err = f.uploadParts(ctx, d, file, storage.Options{Size: size, Most: size + 1}, c)
@@ -63,12 +63,12 @@ func (storedOutput) write(ctx context.Context, f *oneFile, d *drafts, c remote.C
 }
 
 func (f *oneFile) uploadParts(ctx context.Context, d *drafts, file *os.File, o storage.Options, c remote.Condition) error {
-	target, err := d.newUpload(ctx, f.Output, o)
+	target, err := d.newUpload(ctx, f.output, o)
 	if err != nil {
 		return err
 	}
 	defer target.Abort(context.WithoutCancel(ctx))
-	w, err := f.Store.Write(ctx, target.Draft())
+	w, err := f.store.Write(ctx, target.Draft())
 	if err != nil {
 		return err
 	}
@@ -88,14 +88,14 @@ func (f *oneFile) uploadParts(ctx context.Context, d *drafts, file *os.File, o s
 		return err
 	}
 	if c != (remote.Condition{}) { // a commit of parts takes no condition
-		if now, err := f.Store.Describe(ctx, f.Output); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if now, err := f.store.Describe(ctx, f.output); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		} else if now.Tag != c.Tag {
 			return remote.ErrCondition
 		}
 	}
-	if err := f.commit(ctx, f.receipt); err != nil {
+	if err := f.beginCommit(ctx); err != nil {
 		return err
 	}
-	return target.Commit(ctx, f.Fsync)
+	return target.Commit(ctx, f.fsync)
 }

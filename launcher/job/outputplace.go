@@ -5,6 +5,7 @@ import (
 	"os"
 
 	"halorun/internal/raster/links"
+	"halorun/internal/storage/anywhere"
 	"halorun/internal/storage/remote"
 )
 
@@ -22,9 +23,6 @@ type outputPlace interface {
 	openUpdates(ctx context.Context, b *batch) error
 	// fetchUpdates returns a journal of updates only for reading.
 	fetchUpdates(ctx context.Context, name string) (*os.File, error)
-	// lastWrite returns the context for a small write at the end of a job. A disk takes it even if the job has been
-	// stopped meanwhile. A store might keep that job waiting.
-	lastWrite(ctx context.Context) context.Context
 
 	// chooseWork sets f.dir and f.key. output is OUTPUT as storage.AbsFolder returns it.
 	chooseWork(f *oneFile, output string) error
@@ -34,18 +32,34 @@ type outputPlace interface {
 	write(ctx context.Context, f *oneFile, d *drafts, c remote.Condition, content func(*os.File) error) error
 }
 
-type (
-	diskOutput   struct{ *run }
-	storedOutput struct{ *run }
-)
-
-// placeOf returns the place of OUTPUT, or of another name that the job writes.
-func (r *run) placeOf(name string) outputPlace {
-	if r.Store.IsRemote(name) {
-		return storedOutput{r}
-	}
-	return diskOutput{r}
+// diskOutput is the outputPlace of a path.
+type diskOutput struct {
+	store    anywhere.Store
+	output   string // OUTPUT
+	requeued Requeued
+	startID  func(start int) [4]byte // names the temporary files of each start of a requeued job
 }
 
-func (diskOutput) lastWrite(ctx context.Context) context.Context   { return context.WithoutCancel(ctx) }
-func (storedOutput) lastWrite(ctx context.Context) context.Context { return ctx }
+// storedOutput is the outputPlace of an address.
+type storedOutput struct {
+	store    anywhere.Store
+	output   string // OUTPUT
+	isFolder bool   // the format of OUTPUT has many files
+}
+
+// placeOf returns the place of OUTPUT, or of another name that the job writes.
+func (o *Options) placeOf(name string) outputPlace {
+	if o.Store.IsRemote(name) {
+		return storedOutput{o.Store, o.Output, o.FolderFormat() != ""}
+	}
+	return diskOutput{o.Store, o.Output, o.Requeued, o.startID}
+}
+
+// lastWrite returns the context for a small write at the end of a job. A disk takes it even if the job has been
+// stopped meanwhile. A store might keep that job waiting.
+func lastWrite(ctx context.Context, store anywhere.Store, name string) context.Context {
+	if store.IsRemote(name) {
+		return ctx
+	}
+	return context.WithoutCancel(ctx)
+}

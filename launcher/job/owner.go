@@ -16,6 +16,7 @@ import (
 
 	"halorun/internal/files"
 	"halorun/internal/storage"
+	"halorun/internal/storage/anywhere"
 	"halorun/internal/storage/lease"
 	"halorun/internal/storage/local"
 	"halorun/launcher/jobs"
@@ -64,24 +65,32 @@ func (h whileOwner) Enabled(ctx context.Context, level slog.Level) bool {
 	return h.Handler.Enabled(ctx, level) && !hasLostLease(h.job)
 }
 
+// ownership has the leases of a job. A job without leases always counts as the owner.
+type ownership struct {
+	store      anywhere.Store
+	stop       context.CancelCauseFunc // ends the job
+	leases     []*lease.Lease          // all are taken before ranks start
+	endWaiting context.CancelFunc      // nil before awaitStores
+}
+
 // takeLease takes a lease whose loss ends the job. what names it for the user.
-func (r *run) takeLease(ctx context.Context, address, what string, initial json.RawMessage) (*lease.Lease, error) {
-	held, err := lease.Take(ctx, r.Store.Remote, address, storage.LockOptions{Initial: initial, Owns: mirror.IsChunk, Lost: func(why error) {
+func (o *ownership) takeLease(ctx context.Context, address, what string, initial json.RawMessage) (*lease.Lease, error) {
+	held, err := lease.Take(ctx, o.store.Remote, address, storage.LockOptions{Initial: initial, Owns: mirror.IsChunk, Lost: func(why error) {
 		if errors.Is(why, lease.ErrLost) {
-			r.stop(&TakenOver{what})
+			o.stop(&TakenOver{what})
 		} else {
-			r.stop(&cutOff{what, why})
+			o.stop(&cutOff{what, why})
 		}
 	}})
 	if err == nil {
-		r.leases = append(r.leases, held)
+		o.leases = append(o.leases, held)
 	}
 	return held, err
 }
 
 // owns reports whether the job may go on. It sends nothing, but waits for overdue renewals.
-func (r *run) owns(ctx context.Context) error {
-	for _, held := range r.leases {
+func (o *ownership) owns(ctx context.Context) error {
+	for _, held := range o.leases {
 		if err := held.Check(ctx); err != nil {
 			return err
 		}
@@ -90,23 +99,23 @@ func (r *run) owns(ctx context.Context) error {
 }
 
 // isReplaced reports whether another process has taken over. It waits only briefly.
-func (r *run) isReplaced() bool {
+func (o *ownership) isReplaced() bool {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	return errors.Is(r.owns(ctx), lease.ErrLost)
+	return errors.Is(o.owns(ctx), lease.ErrLost)
 }
 
 // answer answers a rank's question about a store.
-func (r *run) answer(ctx context.Context, question []byte) []byte {
-	if r.owns(ctx) != nil {
+func (o *ownership) answer(ctx context.Context, question []byte) []byte {
+	if o.owns(ctx) != nil {
 		return nil // the job is ending
 	}
-	return r.Store.Remote.Answer(ctx, question)
+	return o.store.Remote.Answer(ctx, question)
 }
 
 // confirm proves that the job may change OUTPUT and its drafts. It waits while the store of a lease fails.
-func (r *run) confirm(ctx context.Context) error {
-	for _, held := range r.leases {
+func (o *ownership) confirm(ctx context.Context) error {
+	for _, held := range o.leases {
 		if err := held.Insist(ctx); err != nil {
 			return err
 		}
@@ -115,24 +124,24 @@ func (r *run) confirm(ctx context.Context) error {
 }
 
 // lockRecord prevents other processes from running the job.
-func (r *run) lockRecord(ctx context.Context, k *jobRecord) error {
+func (o *ownership) lockRecord(ctx context.Context, k *jobRecord) error {
 	switch {
-	case r.Store.IsRemote(r.Checkpoint.Root):
-		return r.leaseRecord(ctx, k)
-	case k.Many == nil && !k.found && r.Checkpoint.Mode == checkpoint.Auto:
+	case o.store.IsRemote(k.Checkpoint.Root):
+		return o.leaseRecord(ctx, k)
+	case k.Many == nil && !k.found && k.Checkpoint.Mode == checkpoint.Auto:
 		return nil // the job may end too soon to need a record, so its first save takes the lock
 	}
 	return k.lock()
 }
 
 // leaseRecord is lockRecord for a job in a store.
-func (r *run) leaseRecord(ctx context.Context, k *jobRecord) error {
+func (o *ownership) leaseRecord(ctx context.Context, k *jobRecord) error {
 	var initial json.RawMessage
 	if !k.found {
 		initial, _ = json.Marshal(k.job) // a description can be marshalled
 	}
 	id, address := k.job.ID, k.place().Folder(k.job.ID)
-	held, err := r.takeLease(ctx, address, "job "+id, initial)
+	held, err := o.takeLease(ctx, address, "job "+id, initial)
 	switch {
 	case k.found && errors.Is(err, fs.ErrNotExist):
 		return mistake("", "job %s: %w", id, lease.ErrOver)
@@ -147,7 +156,7 @@ func (r *run) leaseRecord(ctx context.Context, k *jobRecord) error {
 	if latest, err := jobs.Parse(held.Content(), address, id); err == nil {
 		k.job.Remove, k.job.Uploads, k.job.Takeovers = latest.Remove, latest.Uploads, latest.Takeovers
 	}
-	r.Store.Remote.AllowWrites(address)
+	o.store.Remote.AllowWrites(address)
 	k.holder, k.free, k.recorded = heldLease{k, held}, func() {}, k.job.Remove
 	k.phase.Store(upToDate)
 	k.disk.save = saveIn(held)

@@ -29,10 +29,10 @@ func TestFormerHead(t *testing.T) {
 	s, ctx := remotetest.New(t, remotetest.S3), t.Context()
 	o := Options{Output: s.Address("out.zarr"), Store: anywhere.Store{Remote: s.Launcher()}, Many: &Many{}}
 	o.setDefaults()
-	r := &run{Options: &o, stop: func(error) {}}
+	r := newRun(&o, func(error) {})
 	f := &folderJob{batch: r.newBatch(o.Output, &conversion{into: t.TempDir()})}
 	f.drafts = f.newDrafts(nil, nil)
-	if _, err := f.takeLease(ctx, s.Address("job"), "the job", []byte("{}")); err != nil {
+	if _, err := f.owner.takeLease(ctx, s.Address("job"), "the job", []byte("{}")); err != nil {
 		t.Fatal(err)
 	}
 	upload, err := f.drafts.Draft(ctx, s.Address("a.tif"), [32]byte{1}, storage.Options{Most: 1 << 20})
@@ -52,7 +52,7 @@ func TestFormerHead(t *testing.T) {
 	how := &storage.Folder{Roots: []string{"root"}, Owns: func(string) bool { return true }, Replace: true}
 	_, replaced := f.drafts.newUpload(ctx, o.Output, storage.Options{Folder: how})
 	_, changed := f.drafts.Draft(ctx, s.Address("a.tif"), [32]byte{2}, storage.Options{Most: 1 << 20})
-	for i, err := range []error{replaced, changed, upload.Commit(ctx, false), f.commit(ctx, nil)} {
+	for i, err := range []error{replaced, changed, upload.Commit(ctx, false), f.committer.beginCommit(ctx)} {
 		if !errors.Is(err, lease.ErrLost) {
 			t.Errorf("step %d: %v", i, err)
 		}

@@ -56,47 +56,37 @@ func (o *Options) pairingFor(option string, r recipe.Recipe) (*listing.Pairing, 
 }
 
 // glanceAtPartners is glance for the partners of a job on one picture.
-func (r *run) glanceAtPartners(ctx context.Context, asked recipe.Recipe) (all links.Partners, _ error) {
-	pairing, err := r.pairing(asked)
+func (s *inspector) glanceAtPartners(ctx context.Context, asked recipe.Recipe) (all links.Partners, _ error) {
+	pairing, err := s.pairing(asked)
 	if pairing == nil {
 		return nil, err
 	}
-	named, err := pairing.Names(storage.Unescape(r.Input, path.Base(r.Input)), 1, 0)
+	named, err := pairing.Names(storage.Unescape(s.Input, path.Base(s.Input)), 1, 0)
 	if err != nil {
-		return nil, r.inputError(err)
+		return nil, s.inputError(err)
 	}
 	for _, with := range named {
-		p, err := links.GlanceAtPartner(ctx, r.Store, with, func(string) bool { return true })
+		p, err := links.GlanceAtPartner(ctx, s.Store, with, func(string) bool { return true })
 		if err != nil {
 			return nil, &raster.InputError{Err: err}
 		}
 		files := p.Files
-		if r.Read.Reader != nil && p.MayNeedReader && (p.Format == "" || p.Form != "") {
-			reader := *r.Read.Reader
+		if s.Read.Reader != nil && p.MayNeedReader && (p.Format == "" || p.Form != "") {
+			reader := *s.Read.Reader
 			reader.Form = p.Form
 			if reader.FindsVectors(ctx, p.Form, p.File) {
 				reader = *reader.ForVectors(p.Form)
 			}
-			if files, err = glanceWith(ctx, &reader, r.Store, p.File, p.File); err != nil {
+			if files, err = glanceWith(ctx, &reader, s.Store, p.File, p.File); err != nil {
 				return nil, &raster.InputError{Err: p.Blame(err)}
 			}
 		}
-		if err := r.checkSpared(ctx, cmp.Or(files, p.Files), p.Title()); err != nil {
+		if err := s.checkSpared(ctx, cmp.Or(files, p.Files), p.Title()); err != nil {
 			return nil, err
 		}
 		all = append(all, p)
 	}
 	return all, nil
-}
-
-// pinPartners is pin for each partner.
-func (r *run) pinPartners(ctx context.Context, p *picture) (err error) {
-	for _, partner := range p.job.Input.With {
-		if partner.Files, err = r.pin(ctx, partner.Files, p.PixelsRead(), p.Pixels()); err != nil {
-			return cmp.Or[error](context.Cause(ctx), &raster.InputError{Err: partner.Blame(err)})
-		}
-	}
-	return nil
 }
 
 // tellPartnerSidecars names the files beside partners that are not read, though they may have a place or a mask.
@@ -116,30 +106,17 @@ func tellPartnerSidecars(o *Options, all links.Partners, folders, told map[strin
 }
 
 // recordPartners adds the partners to the description and the receipt of a new job.
-func (r *run) recordPartners(ctx context.Context, k *jobRecord, all links.Partners) error {
+func (k *jobRecord) recordPartners(ctx context.Context, all links.Partners, receipt *receipt) error {
 	k.partners = all
 	for _, p := range all {
-		full, err := r.PartnerSum(ctx, p)
+		full, err := k.hasher().PartnerSum(ctx, p)
 		if err != nil {
 			return &raster.InputError{Err: p.Blame(err)}
 		}
 		k.job.With = append(k.job.With, jobs.Partner{Links: recordOf(p.Files), Sample: p.Root.Sample, Full: full})
-		r.receipt.addInput(p.Files, full)
+		receipt.addInput(p.Files, full)
 	}
 	return nil
-}
-
-// PartnerSum is fullSum for a partner. It implements folder.Keeper.
-func (r *run) PartnerSum(ctx context.Context, p *links.Partner) (string, error) {
-	if !p.Files.Single || p.Root.Tag != "" {
-		return r.linksSum(ctx, p.Files)
-	}
-	f, err := p.Open(ctx, r.Store, nil)
-	if err != nil {
-		return "", err
-	}
-	defer f.Close()
-	return r.fullSum(f, p.Root.Size)
 }
 
 // checkPartners returns an error if a partner differs from that of an earlier job with the same settings.

@@ -54,7 +54,7 @@ type PlannedPicture struct {
 // MakePlan returns what Run would do, without doing it.
 func MakePlan(ctx context.Context, o Options) (*Plan, error) {
 	o.setDefaults()
-	r := &run{Options: &o, report: o.NewReport()}
+	r := newRun(&o, nil)
 	if o.Many != nil {
 		many, err := r.planPictures(ctx)
 		if err != nil {

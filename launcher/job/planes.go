@@ -18,8 +18,8 @@ import (
 // Reports, logs and plans count each plane of a stack as a picture.
 
 // shownOps returns the operations of a stack as users see them.
-func (o *Options) shownOps(p *recipe.Picture) []string {
-	r := o.Recipe
+func (s *inspector) shownOps(p *recipe.Picture) []string {
+	r := s.Recipe
 	r.Ops, r.Format = p.Ops, p.Output.Format
 	if r.Read.Scale == nil {
 		r.Read.Depth = cmp.Or(r.Read.Depth, raster.DepthKeep)
@@ -33,7 +33,7 @@ func (r *run) planPlanes(p *picture) *ManyPlan {
 	if set := p.job.Input.Links; set != nil {
 		plan.Bytes = set.Bytes
 	}
-	input := r.absoluteInput()
+	input := absoluteInput(r.Input)
 	for plane := range plan.Pictures {
 		mask := maskReport(p.job.Read.With, p.Stack.Plane(p.Stack.Source(plane)).Blocks())
 		plan.Outputs = append(plan.Outputs, PlannedPicture{input, p.Stack.Result.Page(plane), filepath.Base(r.Output), plan.Bytes, r.report.With, mask})
@@ -41,11 +41,11 @@ func (r *run) planPlanes(p *picture) *ManyPlan {
 	return plan
 }
 
-func (o *Options) absoluteInput() string {
-	if input, err := storage.Abs(o.Input); err == nil && o.Input != "-" {
+func absoluteInput(name string) string {
+	if input, err := storage.Abs(name); err == nil && name != "-" {
 		return input
 	}
-	return o.Input
+	return name
 }
 
 // reportPlanes adds to the report and the log what the ranks have done with the planes. failure is the job's error.
@@ -63,7 +63,7 @@ func (r *run) reportPlanes(s *recipe.Stack, log *picturesLog, failure error) err
 	}
 	finished = finished.Without(failed)
 	r.report.Pictures = &PicturesReport{Done: finished.Without(resumed).Len(), Resumed: resumed.Len(), Failed: failed.Len()}
-	input := r.absoluteInput()
+	input := absoluteInput(r.Input)
 	for plane := 0; log != nil && plane < s.Result.Count; plane++ {
 		one, in := kernels.Rows{Lo: plane, Hi: plane + 1}, s.Plane(s.Source(plane)).Input
 		line := &folder.Record{In: input, Page: s.Result.Page(plane), State: folder.Done, Width: in.Width, Height: in.Height}

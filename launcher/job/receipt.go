@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash"
 	"io"
+	"log/slog"
 	"path/filepath"
 	"strings"
 
@@ -16,6 +17,7 @@ import (
 	"halorun/internal/raster"
 	"halorun/internal/raster/links"
 	"halorun/internal/storage"
+	"halorun/internal/storage/anywhere"
 	"halorun/launcher/jobs"
 	"halorun/launcher/observe/messages"
 )
@@ -30,7 +32,15 @@ var errFinished = errors.New("the job has already finished")
 
 // receipt makes and checks the jobs.Receipt of a job. A nil receipt does nothing.
 type receipt struct {
-	*run
+	store      anywhere.Store
+	checkpoint *Checkpoint
+	report     *Report
+	log        *slog.Logger
+	format     string // of outputs that are folders, or ""
+	table      string // the name of the table, or ""
+	many       bool   // the job has many images
+	fsync      bool   // outputs are on the disk when they are committed
+
 	name    string
 	output  string          // absolute
 	key     hash.Hash       // of INPUT and the options
@@ -48,7 +58,11 @@ func (r *run) newReceipt(j *jobs.Job) *receipt {
 		return nil
 	}
 	output := strings.TrimRight(j.Output, "/")
-	c := &receipt{run: r, name: hashedName(j.Input + "\x00" + output), output: output, key: xxh3.New128()}
+	c := &receipt{
+		store: r.Store, checkpoint: &r.Checkpoint, report: r.report, log: r.Log,
+		format: r.FolderFormat(), table: r.Table, many: r.Many != nil, fsync: r.Fsync,
+		name: hashedName(j.Input + "\x00" + output), output: output, key: xxh3.New128(),
+	}
 	table := r.Table
 	if table != "" {
 		table, _ = storage.Abs(table) // creating the table reports the error
@@ -76,8 +90,8 @@ func sumOf(h hash.Hash) string { return hex.EncodeToString(h.Sum(nil)) }
 
 // places returns where the receipt may be. This job writes it to the first place.
 func (c *receipt) places() (all []jobs.Place) {
-	if c.Checkpoint.Shared && c.Checkpoint.repeated() { // other commands leave nothing there
-		all = append(all, c.place())
+	if c.checkpoint.Shared && c.checkpoint.repeated() { // other commands leave nothing there
+		all = append(all, Place(c.checkpoint.Root, c.store))
 	}
 	if own := jobs.OwnReceipts(); own.Root != "" {
 		all = append(all, own)
@@ -87,11 +101,11 @@ func (c *receipt) places() (all []jobs.Place) {
 
 // earlier returns the receipts that earlier jobs with this INPUT and OUTPUT have left for this one.
 func (c *receipt) earlier(ctx context.Context) (all []*jobs.Receipt) {
-	if c == nil || !c.Checkpoint.Resume {
+	if c == nil || !c.checkpoint.Resume {
 		return nil
 	}
 	for _, place := range c.places() {
-		if old := place.Receipt(ctx, c.name); old != nil && (c.Checkpoint.ID == "" || c.Checkpoint.ID == old.Job) {
+		if old := place.Receipt(ctx, c.name); old != nil && (c.checkpoint.ID == "" || c.checkpoint.ID == old.Job) {
 			all = append(all, old)
 		}
 	}
@@ -131,7 +145,7 @@ func (c *receipt) beforeCommit(ctx context.Context, draft string) {
 		return
 	}
 	result := ""
-	if _, err := c.Store.Describe(ctx, draft); err == nil { // then its commit keeps sizes and times
+	if _, err := c.store.Describe(ctx, draft); err == nil { // then its commit keeps sizes and times
 		result = c.result(ctx, draft)
 	}
 	c.save(ctx, result)
@@ -140,7 +154,7 @@ func (c *receipt) beforeCommit(ctx context.Context, draft string) {
 // afterCommit records the finished files.
 func (c *receipt) afterCommit(ctx context.Context) {
 	// A folder has the files that its draft has shown. A single file may have been copied.
-	if c != nil && (c.Many != nil || c.FolderFormat() == "" || c.saved == "") {
+	if c != nil && (c.many || c.format == "" || c.saved == "") {
 		c.save(ctx, c.result(ctx, ""))
 	}
 }
@@ -152,13 +166,13 @@ func (c *receipt) save(ctx context.Context, result string) {
 		return
 	}
 	r := jobs.Receipt{Job: c.report.Job, Key: sumOf(c.key), Result: result, Objects: c.report.Objects}
-	if !c.Fsync && !c.Checkpoint.repeated() && (!c.Store.IsRemote(c.output) || c.Table != "") {
+	if !c.fsync && !c.checkpoint.repeated() && (!c.store.IsRemote(c.output) || c.table != "") {
 		r.Boot = machine.Boot()
 	}
-	ctx, cancel := context.WithTimeout(c.placeOf(places[0].Root).lastWrite(ctx), askTime)
+	ctx, cancel := context.WithTimeout(lastWrite(ctx, c.store, places[0].Root), askTime)
 	defer cancel()
 	if err := places[0].SaveReceipt(ctx, c.name, r); err != nil {
-		c.Log.Debug("the end of the job is not recorded for --resume", "error", err)
+		c.log.Debug("the end of the job is not recorded for --resume", "error", err)
 	}
 }
 
@@ -166,8 +180,8 @@ func (c *receipt) save(ctx context.Context, result string) {
 func (c *receipt) result(ctx context.Context, draft string) string {
 	h := xxh3.New128()
 	err := c.addOutput(ctx, h, draft)
-	if err == nil && c.Table != "" {
-		err = c.addFile(ctx, h, c.Table)
+	if err == nil && c.table != "" {
+		err = c.addFile(ctx, h, c.table)
 	}
 	if err != nil {
 		return ""
@@ -176,7 +190,7 @@ func (c *receipt) result(ctx context.Context, draft string) string {
 }
 
 func (c *receipt) addOutput(ctx context.Context, to io.Writer, draft string) error {
-	how := raster.FolderOf(c.FolderFormat())
+	how := raster.FolderOf(c.format)
 	switch {
 	case c.outputs != nil:
 		return c.addFolder(ctx, to, c.output, c.isOutput)
@@ -198,7 +212,7 @@ func (c *receipt) addOutput(ctx context.Context, to io.Writer, draft string) err
 }
 
 func (c *receipt) addFile(ctx context.Context, to io.Writer, path string) error {
-	info, err := c.Store.Describe(ctx, path)
+	info, err := c.store.Describe(ctx, path)
 	addVersion(to, "", info)
 	return err
 }
@@ -206,7 +220,7 @@ func (c *receipt) addFile(ctx context.Context, to io.Writer, path string) error 
 // addFolder adds those files in and below a folder whose relative names count.
 func (c *receipt) addFolder(ctx context.Context, to io.Writer, folder string, counts func(name string) bool) error {
 	folder += "/"
-	for info, err := range c.Store.Find(ctx, folder, func(string, bool) bool { return true }) {
+	for info, err := range c.store.Find(ctx, folder, func(string, bool) bool { return true }) {
 		if err != nil {
 			return err
 		}

@@ -16,26 +16,29 @@ type Requeued struct {
 	Restarts int
 }
 
+// startID returns the ID of the temporary files of one start of a requeued job.
+func (o *Options) startID(start int) [4]byte {
+	input, _ := storage.Abs(o.Input)
+	return files.ID(o.Requeued.Job, strconv.Itoa(start), input, o.Ops, o.Settings())
+}
+
 // mostRestarts is how many earlier starts a job looks back.
 const mostRestarts = 1000
 
 func (storedOutput) ownTemporary(string, func([4]byte) string) string { return "" }
 
 // ownTemporary gives each start its own name, since a head that was only cut off must not commit its successor's file.
-func (r diskOutput) ownTemporary(keep string, path func(id [4]byte) string) string {
-	if r.Requeued.Job == "" {
+func (d diskOutput) ownTemporary(keep string, path func(id [4]byte) string) string {
+	if d.requeued.Job == "" {
 		return ""
 	}
-	input, _ := storage.Abs(r.Input)
-	of := func(start int) string {
-		return path(files.ID(r.Requeued.Job, strconv.Itoa(start), input, r.Ops, r.Settings()))
-	}
-	for start := max(0, r.Requeued.Restarts-mostRestarts); start < r.Requeued.Restarts; start++ {
+	of := func(start int) string { return path(d.startID(start)) }
+	for start := max(0, d.requeued.Restarts-mostRestarts); start < d.requeued.Restarts; start++ {
 		if left := of(start); left != keep {
 			local.Discard(left)
 		}
 	}
-	own := of(r.Requeued.Restarts)
+	own := of(d.requeued.Restarts)
 	if _, err := os.Lstat(own); err == nil {
 		return "" // an earlier command of this start has left it, to be resumed
 	}

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"io"
 	"io/fs"
 	"maps"
 	"os"
@@ -15,8 +14,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/zeebo/xxh3"
 
 	"halorun/internal/readable"
 	"halorun/internal/recipe"
@@ -50,15 +47,15 @@ func (r *run) openRecord(ctx context.Context, p *picture) (*jobRecord, error) {
 		return nil, err
 	}
 	if set := p.job.Input.Links; set != nil {
-		if err := r.recordLinks(ctx, k, set); err != nil {
+		if err := k.recordLinks(ctx, set); err != nil {
 			return nil, err
 		}
 	}
 	k.inputTag = p.job.InputID.Tag
-	k.checkInput = func(ctx context.Context) error { return r.checkInput(ctx, p) }
+	k.checkInput = func(ctx context.Context) error { return p.checkInput(ctx, r.Store) }
 	r.receipt = r.newReceipt(k.job)
 	r.receipt.addInput(p.job.Input.Links, k.job.Full)
-	if err := r.recordPartners(ctx, k, p.job.Input.With); err != nil {
+	if err := k.recordPartners(ctx, p.job.Input.With, r.receipt); err != nil {
 		return nil, err
 	}
 	if k.inputTag == "" { // otherwise the ledger's identity has it
@@ -80,7 +77,7 @@ func (r *run) openRecord(ctx context.Context, p *picture) (*jobRecord, error) {
 	for i, partner := range k.job.With {
 		p.job.Input.With[i].Files.Began = partner.Links.Began
 	}
-	return k, r.lockRecord(ctx, k)
+	return k, r.owner.lockRecord(ctx, k)
 }
 
 // initRecord completes the record of a new job, or replaces it by that of the earlier job that this
@@ -140,28 +137,12 @@ func (r *run) describe(ctx context.Context, p *picture) (*jobs.Job, error) {
 		return nil, err
 	}
 	if set == nil && input.Tag == "" { // otherwise the store has summed it
-		j.Full, err = r.fullSum(p.source(ctx), j.Size)
+		j.Full, err = r.hasher().fullSum(p.source(ctx), j.Size)
 	}
 	if err != nil {
 		return nil, r.inputError(err)
 	}
 	return j, nil
-}
-
-// smallInput is the size up to which a file always gets a full checksum.
-const smallInput = 64 << 20
-
-// fullSum returns a checksum of all of an input, or "" if a sample is enough.
-func (r *run) fullSum(f io.ReaderAt, size int64) (string, error) {
-	if !r.Checkpoint.Full && size > smallInput {
-		return "", nil
-	}
-	h := xxh3.New128()
-	if _, err := io.Copy(h, io.NewSectionReader(f, 0, 1<<62)); err != nil {
-		return "", err
-	}
-	sum := h.Sum128().Bytes()
-	return hex.EncodeToString(sum[:]), nil
 }
 
 // resumeEarlier continues an earlier job if there is one and nothing has changed.

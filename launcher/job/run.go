@@ -10,12 +10,10 @@ import (
 	"runtime"
 	"slices"
 	"sync/atomic"
-	"syscall"
 
 	"halorun/internal/raster"
 	"halorun/internal/recipe"
 	"halorun/internal/recipe/compute"
-	"halorun/internal/storage/lease"
 	"halorun/internal/table"
 	"halorun/kernels"
 	"halorun/launcher"
@@ -28,10 +26,10 @@ import (
 // the error. If ctx ends the job, the error is the context's cause.
 func Run(ctx context.Context, o Options) (*Report, error) {
 	o.setDefaults()
-	r := &run{Options: &o, report: o.NewReport()}
-	ctx, r.stop = context.WithCancelCause(ctx)
-	defer r.stop(nil)
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
 	o.Log = slog.New(whileOwner{o.Log.Handler(), ctx})
+	r := newRun(&o, stop)
 	notice := table.NameNotice(o.Table)
 	if notice != "" {
 		o.Log.Warn(notice)
@@ -78,11 +76,18 @@ type run struct {
 	ranksBegin func()
 	inputsOpen func() // ends watchOpening
 
-	stop   context.CancelCauseFunc
-	leases []*lease.Lease // all are taken before ranks start
+	owner     *ownership
+	committer *committer
+	pruned    chan struct{} // closed when old jobs are removed; nil if this job removes none
+}
 
-	endWaiting context.CancelFunc // nil before awaitStores
-	pruned     chan struct{}      // closed when old jobs are removed; nil if this job removes none
+// newRun returns the run for Options that have their defaults. stop ends the job; it is nil for a plan.
+func newRun(o *Options, stop context.CancelCauseFunc) *run {
+	owner := &ownership{store: o.Store, stop: stop}
+	return &run{
+		Options: o, report: o.NewReport(), owner: owner,
+		committer: &committer{store: o.Store, owner: owner, output: o.Output, backup: o.Backup, board: o.Board, log: o.Log, inject: o.Inject},
+	}
 }
 
 // picture does a job with one picture.
@@ -134,7 +139,7 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 		defer log.close()
 		defer func() { err = cmp.Or(err, r.reportPlanes(p.Stack, log, err)) }()
 	}
-	if err := r.adoptPages(ctx, p, record); err != nil {
+	if err := record.adoptPages(ctx, p); err != nil {
 		return err
 	}
 	if !r.OnlyTable() {
@@ -152,7 +157,7 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 	}
 	p.job.Output, p.job.Table = out.File, table.lines
 	record.begin(drafts)
-	r.awaitStores(ctx)
+	r.owner.awaitStores(ctx, false)
 	if r.FolderFormat() != "" && r.Store.IsRemote(r.Output) {
 		// This process signs and lists each file. Its heap is so small that half of its time would go to collecting garbage.
 		ballast := make([]byte, 24<<20)
@@ -163,7 +168,7 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		if err := r.checkInput(ctx, p); err != nil {
+		if err := p.checkInput(ctx, r.Store); err != nil {
 			return cmp.Or(context.Cause(ctx), r.inputError(err))
 		}
 		// The table comes first: while OUTPUT is a draft, the job can be resumed.
@@ -174,15 +179,15 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 			return err
 		}
 		r.receipt.beforeCommit(ctx, out.Path)
-		r.killAt("rename")
+		r.committer.killAt("rename")
 		record.freeze() // ranks will now remove the ledger
-		if err := r.confirm(ctx); err != nil {
+		if err := r.owner.confirm(ctx); err != nil {
 			return err
 		}
 		if err := out.commit(ctx, r.Fsync); err != nil {
 			return err
 		}
-		r.killAt("renamed")
+		r.committer.killAt("renamed")
 		r.receipt.afterCommit(ctx)
 		return r.listLabels(ctx)
 	}
@@ -225,15 +230,6 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 	}
 	r.Log.Debug("done", "output", r.Output, "width", p.Output.Width, "height", p.Output.Height, "ranks", len(result.Ranks))
 	return nil
-}
-
-// killAt kills this process if a test has asked for that at a step.
-func (r *run) killAt(step string) {
-	for _, in := range r.Inject {
-		if in.At == step {
-			_ = syscall.Kill(syscall.Getpid(), syscall.SIGKILL)
-		}
-	}
 }
 
 // NewID returns a new ID for a job or an attempt.

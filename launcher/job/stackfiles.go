@@ -18,8 +18,7 @@ import (
 )
 
 // stackedInputs returns the files of an INPUT with option stack.
-func (r *run) stackedInputs() *inputList {
-	o := *r.Options
+func stackedInputs(o Options) *inputList {
 	o.Many = cmp.Or(o.Stacked, new(Many))
 	return &inputList{
 		Options: &o, source: sourceOf(o.Store, cmp.Or(o.Many.List, o.Input)), catalog: &listing.Catalog{Store: o.Store, Admit: o.Admit, Reader: o.Read.Reader},
@@ -28,11 +27,11 @@ func (r *run) stackedInputs() *inputList {
 }
 
 // openFiles is openInput for option stack. The root is a list of the files, which a folder job would take, too.
-func (r *run) openFiles(ctx context.Context, p *picture) error {
-	if r.Input == "-" {
+func (s *inspector) openFiles(ctx context.Context, p *picture) error {
+	if s.Input == "-" {
 		return mistake("stack", "INPUT must be a folder, a pattern or a list, such as @- for names on stdin")
 	}
-	in := r.stackedInputs()
+	in := stackedInputs(*s.Options)
 	if err := in.awaitStdin(ctx); err != nil {
 		return err
 	}
@@ -52,15 +51,15 @@ func (r *run) openFiles(ctx context.Context, p *picture) error {
 	}
 	in.tellForeign()
 	if in.Many.List != "" && !slices.IsSortedFunc(names, compareNaturally) {
-		r.tellNotices([]string{"the files of the list were sorted by name; with option stack=c, option bands chooses another order"})
+		s.tellNotices([]string{"the files of the list were sorted by name; with option stack=c, option bands chooses another order"})
 	}
 	slices.SortFunc(names, compareNaturally)
 	if countsTwoAxes(names) {
-		r.tellNotices([]string{"the file names have two counters, as in z01_c2, but all files were stacked along " + r.Read.Along + "; see 'halorun help image sequence'"})
+		s.tellNotices([]string{"the file names have two counters, as in z01_c2, but all files were stacked along " + s.Read.Along + "; see 'halorun help image sequence'"})
 	}
-	read := r.Read
+	read := s.Read
 	if read.GridFile() != nil {
-		named, err := r.glanceAtPartners(ctx, p.job.Recipe)
+		named, err := s.glanceAtPartners(ctx, p.job.Recipe)
 		if err != nil {
 			return err
 		}
@@ -68,36 +67,36 @@ func (r *run) openFiles(ctx context.Context, p *picture) error {
 	}
 	var notices []string
 	if read.Grid == "" || read.Project == "" { // the tiles of a mosaic lie at their own places
-		notices = gapNotices(names, r.Read.Along)
+		notices = gapNotices(names, s.Read.Along)
 	}
-	beside := sidecars{r.Store, r.Read, map[string]bool{}, in.catalog.Saw}
+	beside := sidecars{s.Store, s.Read, map[string]bool{}, in.catalog.Saw}
 	for _, name := range names {
 		notices = append(notices, beside.notices(name)...)
 	}
 	slices.Sort(notices)
-	r.tellNotices(slices.Compact(notices))
+	s.tellNotices(slices.Compact(notices))
 	list, err := raster.ListFiles(ctx, names, func(ctx context.Context, name string) (storage.File, error) {
-		return r.Store.OpenInput(ctx, name, raster.ShapeOf)
+		return s.Store.OpenInput(ctx, name, raster.ShapeOf)
 	}, read)
 	var behind []string
 	if err == nil {
-		behind, err = r.Read.Reader.Behind(ctx, names...)
+		behind, err = s.Read.Reader.Behind(ctx, names...)
 	}
 	var set *links.Set
 	if err == nil {
-		set, err = links.GlanceAtList(ctx, r.Store, list, behind...)
+		set, err = links.GlanceAtList(ctx, s.Store, list, behind...)
 	}
 	if err != nil {
-		return r.inputError(err)
+		return s.inputError(err)
 	}
-	p.job.Input, p.object = ranks.File{Name: r.Input, Path: set.Root, Store: r.Store, Links: set}, links.ListRoot(list)
-	return r.checkSpared(ctx, set, "INPUT "+r.Input)
+	p.job.Input, p.object = ranks.File{Name: s.Input, Path: set.Root, Store: s.Store, Links: set}, links.ListRoot(list)
+	return s.checkSpared(ctx, set, "INPUT "+s.Input)
 }
 
 // recordedInput returns INPUT for a record, from which a job can resume in any folder.
 func (r *run) recordedInput() (string, error) {
 	if r.Read.Along != "" {
-		return r.stackedInputs().absolute()
+		return stackedInputs(*r.Options).absolute()
 	}
 	return storage.Abs(r.Input)
 }

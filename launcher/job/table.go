@@ -99,7 +99,7 @@ func (r *run) commitTable(ctx context.Context, t *pictureTable) error {
 func (r *run) createTable(ctx context.Context, o storage.Options) (*ownTarget, error) {
 	format, _ := table.FormatOf(r.Table)
 	o.Type = format.MediaType()
-	return r.createOutput(ctx, r.Table, o)
+	return r.committer.createOutput(ctx, r.Table, o)
 }
 
 // fillTable writes a table into its draft, in the format of its name.

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"io/fs"
+	"log/slog"
 	"os"
 
 	"halorun/internal/files"
@@ -48,10 +49,10 @@ func (b *batch) updatesRun() error {
 	return mistake("update", "another job updates %s: %w", b.Output, jobs.ErrRuns)
 }
 
-func (r storedOutput) fetchUpdates(ctx context.Context, name string) (*os.File, error) {
+func (s storedOutput) fetchUpdates(ctx context.Context, name string) (*os.File, error) {
 	file, err := newJournalFile()
 	if err == nil {
-		if err = mirror.ReadJournal(ctx, r.Store.Remote, name, file); err != nil {
+		if err = mirror.ReadJournal(ctx, s.store.Remote, name, file); err != nil {
 			file.Close()
 		}
 	}
@@ -59,7 +60,7 @@ func (r storedOutput) fetchUpdates(ctx context.Context, name string) (*os.File, 
 }
 
 func (storedOutput) openUpdates(ctx context.Context, b *batch) error {
-	lease, err := b.takeLease(ctx, b.updates(), "the update of "+b.Output, []byte("{}"))
+	lease, err := b.owner.takeLease(ctx, b.updates(), "the update of "+b.Output, []byte("{}"))
 	if errors.Is(err, jobs.ErrRuns) {
 		return b.updatesRun()
 	} else if err != nil {
@@ -89,7 +90,7 @@ func (diskOutput) openUpdates(_ context.Context, b *batch) (err error) {
 		return b.updatesRun()
 	}
 	if files.LacksLocks(name) {
-		b.warnNoLocks()
+		warnNoLocks(b.Log, b.Output)
 	}
 	if err := j.read(); err != nil || b.Table == "" {
 		return journalFileError(err)
@@ -114,6 +115,6 @@ func (b *batch) dropOldRows() error {
 	return nil
 }
 
-func (r *run) warnNoLocks() {
-	r.Log.Warn(messages.OneLine(r.Output + " has no file locks: nothing prevents another job from updating it at the same time"))
+func warnNoLocks(log *slog.Logger, output string) {
+	log.Warn(messages.OneLine(output + " has no file locks: nothing prevents another job from updating it at the same time"))
 }

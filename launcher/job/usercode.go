@@ -71,7 +71,7 @@ func (r *run) followTrial(p *picture, record *jobRecord) func(result []byte) {
 		_, most := p.draftSize()
 		size, _ := tried.Output.Size()
 		if err := r.Store.CheckSize(r.Output, most, size); err != nil {
-			r.stop(&sink.Error{Name: r.Output, Err: fmt.Errorf("%w; give type and bands of python or exec, or choose Zarr", err)})
+			r.owner.stop(&sink.Error{Name: r.Output, Err: fmt.Errorf("%w; give type and bands of python or exec, or choose Zarr", err)})
 		}
 	}
 }

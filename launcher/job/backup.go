@@ -54,7 +54,11 @@ func (f *folderJob) backUpOutput(ctx context.Context, l *listPass, e *folder.Ent
 	}
 	path, r := storage.Join(f.into, e.Out), l.earlier.Of(e)
 	old, err := os.Stat(path)
-	if err != nil || !old.Mode().IsRegular() || r != nil && r.Out == e.Out && r.IsAmong(ctx, l.outputs) || f.IsResult(path) {
+	if err != nil || !old.Mode().IsRegular() {
+		return nil
+	}
+	recorded := r != nil && r.Out == e.Out && r.IsAmong(ctx, l.outputs)
+	if recorded || f.IsResult(path) {
 		return nil
 	}
 	backup, _, err := backUp(path, old)

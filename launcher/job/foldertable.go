@@ -131,7 +131,15 @@ func (f *folderJob) checkColumns(r *folder.Record) {
 
 // lacks reports whether a picture that an earlier attempt has finished must be computed again for its rows.
 func (t *folderTable) lacks(r *folder.Record) bool {
-	return t != nil && r.State == folder.Done && (r.Table == nil || t.typed && r.Table.Untyped > 0 || t.outlines && !r.Table.Outlines)
+	if t == nil || r.State != folder.Done {
+		return false
+	}
+	if r.Table == nil {
+		return true
+	}
+	lacksTypes := t.typed && r.Table.Untyped > 0
+	lacksOutlines := t.outlines && !r.Table.Outlines
+	return lacksTypes || lacksOutlines
 }
 
 // section is the part of a table that belongs to one picture.

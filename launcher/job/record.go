@@ -319,7 +319,8 @@ func (k *jobRecord) begin(remove []string) {
 	k.mu.Unlock()
 	k.do(func() bool {
 		k.job.Remove = remove
-		if k.Checkpoint.Mode != checkpoint.Auto || k.isSaved() || k.Many != nil || k.runsCode || k.eager || slices.ContainsFunc(remove, storage.IsAddress) {
+		keepsAllWork := k.Checkpoint.Mode != checkpoint.Auto || k.Many != nil || k.runsCode || k.eager
+		if keepsAllWork || k.isSaved() || slices.ContainsFunc(remove, storage.IsAddress) {
 			k.save()
 		}
 		return true

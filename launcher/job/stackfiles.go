@@ -144,7 +144,8 @@ func gapNotices(names []string, axis string) []string {
 	// The counter is a day or a month beside a year, or the time of a day.
 	date := regexp.MustCompile(`\D(19|20)\d\d[-_.](\d\d?[-_.])?#\d{1,3}#|#\d\d?#[-_.](\d\d?[-_.])?(19|20)\d\d\D|\d{4}/\d\d/#\d\d#|\d\dT#`)
 	dated := date.MatchString(before + "#" + strings.TrimSuffix(names[0][len(before):], after) + "#" + after)
-	if axis == "c" || len(steps) == 0 || dated || first >= 100000 || first >= 1900 && last < 2100 {
+	likeTimestampsOrYears := first >= 100000 || first >= 1900 && last < 2100
+	if axis == "c" || len(steps) == 0 || dated || likeTimestampsOrYears {
 		return nil
 	}
 	sorted := slices.Sorted(slices.Values(steps))

@@ -321,7 +321,8 @@ func (d *Dispatcher) Excused(member uint32) bool {
 		return false
 	}
 	s := d.services[member]
-	return d.blame.excused[member] || s != nil && (s.alone || d.together != nil && d.together.deaths > 0 && d.together.waits[s])
+	sharesSuspect := d.together != nil && d.together.deaths > 0 && d.together.waits[s]
+	return d.blame.excused[member] || s != nil && (s.alone || sharesSuspect)
 }
 
 // JournalError returns the error that stopped the journal, or nil.

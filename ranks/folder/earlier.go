@@ -95,7 +95,11 @@ func ReadEarlier(f io.ReaderAt, id journal.ID, boot, version string) (Earlier, e
 // Counts reports whether the record makes it unnecessary to compute the picture again. The input and
 // its partners must be unchanged, and either the output exists or the picture itself is bad.
 func (r *Record) Counts(ctx context.Context, e *Entry, outputs *Outputs) bool {
-	if r == nil || r.In != e.In || r.Page != e.Page || r.Out != e.Out || r.Size != e.Size || r.Tag != e.Tag || r.State == Failed && r.Kind != BadData {
+	if r == nil {
+		return false
+	}
+	sameInput := r.In == e.In && r.Page == e.Page && r.Size == e.Size && r.Tag == e.Tag
+	if !sameInput || r.Out != e.Out || r.State == Failed && r.Kind != BadData {
 		return false
 	}
 	if r.With != e.partnersSum() || !r.hasTime(e.ModTime) || r.State == Done && !r.IsAmong(ctx, outputs) {

@@ -48,7 +48,8 @@ func (s *service) retryElsewhere(t *ticket, r *Record) bool {
 // deservesOtherHost reports whether a picture has ended enough ranks to fail, but only on one host, and another host
 // can try it. It then notes that attempt. d.mu must be held.
 func (d *Dispatcher) deservesOtherHost(t *ticket) bool {
-	if t.job != nil || t.first != nil || t.spread || d.stopped != nil || !t.guilty(d.job) || d.retriers(t.last)[0].place.Host == t.last.place.Host {
+	mayMove := t.job == nil && t.first == nil && !t.spread && d.stopped == nil
+	if !mayMove || !t.guilty(d.job) || d.retriers(t.last)[0].place.Host == t.last.place.Host {
 		return false
 	}
 	failure := fmt.Sprintf("%s has ended %d ranks on %s", t.In, t.deaths, t.last.place.Host)

@@ -62,7 +62,9 @@ func (s *service) mustRest() bool {
 			others.CPU, others.Busy = others.CPU+o.account.CPU, others.Busy+o.account.Busy
 		}
 	}
-	if !onHead || here == 0 || here == all || s.job.Serves || s.job.code != nil || s.queue.count <= all || s.place.Leaving {
+	headHasPeers := onHead && here != 0 && here != all
+	neverRests := s.job.Serves || s.job.code != nil || s.queue.count <= all || s.place.Leaving
+	if !headHasPeers || neverRests {
 		return false
 	}
 	serving := cpuTime() * time.Duration(s.lanes) / time.Duration(here)

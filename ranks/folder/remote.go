@@ -52,8 +52,9 @@ func (l *lane) openShared(ctx context.Context, w *work) storage.Object {
 		return nil // the Dispatcher tells why, or sends the bytes
 	}
 	st, _ := f.Stat() // after an error, it is not the same
-	equal := st.Device == w.Device && st.Inode == w.Inode
-	if l.here && equal || !l.here && st.Size == w.Size && st.ModTime == w.ModTime && l.isSame(ctx, f, w) {
+	sameInode := st.Device == w.Device && st.Inode == w.Inode
+	sameSizeAndTime := st.Size == w.Size && st.ModTime == w.ModTime
+	if l.here && sameInode || !l.here && sameSizeAndTime && l.isSame(ctx, f, w) {
 		return f.Object
 	}
 	f.Close()

@@ -158,8 +158,8 @@ var notPictures = []string{
 // isToldByName reports whether it is not worth a request to look into an object.
 func isToldByName(name string) bool {
 	ext := extension(name)
-	return isPictureName(name) || isBackup(name) || raster.IsCameraRawName(name) || slices.Contains(notPictures, ext) ||
-		slices.Contains(foreign, ext) && !raster.ByExtension(name).Links()
+	unsupported := raster.IsCameraRawName(name) || slices.Contains(foreign, ext) && !raster.ByExtension(name).Links()
+	return isPictureName(name) || isBackup(name) || unsupported || slices.Contains(notPictures, ext)
 }
 
 // wants reports whether a name matches the pattern. Without one, it must not be hidden.
@@ -199,8 +199,9 @@ func matchesKey(parts, names []string) bool {
 func (s *scan) zarrAbove(name string, isFolder bool) (string, error) {
 	last := name[strings.LastIndex(name, "/")+1:]
 	isRoot := slices.Contains(local.ZarrRoots, last)
-	if isFolder && !s.wants(strings.TrimSuffix(name, "/")) ||
-		!isFolder && !isRoot && !strings.Contains(name, ".zarr/") && (last == "" || strings.Trim(last, "c.0123456789") != "") {
+	likeChunk := last != "" && strings.Trim(last, "c.0123456789") == ""
+	likeZarrFile := isRoot || likeChunk || strings.Contains(name, ".zarr/")
+	if isFolder && !s.wants(strings.TrimSuffix(name, "/")) || !isFolder && !likeZarrFile {
 		return "", nil
 	}
 	for i, c := range name {

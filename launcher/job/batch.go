@@ -94,7 +94,7 @@ func (b *batch) identify(settings map[string]string, into string) (*jobs.Job, er
 }
 
 // openRecord creates the record of the job that identify has described, or continues that of an earlier job. open has
-// the job's operations as in kernels.Chain.Open. check may complete the new record, or refuse the job.
+// the job's operations, which kernels.Chain.Open returns. check may complete the new record, or refuse the job.
 func (b *batch) openRecord(ctx context.Context, j *jobs.Job, open []string, check func(*jobRecord) error) error {
 	if b.Checkpoint.Mode == checkpoint.Off {
 		return nil
@@ -274,7 +274,7 @@ func (b *batch) summarize(ctx context.Context, err error) error {
 	}
 	b.countPictures(0)
 	b.tally.logNotices()
-	b.inputs.tellForeign()
+	b.inputs.logOmitted()
 	b.report.Pictures = b.tally.sum()
 	b.tally.countBlocks(b.report)
 	return err

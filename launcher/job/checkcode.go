@@ -30,7 +30,7 @@ func (r *run) checkCode(c *launcher.Config) {
 		return
 	}
 	c.SpareCheck = &launcher.SpareCheck{Args: []string{member.SpareName}, Judge: r.judgeSpare, Input: func(host string) []byte {
-		order, _ := json.Marshal(member.SpareOrder{Host: host, Rank: len(c.Placement), Code: r.code, Env: c.Env, Dir: c.Dir}) // as for the ranks
+		order, _ := json.Marshal(member.SpareOrder{Host: host, Rank: len(c.Placement), Code: r.code, Env: c.Env, Dir: c.Dir}) // it can be marshalled
 		return order
 	}}
 }
@@ -41,7 +41,8 @@ func (r *run) compare(p *interpreter) {
 	}
 }
 
-// judgeSpare is launcher.SpareCheck.Judge.
+// judgeSpare evaluates what the check of the user's code has printed on a spare host. After an
+// error, the host gets no ranks.
 func (r *run) judgeSpare(ctx context.Context, host string, output []byte) error {
 	var spare member.SpareReport
 	_ = json.Unmarshal(output, &spare) // without a report, the host counts as fit

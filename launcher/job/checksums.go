@@ -37,8 +37,8 @@ func (s inputHasher) fullSum(f io.ReaderAt, size int64) (string, error) {
 	return hex.EncodeToString(sum[:]), nil
 }
 
-// linksSum is fullSum for a picture of many files. It reads them only on request, since each rank shall open
-// only its own. Files at addresses have their ETags.
+// linksSum returns a checksum of the local files of an image that has many. It returns "" unless
+// s.full is set, since each rank should open only its own files. Remote files have their ETags.
 func (s inputHasher) linksSum(ctx context.Context, set *links.Set) (string, error) {
 	if !s.full {
 		return "", nil
@@ -73,7 +73,8 @@ func (s inputHasher) Sum(input storage.File, size int64, set *links.Set) (string
 	return s.fullSum(input, size)
 }
 
-// PartnerSum is fullSum for a partner. It implements folder.Keeper.
+// PartnerSum returns a checksum of all of a partner, or "" if a sample is enough. It implements
+// folder.Keeper.
 func (s inputHasher) PartnerSum(ctx context.Context, p *links.Partner) (string, error) {
 	if !p.Files.Single || p.Root.Tag != "" {
 		return s.linksSum(ctx, p.Files)

@@ -102,7 +102,8 @@ func (d *drafts) localDraft(path string, key [32]byte) (string, error) {
 	return draft, err
 }
 
-// upload is Draft for an address. The store names the draft, so the job's description keeps its key.
+// upload continues or begins the draft of an output at an address. The store names the draft, so
+// the job's description keeps its key.
 func (d *drafts) upload(ctx context.Context, address, key string, o storage.Options) (storage.Target, error) {
 	d.mu.Lock()
 	earlier, found := d.uploads[address]

@@ -18,7 +18,7 @@ import (
 type EnvironmentReport struct {
 	Hosts   []string          `json:"hosts"`
 	Python  string            `json:"python"`
-	Modules map[string]string `json:"modules"` // as in worker.Environment
+	Modules map[string]string `json:"modules"` // the version of each package, or a checksum if it has none
 }
 
 // interpreter is a process that has loaded the job's Python code.

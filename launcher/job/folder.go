@@ -170,9 +170,9 @@ func (f *folderJob) take(ctx context.Context, q *queue, e *folder.Entry, name st
 		q.add(e)
 	}
 	if err != nil && f.Many.FailFast && !q.streams {
-		return &listing.Clash{In: e.In, Why: f.whyNot(err)}
+		return &listing.Clash{In: e.In, Why: f.failureReason(err)}
 	} else if err != nil {
-		f.tally.fail(e, f.whyNot(err))
+		f.tally.fail(e, f.failureReason(err))
 	}
 	return nil
 }
@@ -184,7 +184,7 @@ func (f *folderJob) wants(ctx context.Context, l *listPass, e *folder.Entry) boo
 	}
 	err := f.checkEntry(ctx, l, e)
 	if err != nil {
-		f.Log.Error(messages.OneLine(e.In + ": " + f.whyNot(err)))
+		f.Log.Error(messages.OneLine(e.In + ": " + f.failureReason(err)))
 	}
 	return err == nil
 }
@@ -240,7 +240,7 @@ func (f *folderJob) finish(ctx context.Context, err error) error {
 	if err != nil {
 		return err
 	}
-	f.tellFormerPages(ctx)
+	f.logFormerPages(ctx)
 	failed, all := len(f.tally.failures), f.tally.count()
 	switch {
 	case failed == 0:

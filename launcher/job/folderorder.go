@@ -13,7 +13,7 @@ func (f *folderJob) each(ctx context.Context, l *listPass, found listing.Find, u
 	}
 	find := func(found listing.Find) error { return l.find(ctx, f.table.leftOut(found), unreadable) }
 	if l.streams {
-		return l.catalog.Ahead(ctx, find, found)
+		return l.catalog.Prefetch(ctx, find, found)
 	}
 	l.keepNames()
 	early := !f.pairing.MayBeIn(f.into) // otherwise an output could replace the partner of a later picture
@@ -31,11 +31,12 @@ func (f *folderJob) each(ctx context.Context, l *listPass, found listing.Find, u
 	return l.passAll(ctx, all, found)
 }
 
-// eachListed is each for a listing in the order of keys. A picture waits only for those with the same stem.
+// eachListed calls found for each image of a listing in the order of keys. An image waits only for
+// those with the same stem.
 func eachListed(ctx context.Context, l *listPass, find func(listing.Find) error, found listing.Find) error {
 	l.startsEarly = true
 	var held []foundPicture
-	err := l.catalog.Ahead(ctx, find, func(path, name string) error {
+	err := l.catalog.Prefetch(ctx, find, func(path, name string) error {
 		settled := 0
 		for settled < len(held) && l.lister.Settled(held[settled].name, name) {
 			settled++

@@ -11,7 +11,8 @@ import (
 	"halorun/ranks/folder"
 )
 
-// newFolderReceipt is newManyReceipt for a folderJob, whose pictures must be such that they can be listed again.
+// newFolderReceipt returns the job's receipt, or nil if the job needs none or its images cannot be
+// listed again.
 func (f *folderJob) newFolderReceipt(j *jobs.Job) *receipt {
 	if f.Many.Update || !f.Checkpoint.repeated() {
 		return nil
@@ -26,7 +27,7 @@ func (f *folderJob) newFolderReceipt(j *jobs.Job) *receipt {
 	return c
 }
 
-// newManyReceipt is newReceipt for many pictures. Their listing completes it.
+// newManyReceipt begins the receipt of a job with many images. Their listing completes it.
 func (r *run) newManyReceipt(j *jobs.Job) *receipt {
 	c := r.newReceipt(j)
 	c.addInput(nil, version.Build(), r.Many.Allowed) // the revisions would need each picture's header
@@ -70,8 +71,8 @@ func (f *folderJob) openReceipt(ctx context.Context, newReceipt func() *receipt)
 	return nil
 }
 
-// checkFinished is checkReceipts for many pictures. If there is a receipt, it lists the pictures, which an unfinished
-// job then does a second time.
+// checkFinished returns errFinished if a receipt shows that an earlier job has done the same. If
+// there is a receipt, it lists the images, which an unfinished job then does a second time.
 func (f *folderJob) checkFinished(ctx context.Context, c *receipt) error {
 	earlier := c.earlier(ctx)
 	if len(earlier) == 0 {

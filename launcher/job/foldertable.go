@@ -209,7 +209,7 @@ func (f *folderJob) draftTable(ctx context.Context) (storage.Target, error) {
 		size += s.rows.Size()
 	}
 	// A private draft vanishes with a killed job, but a store takes it in one request, whose size is limited.
-	target, err := f.createTable(ctx, storage.Options{Private: f.Store.FitsPrivate(f.Table, mostGrowth*size)})
+	target, err := f.createTable(ctx, storage.Options{Private: f.Store.FitsPrivate(f.Table, maxTableGrowth*size)})
 	if err != nil {
 		return nil, err
 	}
@@ -236,8 +236,8 @@ func (f *folderJob) draftTable(ctx context.Context) (storage.Target, error) {
 	return target, f.fillTable(ctx, target, t)
 }
 
-// mostGrowth is about how many times larger a file can be than its lines. Outlines on a map grow most.
-const mostGrowth = 32
+// maxTableGrowth is about how many times larger a file can be than its lines. Outlines on a map grow most.
+const maxTableGrowth = 32
 
 // constants returns the lines that give the rows their picture, and their page unless they have one.
 func (s section) constants(paged bool) []byte {

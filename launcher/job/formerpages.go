@@ -28,8 +28,8 @@ func (p *formerPages) add(l *listPass, e *folder.Entry) {
 	p.inputs[e.In], p.outputs[e.Out] = true, true
 }
 
-// tellFormerPages names those outputs after all pictures have ended. They stay, as do those of removed inputs.
-func (f *folderJob) tellFormerPages(ctx context.Context) {
+// logFormerPages names those outputs after all pictures have ended. They stay, as do those of removed inputs.
+func (f *folderJob) logFormerPages(ctx context.Context) {
 	for _, failed := range f.tally.failures {
 		delete(f.former.inputs, failed.in) // its pages may not have been counted
 	}

@@ -31,7 +31,7 @@ import (
 // the index from them.
 type indexJob struct {
 	*batch
-	file    *oneFile
+	file    *indexFile
 	content index.Content
 	update  *indexUpdate // nil unless an existing index is updated
 }
@@ -98,7 +98,7 @@ func (r *run) newIndexJob() (*indexJob, error) {
 	if err != nil {
 		return nil, err
 	}
-	file := &oneFile{committer: r.committer, scratch: r.Scratch, fsync: r.Fsync, place: r.placeOf(r.Output)}
+	file := &indexFile{committer: r.committer, scratch: r.Scratch, fsync: r.Fsync, place: r.placeOf(r.Output)}
 	if err := file.place.chooseWork(file, output); err != nil {
 		return nil, err
 	}

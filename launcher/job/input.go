@@ -76,7 +76,7 @@ func (in Input) Picture(ctx context.Context) storage.File {
 // mostListed is how many objects are listed for a Description.
 const mostListed = 20_000
 
-// Describe is raster.DescribeWith with the bytes of all files of the picture.
+// Describe returns the description of the image. Its size in bytes covers all its files.
 func (in Input) Describe(ctx context.Context, o raster.Options) (*raster.Description, error) {
 	d, err := raster.DescribeWith(in.Picture(ctx), in.Name, o)
 	if err != nil || !raster.Named(d.Format).Links() {

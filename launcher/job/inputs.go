@@ -26,7 +26,7 @@ type inputList struct {
 	stdin   io.Reader
 	streams bool // the list is still being read while ranks work
 
-	foreign   listing.Foreign // the files that were left out
+	omitted   listing.Omitted // the files that were left out
 	addresses int             // among the pictures, if the whole list was read at once
 }
 
@@ -123,9 +123,9 @@ func asInputError(err error) error {
 	return err
 }
 
-// tellForeign says which files of the folder INPUT are left out.
-func (in *inputList) tellForeign() {
-	for _, line := range in.foreign.Lines() {
+// logOmitted says which files of the folder INPUT are left out.
+func (in *inputList) logOmitted() {
+	for _, line := range in.omitted.Lines() {
 		in.Log.Info(line)
 	}
 }
@@ -134,8 +134,8 @@ func (in *inputList) tellForeign() {
 func (in *inputList) errNoPictures() error {
 	err := errors.New("no images found (by names such as .png, .jpg, .tif or .ppm, or by content)")
 	switch {
-	case len(in.foreign.Lines()) > 0:
-		err = fmt.Errorf("no images found; %s", strings.Join(in.foreign.Lines(), "; "))
+	case len(in.omitted.Lines()) > 0:
+		err = fmt.Errorf("no images found; %s", strings.Join(in.omitted.Lines(), "; "))
 	case in.Many.List != "":
 		err = errors.New("the list is empty")
 	case listing.IsGlob(in.Input):
@@ -148,7 +148,7 @@ func (in *inputList) errNoPictures() error {
 	return &raster.InputError{Name: name, Err: err}
 }
 
-func whyUnreadable(err error) string {
+func unreadableReason(err error) string {
 	if path, ok := errors.AsType[*fs.PathError](err); ok {
 		err = path.Err
 	}

@@ -66,7 +66,7 @@ func (diskInputs) search(ctx context.Context, in *inputList, found listing.Find,
 	search := listing.Search{ByReader: in.catalog.Reader != nil}
 	if listing.IsGlob(in.Input) {
 		if st, missing := os.Stat(in.Input); missing != nil || !st.IsDir() {
-			in.foreign, err = search.Glob(ctx, in.Input, in.skip, found, unreadable)
+			in.omitted, err = search.Glob(ctx, in.Input, in.skip, found, unreadable)
 			if errors.Is(err, filepath.ErrBadPattern) {
 				return &OptionError{Err: err}
 			}
@@ -76,7 +76,7 @@ func (diskInputs) search(ctx context.Context, in *inputList, found listing.Find,
 	if !in.tiles {
 		found = withoutTiles(found)
 	}
-	in.foreign, err = search.Walk(ctx, in.Input, in.skip, found, unreadable)
+	in.omitted, err = search.Walk(ctx, in.Input, in.skip, found, unreadable)
 	return asInputError(err)
 }
 
@@ -121,7 +121,7 @@ func (storedInputs) openList(ctx context.Context, in *inputList) (io.ReadCloser,
 
 func (storedInputs) search(ctx context.Context, in *inputList, found listing.Find, _ onUnreadable) (err error) {
 	var own error // of found, and not of the listing
-	in.foreign, err = in.catalog.Prefix(ctx, in.Input, in.skip, in.tiles, func(path, name string) error {
+	in.omitted, err = in.catalog.Prefix(ctx, in.Input, in.skip, in.tiles, func(path, name string) error {
 		own = found(path, name)
 		return own
 	})

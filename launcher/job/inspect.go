@@ -70,7 +70,7 @@ func (r *run) inspect(ctx context.Context) (*picture, error) {
 		defer in.Close()
 	}
 	s.passSpool(p)
-	if input.With, err = s.glanceAtPartners(ctx, asked); err != nil {
+	if input.With, err = s.describePartners(ctx, asked); err != nil {
 		return p, cmp.Or(context.Cause(ctx), err)
 	}
 	p.job.Read.With, p.job.Read.Polygons = input.With.Options(), new(raster.KeptPolygons)
@@ -120,7 +120,7 @@ func (s *inspector) findFiles(ctx context.Context, p *picture) (err error) {
 	// Ranks decode their own parts of a JPEG if all can open it, and if there are not many more
 	// ranks than processors.
 	n := len(s.Launch.Placement)
-	p.job.Read.Apart = s.here() && n > 1 && n <= 4*machine.CPUs() && s.Threads <= 4
+	p.job.Read.Apart = s.allLocal() && n > 1 && n <= 4*machine.CPUs() && s.Threads <= 4
 	if err := s.openInput(ctx, p); err != nil {
 		return cmp.Or(context.Cause(ctx), err)
 	}
@@ -130,7 +130,7 @@ func (s *inspector) findFiles(ctx context.Context, p *picture) (err error) {
 		return mistake("reader", "INPUT must be a file that each rank can open by its name, not a stream; save it to a file")
 	}
 	if input.FD == 0 && input.Links == nil {
-		if input.Links, err = s.glance(ctx, input.Store, input.Path); err != nil {
+		if input.Links, err = s.describeFiles(ctx, input.Store, input.Path); err != nil {
 			return cmp.Or(context.Cause(ctx), err)
 		}
 	}
@@ -140,7 +140,7 @@ func (s *inspector) findFiles(ctx context.Context, p *picture) (err error) {
 // readHeader describes the image and its result, and shares out the memory of the ranks.
 func (s *inspector) readHeader(ctx context.Context, p *picture, in storage.File) (err error) {
 	n, format := len(s.Launch.Placement), p.job.Format
-	s.limited = s.lacksAddresses()
+	s.limited = s.lacksAddressSpace()
 	if s.limited {
 		p.job.Memory = machine.AddressRoom()
 	}
@@ -158,7 +158,7 @@ func (s *inspector) readHeader(ctx context.Context, p *picture, in storage.File)
 		return s.NeedsPlanes
 	}
 	if s.limited {
-		p.job.Memory = s.memoryWithinAddresses(p, n)
+		p.job.Memory = s.memoryWithinAddressSpace(p, n)
 	}
 	if err := p.job.FitMemory(p.Picture, n); err != nil {
 		return &OptionError{Err: err}
@@ -187,11 +187,11 @@ func (s *inspector) reportInput(p *picture, report *Report) {
 	if p.Stack != nil {
 		report.Ops = s.shownOps(p.Picture)
 	}
-	s.tellNotices(p.Input.Notices.Lines())
+	s.logNotices(p.Input.Notices.Lines())
 	if s.Input != "-" && s.Read.Along == "" {
-		s.tellNotices(sidecars{store: s.Store, read: s.Read}.notices(s.Input))
+		s.logNotices(sidecars{store: s.Store, read: s.Read}.notices(s.Input))
 	}
-	tellPartnerSidecars(s.Options, p.job.Input.With, nil, map[string]bool{})
+	logPartnerSidecars(s.Options, p.job.Input.With, nil, map[string]bool{})
 	if s.ChoseRanks {
 		for _, notice := range p.GridNotices(len(s.Launch.Placement)).Lines() {
 			s.Log.Info(notice)
@@ -199,8 +199,8 @@ func (s *inspector) reportInput(p *picture, report *Report) {
 	}
 }
 
-// tellNotices logs notices about the picture.
-func (o *Options) tellNotices(notices []string) {
+// logNotices logs notices about the picture.
+func (o *Options) logNotices(notices []string) {
 	for _, n := range notices {
 		o.Log.Info(fmt.Sprintf("%s: %s", o.Input, o.Words(n)))
 	}
@@ -224,5 +224,5 @@ func (s *inspector) withPageAdvice(err error, format string) error {
 	return s.inputError(err)
 }
 
-// here reports whether all ranks run on this machine because no hosts were given.
-func (o *Options) here() bool { return len(o.Launch.Hosts) == 1 && o.Launch.Hosts[0].Origin == "" }
+// allLocal reports whether all ranks run on this machine because no hosts were given.
+func (o *Options) allLocal() bool { return len(o.Launch.Hosts) == 1 && o.Launch.Hosts[0].Origin == "" }

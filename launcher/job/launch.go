@@ -41,10 +41,10 @@ func (r *run) launch(ctx context.Context, spec member.Spec, configure func(*laun
 	c.HeadInterrupted = func(why string) { stop(interrupted{why}) }
 	configure(&c)
 	r.checkCode(&c)
-	tellStuck := r.watchStuck(ctx, &c)
+	logStuck := r.watchStuck(ctx, &c)
 	r.ranksBegin()
 	result, err = launcher.Run(ctx, c)
-	tellStuck()
+	logStuck()
 	r.ranksBegin = r.suspendable()
 	r.checkSent(ctx)
 	if err != nil {
@@ -56,7 +56,8 @@ func (r *run) launch(ctx context.Context, spec member.Spec, configure func(*laun
 	return result, err
 }
 
-// measureRows is launcher.Config.Measure for one picture.
+// measureRows returns how much of a job on one image is done, and whether a lost member has
+// finished any work. It takes the latest results of that member and of all members.
 func measureRows(lost []byte, all [][]byte) (done float64, worked bool) {
 	var parts []observe.Part
 	for _, result := range all {

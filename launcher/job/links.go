@@ -16,18 +16,19 @@ import (
 	"halorun/launcher/jobs"
 )
 
-// glance describes the files of INPUT, which has the given root file, and leaves those at addresses to pin. The Set is
-// nil for a picture of one file.
-func (s *inspector) glance(ctx context.Context, from storage.Store, root string) (*links.Set, error) {
-	set, err := glanceWith(ctx, s.Read.Reader, from, s.Input, root)
+// describeFiles describes the local files of INPUT, which has the given root file. The method pin
+// adds remote files later. The Set is nil for an image of one file.
+func (s *inspector) describeFiles(ctx context.Context, from storage.Store, root string) (*links.Set, error) {
+	set, err := describeFilesWith(ctx, s.Read.Reader, from, s.Input, root)
 	if err != nil {
 		return nil, s.inputError(err)
 	}
-	return set, s.checkSpared(ctx, set, "INPUT "+s.Input)
+	return set, s.checkNotReplaced(ctx, set, "INPUT "+s.Input)
 }
 
-// glanceWith is links.Glance with the files that a reader names for the picture. reader may be nil.
-func glanceWith(ctx context.Context, reader *worker.Reader, from storage.Store, picture, root string) (*links.Set, error) {
+// describeFilesWith describes the files of an image, including those that a reader names for it.
+// reader may be nil.
+func describeFilesWith(ctx context.Context, reader *worker.Reader, from storage.Store, picture, root string) (*links.Set, error) {
 	if reader == nil {
 		return links.Glance(ctx, from, root)
 	}
@@ -46,8 +47,8 @@ func glanceWith(ctx context.Context, reader *worker.Reader, from storage.Store, 
 	return set, err
 }
 
-// checkSpared returns an error if OUTPUT or the table would replace a file of the input with the given title. set may be nil.
-func (s *inspector) checkSpared(ctx context.Context, set *links.Set, title string) error {
+// checkNotReplaced returns an error if OUTPUT or the table would replace a file of the input with the given title. set may be nil.
+func (s *inspector) checkNotReplaced(ctx context.Context, set *links.Set, title string) error {
 	for i, output := range []string{s.Output, s.Table} {
 		if set == nil || output == "" || output == "-" {
 			continue

@@ -37,7 +37,7 @@ type listPass struct {
 type selector interface {
 	// each calls found for each picture. It looks ahead as far as it can, so that outputs get good names.
 	each(ctx context.Context, l *listPass, found listing.Find, unreadable onUnreadable) error
-	// take gives a listed picture to the ranks, or counts it as ended. name is as in listing.Find.
+	// take gives a listed picture to the ranks, or counts it as ended. name is relative to the input folder.
 	take(ctx context.Context, q *queue, e *folder.Entry, name string) error
 	// wants reports whether take would give a picture to the ranks.
 	wants(ctx context.Context, l *listPass, e *folder.Entry) bool
@@ -58,7 +58,7 @@ func newListPass(ctx context.Context, in *inputList, c *conversion, earlier fold
 	folders, told := map[string]bool{}, map[string]bool{}
 	l.lister.Partners = func(name string, n, page int) (links.Partners, error) {
 		all, err := c.pairing.Of(ctx, name, n, page)
-		tellPartnerSidecars(in.Options, all, folders, told)
+		logPartnerSidecars(in.Options, all, folders, told)
 		return all, err
 	}
 	in.catalog.Pairing = c.pairing
@@ -72,7 +72,8 @@ func newListPass(ctx context.Context, in *inputList, c *conversion, earlier fold
 	return l
 }
 
-// reading is listing.Catalog.Reading. The name of the output may choose its format.
+// reading returns the options for reading an image. They depend on the format of the output, which
+// its name may choose.
 func (c *conversion) reading(path string) raster.Options {
 	out, _ := c.names.Name(filepath.Base(storage.Public(path)), 1, 1) // the lister reports an error
 	return (&folder.Job{Recipe: c.recipe}).Reading(&folder.Entry{Out: out})
@@ -109,7 +110,7 @@ func (l *listPass) claim(all []foundPicture) {
 
 // passAll calls found for each picture, and describes the next ones meanwhile.
 func (l *listPass) passAll(ctx context.Context, all []foundPicture, found listing.Find) error {
-	return l.catalog.Ahead(ctx, func(found listing.Find) error { return passOn(all, found) }, found)
+	return l.catalog.Prefetch(ctx, func(found listing.Find) error { return passOn(all, found) }, found)
 }
 
 func passOn(all []foundPicture, found listing.Find) error {
@@ -181,7 +182,8 @@ func (l *listPass) pages(ctx context.Context, e *folder.Entry) (int, error) {
 	return e.Pages(ctx, read)
 }
 
-// pagesAhead is listing.Catalog.Pages. It does not read an object whose pages an earlier attempt has counted.
+// pagesAhead returns the number of pages of a remote image, or 0 after an error. It does not read
+// an object whose pages an earlier attempt has counted.
 func (l *listPass) pagesAhead(ctx context.Context, e *folder.Entry) int {
 	for _, page := range []int{0, max(1, l.Read.Page)} {
 		if r := l.earlier[folder.Source{In: e.In, Page: page}]; r != nil && r.Tag != "" && r.Tag == e.Tag && r.Build == folder.Build() {
@@ -195,8 +197,8 @@ func (l *listPass) pagesAhead(ctx context.Context, e *folder.Entry) int {
 	return pages
 }
 
-// whyNot returns why a picture fails in this process, without the name of its input.
-func (o *Options) whyNot(err error) string {
+// failureReason returns why a picture fails in this process, without the name of its input.
+func (o *Options) failureReason(err error) string {
 	if in, ok := errors.AsType[*raster.InputError](err); ok {
 		err = &raster.InputError{Err: in.Err}
 	} else if kept, ok := errors.AsType[*storage.KeptError](err); ok {

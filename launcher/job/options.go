@@ -42,11 +42,12 @@ type Options struct {
 	InputQuery bool
 	// Store has the files. Without its Remote, every name is a path.
 	Store anywhere.Store
-	// Admit is cloud.Access.Admit, for the names in a list. Input and Output have passed it. It may be nil.
+	// Admit checks an address in a list, and returns it without secrets.
+	// Input and Output have passed it. It may be nil.
 	Admit func(name string) (string, error)
 
 	// Without a Format, the name of OUTPUT decides. With raster.NoPicture, OUTPUT is the table.
-	// Each File of Read.With is a pattern as for listing.NewPairing.
+	// Each File of Read.With is a pattern, which the name of each image fills in.
 	recipe.Recipe
 	Fsync     bool // wait until OUTPUT is on the disk
 	Overwrite bool // replace outputs that are folders
@@ -97,7 +98,7 @@ type Options struct {
 
 // Checkpoint says what a job stores for a later attempt, and whether it continues an earlier job.
 type Checkpoint struct {
-	Mode   string        // as in checkpoint.Options; "" means off
+	Mode   string        // one of the modes of package checkpoint; "" means off
 	Every  time.Duration // the interval for CheckpointEvery
 	Root   string        // folder of all jobs, which may be an address; see jobs.Root
 	Shared bool          // Root is the same folder on all hosts
@@ -106,7 +107,7 @@ type Checkpoint struct {
 	Full   bool   // compare all of INPUT, not only parts
 
 	Flags map[string][]string // stored with the job for 'halorun resume'
-	Hosts []string            // as in jobs.Job
+	Hosts []string            // the lines of the hostfile, in case it cannot be read again
 	Login string              // the --login that 'halorun resume' needs in order to read Flags
 	// Settings returns the settings for Flags. It is needed for jobs of an earlier version, which
 	// stored only Flags.

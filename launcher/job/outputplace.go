@@ -25,11 +25,11 @@ type outputPlace interface {
 	fetchUpdates(ctx context.Context, name string) (*os.File, error)
 
 	// chooseWork sets f.dir and f.key. output is OUTPUT as storage.AbsFolder returns it.
-	chooseWork(f *oneFile, output string) error
+	chooseWork(f *indexFile, output string) error
 	// workError returns the job's error if the work folder cannot be opened.
 	workError(error) error
 	// write replaces OUTPUT atomically. The condition is for a store.
-	write(ctx context.Context, f *oneFile, d *drafts, c remote.Condition, content func(*os.File) error) error
+	write(ctx context.Context, f *indexFile, d *drafts, c remote.Condition, content func(*os.File) error) error
 }
 
 // diskOutput is the outputPlace of a path.

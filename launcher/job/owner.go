@@ -134,7 +134,7 @@ func (o *ownership) lockRecord(ctx context.Context, k *jobRecord) error {
 	return k.lock()
 }
 
-// leaseRecord is lockRecord for a job in a store.
+// leaseRecord takes the lease of a job whose record is in a store.
 func (o *ownership) leaseRecord(ctx context.Context, k *jobRecord) error {
 	var initial json.RawMessage
 	if !k.found {

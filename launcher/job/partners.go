@@ -20,16 +20,16 @@ import (
 // pairing checks the patterns of Read.With. r is the result of withFormat.
 func (o *Options) pairing(r recipe.Recipe) (*listing.Pairing, error) {
 	if mask := r.Read.MaskFile(); mask != nil {
-		alone := r
-		alone.Read.With = []raster.With{*mask}
-		if _, err := o.pairingFor("mask", alone); err != nil {
+		maskOnly := r
+		maskOnly.Read.With = []raster.With{*mask}
+		if _, err := o.pairingFor("mask", maskOnly); err != nil {
 			return nil, err
 		}
 	}
 	return o.pairingFor("with", r)
 }
 
-// pairingFor is pairing whose errors name an option.
+// pairingFor parses and checks the patterns of Read.With. Its errors name the given option.
 func (o *Options) pairingFor(option string, r recipe.Recipe) (*listing.Pairing, error) {
 	if r.Read.With == nil {
 		return nil, nil
@@ -55,8 +55,8 @@ func (o *Options) pairingFor(option string, r recipe.Recipe) (*listing.Pairing, 
 	return p, nil
 }
 
-// glanceAtPartners is glance for the partners of a job on one picture.
-func (s *inspector) glanceAtPartners(ctx context.Context, asked recipe.Recipe) (all links.Partners, _ error) {
+// describePartners finds the partners of a job on one image, and describes their files.
+func (s *inspector) describePartners(ctx context.Context, asked recipe.Recipe) (all links.Partners, _ error) {
 	pairing, err := s.pairing(asked)
 	if pairing == nil {
 		return nil, err
@@ -77,11 +77,11 @@ func (s *inspector) glanceAtPartners(ctx context.Context, asked recipe.Recipe) (
 			if reader.FindsVectors(ctx, p.Form, p.File) {
 				reader = *reader.ForVectors(p.Form)
 			}
-			if files, err = glanceWith(ctx, &reader, s.Store, p.File, p.File); err != nil {
+			if files, err = describeFilesWith(ctx, &reader, s.Store, p.File, p.File); err != nil {
 				return nil, &raster.InputError{Err: p.Blame(err)}
 			}
 		}
-		if err := s.checkSpared(ctx, cmp.Or(files, p.Files), p.Title()); err != nil {
+		if err := s.checkNotReplaced(ctx, cmp.Or(files, p.Files), p.Title()); err != nil {
 			return nil, err
 		}
 		all = append(all, p)
@@ -89,9 +89,9 @@ func (s *inspector) glanceAtPartners(ctx context.Context, asked recipe.Recipe) (
 	return all, nil
 }
 
-// tellPartnerSidecars names the files beside partners that are not read, though they may have a place or a mask.
-// folders is as in sidecars. told keeps many images from repeating a notice.
-func tellPartnerSidecars(o *Options, all links.Partners, folders, told map[string]bool) {
+// logPartnerSidecars names the files beside partners that are not read, though they may have a place or a mask.
+// folders remembers which folders may have sidecars. told keeps many images from repeating a notice.
+func logPartnerSidecars(o *Options, all links.Partners, folders, told map[string]bool) {
 	for _, p := range all {
 		if p.Format == raster.GeoJSON || p.MayNeedReader && p.Format == "" { // its library may read them
 			continue

@@ -108,7 +108,7 @@ func (b *batch) plan(ctx context.Context, s selector) (_ *ManyPlan, err error) {
 	defer l.close()
 	add := func(path, name string) error {
 		for entries, err := range l.lister.Add(path, name) {
-			if clash, ok := errors.AsType[*listing.Clash](err); ok && clash.Alone {
+			if clash, ok := errors.AsType[*listing.Clash](err); ok && clash.Isolated {
 				b.Log.Error(messages.OneLine(clash.Error()))
 				return nil
 			}
@@ -120,13 +120,13 @@ func (b *batch) plan(ctx context.Context, s selector) (_ *ManyPlan, err error) {
 		return l.outputsError()
 	}
 	err = s.each(ctx, l, add, func(path string, err error) error {
-		b.Log.Error(messages.OneLine(path + ": " + whyUnreadable(err)))
+		b.Log.Error(messages.OneLine(path + ": " + unreadableReason(err)))
 		return nil
 	})
 	if err := l.verdict(err); err != nil {
 		return nil, err
 	}
-	l.tellForeign()
+	l.logOmitted()
 	return p, nil
 }
 

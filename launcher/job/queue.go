@@ -84,7 +84,7 @@ func (q *queue) fill(ctx context.Context, s selector, begin func()) error {
 	return nil
 }
 
-// addFile offers the job the pictures of a file. begin is as for fill.
+// addFile offers the job the pictures of a file. It calls begin if ranks may start.
 func (q *queue) addFile(ctx context.Context, s selector, path, name string, begin func()) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -106,7 +106,7 @@ func (q *queue) addEntries(ctx context.Context, s selector, name string, entries
 	q.tally.listed.Add(int64(len(entries)))
 	if err != nil {
 		clash, ok := errors.AsType[*listing.Clash](err)
-		if !ok || !q.streams && (!clash.Alone || q.Many.FailFast) {
+		if !ok || !q.streams && (!clash.Isolated || q.Many.FailFast) {
 			return err
 		}
 		q.tally.fail(entries[0], q.Words(clash.Why))
@@ -138,6 +138,6 @@ func (q *queue) unreadable(path string, err error) error {
 		return err
 	}
 	q.tally.listed.Add(1)
-	q.tally.fail(&folder.Entry{In: path}, whyUnreadable(err))
+	q.tally.fail(&folder.Entry{In: path}, unreadableReason(err))
 	return nil
 }

@@ -49,7 +49,7 @@ type jobRecord struct {
 	aborted  bool                      // end has aborted the uploads
 
 	environments *environments               // nil without python and exec
-	checkInput   func(context.Context) error // as in run; nil for many pictures
+	checkInput   func(context.Context) error // fails if INPUT or a partner has changed; nil for many pictures
 
 	start    sync.Once
 	steps    chan func() (more bool)
@@ -103,7 +103,7 @@ type disk struct {
 	sweep func(dir string) error
 }
 
-var theDisk = disk{jobs.Lock, (*jobs.Job).Save, jobs.Sweep}
+var realDisk = disk{jobs.Lock, (*jobs.Job).Save, jobs.Sweep}
 
 const (
 	// saveEvery is how often the job's progress is saved. A quick job saves it after each of saveSteps parts.
@@ -119,7 +119,7 @@ const (
 
 func (o *Options) newRecord() *jobRecord {
 	k := &jobRecord{
-		Options: o, disk: theDisk, stepTime: stepTime, steps: make(chan func() bool, maxSteps), advanced: make(chan struct{}, 1),
+		Options: o, disk: realDisk, stepTime: stepTime, steps: make(chan func() bool, maxSteps), advanced: make(chan struct{}, 1),
 		rows: make(map[uint32]int64), parts: make(map[uint32]observe.Part),
 	}
 	k.holder = lockedFolder{k}

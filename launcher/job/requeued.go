@@ -22,8 +22,8 @@ func (o *Options) startID(start int) [4]byte {
 	return files.ID(o.Requeued.Job, strconv.Itoa(start), input, o.Ops, o.Settings())
 }
 
-// mostRestarts is how many earlier starts a job looks back.
-const mostRestarts = 1000
+// maxRestarts is how many earlier starts a job looks back.
+const maxRestarts = 1000
 
 func (storedOutput) ownTemporary(string, func([4]byte) string) string { return "" }
 
@@ -33,7 +33,7 @@ func (d diskOutput) ownTemporary(keep string, path func(id [4]byte) string) stri
 		return ""
 	}
 	of := func(start int) string { return path(d.startID(start)) }
-	for start := max(0, d.requeued.Restarts-mostRestarts); start < d.requeued.Restarts; start++ {
+	for start := max(0, d.requeued.Restarts-maxRestarts); start < d.requeued.Restarts; start++ {
 		if left := of(start); left != keep {
 			local.Discard(left)
 		}
@@ -45,7 +45,8 @@ func (d diskOutput) ownTemporary(keep string, path func(id [4]byte) string) stri
 	return own
 }
 
-// ownDraft is ownTemporary for the draft of an output.
+// ownDraft removes the drafts of an output that earlier starts of a requeued job have left, except
+// keep. It returns the path for the draft of this start, or "" if any name will do.
 func (r *run) ownDraft(keep, name string) string {
 	return r.placeOf(r.Output).ownTemporary(keep, func(id [4]byte) string {
 		draft, _ := r.Store.DraftName(name, id) // creating the output reports the error

@@ -222,9 +222,9 @@ func (r *run) make(ctx context.Context, p *picture, record *jobRecord) (err erro
 	if err != nil {
 		return out.failure(err)
 	}
-	r.tellNotices(raster.DamageNotices(damageIn(result), p.job.Read.With).Lines())
+	r.logNotices(raster.DamageNotices(damageIn(result), p.job.Read.With).Lines())
 	r.report.Seams = seamsIn(result)
-	r.tellNotices(append(findingsIn(result).Notices(), r.report.stackNotices()...))
+	r.logNotices(append(findingsIn(result).Notices(), r.report.stackNotices()...))
 	if notice := staleSidecars(r.Output); notice != "" {
 		r.Log.Warn(notice)
 	}

@@ -26,7 +26,8 @@ func stackedInputs(o Options) *inputList {
 	}
 }
 
-// openFiles is openInput for option stack. The root is a list of the files, which a folder job would take, too.
+// openFiles opens an INPUT with option stack. Its root is a list of the files that a folder job
+// would take.
 func (s *inspector) openFiles(ctx context.Context, p *picture) error {
 	if s.Input == "-" {
 		return mistake("stack", "INPUT must be a folder, a pattern or a list, such as @- for names on stdin")
@@ -41,7 +42,7 @@ func (s *inspector) openFiles(ctx context.Context, p *picture) error {
 		names = append(names, name)
 		return err
 	}, func(path string, err error) error {
-		return &raster.InputError{Name: path, Err: errors.New(whyUnreadable(err))}
+		return &raster.InputError{Name: path, Err: errors.New(unreadableReason(err))}
 	})
 	switch {
 	case err != nil:
@@ -49,17 +50,17 @@ func (s *inspector) openFiles(ctx context.Context, p *picture) error {
 	case names == nil:
 		return in.errNoPictures()
 	}
-	in.tellForeign()
+	in.logOmitted()
 	if in.Many.List != "" && !slices.IsSortedFunc(names, compareNaturally) {
-		s.tellNotices([]string{"the files of the list were sorted by name; with option stack=c, option bands chooses another order"})
+		s.logNotices([]string{"the files of the list were sorted by name; with option stack=c, option bands chooses another order"})
 	}
 	slices.SortFunc(names, compareNaturally)
 	if countsTwoAxes(names) {
-		s.tellNotices([]string{"the file names have two counters, as in z01_c2, but all files were stacked along " + s.Read.Along + "; see 'halorun help image sequence'"})
+		s.logNotices([]string{"the file names have two counters, as in z01_c2, but all files were stacked along " + s.Read.Along + "; see 'halorun help image sequence'"})
 	}
 	read := s.Read
 	if read.GridFile() != nil {
-		named, err := s.glanceAtPartners(ctx, p.job.Recipe)
+		named, err := s.describePartners(ctx, p.job.Recipe)
 		if err != nil {
 			return err
 		}
@@ -74,7 +75,7 @@ func (s *inspector) openFiles(ctx context.Context, p *picture) error {
 		notices = append(notices, beside.notices(name)...)
 	}
 	slices.Sort(notices)
-	s.tellNotices(slices.Compact(notices))
+	s.logNotices(slices.Compact(notices))
 	list, err := raster.ListFiles(ctx, names, func(ctx context.Context, name string) (storage.File, error) {
 		return s.Store.OpenInput(ctx, name, raster.ShapeOf)
 	}, read)
@@ -90,7 +91,7 @@ func (s *inspector) openFiles(ctx context.Context, p *picture) error {
 		return s.inputError(err)
 	}
 	p.job.Input, p.object = ranks.File{Name: s.Input, Path: set.Root, Store: s.Store, Links: set}, links.ListRoot(list)
-	return s.checkSpared(ctx, set, "INPUT "+s.Input)
+	return s.checkNotReplaced(ctx, set, "INPUT "+s.Input)
 }
 
 // recordedInput returns INPUT for a record, from which a job can resume in any folder.

@@ -51,7 +51,7 @@ func (r *run) watchStuck(ctx context.Context, c *launcher.Config) (end func()) {
 		others(rank, id, host, result)
 		var news member.Pacing
 		if ctx.Err() == nil && json.Unmarshal(result, &news) == nil { // stopping the job ends the calls
-			r.tellStuck(w.add(rank, host, news))
+			r.logStuck(w.add(rank, host, news))
 		}
 	}
 	c.Events = func(e roster.Event) {
@@ -62,7 +62,7 @@ func (r *run) watchStuck(ctx context.Context, c *launcher.Config) (end func()) {
 	}
 	return func() {
 		if ctx.Err() != nil {
-			r.tellStuck(w.last())
+			r.logStuck(w.last())
 		}
 	}
 }
@@ -84,7 +84,7 @@ func (r *run) watchOpening(ctx context.Context) (end func()) {
 				return
 			}
 			if news := (member.Pacing{Paces: worker.Paces()}); ctx.Err() == nil {
-				r.tellStuck(w.add(roster.HeadRank, host, news))
+				r.logStuck(w.add(roster.HeadRank, host, news))
 			}
 		}
 	})
@@ -92,12 +92,12 @@ func (r *run) watchOpening(ctx context.Context) (end func()) {
 		close(ended)
 		watching.Wait()
 		if ctx.Err() != nil {
-			r.tellStuck(w.last())
+			r.logStuck(w.last())
 		}
 	})
 }
 
-func (r *run) tellStuck(lines []string) {
+func (r *run) logStuck(lines []string) {
 	for _, line := range lines {
 		r.Log.Warn(messages.OneLine(r.Words(line)))
 	}

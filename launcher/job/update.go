@@ -45,7 +45,7 @@ func (b *batch) readUpdates(ctx context.Context) (folder.Earlier, error) {
 	return folder.ReadEarlier(file, b.id, machine.Boot(), version.Exact())
 }
 
-func (b *batch) updatesRun() error {
+func (b *batch) errUpdateRunning() error {
 	return mistake("update", "another job updates %s: %w", b.Output, jobs.ErrRuns)
 }
 
@@ -62,7 +62,7 @@ func (s storedOutput) fetchUpdates(ctx context.Context, name string) (*os.File, 
 func (storedOutput) openUpdates(ctx context.Context, b *batch) error {
 	lease, err := b.owner.takeLease(ctx, b.updates(), "the update of "+b.Output, []byte("{}"))
 	if errors.Is(err, jobs.ErrRuns) {
-		return b.updatesRun()
+		return b.errUpdateRunning()
 	} else if err != nil {
 		return &sink.Error{Name: b.Output, Err: err}
 	}
@@ -87,7 +87,7 @@ func (diskOutput) openUpdates(_ context.Context, b *batch) (err error) {
 		return &sink.Error{Name: name, Err: err}
 	}
 	if errors.Is(files.Lock(j.file), files.ErrLocked) {
-		return b.updatesRun()
+		return b.errUpdateRunning()
 	}
 	if files.LacksLocks(name) {
 		warnNoLocks(b.Log, b.Output)

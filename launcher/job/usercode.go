@@ -65,7 +65,7 @@ func (r *run) followTrial(p *picture, record *jobRecord) func(result []byte) {
 			return // the ranks report it
 		}
 		told := func(n string) bool { return slices.Contains(p.Input.Notices.Lines(), n) }
-		r.tellNotices(slices.DeleteFunc(tried.Input.Notices.Lines(), told))
+		r.logNotices(slices.DeleteFunc(tried.Input.Notices.Lines(), told))
 		r.tried.Store(tried)
 		record.setRows(int(tried.Rows()))
 		_, most := p.draftSize()

@@ -9,7 +9,7 @@ import (
 // A rank may be lost because of its picture: the picture needs more memory than the machine has, or
 // crashes its decoder. If the rank had several pictures, the cause is unknown. All of them become
 // suspects, and each is computed by a rank that has no other picture. If that rank is lost too, the
-// suspect fails, unless both ranks were on one host and another host can try it (elsewhere.go).
+// suspect fails, unless both ranks were on one host and another host can try it (retry.go).
 //
 // A large picture has all ranks for a long time, so it also meets losses that it has not caused. It fails
 // only if the same host loses ranks again and again.

@@ -22,7 +22,7 @@ type Keeper interface {
 	// Sum returns a checksum of all of an input, or "" if a sample is enough. set is nil unless the input has
 	// many files.
 	Sum(input storage.File, size int64, set *links.Set) (string, error)
-	// PartnerSum is Sum for a partner.
+	// PartnerSum returns a checksum of all of a partner, or "" if a sample is enough.
 	PartnerSum(ctx context.Context, p *links.Partner) (string, error)
 	// Draft creates the output at path, or continues the one that an earlier attempt has begun with the
 	// same key. It completes the options.

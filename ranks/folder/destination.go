@@ -40,7 +40,7 @@ func destinationOf(s anywhere.Store, folder string) destination {
 
 func (j *Job) destination() destination {
 	if j.OnlyTable() {
-		return nowhere{}
+		return tableOnly{}
 	}
 	return destinationOf(j.Store, j.Output)
 }

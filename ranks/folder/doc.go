@@ -30,7 +30,7 @@
 // Dispatcher, with the description of a job for this picture alone. The members of an epoch then
 // connect in a world made for this picture, and compute it with the program of package ranks
 // (large.go, together.go). If members are lost, join or leave meanwhile, the Dispatcher repeats its order
-// in the next epoch, and ranks.Turns changes over as for a single picture. The picture has its own
+// in the next epoch, and ranks.Turns moves the work to the new members. The picture has its own
 // segments in the job's ledger until it is done or has failed (checkpoint.go). A lane without the file
 // asks only for its header (peek.go).
 //
@@ -88,7 +88,7 @@
 //
 // Every picture ends once, as done or failed, whichever members are lost. A bad picture fails with
 // its reason and does not stop the others. Errors of the disk or the network are retried three
-// times, and then on another member (elsewhere.go); errors in the picture itself are not.
+// times, and then on another member (retry.go); errors in the picture itself are not.
 //
 // A picture does not fail because of a lost rank that was also computing other pictures. Such a
 // picture is a suspect: a rank computes it with no other picture at the same time. If that rank is

@@ -33,7 +33,8 @@ func Next(r *journal.Reader) (*Record, error) {
 	return record, err
 }
 
-// next is Next that also returns the record's offset. It collects the pieces of tables on its way.
+// next returns the next record of a journal and its offset, or nil if there is none yet. It
+// collects the pieces of tables on its way.
 func (l loosePieces) next(r *journal.Reader) (*Record, int64, error) {
 	for {
 		b, err := r.Next()
@@ -160,7 +161,7 @@ func onDisk(path string, size int64) bool {
 	return err == nil && hole >= size
 }
 
-// allOnDisk is onDisk for each file of an output.
+// allOnDisk reports whether each file of an output certainly has all its bytes.
 func allOnDisk(path string, f *storage.Folder) bool {
 	all, err := local.Files(path, f, false)
 	return err == nil && !slices.ContainsFunc(all, func(file storage.Info) bool { return !onDisk(file.Name, file.Size) })

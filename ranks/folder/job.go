@@ -42,17 +42,17 @@ type Job struct {
 	Features bool `json:"features,omitempty"`
 	// Table says that the journal gets each picture's table of objects.
 	Table bool `json:"table,omitempty"`
-	// Outlines is as in ranks.Job.
+	// Outlines gives the rows of objects their outlines.
 	Outlines bool `json:"outlines,omitempty"`
 
 	Large  int64 `json:"large"`  // pixels, of all planes, above which all ranks share a picture
 	Memory int64 `json:"memory"` // bytes that all current pictures of a rank may use
 	// Transit is the number of bytes, beside Memory, that a rank may hold on their way from and to stores.
 	Transit int64 `json:"transit,omitempty"`
-	// Limit is the number of bytes that a process may use for a large picture, as Memory in
-	// ranks.Job; 0 means as much as its host can spare.
+	// Limit is the number of bytes that a process may use for a large picture;
+	// 0 means as much as its host can spare.
 	Limit    int64  `json:"limit"`
-	Scratch  string `json:"scratch"`   // as in ranks.Job
+	Scratch  string `json:"scratch"`   // folder for data beyond memory; "" for the host's default
 	FailFast bool   `json:"fail_fast"` // end the job at the first failed picture
 	// Patience is the number of lost ranks after which a picture fails, if its rank had no other
 	// picture the last time. Below 2, no picture fails for this reason.
@@ -137,7 +137,7 @@ func (j *Job) Reading(e *Entry) raster.Options {
 type Entry struct {
 	N       int    `json:"n"`              // position in the list, from 1; unique
 	In      string `json:"in"`             // absolute path or address of the input
-	Page    int    `json:"page,omitempty"` // page of the input, from 1; 0: as in Job.Read
+	Page    int    `json:"page,omitempty"` // page of the input, from 1; with 0, Job.Read chooses
 	Out     string `json:"out"`            // path of the output, relative to Job.Output
 	Size    int64  `json:"size"`
 	ModTime int64  `json:"mod_time"` // ns
@@ -159,13 +159,13 @@ type Entry struct {
 	// Joins says that the input is one file of an OME-TIFF in several, and stands for all of them.
 	Joins bool `json:"joins,omitempty"`
 
-	Replace bool `json:"replace,omitempty"` // as in storage.Folder
+	Replace bool `json:"replace,omitempty"` // the output may replace a folder that is not empty
 
 	// For python and exec:
 	OwnTrial bool `json:"own_trial,omitempty"` // the Trial of another picture has not held for this one
 	Among    int  `json:"among,omitempty"`     // the number of pictures of a job that has more ranks; otherwise 0
 
-	Recipe *recipe.Recipe `json:"recipe,omitempty"` // nil: as in Job
+	Recipe *recipe.Recipe `json:"recipe,omitempty"` // replaces the recipe of the Job; may be nil
 	// Time limits how long a rank may compute the picture; 0 means no limit.
 	Time time.Duration `json:"time,omitempty"`
 
@@ -229,7 +229,7 @@ type Record struct {
 
 	N       int    `json:"n,omitempty"`
 	In      string `json:"input,omitempty"`
-	Page    int    `json:"page,omitempty"` // as in Entry
+	Page    int    `json:"page,omitempty"` // of the input, from 1; 0 unless each page is an image
 	Out     string `json:"output,omitempty"`
 	Size    int64  `json:"size,omitempty"`     // of the input
 	ModTime int64  `json:"mod_time,omitempty"` // of the input, ns
@@ -248,8 +248,8 @@ type Record struct {
 	Rank    int    `json:"rank,omitempty"`
 
 	// Only pictures with addresses have these fields.
-	Tag       string `json:"tag,omitempty"`        // as in Entry
-	PageCount int    `json:"page_count,omitempty"` // the same
+	Tag       string `json:"tag,omitempty"`        // the ETag of the input
+	PageCount int    `json:"page_count,omitempty"` // of the input; 0 unless the launcher has counted
 	Format    string `json:"format,omitempty"`     // of the input
 	OutputTag string `json:"output_tag,omitempty"` // the ETag of the output, or a checksum of those of its objects
 	Outage    int    `json:"outage,omitempty"`     // the weight of a store's error; see FullOutage
@@ -271,7 +271,7 @@ type Record struct {
 	// Only pictures with python or exec have these fields.
 	Trial     *Trial `json:"trial,omitempty"`     // nil if the operations name their results
 	Borrowed  bool   `json:"borrowed,omitempty"`  // the Trial was that of another picture
-	Differs   bool   `json:"differs,omitempty"`   // as in worker.Error
+	Differs   bool   `json:"differs,omitempty"`   // the result has another type or other bands than expected
 	Traceback string `json:"traceback,omitempty"` // the lines after Reason; the journal leaves them out
 	// Blocks is zero without a mask.
 	Blocks recipe.Blocks `json:"blocks,omitzero"`

@@ -23,7 +23,7 @@ type lane struct {
 	opened, computed chan *work
 	dealt            chan []*work // answers askNext
 	pace             atomic.Int64 // the mean time of its last pictures, in ns
-	computing        atomic.Int64 // the same without opening them
+	computing        atomic.Int64 // that mean without the time for opening them
 
 	first   sync.Mutex // held for the one picture that is opened ahead
 	opening sync.Mutex // compute also opens pictures, when it tries them again

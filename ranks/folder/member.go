@@ -108,7 +108,7 @@ func (m *Member) Run(ctx context.Context, link Link, job Job, lanes bool) error 
 	return err
 }
 
-// Save is ranks.Rank.Save for the present large picture. The Dispatcher records the others.
+// Save saves the checkpoints of the current large image. The Dispatcher records the other images.
 func (m *Member) Save() {
 	m.meter.mu.Lock()
 	r := m.meter.share

@@ -17,7 +17,7 @@ import (
 func (e *Entry) partnersSum() string {
 	sum := e.With.Sum()
 	for _, p := range e.With {
-		if p.Files.Partial { // as in withLinks
+		if p.Files.Partial { // its chunks may change unnoticed, so it must never count as unchanged
 			sum += fmt.Sprint(" ", p.Files.Began)
 		}
 	}
@@ -100,7 +100,8 @@ func (w *work) smallPartners(room int64) (all links.Partners, bytes int64) {
 	return all, bytes
 }
 
-// fetchPartners is fetchWhole for partners. Opening one again reports an error.
+// fetchPartners downloads partners into memory. It stops at an error, which is reported when the
+// partner is opened.
 func (w *work) fetchPartners(all links.Partners) {
 	for _, p := range all {
 		content, info, err := w.Store.Remote.Get(w.ctx, p.File, p.Root.Size)

@@ -36,7 +36,7 @@ type work struct {
 	reader   *raster.Reader
 	recipe   recipe.Recipe // with what was found out about the input
 	picture  *recipe.Picture
-	chain    string // as in Record
+	chain    string // the ChainSum for the record, or ""
 	size     int64  // of the input when it was opened
 	modTime  int64
 	sample   []byte
@@ -55,7 +55,7 @@ type work struct {
 	table    *Rows // nil until all rows are sent
 
 	trial    *Trial
-	borrowed bool  // as in Record
+	borrowed bool  // the Trial is that of another image
 	trialErr error // of the user's code, which is not called again if the picture is opened again
 }
 
@@ -240,7 +240,7 @@ type pictures struct {
 
 	table    ranks.File // from Job.tableFile
 	outlines bool
-	scratch  string // as in Job
+	scratch  string // folder for data beyond memory
 }
 
 type shape struct {
@@ -258,7 +258,7 @@ type shape struct {
 	world                          kernels.World
 	coarser                        metadata.Placement
 
-	ops       string // apart from the key, since they may hold megabytes of an overlay
+	ops       string // not in the key, since they may hold megabytes of an overlay
 	meant     string
 	settings  [32]byte
 	maxPixels int64
@@ -383,7 +383,7 @@ func (m *Member) compute(ctx context.Context, w *work) (err error) {
 	before := w.reader.Spent()
 	err = written(to.Begin)
 	if err == nil {
-		err = m.alone(ctx, w, func(y int, rows [][]byte) error {
+		err = m.computeWhole(ctx, w, func(y int, rows [][]byte) error {
 			m.at("compute")
 			return written(func() error { return to.WriteRows(y, rows) })
 		})

@@ -33,7 +33,7 @@ type Rows struct {
 	// lines, and compute a picture again because its size seems wrong.
 	Bytes    int64 `json:"lines,omitempty"`
 	Untyped  int64 `json:"bytes,omitempty"`
-	Outlines bool  `json:"outlines,omitempty"` // as in Job
+	Outlines bool  `json:"outlines,omitempty"` // the rows have the outlines of their objects
 
 	at []int64 // the offsets of the pieces
 }
@@ -120,8 +120,9 @@ func (j *Job) tableFile() ranks.File {
 	return ranks.File{Name: "a scratch file for the table"}
 }
 
-// alone is compute.Thread.All, with the table if the job has one.
-func (m *Member) alone(ctx context.Context, w *work, put func(y int, rows [][]byte) error) (err error) {
+// computeWhole computes all of an image in this thread, and sends the rows of its table if the job
+// has one.
+func (m *Member) computeWhole(ctx context.Context, w *work, put func(y int, rows [][]byte) error) (err error) {
 	t := compute.Thread{Input: w.reader, Caller: m.job.caller(w), Watcher: &w.watcher, Progress: m.progress(ctx, w.Entry, w.picture.Pixels())}
 	if !m.job.Table {
 		return t.All(ctx, w.picture, put, nil)

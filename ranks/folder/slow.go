@@ -11,7 +11,7 @@ import (
 // The user's code may take minutes for a picture, and all lanes of a rank share one process for it. So such
 // pictures are dealt out to ranks, not to lanes, and a rank gets only those that it will soon begin.
 
-// dealToRank is dealNext for a job with python or exec.
+// dealToRank deals out the next image of a job with python or exec, and reports whether it could.
 func (d *Dispatcher) dealToRank() bool {
 	if !d.allLoaded() || d.queue.first() == nil {
 		return false

@@ -72,8 +72,8 @@ type trialKey struct {
 	format, partners              string
 }
 
-// planTried is plan for operations that need a Trial. Later pictures borrow it, unless its results have made
-// this one fail.
+// planTried plans an image whose operations need a Trial. Later images borrow the Trial, unless its
+// results have made this image fail.
 func (m *Member) planTried(ctx context.Context, w *work, assumed *recipe.Picture, notices notice.List) error {
 	in, all := w.reader.Info(), &m.trials
 	key := trialKey{recipe.Kind{Type: in.Type, Bands: in.Channels}, in.Alpha, in.Mask == metadata.MaskIsAlpha, in.Nodata != "", in.Narrowed, w.recipe.Format, fmt.Sprint(in.With)}

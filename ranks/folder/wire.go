@@ -40,7 +40,7 @@ const (
 type report struct {
 	Kind    string    `json:"kind"`
 	Lane    int       `json:"lane,omitempty"`
-	N       int       `json:"n,omitempty"`      // with tellPong: as in orderPing; otherwise the picture
+	N       int       `json:"n,omitempty"`      // with tellPong: the number of the ping; otherwise the picture
 	Part    float64   `json:"part,omitempty"`   // with tellPart: from 0 to 1
 	Pixels  int64     `json:"area,omitempty"`   // with tellPart: of the input
 	Lanes   int       `json:"lanes,omitempty"`  // with tellReady: how many ask for pictures
@@ -100,8 +100,8 @@ type largeJob struct {
 	Job   ranks.Job `json:"job"`
 	Epoch uint32    `json:"epoch"` // whose members compute it
 	Bytes int64     `json:"bytes"` // of the output, if that is known
-	Most  int64     `json:"most"`  // as in storage.Options
-	Type  string    `json:"type"`  // the same
+	Most  int64     `json:"most"`  // more bytes than the output can have; 0 if that is unknown
+	Type  string    `json:"type"`  // the media type of the output
 	Share bool      `json:"share"` // small pictures are computed meanwhile
 
 	Record *Record `json:"record"` // of the picture if it is done, except Bytes and Durable
@@ -116,12 +116,12 @@ type verdict struct {
 	Failed *Record `json:"failed,omitempty"`
 	Fatal  bool    `json:"fatal,omitempty"` // the failure ends the job
 
-	Left     int64            `json:"left,omitempty"`   // as in ranks.Result; 0 if the member has had no plan
+	Left     int64            `json:"left,omitempty"`   // the work that was left when the epoch began; 0 if the member has had no plan
 	Damage   raster.Damage    `json:"damage,omitempty"` // the worst in what the member has read
 	Findings kernels.Findings `json:"findings,omitempty"`
 	Seams    kernels.Seams    `json:"seams,omitempty"`
 	Table    *Rows            `json:"table,omitempty"`   // from the head, if it is done
-	Notices  []string         `json:"notices,omitempty"` // as in ranks.Result
+	Notices  []string         `json:"notices,omitempty"` // about the description of a stack, which the head has written
 }
 
 // pieceBytes is the size of the messages that carry a file.

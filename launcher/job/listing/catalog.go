@@ -26,18 +26,18 @@ type Catalog struct {
 	// RemoteList says that the list is at an address. Its author must not choose among the files of this machine,
 	// so Read refuses all paths outside its dir.
 	RemoteList bool
-	// Pages returns Entry.PageCount, or 0 if it is not needed. Ahead calls it for several addresses at a time. It
+	// Pages returns Entry.PageCount, or 0 if it is not needed. Prefetch calls it for several addresses at a time. It
 	// may be nil.
 	Pages func(context.Context, *folder.Entry) int
 	// Reading returns the options for reading a picture. If it is nil, no picture Joins other files.
 	Reading func(path string) raster.Options
 
-	Pairing *Pairing // for Ahead; may be nil
+	Pairing *Pairing // for Prefetch; may be nil
 
 	others   sync.Map // has the listed addresses without the names of pictures
 	listed   sync.Map // storage.Info by address
-	ready    sync.Map // described by address, from Ahead until Entry takes it
-	joined   sync.Map // has the members of the pictures that Ahead has passed on, which Lister.Add leaves out
+	ready    sync.Map // described by address, from Prefetch until Entry takes it
+	joined   sync.Map // has the members of the pictures that Prefetch has passed on, which Lister.Add leaves out
 	answered sync.Map // has the origins that have described an object
 }
 
@@ -89,12 +89,12 @@ func (c *Catalog) describe(ctx context.Context, address string) (storage.Info, e
 	return c.Store.Describe(ctx, address)
 }
 
-// Ahead passes the pictures that each finds on to found, in their order. Meanwhile it describes the next
+// Prefetch passes the pictures that each finds on to found, in their order. Meanwhile it describes the next
 // addresses for Entry, and the next partners. An error of a store that would fail all its pictures ends it.
-func (c *Catalog) Ahead(ctx context.Context, each func(Find) error, found Find) error {
+func (c *Catalog) Prefetch(ctx context.Context, each func(Find) error, found Find) error {
 	o := newSequence(ctx)
 	var describing sync.RWMutex
-	return o.wait(c.Pairing.ahead(ctx, each)(func(path, name string) error {
+	return o.wait(c.Pairing.prefetching(ctx, each)(func(path, name string) error {
 		_, joined := c.joined.Load(path)
 		if joined || !c.Store.IsRemote(path) || c.isListed(path) {
 			return o.then(func() error { return found(path, name) })

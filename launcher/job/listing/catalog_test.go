@@ -29,13 +29,13 @@ func TestForeignAddressInList(t *testing.T) {
 	}
 }
 
-// What Ahead has learned stays until Entry asks, however late that is.
-func TestAheadIsKept(t *testing.T) {
+// What Prefetch has learned stays until Entry asks, however late that is.
+func TestPrefetchIsKept(t *testing.T) {
 	server := remotetest.New(t, remotetest.S3)
 	address := server.Address("a.png")
 	server.Set(address, []byte("x"))
 	c := &listing.Catalog{Store: anywhere.Store{Remote: server.Launcher()}}
-	if err := c.Ahead(t.Context(), func(found listing.Find) error { return found(address, "a.png") }, func(string, string) error { return nil }); err != nil {
+	if err := c.Prefetch(t.Context(), func(found listing.Find) error { return found(address, "a.png") }, func(string, string) error { return nil }); err != nil {
 		t.Fatal(err)
 	}
 	before := server.Counts()

@@ -19,8 +19,9 @@ type source struct {
 	n, page int    // see Pattern
 }
 
-// Claim reserves a picture's usual output if that has the extension of the input. Beside a.jpg, the
-// output of a.png is then a.png.jpg, whichever is added first. Any usual output is kept from formats that yield.
+// Claim reserves an image's usual output if that has the extension of the input. Beside a.jpg, the
+// output of a.png is then a.png.jpg, whichever is added first. An image in a format of low priority
+// never gets the usual output of an image in another format.
 func (l *Lister) Claim(path, name string) {
 	if out, err := l.pattern.Name(name, 1, 1); err == nil && !l.pattern.counts && !raster.ByExtension(name).Yields {
 		l.usual[out] = path
@@ -76,10 +77,10 @@ func (l *Lister) owner(out, path string) string {
 	}
 }
 
-// apart returns a free output for a picture whose usual output belongs to another one. Inputs with
-// different names are kept apart by their whole names, others by the folders that a list leaves out,
-// and the rest by numbers.
-func (l *Lister) apart(in source, other string) string {
+// alternativeName returns a free output for an image whose usual output belongs to another one. If
+// the inputs have different names, the output keeps the input's extension. Otherwise it gets the
+// input's parent folders. The last resort is a number.
+func (l *Lister) alternativeName(in source, other string) string {
 	whole := l.pattern.whole()
 	free := func(p *Pattern, name string) (string, bool) {
 		out, err := p.Name(name, in.n, in.page)

@@ -2,11 +2,11 @@
 // in the launcher. Its results are the entries that a folder.Dispatcher deals out to ranks.
 //
 //	a folder    Search.Walk    ─┐
-//	a pattern   Search.Glob    ─┼─► Catalog.Ahead ──► Lister.Add ──► folder.Entry
-//	a prefix    Catalog.Prefix ─┤   describes the     names the output by a Pattern,
-//	a list      Catalog.Read   ─┘   next inputs       and asks a Pairing for partners
+//	a pattern   Search.Glob    ─┼─► Catalog.Prefetch ──► Lister.Add ──► folder.Entry
+//	a prefix    Catalog.Prefix ─┤   describes the        names the output by a Pattern,
+//	a list      Catalog.Read   ─┘   next inputs          and asks a Pairing for partners
 //
-// Each of the four searches calls a Find with the path and the relative name of an image. Foreign
+// Each of the four searches calls a Find with the path and the relative name of an image. Omitted
 // counts the files that a search leaves out.
 //
 // A Catalog describes several addresses at a time, but passes them on in their order (sequence.go).

@@ -12,9 +12,9 @@ import (
 	"halorun/ranks/folder"
 )
 
-// follows reports whether the name of one of many pictures allows references to other files: it is that of a
+// allowsReferences reports whether the name of one of many pictures allows references to other files: it is that of a
 // Zarr folder, or has the extension of its format. So a VRT that is named x.tif leads nowhere.
-func follows(ctx context.Context, s anywhere.Store, path, root string) bool {
+func allowsReferences(ctx context.Context, s anywhere.Store, path, root string) bool {
 	format := raster.ByExtension(path)
 	if isZarr(path, root) {
 		format = raster.Named("ome-zarr")
@@ -41,7 +41,7 @@ func Open(ctx context.Context, s anywhere.Store, path string) (storage.File, err
 	if err != nil {
 		return storage.File{}, err
 	}
-	if follows(ctx, s, path, root) {
+	if allowsReferences(ctx, s, path, root) {
 		return s.OpenInput(ctx, path, raster.ShapeOf)
 	}
 	return storage.Open(ctx, s, path)
@@ -57,7 +57,8 @@ func (c *Catalog) mayJoin(path string) bool {
 	return o.Planes != "" || o.HasViews() || o.Policy.LeastBands > 0
 }
 
-// joins returns Entry.Joins.
+// joins reports whether the input is one file of an OME-TIFF in several, and stands for all of
+// them.
 func (c *Catalog) joins(ctx context.Context, e *folder.Entry) bool {
 	if !c.mayJoin(e.In) {
 		return false
@@ -93,7 +94,7 @@ func (c *Catalog) survey(ctx context.Context, e *folder.Entry) (err error) {
 	if err != nil {
 		return &raster.InputError{Err: err}
 	}
-	if behind == nil && !e.Joins && !c.Only && !follows(ctx, e.Store, e.In, root) {
+	if behind == nil && !e.Joins && !c.Only && !allowsReferences(ctx, e.Store, e.In, root) {
 		return nil
 	}
 	if e.Links, err = links.Survey(ctx, e.Store, root, behind...); err != nil && (c.Reader == nil || behind != nil) {

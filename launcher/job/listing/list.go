@@ -42,7 +42,7 @@ func (c *Catalog) Read(list io.Reader, end byte, dir string, correct func(dir, n
 			continue
 		}
 		if strings.ContainsRune(text, 0) {
-			return fmt.Errorf("name %q contains a zero byte; if zero bytes end the names, use option null", hidden(text))
+			return fmt.Errorf("name %q contains a zero byte; if zero bytes end the names, use option null", redacted(text))
 		}
 		if address, name, err := c.address(text, end, dir); err != nil {
 			return err
@@ -88,7 +88,7 @@ func (c *Catalog) address(line string, end byte, dir string) (address, name stri
 	if end == '\n' {
 		line = strings.Trim(strings.TrimSpace(line), `"`)
 	}
-	if err := c.checkForeign(line, dir); err != nil {
+	if err := c.checkURL(line, dir); err != nil {
 		return "", "", err
 	}
 	prefix := strings.TrimSuffix(dir, "/") + "/"
@@ -113,23 +113,23 @@ func (c *Catalog) address(line string, end byte, dir string) (address, name stri
 	return address, name, nil
 }
 
-// checkForeign refuses a line with an address in another form. As the name of a missing file, its query would be
+// checkURL refuses a line with an address in another form. As the name of a missing file, its query would be
 // recorded.
-func (c *Catalog) checkForeign(line, dir string) error {
+func (c *Catalog) checkURL(line, dir string) error {
 	if c.Admit == nil || !strings.Contains(line, "://") || storage.IsAddress(line) || exists(within(dir, line)) {
 		return nil
 	}
 	if _, err := c.Admit(line); err != nil {
 		return err
 	}
-	if hidden(line) != strings.Join(strings.Fields(line), " ") {
-		return fmt.Errorf("%s: a line must have only the URL", hidden(line))
+	if redacted(line) != strings.Join(strings.Fields(line), " ") {
+		return fmt.Errorf("%s: a line must have only the URL", redacted(line))
 	}
 	return nil
 }
 
-// hidden returns a text of a list without secrets.
-func hidden(text string) string {
+// redacted returns a text of a list without secrets.
+func redacted(text string) string {
 	if !strings.Contains(text, "://") {
 		return text
 	}

@@ -25,9 +25,9 @@ type Lister struct {
 	Pages func(*folder.Entry) (int, error)
 	// Among chooses among that number of pages, like raster.Options.PagesOf. It may be nil.
 	Among func(count int) (first, last int, err error)
-	// Describe is NewEntry, unless the caller chooses Catalog.Entry.
+	// Describe returns the entry of an input, without its output. The default knows only local files.
 	Describe func(path string) (folder.Entry, error)
-	// Partners is Pairing.Of. It may be nil.
+	// Partners finds and describes the partners of an image. It may be nil.
 	Partners func(name string, n, page int) (links.Partners, error)
 
 	output   string
@@ -35,8 +35,8 @@ type Lister struct {
 	n        int
 	inputs   map[string]bool
 	outputs  map[string]string        // input by output
-	claims   map[string]string        // the same for pictures that have not been added yet
-	usual    map[string]string        // the same for the usual outputs of formats that do not yield
+	claims   map[string]string        // input by reserved output, for images that have not been added yet
+	usual    map[string]string        // input by usual output, except for formats of low priority
 	earlier  map[folder.Source]string // outputs of an earlier run
 	files    map[file]string          // inputs
 	existing map[file]string          // outputs that already exist
@@ -83,8 +83,8 @@ const maxPages = 1 << 20
 
 // Clash means that a picture cannot be computed because of its name or the name of its output.
 type Clash struct {
-	In, Why string
-	Alone   bool // other pictures are not concerned
+	In, Why  string
+	Isolated bool // other pictures are not concerned
 }
 
 func (e *Clash) Error() string { return e.In + ": " + e.Why }
@@ -117,7 +117,8 @@ func (l *Lister) Add(path, name string) iter.Seq2[[]*folder.Entry, error] {
 	}
 }
 
-// firstEntry returns that of a file's first page, without number and output, and the number of its entries.
+// firstEntry returns the entry of a file's first page, without number and output, and the number of
+// the file's entries.
 func (l *Lister) firstEntry(path, name string) (first folder.Entry, pages int, err error) {
 	if path, err = storage.Abs(path); err != nil || l.inputs[path] {
 		return first, 0, err
@@ -132,12 +133,12 @@ func (l *Lister) firstEntry(path, name string) (first folder.Entry, pages int, e
 		return first, 0, &clash
 	}
 	if valid := utf8.ValidString(path) && utf8.ValidString(name); !valid && errors.Is(statErr, fs.ErrNotExist) {
-		return bad(Clash{Why: "the file does not exist; if its name has other letters, save the list as UTF-8", Alone: true})
+		return bad(Clash{Why: "the file does not exist; if its name has other letters, save the list as UTF-8", Isolated: true})
 	} else if !valid {
-		return bad(Clash{Why: "file names must be valid UTF-8; rename it", Alone: true})
+		return bad(Clash{Why: "file names must be valid UTF-8; rename it", Isolated: true})
 	}
 	if errors.As(statErr, new(*raster.InputError)) {
-		return bad(Clash{Why: statErr.Error(), Alone: true})
+		return bad(Clash{Why: statErr.Error(), Isolated: true})
 	}
 	if statErr == nil {
 		for f, name := range inputFiles(&first) {
@@ -156,25 +157,25 @@ func (l *Lister) firstEntry(path, name string) (first folder.Entry, pages int, e
 			pages, err = l.Pages(&first)
 		}
 		if errors.As(err, new(*folder.StoreError)) {
-			return bad(Clash{Why: err.Error(), Alone: true})
+			return bad(Clash{Why: err.Error(), Isolated: true})
 		} else if err != nil || pages < 1 {
 			pages, first.Page = 1, 0 // the error is reported when the file is opened
 		}
 		if first.Page > 0 && l.Among != nil {
 			from, last, err := l.Among(pages)
 			if err != nil {
-				return bad(Clash{Why: err.Error(), Alone: true})
+				return bad(Clash{Why: err.Error(), Isolated: true})
 			}
 			first.Page, pages = from, last-from+1
 		}
 		if pages > maxPages {
-			return bad(Clash{Why: fmt.Sprintf("%d pages exceed the limit of %d pages per file", pages, maxPages), Alone: true})
+			return bad(Clash{Why: fmt.Sprintf("%d pages exceed the limit of %d pages per file", pages, maxPages), Isolated: true})
 		}
 	}
 	return first, pages, nil
 }
 
-// entries returns those of some pages, from that of first on. Its error is a *Clash.
+// entries returns the entries of consecutive pages, beginning with first. Its error is a *Clash.
 func (l *Lister) entries(first folder.Entry, name string, pages int) ([]*folder.Entry, error) {
 	all := make([]*folder.Entry, pages)
 	for i := range all {
@@ -232,7 +233,7 @@ func (l *Lister) out(in source) (string, *Clash) {
 	}
 	out, err := l.pattern.Name(in.name, in.n, in.page)
 	if err != nil {
-		return "", &Clash{Why: fmt.Sprintf("invalid output name: %v", err), Alone: true}
+		return "", &Clash{Why: fmt.Sprintf("invalid output name: %v", err), Isolated: true}
 	}
 	if earlier := l.earlier[in.Source]; earlier != "" {
 		out = earlier
@@ -243,14 +244,14 @@ func (l *Lister) out(in source) (string, *Clash) {
 	case other != "" && !l.pattern.named:
 		return "", &Clash{Why: fmt.Sprintf("its output %s is also the output of %s; use option output-name='{name}.{ext}'", out, other)}
 	case other != "":
-		out = l.apart(in, other)
+		out = l.alternativeName(in, other)
 	}
 	if f, isFolder, ok := l.fileAt(out); ok {
 		if input, ok := l.files[f]; ok {
 			return "", &Clash{Why: fmt.Sprintf("its output %s would overwrite the input %s", out, input)}
 		}
 		if format, _ := l.pattern.Tiling.FormatFor(l.pattern.format, out); isFolder && !raster.Named(format).Folder {
-			return "", &Clash{Why: fmt.Sprintf("its output %s is a folder", out), Alone: true}
+			return "", &Clash{Why: fmt.Sprintf("its output %s is a folder", out), Isolated: true}
 		}
 		l.existing[f] = out
 	}

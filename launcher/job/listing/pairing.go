@@ -35,7 +35,7 @@ type Pairing struct {
 
 type partnerPattern struct {
 	name, form  string
-	nodata      string // as in raster.With
+	nodata      string // replaces the nodata value of the file
 	file, shown *Pattern
 	web         bool
 }
@@ -75,8 +75,8 @@ func (t partnerPattern) uses(field string) bool {
 	return slices.ContainsFunc(t.file.parts, func(f part) bool { return f.field == field || field == AnyField && f.field != "" })
 }
 
-// Names returns the partners of a picture without opening them. The arguments are as for Pattern.Name, but page is 0
-// unless each page is a picture.
+// Names returns the partners of an image without opening them. in is the image's name relative to
+// the input folder, and n its position in the list. page is 0 unless each page is an image.
 func (p *Pairing) Names(in string, n, page int) (all []raster.With, _ error) {
 	dir, name := path.Split(in)
 	stem, ext := p.outputs.split(name)
@@ -121,7 +121,8 @@ func (t partnerPattern) fill(p *Pattern, values fields) string {
 	return b.String()
 }
 
-// Of describes the partners of a picture, as for Names. Pictures that have the same partner get the same version of it.
+// Of describes the partners that Names returns. Images that have the same partner get the same
+// version of it.
 func (p *Pairing) Of(ctx context.Context, in string, n, page int) (all links.Partners, _ error) {
 	if p == nil {
 		return nil, nil
@@ -169,9 +170,9 @@ func (p *Pairing) describe(ctx context.Context, with raster.With, t partnerPatte
 func (p *Pairing) survey(ctx context.Context, with raster.With, t partnerPattern) (*links.Partner, error) {
 	shared := !t.uses(AnyField)
 	_, ext := raster.SplitName(with.File, true)
-	// As for the pictures themselves, only a name allows references, unless the user has named this very file.
+	// A partner may refer to other files only if its extension allows that, or if the user has named this very file.
 	partner, err := links.GlanceAtPartner(ctx, p.store, with, func(root string) bool {
-		return shared || raster.Named("ome-tiff").Fits(strings.TrimPrefix(ext, ".")) || follows(ctx, p.store, with.File, root)
+		return shared || raster.Named("ome-tiff").Fits(strings.TrimPrefix(ext, ".")) || allowsReferences(ctx, p.store, with.File, root)
 	})
 	if err != nil {
 		return nil, err
@@ -183,9 +184,9 @@ func (p *Pairing) survey(ctx context.Context, with raster.With, t partnerPattern
 	return partner, nil
 }
 
-// ahead returns each, which also describes the partners of the next pictures meanwhile. An error of a store that would
-// fail all pictures ends it.
-func (p *Pairing) ahead(ctx context.Context, each func(Find) error) func(Find) error {
+// prefetching wraps a search, so that it describes the partners of the next images meanwhile. An
+// error of a store that would fail all images ends the search.
+func (p *Pairing) prefetching(ctx context.Context, each func(Find) error) func(Find) error {
 	if !p.Uses(AnyField) || p.Uses("n") || p.Uses("page") { // only the Lister knows these two
 		return each
 	}

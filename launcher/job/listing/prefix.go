@@ -15,9 +15,10 @@ import (
 	"halorun/ranks/folder"
 )
 
-// Prefix is Walk and Glob for an address: a prefix, or a pattern if no key has that prefix. Pictures come in the
-// order of their keys, while the listing goes on. Unless tiles is set, a prefix lacks the tiles of Deep Zooms.
-func (c *Catalog) Prefix(ctx context.Context, input, skip string, tiles bool, find Find) (Foreign, error) {
+// Prefix calls find for each image at an address, which is a prefix, or a pattern if no key has
+// that prefix. Images come in the order of their keys, while the listing goes on. Unless tiles is
+// set, a prefix lacks the tiles of Deep Zooms.
+func (c *Catalog) Prefix(ctx context.Context, input, skip string, tiles bool, find Find) (Omitted, error) {
 	s := &scan{Catalog: c, find: find, tiles: tiles, base: storage.Join(input, ""), zarrs: make(map[string]bool), zooms: make(map[string]bool)}
 	start, err := s.parse(ctx, input)
 	if err != nil {
@@ -48,7 +49,7 @@ type scan struct {
 	base  string   // what names are relative to; it ends with a slash
 	parts []string // of the pattern below base; nil for a prefix
 	skip  string   // the prefix to omit, or ""
-	left  Foreign  // only steps use it
+	left  Omitted  // only steps use it
 
 	zarr   string          // the prefix of the latest Zarr
 	zarrs  map[string]bool // whether a prefix is a Zarr, if that has been asked
@@ -136,7 +137,7 @@ func (s *scan) choose(info storage.Info, name string, hasOwner bool) error {
 	}
 	if r := s.Earlier[folder.Source{In: info.Name}]; r != nil && r.Tag == info.Tag && r.Format != "" {
 		format, unknown = r.Format, nil
-	} else if info.Size > 0 && !isToldByName(name) && s.Reader == nil {
+	} else if info.Size > 0 && !isKnownByName(name) && s.Reader == nil {
 		return s.after(func(ctx context.Context) {
 			o := s.Store.Remote.OpenKnown(info)
 			defer o.Close()
@@ -155,10 +156,10 @@ var notPictures = []string{
 	"pgw", "prj", "sha256", "shp", "shx", "tar", "tfw", "tsv", "txt", "wav", "wld", "xml", "xmp", "yaml", "yml", "zip",
 }
 
-// isToldByName reports whether it is not worth a request to look into an object.
-func isToldByName(name string) bool {
+// isKnownByName reports whether it is not worth a request to look into an object.
+func isKnownByName(name string) bool {
 	ext := extension(name)
-	unsupported := raster.IsCameraRawName(name) || slices.Contains(foreign, ext) && !raster.ByExtension(name).Links()
+	unsupported := raster.IsCameraRawName(name) || slices.Contains(unsupportedExtensions, ext) && !raster.ByExtension(name).Links()
 	return isPictureName(name) || isBackup(name) || unsupported || slices.Contains(notPictures, ext)
 }
 
@@ -174,7 +175,8 @@ func (s *scan) wants(name string) bool {
 // isDots reports whether a part of a key is . or .., which do not count as hidden names.
 func isDots(name string) bool { return name == "." || name == ".." }
 
-// matchesKey reports whether the parts of a pattern match those of a key, as in Glob.
+// matchesKey reports whether the parts of a pattern match those of a key. ** matches any number of
+// folders, and only a part that begins with a dot matches a hidden name.
 func matchesKey(parts, names []string) bool {
 	reached := make([]bool, len(names)+1) // whether the parts so far match so many names
 	reached[0] = true

@@ -29,12 +29,12 @@ type Search struct {
 // hidden, temporary and backup files, hidden folders, symbolic links to folders, and the folder
 // skip. It calls unreadable for each subfolder that it cannot read, and goes on if that returns nil.
 // It returns the files that it leaves out because of their format.
-func (s Search) Walk(ctx context.Context, dir, skip string, find Find, unreadable func(path string, err error) error) (left Foreign, err error) {
+func (s Search) Walk(ctx context.Context, dir, skip string, find Find, unreadable func(path string, err error) error) (left Omitted, err error) {
 	without, err := os.Stat(skip)
 	if err != nil {
 		without = nil
 	}
-	w := &walker{skip: without, find: find, unreadable: unreadable, left: Foreign{byReader: s.ByReader}}
+	w := &walker{skip: without, find: find, unreadable: unreadable, left: Omitted{byReader: s.ByReader}}
 	err = w.walk(ctx, dir, "")
 	return w.left, err
 }
@@ -43,7 +43,7 @@ type walker struct {
 	skip       fs.FileInfo // or nil
 	find       Find
 	unreadable func(path string, err error) error
-	left       Foreign
+	left       Omitted
 }
 
 // walk visits the entries of dir, whose name relative to the first folder is below.
@@ -79,12 +79,12 @@ func (w *walker) walk(ctx context.Context, dir, below string) error {
 // systemFolders lists folders that file systems and operating systems reserve for themselves.
 var systemFolders = []string{"lost+found", "System Volume Information", "$RECYCLE.BIN"}
 
-func (f *Foreign) takesFile(ctx context.Context, path string) bool {
+func (f *Omitted) takesFile(ctx context.Context, path string) bool {
 	return f.takes(path, exists, func() (string, error) { return content(ctx, path) })
 }
 
-// takes reports whether a file is a picture to compute, and counts it if not. content is as raster.Recognise.
-func (f *Foreign) takes(path string, exists func(string) bool, content func() (string, error)) bool {
+// takes reports whether a file is a picture to compute, and counts it if not. content returns its format.
+func (f *Omitted) takes(path string, exists func(string) bool, content func() (string, error)) bool {
 	switch {
 	case isPictureName(path):
 		return true
@@ -114,7 +114,7 @@ func (f *Foreign) takes(path string, exists func(string) bool, content func() (s
 		f.formats.add(fmt.Sprintf(".%s (%s)", extension(path), other.Kind))
 	case other == nil || other.Kind == "":
 		f.add(path)
-	case slices.Contains(foreign, extension(path)):
+	case slices.Contains(unsupportedExtensions, extension(path)):
 		f.formats.add(fmt.Sprintf(".%s (%s)", extension(path), other.Kind))
 	default: // DICOM files often have numbers in place of an extension
 		f.formats.add(other.Kind)

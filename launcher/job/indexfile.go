@@ -17,8 +17,8 @@ import (
 	"halorun/ranks/sink"
 )
 
-// oneFile is the OUTPUT of an index. The launcher makes it from the results that ranks write to a work folder.
-type oneFile struct {
+// indexFile is the OUTPUT of an index. The launcher makes it from the results that ranks write to a work folder.
+type indexFile struct {
 	*committer
 	scratch string // the folder for scratch files
 	fsync   bool   // wait until OUTPUT is on the disk
@@ -38,7 +38,7 @@ func hashedName(path string) string {
 
 // lock keeps other jobs from writing OUTPUT, until unlock is called. At an address, that holds only for the jobs
 // of this user on this machine.
-func (f *oneFile) lock(ctx context.Context) (err error) {
+func (f *indexFile) lock(ctx context.Context) (err error) {
 	if err := f.store.CheckWrite(ctx, f.output, nil); err != nil {
 		return cmp.Or(context.Cause(ctx), outputError(f.output, err))
 	}
@@ -55,7 +55,7 @@ func (f *oneFile) lock(ctx context.Context) (err error) {
 }
 
 // unlock removes the work folder, unless this job or an earlier one can be resumed with it.
-func (f *oneFile) unlock(resumable bool) {
+func (f *indexFile) unlock(resumable bool) {
 	if f.over || f.work.Fresh && !resumable {
 		f.work.Remove()
 	} else {
@@ -64,7 +64,7 @@ func (f *oneFile) unlock(resumable bool) {
 }
 
 // worthResuming returns the error for batch.end: err, or nil if the job is over.
-func (f *oneFile) worthResuming(err error) error {
+func (f *indexFile) worthResuming(err error) error {
 	if f.over {
 		return nil
 	}
@@ -72,10 +72,10 @@ func (f *oneFile) worthResuming(err error) error {
 }
 
 // name returns the output that the user sees for each picture.
-func (f *oneFile) name() string { return filepath.Base(f.output) }
+func (f *indexFile) name() string { return filepath.Base(f.output) }
 
 // chooseWork puts the work folder beside OUTPUT.
-func (d diskOutput) chooseWork(f *oneFile, _ string) (err error) {
+func (d diskOutput) chooseWork(f *indexFile, _ string) (err error) {
 	if f.dir, err = f.store.WorkFolder(f.output, f.scratch); err != nil {
 		return d.workError(err)
 	}
@@ -85,7 +85,7 @@ func (d diskOutput) chooseWork(f *oneFile, _ string) (err error) {
 
 func (d diskOutput) workError(err error) error { return &sink.Error{Name: d.output, Err: err} }
 
-func (diskOutput) write(ctx context.Context, f *oneFile, _ *drafts, _ remote.Condition, content func(*os.File) error) error {
+func (diskOutput) write(ctx context.Context, f *indexFile, _ *drafts, _ remote.Condition, content func(*os.File) error) error {
 	temp := filepath.Join(f.dir.Path, "whole")
 	_ = os.Remove(temp) // of a job that was killed
 	pending, err := files.NewPendingAt(f.output, temp)

@@ -9,20 +9,20 @@ import (
 	"halorun/internal/readable"
 )
 
-// foreign lists the extensions of pictures in formats of other programs.
-var foreign = []string{
+// unsupportedExtensions lists the extensions of pictures in formats of other programs.
+var unsupportedExtensions = []string{
 	"ai", "avifs", "cin", "dds", "dib", "dpx", "emf", "eps", "exr", "fits", "hdr", "heics", "ico",
 	"jhc", "jph", "jpm", "jxl", "jxr", "pcx", "pdf", "psb", "psd", "qoi", "sgi", "svg", "svgz", "tga", "wmf", "xbm", "xcf", "xpm",
 	"czi", "dcm", "dicom", "ecw", "fts", "fz", "ima", "lif", "mng", "mrc", "mrxs", "nd2", "nii", "nrrd", "ntf", "sid", "vrt",
 	"bil", "bip", "bsq", "h5", "hdf", "hdf5", "nc", "nc4",
 }
 
-// Foreign counts the pictures of a folder that are left out because of their format, backup
+// Omitted counts the pictures of a folder that are left out because of their format, backup
 // copies, masks and overviews of other pictures, and files that refer to others.
-type Foreign struct {
+type Omitted struct {
 	formats, backups, sidecars kinds
 	linking                    bool // some of formats refer to other files
-	byReader                   bool // as in Search
+	byReader                   bool // a reader opens the files, so any format counts
 }
 
 // kinds counts files by their kind.
@@ -41,14 +41,14 @@ func (k *kinds) add(name string) {
 func (k *kinds) String() string { return strings.Join(k.names, ", ") }
 
 // add counts a file if it is a picture, by its extension.
-func (f *Foreign) add(name string) {
-	if ext := extension(strings.TrimSuffix(name, ".gz")); slices.Contains(foreign, ext) || raster.IsCameraRawName(name) {
+func (f *Omitted) add(name string) {
+	if ext := extension(strings.TrimSuffix(name, ".gz")); slices.Contains(unsupportedExtensions, ext) || raster.IsCameraRawName(name) {
 		f.formats.add("." + ext)
 	}
 }
 
 // Lines tells users which files are left out.
-func (f *Foreign) Lines() (lines []string) {
+func (f *Omitted) Lines() (lines []string) {
 	if n := f.formats.files; n > 0 {
 		formats := "its format"
 		if n > 1 {

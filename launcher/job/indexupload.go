@@ -19,11 +19,11 @@ import (
 
 const (
 	transfers = 8       // requests at a time
-	mostPut   = 4 << 30 // bytes that all stores take with one request
+	maxPut    = 4 << 30 // bytes that all stores take with one request
 )
 
 // chooseWork chooses the scratch folder, in which the head makes the file before it uploads it.
-func (storedOutput) chooseWork(f *oneFile, output string) (err error) {
+func (storedOutput) chooseWork(f *indexFile, output string) (err error) {
 	f.dir, err = f.store.WorkFolder(output, f.scratch)
 	f.key = output // the work folder depends on the machine
 	return err
@@ -38,7 +38,7 @@ func (d *drafts) newUpload(ctx context.Context, address string, o storage.Option
 	return d.Draft(ctx, address, sha256.Sum256([]byte(NewID())), o)
 }
 
-func (storedOutput) write(ctx context.Context, f *oneFile, d *drafts, c remote.Condition, content func(*os.File) error) error {
+func (storedOutput) write(ctx context.Context, f *indexFile, d *drafts, c remote.Condition, content func(*os.File) error) error {
 	file, err := scratch.In(f.dir.Path)()
 	if err != nil {
 		return err
@@ -51,7 +51,7 @@ func (storedOutput) write(ctx context.Context, f *oneFile, d *drafts, c remote.C
 	if err != nil {
 		return err
 	}
-	if c != (remote.Condition{}) && size <= mostPut {
+	if c != (remote.Condition{}) && size <= maxPut {
 		if err = f.beginCommit(ctx); err == nil {
 			_, err = f.store.Remote.Put(ctx, f.output, size, storage.Section(file, 0, size), c)
 		}
@@ -62,7 +62,7 @@ func (storedOutput) write(ctx context.Context, f *oneFile, d *drafts, c remote.C
 	return err
 }
 
-func (f *oneFile) uploadParts(ctx context.Context, d *drafts, file *os.File, o storage.Options, c remote.Condition) error {
+func (f *indexFile) uploadParts(ctx context.Context, d *drafts, file *os.File, o storage.Options, c remote.Condition) error {
 	target, err := d.newUpload(ctx, f.output, o)
 	if err != nil {
 		return err

@@ -6,18 +6,18 @@ import (
 	"halorun/internal/machine"
 )
 
-// lacksAddresses reports whether 'ulimit -v' may end ranks before this machine's memory does. The job must then plan
+// lacksAddressSpace reports whether 'ulimit -v' may end ranks before this machine's memory does. The job must then plan
 // with a limit. Half of the room stays free if possible, because the heap does not reuse all addresses.
-func (s *inspector) lacksAddresses() bool {
-	if !machine.HasAddressLimit() || !s.here() {
+func (s *inspector) lacksAddressSpace() bool {
+	if !machine.HasAddressLimit() || !s.allLocal() {
 		return false
 	}
 	all, _ := machine.SharedMemory()
 	return machine.AddressRoom() < 2*all && (s.Memory == 0 || s.Memory > machine.AddressRoom()/2)
 }
 
-// memoryWithinAddresses returns the memory of each of n ranks if lacksAddresses.
-func (s *inspector) memoryWithinAddresses(p *picture, n int) int64 {
+// memoryWithinAddressSpace returns the memory of each of n ranks if lacksAddressSpace.
+func (s *inspector) memoryWithinAddressSpace(p *picture, n int) int64 {
 	_, available := machine.SharedMemory()
 	usual := cmp.Or(s.Memory, available/2/int64(n))
 	least := p.job.MinMemory(p.Picture, n)
